@@ -239,8 +239,8 @@ const (
 func NewSampler(s *Space, r *Round) (*Sampler, error) { return space.NewSampler(s, r) }
 
 // PresenceAmong calls [space.PresenceAmong].
-func PresenceAmong(count, told, untold, absent float64) Presence {
-	return space.PresenceAmong(count, told, untold, absent)
+func PresenceAmong(count, recorded, missing, absent float64) Presence {
+	return space.PresenceAmong(count, recorded, missing, absent)
 }
 
 // Requested calls [space.Requested].

@@ -38,14 +38,14 @@ func (v *Variation) Apply(doc []byte) ([]byte, error) {
 	if len(v.Settings) > 0 {
 		rule := yaml.MapSlice{{Key: "split", Value: loop.Train.String()}}
 		if len(v.Where) > 0 {
-			rule = put(rule, "slice", v.Where)
+			rule = setKey(rule, "slice", v.Where)
 		}
 		rules, _ := valueOf(root, "settings_for").([]any)
-		root = put(root, "settings_for", append(rules, put(rule, "settings", v.Settings)))
+		root = setKey(root, "settings_for", append(rules, setKey(rule, "settings", v.Settings)))
 	}
 	for _, factor := range slices.Sorted(maps.Keys(v.Hold)) {
 		hold, _ := valueOf(root, "hold").(yaml.MapSlice)
-		root = put(root, "hold", put(hold, factor, v.Hold[factor]))
+		root = setKey(root, "hold", setKey(hold, factor, v.Hold[factor]))
 	}
 	text, err := yaml.Marshal(root)
 	if err != nil {
@@ -75,13 +75,13 @@ func (a Arm) Document(doc []byte, base *loop.Campaign) ([]byte, error) {
 	if err := yaml.UnmarshalWithOptions(doc, &root, yaml.UseOrderedMap()); err != nil {
 		return nil, fmt.Errorf("read the campaign's document: %w", err)
 	}
-	root = put(root, "name", a.Campaign())
-	root = put(root, "policy", a.Policy)
-	root = put(root, "seed", base.Seed)
-	root = put(root, "canaries", loop.CanariesNone)
+	root = setKey(root, "name", a.Campaign())
+	root = setKey(root, "policy", a.Policy)
+	root = setKey(root, "seed", base.Seed)
+	root = setKey(root, "canaries", loop.CanariesNone)
 	if len(base.LearnFrom) > 0 {
-		root = put(root, "learn_from", lists.Tabulate(len(base.LearnFrom), func(i int) yaml.MapSlice {
-			return a.learn(root, i, &base.LearnFrom[i], base.Name)
+		root = setKey(root, "learn_from", lists.Tabulate(len(base.LearnFrom), func(i int) yaml.MapSlice {
+			return a.learnFromEntry(root, i, &base.LearnFrom[i], base.Name)
 		}))
 	}
 	text, err := yaml.Marshal(root)
@@ -91,21 +91,21 @@ func (a Arm) Document(doc []byte, base *loop.Campaign) ([]byte, error) {
 	return append(fmt.Appendf(nil, "# Arm %s of the experiment %s.\n", a.Name, a.Experiment), text...), nil
 }
 
-// learn returns entry i of learn_from, rewritten to the arm's model line. A reference to the base campaign's own
+// learnFromEntry returns entry i of learn_from, rewritten to the arm's model line. A reference to the base campaign's own
 // dataset or evaluation set becomes one to the arm's.
-func (a Arm) learn(root yaml.MapSlice, i int, l *loop.LearnFrom, base string) yaml.MapSlice {
+func (a Arm) learnFromEntry(root yaml.MapSlice, i int, l *loop.LearnFrom, base string) yaml.MapSlice {
 	var entry yaml.MapSlice
 	if list, _ := valueOf(root, "learn_from").([]any); i < len(list) {
 		entry, _ = list[i].(yaml.MapSlice)
 	}
-	entry = put(entry, "model_line", l.ModelLine+"."+a.Name)
+	entry = setKey(entry, "model_line", l.ModelLine+"."+a.Name)
 	if set, _, _ := strings.Cut(l.EvalSet, "@"); set == base || set == loop.EvaluationSet(base) {
-		entry = put(entry, "eval_set", a.Campaign()+strings.TrimPrefix(l.EvalSet, base))
+		entry = setKey(entry, "eval_set", a.Campaign()+strings.TrimPrefix(l.EvalSet, base))
 	}
 	return entry
 }
 
-func put(m yaml.MapSlice, key string, value any) yaml.MapSlice {
+func setKey(m yaml.MapSlice, key string, value any) yaml.MapSlice {
 	for i := range m {
 		if m[i].Key == key {
 			m[i].Value = value

@@ -27,15 +27,15 @@ const defaultPolicy = "hone"
 // Defaults: the policy "hone", one round, units of loop.DefaultUnitSize, loop.DefaultMaxAttempts
 // attempts, no gates, advance "sealed", decide "auto", and DefaultSeed.
 func ParseCampaign(doc []byte, lookup func(space string) (*loop.Space, error)) (loop.Campaign, error) {
-	d, root, err := open(doc, "name", "owner", "space", "policy", "generator", "settings", "settings_for", "hold", "seed", "samples", "rounds", "first_samples",
+	d, root, err := openDocument(doc, "name", "owner", "space", "policy", "generator", "settings", "settings_for", "hold", "seed", "samples", "rounds", "first_samples",
 		"make", "evaluation", "learn_from", "gates", "tilt_by", "false_rejections", "forbid_licenses", "unit_size", "max_attempts", "quota_by", "price", "money", "until", "advance", "decide", "canaries", "priority", "deadline", "follow_target")
 	if err != nil {
 		return loop.Campaign{}, err
 	}
 	c := loop.Campaign{Rounds: 1, UnitSize: loop.DefaultUnitSize, MaxAttempts: loop.DefaultMaxAttempts,
 		Advance: loop.AdvanceSealed, Decide: loop.DecideAuto}
-	made := root.get("make")
-	if made == nil {
+	makeList := root.get("make")
+	if makeList == nil {
 		c.Policy = defaultPolicy
 	}
 	root.required().text("name", &c.Name)
@@ -53,13 +53,13 @@ func ParseCampaign(doc []byte, lookup func(space string) (*loop.Space, error)) (
 		c.Seed = DefaultSeed(c.Name)
 	}
 	root.count("samples", math.MaxInt64, &c.Samples)
-	root.small("rounds", &c.Rounds)
+	root.smallCount("rounds", &c.Rounds)
 	root.count("first_samples", math.MaxInt64, &c.FirstSamples)
 	price := root.section("price", "gpu_hour", "per_million", "currency")
 	if n := price.get("per_million"); n != nil {
 		c.Price.PerMillion = d.readUsagePrices(n)
 	} else {
-		price.need("gpu_hour")
+		price.getRequired("gpu_hour")
 	}
 	price.positive("gpu_hour", "what an hour of a generator's work costs", &c.Price.GPUHour)
 	price.text("currency", &c.Price.Currency)
@@ -69,14 +69,14 @@ func ParseCampaign(doc []byte, lookup func(space string) (*loop.Space, error)) (
 			c.Samples = uint64(c.Rounds) * max(loop.PilotSamples, min(c.FirstSamples, loop.MaxQuota))
 		}
 	}
-	for i, n := range root.some("forbid_licenses", 256) {
+	for i, n := range root.boundedList("forbid_licenses", 256) {
 		var id string
-		if d.readText(n, at("forbid_licenses", i), &id) {
+		if d.readText(n, indexPath("forbid_licenses", i), &id) {
 			c.ForbidLicenses = append(c.ForbidLicenses, id)
 		}
 	}
-	root.small("unit_size", &c.UnitSize)
-	root.small("max_attempts", &c.MaxAttempts)
+	root.smallCount("unit_size", &c.UnitSize)
+	root.smallCount("max_attempts", &c.MaxAttempts)
 	root.text("quota_by", &c.QuotaBy)
 	root.text("advance", &c.Advance)
 	root.text("decide", &c.Decide)
@@ -91,7 +91,7 @@ func ParseCampaign(doc []byte, lookup func(space string) (*loop.Space, error)) (
 	root.positive("false_rejections", "a share such as 0.001, for 0.1%", &c.FalseRejections)
 	for i, n := range root.list("learn_from") {
 		var l loop.LearnFrom
-		o := d.object(n, at("learn_from", i), "model_line", "eval_set", "task", "metric", "importance")
+		o := d.object(n, indexPath("learn_from", i), "model_line", "eval_set", "task", "metric", "importance")
 		o.required().text("model_line", &l.ModelLine)
 		o.text("eval_set", &l.EvalSet)
 		o.text("task", &l.Task)
@@ -103,13 +103,13 @@ func ParseCampaign(doc []byte, lookup func(space string) (*loop.Space, error)) (
 	if err != nil {
 		return loop.Campaign{}, err
 	}
-	if made != nil {
+	if makeList != nil {
 		if c.Make = d.readMake(space, root); root.get("samples") == nil {
 			c.Samples = loop.Requested(c.Make)
 		}
 	}
 	for i, n := range root.list("settings_for") {
-		c.SettingsFor = append(c.SettingsFor, d.readSettingsRule(space, n, at("settings_for", i)))
+		c.SettingsFor = append(c.SettingsFor, d.readSettingsRule(space, n, indexPath("settings_for", i)))
 	}
 	c.Hold = root.predicates("hold", space)
 	if root.get("until") != nil {
@@ -140,9 +140,9 @@ func (d *document) findSpace(root object, name string, lookup func(string) (*loo
 		if !ok {
 			return nil, fmt.Errorf("spec: look up space %q: %w", name, err)
 		}
-		at := *fieldErr
-		at.Field = "space"
-		d.add(n, &at)
+		spaceErr := *fieldErr
+		spaceErr.Field = "space"
+		d.add(n, &spaceErr)
 		return nil, nil
 	}
 	if space == nil {
@@ -159,7 +159,7 @@ func (d *document) readMake(space *loop.Space, root object) []loop.Request {
 	}
 	requests := make([]loop.Request, len(items))
 	for i, n := range items {
-		o := d.object(n, at("make", i), "where", "count")
+		o := d.object(n, indexPath("make", i), "where", "count")
 		requests[i].Slice = o.predicates("where", space)
 		o.required().count("count", math.MaxInt64, &requests[i].Count)
 	}
@@ -171,7 +171,7 @@ func (d *document) readSettingsRule(space *loop.Space, n *node, field string) (r
 	o := d.object(n, field, "split", "slice", "settings")
 	o.text("split", &r.Split)
 	r.Slice = o.slice("slice", space)
-	if settings := o.need("settings"); settings != nil {
+	if settings := o.getRequired("settings"); settings != nil {
 		r.Settings = d.readTexts(settings, o.path("settings"), "for example {fidelity: final}", "setting to value", "a value")
 	}
 	return r
@@ -183,7 +183,7 @@ func (d *document) readEvaluation(space *loop.Space, o object, plan *loop.Evalua
 	o.count("mixture", math.MaxInt64, &plan.Mixture)
 	o.count("probe", math.MaxInt64, &plan.Probe)
 	for i, n := range o.list("pinned") {
-		p := d.object(n, at("evaluation.pinned", i), "slice", "count")
+		p := d.object(n, indexPath("evaluation.pinned", i), "slice", "count")
 		pinned := loop.Pinned{Slice: p.required().slice("slice", space)}
 		p.required().count("count", math.MaxInt64, &pinned.Count)
 		plan.Pinned = append(plan.Pinned, pinned)
@@ -207,9 +207,9 @@ func (d *document) readUsagePrices(n *node) *loop.UsagePrices {
 	}
 	prices := loop.UsagePrices{}
 	for i, key := range n.keys {
-		here, price := field+"."+key.text, 0.0
-		d.places[here] = n.items[i]
-		d.readNumber(n.items[i], here, &price)
+		subfield, price := field+"."+key.text, 0.0
+		d.nodeByPath[subfield] = n.items[i]
+		d.readNumber(n.items[i], subfield, &price)
 		prices[key.text] = price
 	}
 	return &prices

@@ -45,26 +45,26 @@ func (d *document) readSets(s *loop.Space, n *node, field string) []loop.LevelSe
 	}
 	sets := make([]loop.LevelSet, 0, len(n.keys))
 	for i, key := range n.keys {
-		here := field + "." + key.text
-		f := d.factor(s, key, here)
+		subfield := field + "." + key.text
+		f := d.factor(s, key, subfield)
 		if f < 0 {
 			continue
 		}
-		named := []*node{n.items[i]}
+		levelNodes := []*node{n.items[i]}
 		if n.items[i].kind == sequence {
-			if named = n.items[i].items; len(named) == 0 {
-				d.reject(n.items[i], here, "name at least one", "no level of factor %q is named", key.text)
+			if levelNodes = n.items[i].items; len(levelNodes) == 0 {
+				d.reject(n.items[i], subfield, "name at least one", "no level of factor %q is named", key.text)
 			}
 		}
 		set := loop.LevelSet{Factor: f}
-		seen := make(map[int]bool, len(named))
-		for _, item := range named {
-			l := d.level(s, f, item, here)
+		seen := make(map[int]bool, len(levelNodes))
+		for _, item := range levelNodes {
+			l := d.level(s, f, item, subfield)
 			if l < 0 {
 				continue
 			}
 			if seen[l] {
-				d.reject(item, here, "name it once", "duplicate level %q", item.text)
+				d.reject(item, subfield, "name it once", "duplicate level %q", item.text)
 				continue
 			}
 			seen[l] = true

@@ -48,22 +48,22 @@ type node struct {
 	keys []*node
 }
 
-// scalar reports whether the node is a string, number or boolean.
-func (n *node) scalar() bool { return n.kind == boolean || n.kind == number || n.kind == text }
+// isScalar reports whether the node is a string, number or boolean.
+func (n *node) isScalar() bool { return n.kind == boolean || n.kind == number || n.kind == text }
 
-var start = &node{line: 1, column: 1}
+var documentStart = &node{line: 1, column: 1}
 
 // parse parses a document into a tree. It rejects input that is too large, not UTF-8 or too deeply nested, or that has
 // several documents or a duplicate key.
 func parse(doc []byte) (*node, error) {
 	if len(doc) > MaxBytes {
-		return nil, errorAt(start, "at most 4 MiB are allowed", "the document has %d bytes", len(doc))
+		return nil, errorAt(documentStart, "at most 4 MiB are allowed", "the document has %d bytes", len(doc))
 	}
 	doc = bytes.TrimPrefix(doc, byteOrderMark)
 	if i := firstInvalid(doc); i >= 0 {
 		return nil, errorAt(position(doc, i), "save it as UTF-8", "the document is not UTF-8")
 	}
-	if i := bytes.IndexFunc(doc, control); i >= 0 {
+	if i := bytes.IndexFunc(doc, isControl); i >= 0 {
 		return nil, errorAt(position(doc, i), "remove it, or write it as an escape in quotes", "there is a control character, %#02x", doc[i])
 	}
 	// A document that starts with { is JSON or flow-style YAML. If it is neither, report the JSON error if its first
@@ -79,8 +79,8 @@ func parse(doc []byte) (*node, error) {
 	return root, err
 }
 
-// control reports whether c is a control character that YAML and JSON allow only as an escape.
-func control(c rune) bool { return c < ' ' && c != '\t' && c != '\n' && c != '\r' || c == 0x7F }
+// isControl reports whether c is a control character that YAML and JSON allow only as an escape.
+func isControl(c rune) bool { return c < ' ' && c != '\t' && c != '\n' && c != '\r' || c == 0x7F }
 
 // firstInvalid returns the offset of the first byte that is not UTF-8, or -1.
 func firstInvalid(doc []byte) int {
@@ -101,8 +101,8 @@ func position(doc []byte, offset int) *node {
 	return &node{line: line + 1, column: utf8.RuneCount(before[bytes.LastIndexByte(before, '\n')+1:]) + 1}
 }
 
-// distinct rejects duplicate keys in a mapping, because it is unclear which value was intended.
-func (r *errorList) distinct(n *node) {
+// rejectDuplicateKeys rejects duplicate keys in a mapping, because it is unclear which value was intended.
+func (r *errorList) rejectDuplicateKeys(n *node) {
 	seen := make(map[string]*node, len(n.keys))
 	for _, k := range n.keys {
 		if first := seen[k.text]; first != nil {

@@ -36,27 +36,27 @@ const maxErrors = 20
 func (e Errors) Error() string { return strings.Join(lists.Map(e, (*Error).Error), "\n") }
 
 // Unwrap returns the errors one by one.
-func (e Errors) Unwrap() []error { return lists.Map(e, func(one *Error) error { return one }) }
+func (e Errors) Unwrap() []error { return lists.Map(e, func(err *Error) error { return err }) }
 
 // errorList collects validation errors while a document is read.
-type errorList struct{ list Errors }
+type errorList struct{ errs Errors }
 
 func (r *errorList) add(n *node, fieldErr *loop.Error) {
 	if !r.full() {
-		r.list = append(r.list, located(n, fieldErr))
+		r.errs = append(r.errs, located(n, fieldErr))
 	}
 }
 
 // full reports whether the list has reached maxErrors. Callers then skip computing suggestions, which would be slow for
 // a million unknown words.
-func (r *errorList) full() bool { return len(r.list) >= maxErrors }
+func (r *errorList) full() bool { return len(r.errs) >= maxErrors }
 
 // located returns an error at a node's position. It truncates the field and problem, because a quoted word may be
 // megabytes long.
 func located(n *node, fieldErr *loop.Error) *Error {
-	cut := *fieldErr
-	cut.Field, cut.Problem = clip(cut.Field, 200), clip(cut.Problem, 400)
-	return &Error{Line: n.line, Column: n.column, Refusal: &cut}
+	clipped := *fieldErr
+	clipped.Field, clipped.Problem = clip(clipped.Field, 200), clip(clipped.Problem, 400)
+	return &Error{Line: n.line, Column: n.column, Refusal: &clipped}
 }
 
 func clip(s string, limit int) string { return humanize.Truncate(s, limit, "…") }
@@ -72,15 +72,15 @@ func errorAt(n *node, remedy, format string, args ...any) error {
 
 // err returns the errors in the order of the document, or nil.
 func (r *errorList) err() error {
-	if len(r.list) == 0 {
+	if len(r.errs) == 0 {
 		return nil
 	}
-	slices.SortStableFunc(r.list, func(a, b *Error) int { return cmp.Or(a.Line-b.Line, a.Column-b.Column) })
-	return r.list
+	slices.SortStableFunc(r.errs, func(a, b *Error) int { return cmp.Or(a.Line-b.Line, a.Column-b.Column) })
+	return r.errs
 }
 
 // withPosition adds the position in the document to a validation error from package loop.
-func withPosition(err error, places map[string]*node, root *node) error {
+func withPosition(err error, nodeByPath map[string]*node, root *node) error {
 	if err == nil {
 		return nil
 	}
@@ -88,22 +88,22 @@ func withPosition(err error, places map[string]*node, root *node) error {
 	if !ok {
 		return err
 	}
-	n := place(places, fieldErr.Field, root)
+	n := nearestNode(nodeByPath, fieldErr.Field, root)
 	return Errors{located(n, fieldErr)}
 }
 
-// place returns the node of a field path or of its nearest existing ancestor, so a missing field is reported where it
+// nearestNode returns the node of a field path or of its nearest existing ancestor, so a missing field is reported where it
 // belongs.
-func place(places map[string]*node, field string, root *node) *node {
+func nearestNode(nodeByPath map[string]*node, field string, root *node) *node {
 	for field != "" {
-		if n := places[field]; n != nil {
+		if n := nodeByPath[field]; n != nil {
 			return n
 		}
-		cut := strings.LastIndexAny(field, ".[")
-		if cut < 0 {
+		end := strings.LastIndexAny(field, ".[")
+		if end < 0 {
 			break
 		}
-		field = field[:cut]
+		field = field[:end]
 	}
 	return root
 }

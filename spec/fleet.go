@@ -63,7 +63,7 @@ type FleetChange struct {
 }
 
 const (
-	maxCards     = 100_000
+	maxGPUs      = 100_000
 	maxPools     = 100
 	maxCampaigns = 10_000
 	// maxFleetSamples is how many samples one campaign of a fleet may request.
@@ -75,50 +75,50 @@ func (f *Fleet) Validate() error {
 	for i := range f.Pools {
 		p := f.Pools[i].Pool
 		if fieldErr, ok := errors.AsType[*loop.Error](p.Validate()); ok {
-			return inside(at("pools", i), fieldErr)
+			return prefixField(indexPath("pools", i), fieldErr)
 		}
 	}
 	for i := range f.Campaigns {
 		c := &f.Campaigns[i]
 		if c.UnitSize < 1 || c.UnitSize > loop.MaxUnit {
-			return &loop.Error{Field: at("campaigns", i) + ".unit_size", Problem: fmt.Sprintf("a unit has 1 to %d samples", loop.MaxUnit)}
+			return &loop.Error{Field: indexPath("campaigns", i) + ".unit_size", Problem: fmt.Sprintf("a unit has 1 to %d samples", loop.MaxUnit)}
 		}
-		if why := f.whyUnrunnable(c.Generator); why != "" {
-			return &loop.Error{Field: at("campaigns", i) + ".generator", Problem: why}
+		if reason := f.whyUnrunnable(c.Generator); reason != "" {
+			return &loop.Error{Field: indexPath("campaigns", i) + ".generator", Problem: reason}
 		}
 	}
 	for i := range f.WhatIf {
 		_, err := f.With(&f.WhatIf[i])
 		if fieldErr, ok := errors.AsType[*loop.Error](err); ok {
-			return inside(at("what_if", i), fieldErr)
+			return prefixField(indexPath("what_if", i), fieldErr)
 		}
 	}
 	return nil
 }
 
-// inside returns a copy of the error with field prepended to its path.
-func inside(field string, fieldErr *loop.Error) error {
-	at := *fieldErr
-	at.Field = field + "." + at.Field
-	return &at
+// prefixField returns a copy of the error with field prepended to its path.
+func prefixField(field string, fieldErr *loop.Error) error {
+	prefixed := *fieldErr
+	prefixed.Field = field + "." + prefixed.Field
+	return &prefixed
 }
 
 // With returns the fleet after a change. The error is a *loop.Error about the field "more".
 func (f *Fleet) With(c *FleetChange) (Fleet, error) {
 	changed := *f
 	changed.Pools, changed.WhatIf = slices.Clone(f.Pools), nil
-	for name, more := range c.More {
+	for name, delta := range c.More {
 		i := slices.IndexFunc(f.Pools, func(p FleetPool) bool { return p.Name == name })
 		if i < 0 {
 			return Fleet{}, &loop.Error{Field: "more", Problem: fmt.Sprintf("there is no pool %q", name), Remedy: Suggest(name, f.poolNames())}
 		}
-		if changed.Pools[i].Count += more; changed.Pools[i].Count < 0 {
-			return Fleet{}, &loop.Error{Field: "more." + name, Problem: fmt.Sprintf("the pool has %d GPUs, so %d cannot be removed", f.Pools[i].Count, -more)}
+		if changed.Pools[i].Count += delta; changed.Pools[i].Count < 0 {
+			return Fleet{}, &loop.Error{Field: "more." + name, Problem: fmt.Sprintf("the pool has %d GPUs, so %d cannot be removed", f.Pools[i].Count, -delta)}
 		}
 	}
 	for i := range f.Campaigns {
-		if why := changed.whyUnrunnable(f.Campaigns[i].Generator); why != "" {
-			return Fleet{}, &loop.Error{Field: "more", Problem: why}
+		if reason := changed.whyUnrunnable(f.Campaigns[i].Generator); reason != "" {
+			return Fleet{}, &loop.Error{Field: "more", Problem: reason}
 		}
 	}
 	return changed, nil
@@ -135,17 +135,17 @@ func (f *Fleet) whyUnrunnable(generator string) string {
 		return fmt.Sprintf("there is no generator %q", generator)
 	}
 	g := &f.Generators[i]
-	why := "no pool has a GPU type that it lists"
+	reason := "no pool has a GPU type that it lists"
 	for j := range f.Pools {
 		switch p := &f.Pools[j]; {
 		case g.Seconds[p.Type] == 0:
 		case g.Memory > p.Memory:
-			why = fmt.Sprintf("its model needs %g GB, more than any suitable GPU has", g.Memory)
+			reason = fmt.Sprintf("its model needs %g GB, more than any suitable GPU has", g.Memory)
 		case p.Count == 0:
-			why = "the suitable pools have no GPUs"
+			reason = "the suitable pools have no GPUs"
 		default:
 			return ""
 		}
 	}
-	return fmt.Sprintf("no pool can run generator %q: %s", generator, why)
+	return fmt.Sprintf("no pool can run generator %q: %s", generator, reason)
 }

@@ -15,59 +15,59 @@ var fleetKeys = []string{"pools", "generators", "campaigns", "gates", "what_if"}
 
 // ParseFleet reads a fleet document.
 func ParseFleet(doc []byte) (Fleet, error) {
-	d, root, err := open(doc, fleetKeys...)
+	d, root, err := openDocument(doc, fleetKeys...)
 	if err != nil {
 		return Fleet{}, err
 	}
 	f := Fleet{Pools: d.readPools(root)}
-	for i, n := range root.required().some("generators", maxPools) {
-		f.Generators = append(f.Generators, d.readFleetGenerator(&f, n, at("generators", i)))
+	for i, n := range root.required().boundedList("generators", maxPools) {
+		f.Generators = append(f.Generators, d.readFleetGenerator(&f, n, indexPath("generators", i)))
 	}
-	for i, n := range root.required().some("campaigns", maxCampaigns) {
-		f.Campaigns = append(f.Campaigns, d.readFleetCampaign(&f, n, at("campaigns", i)))
+	for i, n := range root.required().boundedList("campaigns", maxCampaigns) {
+		f.Campaigns = append(f.Campaigns, d.readFleetCampaign(&f, n, indexPath("campaigns", i)))
 	}
 	gates := root.section("gates", "seconds", "cores", "rejects")
-	gates.within("seconds", 0, 3600, &f.Gates.Seconds)
-	gates.within("rejects", 0, .9, &f.Gates.Rejects)
-	gates.small("cores", &f.Gates.Cores)
-	for i, n := range root.some("what_if", maxPools) {
-		f.WhatIf = append(f.WhatIf, d.readChange(&f, n, at("what_if", i)))
+	gates.numberIn("seconds", 0, 3600, &f.Gates.Seconds)
+	gates.numberIn("rejects", 0, .9, &f.Gates.Rejects)
+	gates.smallCount("cores", &f.Gates.Cores)
+	for i, n := range root.boundedList("what_if", maxPools) {
+		f.WhatIf = append(f.WhatIf, d.readChange(&f, n, indexPath("what_if", i)))
 	}
-	d.distinctNames("pools", f.poolNames())
-	d.distinctNames("generators", lists.Map(f.Generators, func(g FleetGenerator) string { return g.Name }))
-	d.distinctNames("campaigns", lists.Map(f.Campaigns, func(c FleetCampaign) string { return c.Name }))
-	d.distinctNames("what_if", lists.Map(f.WhatIf, func(c FleetChange) string { return c.Name }))
+	d.rejectDuplicateNames("pools", f.poolNames())
+	d.rejectDuplicateNames("generators", lists.Map(f.Generators, func(g FleetGenerator) string { return g.Name }))
+	d.rejectDuplicateNames("campaigns", lists.Map(f.Campaigns, func(c FleetCampaign) string { return c.Name }))
+	d.rejectDuplicateNames("what_if", lists.Map(f.WhatIf, func(c FleetChange) string { return c.Name }))
 	if err := d.err(); err != nil {
 		return Fleet{}, err
 	}
-	return f, withPosition(f.Validate(), d.places, d.root)
+	return f, withPosition(f.Validate(), d.nodeByPath, d.root)
 }
 
 func (d *document) readPools(root object) (pools []FleetPool) {
-	for i, n := range root.required().some("pools", maxPools) {
-		pools = append(pools, d.readPool(n, at("pools", i)))
+	for i, n := range root.required().boundedList("pools", maxPools) {
+		pools = append(pools, d.readPool(n, indexPath("pools", i)))
 	}
 	return pools
 }
 
-// distinctNames rejects duplicate names in a list, and an empty list other than what_if.
-func (d *document) distinctNames(list string, names []string) {
-	if n := d.places[list]; n != nil && n.kind == sequence && len(names) == 0 && list != "what_if" {
+// rejectDuplicateNames rejects duplicate names in a list, and an empty list other than what_if.
+func (d *document) rejectDuplicateNames(list string, names []string) {
+	if n := d.nodeByPath[list]; n != nil && n.kind == sequence && len(names) == 0 && list != "what_if" {
 		d.reject(n, list, "", "there are none")
 	}
 	seen := make(map[string]bool, len(names))
 	for i, name := range names {
 		if name != "" && seen[name] {
-			field := at(list, i) + ".name"
-			d.reject(place(d.places, field, d.root), field, "", "duplicate name %q", name)
+			field := indexPath(list, i) + ".name"
+			d.reject(nearestNode(d.nodeByPath, field, d.root), field, "", "duplicate name %q", name)
 		}
 		seen[name] = true
 	}
 }
 
-// named reads the required name of an entry.
-func (o object) named(to *string) {
-	n := o.need("name")
+// readName reads the required name of an entry.
+func (o object) readName(to *string) {
+	n := o.getRequired("name")
 	if n == nil || !o.readText(n, o.path("name"), to) {
 		return
 	}
@@ -76,10 +76,10 @@ func (o object) named(to *string) {
 	}
 }
 
-// within is like number, and checks that the value is in range.
-func (o object) within(key string, least, most float64, to *float64) {
-	if n := o.get(key); n != nil && o.readNumber(n, o.path(key), to) && !(*to >= least && *to <= most) {
-		o.reject(n, o.path(key), fmt.Sprintf("%g to %g", least, most), "%s is out of bounds", n.text)
+// numberIn is like number, and checks that the value is in range.
+func (o object) numberIn(key string, low, high float64, to *float64) {
+	if n := o.get(key); n != nil && o.readNumber(n, o.path(key), to) && !(*to >= low && *to <= high) {
+		o.reject(n, o.path(key), fmt.Sprintf("%g to %g", low, high), "%s is out of bounds", n.text)
 	}
 }
 
@@ -97,13 +97,13 @@ func (o object) duration(key string, to *time.Duration) {
 
 func (d *document) readPool(n *node, field string) (p FleetPool) {
 	o := d.object(n, field, "name", "type", "count", "memory", "price", "preemptions", "rented")
-	o.named(&p.Name)
+	o.readName(&p.Name)
 	p.Type, p.Memory = p.Name, math.Inf(1)
 	o.text("type", &p.Type)
 	var count uint64
-	o.required().count("count", maxCards, &count)
+	o.required().count("count", maxGPUs, &count)
 	p.Count = int(count)
-	o.within("memory", 1, 1e6, &p.Memory)
+	o.numberIn("memory", 1, 1e6, &p.Memory)
 	o.number("price", &p.Price)
 	o.number("preemptions", &p.Preemptions)
 	o.bool("rented", &p.Rented)
@@ -112,29 +112,29 @@ func (d *document) readPool(n *node, field string) (p FleetPool) {
 
 func (d *document) readFleetGenerator(f *Fleet, n *node, field string) (g FleetGenerator) {
 	o := d.object(n, field, "name", "seconds", "loading", "memory")
-	o.named(&g.Name)
-	o.within("loading", 0, 86400, &g.Loading)
-	o.within("memory", 0, 1e6, &g.Memory)
+	o.readName(&g.Name)
+	o.numberIn("loading", 0, 86400, &g.Loading)
+	o.numberIn("memory", 0, 1e6, &g.Memory)
 	types := make(map[string]bool)
 	for i := range f.Pools {
 		types[f.Pools[i].Type] = true
 	}
 	g.Seconds = make(map[string]float64)
-	each := o.need("seconds")
+	secondsNode := o.getRequired("seconds")
 	switch {
-	case each == nil:
-	case each.kind != mapping:
-		all := 0.0
-		o.positive("seconds", "for example 0.8, or {H100: 0.8, L40S: 1.7}", &all)
+	case secondsNode == nil:
+	case secondsNode.kind != mapping:
+		forAllTypes := 0.0
+		o.positive("seconds", "for example 0.8, or {H100: 0.8, L40S: 1.7}", &forAllTypes)
 		for t := range types {
-			g.Seconds[t] = all
+			g.Seconds[t] = forAllTypes
 		}
 	default:
-		by := d.object(each, o.path("seconds"), slices.Sorted(maps.Keys(types))...)
-		for _, k := range each.keys {
-			var takes float64
-			by.positive(k.text, "leave the type out if it cannot run the generator", &takes)
-			g.Seconds[k.text] = takes
+		byType := d.object(secondsNode, o.path("seconds"), slices.Sorted(maps.Keys(types))...)
+		for _, k := range secondsNode.keys {
+			var seconds float64
+			byType.positive(k.text, "leave the type out if it cannot run the generator", &seconds)
+			g.Seconds[k.text] = seconds
 		}
 	}
 	return g
@@ -142,17 +142,17 @@ func (d *document) readFleetGenerator(f *Fleet, n *node, field string) (g FleetG
 
 func (d *document) readFleetCampaign(f *Fleet, n *node, field string) (c FleetCampaign) {
 	o := d.object(n, field, "name", "generator", "samples", "unit_size", "priority", "starts", "deadline")
-	o.named(&c.Name)
-	if g := o.need("generator"); g != nil && d.readText(g, o.path("generator"), &c.Generator) {
+	o.readName(&c.Name)
+	if g := o.getRequired("generator"); g != nil && d.readText(g, o.path("generator"), &c.Generator) {
 		if known := lists.Map(f.Generators, func(g FleetGenerator) string { return g.Name }); !slices.Contains(known, c.Generator) {
 			d.reject(g, o.path("generator"), Suggest(c.Generator, known), "there is no generator %q", c.Generator)
 		}
 	}
-	if s := o.need("samples"); s != nil && o.count("samples", maxFleetSamples, &c.Samples) && c.Samples == 0 {
+	if s := o.getRequired("samples"); s != nil && o.count("samples", maxFleetSamples, &c.Samples) && c.Samples == 0 {
 		d.reject(s, o.path("samples"), "", "a campaign needs at least one sample")
 	}
 	c.UnitSize = loop.DefaultUnitSize
-	o.small("unit_size", &c.UnitSize)
+	o.smallCount("unit_size", &c.UnitSize)
 	o.parse("priority", func(text string) (err error) { c.Priority, err = loop.ParsePriority(text); return err })
 	o.duration("starts", &c.Starts)
 	o.duration("deadline", &c.Deadline)
@@ -162,14 +162,14 @@ func (d *document) readFleetCampaign(f *Fleet, n *node, field string) (c FleetCa
 func (d *document) readChange(f *Fleet, n *node, field string) (c FleetChange) {
 	o := d.object(n, field, "name", "more")
 	o.required().text("name", &c.Name)
-	by := o.required().section("more", f.poolNames()...)
-	c.More = make(map[string]int, len(by.node.keys))
-	for _, k := range by.node.keys {
-		var cards float64
-		if by.number(k.text, &cards); cards != math.Trunc(cards) || math.Abs(cards) > maxCards {
-			d.reject(k, by.path(k.text), "for example 200, or -50 for fewer", "%v is not a number of GPUs", cards)
+	byPool := o.required().section("more", f.poolNames()...)
+	c.More = make(map[string]int, len(byPool.node.keys))
+	for _, k := range byPool.node.keys {
+		var gpus float64
+		if byPool.number(k.text, &gpus); gpus != math.Trunc(gpus) || math.Abs(gpus) > maxGPUs {
+			d.reject(k, byPool.path(k.text), "for example 200, or -50 for fewer", "%v is not a number of GPUs", gpus)
 		}
-		c.More[k.text] = int(cards)
+		c.More[k.text] = int(gpus)
 	}
 	return c
 }

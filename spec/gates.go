@@ -24,38 +24,38 @@ func ParseGates(list string) (names []string, setups loop.GateSetups, err error)
 	if !strings.HasPrefix(list, "[") {
 		list = "[" + list + "]"
 	}
-	d, root, err := open([]byte("gates: "+list), "gates")
+	d, root, err := openDocument([]byte("gates: "+list), "gates")
 	if err == nil {
-		var read []string
-		read, setups = d.readGates(root)
-		names, err = append(names, read...), d.err()
+		var parsed []string
+		parsed, setups = d.readGates(root)
+		names, err = append(names, parsed...), d.err()
 	}
 	// The position would refer to the document built here.
-	if refused, ok := errors.AsType[*loop.Error](err); ok {
-		if refused.Field == "" {
-			refused.Field, refused.Remedy = "gates", gateForm
+	if fieldErr, ok := errors.AsType[*loop.Error](err); ok {
+		if fieldErr.Field == "" {
+			fieldErr.Field, fieldErr.Remedy = "gates", gateSyntax
 		}
-		return nil, nil, refused
+		return nil, nil, fieldErr
 	}
 	return names, setups, err
 }
 
-const gateForm = "write NAME, or {NAME: {PARAMETER: VALUE, ...}}"
+const gateSyntax = "write NAME, or {NAME: {PARAMETER: VALUE, ...}}"
 
 // readGates reads the key gates. An entry is a name, or a mapping from one name to its parameters.
 func (d *document) readGates(root object) (names []string, setups loop.GateSetups) {
 	for i, n := range root.list("gates") {
-		field, name := at("gates", i), ""
+		field, name := indexPath("gates", i), ""
 		switch {
 		case n.kind != mapping:
 			d.readText(n, field, &name)
 		case len(n.keys) != 1:
-			d.reject(n, field, gateForm, "an entry names one gate, but this one has %d keys", len(n.keys))
+			d.reject(n, field, gateSyntax, "an entry names one gate, but this one has %d keys", len(n.keys))
 		default:
 			name, n = n.keys[0].text, n.items[0]
 			field += "." + name
-			if d.places[field] = n; n.kind != mapping && n.kind != null {
-				d.reject(n, field, gateForm, "a mapping of parameters is expected, not %s", describe(n))
+			if d.nodeByPath[field] = n; n.kind != mapping && n.kind != null {
+				d.reject(n, field, gateSyntax, "a mapping of parameters is expected, not %s", describe(n))
 				break
 			}
 			values, _ := d.readValue(n, field).(map[string]any)
@@ -88,7 +88,7 @@ func (d *document) readValue(n *node, field string) any {
 	case text:
 		return n.text
 	case sequence:
-		return lists.Tabulate(len(n.items), func(i int) any { return d.readValue(n.items[i], at(field, i)) })
+		return lists.Tabulate(len(n.items), func(i int) any { return d.readValue(n.items[i], indexPath(field, i)) })
 	case mapping:
 		values := make(map[string]any, len(n.keys))
 		for i, key := range n.keys {

@@ -17,7 +17,7 @@ func (d *document) readGiven(s *loop.Space, i int, n *node) {
 	if n.kind != mapping || len(f.Levels) == 0 {
 		return
 	}
-	o := object{document: d, node: n, field: at("factors", i)}
+	o := object{document: d, node: n, field: indexPath("factors", i)}
 	n = o.get("given")
 	if n == nil {
 		return
@@ -43,26 +43,26 @@ func (d *document) readGiven(s *loop.Space, i int, n *node) {
 		d.reject(table, field, "a mapping from each level to shares", "the levels of factor %q are expected, not %s", parent.Name, table.kind)
 		return
 	}
-	d.places[field], d.places[field+".of"] = n, table
+	d.nodeByPath[field], d.nodeByPath[field+".of"] = n, table
 	rows := rowSet{given: g}
 	g.Of = slices.Repeat([]int{loop.None}, len(parent.Levels))
 	for r, key := range table.keys {
-		here := field + "." + key.text
-		l := d.level(s, g.Factor, key, here)
+		subfield := field + "." + key.text
+		l := d.level(s, g.Factor, key, subfield)
 		if l < 0 {
 			continue
 		}
 		if f.When != nil && f.When.Factor == g.Factor && !f.When.Contains(l) {
-			d.reject(key, here, "remove it", "factor %q is absent where %s is %s", f.Name, parent.Name, key.text)
+			d.reject(key, subfield, "remove it", "factor %q is absent where %s is %s", f.Name, parent.Name, key.text)
 			continue
 		}
-		if row := d.readRow(s, i, table.items[r], here); row != nil {
+		if row := d.readRow(s, i, table.items[r], subfield); row != nil {
 			g.Of[l] = rows.add(row)
-			d.places[at(field+".of", l)] = table.items[r]
+			d.nodeByPath[indexPath(field+".of", l)] = table.items[r]
 		}
 	}
 	for l, r := range g.Of {
-		if r != loop.None || d.full() || len(d.list) > 0 || f.When != nil && f.When.Factor == g.Factor && !f.When.Contains(l) {
+		if r != loop.None || d.full() || len(d.errs) > 0 || f.When != nil && f.When.Factor == g.Factor && !f.When.Contains(l) {
 			continue
 		}
 		d.reject(table, field, "every level needs its shares", "no shares are given for factor %q where %s is %s", f.Name, parent.Name, parent.Levels[l].Name)
@@ -75,8 +75,8 @@ func (d *document) readGiven(s *loop.Space, i int, n *node) {
 func (d *document) requireNoShares(s *loop.Space, i int, field string) bool {
 	f := &s.Factors[i]
 	for l := range f.Levels {
-		if share := d.places[at(at("factors", i)+".levels", l)+".target"]; share != nil {
-			d.reject(share, at(at("factors", i)+".levels", l)+".target", "list only its level names: levels: [a, b]",
+		if share := d.nodeByPath[indexPath(indexPath("factors", i)+".levels", l)+".target"]; share != nil {
+			d.reject(share, indexPath(indexPath("factors", i)+".levels", l)+".target", "list only its level names: levels: [a, b]",
 				"factor %q has its shares in %s already", f.Name, field)
 			return false
 		}
@@ -105,30 +105,30 @@ func (d *document) readRow(s *loop.Space, i int, n *node, field string) []float6
 			return nil
 		}
 		for l, item := range n.items {
-			d.readShare(item, at(field, l), &row[l])
+			d.readShare(item, indexPath(field, l), &row[l])
 		}
 	default:
 		d.reject(n, field, "a mapping from level to share, or a list of shares", "the shares of factor %q are expected, not %s", f.Name, n.kind)
 		return nil
 	}
-	if !d.sums(n, field, row) {
+	if !d.checkSum(n, field, row) {
 		return nil
 	}
 	return row
 }
 
-// sums checks that shares sum to 1, unless an error has already been recorded.
-func (d *document) sums(n *node, field string, shares []float64) bool {
-	if sum := lists.Sum(shares); math.Abs(sum-1) > 1e-6 && len(d.list) == 0 {
+// checkSum checks that shares sum to 1, unless an error has already been recorded.
+func (d *document) checkSum(n *node, field string, shares []float64) bool {
+	if sum := lists.Sum(shares); math.Abs(sum-1) > 1e-6 && len(d.errs) == 0 {
 		d.reject(n, field, "they must sum to 1", "the shares sum to %s", strconv.FormatFloat(sum, 'g', 8, 64))
 	}
-	return len(d.list) == 0
+	return len(d.errs) == 0
 }
 
 // rowSet deduplicates rows of shares.
 type rowSet struct {
-	given *loop.Given
-	known map[string]int
+	given   *loop.Given
+	indexOf map[string]int
 }
 
 func (r *rowSet) add(row []float64) int {
@@ -136,13 +136,13 @@ func (r *rowSet) add(row []float64) int {
 	for _, share := range row {
 		key = binary.BigEndian.AppendUint64(key, math.Float64bits(share))
 	}
-	i, ok := r.known[string(key)]
+	i, ok := r.indexOf[string(key)]
 	if !ok {
-		if r.known == nil {
-			r.known = make(map[string]int)
+		if r.indexOf == nil {
+			r.indexOf = make(map[string]int)
 		}
 		i = len(r.given.Rows)
-		r.known[string(key)] = i
+		r.indexOf[string(key)] = i
 		r.given.Rows = append(r.given.Rows, row)
 	}
 	return i
@@ -160,8 +160,8 @@ func (d *document) readTarget(s *loop.Space, n *node) {
 	case mixture != nil && joint != nil:
 		d.reject(joint, "target.joint", "give one of them", "the target is a mixture already")
 	case mixture != nil:
-		d.places["classes"] = mixture
-		classes := o.some("mixture", loop.MaxClasses)
+		d.nodeByPath["classes"] = mixture
+		classes := o.boundedList("mixture", loop.MaxClasses)
 		if mixture.kind == sequence && len(classes) == 0 {
 			d.reject(mixture, "target.mixture", "name at least one, or leave target out", "there are no classes")
 		}
@@ -178,14 +178,14 @@ func (d *document) readTarget(s *loop.Space, n *node) {
 func (d *document) readMixture(s *loop.Space, classes []*node) {
 	rows := make(map[int]*rowSet)
 	for k, n := range classes {
-		o := d.object(n, at("target.mixture", k), "share", "levels")
+		o := d.object(n, indexPath("target.mixture", k), "share", "levels")
 		share := 0.0
-		if n := o.need("share"); n != nil {
-			d.places[at("classes", k)] = n
+		if n := o.getRequired("share"); n != nil {
+			d.nodeByPath[indexPath("classes", k)] = n
 			d.readShare(n, o.path("share"), &share)
 		}
 		s.Classes = append(s.Classes, share)
-		levels := o.need("levels")
+		levels := o.getRequired("levels")
 		if levels == nil {
 			continue
 		}
@@ -194,36 +194,36 @@ func (d *document) readMixture(s *loop.Space, classes []*node) {
 			continue
 		}
 		for j, key := range levels.keys {
-			here := o.path("levels") + "." + key.text
-			f := d.factor(s, key, here)
+			subfield := o.path("levels") + "." + key.text
+			f := d.factor(s, key, subfield)
 			if f < 0 {
 				continue
 			}
 			if k == 0 {
-				rows[f] = d.hide(s, f, key)
+				rows[f] = d.dependOnClass(s, f, key)
 			}
 			if rows[f] == nil {
-				if len(d.list) == 0 {
-					d.reject(key, here, "list the same factors in every class", "the first class does not list factor %q", key.text)
+				if len(d.errs) == 0 {
+					d.reject(key, subfield, "list the same factors in every class", "the first class does not list factor %q", key.text)
 				}
 				continue
 			}
-			if row := d.readRow(s, f, levels.items[j], here); row != nil {
+			if row := d.readRow(s, f, levels.items[j], subfield); row != nil {
 				g := rows[f].given
 				g.Of = append(g.Of, rows[f].add(row))
 			}
 		}
 		for f := range s.Factors {
-			if r := rows[f]; r != nil && len(r.given.Of) <= k && len(d.list) == 0 {
+			if r := rows[f]; r != nil && len(r.given.Of) <= k && len(d.errs) == 0 {
 				d.reject(levels, o.path("levels"), "list the same factors in every class", "factor %q is missing here, but other classes list it", s.Factors[f].Name)
 			}
 		}
 	}
 }
 
-// hide makes a factor depend on the mixture's latent class (loop.Hidden).
-func (d *document) hide(s *loop.Space, f int, key *node) *rowSet {
-	field := at("factors", f) + ".given"
+// dependOnClass makes a factor depend on the mixture's latent class (loop.Hidden).
+func (d *document) dependOnClass(s *loop.Space, f int, key *node) *rowSet {
+	field := indexPath("factors", f) + ".given"
 	if s.Factors[f].Given != nil {
 		d.reject(key, "target", "remove the one or the other", "factor %q already depends on another factor", key.text)
 		return nil
@@ -231,7 +231,7 @@ func (d *document) hide(s *loop.Space, f int, key *node) *rowSet {
 	if !d.requireNoShares(s, f, "the target") {
 		return nil
 	}
-	d.places[field] = key
+	d.nodeByPath[field] = key
 	s.Factors[f].Given = &loop.Given{Factor: loop.Hidden}
 	return &rowSet{given: s.Factors[f].Given}
 }
@@ -240,16 +240,16 @@ func (d *document) hide(s *loop.Space, f int, key *node) *rowSet {
 // names, and the share of that combination.
 func (d *document) readJoint(s *loop.Space, n *node) {
 	o := d.object(n, "target.joint", "factors", "rows")
-	o.need("factors")
-	o.need("rows")
+	o.getRequired("factors")
+	o.getRequired("rows")
 	var factors []int
 	var rows []*rowSet
-	for i, key := range o.some("factors", loop.MaxFactors) {
-		f := d.factor(s, key, at(o.path("factors"), i))
+	for i, key := range o.boundedList("factors", loop.MaxFactors) {
+		f := d.factor(s, key, indexPath(o.path("factors"), i))
 		if f < 0 {
 			return
 		}
-		r := d.hide(s, f, key)
+		r := d.dependOnClass(s, f, key)
 		if r == nil {
 			return
 		}
@@ -258,18 +258,18 @@ func (d *document) readJoint(s *loop.Space, n *node) {
 	if list := o.get("factors"); list != nil && list.kind == sequence && len(factors) == 0 {
 		d.reject(list, o.path("factors"), "list the correlated factors", "the table has no factors")
 	}
-	d.places["classes"] = o.node
+	d.nodeByPath["classes"] = o.node
 	seen := make(map[string]bool)
-	for k, n := range o.some("rows", loop.MaxClasses) {
-		field := at(o.path("rows"), k)
-		d.places[at("classes", k)] = n
+	for k, n := range o.boundedList("rows", loop.MaxClasses) {
+		field := indexPath(o.path("rows"), k)
+		d.nodeByPath[indexPath("classes", k)] = n
 		if n.kind != sequence || len(n.items) != len(factors)+1 {
 			d.reject(n, field, "the levels in the order of factors, then their share", "a list of %d levels and a share is expected", len(factors))
 			continue
 		}
 		cell := make([]byte, 0, 2*len(factors))
 		for j, f := range factors {
-			l := d.level(s, f, n.items[j], at(field, j))
+			l := d.level(s, f, n.items[j], indexPath(field, j))
 			if l < 0 {
 				continue
 			}
@@ -279,14 +279,14 @@ func (d *document) readJoint(s *loop.Space, n *node) {
 			cell = binary.BigEndian.AppendUint16(cell, uint16(l))
 		}
 		share := 0.0
-		d.readShare(n.items[len(factors)], at(field, len(factors)), &share)
+		d.readShare(n.items[len(factors)], indexPath(field, len(factors)), &share)
 		s.Classes = append(s.Classes, share)
-		if seen[string(cell)] && len(d.list) == 0 {
+		if seen[string(cell)] && len(d.errs) == 0 {
 			d.reject(n, field, "give each once", "this combination has a row already")
 		}
 		seen[string(cell)] = true
 	}
 	if rows := o.get("rows"); rows != nil && rows.kind == sequence {
-		d.sums(rows, o.path("rows"), s.Classes)
+		d.checkSum(rows, o.path("rows"), s.Classes)
 	}
 }

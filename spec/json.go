@@ -21,15 +21,15 @@ func parseJSON(doc []byte) (*node, error) {
 	r := &jsonReader{doc: doc, decoder: json.NewDecoder(bytes.NewReader(doc)), line: 1, column: 1}
 	var raw json.RawMessage
 	if err := json.Unmarshal(doc, &raw); err != nil {
-		at := len(doc)
+		offset := len(doc)
 		if syntax, ok := errors.AsType[*json.SyntaxError](err); ok && int(syntax.Offset) < len(doc) {
-			at = max(int(syntax.Offset)-1, 0) // Offset includes the offending byte
+			offset = max(int(syntax.Offset)-1, 0) // Offset includes the offending byte
 		}
-		return nil, errorAt(position(doc, at), "", "this is not JSON: %s", err)
+		return nil, errorAt(position(doc, offset), "", "this is not JSON: %s", err)
 	}
 	r.decoder.UseNumber()
 	root, err := r.value(0)
-	if err != nil && r.list == nil {
+	if err != nil && r.errs == nil {
 		r.reject(position(doc, int(r.decoder.InputOffset())), "", "", "this is not JSON: %s", err)
 	}
 	if err := r.err(); err != nil {
@@ -38,8 +38,8 @@ func parseJSON(doc []byte) (*node, error) {
 	return root, nil
 }
 
-// move advances to the start of the next token.
-func (r *jsonReader) move() {
+// skipToToken advances to the start of the next token.
+func (r *jsonReader) skipToToken() {
 	end := int(r.decoder.InputOffset())
 	for r.offset < end {
 		r.step()
@@ -58,13 +58,13 @@ func (r *jsonReader) step() {
 	}
 }
 
-func (r *jsonReader) here() *node { return &node{line: r.line, column: r.column} }
+func (r *jsonReader) position() *node { return &node{line: r.line, column: r.column} }
 
 var errTooDeep = errors.New("too deep")
 
 func (r *jsonReader) value(depth int) (*node, error) {
-	r.move()
-	n := r.here()
+	r.skipToToken()
+	n := r.position()
 	token, err := r.decoder.Token()
 	if err != nil {
 		return nil, err
@@ -89,8 +89,8 @@ func (r *jsonReader) value(depth int) (*node, error) {
 		}
 		for r.decoder.More() {
 			if n.kind == mapping {
-				r.move()
-				key := r.here()
+				r.skipToToken()
+				key := r.position()
 				name, err := r.decoder.Token()
 				if err != nil {
 					return nil, err
@@ -109,7 +109,7 @@ func (r *jsonReader) value(depth int) (*node, error) {
 			return nil, err
 		}
 		if n.kind == mapping {
-			r.distinct(n)
+			r.rejectDuplicateKeys(n)
 		}
 	}
 	return n, nil

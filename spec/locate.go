@@ -6,26 +6,26 @@ func Locate(doc []byte, err error) error {
 	if err == nil {
 		return nil
 	}
-	root, broken := parse(doc)
-	if broken != nil {
+	root, parseErr := parse(doc)
+	if parseErr != nil {
 		return err
 	}
-	places := make(map[string]*node)
-	recordPlaces(places, root, "")
-	return withPosition(err, places, root)
+	nodeByPath := make(map[string]*node)
+	indexNodes(nodeByPath, root, "")
+	return withPosition(err, nodeByPath, root)
 }
 
-// recordPlaces records every descendant of a node under its field path.
-func recordPlaces(places map[string]*node, n *node, path string) {
+// indexNodes records every descendant of a node under its field path.
+func indexNodes(nodeByPath map[string]*node, n *node, path string) {
 	for i, item := range n.items {
-		below := at(path, i)
+		childPath := indexPath(path, i)
 		if n.kind == mapping {
-			below = n.keys[i].text
+			childPath = n.keys[i].text
 			if path != "" {
-				below = path + "." + below
+				childPath = path + "." + childPath
 			}
 		}
-		places[below] = item
-		recordPlaces(places, item, below)
+		nodeByPath[childPath] = item
+		indexNodes(nodeByPath, item, childPath)
 	}
 }

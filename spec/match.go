@@ -34,8 +34,8 @@ func Fold(word string) string {
 	return strings.ToLower(strings.TrimSuffix(word, "."))
 }
 
-// letters returns a word's letters and digits in lower case, without accents: "Größe (m²)" becomes grossem2.
-func letters(word string) string {
+// matchKey returns a word's letters and digits in lower case, without accents: "Größe (m²)" becomes grossem2.
+func matchKey(word string) string {
 	return strings.Map(func(r rune) rune {
 		if unicode.In(r, unicode.L, unicode.N, unicode.M) {
 			return r
@@ -61,9 +61,9 @@ func Alike(name string, names []string) int {
 	if i := slices.Index(names, name); i >= 0 {
 		return i
 	}
-	said, found := letters(name), -1
+	key, found := matchKey(name), -1
 	for i, n := range names {
-		if said == "" || letters(n) != said {
+		if key == "" || matchKey(n) != key {
 			continue
 		}
 		if found >= 0 {
@@ -92,15 +92,15 @@ func LevelNames(factor *loop.Factor) []string {
 func LevelOf(text string, names []string) (name string, ok bool) {
 	i := slices.Index(names, text)
 	if i < 0 {
-		alike := func(n string) bool { return Fold(n) == Fold(text) }
-		if i = slices.IndexFunc(names, alike); i >= 0 && slices.ContainsFunc(names[i+1:], alike) {
+		equalFolded := func(n string) bool { return Fold(n) == Fold(text) }
+		if i = slices.IndexFunc(names, equalFolded); i >= 0 && slices.ContainsFunc(names[i+1:], equalFolded) {
 			return "", false // ambiguous, like "mw" for the levels mW and MW
 		}
 	}
 	if yes, ok := Truth(text); ok && i < 0 {
 		i = slices.IndexFunc(names, func(n string) bool {
-			also, ok := Truth(n)
-			return ok && also == yes
+			value, ok := Truth(n)
+			return ok && value == yes
 		})
 	}
 	if i < 0 {

@@ -14,19 +14,19 @@ import (
 // document is the state of parsing one document: its tree, its errors, and the node of each field path.
 type document struct {
 	errorList
-	root   *node
-	places map[string]*node
+	root       *node
+	nodeByPath map[string]*node
 	// levels indexes each factor's levels by name. It is built lazily.
 	levels map[int]map[string]int
 }
 
-// open parses a document whose root is a mapping with the known keys.
-func open(doc []byte, known ...string) (*document, object, error) {
+// openDocument parses a document whose root is a mapping with the known keys.
+func openDocument(doc []byte, known ...string) (*document, object, error) {
 	n, err := parse(doc)
 	if err != nil {
 		return nil, object{}, err
 	}
-	d := &document{root: n, places: make(map[string]*node)}
+	d := &document{root: n, nodeByPath: make(map[string]*node)}
 	root := d.object(n, "", known...)
 	if !root.present() {
 		err = d.err()
@@ -46,7 +46,7 @@ type object struct {
 // object checks that n is a mapping with only known keys. If n is not a mapping, that is the only error: the object
 // has no keys, and misses none.
 func (d *document) object(n *node, field string, known ...string) object {
-	d.places[field] = n
+	d.nodeByPath[field] = n
 	o := object{document: d, node: n, field: field}
 	if n.kind != mapping {
 		d.reject(n, field, "known keys are "+strings.Join(known, ", "), "a mapping is expected, not %s", n.kind)
@@ -76,7 +76,7 @@ func (o object) section(key string, known ...string) object {
 // present reports whether the document has a mapping for the object.
 func (o object) present() bool { return o.node.kind == mapping }
 
-// required returns a copy of the object that reports the keys that it is asked for and lacks.
+// required returns a copy of the object whose accessors record an error if their key is missing.
 func (o object) required() object {
 	o.mandatory = true
 	return o
@@ -89,21 +89,21 @@ func (o object) path(key string) string {
 	return o.field + "." + key
 }
 
-func at(field string, i int) string { return field + "[" + strconv.Itoa(i) + "]" }
+func indexPath(field string, i int) string { return field + "[" + strconv.Itoa(i) + "]" }
 
 // get returns the value of a key, or nil, and records its position.
 func (o object) get(key string) *node {
 	n := child(o.node, key)
 	if n != nil {
-		o.places[o.path(key)] = n
+		o.nodeByPath[o.path(key)] = n
 	} else if o.mandatory && o.present() {
 		o.reject(o.node, o.path(key), "", "%q is missing", key)
 	}
 	return n
 }
 
-// need is like get, for a required key.
-func (o object) need(key string) *node { return o.required().get(key) }
+// getRequired is like get, for a required key.
+func (o object) getRequired(key string) *node { return o.required().get(key) }
 
 // text sets *to if the key is there.
 func (o object) text(key string, to *string) {
@@ -115,14 +115,14 @@ func (o object) text(key string, to *string) {
 // parse passes the key's string value, if present, to read, and records read's error at the value's position.
 func (o object) parse(key string, read func(string) error) {
 	n := o.get(key)
-	var typed string
-	if n == nil || !o.readText(n, o.path(key), &typed) {
+	var value string
+	if n == nil || !o.readText(n, o.path(key), &value) {
 		return
 	}
-	if fieldErr, ok := errors.AsType[*loop.Error](read(typed)); ok {
-		at := *fieldErr
-		at.Field = o.path(key)
-		o.add(n, &at)
+	if fieldErr, ok := errors.AsType[*loop.Error](read(value)); ok {
+		positioned := *fieldErr
+		positioned.Field = o.path(key)
+		o.add(n, &positioned)
 	}
 }
 
@@ -131,7 +131,7 @@ func (d *document) readText(n *node, field string, to *string) bool {
 	case n.kind == text:
 		*to = n.text
 		return true
-	case n.scalar():
+	case n.isScalar():
 		d.reject(n, field, "put it in quotes", "text is expected, not %s", n.kind)
 	default:
 		d.reject(n, field, "", "text is expected, not %s", n.kind)
@@ -156,8 +156,8 @@ func (o object) positive(key, remedy string, to *float64) {
 func (d *document) readNumber(n *node, field string, to *float64) bool {
 	if n.kind != number {
 		remedy := ""
-		if part, percent := strings.CutSuffix(n.text, "%"); n.kind == text && percent {
-			if v, err := strconv.ParseFloat(strings.TrimSpace(part), 64); err == nil && !math.IsInf(v, 0) && !math.IsNaN(v) {
+		if digits, percent := strings.CutSuffix(n.text, "%"); n.kind == text && percent {
+			if v, err := strconv.ParseFloat(strings.TrimSpace(digits), 64); err == nil && !math.IsInf(v, 0) && !math.IsNaN(v) {
 				remedy = "write " + strconv.FormatFloat(v/100, 'g', 6, 64)
 			}
 		}
@@ -219,8 +219,8 @@ func (o object) count(key string, limit uint64, to *uint64) bool {
 	return true
 }
 
-// small is like count, for an int.
-func (o object) small(key string, to *int) {
+// smallCount is like count, for an int.
+func (o object) smallCount(key string, to *int) {
 	var v uint64
 	if o.count(key, math.MaxInt32, &v) {
 		*to = int(v)
@@ -238,23 +238,23 @@ func (o object) list(key string) []*node {
 		return nil
 	}
 	for i, item := range n.items {
-		o.places[at(o.path(key), i)] = item
+		o.nodeByPath[indexPath(o.path(key), i)] = item
 	}
 	return n.items
 }
 
-// some is like list, but records an error and truncates the list if it has more than most entries.
-func (o object) some(key string, most int) []*node {
+// boundedList is like list, but records an error and truncates the list if it has more than limit entries.
+func (o object) boundedList(key string, limit int) []*node {
 	items := o.list(key)
-	if len(items) > most {
-		o.reject(items[most], o.path(key), "", "more than %d %s", most, key)
-		items = items[:most]
+	if len(items) > limit {
+		o.reject(items[limit], o.path(key), "", "more than %d %s", limit, key)
+		items = items[:limit]
 	}
 	return items
 }
 
 // choose sets *to if the key is there and names one of the values.
-func choose[T ~string](o object, key, what string, to *T, values ...T) {
+func choose[T ~string](o object, key, noun string, to *T, values ...T) {
 	n := o.get(key)
 	var name string
 	if n == nil || !o.readText(n, o.path(key), &name) {
@@ -262,7 +262,7 @@ func choose[T ~string](o object, key, what string, to *T, values ...T) {
 	}
 	*to = T(name)
 	if !slices.Contains(values, *to) {
-		o.reject(n, o.path(key), Suggest(name, lists.Map(values, func(v T) string { return string(v) })), "%q is not %s", name, what)
+		o.reject(n, o.path(key), Suggest(name, lists.Map(values, func(v T) string { return string(v) })), "%q is not %s", name, noun)
 	}
 }
 
@@ -279,7 +279,7 @@ func (d *document) validated(validate func() error) error {
 	if err := d.err(); err != nil {
 		return err
 	}
-	return withPosition(validate(), d.places, d.root)
+	return withPosition(validate(), d.nodeByPath, d.root)
 }
 
 // factor finds a factor by the key that names it.
@@ -305,7 +305,7 @@ func (d *document) level(space *loop.Space, factor int, n *node, field string) i
 		}
 		d.levels[factor] = index
 	}
-	return d.find(f, n, field, func(name string) int {
+	return d.findLevel(f, n, field, func(name string) int {
 		if l, ok := d.levels[factor][name]; ok {
 			return l
 		}
@@ -315,15 +315,15 @@ func (d *document) level(space *loop.Space, factor int, n *node, field string) i
 
 // levelOf is like level, for a factor that is still being read.
 func (d *document) levelOf(f *loop.Factor, n *node, field string) int {
-	return d.find(f, n, field, f.Level)
+	return d.findLevel(f, n, field, f.Level)
 }
 
-func (d *document) find(f *loop.Factor, n *node, field string, by func(name string) int) int {
-	if !n.scalar() {
+func (d *document) findLevel(f *loop.Factor, n *node, field string, lookup func(name string) int) int {
+	if !n.isScalar() {
 		d.reject(n, field, "", "the name of a level is expected, not %s", n.kind)
 		return -1
 	}
-	l := by(n.text)
+	l := lookup(n.text)
 	if l < 0 && len(f.Levels) > 0 && !d.full() { // a factor without levels already has an error
 		d.reject(n, field, Suggest(n.text, levelNames(f)), "factor %q has no level %q", f.Name, n.text)
 	}

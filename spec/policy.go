@@ -4,7 +4,7 @@ import "hone/loop"
 
 // ParsePolicy parses a policy document. Omitted settings keep their values from loop.DefaultPolicy.
 func ParsePolicy(doc []byte) (loop.Policy, error) {
-	d, root, err := open(doc, "name", "owner", "strategy", "floor", "minimum_rows", "memory", "window",
+	d, root, err := openDocument(doc, "name", "owner", "strategy", "floor", "minimum_rows", "memory", "window",
 		"search", "shares", "damping", "value", "probes", "curriculum", "coverage", "sign_off", "pins", "bans")
 	if err != nil {
 		return loop.Policy{}, err
@@ -14,18 +14,18 @@ func ParsePolicy(doc []byte) (loop.Policy, error) {
 	root.text("owner", &p.Owner)
 	root.text("strategy", &p.Strategy)
 	root.number("floor", &p.Floor)
-	root.small("minimum_rows", &p.MinimumRows)
+	root.smallCount("minimum_rows", &p.MinimumRows)
 	root.number("memory", &p.Memory)
-	root.small("window", &p.Window)
+	root.smallCount("window", &p.Window)
 
 	search := root.section("search", "order", "false_discovery", "minimum_support", "minimum_z", "descent", "slices", "runs")
-	search.small("order", &p.Search.Order)
+	search.smallCount("order", &p.Search.Order)
 	search.number("false_discovery", &p.Search.FalseDiscovery)
 	search.number("minimum_support", &p.Search.MinimumSupport)
 	search.number("minimum_z", &p.Search.MinimumZ)
 	search.number("descent", &p.Search.Descent)
-	search.small("slices", &p.Search.Slices)
-	search.small("runs", &p.Search.Runs)
+	search.smallCount("slices", &p.Search.Slices)
+	search.smallCount("runs", &p.Search.Runs)
 
 	shares := root.section("shares", "boosted", "cap", "base", "prevalence", "smallest", "trust_region")
 	shares.number("boosted", &p.Shares.Boosted)
@@ -42,40 +42,40 @@ func ParsePolicy(doc []byte) (loop.Policy, error) {
 	damping.number("errors", &p.Damping.Errors)
 	damping.number("least", &p.Damping.Least)
 	damping.number("quarantine", &p.Damping.Quarantine)
-	damping.small("reopen", &p.Damping.Reopen)
+	damping.smallCount("reopen", &p.Damping.Reopen)
 	damping.number("trickle", &p.Damping.Trickle)
 
 	value := root.section("value", "cost", "time")
 	value.bool("cost", &p.Value.Cost)
 	value.bool("time", &p.Value.Time)
 
-	root.section("probes", "slices").small("slices", &p.Probes.Slices)
+	root.section("probes", "slices").smallCount("slices", &p.Probes.Slices)
 
 	curriculum := root.section("curriculum", "schedule", "share", "rounds")
 	curriculum.text("schedule", &p.Curriculum.Schedule)
 	curriculum.number("share", &p.Curriculum.Share)
-	curriculum.small("rounds", &p.Curriculum.Rounds)
+	curriculum.smallCount("rounds", &p.Curriculum.Rounds)
 
 	coverage := root.section("coverage", "order", "samples", "share", "factors")
-	coverage.small("order", &p.Coverage.Order)
-	coverage.small("samples", &p.Coverage.Samples)
+	coverage.smallCount("order", &p.Coverage.Order)
+	coverage.smallCount("samples", &p.Coverage.Samples)
 	coverage.number("share", &p.Coverage.Share)
 	for i, n := range coverage.list("factors") {
 		var name string
-		d.readText(n, at("coverage.factors", i), &name)
+		d.readText(n, indexPath("coverage.factors", i), &name)
 		p.Coverage.Factors = append(p.Coverage.Factors, name)
 	}
 
 	if signOff := root.section("sign_off", "samples", "accepted"); signOff.present() {
 		p.SignOff = loop.DefaultSignOff()
-		signOff.small("samples", &p.SignOff.Samples)
+		signOff.smallCount("samples", &p.SignOff.Samples)
 		signOff.number("accepted", &p.SignOff.Accepted)
 	}
-	for i, n := range root.some("pins", loop.MaxOverrides) {
-		p.Pins = append(p.Pins, d.readOverride(n, at("pins", i), true))
+	for i, n := range root.boundedList("pins", loop.MaxOverrides) {
+		p.Pins = append(p.Pins, d.readOverride(n, indexPath("pins", i), true))
 	}
-	for i, n := range root.some("bans", loop.MaxOverrides) {
-		p.Bans = append(p.Bans, d.readOverride(n, at("bans", i), false))
+	for i, n := range root.boundedList("bans", loop.MaxOverrides) {
+		p.Bans = append(p.Bans, d.readOverride(n, indexPath("bans", i), false))
 	}
 	if err := d.validated(p.Validate); err != nil {
 		return loop.Policy{}, err
@@ -90,7 +90,7 @@ func (d *document) readOverride(n *node, field string, pin bool) (out loop.Overr
 		known = append(known, "share")
 	}
 	o := d.object(n, field, known...)
-	if n := o.need("slice"); n != nil {
+	if n := o.getRequired("slice"); n != nil {
 		out.Slice = d.readTexts(n, o.path("slice"), "for example {light: low, glove: yes}", "factor to level", "the name of a level")
 	}
 	if pin {
@@ -102,18 +102,19 @@ func (d *document) readOverride(n *node, field string, pin bool) (out loop.Overr
 	return out
 }
 
-// readTexts reads a mapping from any key to a scalar, as it was written.
-func (d *document) readTexts(n *node, field, example, sorts, value string) map[string]string {
+// readTexts reads a mapping from any key to a scalar, as it was written. example, mappingDesc and valueDesc are phrases
+// for its error messages.
+func (d *document) readTexts(n *node, field, example, mappingDesc, valueDesc string) map[string]string {
 	if n.kind != mapping {
-		d.reject(n, field, example, "a mapping from %s is expected, not %s", sorts, n.kind)
+		d.reject(n, field, example, "a mapping from %s is expected, not %s", mappingDesc, n.kind)
 		return nil
 	}
 	names := make(map[string]string, min(len(n.keys), loop.MaxOrder))
 	for i, key := range n.keys {
-		here := field + "." + key.text
-		d.places[here] = n.items[i]
-		if !n.items[i].scalar() {
-			d.reject(n.items[i], here, "", "%s is expected, not %s", value, n.items[i].kind)
+		subfield := field + "." + key.text
+		d.nodeByPath[subfield] = n.items[i]
+		if !n.items[i].isScalar() {
+			d.reject(n.items[i], subfield, "", "%s is expected, not %s", valueDesc, n.items[i].kind)
 			continue
 		}
 		names[key.text] = n.items[i].text

@@ -24,12 +24,12 @@ const (
 // SetOverride writes a pin or a ban into a policy document and preserves every other byte, including comments, order
 // and style. It replaces an existing entry for the same slice. An invalid result is a *loop.Error.
 func SetOverride(doc []byte, list string, o loop.Override) ([]byte, error) {
-	return editOverrides(doc, list, func(all *[]loop.Override) (int, error) {
-		at := overrideOf(*all, o.Slice)
+	return editOverrides(doc, list, func(overrides *[]loop.Override) (int, error) {
+		at := indexOfOverride(*overrides, o.Slice)
 		if at < 0 {
-			*all = append(*all, o)
+			*overrides = append(*overrides, o)
 		} else {
-			(*all)[at] = o
+			(*overrides)[at] = o
 		}
 		return at, nil
 	}, &o)
@@ -37,47 +37,47 @@ func SetOverride(doc []byte, list string, o loop.Override) ([]byte, error) {
 
 // RemoveOverride takes a pin or a ban out of a policy document.
 func RemoveOverride(doc []byte, list string, slice map[string]string) ([]byte, error) {
-	return editOverrides(doc, list, func(all *[]loop.Override) (int, error) {
-		at := overrideOf(*all, slice)
+	return editOverrides(doc, list, func(overrides *[]loop.Override) (int, error) {
+		at := indexOfOverride(*overrides, slice)
 		if at < 0 {
-			return 0, notThere(list, slice, *all)
+			return 0, overrideNotFound(list, slice, *overrides)
 		}
-		*all = slices.Delete(*all, at, at+1)
+		*overrides = slices.Delete(*overrides, at, at+1)
 		return at, nil
 	}, nil)
 }
 
-func overrideOf(all []loop.Override, slice map[string]string) int {
-	return slices.IndexFunc(all, func(o loop.Override) bool { return maps.Equal(o.Slice, slice) })
+func indexOfOverride(overrides []loop.Override, slice map[string]string) int {
+	return slices.IndexFunc(overrides, func(o loop.Override) bool { return maps.Equal(o.Slice, slice) })
 }
 
-func notThere(list string, slice map[string]string, all []loop.Override) error {
+func overrideNotFound(list string, slice map[string]string, overrides []loop.Override) error {
 	remedy := "there is none"
-	if len(all) > 0 {
-		names := lists.Tabulate(min(len(all), 5), func(i int) string { return all[i].Words() })
+	if len(overrides) > 0 {
+		names := lists.Tabulate(min(len(overrides), 5), func(i int) string { return overrides[i].Words() })
 		remedy = "there is " + strings.Join(names, ", ")
-		if more := len(all) - len(names); more > 0 {
+		if more := len(overrides) - len(names); more > 0 {
 			remedy += fmt.Sprintf(" and %d more", more)
 		}
 	}
-	what := map[string]string{Pins: "pinned", Bans: "banned"}[list]
+	verb := map[string]string{Pins: "pinned", Bans: "banned"}[list]
 	wanted := loop.Override{Slice: slice}
-	return loop.NotFound(list, "%s is not %s (%s)", wanted.Words(), what, remedy)
+	return loop.NotFound(list, "%s is not %s (%s)", wanted.Words(), verb, remedy)
 }
 
 // editOverrides replaces the list entry at the index that change returns, or appends one if the index is negative. A
-// nil set removes the entry. The result is parsed again to verify that it is the intended policy.
-func editOverrides(doc []byte, list string, change func(*[]loop.Override) (int, error), set *loop.Override) ([]byte, error) {
+// nil override removes the entry. The result is parsed again to verify that it is the intended policy.
+func editOverrides(doc []byte, list string, change func(*[]loop.Override) (int, error), override *loop.Override) ([]byte, error) {
 	want, err := ParsePolicy(doc)
 	if err != nil {
 		return nil, err
 	}
-	all := &want.Pins
+	overrides := &want.Pins
 	if list == Bans {
-		all = &want.Bans
+		overrides = &want.Bans
 	}
-	*all = slices.Clone(*all)
-	at, err := change(all)
+	*overrides = slices.Clone(*overrides)
+	at, err := change(overrides)
 	if err != nil {
 		return nil, err
 	}
@@ -88,17 +88,17 @@ func editOverrides(doc []byte, list string, change func(*[]loop.Override) (int, 
 	if err != nil {
 		return nil, err
 	}
-	edited, ok := e.edit(list, at, set)
+	edited, ok := e.edit(list, at, override)
 	got, err := ParsePolicy(edited)
-	if !ok || err != nil || !reflect.DeepEqual(normal(got), normal(want)) {
+	if !ok || err != nil || !reflect.DeepEqual(normalised(got), normalised(want)) {
 		return nil, &loop.Error{Field: list, Problem: "the document's layout cannot be edited automatically",
 			Remedy: "edit it by hand and put it; write one entry per line: - {slice: {light: low}, share: 0.1}"}
 	}
 	return edited, nil
 }
 
-// normal replaces empty lists with nil, for comparison.
-func normal(p loop.Policy) loop.Policy {
+// normalised replaces empty lists with nil, for comparison.
+func normalised(p loop.Policy) loop.Policy {
 	if len(p.Pins) == 0 {
 		p.Pins = nil
 	}
@@ -154,16 +154,16 @@ func (e *editor) line(offset int) int {
 	return at - 1
 }
 
-// end is where a line ends, its line break included.
-func (e *editor) end(line int) int {
+// lineEnd is where a line ends, its line break included.
+func (e *editor) lineEnd(line int) int {
 	if line+1 < len(e.lines) {
 		return e.lines[line+1]
 	}
 	return len(e.text)
 }
 
-func (e *editor) replace(from, to int, by string) []byte {
-	return slices.Concat(e.text[:from], []byte(by), e.text[to:])
+func (e *editor) replace(from, to int, replacement string) []byte {
+	return slices.Concat(e.text[:from], []byte(replacement), e.text[to:])
 }
 
 func (e *editor) newline() string {
@@ -173,19 +173,19 @@ func (e *editor) newline() string {
 	return "\n"
 }
 
-// opens reports whether a node is written in flow style, in brackets.
-func (e *editor) opens(n *node) bool {
+// startsWithBracket reports whether a node is written in flow style, in brackets.
+func (e *editor) startsWithBracket(n *node) bool {
 	at := e.offset(n)
 	return at < len(e.text) && (e.text[at] == '{' || e.text[at] == '[')
 }
 
 // edit applies the change; ok is false if the document's layout is not supported.
-func (e *editor) edit(list string, at int, set *loop.Override) (out []byte, ok bool) {
-	flow := e.opens(e.root) // JSON is all flow
+func (e *editor) edit(list string, at int, override *loop.Override) (out []byte, ok bool) {
+	flow := e.startsWithBracket(e.root) // JSON is all flow
 	value := child(e.root, list)
 	entry := ""
-	if set != nil {
-		entry = formatOverride(set, list, flow)
+	if override != nil {
+		entry = formatOverride(override, list, flow)
 	}
 	switch {
 	case value == nil && flow:
@@ -194,8 +194,8 @@ func (e *editor) edit(list string, at int, set *loop.Override) (out []byte, ok b
 		text := strings.TrimRight(string(e.text), " \t\r\n") + e.newline()
 		return []byte(text + e.newline() + list + ":" + e.newline() + "  - " + entry + e.newline()), true
 	case len(value.items) == 0:
-		return e.fill(value, entry, flow)
-	case e.opens(value):
+		return e.fillEmptyList(value, entry, flow)
+	case e.startsWithBracket(value):
 		return e.editFlow(value, at, entry)
 	}
 	return e.editBlock(value, at, entry)
@@ -203,25 +203,25 @@ func (e *editor) edit(list string, at int, set *loop.Override) (out []byte, ok b
 
 // addKey adds a key with a one-entry list to a flow-style root mapping.
 func (e *editor) addKey(list, entry string) ([]byte, bool) {
-	end, ok := e.closing(e.offset(e.root))
+	end, ok := e.closingBracket(e.offset(e.root))
 	if !ok {
 		return nil, false
 	}
 	last := len(bytes.TrimRight(e.text[:end], " \t\r\n"))
-	between := ", "
+	separator := ", "
 	if first := e.offset(e.root.keys[0]); bytes.ContainsRune(e.text[last:end], '\n') {
-		between = "," + e.newline() + string(e.text[e.lines[e.line(first)]:first])
+		separator = "," + e.newline() + string(e.text[e.lines[e.line(first)]:first])
 	}
-	return e.replace(last, last, between+strconv.Quote(list)+": ["+entry+"]"), true
+	return e.replace(last, last, separator+strconv.Quote(list)+": ["+entry+"]"), true
 }
 
-// fill puts the first entry into an empty list: [].
-func (e *editor) fill(value *node, entry string, flow bool) ([]byte, bool) {
+// fillEmptyList puts the first entry into an empty list: [].
+func (e *editor) fillEmptyList(value *node, entry string, flow bool) ([]byte, bool) {
 	from := e.offset(value)
-	if !e.opens(value) {
+	if !e.startsWithBracket(value) {
 		return nil, false
 	}
-	to, ok := e.closing(from)
+	to, ok := e.closingBracket(from)
 	if !ok {
 		return nil, false
 	}
@@ -229,38 +229,38 @@ func (e *editor) fill(value *node, entry string, flow bool) ([]byte, bool) {
 		return e.replace(from, to+1, "["+entry+"]"), true
 	}
 	// In a block-style document the list becomes a block; text after [] on its line is kept.
-	end := e.end(e.line(to))
+	end := e.lineEnd(e.line(to))
 	rest := strings.TrimRight(string(e.text[to+1:end]), "\r\n")
 	head := strings.TrimRight(string(e.text[:from]), " ")
 	return []byte(head + rest + e.newline() + "  - " + entry + e.newline() + string(e.text[end:])), true
 }
 
 func (e *editor) editFlow(value *node, at int, entry string) ([]byte, bool) {
-	which := at
+	index := at
 	if at < 0 {
-		which = len(value.items) - 1
+		index = len(value.items) - 1
 	}
-	from := e.offset(value.items[which])
-	if !e.opens(value.items[which]) {
+	from := e.offset(value.items[index])
+	if !e.startsWithBracket(value.items[index]) {
 		return nil, false
 	}
-	last, ok := e.closing(from)
+	last, ok := e.closingBracket(from)
 	to := last + 1
 	switch {
 	case !ok:
 		return nil, false
 	case at < 0:
-		between := ", "
+		separator := ", "
 		if before := e.text[e.lines[e.line(from)]:from]; len(bytes.TrimSpace(before)) == 0 {
-			between = "," + e.newline() + string(before)
+			separator = "," + e.newline() + string(before)
 		}
-		return e.replace(to, to, between+entry), true
+		return e.replace(to, to, separator+entry), true
 	case entry != "":
 		return e.replace(from, to, entry), true
 	}
 	// Also remove the following comma, or else the preceding one.
-	if after := skip(e.text, to); after < len(e.text) && e.text[after] == ',' {
-		return e.replace(from, skip(e.text, after+1), ""), true
+	if after := skipSpace(e.text, to); after < len(e.text) && e.text[after] == ',' {
+		return e.replace(from, skipSpace(e.text, after+1), ""), true
 	}
 	if before := len(bytes.TrimRight(e.text[:from], " \t\r\n")); before > 0 && e.text[before-1] == ',' {
 		from = before - 1
@@ -268,14 +268,14 @@ func (e *editor) editFlow(value *node, at int, entry string) ([]byte, bool) {
 	return e.replace(from, to, ""), true
 }
 
-func skip(text []byte, at int) int { return len(text) - len(bytes.TrimLeft(text[at:], " \t\r\n")) }
+func skipSpace(text []byte, at int) int { return len(text) - len(bytes.TrimLeft(text[at:], " \t\r\n")) }
 
 func (e *editor) editBlock(value *node, at int, entry string) ([]byte, bool) {
-	which := at
+	index := at
 	if at < 0 {
-		which = len(value.items) - 1
+		index = len(value.items) - 1
 	}
-	item := value.items[which]
+	item := value.items[index]
 	dash := len(bytes.TrimRight(e.text[:e.offset(item)], " \t\r\n")) - 1
 	if dash < 0 || e.text[dash] != '-' {
 		return nil, false
@@ -285,14 +285,14 @@ func (e *editor) editBlock(value *node, at int, entry string) ([]byte, bool) {
 	if strings.Trim(indent, " ") != "" {
 		return nil, false
 	}
-	if at >= 0 && entry != "" && e.opens(item) {
-		last, ok := e.closing(e.offset(item))
+	if at >= 0 && entry != "" && e.startsWithBracket(item) {
+		last, ok := e.closingBracket(e.offset(item))
 		return e.replace(e.offset(item), last+1, entry), ok
 	}
 	// An entry ends before the next line that is not indented by more than its dash.
 	last := first
 	for next := first + 1; next < len(e.lines); next++ {
-		text := strings.TrimRight(string(e.text[e.lines[next]:e.end(next)]), " \r\n")
+		text := strings.TrimRight(string(e.text[e.lines[next]:e.lineEnd(next)]), " \r\n")
 		if text == "" {
 			continue
 		}
@@ -301,7 +301,7 @@ func (e *editor) editBlock(value *node, at int, entry string) ([]byte, bool) {
 		}
 		last = next
 	}
-	from, to := e.lines[first], e.end(last)
+	from, to := e.lines[first], e.lineEnd(last)
 	line := indent + "- " + entry + e.newline()
 	switch {
 	case at < 0:
@@ -323,8 +323,8 @@ func (e *editor) editBlock(value *node, at int, entry string) ([]byte, bool) {
 	return slices.Concat(e.text[:colon+1], []byte(" []"), e.text[colon+1:from], e.text[to:]), true
 }
 
-// closing is the offset of the bracket that closes the one at an offset.
-func (e *editor) closing(open int) (int, bool) {
+// closingBracket is the offset of the bracket that closes the one at an offset.
+func (e *editor) closingBracket(open int) (int, bool) {
 	depth, before := 0, byte(' ')
 	for at := open; at < len(e.text); at++ {
 		c := e.text[at]
@@ -353,24 +353,24 @@ func (e *editor) closing(open int) (int, bool) {
 
 // formatOverride formats an override as a list entry.
 func formatOverride(o *loop.Override, list string, quoted bool) string {
-	word := func(s string) string {
-		if !quoted && plain.MatchString(s) && resolve(s) == text {
+	scalar := func(s string) string {
+		if !quoted && plainScalar.MatchString(s) && scalarKind(s) == text {
 			return s
 		}
 		return jsonString(s)
 	}
-	where := lists.Map(slices.Sorted(maps.Keys(o.Slice)), func(factor string) string { return word(factor) + ": " + word(o.Slice[factor]) })
-	fields := []string{word("slice") + ": " + flowMapping(where...)}
+	where := lists.Map(slices.Sorted(maps.Keys(o.Slice)), func(factor string) string { return scalar(factor) + ": " + scalar(o.Slice[factor]) })
+	fields := []string{scalar("slice") + ": " + flowMapping(where...)}
 	if list == Pins {
-		fields = append(fields, word("share")+": "+strconv.FormatFloat(o.Share, 'f', -1, 64))
+		fields = append(fields, scalar("share")+": "+strconv.FormatFloat(o.Share, 'f', -1, 64))
 	}
 	for _, f := range [...][2]string{{"author", o.Author}, {"reason", o.Reason}, {"expires", o.Expires}} {
 		if f[1] != "" {
-			fields = append(fields, word(f[0])+": "+word(f[1]))
+			fields = append(fields, scalar(f[0])+": "+scalar(f[1]))
 		}
 	}
 	return flowMapping(fields...)
 }
 
-// plain matches strings that need no quotes in flow or block style.
-var plain = regexp.MustCompile(`^[A-Za-z0-9_]([A-Za-z0-9_ ./()%-]*[A-Za-z0-9_./)%])?$`)
+// plainScalar matches strings that need no quotes in flow or block style.
+var plainScalar = regexp.MustCompile(`^[A-Za-z0-9_]([A-Za-z0-9_ ./()%-]*[A-Za-z0-9_./)%])?$`)

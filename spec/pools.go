@@ -8,16 +8,16 @@ import (
 
 // ParsePools parses only the pools of a fleet document.
 func ParsePools(doc []byte) ([]FleetPool, error) {
-	d, root, err := open(doc, fleetKeys...)
+	d, root, err := openDocument(doc, fleetKeys...)
 	if err != nil {
 		return nil, err
 	}
 	f := Fleet{Pools: d.readPools(root)}
-	d.distinctNames("pools", f.poolNames())
+	d.rejectDuplicateNames("pools", f.poolNames())
 	if err := d.err(); err != nil {
 		return nil, err
 	}
-	return f.Pools, withPosition(f.Validate(), d.places, d.root)
+	return f.Pools, withPosition(f.Validate(), d.nodeByPath, d.root)
 }
 
 // ParsePool parses a pool in the compact form used in addresses: its name, then its keys, as in

@@ -49,7 +49,7 @@ func ParseScenarios(doc []byte, space *loop.Space) ([]loop.Request, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := &document{root: list, places: make(map[string]*node)}
+	d := &document{root: list, nodeByPath: make(map[string]*node)}
 	const example = "for example [{light: low, count: 100}]"
 	if list.kind != sequence {
 		d.reject(list, "", example, "a list of scenarios is expected, not %s", list.kind)
@@ -59,12 +59,12 @@ func ParseScenarios(doc []byte, space *loop.Space) ([]loop.Request, error) {
 	var requests []loop.Request
 	seen := make(map[string]int)
 	for i, n := range list.items {
-		r, ok := d.readScenario(space, n, at("scenarios", i))
+		r, ok := d.readScenario(space, n, indexPath("scenarios", i))
 		if !ok {
 			continue
 		}
 		key := fmt.Sprint(r.Slice)
-		if first, twice := seen[key]; twice {
+		if first, duplicate := seen[key]; duplicate {
 			requests[first].Count += r.Count
 			continue
 		}
@@ -133,28 +133,28 @@ func ndjsonList(doc []byte) (*node, error) {
 		if err == nil && !json.Valid(line) && bytes.HasPrefix(bytes.TrimSpace(line), []byte(`{"`)) {
 			n, err = parseJSON(line) // as YAML, a truncated value would be null and leave the factor unconstrained
 		}
-		if mistakes, ok := errors.AsType[Errors](err); ok {
-			for i := range mistakes {
-				mistakes[i].Line = number
+		if errs, ok := errors.AsType[Errors](err); ok {
+			for i := range errs {
+				errs[i].Line = number
 			}
-			return nil, mistakes
+			return nil, errs
 		}
 		if err != nil {
 			return nil, err
 		}
-		n.move(number - 1)
+		n.shiftLines(number - 1)
 		list.items = append(list.items, n)
 	}
 	return list, nil
 }
 
-// move shifts a tree's positions down by some lines.
-func (n *node) move(lines int) {
+// shiftLines shifts a tree's positions down by some lines.
+func (n *node) shiftLines(lines int) {
 	n.line += lines
 	for _, k := range n.keys {
-		k.move(lines)
+		k.shiftLines(lines)
 	}
 	for _, k := range n.items {
-		k.move(lines)
+		k.shiftLines(lines)
 	}
 }

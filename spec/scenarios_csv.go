@@ -24,7 +24,7 @@ func csvList(doc []byte) (*node, error) {
 		line, column := table.FieldPos(i)
 		keys = append(keys, &node{kind: text, text: strings.TrimSpace(name), line: line, column: column})
 	}
-	r.distinct(&node{keys: keys})
+	r.rejectDuplicateKeys(&node{keys: keys})
 	for err == nil {
 		var cells []string
 		if cells, err = table.Read(); err != nil {
@@ -38,15 +38,15 @@ func csvList(doc []byte) (*node, error) {
 			}
 			n := &node{kind: text, text: cell}
 			n.line, n.column = table.FieldPos(i)
-			if _, bad := strconv.ParseFloat(cell, 64); bad == nil {
+			if _, parseErr := strconv.ParseFloat(cell, 64); parseErr == nil {
 				n.kind = number
 			}
 			row.keys, row.items = append(row.keys, keys[i]), append(row.items, n)
 		}
 		list.items = append(list.items, row)
 	}
-	if mistake, ok := errors.AsType[*csv.ParseError](err); ok {
-		r.reject(&node{line: mistake.Line, column: max(mistake.Column, 1)}, "", "write a list in YAML, or a table with a column per factor", "not a table: %v", mistake.Err)
+	if parseErr, ok := errors.AsType[*csv.ParseError](err); ok {
+		r.reject(&node{line: parseErr.Line, column: max(parseErr.Column, 1)}, "", "write a list in YAML, or a table with a column per factor", "not a table: %v", parseErr.Err)
 	} else if err != nil && !errors.Is(err, io.EOF) {
 		return nil, err
 	}

@@ -11,8 +11,8 @@ import (
 
 // ParseSlice parses a slice as users type it: "light=low & speed=40..60". "∧", which package loop prints, may replace
 // "&". The error is a *loop.Error.
-func ParseSlice(space *loop.Space, typed string) (loop.Slice, error) {
-	names, err := ParsePredicates(typed)
+func ParseSlice(space *loop.Space, input string) (loop.Slice, error) {
+	names, err := ParsePredicates(input)
 	if err != nil {
 		return nil, err
 	}
@@ -21,16 +21,16 @@ func ParseSlice(space *loop.Space, typed string) (loop.Slice, error) {
 
 // ParsePredicates parses the syntax of ParseSlice into a mapping from factor to level or range of levels, without a
 // space or a length limit.
-func ParsePredicates(typed string) (map[string]string, error) {
+func ParsePredicates(input string) (map[string]string, error) {
 	names := make(map[string]string, loop.MaxOrder)
-	for _, part := range splitPredicates(typed) {
+	for _, part := range splitPredicates(input) {
 		factor, level, ok := strings.Cut(part, "=")
 		if !ok {
 			return nil, &loop.Error{Field: "slice", Problem: "\"" + strings.TrimSpace(part) + "\" is not factor=level",
 				Remedy: "for example light=low & glove=yes"}
 		}
 		factor = strings.TrimSpace(factor)
-		if _, twice := names[factor]; twice {
+		if _, duplicate := names[factor]; duplicate {
 			return nil, &loop.Error{Field: "slice." + factor, Problem: "duplicate factor", Remedy: "name it once"}
 		}
 		names[factor] = strings.TrimSpace(level)
@@ -38,24 +38,24 @@ func ParsePredicates(typed string) (map[string]string, error) {
 	return names, nil
 }
 
-// splitPredicates splits a slice at each & or ∧, except where no = follows: the sign is then part of a level, as in
-// team=R&D.
-func splitPredicates(typed string) (parts []string) {
-	for sign := ""; ; {
-		end := strings.IndexAny(typed, "&∧")
+// splitPredicates splits a slice at each & or ∧, except where no = follows: the character is then part of a level, as
+// in team=R&D.
+func splitPredicates(input string) (parts []string) {
+	for separator := ""; ; {
+		end := strings.IndexAny(input, "&∧")
 		if end < 0 {
-			end = len(typed)
+			end = len(input)
 		}
-		if part := typed[:end]; len(parts) > 0 && !strings.Contains(part, "=") && strings.TrimSpace(part) != "" {
-			parts[len(parts)-1] += sign + part
+		if part := input[:end]; len(parts) > 0 && !strings.Contains(part, "=") && strings.TrimSpace(part) != "" {
+			parts[len(parts)-1] += separator + part
 		} else {
 			parts = append(parts, part)
 		}
-		if end == len(typed) {
+		if end == len(input) {
 			return parts
 		}
-		_, size := utf8.DecodeRuneInString(typed[end:])
-		sign, typed = typed[end:end+size], typed[end+size:]
+		_, size := utf8.DecodeRuneInString(input[end:])
+		separator, input = input[end:end+size], input[end+size:]
 	}
 }
 
@@ -106,12 +106,12 @@ func (d *document) readPredicates(space *loop.Space, n *node, field string) loop
 	}
 	slice := make(loop.Slice, 0, len(n.keys))
 	for i, key := range n.keys {
-		here := field + "." + key.text
-		f := d.factor(space, key, here)
+		subfield := field + "." + key.text
+		f := d.factor(space, key, subfield)
 		if f < 0 {
 			continue
 		}
-		if p, ok := d.predicate(space, f, n.items[i], here); ok {
+		if p, ok := d.predicate(space, f, n.items[i], subfield); ok {
 			slice = append(slice, p)
 		}
 	}
@@ -121,7 +121,7 @@ func (d *document) readPredicates(space *loop.Space, n *node, field string) loop
 
 // predicate reads a level of a factor, or a range of levels: "low..high".
 func (d *document) predicate(space *loop.Space, f int, n *node, field string) (loop.Predicate, bool) {
-	if n.scalar() && strings.Contains(n.text, "..") {
+	if n.isScalar() && strings.Contains(n.text, "..") {
 		p, err := space.Predicate(field, f, n.text)
 		fieldErr, invalid := errors.AsType[*loop.Error](err)
 		if invalid && !d.full() {

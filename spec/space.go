@@ -12,7 +12,7 @@ import (
 // ParseSpace parses a space document. Each factor's shares must sum to 1. A factor that has no shares and depends on no
 // other is uniform.
 func ParseSpace(doc []byte) (loop.Space, error) {
-	d, root, err := open(doc, "name", "description", "owner", "factors", "target", "constraints", "risks", "protected", "derived", "tasks", "approve", "visibility")
+	d, root, err := openDocument(doc, "name", "description", "owner", "factors", "target", "constraints", "risks", "protected", "derived", "tasks", "approve", "visibility")
 	if err != nil {
 		return loop.Space{}, err
 	}
@@ -22,34 +22,34 @@ func ParseSpace(doc []byte) (loop.Space, error) {
 	root.text("owner", &s.Owner)
 	choose(root, "approve", "an approval mode", &s.Approve, loop.ApproveRequired)
 	choose(root, "visibility", "a visibility", &s.Visibility, "public", "private")
-	for i, n := range root.required().some("factors", loop.MaxFactors) {
-		s.Factors = append(s.Factors, d.readFactor(&s, n, at("factors", i)))
+	for i, n := range root.required().boundedList("factors", loop.MaxFactors) {
+		s.Factors = append(s.Factors, d.readFactor(&s, n, indexPath("factors", i)))
 		d.readGiven(&s, i, n)
 	}
 	if target := root.get("target"); target != nil {
 		d.readTarget(&s, target)
 	}
-	for i, n := range root.some("constraints", loop.MaxConstraints) {
-		s.Constraints = append(s.Constraints, d.readConstraint(&s, n, at("constraints", i)))
+	for i, n := range root.boundedList("constraints", loop.MaxConstraints) {
+		s.Constraints = append(s.Constraints, d.readConstraint(&s, n, indexPath("constraints", i)))
 	}
-	for i, n := range root.some("factors", loop.MaxFactors) {
+	for i, n := range root.boundedList("factors", loop.MaxFactors) {
 		d.readRetired(&s, i, n)
 	}
-	for i, n := range root.some("risks", loop.MaxRisks) {
+	for i, n := range root.boundedList("risks", loop.MaxRisks) {
 		risk := loop.Risk{}
-		risk.Slice, risk.Reason = d.readWeightedSlice(&s, n, at("risks", i), "weight", &risk.Weight)
+		risk.Slice, risk.Reason = d.readWeightedSlice(&s, n, indexPath("risks", i), "weight", &risk.Weight)
 		s.Risks = append(s.Risks, risk)
 	}
-	for i, n := range root.some("protected", loop.MaxProtected) {
+	for i, n := range root.boundedList("protected", loop.MaxProtected) {
 		protected := loop.Protected{}
-		protected.Slice, protected.Reason = d.readWeightedSlice(&s, n, at("protected", i), "share", &protected.Share)
+		protected.Slice, protected.Reason = d.readWeightedSlice(&s, n, indexPath("protected", i), "share", &protected.Share)
 		s.Protected = append(s.Protected, protected)
 	}
-	for i, n := range root.some("derived", loop.MaxDerived) {
-		s.Derived = append(s.Derived, d.readDerived(&s, n, at("derived", i)))
+	for i, n := range root.boundedList("derived", loop.MaxDerived) {
+		s.Derived = append(s.Derived, d.readDerived(&s, n, indexPath("derived", i)))
 	}
-	for i, n := range root.some("tasks", loop.MaxTasks) {
-		s.Tasks = append(s.Tasks, d.readTask(n, at("tasks", i)))
+	for i, n := range root.boundedList("tasks", loop.MaxTasks) {
+		s.Tasks = append(s.Tasks, d.readTask(n, indexPath("tasks", i)))
 	}
 	if err := d.validated(s.Validate); err != nil {
 		return loop.Space{}, err
@@ -81,7 +81,7 @@ func (d *document) readFactor(s *loop.Space, n *node, field string) loop.Factor 
 	}
 	choose(o, "kind", "a kind", &f.Kind, loop.Categorical, loop.Ordinal, loop.Numeric)
 	choose(o, "scale", "a scale", &f.Scale, loop.Linear, loop.Log, loop.Circular)
-	o.small("sticky", &f.Sticky)
+	o.smallCount("sticky", &f.Sticky)
 	switch {
 	case levels != nil && edges != nil:
 		d.reject(edges, o.path("edges"), "give either levels or edges", "the factor has levels already")
@@ -125,14 +125,14 @@ func (d *document) readRetired(s *loop.Space, i int, n *node) {
 	if retired == nil || i >= len(s.Factors) {
 		return
 	}
-	field := at("factors", i) + ".retired"
+	field := indexPath("factors", i) + ".retired"
 	if retired.kind != sequence || len(retired.items) == 0 {
 		d.reject(retired, field, "for example [old]", "a list of levels is expected")
 		return
 	}
 	set := loop.LevelSet{Factor: i}
 	for l, item := range retired.items {
-		if level := d.levelOf(&s.Factors[i], item, at(field, l)); level >= 0 && !slices.Contains(set.Levels, level) {
+		if level := d.levelOf(&s.Factors[i], item, indexPath(field, l)); level >= 0 && !slices.Contains(set.Levels, level) {
 			set.Levels = append(set.Levels, level)
 		}
 	}
@@ -149,22 +149,22 @@ func (d *document) readLevels(o object, n *node) []loop.Level {
 		return nil
 	}
 	levels := make([]loop.Level, len(n.items))
-	var shared []*node // the node of each level's share, or nil
+	var shareNodes []*node // the node of each level's share, or nil
 	for i, item := range n.items {
-		here, level := at(field, i), &levels[i]
-		d.places[here] = item
+		subfield, level := indexPath(field, i), &levels[i]
+		d.nodeByPath[subfield] = item
 		var share *node
 		switch {
 		case n.kind == mapping:
 			level.Name, share = n.keys[i].text, item
-			d.places[here+".name"], d.places[here+".target"] = n.keys[i], item
-			d.readShare(item, here+".target", &level.Target)
-		case item.scalar():
+			d.nodeByPath[subfield+".name"], d.nodeByPath[subfield+".target"] = n.keys[i], item
+			d.readShare(item, subfield+".target", &level.Target)
+		case item.isScalar():
 			level.Name = item.text
 		default:
-			l := d.object(item, here, "name", "target", "low", "high", "was")
-			if name := l.need("name"); name != nil {
-				if name.scalar() {
+			l := d.object(item, subfield, "name", "target", "low", "high", "was")
+			if name := l.getRequired("name"); name != nil {
+				if name.isScalar() {
 					level.Name = name.text
 				} else {
 					d.reject(name, l.path("name"), "", "the name of a level is expected, not %s", name.kind)
@@ -177,9 +177,9 @@ func (d *document) readLevels(o object, n *node) []loop.Level {
 			l.number("low", &level.Low)
 			l.number("high", &level.High)
 		}
-		shared = append(shared, share)
+		shareNodes = append(shareNodes, share)
 	}
-	d.completeShares(n, field, levels, shared)
+	d.completeShares(n, field, levels, shareNodes)
 	return levels
 }
 
@@ -202,7 +202,7 @@ func (d *document) completeShares(n *node, field string, levels []loop.Level, sh
 	sum := 0.0
 	for i, s := range shares {
 		if s == nil {
-			d.reject(n.items[i], at(field, i), "give all of them or none", "level %q has no target share, but others do", levels[i].Name)
+			d.reject(n.items[i], indexPath(field, i), "give all of them or none", "level %q has no target share, but others do", levels[i].Name)
 		}
 		sum += levels[i].Target
 	}
@@ -224,11 +224,11 @@ func (d *document) readBins(o object, n *node) []loop.Level {
 	}
 	edges := make([]float64, len(n.items))
 	for i, item := range n.items {
-		if !d.readNumber(item, at(field, i), &edges[i]) {
+		if !d.readNumber(item, indexPath(field, i), &edges[i]) {
 			return nil
 		}
 		if i > 0 && edges[i] <= edges[i-1] {
-			d.reject(item, at(field, i), "edges ascend", "%s is not above the edge before it", item.text)
+			d.reject(item, indexPath(field, i), "edges ascend", "%s is not above the edge before it", item.text)
 			return nil
 		}
 	}
@@ -237,7 +237,7 @@ func (d *document) readBins(o object, n *node) []loop.Level {
 	shares := make([]*node, len(levels))
 	for i := range levels {
 		levels[i] = loop.Level{Name: binName(edges[i], edges[i+1]), Low: edges[i], High: edges[i+1]}
-		d.places[at(o.path("levels"), i)] = n.items[i]
+		d.nodeByPath[indexPath(o.path("levels"), i)] = n.items[i]
 	}
 	if target := o.get("target"); target != nil {
 		if target.kind != sequence || len(target.items) != len(levels) {
@@ -246,21 +246,21 @@ func (d *document) readBins(o object, n *node) []loop.Level {
 		}
 		for i, item := range target.items {
 			shares[i] = item
-			d.places[at(o.path("levels"), i)+".target"] = item
-			d.readShare(item, at(o.path("target"), i), &levels[i].Target)
+			d.nodeByPath[indexPath(o.path("levels"), i)+".target"] = item
+			d.readShare(item, indexPath(o.path("target"), i), &levels[i].Target)
 		}
 		bins.line, bins.column = target.line, target.column
 	}
-	d.places[o.path("levels")] = bins
+	d.nodeByPath[o.path("levels")] = bins
 	d.completeShares(bins, o.path("target"), levels, shares)
 	return levels
 }
 
 // binName is the name of a bin that is given by its edges.
-func binName(low, high float64) string { return "[" + edge(low) + "," + edge(high) + ")" }
+func binName(low, high float64) string { return "[" + formatEdge(low) + "," + formatEdge(high) + ")" }
 
-// edge formats a bin edge, avoiding exponents such as 1e+06 except for extreme values.
-func edge(v float64) string {
+// formatEdge formats a bin edge, avoiding exponents such as 1e+06 except for extreme values.
+func formatEdge(v float64) string {
 	if size := math.Abs(v); size != 0 && (size < 1e-6 || size >= 1e15) {
 		return strconv.FormatFloat(v, 'g', -1, 64)
 	}

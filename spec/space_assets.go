@@ -12,7 +12,7 @@ import (
 // readAssets reads a factor's query: a condition, or a mapping with one. s holds the preceding factors.
 func (d *document) readAssets(s *loop.Space, n *node, field string) *loop.AssetQuery {
 	q := &loop.AssetQuery{}
-	if n.scalar() {
+	if n.isScalar() {
 		q.Where = n.text
 		return q
 	}

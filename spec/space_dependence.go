@@ -14,22 +14,22 @@ import (
 
 // restructure rewrites the factors whose new shares cannot be edited in place: those with a new or changed dependence
 // (given), and those with edges but no target. It reports false if it cannot.
-func restructure(doc []byte, now, next *loop.Space) ([]byte, bool) {
+func restructure(doc []byte, current, next *loop.Space) ([]byte, bool) {
 	for f := range next.Factors {
-		is, was := &next.Factors[f], &now.Factors[f]
-		var steps []func(e *editor, factor *node) []targetChange
+		newFactor, oldFactor := &next.Factors[f], &current.Factors[f]
+		var steps []func(e *editor, factor *node) []textEdit
 		switch {
-		case is.Given != nil && is.Given.Factor != loop.Hidden && (was.Given == nil || was.Given.Factor != is.Given.Factor || !slices.Equal(was.Given.Of, is.Given.Of)):
-			steps = append(steps, (*editor).unshare,
-				func(e *editor, factor *node) []targetChange { return e.remove(factor, "target") },
-				func(e *editor, factor *node) []targetChange { return e.remove(factor, "given") },
-				func(e *editor, factor *node) []targetChange { return e.given(factor, next, f) })
-		case !sameShares(was.Levels, is.Levels):
-			steps = append(steps, func(e *editor, factor *node) []targetChange {
+		case newFactor.Given != nil && newFactor.Given.Factor != loop.Hidden && (oldFactor.Given == nil || oldFactor.Given.Factor != newFactor.Given.Factor || !slices.Equal(oldFactor.Given.Of, newFactor.Given.Of)):
+			steps = append(steps, (*editor).removeShares,
+				func(e *editor, factor *node) []textEdit { return e.removeEntry(factor, "target") },
+				func(e *editor, factor *node) []textEdit { return e.removeEntry(factor, "given") },
+				func(e *editor, factor *node) []textEdit { return e.addGiven(factor, next, f) })
+		case !sameShares(oldFactor.Levels, newFactor.Levels):
+			steps = append(steps, func(e *editor, factor *node) []textEdit {
 				if child(factor, "levels") != nil || child(factor, "target") != nil {
 					return nil
 				}
-				return e.add(factor, e.quote("target")+": "+shareList(targetShares(is.Levels)))
+				return e.addEntry(factor, e.quote("target")+": "+shareList(targetShares(newFactor.Levels)))
 			})
 		}
 		for _, step := range steps {
@@ -41,31 +41,31 @@ func restructure(doc []byte, now, next *loop.Space) ([]byte, bool) {
 			if factors == nil || len(factors.items) != len(next.Factors) {
 				return nil, false
 			}
-			doc = applyChanges(doc, step(e, factors.items[f]))
+			doc = applyEdits(doc, step(e, factors.items[f]))
 		}
 	}
 	return doc, true
 }
 
-// unshare removes the shares from a factor's levels.
-func (e *editor) unshare(factor *node) (changes []targetChange) {
+// removeShares removes the shares from a factor's levels.
+func (e *editor) removeShares(factor *node) (changes []textEdit) {
 	levels := child(factor, "levels")
 	if levels == nil {
 		return nil
 	}
 	if levels.kind == sequence {
 		for _, level := range levels.items {
-			changes = append(changes, e.remove(level, "target")...)
+			changes = append(changes, e.removeEntry(level, "target")...)
 		}
 		return changes
 	}
 	names := lists.Map(levels.keys, func(key *node) string { return e.quote(key.text) })
 	key := factor.keys[slices.Index(factor.items, levels)]
-	return []targetChange{{e.offset(key), e.after(levels), e.quote("levels") + ": [" + strings.Join(names, ", ") + "]"}}
+	return []textEdit{{e.offset(key), e.endOffset(levels), e.quote("levels") + ": [" + strings.Join(names, ", ") + "]"}}
 }
 
-// given adds a factor's conditional shares for each level of its parent.
-func (e *editor) given(factor *node, next *loop.Space, f int) []targetChange {
+// addGiven adds a factor's conditional shares for each level of its parent.
+func (e *editor) addGiven(factor *node, next *loop.Space, f int) []textEdit {
 	g := next.Factors[f].Given
 	parent := &next.Factors[g.Factor]
 	var rows []string
@@ -74,10 +74,10 @@ func (e *editor) given(factor *node, next *loop.Space, f int) []targetChange {
 			rows = append(rows, e.quote(parent.Levels[l].Name)+": "+shareList(g.Rows[r]))
 		}
 	}
-	if e.flows(factor) {
-		return e.add(factor, e.quote("given")+": {"+e.quote(parent.Name)+": {"+strings.Join(rows, ", ")+"}}")
+	if e.isFlow(factor) {
+		return e.addEntry(factor, e.quote("given")+": {"+e.quote(parent.Name)+": {"+strings.Join(rows, ", ")+"}}")
 	}
-	return e.add(factor, "given:\n  "+e.quote(parent.Name)+":\n    "+strings.Join(rows, "\n    "))
+	return e.addEntry(factor, "given:\n  "+e.quote(parent.Name)+":\n    "+strings.Join(rows, "\n    "))
 }
 
 func shareList(shares []float64) string {
@@ -88,49 +88,49 @@ func targetShares(levels []loop.Level) []float64 {
 	return lists.Map(levels, func(l loop.Level) float64 { return l.Target })
 }
 
-// add appends an entry to a mapping. In block style, the entry may have several lines.
-func (e *editor) add(mapping *node, entry string) []targetChange {
-	at := e.after(mapping.items[len(mapping.items)-1])
-	if e.flows(mapping) {
-		return []targetChange{{at, at, ", " + entry}}
+// addEntry appends an entry to a mapping. In block style, the entry may have several lines.
+func (e *editor) addEntry(mapping *node, entry string) []textEdit {
+	at := e.endOffset(mapping.items[len(mapping.items)-1])
+	if e.isFlow(mapping) {
+		return []textEdit{{at, at, ", " + entry}}
 	}
-	at += len(bytes.TrimRight(e.text[at:e.end(e.line(at))], "\r\n")) // after any trailing comment
+	at += len(bytes.TrimRight(e.text[at:e.lineEnd(e.line(at))], "\r\n")) // after any trailing comment
 	indent := e.newline() + strings.Repeat(" ", mapping.keys[0].column-1)
-	return []targetChange{{at, at, strings.ReplaceAll("\n"+entry, "\n", indent)}}
+	return []textEdit{{at, at, strings.ReplaceAll("\n"+entry, "\n", indent)}}
 }
 
-// remove deletes an entry from a mapping, unless it is the only one.
-func (e *editor) remove(mapping *node, key string) []targetChange {
+// removeEntry deletes an entry from a mapping, unless it is the only one.
+func (e *editor) removeEntry(mapping *node, key string) []textEdit {
 	at := slices.IndexFunc(mapping.keys, func(k *node) bool { return k.text == key })
 	switch {
 	case at < 0 || len(mapping.keys) < 2:
 		return nil
 	case at+1 < len(mapping.keys):
-		return []targetChange{{e.offset(mapping.keys[at]), e.offset(mapping.keys[at+1]), ""}}
-	case e.flows(mapping):
-		return []targetChange{{e.after(mapping.items[at-1]), e.after(mapping.items[at]), ""}}
+		return []textEdit{{e.offset(mapping.keys[at]), e.offset(mapping.keys[at+1]), ""}}
+	case e.isFlow(mapping):
+		return []textEdit{{e.endOffset(mapping.items[at-1]), e.endOffset(mapping.items[at]), ""}}
 	}
-	return []targetChange{{e.lines[mapping.keys[at].line-1], e.end(e.line(e.after(mapping.items[at]))), ""}}
+	return []textEdit{{e.lines[mapping.keys[at].line-1], e.lineEnd(e.line(e.endOffset(mapping.items[at]))), ""}}
 }
 
-// flows reports whether a mapping or list is written in brackets.
-func (e *editor) flows(n *node) bool { return !n.scalar() && e.opens(n) }
+// isFlow reports whether a mapping or list is written in brackets.
+func (e *editor) isFlow(n *node) bool { return !n.isScalar() && e.startsWithBracket(n) }
 
-// after is the offset at which a value ends.
-func (e *editor) after(n *node) int {
+// endOffset is the offset at which a value ends.
+func (e *editor) endOffset(n *node) int {
 	at := e.offset(n)
-	if n.scalar() || n.kind == null {
+	if n.isScalar() || n.kind == null {
 		return at + len(e.sourceText(n))
 	}
 	if len(n.items) > 0 {
-		at = e.after(n.items[len(n.items)-1])
+		at = e.endOffset(n.items[len(n.items)-1])
 	}
-	if !e.flows(n) {
+	if !e.isFlow(n) {
 		return at
 	}
 	for ; at < len(e.text) && e.text[at] != '}' && e.text[at] != ']'; at++ {
 		if e.text[at] == '#' {
-			at = e.end(e.line(at)) - 1
+			at = e.lineEnd(e.line(at)) - 1
 		}
 	}
 	return min(at+1, len(e.text))

@@ -29,8 +29,8 @@ type FrozenSpace struct {
 	Note string
 }
 
-// queried is a row of an asset query: an asset, and its levels of the matched factors.
-type queried struct {
+// assetRow is a row of an asset query: an asset, and its levels of the matched factors.
+type assetRow struct {
 	loop.Asset
 	Levels []*string `json:"levels"`
 	cell   int
@@ -44,26 +44,26 @@ func FreezeAssets(doc []byte, run func(query string) ([]byte, error)) (*FrozenSp
 	if err != nil {
 		return nil, err
 	}
-	refuse := func(f int, err error) error {
-		if invalid, ok := errors.AsType[*loop.Error](err); ok {
-			return Locate(doc, &loop.Error{Field: at("factors", f) + ".assets", Problem: invalid.Problem, Remedy: invalid.Remedy})
+	locate := func(f int, err error) error {
+		if fieldErr, ok := errors.AsType[*loop.Error](err); ok {
+			return Locate(doc, &loop.Error{Field: indexPath("factors", f) + ".assets", Problem: fieldErr.Problem, Remedy: fieldErr.Remedy})
 		}
 		return err
 	}
 	out := &FrozenSpace{Document: doc}
-	results := make([][]queried, len(space.Factors))
+	results := make([][]assetRow, len(space.Factors))
 	for f := range space.Factors {
 		q := space.Factors[f].Assets
 		if q == nil {
 			continue
 		}
 		if results[f], err = runAssetQuery(q, run); err != nil {
-			return nil, refuse(f, err)
+			return nil, locate(f, err)
 		}
 		if len(q.Match) > 0 || len(results[f]) > MaxAssetLevels {
 			continue
 		}
-		names := lists.Map(results[f], func(row queried) string { return row.Name })
+		names := lists.Map(results[f], func(row assetRow) string { return row.Name })
 		slices.Sort(names)
 		if edited, ok := setAssetLevels(out.Document, f, names); ok {
 			out.Document = edited
@@ -78,7 +78,7 @@ func FreezeAssets(doc []byte, run func(query string) ([]byte, error)) (*FrozenSp
 			continue
 		}
 		if err := out.add(f, rows); err != nil {
-			return nil, refuse(f, err)
+			return nil, locate(f, err)
 		}
 	}
 	out.Space.Assets.Digest, out.Space.Assets.Bytes = sha256.Sum256(out.List), int64(len(out.List))
@@ -86,7 +86,7 @@ func FreezeAssets(doc []byte, run func(query string) ([]byte, error)) (*FrozenSp
 }
 
 // runAssetQuery returns the assets that a query matches: at least one, or an error.
-func runAssetQuery(q *loop.AssetQuery, run func(query string) ([]byte, error)) (rows []queried, err error) {
+func runAssetQuery(q *loop.AssetQuery, run func(query string) ([]byte, error)) (rows []assetRow, err error) {
 	levels := lists.Map(q.Match, func(m loop.AssetMatch) string { return "(" + m.Level + "\n)::VARCHAR" })
 	result, err := run("SELECT name, digest, bytes, kind, file, files, attributes, [" + strings.Join(levels, ", ") +
 		"]::VARCHAR[] AS levels FROM (SELECT * FROM main.assets WHERE NOT withdrawn) assets WHERE (\n" + q.Where + "\n)")
@@ -94,7 +94,7 @@ func runAssetQuery(q *loop.AssetQuery, run func(query string) ([]byte, error)) (
 		return nil, err
 	}
 	for line := range bytes.Lines(result) {
-		var row queried
+		var row assetRow
 		if err := json.Unmarshal(line, &row); err != nil || row.Validate() != nil || len(row.Levels) != len(q.Match) {
 			return nil, &loop.Error{Problem: "the query returns rows that are no assets", Remedy: "write a condition, such as kind = 'model'"}
 		}
@@ -107,7 +107,7 @@ func runAssetQuery(q *loop.AssetQuery, run func(query string) ([]byte, error)) (
 }
 
 // add divides the assets of factor f into cells, and appends them to the list.
-func (z *FrozenSpace) add(f int, rows []queried) error {
+func (z *FrozenSpace) add(f int, rows []assetRow) error {
 	s := &z.Space
 	factor, matched := &s.Factors[f], len(rows)
 	levels := make(map[int]map[string]loop.Code)
@@ -136,12 +136,12 @@ func (z *FrozenSpace) add(f int, rows []queried) error {
 		}
 		row.cell = s.AssetCell(f, codes)
 	}
-	rows = slices.DeleteFunc(rows, func(row queried) bool { return row.cell < 0 })
+	rows = slices.DeleteFunc(rows, func(row assetRow) bool { return row.cell < 0 })
 	if s.Assets.Rows+int64(len(rows)) > loop.MaxListed {
 		return &loop.Error{Problem: fmt.Sprintf("the space would have more than %d assets", loop.MaxListed), Remedy: "select fewer"}
 	}
-	// The order of digests is unrelated to names, so an asset's neighbour, which replaces it, is like any other.
-	slices.SortFunc(rows, func(a, b queried) int {
+	// Digest order is unrelated to names, so the next asset of a cell, which replaces one that fails, is a random choice.
+	slices.SortFunc(rows, func(a, b assetRow) int {
 		return cmp.Or(a.cell-b.cell, bytes.Compare(a.Digest[:], b.Digest[:]), strings.Compare(a.Name, b.Name))
 	})
 	cells := make([]uint32, s.AssetCells(f)+1)
@@ -176,8 +176,8 @@ func (z *FrozenSpace) add(f int, rows []queried) error {
 	if len(rows) > 1 && len(rows) == len(factor.Levels) {
 		z.Note += ", each a level of its own"
 	}
-	if left := matched - len(rows); left > 0 {
-		z.Note += fmt.Sprintf("; %d more match the query, but none of the levels", left)
+	if unused := matched - len(rows); unused > 0 {
+		z.Note += fmt.Sprintf("; %d more match the query, but none of the levels", unused)
 	}
 	z.Note += "\n"
 	return nil

@@ -21,7 +21,7 @@ func catalogue(n int, levels ...func(i int) string) func(string) ([]byte, error)
 	return func(string) ([]byte, error) {
 		var rows bytes.Buffer
 		for i := range n {
-			row := queried{Asset: loop.Asset{Name: fmt.Sprint("é: a", i), Digest: sha256.Sum256(fmt.Append(nil, i)), Bytes: 1, Kind: "model", File: "a.glb", Files: 1}, Levels: []*string{}}
+			row := assetRow{Asset: loop.Asset{Name: fmt.Sprint("é: a", i), Digest: sha256.Sum256(fmt.Append(nil, i)), Bytes: 1, Kind: "model", File: "a.glb", Files: 1}, Levels: []*string{}}
 			for _, level := range levels {
 				row.Levels = append(row.Levels, new(level(i)))
 			}

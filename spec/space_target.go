@@ -12,16 +12,16 @@ import (
 // SetTarget writes next's target shares into the document of another version of the space, and preserves every other
 // byte. The two versions may differ only in level shares and in which factors depend on another (given).
 func SetTarget(doc []byte, next *loop.Space) ([]byte, error) {
-	now, err := ParseSpace(doc)
+	current, err := ParseSpace(doc)
 	if err != nil {
 		return nil, err
 	}
 	uneditable := &loop.Error{Field: "target", Problem: "the document's layout does not allow editing its shares automatically", Remedy: "edit it by hand and put it"}
-	ok := len(now.Factors) == len(next.Factors)
+	ok := len(current.Factors) == len(next.Factors)
 	if ok {
-		doc, ok = restructure(doc, &now, next)
+		doc, ok = restructure(doc, &current, next)
 	}
-	if now, err = ParseSpace(doc); err != nil || !ok {
+	if current, err = ParseSpace(doc); err != nil || !ok {
 		return nil, uneditable
 	}
 	e, err := newEditor(doc)
@@ -29,21 +29,21 @@ func SetTarget(doc []byte, next *loop.Space) ([]byte, error) {
 		return nil, err
 	}
 	factors := child(e.root, "factors")
-	var changes []targetChange
-	ok = factors != nil && len(factors.items) == len(now.Factors)
-	add := func(more []targetChange, editable bool) { changes, ok = append(changes, more...), editable }
-	for f := 0; ok && f < len(now.Factors); f++ {
-		if !sameShares(now.Factors[f].Levels, next.Factors[f].Levels) {
-			add(e.shares(factors.items[f], next.Factors[f].Levels))
+	var changes []textEdit
+	ok = factors != nil && len(factors.items) == len(current.Factors)
+	add := func(more []textEdit, editable bool) { changes, ok = append(changes, more...), editable }
+	for f := 0; ok && f < len(current.Factors); f++ {
+		if !sameShares(current.Factors[f].Levels, next.Factors[f].Levels) {
+			add(e.editShares(factors.items[f], next.Factors[f].Levels))
 		}
-		if ok && now.Factors[f].Given != nil && now.Factors[f].Given.Factor != loop.Hidden && !reflect.DeepEqual(now.Factors[f].Given, next.Factors[f].Given) {
-			add(e.rows(factors.items[f], next, f))
+		if ok && current.Factors[f].Given != nil && current.Factors[f].Given.Factor != loop.Hidden && !reflect.DeepEqual(current.Factors[f].Given, next.Factors[f].Given) {
+			add(e.editRows(factors.items[f], next, f))
 		}
 	}
-	if ok && len(next.Classes) > 0 && len(next.Classes) == len(now.Classes) {
-		add(e.classes(child(e.root, "target"), next))
+	if ok && len(next.Classes) > 0 && len(next.Classes) == len(current.Classes) {
+		add(e.editClasses(child(e.root, "target"), next))
 	}
-	edited := applyChanges(doc, changes)
+	edited := applyEdits(doc, changes)
 	if ok {
 		got, err := ParseSpace(edited)
 		want := *next.Unfrozen()
@@ -60,15 +60,15 @@ func sameShares(a, b []loop.Level) bool {
 	return slices.EqualFunc(a, b, func(a, b loop.Level) bool { return a.Target == b.Target })
 }
 
-// targetChange replaces the bytes between two offsets with text.
-type targetChange struct {
+// textEdit replaces the bytes between two offsets with text.
+type textEdit struct {
 	from, to int
 	text     string
 }
 
-// applyChanges returns the document with non-overlapping changes applied.
-func applyChanges(doc []byte, changes []targetChange) []byte {
-	slices.SortFunc(changes, func(a, b targetChange) int { return b.from - a.from })
+// applyEdits returns the document with non-overlapping changes applied.
+func applyEdits(doc []byte, changes []textEdit) []byte {
+	slices.SortFunc(changes, func(a, b textEdit) int { return b.from - a.from })
 	edited := slices.Clone(doc)
 	for _, c := range changes {
 		edited = slices.Concat(edited[:c.from], []byte(c.text), edited[c.to:])
@@ -85,9 +85,9 @@ func child(n *node, key string) *node {
 	return nil
 }
 
-// shares returns the changes that set a factor's level shares, in any of the forms {low: 0.2}, a list of shares with
+// editShares returns the changes that set a factor's level shares, in any of the forms {low: 0.2}, a list of shares with
 // edges, {name: low, target: 0.2}, or names only.
-func (e *editor) shares(factor *node, levels []loop.Level) (changes []targetChange, ok bool) {
+func (e *editor) editShares(factor *node, levels []loop.Level) (changes []textEdit, ok bool) {
 	written, list := child(factor, "levels"), child(factor, "target")
 	if list != nil {
 		written = list
@@ -98,33 +98,33 @@ func (e *editor) shares(factor *node, levels []loop.Level) (changes []targetChan
 	for l, item := range written.items {
 		share := strconv.FormatFloat(levels[l].Target, 'f', -1, 64)
 		switch {
-		case list == nil && written.kind == sequence && item.scalar():
+		case list == nil && written.kind == sequence && item.isScalar():
 			share = "{name: " + e.sourceText(item) + ", target: " + share + "}"
-		case item.scalar():
+		case item.isScalar():
 		default:
 			if item = child(item, "target"); item == nil {
 				return nil, false
 			}
 		}
 		from := e.offset(item)
-		changes = append(changes, targetChange{from, from + len(e.sourceText(item)), share})
+		changes = append(changes, textEdit{from, from + len(e.sourceText(item)), share})
 	}
 	return changes, true
 }
 
-// rows returns the changes that set a factor's conditional shares for each level of its parent.
-func (e *editor) rows(factor *node, next *loop.Space, f int) (changes []targetChange, ok bool) {
-	of, g := child(factor, "given"), next.Factors[f].Given
-	if of == nil || g == nil || len(of.items) != 1 || g.Factor < 0 {
+// editRows returns the changes that set a factor's conditional shares for each level of its parent.
+func (e *editor) editRows(factor *node, next *loop.Space, f int) (changes []textEdit, ok bool) {
+	given, g := child(factor, "given"), next.Factors[f].Given
+	if given == nil || g == nil || len(given.items) != 1 || g.Factor < 0 {
 		return nil, false
 	}
-	table := of.items[0]
+	table := given.items[0]
 	for i, key := range table.keys {
 		level := next.Factors[g.Factor].Level(key.text)
 		if level < 0 || g.Of[level] < 0 {
 			return nil, false
 		}
-		more, ok := e.row(table.items[i], &next.Factors[f], g.Rows[g.Of[level]])
+		more, ok := e.editRow(table.items[i], &next.Factors[f], g.Rows[g.Of[level]])
 		if !ok {
 			return nil, false
 		}
@@ -133,28 +133,28 @@ func (e *editor) rows(factor *node, next *loop.Space, f int) (changes []targetCh
 	return changes, true
 }
 
-// row returns the changes that set one row of level shares, written as a mapping or a list.
-func (e *editor) row(written *node, factor *loop.Factor, shares []float64) (changes []targetChange, ok bool) {
+// editRow returns the changes that set one row of level shares, written as a mapping or a list.
+func (e *editor) editRow(written *node, factor *loop.Factor, shares []float64) (changes []textEdit, ok bool) {
 	for j, item := range written.items {
 		l := j
 		if written.keys != nil {
 			l = factor.Level(written.keys[j].text)
 		}
-		if l < 0 || l >= len(shares) || !item.scalar() {
+		if l < 0 || l >= len(shares) || !item.isScalar() {
 			return nil, false
 		}
-		changes = append(changes, e.number(item, shares[l]))
+		changes = append(changes, e.editNumber(item, shares[l]))
 	}
 	return changes, true
 }
 
-func (e *editor) number(item *node, share float64) targetChange {
+func (e *editor) editNumber(item *node, share float64) textEdit {
 	from := e.offset(item)
-	return targetChange{from, from + len(e.sourceText(item)), strconv.FormatFloat(share, 'f', -1, 64)}
+	return textEdit{from, from + len(e.sourceText(item)), strconv.FormatFloat(share, 'f', -1, 64)}
 }
 
-// classes returns the changes that set the shares of a mixture's classes or a joint table's rows.
-func (e *editor) classes(target *node, next *loop.Space) (changes []targetChange, ok bool) {
+// editClasses returns the changes that set the shares of a mixture's classes or a joint table's rows.
+func (e *editor) editClasses(target *node, next *loop.Space) (changes []textEdit, ok bool) {
 	if target == nil {
 		return nil, false
 	}
@@ -164,10 +164,10 @@ func (e *editor) classes(target *node, next *loop.Space) (changes []targetChange
 			return nil, false
 		}
 		for k, row := range rows.items {
-			if len(row.items) == 0 || !row.items[len(row.items)-1].scalar() {
+			if len(row.items) == 0 || !row.items[len(row.items)-1].isScalar() {
 				return nil, false
 			}
-			changes = append(changes, e.number(row.items[len(row.items)-1], next.Classes[k]))
+			changes = append(changes, e.editNumber(row.items[len(row.items)-1], next.Classes[k]))
 		}
 		return changes, true
 	}
@@ -177,17 +177,17 @@ func (e *editor) classes(target *node, next *loop.Space) (changes []targetChange
 	}
 	for k, class := range mixture.items {
 		share, levels := child(class, "share"), child(class, "levels")
-		if share == nil || levels == nil || !share.scalar() {
+		if share == nil || levels == nil || !share.isScalar() {
 			return nil, false
 		}
-		changes = append(changes, e.number(share, next.Classes[k]))
+		changes = append(changes, e.editNumber(share, next.Classes[k]))
 		for i, key := range levels.keys {
 			f := next.Factor(key.text)
 			if f < 0 || next.Factors[f].Given == nil || next.Factors[f].Given.Factor != loop.Hidden {
 				return nil, false
 			}
 			g := next.Factors[f].Given
-			more, ok := e.row(levels.items[i], &next.Factors[f], g.Rows[g.Of[k]])
+			more, ok := e.editRow(levels.items[i], &next.Factors[f], g.Rows[g.Of[k]])
 			if !ok {
 				return nil, false
 			}

@@ -48,10 +48,10 @@ func widen(doc []byte, factor string, low, high float64) ([]loop.SpaceEdit, []by
 	w.addLevels(low, high)
 	for i, n := range items(e.root, "factors") {
 		if i == f {
-			w.bins(n)
+			w.rewriteBins(n)
 		}
 		if g := s.Factors[i].Given; g != nil && g.Factor != loop.Hidden && (i == f || g.Factor == f) {
-			w.table(n, &s.Factors[i])
+			w.rewriteGiven(n, &s.Factors[i])
 		}
 		w.sets(n, "when")
 	}
@@ -64,9 +64,9 @@ func widen(doc []byte, factor string, low, high float64) ([]loop.SpaceEdit, []by
 		}
 	}
 	if g := w.factor.Given; g != nil && g.Factor == loop.Hidden {
-		w.hiddenClasses(child(e.root, "target"))
+		w.rewriteClasses(child(e.root, "target"))
 	}
-	slices.SortFunc(w.changes, func(a, b targetChange) int { return cmp.Compare(a.from, b.from) })
+	slices.SortFunc(w.changes, func(a, b textEdit) int { return cmp.Compare(a.from, b.from) })
 	var edits []loop.SpaceEdit
 	for i, c := range w.changes {
 		if c.to < c.from || i > 0 && c.from < w.changes[i-1].to { // YAML aliases share nodes
@@ -74,7 +74,7 @@ func widen(doc []byte, factor string, low, high float64) ([]loop.SpaceEdit, []by
 		}
 		edits = append(edits, loop.SpaceEdit{Line: e.line(c.from) + 1, Text: c.text})
 	}
-	return edits, applyChanges(doc, w.changes)
+	return edits, applyEdits(doc, w.changes)
 }
 
 // items returns the items of the list under a key, which may be missing.
@@ -90,10 +90,10 @@ type widening struct {
 	*editor
 	space  *loop.Space
 	factor *loop.Factor
-	// levels are the factor's levels with the new ones. origin holds, for each, the present level that it is or extends.
+	// levels are the factor's levels with the new ones. origin holds, for each, the existing level that it is or extends.
 	levels  []loop.Level
 	origin  []int
-	changes []targetChange
+	changes []textEdit
 }
 
 func (w *widening) addLevels(low, high float64) {
@@ -102,22 +102,22 @@ func (w *widening) addLevels(low, high float64) {
 			w.levels, w.origin = append(w.levels, loop.Level{Name: binName(low, high), Low: low, High: high}), append(w.origin, origin)
 		}
 	}
-	present := w.factor.Levels
-	add(0, low, present[0].Low)
-	for l := range present {
-		w.levels, w.origin = append(w.levels, present[l]), append(w.origin, l)
+	existing := w.factor.Levels
+	add(0, low, existing[0].Low)
+	for l := range existing {
+		w.levels, w.origin = append(w.levels, existing[l]), append(w.origin, l)
 	}
-	add(len(present)-1, present[len(present)-1].High, high)
+	add(len(existing)-1, existing[len(existing)-1].High, high)
 }
 
-// set replaces the value of a mapping's key.
-func (w *widening) set(mapping *node, key, value string) {
+// replaceValue replaces the value of a mapping's key.
+func (w *widening) replaceValue(mapping *node, key, value string) {
 	i := slices.IndexFunc(mapping.keys, func(k *node) bool { return k.text == key })
-	w.changes = append(w.changes, targetChange{w.offset(mapping.keys[i]), w.after(mapping.items[i]), w.quote(key) + ": " + value})
+	w.changes = append(w.changes, textEdit{w.offset(mapping.keys[i]), w.endOffset(mapping.items[i]), w.quote(key) + ": " + value})
 }
 
-// heirs returns the quoted names of a present level and of the levels that extend it.
-func (w *widening) heirs(name string) (names []string) {
+// successors returns the quoted names of an existing level and of the levels that extend it.
+func (w *widening) successors(name string) (names []string) {
 	for l, origin := range w.origin {
 		if w.factor.Levels[origin].Name == name {
 			names = append(names, w.quote(w.levels[l].Name))
@@ -126,35 +126,35 @@ func (w *widening) heirs(name string) (names []string) {
 	return names
 }
 
-// split divides the share of each present level equally among its heirs.
+// split divides the share of each existing level equally among its successors.
 func (w *widening) split(shares []float64) []float64 {
-	heirs, out := make([]float64, len(shares)), make([]float64, len(w.origin))
+	counts, out := make([]float64, len(shares)), make([]float64, len(w.origin))
 	for _, origin := range w.origin {
-		heirs[origin]++
+		counts[origin]++
 	}
 	for l, origin := range w.origin {
-		out[l] = shares[origin] / heirs[origin]
+		out[l] = shares[origin] / counts[origin]
 	}
 	return out
 }
 
-// bins rewrites the factor's edges and target, or its list of levels.
-func (w *widening) bins(factor *node) {
+// rewriteBins rewrites the factor's edges and target, or its list of levels.
+func (w *widening) rewriteBins(factor *node) {
 	shares := w.split(targetShares(w.factor.Levels))
 	if child(factor, "edges") != nil {
-		edges := []string{edge(w.levels[0].Low)}
+		edges := []string{formatEdge(w.levels[0].Low)}
 		for _, l := range w.levels {
-			edges = append(edges, edge(l.High))
+			edges = append(edges, formatEdge(l.High))
 		}
-		w.set(factor, "edges", flowList(edges))
+		w.replaceValue(factor, "edges", flowList(edges))
 		if child(factor, "target") != nil {
-			w.set(factor, "target", shareList(shares))
+			w.replaceValue(factor, "target", shareList(shares))
 		}
 		return
 	}
 	var levels []string
 	for i, l := range w.levels {
-		entries := []string{w.quote("name") + ": " + w.quote(l.Name), w.quote("low") + ": " + edge(l.Low), w.quote("high") + ": " + edge(l.High)}
+		entries := []string{w.quote("name") + ": " + w.quote(l.Name), w.quote("low") + ": " + formatEdge(l.Low), w.quote("high") + ": " + formatEdge(l.High)}
 		if child(items(factor, "levels")[0], "target") != nil {
 			entries = append(entries, w.quote("target")+": "+strconv.FormatFloat(shares[i], 'f', -1, 64))
 		}
@@ -163,11 +163,11 @@ func (w *widening) bins(factor *node) {
 		}
 		levels = append(levels, flowMapping(entries...))
 	}
-	w.set(factor, "levels", flowList(levels))
+	w.replaceValue(factor, "levels", flowList(levels))
 }
 
-// table rewrites the conditional shares of a factor: the widened one, or one that depends on it.
-func (w *widening) table(n *node, f *loop.Factor) {
+// rewriteGiven rewrites the conditional shares of a factor: the widened one, or one that depends on it.
+func (w *widening) rewriteGiven(n *node, f *loop.Factor) {
 	parent := &w.space.Factors[f.Given.Factor]
 	var rows []string
 	for l, r := range f.Given.Of {
@@ -176,12 +176,12 @@ func (w *widening) table(n *node, f *loop.Factor) {
 		case f == w.factor:
 			rows = append(rows, w.quote(name)+": "+shareList(w.split(f.Given.Rows[r])))
 		default:
-			for _, heir := range w.heirs(name) {
-				rows = append(rows, heir+": "+shareList(f.Given.Rows[r]))
+			for _, successor := range w.successors(name) {
+				rows = append(rows, successor+": "+shareList(f.Given.Rows[r]))
 			}
 		}
 	}
-	w.set(n, "given", flowMapping(w.quote(parent.Name)+": "+flowMapping(rows...)))
+	w.replaceValue(n, "given", flowMapping(w.quote(parent.Name)+": "+flowMapping(rows...)))
 }
 
 // sets adds the new levels to the level sets under the given keys that name an end level.
@@ -191,25 +191,25 @@ func (w *widening) sets(mapping *node, keys ...string) {
 		if sets == nil || child(sets, w.factor.Name) == nil {
 			continue
 		}
-		named := []*node{child(sets, w.factor.Name)}
-		if named[0].kind == sequence {
-			named = named[0].items
+		levelNodes := []*node{child(sets, w.factor.Name)}
+		if levelNodes[0].kind == sequence {
+			levelNodes = levelNodes[0].items
 		}
 		var names []string
-		for _, level := range named {
-			names = append(names, w.heirs(level.text)...)
+		for _, level := range levelNodes {
+			names = append(names, w.successors(level.text)...)
 		}
-		if len(names) > len(named) {
-			w.set(sets, w.factor.Name, flowList(names))
+		if len(names) > len(levelNodes) {
+			w.replaceValue(sets, w.factor.Name, flowList(names))
 		}
 	}
 }
 
-// hiddenClasses rewrites the factor's shares in each class of a mixture, or the rows of a joint table.
-func (w *widening) hiddenClasses(target *node) {
+// rewriteClasses rewrites the factor's shares in each class of a mixture, or the rows of a joint table.
+func (w *widening) rewriteClasses(target *node) {
 	g := w.factor.Given
 	for k, class := range items(target, "mixture") {
-		w.set(child(class, "levels"), w.factor.Name, shareList(w.split(g.Rows[g.Of[k]])))
+		w.replaceValue(child(class, "levels"), w.factor.Name, shareList(w.split(g.Rows[g.Of[k]])))
 	}
 	joint := child(target, "joint")
 	if joint == nil {
@@ -219,13 +219,13 @@ func (w *widening) hiddenClasses(target *node) {
 	var rows []string
 	for k, row := range items(joint, "rows") {
 		cells := lists.Map(row.items, func(cell *node) string { return w.quote(cell.text) })
-		heirs := w.heirs(row.items[column].text)
-		cells[len(cells)-1] = strconv.FormatFloat(w.space.Classes[k]/float64(len(heirs)), 'f', -1, 64)
-		for _, cells[column] = range heirs {
+		names := w.successors(row.items[column].text)
+		cells[len(cells)-1] = strconv.FormatFloat(w.space.Classes[k]/float64(len(names)), 'f', -1, 64)
+		for _, cells[column] = range names {
 			rows = append(rows, flowList(cells))
 		}
 	}
-	w.set(joint, "rows", flowList(rows))
+	w.replaceValue(joint, "rows", flowList(rows))
 }
 
 func flowList(items []string) string { return "[" + strings.Join(items, ", ") + "]" }

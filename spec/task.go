@@ -8,9 +8,9 @@ func (d *document) readTask(n *node, field string) loop.Task {
 	o := d.object(n, field, "name", "description", "metrics")
 	o.required().text("name", &task.Name)
 	o.text("description", &task.Description)
-	for i, n := range o.some("metrics", loop.MaxMetrics) {
+	for i, n := range o.boundedList("metrics", loop.MaxMetrics) {
 		var metric loop.Metric
-		m := d.object(n, at(o.path("metrics"), i), "name", "unit", "better", "fail")
+		m := d.object(n, indexPath(o.path("metrics"), i), "name", "unit", "better", "fail")
 		m.required().text("name", &metric.Name)
 		m.text("unit", &metric.Unit)
 		choose(m.required(), "better", "a direction", &metric.Better, loop.Higher, loop.Lower)

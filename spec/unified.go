@@ -17,7 +17,7 @@ func Unified(nameA, nameB, a, b string) string {
 	if a == b {
 		return ""
 	}
-	script := compareLines(split(a), split(b))
+	script := compareLines(splitLines(a), splitLines(b))
 	var out strings.Builder
 	fmt.Fprintf(&out, "--- %s\n+++ %s\n", nameA, nameB)
 	for from := 0; from < len(script); {
@@ -42,7 +42,7 @@ func Unified(nameA, nameB, a, b string) string {
 				lines[1]++
 			}
 		}
-		fmt.Fprintf(&out, "@@ -%s +%s @@\n", span(script[first].a, lines[0]), span(script[first].b, lines[1]))
+		fmt.Fprintf(&out, "@@ -%s +%s @@\n", hunkRange(script[first].a, lines[0]), hunkRange(script[first].b, lines[1]))
 		for _, l := range script[first:end] {
 			out.WriteByte(l.sign)
 			out.WriteString(l.text)
@@ -55,15 +55,15 @@ func Unified(nameA, nameB, a, b string) string {
 	return out.String()
 }
 
-// span formats a hunk's range: its one-based first line and its length. An empty range names the preceding line.
-func span(first, lines int) string {
+// hunkRange formats a hunk's range: its one-based first line and its length. An empty range names the preceding line.
+func hunkRange(first, lines int) string {
 	if lines > 0 {
 		first++
 	}
 	return fmt.Sprintf("%d,%d", first, lines)
 }
 
-func split(text string) []string {
+func splitLines(text string) []string {
 	lines := strings.SplitAfter(text, "\n")
 	if lines[len(lines)-1] == "" {
 		lines = lines[:len(lines)-1]
@@ -102,16 +102,16 @@ func compareLines(a, b []string) []diffLine {
 	}
 	startA, startB := i, j
 	width := endB - startB + 1
-	var common []int32 // LCS length of a[x:] and b[y:]
+	var lcs []int32 // LCS length of a[x:] and b[y:]
 	if (endA-startA)*(endB-startB) <= unifiedLimit {
-		common = make([]int32, (endA-startA+1)*width)
+		lcs = make([]int32, (endA-startA+1)*width)
 		for x := endA - 1; x >= startA; x-- {
 			for y := endB - 1; y >= startB; y-- {
 				at := (x-startA)*width + y - startB
 				if a[x] == b[y] {
-					common[at] = common[at+width+1] + 1
+					lcs[at] = lcs[at+width+1] + 1
 				} else {
-					common[at] = max(common[at+width], common[at+1])
+					lcs[at] = max(lcs[at+width], lcs[at+1])
 				}
 			}
 		}
@@ -121,7 +121,7 @@ func compareLines(a, b []string) []diffLine {
 		switch {
 		case a[i] == b[j]:
 			add(' ', a[i])
-		case common == nil || common[at+width] >= common[at+1]:
+		case lcs == nil || lcs[at+width] >= lcs[at+1]:
 			add('-', a[i])
 		default:
 			add('+', b[j])

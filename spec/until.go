@@ -11,7 +11,7 @@ func (d *document) readUntil(space *loop.Space, root object) []loop.Until {
 	items := root.list("until")
 	conditions := make([]loop.Until, len(items))
 	for i, n := range items {
-		u, o := &conditions[i], d.object(n, at("until", i), "failure", "gain", "plateau", "spend", "date")
+		u, o := &conditions[i], d.object(n, indexPath("until", i), "failure", "gain", "plateau", "spend", "date")
 		if failure := o.section("failure", "slice", "at_most", "confidence"); failure.present() {
 			u.Failure = &loop.UntilFailure{Slice: failure.slice("slice", space), Confidence: loop.DefaultConfidence}
 			failure.required().number("at_most", &u.Failure.AtMost)
@@ -26,7 +26,7 @@ func (d *document) readUntil(space *loop.Space, root object) []loop.Until {
 		}
 		if plateau := o.section("plateau", "versions"); plateau.present() {
 			u.Plateau = &loop.UntilPlateau{}
-			plateau.required().small("versions", &u.Plateau.Versions)
+			plateau.required().smallCount("versions", &u.Plateau.Versions)
 		}
 		if spend := o.section("spend", "gpu_hours", "money"); spend.present() {
 			u.Spend = &loop.UntilSpend{}

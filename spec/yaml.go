@@ -23,10 +23,10 @@ func parseYAML(doc []byte) (*node, error) {
 	}
 	file, err := parser.Parse(tokens, 0, parser.AllowDuplicateMapKey())
 	if err != nil {
-		if known, ok := errors.AsType[yaml.Error](err); ok && known.GetToken() != nil {
-			return nil, errorAt(tokenPosition(known.GetToken()), "", "this is not YAML: %s", known.GetMessage())
+		if yamlErr, ok := errors.AsType[yaml.Error](err); ok && yamlErr.GetToken() != nil {
+			return nil, errorAt(tokenPosition(yamlErr.GetToken()), "", "this is not YAML: %s", yamlErr.GetMessage())
 		}
-		return nil, errorAt(start, "", "this is not YAML: %s", strings.SplitN(err.Error(), "\n", 2)[0])
+		return nil, errorAt(documentStart, "", "this is not YAML: %s", strings.SplitN(err.Error(), "\n", 2)[0])
 	}
 	var body ast.Node
 	for _, d := range file.Docs {
@@ -39,7 +39,7 @@ func parseYAML(doc []byte) (*node, error) {
 		body = d.Body
 	}
 	if body == nil {
-		return nil, errorAt(start, "", "the document is empty")
+		return nil, errorAt(documentStart, "", "the document is empty")
 	}
 	var r errorList
 	root := r.convert(body)
@@ -52,27 +52,27 @@ func parseYAML(doc []byte) (*node, error) {
 // tokenPosition returns a node at a token's position.
 func tokenPosition(t *token.Token) *node {
 	if t == nil || t.Position == nil {
-		return start
+		return documentStart
 	}
 	return &node{line: t.Position.Line, column: t.Position.Column}
 }
 
-// convert turns the parser's tree into ours.
+// convert converts a node of the YAML library's syntax tree, and its descendants, to a node of this package.
 func (r *errorList) convert(n ast.Node) *node {
 	out := tokenPosition(n.GetToken())
 	switch n := n.(type) {
 	case *ast.MappingNode:
 		out.kind = mapping
 		for _, entry := range n.Values {
-			r.entry(out, entry)
+			r.addEntry(out, entry)
 		}
 		if len(n.Values) > 0 && !n.IsFlowStyle {
 			out.line, out.column = out.keys[0].line, out.keys[0].column
 		}
-		r.distinct(out)
+		r.rejectDuplicateKeys(out)
 	case *ast.MappingValueNode:
 		out.kind = mapping
-		r.entry(out, n)
+		r.addEntry(out, n)
 		out.line, out.column = out.keys[0].line, out.keys[0].column
 	case *ast.SequenceNode:
 		out.kind = sequence
@@ -82,7 +82,7 @@ func (r *errorList) convert(n ast.Node) *node {
 	case *ast.StringNode:
 		out.kind, out.text = text, n.Value
 		if n.Token.Type == token.StringType {
-			out.kind = resolve(n.Value)
+			out.kind = scalarKind(n.Value)
 		}
 	case *ast.LiteralNode:
 		out.kind, out.text = text, n.Value.Value
@@ -91,16 +91,16 @@ func (r *errorList) convert(n ast.Node) *node {
 	case *ast.BoolNode, *ast.IntegerNode, *ast.FloatNode, *ast.InfinityNode, *ast.NanNode:
 		// Resolve the original spelling again: YAML 1.1 would read 017 as fifteen.
 		out.text = n.GetToken().Value
-		out.kind = resolve(out.text)
+		out.kind = scalarKind(out.text)
 	default:
 		r.reject(out, "", "", "%s is not supported", n.Type())
 	}
 	return out
 }
 
-func (r *errorList) entry(out *node, entry *ast.MappingValueNode) {
+func (r *errorList) addEntry(out *node, entry *ast.MappingValueNode) {
 	key := r.convert(entry.Key)
-	if !key.scalar() {
+	if !key.isScalar() {
 		r.reject(key, "", "a word, or text in quotes", "%s cannot be a key", key.kind)
 	}
 	out.keys = append(out.keys, key)
@@ -115,7 +115,7 @@ var (
 	numbers  = regexp.MustCompile(`^[-+]?((0|[1-9][0-9]*)(\.[0-9]*)?|\.[0-9]+)([eE][-+]?[0-9]+)?$|^[-+]?\.(inf|Inf|INF)$|^\.(nan|NaN|NAN)$`)
 )
 
-func resolve(plain string) nodeKind {
+func scalarKind(plain string) nodeKind {
 	switch {
 	case nulls.MatchString(plain):
 		return null

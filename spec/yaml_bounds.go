@@ -16,13 +16,13 @@ import (
 // at most maxTokens/2 more punctuation characters than the last, until one has too many tokens.
 // All but very large documents are scanned once.
 func tokenize(doc string) (token.Tokens, error) {
-	if at, what := rescanned(doc); at >= 0 {
-		return nil, errorAt(position([]byte(doc), at), "remove them", "there are too many %s", what)
+	if at, cause := excessiveRescan(doc); at >= 0 {
+		return nil, errorAt(position([]byte(doc), at), "remove them", "there are too many %s", cause)
 	}
 	for end := 0; ; {
-		for marks := 0; end < len(doc) && marks < maxTokens/2; end++ {
+		for punctuation := 0; end < len(doc) && punctuation < maxTokens/2; end++ {
 			if startsToken[doc[end]] {
-				marks++
+				punctuation++
 			}
 		}
 		var s scanner.Scanner
@@ -37,7 +37,7 @@ func tokenize(doc string) (token.Tokens, error) {
 			continue
 		}
 		if _, invalid := errors.AsType[*scanner.InvalidTokenError](err); err != nil && !invalid && !errors.Is(err, io.EOF) {
-			return nil, errorAt(start, "", "this is not YAML: %v", err)
+			return nil, errorAt(documentStart, "", "this is not YAML: %v", err)
 		}
 		var linked token.Tokens
 		linked.Add(tokens...)
@@ -46,19 +46,19 @@ func tokenize(doc string) (token.Tokens, error) {
 }
 
 // startsToken has the characters at which the scanner may begin or end a token.
-var startsToken = func() (is [256]bool) {
+var startsToken = func() (starts [256]bool) {
 	for _, c := range []byte("{}[],:-?|>!&*#'\"%<.@`\r\n") {
-		is[c] = true
+		starts[c] = true
 	}
-	return is
+	return starts
 }()
 
 // maxRescan bounds how many characters the scanner may read again. It reads a block scalar again
 // for each empty line at its end, a run of "<" for each of them, and a quoted line for each tab.
 const maxRescan = 64 << 20
 
-// rescanned returns the offset in doc at which maxRescan may be exceeded, and why; or -1.
-func rescanned(doc string) (at int, what string) {
+// excessiveRescan returns the offset in doc at which maxRescan may be exceeded, and why; or -1.
+func excessiveRescan(doc string) (at int, cause string) {
 	var lines, angles, tabs, afterTabs int64
 	for i := range len(doc) {
 		switch doc[i] {
@@ -85,9 +85,9 @@ func rescanned(doc string) (at int, what string) {
 	return -1, ""
 }
 
-// maxPaths bounds the bytes of the paths that the parser builds: each node gets a copy of all
+// maxPathBytes bounds the bytes of the paths that the parser builds: each node gets a copy of all
 // keys above it.
-const maxPaths = 16 << 20
+const maxPathBytes = 16 << 20
 
 // checkTokens protects the parser: it bounds the nesting depth, the keys per block mapping and the total length of key
 // paths, and rejects unsupported constructs.
@@ -96,9 +96,9 @@ func checkTokens(tokens token.Tokens) error {
 	// right.
 	type block struct{ column, entries int }
 	var blocks []block
-	// longest is the longest key so far at each depth, previous the length of the last token.
+	// longest is the longest key so far at each depth, previousLen the length of the last token.
 	var longest [maxDepth + 1]int
-	var flow, dashes, line, previous, paths int
+	var flow, dashes, line, previousLen, pathBytes int
 	for _, t := range tokens {
 		switch t.Type {
 		case token.CommentType:
@@ -149,54 +149,54 @@ func checkTokens(tokens token.Tokens) error {
 		}
 		depth := len(blocks) + flow
 		if t.Type == token.MappingValueType {
-			longest[depth] = max(longest[depth], previous)
+			longest[depth] = max(longest[depth], previousLen)
 		}
-		previous = len(t.Value)
-		paths += lists.Sum(longest[:depth+1])
-		if paths > maxPaths {
+		previousLen = len(t.Value)
+		pathBytes += lists.Sum(longest[:depth+1])
+		if pathBytes > maxPathBytes {
 			return errorAt(tokenPosition(t), "write it as JSON, or shorten the keys", "the keys are too long for so many values")
 		}
 	}
-	if int64(emptyValues(tokens))*int64(len(tokens)) > maxMoved {
-		return errorAt(start, "leave them out, or write null", "the document has too many empty values")
+	if int64(emptyValues(tokens))*int64(len(tokens)) > maxTokenMoves {
+		return errorAt(documentStart, "leave them out, or write null", "the document has too many empty values")
 	}
 	return nil
 }
 
-// maxMoved bounds the empty values times the tokens: the parser inserts a token for each, and
+// maxTokenMoves bounds the empty values times the tokens: the parser inserts a token for each, and
 // moves all that follow.
-const maxMoved = 1 << 31
+const maxTokenMoves = 1 << 31
 
 // emptyValues counts the keys and list entries that have no value.
 func emptyValues(tokens token.Tokens) (n int) {
-	var open []token.Type // the brackets around the token
-	before, last := &token.Token{Position: &token.Position{}}, &token.Token{Position: &token.Position{}}
+	var brackets []token.Type // the brackets around the token
+	beforeLast, last := &token.Token{Position: &token.Position{}}, &token.Token{Position: &token.Position{}}
 	for _, t := range tokens {
 		if t.Type == token.CommentType {
 			continue
 		}
-		ends := t.Type == token.CollectEntryType || t.Type == token.MappingEndType || t.Type == token.SequenceEndType
-		below, column := t.Position.Line > last.Position.Line, t.Position.Column
+		endsValue := t.Type == token.CollectEntryType || t.Type == token.MappingEndType || t.Type == token.SequenceEndType
+		onLaterLine, column := t.Position.Line > last.Position.Line, t.Position.Column
 		var empty bool
 		switch last.Type {
 		case token.SequenceEntryType:
-			empty = ends || below && column <= last.Position.Column
+			empty = endsValue || onLaterLine && column <= last.Position.Column
 		case token.MappingValueType: // a list may start in the same column as its key
-			empty = ends || below && (column < before.Position.Column || column == before.Position.Column && t.Type != token.SequenceEntryType)
+			empty = endsValue || onLaterLine && (column < beforeLast.Position.Column || column == beforeLast.Position.Column && t.Type != token.SequenceEntryType)
 		default: // {a, b}
-			empty = ends && len(open) > 0 && open[len(open)-1] == token.MappingStartType &&
-				(before.Type == token.CollectEntryType || before.Type == token.MappingStartType) && last.Indicator != token.FlowCollectionIndicator
+			empty = endsValue && len(brackets) > 0 && brackets[len(brackets)-1] == token.MappingStartType &&
+				(beforeLast.Type == token.CollectEntryType || beforeLast.Type == token.MappingStartType) && last.Indicator != token.FlowCollectionIndicator
 		}
 		if empty {
 			n++
 		}
 		switch {
 		case t.Type == token.MappingStartType || t.Type == token.SequenceStartType:
-			open = append(open, t.Type)
-		case ends && t.Type != token.CollectEntryType && len(open) > 0:
-			open = open[:len(open)-1]
+			brackets = append(brackets, t.Type)
+		case endsValue && t.Type != token.CollectEntryType && len(brackets) > 0:
+			brackets = brackets[:len(brackets)-1]
 		}
-		before, last = last, t
+		beforeLast, last = last, t
 	}
 	return n
 }

@@ -18,14 +18,14 @@ const MinAcceptance = 1e-3
 // Feasibility computes how much probability mass satisfies a space's constraints. It depends only on the
 // space, is immutable, and is safe for concurrent use.
 type Feasibility struct {
-	space  *Space
-	groups []constraintGroup
-	mixed  *classDependence
+	space      *Space
+	groups     []constraintGroup
+	classIndex *classDependence
 }
 
 // NewFeasibility prepares the constraints of a space for computing masses and acceptance rates.
 func NewFeasibility(s *Space) *Feasibility {
-	return &Feasibility{space: s, groups: s.constraintGroups(), mixed: s.classDependence()}
+	return &Feasibility{space: s, groups: s.constraintGroups(), classIndex: s.classDependence()}
 }
 
 // Acceptance returns the exact probability that a draw from a tree of marginals satisfies the constraints.
@@ -37,79 +37,79 @@ func NewFeasibility(s *Space) *Feasibility {
 // and the acceptance is the sum over classes of such products.
 func (x *Feasibility) Acceptance(marginals []Marginal) (float64, error) {
 	work := 0
-	return x.accept(marginals, &work)
+	return x.countedAcceptance(marginals, &work)
 }
 
-// accept is like acceptance, but adds the number of constraint evaluations to *work.
-func (x *Feasibility) accept(marginals []Marginal, work *int) (float64, error) {
+// countedAcceptance is like Acceptance, but adds the number of constraint evaluations to *work.
+func (x *Feasibility) countedAcceptance(marginals []Marginal, work *int) (float64, error) {
 	product := 1.0
-	var varying []*acceptanceSum
+	var classDependent []*acceptanceSum
 	for i := range x.groups {
 		a := newAcceptanceSum(x.space, &x.groups[i], marginals, work)
-		if a.varies() {
-			varying = append(varying, a)
+		if a.dependsOnClass() {
+			classDependent = append(classDependent, a)
 			continue
 		}
 		p := a.sum(0)
 		if *work > maxAcceptanceWork {
-			return 0, a.refuse()
+			return 0, a.tooComplexError()
 		}
 		product *= p
 	}
-	if len(varying) == 0 {
+	if len(classDependent) == 0 {
 		return product, nil
 	}
-	total := 0.0
+	sum := 0.0
 	for k := range x.space.Classes {
 		p := LevelShare(marginals[x.space.hidden()], k)
-		for _, a := range varying {
+		for _, a := range classDependent {
 			if p == 0 {
 				break
 			}
-			p *= a.in(k)
+			p *= a.givenClass(k)
 			if *work > maxAcceptanceWork {
-				return 0, a.refuse()
+				return 0, a.tooComplexError()
 			}
 		}
-		total += float64(p) // not fused, so that importance weights are the same on any machine
+		sum += float64(p) // not fused, so that importance weights are the same on any machine
 	}
-	return product * total, nil
+	return product * sum, nil
 }
 
 // Mass is the probability of a slice under the marginals, with constraints.
 func (x *Feasibility) Mass(marginals []Marginal, slice Slice) (float64, error) {
-	all, err := x.Acceptance(marginals)
-	if err != nil || all == 0 {
+	total, err := x.Acceptance(marginals)
+	if err != nil || total == 0 {
 		return 0, err
 	}
-	inside, mass := ConditionOn(x.space, marginals, slice)
-	if inside == nil {
+	conditioned, mass := ConditionOn(x.space, marginals, slice)
+	if conditioned == nil {
 		return 0, nil
 	}
-	accepted, err := x.Acceptance(inside)
+	accepted, err := x.Acceptance(conditioned)
 	if err != nil {
 		return 0, err
 	}
-	return mass * accepted / all, nil
+	return mass * accepted / total, nil
 }
 
 // Drawable reports whether a component restricted to the slice can be drawn by rejection sampling: the slice
 // must have positive mass (even if it underflows a float64) and an acceptance rate of at least MinAcceptance.
 func (x *Feasibility) Drawable(marginals []Marginal, slice Slice) (bool, error) {
-	inside, _ := ConditionOn(x.space, marginals, slice)
-	if inside == nil {
+	conditioned, _ := ConditionOn(x.space, marginals, slice)
+	if conditioned == nil {
 		return false, nil
 	}
-	accepted, err := x.Acceptance(inside)
+	accepted, err := x.Acceptance(conditioned)
 	return accepted >= MinAcceptance, err
 }
 
 // minSliceMass is the minimum mass of a user-requested slice. Below it, importance weights are meaningless.
 const minSliceMass = 1e-100
 
-// inTarget returns an error if the slice cannot be drawn from the target. otherwise is the remedy to suggest
-// if the slice has too little target mass.
-func (x *Feasibility) inTarget(target []Marginal, field string, slice Slice, otherwise string) error {
+// validateInTarget returns an error if the slice cannot be drawn from the target. remedy is suggested if the slice has
+// too little target mass.
+func (x *Feasibility) validateInTarget(target []Marginal, field string, slice Slice, remedy string) error {
 	if pin := ContradictedPin(x.space, slice); pin != nil {
 		return invalid.Errorf(field, "%s is never generated: the space pins %s", x.space.Describe(slice), x.space.Describe(Slice{*pin})).
 			WithRemedy("remove the pin, or the slice")
@@ -117,12 +117,13 @@ func (x *Feasibility) inTarget(target []Marginal, field string, slice Slice, oth
 	drawable, err := x.Drawable(target, slice)
 	if _, mass := ConditionOn(x.space, target, slice); err == nil && (!drawable || mass < minSliceMass) {
 		err = invalid.Errorf(field, "%s has almost no share in the target distribution, or the constraints exclude almost all of it", x.space.Describe(slice)).
-			WithRemedy("%s", otherwise)
+			WithRemedy("%s", remedy)
 	}
 	return err
 }
 
-// acceptanceSum sums over all combinations of levels of one group's factors.
+// acceptanceSum sums over all combinations of levels of one group's factors: a depth-first enumeration, with one factor
+// per depth, that is memoized and stops early once the constraints are decided.
 type acceptanceSum struct {
 	space *Space
 	group *constraintGroup
@@ -130,10 +131,10 @@ type acceptanceSum struct {
 	// levels (see constraintGroup.class).
 	masses [][][]float64
 	codes  []Code
-	// known[i] memoizes sums over the factors from i on, keyed by all the state that they depend on. A sum is
+	// memo[i] memoizes sums over the factors from i on, keyed by all the state that they depend on. A sum is
 	// bit-identical whichever combination computes it first.
-	known []map[string]float64
-	work  *int
+	memo []map[string]float64
+	work *int
 	// class is the current hidden class. variants caches the sum for each of the group's variants, -1 if it
 	// has not been computed.
 	class    int
@@ -142,7 +143,7 @@ type acceptanceSum struct {
 
 func newAcceptanceSum(s *Space, g *constraintGroup, marginals []Marginal, work *int) *acceptanceSum {
 	a := &acceptanceSum{space: s, group: g, codes: slices.Repeat([]Code{Unknown}, len(s.Factors)), work: work,
-		masses: make([][][]float64, len(g.factors)), known: make([]map[string]float64, len(g.factors)+1)}
+		masses: make([][][]float64, len(g.factors)), memo: make([]map[string]float64, len(g.factors)+1)}
 	for i, f := range g.factors {
 		levels := NumLevels(s, f)
 		a.masses[i] = make([][]float64, len(marginals[f])/levels)
@@ -153,18 +154,18 @@ func newAcceptanceSum(s *Space, g *constraintGroup, marginals []Marginal, work *
 			}
 			a.masses[i][r] = lists.Map(sums, func(sum uint64) float64 { return float64(sum) / Whole })
 		}
-		a.known[i] = make(map[string]float64)
+		a.memo[i] = make(map[string]float64)
 	}
 	return a
 }
 
-func (a *acceptanceSum) refuse() error {
+func (a *acceptanceSum) tooComplexError() error {
 	return invalid.Errorf("constraints", "the constraints couple %d factors too tightly to compute the share of feasible scenarios", len(a.group.factors)).
 		WithRemedy("use fewer or simpler constraints")
 }
 
-// varies reports whether the group depends on the hidden class.
-func (a *acceptanceSum) varies() bool {
+// dependsOnClass reports whether the group depends on the hidden class.
+func (a *acceptanceSum) dependsOnClass() bool {
 	for i, f := range a.group.factors {
 		if given := a.space.Factors[f].Given; given != nil && given.Factor == Hidden && len(a.masses[i]) > 1 {
 			return true
@@ -173,16 +174,16 @@ func (a *acceptanceSum) varies() bool {
 	return false
 }
 
-// in returns the group's acceptance rate given a hidden class.
-func (a *acceptanceSum) in(class int) float64 {
+// givenClass returns the group's acceptance rate given a hidden class.
+func (a *acceptanceSum) givenClass(class int) float64 {
 	if a.variants == nil {
-		a.variants = slices.Repeat([]float64{-1}, len(a.group.sample))
+		a.variants = slices.Repeat([]float64{-1}, len(a.group.variantReps))
 	}
 	v := a.group.variant[class]
 	if a.variants[v] < 0 {
-		a.class = a.group.sample[v]
-		for _, known := range a.known {
-			clear(known)
+		a.class = a.group.variantReps[v]
+		for _, memo := range a.memo {
+			clear(memo)
 		}
 		a.variants[v] = a.sum(0)
 	}
@@ -194,29 +195,29 @@ func (a *acceptanceSum) sum(depth int) float64 {
 	if *a.work += 1 + len(a.group.live[depth]); *a.work > maxAcceptanceWork {
 		return 0
 	}
-	state, judged := a.judge(depth)
-	switch judged {
+	state, result := a.evaluateLive(depth)
+	switch result {
 	case satisfied:
 		return 1
 	case violated:
 		return 0
-	case open:
+	case undecided:
 	}
-	if p, ok := a.known[depth][string(state)]; ok {
+	if p, ok := a.memo[depth][string(state)]; ok {
 		return p
 	}
 	total := 0.0
 	if masses := a.row(depth); masses == nil {
-		total = a.next(depth, Absent)
+		total = a.assign(depth, Absent)
 	} else {
 		for c, rep := range a.group.reps[depth] {
 			if masses[c] > 0 {
 				// Not fused, so that importance weights are the same on any machine.
-				total += float64(masses[c] * a.next(depth, Code(rep)))
+				total += float64(masses[c] * a.assign(depth, Code(rep)))
 			}
 		}
 	}
-	a.known[depth][string(state)] = total
+	a.memo[depth][string(state)] = total
 	return total
 }
 
@@ -236,44 +237,44 @@ func (a *acceptanceSum) row(depth int) []float64 {
 	return rows[given.Of[a.codes[given.Factor]]]
 }
 
-// next assigns code to the factor at depth and returns the sum over the remaining factors.
-func (a *acceptanceSum) next(depth int, code Code) float64 {
+// assign gives the factor at depth the code, and returns the sum over the remaining factors.
+func (a *acceptanceSum) assign(depth int, code Code) float64 {
 	f := a.group.factors[depth]
 	a.codes[f] = code
 	defer func() { a.codes[f] = Unknown }()
 	for _, c := range a.group.ends[depth] {
-		if a.space.Constraints[c].judge(a.codes) == violated {
+		if a.space.Constraints[c].evaluate(a.codes) == violated {
 			return 0
 		}
 	}
 	return a.sum(depth + 1)
 }
 
-// judge evaluates the constraints that involve a factor at or after depth. state is the memoization key: it
+// evaluateLive evaluates the constraints that involve a factor at or after depth. state is the memoization key: it
 // encodes everything about the earlier factors that affects the remaining ones.
-func (a *acceptanceSum) judge(depth int) (state []byte, all constraintState) {
-	all = satisfied
+func (a *acceptanceSum) evaluateLive(depth int) (state []byte, overall constraintState) {
+	overall = satisfied
 	state = make([]byte, 0, 64)
 	for _, i := range a.group.live[depth] {
 		c := &a.space.Constraints[i]
-		judged := c.judge(a.codes)
-		switch judged {
+		result := c.evaluate(a.codes)
+		switch result {
 		case violated:
 			return nil, violated
-		case open:
+		case undecided:
 			// The constraint is undecided. The key needs to record only whether Then is already violated.
-			all = open
-			if c.then(a.codes) == violated {
-				judged = violated
+			overall = undecided
+			if c.consequent(a.codes) == violated {
+				result = violated
 			}
 		case satisfied:
 		}
-		state = append(state, byte(judged))
+		state = append(state, byte(result))
 	}
 	for _, f := range a.group.parents[depth] {
 		state = append(state, byte(a.codes[f]), byte(a.codes[f]>>8))
 	}
-	return state, all
+	return state, overall
 }
 
 // validateFeasible rejects a space whose constraints allow no scenario, or almost none of the target's mass.
@@ -291,11 +292,11 @@ func (s *Space) validateFeasible() error {
 // checkAcceptance is validateFeasible without the diagnosis of pins.
 func (s *Space) checkAcceptance() error {
 	x := NewFeasibility(s)
-	everywhere, err := x.Acceptance(BaseMarginals(s, 1))
+	uniform, err := x.Acceptance(BaseMarginals(s, 1))
 	if err != nil {
 		return err
 	}
-	if everywhere == 0 {
+	if uniform == 0 {
 		return invalid.Errorf("constraints", "the constraints contradict each other: no scenario is feasible").
 			WithRemedy("remove or relax one of the conflicting constraints")
 	}
@@ -317,22 +318,22 @@ func (s *Space) Mass(slice Slice) (float64, error) {
 
 // ConstrainedFactors marks the factors that occur in a constraint, a condition or a conditional distribution.
 func (x *Feasibility) ConstrainedFactors() []bool {
-	tangled := make([]bool, len(x.space.Factors))
+	constrained := make([]bool, len(x.space.Factors))
 	for i := range x.space.Constraints {
 		for _, set := range x.space.Constraints[i].sets() {
-			tangled[set.Factor] = true
+			constrained[set.Factor] = true
 		}
 	}
 	for f := range x.space.Factors {
 		if when := x.space.Factors[f].When; when != nil {
-			tangled[f], tangled[when.Factor] = true, true
+			constrained[f], constrained[when.Factor] = true, true
 		}
 		if given := x.space.Factors[f].Given; given != nil {
-			tangled[f] = true
+			constrained[f] = true
 			if given.Factor != Hidden {
-				tangled[given.Factor] = true
+				constrained[given.Factor] = true
 			}
 		}
 	}
-	return tangled
+	return constrained
 }

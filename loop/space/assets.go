@@ -72,13 +72,13 @@ func (s *Space) AssetSlots(x Scenario, attempt int) (slots []AssetSlot) {
 			continue
 		}
 		n := uint64(q.Cells[cell+1] - q.Cells[cell])
-		within := (uint64(x.Fractions[f])*n>>32 + uint64(attempt)) % n
-		slots = append(slots, AssetSlot{f, int(q.Cells[cell]) + int(within)})
+		offset := (uint64(x.Fractions[f])*n>>32 + uint64(attempt)) % n
+		slots = append(slots, AssetSlot{f, int(q.Cells[cell]) + int(offset)})
 	}
 	return slots
 }
 
-// AssetCell returns the cell of asset factor f that has these codes, or -1 if one that it needs is no level.
+// AssetCell returns the cell of asset factor f that has these codes, or -1 if f or a matched factor has no level.
 func (s *Space) AssetCell(f int, codes []Code) int {
 	if !codes[f].IsLevel() {
 		return -1
@@ -110,7 +110,7 @@ func (s *Space) EmptyAssetCell(f int) (Slice, error) {
 	for node := range uniform {
 		uniform[node] = Quantise(slices.Repeat([]float64{1}, NumLevels(s, node)))
 		if node < len(s.Factors) && s.Factors[node].Pin != nil {
-			uniform[node] = fixed(NumLevels(s, node), *s.Factors[node].Pin)
+			uniform[node] = pointMass(NumLevels(s, node), *s.Factors[node].Pin)
 		}
 	}
 	x, q := NewFeasibility(s), s.Factors[f].Assets
@@ -166,15 +166,15 @@ func (s *Space) validateAssets(i int, field string) error {
 		if m.Factor < 0 || m.Factor >= i {
 			return invalid.Errorf(field+".match", "factor %q matches a factor that is not declared before it", f.Name).WithRemedy("move the other factor up")
 		}
-		switch other := &s.Factors[m.Factor]; {
-		case other.Kind == Numeric:
-			return invalid.Errorf(field+".match", "factor %q is numeric, so its value is drawn, and would not be the asset's", other.Name).
+		switch matched := &s.Factors[m.Factor]; {
+		case matched.Kind == Numeric:
+			return invalid.Errorf(field+".match", "factor %q is numeric, so its value is drawn, and would not be the asset's", matched.Name).
 				WithRemedy("give it ordinal levels, and an expression that maps each asset to one")
 		case !PresentWith(s, m.Factor, f):
-			return invalid.Errorf(field+".match", "factor %q may be absent where factor %q is present", other.Name, f.Name).
+			return invalid.Errorf(field+".match", "factor %q may be absent where factor %q is present", matched.Name, f.Name).
 				WithRemedy("give factor %q the same condition", f.Name)
 		case slices.ContainsFunc(q.Match[:k], func(earlier AssetMatch) bool { return earlier.Factor == m.Factor }):
-			return invalid.Errorf(field+".match", "factor %q is named twice", other.Name)
+			return invalid.Errorf(field+".match", "factor %q is named twice", matched.Name)
 		}
 	}
 	cells := s.AssetCells(i)

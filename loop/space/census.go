@@ -52,13 +52,13 @@ func (s *Space) Census() (Census, error) {
 		}
 	}
 	for i := range s.Constraints {
-		without := *s
-		without.Constraints = s.Constraints[i : i+1]
-		alone, err := NewFeasibility(&without).Acceptance(target)
+		single := *s
+		single.Constraints = s.Constraints[i : i+1]
+		acceptance, err := NewFeasibility(&single).Acceptance(target)
 		if err != nil {
 			return Census{}, err
 		}
-		if alone == 1 {
+		if acceptance == 1 {
 			c.Idle = append(c.Idle, i)
 		}
 	}
@@ -73,6 +73,6 @@ func (s *Space) unconstrained(node int, constrained []bool) bool {
 	if node == s.hidden() {
 		return true
 	}
-	given := s.given(node)
+	given := s.parentNode(node)
 	return s.Factors[node].When == nil && (given < 0 || s.unconstrained(given, constrained))
 }

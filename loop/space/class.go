@@ -10,17 +10,17 @@ import (
 // classDependence indexes how a space's factors depend on its hidden class. It is derived from the space
 // alone.
 type classDependence struct {
-	// factors lists the class-dependent factors, ascending. in[f] reports whether factor f is one of them.
-	factors []int
-	in      []bool
-	// classes is sorted by the rows that each class uses, so that neighbours share long prefixes, whose
-	// product a density computes only once. rows holds each factor's row index, class by class in that order.
-	// same[i] is the length of the prefix that class i shares with class i-1. beyond holds, for each class
-	// and factor, the position of the next class whose prefix up to that factor differs.
-	classes []int
-	rows    []uint16
-	same    []int
-	beyond  []uint16
+	// factors lists the class-dependent factors, ascending. dependent[f] reports whether factor f is one of them.
+	factors   []int
+	dependent []bool
+	// classes is sorted by the rows that each class uses, so that neighbours share long prefixes, whose product a density
+	// computes only once. rows holds each factor's row index, class by class in that order. sharedPrefix[i] is the length
+	// of the prefix that class i shares with class i-1. nextDistinct holds, for each class and factor, the position of the
+	// next class whose prefix up to that factor differs.
+	classes      []int
+	rows         []uint16
+	sharedPrefix []int
+	nextDistinct []uint16
 }
 
 // classDependence builds the space's classDependence. It returns nil for a space without classes.
@@ -28,9 +28,9 @@ func (s *Space) classDependence() *classDependence {
 	if len(s.Classes) == 0 {
 		return nil
 	}
-	x := &classDependence{in: make([]bool, len(s.Factors)), classes: lists.Indices(len(s.Classes)), same: make([]int, len(s.Classes))}
+	x := &classDependence{dependent: make([]bool, len(s.Factors)), classes: lists.Indices(len(s.Classes)), sharedPrefix: make([]int, len(s.Classes))}
 	for f := range s.Factors {
-		if x.in[f] = s.given(f) == s.hidden(); x.in[f] {
+		if x.dependent[f] = s.parentNode(f) == s.hidden(); x.dependent[f] {
 			x.factors = append(x.factors, f)
 		}
 	}
@@ -47,17 +47,17 @@ func (s *Space) classDependence() *classDependence {
 		for _, f := range x.factors {
 			x.rows = append(x.rows, uint16(row(f, k)))
 		}
-		for i > 0 && x.same[i] < len(x.factors) && row(x.factors[x.same[i]], k) == row(x.factors[x.same[i]], x.classes[i-1]) {
-			x.same[i]++
+		for i > 0 && x.sharedPrefix[i] < len(x.factors) && row(x.factors[x.sharedPrefix[i]], k) == row(x.factors[x.sharedPrefix[i]], x.classes[i-1]) {
+			x.sharedPrefix[i]++
 		}
 	}
 	width := len(x.factors)
-	x.beyond = make([]uint16, len(x.rows))
+	x.nextDistinct = make([]uint16, len(x.rows))
 	for i := len(x.classes) - 1; i >= 0; i-- {
 		for j := range width {
 			at := i*width + j
-			if x.beyond[at] = uint16(i + 1); i+1 < len(x.classes) && x.same[i+1] > j {
-				x.beyond[at] = x.beyond[at+width]
+			if x.nextDistinct[at] = uint16(i + 1); i+1 < len(x.classes) && x.sharedPrefix[i+1] > j {
+				x.nextDistinct[at] = x.nextDistinct[at+width]
 			}
 		}
 	}

@@ -41,16 +41,16 @@ var columnPattern = regexp.MustCompile(`^[a-zA-Z][a-zA-Z0-9_]{0,62}$`)
 type columnNames map[string]string
 
 // add registers a name, or returns an error if it is not a valid column name or is already taken.
-func (c columnNames) add(field, what, name string) error {
+func (c columnNames) add(field, kind, name string) error {
 	// SQL column names are case-insensitive.
 	lower := strings.ToLower(name)
 	switch {
 	case !columnPattern.MatchString(name):
-		return invalid.Errorf(field+".name", "%q cannot be the name of a %s", name, what).
+		return invalid.Errorf(field+".name", "%q cannot be the name of a %s", name, kind).
 			WithRemedy("a letter, then up to 62 letters, digits or '_': it becomes a column")
 	case strings.HasSuffix(lower, levelSuffix):
 		return invalid.Errorf(field+".name", "%q ends in __level, which is reserved for the level columns of numeric factors", name).WithRemedy("choose another name")
-	case ReservedColumns[lower] && (what == "metric" || !SharedColumn(lower)):
+	case ReservedColumns[lower] && (kind == "metric" || !SharedColumn(lower)):
 		return invalid.Errorf(field+".name", "%q is the name of a column that every table has", name).WithRemedy("choose another name")
 	case c[lower] != "":
 		return invalid.Errorf(field+".name", "%q is already the name of %s", name, c[lower]).WithRemedy("names are case-insensitive")
@@ -66,8 +66,9 @@ func (s *Space) HasColumn(name string) bool {
 		slices.ContainsFunc(s.Metrics(), func(m Metric) bool { return strings.EqualFold(m.Name, name) })
 }
 
-// SharedColumn reports whether a name is one of the [ReservedColumns] that a factor or derived label may have all the
-// same, because spaces of text need these words. In SQL the built-in column then yields its name. In parts it keeps it.
+// SharedColumn reports whether a name is one of the [ReservedColumns] that a factor or derived label may nevertheless
+// use, because spaces of text need these words. SQL then exposes the built-in column under another name. In parts the
+// built-in column keeps its name.
 func SharedColumn(name string) bool {
 	return slices.Contains([]string{"length", "domain", "task", "source"}, strings.ToLower(name))
 }
@@ -80,9 +81,9 @@ func PartColumn(factor string) string {
 	return factor
 }
 
-// ReservedColumns holds the built-in column names that metrics and, but for [SharedColumn], factors may not use. Never
-// add a name: existing spaces may already use it. A new column yields its name to such a space instead (see
-// loop.OutcomeColumn.Yields).
+// ReservedColumns holds the built-in column names that metrics and, except for [SharedColumn], factors may not use.
+// Never add a name: existing spaces may already use it. In such a space, a new built-in column gets another name
+// instead (see loop.OutcomeColumn.Yields).
 var ReservedColumns = map[string]bool{
 	"digest": true, "campaign": true, "round": true, "component": true, "domain": true, "index": true,
 	"attempt": true, "seed": true, "importance_weight": true, "split": true, "worker": true,

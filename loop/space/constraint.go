@@ -3,7 +3,7 @@ package space
 // Feasible reports whether a complete scenario satisfies every constraint.
 func Feasible(s *Space, codes []Code) bool {
 	for i := range s.Constraints {
-		if s.Constraints[i].judge(codes) == violated {
+		if s.Constraints[i].evaluate(codes) == violated {
 			return false
 		}
 	}
@@ -14,30 +14,30 @@ func Feasible(s *Space, codes []Code) bool {
 type constraintState byte
 
 const (
-	open constraintState = iota
+	undecided constraintState = iota
 	satisfied
 	violated
 )
 
-// judge evaluates the constraint. For a complete scenario the result is satisfied or violated, never open.
-func (c *Constraint) judge(codes []Code) constraintState {
+// evaluate evaluates the constraint. For a complete scenario the result is satisfied or violated, never undecided.
+func (c *Constraint) evaluate(codes []Code) constraintState {
 	when := conjunction(c.When, codes)
 	if when == violated {
 		return satisfied
 	}
-	then := c.then(codes)
+	then := c.consequent(codes)
 	switch {
 	case then == satisfied:
 		return satisfied
 	case when == satisfied:
 		return then
 	default:
-		return open
+		return undecided
 	}
 }
 
-// then evaluates the constraint's consequent. An empty Then forbids When, so it is always violated.
-func (c *Constraint) then(codes []Code) constraintState {
+// consequent evaluates the constraint's consequent. An empty Then forbids When, so it is always violated.
+func (c *Constraint) consequent(codes []Code) constraintState {
 	if len(c.Then) == 0 {
 		return violated
 	}
@@ -46,16 +46,16 @@ func (c *Constraint) then(codes []Code) constraintState {
 
 // conjunction evaluates whether all sets hold. A set is false where its factor is absent.
 func conjunction(sets []LevelSet, codes []Code) constraintState {
-	all := satisfied
+	state := satisfied
 	for i := range sets {
 		switch code := codes[sets[i].Factor]; {
 		case code == Unknown:
-			all = open
+			state = undecided
 		case code == Absent || !sets[i].Contains(int(code)):
 			return violated
 		}
 	}
-	return all
+	return state
 }
 
 // sets lists the level sets of both sides.

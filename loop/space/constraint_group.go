@@ -24,10 +24,10 @@ type constraintGroup struct {
 	live    [][]int
 	parents [][]int
 	ends    [][]int
-	// variant maps each hidden class to the distribution that the group has in it, and sample holds a
+	// variant maps each hidden class to the distribution that the group has in it, and variantReps holds a
 	// representative class for each variant. Both are nil if the group does not depend on the class.
-	variant []int
-	sample  []int
+	variant     []int
+	variantReps []int
 }
 
 // constraintGroups partitions the constraints into groups with no factor in common, by union-find.
@@ -40,7 +40,7 @@ func (s *Space) constraintGroups() []constraintGroup {
 		}
 		return f
 	}
-	join := func(a, b int) { // the root of a group is its first factor
+	union := func(a, b int) { // the root of a group is its first factor
 		a, b = find(a), find(b)
 		root[max(a, b)] = min(a, b)
 	}
@@ -53,14 +53,14 @@ func (s *Space) constraintGroups() []constraintGroup {
 		}
 		involved[f] = true
 		for _, parent := range s.parents(f) {
-			join(parent, f)
+			union(parent, f)
 			involve(parent)
 		}
 	}
 	for i := range s.Constraints {
 		sets := s.Constraints[i].sets()
 		for _, set := range sets {
-			join(sets[0].Factor, set.Factor)
+			union(sets[0].Factor, set.Factor)
 			involve(set.Factor)
 		}
 	}
@@ -121,12 +121,12 @@ func (g *constraintGroup) classifyLevels(s *Space) {
 		}
 	}
 	for _, f := range g.factors {
-		class, reps, known := make([]int, len(s.Factors[f].Levels)), []int(nil), make(map[string]int)
+		class, reps, classOf := make([]int, len(s.Factors[f].Levels)), []int(nil), make(map[string]int)
 		for l, signature := range signatures[f] {
-			c, ok := known[string(signature)]
+			c, ok := classOf[string(signature)]
 			if !ok {
 				c = len(reps)
-				known[string(signature)] = c
+				classOf[string(signature)] = c
 				reps = append(reps, l)
 			}
 			class[l] = c
@@ -139,53 +139,53 @@ func (g *constraintGroup) classifyLevels(s *Space) {
 // combinations to memoize, always placing parents before their children. Chains and stars of constraints are
 // then cheap at any length.
 func (g *constraintGroup) orderFactors(s *Space) {
-	place := make(map[int]int, len(g.factors))
+	position := make(map[int]int, len(g.factors))
 	for i, f := range g.factors {
-		place[f] = i
+		position[f] = i
 	}
-	near := lists.Map(g.factors, func(int) []bool { return make([]bool, len(g.factors)) })
+	adjacent := lists.Map(g.factors, func(int) []bool { return make([]bool, len(g.factors)) })
 	for _, c := range g.constraints {
 		sets := s.Constraints[c].sets()
 		for _, a := range sets {
 			for _, b := range sets {
-				near[place[a.Factor]][place[b.Factor]] = a.Factor != b.Factor
+				adjacent[position[a.Factor]][position[b.Factor]] = a.Factor != b.Factor
 			}
 		}
 	}
 	for i, f := range g.factors {
 		for _, parent := range s.parents(f) {
-			j := place[parent]
-			near[i][j], near[j][i] = true, true
+			j := position[parent]
+			adjacent[i][j], adjacent[j][i] = true, true
 		}
 	}
-	// waiting[i] is how many of i's neighbours have yet to be placed.
-	waiting := lists.Map(near, func(row []bool) int { return lists.Count(row, func(is bool) bool { return is }) })
-	placed := make([]bool, len(near))
-	size := func(i int) float64 { return math.Log(float64(len(g.reps[i]) + 1)) }
+	// unplaced[i] is how many of i's neighbours have yet to be placed.
+	unplaced := lists.Map(adjacent, func(row []bool) int { return lists.Count(row, func(is bool) bool { return is }) })
+	placed := make([]bool, len(adjacent))
+	logSize := func(i int) float64 { return math.Log(float64(len(g.reps[i]) + 1)) }
 	ordered := constraintGroup{constraints: g.constraints}
 	for range g.factors {
-		best, least := -1, math.Inf(1)
+		best, minCost := -1, math.Inf(1)
 		for i, f := range g.factors {
-			if placed[i] || slices.ContainsFunc(s.parents(f), func(parent int) bool { return !placed[place[parent]] }) {
+			if placed[i] || slices.ContainsFunc(s.parents(f), func(parent int) bool { return !placed[position[parent]] }) {
 				continue
 			}
 			cost := 0.0
-			if waiting[i] > 0 {
-				cost = size(i)
+			if unplaced[i] > 0 {
+				cost = logSize(i)
 			}
-			for j := range near {
-				if near[i][j] && placed[j] && waiting[j] == 1 {
-					cost -= size(j)
+			for j := range adjacent {
+				if adjacent[i][j] && placed[j] && unplaced[j] == 1 {
+					cost -= logSize(j)
 				}
 			}
-			if cost < least {
-				best, least = i, cost
+			if cost < minCost {
+				best, minCost = i, cost
 			}
 		}
 		placed[best] = true
-		for j := range near {
-			if near[best][j] {
-				waiting[j]--
+		for j := range adjacent {
+			if adjacent[best][j] {
+				unplaced[j]--
 			}
 		}
 		ordered.factors = append(ordered.factors, g.factors[best])
@@ -225,7 +225,7 @@ func (g *constraintGroup) indexDependencies(s *Space) {
 	}
 }
 
-// findVariants fills in variant and sample.
+// findVariants fills in variant and variantReps.
 func (g *constraintGroup) findVariants(s *Space) {
 	var rows [][]int
 	for _, f := range g.factors {
@@ -236,17 +236,17 @@ func (g *constraintGroup) findVariants(s *Space) {
 	if len(rows) == 0 {
 		return
 	}
-	known := make(map[string]int)
+	variantOf := make(map[string]int)
 	for k := range s.Classes {
 		var key []byte
 		for _, of := range rows {
 			key = append(key, byte(of[k]), byte(of[k]>>8))
 		}
-		v, ok := known[string(key)]
+		v, ok := variantOf[string(key)]
 		if !ok {
-			v = len(g.sample)
-			known[string(key)] = v
-			g.sample = append(g.sample, k)
+			v = len(g.variantReps)
+			variantOf[string(key)] = v
+			g.variantReps = append(g.variantReps, k)
 		}
 		g.variant = append(g.variant, v)
 	}

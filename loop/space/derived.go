@@ -29,10 +29,10 @@ func (s *Space) Derive(codes []Code) []Code {
 }
 
 func (d *Derived) level(codes []Code) Code {
-	// maybe is the level shared by the undecided rules so far, or Absent if there are none.
-	maybe := Absent
-	settle := func(level int) Code {
-		if maybe == Absent || maybe == Code(level) {
+	// candidate is the level shared by the undecided rules so far, or Absent if there are none.
+	candidate := Absent
+	resolve := func(level int) Code {
+		if candidate == Absent || candidate == Code(level) {
 			return Code(level)
 		}
 		return Unknown
@@ -41,15 +41,15 @@ func (d *Derived) level(codes []Code) Code {
 		rule := &d.Rules[i]
 		switch conjunction(rule.When, codes) {
 		case satisfied:
-			return settle(rule.Level)
-		case open:
-			if maybe = settle(rule.Level); maybe == Unknown {
+			return resolve(rule.Level)
+		case undecided:
+			if candidate = resolve(rule.Level); candidate == Unknown {
 				return Unknown
 			}
 		case violated:
 		}
 	}
-	return settle(d.Otherwise)
+	return resolve(d.Otherwise)
 }
 
 func (s *Space) validateDerived(i int, columns columnNames) error {
@@ -74,20 +74,20 @@ func (s *Space) validateDerived(i int, columns columnNames) error {
 		return invalid.Errorf(field+".rules", "derived label %q has %d rules; 1 to %d are allowed", d.Name, len(d.Rules), MaxRules)
 	}
 	for r := range d.Rules {
-		rule, here := &d.Rules[r], invalid.Index(field+".rules", r)
+		rule, ruleField := &d.Rules[r], invalid.Index(field+".rules", r)
 		if len(rule.When) == 0 {
-			return invalid.Errorf(here+".when", "the rule matches every scenario").WithRemedy("use otherwise instead")
+			return invalid.Errorf(ruleField+".when", "the rule matches every scenario").WithRemedy("use otherwise instead")
 		}
 		if len(rule.When) > MaxSets {
-			return invalid.Errorf(here+".when", "%d level sets; at most %d are allowed", len(rule.When), MaxSets)
+			return invalid.Errorf(ruleField+".when", "%d level sets; at most %d are allowed", len(rule.When), MaxSets)
 		}
 		for _, set := range rule.When {
-			if err := s.validateSet(here+".when", set); err != nil {
+			if err := s.validateSet(ruleField+".when", set); err != nil {
 				return err
 			}
 		}
 		if rule.Level < 0 || rule.Level >= len(d.Levels) {
-			return invalid.Errorf(here+".level", "derived label %q has no level %d", d.Name, rule.Level)
+			return invalid.Errorf(ruleField+".level", "derived label %q has no level %d", d.Name, rule.Level)
 		}
 	}
 	if d.Otherwise < 0 || d.Otherwise >= len(d.Levels) {

@@ -57,23 +57,23 @@ type NewValue struct {
 }
 
 const (
-	// driftRisk is the false alarm probability, over all factors and all repeated tests together.
-	driftRisk = 0.05
-	// factorPart is the fraction of driftRisk spent on single factors; the rest goes to pairs and slices.
-	factorPart = 0.8
+	// driftAlpha is the false alarm probability, over all factors and all repeated tests together.
+	driftAlpha = 0.05
+	// factorAlphaShare is the fraction of driftAlpha spent on single factors; the rest goes to pairs and slices.
+	factorAlphaShare = 0.8
 	// driftHorizon is the sample size within which a shift of five percentage points should be detected.
 	driftHorizon = 2000
-	// ratioPart is the weight of the likelihood ratio test in the evidence.
-	ratioPart = 0.2
+	// ratioWeight is the weight of the likelihood ratio test in the evidence.
+	ratioWeight = 0.2
 	// minDriftEffect is the smallest population stability index that is reported. It corresponds to a shift of
 	// two percentage points in a level with a 20 % share.
 	minDriftEffect = 0.002
 	// driftConcentration is the concentration of the Dirichlet prior around the target. A share of one half then
 	// varies by about seven percentage points, the size of an early drift.
 	driftConcentration = 200
-	// jointPart is the weight of the test over all levels jointly; the rest tests one level at a time.
-	// unexpectedPart is the weight of the test for values that the target does not expect.
-	jointPart, unexpectedPart = 0.1, 0.1
+	// jointWeight is the weight of the test over all levels jointly; the rest tests one level at a time.
+	// unexpectedWeight is the weight of the test for values that the target does not expect.
+	jointWeight, unexpectedWeight = 0.1, 0.1
 	// unexpectedShare is the share of unexpected values that is tolerated as noise.
 	unexpectedShare = 0.01
 	// targetPseudoCount is the weight of the old target, in pseudo-observations, when the target is updated.
@@ -100,8 +100,8 @@ func (s *Space) TargetShares() ([][]float64, error) {
 // A group counts as one unit, split by the shares of its rows. By the AM-GM inequality, this gives a smaller
 // ratio than the martingale over groups, and it also reduces the deviations. Both tests therefore allow
 // arbitrary dependence within a group.
-func (s *Space) Drift(seen []Sighting) (Drift, error) {
-	if len(seen) == 0 {
+func (s *Space) Drift(sightings []Sighting) (Drift, error) {
+	if len(sightings) == 0 {
 		return Drift{}, nil
 	}
 	target, err := s.TargetShares()
@@ -120,15 +120,15 @@ func (s *Space) Drift(seen []Sighting) (Drift, error) {
 	}
 	var out Drift
 	for f := range s.Factors {
-		d, ratio, strays := s.driftOf(f, target[f], seen)
+		d, ratio, pValue := s.driftOf(f, target[f], sightings)
 		if d.Things == 0 {
 			continue
 		}
-		d.Evidence = max(ratioPart*ratio/float64(len(s.Factors)), (1-ratioPart)/max(2*totalAlpha*strays, math.SmallestNonzeroFloat64))
-		d.Drifted = d.Evidence >= 1/(factorPart*driftRisk) && d.Effect >= minDriftEffect
+		d.Evidence = max(ratioWeight*ratio/float64(len(s.Factors)), (1-ratioWeight)/max(2*totalAlpha*pValue, math.SmallestNonzeroFloat64))
+		d.Drifted = d.Evidence >= 1/(factorAlphaShare*driftAlpha) && d.Effect >= minDriftEffect
 		if d.Drifted && len(d.New) > 0 {
-			levels, ratio, _ := s.driftOf(f, target[f], slices.DeleteFunc(slices.Clone(seen), func(v Sighting) bool { return v.Factor != f || s.Factors[f].Held(v.Value) < 0 }))
-			d.OnlyNew = levels.Effect < minDriftEffect || max(ratioPart*ratio/float64(len(s.Factors)), (1-ratioPart)/max(2*totalAlpha*strays, math.SmallestNonzeroFloat64)) < 1/(factorPart*driftRisk)
+			levels, ratio, _ := s.driftOf(f, target[f], slices.DeleteFunc(slices.Clone(sightings), func(v Sighting) bool { return v.Factor != f || s.Factors[f].Held(v.Value) < 0 }))
+			d.OnlyNew = levels.Effect < minDriftEffect || max(ratioWeight*ratio/float64(len(s.Factors)), (1-ratioWeight)/max(2*totalAlpha*pValue, math.SmallestNonzeroFloat64)) < 1/(factorAlphaShare*driftAlpha)
 		}
 		out.Factors = append(out.Factors, d)
 	}
@@ -139,28 +139,28 @@ func (s *Space) Drift(seen []Sighting) (Drift, error) {
 // of five percentage points within driftHorizon units with 90 % power. Shares near one half need the most. Every
 // level gets a minimum, so that larger shifts can be detected earlier.
 func levelAlpha(share float64) float64 {
-	const shift, nineOfTen, least = .05, 1.2816, 1e-4
+	const shift, z90, minAlpha = .05, 1.2816, 1e-4
 	signal := shift * math.Sqrt(driftHorizon/max(share*(1-share), 1e-9))
-	return max(least, math.Erfc((signal-nineOfTen)/math.Sqrt2)/2)
+	return max(minAlpha, math.Erfc((signal-z90)/math.Sqrt2)/2)
 }
 
-// driftOf compares factor f with its target. ratio is the mixture likelihood ratio, and strays is the result
+// driftOf compares factor f with its target. ratio is the mixture likelihood ratio, and pValue is the result
 // of deviationP.
-func (s *Space) driftOf(f int, target []float64, seen []Sighting) (d FactorDrift, ratio, strays float64) {
+func (s *Space) driftOf(f int, target []float64, sightings []Sighting) (d FactorDrift, ratio, pValue float64) {
 	factor := &s.Factors[f]
 	d = FactorDrift{Factor: f, Levels: make([]LevelDrift, len(factor.Levels))}
 	for l := range d.Levels {
 		d.Levels[l].Target = target[l]
 	}
-	things := make([]float64, len(factor.Levels))
+	counts := make([]float64, len(factor.Levels))
 	unexpected := 0.0
-	for _, v := range seen {
+	for _, v := range sightings {
 		if v.Factor != f || !(v.Things > 0) || v.Value == AbsentName {
 			continue
 		}
 		d.Things += v.Things
 		if l := factor.Held(v.Value); l >= 0 {
-			things[l] += v.Things
+			counts[l] += v.Things
 		} else {
 			d.addNew(factor, v)
 			unexpected += v.Things
@@ -171,26 +171,26 @@ func (s *Space) driftOf(f int, target []float64, seen []Sighting) (d FactorDrift
 		return d, 1, 1
 	}
 	known, expected := d.Things-unexpected, 0.0
-	var shares, counts []float64 // of the levels with a positive target share
+	var shares, expectedCounts []float64 // of the levels with a positive target share
 	for l := range d.Levels {
 		level := &d.Levels[l]
 		if known > 0 {
-			level.Observed = things[l] / known
+			level.Observed = counts[l] / known
 		}
-		level.Next = (things[l] + targetPseudoCount*level.Target) / (known + targetPseudoCount)
+		level.Next = (counts[l] + targetPseudoCount*level.Target) / (known + targetPseudoCount)
 		if level.Target > 0 {
-			shares, counts = append(shares, level.Target), append(counts, things[l])
-			expected += things[l]
+			shares, expectedCounts = append(shares, level.Target), append(expectedCounts, counts[l])
+			expected += counts[l]
 		} else {
-			unexpected += things[l]
+			unexpected += counts[l]
 		}
 	}
-	d.Effect = stabilityIndex(things, target, known)
+	d.Effect = stabilityIndex(counts, target, known)
 	if unlisted := (d.Things - known) / d.Things; unlisted > unexpectedShare {
 		d.Effect += (unlisted - unexpectedShare) * math.Log(unlisted/unexpectedShare)
 	}
-	ratio = (1-unexpectedPart)*dirichletRatio(counts, shares, expected) + unexpectedPart*unexpectedRatio(unexpected, d.Things)
-	return d, ratio, deviationP(counts, shares, expected)
+	ratio = (1-unexpectedWeight)*dirichletRatio(expectedCounts, shares, expected) + unexpectedWeight*unexpectedRatio(unexpected, d.Things)
+	return d, ratio, deviationP(expectedCounts, shares, expected)
 }
 
 // addNew counts a value that the factor has no level for.
@@ -205,13 +205,13 @@ func (d *FactorDrift) addNew(factor *Factor, v Sighting) {
 	d.New = append(d.New, NewValue{v.Value, v.Things})
 }
 
-// stabilityIndex returns the population stability index of the counts in things against shares. One
-// pseudo-observation distributed as shares keeps the index finite for empty levels.
-func stabilityIndex(things, shares []float64, n float64) (index float64) {
-	least := unexpectedShare / float64(len(shares))
+// stabilityIndex returns the population stability index of counts against shares. One pseudo-observation distributed
+// as shares keeps the index finite for empty levels.
+func stabilityIndex(counts, shares []float64, n float64) (index float64) {
+	minShare := unexpectedShare / float64(len(shares))
 	for l, share := range shares {
-		if observed := (things[l] + share) / (n + 1); observed > 0 {
-			index += (observed - share) * math.Log(observed/max(share, least))
+		if observed := (counts[l] + share) / (n + 1); observed > 0 {
+			index += (observed - share) * math.Log(observed/max(share, minShare))
 		}
 	}
 	return index
@@ -219,29 +219,29 @@ func stabilityIndex(things, shares []float64, n float64) (index float64) {
 
 // deviationP returns the minimum over levels of the probability of so large a deviation from the level's share,
 // divided by levelAlpha(share).
-func deviationP(things, shares []float64, n float64) float64 {
-	least := math.Inf(1)
+func deviationP(counts, shares []float64, n float64) float64 {
+	smallest := math.Inf(1)
 	for l, p := range shares {
-		least = min(least, min(statistics.Stray(things[l], n, p, driftHorizon), statistics.Stray(n-things[l], n, 1-p, driftHorizon))/levelAlpha(p))
+		smallest = min(smallest, min(statistics.Stray(counts[l], n, p, driftHorizon), statistics.Stray(n-counts[l], n, 1-p, driftHorizon))/levelAlpha(p))
 	}
-	return least
+	return smallest
 }
 
-// dirichletRatio returns the mixture likelihood ratio against the hypothesis that the counts in things follow
-// shares, which must sum to 1.
-func dirichletRatio(things, shares []float64, n float64) float64 {
+// dirichletRatio returns the mixture likelihood ratio against the hypothesis that counts follow shares, which must sum
+// to 1.
+func dirichletRatio(counts, shares []float64, n float64) float64 {
 	if len(shares) < 2 {
 		return 1
 	}
 	joint := logGamma(driftConcentration) - logGamma(driftConcentration+n)
-	each := 0.0
+	perLevel := 0.0
 	for l, p := range shares {
-		x := things[l]
+		x := counts[l]
 		joint += logGamma(driftConcentration*p+x) - logGamma(driftConcentration*p) - x*math.Log(p)
 		ratio := statistics.LogBeta(driftConcentration*p+x, driftConcentration*(1-p)+n-x) - statistics.LogBeta(driftConcentration*p, driftConcentration*(1-p)) - x*math.Log(p) - (n-x)*math.Log1p(-p)
-		each += math.Exp(ratio) / float64(len(shares))
+		perLevel += math.Exp(ratio) / float64(len(shares))
 	}
-	return jointPart*math.Exp(joint) + (1-jointPart)*each
+	return jointWeight*math.Exp(joint) + (1-jointWeight)*perLevel
 }
 
 // unexpectedRatio returns the mixture likelihood ratio for the hypothesis that the rate of unexpected values

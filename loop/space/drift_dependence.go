@@ -10,28 +10,28 @@ import (
 
 // RetargetPairs is like Retarget, but also updates the dependence between factors. In each drifted pair,
 // strongest dependence first, the later factor gets shares conditional on the earlier one (Given). A factor
-// can have only one such parent; left lists the drifted pairs that were not applied. It returns an *Error if
+// can have only one such parent; skipped lists the drifted pairs that were not applied. It returns an *Error if
 // there is no drift that a target can express.
-func (s *Space) RetargetPairs(d *Drift, pairs []PairDrift) (next *Space, left []PairDrift, err error) {
+func (s *Space) RetargetPairs(d *Drift, pairs []PairDrift) (next *Space, skipped []PairDrift, err error) {
 	pairs = slices.DeleteFunc(slices.Clone(pairs), func(p PairDrift) bool { return !p.Drifted })
-	slices.SortStableFunc(pairs, func(a, b PairDrift) int { return cmp.Compare(b.information(), a.information()) })
+	slices.SortStableFunc(pairs, func(a, b PairDrift) int { return cmp.Compare(b.divergence(), a.divergence()) })
 	fitted, drift := *s, Drift{Factors: slices.Clone(d.Factors)}
 	var children []int
 	for _, pair := range pairs {
 		parent, child := pair.Factors[0], pair.Factors[1]
-		if now := s.given(child); slices.Contains(children, child) || now >= 0 && now != parent {
-			left = append(left, pair)
+		if current := s.parentNode(child); slices.Contains(children, child) || current >= 0 && current != parent {
+			skipped = append(skipped, pair)
 			continue
 		}
-		tried, err := fitted.withDependence(&pair)
+		candidate, err := fitted.withDependence(&pair)
 		if err != nil {
 			return nil, nil, err
 		}
-		if tried.Validate() != nil { // the child is sticky, or present where its parent is not
-			left = append(left, pair)
+		if candidate.Validate() != nil { // the child is sticky, or present where its parent is not
+			skipped = append(skipped, pair)
 			continue
 		}
-		fitted, children = *tried, append(children, child)
+		fitted, children = *candidate, append(children, child)
 		// Refit both factors to their observed shares, because constraints may distort the new rows.
 		for i := range drift.Factors {
 			f := &drift.Factors[i]
@@ -39,17 +39,17 @@ func (s *Space) RetargetPairs(d *Drift, pairs []PairDrift) (next *Space, left []
 		}
 	}
 	if next, err = fitted.Retarget(&drift); err != nil {
-		return nil, left, err
+		return nil, skipped, err
 	}
 	for _, child := range children {
-		next.Factors[child].Given.merge()
+		next.Factors[child].Given.deduplicate()
 	}
-	return next, left, nil
+	return next, skipped, nil
 }
 
-// information returns the KL divergence, in nats, of the observed joint distribution from the distribution
+// divergence returns the KL divergence, in nats, of the observed joint distribution from the distribution
 // that the two factors' marginals explain.
-func (p *PairDrift) information() (nats float64) {
+func (p *PairDrift) divergence() (nats float64) {
 	for _, c := range p.Cells {
 		if c.Observed > 0 && c.Explained > 0 {
 			nats += c.Observed * math.Log(c.Observed/c.Explained)
@@ -72,14 +72,14 @@ func (s *Space) withDependence(pair *PairDrift) (*Space, error) {
 		overall[c.Levels[1]] += (c.Observed*pair.Things + c.Target*targetPseudoCount) / (pair.Things + targetPseudoCount)
 	}
 	rows := lists.Tabulate(NumLevels(s, parent), func(int) []float64 { return make([]float64, len(f.Levels)) })
-	free := s.unpinned()
-	x, uniform := NewFeasibility(free), BaseMarginals(free, 1)
+	unpinned := s.unpinned()
+	x, uniform := NewFeasibility(unpinned), BaseMarginals(unpinned, 1)
 	for _, c := range pair.Cells {
-		possible, err := x.Mass(uniform, Slice{{Factor: parent, Level: c.Levels[0]}, {Factor: child, Level: c.Levels[1]}})
+		mass, err := x.Mass(uniform, Slice{{Factor: parent, Level: c.Levels[0]}, {Factor: child, Level: c.Levels[1]}})
 		if err != nil {
 			return nil, err
 		}
-		if possible > 0 {
+		if mass > 0 {
 			rows[c.Levels[0]][c.Levels[1]] = c.Observed*pair.Things + overall[c.Levels[1]]*targetPseudoCount
 		}
 	}

@@ -13,14 +13,14 @@ import (
 // factors are known.
 type Presence struct{ Count, Of float64 }
 
-// PresenceAmong computes the Presence of a slice on conditional factors. Of the items that have the factors,
-// told have recorded levels and untold do not; absent items lack the factors. Absence is always known, so
-// absent is scaled by the recorded fraction. Otherwise a slice would seem rarer the more values are missing.
-func PresenceAmong(count, told, untold, absent float64) Presence {
-	if untold > 0 {
-		absent *= told / (told + untold)
+// PresenceAmong computes the Presence of a slice on conditional factors. Of the items that have the factors, recorded
+// have known levels and missing do not; absent items lack the factors. Absence is always known, so absent is scaled by
+// the recorded fraction. Otherwise a slice would seem rarer the more values are missing.
+func PresenceAmong(count, recorded, missing, absent float64) Presence {
+	if missing > 0 {
+		absent *= recorded / (recorded + missing)
 	}
-	return Presence{count, told + absent}
+	return Presence{count, recorded + absent}
 }
 
 // Share returns Count/Of, or 0 if Of is 0.
@@ -69,8 +69,8 @@ type SliceDrift struct {
 const PairedLevels = 50
 
 const (
-	// pairPart and slicePart are the parts of driftRisk for pairs of factors and for slices.
-	pairPart, slicePart = 0.1, 0.1
+	// pairAlphaShare and sliceAlphaShare are the fractions of driftAlpha for pairs of factors and for slices.
+	pairAlphaShare, sliceAlphaShare = 0.1, 0.1
 	// fitIterations is the number of iterations of proportional fitting to a table's margins.
 	fitIterations = 20
 	// pairWork limits the constraint evaluations for all pairs together (about one second). Pairs beyond the
@@ -83,46 +83,46 @@ const (
 // factor whose levels are the cells, and takes the smaller of two likelihood ratios: against the target
 // itself, which guarantees the false alarm rate, and against the target fitted to the observed marginals
 // (Deming and Stephan 1940).
-func (s *Space) DriftOfPairs(seen []PairSighting) ([]PairDrift, error) {
-	free := s.unpinned()
-	x, target := NewFeasibility(free), TargetMarginals(free)
+func (s *Space) DriftOfPairs(sightings []PairSighting) ([]PairDrift, error) {
+	unpinned := s.unpinned()
+	x, target := NewFeasibility(unpinned), TargetMarginals(unpinned)
 	tables := make(map[[2]int][]float64)
 	var pairs [][2]int
-	for _, p := range seen {
+	for _, p := range sightings {
 		if tables[p.Factors] == nil {
 			pairs = append(pairs, p.Factors)
 			tables[p.Factors] = make([]float64, len(s.Factors[p.Factors[0]].Levels)*len(s.Factors[p.Factors[1]].Levels))
 		}
 		tables[p.Factors][p.Levels[0]*len(s.Factors[p.Factors[1]].Levels)+p.Levels[1]] += p.Things
 	}
-	all := float64(len(s.Factors)*(len(s.Factors)-1)) / 2
-	each, left := 0, pairWork
-	if _, err := x.accept(target, &each); err != nil {
+	numPairs := float64(len(s.Factors)*(len(s.Factors)-1)) / 2
+	workPerMass, workLeft := 0, pairWork
+	if _, err := x.countedAcceptance(target, &workPerMass); err != nil {
 		return nil, err
 	}
 	var out []PairDrift
 	for _, pair := range pairs {
-		if left -= 2 * each * len(tables[pair]); left < 0 {
+		if workLeft -= 2 * workPerMass * len(tables[pair]); workLeft < 0 {
 			break
 		}
-		table := pairTable{things: tables[pair], width: len(s.Factors[pair[1]].Levels)}
-		table.shares = make([]float64, len(table.things))
+		table := pairTable{counts: tables[pair], width: len(s.Factors[pair[1]].Levels)}
+		table.shares = make([]float64, len(table.counts))
 		sum := 0.0
-		for at := range table.shares {
-			share, err := x.Mass(target, Slice{{Factor: pair[0], Level: at / table.width}, {Factor: pair[1], Level: at % table.width}})
+		for cell := range table.shares {
+			share, err := x.Mass(target, Slice{{Factor: pair[0], Level: cell / table.width}, {Factor: pair[1], Level: cell % table.width}})
 			if err != nil {
 				return nil, err
 			}
-			table.shares[at] = share
+			table.shares[cell] = share
 			sum += share
 		}
-		for at := range table.shares {
-			table.shares[at] = statistics.Ratio(table.shares[at], sum)
+		for cell := range table.shares {
+			table.shares[cell] = statistics.Ratio(table.shares[cell], sum)
 		}
 		d := table.drift()
 		d.Factors = pair
-		d.Evidence /= all
-		d.Drifted = d.Drifted && d.Evidence >= 1/(pairPart*driftRisk)
+		d.Evidence /= numPairs
+		d.Drifted = d.Drifted && d.Evidence >= 1/(pairAlphaShare*driftAlpha)
 		out = append(out, d)
 	}
 	slices.SortStableFunc(out, func(a, b PairDrift) int { return cmp.Compare(b.Evidence, a.Evidence) })
@@ -131,20 +131,20 @@ func (s *Space) DriftOfPairs(seen []PairSighting) ([]PairDrift, error) {
 
 // pairTable is the contingency table of two factors, in row-major order.
 type pairTable struct {
-	things, shares []float64
+	counts, shares []float64
 	width          int
 }
 
 func (t *pairTable) drift() (d PairDrift) {
-	d.Things = lists.Sum(t.things)
+	d.Things = lists.Sum(t.counts)
 	if d.Things == 0 {
 		return d
 	}
 	explained := t.fitted(d.Things)
-	d.Evidence = min(t.against(t.shares, d.Things), t.against(explained, d.Things))
-	d.Drifted = stabilityIndex(t.things, explained, d.Things) >= minDriftEffect
-	for at, share := range t.shares {
-		d.Cells = append(d.Cells, PairCell{[2]int{at / t.width, at % t.width}, share, t.things[at] / d.Things, explained[at]})
+	d.Evidence = min(t.likelihoodRatio(t.shares, d.Things), t.likelihoodRatio(explained, d.Things))
+	d.Drifted = stabilityIndex(t.counts, explained, d.Things) >= minDriftEffect
+	for cell, share := range t.shares {
+		d.Cells = append(d.Cells, PairCell{[2]int{cell / t.width, cell % t.width}, share, t.counts[cell] / d.Things, explained[cell]})
 	}
 	slices.SortStableFunc(d.Cells, func(a, b PairCell) int {
 		return cmp.Compare(math.Abs(b.Observed-b.Explained), math.Abs(a.Observed-a.Explained))
@@ -152,19 +152,19 @@ func (t *pairTable) drift() (d PairDrift) {
 	return d
 }
 
-// against returns the likelihood ratio against the hypothesis that the counts follow shares, some of which
+// likelihoodRatio returns the likelihood ratio against the hypothesis that the counts follow shares, some of which
 // may be 0.
-func (t *pairTable) against(shares []float64, n float64) float64 {
-	var some, counts []float64
+func (t *pairTable) likelihoodRatio(shares []float64, n float64) float64 {
+	var positiveShares, positiveCounts []float64
 	unexpected := 0.0
-	for at, share := range shares {
+	for cell, share := range shares {
 		if share > 0 {
-			some, counts = append(some, share), append(counts, t.things[at])
+			positiveShares, positiveCounts = append(positiveShares, share), append(positiveCounts, t.counts[cell])
 		} else {
-			unexpected += t.things[at]
+			unexpected += t.counts[cell]
 		}
 	}
-	return (1-unexpectedPart)*dirichletRatio(counts, some, n-unexpected) + unexpectedPart*unexpectedRatio(unexpected, n)
+	return (1-unexpectedWeight)*dirichletRatio(positiveCounts, positiveShares, n-unexpected) + unexpectedWeight*unexpectedRatio(unexpected, n)
 }
 
 // fitted returns the target shares adjusted to the observed row and column sums by iterative proportional
@@ -173,16 +173,16 @@ func (t *pairTable) fitted(n float64) []float64 {
 	out := slices.Clone(t.shares)
 	height := len(out) / t.width
 	for range fitIterations {
-		for _, lines := range []struct{ count, next, step int }{{height, t.width, 1}, {t.width, 1, t.width}} {
-			for line := range lines.count {
-				want, have := 0.0, 0.0
-				for i := range len(out) / lines.count {
-					at := line*lines.next + i*lines.step
-					want += (t.things[at] + t.shares[at]) / (n + 1)
-					have += out[at]
+		for _, axis := range []struct{ count, lineStride, cellStride int }{{height, t.width, 1}, {t.width, 1, t.width}} {
+			for line := range axis.count {
+				observedSum, fittedSum := 0.0, 0.0
+				for i := range len(out) / axis.count {
+					cell := line*axis.lineStride + i*axis.cellStride
+					observedSum += (t.counts[cell] + t.shares[cell]) / (n + 1)
+					fittedSum += out[cell]
 				}
-				for i := range len(out) / lines.count {
-					out[line*lines.next+i*lines.step] *= statistics.Ratio(want, have)
+				for i := range len(out) / axis.count {
+					out[line*axis.lineStride+i*axis.cellStride] *= statistics.Ratio(observedSum, fittedSum)
 				}
 			}
 		}
@@ -193,24 +193,24 @@ func (t *pairTable) fitted(n float64) []float64 {
 
 // DriftOfSlices tests the observed shares of slices against the target. The slices must be chosen
 // independently of the observations.
-func (s *Space) DriftOfSlices(seen []SliceSighting) ([]SliceDrift, error) {
-	free := s.unpinned()
+func (s *Space) DriftOfSlices(sightings []SliceSighting) ([]SliceDrift, error) {
+	unpinned := s.unpinned()
 	var out []SliceDrift
-	for _, of := range seen {
-		share, err := free.Mass(of.Slice)
+	for _, sighting := range sightings {
+		share, err := unpinned.Mass(sighting.Slice)
 		if err != nil {
 			return nil, err
 		}
-		d := SliceDrift{Slice: of.Slice, Target: share, Observed: of.Seen.Share(), Things: of.Seen.Of}
-		things, shares := []float64{of.Seen.Count, of.Seen.Of - of.Seen.Count}, []float64{share, 1 - share}
+		d := SliceDrift{Slice: sighting.Slice, Target: share, Observed: sighting.Seen.Share(), Things: sighting.Seen.Of}
+		counts, shares := []float64{sighting.Seen.Count, sighting.Seen.Of - sighting.Seen.Count}, []float64{share, 1 - share}
 		if share > 0 && share < 1 {
-			strays := min(statistics.Stray(things[0], d.Things, share, driftHorizon), statistics.Stray(things[1], d.Things, 1-share, driftHorizon))
-			d.Evidence = max(ratioPart*dirichletRatio(things, shares, d.Things), (1-ratioPart)/max(2*strays, math.SmallestNonzeroFloat64))
+			pValue := min(statistics.Stray(counts[0], d.Things, share, driftHorizon), statistics.Stray(counts[1], d.Things, 1-share, driftHorizon))
+			d.Evidence = max(ratioWeight*dirichletRatio(counts, shares, d.Things), (1-ratioWeight)/max(2*pValue, math.SmallestNonzeroFloat64))
 		} else {
-			d.Evidence = unexpectedRatio(things[0], d.Things)
+			d.Evidence = unexpectedRatio(counts[0], d.Things)
 		}
-		d.Evidence /= float64(len(seen))
-		d.Drifted = d.Evidence >= 1/(slicePart*driftRisk) && stabilityIndex(things, shares, d.Things) >= minDriftEffect
+		d.Evidence /= float64(len(sightings))
+		d.Drifted = d.Evidence >= 1/(sliceAlphaShare*driftAlpha) && stabilityIndex(counts, shares, d.Things) >= minDriftEffect
 		out = append(out, d)
 	}
 	return out, nil

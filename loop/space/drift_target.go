@@ -16,90 +16,90 @@ import (
 // Retarget returns an *Error if nothing has drifted.
 func (s *Space) Retarget(d *Drift) (*Space, error) {
 	d = &Drift{Factors: slices.Clone(d.Factors)}
-	var lacking []string
+	var onlyNew []string
 	for i := range d.Factors {
 		if f := &d.Factors[i]; f.OnlyNew {
-			f.Drifted, lacking = false, append(lacking, s.Factors[f.Factor].Name)
+			f.Drifted, onlyNew = false, append(onlyNew, s.Factors[f.Factor].Name)
 		}
 	}
 	next := *s
 	next.Factors, next.Classes = append([]Factor(nil), s.Factors...), append([]float64(nil), s.Classes...)
-	var moved []*FactorDrift
-	given := false
-	moves := make([]bool, s.hidden()+1)
+	var refitted []*FactorDrift
+	hasConditional := false
+	changed := make([]bool, s.hidden()+1)
 	for i := range d.Factors {
-		if f := &d.Factors[i]; f.Drifted && s.given(f.Factor) == s.hidden() {
-			moves[s.hidden()] = true
+		if f := &d.Factors[i]; f.Drifted && s.parentNode(f.Factor) == s.hidden() {
+			changed[s.hidden()] = true
 		}
 	}
 	for i := range d.Factors {
 		f := &d.Factors[i]
 		factor := &next.Factors[f.Factor]
 		switch g := factor.Given; {
-		case g != nil && (f.Drifted || moves[s.given(f.Factor)]): // a moved parent would shift it away from the observed shares
+		case g != nil && (f.Drifted || changed[s.parentNode(f.Factor)]): // a moved parent would shift it away from the observed shares
 			factor.Given = &Given{Factor: g.Factor, Of: slices.Clone(g.Of), Rows: lists.Map(g.Rows, slices.Clone)}
-			given = true
-			moved, moves[f.Factor] = append(moved, f), true
+			hasConditional = true
+			refitted, changed[f.Factor] = append(refitted, f), true
 		case f.Drifted:
 			factor.Levels = append([]Level(nil), factor.Levels...)
 			for l := range factor.Levels {
 				factor.Levels[l].Target = f.Levels[l].Next
 			}
-			moved, moves[f.Factor] = append(moved, f), true
+			refitted, changed[f.Factor] = append(refitted, f), true
 		}
 	}
-	if len(moved) == 0 && len(lacking) > 0 {
-		return nil, invalid.Errorf("target", "no share has drifted, but deployment shows values of %s that the space lacks", display.Join(lacking)).
+	if len(refitted) == 0 && len(onlyNew) > 0 {
+		return nil, invalid.Errorf("target", "no share has drifted, but deployment shows values of %s that the space lacks", display.Join(onlyNew)).
 			WithRemedy("add levels for them, or widen the edges, and put the space; hone space drift %s lists them", s.Name)
 	}
-	if len(moved) == 0 {
+	if len(refitted) == 0 {
 		return nil, invalid.Errorf("target", "nothing has drifted: the target of %s stays as it is", s.Name).WithRemedy("hone space drift %s shows what was observed", s.Name)
 	}
 	// Constraints remove mass, and parents have shares of their own. Iterative proportional fitting (Deming
 	// and Stephan 1940) adjusts the factors in turn until their marginals match the observed shares.
-	const rounds = 20
-	for range rounds {
-		if len(s.Constraints) == 0 && !given {
+	const iterations = 20
+	for range iterations {
+		if len(s.Constraints) == 0 && !hasConditional {
 			break
 		}
 		shares, err := next.TargetShares()
 		if err != nil {
 			return nil, err
 		}
-		for _, f := range moved {
-			present, by := lists.Sum(shares[f.Factor]), make([]float64, len(f.Levels))
+		for _, f := range refitted {
+			present, scale := lists.Sum(shares[f.Factor]), make([]float64, len(f.Levels))
 			for l, share := range shares[f.Factor] {
-				if by[l] = 1; share > 0 {
-					by[l] = f.Levels[l].Next / (share / present)
+				if scale[l] = 1; share > 0 {
+					scale[l] = f.Levels[l].Next / (share / present)
 				}
 			}
-			next.scaleTarget(f.Factor, by)
+			next.scaleTarget(f.Factor, scale)
 		}
 	}
-	for _, f := range moved {
+	for _, f := range refitted {
 		factor := &next.Factors[f.Factor]
-		if factor.eachRow(roundShares); s.given(f.Factor) == s.hidden() {
-			factor.Given.merge()
+		if factor.eachRow(roundShares); s.parentNode(f.Factor) == s.hidden() {
+			factor.Given.deduplicate()
 		}
 	}
-	if moves[s.hidden()] {
+	if changed[s.hidden()] {
 		roundShares(next.Classes)
 	}
 	return &next, next.Validate()
 }
 
-// scaleTarget multiplies the shares of factor f's levels by the entries of by. If the factor depends on the
+// scaleTarget multiplies the shares of factor f's levels by the entries of scale. If the factor depends on the
 // hidden class, the class shares are reweighted accordingly.
-func (s *Space) scaleTarget(f int, by []float64) {
+func (s *Space) scaleTarget(f int, scale []float64) {
 	if g := s.Factors[f].Given; g != nil && g.Factor == Hidden {
 		sum := 0.0
 		for k, row := range g.Of {
 			if row >= 0 {
-				likelier := 0.0
+				weight := 0.0
 				for l, share := range g.Rows[row] {
-					likelier += share * by[l]
+					weight += share * scale[l]
 				}
-				s.Classes[k] *= likelier
+				s.Classes[k] *= weight
 			}
 			sum += s.Classes[k]
 		}
@@ -107,11 +107,11 @@ func (s *Space) scaleTarget(f int, by []float64) {
 			s.Classes[k] /= sum
 		}
 	}
-	s.Factors[f].scaleShares(by)
+	s.Factors[f].scaleShares(scale)
 }
 
-// merge deduplicates the rows, ordering them by first use.
-func (g *Given) merge() {
+// deduplicate merges equal rows, ordering the rows by first use.
+func (g *Given) deduplicate() {
 	rows := g.Rows
 	g.Rows = nil
 	for i, r := range g.Of {
@@ -128,11 +128,11 @@ func (g *Given) merge() {
 }
 
 // scaleShares multiplies each level's share in every row, and renormalizes the rows.
-func (f *Factor) scaleShares(by []float64) {
+func (f *Factor) scaleShares(scale []float64) {
 	f.eachRow(func(row []float64) {
 		sum := 0.0
 		for l := range row {
-			row[l] *= by[l]
+			row[l] *= scale[l]
 			sum += row[l]
 		}
 		for l := range row {
@@ -159,28 +159,28 @@ func (f *Factor) eachRow(change func(row []float64)) {
 // roundShares rounds shares to four decimals for readability, keeping their sum at 1. Lists of more than 100
 // shares get six decimals.
 func roundShares(shares []float64) {
-	digits, most := 1e4, 0
+	precision, largest := 1e4, 0
 	if len(shares) > 100 {
-		digits = 1e6
+		precision = 1e6
 	}
-	left := digits
+	remainder := precision
 	for l, share := range shares {
-		whole := math.Round(share * digits)
+		units := math.Round(share * precision)
 		if share > 0 {
-			whole = max(whole, 1)
+			units = max(units, 1)
 		}
-		shares[l], left = whole/digits, left-whole
-		if shares[l] > shares[most] {
-			most = l
+		shares[l], remainder = units/precision, remainder-units
+		if shares[l] > shares[largest] {
+			largest = l
 		}
 	}
-	shares[most] = math.Round(shares[most]*digits+left) / digits
+	shares[largest] = math.Round(shares[largest]*precision+remainder) / precision
 }
 
 // SameButTarget reports whether two versions of a space differ at most in their target shares and metadata.
 // If so, a scenario has the same codes in both.
 func (s *Space) SameButTarget(other *Space) bool {
-	bare := func(s *Space) Space {
+	stripped := func(s *Space) Space {
 		b := *s
 		b.Version, b.Owner, b.Description, b.Approve, b.Visibility = 0, "", "", "", ""
 		b.Factors, b.Classes = append([]Factor(nil), s.Factors...), make([]float64, len(s.Classes))
@@ -196,5 +196,5 @@ func (s *Space) SameButTarget(other *Space) bool {
 		}
 		return b
 	}
-	return reflect.DeepEqual(bare(s), bare(other))
+	return reflect.DeepEqual(stripped(s), stripped(other))
 }

@@ -11,13 +11,13 @@ const (
 )
 
 var (
-	GivenOf          = (*Space).given
+	GivenOf          = (*Space).parentNode
 	HiddenNode       = (*Space).hidden
-	JudgeConstraint  = (*Constraint).judge
+	JudgeConstraint  = (*Constraint).evaluate
 	RestrictMarginal = Marginal.restrict
 	ValidMarginal    = Marginal.valid
 )
 
-func ClassShares(p *ComponentSampler) []float64 { return p.classes }
+func ClassShares(p *ComponentSampler) []float64 { return p.classShares }
 
-func Steady(b StickyBlock) bool { return b.steady }
+func Steady(b StickyBlock) bool { return b.unconstrained }

@@ -36,7 +36,7 @@ const (
 // missing counts are taken as 0.
 func (s *Space) Underrepresented(counts []Represented, unboosted float64) ([]Represented, error) {
 	type pair [2]int // factors; the second is -1 for a level alone
-	of := func(slice Slice) pair {
+	factorsOf := func(slice Slice) pair {
 		if len(slice) == 1 {
 			return pair{slice[0].Factor, -1}
 		}
@@ -44,7 +44,7 @@ func (s *Space) Underrepresented(counts []Represented, unboosted float64) ([]Rep
 	}
 	totals := make(map[pair]*Represented)
 	var pairs []pair
-	known := make(map[pair]map[[2]Code]Represented)
+	countsOf := make(map[pair]map[[2]Code]Represented)
 	key := func(slice Slice) (k [2]Code) {
 		for i, p := range slice {
 			k[i] = Code(p.Level)
@@ -52,71 +52,71 @@ func (s *Space) Underrepresented(counts []Represented, unboosted float64) ([]Rep
 		return k
 	}
 	for _, c := range counts {
-		at := of(c.Slice)
-		if ContradictedPin(s, c.Slice) != nil || s.Factors[at[0]].Pin != nil || at[1] >= 0 && s.Factors[at[1]].Pin != nil {
+		factors := factorsOf(c.Slice)
+		if ContradictedPin(s, c.Slice) != nil || s.Factors[factors[0]].Pin != nil || factors[1] >= 0 && s.Factors[factors[1]].Pin != nil {
 			continue // a pinned factor is held constant on purpose
 		}
-		if totals[at] == nil {
-			pairs, totals[at], known[at] = append(pairs, at), new(Represented), make(map[[2]Code]Represented)
+		if totals[factors] == nil {
+			pairs, totals[factors], countsOf[factors] = append(pairs, factors), new(Represented), make(map[[2]Code]Represented)
 		}
-		known[at][key(c.Slice)] = c
-		t := totals[at]
+		countsOf[factors][key(c.Slice)] = c
+		t := totals[factors]
 		t.Observed.Of, t.Made.Of, t.Evaluated.Of = max(t.Observed.Of, c.Observed.Of), max(t.Made.Of, c.Made.Of), max(t.Evaluated.Of, c.Evaluated.Of)
 	}
 	drawn, err := s.unpinned().Draw(nil, gapDraws, 1)
 	if err != nil {
 		return nil, err
 	}
-	var missed []Represented
-	for _, at := range pairs {
+	var gaps []Represented
+	for _, factors := range pairs {
 		target := make(map[[2]Code]float64)
 		for i := range drawn {
-			codes := [2]Code{drawn[i].Codes[at[0]]}
-			if at[1] >= 0 {
-				codes[1] = drawn[i].Codes[at[1]]
+			codes := [2]Code{drawn[i].Codes[factors[0]]}
+			if factors[1] >= 0 {
+				codes[1] = drawn[i].Codes[factors[1]]
 			}
 			if codes[0].IsLevel() && codes[1].IsLevel() {
 				target[codes] += 1. / gapDraws
 			}
 		}
-		for codes := range known[at] {
+		for codes := range countsOf[factors] {
 			target[codes] += 0
 		}
 		for codes, share := range target {
-			r, ok := known[at][codes]
+			r, ok := countsOf[factors][codes]
 			if !ok {
-				r.Slice = Slice{{Factor: at[0], Level: int(codes[0])}}
-				if at[1] >= 0 {
-					r.Slice = append(r.Slice, Predicate{Factor: at[1], Level: int(codes[1])})
+				r.Slice = Slice{{Factor: factors[0], Level: int(codes[0])}}
+				if factors[1] >= 0 {
+					r.Slice = append(r.Slice, Predicate{Factor: factors[1], Level: int(codes[1])})
 				}
 			}
-			r.Observed.Of, r.Made.Of, r.Evaluated.Of = totals[at].Observed.Of, totals[at].Made.Of, totals[at].Evaluated.Of
+			r.Observed.Of, r.Made.Of, r.Evaluated.Of = totals[factors].Observed.Of, totals[factors].Made.Of, totals[factors].Evaluated.Of
 			r.Deployment = r.Deployed(share)
-			least := r.Deployment
+			lowerBound := r.Deployment
 			if r.Observed.Of > 0 {
-				least, _ = statistics.Wilson(r.Observed.Count+targetPseudoCount*share, r.Observed.Of+targetPseudoCount)
+				lowerBound, _ = statistics.Wilson(r.Observed.Count+targetPseudoCount*share, r.Observed.Of+targetPseudoCount)
 			}
-			if least >= minDeployedShare && (r.Made.misses(least*unboosted) || r.Evaluated.misses(least)) {
-				missed = append(missed, r)
+			if lowerBound >= minDeployedShare && (r.Made.fallsShortOf(lowerBound*unboosted) || r.Evaluated.fallsShortOf(lowerBound)) {
+				gaps = append(gaps, r)
 			}
 		}
 	}
-	lacks := func(r *Represented) float64 {
-		lack := 0.0
+	shortfall := func(r *Represented) float64 {
+		deficit := 0.0
 		if r.Made.Of > 0 {
-			lack = r.Deployment*unboosted - r.Made.Share()
+			deficit = r.Deployment*unboosted - r.Made.Share()
 		}
 		if r.Evaluated.Of > 0 {
-			lack = max(lack, r.Deployment-r.Evaluated.Share())
+			deficit = max(deficit, r.Deployment-r.Evaluated.Share())
 		}
-		return lack
+		return deficit
 	}
-	slices.SortFunc(missed, func(a, b Represented) int {
-		return cmp.Or(len(a.Slice)-len(b.Slice), cmp.Compare(lacks(&b), lacks(&a)), CompareSlices(a.Slice, b.Slice))
+	slices.SortFunc(gaps, func(a, b Represented) int {
+		return cmp.Or(len(a.Slice)-len(b.Slice), cmp.Compare(shortfall(&b), shortfall(&a)), CompareSlices(a.Slice, b.Slice))
 	})
 	var out []Represented
-	for i := range missed {
-		r := &missed[i]
+	for i := range gaps {
+		r := &gaps[i]
 		if !slices.ContainsFunc(out, func(o Represented) bool { return r.Slice.Within(o.Slice) || o.Slice.Within(r.Slice) }) {
 			out = append(out, *r)
 		}
@@ -130,7 +130,7 @@ func (r *Represented) Deployed(target float64) float64 {
 	return (r.Observed.Count + targetPseudoCount*target) / (r.Observed.Of + targetPseudoCount)
 }
 
-// misses reports whether p is below minPresentFraction·share and significantly below share.
-func (p Presence) misses(share float64) bool {
+// fallsShortOf reports whether p is below minPresentFraction·share and significantly below share.
+func (p Presence) fallsShortOf(share float64) bool {
 	return p.Of > 0 && p.Share() < minPresentFraction*share && 1-statistics.BinomialTail(p.Count+1, p.Of, share) < gapSignificance
 }

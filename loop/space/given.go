@@ -53,8 +53,8 @@ func NumLevels(s *Space, node int) int {
 	return len(s.Factors[node].Levels)
 }
 
-// given is the node that a factor's shares depend on, or -1.
-func (s *Space) given(f int) int {
+// parentNode is the node that a factor's shares depend on, or -1.
+func (s *Space) parentNode(f int) int {
 	switch g := s.Factors[f].Given; {
 	case g == nil:
 		return -1
@@ -95,7 +95,7 @@ func (s *Space) validateClasses() error {
 }
 
 // validateShares checks that shares form a probability distribution.
-func validateShares(field, of string, shares []float64) error {
+func validateShares(field, subject string, shares []float64) error {
 	sum := 0.0
 	for i, share := range shares {
 		if !(share >= 0) || math.IsInf(share, 0) {
@@ -104,7 +104,7 @@ func validateShares(field, of string, shares []float64) error {
 		sum += share
 	}
 	if math.Abs(sum-1) > 1e-6 {
-		return invalid.Errorf(field, "the shares of %s sum to %v", of, sum).WithRemedy("they must sum to 1")
+		return invalid.Errorf(field, "the shares of %s sum to %v", subject, sum).WithRemedy("they must sum to 1")
 	}
 	return nil
 }
@@ -117,21 +117,21 @@ func (s *Space) validateGiven(i int, field string) error {
 		return nil
 	}
 	field += ".given"
-	decides := "the class"
+	parentName := "the class"
 	switch {
 	case g.Factor == Hidden && len(s.Classes) == 0:
 		return invalid.Errorf(field, "factor %q depends on the class, but the space has no classes", f.Name)
 	case g.Factor != Hidden && (g.Factor < 0 || g.Factor >= i):
 		return invalid.Errorf(field, "factor %q depends on a factor that is not declared before it", f.Name).WithRemedy("move the other factor up")
 	case g.Factor != Hidden:
-		decides = "factor " + display.Quote(s.Factors[g.Factor].Name)
+		parentName = "factor " + display.Quote(s.Factors[g.Factor].Name)
 		if !PresentWith(s, g.Factor, f) {
 			return invalid.Errorf(field, "factor %q may be absent where factor %q is present", s.Factors[g.Factor].Name, f.Name).
 				WithRemedy("give factor %q the same condition, or let it depend on a factor that is always present", f.Name)
 		}
 	}
-	if len(g.Of) != NumLevels(s, s.given(i)) {
-		return invalid.Errorf(field, "%d rows are assigned, but %s has %d levels", len(g.Of), decides, NumLevels(s, s.given(i)))
+	if len(g.Of) != NumLevels(s, s.parentNode(i)) {
+		return invalid.Errorf(field, "%d rows are assigned, but %s has %d levels", len(g.Of), parentName, NumLevels(s, s.parentNode(i)))
 	}
 	size := 0
 	for _, other := range s.Factors[:i+1] {
@@ -144,18 +144,18 @@ func (s *Space) validateGiven(i int, field string) error {
 			WithRemedy("fewer levels or classes, or factors that do not depend on others")
 	}
 	for r, row := range g.Rows {
-		here := invalid.Index(field+".rows", r)
+		rowField := invalid.Index(field+".rows", r)
 		if len(row) != len(f.Levels) {
-			return invalid.Errorf(here, "%d shares for the %d levels of factor %q", len(row), len(f.Levels), f.Name)
+			return invalid.Errorf(rowField, "%d shares for the %d levels of factor %q", len(row), len(f.Levels), f.Name)
 		}
-		if err := validateShares(here, "factor "+display.Quote(f.Name), row); err != nil {
+		if err := validateShares(rowField, "factor "+display.Quote(f.Name), row); err != nil {
 			return err
 		}
 	}
 	for l, r := range g.Of {
 		absent := f.When != nil && f.When.Factor == g.Factor && !f.When.Contains(l)
 		if r < None || r >= len(g.Rows) || r == None && !absent {
-			return invalid.Errorf(invalid.Index(field+".of", l), "factor %q has no row for level %d of %s", f.Name, l, decides)
+			return invalid.Errorf(invalid.Index(field+".of", l), "factor %q has no row for level %d of %s", f.Name, l, parentName)
 		}
 	}
 	for _, level := range f.Levels {
@@ -170,16 +170,16 @@ func (s *Space) validateGiven(i int, field string) error {
 // PresentWith reports whether factor g is present wherever f is, judging by their
 // conditions.
 func PresentWith(s *Space, g int, f *Factor) bool {
-	need := s.Factors[g].When
-	if need == nil {
+	required := s.Factors[g].When
+	if required == nil {
 		return true
 	}
 	for when := f.When; when != nil; when = s.Factors[when.Factor].When {
 		if when.Factor == g {
 			return true
 		}
-		if when.Factor == need.Factor {
-			return !slices.ContainsFunc(when.Levels, func(l int) bool { return !need.Contains(l) })
+		if when.Factor == required.Factor {
+			return !slices.ContainsFunc(when.Levels, func(l int) bool { return !required.Contains(l) })
 		}
 	}
 	return false
@@ -192,7 +192,7 @@ func (s *Space) validateSticky(i int, field string) error {
 	if f.Sticky <= 1 || f.Pin != nil {
 		return nil
 	}
-	g := s.given(i)
+	g := s.parentNode(i)
 	if g != s.hidden() && s.Factors[g].Pin != nil || Stickiness(s, g)%f.Sticky == 0 {
 		return nil
 	}
@@ -210,11 +210,11 @@ func Stickiness(s *Space, node int) int {
 	if node < s.hidden() {
 		return max(1, s.Factors[node].Sticky)
 	}
-	most := 1
+	largest := 1
 	for f := range s.Factors {
-		if s.given(f) == node && s.Factors[f].Pin == nil {
-			most = max(most, s.Factors[f].Sticky)
+		if s.parentNode(f) == node && s.Factors[f].Pin == nil {
+			largest = max(largest, s.Factors[f].Sticky)
 		}
 	}
-	return most
+	return largest
 }

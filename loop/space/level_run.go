@@ -34,11 +34,11 @@ func (f *Factor) Spell(p Predicate) string {
 // edges formats a bin's edges, keeping the spelling in its name if the name is "[low,high)".
 func (l *Level) edges() (low, high string) {
 	bin, isBin := strings.CutPrefix(l.Name, "[")
-	low, high, both := strings.Cut(strings.TrimSuffix(bin, ")"), ",")
-	if is := func(text string, edge float64) bool {
+	low, high, hasComma := strings.Cut(strings.TrimSuffix(bin, ")"), ",")
+	if spells := func(text string, edge float64) bool {
 		v, err := strconv.ParseFloat(text, 64)
 		return err == nil && v == edge
-	}; isBin && both && is(low, l.Low) && is(high, l.High) {
+	}; isBin && hasComma && spells(low, l.Low) && spells(high, l.High) {
 		return low, high
 	}
 	return strconv.FormatFloat(l.Low, 'g', -1, 64), strconv.FormatFloat(l.High, 'g', -1, 64)
@@ -57,7 +57,7 @@ func (s *Space) Predicate(field string, factor int, text string) (Predicate, err
 	}
 	if inner, ok := strings.CutPrefix(text, "["); ok && f.Kind == Numeric && strings.HasSuffix(text, ")") && strings.Count(text, ",") == 1 {
 		first, last, _ := strings.Cut(strings.TrimSuffix(inner, ")"), ",")
-		low, high := f.edge(strings.TrimSpace(first), lowEdge), f.edge(strings.TrimSpace(last), highEdge)
+		low, high := f.binWithEdge(strings.TrimSpace(first), lowEdge), f.binWithEdge(strings.TrimSpace(last), highEdge)
 		if low < 0 || high < low {
 			return p, unknown(text)
 		}
@@ -70,7 +70,7 @@ func (s *Space) Predicate(field string, factor int, text string) (Predicate, err
 		}
 		// Level names may contain runMark, so try each occurrence as the separator.
 		first, last := strings.TrimSpace(text[:at]), strings.TrimSpace(text[at+len(runMark):])
-		low, high := f.end(first, lowEdge), f.end(last, highEdge)
+		low, high := f.endLevel(first, lowEdge), f.endLevel(last, highEdge)
 		switch {
 		case low >= 0 && high >= 0 && f.Kind == Categorical:
 			return p, invalid.Errorf(field, "the levels of factor %q have no order, so that none lie between %q and %q", f.Name, first, last).
@@ -88,19 +88,19 @@ func (s *Space) Predicate(field string, factor int, text string) (Predicate, err
 	return p, unknown(missing)
 }
 
-// end resolves one end of a run, given as a level name or a bin edge, to a level index, or -1.
-func (f *Factor) end(text string, edge func(*Level) float64) int {
+// endLevel resolves one end of a run, given as a level name or a bin edge, to a level index, or -1.
+func (f *Factor) endLevel(text string, edge func(*Level) float64) int {
 	if l := f.Level(text); l >= 0 || f.Kind != Numeric {
 		return l
 	}
-	return f.edge(text, edge)
+	return f.binWithEdge(text, edge)
 }
 
 func lowEdge(l *Level) float64  { return l.Low }
 func highEdge(l *Level) float64 { return l.High }
 
-// edge returns the index of the bin whose edge equals the number in text, or -1.
-func (f *Factor) edge(text string, edge func(*Level) float64) int {
+// binWithEdge returns the index of the bin whose edge equals the number in text, or -1.
+func (f *Factor) binWithEdge(text string, edge func(*Level) float64) int {
 	v, err := strconv.ParseFloat(text, 64)
 	if err != nil {
 		return -1
@@ -130,16 +130,16 @@ func (f *Factor) validateRun(field string, p Predicate) error {
 		return invalid.Errorf(field, "%s is every level of factor %q", f.Spell(p), f.Name).WithRemedy("leave the factor out")
 	}
 	// A level may have the same name as a run of others.
-	alone := Space{Factors: []Factor{*f}}
-	if q, err := alone.Predicate(field, 0, f.Spell(p)); err != nil || q.Level != p.Level || q.Run != p.Run {
+	oneFactor := Space{Factors: []Factor{*f}}
+	if q, err := oneFactor.Predicate(field, 0, f.Spell(p)); err != nil || q.Level != p.Level || q.Run != p.Run {
 		return invalid.Errorf(field, "%q matches more than one range of levels of factor %q", f.Spell(p), f.Name).
 			WithRemedy("give its levels names without %q", runMark)
 	}
 	return nil
 }
 
-// meets reports whether the set contains any of the predicate's levels.
-func (s *LevelSet) meets(p Predicate) bool {
+// intersects reports whether the set contains any of the predicate's levels.
+func (s *LevelSet) intersects(p Predicate) bool {
 	return slices.ContainsFunc(s.Levels, func(l int) bool { return p.Holds(Code(l)) })
 }
 

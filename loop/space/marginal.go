@@ -61,8 +61,8 @@ func InverseCDF(m Marginal, u uint32) (level int, fraction uint32) {
 	return level, uint32((uint64(u) - low) << 32 / LevelMass(m, level))
 }
 
-// fixed returns the point mass at one level.
-func fixed(levels, level int) Marginal {
+// pointMass returns the point mass at one level.
+func pointMass(levels, level int) Marginal {
 	m := make(Marginal, levels)
 	for l := level; l < levels; l++ {
 		m[l] = Whole

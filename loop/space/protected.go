@@ -27,7 +27,7 @@ func (s *Space) validateProtected() error {
 			return invalid.Errorf(field+".share", "the protected slices claim %.4g of the mixture; at most %g is allowed", total, MaxProtectedShare).
 				WithRemedy("lower the protected shares, so that part of the mixture can follow the evidence")
 		}
-		if err := x.inTarget(target, field+".slice", p.Slice, "protect a slice whose levels have a target share"); err != nil {
+		if err := x.validateInTarget(target, field+".slice", p.Slice, "protect a slice whose levels have a target share"); err != nil {
 			return err
 		}
 	}

@@ -54,7 +54,7 @@ func (c *Component) Fixed() Slice {
 	if c.By == nil {
 		return c.Slice
 	}
-	if own := c.Slice.Of(c.By.Factor); own != nil && !c.By.within(*own) {
+	if inSlice := c.Slice.Of(c.By.Factor); inSlice != nil && !c.By.within(*inSlice) {
 		return c.Slice
 	}
 	return c.Slice.With(*c.By)

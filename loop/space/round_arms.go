@@ -33,8 +33,8 @@ func (r *Round) marginals() [][]Marginal {
 	return append([][]Marginal{r.Base, r.Target}, lists.Filter(optional, func(m []Marginal) bool { return m != nil })...)
 }
 
-// over returns the marginals that a component is drawn over, or nil if the round lacks them.
-func (r *Round) over(c *Component) []Marginal {
+// marginalsOf returns the marginals that a component is drawn over, or nil if the round lacks them.
+func (r *Round) marginalsOf(c *Component) []Marginal {
 	switch {
 	case c.Over == OverTarget:
 		return r.Target
@@ -64,14 +64,14 @@ func (r *Round) TiltOf(c *Component) *Tilt {
 // keeps a share of at least 1.
 func Apportion(components []Component, share uint64) {
 	total := lists.SumOf(components, func(c Component) uint64 { return c.Share })
-	given, upTo := uint64(0), 0.0
+	assigned, cumulative := uint64(0), 0.0
 	for i := range components {
-		upTo += float64(components[i].Share) / float64(total)
-		next := uint64(math.Round(float64(share) * upTo))
-		next = max(next, given+1)
+		cumulative += float64(components[i].Share) / float64(total)
+		next := uint64(math.Round(float64(share) * cumulative))
+		next = max(next, assigned+1)
 		next = min(next, share-uint64(len(components)-1-i))
-		components[i].Share = next - given
-		given = next
+		components[i].Share = next - assigned
+		assigned = next
 	}
 }
 

@@ -88,7 +88,7 @@ func ValidateEvaluationPlan(e *EvaluationPlan, s *Space) error {
 		if p.Count == 0 || p.Count >= sample.MaxQuota {
 			return invalid.Errorf(field+".count", "%d samples of %s; 1 to %d are allowed", p.Count, s.Describe(p.Slice), sample.MaxQuota-1)
 		}
-		if err := x.inTarget(target, field+".slice", p.Slice, "pin a slice whose levels have a target share"); err != nil {
+		if err := x.validateInTarget(target, field+".slice", p.Slice, "pin a slice whose levels have a target share"); err != nil {
 			return err
 		}
 	}
@@ -153,7 +153,7 @@ func ValidateRequests(s *Space, requests []Request) error {
 		if err := ValidatePredicates(s, field+".where", r.Slice); err != nil {
 			return err
 		}
-		if err := x.inTarget(target, field+".where", r.Slice, "request levels that have a target share"); err != nil {
+		if err := x.validateInTarget(target, field+".where", r.Slice, "request levels that have a target share"); err != nil {
 			return err
 		}
 	}

@@ -2,17 +2,17 @@ package space
 
 import "hone/internal/lists"
 
-// columns returns the share of each scenario's code in every row of every class-dependent factor. The rows of
+// codeShares returns the share of each scenario's code in every row of every class-dependent factor. The rows of
 // the j-th such factor begin at row first[j], and each row has one entry per scenario.
-func (p *ComponentSampler) columns(scenarios [][]Code) (shares []float64, first []int) {
+func (p *ComponentSampler) codeShares(scenarios [][]Code) (shares []float64, first []int) {
 	rows := 0
-	first = make([]int, len(p.mixed.factors))
-	for j, f := range p.mixed.factors {
+	first = make([]int, len(p.classIndex.factors))
+	for j, f := range p.classIndex.factors {
 		first[j] = rows
 		rows += len(p.space.Factors[f].Given.Rows)
 	}
 	shares = make([]float64, 0, rows*len(scenarios))
-	for _, f := range p.mixed.factors {
+	for _, f := range p.classIndex.factors {
 		levels := NumLevels(p.space, f)
 		for r := range p.space.Factors[f].Given.Rows {
 			row := MarginalRow(p.marginals[f], r, levels)
@@ -32,25 +32,25 @@ func (p *ComponentSampler) columns(scenarios [][]Code) (shares []float64, first 
 // factors. Neighbouring classes share a prefix of rows, whose product is computed once. If that product is 0,
 // as in most cells of a joint table, all classes with the prefix are skipped.
 func (p *ComponentSampler) mixedDensity(codes []Code) Density {
-	x, width := p.mixed, len(p.mixed.factors)
-	shares, first := p.columns([][]Code{codes})
+	x, width := p.classIndex, len(p.classIndex.factors)
+	shares, first := p.codeShares([][]Code{codes})
 	product := make([]Density, width+1) // product[j] is that of the first j columns
 	product[0].Scaled = 1
-	total, known := Density{}, 0
-	for i := 0; i < len(p.classes); {
-		if known = min(known, x.same[i]); p.classes[i] == 0 {
+	total, prefixLen := Density{}, 0
+	for i := 0; i < len(p.classShares); {
+		if prefixLen = min(prefixLen, x.sharedPrefix[i]); p.classShares[i] == 0 {
 			i++
 			continue
 		}
 		rows := x.rows[i*width : (i+1)*width]
-		for ; known < width && product[known].Scaled > 0; known++ {
-			product[known+1] = product[known].Scale(shares[first[known]+int(rows[known])])
+		for ; prefixLen < width && product[prefixLen].Scaled > 0; prefixLen++ {
+			product[prefixLen+1] = product[prefixLen].Scale(shares[first[prefixLen]+int(rows[prefixLen])])
 		}
-		if product[known].Scaled == 0 {
-			i = int(x.beyond[i*width+known-1])
+		if product[prefixLen].Scaled == 0 {
+			i = int(x.nextDistinct[i*width+prefixLen-1])
 			continue
 		}
-		total = total.Add(product[width].Scale(p.classes[i]))
+		total = total.Add(product[width].Scale(p.classShares[i]))
 		i++
 	}
 	return total
@@ -67,32 +67,32 @@ const (
 // mixedDensities is the batch form of mixedDensity. Its results are bit-identical, and it is much faster
 // because it looks up each class's rows once per batch.
 func (p *ComponentSampler) mixedDensities(scenarios [][]Code) []Density {
-	x, width, out := p.mixed, len(p.mixed.factors), make([]Density, 0, len(scenarios))
+	x, width, out := p.classIndex, len(p.classIndex.factors), make([]Density, 0, len(scenarios))
 	if width > maxUnscaledFactors {
 		return lists.Map(scenarios, p.mixedDensity)
 	}
 	products, total := make([]float64, (width+1)*mixedBatchSize), make([]float64, mixedBatchSize)
 	for len(scenarios) > 0 {
 		n := min(mixedBatchSize, len(scenarios))
-		shares, first := p.columns(scenarios[:n])
+		shares, first := p.codeShares(scenarios[:n])
 		column := func(j, row int) []float64 { return shares[(first[j]+row)*n:][:n] }
 		product := func(j int) []float64 { return products[j*n:][:n] } // product[j] is that of the first j columns
 		for at := range n {
 			products[at], total[at] = 1, 0
 		}
-		known := 0
-		for i, share := range p.classes {
-			if known = min(known, x.same[i]); share == 0 {
+		prefixLen := 0
+		for i, share := range p.classShares {
+			if prefixLen = min(prefixLen, x.sharedPrefix[i]); share == 0 {
 				continue
 			}
 			rows := x.rows[i*width : (i+1)*width]
-			for ; known < width-1; known++ {
-				multiply(product(known+1), product(known), column(known, int(rows[known])))
+			for ; prefixLen < width-1; prefixLen++ {
+				multiply(product(prefixLen+1), product(prefixLen), column(prefixLen, int(rows[prefixLen])))
 			}
-			accumulate(total[:n], share, product(known), column(known, int(rows[known])))
+			accumulate(total[:n], share, product(prefixLen), column(prefixLen, int(rows[prefixLen])))
 		}
-		for _, of := range total[:n] {
-			out = append(out, Density{Scaled: of})
+		for _, sum := range total[:n] {
+			out = append(out, Density{Scaled: sum})
 		}
 		scenarios = scenarios[n:]
 	}
@@ -114,37 +114,37 @@ func accumulate(totals []float64, share float64, a, b []float64) {
 	}
 }
 
-// Densities is the batch form of density.
+// Densities is the batch form of Density.
 func (p *ComponentSampler) Densities(scenarios [][]Code) []Density {
-	if p.classes == nil || len(p.rows) > 0 {
+	if p.classShares == nil || len(p.rows) > 0 {
 		return lists.Map(scenarios, p.Density)
 	}
 	out := make([]Density, len(scenarios))
 	// Scenarios with the same codes in the factors that depend on the class need only
 	// one computation.
-	var alike [][]Code
-	which, known := make([]int, len(scenarios)), make(map[string]int)
+	var distinct [][]Code
+	distinctIndex, indexOf := make([]int, len(scenarios)), make(map[string]int)
 	var key []byte
 	for i, codes := range scenarios {
 		if out[i] = p.classFreeDensity(codes); out[i].Scaled == 0 {
 			continue
 		}
 		key = key[:0]
-		for _, f := range p.mixed.factors {
+		for _, f := range p.classIndex.factors {
 			key = append(key, byte(codes[f]), byte(codes[f]>>8))
 		}
-		at, ok := known[string(key)]
+		at, ok := indexOf[string(key)]
 		if !ok {
-			at = len(alike)
-			known[string(key)] = at
-			alike = append(alike, codes)
+			at = len(distinct)
+			indexOf[string(key)] = at
+			distinct = append(distinct, codes)
 		}
-		which[i] = at
+		distinctIndex[i] = at
 	}
-	mixed := p.mixedDensities(alike)
+	mixed := p.mixedDensities(distinct)
 	for i := range out {
 		if out[i].Scaled > 0 {
-			out[i] = out[i].Mul(mixed[which[i]])
+			out[i] = out[i].Mul(mixed[distinctIndex[i]])
 		}
 	}
 	return out

@@ -10,15 +10,15 @@ type Density struct {
 	Shift  int
 }
 
-// tiny is one step of a density's scale. No multiplier of a density is below 2^-64, so neither multiplying by
+// scaleStep is one step of a density's scale. No multiplier of a density is below 2^-64, so neither multiplying by
 // one nor multiplying two densities underflows to 0.
-const tiny = 0x1p-256
+const scaleStep = 0x1p-256
 
 // Scale multiplies by a factor that is 0, or between 2^-512 and 2^512.
 func (d Density) Scale(factor float64) Density {
 	d.Scaled *= factor
-	if d.Scaled < tiny && d.Scaled > 0 {
-		d.Scaled /= tiny
+	if d.Scaled < scaleStep && d.Scaled > 0 {
+		d.Scaled /= scaleStep
 		d.Shift++
 	}
 	return d
@@ -42,7 +42,7 @@ func (d Density) Add(e Density) Density {
 	}
 	// Any precision that e loses here is less than half an ULP of the sum.
 	for ; e.Shift > d.Shift && e.Scaled > 0; e.Shift-- {
-		e.Scaled *= tiny
+		e.Scaled *= scaleStep
 	}
 	d.Scaled += e.Scaled
 	return d

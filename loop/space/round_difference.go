@@ -28,12 +28,12 @@ const maxDifference = 120
 // differ. It is empty if and only if the encodings are equal.
 func (r *Round) Differences(other *Round, limit int) []Difference {
 	w := jsonDifferences{limit: limit}
-	w.walk("", tree(r.Canonical()), tree(other.Canonical()))
+	w.walk("", decodeTree(r.Canonical()), decodeTree(other.Canonical()))
 	return w.found
 }
 
-// tree decodes canonical JSON into generic values, preserving the text of numbers.
-func tree(canonical []byte) (value any) {
+// decodeTree decodes canonical JSON into generic values, preserving the text of numbers.
+func decodeTree(canonical []byte) (value any) {
 	d := json.NewDecoder(bytes.NewReader(canonical))
 	d.UseNumber()
 	if err := d.Decode(&value); err != nil {
@@ -48,46 +48,46 @@ type jsonDifferences struct {
 }
 
 // walk compares two JSON values recursively; nil denotes a missing value.
-func (w *jsonDifferences) walk(field string, was, is any) {
+func (w *jsonDifferences) walk(field string, before, after any) {
 	if len(w.found) >= w.limit {
 		return
 	}
-	switch was := was.(type) {
+	switch before := before.(type) {
 	case map[string]any:
-		if is, ok := is.(map[string]any); ok {
-			names := maps.Clone(was)
-			maps.Copy(names, is)
+		if after, ok := after.(map[string]any); ok {
+			names := maps.Clone(before)
+			maps.Copy(names, after)
 			for _, name := range slices.Sorted(maps.Keys(names)) {
-				inner := name
+				path := name
 				if field != "" {
-					inner = field + "." + name
+					path = field + "." + name
 				}
-				w.walk(inner, was[name], is[name])
+				w.walk(path, before[name], after[name])
 			}
 			return
 		}
 	case []any:
-		if is, ok := is.([]any); ok {
-			for i := range max(len(was), len(is)) {
+		if after, ok := after.([]any); ok {
+			for i := range max(len(before), len(after)) {
 				var a, b any
-				if i < len(was) {
-					a = was[i]
+				if i < len(before) {
+					a = before[i]
 				}
-				if i < len(is) {
-					b = is[i]
+				if i < len(after) {
+					b = after[i]
 				}
 				w.walk(field+"["+strconv.Itoa(i)+"]", a, b)
 			}
 			return
 		}
 	}
-	if a, b := leaf(was), leaf(is); a != b {
-		w.found = append(w.found, Difference{Field: field, Was: cut(a), Is: cut(b)})
+	if a, b := encodeLeaf(before), encodeLeaf(after); a != b {
+		w.found = append(w.found, Difference{Field: field, Was: truncate(a), Is: truncate(b)})
 	}
 }
 
-// leaf encodes a value as JSON, or returns "" for a missing value.
-func leaf(value any) string {
+// encodeLeaf encodes a value as JSON, or returns "" for a missing value.
+func encodeLeaf(value any) string {
 	if value == nil {
 		return ""
 	}
@@ -98,7 +98,7 @@ func leaf(value any) string {
 	return string(b)
 }
 
-func cut(text string) string {
+func truncate(text string) string {
 	if len(text) <= maxDifference {
 		return text
 	}
@@ -115,13 +115,13 @@ func (r *Round) ShareDistance(other *Round) float64 {
 			if c.Domain != sample.Train {
 				continue
 			}
-			there := uint64(0)
+			otherShare := uint64(0)
 			for j := range pair[1].Components {
 				if k := &pair[1].Components[j]; k.Domain == sample.Train && k.Canary == c.Canary && k.Over == c.Over && len(k.Cover) == len(c.Cover) && k.Slice.Equal(c.Slice) && k.Fixed().Equal(c.Fixed()) {
-					there = k.Share
+					otherShare = k.Share
 				}
 			}
-			largest = max(largest, math.Abs(float64(c.Share)-float64(there))/Whole)
+			largest = max(largest, math.Abs(float64(c.Share)-float64(otherShare))/Whole)
 		}
 	}
 	return largest
@@ -169,10 +169,9 @@ func (r *Round) Shift(to *Round) []ShareChange {
 	return shift
 }
 
-// Levels estimates the share of each factor's levels among the round's training samples. It draws about most
-// samples, from each component in proportion to its quota. It returns nil for a round without training
-// samples.
-func (r *Round) Levels(s *Space, most uint64) ([][]float64, error) {
+// Levels estimates the share of each factor's levels among the round's training samples. It draws about maxSamples
+// samples, from each component in proportion to its quota. It returns nil for a round without training samples.
+func (r *Round) Levels(s *Space, maxSamples uint64) ([][]float64, error) {
 	total := r.Quota(sample.Train)
 	if total == 0 {
 		return nil, nil
@@ -187,8 +186,8 @@ func (r *Round) Levels(s *Space, most uint64) ([][]float64, error) {
 		if c.Domain != sample.Train || c.Quota == 0 {
 			continue
 		}
-		n := min(c.Quota, c.Quota*most/total+1)
-		each := float64(c.Quota) / float64(total) / float64(n)
+		n := min(c.Quota, c.Quota*maxSamples/total+1)
+		weight := float64(c.Quota) / float64(total) / float64(n)
 		for index := range n {
 			scenario, err := sampler.Scenario(sample.Train, c.Number, index)
 			if err != nil {
@@ -196,7 +195,7 @@ func (r *Round) Levels(s *Space, most uint64) ([][]float64, error) {
 			}
 			for f, code := range scenario.Codes {
 				if int(code) < len(levels[f]) { // neither absent nor unknown
-					levels[f][code] += each
+					levels[f][code] += weight
 				}
 			}
 		}

@@ -76,6 +76,6 @@ func (l *Learned) Measure(severity float64) string {
 
 // String describes the ends of the scale: "0% is 0 mm, and 100% 40 mm or worse".
 func (g *Grade) String() string {
-	of := Learned{Unit: g.Unit, Best: g.Best, Cap: g.Cap}
-	return fmt.Sprintf("0%% is %s, and 100%% %s or worse", of.Measure(0), of.Measure(1))
+	objective := Learned{Unit: g.Unit, Best: g.Best, Cap: g.Cap}
+	return fmt.Sprintf("0%% is %s, and 100%% %s or worse", objective.Measure(0), objective.Measure(1))
 }

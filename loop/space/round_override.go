@@ -79,8 +79,8 @@ func OverrideWithin(o *Override, other *Override) bool {
 // Expired reports whether the override has expired on a day, counted since 1970 UTC. Day 0 means that the
 // date is unknown, and nothing expires on it.
 func (o *Override) Expired(day int) bool {
-	last, refused := LastDay(o)
-	return refused == nil && last > 0 && day > last
+	last, err := LastDay(o)
+	return err == nil && last > 0 && day > last
 }
 
 // LastDay is Expires in days since 1970 UTC, 0 if it is empty.
@@ -106,9 +106,9 @@ func ValidateOverride(o *Override, field string) error {
 	case len(o.Reason) > maxReasonBytes:
 		return invalid.Errorf(field+".reason", "%d bytes; at most %d are allowed", len(o.Reason), maxReasonBytes)
 	}
-	if _, refused := LastDay(o); refused != nil {
-		refused.Field = field + "." + refused.Field
-		return refused
+	if _, err := LastDay(o); err != nil {
+		err.Field = field + "." + err.Field
+		return err
 	}
 	return nil
 }

@@ -4,13 +4,13 @@ package space
 // into account. It returns an *Error if the constraints couple too many factors to compute that.
 func (s *Sampler) Requested(slices []Slice) ([]float64, error) {
 	// Small components are drawn and counted, which is exact, and faster when a round has thousands of them.
-	const few = 64
+	const maxCounted = 64
 	x, counts, work := NewFeasibility(s.space), make([]float64, len(slices)), 0
 	var count func(p *ComponentSampler, quota float64) error
 	count = func(p *ComponentSampler, quota float64) error {
 		if p.strata != nil {
 			for level := range p.strata {
-				if share := LevelShare(p.choice, level); share > 0 {
+				if share := LevelShare(p.strataShares, level); share > 0 {
 					if err := count(&p.strata[level], quota*share); err != nil {
 						return err
 					}
@@ -19,11 +19,11 @@ func (s *Sampler) Requested(slices []Slice) ([]float64, error) {
 			return nil
 		}
 		for i, slice := range slices {
-			inside, mass := ConditionOn(s.space, p.marginals, slice)
-			if inside == nil {
+			conditioned, mass := ConditionOn(s.space, p.marginals, slice)
+			if conditioned == nil {
 				continue
 			}
-			accepted, err := x.accept(inside, &work)
+			accepted, err := x.countedAcceptance(conditioned, &work)
 			if err != nil {
 				return err
 			}
@@ -32,9 +32,9 @@ func (s *Sampler) Requested(slices []Slice) ([]float64, error) {
 		return nil
 	}
 	for _, at := range s.train {
-		p := &s.parts[at]
+		p := &s.components[at]
 		quota := p.Component.Quota
-		if quota <= few {
+		if quota <= maxCounted {
 			for index := range quota {
 				drawn, err := DrawScenario(s.space, p, uint32(index))
 				if err != nil {
@@ -50,7 +50,7 @@ func (s *Sampler) Requested(slices []Slice) ([]float64, error) {
 		}
 		rows := p.rows
 		if len(rows) == 0 {
-			rows = s.parts[at : at+1]
+			rows = s.components[at : at+1]
 		}
 		for i := range rows {
 			if err := count(&rows[i], float64(quota)/float64(len(rows))); err != nil {

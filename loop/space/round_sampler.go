@@ -15,12 +15,12 @@ const maxDraws = 1 << 16
 // Sampler expands a round's sample indices into scenarios and computes the exact density of its mixture. It
 // is immutable and safe for concurrent use.
 type Sampler struct {
-	space *Space
-	round *Round
-	parts []ComponentSampler
-	// places maps a domain and component number to an index into parts.
-	places map[componentName]int
-	// train lists the indices of the training components in parts.
+	space      *Space
+	round      *Round
+	components []ComponentSampler
+	// indexOf maps a domain and component number to an index into components.
+	indexOf map[componentName]int
+	// train lists the indices of the training components in components.
 	train  []int
 	target ComponentSampler
 }
@@ -36,14 +36,13 @@ type ComponentSampler struct {
 	Component *Component
 	marginals []Marginal
 	Fixed     Slice
-	// classes are the shares of the hidden classes, in the order of mixed; nil if
-	// nothing depends on the class.
-	mixed   *classDependence
-	classes []float64
-	// keys holds the scrambling key of each factor's sequence and of the class's. redraw is the key for draws
+	// classShares are the shares of the hidden classes, in the order of classIndex; nil if nothing depends on the class.
+	classIndex  *classDependence
+	classShares []float64
+	// keys holds the scrambling key of each factor's sequence and of the class's. redrawKey is the key for draws
 	// that replace rejected ones.
-	keys   []uint64
-	redraw uint64
+	keys      []uint64
+	redrawKey uint64
 	// Sticky describes how samples share each factor's value. It is nil if no factor is sticky.
 	Sticky []StickyBlock
 	// Acceptance is the fraction of draws that satisfy the constraints.
@@ -51,11 +50,11 @@ type ComponentSampler struct {
 	// rows holds one sub-component per slice of Component.Cover. If it is set, the other sampling fields are
 	// unused.
 	rows []ComponentSampler
-	// strata holds a tilted component's sub-components, one per level of the factor by, and choice holds
+	// strata holds a tilted component's sub-components, one per level of the factor by, and strataShares holds
 	// their shares. A stratum with no share is the zero value.
-	strata []ComponentSampler
-	by     int
-	choice Marginal
+	strata       []ComponentSampler
+	by           int
+	strataShares Marginal
 }
 
 // NewSampler prepares the round's components. It returns an *Error if the round does not match the space, or
@@ -67,14 +66,14 @@ func NewSampler(s *Space, r *Round) (*Sampler, error) {
 		}
 	}
 	x := NewFeasibility(s)
-	sampler := &Sampler{space: s, round: r, parts: make([]ComponentSampler, len(r.Components)), places: make(map[componentName]int, len(r.Components))}
+	sampler := &Sampler{space: s, round: r, components: make([]ComponentSampler, len(r.Components)), indexOf: make(map[componentName]int, len(r.Components))}
 	tilted := make(map[*Tilt]*Distribution)
 	for i := range r.Components {
 		c := &r.Components[i]
 		t := r.TiltOf(c)
 		if t != nil && tilted[t] == nil {
 			var err error
-			if tilted[t], err = x.Distribution(r.over(c), t); err != nil {
+			if tilted[t], err = x.Distribution(r.marginalsOf(c), t); err != nil {
 				return nil, err
 			}
 		}
@@ -82,11 +81,11 @@ func NewSampler(s *Space, r *Round) (*Sampler, error) {
 		if err != nil {
 			return nil, err
 		}
-		sampler.parts[i] = p
-		if _, twice := sampler.places[componentName{c.Domain, c.Number}]; twice {
+		sampler.components[i] = p
+		if _, duplicate := sampler.indexOf[componentName{c.Domain, c.Number}]; duplicate {
 			return nil, invalid.Errorf("round", "two %s components have the number %d", c.Domain, c.Number)
 		}
-		sampler.places[componentName{c.Domain, c.Number}] = i
+		sampler.indexOf[componentName{c.Domain, c.Number}] = i
 		if c.Domain == sample.Train {
 			sampler.train = append(sampler.train, i)
 		}
@@ -117,7 +116,7 @@ func NewComponentSampler(x *Feasibility, r *Round, c *Component, tilted *Distrib
 	if c.Canary && r.Canary == nil {
 		return ComponentSampler{}, invalid.Errorf("round", "a component belongs to a canary, but the round has none")
 	}
-	s, over := x.space, r.over(c)
+	s, over := x.space, r.marginalsOf(c)
 	if over == nil {
 		return ComponentSampler{}, invalid.Errorf("round", "a component is based on the %s, but the round has none", c.Over)
 	}
@@ -144,8 +143,8 @@ func NewComponentSampler(x *Feasibility, r *Round, c *Component, tilted *Distrib
 			WithRemedy("at least %g is needed", MinAcceptance)
 	}
 	base := sample.HashInts("hone/sequence/1", r.Seed, uint64(c.Domain), uint64(r.Number), uint64(c.Number))
-	p := ComponentSampler{space: s, Component: c, marginals: marginals, Fixed: fixed, Acceptance: acceptance, redraw: sample.Mix64(base)}
-	p.mixed, p.classes = x.mixed, x.mixed.shares(s, marginals)
+	p := ComponentSampler{space: s, Component: c, marginals: marginals, Fixed: fixed, Acceptance: acceptance, redrawKey: sample.Mix64(base)}
+	p.classIndex, p.classShares = x.classIndex, x.classIndex.shares(s, marginals)
 	p.keys = lists.Tabulate(NumNodes(s), func(f int) uint64 { return sample.Mix64(base + uint64(f) + 1) })
 	p.Sticky = x.sticky()
 	if stratified {
@@ -165,10 +164,10 @@ func (p *ComponentSampler) stratify(x *Feasibility, tilted *Distribution) error 
 		return invalid.Errorf("round", "the constraints exclude almost all of component %s under the tilt", p.space.Describe(p.Fixed))
 	}
 	stratum := func(part *stratumSlice) ComponentSampler {
-		own := *p
-		own.marginals, own.Fixed, own.Acceptance = part.marginals, part.slice, part.acceptance
-		own.classes = x.mixed.shares(p.space, part.marginals)
-		return own
+		sub := *p
+		sub.marginals, sub.Fixed, sub.Acceptance = part.marginals, part.slice, part.acceptance
+		sub.classShares = x.classIndex.shares(p.space, part.marginals)
+		return sub
 	}
 	if p.Fixed.Level(tilted.By) >= 0 {
 		*p = stratum(&parts[0])
@@ -178,7 +177,7 @@ func (p *ComponentSampler) stratify(x *Feasibility, tilted *Distribution) error 
 	for i := range parts {
 		strata[parts[i].Stratum], weights[parts[i].Stratum] = stratum(&parts[i]), parts[i].Mass
 	}
-	p.strata, p.by, p.choice, p.classes = strata, tilted.By, Quantise(weights), nil
+	p.strata, p.by, p.strataShares, p.classShares = strata, tilted.By, Quantise(weights), nil
 	return nil
 }
 
@@ -187,7 +186,7 @@ func (p *ComponentSampler) stratify(x *Feasibility, tilted *Distribution) error 
 // other factors; a sticky factor is balanced over the blocks that share its value. Any index below MaxQuota
 // is valid. Scenario returns an *Error if the round has no such component.
 func (s *Sampler) Scenario(domain sample.Domain, component int, index uint64) (Scenario, error) {
-	p := s.part(domain, component)
+	p := s.component(domain, component)
 	if p == nil {
 		return Scenario{}, invalid.Errorf("component", "round %d has no %s component %d", s.round.Number, domain, component)
 	}
@@ -201,10 +200,10 @@ func (s *Sampler) Scenario(domain sample.Domain, component int, index uint64) (S
 // satisfied (rejection sampling).
 func DrawScenario(s *Space, p *ComponentSampler, index uint32) (Scenario, error) {
 	if len(p.rows) > 0 {
-		return DrawScenario(s, p.row(index), index)
+		return DrawScenario(s, p.coverRow(index), index)
 	}
 	if p.strata != nil {
-		level, fraction := InverseCDF(p.choice, p.point(p.by, index, 0))
+		level, fraction := InverseCDF(p.strataShares, p.variate(p.by, index, 0))
 		stratum := p.strata[level]
 		stratum.Sticky = p.Sticky
 		out, err := DrawScenario(s, &stratum, index)
@@ -214,10 +213,10 @@ func DrawScenario(s *Space, p *ComponentSampler, index uint32) (Scenario, error)
 		return out, err
 	}
 	out := Scenario{Codes: make([]Code, len(s.Factors)), Fractions: make([]uint32, len(s.Factors))}
-	for try := range uint64(maxDraws) {
+	for draw := range uint64(maxDraws) {
 		class := 0
 		if len(s.Classes) > 0 {
-			class, _ = InverseCDF(p.marginals[s.hidden()], p.point(s.hidden(), index, try))
+			class, _ = InverseCDF(p.marginals[s.hidden()], p.variate(s.hidden(), index, draw))
 		}
 		for f := range s.Factors {
 			out.Codes[f], out.Fractions[f] = Absent, 0
@@ -226,7 +225,7 @@ func DrawScenario(s *Space, p *ComponentSampler, index uint32) (Scenario, error)
 					continue
 				}
 			}
-			level, fraction := InverseCDF(s.row(p.marginals, f, out.Codes, class), p.point(f, index, try))
+			level, fraction := InverseCDF(s.row(p.marginals, f, out.Codes, class), p.variate(f, index, draw))
 			out.Codes[f], out.Fractions[f] = Code(level), fraction
 		}
 		if Feasible(s, out.Codes) {
@@ -236,39 +235,39 @@ func DrawScenario(s *Space, p *ComponentSampler, index uint32) (Scenario, error)
 	return Scenario{}, invalid.Errorf("component", "no feasible scenario among %d draws of %s", maxDraws, s.Describe(p.Fixed))
 }
 
-// row returns the Cover sub-component for an index. Training samples cycle through the sub-components,
+// coverRow returns the Cover sub-component for an index. Training samples cycle through the sub-components,
 // because they must complete the coverage. Evaluation samples pick one at random.
-func (p *ComponentSampler) row(index uint32) *ComponentSampler {
+func (p *ComponentSampler) coverRow(index uint32) *ComponentSampler {
 	n := uint64(len(p.rows))
 	if p.Component.Domain == sample.Train {
 		return &p.rows[uint64(index)%n]
 	}
-	return &p.rows[uint64(point(sample.Mix64(p.rows[0].redraw+1), index))*n>>32]
+	return &p.rows[uint64(point(sample.Mix64(p.rows[0].redrawKey+1), index))*n>>32]
 }
 
-// point returns the uniform variate for a node on the given try at an index.
-func (p *ComponentSampler) point(node int, index uint32, try uint64) uint32 {
+// variate returns the uniform variate for a node at an index. draw counts the draws that were rejected there.
+func (p *ComponentSampler) variate(node int, index uint32, draw uint64) uint32 {
 	if p.Sticky != nil {
-		index, try = p.Sticky[node].of(index, try)
+		index, draw = p.Sticky[node].sharedDraw(index, draw)
 	}
-	if try == 0 {
+	if draw == 0 {
 		return point(p.keys[node], index)
 	}
-	return uint32(sample.Mix64(sample.Mix64(p.redraw^uint64(index)<<16^try)^p.keys[node]) >> 32)
+	return uint32(sample.Mix64(sample.Mix64(p.redrawKey^uint64(index)<<16^draw)^p.keys[node]) >> 32)
 }
 
 // Accepted returns the exact fraction of a component's draws that satisfy the constraints. It is 0 for a
 // component with Cover, where each slice has its own acceptance rate.
 func (s *Sampler) Accepted(domain sample.Domain, component int) float64 {
-	if p := s.part(domain, component); p != nil {
+	if p := s.component(domain, component); p != nil {
 		return p.Acceptance
 	}
 	return 0
 }
 
-func (s *Sampler) part(domain sample.Domain, component int) *ComponentSampler {
-	if i, ok := s.places[componentName{domain, component}]; ok {
-		return &s.parts[i]
+func (s *Sampler) component(domain sample.Domain, component int) *ComponentSampler {
+	if i, ok := s.indexOf[componentName{domain, component}]; ok {
+		return &s.components[i]
 	}
 	return nil
 }
@@ -285,13 +284,13 @@ func (p *ComponentSampler) Density(codes []Code) Density {
 	}
 	if p.strata != nil {
 		level := int(codes[p.by])
-		if level >= len(p.strata) || LevelMass(p.choice, level) == 0 {
+		if level >= len(p.strata) || LevelMass(p.strataShares, level) == 0 {
 			return Density{}
 		}
-		return p.strata[level].Density(codes).Scale(LevelShare(p.choice, level))
+		return p.strata[level].Density(codes).Scale(LevelShare(p.strataShares, level))
 	}
 	d := p.classFreeDensity(codes)
-	if p.classes != nil && d.Scaled > 0 {
+	if p.classShares != nil && d.Scaled > 0 {
 		d = d.Mul(p.mixedDensity(codes))
 	}
 	return d
@@ -304,7 +303,7 @@ func (p *ComponentSampler) classFreeDensity(codes []Code) Density {
 	}
 	d := Density{Scaled: 1 / p.Acceptance}
 	for f, code := range codes {
-		if !code.IsLevel() || p.classes != nil && p.mixed.in[f] {
+		if !code.IsLevel() || p.classShares != nil && p.classIndex.dependent[f] {
 			continue
 		}
 		row := p.space.row(p.marginals, f, codes, 0)
@@ -328,7 +327,7 @@ func (s *Sampler) Density(codes []Code) float64 { return MixtureDensity(s, codes
 func MixtureDensity(s *Sampler, codes []Code) Density {
 	q := Density{}
 	for _, i := range s.train {
-		q = q.Add(s.parts[i].Density(codes).Scale(float64(s.parts[i].Component.Share) / Whole))
+		q = q.Add(s.components[i].Density(codes).Scale(float64(s.components[i].Component.Share) / Whole))
 	}
 	return q
 }
@@ -340,7 +339,7 @@ func MixtureDensity(s *Sampler, codes []Code) Density {
 // evaluation sets of source mixture, the target for source target (so w = 1), and the slice itself for a
 // probe or a pinned set.
 func (s *Sampler) Weight(domain sample.Domain, component int, codes []Code) float64 {
-	p := s.part(domain, component)
+	p := s.component(domain, component)
 	if p == nil {
 		return 0
 	}

@@ -10,7 +10,7 @@ func Of(s *Sampler) *Space { return s.space }
 func RoundOf(s *Sampler) *Round { return s.round }
 
 // ComponentSamplers returns the samplers of all components of the round.
-func ComponentSamplers(s *Sampler) []ComponentSampler { return s.parts }
+func ComponentSamplers(s *Sampler) []ComponentSampler { return s.components }
 
 // TrainingIndices returns the indices of the training components in ComponentSamplers.
 func TrainingIndices(s *Sampler) []int { return s.train }

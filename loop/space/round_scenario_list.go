@@ -3,47 +3,47 @@ package space
 import "slices"
 
 // Enumerate enumerates the distinct feasible scenarios that the component can draw. It returns nil if that would
-// examine more than most combinations, feasible or not. If levels depend on the hidden class, the result may
+// examine more than limit combinations, feasible or not. If levels depend on the hidden class, the result may
 // include scenarios that no class produces; their density is 0.
-func (p *ComponentSampler) Enumerate(most int) [][]Code {
+func (p *ComponentSampler) Enumerate(limit int) [][]Code {
 	s := p.space
 	var all [][]Code
 	codes := make([]Code, len(s.Factors))
-	var from func(f int) bool
-	from = func(f int) bool {
+	var visit func(f int) bool
+	visit = func(f int) bool {
 		if f == len(codes) {
-			if most--; most >= 0 && Feasible(s, codes) {
+			if limit--; limit >= 0 && Feasible(s, codes) {
 				all = append(all, slices.Clone(codes))
 			}
-			return most >= 0
+			return limit >= 0
 		}
 		codes[f] = Absent
 		if when := s.Factors[f].When; when != nil {
 			if parent := codes[when.Factor]; !parent.IsLevel() || !when.Contains(int(parent)) {
-				return from(f + 1)
+				return visit(f + 1)
 			}
 		}
 		for l := range s.Factors[f].Levels {
-			if !p.has(f, l, codes) {
+			if !p.canTake(f, l, codes) {
 				continue
 			}
-			if codes[f] = Code(l); !from(f + 1) {
+			if codes[f] = Code(l); !visit(f + 1) {
 				return false
 			}
 		}
 		return true
 	}
-	if !from(0) {
+	if !visit(0) {
 		return nil
 	}
 	return all
 }
 
-// has reports whether factor f can take a level given the codes of earlier factors. For a class-dependent
+// canTake reports whether factor f can take a level given the codes of earlier factors. For a class-dependent
 // factor, any class suffices.
-func (p *ComponentSampler) has(f, level int, codes []Code) bool {
+func (p *ComponentSampler) canTake(f, level int, codes []Code) bool {
 	m, levels := p.marginals[f], NumLevels(p.space, f)
-	if p.space.given(f) != p.space.hidden() {
+	if p.space.parentNode(f) != p.space.hidden() {
 		row := p.space.row(p.marginals, f, codes, 0)
 		return row != nil && LevelMass(row, level) > 0
 	}

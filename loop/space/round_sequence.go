@@ -27,57 +27,57 @@ func scramble(key uint64, x uint32) uint32 {
 	flips := uint64(0)
 	for top := 0; top < 32; top += 6 {
 		// The node that the top bits lead to, numbered as in a heap.
-		coins := sample.Mix64(key ^ (1<<top | uint64(x)>>(32-top)))
+		randomBits := sample.Mix64(key ^ (1<<top | uint64(x)>>(32-top)))
 		// n>>6 to n>>1 are the nodes on the path through its subtree, also in heap numbering. The last
 		// subtree has only two levels, so four bits are unused.
 		n := 1<<6 | x<<top>>26
-		flips = flips<<6 | coins>>(n>>6&63)&1<<5 | coins>>(n>>5&63)&1<<4 | coins>>(n>>4&63)&1<<3 |
-			coins>>(n>>3&63)&1<<2 | coins>>(n>>2&63)&1<<1 | coins>>(n>>1&63)&1
+		flips = flips<<6 | randomBits>>(n>>6&63)&1<<5 | randomBits>>(n>>5&63)&1<<4 | randomBits>>(n>>4&63)&1<<3 |
+			randomBits>>(n>>3&63)&1<<2 | randomBits>>(n>>2&63)&1<<1 | randomBits>>(n>>1&63)&1
 	}
 	return x ^ uint32(flips>>4)
 }
 
 // StickyBlock describes how consecutive samples of a component share a sticky factor's value.
 type StickyBlock struct {
-	// every is the block size. The indices of each block, counted from 0, share the value.
-	every uint32
-	// steady is set if no constraint involves the factor, so that a redraw keeps its value.
-	steady bool
+	// size is the block size. The indices of each block, counted from 0, share the value.
+	size uint32
+	// unconstrained is set if no constraint involves the factor, so that a redraw keeps its value.
+	unconstrained bool
 }
 
 // sticky returns the StickyBlock of every factor and of the class, or nil if no factor is sticky.
 func (x *Feasibility) sticky() []StickyBlock {
 	var sticky []StickyBlock
 	for node := range NumNodes(x.space) {
-		every := Stickiness(x.space, node)
-		if every <= 1 {
+		size := Stickiness(x.space, node)
+		if size <= 1 {
 			continue
 		}
 		if sticky == nil {
-			sticky = slices.Repeat([]StickyBlock{{every: 1}}, NumNodes(x.space))
+			sticky = slices.Repeat([]StickyBlock{{size: 1}}, NumNodes(x.space))
 		}
-		sticky[node] = StickyBlock{every: uint32(every), steady: true}
+		sticky[node] = StickyBlock{size: uint32(size), unconstrained: true}
 	}
 	if sticky == nil {
 		return nil
 	}
 	for i := range x.groups {
 		for _, f := range x.groups[i].factors {
-			sticky[f].steady = false
+			sticky[f].unconstrained = false
 		}
 		if x.groups[i].variant != nil {
-			sticky[x.space.hidden()].steady = false
+			sticky[x.space.hidden()].unconstrained = false
 		}
 	}
 	return sticky
 }
 
-// of maps a sample's index and try to those whose random point it uses. On each try, all samples of a block
-// use the same point, so each sample's marginal density is exactly the same as without stickiness. A block
-// has a single value, unless constraints on this factor reject the draws of some of its samples.
-func (s StickyBlock) of(index uint32, try uint64) (uint32, uint64) {
-	if s.steady {
-		try = 0
+// sharedDraw maps a sample's index and draw number to those whose random point it uses. On each draw, all samples of a
+// block use the same point, so each sample's marginal density is exactly the same as without stickiness. A block has a
+// single value, unless constraints on this factor reject the draws of some of its samples.
+func (s StickyBlock) sharedDraw(index uint32, draw uint64) (uint32, uint64) {
+	if s.unconstrained {
+		draw = 0
 	}
-	return index / s.every, try
+	return index / s.size, draw
 }

@@ -58,12 +58,12 @@ func (t *Tilt) strata(s *Space) int {
 
 // validate checks that the tilt matches the space.
 func (t *Tilt) validate(s *Space) error {
-	known := func(f int) bool { return f >= 0 && f < len(s.Factors) }
-	if !(t.Floor >= 0 && t.Floor <= 1) || t.By != nil && (!known(*t.By) || s.Factors[*t.By].When != nil) {
+	isFactor := func(f int) bool { return f >= 0 && f < len(s.Factors) }
+	if !(t.Floor >= 0 && t.Floor <= 1) || t.By != nil && (!isFactor(*t.By) || s.Factors[*t.By].When != nil) {
 		return invalid.Errorf("round", "the tilt has an invalid floor or stratifying factor")
 	}
 	for _, f := range t.Factors {
-		valid := known(f.Factor) && (len(f.Odds) == 1 || len(f.Odds) == t.strata(s))
+		valid := isFactor(f.Factor) && (len(f.Odds) == 1 || len(f.Odds) == t.strata(s))
 		for _, row := range f.Odds {
 			valid = valid && len(row) == len(s.Factors[f.Factor].Levels) &&
 				!slices.ContainsFunc(row, func(odds float64) bool { return !(odds > 0 && odds <= maxOdds) })
@@ -81,19 +81,19 @@ func (t *Tilt) apply(s *Space, base []Marginal, stratum int) []Marginal {
 	out := slices.Clone(base)
 	for i := range t.Factors {
 		f, odds := t.Factors[i].Factor, t.Factors[i].odds(stratum)
-		least := t.Floor / float64(len(odds))
-		out[f] = base[f].each(len(odds), func(_ int, row Marginal) Marginal {
-			weights, free, total := make([]float64, len(odds)), 0.0, 0.0
+		floorShare := t.Floor / float64(len(odds))
+		out[f] = base[f].mapRows(len(odds), func(_ int, row Marginal) Marginal {
+			weights, tiltable, total := make([]float64, len(odds)), 0.0, 0.0
 			for l := range weights {
-				above := max(0, LevelShare(row, l)-least)
+				above := max(0, LevelShare(row, l)-floorShare)
 				weights[l] = float64(above * odds[l])
-				free, total = free+above, total+weights[l]
+				tiltable, total = tiltable+above, total+weights[l]
 			}
 			if total == 0 {
 				return row
 			}
 			for l := range weights {
-				weights[l] = min(least, LevelShare(row, l)) + float64(weights[l]*(free/total))
+				weights[l] = min(floorShare, LevelShare(row, l)) + float64(weights[l]*(tiltable/total))
 			}
 			return Quantise(weights)
 		})
@@ -138,7 +138,7 @@ type stratumSlice struct {
 	Stratum int
 	slice   Slice
 	// marginals are conditioned on the slice. acceptance is the fraction of their draws that satisfy the
-	// constraints, and mass is the probability of the slice in the distribution.
+	// constraints, and Mass is the probability of the slice in the distribution.
 	marginals        []Marginal
 	acceptance, Mass float64
 }
@@ -147,15 +147,15 @@ type stratumSlice struct {
 // out.
 func (d *Distribution) Within(x *Feasibility, slice Slice) ([]stratumSlice, error) {
 	var out []stratumSlice
-	own := slice.Of(d.By)
+	fixedStrata := slice.Of(d.By)
 	for stratum, tree := range d.trees {
-		part, whole, share := stratumSlice{Stratum: stratum, slice: slice}, Slice(nil), 1.0
+		part, wholeStratum, share := stratumSlice{Stratum: stratum, slice: slice}, Slice(nil), 1.0
 		if d.By >= 0 {
-			if share = d.Shares[stratum]; share == 0 || own != nil && !own.Holds(Code(stratum)) {
+			if share = d.Shares[stratum]; share == 0 || fixedStrata != nil && !fixedStrata.Holds(Code(stratum)) {
 				continue
 			}
-			whole = Slice{{Factor: d.By, Level: stratum}}
-			part.slice = slice.With(whole[0])
+			wholeStratum = Slice{{Factor: d.By, Level: stratum}}
+			part.slice = slice.With(wholeStratum[0])
 		}
 		var err error
 		if part.marginals, part.Mass = ConditionOn(x.space, tree, part.slice); part.marginals == nil {
@@ -167,8 +167,8 @@ func (d *Distribution) Within(x *Feasibility, slice Slice) ([]stratumSlice, erro
 		if part.acceptance < MinAcceptance {
 			continue
 		}
-		all, mass := ConditionOn(x.space, tree, whole)
-		accepted, err := x.Acceptance(all)
+		stratumMarginals, mass := ConditionOn(x.space, tree, wholeStratum)
+		accepted, err := x.Acceptance(stratumMarginals)
 		if err != nil {
 			return nil, err
 		}
@@ -203,10 +203,10 @@ func (r *Round) Tilted() bool { return r.Tilt != nil || r.Canary != nil && r.Can
 // Revised reports whether the round uses a feature added after the original decision procedure: a tilt, a
 // replay or a twin test.
 func (r *Round) Revised() bool {
-	remembers := func(m *Memory) bool {
+	hasRevisedState := func(m *Memory) bool {
 		return m.Tilted || slices.ContainsFunc(m.Probed, func(p Probed) bool { return p.Twin })
 	}
-	return r.Tilted() || len(r.Twins) > 0 || remembers(&r.Memory) || r.Canary != nil && remembers(&r.Canary.Memory) ||
+	return r.Tilted() || len(r.Twins) > 0 || hasRevisedState(&r.Memory) || r.Canary != nil && hasRevisedState(&r.Canary.Memory) ||
 		slices.ContainsFunc(r.Components, func(c Component) bool { return c.Replay })
 }
 

@@ -53,13 +53,13 @@ func (f *Factor) Fraction(code Code, value float64) uint32 {
 		return 0
 	}
 	level := &f.Levels[code]
-	part := (value - level.Low) / (level.High - level.Low)
+	position := (value - level.Low) / (level.High - level.Low)
 	if f.Scale == Log {
-		part = math.Log(value/level.Low) / math.Log(level.High/level.Low)
+		position = math.Log(value/level.Low) / math.Log(level.High/level.Low)
 	}
-	estimate := uint32(max(0, min(math.Round(part*Whole), Whole-1)))
+	estimate := uint32(max(0, min(math.Round(position*Whole), Whole-1)))
 	for _, step := range []uint32{0, 1, ^uint32(0), 2, ^uint32(1)} {
-		if back, _ := f.Value(code, estimate+step); back == value {
+		if roundTrip, _ := f.Value(code, estimate+step); roundTrip == value {
 			return estimate + step
 		}
 	}

@@ -167,7 +167,7 @@ func ValidatePredicates(s *Space, field string, slice Slice) error {
 		if when == nil {
 			continue
 		}
-		if parent := slice.Of(when.Factor); parent != nil && !when.meets(*parent) {
+		if parent := slice.Of(when.Factor); parent != nil && !when.intersects(*parent) {
 			return invalid.Errorf(field, "%s cannot occur: %q is absent there", s.Describe(slice), s.Factors[p.Factor].Name)
 		}
 	}

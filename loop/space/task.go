@@ -128,7 +128,7 @@ func (m *Metric) validate(field string, columns columnNames) error {
 		return err
 	}
 	switch {
-	case len(m.Unit) > maxUnit || !line(m.Unit):
+	case len(m.Unit) > maxUnit || !isLine(m.Unit):
 		return invalid.Errorf(field+".unit", "%q is not a unit", m.Unit).WithRemedy("at most %d bytes, such as mm; leave it out for a pure number", maxUnit)
 	case m.Better != Higher && m.Better != Lower:
 		return invalid.Errorf(field+".better", "%q is not a direction", m.Better).WithRemedy("higher, as for IoU, or lower, as for an error in mm")

@@ -10,14 +10,14 @@ func ApplyTilt(s *Space, marginals []Marginal, tilt [][]float64) []Marginal {
 		if f >= len(tilt) || len(tilt[f]) != levels && len(tilt[f]) != len(out[f]) || s.Factors[f].Pin != nil {
 			continue
 		}
-		out[f] = out[f].each(levels, func(r int, row Marginal) Marginal {
-			times := tilt[f]
-			if len(times) > levels {
-				times = times[r*levels:]
+		out[f] = out[f].mapRows(levels, func(r int, row Marginal) Marginal {
+			multipliers := tilt[f]
+			if len(multipliers) > levels {
+				multipliers = multipliers[r*levels:]
 			}
 			weights, total := make([]float64, levels), 0.0
 			for l := range weights {
-				weights[l] = float64(LevelShare(row, l) * times[l]) // unfused
+				weights[l] = float64(LevelShare(row, l) * multipliers[l]) // not fused, so that it is the same on any machine
 				total += weights[l]
 			}
 			if total > 0 && total <= maxTilt {
@@ -44,31 +44,31 @@ func RecoverTilt(s *Space, base, tilted []Marginal) [][]float64 {
 		for r := range len(base[f]) / levels {
 			from, to := MarginalRow(base[f], r, levels), MarginalRow(tilted[f], r, levels)
 			for l := range levels {
-				times := 1.0
+				multiplier := 1.0
 				if mass := LevelMass(from, l); mass > 0 {
-					times = float64(LevelMass(to, l)) / float64(mass)
+					multiplier = float64(LevelMass(to, l)) / float64(mass)
 				}
-				out[f] = append(out[f], times)
+				out[f] = append(out[f], multiplier)
 			}
 		}
 	}
 	return out
 }
 
-// Interpolate interpolates linearly between two trees of marginals. part ranges from 0 (from) to 1 (to).
-func Interpolate(s *Space, from, to []Marginal, part float64) []Marginal {
-	if part <= 0 {
+// Interpolate interpolates linearly between two trees of marginals. t ranges from 0 (from) to 1 (to).
+func Interpolate(s *Space, from, to []Marginal, t float64) []Marginal {
+	if t <= 0 {
 		return from
 	}
-	if part >= 1 {
+	if t >= 1 {
 		return to
 	}
 	out := make([]Marginal, len(to))
 	for node := range to {
-		out[node] = to[node].each(NumLevels(s, node), func(r int, row Marginal) Marginal {
-			was, weights := MarginalRow(from[node], r, len(row)), make([]float64, len(row))
+		out[node] = to[node].mapRows(NumLevels(s, node), func(r int, row Marginal) Marginal {
+			fromRow, weights := MarginalRow(from[node], r, len(row)), make([]float64, len(row))
 			for l := range weights {
-				weights[l] = float64((1-part)*LevelShare(was, l)) + float64(part*LevelShare(row, l))
+				weights[l] = float64((1-t)*LevelShare(fromRow, l)) + float64(t*LevelShare(row, l))
 			}
 			return Quantise(weights)
 		})

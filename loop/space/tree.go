@@ -19,11 +19,11 @@ func MarginalRow(m Marginal, r, levels int) Marginal {
 	return m[r*levels : (r+1)*levels]
 }
 
-// each returns a marginal in which every row is replaced by the result of other.
-func (m Marginal) each(levels int, other func(r int, row Marginal) Marginal) Marginal {
+// mapRows returns a marginal in which every row is replaced by the result of transform.
+func (m Marginal) mapRows(levels int, transform func(r int, row Marginal) Marginal) Marginal {
 	out := make(Marginal, 0, len(m))
 	for r := range len(m) / levels {
-		out = append(out, other(r, MarginalRow(m, r, levels))...)
+		out = append(out, transform(r, MarginalRow(m, r, levels))...)
 	}
 	return out
 }
@@ -82,7 +82,7 @@ func BaseMarginals(s *Space, floor float64) []Marginal {
 		factor := &s.Factors[f]
 		switch {
 		case factor.Pin != nil:
-			marginals[f] = fixed(len(factor.Levels), *factor.Pin)
+			marginals[f] = pointMass(len(factor.Levels), *factor.Pin)
 		case factor.Given == nil:
 			marginals[f] = mixUniform(len(factor.Levels), floor, func(l int) float64 { return factor.Levels[l].Target })
 		case floor == 1:
@@ -116,7 +116,7 @@ func mixUniform(levels int, floor float64, share func(l int) float64) Marginal {
 // of the slice before constraints. out is nil if the slice has no mass.
 func ConditionOn(s *Space, marginals []Marginal, slice Slice) (out []Marginal, mass float64) {
 	c := conditioning{space: s, out: append([]Marginal(nil), marginals...), mass: 1,
-		needed: make([]bool, NumNodes(s)), likely: make([][]float64, NumNodes(s))}
+		mustBePresent: make([]bool, NumNodes(s)), likelihood: make([][]float64, NumNodes(s))}
 	for i := len(slice) - 1; i >= 0; i-- {
 		if !c.fix(slice[i]) {
 			return nil, 0
@@ -128,7 +128,7 @@ func ConditionOn(s *Space, marginals []Marginal, slice Slice) (out []Marginal, m
 	return c.out, c.mass
 }
 
-// conditioning is the state of one call of condition. It performs the upward pass of belief propagation: each
+// conditioning is the state of one call of ConditionOn. It performs the upward pass of belief propagation: each
 // factor sends a likelihood to its parents.
 //
 // A factor may have two parents: one determines its presence, the other its distribution. Each receives a
@@ -138,19 +138,19 @@ type conditioning struct {
 	space *Space
 	out   []Marginal
 	mass  float64
-	// needed[f] reports whether factor f must be present.
-	needed []bool
-	// likely[node][l] is the likelihood of the conditions given level l of the node. likely[node] is nil if
+	// mustBePresent[f] reports whether the conditions require factor f to be present.
+	mustBePresent []bool
+	// likelihood[node][l] is the likelihood of the conditions given level l of the node. likelihood[node] is nil if
 	// the likelihood is constant.
-	likely [][]float64
+	likelihood [][]float64
 }
 
 // fix conditions on a predicate. It returns false if the predicate has no mass.
 func (c *conditioning) fix(p Predicate) bool {
 	levels := NumLevels(c.space, p.Factor)
-	c.needed[p.Factor] = true
+	c.mustBePresent[p.Factor] = true
 	if m := c.out[p.Factor]; len(m) > levels {
-		c.only(p.Factor, func(l int) bool { return p.Holds(Code(l)) })
+		c.keepLevels(p.Factor, func(l int) bool { return p.Holds(Code(l)) })
 		return true
 	}
 	if p.Run > 0 {
@@ -160,7 +160,7 @@ func (c *conditioning) fix(p Predicate) bool {
 	if LevelMass(c.out[p.Factor], p.Level) == 0 {
 		return false
 	}
-	c.out[p.Factor] = fixed(levels, p.Level)
+	c.out[p.Factor] = pointMass(levels, p.Level)
 	return true
 }
 
@@ -169,10 +169,10 @@ func (c *conditioning) fix(p Predicate) bool {
 func (c *conditioning) propagate() bool {
 	s := c.space
 	for f := s.hidden() - 1; f >= 0; f-- {
-		if !c.needed[f] {
+		if !c.mustBePresent[f] {
 			continue
 		}
-		if c.likely[f] != nil && !c.absorb(f) {
+		if c.likelihood[f] != nil && !c.absorb(f) {
 			return false
 		}
 		when := s.Factors[f].When
@@ -180,16 +180,16 @@ func (c *conditioning) propagate() bool {
 			continue
 		}
 		parent := when.Factor
-		c.needed[parent] = true
+		c.mustBePresent[parent] = true
 		if len(c.out[parent]) > len(s.Factors[parent].Levels) {
-			c.only(parent, when.Contains)
+			c.keepLevels(parent, when.Contains)
 			continue
 		}
 		if !c.restrict(parent, when) {
 			return false
 		}
 	}
-	return len(s.Classes) == 0 || c.likely[s.hidden()] == nil || c.absorb(s.hidden())
+	return len(s.Classes) == 0 || c.likelihood[s.hidden()] == nil || c.absorb(s.hidden())
 }
 
 // restrict excludes all levels outside a set, for a node with a single row.
@@ -199,14 +199,14 @@ func (c *conditioning) restrict(node int, set *LevelSet) bool {
 	return c.out[node] != nil
 }
 
-// only excludes all levels of a node for which some returns false.
-func (c *conditioning) only(node int, some func(l int) bool) {
-	if c.likely[node] == nil {
-		c.likely[node] = Ones(NumLevels(c.space, node))
+// keepLevels excludes all levels of a node for which keep returns false.
+func (c *conditioning) keepLevels(node int, keep func(l int) bool) {
+	if c.likelihood[node] == nil {
+		c.likelihood[node] = Ones(NumLevels(c.space, node))
 	}
-	for l := range c.likely[node] {
-		if !some(l) {
-			c.likely[node][l] = 0
+	for l := range c.likelihood[node] {
+		if !keep(l) {
+			c.likelihood[node][l] = 0
 		}
 	}
 }
@@ -214,40 +214,40 @@ func (c *conditioning) only(node int, some func(l int) bool) {
 // absorb multiplies a node's rows by the likelihood of its levels and renormalizes them. If the node has
 // several rows, their normalising constants become a likelihood on its parent.
 func (c *conditioning) absorb(node int) bool {
-	s, levels, likely := c.space, NumLevels(c.space, node), c.likely[node]
+	s, levels, likelihood := c.space, NumLevels(c.space, node), c.likelihood[node]
 	rows := len(c.out[node]) / levels
-	possible := make([]float64, rows) // the probability of the conditions, by row
-	weighed := make(Marginal, 0, len(c.out[node]))
+	normaliser := make([]float64, rows) // the probability of the conditions, by row
+	posterior := make(Marginal, 0, len(c.out[node]))
 	weights := make([]float64, levels)
 	for r := range rows {
 		row := MarginalRow(c.out[node], r, levels)
 		for l := range weights {
-			weights[l] = float64(LevelShare(row, l) * likely[l]) // not fused, as above
-			possible[r] += weights[l]
+			weights[l] = float64(LevelShare(row, l) * likelihood[l]) // not fused, as above
+			normaliser[r] += weights[l]
 		}
-		if possible[r] == 0 { // the conditions exclude this row
-			weighed = append(weighed, row...)
+		if normaliser[r] == 0 { // the conditions exclude this row
+			posterior = append(posterior, row...)
 			continue
 		}
-		weighed = append(weighed, Quantise(weights)...)
+		posterior = append(posterior, Quantise(weights)...)
 	}
-	c.out[node] = weighed
+	c.out[node] = posterior
 	if rows == 1 {
-		c.mass *= possible[0]
-		return possible[0] > 0
+		c.mass *= normaliser[0]
+		return normaliser[0] > 0
 	}
-	parent := s.given(node)
+	parent := s.parentNode(node)
 	if parent < s.hidden() {
-		c.needed[parent] = true
+		c.mustBePresent[parent] = true
 	}
-	if c.likely[parent] == nil {
-		c.likely[parent] = Ones(NumLevels(s, parent))
+	if c.likelihood[parent] == nil {
+		c.likelihood[parent] = Ones(NumLevels(s, parent))
 	}
 	for l, r := range s.Factors[node].Given.Of {
 		if r == None {
-			c.likely[parent][l] = 0
+			c.likelihood[parent][l] = 0
 		} else {
-			c.likely[parent][l] *= possible[r]
+			c.likelihood[parent][l] *= normaliser[r]
 		}
 	}
 	return true
@@ -279,12 +279,12 @@ func NodeShares(s *Space, marginals []Marginal, node int) []float64 {
 	shares := make([]float64, levels)
 	// Condition on this factor being present, which may change its parent's shares.
 	c := conditioning{space: s, out: append([]Marginal(nil), marginals...), mass: 1,
-		needed: make([]bool, NumNodes(s)), likely: make([][]float64, NumNodes(s))}
-	c.needed[node] = true
+		mustBePresent: make([]bool, NumNodes(s)), likelihood: make([][]float64, NumNodes(s))}
+	c.mustBePresent[node] = true
 	if !c.propagate() {
 		return shares
 	}
-	for l, p := range NodeShares(s, c.out, s.given(node)) {
+	for l, p := range NodeShares(s, c.out, s.parentNode(node)) {
 		r := s.Factors[node].Given.Of[l]
 		if p == 0 || r == None {
 			continue

@@ -30,16 +30,16 @@ func (s *Space) Validate() error {
 		return invalid.Errorf("factors", "a space needs at least one factor")
 	}
 	for _, c := range []struct {
-		field       string
-		what        string
-		count, most int
+		field        string
+		noun         string
+		count, limit int
 	}{
 		{"factors", "factors", len(s.Factors), MaxFactors}, {"constraints", "constraints", len(s.Constraints), MaxConstraints},
 		{"risks", "risk weights", len(s.Risks), MaxRisks}, {"protected", "protected slices", len(s.Protected), MaxProtected},
 		{"derived", "derived labels", len(s.Derived), MaxDerived}, {"tasks", "tasks", len(s.Tasks), MaxTasks},
 	} {
-		if c.count > c.most {
-			return invalid.Errorf(c.field, "%d %s; at most %d are allowed", c.count, c.what, c.most)
+		if c.count > c.limit {
+			return invalid.Errorf(c.field, "%d %s; at most %d are allowed", c.count, c.noun, c.limit)
 		}
 	}
 	if err := s.validateClasses(); err != nil {
@@ -104,17 +104,17 @@ func (s *Space) validateFactor(i int, columns columnNames) error {
 	names := make(map[string]bool, len(f.Levels))
 	sum := 0.0
 	for l, level := range f.Levels {
-		here := invalid.Index(field+".levels", l)
-		if err := validateLevelName(here+".name", level.Name); err != nil {
+		levelField := invalid.Index(field+".levels", l)
+		if err := validateLevelName(levelField+".name", level.Name); err != nil {
 			return err
 		}
 		switch {
 		case names[level.Name]:
-			return invalid.Errorf(here+".name", "factor %q has level %q twice", f.Name, level.Name)
+			return invalid.Errorf(levelField+".name", "factor %q has level %q twice", f.Name, level.Name)
 		case !(level.Target >= 0) || math.IsInf(level.Target, 0):
-			return invalid.Errorf(here+".target", "%v is not a share", level.Target).WithRemedy("a finite number >= 0")
+			return invalid.Errorf(levelField+".target", "%v is not a share", level.Target).WithRemedy("a finite number >= 0")
 		case f.Kind != Numeric && (level.Low != 0 || level.High != 0):
-			return invalid.Errorf(here, "only a numeric factor has edges").WithRemedy("set kind: numeric")
+			return invalid.Errorf(levelField, "only a numeric factor has edges").WithRemedy("set kind: numeric")
 		}
 		names[level.Name] = true
 		sum += level.Target
@@ -165,7 +165,7 @@ func validateLevelName(field, name string) error {
 	switch {
 	case name == "" || len(name) > 128:
 		return invalid.Errorf(field, "a level's name has 1 to 128 bytes, got %d", len(name))
-	case !line(name):
+	case !isLine(name):
 		return invalid.Errorf(field, "%q is not a line of text", name).WithRemedy("UTF-8 without control characters")
 	case name == AbsentName || name == UnknownName:
 		return invalid.Errorf(field, "%q is reserved", name).WithRemedy("it marks a missing value in every table; choose another name")
@@ -173,8 +173,8 @@ func validateLevelName(field, name string) error {
 	return nil
 }
 
-// line reports whether text is one line of valid UTF-8.
-func line(text string) bool {
+// isLine reports whether text is one line of valid UTF-8.
+func isLine(text string) bool {
 	return utf8.ValidString(text) && !strings.ContainsFunc(text, unicode.IsControl)
 }
 
@@ -191,12 +191,12 @@ func (f *Factor) validateScale(field string) error {
 		return nil
 	}
 	for l := range f.Levels {
-		level, here := &f.Levels[l], invalid.Index(field+".levels", l)
+		level, levelField := &f.Levels[l], invalid.Index(field+".levels", l)
 		if !(level.Low < level.High) || math.IsInf(level.High-level.Low, 0) {
-			return invalid.Errorf(here, "the edges %v and %v do not make a bin", level.Low, level.High).WithRemedy("low < high, both finite")
+			return invalid.Errorf(levelField, "the edges %v and %v do not make a bin", level.Low, level.High).WithRemedy("low < high, both finite")
 		}
 		if f.Scale == Log && !(level.Low >= minLog && level.High <= maxLog) {
-			return invalid.Errorf(here, "the bin from %v to %v is not valid on a log scale", level.Low, level.High).
+			return invalid.Errorf(levelField, "the bin from %v to %v is not valid on a log scale", level.Low, level.High).
 				WithRemedy("edges greater than 0 (%g to %g), or scale: linear", minLog, maxLog)
 		}
 		if l == 0 {
@@ -204,10 +204,10 @@ func (f *Factor) validateScale(field string) error {
 		}
 		switch previous := f.Levels[l-1].High; {
 		case level.Low < previous:
-			return invalid.Errorf(here, "the bin starts at %v, before the one above it ends at %v", level.Low, previous).
+			return invalid.Errorf(levelField, "the bin starts at %v, before the one above it ends at %v", level.Low, previous).
 				WithRemedy("bins ascend, and do not overlap")
 		case level.Low > previous && f.Scale == Circular:
-			return invalid.Errorf(here, "there is a gap from %v to %v in a circular factor", previous, level.Low).
+			return invalid.Errorf(levelField, "there is a gap from %v to %v in a circular factor", previous, level.Low).
 				WithRemedy("every bin starts where the one before it ends")
 		}
 	}

@@ -63,40 +63,40 @@ func (d *Difference) Interval(alpha float64) (lower, expected, upper float64) {
 	rates := [2]float64{d.K[0] / d.N[0], d.K[1] / d.N[1]}
 	expected = rates[1] - rates[0]
 	// Each group's contribution to the difference is linear in its four counts.
-	examples := d.quadratic([4]float64{rates[0] / d.N[0], -1 / d.N[0], -rates[1] / d.N[1], 1 / d.N[1]})
+	exampleVariance := d.quadratic([4]float64{rates[0] / d.N[0], -1 / d.N[0], -rates[1] / d.N[1], 1 / d.N[1]})
 	groups := max(min(d.Groups[0], d.Groups[1]), 2)
-	examples *= groups / (groups - 1)
+	exampleVariance *= groups / (groups - 1)
 	z := NormalQuantile(alpha / 2)
 	for side, rate := range rates {
-		n := d.effective(side, rate)
-		examples += z * z / 4 / (n * n)
+		n := d.effectiveSize(side, rate)
+		exampleVariance += z * z / 4 / (n * n)
 	}
 	t := studentCritical(alpha, groups-1)
-	square := t * t * examples
-	if runs, freedom := d.runs(); freedom > 0 {
-		t := studentCritical(alpha, freedom)
-		square += t * t * runs
+	halfWidthSquared := t * t * exampleVariance
+	if runVariance, df := d.runVariance(); df > 0 {
+		t := studentCritical(alpha, df)
+		halfWidthSquared += t * t * runVariance
 	}
-	half := math.Sqrt(square)
-	return max(-1, expected-half), expected, min(1, expected+half)
+	halfWidth := math.Sqrt(halfWidthSquared)
+	return max(-1, expected-halfWidth), expected, min(1, expected+halfWidth)
 }
 
 // quadratic returns the sum over groups of the square of a linear combination of their four counts.
-func (d *Difference) quadratic(of [4]float64) (sum float64) {
-	for i := range of {
-		for j := range of {
-			sum += of[i] * of[j] * d.Products[i][j]
+func (d *Difference) quadratic(coefficients [4]float64) (sum float64) {
+	for i := range coefficients {
+		for j := range coefficients {
+			sum += coefficients[i] * coefficients[j] * d.Products[i][j]
 		}
 	}
 	return max(sum, 0)
 }
 
-// effective returns a side's effective sample size, which lies between its numbers of groups and examples.
-func (d *Difference) effective(side int, rate float64) float64 {
-	var of [4]float64
-	of[2*side], of[2*side+1] = -rate/d.N[side], 1/d.N[side]
+// effectiveSize returns a side's effective sample size, which lies between its numbers of groups and examples.
+func (d *Difference) effectiveSize(side int, rate float64) float64 {
+	var coefficients [4]float64
+	coefficients[2*side], coefficients[2*side+1] = -rate/d.N[side], 1/d.N[side]
 	n := d.Groups[side]
-	if variance := d.quadratic(of); variance > 0 {
+	if variance := d.quadratic(coefficients); variance > 0 {
 		n = max(n, rate*(1-rate)/variance)
 	}
 	return min(n, d.N[side])
@@ -105,24 +105,24 @@ func (d *Difference) effective(side int, rate float64) float64 {
 // Discoveries returns the alpha to use when many differences are examined together. Of the intervals that
 // exclude 0, at most 5 % are then wrong on average (false coverage rate; Benjamini and Yekutieli 2005).
 func Discoveries(all []Difference) (alpha float64) {
-	const wrong = .05
-	for found := len(all); found > 1; found-- {
-		alpha := wrong * float64(found) / float64(len(all))
+	const falseCoverageRate = .05
+	for discoveries := len(all); discoveries > 1; discoveries-- {
+		alpha := falseCoverageRate * float64(discoveries) / float64(len(all))
 		count := lists.Count(all, func(d Difference) bool {
 			lower, _, upper := d.Interval(alpha)
 			return lower > 0 || upper < 0
 		})
-		if count >= found {
+		if count >= discoveries {
 			return alpha
 		}
 	}
-	return wrong / float64(max(len(all), 1))
+	return falseCoverageRate / float64(max(len(all), 1))
 }
 
-// runs returns the run-to-run variance of the difference and its degrees of freedom. Both are 0 if each side
+// runVariance returns the run-to-run variance of the difference and its degrees of freedom. Both are 0 if each side
 // has a single run. The two sides are assumed to have equal variance.
-func (d *Difference) runs() (variance, freedom float64) {
-	squares, each := 0.0, 0.0
+func (d *Difference) runVariance() (variance, df float64) {
+	squares, sumInverseRuns := 0.0, 0.0
 	for _, runs := range d.Runs {
 		if len(runs) == 0 {
 			return 0, 0
@@ -132,17 +132,17 @@ func (d *Difference) runs() (variance, freedom float64) {
 			rate := run.K / max(run.N, 1)
 			squares += (rate - mean) * (rate - mean)
 		}
-		freedom += float64(len(runs) - 1)
-		each += 1 / float64(len(runs))
+		df += float64(len(runs) - 1)
+		sumInverseRuns += 1 / float64(len(runs))
 	}
-	if freedom == 0 {
+	if df == 0 {
 		return 0, 0
 	}
-	return squares / freedom * each, freedom
+	return squares / df * sumInverseRuns, df
 }
 
 // studentCritical returns the two-sided critical value of Student's t for a tail probability.
-func studentCritical(probability, freedom float64) float64 {
-	x := mathext.InvRegIncBeta(freedom/2, .5, probability)
-	return math.Sqrt(freedom * (1/x - 1))
+func studentCritical(probability, df float64) float64 {
+	x := mathext.InvRegIncBeta(df/2, .5, probability)
+	return math.Sqrt(df * (1/x - 1))
 }

@@ -80,20 +80,20 @@ func (t *Term) Predictive(values []float64) (total float64) {
 // are too few rows to separate the two variances.
 func (t *Term) Variances(values []float64) (between, standardError, within float64) {
 	s := t.sums(values)
-	var rows, cells, sum, squares, explained, crowding float64
+	var rows, cells, sum, squares, explained, squaredSizes float64
 	for c, n := range s.n {
 		if n > 0 {
 			rows, cells, sum, squares = rows+n, cells+1, sum+s.sum[c], squares+s.squares[c]
-			explained, crowding = explained+s.sum[c]*s.sum[c]/n, crowding+n*n
+			explained, squaredSizes = explained+s.sum[c]*s.sum[c]/n, squaredSizes+n*n
 		}
 	}
 	if cells < 2 || rows <= cells {
 		return 0, 0, 0
 	}
 	within = max(0, squares-explained) / (rows - cells)
-	size := (rows - crowding/rows) / (cells - 1)
-	between = ((explained-sum*sum/rows)/(cells-1) - within) / size
-	return between, within * math.Sqrt(2/(cells-1)+2/(rows-cells)) / size, within
+	meanCellSize := (rows - squaredSizes/rows) / (cells - 1)
+	between = ((explained-sum*sum/rows)/(cells-1) - within) / meanCellSize
+	return between, within * math.Sqrt(2/(cells-1)+2/(rows-cells)) / meanCellSize, within
 }
 
 // Effects fits values as a sum of one effect per term, by backfitting. It is ridge
@@ -102,7 +102,7 @@ func (t *Term) Variances(values []float64) (between, standardError, within float
 // are fitted first, so list main effects before interactions. explained is the variance
 // of the fit.
 func Effects(terms []Term, values []float64) (effects [][]float64, explained float64) {
-	const sweeps, leastPenalty = 6, 3
+	const sweeps, minPenalty = 6, 3
 	residuals := slices.Clone(values)
 	effects = lists.Map(terms, func(t Term) []float64 { return make([]float64, t.Cells) })
 	add := func(t int, sign float64) {
@@ -120,7 +120,7 @@ func Effects(terms []Term, values []float64) (effects [][]float64, explained flo
 			if between <= standardError {
 				continue
 			}
-			s, penalty := terms[t].sums(residuals), max(leastPenalty, within/between)
+			s, penalty := terms[t].sums(residuals), max(minPenalty, within/between)
 			for c := range effects[t] {
 				effects[t][c] = s.sum[c] / (s.n[c] + penalty)
 			}

@@ -14,7 +14,7 @@ func AlwaysValid(k, n float64) (lower, upper float64) {
 	k = min(max(k, 0), n)
 	const a, b, alpha = .5, .5, .05
 	mixture := LogBeta(a+k, b+n-k) - LogBeta(a, b)
-	outside := func(p float64) bool {
+	excluded := func(p float64) bool {
 		likelihood := 0.0
 		if k > 0 {
 			likelihood += k * math.Log(p)
@@ -25,12 +25,12 @@ func AlwaysValid(k, n float64) (lower, upper float64) {
 		return mixture-likelihood >= math.Log(1/alpha)
 	}
 	// Excluded values lie on either side of k/n, so bisection finds each limit.
-	edge := func(out, in float64) float64 {
-		if !outside(out) {
+	findLimit := func(out, in float64) float64 {
+		if !excluded(out) {
 			return out
 		}
 		for range 60 {
-			if middle := (out + in) / 2; outside(middle) {
+			if middle := (out + in) / 2; excluded(middle) {
 				out = middle
 			} else {
 				in = middle
@@ -41,7 +41,7 @@ func AlwaysValid(k, n float64) (lower, upper float64) {
 	if n <= 0 {
 		return 0, 1
 	}
-	return edge(0, k/n), edge(1, k/n)
+	return findLimit(0, k/n), findLimit(1, k/n)
 }
 
 // Wilson returns the 95 % Wilson score interval of a proportion (Wilson 1927).
@@ -52,8 +52,8 @@ func Wilson(k, n float64) (lower, upper float64) {
 	const z = 1.959963984540054
 	p := k / n
 	centre := (p + z*z/(2*n)) / (1 + z*z/n)
-	half := z / (1 + z*z/n) * math.Sqrt(p*(1-p)/n+z*z/(4*n*n))
-	return max(0, centre-half), min(1, centre+half)
+	halfWidth := z / (1 + z*z/n) * math.Sqrt(p*(1-p)/n+z*z/(4*n*n))
+	return max(0, centre-halfWidth), min(1, centre+halfWidth)
 }
 
 // OfVariance returns the 95 % confidence interval of a rate with an estimated variance. It is the Wilson
@@ -61,23 +61,23 @@ func Wilson(k, n float64) (lower, upper float64) {
 // sample also makes the variance uncertain (Dean and Pagano 2015 compare intervals for weighted proportions).
 func OfVariance(rate, variance, effective float64) (lower, upper float64) {
 	n := effective
-	if spread := rate * (1 - rate); spread > 0 && variance > 0 {
-		n = spread / variance
+	if bernoulliVariance := rate * (1 - rate); bernoulliVariance > 0 && variance > 0 {
+		n = bernoulliVariance / variance
 	}
 	z := StudentQuantile(max(1, effective-1))
 	centre := (rate + z*z/(2*n)) / (1 + z*z/n)
-	half := z / (1 + z*z/n) * math.Sqrt(rate*(1-rate)/n+z*z/(4*n*n))
-	return max(0, centre-half), min(1, centre+half)
+	halfWidth := z / (1 + z*z/n) * math.Sqrt(rate*(1-rate)/n+z*z/(4*n*n))
+	return max(0, centre-halfWidth), min(1, centre+halfWidth)
 }
 
 // Beta returns the central 95 % interval of the beta distribution with the given mean and variance.
 func Beta(mean, variance float64) (lower, upper float64) {
-	worth := mean*(1-mean)/variance - 1
-	if !(worth > 0) {
+	concentration := mean*(1-mean)/variance - 1
+	if !(concentration > 0) {
 		return 0, 1
 	}
-	a, b := worth*mean, worth*(1-mean)
-	if math.IsInf(worth, 0) {
+	a, b := concentration*mean, concentration*(1-mean)
+	if math.IsInf(concentration, 0) {
 		return mean, mean
 	}
 	return mathext.InvRegIncBeta(a, b, .025), mathext.InvRegIncBeta(a, b, .975)

@@ -21,42 +21,42 @@ var concentrations = [...]float64{10, 30, 100, 300, 1000, 3000, 1e7}
 
 const (
 	components = len(concentrations) + 1
-	flat       = components - 1
+	uniform    = components - 1
 	// The number of EM iterations from a cold start, and from the prior fitted before a slice was removed.
 	coldIterations, warmIterations = 40, 15
 )
 
 // betas holds the mixture components centred on a rate: their parameters and log B(a, b).
-type betas [components]struct{ a, b, log float64 }
+type betas [components]struct{ a, b, logBeta float64 }
 
 func betasAround(rate float64) (p betas) {
 	// No beta distribution has mean 0 or 1.
 	rate = min(max(rate, 1e-6), 1-1e-6)
 	for i := range p {
 		p[i].a, p[i].b = 1, 1
-		if i != flat {
+		if i != uniform {
 			p[i].a, p[i].b = concentrations[i]*rate, concentrations[i]*(1-rate)
 		}
-		p[i].log = LogBeta(p[i].a, p[i].b)
+		p[i].logBeta = LogBeta(p[i].a, p[i].b)
 	}
 	return p
 }
 
 // likelihood returns each component's likelihood of k failures in n rows, relative to the largest. Components
 // with negligible weight get 0.
-func (p *betas) likelihood(k, n float64, weight *[components]float64) (of [components]float64) {
-	most := math.Inf(-1)
-	for i := range of {
-		of[i] = math.Inf(-1)
+func (p *betas) likelihood(k, n float64, weight *[components]float64) (relative [components]float64) {
+	maxLog := math.Inf(-1)
+	for i := range relative {
+		relative[i] = math.Inf(-1)
 		if weight == nil || weight[i] > 1e-9 {
-			of[i] = LogBeta(p[i].a+k, p[i].b+n-k) - p[i].log
-			most = max(most, of[i])
+			relative[i] = LogBeta(p[i].a+k, p[i].b+n-k) - p[i].logBeta
+			maxLog = max(maxLog, relative[i])
 		}
 	}
-	for i := range of {
-		of[i] = math.Exp(of[i] - most)
+	for i := range relative {
+		relative[i] = math.Exp(relative[i] - maxLog)
 	}
-	return of
+	return relative
 }
 
 // Expect returns the posterior mean and variance of the failure rate of a slice with k failures in n rows.
@@ -66,15 +66,15 @@ func (p *Prior) Expect(k, n float64) (mean, variance float64) {
 
 // ExpectAround is like Expect, but centres the prior on the given rate instead of the overall rate.
 func (p *Prior) ExpectAround(rate, k, n float64) (mean, variance float64) {
-	around := betasAround(rate)
-	return p.expect(&around, k, n)
+	centred := betasAround(rate)
+	return p.expect(&centred, k, n)
 }
 
-func (p *Prior) expect(around *betas, k, n float64) (mean, variance float64) {
+func (p *Prior) expect(centred *betas, k, n float64) (mean, variance float64) {
 	k = min(max(k, 0), n)
 	total, squares := 0.0, 0.0
-	for i, l := range around.likelihood(k, n, &p.weight) {
-		a, b := around[i].a, around[i].b
+	for i, l := range centred.likelihood(k, n, &p.weight) {
+		a, b := centred[i].a, centred[i].b
 		w, m := p.weight[i]*l, (a+k)/(a+b+n)
 		total += w
 		mean += w * m
@@ -87,37 +87,37 @@ func (p *Prior) expect(around *betas, k, n float64) (mean, variance float64) {
 // Cells is a bin of Count slices, each with about N rows and K failures.
 type Cells struct{ Count, N, K float64 }
 
-// FitPrior fits a prior centred on the overall rate to cells by expectation-maximisation (EM). It warm-starts
-// from last, the prior fitted before the most recently found slice was removed; last may be nil.
+// FitPrior fits a prior centred on the overall rate to bins by expectation-maximisation (EM). It warm-starts
+// from previous, the prior fitted before the most recently found slice was removed; previous may be nil.
 //
 // The uniform component gets a pseudo-count of found+1 slices. Without it, a few failing slices among
 // thousands of ordinary ones would be shrunk as if they were ordinary too.
-func FitPrior(all []Cells, rate float64, found int, last *Prior) *Prior {
-	p, rounds := &Prior{Rate: rate, betas: betasAround(rate)}, warmIterations
-	if last != nil {
-		p.weight = last.weight
+func FitPrior(bins []Cells, rate float64, found int, previous *Prior) *Prior {
+	p, iterations := &Prior{Rate: rate, betas: betasAround(rate)}, warmIterations
+	if previous != nil {
+		p.weight = previous.weight
 	} else {
-		rounds = coldIterations
+		iterations = coldIterations
 		for i := range p.weight {
 			p.weight[i] = 1. / float64(components)
 		}
 	}
-	likely := make([][components]float64, len(all))
+	likelihoods := make([][components]float64, len(bins))
 	cells := float64(1 + found)
-	for j, a := range all {
+	for j, a := range bins {
 		cells += a.Count
-		likely[j] = p.betas.likelihood(a.K, a.N, nil)
+		likelihoods[j] = p.betas.likelihood(a.K, a.N, nil)
 	}
-	for range rounds {
+	for range iterations {
 		var next [components]float64
-		next[flat] = float64(1 + found)
-		for j := range all {
+		next[uniform] = float64(1 + found)
+		for j := range bins {
 			sum := 0.0
-			for i, l := range likely[j] {
+			for i, l := range likelihoods[j] {
 				sum += p.weight[i] * l
 			}
-			for i, l := range likely[j] {
-				next[i] += all[j].Count * p.weight[i] * l / sum
+			for i, l := range likelihoods[j] {
+				next[i] += bins[j].Count * p.weight[i] * l / sum
 			}
 		}
 		for i := range next {

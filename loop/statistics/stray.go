@@ -13,22 +13,22 @@ import "math"
 // a hypergeometric one (Siegel 2001). So at least half of the paths that ever reach the excess still have it,
 // less 1, at the planned number.
 func Stray(successes, n, p, planned float64) float64 {
-	const later = 1.1
+	const lateMargin = 1.1
 	if n <= 0 || p <= 0 || p >= 1 {
 		return 1
 	}
 	excess := successes - n*p
 	if n > planned {
-		excess *= planned / n / later
+		excess *= planned / n / lateMargin
 	}
 	if excess <= 0 || excess*excess < planned*p*(1-p) { // the common case
 		return 1
 	}
-	beyond := func(excess float64) float64 {
-		if least := math.Ceil(planned*p+excess-1e-9) - 1; least <= planned {
-			return BinomialTail(least, planned, p)
+	tail := func(excess float64) float64 {
+		if threshold := math.Ceil(planned*p+excess-1e-9) - 1; threshold <= planned {
+			return BinomialTail(threshold, planned, p)
 		}
 		return 0
 	}
-	return min(1, 2*beyond(excess)+2*beyond(later*excess))
+	return min(1, 2*tail(excess)+2*tail(lateMargin*excess))
 }

@@ -23,8 +23,8 @@ func BinomialTail(k, n, p float64) float64 {
 func NormalQuantile(p float64) float64 { return -mathext.NormalQuantile(max(p, 1e-300)) }
 
 // StudentTail returns P(T >= x) for Student's t with the given degrees of freedom.
-func StudentTail(x, freedom float64) float64 {
-	tail := mathext.RegIncBeta(freedom/2, .5, freedom/(freedom+x*x)) / 2
+func StudentTail(x, df float64) float64 {
+	tail := mathext.RegIncBeta(df/2, .5, df/(df+x*x)) / 2
 	if x < 0 {
 		return 1 - tail
 	}
@@ -33,9 +33,9 @@ func StudentTail(x, freedom float64) float64 {
 
 // StudentQuantile returns the 97.5 % quantile of Student's t, from the first terms of the Cornish-Fisher
 // expansion. It is accurate to 0.01 for 10 or more degrees of freedom.
-func StudentQuantile(freedom float64) float64 {
+func StudentQuantile(df float64) float64 {
 	const z = 1.959963984540054
-	return z + (z*z*z+z)/(4*freedom) + (5*z*z*z*z*z+16*z*z*z+3*z)/(96*freedom*freedom)
+	return z + (z*z*z+z)/(4*df) + (5*z*z*z*z*z+16*z*z*z+3*z)/(96*df*df)
 }
 
 // LogBeta is the logarithm of the beta function.
