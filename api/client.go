@@ -301,8 +301,8 @@ type leaderChangedError struct{ to string }
 
 func (e *leaderChangedError) Error() string { return "no response, and " + e.to + " is now the leader" }
 
-// sendWatched sends the request to one server. If that server goes silent and another node becomes the leader, it aborts
-// the wait for the response, or for the rest of its body.
+// sendWatched sends the request to one server. If that server goes silent and another node becomes the leader, it
+// aborts the wait for the response, or for the rest of its body.
 func (c *Client) sendWatched(ctx context.Context, r request, server string) (*http.Response, error) {
 	if c.Stale {
 		return c.sendOnce(ctx, r, server) // any node may serve a stale read

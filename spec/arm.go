@@ -91,8 +91,8 @@ func (a Arm) Document(doc []byte, base *loop.Campaign) ([]byte, error) {
 	return append(fmt.Appendf(nil, "# Arm %s of the experiment %s.\n", a.Name, a.Experiment), text...), nil
 }
 
-// learnFromEntry returns entry i of learn_from, rewritten to the arm's model line. A reference to the base campaign's own
-// dataset or evaluation set becomes one to the arm's.
+// learnFromEntry returns entry i of learn_from, rewritten to the arm's model line. A reference to the base campaign's
+// own dataset or evaluation set becomes one to the arm's.
 func (a Arm) learnFromEntry(root yaml.MapSlice, i int, l *loop.LearnFrom, base string) yaml.MapSlice {
 	var entry yaml.MapSlice
 	if list, _ := valueOf(root, "learn_from").([]any); i < len(list) {

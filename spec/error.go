@@ -92,8 +92,8 @@ func withPosition(err error, nodeByPath map[string]*node, root *node) error {
 	return Errors{located(n, fieldErr)}
 }
 
-// nearestNode returns the node of a field path or of its nearest existing ancestor, so a missing field is reported where it
-// belongs.
+// nearestNode returns the node of a field path or of its nearest existing ancestor, so a missing field is reported
+// where it belongs.
 func nearestNode(nodeByPath map[string]*node, field string, root *node) *node {
 	for field != "" {
 		if n := nodeByPath[field]; n != nil {

@@ -25,25 +25,25 @@ const (
 // and style. It replaces an existing entry for the same slice. An invalid result is a *loop.Error.
 func SetOverride(doc []byte, list string, o loop.Override) ([]byte, error) {
 	return editOverrides(doc, list, func(overrides *[]loop.Override) (int, error) {
-		at := indexOfOverride(*overrides, o.Slice)
-		if at < 0 {
+		index := indexOfOverride(*overrides, o.Slice)
+		if index < 0 {
 			*overrides = append(*overrides, o)
 		} else {
-			(*overrides)[at] = o
+			(*overrides)[index] = o
 		}
-		return at, nil
+		return index, nil
 	}, &o)
 }
 
 // RemoveOverride takes a pin or a ban out of a policy document.
 func RemoveOverride(doc []byte, list string, slice map[string]string) ([]byte, error) {
 	return editOverrides(doc, list, func(overrides *[]loop.Override) (int, error) {
-		at := indexOfOverride(*overrides, slice)
-		if at < 0 {
+		index := indexOfOverride(*overrides, slice)
+		if index < 0 {
 			return 0, overrideNotFound(list, slice, *overrides)
 		}
-		*overrides = slices.Delete(*overrides, at, at+1)
-		return at, nil
+		*overrides = slices.Delete(*overrides, index, index+1)
+		return index, nil
 	}, nil)
 }
 
@@ -77,7 +77,7 @@ func editOverrides(doc []byte, list string, change func(*[]loop.Override) (int, 
 		overrides = &want.Bans
 	}
 	*overrides = slices.Clone(*overrides)
-	at, err := change(overrides)
+	index, err := change(overrides)
 	if err != nil {
 		return nil, err
 	}
@@ -88,7 +88,7 @@ func editOverrides(doc []byte, list string, change func(*[]loop.Override) (int, 
 	if err != nil {
 		return nil, err
 	}
-	edited, ok := e.edit(list, at, override)
+	edited, ok := e.edit(list, index, override)
 	got, err := ParsePolicy(edited)
 	if !ok || err != nil || !reflect.DeepEqual(normalised(got), normalised(want)) {
 		return nil, &loop.Error{Field: list, Problem: "the document's layout cannot be edited automatically",
@@ -137,21 +137,21 @@ func newEditor(doc []byte) (*editor, error) {
 
 // offset is where a node begins.
 func (e *editor) offset(n *node) int {
-	at := e.lines[min(n.line, len(e.lines))-1]
+	pos := e.lines[min(n.line, len(e.lines))-1]
 	for range n.column - 1 {
-		_, size := utf8.DecodeRune(e.text[at:])
-		at += size
+		_, size := utf8.DecodeRune(e.text[pos:])
+		pos += size
 	}
-	return min(at, len(e.text))
+	return min(pos, len(e.text))
 }
 
 // line returns the zero-based line number of an offset.
 func (e *editor) line(offset int) int {
-	at, found := slices.BinarySearch(e.lines, offset)
+	line, found := slices.BinarySearch(e.lines, offset)
 	if found {
-		return at
+		return line
 	}
-	return at - 1
+	return line - 1
 }
 
 // lineEnd is where a line ends, its line break included.
@@ -175,12 +175,12 @@ func (e *editor) newline() string {
 
 // startsWithBracket reports whether a node is written in flow style, in brackets.
 func (e *editor) startsWithBracket(n *node) bool {
-	at := e.offset(n)
-	return at < len(e.text) && (e.text[at] == '{' || e.text[at] == '[')
+	pos := e.offset(n)
+	return pos < len(e.text) && (e.text[pos] == '{' || e.text[pos] == '[')
 }
 
 // edit applies the change; ok is false if the document's layout is not supported.
-func (e *editor) edit(list string, at int, override *loop.Override) (out []byte, ok bool) {
+func (e *editor) edit(list string, index int, override *loop.Override) (out []byte, ok bool) {
 	flow := e.startsWithBracket(e.root) // JSON is all flow
 	value := child(e.root, list)
 	entry := ""
@@ -196,9 +196,9 @@ func (e *editor) edit(list string, at int, override *loop.Override) (out []byte,
 	case len(value.items) == 0:
 		return e.fillEmptyList(value, entry, flow)
 	case e.startsWithBracket(value):
-		return e.editFlow(value, at, entry)
+		return e.editFlow(value, index, entry)
 	}
-	return e.editBlock(value, at, entry)
+	return e.editBlock(value, index, entry)
 }
 
 // addKey adds a key with a one-entry list to a flow-style root mapping.
@@ -235,13 +235,13 @@ func (e *editor) fillEmptyList(value *node, entry string, flow bool) ([]byte, bo
 	return []byte(head + rest + e.newline() + "  - " + entry + e.newline() + string(e.text[end:])), true
 }
 
-func (e *editor) editFlow(value *node, at int, entry string) ([]byte, bool) {
-	index := at
-	if at < 0 {
-		index = len(value.items) - 1
+func (e *editor) editFlow(value *node, index int, entry string) ([]byte, bool) {
+	entryIndex := index
+	if index < 0 {
+		entryIndex = len(value.items) - 1
 	}
-	from := e.offset(value.items[index])
-	if !e.startsWithBracket(value.items[index]) {
+	from := e.offset(value.items[entryIndex])
+	if !e.startsWithBracket(value.items[entryIndex]) {
 		return nil, false
 	}
 	last, ok := e.closingBracket(from)
@@ -249,7 +249,7 @@ func (e *editor) editFlow(value *node, at int, entry string) ([]byte, bool) {
 	switch {
 	case !ok:
 		return nil, false
-	case at < 0:
+	case index < 0:
 		separator := ", "
 		if before := e.text[e.lines[e.line(from)]:from]; len(bytes.TrimSpace(before)) == 0 {
 			separator = "," + e.newline() + string(before)
@@ -268,14 +268,16 @@ func (e *editor) editFlow(value *node, at int, entry string) ([]byte, bool) {
 	return e.replace(from, to, ""), true
 }
 
-func skipSpace(text []byte, at int) int { return len(text) - len(bytes.TrimLeft(text[at:], " \t\r\n")) }
+func skipSpace(text []byte, pos int) int {
+	return len(text) - len(bytes.TrimLeft(text[pos:], " \t\r\n"))
+}
 
-func (e *editor) editBlock(value *node, at int, entry string) ([]byte, bool) {
-	index := at
-	if at < 0 {
-		index = len(value.items) - 1
+func (e *editor) editBlock(value *node, index int, entry string) ([]byte, bool) {
+	entryIndex := index
+	if index < 0 {
+		entryIndex = len(value.items) - 1
 	}
-	item := value.items[index]
+	item := value.items[entryIndex]
 	dash := len(bytes.TrimRight(e.text[:e.offset(item)], " \t\r\n")) - 1
 	if dash < 0 || e.text[dash] != '-' {
 		return nil, false
@@ -285,7 +287,7 @@ func (e *editor) editBlock(value *node, at int, entry string) ([]byte, bool) {
 	if strings.Trim(indent, " ") != "" {
 		return nil, false
 	}
-	if at >= 0 && entry != "" && e.startsWithBracket(item) {
+	if index >= 0 && entry != "" && e.startsWithBracket(item) {
 		last, ok := e.closingBracket(e.offset(item))
 		return e.replace(e.offset(item), last+1, entry), ok
 	}
@@ -304,7 +306,7 @@ func (e *editor) editBlock(value *node, at int, entry string) ([]byte, bool) {
 	from, to := e.lines[first], e.lineEnd(last)
 	line := indent + "- " + entry + e.newline()
 	switch {
-	case at < 0:
+	case index < 0:
 		if to > 0 && e.text[to-1] != '\n' {
 			line = e.newline() + line
 		}
@@ -326,24 +328,24 @@ func (e *editor) editBlock(value *node, at int, entry string) ([]byte, bool) {
 // closingBracket is the offset of the bracket that closes the one at an offset.
 func (e *editor) closingBracket(open int) (int, bool) {
 	depth, before := 0, byte(' ')
-	for at := open; at < len(e.text); at++ {
-		c := e.text[at]
+	for pos := open; pos < len(e.text); pos++ {
+		c := e.text[pos]
 		switch {
 		case c == '{' || c == '[':
 			depth++
 		case c == '}' || c == ']':
 			if depth--; depth == 0 {
-				return at, true
+				return pos, true
 			}
 		case (c == '"' || c == '\'') && bytes.IndexByte([]byte("{[,: \t\r\n"), before) >= 0:
-			for at++; at < len(e.text) && e.text[at] != c; at++ {
-				if c == '"' && e.text[at] == '\\' {
-					at++
+			for pos++; pos < len(e.text) && e.text[pos] != c; pos++ {
+				if c == '"' && e.text[pos] == '\\' {
+					pos++
 				}
 			}
 		case c == '#' && bytes.IndexByte([]byte(" \t\r\n"), before) >= 0:
-			for at+1 < len(e.text) && e.text[at+1] != '\n' {
-				at++
+			for pos+1 < len(e.text) && e.text[pos+1] != '\n' {
+				pos++
 			}
 		}
 		before = c

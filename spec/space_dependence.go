@@ -90,27 +90,27 @@ func targetShares(levels []loop.Level) []float64 {
 
 // addEntry appends an entry to a mapping. In block style, the entry may have several lines.
 func (e *editor) addEntry(mapping *node, entry string) []textEdit {
-	at := e.endOffset(mapping.items[len(mapping.items)-1])
+	pos := e.endOffset(mapping.items[len(mapping.items)-1])
 	if e.isFlow(mapping) {
-		return []textEdit{{at, at, ", " + entry}}
+		return []textEdit{{pos, pos, ", " + entry}}
 	}
-	at += len(bytes.TrimRight(e.text[at:e.lineEnd(e.line(at))], "\r\n")) // after any trailing comment
+	pos += len(bytes.TrimRight(e.text[pos:e.lineEnd(e.line(pos))], "\r\n")) // after any trailing comment
 	indent := e.newline() + strings.Repeat(" ", mapping.keys[0].column-1)
-	return []textEdit{{at, at, strings.ReplaceAll("\n"+entry, "\n", indent)}}
+	return []textEdit{{pos, pos, strings.ReplaceAll("\n"+entry, "\n", indent)}}
 }
 
 // removeEntry deletes an entry from a mapping, unless it is the only one.
 func (e *editor) removeEntry(mapping *node, key string) []textEdit {
-	at := slices.IndexFunc(mapping.keys, func(k *node) bool { return k.text == key })
+	i := slices.IndexFunc(mapping.keys, func(k *node) bool { return k.text == key })
 	switch {
-	case at < 0 || len(mapping.keys) < 2:
+	case i < 0 || len(mapping.keys) < 2:
 		return nil
-	case at+1 < len(mapping.keys):
-		return []textEdit{{e.offset(mapping.keys[at]), e.offset(mapping.keys[at+1]), ""}}
+	case i+1 < len(mapping.keys):
+		return []textEdit{{e.offset(mapping.keys[i]), e.offset(mapping.keys[i+1]), ""}}
 	case e.isFlow(mapping):
-		return []textEdit{{e.endOffset(mapping.items[at-1]), e.endOffset(mapping.items[at]), ""}}
+		return []textEdit{{e.endOffset(mapping.items[i-1]), e.endOffset(mapping.items[i]), ""}}
 	}
-	return []textEdit{{e.lines[mapping.keys[at].line-1], e.lineEnd(e.line(e.endOffset(mapping.items[at]))), ""}}
+	return []textEdit{{e.lines[mapping.keys[i].line-1], e.lineEnd(e.line(e.endOffset(mapping.items[i]))), ""}}
 }
 
 // isFlow reports whether a mapping or list is written in brackets.
@@ -118,22 +118,22 @@ func (e *editor) isFlow(n *node) bool { return !n.isScalar() && e.startsWithBrac
 
 // endOffset is the offset at which a value ends.
 func (e *editor) endOffset(n *node) int {
-	at := e.offset(n)
+	pos := e.offset(n)
 	if n.isScalar() || n.kind == null {
-		return at + len(e.sourceText(n))
+		return pos + len(e.sourceText(n))
 	}
 	if len(n.items) > 0 {
-		at = e.endOffset(n.items[len(n.items)-1])
+		pos = e.endOffset(n.items[len(n.items)-1])
 	}
 	if !e.isFlow(n) {
-		return at
+		return pos
 	}
-	for ; at < len(e.text) && e.text[at] != '}' && e.text[at] != ']'; at++ {
-		if e.text[at] == '#' {
-			at = e.lineEnd(e.line(at)) - 1
+	for ; pos < len(e.text) && e.text[pos] != '}' && e.text[pos] != ']'; pos++ {
+		if e.text[pos] == '#' {
+			pos = e.lineEnd(e.line(pos)) - 1
 		}
 	}
-	return min(at+1, len(e.text))
+	return min(pos+1, len(e.text))
 }
 
 var plainName = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_.-]*$`)

@@ -85,8 +85,8 @@ func child(n *node, key string) *node {
 	return nil
 }
 
-// editShares returns the changes that set a factor's level shares, in any of the forms {low: 0.2}, a list of shares with
-// edges, {name: low, target: 0.2}, or names only.
+// editShares returns the changes that set a factor's level shares, in any of the forms {low: 0.2}, a list of shares
+// with edges, {name: low, target: 0.2}, or names only.
 func (e *editor) editShares(factor *node, levels []loop.Level) (changes []textEdit, ok bool) {
 	written, list := child(factor, "levels"), child(factor, "target")
 	if list != nil {

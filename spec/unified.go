@@ -27,9 +27,9 @@ func Unified(nameA, nameB, a, b string) string {
 		}
 		// A hunk ends at a run of equal lines longer than the context of two hunks.
 		last := from
-		for at := from; at < len(script) && at <= last+2*unifiedContext; at++ {
-			if script[at].sign != ' ' {
-				last = at
+		for i := from; i < len(script) && i <= last+2*unifiedContext; i++ {
+			if script[i].sign != ' ' {
+				last = i
 			}
 		}
 		first, end := max(0, from-unifiedContext), min(len(script), last+1+unifiedContext)
@@ -107,21 +107,21 @@ func compareLines(a, b []string) []diffLine {
 		lcs = make([]int32, (endA-startA+1)*width)
 		for x := endA - 1; x >= startA; x-- {
 			for y := endB - 1; y >= startB; y-- {
-				at := (x-startA)*width + y - startB
+				cell := (x-startA)*width + y - startB
 				if a[x] == b[y] {
-					lcs[at] = lcs[at+width+1] + 1
+					lcs[cell] = lcs[cell+width+1] + 1
 				} else {
-					lcs[at] = max(lcs[at+width], lcs[at+1])
+					lcs[cell] = max(lcs[cell+width], lcs[cell+1])
 				}
 			}
 		}
 	}
 	for i < endA && j < endB {
-		at := (i-startA)*width + j - startB
+		cell := (i-startA)*width + j - startB
 		switch {
 		case a[i] == b[j]:
 			add(' ', a[i])
-		case lcs == nil || lcs[at+width] >= lcs[at+1]:
+		case lcs == nil || lcs[cell+width] >= lcs[cell+1]:
 			add('-', a[i])
 		default:
 			add('+', b[j])

@@ -10,8 +10,8 @@ type Density struct {
 	Shift  int
 }
 
-// scaleStep is one step of a density's scale. No multiplier of a density is below 2^-64, so neither multiplying by
-// one nor multiplying two densities underflows to 0.
+// scaleStep is one step of a density's scale. No multiplier of a density is below 2^-64, so neither applying a
+// multiplier nor multiplying two densities underflows to 0.
 const scaleStep = 0x1p-256
 
 // Scale multiplies by a factor that is 0, or between 2^-512 and 2^512.

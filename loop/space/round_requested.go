@@ -31,8 +31,8 @@ func (s *Sampler) Requested(slices []Slice) ([]float64, error) {
 		}
 		return nil
 	}
-	for _, at := range s.train {
-		p := &s.components[at]
+	for _, trainIndex := range s.train {
+		p := &s.components[trainIndex]
 		quota := p.Component.Quota
 		if quota <= maxCounted {
 			for index := range quota {
@@ -50,7 +50,7 @@ func (s *Sampler) Requested(slices []Slice) ([]float64, error) {
 		}
 		rows := p.rows
 		if len(rows) == 0 {
-			rows = s.components[at : at+1]
+			rows = s.components[trainIndex : trainIndex+1]
 		}
 		for i := range rows {
 			if err := count(&rows[i], float64(quota)/float64(len(rows))); err != nil {

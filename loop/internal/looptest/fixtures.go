@@ -132,8 +132,8 @@ func Weather() *space.Space {
 	}}
 }
 
-// Chained is a space whose constraints couple pairs of factors. pair returns the i-th pair: for example, each factor and
-// the next (a chain), or each factor and the first or the last (a star).
+// Chained is a space whose constraints couple pairs of factors. pair returns the i-th pair: for example, each factor
+// and the next (a chain), or each factor and the first or the last (a star).
 func Chained(factors, levels int, pair func(i int) (a, b int)) *space.Space {
 	s := &space.Space{Name: "chained", Version: 1}
 	for f := range factors {
