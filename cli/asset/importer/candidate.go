@@ -25,20 +25,20 @@ import (
 	"hone/loop"
 )
 
-// candidate is an item that has been opened.
+// candidate is an item on its way through the gates, with the results of inspecting its files.
 type candidate struct {
 	item  source.Item
 	asset loop.Asset
-	// files lists the asset's files, and refers those that a model refers to, by their paths in the item's root. The
-	// asset names them relative to the directory base, and has them with the edits applied.
-	files, refers []string
-	base          string
-	edits         map[string][]inspect.Edit
-	thumbnail     []byte
-	fingerprint   *fingerprint.Fingerprint
-	replaces      bool
-	note          string
-	// gate and reason are set if it is rejected.
+	// files lists the asset's files, and references the files that a model refers to, by their paths in the item's root.
+	// The stored asset names its files relative to the directory base, and contains them with the edits applied.
+	files, references []string
+	base              string
+	edits             map[string][]inspect.Edit
+	thumbnail         []byte
+	fingerprint       *fingerprint.Fingerprint
+	replaces          bool
+	note              string
+	// gate and reason are set if the candidate is rejected.
 	gate, reason string
 }
 
@@ -70,8 +70,8 @@ func (c *candidate) read() (extent float64, err error) {
 		return 0, errors.New("it is not a plain file")
 	default:
 		report, err := inspect.Open(root.FS(), c.item.Path)
-		if report != nil { // the textures of a rejected model are no assets either
-			c.refers = report.Refers
+		if report != nil { // the textures of a rejected model are not imported as assets either
+			c.references = report.Refers
 		}
 		if err != nil {
 			return 0, err
@@ -102,17 +102,17 @@ func (c *candidate) read() (extent float64, err error) {
 		}
 	}
 	a.File, a.Files = strings.TrimPrefix(c.item.Path, c.base+"/"), len(c.files)
-	if err := c.sum(); err != nil {
+	if err := c.computeDigest(); err != nil {
 		return 0, err
 	}
 	return extent, a.Validate()
 }
 
-// sum sets the size and digest of the content.
-func (c *candidate) sum() error {
-	sum := &countingHash{Hash: sha256.New()}
-	err := c.writeContent(sum)
-	c.asset.Bytes, c.asset.Digest = sum.n, loop.Digest(sum.Sum(nil))
+// computeDigest sets the asset's size and digest from its content.
+func (c *candidate) computeDigest() error {
+	hasher := &countingHash{Hash: sha256.New()}
+	err := c.writeContent(hasher)
+	c.asset.Bytes, c.asset.Digest = hasher.n, loop.Digest(hasher.Sum(nil))
 	return err
 }
 
@@ -185,16 +185,16 @@ func (c *candidate) writeContent(w io.Writer) error {
 			return err
 		}
 		var pieces []io.Reader
-		to, size, done := w, info.Size(), int64(0)
+		dst, size, offset := w, info.Size(), int64(0)
 		for _, e := range c.edits[name] {
-			pieces = append(pieces, io.NewSectionReader(file, done, e.From-done), strings.NewReader(e.Text))
-			size, done = size+int64(len(e.Text))-(e.To-e.From), e.To
+			pieces = append(pieces, io.NewSectionReader(file, offset, e.From-offset), strings.NewReader(e.Text))
+			size, offset = size+int64(len(e.Text))-(e.To-e.From), e.To
 		}
 		if len(c.files) > 1 {
-			to, err = archive, archive.WriteHeader(&tar.Header{Name: strings.TrimPrefix(name, c.base+"/"), Size: size, Mode: 0o644})
+			dst, err = archive, archive.WriteHeader(&tar.Header{Name: strings.TrimPrefix(name, c.base+"/"), Size: size, Mode: 0o644})
 		}
 		if err == nil {
-			_, err = io.Copy(to, io.MultiReader(append(pieces, io.NewSectionReader(file, done, info.Size()-done))...))
+			_, err = io.Copy(dst, io.MultiReader(append(pieces, io.NewSectionReader(file, offset, info.Size()-offset))...))
 		}
 		return err
 	}
@@ -227,7 +227,7 @@ func (b *batch) add(c *candidate) {
 	b.bytes += c.asset.Bytes
 }
 
-// upload writes the batch to a temporary file, so that the client can send it again, and posts it.
+// upload writes the batch to a temporary file, so that the client can retry the request, and posts it.
 func (b *batch) upload(ctx context.Context, client *api.Client) error {
 	file, err := os.CreateTemp("", "hone-assets-")
 	if err != nil {
@@ -250,7 +250,7 @@ func (b *batch) upload(ctx context.Context, client *api.Client) error {
 
 func (b *batch) write(w io.Writer) error {
 	out := tar.NewWriter(w)
-	entry := func(name string, content []byte) error {
+	writeEntry := func(name string, content []byte) error {
 		err := out.WriteHeader(&tar.Header{Name: name, Size: int64(len(content))})
 		if err == nil {
 			_, err = out.Write(content)
@@ -259,7 +259,7 @@ func (b *batch) write(w io.Writer) error {
 	}
 	list, err := json.Marshal(lists.Map(b.candidates, func(c *candidate) *loop.Asset { return &c.asset }))
 	if err == nil {
-		err = entry(api.AssetBatchList, list)
+		err = writeEntry(api.AssetBatchList, list)
 	}
 	if err != nil {
 		return err
@@ -272,7 +272,7 @@ func (b *batch) write(w io.Writer) error {
 			return fmt.Errorf("read asset %q again, which may have changed meanwhile: %w", c.asset.Name, err)
 		}
 		if c.thumbnail != nil {
-			if err := entry(strconv.Itoa(i)+api.ThumbnailSuffix, c.thumbnail); err != nil {
+			if err := writeEntry(strconv.Itoa(i)+api.ThumbnailSuffix, c.thumbnail); err != nil {
 				return err
 			}
 		}

@@ -69,54 +69,55 @@ type Result struct {
 	Parts map[string]bool `json:"-"`
 }
 
-// importer is one import.
+// importer holds the state of one call to Import.
 type importer struct {
-	o   *Options
-	out Result
-	// catalogue holds the assets by name, and named the name of each content, including those of this import.
-	catalogue map[string]loop.Asset
-	named     map[loop.Digest]string
-	withdrawn map[loop.Digest]bool
-	// similar holds fingerprints, whose IDs index names.
-	similar fingerprint.Index
-	names   []string
-	seen    map[string]bool
-	batch   batch
+	o      *Options
+	result Result
+	// catalogue holds the assets by name, and nameByDigest their names by content. Both include this import's assets.
+	catalogue    map[string]loop.Asset
+	nameByDigest map[loop.Digest]string
+	withdrawn    map[loop.Digest]bool
+	// similar indexes the fingerprints, for finding near duplicates. Its IDs are indices into similarNames.
+	similar      fingerprint.Index
+	similarNames []string
+	admitted     map[string]bool
+	batch        batch
 }
 
-// chunk is how many items are opened between two comparisons; downloads is how many are fetched at a time.
+// chunkSize items are opened concurrently and then checked for duplicates in order. maxDownloads limits the concurrent
+// downloads.
 const (
-	chunk     = 64
-	downloads = 4
+	chunkSize    = 64
+	maxDownloads = 4
 )
 
 // Import imports items. After an error, the result counts what was imported before it.
 func Import(ctx context.Context, items []source.Item, o *Options) (Result, error) {
-	x := &importer{o: o, out: Result{Rejected: []Rejection{}, Parts: map[string]bool{}}, catalogue: map[string]loop.Asset{},
-		named: map[loop.Digest]string{}, withdrawn: map[loop.Digest]bool{}, seen: map[string]bool{}}
-	if err := x.load(ctx); err != nil {
-		return x.out, err
+	x := &importer{o: o, result: Result{Rejected: []Rejection{}, Parts: map[string]bool{}}, catalogue: map[string]loop.Asset{},
+		nameByDigest: map[loop.Digest]string{}, withdrawn: map[loop.Digest]bool{}, admitted: map[string]bool{}}
+	if err := x.loadCatalogue(ctx); err != nil {
+		return x.result, err
 	}
-	// Models come first: the files that they refer to are no assets of their own.
+	// Models come first, because the files that they refer to must not be imported as separate assets.
 	models := lists.Filter(items, func(item source.Item) bool { return inspect.Kind(item.Path) == "model" })
 	others := lists.Filter(items, func(item source.Item) bool { return inspect.Kind(item.Path) != "model" })
 	done := 0
 	for _, group := range [][]source.Item{models, others} {
-		for some := range slices.Chunk(group, chunk) {
-			if err := x.importSome(ctx, some); err != nil {
-				return x.out, err
+		for chunk := range slices.Chunk(group, chunkSize) {
+			if err := x.importChunk(ctx, chunk); err != nil {
+				return x.result, err
 			}
-			if done += len(some); o.Progress != nil {
+			if done += len(chunk); o.Progress != nil {
 				o.Progress(done)
 			}
 		}
 	}
 	err := x.flush(ctx)
-	return x.out, err
+	return x.result, err
 }
 
-// load reads the catalogue.
-func (x *importer) load(ctx context.Context) error {
+// loadCatalogue reads the server's assets and the digests of withdrawn content.
+func (x *importer) loadCatalogue(ctx context.Context) error {
 	status, err := x.o.Client.Status(ctx)
 	if err != nil {
 		return err
@@ -134,31 +135,31 @@ func (x *importer) load(ctx context.Context) error {
 		if err != nil {
 			return fmt.Errorf("read the catalogue: %w", err)
 		}
-		x.remember(&a.Asset)
+		x.addToCatalogue(&a.Asset)
 	}
 	return nil
 }
 
-func (x *importer) remember(a *loop.Asset) {
+func (x *importer) addToCatalogue(a *loop.Asset) {
 	if old, ok := x.catalogue[a.Name]; ok {
-		delete(x.named, old.Digest)
+		delete(x.nameByDigest, old.Digest)
 	}
-	x.catalogue[a.Name], x.named[a.Digest] = *a, a.Name
+	x.catalogue[a.Name], x.nameByDigest[a.Digest] = *a, a.Name
 	if f, err := fingerprint.Decode(a.Fingerprint); err == nil {
-		x.similar.Add(&f, uint64(len(x.names)))
-		x.names = append(x.names, a.Name)
+		x.similar.Add(&f, uint64(len(x.similarNames)))
+		x.similarNames = append(x.similarNames, a.Name)
 	}
 }
 
-func (x *importer) importSome(ctx context.Context, items []source.Item) error {
+func (x *importer) importChunk(ctx context.Context, items []source.Item) error {
 	opened := make([]*candidate, len(items))
 	var group errgroup.Group
 	group.SetLimit(min(runtime.GOMAXPROCS(0), 8))
 	if items[0].URL != "" {
-		group.SetLimit(downloads)
+		group.SetLimit(maxDownloads)
 	}
 	for i, item := range items {
-		if !item.Found || !x.out.Parts[item.Path] {
+		if !item.Found || !x.result.Parts[item.Path] {
 			group.Go(func() error { opened[i] = x.open(ctx, item); return ctx.Err() })
 		}
 	}
@@ -169,8 +170,8 @@ func (x *importer) importSome(ctx context.Context, items []source.Item) error {
 		if c == nil {
 			continue
 		}
-		for _, name := range c.refers {
-			x.out.Parts[name] = true
+		for _, name := range c.references {
+			x.result.Parts[name] = true
 		}
 		if !x.admit(c) {
 			c.discard()
@@ -186,20 +187,20 @@ func (x *importer) importSome(ctx context.Context, items []source.Item) error {
 	return nil
 }
 
-// describe applies the defaults to what an item's source says.
-func (x *importer) describe(item *source.Item) loop.Asset {
-	told, defaults := &item.Told, &x.o.Defaults
-	a := loop.Asset{Name: defaults.Name + told.Name, Kind: cmp.Or(told.Kind, defaults.Kind), Source: cmp.Or(told.Source, defaults.Source),
-		License: cmp.Or(told.License, defaults.License), Attribution: cmp.Or(told.Attribution, defaults.Attribution),
-		Tags: slices.Compact(slices.Sorted(slices.Values(slices.Concat(told.Tags, defaults.Tags)))), Attributes: map[string]string{}}
+// applyDefaults returns the item's declared metadata, completed from Options.Defaults.
+func (x *importer) applyDefaults(item *source.Item) loop.Asset {
+	declared, defaults := &item.Told, &x.o.Defaults
+	a := loop.Asset{Name: defaults.Name + declared.Name, Kind: cmp.Or(declared.Kind, defaults.Kind), Source: cmp.Or(declared.Source, defaults.Source),
+		License: cmp.Or(declared.License, defaults.License), Attribution: cmp.Or(declared.Attribution, defaults.Attribution),
+		Tags: slices.Compact(slices.Sorted(slices.Values(slices.Concat(declared.Tags, defaults.Tags)))), Attributes: map[string]string{}}
 	maps.Copy(a.Attributes, defaults.Attributes)
-	maps.Copy(a.Attributes, told.Attributes)
+	maps.Copy(a.Attributes, declared.Attributes)
 	return a
 }
 
 // open applies the gates that need no other item. It only reads the importer's fields.
 func (x *importer) open(ctx context.Context, item source.Item) *candidate {
-	c := &candidate{item: item, asset: x.describe(&item)}
+	c := &candidate{item: item, asset: x.applyDefaults(&item)}
 	a := &c.asset
 	if err := cmp.Or(item.Err, loop.ValidateAssetName(a.Name)); err != nil {
 		return c.reject(GateOpens, err)
@@ -212,9 +213,10 @@ func (x *importer) open(ctx context.Context, item source.Item) *candidate {
 		return c.reject(GateLicense, fmt.Errorf("its licence %s is not among --allow-license", a.License))
 	}
 	if item.URL != "" {
-		// Without a checksum, the same URL stands for the same file. A query may select the file, but is not stored.
+		// Skip the download if the catalogue already has the file. Without a checksum, the same URL is taken to mean the same
+		// file. A URL with a query never matches: the query may select the file, but is not stored.
 		old, ok := x.catalogue[a.Name]
-		if ok && (old.Digest == item.Told.Digest || item.Told.Digest.IsZero() && old.Source == item.URL) && describes(a, &old) {
+		if ok && (old.Digest == item.Told.Digest || item.Told.Digest.IsZero() && old.Source == item.URL) && metadataMatches(a, &old) {
 			c.asset = old
 			return c
 		}
@@ -228,7 +230,7 @@ func (x *importer) open(ctx context.Context, item source.Item) *candidate {
 	}
 	// Earlier releases stored models without edits. Such content stays the same asset, above all if it is withdrawn.
 	if unedited := *c; len(c.edits) > 0 {
-		if unedited.edits = nil; unedited.sum() == nil && (x.withdrawn[unedited.asset.Digest] || x.named[unedited.asset.Digest] != "") {
+		if unedited.edits = nil; unedited.computeDigest() == nil && (x.withdrawn[unedited.asset.Digest] || x.nameByDigest[unedited.asset.Digest] != "") {
 			c = &unedited
 		}
 	}
@@ -238,14 +240,14 @@ func (x *importer) open(ctx context.Context, item source.Item) *candidate {
 	return c
 }
 
-// describes reports whether an asset has everything that told says.
-func describes(told, a *loop.Asset) bool {
-	for key, value := range told.Attributes {
+// metadataMatches reports whether the asset a has all the metadata of declared.
+func metadataMatches(declared, a *loop.Asset) bool {
+	for key, value := range declared.Attributes {
 		if a.Attributes[key] != value {
 			return false
 		}
 	}
-	return cmp.Or(told.Kind, a.Kind) == a.Kind && slices.Equal(told.Tags, a.Tags) && told.Source == a.Source && told.License == a.License && told.Attribution == a.Attribution
+	return cmp.Or(declared.Kind, a.Kind) == a.Kind && slices.Equal(declared.Tags, a.Tags) && declared.Source == a.Source && declared.License == a.License && declared.Attribution == a.Attribution
 }
 
 // admit compares a candidate with the catalogue and the earlier items, and reports whether it must be uploaded.
@@ -254,32 +256,32 @@ func (x *importer) admit(c *candidate) bool {
 	old, exists := x.catalogue[a.Name]
 	switch {
 	case c.gate != "":
-	case x.seen[a.Name]:
+	case x.admitted[a.Name]:
 		c.reject(GateOpens, errors.New("an earlier item has its name: give each its own in a column name"))
 	case x.withdrawn[a.Digest]:
 		c.reject(GateDuplicate, errors.New("its content has been withdrawn"))
 	case exists && old.Digest == a.Digest:
-		if describes(a, &old) && len(a.Attributes) == len(old.Attributes) && a.File == old.File {
-			x.seen[a.Name] = true
-			x.out.Unchanged++
+		if metadataMatches(a, &old) && len(a.Attributes) == len(old.Attributes) && a.File == old.File {
+			x.admitted[a.Name] = true
+			x.result.Unchanged++
 			return false
 		}
-	case x.named[a.Digest] != "":
-		c.reject(GateDuplicate, fmt.Errorf("it is a copy of %s", x.named[a.Digest]))
+	case x.nameByDigest[a.Digest] != "":
+		c.reject(GateDuplicate, fmt.Errorf("it is a copy of %s", x.nameByDigest[a.Digest]))
 	case c.fingerprint != nil && !x.o.KeepSimilar:
-		if m := x.similar.Search(c.fingerprint); m.Found && x.names[m.ID] != a.Name {
-			c.reject(GateDuplicate, fmt.Errorf("it is a near duplicate of %s (--keep-similar accepts it)", x.names[m.ID]))
+		if m := x.similar.Search(c.fingerprint); m.Found && x.similarNames[m.ID] != a.Name {
+			c.reject(GateDuplicate, fmt.Errorf("it is a near duplicate of %s (--keep-similar accepts it)", x.similarNames[m.ID]))
 		}
 	}
 	if c.gate != "" {
-		x.out.Rejected = append(x.out.Rejected, Rejection{a.Name, c.gate, c.reason})
+		x.result.Rejected = append(x.result.Rejected, Rejection{a.Name, c.gate, c.reason})
 		return false
 	}
 	if c.note != "" {
-		x.out.Notes = append(x.out.Notes, a.Name+": "+c.note)
+		x.result.Notes = append(x.result.Notes, a.Name+": "+c.note)
 	}
-	c.replaces, x.seen[a.Name] = exists, true
-	x.remember(a)
+	c.replaces, x.admitted[a.Name] = exists, true
+	x.addToCatalogue(a)
 	return true
 }
 
@@ -291,14 +293,14 @@ func (x *importer) flush(ctx context.Context) error {
 		}
 	}
 	for _, c := range x.batch.candidates {
-		if x.out.Imported++; c.replaces {
-			x.out.Replaced++
+		if x.result.Imported++; c.replaces {
+			x.result.Replaced++
 		}
 		if !x.o.DryRun {
 			c.discard()
 		}
 	}
-	x.out.Bytes += x.batch.bytes
+	x.result.Bytes += x.batch.bytes
 	x.batch = batch{}
 	return nil
 }

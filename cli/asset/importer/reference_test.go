@@ -37,7 +37,7 @@ func writeFolder(t *testing.T, files map[string]string) string {
 }
 
 func newImporter() *importer {
-	return &importer{o: &Options{Defaults: loop.Asset{License: "MIT"}, MaxExtent: 10}, named: map[loop.Digest]string{}, withdrawn: map[loop.Digest]bool{}}
+	return &importer{o: &Options{Defaults: loop.Asset{License: "MIT"}, MaxExtent: 10}, nameByDigest: map[loop.Digest]string{}, withdrawn: map[loop.Digest]bool{}}
 }
 
 func (x *importer) openPath(t *testing.T, dir, name string) *candidate {
@@ -133,8 +133,8 @@ func TestReferencesStayInTheImportedFolder(t *testing.T) {
 			t.Fatal(err)
 		}
 		// The files that were found remain parts of the model, rather than becoming assets.
-		if c := newImporter().openPath(t, dir, "a.obj"); !strings.Contains(c.reason, "outside the imported folder") || !slices.Equal(c.refers, []string{"a.mtl", "wood.png"}) {
-			t.Errorf("%s: %q, with the parts %v", reference, c.reason, c.refers)
+		if c := newImporter().openPath(t, dir, "a.obj"); !strings.Contains(c.reason, "outside the imported folder") || !slices.Equal(c.references, []string{"a.mtl", "wood.png"}) {
+			t.Errorf("%s: %q, with the parts %v", reference, c.reason, c.references)
 		}
 	}
 }
@@ -163,7 +163,7 @@ func TestStoredModelsKeepTheirDigests(t *testing.T) {
 		_ = archive.Close()
 		want, dir := loop.Digest(sha256.Sum256(stored.Bytes())), writeFolder(t, inFolder)
 		catalogued, withdrawn := newImporter(), newImporter()
-		catalogued.named[want], withdrawn.withdrawn[want] = "a", true
+		catalogued.nameByDigest[want], withdrawn.withdrawn[want] = "a", true
 		for _, x := range []*importer{catalogued, withdrawn} {
 			if a := x.openPath(t, dir, "set/a.obj").asset; a.Digest != want || a.File != "a.obj" {
 				t.Errorf("%s: %+v", reference, a)

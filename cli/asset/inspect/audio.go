@@ -11,17 +11,17 @@ import (
 	"github.com/mewkiz/flac"
 )
 
-func (f *file) sound(frames, rate, channels int64) error {
+func (f *file) recordAudio(frames, rate, channels int64) error {
 	if frames < 1 || rate < 1 {
 		return errors.New("it has no sound")
 	}
-	f.measure("seconds", float64(frames)/float64(rate))
-	f.count("sample_rate", rate)
-	f.count("channels", channels)
+	f.setFloat("seconds", float64(frames)/float64(rate))
+	f.setInt("sample_rate", rate)
+	f.setInt("channels", channels)
 	return nil
 }
 
-// waveFormat is the start of the chunk fmt.
+// waveFormat is the start of a WAV file's "fmt " chunk.
 type waveFormat struct {
 	Encoding, Channels                 uint16
 	Rate, BytesPerSecond               uint32
@@ -29,7 +29,7 @@ type waveFormat struct {
 }
 
 // frames returns the number of frames in size bytes of samples. It prefers the block size to the byte rate and to the
-// chunk fact, which encoders often get wrong.
+// "fact" chunk, which encoders often get wrong.
 func (w *waveFormat) frames(size int64) int64 {
 	switch w.Encoding {
 	case 1, 3, 6, 7, 0xfffe: // PCM, floats, A-law, µ-law, extensible
@@ -40,9 +40,9 @@ func (w *waveFormat) frames(size int64) int64 {
 	return int64(float64(size) * float64(w.Rate) / float64(max(1, w.BytesPerSecond)))
 }
 
-// placeholder reports whether a size is one that programs write to a pipe, where they cannot correct it afterwards: just
-// below 2 GiB or 4 GiB, or 2 GiB itself.
-func placeholder(size uint32) bool { return size&0x7fff0000 == 0x7fff0000 || size == 1<<31 }
+// isPlaceholderSize reports whether a size is one that encoders write to a pipe, where they cannot correct it
+// afterwards: just below 2 GiB or 4 GiB, or 2 GiB itself.
+func isPlaceholderSize(size uint32) bool { return size&0x7fff0000 == 0x7fff0000 || size == 1<<31 }
 
 // openWAV reads the chunks of a RIFF, RIFX (big-endian) or RF64 (over 4 GiB) file up to its samples.
 func openWAV(f *file) error {
@@ -56,8 +56,8 @@ func openWAV(f *file) error {
 		order = binary.BigEndian
 	}
 	var format waveFormat
-	var large struct{ File, Samples int64 }
-	for at := int64(len(riff)); ; {
+	var ds64 struct{ File, Samples int64 }
+	for offset := int64(len(riff)); ; {
 		var chunk struct {
 			Name [4]byte
 			Size uint32
@@ -65,28 +65,28 @@ func openWAV(f *file) error {
 		if err := binary.Read(in, order, &chunk); err != nil {
 			return errors.New("it has no samples")
 		}
-		at += 8
+		offset += 8
 		name, size, declared := string(chunk.Name[:]), int64(chunk.Size), order.Uint32(riff[4:])
-		switch unfinished := size == 0 && (int64(declared) <= at || placeholder(declared)); {
-		case name == "data" && large.Samples > 0:
-			size = large.Samples
-		case name == "data" && (unfinished || placeholder(chunk.Size) && size > f.size-at):
-			size = f.size - at
+		switch unfinished := size == 0 && (int64(declared) <= offset || isPlaceholderSize(declared)); {
+		case name == "data" && ds64.Samples > 0:
+			size = ds64.Samples
+		case name == "data" && (unfinished || isPlaceholderSize(chunk.Size) && size > f.size-offset):
+			size = f.size - offset
 		}
-		if size > f.size-at {
+		if size > f.size-offset {
 			return errors.New("it is cut short")
 		}
 		if name == "data" {
-			return f.sound(format.frames(size), int64(format.Rate), int64(format.Channels))
+			return f.recordAudio(format.frames(size), int64(format.Rate), int64(format.Channels))
 		}
 		content := io.LimitReader(in, size+size%2)
-		if into := map[string]any{"fmt ": &format, "ds64": &large}[name]; into != nil {
-			_ = binary.Read(io.MultiReader(content, bytes.NewReader(make([]byte, 4))), order, into) // PCM lacks the last two fields
+		if dst := map[string]any{"fmt ": &format, "ds64": &ds64}[name]; dst != nil {
+			_ = binary.Read(io.MultiReader(content, bytes.NewReader(make([]byte, 4))), order, dst) // PCM lacks the last two fields
 		}
 		if _, err := io.Copy(io.Discard, content); err != nil {
 			return err
 		}
-		at += size + size%2
+		offset += size + size%2
 	}
 }
 
@@ -115,5 +115,5 @@ func openFLAC(f *file) error {
 	if frames < info.NSamples {
 		return errors.New("it is cut short")
 	}
-	return f.sound(int64(frames), int64(info.SampleRate), int64(info.NChannels))
+	return f.recordAudio(int64(frames), int64(info.SampleRate), int64(info.NChannels))
 }

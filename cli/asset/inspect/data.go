@@ -31,7 +31,7 @@ func openText(f *file) error {
 	if words == 0 {
 		return errors.New("it has no words")
 	}
-	f.count("words", words)
+	f.setInt("words", words)
 	f.Fingerprint = &fingerprint.Fingerprint{Digest: fingerprint.Digest(sum.Sum(nil)), Distance: nearDistance}
 	f.Fingerprint.Hash, f.Fingerprint.Near = fingerprint.HashText(string(b))
 	return nil
@@ -69,6 +69,6 @@ func openSafetensors(f *file) error {
 	if want := 8 + int64(length) + end; want != f.size {
 		return fmt.Errorf("it has %d bytes, but its tensors need %d", f.size, want)
 	}
-	f.count("parameters", parameters)
+	f.setInt("parameters", parameters)
 	return nil
 }

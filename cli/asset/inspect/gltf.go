@@ -15,21 +15,21 @@ import (
 // gltf is the part of a glTF 2.0 document that locates its geometry and its other files.
 type gltf struct {
 	Asset  struct{ Version string }
-	Scene  whole
-	Scenes []struct{ Nodes []whole }
+	Scene  gltfUint
+	Scenes []struct{ Nodes []gltfUint }
 	Nodes  []gltfNode
 	Meshes []struct{ Primitives []gltfPrimitive }
 	Skins  []struct {
-		Joints              []whole
-		InverseBindMatrices *whole
+		Joints              []gltfUint
+		InverseBindMatrices *gltfUint
 	}
 	Images  []struct{ URI gltfURI }
 	Buffers []struct {
 		URI        gltfURI
-		ByteLength whole
+		ByteLength gltfUint
 		Extensions map[string]json.RawMessage
 	}
-	BufferViews []struct{ Buffer, ByteOffset, ByteLength, ByteStride whole }
+	BufferViews []struct{ Buffer, ByteOffset, ByteLength, ByteStride gltfUint }
 	Accessors   []gltfAccessor
 
 	// data holds the bytes of each buffer; nil for one that an extension fills.
@@ -37,29 +37,30 @@ type gltf struct {
 	// corrections holds pairs of JSON strings: a URI as it is written, and as it should be.
 	corrections []string
 	mesh        mesh
-	// placed counts the vertices that have been placed, and err is the first fault in the geometry.
-	placed int
-	err    error
+	// work counts the vertices and joints that have been transformed (see maxWork). err is the first error in the
+	// geometry.
+	work int
+	err  error
 }
 
-// gltfURI is a URI, with the JSON that it was read from, which is cut off where no path could be as long.
-type gltfURI struct{ text, written string }
+// gltfURI is a decoded URI and the raw JSON that it was read from. raw is truncated at a length that no path reaches.
+type gltfURI struct{ text, raw string }
 
 // UnmarshalJSON implements [json.Unmarshaler].
-func (u *gltfURI) UnmarshalJSON(written []byte) error {
-	u.written = string(written[:min(len(written), 1<<14)])
-	return json.Unmarshal(written, &u.text)
+func (u *gltfURI) UnmarshalJSON(raw []byte) error {
+	u.raw = string(raw[:min(len(raw), 1<<14)])
+	return json.Unmarshal(raw, &u.text)
 }
 
 type gltfNode struct {
-	Children    []whole
-	Mesh, Skin  *whole
+	Children    []gltfUint
+	Mesh, Skin  *gltfUint
 	Matrix      *transform
 	Translation vector
 	Rotation    *[4]float64
 	Scale       *vector
 	Extensions  struct {
-		Instancing struct{ Attributes map[string]*whole } `json:"EXT_mesh_gpu_instancing"`
+		Instancing struct{ Attributes map[string]*gltfUint } `json:"EXT_mesh_gpu_instancing"`
 	}
 
 	// world is nil for a node outside the scene.
@@ -67,8 +68,8 @@ type gltfNode struct {
 }
 
 type gltfPrimitive struct {
-	Attributes    map[string]*whole
-	Indices, Mode *whole
+	Attributes    map[string]*gltfUint
+	Indices, Mode *gltfUint
 }
 
 func openGLTF(f *file) error {
@@ -88,13 +89,13 @@ func openGLTF(f *file) error {
 	if !strings.HasPrefix(g.Asset.Version, "2.") {
 		return fmt.Errorf("its version is %.20q, not 2.0", g.Asset.Version)
 	}
-	for _, picture := range g.Images {
-		if picture.URI.text != "" && !strings.HasPrefix(picture.URI.text, "data:") {
-			g.refer(f, picture.URI)
+	for _, img := range g.Images {
+		if img.URI.text != "" && !strings.HasPrefix(img.URI.text, "data:") {
+			g.addReference(f, img.URI)
 		}
 	}
 	if err := g.loadBuffers(f, embedded); err != nil {
-		return cmp.Or(f.missing, err)
+		return cmp.Or(f.referenceErr, err)
 	}
 	if g.corrections != nil {
 		edit := Edit{To: int64(len(text)), Text: strings.NewReplacer(g.corrections...).Replace(strings.TrimRight(string(text), " "))}
@@ -128,15 +129,16 @@ func splitGLB(b []byte) (text, embedded []byte, err error) {
 	return text, embedded, nil
 }
 
-// refer records a reference, and returns the path of its file or "". Some exporters do not escape a name's % signs.
-func (g *gltf) refer(f *file, uri gltfURI) string {
+// addReference records a reference, and returns the path of its file or "". Some exporters do not escape a name's %
+// signs.
+func (g *gltf) addReference(f *file, uri gltfURI) string {
 	reference, err := url.PathUnescape(uri.text)
 	if err != nil || f.locate(f.name, reference) == "" && f.locate(f.name, uri.text) != "" {
 		reference = uri.text
 	}
-	name, plain := f.refer(f.name, reference)
-	if meant, _ := url.PathUnescape(uri.text); !isPlain(meant, plain) {
-		g.corrections = append(g.corrections, uri.written, `"`+(&url.URL{Path: plain}).String()+`"`)
+	name, plain := f.addReference(f.name, reference)
+	if unescaped, _ := url.PathUnescape(uri.text); !isPlain(unescaped, plain) {
+		g.corrections = append(g.corrections, uri.raw, `"`+(&url.URL{Path: plain}).String()+`"`)
 	}
 	return name
 }
@@ -149,7 +151,7 @@ func (g *gltf) loadBuffers(f *file, embedded []byte) (err error) {
 		case strings.HasPrefix(buffer.URI.text, "data:"):
 			g.data[i], err = base64.StdEncoding.DecodeString(encoded)
 		case buffer.URI.text != "":
-			g.data[i], err = f.readReferred(g.refer(f, buffer.URI))
+			g.data[i], err = f.readReferenced(g.addReference(f, buffer.URI))
 		case i == 0 && embedded != nil:
 			g.data[i] = embedded
 		case len(buffer.Extensions) > 0:
@@ -173,7 +175,7 @@ func (g *gltf) loadBuffers(f *file, embedded []byte) (err error) {
 	return nil
 }
 
-func (f *file) readReferred(name string) ([]byte, error) {
+func (f *file) readReferenced(name string) ([]byte, error) {
 	in, err := f.folder.Open(name)
 	if err != nil {
 		return nil, err

@@ -10,20 +10,20 @@ import (
 	"strconv"
 )
 
-// whole is an index, a count or an offset. glTF allows it to be written as 4.0 or 4e0.
-type whole uint32
+// gltfUint is an index, a count or an offset. glTF allows it to be written as 4.0 or 4e0.
+type gltfUint uint32
 
 // UnmarshalJSON implements [json.Unmarshaler].
-func (n *whole) UnmarshalJSON(text []byte) error {
+func (n *gltfUint) UnmarshalJSON(text []byte) error {
 	x, err := strconv.ParseFloat(string(text), 64)
-	if *n = whole(x); (err != nil || float64(*n) != x) && string(text) != "null" {
+	if *n = gltfUint(x); (err != nil || float64(*n) != x) && string(text) != "null" {
 		return fmt.Errorf("%.20s is not an index or a count", text)
 	}
 	return nil
 }
 
-// item returns an element of a list. For a missing one it records an error, and returns a zero value.
-func item[T any](g *gltf, list []T, i whole) *T {
+// lookup returns an element of a list. For a missing one it records an error, and returns a zero value.
+func lookup[T any](g *gltf, list []T, i gltfUint) *T {
 	if int(i) >= len(list) {
 		g.err = cmp.Or(g.err, fmt.Errorf("there is no mesh, skin, joint, accessor or buffer view %d", i))
 		return new(T)
@@ -33,23 +33,23 @@ func item[T any](g *gltf, list []T, i whole) *T {
 
 // gltfArray locates numbers in a buffer view.
 type gltfArray struct {
-	BufferView                *whole
-	ByteOffset, ComponentType whole
+	BufferView                *gltfUint
+	ByteOffset, ComponentType gltfUint
 }
 
 type gltfAccessor struct {
 	gltfArray
-	Count      whole
+	Count      gltfUint
 	Normalized bool
 	Min, Max   []float64
 	Sparse     struct {
-		Count           whole
+		Count           gltfUint
 		Indices, Values gltfArray
 	}
 }
 
 // components has the size, the value that stands for 1 when normalised, and the decoder of each component type.
-var components = map[whole]struct {
+var components = map[gltfUint]struct {
 	size   int
 	unit   float64
 	decode func([]byte) float64
@@ -70,17 +70,17 @@ func (a *gltfAccessor) unit() float64 {
 	return 1
 }
 
-// element holds the components of a scalar, vector or matrix, and values returns an accessor's element i.
+// element holds the components of a scalar, vector or matrix. An elementFunc returns element i of an accessor.
 type element = [16]float64
 
-type values func(i int) element
+type elementFunc func(i int) element
 
 // array returns count elements of width components each, or nil if no buffer holds them uncompressed.
-func (g *gltf) array(a gltfArray, count whole, width int, unit float64) values {
+func (g *gltf) array(a gltfArray, count gltfUint, width int, unit float64) elementFunc {
 	if a.BufferView == nil {
 		return nil
 	}
-	view, c := item(g, g.BufferViews, *a.BufferView), components[a.ComponentType]
+	view, c := lookup(g, g.BufferViews, *a.BufferView), components[a.ComponentType]
 	stride := max(int(view.ByteStride), width*c.size)
 	if count == 0 || c.size == 0 || stride > 1<<16 || int(a.ByteOffset)+int(count-1)*stride+width*c.size > int(view.ByteLength) {
 		g.err = cmp.Or(g.err, errors.New("an accessor lies outside its buffer view, or has no elements or valid type"))
@@ -98,11 +98,11 @@ func (g *gltf) array(a gltfArray, count whole, width int, unit float64) values {
 }
 
 // read returns the values of an accessor, or nil if there is none or an extension has compressed it.
-func (g *gltf) read(at *whole, width int) values {
-	if at == nil {
+func (g *gltf) read(index *gltfUint, width int) elementFunc {
+	if index == nil {
 		return nil
 	}
-	a := item(g, g.Accessors, *at)
+	a := lookup(g, g.Accessors, *index)
 	dense, s := g.array(a.gltfArray, a.Count, width, a.unit()), a.Sparse
 	s.Values.ComponentType = a.ComponentType
 	indices, sparse := g.array(s.Indices, s.Count, 1, 1), g.array(s.Values, s.Count, width, a.unit())

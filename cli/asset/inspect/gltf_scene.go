@@ -9,9 +9,9 @@ import (
 // The modes of primitives that have triangles.
 const triangleList, triangleStrip, triangleFan = 4, 5, 6
 
-// maxPlaced bounds the vertices that are placed one by one. Further primitives count with their bounding boxes, until
-// that has taken as much work again.
-const maxPlaced = 1 << 26
+// maxWork bounds the vertices that are transformed one by one. Further primitives contribute only their bounding boxes,
+// until that has taken as much work again.
+const maxWork = 1 << 26
 
 var identity = transform{0: 1, 5: 1, 10: 1, 15: 1}
 
@@ -20,7 +20,7 @@ func (g *gltf) measure(f *file) error {
 	if int(g.Scene) >= len(g.Scenes) {
 		return errors.New("it has no scene")
 	}
-	g.place(g.Scenes[g.Scene].Nodes, &identity, 0)
+	g.setWorldTransforms(g.Scenes[g.Scene].Nodes, &identity, 0)
 	for i := range g.Nodes {
 		if node := &g.Nodes[i]; g.err == nil && node.world != nil && node.Mesh != nil {
 			g.addMesh(node)
@@ -29,36 +29,37 @@ func (g *gltf) measure(f *file) error {
 	return cmp.Or(g.err, g.mesh.report(f))
 }
 
-// place computes the world transforms of nodes and their descendants.
-func (g *gltf) place(nodes []whole, parent *transform, depth int) {
+// setWorldTransforms computes the world transforms of nodes and their descendants.
+func (g *gltf) setWorldTransforms(nodes []gltfUint, parent *transform, depth int) {
 	for _, i := range nodes {
 		if int(i) >= len(g.Nodes) || g.Nodes[i].world != nil || depth > 1000 {
 			g.err = fmt.Errorf("node %d is missing, or the nodes are no tree", i)
 			return
 		}
 		g.Nodes[i].world = new(parent.times(g.Nodes[i].transform()))
-		g.place(g.Nodes[i].Children, g.Nodes[i].world, depth+1)
+		g.setWorldTransforms(g.Nodes[i].Children, g.Nodes[i].world, depth+1)
 	}
 }
 
-// placements reads an optional accessor that moves geometry. If it is compressed, the extent is unknown.
-func (g *gltf) placements(at *whole, width int, absent element) values {
-	if read := g.read(at, width); read != nil {
+// readTransformData reads an optional accessor with instance transforms or inverse bind matrices. If the accessor is
+// absent or compressed, every element is fallback; if it is compressed, the model's extent is unknown.
+func (g *gltf) readTransformData(accessor *gltfUint, width int, fallback element) elementFunc {
+	if read := g.read(accessor, width); read != nil {
 		return read
 	}
-	g.mesh.unmeasured = g.mesh.unmeasured || at != nil
-	return func(int) element { return absent }
+	g.mesh.unmeasured = g.mesh.unmeasured || accessor != nil
+	return func(int) element { return fallback }
 }
 
 // addMesh adds a node's mesh, once for each instance.
 func (g *gltf) addMesh(node *gltfNode) {
 	instancing, joints, count := node.Extensions.Instancing.Attributes, g.joints(node), 1
-	if at := cmp.Or(instancing["TRANSLATION"], instancing["ROTATION"], instancing["SCALE"]); at != nil {
-		count = int(item(g, g.Accessors, *at).Count)
+	if accessor := cmp.Or(instancing["TRANSLATION"], instancing["ROTATION"], instancing["SCALE"]); accessor != nil {
+		count = int(lookup(g, g.Accessors, *accessor).Count)
 	}
-	translations, rotations := g.placements(instancing["TRANSLATION"], 3, element{}), g.placements(instancing["ROTATION"], 4, element{})
-	scales := g.placements(instancing["SCALE"], 3, element{1, 1, 1})
-	for _, p := range item(g, g.Meshes, *node.Mesh).Primitives {
+	translations, rotations := g.readTransformData(instancing["TRANSLATION"], 3, element{}), g.readTransformData(instancing["ROTATION"], 4, element{})
+	scales := g.readTransformData(instancing["SCALE"], 3, element{1, 1, 1})
+	for _, p := range lookup(g, g.Meshes, *node.Mesh).Primitives {
 		for i := 0; i < count && g.err == nil && p.Attributes["POSITION"] != nil; i++ {
 			t, r, s := translations(i), rotations(i), scales(i)
 			instance := gltfNode{Translation: vector(t[:]), Rotation: (*[4]float64)(r[:]), Scale: (*vector)(s[:])}
@@ -72,10 +73,10 @@ func (g *gltf) joints(node *gltfNode) (joints []transform) {
 	if node.Skin == nil {
 		return nil
 	}
-	skin := item(g, g.Skins, *node.Skin)
-	inverses := g.placements(skin.InverseBindMatrices, 16, identity)
+	skin := lookup(g, g.Skins, *node.Skin)
+	inverses := g.readTransformData(skin.InverseBindMatrices, 16, identity)
 	for i, joint := range skin.Joints {
-		if g.placed++; item(g, g.Nodes, joint).world == nil || g.placed > 2*maxPlaced {
+		if g.work++; lookup(g, g.Nodes, joint).world == nil || g.work > 2*maxWork {
 			return nil
 		}
 		joints = append(joints, g.Nodes[joint].world.times(inverses(i)))
@@ -83,50 +84,51 @@ func (g *gltf) joints(node *gltfNode) (joints []transform) {
 	return joints
 }
 
-// pose returns a function that places vertex i. The joints of a skinned vertex take the place of its node's transform.
-func (g *gltf) pose(p *gltfPrimitive, placed *transform, joints []transform) func(i int, v vector) vector {
-	var sets [][2]values // of four joints and their weights
+// pose returns a function that transforms vertex i to world space. For a skinned vertex, the joints replace the node's
+// transform.
+func (g *gltf) pose(p *gltfPrimitive, world *transform, joints []transform) func(i int, v vector) vector {
+	var sets [][2]elementFunc // each set has four joints per vertex, and their weights
 	for n := 0; joints != nil && n < 8 && p.Attributes[fmt.Sprint("JOINTS_", n)] != nil; n++ {
-		placed = &joints[0] // for compressed weights: in the bind pose, all joints have the same matrix
-		if set := [2]values{g.read(p.Attributes[fmt.Sprint("JOINTS_", n)], 4), g.read(p.Attributes[fmt.Sprint("WEIGHTS_", n)], 4)}; set[0] != nil && set[1] != nil {
+		world = &joints[0] // for compressed weights: in the bind pose, all joints have the same matrix
+		if set := [2]elementFunc{g.read(p.Attributes[fmt.Sprint("JOINTS_", n)], 4), g.read(p.Attributes[fmt.Sprint("WEIGHTS_", n)], 4)}; set[0] != nil && set[1] != nil {
 			sets = append(sets, set)
 		}
 	}
 	return func(i int, v vector) vector {
 		sum, total := vector{}, 0.0
 		for _, set := range sets {
-			for k, which, weights := 0, set[0](i), set[1](i); k < 4; k++ {
+			for k, jointIndices, weights := 0, set[0](i), set[1](i); k < 4; k++ {
 				if weights[k] > 0 {
-					sum, total = sum.plus(weights[k], item(g, joints, whole(which[k])).apply(v)), total+weights[k]
+					sum, total = sum.plus(weights[k], lookup(g, joints, gltfUint(jointIndices[k])).apply(v)), total+weights[k]
 				}
 			}
 		}
 		if total == 0 {
-			return placed.apply(v)
+			return world.apply(v)
 		}
 		return vector{}.plus(1/total, sum)
 	}
 }
 
 // addPrimitive adds the vertices and triangles of a primitive, or its declared bounding box if they are compressed.
-func (g *gltf) addPrimitive(p *gltfPrimitive, placed transform, joints []transform) {
-	bounds, positions, indices := item(g, g.Accessors, *p.Attributes["POSITION"]), g.read(p.Attributes["POSITION"], 3), g.read(p.Indices, 1)
-	corners, mode := int(item(g, g.Accessors, *cmp.Or(p.Indices, p.Attributes["POSITION"])).Count), *cmp.Or(p.Mode, new(whole(triangleList)))
-	triangles := map[whole]int{triangleList: corners / 3, triangleStrip: max(corners-2, 0), triangleFan: max(corners-2, 0)}[mode]
+func (g *gltf) addPrimitive(p *gltfPrimitive, world transform, joints []transform) {
+	accessor, positions, indices := lookup(g, g.Accessors, *p.Attributes["POSITION"]), g.read(p.Attributes["POSITION"], 3), g.read(p.Indices, 1)
+	corners, mode := int(lookup(g, g.Accessors, *cmp.Or(p.Indices, p.Attributes["POSITION"])).Count), *cmp.Or(p.Mode, new(gltfUint(triangleList)))
+	triangles := map[gltfUint]int{triangleList: corners / 3, triangleStrip: max(corners-2, 0), triangleFan: max(corners-2, 0)}[mode]
 	g.mesh.triangles += int64(triangles)
-	pose := g.pose(p, &placed, joints)
-	if g.placed += 16; positions == nil || p.Indices != nil && indices == nil || g.placed+corners > maxPlaced {
-		if len(bounds.Min) != 3 || len(bounds.Max) != 3 || g.placed > 2*maxPlaced {
+	pose := g.pose(p, &world, joints)
+	if g.work += 16; positions == nil || p.Indices != nil && indices == nil || g.work+corners > maxWork {
+		if len(accessor.Min) != 3 || len(accessor.Max) != 3 || g.work > 2*maxWork {
 			g.err = cmp.Or(g.err, errors.New("its positions have no bounds, or it has millions of instances"))
 		}
 		for corner := 0; corner < 8 && g.err == nil; corner++ {
-			ends := [][]float64{bounds.Min, bounds.Max}
-			g.mesh.include(pose(0, vector{}.plus(1/bounds.unit(), vector{ends[corner&1][0], ends[corner>>1&1][1], ends[corner>>2][2]})))
+			ends := [][]float64{accessor.Min, accessor.Max}
+			g.mesh.include(pose(0, vector{}.plus(1/accessor.unit(), vector{ends[corner&1][0], ends[corner>>1&1][1], ends[corner>>2][2]})))
 		}
 		return
 	}
 	var t [3]vector
-	for k := 0; k < corners && g.err == nil; k, g.placed = k+1, g.placed+1 {
+	for k := 0; k < corners && g.err == nil; k, g.work = k+1, g.work+1 {
 		i := k
 		if indices != nil {
 			i = int(indices(k)[0])

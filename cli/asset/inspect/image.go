@@ -28,19 +28,19 @@ const (
 	maxPixels = 1 << 28
 	// thumbnailSide is the longer side of a thumbnail.
 	thumbnailSide = 128
-	// nearDistance is the most bits in which the hashes of near duplicates differ, as for the gate duplicates.
+	// nearDistance is the largest Hamming distance between the hashes of near duplicates, as in the duplicates gate.
 	nearDistance = 20
 )
 
 // background shows behind models and transparent images.
 var background = color.Gray{Y: 236}
 
-func (f *file) dimensions(width, height int) error {
+func (f *file) recordDimensions(width, height int) error {
 	if width < 1 || height < 1 || width > maxPixels/height {
 		return fmt.Errorf("it has %d × %d pixels; 1 to %d are allowed", width, height, maxPixels)
 	}
-	f.count("width", int64(width))
-	f.count("height", int64(height))
+	f.setInt("width", int64(width))
+	f.setInt("height", int64(height))
 	return nil
 }
 
@@ -51,10 +51,10 @@ func openImage(f *file) error {
 	}
 	header, err := imagefile.Open(b, maxPixels)
 	if err == nil {
-		err = f.dimensions(header.Width, header.Height)
+		err = f.recordDimensions(header.Width, header.Height)
 	}
 	if err == nil {
-		f.picture, err = imagefile.Decode(b, maxPixels)
+		f.preview, err = imagefile.Decode(b, maxPixels)
 	}
 	if errors.Is(err, imagefile.ErrVariant) {
 		f.Note = fmt.Sprintf("it %v, so it has no thumbnail, and only exact copies of it are found", err)
@@ -63,40 +63,40 @@ func openImage(f *file) error {
 	if err != nil {
 		return fmt.Errorf("it %w", err)
 	}
-	f.picture = imagefile.Upright(f.picture, b)
+	f.preview = imagefile.Upright(f.preview, b)
 	pixels := sha256.New()
-	if err := fingerprint.WritePixels(pixels, f.picture); err != nil {
+	if err := fingerprint.WritePixels(pixels, f.preview); err != nil {
 		return err
 	}
 	f.Fingerprint = &fingerprint.Fingerprint{Digest: fingerprint.Digest(pixels.Sum(nil)), Distance: nearDistance}
-	if spectrum, ok := fingerprint.SpectrumOf(f.picture); ok {
+	if spectrum, ok := fingerprint.SpectrumOf(f.preview); ok {
 		f.Fingerprint.Hash, f.Fingerprint.Tone, f.Fingerprint.Near = spectrum.Hash()
 	}
 	return nil
 }
 
-// blank returns an image with the proportions of another, at most as large as a thumbnail.
-func blank(width, height int) *image.RGBA {
+// blankThumbnail returns an empty image with the aspect ratio of width × height, at most as large as a thumbnail.
+func blankThumbnail(width, height int) *image.RGBA {
 	longer := max(width, height, thumbnailSide)
 	out := image.NewRGBA(image.Rect(0, 0, max(1, width*thumbnailSide/longer), max(1, height*thumbnailSide/longer)))
 	draw.Draw(out, out.Rect, image.NewUniform(background), image.Point{}, draw.Src)
 	return out
 }
 
-func thumbnail(picture image.Image) ([]byte, error) {
-	size := picture.Bounds().Size()
-	small := blank(size.X, size.Y)
+func thumbnail(img image.Image) ([]byte, error) {
+	size := img.Bounds().Size()
+	small := blankThumbnail(size.X, size.Y)
 	if size == small.Rect.Size() {
-		draw.Draw(small, small.Rect, picture, picture.Bounds().Min, draw.Over)
+		draw.Draw(small, small.Rect, img, img.Bounds().Min, draw.Over)
 	} else {
-		draw.BiLinear.Scale(small, small.Rect, picture, picture.Bounds(), draw.Over, nil)
+		draw.BiLinear.Scale(small, small.Rect, img, img.Bounds(), draw.Over, nil)
 	}
 	var out bytes.Buffer
 	err := jpeg.Encode(&out, small, &jpeg.Options{Quality: 80})
 	return out.Bytes(), err
 }
 
-// openRadiance decodes a Radiance RGBE picture, one row at a time.
+// openRadiance decodes a Radiance RGBE image, one row at a time.
 func openRadiance(f *file) error {
 	in := bufio.NewReader(f.in)
 	line, err := in.ReadSlice('\n')
@@ -111,13 +111,13 @@ func openRadiance(f *file) error {
 	}
 	var rows, columns string
 	var width, height int
-	if _, unreadable := fmt.Sscan(string(line), &rows, &height, &columns, &width); err != nil || unreadable != nil || width > 1<<16 {
+	if _, scanErr := fmt.Sscan(string(line), &rows, &height, &columns, &width); err != nil || scanErr != nil || width > 1<<16 {
 		return errors.New("its header gives no usable size")
 	}
-	if err := f.dimensions(width, height); err != nil {
+	if err := f.recordDimensions(width, height); err != nil {
 		return err
 	}
-	small, row, total := blank(width, height), make([]byte, 4*width), 0.0
+	small, row, total := blankThumbnail(width, height), make([]byte, 4*width), 0.0
 	for y := range height {
 		if err := readScanline(in, row); err != nil {
 			return fmt.Errorf("row %d: %w", y, err)
@@ -128,15 +128,15 @@ func openRadiance(f *file) error {
 		}
 		for x := range small.Rect.Dx() {
 			p := row[4*(x*width/small.Rect.Dx()):]
-			mapped := func(channel int) uint8 { // Reinhard's operator, then gamma 2
+			toneMap := func(channel int) uint8 { // Reinhard's operator, then gamma 2
 				v := math.Ldexp(float64(p[channel]), int(p[3])-136)
 				return uint8(255 * math.Sqrt(v/(1+v)))
 			}
-			small.SetRGBA(x, y*small.Rect.Dy()/height, color.RGBA{mapped(0), mapped(1), mapped(2), 255})
+			small.SetRGBA(x, y*small.Rect.Dy()/height, color.RGBA{toneMap(0), toneMap(1), toneMap(2), 255})
 		}
 	}
-	f.picture = small
-	f.measure("luminance", total/float64(width*height))
+	f.preview = small
+	f.setFloat("luminance", total/float64(width*height))
 	return nil
 }
 
@@ -186,7 +186,7 @@ func openFont(f *file) error {
 	if err != nil {
 		return err
 	}
-	f.count("glyphs", int64(first.NumGlyphs()))
+	f.setInt("glyphs", int64(first.NumGlyphs()))
 	for attribute, id := range map[string]sfnt.NameID{"family": sfnt.NameIDFamily, "style": sfnt.NameIDSubfamily} {
 		if name, err := first.Name(nil, id); err == nil && len(name) <= 128 {
 			f.Attributes[attribute] = name
@@ -196,10 +196,10 @@ func openFont(f *file) error {
 	if err != nil {
 		return err
 	}
-	page := blank(thumbnailSide, thumbnailSide)
+	page := blankThumbnail(thumbnailSide, thumbnailSide)
 	for i, text := range []string{"AaGg", "0123"} {
 		(&font.Drawer{Dst: page, Src: image.Black, Face: face, Dot: fixed.P(8, 54+50*i)}).DrawString(text)
 	}
-	f.picture = page
+	f.preview = page
 	return face.Close()
 }

@@ -34,7 +34,7 @@ type Report struct {
 	// Note says why a file that shows no damage was not decoded in full, and what it therefore lacks.
 	Note string
 
-	picture image.Image
+	preview image.Image
 }
 
 // file is the file being inspected.
@@ -44,8 +44,8 @@ type file struct {
 	name   string
 	size   int64
 	in     io.Reader
-	// missing is set if a file that it refers to was not found.
-	missing error
+	// referenceErr is set if a referenced file was not found, or if there are too many.
+	referenceErr error
 }
 
 type format struct {
@@ -110,9 +110,9 @@ func Open(fsys fs.FS, name string) (_ *Report, err error) {
 		return &Report{Refers: f.Refers}, fmt.Errorf("it does not open as %s: %w", f.Format, err)
 	}
 	slices.Sort(f.Refers)
-	if f.picture != nil {
-		f.Thumbnail, err = thumbnail(f.picture)
-		f.picture = nil
+	if f.preview != nil {
+		f.Thumbnail, err = thumbnail(f.preview)
+		f.preview = nil
 	}
 	return &f.Report, err
 }
@@ -128,9 +128,9 @@ func readAll(r io.Reader) ([]byte, error) {
 	return b, err
 }
 
-func (f *file) count(attribute string, n int64) { f.Attributes[attribute] = strconv.FormatInt(n, 10) }
+func (f *file) setInt(attribute string, n int64) { f.Attributes[attribute] = strconv.FormatInt(n, 10) }
 
-func (f *file) measure(attribute string, x float64) {
+func (f *file) setFloat(attribute string, x float64) {
 	f.Attributes[attribute] = strconv.FormatFloat(x, 'g', 6, 64)
 }
 

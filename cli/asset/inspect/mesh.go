@@ -24,7 +24,7 @@ type mesh struct {
 	points    int
 	triangles int64
 	drawn     [][3]vector
-	// unmeasured is set if compressed data decide where the geometry lies.
+	// unmeasured is set if the extent is unknown, because the geometry's position depends on compressed data.
 	unmeasured bool
 }
 
@@ -38,7 +38,7 @@ func (m *mesh) include(p vector) {
 	}
 }
 
-// report records a model's measurements and picture, and returns an error if it lacks a file.
+// report records a model's measurements and preview, and returns an error if a referenced file is missing.
 func (m *mesh) report(f *file) error {
 	for axis := range m.low {
 		f.Extent = max(f.Extent, m.high[axis]-m.low[axis])
@@ -49,33 +49,33 @@ func (m *mesh) report(f *file) error {
 	if math.IsNaN(f.Extent) || math.IsInf(f.Extent, 0) {
 		return errors.New("its coordinates are not finite")
 	}
-	if f.count("triangles", m.triangles); m.unmeasured {
+	if f.setInt("triangles", m.triangles); m.unmeasured {
 		f.Extent, f.Note = -1, "its skin or instances are compressed, so it has no extent or thumbnail, and its scale was not checked"
-		return f.missing
+		return f.referenceErr
 	}
-	f.measure("extent", f.Extent)
+	f.setFloat("extent", f.Extent)
 	if m.triangles > 0 && int64(len(m.drawn)) == m.triangles && f.Extent > 0 {
-		f.picture = m.render()
+		f.preview = m.render()
 	}
-	return f.missing
+	return f.referenceErr
 }
 
 // render draws the triangles with flat shading, from the front, right and above.
 func (m *mesh) render() image.Image {
 	const side = thumbnailSide
 	const maxFilled = 1 << 27 // pixels tested, however large the triangles are
-	sinTurn, cosTurn := math.Sincos(-0.6)
+	sinYaw, cosYaw := math.Sincos(-0.6)
 	sinTilt, cosTilt := math.Sincos(0.45)
 	scale := 0.98 * side / math.Hypot(math.Hypot(m.high[0]-m.low[0], m.high[1]-m.low[1]), m.high[2]-m.low[2])
 	project := func(p vector) vector {
 		for axis := range p {
 			p[axis] = (p[axis] - (m.low[axis]+m.high[axis])/2) * scale
 		}
-		x, z := cosTurn*p[0]+sinTurn*p[2], cosTurn*p[2]-sinTurn*p[0]
+		x, z := cosYaw*p[0]+sinYaw*p[2], cosYaw*p[2]-sinYaw*p[0]
 		return vector{side/2 + x, side/2 - (cosTilt*p[1] - sinTilt*z), sinTilt*p[1] + cosTilt*z}
 	}
 	pixel := func(x float64) int { return int(min(max(x, 0), side-1)) }
-	out, nearest, filled := blank(side, side), slices.Repeat([]float64{math.Inf(-1)}, side*side), 0
+	out, depthBuffer, filled := blankThumbnail(side, side), slices.Repeat([]float64{math.Inf(-1)}, side*side), 0
 	for _, t := range m.drawn {
 		a, b, c := project(t[0]), project(t[1]), project(t[2])
 		u, v := vector{b[0] - a[0], b[1] - a[1], b[2] - a[2]}, vector{c[0] - a[0], c[1] - a[1], c[2] - a[2]}
@@ -90,8 +90,8 @@ func (m *mesh) render() image.Image {
 				filled++
 				dx, dy := float64(x)+0.5-a[0], float64(y)+0.5-a[1]
 				s, r := (dx*v[1]-dy*v[0])/normal[2], (dy*u[0]-dx*u[1])/normal[2]
-				if z := a[2] + s*u[2] + r*v[2]; s >= 0 && r >= 0 && s+r <= 1 && z > nearest[y*side+x] {
-					nearest[y*side+x] = z
+				if z := a[2] + s*u[2] + r*v[2]; s >= 0 && r >= 0 && s+r <= 1 && z > depthBuffer[y*side+x] {
+					depthBuffer[y*side+x] = z
 					out.SetRGBA(x, y, shade)
 				}
 			}

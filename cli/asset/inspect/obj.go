@@ -18,8 +18,8 @@ type statement struct {
 	from, to      int64
 }
 
-// statements calls each for the statements that have arguments and whose keyword is wanted.
-func statements(in io.Reader, wanted func(keyword string) bool, each func(*statement) error) error {
+// scanStatements calls visit for each statement that has arguments and whose keyword is wanted.
+func scanStatements(in io.Reader, wanted func(keyword string) bool, visit func(*statement) error) error {
 	var start, next int64
 	lines := bufio.NewScanner(in)
 	lines.Buffer(nil, 1<<20)
@@ -37,7 +37,7 @@ func statements(in io.Reader, wanted func(keyword string) bool, each func(*state
 		for ; strings.HasSuffix(line, `\`) && !strings.Contains(line, " #") && len(line) < 1<<16 && lines.Scan(); n++ {
 			line = line[:len(line)-1] + " " + strings.TrimSpace(lines.Text())
 		}
-		if err := each(&statement{line[:end], strings.TrimSpace(line[end:]), from, start + int64(len(lines.Bytes()))}); err != nil {
+		if err := visit(&statement{line[:end], strings.TrimSpace(line[end:]), from, start + int64(len(lines.Bytes()))}); err != nil {
 			return fmt.Errorf("line %d: %w", n, err)
 		}
 	}
@@ -50,13 +50,13 @@ func openOBJ(f *file) error {
 	}
 	var m mesh
 	var vertices []vector
-	err := statements(f.in, func(keyword string) bool { return keyword == "v" || keyword == "f" || keyword == "mtllib" }, func(s *statement) (err error) {
+	err := scanStatements(f.in, func(keyword string) bool { return keyword == "v" || keyword == "f" || keyword == "mtllib" }, func(s *statement) (err error) {
 		rest, _, _ := strings.Cut(" "+s.rest, " #")
 		switch words := strings.Fields(rest); {
 		case s.keyword == "mtllib":
 			return f.openLibraries(s)
 		case s.keyword == "f":
-			return m.face(vertices, words)
+			return m.addFace(vertices, words)
 		case len(words) > 0:
 			var p vector
 			for axis := range p {
@@ -78,8 +78,8 @@ func openOBJ(f *file) error {
 	return m.report(f)
 }
 
-// face adds a polygon of an OBJ file, as a fan of triangles.
-func (m *mesh) face(vertices []vector, corners []string) error {
+// addFace adds a polygon of an OBJ file, as a fan of triangles.
+func (m *mesh) addFace(vertices []vector, corners []string) error {
 	var t [3]vector
 	for k, corner := range corners {
 		number, _, _ := strings.Cut(corner, "/")
@@ -112,8 +112,8 @@ var (
 	libraryName = regexp.MustCompile(`"[^"]+"|\S+`)
 )
 
-// splitName splits text into a file's name and the options after it, without a comment. A name may itself contain spaces,
-// # and -, so it is the longest that exists, or else the shortest.
+// splitName splits text into a file's name and the options after it, without a comment. A name may itself contain
+// spaces, # and -, so it is the longest that exists, or else the shortest.
 func (f *file) splitName(from, text string) (name, options string) {
 	for _, end := range slices.Backward(nameEnd.FindAllStringIndex(text, 16)) {
 		name = text[:end[0]]
@@ -133,7 +133,7 @@ func (f *file) openLibraries(s *statement) error {
 	}
 	for i, reference := range references {
 		known := len(f.Refers)
-		name, plain := f.refer(f.name, reference)
+		name, plain := f.addReference(f.name, reference)
 		if references[i], edited = plain, edited || !isPlain(reference, plain); len(f.Refers) > known {
 			if err := f.openMaterials(name); err != nil {
 				return fmt.Errorf("%s: %w", name, err)
@@ -146,7 +146,7 @@ func (f *file) openLibraries(s *statement) error {
 	return nil
 }
 
-func namesTexture(keyword string) bool {
+func isTextureKeyword(keyword string) bool {
 	keyword = strings.ToLower(keyword)
 	return strings.HasPrefix(keyword, "map_") && keyword != "map_aat" || slices.Contains([]string{"bump", "disp", "decal", "norm", "refl"}, keyword)
 }
@@ -158,14 +158,14 @@ func (f *file) openMaterials(library string) error {
 		return err
 	}
 	defer in.Close()
-	return statements(in, namesTexture, func(s *statement) error {
+	return scanStatements(in, isTextureKeyword, func(s *statement) error {
 		before := leadingOptions.FindString(s.rest)
 		written, after := f.splitName(library, s.rest[len(before):])
 		if written == "" {
 			return nil
 		}
 		// Most programs take the end of the line for the name, so options move to the front.
-		if _, plain := f.refer(library, written); !isPlain(written, plain) || after != "" {
+		if _, plain := f.addReference(library, written); !isPlain(written, plain) || after != "" {
 			f.Edits[library] = append(f.Edits[library], Edit{s.from, s.to, strings.Join(strings.Fields(s.keyword+" "+before+after), " ") + " " + plain})
 		}
 		return nil

@@ -26,24 +26,25 @@ type Edit struct {
 // absolute matches the start of a path that is valid only on its author's machine.
 var absolute = regexp.MustCompile(`^(?i:file:)?/+([A-Za-z]:)?/*|^[A-Za-z]:/*`)
 
-// slashed removes the quotes around a path, and separates its parts with slashes.
-func slashed(s string) string { return strings.ReplaceAll(strings.Trim(s, `"'`), `\`, "/") }
+// toSlash removes the quotes around a path, and separates its parts with slashes.
+func toSlash(s string) string { return strings.ReplaceAll(strings.Trim(s, `"'`), `\`, "/") }
 
-// locate returns the path of the file that the file from refers to, or "". An absolute reference stands for the file near
-// from whose path shares the longest ending with it; a bare name must lie beside from.
+// locate resolves a reference that occurs in the file named from, and returns the referenced file's path or "". An
+// absolute reference resolves to the file that shares the longest path suffix with it, searching from's directory and
+// its ancestors. A suffix that is only a file name must be in from's directory.
 func (f *file) locate(from, reference string) string {
 	if !utf8.ValidString(reference) {
 		reference, _ = charmap.Windows1252.NewDecoder().String(reference) // every byte decodes
 	}
-	reference = slashed(reference)
+	reference = toSlash(reference)
 	if !absolute.MatchString(reference) {
 		return f.find(path.Join(path.Dir(from), reference))
 	}
-	for ending, more := absolute.ReplaceAllString(reference, ""), true; more && len(ending) < 1024; _, ending, more = strings.Cut(ending, "/") {
+	for suffix, more := absolute.ReplaceAllString(reference, ""), true; more && len(suffix) < 1024; _, suffix, more = strings.Cut(suffix, "/") {
 		for dir := path.Dir(from); ; dir = path.Dir(dir) {
-			if name := f.find(path.Join(dir, ending)); name != "" {
+			if name := f.find(path.Join(dir, suffix)); name != "" {
 				return name
-			} else if dir == "." || !strings.Contains(ending, "/") {
+			} else if dir == "." || !strings.Contains(suffix, "/") {
 				break
 			}
 		}
@@ -52,11 +53,11 @@ func (f *file) locate(from, reference string) string {
 }
 
 func fold(name string) string {
-	return strings.Join(strings.Fields(strings.ToLower(norm.NFC.String(slashed(name)))), " ")
+	return strings.Join(strings.Fields(strings.ToLower(norm.NFC.String(toSlash(name)))), " ")
 }
 
-// find returns the path of a plain file, or "". Where a part of name does not exist, it takes the only entry that differs
-// from it just in letter case, Unicode form, spacing or quotes.
+// find returns the path of a plain file, or "". Where a part of name does not exist, it takes the only entry that
+// differs from it just in letter case, Unicode form, spacing or quotes.
 func (f *file) find(name string) (found string) {
 	if !loop.ValidAssetPath(name) {
 		return ""
@@ -77,16 +78,17 @@ func (f *file) find(name string) (found string) {
 	return found
 }
 
-// refer records a reference of the file from, and returns the other file's path, and the plain relative reference to it.
-// If there is no such file, the path is empty and the model will be rejected, once its other files are known too.
-func (f *file) refer(from, reference string) (name, plain string) {
+// addReference records a reference that occurs in the file named from. It returns the referenced file's path, and the
+// plain relative reference to it. If there is no such file, the path is empty, and the model is rejected after its
+// other references have been collected.
+func (f *file) addReference(from, reference string) (name, plain string) {
 	name = f.locate(from, reference)
 	switch {
 	case name == "":
-		f.missing = cmp.Or(f.missing, fmt.Errorf("%s refers to %.200q, which is missing or outside the imported folder: import a folder that contains both, or embed that file", from, reference))
+		f.referenceErr = cmp.Or(f.referenceErr, fmt.Errorf("%s refers to %.200q, which is missing or outside the imported folder: import a folder that contains both, or embed that file", from, reference))
 	case name == f.name || slices.Contains(f.Refers, name):
 	case len(f.Refers) == loop.MaxAssetFiles-1:
-		f.missing = fmt.Errorf("it refers to more than %d files", loop.MaxAssetFiles-1)
+		f.referenceErr = fmt.Errorf("it refers to more than %d files", loop.MaxAssetFiles-1)
 	default:
 		f.Refers = append(f.Refers, name)
 	}
@@ -94,5 +96,5 @@ func (f *file) refer(from, reference string) (name, plain string) {
 	return name, filepath.ToSlash(plain)
 }
 
-// isPlain reports whether any program finds a file by a reference, given the plain one.
+// isPlain reports whether a reference equals its plain form, so that any program can resolve it.
 func isPlain(reference, plain string) bool { return strings.TrimPrefix(reference, "./") == plain }

@@ -24,10 +24,11 @@ import (
 	"hone/loop"
 )
 
-// An archive may unpack to maxRatio times its size, or else to minRoom bytes. Each entry counts as at least entryBytes.
+// An archive may unpack to maxRatio times its size, or to minLimit bytes if that is more. Each entry counts as at least
+// entryBytes.
 const (
 	maxRatio   = 100
-	minRoom    = 256 << 20
+	minLimit   = 256 << 20
 	entryBytes = 4096
 )
 
@@ -36,11 +37,11 @@ func IsArchive(name string) bool {
 	return slices.ContainsFunc([]string{".zip", ".tar", ".tar.gz", ".tgz"}, func(ext string) bool { return strings.HasSuffix(strings.ToLower(name), ext) })
 }
 
-// unpacking is an archive that is being unpacked.
-type unpacking struct {
-	ctx         context.Context
-	dir         string
-	limit, room int64
+// unpacker unpacks one archive into dir. remaining is the part of limit that is still unused, in bytes.
+type unpacker struct {
+	ctx              context.Context
+	dir              string
+	limit, remaining int64
 }
 
 // Unpack writes the files of a ZIP or tar archive into an empty directory.
@@ -54,8 +55,8 @@ func Unpack(ctx context.Context, archive, dir string) error {
 	if err != nil {
 		return err
 	}
-	limit := max(minRoom, maxRatio*info.Size())
-	u := &unpacking{ctx: ctx, dir: dir, limit: limit, room: limit}
+	limit := max(minLimit, maxRatio*info.Size())
+	u := &unpacker{ctx: ctx, dir: dir, limit: limit, remaining: limit}
 	if strings.EqualFold(filepath.Ext(archive), ".zip") {
 		err = u.zip(file, info.Size())
 	} else {
@@ -67,7 +68,7 @@ func Unpack(ctx context.Context, archive, dir string) error {
 	return nil
 }
 
-func (u *unpacking) zip(file io.ReaderAt, size int64) error {
+func (u *unpacker) zip(file io.ReaderAt, size int64) error {
 	archive, err := zip.NewReader(file, size)
 	if err != nil {
 		return err
@@ -78,7 +79,7 @@ func (u *unpacking) zip(file io.ReaderAt, size int64) error {
 		if f.Name = zipName(f); !skipped(f.Name, f.Mode()) && (f.Flags&encrypted != 0 || f.Method != zip.Store && f.Method != zip.Deflate) {
 			return fmt.Errorf("its entry %.200q is encrypted, or compressed by another method than Deflate: unpack it yourself and import the folder", f.Name)
 		}
-		if err := u.admit(f.Name, f.Mode(), int64(min(f.UncompressedSize64, 1<<62))); err != nil {
+		if err := u.checkEntry(f.Name, f.Mode(), int64(min(f.UncompressedSize64, 1<<62))); err != nil {
 			return err
 		}
 	}
@@ -115,12 +116,12 @@ func zipName(f *zip.File) string {
 	return strings.ReplaceAll(name, `\`, "/")
 }
 
-// skipped reports whether an entry is not written: a folder, or what the macOS Finder adds to one.
+// skipped reports whether an entry is not written: a folder, or the metadata that the macOS Finder adds to a folder.
 func skipped(name string, mode fs.FileMode) bool {
 	return mode.IsDir() || strings.HasSuffix(name, "Icon\r") || slices.Contains(strings.Split(name, "/"), "__MACOSX")
 }
 
-func (u *unpacking) tar(file io.Reader, compressed bool) (err error) {
+func (u *unpacker) tar(file io.Reader, compressed bool) (err error) {
 	if compressed {
 		if file, err = gzip.NewReader(file); err != nil {
 			return err
@@ -141,7 +142,7 @@ func (u *unpacking) tar(file io.Reader, compressed bool) (err error) {
 		case tar.TypeLink:
 			mode = fs.ModeSymlink
 		}
-		if err = u.admit(h.Name, mode, h.Size); err == nil && !skipped(h.Name, mode) {
+		if err = u.checkEntry(h.Name, mode, h.Size); err == nil && !skipped(h.Name, mode) {
 			err = u.write(h.Name, archive)
 		}
 		if err != nil {
@@ -152,21 +153,21 @@ func (u *unpacking) tar(file io.Reader, compressed bool) (err error) {
 
 func entryPath(name string) string { return path.Clean(strings.ReplaceAll(name, `\`, "/")) }
 
-// admit checks an entry, and reserves its room.
-func (u *unpacking) admit(name string, mode fs.FileMode, size int64) error {
-	u.room -= max(size, entryBytes)
+// checkEntry validates an entry, and counts its size against the limit.
+func (u *unpacker) checkEntry(name string, mode fs.FileMode, size int64) error {
+	u.remaining -= max(size, entryBytes)
 	switch written := !skipped(name, mode); {
 	case written && !loop.ValidAssetPath(entryPath(name)):
 		return fmt.Errorf("its entry %.200q lies outside the archive, or has an unusable name", name)
 	case written && !mode.IsRegular():
 		return fmt.Errorf("its entry %.200q is a link or a device: pack the files themselves", name)
-	case u.room < 0:
+	case u.remaining < 0:
 		return fmt.Errorf("it unpacks to more than %s, over %d times its size: if you trust it, unpack it yourself and import the folder", humanize.Size(u.limit), maxRatio)
 	}
 	return u.ctx.Err()
 }
 
-func (u *unpacking) write(name string, content io.Reader) error {
+func (u *unpacker) write(name string, content io.Reader) error {
 	if err := u.ctx.Err(); err != nil {
 		return err
 	}

@@ -32,11 +32,11 @@ type Downloader struct {
 	Timeout, Stall time.Duration
 	// Pause is the backoff after the first failed attempt.
 	Pause time.Duration
-	// Received, if set, is called with the size of each piece.
+	// Received, if set, is called with the number of bytes after each read.
 	Received func(bytes int64)
 }
 
-// maxAttempts bounds the consecutive attempts at a download that get no further.
+// maxAttempts bounds the consecutive attempts at a download that make no progress.
 const maxAttempts = 4
 
 // describeURL returns a URL without the parts that may hold credentials, and the name of its file.
@@ -49,10 +49,10 @@ func describeURL(text string) (public, name string, err error) {
 	return u.String(), path.Base(u.Path), nil
 }
 
-// temporaryError is a failure that another attempt may not have.
+// temporaryError is a failure that is worth retrying. retryAfter is the delay that the server asked for, or 0.
 type temporaryError struct {
 	error
-	after time.Duration
+	retryAfter time.Duration
 }
 
 // Fetch downloads an item's file, and sets its Root, which the caller removes once the asset is imported. It continues
@@ -62,8 +62,8 @@ func (d *Downloader) Fetch(ctx context.Context, item *Item) error {
 		return errors.New("its URL names no file: add a column file, with a name such as chair.glb")
 	}
 	root := filepath.Join(d.Dir, fmt.Sprintf("%x", sha256.Sum256([]byte(item.URL+"\n"+item.Told.Name+"\n"+item.Told.Digest.String())))[:32])
-	whole, partial := filepath.Join(root, item.Path), filepath.Join(root, ".partial")
-	if _, err := os.Stat(whole); err == nil {
+	complete, partial := filepath.Join(root, item.Path), filepath.Join(root, ".partial")
+	if _, err := os.Stat(complete); err == nil {
 		item.Root = root
 		return nil
 	}
@@ -72,30 +72,30 @@ func (d *Downloader) Fetch(ctx context.Context, item *Item) error {
 	}
 	limited, cancel := context.WithTimeoutCause(ctx, d.Timeout, fmt.Errorf("the download takes more than %v (--timeout); the same command continues it", d.Timeout))
 	defer cancel()
-	for failed, furthest := 0, int64(0); ; {
+	for failures, furthest := 0, int64(0); ; {
 		size, err := d.attempt(limited, item, partial)
 		if err == nil {
 			break
 		}
 		temporary, ok := errors.AsType[temporaryError](err)
-		if failed++; size > furthest {
-			failed, furthest = 1, size
+		if failures++; size > furthest {
+			failures, furthest = 1, size
 		}
 		switch {
 		case limited.Err() != nil:
 			return context.Cause(limited)
 		case !ok:
 			return errors.Join(err, os.RemoveAll(root))
-		case failed == maxAttempts:
+		case failures == maxAttempts:
 			return err
 		}
-		wait.Sleep(limited, max(temporary.after, d.Pause<<(failed-1)))
+		wait.Sleep(limited, max(temporary.retryAfter, d.Pause<<(failures-1)))
 	}
 	if err := verify(partial, item.Told.Digest); err != nil {
 		return errors.Join(err, os.RemoveAll(root))
 	}
 	item.Root = root
-	return os.Rename(partial, whole)
+	return os.Rename(partial, complete)
 }
 
 func verify(name string, want loop.Digest) error {
@@ -128,7 +128,7 @@ func (d *Downloader) attempt(ctx context.Context, item *Item, partial string) (s
 	defer cancel(nil)
 	stalled := time.AfterFunc(d.Stall, func() { cancel(fmt.Errorf("the server sent nothing for %v", d.Stall)) })
 	defer stalled.Stop()
-	broken := func(err error) error {
+	retryable := func(err error) error {
 		if request, ok := errors.AsType[*url.Error](err); ok {
 			err = request.Err // without the URL, which may hold credentials
 		}
@@ -146,30 +146,30 @@ func (d *Downloader) attempt(ctx context.Context, item *Item, partial string) (s
 			request.Header.Set("If-Range", string(validator))
 		}
 	}
-	answer, err := d.Client.Do(request)
+	response, err := d.Client.Do(request)
 	if err != nil {
-		return size, broken(err)
+		return size, retryable(err)
 	}
-	defer answer.Body.Close()
+	defer response.Body.Close()
 	flags := os.O_WRONLY | os.O_CREATE | os.O_APPEND
-	switch status := answer.StatusCode; {
+	switch status := response.StatusCode; {
 	case status == http.StatusOK:
 		size, flags = 0, flags|os.O_TRUNC
-	case status == http.StatusPartialContent && strings.HasPrefix(answer.Header.Get("Content-Range"), fmt.Sprintf("bytes %d-", size)):
+	case status == http.StatusPartialContent && strings.HasPrefix(response.Header.Get("Content-Range"), fmt.Sprintf("bytes %d-", size)):
 	case status == http.StatusRequestedRangeNotSatisfiable && size > 0:
 		return 0, temporaryError{error: errors.Join(errors.New("the file has changed on the server"), os.Remove(partial))}
 	case status == http.StatusTooManyRequests || status >= http.StatusInternalServerError:
-		seconds, _ := strconv.ParseUint(answer.Header.Get("Retry-After"), 10, 16) // 0 for a date
-		return size, temporaryError{fmt.Errorf("the server answers %s", answer.Status), time.Duration(seconds) * time.Second}
+		seconds, _ := strconv.ParseUint(response.Header.Get("Retry-After"), 10, 16) // 0 for a date
+		return size, temporaryError{fmt.Errorf("the server answers %s", response.Status), time.Duration(seconds) * time.Second}
 	default:
-		return size, fmt.Errorf("the server answers %s", answer.Status)
+		return size, fmt.Errorf("the server answers %s", response.Status)
 	}
 	tooLarge := fmt.Errorf("the download has more than %s (--max-size), or never ends", humanize.Size(d.MaxBytes))
-	if size+answer.ContentLength > d.MaxBytes {
+	if size+response.ContentLength > d.MaxBytes {
 		return size, tooLarge
 	}
-	body := bufio.NewReader(answer.Body)
-	if head, _ := body.Peek(512); size == 0 && isPage(item.Path, answer.Header.Get("Content-Type"), head) {
+	body := bufio.NewReader(response.Body)
+	if head, _ := body.Peek(512); size == 0 && isUnexpectedHTML(item.Path, response.Header.Get("Content-Type"), head) {
 		return 0, errors.New("its URL answers with a web page, perhaps to sign in: give the URL of the file itself")
 	}
 	file, err := os.OpenFile(partial, flags, 0o600)
@@ -178,37 +178,37 @@ func (d *Downloader) attempt(ctx context.Context, item *Item, partial string) (s
 	}
 	defer func() { err = errors.Join(err, file.Close()) }()
 	if size == 0 {
-		if validator = []byte(answer.Header.Get("ETag")); len(validator) == 0 || validator[0] == 'W' { // a weak tag confirms no range
-			validator = []byte(answer.Header.Get("Last-Modified"))
+		if validator = []byte(response.Header.Get("ETag")); len(validator) == 0 || validator[0] == 'W' { // If-Range does not accept a weak ETag
+			validator = []byte(response.Header.Get("Last-Modified"))
 		}
 		if err := os.WriteFile(partial+"-validator", validator, 0o600); err != nil {
 			return 0, err
 		}
 	}
-	for piece := make([]byte, 64<<10); ; {
-		n, unread := body.Read(piece)
+	for buffer := make([]byte, 64<<10); ; {
+		n, readErr := body.Read(buffer)
 		stalled.Reset(d.Stall)
 		if size += int64(n); size > d.MaxBytes {
 			return size, tooLarge
 		}
-		if _, err := file.Write(piece[:n]); err != nil {
+		if _, err := file.Write(buffer[:n]); err != nil {
 			return size, err
 		}
 		if d.Received != nil {
 			d.Received(int64(n))
 		}
-		if errors.Is(unread, io.EOF) {
+		if errors.Is(readErr, io.EOF) {
 			return size, nil
 		}
-		if unread != nil {
-			return size, broken(unread)
+		if readErr != nil {
+			return size, retryable(readErr)
 		}
 	}
 }
 
-// isPage reports whether a response is a web page, although the file is none. Markdown may begin with a tag, so the
-// content alone does not decide.
-func isPage(name, contentType string, head []byte) bool {
+// isUnexpectedHTML reports whether a response is a web page although the file's name is not that of an HTML file.
+// Markdown may begin with a tag, so a leading tag alone does not decide.
+func isUnexpectedHTML(name, contentType string, head []byte) bool {
 	if ext := strings.ToLower(path.Ext(name)); ext == ".html" || ext == ".htm" {
 		return false
 	}

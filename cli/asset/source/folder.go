@@ -15,16 +15,16 @@ import (
 	"hone/loop"
 )
 
-// Item is a possible asset, with what its source says about it.
+// Item is a possible asset, with the metadata that its source declares.
 type Item struct {
-	// Told has the name, and perhaps the kind, tags, attributes, source, licence and attribution. Its Digest, unless
-	// zero, is the checksum of the file.
+	// Told is the declared metadata: the name, and perhaps the kind, tags, attributes, source, licence and attribution.
+	// Its Digest, unless zero, is the checksum of the file.
 	Told loop.Asset
 	// Root is a directory, and Path the file or directory within it. For a download Root is empty, and Path is only
 	// the file's name.
 	Root, Path string
 	URL        string
-	// Found is set if nobody named the item, so that it may turn out to be a part of a model.
+	// Found is set if the item comes from listing a folder, so that it may turn out to be a part of a model.
 	Found bool
 	// Err says why the item cannot be imported.
 	Err error
@@ -66,11 +66,12 @@ func Folder(root string, fsys fs.FS, all bool) (items []Item, unknown []string, 
 
 func stem(name string) string { return strings.TrimSuffix(name, path.Ext(name)) }
 
-// columns maps the lower-case names of the columns that are no attributes to their meaning.
+// columns maps the lower-case names of the recognised columns to the fields that they set. Other columns are
+// attributes.
 var columns = map[string]string{"path": "path", "file": "path", "file_name": "path", "url": "url", "sha256": "sha256", "name": "name", "kind": "kind",
 	"tags": "tags", "source": "source", "license": "license", "licence": "license", "attribution": "attribution"}
 
-// licenceColumn matches the attributes that state the licence of a row without a column license.
+// licenceColumn matches the attribute columns that give a row's licence if it has no "license" column.
 var licenceColumn = regexp.MustCompile(`(?i)^(licen[cs]e(s|[._ -]?(name|id|type|url|link|spdx.*|\d+))|spdx([._ -]?(id|identifier|licen[cs]e.*))?)$`)
 
 // HasFiles reports whether a table has a column of paths or URLs.
@@ -80,39 +81,39 @@ func HasFiles(names []string) bool {
 
 // Row returns the item that a row of a table in dir describes. Columns without a meaning of their own are attributes.
 func Row(dir string, number int, row map[string]string) (item Item) {
-	told := map[string]string{}
+	fields := map[string]string{}
 	item.Told.Attributes = map[string]string{}
 	for _, name := range slices.Sorted(maps.Keys(row)) {
 		switch meaning, value := columns[strings.ToLower(name)], strings.TrimSpace(row[name]); {
 		case value == "":
 		case meaning != "":
-			told[meaning] = value
+			fields[meaning] = value
 		case licenceColumn.MatchString(name):
-			told["license"] = cmp.Or(told["license"], value)
+			fields["license"] = cmp.Or(fields["license"], value)
 			fallthrough
 		default:
 			item.Told.Attributes[name] = value
 		}
 	}
 	t := &item.Told
-	told["path"] = strings.ReplaceAll(told["path"], `\`, "/")
-	t.Kind, t.Source, t.License, t.Attribution = told["kind"], told["source"], told["license"], told["attribution"]
-	for tag := range strings.FieldsFuncSeq(strings.Trim(told["tags"], "[]"), func(r rune) bool { return r == ',' || r == ';' || r == '|' }) {
+	fields["path"] = strings.ReplaceAll(fields["path"], `\`, "/")
+	t.Kind, t.Source, t.License, t.Attribution = fields["kind"], fields["source"], fields["license"], fields["attribution"]
+	for tag := range strings.FieldsFuncSeq(strings.Trim(fields["tags"], "[]"), func(r rune) bool { return r == ',' || r == ';' || r == '|' }) {
 		if tag = strings.Trim(tag, ` "'`); tag != "" {
 			t.Tags = append(t.Tags, tag)
 		}
 	}
-	name := filepath.ToSlash(filepath.Clean(told["path"]))
+	name := filepath.ToSlash(filepath.Clean(fields["path"]))
 	switch {
-	case told["url"] != "":
-		item.URL = told["url"]
+	case fields["url"] != "":
+		item.URL = fields["url"]
 		var public string
 		public, name, item.Err = describeURL(item.URL)
-		if t.Source = cmp.Or(t.Source, public); told["path"] != "" {
-			name = path.Base(told["path"])
+		if t.Source = cmp.Or(t.Source, public); fields["path"] != "" {
+			name = path.Base(fields["path"])
 		}
 		item.Path = name
-	case told["path"] == "":
+	case fields["path"] == "":
 		name, item.Err = fmt.Sprintf("row %d", number), fmt.Errorf("it has neither a path nor a URL")
 	case filepath.IsLocal(name):
 		item.Root, item.Path = dir, name
@@ -120,8 +121,8 @@ func Row(dir string, number int, row map[string]string) (item Item) {
 		item.Err = fmt.Errorf("its path %q leaves the table's folder: move the table into a folder that contains all files", name)
 		name = path.Base(name)
 	}
-	t.Name = cmp.Or(told["name"], stem(name), fmt.Sprintf("row %d", number))
-	if sum := told["sha256"]; sum != "" && item.Err == nil {
+	t.Name = cmp.Or(fields["name"], stem(name), fmt.Sprintf("row %d", number))
+	if sum := fields["sha256"]; sum != "" && item.Err == nil {
 		t.Digest, item.Err = loop.ParseDigest("sha256:" + strings.TrimPrefix(strings.ToLower(sum), "sha256:"))
 	}
 	return item
