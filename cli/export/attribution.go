@@ -21,7 +21,7 @@ const (
 	assetsFile      = "assets.json"
 )
 
-// usedAssets returns the assets in a version's samples, or an error if a campaign forbids the licence of one (C37).
+// usedAssets returns the assets in a version's samples, or an error if a campaign forbids an asset's licence (C37).
 func usedAssets(ctx context.Context, client *api.Client, d *api.Dataset) ([]api.UsedAsset, error) {
 	used, err := client.DatasetAssets(ctx, d.Name, d.Version)
 	if err != nil && !errors.Is(err, loop.ErrNotFound) { // older servers lack this endpoint
@@ -46,13 +46,13 @@ func (e *Export) writeAttribution() error {
 	last, withdrawn := "", 0
 	for _, a := range slices.SortedStableFunc(slices.Values(e.assets), func(a, b api.UsedAsset) int { return cmp.Compare(a.License, b.License) }) {
 		if a.License != last {
-			fmt.Fprintf(&page, "\n## %s\n\n| asset | attribution | source | samples |\n| --- | --- | --- | --- |\n", cell(a.License))
+			fmt.Fprintf(&page, "\n## %s\n\n| asset | attribution | source | samples |\n| --- | --- | --- | --- |\n", escapeMarkdown(a.License))
 		}
 		if last = a.License; a.Withdrawn {
 			a.Name += " (withdrawn)"
 			withdrawn++
 		}
-		fmt.Fprintf(&page, "| %s | %s | %s | %s |\n", cell(a.Name), cell(a.Attribution), cell(a.Source), humanize.Thousands(a.Samples))
+		fmt.Fprintf(&page, "| %s | %s | %s | %s |\n", escapeMarkdown(a.Name), escapeMarkdown(a.Attribution), escapeMarkdown(a.Source), humanize.Thousands(a.Samples))
 	}
 	if withdrawn > 0 {
 		e.progress.note("Warning: the samples contain withdrawn assets (%d); %s marks them.", withdrawn, attributionFile)
@@ -61,7 +61,7 @@ func (e *Export) writeAttribution() error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(writeAtomic(e.target.aboutPath(attributionFile), []byte(page.String())), writeAtomic(e.target.aboutPath(assetsFile), append(list, '\n')))
+	return errors.Join(writeAtomic(e.target.metadataPath(attributionFile), []byte(page.String())), writeAtomic(e.target.metadataPath(assetsFile), append(list, '\n')))
 }
 
 // licences returns the card's paragraph about the licences of the assets, or "".
@@ -72,5 +72,5 @@ func (e *Export) licences() string {
 	}
 	slices.Sort(all)
 	return fmt.Sprintf("\nThe samples contain assets under these licences: %s. `%s`, beside `dataset.json`, credits them: distribute it with the samples.\n",
-		cell(strings.Join(slices.Compact(all), ", ")), attributionFile)
+		escapeMarkdown(strings.Join(slices.Compact(all), ", ")), attributionFile)
 }

@@ -18,7 +18,7 @@ const cardFile = "README.md"
 
 func (e *Export) cardPath() string {
 	if e.target.format.table {
-		return e.target.aboutPath(cardFile)
+		return e.target.metadataPath(cardFile)
 	}
 	return filepath.Join(e.target.dir, cardFile)
 }
@@ -26,7 +26,7 @@ func (e *Export) cardPath() string {
 func (e *Export) writeCard(d *Description) error {
 	shards := "*." + e.target.format.ext
 	if e.target.format.table {
-		shards = "../" + filepath.Base(strings.TrimSuffix(e.target.about, aboutSuffix)) + "/" + shards
+		shards = "../" + filepath.Base(strings.TrimSuffix(e.target.metadataDir, aboutSuffix)) + "/" + shards
 	}
 	var card strings.Builder
 	fmt.Fprintf(&card, "---\npretty_name: %s\n", quoted(d.Dataset))
@@ -44,54 +44,54 @@ func (e *Export) writeCard(d *Description) error {
 			writeFeatures(&card, columns, "  ")
 		}
 	}
-	fmt.Fprintf(&card, "---\n\n# %s\n\n%s\n\n", d.Dataset, d.sentence())
+	fmt.Fprintf(&card, "---\n\n# %s\n\n%s\n\n", d.Dataset, d.summary())
 	card.WriteString("| factor | levels |\n| --- | --- |\n")
 	for _, f := range d.Factors {
-		fmt.Fprintf(&card, "| %s | %s |\n", cell(f.Name), cell(strings.Join(d.Levels[f.Name], ", ")))
+		fmt.Fprintf(&card, "| %s | %s |\n", escapeMarkdown(f.Name), escapeMarkdown(strings.Join(d.Levels[f.Name], ", ")))
 	}
 	writeSets(&card, d, e.target.format.ext)
 	if len(d.Lineage.Made) > 0 {
 		card.WriteString("\n| samples | generator | settings | gates |\n| --- | --- | --- | --- |\n")
 	}
 	for _, m := range d.Lineage.Made {
-		fmt.Fprintf(&card, "| %s | %s | %s | %s |\n", humanize.Thousands(m.Samples), cell(m.Generator), cell(m.Settings), cell(m.Gates))
+		fmt.Fprintf(&card, "| %s | %s | %s | %s |\n", humanize.Thousands(m.Samples), escapeMarkdown(m.Generator), escapeMarkdown(m.Settings), escapeMarkdown(m.Gates))
 	}
 	if len(d.Lineage.GateSetups) > 0 {
 		card.WriteString("\n| gate parameters and references |\n| --- |\n")
 	}
 	for _, setup := range d.Lineage.GateSetups {
-		fmt.Fprintf(&card, "| %s |\n", cell(setup.String()))
+		fmt.Fprintf(&card, "| %s |\n", escapeMarkdown(setup.String()))
 	}
 	card.WriteString("\n`importance_weight` is how much a sample counts for deployment: use it to estimate deployment. As a weight of the training loss it undoes what the campaign boosted.\n")
 	card.WriteString(e.licences())
 	if d.Audit != nil {
-		fmt.Fprintf(&card, "\nMembership-inference audit: %s. It measures specific attacks on the images, and is no privacy guarantee.\n", cell(d.Audit.Describe(uint64(d.Samples))))
+		fmt.Fprintf(&card, "\nMembership-inference audit: %s. It measures specific attacks on the images, and is no privacy guarantee.\n", escapeMarkdown(d.Audit.Describe(uint64(d.Samples))))
 	}
 	if d.Advisory != "" {
-		fmt.Fprintf(&card, "\n%s\n", cell(d.Advisory))
+		fmt.Fprintf(&card, "\n%s\n", escapeMarkdown(d.Advisory))
 	}
 	return writeAtomic(e.cardPath(), []byte(card.String()))
 }
 
-// sentence summarises the samples and their origin.
-func (d *Description) sentence() string {
+// summary summarises the samples and their origin.
+func (d *Description) summary() string {
 	samples := humanize.Thousands(d.Samples) + " samples"
 	if d.Lineage.Campaign != "" {
-		return fmt.Sprintf("%s that %s, of scenarios of the space %s.", samples, d.Lineage.made(), d.Space)
+		return fmt.Sprintf("%s that %s, of scenarios of the space %s.", samples, d.Lineage.originClause(), d.Space)
 	}
 	if len(d.Lineage.Sources) == 0 {
-		return fmt.Sprintf("%s that %s, described in the words of the space %s.", samples, d.Lineage.made(), d.Space)
+		return fmt.Sprintf("%s that %s, described in the words of the space %s.", samples, d.Lineage.originClause(), d.Space)
 	}
 	text := fmt.Sprintf("%s of several datasets, described in the words of the space %s:\n", samples, d.Space)
 	for i := range d.Lineage.Sources {
 		source := &d.Lineage.Sources[i]
-		text += fmt.Sprintf("\n- %s of %s, which %s", humanize.Thousands(source.Samples), source.Dataset, source.Lineage.made())
+		text += fmt.Sprintf("\n- %s of %s, which %s", humanize.Thousands(source.Samples), source.Dataset, source.Lineage.originClause())
 	}
 	return text
 }
 
-// made returns a clause that says how the samples were produced.
-func (l *Lineage) made() string {
+// originClause returns a clause that says how the samples were produced.
+func (l *Lineage) originClause() string {
 	if l.Campaign == "" {
 		return fmt.Sprintf("were imported (%s)", l.Origin)
 	}
@@ -102,8 +102,8 @@ func (l *Lineage) made() string {
 // name) need no escaping.
 var markup = regexp.MustCompile("[\\\\`*~|$]|\\b_|_\\b|\\][(\\[]|://")
 
-// cell escapes user-supplied text as a single line of plain Markdown.
-func cell(text string) string {
+// escapeMarkdown escapes user-supplied text as a single line of plain Markdown.
+func escapeMarkdown(text string) string {
 	text = markup.ReplaceAllStringFunc(humanize.Printable(strings.Join(strings.Fields(text), " ")), func(m string) string { return `\` + m })
 	return strings.NewReplacer("&", "&amp;", "<", "&lt;").Replace(text)
 }
@@ -117,22 +117,22 @@ func (e *Export) columns() (out []column) {
 	all := make(map[string]*feature)
 	for _, s := range e.target.shards {
 		for member, f := range s.Features {
-			observe(all, member, f)
+			mergeColumnType(all, member, f)
 		}
 	}
-	lines, metadata := e.o.Format == "jsonl", metadataFeature(&e.header)
+	isJSONL, metadata := e.o.Format == "jsonl", metadataFeature(&e.header)
 	for _, member := range slices.Sorted(maps.Keys(all)) {
-		f := all[member].declared(lines, false)
+		f := all[member].losslessType(isJSONL, false)
 		switch {
 		case all[member].Type == mixed:
 			if slices.ContainsFunc(slices.Collect(maps.Values(all)), (*feature).hasJSON) {
 				e.progress.note("The type of %s is unknown, so `datasets` infers all types from the first samples, and may change JSON members. --format parquet keeps them.", member)
 			}
 			return nil
-		case lines && member == metadataKey:
+		case isJSONL && member == metadataKey:
 			metadata = f
 			continue
-		case f == nil: // a whole column has nothing that encloses it
+		case f == nil: // no type can be declared for the column, and it has no parent that could be declared as JSON instead
 			if f = (&feature{Type: anyJSON}); all[member].Encoded {
 				e.progress.note(`%s has strings such as "17" among dates or other types, and `+"`datasets`"+` may change some of them. --format parquet keeps them.`, member)
 			}
@@ -144,11 +144,11 @@ func (e *Export) columns() (out []column) {
 	}
 	anyHasJSON := metadata.hasJSON() || slices.ContainsFunc(out, column.hasJSON)
 	for _, c := range out {
-		if all[c.name].Fine && (c.hasJSON() || lines && anyHasJSON) {
+		if all[c.name].Fine && (c.hasJSON() || isJSONL && anyHasJSON) {
 			e.progress.note("`datasets` will round the numbers of %s to 10 decimal places. The files have all digits, and --format parquet loads them.", c.name)
 		}
 	}
-	if lines {
+	if isJSONL {
 		return append(out, column{metadataKey, metadata})
 	}
 	text := &feature{Type: "string"}

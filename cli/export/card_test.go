@@ -41,9 +41,9 @@ func TestFeatures(t *testing.T) {
 		for _, order := range [][]string{{c.one, c.other}, {c.other, c.one}} {
 			columns := map[string]*feature{}
 			for _, value := range order {
-				observe(columns, "label", featureOf("label.json", []byte(value)))
+				mergeColumnType(columns, "label", featureOf("label.json", []byte(value)))
 			}
-			if got := columns["label"].declared(true, false).text(); got != c.want {
+			if got := columns["label"].losslessType(true, false).text(); got != c.want {
 				t.Errorf("%s: %s, want %s", order, got, c.want)
 			}
 		}
@@ -88,7 +88,7 @@ func TestCardOfAMixture(t *testing.T) {
 	}}}
 	const want = "1,200 samples of several datasets, described in the words of the space parts@3:\n\n" +
 		"- 1,000 of loop@2, which the generator shapes made for the campaign loop\n- 200 of photos@1, which were imported (real)"
-	if got := d.sentence(); got != want {
+	if got := d.summary(); got != want {
 		t.Errorf("%s\nwant\n%s", got, want)
 	}
 	if got, want := collectionOf(&d), "mixed: 1000 samples of loop@2 (synthetic: made by the generator shapes, seed 0, policy hone@1); 200 samples of photos@1 (imported, real)"; got != want {

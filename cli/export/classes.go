@@ -31,8 +31,8 @@ type classIndex struct {
 }
 
 // indexClasses scans the export's images and registers their classes with the server. Class numbers belong to the
-// space, so all versions, splits and subsets agree on them, whichever classes they lack. clip says that the format needs
-// imported labels within the image too.
+// space, so all versions, splits and subsets agree on them, whichever classes they lack. Set clip if the format needs
+// imported labels to be clipped to the image too.
 func (e *Export) indexClasses(ctx context.Context, clip bool) (*classIndex, error) {
 	c, found, images := &classIndex{polygons: true}, make(map[string]*loop.ObjectClass), 0
 	for line, err := range e.target.imageRecords(e.target.shards...) {
@@ -61,15 +61,15 @@ func (e *Export) indexClasses(ctx context.Context, clip bool) (*classIndex, erro
 		}
 	}
 	if images > 0 && c.unlabelled == images {
-		return nil, e.unlabelled()
+		return nil, e.unlabelledError()
 	}
-	own := e.ordered(found)
+	local := e.orderClasses(found)
 	space, _, _ := strings.Cut(e.header.Space, "@")
 	var err error
-	c.classes, err = e.client.RegisterClasses(ctx, space, own)
-	if _, refused := errors.AsType[*api.Problem](err); refused && !errors.Is(err, loop.ErrUnavailable) {
+	c.classes, err = e.client.RegisterClasses(ctx, space, local)
+	if _, rejected := errors.AsType[*api.Problem](err); rejected && !errors.Is(err, loop.ErrUnavailable) {
 		e.progress.note("Warning: the server did not number the classes (%v), so another export may number them differently. Use a trainer's token or upgrade all servers, and export again.", err)
-		c.classes = own
+		c.classes = local
 	} else if err != nil {
 		return nil, err
 	}
@@ -92,8 +92,8 @@ func (e *Export) indexClasses(ctx context.Context, clip bool) (*classIndex, erro
 	return c, nil
 }
 
-func boolToInt(is bool) int {
-	if is {
+func boolToInt(b bool) int {
+	if b {
 		return 1
 	}
 	return 0
@@ -130,16 +130,16 @@ func mergeClass(c *loop.ObjectClass, o *annotation.Object) {
 	}
 }
 
-// ordered returns the classes in the order in which new ones are numbered. If all are levels of one factor, it returns
-// all of that factor's levels in order, including unused ones. Otherwise it sorts by name.
-func (e *Export) ordered(found map[string]*loop.ObjectClass) (classes []loop.ObjectClass) {
+// orderClasses returns the classes in the order in which new ones are numbered. If all are levels of one factor, it
+// returns all of that factor's levels in order, including unused ones. Otherwise it sorts by name.
+func (e *Export) orderClasses(found map[string]*loop.ObjectClass) (classes []loop.ObjectClass) {
 	names := slices.SortedFunc(maps.Keys(found), func(a, b string) int {
-		x, notA := strconv.Atoi(a)
-		y, notB := strconv.Atoi(b)
-		if notA == nil && notB == nil {
+		x, errA := strconv.Atoi(a)
+		y, errB := strconv.Atoi(b)
+		if errA == nil && errB == nil {
 			return cmp.Or(cmp.Compare(x, y), cmp.Compare(a, b))
 		}
-		return cmp.Or(boolToInt(notA != nil)-boolToInt(notB != nil), cmp.Compare(a, b))
+		return cmp.Or(boolToInt(errA != nil)-boolToInt(errB != nil), cmp.Compare(a, b))
 	})
 	for _, f := range e.header.Factors {
 		levels := e.header.Levels[f.Name]

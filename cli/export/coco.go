@@ -57,14 +57,14 @@ type (
 // finishCOCO writes the annotations of all images as one JSON document. It streams them, because the annotations of a
 // million images do not fit in memory.
 func finishCOCO(ctx context.Context, e *Export) error {
-	known, err := e.indexClasses(ctx, false)
+	index, err := e.indexClasses(ctx, false)
 	if err != nil {
 		return err
 	}
-	if known.rotated > 0 {
-		e.progress.note("%d images have an EXIF orientation, and their labels refer to the upright image: load them with PIL.ImageOps.exif_transpose or cv2.imread.", known.rotated)
+	if index.rotated > 0 {
+		e.progress.note("%d images have an EXIF orientation, and their labels refer to the upright image: load them with PIL.ImageOps.exif_transpose or cv2.imread.", index.rotated)
 	}
-	file, err := create(e.target.dir, annotationsFile)
+	file, err := createPartial(e.target.dir, annotationsFile)
 	if err != nil {
 		return err
 	}
@@ -72,7 +72,7 @@ func finishCOCO(ctx context.Context, e *Export) error {
 	out := bufio.NewWriter(file)
 	info, _ := json.Marshal(map[string]any{"description": e.target.head.Dataset, "version": e.target.head.Manifest.String()})
 	fmt.Fprintf(out, `{"info":%s,"licenses":[],"images":[`, info)
-	list := func(items func(add func(item any) error) error) error {
+	writeList := func(items func(add func(item any) error) error) error {
 		separator := "\n"
 		return items(func(item any) error {
 			text, err := json.Marshal(item)
@@ -83,36 +83,36 @@ func finishCOCO(ctx context.Context, e *Export) error {
 			return err
 		})
 	}
-	each := func(do func(id int64, p *imageRecord) error) error {
+	forEachImage := func(visit func(id int64, record *imageRecord) error) error {
 		id := int64(0)
-		for p, err := range e.target.imageRecords(e.target.shards...) {
+		for record, err := range e.target.imageRecords(e.target.shards...) {
 			if err != nil {
 				return err
 			}
 			id++
-			if err := do(id, &p); err != nil {
+			if err := visit(id, &record); err != nil {
 				return err
 			}
 		}
 		return nil
 	}
-	if err := list(func(add func(any) error) error {
-		return each(func(id int64, p *imageRecord) error {
-			return add(cocoImage{id, p.File, p.Width, p.Height, p.Sample.String(), p.Weight, p.Example, p.MadeBy})
+	if err := writeList(func(add func(any) error) error {
+		return forEachImage(func(id int64, record *imageRecord) error {
+			return add(cocoImage{id, record.File, record.Width, record.Height, record.Sample.String(), record.Weight, record.Example, record.MadeBy})
 		})
 	}); err != nil {
 		return err
 	}
 	fmt.Fprint(out, "\n],\"annotations\":[")
-	if err := list(func(add func(any) error) error {
+	if err := writeList(func(add func(any) error) error {
 		n := int64(0)
-		return each(func(id int64, p *imageRecord) error {
-			for i := range p.Objects {
-				if !p.Objects[i].Seen() {
+		return forEachImage(func(id int64, record *imageRecord) error {
+			for i := range record.Objects {
+				if !record.Objects[i].Seen() {
 					continue
 				}
 				n++
-				if err := add(known.annotated(n, id, p, &p.Objects[i])); err != nil {
+				if err := add(index.toCOCO(n, id, record, &record.Objects[i])); err != nil {
 					return err
 				}
 			}
@@ -122,10 +122,10 @@ func finishCOCO(ctx context.Context, e *Export) error {
 		return err
 	}
 	fmt.Fprint(out, "\n],\"categories\":[")
-	if err := list(func(add func(any) error) error {
-		for i, class := range known.classes {
+	if err := writeList(func(add func(any) error) error {
+		for i, class := range index.classes {
 			category := cocoCategory{ID: i + 1, Name: class.Name}
-			if known.keypoints && len(class.Keypoints) > 0 {
+			if index.keypoints && len(class.Keypoints) > 0 {
 				category.Keypoints, category.Skeleton = class.Keypoints, new(skeleton(&class))
 			}
 			if err := add(category); err != nil {
@@ -144,19 +144,19 @@ func finishCOCO(ctx context.Context, e *Export) error {
 	return err
 }
 
-func (c *classIndex) annotated(id, image int64, p *imageRecord, o *annotation.Object) cocoAnnotation {
+func (c *classIndex) toCOCO(id, image int64, record *imageRecord, o *annotation.Object) cocoAnnotation {
 	a := cocoAnnotation{ID: id, Image: image, Category: c.number[o.Class] + 1, Box: o.Box, Area: cmp.Or(o.Area, o.Box.Width*o.Box.Height), Crowd: boolToInt(o.Crowd)}
 	if o.Segmentation != nil {
 		a.Mask = o.Segmentation
 	}
 	if o.Runs != nil {
-		mask := &cocoMask{Size: [2]int{p.Height, p.Width}}
+		mask := &cocoMask{Size: [2]int{record.Height, record.Width}}
 		at, area := 0, 0
 		for _, r := range o.Runs {
 			mask.Counts = append(mask.Counts, r.From-at, r.Length)
 			at, area = r.From+r.Length, area+r.Length
 		}
-		if rest := p.Width*p.Height - at; rest > 0 {
+		if rest := record.Width*record.Height - at; rest > 0 {
 			mask.Counts = append(mask.Counts, rest)
 		}
 		a.Mask, a.Area = mask, float64(area)

@@ -87,7 +87,7 @@ var mediaTypes = map[string]string{"tar": "application/x-tar", "parquet": "appli
 	"json": "application/json", "txt": "text/plain", "png": "image/png", "jpg": "image/jpeg", "jpeg": "image/jpeg", "webp": "image/webp"}
 
 func (e *Export) writeCroissant(d *Description) error {
-	c := croissant{Context: json.RawMessage(croissantContext), Type: "sc:Dataset", Name: d.Dataset, Description: d.sentence(),
+	c := croissant{Context: json.RawMessage(croissantContext), Type: "sc:Dataset", Name: d.Dataset, Description: d.summary(),
 		ConformsTo: "http://mlcommons.org/croissant/1.1", Version: versionOf(d.Dataset) + ".0.0", URL: "urn:hone:" + d.Manifest.String(),
 		Collection: collectionOf(d)}
 	media := mediaTypes[e.target.format.ext]
@@ -95,7 +95,7 @@ func (e *Export) writeCroissant(d *Description) error {
 	members := []string{metadataMember}
 	for _, s := range d.Shards {
 		shards = append(shards, croissantID{s.File})
-		url, err := filepath.Rel(e.target.about, e.target.absolute(s.File))
+		url, err := filepath.Rel(e.target.metadataDir, e.target.absolute(s.File))
 		if err != nil {
 			return err
 		}
@@ -105,7 +105,7 @@ func (e *Export) writeCroissant(d *Description) error {
 			members = insertSorted(members, m)
 		}
 	}
-	set := func(id, name, format string) {
+	addFileSet := func(id, name, format string) {
 		c.Distribution = append(c.Distribution, croissantFiles{Type: "cr:FileSet", ID: id, Name: id, ContainedIn: shards, Format: format, Includes: name})
 	}
 	switch {
@@ -113,7 +113,7 @@ func (e *Export) writeCroissant(d *Description) error {
 	case e.target.format.table:
 		// A file set is either inside archives or in a directory below croissant.json. Parquet files are not archives.
 		shards = nil
-		set("shards", linksDir+"/*."+e.target.format.ext, media)
+		addFileSet("shards", linksDir+"/*."+e.target.format.ext, media)
 		e.linkShards(d.Shards)
 		r := croissantRecordSet{Type: "cr:RecordSet", ID: "samples", Name: "samples"}
 		for _, column := range e.tableColumns() {
@@ -122,7 +122,7 @@ func (e *Export) writeCroissant(d *Description) error {
 		c.RecordSets = append(c.RecordSets, r)
 	case e.target.format.finish == nil:
 		for _, m := range members {
-			set("files/"+m, "*."+m, cmp.Or(mediaTypes[m[strings.LastIndexByte(m, '.')+1:]], "application/octet-stream"))
+			addFileSet("files/"+m, "*."+m, cmp.Or(mediaTypes[m[strings.LastIndexByte(m, '.')+1:]], "application/octet-stream"))
 			text := &feature{Type: "string"}
 			field := func(property string, f *feature) croissantField {
 				return fieldOf(m, property, f, croissantSource{croissantID{"files/" + m}, map[string]string{"fileProperty": property}})
@@ -136,7 +136,7 @@ func (e *Export) writeCroissant(d *Description) error {
 	if err != nil {
 		return err
 	}
-	return writeAtomic(e.target.aboutPath(croissantFile), append(text, '\n'))
+	return writeAtomic(e.target.metadataPath(croissantFile), append(text, '\n'))
 }
 
 // linksDir is a directory next to croissant.json with a link to each shard of a table.
@@ -148,7 +148,7 @@ func (e *Export) linkShards(shards []Shard) {
 	if e.o.Remote != nil {
 		return
 	}
-	dir := e.target.aboutPath(linksDir)
+	dir := e.target.metadataPath(linksDir)
 	err := errors.Join(os.RemoveAll(dir), os.Mkdir(dir, 0o777))
 	for _, s := range shards {
 		if err != nil {
@@ -180,15 +180,15 @@ func collectionOf(d *Description) string {
 		versions += fmt.Sprintf("; %d samples by %s", m.Samples, m.Generator)
 	}
 	if len(d.Lineage.Sources) == 0 {
-		return d.Lineage.collected() + versions
+		return d.Lineage.collectionMethod() + versions
 	}
 	all := lists.Map(d.Lineage.Sources, func(source Source) string {
-		return fmt.Sprintf("%d samples of %s (%s)", source.Samples, source.Dataset, source.Lineage.collected())
+		return fmt.Sprintf("%d samples of %s (%s)", source.Samples, source.Dataset, source.Lineage.collectionMethod())
 	})
 	return "mixed: " + strings.Join(all, "; ") + versions
 }
 
-func (l *Lineage) collected() string {
+func (l *Lineage) collectionMethod() string {
 	if l.Campaign == "" {
 		return "imported, " + l.Origin
 	}

@@ -85,7 +85,7 @@ type Head struct {
 	Erased int64 `json:"erased,omitempty"`
 }
 
-func (h *Head) ordered() string {
+func (h *Head) describeOrder() string {
 	order := "in generation order"
 	if h.Order == OrderShuffled {
 		order = fmt.Sprintf("shuffled by %d", h.OrderSeed)
@@ -113,7 +113,7 @@ type Shard struct {
 	Set ShardSet `json:"set,omitzero"`
 	// Members lists the members that the shard's samples may have.
 	Members []string `json:"members"`
-	// Text lists those that a table stores as text or JSON. The others are binary.
+	// Text lists the members that a table stores as text or JSON. The others are binary.
 	Text []string `json:"text,omitempty"`
 	// Features maps members to their types, for formats whose readers would otherwise infer them.
 	Features map[string]*feature `json:"features,omitempty"`

@@ -39,12 +39,12 @@ type Options struct {
 	ShardBy string
 }
 
-// about returns the location of the export's metadata files.
-func (e *Export) about() string {
+// metadataLocation returns the location of the export's metadata files.
+func (e *Export) metadataLocation() string {
 	if e.o.Remote != nil {
 		return e.o.Dir + aboutSuffix
 	}
-	return e.target.about
+	return e.target.metadataDir
 }
 
 // Validate returns a *loop.Error for invalid options. The message names the command-line flags.
@@ -52,12 +52,12 @@ func (o *Options) Validate() error {
 	if _, ok := formats[o.Format]; !ok {
 		return &loop.Error{Problem: fmt.Sprintf("--format is webdataset, parquet, jsonl, coco or yolo, not %q", o.Format)}
 	}
-	scheme, place, elsewhere := strings.Cut(o.Dir, "://")
-	_, prefix, _ := strings.Cut(strings.Trim(place, "/"), "/")
-	if elsewhere && (scheme != "s3" || prefix == "") {
+	scheme, location, isURL := strings.Cut(o.Dir, "://")
+	_, prefix, _ := strings.Cut(strings.Trim(location, "/"), "/")
+	if isURL && (scheme != "s3" || prefix == "") {
 		return &loop.Error{Problem: fmt.Sprintf("--to is a directory, or s3://BUCKET/PREFIX, not %q", o.Dir)}
 	}
-	if elsewhere && formats[o.Format].finish != nil {
+	if isURL && formats[o.Format].finish != nil {
 		return &loop.Error{Problem: fmt.Sprintf("--format %s is written into a directory, not into a bucket: it has a file for each sample", o.Format)}
 	}
 	if o.ShardBy != "" && formats[o.Format].finish != nil {
@@ -80,7 +80,7 @@ type Progress struct {
 	Note func(format string, args ...any)
 }
 
-func (p Progress) at(samples int64) {
+func (p Progress) report(samples int64) {
 	if p.At != nil {
 		p.At(samples)
 	}
@@ -102,19 +102,19 @@ type Export struct {
 	progress Progress
 	// erased is the set of manifest rows that have no bytes, and are left out (C35).
 	erased map[int64]bool
-	// absent is the set of factors that some samples lack.
-	absent map[string]bool
-	// notText lists, sorted, the members that a table stores as binary although their names declare text.
-	notText []string
-	// assets are those in the samples.
+	// absentFactors is the set of factors that some samples lack.
+	absentFactors map[string]bool
+	// binaryMembers lists, sorted, the members that a table stores as binary although their names declare text.
+	binaryMembers []string
+	// assets lists the assets that the samples were generated from.
 	assets []api.UsedAsset
 	// notedSurrogate is set once the user has been told of a lone surrogate.
 	notedSurrogate bool
 }
 
-// Open creates and locks the directory and reads the state of any earlier attempt. It asks the server only about
-// ShardBy and the licences of assets. If the directory contains anything else, or another export has locked it, Open returns loop.ErrConflict and leaves it
-// unchanged.
+// Open creates and locks the directory and reads the state of any earlier attempt. It queries the server only for
+// ShardBy and the licences of assets. If the directory contains anything else, or another export has locked it, Open
+// returns loop.ErrConflict and leaves it unchanged.
 func Open(ctx context.Context, client *api.Client, d api.Dataset, o Options) (*Export, error) {
 	if err := o.Validate(); err != nil {
 		return nil, err
@@ -176,21 +176,21 @@ func (e *Export) run(ctx context.Context) (*Description, error) {
 	if n := len(e.target.shards); n > 0 {
 		e.progress.note("Verifying the existing export (shards: %d).", n)
 	}
-	bad, err := e.target.damaged(ctx)
+	damaged, err := e.target.findDamaged(ctx)
 	if err != nil {
 		return nil, err
 	}
-	if e.target.old != nil {
-		if len(bad) > 0 {
-			return nil, loop.Conflict("--to", "%s in %s is damaged or gone, and was written by an older hone with a different shard layout; export into another directory", e.target.shards[bad[0]].File, e.o.Dir)
+	if e.target.legacy != nil {
+		if len(damaged) > 0 {
+			return nil, loop.Conflict("--to", "%s in %s is damaged or gone, and was written by an older hone with a different shard layout; export into another directory", e.target.shards[damaged[0]].File, e.o.Dir)
 		}
-		return e.target.old, nil
+		return e.target.legacy, nil
 	}
 	if err := e.fetchManifest(ctx); err != nil {
 		return nil, err
 	}
-	if !e.target.done || len(bad) > 0 {
-		if err := e.fetchShards(ctx, bad); err != nil {
+	if !e.target.done || len(damaged) > 0 {
+		if err := e.fetchShards(ctx, damaged); err != nil {
 			return nil, err
 		}
 	}
@@ -220,7 +220,7 @@ func (e *Export) run(ctx context.Context) (*Description, error) {
 
 // fetchManifest copies the manifest unchanged into the metadata directory and verifies it against the version's digest.
 func (e *Export) fetchManifest(ctx context.Context) error {
-	if digest, err := hashFile(e.target.aboutPath(manifestFile)); err == nil && digest == e.dataset.Manifest {
+	if digest, err := hashFile(e.target.metadataPath(manifestFile)); err == nil && digest == e.dataset.Manifest {
 		return nil
 	}
 	body, err := e.client.OpenManifest(ctx, e.dataset.Name, e.dataset.Version)
@@ -228,7 +228,7 @@ func (e *Export) fetchManifest(ctx context.Context) error {
 		return err
 	}
 	defer body.Close()
-	f, err := create(e.target.about, manifestFile)
+	f, err := createPartial(e.target.metadataDir, manifestFile)
 	if err != nil {
 		return err
 	}
@@ -245,7 +245,7 @@ func (e *Export) fetchManifest(ctx context.Context) error {
 
 // fetchShards rewrites the damaged shards, then writes the missing ones, and finally rewrites any table shards that
 // lack a column because its member first appeared in a later shard, or that store it as another type.
-func (e *Export) fetchShards(ctx context.Context, bad []int) error {
+func (e *Export) fetchShards(ctx context.Context, damaged []int) error {
 	if err := e.target.reopen(ctx); err != nil {
 		return err
 	}
@@ -259,23 +259,23 @@ func (e *Export) fetchShards(ctx context.Context, bad []int) error {
 		if s.Space != "" && s.Space != e.header.Space {
 			return loop.Conflict("--to", "%s has shards that use space %s, but the samples now use %s: export into another directory", e.o.Dir, s.Space, e.header.Space)
 		}
-		// All shards have the same columns, also if an earlier release began the export.
+		// All shards have the same columns, even if an earlier release began the export.
 		e.header.Provenance = e.header.Provenance && s.Provenance
 		for _, m := range s.Members {
 			w.members = insertSorted(w.members, m)
-			if namesText(m) && !slices.Contains(s.Text, m) { // also if an earlier release began the export
-				e.notText = insertSorted(e.notText, m)
+			if hasTextExtension(m) && !slices.Contains(s.Text, m) { // even if an earlier release began the export
+				e.binaryMembers = insertSorted(e.binaryMembers, m)
 			}
 		}
 	}
-	again := func(i int) error {
+	rewrite := func(i int) error {
 		w.number, w.rewriting = i, true
 		w.first = lists.SumOf(e.target.shards[:i], func(s Shard) int64 { return s.Samples })
 		return e.fetch(ctx, rows, w, w.first+e.target.shards[i].Samples)
 	}
-	for _, i := range bad {
+	for _, i := range damaged {
 		e.progress.note("%s is damaged or gone; rewriting it.", e.target.shards[i].File)
-		if err := again(i); err != nil {
+		if err := rewrite(i); err != nil {
 			return err
 		}
 	}
@@ -286,7 +286,7 @@ func (e *Export) fetchShards(ctx context.Context, bad []int) error {
 	}
 	for i, s := range e.target.shards {
 		if e.target.format.table && !(slices.Equal(s.Members, w.members) && slices.Equal(s.Text, e.textMembers(w.members))) {
-			if err := again(i); err != nil {
+			if err := rewrite(i); err != nil {
 				return err
 			}
 		}
@@ -296,12 +296,12 @@ func (e *Export) fetchShards(ctx context.Context, bad []int) error {
 
 // fetch writes the samples before position until into shards. Each sample's bytes must match its digest in the
 // manifest.
-func (e *Export) fetch(ctx context.Context, rows *listing, to *sharder, until int64) error {
-	defer to.discard()
+func (e *Export) fetch(ctx context.Context, rows *listing, w *sharder, until int64) error {
+	defer w.discard()
 	for {
-		err := e.fetchFrom(ctx, rows, to, until)
+		err := e.fetchFrom(ctx, rows, w, until)
 		if err == nil {
-			err = to.end(ctx)
+			err = w.end(ctx)
 		}
 		if !errors.Is(err, errLateMember) { // otherwise retry: all of the shard's columns are now known
 			return err
@@ -309,10 +309,10 @@ func (e *Export) fetch(ctx context.Context, rows *listing, to *sharder, until in
 	}
 }
 
-func (e *Export) fetchFrom(ctx context.Context, rows *listing, to *sharder, until int64) error {
-	for place := to.first; place < until; {
-		batch := make([]api.Row, min(api.MaxWanted, until-place))
-		numbers, digests := rows.order[place:][:len(batch)], make([]loop.Digest, len(batch))
+func (e *Export) fetchFrom(ctx context.Context, rows *listing, w *sharder, until int64) error {
+	for position := w.first; position < until; {
+		batch := make([]api.Row, min(api.MaxWanted, until-position))
+		numbers, digests := rows.order[position:][:len(batch)], make([]loop.Digest, len(batch))
 		for i := range batch {
 			var err error
 			if batch[i], err = rows.row(numbers[i]); err != nil {
@@ -323,15 +323,15 @@ func (e *Export) fetchFrom(ctx context.Context, rows *listing, to *sharder, unti
 		i := 0
 		for s, err := range e.client.DatasetRows(ctx, e.target.head.Dataset, numbers, digests) {
 			if err == nil {
-				err = to.put(ctx, &batch[i], &s)
+				err = w.put(ctx, &batch[i], &s)
 			}
 			if err != nil {
 				return err
 			}
 			i++
-			e.progress.at(place + int64(i))
+			e.progress.report(position + int64(i))
 		}
-		place += int64(len(batch))
+		position += int64(len(batch))
 	}
 	return nil
 }
@@ -391,7 +391,7 @@ func (e *Export) describe(ctx context.Context) (*Description, error) {
 	if shards == nil {
 		shards = []Shard{}
 	}
-	return &Description{Head: e.target.head, Dir: e.o.Dir, About: e.about(), Samples: samples, Bytes: bytes, Split: d.Split, Audit: d.Audit, Advisory: d.Advisory,
+	return &Description{Head: e.target.head, Dir: e.o.Dir, About: e.metadataLocation(), Samples: samples, Bytes: bytes, Split: d.Split, Audit: d.Audit, Advisory: d.Advisory,
 		Space: e.header.Space, Factors: e.header.Factors, Labels: e.header.Labels, Levels: e.header.Levels, Shards: shards,
 		Lineage: lineage}, nil
 }

@@ -15,7 +15,9 @@ import (
 	"hone/loop"
 )
 
-// feature is a column type in Hugging Face `datasets`.
+// feature is a column type in Hugging Face `datasets`. An export infers the features from its samples and declares them
+// on the dataset card, because the types that `datasets` would infer itself can change values. The boolean fields
+// record which kinds of values are at risk.
 type feature struct {
 	// Type is null, bool, int64 or another numeric type, string, binary, image, audio, list, struct, class (one of
 	// Names), or one of the constants below.
@@ -56,8 +58,8 @@ var memberTypes = map[string][]string{
 // timestamp matches a JSON string, with its quotes, that is an ISO 8601 date with an optional time.
 var timestamp = regexp.MustCompile(`"\d{4}-\d\d-\d\d([T ]\d\d[-+:.\dZ]*)?"`)
 
-// fineNumber matches a JSON number that may have more than 10 decimal places.
-var fineNumber = regexp.MustCompile(`(^|[:,\[])\s*-?\d+(\.\d{11}|(\.\d+)?[eE]-\d\d|\.\d+[eE]-)`)
+// preciseNumber matches a JSON number that may have more than 10 decimal places.
+var preciseNumber = regexp.MustCompile(`(^|[:,\[])\s*-?\d+(\.\d{11}|(\.\d+)?[eE]-\d\d|\.\d+[eE]-)`)
 
 // featureOf infers the type of a tar member from its extension and content. It returns nil if the type is unknown.
 func featureOf(member string, content []byte) *feature {
@@ -73,7 +75,7 @@ func featureOf(member string, content []byte) *feature {
 		return nil // `datasets` may have a special decoder for this extension
 	}
 	f := valueFeature(value)
-	f.Fine = fineNumber.Match(content)
+	f.Fine = preciseNumber.Match(content)
 	return f
 }
 
@@ -82,8 +84,8 @@ func valueFeature(value any) *feature {
 	case bool:
 		return &feature{Type: "bool"}
 	case string:
-		_, notNumber := strconv.ParseFloat(strings.TrimSpace(value), 64) // the decoder also accepts 007 and NaN
-		return &feature{Type: "string", Dates: len(value) < 64 && timestamp.MatchString(`"`+value+`"`), Encoded: notNumber == nil || json.Valid([]byte(value))}
+		_, parseErr := strconv.ParseFloat(strings.TrimSpace(value), 64) // the decoder also accepts 007 and NaN
+		return &feature{Type: "string", Dates: len(value) < 64 && timestamp.MatchString(`"`+value+`"`), Encoded: parseErr == nil || json.Valid([]byte(value))}
 	case json.Number:
 		if _, err := value.Int64(); err == nil {
 			return &feature{Type: "int64"}
@@ -112,7 +114,7 @@ func valueFeature(value any) *feature {
 
 // merge returns a type that holds the values of both f and g. The order of merging does not matter.
 func (f *feature) merge(g *feature) *feature {
-	both := &feature{Type: f.Type, Dates: f.Dates || g.Dates, Encoded: f.Encoded || g.Encoded, Whole: f.Whole || g.Whole, Nulls: f.Nulls || g.Nulls, Fine: f.Fine || g.Fine}
+	merged := &feature{Type: f.Type, Dates: f.Dates || g.Dates, Encoded: f.Encoded || g.Encoded, Whole: f.Whole || g.Whole, Nulls: f.Nulls || g.Nulls, Fine: f.Fine || g.Fine}
 	either := func(kind string) bool { return f.Type == kind || g.Type == kind }
 	switch {
 	case f.Type == "null":
@@ -120,51 +122,52 @@ func (f *feature) merge(g *feature) *feature {
 	case g.Type == "null":
 		return f
 	case either(mixed):
-		both.Type = mixed
+		merged.Type = mixed
 	case either("int64") && either("float64"):
-		both.Type, both.Whole = "float64", true
+		merged.Type, merged.Whole = "float64", true
 	case f.Type != g.Type && (either("string") || either(stringOrJSON)):
-		both.Type = stringOrJSON
+		merged.Type = stringOrJSON
 	case f.Type != g.Type || !maps.EqualFunc(f.Fields, g.Fields, func(_, _ *feature) bool { return true }):
-		both.Type = anyJSON // a struct would give each object the other's keys
+		merged.Type = anyJSON // a struct would give each object the other's keys
 	case f.Type == "list":
-		both.Item = f.Item.merge(g.Item)
+		merged.Item = f.Item.merge(g.Item)
 	case f.Type == "struct":
-		both.Fields = make(map[string]*feature, len(f.Fields))
+		merged.Fields = make(map[string]*feature, len(f.Fields))
 		for name, field := range f.Fields {
-			both.Fields[name] = field.merge(g.Fields[name])
+			merged.Fields[name] = field.merge(g.Fields[name])
 		}
 	}
-	return both
+	return merged
 }
 
-// observe merges a value's type, which is nil if unknown, into that of its column.
-func observe(columns map[string]*feature, name string, f *feature) {
+// mergeColumnType merges a value's type, which is nil if unknown, into the type of its column.
+func mergeColumnType(columns map[string]*feature, name string, f *feature) {
 	if f == nil {
 		f = &feature{Type: mixed}
 	}
-	if there, ok := columns[name]; ok {
-		f = there.merge(f)
+	if existing, ok := columns[name]; ok {
+		f = existing.merge(f)
 	}
 	columns[name] = f
 }
 
-// declared returns the type with which `datasets` loads f's values unchanged. It returns nil if only the type Json for
-// the enclosing list or object does that: Json for a string itself would turn "17" into 17. lines is set for JSON Lines,
-// whose reader changes dates. call is set within a tool's call or schema, where 3 must not become 3.0.
-func (f *feature) declared(lines, call bool) *feature {
+// losslessType returns the type with which `datasets` loads f's values unchanged. It returns nil if the enclosing list
+// or object must be declared as Json instead: declaring a string itself as Json would turn "17" into 17. isJSONL is set
+// for JSON Lines, whose reader changes dates. inToolCall is set within a tool's call or schema, where 3 must not become
+// 3.0.
+func (f *feature) losslessType(isJSONL, inToolCall bool) *feature {
 	out := *f
 	switch {
-	case f.Type == stringOrJSON, f.Type == "string" && f.Dates && lines, f.Whole && call:
+	case f.Type == stringOrJSON, f.Type == "string" && f.Dates && isJSONL, f.Whole && inToolCall:
 		return nil
 	case f.Type == "list":
-		if out.Item = f.Item.declared(lines, call); out.Item == nil || f.Nulls && lines {
+		if out.Item = f.Item.losslessType(isJSONL, inToolCall); out.Item == nil || f.Nulls && isJSONL {
 			return &feature{Type: anyJSON}
 		}
 	case f.Type == "struct":
 		out.Fields = make(map[string]*feature, len(f.Fields))
 		for name, field := range f.Fields {
-			if out.Fields[name] = field.declared(lines, call || name == "function" || name == "arguments"); out.Fields[name] == nil {
+			if out.Fields[name] = field.losslessType(isJSONL, inToolCall || name == "function" || name == "arguments"); out.Fields[name] == nil {
 				return &feature{Type: anyJSON}
 			}
 		}
@@ -183,20 +186,20 @@ type column struct {
 	*feature
 }
 
-// classes returns the type of a factor or label: a class whose names are its levels in the space's order, or string if
-// the server is too old to send the levels.
-func classes(h *api.RowsHeader, name string, more ...string) *feature {
+// classFeature returns the type of a factor or label: a class whose names are its levels in the space's order, or
+// string if the server is too old to send the levels.
+func classFeature(h *api.RowsHeader, name string, extraNames ...string) *feature {
 	if len(h.Levels[name]) == 0 {
 		return &feature{Type: "string"}
 	}
-	return &feature{Type: "class", Names: slices.Concat(h.Levels[name], more)}
+	return &feature{Type: "class", Names: slices.Concat(h.Levels[name], extraNames)}
 }
 
 // metadataFeature returns the type of hone.json.
 func metadataFeature(h *api.RowsHeader) *feature {
-	text, whole, fraction := &feature{Type: "string"}, &feature{Type: "int64"}, &feature{Type: "float64"}
-	fields := map[string]*feature{"round": whole, "component": whole, "index": whole, "attempt": whole, "digest": text, "importance_weight": fraction,
-		"split": text, "key": text, "seed": whole}
+	text, integer, float := &feature{Type: "string"}, &feature{Type: "int64"}, &feature{Type: "float64"}
+	fields := map[string]*feature{"round": integer, "component": integer, "index": integer, "attempt": integer, "digest": text, "importance_weight": float,
+		"split": text, "key": text, "seed": integer}
 	if h.Campaign == "" {
 		fields["example"] = text
 	}
@@ -211,47 +214,47 @@ func metadataFeature(h *api.RowsHeader) *feature {
 	}
 	for _, f := range h.Factors {
 		if f.Kind == loop.Numeric {
-			add("scenario", f.Name, fraction)
-			add("levels", f.Name, classes(h, f.Name))
+			add("scenario", f.Name, float)
+			add("levels", f.Name, classFeature(h, f.Name))
 		} else {
-			add("scenario", f.Name, classes(h, f.Name))
+			add("scenario", f.Name, classFeature(h, f.Name))
 		}
 	}
 	for _, label := range h.Labels {
-		add("labels", label, classes(h, label))
+		add("labels", label, classFeature(h, label))
 	}
 	return &feature{Type: "struct", Fields: fields}
 }
 
 // writeFeatures writes columns as dataset card YAML. Names are quoted because some, such as no, are YAML keywords.
-func writeFeatures(to *strings.Builder, columns []column, indent string) {
+func writeFeatures(out *strings.Builder, columns []column, indent string) {
 	for _, c := range columns {
-		fmt.Fprintf(to, "%s- name: %s\n", indent, quoted(c.name))
-		c.write(to, indent+"  ", "dtype")
+		fmt.Fprintf(out, "%s- name: %s\n", indent, quoted(c.name))
+		c.write(out, indent+"  ", "dtype")
 	}
 }
 
-func (f *feature) write(to *strings.Builder, indent, key string) {
+func (f *feature) write(out *strings.Builder, indent, key string) {
 	switch f.Type {
 	case "class":
-		fmt.Fprintf(to, "%s%s:\n%s  class_label:\n%s    names:\n", indent, key, indent, indent)
+		fmt.Fprintf(out, "%s%s:\n%s  class_label:\n%s    names:\n", indent, key, indent, indent)
 		for i, name := range f.Names {
-			fmt.Fprintf(to, "%s      '%d': %s\n", indent, i, quoted(name))
+			fmt.Fprintf(out, "%s      '%d': %s\n", indent, i, quoted(name))
 		}
 	case "struct":
 		if key == "dtype" {
 			key = "struct"
 		}
-		fmt.Fprintf(to, "%s%s:\n", indent, key)
-		writeFeatures(to, lists.Map(slices.Sorted(maps.Keys(f.Fields)), func(name string) column { return column{name, f.Fields[name]} }), indent)
+		fmt.Fprintf(out, "%s%s:\n", indent, key)
+		writeFeatures(out, lists.Map(slices.Sorted(maps.Keys(f.Fields)), func(name string) column { return column{name, f.Fields[name]} }), indent)
 	case "list":
 		if key == "list" { // a list of lists
-			fmt.Fprintf(to, "%s%s:\n", indent, key)
+			fmt.Fprintf(out, "%s%s:\n", indent, key)
 			indent += "  "
 		}
-		f.Item.write(to, indent, "list")
+		f.Item.write(out, indent, "list")
 	default:
-		fmt.Fprintf(to, "%s%s: %s\n", indent, key, quoted(f.Type))
+		fmt.Fprintf(out, "%s%s: %s\n", indent, key, quoted(f.Type))
 	}
 }
 

@@ -57,8 +57,8 @@ type imageWriter struct {
 	bytes int64
 }
 
-func beginImages(to io.Writer, e *Export) shardWriter {
-	return &imageWriter{lines: json.NewEncoder(to), e: e}
+func beginImages(out io.Writer, e *Export) shardWriter {
+	return &imageWriter{lines: json.NewEncoder(out), e: e}
 }
 
 func (p *imageWriter) write(group []entry, _ []string) error {
@@ -70,7 +70,7 @@ func (p *imageWriter) write(group []entry, _ []string) error {
 		if imported {
 			reader = annotation.ReadImported
 		}
-		read, err := reader(x.sample.Members)
+		annotated, err := reader(x.sample.Members)
 		if err != nil && imported {
 			return fmt.Errorf("example %s: %w", humanize.Printable(x.row.Example), err)
 		}
@@ -78,19 +78,19 @@ func (p *imageWriter) write(group []entry, _ []string) error {
 			return fmt.Errorf("%s: %w; hone sample withdraw %s withdraws it, and hone dataset publish creates a version without it; the labels gate rejects such samples",
 				x.row.Key, err, x.row.Digest)
 		}
-		labelled := read != nil && slices.ContainsFunc(read.Declares, annotation.Kind.Locates)
-		if read == nil || !labelled && !imported { // YOLO has no label file for an image without objects
-			return fmt.Errorf("%s: %w", x.row.Key, p.e.unlabelled())
+		labelled := annotated != nil && slices.ContainsFunc(annotated.Declares, annotation.Kind.Locates)
+		if annotated == nil || !labelled && !imported { // YOLO has no label file for an image without objects
+			return fmt.Errorf("%s: %w", x.row.Key, p.e.unlabelledError())
 		}
-		_, ending, _ := strings.Cut(read.Name, ".")
-		line := imageRecord{File: x.row.Key + "." + ending, SHA256: sha256.Sum256(read.Content), Width: read.Width, Height: read.Height,
-			Sample: x.row.Digest, Weight: jsonFloat(x.row.Weight), Objects: read.Objects,
-			MadeBy: x.row.MadeBy, Example: x.row.Example, Unlabelled: !labelled, Rotated: read.Orientation != 1, Outside: read.Outside}
+		_, ext, _ := strings.Cut(annotated.Name, ".")
+		line := imageRecord{File: x.row.Key + "." + ext, SHA256: sha256.Sum256(annotated.Content), Width: annotated.Width, Height: annotated.Height,
+			Sample: x.row.Digest, Weight: jsonFloat(x.row.Weight), Objects: annotated.Objects,
+			MadeBy: x.row.MadeBy, Example: x.row.Example, Unlabelled: !labelled, Rotated: annotated.Orientation != 1, Outside: annotated.Outside}
 		// Images are not synced individually: a rerun detects a file lost in a power failure by its digest.
-		if err := writeAtomic(filepath.Join(p.e.target.dir, imagesDir, line.File), read.Content); err != nil {
+		if err := writeAtomic(filepath.Join(p.e.target.dir, imagesDir, line.File), annotated.Content); err != nil {
 			return err
 		}
-		p.bytes += int64(len(read.Content))
+		p.bytes += int64(len(annotated.Content))
 		if err := p.lines.Encode(&line); err != nil {
 			return err
 		}
@@ -98,7 +98,7 @@ func (p *imageWriter) write(group []entry, _ []string) error {
 	return nil
 }
 
-func (e *Export) unlabelled() error {
+func (e *Export) unlabelledError() error {
 	return &loop.Error{Problem: fmt.Sprintf("a sample for --format %s has an image and boxes.json, keypoints.json or mask.png, or was imported with COCO or YOLO labels", e.o.Format),
 		Remedy: "docs/generators.md describes these files; webdataset and parquet accept any files"}
 }

@@ -22,17 +22,17 @@ var trainerKeys = []string{messagesKey, "prompt", "completion", "chosen", "rejec
 
 // jsonLines writes a shard with one JSON object per sample, as Hugging Face's `datasets` and TRL read it.
 type jsonLines struct {
-	to       *json.Encoder
+	out      *json.Encoder
 	e        *Export
 	metadata func(*api.Row) []byte
 	// features holds the types inferred so far, by key.
 	features map[string]*feature
 }
 
-func beginJSONLines(to io.Writer, e *Export) shardWriter {
-	encoder := json.NewEncoder(to)
+func beginJSONLines(out io.Writer, e *Export) shardWriter {
+	encoder := json.NewEncoder(out)
 	encoder.SetEscapeHTML(false)
-	return &jsonLines{to: encoder, e: e, metadata: metadataEncoder(&e.header), features: make(map[string]*feature)}
+	return &jsonLines{out: encoder, e: e, metadata: metadataEncoder(&e.header), features: make(map[string]*feature)}
 }
 
 func (w *jsonLines) write(group []entry, _ []string) error {
@@ -46,13 +46,13 @@ func (w *jsonLines) write(group []entry, _ []string) error {
 				values[key] = repaired
 				w.e.noteSurrogate(x.row.Key, key, "It is written as U+FFFD, because JSON readers reject it")
 			}
-			observe(w.features, key, featureOf("json", value))
+			mergeColumnType(w.features, key, featureOf("json", value))
 		}
 		values[metadataKey] = w.metadata(x.row)
 		if timestamp.Match(values[metadataKey]) { // a level or an example's name is a date
 			w.features[metadataKey] = &feature{Type: anyJSON}
 		}
-		if err := w.to.Encode(values); err != nil {
+		if err := w.out.Encode(values); err != nil {
 			return err
 		}
 	}
@@ -65,7 +65,7 @@ func (w *jsonLines) end() (Shard, error) { return Shard{Features: w.features}, n
 // whole name if that is taken. A conversation goes under "messages", unless its name has another meaning to trainers.
 func lineOf(members []loop.Member) (map[string]json.RawMessage, error) {
 	values := map[string]json.RawMessage{metadataKey: nil}
-	// Members with a trainer's name go first, so that they get it.
+	// Members named after one of trainerKeys go first, so that no other member takes their key.
 	members = slices.Clone(members)
 	slices.SortStableFunc(members, func(a, b loop.Member) int {
 		return slices.Index(trainerKeys, lineKey(b.Ext)) - slices.Index(trainerKeys, lineKey(a.Ext))
@@ -75,30 +75,30 @@ func lineOf(members []loop.Member) (map[string]json.RawMessage, error) {
 		if err != nil {
 			return nil, err
 		}
-		key, own := lineKey(m.Ext), map[string]json.RawMessage{}
+		key, entries := lineKey(m.Ext), map[string]json.RawMessage{}
 		if extensionOf(m.Ext) == "json" && chat.Parse(value) != nil {
-			if json.Unmarshal(value, &own) != nil && !slices.Contains(trainerKeys, key) {
-				own = map[string]json.RawMessage{messagesKey: value}
+			if json.Unmarshal(value, &entries) != nil && !slices.Contains(trainerKeys, key) {
+				entries = map[string]json.RawMessage{messagesKey: value}
 			}
 		}
-		if len(own) == 0 || anyKeyIn(own, values) {
-			own = map[string]json.RawMessage{key: value}
+		if len(entries) == 0 || anyKeyIn(entries, values) {
+			entries = map[string]json.RawMessage{key: value}
 		}
-		if anyKeyIn(own, values) {
-			own = map[string]json.RawMessage{strings.ReplaceAll(m.Ext, ".", "_"): value}
+		if anyKeyIn(entries, values) {
+			entries = map[string]json.RawMessage{strings.ReplaceAll(m.Ext, ".", "_"): value}
 		}
-		if anyKeyIn(own, values) {
+		if anyKeyIn(entries, values) {
 			return nil, fmt.Errorf("no unused key for member %s: %w", m.Ext, errNameClash)
 		}
-		maps.Copy(values, own)
+		maps.Copy(values, entries)
 	}
 	delete(values, metadataKey)
 	return values, nil
 }
 
-func anyKeyIn(some, others map[string]json.RawMessage) bool {
-	for key := range some {
-		if _, taken := others[key]; taken {
+func anyKeyIn(a, b map[string]json.RawMessage) bool {
+	for key := range a {
+		if _, taken := b[key]; taken {
 			return true
 		}
 	}
@@ -118,9 +118,9 @@ func valueOf(m loop.Member) (json.RawMessage, error) {
 	switch {
 	case extensionOf(m.Ext) == "json" && bytes.HasPrefix(m.Bytes, []byte("\ufeff")): // a byte order mark
 		return valueOf(loop.Member{Ext: m.Ext, Bytes: m.Bytes[3:]})
-	case !holdsText(m) && extensionOf(m.Ext) == "json":
+	case !isValidText(m) && extensionOf(m.Ext) == "json":
 		return nil, &loop.Error{Problem: m.Ext + " is not valid JSON", Remedy: "--format parquet or webdataset keeps its bytes"}
-	case !holdsText(m) || !namesText(m.Ext) && bytes.IndexByte(m.Bytes, 0) >= 0:
+	case !isValidText(m) || !hasTextExtension(m.Ext) && bytes.IndexByte(m.Bytes, 0) >= 0:
 		return nil, &loop.Error{Problem: m.Ext + " is not UTF-8 text, and --format jsonl holds only text", Remedy: "use --format parquet or webdataset"}
 	case extensionOf(m.Ext) == "json":
 		return m.Bytes, nil

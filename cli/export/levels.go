@@ -15,7 +15,7 @@ import (
 	"hone/loop"
 )
 
-// ShardSet is the shards of one level of the factor that an export is sharded by.
+// ShardSet identifies the shards that hold one level of the factor that an export is sharded by.
 type ShardSet struct {
 	// Name is the part of the shards' file names that identifies the set: DATASET-NAME-000000.EXT.
 	Name string `json:"name"`
@@ -99,9 +99,10 @@ func factorNames(h *api.RowsHeader) []string {
 
 // grouping reorders a listing by set.
 type grouping struct {
-	// number numbers the sets: first the space's levels, in order, then others as they occur. of holds each row's set.
-	number map[ShardSet]int32
-	of     []int32
+	// number numbers the sets: first the space's levels, in order, then others as they occur. rowSets holds each row's
+	// set.
+	number  map[ShardSet]int32
+	rowSets []int32
 }
 
 func newGrouping(levels []string) *grouping {
@@ -119,14 +120,14 @@ func (g *grouping) numberOf(set ShardSet) int32 {
 	return g.number[set]
 }
 
-// note adds the next row of the manifest.
-func (g *grouping) note(set ShardSet) { g.of = append(g.of, g.numberOf(set)) }
+// add adds the next row of the manifest.
+func (g *grouping) add(set ShardSet) { g.rowSets = append(g.rowSets, g.numberOf(set)) }
 
 // sort groups the export positions by set, and keeps the order within each.
 func (g *grouping) sort(order []int64) []int64 {
 	rows := make([][]int64, len(g.number))
 	for _, row := range order {
-		rows[g.of[row]] = append(rows[g.of[row]], row)
+		rows[g.rowSets[row]] = append(rows[g.rowSets[row]], row)
 	}
 	return slices.Concat(rows...)
 }
@@ -136,14 +137,14 @@ func writeSets(card *strings.Builder, d *Description, ext string) {
 	if d.ShardBy == "" {
 		return
 	}
-	fmt.Fprintf(card, "\nEach shard holds one level of %s, so interleave or shuffle the shards for training.\n\n| %[1]s | files | shards | samples |\n| --- | --- | --- | --- |\n", cell(d.ShardBy))
+	fmt.Fprintf(card, "\nEach shard holds one level of %s, so interleave or shuffle the shards for training.\n\n| %[1]s | files | shards | samples |\n| --- | --- | --- | --- |\n", escapeMarkdown(d.ShardBy))
 	name, _, _ := strings.Cut(d.Dataset, "@")
 	for shards := d.Shards; len(shards) > 0; {
 		set, n, samples := shards[0].Set, 0, int64(0)
 		for ; n < len(shards) && shards[n].Set == set; n++ {
 			samples += shards[n].Samples
 		}
-		level := cmp.Or(cell(set.Level), map[string]string{absentSet: "(does not apply)", unknownSet: "(unknown)"}[set.Name])
+		level := cmp.Or(escapeMarkdown(set.Level), map[string]string{absentSet: "(does not apply)", unknownSet: "(unknown)"}[set.Name])
 		fmt.Fprintf(card, "| %s | `%s-%s-*.%s` | %d | %s |\n", level, name, set.Name, ext, n, humanize.Thousands(samples))
 		shards = shards[n:]
 	}

@@ -18,7 +18,7 @@ import (
 // listing gives access to a version's rows in export order. The rows are spooled to a file, because ten million of them
 // take 4 GB.
 type listing struct {
-	file *partial
+	file *partialFile
 	// offsets[n] is the file offset of row n; the last entry is the end of the file.
 	offsets []int64
 	// order maps export positions to row numbers.
@@ -32,16 +32,16 @@ func (e *Export) list(ctx context.Context) (_ *listing, err error) {
 	if err != nil {
 		return nil, err
 	}
-	e.header, e.absent = header, make(map[string]bool)
-	manifest, err := os.Open(e.target.aboutPath(manifestFile))
+	e.header, e.absentFactors = header, make(map[string]bool)
+	manifest, err := os.Open(e.target.metadataPath(manifestFile))
 	if err != nil {
 		return nil, err
 	}
 	defer manifest.Close()
-	listed, stop := iter.Pull2(api.DecodeManifest(manifest))
+	nextListed, stop := iter.Pull2(api.DecodeManifest(manifest))
 	defer stop()
 	l := &listing{offsets: []int64{0}}
-	if l.file, err = create(e.target.about, "rows.ndjson"); err != nil {
+	if l.file, err = createPartial(e.target.metadataDir, "rows.ndjson"); err != nil {
 		return nil, err
 	}
 	defer func() {
@@ -49,7 +49,7 @@ func (e *Export) list(ctx context.Context) (_ *listing, err error) {
 			l.discard()
 		}
 	}()
-	seen := newFactorCover(&header)
+	cover := newFactorCover(&header)
 	sets := newGrouping(header.Levels[e.o.ShardBy])
 	lines := bufio.NewWriterSize(l.file.file, writeBuffer)
 	n := int64(0)
@@ -57,7 +57,7 @@ func (e *Export) list(ctx context.Context) (_ *listing, err error) {
 		if err != nil {
 			return nil, err
 		}
-		line, err, ok := listed()
+		line, err, ok := nextListed()
 		if err != nil {
 			return nil, err
 		}
@@ -69,14 +69,14 @@ func (e *Export) list(ctx context.Context) (_ *listing, err error) {
 		}
 		if !row.Erased {
 			for _, f := range header.Factors {
-				if _, there := row.Scenario[f.Name]; !there {
-					e.absent[f.Name] = true
+				if _, ok := row.Scenario[f.Name]; !ok {
+					e.absentFactors[f.Name] = true
 				}
 			}
-			seen.note(n, &row)
+			cover.add(n, &row)
 		}
 		if e.o.ShardBy != "" {
-			sets.note(e.setOf(&row))
+			sets.add(e.setOf(&row))
 		}
 		text, err := gojson.Marshal(&row)
 		if err == nil {
@@ -92,7 +92,7 @@ func (e *Export) list(ctx context.Context) (_ *listing, err error) {
 		return nil, fmt.Errorf("the server sent %d rows of %d", n, e.dataset.Samples)
 	}
 	if e.o.Order == OrderShuffled {
-		l.order = shuffled(n, uint64(e.o.OrderSeed), seen.all())
+		l.order = shuffled(n, uint64(e.o.OrderSeed), cover.selected())
 	} else {
 		l.order = lists.Tabulate(int(n), func(i int) int64 { return int64(i) })
 	}

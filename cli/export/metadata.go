@@ -93,7 +93,7 @@ type jsonFloat float64
 
 func (x jsonFloat) MarshalJSON() ([]byte, error) {
 	text, err := json.Marshal(float64(x))
-	if _, whole := strconv.ParseInt(string(text), 10, 64); err == nil && whole == nil {
+	if _, parseErr := strconv.ParseInt(string(text), 10, 64); err == nil && parseErr == nil {
 		text = append(text, ".0"...)
 	}
 	return text, err

@@ -24,8 +24,8 @@ const maxShardSamples = 10_000
 // shardSamples returns the default shard size for n samples. It aims at the smallest number of shards that is a
 // multiple of Readers.
 func shardSamples(n int64) int {
-	rounds := max(1, (n+Readers*maxShardSamples-1)/(Readers*maxShardSamples))
-	return int(max(1, (n+Readers*rounds-1)/(Readers*rounds)))
+	shardsPerReader := max(1, (n+Readers*maxShardSamples-1)/(Readers*maxShardSamples))
+	return int(max(1, (n+Readers*shardsPerReader-1)/(Readers*shardsPerReader)))
 }
 
 // shuffled returns a permutation of n row numbers that depends on the seed, but not on the machine or the Go version.

@@ -22,11 +22,11 @@ import (
 // parquetTable writes a shard as a Parquet table with one row per sample. Factor columns have the same names and types
 // as in the SQL table samples; members are text, JSON or binary columns.
 type parquetTable struct {
-	to io.Writer
-	e  *Export
+	dst io.Writer
+	e   *Export
 	// members are the members that have a column. They are fixed when the first group is written.
 	members []string
-	// text are those of them that are stored as text or JSON.
+	// text lists the members that are stored as text or JSON.
 	text    []string
 	columns []parquetColumn
 	out     *pqarrow.FileWriter // nil until the first group is written
@@ -36,12 +36,12 @@ type parquetTable struct {
 type parquetColumn struct {
 	name string
 	kind arrow.DataType
-	// put appends the column's value from a sample's row. It is nil for member columns.
-	put    func(to array.Builder, row *api.Row)
-	member string
+	// appendValue appends the column's value from a sample's row. It is nil for member columns.
+	appendValue func(builder array.Builder, row *api.Row)
+	member      string
 }
 
-func beginParquet(to io.Writer, e *Export) shardWriter { return &parquetTable{to: to, e: e} }
+func beginParquet(dst io.Writer, e *Export) shardWriter { return &parquetTable{dst: dst, e: e} }
 
 // write writes a row group.
 func (t *parquetTable) write(group []entry, members []string) error {
@@ -53,25 +53,25 @@ func (t *parquetTable) write(group []entry, members []string) error {
 	if len(members) > len(t.members) || !slices.Equal(t.text, t.e.textMembers(members)) {
 		return errLateMember
 	}
-	at := make(map[string]int, len(members))
+	columnOf := make(map[string]int, len(members))
 	for i, c := range t.columns {
 		if c.member != "" {
-			at[c.member] = i
+			columnOf[c.member] = i
 			continue
 		}
 		for _, x := range group {
-			c.put(t.rows.Field(i), x.row)
+			c.appendValue(t.rows.Field(i), x.row)
 		}
 	}
 	// There may be thousands of member columns, and each sample has only a few of them.
 	for n, x := range group {
 		for _, m := range x.sample.Members {
-			values := t.rows.Field(at[m.Ext])
+			values := t.rows.Field(columnOf[m.Ext])
 			values.AppendNulls(n - values.Len())
 			bytesOf(values).Append(m.Bytes)
 		}
 	}
-	for _, i := range at {
+	for _, i := range columnOf {
 		values := t.rows.Field(i)
 		values.AppendNulls(len(group) - values.Len())
 	}
@@ -119,7 +119,7 @@ func (t *parquetTable) open(members []string) (err error) {
 	head := &t.e.target.head
 	metadata := arrow.NewMetadata([]string{"hone.dataset", "hone.manifest_sha256"}, []string{head.Dataset, head.Manifest.String()})
 	schema := arrow.NewSchema(fields, &metadata)
-	t.out, err = pqarrow.NewFileWriter(schema, struct{ io.Writer }{t.to}, parquet.NewWriterProperties(options...), properties)
+	t.out, err = pqarrow.NewFileWriter(schema, struct{ io.Writer }{t.dst}, parquet.NewWriterProperties(options...), properties)
 	if err == nil {
 		t.rows = array.NewRecordBuilder(memory.DefaultAllocator, schema)
 	}
@@ -176,11 +176,11 @@ func (e *Export) tableColumns() (out []column) {
 				f = known
 			}
 		case f.Type == "string" && len(h.Levels[name]) > 0:
-			var more []string
-			if e.absent[name] {
-				more = []string{loop.AbsentName}
+			var extraNames []string
+			if e.absentFactors[name] {
+				extraNames = []string{loop.AbsentName}
 			}
-			f = classes(h, name, more...)
+			f = classFeature(h, name, extraNames...)
 		}
 		out = append(out, column{c.name, f})
 	}
@@ -199,23 +199,23 @@ func memberColumn(member string, taken map[string]bool) string {
 	return ""
 }
 
-// valueColumn returns a column whose builder has the type B, and whose value is null where of reports false.
-func valueColumn[B interface{ Append(T) }, T any](name string, kind arrow.DataType, of func(*api.Row) (T, bool)) parquetColumn {
-	return parquetColumn{name: name, kind: kind, put: func(to array.Builder, row *api.Row) {
-		if value, ok := of(row); ok {
-			any(to).(B).Append(value)
+// valueColumn returns a column whose builder has the type B, and whose value is null where get returns false.
+func valueColumn[B interface{ Append(T) }, T any](name string, kind arrow.DataType, get func(*api.Row) (T, bool)) parquetColumn {
+	return parquetColumn{name: name, kind: kind, appendValue: func(builder array.Builder, row *api.Row) {
+		if value, ok := get(row); ok {
+			any(builder).(B).Append(value)
 		} else {
-			to.AppendNull()
+			builder.AppendNull()
 		}
 	}}
 }
 
 // rowColumns returns the columns for a sample's metadata.
 func rowColumns(h *api.RowsHeader) []parquetColumn {
-	text := func(name string, of func(*api.Row) (string, bool)) parquetColumn {
-		return valueColumn[*array.StringBuilder](name, arrow.BinaryTypes.String, of)
+	text := func(name string, get func(*api.Row) (string, bool)) parquetColumn {
+		return valueColumn[*array.StringBuilder](name, arrow.BinaryTypes.String, get)
 	}
-	free := func(name string) string { // avoids a clash with a factor or label, for names that not every space reserves
+	unusedName := func(name string) string { // avoids a clash with a factor or label, for names that not every space reserves
 		if slices.ContainsFunc(append(factorNames(h), h.Labels...), func(other string) bool { return strings.EqualFold(other, name) }) {
 			return "sample_" + name
 		}
@@ -224,7 +224,7 @@ func rowColumns(h *api.RowsHeader) []parquetColumn {
 	types := arrow.PrimitiveTypes
 	columns := []parquetColumn{
 		text("digest", func(r *api.Row) (string, bool) { return r.Digest.String(), true }),
-		text(free("key"), func(r *api.Row) (string, bool) { return r.Key, true }),
+		text(unusedName("key"), func(r *api.Row) (string, bool) { return r.Key, true }),
 		valueColumn[*array.Int32Builder]("round", types.Int32, func(r *api.Row) (int32, bool) { return int32(r.Round), true }),
 		valueColumn[*array.Int32Builder]("component", types.Int32, func(r *api.Row) (int32, bool) { return int32(r.Component), true }),
 		valueColumn[*array.Uint64Builder]("index", types.Uint64, func(r *api.Row) (uint64, bool) { return r.Index, true }),
@@ -238,7 +238,7 @@ func rowColumns(h *api.RowsHeader) []parquetColumn {
 	}
 	if h.Provenance {
 		columns = append(columns, text("generator", func(r *api.Row) (string, bool) { return r.Generator, true }),
-			text(free("settings"), func(r *api.Row) (string, bool) { return r.Settings, true }), text(free("gates"), func(r *api.Row) (string, bool) { return r.Gates, true }))
+			text(unusedName("settings"), func(r *api.Row) (string, bool) { return r.Settings, true }), text(unusedName("gates"), func(r *api.Row) (string, bool) { return r.Gates, true }))
 	}
 	for _, f := range h.Factors {
 		name := f.Name

@@ -11,24 +11,24 @@ import (
 	"hone/loop"
 )
 
-// partial is a temporary file that is renamed to its final name once it is complete.
-type partial struct {
+// partialFile is a temporary file that is renamed to its final name once it is complete.
+type partialFile struct {
 	dir, name string
 	file      *os.File // nil after commit or discard
 	hash      hash.Hash
 	bytes     int64
 }
 
-func create(dir, name string) (*partial, error) {
-	p := &partial{dir: dir, name: name, hash: sha256.New()}
+func createPartial(dir, name string) (*partialFile, error) {
+	p := &partialFile{dir: dir, name: name, hash: sha256.New()}
 	var err error
 	p.file, err = os.Create(p.path())
 	return p, err
 }
 
-func (p *partial) path() string { return filepath.Join(p.dir, "."+p.name+partialSuffix) }
+func (p *partialFile) path() string { return filepath.Join(p.dir, "."+p.name+partialSuffix) }
 
-func (p *partial) Write(b []byte) (int, error) {
+func (p *partialFile) Write(b []byte) (int, error) {
 	n, err := p.file.Write(b)
 	p.hash.Write(b[:n])
 	p.bytes += int64(n)
@@ -36,7 +36,7 @@ func (p *partial) Write(b []byte) (int, error) {
 }
 
 // commit syncs the file, renames it to its final name and returns its digest.
-func (p *partial) commit() (loop.Digest, error) {
+func (p *partialFile) commit() (loop.Digest, error) {
 	if err := p.file.Sync(); err != nil {
 		return loop.Digest{}, err
 	}
@@ -53,7 +53,7 @@ func (p *partial) commit() (loop.Digest, error) {
 }
 
 // discard removes the file, unless it is committed.
-func (p *partial) discard() {
+func (p *partialFile) discard() {
 	if p.file != nil {
 		_ = p.file.Close()
 		_ = os.Remove(p.path())

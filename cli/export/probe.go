@@ -29,31 +29,31 @@ func newFactorCover(h *api.RowsHeader) *factorCover {
 	return &factorCover{factors: factorNames(h), rows: make(map[string][]int64)}
 }
 
-func (s *factorCover) note(number int64, row *api.Row) {
+func (s *factorCover) add(number int64, row *api.Row) {
 	key := make([]byte, len(s.factors))
 	for i, f := range s.factors {
 		if row.Scenario[f] != nil {
 			key[i] = 1
 		}
 	}
-	if there := s.rows[string(key)]; len(there) < probeSamples {
-		s.rows[string(key)] = append(there, number)
+	if rows := s.rows[string(key)]; len(rows) < probeSamples {
+		s.rows[string(key)] = append(rows, number)
 	}
 }
 
-// all returns the selected row numbers in ascending order.
-func (s *factorCover) all() (first []int64) {
+// selected returns the selected row numbers in ascending order.
+func (s *factorCover) selected() (first []int64) {
 	keys := slices.SortedFunc(maps.Keys(s.rows), func(a, b string) int {
 		return cmp.Or(cmp.Compare(strings.Count(b, "\x01"), strings.Count(a, "\x01")), cmp.Compare(a, b))
 	})
-	seen := make([]bool, len(s.factors))
+	covered := make([]bool, len(s.factors))
 	for _, key := range keys {
-		more := false
-		for i := range seen {
-			more = more || key[i] == 1 && !seen[i]
-			seen[i] = seen[i] || key[i] == 1
+		addsFactor := false
+		for i := range covered {
+			addsFactor = addsFactor || key[i] == 1 && !covered[i]
+			covered[i] = covered[i] || key[i] == 1
 		}
-		if more {
+		if addsFactor {
 			first = append(first, s.rows[key]...)
 		}
 	}
@@ -70,10 +70,10 @@ func orderForProbe(h *api.RowsHeader, group []entry) []entry {
 		byMembers[key] = append(byMembers[key], i)
 	}
 	best := slices.MaxFunc(slices.Sorted(maps.Keys(byMembers)), func(a, b string) int {
-		enough := func(key string) int { return min(probeSamples, len(byMembers[key])) }
-		return cmp.Or(cmp.Compare(enough(a), enough(b)), cmp.Compare(strings.Count(a, "\n"), strings.Count(b, "\n")))
+		cappedCount := func(key string) int { return min(probeSamples, len(byMembers[key])) }
+		return cmp.Or(cmp.Compare(cappedCount(a), cappedCount(b)), cmp.Compare(strings.Count(a, "\n"), strings.Count(b, "\n")))
 	})
-	front := covering(h, group, byMembers[best])
+	front := greedyCover(h, group, byMembers[best])
 	out := make([]entry, 0, len(group))
 	for _, i := range front {
 		out = append(out, group[i])
@@ -86,30 +86,30 @@ func orderForProbe(h *api.RowsHeader, group []entry) []entry {
 	return out
 }
 
-// covering greedily picks up to probeSamples candidates, each time the one that covers the most uncovered factors.
-func covering(h *api.RowsHeader, group []entry, candidates []int) (picked []int) {
-	wanting := make(map[string]bool, len(h.Factors))
+// greedyCover greedily picks up to probeSamples candidates, each time the one that covers the most uncovered factors.
+func greedyCover(h *api.RowsHeader, group []entry, candidates []int) (picked []int) {
+	uncovered := make(map[string]bool, len(h.Factors))
 	for _, f := range h.Factors {
-		wanting[f.Name] = true
+		uncovered[f.Name] = true
 	}
-	shows := func(i int) (n int) {
+	gain := func(i int) (n int) {
 		for name, value := range group[i].row.Scenario {
-			if value != nil && wanting[name] {
+			if value != nil && uncovered[name] {
 				n++
 			}
 		}
 		return n
 	}
 	for len(picked) < min(probeSamples, len(candidates)) {
-		best, most := -1, -1
+		best, bestGain := -1, -1
 		for _, i := range candidates {
-			if n := shows(i); n > most && !slices.Contains(picked, i) {
-				best, most = i, n
+			if n := gain(i); n > bestGain && !slices.Contains(picked, i) {
+				best, bestGain = i, n
 			}
 		}
 		for name, value := range group[best].row.Scenario {
 			if value != nil {
-				delete(wanting, name)
+				delete(uncovered, name)
 			}
 		}
 		picked = append(picked, best)

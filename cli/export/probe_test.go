@@ -50,9 +50,9 @@ func TestShown(t *testing.T) {
 		if i == 700 {
 			row.Scenario["rain"] = "yes"
 		}
-		s.note(i, &row)
+		s.add(i, &row)
 	}
-	if got := s.all(); !slices.Equal(got, []int64{50, 150, 250, 350, 450, 700}) {
+	if got := s.selected(); !slices.Equal(got, []int64{50, 150, 250, 350, 450, 700}) {
 		t.Errorf("%v", got)
 	}
 }

@@ -33,14 +33,14 @@ func openRemote(ctx context.Context, o Options, head Head) (*target, error) {
 	}
 	t := &target{displayName: o.Dir, scratch: scratch, remote: o.Remote, head: head, format: formats[head.Format]}
 	t.dir = filepath.Join(scratch, path.Base(o.Dir))
-	t.about = t.dir + aboutSuffix
-	if err := errors.Join(os.Mkdir(t.dir, 0o777), os.Mkdir(t.about, 0o777)); err != nil {
+	t.metadataDir = t.dir + aboutSuffix
+	if err := errors.Join(os.Mkdir(t.dir, 0o777), os.Mkdir(t.metadataDir, 0o777)); err != nil {
 		return nil, errors.Join(err, t.close())
 	}
 	if err := t.downloadState(ctx); err != nil {
 		return nil, errors.Join(err, t.close())
 	}
-	if err := t.read(); err != nil {
+	if err := t.loadState(); err != nil {
 		return nil, errors.Join(err, t.close())
 	}
 	return t, nil
@@ -50,22 +50,22 @@ func openRemote(ctx context.Context, o Options, head Head) (*target, error) {
 // destination that is not empty.
 func (t *target) downloadState(ctx context.Context) error {
 	for _, name := range []string{descriptionFile, journalFile} {
-		text, err := t.remote.Read(ctx, t.remoteName(t.aboutPath(name)))
+		text, err := t.remote.Read(ctx, t.remoteName(t.metadataPath(name)))
 		if errors.Is(err, fs.ErrNotExist) {
 			continue
 		}
 		if err == nil {
-			err = os.WriteFile(t.aboutPath(name), text, 0o666)
+			err = os.WriteFile(t.metadataPath(name), text, 0o666)
 		}
 		return err
 	}
-	for _, dir := range []string{t.dir, t.about} {
-		strange, err := t.remote.Any(ctx, t.remoteName(dir))
+	for _, dir := range []string{t.dir, t.metadataDir} {
+		existing, err := t.remote.Any(ctx, t.remoteName(dir))
 		if err != nil {
 			return err
 		}
-		if strange != "" {
-			return loop.Conflict("--to", "%s is not empty (it contains %q) and is not an export; choose another prefix", t.displayName, strange)
+		if existing != "" {
+			return loop.Conflict("--to", "%s is not empty (it contains %q) and is not an export; choose another prefix", t.displayName, existing)
 		}
 	}
 	return nil
@@ -97,7 +97,7 @@ func (t *target) commitShard(ctx context.Context, s Shard) error {
 	if err := t.remote.Put(ctx, t.remoteName(path), path, s.SHA256); err != nil {
 		return err
 	}
-	return errors.Join(os.Remove(path), t.add(s), t.upload(ctx, t.aboutPath(journalFile)))
+	return errors.Join(os.Remove(path), t.add(s), t.upload(ctx, t.metadataPath(journalFile)))
 }
 
 // digest returns the current digest of a shard's file.
@@ -109,18 +109,18 @@ func (t *target) digest(ctx context.Context, s Shard) (loop.Digest, error) {
 }
 
 // publish uploads the metadata files, the description last, and then removes the remote journal.
-func (t *target) publish(ctx context.Context, card string, credits bool) error {
+func (t *target) publish(ctx context.Context, card string, hasAttribution bool) error {
 	if t.remote == nil {
 		return nil
 	}
-	paths := []string{t.aboutPath(manifestFile), t.aboutPath(croissantFile), card}
-	if credits {
-		paths = append(paths, t.aboutPath(attributionFile), t.aboutPath(assetsFile))
+	paths := []string{t.metadataPath(manifestFile), t.metadataPath(croissantFile), card}
+	if hasAttribution {
+		paths = append(paths, t.metadataPath(attributionFile), t.metadataPath(assetsFile))
 	}
-	for _, path := range append(paths, t.aboutPath(descriptionFile)) {
+	for _, path := range append(paths, t.metadataPath(descriptionFile)) {
 		if err := t.upload(ctx, path); err != nil {
 			return err
 		}
 	}
-	return t.remote.Remove(ctx, t.remoteName(t.aboutPath(journalFile)))
+	return t.remote.Remove(ctx, t.remoteName(t.metadataPath(journalFile)))
 }

@@ -27,7 +27,7 @@ type format struct {
 	ext string
 	// table is set if every shard has a column for each member that any sample has.
 	table bool
-	begin func(to io.Writer, e *Export) shardWriter
+	begin func(out io.Writer, e *Export) shardWriter
 	// finish is set for formats that store one file per sample and whose shards only list those files. It writes the
 	// annotation files after the last shard.
 	finish func(context.Context, *Export) error
@@ -61,8 +61,8 @@ const writeBuffer = 256 << 10
 var (
 	// errNameClash means that a member's name collides with another column or with Hone's metadata member.
 	errNameClash = errors.New("duplicate column or member name")
-	// errLateMember means that a new member appeared, or a text column got other bytes, after the shard's columns were
-	// fixed. The shard must be rewritten.
+	// errLateMember means that a new member appeared, or that a text member had binary content, after the shard's columns
+	// were fixed. The shard must be rewritten.
 	errLateMember = errors.New("new member after the shard's columns were fixed")
 )
 
@@ -78,14 +78,14 @@ type sharder struct {
 	// members lists the members of all samples so far, sorted.
 	members []string
 
-	file    *partial // nil between shards
-	buffer  *bufio.Writer
-	writer  shardWriter
-	set     ShardSet
-	bytes   int64 // size of the current shard's samples
-	samples int64
-	own     []string // members of the current shard's samples, sorted
-	late    bool
+	file         *partialFile // nil between shards
+	buffer       *bufio.Writer
+	writer       shardWriter
+	set          ShardSet
+	bytes        int64 // size of the current shard's samples
+	samples      int64
+	shardMembers []string // members of the current shard's samples, sorted
+	lateMember   bool
 	// group buffers the samples that are not yet written.
 	group      []entry
 	groupBytes int64
@@ -105,9 +105,9 @@ func (w *sharder) put(ctx context.Context, row *api.Row, s *api.Sample) error {
 		}
 	}
 	for _, m := range s.Members {
-		w.members, w.own = insertSorted(w.members, m.Ext), insertSorted(w.own, m.Ext)
-		if w.e.target.format.table && namesText(m.Ext) && !holdsText(m) {
-			w.e.notText = insertSorted(w.e.notText, m.Ext)
+		w.members, w.shardMembers = insertSorted(w.members, m.Ext), insertSorted(w.shardMembers, m.Ext)
+		if w.e.target.format.table && hasTextExtension(m.Ext) && !isValidText(m) {
+			w.e.binaryMembers = insertSorted(w.e.binaryMembers, m.Ext)
 		}
 	}
 	w.group = append(w.group, entry{row, s})
@@ -120,20 +120,20 @@ func (w *sharder) put(ctx context.Context, row *api.Row, s *api.Sample) error {
 }
 
 func (w *sharder) begin(set ShardSet) (err error) {
-	w.set, w.bytes, w.samples, w.own, w.late = set, 0, 0, nil, false
-	if w.file, err = create(filepath.Split(w.e.target.path(w.e.target.shardName(w.number, set)))); err == nil {
+	w.set, w.bytes, w.samples, w.shardMembers, w.lateMember = set, 0, 0, nil, false
+	if w.file, err = createPartial(filepath.Split(w.e.target.path(w.e.target.shardName(w.number, set)))); err == nil {
 		w.buffer = bufio.NewWriterSize(w.file, writeBuffer)
 		w.writer = w.e.target.format.begin(w.buffer, w.e)
 	}
 	return err
 }
 
-// flush writes the buffered group. After a late member, the rest of the shard's samples are read but not written, to
+// flush writes the buffered group. After errLateMember, the rest of the shard's samples are read but not written, to
 // discover all of its members.
 func (w *sharder) flush() (err error) {
-	if len(w.group) > 0 && !w.late {
+	if len(w.group) > 0 && !w.lateMember {
 		if err = w.writer.write(w.group, w.members); errors.Is(err, errLateMember) {
-			w.late, err = true, nil
+			w.lateMember, err = true, nil
 		}
 	}
 	clear(w.group)
@@ -149,7 +149,7 @@ func (w *sharder) end(ctx context.Context) error {
 	if err := w.flush(); err != nil {
 		return err
 	}
-	if w.late {
+	if w.lateMember {
 		w.discard()
 		return errLateMember
 	}
@@ -161,7 +161,7 @@ func (w *sharder) end(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	s.File, s.SHA256, s.Bytes, s.Samples, s.Members, s.Space = w.file.name, digest, s.Bytes+w.file.bytes, w.samples, w.own, w.e.header.Space
+	s.File, s.SHA256, s.Bytes, s.Samples, s.Members, s.Space = w.file.name, digest, s.Bytes+w.file.bytes, w.samples, w.shardMembers, w.e.header.Space
 	s.Provenance, s.Set = w.e.header.Provenance, w.set
 	if w.e.target.format.table {
 		s.Members, s.Text = slices.Clone(w.members), w.e.textMembers(w.members)
@@ -181,7 +181,7 @@ func (w *sharder) discard() {
 
 // insertSorted adds name to a sorted list, unless the list already contains it.
 func insertSorted(names []string, name string) []string {
-	if i, there := slices.BinarySearch(names, name); !there {
+	if i, found := slices.BinarySearch(names, name); !found {
 		return slices.Insert(names, i, name)
 	}
 	return names

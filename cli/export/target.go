@@ -39,15 +39,15 @@ type target struct {
 	// remote is nil for a local export. A remote export works in the temporary directory scratch, which close removes.
 	remote  Remote
 	scratch string
-	// about is the directory of the metadata files. For older exports it equals dir.
-	about  string
-	head   Head
-	format format // formats[head.Format]
-	shards []Shard
+	// metadataDir is the directory of the metadata files. For older exports it equals dir.
+	metadataDir string
+	head        Head
+	format      format // formats[head.Format]
+	shards      []Shard
 	// done is set if the description exists; it then lists the shards.
 	done bool
-	// old describes a complete export in olderFormat, which is verified but not repaired.
-	old     *Description
+	// legacy describes a complete export in olderFormat, which is verified but not repaired.
+	legacy  *Description
 	lock    *os.File
 	journal *os.File
 }
@@ -65,26 +65,26 @@ func openTarget(dir string, head Head) (*target, error) {
 	if err != nil {
 		return nil, err
 	}
-	t := &target{dir: dir, displayName: dir, about: path + aboutSuffix, head: head, format: formats[head.Format]}
+	t := &target{dir: dir, displayName: dir, metadataDir: path + aboutSuffix, head: head, format: formats[head.Format]}
 	if exists(filepath.Join(dir, descriptionFile)) || exists(filepath.Join(dir, journalFile)) {
-		t.about = dir
+		t.metadataDir = dir
 	}
 	// Check first, so that not even a lock file is created for an unrelated directory.
 	if err := t.rejectForeignDir(); err != nil {
 		return nil, err
 	}
-	for _, dir := range []string{t.dir, t.about} {
+	for _, dir := range []string{t.dir, t.metadataDir} {
 		if err := os.MkdirAll(dir, 0o777); err != nil {
 			return nil, err
 		}
 	}
-	if t.lock, err = os.OpenFile(filepath.Join(t.about, lockName), os.O_CREATE|os.O_RDWR, 0o666); err != nil {
+	if t.lock, err = os.OpenFile(filepath.Join(t.metadataDir, lockName), os.O_CREATE|os.O_RDWR, 0o666); err != nil {
 		return nil, err
 	}
 	if errors.Is(filelock.TryLock(t.lock), filelock.ErrLocked) { // on a file system without locks, concurrent exports go undetected
 		err = loop.Conflict("--to", "another export into %s is running", dir)
 	} else {
-		err = t.read()
+		err = t.loadState()
 	}
 	if err != nil {
 		return nil, errors.Join(err, t.close())
@@ -92,8 +92,8 @@ func openTarget(dir string, head Head) (*target, error) {
 	return t, nil
 }
 
-// read loads the description or journal of an earlier attempt.
-func (t *target) read() error {
+// loadState loads the description or journal of an earlier attempt.
+func (t *target) loadState() error {
 	if err := t.readDescription(); err != nil || t.done {
 		return err
 	}
@@ -107,10 +107,10 @@ func exists(path string) bool {
 
 // rejectForeignDir returns an error if the directory is not empty and does not belong to an export.
 func (t *target) rejectForeignDir() error {
-	if slices.ContainsFunc([]string{descriptionFile, journalFile, lockName}, func(name string) bool { return exists(filepath.Join(t.about, name)) }) {
+	if slices.ContainsFunc([]string{descriptionFile, journalFile, lockName}, func(name string) bool { return exists(filepath.Join(t.metadataDir, name)) }) {
 		return nil
 	}
-	for _, dir := range []string{t.dir, t.about} {
+	for _, dir := range []string{t.dir, t.metadataDir} {
 		entries, err := os.ReadDir(dir)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
@@ -125,7 +125,7 @@ func (t *target) rejectForeignDir() error {
 // path returns a shard's path. Shards that only list files are stored in the metadata directory.
 func (t *target) path(name string) string {
 	if t.format.finish != nil {
-		return t.aboutPath(name)
+		return t.metadataPath(name)
 	}
 	return filepath.Join(t.dir, name)
 }
@@ -133,12 +133,12 @@ func (t *target) path(name string) string {
 // absolute returns a shard's absolute path.
 func (t *target) absolute(name string) string {
 	if t.format.finish != nil {
-		return t.aboutPath(name)
+		return t.metadataPath(name)
 	}
-	return filepath.Join(strings.TrimSuffix(t.about, aboutSuffix), name)
+	return filepath.Join(strings.TrimSuffix(t.metadataDir, aboutSuffix), name)
 }
 
-func (t *target) aboutPath(name string) string { return filepath.Join(t.about, name) }
+func (t *target) metadataPath(name string) string { return filepath.Join(t.metadataDir, name) }
 
 func (t *target) close() error {
 	for _, f := range []*os.File{t.journal, t.lock} {
@@ -152,52 +152,52 @@ func (t *target) close() error {
 	return os.RemoveAll(t.scratch)
 }
 
-// matches returns a conflict error unless the existing export has the same head.
-func (t *target) matches(there Head) error {
+// checkHead returns a conflict error unless the existing export has the same head.
+func (t *target) checkHead(existing Head) error {
 	switch {
-	case there == t.head:
+	case existing == t.head:
 		return nil
-	case there.Dataset != t.head.Dataset || there.Manifest != t.head.Manifest:
+	case existing.Dataset != t.head.Dataset || existing.Manifest != t.head.Manifest:
 		return loop.Conflict("--to", "%s holds %s, manifest %s, as %s says; specify that version to resume the export, or choose another directory for %s",
-			t.displayName, there.Dataset, there.Manifest, t.about, t.head.Dataset)
-	case there.Erased != t.head.Erased:
-		return loop.Conflict("--to", "%s may hold samples of %s that were erased since; delete it and %s, and export again", t.displayName, there.Dataset, t.about)
-	case there.Hone == olderFormat:
+			t.displayName, existing.Dataset, existing.Manifest, t.metadataDir, t.head.Dataset)
+	case existing.Erased != t.head.Erased:
+		return loop.Conflict("--to", "%s may hold samples of %s that were erased since; delete it and %s, and export again", t.displayName, existing.Dataset, t.metadataDir)
+	case existing.Hone == olderFormat:
 		return loop.Conflict("--to", "%s holds an unfinished export by an older hone with a different shard layout; remove it, or choose another directory", t.displayName)
 	default:
 		return loop.Conflict("--to", "%s holds %s as %s, %s, with shards of up to %d samples and %d MiB; use the same options, or choose another directory",
-			t.displayName, there.Dataset, there.Format, there.ordered(), there.ShardSamples, there.ShardBytes>>20)
+			t.displayName, existing.Dataset, existing.Format, existing.describeOrder(), existing.ShardSamples, existing.ShardBytes>>20)
 	}
 }
 
 func (t *target) readDescription() error {
-	text, err := os.ReadFile(t.aboutPath(descriptionFile))
+	text, err := os.ReadFile(t.metadataPath(descriptionFile))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
 	if err != nil {
 		return err
 	}
-	var there Description
-	if err := json.Unmarshal(text, &there); err != nil || there.Hone != headFormat && there.Hone != olderFormat {
+	var existing Description
+	if err := json.Unmarshal(text, &existing); err != nil || existing.Hone != headFormat && existing.Hone != olderFormat {
 		return loop.Conflict("--to", "%s in %s was not written by hone export; choose another directory", descriptionFile, t.displayName)
 	}
-	t.done, t.shards = true, there.Shards
-	if there.Hone == olderFormat && there.Dataset == t.head.Dataset && there.Manifest == t.head.Manifest && there.Format == t.head.Format && t.head.Erased == 0 {
-		there.Dir, there.About = t.displayName, t.about
-		t.old = &there
+	t.done, t.shards = true, existing.Shards
+	if existing.Hone == olderFormat && existing.Dataset == t.head.Dataset && existing.Manifest == t.head.Manifest && existing.Format == t.head.Format && t.head.Erased == 0 {
+		existing.Dir, existing.About = t.displayName, t.metadataDir
+		t.legacy = &existing
 		return nil
 	}
-	return t.matches(there.Head)
+	return t.checkHead(existing.Head)
 }
 
 // openJournal replays the journal up to the first incomplete or invalid line, truncates it there and keeps it open for
 // appending.
 func (t *target) openJournal() (err error) {
-	if t.journal, err = os.OpenFile(t.aboutPath(journalFile), os.O_CREATE|os.O_RDWR, 0o666); err != nil {
+	if t.journal, err = os.OpenFile(t.metadataPath(journalFile), os.O_CREATE|os.O_RDWR, 0o666); err != nil {
 		return err
 	}
-	whole := int64(0)
+	validBytes := int64(0)
 	lines := bufio.NewReader(t.journal)
 	for n := 0; ; n++ {
 		line, err := lines.ReadBytes('\n')
@@ -208,31 +208,31 @@ func (t *target) openJournal() (err error) {
 			break
 		}
 		if n == 0 {
-			var there Head
-			if err := json.Unmarshal(line, &there); err != nil {
-				return loop.Conflict("--to", "%s in %s is not an export journal; choose another directory", journalFile, t.about)
+			var existing Head
+			if err := json.Unmarshal(line, &existing); err != nil {
+				return loop.Conflict("--to", "%s in %s is not an export journal; choose another directory", journalFile, t.metadataDir)
 			}
-			if err := t.matches(there); err != nil {
+			if err := t.checkHead(existing); err != nil {
 				return err
 			}
 		} else {
 			var s Shard
-			if json.Unmarshal(line, &s) != nil || s.File != filepath.Base(s.File) || !t.place(s) {
+			if json.Unmarshal(line, &s) != nil || s.File != filepath.Base(s.File) || !t.upsertShard(s) {
 				break
 			}
 		}
-		whole += int64(len(line))
+		validBytes += int64(len(line))
 	}
-	if err := t.journal.Truncate(whole); err != nil {
+	if err := t.journal.Truncate(validBytes); err != nil {
 		return err
 	}
-	if _, err := t.journal.Seek(whole, io.SeekStart); err != nil {
+	if _, err := t.journal.Seek(validBytes, io.SeekStart); err != nil {
 		return err
 	}
-	if whole > 0 {
+	if validBytes > 0 {
 		return nil
 	}
-	return errors.Join(t.appendJournal(t.head), fsync.Dir(t.about))
+	return errors.Join(t.appendJournal(t.head), fsync.Dir(t.metadataDir))
 }
 
 // appendJournal appends a line to the journal and syncs it.
@@ -247,9 +247,9 @@ func (t *target) appendJournal(line any) error {
 	return t.journal.Sync()
 }
 
-// place replaces the listed shard of the same name, or appends s if it is the next shard. It returns false if s is out
-// of order.
-func (t *target) place(s Shard) bool {
+// upsertShard replaces the listed shard of the same name, or appends s if it is the next shard. It returns false if s
+// is out of order.
+func (t *target) upsertShard(s Shard) bool {
 	for i := range t.shards {
 		if t.shards[i].File == s.File {
 			t.shards[i] = s
@@ -265,7 +265,7 @@ func (t *target) place(s Shard) bool {
 
 // add records a complete shard in the list and the journal.
 func (t *target) add(s Shard) error {
-	if !t.place(s) {
+	if !t.upsertShard(s) {
 		return fmt.Errorf("shard %s is out of order", s.File)
 	}
 	return t.appendJournal(s)
@@ -284,20 +284,20 @@ func (t *target) shardName(n int, set ShardSet) string {
 	return fmt.Sprintf("%s-%06d.%s", name, n, t.format.ext)
 }
 
-// damaged rehashes every listed shard and returns the indices of those that are missing or changed.
-func (t *target) damaged(ctx context.Context) (bad []int, err error) {
+// findDamaged rehashes every listed shard and returns the indices of those that are missing or changed.
+func (t *target) findDamaged(ctx context.Context) (bad []int, err error) {
 	for i, s := range t.shards {
 		digest, err := t.digest(ctx, s)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return nil, err
 		}
-		whole := err == nil && digest == s.SHA256
-		if whole && t.format.finish != nil {
-			if whole, err = t.imagesIntact(s); err != nil {
+		intact := err == nil && digest == s.SHA256
+		if intact && t.format.finish != nil {
+			if intact, err = t.imagesIntact(s); err != nil {
 				return nil, err
 			}
 		}
-		if !whole {
+		if !intact {
 			bad = append(bad, i)
 		}
 	}
@@ -320,11 +320,11 @@ func (t *target) reopen(ctx context.Context) (err error) {
 		}
 	}
 	if t.remote != nil {
-		if err := errors.Join(t.upload(ctx, t.aboutPath(journalFile)), t.remote.Remove(ctx, t.remoteName(t.aboutPath(descriptionFile)))); err != nil {
+		if err := errors.Join(t.upload(ctx, t.metadataPath(journalFile)), t.remote.Remove(ctx, t.remoteName(t.metadataPath(descriptionFile)))); err != nil {
 			return err
 		}
 	}
-	return errors.Join(os.Remove(t.aboutPath(descriptionFile)), fsync.Dir(t.about))
+	return errors.Join(os.Remove(t.metadataPath(descriptionFile)), fsync.Dir(t.metadataDir))
 }
 
 // finish writes the description, which marks the export as complete, and removes the journal.
@@ -337,12 +337,12 @@ func (t *target) finish(d *Description) error {
 		return err
 	}
 	t.done = true
-	return os.Remove(t.aboutPath(journalFile))
+	return os.Remove(t.metadataPath(journalFile))
 }
 
 // write atomically and durably writes a metadata file.
 func (t *target) write(name string, content []byte) error {
-	f, err := create(t.about, name)
+	f, err := createPartial(t.metadataDir, name)
 	if err != nil {
 		return err
 	}

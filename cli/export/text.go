@@ -17,27 +17,27 @@ var textExtensions = []string{"txt", "md", "html", "xml", "csv", "tsv", "yaml", 
 
 func extensionOf(member string) string { return member[strings.LastIndexByte(member, '.')+1:] }
 
-// namesText reports whether a member's name declares text or JSON.
-func namesText(member string) bool {
+// hasTextExtension reports whether a member's name declares text or JSON.
+func hasTextExtension(member string) bool {
 	return extensionOf(member) == "json" || slices.Contains(textExtensions, extensionOf(member))
 }
 
-// holdsText reports whether a member is UTF-8, and valid JSON if its name says so.
-func holdsText(m loop.Member) bool {
+// isValidText reports whether a member is UTF-8, and valid JSON if its name says so.
+func isValidText(m loop.Member) bool {
 	return utf8.Valid(m.Bytes) && (extensionOf(m.Ext) != "json" || json.Valid(m.Bytes))
 }
 
-// textMembers returns those of members that a table stores as text or JSON: all whose names declare it, unless some
-// sample's contents are not.
+// textMembers returns the members that a table stores as text or JSON: each member with a text extension, unless its
+// content is not valid text in some sample.
 func (e *Export) textMembers(members []string) []string {
-	return lists.Filter(members, func(m string) bool { return namesText(m) && !slices.Contains(e.notText, m) })
+	return lists.Filter(members, func(m string) bool { return hasTextExtension(m) && !slices.Contains(e.binaryMembers, m) })
 }
 
 // escape matches a JSON escape: a surrogate pair, a lone surrogate, or the start of any other.
 var escape = regexp.MustCompile(`(?i)\\ud[89ab]..\\ud[c-f]..|\\ud[89a-f]..|\\.`)
 
-// withoutLoneSurrogates returns JSON with U+FFFD for each half of a surrogate pair, which remains when an answer is cut
-// off within an emoji. It returns nil if there is none.
+// withoutLoneSurrogates returns JSON with U+FFFD in place of each unpaired surrogate, which is left when a model's
+// response is truncated within an emoji. It returns nil if there is none.
 func withoutLoneSurrogates(text []byte) []byte {
 	if !bytes.Contains(text, []byte(`\ud`)) && !bytes.Contains(text, []byte(`\uD`)) {
 		return nil

@@ -15,7 +15,7 @@ const metadataMember = "hone.json"
 // webDataset writes a shard in WebDataset layout: the members of a sample are
 // adjacent and named KEY.EXT, with canonical headers, without a time or owner.
 type webDataset struct {
-	to       io.Writer
+	out      io.Writer
 	e        *Export
 	begun    bool
 	entries  []byte
@@ -24,8 +24,8 @@ type webDataset struct {
 	features map[string]*feature
 }
 
-func beginWebDataset(to io.Writer, e *Export) shardWriter {
-	return &webDataset{to: to, e: e, metadata: metadataEncoder(&e.header), features: make(map[string]*feature)}
+func beginWebDataset(out io.Writer, e *Export) shardWriter {
+	return &webDataset{out: out, e: e, metadata: metadataEncoder(&e.header), features: make(map[string]*feature)}
 }
 
 func (w *webDataset) write(group []entry, _ []string) error {
@@ -46,7 +46,7 @@ func (w *webDataset) add(row *api.Row, s *api.Sample) error {
 		return fmt.Errorf("the sample has a member %s, but that name is reserved for its metadata: %w", metadataMember, errNameClash)
 	}
 	for _, m := range s.Members {
-		observe(w.features, m.Ext, featureOf(m.Ext, m.Bytes))
+		mergeColumnType(w.features, m.Ext, featureOf(m.Ext, m.Bytes))
 		if extensionOf(m.Ext) == "json" && withoutLoneSurrogates(m.Bytes) != nil {
 			w.e.noteSurrogate(row.Key, m.Ext, "The tar keeps it, and `datasets` cannot load it: use --format jsonl or parquet")
 		}
@@ -58,11 +58,11 @@ func (w *webDataset) add(row *api.Row, s *api.Sample) error {
 	if w.entries, _, err = loop.AppendSample(entries, row.Key, []loop.Member{{Ext: metadataMember, Bytes: w.metadata(row)}}); err != nil {
 		return err
 	}
-	_, err = w.to.Write(w.entries)
+	_, err = w.out.Write(w.entries)
 	return err
 }
 
 func (w *webDataset) end() (Shard, error) {
-	_, err := w.to.Write(loop.AppendEnd(nil))
+	_, err := w.out.Write(loop.AppendEnd(nil))
 	return Shard{Features: w.features}, err
 }

@@ -21,19 +21,19 @@ const (
 // finishYOLO writes a label file for each image, and data.yaml with the class names. If any object has keypoints, every
 // line has the keypoints of all classes.
 func finishYOLO(ctx context.Context, e *Export) error {
-	known, err := e.indexClasses(ctx, true)
+	index, err := e.indexClasses(ctx, true)
 	if err != nil {
 		return err
 	}
-	known.noteYOLO(e.progress)
+	index.warnUnsupportedByYOLO(e.progress)
 	labels := filepath.Join(e.target.dir, labelsDir)
 	if err := os.MkdirAll(labels, 0o777); err != nil {
 		return err
 	}
 	var points []string
-	for _, class := range known.classes {
+	for _, class := range index.classes {
 		for _, name := range class.Keypoints {
-			if known.keypoints && !slices.Contains(points, name) {
+			if index.keypoints && !slices.Contains(points, name) {
 				points = append(points, name)
 			}
 		}
@@ -46,7 +46,7 @@ func finishYOLO(ctx context.Context, e *Export) error {
 		var lines bytes.Buffer
 		for i := range p.Objects {
 			if o := &p.Objects[i]; o.Seen() && !o.Crowd {
-				fmt.Fprintf(&lines, "%d%s\n", known.number[o.Class], known.relative(o, points, float64(p.Width), float64(p.Height)))
+				fmt.Fprintf(&lines, "%d%s\n", index.number[o.Class], index.yoloCoordinates(o, points, float64(p.Width), float64(p.Height)))
 			}
 		}
 		name, _, _ := strings.Cut(p.File, ".")
@@ -54,11 +54,11 @@ func finishYOLO(ctx context.Context, e *Export) error {
 			return err
 		}
 	}
-	return writeAtomic(filepath.Join(e.target.dir, dataFile), known.dataYAML(e.target.head.Dataset, points))
+	return writeAtomic(filepath.Join(e.target.dir, dataFile), index.dataYAML(e.target.head.Dataset, points))
 }
 
-// noteYOLO warns about annotations and images that YOLO does not support.
-func (c *classIndex) noteYOLO(p Progress) {
+// warnUnsupportedByYOLO warns about annotations and images that YOLO does not support.
+func (c *classIndex) warnUnsupportedByYOLO(p Progress) {
 	if c.segmented > 0 && !c.polygons {
 		p.note("The masks of %d objects are written as boxes: YOLO holds one polygon for each object, or none. --format coco keeps them.", c.segmented)
 	}
@@ -71,7 +71,7 @@ func (c *classIndex) noteYOLO(p Progress) {
 }
 
 func (c *classIndex) dataYAML(dataset string, points []string) []byte {
-	flow := func(value any) []byte {
+	flowYAML := func(value any) []byte {
 		text, _ := json.Marshal(value) // strings and integers always marshal, and JSON is valid YAML
 		return text
 	}
@@ -80,23 +80,23 @@ func (c *classIndex) dataYAML(dataset string, points []string) []byte {
 	if len(points) > 0 {
 		fmt.Fprintf(&data, "kpt_shape: [%d, 3]\n", len(points))
 		if flip := flipIndex(points, c.classes); flip != nil {
-			fmt.Fprintf(&data, "flip_idx: %s\n", flow(flip))
+			fmt.Fprintf(&data, "flip_idx: %s\n", flowYAML(flip))
 		}
 		fmt.Fprint(&data, "kpt_names:\n")
 		for i := range c.classes {
-			fmt.Fprintf(&data, "  %d: %s\n", i, flow(points))
+			fmt.Fprintf(&data, "  %d: %s\n", i, flowYAML(points))
 		}
 	}
 	fmt.Fprint(&data, "names:\n")
 	for i := range c.classes {
-		fmt.Fprintf(&data, "  %d: %s\n", i, flow(c.classes[i].Name))
+		fmt.Fprintf(&data, "  %d: %s\n", i, flowYAML(c.classes[i].Name))
 	}
 	return data.Bytes()
 }
 
-// relative formats an object in normalised coordinates, clipped to the image: either its polygon, or its box's centre
-// and size followed by its keypoints.
-func (c *classIndex) relative(o *annotation.Object, points []string, width, height float64) string {
+// yoloCoordinates formats an object in normalised coordinates, clipped to the image: either its polygon, or its box's
+// centre and size followed by its keypoints.
+func (c *classIndex) yoloCoordinates(o *annotation.Object, points []string, width, height float64) string {
 	var line strings.Builder
 	clip := func(x, size float64) float64 { return min(max(x, 0), size) / size }
 	if c.polygons {
