@@ -27,21 +27,21 @@ func (s *Source) openYOLO(f *folder.Folder) (*annotation.YOLOLabel, error) {
 	if y == nil || err != nil {
 		return nil, err
 	}
-	s.classes, s.numbers = folder.YOLOClasses(y)
+	s.classes, s.classIDs = folder.YOLOClasses(y)
 	s.Notes = append(s.Notes, fmt.Sprintf("The labels are read as those of YOLO, with the %d classes of %s.", len(s.classes), file))
 	return y, nil
 }
 
-// nameClasses gives an example a label.json that maps the class numbers in its YOLO labels to names.
-func (s *Source) nameClasses(x *labelledExample, y *annotation.YOLOLabel) (err error) {
+// addClassNames gives an example a label.json that maps the class numbers in its YOLO labels to names.
+func (s *Source) addClassNames(x *labelledExample, y *annotation.YOLOLabel) (err error) {
 	if slices.ContainsFunc(x.files, func(f folder.File) bool { return f.Ext == "label.json" }) {
 		return nil
 	}
-	own := annotation.YOLOLabel{Names: map[string]string{}, Shape: y.Shape, Flip: y.Flip, Keypoints: map[string][]string{}}
+	label := annotation.YOLOLabel{Names: map[string]string{}, Shape: y.Shape, Flip: y.Flip, Keypoints: map[string][]string{}}
 	if at := labelFile(x.files); at >= 0 {
 		text, err := s.read(x.files[at].Path)
 		if err != nil {
-			return &loop.Error{Field: x.where, Problem: err.Error()}
+			return &loop.Error{Field: x.location, Problem: err.Error()}
 		}
 		for _, line := range strings.FieldsFunc(strings.TrimPrefix(string(text), "\ufeff"), func(r rune) bool { return r == '\n' || r == '\r' }) {
 			first := append(strings.Fields(line), "")[0]
@@ -50,15 +50,15 @@ func (s *Source) nameClasses(x *labelledExample, y *annotation.YOLOLabel) (err e
 				continue // an export reports the invalid line
 			}
 			number := strconv.FormatFloat(n, 'f', -1, 64)
-			if own.Names[number] = y.Names[number]; y.Names[number] == "" {
+			if label.Names[number] = y.Names[number]; y.Names[number] == "" {
 				return &loop.Error{Field: x.files[at].Path, Problem: fmt.Sprintf("class %s has no name in the list of %d classes", number, len(y.Names)), Remedy: "add its name to the list of classes"}
 			}
 			if names := y.Keypoints[number]; names != nil {
-				own.Keypoints[number] = names
+				label.Keypoints[number] = names
 			}
 		}
 	}
-	x.label, err = json.Marshal(map[string]any{"yolo": own})
+	x.label, err = json.Marshal(map[string]any{"yolo": label})
 	return err
 }
 
@@ -74,9 +74,9 @@ func (i *Import) registerClasses(ctx context.Context) (notes []string) {
 		return []string{fmt.Sprintf("The order of its classes was not recorded, so exports will number them by name: %v", err)}
 	}
 	for k, class := range s.classes {
-		number := strconv.Itoa(s.firstNumber + slices.IndexFunc(all, func(c loop.ObjectClass) bool { return c.Name == class.Name }))
-		if number != s.numbers[k] {
-			return []string{fmt.Sprintf("Exports number classes consecutively and consistently across the space: %s, which is %s here, will be %s.", class.Name, s.numbers[k], number)}
+		number := strconv.Itoa(s.firstClassID + slices.IndexFunc(all, func(c loop.ObjectClass) bool { return c.Name == class.Name }))
+		if number != s.classIDs[k] {
+			return []string{fmt.Sprintf("Exports number classes consecutively and consistently across the space: %s, which is %s here, will be %s.", class.Name, s.classIDs[k], number)}
 		}
 	}
 	return nil

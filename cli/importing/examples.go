@@ -38,13 +38,13 @@ func (s *Source) Examples(space *loop.Space, keep func(name string) bool) iter.S
 			if !keep(x.id) {
 				continue
 			}
-			scenario, refusals := api.ReadScenario(space, i.scenario(x, false))
+			scenario, fieldErrs := api.ReadScenario(space, i.scenario(x, false))
 			members, err := s.members(x)
-			if err == nil && len(refusals) > 0 {
-				err = refusals[0]
+			if err == nil && len(fieldErrs) > 0 {
+				err = fieldErrs[0]
 			}
 			if err != nil {
-				yield(Example{}, fmt.Errorf("%s: %w", x.where, err))
+				yield(Example{}, fmt.Errorf("%s: %w", x.location, err))
 				return
 			}
 			if !yield(Example{Name: x.id, Scenario: scenario, Members: members}, nil) {

@@ -50,10 +50,10 @@ func (s *Source) openFolder(space *loop.Space, o Options) error {
 	s.examples = func(yield func(*labelledExample, error) bool) {
 		for i := range f.Examples {
 			e := &f.Examples[i]
-			x := &labelledExample{id: e.Name, where: humanize.Printable(filepath.Join(s.name, filepath.FromSlash(e.Name))), files: e.Files, values: levels.Of(e.Name)}
+			x := &labelledExample{id: e.Name, location: humanize.Printable(filepath.Join(s.name, filepath.FromSlash(e.Name))), files: e.Files, values: levels.Of(e.Name)}
 			err := s.readSidecar(x, e.Description(), space, o.Ignore)
 			if err == nil && yolo != nil {
-				err = s.nameClasses(x, yolo)
+				err = s.addClassNames(x, yolo)
 			}
 			if !yield(x, err) {
 				return
@@ -86,14 +86,14 @@ func (s *Source) readSidecar(x *labelledExample, file string, space *loop.Space,
 	}
 	text, err := s.read(file)
 	if err != nil {
-		return &loop.Error{Field: x.where, Problem: err.Error()}
+		return &loop.Error{Field: x.location, Problem: err.Error()}
 	}
 	if text = bytes.TrimSpace(bytes.TrimPrefix(text, []byte("\xEF\xBB\xBF"))); !bytes.HasPrefix(text, []byte("{")) {
 		return nil // only a JSON object can name factors
 	}
 	record, err := readRecord(text)
 	if err != nil {
-		return &loop.Error{Field: x.where, Problem: "its JSON is invalid: " + err.Error()}
+		return &loop.Error{Field: x.location, Problem: "its JSON is invalid: " + err.Error()}
 	}
 	for column, value := range record {
 		if space.Factor(column) >= 0 && value != nil && !slices.Contains(ignore, column) {
@@ -132,14 +132,14 @@ func openIfCOCO(name string) (*os.File, error) {
 }
 
 // openCOCO reads COCO annotations as a table with one row per image, and closes f. The images may be anywhere below the
-// root; from is the path of f relative to the root.
-func (s *Source) openCOCO(f *os.File, from string, space *loop.Space, o Options) error {
+// root; relativePath is the path of f relative to the root.
+func (s *Source) openCOCO(f *os.File, relativePath string, space *loop.Space, o Options) error {
 	defer f.Close()
 	coco, err := folder.ReadCOCO(f)
 	if err != nil {
 		return &loop.Error{Field: f.Name(), Problem: "its annotations are invalid: " + err.Error()}
 	}
-	s.Notes, s.classes, s.numbers, s.firstNumber = append(s.Notes, coco.Notes...), coco.Classes, coco.IDs, 1
+	s.Notes, s.classes, s.classIDs, s.firstClassID = append(s.Notes, coco.Notes...), coco.Classes, coco.IDs, 1
 	files, err := folder.Index(s.root.FS())
 	if err != nil {
 		return err
@@ -149,7 +149,7 @@ func (s *Source) openCOCO(f *os.File, from string, space *loop.Space, o Options)
 			values, err := coco.Record(i)
 			where := fmt.Sprintf("%s, images[%d]", f.Name(), i)
 			if file, ok := values[folder.FileName].(string); ok {
-				if values[folder.FileName], err = files.Find(file, from); err != nil {
+				if values[folder.FileName], err = files.Find(file, relativePath); err != nil {
 					err = &loop.Error{Field: where, Problem: err.Error()}
 				}
 			}

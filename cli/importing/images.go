@@ -26,8 +26,9 @@ import (
 	"hone/loop"
 )
 
-// Images are the distinct JPEG, PNG, WebP, TIFF and BMP files below a folder, as the reference of the gate likeness: without labels or
-// factors, and named by their paths. Of a folder with more than neighbours.MaxReal, they are a fixed random subset.
+// Images are the distinct JPEG, PNG, WebP, TIFF and BMP files below a folder, which serve as the reference of the
+// likeness gate. They have no labels or factors, and are named by their paths. If the folder has more than
+// neighbours.MaxReal, a fixed random subset is used.
 type Images struct {
 	dir   string
 	paths []string
@@ -40,7 +41,7 @@ type Images struct {
 }
 
 const (
-	// storedSide is the most pixels per side that are uploaded, which suffices for common encoders, too.
+	// storedSide limits the width and height of an uploaded image, in pixels. It suffices for common encoders, too.
 	storedSide = 256
 	// maxSourcePixels admits the photographs of any phone, and bounds the memory for a file with a false header.
 	maxSourcePixels = 1 << 28
@@ -49,7 +50,7 @@ const (
 // FindImages lists the images of a folder without decoding their pixels. It returns a *loop.Error if there are too few.
 func FindImages(ctx context.Context, dir string) (*Images, error) {
 	var found []string
-	m, seen, all := &Images{dir: dir}, map[loop.Digest]bool{}, sha256.New()
+	m, seen, hasher := &Images{dir: dir}, map[loop.Digest]bool{}, sha256.New()
 	err := fs.WalkDir(os.DirFS(dir), ".", func(path string, entry fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
@@ -81,19 +82,19 @@ func FindImages(ctx context.Context, dir string) (*Images, error) {
 			m.Skipped = append(m.Skipped, fmt.Sprintf("%s: %v", path, err))
 		} else if !seen[digest] {
 			seen[digest], m.paths = true, append(m.paths, path)
-			fmt.Fprintf(all, "%q %s\n", path, digest)
+			fmt.Fprintf(hasher, "%q %s\n", path, digest)
 		}
 	}
-	if m.Digest = loop.Digest(all.Sum(nil)); ctx.Err() != nil {
+	if m.Digest = loop.Digest(hasher.Sum(nil)); ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
-	return m, m.enough(len(m.paths))
+	return m, m.checkCount(len(m.paths))
 }
 
 // Len is the number of images.
 func (m *Images) Len() int { return len(m.paths) }
 
-func (m *Images) enough(n int) error {
+func (m *Images) checkCount(n int) error {
 	if n >= neighbours.MinReal {
 		return nil
 	}
@@ -120,34 +121,34 @@ func (m *Images) read(path string) (content []byte, file *imagefile.File, err er
 	return content, file, err
 }
 
-// stored returns an image as an upright PNG of at most storedSide pixels per side.
-func (m *Images) stored(path string) ([]byte, error) {
+// convert returns an image as an upright PNG of at most storedSide pixels per side.
+func (m *Images) convert(path string) ([]byte, error) {
 	content, file, err := m.read(path)
 	if err != nil {
 		return nil, err
 	}
-	picture, err := imagefile.Decode(content, maxSourcePixels)
-	ready := file.Format == "png" && max(file.Width, file.Height) <= storedSide && file.Orientation == 1 && len(content) < 1<<20
-	if err != nil || ready {
+	img, err := imagefile.Decode(content, maxSourcePixels)
+	unchanged := file.Format == "png" && max(file.Width, file.Height) <= storedSide && file.Orientation == 1 && len(content) < 1<<20
+	if err != nil || unchanged {
 		return content, err
 	}
-	from := picture.Bounds()
-	longer := max(from.Dx(), from.Dy(), storedSide)
-	to := image.Rect(0, 0, max(1, from.Dx()*storedSide/longer), max(1, from.Dy()*storedSide/longer))
+	srcRect := img.Bounds()
+	longer := max(srcRect.Dx(), srcRect.Dy(), storedSide)
+	dstRect := image.Rect(0, 0, max(1, srcRect.Dx()*storedSide/longer), max(1, srcRect.Dy()*storedSide/longer))
 	// Convert even a small image: a decoded JPEG would be encoded with 16 bits, which previews stretch.
-	var small draw.Image = image.NewRGBA(to)
-	switch picture.(type) {
+	var small draw.Image = image.NewRGBA(dstRect)
+	switch img.(type) {
 	case *image.Gray16, *image.RGBA64, *image.NRGBA64: // sensors often use only the low bits
-		small = image.NewRGBA64(to)
+		small = image.NewRGBA64(dstRect)
 	}
-	draw.BiLinear.Scale(small, to, picture, from, draw.Src, nil)
+	draw.BiLinear.Scale(small, dstRect, img, srcRect, draw.Src, nil)
 	var out bytes.Buffer
 	err = png.Encode(&out, imagefile.Upright(small, content))
 	return out.Bytes(), err
 }
 
-// Open converts the images into temporary files, and calls progress, concurrently, after each. Those that fail to decode
-// are added to Skipped. The caller closes the source.
+// Open converts the images into temporary files, and calls progress, concurrently, after each. Those that fail to
+// decode are added to Skipped. The caller closes the source.
 func (m *Images) Open(ctx context.Context, progress func()) (_ *Source, err error) {
 	s := &Source{name: m.dir}
 	defer func() {
@@ -155,10 +156,10 @@ func (m *Images) Open(ctx context.Context, progress func()) (_ *Source, err erro
 			s.Close()
 		}
 	}()
-	if s.dir, err = os.MkdirTemp("", "hone-images-"); err != nil {
+	if s.tempDir, err = os.MkdirTemp("", "hone-images-"); err != nil {
 		return nil, err
 	}
-	if s.root, err = os.OpenRoot(s.dir); err != nil {
+	if s.root, err = os.OpenRoot(s.tempDir); err != nil {
 		return nil, err
 	}
 	problems, file := make([]error, len(m.paths)), func(i int) string { return strconv.Itoa(i) + ".png" }
@@ -171,7 +172,7 @@ func (m *Images) Open(ctx context.Context, progress func()) (_ *Source, err erro
 				return ctx.Err()
 			}
 			var content []byte
-			if content, problems[i] = m.stored(path); problems[i] != nil {
+			if content, problems[i] = m.convert(path); problems[i] != nil {
 				return nil
 			}
 			return s.root.WriteFile(file(i), content, 0o600)
@@ -189,7 +190,7 @@ func (m *Images) Open(ctx context.Context, progress func()) (_ *Source, err erro
 		if !api.ValidExample(path) {
 			path = strconv.QuoteToASCII(path)
 		}
-		examples = append(examples, &labelledExample{id: path, where: path, files: []folder.File{{Path: file(i), Ext: "image.png"}}})
+		examples = append(examples, &labelledExample{id: path, location: path, files: []folder.File{{Path: file(i), Ext: "image.png"}}})
 	}
 	s.examples = func(yield func(*labelledExample, error) bool) {
 		for _, x := range examples {
@@ -198,5 +199,5 @@ func (m *Images) Open(ctx context.Context, progress func()) (_ *Source, err erro
 			}
 		}
 	}
-	return s, m.enough(len(examples))
+	return s, m.checkCount(len(examples))
 }

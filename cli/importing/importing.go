@@ -43,7 +43,7 @@ type Factor struct {
 type Progress struct {
 	// Read is called after each sample is read. Packing is called when all samples are uploaded and the server starts
 	// to hash and pack them. Again is called before a retry, when the server turns out to lack some of them.
-	Read    func(samples, of int64)
+	Read    func(samples, total int64)
 	Packing func(samples int64)
 	Again   func(why error)
 }
@@ -60,12 +60,12 @@ type Import struct {
 	request api.Import
 	source  *Source
 
-	latest      int64 // samples in the dataset's latest version; 0 if there is none
-	samples     int64
-	bytes       int64 // total size of the files
-	factors     []Factor
-	errs        []error
-	omittedErrs int // errors beyond maxErrors, which are only counted
+	latestSamples int64 // samples in the dataset's latest version; 0 if there is none
+	samples       int64
+	bytes         int64 // total size of the files
+	factors       []Factor
+	errs          []error
+	omittedErrs   int // errors beyond maxErrors, which are only counted
 
 	// The unit being assembled.
 	first  uint64
@@ -79,7 +79,7 @@ const (
 	unitBytes   = 64 << 20
 	maxErrors   = 20
 	maxUnlisted = 100
-	maxLeft     = 10
+	maxLeftOut  = 10
 )
 
 // Begin fetches the space and checks that the dataset name is available, so that a conflict is found before a large
@@ -90,11 +90,11 @@ func Begin(ctx context.Context, client *api.Client, name string, request api.Imp
 	if i.domain, ok = loop.ParseDomain(request.Split); !ok {
 		return nil, fmt.Errorf("there is no split %q", request.Split)
 	}
-	written, err := client.ShowSpace(ctx, request.Space, 0)
+	shown, err := client.ShowSpace(ctx, request.Space, 0)
 	if err != nil {
 		return nil, err
 	}
-	space, err := spec.ParseSpace([]byte(written.Document))
+	space, err := spec.ParseSpace([]byte(shown.Document))
 	if err != nil {
 		return nil, err
 	}
@@ -106,13 +106,13 @@ func Begin(ctx context.Context, client *api.Client, name string, request api.Imp
 	if err != nil && !errors.Is(err, loop.ErrNotFound) {
 		return nil, err
 	}
-	i.latest = d.Samples
+	i.latestSamples = d.Samples
 	return i, nil
 }
 
-// maxTries limits the upload attempts. Retries are needed because a new leader does not have the data staged with the
-// previous one.
-const maxTries = 5
+// maxAttempts limits the upload attempts. Retries are needed because a new leader does not have the data staged with
+// the previous one.
+const maxAttempts = 5
 
 // Run imports the examples of a source. It is idempotent and skips data that the server already has, so an interrupted
 // import is resumed by running it again.
@@ -122,20 +122,20 @@ func (i *Import) Run(ctx context.Context, source *Source, p Progress) (*Result, 
 		return nil, err
 	}
 	// The latest version may contain exactly these samples, so first try without uploading.
-	uploaded := i.latest == i.samples
-	for tries := 1; ; tries++ {
+	uploaded := i.latestSamples == i.samples
+	for attempt := 1; ; attempt++ {
 		if err := i.send(ctx, uploaded, p.Read); err != nil {
 			return nil, err
 		}
 		if !uploaded {
 			p.Packing(i.samples)
 		}
-		answer, err := i.client.ImportDataset(ctx, i.name, i.request)
+		imported, err := i.client.ImportDataset(ctx, i.name, i.request)
 		if err == nil {
-			return &Result{Imported: answer, Bytes: i.bytes, Factors: i.factors, LeftOut: len(source.LeftOut), LeftFiles: source.LeftOut[:min(len(source.LeftOut), maxLeft)],
+			return &Result{Imported: imported, Bytes: i.bytes, Factors: i.factors, LeftOut: len(source.LeftOut), LeftFiles: source.LeftOut[:min(len(source.LeftOut), maxLeftOut)],
 				Notes: i.registerClasses(ctx)}, nil
 		}
-		if !isMissingUnits(err) || tries == maxTries {
+		if !isMissingUnits(err) || attempt == maxAttempts {
 			return nil, err
 		}
 		if !uploaded {
@@ -168,25 +168,25 @@ func (i *Import) validate(ctx context.Context) error {
 			return ctx.Err()
 		}
 		if err != nil {
-			if refusal, ok := errors.AsType[*loop.Error](err); ok {
-				i.addError(refusal)
+			if invalid, ok := errors.AsType[*loop.Error](err); ok {
+				i.addError(invalid)
 				continue
 			}
 			return err
 		}
 		if !api.ValidExample(x.id) {
-			i.addError(&loop.Error{Field: x.where, Problem: fmt.Sprintf("%q is not a valid example ID: use 1 to 1024 bytes of UTF-8 without control characters", x.id)})
+			i.addError(&loop.Error{Field: x.location, Problem: fmt.Sprintf("%q is not a valid example ID: use 1 to 1024 bytes of UTF-8 without control characters", x.id)})
 		}
 		if seen[x.id] {
-			i.addError(&loop.Error{Field: x.where, Problem: fmt.Sprintf("duplicate example %q", x.id), Remedy: "specify a column of unique IDs with --id"})
+			i.addError(&loop.Error{Field: x.location, Problem: fmt.Sprintf("duplicate example %q", x.id), Remedy: "specify a column of unique IDs with --id"})
 		}
 		seen[x.id] = true
 		size := int64(0)
 		var members []loop.Member
 		for _, f := range x.files {
-			n, err := i.source.size(f.Path)
+			n, err := i.source.checkedSize(f.Path)
 			if err != nil {
-				i.addError(&loop.Error{Field: x.where, Problem: err.Error()})
+				i.addError(&loop.Error{Field: x.location, Problem: err.Error()})
 				continue
 			}
 			size += n
@@ -194,14 +194,14 @@ func (i *Import) validate(ctx context.Context) error {
 		}
 		if len(members) > 0 {
 			if _, err := loop.SampleDigest(members); err != nil { // validates the member names
-				i.addError(&loop.Error{Field: x.where, Problem: err.Error()})
+				i.addError(&loop.Error{Field: x.location, Problem: err.Error()})
 			}
 		}
 		if size > loop.MaxSampleBytes {
-			i.addError(&loop.Error{Field: x.where, Problem: fmt.Sprintf("the example has %s; at most %s are allowed", humanize.Size(size), humanize.Size(loop.MaxSampleBytes))})
+			i.addError(&loop.Error{Field: x.location, Problem: fmt.Sprintf("the example has %s; at most %s are allowed", humanize.Size(size), humanize.Size(loop.MaxSampleBytes))})
 		}
-		if _, refusals := api.ReadScenario(i.Space, i.scenario(x, true)); len(refusals) > 0 {
-			i.addError(&loop.Error{Field: x.where + ", column " + refusals[0].Field, Problem: refusals[0].Problem, Remedy: refusals[0].Remedy})
+		if _, fieldErrs := api.ReadScenario(i.Space, i.scenario(x, true)); len(fieldErrs) > 0 {
+			i.addError(&loop.Error{Field: x.location + ", column " + fieldErrs[0].Field, Problem: fieldErrs[0].Problem, Remedy: fieldErrs[0].Remedy})
 		}
 		i.samples++
 		i.bytes += size
@@ -232,8 +232,8 @@ func (i *Import) scenario(x *labelledExample, tally bool) map[string]any {
 			continue
 		}
 		code, _, ok := api.ReadLevel(factor, value)
-		if text, is := value.(string); is && !ok && factor.Kind != loop.Numeric {
-			if level, same := spec.LevelOf(text, spec.LevelNames(factor)); same {
+		if text, isString := value.(string); isString && !ok && factor.Kind != loop.Numeric {
+			if level, found := spec.LevelOf(text, spec.LevelNames(factor)); found {
 				value = level
 				code, _, ok = api.ReadLevel(factor, value)
 			}
@@ -241,15 +241,15 @@ func (i *Import) scenario(x *labelledExample, tally bool) map[string]any {
 		if x, err := strconv.ParseFloat(fmt.Sprint(value), 64); !ok && err == nil && factor.Beyond(x) != "" {
 			scenario[factor.Name], value = x, factor.Beyond(x)+" (kept without a bin)"
 		}
-		switch t := &i.factors[f]; {
+		switch counts := &i.factors[f]; {
 		case ok && code != loop.Unknown:
 			scenario[factor.Name] = value
 			if tally {
-				t.Known++
+				counts.Known++
 			}
 		case !ok && tally:
-			if text := fmt.Sprint(value); len(t.Unlisted) < maxUnlisted || t.Unlisted[text] > 0 {
-				t.Unlisted[text]++
+			if text := fmt.Sprint(value); len(counts.Unlisted) < maxUnlisted || counts.Unlisted[text] > 0 {
+				counts.Unlisted[text]++
 			}
 		}
 	}
@@ -257,9 +257,9 @@ func (i *Import) scenario(x *labelledExample, tally bool) map[string]any {
 }
 
 // send stages all examples, unit by unit. If uploaded is set, it only computes the list of units.
-func (i *Import) send(ctx context.Context, uploaded bool, read func(samples, of int64)) error {
+func (i *Import) send(ctx context.Context, uploaded bool, progress func(samples, total int64)) error {
 	i.first, i.count, i.request.Units = 0, 0, nil
-	read(0, i.samples)
+	progress(0, i.samples)
 	for x, err := range i.source.examples {
 		if err == nil {
 			err = i.add(x)
@@ -273,7 +273,7 @@ func (i *Import) send(ctx context.Context, uploaded bool, read func(samples, of 
 		if err != nil {
 			return err
 		}
-		read(int64(i.first)+int64(i.count), i.samples)
+		progress(int64(i.first)+int64(i.count), i.samples)
 	}
 	return i.flush(ctx, uploaded)
 }
@@ -282,13 +282,13 @@ func (i *Import) send(ctx context.Context, uploaded bool, read func(samples, of 
 func (i *Import) add(x *labelledExample) error {
 	members, err := i.source.members(x)
 	if err != nil {
-		return fmt.Errorf("%s: %w", x.where, err)
+		return fmt.Errorf("%s: %w", x.location, err)
 	}
 	name := loop.Name{Domain: i.domain, Round: 1, Index: i.first + uint64(i.count)}
 	before := len(i.bundle)
 	var digest loop.Digest
 	if i.bundle, digest, err = loop.AppendSample(i.bundle, name.Key(), members); err != nil {
-		return fmt.Errorf("%s: %w", x.where, err)
+		return fmt.Errorf("%s: %w", x.location, err)
 	}
 	i.count++
 	return json.NewEncoder(&i.rows).Encode(api.ImportRow{Example: x.id, Scenario: i.scenario(x, false), Digest: digest, Bytes: int64(len(i.bundle) - before)})

@@ -24,8 +24,8 @@ import (
 // labelledExample is an example's files and metadata.
 type labelledExample struct {
 	id string
-	// where locates the example in the user's data, for error messages.
-	where string
+	// location locates the example in the user's data, for error messages.
+	location string
 	// files have paths relative to the source's root.
 	files []folder.File
 	// values holds the example's metadata from a table row or JSON file, by column.
@@ -90,8 +90,8 @@ type Misfit struct{ problem string }
 
 func (m *Misfit) Error() string { return m.problem }
 
-// renamed wraps examples so that their members are renamed according to as.
-func renamed(examples iter.Seq2[*labelledExample, error], as map[string]string) iter.Seq2[*labelledExample, error] {
+// renameMembers wraps examples so that their members are renamed according to as.
+func renameMembers(examples iter.Seq2[*labelledExample, error], as map[string]string) iter.Seq2[*labelledExample, error] {
 	return func(yield func(*labelledExample, error) bool) {
 		for x, err := range examples {
 			if err == nil {
@@ -119,15 +119,15 @@ type Source struct {
 	examples iter.Seq2[*labelledExample, error]
 	// LeftOut lists the folder's files that belong to no example. Notes tell the user about guesses that may be wrong.
 	LeftOut, Notes []string
-	// words collects the name parts before the file type in a table's file names, such as seg in x.seg.png. It holds at
+	// nameParts collects the parts before the file type in a table's file names, such as seg in x.seg.png. It holds at
 	// most two, which is enough to know that they differ.
-	words map[string]bool
-	// classes are the classes that COCO or YOLO labels declare, and numbers their IDs in the source. firstNumber is the
-	// number of the first class in exports of that format.
-	classes     []loop.ObjectClass
-	numbers     []string
-	firstNumber int
-	dir         string // temporary directory for a table's rows; "" for other sources
+	nameParts map[string]bool
+	// classes are the classes that COCO or YOLO labels declare, and classIDs their IDs in the source. firstClassID is the
+	// ID of the first class in exports of that format.
+	classes      []loop.ObjectClass
+	classIDs     []string
+	firstClassID int
+	tempDir      string // temporary directory for a table's rows; "" for other sources
 }
 
 // Close releases the root and removes temporary files.
@@ -135,8 +135,8 @@ func (s *Source) Close() {
 	if s.root != nil {
 		_ = s.root.Close() // read-only, so the error does not matter
 	}
-	if s.dir != "" {
-		_ = os.RemoveAll(s.dir)
+	if s.tempDir != "" {
+		_ = os.RemoveAll(s.tempDir)
 	}
 }
 
@@ -145,21 +145,21 @@ var pathColumns = []string{"path", "file", "file_name", "image", "file_path", "i
 
 // Open opens a folder or a table, or standard input if name is "-". The caller must close the Source.
 func Open(ctx context.Context, name string, space *loop.Space, o Options) (_ *Source, err error) {
-	dir, root := false, o.Root
+	isDir, root := false, o.Root
 	if name != "-" {
 		info, err := os.Stat(name)
 		if err != nil {
 			return nil, err
 		}
-		dir = info.IsDir()
+		isDir = info.IsDir()
 	}
-	s := &Source{name: name, words: map[string]bool{}}
+	s := &Source{name: name, nameParts: map[string]bool{}}
 	defer func() {
 		if err != nil {
 			s.Close()
 		}
 	}()
-	if dir {
+	if isDir {
 		for _, metadata := range folder.Metadata {
 			if _, err := os.Stat(filepath.Join(name, metadata)); err == nil {
 				return Open(ctx, filepath.Join(name, metadata), space, o)
@@ -178,7 +178,7 @@ func Open(ctx context.Context, name string, space *loop.Space, o Options) (_ *So
 	coco, err := openIfCOCO(name)
 	switch {
 	case err != nil:
-	case dir:
+	case isDir:
 		err = s.openFolder(space, o)
 	case o.Members != nil:
 		err = misfitf("--members applies to a folder, and %s is a table", name)
@@ -191,7 +191,7 @@ func Open(ctx context.Context, name string, space *loop.Space, o Options) (_ *So
 		return nil, err
 	}
 	if len(o.As) > 0 {
-		s.examples = renamed(s.examples, o.As)
+		s.examples = renameMembers(s.examples, o.As)
 	}
 	return s, nil
 }
@@ -207,8 +207,8 @@ func (s *Source) relativeToRoot(name string) string {
 }
 
 // resolvePath converts a path from a table to a path relative to the root. It rejects paths outside the root.
-func (s *Source) resolvePath(typed string) (string, error) {
-	name := filepath.Clean(filepath.FromSlash(typed))
+func (s *Source) resolvePath(tablePath string) (string, error) {
+	name := filepath.Clean(filepath.FromSlash(tablePath))
 	if strings.Contains(name, `\`) {
 		if _, err := s.root.Stat(name); err != nil { // the table was written on Windows
 			name = filepath.Clean(filepath.FromSlash(strings.ReplaceAll(name, `\`, "/")))
@@ -224,13 +224,13 @@ func (s *Source) resolvePath(typed string) (string, error) {
 		}
 	}
 	if !filepath.IsLocal(name) {
-		return "", fmt.Errorf("%q is outside %s (--root names another folder)", typed, s.root.Name())
+		return "", fmt.Errorf("%q is outside %s (--root names another folder)", tablePath, s.root.Name())
 	}
 	return name, nil
 }
 
-// size returns a file's size, or an error if the file cannot be a member of an example.
-func (s *Source) size(name string) (int64, error) {
+// checkedSize returns a file's size, or an error if the file cannot be a member of an example.
+func (s *Source) checkedSize(name string) (int64, error) {
 	info, err := s.root.Stat(name)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
@@ -250,7 +250,7 @@ func (s *Source) size(name string) (int64, error) {
 }
 
 func (s *Source) read(name string) ([]byte, error) {
-	size, err := s.size(name)
+	size, err := s.checkedSize(name)
 	if err != nil {
 		return nil, err
 	}
@@ -267,13 +267,14 @@ func (s *Source) read(name string) ([]byte, error) {
 }
 
 // memberFile assigns a member name to a table's file. All files of a column get the same kind of name: seg.png if all
-// of them end in .seg.png, and otherwise png.
+// of them end in .seg.png, and otherwise png. It records the name in s.nameParts, so the result is final only after
+// openRecords has scanned the column.
 func (s *Source) memberFile(name string) folder.File {
 	f := folder.File{Path: name, Ext: folder.Extension(name)}
-	if word := strings.TrimSuffix(f.Ext, folder.Type(name)); len(s.words) < 2 {
-		s.words[word] = true
+	if part := strings.TrimSuffix(f.Ext, folder.Type(name)); len(s.nameParts) < 2 {
+		s.nameParts[part] = true
 	}
-	if len(s.words) > 1 {
+	if len(s.nameParts) > 1 {
 		f.Ext = folder.Type(name)
 	}
 	return f

@@ -21,7 +21,9 @@ import (
 	"hone/spec"
 )
 
-// ExampleTable is a table of labelled examples, as converted by [Options.Read].
+// ExampleTable is a table of labelled examples, which [Options.Read] has converted to NDJSON. Each row becomes one
+// example: its path column names the example's file, its ID column names the example, the columns that match factors
+// give its scenario, and the other columns are stored in its label.json.
 type ExampleTable struct {
 	// Columns lists the rows' columns. A column that matches a factor has the factor's name.
 	Columns []string
@@ -35,17 +37,17 @@ type ExampleTable struct {
 	Notes []string
 }
 
-// openTable reads a table's rows.
+// openTable converts the table into a temporary directory, and makes its rows the source's examples.
 func (s *Source) openTable(ctx context.Context, space *loop.Space, o Options) (err error) {
-	if s.dir, err = os.MkdirTemp("", "hone-import-"); err != nil {
+	if s.tempDir, err = os.MkdirTemp("", "hone-import-"); err != nil {
 		return err
 	}
-	table, err := o.Read(ctx, s.name, s.dir)
+	table, err := o.Read(ctx, s.name, s.tempDir)
 	if err != nil {
 		return err
 	}
 	s.Notes = table.Notes
-	if err := s.openRecords(table.Columns, func(yield func(record, error) bool) { s.rows(table, yield) }, space, &o); err != nil {
+	if err := s.openRecords(table.Columns, func(yield func(record, error) bool) { s.readRecords(table, yield) }, space, &o); err != nil {
 		return err
 	}
 	s.noteUnmatchedFactors(table.Columns, space, &o)
@@ -54,47 +56,50 @@ func (s *Source) openTable(ctx context.Context, space *loop.Space, o Options) (e
 
 // record is a table row: its values by column, and its location for messages.
 type record struct {
-	values map[string]any
-	where  string
+	values   map[string]any
+	location string
 }
 
-// openRecords picks the ID and path columns, stores them in o, and sets s.examples to yield one example per record.
-func (s *Source) openRecords(have []string, records iter.Seq2[record, error], space *loop.Space, o *Options) error {
+// openRecords picks the ID and path columns, stores them in o, and sets s.examples to yield one example per record. A
+// column that the user did not name with --path or --id is looked up by its conventional names, among the columns that
+// are neither factors nor ignored. records must support repeated iteration.
+func (s *Source) openRecords(columns []string, records iter.Seq2[record, error], space *loop.Space, o *Options) error {
 	var first record
 	for first = range records {
 		break
 	}
-	free := slices.DeleteFunc(slices.Clone(have), func(c string) bool {
-		_, list := first.values[c].([]any) // a list names no file or example, even in a column called path
-		return list || spec.FactorOf(space, c) != nil || slices.Contains(o.Ignore, c)
+	candidates := slices.DeleteFunc(slices.Clone(columns), func(c string) bool {
+		_, isList := first.values[c].([]any) // a list is not a file name or an ID, even in a column called path
+		return isList || spec.FactorOf(space, c) != nil || slices.Contains(o.Ignore, c)
 	})
-	for _, named := range [...]struct {
-		flag   string
-		column *string
-		usual  []string
+	for _, option := range [...]struct {
+		flag     string
+		column   *string
+		defaults []string
 	}{{"--path", &o.Path, pathColumns}, {"--id", &o.ID, []string{"example"}}} {
-		if typed := *named.column; typed != "" {
-			i := spec.Alike(typed, have)
+		if given := *option.column; given != "" {
+			i := spec.Alike(given, columns)
 			if i < 0 {
-				return &loop.Error{Field: named.flag, Problem: fmt.Sprintf("%s has no column %q", s.name, typed), Remedy: "it has " + strings.Join(have[:min(len(have), 20)], ", ")}
+				return &loop.Error{Field: option.flag, Problem: fmt.Sprintf("%s has no column %q", s.name, given), Remedy: "it has " + strings.Join(columns[:min(len(columns), 20)], ", ")}
 			}
-			*named.column = have[i]
+			*option.column = columns[i]
 			continue
 		}
-		for _, usual := range named.usual {
-			if i := spec.Alike(usual, free); i >= 0 {
-				*named.column = free[i]
+		for _, name := range option.defaults {
+			if i := spec.Alike(name, candidates); i >= 0 {
+				*option.column = candidates[i]
 				break
 			}
 		}
 	}
-	if o.Path == "" && o.ID == "" && (!slices.ContainsFunc(have, func(c string) bool { return spec.FactorOf(space, c) == nil }) || s.namesFile(first.values)) {
-		return &loop.Error{Field: s.name, Problem: "no column names a file or an example", Remedy: "specify one with --path or --id; it has " + strings.Join(have[:min(len(have), 20)], ", ")}
+	if o.Path == "" && o.ID == "" && (!slices.ContainsFunc(columns, func(c string) bool { return spec.FactorOf(space, c) == nil }) || s.hasFileName(first.values)) {
+		return &loop.Error{Field: s.name, Problem: "no column names a file or an example", Remedy: "specify one with --path or --id; it has " + strings.Join(columns[:min(len(columns), 20)], ", ")}
 	}
 	if o.Path == "" && o.ID == "" {
 		s.Notes = append(s.Notes, "No column names a file or an example, so examples are named by their row: row-1, row-2, ... To use a column: --path or --id")
 	}
-	// Scan the file names first: whether a name part identifies a member depends on all of them.
+	// Pass the file names to memberFile in advance: a name part such as seg in x.seg.png becomes part of the member's name
+	// only if all files share it. The scan stops as soon as a file gets the plain member name, such as png.
 	for r, err := range records {
 		file, _ := r.values[o.Path].(string)
 		if o.Path == "" || err == nil && file != "" && s.memberFile(file).Ext == folder.Type(file) {
@@ -106,7 +111,7 @@ func (s *Source) openRecords(have []string, records iter.Seq2[record, error], sp
 		for r, err := range records {
 			var x *labelledExample
 			if row++; err == nil {
-				x, err = s.example(r, row, space, *o)
+				x, err = s.newExample(r, row, space, *o)
 			}
 			if !yield(x, err) {
 				return
@@ -116,53 +121,54 @@ func (s *Source) openRecords(have []string, records iter.Seq2[record, error], sp
 	return nil
 }
 
-// namesFile reports whether a value is, or begins with, what looks like a file's name. Such a table has a path column
-// under an unusual name, and must not be imported without its files.
-func (s *Source) namesFile(values map[string]any) bool {
+// hasFileName reports whether any of a row's values, or the first item of a list value, is an existing file or looks
+// like a media file's name. Such a table has a path column under an unusual name, and must not be imported without its
+// files.
+func (s *Source) hasFileName(values map[string]any) bool {
 	for _, value := range values {
 		if list, _ := value.([]any); len(list) > 0 {
 			value = list[0]
 		}
 		text, _ := value.(string)
-		if _, err := s.size(text); err == nil || mediaFile.MatchString(text) {
+		if _, err := s.checkedSize(text); err == nil || mediaFile.MatchString(text) {
 			return true
 		}
 	}
 	return false
 }
 
-// mediaFile matches the names of common files, which may be under another root.
+// mediaFile matches the names of common media files. It recognises a path whose file is not below the current root.
 var mediaFile = regexp.MustCompile(`(?i)^\S+\.(png|jpe?g|webp|tiff?|wav|flac|mp[34]|npy|txt)$`)
 
 // noteUnmatchedFactors adds a note if some factors have no column while unused columns remain that may correspond to
 // them.
-func (s *Source) noteUnmatchedFactors(have []string, space *loop.Space, o *Options) {
-	var lacking []string
+func (s *Source) noteUnmatchedFactors(columns []string, space *loop.Space, o *Options) {
+	var unmatchedFactors []string
 	for i := range space.Factors {
-		if !slices.ContainsFunc(have, func(c string) bool { return spec.FactorOf(space, c) == &space.Factors[i] }) {
-			lacking = append(lacking, space.Factors[i].Name)
+		if !slices.ContainsFunc(columns, func(c string) bool { return spec.FactorOf(space, c) == &space.Factors[i] }) {
+			unmatchedFactors = append(unmatchedFactors, space.Factors[i].Name)
 		}
 	}
-	left := lists.Filter(have, func(c string) bool {
+	unusedColumns := lists.Filter(columns, func(c string) bool {
 		return c != o.Path && c != o.ID && spec.FactorOf(space, c) == nil && !slices.Contains(o.Ignore, c)
 	})
-	if len(lacking) > 0 && len(left) > 0 {
+	if len(unmatchedFactors) > 0 && len(unusedColumns) > 0 {
 		s.Notes = append(s.Notes, fmt.Sprintf("No column matches these factors: %s. These columns match no factor and go into label.json: %s. To map a column to a factor: --rename %s",
-			abbreviate(lacking), abbreviate(left), humanize.ShellWord(left[0]+"="+lacking[0])))
+			abbreviate(unmatchedFactors), abbreviate(unusedColumns), humanize.ShellWord(unusedColumns[0]+"="+unmatchedFactors[0])))
 	}
 }
 
 // abbreviate joins the first ten names and counts the rest.
 func abbreviate(names []string) string {
-	const most = 10
-	if n := len(names) - most; n > 0 {
-		return strings.Join(names[:most], ", ") + fmt.Sprintf(" and %d more", n)
+	const limit = 10
+	if n := len(names) - limit; n > 0 {
+		return strings.Join(names[:limit], ", ") + fmt.Sprintf(" and %d more", n)
 	}
 	return strings.Join(names, ", ")
 }
 
-// rows yields the records of a table.
-func (s *Source) rows(table *ExampleTable, yield func(record, error) bool) {
+// readRecords yields the records of a table.
+func (s *Source) readRecords(table *ExampleTable, yield func(record, error) bool) {
 	f, err := os.Open(table.Rows)
 	if err != nil {
 		yield(record{}, err)
@@ -175,15 +181,15 @@ func (s *Source) rows(table *ExampleTable, yield func(record, error) bool) {
 		if len(bytes.TrimSpace(lines.Bytes())) == 0 {
 			continue
 		}
-		where := s.name + ", " + table.Place(int64(n))
+		location := s.name + ", " + table.Place(int64(n))
 		values, err := readRecord(lines.Bytes())
-		if whole, ok := values[table.Whole].(string); ok && err == nil {
-			values, err = readRecord([]byte(whole))
+		if raw, ok := values[table.Whole].(string); ok && err == nil {
+			values, err = readRecord([]byte(raw))
 		}
 		if err != nil {
-			err = &loop.Error{Field: where, Problem: "it is not a JSON object: " + err.Error()}
+			err = &loop.Error{Field: location, Problem: "it is not a JSON object: " + err.Error()}
 		}
-		if !yield(record{values, where}, err) {
+		if !yield(record{values, location}, err) {
 			return
 		}
 	}
@@ -192,11 +198,11 @@ func (s *Source) rows(table *ExampleTable, yield func(record, error) bool) {
 	}
 }
 
-// example converts a record to an example. Columns other than the ID, the path and the factors go into the member
+// newExample converts a record to an example. Columns other than the ID, the path and the factors go into the member
 // label.json. Without an ID and a path, the example is named by its 1-based row.
-func (s *Source) example(r record, row int, space *loop.Space, o Options) (*labelledExample, error) {
-	x := &labelledExample{id: fmt.Sprint("row-", row), where: r.where, values: map[string]any{}}
-	text := func(column string) (string, error) {
+func (s *Source) newExample(r record, row int, space *loop.Space, o Options) (*labelledExample, error) {
+	x := &labelledExample{id: fmt.Sprint("row-", row), location: r.location, values: map[string]any{}}
+	stringValue := func(column string) (string, error) {
 		switch v := r.values[column].(type) {
 		case string:
 			if v != "" {
@@ -205,7 +211,7 @@ func (s *Source) example(r record, row int, space *loop.Space, o Options) (*labe
 		case json.Number:
 			return v.String(), nil
 		}
-		return "", &loop.Error{Field: r.where + ", column " + column, Problem: "it must be a non-empty string or a number"}
+		return "", &loop.Error{Field: r.location + ", column " + column, Problem: "it must be a non-empty string or a number"}
 	}
 	for column, value := range r.values {
 		if factor := spec.FactorOf(space, column); factor != nil && !slices.Contains(o.Ignore, column) {
@@ -213,19 +219,19 @@ func (s *Source) example(r record, row int, space *loop.Space, o Options) (*labe
 		}
 	}
 	if o.Path != "" {
-		typed, err := text(o.Path)
+		given, err := stringValue(o.Path)
 		if err != nil {
 			return nil, err
 		}
-		file, err := s.resolvePath(typed)
+		file, err := s.resolvePath(given)
 		if err != nil {
-			return nil, &loop.Error{Field: r.where + ", column " + o.Path, Problem: err.Error()}
+			return nil, &loop.Error{Field: r.location + ", column " + o.Path, Problem: err.Error()}
 		}
 		x.id, x.files = filepath.ToSlash(file), []folder.File{s.memberFile(file)}
 	}
 	if o.ID != "" {
 		var err error
-		if x.id, err = text(o.ID); err != nil {
+		if x.id, err = stringValue(o.ID); err != nil {
 			return nil, err
 		}
 	}

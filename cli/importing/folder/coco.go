@@ -55,8 +55,8 @@ func visitFields(r io.Reader, visit func(key string, d *json.Decoder) error) err
 	return nil
 }
 
-// elements calls visit for each element of the next JSON array in d.
-func elements(d *json.Decoder, visit func(json.RawMessage) error) error {
+// visitElements calls visit for each element of the next JSON array in d.
+func visitElements(d *json.Decoder, visit func(json.RawMessage) error) error {
 	if start, err := d.Token(); err != nil || start != json.Delim('[') {
 		return errors.Join(err, errors.New("a list is expected"))
 	}
@@ -75,7 +75,7 @@ func elements(d *json.Decoder, visit func(json.RawMessage) error) error {
 
 // IsCOCO reports whether r is a COCO file: a JSON object with the arrays images and annotations.
 func IsCOCO(r io.Reader) bool {
-	found, enough := 0, errors.New("enough")
+	found, errFound := 0, errors.New("enough")
 	err := visitFields(r, func(key string, d *json.Decoder) error {
 		if key != cocoImages && key != cocoAnnotations {
 			return nil
@@ -84,7 +84,7 @@ func IsCOCO(r io.Reader) bool {
 			return errors.New("something else")
 		}
 		if found++; found == 2 {
-			return enough
+			return errFound
 		}
 		for d.More() {
 			var skipped json.RawMessage
@@ -95,7 +95,7 @@ func IsCOCO(r io.Reader) bool {
 		_, err := d.Token()
 		return err
 	})
-	return errors.Is(err, enough)
+	return errors.Is(err, errFound)
 }
 
 func isCOCO(files fs.FS, name string) bool {
@@ -139,10 +139,10 @@ func normalizeID(id any) string {
 }
 
 // decode is json.Unmarshal that keeps numbers exact.
-func decode(text []byte, into any) error {
+func decode(text []byte, dst any) error {
 	d := json.NewDecoder(bytes.NewReader(text))
 	d.UseNumber()
-	return d.Decode(into)
+	return d.Decode(dst)
 }
 
 // ReadCOCO parses a COCO file. It rejects annotated images that share an ID, and a file in which no annotation matches
@@ -155,7 +155,7 @@ func ReadCOCO(r io.Reader) (*COCO, error) {
 		case cocoImages:
 			return d.Decode(&c.images)
 		case cocoAnnotations:
-			return elements(d, func(text json.RawMessage) error {
+			return visitElements(d, func(text json.RawMessage) error {
 				var a struct {
 					Image    any `json:"image_id"`
 					Category any `json:"category_id"`
@@ -170,10 +170,10 @@ func ReadCOCO(r io.Reader) (*COCO, error) {
 				return nil
 			})
 		case cocoCategories:
-			return elements(d, func(text json.RawMessage) error {
+			return visitElements(d, func(text json.RawMessage) error {
 				var k category
 				err := decode(text, &k)
-				if _, other := errors.AsType[*json.UnmarshalTypeError](err); other { // tolerate keypoints in a tool-specific format
+				if _, isTypeError := errors.AsType[*json.UnmarshalTypeError](err); isTypeError { // tolerate keypoints in a tool-specific format
 					err = nil
 				}
 				c.categories[normalizeID(k.ID)] = &k
@@ -204,17 +204,17 @@ func (c *COCO) checkImages() error {
 		}
 		ids[id] = true
 	}
-	lost, all, example := 0, 0, ""
+	orphaned, total, example := 0, 0, ""
 	for id, annotations := range c.byImage {
-		if all += len(annotations); !ids[id] {
-			lost, example = lost+len(annotations), max(example, id)
+		if total += len(annotations); !ids[id] {
+			orphaned, example = orphaned+len(annotations), max(example, id)
 		}
 	}
 	switch {
-	case lost > 0 && lost == all:
+	case orphaned > 0 && orphaned == total:
 		return fmt.Errorf("no annotation's image_id is the id of an image: one is %s", example)
-	case lost > 0:
-		c.Notes = append(c.Notes, fmt.Sprintf("Warning: %d of %d annotations are left out: no image has their image_id, such as %s.", lost, all, example))
+	case orphaned > 0:
+		c.Notes = append(c.Notes, fmt.Sprintf("Warning: %d of %d annotations are left out: no image has their image_id, such as %s.", orphaned, total, example))
 	}
 	return nil
 }
@@ -226,13 +226,13 @@ func (c *COCO) listClasses() {
 		if json.Unmarshal(k.Name, &class.Name) != nil {
 			continue
 		}
-		first := 1 // COCO counts from 1, and some tools from 0
+		base := 1 // COCO counts from 1, and some tools from 0
 		if slices.ContainsFunc(k.Skeleton, func(edge []int) bool { return slices.Contains(edge, 0) }) {
-			first = 0
+			base = 0
 		}
 		for _, edge := range k.Skeleton {
-			if len(edge) == 2 && slices.Min(edge) >= first && slices.Max(edge)-first < len(k.Keypoints) {
-				class.Skeleton = append(class.Skeleton, [2]string{k.Keypoints[edge[0]-first], k.Keypoints[edge[1]-first]})
+			if len(edge) == 2 && slices.Min(edge) >= base && slices.Max(edge)-base < len(k.Keypoints) {
+				class.Skeleton = append(class.Skeleton, [2]string{k.Keypoints[edge[0]-base], k.Keypoints[edge[1]-base]})
 			}
 		}
 		if class.Validate() == nil {

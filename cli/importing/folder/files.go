@@ -34,15 +34,15 @@ func Index(files fs.FS) (Files, error) {
 	})
 }
 
-// Find resolves a name that occurs in the annotation file at path from. It returns the name itself if no file matches,
-// and an error if several match equally well.
-func (x Files) Find(name, from string) (string, error) {
+// Find resolves a name that occurs in annotationFile. It returns the name itself if no file matches, and an error if
+// several match equally well.
+func (x Files) Find(name, annotationFile string) (string, error) {
 	name = strings.ReplaceAll(name, `\`, "/")
-	if plain, err := url.PathUnescape(name); err == nil && x.byBase[fold(path.Base(name))] == nil {
-		name = plain
+	if unescaped, err := url.PathUnescape(name); err == nil && x.byBase[fold(path.Base(name))] == nil {
+		name = unescaped
 	}
 	candidates := x.byBase[fold(path.Base(name))]
-	for _, exact := range []string{path.Join(path.Dir(from), name), path.Clean(name)} {
+	for _, exact := range []string{path.Join(path.Dir(annotationFile), name), path.Clean(name)} {
 		if slices.Contains(candidates, exact) {
 			return exact, nil
 		}
@@ -50,32 +50,32 @@ func (x Files) Find(name, from string) (string, error) {
 	// Prefer the candidates that share the longest path suffix with the name.
 	parts := strings.Split(fold(path.Clean(name)), "/")
 	var best []string
-	most := 0
+	bestShared := 0
 	for _, file := range candidates {
-		own, shared := strings.Split(fold(file), "/"), 0
-		for shared < min(len(own), len(parts)) && own[len(own)-1-shared] == parts[len(parts)-1-shared] {
+		fileParts, shared := strings.Split(fold(file), "/"), 0
+		for shared < min(len(fileParts), len(parts)) && fileParts[len(fileParts)-1-shared] == parts[len(parts)-1-shared] {
 			shared++
 		}
 		// valid/a.png does not match train/a.png if a folder named train exists.
-		if shared < min(len(own), len(parts)) && x.folders[parts[len(parts)-1-shared]] || shared < most {
+		if shared < min(len(fileParts), len(parts)) && x.folders[parts[len(parts)-1-shared]] || shared < bestShared {
 			continue
 		}
-		if shared > most {
-			best, most = nil, shared
+		if shared > bestShared {
+			best, bestShared = nil, shared
 		}
 		best = append(best, file)
 	}
 	// Break ties by exact base name, then by being below the annotation file's folder, then by being in the folder that
 	// the annotation file is named after (val2017 for instances_val2017.json).
-	for _, near := range []func(file string) bool{
+	for _, preferred := range []func(file string) bool{
 		func(file string) bool { return path.Base(file) == path.Base(name) },
-		func(file string) bool { return strings.HasPrefix(file, path.Dir(from)+"/") },
+		func(file string) bool { return strings.HasPrefix(file, path.Dir(annotationFile)+"/") },
 		func(file string) bool {
-			return strings.Contains(fold(path.Base(from)), fold(path.Base(path.Dir(file)))+".")
+			return strings.Contains(fold(path.Base(annotationFile)), fold(path.Base(path.Dir(file)))+".")
 		},
 	} {
-		if some := lists.Filter(best, near); len(some) > 0 {
-			best = some
+		if matches := lists.Filter(best, preferred); len(matches) > 0 {
+			best = matches
 		}
 	}
 	switch len(best) {

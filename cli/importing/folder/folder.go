@@ -34,7 +34,7 @@ func (e *Example) Description() string {
 		}
 	}
 	for _, f := range e.Files {
-		if shown, ok := strings.CutSuffix(f.Ext, ".json"); ok && slices.ContainsFunc(e.Files, func(o File) bool { return o.Ext == shown }) {
+		if describedExt, ok := strings.CutSuffix(f.Ext, ".json"); ok && slices.ContainsFunc(e.Files, func(o File) bool { return o.Ext == describedExt }) {
 			return f.Path
 		}
 	}
@@ -59,17 +59,17 @@ var Metadata = []string{"metadata.csv", "metadata.jsonl", "metadata.parquet"}
 // Read finds the examples in a folder. words lists the name parts that identify members, such as seg in x.seg.png. If
 // it is nil, Read infers them from all file names in the folder.
 func Read(files fs.FS, words []string) (*Folder, error) {
-	word := isWord
+	isMemberWord := isWord
 	if words != nil {
-		word = func(s string) bool { return slices.Contains(words, s) }
+		isMemberWord = func(s string) bool { return slices.Contains(words, s) }
 	}
 	f := &Folder{}
-	var names []name
+	var names []parsedName
 	err := walk(files, func(file string) error {
 		if slices.Contains(Metadata, path.Base(file)) && path.Dir(file) != "." {
 			return &loop.Error{Field: file, Problem: "it describes only the files in its own folder", Remedy: fmt.Sprintf("import the folder %s separately", path.Dir(file))}
 		}
-		if n, ok := split(file, word); ok {
+		if n, ok := parseName(file, isMemberWord); ok {
 			names = append(names, n)
 		} else {
 			f.LeftOut = append(f.LeftOut, file)
@@ -113,52 +113,52 @@ var systemFiles = []string{"thumbs.db", "ehthumbs.db", "desktop.ini", "icon\r"}
 
 // group groups files by stem, and decides whether their words belong to the example's name or to the member's. explicit
 // is set if the caller listed the words.
-func (f *Folder) group(names []name, explicit bool) map[string][]File {
-	stems := map[string][]name{}
+func (f *Folder) group(names []parsedName, explicit bool) map[string][]File {
+	stems := map[string][]parsedName{}
 	for _, n := range names {
 		stems[n.stem] = append(stems[n.stem], n)
 	}
-	common, worded := map[string]int{}, 0 // number of stems with each word, and with any word
-	for _, alike := range stems {
-		words := wordsOf(alike)
+	stemsPerWord, stemsWithWords := map[string]int{}, 0 // the number of stems that have each word, and that have any word
+	for _, sameStem := range stems {
+		words := wordsOf(sameStem)
 		for w := range words {
-			common[w]++
+			stemsPerWord[w]++
 		}
-		worded += min(len(words), 1)
+		stemsWithWords += min(len(words), 1)
 	}
 	examples := map[string][]File{}
-	var member, part *name // the first file treated each way, for the notes
+	var firstMember, firstSeparate *parsedName // the first file treated as a member, and as a separate example, for the notes
 	for _, key := range slices.Sorted(maps.Keys(stems)) {
-		alike := stems[key]
-		plain := slices.ContainsFunc(alike, func(n name) bool { return n.words == "" })
-		whole := explicit || plain || wordsNameMembers(alike, common, worded)
-		for i := range alike {
-			n := &alike[i]
+		sameStem := stems[key]
+		hasWordless := slices.ContainsFunc(sameStem, func(n parsedName) bool { return n.words == "" })
+		wordsAreMembers := explicit || hasWordless || wordsNameMembers(sameStem, stemsPerWord, stemsWithWords)
+		for i := range sameStem {
+			n := &sameStem[i]
 			switch {
-			case whole:
+			case wordsAreMembers:
 				examples[n.stem] = append(examples[n.stem], File{n.path, n.ext()})
 				if n.words != "" {
-					member = cmp.Or(member, n)
+					firstMember = cmp.Or(firstMember, n)
 				}
 			default:
 				examples[n.fullStem()] = append(examples[n.fullStem()], File{n.path, strings.ToLower(n.kind)})
-				part = cmp.Or(part, n)
+				firstSeparate = cmp.Or(firstSeparate, n)
 			}
 		}
 	}
-	if !explicit && member != nil {
-		f.Notes = append(f.Notes, fmt.Sprintf("%s is treated as member %s of example %s; use --members to list the name parts that identify members.", member.path, member.ext(), member.stem))
+	if !explicit && firstMember != nil {
+		f.Notes = append(f.Notes, fmt.Sprintf("%s is treated as member %s of example %s; use --members to list the name parts that identify members.", firstMember.path, firstMember.ext(), firstMember.stem))
 	}
-	if !explicit && part != nil {
-		f.Notes = append(f.Notes, fmt.Sprintf("%s is treated as an example named %s; with --members %s it is a member of %s.", part.path, part.fullStem(), part.words, part.stem))
+	if !explicit && firstSeparate != nil {
+		f.Notes = append(f.Notes, fmt.Sprintf("%s is treated as an example named %s; with --members %s it is a member of %s.", firstSeparate.path, firstSeparate.fullStem(), firstSeparate.words, firstSeparate.stem))
 	}
 	return examples
 }
 
 // wordsOf returns the set of words in names that share a stem.
-func wordsOf(alike []name) map[string]bool {
+func wordsOf(sameStem []parsedName) map[string]bool {
 	var words map[string]bool // allocated lazily: most stems have no words
-	for _, n := range alike {
+	for _, n := range sameStem {
 		if n.words != "" {
 			if words == nil {
 				words = map[string]bool{}
@@ -170,15 +170,15 @@ func wordsOf(alike []name) map[string]bool {
 }
 
 // wordsNameMembers reports whether the words of files that share a stem, and that all have words, are member names.
-// They are if one of them occurs in most of the stems that have words. If only this stem has words, they are member
-// names if the files differ in type and each has a different word.
-func wordsNameMembers(alike []name, common map[string]int, worded int) bool {
-	words := wordsOf(alike)
-	if worded == 1 {
-		return len(words) == len(alike) && slices.ContainsFunc(alike, func(n name) bool { return n.kind != alike[0].kind })
+// They are if one of the words occurs in most of the stems that have words. If only this stem has words, they are
+// member names if the files differ in type and each has a different word.
+func wordsNameMembers(sameStem []parsedName, stemsPerWord map[string]int, stemsWithWords int) bool {
+	words := wordsOf(sameStem)
+	if stemsWithWords == 1 {
+		return len(words) == len(sameStem) && slices.ContainsFunc(sameStem, func(n parsedName) bool { return n.kind != sameStem[0].kind })
 	}
 	for w := range words {
-		if 2*common[w] > worded {
+		if 2*stemsPerWord[w] > stemsWithWords {
 			return true
 		}
 	}
@@ -190,36 +190,36 @@ var imageDirs = []string{"images", "image", "imgs", "img", "jpegimages"}
 
 // mergeSiblingDirs moves the files of examples such as labels/a and masks/a into the example images/a.
 func mergeSiblingDirs(examples map[string][]File) {
-	// beside maps a parent folder to the image folders in it.
-	beside := map[string][]string{}
+	// imageDirsIn maps a parent folder to the image folders in it.
+	imageDirsIn := map[string][]string{}
 	for name := range examples {
 		for dir := path.Dir(name); dir != "."; dir = path.Dir(dir) {
 			parent := path.Dir(dir)
-			if slices.Contains(imageDirs, strings.ToLower(path.Base(dir))) && !slices.Contains(beside[parent], dir) {
-				beside[parent] = append(beside[parent], dir)
+			if slices.Contains(imageDirs, strings.ToLower(path.Base(dir))) && !slices.Contains(imageDirsIn[parent], dir) {
+				imageDirsIn[parent] = append(imageDirsIn[parent], dir)
 			}
 		}
 	}
-	if len(beside) == 0 {
+	if len(imageDirsIn) == 0 {
 		return
 	}
 	for _, name := range slices.Sorted(maps.Keys(examples)) {
 		for dir := path.Dir(name); dir != "."; dir = path.Dir(dir) {
-			if slices.Contains(beside[path.Dir(dir)], dir) {
+			if slices.Contains(imageDirsIn[path.Dir(dir)], dir) {
 				break // the example is itself in an image folder
 			}
-			slices.Sort(beside[path.Dir(dir)])
-			i := slices.IndexFunc(beside[path.Dir(dir)], func(images string) bool { return examples[images+strings.TrimPrefix(name, dir)] != nil })
+			slices.Sort(imageDirsIn[path.Dir(dir)])
+			i := slices.IndexFunc(imageDirsIn[path.Dir(dir)], func(images string) bool { return examples[images+strings.TrimPrefix(name, dir)] != nil })
 			if i < 0 {
 				continue
 			}
-			to := beside[path.Dir(dir)][i] + strings.TrimPrefix(name, dir)
+			target := imageDirsIn[path.Dir(dir)][i] + strings.TrimPrefix(name, dir)
 			for _, f := range examples[name] {
-				taken := slices.ContainsFunc(examples[to], func(o File) bool { return o.Ext == f.Ext })
+				taken := slices.ContainsFunc(examples[target], func(o File) bool { return o.Ext == f.Ext })
 				if taken || !isMetadata(f.Ext) {
 					f.Ext = strings.ToLower(path.Base(dir)) + "." + f.Ext
 				}
-				examples[to] = append(examples[to], f)
+				examples[target] = append(examples[target], f)
 			}
 			delete(examples, name)
 			break
@@ -242,7 +242,7 @@ func (f *Folder) dropMetadataOnly(files fs.FS) {
 	metadataOnly := func(e Example) bool {
 		return !slices.ContainsFunc(e.Files, func(m File) bool { return !isMetadata(m.Ext) })
 	}
-	all := !slices.ContainsFunc(f.Examples, func(e Example) bool { return !metadataOnly(e) })
+	onlyMetadata := !slices.ContainsFunc(f.Examples, func(e Example) bool { return !metadataOnly(e) })
 	var kept []Example
 	for _, e := range f.Examples {
 		if !metadataOnly(e) {
@@ -258,7 +258,7 @@ func (f *Folder) dropMetadataOnly(files fs.FS) {
 		if len(f.COCO) > before {
 			continue
 		}
-		if all && !slices.Contains(docFiles, strings.ToLower(path.Base(e.Name))) {
+		if onlyMetadata && !slices.Contains(docFiles, strings.ToLower(path.Base(e.Name))) {
 			kept = append(kept, e)
 			continue
 		}

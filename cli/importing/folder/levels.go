@@ -25,15 +25,15 @@ const maxDepth = 8
 func (f *Folder) Levels(space *loop.Space, ignore []string) Levels {
 	l := Levels{space: space}
 	for depth := range maxDepth {
-		names, all := map[string]bool{}, len(f.Examples) > 0
+		names, allHaveDepth := map[string]bool{}, len(f.Examples) > 0
 		for _, e := range f.Examples {
 			name, ok := ancestorDir(e.Name, depth)
-			if all = all && ok; !all {
+			if allHaveDepth = allHaveDepth && ok; !allHaveDepth {
 				break
 			}
 			names[name] = true
 		}
-		if !all {
+		if !allHaveDepth {
 			break
 		}
 		factor := -1
@@ -41,13 +41,13 @@ func (f *Folder) Levels(space *loop.Space, ignore []string) Levels {
 			if slices.Contains(l.factors, i) || space.Factors[i].Kind == loop.Numeric || slices.Contains(ignore, space.Factors[i].Name) {
 				continue
 			}
-			known := 0
+			matches := 0
 			for name := range names {
 				if space.Factors[i].Level(name) >= 0 {
-					known++
+					matches++
 				}
 			}
-			if 2*known <= len(names) {
+			if 2*matches <= len(names) {
 				continue
 			}
 			if factor >= 0 {
@@ -67,13 +67,13 @@ func (f *Folder) Levels(space *loop.Space, ignore []string) Levels {
 
 // Of returns the levels that an example's folder names imply, by factor name.
 func (l Levels) Of(example string) map[string]any {
-	told := map[string]any{}
+	values := map[string]any{}
 	for depth, factor := range l.factors {
 		if name, ok := ancestorDir(example, depth); ok && factor >= 0 {
-			told[l.space.Factors[factor].Name] = name
+			values[l.space.Factors[factor].Name] = name
 		}
 	}
-	return told
+	return values
 }
 
 // ancestorDir returns the name of the folder at the given depth above an example, if there is one.

@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// name is a parsed file name.
-type name struct {
+// parsedName is a file name split into STEM.WORDS.TYPE: see the package documentation.
+type parsedName struct {
 	path string
 	// stem includes the directory.
 	stem string
@@ -18,7 +18,7 @@ type name struct {
 }
 
 // fullStem returns the example's name if the words belong to the stem.
-func (n *name) fullStem() string {
+func (n *parsedName) fullStem() string {
 	if n.words == "" {
 		return n.stem
 	}
@@ -26,29 +26,29 @@ func (n *name) fullStem() string {
 }
 
 // ext returns the member's name if the words belong to the member.
-func (n *name) ext() string {
+func (n *parsedName) ext() string {
 	if n.words == "" {
 		return strings.ToLower(n.kind)
 	}
 	return strings.ToLower(n.words + "." + n.kind)
 }
 
-var compressed = []string{"gz", "bz2", "xz", "zst", "lz4"}
+var compressionSuffixes = []string{"gz", "bz2", "xz", "zst", "lz4"}
 
-// split parses a path. It returns false for a name without an extension.
-func split(file string, word func(string) bool) (n name, ok bool) {
+// parseName parses a path. It returns false for a name without an extension.
+func parseName(file string, isMemberWord func(string) bool) (n parsedName, ok bool) {
 	dir, base := path.Split(file)
 	stem, kind, ok := cutLast(base)
 	if !ok {
-		return name{}, false
+		return parsedName{}, false
 	}
-	if inner, outer, ok := cutLast(stem); ok && slices.Contains(compressed, strings.ToLower(kind)) && isWord(outer) {
+	if inner, outer, ok := cutLast(stem); ok && slices.Contains(compressionSuffixes, strings.ToLower(kind)) && isWord(outer) {
 		stem, kind = inner, outer+"."+kind
 	}
-	n = name{path: file, kind: kind}
+	n = parsedName{path: file, kind: kind}
 	for {
 		rest, last, ok := cutLast(stem)
-		if !ok || !word(last) {
+		if !ok || !isMemberWord(last) {
 			break
 		}
 		stem = rest
@@ -81,14 +81,14 @@ func isWord(s string) bool {
 
 // Type returns a file's extension in lower case, such as png or nii.gz, or "" if it has none.
 func Type(file string) string {
-	n, _ := split(file, func(string) bool { return false })
+	n, _ := parseName(file, func(string) bool { return false })
 	return strings.ToLower(n.kind)
 }
 
 // Extension returns the longest possible member name for a file: seg.png for x.seg.png, but png for frame_0.5.png,
 // since a number is not a word.
 func Extension(file string) string {
-	n, ok := split(file, isWord)
+	n, ok := parseName(file, isWord)
 	if !ok {
 		return ""
 	}

@@ -21,18 +21,18 @@ import (
 // the key names, classes.txt or obj.names. It searches dir, dir/labels and, because dir may be a single split, up to
 // two parent folders. It returns nil if there is no such file.
 func ReadYOLO(dir string) (y *annotation.YOLOLabel, file string, err error) {
-	for _, place := range []string{".", "labels", "..", "../.."} {
-		entries, _ := os.ReadDir(filepath.Join(dir, place)) // skip folders that cannot be listed
+	for _, relativeDir := range []string{".", "labels", "..", "../.."} {
+		entries, _ := os.ReadDir(filepath.Join(dir, relativeDir)) // skip folders that cannot be listed
 		for _, entry := range entries {
 			name := strings.ToLower(entry.Name())
 			isYAML, isList := Type(name) == "yaml" || Type(name) == "yml", name == "classes.txt" || Type(name) == "names"
-			if strings.HasPrefix(place, "..") {
+			if strings.HasPrefix(relativeDir, "..") {
 				isYAML = name == "data.yaml" || name == "dataset.yaml"
 			}
 			if info, err := entry.Info(); !isYAML && !isList || err != nil || info.Size() > 4<<20 || info.IsDir() {
 				continue
 			}
-			file = filepath.Join(dir, place, entry.Name())
+			file = filepath.Join(dir, relativeDir, entry.Name())
 			text, err := os.ReadFile(file)
 			if err != nil {
 				return nil, "", err
@@ -40,7 +40,7 @@ func ReadYOLO(dir string) (y *annotation.YOLOLabel, file string, err error) {
 			if text = bytes.TrimPrefix(text, []byte("\ufeff")); isList {
 				return &annotation.YOLOLabel{Names: byNumber(strings.Split(strings.TrimSpace(string(text)), "\n"))}, file, nil
 			}
-			if y, err := yoloData(file, text); y != nil || err != nil {
+			if y, err := parseYOLOData(file, text); y != nil || err != nil {
 				return y, file, err
 			}
 		}
@@ -56,8 +56,8 @@ func byNumber[T any](names []T) map[string]string {
 	return numbered
 }
 
-// yoloData reads a data.yaml; it returns nil for other YAML.
-func yoloData(file string, text []byte) (*annotation.YOLOLabel, error) {
+// parseYOLOData reads a data.yaml; it returns nil for other YAML.
+func parseYOLOData(file string, text []byte) (*annotation.YOLOLabel, error) {
 	if !bytes.HasPrefix(text, []byte("names:")) && !bytes.Contains(text, []byte("\nnames:")) {
 		return nil, nil
 	}
