@@ -51,7 +51,7 @@ type Coded struct {
 	// Notes explain the inferences about columns and how to override them.
 	Notes []string
 
-	factors  []coded
+	factors  []codedColumn
 	table    *LoadedTable
 	errorSQL string
 	// identifier is the column that names each row; empty if there is none.
@@ -85,23 +85,23 @@ func (t *LoadedTable) Code(ctx context.Context, s Selection) (*Coded, error) {
 			}
 		}
 	}
-	var columns, told []Column
+	var columns, errorColumns []Column
 	relation, all := "evals", t.Columns
 	if t.pooled != nil {
 		relation, all = "pooled", t.pooled
 	}
 	for _, column := range all {
 		// A flag that names a list column also applies to its tag columns.
-		own := t.File.Column(column.Name)
-		among := func(names []string) bool {
-			return slices.Contains(names, column.Name) || own != nil && own.tagOf != "" && slices.Contains(names, own.tagOf)
+		fileColumn := t.File.Column(column.Name)
+		listedIn := func(names []string) bool {
+			return slices.Contains(names, column.Name) || fileColumn != nil && fileColumn.tagOf != "" && slices.Contains(names, fileColumn.tagOf)
 		}
 		switch {
-		case len(s.Factors) > 0 && !among(s.Factors), among(s.Ignore), own != nil && own.list != "":
-		case among(e.columns):
+		case len(s.Factors) > 0 && !listedIn(s.Factors), listedIn(s.Ignore), fileColumn != nil && fileColumn.list != "":
+		case listedIn(e.columns):
 			c.Left = append(c.Left, LeftOut{column.Name, "--error uses it", true})
-			told = append(told, column)
-		case among(t.compared):
+			errorColumns = append(errorColumns, column)
+		case listedIn(t.compared):
 			c.Left = append(c.Left, LeftOut{column.Name, "--compare uses it", true})
 		case column.Name == s.Group:
 			c.Left = append(c.Left, LeftOut{column.Name, "--group uses it", true})
@@ -109,51 +109,51 @@ func (t *LoadedTable) Code(ctx context.Context, s Selection) (*Coded, error) {
 			columns = append(columns, column)
 		}
 	}
-	profiles, err := t.profiles(ctx, relation, slices.Concat(columns, told))
+	profiles, err := t.profiles(ctx, relation, slices.Concat(columns, errorColumns))
 	if err != nil {
 		return nil, err
 	}
-	factors, left, err := t.factors(ctx, relation, profiles[:len(columns)], s.Factors, 0)
+	factors, leftOut, err := t.factors(ctx, relation, profiles[:len(columns)], s.Factors, 0)
 	if err != nil {
 		return nil, err
 	}
-	outcomes, _, err := t.factors(ctx, relation, profiles[len(columns):], nil, len(factors))
+	errorFactors, _, err := t.factors(ctx, relation, profiles[len(columns):], nil, len(factors))
 	if err != nil {
 		return nil, err
 	}
-	c.factors, c.Left, c.errorSQL, profiles = factors, append(c.Left, left...), e.text, profiles[:len(columns)]
+	c.factors, c.Left, c.errorSQL, profiles = factors, append(c.Left, leftOut...), e.text, profiles[:len(columns)]
 	if s.AutoGroup && s.Group == "" {
 		if s.Group, err = c.groupByRepeats(ctx, profiles, s.Factors); err != nil {
-			return nil, e.failed(ctx, err)
+			return nil, e.evalError(ctx, err)
 		}
 	}
 	c.noteClasses()
-	if i := slices.IndexFunc(profiles, func(p profile) bool { return p.namesRows() && p.distinct == int64(t.Rows) }); i >= 0 {
+	if i := slices.IndexFunc(profiles, func(p profile) bool { return p.looksLikeID() && p.distinct == int64(t.Rows) }); i >= 0 {
 		c.identifier = profiles[i].Name
 	}
 	if s.Search {
-		if err := c.addMissing(ctx, profiles); err != nil {
-			return nil, e.failed(ctx, err)
+		if err := c.addMissingIndicators(ctx, profiles); err != nil {
+			return nil, e.evalError(ctx, err)
 		}
 	}
-	if err := t.read(ctx, "evals", c, slices.Concat(c.factors, outcomes), &e, s.Group); err != nil {
+	if err := t.readCodes(ctx, "evals", c, slices.Concat(c.factors, errorFactors), &e, s.Group); err != nil {
 		return nil, err
 	}
 	c.dropUnknown(s.Search)
-	c.splitTold(len(c.factors))
+	c.splitErrorColumns(len(c.factors))
 	return c, nil
 }
 
 // noteClasses adds a note for each integer column that is treated as categorical although its name does not suggest it.
 func (c *Coded) noteClasses() {
 	for _, f := range c.factors {
-		if own := c.table.File.Column(f.column.Name); own != nil && !own.class && own.Kind == KindNumber && f.factor.Kind == loop.Categorical {
-			c.Notes = append(c.Notes, fmt.Sprintf("%s: its integers are treated as categories; --column %s=number gives them an order", own.Name, humanize.ShellWord(own.Name)))
+		if fileColumn := c.table.File.Column(f.column.Name); fileColumn != nil && !fileColumn.classIDs && fileColumn.Kind == KindNumber && f.factor.Kind == loop.Categorical {
+			c.Notes = append(c.Notes, fmt.Sprintf("%s: its integers are treated as categories; --column %s=number gives them an order", fileColumn.Name, humanize.ShellWord(fileColumn.Name)))
 		}
 	}
 }
 
-// dropUnknown removes the rows whose error is not finite, and keeps all rows in All if asked to.
+// dropUnknown removes the rows whose error is not finite. If keep is set, it first saves all rows in All.
 func (c *Coded) dropUnknown(keep bool) {
 	known := make([]bool, len(c.Error))
 	for i, e := range c.Error {
@@ -179,8 +179,8 @@ func (c *Coded) dropUnknown(keep bool) {
 	}
 }
 
-// splitTold moves the columns that the error is computed from, which follow the factors, to Told.
-func (c *Coded) splitTold(factors int) {
+// splitErrorColumns moves the columns that the error is computed from, which follow the factors, to c.Told.
+func (c *Coded) splitErrorColumns(factors int) {
 	if factors < len(c.Columns) {
 		c.Told = &loop.Rows{Space: &loop.Space{Name: "told", Factors: slices.Clone(c.Space.Factors[factors:])}, Codes: slices.Clone(c.Codes[factors:]), Error: c.Error}
 	}
@@ -193,10 +193,10 @@ func (t *LoadedTable) column(flag, name string) (string, error) {
 		return "", nil
 	}
 	known := t.names()
-	if column, err := columnAmong(flag, name, known); err == nil {
+	if column, err := resolveColumn(flag, name, known); err == nil {
 		return column, nil
 	}
-	return "", noColumn("--"+flag, name, known, Spelled(known))
+	return "", noColumnError("--"+flag, name, known, Spelled(known))
 }
 
 // maxLoss is the largest allowed loss of a row. It keeps sums of squares from overflowing.
@@ -204,36 +204,36 @@ const maxLoss = 1e100
 
 // checkError rejects an error expression that is neither boolean nor a non-negative number, and casts it to DOUBLE.
 func (t *LoadedTable) checkError(ctx context.Context, e *expression) error {
-	switch s := sortOf(e.kind); {
+	switch s := familyOf(e.kind); {
 	case e.kind == "BOOLEAN":
 		e.text = "(" + e.text + "\n)::BOOLEAN::INT::DOUBLE"
 		return nil
-	case s == integral || s == real:
+	case s == integerFamily || s == floatFamily:
 		e.text = "(" + e.text + "\n)::DOUBLE"
 	default:
-		return e.refuse(fmt.Sprintf("the expression has type %s; a condition such as 'correct = false', 0 or 1, or a loss is expected", strings.ToLower(e.kind)))
+		return e.invalid(fmt.Sprintf("the expression has type %s; a condition such as 'correct = false', 0 or 1, or a loss is expected", strings.ToLower(e.kind)))
 	}
 	var low, high *float64
 	if err := t.conn.QueryRowContext(ctx, fmt.Sprintf("SELECT min(%s), max(%[1]s) FILTER (isfinite(%[1]s)) FROM evals", e.text)).Scan(&low, &high); err != nil {
-		return e.failed(ctx, err)
+		return e.evalError(ctx, err)
 	}
 	switch {
 	case low != nil && *low < 0:
-		return e.refuse(fmt.Sprintf("the expression yields %v; a loss is 0 or more", *low))
+		return e.invalid(fmt.Sprintf("the expression yields %v; a loss is 0 or more", *low))
 	case high != nil && *high > maxLoss:
-		return e.refuse(fmt.Sprintf("the expression yields %v; a loss is at most %v", *high, maxLoss))
+		return e.invalid(fmt.Sprintf("the expression yields %v; a loss is at most %v", *high, maxLoss))
 	}
 	return nil
 }
 
-// factors turns columns into factors and lists the columns that it cannot use. before is the number
-// of existing factors.
-func (t *LoadedTable) factors(ctx context.Context, relation string, profiles []profile, asked []string, before int) ([]coded, []LeftOut, error) {
-	var factors []coded
-	var left []LeftOut
+// factors turns columns into factors and lists the columns that it cannot use. existing is the number of factors that
+// were created earlier.
+func (t *LoadedTable) factors(ctx context.Context, relation string, profiles []profile, requested []string, existing int) ([]codedColumn, []LeftOut, error) {
+	var factors []codedColumn
+	var leftOut []LeftOut
 	for i := range profiles {
 		p := &profiles[i]
-		c, reason, err := t.factor(ctx, relation, p, slices.Contains(asked, p.Name))
+		c, reason, err := t.factor(ctx, relation, p, slices.Contains(requested, p.Name))
 		if err != nil {
 			return nil, nil, err
 		}
@@ -241,11 +241,11 @@ func (t *LoadedTable) factors(ctx context.Context, relation string, profiles []p
 			reason = fmt.Sprintf("there are %d factors already", loop.MaxFactors)
 		}
 		if reason != "" {
-			left = append(left, LeftOut{p.Name, reason, p.sort != unusable && p.distinct <= 1 || p.namesRows() && p.distinct == p.known && p.words < 1})
+			leftOut = append(leftOut, LeftOut{p.Name, reason, p.family != unsupportedFamily && p.distinct <= 1 || p.looksLikeID() && p.distinct == p.nonNull && p.spaces < 1})
 			continue
 		}
 		if c.enum != "" {
-			name := fmt.Sprintf("_levels%d", before+len(factors))
+			name := fmt.Sprintf("_levels%d", existing+len(factors))
 			if _, err := t.conn.ExecContext(ctx, "DROP TYPE IF EXISTS "+name); err != nil {
 				return nil, nil, err
 			}
@@ -254,16 +254,16 @@ func (t *LoadedTable) factors(ctx context.Context, relation string, profiles []p
 			}
 			c.code = strings.Replace(c.code, "%s", name, 1)
 		}
-		if own := t.File.Column(p.Name); own != nil && own.tagOf != "" {
-			c.yes, c.no = own.tagOf+" has "+own.tag, own.tagOf+" lacks "+own.tag
+		if fileColumn := t.File.Column(p.Name); fileColumn != nil && fileColumn.tagOf != "" {
+			c.yes, c.no = fileColumn.tagOf+" has "+fileColumn.tag, fileColumn.tagOf+" lacks "+fileColumn.tag
 		}
 		factors = append(factors, c)
 	}
-	return factors, left, nil
+	return factors, leftOut, nil
 }
 
-// read loads the encoded rows into c. An unknown error is NaN.
-func (t *LoadedTable) read(ctx context.Context, relation string, c *Coded, factors []coded, e *expression, group string) error {
+// readCodes loads the encoded rows into c. An unknown error is NaN.
+func (t *LoadedTable) readCodes(ctx context.Context, relation string, c *Coded, factors []codedColumn, e *expression, group string) error {
 	c.Space = &loop.Space{Name: "rows"}
 	c.Codes = make([][]loop.Code, len(factors))
 	columns := []string{cmp.Or(e.text, "0::DOUBLE"), "NULL::VARCHAR"}
@@ -280,7 +280,7 @@ func (t *LoadedTable) read(ctx context.Context, relation string, c *Coded, facto
 		columns = append(columns, baselineColumn)
 	}
 	groups := make(map[string]uint32)
-	alone := uint32(0)
+	ungrouped := uint32(0)
 	err := duck.ReadArrow(ctx, t.conn, "SELECT "+strings.Join(columns, ", ")+" FROM "+relation, nil, func(b arrow.RecordBatch) error {
 		errors, ok := b.Column(0).(*array.Float64)
 		names, ok2 := b.Column(1).(*array.String)
@@ -300,9 +300,9 @@ func (t *LoadedTable) read(ctx context.Context, relation string, c *Coded, facto
 				continue
 			}
 			// A row without a group is a group of its own.
-			key := "\x00" + fmt.Sprint(alone)
+			key := "\x00" + fmt.Sprint(ungrouped)
 			if names.IsNull(i) {
-				alone++
+				ungrouped++
 			} else {
 				key = names.Value(i)
 			}
@@ -332,7 +332,7 @@ func (t *LoadedTable) read(ctx context.Context, relation string, c *Coded, facto
 	})
 	if err != nil {
 		if e.text != "" {
-			return e.failed(ctx, err)
+			return e.evalError(ctx, err)
 		}
 		return fmt.Errorf("read: %w", err)
 	}

@@ -15,8 +15,8 @@ import (
 	"hone/loop"
 )
 
-// spelled returns a column name as written in an expression, quoted only if necessary.
-func spelled(name string) string {
+// quoteIfNeeded returns a column name as written in an expression, quoted only if necessary.
+func quoteIfNeeded(name string) string {
 	if duck.IsBareName(name) {
 		return name
 	}
@@ -24,18 +24,18 @@ func spelled(name string) string {
 }
 
 // levelCondition returns a function that renders predicates as SQL, for a column whose values are the levels.
-func (p *profile) levelCondition(levels []loop.Level, values []phrase) func(loop.Predicate) string {
-	column, text := spelled(p.Name), func(l int) string { return literal(values[l].text) }
+func (p *profile) levelCondition(levels []loop.Level, values []valueCount) func(loop.Predicate) string {
+	column, text := quoteIfNeeded(p.Name), func(l int) string { return literal(values[l].text) }
 	switch {
-	case p.sort == temporal || p.sort == hourly:
+	case p.family == timestampFamily || p.family == timeOfDayFamily:
 		plain := column
-		if p.Type != "DATE" && p.Type != "TIMESTAMP" && p.sort == temporal {
+		if p.Type != "DATE" && p.Type != "TIMESTAMP" && p.family == timestampFamily {
 			plain += "::TIMESTAMP"
 		}
-		if column = p.value; p.sort == temporal {
-			column = strings.ReplaceAll(column, valueOf(p.Column, temporal), plain)
+		if column = p.value; p.family == timestampFamily {
+			column = strings.ReplaceAll(column, valueOf(p.Column, timestampFamily), plain)
 		}
-	case p.Type == "BOOLEAN" || p.class || p.sort != textual:
+	case p.Type == "BOOLEAN" || p.classIDs || p.family != textFamily:
 		text = func(l int) string { return levels[l].Name }
 	}
 	return func(q loop.Predicate) string {
@@ -48,8 +48,8 @@ func (p *profile) levelCondition(levels []loop.Level, values []phrase) func(loop
 
 // binCondition returns a function that renders predicates as SQL, for a binned numeric column.
 func (p *profile) binCondition(edges []float64) func(loop.Predicate) string {
-	column := spelled(p.Name)
-	if p.Type == "FLOAT" { // or the edges would be rounded to 32 bits
+	column := quoteIfNeeded(p.Name)
+	if p.Type == "FLOAT" { // otherwise the edges would be rounded to 32 bits
 		column += "::DOUBLE"
 	}
 	return func(q loop.Predicate) string {
@@ -57,24 +57,24 @@ func (p *profile) binCondition(edges []float64) func(loop.Predicate) string {
 	}
 }
 
-// each maps part over the predicates of a slice and their factors. The space may lack some of c's factors.
-func (c *Coded) each(space *loop.Space, slice loop.Slice, part func(*coded, loop.Predicate) string) []string {
+// renderPredicates calls render for each predicate of a slice and its factor. The space may lack some of c's factors.
+func (c *Coded) renderPredicates(space *loop.Space, slice loop.Slice, render func(*codedColumn, loop.Predicate) string) []string {
 	parts := make([]string, len(slice))
 	for i, p := range slice {
-		at := slices.IndexFunc(c.factors, func(f coded) bool { return f.factor.Name == space.Factors[p.Factor].Name })
-		parts[i] = part(&c.factors[at], p)
+		at := slices.IndexFunc(c.factors, func(f codedColumn) bool { return f.factor.Name == space.Factors[p.Factor].Name })
+		parts[i] = render(&c.factors[at], p)
 	}
 	return parts
 }
 
 // Condition is the SQL that selects the rows of a slice, over the columns as they were read.
 func (c *Coded) Condition(space *loop.Space, slice loop.Slice) string {
-	return strings.Join(c.each(space, slice, func(f *coded, p loop.Predicate) string { return f.condition(p) }), " AND ")
+	return strings.Join(c.renderPredicates(space, slice, func(f *codedColumn, p loop.Predicate) string { return f.condition(p) }), " AND ")
 }
 
 // Describe is [loop.Space.Describe] with words for tags and missing values.
 func (c *Coded) Describe(space *loop.Space, slice loop.Slice) string {
-	return strings.Join(c.each(space, slice, func(f *coded, p loop.Predicate) string {
+	return strings.Join(c.renderPredicates(space, slice, func(f *codedColumn, p loop.Predicate) string {
 		switch {
 		case f.yes == "":
 			return f.factor.Name + "=" + f.factor.Spell(p)
@@ -108,13 +108,13 @@ func (c *Coded) Examples(ctx context.Context, condition string, unknown bool, n 
 	var values []string
 	for _, column := range t.Columns {
 		value := ident(column.Name)
-		switch own := t.File.Column(column.Name); {
-		case own.tagOf != "" || own.list == "" && sortOf(column.Type) == unusable:
+		switch fileColumn := t.File.Column(column.Name); {
+		case fileColumn.tagOf != "" || fileColumn.list == "" && familyOf(column.Type) == unsupportedFamily:
 			continue
 		case column.Type == "VARCHAR":
 			value = "left(" + value + ", 200)"
-		case sortOf(column.Type) == real:
-			value = valueOf(column, real)
+		case familyOf(column.Type) == floatFamily:
+			value = valueOf(column, floatFamily)
 		}
 		values = append(values, literal(column.Name), value)
 	}
@@ -138,7 +138,7 @@ func (c *Coded) Examples(ctx context.Context, condition string, unknown bool, n 
 		}
 		e := Example{Values: json.RawMessage(values)}
 		if id != nil {
-			e.Name = c.identifier + "=" + clip(*id)
+			e.Name = c.identifier + "=" + truncate(*id)
 		} else if at != nil {
 			e.Name = t.File.Place(*at + 1)
 		}

@@ -10,35 +10,35 @@ import (
 	"hone/loop"
 )
 
-// addMissing adds the indicator factor "COLUMN is missing" for each column whose missing values correlate with higher
-// or unknown errors, with a z-score of 2 or more. The search then tests it like any other factor. Adding it for every
-// column with missing values would cost statistical power.
-func (c *Coded) addMissing(ctx context.Context, profiles []profile) error {
+// addMissingIndicators adds the indicator factor "COLUMN is missing" for each column whose missing values correlate
+// with higher or unknown errors, with a z-score of 2 or more. The search then tests it like any other factor. Adding it
+// for every column with missing values would cost statistical power.
+func (c *Coded) addMissingIndicators(ctx context.Context, profiles []profile) error {
 	t := c.table
-	judged := "CASE WHEN isfinite(" + c.errorSQL + ") THEN " + c.errorSQL + " END"
+	errorSQL := "CASE WHEN isfinite(" + c.errorSQL + ") THEN " + c.errorSQL + " END"
 	if t.paired {
-		judged = "sign(" + judged + " - " + baselineColumn + ")"
+		errorSQL = "sign(" + errorSQL + " - " + baselineColumn + ")"
 	}
 	for i := range profiles {
 		p := &profiles[i]
-		own := t.File.Column(p.Name)
-		if p.known == 0 || int64(t.Rows)-p.known < rareLevel || own.tagOf != "" || len(c.factors) >= loop.MaxFactors {
+		fileColumn := t.File.Column(p.Name)
+		if p.nonNull == 0 || int64(t.Rows)-p.nonNull < rareLevel || fileColumn.tagOf != "" || len(c.factors) >= loop.MaxFactors {
 			continue
 		}
-		var errors, unknown, n float64
-		err := t.conn.QueryRowContext(ctx, "SELECT corr(missing, e), corr(missing, (e IS NULL)::INT), count(*) FROM (SELECT ("+p.value+" IS NULL)::INT AS missing, "+judged+" AS e FROM evals)").
-			Scan(orZero{&errors}, orZero{&unknown}, &n)
+		var errorCorr, unknownCorr, n float64
+		err := t.conn.QueryRowContext(ctx, "SELECT corr(missing, e), corr(missing, (e IS NULL)::INT), count(*) FROM (SELECT ("+p.value+" IS NULL)::INT AS missing, "+errorSQL+" AS e FROM evals)").
+			Scan(orZero{&errorCorr}, orZero{&unknownCorr}, &n)
 		if err != nil {
 			return err
 		}
-		if significant := func(correlation float64) bool { return correlation*math.Sqrt(n) >= 2 }; !significant(errors) && !significant(unknown) {
+		if significant := func(correlation float64) bool { return correlation*math.Sqrt(n) >= 2 }; !significant(errorCorr) && !significant(unknownCorr) {
 			continue
 		}
-		name, missing := p.Name+" is missing", spelled(p.Name)+" IS NULL"
-		if p.sort == real && !strings.HasPrefix(own.stored, "VARCHAR") {
-			missing = "isfinite(" + spelled(p.Name) + ") IS NOT TRUE"
+		name, missing := p.Name+" is missing", quoteIfNeeded(p.Name)+" IS NULL"
+		if p.family == floatFamily && !strings.HasPrefix(fileColumn.storedType, "VARCHAR") {
+			missing = "isfinite(" + quoteIfNeeded(p.Name) + ") IS NOT TRUE"
 		}
-		c.factors = append(c.factors, coded{column: Column{Name: name, Type: "BOOLEAN"}, code: "(" + p.value + " IS NULL)::INT", yes: name, no: p.Name + " is present",
+		c.factors = append(c.factors, codedColumn{column: Column{Name: name, Type: "BOOLEAN"}, code: "(" + p.value + " IS NULL)::INT", yes: name, no: p.Name + " is present",
 			factor: loop.Factor{Name: name, Kind: loop.Categorical, Levels: []loop.Level{{Name: "false"}, {Name: "true"}}},
 			condition: func(q loop.Predicate) string {
 				if q.Level == 0 {

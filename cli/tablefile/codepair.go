@@ -60,7 +60,7 @@ func (t *LoadedTable) Pair(ctx context.Context, b Baseline) (note string, err er
 		t.compared = e.columns
 		_, err = t.conn.ExecContext(ctx, "UPDATE evals SET "+baselineColumn+" = "+e.text)
 	} else {
-		note, err = t.match(ctx, source, b, e.text)
+		note, err = t.joinBaseline(ctx, source, b, e.text)
 	}
 	if err != nil {
 		return "", err
@@ -76,41 +76,42 @@ func (t *LoadedTable) Pair(ctx context.Context, b Baseline) (note string, err er
 		return "", &loop.Error{Field: "--compare", Problem: "no example has an error of both models", Remedy: "name the columns that identify an example with --example"}
 	}
 	if t.Rows < before {
-		note = strings.TrimSpace(note + fmt.Sprintf(" %s without an error of the baseline %s left out.", plural(before-t.Rows, "row"), are(before-t.Rows)))
+		note = strings.TrimSpace(note + fmt.Sprintf(" %s without an error of the baseline %s left out.", plural(before-t.Rows, "row"), isOrAre(before-t.Rows)))
 	}
 	return note, nil
 }
 
-// match copies the baseline's rows into a table of their own, and joins them by example.
-func (t *LoadedTable) match(ctx context.Context, source *LoadedTable, b Baseline, errorSQL string) (note string, err error) {
-	theirs := "true"
+// joinBaseline copies the baseline's rows into a separate relation, and sets the baseline's error of each of t's rows
+// by joining on the example columns.
+func (t *LoadedTable) joinBaseline(ctx context.Context, source *LoadedTable, b Baseline, errorSQL string) (note string, err error) {
+	baselineFilter := "true"
 	if b.Column != "" {
 		if b.Column, err = t.column("compare", b.Column); err != nil {
 			return "", err
 		}
-		if theirs, err = t.modelRows(ctx, b.Column, b.Value); err != nil {
+		if baselineFilter, err = t.modelCondition(ctx, b.Column, b.Value); err != nil {
 			return "", err
 		}
 		t.compared = []string{b.Column}
 	}
 	var shared, copied []string
 	for _, c := range t.Columns {
-		if s := sortOf(c.Type); source.Has(c.Name) && s != unusable {
+		if s := familyOf(c.Type); source.Has(c.Name) && s != unsupportedFamily {
 			shared, copied = append(shared, c.Name), append(copied, ident(c.Name)+"::VARCHAR AS "+ident(c.Name))
 		}
 	}
 	file := literal(filepath.Join(t.store.dir, "baseline.parquet"))
 	copied = append(copied, errorSQL+" AS "+baselineColumn)
-	if _, err := source.conn.ExecContext(ctx, "COPY (SELECT "+strings.Join(copied, ", ")+" FROM evals WHERE "+theirs+") TO "+file); err != nil {
-		return "", plain(err)
+	if _, err := source.conn.ExecContext(ctx, "COPY (SELECT "+strings.Join(copied, ", ")+" FROM evals WHERE "+baselineFilter+") TO "+file); err != nil {
+		return "", cleanDuckError(err)
 	}
 	if _, err := t.conn.ExecContext(ctx, "CREATE VIEW baseline AS FROM read_parquet("+file+")"); err != nil {
 		return "", err
 	}
 	if b.Column != "" {
-		ours, err := t.modelRows(ctx, b.Column, b.Model)
+		modelFilter, err := t.modelCondition(ctx, b.Column, b.Model)
 		if err == nil {
-			err = t.restrict(ctx, ours)
+			err = t.restrict(ctx, modelFilter)
 		}
 		if err != nil {
 			return "", err
@@ -120,19 +121,19 @@ func (t *LoadedTable) match(ctx context.Context, source *LoadedTable, b Baseline
 	if err != nil {
 		return "", err
 	}
-	same := lists.Map(keys, func(key string) string { return "evals." + ident(key) + "::VARCHAR = baseline." + ident(key) })
-	_, err = t.conn.ExecContext(ctx, "UPDATE evals SET "+baselineColumn+" = baseline."+baselineColumn+" FROM baseline WHERE "+strings.Join(same, " AND "))
+	joinConditions := lists.Map(keys, func(key string) string { return "evals." + ident(key) + "::VARCHAR = baseline." + ident(key) })
+	_, err = t.conn.ExecContext(ctx, "UPDATE evals SET "+baselineColumn+" = baseline."+baselineColumn+" FROM baseline WHERE "+strings.Join(joinConditions, " AND "))
 	return "Examples are paired by " + strings.Join(keys, " and ") + ".", err
 }
 
-// modelRows returns the condition that selects the rows whose model column equals value.
-func (t *LoadedTable) modelRows(ctx context.Context, column, value string) (string, error) {
+// modelCondition returns the condition that selects the rows whose model column equals value.
+func (t *LoadedTable) modelCondition(ctx context.Context, column, value string) (string, error) {
 	text := ident(column) + "::VARCHAR"
 	values, err := t.distinct(ctx, "evals", text, "count(*) DESC, 1 LIMIT 1000")
 	if err != nil {
 		return "", err
 	}
-	names := lists.Map(values, func(v phrase) string { return v.text })
+	names := lists.Map(values, func(v valueCount) string { return v.text })
 	if !slices.Contains(names, value) {
 		return "", &loop.Error{Field: "--compare", Problem: fmt.Sprintf("no row has %s=%s", column, value), Remedy: spec.Suggest(value, names)}
 	}
@@ -141,34 +142,34 @@ func (t *LoadedTable) modelRows(ctx context.Context, column, value string) (stri
 
 // exampleColumns are the columns that identify an example: those that the user names, or else
 // the first text or identifier that is unique on both sides. Rows are never paired by position.
-func (t *LoadedTable) exampleColumns(ctx context.Context, named, shared []string) ([]string, error) {
+func (t *LoadedTable) exampleColumns(ctx context.Context, requested, shared []string) ([]string, error) {
 	unique := func(columns ...string) (ok bool, err error) {
 		keys := lists.Map(columns, ident)
 		side := "(SELECT count(*) = count(DISTINCT row(" + strings.Join(keys, ", ") + ")) FROM "
 		err = t.conn.QueryRowContext(ctx, "SELECT "+side+"evals) AND "+side+"baseline)").Scan(&ok)
 		return ok, err
 	}
-	remedy := "name the columns that identify an example together, as --example doc_id,filter, or select rows with --where; both sides have " + list(shared)
-	if len(named) > 0 {
-		for i, name := range named {
+	remedy := "name the columns that identify an example together, as --example doc_id,filter, or select rows with --where; both sides have " + joinNames(shared)
+	if len(requested) > 0 {
+		for i, name := range requested {
 			var err error
-			if named[i], err = columnAmong("--example", name, shared); err != nil {
+			if requested[i], err = resolveColumn("--example", name, shared); err != nil {
 				return nil, err
 			}
 		}
-		ok, err := unique(named...)
+		ok, err := unique(requested...)
 		if err == nil && !ok {
-			err = &loop.Error{Field: "--example", Problem: "a model has several rows with the same " + strings.Join(named, " and "), Remedy: remedy}
+			err = &loop.Error{Field: "--example", Problem: "a model has several rows with the same " + strings.Join(requested, " and "), Remedy: remedy}
 		}
-		return named, err
+		return requested, err
 	}
 	var likely, others []string
 	for _, c := range t.Columns {
-		switch p := (profile{Column: c, sort: sortOf(c.Type)}); {
+		switch p := (profile{Column: c, family: familyOf(c.Type)}); {
 		case !slices.Contains(shared, c.Name):
-		case p.namesRows():
+		case p.looksLikeID():
 			likely = append(likely, c.Name)
-		case p.sort == textual:
+		case p.family == textFamily:
 			others = append(others, c.Name)
 		}
 	}

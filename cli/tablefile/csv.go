@@ -18,12 +18,12 @@ import (
 type textLines struct {
 	path string
 	csv  *csv.Reader
-	// above is the number of lines consumed before csv started.
-	above int
-	// last is the last byte other than a newline or space. quoted is the number of the last line read if it ended in a
-	// multi-line value, else 0. Together they detect an unterminated quote.
-	last   lastByte
-	quoted int
+	// skippedLines is the number of lines consumed before csv started.
+	skippedLines int
+	// last is the last byte other than a newline or space. openQuoteLine is the number of the last line read if it ended
+	// in a multi-line value, else 0. Together they detect an unterminated quote.
+	last          lastByte
+	openQuoteLine int
 }
 
 const delimiters = ",;\t|"
@@ -31,20 +31,20 @@ const delimiters = ",;\t|"
 // newTextLines detects the delimiter, from a first line such as sep=; or else with sniffDelimiter.
 func newTextLines(path string, r io.Reader) (*textLines, error) {
 	t := &textLines{path: path}
-	from := bufio.NewReaderSize(io.TeeReader(r, &t.last), 256<<10)
-	head, err := from.Peek(256 << 10)
+	buffered := bufio.NewReaderSize(io.TeeReader(r, &t.last), 256<<10)
+	head, err := buffered.Peek(256 << 10)
 	if err != nil && !errors.Is(err, io.EOF) {
 		return nil, err
 	}
 	first, _, _ := bytes.Cut(head, []byte("\n"))
 	separator := rune(0)
-	if said, ok := bytes.CutPrefix(bytes.ToLower(bytes.Trim(first, `" `)), []byte("sep=")); ok && len(said) <= 1 {
+	if declared, ok := bytes.CutPrefix(bytes.ToLower(bytes.Trim(first, `" `)), []byte("sep=")); ok && len(declared) <= 1 {
 		separator = '\t'
-		if len(said) == 1 {
-			separator = rune(said[0])
+		if len(declared) == 1 {
+			separator = rune(declared[0])
 		}
-		t.above = 1
-		if _, err := from.Discard(min(len(first)+1, len(head))); err != nil {
+		t.skippedLines = 1
+		if _, err := buffered.Discard(min(len(first)+1, len(head))); err != nil {
 			return nil, err
 		}
 	} else {
@@ -53,7 +53,7 @@ func newTextLines(path string, r io.Reader) (*textLines, error) {
 		}
 		separator = sniffDelimiter(head)
 	}
-	t.csv = newCSV(from, separator)
+	t.csv = newCSV(buffered, separator)
 	return t, nil
 }
 
@@ -69,7 +69,7 @@ func newCSV(r io.Reader, separator rune) *csv.Reader {
 
 // sniffDelimiter returns the delimiter that gives the most lines the same number of fields.
 func sniffDelimiter(head []byte) rune {
-	best, alike, wide := ',', 0, 1
+	best, bestLines, bestWidth := ',', 0, 1
 	for _, d := range delimiters {
 		c := newCSV(bytes.NewReader(head), d)
 		count := make(map[int]int)
@@ -81,8 +81,8 @@ func sniffDelimiter(head []byte) rune {
 			count[len(cells)]++
 		}
 		for n, lines := range count {
-			if n > 1 && (lines > alike || lines == alike && n > wide) {
-				best, alike, wide = d, lines, n
+			if n > 1 && (lines > bestLines || lines == bestLines && n > bestWidth) {
+				best, bestLines, bestWidth = d, lines, n
 			}
 		}
 	}
@@ -92,22 +92,22 @@ func sniffDelimiter(head []byte) rune {
 func (t *textLines) next() (line, error) {
 	cells, err := t.csv.Read()
 	if errors.Is(err, io.EOF) {
-		if t.quoted > 0 && t.last != '"' {
-			return line{}, &loop.Error{Field: t.path, Problem: fmt.Sprintf("line: %d has an unterminated quote", t.quoted), Remedy: "close the quote, or double it to write a literal one"}
+		if t.openQuoteLine > 0 && t.last != '"' {
+			return line{}, &loop.Error{Field: t.path, Problem: fmt.Sprintf("line: %d has an unterminated quote", t.openQuoteLine), Remedy: "close the quote, or double it to write a literal one"}
 		}
 		return line{}, err
 	}
 	if parse, ok := errors.AsType[*csv.ParseError](err); ok {
-		return line{}, &loop.Error{Field: t.path, Problem: fmt.Sprintf("line: %d: %s", parse.Line+t.above, parse.Err)}
+		return line{}, &loop.Error{Field: t.path, Problem: fmt.Sprintf("line: %d: %s", parse.Line+t.skippedLines, parse.Err)}
 	}
 	if err != nil {
 		return line{}, err
 	}
 	number, _ := t.csv.FieldPos(0)
-	number += t.above
-	t.quoted = 0
+	number += t.skippedLines
+	t.openQuoteLine = 0
 	if strings.Contains(cells[len(cells)-1], "\n") {
-		t.quoted = number
+		t.openQuoteLine = number
 	}
 	return line{cells, number}, nil
 }

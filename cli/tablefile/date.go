@@ -42,40 +42,40 @@ func clockFormat(s string) string {
 	return format
 }
 
-// dateShape accumulates the date formats found in a sample.
-type dateShape struct {
-	orders  map[string][]string // strptime formats by field order: dmy, mdy, ymd
-	matched int
-	iso     bool // year-month-day, which DuckDB parses natively
-	zoned   bool
-	clocked bool
-	short   bool // dotted with a two-digit year, so possibly a version number
+// dateFormats accumulates the date formats found in a sample.
+type dateFormats struct {
+	orders       map[string][]string // strptime formats by field order: dmy, mdy, ymd
+	matched      int
+	iso          bool // year-month-day, which DuckDB parses natively
+	hasZone      bool
+	hasTime      bool
+	maybeVersion bool // dotted with a two-digit year, as in 12.04.10
 }
 
-func (d *dateShape) add(order, format string) {
+func (d *dateFormats) add(order, format string) {
 	if !slices.Contains(d.orders[order], format) {
 		d.orders[order] = append(d.orders[order], format)
 	}
 }
 
-// see records the formats that one string matches.
-func (d *dateShape) see(s string) {
+// observe records the formats that one string matches.
+func (d *dateFormats) observe(s string) {
 	if m := digitsDate.FindStringSubmatch(s); m != nil && m[2] == m[4] {
-		at := "" // the time
+		timeFormat := "" // the strptime format of the time of day, if there is one
 		if m[7] != "" {
-			d.clocked = true
-			at = zone.ReplaceAllString(m[7], "")
-			d.zoned = d.zoned || at != m[7]
-			if at = clockFormat(strings.TrimSpace(at)); at == "" {
+			d.hasTime = true
+			timeFormat = zone.ReplaceAllString(m[7], "")
+			d.hasZone = d.hasZone || timeFormat != m[7]
+			if timeFormat = clockFormat(strings.TrimSpace(timeFormat)); timeFormat == "" {
 				return
 			}
-			at = m[6] + at
+			timeFormat = m[6] + timeFormat
 		}
 		sep := m[2]
 		switch {
 		case len(m[1]) == 4 && len(m[5]) <= 2:
 			d.iso = d.iso || sep == "-"
-			d.add("ymd", "%Y"+sep+"%m"+sep+"%d"+at)
+			d.add("ymd", "%Y"+sep+"%m"+sep+"%d"+timeFormat)
 		case len(m[1]) <= 2 && (len(m[5]) == 4 || len(m[5]) == 2):
 			year := "%Y"
 			if len(m[5]) == 2 {
@@ -83,14 +83,14 @@ func (d *dateShape) see(s string) {
 				if sep == "." && (len(m[1]) < 2 || len(m[3]) < 2) {
 					return // 12.4.10 is a version
 				}
-				d.short = d.short || sep == "."
+				d.maybeVersion = d.maybeVersion || sep == "."
 				if sep == "-" {
-					d.add("ymd", "%y-%m-%d"+at)
+					d.add("ymd", "%y-%m-%d"+timeFormat)
 				}
 			}
-			d.add("dmy", "%d"+sep+"%m"+sep+year+at)
+			d.add("dmy", "%d"+sep+"%m"+sep+year+timeFormat)
 			if sep != "." {
-				d.add("mdy", "%m"+sep+"%d"+sep+year+at)
+				d.add("mdy", "%m"+sep+"%d"+sep+year+timeFormat)
 			}
 		default:
 			return
@@ -99,53 +99,53 @@ func (d *dateShape) see(s string) {
 	}
 }
 
-// dates returns the choices that parse the sample as dates.
-func dates(known string, sample []phrase, l *columnScan) []choice {
-	if l.said.kind == "date" && l.numbers == l.known {
-		return serials(known, l)
+// dateCandidates returns the candidates that parse the sample as dates.
+func dateCandidates(rawSQL string, sample []valueCount, col *columnScan) []candidate {
+	if col.declaration.kind == "date" && col.numbers == col.nonNull {
+		return serialDateCandidates(rawSQL, col)
 	}
-	d := dateShape{orders: make(map[string][]string)}
+	d := dateFormats{orders: make(map[string][]string)}
 	for _, s := range sample {
-		d.see(s.text)
+		d.observe(s.text)
 	}
 	if d.matched*2 <= len(sample) {
-		return namedDates(known, sample)
+		return namedMonthCandidates(rawSQL, sample)
 	}
-	if d.iso && d.orders["dmy"] == nil && (l.said.detail == "" || l.said.detail == "ymd") {
-		return []choice{d.standard(known)}
+	if d.iso && d.orders["dmy"] == nil && (col.declaration.detail == "" || col.declaration.detail == "ymd") {
+		return []candidate{d.isoCandidate(rawSQL)}
 	}
-	var choices []choice
+	var candidates []candidate
 	for _, order := range []string{"dmy", "mdy", "ymd"} {
 		formats := d.orders[order]
-		if formats == nil || l.said.detail != "" && l.said.detail != order || d.zoned {
+		if formats == nil || col.declaration.detail != "" && col.declaration.detail != order || d.hasZone {
 			continue
 		}
 		quoted := quotedWords(formats)
-		c := choice{kind: KindDate, sql: "try_strptime(" + known + ", [" + quoted + "])"}
-		if !d.clocked {
+		c := candidate{kind: KindDate, sql: "try_strptime(" + rawSQL + ", [" + quoted + "])"}
+		if !d.hasTime {
 			c.sql += "::DATE"
 		}
 		if order != "ymd" && len(sample) > 0 && digitsDate.MatchString(sample[0].text) {
 			first := map[string]string{"dmy": "day", "mdy": "month"}[order]
-			c.decided = fmt.Sprintf("its dates begin with the %s (%q)", first, clip(sample[0].text))
-			if d.short {
-				c.decided += fmt.Sprintf("; if they are not dates, use --column %s=text", humanize.ShellWord(l.Name))
+			c.note = fmt.Sprintf("its dates begin with the %s (%q)", first, truncate(sample[0].text))
+			if d.maybeVersion {
+				c.note += fmt.Sprintf("; if they are not dates, use --column %s=text", humanize.ShellWord(col.Name))
 			}
 		}
-		choices = append(choices, c)
+		candidates = append(candidates, c)
 	}
-	return choices
+	return candidates
 }
 
-// standard returns the choice that parses ISO 8601 dates.
-func (d *dateShape) standard(known string) choice {
-	c := choice{kind: KindDate}
-	guarded := "CASE WHEN " + known + " >= '1000' AND substr(" + known + ", 5, 1) IN ('-', '/') THEN " + known + " END"
+// isoCandidate returns the candidate that parses ISO 8601 dates.
+func (d *dateFormats) isoCandidate(rawSQL string) candidate {
+	c := candidate{kind: KindDate}
+	guarded := "CASE WHEN " + rawSQL + " >= '1000' AND substr(" + rawSQL + ", 5, 1) IN ('-', '/') THEN " + rawSQL + " END"
 	switch {
-	case d.zoned:
+	case d.hasZone:
 		c.sql = "TRY_CAST(" + guarded + " AS TIMESTAMPTZ)"
-		c.decided = "its times are converted to UTC"
-	case d.clocked:
+		c.note = "its times are converted to UTC"
+	case d.hasTime:
 		c.sql = "TRY_CAST(" + guarded + " AS TIMESTAMP)"
 	default:
 		c.sql = "TRY_CAST(" + guarded + " AS DATE)"
@@ -153,26 +153,27 @@ func (d *dateShape) standard(known string) choice {
 	return c
 }
 
-// serials returns the choice that reads numbers as dates: spreadsheet serial days, or Unix seconds or milliseconds.
-func serials(known string, l *columnScan) []choice {
-	number := "TRY_CAST(" + known + " AS DOUBLE)"
-	c := choice{kind: KindDate}
+// serialDateCandidates returns the candidate that reads numbers as dates: spreadsheet serial days, or Unix seconds or
+// milliseconds.
+func serialDateCandidates(rawSQL string, col *columnScan) []candidate {
+	number := "TRY_CAST(" + rawSQL + " AS DOUBLE)"
+	c := candidate{kind: KindDate}
 	switch {
-	case l.most < 1e5:
+	case col.high < 1e5:
 		c.sql = "(TIMESTAMP '1899-12-30' + to_seconds(round(" + number + " * 86400)))"
-		if l.whole == l.known {
+		if col.integers == col.nonNull {
 			c.sql += "::DATE"
 		}
-	case l.most < 1e11:
+	case col.high < 1e11:
 		c.sql = "make_timestamp((" + number + " * 1000000)::BIGINT)"
 	default:
 		c.sql = "make_timestamp((" + number + " * 1000)::BIGINT)"
 	}
-	return []choice{c}
+	return []candidate{c}
 }
 
-// times returns the choices that parse the sample as times of day.
-func times(known string, sample []phrase) []choice {
+// timeCandidates returns the candidates that parse the sample as times of day.
+func timeCandidates(rawSQL string, sample []valueCount) []candidate {
 	var formats []string
 	matched := 0
 	for _, s := range sample {
@@ -186,5 +187,5 @@ func times(known string, sample []phrase) []choice {
 	if matched*2 <= len(sample) || matched == 0 {
 		return nil
 	}
-	return []choice{{kind: KindTime, sql: "try_strptime(" + known + ", [" + quotedWords(formats) + "])::TIME"}}
+	return []candidate{{kind: KindTime, sql: "try_strptime(" + rawSQL + ", [" + quotedWords(formats) + "])::TIME"}}
 }

@@ -22,22 +22,22 @@ func (t *LoadedTable) Field(ctx context.Context, path string, r Reading) (*Table
 	if err := t.alignField(ctx, f); err != nil {
 		return nil, err
 	}
-	columns, err := f.typed(ctx, "field")
+	columns, err := f.createTypedTable(ctx, "field")
 	if err != nil {
 		return nil, err
 	}
 	var shared []string
 	for _, c := range columns {
-		if slices.ContainsFunc(t.Columns, func(own Column) bool { return strings.EqualFold(own.Name, c.Name) }) {
+		if slices.ContainsFunc(t.Columns, func(evalColumn Column) bool { return strings.EqualFold(evalColumn.Name, c.Name) }) {
 			shared = append(shared, ident(c.Name))
-			t.field = append(t.field, c.Name)
+			t.deploymentColumns = append(t.deploymentColumns, c.Name)
 		}
 	}
 	if len(shared) == 0 {
-		return nil, &loop.Error{Field: "--field", Problem: path + " has no column of " + t.Path, Remedy: "the columns of " + path + " are " + list(columnNames(columns))}
+		return nil, &loop.Error{Field: "--field", Problem: path + " has no column of " + t.Path, Remedy: "the columns of " + path + " are " + joinNames(columnNames(columns))}
 	}
 	if _, err := t.conn.ExecContext(ctx, "CREATE VIEW pooled AS SELECT * FROM evals UNION ALL BY NAME SELECT "+strings.Join(shared, ", ")+" FROM field"); err != nil {
-		return nil, plain(err)
+		return nil, cleanDuckError(err)
 	}
 	t.pooled, err = describe(ctx, t.conn, "pooled")
 	return f, err
@@ -46,24 +46,24 @@ func (t *LoadedTable) Field(ctx context.Context, path string, r Reading) (*Table
 // alignField makes the deployment file use the booleans and spellings of the evaluation table, so that yes
 // there equals true here.
 func (t *LoadedTable) alignField(ctx context.Context, f *TableFile) error {
-	for _, own := range t.Columns {
-		c := f.Column(own.Name)
+	for _, evalColumn := range t.Columns {
+		c := f.Column(evalColumn.Name)
 		if c == nil {
 			continue
 		}
 		switch {
-		case own.Type == "BOOLEAN" && (c.Kind == KindYesNo || c.truth):
-			c.sql = truthSQL(c.text)
-		case own.Type == "VARCHAR" && (c.Kind == KindYesNo || c.Kind == KindText || c.truth):
-			words, err := t.distinct(ctx, "evals", ident(own.Name), "count(*) DESC, 1")
+		case evalColumn.Type == "BOOLEAN" && (c.Kind == KindYesNo || c.zeroOne):
+			c.sql = verdictSQL(c.text)
+		case evalColumn.Type == "VARCHAR" && (c.Kind == KindYesNo || c.Kind == KindText || c.zeroOne):
+			words, err := t.distinct(ctx, "evals", ident(evalColumn.Name), "count(*) DESC, 1")
 			if err != nil {
 				return err
 			}
 			if len(words) > manyLevels {
 				continue
 			}
-			levels := lists.Map(words, func(w phrase) string { return w.text })
-			if c.sql, err = f.level(ctx, c, levels); err != nil {
+			levels := lists.Map(words, func(w valueCount) string { return w.text })
+			if c.sql, err = f.levelSQL(ctx, c, levels); err != nil {
 				return err
 			}
 		}
@@ -76,10 +76,10 @@ func (t *LoadedTable) alignField(ctx context.Context, f *TableFile) error {
 func (t *LoadedTable) CodeField(ctx context.Context, c *Coded) (*Coded, error) {
 	factors := slices.Clone(c.factors)
 	for i := range factors {
-		if !slices.ContainsFunc(t.field, func(name string) bool { return strings.EqualFold(name, factors[i].column.Name) }) {
+		if !slices.ContainsFunc(t.deploymentColumns, func(name string) bool { return strings.EqualFold(name, factors[i].column.Name) }) {
 			factors[i].code = "NULL"
 		}
 	}
 	field := &Coded{}
-	return field, t.read(ctx, "field", field, factors, &expression{}, "")
+	return field, t.readCodes(ctx, "field", field, factors, &expression{}, "")
 }

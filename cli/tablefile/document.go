@@ -63,8 +63,8 @@ type nestedTable struct {
 	*document
 }
 
-// findTable returns the table of a JSON document that path names, or else the one with the
-// most rows, and a note if there was a choice. It returns nil for an object that is a row.
+// findTable returns the table of a JSON document that path names, or else the table with the most rows, and a note if
+// there were several. It returns nil for an object that is itself a single row.
 func findTable(raw json.RawMessage, file, path string) (d *document, note string, err error) {
 	tables := tablesIn(raw, "", 0)
 	slices.SortStableFunc(tables, func(a, b nestedTable) int { return b.rows - a.rows })
@@ -79,9 +79,9 @@ func findTable(raw json.RawMessage, file, path string) (d *document, note string
 	case len(tables) == 0:
 		return nil, "", nil
 	case path != "" && tables[0].path != "":
-		return nil, "", &loop.Error{Field: "--sheet", Problem: fmt.Sprintf("%s has no rows at %q", file, path), Remedy: "the file has " + list(described)}
+		return nil, "", &loop.Error{Field: "--sheet", Problem: fmt.Sprintf("%s has no rows at %q", file, path), Remedy: "the file has " + joinNames(described)}
 	case len(tables) > 1:
-		note = fmt.Sprintf("The rows of %s are read from %s; --sheet names another list: %s.", file, described[0], list(described[1:min(len(described), 6)]))
+		note = fmt.Sprintf("The rows of %s are read from %s; --sheet names another list: %s.", file, described[0], joinNames(described[1:min(len(described), 6)]))
 	}
 	return tables[0].document, note, nil
 }
@@ -101,20 +101,20 @@ func tablesIn(raw json.RawMessage, path string, depth int) (tables []nestedTable
 			tables = append(tables, tablesIn(m.value, strings.TrimPrefix(path+"."+m.name, "."), depth+1)...)
 		}
 	}
-	// Deep in an object that is itself a row, a short list is a value.
+	// A nested list of one object is a value within a row, not a table.
 	return slices.DeleteFunc(tables, func(t nestedTable) bool { return depth > 0 && t.rows < 2 })
 }
 
-// objectTable reads an object that is a table: pandas' orients split, columns and index, lists
-// by column, or rows by their keys. Below the top of a document it must be rectangular.
-func objectTable(members []jsonMember, top bool) nestedTable {
+// objectTable reads an object that is a table: one of pandas' orients split, columns and index, a list per column, or
+// an object per row. Unless the object is the whole document, its lists must have equal lengths.
+func objectTable(members []jsonMember, topLevel bool) nestedTable {
 	if len(members) == 0 {
 		return nestedTable{}
 	}
-	by := make(map[string]json.RawMessage)
+	byName := make(map[string]json.RawMessage)
 	arrays, objects := 0, 0
 	for _, m := range members {
-		by[m.name] = m.value
+		byName[m.name] = m.value
 		switch m.value[0] {
 		case '[':
 			arrays++
@@ -123,30 +123,30 @@ func objectTable(members []jsonMember, top bool) nestedTable {
 		}
 	}
 	d := &document{}
-	switch names, rows := listOf(by["columns"]), listOf(by["data"]); {
-	case names != nil && (rows != nil || string(by["data"]) == "[]") && (len(rows) == 0 || rows[0][0] != '{'):
+	switch names, rows := listOf(byName["columns"]), listOf(byName["data"]); {
+	case names != nil && (rows != nil || string(byName["data"]) == "[]") && (len(rows) == 0 || rows[0][0] != '{'):
 		d.names = lists.Map(names, cellOf)
 		for _, r := range rows {
 			cells := lists.Map(listOf(r), cellOf)
 			d.rows = append(d.rows, append(cells, make([]string, max(0, len(names)-len(cells)))...)[:len(names)])
 		}
 	case arrays == len(members):
-		lengths, plain := map[int]bool{}, 0
+		lengths, scalarLists := map[int]bool{}, 0
 		for i, m := range members {
 			cells := listOf(m.value)
 			if lengths[len(cells)] = true; len(cells) == 0 || cells[0][0] != '{' {
-				plain++
+				scalarLists++
 			}
 			d.names = append(d.names, m.name)
 			for r, cell := range lists.Map(cells, cellOf) {
 				d.set(r, i, cell, len(members))
 			}
 		}
-		if plain == 0 || len(lengths) > 1 && (plain < arrays || !top) || arrays == 1 && !top {
+		if scalarLists == 0 || len(lengths) > 1 && (scalarLists < arrays || !topLevel) || arrays == 1 && !topLevel {
 			return nestedTable{}
 		}
-	case objects == len(members) && (objects > 1 && shareKeys(members) || objects == 1 && top && numbered(members[0].value) && !holdsObjects(members[0].value)):
-		if rowsOutside(members) {
+	case objects == len(members) && (objects > 1 && shareKeys(members) || objects == 1 && topLevel && hasNumericKeys(members[0].value) && !holdsObjects(members[0].value)):
+		if outerKeysAreRows(members) {
 			return nestedTable{rows: objects, document: &document{objects: keyedRows(members)}}
 		}
 		d = keyedColumns(members)
@@ -167,10 +167,10 @@ func shareKeys(objects []jsonMember) bool {
 
 func holdsObjects(raw json.RawMessage) bool { return membersOf(raw)[0].value[0] == '{' }
 
-// rowsOutside reports whether the outer keys of objects in an object name rows, and not columns.
-// Numbers name rows; the values of a column have one type; and a table has more rows than columns.
-func rowsOutside(members []jsonMember) bool {
-	if numbered(members[0].value) {
+// outerKeysAreRows reports whether the outer keys of an object of objects name rows rather than columns. It uses three
+// heuristics: numeric keys name rows; the values of a column have one type; and a table has more rows than columns.
+func outerKeysAreRows(members []jsonMember) bool {
+	if hasNumericKeys(members[0].value) {
 		return false
 	}
 	inner, types := membersOf(members[0].value), map[byte]bool{}
@@ -217,8 +217,8 @@ func (d *document) set(row, column int, cell string, width int) {
 	d.rows[row][column] = cell
 }
 
-// numbered reports whether an object's first key is a number, which suggests a row index.
-func numbered(raw json.RawMessage) bool {
+// hasNumericKeys reports whether an object's first key is a number, which suggests a row index.
+func hasNumericKeys(raw json.RawMessage) bool {
 	members := membersOf(raw)
 	return len(members) > 0 && isNumber(members[0].name)
 }

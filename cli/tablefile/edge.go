@@ -35,37 +35,37 @@ func multiple(n, step float64) float64 {
 	return x + 0 // not -0
 }
 
-// roundNear returns the roundest number at most within from x.
-func roundNear(x, within float64) float64 {
-	if !(within > 0) || math.IsInf(within, 0) || x == 0 {
+// roundNear returns the roundest number within tolerance of x.
+func roundNear(x, tolerance float64) float64 {
+	if !(tolerance > 0) || math.IsInf(tolerance, 0) || x == 0 {
 		return x
 	}
-	return roundest(max(math.Abs(x), within), x, func(step float64) (float64, bool) {
+	return roundest(max(math.Abs(x), tolerance), x, func(step float64) (float64, bool) {
 		r := multiple(math.Round(x/step), step)
-		return r, math.Abs(r-x) <= within
+		return r, math.Abs(r-x) <= tolerance
 	})
 }
 
-// roundDown returns the roundest number in [x-within, x].
-func roundDown(x, within float64) float64 {
-	if !(within > 0) {
+// roundDown returns the roundest number in [x-tolerance, x].
+func roundDown(x, tolerance float64) float64 {
+	if !(tolerance > 0) {
 		return x
 	}
-	return roundest(max(math.Abs(x), within), x, func(step float64) (float64, bool) {
+	return roundest(max(math.Abs(x), tolerance), x, func(step float64) (float64, bool) {
 		r := multiple(math.Floor(x/step), step)
-		return r, r <= x && x-r <= within
+		return r, r <= x && x-r <= tolerance
 	})
 }
 
-// roundAbove returns the roundest number in (x, x+within], or else the next float above x.
-func roundAbove(x, within float64) float64 {
+// roundAbove returns the roundest number in (x, x+tolerance], or else the next float above x.
+func roundAbove(x, tolerance float64) float64 {
 	next := math.Nextafter(x, math.Inf(1))
-	if !(within > 0) {
+	if !(tolerance > 0) {
 		return next
 	}
-	return roundest(max(math.Abs(x), within), next, func(step float64) (float64, bool) {
+	return roundest(max(math.Abs(x), tolerance), next, func(step float64) (float64, bool) {
 		r := multiple(math.Floor(x/step)+1, step)
-		return r, r > x && r-x <= within
+		return r, r > x && r-x <= tolerance
 	})
 }
 

@@ -38,7 +38,7 @@ func (f *TableFile) loadWorkbook(ctx context.Context, part, path, name, sheet st
 	} else if at, err := book.GetSheetIndex(sheet); err != nil || at < 0 {
 		return &loop.Error{Field: "--sheet", Problem: fmt.Sprintf("there is no sheet %q", sheet), Remedy: "the sheets are " + strings.Join(sheets, ", ")}
 	}
-	b, err := newBookLines(book, sheet)
+	b, err := newSheetLines(book, sheet)
 	if err != nil {
 		return err
 	}
@@ -50,25 +50,25 @@ func (f *TableFile) loadWorkbook(ctx context.Context, part, path, name, sheet st
 	return f.loadLines(ctx, part, name, b, true)
 }
 
-// bookLines reads the rows of a sheet. A workbook stores dates as numbers, and only the cell format identifies them.
-type bookLines struct {
-	rows   *excelize.Rows
-	number int
-	merges merges
-	dates  map[int]bool // by column
-	truths map[int]bool
+// sheetLines reads the rows of a sheet. A workbook stores dates as numbers, and only the cell format identifies them.
+type sheetLines struct {
+	rows     *excelize.Rows
+	number   int
+	merges   merges
+	dates    map[int]bool // by column
+	booleans map[int]bool
 	// since1904 is set if the workbook uses the 1904 date system of old Macs.
 	since1904 bool
 }
 
-var shownDate = regexp.MustCompile(`^\d{1,4}[-/. ][\p{L}\d]{1,9}\.?[-/., ]|^\d{1,2}:\d{2}|^\d{1,2}[-/ ]?\p{L}{3,9}\b|^\p{L}{3,9}[-,. ]+\d{1,4}\b`)
+var formattedDate = regexp.MustCompile(`^\d{1,4}[-/. ][\p{L}\d]{1,9}\.?[-/., ]|^\d{1,2}:\d{2}|^\d{1,2}[-/ ]?\p{L}{3,9}\b|^\p{L}{3,9}[-,. ]+\d{1,4}\b`)
 
-func newBookLines(book *excelize.File, sheet string) (*bookLines, error) {
-	b := &bookLines{dates: make(map[int]bool), truths: make(map[int]bool)}
+func newSheetLines(book *excelize.File, sheet string) (*sheetLines, error) {
+	b := &sheetLines{dates: make(map[int]bool), booleans: make(map[int]bool)}
 	if properties, err := book.GetWorkbookProps(); err == nil && properties.Date1904 != nil {
 		b.since1904 = *properties.Date1904
 	}
-	if err := b.look(book, sheet); err != nil {
+	if err := b.detectFormats(book, sheet); err != nil {
 		return nil, err
 	}
 	var err error
@@ -76,42 +76,42 @@ func newBookLines(book *excelize.File, sheet string) (*bookLines, error) {
 	return b, err
 }
 
-// look detects date and boolean columns by comparing the raw and formatted values of the first rows.
-func (b *bookLines) look(book *excelize.File, sheet string) (err error) {
-	kept, err := book.Rows(sheet)
+// detectFormats detects date and boolean columns by comparing the raw and formatted values of the first rows.
+func (b *sheetLines) detectFormats(book *excelize.File, sheet string) (err error) {
+	rawRows, err := book.Rows(sheet)
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, kept.Close()) }()
-	shown, err := book.Rows(sheet)
+	defer func() { err = errors.Join(err, rawRows.Close()) }()
+	formattedRows, err := book.Rows(sheet)
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, shown.Close()) }()
+	defer func() { err = errors.Join(err, formattedRows.Close()) }()
 	for range headLines {
-		if !kept.Next() || !shown.Next() {
+		if !rawRows.Next() || !formattedRows.Next() {
 			break
 		}
-		raw, err := kept.Columns(excelize.Options{RawCellValue: true})
+		raw, err := rawRows.Columns(excelize.Options{RawCellValue: true})
 		if err != nil {
 			return err
 		}
-		seen, err := shown.Columns()
+		formatted, err := formattedRows.Columns()
 		if err != nil {
 			return err
 		}
-		for i := range min(len(raw), len(seen)) {
-			if raw[i] == seen[i] {
+		for i := range min(len(raw), len(formatted)) {
+			if raw[i] == formatted[i] {
 				continue
 			}
 			if _, err := strconv.ParseFloat(raw[i], 64); err != nil {
 				continue
 			}
 			switch {
-			case seen[i] == "TRUE" || seen[i] == "FALSE":
-				b.truths[i] = true
-			case shownDate.MatchString(seen[i]):
-				if _, err := strconv.ParseFloat(seen[i], 64); err != nil {
+			case formatted[i] == "TRUE" || formatted[i] == "FALSE":
+				b.booleans[i] = true
+			case formattedDate.MatchString(formatted[i]):
+				if _, err := strconv.ParseFloat(formatted[i], 64); err != nil {
 					b.dates[i] = true
 				}
 			}
@@ -120,7 +120,7 @@ func (b *bookLines) look(book *excelize.File, sheet string) (err error) {
 	return nil
 }
 
-func (b *bookLines) next() (line, error) {
+func (b *sheetLines) next() (line, error) {
 	if !b.rows.Next() {
 		return line{}, cmp.Or(b.rows.Error(), io.EOF)
 	}
@@ -131,19 +131,19 @@ func (b *bookLines) next() (line, error) {
 	b.number++
 	for i, c := range cells {
 		switch {
-		case b.truths[i] && c == "1":
+		case b.booleans[i] && c == "1":
 			cells[i] = "true"
-		case b.truths[i] && c == "0":
+		case b.booleans[i] && c == "0":
 			cells[i] = "false"
 		case b.dates[i]:
-			cells[i] = b.date(c)
+			cells[i] = b.formatDate(c)
 		}
 	}
 	return line{b.merges.fill(b.number, cells), b.number}, nil
 }
 
-// date formats a serial day number as a date, a date and time, or only a time of day if it is below 1.
-func (b *bookLines) date(cell string) string {
+// formatDate formats a serial day number as a date, a date and time, or only a time of day if it is below 1.
+func (b *sheetLines) formatDate(cell string) string {
 	days, err := strconv.ParseFloat(cell, 64)
 	if err != nil {
 		return cell

@@ -21,28 +21,28 @@ type expression struct {
 	text string
 	kind string // DuckDB's name of its type
 	// columns are the columns that it reads, spelled as in the table.
-	columns []string
-	known   []string
+	columns      []string
+	tableColumns []string
 }
 
 // expression checks that text is a single expression over the table's columns. It runs in the user's own process, so
 // there are no other restrictions.
 func (t *LoadedTable) expression(ctx context.Context, flag, text string) (expression, error) {
-	e := expression{flag: flag, text: text, known: t.names()}
-	if err := e.single(); err != nil {
+	e := expression{flag: flag, text: text, tableColumns: t.names()}
+	if err := e.checkSingle(); err != nil {
 		return e, err
 	}
 	refs, err := t.references(ctx, text)
 	if err != nil {
-		return e, e.failed(ctx, err)
+		return e, e.evalError(ctx, err)
 	}
 	for _, ref := range refs {
-		if i := slices.IndexFunc(e.known, func(name string) bool { return strings.EqualFold(name, ref) }); i >= 0 && !slices.Contains(e.columns, e.known[i]) {
-			e.columns = append(e.columns, e.known[i])
+		if i := slices.IndexFunc(e.tableColumns, func(name string) bool { return strings.EqualFold(name, ref) }); i >= 0 && !slices.Contains(e.columns, e.tableColumns[i]) {
+			e.columns = append(e.columns, e.tableColumns[i])
 		}
 	}
 	if len(e.columns) == 0 {
-		for _, name := range e.known {
+		for _, name := range e.tableColumns {
 			if strings.Contains(text, literal(name)) {
 				return e, &loop.Error{Field: "--" + flag, Problem: literal(name) + " is a string, not a column", Remedy: "write a column name in double quotes: " + ident(name)}
 			}
@@ -54,17 +54,17 @@ func (t *LoadedTable) expression(ctx context.Context, flag, text string) (expres
 		return e, nil
 	}
 	for _, ref := range refs {
-		if !slices.ContainsFunc(e.known, func(name string) bool { return strings.EqualFold(name, ref) }) {
-			refusal := noColumn("--"+e.flag, ref, e.known, Spelled(e.known))
-			refusal.Remedy += "; a string is written " + literal(ref)
-			return e, refusal
+		if !slices.ContainsFunc(e.tableColumns, func(name string) bool { return strings.EqualFold(name, ref) }) {
+			unknown := noColumnError("--"+e.flag, ref, e.tableColumns, Spelled(e.tableColumns))
+			unknown.Remedy += "; a string is written " + literal(ref)
+			return e, unknown
 		}
 	}
-	return e, e.failed(ctx, err)
+	return e, e.evalError(ctx, err)
 }
 
-// single rejects multiple statements, and unbalanced parentheses that would escape the enclosing query.
-func (e *expression) single() error {
+// checkSingle rejects multiple statements, and unbalanced parentheses that would escape the enclosing query.
+func (e *expression) checkSingle() error {
 	depth, empty := 0, true
 	for i := 0; i < len(e.text); {
 		n, blank := duck.Token(e.text[i:])
@@ -72,52 +72,52 @@ func (e *expression) single() error {
 			empty = false
 			switch e.text[i] {
 			case ';':
-				return e.refuse("several statements; one expression is expected, without a semicolon")
+				return e.invalid("several statements; one expression is expected, without a semicolon")
 			case '(':
 				depth++
 			case ')':
 				depth--
 			}
 			if depth < 0 {
-				return e.refuse("a closing parenthesis has no opening one")
+				return e.invalid("a closing parenthesis has no opening one")
 			}
 		}
 		i += n
 	}
 	switch {
 	case strings.ContainsRune(e.text, 0):
-		return e.refuse("the expression contains a NUL byte")
+		return e.invalid("the expression contains a NUL byte")
 	case empty:
-		return e.refuse("the expression is empty")
+		return e.invalid("the expression is empty")
 	case depth > 0:
-		return e.refuse("a parenthesis is not closed")
+		return e.invalid("a parenthesis is not closed")
 	}
 	return nil
 }
 
-// failed returns the error for an expression that DuckDB could not evaluate. Cancellation is not
-// blamed on the expression.
-func (e *expression) failed(ctx context.Context, err error) error {
+// evalError returns the error for an expression that DuckDB could not evaluate, or the context's error after a
+// cancellation.
+func (e *expression) evalError(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	return e.refuse(plain(err).Error())
+	return e.invalid(cleanDuckError(err).Error())
 }
 
-func (e *expression) refuse(problem string) *loop.Error {
-	return &loop.Error{Field: "--" + e.flag, Problem: problem, Remedy: "the columns are " + list(Spelled(e.known))}
+func (e *expression) invalid(problem string) *loop.Error {
+	return &loop.Error{Field: "--" + e.flag, Problem: problem, Remedy: "the columns are " + joinNames(Spelled(e.tableColumns))}
 }
 
 // Spelled returns column names as written in an expression, quoted where necessary.
 func Spelled(names []string) []string {
-	return lists.Map(names, spelled)
+	return lists.Map(names, quoteIfNeeded)
 }
 
-// list joins names with commas, and abbreviates a long list.
-func list(names []string) string {
-	const most = 40
-	if len(names) > most {
-		return strings.Join(names[:most], ", ") + fmt.Sprintf(" and %d more", len(names)-most)
+// joinNames joins names with commas, and abbreviates a long list.
+func joinNames(names []string) string {
+	const limit = 40
+	if len(names) > limit {
+		return strings.Join(names[:limit], ", ") + fmt.Sprintf(" and %d more", len(names)-limit)
 	}
 	return strings.Join(names, ", ")
 }

@@ -42,8 +42,8 @@ type Reading struct {
 	// Some allows the options to name columns that the file lacks.
 	Some bool
 
-	// noneIsLevel keeps None as a value in columns of a few words, such as None, Partial,
-	// Heavy. It is set where no space says which levels exist.
+	// noneIsLevel keeps None as a value in columns with few distinct words, such as None, Partial, Heavy. It is set when
+	// there is no space to define the levels.
 	noneIsLevel bool
 }
 
@@ -73,27 +73,27 @@ type TableFile struct {
 	// Left lists the dropped columns with reasons: a generated row index, or columns that Reading ignores.
 	Left []LeftOut
 
-	store *fileStore
-	own   bool // whether Close closes the store
+	store     *fileStore
+	ownsStore bool // whether Close closes the store
 	// relation is the name of the view with the raw rows.
 	relation string
-	// comma and point say which decimal sign the file uses; neither is set if that is unknown.
-	comma, point bool
+	// decimalComma and decimalPoint say which decimal sign the file uses; neither is set if that is unknown.
+	decimalComma, decimalPoint bool
 	// workbook is set if the rows come from a spreadsheet.
 	workbook    bool
 	noneIsLevel bool
 	// tags are the columns that are derived from lists, one for each tag.
 	tags  []FileColumn
 	notes []string
-	// places maps rows to line numbers. It is empty if the rows come from several files.
-	places places
+	// lineNumbers maps rows to line numbers. It is empty if the rows come from several files.
+	lineNumbers lineIndex
 	// tables lists the tables in store that relation reads.
 	tables []string
-	// missing is the set of missing-value markers, and seen counts them by column and marker. unclean is set if the raw
-	// tables still contain markers, because DuckDB loaded them directly.
-	missing map[string]bool
-	seen    map[string]map[string]int
-	unclean bool
+	// missing is the set of missing-value markers, and markerCounts counts them by column and marker. hasRawMarkers is set
+	// if the raw tables still contain markers, because DuckDB loaded them directly.
+	missing       map[string]bool
+	markerCounts  map[string]map[string]int
+	hasRawMarkers bool
 }
 
 // FileColumn is a column of a [TableFile].
@@ -103,7 +103,7 @@ type FileColumn struct {
 	// Decided describes a debatable inference and how to override it, in one sentence; empty if there is none.
 	Decided string
 
-	stored string // the column's type in the relation
+	storedType string // the column's type in the relation
 	// list is the SQL for the column's list of tags, if it is a list. For a derived tag column, tagOf names the list
 	// column and tag is the tag.
 	list, tagOf, tag string
@@ -122,13 +122,13 @@ func OpenTableFile(ctx context.Context, path string, r Reading) (*TableFile, err
 	if err != nil {
 		return nil, errors.Join(err, store.Close())
 	}
-	f.own = true
+	f.ownsStore = true
 	return f, nil
 }
 
 // Close releases the file's resources.
 func (f *TableFile) Close() error {
-	if !f.own {
+	if !f.ownsStore {
 		return nil
 	}
 	return f.store.Close()
@@ -136,12 +136,12 @@ func (f *TableFile) Close() error {
 
 // Column finds a column by name, ignoring case. It returns nil if there is none.
 func (f *TableFile) Column(name string) *FileColumn {
-	at := slices.IndexFunc(f.Columns, func(c FileColumn) bool { return c.Name == name })
-	if at < 0 {
-		at = slices.IndexFunc(f.Columns, func(c FileColumn) bool { return strings.EqualFold(c.Name, name) })
+	i := slices.IndexFunc(f.Columns, func(c FileColumn) bool { return c.Name == name })
+	if i < 0 {
+		i = slices.IndexFunc(f.Columns, func(c FileColumn) bool { return strings.EqualFold(c.Name, name) })
 	}
-	if at >= 0 {
-		return &f.Columns[at]
+	if i >= 0 {
+		return &f.Columns[i]
 	}
 	return lists.Find(f.tags, func(c *FileColumn) bool { return c.Name == name })
 }
@@ -159,7 +159,7 @@ func (f *TableFile) Notes() []string {
 
 // read loads a file into the named relation and infers the types of its columns.
 func (s *fileStore) read(ctx context.Context, relation, path string, r Reading) (*TableFile, error) {
-	f := &TableFile{Name: r.Name, store: s, relation: relation, missing: missingIn(r), seen: make(map[string]map[string]int),
+	f := &TableFile{Name: r.Name, store: s, relation: relation, missing: missingMarkers(r), markerCounts: make(map[string]map[string]int),
 		noneIsLevel: r.noneIsLevel && !slices.Contains(r.Keep, "None")}
 	f.Name = cmp.Or(f.Name, path)
 	files, err := tableFiles(ctx, s.conn, path)
@@ -174,12 +174,12 @@ func (s *fileStore) read(ctx context.Context, relation, path string, r Reading) 
 			name = file
 		}
 		if err := f.load(ctx, part, file, name, r); err != nil {
-			return nil, f.failed(ctx, name, err)
+			return nil, f.userError(ctx, name, err)
 		}
 		parts = append(parts, "SELECT * FROM "+part)
 	}
 	if len(files) > 1 {
-		f.places = places{}
+		f.lineNumbers = lineIndex{}
 	}
 	if _, err = s.conn.ExecContext(ctx, "CREATE VIEW "+relation+"_parts AS "+strings.Join(parts, " UNION ALL BY NAME ")); err == nil {
 		err = f.flatten(ctx, relation+"_parts", r.Whole)
@@ -188,22 +188,22 @@ func (s *fileStore) read(ctx context.Context, relation, path string, r Reading) 
 		err = s.conn.QueryRowContext(ctx, "SELECT count(*) FROM "+relation).Scan(&f.Rows)
 	}
 	if err == nil {
-		err = f.decide(ctx, r)
+		err = f.inferColumns(ctx, r)
 	}
 	if err != nil {
-		return nil, f.failed(ctx, f.Name, err)
+		return nil, f.userError(ctx, f.Name, err)
 	}
 	return f, nil
 }
 
-// failed turns an error in reading a file into an error for the user.
-func (f *TableFile) failed(ctx context.Context, name string, err error) error {
+// userError turns an error in reading a file into an error for the user.
+func (f *TableFile) userError(ctx context.Context, name string, err error) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
 	if _, ok := errors.AsType[*loop.Error](err); ok || errors.Is(err, os.ErrNotExist) {
 		return err
 	}
-	problem := strings.ReplaceAll(plain(err).Error(), f.store.dir+string(filepath.Separator), "")
+	problem := strings.ReplaceAll(cleanDuckError(err).Error(), f.store.dir+string(filepath.Separator), "")
 	return &loop.Error{Field: name, Problem: problem}
 }

@@ -255,7 +255,7 @@ func TestNumbersThatMeanOthers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if notes := f.Notes(); len(notes) != 1 || !strings.Contains(notes[0], "--column recorded=date") || !f.Columns[1].class || f.Columns[2].class {
+	if notes := f.Notes(); len(notes) != 1 || !strings.Contains(notes[0], "--column recorded=date") || !f.Columns[1].classIDs || f.Columns[2].classIDs {
 		t.Errorf("%q, %+v", notes, f.Columns)
 	}
 }
@@ -409,7 +409,7 @@ func TestRename(t *testing.T) {
 	r := newReader(t)
 	text := "SNR (dB);light\n3,5;n/a\n4;low\n"
 	f, err := r.read("a.csv", text, Reading{Rename: []string{"SNR (dB)=snr", "Light=lamp"}})
-	if err != nil || !slices.Equal(f.names(), []string{"snr", "lamp"}) || f.Columns[0].Kind != KindNumber || len(f.seen["lamp"]) != 1 {
+	if err != nil || !slices.Equal(f.names(), []string{"snr", "lamp"}) || f.Columns[0].Kind != KindNumber || len(f.markerCounts["lamp"]) != 1 {
 		t.Errorf("%v: %+v", err, f)
 	}
 	for pair, want := range map[string]string{"snr": "not OLD=NEW", "SNR (dB)=": "not OLD=NEW", "snr (db)=light": `there is a column "light" already`, "ligth=x": `did you mean "light"?`} {

@@ -11,7 +11,7 @@ import (
 )
 
 // flatten turns the fields of nested objects into columns called OBJECT.FIELD. Fields of scenario keep their own names.
-func (f *TableFile) flatten(ctx context.Context, from string, whole bool) error {
+func (f *TableFile) flatten(ctx context.Context, from string, scenarioOnly bool) error {
 	conn := f.store.conn
 	for depth := 0; ; depth++ {
 		columns, err := describe(ctx, conn, from)
@@ -22,11 +22,11 @@ func (f *TableFile) flatten(ctx context.Context, from string, whole bool) error 
 		for _, c := range columns {
 			taken[strings.ToLower(c.Name)] = true
 		}
-		var list []string
+		var selects []string
 		flat := true
 		for _, c := range columns {
-			if !strings.HasPrefix(c.Type, "STRUCT(") || strings.HasSuffix(c.Type, "]") || depth == 5 || whole && !strings.EqualFold(c.Name, "scenario") {
-				list = append(list, ident(c.Name))
+			if !strings.HasPrefix(c.Type, "STRUCT(") || strings.HasSuffix(c.Type, "]") || depth == 5 || scenarioOnly && !strings.EqualFold(c.Name, "scenario") {
+				selects = append(selects, ident(c.Name))
 				continue
 			}
 			flat = false
@@ -43,19 +43,19 @@ func (f *TableFile) flatten(ctx context.Context, from string, whole bool) error 
 					name += "_"
 				}
 				taken[strings.ToLower(name)] = true
-				list = append(list, "struct_extract("+ident(c.Name)+", "+literal(m.Name)+") AS "+ident(name))
+				selects = append(selects, "struct_extract("+ident(c.Name)+", "+literal(m.Name)+") AS "+ident(name))
 			}
 		}
 		name := fmt.Sprintf("%s_flat%d", f.relation, depth)
 		if flat {
 			name = f.relation
 			for i, c := range columns {
-				if f.unclean && c.Type == "VARCHAR" {
-					list[i] = f.clean(c.Name) + " AS " + list[i]
+				if f.hasRawMarkers && c.Type == "VARCHAR" {
+					selects[i] = f.cleanSQL(c.Name) + " AS " + selects[i]
 				}
 			}
 		}
-		if _, err := conn.ExecContext(ctx, "CREATE VIEW "+name+" AS SELECT "+strings.Join(list, ", ")+" FROM "+from); err != nil {
+		if _, err := conn.ExecContext(ctx, "CREATE VIEW "+name+" AS SELECT "+strings.Join(selects, ", ")+" FROM "+from); err != nil {
 			return err
 		}
 		if flat {
@@ -65,8 +65,8 @@ func (f *TableFile) flatten(ctx context.Context, from string, whole bool) error 
 	}
 }
 
-// clean returns SQL that trims a string column and turns missing-value markers into NULL.
-func (f *TableFile) clean(column string) string {
+// cleanSQL returns SQL that trims a string column and turns missing-value markers into NULL.
+func (f *TableFile) cleanSQL(column string) string {
 	words := slices.DeleteFunc(slices.Sorted(maps.Keys(f.missing)), func(w string) bool { return !f.missing[w] })
 	return "CASE WHEN NOT list_contains([" + quotedWords(words) + "], trim(" + ident(column) + ")) THEN trim(" + ident(column) + ") END"
 }

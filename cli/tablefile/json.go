@@ -22,9 +22,9 @@ import (
 
 // loadJSON loads a JSON array of objects, a sequence of objects, or a single object that contains a table, as pandas
 // and MLflow write it.
-func (f *TableFile) loadJSON(ctx context.Context, part, name string, from io.Reader, r Reading) error {
+func (f *TableFile) loadJSON(ctx context.Context, part, name string, in io.Reader, r Reading) error {
 	whole := r.Whole
-	text := bufio.NewReaderSize(newCleanText(from), 64<<10)
+	text := bufio.NewReaderSize(newCleanText(in), 64<<10)
 	start := byte(' ')
 	for strings.IndexByte(" \t\n", start) >= 0 {
 		b, err := text.ReadByte()
@@ -40,11 +40,11 @@ func (f *TableFile) loadJSON(ctx context.Context, part, name string, from io.Rea
 		return f.loadObjects(ctx, part, name, text, whole)
 	}
 	// Several objects are rows; a single object may contain a whole table.
-	var read bytes.Buffer
-	values := json.NewDecoder(&plainJSON{from: io.TeeReader(text, &read)})
+	var consumed bytes.Buffer
+	values := json.NewDecoder(&nonFiniteFilter{in: io.TeeReader(text, &consumed)})
 	var first json.RawMessage
 	if err := values.Decode(&first); err != nil || values.More() {
-		return f.loadObjects(ctx, part, name, io.MultiReader(&read, text), whole)
+		return f.loadObjects(ctx, part, name, io.MultiReader(&consumed, text), whole)
 	}
 	t, note, err := findTable(first, name, r.Sheet)
 	if err != nil {
@@ -54,50 +54,50 @@ func (f *TableFile) loadJSON(ctx context.Context, part, name string, from io.Rea
 		f.notes = append(f.notes, note)
 	}
 	if t == nil {
-		return f.loadObjects(ctx, part, name, &read, whole)
+		return f.loadObjects(ctx, part, name, &consumed, whole)
 	}
 	if t.objects != nil {
 		return f.loadObjects(ctx, part, name, bytes.NewReader(t.objects), whole)
 	}
 	g := grid{}
 	f.tables = append(f.tables, part)
-	at := 0
-	return f.textBatches(ctx, g.named(t.names), func() (line, error) {
-		if at == len(t.rows) {
+	row := 0
+	return f.textBatches(ctx, g.uniqueNames(t.names), func() (line, error) {
+		if row == len(t.rows) {
 			return line{}, io.EOF
 		}
-		at++
-		return line{t.rows[at-1], at}, nil
-	}).take(ctx, f.store.conn, part)
+		row++
+		return line{t.rows[row-1], row}, nil
+	}).createTable(ctx, f.store.conn, part)
 }
 
 // WholeRow is the column that holds a row of JSON as it was written.
 const WholeRow = "_row"
 
-// plainJSON is a reader that replaces NaN and Infinity, which Python writes although they are invalid JSON, with "". It
-// preserves byte offsets.
-type plainJSON struct {
-	from            io.Reader
+// nonFiniteFilter is a reader that replaces NaN and Infinity, which Python writes although they are invalid JSON, with
+// "". It preserves byte offsets.
+type nonFiniteFilter struct {
+	in              io.Reader
 	quoted, escaped bool
-	word            int // letters of NaN or Infinity seen so far
+	letters         int // letters of NaN or Infinity seen so far
 }
 
 // Read implements io.Reader.
-func (p *plainJSON) Read(b []byte) (int, error) {
-	n, err := p.from.Read(b)
+func (p *nonFiniteFilter) Read(b []byte) (int, error) {
+	n, err := p.in.Read(b)
 	for i, c := range b[:n] {
 		switch {
 		case p.quoted:
 			p.quoted, p.escaped = p.escaped || c != '"', !p.escaped && c == '\\'
 		case c == '"':
 			p.quoted = true
-		case p.word == 0 && (c == 'N' || c == 'I'), p.word == 1:
+		case p.letters == 0 && (c == 'N' || c == 'I'), p.letters == 1:
 			b[i] = '"'
-			p.word++
-		case p.word > 1 && (c >= 'a' && c <= 'z' || c == 'N'):
+			p.letters++
+		case p.letters > 1 && (c >= 'a' && c <= 'z' || c == 'N'):
 			b[i] = ' '
 		default:
-			p.word = 0
+			p.letters = 0
 		}
 	}
 	return n, err
@@ -106,25 +106,26 @@ func (p *plainJSON) Read(b []byte) (int, error) {
 // unknownType matches the types that DuckDB infers for a field that is always null or has mixed types.
 var unknownType = regexp.MustCompile(`(":\[*)"(NULL|JSON)"`)
 
-// ownCopy matches the parts of a DuckDB error that mean nothing to the user, such as the temporary file's name.
-var ownCopy = regexp.MustCompile(`Invalid Input Error: | in file "[^"]*"`)
+// internalErrorParts matches the parts of a DuckDB error that mean nothing to the user, such as the temporary file's
+// name.
+var internalErrorParts = regexp.MustCompile(`Invalid Input Error: | in file "[^"]*"`)
 
 // loadObjects loads JSON objects with DuckDB, inferring their fields from all rows.
-func (f *TableFile) loadObjects(ctx context.Context, part, name string, from io.Reader, whole bool) error {
+func (f *TableFile) loadObjects(ctx context.Context, part, name string, in io.Reader, whole bool) error {
 	copied := filepath.Join(f.store.dir, part+".json")
-	to, err := os.Create(copied)
+	out, err := os.Create(copied)
 	if err != nil {
 		return err
 	}
-	_, err = io.Copy(to, from)
-	if err = errors.Join(err, to.Close()); err != nil {
+	_, err = io.Copy(out, in)
+	if err = errors.Join(err, out.Close()); err != nil {
 		return err
 	}
 	conn := f.store.conn
 	objects := "read_json_objects(" + literal(copied) + ", maximum_object_size = 268435456)"
 	var structure, kind *string
 	if err := conn.QueryRowContext(ctx, "SELECT json_group_structure(json)::VARCHAR, min(json_type(json)) FROM "+objects).Scan(&structure, &kind); err != nil {
-		return &loop.Error{Field: name, Problem: "cannot be read as JSON: " + ownCopy.ReplaceAllString(plain(err).Error(), "")}
+		return &loop.Error{Field: name, Problem: "cannot be read as JSON: " + internalErrorParts.ReplaceAllString(cleanDuckError(err).Error(), "")}
 	}
 	if structure == nil || kind == nil {
 		return &loop.Error{Field: name, Problem: "the file has no rows"}
@@ -141,7 +142,7 @@ func (f *TableFile) loadObjects(ctx context.Context, part, name string, from io.
 		}
 		spellings[strings.ToLower(key)] = key
 	}
-	f.tables, f.unclean = append(f.tables, part), true
+	f.tables, f.hasRawMarkers = append(f.tables, part), true
 	row := ""
 	if whole {
 		row = "json::VARCHAR AS " + ident(WholeRow) + ", "

@@ -22,11 +22,11 @@ func (f *TableFile) load(ctx context.Context, part, path, name string, r Reading
 	if info.Size() == 0 {
 		return &loop.Error{Field: name, Problem: "the file is empty"}
 	}
-	var tell func(int64)
+	var onProgress func(int64)
 	if r.Progress != nil {
-		tell = func(read int64) { r.Progress(read, info.Size()) }
+		onProgress = func(read int64) { r.Progress(read, info.Size()) }
 	}
-	source, err := unpack(path, tell)
+	source, err := openDecompressed(path, onProgress)
 	if err != nil {
 		return err
 	}
@@ -44,14 +44,14 @@ func (f *TableFile) load(ctx context.Context, part, path, name string, r Reading
 	all := io.MultiReader(strings.NewReader(string(head)), source)
 	switch format {
 	case formatParquet:
-		f.unclean = true
+		f.hasRawMarkers = true
 		link, err := f.store.link(path, part+".parquet")
 		if err != nil {
 			return err
 		}
 		_, err = f.store.conn.ExecContext(ctx, "CREATE VIEW "+part+" AS SELECT * FROM read_parquet("+literal(link)+", hive_partitioning = false)")
 		if err != nil {
-			return fmt.Errorf("cannot be read as Parquet: %w", plain(err))
+			return fmt.Errorf("cannot be read as Parquet: %w", cleanDuckError(err))
 		}
 		return nil
 	case formatArrowFile, formatArrowStream:
@@ -62,8 +62,8 @@ func (f *TableFile) load(ctx context.Context, part, path, name string, r Reading
 		if err != nil {
 			return fmt.Errorf("not an Arrow IPC file: %w", err)
 		}
-		f.tables, f.unclean = append(f.tables, part), true
-		return b.take(ctx, f.store.conn, part)
+		f.tables, f.hasRawMarkers = append(f.tables, part), true
+		return b.createTable(ctx, f.store.conn, part)
 	case formatJSON:
 		return f.loadJSON(ctx, part, name, all, r)
 	case formatWorkbook:
@@ -74,34 +74,34 @@ func (f *TableFile) load(ctx context.Context, part, path, name string, r Reading
 	if err != nil {
 		return err
 	}
-	f.comma = f.comma || lines.csv.Comma == ';'
+	f.decimalComma = f.decimalComma || lines.csv.Comma == ';'
 	if err := f.loadLines(ctx, part, name, lines, false); err != nil {
 		return err
 	}
-	if text.western {
+	if text.windows1252 {
 		f.notes = append(f.notes, name+" is not UTF-8; it is decoded as Windows-1252 (Latin-1).")
 	}
 	return nil
 }
 
 // loadLines creates a table from the rows found in lines.
-func (f *TableFile) loadLines(ctx context.Context, part, name string, from lines, ragged bool) error {
-	l, err := newGrid(name, from, ragged)
+func (f *TableFile) loadLines(ctx context.Context, part, name string, source lineReader, ragged bool) error {
+	g, err := newGrid(name, source, ragged)
 	if err != nil {
 		return err
 	}
 	f.tables = append(f.tables, part)
 	next := func() (line, error) {
-		r, err := l.next()
+		r, err := g.next()
 		if err == nil {
-			f.places.add(r.number)
+			f.lineNumbers.add(r.number)
 		}
 		return r, err
 	}
-	if err := f.textBatches(ctx, l.names, next).take(ctx, f.store.conn, part); err != nil {
+	if err := f.textBatches(ctx, g.names, next).createTable(ctx, f.store.conn, part); err != nil {
 		return err
 	}
-	l.close()
-	f.notes = append(f.notes, l.notes...)
+	g.noteSkipped()
+	f.notes = append(f.notes, g.notes...)
 	return nil
 }

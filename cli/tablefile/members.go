@@ -13,8 +13,8 @@ import (
 	"hone/spec"
 )
 
-// ofFactor sets m up to read the values of a factor.
-func (m *Member) ofFactor(factor *loop.Factor) {
+// setFactor sets m up to read the values of a factor.
+func (m *Member) setFactor(factor *loop.Factor) {
 	if m.Name, m.As = factor.Name, AsNumber; factor.Kind != loop.Numeric {
 		m.As, m.Levels = AsLevel, spec.LevelNames(factor)
 	}
@@ -26,16 +26,16 @@ func ScenarioMembers(f *TableFile, space *loop.Space) ([]Member, error) {
 	var members []Member
 	for _, c := range f.Columns {
 		name := c.Name
-		for _, within := range []string{scenarioMember + ".", "where."} {
-			name = strings.TrimPrefix(name, within)
+		for _, prefix := range []string{scenarioMember + ".", "where."} {
+			name = strings.TrimPrefix(name, prefix)
 		}
 		m := Member{Name: name, Column: c.Name}
 		if factor := spec.FactorOf(space, name); factor != nil {
-			if m.ofFactor(factor); m.As == AsNumber {
+			if m.setFactor(factor); m.As == AsNumber {
 				m.As = AsText // the value names a bin or a range of bins
 			}
 		} else if spec.Alike(name, []string{count}) == 0 {
-			if words := slices.Sorted(maps.Keys(f.seen[c.Name])); len(words) > 0 {
+			if words := slices.Sorted(maps.Keys(f.markerCounts[c.Name])); len(words) > 0 {
 				return nil, &loop.Error{Field: f.Name + ", column " + c.Name, Problem: fmt.Sprintf("%q is not a number of samples", words[0]),
 					Remedy: "write a whole number, or nothing for 1"}
 			}
@@ -66,9 +66,9 @@ func ExampleMembers(f *TableFile, space *loop.Space) ([]Member, error) {
 	for _, c := range f.Columns {
 		m := Member{Name: c.Name, Column: c.Name, As: AsWritten}
 		if factor := spec.FactorOf(space, c.Name); factor != nil {
-			m.ofFactor(factor)
+			m.setFactor(factor)
 		}
-		if strings.Contains(c.stored, "BLOB") {
+		if strings.Contains(c.storedType, "BLOB") {
 			return nil, &loop.Error{Field: f.Name, Problem: fmt.Sprintf("column %q holds binary data, which must be given as files", c.Name), Remedy: "leave it out with --ignore " + humanize.ShellWord(c.Name)}
 		}
 		members = append(members, m)
@@ -81,7 +81,7 @@ func (f *TableFile) NotesOf(members []Member) []string {
 	notes := slices.Clone(f.notes)
 	for _, c := range f.Columns {
 		if c.Decided != "" && slices.ContainsFunc(members, func(m Member) bool {
-			return m.Column == c.Name && m.As != AsText && (m.As != AsWritten || c.stored != "VARCHAR")
+			return m.Column == c.Name && m.As != AsText && (m.As != AsWritten || c.storedType != "VARCHAR")
 		}) {
 			notes = append(notes, c.Name+": "+c.Decided)
 		}

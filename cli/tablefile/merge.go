@@ -13,23 +13,23 @@ import (
 	"github.com/xuri/excelize/v2"
 )
 
-// merged is a range of merged cells: rows from 1 and columns from 0, ends included. A
+// mergedRange is a range of merged cells: rows from 1 and columns from 0, ends included. A
 // workbook stores its value in the first cell only.
-type merged struct {
+type mergedRange struct {
 	top, bottom, left, right int
 	value                    string
 }
 
 // merges copies the value of each merged range into all its cells, row by row.
 type merges struct {
-	// ahead are the ranges that begin below the current row, from the top; open those that cover it.
-	ahead, open []merged
+	// pending lists the ranges that begin below the current row, from the top, and active the ranges that cover that row.
+	pending, active []mergedRange
 }
 
 // mergesOf lists the merged ranges of a sheet.
 func mergesOf(book *excelize.File, path, sheet string) (m merges, err error) {
-	// The library loads the whole sheet to list them, so ask only if there are any.
-	if some, err := hasMerges(path); err != nil || !some {
+	// The library loads the whole sheet to list them, so first check cheaply that there are any.
+	if found, err := hasMerges(path); err != nil || !found {
 		return m, err
 	}
 	ranges, err := book.GetMergeCells(sheet, true)
@@ -45,9 +45,9 @@ func mergesOf(book *excelize.File, path, sheet string) (m merges, err error) {
 		if err != nil {
 			return m, err
 		}
-		m.ahead = append(m.ahead, merged{top: top, bottom: bottom, left: left - 1, right: right - 1})
+		m.pending = append(m.pending, mergedRange{top: top, bottom: bottom, left: left - 1, right: right - 1})
 	}
-	slices.SortFunc(m.ahead, func(a, b merged) int { return a.top - b.top })
+	slices.SortFunc(m.pending, func(a, b mergedRange) int { return a.top - b.top })
 	return m, nil
 }
 
@@ -94,15 +94,15 @@ func streamContains(r io.Reader, word []byte) (bool, error) {
 // fill fills in the merged cells of the next row. A range that is alone in its first row is a
 // title or a remark, and is left as it is.
 func (m *merges) fill(row int, cells []string) []string {
-	m.open = slices.DeleteFunc(m.open, func(r merged) bool { return r.bottom < row })
-	alone := len(m.open) == 0 && line{cells: cells}.filled() == 1
-	for ; len(m.ahead) > 0 && m.ahead[0].top <= row; m.ahead = m.ahead[1:] {
-		if r := m.ahead[0]; r.left < len(cells) && cells[r.left] != "" && (!alone || r.left > 0 || r.right == 0) {
+	m.active = slices.DeleteFunc(m.active, func(r mergedRange) bool { return r.bottom < row })
+	alone := len(m.active) == 0 && line{cells: cells}.filled() == 1
+	for ; len(m.pending) > 0 && m.pending[0].top <= row; m.pending = m.pending[1:] {
+		if r := m.pending[0]; r.left < len(cells) && cells[r.left] != "" && (!alone || r.left > 0 || r.right == 0) {
 			r.value = cells[r.left]
-			m.open = append(m.open, r)
+			m.active = append(m.active, r)
 		}
 	}
-	for _, r := range m.open {
+	for _, r := range m.active {
 		cells = append(cells, make([]string, max(0, r.right+1-len(cells)))...)
 		for i := r.left; i <= r.right; i++ {
 			cells[i] = r.value

@@ -67,8 +67,9 @@ var dateLayouts = []struct {
 	{regexp.MustCompile(`^(\d{1,2})\. (\d{1,2})\. (\d{4})` + timePart), 3, 2, 1},
 }
 
-// namedDates reads dates whose month is a word or is marked by one: 4. Dez 2025, March 3rd, 2025.
-func namedDates(known string, sample []phrase) []choice {
+// namedMonthCandidates returns the candidate for dates that match one of dateLayouts, whose month is usually a word:
+// 4. Dez 2025, March 3rd, 2025.
+func namedMonthCandidates(rawSQL string, sample []valueCount) []candidate {
 	for _, layout := range dateLayouts {
 		matched, clocks := 0, []string{""}
 		for _, s := range sample {
@@ -85,7 +86,7 @@ func namedDates(known string, sample []phrase) []choice {
 			continue
 		}
 		part := func(group int) string {
-			return fmt.Sprintf("regexp_extract(lower(%s), %s, %d)", known, literal(layout.pattern.String()), group)
+			return fmt.Sprintf("regexp_extract(lower(%s), %s, %d)", rawSQL, literal(layout.pattern.String()), group)
 		}
 		names := slices.Sorted(maps.Keys(months))
 		numbers := lists.Map(names, func(name string) string { return fmt.Sprint(months[name]) })
@@ -94,11 +95,11 @@ func namedDates(known string, sample []phrase) []choice {
 		for _, clock := range clocks {
 			formats = append(formats, "%y-%m-%d"+clock, "%Y-%m-%d"+clock)
 		}
-		c := choice{kind: KindDate, sql: fmt.Sprintf("try_strptime(rtrim(%s || '-' || %s || '-' || %s || ' ' || %s), [%s])", part(layout.year), month, part(layout.day), part(4), quotedWords(formats))}
+		c := candidate{kind: KindDate, sql: fmt.Sprintf("try_strptime(rtrim(%s || '-' || %s || '-' || %s || ' ' || %s), [%s])", part(layout.year), month, part(layout.day), part(4), quotedWords(formats))}
 		if len(clocks) == 1 {
 			c.sql += "::DATE"
 		}
-		return []choice{c}
+		return []candidate{c}
 	}
 	return nil
 }

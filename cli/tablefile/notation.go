@@ -36,27 +36,27 @@ var pointGrouped = regexp.MustCompile("^" + pointThousands + "$")
 // readHead samples the text columns, and detects the file's decimal sign from the values
 // in which it is certain. Without such values, semicolons as separators imply commas.
 func (f *TableFile) readHead(ctx context.Context, scans []columnScan) error {
-	var list []string
+	var selects []string
 	var texts []*columnScan
 	for i := range scans {
-		if l := &scans[i]; l.texts {
-			list, texts = append(list, "left("+l.raw+", 40)"), append(texts, l)
+		if col := &scans[i]; col.isString {
+			selects, texts = append(selects, "left("+col.raw+", 40)"), append(texts, col)
 		}
 	}
 	if len(texts) == 0 {
 		return nil
 	}
-	rows, err := f.store.conn.QueryContext(ctx, fmt.Sprintf("SELECT %s FROM %s LIMIT %d", strings.Join(list, ", "), f.relation, headRows))
+	rows, err := f.store.conn.QueryContext(ctx, fmt.Sprintf("SELECT %s FROM %s LIMIT %d", strings.Join(selects, ", "), f.relation, headRows))
 	if err != nil {
 		return err
 	}
 	defer rows.Close()
-	cells, into := make([]*string, len(texts)), make([]any, len(texts))
-	for i := range into {
-		into[i] = &cells[i]
+	cells, dest := make([]*string, len(texts)), make([]any, len(texts))
+	for i := range dest {
+		dest[i] = &cells[i]
 	}
 	for rows.Next() {
-		if err := rows.Scan(into...); err != nil {
+		if err := rows.Scan(dest...); err != nil {
 			return err
 		}
 		for i, cell := range cells {
@@ -66,82 +66,82 @@ func (f *TableFile) readHead(ctx context.Context, scans []columnScan) error {
 		}
 	}
 	commas, points := 0, 0
-	for _, l := range texts {
-		if versionName.MatchString(l.Name) {
+	for _, col := range texts {
+		if versionName.MatchString(col.Name) {
 			continue
 		}
-		some := l.head[:min(len(l.head), 200)]
-		if matching(certainComma, some)*4 > len(some) {
+		head := col.head[:min(len(col.head), 200)]
+		if countMatching(certainComma, head)*4 > len(head) {
 			commas++
-		} else if matching(certainPoint, some)*4 > len(some) {
+		} else if countMatching(certainPoint, head)*4 > len(head) {
 			points++
 		}
 	}
 	if commas != points {
-		f.comma, f.point = commas > points, points > commas
+		f.decimalComma, f.decimalPoint = commas > points, points > commas
 	}
 	return rows.Err()
 }
 
-func matching(r *regexp.Regexp, texts []string) int { return lists.Count(texts, r.MatchString) }
+func countMatching(r *regexp.Regexp, texts []string) int { return lists.Count(texts, r.MatchString) }
 
-// plainNumbers reads the values of a column that parse as numbers. It returns text only
-// if all values are numbers and they are versions.
-func (f *TableFile) plainNumbers(ctx context.Context, l *columnScan) (choice, error) {
-	c := l.plain()
-	if l.pointed == 0 || l.said.detail == "point" {
+// plainNumberCandidate returns the candidate for the values of a column that parse as plain numbers. The candidate is
+// text only if all values are numbers and they look like versions.
+func (f *TableFile) plainNumberCandidate(ctx context.Context, col *columnScan) (candidate, error) {
+	c := col.plainCandidate()
+	if col.withPoint == 0 || col.declaration.detail == "point" {
 		return c, nil
 	}
-	if c, ok, err := f.thousands(ctx, l); ok || err != nil {
+	if c, ok, err := f.pointAsThousands(ctx, col); ok || err != nil {
 		return c, err
 	}
-	if l.said.kind != "" || l.distinct > 5*fewLevels || l.numbers < l.known {
+	if col.declaration.kind != "" || col.distinct > 5*fewLevels || col.numbers < col.nonNull {
 		return c, nil
 	}
-	sample, _, err := f.sample(ctx, l)
+	sample, _, err := f.sample(ctx, col)
 	if err != nil {
 		return c, err
 	}
-	name := humanize.ShellWord(l.Name)
-	if version := versionAmong(l.Name, sample); version != "" {
-		return choice{kind: KindText, sql: l.raw,
-			decided: fmt.Sprintf("values such as %q look like versions and are kept as text; --column %s=number reads them as numbers", version, name)}, nil
+	name := humanize.ShellWord(col.Name)
+	if version := versionAmong(col.Name, sample); version != "" {
+		return candidate{kind: KindText, sql: col.raw,
+			note: fmt.Sprintf("values such as %q look like versions and are kept as text; --column %s=number reads them as numbers", version, name)}, nil
 	}
 	if a, b := twoSpellings(sample); a != "" {
-		c.decided = fmt.Sprintf("%q and %q are read as the same number; --column %s=text keeps them apart", a, b, name)
+		c.note = fmt.Sprintf("%q and %q are read as the same number; --column %s=text keeps them apart", a, b, name)
 	}
 	return c, nil
 }
 
-// thousands decides a column in which every point could be a thousands separator. ok is
-// false for any other column.
-func (f *TableFile) thousands(ctx context.Context, l *columnScan) (c choice, ok bool, err error) {
-	if l.least <= -1000 || l.most >= 1000 || slices.ContainsFunc(l.head, func(text string) bool { return plainNumber.MatchString(text) && !pointGrouped.MatchString(text) }) {
+// pointAsThousands returns the candidate for a column in which every point could be a thousands separator. ok is false
+// for any other column.
+func (f *TableFile) pointAsThousands(ctx context.Context, col *columnScan) (c candidate, ok bool, err error) {
+	if col.low <= -1000 || col.high >= 1000 || slices.ContainsFunc(col.head, func(text string) bool { return plainNumber.MatchString(text) && !pointGrouped.MatchString(text) }) {
 		return c, false, nil
 	}
-	var all, zero bool
+	var allGrouped, trailingZero bool
 	var example string
 	err = f.store.conn.QueryRowContext(ctx, "SELECT bool_and(regexp_full_match(k, "+literal(pointThousands)+")), bool_or(k LIKE '%.%0'), coalesce(min(k) FILTER (k LIKE '%.%'), '') FROM (SELECT "+
-		l.raw+" AS k FROM "+f.relation+") WHERE k < ':' AND TRY_CAST(k AS DOUBLE) IS NOT NULL").Scan(&all, &zero, &example)
-	if err != nil || !all || example == "" {
+		col.raw+" AS k FROM "+f.relation+") WHERE k < ':' AND TRY_CAST(k AS DOUBLE) IS NOT NULL").Scan(&allGrouped, &trailingZero, &example)
+	if err != nil || !allGrouped || example == "" {
 		return c, false, err
 	}
-	// No program writes 2.000 beside 500: a fixed format writes 500.000, and the shortest
-	// one writes 2. A workbook stores numbers in the shortest one.
-	unformatted := zero && (l.pointed < l.numbers || f.workbook)
-	meant, other := example, "comma"
-	switch c = l.plain(); {
-	case l.said.detail == "comma" || f.comma || unformatted:
+	// No program writes the decimal 2.000 in the same column as 500: a fixed format writes 500.000, and the shortest
+	// format writes 2. A workbook stores numbers in the shortest format. So such a point separates thousands.
+	unformatted := trailingZero && (col.withPoint < col.numbers || f.workbook)
+	readAs, alternative := example, "comma"
+	switch c = col.plainCandidate(); {
+	case col.declaration.detail == "comma" || f.decimalComma || unformatted:
 		style := numberStyle{comma: true, group: "."}
-		c.sql = "TRY_CAST(" + style.sql(l.raw) + " AS BIGINT)"
-		meant, other = strings.ReplaceAll(example, ".", ""), "point"
-	case f.point:
+		c.sql = "TRY_CAST(" + style.sql(col.raw) + " AS BIGINT)"
+		readAs, alternative = strings.ReplaceAll(example, ".", ""), "point"
+	case f.decimalPoint:
 		return c, true, nil
 	}
-	if l.said.detail == "" {
-		c.decided = fmt.Sprintf("%q is read as %s; if that is wrong, use --column %s=number:%s", example, meant, humanize.ShellWord(l.Name), other)
-		if other == "comma" {
-			c.decided = fmt.Sprintf("the point in %q is read as a decimal point; if it separates thousands, say --column %s=number:comma", example, humanize.ShellWord(l.Name))
+	if col.declaration.detail == "" {
+		c.note = fmt.Sprintf("%q is read as %s; if that is wrong, use --column %s=number:%s", example, readAs, humanize.ShellWord(col.Name), alternative)
+		if alternative == "comma" {
+			c.note = fmt.Sprintf("the point in %q is read as a decimal point; if it separates thousands, say --column %s=number:comma", example, humanize.ShellWord(col.Name))
 		}
 	}
 	return c, true, nil
@@ -149,7 +149,7 @@ func (f *TableFile) thousands(ctx context.Context, l *columnScan) (c choice, ok 
 
 // versionAmong returns a value that would lose a significant zero as a number, as 3.10
 // does, if the column's name or its other values suggest versions.
-func versionAmong(column string, sample []phrase) string {
+func versionAmong(column string, sample []valueCount) string {
 	minors, widths := map[string][]int{}, map[int]bool{}
 	var zeros [][]string
 	for _, s := range sample {
@@ -177,7 +177,7 @@ func versionAmong(column string, sample []phrase) string {
 }
 
 // twoSpellings returns two strings that are the same fractional number, such as 1.5 and 1.50.
-func twoSpellings(sample []phrase) (a, b string) {
+func twoSpellings(sample []valueCount) (a, b string) {
 	first := make(map[float64]string)
 	for _, s := range sample {
 		x, err := strconv.ParseFloat(s.text, 64)

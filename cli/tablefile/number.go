@@ -17,10 +17,10 @@ type numberStyle struct {
 	// comma is set if the decimal separator is a comma; group is the thousands separator.
 	comma bool
 	group string
-	// before and behind are the prefix and suffix of each number, such as € and km.
-	before, behind string
-	// odd is set if numbers need normalising: a trailing minus, parentheses for negatives, or full-width characters.
-	odd bool
+	// prefix and suffix surround each number, such as € and km.
+	prefix, suffix string
+	// needsNormalising is set if numbers have a trailing minus, parentheses for negatives, or full-width characters.
+	needsNormalising bool
 }
 
 // numberUnits are the recognised unit suffixes.
@@ -46,15 +46,15 @@ var (
 	}
 )
 
-// numbersIn returns the choices that parse the sample as formatted numbers.
-func numbersIn(known string, sample []phrase, l *columnScan, comma bool) []choice {
+// numberCandidates returns the candidates that parse the sample as formatted numbers.
+func numberCandidates(rawSQL string, sample []valueCount, col *columnScan, comma bool) []candidate {
 	var bodies []string
-	odd := false
-	before, behind := map[string]int{}, map[string]int{}
+	needsNormalising := false
+	prefixes, suffixes := map[string]int{}, map[string]int{}
 	for _, s := range sample {
 		plain := toASCIISigns(s.text)
 		m := numberText.FindStringSubmatch(plain)
-		if m == nil || m[3] != "" && strings.HasSuffix(m[2], ".") { // 0012.png
+		if m == nil || m[3] != "" && strings.HasSuffix(m[2], ".") { // a file name such as 0012.png
 			continue
 		}
 		body := m[2]
@@ -63,54 +63,54 @@ func numbersIn(known string, sample []phrase, l *columnScan, comma bool) []choic
 		} else if inner, ok := strings.CutSuffix(body, "-"); ok {
 			body = "-" + inner
 		}
-		odd = odd || body != m[2] || plain != s.text
-		before[strings.TrimSpace(m[1])]++
-		behind[strings.TrimSpace(m[3])]++
+		needsNormalising = needsNormalising || body != m[2] || plain != s.text
+		prefixes[strings.TrimSpace(m[1])]++
+		suffixes[strings.TrimSpace(m[3])]++
 		bodies = append(bodies, strings.TrimSpace(body))
 	}
-	if len(bodies) == 0 || len(bodies)*2 <= len(sample) && l.numbers*2 <= l.known {
+	if len(bodies) == 0 || len(bodies)*2 <= len(sample) && col.numbers*2 <= col.nonNull {
 		return nil
 	}
-	style := numberStyle{odd: odd, before: mostly(before), behind: mostly(behind)}
-	strange := ""
-	if style.before != "" && !slices.Contains(currencies, style.before) {
-		return nil // cam1, cam2: names
+	style := numberStyle{needsNormalising: needsNormalising, prefix: mostFrequent(prefixes), suffix: mostFrequent(suffixes)}
+	unknownUnit := ""
+	if style.prefix != "" && !slices.Contains(currencies, style.prefix) {
+		return nil // names such as cam1 and cam2
 	}
-	if style.behind != "" && !slices.Contains(numberUnits, style.behind) && dimensionOf(style.behind) == nil {
-		strange = style.behind
+	if style.suffix != "" && !slices.Contains(numberUnits, style.suffix) && dimensionOf(style.suffix) == nil {
+		unknownUnit = style.suffix
 	}
-	if l.numbers > 0 && (style.before != "" || style.behind != "") { // 5 and 5 km
+	if col.numbers > 0 && (style.prefix != "" || style.suffix != "") { // bare numbers mixed with numbers that have units, such as 5 and 5 km
 		return nil
 	}
-	note := style.decimals(bodies, comma || l.said.detail == "comma", l)
-	if style.comma && style.group == "" && l.pointed > 0 { // 2.000 beside 1,5
+	note := style.inferSeparators(bodies, comma || col.declaration.detail == "comma", col)
+	if style.comma && style.group == "" && col.withPoint > 0 { // if the column has both 2.000 and 1,5, the point separates thousands
 		style.group = "."
 	}
-	c := choice{kind: KindNumber, sql: style.sql(known), unit: style.before + style.behind}
-	choices := []choice{c}
-	if style.before == "" && style.behind != "" {
-		if c, ok := converted(known, style, behind, l); ok && (len(behind) > 1 || l.said.unit != "") {
-			return []choice{c}
-		} else if ok { // for a unit that the sample lacks
-			choices = append(choices, c)
+	c := candidate{kind: KindNumber, sql: style.sql(rawSQL), unit: style.prefix + style.suffix}
+	candidates := []candidate{c}
+	if style.prefix == "" && style.suffix != "" {
+		if c, ok := unitConversionCandidate(rawSQL, style, suffixes, col); ok && (len(suffixes) > 1 || col.declaration.unit != "") {
+			return []candidate{c}
+		} else if ok { // a fallback, in case other rows have a unit that the sample lacks
+			candidates = append(candidates, c)
 		}
 	}
 	switch {
-	case (len(before) > 1 || len(behind) > 1) && l.distinct > 3*fewLevels && l.said.kind == "" && max(len(before), len(behind))*4 < len(bodies):
-		c.doubtful, c.mixed = true, true
-		units := slices.Concat(slices.Sorted(maps.Keys(before)), slices.Sorted(maps.Keys(behind)))
-		c.decided = fmt.Sprintf("its values have units that cannot be converted into each other (%s), so they are kept as text; write them in one unit",
-			list(slices.DeleteFunc(units, func(unit string) bool { return unit == "" })))
-	case strange != "":
-		c.doubtful = true
-		c.decided = fmt.Sprintf("each value is a number followed by %q, and is read as text; --column %s=number reads the numbers", strange, humanize.ShellWord(l.Name))
+	case (len(prefixes) > 1 || len(suffixes) > 1) && col.distinct > 3*fewLevels && col.declaration.kind == "" && max(len(prefixes), len(suffixes))*4 < len(bodies):
+		c.optIn, c.mixedUnits = true, true
+		units := slices.Concat(slices.Sorted(maps.Keys(prefixes)), slices.Sorted(maps.Keys(suffixes)))
+		c.note = fmt.Sprintf("its values have units that cannot be converted into each other (%s), so they are kept as text; write them in one unit",
+			joinNames(slices.DeleteFunc(units, func(unit string) bool { return unit == "" })))
+	case unknownUnit != "":
+		c.optIn = true
+		c.note = fmt.Sprintf("each value is a number followed by %q, and is read as text; --column %s=number reads the numbers", unknownUnit, humanize.ShellWord(col.Name))
 	case note != "":
-		c.decided = note
+		c.note = note
 	case c.unit != "":
-		c.decided = fmt.Sprintf("%q is the number %s; its unit is left out", clip(sample[0].text), strings.TrimSpace(strings.TrimPrefix(strings.TrimSuffix(toASCIISigns(sample[0].text), style.behind), style.before)))
+		c.note = fmt.Sprintf("%q is the number %s; its unit is left out", truncate(sample[0].text), strings.TrimSpace(strings.TrimPrefix(strings.TrimSuffix(toASCIISigns(sample[0].text), style.suffix), style.prefix)))
 	}
-	choices[0] = c
-	return choices
+	candidates[0] = c
+	return candidates
 }
 
 // toASCIISigns replaces typographic signs and digits with ASCII, and trims the string.
@@ -124,7 +124,7 @@ func toASCIISigns(s string) string {
 	}, s))
 }
 
-func mostly(counts map[string]int) string {
+func mostFrequent(counts map[string]int) string {
 	best := ""
 	for s, n := range counts {
 		if n > counts[best] || n == counts[best] && s < best {
@@ -134,9 +134,9 @@ func mostly(counts map[string]int) string {
 	return best
 }
 
-// decimals infers the decimal and thousands separators, and returns a note if they are ambiguous.
-func (s *numberStyle) decimals(bodies []string, comma bool, l *columnScan) (note string) {
-	count := func(r *regexp.Regexp) int { return matching(r, bodies) }
+// inferSeparators infers the decimal and thousands separators, and returns a note if they are ambiguous.
+func (s *numberStyle) inferSeparators(bodies []string, comma bool, col *columnScan) (note string) {
+	count := func(r *regexp.Regexp) int { return countMatching(r, bodies) }
 	best := count(plainNumber)
 	if n := count(commaNumber); n > best {
 		best, s.comma = n, true
@@ -144,26 +144,26 @@ func (s *numberStyle) decimals(bodies []string, comma bool, l *columnScan) (note
 	thousands := count(grouped[","])
 	dotted := slices.IndexFunc(bodies, func(b string) bool { return strings.Contains(b, ".") })
 	switch {
-	case comma && dotted >= 0 && count(pointGrouped) == len(bodies) && l.said.detail != "point":
+	case comma && dotted >= 0 && count(pointGrouped) == len(bodies) && col.declaration.detail != "point":
 		// 7.000 km in a file with decimal commas.
 		s.comma, s.group = true, "."
-		if l.said.detail == "" {
-			note = fmt.Sprintf("%q is read as %s; if that is wrong, use --column %s=number:point", bodies[dotted], strings.ReplaceAll(bodies[dotted], ".", ""), humanize.ShellWord(l.Name))
+		if col.declaration.detail == "" {
+			note = fmt.Sprintf("%q is read as %s; if that is wrong, use --column %s=number:point", bodies[dotted], strings.ReplaceAll(bodies[dotted], ".", ""), humanize.ShellWord(col.Name))
 		}
 		return note
-	case s.comma && thousands == best && l.said.detail != "comma":
+	case s.comma && thousands == best && col.declaration.detail != "comma":
 		// 7,000 may mean seven or seven thousand.
 		first := bodies[slices.IndexFunc(bodies, func(b string) bool { return strings.Contains(b, ",") })]
-		comma = comma && l.said.detail != "point"
+		comma = comma && col.declaration.detail != "point"
 		if s.comma = comma; !comma {
 			s.group = ","
 		}
-		meant, other := strings.ReplaceAll(first, ",", ""), "comma"
+		readAs, alternative := strings.ReplaceAll(first, ",", ""), "comma"
 		if comma {
-			meant, other = strings.ReplaceAll(first, ",", "."), "point"
+			readAs, alternative = strings.ReplaceAll(first, ",", "."), "point"
 		}
-		if l.said.detail == "" {
-			note = fmt.Sprintf("%q is read as %s; if that is wrong, use --column %s=number:%s", first, meant, humanize.ShellWord(l.Name), other)
+		if col.declaration.detail == "" {
+			note = fmt.Sprintf("%q is read as %s; if that is wrong, use --column %s=number:%s", first, readAs, humanize.ShellWord(col.Name), alternative)
 		}
 		return note
 	case thousands > best:
@@ -179,18 +179,18 @@ func (s *numberStyle) decimals(bodies []string, comma bool, l *columnScan) (note
 }
 
 // sql returns the expression that parses a string in this style, NULL if it does not parse.
-func (s *numberStyle) sql(known string) string {
-	x := known
-	if s.odd {
+func (s *numberStyle) sql(rawSQL string) string {
+	x := rawSQL
+	if s.needsNormalising {
 		x = "trim(translate(" + x + ", " + literal(asciiSigns[0]) + ", " + literal(asciiSigns[1]) + "))"
 	}
-	if s.before != "" {
-		x = fmt.Sprintf("CASE WHEN starts_with(%s, %s) THEN ltrim(substr(%[1]s, %[3]d)) END", x, literal(s.before), len([]rune(s.before))+1)
+	if s.prefix != "" {
+		x = fmt.Sprintf("CASE WHEN starts_with(%s, %s) THEN ltrim(substr(%[1]s, %[3]d)) END", x, literal(s.prefix), len([]rune(s.prefix))+1)
 	}
-	if s.behind != "" {
-		x = fmt.Sprintf("CASE WHEN ends_with(%s, %s) THEN rtrim(left(%[1]s, -%[3]d)) END", x, literal(s.behind), len([]rune(s.behind)))
+	if s.suffix != "" {
+		x = fmt.Sprintf("CASE WHEN ends_with(%s, %s) THEN rtrim(left(%[1]s, -%[3]d)) END", x, literal(s.suffix), len([]rune(s.suffix)))
 	}
-	if s.odd {
+	if s.needsNormalising {
 		x = `regexp_replace(regexp_replace(` + x + `, '^\((.*)\)$', '-\1'), '^([^-].*)-$', '-\1')`
 	}
 	if s.group != "" {

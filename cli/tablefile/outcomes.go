@@ -55,14 +55,14 @@ const (
 	momentMember   = "observed_at"
 )
 
-// posted returns the columns that a row of the space may have in addition to factors and metrics.
-func (o *OutcomeNames) posted() []loop.OutcomeColumn {
+// postableColumns returns the columns that a row of the space may have in addition to factors and metrics.
+func (o *OutcomeNames) postableColumns() []loop.OutcomeColumn {
 	return slices.DeleteFunc(slices.Clone(o.columns()), func(c loop.OutcomeColumn) bool { return c.Set == nil && !c.Said || o.Space.HasColumn(c.Name) })
 }
 
-// known returns the names of the posted columns, followed by those of the metrics.
-func (o *OutcomeNames) known() []string {
-	names := lists.Map(o.posted(), func(c loop.OutcomeColumn) string { return c.Name })
+// knownNames returns the names of the postable columns, followed by those of the metrics.
+func (o *OutcomeNames) knownNames() []string {
+	names := lists.Map(o.postableColumns(), func(c loop.OutcomeColumn) string { return c.Name })
 	for _, m := range o.Metrics {
 		names = append(names, m.Name)
 	}
@@ -84,8 +84,8 @@ func formOf(c *loop.OutcomeColumn) Form {
 	}
 }
 
-// named returns the member for an outcome column that the user mapped explicitly.
-func (o *OutcomeNames) named(f *TableFile, c *loop.OutcomeColumn) (Member, error) {
+// mappedMember returns the member for an outcome column that the user mapped explicitly.
+func (o *OutcomeNames) mappedMember(f *TableFile, c *loop.OutcomeColumn) (Member, error) {
 	m, flag := Member{Name: c.Name, As: formOf(c)}, "--"+strings.ReplaceAll(c.Name, "_", "-")
 	if o.Space.HasColumn(c.Name) && !o.Scored {
 		return m, &loop.Error{Field: flag, Problem: fmt.Sprintf("%q is a factor or metric of space %q, so it cannot also be a column of its outcomes", c.Name, o.Space.Name), Remedy: "leave the flag out"}
@@ -99,18 +99,18 @@ func (o *OutcomeNames) named(f *TableFile, c *loop.OutcomeColumn) (Member, error
 		}
 	}
 	for i, name := range columns {
-		in := f.Column(name)
-		if in == nil {
+		column := f.Column(name)
+		if column == nil {
 			name = strings.TrimSpace(name)
-			in = f.Column(name)
+			column = f.Column(name)
 		}
-		if in == nil {
+		if column == nil {
 			return m, &loop.Error{Field: flag, Problem: fmt.Sprintf("%s has no column %q", f.Name, name), Remedy: spec.Suggest(name, f.names())}
 		}
 		if i == 0 {
-			m.Column = in.Name
+			m.Column = column.Name
 		} else {
-			m.Joined = append(m.Joined, in.Name)
+			m.Joined = append(m.Joined, column.Name)
 		}
 	}
 	return m, nil
@@ -124,7 +124,7 @@ func (o *OutcomeNames) Members(f *TableFile) ([]Member, error) {
 	all := o.columns()
 	for i := range all {
 		if c := &all[i]; o.Named[c.Name] != "" {
-			m, err := o.named(f, c)
+			m, err := o.mappedMember(f, c)
 			if err != nil {
 				return nil, err
 			}
@@ -138,7 +138,7 @@ func (o *OutcomeNames) Members(f *TableFile) ([]Member, error) {
 	var ignored []string
 	for i := range f.Columns {
 		c := &f.Columns[i]
-		m, ok := o.member(c)
+		m, ok := o.matchByName(c)
 		if tags := f.tagMembers(c, o.Space); len(tags) > 0 && !ok && !o.Scored {
 			members = append(members, tags...)
 			continue
@@ -165,22 +165,22 @@ func (o *OutcomeNames) Members(f *TableFile) ([]Member, error) {
 	has := func(names ...string) bool {
 		return slices.ContainsFunc(members, func(m Member) bool { return m.In == "" && slices.Contains(names, m.Name) })
 	}
-	judges := []string{correctMember}
+	verdictFields := []string{correctMember}
 	for _, m := range o.Metrics {
 		if m.Fail != nil {
-			judges = append(judges, m.Name)
+			verdictFields = append(verdictFields, m.Name)
 		}
 	}
-	if score := f.Column(scoreMember); score != nil && slices.Contains(unknown, score) && !o.Observed && has(sampleMember) && !has(judges...) {
+	if score := f.Column(scoreMember); score != nil && slices.Contains(unknown, score) && !o.Observed && has(sampleMember) && !has(verdictFields...) {
 		return nil, &loop.Error{Field: f.Name, Problem: "no column says whether the model was right", Remedy: "if the rows are sample scores, push them with --score score; otherwise name that column with --correct"}
 	}
 	if len(unknown) > 0 {
-		return nil, o.unrecognised(f, unknown, func(column string) bool {
+		return nil, o.unrecognisedError(f, unknown, func(column string) bool {
 			switch column {
 			case exampleMember:
 				return has(exampleMember, sampleMember)
 			case correctMember:
-				return has(judges...)
+				return has(verdictFields...)
 			default:
 				return has(column)
 			}
@@ -188,19 +188,19 @@ func (o *OutcomeNames) Members(f *TableFile) ([]Member, error) {
 	}
 	if o.Scored {
 		if !has(sampleMember) {
-			return nil, &loop.Error{Field: f.Name, Problem: "no column has the digests of the scored samples", Remedy: "name it with --sample; the columns are " + list(f.names())}
+			return nil, &loop.Error{Field: f.Name, Problem: "no column has the digests of the scored samples", Remedy: "name it with --sample; the columns are " + joinNames(f.names())}
 		}
 		return members, nil
 	}
 	if o.Observed {
 		if !slices.ContainsFunc(members, func(m Member) bool { return m.In == scenarioMember }) && !has(factorMember) {
 			return nil, &loop.Error{Field: f.Name, Problem: fmt.Sprintf("no column is named after a factor of space %q", o.Space.Name),
-				Remedy: "rename the columns, or have columns factor, level and count; the columns are " + list(f.names())}
+				Remedy: "rename the columns, or have columns factor, level and count; the columns are " + joinNames(f.names())}
 		}
 		return members, nil
 	}
-	if !has(judges...) {
-		return nil, &loop.Error{Field: f.Name, Problem: "no column says whether the model was right", Remedy: "name one that says yes or no with --correct, or two that are compared, as --correct label=predicted; the columns are " + list(f.names())}
+	if !has(verdictFields...) {
+		return nil, &loop.Error{Field: f.Name, Problem: "no column says whether the model was right", Remedy: "name one that says yes or no with --correct, or two that are compared, as --correct label=predicted; the columns are " + joinNames(f.names())}
 	}
 	if !has(exampleMember, sampleMember) {
 		members = append([]Member{{Name: exampleMember, As: AsRow}}, members...)
@@ -212,25 +212,25 @@ func (f *TableFile) names() []string {
 	return lists.Map(f.Columns, func(c FileColumn) string { return c.Name })
 }
 
-// member matches a column to a field by its name.
-func (o *OutcomeNames) member(c *FileColumn) (Member, bool) {
+// matchByName matches a column to a field by its name.
+func (o *OutcomeNames) matchByName(c *FileColumn) (Member, bool) {
 	m := Member{Name: c.Name, Column: c.Name, As: AsNumber}
-	name, within := strings.CutPrefix(c.Name, scenarioMember+".")
+	name, inScenario := strings.CutPrefix(c.Name, scenarioMember+".")
 	if factor := spec.FactorOf(o.Space, name); factor != nil {
 		m.In = scenarioMember
-		m.ofFactor(factor)
+		m.setFactor(factor)
 		return m, true
 	}
-	if within {
+	if inScenario {
 		return m, false
 	}
-	known, posted := o.known(), o.posted()
-	i := spec.Alike(c.Name, known)
+	knownNames, postableColumns := o.knownNames(), o.postableColumns()
+	i := spec.Alike(c.Name, knownNames)
 	if i < 0 {
 		return m, false
 	}
-	if m.Name = known[i]; i < len(posted) {
-		m.As = formOf(&posted[i])
+	if m.Name = knownNames[i]; i < len(postableColumns) {
+		m.As = formOf(&postableColumns[i])
 	}
 	return m, true
 }
@@ -238,88 +238,88 @@ func (o *OutcomeNames) member(c *FileColumn) (Member, bool) {
 // Common words in the names of label and prediction columns. Like loop.OutcomeColumn.Words, they are used only to
 // suggest flags in a remedy.
 var (
-	labelWords = []string{"label", "target", "true", "truth", "gt", "actual", "expected"}
-	guessWords = []string{"predicted", "prediction", "pred", "output", "guess"}
+	labelWords      = []string{"label", "target", "true", "truth", "gt", "actual", "expected"}
+	predictionWords = []string{"predicted", "prediction", "pred", "output", "guess"}
 )
 
-func calledAfter(column string, words []string) bool {
+func nameContains(column string, words []string) bool {
 	parts := strings.FieldsFunc(strings.ToLower(column), func(r rune) bool { return r < 'a' || r > 'z' })
 	return slices.ContainsFunc(parts, func(p string) bool {
 		return slices.Contains(words, p) || slices.Contains(words, strings.TrimSuffix(p, "ed")) || slices.Contains(words, strings.TrimSuffix(p, "id"))
 	})
 }
 
-// unrecognised returns the error for columns that match no field of an outcome, with the flags that would map them. has
-// reports whether an outcome column is already mapped.
-func (o *OutcomeNames) unrecognised(f *TableFile, columns []*FileColumn, has func(column string) bool) error {
-	known := o.known()
+// unrecognisedError returns the error for columns that match no field of an outcome, with the flags that would map
+// them. has reports whether an outcome column is already mapped.
+func (o *OutcomeNames) unrecognisedError(f *TableFile, columns []*FileColumn, has func(column string) bool) error {
+	knownNames := o.knownNames()
 	for _, c := range o.Space.Columns() {
-		known = append(known, c.Name)
+		knownNames = append(knownNames, c.Name)
 	}
-	called := func(words []string) *FileColumn {
-		found, _ := lists.First(columns, func(c *FileColumn) bool { return calledAfter(c.Name, words) })
+	findByWords := func(words []string) *FileColumn {
+		found, _ := lists.First(columns, func(c *FileColumn) bool { return nameContains(c.Name, words) })
 		return found
 	}
 	// The unmapped outcome columns, in reverse order: an id column is suggested for example only if
 	// it fits nothing else.
-	lacking := slices.DeleteFunc(o.posted(), func(c loop.OutcomeColumn) bool { return len(c.Words) == 0 || has(c.Name) })
-	slices.Reverse(lacking)
+	unmapped := slices.DeleteFunc(o.postableColumns(), func(c loop.OutcomeColumn) bool { return len(c.Words) == 0 || has(c.Name) })
+	slices.Reverse(unmapped)
 	var quoted, flags, rest []string
-	label, guess := called(labelWords), called(guessWords)
-	i := slices.IndexFunc(lacking, func(c loop.OutcomeColumn) bool { return c.Name == correctMember })
-	if i < 0 || called(lacking[i].Words) != nil || label == nil || guess == nil || label == guess {
-		label, guess = nil, nil
+	label, prediction := findByWords(labelWords), findByWords(predictionWords)
+	i := slices.IndexFunc(unmapped, func(c loop.OutcomeColumn) bool { return c.Name == correctMember })
+	if i < 0 || findByWords(unmapped[i].Words) != nil || label == nil || prediction == nil || label == prediction {
+		label, prediction = nil, nil
 	} else {
-		flags = append(flags, "--correct "+humanize.ShellWord(label.Name+"="+guess.Name))
-		lacking = slices.Delete(lacking, i, i+1)
+		flags = append(flags, "--correct "+humanize.ShellWord(label.Name+"="+prediction.Name))
+		unmapped = slices.Delete(unmapped, i, i+1)
 	}
 	for _, c := range columns {
 		text := fmt.Sprintf("%q", c.Name)
-		if near := humanize.Nearest(c.Name, known); near != "" {
+		if near := humanize.Nearest(c.Name, knownNames); near != "" {
 			text += fmt.Sprintf(" (did you mean %q?)", near)
 		}
 		quoted = append(quoted, text)
-		if label != nil && (c == label || c == guess) {
+		if label != nil && (c == label || c == prediction) {
 			continue
 		}
-		i := slices.IndexFunc(lacking, func(l loop.OutcomeColumn) bool { return calledAfter(c.Name, l.Words) })
+		i := slices.IndexFunc(unmapped, func(l loop.OutcomeColumn) bool { return nameContains(c.Name, l.Words) })
 		if i < 0 {
 			rest = append(rest, c.Name)
 			continue
 		}
-		flags = append(flags, "--"+strings.ReplaceAll(lacking[i].Name, "_", "-")+" "+humanize.ShellWord(c.Name))
-		lacking = slices.Delete(lacking, i, i+1)
+		flags = append(flags, "--"+strings.ReplaceAll(unmapped[i].Name, "_", "-")+" "+humanize.ShellWord(c.Name))
+		unmapped = slices.Delete(unmapped, i, i+1)
 	}
 	if len(rest) > 0 {
 		flags = append(flags, "--ignore "+humanize.ShellWord(strings.Join(rest, ",")))
 	}
-	const shown = 12
+	const maxShown = 12
 	more := ""
-	if n := len(quoted) - shown; n > 0 {
-		quoted, more = quoted[:shown], fmt.Sprintf(" and %d more", n)
+	if n := len(quoted) - maxShown; n > 0 {
+		quoted, more = quoted[:maxShown], fmt.Sprintf(" and %d more", n)
 	}
 	remedy := "say what they are, or leave them out: " + strings.Join(flags, " ")
-	if len(rest) > shown {
+	if len(rest) > maxShown {
 		remedy = strings.Join(append([]string{"say what they are, or leave them out:"}, append(flags[:len(flags)-1], "--ignore '*'")...), " ")
 	}
 	if len(rest) > 0 && slices.ContainsFunc(o.Space.Factors, func(x loop.Factor) bool { return spec.Alike(x.Name, f.names()) < 0 }) {
 		remedy += "; if one is a factor: --rename " + humanize.ShellWord(rest[0]+"=FACTOR")
 	}
-	what := fmt.Sprintf("no member of a row, factor of space %q or metric", o.Space.Name)
+	subject := fmt.Sprintf("no member of a row, factor of space %q or metric", o.Space.Name)
 	if o.Observed {
-		what = fmt.Sprintf("no factor of space %q, nor a column of observations,", o.Space.Name)
+		subject = fmt.Sprintf("no factor of space %q, nor a column of observations,", o.Space.Name)
 	}
-	return &loop.Error{Field: f.Name, Problem: fmt.Sprintf("%s is called %s%s", what, strings.Join(quoted, ", "), more), Remedy: remedy}
+	return &loop.Error{Field: f.Name, Problem: fmt.Sprintf("%s is called %s%s", subject, strings.Join(quoted, ", "), more), Remedy: remedy}
 }
 
 // WriteOutcomes writes the rows as NDJSON, in the format in which outcomes or observations are posted, and
 // returns their members.
-func (f *TableFile) WriteOutcomes(ctx context.Context, to string, o OutcomeNames) ([]Member, error) {
+func (f *TableFile) WriteOutcomes(ctx context.Context, path string, o OutcomeNames) ([]Member, error) {
 	members, err := o.Members(f)
 	if err != nil {
 		return nil, err
 	}
-	if _, err := f.Write(ctx, to, members); err != nil {
+	if _, err := f.Write(ctx, path, members); err != nil {
 		return nil, err
 	}
 	if o.Observed || o.Scored {
@@ -334,14 +334,14 @@ func (f *TableFile) WriteOutcomes(ctx context.Context, to string, o OutcomeNames
 
 // noteMisspelled adds a note for each ignored column whose name resembles a factor that the table lacks.
 func (o *OutcomeNames) noteMisspelled(f *TableFile, ignored []string, members []Member) {
-	var lacking []string
+	var unmapped []string
 	for i := range o.Space.Factors {
 		if name := o.Space.Factors[i].Name; !slices.ContainsFunc(members, func(m Member) bool { return m.Name == name }) {
-			lacking = append(lacking, name)
+			unmapped = append(unmapped, name)
 		}
 	}
 	for _, column := range ignored {
-		if near := humanize.Nearest(column, lacking); near != "" {
+		if near := humanize.Nearest(column, unmapped); near != "" {
 			f.notes = append(f.notes, fmt.Sprintf("%s: the column is ignored, but resembles a factor (did you mean %q?); --rename %s uses it.", column, near, humanize.ShellWord(column+"=FACTOR")))
 		}
 	}
@@ -355,19 +355,19 @@ func (f *TableFile) noteRepeated(ctx context.Context, members []Member) error {
 		if m.In != "" || !key && m.Name != sampleMember {
 			continue
 		}
-		text, err := f.form(ctx, f.Column(m.Column), m)
+		text, err := f.formSQL(ctx, f.Column(m.Column), m)
 		if err != nil {
 			return err
 		}
 		columns, keys = append(columns, m.Column), append(keys, text)
 	}
-	var again int64
-	if err := f.store.conn.QueryRowContext(ctx, "SELECT count(*) - count(DISTINCT k) FROM (SELECT row("+strings.Join(keys, ", ")+") AS k FROM "+f.relation+")").Scan(&again); err != nil {
-		return f.failed(ctx, f.Name, err)
+	var repeats int64
+	if err := f.store.conn.QueryRowContext(ctx, "SELECT count(*) - count(DISTINCT k) FROM (SELECT row("+strings.Join(keys, ", ")+") AS k FROM "+f.relation+")").Scan(&repeats); err != nil {
+		return f.userError(ctx, f.Name, err)
 	}
-	if again > 0 {
+	if repeats > 0 {
 		f.notes = append(f.notes, fmt.Sprintf("%s: %d of %d rows repeat the example of an earlier row, and each example counts once in a sealed model version. To identify examples by several columns: --example %s,OTHER.",
-			strings.Join(columns, ", "), again, f.Rows, columns[0]))
+			strings.Join(columns, ", "), repeats, f.Rows, columns[0]))
 	}
 	return nil
 }

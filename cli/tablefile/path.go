@@ -30,9 +30,9 @@ func tableFiles(ctx context.Context, conn *sql.Conn, path string) ([]string, err
 	case !strings.ContainsAny(path, "*?["):
 		return nil, err
 	}
-	files, failed := queryAll(ctx, conn, "SELECT file FROM glob("+literal(path)+") ORDER BY file", oneText)
-	if failed != nil {
-		return nil, plain(failed)
+	files, globErr := queryAll(ctx, conn, "SELECT file FROM glob("+literal(path)+") ORDER BY file", stringField)
+	if globErr != nil {
+		return nil, cleanDuckError(globErr)
 	}
 	if len(files) == 0 {
 		return nil, err
@@ -51,7 +51,7 @@ const (
 )
 
 // unsupportedFormats lists, by magic bytes, the formats that users often mistake for readable tables.
-var unsupportedFormats = []struct{ start, what, remedy string }{
+var unsupportedFormats = []struct{ magic, description, remedy string }{
 	{"\xd0\xcf\x11\xe0", "an old Excel workbook (.xls)", "save it as .xlsx, or as CSV UTF-8"},
 	{"SQLite format 3", "an SQLite database", "write the table as CSV or Parquet"},
 	{"\x93NUMPY", "a NumPy array", "write it with pandas: DataFrame(array).to_parquet(...)"},
@@ -69,7 +69,7 @@ var unsupportedFormats = []struct{ start, what, remedy string }{
 // formatOf detects a file's format by its magic bytes, and falls back on its extension.
 func formatOf(name string, head []byte) (string, error) {
 	text := bytes.TrimLeft(bytes.TrimPrefix(head, []byte("\xef\xbb\xbf")), " \t\r\n")
-	extension := filepath.Ext(bare(name))
+	extension := filepath.Ext(uncompressedName(name))
 	switch {
 	case bytes.HasPrefix(head, []byte("PAR1")):
 		return formatParquet, nil
@@ -88,47 +88,47 @@ func formatOf(name string, head []byte) (string, error) {
 		return formatArrowFile, nil
 	}
 	for _, s := range unsupportedFormats {
-		if len(text) >= len(s.start) && strings.EqualFold(string(text[:len(s.start)]), s.start) || bytes.HasPrefix(head, []byte(s.start)) {
-			return "", &loop.Error{Field: name, Problem: "the file is " + s.what + ", which cannot be read as a table", Remedy: s.remedy}
+		if len(text) >= len(s.magic) && strings.EqualFold(string(text[:len(s.magic)]), s.magic) || bytes.HasPrefix(head, []byte(s.magic)) {
+			return "", &loop.Error{Field: name, Problem: "the file is " + s.description + ", which cannot be read as a table", Remedy: s.remedy}
 		}
 	}
-	_, wide := detectUTF16(head)
+	_, isUTF16 := detectUTF16(head)
 	switch {
 	case extension == ".csv" || extension == ".tsv" || extension == ".tab":
 		return formatCSV, nil
 	case extension == ".json" || extension == ".ndjson" || extension == ".jsonl" || bytes.HasPrefix(text, []byte("{")) || bytes.HasPrefix(text, []byte("[")):
 		return formatJSON, nil
-	case wide || !bytes.ContainsAny(head, "\x00\x01\x02\x03\x04\x05\x06"):
+	case isUTF16 || !bytes.ContainsAny(head, "\x00\x01\x02\x03\x04\x05\x06"):
 		return formatCSV, nil
 	}
 	return "", &loop.Error{Field: name, Problem: "the file is neither text nor in a supported binary format",
 		Remedy: "use Parquet, CSV, NDJSON, JSON, Excel (.xlsx) or Arrow IPC"}
 }
 
-// bare returns a file name in lower case, without its compression suffix.
-func bare(name string) string {
+// uncompressedName returns a file name in lower case, without its compression suffix.
+func uncompressedName(name string) string {
 	return strings.TrimSuffix(strings.TrimSuffix(strings.ToLower(name), ".gz"), ".zst")
 }
 
-// unpacked reads a file's decompressed contents and tracks progress.
-type unpacked struct {
+// decompressor reads a file's decompressed contents and tracks progress.
+type decompressor struct {
 	io.Reader
 	file  *os.File
 	close func()
-	// packed is whether the file is compressed.
-	packed bool
-	read   int64 // bytes read before decompression
-	tell   func(read int64)
+	// compressed is whether the file is compressed.
+	compressed bool
+	read       int64 // bytes read before decompression
+	onProgress func(read int64)
 }
 
-// unpack opens a file, and decompresses gzip or Zstandard regardless of the file's name. It calls tell with the number
-// of bytes read from the file so far.
-func unpack(path string, tell func(read int64)) (u *unpacked, err error) {
-	u = &unpacked{tell: tell, close: func() {}}
+// openDecompressed opens a file, and decompresses gzip or Zstandard regardless of the file's name. It calls onProgress
+// with the number of bytes read from the file so far.
+func openDecompressed(path string, onProgress func(read int64)) (u *decompressor, err error) {
+	u = &decompressor{onProgress: onProgress, close: func() {}}
 	if u.file, err = os.Open(path); err != nil {
 		return nil, err
 	}
-	u.Reader = progress{u}
+	u.Reader = progressReader{u}
 	head := make([]byte, 4)
 	n, err := u.file.ReadAt(head, 0)
 	if err != nil && !errors.Is(err, io.EOF) {
@@ -140,32 +140,32 @@ func unpack(path string, tell func(read int64)) (u *unpacked, err error) {
 		if err != nil {
 			return nil, errors.Join(&loop.Error{Field: path, Problem: "the gzip data is corrupt: " + err.Error()}, u.file.Close())
 		}
-		u.Reader, u.packed = z, true
+		u.Reader, u.compressed = z, true
 	case bytes.HasPrefix(head, []byte{0x28, 0xb5, 0x2f, 0xfd}):
 		z, err := zstd.NewReader(u.Reader, zstd.WithDecoderConcurrency(1))
 		if err != nil {
 			return nil, errors.Join(&loop.Error{Field: path, Problem: "the Zstandard data is corrupt: " + err.Error()}, u.file.Close())
 		}
-		u.Reader, u.packed, u.close = z, true, z.Close
+		u.Reader, u.compressed, u.close = z, true, z.Close
 	}
 	return u, nil
 }
 
 // Close implements io.Closer.
-func (u *unpacked) Close() error {
+func (u *decompressor) Close() error {
 	u.close()
 	return u.file.Close()
 }
 
-// progress reads the underlying file and counts the bytes.
-type progress struct{ *unpacked }
+// progressReader reads the underlying file and counts the bytes.
+type progressReader struct{ *decompressor }
 
 // Read implements io.Reader.
-func (p progress) Read(b []byte) (int, error) {
+func (p progressReader) Read(b []byte) (int, error) {
 	n, err := p.file.Read(b)
 	p.read += int64(n)
-	if p.tell != nil {
-		p.tell(p.read)
+	if p.onProgress != nil {
+		p.onProgress(p.read)
 	}
 	return n, err
 }

@@ -25,8 +25,8 @@ type LeftOut struct {
 	Redundant bool
 }
 
-// coded is a column and the factor made from it.
-type coded struct {
+// codedColumn is a column and the factor made from it.
+type codedColumn struct {
 	column Column
 	factor loop.Factor
 	// code is the SQL that gives the level's position, or NULL where it is unknown.
@@ -42,26 +42,26 @@ type coded struct {
 // profile has the summary statistics of a column.
 type profile struct {
 	Column
-	sort sort
+	family typeFamily
 	// value is the SQL of a known value, or NULL.
 	value string
-	// class is set if the column's integers are class IDs, quantity if the user declared them numeric.
-	class, quantity bool
-	known, distinct int64
-	low, high       float64 // of numbers
-	length, words   float64 // of text, on average
+	// classIDs is set if the column's integers are class IDs, quantity if the user declared them numeric.
+	classIDs, quantity bool
+	nonNull, distinct  int64
+	low, high          float64 // of numbers
+	length, spaces     float64 // averages over text values
 }
 
-// sort is the category of a column's type, which determines how its values become levels.
-type sort int
+// typeFamily is the category of a column's type, which determines how its values become levels.
+type typeFamily int
 
 const (
-	textual sort = iota
-	integral
-	real
-	temporal
-	hourly
-	unusable
+	textFamily typeFamily = iota
+	integerFamily
+	floatFamily
+	timestampFamily
+	timeOfDayFamily
+	unsupportedFamily
 )
 
 const (
@@ -75,49 +75,49 @@ const (
 
 var decimalScale = regexp.MustCompile(`^DECIMAL\(\d+,(\d+)\)$`)
 
-func sortOf(kind string) sort {
+func familyOf(kind string) typeFamily {
 	switch {
 	case kind == "VARCHAR", kind == "BOOLEAN", strings.HasPrefix(kind, "ENUM"), kind == "UUID":
-		return textual
+		return textFamily
 	case slices.Contains([]string{"TINYINT", "SMALLINT", "INTEGER", "BIGINT", "HUGEINT", "UTINYINT", "USMALLINT", "UINTEGER", "UBIGINT", "UHUGEINT"}, kind):
-		return integral
+		return integerFamily
 	case kind == "FLOAT", kind == "DOUBLE":
-		return real
+		return floatFamily
 	case kind == "DATE", strings.HasPrefix(kind, "TIMESTAMP"):
-		return temporal
+		return timestampFamily
 	case kind == "TIME":
-		return hourly
+		return timeOfDayFamily
 	}
 	if m := decimalScale.FindStringSubmatch(kind); m != nil {
 		if m[1] == "0" {
-			return integral
+			return integerFamily
 		}
-		return real
+		return floatFamily
 	}
-	return unusable
+	return unsupportedFamily
 }
 
 // valueOf returns SQL for a column's value, with NULL for blank strings and non-finite numbers.
-func valueOf(c Column, s sort) string {
+func valueOf(c Column, s typeFamily) string {
 	name := ident(c.Name)
 	switch s {
-	case textual:
+	case textFamily:
 		if c.Type == "BOOLEAN" {
 			return name + "::VARCHAR"
 		}
 		return "nullif(trim(" + name + "::VARCHAR), '')"
-	case real:
+	case floatFamily:
 		return "CASE WHEN isfinite(" + name + "::DOUBLE) THEN " + name + "::DOUBLE END"
-	case integral:
+	case integerFamily:
 		return name + "::DOUBLE"
-	case temporal:
+	case timestampFamily:
 		if c.Type == "DATE" {
 			return "CASE WHEN isfinite(" + name + ") THEN " + name + "::TIMESTAMP END"
 		}
 		return "CASE WHEN isfinite(" + name + "::TIMESTAMP) THEN " + name + "::TIMESTAMP END"
-	case hourly:
+	case timeOfDayFamily:
 		return "strftime(DATE '2000-01-01' + " + name + ", '%H:00')"
-	case unusable:
+	case unsupportedFamily:
 	}
 	return "NULL"
 }
@@ -127,41 +127,41 @@ func (t *LoadedTable) profiles(ctx context.Context, relation string, columns []C
 	var query strings.Builder
 	query.WriteString("SELECT 0")
 	all := make([]profile, len(columns))
-	into := []any{new(int)}
+	dest := []any{new(int)}
 	for i, c := range columns {
 		p := &all[i]
-		*p = profile{Column: c, sort: sortOf(c.Type)}
-		if own := t.File.Column(c.Name); own != nil && p.sort == integral {
-			if p.class, p.quantity = own.class, own.quantity; p.class {
-				p.sort = textual
+		*p = profile{Column: c, family: familyOf(c.Type)}
+		if fileColumn := t.File.Column(c.Name); fileColumn != nil && p.family == integerFamily {
+			if p.classIDs, p.quantity = fileColumn.classIDs, fileColumn.quantity; p.classIDs {
+				p.family = textFamily
 			}
 		}
-		p.value = valueOf(c, p.sort)
+		p.value = valueOf(c, p.family)
 		numbers := "NULL::DOUBLE, NULL::DOUBLE, NULL::DOUBLE, NULL::DOUBLE"
-		switch p.sort {
-		case textual:
+		switch p.family {
+		case textFamily:
 			numbers = fmt.Sprintf("NULL::DOUBLE, NULL::DOUBLE, avg(length(%s)), avg(length(%[1]s) - length(replace(%[1]s, ' ', '')))", p.value)
-		case temporal:
+		case timestampFamily:
 			numbers = fmt.Sprintf("epoch(min(%s)), epoch(max(%[1]s)), NULL::DOUBLE, NULL::DOUBLE", p.value)
-		case integral, real:
+		case integerFamily, floatFamily:
 			numbers = fmt.Sprintf("min(%s), max(%[1]s), NULL::DOUBLE, NULL::DOUBLE", p.value)
-		case hourly, unusable:
+		case timeOfDayFamily, unsupportedFamily:
 		}
-		if p.sort == unusable {
+		if p.family == unsupportedFamily {
 			fmt.Fprintf(&query, ", 0, 0, %s", numbers)
 		} else {
 			fmt.Fprintf(&query, ", count(%s), approx_count_distinct(%[1]s), %s", p.value, numbers)
 		}
-		into = append(into, &p.known, &p.distinct, orZero{&p.low}, orZero{&p.high}, orZero{&p.length}, orZero{&p.words})
+		dest = append(dest, &p.nonNull, &p.distinct, orZero{&p.low}, orZero{&p.high}, orZero{&p.length}, orZero{&p.spaces})
 	}
 	query.WriteString(" FROM " + relation)
-	if err := t.conn.QueryRowContext(ctx, query.String()).Scan(into...); err != nil {
+	if err := t.conn.QueryRowContext(ctx, query.String()).Scan(dest...); err != nil {
 		return nil, fmt.Errorf("profile: %w", err)
 	}
 	for i := range all {
 		p := &all[i]
-		p.distinct = min(p.distinct, p.known) // distinct is an estimate
-		if p.sort != textual && p.sort != integral || p.distinct*4 < p.known && !p.namesRows() {
+		p.distinct = min(p.distinct, p.nonNull) // distinct is an estimate
+		if p.family != textFamily && p.family != integerFamily || p.distinct*4 < p.nonNull && !p.looksLikeID() {
 			continue
 		}
 		// Detecting an identifier column needs the exact count.
@@ -173,13 +173,13 @@ func (t *LoadedTable) profiles(ctx context.Context, relation string, columns []C
 }
 
 // orZero scans NULL as 0.
-type orZero struct{ to *float64 }
+type orZero struct{ dest *float64 }
 
 // Scan implements sql.Scanner.
 func (z orZero) Scan(v any) error {
 	var n sql.NullFloat64
 	err := n.Scan(v)
-	*z.to = n.Float64
+	*z.dest = n.Float64
 	return err
 }
 
@@ -190,58 +190,58 @@ var (
 
 // factor turns a column into a factor, or returns the reason why it cannot. A column that the user requested by name is
 // left out only if it is unusable.
-func (t *LoadedTable) factor(ctx context.Context, relation string, p *profile, asked bool) (coded, string, error) {
-	topics := false // subject means an exam topic, not a study participant
-	if p.sort == textual && strings.EqualFold(p.Name, "subject") {
-		if err := t.conn.QueryRowContext(ctx, "SELECT count(*) = 0 FROM "+relation+" WHERE regexp_matches("+p.value+", '[0-9]')").Scan(&topics); err != nil {
-			return coded{}, "", err
+func (t *LoadedTable) factor(ctx context.Context, relation string, p *profile, requested bool) (codedColumn, string, error) {
+	isTopic := false // subject means an exam topic, not a study participant
+	if p.family == textFamily && strings.EqualFold(p.Name, "subject") {
+		if err := t.conn.QueryRowContext(ctx, "SELECT count(*) = 0 FROM "+relation+" WHERE regexp_matches("+p.value+", '[0-9]')").Scan(&isTopic); err != nil {
+			return codedColumn{}, "", err
 		}
 	}
-	c := coded{column: p.Column, factor: loop.Factor{Name: p.Name, Kind: loop.Categorical}}
-	ratio := float64(p.distinct) / float64(max(p.known, 1))
+	c := codedColumn{column: p.Column, factor: loop.Factor{Name: p.Name, Kind: loop.Categorical}}
+	ratio := float64(p.distinct) / float64(max(p.nonNull, 1))
 	switch {
-	case p.sort == unusable:
+	case p.family == unsupportedFamily:
 		if strings.Contains(p.Type, "STRUCT(") {
 			return c, "a factor has plain values, not lists of objects", nil
 		}
 		return c, fmt.Sprintf("a factor has plain values, not %s", strings.ToLower(p.Type)), nil
-	case p.known == 0:
+	case p.nonNull == 0:
 		return c, "no value of it is known", nil
-	case asked:
-	case p.sort == textual && p.known >= 20 && ratio >= .5:
-		return c, fmt.Sprintf("nearly all of its values differ (%d of %d): an identifier", p.distinct, p.known), nil
-	case p.sort == textual && (p.length > 60 || p.words >= 5):
+	case requested:
+	case p.family == textFamily && p.nonNull >= 20 && ratio >= .5:
+		return c, fmt.Sprintf("nearly all of its values differ (%d of %d): an identifier", p.distinct, p.nonNull), nil
+	case p.family == textFamily && (p.length > 60 || p.spaces >= 5):
 		return c, fmt.Sprintf("free text (%.0f letters on average)", p.length), nil
-	case p.sort == integral && p.known >= 20 && ratio > .9 && (idName.MatchString(p.Name) || p.high-p.low < 2*float64(p.known)):
-		return c, fmt.Sprintf("nearly all of its values differ (%d of %d): an identifier", p.distinct, p.known), nil
-	case p.sort != real && p.distinct > 30 && groupName.MatchString(p.Name) && !topics:
-		return c, fmt.Sprintf("%d values in %d rows: what it names are groups; if rows of one are alike, add --group %s", p.distinct, p.known, p.Name), nil
+	case p.family == integerFamily && p.nonNull >= 20 && ratio > .9 && (idName.MatchString(p.Name) || p.high-p.low < 2*float64(p.nonNull)):
+		return c, fmt.Sprintf("nearly all of its values differ (%d of %d): an identifier", p.distinct, p.nonNull), nil
+	case p.family != floatFamily && p.distinct > 30 && groupName.MatchString(p.Name) && !isTopic:
+		return c, fmt.Sprintf("%d values in %d rows: what it names are groups; if rows of one are alike, add --group %s", p.distinct, p.nonNull, p.Name), nil
 	}
-	switch p.sort {
-	case integral, real:
+	switch p.family {
+	case integerFamily, floatFamily:
 		if p.distinct <= 3*fewLevels {
 			values, err := t.distinct(ctx, relation, p.value, p.value)
 			if err != nil {
 				return c, "", err
 			}
-			if len(values) <= 1 || p.sort == integral && len(values) <= fewLevels || p.sort == real && len(values) <= 6 {
-				if c.factor.Kind = loop.Ordinal; p.numbersClasses(len(values)) {
+			if len(values) <= 1 || p.family == integerFamily && len(values) <= fewLevels || p.family == floatFamily && len(values) <= 6 {
+				if c.factor.Kind = loop.Ordinal; p.isClassIDs(len(values)) {
 					c.factor.Kind = loop.Categorical
 				}
-				return t.named(c, p, values, func(v string) string { return strings.TrimSuffix(v, ".0") })
+				return t.levelsFromValues(c, p, values, func(v string) string { return strings.TrimSuffix(v, ".0") })
 			}
 		}
-		return t.binned(ctx, relation, c, p)
-	case temporal, hourly:
+		return t.levelsFromBins(ctx, relation, c, p)
+	case timestampFamily, timeOfDayFamily:
 		c.factor.Kind = loop.Ordinal
-		if p.sort == temporal {
-			p.value = t.calendar(p)
+		if p.family == timestampFamily {
+			p.value = t.calendarSQL(p)
 		}
 		values, err := t.distinct(ctx, relation, p.value, p.value)
 		if err != nil {
 			return c, "", err
 		}
-		return t.named(c, p, values, nil)
+		return t.levelsFromValues(c, p, values, nil)
 	default:
 		if p.distinct > manyLevels+manyLevels/5 {
 			return c, fmt.Sprintf("about %d different values", p.distinct), nil
@@ -254,18 +254,18 @@ func (t *LoadedTable) factor(ctx context.Context, relation string, p *profile, a
 		if err != nil {
 			return c, "", err
 		}
-		if !asked && len(values) > 100 {
+		if !requested && len(values) > 100 {
 			common := int64(0)
 			for _, v := range values {
 				if v.rows >= rareLevel {
 					common += v.rows
 				}
 			}
-			if common < p.known/4 {
+			if common < p.nonNull/4 {
 				return c, fmt.Sprintf("%d different values, and most of them rare", len(values)), nil
 			}
 		}
-		return t.named(c, p, values, nil)
+		return t.levelsFromValues(c, p, values, nil)
 	}
 }
 
@@ -273,29 +273,29 @@ func (t *LoadedTable) factor(ctx context.Context, relation string, p *profile, a
 var quantityName = regexp.MustCompile(`(?i)(^|[_ .-])(n|k|num|number|no|count|total|level|grade|age|size|length|len|depth|width|height|severity|difficulty|rating|score|stars|rank|` +
 	`quality|priority|stage|step|epoch|turn|hop|shot|year|quarter|month|week|day|hour|floor|distance|speed|blur|noise|occlusion|people|person|object|word|token|item|retrie|attempt)s?($|[_ .-])`)
 
-// numbersClasses reports whether a column's few integers are treated as class IDs: they are consecutive from 0 or 1,
+// isClassIDs reports whether a column's few integers are treated as class IDs: they are consecutive from 0 or 1,
 // and nothing suggests a quantity. This is the safer mistake: single levels of a quantity are still found, whereas a
 // range of classes is meaningless.
-func (p *profile) numbersClasses(values int) bool {
-	return p.sort == integral && !p.quantity && values > 2 && (p.low == 0 || p.low == 1) && int(p.high-p.low)+1 == values && !quantityName.MatchString(p.Name)
+func (p *profile) isClassIDs(values int) bool {
+	return p.family == integerFamily && !p.quantity && values > 2 && (p.low == 0 || p.low == 1) && int(p.high-p.low)+1 == values && !quantityName.MatchString(p.Name)
 }
 
-func (t *LoadedTable) distinct(ctx context.Context, relation, value, order string) ([]phrase, error) {
+func (t *LoadedTable) distinct(ctx context.Context, relation, value, order string) ([]valueCount, error) {
 	values, err := queryAll(ctx, t.conn, fmt.Sprintf("SELECT (%s)::VARCHAR, count(*) FROM %s WHERE %[1]s IS NOT NULL GROUP BY %[1]s ORDER BY %[3]s",
-		value, relation, order), (*phrase).fields)
+		value, relation, order), (*valueCount).fields)
 	if err != nil {
 		return nil, fmt.Errorf("levels: %w", err)
 	}
 	return values, nil
 }
 
-// named makes each value a level.
-func (t *LoadedTable) named(c coded, p *profile, values []phrase, spell func(string) string) (coded, string, error) {
-	if spell == nil {
-		spell = func(value string) string { return value }
+// levelsFromValues makes each value a level.
+func (t *LoadedTable) levelsFromValues(c codedColumn, p *profile, values []valueCount, levelName func(string) string) (codedColumn, string, error) {
+	if levelName == nil {
+		levelName = func(value string) string { return value }
 	}
 	if len(values) == 1 {
-		return c, fmt.Sprintf("it is always %q", clip(spell(values[0].text))), nil
+		return c, fmt.Sprintf("it is always %q", truncate(levelName(values[0].text))), nil
 	}
 	if len(values) > loop.MaxLevels {
 		return c, fmt.Sprintf("%d different values", len(values)), nil
@@ -303,7 +303,7 @@ func (t *LoadedTable) named(c coded, p *profile, values []phrase, spell func(str
 	quoted := make([]string, len(values))
 	for i, v := range values {
 		quoted[i] = literal(v.text)
-		c.factor.Levels = append(c.factor.Levels, loop.Level{Name: spell(v.text)})
+		c.factor.Levels = append(c.factor.Levels, loop.Level{Name: levelName(v.text)})
 	}
 	c.condition = p.levelCondition(c.factor.Levels, values)
 	c.enum = "ENUM (" + strings.Join(quoted, ", ") + ")"
@@ -311,22 +311,22 @@ func (t *LoadedTable) named(c coded, p *profile, values []phrase, spell func(str
 	return c, "", nil
 }
 
-func clip(s string) string {
+func truncate(s string) string {
 	if runes := []rune(s); len(runes) > 40 {
 		return string(runes[:40]) + "…"
 	}
 	return s
 }
 
-// calendar returns SQL that truncates a time column to the finest calendar unit that yields a
+// calendarSQL returns SQL that truncates a time column to the finest calendar unit that yields a
 // moderate number of levels.
-func (t *LoadedTable) calendar(p *profile) string {
+func (t *LoadedTable) calendarSQL(p *profile) string {
 	span := p.high - p.low
 	for _, u := range []struct {
-		seconds, most float64
-		unit, text    string
+		seconds, maxLevels float64
+		unit, text         string
 	}{{3600, 24, "hour", "%Y-%m-%d %H:00"}, {86400, 45, "day", "%Y-%m-%d"}, {7 * 86400, 24, "week", "week of %Y-%m-%d"}, {30.4 * 86400, 24, "month", "%Y-%m"}} {
-		if span/u.seconds <= u.most {
+		if span/u.seconds <= u.maxLevels {
 			return fmt.Sprintf("strftime(date_trunc('%s', %s), '%s')", u.unit, p.value, u.text)
 		}
 	}
@@ -336,15 +336,15 @@ func (t *LoadedTable) calendar(p *profile) string {
 	return fmt.Sprintf("strftime(%s, '%%Y')", p.value)
 }
 
-// binned bins a numeric column at its quantiles, with rounded edges. A value that many rows share, such as
+// levelsFromBins bins a numeric column at its quantiles, with rounded edges. A value that many rows share, such as
 // 0, gets its own bin.
-func (t *LoadedTable) binned(ctx context.Context, relation string, c coded, p *profile) (coded, string, error) {
+func (t *LoadedTable) levelsFromBins(ctx context.Context, relation string, c codedColumn, p *profile) (codedColumn, string, error) {
 	const points = 32
-	at := lists.Tabulate(points+1, func(i int) string { return fmt.Sprint(float64(i) / points) })
+	probabilities := lists.Tabulate(points+1, func(i int) string { return fmt.Sprint(float64(i) / points) })
 	quantiles := func(where string) ([]float64, error) {
 		var list []any
 		err := t.conn.QueryRowContext(ctx, fmt.Sprintf("SELECT quantile_disc(%s, [%s]) FROM %s WHERE %[1]s IS NOT NULL%[4]s",
-			p.value, strings.Join(at, ", "), relation, where)).Scan(&anyList{&list})
+			p.value, strings.Join(probabilities, ", "), relation, where)).Scan(&anyList{&list})
 		if err != nil {
 			return nil, fmt.Errorf("quantiles of %s: %w", p.Name, err)
 		}
@@ -359,35 +359,35 @@ func (t *LoadedTable) binned(ctx context.Context, relation string, c coded, p *p
 		return c, "", err
 	}
 	bins := 8
-	for bins > 2 && p.known < int64(40*bins) {
+	for bins > 2 && p.nonNull < int64(40*bins) {
 		bins /= 2
 	}
-	// A value at several quantiles in a row is shared by many rows.
-	heavy, run := 0.0, 0
+	// Find the mode: a value at several consecutive quantiles is shared by many rows.
+	mode, modeRun := 0.0, 0
 	for i := 0; i < len(q); {
 		n := 1
 		for i+n < len(q) && q[i+n] == q[i] {
 			n++
 		}
-		if n > run {
-			heavy, run = q[i], n
+		if n > modeRun {
+			mode, modeRun = q[i], n
 		}
 		i += n
 	}
 	var edges []float64
-	if run > points/bins {
+	if modeRun > points/bins {
 		var above sql.NullFloat64
-		if err := t.conn.QueryRowContext(ctx, fmt.Sprintf("SELECT min(%s) FROM %s WHERE %[1]s > %[3]s", p.value, relation, double(heavy))).Scan(&above); err != nil {
+		if err := t.conn.QueryRowContext(ctx, fmt.Sprintf("SELECT min(%s) FROM %s WHERE %[1]s > %[3]s", p.value, relation, double(mode))).Scan(&above); err != nil {
 			return c, "", fmt.Errorf("bins of %s: %w", p.Name, err)
 		}
-		edges = append(edges, heavy)
+		edges = append(edges, mode)
 		if above.Valid {
-			edges = append(edges, roundBetween(heavy, above.Float64))
+			edges = append(edges, roundBetween(mode, above.Float64))
 		}
-		for bins > 1 && float64(bins) > 8*(1-float64(run)/points)+1 {
+		for bins > 1 && float64(bins) > 8*(1-float64(modeRun)/points)+1 {
 			bins /= 2
 		}
-		if q, err = quantiles(" AND " + p.value + " <> " + double(heavy)); err != nil {
+		if q, err = quantiles(" AND " + p.value + " <> " + double(mode)); err != nil {
 			return c, "", err
 		}
 	}
@@ -395,7 +395,7 @@ func (t *LoadedTable) binned(ctx context.Context, relation string, c coded, p *p
 	if len(q) == points+1 {
 		for i := 1; i < bins; i++ {
 			here, before, after := q[i*points/bins], q[(i-1)*points/bins], q[(i+1)*points/bins]
-			edges = append(edges, roundNear(here, min(positive(here-before), positive(after-here))/4))
+			edges = append(edges, roundNear(here, min(positiveOrInf(here-before), positiveOrInf(after-here))/4))
 		}
 	}
 	slices.Sort(edges)
@@ -420,22 +420,22 @@ func (t *LoadedTable) binned(ctx context.Context, relation string, c coded, p *p
 }
 
 // anyList scans a LIST.
-type anyList struct{ to *[]any }
+type anyList struct{ dest *[]any }
 
 // Scan implements sql.Scanner.
 func (l *anyList) Scan(v any) error {
 	switch v := v.(type) {
 	case []any:
-		*l.to = v
+		*l.dest = v
 	case nil:
-		*l.to = nil
+		*l.dest = nil
 	default:
 		return fmt.Errorf("%T is not a list", v)
 	}
 	return nil
 }
 
-func positive(x float64) float64 {
+func positiveOrInf(x float64) float64 {
 	if x > 0 {
 		return x
 	}

@@ -75,10 +75,10 @@ func (f *TableFile) textBatches(ctx context.Context, names []string, next func()
 		return arrow.Field{Name: name, Type: arrow.BinaryTypes.String, Nullable: true}
 	})
 	b := &batches{ctx: ctx, schema: arrow.NewSchema(fields, nil)}
-	build := array.NewRecordBuilder(memory.DefaultAllocator, b.schema)
+	builder := array.NewRecordBuilder(memory.DefaultAllocator, b.schema)
 	columns := make([]*array.StringBuilder, len(names))
 	for i := range columns {
-		columns[i], _ = build.Field(i).(*array.StringBuilder)
+		columns[i], _ = builder.Field(i).(*array.StringBuilder)
 	}
 	b.next = func() (arrow.RecordBatch, error) {
 		for n := range batchRows {
@@ -91,30 +91,30 @@ func (f *TableFile) textBatches(ctx context.Context, names []string, next func()
 			}
 			for i, column := range columns {
 				cell := strings.TrimSpace(r.cells[i])
-				if len(cell) > longestMissing || !f.missing[cell] {
+				if len(cell) > maxMarkerLength || !f.missing[cell] {
 					column.Append(cell)
 					continue
 				}
 				column.AppendNull()
 				if cell != "" {
-					f.see(names[i], cell)
+					f.countMarker(names[i], cell)
 				}
 			}
 		}
-		return build.NewRecordBatch(), nil
+		return builder.NewRecordBatch(), nil
 	}
 	return b
 }
 
-// longestMissing is the maximum length of a missing-value marker.
-const longestMissing = 9
+// maxMarkerLength is the maximum length of a missing-value marker.
+const maxMarkerLength = 9
 
-// see counts one occurrence of a missing-value marker.
-func (f *TableFile) see(column, word string) {
-	if f.seen[column] == nil {
-		f.seen[column] = make(map[string]int)
+// countMarker counts one occurrence of a missing-value marker.
+func (f *TableFile) countMarker(column, word string) {
+	if f.markerCounts[column] == nil {
+		f.markerCounts[column] = make(map[string]int)
 	}
-	f.seen[column][strings.Clone(word)]++
+	f.markerCounts[column][strings.Clone(word)]++
 }
 
 // arrowBatches returns the batches of an Arrow file or stream. DuckDB has no float16, so such columns become float32.
@@ -151,12 +151,12 @@ func arrowBatches(ctx context.Context, f *os.File, format string) (b *batches, e
 			return r.RecordBatch(), nil
 		}
 	}
-	b.widen()
+	b.widenFloat16()
 	return b, nil
 }
 
-// widen converts float16 columns to float32.
-func (b *batches) widen() {
+// widenFloat16 converts float16 columns to float32.
+func (b *batches) widenFloat16() {
 	fields, narrow := b.schema.Fields(), false
 	for i := range fields {
 		if fields[i].Type.ID() == arrow.FLOAT16 {
@@ -178,7 +178,7 @@ func (b *batches) widen() {
 		for i := range columns {
 			columns[i] = batch.Column(i)
 			if half, ok := columns[i].(*array.Float16); ok {
-				columns[i] = singles(half)
+				columns[i] = toFloat32(half)
 				defer columns[i].Release()
 			}
 		}
@@ -186,21 +186,21 @@ func (b *batches) widen() {
 	}
 }
 
-func singles(half *array.Float16) arrow.Array {
-	build := array.NewFloat32Builder(memory.DefaultAllocator)
-	defer build.Release()
+func toFloat32(half *array.Float16) arrow.Array {
+	builder := array.NewFloat32Builder(memory.DefaultAllocator)
+	defer builder.Release()
 	for i := range half.Len() {
 		if half.IsNull(i) {
-			build.AppendNull()
+			builder.AppendNull()
 		} else {
-			build.Append(half.Value(i).Float32())
+			builder.Append(half.Value(i).Float32())
 		}
 	}
-	return build.NewArray()
+	return builder.NewArray()
 }
 
-// take creates a table from the batches.
-func (b *batches) take(ctx context.Context, conn *sql.Conn, table string) error {
+// createTable creates a table from the batches.
+func (b *batches) createTable(ctx context.Context, conn *sql.Conn, table string) error {
 	var drop func()
 	err := duck.WithArrow(conn, func(handle *duckdb.Arrow) (err error) {
 		drop, err = handle.RegisterView(b, "_arrow")
@@ -214,6 +214,6 @@ func (b *batches) take(ctx context.Context, conn *sql.Conn, table string) error 
 	if b.err != nil { // prefer the original error; DuckDB keeps only its text
 		err = b.err
 	}
-	_, dropped := conn.ExecContext(context.WithoutCancel(ctx), "DROP VIEW _arrow")
-	return errors.Join(err, dropped)
+	_, dropErr := conn.ExecContext(context.WithoutCancel(ctx), "DROP VIEW _arrow")
+	return errors.Join(err, dropErr)
 }

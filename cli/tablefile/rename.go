@@ -12,7 +12,7 @@ import (
 )
 
 // rename renames columns according to the user's OLD=NEW pairs.
-func (f *TableFile) rename(pairs []string, some bool) error {
+func (f *TableFile) rename(pairs []string, ignoreUnknown bool) error {
 	names := f.names()
 	for _, text := range pairs {
 		at := strings.LastIndex(text, "=")
@@ -20,8 +20,8 @@ func (f *TableFile) rename(pairs []string, some bool) error {
 		if from == "" || to == "" {
 			return &loop.Error{Field: "--rename", Problem: fmt.Sprintf("%q is not OLD=NEW", text), Remedy: "as in 'SNR (dB)=snr'"}
 		}
-		name, err := columnAmong("--rename", from, names)
-		if err != nil && some {
+		name, err := resolveColumn("--rename", from, names)
+		if err != nil && ignoreUnknown {
 			continue
 		}
 		if err != nil {
@@ -31,29 +31,30 @@ func (f *TableFile) rename(pairs []string, some bool) error {
 			return &loop.Error{Field: "--rename", Problem: fmt.Sprintf("there is a column %q already", other.Name), Remedy: "leave one of the two out with --ignore"}
 		}
 		f.Columns[slices.Index(names, name)].Name = to
-		if words := f.seen[name]; words != nil {
-			delete(f.seen, name)
-			f.seen[to] = words
+		if words := f.markerCounts[name]; words != nil {
+			delete(f.markerCounts, name)
+			f.markerCounts[to] = words
 		}
 	}
 	return nil
 }
 
-// columnAmong resolves the column name given to a flag to its spelling in the table.
-func columnAmong(flag, name string, names []string) (string, error) {
+// resolveColumn resolves the column name given to a flag to its spelling in the table.
+func resolveColumn(flag, name string, names []string) (string, error) {
 	for _, same := range []func(string) bool{func(n string) bool { return n == name }, func(n string) bool { return strings.EqualFold(n, name) }} {
 		if i := slices.IndexFunc(names, same); i >= 0 {
 			return names[i], nil
 		}
 	}
-	return "", noColumn(flag, name, names, names)
+	return "", noColumnError(flag, name, names, names)
 }
 
-// noColumn refuses a name that is not among names. The remedy lists them as shown.
-func noColumn(flag, name string, names, shown []string) *loop.Error {
-	refusal := &loop.Error{Field: flag, Problem: fmt.Sprintf("there is no column %q", name), Remedy: "the columns are " + list(shown)}
+// noColumnError returns the error for a name that is not among names. The remedy lists shown, which has the same names
+// in the form for display.
+func noColumnError(flag, name string, names, shown []string) *loop.Error {
+	err := &loop.Error{Field: flag, Problem: fmt.Sprintf("there is no column %q", name), Remedy: "the columns are " + joinNames(shown)}
 	if near := humanize.Nearest(name, names); near != "" {
-		refusal.Remedy = fmt.Sprintf("did you mean %q? The columns are %s", near, list(shown))
+		err.Remedy = fmt.Sprintf("did you mean %q? The columns are %s", near, joinNames(shown))
 	}
-	return refusal
+	return err
 }

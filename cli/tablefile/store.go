@@ -36,7 +36,7 @@ func newFileStore(ctx context.Context, path string) (_ *fileStore, err error) {
 		return nil, err
 	}
 	name := ""
-	if info, err := os.Stat(path); err != nil || info.Size() >= bigFile || bare(path) != strings.ToLower(path) && info.Size() >= bigFile/8 {
+	if info, err := os.Stat(path); err != nil || info.Size() >= bigFile || uncompressedName(path) != strings.ToLower(path) && info.Size() >= bigFile/8 {
 		name = filepath.Join(s.dir, "rows.duckdb")
 	}
 	if s.db, err = duck.Open(name, "autoinstall_known_extensions=false&autoload_known_extensions=false"); err != nil {
@@ -98,7 +98,7 @@ func describeQuery(ctx context.Context, conn *sql.Conn, query string) ([]Column,
 	return queryAll(ctx, conn, "SELECT column_name, column_type FROM (DESCRIBE "+query+")", func(c *Column) []any { return []any{&c.Name, &c.Type} })
 }
 
-// queryAll returns the rows of a query. fields says where the columns of a row go.
+// queryAll returns the rows of a query. fields returns the Scan destinations for a row.
 func queryAll[T any](ctx context.Context, conn *sql.Conn, query string, fields func(*T) []any) ([]T, error) {
 	rows, err := conn.QueryContext(ctx, query)
 	if err != nil {
@@ -116,5 +116,5 @@ func queryAll[T any](ctx context.Context, conn *sql.Conn, query string, fields f
 	return all, rows.Err()
 }
 
-// oneText is the fields of a row that has one string.
-func oneText(text *string) []any { return []any{text} }
+// stringField is queryAll's fields function for rows with a single string.
+func stringField(text *string) []any { return []any{text} }

@@ -24,10 +24,10 @@ type LoadedTable struct {
 	Rows int
 	// Columns are those of the file, in its order.
 	Columns []Column
-	// field lists the columns shared with the deployment file, and pooled the columns of the union of both files. Both
-	// are nil unless Field was called.
-	field  []string
-	pooled []Column
+	// deploymentColumns lists the columns shared with the deployment file, and pooled the columns of the union of both
+	// files. Both are nil unless Field was called.
+	deploymentColumns []string
+	pooled            []Column
 	// paired is set if rows have a baseline's error; compared lists the columns that it came from.
 	paired   bool
 	compared []string
@@ -45,7 +45,7 @@ func ReadTable(ctx context.Context, path, where string, r Reading) (*LoadedTable
 	r.noneIsLevel = true
 	t := &LoadedTable{store: store, conn: store.conn, Path: path}
 	if t.File, err = store.read(ctx, "file", path, r); err == nil {
-		t.Columns, err = t.File.typed(ctx, "evals")
+		t.Columns, err = t.File.createTypedTable(ctx, "evals")
 	}
 	if err == nil && t.File.Column("rowid") == nil {
 		t.rowSQL = "rowid"
@@ -59,18 +59,18 @@ func ReadTable(ctx context.Context, path, where string, r Reading) (*LoadedTable
 	return t, nil
 }
 
-// typed creates a table with the values converted to their inferred types, and drops the raw tables.
-func (f *TableFile) typed(ctx context.Context, table string) ([]Column, error) {
+// createTypedTable creates a table with the values converted to their inferred types, and drops the raw tables.
+func (f *TableFile) createTypedTable(ctx context.Context, table string) ([]Column, error) {
 	columns := slices.Concat(f.Columns, f.tags)
-	list := make([]string, len(columns))
+	selects := make([]string, len(columns))
 	for i, c := range columns {
-		if list[i] = c.sql + " AS " + ident(c.Name); c.stored == "BLOB" {
-			list[i] = "NULL::BLOB AS " + ident(c.Name) // such as images, which are not needed here
+		if selects[i] = c.sql + " AS " + ident(c.Name); c.storedType == "BLOB" {
+			selects[i] = "NULL::BLOB AS " + ident(c.Name) // such as images, which are not needed here
 		}
 	}
 	conn := f.store.conn
-	if _, err := conn.ExecContext(ctx, "CREATE TABLE "+table+" AS SELECT "+strings.Join(list, ", ")+" FROM "+f.relation); err != nil {
-		return nil, f.failed(ctx, f.Name, err)
+	if _, err := conn.ExecContext(ctx, "CREATE TABLE "+table+" AS SELECT "+strings.Join(selects, ", ")+" FROM "+f.relation); err != nil {
+		return nil, f.userError(ctx, f.Name, err)
 	}
 	for _, part := range f.tables {
 		if _, err := conn.ExecContext(ctx, "DROP TABLE "+part); err != nil {
@@ -94,7 +94,7 @@ func (t *LoadedTable) restrict(ctx context.Context, where string) error {
 			return err
 		}
 		if _, err := t.conn.ExecContext(ctx, "DELETE FROM evals WHERE ("+e.text+"\n) IS NOT TRUE"); err != nil {
-			return e.failed(ctx, err)
+			return e.evalError(ctx, err)
 		}
 	}
 	return t.conn.QueryRowContext(ctx, "SELECT count(*) FROM evals").Scan(&t.Rows)
@@ -110,9 +110,9 @@ func (t *LoadedTable) numberRows(ctx context.Context) error {
 	return err
 }
 
-// plain strips from a DuckDB error the quoted query, which the user did not write, and advice about options that
-// the user cannot set.
-func plain(err error) error {
+// cleanDuckError strips from a DuckDB error the quoted query, which the user did not write, and advice about options
+// that the user cannot set.
+func cleanDuckError(err error) error {
 	de, ok := errors.AsType[*duckdb.Error](err)
 	if !ok {
 		return err
@@ -131,10 +131,10 @@ func plain(err error) error {
 func (t *LoadedTable) Wrong(ctx context.Context, name string) (expression string, others []string, err error) {
 	c := t.File.Column(name)
 	i := slices.IndexFunc(t.Columns, func(c Column) bool { return c.Name == name })
-	if i < 0 || c == nil || sortOf(t.Columns[i].Type) == unusable {
+	if i < 0 || c == nil || familyOf(t.Columns[i].Type) == unsupportedFamily {
 		return "", nil, nil
 	}
-	if t.Columns[i].Type == "BOOLEAN" || c.truth && c.Kind == KindNumber {
+	if t.Columns[i].Type == "BOOLEAN" || c.zeroOne && c.Kind == KindNumber {
 		return ident(name) + " = false", nil, nil
 	}
 	values, err := t.distinct(ctx, "evals", ident(name), "count(*) DESC, 1 LIMIT 40")
@@ -143,8 +143,8 @@ func (t *LoadedTable) Wrong(ctx context.Context, name string) (expression string
 	}
 	var failed []string
 	for _, v := range values {
-		if passed, ok := verdict(v.text); !ok {
-			others = append(others, clip(v.text))
+		if passed, ok := parseVerdict(v.text); !ok {
+			others = append(others, truncate(v.text))
 		} else if !passed {
 			failed = append(failed, v.text)
 		}
@@ -153,7 +153,7 @@ func (t *LoadedTable) Wrong(ctx context.Context, name string) (expression string
 	case len(others) > 0 || len(values) == 0:
 		return "", others[:min(len(others), 5)], nil
 	case len(failed) == 0:
-		return "NOT " + truthSQL(ident(name)), nil, nil
+		return "NOT " + verdictSQL(ident(name)), nil, nil
 	}
 	return ident(name) + " IN (" + quotedWords(failed) + ")", nil, nil
 }

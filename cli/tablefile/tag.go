@@ -25,16 +25,16 @@ const (
 // listText matches the start of a list of strings as JSON, Python and NumPy print it.
 var listText = regexp.MustCompile(`^\[(\]$|['"])`)
 
-// tagList is the SQL of a column's value as a list of strings; empty if it is no list of tags.
-func tagList(l *columnScan, c *FileColumn) string {
-	element, isList := strings.CutSuffix(l.Type, "[]")
-	printed := l.texts && len(l.head) > 0 && matching(listText, l.head) == len(l.head)
-	switch s := sortOf(element); {
-	case isList && (s == textual && element != "BOOLEAN" || s == integral && (l.said.kind == "tags" || tagName.MatchString(l.Name))):
-		return ident(l.Name) + "::VARCHAR[]"
-	case printed && (l.said.kind == "" || l.said.kind == "tags"):
+// tagListSQL returns SQL for a column's value as a list of strings, or "" if the column is not a list of tags.
+func tagListSQL(col *columnScan, c *FileColumn) string {
+	element, isList := strings.CutSuffix(col.Type, "[]")
+	isPrintedList := col.isString && len(col.head) > 0 && countMatching(listText, col.head) == len(col.head)
+	switch s := familyOf(element); {
+	case isList && (s == textFamily && element != "BOOLEAN" || s == integerFamily && (col.declaration.kind == "tags" || tagName.MatchString(col.Name))):
+		return ident(col.Name) + "::VARCHAR[]"
+	case isPrintedList && (col.declaration.kind == "" || col.declaration.kind == "tags"):
 		return "list_transform(regexp_extract_all(" + c.text + `, '"[^"]*"|\x27[^\x27]*\x27'), lambda tag: tag[2:-2])`
-	case l.texts && l.said.kind == "tags":
+	case col.isString && col.declaration.kind == "tags":
 		return "regexp_split_to_array(coalesce(" + c.text + `, ''), '\s*[,;|]\s*')`
 	}
 	return ""
@@ -44,22 +44,22 @@ func tagList(l *columnScan, c *FileColumn) string {
 var tagName = regexp.MustCompile(`(?i)tag|label|class|categor|attribute|topic`)
 
 // findTags derives a yes-no column, LIST.TAG, for each frequent tag of a list column.
-func (f *TableFile) findTags(ctx context.Context, l *columnScan, c *FileColumn) error {
-	elements := tagList(l, c)
+func (f *TableFile) findTags(ctx context.Context, col *columnScan, c *FileColumn) error {
+	elements := tagListSQL(col, c)
 	if elements == "" {
 		return nil
 	}
 	tags, err := queryAll(ctx, f.store.conn, fmt.Sprintf("SELECT tag FROM (SELECT unnest(list_distinct(%s)) AS tag FROM %s) WHERE tag <> '' GROUP BY tag ORDER BY count(*) DESC, tag LIMIT %d",
-		elements, f.relation, maxVocabulary+1), oneText)
+		elements, f.relation, maxVocabulary+1), stringField)
 	if err != nil || len(tags) == 0 {
 		return err
 	}
-	if l.said.kind == "" && (len(tags) > maxVocabulary || slices.ContainsFunc(tags, func(tag string) bool { return len(tag) > 60 })) {
+	if col.declaration.kind == "" && (len(tags) > maxVocabulary || slices.ContainsFunc(tags, func(tag string) bool { return len(tag) > 60 })) {
 		return nil
 	}
 	c.list, c.allTags = elements, tags
 	if len(tags) > maxTags {
-		c.Decided = also(c.Decided, fmt.Sprintf("only its %d most frequent tags become columns", maxTags))
+		c.Decided = appendNote(c.Decided, fmt.Sprintf("only its %d most frequent tags become columns", maxTags))
 	}
 	for _, tag := range tags[:min(len(tags), maxTags)] {
 		f.addTag(c, tag)
@@ -77,7 +77,7 @@ func (f *TableFile) addTag(list *FileColumn, tag string) *FileColumn {
 		name += "_"
 	}
 	has := "list_contains(" + list.list + ", " + literal(tag) + ")"
-	f.tags = append(f.tags, FileColumn{Name: name, Kind: KindYesNo, stored: "BOOLEAN", tagOf: list.Name, tag: tag, value: value{sql: has, text: has + "::VARCHAR"}})
+	f.tags = append(f.tags, FileColumn{Name: name, Kind: KindYesNo, storedType: "BOOLEAN", tagOf: list.Name, tag: tag, value: value{sql: has, text: has + "::VARCHAR"}})
 	return &f.tags[len(f.tags)-1]
 }
 
@@ -96,7 +96,7 @@ func (f *TableFile) tagMembers(list *FileColumn, space *loop.Space) (members []M
 		}
 		if _, yesNo := spec.LevelOf("false", spec.LevelNames(factor)); ok && yesNo && spec.Alike(factor.Name, f.names()) < 0 {
 			m := Member{In: scenarioMember, Column: f.addTag(list, tag).Name}
-			m.ofFactor(factor)
+			m.setFactor(factor)
 			members = append(members, m)
 		}
 	}

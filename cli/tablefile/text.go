@@ -15,28 +15,28 @@ import (
 // cleanText is a reader that converts text in any common encoding to UTF-8 with "\n" line endings, and removes
 // byte-order marks and NULs. Its memory use is bounded.
 type cleanText struct {
-	from *bufio.Reader
-	out  []byte // what has not been read yet
-	raw  []byte
-	err  error
-	// western is set if some input was invalid UTF-8 and was decoded as Windows-1252, which includes the printable part
-	// of Latin-1. wide is set if the input is UTF-16.
-	western, wide bool
-	returned      bool // whether the last byte was a carriage return
+	in  *bufio.Reader
+	out []byte // converted bytes that have not been read yet
+	raw []byte
+	err error
+	// windows1252 is set if some input was invalid UTF-8 and was decoded as Windows-1252, which includes the printable
+	// part of Latin-1. utf16 is set if the input is UTF-16.
+	windows1252, utf16 bool
+	afterCR            bool // whether the last byte was a carriage return
 }
 
 // newCleanText detects the encoding from the first bytes.
 func newCleanText(r io.Reader) *cleanText {
-	from := bufio.NewReaderSize(r, 64<<10)
-	head, _ := from.Peek(1 << 10) // a later read returns the error again
-	t := &cleanText{from: from, raw: make([]byte, 64<<10)}
+	in := bufio.NewReaderSize(r, 64<<10)
+	head, _ := in.Peek(1 << 10) // a later read returns the error again
+	t := &cleanText{in: in, raw: make([]byte, 64<<10)}
 	if order, ok := detectUTF16(head); ok {
-		t.wide = true
-		t.from = bufio.NewReaderSize(unicode.UTF16(order, unicode.UseBOM).NewDecoder().Reader(from), 64<<10)
-		head, _ = t.from.Peek(3)
+		t.utf16 = true
+		t.in = bufio.NewReaderSize(unicode.UTF16(order, unicode.UseBOM).NewDecoder().Reader(in), 64<<10)
+		head, _ = t.in.Peek(3)
 	}
 	if bytes.HasPrefix(head, []byte("\xef\xbb\xbf")) {
-		_, t.err = t.from.Discard(3)
+		_, t.err = t.in.Discard(3)
 	}
 	return t
 }
@@ -57,10 +57,10 @@ func detectUTF16(head []byte) (order unicode.Endianness, ok bool) {
 			zeros[i%2]++
 		}
 	}
-	switch most := len(head) * 2 / 5; {
-	case zeros[1] > most && zeros[0] == 0:
+	switch threshold := len(head) * 2 / 5; {
+	case zeros[1] > threshold && zeros[0] == 0:
 		return unicode.LittleEndian, true
-	case zeros[0] > most && zeros[1] == 0:
+	case zeros[0] > threshold && zeros[1] == 0:
 		return unicode.BigEndian, true
 	}
 	return unicode.LittleEndian, false
@@ -80,28 +80,28 @@ func (t *cleanText) Read(p []byte) (int, error) {
 }
 
 func (t *cleanText) fill() {
-	n, err := t.from.Read(t.raw)
+	n, err := t.in.Read(t.raw)
 	block := t.raw[:n]
 	// Complete a rune that is split at the end of the block.
-	for cut := incomplete(block); err == nil && cut > 0; cut = incomplete(block) {
+	for cut := partialRuneLength(block); err == nil && cut > 0; cut = partialRuneLength(block) {
 		var b byte
-		if b, err = t.from.ReadByte(); err == nil {
+		if b, err = t.in.ReadByte(); err == nil {
 			block = append(block, b)
 		}
 	}
 	t.err = err
 	if !utf8.Valid(block) {
-		t.western = true
+		t.windows1252 = true
 		block = repairUTF8(block)
 	}
 	if bytes.IndexByte(block, 0) >= 0 {
 		block = bytes.ReplaceAll(block, []byte{0}, nil)
 	}
-	t.out = t.lines(block)
+	t.out = t.normaliseNewlines(block)
 }
 
-// incomplete returns the length of the partial rune at the end of block, or 0.
-func incomplete(block []byte) int {
+// partialRuneLength returns the length of the partial rune at the end of block, or 0.
+func partialRuneLength(block []byte) int {
 	for n := 1; n < utf8.UTFMax && n <= len(block); n++ {
 		if b := block[len(block)-n]; utf8.RuneStart(b) {
 			if b >= utf8.RuneSelf && !utf8.FullRune(block[len(block)-n:]) {
@@ -127,15 +127,15 @@ func repairUTF8(block []byte) []byte {
 	return out
 }
 
-// lines normalises line endings to "\n".
-func (t *cleanText) lines(block []byte) []byte {
+// normaliseNewlines normalises line endings to "\n".
+func (t *cleanText) normaliseNewlines(block []byte) []byte {
 	if len(block) == 0 {
 		return nil
 	}
-	if t.returned && block[0] == '\n' {
+	if t.afterCR && block[0] == '\n' {
 		block = block[1:]
 	}
-	t.returned = len(block) > 0 && block[len(block)-1] == '\r'
+	t.afterCR = len(block) > 0 && block[len(block)-1] == '\r'
 	if bytes.IndexByte(block, '\r') < 0 {
 		return block
 	}

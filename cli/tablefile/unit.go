@@ -35,19 +35,19 @@ func dimensionOf(units ...string) map[string]float64 {
 	return nil
 }
 
-// converted reads numbers that have different units of one dimension. The target unit is
-// the one that the user names, else the one in the column's name, else the most frequent.
-// It returns false if the units cannot be converted.
-func converted(known string, style numberStyle, units map[string]int, l *columnScan) (choice, bool) {
+// unitConversionCandidate returns the candidate for numbers that have different units of one dimension. The target unit
+// is the unit that the user declares, else the unit in the column's name, else the most frequent. It returns false if
+// the units cannot be converted.
+func unitConversionCandidate(rawSQL string, style numberStyle, units map[string]int, col *columnScan) (candidate, bool) {
 	found := slices.Sorted(maps.Keys(units))
 	scales := dimensionOf(found...)
-	named := ""
-	if words := strings.FieldsFunc(l.Name, func(r rune) bool { return strings.ContainsRune(" _.()[]", r) }); len(words) > 1 && scales[words[len(words)-1]] != 0 {
-		named = words[len(words)-1]
+	unitInName := ""
+	if words := strings.FieldsFunc(col.Name, func(r rune) bool { return strings.ContainsRune(" _.()[]", r) }); len(words) > 1 && scales[words[len(words)-1]] != 0 {
+		unitInName = words[len(words)-1]
 	}
-	target := cmp.Or(l.said.unit, named, mostly(units))
+	target := cmp.Or(col.declaration.unit, unitInName, mostFrequent(units))
 	if scales[target] == 0 {
-		return choice{}, false
+		return candidate{}, false
 	}
 	// All units of the dimension are accepted, since the sample may lack a rare one.
 	var cases strings.Builder
@@ -55,12 +55,12 @@ func converted(known string, style numberStyle, units map[string]int, l *columnS
 		fmt.Fprintf(&cases, " WHEN %s THEN %s", literal(unit), double(scales[unit]))
 	}
 	const suffix = `'\s*([^\d\s]+)$'`
-	style.behind = ""
-	number := style.sql("regexp_replace(" + known + ", " + suffix + ", '')")
-	c := choice{kind: KindNumber, unit: target,
-		// Twelve digits drop the rounding error of the conversion, which would move a value across an edge.
-		sql: fmt.Sprintf("printf('%%.12g', %s * CASE regexp_extract(%s, %s, 1)%s END / %s)::DOUBLE", number, known, suffix, cases.String(), double(scales[target]))}
-	c.decided = fmt.Sprintf("its values have different units (%s) and are converted to %s; --column %s=number:UNIT chooses another unit",
-		strings.Join(found, ", "), target, humanize.ShellWord(l.Name))
+	style.suffix = ""
+	number := style.sql("regexp_replace(" + rawSQL + ", " + suffix + ", '')")
+	c := candidate{kind: KindNumber, unit: target,
+		// Twelve digits drop the rounding error of the conversion, which could move a value across a bin edge.
+		sql: fmt.Sprintf("printf('%%.12g', %s * CASE regexp_extract(%s, %s, 1)%s END / %s)::DOUBLE", number, rawSQL, suffix, cases.String(), double(scales[target]))}
+	c.note = fmt.Sprintf("its values have different units (%s) and are converted to %s; --column %s=number:UNIT chooses another unit",
+		strings.Join(found, ", "), target, humanize.ShellWord(col.Name))
 	return c, true
 }

@@ -54,9 +54,9 @@ const (
 	AsRow
 )
 
-// Write writes the rows in order as NDJSON to the file named to, and returns their number. If members is nil, it writes
+// Write writes the rows in order as NDJSON to the file at path, and returns their number. If members is nil, it writes
 // every scalar column AsValue.
-func (f *TableFile) Write(ctx context.Context, to string, members []Member) (int64, error) {
+func (f *TableFile) Write(ctx context.Context, path string, members []Member) (int64, error) {
 	if members == nil {
 		for _, c := range f.Columns {
 			if c.Kind != KindOther {
@@ -64,39 +64,39 @@ func (f *TableFile) Write(ctx context.Context, to string, members []Member) (int
 			}
 		}
 	}
-	var list []string
-	held := make(map[string][]string)
+	var selects []string
+	nested := make(map[string][]string)
 	for _, m := range members {
 		if m.As == AsRow {
-			list = append(list, literal(f.rowName(0))+" || row_number() OVER () AS "+ident(m.Name))
+			selects = append(selects, literal(f.rowName(0))+" || row_number() OVER () AS "+ident(m.Name))
 			continue
 		}
 		c := f.Column(m.Column)
 		if c == nil {
 			return 0, &loop.Error{Field: f.Name, Problem: fmt.Sprintf("there is no column %q", m.Column)}
 		}
-		text, err := f.form(ctx, c, m)
+		text, err := f.formSQL(ctx, c, m)
 		if err != nil {
-			return 0, f.failed(ctx, f.Name, err)
+			return 0, f.userError(ctx, f.Name, err)
 		}
 		if m.In == "" {
-			list = append(list, text+" AS "+ident(m.Name))
+			selects = append(selects, text+" AS "+ident(m.Name))
 			continue
 		}
-		if held[m.In] == nil {
-			list = append(list, m.In)
+		if nested[m.In] == nil {
+			selects = append(selects, m.In)
 		}
-		held[m.In] = append(held[m.In], literal(m.Name), text)
+		nested[m.In] = append(nested[m.In], literal(m.Name), text)
 	}
-	for in, members := range held {
-		list[slices.Index(list, in)] = "json_object(" + strings.Join(members, ", ") + ") AS " + ident(in)
+	for in, members := range nested {
+		selects[slices.Index(selects, in)] = "json_object(" + strings.Join(members, ", ") + ") AS " + ident(in)
 	}
-	if len(list) == 0 {
+	if len(selects) == 0 {
 		return 0, &loop.Error{Field: f.Name, Problem: "the table has no usable column"}
 	}
-	result, err := f.store.conn.ExecContext(ctx, fmt.Sprintf("COPY (SELECT %s FROM %s) TO %s (FORMAT json)", strings.Join(list, ", "), f.relation, literal(to)))
+	result, err := f.store.conn.ExecContext(ctx, fmt.Sprintf("COPY (SELECT %s FROM %s) TO %s (FORMAT json)", strings.Join(selects, ", "), f.relation, literal(path)))
 	if err != nil {
-		return 0, f.failed(ctx, f.Name, err)
+		return 0, f.userError(ctx, f.Name, err)
 	}
 	return result.RowsAffected()
 }
@@ -110,8 +110,8 @@ func (f *TableFile) rowName(number int) string {
 	return name
 }
 
-// form returns SQL for a column's value in the member's form.
-func (f *TableFile) form(ctx context.Context, c *FileColumn, m Member) (string, error) {
+// formSQL returns SQL for a column's value in the member's form.
+func (f *TableFile) formSQL(ctx context.Context, c *FileColumn, m Member) (string, error) {
 	switch m.As {
 	case AsText:
 		text := c.text
@@ -128,12 +128,12 @@ func (f *TableFile) form(ctx context.Context, c *FileColumn, m Member) (string, 
 		}
 		return fmt.Sprintf("CASE WHEN isfinite((%s)::DOUBLE) THEN to_json(%[1]s) WHEN NOT coalesce(isnan((%[1]s)::DOUBLE), false) THEN to_json(%s) END", number, c.text), nil
 	case AsTruth:
-		if c.stored == "BOOLEAN" {
+		if c.storedType == "BOOLEAN" {
 			return c.sql, nil
 		}
-		return fmt.Sprintf("coalesce(to_json(%s), to_json(%s))", truthSQL(c.text), c.text), nil
+		return fmt.Sprintf("coalesce(to_json(%s), to_json(%s))", verdictSQL(c.text), c.text), nil
 	case AsLevel:
-		return f.level(ctx, c, m.Levels)
+		return f.levelSQL(ctx, c, m.Levels)
 	case AsMoment:
 		if c.Kind == KindDate {
 			return "coalesce((" + c.sql + ")::VARCHAR, " + c.text + ")", nil
@@ -146,7 +146,7 @@ func (f *TableFile) form(ctx context.Context, c *FileColumn, m Member) (string, 
 		}
 		return c.text + " = " + other.text, nil
 	case AsWritten:
-		if c.stored == "VARCHAR" {
+		if c.storedType == "VARCHAR" {
 			return c.text, nil
 		}
 	case AsValue, AsRow:
@@ -157,8 +157,8 @@ func (f *TableFile) form(ctx context.Context, c *FileColumn, m Member) (string, 
 	return c.sql, nil
 }
 
-// level returns SQL that maps a column's values to levels.
-func (f *TableFile) level(ctx context.Context, c *FileColumn, levels []string) (string, error) {
+// levelSQL returns SQL that maps a column's values to levels.
+func (f *TableFile) levelSQL(ctx context.Context, c *FileColumn, levels []string) (string, error) {
 	rows, err := f.store.conn.QueryContext(ctx, fmt.Sprintf("SELECT DISTINCT %s, (%s)::VARCHAR FROM %s LIMIT %d", c.text, c.sql, f.relation, 2*manyLevels))
 	if err != nil {
 		return "", err
@@ -189,15 +189,15 @@ func levelOf(text string, value *string, kind Kind, levels []string) (string, bo
 	if value == nil || ok && spec.Fold(level) == spec.Fold(text) {
 		return level, ok
 	}
-	said := *value
+	parsed := *value
 	switch kind {
 	case KindTime:
-		said = said[:min(len(said), 2)] + ":00"
+		parsed = parsed[:min(len(parsed), 2)] + ":00"
 	case KindNumber:
-		said = strings.TrimSuffix(said, ".0")
+		parsed = strings.TrimSuffix(parsed, ".0")
 	default:
 	}
-	if i := slices.IndexFunc(levels, func(l string) bool { return l == said || kind == KindNumber && strings.TrimSuffix(l, ".0") == said }); i >= 0 {
+	if i := slices.IndexFunc(levels, func(l string) bool { return l == parsed || kind == KindNumber && strings.TrimSuffix(l, ".0") == parsed }); i >= 0 {
 		return levels[i], true
 	}
 	return level, ok
