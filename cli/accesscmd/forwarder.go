@@ -33,7 +33,7 @@ func newForwarder(client *api.Client) http.Handler {
 		Rewrite: func(r *httputil.ProxyRequest) {
 			r.Out.URL.Scheme, r.Out.URL.Host = "https", "cluster" // dialAny chooses the node
 			r.SetXForwarded()                                     // so that a follower relays instead of redirecting
-			r.Out.Header.Del("Cookie")                            // those of other programs on this machine stay here
+			r.Out.Header.Del("Cookie")                            // the cookies of other programs on this machine are not forwarded
 			for _, cookie := range r.In.Cookies() {
 				if strings.HasPrefix(cookie.Name, cookiePrefix) {
 					r.Out.AddCookie(&http.Cookie{Name: hostPrefix + cookie.Name, Value: cookie.Value})
@@ -61,14 +61,14 @@ func dialAny(client *api.Client) func(ctx context.Context, network, _ string) (n
 	return func(ctx context.Context, network, _ string) (net.Conn, error) {
 		var failures error
 		for _, server := range client.Servers.Turn() {
-			at, err := url.Parse(server)
+			nodeURL, err := url.Parse(server)
 			if err != nil {
 				return nil, err
 			}
-			if at.Port() == "" {
-				at.Host += ":443"
+			if nodeURL.Port() == "" {
+				nodeURL.Host += ":443"
 			}
-			conn, err := dialer.DialContext(ctx, network, at.Host)
+			conn, err := dialer.DialContext(ctx, network, nodeURL.Host)
 			if err == nil {
 				client.Servers.Answered(server)
 				return conn, nil

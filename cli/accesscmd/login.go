@@ -57,31 +57,31 @@ func LogoutCommand() *cli.Command {
 
 func login(c *cli.Context) error {
 	server := worker.Servers(c)
-	known, _ := api.ParseToken(api.LoginToken(server)) // without one, there are no servers and pins
-	if server == "" && len(known.Servers) == 0 {
+	saved, _ := api.ParseToken(api.LoginToken(server)) // without a saved token, there are no servers and pins
+	if server == "" && len(saved.Servers) == 0 {
 		return usage.Errorf("the first sign-in needs --server, and --pin unless the server has a public certificate")
 	}
 	if pin, err := hex.DecodeString(c.String("pin")); err == nil && len(pin) == len(api.CAPin{}) {
-		known.Pins = []api.CAPin{api.CAPin(pin)}
+		saved.Pins = []api.CAPin{api.CAPin(pin)}
 	} else if c.IsSet("pin") {
 		return usage.Errorf("--pin must be the 64 hexadecimal digits that hone token show prints")
 	}
-	client := api.NewWithToken(server, known.Encode())
+	client := api.NewWithToken(server, saved.Encode())
 	client.Token, client.Patience = "", 10*time.Second
-	begun, err := client.SignOn(c.Context, api.SignOn{})
+	flow, err := client.SignOn(c.Context, api.SignOn{})
 	if err != nil {
 		return err
 	}
-	if !strings.HasPrefix(begun.URL, "http") { // the opener would also start programs
-		return fmt.Errorf("the identity provider's address %q is not a web page", begun.URL)
+	if !strings.HasPrefix(flow.URL, "http") { // the opener would also start programs
+		return fmt.Errorf("the identity provider's address %q is not a web page", flow.URL)
 	}
-	fmt.Fprintf(c.App.ErrWriter, "confirm the code %q at this address:\n", begun.UserCode)
-	launch(c, begun.URL)
-	for interval := max(begun.Interval, 1); ; { // the provider ends a flow that has expired
+	fmt.Fprintf(c.App.ErrWriter, "confirm the code %q at this address:\n", flow.UserCode)
+	openBrowser(c, flow.URL)
+	for interval := max(flow.Interval, 1); ; { // the provider ends a flow that has expired
 		if !wait.Sleep(c.Context, time.Duration(interval)*time.Second) {
 			return c.Context.Err()
 		}
-		switch step, err := client.SignOn(c.Context, api.SignOn{Flow: begun.Flow}); {
+		switch step, err := client.SignOn(c.Context, api.SignOn{Flow: flow.Flow}); {
 		case err != nil:
 			return err
 		case step.Token != "":
@@ -92,21 +92,22 @@ func login(c *cli.Context) error {
 	}
 }
 
-// saveLogin saves the client's token, with the nodes' addresses. Behind a proxy it has only the proxy's, and no pins.
+// saveLogin saves the client's token, with the nodes' addresses. Behind a proxy the token has only the proxy's address,
+// and no pins.
 func saveLogin(c *cli.Context, client *api.Client) error {
-	token, invalid := api.ParseToken(client.Token)
+	token, parseErr := api.ParseToken(client.Token)
 	cluster, err := client.GenerateToken(c.Context)
-	if err := cmp.Or(invalid, err, os.MkdirAll(filepath.Dir(api.LoginPath()), 0o700)); err != nil {
+	if err := cmp.Or(parseErr, err, os.MkdirAll(filepath.Dir(api.LoginPath()), 0o700)); err != nil {
 		return err
 	}
-	// The given addresses come first: they may be the only ones that this machine can reach.
-	given := strings.Split(client.Servers.String(), ",")
-	token.Pins, token.Servers = cluster.Pins, append(given, slices.DeleteFunc(cluster.Servers, func(s string) bool { return slices.Contains(given, s) })...)
+	// The client's configured addresses come first: they may be the only ones that this machine can reach.
+	configured := strings.Split(client.Servers.String(), ",")
+	token.Pins, token.Servers = cluster.Pins, append(configured, slices.DeleteFunc(cluster.Servers, func(s string) bool { return slices.Contains(configured, s) })...)
 	if err := ca.WriteSecret(api.LoginPath(), []byte(token.Encode()+"\n")); err != nil {
 		return err
 	}
-	fmt.Fprintf(c.App.ErrWriter, "signed in: commands use %s until hone logout; the token is in %s\n", given[0], api.LoginPath())
-	if other, _ := api.EnvToken(); other != "" {
+	fmt.Fprintf(c.App.ErrWriter, "signed in: commands use %s until hone logout; the token is in %s\n", configured[0], api.LoginPath())
+	if envToken, _ := api.EnvToken(); envToken != "" {
 		fmt.Fprintln(c.App.ErrWriter, "unset HONE_TOKEN and HONE_TOKEN_FILE, which take precedence")
 	}
 	return nil

@@ -50,13 +50,13 @@ func open(c *cli.Context) error {
 	}
 	page := "/" + strings.TrimLeft(c.Args().First(), "/")
 	client := cmdutil.NewClient(c)
-	who, err := client.Whoami(c.Context)
+	identity, err := client.Whoami(c.Context)
 	if err != nil {
 		return err
 	}
-	server := client.Servers.Turn()[0] // the one that has just answered
-	if who.Name == "" && who.Role != api.RoleAnyone {
-		launch(c, server+page)
+	server := client.Servers.Turn()[0] // the node that has just responded
+	if identity.Name == "" && identity.Role != api.RoleAnyone {
+		openBrowser(c, server+page)
 		return nil
 	}
 	code, err := client.SignInCode(c.Context)
@@ -65,18 +65,18 @@ func open(c *cli.Context) error {
 	}
 	login := "/login?" + url.Values{"next": {page}}.Encode() + "#" + code.Code
 	if client.TLSConfig() == nil || hasPublicCertificate(c.Context, server) {
-		launch(c, server+login)
+		openBrowser(c, server+login)
 		return nil
 	}
 	listener, err := new(net.ListenConfig).Listen(c.Context, "tcp", net.JoinHostPort("127.0.0.1", strconv.Itoa(c.Int("port"))))
 	if err != nil {
 		return fmt.Errorf("--port: %w", err)
 	}
-	forwarding := &http.Server{Handler: newForwarder(client), ReadHeaderTimeout: 10 * time.Second}
-	defer context.AfterFunc(c.Context, func() { _ = forwarding.Close() })() // open pages just lose their connection
-	fmt.Fprintf(c.App.ErrWriter, "forwarding to %s as %s until you press Ctrl-C\n", client.Servers, who.Name)
-	launch(c, "http://"+listener.Addr().String()+login)
-	if err := forwarding.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
+	forwarder := &http.Server{Handler: newForwarder(client), ReadHeaderTimeout: 10 * time.Second}
+	defer context.AfterFunc(c.Context, func() { _ = forwarder.Close() })() // open pages just lose their connection
+	fmt.Fprintf(c.App.ErrWriter, "forwarding to %s as %s until you press Ctrl-C\n", client.Servers, identity.Name)
+	openBrowser(c, "http://"+listener.Addr().String()+login)
+	if err := forwarder.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
 		return fmt.Errorf("forward: %w", err)
 	}
 	return nil
@@ -92,8 +92,8 @@ func hasPublicCertificate(ctx context.Context, server string) bool {
 	return err == nil && strings.HasPrefix(server, "https:")
 }
 
-// launch prints an address, and opens it if there is a browser.
-func launch(c *cli.Context, address string) {
+// openBrowser prints an address, and opens it if there is a browser.
+func openBrowser(c *cli.Context, address string) {
 	fmt.Fprintln(c.App.Writer, address)
 	if c.Bool("no-browser") {
 		return

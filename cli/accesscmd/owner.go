@@ -13,7 +13,7 @@ import (
 	"hone/internal/usage"
 )
 
-var kinds = []string{"campaign", "space", "policy", "model", "dataset", "worker"}
+var resourceKinds = []string{"campaign", "space", "policy", "model", "dataset", "worker"}
 
 // OwnerCommand returns `hone owner`.
 func OwnerCommand() *cli.Command {
@@ -27,7 +27,7 @@ of a worker or gate machine belongs to the token that first connected with it.`,
 			{Name: "list", Usage: "list the resources that have an owner", Description: "Example:\n   hone owner list", Action: cmdutil.NoArgs(listOwners)},
 			{
 				Name: "set", Usage: "assign a resource to an owner, or a worker's name to a token", ArgsUsage: "KIND NAME OWNER", Action: setOwner,
-				Description: "KIND is one of " + strings.Join(kinds, ", ") + `. An empty OWNER removes the assignment.
+				Description: "KIND is one of " + strings.Join(resourceKinds, ", ") + `. An empty OWNER removes the assignment.
 
 Examples:
    hone owner set model detector perception
@@ -48,18 +48,18 @@ func listOwners(c *cli.Context) error {
 
 func setOwner(c *cli.Context) error {
 	args := c.Args().Slice()
-	if len(args) != 3 || !slices.Contains(kinds, args[0]) {
-		return usage.Errorf("owner set takes KIND NAME OWNER, where KIND is one of %s", strings.Join(kinds, ", "))
+	if len(args) != 3 || !slices.Contains(resourceKinds, args[0]) {
+		return usage.Errorf("owner set takes KIND NAME OWNER, where KIND is one of %s", strings.Join(resourceKinds, ", "))
 	}
-	to := api.Ownership{Kind: args[0], Name: args[1], Owner: args[2]}
-	if err := cmdutil.NewClient(c).SetOwner(c.Context, to); err != nil {
+	ownership := api.Ownership{Kind: args[0], Name: args[1], Owner: args[2]}
+	if err := cmdutil.NewClient(c).SetOwner(c.Context, ownership); err != nil {
 		return err
 	}
-	return cmdutil.Show(c, to, func(w io.Writer) {
-		if to.Owner == "" {
-			fmt.Fprintf(w, "%s %s has no owner\n", to.Kind, to.Name)
+	return cmdutil.Show(c, ownership, func(w io.Writer) {
+		if ownership.Owner == "" {
+			fmt.Fprintf(w, "%s %s has no owner\n", ownership.Kind, ownership.Name)
 		} else {
-			fmt.Fprintf(w, "%s %s belongs to %s\n", to.Kind, to.Name, to.Owner)
+			fmt.Fprintf(w, "%s %s belongs to %s\n", ownership.Kind, ownership.Name, ownership.Owner)
 		}
 	})
 }

@@ -94,20 +94,20 @@ Example:
 }
 
 func createToken(c *cli.Context, name string) (err error) {
-	asked := api.NewToken{Name: name, Role: api.Role(c.String("role")), Owners: c.StringSlice("owner")}
-	if !slices.Contains(api.Roles(), asked.Role) {
+	request := api.NewToken{Name: name, Role: api.Role(c.String("role")), Owners: c.StringSlice("owner")}
+	if !slices.Contains(api.Roles(), request.Role) {
 		return usage.Errorf("--role must be one of %s", access.JoinRoles(api.Roles(), ", "))
 	}
-	if asked.Expires, err = expiry(c.String("expires"), asked.Role); err != nil {
+	if request.Expires, err = expiry(c.String("expires"), request.Role); err != nil {
 		return err
 	}
-	return issue(c, cmdutil.NewClient(c), asked)
+	return issueToken(c, cmdutil.NewClient(c), request)
 }
 
 // expiry converts --expires to a timestamp, or "" for never.
 func expiry(text string, role api.Role) (string, error) {
 	now := time.Now()
-	at := now.Add(nodeTokenLifetime)
+	expires := now.Add(nodeTokenLifetime)
 	if text == "" && role != api.RoleNode {
 		return "", nil
 	} else if text != "" {
@@ -118,40 +118,40 @@ func expiry(text string, role api.Role) (string, error) {
 		if err != nil {
 			return "", usage.Errorf("%v", err)
 		}
-		if at = time.UnixMicro(deadline.By(now.UnixMicro())); !at.After(now) {
+		if expires = time.UnixMicro(deadline.By(now.UnixMicro())); !expires.After(now) {
 			return "", usage.Errorf("--expires: %s has passed", text)
 		}
 	}
-	return at.UTC().Format(time.RFC3339), nil
+	return expires.UTC().Format(time.RFC3339), nil
 }
 
-// issued is a new token, with its secret.
-type issued struct {
+// issuedToken is a new token, with its secret.
+type issuedToken struct {
 	api.NewToken
 	Token string `json:"token"`
 }
 
-// issue generates a token, registers or saves its hashes, and prints it.
-func issue(c *cli.Context, client *api.Client, asked api.NewToken) error {
+// issueToken generates a token, registers or saves its hashes, and prints it.
+func issueToken(c *cli.Context, client *api.Client, request api.NewToken) error {
 	token, err := client.GenerateToken(c.Context)
 	if err != nil {
 		return err
 	}
 	hash, readOnly := token.Hash(), token.ReadOnly().Hash()
-	asked.ID, asked.Hash, asked.ReadOnlyHash = token.ID, hex.EncodeToString(hash[:]), hex.EncodeToString(readOnly[:])
+	request.ID, request.Hash, request.ReadOnlyHash = token.ID, hex.EncodeToString(hash[:]), hex.EncodeToString(readOnly[:])
 	if path := c.String("save"); path != "" {
-		err = save(path, asked)
+		err = appendHashes(path, request)
 	} else {
-		_, err = client.CreateTokens(c.Context, asked)
+		_, err = client.CreateTokens(c.Context, request)
 	}
 	if err != nil {
 		return err
 	}
-	return cmdutil.Show(c, issued{asked, token.Encode()}, func(w io.Writer) { fmt.Fprintln(w, token.Encode()) })
+	return cmdutil.Show(c, issuedToken{request, token.Encode()}, func(w io.Writer) { fmt.Fprintln(w, token.Encode()) })
 }
 
-// save appends a token's hashes to a YAML list.
-func save(path string, t api.NewToken) error {
+// appendHashes appends a token's hashes to a YAML list.
+func appendHashes(path string, t api.NewToken) error {
 	item, err := json.Marshal(t)
 	if err != nil {
 		return err
@@ -186,13 +186,13 @@ func recoverToken(c *cli.Context) error {
 	if err != nil {
 		return &loop.Error{Field: "--data", Problem: err.Error(), Remedy: "pass the data directory of a secure server, as a user who can read it"}
 	}
-	proof := authority.Token(access.RecoveryToken)
-	proof.Pins, proof.Servers = authority.Pins(), []string{"https://127.0.0.1:7070"}
+	recovery := authority.Token(access.RecoveryToken)
+	recovery.Pins, recovery.Servers = authority.Pins(), []string{"https://127.0.0.1:7070"}
 	text, _ := os.ReadFile(filepath.Join(c.String("data"), "operator.token")) // it is only a hint of the addresses
-	if first, err := api.ParseToken(string(text)); err == nil {
-		proof.Servers = first.Servers
+	if operatorToken, err := api.ParseToken(string(text)); err == nil {
+		recovery.Servers = operatorToken.Servers
 	}
-	return issue(c, api.NewWithToken(worker.Servers(c), proof.Encode()), api.NewToken{Name: "operator", Role: api.RoleOperator})
+	return issueToken(c, api.NewWithToken(worker.Servers(c), recovery.Encode()), api.NewToken{Name: "operator", Role: api.RoleOperator})
 }
 
 func listTokens(c *cli.Context) error {
@@ -225,15 +225,15 @@ func WriteTokens(w io.Writer, tokens []api.TokenInfo) {
 
 func showToken(c *cli.Context) error {
 	client, pin := cmdutil.NewClient(c), ""
-	who, err := client.Whoami(c.Context)
+	identity, err := client.Whoami(c.Context)
 	if err != nil {
 		return err
 	}
 	if token, _ := api.ParseToken(client.Token); len(token.Pins) > 0 {
 		pin = hex.EncodeToString(token.Pins[0][:])
 	}
-	return cmdutil.Show(c, who, func(w io.Writer) {
-		cmdutil.WriteFields(w, "name", who.Name, "id", who.TokenID, "role", string(who.Role), "owners", strings.Join(who.Owners, ", "),
-			"expires", who.Expires, "authentication", who.Authentication, "pin", pin)
+	return cmdutil.Show(c, identity, func(w io.Writer) {
+		cmdutil.WriteFields(w, "name", identity.Name, "id", identity.TokenID, "role", string(identity.Role), "owners", strings.Join(identity.Owners, ", "),
+			"expires", identity.Expires, "authentication", identity.Authentication, "pin", pin)
 	})
 }
