@@ -61,13 +61,13 @@ Examples:
 			if err != nil {
 				return err
 			}
-			plain := c.String("output") == cmdutil.OutputTable
-			if plain || c.IsSet("to") {
-				if err := putReport(c, numbers); err != nil {
+			tableOutput := c.String("output") == cmdutil.OutputTable
+			if tableOutput || c.IsSet("to") {
+				if err := writeReport(c, numbers); err != nil {
 					return err
 				}
 			}
-			if plain {
+			if tableOutput {
 				return nil
 			}
 			return cmdutil.Show(c, numbers, nil)
@@ -75,8 +75,8 @@ Examples:
 	}
 }
 
-// resolveShortFlag passes -o on. It names a format, as in other commands, or else the file, as it does in released
-// scripts; that use is deprecated.
+// resolveShortFlag copies the value of -o to --output if it names a format, as in other commands. Otherwise it copies
+// the value to --to, because scripts for released versions pass the file with -o; that use is deprecated.
 func resolveShortFlag(c *cli.Context) error {
 	switch value := c.String("o"); {
 	case !c.IsSet("o"):
@@ -98,16 +98,16 @@ func experimentControl(ctx context.Context, client *api.Client, campaign string)
 		return ""
 	}
 	arm, err := client.Campaign(ctx, campaign)
-	control, err2 := client.Campaign(ctx, name)
+	control, controlErr := client.Campaign(ctx, name)
 	space, _, _ := strings.Cut(arm.Space, "@")
-	if err != nil || err2 != nil || !strings.HasPrefix(control.Space, space+"@") {
+	if err != nil || controlErr != nil || !strings.HasPrefix(control.Space, space+"@") {
 		return "" // Gather reports a server that does not respond
 	}
 	return name
 }
 
-// putReport writes the report to the destination given by --to.
-func putReport(c *cli.Context, n *report.Numbers) error {
+// writeReport writes the report to the destination given by --to.
+func writeReport(c *cli.Context, n *report.Numbers) error {
 	path := c.String("to")
 	if path == "-" {
 		return n.WriteHTML(c.App.Writer)

@@ -73,36 +73,36 @@ func searchTable(c *cli.Context, path string, search loop.Search) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, t.Close()) }()
-	coded, err := codeTable(c, t)
+	coded, err := encodeTable(c, t)
 	if err != nil {
 		return tableinput.FlagError(err)
 	}
 	coded.Each = operations.Together(runtime.GOMAXPROCS(0))
 	table := &findings.Table{Rows: &coded.Rows, All: coded.All, Describe: coded.Describe, Condition: coded.Condition,
-		Asked: func(column string) bool { return asked(c, "factors", column) }}
+		Asked: func(column string) bool { return flagListsColumn(c, "factors", column) }}
 	if len(coded.Codes) == 0 {
 		return fmt.Errorf("%s: no column is usable as a factor: %s", path, tableinput.LeftOut(coded.Left))
 	}
 	tableinput.AnnounceStep(c.App.ErrWriter, len(coded.Error), "looking for slices")
-	var answer findings.Answer
+	var result findings.Answer
 	switch {
 	case c.String("objective") == objectiveSliceLine:
 		return showScores(c, coded, table)
 	case c.String("compare") != "":
-		answer, err = findings.Compare(table, coded.Baseline, search)
+		result, err = findings.Compare(table, coded.Baseline, search)
 	default:
-		answer, err = findings.Search(table, search)
+		result, err = findings.Search(table, search)
 	}
 	if err != nil {
 		return tableinput.FlagError(err)
 	}
-	return showSlices(c, coded, &answer, search)
+	return showSlices(c, coded, &result, search)
 }
 
-// codeTable encodes the table's columns as factors, after pairing its rows with the baseline if there is one.
-func codeTable(c *cli.Context, t *tablefile.LoadedTable) (coded *tablefile.Coded, err error) {
+// encodeTable encodes the table's columns as factors, after pairing its rows with the baseline if there is one.
+func encodeTable(c *cli.Context, t *tablefile.LoadedTable) (coded *tablefile.Coded, err error) {
 	s := tableinput.Selection(c)
-	if s.Error, err = errorOf(c, t); err != nil {
+	if s.Error, err = errorExpression(c, t); err != nil {
 		return nil, err
 	}
 	if c.String("compare") != "" {
@@ -117,30 +117,30 @@ func codeTable(c *cli.Context, t *tablefile.LoadedTable) (coded *tablefile.Coded
 	return t.Code(c.Context, s)
 }
 
-// errorOf returns the --error expression, or else one derived from the table's column "correct".
-func errorOf(c *cli.Context, t *tablefile.LoadedTable) (string, error) {
+// errorExpression returns the --error expression, or else one derived from the table's column "correct".
+func errorExpression(c *cli.Context, t *tablefile.LoadedTable) (string, error) {
 	if given := c.String("error"); given != "" {
 		return given, nil
 	}
 	names := lists.Map(t.Columns, func(c tablefile.Column) string { return c.Name })
-	why := ""
+	hint := ""
 	if i := spec.Alike("correct", names); i >= 0 {
-		wrong, others, err := t.Wrong(c.Context, names[i])
-		if wrong != "" || err != nil {
-			return wrong, err
+		expression, invalid, err := t.Wrong(c.Context, names[i])
+		if expression != "" || err != nil {
+			return expression, err
 		}
-		if len(others) > 0 {
-			why = fmt.Sprintf("; %s has values that mean neither right nor wrong: %s", names[i], strings.Join(others, ", "))
+		if len(invalid) > 0 {
+			hint = fmt.Sprintf("; %s has values that mean neither right nor wrong: %s", names[i], strings.Join(invalid, ", "))
 		}
 	}
 	for _, name := range names {
-		if why == "" && verdictName.MatchString(name) {
-			if wrong, _, err := t.Wrong(c.Context, name); wrong != "" && err == nil {
-				why = "; try --error " + humanize.ShellWord(wrong)
+		if hint == "" && verdictName.MatchString(name) {
+			if expression, _, err := t.Wrong(c.Context, name); expression != "" && err == nil {
+				hint = "; try --error " + humanize.ShellWord(expression)
 			}
 		}
 	}
-	return "", usage.Errorf("%s needs --error, an expression over the columns %s%s", c.Command.HelpName, strings.Join(tablefile.Spelled(names), ", "), why)
+	return "", usage.Errorf("%s needs --error, an expression over the columns %s%s", c.Command.HelpName, strings.Join(tablefile.Spelled(names), ", "), hint)
 }
 
 // verdictName matches the names that evaluation tools give to a column that says whether the model was right.
@@ -150,20 +150,20 @@ var verdictName = regexp.MustCompile(`(?i)(^|[_ .-])(correct|pass|passed|success
 var twoModels = regexp.MustCompile(`^([^=]+)=([^,']+),([^,']+)$`)
 
 // pairRows pairs the table's rows with those of the baseline that --compare names.
-func pairRows(c *cli.Context, t *tablefile.LoadedTable, failed string) (err error) {
-	said := c.String("compare")
-	b := tablefile.Baseline{Error: said, Example: cmdutil.SplitList(c.String("example"))}
-	files, _ := filepath.Glob(said) // an SQL expression need not be a valid glob
-	if _, missing := os.Stat(said); missing == nil || len(files) > 0 || tableName.MatchString(said) {
-		if b.Table, err = tableinput.Open(c, said); err != nil {
+func pairRows(c *cli.Context, t *tablefile.LoadedTable, errorExpr string) (err error) {
+	baseline := c.String("compare")
+	b := tablefile.Baseline{Error: baseline, Example: cmdutil.SplitList(c.String("example"))}
+	files, _ := filepath.Glob(baseline) // an SQL expression need not be a valid glob
+	if _, statErr := os.Stat(baseline); statErr == nil || len(files) > 0 || tableName.MatchString(baseline) {
+		if b.Table, err = tableinput.Open(c, baseline); err != nil {
 			return err
 		}
 		defer func() { err = errors.Join(err, b.Table.Close()) }()
-		if b.Error, err = errorOf(c, b.Table); err != nil {
+		if b.Error, err = errorExpression(c, b.Table); err != nil {
 			return err
 		}
-	} else if m := twoModels.FindStringSubmatch(said); m != nil && t.Has(strings.TrimSpace(m[1])) {
-		b.Column, b.Value, b.Model, b.Error = strings.TrimSpace(m[1]), strings.TrimSpace(m[2]), strings.TrimSpace(m[3]), failed
+	} else if m := twoModels.FindStringSubmatch(baseline); m != nil && t.Has(strings.TrimSpace(m[1])) {
+		b.Column, b.Value, b.Model, b.Error = strings.TrimSpace(m[1]), strings.TrimSpace(m[2]), strings.TrimSpace(m[3]), errorExpr
 	}
 	note, err := t.Pair(c.Context, b)
 	if note != "" {
@@ -174,6 +174,6 @@ func pairRows(c *cli.Context, t *tablefile.LoadedTable, failed string) (err erro
 
 var tableName = regexp.MustCompile(`(?i)\.(csv|tsv|parquet|jsonl?|ndjson|xlsx|arrow|feather)(\.gz|\.zst)?$`)
 
-func asked(c *cli.Context, flag, column string) bool {
+func flagListsColumn(c *cli.Context, flag, column string) bool {
 	return slices.ContainsFunc(cmdutil.SplitList(c.String(flag)), func(name string) bool { return strings.EqualFold(name, column) })
 }

@@ -17,8 +17,8 @@ import (
 	"hone/loop"
 )
 
-// slice is the JSON form of a finding.
-type slice struct {
+// sliceJSON is the JSON form of a finding.
+type sliceJSON struct {
 	Slice      map[string]string `json:"slice"`
 	N          int               `json:"n"`
 	EffectiveN float64           `json:"effective_n"`
@@ -39,12 +39,12 @@ type slice struct {
 	// Elsewhere is the rate of the rows outside the slice.
 	Elsewhere float64 `json:"elsewhere"`
 	// Baseline is set for a regression, which has no expected rate, interval or lift.
-	Baseline *baseline `json:"baseline,omitempty"`
+	Baseline *baselineJSON `json:"baseline,omitempty"`
 }
 
-// baseline is the baseline's failure rate in a slice, and the numbers of rows where the model did worse and
+// baselineJSON is the baseline's failure rate in a slice, and the numbers of rows where the model did worse and
 // better.
-type baseline struct {
+type baselineJSON struct {
 	Rate   float64 `json:"rate"`
 	Worse  int     `json:"worse"`
 	Better int     `json:"better"`
@@ -55,15 +55,15 @@ const examplesShown = 3
 
 // showSlices prints the findings, and the notes on stderr.
 func showSlices(c *cli.Context, coded *tablefile.Coded, a *findings.Answer, search loop.Search) error {
-	list := []slice{}
+	list := []sliceJSON{}
 	for _, f := range slices.Concat(a.Findings, a.Uncertain) {
 		examples, err := coded.Examples(c.Context, f.SQL, f.Kind == findings.Unknown, examplesShown)
 		if err != nil {
 			return err
 		}
-		s := slice{f.Space.Names(f.Slice), f.Rows, f.Effective, f.Failures, f.Rate, f.Expected, f.Lower, f.Upper, f.Lift, f.Q, f.Again, f.Sentence, f.Name, f.Kind, f.SQL, examples, f.Elsewhere, nil}
+		s := sliceJSON{f.Space.Names(f.Slice), f.Rows, f.Effective, f.Failures, f.Rate, f.Expected, f.Lower, f.Upper, f.Lift, f.Q, f.Again, f.Sentence, f.Name, f.Kind, f.SQL, examples, f.Elsewhere, nil}
 		if p := f.Paired; p != nil {
-			s.Baseline = &baseline{p.Baseline, p.Worse, p.Better}
+			s.Baseline = &baselineJSON{p.Baseline, p.Worse, p.Better}
 		}
 		list = append(list, s)
 	}
@@ -73,19 +73,19 @@ func showSlices(c *cli.Context, coded *tablefile.Coded, a *findings.Answer, sear
 	if err := cmdutil.Show(c, list, func(w io.Writer) { writeSlices(w, coded, a, list) }); err != nil {
 		return err
 	}
-	all := notes(coded, a, search)
+	lines := notes(coded, a, search)
 	if a.Comparison != nil && c.String("output") == "json" {
-		all = slices.Insert(all, 0, a.Overall())
+		lines = slices.Insert(lines, 0, a.Overall())
 	}
-	cmdutil.WriteLines(c.App.ErrWriter, all)
+	cmdutil.WriteLines(c.App.ErrWriter, lines)
 	return nil
 }
 
-func writeSlices(w io.Writer, coded *tablefile.Coded, a *findings.Answer, list []slice) {
-	none := "No slice fails significantly more often"
+func writeSlices(w io.Writer, coded *tablefile.Coded, a *findings.Answer, list []sliceJSON) {
+	noFindings := "No slice fails significantly more often"
 	if a.Comparison != nil {
 		fmt.Fprintln(w, a.Overall())
-		none = "No slice stands out as a regression"
+		noFindings = "No slice stands out as a regression"
 	}
 	for i, s := range list {
 		if i == len(a.Findings) {
@@ -106,12 +106,12 @@ func writeSlices(w io.Writer, coded *tablefile.Coded, a *findings.Answer, list [
 		return
 	}
 	if gaps := unsearched(coded, a.Searched); len(gaps) > 0 {
-		fmt.Fprintf(w, "%s among the columns that were searched. The cause may be in these columns:\n", none)
+		fmt.Fprintf(w, "%s among the columns that were searched. The cause may be in these columns:\n", noFindings)
 		for _, gap := range gaps {
 			fmt.Fprintln(w, "  "+humanize.Printable(gap))
 		}
 	} else {
-		fmt.Fprintln(w, none+".")
+		fmt.Fprintln(w, noFindings+".")
 	}
 }
 
