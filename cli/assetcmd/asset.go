@@ -50,38 +50,38 @@ func listCommand() *cli.Command {
 			if c.IsSet("where") {
 				where = c.String("where")
 			}
-			all := []api.CatalogueAsset{}
+			assets := []api.CatalogueAsset{}
 			for a, err := range client.Assets(c.Context, where, limit+min(limit, 1), status.Sequence) {
 				if err != nil {
 					return err
 				}
-				if len(all) == limit && limit > 0 {
+				if len(assets) == limit && limit > 0 {
 					defer fmt.Fprintln(c.App.ErrWriter, "There are more; --limit 0 lists all.")
 					break
 				}
 				a.Fingerprint = nil
-				all = append(all, a)
+				assets = append(assets, a)
 			}
-			return cmdutil.Show(c, all, func(w io.Writer) { writeAssets(w, all) })
+			return cmdutil.Show(c, assets, func(w io.Writer) { writeAssets(w, assets) })
 		}),
 	}
 }
 
-func writeAssets(w io.Writer, all []api.CatalogueAsset) {
-	if len(all) == 0 {
+func writeAssets(w io.Writer, assets []api.CatalogueAsset) {
+	if len(assets) == 0 {
 		fmt.Fprintln(w, "no assets")
 		return
 	}
 	var rows [][]string
-	for _, a := range all {
-		words := slices.Clone(a.Tags)
+	for _, a := range assets {
+		labels := slices.Clone(a.Tags)
 		for _, name := range slices.Sorted(maps.Keys(a.Attributes)) {
-			words = append(words, name+"="+a.Attributes[name])
+			labels = append(labels, name+"="+a.Attributes[name])
 		}
 		if a.Withdrawn {
 			a.Name += " (withdrawn)"
 		}
-		rows = append(rows, []string{humanize.Printable(a.Name), a.Kind, humanize.Size(a.Bytes), a.License, humanize.Printable(strings.Join(words, " "))})
+		rows = append(rows, []string{humanize.Printable(a.Name), a.Kind, humanize.Size(a.Bytes), a.License, humanize.Printable(strings.Join(labels, " "))})
 	}
 	cmdutil.WriteTable(w, []string{"asset", "kind", "size", "licence", "tags and attributes"}, rows)
 }
@@ -111,32 +111,32 @@ Examples:
 				return usage.Errorf("%s needs either names or --where (see %s --help)", c.Command.HelpName, c.Command.HelpName)
 			}
 			client, progress := cmdutil.OperationClient(c)
-			digests, err := chosen(c, client)
+			digests, err := selectedDigests(c, client)
 			if err != nil {
 				return err
 			}
 			defer progress.Close()
-			asked := api.WithdrawAssets{Digests: digests, Samples: c.Bool("samples"), Delete: c.Bool("delete"), DryRun: c.Bool("dry-run"), Steer: cmdutil.AuditInfo(c)}
-			out, err := client.WithdrawAssets(c.Context, asked)
-			return cmdutil.ShowResult(c, out, err, func(w io.Writer, out *api.AssetsWithdrawn) { writeWithdrawn(w, &asked, out) })
+			request := api.WithdrawAssets{Digests: digests, Samples: c.Bool("samples"), Delete: c.Bool("delete"), DryRun: c.Bool("dry-run"), Steer: cmdutil.AuditInfo(c)}
+			out, err := client.WithdrawAssets(c.Context, request)
+			return cmdutil.ShowResult(c, out, err, func(w io.Writer, out *api.AssetsWithdrawn) { writeWithdrawn(w, &request, out) })
 		},
 	}
 }
 
-// chosen returns the digests of the assets that the arguments or --where select.
-func chosen(c *cli.Context, client *api.Client) (digests []loop.Digest, err error) {
+// selectedDigests returns the digests of the assets that the arguments or --where select.
+func selectedDigests(c *cli.Context, client *api.Client) (digests []loop.Digest, err error) {
 	status, err := client.Status(c.Context)
 	if err != nil {
 		return nil, err
 	}
 	missing := map[string]bool{}
-	var texts []string
+	var literals []string
 	for _, arg := range c.Args().Slice() {
-		missing[arg], texts = true, append(texts, api.SQLText(arg))
+		missing[arg], literals = true, append(literals, api.SQLText(arg))
 	}
 	where := "(\n" + c.String("where") + "\n)"
-	if len(texts) > 0 {
-		where = fmt.Sprintf("name IN (%s) OR digest IN (%[1]s)", strings.Join(texts, ", "))
+	if len(literals) > 0 {
+		where = fmt.Sprintf("name IN (%s) OR digest IN (%[1]s)", strings.Join(literals, ", "))
 	}
 	for a, err := range api.QueryRows[loop.Asset](c.Context, client, "SELECT name, digest FROM (SELECT *, digest IN (SELECT digest FROM main.asset_withdrawals) AS withdrawn FROM main.asset_versions) assets WHERE "+where+" ORDER BY digest", status.Sequence) {
 		if err != nil {
@@ -157,23 +157,23 @@ func chosen(c *cli.Context, client *api.Client) (digests []loop.Digest, err erro
 	return digests, nil
 }
 
-func writeWithdrawn(w io.Writer, asked *api.WithdrawAssets, out *api.AssetsWithdrawn) {
+func writeWithdrawn(w io.Writer, request *api.WithdrawAssets, out *api.AssetsWithdrawn) {
 	for _, s := range out.Named {
 		fmt.Fprintln(w, s.Name, s.Digest)
 	}
-	if left := out.Samples - int64(len(out.Named)); left > 0 {
-		fmt.Fprintf(w, "and %s more\n", humanize.Thousands(left))
+	if omitted := out.Samples - int64(len(out.Named)); omitted > 0 {
+		fmt.Fprintf(w, "and %s more\n", humanize.Thousands(omitted))
 	}
-	assets, samples := cmdutil.Counted(len(asked.Digests), "asset"), cmdutil.Counted(out.Samples, "sample")
+	assets, samples := cmdutil.Counted(len(request.Digests), "asset"), cmdutil.Counted(out.Samples, "sample")
 	switch {
-	case asked.DryRun:
+	case request.DryRun:
 		fmt.Fprintf(w, "%s in %s; nothing was withdrawn\n", assets, samples)
-	case asked.Samples:
+	case request.Samples:
 		fmt.Fprintf(w, "%s and %s withdrawn\n", assets, samples)
 	default:
 		fmt.Fprintf(w, "%s withdrawn; %s kept (--samples withdraws samples too)\n", assets, samples)
 	}
-	if asked.Delete && !asked.DryRun {
+	if request.Delete && !request.DryRun {
 		fmt.Fprintln(w, "The assets are deleted. To remove their bytes from the lake now: hone lake gc --replace-snapshots")
 	}
 	cmdutil.WriteOptional(w, "advisory on %s\n", out.Versions...)

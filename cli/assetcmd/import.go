@@ -89,11 +89,11 @@ func importOptions(c *cli.Context) (*importer.Options, error) {
 			return nil, err
 		}
 	}
-	kept, err := os.UserCacheDir()
+	cacheDir, err := os.UserCacheDir()
 	if err != nil {
-		kept = os.TempDir()
+		cacheDir = os.TempDir()
 	}
-	o.Downloader = &source.Downloader{Client: http.DefaultClient, Dir: filepath.Join(kept, "hone", "downloads"),
+	o.Downloader = &source.Downloader{Client: http.DefaultClient, Dir: filepath.Join(cacheDir, "hone", "downloads"),
 		MaxBytes: int64(c.Float64("max-size") * (1 << 30)), Timeout: c.Duration("timeout"), Stall: 30 * time.Second, Pause: time.Second}
 	return o, license.CheckList("--allow-license", o.Allowed)
 }
@@ -120,8 +120,8 @@ func runImport(c *cli.Context, path string) error {
 	o.Progress = func(n int) { bar.Set(int64(n)) }
 	o.Downloader.Received = func(n int64) {
 		const every = 256 << 20
-		if now := received.Add(n); now/every > (now-n)/every {
-			bar.Note("%s downloaded", humanize.Size(now))
+		if total := received.Add(n); total/every > (total-n)/every {
+			bar.Note("%s downloaded", humanize.Size(total))
 		}
 	}
 	log.SetOutput(io.Discard) // the FLAC library logs a request for test files for every frame at 24 kHz
@@ -205,7 +205,7 @@ func readTable(c *cli.Context, path, scratch string) (items []source.Item, err e
 			if json.Unmarshal(value, &text) != nil {
 				text = string(value)
 			}
-			// In these columns, such a word can only mean that there is no value.
+			// In these columns, a word such as N/A can only mean that there is no value.
 			if !slices.Contains([]string{"url", "sha256", "kind"}, strings.ToLower(name)) || !slices.Contains(tablefile.MissingWords, text) {
 				row[name] = text
 			}

@@ -39,8 +39,8 @@ type Effect struct {
 	Q float64 `json:"q"`
 }
 
-// falseDiscoveries is the false discovery rate of each list.
-const falseDiscoveries = 0.05
+// falseDiscoveryRate is the false discovery rate of each list.
+const falseDiscoveryRate = 0.05
 
 // effectsQuery averages a value over the samples of each asset. %[3]s selects sample, value and expected, with one row
 // per sample.
@@ -104,7 +104,7 @@ func rank(c *cli.Context, client *api.Client, name string) (*Ranking, error) {
 	if err != nil {
 		return nil, err
 	}
-	schema, own, score := api.SQLName(schema), api.SQLText(name), "score"
+	schema, campaignSQL, score := api.SQLName(schema), api.SQLText(name), "score"
 	if space.HasColumn(score) {
 		score += "_2"
 	}
@@ -117,11 +117,11 @@ func rank(c *cli.Context, client *api.Client, name string) (*Ranking, error) {
 		}
 		return all, nil
 	}
-	evaluated, err := effects("SELECT made FROM main.campaign_models WHERE campaign = "+own, fmt.Sprintf(failuresQuery, schema, own))
+	evaluated, err := effects("SELECT made FROM main.campaign_models WHERE campaign = "+campaignSQL, fmt.Sprintf(failuresQuery, schema, campaignSQL))
 	if err != nil {
 		return nil, err
 	}
-	scored, err := effects(own, fmt.Sprintf(scoresQuery, schema, own, score))
+	scored, err := effects(campaignSQL, fmt.Sprintf(scoresQuery, schema, campaignSQL, score))
 	if err != nil {
 		return nil, err
 	}
@@ -149,19 +149,19 @@ func significant(effects []Effect, tail func(*Effect) float64) []Effect {
 		effects[i].Q = tail(&effects[i])
 	}
 	slices.SortStableFunc(effects, func(a, b Effect) int { return cmp.Compare(a.Q, b.Q) })
-	least := 1.0
+	minQ := 1.0
 	for i := len(effects) - 1; i >= 0; i-- {
-		least = min(least, effects[i].Q*float64(len(effects))/float64(i+1))
-		effects[i].Q = least
+		minQ = min(minQ, effects[i].Q*float64(len(effects))/float64(i+1))
+		effects[i].Q = minQ
 	}
-	return cmdutil.OrEmpty(slices.DeleteFunc(effects, func(e Effect) bool { return e.Q > falseDiscoveries }))
+	return cmdutil.OrEmpty(slices.DeleteFunc(effects, func(e Effect) bool { return e.Q > falseDiscoveryRate }))
 }
 
 func (r *Ranking) write(w io.Writer, top int) {
 	for i, list := range []struct {
-		effects                    []Effect
-		tested                     int
-		what, with, mean, expected string
+		effects                         []Effect
+		tested                          int
+		title, evidence, mean, expected string
 	}{
 		{r.Failing, r.Evaluated, "Assets that fail more often than the rest", "outcomes", "fails", "all fail"},
 		{r.Helpful, r.Scored, "Assets that score higher than the rest", "scores", "mean percentile", "of all"},
@@ -169,7 +169,7 @@ func (r *Ranking) write(w io.Writer, top int) {
 		if i > 0 {
 			fmt.Fprintln(w)
 		}
-		fmt.Fprintf(w, "%s: %s of %s with %s.\n", list.what, humanize.Thousands(len(list.effects)), humanize.Thousands(list.tested), list.with)
+		fmt.Fprintf(w, "%s: %s of %s with %s.\n", list.title, humanize.Thousands(len(list.effects)), humanize.Thousands(list.tested), list.evidence)
 		if shown := list.effects[:min(top, len(list.effects))]; len(shown) > 0 {
 			cmdutil.WriteList(w, []string{"factor", "asset", "samples", list.mean, list.expected, "q"}, shown, func(e Effect) []string {
 				return []string{e.Factor, humanize.Printable(e.Name), humanize.Thousands(e.Samples), humanize.Percent(e.Mean), humanize.Percent(e.Expected), fmt.Sprintf("%.2g", e.Q)}
