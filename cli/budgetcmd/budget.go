@@ -64,12 +64,12 @@ Examples:
 	}
 }
 
-// decimal matches an amount with up to six decimals, and optional separators of thousands.
-var decimal = regexp.MustCompile(`^(\d{1,13}|[1-9]\d{0,2}(?:[,_]\d{3}){1,4})(?:\.(\d{1,6}))?$`)
+// amountPattern matches an amount with up to six decimals, and optional separators of thousands.
+var amountPattern = regexp.MustCompile(`^(\d{1,13}|[1-9]\d{0,2}(?:[,_]\d{3}){1,4})(?:\.(\d{1,6}))?$`)
 
 // parseAmount reads an amount exactly.
 func parseAmount(text string) (api.Micros, error) {
-	if parts := decimal.FindStringSubmatch(text); parts != nil {
+	if parts := amountPattern.FindStringSubmatch(text); parts != nil {
 		digits := strings.NewReplacer(",", "", "_", "").Replace(parts[1]) + (parts[2] + "000000")[:6]
 		if micros, err := strconv.ParseUint(digits, 10, 64); err == nil && micros > 0 && micros <= 1e18 {
 			return api.Micros(micros), nil
@@ -119,8 +119,8 @@ func deleteBudget(c *cli.Context) error {
 	return cmdutil.ShowResult(c, list, err, writeBudgets)
 }
 
-// digits formats an amount for a numeric column.
-func digits(m api.Micros) string { return strings.ReplaceAll(m.In(""), ",", "") }
+// formatAmount formats an amount for a numeric column.
+func formatAmount(m api.Micros) string { return strings.ReplaceAll(m.In(""), ",", "") }
 
 func writeBudgets(w io.Writer, list *api.BudgetList) {
 	if len(list.Budgets) == 0 {
@@ -130,7 +130,7 @@ func writeBudgets(w io.Writer, list *api.BudgetList) {
 	var rows [][]string
 	var uncounted []string
 	for _, b := range list.Budgets {
-		rows = append(rows, []string{cmp.Or(b.Owner, "(installation)"), b.Period, digits(b.Limit), digits(b.Spent), digits(b.Reserved), digits(b.Available), digits(b.Forecast), b.Currency})
+		rows = append(rows, []string{cmp.Or(b.Owner, "(installation)"), b.Period, formatAmount(b.Limit), formatAmount(b.Spent), formatAmount(b.Reserved), formatAmount(b.Available), formatAmount(b.Forecast), b.Currency})
 		uncounted = append(uncounted, b.Uncounted...)
 	}
 	cmdutil.WriteTable(w, []string{"OWNER", "PERIOD", "LIMIT", "SPENT", "RESERVED", "AVAILABLE", "FORECAST", "CURRENCY"}, rows)

@@ -42,18 +42,18 @@ func writeReport(w io.Writer, r *api.CostReport) {
 		return
 	}
 	var rows [][]string
-	add := func(labels []string, of *api.CostRow) {
-		cost := fmt.Sprintf("%d.%06d", of.Cost/1e6, of.Cost%1e6)
-		if of.Cost == 0 && of.Currency == "" {
+	add := func(labels []string, row *api.CostRow) {
+		cost := fmt.Sprintf("%d.%06d", row.Cost/1e6, row.Cost%1e6)
+		if row.Cost == 0 && row.Currency == "" {
 			cost = "" // it has no price
 		}
-		rows = append(rows, append(labels, fmt.Sprintf("%d.%03d", of.Millis/1000, of.Millis%1000), cost, of.Currency))
+		rows = append(rows, append(labels, fmt.Sprintf("%d.%03d", row.Millis/1000, row.Millis%1000), cost, row.Currency))
 	}
 	for i := range r.Rows {
 		row := &r.Rows[i]
 		var labels []string
-		for _, by := range r.By {
-			labels = append(labels, cmp.Or(map[string]string{api.ByOwner: row.Owner, api.ByCampaign: row.Campaign, api.BySlice: row.Slice, api.ByCause: row.Cause}[by], "(none)"))
+		for _, dimension := range r.By {
+			labels = append(labels, cmp.Or(map[string]string{api.ByOwner: row.Owner, api.ByCampaign: row.Campaign, api.BySlice: row.Slice, api.ByCause: row.Cause}[dimension], "(none)"))
 		}
 		add(labels, row)
 	}

@@ -65,30 +65,30 @@ Example:
 }
 
 func setWebhook(c *cli.Context, name, url string) (err error) {
-	put := api.PutWebhook{URL: url, Secret: os.Getenv("HONE_WEBHOOK_SECRET"), Format: c.String("format"), Owner: c.String("owner")}
-	if put.URL == "-" {
+	request := api.PutWebhook{URL: url, Secret: os.Getenv("HONE_WEBHOOK_SECRET"), Format: c.String("format"), Owner: c.String("owner")}
+	if request.URL == "-" {
 		text, err := cmdutil.ReadDocument(c, "-")
 		if err != nil {
 			return err
 		}
-		put.URL = strings.TrimSpace(string(text))
+		request.URL = strings.TrimSpace(string(text))
 	}
-	var shown struct {
+	var output struct {
 		api.Webhook
 		Secret string `json:"secret,omitempty"`
 	}
-	if put.Secret == "" {
+	if request.Secret == "" {
 		key := make([]byte, 32)
 		_, _ = rand.Read(key) // it never fails
-		put.Secret = "whsec_" + base64.StdEncoding.EncodeToString(key)
-		shown.Secret = put.Secret
+		request.Secret = "whsec_" + base64.StdEncoding.EncodeToString(key)
+		output.Secret = request.Secret
 	}
-	if shown.Webhook, err = cmdutil.NewClient(c).PutWebhook(c.Context, name, put); err != nil {
+	if output.Webhook, err = cmdutil.NewClient(c).PutWebhook(c.Context, name, request); err != nil {
 		return err
 	}
-	return cmdutil.Show(c, shown, func(w io.Writer) {
-		fmt.Fprintf(w, "webhook %s is set; try it: hone webhook test %[1]s\n", shown.Name)
-		cmdutil.WriteOptional(w, "its signing secret, which is not shown again: %s\n", shown.Secret)
+	return cmdutil.Show(c, output, func(w io.Writer) {
+		fmt.Fprintf(w, "webhook %s is set; try it: hone webhook test %[1]s\n", output.Name)
+		cmdutil.WriteOptional(w, "its signing secret, which is not shown again: %s\n", output.Secret)
 	})
 }
 
