@@ -85,7 +85,7 @@ func CampaignCommand() *cli.Command {
 	}
 }
 
-func stagingOf(s *api.Staging) string {
+func formatStaging(s *api.Staging) string {
 	if s == nil {
 		return ""
 	}
@@ -96,19 +96,19 @@ func writeCampaign(w io.Writer, c *api.Campaign) {
 	lines := []string{
 		"campaign", c.Name,
 		"state", stateSince(c),
-		"why", steeredWhy(c),
+		"why", stateReason(c),
 		"waiting for", c.Waiting,
-		"staging", stagingOf(c.Staging),
+		"staging", formatStaging(c.Staging),
 		"partial evaluation", c.Partial,
-		"proposed", proposed(c.Proposal),
-		"round", fmt.Sprintf("%d of %d", c.Round, c.Rounds) + growing(c),
+		"proposed", summariseProposal(c.Proposal),
+		"round", fmt.Sprintf("%d of %d", c.Round, c.Rounds) + formatGrowth(c),
 		"priority", unlessNormal(c.Priority),
-		"deadline", deadlineOf(c),
-		"ends", endOf(c.Completion),
-		"limited by", limitOf(c),
+		"deadline", formatDeadline(c),
+		"ends", formatETA(c.Completion),
+		"limited by", bottleneck(c),
 		"space", c.Space,
 		"policy", c.Policy,
-		"canary", canaryOf(c),
+		"canary", describeCanary(c),
 		"generator", strings.TrimSuffix(c.Generator+"@"+c.GeneratorVersion, "@"),
 		"settings", loop.Settings(c.Settings).String(),
 		"other settings", strings.Join(c.SettingsFor, "; "),
@@ -133,7 +133,7 @@ func writeCampaign(w io.Writer, c *api.Campaign) {
 	lines = append(lines, "owner", c.Owner, "seed", cmdutil.Digits(c.Seed))
 	label = "changed"
 	for _, a := range c.Amendments {
-		lines, label = append(lines, label, amendment(&a)), ""
+		lines, label = append(lines, label, describeAmendment(&a)), ""
 	}
 	cmdutil.WriteFields(w, append(lines, "reasons", strings.Join(c.Reasons, "; "))...)
 	if c.Steered != nil && c.Steered.Halt && c.State == api.CampaignPaused {
@@ -150,13 +150,13 @@ func writeCampaign(w io.Writer, c *api.Campaign) {
 	} else {
 		add("training", c.Counts)
 	}
-	given := c.GivenUp
+	givenUp := c.GivenUp
 	if c.Evaluation != nil {
 		add("evaluation", *c.Evaluation)
-		given += c.Evaluation.GivenUp
+		givenUp += c.Evaluation.GivenUp
 	}
-	if given > 0 {
-		defer fmt.Fprintf(w, "\n%s more had been requested when the campaign was closed, and will not be generated.\n", humanize.Thousands(given))
+	if givenUp > 0 {
+		defer fmt.Fprintf(w, "\n%s more had been requested when the campaign was closed, and will not be generated.\n", humanize.Thousands(givenUp))
 	}
 	cmdutil.WriteTable(w, []string{"SAMPLES", "REQUESTED", "COMMITTED", "ABANDONED", "IN FLIGHT", "PENDING", "REJECTED", "REPLACED"}, rows)
 	fmt.Fprint(w, Endangered(c))
@@ -174,8 +174,8 @@ func generatorTime(c *api.Campaign) string {
 	return text
 }
 
-// growing describes the growth of a campaign's rounds, if any.
-func growing(c *api.Campaign) string {
+// formatGrowth describes the growth of a campaign's rounds, if any.
+func formatGrowth(c *api.Campaign) string {
 	if c.FirstSamples == 0 {
 		return ""
 	}

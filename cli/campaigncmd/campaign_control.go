@@ -20,17 +20,17 @@ import (
 )
 
 // steerCommand returns the pause, resume or close command.
-func steerCommand(verb, what string, steer func(*api.Client, context.Context, string, api.Steer) (api.Campaign, error)) *cli.Command {
+func steerCommand(verb, summary string, steer func(*api.Client, context.Context, string, api.Steer) (api.Campaign, error)) *cli.Command {
 	return &cli.Command{
 		Name:      verb,
-		Usage:     what,
+		Usage:     summary,
 		ArgsUsage: "NAME",
 		Description: fmt.Sprintf("Repeating the command has no effect.\n\n"+
 			"Example:\n   hone campaign %s loop --reason \"the GPUs are needed elsewhere\"", verb),
 		Flags: cmdutil.AuditFlags(),
 		Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) error {
-			now, err := steer(cmdutil.NewClient(c), c.Context, name, cmdutil.AuditInfo(c))
-			return cmdutil.ShowResult(c, now, err, writeCampaign)
+			campaign, err := steer(cmdutil.NewClient(c), c.Context, name, cmdutil.AuditInfo(c))
+			return cmdutil.ShowResult(c, campaign, err, writeCampaign)
 		}),
 	}
 }
@@ -54,36 +54,36 @@ func extendCommand() *cli.Command {
 			if !c.IsSet("samples") && !c.IsSet("rounds") && !c.IsSet("money") {
 				return usage.Errorf("%s needs --samples, --rounds or --money (see %s --help)", c.Command.HelpName, c.Command.HelpName)
 			}
-			now, err := cmdutil.NewClient(c).Campaign(c.Context, name)
+			campaign, err := cmdutil.NewClient(c).Campaign(c.Context, name)
 			if err != nil {
 				return err
 			}
 			// Send absolute values with the expected version, which makes a retry idempotent.
-			to := api.Extend{Steer: cmdutil.AuditInfo(c), Version: now.Version}
-			samples, err := adjusted("--samples", c.String("samples"), now.Samples)
+			request := api.Extend{Steer: cmdutil.AuditInfo(c), Version: campaign.Version}
+			samples, err := applyAdjustment("--samples", c.String("samples"), campaign.Samples)
 			if err != nil {
 				return err
 			}
-			n, err := adjusted("--rounds", c.String("rounds"), uint64(now.Rounds))
+			n, err := applyAdjustment("--rounds", c.String("rounds"), uint64(campaign.Rounds))
 			if err != nil {
 				return err
 			}
 			rounds := int(n)
-			to.Samples, to.Rounds = &samples, &rounds
+			request.Samples, request.Rounds = &samples, &rounds
 			if text := c.String("money"); text != "" {
 				money, err := strconv.ParseFloat(text, 64)
 				if strings.HasPrefix(text, "+") {
-					money += now.Money
+					money += campaign.Money
 				}
 				if err != nil || !(money > 0 && money <= loop.MaxMoney) {
 					return usage.Errorf("--money is an amount above 0, or one to add as in +200, not %q", text)
 				}
-				if to.Money = &money; !c.IsSet("samples") {
-					to.Samples = nil
+				if request.Money = &money; !c.IsSet("samples") {
+					request.Samples = nil
 				}
 			}
-			now, err = cmdutil.NewClient(c).ExtendCampaign(c.Context, name, to)
-			return cmdutil.ShowResult(c, now, err, writeCampaign)
+			campaign, err = cmdutil.NewClient(c).ExtendCampaign(c.Context, name, request)
+			return cmdutil.ShowResult(c, campaign, err, writeCampaign)
 		}),
 	}
 }
@@ -113,8 +113,8 @@ func gatesCommand() *cli.Command {
 			for _, setup := range api.NewGateSetups(setups) {
 				change.Parameters[setup.Gate] = setup.Parameters
 			}
-			now, err := cmdutil.NewClient(c).ChangeGates(c.Context, name, change)
-			return cmdutil.ShowResult(c, now, err, writeCampaign)
+			campaign, err := cmdutil.NewClient(c).ChangeGates(c.Context, name, change)
+			return cmdutil.ShowResult(c, campaign, err, writeCampaign)
 		}),
 	}
 }
@@ -134,10 +134,10 @@ func HaltRemedy(c *api.Campaign) string {
 		"Every sample's attempts are reset:\n   hone campaign gates %s --gates NAME,...\n   hone campaign resume %s", campaign, campaign)
 }
 
-// adjusted applies a flag value to now: N replaces it, and +N or -N changes it.
-func adjusted(flag, s string, now uint64) (uint64, error) {
+// applyAdjustment applies a flag's value to current: N replaces it, and +N or -N changes it.
+func applyAdjustment(flag, s string, current uint64) (uint64, error) {
 	if s == "" {
-		return now, nil
+		return current, nil
 	}
 	number, sign := s, byte(0)
 	if s[0] == '+' || s[0] == '-' {
@@ -148,11 +148,11 @@ func adjusted(flag, s string, now uint64) (uint64, error) {
 	case err != nil:
 		return 0, usage.Errorf("%s is a number, or a number to add as in +6000, not %q", flag, s)
 	case sign == '+':
-		return now + n, nil
-	case sign == '-' && n > now:
-		return 0, usage.Errorf("%s %s would be negative: the current value is %d", flag, s, now)
+		return current + n, nil
+	case sign == '-' && n > current:
+		return 0, usage.Errorf("%s %s would be negative: the current value is %d", flag, s, current)
 	case sign == '-':
-		return now - n, nil
+		return current - n, nil
 	}
 	return n, nil
 }
@@ -169,17 +169,17 @@ func watchCampaignCommand() *cli.Command {
 				return err
 			}
 			// Keep watching across a server restart.
-			patient := cmdutil.NewClient(c)
-			patient.Patience = watchTimeout
-			for now, err := range patient.WatchCampaign(c.Context, name) {
+			retrying := cmdutil.NewClient(c)
+			retrying.Patience = watchTimeout
+			for campaign, err := range retrying.WatchCampaign(c.Context, name) {
 				if err != nil {
 					return err
 				}
-				if err := cmdutil.Show(c, now, func(w io.Writer) { fmt.Fprintln(w, WatchLine(time.Now(), &now)) }); err != nil {
+				if err := cmdutil.Show(c, campaign, func(w io.Writer) { fmt.Fprintln(w, WatchLine(time.Now(), &campaign)) }); err != nil {
 					return err
 				}
-				if now.Ended() && now.State != api.CampaignDone {
-					return fmt.Errorf("campaign %s ended %s with %s of %s samples", now.Name, now.State, humanize.Thousands(now.Committed), humanize.Thousands(now.Requested+now.GivenUp))
+				if campaign.Ended() && campaign.State != api.CampaignDone {
+					return fmt.Errorf("campaign %s ended %s with %s of %s samples", campaign.Name, campaign.State, humanize.Thousands(campaign.Committed), humanize.Thousands(campaign.Requested+campaign.GivenUp))
 				}
 			}
 			return nil
@@ -196,11 +196,11 @@ func WatchLine(at time.Time, c *api.Campaign) string {
 	fmt.Fprintf(&b, "%s  %-10s  round %d of %d  %s of %s committed", at.UTC().Format(cmdutil.ClockLayout), humanize.CampaignState(c.State, c.Halt), c.Round, c.Rounds,
 		humanize.Thousands(c.Committed), humanize.Thousands(c.Requested))
 	for _, n := range []struct {
-		what  string
+		label string
 		count uint64
 	}{{"in flight", c.InFlight}, {"rejected", c.Rejected}, {"abandoned", c.Abandoned}, {"given up", c.GivenUp}} {
 		if n.count > 0 {
-			fmt.Fprintf(&b, ", %s %s", humanize.Thousands(n.count), n.what)
+			fmt.Fprintf(&b, ", %s %s", humanize.Thousands(n.count), n.label)
 		}
 	}
 	if c.Waiting != "" {
@@ -214,14 +214,14 @@ func WatchLine(at time.Time, c *api.Campaign) string {
 // stateSince formats a campaign's state and, if a user set it, the time and author.
 func stateSince(c *api.Campaign) string {
 	s := c.Steered
-	if word := humanize.CampaignState(c.State, c.Halt); s == nil || s.To != word {
-		return word
+	if state := humanize.CampaignState(c.State, c.Halt); s == nil || s.To != state {
+		return state
 	}
 	return c.State + " since " + cmdutil.UTC(s.At) + humanize.Optional(" by %s", s.Author)
 }
 
-// steeredWhy returns the reason given for the campaign's state, or the stop condition that ended it early.
-func steeredWhy(c *api.Campaign) string {
+// stateReason returns the reason given for the campaign's state, or the stop condition that ended it early.
+func stateReason(c *api.Campaign) string {
 	switch n := len(c.Amendments); {
 	case c.Halt != "" && c.Waiting == "":
 		return c.Halt
@@ -236,8 +236,8 @@ func steeredWhy(c *api.Campaign) string {
 	return ""
 }
 
-// amendment describes one change to a campaign.
-func amendment(a *api.Amendment) (text string) {
+// describeAmendment describes one change to a campaign.
+func describeAmendment(a *api.Amendment) (text string) {
 	switch {
 	case a.Deadline == "none":
 		text = "deadline removed"
@@ -268,12 +268,12 @@ func createCampaign(c *cli.Context, text []byte) error {
 	if err := cmdutil.ShowResult(c, put, err, func(w io.Writer, put *api.Put) { cmdutil.WritePut(w, "campaign", put) }); err != nil {
 		return err
 	}
-	now, err := cmdutil.NewClient(c).Campaign(c.Context, put.Name)
+	campaign, err := cmdutil.NewClient(c).Campaign(c.Context, put.Name)
 	if err != nil {
 		return nil //nolint:nilerr // the campaign was created; the rest is only a hint
 	}
-	if fmt.Fprint(c.App.ErrWriter, Endangered(&now)); c.String("output") == cmdutil.OutputTable {
-		writeNext(c.App.ErrWriter, &now)
+	if fmt.Fprint(c.App.ErrWriter, Endangered(&campaign)); c.String("output") == cmdutil.OutputTable {
+		writeNextSteps(c.App.ErrWriter, &campaign)
 	}
 	return nil
 }
@@ -286,8 +286,8 @@ func WorkerOf(generator string) string {
 	return fmt.Sprintf("hone work --generator-cmd %s=\"CMD ...\"", generator)
 }
 
-// writeNext prints a new campaign's status and the commands to run next.
-func writeNext(w io.Writer, c *api.Campaign) {
+// writeNextSteps prints a new campaign's status and the commands to run next.
+func writeNextSteps(w io.Writer, c *api.Campaign) {
 	switch {
 	case c.Ended():
 		fmt.Fprintf(w, "It is %s.\n", humanize.CampaignState(c.State, c.Halt))
@@ -306,7 +306,7 @@ func writeNext(w io.Writer, c *api.Campaign) {
 			fmt.Fprintf(w, "Train on it:   each round is published as %s@ROUND; seal the model trained on it, and the next round is decided\n", c.Name)
 		}
 	}
-	if deadline := deadlineOf(c); strings.Contains(deadline, ",") {
+	if deadline := formatDeadline(c); strings.Contains(deadline, ",") {
 		fmt.Fprintf(w, "Its deadline:  %s\n", deadline)
 	}
 	fmt.Fprintf(w, "Follow it:     hone campaign watch %s\n", c.Name)

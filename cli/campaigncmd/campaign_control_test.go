@@ -16,7 +16,7 @@ func TestChanged(t *testing.T) {
 		{"", 100, true}, {"5", 5, true}, {"+5", 105, true}, {"-5", 95, true}, {"-101", 0, false}, {"+", 0, false},
 		{"x", 0, false}, {"++5", 0, false}, {"1e3", 0, false}, {"5.0", 0, false}, {fmt.Sprint(uint64(1) << 41), 0, false},
 	} {
-		got, err := adjusted("--samples", c.flag, 100)
+		got, err := applyAdjustment("--samples", c.flag, 100)
 		if (err == nil) != c.ok || got != c.want {
 			t.Errorf("%q: %d, %v; want %d, %v", c.flag, got, err, c.want, c.ok)
 		}

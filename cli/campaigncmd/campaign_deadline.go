@@ -32,8 +32,8 @@ func prioritizeCommand() *cli.Command {
 			"Example:\n   hone campaign prioritize loop high --reason \"the demo is tomorrow\"",
 		Flags: cmdutil.AuditFlags(),
 		Action: cmdutil.TwoArgs("NAME", "PRIORITY", func(c *cli.Context, name, priority string) error {
-			now, err := cmdutil.NewClient(c).PrioritiseCampaign(c.Context, name, api.Prioritise{Priority: priority, Steer: cmdutil.AuditInfo(c)})
-			return cmdutil.ShowResult(c, now, err, writeCampaign)
+			campaign, err := cmdutil.NewClient(c).PrioritiseCampaign(c.Context, name, api.Prioritise{Priority: priority, Steer: cmdutil.AuditInfo(c)})
+			return cmdutil.ShowResult(c, campaign, err, writeCampaign)
 		}),
 	}
 }
@@ -48,14 +48,14 @@ func deadlineCommand() *cli.Command {
 			"Examples:\n   hone campaign deadline loop 3d\n   hone campaign deadline loop none",
 		Flags: append([]cli.Flag{ForceFlag()}, cmdutil.AuditFlags()...),
 		Action: cmdutil.TwoArgs("NAME", "WHEN", func(c *cli.Context, name, when string) error {
-			now, err := SetDeadline(c.Context, cmdutil.NewClient(c), name, when, c.Bool("force"), cmdutil.AuditInfo(c))
-			return cmdutil.ShowResult(c, now, err, writeCampaign)
+			campaign, err := SetDeadline(c.Context, cmdutil.NewClient(c), name, when, c.Bool("force"), cmdutil.AuditInfo(c))
+			return cmdutil.ShowResult(c, campaign, err, writeCampaign)
 		}),
 	}
 }
 
 // SetDeadline sends an absolute time, because a relative one would shift on a retry.
-func SetDeadline(ctx context.Context, to *api.Client, campaign, when string, force bool, by api.Steer) (api.Campaign, error) {
+func SetDeadline(ctx context.Context, client *api.Client, campaign, when string, force bool, audit api.Steer) (api.Campaign, error) {
 	if when != "none" {
 		deadline, err := loop.ParseDeadline(when)
 		if err != nil {
@@ -63,11 +63,11 @@ func SetDeadline(ctx context.Context, to *api.Client, campaign, when string, for
 		}
 		when = time.UnixMicro(deadline.By(time.Now().UnixMicro())).UTC().Format(time.RFC3339)
 	}
-	return to.SetDeadline(ctx, campaign, api.SetDeadline{Deadline: when, Force: force, Steer: by})
+	return client.SetDeadline(ctx, campaign, api.SetDeadline{Deadline: when, Force: force, Steer: audit})
 }
 
-// deadlineOf formats a campaign's deadline and whether the campaign meets it.
-func deadlineOf(c *api.Campaign) string {
+// formatDeadline formats a campaign's deadline and whether the campaign meets it.
+func formatDeadline(c *api.Campaign) string {
 	if c.Deadline == "" {
 		return ""
 	}
@@ -91,8 +91,8 @@ func deadlineOf(c *api.Campaign) string {
 	return text + humanize.Optional("; earliest feasible deadline: %s", cmdutil.UTC(c.Completion.Possible))
 }
 
-// endOf formats a campaign's estimated completion time (ETA).
-func endOf(c *api.Completion) string {
+// formatETA formats a campaign's estimated completion time (ETA).
+func formatETA(c *api.Completion) string {
 	if c == nil || c.Expected == "" {
 		return ""
 	}
@@ -111,8 +111,8 @@ func Endangered(c *api.Campaign) string {
 		c.Name, strings.ReplaceAll(c.Completion.Endangers, ",", ", "))
 }
 
-// limits describes each bottleneck that can slow a campaign.
-var limits = map[string]string{
+// bottlenecks describes each bottleneck that can slow a campaign.
+var bottlenecks = map[string]string{
 	api.LimitWorkers:   "the number of workers that have its generator",
 	api.LimitNoWorker:  "no connected worker has its generator",
 	api.LimitMemory:    "workers have too little memory for its generator",
@@ -123,13 +123,13 @@ var limits = map[string]string{
 	api.LimitLoading:   "loading its generator",
 }
 
-// limitOf returns the bottleneck of a campaign that is generating samples. A waiting campaign reports its own
+// bottleneck returns the bottleneck of a campaign that is generating samples. A waiting campaign reports its own
 // reason.
-func limitOf(c *api.Campaign) string {
+func bottleneck(c *api.Campaign) string {
 	if c.Completion == nil || c.Waiting != "" {
 		return ""
 	}
-	return limits[c.Completion.Limit]
+	return bottlenecks[c.Completion.Limit]
 }
 
 // unlessNormal returns the priority, or "" if it is the default.

@@ -19,14 +19,14 @@ func canaryFlag() cli.Flag {
 }
 
 // writeCanaryPut lists the campaigns that will try a new canary, and the next commands to run.
-func writeCanaryPut(w io.Writer, made *api.PolicyPut) {
-	for _, user := range made.Campaigns {
-		fmt.Fprintf(w, "campaign %s follows %s@%d, and will try this version on %s of each round from its next one on\n", user.Campaign, made.Name, user.Version, humanize.Percent(made.Canary))
+func writeCanaryPut(w io.Writer, put *api.PolicyPut) {
+	for _, user := range put.Campaigns {
+		fmt.Fprintf(w, "campaign %s follows %s@%d, and will try this version on %s of each round from its next one on\n", user.Campaign, put.Name, user.Version, humanize.Percent(put.Canary))
 	}
-	if len(made.Campaigns) == 0 {
-		fmt.Fprintf(w, "no campaign that follows %s has rounds left, so the canary is not in use yet\n", made.Name)
+	if len(put.Campaigns) == 0 {
+		fmt.Fprintf(w, "no campaign that follows %s has rounds left, so the canary is not in use yet\n", put.Name)
 	}
-	fmt.Fprintf(w, "compare: hone policy canary %[1]s; then: hone policy promote %[1]s, or hone policy withdraw %[1]s\n", made.Name)
+	fmt.Fprintf(w, "compare: hone policy canary %[1]s; then: hone policy promote %[1]s, or hone policy withdraw %[1]s\n", put.Name)
 }
 
 func policyCanaryCommand() *cli.Command {
@@ -71,9 +71,9 @@ func endCanaryCommand(verb, usage, description, reason string, end func(*api.Cli
 		Usage:       usage,
 		ArgsUsage:   "NAME",
 		Description: fmt.Sprintf("%s\n\nExample:\n   hone policy %s careful --reason %q", description, verb, reason),
-		Flags:       tuningFlags(),
+		Flags:       policyEditFlags(),
 		Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) error {
-			why, err := tuning(c)
+			why, err := policyEditInfo(c)
 			if err != nil {
 				return err
 			}
@@ -89,13 +89,13 @@ func writeComparison(w io.Writer, out *api.CanaryComparison) {
 		return
 	}
 	for i := range out.Campaigns {
-		t := &out.Campaigns[i]
+		trial := &out.Campaigns[i]
 		state := "has ended"
-		if t.Running {
+		if trial.Running {
 			state = "is running"
 		}
-		fmt.Fprintf(w, "Campaign %s tried %s@%d on %s of %d rounds beside %[2]s@%[6]d; the canary %[7]s.\n", t.Campaign, out.Name, t.Canary, humanize.Percent(t.Share), len(t.Rounds), t.Stable, state)
-		if len(t.Rounds) == 0 {
+		fmt.Fprintf(w, "Campaign %s tried %s@%d on %s of %d rounds beside %[2]s@%[6]d; the canary %[7]s.\n", trial.Campaign, out.Name, trial.Canary, humanize.Percent(trial.Share), len(trial.Rounds), trial.Stable, state)
+		if len(trial.Rounds) == 0 {
 			fmt.Fprint(w, "Its next round will be the first with two arms.\n\n")
 			continue
 		}
@@ -114,37 +114,37 @@ func writeComparison(w io.Writer, out *api.CanaryComparison) {
 					sampleCost(arm.Cost), humanize.Percent(arm.Effective), failed})
 			}
 		}
-		for j := range t.Rounds {
-			add(cmdutil.Digits(t.Rounds[j].Round), &t.Rounds[j].CanaryArms)
+		for j := range trial.Rounds {
+			add(cmdutil.Digits(trial.Rounds[j].Round), &trial.Rounds[j].CanaryArms)
 		}
-		if len(t.Rounds) > 1 {
-			add("all", &t.Together)
+		if len(trial.Rounds) > 1 {
+			add("all", &trial.Together)
 		}
 		cmdutil.WriteTable(w, []string{"ROUND", "ARM", "SAMPLES", "ACCEPTED", "REJECTED", "COST EACH", "EFFECTIVE", "FAILED"}, rows)
 		fmt.Fprintln(w)
-		for _, r := range t.Rounds {
-			for _, only := range []struct {
+		for _, r := range trial.Rounds {
+			for _, exclusive := range []struct {
 				arm   string
 				names []string
 			}{{"the stable version", r.OnlyStable}, {"the canary", r.OnlyCanary}} {
-				if len(only.names) > 0 {
-					cmdutil.Paragraph(w, "", fmt.Sprintf("In round %d only %s boosts %s.", r.Round, only.arm, strings.Join(only.names, ", ")))
+				if len(exclusive.names) > 0 {
+					cmdutil.Paragraph(w, "", fmt.Sprintf("In round %d only %s boosts %s.", r.Round, exclusive.arm, strings.Join(exclusive.names, ", ")))
 				}
 			}
 		}
-		if a := t.Together.Above; a != nil {
+		if difference := trial.Together.Above; difference != nil {
 			cmdutil.Paragraph(w, "", fmt.Sprintf("The models fail on %s of the canary's samples and on %s of the stable version's: a difference of %s percentage points (95%% confidence interval %s to %s). "+
-				"A higher rate means that the arm finds more failures.", humanize.Percent(*t.Together.Canary.FailureRate), humanize.Percent(*t.Together.Stable.FailureRate),
-				signed(a.Expected), signed(a.Lower), signed(a.Upper)))
+				"A higher rate means that the arm finds more failures.", humanize.Percent(*trial.Together.Canary.FailureRate), humanize.Percent(*trial.Together.Stable.FailureRate),
+				signedPoints(difference.Expected), signedPoints(difference.Lower), signedPoints(difference.Upper)))
 		} else {
-			cmdutil.Paragraph(w, "", "The failure rates of the two arms cannot be compared: "+t.Together.Refused+".")
+			cmdutil.Paragraph(w, "", "The failure rates of the two arms cannot be compared: "+trial.Together.Refused+".")
 		}
 		fmt.Fprintln(w)
 	}
 	cmdutil.Paragraph(w, "", out.Caveat)
 }
 
-func signed(x float64) string { return fmt.Sprintf("%+.1f", 100*x) }
+func signedPoints(x float64) string { return fmt.Sprintf("%+.1f", 100*x) }
 
 // sampleCost formats the cost of an accepted sample: GPU time, and money if known.
 func sampleCost(c *api.Cost) string {
@@ -158,8 +158,8 @@ func sampleCost(c *api.Cost) string {
 	return text
 }
 
-// canaryOf names the canary that a campaign tries.
-func canaryOf(c *api.Campaign) string {
+// describeCanary names the canary that a campaign tries.
+func describeCanary(c *api.Campaign) string {
 	if c.Canary == nil {
 		return ""
 	}
@@ -167,13 +167,13 @@ func canaryOf(c *api.Campaign) string {
 }
 
 // writeCanaryArm prints the tilt, memory and notes of a decision's canary arm, but not its components.
-func writeCanaryArm(w io.Writer, k *api.CanaryArm) {
-	if k == nil {
+func writeCanaryArm(w io.Writer, arm *api.CanaryArm) {
+	if arm == nil {
 		return
 	}
-	writeTilt(w, "Tilt of the canary's arm", k.Tilt)
-	writeMemory(w, "Damped or quarantined in the canary's arm", k.Memory)
-	writeNotes(w, "Notes on the canary's arm", humanize.Notes(k.Notes, k.Tilt != nil))
+	writeTilt(w, "Tilt of the canary's arm", arm.Tilt)
+	writeMemory(w, "Damped or quarantined in the canary's arm", arm.Memory)
+	writeNotes(w, "Notes on the canary's arm", humanize.Notes(arm.Notes, arm.Tilt != nil))
 }
 
 func writeNotes(w io.Writer, heading string, notes []string) {
@@ -186,10 +186,10 @@ func writeNotes(w io.Writer, heading string, notes []string) {
 	}
 }
 
-// canaryPrice describes the canary's share of a round.
-func canaryPrice(k *api.CanaryArm) string {
-	if k == nil {
+// describeCanaryQuota describes the canary's share of a round.
+func describeCanaryQuota(arm *api.CanaryArm) string {
+	if arm == nil {
 		return ""
 	}
-	return fmt.Sprintf("version %d of the policy decides %s of the training samples; the guard rails below are those of the stable version", k.PolicyVersion, humanize.Thousands(k.Quota))
+	return fmt.Sprintf("version %d of the policy decides %s of the training samples; the guard rails below are those of the stable version", arm.PolicyVersion, humanize.Thousands(arm.Quota))
 }

@@ -148,21 +148,21 @@ func createExperiment(c *cli.Context, path string) error {
 			}
 		}
 	}
-	// Only the server knows which settings the workers offer. The arms that it may refuse go first, so that no control
-	// runs alone.
-	made := make([]api.Put, len(arms))
+	// Only the server knows which settings the workers offer, so it may reject an arm. The control is created last, so
+	// that it never runs alone.
+	created := make([]api.Put, len(arms))
 	for i, arm := range slices.Backward(arms) {
 		if arm.policy != nil {
 			if _, err := client.PutPolicy(c.Context, arm.policy, api.Because{}); err != nil {
 				return fmt.Errorf("arm %s: %w", arm.Name, err)
 			}
 		}
-		if made[i], err = client.CreateCampaign(c.Context, arm.document); err != nil {
+		if created[i], err = client.CreateCampaign(c.Context, arm.document); err != nil {
 			return fmt.Errorf("arm %s: %w", arm.Name, err)
 		}
 	}
-	return cmdutil.Show(c, made, func(w io.Writer) {
-		for i, put := range made {
+	return cmdutil.Show(c, created, func(w io.Writer) {
+		for i, put := range created {
 			fmt.Fprintf(w, "campaign %s %s: policy %s, %s samples in %s\n", put.Name, cmdutil.Change(&put), arms[i].Policy, humanize.Thousands(base.Samples), cmdutil.Counted(base.Rounds, "round"))
 			for _, l := range base.LearnFrom {
 				fmt.Fprintf(w, "   train %s.%s on %s@ROUND, evaluate it on %s@ROUND\n", l.ModelLine, arms[i].Name, put.Name, loop.EvaluationSet(put.Name))
@@ -191,11 +191,11 @@ func planArms(c *cli.Context, base *loop.Campaign) ([]plannedArm, error) {
 		}
 		planned := plannedArm{Arm: spec.Arm{Experiment: name, Name: arm, Policy: policy}}
 		if ext := filepath.Ext(policy); ext == ".yaml" || ext == ".yml" || ext == ".json" {
-			written, err := readPolicy(c, policy)
+			parsed, err := readPolicy(c, policy)
 			if err != nil {
 				return nil, err
 			}
-			planned.policy, planned.Policy = []byte(written.text), written.Name
+			planned.policy, planned.Policy = []byte(parsed.text), parsed.Name
 		}
 		arms = append(arms, planned)
 	}
@@ -211,28 +211,28 @@ func varyArms(c *cli.Context, arms []plannedArm) ([]plannedArm, error) {
 			if !ok || !loop.ValidName(name) || strings.Contains(name, ".") || name == "eval" || name == controlArm {
 				return nil, usage.Errorf("--%s %q is not ARM:NAME=VALUE, with an ARM of letters, digits, '_' and '-' other than eval and %s", flag, value, controlArm)
 			}
-			at := slices.IndexFunc(arms, func(a plannedArm) bool { return a.Name == name })
-			if at < 0 {
-				at, arms = len(arms), append(arms, plannedArm{Arm: spec.Arm{Experiment: arms[0].Experiment, Name: name, Policy: arms[0].Policy}})
+			i := slices.IndexFunc(arms, func(a plannedArm) bool { return a.Name == name })
+			if i < 0 {
+				i, arms = len(arms), append(arms, plannedArm{Arm: spec.Arm{Experiment: arms[0].Experiment, Name: name, Policy: arms[0].Policy}})
 			}
-			to, pairs := &arms[at].Settings, map[string]string{key: setting}
+			target, pairs := &arms[i].Settings, map[string]string{key: setting}
 			if flag != "set" {
 				var err error
 				if pairs, err = spec.ParsePredicates(text); err != nil {
 					return nil, usage.Errorf("--%s %q: %v", flag, value, err)
 				}
-				to = map[string]*map[string]string{"hold": &arms[at].Hold, "where": &arms[at].Where}[flag]
+				target = map[string]*map[string]string{"hold": &arms[i].Hold, "where": &arms[i].Where}[flag]
 			}
-			if flag == "where" && len(arms[at].Settings) == 0 {
+			if flag == "where" && len(arms[i].Settings) == 0 {
 				return nil, usage.Errorf("--where %q limits a setting, but arm %s has no --set", value, name)
 			}
-			for key, value := range *to {
-				if _, twice := pairs[key]; twice {
+			for key, value := range *target {
+				if _, duplicate := pairs[key]; duplicate {
 					return nil, usage.Errorf("--%s gives arm %s two values for %s", flag, name, key)
 				}
 				pairs[key] = value
 			}
-			*to = pairs
+			*target = pairs
 		}
 	}
 	return arms, nil
@@ -255,9 +255,9 @@ func writeExperiment(w io.Writer, e *api.Experiment) {
 	for _, a := range e.Arms {
 		for _, m := range a.Models {
 			row := []string{a.Arm, strings.Join(strings.Fields(m.Model+" "+m.Task+" "+m.Metric), " "), m.EvalSet, humanize.Thousands(m.Rows), "", "", ""}
-			for i, of := range []*loop.Interval{m.Accuracy, nil, m.Yield} {
-				if of != nil {
-					row[4+i] = cmdutil.Interval(of.Expected, of.Lower, of.Upper)
+			for i, interval := range []*loop.Interval{m.Accuracy, nil, m.Yield} {
+				if interval != nil {
+					row[4+i] = cmdutil.Interval(interval.Expected, interval.Lower, interval.Upper)
 				}
 			}
 			if m.Difference != nil {

@@ -18,7 +18,7 @@ import (
 func explain(w io.Writer, r *api.Round) {
 	d := r.Decision
 	if d.Strategy == loop.StrategyMake {
-		explainMade(w, r)
+		explainFixedRequest(w, r)
 		return
 	}
 	fmt.Fprintf(w, "Round %d of campaign %s, by strategy %s.\n", r.Round, r.Campaign, d.Strategy)
@@ -28,28 +28,28 @@ func explain(w io.Writer, r *api.Round) {
 	case d.EvidenceRows == 0:
 		fmt.Fprintf(w, "Decided from the sample scores posted up to log position %d; there were no outcomes.\n", r.Sequence)
 	default:
-		fmt.Fprintf(w, "Decided from %s outcomes%s (all that were posted up to log position %d).\n", humanize.Thousands(d.EvidenceRows), ofWhichFailed(d), r.Sequence)
+		fmt.Fprintf(w, "Decided from %s outcomes%s (all that were posted up to log position %d).\n", humanize.Thousands(d.EvidenceRows), failureRateClause(d), r.Sequence)
 	}
 	if r.Round > 1 && d.KL > 0 {
 		cmdutil.Paragraph(w, "", fmt.Sprintf("The shares moved %s of the way to those that the evidence suggests (KL divergence from the previous round: %s nats, not counting tilt and replay).",
 			humanize.Percent(d.Step), strconv.FormatFloat(d.KL, 'g', 3, 64)))
 	}
-	if k := d.Canary; k != nil {
-		moved := ""
+	if canary := d.Canary; canary != nil {
+		canaryStep := ""
 		if r.Round > 1 && d.EvidenceRows > 0 {
-			moved = fmt.Sprintf("That applies to version %d; the canary's arm moved %s of the way (%s nats). ", d.PolicyVersion, humanize.Percent(k.Step), strconv.FormatFloat(k.KL, 'g', 3, 64))
+			canaryStep = fmt.Sprintf("That applies to version %d; the canary's arm moved %s of the way (%s nats). ", d.PolicyVersion, humanize.Percent(canary.Step), strconv.FormatFloat(canary.KL, 'g', 3, 64))
 		}
 		cmdutil.Paragraph(w, "", fmt.Sprintf("%sThe round has two arms: %s training samples are decided by the canary (policy version %d, strategy %s), and the rest by version %d. Shares refer to the whole mixture.",
-			moved, humanize.Thousands(k.Quota), k.PolicyVersion, k.Strategy, d.PolicyVersion))
+			canaryStep, humanize.Thousands(canary.Quota), canary.PolicyVersion, canary.Strategy, d.PolicyVersion))
 	}
-	writeMoved(w, d)
+	writeTargetChange(w, d)
 	if d.Effective > 0 {
 		cmdutil.Paragraph(w, "", fmt.Sprintf("If training reweights them to the deployment distribution, 100 of these samples count as much as %.0f drawn from it (the effective sample size).", 100*d.Effective))
 	}
 	boosts := 0
 	for i := range d.Components {
-		k := &d.Components[i]
-		if k.Domain != loop.Train.String() || len(k.Slice) == 0 {
+		canary := &d.Components[i]
+		if canary.Domain != loop.Train.String() || len(canary.Slice) == 0 {
 			continue
 		}
 		if boosts++; boosts == 1 {
@@ -57,23 +57,23 @@ func explain(w io.Writer, r *api.Round) {
 		}
 		arm := ""
 		if d.Canary != nil {
-			arm = ", in the " + armOf(k) + " arm"
+			arm = ", in the " + armOf(canary) + " arm"
 		}
-		fmt.Fprintf(w, "\n  %s: %s of the mixture, %s samples%s\n", humanize.Printable(k.Name), humanize.Percent(k.Share), humanize.Thousands(k.Quota), arm)
-		if k.Reason != nil {
-			cmdutil.Paragraph(w, "    ", k.Reason.Sentence)
-			if k.Reason.Value > 0 {
-				cmdutil.Paragraph(w, "    ", significance(k.Reason))
+		fmt.Fprintf(w, "\n  %s: %s of the mixture, %s samples%s\n", humanize.Printable(canary.Name), humanize.Percent(canary.Share), humanize.Thousands(canary.Quota), arm)
+		if canary.Reason != nil {
+			cmdutil.Paragraph(w, "    ", canary.Reason.Sentence)
+			if canary.Reason.Value > 0 {
+				cmdutil.Paragraph(w, "    ", significance(canary.Reason))
 			}
 		}
-		if k.Accepted > 0 && k.Accepted < 1 {
-			cmdutil.Paragraph(w, "    ", fmt.Sprintf("The constraints accept %s of its draws.", humanize.Percent(k.Accepted)))
+		if canary.Accepted > 0 && canary.Accepted < 1 {
+			cmdutil.Paragraph(w, "    ", fmt.Sprintf("The constraints accept %s of its draws.", humanize.Percent(canary.Accepted)))
 		}
 	}
 	if boosts == 0 {
 		fmt.Fprint(w, "\nNo slice was boosted.\n")
 	}
-	writeRest(w, d)
+	writeOtherComponents(w, d)
 	writeTilt(w, "Tilt", d.Tilt)
 	writeAdvice(w, d.Advice)
 	writeTwins(w, d.Twins)
@@ -82,26 +82,26 @@ func explain(w io.Writer, r *api.Round) {
 	writeCanaryArm(w, d.Canary)
 }
 
-// explainMade explains a round of a fixed request (hone make).
-func explainMade(w io.Writer, r *api.Round) {
-	const most = 20
+// explainFixedRequest explains a round of a fixed request (hone make).
+func explainFixedRequest(w io.Writer, r *api.Round) {
+	const maxShown = 20
 	fmt.Fprintf(w, "Round %d of campaign %s generates a fixed list of samples; nothing was decided from evidence.\n\n", r.Round, r.Campaign)
-	more := 0
+	omitted := 0
 	for i := range r.Decision.Components {
 		k := &r.Decision.Components[i]
 		switch {
 		case k.Domain != loop.Train.String():
-		case i >= most:
-			more++
+		case i >= maxShown:
+			omitted++
 		default:
 			fmt.Fprintf(w, "  %s: %s samples\n", humanize.Printable(k.Name), humanize.Thousands(k.Quota))
 		}
 	}
-	if more > 0 {
-		fmt.Fprintf(w, "  and %s more: hone round show %s %d\n", humanize.Thousands(more), r.Campaign, r.Round)
+	if omitted > 0 {
+		fmt.Fprintf(w, "  and %s more: hone round show %s %d\n", humanize.Thousands(omitted), r.Campaign, r.Round)
 	}
 	evaluation := lists.Filter(r.Decision.Components, func(k api.Component) bool { return k.Domain == loop.Evaluation.String() })
-	writeRest(w, &api.Decision{Components: evaluation})
+	writeOtherComponents(w, &api.Decision{Components: evaluation})
 }
 
 // significance describes the statistical support for a boost, which its sentence omits.
@@ -119,13 +119,13 @@ func significance(e *loop.Reason) string {
 	return b.String()
 }
 
-// writeRest describes the components that are not boosts: base, replay, coverage and evaluation.
-func writeRest(w io.Writer, d *api.Decision) {
+// writeOtherComponents describes the components that are not boosts: base, replay, coverage and evaluation.
+func writeOtherComponents(w io.Writer, d *api.Decision) {
 	var share float64
 	var base, evaluation, replayed uint64
 	var sources []string
 	var coverage, replay *loop.Reason
-	made := map[string]uint64{}
+	quotas := map[string]uint64{}
 	for _, k := range d.Components {
 		switch {
 		case k.Replay && k.Domain == loop.Train.String():
@@ -138,17 +138,17 @@ func writeRest(w io.Writer, d *api.Decision) {
 		case k.Domain == loop.Evaluation.String():
 			evaluation += k.Quota
 			// All components drawn from the mixture count as one source.
-			what := "from the " + k.Source
+			source := "from the " + k.Source
 			if loop.Source(k.Source) == loop.SourceProbe {
-				what = "to probe " + k.Name
+				source = "to probe " + k.Name
 			}
 			if loop.Source(k.Source) == loop.SourcePinned {
-				what = "of " + k.Name
+				source = "of " + k.Name
 			}
-			if made[what] == 0 {
-				sources = append(sources, what)
+			if quotas[source] == 0 {
+				sources = append(sources, source)
 			}
-			made[what] += k.Quota
+			quotas[source] += k.Quota
 		}
 	}
 	if base > 0 {
@@ -161,7 +161,7 @@ func writeRest(w io.Writer, d *api.Decision) {
 		cmdutil.NewParagraph(w, "Coverage: "+coverage.Sentence)
 	}
 	if evaluation > 0 {
-		counted := lists.Map(sources, func(what string) string { return humanize.Thousands(made[what]) + " " + what })
+		counted := lists.Map(sources, func(source string) string { return humanize.Thousands(quotas[source]) + " " + source })
 		fmt.Fprintf(w, "For evaluation, never for training: %s.\n", humanize.Printable(strings.Join(humanize.Few(counted, 6), ", ")))
 	}
 }

@@ -11,24 +11,24 @@ import (
 
 // writeTilt shows which levels the sample scores moved up or down, and why.
 func writeTilt(w io.Writer, heading string, t *api.Tilt) {
-	const levels, strata = 6, 12
+	const maxLevels, maxStrata = 6, 12
 	if t == nil {
 		return
 	}
 	cmdutil.NewParagraph(w, heading+": "+t.Sentence)
 	fmt.Fprintln(w)
-	cmdutil.WriteList(w, []string{"LEVEL", "UNTILTED", "TILTED", "MEAN SCORE PERCENTILE"}, t.Extremes(levels), func(l api.TiltedLevel) []string {
+	cmdutil.WriteList(w, []string{"LEVEL", "UNTILTED", "TILTED", "MEAN SCORE PERCENTILE"}, t.Extremes(maxLevels), func(l api.TiltedLevel) []string {
 		return []string{l.Factor + "=" + l.Level, humanize.Percent(l.From), humanize.Percent(l.To), fmt.Sprintf("%.0f", 100*l.Rank)}
 	})
 	if len(t.Within) == 0 {
 		return
 	}
 	fmt.Fprintln(w)
-	cmdutil.WriteList(w, []string{"WITHIN", "FAVOURS MORE THAN OTHERS", "UNTILTED", "TILTED"}, t.Within[:min(len(t.Within), strata)], func(l api.TiltedLevel) []string {
+	cmdutil.WriteList(w, []string{"WITHIN", "FAVOURS MORE THAN OTHERS", "UNTILTED", "TILTED"}, t.Within[:min(len(t.Within), maxStrata)], func(l api.TiltedLevel) []string {
 		return []string{l.Stratum, l.Factor + "=" + l.Level, humanize.Percent(l.From), humanize.Percent(l.To)}
 	})
-	if more := len(t.Within) - strata; more > 0 {
-		fmt.Fprintf(w, "and %d more; the SQL table tilts lists them all.\n", more)
+	if omitted := len(t.Within) - maxStrata; omitted > 0 {
+		fmt.Fprintf(w, "and %d more; the SQL table tilts lists them all.\n", omitted)
 	}
 }
 

@@ -37,16 +37,16 @@ Examples:
    hone campaign forecast loop
    hone campaign forecast loop --money 100`,
 		Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) error {
-			ahead := api.Ahead{Samples: c.Uint64("samples"), Money: c.Float64("money")}
+			horizon := api.Ahead{Samples: c.Uint64("samples"), Money: c.Float64("money")}
 			switch {
 			case c.IsSet("samples") && c.IsSet("money"):
 				return usage.Errorf("%s takes --samples or --money, not both", c.Command.HelpName)
-			case c.IsSet("samples") && (ahead.Samples < 1 || ahead.Samples >= loop.MaxQuota):
-				return usage.Errorf("--samples must be from 1 to %d, not %d", loop.MaxQuota-1, ahead.Samples)
-			case c.IsSet("money") && !(ahead.Money > 0 && ahead.Money <= 1e12):
-				return usage.Errorf("--money must be above 0, not %v", ahead.Money)
+			case c.IsSet("samples") && (horizon.Samples < 1 || horizon.Samples >= loop.MaxQuota):
+				return usage.Errorf("--samples must be from 1 to %d, not %d", loop.MaxQuota-1, horizon.Samples)
+			case c.IsSet("money") && !(horizon.Money > 0 && horizon.Money <= 1e12):
+				return usage.Errorf("--money must be above 0, not %v", horizon.Money)
 			}
-			forecast, err := cmdutil.NewClient(c).Forecast(c.Context, name, ahead)
+			forecast, err := cmdutil.NewClient(c).Forecast(c.Context, name, horizon)
 			return cmdutil.ShowResult(c, forecast, err, writeForecast)
 		}),
 	}
@@ -61,15 +61,15 @@ func writeForecast(w io.Writer, f *api.Forecast) {
 		fmt.Fprintf(w, "Campaign %s learns from no model line, so there is no curve to extrapolate.\n", humanize.Printable(f.Campaign))
 		return
 	}
-	fmt.Fprintf(w, "Expected gain from the next %s if current trends continue (extrapolation, 90%% intervals).\n\n", aheadText(f))
-	writeForecastGrid(w, f.Slices)
-	writeBought(w, f)
-	writeFlat(w, f.Flat)
+	fmt.Fprintf(w, "Expected gain from the next %s if current trends continue (extrapolation, 90%% intervals).\n\n", horizonText(f))
+	writeForecastTable(w, f.Slices)
+	writeExpectedGain(w, f)
+	writePlateaus(w, f.Flat)
 	writeUnlearnable(w, f.Slices, len(f.Slices))
 }
 
-// aheadText describes a forecast's horizon.
-func aheadText(f *api.Forecast) string {
+// horizonText describes a forecast's horizon.
+func horizonText(f *api.Forecast) string {
 	text := humanize.Thousands(f.More) + " samples"
 	if f.Cost != nil {
 		text += ", about " + f.Cost.Text() + ","
@@ -84,8 +84,8 @@ func spentText(s *api.Spent) string {
 	}
 	text := costText(&s.Cost)
 	if s.Most > 0 {
-		most := api.Cost{Money: &s.Most, Currency: s.Currency}
-		text += " of " + most.Text()
+		limit := api.Cost{Money: &s.Most, Currency: s.Currency}
+		text += " of " + limit.Text()
 	}
 	if s.Money != nil {
 		text += " (" + humanize.Seconds(s.GPUSeconds) + " of generator time)"
@@ -100,8 +100,8 @@ func spentText(s *api.Spent) string {
 	return text + "."
 }
 
-// writeBought prints the overall gain that the money is expected to buy, for each model line.
-func writeBought(w io.Writer, f *api.Forecast) {
+// writeExpectedGain prints the overall gain that the money is expected to buy, for each model line.
+func writeExpectedGain(w io.Writer, f *api.Forecast) {
 	for _, s := range f.Slices {
 		if len(s.Slice) > 0 || s.Gain == nil || s.Now == nil || s.Then == nil || f.Cost == nil {
 			continue
@@ -111,8 +111,8 @@ func writeBought(w io.Writer, f *api.Forecast) {
 	}
 }
 
-// writeFlat lists the slices that have plateaued, with their past cost and the saving per round.
-func writeFlat(w io.Writer, list []api.FlatSlice) {
+// writePlateaus lists the slices that have plateaued, with their past cost and the saving per round.
+func writePlateaus(w io.Writer, list []api.FlatSlice) {
 	for i, s := range list {
 		if i == 0 {
 			fmt.Fprint(w, "\nThese slices have not improved with more samples:\n")
@@ -129,19 +129,19 @@ func writeFlat(w io.Writer, list []api.FlatSlice) {
 }
 
 // writeUnlearnable lists the slices that look unlearnable, each with some failures to inspect.
-func writeUnlearnable(w io.Writer, list []api.SliceForecast, most int) {
+func writeUnlearnable(w io.Writer, list []api.SliceForecast, maxExamples int) {
 	for _, s := range list {
 		if s.Outlook != loop.Unlearnable {
 			continue
 		}
 		cmdutil.NewParagraph(w, s.Sentence)
-		for _, e := range s.Examples[:min(len(s.Examples), most)] {
+		for _, e := range s.Examples[:min(len(s.Examples), maxExamples)] {
 			fmt.Fprintf(w, "   %s\n", humanize.Printable(strings.Join(strings.Fields(e.EvalSet+" "+e.Example+" "+cmp.Or(e.URI, e.Sample)), " ")))
 		}
 	}
 }
 
-func writeForecastGrid(w io.Writer, list []api.SliceForecast) {
+func writeForecastTable(w io.Writer, list []api.SliceForecast) {
 	mixed := slices.ContainsFunc(list, func(s api.SliceForecast) bool { return s.Learned() != list[0].Learned() })
 	rows := make([][]string, len(list))
 	for i, s := range list {
@@ -179,9 +179,9 @@ func writeOutlook(w io.Writer, f *api.Forecast) {
 		}
 	}
 	if len(shown) > 0 {
-		fmt.Fprintf(w, "\nExpected gain from the next %s (extrapolation; details: hone campaign forecast %s):\n\n", aheadText(f), f.Campaign)
-		writeForecastGrid(w, shown)
+		fmt.Fprintf(w, "\nExpected gain from the next %s (extrapolation; details: hone campaign forecast %s):\n\n", horizonText(f), f.Campaign)
+		writeForecastTable(w, shown)
 	}
-	writeFlat(w, f.Flat)
+	writePlateaus(w, f.Flat)
 	writeUnlearnable(w, shown, shownFailures)
 }

@@ -25,7 +25,7 @@ func PolicyCommand() *cli.Command {
 			cmdutil.PutCommand("policy", "\n\nCampaigns keep their current version until you run hone campaign policy.\n\n"+
 				"With --canary 10%, they also try the new version on that share of every round, until a later version\nexists. Compare the two with hone policy canary, and end the canary with promote or withdraw.\n"+
 				"Pins and bans cannot be edited while a canary runs: submit another canary instead.",
-				append(tuningFlags(), canaryFlag()), putPolicy),
+				append(policyEditFlags(), canaryFlag()), putPolicy),
 			cmdutil.ShowCommand("policy"),
 			cmdutil.ListCommand("policy"),
 			policyHistoryCommand(),
@@ -44,13 +44,13 @@ func PolicyCommand() *cli.Command {
 	}
 }
 
-func tuningFlags() []cli.Flag {
+func policyEditFlags() []cli.Flag {
 	return append(cmdutil.AuditFlags(), &cli.IntFlag{Name: "expect", Usage: "fail with exit code 4 unless `VERSION` is the policy's latest", DefaultText: "no check"})
 }
 
-func tuning(c *cli.Context) (api.Because, error) {
-	steer := cmdutil.AuditInfo(c)
-	out := api.Because{Author: steer.Author, Reason: steer.Reason, Expected: c.Int("expect")}
+func policyEditInfo(c *cli.Context) (api.Because, error) {
+	audit := cmdutil.AuditInfo(c)
+	out := api.Because{Author: audit.Author, Reason: audit.Reason, Expected: c.Int("expect")}
 	if c.IsSet("expect") && out.Expected < 1 {
 		return out, usage.Errorf("--expect must be at least 1, not %d", out.Expected)
 	}
@@ -58,37 +58,37 @@ func tuning(c *cli.Context) (api.Because, error) {
 }
 
 func putPolicy(c *cli.Context, text []byte) error {
-	reason, err := tuning(c)
+	reason, err := policyEditInfo(c)
 	if err != nil {
 		return err
 	}
 	share := 0.
 	if c.IsSet("canary") {
-		if share, err = fraction("canary", c.String("canary")); err != nil {
+		if share, err = parseShareFlag("canary", c.String("canary")); err != nil {
 			return err
 		}
 	}
-	made, err := cmdutil.NewClient(c).PutCanary(c.Context, text, share, reason)
-	return cmdutil.ShowResult(c, made, err, writePolicyPut)
+	put, err := cmdutil.NewClient(c).PutCanary(c.Context, text, share, reason)
+	return cmdutil.ShowResult(c, put, err, writePolicyPut)
 }
 
 // writePolicyPut prints the new version and the campaigns that do not use it yet.
-func writePolicyPut(w io.Writer, made *api.PolicyPut) {
-	cmdutil.WritePut(w, "policy", &made.Put)
-	if made.Ended > 0 {
-		fmt.Fprintf(w, "the canary %s@%d has ended\n", made.Name, made.Ended)
+func writePolicyPut(w io.Writer, put *api.PolicyPut) {
+	cmdutil.WritePut(w, "policy", &put.Put)
+	if put.Ended > 0 {
+		fmt.Fprintf(w, "the canary %s@%d has ended\n", put.Name, put.Ended)
 	}
-	if made.Canary > 0 {
-		writeCanaryPut(w, made)
+	if put.Canary > 0 {
+		writeCanaryPut(w, put)
 		return
 	}
-	for _, user := range made.Campaigns {
-		if user.Refused != "" {
-			fmt.Fprintf(w, "campaign %s follows %s@%d, and cannot use this version: %s\n", user.Campaign, made.Name, user.Version, humanize.Printable(user.Refused))
+	for _, follower := range put.Campaigns {
+		if follower.Refused != "" {
+			fmt.Fprintf(w, "campaign %s follows %s@%d, and cannot use this version: %s\n", follower.Campaign, put.Name, follower.Version, humanize.Printable(follower.Refused))
 			continue
 		}
 		fmt.Fprintf(w, "campaign %s follows %s@%d; to switch it to this version from its next round on: hone campaign policy %s %s@%d\n",
-			user.Campaign, made.Name, user.Version, user.Campaign, made.Name, made.Version)
+			follower.Campaign, put.Name, follower.Version, follower.Campaign, put.Name, put.Version)
 	}
 }
 
@@ -108,21 +108,21 @@ func policyHistoryCommand() *cli.Command {
 func writeHistory(w io.Writer, history *api.PolicyHistory) {
 	rows := make([][]string, len(history.Versions))
 	for i, v := range history.Versions {
-		rows[i] = []string{cmdutil.Digits(v.Version), cmdutil.UTC(v.At), cmp.Or(v.Author, v.Owner), summary(i == 0, v.Changes), v.Reason}
+		rows[i] = []string{cmdutil.Digits(v.Version), cmdutil.UTC(v.At), cmp.Or(v.Author, v.Owner), summariseChanges(i == 0, v.Changes), v.Reason}
 	}
 	cmdutil.WriteTable(w, []string{"VERSION", "PUT", "BY", "CHANGED", "WHY"}, rows)
 }
 
-// summary describes a version's changes in one line.
-func summary(first bool, changes []loop.PolicyChange) string {
-	const most = 3
+// summariseChanges describes a version's changes in one line.
+func summariseChanges(first bool, changes []loop.PolicyChange) string {
+	const maxShown = 3
 	switch {
 	case first:
 		return "the first"
 	case len(changes) == 0:
 		return "nothing"
 	}
-	return strings.Join(humanize.Few(lists.Map(changes, loop.PolicyChange.String), most), "; ")
+	return strings.Join(humanize.Few(lists.Map(changes, loop.PolicyChange.String), maxShown), "; ")
 }
 
 func policyDiffCommand() *cli.Command {
@@ -202,7 +202,7 @@ func policyRollbackCommand() *cli.Command {
 		ArgsUsage: "NAME VERSION",
 		Description: "No version is ever deleted. The command fails if the latest version already has the same content.\n\n" +
 			"Example:\n   hone policy rollback careful 3 --reason \"the last two made the worst slice worse\"",
-		Flags: tuningFlags(),
+		Flags: policyEditFlags(),
 		Action: cmdutil.TwoArgs("NAME", "VERSION", func(c *cli.Context, name, number string) error {
 			version, err := cmdutil.ParseCount("VERSION", number)
 			if err != nil {
@@ -211,7 +211,7 @@ func policyRollbackCommand() *cli.Command {
 			if err := cmdutil.RequireFlags(c, "reason"); err != nil {
 				return err
 			}
-			reason, err := tuning(c)
+			reason, err := policyEditInfo(c)
 			if err != nil {
 				return err
 			}
@@ -221,8 +221,8 @@ func policyRollbackCommand() *cli.Command {
 	}
 }
 
-// fraction parses a share such as 10% or .1.
-func fraction(flag, s string) (float64, error) {
+// parseShareFlag parses a share such as 10% or .1.
+func parseShareFlag(flag, s string) (float64, error) {
 	share, err := humanize.ParseShare(s)
 	if err != nil || !(share > 0 && share < 1) {
 		return 0, usage.Errorf("--%s is a share, as in 10%% or 0.1, not %q", flag, s)

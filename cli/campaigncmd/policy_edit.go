@@ -13,22 +13,22 @@ import (
 
 // The commands pin, unpin, ban and unban each name a slice and edit the policy's document.
 
-func sliceFlags(more ...cli.Flag) []cli.Flag {
+func sliceFlags(extra ...cli.Flag) []cli.Flag {
 	flags := []cli.Flag{&cli.StringFlag{Name: "where", Usage: "the `SLICE`, as in 'light=low & scale=near'"}}
-	return append(append(flags, more...), tuningFlags()...)
+	return append(append(flags, extra...), policyEditFlags()...)
 }
 
 func expiresFlag() cli.Flag {
 	return &cli.StringFlag{Name: "expires", Usage: "the last `DAY` on which it applies, as YYYY-MM-DD in UTC", DefaultText: "never"}
 }
 
-const keepsDocument = "The command edits the policy document, keeping its comments and order, and creates the next version.\n\n"
+const editHelp = "The command edits the policy document, keeping its comments and order, and creates the next version.\n\n"
 
-// sliceAction returns the action of a command that edits the slice --where in the policy NAME. It requires the needed
-// flags too, and prints the result of edit.
-func sliceAction(edit func(c *cli.Context, policy string, slice map[string]string, reason api.Because) (api.PolicyEdited, error), needed ...string) cli.ActionFunc {
+// sliceAction returns the action of a command that edits the slice --where in the policy NAME. The action checks that
+// --where and the required flags are set, and prints the result of edit.
+func sliceAction(edit func(c *cli.Context, policy string, slice map[string]string, reason api.Because) (api.PolicyEdited, error), required ...string) cli.ActionFunc {
 	return cmdutil.OneArg("NAME", func(c *cli.Context, policy string) error {
-		if err := cmdutil.RequireFlags(c, append([]string{"where"}, needed...)...); err != nil {
+		if err := cmdutil.RequireFlags(c, append([]string{"where"}, required...)...); err != nil {
 			return err
 		}
 		slice, err := spec.ParsePredicates(c.String("where"))
@@ -40,7 +40,7 @@ func sliceAction(edit func(c *cli.Context, policy string, slice map[string]strin
 				return usage.Errorf("--expires is a day, as in 2030-12-31, not %q", day)
 			}
 		}
-		reason, err := tuning(c)
+		reason, err := policyEditInfo(c)
 		if err != nil {
 			return err
 		}
@@ -55,10 +55,10 @@ func pinCommand() *cli.Command {
 		Usage:     "fix a slice's share of every training mixture, regardless of the evidence",
 		ArgsUsage: "NAME",
 		Description: "The slice gets its own component with this share; other components can still draw from the slice.\nPinning a slice again updates its share.\n" +
-			keepsDocument + "Example:\n   hone policy pin careful --where 'light=low & scale=near' --share 10% --reason \"the night shift begins\" --expires 2030-12-31",
+			editHelp + "Example:\n   hone policy pin careful --where 'light=low & scale=near' --share 10% --reason \"the night shift begins\" --expires 2030-12-31",
 		Flags: sliceFlags(&cli.StringFlag{Name: "share", Usage: "the slice's `SHARE`, such as 10% or 0.1"}, expiresFlag()),
 		Action: sliceAction(func(c *cli.Context, name string, slice map[string]string, reason api.Because) (api.PolicyEdited, error) {
-			share, err := fraction("share", c.String("share"))
+			share, err := parseShareFlag("share", c.String("share"))
 			if err != nil {
 				return api.PolicyEdited{}, err
 			}
@@ -72,7 +72,7 @@ func unpinCommand() *cli.Command {
 		Name:        "unpin",
 		Usage:       "remove a pin, so that the evidence determines the slice's share again",
 		ArgsUsage:   "NAME",
-		Description: "The slice gives up its pinned share gradually, over the next rounds.\n" + keepsDocument + "Example:\n   hone policy unpin careful --where 'light=low & scale=near'",
+		Description: "The slice gives up its pinned share gradually, over the next rounds.\n" + editHelp + "Example:\n   hone policy unpin careful --where 'light=low & scale=near'",
 		Flags:       sliceFlags(),
 		Action: sliceAction(func(c *cli.Context, name string, slice map[string]string, reason api.Because) (api.PolicyEdited, error) {
 			return cmdutil.NewClient(c).UnpinSlice(c.Context, name, api.Release{Slice: slice, Because: reason})
@@ -85,7 +85,7 @@ func banCommand() *cli.Command {
 		Name:      "ban",
 		Usage:     "exclude a slice and its sub-slices from boosting and probing",
 		ArgsUsage: "NAME",
-		Description: "The base component still draws from the slice, and its rows still count as evidence.\n" + keepsDocument +
+		Description: "The base component still draws from the slice, and its rows still count as evidence.\n" + editHelp +
 			"Example:\n   hone policy ban careful --where background=metal --reason \"the renderer is broken there\"",
 		Flags: sliceFlags(expiresFlag()),
 		Action: sliceAction(func(c *cli.Context, name string, slice map[string]string, reason api.Because) (api.PolicyEdited, error) {
@@ -99,7 +99,7 @@ func unbanCommand() *cli.Command {
 		Name:        "unban",
 		Usage:       "remove a ban",
 		ArgsUsage:   "NAME",
-		Description: keepsDocument + "Example:\n   hone policy unban careful --where background=metal",
+		Description: editHelp + "Example:\n   hone policy unban careful --where background=metal",
 		Flags:       sliceFlags(),
 		Action: sliceAction(func(c *cli.Context, name string, slice map[string]string, reason api.Because) (api.PolicyEdited, error) {
 			return cmdutil.NewClient(c).UnbanSlice(c.Context, name, api.Release{Slice: slice, Because: reason})
@@ -122,8 +122,8 @@ func adoptCommand() *cli.Command {
 			if err != nil {
 				return err
 			}
-			now, err := cmdutil.NewClient(c).AdoptPolicy(c.Context, name, api.Adopt{Policy: policy, Version: version, Steer: cmdutil.AuditInfo(c)})
-			return cmdutil.ShowResult(c, now, err, writeCampaign)
+			campaign, err := cmdutil.NewClient(c).AdoptPolicy(c.Context, name, api.Adopt{Policy: policy, Version: version, Steer: cmdutil.AuditInfo(c)})
+			return cmdutil.ShowResult(c, campaign, err, writeCampaign)
 		}),
 	}
 }

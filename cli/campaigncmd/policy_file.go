@@ -18,32 +18,32 @@ import (
 	"hone/spec"
 )
 
-// writtenPolicy is a parsed policy with its source text and a label for output.
-type writtenPolicy struct {
+// policyDocument is a parsed policy with its source text and a label for output.
+type policyDocument struct {
 	loop.Policy
 	label, text string
 }
 
-func readPolicy(c *cli.Context, path string) (writtenPolicy, error) {
-	return cmdutil.ParseFile(c, path, func(text []byte) (writtenPolicy, error) {
+func readPolicy(c *cli.Context, path string) (policyDocument, error) {
+	return cmdutil.ParseFile(c, path, func(text []byte) (policyDocument, error) {
 		policy, err := spec.ParsePolicy(text)
-		return writtenPolicy{policy, path, string(text)}, err
+		return policyDocument{policy, path, string(text)}, err
 	})
 }
 
 // storedPolicy fetches NAME[@VERSION].
-func storedPolicy(c *cli.Context, named string) (writtenPolicy, error) {
-	name, version, err := cmdutil.ParseVersioned(named)
+func storedPolicy(c *cli.Context, versioned string) (policyDocument, error) {
+	name, version, err := cmdutil.ParseVersioned(versioned)
 	if err != nil {
-		return writtenPolicy{}, err
+		return policyDocument{}, err
 	}
 	stored, err := cmdutil.NewClient(c).ShowPolicy(c.Context, name, version)
 	if err != nil {
-		return writtenPolicy{}, err
+		return policyDocument{}, err
 	}
 	policy, err := spec.ParsePolicy([]byte(stored.Document))
 	policy.Version = stored.Version
-	return writtenPolicy{policy, fmt.Sprintf("%s@%d", stored.Name, stored.Version), stored.Document}, err
+	return policyDocument{policy, fmt.Sprintf("%s@%d", stored.Name, stored.Version), stored.Document}, err
 }
 
 // isPolicyFile reports whether an argument is a file rather than a name or version. If mayBeName is set, a file
@@ -56,11 +56,11 @@ func isPolicyFile(arg string, mayBeName bool) bool {
 		return true
 	}
 	_, err := os.Stat(arg)
-	written := slices.Contains([]string{".yaml", ".yml", ".json"}, filepath.Ext(arg))
+	knownExtension := slices.Contains([]string{".yaml", ".yml", ".json"}, filepath.Ext(arg))
 	if mayBeName {
-		return written && err == nil
+		return knownExtension && err == nil
 	}
-	return written || err == nil
+	return knownExtension || err == nil
 }
 
 // diffPolicyFile compares the file that the last argument names with a stored version or another file.
@@ -69,7 +69,7 @@ func diffPolicyFile(c *cli.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	var from writtenPolicy
+	var from policyDocument
 	switch {
 	case len(args) == 1:
 		from, err = storedPolicy(c, to.Name)

@@ -42,11 +42,11 @@ func previewCommand() *cli.Command {
 }
 
 func writePreview(w io.Writer, p *api.Preview) {
-	standing := "no proposal is pending: this is the round that would be decided now"
+	state := "no proposal is pending: this is the round that would be decided now"
 	if p.Proposal != nil {
-		standing = proposalState(p.Proposal)
+		state = proposalState(p.Proposal)
 		if p.Standing != "proposed" {
-			standing += "; below is the round that would be decided now"
+			state += "; below is the round that would be decided now"
 		}
 	}
 	price := fmt.Sprintf("%s samples for training, %s for evaluation", humanize.Thousands(p.Price.Training), humanize.Thousands(p.Price.Evaluation))
@@ -61,14 +61,14 @@ func writePreview(w io.Writer, p *api.Preview) {
 	change := humanize.Optional("%s of the mixture differs from the previous round's, counting boosts, tilt and replay", cmdutil.Share(p.Change))
 	cmdutil.WriteFields(w,
 		"round", fmt.Sprintf("%d of campaign %s", p.Round, p.Campaign),
-		"state", standing,
+		"state", state,
 		"proposed", proposedBy(p),
 		"void", p.Void,
 		"digest", p.Digest.String(),
 		"price", price,
-		"evidence", evidence(&api.Round{Sequence: p.Sequence, Decision: p.Decision}),
+		"evidence", describeEvidence(&api.Round{Sequence: p.Sequence, Decision: p.Decision}),
 		"change", change,
-		"canary", canaryPrice(p.Decision.Canary),
+		"canary", describeCanaryQuota(p.Decision.Canary),
 	)
 	if p.Round == 1 {
 		fmt.Fprint(w, "\nThe mixture:\n")
@@ -111,41 +111,41 @@ const minLevelChange = .002
 
 // writeFactors prints the levels whose share changes, largest change first.
 func writeFactors(w io.Writer, factors []api.FactorChange) {
-	type moved struct {
+	type levelChange struct {
 		factor string
 		api.LevelChange
 	}
-	var all []moved
+	var changes []levelChange
 	for _, f := range factors {
 		for _, l := range f.Levels {
 			if l.From > 0 && math.Abs(l.To-l.From) >= minLevelChange {
-				all = append(all, moved{f.Factor, l})
+				changes = append(changes, levelChange{f.Factor, l})
 			}
 		}
 	}
-	if len(all) == 0 {
+	if len(changes) == 0 {
 		return
 	}
-	slices.SortStableFunc(all, func(a, b moved) int { return cmp.Compare(math.Abs(b.To-b.From), math.Abs(a.To-a.From)) })
-	const most = 16
+	slices.SortStableFunc(changes, func(a, b levelChange) int { return cmp.Compare(math.Abs(b.To-b.From), math.Abs(a.To-a.From)) })
+	const maxShown = 16
 	fmt.Fprint(w, "\nShares by factor:\n")
-	cmdutil.WriteList(w, []string{"FACTOR", "LEVEL", "FROM", "TO", "CHANGE"}, all[:min(len(all), most)], func(l moved) []string {
+	cmdutil.WriteList(w, []string{"FACTOR", "LEVEL", "FROM", "TO", "CHANGE"}, changes[:min(len(changes), maxShown)], func(l levelChange) []string {
 		return []string{l.factor, l.Level, humanize.Percent(l.From), humanize.Percent(l.To), percentagePoints(l.To - l.From)}
 	})
-	if len(all) > most {
-		fmt.Fprintf(w, "and %d levels that change less (--output json has all)\n", len(all)-most)
+	if len(changes) > maxShown {
+		fmt.Fprintf(w, "and %d levels that change less (--output json has all)\n", len(changes)-maxShown)
 	}
 }
 
 func writeGuards(w io.Writer, round int, g *api.Guards) {
-	moved := fmt.Sprintf("%s of %s nats used; the shares moved %s of the way to those that the evidence suggests; tilt and replay are exempt",
+	trustRegion := fmt.Sprintf("%s of %s nats used; the shares moved %s of the way to those that the evidence suggests; tilt and replay are exempt",
 		strconv.FormatFloat(g.KL, 'g', 3, 64), strconv.FormatFloat(g.TrustRegion, 'g', 3, 64), humanize.Percent(g.Step))
 	if round == 1 {
-		moved = "not applicable to the first round"
+		trustRegion = "not applicable to the first round"
 	}
 	fmt.Fprint(w, "\nGuard rails:\n")
-	cmdutil.WriteFields(indented{w},
-		"trust region", moved,
+	cmdutil.WriteFields(indentWriter{w},
+		"trust region", trustRegion,
 		"base", "at least "+humanize.Percent(g.Base)+", which leans "+humanize.Percent(g.Floor)+" from deployment towards uniform",
 		"boosted", "at most "+humanize.Percent(g.Boosted)+" in all, and "+humanize.Percent(g.Cap)+" a slice",
 		"evidence", "at least "+humanize.Thousands(g.MinimumRows)+" rows, or no slice is boosted",
@@ -161,18 +161,18 @@ func writeGuards(w io.Writer, round int, g *api.Guards) {
 	}
 }
 
-// indented prefixes each write with two spaces. Each write must be one whole line.
-type indented struct{ w io.Writer }
+// indentWriter prefixes each write with two spaces. Each write must be one whole line.
+type indentWriter struct{ w io.Writer }
 
-func (i indented) Write(line []byte) (int, error) {
+func (i indentWriter) Write(line []byte) (int, error) {
 	if _, err := io.WriteString(i.w, "  "); err != nil {
 		return 0, err
 	}
 	return i.w.Write(line)
 }
 
-// proposed summarises a pending or rejected proposal in one line.
-func proposed(p *api.Proposal) string {
+// summariseProposal summarises a pending or rejected proposal in one line.
+func summariseProposal(p *api.Proposal) string {
 	if p == nil || p.State != api.ProposalWaiting && p.State != api.ProposalRejected {
 		return ""
 	}

@@ -49,9 +49,9 @@ func proposalCommands() []*cli.Command {
 				return cmdutil.ShowResult(c, p, err, writeProposal)
 			}),
 		},
-		ruleCommand("approve", "approve a proposed round and open it exactly as proposed", "With N or --digest, repeating the command never approves another round.",
+		rulingCommand("approve", "approve a proposed round and open it exactly as proposed", "With N or --digest, repeating the command never approves another round.",
 			"the night shift needs it", (*api.Client).ApproveRound),
-		ruleCommand("reject", "reject a proposed round", "The campaign waits for new evidence, another policy, or `hone round propose`.",
+		rulingCommand("reject", "reject a proposed round", "The campaign waits for new evidence, another policy, or `hone round propose`.",
 			"too much glare", (*api.Client).RejectRound),
 		amendCommand(),
 	}
@@ -62,9 +62,9 @@ func digestFlag() cli.Flag {
 	return &cli.StringFlag{Name: "digest", Usage: "act only if the proposal's digest, as shown by preview, starts with `DIGEST`"}
 }
 
-// waitingProposal returns the last proposal of the round named by CAMPAIGN N. It need not be pending, which makes
+// selectedProposal returns the last proposal of the round named by CAMPAIGN N. It need not be pending, which makes
 // repeated commands idempotent. Without N, it returns the pending proposal.
-func waitingProposal(c *cli.Context) (api.Proposal, error) {
+func selectedProposal(c *cli.Context) (api.Proposal, error) {
 	campaign, n, err := roundArguments(c)
 	if err != nil {
 		return api.Proposal{}, err
@@ -85,25 +85,25 @@ func waitingProposal(c *cli.Context) (api.Proposal, error) {
 	if last == nil {
 		return api.Proposal{}, loop.NotFound("round", "no round %d of campaign %q is proposed (rounds wait for approval only if the campaign has decide: propose)", n, campaign)
 	}
-	if seen := strings.TrimPrefix(c.String("digest"), "sha256:"); !strings.HasPrefix(strings.TrimPrefix(last.Digest.String(), "sha256:"), seen) {
+	if reviewed := strings.TrimPrefix(c.String("digest"), "sha256:"); !strings.HasPrefix(strings.TrimPrefix(last.Digest.String(), "sha256:"), reviewed) {
 		return api.Proposal{}, loop.Conflict("digest", "the proposal has changed to %s: review it first (hone round preview %s %d)", last.Digest, campaign, last.Round)
 	}
 	return *last, nil
 }
 
-func ruleCommand(verb, what, more, because string, rule func(*api.Client, context.Context, string, int, api.Rule) (api.Proposal, error)) *cli.Command {
+func rulingCommand(verb, summary, details, exampleReason string, send func(*api.Client, context.Context, string, int, api.Rule) (api.Proposal, error)) *cli.Command {
 	return &cli.Command{
 		Name:        verb,
-		Usage:       what,
+		Usage:       summary,
 		ArgsUsage:   "CAMPAIGN [N]",
-		Description: fmt.Sprintf("N defaults to the round that waits for approval.\n%s\n\nExample:\n   hone round %s loop --reason %q", more, verb, because),
+		Description: fmt.Sprintf("N defaults to the round that waits for approval.\n%s\n\nExample:\n   hone round %s loop --reason %q", details, verb, exampleReason),
 		Flags:       append(cmdutil.AuditFlags(), digestFlag()),
 		Action: func(c *cli.Context) error {
-			p, err := waitingProposal(c)
+			p, err := selectedProposal(c)
 			if err != nil {
 				return err
 			}
-			p, err = rule(cmdutil.NewClient(c), c.Context, p.Campaign, p.Round, api.Rule{Digest: p.Digest, Steer: cmdutil.AuditInfo(c)})
+			p, err = send(cmdutil.NewClient(c), c.Context, p.Campaign, p.Round, api.Rule{Digest: p.Digest, Steer: cmdutil.AuditInfo(c)})
 			return cmdutil.ShowResult(c, p, err, writeProposal)
 		},
 	}
@@ -140,12 +140,12 @@ func amendCommand() *cli.Command {
 			if c.Bool("ban") {
 				amend.Bans = []loop.Override{override}
 			} else {
-				if override.Share, err = fraction("share", c.String("share")); err != nil {
+				if override.Share, err = parseShareFlag("share", c.String("share")); err != nil {
 					return err
 				}
 				amend.Pins = []loop.Override{override}
 			}
-			p, err := waitingProposal(c)
+			p, err := selectedProposal(c)
 			if err != nil {
 				return err
 			}

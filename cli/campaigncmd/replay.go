@@ -43,8 +43,8 @@ func replayCommand() *cli.Command {
 			if err := cmdutil.Show(c, api.ReplayList{Replays: replays}, func(w io.Writer) { writeReplays(w, replays) }); err != nil {
 				return err
 			}
-			if differ := lists.Count(replays, func(r api.Replay) bool { return !r.Identical }); differ > 0 {
-				return fmt.Errorf("%s of %d did not replay identically", cmdutil.Counted(differ, "round"), len(replays))
+			if mismatches := lists.Count(replays, func(r api.Replay) bool { return !r.Identical }); mismatches > 0 {
+				return fmt.Errorf("%s of %d did not replay identically", cmdutil.Counted(mismatches, "round"), len(replays))
 			}
 			return nil
 		},
@@ -53,22 +53,22 @@ func replayCommand() *cli.Command {
 
 func writeReplays(w io.Writer, replays []api.Replay) {
 	cmdutil.WriteList(w, []string{"ROUND", "REPLAYED", "DIGEST", "EVIDENCE"}, replays, func(r api.Replay) []string {
-		is := "identical"
+		result := "identical"
 		switch {
 		case r.Problem != "":
-			is = "not replayed"
+			result = "not replayed"
 		case !r.Identical:
-			is = "DIFFERENT"
+			result = "DIFFERENT"
 		}
-		return []string{cmdutil.Digits(r.Round), is, r.Digest.String(), r.Evidence}
+		return []string{cmdutil.Digits(r.Round), result, r.Digest.String(), r.Evidence}
 	})
 	for _, r := range replays {
 		if r.Identical {
 			continue
 		}
 		fmt.Fprintf(w, "\nRound %d", r.Round)
-		if by := r.DecidedBy; by != nil && *by != r.ReplayedBy {
-			fmt.Fprintf(w, ", decided by %s on %s and replayed by %s on %s", by.Version, by.Architecture, r.ReplayedBy.Version, r.ReplayedBy.Architecture)
+		if decider := r.DecidedBy; decider != nil && *decider != r.ReplayedBy {
+			fmt.Fprintf(w, ", decided by %s on %s and replayed by %s on %s", decider.Version, decider.Architecture, r.ReplayedBy.Version, r.ReplayedBy.Architecture)
 		}
 		if r.Problem != "" {
 			fmt.Fprintf(w, ": %s.\n", humanize.Printable(r.Problem))

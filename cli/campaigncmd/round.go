@@ -111,14 +111,14 @@ func writeRound(w io.Writer, r *api.Round) {
 		"samples", fmt.Sprintf("%d requested = %d committed + %d abandoned + %d in flight + %d pending (%d rejected, %d replaced)",
 			r.Requested, r.Committed, r.Abandoned, r.InFlight, r.Pending, r.Rejected, r.Replaced),
 		"strategy", r.Decision.Strategy,
-		"evidence", evidence(r),
+		"evidence", describeEvidence(r),
 	)
 	fmt.Fprintln(w)
 	rows := make([][]string, len(r.Decision.Components))
-	for i, k := range r.Decision.Components {
-		rows[i] = []string{k.Domain, cmdutil.Digits(k.Number), k.Name, humanize.Percent(k.Share), cmdutil.Digits(k.Quota), k.Source, "", "", ""}
-		if e := k.Reason; e != nil {
-			rows[i][6], rows[i][7], rows[i][8] = cmdutil.Digits(e.Rows), cmdutil.Digits(e.Failures), strconv.FormatFloat(e.Lift, 'f', 2, 64)
+	for i, component := range r.Decision.Components {
+		rows[i] = []string{component.Domain, cmdutil.Digits(component.Number), component.Name, humanize.Percent(component.Share), cmdutil.Digits(component.Quota), component.Source, "", "", ""}
+		if reason := component.Reason; reason != nil {
+			rows[i][6], rows[i][7], rows[i][8] = cmdutil.Digits(reason.Rows), cmdutil.Digits(reason.Failures), strconv.FormatFloat(reason.Lift, 'f', 2, 64)
 		}
 	}
 	header := []string{"DOMAIN", "NUMBER", "SLICE", "SHARE", "QUOTA", "SOURCE", "ROWS", "FAILED", "LIFT"}
@@ -132,27 +132,27 @@ func writeRound(w io.Writer, r *api.Round) {
 }
 
 // armOf returns the arm that a component belongs to, or "" for evaluation components that both arms share.
-func armOf(k *api.Component) string {
+func armOf(component *api.Component) string {
 	switch {
-	case k.Canary:
+	case component.Canary:
 		return "canary"
-	case k.Domain == loop.Evaluation.String() && loop.Source(k.Source) != loop.SourceMixture:
+	case component.Domain == loop.Evaluation.String() && loop.Source(component.Source) != loop.SourceMixture:
 		return ""
 	}
 	return "stable"
 }
 
-func evidence(r *api.Round) string {
+func describeEvidence(r *api.Round) string {
 	if r.Decision.EvidenceRows == 0 && !r.Decision.Evidence.IsZero() {
 		return fmt.Sprintf("sample scores at sequence %d, and no outcomes", r.Sequence)
 	}
 	if r.Decision.EvidenceRows == 0 {
 		return "none yet"
 	}
-	return fmt.Sprintf("%d rows at sequence %d%s", r.Decision.EvidenceRows, r.Sequence, ofWhichFailed(r.Decision))
+	return fmt.Sprintf("%d rows at sequence %d%s", r.Decision.EvidenceRows, r.Sequence, failureRateClause(r.Decision))
 }
 
-// ofWhichFailed returns the clause that gives the failure rate of a decision's evidence, or "" if it is not known.
-func ofWhichFailed(d *api.Decision) string {
+// failureRateClause returns the clause that gives the failure rate of a decision's evidence, or "" if it is not known.
+func failureRateClause(d *api.Decision) string {
 	return humanize.Optional(", of which %s failed", humanize.FailureRate(d.FailureRate))
 }

@@ -76,8 +76,8 @@ func writeSimulation(w io.Writer, s *api.Simulation) {
 	if len(s.Rounds) > 1 {
 		writeSimulatedRounds(w, s)
 	}
-	writeMovedSlices(w, s)
-	writeMovedLevels(w, s)
+	writeSliceChanges(w, s)
+	writeLevelChanges(w, s)
 	for _, y := range yieldRound(s).Yields {
 		writeYieldBasis(w, &y)
 	}
@@ -98,23 +98,23 @@ func yieldRound(s *api.Simulation) *api.SimulatedRound {
 
 // writeSimulatedTotal prints the totals of both policies side by side.
 func writeSimulatedTotal(w io.Writer, s *api.Simulation) {
-	t := &s.Total
-	of := yieldRound(s)
-	boosted := api.Move{From: 1 - t.Base.From, To: 1 - t.Base.To}
+	total := &s.Total
+	round := yieldRound(s)
+	boosted := api.Move{From: 1 - total.Base.From, To: 1 - total.Base.To}
 	rows := [][]string{
-		{"samples", cmdutil.Whole(t.Samples.From), cmdutil.Whole(t.Samples.To), change(t.Samples)},
+		{"samples", cmdutil.Whole(total.Samples.From), cmdutil.Whole(total.Samples.To), formatChange(total.Samples)},
 		{"of them for slices", humanize.Percent(boosted.From), humanize.Percent(boosted.To), cmdutil.Points(boosted.To - boosted.From)},
-		{"effective sample size for deployment", cmdutil.Whole(t.Effective.From), cmdutil.Whole(t.Effective.To), change(t.Effective)},
+		{"effective sample size for deployment", cmdutil.Whole(total.Effective.From), cmdutil.Whole(total.Effective.To), formatChange(total.Effective)},
 	}
-	if t.Seconds != nil {
-		rows = append(rows, []string{"GPU time", humanize.Seconds(t.Seconds.From), humanize.Seconds(t.Seconds.To), proportion(*t.Seconds)})
+	if total.Seconds != nil {
+		rows = append(rows, []string{"GPU time", humanize.Seconds(total.Seconds.From), humanize.Seconds(total.Seconds.To), formatRelativeChange(*total.Seconds)})
 	}
-	if t.Money != nil {
-		rows = append(rows, []string{"cost", amount(t.Money.From, s.Currency), amount(t.Money.To, s.Currency), proportion(*t.Money)})
+	if total.Money != nil {
+		rows = append(rows, []string{"cost", formatMoney(total.Money.From, s.Currency), formatMoney(total.Money.To, s.Currency), formatRelativeChange(*total.Money)})
 	}
-	for _, y := range of.Yields {
-		what := fmt.Sprintf("yield of round %d: samples that are hard for %s", of.Round, y.ModelLine) + humanize.Optional(" at %s", y.Task)
-		row := []string{what, "not known", "not known", ""}
+	for _, y := range round.Yields {
+		label := fmt.Sprintf("yield of round %d: samples that are hard for %s", round.Round, y.ModelLine) + humanize.Optional(" at %s", y.Task)
+		row := []string{label, "not known", "not known", ""}
 		if y.From != nil {
 			row[1] = cmdutil.Interval(y.From.Expected, y.From.Lower, y.From.Upper)
 		}
@@ -126,16 +126,16 @@ func writeSimulatedTotal(w io.Writer, s *api.Simulation) {
 		}
 		rows = append(rows, row)
 	}
-	if k := t.Coverage; k != nil {
-		rows = append(rows, []string{fmt.Sprintf("pairs of levels with 5 samples, of %s", humanize.Thousands(k.Possible)), cmdutil.Whole(k.Covered.From), cmdutil.Whole(k.Covered.To), change(k.Covered)},
-			[]string{"pairs of levels with none", cmdutil.Whole(k.Never.From), cmdutil.Whole(k.Never.To), change(k.Never)})
+	if coverage := total.Coverage; coverage != nil {
+		rows = append(rows, []string{fmt.Sprintf("pairs of levels with 5 samples, of %s", humanize.Thousands(coverage.Possible)), cmdutil.Whole(coverage.Covered.From), cmdutil.Whole(coverage.Covered.To), formatChange(coverage.Covered)},
+			[]string{"pairs of levels with none", cmdutil.Whole(coverage.Never.From), cmdutil.Whole(coverage.Never.To), formatChange(coverage.Never)})
 	}
-	now := s.Current
+	currentHeader := s.Current
 	if s.Replay {
-		now = "THEN"
+		currentHeader = "THEN"
 	}
-	cmdutil.WriteTable(w, []string{"", now, s.Candidate, "CHANGE"}, rows)
-	if len(of.Yields) > 0 {
+	cmdutil.WriteTable(w, []string{"", currentHeader, s.Candidate, "CHANGE"}, rows)
+	if len(round.Yields) > 0 {
 		cmdutil.NewParagraph(w, "Yield is the share of the round's samples that today's model would get wrong. A higher yield means more samples to learn from; it says nothing of the accuracy of the next model.")
 	}
 }
@@ -160,51 +160,51 @@ func writeSimulatedRounds(w io.Writer, s *api.Simulation) {
 	cmdutil.WriteTable(w, []string{"ROUND", "SAMPLES", "SLICES", "WOULD BE", "STEP", "KL", "YIELD", "WOULD BE"}, rows)
 }
 
-// writeMovedSlices lists the slices, largest change first.
-func writeMovedSlices(w io.Writer, s *api.Simulation) {
-	const most = 15
+// writeSliceChanges lists the slices, largest change first.
+func writeSliceChanges(w io.Writer, s *api.Simulation) {
+	const maxShown = 15
 	list := s.Total.Slices
 	if len(list) == 0 {
 		fmt.Fprint(w, "\nNeither policy boosts a slice.\n")
 		return
 	}
-	fails := map[string]string{}
+	failureRates := map[string]string{}
 	for _, y := range yieldRound(s).Yields {
-		for _, of := range []*api.Yield{y.From, y.To} {
-			if of == nil {
+		for _, yield := range []*api.Yield{y.From, y.To} {
+			if yield == nil {
 				continue
 			}
-			for _, k := range of.Slices {
+			for _, k := range yield.Slices {
 				if k.Rate != nil {
-					fails[k.Name] = humanize.Percent(k.Rate.Expected)
+					failureRates[k.Name] = humanize.Percent(k.Rate.Expected)
 				}
 			}
 		}
 	}
 	fmt.Fprint(w, "\nSamples by slice (FAILS: the newest model's failure rate, given at least 30 rows; ALL: including samples from other components):\n\n")
 	header := append([]string{"SLICE", "FAILS", "OWN", "WOULD BE", "CHANGE", "ALL", "WOULD BE"}, costHeader(s)...)
-	cmdutil.WriteList(w, header, list[:min(most, len(list))], func(k api.SimulatedSlice) []string {
-		return append([]string{k.Name, fails[k.Name], cmdutil.Whole(k.Quota.From), cmdutil.Whole(k.Quota.To), change(k.Quota), cmdutil.Whole(k.Samples.From), cmdutil.Whole(k.Samples.To)},
-			movedCost(s, k.Seconds, k.Money)...)
+	cmdutil.WriteList(w, header, list[:min(maxShown, len(list))], func(k api.SimulatedSlice) []string {
+		return append([]string{k.Name, failureRates[k.Name], cmdutil.Whole(k.Quota.From), cmdutil.Whole(k.Quota.To), formatChange(k.Quota), cmdutil.Whole(k.Samples.From), cmdutil.Whole(k.Samples.To)},
+			costCells(s, k.Seconds, k.Money)...)
 	})
-	if more := len(list) - most; more > 0 {
-		fmt.Fprintf(w, "and %s (--output json has all)\n", cmdutil.Counted(more, "more slice"))
+	if omitted := len(list) - maxShown; omitted > 0 {
+		fmt.Fprintf(w, "and %s (--output json has all)\n", cmdutil.Counted(omitted, "more slice"))
 	}
 }
 
-// writeMovedLevels lists the levels that change most.
-func writeMovedLevels(w io.Writer, s *api.Simulation) {
-	const most = 8
+// writeLevelChanges lists the levels that change most.
+func writeLevelChanges(w io.Writer, s *api.Simulation) {
+	const maxShown = 8
 	levels := slices.Clone(s.Total.Levels)
 	slices.SortStableFunc(levels, func(a, b api.SimulatedLevel) int {
 		return cmp.Compare(math.Abs(b.Samples.To-b.Samples.From), math.Abs(a.Samples.To-a.Samples.From))
 	})
 	rows := [][]string{}
-	for _, l := range levels[:min(most, len(levels))] {
+	for _, l := range levels[:min(maxShown, len(levels))] {
 		// Skip changes below 1% of the samples.
 		if math.Abs(l.Samples.To-l.Samples.From) >= .01*s.Total.Samples.To {
-			rows = append(rows, append([]string{l.Factor + "=" + l.Level, cmdutil.Whole(l.Samples.From), cmdutil.Whole(l.Samples.To), change(l.Samples)},
-				movedCost(s, l.Seconds, l.Money)...))
+			rows = append(rows, append([]string{l.Factor + "=" + l.Level, cmdutil.Whole(l.Samples.From), cmdutil.Whole(l.Samples.To), formatChange(l.Samples)},
+				costCells(s, l.Seconds, l.Money)...))
 		}
 	}
 	if len(rows) > 0 {
@@ -213,7 +213,7 @@ func writeMovedLevels(w io.Writer, s *api.Simulation) {
 	}
 }
 
-// costHeader returns the headers for movedCost's columns, or nil if sample costs are unknown.
+// costHeader returns the headers for the columns of costCells, or nil if sample costs are unknown.
 func costHeader(s *api.Simulation) []string {
 	switch {
 	case s.Total.Money != nil:
@@ -224,17 +224,17 @@ func costHeader(s *api.Simulation) []string {
 	return nil
 }
 
-func movedCost(s *api.Simulation, seconds, money *api.Move) []string {
+func costCells(s *api.Simulation, seconds, money *api.Move) []string {
 	switch {
 	case money != nil:
-		return []string{amount(money.From, s.Currency), amount(money.To, s.Currency)}
+		return []string{formatMoney(money.From, s.Currency), formatMoney(money.To, s.Currency)}
 	case seconds != nil:
 		return []string{humanize.Seconds(seconds.From), humanize.Seconds(seconds.To)}
 	}
 	return nil
 }
 
-func amount(money float64, currency string) string {
+func formatMoney(money float64, currency string) string {
 	price := loop.Price{Currency: currency}
 	return price.Amount(money)
 }
@@ -252,24 +252,24 @@ func writeYieldBasis(w io.Writer, y *api.SimulatedYield) {
 		text += fmt.Sprintf("; %.1f points are subtracted, because the slices were selected on the same rows", 100*y.To.Optimism)
 	}
 	cmdutil.Paragraph(w, "", text+".")
-	var out []string
-	for _, left := range []struct {
-		n   int64
-		why string
+	var exclusions []string
+	for _, excluded := range []struct {
+		n      int64
+		reason string
 	}{
 		{y.Rows.Unknown, "lack the level of some factor"}, {y.Rows.Impossible, "have scenarios that the space never draws"},
 		{y.Rows.Unplaced, "were not drawn from a mixture of this campaign"}, {y.Rows.Probes, "come from probes"},
 	} {
-		if left.n > 0 {
-			out = append(out, humanize.Thousands(left.n)+" "+left.why)
+		if excluded.n > 0 {
+			exclusions = append(exclusions, humanize.Thousands(excluded.n)+" "+excluded.reason)
 		}
 	}
-	if len(out) > 0 {
-		cmdutil.Paragraph(w, "", "Rows left out: "+strings.Join(out, ", ")+".")
+	if len(exclusions) > 0 {
+		cmdutil.Paragraph(w, "", "Rows left out: "+strings.Join(exclusions, ", ")+".")
 	}
 }
 
-func change(m api.Move) string {
+func formatChange(m api.Move) string {
 	d := math.Round(m.To) - math.Round(m.From)
 	if d == 0 {
 		return "0"
@@ -280,8 +280,8 @@ func change(m api.Move) string {
 	return cmdutil.Whole(d)
 }
 
-// proportion formats a relative change.
-func proportion(m api.Move) string {
+// formatRelativeChange formats a relative change.
+func formatRelativeChange(m api.Move) string {
 	if m.From == 0 {
 		return ""
 	}

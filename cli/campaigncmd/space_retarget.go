@@ -36,9 +36,9 @@ func SpaceRetargetCommand() *cli.Command {
 			if from := c.String("from"); from != "observations" {
 				return usage.Errorf("--from is observations, not %q", from)
 			}
-			by := cmdutil.AuditInfo(c)
+			audit := cmdutil.AuditInfo(c)
 			out, err := cmdutil.NewClient(c).Retarget(c.Context, name, api.Retarget{Since: c.String("since"), Source: c.String("source"), Approve: c.Bool("approve"),
-				Because: api.Because{Author: by.Author, Reason: by.Reason}})
+				Because: api.Because{Author: audit.Author, Reason: audit.Reason}})
 			return cmdutil.ShowResult(c, out, err, func(w io.Writer, out *api.Retargeted) {
 				writeText(w, out.Diff)
 				if out.Note != "" {
@@ -72,34 +72,34 @@ func adoptSpaceCommand() *cli.Command {
 			if err != nil {
 				return err
 			}
-			now, err := cmdutil.NewClient(c).Campaign(c.Context, campaign)
+			current, err := cmdutil.NewClient(c).Campaign(c.Context, campaign)
 			if err != nil {
 				return err
 			}
-			if name, _, _ := strings.Cut(now.Space, "@"); name != space {
+			if name, _, _ := strings.Cut(current.Space, "@"); name != space {
 				return usage.Errorf("campaign %s uses space %s, not %s", campaign, name, space)
 			}
-			now, err = cmdutil.NewClient(c).AdoptSpace(c.Context, campaign, api.AdoptSpace{Version: version, Steer: cmdutil.AuditInfo(c)})
-			return cmdutil.ShowResult(c, now, err, writeCampaign)
+			current, err = cmdutil.NewClient(c).AdoptSpace(c.Context, campaign, api.AdoptSpace{Version: version, Steer: cmdutil.AuditInfo(c)})
+			return cmdutil.ShowResult(c, current, err, writeCampaign)
 		}),
 	}
 }
 
-// writeMoved describes how a round's target differs from the previous round's.
-func writeMoved(w io.Writer, d *api.Decision) {
+// writeTargetChange describes how a round's target differs from the previous round's.
+func writeTargetChange(w io.Writer, d *api.Decision) {
 	if len(d.Moved) == 0 {
 		return
 	}
-	var all []string
+	var byFactor []string
 	factor := ""
 	for _, m := range d.Moved {
 		if m.Factor != factor {
 			factor = m.Factor
-			all = append(all, factor+": ")
+			byFactor = append(byFactor, factor+": ")
 		} else {
-			all[len(all)-1] += ", "
+			byFactor[len(byFactor)-1] += ", "
 		}
-		all[len(all)-1] += fmt.Sprintf("%s from %s to %s", m.Level, humanize.Percent(m.From), humanize.Percent(m.To))
+		byFactor[len(byFactor)-1] += fmt.Sprintf("%s from %s to %s", m.Level, humanize.Percent(m.From), humanize.Percent(m.To))
 	}
-	cmdutil.Paragraph(w, "", fmt.Sprintf("The target has changed since the previous round (space version %d). The base and the samples drawn from the target use the new one. %s.", d.SpaceVersion, strings.Join(all, "; ")))
+	cmdutil.Paragraph(w, "", fmt.Sprintf("The target has changed since the previous round (space version %d). The base and the samples drawn from the target use the new one. %s.", d.SpaceVersion, strings.Join(byFactor, "; ")))
 }
