@@ -35,8 +35,8 @@ func NoArgs(action cli.ActionFunc) cli.ActionFunc {
 	}
 }
 
-// OneArg returns an action that requires one positional argument, and passes it to action. Usage errors call the
-// argument name.
+// OneArg returns an action that requires one positional argument, and passes it to action. name identifies the
+// argument in usage errors.
 func OneArg(name string, action func(c *cli.Context, arg string) error) cli.ActionFunc {
 	return func(c *cli.Context) error {
 		args, err := Arguments(c, name)
@@ -81,10 +81,10 @@ func ParseModelVersion(s string) (line, version string, err error) {
 }
 
 // ParseCount parses a positive integer.
-func ParseCount(what, s string) (int, error) {
+func ParseCount(argName, s string) (int, error) {
 	n, err := strconv.Atoi(s)
 	if err != nil || n < 1 {
-		return 0, usage.Errorf("%s must be a positive integer, not %q", what, s)
+		return 0, usage.Errorf("%s must be a positive integer, not %q", argName, s)
 	}
 	return n, nil
 }
@@ -94,9 +94,9 @@ func ParseCount(what, s string) (int, error) {
 var namePrefix = regexp.MustCompile(`^[a-z][a-z0-9_.-]*=(.*)`)
 
 // RejectNamePrefix rejects NAME=CMD where only CMD is expected.
-func RejectNamePrefix(what, command string) error {
+func RejectNamePrefix(argName, command string) error {
 	if m := namePrefix.FindStringSubmatch(command); m != nil {
-		return usage.Errorf("%s must be CMD without a NAME: %q, not %q", what, m[1], command)
+		return usage.Errorf("%s must be CMD without a NAME: %q, not %q", argName, m[1], command)
 	}
 	return nil
 }

@@ -37,17 +37,17 @@ func NewClient(c *cli.Context) *api.Client {
 // is enough for an election.
 func warnWaiting(w io.Writer) func(error) {
 	var mu sync.Mutex
-	var since, last time.Time
-	told := false
+	var outageStart, lastFailure time.Time
+	warned := false
 	return func(err error) {
 		mu.Lock()
 		defer mu.Unlock()
 		now := time.Now()
-		if now.Sub(last) > 5*time.Minute { // one attempt may take two minutes
-			since, told = now, false
+		if now.Sub(lastFailure) > 5*time.Minute { // one attempt may take two minutes
+			outageStart, warned = now, false
 		}
-		if last = now; !told && now.Sub(since) > 3*time.Second {
-			told = true
+		if lastFailure = now; !warned && now.Sub(outageStart) > 3*time.Second {
+			warned = true
 			fmt.Fprintf(w, "still waiting for a response: %v\n", err)
 		}
 	}

@@ -10,16 +10,16 @@ import (
 	"hone/api"
 )
 
-// Spaces and policies share their put, show and list commands. The parameter what is "space" or "policy".
+// Spaces and policies share their put, show and list commands. The parameter kind is "space" or "policy".
 
 // PutCommand returns a put command that reads a document and passes it to put.
-func PutCommand(what, more string, flags []cli.Flag, put func(c *cli.Context, text []byte) error) *cli.Command {
+func PutCommand(kind, details string, flags []cli.Flag, put func(c *cli.Context, text []byte) error) *cli.Command {
 	return &cli.Command{
 		Name:      "put",
-		Usage:     "create or update a " + what + " from a YAML or JSON file",
+		Usage:     "create or update a " + kind + " from a YAML or JSON file",
 		ArgsUsage: "FILE|-",
 		Description: fmt.Sprintf("A changed document becomes the next version; submitting the same content again has no effect.\nValidation errors include the line and column.%[2]s\n\n"+
-			"Example:\n   hone %[1]s put %[1]s.yaml", what, more),
+			"Example:\n   hone %[1]s put %[1]s.yaml", kind, details),
 		Flags: flags,
 		Action: OneArg("FILE", func(c *cli.Context, path string) error {
 			text, err := ReadDocument(c, path)
@@ -32,32 +32,32 @@ func PutCommand(what, more string, flags []cli.Flag, put func(c *cli.Context, te
 }
 
 // WritePut prints the version that an upload created or found unchanged.
-func WritePut(w io.Writer, what string, made *api.Put) {
-	fmt.Fprintf(w, "%s %s@%d %s\n%s", what, made.Name, made.Version, Change(made), made.Assets)
+func WritePut(w io.Writer, kind string, put *api.Put) {
+	fmt.Fprintf(w, "%s %s@%d %s\n%s", kind, put.Name, put.Version, Change(put), put.Assets)
 }
 
 // Change returns the word for the effect of a put.
-func Change(made *api.Put) string {
-	if made.Created {
+func Change(put *api.Put) string {
+	if put.Created {
 		return "created"
 	}
 	return "unchanged"
 }
 
-// ShowCommand returns the show subcommand for what, which is "space" or "policy".
-func ShowCommand(what string) *cli.Command {
+// ShowCommand returns the show subcommand for kind, which is "space" or "policy".
+func ShowCommand(kind string) *cli.Command {
 	return &cli.Command{
 		Name:        "show",
-		Usage:       "print a " + what + "'s original document",
+		Usage:       "print a " + kind + "'s original document",
 		ArgsUsage:   "NAME[@VERSION]",
-		Description: fmt.Sprintf("VERSION defaults to the latest.\n\nExample:\n   hone %[1]s show shapes > %[1]s.yaml", what),
+		Description: fmt.Sprintf("VERSION defaults to the latest.\n\nExample:\n   hone %[1]s show shapes > %[1]s.yaml", kind),
 		Action: OneArg("NAME", func(c *cli.Context, versioned string) error {
 			name, version, err := ParseVersioned(versioned)
 			if err != nil {
 				return err
 			}
 			get := NewClient(c).ShowSpace
-			if what == "policy" {
+			if kind == "policy" {
 				get = NewClient(c).ShowPolicy
 			}
 			d, err := get(c.Context, name, version)
@@ -68,16 +68,16 @@ func ShowCommand(what string) *cli.Command {
 	}
 }
 
-// ListCommand returns the list subcommand for what, which is "space" or "policy".
-func ListCommand(what string) *cli.Command {
-	plural := map[string]string{"space": "spaces", "policy": "policies"}[what]
+// ListCommand returns the list subcommand for kind, which is "space" or "policy".
+func ListCommand(kind string) *cli.Command {
+	plural := map[string]string{"space": "spaces", "policy": "policies"}[kind]
 	return &cli.Command{
 		Name:        "list",
 		Usage:       "list the " + plural,
-		Description: fmt.Sprintf("Example:\n   hone %s list", what),
+		Description: fmt.Sprintf("Example:\n   hone %s list", kind),
 		Action: NoArgs(func(c *cli.Context) error {
 			get := NewClient(c).ListSpaces
-			if what == "policy" {
+			if kind == "policy" {
 				get = NewClient(c).ListPolicies
 			}
 			list, err := get(c.Context)

@@ -47,13 +47,13 @@ type fileError struct {
 func InFile(path string, err error) error { return &fileError{path, err} }
 
 func (e *fileError) Error() string {
-	many, ok := errors.AsType[spec.Errors](e.err)
+	problems, ok := errors.AsType[spec.Errors](e.err)
 	if !ok {
 		return e.path + ": " + e.err.Error()
 	}
-	lines := make([]string, len(many))
-	for i, one := range many {
-		lines[i] = e.path + ":" + one.Error()
+	lines := make([]string, len(problems))
+	for i, problem := range problems {
+		lines[i] = e.path + ":" + problem.Error()
 	}
 	return strings.Join(lines, "\n")
 }

@@ -71,8 +71,8 @@ func Points(x float64) string {
 }
 
 // Gain formats a difference of failure rates as the gain in accuracy, with its interval.
-func Gain(fails loop.Interval) string {
-	return fmt.Sprintf("%s (%+.1f to %+.1f)", Points(-fails.Expected), -100*fails.Upper, -100*fails.Lower)
+func Gain(failureDiff loop.Interval) string {
+	return fmt.Sprintf("%s (%+.1f to %+.1f)", Points(-failureDiff.Expected), -100*failureDiff.Upper, -100*failureDiff.Lower)
 }
 
 // Difference formats a difference of two shares, or returns "" if it rounds to zero.

@@ -38,12 +38,12 @@ func SetupFields(setups []api.GateSetup) (fields []string) {
 
 // CalibrationFields returns a field "calibration" for [WriteFields], with the state of each gate and the strata that
 // lack a threshold.
-func CalibrationFields(all []api.GateStatus) (fields []string) {
+func CalibrationFields(statuses []api.GateStatus) (fields []string) {
 	name := "calibration"
 	add := func(format string, args ...any) {
 		fields, name = append(fields, name, fmt.Sprintf(format, args...)), ""
 	}
-	for _, s := range all {
+	for _, s := range statuses {
 		switch {
 		case s.State == api.GateLoading:
 			add("%s: loading", s.Gate)
@@ -58,8 +58,8 @@ func CalibrationFields(all []api.GateStatus) (fields []string) {
 			for _, u := range s.Uncalibrated {
 				add("  %s has %s of the %s references needed for %s", StratumName(u.Stratum), humanize.Thousands(u.References), humanize.Thousands(u.Needed), strings.Join(u.Checks, ", "))
 			}
-			if more := s.Strata - s.Calibrated - int64(len(s.Uncalibrated)); more > 0 {
-				add("  and %s more", humanize.Thousands(more))
+			if omitted := s.Strata - s.Calibrated - int64(len(s.Uncalibrated)); omitted > 0 {
+				add("  and %s more", humanize.Thousands(omitted))
 			}
 			add("  To calibrate them, add references, review samples, raise false_rejections, or use fewer factors in by.")
 		}
@@ -67,5 +67,5 @@ func CalibrationFields(all []api.GateStatus) (fields []string) {
 	return fields
 }
 
-// StratumName names the only stratum of a gate "all".
+// StratumName returns a stratum's display name. If a gate has only one stratum, it is unnamed and shown as "all".
 func StratumName(stratum string) string { return cmp.Or(stratum, "all") }

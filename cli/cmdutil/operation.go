@@ -13,36 +13,36 @@ import (
 
 // OperationProgress shows the progress of a long-running operation on the server.
 type OperationProgress struct {
-	c    *cli.Context
-	bar  *ProgressBar
-	last api.Operation
-	told time.Time
+	c           *cli.Context
+	bar         *ProgressBar
+	last        api.Operation
+	lastPrinted time.Time
 }
 
 // OperationClient returns a retrying client that shows the progress of its operations. The caller must close the
 // progress display.
 func OperationClient(c *cli.Context) (*api.Client, *OperationProgress) {
-	client, o := RetryingClient(c), &OperationProgress{c: c, told: time.Now()}
-	client.Working = o.at
+	client, o := RetryingClient(c), &OperationProgress{c: c, lastPrinted: time.Now()}
+	client.Working = o.update
 	return client, o
 }
 
-func (o *OperationProgress) at(now api.Operation) {
-	if o.last.ID != "" && !now.Began.Equal(o.last.Began) {
+func (o *OperationProgress) update(op api.Operation) {
+	if o.last.ID != "" && !op.Began.Equal(o.last.Began) {
 		o.Stop()
 		fmt.Fprintln(o.c.App.ErrWriter, "The server restarted or the leader changed: the operation starts again, and nothing is lost.")
 	}
-	o.last = now
+	o.last = op
 	switch {
-	case now.Of > 0:
+	case op.Of > 0:
 		if o.bar == nil {
-			o.bar = NewProgressBar(o.c.App.ErrWriter, "samples done", now.Of)
+			o.bar = NewProgressBar(o.c.App.ErrWriter, "samples done", op.Of)
 		}
-		o.bar.Set(now.Done)
-	case now.Done > 0 && time.Since(o.told) >= PlainEvery:
-		o.told = time.Now()
-		unit := map[string]string{"": "objects scanned", "withdraw-assets": "samples withdrawn"}[now.Request]
-		fmt.Fprintln(o.c.App.ErrWriter, humanize.Thousands(now.Done), cmp.Or(unit, "queries done"))
+		o.bar.Set(op.Done)
+	case op.Done > 0 && time.Since(o.lastPrinted) >= PlainEvery:
+		o.lastPrinted = time.Now()
+		unit := map[string]string{"": "objects scanned", "withdraw-assets": "samples withdrawn"}[op.Request]
+		fmt.Fprintln(o.c.App.ErrWriter, humanize.Thousands(op.Done), cmp.Or(unit, "queries done"))
 	}
 }
 

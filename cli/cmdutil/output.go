@@ -84,7 +84,7 @@ func WriteTable(w io.Writer, header []string, rows [][]string, optional ...strin
 	t.SuppressTrailingSpaces()
 	var columns []table.ColumnConfig
 	for i := range header {
-		if numeric(rows, i) {
+		if isNumericColumn(rows, i) {
 			columns = append(columns, table.ColumnConfig{Number: i + 1, Align: text.AlignRight, AlignHeader: text.AlignRight})
 		}
 	}
@@ -104,8 +104,8 @@ func cells(row []string) table.Row {
 	return lists.Map(row, func(s string) any { return humanize.Printable(s) })
 }
 
-func numeric(rows [][]string, column int) bool {
-	some := false
+func isNumericColumn(rows [][]string, column int) bool {
+	hasNumber := false
 	for _, r := range rows {
 		if r[column] == "" || r[column] == "NULL" {
 			continue
@@ -113,9 +113,9 @@ func numeric(rows [][]string, column int) bool {
 		if _, err := strconv.ParseFloat(strings.TrimSuffix(r[column], "%"), 64); err != nil {
 			return false
 		}
-		some = true
+		hasNumber = true
 	}
-	return some
+	return hasNumber
 }
 
 // WriteFields prints name-value pairs, one per line, and skips empty values.
@@ -140,8 +140,8 @@ func UTC(at string) string { return humanize.UTC(at) }
 const ClockLayout = "15:04:05Z"
 
 // Counted formats a number with a noun whose plural ends in s.
-func Counted[T int | int64 | uint64](n T, one string) string {
-	return Digits(n) + " " + humanize.Plural(n, one)
+func Counted[T int | int64 | uint64](n T, singular string) string {
+	return Digits(n) + " " + humanize.Plural(n, singular)
 }
 
 // Digits formats n in decimal, without separators.

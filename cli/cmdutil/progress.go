@@ -18,90 +18,90 @@ import (
 // ProgressBar shows the progress of a task of known size on stderr: a bar on a terminal, periodic lines otherwise.
 // Until it is closed, all other output to stderr must go through it.
 type ProgressBar struct {
-	mu    sync.Mutex
-	out   io.Writer
-	file  io.Writer // the underlying writer, used when there is no bar
-	bars  *mpb.Progress
-	bar   *mpb.Bar
-	what  string // "samples made"
-	total int64
-	now   int64
-	told  time.Time
+	mu          sync.Mutex
+	out         io.Writer
+	file        io.Writer // the underlying writer, used when there is no bar
+	bars        *mpb.Progress
+	bar         *mpb.Bar
+	label       string // "samples made"
+	total       int64
+	current     int64
+	lastPrinted time.Time
 }
 
-// NewProgressBar starts a bar for total items. what names them, as in "samples made".
-func NewProgressBar(stderr io.Writer, what string, total int64) *ProgressBar {
-	m := &ProgressBar{out: stderr, file: stderr, what: what, total: total, told: time.Now()}
+// NewProgressBar starts a bar for total items. label names them, as in "samples made".
+func NewProgressBar(stderr io.Writer, label string, total int64) *ProgressBar {
+	p := &ProgressBar{out: stderr, file: stderr, label: label, total: total, lastPrinted: time.Now()}
 	if !IsTerminal(stderr) {
-		return m
+		return p
 	}
-	m.bars = mpb.New(mpb.WithOutput(stderr), mpb.WithWidth(48), mpb.WithAutoRefresh())
-	m.out = m.bars
-	m.bar = m.bars.AddBar(total,
-		mpb.AppendDecorators(decor.CountersNoUnit("%d of %d "+what), decor.Any(func(s decor.Statistics) string {
+	p.bars = mpb.New(mpb.WithOutput(stderr), mpb.WithWidth(48), mpb.WithAutoRefresh())
+	p.out = p.bars
+	p.bar = p.bars.AddBar(total,
+		mpb.AppendDecorators(decor.CountersNoUnit("%d of %d "+label), decor.Any(func(s decor.Statistics) string {
 			if s.Current == 0 || s.Completed {
 				return ""
 			}
 			return ", "
 		}), decor.OnComplete(decor.AverageETA(decor.ET_STYLE_GO), "")))
-	return m
+	return p
 }
 
 // Set sets the progress to n.
-func (m *ProgressBar) Set(n int64) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.now = n
-	if m.bar != nil {
-		m.bar.SetCurrent(n)
+func (p *ProgressBar) Set(n int64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.current = n
+	if p.bar != nil {
+		p.bar.SetCurrent(n)
 		return
 	}
-	if time.Since(m.told) >= PlainEvery {
-		m.told = time.Now()
-		fmt.Fprintf(m.out, "%s of %s %s\n", humanize.Thousands(m.now), humanize.Thousands(m.total), m.what)
+	if time.Since(p.lastPrinted) >= PlainEvery {
+		p.lastPrinted = time.Now()
+		fmt.Fprintf(p.out, "%s of %s %s\n", humanize.Thousands(p.current), humanize.Thousands(p.total), p.label)
 	}
 }
 
 // Note writes a line above the bar.
-func (m *ProgressBar) Note(format string, args ...any) {
-	fmt.Fprintf(m.out, format+"\n", args...)
+func (p *ProgressBar) Note(format string, args ...any) {
+	fmt.Fprintf(p.out, format+"\n", args...)
 }
 
 // Close stops the bar. Later output appears below it.
-func (m *ProgressBar) Close() {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if m.bars == nil {
+func (p *ProgressBar) Close() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.bars == nil {
 		return
 	}
-	m.bar.Abort(false)
-	m.bars.Wait()
-	m.bars, m.bar, m.out = nil, nil, m.file
+	p.bar.Abort(false)
+	p.bars.Wait()
+	p.bars, p.bar, p.out = nil, nil, p.file
 }
 
 // LazyProgressBar creates its bar on the first update, so that a task that finishes at once shows none.
 type LazyProgressBar struct {
-	begin func() *ProgressBar
-	begun *ProgressBar
+	create func() *ProgressBar
+	bar    *ProgressBar
 }
 
 // NewLazyProgressBar returns a bar that appears on its first update.
-func NewLazyProgressBar(stderr io.Writer, what string, total int64) *LazyProgressBar {
-	return &LazyProgressBar{begin: func() *ProgressBar { return NewProgressBar(stderr, what, total) }}
+func NewLazyProgressBar(stderr io.Writer, label string, total int64) *LazyProgressBar {
+	return &LazyProgressBar{create: func() *ProgressBar { return NewProgressBar(stderr, label, total) }}
 }
 
 // Set sets the progress to n, and creates the bar if necessary.
 func (l *LazyProgressBar) Set(n int64) {
-	if l.begun == nil {
-		l.begun = l.begin()
+	if l.bar == nil {
+		l.bar = l.create()
 	}
-	l.begun.Set(n)
+	l.bar.Set(n)
 }
 
 // Close stops the bar, if there is one.
 func (l *LazyProgressBar) Close() {
-	if l.begun != nil {
-		l.begun.Close()
+	if l.bar != nil {
+		l.bar.Close()
 	}
 }
 
@@ -120,26 +120,26 @@ func IsTerminal(w io.Writer) bool {
 const PlainEvery = 5 * time.Second
 
 // WithElapsed runs do, and shows the elapsed time on a terminal if do takes long.
-func WithElapsed(c *cli.Context, what string, do func(ctx context.Context) error) error {
+func WithElapsed(c *cli.Context, label string, do func(ctx context.Context) error) error {
 	if !IsTerminal(c.App.ErrWriter) {
 		return do(c.Context)
 	}
 	done := make(chan error, 1)
 	go func() { done <- do(c.Context) }()
-	began, told := time.Now(), false
+	start, printed := time.Now(), false
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
 	for {
 		select {
 		case err := <-done:
-			if told {
+			if printed {
 				fmt.Fprint(c.App.ErrWriter, "\r\x1b[K")
 			}
 			return err
 		case <-tick.C:
-			if spent := time.Since(began); spent > 2*time.Second {
-				told = true
-				fmt.Fprintf(c.App.ErrWriter, "\r%s, %.0f s", what, spent.Seconds())
+			if elapsed := time.Since(start); elapsed > 2*time.Second {
+				printed = true
+				fmt.Fprintf(c.App.ErrWriter, "\r%s, %.0f s", label, elapsed.Seconds())
 			}
 		}
 	}

@@ -39,10 +39,10 @@ func ProvenanceOf(c *cli.Context, d *api.Dataset, shared bool) (api.Provenance, 
 }
 
 // CountedBy lists the values of one aspect of how samples were made, with their counts if there are several.
-func CountedBy(made []api.MadeCount, aspect func(api.MadeBy) string) string {
+func CountedBy(madeBy []api.MadeCount, aspect func(api.MadeBy) string) string {
 	var values []string
 	counts := make(map[string]int64)
-	for _, m := range made {
+	for _, m := range madeBy {
 		value := aspect(m.MadeBy)
 		if counts[value] += m.Samples; !slices.Contains(values, value) {
 			values = append(values, value)
@@ -57,28 +57,28 @@ func CountedBy(made []api.MadeCount, aspect func(api.MadeBy) string) string {
 }
 
 // WarnOfVersions warns if several versions of one generator made the samples.
-func WarnOfVersions(w io.Writer, made []api.MadeCount) {
-	first := make(map[string]string)
-	for _, m := range made {
-		name, version, known := strings.Cut(m.Generator, "@")
-		if other, seen := first[name]; seen && known && other != version {
+func WarnOfVersions(w io.Writer, madeBy []api.MadeCount) {
+	firstVersions := make(map[string]string)
+	for _, m := range madeBy {
+		name, version, hasVersion := strings.Cut(m.Generator, "@")
+		if firstVersion, seen := firstVersions[name]; seen && hasVersion && firstVersion != version {
 			Paragraph(w, "", fmt.Sprintf("Warning: several versions of generator %s produced these samples: %s. In a campaign, generator: %[1]s@VERSION pins one.",
-				name, CountedBy(made, func(by api.MadeBy) string { return by.Generator })))
+				name, CountedBy(madeBy, func(by api.MadeBy) string { return by.Generator })))
 			return
-		} else if known {
-			first[name] = version
+		} else if hasVersion {
+			firstVersions[name] = version
 		}
 	}
 }
 
 // WarnOfShared warns of samples that are in training and in evaluation.
 func WarnOfShared(w io.Writer, d *api.Dataset, shared []api.Source) {
-	other := "training"
+	otherSplit := "training"
 	if d.Split == loop.Train.String() {
-		other = "evaluation"
+		otherSplit = "evaluation"
 	}
 	for _, s := range shared {
 		fmt.Fprintf(w, "Warning: %s of its %s samples have the same content as %s samples of %s; a model that is trained on one and evaluated on the other will look too good.\n",
-			humanize.Thousands(s.Samples), humanize.Thousands(d.Samples), other, humanize.Printable(s.Dataset))
+			humanize.Thousands(s.Samples), humanize.Thousands(d.Samples), otherSplit, humanize.Printable(s.Dataset))
 	}
 }
