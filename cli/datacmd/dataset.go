@@ -61,14 +61,14 @@ func DatasetCommand() *cli.Command {
 							"samples", cmdutil.Digits(d.Samples),
 							"split", d.Split,
 							"campaign", d.Campaign,
-							"made of", sourcesOf(&d),
+							"made of", formatSources(&d),
 							"generator", cmdutil.CountedBy(p.Made, func(by api.MadeBy) string { return by.Generator }),
 							"settings", cmdutil.CountedBy(p.Made, func(by api.MadeBy) string { return by.Settings }),
 							"gates", cmdutil.CountedBy(p.Made, func(by api.MadeBy) string { return by.Gates }),
 						}, cmdutil.SetupFields(p.GateSetups), []string{
 							"owner", d.Owner,
 							"reason", d.Reason,
-							"imported", originOf(&d),
+							"imported", formatOrigin(&d),
 							"membership audit", d.Audit.Describe(uint64(d.Samples)),
 							"manifest", d.Manifest.String(),
 							"sequence", cmdutil.Digits(d.Sequence),
@@ -108,23 +108,23 @@ func writeDatasets(w io.Writer, list []api.Dataset) {
 	})
 }
 
-// sourcesIn returns the sources of a mixed version, or nil for other versions.
-func sourcesIn(d *api.Dataset) []api.Source {
+// mixtureSources returns the sources of a mixed version, or nil for other versions.
+func mixtureSources(d *api.Dataset) []api.Source {
 	if d.Mixture == nil {
 		return nil
 	}
 	return d.Mixture.Sources
 }
 
-// sourcesOf formats the sources of a mixed version.
-func sourcesOf(d *api.Dataset) string {
-	return strings.Join(lists.Map(sourcesIn(d), func(source api.Source) string {
+// formatSources formats the sources of a mixed version.
+func formatSources(d *api.Dataset) string {
+	return strings.Join(lists.Map(mixtureSources(d), func(source api.Source) string {
 		return fmt.Sprintf("%s samples of %s", humanize.Thousands(source.Samples), source.Dataset)
 	}), ", ")
 }
 
-// originOf describes the origin of an imported version.
-func originOf(d *api.Dataset) string {
+// formatOrigin describes the origin of an imported version.
+func formatOrigin(d *api.Dataset) string {
 	if d.Protected {
 		return d.Origin + ", protected"
 	}

@@ -22,18 +22,18 @@ func datasetDiffCommand() *cli.Command {
 		Description: "Shares are unweighted sample counts, which is what a model sees in training.\n\n" +
 			"Example:\n   hone dataset diff loop@3 loop@4",
 		Action: func(c *cli.Context) error {
-			name, version, with, err := twoVersions(c)
+			name, version, second, err := twoVersions(c)
 			if err != nil {
 				return err
 			}
-			d, err := cmdutil.RetryingClient(c).DiffDatasets(c.Context, name, version, with)
+			d, err := cmdutil.RetryingClient(c).DiffDatasets(c.Context, name, version, second)
 			return cmdutil.ShowResult(c, d, err, writeDatasetDiff)
 		},
 	}
 }
 
 // twoVersions parses the two dataset arguments. If the first has no version, it resolves to the latest.
-func twoVersions(c *cli.Context) (name string, version int, with string, err error) {
+func twoVersions(c *cli.Context) (name string, version int, second string, err error) {
 	args, err := cmdutil.Arguments(c, "A", "B")
 	if err != nil {
 		return "", 0, "", err
@@ -58,33 +58,33 @@ func writeDatasetDiff(w io.Writer, d *api.DatasetDiff) {
 	} else if d.Shared > 0 {
 		fmt.Fprintf(w, "%s samples of %s have the same content as samples of %s.\n", humanize.Thousands(d.Shared), d.B, d.A)
 	}
-	generators := d.Generators // which also count imported samples
+	generators := d.Generators // unlike d.Versions, these also count imported samples
 	if len(d.Versions) > 0 && !slices.ContainsFunc(generators, func(x api.ShareDiff) bool { return strings.HasPrefix(x.Name, "none") }) {
 		generators = d.Versions
 	} else {
 		generators = slices.Concat(generators, d.Versions)
 	}
-	for _, part := range []struct {
-		name string
-		of   []api.ShareDiff
+	for _, section := range []struct {
+		name   string
+		shares []api.ShareDiff
 	}{{"factor", d.Factors}, {"slice", d.Slices}, {"generator", generators}, {"settings", d.Settings}, {"gates", d.Gates}, {"policy", d.Policies}} {
 		var rows [][]string
-		same := 0
-		for _, x := range part.of {
+		unchanged := 0
+		for _, x := range section.shares {
 			if change := cmdutil.Difference(x.B - x.A); change != "" {
 				rows = append(rows, []string{x.Name, humanize.Percent(x.A), humanize.Percent(x.B), change})
 			} else {
-				same++
+				unchanged++
 			}
 		}
 		if len(rows) > 0 {
 			fmt.Fprintln(w)
-			cmdutil.WriteTable(w, []string{part.name, d.A, d.B, "difference"}, rows)
-			if part.name == "gates" {
+			cmdutil.WriteTable(w, []string{section.name, d.A, d.B, "difference"}, rows)
+			if section.name == "gates" {
 				cmdutil.WriteFields(w, cmdutil.SetupFields(d.GateSetups)...)
 			}
-		} else if same > 0 && part.name != "settings" && part.name != "gates" {
-			fmt.Fprintf(w, "\nNo %s differs in its share.\n", part.name)
+		} else if unchanged > 0 && section.name != "settings" && section.name != "gates" {
+			fmt.Fprintf(w, "\nNo %s differs in its share.\n", section.name)
 		}
 	}
 }

@@ -26,11 +26,11 @@ func datasetImpactCommand() *cli.Command {
 			"that automatically; hone model trained-on does it manually.\n\n" +
 			"Example:\n   hone dataset impact loop@3 loop@4",
 		Action: func(c *cli.Context) error {
-			name, version, with, err := twoVersions(c)
+			name, version, second, err := twoVersions(c)
 			if err != nil {
 				return err
 			}
-			d, err := cmdutil.RetryingClient(c).DatasetImpactOn(c.Context, name, version, with, c.String("model"), c.String("eval-set"))
+			d, err := cmdutil.RetryingClient(c).DatasetImpactOn(c.Context, name, version, second, c.String("model"), c.String("eval-set"))
 			return cmdutil.ShowResult(c, d, err, func(w io.Writer, d *api.DatasetImpact) { writeImpact(w, d, c.Bool("all")) })
 		},
 	}
@@ -47,28 +47,28 @@ func writeImpact(w io.Writer, d *api.DatasetImpact, all bool) {
 	cmdutil.WriteFields(w, d.A, "trained "+strings.Join(d.Models[0], ", "), d.B, "trained "+strings.Join(d.Models[1], ", "), "evaluation set", set)
 	cmdutil.WriteOptional(w, "\n%s\n", d.Verdict)
 	fmt.Fprintln(w)
-	same, more := 0, 0
+	insignificant, omitted := 0, 0
 	var rows [][]string
 	for _, x := range append([]api.ImpactSlice{d.Everything}, d.Slices...) {
 		switch {
 		case all, len(rows) == 0:
 		case !x.Differs:
-			same++
+			insignificant++
 			continue
 		case len(rows) > impactRows:
-			more++
+			omitted++
 			continue
 		}
 		rows = append(rows, []string{x.Name, humanize.Thousands(x.Examples), humanize.Percent(1 - x.A), humanize.Percent(1 - x.B), cmdutil.Gain(x.Difference)})
 	}
 	cmdutil.WriteTable(w, []string{"slice", "examples", d.A + " accuracy", d.B + " accuracy", "gain"}, rows)
-	if more > 0 {
-		fmt.Fprintf(w, "\n%d more slices differ", more)
+	if omitted > 0 {
+		fmt.Fprintf(w, "\n%d more slices differ", omitted)
 	}
-	if same > 0 {
-		fmt.Fprintf(w, "\nNo difference is seen in %d slices", same)
+	if insignificant > 0 {
+		fmt.Fprintf(w, "\nNo difference is seen in %d slices", insignificant)
 	}
-	if more+same > 0 {
+	if omitted+insignificant > 0 {
 		fmt.Fprint(w, " (--all shows them)\n")
 	}
 	for _, note := range d.Notes {

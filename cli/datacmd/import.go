@@ -77,30 +77,30 @@ Examples:
 			if err := checkSplit(request.Split, request.Origin); err != nil {
 				return err
 			}
-			client, working := cmdutil.OperationClient(c)
-			i, err := importing.Begin(c.Context, client, c.String("name"), request)
+			client, progress := cmdutil.OperationClient(c)
+			job, err := importing.Begin(c.Context, client, c.String("name"), request)
 			if err != nil {
 				return err
 			}
-			as := map[string]string{}
+			renames := map[string]string{}
 			for _, text := range c.StringSlice("as") {
-				name, to, ok := strings.Cut(text, "=")
-				if !ok || name == "" || to == "" {
+				name, newName, ok := strings.Cut(text, "=")
+				if !ok || name == "" || newName == "" {
 					return usage.Errorf("--as is MEMBER=NAME, such as png=image.png, not %q", text)
 				}
-				as[name] = to
+				renames[name] = newName
 			}
-			source, err := importing.Open(c.Context, path, i.Space, importing.Options{Root: c.String("root"), Path: c.String("path"), ID: c.String("id"),
-				Ignore: tableinput.Ignored(c), Members: memberWords(c), As: as, Read: ExampleTable(c, i.Space)})
-			if misfit, ok := errors.AsType[*importing.Misfit](err); ok {
-				return usage.Errorf("%v", misfit)
+			source, err := importing.Open(c.Context, path, job.Space, importing.Options{Root: c.String("root"), Path: c.String("path"), ID: c.String("id"),
+				Ignore: tableinput.Ignored(c), Members: memberWords(c), As: renames, Read: ExampleTable(c, job.Space)})
+			if optionErr, ok := errors.AsType[*importing.Misfit](err); ok {
+				return usage.Errorf("%v", optionErr)
 			}
 			if err != nil {
 				return err
 			}
 			defer source.Close()
 			cmdutil.WriteLines(c.App.ErrWriter, source.Notes)
-			out, err := runImport(c, i, source, working)
+			out, err := runImport(c, job, source, progress)
 			if err != nil {
 				return err
 			}
@@ -118,7 +118,7 @@ Examples:
 }
 
 // runImport runs an import and shows its progress.
-func runImport(c *cli.Context, i *importing.Import, source *importing.Source, working *cmdutil.OperationProgress) (*importing.Result, error) {
+func runImport(c *cli.Context, job *importing.Import, source *importing.Source, progress *cmdutil.OperationProgress) (*importing.Result, error) {
 	var bar *cmdutil.ProgressBar
 	stop := func() {
 		if bar != nil {
@@ -127,11 +127,11 @@ func runImport(c *cli.Context, i *importing.Import, source *importing.Source, wo
 		}
 	}
 	packing := false
-	out, err := i.Run(c.Context, source, importing.Progress{
-		Read: func(samples, of int64) {
+	out, err := job.Run(c.Context, source, importing.Progress{
+		Read: func(samples, total int64) {
 			if bar == nil {
-				working.Stop()
-				bar, packing = cmdutil.NewProgressBar(c.App.ErrWriter, "samples read", of), false
+				progress.Stop()
+				bar, packing = cmdutil.NewProgressBar(c.App.ErrWriter, "samples read", total), false
 			}
 			bar.Set(samples)
 		},
@@ -140,13 +140,13 @@ func runImport(c *cli.Context, i *importing.Import, source *importing.Source, wo
 			packing = true
 			fmt.Fprintf(c.App.ErrWriter, "Hashing and packing %s samples.\n", humanize.Thousands(samples))
 		},
-		Again: func(why error) {
-			fmt.Fprintf(c.App.ErrWriter, "The server is missing some samples, possibly after a leader change (%v): sending them again.\n", why)
+		Again: func(cause error) {
+			fmt.Fprintf(c.App.ErrWriter, "The server is missing some samples, possibly after a leader change (%v): sending them again.\n", cause)
 		},
 	})
 	stop()
 	if packing {
-		working.Close()
+		progress.Close()
 	} else if c.Context.Err() != nil {
 		fmt.Fprintln(c.App.ErrWriter, "Interrupted; nothing was imported. The same command sends only what the server does not have yet.")
 	}
@@ -156,8 +156,8 @@ func runImport(c *cli.Context, i *importing.Import, source *importing.Source, wo
 // ExampleTable reads a table of labelled examples, or standard input for "-".
 func ExampleTable(c *cli.Context, space *loop.Space) func(ctx context.Context, name, dir string) (*importing.ExampleTable, error) {
 	return func(ctx context.Context, name, dir string) (_ *importing.ExampleTable, err error) {
-		r, done := tableinput.Reading(c)
-		defer done()
+		r, closeBar := tableinput.Reading(c)
+		defer closeBar()
 		r.Name, r.Ignore, r.Whole = "stdin", tableinput.Ignored(c), len(r.Rename) == 0
 		f, err := tableinput.OpenRows(ctx, name, c.App.Reader, dir, space, r)
 		if err != nil {
@@ -205,28 +205,28 @@ func checkSplit(split, origin string) error {
 	return nil
 }
 
-func writeImported(w io.Writer, m *importing.Result) {
-	what := "imported"
-	if !m.Created {
-		what = "unchanged: it already has this content"
+func writeImported(w io.Writer, result *importing.Result) {
+	status := "imported"
+	if !result.Created {
+		status = "unchanged: it already has this content"
 	}
-	fmt.Fprintf(w, "dataset %s@%d %s\n", m.Name, m.Version, what)
-	cmdutil.WriteFields(w, "samples", humanize.Thousands(m.Samples)+", "+humanize.Size(m.Bytes), "split", m.Split, "origin", originOf(&m.Dataset), "manifest", m.Manifest.String())
-	if m.LeftOut > 0 {
+	fmt.Fprintf(w, "dataset %s@%d %s\n", result.Name, result.Version, status)
+	cmdutil.WriteFields(w, "samples", humanize.Thousands(result.Samples)+", "+humanize.Size(result.Bytes), "split", result.Split, "origin", formatOrigin(&result.Dataset), "manifest", result.Manifest.String())
+	if result.LeftOut > 0 {
 		more := ""
-		if n := m.LeftOut - len(m.LeftFiles); n > 0 {
+		if n := result.LeftOut - len(result.LeftFiles); n > 0 {
 			more = fmt.Sprintf(" and %s more", humanize.Thousands(n))
 		}
-		cmdutil.WriteFields(w, "left out", "not part of any example: "+strings.Join(m.LeftFiles, ", ")+more)
+		cmdutil.WriteFields(w, "left out", "not part of any example: "+strings.Join(result.LeftFiles, ", ")+more)
 	}
-	if m.Protected {
+	if result.Protected {
 		fmt.Fprintln(w, "Only the files were stored: no example names, no factors and no rows in SQL.")
 		return
 	}
-	cmdutil.WriteList(w, []string{"FACTOR", "KNOWN", "NO LEVEL"}, m.Factors, func(f importing.Factor) []string {
+	cmdutil.WriteList(w, []string{"FACTOR", "KNOWN", "NO LEVEL"}, result.Factors, func(f importing.Factor) []string {
 		return []string{f.Name, humanize.Percent(f.Rate), UnlistedText(f.Unlisted)}
 	})
-	cmdutil.WriteLines(w, m.Notes)
+	cmdutil.WriteLines(w, result.Notes)
 }
 
 const maxUnlistedShown = 3

@@ -102,10 +102,10 @@ Examples:
 					return err
 				}
 			}
-			m := &makeRun{client: cmdutil.NewClient(c), stderr: c.App.ErrWriter, began: time.Now()}
+			m := &makeRun{client: cmdutil.NewClient(c), stderr: c.App.ErrWriter, start: time.Now()}
 			space, err := cmdutil.ShownSpace(c, m.client, c.String("space"), 0)
 			if err == nil && c.IsSet("like") {
-				m.real, err = findReal(c, space)
+				m.real, err = findRealImages(c, space)
 			}
 			if err == nil {
 				m.request, err = makeRequest(c, space, m.real)
@@ -127,67 +127,67 @@ type makeRun struct {
 	client  *api.Client
 	request *request.Request
 	real    realImages
-	exists  bool // the campaign
+	exists  bool // whether the campaign was created by an earlier run
 	stderr  io.Writer
-	began   time.Time
+	start   time.Time
 	out     MakeResult
 }
 
-func (m *makeRun) say(format string, args ...any) { fmt.Fprintf(m.stderr, format+"\n", args...) }
+func (m *makeRun) notef(format string, args ...any) { fmt.Fprintf(m.stderr, format+"\n", args...) }
 
 // prepare prints the request and its estimate, and asks for confirmation. An existing campaign resumes without a
 // prompt.
 func (m *makeRun) prepare(c *cli.Context) (start bool, err error) {
-	name, wanted := m.request.Campaign.Name, m.request.Campaign.Samples
-	there, err := m.client.Campaign(c.Context, name)
+	name, remaining := m.request.Campaign.Name, m.request.Campaign.Samples
+	existing, err := m.client.Campaign(c.Context, name)
 	switch {
-	case err == nil && !m.request.Is(there.Document):
+	case err == nil && !m.request.Is(existing.Document):
 		return false, loop.Conflict("--name", "a different campaign %q already exists; choose another name", name)
 	case err != nil && !errors.Is(err, loop.ErrNotFound):
 		return false, err
 	}
-	again := err == nil
-	m.exists = again
-	if again && there.State == api.CampaignClosed {
-		return false, closed(&there)
+	resuming := err == nil
+	m.exists = resuming
+	if resuming && existing.State == api.CampaignClosed {
+		return false, closedError(&existing)
 	}
-	m.say("%s.", m.request.Describe())
-	if again {
-		m.say("Campaign %s already exists, with %s samples committed; continuing.", name, humanize.Thousands(there.Committed))
-		if err := m.updateExisting(c, &there); err != nil {
+	m.notef("%s.", m.request.Describe())
+	if resuming {
+		m.notef("Campaign %s already exists, with %s samples committed; continuing.", name, humanize.Thousands(existing.Committed))
+		if err := m.updateExisting(c, &existing); err != nil {
 			return false, err
 		}
-		wanted -= min(wanted, there.Committed)
+		remaining -= min(remaining, existing.Committed)
 	}
-	if wanted == 0 {
+	if remaining == 0 {
 		return true, nil
 	}
-	e, err := request.Measure(c.Context, m.client, m.request.Space.Name, m.request.Campaign.Generator, m.request.Campaign.Settings, wanted, c.Float64("price-per-hour"))
+	estimate, err := request.Measure(c.Context, m.client, m.request.Space.Name, m.request.Campaign.Generator, m.request.Campaign.Settings, remaining, c.Float64("price-per-hour"))
 	if err != nil {
 		return false, err
 	}
-	m.out.Estimate = &e
-	m.say("%s\n%s", e.Time(m.request.Campaign.Generator), e.Cost(c.Float64("price-per-hour")))
-	if again || c.Bool("yes") || !cmdutil.Interactive(c) {
+	m.out.Estimate = &estimate
+	m.notef("%s\n%s", estimate.Time(m.request.Campaign.Generator), estimate.Cost(c.Float64("price-per-hour")))
+	if resuming || c.Bool("yes") || !cmdutil.Interactive(c) {
 		return true, nil
 	}
 	return Confirmed(c.App.Reader, m.stderr)
 }
 
 // updateExisting applies the requested priority and deadline to an existing campaign.
-func (m *makeRun) updateExisting(c *cli.Context, there *api.Campaign) error {
-	same := string(m.request.Document) == there.Document
-	m.request.Document = []byte(there.Document)
-	if same || there.Ended() {
+func (m *makeRun) updateExisting(c *cli.Context, existing *api.Campaign) error {
+	unchanged := string(m.request.Document) == existing.Document
+	m.request.Document = []byte(existing.Document)
+	if unchanged || existing.Ended() {
 		return nil
 	}
-	if priority := c.String("priority"); priority != "" && priority != there.Priority {
-		if _, err := m.client.PrioritiseCampaign(c.Context, there.Name, api.Prioritise{Priority: priority, Steer: cmdutil.AuditInfo(c)}); err != nil {
+	if priority := c.String("priority"); priority != "" && priority != existing.Priority {
+		if _, err := m.client.PrioritiseCampaign(c.Context, existing.Name, api.Prioritise{Priority: priority, Steer: cmdutil.AuditInfo(c)}); err != nil {
 			return err
 		}
 	}
 	if when := c.String("deadline"); when != "" {
-		_, err := campaigncmd.SetDeadline(c.Context, m.client, there.Name, when, c.Bool("force"), cmdutil.AuditInfo(c))
+		_, err := campaigncmd.SetDeadline(c.Context, m.client, existing.Name, when, c.Bool("force"), cmdutil.AuditInfo(c))
 		return err
 	}
 	return nil
@@ -203,11 +203,11 @@ func Confirmed(in io.Reader, out io.Writer) (bool, error) {
 }
 
 // create creates the campaign, after importing the images of --like.
-func (m *makeRun) create(c *cli.Context, to string) error {
-	if m.exists && m.real.dataset != "" { // its images may have been erased or deleted since, and must not return
+func (m *makeRun) create(c *cli.Context, exportDir string) error {
+	if m.exists && m.real.dataset != "" { // the campaign's real images may have been erased or deleted since, and must not be imported again
 		return nil
 	}
-	if err := m.importReal(c, to); err != nil {
+	if err := m.importReal(c, exportDir); err != nil {
 		return err
 	}
 	create := m.client.CreateCampaign
@@ -245,8 +245,8 @@ func (m *makeRun) run(c *cli.Context, options export.Options) error {
 			return err
 		}
 	}
-	m.out.Seconds = time.Since(m.began).Round(100 * time.Millisecond).Seconds()
-	if err := cmdutil.Show(c, &m.out, func(w io.Writer) { writeMade(w, &m.out) }); err != nil {
+	m.out.Seconds = time.Since(m.start).Round(100 * time.Millisecond).Seconds()
+	if err := cmdutil.Show(c, &m.out, func(w io.Writer) { writeMakeResult(w, &m.out) }); err != nil {
 		return err
 	}
 	if m.out.Committed < m.out.Requested {
@@ -271,7 +271,7 @@ func (m *makeRun) follow(ctx context.Context) error {
 	case err != nil:
 		return err
 	case c.State == api.CampaignClosed:
-		return closed(&c)
+		return closedError(&c)
 	case request.Halted(&c):
 		return loop.Conflict("", "%s was paused: %s\n%s\nThe same command then follows it again.", c.Name, c.Steered.Reason, campaigncmd.HaltRemedy(&c))
 	}
@@ -280,16 +280,16 @@ func (m *makeRun) follow(ctx context.Context) error {
 	return nil
 }
 
-// closed returns the error for a campaign that was closed before it finished.
-func closed(c *api.Campaign) error {
-	why := ""
+// closedError returns the error for a campaign that was closed before it finished.
+func closedError(c *api.Campaign) error {
+	reason := ""
 	if c.Steered != nil && c.Steered.Reason != "" {
-		why = fmt.Sprintf(" (%s)", c.Steered.Reason)
+		reason = fmt.Sprintf(" (%s)", c.Steered.Reason)
 	}
-	return loop.Conflict("", "campaign %s was closed%s, with %s samples generated: request the rest under another --name", c.Name, why, humanize.Thousands(c.Committed))
+	return loop.Conflict("", "campaign %s was closed%s, with %s samples generated: request the rest under another --name", c.Name, reason, humanize.Thousands(c.Committed))
 }
 
-func writeMade(w io.Writer, m *MakeResult) {
+func writeMakeResult(w io.Writer, m *MakeResult) {
 	shards, size := "", ""
 	if m.Dir != "" {
 		shards, size = humanize.Thousands(uint64(m.Shards)), humanize.Size(m.Bytes)

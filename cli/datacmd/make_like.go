@@ -22,16 +22,16 @@ import (
 	"hone/server/report"
 )
 
-// realImages are what --like names.
+// realImages is the dataset or folder of real images that --like names.
 type realImages struct {
 	// dataset is NAME@VERSION, or the NAME under which folder is imported.
 	dataset string
 	folder  *importing.Images
 }
 
-// findReal resolves --like, and creates nothing. A folder's dataset is named after its content, so that repeating the
-// command finds both the dataset and the campaign again.
-func findReal(c *cli.Context, space *loop.Space) (realImages, error) {
+// findRealImages resolves --like, and creates nothing. A folder's dataset is named after its content, so that repeating
+// the command finds both the dataset and the campaign again.
+func findRealImages(c *cli.Context, space *loop.Space) (realImages, error) {
 	like := c.String("like")
 	info, err := os.Stat(like)
 	switch {
@@ -64,14 +64,15 @@ func firstFew(items []string) string {
 	return humanize.Printable(strings.Join(items, ", "))
 }
 
-// importReal imports the folder of --like for a new campaign, unless an earlier run has. to is the folder of --to.
-func (m *makeRun) importReal(c *cli.Context, to string) error {
+// importReal imports the folder of --like for a new campaign, unless an earlier run has. exportDir is the value of
+// --to.
+func (m *makeRun) importReal(c *cli.Context, exportDir string) error {
 	images := m.real.folder
 	if images == nil {
 		return nil
 	}
-	if to != "" && export.Exists(to) {
-		return loop.Conflict("--to", "%s holds another campaign's samples; other options, or any change to the images, make a new campaign, so choose another directory", to)
+	if exportDir != "" && export.Exists(exportDir) {
+		return loop.Conflict("--to", "%s holds another campaign's samples; other options, or any change to the images, make a new campaign, so choose another directory", exportDir)
 	}
 	switch d, err := m.client.Dataset(c.Context, m.real.dataset, 0); {
 	case err == nil && d.Erased != nil:
@@ -92,16 +93,16 @@ func (m *makeRun) importReal(c *cli.Context, to string) error {
 	}
 	defer source.Close()
 	if n := len(images.Skipped); n > 0 {
-		m.say("Warning: skipped %s that cannot be read: %s.", cmdutil.Counted(n, "image"), firstFew(images.Skipped))
+		m.notef("Warning: skipped %s that cannot be read: %s.", cmdutil.Counted(n, "image"), firstFew(images.Skipped))
 	}
-	client, working := cmdutil.OperationClient(c)
-	i, err := importing.Begin(c.Context, client, m.real.dataset, api.Import{Space: m.request.Space.Name, Split: loop.Evaluation.String(), Origin: string(loop.Real)})
+	client, progress := cmdutil.OperationClient(c)
+	job, err := importing.Begin(c.Context, client, m.real.dataset, api.Import{Space: m.request.Space.Name, Split: loop.Evaluation.String(), Origin: string(loop.Real)})
 	if err != nil {
 		return err
 	}
-	imported, err := runImport(c, i, source, working)
+	imported, err := runImport(c, job, source, progress)
 	if err == nil {
-		m.say("Imported %s real images as %s.", humanize.Thousands(imported.Dataset.Samples), m.real.dataset)
+		m.notef("Imported %s real images as %s.", humanize.Thousands(imported.Dataset.Samples), m.real.dataset)
 	}
 	return err
 }

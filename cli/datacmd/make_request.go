@@ -23,7 +23,7 @@ import (
 
 // makeRequest builds the campaign request from the flags.
 func makeRequest(c *cli.Context, space *loop.Space, real realImages) (*request.Request, error) {
-	samples, err := wantedSamples(c, space)
+	samples, err := requestedSamples(c, space)
 	if err != nil {
 		return nil, err
 	}
@@ -65,8 +65,8 @@ func makeRequest(c *cli.Context, space *loop.Space, real realImages) (*request.R
 	return request.New(space, samples, o)
 }
 
-// wantedSamples returns the samples requested by --where and -n, or by --scenarios.
-func wantedSamples(c *cli.Context, space *loop.Space) ([]loop.Request, error) {
+// requestedSamples returns the samples requested by --where and -n, or by --scenarios.
+func requestedSamples(c *cli.Context, space *loop.Space) ([]loop.Request, error) {
 	if path := c.String("scenarios"); path != "" {
 		if c.IsSet("where") || c.IsSet("samples") {
 			return nil, usage.Errorf("--scenarios sets the scenarios and their counts; omit --where and --samples")
@@ -77,8 +77,8 @@ func wantedSamples(c *cli.Context, space *loop.Space) ([]loop.Request, error) {
 		return nil, usage.Errorf("%s needs -n, a number of samples from 1, or --scenarios (see %s --help)", c.Command.HelpName, c.Command.HelpName)
 	}
 	r := loop.Request{Count: uint64(c.Int64("samples"))}
-	if typed := c.String("where"); strings.TrimSpace(typed) != "" {
-		names, err := spec.ParsePredicates(typed)
+	if where := c.String("where"); strings.TrimSpace(where) != "" {
+		names, err := spec.ParsePredicates(where)
 		if err != nil {
 			return nil, err
 		}
@@ -91,32 +91,32 @@ func wantedSamples(c *cli.Context, space *loop.Space) ([]loop.Request, error) {
 
 // readScenarios reads --scenarios, which is a document or a table with one row per scenario.
 func readScenarios(c *cli.Context, path string, space *loop.Space) ([]loop.Request, error) {
-	start, err := startOf(c, path)
+	head, err := peekHead(c, path)
 	if err != nil {
 		return nil, err
 	}
-	if !request.IsList(path, start) {
+	if !request.IsList(path, head) {
 		return scenarioTable(c, path, space)
 	}
 	return cmdutil.ParseFile(c, path, func(text []byte) ([]loop.Request, error) { return spec.ParseScenarios(text, space) })
 }
 
-// startOf returns the first bytes of a file or of standard input without consuming them.
-func startOf(c *cli.Context, path string) ([]byte, error) {
+// peekHead returns the first bytes of a file or of standard input without consuming them.
+func peekHead(c *cli.Context, path string) ([]byte, error) {
 	const size = 4 << 10
 	if path == "-" {
 		buffered := bufio.NewReaderSize(c.App.Reader, size)
 		c.App.Reader = buffered
-		start, _ := buffered.Peek(size) // short at EOF; a later read reports any real error
-		return start, nil
+		head, _ := buffered.Peek(size) // short at EOF; a later read reports any real error
+		return head, nil
 	}
 	f, err := os.Open(path)
 	if err != nil {
 		return nil, err
 	}
 	defer f.Close()
-	start, _ := bufio.NewReaderSize(f, size).Peek(size)
-	return start, nil
+	head, _ := bufio.NewReaderSize(f, size).Peek(size)
+	return head, nil
 }
 
 // scenarioTable reads a table of partial scenarios.
@@ -126,8 +126,8 @@ func scenarioTable(c *cli.Context, path string, space *loop.Space) (samples []lo
 		return nil, err
 	}
 	defer os.RemoveAll(dir)
-	r, done := tableinput.Reading(c)
-	defer done()
+	r, closeBar := tableinput.Reading(c)
+	defer closeBar()
 	r.Name = "stdin"
 	f, err := tableinput.OpenRows(c.Context, path, c.App.Reader, dir, space, r)
 	if err != nil {

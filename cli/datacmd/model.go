@@ -102,18 +102,18 @@ func showModel(c *cli.Context, name string) error {
 
 func writeModels(w io.Writer, list []api.Model) {
 	cmdutil.WriteList(w, []string{"MODEL", "ROWS", "TRAINED ON", "STATE"}, list, func(m api.Model) []string {
-		is := "open"
+		state := "open"
 		switch {
 		case m.Partial != "":
-			is = "sealed, partially evaluated: " + m.Partial
+			state = "sealed, partially evaluated: " + m.Partial
 		case m.Sealed:
-			is = "sealed"
+			state = "sealed"
 		case m.WaitsFor != "":
-			is = "waits for " + m.WaitsFor
+			state = "waits for " + m.WaitsFor
 		}
 		if m.Scores > 0 {
-			is += ", with " + cmdutil.Counted(m.Scores, "sample score")
+			state += ", with " + cmdutil.Counted(m.Scores, "sample score")
 		}
-		return []string{m.ModelLine + "@" + m.Version, cmdutil.Digits(m.Rows), m.TrainedOn, is}
+		return []string{m.ModelLine + "@" + m.Version, cmdutil.Digits(m.Rows), m.TrainedOn, state}
 	})
 }

@@ -43,9 +43,9 @@ func pushOutcomes(c *cli.Context, path string) error {
 	}
 	trainedOn := c.StringSlice("trained-on")
 	for i, text := range trainedOn { // before the upload, so that a wrong name fails fast
-		name, number, invalid := cmdutil.ParseVersioned(text)
+		name, number, parseErr := cmdutil.ParseVersioned(text)
 		d, err := client.Dataset(c.Context, name, number)
-		if err := cmp.Or(invalid, err); err != nil {
+		if err := cmp.Or(parseErr, err); err != nil {
 			return err
 		}
 		trainedOn[i] = fmt.Sprintf("%s@%d", name, d.Version)

@@ -44,13 +44,13 @@ func writeOutcomes(w io.Writer, s *api.OutcomeSummary) {
 			cmdutil.Share(f.KnownRate), cmdutil.Share(f.UnknownRate)}
 	})
 	for _, f := range s.Factors {
-		beyond := func(side string, n int64, rate *float64) {
+		writeOutOfRange := func(side string, n int64, rate *float64) {
 			if n > 0 {
 				fmt.Fprintf(w, "%s is %s edge in %s, of which %s fail. They count as unknown until the edges are widened.\n", f.Factor, side, cmdutil.Counted(n, "row"), cmdutil.Share(rate))
 			}
 		}
-		beyond("below its first", f.Below, f.BelowRate)
-		beyond("above its last", f.Above, f.AboveRate)
+		writeOutOfRange("below its first", f.Below, f.BelowRate)
+		writeOutOfRange("above its last", f.Above, f.AboveRate)
 	}
 	if len(s.Metrics) > 0 {
 		fmt.Fprintln(w)
@@ -64,10 +64,10 @@ func writeOutcomes(w io.Writer, s *api.OutcomeSummary) {
 	}
 }
 
-// shareOf formats n/all as a percentage, or returns "" if all is 0.
-func shareOf(n, all int64) string {
-	if all == 0 {
+// shareOf formats n/total as a percentage, or returns "" if total is 0.
+func shareOf(n, total int64) string {
+	if total == 0 {
 		return ""
 	}
-	return humanize.Percent(float64(n) / float64(all))
+	return humanize.Percent(float64(n) / float64(total))
 }

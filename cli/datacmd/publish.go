@@ -48,29 +48,29 @@ Examples:
 			} else {
 				p.From = from[0]
 			}
-			if p.Mix, err = mixture(c.StringSlice("mix")); err != nil {
+			if p.Mix, err = parseMix(c.StringSlice("mix")); err != nil {
 				return err
 			}
 			if len(p.Mix) > 0 && len(p.Sources) == 0 {
 				return usage.Errorf("--mix requires more than one --from")
 			}
-			if typed := c.String("where"); strings.TrimSpace(typed) != "" {
-				if p.Where, err = spec.ParsePredicates(typed); err != nil {
+			if where := c.String("where"); strings.TrimSpace(where) != "" {
+				if p.Where, err = spec.ParsePredicates(where); err != nil {
 					return err
 				}
 			}
-			client, working := cmdutil.OperationClient(c)
-			defer working.Close()
+			client, progress := cmdutil.OperationClient(c)
+			defer progress.Close()
 			published, err := client.PublishDataset(c.Context, p)
 			return cmdutil.ShowResult(c, published, err, writePublished)
 		}),
 	}
 }
 
-// mixture parses the shares of --mix: NAME=30% or NAME=0.3.
-func mixture(typed []string) (map[string]float64, error) {
+// parseMix parses the shares of --mix: NAME=30% or NAME=0.3.
+func parseMix(values []string) (map[string]float64, error) {
 	mix := map[string]float64{}
-	for _, text := range typed {
+	for _, text := range values {
 		name, value, _ := strings.Cut(text, "=")
 		share, err := humanize.ParseShare(value)
 		if err != nil || name == "" {
@@ -82,12 +82,12 @@ func mixture(typed []string) (map[string]float64, error) {
 }
 
 func writePublished(w io.Writer, p *api.Published) {
-	what := "published"
+	status := "published"
 	if !p.Created {
-		what = "unchanged"
+		status = "unchanged"
 	}
-	fmt.Fprintf(w, "dataset %s@%d %s: %s samples, split %s, manifest %s\n", p.Name, p.Version, what, humanize.Thousands(p.Samples), p.Split, p.Manifest)
-	for _, source := range sourcesIn(&p.Dataset) {
+	fmt.Fprintf(w, "dataset %s@%d %s: %s samples, split %s, manifest %s\n", p.Name, p.Version, status, humanize.Thousands(p.Samples), p.Split, p.Manifest)
+	for _, source := range mixtureSources(&p.Dataset) {
 		fmt.Fprintf(w, "  %s of it, %s samples, from %s\n", humanize.Percent(float64(source.Samples)/float64(p.Samples)), humanize.Thousands(source.Samples), source.Dataset)
 	}
 	if p.Revoked > 0 {

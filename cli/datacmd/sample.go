@@ -34,8 +34,8 @@ func SampleCommand() *cli.Command {
 					if err != nil {
 						return usage.Errorf("%v", err)
 					}
-					w, err := cmdutil.NewClient(c).Why(c.Context, digest)
-					return cmdutil.ShowResult(c, w, err, writeWhy)
+					lineage, err := cmdutil.NewClient(c).Why(c.Context, digest)
+					return cmdutil.ShowResult(c, lineage, err, writeWhy)
 				}),
 			},
 			{
@@ -52,28 +52,28 @@ func SampleCommand() *cli.Command {
 					if c.NArg() == 0 {
 						return usage.Errorf("at least one sample digest is required")
 					}
-					w := api.Withdraw{Steer: cmdutil.AuditInfo(c), Only: c.StringSlice("only")}
+					request := api.Withdraw{Steer: cmdutil.AuditInfo(c), Only: c.StringSlice("only")}
 					for _, text := range c.Args().Slice() {
 						digest, err := loop.ParseDigest(text)
 						if err != nil {
 							return usage.Errorf("%v", err)
 						}
-						w.Digests = append(w.Digests, digest)
+						request.Digests = append(request.Digests, digest)
 					}
-					out, err := cmdutil.NewClient(c).Withdraw(c.Context, w)
-					return cmdutil.ShowResult(c, out, err, func(to io.Writer, out *api.Withdrawn) {
+					out, err := cmdutil.NewClient(c).Withdraw(c.Context, request)
+					return cmdutil.ShowResult(c, out, err, func(w io.Writer, out *api.Withdrawn) {
 						switch out.Samples {
 						case 0:
-							fmt.Fprintln(to, "Nothing changed: all were already withdrawn")
+							fmt.Fprintln(w, "Nothing changed: all were already withdrawn")
 						case 1:
-							fmt.Fprintln(to, "One sample is withdrawn")
+							fmt.Fprintln(w, "One sample is withdrawn")
 						default:
-							fmt.Fprintf(to, "%d samples are withdrawn\n", out.Samples)
+							fmt.Fprintf(w, "%d samples are withdrawn\n", out.Samples)
 						}
-						if out.Samples > len(w.Digests) {
-							cmdutil.Paragraph(to, "", "Several samples had the same bytes (--only selects among them): "+strings.Join(out.Names, ", "))
+						if out.Samples > len(request.Digests) {
+							cmdutil.Paragraph(w, "", "Several samples had the same bytes (--only selects among them): "+strings.Join(out.Names, ", "))
 						}
-						cmdutil.WriteOptional(to, "Published versions that contain one and now have an advisory: %s\n", out.Versions...)
+						cmdutil.WriteOptional(w, "Published versions that contain one and now have an advisory: %s\n", out.Versions...)
 					})
 				},
 			},
@@ -82,17 +82,17 @@ func SampleCommand() *cli.Command {
 	}
 }
 
-func writeWhy(w io.Writer, x *api.Why) {
-	const shown = 5
-	if len(x.Made) > 1 {
-		fmt.Fprintf(w, "%d samples have these bytes", len(x.Made))
-		if len(x.Made) > shown {
-			fmt.Fprintf(w, "; these are the first %d, and --output json lists all", shown)
+func writeWhy(w io.Writer, lineage *api.Why) {
+	const maxShown = 5
+	if len(lineage.Made) > 1 {
+		fmt.Fprintf(w, "%d samples have these bytes", len(lineage.Made))
+		if len(lineage.Made) > maxShown {
+			fmt.Fprintf(w, "; these are the first %d, and --output json lists all", maxShown)
 		}
 		fmt.Fprint(w, ".\n\n")
 	}
-	for i := range x.Made[:min(len(x.Made), shown)] {
-		m := &x.Made[i]
+	for i := range lineage.Made[:min(len(lineage.Made), maxShown)] {
+		m := &lineage.Made[i]
 		if i > 0 {
 			fmt.Fprintln(w)
 		}
@@ -102,7 +102,7 @@ func writeWhy(w io.Writer, x *api.Why) {
 			"assets", strings.Join(m.Assets, ", "),
 			"requested by", m.AskedFor,
 			"because", m.Sentence,
-			"evidence", outcomesOf(m),
+			"evidence", describeEvidence(m),
 			"tilted by", strings.Join(m.TiltedBy, ", "),
 			"policy", m.Policy,
 			"generator", strings.TrimSuffix(m.Generator+"@"+m.GeneratorVersion, "@"),
@@ -120,13 +120,13 @@ func writeWhy(w io.Writer, x *api.Why) {
 			fmt.Fprintf(w, "The outcomes themselves: hone round suspects %s %d --where %q\n", m.Campaign, m.Round, humanize.Printable(m.Slice))
 		}
 	}
-	scores := lists.Map(x.Scores, func(s api.SampleScore) string { return fmt.Sprintf("%.4g by %s", s.Score, s.Model) })
+	scores := lists.Map(lineage.Scores, func(s api.SampleScore) string { return fmt.Sprintf("%.4g by %s", s.Score, s.Model) })
 	if len(scores) > 0 {
 		cmdutil.Paragraph(w, "", "Scores: "+strings.Join(scores, ", "))
 	}
 }
 
-func outcomesOf(m *api.Made) string {
+func describeEvidence(m *api.Made) string {
 	if m.Rows == 0 {
 		return ""
 	}

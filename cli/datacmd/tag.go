@@ -135,40 +135,40 @@ func tagLearn(c *cli.Context, dataset string) error {
 	if c.IsSet("encoder") {
 		options["encoders"] = namesIn(c, "encoder")
 	}
-	answer, err := runTagger[learntTaggers](c, "learn", options)
-	return cmdutil.ShowResult(c, answer, err, func(w io.Writer, answer *learntTaggers) {
+	result, err := runTagger[learntTaggers](c, "learn", options)
+	return cmdutil.ShowResult(c, result, err, func(w io.Writer, result *learntTaggers) {
 		var rows [][]string
-		for _, f := range answer.Factors {
+		for _, f := range result.Factors {
 			rows = append(rows, []string{f.Factor, humanize.Percent(f.Right), f.View, strings.Join(f.Levels, ", ")})
 		}
 		cmdutil.WriteTable(w, []string{"factor", "right", "seen by", "levels"}, rows)
-		fmt.Fprintf(w, "\nThese are the taggers' accuracies on held-out samples of %s.\nTo measure them on real images: hone tag check PICTURES\n", answer.Dataset)
+		fmt.Fprintf(w, "\nThese are the taggers' accuracies on held-out samples of %s.\nTo measure them on real images: hone tag check PICTURES\n", result.Dataset)
 	})
 }
 
-func tagCheck(c *cli.Context, pictures string) error {
-	options := map[string]any{"pictures": pictures, "tagger": c.String("tagger"), "column": c.String("column"), "count": c.Int("count"), "terminal": c.Bool("terminal"), "port": c.Int("port")}
-	answer, err := runTagger[checkedImages](c, "check", options)
-	return cmdutil.ShowResult(c, answer, err, func(w io.Writer, answer *checkedImages) {
-		fmt.Fprintf(w, "%d images are checked. To estimate shares for all images: hone tag apply %s\n", answer.Checked, humanize.ShellWord(pictures))
+func tagCheck(c *cli.Context, images string) error {
+	options := map[string]any{"pictures": images, "tagger": c.String("tagger"), "column": c.String("column"), "count": c.Int("count"), "terminal": c.Bool("terminal"), "port": c.Int("port")}
+	result, err := runTagger[checkedImages](c, "check", options)
+	return cmdutil.ShowResult(c, result, err, func(w io.Writer, result *checkedImages) {
+		fmt.Fprintf(w, "%d images are checked. To estimate shares for all images: hone tag apply %s\n", result.Checked, humanize.ShellWord(images))
 	})
 }
 
-func tagApply(c *cli.Context, pictures string) error {
-	options := map[string]any{"pictures": pictures, "tagger": c.String("tagger"), "column": c.String("column"), "tags": c.String("tags"), "observations": c.String("observations"), "things": c.Int("things")}
-	answer, err := runTagger[taggedImages](c, "apply", options)
-	return cmdutil.ShowResult(c, answer, err, writeApplied)
+func tagApply(c *cli.Context, images string) error {
+	options := map[string]any{"pictures": images, "tagger": c.String("tagger"), "column": c.String("column"), "tags": c.String("tags"), "observations": c.String("observations"), "things": c.Int("things")}
+	result, err := runTagger[taggedImages](c, "apply", options)
+	return cmdutil.ShowResult(c, result, err, writeTagged)
 }
 
-func writeApplied(w io.Writer, a *taggedImages) {
+func writeTagged(w io.Writer, a *taggedImages) {
 	var rows [][]string
 	for _, f := range a.Factors {
 		name, tagged := f.Factor, "none"
 		if f.Tagged > 0 {
-			tagged = roughly(f.Tagged)
+			tagged = wholePercent(f.Tagged)
 		}
 		for _, l := range f.Levels {
-			rows = append(rows, []string{name, l.Level, roughly(l.Share), roughly(l.Low) + " to " + roughly(l.High), tagged})
+			rows = append(rows, []string{name, l.Level, wholePercent(l.Share), wholePercent(l.Low) + " to " + wholePercent(l.High), tagged})
 			name, tagged = "", ""
 		}
 	}
@@ -191,8 +191,8 @@ func writeApplied(w io.Writer, a *taggedImages) {
 	}
 }
 
-// roughly formats a share as a whole percentage; fifty checked images do not support more precision.
-func roughly(x float64) string { return fmt.Sprintf("%.0f%%", 100*x) }
+// wholePercent formats a share as a whole percentage; fifty checked images do not support more precision.
+func wholePercent(x float64) string { return fmt.Sprintf("%.0f%%", 100*x) }
 
 func namesIn(c *cli.Context, flag string) []string {
 	names := cmdutil.SplitList(strings.Join(c.StringSlice(flag), ","))
@@ -201,32 +201,32 @@ func namesIn(c *cli.Context, flag string) []string {
 
 // runTagger runs the embedded Python tagger and decodes its result. The tagger interacts with the user directly,
 // through standard error and the terminal.
-func runTagger[T any](c *cli.Context, function string, options map[string]any) (answer T, _ error) {
+func runTagger[T any](c *cli.Context, function string, options map[string]any) (result T, _ error) {
 	dir, err := os.MkdirTemp("", "hone-tag-")
 	if err != nil {
-		return answer, err
+		return result, err
 	}
 	defer os.RemoveAll(dir)
 	for _, source := range []fs.FS{root.Python, root.Tagger} {
-		below, err := fs.Sub(source, "python/src")
+		packages, err := fs.Sub(source, "python/src")
 		if err == nil {
-			err = os.CopyFS(dir, below)
+			err = os.CopyFS(dir, packages)
 		}
 		if err != nil {
-			return answer, fmt.Errorf("tag: %w", err)
+			return result, fmt.Errorf("tag: %w", err)
 		}
 	}
 	arguments, err := json.Marshal(options)
 	if err != nil {
-		return answer, err
+		return result, err
 	}
 	python, err := pythonForTags(c)
 	if err != nil {
-		return answer, err
+		return result, err
 	}
 	// Put the embedded sources first in sys.path: a starter project has a copy of the package without the tagger.
-	const start = "import sys; sys.path.insert(0, sys.argv.pop(1)); from hone.tag.__main__ import main; main()"
-	program := child.Command(c.Context, python, "-c", start, dir, function, string(arguments))
+	const bootstrap = "import sys; sys.path.insert(0, sys.argv.pop(1)); from hone.tag.__main__ import main; main()"
+	program := child.Command(c.Context, python, "-c", bootstrap, dir, function, string(arguments))
 	// The tagger is a part of this command, and posts the tags with its token.
 	// Encoders that spin-wait for a CPU take twice as long on a shared machine.
 	program.Env = append(append([]string{"OMP_WAIT_POLICY=PASSIVE"}, child.Environment("HONE_TOKEN*")...), "HONE_SERVER="+worker.Servers(c), "PYTHONDONTWRITEBYTECODE=1",
@@ -237,19 +237,19 @@ func runTagger[T any](c *cli.Context, function string, options map[string]any) (
 	program.Stdin, program.Stdout, program.Stderr = c.App.Reader, &out, c.App.ErrWriter
 	if err := program.Run(); err != nil {
 		if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.ExitCode() > 0 {
-			return answer, cmdutil.SilentExit(exit.ExitCode())
+			return result, cmdutil.SilentExit(exit.ExitCode())
 		}
-		return answer, fmt.Errorf("tag: %s: %w", python, err)
+		return result, fmt.Errorf("tag: %s: %w", python, err)
 	}
-	err = json.Unmarshal(out.Bytes(), &answer)
-	return answer, err
+	err = json.Unmarshal(out.Bytes(), &result)
+	return result, err
 }
 
 // pythonForTags finds a Python with the tagger's dependencies: HONE_PYTHON, the interpreter of the environment
 // that pip installed this binary into, or the first in PATH.
 func pythonForTags(c *cli.Context) (string, error) {
-	if named := os.Getenv("HONE_PYTHON"); named != "" {
-		return named, nil
+	if configured := os.Getenv("HONE_PYTHON"); configured != "" {
+		return configured, nil
 	}
 	candidates := []string{"python3", "python"}
 	if self, err := os.Executable(); err == nil {

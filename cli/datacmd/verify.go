@@ -79,13 +79,13 @@ func verify(c *cli.Context, client *api.Client, d api.Dataset) (*VerifyResult, e
 	}
 	defer body.Close()
 	hash := sha256.New()
-	bytes := io.TeeReader(body, hash)
+	manifest := io.TeeReader(body, hash)
 	var digests []loop.Digest
 	var rows []int64
 	erased := d.Erased.Rows()
 	indices := map[[3]uint64]struct{}{}
 	seen := map[loop.Digest]struct{}{}
-	for row, err := range api.DecodeManifest(bytes) {
+	for row, err := range api.DecodeManifest(manifest) {
 		if err != nil {
 			return nil, fmt.Errorf("manifest of %s@%d: %w", d.Name, d.Version, err)
 		}
@@ -109,7 +109,7 @@ func verify(c *cli.Context, client *api.Client, d api.Dataset) (*VerifyResult, e
 		}
 		v.Rows++
 	}
-	if _, err := io.Copy(io.Discard, bytes); err != nil {
+	if _, err := io.Copy(io.Discard, manifest); err != nil {
 		return nil, fmt.Errorf("manifest of %s@%d: %w", d.Name, d.Version, err)
 	}
 	v.Manifest = loop.Digest(hash.Sum(nil))
