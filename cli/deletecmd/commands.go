@@ -18,7 +18,7 @@ func DatasetCommand() *cli.Command {
 		Name:      "delete",
 		Usage:     "delete a dataset, or one of its versions",
 		ArgsUsage: "NAME[@VERSION]",
-		Flags:     flags(),
+		Flags:     deletionFlags(),
 		Description: "Without VERSION, all versions are deleted. A version that an unfinished campaign or a mixture uses is\n" +
 			"refused. Generated samples belong to their campaign, and are deleted with it. Outcomes on the dataset\n" +
 			"stay. hone lake gc then frees the bytes.\n\n" +
@@ -28,7 +28,7 @@ func DatasetCommand() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return run(c, func(client *api.Client, d api.Delete) (api.Deletion, error) {
+			return confirmAndDelete(c, func(client *api.Client, d api.Delete) (api.Deletion, error) {
 				return client.DeleteDataset(c.Context, name, api.DeleteDataset{Version: version, Delete: d})
 			})
 		}),
@@ -41,12 +41,12 @@ func CampaignCommand() *cli.Command {
 		Name:      "delete",
 		Usage:     "delete a finished campaign with its samples and datasets",
 		ArgsUsage: "NAME",
-		Flags:     flags(&cli.BoolFlag{Name: "only-rejected", Usage: "keep the campaign, even a running one, and delete only the rejected samples that it keeps for review"}),
+		Flags:     deletionFlags(&cli.BoolFlag{Name: "only-rejected", Usage: "keep the campaign, even a running one, and delete only the rejected samples that it keeps for review"}),
 		Description: "The campaign must be done or closed, and no other dataset may hold its samples. Outcomes, scores and\n" +
 			"its cost stay, and its name cannot be used again. hone lake gc then frees the bytes.\n\n" +
 			"Example:\n   hone campaign delete trial --reason \"superseded by loop\"",
 		Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) error {
-			return run(c, func(client *api.Client, d api.Delete) (api.Deletion, error) {
+			return confirmAndDelete(c, func(client *api.Client, d api.Delete) (api.Deletion, error) {
 				return client.DeleteCampaign(c.Context, name, api.DeleteCampaign{OnlyRejected: c.Bool("only-rejected"), Delete: d})
 			})
 		}),
@@ -58,7 +58,7 @@ func OutcomesCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "delete",
 		Usage: "delete the outcomes, scores or observations that match a condition",
-		Flags: flags(
+		Flags: deletionFlags(
 			&cli.StringFlag{Name: "space", Usage: "the `SPACE` of the rows"},
 			&cli.StringFlag{Name: "where", Usage: "the SQL `CONDITION` on the table's columns; it is not stored"},
 			&cli.StringFlag{Name: "table", Value: string(loop.OutcomeParts), Usage: "the `TABLE`: outcomes, scores or observations"}),
@@ -70,7 +70,7 @@ func OutcomesCommand() *cli.Command {
 			if err := cmdutil.RequireFlags(c, "space", "where"); err != nil {
 				return err
 			}
-			return run(c, func(client *api.Client, d api.Delete) (api.Deletion, error) {
+			return confirmAndDelete(c, func(client *api.Client, d api.Delete) (api.Deletion, error) {
 				return client.DeleteRows(c.Context, api.DeleteRows{Space: c.String("space"), Table: c.String("table"), Where: c.String("where"), Delete: d})
 			})
 		}),
@@ -83,7 +83,7 @@ func EraseCommand() *cli.Command {
 		Name:      "erase",
 		Usage:     "erase the bytes of samples, even from published versions",
 		ArgsUsage: "[DIGEST...]",
-		Flags: flags(
+		Flags: deletionFlags(
 			&cli.StringFlag{Name: "space", Usage: "the `SPACE` that --where refers to"},
 			&cli.StringFlag{Name: "where", Usage: "erase the samples that match this SQL `CONDITION` on the tables samples and verdicts; it is not stored"}),
 		Description: "Every sample with the same content is erased, whether it is committed, withdrawn or rejected, with its\n" +
@@ -102,7 +102,7 @@ func EraseCommand() *cli.Command {
 				}
 				erase.Digests = append(erase.Digests, digest)
 			}
-			return run(c, func(client *api.Client, d api.Delete) (api.Deletion, error) {
+			return confirmAndDelete(c, func(client *api.Client, d api.Delete) (api.Deletion, error) {
 				erase.Delete = d
 				return client.Erase(c.Context, erase)
 			})
@@ -145,12 +145,12 @@ func ListCommand() *cli.Command {
 			"lake still keep the data, which hone lake gc --replace-snapshots frees.\n\n" +
 			"Example:\n   hone lake deletions",
 		Action: cmdutil.NoArgs(func(c *cli.Context) error {
-			all, err := cmdutil.NewClient(c).Deletions(c.Context)
+			deletions, err := cmdutil.NewClient(c).Deletions(c.Context)
 			if err != nil {
 				return err
 			}
-			return cmdutil.Show(c, cmdutil.OrEmpty(all), func(w io.Writer) {
-				cmdutil.WriteList(w, []string{"NUMBER", "TIME", "KIND", "NAME", "SAMPLES", "ROWS", "PURGED", "AUTHOR", "REASON"}, all, func(d api.Deletion) []string {
+			return cmdutil.Show(c, cmdutil.OrEmpty(deletions), func(w io.Writer) {
+				cmdutil.WriteList(w, []string{"NUMBER", "TIME", "KIND", "NAME", "SAMPLES", "ROWS", "PURGED", "AUTHOR", "REASON"}, deletions, func(d api.Deletion) []string {
 					purged := map[bool]string{false: "no", true: "yes"}[d.Purged]
 					if d.Purged && d.InSnapshots {
 						purged = "except from snapshots"

@@ -15,52 +15,53 @@ import (
 	"hone/internal/usage"
 )
 
-// flags returns a command's own flags, followed by those of every deletion.
-func flags(own ...cli.Flag) []cli.Flag {
+// deletionFlags returns a command's own flags, followed by those of every deletion.
+func deletionFlags(own ...cli.Flag) []cli.Flag {
 	return slices.Concat(own, cmdutil.AuditFlags(), []cli.Flag{
 		&cli.BoolFlag{Name: "dry-run", Usage: "change nothing; report what would be deleted"},
 		&cli.BoolFlag{Name: "yes", Aliases: []string{"y"}, Usage: "delete without asking; required if there is no terminal"},
 	})
 }
 
-// run performs a deletion through send. Unless the user passed --yes, it first shows a dry run and asks.
-func run(c *cli.Context, send func(*api.Client, api.Delete) (api.Deletion, error)) error {
+// confirmAndDelete performs a deletion through send. Unless the user passed --yes, it first shows a dry run and asks
+// for confirmation.
+func confirmAndDelete(c *cli.Context, send func(*api.Client, api.Delete) (api.Deletion, error)) error {
 	client, _ := cmdutil.OperationClient(c) // a deletion has no total, and so no progress bar to close
-	asked := api.Delete{Steer: cmdutil.AuditInfo(c), DryRun: c.Bool("dry-run")}
-	if !asked.DryRun && strings.TrimSpace(asked.Reason) == "" {
+	request := api.Delete{Steer: cmdutil.AuditInfo(c), DryRun: c.Bool("dry-run")}
+	if !request.DryRun && strings.TrimSpace(request.Reason) == "" {
 		return usage.Errorf("--reason is required; it is kept, so it should not name a person")
 	}
-	if !asked.DryRun && !c.Bool("yes") {
-		plan, err := send(client, api.Delete{Steer: asked.Steer, DryRun: true})
+	if !request.DryRun && !c.Bool("yes") {
+		plan, err := send(client, api.Delete{Steer: request.Steer, DryRun: true})
 		if err != nil {
 			return err
 		}
-		write(c.App.ErrWriter, &plan)
+		writeDeletion(c.App.ErrWriter, &plan)
 		if !cmdutil.Interactive(c) {
 			return usage.Errorf("nothing was deleted: there is no terminal to confirm it on, so pass --yes")
 		}
 		if yes, err := cmdutil.Confirm(c.App.Reader, c.App.ErrWriter, "This cannot be undone. Delete it?"); err != nil || !yes {
 			return errors.Join(err, errors.New("nothing was deleted"))
 		}
-		asked.Expect = &plan.Count
+		request.Expect = &plan.Count
 	}
-	d, err := send(client, asked)
-	if c.Context.Err() != nil && !asked.DryRun {
+	d, err := send(client, request)
+	if c.Context.Err() != nil && !request.DryRun {
 		fmt.Fprintln(c.App.ErrWriter, "Interrupted. The deletion continues on the server: hone operation list shows its progress, and hone lake deletions its result.")
 		fmt.Fprintln(c.App.ErrWriter, "If the leader fails first, nothing is deleted: repeat the command unless the deletion is listed.")
 	}
-	return cmdutil.ShowResult(c, d, err, write)
+	return cmdutil.ShowResult(c, d, err, writeDeletion)
 }
 
-// write describes a deletion or a dry run.
-func write(w io.Writer, d *api.Deletion) {
+// writeDeletion describes a deletion or a dry run.
+func writeDeletion(w io.Writer, d *api.Deletion) {
 	verb, versions := "deleted", "dataset versions"
 	if d.DryRun {
 		verb = "would delete"
 	}
-	what := map[string]string{"dataset": "dataset ", "campaign": "campaign ", "rejected": "the kept rejected samples of campaign ", "rows": "rows of space "}[d.Kind] + d.Name
+	subject := map[string]string{"dataset": "dataset ", "campaign": "campaign ", "rejected": "the kept rejected samples of campaign ", "rows": "rows of space "}[d.Kind] + d.Name
 	if d.Kind == "samples" {
-		what, versions = "samples, wherever they occur", "erased from"
+		subject, versions = "samples, wherever they occur", "erased from"
 	}
 	var samples, rows, evidence string
 	if d.Samples > 0 {
@@ -74,7 +75,7 @@ func write(w io.Writer, d *api.Deletion) {
 	if d.Evidence > 0 {
 		evidence = cmdutil.Counted(d.Evidence, "object") + "; their rounds can no longer be replayed"
 	}
-	cmdutil.WriteFields(w, verb, what, versions, abridged(d.Datasets), "samples", samples, "rows", rows, "of models", abridged(d.Models), "evidence", evidence)
+	cmdutil.WriteFields(w, verb, subject, versions, abridged(d.Datasets), "samples", samples, "rows", rows, "of models", abridged(d.Models), "evidence", evidence)
 	if d.Unexamined != "" {
 		fmt.Fprintln(w, d.Unexamined)
 	}
@@ -85,9 +86,9 @@ func write(w io.Writer, d *api.Deletion) {
 
 // abridged lists the first names and the last.
 func abridged(names []string) string {
-	const shown = 8
-	if len(names) <= shown {
+	const maxShown = 8
+	if len(names) <= maxShown {
 		return strings.Join(names, ", ")
 	}
-	return fmt.Sprintf("%s, ..., %s (%d in all)", strings.Join(names[:shown-1], ", "), names[len(names)-1], len(names))
+	return fmt.Sprintf("%s, ..., %s (%d in all)", strings.Join(names[:maxShown-1], ", "), names[len(names)-1], len(names))
 }
