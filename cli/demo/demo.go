@@ -49,7 +49,7 @@ Examples:
 				return usage.Errorf("demo takes no arguments, got %q", c.Args().First())
 			}
 			d := &demo{seed: c.Uint64("seed"), keep: c.Bool("keep"), dir: c.String("data"), workers: c.Int("workers"),
-				size: full, started: time.Now(), logger: worker.Logger(c)}
+				size: fullSize, started: time.Now(), logger: worker.Logger(c)}
 			switch c.String("world") {
 			case "planted":
 			case "null":
@@ -64,10 +64,10 @@ Examples:
 				d.size = Quick
 			}
 			// Machine-readable output must be alone on stdout.
-			asData := c.String("output") != cmdutil.OutputTable
-			d.show = newScreen(c.App.Writer, c.App.ErrWriter, asData, d.size)
+			machineReadable := c.String("output") != cmdutil.OutputTable
+			d.screen = newScreen(c.App.Writer, c.App.ErrWriter, machineReadable, d.size)
 			// With --keep, print the result before waiting for Ctrl-C.
-			d.tell = func(r *Result) error {
+			d.printResult = func(r *Result) error {
 				return cmdutil.Show(c, r, func(io.Writer) {}) // the screen has already shown the table
 			}
 			return d.run(c.Context)
@@ -78,16 +78,17 @@ Examples:
 // Size sets the demo's workload.
 type Size struct {
 	Rounds, Samples    int // training samples per round
-	ExamTarget, Pinned int // exam samples from the target and from each planted slice
+	ExamTarget, Pinned int // samples of the held-out evaluation set, from the target and from each planted slice
 	Learner            shapes.LearnerOptions
 }
 
 var (
 	// learner trains both arms; its settings were chosen on seeds 100 to 103. Boosted slices contain images that
-	// contradict the others. With few large steps and no averaging, they cost the quick demo 1.5 points of the mean.
+	// contradict the others. With few large steps and no averaging, those images would cost the quick demo 1.5 points
+	// of mean accuracy.
 	learner = shapes.LearnerOptions{Steps: 400, Batch: 64, Rate: .003, Average: 25, Temper: shapes.Temper}
 
-	full = Size{Rounds: 12, Samples: 1500, ExamTarget: 4000, Pinned: 400, Learner: learner}
+	fullSize = Size{Rounds: 12, Samples: 1500, ExamTarget: 4000, Pinned: 400, Learner: learner}
 	// Quick is the workload of `hone demo --quick`.
 	Quick = Size{Rounds: 4, Samples: 1500, ExamTarget: 1000, Pinned: 200, Learner: learner}
 )
@@ -101,16 +102,16 @@ const (
 
 // demo is one run of the demo.
 type demo struct {
-	size    Size
-	seed    uint64
-	world   shapes.World
-	keep    bool
-	dir     string
-	workers int
-	started time.Time
-	logger  *slog.Logger
-	show    *screen
-	tell    func(*Result) error // prints the result
+	size        Size
+	seed        uint64
+	world       shapes.World
+	keep        bool
+	dir         string
+	workers     int
+	started     time.Time
+	logger      *slog.Logger
+	screen      *screen
+	printResult func(*Result) error // prints the result
 
 	url    string
 	client *api.Client
@@ -121,38 +122,38 @@ func (d *demo) run(ctx context.Context) error {
 	if err := d.makeDir(); err != nil {
 		return err
 	}
-	service, stopService := context.WithCancel(context.WithoutCancel(ctx))
+	serviceCtx, stopService := context.WithCancel(context.WithoutCancel(ctx))
 	defer stopService()
-	group, serving := errgroup.WithContext(service)
+	group, serverCtx := errgroup.WithContext(serviceCtx)
 	ready := make(chan string, 1)
 	group.Go(func() error {
-		return server.Run(serving, server.Options{Dir: filepath.Join(d.dir, "server"), Listen: "127.0.0.1:0",
+		return server.Run(serverCtx, server.Options{Dir: filepath.Join(d.dir, "server"), Listen: "127.0.0.1:0",
 			Logger: d.logger, Ready: func(url string) { ready <- url }})
 	})
 	err := func() error {
 		select {
 		case d.url = <-ready:
-		case <-serving.Done():
+		case <-serverCtx.Done():
 			return nil // the group has the error
 		case <-ctx.Done():
 			return ctx.Err()
 		}
 		d.client = api.New(d.url)
 		// Workers and jobs stop when ctx ends or the server stops.
-		working, stop := context.WithCancelCause(ctx)
+		workCtx, stop := context.WithCancelCause(ctx)
 		defer stop(nil)
-		defer context.AfterFunc(serving, func() { stop(errors.New("the service has stopped")) })()
-		fleet, fleeting := errgroup.WithContext(working)
+		defer context.AfterFunc(serverCtx, func() { stop(errors.New("the service has stopped")) })()
+		fleet, fleetCtx := errgroup.WithContext(workCtx)
 		for i := range d.workers {
 			name := fmt.Sprintf("worker-%d", i+1)
 			agent, err := newAgent(d.url, name, "cpu", 1, filepath.Join(d.dir, name), d.world, d.logger)
 			if err != nil {
 				return err
 			}
-			fleet.Go(func() error { return agent.Run(fleeting) })
+			fleet.Go(func() error { return agent.Run(fleetCtx) })
 		}
-		d.show.started(d)
-		result, err := d.campaigns(fleeting)
+		d.screen.intro(d)
+		result, err := d.runCampaigns(fleetCtx)
 		if err == nil {
 			err = d.finish(ctx, result)
 		}
@@ -161,7 +162,7 @@ func (d *demo) run(ctx context.Context) error {
 	}()
 	stopService()
 	err = errors.Join(err, group.Wait())
-	d.show.close()
+	d.screen.close()
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
@@ -185,25 +186,25 @@ func (d *demo) makeDir() (err error) {
 	return err
 }
 
-// campaigns submits the demo's documents, runs both training jobs to completion and returns the result.
-func (d *demo) campaigns(ctx context.Context) (*Result, error) {
+// runCampaigns submits the demo's documents, runs both training jobs to completion and returns the result.
+func (d *demo) runCampaigns(ctx context.Context) (*Result, error) {
 	if err := d.submit(ctx); err != nil {
 		return nil, err
 	}
 	arms := []string{ArmLoop, ArmUniform}
 	scores := make([][]shapes.Score, len(arms))
-	jobs, working := errgroup.WithContext(ctx)
+	jobs, workCtx := errgroup.WithContext(ctx)
 	for i, arm := range arms {
 		jobs.Go(func() (err error) {
-			scores[i], err = shapes.RunTrainer(working, shapes.TrainerOptions{
+			scores[i], err = shapes.RunTrainer(workCtx, shapes.TrainerOptions{
 				Client: d.client, Campaign: arm, ModelLine: arm, Exam: ExamName, Rounds: d.size.Rounds,
 				Seed: d.seed, Learner: d.size.Learner,
-				Progress: func(p shapes.Progress) { d.progress(working, p) },
+				Progress: func(p shapes.Progress) { d.progress(workCtx, p) },
 			})
 			return err
 		})
 	}
-	jobs.Go(func() error { return d.watch(working) })
+	jobs.Go(func() error { return d.watch(workCtx) })
 	if err := jobs.Wait(); err != nil {
 		return nil, err
 	}
@@ -212,7 +213,7 @@ func (d *demo) campaigns(ctx context.Context) (*Result, error) {
 
 // progress shows a training job's phase, and the round that it has just finished.
 func (d *demo) progress(ctx context.Context, p shapes.Progress) {
-	d.show.phase(p)
+	d.screen.phase(p)
 	if p.Phase != shapes.PhaseDone || p.Campaign != ArmLoop {
 		return
 	}
@@ -221,31 +222,31 @@ func (d *demo) progress(ctx context.Context, p shapes.Progress) {
 		d.logger.Debug("cannot show the round", "round", p.Round, "error", err)
 		return
 	}
-	d.show.round(p, round.Decision)
+	d.screen.round(p, round.Decision)
 }
 
-// watchEvery is the polling interval for sample counts.
-const watchEvery = 500 * time.Millisecond
+// pollInterval is the polling interval for sample counts.
+const pollInterval = 500 * time.Millisecond
 
 // watch shows the number of committed samples until no campaign is running.
 func (d *demo) watch(ctx context.Context) error {
-	tick := time.NewTicker(watchEvery)
+	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()
 	for {
-		var made, wanted uint64
+		var committed, requested uint64
 		running := false
 		for _, name := range []string{ArmLoop, ArmUniform, ExamName} {
 			c, err := d.client.Campaign(ctx, name)
 			if err != nil {
 				return err
 			}
-			made, wanted = made+c.Committed, wanted+c.Requested
+			committed, requested = committed+c.Committed, requested+c.Requested
 			if c.Evaluation != nil {
-				made, wanted = made+c.Evaluation.Committed, wanted+c.Evaluation.Requested
+				committed, requested = committed+c.Evaluation.Committed, requested+c.Evaluation.Requested
 			}
 			running = running || c.State == api.CampaignRunning
 		}
-		d.show.samples(made, wanted)
+		d.screen.samples(committed, requested)
 		if !running {
 			return nil
 		}
@@ -257,16 +258,16 @@ func (d *demo) watch(ctx context.Context) error {
 
 // finish prints the result and writes the report. With --keep it then blocks until ctx ends.
 func (d *demo) finish(ctx context.Context, r *Result) error {
-	d.show.result(d, r)
+	d.screen.result(d, r)
 	page, err := demoReport(ctx, d.client, d.dir)
 	if err != nil {
 		return err
 	}
-	d.show.report(page)
-	if err := d.tell(r); err != nil || !d.keep {
+	d.screen.report(page)
+	if err := d.printResult(r); err != nil || !d.keep {
 		return err
 	}
-	d.show.kept(d)
+	d.screen.announceKeep(d)
 	<-ctx.Done()
 	return nil
 }

@@ -61,7 +61,7 @@ func (d *demo) submit(ctx context.Context) error {
 		return fmt.Errorf("put space: %w", err)
 	}
 	for _, strategy := range []string{"hone", "uniform"} {
-		policy, err := fill(policyDocument, map[string]any{"Name": strategy, "Rows": shapes.MinimumRows, "Support": shapes.MinimumSupport})
+		policy, err := renderTemplate(policyDocument, map[string]any{"Name": strategy, "Rows": shapes.MinimumRows, "Support": shapes.MinimumSupport})
 		if err == nil {
 			_, err = d.client.PutPolicy(ctx, policy, api.Because{})
 		}
@@ -83,8 +83,8 @@ func (d *demo) submit(ctx context.Context) error {
 }
 
 // create creates a campaign from the template of its document.
-func (d *demo) create(ctx context.Context, document string, with any) error {
-	campaign, err := fill(document, with)
+func (d *demo) create(ctx context.Context, document string, data any) error {
+	campaign, err := renderTemplate(document, data)
 	if err == nil {
 		_, err = d.client.CreateCampaign(ctx, campaign)
 	}
@@ -94,12 +94,12 @@ func (d *demo) create(ctx context.Context, document string, with any) error {
 	return nil
 }
 
-func fill(document string, with any) ([]byte, error) {
+func renderTemplate(document string, data any) ([]byte, error) {
 	t, err := template.New("document").Parse(document)
 	if err != nil {
 		return nil, err
 	}
 	var b bytes.Buffer
-	err = t.Execute(&b, with)
+	err = t.Execute(&b, data)
 	return b.Bytes(), err
 }

@@ -62,12 +62,12 @@ func (d *demo) result(ctx context.Context, hone, uniform []shapes.Score) (*Resul
 	for _, arm := range []struct {
 		name   string
 		scores []shapes.Score
-		to     *Arm
+		result *Arm
 	}{{ArmLoop, hone, &r.Loop}, {ArmUniform, uniform, &r.Uniform}} {
 		last := arm.scores[len(arm.scores)-1]
-		*arm.to = Arm{WorstSliceAccuracy: last.Worst(), MeanAccuracy: last.Mean}
+		*arm.result = Arm{WorstSliceAccuracy: last.Worst(), MeanAccuracy: last.Mean}
 		if n, ok := shapes.SamplesTo(arm.scores, worstGoal); ok {
-			arm.to.SamplesToWorst = &n
+			arm.result.SamplesToWorst = &n
 		}
 		c, err := d.client.Campaign(ctx, arm.name)
 		if err != nil {
@@ -78,14 +78,14 @@ func (d *demo) result(ctx context.Context, hone, uniform []shapes.Score) (*Resul
 		r.Samples.Rejected += c.Rejected
 		r.Samples.Replaced += c.Replaced
 		r.Samples.Abandoned += c.Abandoned
-		listed, distinct, err := d.count(ctx, arm.name)
+		listed, distinct, err := d.countManifest(ctx, arm.name)
 		if err != nil {
 			return nil, err
 		}
 		r.Samples.DuplicateIndices += listed - distinct
 		r.Samples.QuotaExact = r.Samples.QuotaExact && c.State == api.CampaignDone &&
 			c.Committed == c.Requested && distinct == c.Requested && listed == distinct
-		if arm.to.NoiseSliceShare, err = d.noiseShare(ctx, arm.name, c.Sequence); err != nil {
+		if arm.result.NoiseSliceShare, err = d.noiseShare(ctx, arm.name, c.Sequence); err != nil {
 			return nil, err
 		}
 	}
@@ -98,8 +98,8 @@ func (d *demo) result(ctx context.Context, hone, uniform []shapes.Score) (*Resul
 	return r, nil
 }
 
-// count returns the number of rows and of distinct indices in an arm's last manifest.
-func (d *demo) count(ctx context.Context, arm string) (listed, distinct uint64, err error) {
+// countManifest returns the number of rows and of distinct indices in an arm's last manifest.
+func (d *demo) countManifest(ctx context.Context, arm string) (listed, distinct uint64, err error) {
 	type index struct {
 		round, component int
 		index            uint64
@@ -116,12 +116,12 @@ func (d *demo) count(ctx context.Context, arm string) (listed, distinct uint64, 
 }
 
 // noiseShare returns the unlearnable slice's share of an arm's training samples.
-func (d *demo) noiseShare(ctx context.Context, arm string, atLeast uint64) (float64, error) {
+func (d *demo) noiseShare(ctx context.Context, arm string, minSequence uint64) (float64, error) {
 	slice := shapes.Unlearnable()
-	inside := lists.Map(slices.Sorted(maps.Keys(slice)), func(factor string) string { return fmt.Sprintf(`"%s" = '%s'`, factor, slice[factor]) })
+	conditions := lists.Map(slices.Sorted(maps.Keys(slice)), func(factor string) string { return fmt.Sprintf(`"%s" = '%s'`, factor, slice[factor]) })
 	table, err := d.client.SQL(ctx, fmt.Sprintf(
 		`select avg((coalesce(%s, false))::int)::double from shapes.samples where campaign = '%s' and split = 'train'`,
-		strings.Join(inside, " and "), arm), atLeast)
+		strings.Join(conditions, " and "), arm), minSequence)
 	if err != nil {
 		return 0, err
 	}

@@ -23,20 +23,20 @@ import (
 // screen displays the demo's progress: bars on a terminal, plain lines otherwise. It writes to stderr if
 // stdout is used for JSON or YAML.
 type screen struct {
-	mu     sync.Mutex
-	out    io.Writer
-	file   io.Writer // the underlying writer, used when there are no bars
-	size   Size
-	bars   *mpb.Progress // nil without a terminal
-	made   *mpb.Bar
-	arms   map[string]*mpb.Bar
-	doings map[string]shapes.Progress
-	told   time.Time
+	mu          sync.Mutex
+	out         io.Writer
+	file        io.Writer // the underlying writer, used when there are no bars
+	size        Size
+	bars        *mpb.Progress // nil without a terminal
+	sampleBar   *mpb.Bar
+	arms        map[string]*mpb.Bar
+	progress    map[string]shapes.Progress
+	lastPrinted time.Time
 }
 
-func newScreen(stdout, stderr io.Writer, asData bool, size Size) *screen {
-	s := &screen{out: stdout, size: size, arms: map[string]*mpb.Bar{}, doings: map[string]shapes.Progress{}}
-	if asData {
+func newScreen(stdout, stderr io.Writer, machineReadable bool, size Size) *screen {
+	s := &screen{out: stdout, size: size, arms: map[string]*mpb.Bar{}, progress: map[string]shapes.Progress{}}
+	if machineReadable {
 		s.out = stderr
 	}
 	s.file = s.out
@@ -48,8 +48,8 @@ func newScreen(stdout, stderr io.Writer, asData bool, size Size) *screen {
 	return s
 }
 
-// started prints the introduction and creates the bars.
-func (s *screen) started(d *demo) {
+// intro prints the introduction and creates the bars.
+func (s *screen) intro(d *demo) {
 	fmt.Fprintf(s.out, "Hone runs on %s with %d workers; its data is in %s.\n", d.url, d.workers, d.dir)
 	fmt.Fprintf(s.out, "Watch the loop in a browser: %s/campaigns/%s\n\n", d.url, ArmLoop)
 	fmt.Fprintf(s.out, "Two models learn to name a part's shape from %s images each, in %d rounds. Both train alike;\n"+
@@ -60,13 +60,13 @@ func (s *screen) started(d *demo) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.made = s.bars.AddBar(0,
+	s.sampleBar = s.bars.AddBar(0,
 		mpb.PrependDecorators(decor.Name("samples", decor.WC{W: 9, C: decor.DindentRight})),
 		mpb.AppendDecorators(decor.CountersNoUnit("%d of %d made")))
 	for _, arm := range []string{ArmLoop, ArmUniform} {
 		s.arms[arm] = s.bars.AddBar(int64(s.size.Rounds*phases),
 			mpb.PrependDecorators(decor.Name(arm, decor.WC{W: 9, C: decor.DindentRight})),
-			mpb.AppendDecorators(decor.Any(func(decor.Statistics) string { return s.doing(arm) })))
+			mpb.AppendDecorators(decor.Any(func(decor.Statistics) string { return s.statusText(arm) })))
 	}
 }
 
@@ -79,10 +79,10 @@ var phaseSteps = map[shapes.Phase]int{shapes.PhaseWait: 0, shapes.PhaseFetch: 1,
 var phaseWords = map[shapes.Phase]string{shapes.PhaseWait: "waits for samples", shapes.PhaseFetch: "reads samples",
 	shapes.PhaseTrain: "trains", shapes.PhaseEvaluate: "evaluates", shapes.PhasePost: "posts outcomes", shapes.PhaseDone: "is done"}
 
-func (s *screen) doing(arm string) string {
+func (s *screen) statusText(arm string) string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	p, ok := s.doings[arm]
+	p, ok := s.progress[arm]
 	if !ok {
 		return "starts"
 	}
@@ -92,7 +92,7 @@ func (s *screen) doing(arm string) string {
 // phase shows a training job's current phase.
 func (s *screen) phase(p shapes.Progress) {
 	s.mu.Lock()
-	s.doings[p.Campaign] = p
+	s.progress[p.Campaign] = p
 	bar := s.arms[p.Campaign]
 	s.mu.Unlock()
 	if bar != nil {
@@ -106,17 +106,17 @@ func (s *screen) phase(p shapes.Progress) {
 }
 
 // samples shows the number of committed samples across all campaigns.
-func (s *screen) samples(made, wanted uint64) {
+func (s *screen) samples(committed, requested uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.made != nil {
-		s.made.SetTotal(int64(wanted), false)
-		s.made.SetCurrent(int64(made))
+	if s.sampleBar != nil {
+		s.sampleBar.SetTotal(int64(requested), false)
+		s.sampleBar.SetCurrent(int64(committed))
 		return
 	}
-	if s.bars == nil && time.Since(s.told) >= cmdutil.PlainEvery {
-		s.told = time.Now()
-		fmt.Fprintf(s.out, "%s of %s samples generated\n", humanize.Thousands(made), humanize.Thousands(wanted))
+	if s.bars == nil && time.Since(s.lastPrinted) >= cmdutil.PlainEvery {
+		s.lastPrinted = time.Now()
+		fmt.Fprintf(s.out, "%s of %s samples generated\n", humanize.Thousands(committed), humanize.Thousands(requested))
 	}
 }
 
@@ -129,18 +129,18 @@ func (s *screen) round(p shapes.Progress, d *api.Decision) {
 	if p.Score != nil {
 		row[2], row[3] = fmt.Sprintf("%.3f", p.Score.Mean), fmt.Sprintf("%.3f", p.Score.Worst())
 	}
-	var b lines
+	var b lineBuffer
 	fmt.Fprintln(&b)
 	cmdutil.WriteTable(&b, []string{"LOOP ROUND", "SAMPLES", "MEAN", "WORST SLICE", "FAILED WHEN UNSEEN"}, [][]string{row})
 	boosts := lists.Filter(d.Components, func(c api.Component) bool { return c.Domain == loop.Train.String() && c.Reason != nil })
 	for _, c := range boosts[:min(len(boosts), topBoosts)] {
 		cmdutil.Paragraph(&b, "   ", c.Reason.Sentence)
 	}
-	switch more := len(boosts) - topBoosts; {
+	switch omitted := len(boosts) - topBoosts; {
 	case len(boosts) == 0:
 		fmt.Fprintln(&b, "   No slice was boosted: there was no evidence yet, or no slice fails significantly more often.")
-	case more > 0:
-		fmt.Fprintf(&b, "   and %d more: %s round explain %s %d\n", more, self(), ArmLoop, p.Round)
+	case omitted > 0:
+		fmt.Fprintf(&b, "   and %d more: %s round explain %s %d\n", omitted, selfCommand(), ArmLoop, p.Round)
 	}
 	b.flush(s.out)
 }
@@ -148,13 +148,13 @@ func (s *screen) round(p shapes.Progress, d *api.Decision) {
 // result shows how the arms compare, the accounting, and what to try next.
 func (s *screen) result(d *demo, r *Result) {
 	s.close()
-	var b lines
+	var b lineBuffer
 	row := func(name string, a Arm) []string {
-		to := "never"
+		toGoal := "never"
 		if a.SamplesToWorst != nil {
-			to = humanize.Thousands(*a.SamplesToWorst)
+			toGoal = humanize.Thousands(*a.SamplesToWorst)
 		}
-		return []string{name, fmt.Sprintf("%.3f", a.WorstSliceAccuracy), fmt.Sprintf("%.3f", a.MeanAccuracy), humanize.Percent(a.NoiseSliceShare), to}
+		return []string{name, fmt.Sprintf("%.3f", a.WorstSliceAccuracy), fmt.Sprintf("%.3f", a.MeanAccuracy), humanize.Percent(a.NoiseSliceShare), toGoal}
 	}
 	fmt.Fprintln(&b)
 	cmdutil.WriteTable(&b, []string{"", "WORST SLICE", "MEAN", "SPENT ON THE UNLEARNABLE", "SAMPLES TO WORST .35"},
@@ -167,22 +167,22 @@ func (s *screen) result(d *demo, r *Result) {
 		humanize.Thousands(r.Samples.Requested), humanize.Thousands(r.Samples.Committed), humanize.Thousands(r.Samples.Rejected), humanize.Thousands(r.Samples.Replaced),
 		humanize.Thousands(r.Samples.Abandoned), humanize.Thousands(r.Samples.DuplicateIndices), exact)
 	fmt.Fprintf(&b, "Dataset %s: %s samples, manifest %s. It took %.0f s.\n", r.Dataset.Version, humanize.Thousands(r.Dataset.Samples), r.Dataset.Manifest, r.Elapsed)
-	hone, with := self(), ""
+	hone, serverFlag := selfCommand(), ""
 	if d.keep {
-		with = " --server " + d.url
+		serverFlag = " --server " + d.url
 		fmt.Fprintf(&b, "\nThe data is in %s. Explore it:\n", d.dir)
 	} else {
 		fmt.Fprintf(&b, "\nThe data is in %s. Restart the server, and explore it from another terminal:\n   %s serve --data %s/server\n", d.dir, hone, d.dir)
 	}
-	fmt.Fprintf(&b, "   %s round explain%s %s %d\n", hone, with, ArmLoop, min(3, d.size.Rounds))
-	fmt.Fprintf(&b, "   %s sql%s \"select light, background, count(*) n, avg(correct::int) accuracy from shapes.outcomes where model_line = '%s' group by all order by accuracy limit 10\"\n", hone, with, ArmLoop)
-	fmt.Fprintf(&b, "   %s dataset impact%s %s@%d %s\n", hone, with, ArmUniform, d.size.Rounds, r.Dataset.Version)
-	fmt.Fprintf(&b, "   %s dataset verify%s %s\n", hone, with, r.Dataset.Version)
+	fmt.Fprintf(&b, "   %s round explain%s %s %d\n", hone, serverFlag, ArmLoop, min(3, d.size.Rounds))
+	fmt.Fprintf(&b, "   %s sql%s \"select light, background, count(*) n, avg(correct::int) accuracy from shapes.outcomes where model_line = '%s' group by all order by accuracy limit 10\"\n", hone, serverFlag, ArmLoop)
+	fmt.Fprintf(&b, "   %s dataset impact%s %s@%d %s\n", hone, serverFlag, ArmUniform, d.size.Rounds, r.Dataset.Version)
+	fmt.Fprintf(&b, "   %s dataset verify%s %s\n", hone, serverFlag, r.Dataset.Version)
 	b.flush(s.out)
 }
 
-// self returns the command that runs this program, for use in suggested commands.
-func self() string {
+// selfCommand returns the command that runs this program, for use in suggested commands.
+func selfCommand() string {
 	path, err := os.Executable()
 	if err == nil && strings.Contains(path, "go-build") { // `go run` leaves no binary behind
 		return "go run -tags duckdb_arrow ./cmd/hone"
@@ -195,8 +195,8 @@ func (s *screen) report(path string) {
 	fmt.Fprintf(s.out, "\nHTML report: %s\n", path)
 }
 
-// kept announces that the server keeps running.
-func (s *screen) kept(d *demo) {
+// announceKeep announces that the server keeps running.
+func (s *screen) announceKeep(d *demo) {
 	fmt.Fprintf(s.out, "\nThe service stays up on %s until Ctrl-C.\n", d.url)
 }
 
@@ -204,7 +204,7 @@ func (s *screen) kept(d *demo) {
 func (s *screen) close() {
 	s.mu.Lock()
 	bars := s.bars
-	made, arms := s.made, s.arms
+	sampleBar, arms := s.sampleBar, s.arms
 	s.mu.Unlock()
 	if bars == nil {
 		return
@@ -212,8 +212,8 @@ func (s *screen) close() {
 	for _, bar := range arms {
 		bar.Abort(false)
 	}
-	if made != nil {
-		made.Abort(false)
+	if sampleBar != nil {
+		sampleBar.Abort(false)
 	}
 	bars.Wait()
 	s.mu.Lock()
@@ -221,9 +221,9 @@ func (s *screen) close() {
 	s.bars, s.out = nil, s.file
 }
 
-// lines buffers text so that the bars do not interleave with it.
-type lines struct{ bytes.Buffer }
+// lineBuffer buffers text so that the bars do not interleave with it.
+type lineBuffer struct{ bytes.Buffer }
 
-func (l *lines) flush(w io.Writer) {
+func (l *lineBuffer) flush(w io.Writer) {
 	_, _ = l.WriteTo(w) // a closed terminal must not stop the demo
 }
