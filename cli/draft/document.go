@@ -14,11 +14,11 @@ import (
 type writer struct {
 	strings.Builder
 	*Draft
-	found  loop.Draft
-	names  []string
-	levels [][]string
-	tree   []*loop.Dependence // indexed by factor; nil for an independent factor
-	order  []int
+	inferred loop.Draft
+	names    []string
+	levels   [][]string
+	tree     []*loop.Dependence // indexed by factor; nil for an independent factor
+	order    []int
 }
 
 // line writes exactly one line, even if a name from the user's file contains a line break.
@@ -76,7 +76,7 @@ func (w *writer) factor(f int) {
 	if w.names[f] != w.Columns[f] {
 		w.line("  # column %q: a factor's name is a letter, then letters, digits or '_'", w.Columns[f])
 	}
-	if unknown := w.found.Unknown[f]; unknown > 0 && w.found.When[f] == nil {
+	if unknown := w.inferred.Unknown[f]; unknown > 0 && w.inferred.When[f] == nil {
 		w.line("  # unknown in %s of the rows", humanize.Percent(unknown))
 	}
 	dependence := w.tree[f]
@@ -93,7 +93,7 @@ func (w *writer) factor(f int) {
 	}
 	w.line("  - name: %s", humanize.YAMLText(w.names[f]))
 	w.line("    kind: %s", factor.Kind)
-	if when := w.found.When[f]; when != nil {
+	if when := w.inferred.When[f]; when != nil {
 		w.line("    when: {%s: %s}", humanize.YAMLText(w.names[when.Factor]), w.set(*when))
 	}
 	if factor.Kind == loop.Numeric {
@@ -171,14 +171,14 @@ func (w *writer) level(f, l int) string {
 }
 
 func (w *writer) constraints() {
-	if len(w.found.Gaps) == 0 {
+	if len(w.inferred.Gaps) == 0 {
 		return
 	}
 	w.line("")
 	w.line("# These combinations never occur in the rows; each shows its expected count if the factors were")
 	w.line("# independent. Uncomment the impossible ones; the others have not been evaluated.")
 	w.line("#constraints:")
-	for _, g := range w.found.Gaps {
+	for _, g := range w.inferred.Gaps {
 		a, b := g.Slice[0], g.Slice[1]
 		w.line("#  - forbid: {%s: %s, %s: %s} # in %.0f rows", humanize.YAMLText(w.names[a.Factor]), w.level(a.Factor, a.Level),
 			humanize.YAMLText(w.names[b.Factor]), w.level(b.Factor, b.Level), g.Expected)
@@ -186,8 +186,8 @@ func (w *writer) constraints() {
 }
 
 func (w *writer) associations() {
-	left := lists.Filter(w.found.Associations, func(a loop.Association) bool { return w.root(a.A) != w.root(a.B) })
-	if len(left) == 0 {
+	undeclared := lists.Filter(w.inferred.Associations, func(a loop.Association) bool { return w.root(a.A) != w.root(a.B) })
+	if len(undeclared) == 0 {
 		return
 	}
 	w.line("")
@@ -195,7 +195,7 @@ func (w *writer) associations() {
 	w.line("# independently, except for `when`, `given`, `target` and `constraints`. If that produces")
 	w.line("# unrealistic scenarios, let one factor depend on the other (--dependence fits")
 	w.line("# that), or forbid the impossible combinations.")
-	for _, a := range left {
+	for _, a := range undeclared {
 		w.line("#   %s and %s: %.2f", w.names[a.A], w.names[a.B], a.Strength)
 	}
 }

@@ -91,12 +91,12 @@ func factorName(column string, taken map[string]bool) string {
 	if validateNames(name, loop.Level{Name: "a"}) != nil {
 		name += "_value"
 	}
-	free := name
-	for n := 2; taken[strings.ToLower(free)]; n++ {
-		free = fmt.Sprintf("%s_%d", name, n)
+	unique := name
+	for n := 2; taken[strings.ToLower(unique)]; n++ {
+		unique = fmt.Sprintf("%s_%d", name, n)
 	}
-	taken[strings.ToLower(free)] = true
-	return free
+	taken[strings.ToLower(unique)] = true
+	return unique
 }
 
 // levelNames derives valid, unique level names from a column's values.
@@ -108,26 +108,26 @@ func levelNames(f *loop.Factor) []string {
 		if validateNames("a", loop.Level{Name: name}) != nil {
 			name += " value"
 		}
-		free := name
-		for n := 2; taken[free]; n++ {
-			free = fmt.Sprintf("%s %d", name, n)
+		unique := name
+		for n := 2; taken[unique]; n++ {
+			unique = fmt.Sprintf("%s %d", name, n)
 		}
-		taken[free] = true
-		names[l] = free
+		taken[unique] = true
+		names[l] = unique
 	}
 	return names
 }
 
 // Document returns the space as YAML, after checking that it parses.
 func (d *Draft) Document() (string, error) {
-	w := &writer{Draft: d, found: d.Rows.Draft(), names: make([]string, len(d.Columns)), levels: make([][]string, len(d.Columns))}
+	w := &writer{Draft: d, inferred: d.Rows.Draft(), names: make([]string, len(d.Columns)), levels: make([][]string, len(d.Columns))}
 	taken := make(map[string]bool)
 	for f, column := range d.Columns {
 		w.names[f], w.levels[f] = factorName(column, taken), levelNames(&d.Rows.Space.Factors[f])
 	}
-	w.order, w.tree = w.found.Order, make([]*loop.Dependence, len(d.Columns))
+	w.order, w.tree = w.inferred.Order, make([]*loop.Dependence, len(d.Columns))
 	if d.Dependence {
-		w.tree, w.order = cmp.Or(d.FieldRows, d.Rows).Tree(&w.found)
+		w.tree, w.order = cmp.Or(d.FieldRows, d.Rows).Tree(&w.inferred)
 	}
 	w.write()
 	text := w.String()

@@ -25,7 +25,7 @@ func Fleet(workers []api.Worker, campaigns []api.Campaign, now time.Time) string
 		price, preemptions float64
 	}
 	counts, memory := make(map[pool]int), make(map[pool]int64)
-	made := make(map[string]map[string][]float64) // seconds per sample, by generator and type; 0 if unmeasured
+	sampleSeconds := make(map[string]map[string][]float64) // seconds per sample, by generator and type; 0 if unmeasured
 	for i := range workers {
 		w := &workers[i]
 		slots := max(1, w.Slots)
@@ -39,14 +39,14 @@ func Fleet(workers []api.Worker, campaigns []api.Campaign, now time.Time) string
 		}
 		for _, g := range w.Generators {
 			name, _, _ := strings.Cut(g, "@")
-			if made[name] == nil {
-				made[name] = make(map[string][]float64)
+			if sampleSeconds[name] == nil {
+				sampleSeconds[name] = make(map[string][]float64)
 			}
 			seconds := 0.0
 			if w.Rate > 0 {
 				seconds = float64(slots) / w.Rate
 			}
-			made[name][p.kind] = append(made[name][p.kind], seconds)
+			sampleSeconds[name][p.kind] = append(sampleSeconds[name][p.kind], seconds)
 		}
 	}
 	var b strings.Builder
@@ -55,10 +55,10 @@ func Fleet(workers []api.Worker, campaigns []api.Campaign, now time.Time) string
 	pools := slices.SortedFunc(maps.Keys(counts), func(a, b pool) int {
 		return cmp.Or(cmp.Compare(a.name, b.name), cmp.Compare(a.kind, b.kind), cmp.Compare(a.price, b.price), cmp.Compare(a.preemptions, b.preemptions))
 	})
-	first := ""
+	firstPool := ""
 	for _, p := range pools {
 		name := uniqueName(p.name, used)
-		first = cmp.Or(first, name)
+		firstPool = cmp.Or(firstPool, name)
 		fmt.Fprintf(&b, "  - {name: %s, type: %s, count: %d", name, strconv.Quote(p.kind), counts[p])
 		if memory[p] > 0 {
 			fmt.Fprintf(&b, ", memory: %.0f", float64(memory[p])/1024)
@@ -72,28 +72,28 @@ func Fleet(workers []api.Worker, campaigns []api.Campaign, now time.Time) string
 		b.WriteString("}\n")
 	}
 	b.WriteString("\ngenerators:\n")
-	for _, g := range slices.Sorted(maps.Keys(made)) {
-		var each []string
+	for _, g := range slices.Sorted(maps.Keys(sampleSeconds)) {
+		var perType []string
 		note := ""
-		for _, kind := range slices.Sorted(maps.Keys(made[g])) {
-			seconds, known := median(made[g][kind])
-			if !known {
+		for _, kind := range slices.Sorted(maps.Keys(sampleSeconds[g])) {
+			seconds, measured := median(sampleSeconds[g][kind])
+			if !measured {
 				note = "   # only partly measured so far"
 			}
-			each = append(each, fmt.Sprintf("%s: %.3g", strconv.Quote(kind), seconds))
+			perType = append(perType, fmt.Sprintf("%s: %.3g", strconv.Quote(kind), seconds))
 		}
-		fmt.Fprintf(&b, "  - {name: %s, seconds: {%s}}%s\n", g, strings.Join(each, ", "), note)
+		fmt.Fprintf(&b, "  - {name: %s, seconds: {%s}}%s\n", g, strings.Join(perType, ", "), note)
 	}
 	b.WriteString("\ncampaigns:\n")
-	open := 0
+	unfinished := 0
 	for i := range campaigns {
 		c := &campaigns[i]
-		left := c.Pending + c.InFlight
-		if left == 0 || made[c.Generator] == nil {
+		remaining := c.Pending + c.InFlight
+		if remaining == 0 || sampleSeconds[c.Generator] == nil {
 			continue
 		}
-		open++
-		fmt.Fprintf(&b, "  - {name: %s, generator: %s, samples: %d", c.Name, c.Generator, left)
+		unfinished++
+		fmt.Fprintf(&b, "  - {name: %s, generator: %s, samples: %d", c.Name, c.Generator, remaining)
 		if c.Priority != "" && c.Priority != loop.PriorityNormal.String() {
 			fmt.Fprintf(&b, ", priority: %s", c.Priority)
 		}
@@ -102,21 +102,21 @@ func Fleet(workers []api.Worker, campaigns []api.Campaign, now time.Time) string
 		}
 		b.WriteString("}\n")
 	}
-	if open == 0 {
-		fmt.Fprintf(&b, "  - {name: next, generator: %s, samples: 100000}   # no campaign is running\n", slices.Min(slices.Collect(maps.Keys(made))))
+	if unfinished == 0 {
+		fmt.Fprintf(&b, "  - {name: next, generator: %s, samples: 100000}   # no campaign is running\n", slices.Min(slices.Collect(maps.Keys(sampleSeconds))))
 	}
-	fmt.Fprintf(&b, "\nwhat_if:\n  - {name: 10 more, more: {%s: 10}}\n", first)
+	fmt.Fprintf(&b, "\nwhat_if:\n  - {name: 10 more, more: {%s: 10}}\n", firstPool)
 	return b.String()
 }
 
 // median returns the median of the measured (non-zero) times, or the default and false if there are none.
 func median(seconds []float64) (float64, bool) {
-	known := lists.Filter(seconds, func(s float64) bool { return s != 0 })
-	if len(known) == 0 {
+	measured := lists.Filter(seconds, func(s float64) bool { return s != 0 })
+	if len(measured) == 0 {
 		return defaultSampleSeconds, false
 	}
-	slices.Sort(known)
-	return known[len(known)/2], true
+	slices.Sort(measured)
+	return measured[len(measured)/2], true
 }
 
 // uniqueName derives a valid name from text that is not yet in used, and adds it.

@@ -64,22 +64,22 @@ func Examine(s *loop.Space, census *loop.Census) Review {
 				factor.Given = s.Factors[given.Factor].Name
 			}
 		}
-		present, never := 0.0, []string{}
+		present, zeroShare := 0.0, []string{}
 		for l, share := range census.Levels[f] {
 			name := s.Factors[f].Levels[l].Name
 			share = math.Round(share*1e8) / 1e8 // shares are stored as multiples of 2^-32
 			factor.Levels = append(factor.Levels, Level{Name: name, Share: share})
 			present += share
 			if share == 0 && s.Factors[f].Pin == nil {
-				never = append(never, name)
+				zeroShare = append(zeroShare, name)
 			}
 		}
 		if s.Factors[f].When != nil {
 			factor.Absent = max(0, 1-present)
 		}
-		if len(never) > 0 {
+		if len(zeroShare) > 0 {
 			out.Warnings = append(out.Warnings, fmt.Sprintf("%s is never %s in deployment: give it a share if it should be explored, or remove it",
-				factor.Name, orList(never)))
+				factor.Name, orList(zeroShare)))
 		}
 		out.Factors = append(out.Factors, factor)
 	}
