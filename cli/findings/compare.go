@@ -20,9 +20,9 @@ func Compare(t *Table, baseline []float64, search loop.Search) (Answer, error) {
 		}
 	}
 	if len(leaks) > 0 {
-		asked := *t
-		asked.Asked = func(column string) bool { return warnings[column] != "" || t.Asked(column) }
-		a, _ = asked.Screen()
+		withLeaks := *t
+		withLeaks.Asked = func(column string) bool { return warnings[column] != "" || t.Asked(column) }
+		a, _ = withLeaks.Screen()
 	}
 	c, err := a.Searched.Compare(baseline, search)
 	if err != nil {
@@ -32,7 +32,7 @@ func Compare(t *Table, baseline []float64, search loop.Search) (Answer, error) {
 	a.Survey.Rate, a.Survey.Loss = c.Error, isLoss(t.Rows.Error) || isLoss(baseline)
 	for _, r := range c.Regressions {
 		f := t.finding(a.Searched.Space, loop.Finding{Slice: r.Slice, Rows: r.Rows, Effective: r.Effective, Failures: r.Error * float64(r.Rows), Rate: r.Error, Q: r.Q}, Regression)
-		f.Paired, f.Sentence = &r.Paired, f.Name+" "+paired(r.Paired, a.Survey.Loss)+"."
+		f.Paired, f.Sentence = &r.Paired, f.Name+" "+describePaired(r.Paired, a.Survey.Loss)+"."
 		for _, p := range r.Slice {
 			if warning := warnings[f.Space.Factors[p.Factor].Name]; !strings.HasSuffix(f.Sentence, warning) {
 				f.Sentence += warning
@@ -53,10 +53,10 @@ func (a *Answer) Overall() string {
 	default:
 		verdict = "It is better than the baseline"
 	}
-	return fmt.Sprintf("Overall, the model %s. %s (sign test, p = %.2g).", paired(c.Paired, a.Survey.Loss), verdict, c.P)
+	return fmt.Sprintf("Overall, the model %s. %s (sign test, p = %.2g).", describePaired(c.Paired, a.Survey.Loss), verdict, c.P)
 }
 
-func paired(p loop.Paired, loss bool) string {
+func describePaired(p loop.Paired, loss bool) string {
 	rates := fmt.Sprintf("fails in %s of %d rows, the baseline in %s", humanize.Percent(p.Error), p.Rows, humanize.Percent(p.Baseline))
 	if loss {
 		rates = fmt.Sprintf("has a mean loss of %.3g in %d rows, the baseline %.3g", p.Error, p.Rows, p.Baseline)

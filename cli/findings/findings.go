@@ -156,13 +156,13 @@ func (a *Answer) reportLeaks(t *Table, leaks []loop.Leak, search loop.Search) (o
 		outside = slices.Repeat([]bool{true}, len(t.Rows.Error))
 	}
 	for _, leak := range leaks {
-		others := make(map[int]string)
+		excluded := make(map[int]string)
 		for f := range t.Rows.Codes {
 			if !slices.Contains(leak.Factors, f) {
-				others[f] = ""
+				excluded[f] = ""
 			}
 		}
-		rows, names := t.Rows.Without(others), Names(t.Rows.Space, leak)
+		rows, names := t.Rows.Without(excluded), Names(t.Rows.Space, leak)
 		search.Order, search.Slices = len(leak.Factors), maxSlicesPerLeak
 		if search.Runs > 1 {
 			search.Runs = max(search.Runs, 8)
@@ -189,11 +189,11 @@ func Names(space *loop.Space, leak loop.Leak) []string {
 
 // Warning returns the warning that a leak may be a by-product of the outcome.
 func Warning(names []string, leak loop.Leak) string {
-	who := names[0] + " alone explains"
+	subject := names[0] + " alone explains"
 	if len(names) > 1 {
-		who = strings.Join(names, " and ") + " together explain"
+		subject = strings.Join(names, " and ") + " together explain"
 	}
-	return fmt.Sprintf("Warning: %s %s of the errors. That is either their cause or a by-product of the outcome (target leakage), which --ignore leaves out.", who, humanize.Percent(leak.Explained))
+	return fmt.Sprintf("Warning: %s %s of the errors. That is either their cause or a by-product of the outcome (target leakage), which --ignore leaves out.", subject, humanize.Percent(leak.Explained))
 }
 
 // reportUnknown adds the slices in which errors are missing or not finite, such as a NaN loss.
@@ -201,13 +201,13 @@ func (a *Answer) reportUnknown(t *Table, search loop.Search) error {
 	if t.All == nil || len(t.All.Codes) == 0 {
 		return nil
 	}
-	what := "outcome"
+	missing := "outcome"
 	if a.Survey.Loss {
-		what = "finite loss"
+		missing = "finite loss"
 	}
 	t.All.Each = t.Rows.Each
 	_, err := a.add(t, t.All, search, Unknown, func(f *Finding) {
-		f.Sentence = fmt.Sprintf("%s has no %s in %.0f of %d rows (%s), against %s elsewhere.", f.Name, what, f.Failures, f.Rows, humanize.Percent(f.Rate), humanize.Percent(f.Elsewhere))
+		f.Sentence = fmt.Sprintf("%s has no %s in %.0f of %d rows (%s), against %s elsewhere.", f.Name, missing, f.Failures, f.Rows, humanize.Percent(f.Rate), humanize.Percent(f.Elsewhere))
 	})
 	return err
 }
