@@ -51,7 +51,7 @@ func fleetDraftCommand() *cli.Command {
 			if err != nil {
 				return err
 			}
-			var open []api.Campaign
+			var running []api.Campaign
 			for i := range list {
 				if list[i].State != api.CampaignRunning {
 					continue
@@ -60,9 +60,9 @@ func fleetDraftCommand() *cli.Command {
 				if err != nil {
 					return err
 				}
-				open = append(open, campaign)
+				running = append(running, campaign)
 			}
-			_, err = io.WriteString(c.App.Writer, draft.Fleet(s.Workers, open, time.Now()))
+			_, err = io.WriteString(c.App.Writer, draft.Fleet(s.Workers, running, time.Now()))
 			return err
 		}),
 	}
@@ -90,27 +90,27 @@ Example:
 			if err != nil {
 				return err
 			}
-			for _, typed := range c.StringSlice("more") {
-				change, err := parseFleetChange(typed)
+			for _, value := range c.StringSlice("more") {
+				change, err := parseFleetChange(value)
 				if err != nil {
 					return err
 				}
 				f.WhatIf = append(f.WhatIf, change)
 			}
-			answers, err := simulateFleets(c, &f)
-			return cmdutil.ShowList(c, answers, err, writeFleets)
+			results, err := simulateFleets(c, &f)
+			return cmdutil.ShowList(c, results, err, writeFleets)
 		}),
 	}
 }
 
 // parseFleetChange parses a --more value such as h100=200 or h100=-50,spot=50.
-func parseFleetChange(typed string) (spec.FleetChange, error) {
-	change := spec.FleetChange{Name: typed, More: make(map[string]int)}
-	for one := range strings.SplitSeq(typed, ",") {
-		pool, number, found := strings.Cut(one, "=")
+func parseFleetChange(value string) (spec.FleetChange, error) {
+	change := spec.FleetChange{Name: value, More: make(map[string]int)}
+	for part := range strings.SplitSeq(value, ",") {
+		pool, number, found := strings.Cut(part, "=")
 		n, err := strconv.Atoi(strings.TrimSpace(number))
 		if pool = strings.TrimSpace(pool); !found || err != nil || pool == "" {
-			return change, usage.Errorf("--more %q is not POOL=N, as in h100=200 or h100=-50", typed)
+			return change, usage.Errorf("--more %q is not POOL=N, as in h100=200 or h100=-50", value)
 		}
 		change.More[pool] += n
 	}
@@ -118,12 +118,12 @@ func parseFleetChange(typed string) (spec.FleetChange, error) {
 }
 
 // simulateFleets simulates the fleet as given and with each change.
-func simulateFleets(c *cli.Context, f *spec.Fleet) (answers []fleet.Answer, err error) {
+func simulateFleets(c *cli.Context, f *spec.Fleet) (results []fleet.Answer, err error) {
 	fleets, names := []spec.Fleet{*f}, []string{"as it is"}
 	for i := range f.WhatIf {
 		changed, err := f.With(&f.WhatIf[i])
-		if refusal, ok := errors.AsType[*loop.Error](err); ok {
-			return nil, usage.Errorf("--more %s: %s", f.WhatIf[i].Name, refusal.Problem)
+		if invalid, ok := errors.AsType[*loop.Error](err); ok {
+			return nil, usage.Errorf("--more %s: %s", f.WhatIf[i].Name, invalid.Problem)
 		}
 		fleets, names = append(fleets, changed), append(names, f.WhatIf[i].Name)
 	}
@@ -133,30 +133,30 @@ func simulateFleets(c *cli.Context, f *spec.Fleet) (answers []fleet.Answer, err 
 			if err != nil {
 				return fmt.Errorf("%s: %w", names[i], err)
 			}
-			answers = append(answers, a)
+			results = append(results, a)
 		}
 		return nil
 	})
-	return answers, err
+	return results, err
 }
 
 // chartCells is the width of the utilisation chart, in characters.
 const chartCells = 60
 
-func writeFleets(w io.Writer, answers []fleet.Answer) {
+func writeFleets(w io.Writer, results []fleet.Answer) {
 	header, longest := []string{""}, 0.0
-	sums := [][]string{{"all campaigns end after"}, {"deadlines missed"}, {"cost"}, {"longest wait for gates"}, {"GPUs generating"}, {"GPUs loading models"}, {"GPUs idle"}}
-	for i := range answers {
-		a := &answers[i]
+	summary := [][]string{{"all campaigns end after"}, {"deadlines missed"}, {"cost"}, {"longest wait for gates"}, {"GPUs generating"}, {"GPUs loading models"}, {"GPUs idle"}}
+	for i := range results {
+		a := &results[i]
 		header, longest = append(header, a.Name), max(longest, a.Seconds)
-		there, loading, making := 0.0, 0.0, 0.0
+		available, loading, generating := 0.0, 0.0, 0.0
 		for j := range a.Pools {
 			p := &a.Pools[j]
-			there, loading, making = there+lists.Sum(p.There), loading+lists.Sum(p.Loading), making+lists.Sum(p.Making)
+			available, loading, generating = available+lists.Sum(p.There), loading+lists.Sum(p.Loading), generating+lists.Sum(p.Making)
 		}
 		missed := ""
-		if promised := lists.Count(a.Campaigns, func(c fleet.CampaignAnswer) bool { return c.Deadline > 0 }); promised > 0 {
-			missed = fmt.Sprintf("%d of %d", a.Missed, promised)
+		if withDeadline := lists.Count(a.Campaigns, func(c fleet.CampaignAnswer) bool { return c.Deadline > 0 }); withDeadline > 0 {
+			missed = fmt.Sprintf("%d of %d", a.Missed, withDeadline)
 		}
 		cost := ""
 		if a.Cost > 0 {
@@ -164,21 +164,21 @@ func writeFleets(w io.Writer, answers []fleet.Answer) {
 				cost = fmt.Sprintf("%.2f", a.Cost)
 			}
 		}
-		for j, cell := range []string{rough(a.Seconds), missed, cost, rough(a.Gates), humanize.Percent(making / there), humanize.Percent(loading / there), humanize.Percent(max(0, 1-(making+loading)/there))} {
-			sums[j] = append(sums[j], cell)
+		for j, cell := range []string{roughDuration(a.Seconds), missed, cost, roughDuration(a.Gates), humanize.Percent(generating / available), humanize.Percent(loading / available), humanize.Percent(max(0, 1-(generating+loading)/available))} {
+			summary[j] = append(summary[j], cell)
 		}
 	}
-	sums = slices.DeleteFunc(sums, func(row []string) bool { return row[1] == "" && slices.Max(row[1:]) == "" })
-	cmdutil.WriteTable(w, header, sums)
-	writeEnds(w, answers)
-	fmt.Fprintf(w, "\nShare of each pool's GPUs that are generating, over %s:\n\n", rough(longest))
+	summary = slices.DeleteFunc(summary, func(row []string) bool { return row[1] == "" && slices.Max(row[1:]) == "" })
+	cmdutil.WriteTable(w, header, summary)
+	writeCompletionTimes(w, results)
+	fmt.Fprintf(w, "\nShare of each pool's GPUs that are generating, over %s:\n\n", roughDuration(longest))
 	var rows [][]string
-	for i := range answers {
-		a := &answers[i]
+	for i := range results {
+		a := &results[i]
 		name := a.Name
 		for j := range a.Pools {
 			if p := &a.Pools[j]; p.Count > 0 {
-				rows = append(rows, []string{name, p.Name, bars(p, a.Step, longest/chartCells), "of " + cmdutil.Digits(p.Count)})
+				rows = append(rows, []string{name, p.Name, sparkline(p, a.Step, longest/chartCells), "of " + cmdutil.Digits(p.Count)})
 				name = ""
 			}
 		}
@@ -186,13 +186,13 @@ func writeFleets(w io.Writer, answers []fleet.Answer) {
 	cmdutil.WriteTable(w, []string{"", "POOL", "", ""}, rows)
 }
 
-// writeEnds prints each campaign's completion time, campaigns with a deadline first.
-func writeEnds(w io.Writer, answers []fleet.Answer) {
-	const most = 20
-	first := answers[0].Campaigns
+// writeCompletionTimes prints each campaign's completion time, campaigns with a deadline first.
+func writeCompletionTimes(w io.Writer, results []fleet.Answer) {
+	const maxShown = 20
+	campaigns := results[0].Campaigns
 	var order, undated []int // campaigns with a deadline come first
-	for i := range first {
-		if first[i].Deadline > 0 {
+	for i := range campaigns {
+		if campaigns[i].Deadline > 0 {
 			order = append(order, i)
 		} else {
 			undated = append(undated, i)
@@ -200,18 +200,18 @@ func writeEnds(w io.Writer, answers []fleet.Answer) {
 	}
 	order = append(order, undated...)
 	header := []string{"CAMPAIGN", "DUE"}
-	for i := range answers {
-		header = append(header, answers[i].Name)
+	for i := range results {
+		header = append(header, results[i].Name)
 	}
 	var rows [][]string
-	for _, i := range order[:min(most, len(order))] {
-		row := []string{first[i].Name, ""}
-		if first[i].Deadline > 0 {
-			row[1] = rough(first[i].Deadline)
+	for _, i := range order[:min(maxShown, len(order))] {
+		row := []string{campaigns[i].Name, ""}
+		if campaigns[i].Deadline > 0 {
+			row[1] = roughDuration(campaigns[i].Deadline)
 		}
-		for j := range answers {
-			c := &answers[j].Campaigns[i]
-			cell := rough(c.Ends)
+		for j := range results {
+			c := &results[j].Campaigns[i]
+			cell := roughDuration(c.Ends)
 			if c.Late {
 				cell += " LATE"
 			}
@@ -221,22 +221,22 @@ func writeEnds(w io.Writer, answers []fleet.Answer) {
 	}
 	fmt.Fprint(w, "\nWhen campaigns end:\n\n")
 	cmdutil.WriteTable(w, header, rows)
-	if more := len(order) - most; more > 0 {
-		fmt.Fprintf(w, "and %s (--output json has all)\n", cmdutil.Counted(more, "more campaign"))
+	if omitted := len(order) - maxShown; omitted > 0 {
+		fmt.Fprintf(w, "and %s (--output json has all)\n", cmdutil.Counted(omitted, "more campaign"))
 	}
 }
 
-// bars draws a sparkline of a pool's busy GPUs, with one character per cell seconds.
-func bars(p *fleet.PoolAnswer, step, cell float64) string {
+// sparkline draws a sparkline of a pool's busy GPUs, with one character per cell seconds.
+func sparkline(p *fleet.PoolAnswer, step, cell float64) string {
 	levels := []rune(" ▁▂▃▄▅▆▇█")
 	var b strings.Builder
 	for i := range chartCells {
-		from, to, cards := float64(i)*cell, float64(i+1)*cell, 0.0
+		from, to, busy := float64(i)*cell, float64(i+1)*cell, 0.0
 		for j := int(from / step); j < len(p.Making) && float64(j)*step < to; j++ {
-			cards += p.Making[j] * (min(to, float64(j+1)*step) - max(from, float64(j)*step)) / cell
+			busy += p.Making[j] * (min(to, float64(j+1)*step) - max(from, float64(j)*step)) / cell
 		}
-		level := int(cards / float64(p.Count) * 8.5)
-		if level == 0 && cards > 0 {
+		level := int(busy / float64(p.Count) * 8.5)
+		if level == 0 && busy > 0 {
 			level = 1
 		}
 		b.WriteRune(levels[min(8, level)])
@@ -244,8 +244,8 @@ func bars(p *fleet.PoolAnswer, step, cell float64) string {
 	return b.String()
 }
 
-// rough formats a duration in days, minutes or seconds, depending on its length.
-func rough(seconds float64) string {
+// roughDuration formats a duration in days, minutes or seconds, depending on its length.
+func roughDuration(seconds float64) string {
 	d := time.Duration(seconds * float64(time.Second))
 	switch {
 	case d >= 48*time.Hour:

@@ -40,7 +40,7 @@ Example:
 			if err != nil || within.Within == 0 {
 				return usage.Errorf("--within %q is not a duration: for example 1h, 30m or 2d", c.String("within"))
 			}
-			patience := time.Duration(within.Within) * time.Microsecond
+			timeLimit := time.Duration(within.Within) * time.Microsecond
 			pools, err := cmdutil.ParseFile(c, path, spec.ParsePools)
 			if err != nil {
 				return err
@@ -49,15 +49,15 @@ Example:
 			if len(pools) == 0 {
 				return fmt.Errorf("%s: no pool is rented: add \"rented: true\" to the on-demand pools", path)
 			}
-			can := lists.Map(pools, func(p spec.FleetPool) api.Rentable {
+			rentable := lists.Map(pools, func(p spec.FleetPool) api.Rentable {
 				return api.Rentable{Name: p.Name, Type: p.Type, Count: p.Count, Price: p.Price, Preemptions: p.Preemptions}
 			})
 			if c.Bool("url") {
-				_, err := fmt.Fprintln(c.App.Writer, api.MachinesURL(cmp.Or(worker.Servers(c), worker.Client(c).Servers.Turn()[0]), can, patience))
+				_, err := fmt.Fprintln(c.App.Writer, api.MachinesURL(cmp.Or(worker.Servers(c), worker.Client(c).Servers.Turn()[0]), rentable, timeLimit))
 				return err
 			}
-			m, err := cmdutil.NewClient(c).Machines(c.Context, can, patience)
-			return cmdutil.ShowResult(c, m, err, func(w io.Writer, m *api.Machines) { writeMachines(w, can, m) })
+			m, err := cmdutil.NewClient(c).Machines(c.Context, rentable, timeLimit)
+			return cmdutil.ShowResult(c, m, err, func(w io.Writer, m *api.Machines) { writeMachines(w, rentable, m) })
 		}),
 	}
 }

@@ -107,34 +107,34 @@ func writeWorkers(w io.Writer, workers []api.Worker) {
 		return
 	}
 	header := []string{"WORKER", "TYPE", "BUSY", "GENERATORS", "COMMITTED", "REJECTED", "PER SECOND", "LOADING", "POOL"}
-	loads := slices.ContainsFunc(workers, func(w api.Worker) bool { return w.Loading > 0 })
-	cmdutil.WriteList(w, header, workers, func(k api.Worker) []string {
+	anyLoading := slices.ContainsFunc(workers, func(w api.Worker) bool { return w.Loading > 0 })
+	cmdutil.WriteList(w, header, workers, func(worker api.Worker) []string {
 		loading := ""
-		if loads {
-			loading = humanize.Seconds(k.Loading)
+		if anyLoading {
+			loading = humanize.Seconds(worker.Loading)
 		}
-		return []string{k.Name, k.Type, fmt.Sprintf("%d of %d", k.Busy, k.Slots), strings.Join(k.Generators, " "),
-			cmdutil.Digits(k.Committed), cmdutil.Digits(k.Rejected), perSecond(k.Rate), loading, poolName(k.Pool)}
+		return []string{worker.Name, worker.Type, fmt.Sprintf("%d of %d", worker.Busy, worker.Slots), strings.Join(worker.Generators, " "),
+			cmdutil.Digits(worker.Committed), cmdutil.Digits(worker.Rejected), perSecond(worker.Rate), loading, poolName(worker.Pool)}
 	}, "LOADING", "POOL")
 	writeWorkerStatuses(w, workers)
 }
 
 // writeWorkerStatuses lists the workers that do not get their full share of work, with the reason.
 func writeWorkerStatuses(w io.Writer, workers []api.Worker) {
-	for _, k := range workers {
-		if k.Standing != "" {
-			fmt.Fprintf(w, "\nWorker %s is %s%s: %s.\n", humanize.Printable(k.Name), k.Standing, statusPeriod(&k), humanize.Printable(cmp.Or(k.Why, "no reason given")))
+	for _, worker := range workers {
+		if worker.Standing != "" {
+			fmt.Fprintf(w, "\nWorker %s is %s%s: %s.\n", humanize.Printable(worker.Name), worker.Standing, statusPeriod(&worker), humanize.Printable(cmp.Or(worker.Why, "no reason given")))
 		}
 	}
 }
 
 // statusPeriod formats the start of a worker's status and, if known, its end.
-func statusPeriod(k *api.Worker) string {
+func statusPeriod(worker *api.Worker) string {
 	switch {
-	case k.Since == "":
+	case worker.Since == "":
 		return ""
-	case k.Until == "":
-		return " since " + cmdutil.UTC(k.Since)
+	case worker.Until == "":
+		return " since " + cmdutil.UTC(worker.Since)
 	}
-	return " since " + cmdutil.UTC(k.Since) + ", probation starts at " + cmdutil.UTC(k.Until)
+	return " since " + cmdutil.UTC(worker.Since) + ", probation starts at " + cmdutil.UTC(worker.Until)
 }

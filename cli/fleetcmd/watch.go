@@ -31,9 +31,9 @@ func WatchCommand() *cli.Command {
 			&cli.DurationFlag{Name: "every", Value: time.Second, Usage: "refresh every `TIME`, at least 250ms"},
 		},
 		Action: cmdutil.NoArgs(func(c *cli.Context) error {
-			every := c.Duration("every")
-			if every < time.Second/4 {
-				return usage.Errorf("--every must be at least 250ms, not %s", every)
+			interval := c.Duration("every")
+			if interval < time.Second/4 {
+				return usage.Errorf("--every must be at least 250ms, not %s", interval)
 			}
 			view := newLiveView(cmdutil.NewClient(c))
 			if err := view.refresh(c.Context, time.Now()); err != nil {
@@ -49,7 +49,7 @@ func WatchCommand() *cli.Command {
 				fmt.Fprint(c.App.Writer, enterScreen)
 				defer fmt.Fprint(c.App.Writer, leaveScreen)
 			}
-			tick := time.NewTicker(every)
+			tick := time.NewTicker(interval)
 			defer tick.Stop()
 			for {
 				if err := show(view); err != nil {
@@ -96,9 +96,9 @@ func (v *liveView) refresh(ctx context.Context, now time.Time) error {
 		return err
 	}
 	names := make([]string, 0, len(status.Campaigns))
-	for _, over := range []bool{false, true} {
+	for _, ended := range []bool{false, true} {
 		for _, c := range status.Campaigns {
-			if (c.State != api.CampaignRunning && c.State != api.CampaignPaused) == over {
+			if (c.State != api.CampaignRunning && c.State != api.CampaignPaused) == ended {
 				names = append(names, c.Name)
 			}
 		}
@@ -120,65 +120,65 @@ func (v *liveView) refresh(ctx context.Context, now time.Time) error {
 			}
 			v.latest[name] = round
 		}
-		v.pace(v.campaigns, name).note(now, campaign.Committed)
+		v.window(v.campaigns, name).record(now, campaign.Committed)
 	}
 	for _, w := range status.Workers {
-		v.pace(v.workers, w.Name).note(now, w.Committed)
+		v.window(v.workers, w.Name).record(now, w.Committed)
 	}
 	v.At, v.Status, v.Campaigns, v.Trouble = now, status, campaigns, ""
 	return nil
 }
 
-func (v *liveView) pace(of map[string]*rateWindow, name string) *rateWindow {
-	if of[name] == nil {
-		of[name] = &rateWindow{}
+func (v *liveView) window(windows map[string]*rateWindow, name string) *rateWindow {
+	if windows[name] == nil {
+		windows[name] = &rateWindow{}
 	}
-	return of[name]
+	return windows[name]
 }
 
 // rateWindow measures a counter's rate over a sliding window.
 type rateWindow struct {
-	at    []time.Time
-	count []uint64
+	times  []time.Time
+	counts []uint64
 }
 
 // rateWindowLength is the length of the sliding window.
 const rateWindowLength = 15 * time.Second
 
-func (p *rateWindow) note(at time.Time, count uint64) {
-	if n := len(p.count); n > 0 && count < p.count[n-1] {
-		p.at, p.count = nil, nil // the counter was reset: a worker reconnected
+func (w *rateWindow) record(at time.Time, count uint64) {
+	if n := len(w.counts); n > 0 && count < w.counts[n-1] {
+		w.times, w.counts = nil, nil // the counter was reset: a worker reconnected
 	}
-	p.at, p.count = append(p.at, at), append(p.count, count)
-	for len(p.at) > 2 && at.Sub(p.at[0]) > rateWindowLength {
-		p.at, p.count = p.at[1:], p.count[1:]
+	w.times, w.counts = append(w.times, at), append(w.counts, count)
+	for len(w.times) > 2 && at.Sub(w.times[0]) > rateWindowLength {
+		w.times, w.counts = w.times[1:], w.counts[1:]
 	}
 }
 
 // rate returns samples per second, or 0 if unknown.
-func (p *rateWindow) rate() float64 {
-	if p == nil || len(p.at) < 2 {
+func (w *rateWindow) rate() float64 {
+	if w == nil || len(w.times) < 2 {
 		return 0
 	}
-	last := len(p.at) - 1
-	return float64(p.count[last]-p.count[0]) / p.at[last].Sub(p.at[0]).Seconds()
+	last := len(w.times) - 1
+	return float64(w.counts[last]-w.counts[0]) / w.times[last].Sub(w.times[0]).Seconds()
 }
 
 // watchLines prints a line for each campaign that has changed.
 func watchLines(w io.Writer) func(*liveView) error {
-	told := map[string]string{}
-	trouble := ""
+	lastLines := map[string]string{}
+	lastError := ""
 	return func(v *liveView) error {
-		if v.Trouble != trouble {
-			if trouble = v.Trouble; trouble != "" {
-				fmt.Fprintf(w, "%s  %s\n", time.Now().UTC().Format(cmdutil.ClockLayout), humanize.Printable(trouble))
+		if v.Trouble != lastError {
+			if lastError = v.Trouble; lastError != "" {
+				fmt.Fprintf(w, "%s  %s\n", time.Now().UTC().Format(cmdutil.ClockLayout), humanize.Printable(lastError))
 			}
 		}
 		for i := range v.Campaigns {
 			campaign := &v.Campaigns[i]
 			line := campaigncmd.WatchLine(time.Time{}, campaign)
-			if told[campaign.Name] != line {
-				told[campaign.Name] = line
+			if lastLines[campaign.Name] != line {
+				lastLines[campaign.Name] = line
 				if _, err := fmt.Fprintf(w, "%s  %s\n", campaign.Name, campaigncmd.WatchLine(v.At, campaign)); err != nil {
 					return err
 				}
@@ -203,7 +203,7 @@ func watchScreen(w io.Writer, colour bool) func(*liveView) error {
 				width, height = x, y
 			}
 		}
-		_, err := io.WriteString(w, drawn(v.frame(), width, height, colour))
+		_, err := io.WriteString(w, render(v.frame(), width, height, colour))
 		return err
 	}
 }

@@ -60,7 +60,7 @@ func (v *liveView) campaignRows() string {
 		c := &v.Campaigns[i]
 		rate := v.campaigns[c.Name].rate()
 		rows[i] = []string{c.Name, humanize.CampaignState(c.State, c.Halt), fmt.Sprintf("%d of %d", c.Round, c.Rounds), bar(c.Committed, c.Requested),
-			cmdutil.Digits(c.Committed), cmdutil.Digits(c.Requested), perSecond(rate), left(c, rate), rejectedShare(c.Rejected, c.Committed)}
+			cmdutil.Digits(c.Committed), cmdutil.Digits(c.Requested), perSecond(rate), timeLeft(c, rate), rejectedShare(c.Rejected, c.Committed)}
 	}
 	cmdutil.WriteTable(&b, []string{"CAMPAIGN", "STATE", "ROUND", "", "COMMITTED", "REQUESTED", "PER SECOND", "LEFT", "REJECTED"}, rows)
 	for i := range v.Campaigns {
@@ -68,8 +68,8 @@ func (v *liveView) campaignRows() string {
 			fmt.Fprintf(&b, "%s waits for %s\n", humanize.Printable(c.Name), humanize.Printable(c.Waiting))
 		}
 	}
-	if more := len(v.Status.Campaigns) - len(v.Campaigns); more > 0 {
-		fmt.Fprintf(&b, "and %d more that have ended\n", more)
+	if omitted := len(v.Status.Campaigns) - len(v.Campaigns); omitted > 0 {
+		fmt.Fprintf(&b, "and %d more that have ended\n", omitted)
 	}
 	return b.String()
 }
@@ -93,15 +93,15 @@ func (v *liveView) boostRows(c *api.Campaign) string {
 	if !ok || round.Decision == nil {
 		return ""
 	}
-	boosts := lists.Filter(round.Decision.Components, func(k api.Component) bool { return k.Domain == loop.Train.String() && k.Reason != nil })
+	boosts := lists.Filter(round.Decision.Components, func(boost api.Component) bool { return boost.Domain == loop.Train.String() && boost.Reason != nil })
 	if len(boosts) == 0 {
 		return ""
 	}
 	slices.SortStableFunc(boosts, func(a, b api.Component) int { return cmp.Compare(b.Share, a.Share) })
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s, ROUND %d: %d BOOSTS\n", c.Name, round.Round, len(boosts))
-	for _, k := range boosts[:min(len(boosts), watchedBoosts)] {
-		fmt.Fprintf(&b, "%6s  %s: %s\n", humanize.Percent(k.Share), humanize.Printable(k.Name), humanize.Printable(k.Reason.Sentence))
+	for _, boost := range boosts[:min(len(boosts), watchedBoosts)] {
+		fmt.Fprintf(&b, "%6s  %s: %s\n", humanize.Percent(boost.Share), humanize.Printable(boost.Name), humanize.Printable(boost.Reason.Sentence))
 	}
 	return b.String()
 }
@@ -124,13 +124,13 @@ func perSecond(rate float64) string {
 	return strconv.FormatFloat(rate, 'f', 1, 64)
 }
 
-// left formats the time to finish the remaining samples at the given rate. Longer times are rounded more.
-func left(c *api.Campaign, rate float64) string {
-	open := c.InFlight + c.Pending
-	if c.Ended() || c.State == api.CampaignPaused || open == 0 || rate <= 0 {
+// timeLeft formats the time to finish the remaining samples at the given rate. Longer times are rounded more.
+func timeLeft(c *api.Campaign, rate float64) string {
+	remaining := c.InFlight + c.Pending
+	if c.Ended() || c.State == api.CampaignPaused || remaining == 0 || rate <= 0 {
 		return ""
 	}
-	seconds := float64(open) / rate
+	seconds := float64(remaining) / rate
 	d := time.Duration(min(seconds, 1e9) * float64(time.Second))
 	switch {
 	case d > 100*24*time.Hour:
@@ -164,8 +164,8 @@ var stateColours = map[string]string{
 	api.CampaignRunning: green, api.CampaignPaused: yellow, api.CampaignDoneShort: yellow, api.CampaignClosed: faint, api.CampaignDone: faint,
 }
 
-// drawn renders a frame for a terminal of the given size: cropped, and overwriting the previous frame.
-func drawn(f *frame, width, height int, colour bool) string {
+// render renders a frame for a terminal of the given size: cropped, and overwriting the previous frame.
+func render(f *frame, width, height int, colour bool) string {
 	var lines []string
 	for i, part := range f.parts {
 		if i > 0 {
@@ -174,7 +174,7 @@ func drawn(f *frame, width, height int, colour bool) string {
 		for j, line := range part {
 			line = text.Trim(strings.TrimRight(line, " "), width)
 			if colour {
-				line = coloured(line, i, j)
+				line = colourLine(line, i, j)
 			}
 			lines = append(lines, line)
 		}
@@ -186,8 +186,8 @@ func drawn(f *frame, width, height int, colour bool) string {
 	return home + strings.Join(lines, eraseLine+"\n") + eraseLine + eraseBelow
 }
 
-// coloured colours line j of part i.
-func coloured(line string, i, j int) string {
+// colourLine colours line j of part i.
+func colourLine(line string, i, j int) string {
 	switch {
 	case strings.HasPrefix(line, "OLD: "):
 		return red + line + normal

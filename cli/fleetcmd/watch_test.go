@@ -29,10 +29,10 @@ func sight(t *testing.T) *liveView {
 		{Name: "paused", State: api.CampaignPaused, Round: 1, Rounds: 2, Counts: api.Counts{Requested: 100, Pending: 100}, Waiting: "somebody to\nresume it"},
 		{Name: "old", State: api.CampaignDone, Round: 1, Rounds: 1, Counts: api.Counts{Requested: 10, Committed: 10}},
 	}
-	v.pace(v.campaigns, "loop").note(at.Add(-10*time.Second), 500)
-	v.pace(v.campaigns, "loop").note(at, 1000)
-	v.pace(v.workers, "gpu-1").note(at.Add(-10*time.Second), 400)
-	v.pace(v.workers, "gpu-1").note(at, 900)
+	v.window(v.campaigns, "loop").record(at.Add(-10*time.Second), 500)
+	v.window(v.campaigns, "loop").record(at, 1000)
+	v.window(v.workers, "gpu-1").record(at.Add(-10*time.Second), 400)
+	v.window(v.workers, "gpu-1").record(at, 900)
 	boost := func(name string, share float64) api.Component {
 		return api.Component{Domain: loop.Train.String(), Name: name, Share: share, Reason: &loop.Reason{Sentence: "It fails more often: " + strings.Repeat("much ", 40)}}
 	}
@@ -46,11 +46,11 @@ var escapes = regexp.MustCompile("\x1b\\[[0-9;?]*[a-zA-Z]")
 // A frame fits the terminal, is complete, and is readable without colours.
 func TestWatchFrame(t *testing.T) {
 	v := sight(t)
-	wide := drawn(v.frame(), 120, 40, true)
+	wide := render(v.frame(), 120, 40, true)
 	if !strings.HasPrefix(wide, "\x1b[H") || !strings.HasSuffix(wide, "\x1b[J") {
 		t.Errorf("it is not drawn over what was there: %q", wide)
 	}
-	if bare := drawn(v.frame(), 120, 40, false); escapes.ReplaceAllString(bare, "") != escapes.ReplaceAllString(wide, "") || regexp.MustCompile("\x1b\\[[0-9]*m").MatchString(bare) {
+	if bare := render(v.frame(), 120, 40, false); escapes.ReplaceAllString(bare, "") != escapes.ReplaceAllString(wide, "") || regexp.MustCompile("\x1b\\[[0-9]*m").MatchString(bare) {
 		t.Errorf("without colours it is another frame: %q", bare)
 	}
 	text := escapes.ReplaceAllString(wide, "")
@@ -71,7 +71,7 @@ func TestWatchFrame(t *testing.T) {
 		t.Errorf("states are not coloured, or names are: %q", wide)
 	}
 	for _, size := range [][2]int{{120, 40}, {80, 24}, {30, 6}, {1, 1}} {
-		lines := strings.Split(escapes.ReplaceAllString(drawn(v.frame(), size[0], size[1], true), ""), "\n")
+		lines := strings.Split(escapes.ReplaceAllString(render(v.frame(), size[0], size[1], true), ""), "\n")
 		if len(lines) > size[1] {
 			t.Errorf("%v: %d lines", size, len(lines))
 		}
@@ -82,10 +82,10 @@ func TestWatchFrame(t *testing.T) {
 		}
 	}
 	v.Trouble = "no server answers"
-	if text := drawn(v.frame(), 120, 40, true); !strings.Contains(text, red+"OLD: no server answers"+normal) {
+	if text := render(v.frame(), 120, 40, true); !strings.Contains(text, red+"OLD: no server answers"+normal) {
 		t.Errorf("old answers do not say so: %q", text)
 	}
-	if text := drawn(newLiveView(api.New("")).frame(), 80, 24, false); !strings.Contains(text, "no campaign yet") || !strings.Contains(text, "no worker is connected") {
+	if text := render(newLiveView(api.New("")).frame(), 80, 24, false); !strings.Contains(text, "no campaign yet") || !strings.Contains(text, "no worker is connected") {
 		t.Errorf("nothing is shown as %q", text)
 	}
 }
@@ -133,21 +133,21 @@ func TestPace(t *testing.T) {
 	at := time.Unix(0, 0)
 	for second := range 100 {
 		if second < 50 {
-			p.note(at.Add(time.Duration(second)*time.Second), uint64(10*second))
+			p.record(at.Add(time.Duration(second)*time.Second), uint64(10*second))
 		} else {
-			p.note(at.Add(time.Duration(second)*time.Second), 490+uint64(100*(second-49)))
+			p.record(at.Add(time.Duration(second)*time.Second), 490+uint64(100*(second-49)))
 		}
 	}
 	if got := p.rate(); got != 100 {
 		t.Errorf("%v per second, want 100", got)
 	}
-	p.note(at.Add(200*time.Second), 5)
+	p.record(at.Add(200*time.Second), 5)
 	if got := p.rate(); got != 0 {
 		t.Errorf("%v per second after the count has fallen", got)
 	}
 	for pending, want := range map[uint64]string{0: "", 90: "9s", 7200: "12m0s", 90_000: "2h30m", 1_000_000: "1d3h", 1 << 40: "> 100 days"} {
 		c := &api.Campaign{State: api.CampaignRunning, Counts: api.Counts{Pending: pending}}
-		if got := left(c, 10); got != want {
+		if got := timeLeft(c, 10); got != want {
 			t.Errorf("%d at 10 per second: %q, want %q", pending, got, want)
 		}
 	}

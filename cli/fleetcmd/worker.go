@@ -42,22 +42,22 @@ automatic decision. hone work starts a worker.`,
 				Name: "show", Usage: "show a worker's idle reason, GPU health and past holds", ArgsUsage: "NAME",
 				Description: "Example:\n   hone worker show gpu-7",
 				Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) error {
-					k, err := findWorker(c.Context, cmdutil.NewClient(c), name)
+					shown, err := findWorker(c.Context, cmdutil.NewClient(c), name)
 					if err != nil {
 						return err
 					}
-					return cmdutil.Show(c, k, func(w io.Writer) {
-						if len(k.Generators) > 0 {
-							writeWorkers(w, []api.Worker{k.Worker})
-							if k.Idle != "" {
-								fmt.Fprintf(w, "\nIt is not fully utilized: %s.\n", humanize.Printable(k.Idle))
+					return cmdutil.Show(c, shown, func(w io.Writer) {
+						if len(shown.Generators) > 0 {
+							writeWorkers(w, []api.Worker{shown.Worker})
+							if shown.Idle != "" {
+								fmt.Fprintf(w, "\nIt is not fully utilized: %s.\n", humanize.Printable(shown.Idle))
 							}
 						} else {
-							fmt.Fprintf(w, "worker %s is not connected\n", humanize.Printable(k.Name))
+							fmt.Fprintf(w, "worker %s is not connected\n", humanize.Printable(shown.Name))
 						}
-						writePool(w, k.Pool)
-						writeGPUs(w, k.Cards)
-						writeHolds(w, k)
+						writePool(w, shown.Pool)
+						writeGPUs(w, shown.Cards)
+						writeHolds(w, shown)
 					})
 				}),
 			},
@@ -68,38 +68,38 @@ automatic decision. hone work starts a worker.`,
 	}
 }
 
-func steerWorkerCommand(verb, what string, steer func(*api.Client, context.Context, string, api.Steer) (api.Worker, error)) *cli.Command {
+func steerWorkerCommand(verb, summary string, steer func(*api.Client, context.Context, string, api.Steer) (api.Worker, error)) *cli.Command {
 	return &cli.Command{
-		Name: verb, Usage: what, ArgsUsage: "NAME",
+		Name: verb, Usage: summary, ArgsUsage: "NAME",
 		Description: fmt.Sprintf("The worker finishes its current units, and they are counted.\n\nExample:\n   hone worker %s gpu-7 --reason \"its fan is loud\"", verb),
 		Flags:       cmdutil.AuditFlags(),
 		Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) error {
-			now, err := steer(cmdutil.NewClient(c), c.Context, name, cmdutil.AuditInfo(c))
-			return cmdutil.ShowResult(c, now, err, func(w io.Writer, now *api.Worker) {
-				fmt.Fprintf(w, "worker %s is %s; it generates %s\n", now.Name, cmp.Or(now.Standing, "free"), cmdutil.Counted(now.Busy, "unit"))
+			updated, err := steer(cmdutil.NewClient(c), c.Context, name, cmdutil.AuditInfo(c))
+			return cmdutil.ShowResult(c, updated, err, func(w io.Writer, updated *api.Worker) {
+				fmt.Fprintf(w, "worker %s is %s; it generates %s\n", updated.Name, cmp.Or(updated.Standing, "free"), cmdutil.Counted(updated.Busy, "unit"))
 			})
 		}),
 	}
 }
 
-func poolName(of *loop.Pool) string {
-	if of == nil {
+func poolName(pool *loop.Pool) string {
+	if pool == nil {
 		return ""
 	}
-	return of.Name
+	return pool.Name
 }
 
 // writePool prints a pool's hourly price and preemption rate.
-func writePool(w io.Writer, of *loop.Pool) {
-	if of == nil {
+func writePool(w io.Writer, pool *loop.Pool) {
+	if pool == nil {
 		return
 	}
-	fmt.Fprintf(w, "\nPool %s: an hour costs %s; ", humanize.Printable(of.Name), strconv.FormatFloat(of.Price, 'f', -1, 64))
-	if of.Preemptions == 0 {
+	fmt.Fprintf(w, "\nPool %s: an hour costs %s; ", humanize.Printable(pool.Name), strconv.FormatFloat(pool.Price, 'f', -1, 64))
+	if pool.Preemptions == 0 {
 		fmt.Fprintln(w, "its machines are not preempted.")
 		return
 	}
-	fmt.Fprintf(w, "a machine is preempted about every %s hours.\n", strconv.FormatFloat(1/of.Preemptions, 'g', 3, 64))
+	fmt.Fprintf(w, "a machine is preempted about every %s hours.\n", strconv.FormatFloat(1/pool.Preemptions, 'g', 3, 64))
 }
 
 // writeGPUs prints GPU health. Values that a GPU does not report stay empty.
@@ -107,7 +107,7 @@ func writeGPUs(w io.Writer, cards []loop.Card) {
 	if len(cards) == 0 {
 		return
 	}
-	told := func(n int64, unit string) string {
+	format := func(n int64, unit string) string {
 		if n < 0 {
 			return ""
 		}
@@ -115,12 +115,12 @@ func writeGPUs(w io.Writer, cards []loop.Card) {
 	}
 	fmt.Fprintln(w)
 	cmdutil.WriteList(w, []string{"GPU", "MODEL", "BUSY", "MEMORY", "HEAT", "POWER", "ERRORS", "FAULT", "SLOWED BY"}, cards, func(c loop.Card) []string {
-		memory := told(c.Used, "") + " of " + told(c.Memory, " MiB")
+		memory := format(c.Used, "") + " of " + format(c.Memory, " MiB")
 		if c.Others > 0 {
-			memory += ", " + told(c.Others, " by other programs")
+			memory += ", " + format(c.Others, " by other programs")
 		}
-		return []string{c.ID, c.Name, told(int64(c.Busy), "%"), memory, told(int64(c.Celsius), " °C"), told(int64(c.Watts), " W"),
-			told(c.Errors, ""), c.Fault, c.Slowed}
+		return []string{c.ID, c.Name, format(int64(c.Busy), "%"), memory, format(int64(c.Celsius), " °C"), format(int64(c.Watts), " W"),
+			format(c.Errors, ""), c.Fault, c.Slowed}
 	})
 }
 

@@ -30,23 +30,23 @@ type shownHold struct {
 }
 
 // findWorker fetches a worker that is connected or has been held.
-func findWorker(ctx context.Context, from *api.Client, name string) (shownWorker, error) {
-	k := shownWorker{Worker: api.Worker{Name: name, Generators: []string{}}}
-	status, err := from.Status(ctx)
+func findWorker(ctx context.Context, client *api.Client, name string) (shownWorker, error) {
+	worker := shownWorker{Worker: api.Worker{Name: name, Generators: []string{}}}
+	status, err := client.Status(ctx)
 	if err != nil {
-		return k, err
+		return worker, err
 	}
 	connected := false
 	for _, w := range status.Workers {
 		if w.Name == name {
-			k.Worker, connected = w, true
+			worker.Worker, connected = w, true
 		}
 	}
-	table, err := from.OwnSQL(ctx, `SELECT held_at, until, coalesce(generator, ''), concat_ws(': ', author, nullif(reason, '')),
+	table, err := client.OwnSQL(ctx, `SELECT held_at, until, coalesce(generator, ''), concat_ws(': ', author, nullif(reason, '')),
 	(SELECT count(*) FROM doubtful d WHERE d.worker = h.worker AND d.held_at = h.held_at AND starts_with(d.generator, h.generator || '@'))
 FROM holds h WHERE worker = `+api.SQLText(name)+` ORDER BY held_at DESC LIMIT 20`, 0)
 	if err != nil {
-		return k, err
+		return worker, err
 	}
 	for _, row := range table.Rows {
 		text := make([]string, 5)
@@ -55,25 +55,25 @@ FROM holds h WHERE worker = `+api.SQLText(name)+` ORDER BY held_at DESC LIMIT 20
 				text[i] = fmt.Sprint(row[i])
 			}
 		}
-		k.Holds = append(k.Holds, shownHold{text[0], text[1], text[2], text[3], json.Number(text[4])})
+		worker.Holds = append(worker.Holds, shownHold{text[0], text[1], text[2], text[3], json.Number(text[4])})
 	}
-	if !connected && len(k.Holds) == 0 {
-		return k, fmt.Errorf("no worker %q is connected: %w", name, loop.ErrNotFound)
+	if !connected && len(worker.Holds) == 0 {
+		return worker, fmt.Errorf("no worker %q is connected: %w", name, loop.ErrNotFound)
 	}
-	return k, nil
+	return worker, nil
 }
 
 // writeHolds lists a worker's holds, and shows how to find the suspect samples that it produced before them.
-func writeHolds(w io.Writer, k shownWorker) {
-	if len(k.Holds) == 0 {
+func writeHolds(w io.Writer, worker shownWorker) {
+	if len(worker.Holds) == 0 {
 		return
 	}
 	fmt.Fprintln(w)
-	cmdutil.WriteList(w, []string{"HELD SINCE", "UNTIL", "GENERATOR", "DOUBTFUL", "WHY"}, k.Holds, func(h shownHold) []string {
+	cmdutil.WriteList(w, []string{"HELD SINCE", "UNTIL", "GENERATOR", "DOUBTFUL", "WHY"}, worker.Holds, func(h shownHold) []string {
 		return []string{cmdutil.UTC(h.Since), cmdutil.UTC(h.Until), h.Generator, h.Doubtful.String(), h.Why}
 	})
-	if slices.ContainsFunc(k.Holds, func(h shownHold) bool { return h.Doubtful != "0" }) {
+	if slices.ContainsFunc(worker.Holds, func(h shownHold) bool { return h.Doubtful != "0" }) {
 		fmt.Fprintf(w, "\nDoubtful samples passed the gates while the worker was already suspect. To list them:\n"+
-			"   hone sql \"SELECT campaign, digest FROM doubtful WHERE worker = '%s'\"\n", humanize.Printable(k.Name))
+			"   hone sql \"SELECT campaign, digest FROM doubtful WHERE worker = '%s'\"\n", humanize.Printable(worker.Name))
 	}
 }
