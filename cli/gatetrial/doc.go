@@ -2,8 +2,8 @@
 //
 // # What it owns
 //
-// [Run] judges every sample with every gate, also after a rejection, and keeps only verdicts and scores. A [Report]
-// summarises them by gate, score and stratum, and evaluates other thresholds without judging again.
+// [Run] checks every sample with every gate, also after a rejection, and keeps only verdicts and scores. A [Report]
+// summarises them by gate, score and stratum, and evaluates other thresholds without running the gates again.
 //
 // # Failures
 //

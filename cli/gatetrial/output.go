@@ -26,9 +26,9 @@ func (r *Report) Write(w io.Writer) {
 		for _, reason := range g.Reasons[:min(len(g.Reasons), maxReasons)] {
 			reasons = append(reasons, []string{g.Gate, strconv.Itoa(reason.Samples), reason.Reason, reason.Example})
 		}
-		if more := g.Reasons[min(len(g.Reasons), maxReasons):]; len(more) > 0 {
-			n := lists.SumOf(more, func(r Reason) int { return r.Samples })
-			reasons = append(reasons, []string{g.Gate, strconv.Itoa(n), cmdutil.Counted(len(more), "other reason"), ""})
+		if omitted := g.Reasons[min(len(g.Reasons), maxReasons):]; len(omitted) > 0 {
+			n := lists.SumOf(omitted, func(r Reason) int { return r.Samples })
+			reasons = append(reasons, []string{g.Gate, strconv.Itoa(n), cmdutil.Counted(len(omitted), "other reason"), ""})
 		}
 	}
 	fmt.Fprintf(w, "%d of %s rejected\n\n", r.Rejected, cmdutil.Counted(r.Samples, "sample"))
@@ -47,7 +47,7 @@ func (r *Report) Write(w io.Writer) {
 		}
 		fmt.Fprintf(w, "\nIf %s %s %g were rejected, gate %s would reject %s instead of %d.\n", c.Score, side, c.Threshold, c.Gate,
 			cmdutil.Counted(c.After, "sample"), c.Before)
-		cmdutil.WriteFields(w, "newly rejected", examples(c.Rejected), "newly accepted", examples(c.Accepted))
+		cmdutil.WriteFields(w, "newly rejected", formatExamples(c.Rejected), "newly accepted", formatExamples(c.Accepted))
 	}
 }
 
@@ -59,9 +59,9 @@ func (g *GateReport) writeScores(w io.Writer) {
 	var rows [][]string
 	calibrated, needed := false, 0
 	for _, s := range g.Scores[:min(len(g.Scores), maxScores)] {
-		row := []string{g.Gate + "." + s.Score, cmdutil.StratumName(s.Stratum), strconv.Itoa(s.Samples), number(s.Min), number(s.Median), number(s.P99), number(s.Max), "", "", ""}
+		row := []string{g.Gate + "." + s.Score, cmdutil.StratumName(s.Stratum), strconv.Itoa(s.Samples), formatScore(s.Min), formatScore(s.Median), formatScore(s.P99), formatScore(s.Max), "", "", ""}
 		if s.Threshold != nil {
-			row[7], row[8], calibrated = number(*s.Threshold), strconv.Itoa(s.Above), true
+			row[7], row[8], calibrated = formatScore(*s.Threshold), strconv.Itoa(s.Above), true
 		}
 		if s.Needed > 0 {
 			if row[9], calibrated = strconv.Itoa(s.References), true; s.Threshold == nil {
@@ -78,17 +78,17 @@ func (g *GateReport) writeScores(w io.Writer) {
 	}
 	fmt.Fprintln(w)
 	cmdutil.WriteTable(w, header, rows)
-	if more := len(g.Scores) - maxScores; more > 0 {
-		fmt.Fprintf(w, "and %s; -o json shows all\n", cmdutil.Counted(more, "more row"))
+	if omitted := len(g.Scores) - maxScores; omitted > 0 {
+		fmt.Fprintf(w, "and %s; -o json shows all\n", cmdutil.Counted(omitted, "more row"))
 	}
 	if needed > 0 {
 		fmt.Fprintf(w, "A threshold needs %s references in its stratum; without one, samples are marked for review.\n", humanize.Thousands(needed))
 	}
 }
 
-func number(x float64) string { return strconv.FormatFloat(x, 'g', 4, 64) }
+func formatScore(x float64) string { return strconv.FormatFloat(x, 'g', 4, 64) }
 
-func examples(names []string) string {
+func formatExamples(names []string) string {
 	if len(names) > maxExamples {
 		return humanize.Thousands(len(names)) + ", such as " + strings.Join(names[:maxExamples], ", ")
 	}

@@ -58,7 +58,7 @@ type Scores struct {
 	Needed     int      `json:"needed,omitempty"`
 }
 
-// Rule is another threshold for a score, GATE.SCORE. It rejects higher scores or, if Minimum is set, lower ones.
+// Rule is an alternative threshold for a score, GATE.SCORE. It rejects higher scores or, if Minimum is set, lower ones.
 type Rule struct {
 	Score     string  `json:"score"`
 	Threshold float64 `json:"threshold"`
@@ -89,11 +89,11 @@ type Change struct {
 // Report summarises the trial, and evaluates each rule on its own.
 func (t *Trial) Report(rules []Rule) (*Report, error) {
 	r := &Report{Samples: len(t.samples), Gates: lists.Tabulate(len(t.gates), t.gateReport)}
-	r.Rejected = lists.Count(t.samples, func(s *judged) bool {
+	r.Rejected = lists.Count(t.samples, func(s *sampleVerdicts) bool {
 		return slices.ContainsFunc(s.verdicts, func(v verdict) bool { return !v.accepted })
 	})
 	for _, rule := range rules {
-		change, err := t.change(rule)
+		change, err := t.applyRule(rule)
 		if err != nil {
 			return nil, err
 		}
@@ -102,8 +102,8 @@ func (t *Trial) Report(rules []Rule) (*Report, error) {
 	return r, nil
 }
 
-// isMark reports whether a score only marks a sample for review.
-func isMark(g gate.Gate, score string) bool {
+// isReviewFlag reports whether a score only marks a sample for review.
+func isReviewFlag(g gate.Gate, score string) bool {
 	calibrated, ok := g.(*gate.Calibrated)
 	return score == gate.ScoreReview || score == gate.ScoreSuspectedLabel ||
 		ok && slices.ContainsFunc(calibrated.Checks(), func(c gate.Check) bool { return c.Flag == score })
@@ -120,11 +120,11 @@ func (t *Trial) gateReport(i int) GateReport {
 			}
 			r.Reasons[reasons[v.reason]].Samples++
 			r.Rejected++
-		} else if slices.ContainsFunc(v.scores, func(s loop.Score) bool { return isMark(g, s.Name) && s.Value == 1 }) {
+		} else if slices.ContainsFunc(v.scores, func(s loop.Score) bool { return isReviewFlag(g, s.Name) && s.Value == 1 }) {
 			r.Review++
 		}
 		for _, score := range v.scores {
-			if key := [2]string{score.Name, v.stratum}; !isMark(g, score.Name) {
+			if key := [2]string{score.Name, v.stratum}; !isReviewFlag(g, score.Name) {
 				values[key] = append(values[key], score.Value)
 			}
 		}
@@ -154,13 +154,13 @@ func distribution(g gate.Gate, score, stratum string, values []float64) Scores {
 	return s
 }
 
-// change applies a rule. A calibrated gate's other checks still apply. The logic of any other gate is unknown, so the
-// rule replaces its verdict on every sample that has the score.
-func (t *Trial) change(rule Rule) (Change, error) {
+// applyRule applies a rule. A calibrated gate's other checks still apply. The logic of any other gate is unknown, so
+// the rule replaces its verdict on every sample that has the score.
+func (t *Trial) applyRule(rule Rule) (Change, error) {
 	var known []string
 	for i, g := range t.gates {
 		for _, name := range t.scoreNames(i) {
-			if isMark(g, name) {
+			if isReviewFlag(g, name) {
 				continue
 			}
 			if known = append(known, g.Name()+"."+name); g.Name()+"."+name != rule.Score {

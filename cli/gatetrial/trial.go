@@ -27,11 +27,11 @@ type Example struct {
 // Trial holds every gate's verdict on every sample.
 type Trial struct {
 	gates   []gate.Gate
-	samples []*judged
+	samples []*sampleVerdicts
 }
 
-// judged has one verdict per gate.
-type judged struct {
+// sampleVerdicts holds one sample's verdicts, one per gate.
+type sampleVerdicts struct {
 	name        string
 	verdicts    []verdict
 	fingerprint []byte
@@ -61,7 +61,7 @@ func Run(ctx context.Context, gates []gate.Gate, examples iter.Seq2[Example, err
 			group.Go(func() error { return err })
 			break
 		}
-		j := &judged{name: example.Name, verdicts: make([]verdict, len(gates))}
+		j := &sampleVerdicts{name: example.Name, verdicts: make([]verdict, len(gates))}
 		t.samples = append(t.samples, j)
 		progress(int64(len(t.samples)))
 		group.Go(func() (err error) {
@@ -84,7 +84,8 @@ func Run(ctx context.Context, gates []gate.Gate, examples iter.Seq2[Example, err
 	return t, t.rejectDuplicates()
 }
 
-// rejectDuplicates does for the gate duplicates what the leader does before it publishes a round (C28).
+// rejectDuplicates applies the gate named duplicates, which compares samples with each other. The leader does the same
+// before it publishes a round (C28).
 func (t *Trial) rejectDuplicates() error {
 	i := slices.IndexFunc(t.gates, func(g gate.Gate) bool { return g.Name() == loop.DuplicatesGate })
 	var index fingerprint.Index
@@ -129,7 +130,7 @@ func (t *Trial) WriteCSV(w io.Writer) error {
 			header = append(header, g.Name()+"."+name)
 		}
 	}
-	_ = out.Write(header) // Error reports a failure
+	_ = out.Write(header) // out.Error reports a failure below
 	for _, s := range t.samples {
 		row := []string{s.name}
 		for i, v := range s.verdicts {
