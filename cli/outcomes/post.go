@@ -40,22 +40,22 @@ type OutcomeTable struct {
 	batchRows, batchBytes int64 // override the constants unless 0
 }
 
-// Post uploads the outcomes, in several batches if the table is long. In that case it calls posted with the number of
+// Post uploads the outcomes, in several batches if the table is long. In that case it calls progress with the number of
 // rows uploaded so far, before the first batch and after each.
 //
 // A table is split into the same batches on every run, with the same idempotency keys, which are content digests unless
 // o has a run or a key. Batches posted before a failure therefore stay recorded, and are deduplicated when the user
 // pushes the table again. If a proxy rejects a batch as too large, Post halves the batch size.
-func (t *OutcomeTable) Post(ctx context.Context, client *api.Client, o api.OutcomesOptions, posted func(rows int64)) (api.Posted, error) {
-	return t.post(o.Key, o.Run != "", posted, func(key string, body io.Reader) (api.Posted, error) {
+func (t *OutcomeTable) Post(ctx context.Context, client *api.Client, o api.OutcomesOptions, progress func(rows int64)) (api.Posted, error) {
+	return t.post(o.Key, o.Run != "", progress, func(key string, body io.Reader) (api.Posted, error) {
 		o.Key = key
 		return client.PostOutcomes(ctx, o, body)
 	})
 }
 
 // PostScores is Post for a table of sample scores.
-func (t *OutcomeTable) PostScores(ctx context.Context, client *api.Client, o api.OutcomesOptions, posted func(rows int64)) (api.Posted, error) {
-	return t.post(o.Key, o.Run != "", posted, func(key string, body io.Reader) (api.Posted, error) {
+func (t *OutcomeTable) PostScores(ctx context.Context, client *api.Client, o api.OutcomesOptions, progress func(rows int64)) (api.Posted, error) {
+	return t.post(o.Key, o.Run != "", progress, func(key string, body io.Reader) (api.Posted, error) {
 		o.Key = key
 		return client.PostScores(ctx, o, body)
 	})
@@ -63,7 +63,7 @@ func (t *OutcomeTable) PostScores(ctx context.Context, client *api.Client, o api
 
 // PostObservations is Post for a table of observations. If o has neither a key nor a time window, which serves as one,
 // the idempotency key is a digest of the table.
-func (t *OutcomeTable) PostObservations(ctx context.Context, client *api.Client, o api.ObservationsOptions, posted func(rows int64)) (api.Posted, error) {
+func (t *OutcomeTable) PostObservations(ctx context.Context, client *api.Client, o api.ObservationsOptions, progress func(rows int64)) (api.Posted, error) {
 	if o.Key == "" && o.From == "" && o.Until == "" {
 		body := io.NewSectionReader(t.NDJSON, 0, math.MaxInt64)
 		key, err := contentKey(body, 1)
@@ -72,72 +72,72 @@ func (t *OutcomeTable) PostObservations(ctx context.Context, client *api.Client,
 		}
 		o.Key = key
 	}
-	return t.post(o.Key, false, posted, func(key string, body io.Reader) (api.Posted, error) {
+	return t.post(o.Key, false, progress, func(key string, body io.Reader) (api.Posted, error) {
 		o.Key = key
 		return client.PostObservations(ctx, o, body)
 	})
 }
 
 // post sends the batches. If bodyIsKey is set, the body itself identifies a batch and no content key is generated.
-func (t *OutcomeTable) post(key string, bodyIsKey bool, posted func(rows int64), send func(key string, body io.Reader) (api.Posted, error)) (api.Posted, error) {
+func (t *OutcomeTable) post(key string, bodyIsKey bool, progress func(rows int64), send func(key string, body io.Reader) (api.Posted, error)) (api.Posted, error) {
 	if t.Rows == 0 {
 		return api.Posted{}, &loop.Error{Field: t.Name, Problem: "it has no rows"}
 	}
-	var sum api.Posted
+	var total api.Posted
 	lines := bufio.NewReaderSize(t.NDJSON, 1<<20)
-	first, several, most := key, false, cmp.Or(t.batchRows, batchRows)
-	for from, row, batch := int64(0), int64(0), 1; row < t.Rows; batch++ {
-		size, n, err := t.nextBatch(lines, most)
+	baseKey, multiBatch, maxRows := key, false, cmp.Or(t.batchRows, batchRows)
+	for offset, row, batch := int64(0), int64(0), 1; row < t.Rows; batch++ {
+		size, n, err := t.nextBatch(lines, maxRows)
 		if err == nil && n == 0 {
 			err = io.ErrUnexpectedEOF
 		}
 		if err != nil {
-			return sum, fmt.Errorf("read %s: %w", t.Name, err)
+			return total, fmt.Errorf("read %s: %w", t.Name, err)
 		}
 		if batch == 1 && n < t.Rows {
-			several = true
-			posted(0)
+			multiBatch = true
+			progress(0)
 		}
-		body := io.NewSectionReader(t.NDJSON, from, size)
+		body := io.NewSectionReader(t.NDJSON, offset, size)
 		switch {
-		case first != "" && batch > 1:
-			key = fmt.Sprintf("%s/%d", first, batch)
-		case first == "" && !bodyIsKey && several:
+		case baseKey != "" && batch > 1:
+			key = fmt.Sprintf("%s/%d", baseKey, batch)
+		case baseKey == "" && !bodyIsKey && multiBatch:
 			if key, err = contentKey(body, batch); err != nil {
-				return sum, fmt.Errorf("read %s: %w", t.Name, err)
+				return total, fmt.Errorf("read %s: %w", t.Name, err)
 			}
 		}
-		answer, err := send(key, body)
+		result, err := send(key, body)
 		if problem, ok := errors.AsType[*api.Problem](err); ok && problem.Status == http.StatusRequestEntityTooLarge && n > 1 {
-			most = n / 2
-			lines.Reset(io.NewSectionReader(t.NDJSON, from, math.MaxInt64-from))
+			maxRows = n / 2
+			lines.Reset(io.NewSectionReader(t.NDJSON, offset, math.MaxInt64-offset))
 			batch-- // the batch was not recorded; retry it
 			continue
 		} else if ok {
 			t.locate(problem, body, row)
 		}
 		if err != nil && batch > 1 {
-			return sum, fmt.Errorf("rows 1 to %d of %s were recorded, but not the rest (push the file again; duplicates are ignored): %w", row, t.Name, err)
+			return total, fmt.Errorf("rows 1 to %d of %s were recorded, but not the rest (push the file again; duplicates are ignored): %w", row, t.Name, err)
 		}
 		if err != nil {
-			return sum, err
+			return total, err
 		}
-		sum.Accepted += answer.Accepted
-		if sum.Warning == "" && answer.Warning != "" {
-			if sum.Warning = answer.Warning; several {
-				sum.Warning += fmt.Sprintf("\nThese counts refer to rows %d to %d.", row+1, row+n)
+		total.Accepted += result.Accepted
+		if total.Warning == "" && result.Warning != "" {
+			if total.Warning = result.Warning; multiBatch {
+				total.Warning += fmt.Sprintf("\nThese counts refer to rows %d to %d.", row+1, row+n)
 			}
 		}
-		sum.Sequence = max(sum.Sequence, answer.Sequence)
-		sum.DuplicateOf = max(sum.DuplicateOf, answer.DuplicateOf)
-		if from, row = from+size, row+n; several {
-			posted(row)
+		total.Sequence = max(total.Sequence, result.Sequence)
+		total.DuplicateOf = max(total.DuplicateOf, result.DuplicateOf)
+		if offset, row = offset+size, row+n; multiBatch {
+			progress(row)
 		}
 	}
-	if sum.Accepted > 0 {
-		sum.DuplicateOf = 0 // only some batches were duplicates, as happens after a failure
+	if total.Accepted > 0 {
+		total.DuplicateOf = 0 // only some batches were duplicates, as happens after a failure
 	}
-	return sum, nil
+	return total, nil
 }
 
 // contentKey derives a batch's idempotency key from its content.
@@ -151,8 +151,8 @@ func contentKey(body *io.SectionReader, batch int) (string, error) {
 }
 
 // locate rewrites the locations of the server's validation errors for a batch in terms of the user's table: line,
-// example and column. before is the number of rows in earlier batches.
-func (t *OutcomeTable) locate(problem *api.Problem, body *io.SectionReader, before int64) {
+// example and column. rowOffset is the number of rows in earlier batches.
+func (t *OutcomeTable) locate(problem *api.Problem, body *io.SectionReader, rowOffset int64) {
 	rows := make(map[int64][]*api.Mistake)
 	for i := range problem.Errors {
 		m := &problem.Errors[i]
@@ -168,15 +168,15 @@ func (t *OutcomeTable) locate(problem *api.Problem, body *io.SectionReader, befo
 	for row := int64(1); len(rows) > 0; row++ {
 		line, err := lines.ReadBytes('\n')
 		for _, m := range rows[row] {
-			at := t.Place(before + row)
+			location := t.Place(rowOffset + row)
 			var r struct{ Example, Sample string }
 			if json.Unmarshal(line, &r) == nil && cmp.Or(r.Example, r.Sample) != "" {
-				at += fmt.Sprintf(" (%s)", cmp.Or(r.Example, r.Sample))
+				location += fmt.Sprintf(" (%s)", cmp.Or(r.Example, r.Sample))
 			}
 			if _, column, ok := strings.Cut(m.Location, ", column "); ok {
-				at += ", column " + cmp.Or(t.Columns[column], column)
+				location += ", column " + cmp.Or(t.Columns[column], column)
 			}
-			m.Location = at
+			m.Location = location
 		}
 		delete(rows, row)
 		if err != nil {
@@ -185,9 +185,9 @@ func (t *OutcomeTable) locate(problem *api.Problem, body *io.SectionReader, befo
 	}
 }
 
-// nextBatch returns the size in bytes and rows of the next batch, which has between 1 and most rows.
-func (t *OutcomeTable) nextBatch(lines *bufio.Reader, most int64) (size, rows int64, err error) {
-	for rows < most && size < cmp.Or(t.batchBytes, batchBytes) {
+// nextBatch returns the size in bytes and rows of the next batch, which has between 1 and maxRows rows.
+func (t *OutcomeTable) nextBatch(lines *bufio.Reader, maxRows int64) (size, rows int64, err error) {
+	for rows < maxRows && size < cmp.Or(t.batchBytes, batchBytes) {
 		line, err := lines.ReadSlice('\n')
 		size += int64(len(line))
 		switch {
