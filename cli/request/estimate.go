@@ -39,7 +39,7 @@ type Estimate struct {
 // Measurer is the part of [api.Client] that an estimate needs.
 type Measurer interface {
 	Status(ctx context.Context) (api.Status, error)
-	SQL(ctx context.Context, query string, atLeast uint64) (api.Table, error)
+	SQL(ctx context.Context, query string, minSequence uint64) (api.Table, error)
 }
 
 // measureTimeout limits the throughput queries. A server that is rebuilding its view could take minutes to respond.
@@ -56,17 +56,17 @@ func Measure(ctx context.Context, server Measurer, space, generator string, sett
 		return e, err
 	}
 	e.Slots = slotsOf(&status, generator)
-	limited, cancel := context.WithTimeout(ctx, measureTimeout)
+	queryCtx, cancel := context.WithTimeout(ctx, measureTimeout)
 	defer cancel()
-	schema, err := api.Schema(limited, server.SQL, space, status.Sequence)
+	schema, err := api.Schema(queryCtx, server.SQL, space, status.Sequence)
 	if err != nil {
 		e.Unknown = err.Error()
 		return e, ctx.Err()
 	}
-	made := "starts_with(generator, " + api.SQLText(generator+"@") + ")"
-	n, millis, rejected, err := measureLatest(limited, server, schema, made+" AND campaign IN ("+sameSettingsQuery(settings)+")", status.Sequence)
+	condition := "starts_with(generator, " + api.SQLText(generator+"@") + ")"
+	n, millis, rejected, err := measureLatest(queryCtx, server, schema, condition+" AND campaign IN ("+sameSettingsQuery(settings)+")", status.Sequence)
 	if n == 0 { // also the case if the server is too old to record settings
-		n, millis, rejected, err = measureLatest(limited, server, schema, made, status.Sequence)
+		n, millis, rejected, err = measureLatest(queryCtx, server, schema, condition, status.Sequence)
 		e.Others = n > 0
 	}
 	if err != nil {
@@ -91,27 +91,27 @@ func Measure(ctx context.Context, server Measurer, space, generator string, sett
 
 // sameSettingsQuery returns SQL that selects the campaigns with exactly these generator settings.
 func sameSettingsQuery(settings loop.Settings) string {
-	same := fmt.Sprintf("SELECT campaign FROM main.rounds WHERE len(settings_for) = 0 AND cardinality(settings) = %d", len(settings))
+	query := fmt.Sprintf("SELECT campaign FROM main.rounds WHERE len(settings_for) = 0 AND cardinality(settings) = %d", len(settings))
 	for _, name := range slices.Sorted(maps.Keys(settings)) {
-		same += " AND settings[" + api.SQLText(name) + "] = " + api.SQLText(settings[name])
+		query += " AND settings[" + api.SQLText(name) + "] = " + api.SQLText(settings[name])
 	}
-	return same
+	return query
 }
 
-// measureLatest queries the most recent samples that satisfy the SQL condition made. It returns their count, their mean
+// measureLatest queries the most recent samples that satisfy an SQL condition. It returns their count, their mean
 // generation time and the number of rejections in the same period.
-func measureLatest(ctx context.Context, server Measurer, schema, made string, atLeast uint64) (n, millis, rejected float64, err error) {
+func measureLatest(ctx context.Context, server Measurer, schema, condition string, minSequence uint64) (n, millis, rejected float64, err error) {
 	from := "FROM " + api.SQLName(schema) + "."
 	table, err := server.SQL(ctx, fmt.Sprintf(`WITH latest AS (SELECT millis, committed_at %ssamples WHERE %s AND millis IS NOT NULL ORDER BY committed_at DESC LIMIT %d)
 		SELECT count(*), coalesce(avg(millis), 0)::DOUBLE, (SELECT count(*) %sverdicts WHERE %s AND judged_at >= (SELECT min(committed_at) FROM latest)) FROM latest`,
-		from, made, measuredSamples, from, made), atLeast)
+		from, condition, measuredSamples, from, condition), minSequence)
 	if err == nil && len(table.Rows) == 1 && len(table.Rows[0]) == 3 {
-		n, millis, rejected = float(table.Rows[0][0]), float(table.Rows[0][1]), float(table.Rows[0][2])
+		n, millis, rejected = cellFloat(table.Rows[0][0]), cellFloat(table.Rows[0][1]), cellFloat(table.Rows[0][2])
 	}
 	return n, millis, rejected, err
 }
 
-func float(cell any) float64 {
+func cellFloat(cell any) float64 {
 	number, _ := cell.(json.Number)
 	x, _ := number.Float64() // the server sends valid numbers
 	return x
@@ -138,12 +138,12 @@ func (e *Estimate) Time(generator string) string {
 	if e.Measured == 0 {
 		return fmt.Sprintf("No time estimate: %s has not generated any samples yet.", generator)
 	}
-	with := ""
+	qualifier := ""
 	if e.Others {
-		with = " with other settings"
+		qualifier = " with other settings"
 	}
 	rate := fmt.Sprintf("%s generated %s accepted samples per second and slot%s (%s measured, %s rejected)",
-		generator, rateText(e.Rate), with, humanize.Thousands(e.Measured), humanize.Percent(e.Rejected))
+		generator, rateText(e.Rate), qualifier, humanize.Thousands(e.Measured), humanize.Percent(e.Rejected))
 	if e.Slots == 0 {
 		return fmt.Sprintf("It takes about %s of one slot: %s.", duration(e.SlotHours*3600), rate)
 	}

@@ -44,24 +44,24 @@ const maxStall = 5 * time.Minute
 func (f *Follower) Follow(ctx context.Context, name string) (api.Campaign, error) {
 	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()
-	told, moved := "", time.Now()
+	reported, lastProgress := "", time.Now()
 	for {
 		c, err := f.Server.Campaign(ctx, name)
 		if err != nil {
 			return c, err
 		}
 		f.At(int64(c.Committed))
-		if now := f.blocker(ctx, &c); now != told && !f.alreadyReported(now) {
-			if told = now; now != "" {
-				f.Note(now)
+		if message := f.blocker(ctx, &c); message != reported && !f.alreadyReported(message) {
+			if reported = message; message != "" {
+				f.Note(message)
 			}
 		}
 		if ended, err := f.ended(ctx, &c); ended || err != nil {
 			return c, err
 		}
 		if c.Halt == "" || strings.HasPrefix(c.Waiting, api.WaitsForWorker) {
-			moved = time.Now()
-		} else if time.Since(moved) >= maxStall {
+			lastProgress = time.Now()
+		} else if time.Since(lastProgress) >= maxStall {
 			return c, loop.Conflict("", "campaign %s is stalled: %s\nThe server keeps trying. Repeat the command to follow it again, or end it: hone campaign close %[1]s", c.Name, c.Halt)
 		}
 		if !wait.For(ctx, tick.C) {
@@ -115,11 +115,11 @@ func (f *Follower) alreadyReported(blocker string) bool {
 		return false
 	}
 	last := blocker[strings.LastIndexByte(strings.TrimSpace(blocker), '\n')+1:]
-	known := slices.Contains(f.failures, last)
-	if !known {
+	seen := slices.Contains(f.failures, last)
+	if !seen {
 		f.failures = append(f.failures, last)
 	}
-	return known
+	return seen
 }
 
 // suggestGenerator suggests a generator that the connected workers have, in case the name was mistyped.

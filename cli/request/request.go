@@ -41,7 +41,7 @@ type Options struct {
 	FalseRejections float64
 	QuotaBy         string
 	UnitSize        int
-	// TiltBy is as in a campaign document. It needs a single entry of samples, whose slice the campaign holds.
+	// TiltBy is as in a campaign document. It needs a single entry of samples, whose slice becomes the key "hold".
 	TiltBy string
 	// Priority and Deadline are as in a campaign document. They do not affect the derived name.
 	Priority, Deadline string
@@ -54,7 +54,7 @@ type document struct {
 	Generator       string        `json:"generator"`
 	Settings        loop.Settings `json:"settings,omitempty"`
 	Seed            *uint64       `json:"seed,omitempty"`
-	Make            []wanted      `json:"make,omitempty"`
+	Make            []makeEntry   `json:"make,omitempty"`
 	Gates           []any         `json:"gates,omitempty"`
 	FalseRejections float64       `json:"false_rejections,omitempty"`
 	QuotaBy         string        `json:"quota_by,omitempty"`
@@ -69,13 +69,13 @@ type document struct {
 	FirstSamples uint64            `json:"first_samples,omitempty"`
 }
 
-type wanted struct {
+type makeEntry struct {
 	Where map[string]string `json:"where,omitempty"`
 	Count uint64            `json:"count"`
 }
 
 // A tilted request has growing rounds, because the first is not tilted, and early scores improve all later rounds. The
-// first has a twentieth of the samples, but enough for the permutation test if the request is large enough.
+// first has a twentieth of the samples, but at least minFirstSamples, which the permutation test needs.
 const (
 	tiltedRounds    = 8
 	minFirstSamples = 100
@@ -94,7 +94,7 @@ func New(space *loop.Space, samples []loop.Request, o Options) (*Request, error)
 			d.Gates = append(d.Gates, name)
 		}
 	}
-	d.Make = lists.Map(samples, func(s loop.Request) wanted { return wanted{space.Names(s.Slice), s.Count} })
+	d.Make = lists.Map(samples, func(s loop.Request) makeEntry { return makeEntry{space.Names(s.Slice), s.Count} })
 	if o.TiltBy != "" {
 		d.TiltBy, d.Hold, d.Samples, d.Make = o.TiltBy, d.Make[0].Where, d.Make[0].Count, nil
 		d.FirstSamples = max(minFirstSamples, d.Samples/20)
@@ -102,7 +102,7 @@ func New(space *loop.Space, samples []loop.Request, o Options) (*Request, error)
 	}
 	var err error
 	if d.Name == "" {
-		if d.Name, err = nameOf(&d, space); err != nil {
+		if d.Name, err = deriveName(&d, space); err != nil {
 			return nil, err
 		}
 	}
@@ -113,27 +113,27 @@ func New(space *loop.Space, samples []loop.Request, o Options) (*Request, error)
 	}
 	r.Campaign, err = spec.ParseCampaign(r.Document, func(string) (*loop.Space, error) { return space, nil })
 	// The document is generated, so omit its line and column from the error.
-	if refusal, ok := errors.AsType[*loop.Error](err); ok {
-		return nil, refusal
+	if invalid, ok := errors.AsType[*loop.Error](err); ok {
+		return nil, invalid
 	}
 	return r, err
 }
 
 // Is reports whether a campaign document equals the request's, ignoring priority and deadline.
 func (r *Request) Is(text string) bool {
-	var mine, other map[string]json.RawMessage
-	if json.Unmarshal(r.Document, &mine) != nil || json.Unmarshal([]byte(text), &other) != nil {
+	var requested, existing map[string]json.RawMessage
+	if json.Unmarshal(r.Document, &requested) != nil || json.Unmarshal([]byte(text), &existing) != nil {
 		return false
 	}
-	for _, terms := range []string{"priority", "deadline"} {
-		delete(mine, terms)
-		delete(other, terms)
+	for _, key := range []string{"priority", "deadline"} {
+		delete(requested, key)
+		delete(existing, key)
 	}
-	return maps.EqualFunc(mine, other, func(a, b json.RawMessage) bool { return string(a) == string(b) })
+	return maps.EqualFunc(requested, existing, func(a, b json.RawMessage) bool { return string(a) == string(b) })
 }
 
-// nameOf derives a campaign name from a hash of the document and the space's version.
-func nameOf(d *document, space *loop.Space) (string, error) {
+// deriveName derives a campaign name from a hash of the document and the space's version.
+func deriveName(d *document, space *loop.Space) (string, error) {
 	content, err := json.Marshal(d)
 	if err != nil {
 		return "", err
@@ -144,19 +144,19 @@ func nameOf(d *document, space *loop.Space) (string, error) {
 
 // Describe summarises the request for the user.
 func (r *Request) Describe() string {
-	var what string
+	var subject string
 	switch c := &r.Campaign; len(c.Make) {
 	case 0:
-		what = fmt.Sprintf("%s, in %d rounds, tilted by %s", r.Space.Describe(c.Hold), c.Rounds, c.TiltBy)
+		subject = fmt.Sprintf("%s, in %d rounds, tilted by %s", r.Space.Describe(c.Hold), c.Rounds, c.TiltBy)
 	case 1:
-		what = r.Space.Describe(c.Make[0].Slice)
+		subject = r.Space.Describe(c.Make[0].Slice)
 	default:
-		what = humanize.Thousands(len(c.Make)) + " scenarios"
+		subject = humanize.Thousands(len(c.Make)) + " scenarios"
 	}
 	generator := r.Campaign.PinnedGenerator()
 	if len(r.Campaign.Settings) > 0 {
 		generator += " with " + r.Campaign.Settings.String()
 	}
-	return fmt.Sprintf("%s samples of %s, from space %s, by generator %s, gates: %s", humanize.Thousands(r.Campaign.Samples), what,
+	return fmt.Sprintf("%s samples of %s, from space %s, by generator %s, gates: %s", humanize.Thousands(r.Campaign.Samples), subject,
 		r.Space.Name, generator, cmp.Or(strings.Join(r.Campaign.Gates, ", "), "none"))
 }

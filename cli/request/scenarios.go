@@ -19,18 +19,18 @@ import (
 var columnar = regexp.MustCompile(`^\{\s*"([^"]*)"\s*:\s*[\[{]`)
 
 // IsList reports whether a file is a YAML, JSON or NDJSON list rather than a table.
-func IsList(path string, start []byte) bool {
+func IsList(path string, head []byte) bool {
 	switch strings.ToLower(filepath.Ext(path)) {
 	case ".yaml", ".yml":
 		return true
 	case ".csv", ".tsv", ".tab":
 		return false
 	}
-	text := bytes.TrimSpace(bytes.TrimPrefix(start, []byte("\xEF\xBB\xBF")))
+	text := bytes.TrimSpace(bytes.TrimPrefix(head, []byte("\xEF\xBB\xBF")))
 	if len(text) == 0 {
 		return true // the list parser reports that it is empty
 	}
-	if by := columnar.FindSubmatch(text); by != nil && string(by[1]) != "where" {
+	if match := columnar.FindSubmatch(text); match != nil && string(match[1]) != "where" {
 		return false
 	}
 	return strings.ContainsRune("-[{#%", rune(text[0]))
@@ -50,29 +50,29 @@ type ScenarioTable struct {
 // Scenarios returns the samples that the table requests, and a note if the user may have forgotten a count. Empty rows
 // are skipped.
 func (t *ScenarioTable) Scenarios(space *loop.Space) (samples []loop.Request, note string, err error) {
-	list, rows, uncounted, err := wantedRows(t.Rows)
+	list, rows, uncounted, err := nonEmptyRows(t.Rows)
 	if err != nil {
 		return nil, "", err
 	}
 	if len(rows) == 0 {
 		return nil, "", &loop.Error{Field: t.Name, Problem: "no samples are requested: all rows are empty"}
 	}
-	if t.Columns[count] != "" && len(uncounted) > 0 {
+	if t.Columns[countField] != "" && len(uncounted) > 0 {
 		note = fmt.Sprintf("%s has no count in %s, which asks for 1 sample (rows without a count: %d).", humanize.Printable(t.Name), t.Place(int64(uncounted[0])), len(uncounted))
 	}
 	samples, err = spec.ParseScenarios(list, space)
-	if many, ok := errors.AsType[spec.Errors](err); ok {
-		err = t.locate(many, rows)
+	if problems, ok := errors.AsType[spec.Errors](err); ok {
+		err = t.locate(problems, rows)
 	}
 	return samples, note, err
 }
 
-// count is the field that holds the number of requested samples.
-const count = "count"
+// countField is the field that holds the number of requested samples.
+const countField = "count"
 
-// wantedRows returns the non-empty rows as NDJSON, their row numbers in the table, and the numbers of the rows without
-// a count.
-func wantedRows(text []byte) (list []byte, rows, uncounted []int, err error) {
+// nonEmptyRows returns the non-empty rows as NDJSON, their row numbers in the table, and the numbers of the rows
+// without a count.
+func nonEmptyRows(text []byte) (list []byte, rows, uncounted []int, err error) {
 	row := 0
 	for line := range bytes.Lines(text) {
 		row++
@@ -86,12 +86,12 @@ func wantedRows(text []byte) (list []byte, rows, uncounted []int, err error) {
 		if len(r) == 0 {
 			continue
 		}
-		said, err := json.Marshal(r)
+		encoded, err := json.Marshal(r)
 		if err != nil {
 			return nil, nil, nil, err
 		}
-		list, rows = append(append(list, said...), '\n'), append(rows, row)
-		if r[count] == nil {
+		list, rows = append(append(list, encoded...), '\n'), append(rows, row)
+		if r[countField] == nil {
 			uncounted = append(uncounted, row)
 		}
 	}
@@ -99,22 +99,22 @@ func wantedRows(text []byte) (list []byte, rows, uncounted []int, err error) {
 }
 
 // locate rewrites the locations of validation errors in terms of the user's table.
-func (t *ScenarioTable) locate(mistakes spec.Errors, rows []int) error {
-	var all []error
-	for _, m := range mistakes {
-		refusal := *m.Refusal
-		_, member, _ := strings.Cut(refusal.Field, "].")
-		refusal.Field = t.Name
+func (t *ScenarioTable) locate(problems spec.Errors, rows []int) error {
+	var located []error
+	for _, m := range problems {
+		invalid := *m.Refusal
+		_, field, _ := strings.Cut(invalid.Field, "].")
+		invalid.Field = t.Name
 		if m.Line <= len(rows) {
-			refusal.Field += ", " + t.Place(int64(rows[m.Line-1]))
+			invalid.Field += ", " + t.Place(int64(rows[m.Line-1]))
 		}
-		if column := t.Columns[member]; column != "" {
-			refusal.Field += ", column " + column
+		if column := t.Columns[field]; column != "" {
+			invalid.Field += ", column " + column
 		}
-		if member == count && refusal.Remedy == "" {
-			refusal.Remedy = "use digits only, such as 1200"
+		if field == countField && invalid.Remedy == "" {
+			invalid.Remedy = "use digits only, such as 1200"
 		}
-		all = append(all, &refusal)
+		located = append(located, &invalid)
 	}
-	return errors.Join(all...)
+	return errors.Join(located...)
 }
