@@ -44,7 +44,7 @@ func download(c *cli.Context, client *api.Client, campaign string, items []api.R
 		}
 		members, err := client.ReviewFiles(c.Context, campaign, item)
 		if err == nil && dir != "" {
-			err = save(dir, item.Sample, members)
+			err = saveMembers(dir, item.Sample, members)
 		}
 		if err != nil {
 			return err
@@ -63,7 +63,7 @@ func download(c *cli.Context, client *api.Client, campaign string, items []api.R
 	return nil
 }
 
-func save(dir, sample string, members []loop.Member) error {
+func saveMembers(dir, sample string, members []loop.Member) error {
 	if err := os.MkdirAll(dir, 0o777); err != nil {
 		return err
 	}
@@ -94,7 +94,8 @@ func writeSheet(path string, sheet *report.ContactSheet) error {
 // maxShownLabel bounds a text member that a contact sheet shows in full, in bytes.
 const maxShownLabel = 200
 
-// contactOf shows a sample. A rejected one may have an image that cannot be decoded, which is not an error.
+// contactOf returns a sample's entry in a contact sheet. A rejected sample may have an image that cannot be decoded,
+// which is not an error.
 func contactOf(item *api.ReviewItem, members []loop.Member) report.Contact {
 	contact := report.Contact{Facts: append([]report.Fact{{Name: "sample", Value: item.Sample}, {Name: "queue", Value: strings.Join(item.Queues, ",")}}, factsOf(item)...)}
 	var err error

@@ -67,15 +67,15 @@ Examples:
 				}
 			}
 			if c.IsSet("verdict") {
-				return record(c, campaign, samples)
+				return recordVerdicts(c, campaign, samples)
 			}
-			return list(c, campaign, samples)
+			return listSamples(c, campaign, samples)
 		},
 	}
 }
 
-// startsWithVerb reports whether the first argument is the verb list or show. Released scripts give no verb, so the
-// word names a campaign if a sample follows it, or if it stands alone and the campaign may exist.
+// startsWithVerb reports whether the first argument is the verb list or show. Scripts for released versions give no
+// verb, so the word names a campaign if a sample follows it, or if it stands alone and the campaign may exist.
 func startsWithVerb(c *cli.Context) bool {
 	word := c.Args().First()
 	if word != "list" && word != "show" || c.IsSet("verdict") {
@@ -89,9 +89,9 @@ func startsWithVerb(c *cli.Context) bool {
 	return err != nil
 }
 
-func record(c *cli.Context, campaign string, samples []string) error {
-	by := cmdutil.AuditInfo(c)
-	v := api.Verdicts{Samples: samples, Verdict: loop.ReviewVerdict(c.String("verdict")), Author: by.Author, Reason: by.Reason, Overrule: c.Bool("overrule")}
+func recordVerdicts(c *cli.Context, campaign string, samples []string) error {
+	audit := cmdutil.AuditInfo(c)
+	v := api.Verdicts{Samples: samples, Verdict: loop.ReviewVerdict(c.String("verdict")), Author: audit.Author, Reason: audit.Reason, Overrule: c.Bool("overrule")}
 	if err := cmdutil.RejectFlags(c, " is for listing; --verdict applies to the samples that you name", "queue", "status", "limit", "sheet", "save"); err != nil {
 		return err
 	}
@@ -117,7 +117,7 @@ func record(c *cli.Context, campaign string, samples []string) error {
 	})
 }
 
-func list(c *cli.Context, campaign string, samples []string) error {
+func listSamples(c *cli.Context, campaign string, samples []string) error {
 	if err := cmp.Or(cmdutil.RejectFlags(c, " needs --verdict", "overrule", "reason"), checkSheet(c.String("sheet"))); err != nil {
 		return err
 	}
