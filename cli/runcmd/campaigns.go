@@ -66,24 +66,24 @@ func (r *run) documents(name string, seed int) ([][]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	steered, err := spec.Arm{Experiment: name, Name: armHone, Policy: base.Policy}.Document(text, &base)
-	return [][]byte{control, steered}, err
+	treatment, err := spec.Arm{Experiment: name, Name: armHone, Policy: base.Policy}.Document(text, &base)
+	return [][]byte{control, treatment}, err
 }
 
-// find returns a campaign, if it exists.
-func (r *run) find(ctx context.Context, name string) (c api.Campaign, found bool, err error) {
+// findCampaign returns a campaign, if it exists.
+func (r *run) findCampaign(ctx context.Context, name string) (c api.Campaign, found bool, err error) {
 	if c, err = r.client.Campaign(ctx, name); errors.Is(err, loop.ErrNotFound) && !cmdutil.IsGone(err) {
 		return c, false, nil
 	}
 	return c, err == nil, err
 }
 
-// define runs the project's setup, and submits its space and policy. It does so once in a run.
-func (r *run) define(ctx context.Context) error {
-	if r.defined {
+// setUp runs the project's setup, and submits its space and policy. It does so once in a run.
+func (r *run) setUp(ctx context.Context) error {
+	if r.setupDone {
 		return nil
 	}
-	r.defined = true
+	r.setupDone = true
 	if r.Setup != "" {
 		if err := runCommand(ctx, "the setup", r.Setup, r.jobEnvironment(), r.stderr); err != nil {
 			return err
@@ -91,7 +91,7 @@ func (r *run) define(ctx context.Context) error {
 	}
 	if _, err := r.client.PutSpace(ctx, r.space.text); err != nil {
 		err = cmdutil.InFile(r.path(r.space.name), err)
-		if _, missing := r.client.ShowSpace(ctx, r.base.Space, 0); missing == nil {
+		if _, showErr := r.client.ShowSpace(ctx, r.base.Space, 0); showErr == nil {
 			return fmt.Errorf("%w\nThe server has an earlier version of this space. For a change that it refuses, give the space a new name in %s and %s", err, r.space.name, r.campaign.name)
 		}
 		return err
@@ -114,25 +114,25 @@ func (r *run) define(ctx context.Context) error {
 	return nil
 }
 
-// create creates the campaigns of one seed, and resumes those that an earlier run has left paused.
-func (r *run) create(ctx context.Context, name string, seed int) error {
+// createCampaigns creates the campaigns of one seed, and resumes those that an earlier run has left paused.
+func (r *run) createCampaigns(ctx context.Context, name string, seed int) error {
 	documents, err := r.documents(name, seed)
 	if err != nil {
 		return err
 	}
 	for i, campaign := range slices.Backward(r.campaignsOf(name)) { // the control last, so that it never runs alone
-		c, found, err := r.find(ctx, campaign)
+		c, found, err := r.findCampaign(ctx, campaign)
 		switch {
 		case err != nil:
 			return err
 		case r.remote == "" && r.version != "" && !c.Ended() && cmp.Or(c.GeneratorVersion, r.base.GeneratorVersion, r.version) != r.version:
 			return loop.Conflict("", "campaign %s needs version %s of the generator, but the project's has version %s", campaign, cmp.Or(c.GeneratorVersion, r.base.GeneratorVersion), r.version)
 		case !found:
-			if err := r.define(ctx); err != nil {
+			if err := r.setUp(ctx); err != nil {
 				return err
 			}
 			if _, err := r.client.CreateCampaign(ctx, documents[i]); err != nil {
-				return r.refused(err)
+				return r.explainCreateError(err)
 			}
 		case request.Halted(&c), c.State == api.CampaignPaused && c.Steered != nil && c.Steered.Author == author:
 			if _, err := r.client.ResumeCampaign(ctx, campaign, api.Steer{Author: author}); err != nil {
@@ -143,8 +143,8 @@ func (r *run) create(ctx context.Context, name string, seed int) error {
 	return nil
 }
 
-// refused explains why the server has not created a campaign.
-func (r *run) refused(err error) error {
+// explainCreateError explains why the server has not created a campaign.
+func (r *run) explainCreateError(err error) error {
 	err = fmt.Errorf("the server refused %s: %w", r.path(r.campaign.name), err)
 	if flags := r.gateFlags(); r.remote != "" && len(flags) > 0 {
 		return fmt.Errorf("%w\nWith --server, the server or a gate machine must run the project's gates, as with --gate-cmd %s", err, humanize.ShellWord(flags[0]))

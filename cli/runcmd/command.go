@@ -31,8 +31,8 @@ const (
 	reportFile = "report.html"
 )
 
-// errKept ends a run that --keep has held open after its result.
-var errKept = errors.New("the run is complete")
+// errComplete ends a run that --keep has kept open after its result.
+var errComplete = errors.New("the run is complete")
 
 // Command returns `hone run`.
 func Command() *cli.Command {
@@ -60,7 +60,7 @@ Examples:
 			&cli.IntFlag{Name: "seeds", Value: 1, Usage: "repeat the comparison with `N` seeds, so that the interval covers their variation"},
 			&cli.BoolFlag{Name: "keep", Usage: "keep the server, its web UI and the worker running after the verdict, until Ctrl-C"},
 			&cli.BoolFlag{Name: "resume", Usage: "continue the last campaigns although the project was edited"},
-			&cli.StringFlag{Name: "listen", Usage: "serve HTTP on `HOST:PORT`", DefaultText: usualAddress + ", or a free port"},
+			&cli.StringFlag{Name: "listen", Usage: "serve HTTP on `HOST:PORT`", DefaultText: defaultAddress + ", or a free port"},
 			&cli.StringFlag{Name: "server", Usage: "use the server at `URL`", DefaultText: "start one", EnvVars: []string{"HONE_SERVER"}},
 			worker.PassEnvFlag(),
 		},
@@ -94,31 +94,32 @@ type run struct {
 	fail           context.CancelCauseFunc
 
 	client  *api.Client
-	history []entry
-	entry   entry
-	// generator is what the campaigns name, as NAME or NAME@VERSION. version is that of the project's own program.
+	history []historyEntry
+	entry   historyEntry
+	// generator is the one that the campaigns name, as NAME or NAME@VERSION. version is that of the project's own
+	// program.
 	generator, version string
-	defined, worked    bool
+	setupDone, trained bool
 	warnings           []string
 }
 
 // syncWriter serialises the writes of the progress report and of child processes.
 type syncWriter struct {
-	mu sync.Mutex
-	to io.Writer
+	mu  sync.Mutex
+	out io.Writer
 }
 
 func (w *syncWriter) Write(p []byte) (int, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.to.Write(p)
+	return w.out.Write(p)
 }
 
-func (r *run) say(format string, args ...any) { fmt.Fprintf(r.stderr, format+"\n", args...) }
+func (r *run) notef(format string, args ...any) { fmt.Fprintf(r.stderr, format+"\n", args...) }
 
 func action(c *cli.Context) (err error) {
 	r := &run{remote: c.String("server"), address: c.String("server"), listen: c.String("listen"), seeds: c.Int("seeds"), resume: c.Bool("resume"),
-		passEnv: c.StringSlice("pass-env"), stderr: &syncWriter{to: c.App.ErrWriter}}
+		passEnv: c.StringSlice("pass-env"), stderr: &syncWriter{out: c.App.ErrWriter}}
 	switch {
 	case c.NArg() > 1:
 		return usage.Errorf("run takes one folder, got %d arguments; quote a path that has spaces", c.NArg())
@@ -136,7 +137,7 @@ func action(c *cli.Context) (err error) {
 		if _, err := r.client.Status(c.Context); err != nil {
 			return err
 		}
-		r.client.Patience, r.remote = time.Minute, r.client.Servers.String() // which has no password
+		r.client.Patience, r.remote = time.Minute, r.client.Servers.String() // this form of the address has no password
 	}
 	if r.project, err = openProject(c, cmp.Or(c.Args().First(), ".")); err != nil {
 		return err
@@ -169,10 +170,10 @@ func action(c *cli.Context) (err error) {
 		return cmdutil.Show(c, result, func(w io.Writer) { writeResult(w, result) })
 	}, c.Bool("keep"))
 	switch {
-	case err == nil, errors.Is(err, errKept) && c.Context.Err() != nil:
+	case err == nil, errors.Is(err, errComplete) && c.Context.Err() != nil:
 		return nil
 	case c.Context.Err() != nil:
-		r.say("Interrupted. Repeat the command to resume.")
+		r.notef("Interrupted. Repeat the command to resume.")
 		return c.Context.Err()
 	}
 	return r.withRemedy(cmp.Or(context.Cause(ctx), err))
@@ -196,9 +197,9 @@ func (r *run) run(ctx context.Context, show func(*Result) error, keep bool) erro
 	name := r.entry.Name
 	campaigns := r.campaignsOf(name)
 	page := fmt.Sprintf("%s/campaigns/%s", r.client.Servers.Turn()[0], campaigns[len(campaigns)-1])
-	_, begun, err := r.find(ctx, campaigns[0])
-	if err == nil && !begun {
-		err = r.define(ctx) // before the worker, whose generator may need the setup
+	_, started, err := r.findCampaign(ctx, campaigns[0])
+	if err == nil && !started {
+		err = r.setUp(ctx) // before the worker, whose generator may need the setup
 	}
 	if err != nil {
 		return err
@@ -208,10 +209,10 @@ func (r *run) run(ctx context.Context, show func(*Result) error, keep bool) erro
 		return err
 	}
 	defer stop()
-	if err := r.create(ctx, name, 0); err != nil {
+	if err := r.createCampaigns(ctx, name, 0); err != nil {
 		return err
 	}
-	r.say("Web UI: %s", page)
+	r.notef("Web UI: %s", page)
 	result, err := r.complete(ctx, name)
 	if err == nil {
 		err = show(result)
@@ -219,9 +220,9 @@ func (r *run) run(ctx context.Context, show func(*Result) error, keep bool) erro
 	if err != nil || !keep {
 		return err
 	}
-	r.say("\nThe web UI stays at %s until Ctrl-C.", page)
+	r.notef("\nThe web UI stays at %s until Ctrl-C.", page)
 	<-ctx.Done()
-	return errKept
+	return errComplete
 }
 
 // complete runs the campaigns of every seed to their end, and writes the report.
@@ -239,7 +240,7 @@ func (r *run) complete(ctx context.Context, name string) (*Result, error) {
 		}
 		verdict, err := comparison.Campaigns(ctx, r.client, pairs, "")
 		if err != nil {
-			return nil, noVerdict(err)
+			return nil, noVerdictError(err)
 		}
 		r.warnings = append(r.warnings, verdict.Warnings...)
 		result.Result, result.Campaign, result.ControlCampaign = &verdict, pairs[0].Campaign, pairs[0].Control
@@ -271,8 +272,8 @@ func (r *run) complete(ctx context.Context, name string) (*Result, error) {
 	return result, report.Save(reportFile, numbers)
 }
 
-// noVerdict gives an error of the comparison the remedy that suits a training job.
-func noVerdict(err error) error {
+// noVerdictError wraps an error of the comparison, and adds a remedy for the training job if its outcomes are at fault.
+func noVerdictError(err error) error {
 	if invalid, ok := errors.AsType[*loop.Error](err); ok {
 		return fmt.Errorf(`there is no verdict: %s. In both arms, the job must log the same examples: run.log(outcomes, eval_set="held-out")`, invalid.Problem)
 	}
@@ -282,7 +283,7 @@ func noVerdict(err error) error {
 // trainAll runs the training job for both arms of every seed.
 func (r *run) trainAll(ctx context.Context, name string) (pairs []comparison.Pair, err error) {
 	for seed := range r.seeds {
-		if err := r.create(ctx, seedName(name, seed), seed); err != nil {
+		if err := r.createCampaigns(ctx, seedName(name, seed), seed); err != nil {
 			return nil, err
 		}
 		campaigns := r.campaignsOf(seedName(name, seed))
@@ -296,8 +297,8 @@ func (r *run) trainAll(ctx context.Context, name string) (pairs []comparison.Pai
 		}
 		pairs = append(pairs, comparison.Pair{Control: campaigns[0], Campaign: campaigns[1]})
 	}
-	if !r.worked && !r.entry.Mixed {
-		r.say("The documents and scripts are unchanged, so this is the earlier result. For new data, change the campaign's seed.")
+	if !r.trained && !r.entry.Mixed {
+		r.notef("The documents and scripts are unchanged, so this is the earlier result. For new data, change the campaign's seed.")
 	}
 	return pairs, nil
 }

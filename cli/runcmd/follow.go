@@ -32,7 +32,7 @@ func (r *run) watch(ctx context.Context, name string, untilEnd bool) error {
 	for {
 		c, err := r.client.Campaign(ctx, name)
 		if err == nil {
-			err = failure(&c)
+			err = campaignError(&c)
 		}
 		if err != nil {
 			return err
@@ -40,9 +40,9 @@ func (r *run) watch(ctx context.Context, name string, untilEnd bool) error {
 		if untilEnd && c.Ended() {
 			return nil
 		}
-		stalled := c.State == api.CampaignPaused && state != c.State || time.Since(reported) > reportEvery
-		if c.Round > 0 && !c.Ended() && (c.Round != round || stalled) {
-			r.say("%s", r.progress(ctx, &c, c.Round == round))
+		reportDue := c.State == api.CampaignPaused && state != c.State || time.Since(reported) > reportEvery
+		if c.Round > 0 && !c.Ended() && (c.Round != round || reportDue) {
+			r.notef("%s", r.progress(ctx, &c, c.Round == round))
 			round, reported = c.Round, time.Now()
 		}
 		state = c.State
@@ -69,8 +69,8 @@ func (r *run) progress(ctx context.Context, c *api.Campaign, detailed bool) stri
 	return text + fmt.Sprintf(", %s of %s samples", humanize.Thousands(c.Committed), humanize.Thousands(c.Requested)) + humanize.Optional("; waiting for %s", c.Waiting)
 }
 
-// failure returns the error for a campaign that cannot deliver its samples, or nil.
-func failure(c *api.Campaign) error {
+// campaignError returns the error for a campaign that cannot deliver its samples, or nil.
+func campaignError(c *api.Campaign) error {
 	switch {
 	case request.Halted(c):
 		return fmt.Errorf("campaign %s cannot go on: %s", c.Name, c.Steered.Reason)
@@ -105,7 +105,7 @@ func (r *run) train(ctx context.Context, campaign, arm string, seed int) error {
 	if err := r.checkSources(); err != nil {
 		return err
 	}
-	r.worked = true
+	r.trained = true
 	stop := r.background(ctx, "campaign", func(ctx context.Context) error { return r.watch(ctx, campaign, false) })
 	defer stop()
 	// Many libraries accept only seeds that fit in 31 bits.
@@ -129,7 +129,7 @@ func (r *run) requireOutcomes(ctx context.Context, campaign string) error {
 	if err != nil || slices.ContainsFunc(models, func(m api.Model) bool { return m.ModelLine == campaign && m.Rows > 0 }) {
 		return err
 	}
-	return noVerdict(&loop.Error{Problem: "the training job of " + campaign + " posted no outcomes"})
+	return noVerdictError(&loop.Error{Problem: "the training job of " + campaign + " posted no outcomes"})
 }
 
 // missingRound returns the first round of a campaign that has no sealed model version, or 0 if the campaign has ended
@@ -137,7 +137,7 @@ func (r *run) requireOutcomes(ctx context.Context, campaign string) error {
 func (r *run) missingRound(ctx context.Context, campaign string) (int, error) {
 	c, err := r.client.Campaign(ctx, campaign)
 	if err == nil {
-		err = failure(&c)
+		err = campaignError(&c)
 	}
 	if err != nil {
 		return 0, err

@@ -24,8 +24,8 @@ const stateDir = ".hone"
 // historyFile lists the entries, the most recently run one last.
 const historyFile = stateDir + "/history.json"
 
-// entry records the name under which a version of the project's sources has run on a server.
-type entry struct {
+// historyEntry records the name under which a version of the project's sources has run on a server.
+type historyEntry struct {
 	Name        string `json:"name"`
 	Fingerprint string `json:"fingerprint"`
 	Server      string `json:"server,omitempty"` // empty for the embedded server
@@ -45,8 +45,8 @@ func (r *run) chooseEntry(ctx context.Context) error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("read %s: %w; delete it to start new campaigns", r.path(historyFile), err)
 	}
-	var previous entry
-	r.entry = entry{Fingerprint: r.sources.fingerprint(), Server: r.remote, Suffix: strings.ToLower(rand.Text()[:6])}
+	var previous historyEntry
+	r.entry = historyEntry{Fingerprint: r.sources.fingerprint(), Server: r.remote, Suffix: strings.ToLower(rand.Text()[:6])}
 	for _, e := range r.history {
 		if e.Server == r.remote {
 			if previous = e; e.Fingerprint == r.entry.Fingerprint {
@@ -59,7 +59,7 @@ func (r *run) chooseEntry(ctx context.Context) error {
 		r.entry = previous
 		r.entry.Mixed = true
 	case r.entry.Name == "":
-		if r.entry.Name, err = r.freeName(ctx); err != nil {
+		if r.entry.Name, err = r.unusedName(ctx); err != nil {
 			return err
 		}
 	}
@@ -67,8 +67,8 @@ func (r *run) chooseEntry(ctx context.Context) error {
 		if err := r.pause(ctx, previous.Name); err != nil {
 			return err
 		}
-		r.say("The project has changed, so it runs as %s. The data of %s are kept.", r.entry.Name, previous.Name)
-		if err := r.define(ctx); err != nil { // also after an edit was undone: the setup's files must be this version's
+		r.notef("The project has changed, so it runs as %s. The data of %s are kept.", r.entry.Name, previous.Name)
+		if err := r.setUp(ctx); err != nil { // also after an edit was undone: the setup's files must be this version's
 			return err
 		}
 	}
@@ -77,7 +77,7 @@ func (r *run) chooseEntry(ctx context.Context) error {
 
 // saveEntry stores the run's entry as the most recent one.
 func (r *run) saveEntry() error {
-	r.history = append(slices.DeleteFunc(r.history, func(e entry) bool { return e.Server == r.remote && e.Name == r.entry.Name }), r.entry)
+	r.history = append(slices.DeleteFunc(r.history, func(e historyEntry) bool { return e.Server == r.remote && e.Name == r.entry.Name }), r.entry)
 	text, err := json.Marshal(r.history)
 	if err != nil {
 		return err
@@ -99,18 +99,18 @@ func (r *run) checkSources() error {
 	}
 }
 
-// freeName returns the campaign's name, with a number if this project or anyone else has used it on the server.
-func (r *run) freeName(ctx context.Context) (string, error) {
+// unusedName returns the campaign's name, with a number if this project or anyone else has used it on the server.
+func (r *run) unusedName(ctx context.Context) (string, error) {
 	for n, name := 1, r.base.Name; ; n, name = n+1, fmt.Sprintf("%s-%d", r.base.Name, n+1) {
-		taken := slices.ContainsFunc(r.history, func(e entry) bool { return e.Server == r.remote && e.Name == name })
+		used := slices.ContainsFunc(r.history, func(e historyEntry) bool { return e.Server == r.remote && e.Name == name })
 		for _, campaign := range r.campaignsOf(name) {
-			_, found, err := r.find(ctx, campaign)
+			_, found, err := r.findCampaign(ctx, campaign)
 			if err != nil && !cmdutil.IsGone(err) {
 				return "", err
 			}
-			taken = taken || found || err != nil
+			used = used || found || err != nil
 		}
-		if !taken {
+		if !used {
 			return name, nil
 		}
 	}
@@ -121,7 +121,7 @@ func (r *run) pause(ctx context.Context, name string) error {
 	for seed, found := 0, true; found; seed++ {
 		found = false
 		for _, campaign := range r.campaignsOf(seedName(name, seed)) {
-			c, exists, err := r.find(ctx, campaign)
+			c, exists, err := r.findCampaign(ctx, campaign)
 			if found = found || exists; exists && c.State == api.CampaignRunning {
 				_, err = r.client.PauseCampaign(ctx, campaign, api.Steer{Author: author, Reason: "the project was edited"})
 			}

@@ -34,43 +34,43 @@ func (r *run) jobEnvironment() []string {
 
 // runCommand runs a shell command line in a process group of its own, and copies its output to out. No process of the
 // group outlives the call. A failure's error has the last line of the output.
-func runCommand(ctx context.Context, what, line string, environment []string, out io.Writer) error {
-	watched, alive, err := os.Pipe()
+func runCommand(ctx context.Context, description, line string, environment []string, out io.Writer) error {
+	pipeReader, pipeWriter, err := os.Pipe()
 	if err != nil {
 		return err
 	}
-	defer watched.Close()
-	defer alive.Close()
-	output := &lastLines{to: out}
+	defer pipeReader.Close()
+	defer pipeWriter.Close()
+	output := &tailWriter{out: out}
 	cmd := child.Command(ctx, "/bin/sh", "-c", supervisor, "sh", line)
-	cmd.Env, cmd.Stdout, cmd.Stderr, cmd.ExtraFiles = environment, output, output, []*os.File{watched}
+	cmd.Env, cmd.Stdout, cmd.Stderr, cmd.ExtraFiles = environment, output, output, []*os.File{pipeReader}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGTERM) }
 	cmd.WaitDelay = stopGrace
 	switch err := cmd.Run(); {
 	case ctx.Err() != nil:
 		return ctx.Err()
-	case err != nil && !errors.Is(err, exec.ErrWaitDelay): // a process that it left behind has kept the output open
-		return fmt.Errorf("%s failed with %w%s", what, err, output.last())
+	case err != nil && !errors.Is(err, exec.ErrWaitDelay): // ErrWaitDelay only means that a process left behind by the command has kept the output open
+		return fmt.Errorf("%s failed with %w%s", description, err, output.lastLine())
 	}
 	return nil
 }
 
-// lastLines passes output on, and keeps its end.
-type lastLines struct {
-	to   io.Writer
-	kept []byte
+// tailWriter forwards output, and keeps its last kilobyte.
+type tailWriter struct {
+	out  io.Writer
+	tail []byte
 }
 
-func (l *lastLines) Write(p []byte) (int, error) {
-	l.kept = append(l.kept, p...)
-	l.kept = l.kept[max(0, len(l.kept)-1024):]
-	return l.to.Write(p)
+func (l *tailWriter) Write(p []byte) (int, error) {
+	l.tail = append(l.tail, p...)
+	l.tail = l.tail[max(0, len(l.tail)-1024):]
+	return l.out.Write(p)
 }
 
-// last returns the last line after a colon, or "" if there was no output.
-func (l *lastLines) last() string {
-	text := bytes.TrimSpace(l.kept)
+// lastLine returns ": " followed by the last line of the output, or "" if there was no output.
+func (l *tailWriter) lastLine() string {
+	text := bytes.TrimSpace(l.tail)
 	if len(text) == 0 {
 		return ""
 	}

@@ -51,16 +51,16 @@ func openProject(c *cli.Context, dir string) (*project, error) {
 	}
 	p := &project{dir: dir}
 	var settings document
-	for name, to := range map[string]*document{"space": &p.space, "policy": &p.policy, "campaign": &p.campaign, "hone": &settings} {
-		*to = document{name: name + ".yaml"}
-		if !exists(to.name) && exists(name+".yml") {
-			to.name = name + ".yml"
+	for name, doc := range map[string]*document{"space": &p.space, "policy": &p.policy, "campaign": &p.campaign, "hone": &settings} {
+		*doc = document{name: name + ".yaml"}
+		if !exists(doc.name) && exists(name+".yml") {
+			doc.name = name + ".yml"
 		}
 		var err error
-		if to.text, err = cmdutil.ReadDocument(c, to.name); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if doc.text, err = cmdutil.ReadDocument(c, doc.name); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return nil, err
 		}
-		to.text = bytes.TrimPrefix(to.text, []byte("\uFEFF"))
+		doc.text = bytes.TrimPrefix(doc.text, []byte("\uFEFF"))
 	}
 	for _, required := range []document{p.campaign, p.space} {
 		if required.text == nil {
@@ -107,7 +107,7 @@ func (p *project) parse() error {
 	p.base, err = spec.ParseCampaign(p.campaign.text, lookup)
 	if invalid, ok := errors.AsType[*loop.Error](err); ok && invalid.Field == "learn_from" {
 		// Several rounds need a model line, which the run names itself.
-		if text, err2 := withKeys(p.campaign.text, false, yaml.MapItem{Key: "learn_from", Value: []map[string]string{{"model_line": "model"}}}); err2 == nil {
+		if text, editErr := withKeys(p.campaign.text, false, yaml.MapItem{Key: "learn_from", Value: []map[string]string{{"model_line": "model"}}}); editErr == nil {
 			p.base, err = spec.ParseCampaign(text, lookup)
 		}
 	}
@@ -123,17 +123,17 @@ func (p *project) parse() error {
 			return fmt.Errorf("%s does not use the policy in %s: add the line \"policy: %s\", or remove that file", campaign, p.policy.name, policy.Name)
 		}
 	}
-	lines := map[string]bool{}
+	modelLines := map[string]bool{}
 	for _, from := range p.base.LearnFrom {
-		lines[from.ModelLine] = true
+		modelLines[from.ModelLine] = true
 	}
 	switch {
-	case p.Train == "" && len(lines) > 0:
+	case p.Train == "" && len(modelLines) > 0:
 		return fmt.Errorf("there is no training job: write %s, or give its command as train in hone.yaml", p.path("train.py"))
 	case p.Train != "" && len(p.base.Make) > 0:
 		return fmt.Errorf("%s lists its samples under make, so there is nothing to compare: give samples and rounds instead, or remove the training job", campaign)
-	case len(lines) > 1:
-		return fmt.Errorf("%s learns from %d model lines, but hone run trains one: keep one in learn_from", campaign, len(lines))
+	case len(modelLines) > 1:
+		return fmt.Errorf("%s learns from %d model lines, but hone run trains one: keep one in learn_from", campaign, len(modelLines))
 	}
 	return nil
 }
@@ -145,10 +145,10 @@ func withKeys(document []byte, replace bool, items ...yaml.MapItem) ([]byte, err
 		return nil, err
 	}
 	for _, item := range items {
-		if at := slices.IndexFunc(root, func(old yaml.MapItem) bool { return old.Key == item.Key }); at < 0 {
+		if i := slices.IndexFunc(root, func(old yaml.MapItem) bool { return old.Key == item.Key }); i < 0 {
 			root = append(root, item)
 		} else if replace {
-			root[at] = item
+			root[i] = item
 		}
 	}
 	return yaml.Marshal(root)

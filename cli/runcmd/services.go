@@ -22,8 +22,8 @@ import (
 	"hone/server"
 )
 
-// usualAddress is where other commands look for a server by default.
-const usualAddress = "127.0.0.1:7070"
+// defaultAddress is where other commands look for a server by default.
+const defaultAddress = "127.0.0.1:7070"
 
 // lock creates the state folder, and excludes other runs from it until the returned file is closed.
 func (r *run) lock() (*os.File, error) {
@@ -70,13 +70,13 @@ func python() string {
 }
 
 // background runs f until the returned function is called. If f ends before that, it ends the run.
-func (r *run) background(ctx context.Context, what string, f func(context.Context) error) (stop func()) {
+func (r *run) background(ctx context.Context, name string, f func(context.Context) error) (stop func()) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
 		if err := f(ctx); ctx.Err() == nil {
-			r.fail(cmp.Or(err, fmt.Errorf("the %s has stopped", what)))
+			r.fail(cmp.Or(err, fmt.Errorf("the %s has stopped", name)))
 		}
 	}()
 	return func() {
@@ -90,8 +90,8 @@ func (r *run) startServer(ctx context.Context) (stop func(), err error) {
 	listen := r.listen
 	if listen == "" {
 		listen = "127.0.0.1:0"
-		if probe, err := new(net.ListenConfig).Listen(ctx, "tcp", usualAddress); err == nil && probe.Close() == nil {
-			listen = usualAddress
+		if probe, err := new(net.ListenConfig).Listen(ctx, "tcp", defaultAddress); err == nil && probe.Close() == nil {
+			listen = defaultAddress
 		}
 	}
 	data, ready := filepath.Join(stateDir, "server"), make(chan string, 1)

@@ -41,8 +41,9 @@ func (p *project) readSources() (sources, error) {
 	return found, nil
 }
 
-// pythonFiles lists the Python files in and below a folder. It leaves out hidden folders and environments. Below the
-// project's own subfolders it enters only packages and the subfolders of code, so that it does not list a whole dataset.
+// pythonFiles lists the Python files in and below a folder, without hidden folders and virtual environments. So that it
+// does not walk a whole dataset, it enters only packages, and the subfolders of the project, of src, and of folders
+// that contain Python files.
 func pythonFiles(dir string, depth int) (names []string) {
 	entries, _ := os.ReadDir(dir) // Python cannot import from an unreadable folder either
 	for _, entry := range entries {
@@ -50,15 +51,15 @@ func pythonFiles(dir string, depth int) (names []string) {
 			names = append(names, filepath.Join(dir, entry.Name()))
 		}
 	}
-	all := depth == 0 || len(names) > 0 || dir == "src"
+	enterAll := depth == 0 || len(names) > 0 || dir == "src"
 	for _, entry := range entries {
-		below := filepath.Join(dir, entry.Name())
+		subdir := filepath.Join(dir, entry.Name())
 		if !entry.IsDir() || strings.HasPrefix(entry.Name(), ".") {
 			continue
 		}
-		has := func(name string) bool { return exists(filepath.Join(below, name)) }
-		if (all || has("__init__.py")) && !has("pyvenv.cfg") && !has("conda-meta") {
-			names = append(names, pythonFiles(below, depth+1)...)
+		has := func(name string) bool { return exists(filepath.Join(subdir, name)) }
+		if (enterAll || has("__init__.py")) && !has("pyvenv.cfg") && !has("conda-meta") {
+			names = append(names, pythonFiles(subdir, depth+1)...)
 		}
 	}
 	return names

@@ -30,13 +30,13 @@ func (r *run) needsWorker(ctx context.Context) (bool, error) {
 	if r.remote == "" || r.Generator == "" {
 		return r.remote == "", nil
 	}
-	who, err := r.client.Whoami(ctx)
-	if err != nil || who.Role == api.RoleOperator {
+	identity, err := r.client.Whoami(ctx)
+	if err != nil || identity.Role == api.RoleOperator {
 		return true, err
 	}
 	if r.base.GeneratorVersion == "" {
 		return false, fmt.Errorf("a token with the role %s cannot run a worker: have the fleet offer the generator, and pin its version in %s, as %s@VERSION",
-			who.Role, r.path(r.campaign.name), r.base.Generator)
+			identity.Role, r.path(r.campaign.name), r.base.Generator)
 	}
 	return false, nil
 }
@@ -101,18 +101,18 @@ type strictGenerator struct {
 // Ahead tells the agent that the program accepts units ahead of time.
 func (strictGenerator) Ahead() {}
 
-// Make has the program make a unit.
+// Make generates a unit with the program.
 func (g strictGenerator) Make(ctx context.Context, work gpuworker.Work, emit func(uint64, []loop.Member) error) error {
-	var made atomic.Int64
+	var emitted atomic.Int64
 	err := g.Program.Make(ctx, work, func(index uint64, members []loop.Member) error {
-		made.Add(1)
+		emitted.Add(1)
 		return emit(index, members)
 	})
 	switch {
 	case ctx.Err() != nil: // the agent has given up the unit
 	case err != nil:
 		g.run.fail(g.run.generatorFailed(err))
-	case made.Load() < int64(len(work.Samples)) && work.Unit.Attempt+1 >= g.run.base.MaxAttempts:
+	case emitted.Load() < int64(len(work.Samples)) && work.Unit.Attempt+1 >= g.run.base.MaxAttempts:
 		g.run.fail(g.run.generatorFailed(fmt.Errorf("the generator failed the last of %d attempts at a sample of %s", g.run.base.MaxAttempts, work.Unit.Campaign)))
 	}
 	return err
@@ -123,19 +123,19 @@ var completeTraceback = regexp.MustCompile(`Traceback \(most recent call last\):
 
 // generatorFailed adds the end of the generator's output to an error: its last traceback, or its last lines.
 func (r *run) generatorFailed(cause error) error {
-	const most = 4 << 10
+	const maxTail = 4 << 10
 	f, err := os.Open(generatorLog)
 	if err != nil {
 		return cause
 	}
 	defer f.Close()
-	_, _ = f.Seek(-most, io.SeekEnd) // a shorter file is read from its start
-	end, _ := io.ReadAll(io.LimitReader(f, most))
-	if all := completeTraceback.FindAllIndex(end, -1); len(all) > 0 {
-		end = end[all[len(all)-1][0]:]
+	_, _ = f.Seek(-maxTail, io.SeekEnd) // a shorter file is read from its start
+	tail, _ := io.ReadAll(io.LimitReader(f, maxTail))
+	if tracebacks := completeTraceback.FindAllIndex(tail, -1); len(tracebacks) > 0 {
+		tail = tail[tracebacks[len(tracebacks)-1][0]:]
 	}
-	if end = bytes.TrimSpace(end); len(end) == 0 {
+	if tail = bytes.TrimSpace(tail); len(tail) == 0 {
 		return cause
 	}
-	return fmt.Errorf("%w\nThe end of %s:\n%s", cause, r.path(generatorLog), end)
+	return fmt.Errorf("%w\nThe end of %s:\n%s", cause, r.path(generatorLog), tail)
 }
