@@ -64,9 +64,9 @@ nodes would have no quorum.
 Example:
    hone cluster remove n3`,
 				Action: cmdutil.OneArg("NODE", func(c *cli.Context, node string) error {
-					patient := cmdutil.NewClient(c)
-					patient.Patience = 15 * time.Second // a leader transfers leadership first
-					cluster, err := patient.RemoveMember(c.Context, node)
+					retrying := cmdutil.NewClient(c)
+					retrying.Patience = 15 * time.Second // a leader transfers leadership first
+					cluster, err := retrying.RemoveMember(c.Context, node)
 					return cmdutil.ShowResult(c, cluster, err, writeCluster)
 				}),
 			},
@@ -161,13 +161,13 @@ Examples:
 				return err
 			}
 			defer file.Cleanup()
-			wrote := "wrote " + c.String("to")
+			message := "wrote " + c.String("to")
 			if dir := c.String("data"); dir != "" {
 				var term, index uint64
-				term, index, err = saveStopped(dir, file)
-				wrote += fmt.Sprintf(", of a log that ends with term %d, index %d", term, index)
+				term, index, err = saveStoppedNode(dir, file)
+				message += fmt.Sprintf(", of a log that ends with term %d, index %d", term, index)
 			} else {
-				err = download(c, file)
+				err = downloadSnapshot(c, file)
 			}
 			if err != nil {
 				return fmt.Errorf("snapshot: %w", err)
@@ -175,29 +175,29 @@ Examples:
 			if _, err := file.Seek(0, io.SeekStart); err != nil {
 				return err
 			}
-			about, err := replica.InspectSnapshot(file)
+			info, err := replica.InspectSnapshot(file)
 			if err != nil {
 				return fmt.Errorf("snapshot: the data is incomplete: %w", err)
 			}
 			if err := file.CloseAtomicallyReplace(); err != nil {
 				return err
 			}
-			return showSnapshot(c, about, wrote)
+			return showSnapshot(c, info, message)
 		}),
 	}
 }
 
-func download(c *cli.Context, to io.Writer) error {
+func downloadSnapshot(c *cli.Context, w io.Writer) error {
 	snapshot, err := cmdutil.NewClient(c).Snapshot(c.Context)
 	if err != nil {
 		return err
 	}
 	defer snapshot.Close()
-	_, err = io.Copy(to, snapshot)
+	_, err = io.Copy(w, snapshot)
 	return err
 }
 
-func saveStopped(dir string, to io.Writer) (term, index uint64, err error) {
+func saveStoppedNode(dir string, w io.Writer) (term, index uint64, err error) {
 	if _, err := os.Stat(server.RaftDir(dir)); err != nil {
 		return 0, 0, loop.NotFound("--data", "there is no node in %s", dir)
 	}
@@ -206,7 +206,7 @@ func saveStopped(dir string, to io.Writer) (term, index uint64, err error) {
 		return 0, 0, err
 	}
 	defer unlock()
-	return replica.SaveState(server.RaftDir(dir), to)
+	return replica.SaveState(server.RaftDir(dir), w)
 }
 
 func clusterRestoreCommand() *cli.Command {
@@ -264,17 +264,17 @@ Examples:
 				warnOfTokens(c.App.ErrWriter, restored.Tokens)
 				return restored.Snapshot, err
 			}
-			var about api.Snapshot
+			var info api.Snapshot
 			if file != nil {
-				about, err = restore(file)
+				info, err = restore(file)
 			} else {
-				about, err = restoreLatest(c.Context, store, c.App.ErrWriter, restore)
+				info, err = restoreLatest(c.Context, store, c.App.ErrWriter, restore)
 			}
 			if err != nil {
 				return err
 			}
-			fmt.Fprintf(c.App.ErrWriter, "Changes after %s are lost. Repeat any later deletion or erasure.\n", about.At.Format(time.RFC3339))
-			return showSnapshot(c, about, "created node "+c.String("node")+" in "+c.String("data"))
+			fmt.Fprintf(c.App.ErrWriter, "Changes after %s are lost. Repeat any later deletion or erasure.\n", info.At.Format(time.RFC3339))
+			return showSnapshot(c, info, "created node "+c.String("node")+" in "+c.String("data"))
 		},
 	}
 }
@@ -289,9 +289,9 @@ func warnOfTokens(w io.Writer, tokens []state.Token) {
 	fmt.Fprintln(w, "Start the node with --ca and the old cluster's ca.key. With --secure alone, run hone token recover; with neither, it requires no tokens.")
 }
 
-func showSnapshot(c *cli.Context, about api.Snapshot, what string) error {
-	return cmdutil.Show(c, about, func(w io.Writer) {
-		fmt.Fprintf(w, "%s: cluster %s, %s, sequence %d\n", what, about.Cluster, about.At.Format(time.RFC3339), about.Sequence)
+func showSnapshot(c *cli.Context, info api.Snapshot, message string) error {
+	return cmdutil.Show(c, info, func(w io.Writer) {
+		fmt.Fprintf(w, "%s: cluster %s, %s, sequence %d\n", message, info.Cluster, info.At.Format(time.RFC3339), info.Sequence)
 	})
 }
 

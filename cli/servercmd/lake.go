@@ -35,8 +35,8 @@ Examples:
    hone lake gc --dry-run
    hone lake gc`,
 			Action: cmdutil.NoArgs(func(c *cli.Context) error {
-				client, working := cmdutil.OperationClient(c)
-				defer working.Close()
+				client, progress := cmdutil.OperationClient(c)
+				defer progress.Close()
 				out, err := client.CollectLake(c.Context, api.Collect{DryRun: c.Bool("dry-run"), ReplaceSnapshots: c.Bool("replace-snapshots")})
 				return cmdutil.ShowResult(c, out, err, writeCollected)
 			}),

@@ -21,22 +21,22 @@ func restoreLatest(ctx context.Context, store *lake.Lake, warnings io.Writer, re
 	if err != nil {
 		return api.Snapshot{}, err
 	}
-	for _, at := range stored {
-		content, err := readSnapshot(ctx, store, at)
+	for _, timestamp := range stored {
+		content, err := readSnapshot(ctx, store, timestamp)
 		if err != nil {
-			return api.Snapshot{}, fmt.Errorf("read %s: %w", lake.SnapshotPath(at), err)
+			return api.Snapshot{}, fmt.Errorf("read %s: %w", lake.SnapshotPath(timestamp), err)
 		}
-		about, err := restore(bytes.NewReader(content))
+		info, err := restore(bytes.NewReader(content))
 		if _, unusable := errors.AsType[replica.UnusableSnapshot](err); !unusable {
-			return about, err
+			return info, err
 		}
-		fmt.Fprintf(warnings, "skipping %s: %v\n", lake.SnapshotPath(at), err)
+		fmt.Fprintf(warnings, "skipping %s: %v\n", lake.SnapshotPath(timestamp), err)
 	}
 	return api.Snapshot{}, loop.NotFound("--latest", "the lake has no usable snapshot: check --lake, or restore a FILE from hone cluster snapshot; hone serve --snapshot-every stores snapshots in the lake")
 }
 
-func readSnapshot(ctx context.Context, store *lake.Lake, at time.Time) ([]byte, error) {
-	r, err := store.OpenSnapshot(ctx, at)
+func readSnapshot(ctx context.Context, store *lake.Lake, timestamp time.Time) ([]byte, error) {
+	r, err := store.OpenSnapshot(ctx, timestamp)
 	if err != nil {
 		return nil, err
 	}

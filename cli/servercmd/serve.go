@@ -86,14 +86,14 @@ func serve(c *cli.Context) error {
 	if c.Duration("start-timeout") <= 0 || c.Duration("gate-timeout") <= 0 || c.Int("gate-slots") < 1 {
 		return usage.Errorf("--gate-slots, --start-timeout and --gate-timeout must be more than 0")
 	}
-	peers, err := peersOf(c)
+	peers, err := peerOptions(c)
 	if err != nil {
 		return err
 	}
 	if len(peers.Join) > 0 && c.String("lake") == "" {
 		return usage.Errorf("--join needs --lake: the nodes of a cluster share one, by the same directory or bucket on all of them")
 	}
-	secure, err := tlsOf(c)
+	secure, err := tlsOptions(c)
 	if err != nil {
 		return err
 	}
@@ -104,7 +104,7 @@ func serve(c *cli.Context) error {
 	if !(staging >= 0.001 && staging <= 1<<30) {
 		return usage.Errorf("--staging-limit is in GiB, from 0.001 to %d", 1<<30)
 	}
-	maintenance, err := maintenanceOf(c)
+	maintenance, err := maintenanceOptions(c)
 	if err != nil {
 		return err
 	}
@@ -134,7 +134,7 @@ func serve(c *cli.Context) error {
 	})
 }
 
-func maintenanceOf(c *cli.Context) (coordinator.Maintenance, error) {
+func maintenanceOptions(c *cli.Context) (coordinator.Maintenance, error) {
 	m := coordinator.Maintenance{SnapshotEvery: c.Duration("snapshot-every"), SnapshotsKept: c.Int("snapshot-keep"), CollectEvery: c.Duration("gc-every")}
 	for _, flag := range []string{"snapshot-every", "gc-every"} {
 		if every := c.Duration(flag); every != 0 && every < time.Second {
@@ -162,8 +162,8 @@ func tlsFlags() []cli.Flag {
 	}
 }
 
-// tlsOf reads the flags, and the token of a joining node.
-func tlsOf(c *cli.Context) (o server.TLSOptions, err error) {
+// tlsOptions reads the TLS flags, and the token of a joining node.
+func tlsOptions(c *cli.Context) (o server.TLSOptions, err error) {
 	o = server.TLSOptions{Secure: c.Bool("secure"), CA: c.String("ca"), Certificate: c.String("tls-cert"), Key: c.String("tls-key"),
 		AllowHTTP: c.Bool("allow-http"), Migrating: c.Bool("log-only")}
 	if (o.Certificate == "") != (o.Key == "") {
@@ -174,7 +174,7 @@ func tlsOf(c *cli.Context) (o server.TLSOptions, err error) {
 			return o, usage.Errorf("--sso %s: %v", c.String("sso"), err)
 		}
 	}
-	if _, missing := os.Stat(ca.Path(c.String("data"))); missing != nil && o.CA == "" && c.IsSet("join") { // later, the token may be gone
+	if _, statErr := os.Stat(ca.Path(c.String("data"))); statErr != nil && o.CA == "" && c.IsSet("join") { // only the first join needs the token, which may be gone at a restart
 		o.JoinToken, err = api.EnvToken()
 	}
 	return o, err
@@ -193,8 +193,8 @@ func peerFlags() []cli.Flag {
 	}
 }
 
-// peersOf reads the flags.
-func peersOf(c *cli.Context) (server.PeerOptions, error) {
+// peerOptions reads the flags for cluster membership and traffic between nodes.
+func peerOptions(c *cli.Context) (server.PeerOptions, error) {
 	o := server.PeerOptions{Node: c.String("node"), Join: c.StringSlice("join"), Listen: c.String("peer-listen"),
 		Advertise: c.String("advertise"), DeadAfter: c.Duration("dead-after")}
 	o.Clustered = c.IsSet("node") || len(o.Join) > 0 || o.Listen != ""
@@ -204,13 +204,13 @@ func peersOf(c *cli.Context) (server.PeerOptions, error) {
 	if o.DeadAfter < 0 {
 		return o, usage.Errorf("--dead-after must be 0 or more, not %v", o.DeadAfter)
 	}
-	authority, certificate, key := c.String("peer-ca"), c.String("peer-cert"), c.String("peer-key")
-	if authority != "" || certificate != "" || key != "" {
-		if authority == "" || certificate == "" || key == "" {
+	caFile, certificate, key := c.String("peer-ca"), c.String("peer-cert"), c.String("peer-key")
+	if caFile != "" || certificate != "" || key != "" {
+		if caFile == "" || certificate == "" || key == "" {
 			return o, usage.Errorf("--peer-ca, --peer-cert and --peer-key go together: nodes authenticate each other with certificates from one CA")
 		}
 		o.Clustered = true
-		o.Certificates = &replica.Certificates{Authority: authority, Certificate: certificate, Key: key}
+		o.Certificates = &replica.Certificates{Authority: caFile, Certificate: certificate, Key: key}
 	}
 	return o, nil
 }
