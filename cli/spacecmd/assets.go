@@ -66,6 +66,6 @@ func (t *trialAssets) Assets(ctx context.Context, scenario loop.Scenario) (map[s
 	if err != nil {
 		return nil, err
 	}
-	release() // only a full disk evicts them
+	release() // releasing them early is safe: the cache has no size limit, so only a full disk evicts them
 	return local[0], nil
 }

@@ -101,7 +101,7 @@ func checkBuiltInGate(ctx context.Context, name string, samples []program.TestSa
 		}
 		g = loaded.Gates[0]
 	}
-	accepted, problem, began := 0, "", time.Now()
+	accepted, problem, start := 0, "", time.Now()
 	for _, s := range samples {
 		ok, reason, _, err := g.Judge(ctx, &gate.Sample{Space: s.Space, Name: loop.Name{Index: s.Index}, Scenario: s.Scenario, Members: s.Members})
 		switch {
@@ -118,14 +118,14 @@ func checkBuiltInGate(ctx context.Context, name string, samples []program.TestSa
 		f.Got += "; the first for: " + problem
 		f.Remedy = fmt.Sprintf("have the generator produce %s for every sample, or leave %s out of the campaign's gates", needs, name)
 	}
-	rate := float64(len(samples)) / time.Since(began).Seconds()
+	rate := float64(len(samples)) / time.Since(start).Seconds()
 	return []program.Finding{{Check: "demands", OK: true, Expected: "for information", Got: needs + " in every sample"}, f,
 		{Check: "speed", OK: true, Expected: "for information", Got: fmt.Sprintf("%.0f samples/s", rate)}}, nil
 }
 
 // testSamples generates samples for checking a gate.
 func testSamples(c *cli.Context, o program.Options, space *loop.Space) (samples []program.TestSample, err error) {
-	var maker program.Maker = builtIn{shapes.Generator{}}
+	var generator program.Maker = builtInAdapter{shapes.Generator{}}
 	if c.IsSet("generator-cmd") {
 		o.Command = c.String("generator-cmd")
 		g, err := program.OpenGenerator(c.Context, o)
@@ -133,9 +133,9 @@ func testSamples(c *cli.Context, o program.Options, space *loop.Space) (samples 
 			return nil, err
 		}
 		defer func() { err = errors.Join(err, g.Close()) }()
-		maker = g
+		generator = g
 	}
-	samples, err = program.Specimens(c.Context, maker, space)
+	samples, err = program.Specimens(c.Context, generator, space)
 	if err != nil && c.IsSet("space") && !c.IsSet("generator-cmd") {
 		err = fmt.Errorf("%w; --generator-cmd CMD names a generator for this space", err)
 	}

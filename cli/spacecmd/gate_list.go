@@ -38,14 +38,14 @@ func gateListCommand() *cli.Command {
 }
 
 func writeGates(w io.Writer, list *api.GateList) {
-	// An older server reports no gate as its own.
+	// An older server never sets Gate.Server, and sends no list of machines.
 	pooled := len(list.Pool.Machines) > 0 || list.Pool.Machines != nil && slices.ContainsFunc(list.Gates, func(g api.Gate) bool { return !g.Server })
 	cmdutil.WriteList(w, []string{"GATE", "NEEDS", "PARAMETERS", "SERVED BY"}, list.Gates, func(g api.Gate) []string {
-		parameters, by := lists.Map(g.Parameters, func(p loop.GateParameter) string { return p.Name }), ""
+		parameters, providers := lists.Map(g.Parameters, func(p loop.GateParameter) string { return p.Name }), ""
 		if pooled {
-			by = servedBy(&g)
+			providers = servedBy(&g)
 		}
-		return []string{g.Name, strings.Join(g.Members, ", "), strings.Join(parameters, ", "), by}
+		return []string{g.Name, strings.Join(g.Members, ", "), strings.Join(parameters, ", "), providers}
 	}, "SERVED BY")
 	if pooled {
 		fmt.Fprintln(w)
@@ -54,14 +54,14 @@ func writeGates(w io.Writer, list *api.GateList) {
 }
 
 func servedBy(g *api.Gate) string {
-	var by []string
+	var providers []string
 	if g.Machines > 0 {
-		by = append(by, cmdutil.Counted(g.Machines, "machine"))
+		providers = append(providers, cmdutil.Counted(g.Machines, "machine"))
 	}
 	if g.Server {
-		by = append(by, "server")
+		providers = append(providers, "server")
 	}
-	return cmp.Or(strings.Join(by, ", "), "none")
+	return cmp.Or(strings.Join(providers, ", "), "none")
 }
 
 func writeGatePool(w io.Writer, pool *api.GatePool) {

@@ -45,8 +45,8 @@ func openTrialSource(c *cli.Context, o program.Options) (*trialSource, error) {
 	if err != nil {
 		return nil, err
 	}
-	name, version, notDataset := gate.SplitDataset(args[0])
-	if _, err := os.Stat(args[0]); err == nil || notDataset != nil {
+	name, version, parseErr := gate.SplitDataset(args[0])
+	if _, err := os.Stat(args[0]); err == nil || parseErr != nil {
 		return folderSource(c, args[0])
 	}
 	if c.IsSet("space") {
@@ -55,13 +55,13 @@ func openTrialSource(c *cli.Context, o program.Options) (*trialSource, error) {
 	return datasetSource(c, name, version)
 }
 
-// trialSpace returns the space that --space names, or otherwise.
-func trialSpace(c *cli.Context, otherwise *loop.Space) (*loop.Space, error) {
+// trialSpace returns the space that --space names, or else fallback.
+func trialSpace(c *cli.Context, fallback *loop.Space) (*loop.Space, error) {
 	path := c.String("space")
 	if path == "" {
-		return otherwise, nil
+		return fallback, nil
 	}
-	if name, version, notName := gate.SplitDataset(path); notName == nil && !strings.HasSuffix(path, ".yaml") && !strings.HasSuffix(path, ".json") {
+	if name, version, parseErr := gate.SplitDataset(path); parseErr == nil && !strings.HasSuffix(path, ".yaml") && !strings.HasSuffix(path, ".json") {
 		if info, err := os.Stat(path); err != nil || info.IsDir() {
 			return cmdutil.ShownSpace(c, cmdutil.NewClient(c), name, version)
 		}
@@ -73,14 +73,14 @@ func trialSpace(c *cli.Context, otherwise *loop.Space) (*loop.Space, error) {
 	return &space, nil
 }
 
-// subset returns a test that passes about --limit of total hashes, and the expected number.
-func subset(c *cli.Context, total int64) (keep func(hash loop.Digest) bool, expected int64) {
+// sampleSubset returns a predicate that keeps about --limit of total hashes, and the expected number.
+func sampleSubset(c *cli.Context, total int64) (keep func(hash loop.Digest) bool, expected int64) {
 	limit := c.Int64("limit")
 	if limit == 0 || limit >= total {
 		return func(loop.Digest) bool { return true }, total
 	}
 	fmt.Fprintf(c.App.ErrWriter, "Judging about %s of %s samples; --limit 0 judges all.\n", humanize.Thousands(limit), humanize.Thousands(total))
-	// Calibration splits references by the first 8 bytes.
+	// Calibration splits references by the first 8 bytes of their digests, so this uses the next 8.
 	return func(hash loop.Digest) bool { return binary.BigEndian.Uint64(hash[8:])%uint64(total) < uint64(limit) }, limit
 }
 
@@ -116,7 +116,7 @@ func datasetSource(c *cli.Context, name string, version int) (*trialSource, erro
 		return nil, err
 	}
 	var keep func(loop.Digest) bool
-	keep, s.expected = subset(c, int64(r.Samples))
+	keep, s.expected = sampleSubset(c, int64(r.Samples))
 	s.examples = func(yield func(gatetrial.Example, error) bool) {
 		for sample, err := range (gate.ServerReferences{Client: client}).Samples(c.Context, r, s.space, keep) {
 			example := gatetrial.Example{Sample: sample}
@@ -145,7 +145,7 @@ func folderSource(c *cli.Context, path string) (*trialSource, error) {
 		source.Close()
 		return nil, err
 	}
-	keep, expected := subset(c, total)
+	keep, expected := sampleSubset(c, total)
 	return &trialSource{space: space, expected: expected, close: source.Close, examples: func(yield func(gatetrial.Example, error) bool) {
 		index := uint64(0)
 		for x, err := range source.Examples(space, func(name string) bool { return keep(sha256.Sum256([]byte(name))) }) {

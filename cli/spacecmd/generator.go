@@ -80,9 +80,9 @@ func checkFlags() []cli.Flag {
 }
 
 // checkOptions returns the space for a check and the options for running the program. Without --space it uses the
-// built-in generator's space if shaped is set, and a small test space otherwise. The caller must remove the
+// built-in generator's space if useShapes is set, and a small test space otherwise. The caller must remove the
 // options' Dir.
-func checkOptions(c *cli.Context, shaped bool) (*loop.Space, program.Options, error) {
+func checkOptions(c *cli.Context, useShapes bool) (*loop.Space, program.Options, error) {
 	o := program.Options{Name: "check", Logger: worker.Logger(c), Credentials: worker.Credentials(c), StartTimeout: c.Duration("start-timeout"), UnitTimeout: c.Duration("unit-timeout")}
 	if o.StartTimeout <= 0 || o.UnitTimeout <= 0 {
 		return nil, o, usage.Errorf("--start-timeout and --unit-timeout must be more than 0s")
@@ -95,7 +95,7 @@ func checkOptions(c *cli.Context, shaped bool) (*loop.Space, program.Options, er
 		if text, err = cmdutil.ReadDocument(c, path); err != nil {
 			return nil, o, err
 		}
-	} else if shaped {
+	} else if useShapes {
 		text, path = shapes.SpaceDocument, shapes.GeneratorName
 	}
 	if o.Dir, err = os.MkdirTemp("", "hone-check-"); err == nil && text != nil {
@@ -135,20 +135,20 @@ func checkBuiltIn(c *cli.Context, space *loop.Space) ([]program.Finding, error) 
 	if name := c.String("builtin"); name != shapes.GeneratorName {
 		return nil, usage.Errorf("there is no built-in generator %q; there is %s", name, shapes.GeneratorName)
 	}
-	return program.CheckMaker(c.Context, builtIn{shapes.Generator{}}, space)
+	return program.CheckMaker(c.Context, builtInAdapter{shapes.Generator{}}, space)
 }
 
-// builtIn adapts a Go generator to [program.Maker].
-type builtIn struct{ gpuworker.Generator }
+// builtInAdapter adapts a Go generator to [program.Maker].
+type builtInAdapter struct{ gpuworker.Generator }
 
-func (b builtIn) Make(ctx context.Context, u program.Unit, emit func(index uint64, members []loop.Member) error) error {
-	at, err := loop.ParseUnit(u.ID)
+func (b builtInAdapter) Make(ctx context.Context, u program.Unit, emit func(index uint64, members []loop.Member) error) error {
+	unit, err := loop.ParseUnit(u.ID)
 	if err != nil {
 		return err
 	}
-	work := gpuworker.Work{Unit: at, Space: u.Space, Seed: u.CampaignSeed}
+	work := gpuworker.Work{Unit: unit, Space: u.Space, Seed: u.CampaignSeed}
 	for _, s := range u.Samples {
-		name := at.Name(int(s.Index - at.First))
+		name := unit.Name(int(s.Index - unit.First))
 		work.Samples = append(work.Samples, gpuworker.Sample{Name: name, Scenario: s.Scenario, Seed: s.Seed})
 	}
 	return b.Generator.Make(ctx, work, emit)
@@ -185,14 +185,14 @@ func writeFindings(w io.Writer, findings []program.Finding) {
 			continue
 		}
 		fmt.Fprintf(w, "%s %s\n", mark, f.Check)
-		told := [][2]string{{"expected", f.Expected}, {"got", got[0]}}
-		for _, more := range got[1:] {
-			told = append(told, [2]string{"", more})
+		details := [][2]string{{"expected", f.Expected}, {"got", got[0]}}
+		for _, line := range got[1:] {
+			details = append(details, [2]string{"", line})
 		}
 		if f.Remedy != "" {
-			told = append(told, [2]string{"fix", f.Remedy})
+			details = append(details, [2]string{"fix", f.Remedy})
 		}
-		for _, line := range told {
+		for _, line := range details {
 			fmt.Fprintf(w, "      %-9s %s\n", line[0], humanize.Printable(line[1]))
 		}
 	}

@@ -99,34 +99,34 @@ const starter = "python"
 // ExamplePath is the starter's folder in the repository. It is stripped from the starter's files.
 const ExamplePath = "examples/" + starter + "/"
 
-// outsideLink matches a Markdown link to a file that a new project lacks: a picture, or another part of the repository.
+// outsideLink matches a Markdown link to a file that a new project lacks: an image, or another part of the repository.
 var outsideLink = regexp.MustCompile(`(?m)^!\[.*\n\n|\[([^]]*)\]\(\.\./[^)]*\)`)
 
 // projectFiles returns the files of an example, with the schemas of its documents. The starter also gets the hone
 // package.
 func projectFiles(example string) ([]starterFile, error) {
 	var files []starterFile
-	add := func(from fs.FS, below, to string) error {
-		return fs.WalkDir(from, below, func(name string, entry fs.DirEntry, err error) error {
+	add := func(source fs.FS, sourceDir, targetDir string) error {
+		return fs.WalkDir(source, sourceDir, func(name string, entry fs.DirEntry, err error) error {
 			if err != nil || entry.IsDir() {
 				return err
 			}
-			text, err := fs.ReadFile(from, name)
+			text, err := fs.ReadFile(source, name)
 			if err != nil {
 				return err
 			}
-			what := strings.TrimSuffix(path.Base(name), ".yaml")
-			if to == "" {
-				text = bytes.ReplaceAll(text, []byte(below+"/"), nil)
+			schema := strings.TrimSuffix(path.Base(name), ".yaml")
+			if targetDir == "" {
+				text = bytes.ReplaceAll(text, []byte(sourceDir+"/"), nil)
 			}
 			if path.Ext(name) == ".md" {
 				text = outsideLink.ReplaceAll(text, []byte("$1"))
 			}
-			if _, ok := Schemas[what]; ok && path.Ext(name) == ".yaml" {
-				text = append([]byte("# yaml-language-server: $schema=schemas/"+what+".json\n"), text...)
-				files = append(files, starterFile{"schemas/" + what + ".json", Schemas[what]()})
+			if _, ok := Schemas[schema]; ok && path.Ext(name) == ".yaml" {
+				text = append([]byte("# yaml-language-server: $schema=schemas/"+schema+".json\n"), text...)
+				files = append(files, starterFile{"schemas/" + schema + ".json", Schemas[schema]()})
 			}
-			files = append(files, starterFile{path.Join(to, strings.TrimPrefix(name, below+"/")), text})
+			files = append(files, starterFile{path.Join(targetDir, strings.TrimPrefix(name, sourceDir+"/")), text})
 			return nil
 		})
 	}
@@ -143,21 +143,21 @@ func writeStarter(dir string, files []starterFile) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return fmt.Errorf("init: %w", err)
 	}
-	into, err := os.OpenRoot(dir)
+	target, err := os.OpenRoot(dir)
 	if err != nil {
 		return fmt.Errorf("init: %w", err)
 	}
-	defer into.Close()
+	defer target.Close()
 	for _, f := range files {
-		if _, err := into.Lstat(f.name); !errors.Is(err, fs.ErrNotExist) {
+		if _, err := target.Lstat(f.name); !errors.Is(err, fs.ErrNotExist) {
 			return loop.Conflict("DIR", "%s already exists; choose another directory", filepath.Join(dir, f.name))
 		}
 	}
 	for _, f := range files {
-		if err := into.MkdirAll(path.Dir(f.name), 0o755); err != nil {
+		if err := target.MkdirAll(path.Dir(f.name), 0o755); err != nil {
 			return fmt.Errorf("init: %w", err)
 		}
-		if err := into.WriteFile(f.name, f.text, 0o644); err != nil {
+		if err := target.WriteFile(f.name, f.text, 0o644); err != nil {
 			return fmt.Errorf("init: %w", err)
 		}
 	}

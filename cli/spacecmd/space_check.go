@@ -82,7 +82,7 @@ func writeCheck(w io.Writer, s *loop.Space, out *draft.Review, drawn []loop.Scen
 		if len(shares) > 8 {
 			shares = append(slices.Clone(shares[:7]), fmt.Sprintf("and %d more", len(shares)-7))
 		}
-		return []string{f.Name, aboutFactor(&f), cmdutil.Digits(len(f.Levels)), strings.Join(shares, ", ")}
+		return []string{f.Name, describeFactor(&f), cmdutil.Digits(len(f.Levels)), strings.Join(shares, ", ")}
 	})
 	writeSpaceExtras(w, s)
 	for _, warning := range out.Warnings {
@@ -98,20 +98,20 @@ func writeCheck(w io.Writer, s *loop.Space, out *draft.Review, drawn []loop.Scen
 	})
 }
 
-// aboutFactor describes a factor's kind and modifiers.
-func aboutFactor(f *draft.Factor) string {
-	words := string(f.Kind)
+// describeFactor describes a factor's kind and modifiers.
+func describeFactor(f *draft.Factor) string {
+	text := string(f.Kind)
 	if f.Scale != "" && f.Scale != loop.Linear {
-		words += ", " + string(f.Scale)
+		text += ", " + string(f.Scale)
 	}
-	words += humanize.Optional(", given %s", f.Given)
+	text += humanize.Optional(", given %s", f.Given)
 	if f.Pin != "" {
-		words += ", pinned"
+		text += ", pinned"
 	}
 	if f.Sticky > 1 {
-		words += ", sticky " + cmdutil.Digits(f.Sticky)
+		text += ", sticky " + cmdutil.Digits(f.Sticky)
 	}
-	return words
+	return text
 }
 
 // writeSpaceExtras prints a space's target classes, derived factors, protected slices, risks and tasks.

@@ -20,25 +20,25 @@ func spaceDiffCommand() *cli.Command {
 			"renamed (key was) are matched with their old names.\n\n" +
 			"Example:\n   hone space diff shapes@1 shapes@2",
 		Action: cmdutil.TwoArgs("A", "B", func(c *cli.Context, a, b string) error {
-			var both [2]*loop.Space
+			var spaces [2]*loop.Space
 			for i, arg := range []string{a, b} {
 				name, version, err := cmdutil.ParseVersioned(arg)
 				if err != nil {
 					return err
 				}
-				if both[i], err = cmdutil.ShownSpace(c, cmdutil.NewClient(c), name, version); err != nil {
+				if spaces[i], err = cmdutil.ShownSpace(c, cmdutil.NewClient(c), name, version); err != nil {
 					return err
 				}
 			}
-			d, err := spacediff.Compare(both[0], both[1])
+			d, err := spacediff.Compare(spaces[0], spaces[1])
 			if err != nil {
 				return err
 			}
-			touched := spacediff.NewTrackedSlices(both[0], both[1])
-			if d.Campaigns, err = touched.Boosted(c, func(space string) bool { return space == d.A }); err != nil {
+			tracked := spacediff.NewTrackedSlices(spaces[0], spaces[1])
+			if d.Campaigns, err = tracked.Boosted(c, func(space string) bool { return space == d.A }); err != nil {
 				return err
 			}
-			if d.Slices, err = touched.Slices(); err != nil {
+			if d.Slices, err = tracked.Slices(); err != nil {
 				return err
 			}
 			return cmdutil.Show(c, d, func(w io.Writer) { spacediff.Write(w, d) })

@@ -45,7 +45,7 @@ func spaceDriftCommand() *cli.Command {
 			if err != nil {
 				return cmdutil.InconclusiveError{Err: err}
 			}
-			return drifted(&drift)
+			return driftError(&drift)
 		},
 	}
 }
@@ -61,15 +61,15 @@ func showDrift(c *cli.Context) (drift api.Drift, err error) {
 	if err != nil {
 		return drift, err
 	}
-	nothing := "there are no observations of " + name
+	noData := "there are no observations of " + name
 	if field := c.String("field"); field != "" {
 		if c.IsSet("since") || c.IsSet("source") {
 			return drift, usage.Errorf("--field cannot be combined with --since or --source, which filter posted observations")
 		}
-		nothing = field + " has no values for any factor of " + name
+		noData = field + " has no values for any factor of " + name
 		drift, err = fieldDrift(c, name, version, field)
 	} else {
-		nothing += humanize.Optional(" by %s", c.String("source")) + humanize.Optional(" since %s", c.String("since")) + " (post some with hone observations push)"
+		noData += humanize.Optional(" by %s", c.String("source")) + humanize.Optional(" since %s", c.String("since")) + " (post some with hone observations push)"
 		drift, err = cmdutil.NewClient(c).Drift(c.Context, name, api.DriftOptions{Since: c.String("since"), Source: c.String("source"), Version: version})
 	}
 	if err != nil {
@@ -79,80 +79,80 @@ func showDrift(c *cli.Context) (drift api.Drift, err error) {
 		return drift, err
 	}
 	if len(drift.Factors) == 0 {
-		return drift, errors.New(humanize.Printable(nothing))
+		return drift, errors.New(humanize.Printable(noData))
 	}
 	return drift, nil
 }
 
-// drifted returns an error that names what has drifted, or nil.
-func drifted(drift *api.Drift) error {
+// driftError returns an error that names what has drifted, or nil.
+func driftError(drift *api.Drift) error {
 	if !drift.Any() {
 		return nil
 	}
-	drifted := drift.Drifted
+	names := drift.Drifted
 	for _, p := range drift.Pairs {
-		drifted = append(drifted, strings.Join(p.Factors, " with "))
+		names = append(names, strings.Join(p.Factors, " with "))
 	}
 	for _, s := range drift.Slices {
 		if s.Drifted {
-			drifted = append(drifted, s.Name)
+			names = append(names, s.Name)
 		}
 	}
-	return errors.New(humanize.Printable(strings.Join(drifted, ", ")) + " drifted from the target")
+	return errors.New(humanize.Printable(strings.Join(names, ", ")) + " drifted from the target")
 }
 
 // retargetHint returns the command that fits the target to the compared data.
 func retargetHint(c *cli.Context, space string) string {
-	how := "hone space retarget " + space
+	command := "hone space retarget " + space
 	if c.String("field") != "" {
-		return "hone observations push, and then " + how
+		return "hone observations push, and then " + command
 	}
 	for _, flag := range []string{"since", "source"} {
-		if chosen := c.String(flag); chosen != "" {
-			how += " --" + flag + " " + humanize.ShellWord(chosen)
+		if value := c.String(flag); value != "" {
+			command += " --" + flag + " " + humanize.ShellWord(value)
 		}
 	}
-	return how
+	return command
 }
 
-func writeDrift(w io.Writer, d *api.Drift, all bool, how string) {
+func writeDrift(w io.Writer, d *api.Drift, all bool, retargetCommand string) {
 	if len(d.Factors) == 0 {
 		return
 	}
 	fmt.Fprintf(w, "Deployment compared with the target of %s@%d\n", d.Space, d.Version)
 	if len(d.Sources) > 0 {
-		from := day(d.From, 0) + " to"
+		from := utcDate(d.From, 0) + " to"
 		if d.From == d.Until { // the window has no start
 			from = "until"
 		}
-		fmt.Fprintf(w, "observed by %s, %s %s\n", humanize.Printable(strings.Join(d.Sources, ", ")), from, day(d.Until, -time.Microsecond))
+		fmt.Fprintf(w, "observed by %s, %s %s\n", humanize.Printable(strings.Join(d.Sources, ", ")), from, utcDate(d.Until, -time.Microsecond))
 	}
 	fmt.Fprintln(w)
 	var rows [][]string
-	var steady []string
+	var stable []string
 	for i := range d.Factors {
 		f := &d.Factors[i]
 		if !f.Drifted && !all {
-			steady = append(steady, fmt.Sprintf("%s (%s observed)", f.Factor, things(f.Things)))
+			stable = append(stable, fmt.Sprintf("%s (%s observed)", f.Factor, formatCount(f.Things)))
 			continue
 		}
 		rows = append(rows, driftRows(f)...)
 	}
 	if len(rows) > 0 {
-		driftGrid(w, []string{"factor", "level"}, rows)
+		writeDriftTable(w, []string{"factor", "level"}, rows)
 		fmt.Fprintln(w)
 	}
 	writeJointDrift(w, d, all)
-	cmdutil.WriteOptional(w, "No drift detected: %s\n", steady...)
-	strange := newValues(d)
-	cmdutil.WriteOptional(w, "Values that the space lacks: %s\n", strange)
+	cmdutil.WriteOptional(w, "No drift detected: %s\n", stable...)
+	unlisted := newValues(d)
+	cmdutil.WriteOptional(w, "Values that the space lacks: %s\n", unlisted)
 	for _, f := range d.Factors {
 		if advice := adviseLevels(&f); advice != "" {
 			fmt.Fprintln(w, humanize.Printable(advice))
 		}
 	}
 	cmdutil.WriteOptional(w, "Not observed, so drift cannot be detected: %s\n", d.Unobserved...)
-	writeRetargetHint(w, d, how, len(steady)+len(d.Unobserved) > 0 || strange != "")
+	writeRetargetHint(w, d, retargetCommand, len(stable)+len(d.Unobserved) > 0 || unlisted != "")
 }
 
 // adviseLevels suggests how to extend a factor if a notable share of observed values matches no level.
@@ -161,41 +161,41 @@ func adviseLevels(f *api.FactorDrift) string {
 	if share <= minNewShare {
 		return ""
 	}
-	how := "Add levels for them to " + f.Factor
+	advice := "Add levels for them to " + f.Factor
 	if value := f.New[0].Value; strings.HasPrefix(value, "above ") || strings.HasPrefix(value, "below ") {
-		how = "Widen the edges of " + f.Factor
+		advice = "Widen the edges of " + f.Factor
 	}
-	return fmt.Sprintf("They are %s of %s, and no sample can show them. %s, and put the space.", humanize.Percent(share), f.Factor, how)
+	return fmt.Sprintf("They are %s of %s, and no sample can show them. %s, and put the space.", humanize.Percent(share), f.Factor, advice)
 }
 
-// writeRetargetHint prints the shares that retargeting would set, and the command for it. If apart is set, it
+// writeRetargetHint prints the shares that retargeting would set, and the command for it. If blankLine is set, it
 // prints a blank line first.
-func writeRetargetHint(w io.Writer, d *api.Drift, how string, apart bool) {
-	var all []string
+func writeRetargetHint(w io.Writer, d *api.Drift, command string, blankLine bool) {
+	var changes []string
 	for i := range d.Factors {
 		if f := &d.Factors[i]; f.Drifted && !f.OnlyNew {
 			shares := lists.Map(f.Levels, func(l api.LevelDrift) string { return l.Level + " " + humanize.Percent(l.Next) })
-			all = append(all, f.Factor+": "+strings.Join(shares, ", "))
+			changes = append(changes, f.Factor+": "+strings.Join(shares, ", "))
 		}
 	}
 	for _, p := range d.Pairs {
-		all = append(all, "how "+strings.Join(p.Factors, " and ")+" depend on each other")
+		changes = append(changes, "how "+strings.Join(p.Factors, " and ")+" depend on each other")
 	}
-	if len(all) == 0 {
+	if len(changes) == 0 {
 		return
 	}
-	if apart {
+	if blankLine {
 		fmt.Fprintln(w)
 	}
-	cmdutil.Paragraph(w, "", "A fitted target would have "+strings.Join(all, "; ")+".")
-	fmt.Fprintf(w, "Follow it:  %s\n", how)
+	cmdutil.Paragraph(w, "", "A fitted target would have "+strings.Join(changes, "; ")+".")
+	fmt.Fprintf(w, "Follow it:  %s\n", command)
 }
 
 // writeJointDrift prints the drift of factor pairs and of slices.
 func writeJointDrift(w io.Writer, d *api.Drift, all bool) {
 	var rows [][]string
 	add := func(name string, target, observed float64, u api.Uses) {
-		rows = append(rows, append([]string{name, humanize.Percent(target), humanize.Percent(observed), cmdutil.Difference(observed - target)}, uses(u)...))
+		rows = append(rows, append([]string{name, humanize.Percent(target), humanize.Percent(observed), cmdutil.Difference(observed - target)}, usesCells(u)...))
 	}
 	for _, p := range d.Pairs {
 		for _, l := range p.Levels {
@@ -204,7 +204,7 @@ func writeJointDrift(w io.Writer, d *api.Drift, all bool) {
 	}
 	if len(rows) > 0 {
 		fmt.Fprintln(w, "The dependence between these factors differs from the target, regardless of their own shares:")
-		driftGrid(w, []string{"levels"}, rows)
+		writeDriftTable(w, []string{"levels"}, rows)
 		fmt.Fprintln(w)
 	}
 	rows = nil
@@ -215,19 +215,19 @@ func writeJointDrift(w io.Writer, d *api.Drift, all bool) {
 	}
 	if len(rows) > 0 {
 		fmt.Fprintln(w, "Slices that the space names or campaigns boost:")
-		driftGrid(w, []string{"slice"}, rows)
+		writeDriftTable(w, []string{"slice"}, rows)
 		fmt.Fprintln(w)
 	}
 }
 
-// driftGrid prints rows of labels (headed by of) followed by shares. It omits empty optional columns.
-func driftGrid(w io.Writer, of []string, rows [][]string) {
-	head := append(of, "target", "observed", "difference", "requested", "made", "evaluated")
+// writeDriftTable prints rows that have the given label columns, followed by shares. It omits empty optional columns.
+func writeDriftTable(w io.Writer, labels []string, rows [][]string) {
+	head := append(labels, "target", "observed", "difference", "requested", "made", "evaluated")
 	cmdutil.WriteTable(w, head, rows, "requested", "made", "evaluated")
 }
 
-// uses returns the requested, made and evaluated cells of a driftGrid row.
-func uses(u api.Uses) []string {
+// usesCells returns the requested, made and evaluated cells of a row for writeDriftTable.
+func usesCells(u api.Uses) []string {
 	return []string{cmdutil.Share(u.Requested), cmdutil.Share(u.Made), cmdutil.Share(u.Evaluated)}
 }
 
@@ -238,7 +238,7 @@ const minNewShare = .01
 func driftRows(f *api.FactorDrift) (rows [][]string) {
 	name := f.Factor
 	for _, l := range f.Levels {
-		rows = append(rows, append([]string{name, l.Level, humanize.Percent(l.Target), humanize.Percent(l.Observed), cmdutil.Difference(l.Observed - l.Target)}, uses(l.Uses)...))
+		rows = append(rows, append([]string{name, l.Level, humanize.Percent(l.Target), humanize.Percent(l.Observed), cmdutil.Difference(l.Observed - l.Target)}, usesCells(l.Uses)...))
 		name = ""
 	}
 	add := func(value string, share float64) {
@@ -260,18 +260,18 @@ func driftRows(f *api.FactorDrift) (rows [][]string) {
 
 // newValues lists the most frequent values that the space has no level for.
 func newValues(d *api.Drift) string {
-	const most = 5
-	var all []string
+	const maxShown = 5
+	var values []string
 	for _, f := range d.Factors {
 		for i, v := range f.New {
-			if i == most {
-				all = append(all, fmt.Sprintf("%d more of %s", len(f.New)-most, f.Factor))
+			if i == maxShown {
+				values = append(values, fmt.Sprintf("%d more of %s", len(f.New)-maxShown, f.Factor))
 				break
 			}
-			all = append(all, fmt.Sprintf("%s (%s)", newValue(f.Factor, v.Value), things(v.Things)))
+			values = append(values, fmt.Sprintf("%s (%s)", newValue(f.Factor, v.Value), formatCount(v.Things)))
 		}
 	}
-	return humanize.Printable(strings.Join(all, ", "))
+	return humanize.Printable(strings.Join(values, ", "))
 }
 
 func newValue(factor, value string) string {
@@ -281,15 +281,17 @@ func newValue(factor, value string) string {
 	return factor + "=" + value
 }
 
-// things formats an observation count, rounding a fraction of a group up to one.
-func things(n float64) string { return humanize.Thousands(int64(math.Round(min(max(n, 1), 1e18)))) }
+// formatCount formats an observation count, rounding a fraction of a group up to one.
+func formatCount(n float64) string {
+	return humanize.Thousands(int64(math.Round(min(max(n, 1), 1e18))))
+}
 
-// day returns the UTC date of a server timestamp plus an offset. Callers need the offset because a window's end is
+// utcDate returns the UTC date of a server timestamp plus an offset. Callers need the offset because a window's end is
 // exclusive.
-func day(at string, later time.Duration) string {
-	t, err := time.Parse(time.RFC3339Nano, at)
+func utcDate(timestamp string, offset time.Duration) string {
+	t, err := time.Parse(time.RFC3339Nano, timestamp)
 	if err != nil {
-		return at
+		return timestamp
 	}
-	return t.Add(later).UTC().Format(time.DateOnly)
+	return t.Add(offset).UTC().Format(time.DateOnly)
 }

@@ -28,27 +28,27 @@ func fieldDrift(c *cli.Context, name string, version int, path string) (drift ap
 	if err != nil {
 		return drift, err
 	}
-	cared := spacediff.NewTrackedSlices(space, space)
-	if _, err := cared.Boosted(c, func(of string) bool { of, _, _ = strings.Cut(of, "@"); return of == space.Name }); err != nil {
+	tracked := spacediff.NewTrackedSlices(space, space)
+	if _, err := tracked.Boosted(c, func(name string) bool { name, _, _ = strings.Cut(name, "@"); return name == space.Name }); err != nil {
 		return drift, err
 	}
 	_, err = tableinput.Push(c, space, path, loop.ObservationParts, func(rows *outcomes.OutcomeTable, _ func(int64)) (api.Posted, error) {
-		seen := fieldCounts{space: space, scenes: map[string]float64{}, groups: map[string]*fieldGroup{}}
-		of, err := seen.sightings(rows)
+		counts := fieldCounts{space: space, combinations: map[string]float64{}, groups: map[string]*fieldGroup{}}
+		sightings, err := counts.sightings(rows)
 		if err != nil {
 			return api.Posted{}, err
 		}
-		found, err := space.Drift(of)
+		found, err := space.Drift(sightings)
 		if err != nil {
 			return api.Posted{}, err
 		}
-		pairs, err := space.DriftOfPairs(seen.pairs())
+		pairs, err := space.DriftOfPairs(counts.pairs())
 		if err != nil {
 			return api.Posted{}, err
 		}
-		some, err := space.DriftOfSlices(seen.slices(cared.Found))
+		sliceDrift, err := space.DriftOfSlices(counts.slices(tracked.Found))
 		drift = api.DriftOf(space, &found)
-		drift.AddTogether(space, pairs, some)
+		drift.AddTogether(space, pairs, sliceDrift)
 		return api.Posted{}, err
 	})
 	return drift, err
@@ -65,27 +65,27 @@ type observedRow struct {
 
 // value returns the row's value for a factor, and whether it is known.
 func (r *observedRow) value(factor string) (string, bool) {
-	said := r.Scenario[factor]
+	value := r.Scenario[factor]
 	if r.Factor == factor && r.Level != "" {
-		said = r.Level
+		value = r.Level
 	}
-	text := fmt.Sprint(said)
-	return text, said != nil && text != loop.UnknownName
+	text := fmt.Sprint(value)
+	return text, value != nil && text != loop.UnknownName
 }
 
 // fieldCounts counts a table's observations. Each group of rows has a total weight of one.
 type fieldCounts struct {
 	space *loop.Space
-	// scenes counts each combination of levels. The key is the codes of all factors, two bytes each.
-	scenes map[string]float64
-	groups map[string]*fieldGroup
+	// combinations counts each combination of levels. The key is the codes of all factors, two bytes each.
+	combinations map[string]float64
+	groups       map[string]*fieldGroup
 }
 
 // fieldGroup counts the rows of one group.
 type fieldGroup struct {
-	values map[fieldValue]float64
-	scenes map[string]float64
-	rows   float64
+	values       map[fieldValue]float64
+	combinations map[string]float64
+	rows         float64
 }
 
 type fieldValue struct {
@@ -95,7 +95,7 @@ type fieldValue struct {
 
 // sightings counts the values of each factor.
 func (c *fieldCounts) sightings(rows *outcomes.OutcomeTable) ([]loop.Sighting, error) {
-	space, alone := c.space, map[fieldValue]float64{}
+	space, valueCounts := c.space, map[fieldValue]float64{}
 	lines := bufio.NewReaderSize(rows.NDJSON, 1<<20)
 	for row := int64(1); ; row++ {
 		line, err := lines.ReadBytes('\n')
@@ -116,17 +116,17 @@ func (c *fieldCounts) sightings(rows *outcomes.OutcomeTable) ([]loop.Sighting, e
 		if r.Factor != "" && space.Factor(r.Factor) < 0 {
 			return nil, &loop.Error{Field: rows.Place(row), Problem: fmt.Sprintf("%q is not a factor of space %q", r.Factor, space.Name)}
 		}
-		values, scenes := alone, c.scenes
+		values, combinations := valueCounts, c.combinations
 		if name := cmp.Or(r.Group, r.Example); name != "" {
 			group := c.groups[name]
 			if group == nil {
-				group = &fieldGroup{values: map[fieldValue]float64{}, scenes: map[string]float64{}}
+				group = &fieldGroup{values: map[fieldValue]float64{}, combinations: map[string]float64{}}
 				c.groups[name] = group
 			}
-			values, scenes = group.values, group.scenes
+			values, combinations = group.values, group.combinations
 			group.rows += n
 		}
-		scene, codes := make([]byte, 0, 2*len(space.Factors)), make([]loop.Code, len(space.Factors))
+		combination, codes := make([]byte, 0, 2*len(space.Factors)), make([]loop.Code, len(space.Factors))
 		for f := range space.Factors {
 			code := loop.Unknown
 			if value, ok := r.value(space.Factors[f].Name); ok {
@@ -138,112 +138,112 @@ func (c *fieldCounts) sightings(rows *outcomes.OutcomeTable) ([]loop.Sighting, e
 				}
 			}
 			if when := space.Factors[f].When; when != nil && code == loop.Unknown { // the server infers it, too
-				if of := codes[when.Factor]; of == loop.Absent || of.IsLevel() && !when.Contains(int(of)) {
+				if parent := codes[when.Factor]; parent == loop.Absent || parent.IsLevel() && !when.Contains(int(parent)) {
 					code = loop.Absent
 				}
 			}
 			codes[f] = code
-			scene = binary.BigEndian.AppendUint16(scene, uint16(code))
+			combination = binary.BigEndian.AppendUint16(combination, uint16(code))
 		}
-		scenes[string(scene)] += n
+		combinations[string(combination)] += n
 	}
 	for _, group := range c.groups {
 		total := make([]float64, len(space.Factors))
-		for of, n := range group.values {
-			total[of.factor] += n
+		for key, n := range group.values {
+			total[key.factor] += n
 		}
-		for of, n := range group.values {
+		for key, n := range group.values {
 			if n > 0 {
-				alone[of] += n / total[of.factor]
+				valueCounts[key] += n / total[key.factor]
 			}
 		}
-		for scene, n := range group.scenes {
+		for combination, n := range group.combinations {
 			if n > 0 {
-				c.scenes[scene] += n / group.rows
+				c.combinations[combination] += n / group.rows
 			}
 		}
 	}
-	all := make([]loop.Sighting, 0, len(alone))
-	for of, n := range alone {
-		all = append(all, loop.Sighting{Factor: of.factor, Value: of.value, Things: n})
+	sightings := make([]loop.Sighting, 0, len(valueCounts))
+	for key, n := range valueCounts {
+		sightings = append(sightings, loop.Sighting{Factor: key.factor, Value: key.value, Things: n})
 	}
-	slices.SortFunc(all, func(a, b loop.Sighting) int { return cmp.Or(a.Factor-b.Factor, cmp.Compare(a.Value, b.Value)) })
-	return all, nil
+	slices.SortFunc(sightings, func(a, b loop.Sighting) int { return cmp.Or(a.Factor-b.Factor, cmp.Compare(a.Value, b.Value)) })
+	return sightings, nil
 }
 
-// each calls see for every combination of levels, in a deterministic order.
-func (c *fieldCounts) each(see func(codes []loop.Code, things float64)) {
+// forEachCombination calls visit for every combination of levels, in a deterministic order.
+func (c *fieldCounts) forEachCombination(visit func(codes []loop.Code, weight float64)) {
 	codes := make([]loop.Code, len(c.space.Factors))
-	for _, scene := range slices.Sorted(maps.Keys(c.scenes)) {
+	for _, combination := range slices.Sorted(maps.Keys(c.combinations)) {
 		for f := range codes {
-			codes[f] = loop.Code(binary.BigEndian.Uint16([]byte(scene[2*f:])))
+			codes[f] = loop.Code(binary.BigEndian.Uint16([]byte(combination[2*f:])))
 		}
-		see(codes, c.scenes[scene])
+		visit(codes, c.combinations[combination])
 	}
 }
 
 // pairs counts the level combinations of each pair of factors.
-func (c *fieldCounts) pairs() (all []loop.PairSighting) {
+func (c *fieldCounts) pairs() (sightings []loop.PairSighting) {
 	type cell struct{ factors, levels [2]int }
-	things := map[cell]float64{}
-	c.each(func(codes []loop.Code, n float64) {
+	weights := map[cell]float64{}
+	c.forEachCombination(func(codes []loop.Code, n float64) {
 		for g := range codes {
 			for f := range g {
 				if codes[f].IsLevel() && codes[g].IsLevel() && max(len(c.space.Factors[f].Levels), len(c.space.Factors[g].Levels)) <= loop.PairedLevels {
-					things[cell{[2]int{f, g}, [2]int{int(codes[f]), int(codes[g])}}] += n
+					weights[cell{[2]int{f, g}, [2]int{int(codes[f]), int(codes[g])}}] += n
 				}
 			}
 		}
 	})
-	for of, n := range things {
-		all = append(all, loop.PairSighting{Factors: of.factors, Levels: of.levels, Things: n})
+	for key, n := range weights {
+		sightings = append(sightings, loop.PairSighting{Factors: key.factors, Levels: key.levels, Things: n})
 	}
-	slices.SortFunc(all, func(a, b loop.PairSighting) int {
+	slices.SortFunc(sightings, func(a, b loop.PairSighting) int {
 		return cmp.Or(a.Factors[1]-b.Factors[1], a.Factors[0]-b.Factors[0], a.Levels[0]-b.Levels[0], a.Levels[1]-b.Levels[1])
 	})
-	return all
+	return sightings
 }
 
 // slices counts each multi-factor slice among the observations in which all its factors are known.
-func (c *fieldCounts) slices(of []loop.Slice) (all []loop.SliceSighting) {
-	for _, slice := range of {
-		var inside, told, untold, absent float64
-		c.each(func(codes []loop.Code, n float64) {
-			switch lacks, hides, known := c.presence(codes, slice); {
-			case !known || lacks && hides:
-			case lacks:
+func (c *fieldCounts) slices(wanted []loop.Slice) (sightings []loop.SliceSighting) {
+	for _, slice := range wanted {
+		var inside, knownLevel, unknownLevel, absent float64
+		c.forEachCombination(func(codes []loop.Code, n float64) {
+			switch isAbsent, levelUnknown, known := c.presence(codes, slice); {
+			case !known || isAbsent && levelUnknown:
+			case isAbsent:
 				absent += n
-			case hides:
-				untold += n
+			case levelUnknown:
+				unknownLevel += n
 			default:
-				if told += n; slice.Matches(codes) {
+				if knownLevel += n; slice.Matches(codes) {
 					inside += n
 				}
 			}
 		})
-		seen := loop.SliceSighting{Slice: slice, Seen: loop.PresenceAmong(inside, told, untold, absent)}
-		if len(slice) > 1 && seen.Seen.Of > 0 { // single levels are tested with their factor
-			all = append(all, seen)
+		sighting := loop.SliceSighting{Slice: slice, Seen: loop.PresenceAmong(inside, knownLevel, unknownLevel, absent)}
+		if len(slice) > 1 && sighting.Seen.Of > 0 { // single levels are tested with their factor
+			sightings = append(sightings, sighting)
 		}
 	}
-	return all
+	return sightings
 }
 
-// presence reports whether an observation lacks a factor of the slice (lacks), and whether it has a conditional
-// factor with an unknown level (hides). known is false if a factor's presence is unknown, or if an unconditional
+// presence reports whether an observation lacks a factor of the slice (isAbsent), and whether it has a conditional
+// factor with an unknown level (levelUnknown). known is false if a factor's presence is unknown, or if an unconditional
 // factor has no value.
-func (c *fieldCounts) presence(codes []loop.Code, slice loop.Slice) (lacks, hides, known bool) {
+func (c *fieldCounts) presence(codes []loop.Code, slice loop.Slice) (isAbsent, levelUnknown, known bool) {
 	for _, p := range slice {
 		when := c.space.Factors[p.Factor].When
 		switch {
 		case codes[p.Factor] == loop.Absent:
-			lacks = true
+			isAbsent = true
 		case codes[p.Factor] != loop.Unknown:
 		case when == nil || codes[when.Factor] == loop.Unknown:
 			return false, false, false
 		default:
-			hides = true
+			levelUnknown = true
 		}
 	}
-	return lacks, hides, true
+	return isAbsent, levelUnknown, true
 }

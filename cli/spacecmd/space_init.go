@@ -52,11 +52,11 @@ func spaceInitCommand() *cli.Command {
 			if err != nil {
 				return err
 			}
-			if to := c.String("to"); to != "" {
-				if err := writeNew(to, text); err != nil {
+			if path := c.String("to"); path != "" {
+				if err := writeNew(path, text); err != nil {
 					return err
 				}
-				fmt.Fprintf(c.App.ErrWriter, "wrote %s; review and edit it, then run: hone space check %s\n", to, to)
+				fmt.Fprintf(c.App.ErrWriter, "wrote %s; review and edit it, then run: hone space check %s\n", path, path)
 				return nil
 			}
 			_, err = io.WriteString(c.App.Writer, text)
@@ -90,9 +90,9 @@ func readDraft(c *cli.Context) (d *draft.Draft, err error) {
 	}
 	defer func() { err = errors.Join(err, t.Close()) }()
 	if d.Field != "" {
-		r, done := tableinput.Reading(c)
+		r, closeBar := tableinput.Reading(c)
 		f, err := t.Field(c.Context, d.Field, r)
-		done()
+		closeBar()
 		if err != nil {
 			return nil, tableinput.FlagError(err)
 		}
@@ -116,15 +116,15 @@ func readDraft(c *cli.Context) (d *draft.Draft, err error) {
 			drop[f] = reason
 		}
 	}
-	left := coded.Left
+	excluded := coded.Left
 	for f, column := range coded.Columns {
 		if drop[f] != "" {
-			left = append(left, tablefile.LeftOut{Column: column.Name, Reason: drop[f]})
+			excluded = append(excluded, tablefile.LeftOut{Column: column.Name, Reason: drop[f]})
 		} else {
 			d.Columns = append(d.Columns, column.Name)
 		}
 	}
-	d.Left = lists.Map(left, func(l tablefile.LeftOut) draft.LeftOut { return draft.LeftOut{Column: l.Column, Reason: l.Reason} })
+	d.Left = lists.Map(excluded, func(l tablefile.LeftOut) draft.LeftOut { return draft.LeftOut{Column: l.Column, Reason: l.Reason} })
 	d.Rows = coded.Without(drop)
 	if d.Field != "" {
 		field, err := t.CodeField(c.Context, coded)
@@ -134,7 +134,7 @@ func readDraft(c *cli.Context) (d *draft.Draft, err error) {
 		d.FieldRows = field.Without(drop)
 	}
 	if len(d.Columns) == 0 {
-		return nil, fmt.Errorf("%s: no column is usable as a factor: %s", d.From, tableinput.LeftOut(left))
+		return nil, fmt.Errorf("%s: no column is usable as a factor: %s", d.From, tableinput.LeftOut(excluded))
 	}
 	return d, nil
 }
