@@ -40,7 +40,7 @@ type shareDiff struct {
 // Compare returns the differences between two versions of a space.
 func Compare(a, b *loop.Space) (*Diff, error) {
 	d := &Diff{A: fmt.Sprintf("%s@%d", a.Name, a.Version), B: fmt.Sprintf("%s@%d", b.Name, b.Version), Shares: []shareDiff{}, Removed: []string{}, Added: []string{}, Slices: []sliceDiff{}, Campaigns: []string{}}
-	at := map[[2]string]int{}
+	indexOf := map[[2]string]int{}
 	for i, s := range []*loop.Space{a, b} {
 		shares, err := s.TargetShares()
 		if err != nil {
@@ -50,18 +50,18 @@ func Compare(a, b *loop.Space) (*Diff, error) {
 			for l, share := range shares[f] {
 				key, was := [2]string{s.Factors[f].Name, s.Factors[f].Levels[l].Name}, ""
 				if next, level := b.Successor(s, f, l); i == 0 && level >= 0 {
-					now := [2]string{b.Factors[next].Name, b.Factors[next].Levels[level].Name}
-					if now[0] != key[0] {
+					renamed := [2]string{b.Factors[next].Name, b.Factors[next].Levels[level].Name}
+					if renamed[0] != key[0] {
 						was = key[0] + "=" + key[1]
-					} else if now[1] != key[1] {
+					} else if renamed[1] != key[1] {
 						was = key[1]
 					}
-					key = now
+					key = renamed
 				}
-				n, there := at[key]
-				if !there {
+				n, found := indexOf[key]
+				if !found {
 					n = len(d.Shares)
-					at[key] = n
+					indexOf[key] = n
 					d.Shares = append(d.Shares, shareDiff{Factor: key[0], Level: key[1], Was: was})
 				}
 				if i == 0 {

@@ -57,7 +57,7 @@ Campaigns that follow s@1: night`
 		t.Fatal(err)
 	}
 	touched := NewTrackedSlices(&a, &b)
-	touched.round("night", &api.Decision{Components: []api.Component{{Slice: map[string]string{"light": "low"}, Reason: &loop.Reason{}}, {Slice: map[string]string{"ground": "plain"}}}})
+	touched.addRound("night", &api.Decision{Components: []api.Component{{Slice: map[string]string{"light": "low"}, Reason: &loop.Reason{}}, {Slice: map[string]string{"ground": "plain"}}}})
 	if d.Slices, err = touched.Slices(); err != nil {
 		t.Fatal(err)
 	}

@@ -26,8 +26,8 @@ type sliceDiff struct {
 type TrackedSlices struct {
 	a, b *loop.Space
 	// Found are the tracked slices.
-	Found []loop.Slice
-	by    [][]string
+	Found  []loop.Slice
+	usedBy [][]string
 }
 
 // NewTrackedSlices returns a set that starts with the risk and protected slices of a.
@@ -42,19 +42,19 @@ func NewTrackedSlices(a, b *loop.Space) *TrackedSlices {
 	return t
 }
 
-func (t *TrackedSlices) add(slice loop.Slice, by string) {
+func (t *TrackedSlices) add(slice loop.Slice, user string) {
 	i := slices.IndexFunc(t.Found, slice.Equal)
 	if i < 0 {
 		i = len(t.Found)
-		t.Found, t.by = append(t.Found, slice), append(t.by, nil)
+		t.Found, t.usedBy = append(t.Found, slice), append(t.usedBy, nil)
 	}
-	if !slices.Contains(t.by[i], by) {
-		t.by[i] = append(t.by[i], by)
+	if !slices.Contains(t.usedBy[i], user) {
+		t.usedBy[i] = append(t.usedBy[i], user)
 	}
 }
 
-// Boosted adds the slices boosted by campaigns whose space satisfies of, and returns those campaigns' names.
-func (t *TrackedSlices) Boosted(c *cli.Context, of func(space string) bool) (names []string, err error) {
+// Boosted adds the slices boosted by campaigns whose space satisfies matches, and returns those campaigns' names.
+func (t *TrackedSlices) Boosted(c *cli.Context, matches func(space string) bool) (names []string, err error) {
 	names = []string{}
 	campaigns, err := cmdutil.NewClient(c).Campaigns(c.Context)
 	if err != nil {
@@ -65,7 +65,7 @@ func (t *TrackedSlices) Boosted(c *cli.Context, of func(space string) bool) (nam
 		if err != nil {
 			return nil, err
 		}
-		if !of(campaign.Space) {
+		if !matches(campaign.Space) {
 			continue
 		}
 		names = append(names, summary.Name)
@@ -76,17 +76,17 @@ func (t *TrackedSlices) Boosted(c *cli.Context, of func(space string) bool) (nam
 		if err != nil {
 			return nil, err
 		}
-		t.round(summary.Name, round.Decision)
+		t.addRound(summary.Name, round.Decision)
 	}
 	return names, nil
 }
 
-// round adds the slices that a campaign's round boosts.
-func (t *TrackedSlices) round(campaign string, decided *api.Decision) {
-	if decided == nil {
+// addRound adds the slices that a campaign's round boosts.
+func (t *TrackedSlices) addRound(campaign string, decision *api.Decision) {
+	if decision == nil {
 		return
 	}
-	for _, c := range decided.Components {
+	for _, c := range decision.Components {
 		if c.Reason == nil || len(c.Slice) == 0 {
 			continue
 		}
@@ -100,13 +100,13 @@ func (t *TrackedSlices) round(campaign string, decided *api.Decision) {
 func (t *TrackedSlices) Slices() ([]sliceDiff, error) {
 	out := []sliceDiff{}
 	for i, slice := range t.Found {
-		d := sliceDiff{Name: t.a.Describe(slice), By: t.by[i]}
+		d := sliceDiff{Name: t.a.Describe(slice), By: t.usedBy[i]}
 		var err error
 		if d.A, err = t.a.Mass(slice); err != nil {
 			return nil, err
 		}
-		if now, ok := t.b.Translate(t.a, slice); ok {
-			share, err := t.b.Mass(now)
+		if translated, ok := t.b.Translate(t.a, slice); ok {
+			share, err := t.b.Mass(translated)
 			if err != nil {
 				return nil, err
 			}
