@@ -16,7 +16,7 @@ func TestSQLShell(t *testing.T) {
 	typed := []string{"select 1", "  from t;", "", "selec;", "select 2", "^C", `\d`, `\d lab.outcomes;`, `\d nothing`, `\d samples`, `\d model`, "help", "select", "';';", "select 4", `\q`, "select 3;"}
 	var asked []string
 	var out bytes.Buffer
-	shell := &sqlShell{out: &out, line: func(prompt string) (string, error) {
+	shell := &sqlShell{out: &out, readLine: func(prompt string) (string, error) {
 		if len(typed) == 0 {
 			return "", io.EOF
 		}
@@ -24,10 +24,10 @@ func TestSQLShell(t *testing.T) {
 		typed = typed[1:]
 		out.WriteString(prompt + line + "\n")
 		if line == "^C" {
-			return "", errDropped
+			return "", errDiscarded
 		}
 		return line, nil
-	}, ask: func(query string) (api.Table, error) {
+	}, query: func(query string) (api.Table, error) {
 		asked = append(asked, strings.Join(strings.Fields(query), " "))
 		switch {
 		case strings.Contains(query, "selec") && !strings.Contains(query, "select"):
@@ -62,7 +62,7 @@ func TestSQLShell(t *testing.T) {
 
 // Tab completes a name as far as all that begin so agree.
 func TestSQLCompletion(t *testing.T) {
-	complete := completing(func() []string { return []string{"campaigns", "shapes.outcomes", "shapes.observed", "light"} })
+	complete := completer(func() []string { return []string{"campaigns", "shapes.outcomes", "shapes.observed", "light"} })
 	for line, want := range map[string]string{
 		"select * from ca|":           "select * from campaigns|",
 		"select * from SHAPES.|":      "select * from shapes.o|",

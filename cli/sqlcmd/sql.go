@@ -50,7 +50,7 @@ func Command() *cli.Command {
 				query = string(text)
 			}
 			if format := StreamFormats[c.String("output")]; format != "" {
-				rows, err := cmdutil.NewClient(c).SQLRows(c.Context, query, atLeast(c.Context, c), format)
+				rows, err := cmdutil.NewClient(c).SQLRows(c.Context, query, minSequence(c.Context, c), format)
 				if err != nil {
 					return err
 				}
@@ -60,43 +60,43 @@ func Command() *cli.Command {
 				}
 				return nil
 			}
-			answer, err := cmdutil.NewClient(c).SQL(c.Context, query, atLeast(c.Context, c))
+			result, err := cmdutil.NewClient(c).SQL(c.Context, query, minSequence(c.Context, c))
 			if err != nil {
 				return err
 			}
-			if answer.Truncated {
-				fmt.Fprintf(c.App.ErrWriter, "hone: there are more rows than these %d: aggregate, or get all by --output csv, ndjson, parquet or arrow\n", len(answer.Rows))
+			if result.Truncated {
+				fmt.Fprintf(c.App.ErrWriter, "hone: there are more rows than these %d: aggregate, or get all by --output csv, ndjson, parquet or arrow\n", len(result.Rows))
 			}
 			switch c.String("output") {
 			case cmdutil.OutputJSON:
-				return writeObjects(c.App.Writer, &answer)
+				return writeObjects(c.App.Writer, &result)
 			case cmdutil.OutputYAML:
 				var objects bytes.Buffer
-				if err := writeObjects(&objects, &answer); err != nil {
+				if err := writeObjects(&objects, &result); err != nil {
 					return err
 				}
 				return humanize.WriteYAML(c.App.Writer, json.RawMessage(objects.Bytes()))
 			}
-			writeAnswer(c.App.Writer, &answer)
-			fmt.Fprintf(c.App.ErrWriter, "%s, as of sequence %d\n", cmdutil.Counted(len(answer.Rows), "row"), answer.Sequence)
+			writeResult(c.App.Writer, &result)
+			fmt.Fprintf(c.App.ErrWriter, "%s, as of sequence %d\n", cmdutil.Counted(len(result.Rows), "row"), result.Sequence)
 			return nil
 		},
 	}
 }
 
-// atLeast is the sequence that a query must see: the one that the user names, or else the latest,
+// minSequence is the sequence that a query must see: the one that the user names, or else the latest,
 // so that the query sees what was posted before it.
-func atLeast(ctx context.Context, c *cli.Context) uint64 {
+func minSequence(ctx context.Context, c *cli.Context) uint64 {
 	if c.IsSet("at-least") {
 		return c.Uint64("at-least")
 	}
-	once := *cmdutil.NewClient(c)
-	once.Patience = 0
-	status, _ := once.Status(ctx) // if the server fails, so does the query, with a better message
+	noRetry := *cmdutil.NewClient(c)
+	noRetry.Patience = 0
+	status, _ := noRetry.Status(ctx) // if the server fails, so does the query, with a better message
 	return status.Sequence
 }
 
-func writeAnswer(w io.Writer, t *api.Table) {
+func writeResult(w io.Writer, t *api.Table) {
 	rows := make([][]string, len(t.Rows))
 	for i, r := range t.Rows {
 		rows[i] = make([]string, len(t.Columns))

@@ -22,41 +22,41 @@ import (
 
 // sqlInteractively runs the SQL shell on a terminal.
 func sqlInteractively(c *cli.Context, in *os.File) error {
-	server := cmdutil.NewClient(c)
-	keys := &keyboard{in: in}
+	client := cmdutil.NewClient(c)
+	input := &interruptReader{in: in}
 	screen := term.NewTerminal(struct {
 		io.Reader
 		io.Writer
-	}{keys, c.App.Writer}, "")
-	past := openSQLHistory()
-	defer past.close()
-	screen.History = past
-	ask := func(query string) (api.Table, error) {
+	}{input, c.App.Writer}, "")
+	history := openSQLHistory()
+	defer history.close()
+	screen.History = history
+	runQuery := func(query string) (api.Table, error) {
 		// Ctrl-C cancels the query, not the program.
 		signal.Reset(os.Interrupt)
-		ctx, done := signal.NotifyContext(c.Context, os.Interrupt)
-		defer done()
-		t, err := server.SQL(ctx, query, atLeast(ctx, c))
+		ctx, stop := signal.NotifyContext(c.Context, os.Interrupt)
+		defer stop()
+		t, err := client.SQL(ctx, query, minSequence(ctx, c))
 		if err != nil && ctx.Err() != nil {
 			err = context.Canceled
 		}
 		return t, err
 	}
-	screen.AutoCompleteCallback = completing(func() []string { return sqlNames(ask) })
-	shell := &sqlShell{out: c.App.Writer, ask: ask, line: func(prompt string) (string, error) {
-		as, err := term.MakeRaw(int(in.Fd()))
+	screen.AutoCompleteCallback = completer(func() []string { return sqlNames(runQuery) })
+	shell := &sqlShell{out: c.App.Writer, query: runQuery, readLine: func(prompt string) (string, error) {
+		oldState, err := term.MakeRaw(int(in.Fd()))
 		if err != nil {
 			return "", err
 		}
-		defer func() { _ = term.Restore(int(in.Fd()), as) }()
+		defer func() { _ = term.Restore(int(in.Fd()), oldState) }()
 		if width, height, err := term.GetSize(int(in.Fd())); err == nil && width > 0 {
 			_ = screen.SetSize(width, height)
 		}
 		screen.SetPrompt(prompt)
 		line, err := screen.ReadLine()
-		if keys.dropped {
-			keys.dropped = false
-			return "", errDropped
+		if input.interrupted {
+			input.interrupted = false
+			return "", errDiscarded
 		}
 		if errors.Is(err, term.ErrPasteIndicator) {
 			err = nil
@@ -66,23 +66,23 @@ func sqlInteractively(c *cli.Context, in *os.File) error {
 	return shell.run()
 }
 
-// keyboard translates Ctrl-C into keys that clear and submit the line. term.Terminal would otherwise treat it as
+// interruptReader translates Ctrl-C into keys that clear and submit the line. term.Terminal would otherwise treat it as
 // end of input.
-type keyboard struct {
-	in      io.Reader
-	dropped bool
+type interruptReader struct {
+	in          io.Reader
+	interrupted bool
 }
 
 const (
-	ctrlC    = 0x03
-	emptying = "\x05\x15\r" // to the end of the line, delete what is before it, enter
+	ctrlC         = 0x03
+	clearLineKeys = "\x05\x15\r" // Ctrl-E, Ctrl-U, Enter: go to the end of the line, delete it, and submit it
 )
 
-func (k *keyboard) Read(p []byte) (int, error) {
-	n, err := k.in.Read(p[:max(1, len(p)-len(emptying))])
-	if at := bytes.IndexByte(p[:n], ctrlC); at >= 0 {
-		k.dropped = true
-		return copy(p[at:], emptying) + at, err
+func (k *interruptReader) Read(p []byte) (int, error) {
+	n, err := k.in.Read(p[:max(1, len(p)-len(clearLineKeys))])
+	if pos := bytes.IndexByte(p[:n], ctrlC); pos >= 0 {
+		k.interrupted = true
+		return copy(p[pos:], clearLineKeys) + pos, err
 	}
 	return n, err
 }
@@ -99,84 +99,84 @@ const maxHistory = 1000
 // openSQLHistory loads the history from the XDG state directory. Without that directory, the history is kept in
 // memory only.
 func openSQLHistory() *sqlHistory {
-	p := &sqlHistory{}
+	h := &sqlHistory{}
 	dir := os.Getenv("XDG_STATE_HOME")
 	if dir == "" {
 		home, err := os.UserHomeDir()
 		if err != nil {
-			return p
+			return h
 		}
 		dir = filepath.Join(home, ".local", "state")
 	}
 	name := filepath.Join(dir, "hone", "sql_history")
 	if text, err := os.ReadFile(name); err == nil {
-		p.lines = slices.DeleteFunc(strings.Split(string(text), "\n"), func(line string) bool { return line == "" })
-		if len(p.lines) > 2*maxHistory {
-			p.lines = p.lines[len(p.lines)-maxHistory:]
-			_ = os.WriteFile(name, []byte(strings.Join(p.lines, "\n")+"\n"), 0o600)
+		h.lines = slices.DeleteFunc(strings.Split(string(text), "\n"), func(line string) bool { return line == "" })
+		if len(h.lines) > 2*maxHistory {
+			h.lines = h.lines[len(h.lines)-maxHistory:]
+			_ = os.WriteFile(name, []byte(strings.Join(h.lines, "\n")+"\n"), 0o600)
 		}
 	}
 	if os.MkdirAll(filepath.Dir(name), 0o700) == nil {
-		p.file, _ = os.OpenFile(name, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o600)
+		h.file, _ = os.OpenFile(name, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o600)
 	}
-	return p
+	return h
 }
 
 // Add implements term.History.
-func (p *sqlHistory) Add(line string) {
-	if strings.TrimSpace(line) == "" || len(p.lines) > 0 && p.lines[len(p.lines)-1] == line {
+func (h *sqlHistory) Add(line string) {
+	if strings.TrimSpace(line) == "" || len(h.lines) > 0 && h.lines[len(h.lines)-1] == line {
 		return
 	}
-	p.lines = append(p.lines, line)
-	if p.file != nil {
-		_, _ = p.file.WriteString(line + "\n")
+	h.lines = append(h.lines, line)
+	if h.file != nil {
+		_, _ = h.file.WriteString(line + "\n")
 	}
 }
 
 // Len implements term.History.
-func (p *sqlHistory) Len() int { return len(p.lines) }
+func (h *sqlHistory) Len() int { return len(h.lines) }
 
 // At implements term.History. Index 0 is the most recent line.
-func (p *sqlHistory) At(i int) string { return p.lines[len(p.lines)-1-i] }
+func (h *sqlHistory) At(i int) string { return h.lines[len(h.lines)-1-i] }
 
-func (p *sqlHistory) close() {
-	if p.file != nil {
-		_ = p.file.Close()
+func (h *sqlHistory) close() {
+	if h.file != nil {
+		_ = h.file.Close()
 	}
 }
 
 // sqlNames returns the table and column names for tab completion, ignoring query errors.
-func sqlNames(ask func(query string) (api.Table, error)) (all []string) {
+func sqlNames(runQuery func(query string) (api.Table, error)) (names []string) {
 	for _, query := range []string{sqlconsole.TablesQuery, "SELECT DISTINCT column_name, NULL FROM duckdb_columns() WHERE NOT starts_with(column_name, '_')"} {
-		t, err := ask(query)
+		t, err := runQuery(query)
 		if err != nil {
 			continue
 		}
 		for _, row := range t.Rows {
 			if name, ok := row[0].(string); ok {
-				all = append(all, name)
+				names = append(names, name)
 			}
 		}
 	}
-	slices.Sort(all)
-	return slices.Compact(all)
+	slices.Sort(names)
+	return slices.Compact(names)
 }
 
-// completing returns a callback that completes the word before the cursor to the longest common prefix of the
+// completer returns a callback that completes the word before the cursor to the longest common prefix of the
 // matching names. It fetches the names on the first Tab.
-func completing(names func() []string) func(line string, at int, key rune) (string, int, bool) {
+func completer(names func() []string) func(line string, pos int, key rune) (string, int, bool) {
 	var known []string
-	return func(line string, at int, key rune) (string, int, bool) {
+	return func(line string, pos int, key rune) (string, int, bool) {
 		if key != '\t' {
 			return "", 0, false
 		}
 		if known == nil {
 			known = names()
 		}
-		begin := strings.LastIndexFunc(line[:at], func(r rune) bool {
+		begin := strings.LastIndexFunc(line[:pos], func(r rune) bool {
 			return !unicode.IsLetter(r) && !unicode.IsDigit(r) && r != '_' && r != '.'
 		}) + 1
-		word, common := line[begin:at], ""
+		word, common := line[begin:pos], ""
 		for _, name := range known {
 			switch {
 			case len(name) < len(word) || !strings.EqualFold(name[:len(word)], word):
@@ -191,8 +191,8 @@ func completing(names func() []string) func(line string, at int, key rune) (stri
 			}
 		}
 		if word == "" || common == "" {
-			return line, at, true
+			return line, pos, true
 		}
-		return line[:begin] + common + line[at:], begin + len(common), true
+		return line[:begin] + common + line[pos:], begin + len(common), true
 	}
 }
