@@ -31,7 +31,7 @@ func Reading(c *cli.Context) (r tablefile.Reading, close func()) {
 	var bar *cmdutil.ProgressBar
 	return tablefile.Reading{Sheet: c.String("sheet"), Columns: c.StringSlice("column"), Rename: c.StringSlice("rename"), Keep: cmdutil.SplitList(c.String("keep")),
 			Progress: func(read, size int64) {
-				if bar == nil && size >= longFile {
+				if bar == nil && size >= largeFileBytes {
 					bar = cmdutil.NewProgressBar(c.App.ErrWriter, "MB read", size>>20)
 				}
 				if bar != nil {
@@ -44,20 +44,20 @@ func Reading(c *cli.Context) (r tablefile.Reading, close func()) {
 		}
 }
 
-// longFile is the file size in bytes from which reading shows a progress bar.
-const longFile = 16 << 20
+// largeFileBytes is the file size in bytes from which reading shows a progress bar.
+const largeFileBytes = 16 << 20
 
 // PrintNotes prints the reader's notes about how it parsed a table.
 func PrintNotes(w io.Writer, f *tablefile.TableFile) {
 	cmdutil.WriteLines(w, f.Notes())
 }
 
-// longTable is the row count from which encoding and searching a table is slow.
-const longTable = 300_000
+// largeTableRows is the row count from which encoding and searching a table is slow.
+const largeTableRows = 300_000
 
 // AnnounceStep prints the current processing step if the table is large.
-func AnnounceStep(w io.Writer, rows int, what string) {
-	if rows >= longTable {
-		fmt.Fprintf(w, "%s rows: %s\n", humanize.Thousands(int64(rows)), what)
+func AnnounceStep(w io.Writer, rows int, step string) {
+	if rows >= largeTableRows {
+		fmt.Fprintf(w, "%s rows: %s\n", humanize.Thousands(int64(rows)), step)
 	}
 }

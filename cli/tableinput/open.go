@@ -32,25 +32,25 @@ func Selection(c *cli.Context) tablefile.Selection {
 
 // FlagError converts a validation error about a flag's value into a usage error.
 func FlagError(err error) error {
-	refusal, ok := errors.AsType[*loop.Error](err)
+	invalid, ok := errors.AsType[*loop.Error](err)
 	if !ok {
 		return err
 	}
-	switch refusal.Field {
+	switch invalid.Field {
 	case "order", "runs", "top", "fdr", "alpha", "support":
-		refusal.Field = "--" + refusal.Field
+		invalid.Field = "--" + invalid.Field
 	}
-	if strings.HasPrefix(refusal.Field, "--") {
-		return usage.Errorf("%s", refusal.Error())
+	if strings.HasPrefix(invalid.Field, "--") {
+		return usage.Errorf("%s", invalid.Error())
 	}
 	return err
 }
 
 // Open opens a table, fails if it has no rows, and prints the reader's notes.
 func Open(c *cli.Context, path string) (*tablefile.LoadedTable, error) {
-	r, done := Reading(c)
+	r, closeBar := Reading(c)
 	t, err := tablefile.ReadTable(c.Context, path, c.String("where"), r)
-	done()
+	closeBar()
 	if err != nil {
 		return nil, FlagError(err)
 	}

@@ -49,8 +49,8 @@ func Push(c *cli.Context, space *loop.Space, path string, kind loop.PartKind, po
 		return api.Posted{}, err
 	}
 	defer os.RemoveAll(dir)
-	r, done := Reading(c)
-	defer done()
+	r, closeBar := Reading(c)
+	defer closeBar()
 	r.Name = "stdin"
 	if format := c.String("format"); format != "" {
 		r.Name += "." + format
