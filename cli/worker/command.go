@@ -83,7 +83,7 @@ func run(c *cli.Context) (err error) {
 		return err
 	}
 	dir := cmp.Or(c.String("data"), "hone-worker-"+c.String("name"))
-	notice, err := noticeOf(c)
+	notice, err := preemptionWatcherOf(c)
 	if err != nil {
 		return err
 	}
@@ -94,7 +94,7 @@ func run(c *cli.Context) (err error) {
 	if err := gpuworker.CheckDir(dir); err != nil {
 		return err
 	}
-	on, err := hardwareOf(c)
+	machine, err := hardwareOf(c)
 	if err != nil {
 		return err
 	}
@@ -102,31 +102,31 @@ func run(c *cli.Context) (err error) {
 	for _, command := range c.StringSlice("generator-cmd") {
 		fmt.Fprintf(c.App.ErrWriter, "starting %s\n", command) // it may load for minutes
 	}
-	began := time.Now()
+	start := time.Now()
 	var room *program.Room
-	if len(c.StringSlice("generator-cmd")) > 1 && len(on.cards) > 0 {
-		room = program.NewRoom(on) // they may not fit on a GPU together
+	if len(c.StringSlice("generator-cmd")) > 1 && len(machine.cards) > 0 {
+		room = program.NewRoom(machine) // the programs may not fit on a GPU together
 	}
 	generators, stop, err := openGenerators(c.Context, c.StringSlice("generator-cmd"), program.Options{
-		Dir: filepath.Join(dir, "programs"), Processes: on.slots, Places: on, Room: room, Logger: log, Credentials: ProgramCredentials(client, c.StringSlice("pass-env")),
+		Dir: filepath.Join(dir, "programs"), Processes: machine.slots, Places: machine, Room: room, Logger: log, Credentials: ProgramCredentials(client, c.StringSlice("pass-env")),
 		StartTimeout: c.Duration("start-timeout"), UnitTimeout: c.Duration("unit-timeout"),
-		StopWithin: c.Duration("grace") - c.Duration("grace")/20, // the rest is for cleaning up
+		StopWithin: c.Duration("grace") - c.Duration("grace")/20, // the rest of the grace period is for cleaning up
 	}, c.App.ErrWriter)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, stop()) }()
 	if len(generators) > 0 {
-		fmt.Fprintf(c.App.ErrWriter, "loaded within %s\n", time.Since(began).Round(10*time.Millisecond))
-		on.compare(generators, c.App.ErrWriter)
+		fmt.Fprintf(c.App.ErrWriter, "loaded within %s\n", time.Since(start).Round(10*time.Millisecond))
+		machine.warnOfOversized(generators, c.App.ErrWriter)
 	}
 	if dir, err = filepath.Abs(dir); err != nil {
 		return err
 	}
 	o := gpuworker.AgentOptions{
-		Server: Servers(c), Token: client.Token, Name: c.String("name"), Type: on.kind, Memory: on.largest(), Pool: pool, Slots: on.slots, Dir: dir, Lake: c.String("lake"), Logger: log,
+		Server: Servers(c), Token: client.Token, Name: c.String("name"), Type: machine.kind, Memory: machine.maxMemory(), Pool: pool, Slots: machine.slots, Dir: dir, Lake: c.String("lake"), Logger: log,
 		AssetCache: int64(c.Float64("asset-cache") * (1 << 30)),
-		Generators: append(generators, shapes.Generator{}), UnitTimeout: c.Duration("unit-timeout"), Cards: on.read(), Grace: c.Duration("grace") - c.Duration("grace")/10, // the rest is for the programs
+		Generators: append(generators, shapes.Generator{}), UnitTimeout: c.Duration("unit-timeout"), Cards: machine.telemetryReader(), Grace: c.Duration("grace") - c.Duration("grace")/10, // the rest is for the programs
 	}
 	if len(generators) > 0 {
 		// Programs enforce the unit timeout themselves, and may have to start first.
@@ -141,7 +141,7 @@ func run(c *cli.Context) (err error) {
 		return agent.Run(ctx)
 	}
 	if notice != nil {
-		return notice.between(c.Context, work)
+		return notice.runUnlessPreempted(c.Context, work)
 	}
 	return work(c.Context)
 }

@@ -33,8 +33,8 @@ type hardware struct {
 	faulty []gpu.Card
 
 	mu sync.Mutex
-	// others is the memory that processes outside the worker use on each GPU, in MiB.
-	others map[string]int64
+	// externalUse is the memory that processes outside the worker use on each GPU, in MiB.
+	externalUse map[string]int64
 }
 
 // hardwareOf builds the hardware description from the flags, using the GPUs that --gpus selects.
@@ -46,14 +46,14 @@ func hardwareOf(c *cli.Context) (*hardware, error) {
 		}
 		return h, nil
 	}
-	each := c.Int("per-gpu")
-	if c.IsSet("slots") || each < 1 {
+	perGPU := c.Int("per-gpu")
+	if c.IsSet("slots") || perGPU < 1 {
 		return h, usage.Errorf("--gpus makes a slot for each GPU, or --per-gpu N of them (1 or more): leave --slots out")
 	}
-	if err := h.choose(c.Context, c.String("gpus"), c.App.ErrWriter); err != nil {
+	if err := h.selectGPUs(c.Context, c.String("gpus"), c.App.ErrWriter); err != nil {
 		return h, err
 	}
-	h.slots = each * len(h.cards)
+	h.slots = perGPU * len(h.cards)
 	if !c.IsSet("type") {
 		h.kind = typeOf(h.cards)
 	}
@@ -61,17 +61,17 @@ func hardwareOf(c *cli.Context) (*hardware, error) {
 	return h, nil
 }
 
-// choose finds the GPUs that --gpus names. It fails only if none of them works; other problems are
+// selectGPUs finds the GPUs that --gpus names. It fails only if none of them works; other problems are
 // written to warnings.
-func (h *hardware) choose(ctx context.Context, which string, warnings io.Writer) error {
-	found, problem := gpu.Find(ctx)
-	if len(found) == 0 && problem != nil {
-		return fmt.Errorf("--gpus: found no GPU: %w", problem)
+func (h *hardware) selectGPUs(ctx context.Context, selection string, warnings io.Writer) error {
+	found, findErr := gpu.Find(ctx)
+	if len(found) == 0 && findErr != nil {
+		return fmt.Errorf("--gpus: found no GPU: %w", findErr)
 	}
-	if problem != nil {
-		fmt.Fprintf(warnings, "warning: %v\n", problem)
+	if findErr != nil {
+		fmt.Fprintf(warnings, "warning: %v\n", findErr)
 	}
-	chosen, err := gpu.Choose(found, which)
+	chosen, err := gpu.Choose(found, selection)
 	if err != nil {
 		return err
 	}
@@ -94,22 +94,22 @@ func (h *hardware) choose(ctx context.Context, which string, warnings io.Writer)
 
 // typeOf derives a worker type from the GPU model names, truncated to the length limit.
 func typeOf(cards []gpu.Card) string {
-	const most = 64
+	const maxLength = 64
 	var names []string
 	for _, card := range cards {
 		if name := strings.TrimPrefix(card.Name, string(card.Maker)+" "); !slices.Contains(names, name) {
 			names = append(names, name)
 		}
 	}
-	return humanize.Clip(strings.Join(names, " + "), most)
+	return humanize.Clip(strings.Join(names, " + "), maxLength)
 }
 
-// largest returns the memory of the largest GPU in MiB, or 0 if there is none.
-func (h *hardware) largest() (most int64) {
+// maxMemory returns the memory of the largest GPU in MiB, or 0 if there is none.
+func (h *hardware) maxMemory() (mib int64) {
 	for _, c := range h.cards {
-		most = max(most, c.Memory)
+		mib = max(mib, c.Memory)
 	}
-	return most
+	return mib
 }
 
 // Environment assigns a process its GPU, round-robin.
@@ -128,18 +128,18 @@ func (h *hardware) Gone(process int) error {
 	return gpu.Gone(context.Background(), &h.cards[process%len(h.cards)])
 }
 
-// read returns a function that reads GPU telemetry, or nil if there are no GPUs.
-func (h *hardware) read() func(context.Context) []loop.Card {
+// telemetryReader returns a function that reads GPU telemetry, or nil if there are no GPUs.
+func (h *hardware) telemetryReader() func(context.Context) []loop.Card {
 	if len(h.cards) == 0 {
 		return nil
 	}
 	return func(ctx context.Context) []loop.Card {
-		readings, _, err := h.look(ctx)
+		readings, _, err := h.poll(ctx)
 		cards := make([]loop.Card, len(h.cards))
 		h.mu.Lock()
 		defer h.mu.Unlock()
 		for i, c := range h.cards {
-			cards[i] = loop.Card{ID: c.ID, Name: c.Name, Memory: c.Memory, Others: h.others[c.ID], Busy: -1, Used: -1, Celsius: -1, Watts: -1, Errors: -1}
+			cards[i] = loop.Card{ID: c.ID, Name: c.Name, Memory: c.Memory, Others: h.externalUse[c.ID], Busy: -1, Used: -1, Celsius: -1, Watts: -1, Errors: -1}
 			for _, r := range readings {
 				if r.ID == c.ID {
 					cards[i].Busy, cards[i].Used, cards[i].Celsius, cards[i].Watts, cards[i].Slowed, cards[i].Errors, cards[i].Fault = r.Busy, r.Used, r.Celsius, r.Watts, r.Slowed, r.Errors, r.Fault
@@ -149,7 +149,7 @@ func (h *hardware) read() func(context.Context) []loop.Card {
 				cards[i].Slowed = err.Error()
 			}
 		}
-		for _, c := range h.faulty { // without memory, so that the leader plans nothing for it
+		for _, c := range h.faulty { // reported without memory, so that the leader plans nothing for the GPU
 			cards = append(cards, loop.Card{ID: c.ID, Name: c.Name, Fault: c.Fault, Memory: -1, Busy: -1, Used: -1, Celsius: -1, Watts: -1, Errors: -1})
 		}
 		return cards

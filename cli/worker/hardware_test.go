@@ -26,7 +26,7 @@ esac`} {
 	t.Setenv("CUDA_VISIBLE_DEVICES", "0,1")
 	var h hardware
 	var said strings.Builder
-	if err := h.choose(t.Context(), "all", &said); err != nil {
+	if err := h.selectGPUs(t.Context(), "all", &said); err != nil {
 		t.Fatal(err)
 	}
 	for _, want := range []string{"Unable to detect", "GPU 0 (NVIDIA L40S) is left out: GPU requires reset", "GPU 1 (NVIDIA GB10) does not report its memory"} {
@@ -37,10 +37,10 @@ esac`} {
 	if env := h.Environment(0); len(h.cards) != 1 || !slices.Contains(env, "CUDA_VISIBLE_DEVICES=GPU-b") {
 		t.Errorf("%d GPUs; the first process has %q", len(h.cards), env)
 	}
-	if cards := h.read()(t.Context()); len(cards) != 2 || cards[0].Celsius != 40 || cards[1].Fault != "GPU requires reset" || cards[1].Memory > 0 {
+	if cards := h.telemetryReader()(t.Context()); len(cards) != 2 || cards[0].Celsius != 40 || cards[1].Fault != "GPU requires reset" || cards[1].Memory > 0 {
 		t.Errorf("%+v", cards)
 	}
-	if err := new(hardware).choose(t.Context(), "0", &said); err == nil || !strings.Contains(err.Error(), "requires reset") {
+	if err := new(hardware).selectGPUs(t.Context(), "0", &said); err == nil || !strings.Contains(err.Error(), "requires reset") {
 		t.Errorf("with only the faulty GPU: %v", err)
 	}
 }

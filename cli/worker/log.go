@@ -33,16 +33,16 @@ func Logger(c *cli.Context) *slog.Logger {
 		options.Level = slog.LevelInfo
 	}
 	if lines, ok := c.App.ErrWriter.(jsonLines); ok {
-		return slog.New(slog.NewJSONHandler(lines.to, options))
+		return slog.New(slog.NewJSONHandler(lines.out, options))
 	}
 	return slog.New(slog.NewTextHandler(c.App.ErrWriter, options))
 }
 
 // jsonLines turns each message that a command prints into a JSON log record.
-type jsonLines struct{ to io.Writer }
+type jsonLines struct{ out io.Writer }
 
 func (j jsonLines) Write(p []byte) (int, error) {
-	logger, message := slog.New(slog.NewJSONHandler(j.to, nil)), strings.TrimSpace(string(p))
+	logger, message := slog.New(slog.NewJSONHandler(j.out, nil)), strings.TrimSpace(string(p))
 	if program, fatal, ok := strings.Cut(message, ": "); ok && (program == "hone" || program == "honeworker") {
 		logger.Error(fatal)
 	} else if message != "" {

@@ -26,25 +26,25 @@ func (h *hardware) Sizes() []int64 {
 	sizes := make([]int64, len(h.cards))
 	for i, c := range h.cards {
 		if c.Memory > 0 {
-			sizes[i] = max(1, c.Memory-h.others[c.ID])
+			sizes[i] = max(1, c.Memory-h.externalUse[c.ID])
 		}
 	}
 	return sizes
 }
 
-// compare warns about generators that need more memory than any GPU has, since they get no work.
-func (h *hardware) compare(generators []gpuworker.Generator, tell io.Writer) {
+// warnOfOversized warns about generators that need more memory than any GPU has, since they get no work.
+func (h *hardware) warnOfOversized(generators []gpuworker.Generator, warnings io.Writer) {
 	for _, g := range generators {
-		of, says := g.(interface{ Need() loop.Need })
-		if most := h.largest(); says && most > 0 && of.Need().Memory > most {
-			fmt.Fprintf(tell, "generator %s gets no work here: it needs %d MiB of GPU memory, and the largest GPU has %d MiB\n", g.Describe().Name, of.Need().Memory, most)
+		needer, declares := g.(interface{ Need() loop.Need })
+		if largest := h.maxMemory(); declares && largest > 0 && needer.Need().Memory > largest {
+			fmt.Fprintf(warnings, "generator %s gets no work here: it needs %d MiB of GPU memory, and the largest GPU has %d MiB\n", g.Describe().Name, needer.Need().Memory, largest)
 		}
 	}
 }
 
 // Taken returns the current GPU memory use.
 func (h *hardware) Taken(ctx context.Context) (program.Taken, error) {
-	readings, processes, err := h.look(ctx)
+	readings, processes, err := h.poll(ctx)
 	taken := program.Taken{Cards: make([]int64, len(h.cards)), Processes: make(map[int]int64)}
 	for i, c := range h.cards {
 		taken.Cards[i] = -1
@@ -63,27 +63,27 @@ func (h *hardware) Taken(ctx context.Context) (program.Taken, error) {
 	return taken, err
 }
 
-// look reads GPU telemetry and per-process memory, and records the use by processes outside this process tree.
-func (h *hardware) look(ctx context.Context) ([]gpu.Reading, []gpu.Process, error) {
+// poll reads GPU telemetry and per-process memory, and records the use by processes outside this process tree.
+func (h *hardware) poll(ctx context.Context) ([]gpu.Reading, []gpu.Process, error) {
 	readings, err := gpu.Read(ctx, h.cards)
-	processes, failed := gpu.Processes(ctx, h.cards)
-	if failed == nil {
-		others := make(map[string]int64)
+	processes, processErr := gpu.Processes(ctx, h.cards)
+	if processErr == nil {
+		external := make(map[string]int64)
 		for _, p := range processes {
-			if isOther(p.PID, os.Getpid()) {
-				others[p.Of] += p.Memory
+			if isExternal(p.PID, os.Getpid()) {
+				external[p.Of] += p.Memory
 			}
 		}
 		h.mu.Lock()
-		h.others = others
+		h.externalUse = external
 		h.mu.Unlock()
 	}
-	return readings, processes, cmp.Or(err, failed)
+	return readings, processes, cmp.Or(err, processErr)
 }
 
-// isOther reports whether a process is known not to descend from the worker, which in a container is process 1.
+// isExternal reports whether a process is known not to descend from the worker, which in a container is process 1.
 // A process missing from /proc is in another container or has exited, so its owner is unknown.
-func isOther(pid, worker int) bool {
+func isExternal(pid, worker int) bool {
 	for pid > 0 {
 		if pid == worker {
 			return false
@@ -93,11 +93,11 @@ func isOther(pid, worker int) bool {
 			return pid == 1 // /proc may hide init
 		}
 		// The name is in parentheses and may contain any character; the state and the parent ID follow.
-		after := strings.Fields(string(text[strings.LastIndexByte(string(text), ')')+1:]))
-		if len(after) < 2 {
+		fields := strings.Fields(string(text[strings.LastIndexByte(string(text), ')')+1:]))
+		if len(fields) < 2 {
 			return false
 		}
-		if pid, err = strconv.Atoi(after[1]); err != nil {
+		if pid, err = strconv.Atoi(fields[1]); err != nil {
 			return false
 		}
 	}
@@ -112,17 +112,17 @@ func RoomToTry(ctx context.Context) (*program.Room, error) {
 	if len(cards) == 0 {
 		return nil, err
 	}
-	return program.NewRoom(asOne{&hardware{cards: cards}}), err
+	return program.NewRoom(combinedGPUs{&hardware{cards: cards}}), err
 }
 
-// asOne presents all GPUs as one, since the program may use any of them.
-type asOne struct{ *hardware }
+// combinedGPUs presents all GPUs as one, since the program may use any of them.
+type combinedGPUs struct{ *hardware }
 
-func (a asOne) Sizes() []int64 {
+func (a combinedGPUs) Sizes() []int64 {
 	return []int64{slices.Max(append(a.hardware.Sizes(), 0))}
 }
 
-func (a asOne) Taken(ctx context.Context) (program.Taken, error) {
+func (a combinedGPUs) Taken(ctx context.Context) (program.Taken, error) {
 	taken, err := a.hardware.Taken(ctx)
 	sum := lists.Sum(taken.Cards)
 	if slices.ContainsFunc(taken.Cards, func(mib int64) bool { return mib < 0 }) {

@@ -39,7 +39,7 @@ esac
 	if sizes := h.Sizes(); !slices.Equal(sizes, []int64{50_000}) {
 		t.Errorf("there are %v MiB for the worker", sizes)
 	}
-	if cards := h.read()(t.Context()); cards[0].Others != 30_000 || cards[0].Used != 36_000 {
+	if cards := h.telemetryReader()(t.Context()); cards[0].Others != 30_000 || cards[0].Used != 36_000 {
 		t.Errorf("%+v", cards)
 	}
 }
@@ -54,10 +54,10 @@ func TestWorkerAsProcessOne(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = child.Wait() }) // the test's context kills it
-	if isOther(1, 1) || isOther(child.Process.Pid, os.Getpid()) {
+	if isExternal(1, 1) || isExternal(child.Process.Pid, os.Getpid()) {
 		t.Error("the worker or its child counts as another program")
 	}
-	if !isOther(1, child.Process.Pid) {
+	if !isExternal(1, child.Process.Pid) {
 		t.Error("init counts as the worker's")
 	}
 }
@@ -72,12 +72,12 @@ func TestGeneratorLargerThanTheGPUs(t *testing.T) {
 		t.Fatal(err)
 	}
 	var said strings.Builder
-	(&hardware{cards: []gpu.Card{{Memory: 80_000}, {Memory: 40_000}}}).compare(generators, &said)
+	(&hardware{cards: []gpu.Card{{Memory: 80_000}, {Memory: 40_000}}}).warnOfOversized(generators, &said)
 	if want := "generator large-80001 gets no work here: it needs 80001 MiB of GPU memory, and the largest GPU has 80000 MiB\n"; said.String() != want {
 		t.Errorf("it says %q", &said)
 	}
 	said.Reset()
-	if new(hardware).compare(generators, &said); said.Len() > 0 {
+	if new(hardware).warnOfOversized(generators, &said); said.Len() > 0 {
 		t.Errorf("without cards it says %q", &said)
 	}
 	if err := stop(); err != nil {

@@ -21,69 +21,69 @@ import (
 	"hone/internal/wait"
 )
 
-// notice polls a cloud's metadata endpoint for preemption notices. It recognises the provider from the response
-// format, so the user need not name it.
-type notice struct {
-	url    *url.URL
-	client *http.Client
-	every  time.Duration
-	log    *slog.Logger
+// preemptionWatcher polls a cloud's metadata endpoint for preemption notices. It recognises the provider from the
+// response format, so the user need not name it.
+type preemptionWatcher struct {
+	url      *url.URL
+	client   *http.Client
+	interval time.Duration
+	log      *slog.Logger
 	// token is the AWS session token, fetched after a 401.
 	token string
 	// machine is this machine's name on Azure.
 	machine string
 
-	// noticed is the last clear answer. An error changes nothing.
-	noticed bool
-	// failing and doubted record the warnings that were logged, for an outage and for the path.
-	failing, doubted bool
-	// slowUntil is until when a timeout is expected, and not logged.
-	slowUntil time.Time
+	// active is whether the last valid response had a notice. An error does not change it.
+	active bool
+	// warnedOutage and warnedPath record that a warning was logged about a failing service, and about a doubtful path.
+	warnedOutage, warnedPath bool
+	// startupUntil is the end of the service's startup, during which timeouts are expected and not logged.
+	startupUntil time.Time
 }
 
-// azureStart is how long Azure may take to enable Scheduled Events after the first request, with a margin.
-const azureStart = 150 * time.Second
+// azureStartup is how long Azure may take to enable Scheduled Events after the first request, with a margin.
+const azureStartup = 150 * time.Second
 
-func noticeOf(c *cli.Context) (*notice, error) {
+func preemptionWatcherOf(c *cli.Context) (*preemptionWatcher, error) {
 	if !c.IsSet("preemption-notice") {
 		return nil, nil
 	}
-	at, err := url.Parse(c.String("preemption-notice"))
-	if err != nil || at.Scheme != "http" && at.Scheme != "https" || at.Host == "" {
+	endpoint, err := url.Parse(c.String("preemption-notice"))
+	if err != nil || endpoint.Scheme != "http" && endpoint.Scheme != "https" || endpoint.Host == "" {
 		return nil, usage.Errorf("--preemption-notice is a URL, as in http://HOST/PATH, not %q", c.String("preemption-notice"))
 	}
-	return newNotice(at, Logger(c)), nil
+	return newPreemptionWatcher(endpoint, Logger(c)), nil
 }
 
-func newNotice(at *url.URL, log *slog.Logger) *notice {
-	n := &notice{url: at, every: 5 * time.Second, log: log, client: &http.Client{
+func newPreemptionWatcher(endpoint *url.URL, log *slog.Logger) *preemptionWatcher {
+	n := &preemptionWatcher{url: endpoint, interval: 5 * time.Second, log: log, client: &http.Client{
 		Timeout: 10 * time.Second,
 		// No proxy: it would return the metadata of its own machine.
 		Transport:     &http.Transport{},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}}
-	if strings.HasSuffix(at.Path, "/scheduledevents") {
-		n.slowUntil = time.Now().Add(azureStart)
+	if strings.HasSuffix(endpoint.Path, "/scheduledevents") {
+		n.startupUntil = time.Now().Add(azureStartup)
 	}
 	return n
 }
 
-// between runs work whenever no notice is active, until ctx is done; notices can be withdrawn. The worker does
-// not exit on a notice, because it would be restarted on a machine with half a minute left.
-func (n *notice) between(ctx context.Context, work func(context.Context) error) error {
+// runUnlessPreempted runs work whenever no notice is active, until ctx is done; notices can be withdrawn. The worker
+// does not exit on a notice, because it would be restarted on a machine with half a minute left.
+func (n *preemptionWatcher) runUnlessPreempted(ctx context.Context, work func(context.Context) error) error {
 	for n.await(ctx, false) {
-		working, stop := context.WithCancel(ctx)
-		watched := make(chan struct{})
+		workCtx, stop := context.WithCancel(ctx)
+		watcherDone := make(chan struct{})
 		go func() {
-			defer close(watched)
-			if n.await(working, true) {
+			defer close(watcherDone)
+			if n.await(workCtx, true) {
 				n.log.Warn("this machine is about to be preempted: the worker finishes what it can and accepts no more units", "notice", n.url.Redacted())
 				stop()
 			}
 		}()
-		err := work(working)
+		err := work(workCtx)
 		stop()
-		<-watched
+		<-watcherDone
 		if err != nil {
 			return err
 		}
@@ -91,23 +91,23 @@ func (n *notice) between(ctx context.Context, work func(context.Context) error) 
 	return nil
 }
 
-// await polls until the notice state equals given, and reports false if ctx is done first. While the service
+// await polls until the presence of a notice equals want, and reports false if ctx is done first. While the service
 // fails, its last response holds; before the first response there is no notice.
-func (n *notice) await(ctx context.Context, given bool) bool {
-	tick := time.NewTicker(n.every)
+func (n *preemptionWatcher) await(ctx context.Context, want bool) bool {
+	tick := time.NewTicker(n.interval)
 	defer tick.Stop()
 	for {
-		is, err := n.given(ctx)
+		active, err := n.poll(ctx)
 		switch {
 		case ctx.Err() != nil:
 			return false
 		case err == nil:
-			n.noticed, n.failing, n.slowUntil = is, false, time.Time{}
-		case !n.failing && (!os.IsTimeout(err) || time.Now().After(n.slowUntil)):
-			n.failing = true
+			n.active, n.warnedOutage, n.startupUntil = active, false, time.Time{}
+		case !n.warnedOutage && (!os.IsTimeout(err) || time.Now().After(n.startupUntil)):
+			n.warnedOutage = true
 			n.log.Warn("cannot read the preemption notice; retrying", "error", err)
 		}
-		if n.noticed == given {
+		if n.active == want {
 			return true
 		}
 		if !wait.For(ctx, tick.C) {
@@ -116,24 +116,24 @@ func (n *notice) await(ctx context.Context, given bool) bool {
 	}
 }
 
-// given polls once and reports whether a notice is active.
-func (n *notice) given(ctx context.Context) (bool, error) {
-	status, body, err := n.ask(ctx, http.MethodGet, n.url)
-	if err == nil && status == http.StatusUnauthorized { // AWS, once more with a token
+// poll queries the endpoint once and reports whether a notice is active.
+func (n *preemptionWatcher) poll(ctx context.Context) (bool, error) {
+	status, body, err := n.fetch(ctx, http.MethodGet, n.url)
+	if err == nil && status == http.StatusUnauthorized { // AWS requires a session token: fetch one and retry
 		var token []byte
-		status, token, err = n.ask(ctx, http.MethodPut, n.url.ResolveReference(&url.URL{Path: "/latest/api/token"}))
+		status, token, err = n.fetch(ctx, http.MethodPut, n.url.ResolveReference(&url.URL{Path: "/latest/api/token"}))
 		if err != nil || status != http.StatusOK {
 			return false, errors.Join(err, fmt.Errorf("%s requires a token, but issued none (status %d); in a container on AWS, the instance's metadata hop limit must be 2 or more", n.url.Redacted(), status))
 		}
 		n.token = string(token)
-		status, body, err = n.ask(ctx, http.MethodGet, n.url)
+		status, body, err = n.fetch(ctx, http.MethodGet, n.url)
 	}
 	switch {
 	case err != nil:
 		return false, err
-	case status == http.StatusNotFound: // AWS
-		if !n.doubted && !strings.HasSuffix(n.url.Path, "/meta-data/spot/instance-action") {
-			n.doubted = true
+	case status == http.StatusNotFound: // AWS responds so while there is no notice
+		if !n.warnedPath && !strings.HasSuffix(n.url.Path, "/meta-data/spot/instance-action") {
+			n.warnedPath = true
 			n.log.Warn("--preemption-notice answers 404, which counts as no notice: check its path, since only AWS's spot/instance-action is known to answer so", "url", n.url.Redacted())
 		}
 		return false, nil
@@ -146,32 +146,32 @@ func (n *notice) given(ctx context.Context) (bool, error) {
 	case "FALSE", "NONE", "MIGRATE_ON_HOST_MAINTENANCE":
 		return false, nil
 	}
-	var said struct {
+	var parsed struct {
 		Action string // AWS
-		Events *[]event
+		Events *[]azureEvent
 	}
-	if err := json.Unmarshal(body, &said); err != nil || said.Action == "" && said.Events == nil {
+	if err := json.Unmarshal(body, &parsed); err != nil || parsed.Action == "" && parsed.Events == nil {
 		return false, fmt.Errorf("%s returned an unrecognised response: %.100q", n.url.Redacted(), body)
 	}
-	if said.Events == nil {
+	if parsed.Events == nil {
 		return true, nil
 	}
-	return n.concerned(ctx, *said.Events)
+	return n.affectsThisMachine(ctx, *parsed.Events)
 }
 
-// event is an Azure scheduled event. Azure sends each machine of a set the events of all of them.
-type event struct {
+// azureEvent is an Azure scheduled event. Azure sends each machine of a set the events of all of them.
+type azureEvent struct {
 	EventType string
 	Resources []string
 }
 
-func (n *notice) concerned(ctx context.Context, events []event) (bool, error) {
+func (n *preemptionWatcher) affectsThisMachine(ctx context.Context, events []azureEvent) (bool, error) {
 	for _, e := range events {
 		if !slices.Contains([]string{"Preempt", "Terminate", "Redeploy", "Reboot"}, e.EventType) {
 			continue // a Freeze only pauses the machine
 		}
 		if n.machine == "" {
-			status, name, err := n.ask(ctx, http.MethodGet, n.url.ResolveReference(&url.URL{Path: "/metadata/instance/compute/name", RawQuery: "api-version=2021-02-01&format=text"}))
+			status, name, err := n.fetch(ctx, http.MethodGet, n.url.ResolveReference(&url.URL{Path: "/metadata/instance/compute/name", RawQuery: "api-version=2021-02-01&format=text"}))
 			if err != nil || status != http.StatusOK || len(name) == 0 {
 				return false, errors.Join(err, fmt.Errorf("machines %q are about to be preempted, but this machine's name could not be read: status %d", e.Resources, status))
 			}
@@ -184,9 +184,9 @@ func (n *notice) concerned(ctx context.Context, events []event) (bool, error) {
 	return false, nil
 }
 
-// ask sends a request with the headers of all clouds; each ignores those of the others.
-func (n *notice) ask(ctx context.Context, method string, at *url.URL) (status int, body []byte, err error) {
-	r, err := http.NewRequestWithContext(ctx, method, at.String(), nil)
+// fetch sends a request with the headers of all clouds; each ignores those of the others.
+func (n *preemptionWatcher) fetch(ctx context.Context, method string, endpoint *url.URL) (status int, body []byte, err error) {
+	r, err := http.NewRequestWithContext(ctx, method, endpoint.String(), nil)
 	if err != nil {
 		return 0, nil, err
 	}
@@ -197,11 +197,11 @@ func (n *notice) ask(ctx context.Context, method string, at *url.URL) (status in
 	} else if n.token != "" {
 		r.Header.Set("X-aws-ec2-metadata-token", n.token)
 	}
-	answer, err := n.client.Do(r)
+	response, err := n.client.Do(r)
 	if err != nil {
 		return 0, nil, err
 	}
-	defer answer.Body.Close()
-	body, err = io.ReadAll(io.LimitReader(answer.Body, 1<<20))
-	return answer.StatusCode, bytes.TrimSpace(body), err
+	defer response.Body.Close()
+	body, err = io.ReadAll(io.LimitReader(response.Body, 1<<20))
+	return response.StatusCode, bytes.TrimSpace(body), err
 }

@@ -17,7 +17,7 @@ import (
 )
 
 // noticeAt is one that is given, or not, by a server on this machine.
-func noticeAt(t *testing.T, path string, answer http.HandlerFunc) *notice {
+func noticeAt(t *testing.T, path string, answer http.HandlerFunc) *preemptionWatcher {
 	t.Helper()
 	s := httptest.NewServer(answer)
 	t.Cleanup(s.Close)
@@ -25,8 +25,8 @@ func noticeAt(t *testing.T, path string, answer http.HandlerFunc) *notice {
 	if err != nil {
 		t.Fatal(err)
 	}
-	n := newNotice(at, slog.New(slog.DiscardHandler))
-	n.every = time.Millisecond
+	n := newPreemptionWatcher(at, slog.New(slog.DiscardHandler))
+	n.interval = time.Millisecond
 	return n
 }
 
@@ -66,7 +66,7 @@ func TestNotices(t *testing.T) {
 			w.WriteHeader(c.status)
 			fmt.Fprint(w, c.body)
 		})
-		if given, err := n.given(t.Context()); given != c.given || err != nil != c.fails {
+		if given, err := n.poll(t.Context()); given != c.given || err != nil != c.fails {
 			t.Errorf("%s: %v, %v", name, given, err)
 		}
 	}
@@ -87,7 +87,7 @@ func TestNoticeByToken(t *testing.T) {
 		}
 	})
 	for range 3 {
-		if given, err := n.given(t.Context()); !given || err != nil {
+		if given, err := n.poll(t.Context()); !given || err != nil {
 			t.Errorf("%v, %v", given, err)
 		}
 	}
@@ -95,7 +95,7 @@ func TestNoticeByToken(t *testing.T) {
 		t.Errorf("%d tokens were asked for", tokens)
 	}
 	n.token = "expired"
-	if given, err := n.given(t.Context()); !given || err != nil || tokens != 2 {
+	if given, err := n.poll(t.Context()); !given || err != nil || tokens != 2 {
 		t.Errorf("%v, %v, %d tokens", given, err, tokens)
 	}
 }
@@ -116,7 +116,7 @@ func TestWorkBetweenNotices(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	begun, ended := make(chan struct{}), make(chan error)
 	go func() {
-		ended <- n.between(ctx, func(ctx context.Context) error {
+		ended <- n.runUnlessPreempted(ctx, func(ctx context.Context) error {
 			begun <- struct{}{}
 			<-ctx.Done()
 			return nil
@@ -139,7 +139,7 @@ func TestWorkBetweenNotices(t *testing.T) {
 	}
 	said.Store("FALSE")
 	broken := errors.New("broken")
-	if err := n.between(t.Context(), func(context.Context) error { return broken }); !errors.Is(err, broken) {
+	if err := n.runUnlessPreempted(t.Context(), func(context.Context) error { return broken }); !errors.Is(err, broken) {
 		t.Error(err)
 	}
 }

@@ -23,8 +23,8 @@ func poolOf(c *cli.Context) (loop.Pool, error) {
 	if pool.Name == "" && (c.IsSet("price") || c.IsSet("preemptions")) {
 		return pool, usage.Errorf("--price and --preemptions apply to a pool: name it, as in --pool spot")
 	}
-	if refused, ok := errors.AsType[*loop.Error](pool.Validate()); ok {
-		return pool, usage.Errorf("--%s", refused)
+	if invalid, ok := errors.AsType[*loop.Error](pool.Validate()); ok {
+		return pool, usage.Errorf("--%s", invalid)
 	}
 	return pool, nil
 }

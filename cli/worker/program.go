@@ -22,7 +22,7 @@ import (
 // Program adapts a generator program to the agent's Generator interface.
 type Program struct{ *program.Generator }
 
-// Make has the program make a unit.
+// Make generates a unit with the program.
 func (g Program) Make(ctx context.Context, work gpuworker.Work, emit func(index uint64, members []loop.Member) error) error {
 	u := program.Unit{ID: work.Unit.ID(), Campaign: work.Unit.Campaign, CampaignSeed: work.Seed, Settings: work.Settings, Space: work.Space, Taken: work.Take, Begun: work.Begin, Took: work.Took, Failed: work.Fail,
 		Used: work.Use, Waits: work.Wait}
@@ -32,12 +32,12 @@ func (g Program) Make(ctx context.Context, work gpuworker.Work, emit func(index 
 	return g.Generator.Make(ctx, u, emit)
 }
 
-// early is a program that may receive units ahead of time, because it limits its own concurrency to the number
-// of slots: it is the worker's only program, shares a Room with the others, or declares its concurrency.
-type early struct{ Program }
+// prefetchingProgram is a program that may receive units ahead of time, because it limits its own concurrency to the
+// number of slots: it is the worker's only program, shares a Room with the others, or declares its concurrency.
+type prefetchingProgram struct{ Program }
 
 // Ahead tells the agent that the program accepts units ahead of time.
-func (early) Ahead() {}
+func (prefetchingProgram) Ahead() {}
 
 // StartTimeoutFlag returns the flag that limits a program's load time.
 func StartTimeoutFlag() cli.Flag {
@@ -48,18 +48,18 @@ func StartTimeoutFlag() cli.Flag {
 // program starts all its processes at once. Several programs may not fit on a GPU together, so they start
 // further processes on demand, and one that runs out of memory is skipped with a warning. The returned function
 // stops them.
-func openGenerators(ctx context.Context, values []string, o program.Options, tell io.Writer) (generators []gpuworker.Generator, stop func() error, err error) {
+func openGenerators(ctx context.Context, values []string, o program.Options, warnings io.Writer) (generators []gpuworker.Generator, stop func() error, err error) {
 	options := make([]program.Options, len(values))
-	taken := map[string]bool{shapes.GeneratorName: true}
+	usedNames := map[string]bool{shapes.GeneratorName: true}
 	for i, value := range values {
 		name, command, err := usage.NamedCommand("generator-cmd", value)
-		if err == nil && taken[name] {
+		if err == nil && usedNames[name] {
 			err = usage.Errorf("--generator-cmd: there is a generator %q already; give this one another name", name)
 		}
 		if err != nil {
 			return nil, nil, err
 		}
-		taken[name] = true
+		usedNames[name] = true
 		options[i] = o
 		options[i].Name, options[i].Command, options[i].AtOnce = name, command, len(values) == 1
 	}
@@ -82,7 +82,7 @@ func openGenerators(ctx context.Context, values []string, o program.Options, tel
 	}
 	for i, err := range errs {
 		if program.LacksMemory(err) && slices.ContainsFunc(opened, func(g *program.Generator) bool { return g != nil }) {
-			fmt.Fprintf(tell, "%v\nThe worker continues without it.\n", err)
+			fmt.Fprintf(warnings, "%v\nThe worker continues without it.\n", err)
 			errs[i] = nil
 		}
 	}
@@ -94,7 +94,7 @@ func openGenerators(ctx context.Context, values []string, o program.Options, tel
 			continue
 		}
 		if len(opened) == 1 || o.Room != nil || g.Concurrency() > 0 {
-			generators = append(generators, early{Program{g}})
+			generators = append(generators, prefetchingProgram{Program{g}})
 		} else {
 			generators = append(generators, Program{g})
 		}
