@@ -17,8 +17,8 @@ const (
 	RuleMade        Rule = "made"        // it does not answer "failed"
 )
 
-// ProtocolViolation describes how a program broke the protocol. Any violation except RuleMade kills the process, because its
-// later output can no longer be matched to requests.
+// ProtocolViolation describes how a program broke the protocol. Any violation except RuleMade kills the process,
+// because its later output can no longer be matched to requests.
 type ProtocolViolation struct {
 	Rule     Rule
 	Expected string
@@ -32,25 +32,25 @@ type ProtocolViolation struct {
 // Breach is the former name of [ProtocolViolation].
 type Breach = ProtocolViolation
 
-func (b *ProtocolViolation) Error() string {
-	s := fmt.Sprintf("expected %s, got %s", b.Expected, b.Got)
-	if b.Rule == RuleMade {
-		s = b.Got
+func (v *ProtocolViolation) Error() string {
+	s := fmt.Sprintf("expected %s, got %s", v.Expected, v.Got)
+	if v.Rule == RuleMade {
+		s = v.Got
 	}
-	if b.Remedy != "" {
-		s += " (" + b.Remedy + ")"
+	if v.Remedy != "" {
+		s += " (" + v.Remedy + ")"
 	}
-	if b.Last != "" {
-		s += "; the program's last words:\n" + b.Last
+	if v.Last != "" {
+		s += "; the program's last words:\n" + v.Last
 	}
 	return s
 }
 
 // quoted quotes a line or a name for an error message, truncating it if it is long.
 func quoted[T string | []byte](s T) string {
-	const most = 120
-	if len(s) > most {
-		return fmt.Sprintf("%q… (%d bytes)", s[:most], len(s))
+	const maxLength = 120
+	if len(s) > maxLength {
+		return fmt.Sprintf("%q… (%d bytes)", s[:maxLength], len(s))
 	}
 	return fmt.Sprintf("%q", s)
 }

@@ -66,8 +66,8 @@ type checker struct {
 	findings []Finding
 	// violations holds the first violation of each rule.
 	violations map[Rule]*ProtocolViolation
-	// other is the first error that is not a protocol violation.
-	other error
+	// otherErr is the first error that is not a protocol violation.
+	otherErr error
 	// labelled counts the samples whose annotation files were validated. labelErr is the first file whose content
 	// does not match the format that its name declares.
 	labelled int
@@ -78,57 +78,57 @@ type checker struct {
 	space string
 	// idleViolation returns the first violation that occurred between units.
 	idleViolation func() *ProtocolViolation
-	// prints returns the first non-protocol line on standard output.
-	prints func() string
+	// firstPrint returns the first non-protocol line on standard output.
+	firstPrint func() string
 }
 
 func (x *checker) add(f Finding) { x.findings = append(x.findings, f) }
 
-// passed records a successful check.
-func (x *checker) passed(check, expected, got string) {
+// pass records a successful check.
+func (x *checker) pass(check, expected, got string) {
 	x.add(Finding{Check: check, OK: true, Expected: expected, Got: got})
 }
 
-// fails records err, and reports whether it is non-nil.
-func (x *checker) fails(err error) bool {
+// recordError records err, and reports whether it is non-nil.
+func (x *checker) recordError(err error) bool {
 	if err == nil {
 		return false
 	}
-	if breach, ok := errors.AsType[*ProtocolViolation](err); ok {
-		if x.violations[breach.Rule] == nil {
-			x.violations[breach.Rule] = breach
+	if violation, ok := errors.AsType[*ProtocolViolation](err); ok {
+		if x.violations[violation.Rule] == nil {
+			x.violations[violation.Rule] = violation
 		}
-	} else if x.other == nil {
-		x.other = err
+	} else if x.otherErr == nil {
+		x.otherErr = err
 	}
 	return true
 }
 
-// rules adds the findings for the per-unit rules. After a violation it reports only the failures, because
+// reportRules adds the findings for the per-unit rules. After a violation it reports only the failures, because
 // nothing after the violation was observed.
-func (x *checker) rules(rules []Rule, units int) {
-	if b := x.idleViolation(); b != nil {
-		x.fails(b)
+func (x *checker) reportRules(rules []Rule, units int) {
+	if violation := x.idleViolation(); violation != nil {
+		x.recordError(violation)
 	}
 	for _, rule := range slices.Sorted(maps.Keys(x.violations)) {
-		b := x.violations[rule]
-		got := b.Got
-		if b.Last != "" {
-			got += "; standard error ends with:\n" + b.Last
+		violation := x.violations[rule]
+		got := violation.Got
+		if violation.Last != "" {
+			got += "; standard error ends with:\n" + violation.Last
 		}
-		x.add(Finding{Check: x.names[rule], Expected: b.Expected, Got: got, Remedy: x.hint(rule, b.Remedy)})
+		x.add(Finding{Check: x.names[rule], Expected: violation.Expected, Got: got, Remedy: x.hint(rule, violation.Remedy)})
 	}
-	if x.other != nil {
-		x.add(Finding{Check: x.names[RuleMade], Expected: "no error", Got: x.other.Error(), Remedy: x.hint(RuleMade, "")})
+	if x.otherErr != nil {
+		x.add(Finding{Check: x.names[RuleMade], Expected: "no error", Got: x.otherErr.Error(), Remedy: x.hint(RuleMade, "")})
 	}
-	if len(x.violations) == 0 && x.other == nil {
+	if len(x.violations) == 0 && x.otherErr == nil {
 		for _, rule := range rules {
-			if printed := x.prints(); rule == RuleMessages && printed != "" {
+			if printed := x.firstPrint(); rule == RuleMessages && printed != "" {
 				x.add(Finding{Check: x.names[rule], OK: true, Warning: true, Expected: "nothing else on standard output", Got: quoted(printed),
 					Remedy: "Hone logs it, which is harmless; print to standard error instead, so that it cannot corrupt a message"})
 				continue
 			}
-			x.passed(x.names[rule], "true of every unit", fmt.Sprintf("true of all %d units", units))
+			x.pass(x.names[rule], "true of every unit", fmt.Sprintf("true of all %d units", units))
 		}
 	}
 }
@@ -145,7 +145,7 @@ func (x *checker) hint(rule Rule, remedy string) string {
 }
 
 func newChecker(ctx context.Context) *checker {
-	return &checker{ctx: ctx, violations: map[Rule]*ProtocolViolation{}, names: maps.Clone(checkOf), idleViolation: func() *ProtocolViolation { return nil }, prints: func() string { return "" }}
+	return &checker{ctx: ctx, violations: map[Rule]*ProtocolViolation{}, names: maps.Clone(checkOf), idleViolation: func() *ProtocolViolation { return nil }, firstPrint: func() string { return "" }}
 }
 
 // CheckGenerator runs a program on scenarios of the space and reports how it conforms to docs/generators.md.
@@ -157,20 +157,20 @@ func CheckGenerator(ctx context.Context, o Options, space *loop.Space) ([]Findin
 	if err != nil {
 		return notStarted(err), ctx.Err()
 	}
-	x.idleViolation, x.prints = generator.pool.idleViolation, generator.pool.prints
+	x.idleViolation, x.firstPrint = generator.pool.idleViolation, generator.pool.firstPrinted
 	d := generator.Describe()
-	x.passed(checkDescribes, "a description with a version", fmt.Sprintf("version %s, outputs %v, deterministic %v", d.Version, generator.Outputs(), d.Deterministic))
-	fresh := func() (Maker, func() error, error) {
-		another, err := OpenGenerator(ctx, o)
+	x.pass(checkDescribes, "a description with a version", fmt.Sprintf("version %s, outputs %v, deterministic %v", d.Version, generator.Outputs(), d.Deterministic))
+	openFresh := func() (Maker, func() error, error) {
+		second, err := OpenGenerator(ctx, o)
 		if err != nil {
 			return nil, nil, err
 		}
-		return another, another.Close, nil
+		return second, second.Close, nil
 	}
-	x.loads(generator.pool)
-	if x.makes(generator, space, fresh, slices.Concat(protocolRules, []Rule{RuleOutputs, RuleFiles})) {
-		x.memory(generator.pool)
-		x.ends(generator.pool)
+	x.reportLoadTime(generator.pool)
+	if x.checkGeneration(generator, space, openFresh, slices.Concat(protocolRules, []Rule{RuleOutputs, RuleFiles})) {
+		x.reportMemory(generator.pool)
+		x.checkShutdown(generator.pool)
 	}
 	return x.findings, errors.Join(ctx.Err(), generator.Close())
 }
@@ -180,28 +180,28 @@ func CheckMaker(ctx context.Context, m Maker, space *loop.Space) ([]Finding, err
 	x := newChecker(ctx)
 	d := m.Describe()
 	if loop.ValidName(d.Name) && d.Version != "" {
-		x.passed(checkDescribes, "a name and a version", fmt.Sprintf("%s@%s, deterministic %v", d.Name, d.Version, d.Deterministic))
+		x.pass(checkDescribes, "a name and a version", fmt.Sprintf("%s@%s, deterministic %v", d.Name, d.Version, d.Deterministic))
 	} else {
 		x.add(Finding{Check: checkDescribes, Expected: "a name and a version", Got: fmt.Sprintf("%q and %q", d.Name, d.Version)})
 	}
-	x.makes(counted{m}, space, func() (Maker, func() error, error) { return counted{m}, func() error { return nil }, nil },
+	x.checkGeneration(indexCheckingMaker{m}, space, func() (Maker, func() error, error) { return indexCheckingMaker{m}, func() error { return nil }, nil },
 		[]Rule{RuleMade, RuleIndices})
 	return x.findings, ctx.Err()
 }
 
-// counted enforces RuleIndices on a Go generator: it must emit each requested sample exactly once.
-type counted struct{ Maker }
+// indexCheckingMaker enforces RuleIndices on a Go generator: it must emit each requested sample exactly once.
+type indexCheckingMaker struct{ Maker }
 
-func (c counted) Make(ctx context.Context, u Unit, emit func(index uint64, members []loop.Member) error) error {
-	asked := map[uint64]bool{}
+func (c indexCheckingMaker) Make(ctx context.Context, u Unit, emit func(index uint64, members []loop.Member) error) error {
+	pending := map[uint64]bool{}
 	for i := range u.Samples {
-		asked[u.Samples[i].Index] = true
+		pending[u.Samples[i].Index] = true
 	}
-	var mu sync.Mutex // it may emit from any goroutine
+	var mu sync.Mutex // the generator may emit from any goroutine
 	err := c.Maker.Make(ctx, u, func(index uint64, members []loop.Member) error {
 		mu.Lock()
 		defer mu.Unlock()
-		if err := expect(&index, len(u.Samples), asked); err != nil {
+		if err := markAnswered(&index, len(u.Samples), pending); err != nil {
 			return err
 		}
 		return emit(index, members)
@@ -210,16 +210,16 @@ func (c counted) Make(ctx context.Context, u Unit, emit func(index uint64, membe
 		return err
 	}
 	n := len(u.Samples)
-	return complete(done{Samples: &n}, n, asked)
+	return validateDone(done{Samples: &n}, n, pending)
 }
 
 // notStarted returns the findings for a program that failed to start.
 func notStarted(err error) []Finding {
 	f := Finding{Check: checkDescribes, Expected: "that it starts", Got: err.Error()}
-	if b, ok := errors.AsType[*ProtocolViolation](err); ok {
-		f.Expected, f.Got, f.Remedy = b.Expected, b.Got, b.Remedy
-		if b.Last != "" {
-			f.Got += "; standard error ends with:\n" + b.Last
+	if violation, ok := errors.AsType[*ProtocolViolation](err); ok {
+		f.Expected, f.Got, f.Remedy = violation.Expected, violation.Got, violation.Remedy
+		if violation.Last != "" {
+			f.Got += "; standard error ends with:\n" + violation.Last
 		}
 	}
 	return []Finding{f}
@@ -233,16 +233,16 @@ const (
 	checkUnits   = 8 // maximum for measuring throughput
 )
 
-// checkFor is the approximate duration of the throughput measurement.
-const checkFor = 2 * time.Second
+// checkDuration is the approximate duration of the throughput measurement.
+const checkDuration = 2 * time.Second
 
-// made is the result of a unit: the digest of each sample, by index.
-type made map[uint64]loop.Digest
+// digests is the result of a unit: the digest of each sample, by index.
+type digests map[uint64]loop.Digest
 
-// try makes a unit.
-func (x *checker) try(m Maker, u Unit) (made, bool) {
-	out := made{}
-	var mu sync.Mutex // it may emit from any goroutine
+// makeUnit makes a unit, and returns its samples' digests and whether it succeeded. It records any error.
+func (x *checker) makeUnit(m Maker, u Unit) (digests, bool) {
+	out := digests{}
+	var mu sync.Mutex // the generator may emit from any goroutine
 	err := m.Make(x.ctx, u, func(index uint64, members []loop.Member) error {
 		digest, err := loop.SampleDigest(members)
 		if err != nil {
@@ -251,107 +251,107 @@ func (x *checker) try(m Maker, u Unit) (made, bool) {
 		out[index] = digest
 		mu.Lock()
 		defer mu.Unlock()
-		declares := slices.ContainsFunc(members, func(m loop.Member) bool { return annotation.KindOf(m.Ext) != "" })
-		if declares && x.labelled < checkSamples && x.labelErr == nil {
+		hasAnnotations := slices.ContainsFunc(members, func(m loop.Member) bool { return annotation.KindOf(m.Ext) != "" })
+		if hasAnnotations && x.labelled < checkSamples && x.labelErr == nil {
 			x.labelled++
 			x.labelErr = annotation.CheckAll(members)
 		}
 		return nil
 	})
-	return out, !x.fails(err)
+	return out, !x.recordError(err)
 }
 
-// labels reports whether files have the format that their names declare. A mismatch is only a warning: the file
+// checkLabels reports whether files have the format that their names declare. A mismatch is only a warning: the file
 // is still usable for training if its reader knows the format.
-func (x *checker) labels() {
+func (x *checker) checkLabels() {
 	const check, expected = "files are what their names declare", "boxes in boxes.json, a mask in mask.png, and so on"
 	if x.labelled == 0 {
 		return
 	}
-	if refused, ok := errors.AsType[*loop.Error](x.labelErr); ok {
-		x.add(Finding{Check: check, OK: true, Warning: true, Expected: expected, Got: refused.Field + ": " + refused.Problem,
-			Remedy: refused.Remedy + "; or give the file another name, and exports with labels do without it"})
+	if invalid, ok := errors.AsType[*loop.Error](x.labelErr); ok {
+		x.add(Finding{Check: check, OK: true, Warning: true, Expected: expected, Got: invalid.Field + ": " + invalid.Problem,
+			Remedy: invalid.Remedy + "; or give the file another name, and exports with labels do without it"})
 		return
 	}
-	x.passed(check, expected, fmt.Sprintf("true of all %d samples", x.labelled))
+	x.pass(check, expected, fmt.Sprintf("true of all %d samples", x.labelled))
 }
 
-// makes runs a generator on units drawn from a space, and reports whether it succeeded.
-func (x *checker) makes(m Maker, space *loop.Space, fresh func() (Maker, func() error, error), rules []Rule) bool {
+// checkGeneration runs a generator on units drawn from a space, and reports whether it succeeded.
+func (x *checker) checkGeneration(m Maker, space *loop.Space, openFresh func() (Maker, func() error, error), rules []Rule) bool {
 	x.space = space.Name
 	u, absent, err := checkUnit(space)
 	if err != nil {
 		x.add(Finding{Check: x.names[RuleMade], Expected: "scenarios of the space", Got: err.Error()})
 		return false
 	}
-	began := time.Now()
-	first, ok := x.try(m, u)
-	firstTook := time.Since(began)
-	again, backward, other := made{}, made{}, made{}
+	start := time.Now()
+	first, ok := x.makeUnit(m, u)
+	firstElapsed := time.Since(start)
+	repeated, backward, reseededRun := digests{}, digests{}, digests{}
 	if ok {
-		again, ok = x.try(m, u)
+		repeated, ok = x.makeUnit(m, u)
 	}
 	if ok {
-		backward, ok = x.try(m, reversed(u))
+		backward, ok = x.makeUnit(m, reversed(u))
 	}
 	if ok {
-		other, ok = x.try(m, reseeded(u))
+		reseededRun, ok = x.makeUnit(m, reseeded(u))
 	}
-	elsewhere := made{}
+	freshRun := digests{}
 	if ok {
-		var another Maker
-		var end func() error
-		if another, end, err = fresh(); !x.fails(err) {
-			elsewhere, ok = x.try(another, u)
-			ok = !x.fails(end()) && ok
+		var second Maker
+		var closeFresh func() error
+		if second, closeFresh, err = openFresh(); !x.recordError(err) {
+			freshRun, ok = x.makeUnit(second, u)
+			ok = !x.recordError(closeFresh()) && ok
 		} else {
 			ok = false
 		}
 	}
 	units, samples := 5, 0
-	began = time.Now()
-	for i := 0; ok && i < checkUnits && time.Since(began) < checkFor; i++ {
-		_, ok = x.try(m, u)
+	start = time.Now()
+	for i := 0; ok && i < checkUnits && time.Since(start) < checkDuration; i++ {
+		_, ok = x.makeUnit(m, u)
 		units, samples = units+1, samples+len(u.Samples)
 	}
-	took := time.Since(began)
-	x.rules(rules, units)
+	elapsed := time.Since(start)
+	x.reportRules(rules, units)
 	if !ok {
 		return false
 	}
-	x.labels()
+	x.checkLabels()
 	if absent {
-		x.passed("takes absent factors", "samples also where a conditional factor is absent", "samples with and without")
+		x.pass("takes absent factors", "samples also where a conditional factor is absent", "samples with and without")
 	}
-	x.repeats(m.Describe().Deterministic, u, first, []repeat{
-		{"in the same process", again}, {"in another order", backward}, {"in a fresh process", elsewhere},
+	x.checkDeterminism(m.Describe().Deterministic, u, first, []rerun{
+		{"in the same process", repeated}, {"in another order", backward}, {"in a fresh process", freshRun},
 	})
-	x.seeds(u, first, other)
-	x.passed(checkSpeed, "for information", fmt.Sprintf("%s samples/s in one process; the first unit of %d took %s",
-		perSecond(samples, took), len(u.Samples), firstTook.Round(time.Millisecond)))
+	x.checkSeeds(u, first, reseededRun)
+	x.pass(checkSpeed, "for information", fmt.Sprintf("%s samples/s in one process; the first unit of %d took %s",
+		perSecond(samples, elapsed), len(u.Samples), firstElapsed.Round(time.Millisecond)))
 	return true
 }
 
-// repeat is the result of making the same unit again.
-type repeat struct {
-	where string
-	made  made
+// rerun is the result of making the same unit again.
+type rerun struct {
+	where   string
+	digests digests
 }
 
-// repeats checks determinism: the same seeds must give the same bytes.
-func (x *checker) repeats(promised bool, u Unit, first made, others []repeat) {
+// checkDeterminism checks determinism: the same seeds must give the same bytes.
+func (x *checker) checkDeterminism(deterministic bool, u Unit, first digests, reruns []rerun) {
 	const check = "same seed, same bytes"
 	expected := "the same bytes whenever a unit is made again"
-	for _, other := range others {
+	for _, run := range reruns {
 		for i := range u.Samples {
 			index := u.Samples[i].Index
-			if first[index] == other.made[index] {
+			if first[index] == run.digests[index] {
 				continue
 			}
-			got := fmt.Sprintf("sample %d with other bytes %s", index, other.where)
+			got := fmt.Sprintf("sample %d with other bytes %s", index, run.where)
 			f := Finding{Check: check, Expected: expected, Got: got,
 				Remedy: "take everything random from the sample's own seed, not from the clock, a global generator or earlier samples; or leave deterministic out of the description"}
-			if !promised {
+			if !deterministic {
 				f.OK, f.Remedy = true, ""
 				f.Expected, f.Got = "for information: deterministic is not promised", got
 			}
@@ -360,38 +360,38 @@ func (x *checker) repeats(promised bool, u Unit, first made, others []repeat) {
 		}
 	}
 	got := "the same in the same process, in another order, and in a fresh process"
-	if !promised {
-		x.passed(check, "for information: deterministic is not promised", got+`; if that holds on every machine, say "deterministic":true`)
+	if !deterministic {
+		x.pass(check, "for information: deterministic is not promised", got+`; if that holds on every machine, say "deterministic":true`)
 		return
 	}
-	x.passed(check, expected, got)
+	x.pass(check, expected, got)
 }
 
-// seeds checks that a different seed gives different bytes.
-func (x *checker) seeds(u Unit, first, other made) {
+// checkSeeds checks that a different seed gives different bytes.
+func (x *checker) checkSeeds(u Unit, first, reseededRun digests) {
 	const check, expected = "another seed, other bytes", "another sample of the same scenario"
 	for i := range u.Samples {
-		if index := u.Samples[i].Index; first[index] == other[index] {
+		if index := u.Samples[i].Index; first[index] == reseededRun[index] {
 			x.add(Finding{Check: check, OK: true, Warning: true, Expected: expected, Got: fmt.Sprintf("sample %d with the same bytes", index),
 				Remedy: "seed all randomness with the sample's seed; otherwise all samples of a scenario are duplicates"})
 			return
 		}
 	}
-	x.passed(check, expected, fmt.Sprintf("%d of %d differ", len(u.Samples), len(u.Samples)))
+	x.pass(check, expected, fmt.Sprintf("%d of %d differ", len(u.Samples), len(u.Samples)))
 }
 
-// ends checks that an idle program shuts down cleanly when Hone stops it.
-func (x *checker) ends(p *pool) {
+// checkShutdown checks that an idle program shuts down cleanly when Hone stops it.
+func (x *checker) checkShutdown(p *pool) {
 	process, err := p.acquire(x.ctx)
 	if err != nil {
 		x.add(Finding{Check: checkEnds, Expected: "a process", Got: err.Error()})
 		return
 	}
-	end := process.stop()
-	f := Finding{Check: checkEnds, OK: end.signalled == "", Expected: fmt.Sprintf("its end within %v after that of standard input", p.o.grace),
-		Got: "its end after " + end.took.Round(100*time.Microsecond).String()}
+	result := process.stop()
+	f := Finding{Check: checkEnds, OK: result.signalled == "", Expected: fmt.Sprintf("its end within %v after that of standard input", p.o.grace),
+		Got: "its end after " + result.elapsed.Round(100*time.Microsecond).String()}
 	if !f.OK {
-		f.Got += " and " + end.signalled
+		f.Got += " and " + result.signalled
 		f.Remedy = "read standard input until it ends, then exit; stop any threads that keep the process alive"
 	}
 	x.add(f)
@@ -415,18 +415,18 @@ func checkUnit(space *loop.Space) (u Unit, absent bool, err error) {
 			continue
 		}
 		isAbsent := func(s loop.Scenario) bool { return s.Codes[f] == loop.Absent }
-		without := slices.IndexFunc(drawn, isAbsent)
-		with := slices.IndexFunc(drawn, func(s loop.Scenario) bool { return !isAbsent(s) })
-		if without >= 0 && with >= 0 {
-			other := max(with, without) // the first is one of the two
-			drawn[1], drawn[other], absent = drawn[other], drawn[1], true
+		absentAt := slices.IndexFunc(drawn, isAbsent)
+		presentAt := slices.IndexFunc(drawn, func(s loop.Scenario) bool { return !isAbsent(s) })
+		if absentAt >= 0 && presentAt >= 0 {
+			later := max(presentAt, absentAt) // the earlier of the two is drawn[0]
+			drawn[1], drawn[later], absent = drawn[later], drawn[1], true
 			break
 		}
 	}
-	at := loop.Unit{Campaign: "check", Domain: loop.Train, Round: 1, First: checkFirst, Count: checkSamples}
-	u = Unit{ID: at.ID(), Campaign: at.Campaign, CampaignSeed: checkSeed, Space: space}
-	for i := range at.Count {
-		name := at.Name(i)
+	unitID := loop.Unit{Campaign: "check", Domain: loop.Train, Round: 1, First: checkFirst, Count: checkSamples}
+	u = Unit{ID: unitID.ID(), Campaign: unitID.Campaign, CampaignSeed: checkSeed, Space: space}
+	for i := range unitID.Count {
+		name := unitID.Name(i)
 		u.Samples = append(u.Samples, Sample{Index: name.Index, Scenario: drawn[i], Seed: loop.SampleSeed(checkSeed, name)})
 	}
 	return u, absent, nil
@@ -447,8 +447,8 @@ func reseeded(u Unit) Unit {
 	return u
 }
 
-func perSecond(n int, took time.Duration) string {
-	rate := float64(n) / took.Seconds()
+func perSecond(n int, elapsed time.Duration) string {
+	rate := float64(n) / elapsed.Seconds()
 	if rate < 10 {
 		return strconv.FormatFloat(rate, 'g', 2, 64)
 	}

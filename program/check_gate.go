@@ -21,92 +21,92 @@ func CheckGate(ctx context.Context, o Options, samples []TestSample) ([]Finding,
 	if err != nil {
 		return notStarted(err), ctx.Err()
 	}
-	g.watched = true
-	x.idleViolation, x.prints = g.pool.idleViolation, g.pool.prints
-	x.passed(checkDescribes, "a description with a version", fmt.Sprintf("version %s, scores %v", g.Version(), g.pool.described.Scores))
+	g.verifyFiles = true
+	x.idleViolation, x.firstPrint = g.pool.idleViolation, g.pool.firstPrinted
+	x.pass(checkDescribes, "a description with a version", fmt.Sprintf("version %s, scores %v", g.Version(), g.pool.description.Scores))
 	if i := slices.IndexFunc(g.Parameters(), func(p loop.GateParameter) bool { return p.Required }); i >= 0 {
 		x.add(Finding{Check: "judges samples", OK: true, Warning: true, Expected: "a gate that runs without parameters",
 			Got: "not tried: it requires the parameter " + g.Parameters()[i].Name, Remedy: "hone gate test runs it with parameters"})
-		x.ends(g.pool)
-	} else if x.judges(g, o, samples) {
-		x.ends(g.pool)
+		x.checkShutdown(g.pool)
+	} else if x.checkJudging(g, o, samples) {
+		x.checkShutdown(g.pool)
 	}
 	return x.findings, errors.Join(ctx.Err(), g.Close())
 }
 
-// judged is a gate's verdict in comparable form.
-type judged struct {
+// comparableVerdict is a gate's verdict in comparable form.
+type comparableVerdict struct {
 	accepted       bool
 	reason, scores string
 }
 
-// judge runs a gate on the samples, in order.
-func (x *checker) judge(g *Gate, samples []TestSample) (map[uint64]judged, bool) {
-	out := map[uint64]judged{}
+// judgeEach runs a gate on the samples, in order.
+func (x *checker) judgeEach(g *Gate, samples []TestSample) (map[uint64]comparableVerdict, bool) {
+	out := map[uint64]comparableVerdict{}
 	for _, s := range samples {
 		accepted, reason, scores, err := g.Judge(x.ctx, s)
-		if x.fails(err) {
+		if x.recordError(err) {
 			return nil, false
 		}
 		for _, score := range scores {
-			if declared := g.pool.described.Scores; !slices.Contains(declared, score.Name) {
-				return nil, !x.fails(&ProtocolViolation{Rule: RuleOutputs, Expected: fmt.Sprintf("scores of the description, %v", declared), Got: score.Name,
+			if declared := g.pool.description.Scores; !slices.Contains(declared, score.Name) {
+				return nil, !x.recordError(&ProtocolViolation{Rule: RuleOutputs, Expected: fmt.Sprintf("scores of the description, %v", declared), Got: score.Name,
 					Remedy: "name every score in the description's scores"})
 			}
 		}
-		out[s.Index] = judged{accepted, reason, fmt.Sprint(scores)}
+		out[s.Index] = comparableVerdict{accepted, reason, fmt.Sprint(scores)}
 	}
 	return out, true
 }
 
 // judgeBatches runs a gate on the samples in batches of its declared size.
-func (x *checker) judgeBatches(g *Gate, samples []TestSample) (map[uint64]judged, bool) {
-	out := map[uint64]judged{}
+func (x *checker) judgeBatches(g *Gate, samples []TestSample) (map[uint64]comparableVerdict, bool) {
+	out := map[uint64]comparableVerdict{}
 	for batch := range slices.Chunk(samples, g.Batch()) {
 		verdicts, err := g.JudgeBatch(x.ctx, batch)
-		if x.fails(err) {
+		if x.recordError(err) {
 			return nil, false
 		}
 		for _, v := range verdicts {
-			out[v.Index] = judged{v.Accepted, v.Reason, fmt.Sprint(v.Scores)}
+			out[v.Index] = comparableVerdict{v.Accepted, v.Reason, fmt.Sprint(v.Scores)}
 		}
 	}
 	return out, true
 }
 
-// judges runs the checks of a gate, and reports whether it judged all samples.
-func (x *checker) judges(g *Gate, o Options, samples []TestSample) bool {
+// checkJudging runs the checks of a gate, and reports whether it judged all samples.
+func (x *checker) checkJudging(g *Gate, o Options, samples []TestSample) bool {
 	if len(samples) > 0 {
 		x.space = samples[0].Space.Name
 	}
-	began := time.Now()
-	first, ok := x.judge(g, samples)
-	took := time.Since(began)
-	others := map[string]map[uint64]judged{}
+	start := time.Now()
+	first, ok := x.judgeEach(g, samples)
+	elapsed := time.Since(start)
+	reruns := map[string]map[uint64]comparableVerdict{}
 	if ok {
-		others["in the same process"], ok = x.judge(g, samples)
+		reruns["in the same process"], ok = x.judgeEach(g, samples)
 	}
 	if ok {
 		backward := slices.Clone(samples)
 		slices.Reverse(backward)
-		others["in another order"], ok = x.judge(g, backward)
+		reruns["in another order"], ok = x.judgeEach(g, backward)
 	}
 	if ok {
-		if another, err := OpenGate(x.ctx, o); !x.fails(err) {
-			others["in a fresh process"], ok = x.judge(another, samples)
-			ok = !x.fails(another.Close()) && ok
+		if second, err := OpenGate(x.ctx, o); !x.recordError(err) {
+			reruns["in a fresh process"], ok = x.judgeEach(second, samples)
+			ok = !x.recordError(second.Close()) && ok
 		} else {
 			ok = false
 		}
 	}
 	if ok && g.Batch() > 1 {
-		others["in a batch"], ok = x.judgeBatches(g, samples)
+		reruns["in a batch"], ok = x.judgeBatches(g, samples)
 	}
-	x.rules(slices.Concat(protocolRules, []Rule{RuleOutputs, RuleFiles}), 3*len(samples))
+	x.reportRules(slices.Concat(protocolRules, []Rule{RuleOutputs, RuleFiles}), 3*len(samples))
 	if !ok {
 		return false
 	}
-	x.same(samples, first, others)
+	x.checkRepeatable(samples, first, reruns)
 	accepted, reason := 0, ""
 	for _, s := range samples {
 		if first[s.Index].accepted {
@@ -122,22 +122,22 @@ func (x *checker) judges(g *Gate, o Options, samples []TestSample) bool {
 		f.Remedy = "try it on samples that it is meant for: --generator-cmd and --space"
 	}
 	x.add(f)
-	x.passed(checkSpeed, "for information", fmt.Sprintf("%s samples/s in one process", perSecond(len(samples), took)))
+	x.pass(checkSpeed, "for information", fmt.Sprintf("%s samples/s in one process", perSecond(len(samples), elapsed)))
 	return true
 }
 
-func (x *checker) same(samples []TestSample, first map[uint64]judged, others map[string]map[uint64]judged) {
+func (x *checker) checkRepeatable(samples []TestSample, first map[uint64]comparableVerdict, reruns map[string]map[uint64]comparableVerdict) {
 	const check, expected = "same sample, same verdict", "the same verdict and scores whenever a sample is judged again"
-	for _, where := range slices.Sorted(maps.Keys(others)) {
+	for _, where := range slices.Sorted(maps.Keys(reruns)) {
 		for _, s := range samples {
-			if a, b := first[s.Index], others[where][s.Index]; a != b {
+			if a, b := first[s.Index], reruns[where][s.Index]; a != b {
 				x.add(Finding{Check: check, Expected: expected, Got: fmt.Sprintf("sample %d: %+v, and %+v %s", s.Index, a, b, where),
 					Remedy: "judge each sample independently, without randomness or state from earlier samples"})
 				return
 			}
 		}
 	}
-	x.passed(check, expected, "the same in the same process, in a fresh one, and in another order")
+	x.pass(check, expected, "the same in the same process, in a fresh one, and in another order")
 }
 
 // Specimens generates test samples for checking gates.
@@ -147,8 +147,8 @@ func Specimens(ctx context.Context, m Maker, space *loop.Space) ([]TestSample, e
 		return nil, err
 	}
 	members := map[uint64][]loop.Member{}
-	err = counted{m}.Make(ctx, u, func(index uint64, made []loop.Member) error {
-		for _, m := range made { // the bytes are valid only until this callback returns
+	err = indexCheckingMaker{m}.Make(ctx, u, func(index uint64, emitted []loop.Member) error {
+		for _, m := range emitted { // the bytes are valid only until this callback returns
 			members[index] = append(members[index], loop.Member{Ext: m.Ext, Bytes: slices.Clone(m.Bytes)})
 		}
 		return nil

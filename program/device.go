@@ -20,33 +20,33 @@ type FleetingPlaces interface {
 	Gone(process int) error
 }
 
-// abandon retires the slot of a failed process if its device is gone, so that its units go to other slots. The
+// retireSlot retires the slot of a failed process if its device is gone, so that its units go to other slots. The
 // last slot is never retired, so that units fail and the server learns of the problem.
-func (p *pool) abandon(failed *process) {
-	places, fleeting := p.o.Places.(FleetingPlaces)
-	if !fleeting {
+func (p *pool) retireSlot(failed *process) {
+	places, canFail := p.o.Places.(FleetingPlaces)
+	if !canFail {
 		return
 	}
 	p.mu.Lock()
-	slot := slices.IndexFunc(p.slots, func(in []*process) bool { return slices.Contains(in, failed) })
+	slot := slices.IndexFunc(p.slots, func(processes []*process) bool { return slices.Contains(processes, failed) })
 	p.mu.Unlock()
 	if slot < 0 {
 		return
 	}
-	why := places.Gone(slot)
+	reason := places.Gone(slot)
 	p.mu.Lock()
-	given := why != nil && !p.gone[slot] && len(p.gone)+1 < len(p.slots)
-	if given {
-		p.gone[slot] = true
+	retire := reason != nil && !p.lostSlots[slot] && len(p.lostSlots)+1 < len(p.slots)
+	if retire {
+		p.lostSlots[slot] = true
 	}
 	p.mu.Unlock()
-	if !given {
+	if !retire {
 		return
 	}
-	p.o.Logger.Warn("not restarting a process because its device is gone; the other slots continue", "slot", slot, "reason", why)
+	p.o.Logger.Warn("not restarting a process because its device is gone; the other slots continue", "slot", slot, "reason", reason)
 	if p.o.Room != nil {
-		p.o.Room.abandon(p.tenant, slot)
+		p.o.Room.retireSlot(p.tenant, slot)
 		return
 	}
-	p.spawn(func() { wait.Send(p.life, p.turns, struct{}{}) }) // permanently occupy the slot's semaphore token
+	p.spawn(func() { wait.Send(p.ctx, p.semaphore, struct{}{}) }) // permanently occupy the slot's semaphore token
 }

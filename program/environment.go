@@ -28,9 +28,9 @@ func (c *Credentials) environment() []string {
 		return os.Environ()
 	}
 	inherited := child.Environment(c.Inherit...)
-	own := []string{"HONE_SERVER=" + c.Server, "HONE_TOKEN=" + c.Token}
+	variables := []string{"HONE_SERVER=" + c.Server, "HONE_TOKEN=" + c.Token}
 	if slices.ContainsFunc(inherited, func(v string) bool { return strings.HasPrefix(v, "HONE_TOKEN_FILE=") }) {
-		own = own[:1] // HONE_TOKEN would take precedence
+		variables = variables[:1] // HONE_TOKEN would take precedence
 	}
-	return append(own, inherited...) // the last value of a name counts
+	return append(variables, inherited...) // the last value of a name counts
 }

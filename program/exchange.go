@@ -18,37 +18,38 @@ const extensions = "concurrency,usage,waiting"
 type exchange struct {
 	request *request
 	process *process
-	// own has the responses if the program is concurrent. Otherwise it is nil, and they are the process's next lines.
-	own chan []byte
-	// loaded is the startup time of the process, if this is its first request.
-	loaded time.Duration
-	// unanswered counts the samples without a response, and answered is called for each that gets one.
+	// responses receives the responses if the program is concurrent. Otherwise it is nil, and they are the process's
+	// next lines.
+	responses chan []byte
+	// loadTime is the startup time of the process, if this is its first request.
+	loadTime time.Duration
+	// unanswered counts the samples without a response, and onAnswer is called for each that gets one.
 	unanswered int
-	answered   func()
-	// over reports that the final response has been read.
-	over bool
+	onAnswer   func()
+	// finished reports that the final response has been read.
+	finished bool
 
 	mu sync.Mutex
-	// renew restarts the request's timeout; nil before the request has begun.
-	renew func()
+	// resetTimeout restarts the request's timeout; nil before the request has begun.
+	resetTimeout func()
 }
 
-// exchanges routes the messages that name their request. The zero value is ready for use.
-type exchanges struct{ byID sync.Map }
+// exchangeRouter routes the messages that name their request. The zero value is ready for use.
+type exchangeRouter struct{ byID sync.Map }
 
-func (all *exchanges) add(x *exchange) { all.byID.Store(x.request.id, x) }
+func (r *exchangeRouter) add(x *exchange) { r.byID.Store(x.request.id, x) }
 
-func (all *exchanges) remove(x *exchange) { all.byID.CompareAndDelete(x.request.id, x) }
+func (r *exchangeRouter) remove(x *exchange) { r.byID.CompareAndDelete(x.request.id, x) }
 
-func (all *exchanges) find(id string) *exchange {
-	found, _ := all.byID.Load(id)
+func (r *exchangeRouter) find(id string) *exchange {
+	found, _ := r.byID.Load(id)
 	x, _ := found.(*exchange)
 	return x
 }
 
 // route handles a notice, or passes a concurrent program's response to its request. It reports false for any other
-// line, including an invalid one, which the reader of the process's lines then explains.
-func (all *exchanges) route(line []byte) bool {
+// line, including an invalid one: the receiver of [process.lines] then gets the line, and reports any violation.
+func (r *exchangeRouter) route(line []byte) bool {
 	var head struct {
 		Type string  `json:"type"`
 		ID   *string `json:"id"`
@@ -56,7 +57,7 @@ func (all *exchanges) route(line []byte) bool {
 	if !bytes.Contains(line, []byte(`"id"`)) || json.Unmarshal(line, &head) != nil || head.ID == nil {
 		return false
 	}
-	x := all.find(*head.ID)
+	x := r.find(*head.ID)
 	if head.Type == "usage" || head.Type == "waiting" {
 		var n notice
 		if _, err := n.parse(line); err != nil {
@@ -71,7 +72,7 @@ func (all *exchanges) route(line []byte) bool {
 		return false
 	}
 	select {
-	case x.own <- line:
+	case x.responses <- line:
 		return true
 	default: // the program is not concurrent, or has sent more responses than there are samples
 		return false
@@ -80,16 +81,16 @@ func (all *exchanges) route(line []byte) bool {
 
 // notice is a "usage" or a "waiting" message. A program may send one at any time.
 type notice struct {
-	used    usage
+	usage   usage
 	waiting waiting
 }
 
 func (n *notice) parse(line []byte) (kind string, err error) {
-	if kind, err = parse(line, map[string]any{"usage": &n.used, "waiting": &n.waiting}); err != nil {
+	if kind, err = parse(line, map[string]any{"usage": &n.usage, "waiting": &n.waiting}); err != nil {
 		return kind, err
 	}
-	err = n.used.Amounts.Validate()
-	for name := range n.used.Amounts {
+	err = n.usage.Amounts.Validate()
+	for name := range n.usage.Amounts {
 		if err == nil && !loop.ValidName(name) { // leave room for a gate's prefix
 			err = fmt.Errorf("%s is too long for a name", quoted(name))
 		}
@@ -102,33 +103,33 @@ func (n *notice) parse(line []byte) (kind string, err error) {
 
 func (x *exchange) notify(n *notice) {
 	if n.waiting.Type == "" {
-		if x.request.used != nil {
-			x.request.used(n.used.Amounts)
+		if x.request.onUsage != nil {
+			x.request.onUsage(n.usage.Amounts)
 		}
 		return
 	}
 	x.mu.Lock()
-	if x.renew != nil {
-		x.renew()
+	if x.resetTimeout != nil {
+		x.resetTimeout()
 	}
 	x.mu.Unlock()
-	x.process.outputLog.waiting(n.waiting.Reason)
-	if x.request.waits != nil {
-		x.request.waits(n.waiting.Reason)
+	x.process.outputLog.logWaiting(n.waiting.Reason)
+	if x.request.onWaiting != nil {
+		x.request.onWaiting(n.waiting.Reason)
 	}
 }
 
-// limit returns a context that ends with cause after the timeout. A "waiting" message restarts the timeout.
-func (x *exchange) limit(ctx context.Context, timeout time.Duration, cause error) (_ context.Context, stop func()) {
+// withTimeout returns a context that ends with cause after the timeout. A "waiting" message restarts the timeout.
+func (x *exchange) withTimeout(ctx context.Context, timeout time.Duration, cause error) (_ context.Context, stop func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	timer := time.AfterFunc(timeout, func() { cancel(cause) })
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	x.renew = func() { timer.Reset(timeout) }
+	x.resetTimeout = func() { timer.Reset(timeout) }
 	return ctx, func() {
 		x.mu.Lock()
 		defer x.mu.Unlock()
-		x.renew = nil
+		x.resetTimeout = nil
 		timer.Stop()
 		cancel(nil)
 	}
@@ -136,29 +137,29 @@ func (x *exchange) limit(ctx context.Context, timeout time.Duration, cause error
 
 // next reads the request's next response, as [process.next] does.
 func (x *exchange) next(ctx context.Context, awaited map[string]any) (kind string, err error) {
-	if x.own == nil {
+	if x.responses == nil {
 		kind, err = x.process.next(ctx, awaited)
 	} else {
-		kind, err = x.nextOwn(ctx, awaited)
+		kind, err = x.nextRouted(ctx, awaited)
 	}
 	switch {
 	case kind == "done" || kind == "failed":
-		x.over = true
-	case err == nil && x.own != nil && x.unanswered > 0:
+		x.finished = true
+	case err == nil && x.responses != nil && x.unanswered > 0:
 		x.unanswered--
-		x.answered()
+		x.onAnswer()
 	}
 	return kind, err
 }
 
-func (x *exchange) nextOwn(ctx context.Context, awaited map[string]any) (kind string, err error) {
+func (x *exchange) nextRouted(ctx context.Context, awaited map[string]any) (kind string, err error) {
 	select {
-	case l := <-x.own:
+	case l := <-x.responses:
 		return parse(l, awaited)
 	case l, ok := <-x.process.lines:
 		switch {
-		case !ok && len(x.own) > 0: // the process responded before it ended
-			return parse(<-x.own, awaited)
+		case !ok && len(x.responses) > 0: // the process responded before it ended
+			return parse(<-x.responses, awaited)
 		case !ok:
 			return "", x.process.eofError("a line with " + oneOf(awaited))
 		}

@@ -16,11 +16,11 @@ import (
 
 // Gate is a program that judges samples.
 type Gate struct {
-	pool *pool
-	next *atomic.Int64
-	// watched makes the gate verify that the program did not modify a sample's files.
-	watched bool
-	// setup and warmUp are set by With. references maps datasets to their *referenceDir.
+	pool   *pool
+	lastID *atomic.Int64
+	// verifyFiles makes the gate verify that the program did not modify a sample's files.
+	verifyFiles bool
+	// setup and warmUp (see [request]) are set by With. references maps datasets to their *referenceDir.
 	setup      *gateSetup
 	warmUp     string
 	references *sync.Map
@@ -51,7 +51,7 @@ func OpenGate(ctx context.Context, o Options) (*Gate, error) {
 		return nil, fmt.Errorf("gate %s: %w", o.Name, err)
 	}
 	p.failureGrace = gateFailureGrace
-	return &Gate{pool: p, setup: new(gateSetup), next: new(atomic.Int64), references: new(sync.Map)}, nil
+	return &Gate{pool: p, setup: new(gateSetup), lastID: new(atomic.Int64), references: new(sync.Map)}, nil
 }
 
 // Close stops all processes and waits until they are gone.
@@ -61,19 +61,19 @@ func (g *Gate) Close() error { return g.pool.close() }
 func (g *Gate) Name() string { return g.pool.o.Name }
 
 // Version returns the version from the program's description.
-func (g *Gate) Version() string { return g.pool.described.Version }
+func (g *Gate) Version() string { return g.pool.description.Version }
 
-// Slots returns the maximum number of concurrent calls: that of processes, times the program's concurrency.
+// Slots returns the maximum number of concurrent calls: the number of processes times the program's concurrency.
 func (g *Gate) Slots() int { return g.pool.o.Processes * max(1, g.Concurrency()) }
 
 // Concurrency returns how many calls a process works on at a time; 0 if the program declares none.
-func (g *Gate) Concurrency() int { return g.pool.described.Concurrency }
+func (g *Gate) Concurrency() int { return g.pool.description.Concurrency }
 
 // Batch returns the maximum number of samples in one message: what the program declares, or else 1.
-func (g *Gate) Batch() int { return min(max(1, g.pool.described.Batch), loop.MaxUnit) }
+func (g *Gate) Batch() int { return min(max(1, g.pool.description.Batch), loop.MaxUnit) }
 
-// Judge has a process judge one sample. The reason is valid UTF-8; scores are finite and sorted by name. An
-// error means that there is no verdict; it is a *ProtocolViolation if the program is at fault, and omits the gate's name,
+// Judge has a process judge one sample. The reason is valid UTF-8; scores are finite and sorted by name. An error
+// means that there is no verdict; it is a *ProtocolViolation if the program is at fault, and omits the gate's name,
 // which the caller knows. Judge may be called concurrently.
 func (g *Gate) Judge(ctx context.Context, s TestSample) (accepted bool, reason string, scores []loop.Score, err error) {
 	verdicts, err := g.JudgeBatch(ctx, []TestSample{s})
@@ -94,13 +94,13 @@ func (g *Gate) JudgeBatch(ctx context.Context, samples []TestSample) (verdicts [
 	if len(samples) == 0 || len(samples) > g.Batch() || len(positions) < len(samples) {
 		return nil, fmt.Errorf("a batch of %d samples with %d indices; the gate takes 1 to %d distinct ones", len(samples), len(positions), g.Batch())
 	}
-	id := strconv.FormatInt(g.next.Add(1), 10)
-	err = g.pool.use(ctx, request{id: id, used: samples[0].Used, samples: len(samples), judges: true, warmUp: g.warmUp,
+	id := strconv.FormatInt(g.lastID.Add(1), 10)
+	err = g.pool.do(ctx, request{id: id, onUsage: samples[0].Used, samples: len(samples), isGate: true, warmUp: g.warmUp,
 		encode: func(dir string) ([]byte, error) { return g.encode(id, dir, samples) },
-		receive: func(ctx context.Context, from *exchange, dir string) (err error) {
-			verdicts, err = receiveVerdicts(ctx, from, positions)
-			for i := 0; err == nil && g.watched && i < len(samples); i++ {
-				err = unchanged(dir, &samples[i])
+		receive: func(ctx context.Context, x *exchange, dir string) (err error) {
+			verdicts, err = receiveVerdicts(ctx, x, positions)
+			for i := 0; err == nil && g.verifyFiles && i < len(samples); i++ {
+				err = checkUnchanged(dir, &samples[i])
 			}
 			return err
 		}})
@@ -137,46 +137,46 @@ func (g *Gate) encode(id, dir string, samples []TestSample) ([]byte, error) {
 				return nil, fmt.Errorf("write a sample's file: %w", err)
 			}
 		}
-		message.Samples = append(message.Samples, specimen{Index: s.Index, conditions: c, Files: files})
+		message.Samples = append(message.Samples, gateSample{Index: s.Index, conditions: c, Files: files})
 	}
-	return line(message)
+	return encodeLine(message)
 }
 
 // receiveVerdicts reads a process's verdicts, which may come in any order. positions maps indices to their places in
 // the result.
-func receiveVerdicts(ctx context.Context, from *exchange, positions map[uint64]int) ([]loop.Verdict, error) {
-	verdicts, open := make([]loop.Verdict, len(positions)), make(map[uint64]bool, len(positions))
+func receiveVerdicts(ctx context.Context, x *exchange, positions map[uint64]int) ([]loop.Verdict, error) {
+	verdicts, pending := make([]loop.Verdict, len(positions)), make(map[uint64]bool, len(positions))
 	for index := range positions {
-		open[index] = true
+		pending[index] = true
 	}
 	for {
 		var (
-			judged verdict
-			end    done
-			gave   failed
+			response verdict
+			end      done
+			failure  failed
 		)
-		kind, err := from.next(ctx, map[string]any{"verdict": &judged, "done": &end, "failed": &gave})
+		kind, err := x.next(ctx, map[string]any{"verdict": &response, "done": &end, "failed": &failure})
 		switch {
 		case err != nil:
 			return nil, err
 		case kind == "failed":
-			return nil, gaveUp(gave)
+			return nil, failedError(failure)
 		case kind == "done":
-			return verdicts, complete(end, len(verdicts), open)
+			return verdicts, validateDone(end, len(verdicts), pending)
 		}
-		if err := expect(judged.Index, len(verdicts), open); err != nil {
+		if err := markAnswered(response.Index, len(verdicts), pending); err != nil {
 			return nil, err
 		}
-		v := &verdicts[positions[*judged.Index]]
-		v.Index = *judged.Index
-		if v.Accepted, v.Reason, v.Scores, err = judged.answer(); err != nil {
+		v := &verdicts[positions[*response.Index]]
+		v.Index = *response.Index
+		if v.Accepted, v.Reason, v.Scores, err = response.decode(); err != nil {
 			return nil, err
 		}
 	}
 }
 
-// unchanged returns a violation if the program modified a sample's files.
-func unchanged(dir string, s *TestSample) error {
+// checkUnchanged returns a violation if the program modified a sample's files.
+func checkUnchanged(dir string, s *TestSample) error {
 	for _, m := range s.Members {
 		b, err := os.ReadFile(filepath.Join(dir, fileOf(s, m)))
 		if err != nil || !bytes.Equal(b, m.Bytes) {

@@ -7,7 +7,7 @@ import (
 	"hone/loop"
 )
 
-// Check is a score that Hone calibrates, as the fields of the same names in gate.Check describe it.
+// Check is a score that Hone calibrates. Its fields mean the same as those of gate.Check.
 type Check struct {
 	Name    string   `json:"name"`
 	Problem string   `json:"problem"`
@@ -18,17 +18,17 @@ type Check struct {
 // Checks returns the checks that the program declares, and the share of its reference that it reads. Hone calibrates
 // the checks on the rest.
 func (g *Gate) Checks() (checks []Check, fitShare float64) {
-	return g.pool.described.Checks, g.pool.described.FitShare
+	return g.pool.description.Checks, g.pool.description.FitShare
 }
 
-// checkChecks validates the checks of a description.
-func (d *description) checkChecks() error {
-	refuse := func(expected, got string) error {
+// validateChecks validates the checks of a description.
+func (d *description) validateChecks() error {
+	violation := func(expected, got string) error {
 		return &ProtocolViolation{Rule: RuleDescription, Expected: expected, Got: got,
 			Remedy: `write "scores":["far"],"checks":[{"name":"far"}],"parameters":[{"name":"reference","type":"dataset"}]`}
 	}
 	if !(d.FitShare >= 0 && d.FitShare < 1) || d.FitShare > 0 && len(d.Checks) == 0 {
-		return refuse("a fit_share from 0 to below 1, and only with checks", fmt.Sprint(d.FitShare))
+		return violation("a fit_share from 0 to below 1, and only with checks", fmt.Sprint(d.FitShare))
 	}
 	if len(d.Checks) == 0 {
 		return nil
@@ -36,27 +36,27 @@ func (d *description) checkChecks() error {
 	names := make([]string, len(d.Checks))
 	for i, c := range d.Checks {
 		if names[i] = c.Name; c.Name == "review" || slices.Contains(names[:i], c.Name) {
-			return refuse(`distinct names in checks, other than "review"`, quoted(c.Name))
+			return violation(`distinct names in checks, other than "review"`, quoted(c.Name))
 		}
 		if c.Flag != "" && (!loop.ValidName(c.Flag) || slices.Contains(d.Scores, c.Flag)) {
-			return refuse("a flag that is a name, and not that of a score", quoted(c.Flag))
+			return violation("a flag that is a name, and not that of a score", quoted(c.Flag))
 		}
 	}
 	if slices.Sort(names); !slices.Equal(names, slices.Sorted(slices.Values(d.Scores))) {
-		return refuse("one check for each score", fmt.Sprintf("checks %v for scores %v", names, d.Scores))
+		return violation("one check for each score", fmt.Sprintf("checks %v for scores %v", names, d.Scores))
 	}
 	if !slices.ContainsFunc(d.Parameters, func(p loop.GateParameter) bool { return p.Name == "reference" && p.Type == loop.ParameterDataset }) {
-		return refuse("a dataset parameter named reference, which calibrates the checks", "none")
+		return violation("a dataset parameter named reference, which calibrates the checks", "none")
 	}
 	for _, p := range d.Parameters {
 		if p.Name == "by" || p.Name == "thresholds" {
-			return refuse("no parameter by or thresholds, which Hone adds to a gate with checks", quoted(p.Name))
+			return violation("no parameter by or thresholds, which Hone adds to a gate with checks", quoted(p.Name))
 		}
 	}
 	return nil
 }
 
-// fitted reports whether the program gets only a part of a parameter's dataset.
-func (g *Gate) fitted(parameter string) bool {
-	return len(g.pool.described.Checks) > 0 && parameter == "reference"
+// getsFitShare reports whether the program gets only a part of a parameter's dataset.
+func (g *Gate) getsFitShare(parameter string) bool {
+	return len(g.pool.description.Checks) > 0 && parameter == "reference"
 }

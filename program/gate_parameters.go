@@ -36,25 +36,25 @@ type reference struct {
 }
 
 // Parameters returns the parameters that the program declares.
-func (g *Gate) Parameters() []loop.GateParameter { return g.pool.described.Parameters }
+func (g *Gate) Parameters() []loop.GateParameter { return g.pool.description.Parameters }
 
 // With returns a gate that shares g's processes, and sends a campaign's parameters with every sample; samples of
 // different setups must therefore not share a message. It first writes each reference to a directory, which lasts
 // until g is closed or forgets it. samples streams the dataset of a parameter, with scenarios in space.
 func (g *Gate) With(space *loop.Space, setup loop.GateSetup, samples func(parameter string) iter.Seq2[TestSample, error]) (*Gate, error) {
-	with := &Gate{pool: g.pool, watched: g.watched, next: g.next, references: g.references,
+	configured := &Gate{pool: g.pool, verifyFiles: g.verifyFiles, lastID: g.lastID, references: g.references,
 		setup: &gateSetup{Parameters: setup.Parameters, References: map[string]reference{}}}
 	for _, parameter := range slices.Sorted(maps.Keys(setup.References)) {
 		r := setup.References[parameter]
-		entry, _ := g.references.LoadOrStore(fmt.Sprint(r, r.Manifest, space.Name, space.Version, g.fitted(parameter)), &referenceDir{dataset: r.String()})
+		entry, _ := g.references.LoadOrStore(fmt.Sprint(r, r.Manifest, space.Name, space.Version, g.getsFitShare(parameter)), &referenceDir{dataset: r.String()})
 		dir, err := entry.(*referenceDir).get(g.pool.scratch, samples(parameter))
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", parameter, err)
 		}
-		with.setup.References[parameter] = reference{Dataset: r.String(), Manifest: r.Manifest.String(), Dir: dir}
-		with.warmUp += setup.Key() + dir
+		configured.setup.References[parameter] = reference{Dataset: r.String(), Manifest: r.Manifest.String(), Dir: dir}
+		configured.warmUp += setup.Key() + dir
 	}
-	return with, nil
+	return configured, nil
 }
 
 // Forget removes the directories of a dataset version, NAME@VERSION. A later call of [Gate.With] writes new ones.
@@ -82,7 +82,7 @@ func (r *referenceDir) get(scratch *scratch, samples iter.Seq2[TestSample, error
 	if r.path != "" {
 		return r.path, nil
 	}
-	dir, err := scratch.unit()
+	dir, err := scratch.newDir()
 	if err != nil {
 		return "", err
 	}
@@ -124,7 +124,7 @@ func writeReference(dir string, samples iter.Seq2[TestSample, error]) (err error
 				return err
 			}
 		}
-		text, err := line(specimen{Index: row, conditions: c, Files: files})
+		text, err := encodeLine(gateSample{Index: row, conditions: c, Files: files})
 		if err != nil {
 			return err
 		}
@@ -139,20 +139,20 @@ func writeReference(dir string, samples iter.Seq2[TestSample, error]) (err error
 var parameterTypes = []loop.ParameterType{loop.ParameterNumber, loop.ParameterInteger, loop.ParameterBoolean, loop.ParameterString,
 	loop.ParameterList, loop.ParameterObject, loop.ParameterDataset}
 
-// checkParameters validates the parameters of a description.
-func checkParameters(declared []loop.GateParameter) error {
-	refuse := func(expected, got string) error {
+// validateParameters validates the parameters of a description.
+func validateParameters(declared []loop.GateParameter) error {
+	violation := func(expected, got string) error {
 		return &ProtocolViolation{Rule: RuleDescription, Expected: expected, Got: got, Remedy: `write "parameters":[{"name":"least","type":"number"}]`}
 	}
 	if len(declared) > maxParameters {
-		return refuse(fmt.Sprintf("at most %d parameters", maxParameters), strconv.Itoa(len(declared)))
+		return violation(fmt.Sprintf("at most %d parameters", maxParameters), strconv.Itoa(len(declared)))
 	}
 	for i, p := range declared {
 		if !loop.ValidName(p.Name) || slices.ContainsFunc(declared[:i], func(q loop.GateParameter) bool { return q.Name == p.Name }) {
-			return refuse("distinct names in parameters", quoted(p.Name))
+			return violation("distinct names in parameters", quoted(p.Name))
 		}
 		if !slices.Contains(parameterTypes, p.Type) {
-			return refuse(fmt.Sprintf("one of the types %v for parameter %s", parameterTypes, p.Name), quoted(string(p.Type)))
+			return violation(fmt.Sprintf("one of the types %v for parameter %s", parameterTypes, p.Name), quoted(string(p.Type)))
 		}
 	}
 	return nil

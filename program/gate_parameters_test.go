@@ -75,7 +75,7 @@ func TestGateGetsParametersAndReferences(t *testing.T) {
 	}
 	dir := asked.References["reference"].Dir
 	index, _ := os.ReadFile(filepath.Join(dir, ReferenceIndex))
-	var first specimen
+	var first gateSample
 	if err := json.Unmarshal(index, &first); err != nil {
 		t.Fatal(err)
 	}

@@ -75,25 +75,25 @@ func (g *Generator) Close() error { return g.pool.close() }
 
 // Describe returns the generator's name in campaigns, with the version and determinism that it declares.
 func (g *Generator) Describe() loop.Generator {
-	d := g.pool.described
+	d := g.pool.description
 	return loop.Generator{Name: g.pool.o.Name, Version: d.Version, Deterministic: d.Deterministic}
 }
 
 // Outputs returns the members that every sample has, or nil if the program declares none.
-func (g *Generator) Outputs() []string { return slices.Clone(g.pool.described.Outputs) }
+func (g *Generator) Outputs() []string { return slices.Clone(g.pool.description.Outputs) }
 
 // Need returns the program's declared requirements, with the measured memory use if that is higher.
 func (g *Generator) Need() loop.Need {
-	need := g.pool.described.need()
-	need.Memory = max(need.Memory, g.pool.o.Room.taken(g.pool.tenant))
+	need := g.pool.description.need()
+	need.Memory = max(need.Memory, g.pool.o.Room.peakMemory(g.pool.tenant))
 	return need
 }
 
 // Concurrency returns how many samples a process works on at a time, across units; 0 if the program declares none.
-func (g *Generator) Concurrency() int { return g.pool.described.Concurrency }
+func (g *Generator) Concurrency() int { return g.pool.description.Concurrency }
 
 // Settings returns the settings that the program declares.
-func (g *Generator) Settings() loop.Choices { return g.pool.described.Settings }
+func (g *Generator) Settings() loop.Choices { return g.pool.description.Settings }
 
 // DownUntil returns the end of the restart backoff if all processes have failed, and the zero time otherwise.
 func (g *Generator) DownUntil() time.Time {
@@ -103,7 +103,7 @@ func (g *Generator) DownUntil() time.Time {
 	if slices.ContainsFunc(slices.Concat(p.slots...), func(process *process) bool { return !process.broken && !process.isGone() }) {
 		return time.Time{}
 	}
-	return p.ready
+	return p.nextStart
 }
 
 // Make has a process make the unit, and emits each sample once, in response order, from the calling goroutine.
@@ -119,10 +119,10 @@ func (g *Generator) Make(ctx context.Context, u Unit, emit func(index uint64, me
 			}
 		}
 	}
-	err := g.pool.use(ctx, request{id: u.ID, samples: len(u.Samples), taken: u.Taken, used: u.Used, waits: u.Waits,
-		encode: func(dir string) ([]byte, error) { return encode(dir, &u) },
-		receive: func(ctx context.Context, from *exchange, dir string) error {
-			return g.receive(ctx, from, dir, &u, emit)
+	err := g.pool.do(ctx, request{id: u.ID, samples: len(u.Samples), onSent: u.Taken, onUsage: u.Used, onWaiting: u.Waits,
+		encode: func(dir string) ([]byte, error) { return encodeUnit(dir, &u) },
+		receive: func(ctx context.Context, x *exchange, dir string) error {
+			return g.receive(ctx, x, dir, &u, emit)
 		}})
 	if err != nil {
 		return fmt.Errorf("generator %s: %w", g.pool.o.Name, err)
@@ -130,8 +130,8 @@ func (g *Generator) Make(ctx context.Context, u Unit, emit func(index uint64, me
 	return nil
 }
 
-// encode returns the "unit" message.
-func encode(dir string, u *Unit) ([]byte, error) {
+// encodeUnit returns the "unit" message.
+func encodeUnit(dir string, u *Unit) ([]byte, error) {
 	message := unit{Type: "unit", ID: u.ID, Dir: dir, Campaign: u.Campaign, CampaignSeed: seedText(u.CampaignSeed), Settings: u.Settings}
 	for i := range u.Samples {
 		s := &u.Samples[i]
@@ -139,16 +139,16 @@ func encode(dir string, u *Unit) ([]byte, error) {
 		if err != nil {
 			return nil, fmt.Errorf("sample %d: %w", s.Index, err)
 		}
-		message.Samples = append(message.Samples, wanted{s.Index, seedText(s.Seed), c, s.Assets})
+		message.Samples = append(message.Samples, requestedSample{s.Index, seedText(s.Seed), c, s.Assets})
 	}
-	return line(message)
+	return encodeLine(message)
 }
 
 // receive reads a process's responses for a unit and emits the samples.
-func (g *Generator) receive(ctx context.Context, from *exchange, dir string, u *Unit, emit func(index uint64, members []loop.Member) error) error {
-	open := make(map[uint64]bool, len(u.Samples))
+func (g *Generator) receive(ctx context.Context, x *exchange, dir string, u *Unit, emit func(index uint64, members []loop.Member) error) error {
+	pending := make(map[uint64]bool, len(u.Samples))
 	for i := range u.Samples {
-		open[u.Samples[i].Index] = true
+		pending[u.Samples[i].Index] = true
 	}
 	files, err := newCollector(dir)
 	if err != nil {
@@ -156,48 +156,48 @@ func (g *Generator) receive(ctx context.Context, from *exchange, dir string, u *
 	}
 	defer files.close()
 	if u.Begun != nil {
-		u.Begun(from.loaded)
+		u.Begun(x.loadTime)
 	}
-	var lost error // why the unit fails; the process is kept, so its responses are read to the end
+	var unitErr error // why the unit fails; the process is kept, so its responses are read to the end
 	for {
 		var (
-			made   sample
-			end    unitDone
-			reason failed
+			response sample
+			end      unitDone
+			failure  failed
 		)
-		kind, err := from.next(ctx, map[string]any{"sample": &made, "done": &end, "failed": &reason})
+		kind, err := x.next(ctx, map[string]any{"sample": &response, "done": &end, "failed": &failure})
 		switch {
 		case err != nil:
 			return err
 		case kind == "failed":
-			return gaveUp(reason)
+			return failedError(failure)
 		case kind == "done":
 			if end.Millis != nil && u.Took != nil {
 				u.Took(time.Duration(*end.Millis) * time.Millisecond)
 			}
-			return cmp.Or(complete(end.done, len(u.Samples), open), lost)
+			return cmp.Or(validateDone(end.done, len(u.Samples), pending), unitErr)
 		}
-		if err := cmp.Or(made.check(), expect(made.Index, len(u.Samples), open)); err != nil {
+		if err := cmp.Or(response.validate(), markAnswered(response.Index, len(u.Samples), pending)); err != nil {
 			return err
 		}
-		if lost != nil {
+		if unitErr != nil {
 			continue
 		}
-		if made.Error != nil {
-			lost = g.sampleFailed(u, *made.Index, *made.Error)
+		if response.Error != nil {
+			unitErr = g.sampleFailed(u, *response.Index, *response.Error)
 			continue
 		}
-		for _, name := range g.pool.described.Outputs {
-			if _, ok := made.Files[name]; !ok {
+		for _, name := range g.pool.description.Outputs {
+			if _, ok := response.Files[name]; !ok {
 				return &ProtocolViolation{Rule: RuleOutputs, Expected: fmt.Sprintf("%s in every sample, as the description says", name),
-					Got: fmt.Sprintf("sample %d without it", *made.Index), Remedy: "name every member in files, or leave it out of outputs"}
+					Got: fmt.Sprintf("sample %d without it", *response.Index), Remedy: "name every member in files, or leave it out of outputs"}
 			}
 		}
-		members, err := files.members(made.Files)
+		members, err := files.members(response.Files)
 		if err != nil {
 			return err
 		}
-		if err := emit(*made.Index, members); err != nil {
+		if err := emit(*response.Index, members); err != nil {
 			return err
 		}
 	}
@@ -205,55 +205,55 @@ func (g *Generator) receive(ctx context.Context, from *exchange, dir string, u *
 
 // sampleFailed reports a failed sample, and returns an error if the whole unit fails with it.
 func (g *Generator) sampleFailed(u *Unit, index uint64, reason string) error {
-	whole := gaveUp(failed{Error: fmt.Sprintf("sample %d: %s", index, reason)})
+	unitErr := failedError(failed{Error: fmt.Sprintf("sample %d: %s", index, reason)})
 	// Running out of memory that other programs in the Room use is not the sample's fault.
-	if u.Failed == nil || g.pool.o.Room != nil && LacksMemory(whole) {
-		return whole
+	if u.Failed == nil || g.pool.o.Room != nil && LacksMemory(unitErr) {
+		return unitErr
 	}
 	if err := u.Failed(index, errors.New(reason)); err != nil {
-		return gaveUp(failed{Error: err.Error()})
+		return failedError(failed{Error: err.Error()})
 	}
 	return nil
 }
 
-// expect marks an index as answered. An unknown or repeated index is a violation.
-func expect(index *uint64, asked int, open map[uint64]bool) error {
-	refuse := func(got string) error {
-		return &ProtocolViolation{Rule: RuleIndices, Expected: fmt.Sprintf("each of the %d samples that were asked for, once", asked), Got: got,
+// markAnswered marks an index as answered. An unknown or repeated index is a violation.
+func markAnswered(index *uint64, requested int, pending map[uint64]bool) error {
+	violation := func(got string) error {
+		return &ProtocolViolation{Rule: RuleIndices, Expected: fmt.Sprintf("each of the %d samples that were asked for, once", requested), Got: got,
 			Remedy: "answer with the index of the sample in the unit"}
 	}
 	if index == nil {
-		return refuse("one without an index")
+		return violation("one without an index")
 	}
-	unanswered, known := open[*index]
+	unanswered, known := pending[*index]
 	switch {
 	case !known:
-		return refuse(fmt.Sprintf("index %d, which was not asked for", *index))
+		return violation(fmt.Sprintf("index %d, which was not asked for", *index))
 	case !unanswered:
-		return refuse(fmt.Sprintf("index %d a second time", *index))
+		return violation(fmt.Sprintf("index %d a second time", *index))
 	}
-	open[*index] = false
+	pending[*index] = false
 	return nil
 }
 
-// complete validates a "done" message.
-func complete(end done, asked int, open map[uint64]bool) error {
-	for _, index := range slices.Sorted(maps.Keys(open)) {
-		if open[index] {
-			return &ProtocolViolation{Rule: RuleIndices, Expected: fmt.Sprintf("each of the %d samples that were asked for, once", asked),
+// validateDone validates a "done" message.
+func validateDone(end done, requested int, pending map[uint64]bool) error {
+	for _, index := range slices.Sorted(maps.Keys(pending)) {
+		if pending[index] {
+			return &ProtocolViolation{Rule: RuleIndices, Expected: fmt.Sprintf("each of the %d samples that were asked for, once", requested),
 				Got: fmt.Sprintf("\"done\" before index %d", index), Remedy: `if a sample cannot be made, answer {"type":"sample","index":N,"error":"why"}; if the unit cannot, {"type":"failed","error":"why"}`}
 		}
 	}
-	if end.Samples == nil || *end.Samples != asked {
+	if end.Samples == nil || *end.Samples != requested {
 		got := "none"
 		if end.Samples != nil {
 			got = fmt.Sprint(*end.Samples)
 		}
-		return &ProtocolViolation{Rule: RuleIndices, Expected: fmt.Sprintf("\"done\" with samples %d", asked), Got: got, Remedy: "count the lines that were answered"}
+		return &ProtocolViolation{Rule: RuleIndices, Expected: fmt.Sprintf("\"done\" with samples %d", requested), Got: got, Remedy: "count the lines that were answered"}
 	}
 	return nil
 }
 
-func gaveUp(f failed) error {
+func failedError(f failed) error {
 	return &ProtocolViolation{Rule: RuleMade, Expected: "an answer", Got: "the program says that it failed: " + cmp.Or(f.Error, "without a reason")}
 }

@@ -193,7 +193,7 @@ func TestGPUFallsOffTheBus(t *testing.T) {
 		for known := false; !known; { // until a process has failed there
 			failures()
 			g.pool.mu.Lock()
-			known = g.pool.gone[1]
+			known = g.pool.lostSlots[1]
 			g.pool.mu.Unlock()
 		}
 		var failed int32
@@ -381,7 +381,7 @@ func TestGeneratorThatIsOdd(t *testing.T) {
 				t.Error(err)
 			}
 			p.gone(t)
-			if n := said.count(); n > 100*linesASecond {
+			if n := said.count(); n > 100*linesPerWindow {
 				t.Errorf("%d lines in the log", n)
 			}
 		})
@@ -521,7 +521,7 @@ func TestSampleFails(t *testing.T) {
 func TestPausesGrow(t *testing.T) {
 	p := newProgram(t, "dies").always()
 	g := open(t, p)
-	g.pool.ready = time.Unix(1, 0)
+	g.pool.nextStart = time.Unix(1, 0)
 	if until := g.DownUntil(); !until.IsZero() {
 		t.Errorf("down until %v, though it has a process", until)
 	}
@@ -532,8 +532,8 @@ func TestPausesGrow(t *testing.T) {
 	if until := g.DownUntil(); until.Before(began.Add(minBackoff)) {
 		t.Errorf("down until %v", until)
 	}
-	if g.pool.pause != minBackoff {
-		t.Errorf("the next process waits for %v", g.pool.pause)
+	if g.pool.backoff != minBackoff {
+		t.Errorf("the next process waits for %v", g.pool.backoff)
 	}
 	if err := g.Close(); err != nil {
 		t.Error(err)
@@ -542,9 +542,9 @@ func TestPausesGrow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := new(pool)
 		for _, want := range []time.Duration{minBackoff, 2 * minBackoff, 4 * minBackoff} {
-			p.failed()
-			p.failed() // together with the other: it counts once
-			if pause := time.Until(p.ready); pause != want {
+			p.noteFailure()
+			p.noteFailure() // together with the other: it counts once
+			if pause := time.Until(p.nextStart); pause != want {
 				t.Errorf("a pause of %v, want %v", pause, want)
 			}
 			ctx, cancel := context.WithTimeout(t.Context(), want-1)
@@ -552,7 +552,7 @@ func TestPausesGrow(t *testing.T) {
 				t.Errorf("who does not want to wait: %v", err)
 			}
 			cancel()
-			<-time.After(time.Until(p.ready) + 1) // the pause is over, in the bubble's time
+			<-time.After(time.Until(p.nextStart) + 1) // the pause is over, in the bubble's time
 		}
 	})
 }

@@ -10,25 +10,25 @@ import (
 	"syscall"
 )
 
-// command returns the command line for /bin/sh. A simple command replaces the shell by exec, so that it
+// shellCommand returns the command line for /bin/sh. A simple command replaces the shell by exec, so that it
 // receives signals directly, its exit status is unaltered, and no shell keeps its output open after it closes
 // it. Compound commands, such as cd a && b, are left unchanged.
-func command(typed string) string {
+func shellCommand(line string) string {
 	switch {
-	case strings.ContainsAny(typed, ";&|(){}\n"):
-		return typed
-	case assignment.MatchString(typed): // exec would take the assignment for the program name
-		return "exec env " + typed
+	case strings.ContainsAny(line, ";&|(){}\n"):
+		return line
+	case assignment.MatchString(line): // exec would take the assignment for the program name
+		return "exec env " + line
 	default:
-		return "exec " + typed
+		return "exec " + line
 	}
 }
 
 var assignment = regexp.MustCompile(`^\s*[A-Za-z_][A-Za-z0-9_]*=`)
 
-// groupLives reports whether the process group has a live process. Zombies do not count, and some init
+// groupAlive reports whether the process group has a live process. Zombies do not count, and some init
 // processes are slow to reap them, so it consults /proc where available.
-func groupLives(group int) bool {
+func groupAlive(group int) bool {
 	if syscall.Kill(-group, 0) != nil {
 		return false
 	}

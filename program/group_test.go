@@ -11,7 +11,7 @@ func TestCommand(t *testing.T) {
 		`. venv/bin/activate; exec python3`: `. venv/bin/activate; exec python3`,
 		`$HOME/g 2>>log`:                    `exec $HOME/g 2>>log`,
 	} {
-		if got := command(typed); got != want {
+		if got := shellCommand(typed); got != want {
 			t.Errorf("%s is run as %s, not %s", typed, got, want)
 		}
 	}

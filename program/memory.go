@@ -7,33 +7,33 @@ import (
 
 // LacksMemory reports whether err suggests that a program ran out of memory.
 func LacksMemory(err error) bool {
-	breach, ok := errors.AsType[*ProtocolViolation](err)
-	return ok && breach.shortage() != ""
+	violation, ok := errors.AsType[*ProtocolViolation](err)
+	return ok && violation.outOfMemoryLine() != ""
 }
 
-// shortage returns the last line in which the program reports running out of memory, or "".
-func (b *ProtocolViolation) shortage() (last string) {
-	for line := range strings.SplitSeq(b.Got+"\n"+b.Last, "\n") {
-		for _, said := range []string{"out of memory", "outofmemory", "cannot allocate memory", "memoryerror", tooLittle} {
-			if strings.Contains(strings.ToLower(line), said) {
+// outOfMemoryLine returns the last line in which the program reports running out of memory, or "".
+func (v *ProtocolViolation) outOfMemoryLine() (last string) {
+	for line := range strings.SplitSeq(v.Got+"\n"+v.Last, "\n") {
+		for _, phrase := range []string{"out of memory", "outofmemory", "cannot allocate memory", "memoryerror", outOfMemoryMarker} {
+			if strings.Contains(strings.ToLower(line), phrase) {
 				last = strings.TrimSpace(line)
 			}
 		}
 	}
-	if last == "" && strings.Contains(b.Got, "signal: killed") {
+	if last == "" && strings.Contains(v.Got, "signal: killed") {
 		return "it was killed, as the system does where memory is short"
 	}
 	return last
 }
 
-// tooLittle marks a violation that ofMemory has condensed to one line.
-const tooLittle = "too little memory"
+// outOfMemoryMarker marks a violation that condenseOutOfMemory has reduced to one line.
+const outOfMemoryMarker = "too little memory"
 
-// ofMemory condenses a load failure to one line if the program ran out of memory, and otherwise returns b.
-func (b *ProtocolViolation) ofMemory() *ProtocolViolation {
-	line := b.shortage()
+// condenseOutOfMemory reduces a load failure to one line if the program ran out of memory, and otherwise returns v.
+func (v *ProtocolViolation) condenseOutOfMemory() *ProtocolViolation {
+	line := v.outOfMemoryLine()
 	if line == "" {
-		return b
+		return v
 	}
-	return &ProtocolViolation{Rule: b.Rule, Expected: "that it loads", Got: tooLittle + ": " + line, Remedy: "end what else has memory there, or run it where there is more"}
+	return &ProtocolViolation{Rule: v.Rule, Expected: "that it loads", Got: outOfMemoryMarker + ": " + line, Remedy: "end what else has memory there, or run it where there is more"}
 }

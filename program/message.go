@@ -29,10 +29,10 @@ const (
 	maxReason      = 1 << 10 // bytes of a verdict's reason; the gate stage keeps fewer
 	maxScores      = 64      // of a verdict
 	maxConcurrency = 4096    // samples in progress in one process
-	maxRoom        = 1 << 20 // samples that a process may request in advance
+	maxCredit      = 1 << 20 // samples that a process may request in advance
 )
 
-// Messages that Hone sends.
+// Messages that Hone sends. Each message's Go type is named after its "type" field.
 type (
 	describe struct {
 		Type     string `json:"type"`
@@ -40,16 +40,16 @@ type (
 	}
 
 	unit struct {
-		Type         string        `json:"type"`
-		ID           string        `json:"id"`
-		Dir          string        `json:"dir"`
-		Campaign     string        `json:"campaign"`
-		CampaignSeed string        `json:"campaign_seed"`
-		Settings     loop.Settings `json:"settings,omitempty"`
-		Samples      []wanted      `json:"samples"`
+		Type         string            `json:"type"`
+		ID           string            `json:"id"`
+		Dir          string            `json:"dir"`
+		Campaign     string            `json:"campaign"`
+		CampaignSeed string            `json:"campaign_seed"`
+		Settings     loop.Settings     `json:"settings,omitempty"`
+		Samples      []requestedSample `json:"samples"`
 	}
 
-	wanted struct {
+	requestedSample struct {
 		Index uint64 `json:"index"`
 		Seed  string `json:"seed"`
 		conditions
@@ -61,10 +61,10 @@ type (
 		ID   string `json:"id"`
 		Dir  string `json:"dir"`
 		gateSetup
-		Samples []specimen `json:"samples"`
+		Samples []gateSample `json:"samples"`
 	}
 
-	specimen struct {
+	gateSample struct {
 		Index uint64 `json:"index"`
 		conditions
 		Files map[string]string `json:"files"`
@@ -85,16 +85,16 @@ type (
 		Type          string               `json:"type"`
 		Protocol      int                  `json:"protocol"`
 		Version       string               `json:"version"`
-		Outputs       []string             `json:"outputs"`       // a generator's
-		Deterministic bool                 `json:"deterministic"` // a generator's
+		Outputs       []string             `json:"outputs"`       // generators only
+		Deterministic bool                 `json:"deterministic"` // generators only
 		Batch         int                  `json:"batch"`
 		Concurrency   int                  `json:"concurrency"`
-		Memory        int64                `json:"memory"`     // a generator's
-		Settings      loop.Choices         `json:"settings"`   // a generator's
-		Scores        []string             `json:"scores"`     // a gate's
-		Parameters    []loop.GateParameter `json:"parameters"` // a gate's
-		Checks        []Check              `json:"checks"`     // a gate's
-		FitShare      float64              `json:"fit_share"`  // a gate's
+		Memory        int64                `json:"memory"`     // generators only
+		Settings      loop.Choices         `json:"settings"`   // generators only
+		Scores        []string             `json:"scores"`     // gates only
+		Parameters    []loop.GateParameter `json:"parameters"` // gates only
+		Checks        []Check              `json:"checks"`     // gates only
+		FitShare      float64              `json:"fit_share"`  // gates only
 	}
 
 	// In a response, ID names the request. Only a concurrent program must set it.
@@ -121,12 +121,12 @@ type (
 		Samples *int   `json:"samples"`
 	}
 
-	unitDone struct { // a generator's
+	unitDone struct { // a generator's "done"
 		done
 		Millis *int64 `json:"millis"`
 	}
 
-	more struct { // a generator's
+	more struct { // a generator's request for more samples, which enables pipelining
 		Type    string `json:"type"`
 		Samples int    `json:"samples"`
 	}
@@ -184,8 +184,8 @@ func conditionsOf(s *loop.Space, scenario loop.Scenario) (conditions, error) {
 
 func seedText(seed uint64) string { return strconv.FormatUint(seed, 10) }
 
-// line encodes a message, with its line break.
-func line(message any) ([]byte, error) {
+// encodeLine encodes a message, with its line break.
+func encodeLine(message any) ([]byte, error) {
 	var b bytes.Buffer
 	encoder := json.NewEncoder(&b)
 	encoder.SetEscapeHTML(false)
@@ -195,8 +195,8 @@ func line(message any) ([]byte, error) {
 	return b.Bytes(), nil
 }
 
-// valueOf names a type in plain words, for error messages.
-func valueOf(t reflect.Type) string {
+// typeDescription names a type in plain words, for error messages.
+func typeDescription(t reflect.Type) string {
 	switch t.Kind() {
 	case reflect.Int, reflect.Int64, reflect.Uint64:
 		return "whole number"
@@ -214,33 +214,33 @@ func valueOf(t reflect.Type) string {
 // parse decodes a line as one of the awaited messages, given as a map from message type to decoding target, and
 // returns the type. The error is a *ProtocolViolation of RuleMessages.
 func parse(line []byte, awaited map[string]any) (kind string, err error) {
-	breach := func(got, remedy string) (string, error) {
+	violation := func(got, remedy string) (string, error) {
 		return "", &ProtocolViolation{Rule: RuleMessages, Expected: "a line with " + oneOf(awaited), Got: got, Remedy: remedy}
 	}
 	if !utf8.Valid(line) {
-		return breach("a line that is not UTF-8: "+quoted(line), "write text as UTF-8, and bytes into files")
+		return violation("a line that is not UTF-8: "+quoted(line), "write text as UTF-8, and bytes into files")
 	}
 	var envelope struct {
 		Type string `json:"type"`
 	}
 	if err := json.Unmarshal(line, &envelope); err != nil {
-		return breach(quoted(line), "standard output is for the protocol alone: one JSON object a line; print everything else to standard error")
+		return violation(quoted(line), "standard output is for the protocol alone: one JSON object a line; print everything else to standard error")
 	}
-	into, ok := awaited[envelope.Type]
+	target, ok := awaited[envelope.Type]
 	if !ok {
-		return breach(fmt.Sprintf("type %s in %s", quoted(envelope.Type), quoted(line)), "docs/generators.md has the order of the messages")
+		return violation(fmt.Sprintf("type %s in %s", quoted(envelope.Type), quoted(line)), "docs/generators.md has the order of the messages")
 	}
 	decoder := json.NewDecoder(bytes.NewReader(line))
 	decoder.DisallowUnknownFields()
-	if err := decoder.Decode(into); err != nil {
-		if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok && wrong.Field != "" {
-			return breach(fmt.Sprintf("%s, where %q is a %s", quoted(line), wrong.Field, wrong.Value), "write a "+valueOf(wrong.Type)+" there; `hone schema generator` and `hone schema gate` print what messages look like")
+	if err := decoder.Decode(target); err != nil {
+		if typeErr, ok := errors.AsType[*json.UnmarshalTypeError](err); ok && typeErr.Field != "" {
+			return violation(fmt.Sprintf("%s, where %q is a %s", quoted(line), typeErr.Field, typeErr.Value), "write a "+typeDescription(typeErr.Type)+" there; `hone schema generator` and `hone schema gate` print what messages look like")
 		}
-		return breach(quoted(line)+", which does not read: "+err.Error(), "`hone schema generator` and `hone schema gate` print what messages look like")
+		return violation(quoted(line)+", which does not read: "+err.Error(), "`hone schema generator` and `hone schema gate` print what messages look like")
 	}
 	// Unmarshal has already rejected trailing data.
 	if _, err := decoder.Token(); !errors.Is(err, io.EOF) {
-		return breach(quoted(line), "one object a line")
+		return violation(quoted(line), "one object a line")
 	}
 	return envelope.Type, nil
 }
@@ -251,57 +251,58 @@ func oneOf(awaited map[string]any) string {
 	return strings.Join(lists.Map(kinds, strconv.Quote), " or ")
 }
 
-// check validates a description.
-func (d *description) check() error {
-	refuse := func(expected, got, remedy string) error {
+// validate validates a description.
+func (d *description) validate() error {
+	violation := func(expected, got, remedy string) error {
 		return &ProtocolViolation{Rule: RuleDescription, Expected: expected, Got: got, Remedy: remedy}
 	}
 	switch {
 	case d.Protocol != Protocol:
-		return refuse(fmt.Sprintf("protocol %d", Protocol), fmt.Sprintf("protocol %d", d.Protocol), `answer {"type":"description","protocol":1,...}`)
+		return violation(fmt.Sprintf("protocol %d", Protocol), fmt.Sprintf("protocol %d", d.Protocol), `answer {"type":"description","protocol":1,...}`)
 	case d.Version == "" || len(d.Version) > maxVersion:
-		return refuse(fmt.Sprintf("a version of 1 to %d bytes", maxVersion), quoted(d.Version), "name the code and whatever it loads, e.g. \"2.1\"")
+		return violation(fmt.Sprintf("a version of 1 to %d bytes", maxVersion), quoted(d.Version), "name the code and whatever it loads, e.g. \"2.1\"")
 	case len(d.Outputs) > loop.MaxMembers:
-		return refuse(fmt.Sprintf("at most %d outputs", loop.MaxMembers), strconv.Itoa(len(d.Outputs)), "")
+		return violation(fmt.Sprintf("at most %d outputs", loop.MaxMembers), strconv.Itoa(len(d.Outputs)), "")
 	case d.Concurrency < 0 || d.Concurrency > maxConcurrency:
-		return refuse(fmt.Sprintf("a concurrency of at most %d", maxConcurrency), strconv.Itoa(d.Concurrency), "run more processes instead")
+		return violation(fmt.Sprintf("a concurrency of at most %d", maxConcurrency), strconv.Itoa(d.Concurrency), "run more processes instead")
 	case d.Concurrency > 0 && d.Batch > 0:
-		return refuse("batch or concurrency", "both", "a batch ends with its slowest sample, and concurrent samples do not; leave one out")
+		return violation("batch or concurrency", "both", "a batch ends with its slowest sample, and concurrent samples do not; leave one out")
 	case len(d.Scores) > maxScores:
-		return refuse(fmt.Sprintf("at most %d scores", maxScores), strconv.Itoa(len(d.Scores)), "")
+		return violation(fmt.Sprintf("at most %d scores", maxScores), strconv.Itoa(len(d.Scores)), "")
 	}
-	if err := checkParameters(d.Parameters); err != nil {
+	if err := validateParameters(d.Parameters); err != nil {
 		return err
 	}
-	if err := d.checkChecks(); err != nil {
+	if err := d.validateChecks(); err != nil {
 		return err
 	}
 	if err := d.need().Validate(); err != nil {
-		return refuse("a batch and memory that can be", err.Error(), "")
+		return violation("a batch and memory that can be", err.Error(), "")
 	}
 	if err := d.Settings.Validate(); err != nil {
-		return refuse("settings by their names", err.Error(), "")
+		return violation("settings by their names", err.Error(), "")
 	}
 	for _, name := range d.Outputs {
 		if err := checkMember(name); err != nil {
-			return refuse("names of members in outputs", err.Error(), "")
+			return violation("names of members in outputs", err.Error(), "")
 		}
 	}
 	for _, name := range d.Scores {
 		if !loop.ValidName(name) {
-			return refuse("names in scores", quoted(name), "a letter, then up to 62 letters, digits, '_', '.' or '-'")
+			return violation("names in scores", quoted(name), "a letter, then up to 62 letters, digits, '_', '.' or '-'")
 		}
 	}
 	return nil
 }
 
-// need counts concurrency as a batch: either way, that many samples take the time of one.
+// need returns the declared requirements. Concurrency counts as a batch: either way, that many samples take the time of
+// one.
 func (d *description) need() loop.Need {
 	return loop.Need{Batch: cmp.Or(d.Batch, d.Concurrency), Memory: d.Memory}
 }
 
-// check rejects a sample that has both files and an error.
-func (s *sample) check() error {
+// validate rejects a sample that has both files and an error.
+func (s *sample) validate() error {
 	if s.Error != nil && s.Files != nil {
 		return &ProtocolViolation{Rule: RuleMessages, Expected: "a sample with files or with an error", Got: "both", Remedy: "leave files out where the sample has failed"}
 	}
@@ -314,25 +315,25 @@ func checkMember(name string) error {
 	return err
 }
 
-// answer validates a verdict and returns its fields, with scores sorted by name.
-func (v *verdict) answer() (accepted bool, reason string, scores []loop.Score, err error) {
-	refuse := func(expected, got, remedy string) (bool, string, []loop.Score, error) {
+// decode validates a verdict and returns its fields, with scores sorted by name.
+func (v *verdict) decode() (accepted bool, reason string, scores []loop.Score, err error) {
+	violation := func(expected, got, remedy string) (bool, string, []loop.Score, error) {
 		return false, "", nil, &ProtocolViolation{Rule: RuleMessages, Expected: expected, Got: got, Remedy: remedy}
 	}
 	switch {
 	case v.Accepted == nil:
-		return refuse("a verdict with accepted", "none", `"accepted":true or false`)
+		return violation("a verdict with accepted", "none", `"accepted":true or false`)
 	case !*v.Accepted && v.Reason == "":
-		return refuse("a reason for a rejected sample", "none", `"reason":"a phrase that a person can read"`)
+		return violation("a reason for a rejected sample", "none", `"reason":"a phrase that a person can read"`)
 	case len(v.Reason) > maxReason:
-		return refuse(fmt.Sprintf("a reason of at most %d bytes", maxReason), fmt.Sprintf("%d bytes", len(v.Reason)), "")
+		return violation(fmt.Sprintf("a reason of at most %d bytes", maxReason), fmt.Sprintf("%d bytes", len(v.Reason)), "")
 	case len(v.Scores) > maxScores:
-		return refuse(fmt.Sprintf("at most %d scores", maxScores), strconv.Itoa(len(v.Scores)), "")
+		return violation(fmt.Sprintf("at most %d scores", maxScores), strconv.Itoa(len(v.Scores)), "")
 	}
 	for _, name := range slices.Sorted(maps.Keys(v.Scores)) {
 		value := v.Scores[name]
 		if !loop.ValidName(name) || math.IsNaN(value) || math.IsInf(value, 0) {
-			return refuse("finite scores with names", fmt.Sprintf("%s = %v", quoted(name), value), "a letter, then up to 62 letters, digits, '_', '.' or '-'")
+			return violation("finite scores with names", fmt.Sprintf("%s = %v", quoted(name), value), "a letter, then up to 62 letters, digits, '_', '.' or '-'")
 		}
 		scores = append(scores, loop.Score{Name: name, Value: value})
 	}

@@ -40,19 +40,19 @@ func FuzzLines(f *testing.F) {
 			if err == nil {
 				switch kind {
 				case "description":
-					err = d.check()
+					err = d.validate()
 				case "verdict":
-					_, reason, scores, refused := v.answer()
+					_, reason, scores, refused := v.decode()
 					if err = refused; err == nil && (!utf8.ValidString(reason) || len(scores) > maxScores) {
 						t.Fatalf("%q passed as a verdict", l)
 					}
 				case "sample", "done":
 					open := map[uint64]bool{100: true}
-					if err = expect(s.Index, 1, open); err == nil {
-						err = complete(e, 1, open)
+					if err = markAnswered(s.Index, 1, open); err == nil {
+						err = validateDone(e, 1, open)
 					}
 				case "failed":
-					err = gaveUp(g)
+					err = failedError(g)
 				default:
 					t.Fatalf("%q is a %q", l, kind)
 				}

@@ -9,7 +9,8 @@ import (
 )
 
 // placement decides which generator processes stay in GPU memory, which are evicted, and which queued unit runs
-// next. It is the part of a [Room] that does no I/O.
+// next. It is the part of a [Room] that does no I/O. A program is a tenant, its processes are residents, and each of
+// its waiting units is a ticket; [placement.decide] matches tickets with residents.
 type placement struct {
 	// sizes is each GPU's capacity in MiB; 0 means unknown, and everything fits.
 	sizes     []int64
@@ -17,8 +18,8 @@ type placement struct {
 	residents []*resident
 	// queue holds the units waiting for a process, oldest first.
 	queue []*ticket
-	// changed is the time of the last eviction.
-	changed time.Time
+	// lastEviction is the time of the last eviction.
+	lastEviction time.Time
 }
 
 // tenant is a program whose processes share a Room.
@@ -26,106 +27,108 @@ type tenant struct {
 	pool *pool
 	// slots is the maximum number of processes. Slot n is on GPU n modulo the number of GPUs.
 	slots int
-	// gone lists the slots that are no longer usable.
-	gone []int
-	// memory is the known memory need of a process, in MiB. whole means that a process ran out of memory next to
+	// lostSlots lists the slots that are no longer usable.
+	lostSlots []int
+	// memory is the known memory need of a process, in MiB. exclusive means that a process ran out of memory next to
 	// others and needs a GPU to itself.
-	memory int64
-	whole  bool
-	// taken is the peak measured memory of a process.
-	taken int64
+	memory    int64
+	exclusive bool
+	// peakMemory is the peak measured memory of a process.
+	peakMemory int64
 	// measured reports that memory was measured after a process had made a unit.
 	measured bool
-	// load is the load time, and ready the end of the backoff after a failure.
-	load  time.Duration
-	ready time.Time
+	// loadTime is how long a process takes to load, and backoffUntil the end of the backoff after a failure.
+	loadTime     time.Duration
+	backoffUntil time.Time
 }
 
 // resident is a process that is loaded or being loaded.
 type resident struct {
-	of    *tenant
-	slot  int
-	stage stage
-	// used is when it last made a unit, or zero if it has made none.
-	used    time.Time
-	process *process
+	tenant *tenant
+	slot   int
+	state  residentState
+	// lastUsed is when the process last made a unit, or zero if it has made none.
+	lastUsed time.Time
+	process  *process
 }
 
-type stage int
+type residentState int
 
 const (
-	loading stage = iota
-	resting
-	working
+	stateLoading residentState = iota
+	stateIdle
+	stateBusy
 )
 
 // ticket is a unit that waits for a process.
 type ticket struct {
-	of    *tenant
-	since time.Time
-	given chan given // buffered, capacity 1
+	tenant   *tenant
+	queuedAt time.Time
+	result   chan grant // buffered, capacity 1
 }
 
-// given is the result of a ticket: a process or an error.
-type given struct {
+// grant is the result of a ticket: a process or an error.
+type grant struct {
 	process *process
 	err     error
 }
 
-// move is a placement decision. With a ticket, it assigns an idle resident to that unit; without one, it loads
-// the resident after evicting those in ends.
-type move struct {
+// decision is a placement decision. With a ticket, it assigns an idle resident to that unit; without one, it loads
+// the resident after evicting the victims.
+type decision struct {
 	ticket   *ticket
 	resident *resident
-	ends     []*resident
+	victims  []*resident
 }
 
 // maxWait is how long a program's units wait while the loaded programs still have work. It is ten load times,
 // so that switching costs about a tenth of the time, and is shorter than a lease.
 func (t *tenant) maxWait() time.Duration {
-	return min(max(10*t.load, 30*time.Second), 4*time.Minute)
+	return min(max(10*t.loadTime, 30*time.Second), 4*time.Minute)
 }
 
-// moves decides what the queued units get now, and updates the state as if the moves were done.
-func (s *placement) moves(now time.Time) (out []move) {
-	cards, loads, spare := s.survey()
-	s.queue = slices.DeleteFunc(s.queue, func(t *ticket) bool {
-		if g := s.bestIdle(t.of, cards); g != nil {
-			g.stage = working
-			cards[s.card(g.slot)].working++
-			out = append(out, move{ticket: t, resident: g})
+// decide goes through the queued units, oldest first, and updates the state as if its decisions were carried out. A
+// unit gets an idle process, or waits for one that is loading, or has a new one loaded. If none of these is possible
+// and the unit is overdue, a GPU is reserved for it.
+func (p *placement) decide(now time.Time) (out []decision) {
+	gpus, loads, spare := p.utilisation()
+	p.queue = slices.DeleteFunc(p.queue, func(t *ticket) bool {
+		if res := p.bestIdle(t.tenant, gpus); res != nil {
+			res.state = stateBusy
+			gpus[p.card(res.slot)].busy++
+			out = append(out, decision{ticket: t, resident: res})
 			return true
 		}
-		if loads[t.of] > 0 {
-			loads[t.of]--
+		if loads[t.tenant] > 0 {
+			loads[t.tenant]--
 			return false
 		}
-		overdue := now.Sub(latest(t.since, s.changed)) > t.of.maxWait()
-		if now.Before(t.of.ready) {
+		overdue := now.Sub(laterOf(t.queuedAt, p.lastEviction)) > t.tenant.maxWait()
+		if now.Before(t.tenant.backoffUntil) {
 			return false
 		}
-		if at, ok := s.find(t.of, cards, spare, overdue); ok {
-			g := &resident{of: t.of, slot: at.slot}
-			if len(at.ends) > 0 {
-				s.changed = now
+		if target, ok := p.findVacancy(t.tenant, gpus, spare, overdue); ok {
+			res := &resident{tenant: t.tenant, slot: target.slot}
+			if len(target.victims) > 0 {
+				p.lastEviction = now
 			}
-			for _, end := range at.ends {
-				spare[end.of]--
-				cards[s.card(g.slot)].taken -= s.need(end.of, g.slot)
+			for _, victim := range target.victims {
+				spare[victim.tenant]--
+				gpus[p.card(res.slot)].usedMemory -= p.need(victim.tenant, res.slot)
 			}
-			cards[s.card(g.slot)].taken += s.need(t.of, g.slot)
-			cards[s.card(g.slot)].unknownNeed = cards[s.card(g.slot)].unknownNeed || t.of.memory == 0
-			s.residents = append(slices.DeleteFunc(s.residents, func(other *resident) bool { return slices.Contains(at.ends, other) }), g)
-			out = append(out, move{resident: g, ends: at.ends})
+			gpus[p.card(res.slot)].usedMemory += p.need(t.tenant, res.slot)
+			gpus[p.card(res.slot)].unknownNeed = gpus[p.card(res.slot)].unknownNeed || t.tenant.memory == 0
+			p.residents = append(slices.DeleteFunc(p.residents, func(other *resident) bool { return slices.Contains(target.victims, other) }), res)
+			out = append(out, decision{resident: res, victims: target.victims})
 		} else if overdue {
-			s.claim(t.of, cards)
+			p.reserveGPU(t.tenant, gpus)
 		}
 		return false
 	})
 	return out
 }
 
-func latest(a, b time.Time) time.Time {
+func laterOf(a, b time.Time) time.Time {
 	if a.Before(b) {
 		return b
 	}
@@ -133,69 +136,69 @@ func latest(a, b time.Time) time.Time {
 }
 
 // card returns the GPU of a slot.
-func (s *placement) card(slot int) int { return slot % len(s.sizes) }
+func (p *placement) card(slot int) int { return slot % len(p.sizes) }
 
-// use is the utilisation of one GPU.
-type use struct {
-	taken   int64
-	working int
+// gpuUsage is the utilisation of one GPU.
+type gpuUsage struct {
+	usedMemory int64
+	busy       int
 	// unknownNeed means that a process with unknown memory needs is loading on the GPU.
 	unknownNeed bool
-	// claimed means that the GPU is reserved for an overdue unit, so no other work starts on it.
-	claimed bool
+	// reserved means that the GPU is reserved for an overdue unit, so no other work starts on it.
+	reserved bool
 }
 
-// survey returns the utilisation of each GPU and, for each program, the number of loading processes and the
+// utilisation returns the utilisation of each GPU and, for each program, the number of loading processes and the
 // number of idle processes minus queued units.
-func (s *placement) survey() (cards []use, loads, spare map[*tenant]int) {
-	cards, loads, spare = make([]use, len(s.sizes)), make(map[*tenant]int), make(map[*tenant]int)
-	for _, g := range s.residents {
-		on := &cards[s.card(g.slot)]
-		on.taken += s.need(g.of, g.slot)
-		switch g.stage {
-		case loading:
-			loads[g.of]++
-			on.unknownNeed = on.unknownNeed || g.of.memory == 0
-		case resting:
-			spare[g.of]++
-		case working:
-			on.working++
+func (p *placement) utilisation() (gpus []gpuUsage, loads, spare map[*tenant]int) {
+	gpus, loads, spare = make([]gpuUsage, len(p.sizes)), make(map[*tenant]int), make(map[*tenant]int)
+	for _, res := range p.residents {
+		gpu := &gpus[p.card(res.slot)]
+		gpu.usedMemory += p.need(res.tenant, res.slot)
+		switch res.state {
+		case stateLoading:
+			loads[res.tenant]++
+			gpu.unknownNeed = gpu.unknownNeed || res.tenant.memory == 0
+		case stateIdle:
+			spare[res.tenant]++
+		case stateBusy:
+			gpu.busy++
 		}
 	}
-	for _, t := range s.queue {
-		spare[t.of]--
+	for _, t := range p.queue {
+		spare[t.tenant]--
 	}
-	return cards, loads, spare
+	return gpus, loads, spare
 }
 
 // need returns the GPU memory of a process. If that is unknown, it assumes the largest need of any program.
-func (s *placement) need(of *tenant, slot int) int64 {
-	size := s.sizes[s.card(slot)]
-	if of.whole {
+func (p *placement) need(t *tenant, slot int) int64 {
+	size := p.sizes[p.card(slot)]
+	if t.exclusive {
 		return size
 	}
-	need := of.memory
-	for i := 0; of.memory == 0 && i < len(s.tenants); i++ {
-		need = max(need, s.tenants[i].memory)
+	need := t.memory
+	for i := 0; t.memory == 0 && i < len(p.tenants); i++ {
+		need = max(need, p.tenants[i].memory)
 	}
 	return min(need, size)
 }
 
-// lanes returns how many units of a program may run concurrently on a GPU.
-func (s *placement) lanes(of *tenant, card int) int {
-	return (of.slots - card + len(s.sizes) - 1) / len(s.sizes)
+// maxConcurrent returns how many units of a program may run concurrently on a GPU.
+func (p *placement) maxConcurrent(t *tenant, card int) int {
+	return (t.slots - card + len(p.sizes) - 1) / len(p.sizes)
 }
 
 // bestIdle returns the best idle process for a program's next unit, or nil.
-func (s *placement) bestIdle(of *tenant, cards []use) (best *resident) {
-	for _, g := range s.residents {
-		card := s.card(g.slot)
-		on := cards[card]
-		if g.of != of || g.stage != resting || on.claimed || on.working >= s.lanes(of, card) {
+func (p *placement) bestIdle(t *tenant, gpus []gpuUsage) (best *resident) {
+	for _, res := range p.residents {
+		card := p.card(res.slot)
+		gpu := gpus[card]
+		if res.tenant != t || res.state != stateIdle || gpu.reserved || gpu.busy >= p.maxConcurrent(t, card) {
 			continue
 		}
-		if best == nil || cmp.Or(on.working-cards[s.card(best.slot)].working, best.used.Compare(g.used)) < 0 {
-			best = g
+		if best == nil || cmp.Or(gpu.busy-gpus[p.card(best.slot)].busy, best.lastUsed.Compare(res.lastUsed)) < 0 {
+			best = res
 		}
 	}
 	return best
@@ -203,82 +206,84 @@ func (s *placement) bestIdle(of *tenant, cards []use) (best *resident) {
 
 // vacancy is a slot for a new process, with the processes that must be evicted first.
 type vacancy struct {
-	slot int
-	ends []*resident
+	slot    int
+	victims []*resident
 }
 
-// find returns the best slot for a new process. Processes with queued work are evicted only for an overdue
+// findVacancy returns the best slot for a new process. Processes with queued work are evicted only for an overdue
 // unit.
-func (s *placement) find(of *tenant, cards []use, spare map[*tenant]int, overdue bool) (best vacancy, ok bool) {
-	taken, rests := make(map[int]bool), false
-	for _, g := range s.residents {
-		if g.of == of {
-			taken[g.slot] = true
-			rests = rests || g.stage == resting
+func (p *placement) findVacancy(t *tenant, gpus []gpuUsage, spare map[*tenant]int, overdue bool) (best vacancy, ok bool) {
+	occupied, hasIdle := make(map[int]bool), false
+	for _, res := range p.residents {
+		if res.tenant == t {
+			occupied[res.slot] = true
+			hasIdle = hasIdle || res.state == stateIdle
 		}
 	}
-	var rank []int64
-	for slot := range of.slots {
-		card := s.card(slot)
-		on := cards[card]
-		crowded := on.working >= s.lanes(of, card)
-		if taken[slot] || slices.Contains(of.gone, slot) || on.claimed || crowded && rests || on.unknownNeed && of.memory == 0 && s.sizes[card] > 0 {
+	var bestRank []int64
+	for slot := range t.slots {
+		card := p.card(slot)
+		gpu := gpus[card]
+		full := gpu.busy >= p.maxConcurrent(t, card)
+		if occupied[slot] || slices.Contains(t.lostSlots, slot) || gpu.reserved || full && hasIdle || gpu.unknownNeed && t.memory == 0 && p.sizes[card] > 0 {
 			continue
 		}
-		ends, fits := s.victims(of, slot, on.taken, spare, overdue)
+		victims, fits := p.victims(t, slot, gpu.usedMemory, spare, overdue)
 		if !fits {
 			continue
 		}
-		// Prefer a GPU with a free lane; then one that needs no eviction, or whose victims were least recently used;
-		// then the least loaded.
-		at := []int64{0, 0, int64(on.working), on.taken}
-		if crowded {
-			at[0] = 1
+		// Prefer a GPU that can run another unit now; then one that needs no eviction, or whose victims were least
+		// recently used; then the least loaded.
+		rank := []int64{0, 0, int64(gpu.busy), gpu.usedMemory}
+		if full {
+			rank[0] = 1
 		}
-		if len(ends) > 0 {
-			at[1] = ends[len(ends)-1].used.UnixNano()
+		if len(victims) > 0 {
+			rank[1] = victims[len(victims)-1].lastUsed.UnixNano()
 		}
-		if !ok || slices.Compare(at, rank) < 0 {
-			best, rank, ok = vacancy{slot, ends}, at, true
+		if !ok || slices.Compare(rank, bestRank) < 0 {
+			best, bestRank, ok = vacancy{slot, victims}, rank, true
 		}
 	}
 	return best, ok
 }
 
 // victims returns the idle processes to evict, least recently used first, so that a new process fits on a GPU.
-func (s *placement) victims(of *tenant, slot int, taken int64, spare map[*tenant]int, overdue bool) (ends []*resident, fits bool) {
-	size := s.sizes[s.card(slot)]
-	free := size - taken - s.need(of, slot)
+func (p *placement) victims(t *tenant, slot int, usedMemory int64, spare map[*tenant]int, overdue bool) (victims []*resident, fits bool) {
+	size := p.sizes[p.card(slot)]
+	free := size - usedMemory - p.need(t, slot)
 	if size == 0 || free >= 0 {
 		return nil, true
 	}
-	rest := lists.Filter(s.residents, func(g *resident) bool { return g.stage == resting && g.of != of && s.card(g.slot) == s.card(slot) })
-	slices.SortStableFunc(rest, func(a, b *resident) int { return a.used.Compare(b.used) })
-	ended := make(map[*tenant]int)
-	for _, g := range rest {
-		if ended[g.of] >= spare[g.of] && (!overdue || g.used.IsZero()) {
+	idle := lists.Filter(p.residents, func(res *resident) bool {
+		return res.state == stateIdle && res.tenant != t && p.card(res.slot) == p.card(slot)
+	})
+	slices.SortStableFunc(idle, func(a, b *resident) int { return a.lastUsed.Compare(b.lastUsed) })
+	evicted := make(map[*tenant]int)
+	for _, res := range idle {
+		if evicted[res.tenant] >= spare[res.tenant] && (!overdue || res.lastUsed.IsZero()) {
 			continue // that program has a unit queued for it
 		}
-		ended[g.of]++
-		ends = append(ends, g)
-		if free += s.need(g.of, slot); free >= 0 {
-			return ends, true
+		evicted[res.tenant]++
+		victims = append(victims, res)
+		if free += p.need(res.tenant, slot); free >= 0 {
+			return victims, true
 		}
 	}
 	return nil, false
 }
 
-// claim reserves the GPU that will have free memory first. It skips lost GPUs, which are always idle but never
+// reserveGPU reserves the GPU that will have free memory first. It skips lost GPUs, which are always idle but never
 // usable.
-func (s *placement) claim(of *tenant, cards []use) {
+func (p *placement) reserveGPU(t *tenant, gpus []gpuUsage) {
 	best := -1
-	for slot := range of.slots {
-		card := s.card(slot)
-		if !cards[card].claimed && !slices.Contains(of.gone, slot) && (best < 0 || cards[card].working < cards[best].working) {
+	for slot := range t.slots {
+		card := p.card(slot)
+		if !gpus[card].reserved && !slices.Contains(t.lostSlots, slot) && (best < 0 || gpus[card].busy < gpus[best].busy) {
 			best = card
 		}
 	}
 	if best >= 0 {
-		cards[best].claimed = true
+		gpus[best].reserved = true
 	}
 }

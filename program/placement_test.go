@@ -24,14 +24,14 @@ type event struct {
 
 // tenant adds a program that takes so much memory and takes so long to load.
 func (p *play) tenant(slots int, memory int64, load time.Duration) *tenant {
-	t := &tenant{slots: slots, memory: memory, load: load}
+	t := &tenant{slots: slots, memory: memory, loadTime: load}
 	p.tenants = append(p.tenants, t)
 	return t
 }
 
 func (p *play) wait(of *tenant, units int) {
 	for range units {
-		p.queue = append(p.queue, &ticket{of: of, since: p.now})
+		p.queue = append(p.queue, &ticket{tenant: of, queuedAt: p.now})
 	}
 }
 
@@ -43,12 +43,12 @@ func (p *play) name(of *tenant) string { return string(rune('A' + slices.Index(p
 func (p *play) run(until time.Duration, done func(of *tenant)) {
 	end := p.now.Add(until)
 	for {
-		for _, m := range p.moves(p.now) {
-			said, takes := p.name(m.resident.of), 10*time.Second
+		for _, m := range p.decide(p.now) {
+			said, takes := p.name(m.resident.tenant), 10*time.Second
 			if m.ticket == nil {
-				said, takes = "load "+said, m.resident.of.load
-				for _, g := range m.ends {
-					said = "end " + p.name(g.of) + ", " + said
+				said, takes = "load "+said, m.resident.tenant.loadTime
+				for _, g := range m.victims {
+					said = "end " + p.name(g.tenant) + ", " + said
 				}
 			}
 			p.log = append(p.log, fmt.Sprintf("%s on %d", said, p.card(m.resident.slot)))
@@ -64,11 +64,11 @@ func (p *play) run(until time.Duration, done func(of *tenant)) {
 			return
 		}
 		p.now, p.events = next.at, p.events[1:]
-		made := next.resident.stage == working
-		if next.resident.stage = resting; made {
-			next.resident.used = p.now
+		made := next.resident.state == stateBusy
+		if next.resident.state = stateIdle; made {
+			next.resident.lastUsed = p.now
 			if done != nil {
-				done(next.resident.of)
+				done(next.resident.tenant)
 			}
 		}
 	}
@@ -205,12 +205,12 @@ func TestUnknownMemory(t *testing.T) {
 func TestLostGPUIsNotClaimed(t *testing.T) {
 	p := newPlay(80_000, 80_000)
 	a, b := p.tenant(2, 50_000, time.Second), p.tenant(2, 60_000, time.Second)
-	a.gone, b.gone = []int{0}, []int{0}
+	a.lostSlots, b.lostSlots = []int{0}, []int{0}
 	p.wait(a, 2)
 	p.run(15*time.Second, nil)
 	p.wait(b, 1)
-	cards, _, _ := p.survey()
-	if p.claim(b, cards); cards[0].claimed || !cards[1].claimed {
+	cards, _, _ := p.utilisation()
+	if p.reserveGPU(b, cards); cards[0].reserved || !cards[1].reserved {
 		t.Errorf("%+v", cards)
 	}
 }

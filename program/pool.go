@@ -71,30 +71,31 @@ const (
 // error, every GPU call may fail until the process exits.
 const maxFailed = 3
 
-// waitingInRoom is how many of a program's units may queue in a Room, beyond those in progress. The queue shows
+// maxQueuedInRoom is how many of a program's units may queue in a Room, beyond those in progress. The queue shows
 // the Room each program's demand, so that it can choose which runs next.
-const waitingInRoom = 64
+const maxQueuedInRoom = 64
 
 var errClosed = errors.New("the program is being stopped")
 
-// pool is the process pool of one program.
+// pool is the process pool of one program. This file starts, keeps and stops the processes; request.go sends them
+// requests.
 type pool struct {
 	o       Options
 	reaper  *reaper
 	scratch *scratch
-	// described is the first process's description. All others must match it, because samples are recorded under
+	// description is the first process's description. All others must match it, because samples are recorded under
 	// it.
-	described *description
-	turns     chan struct{}
-	tenant    *tenant // nil without a Room
+	description *description
+	semaphore   chan struct{}
+	tenant      *tenant // nil without a Room
 	// failureGrace is how long a repeatedly failing process is kept: it may be waiting for an external service.
 	failureGrace time.Duration
 	// eager allows a busy process to request more samples.
 	eager bool
-	// life ends when the pool is closed.
-	life context.Context
-	end  context.CancelCauseFunc
-	wg   sync.WaitGroup
+	// ctx ends when the pool is closed.
+	ctx    context.Context
+	cancel context.CancelCauseFunc
+	wg     sync.WaitGroup
 	// deadline returns when StopWithin expires, counted from the first call. unwatch cancels the callback that
 	// makes that call when the context is done.
 	deadline func() time.Time
@@ -103,19 +104,19 @@ type pool struct {
 	mu sync.Mutex
 	// slots holds the running processes by slot number, including any that could not be killed.
 	slots [][]*process
-	// loads is the startup time of the first process.
-	loads time.Duration
-	// gone is the set of slots whose devices have disappeared.
-	gone map[int]bool
-	// printed is the first non-protocol line that a process wrote to standard output.
-	printed string
-	closed  bool
-	idle    []*process // a stack: the most recently used process is reused first
-	pause   time.Duration
-	ready   time.Time          // when the next process may be started
-	stray   *ProtocolViolation // the first violation by an idle process
-	// news is closed, and replaced, when a busy process asks for more.
-	news chan struct{}
+	// loadTime is the startup time of the first process.
+	loadTime time.Duration
+	// lostSlots is the set of slots whose devices have disappeared.
+	lostSlots map[int]bool
+	// firstPrint is the first non-protocol line that a process wrote to standard output.
+	firstPrint         string
+	closed             bool
+	idle               []*process // a stack: the most recently used process is reused first
+	backoff            time.Duration
+	nextStart          time.Time          // when the next process may be started
+	firstIdleViolation *ProtocolViolation // the first violation by an idle process
+	// creditAdded is closed, and replaced, when a busy process can take more samples.
+	creditAdded chan struct{}
 }
 
 // openPool starts the first process of a program, and returns when it has
@@ -143,14 +144,14 @@ func openPool(ctx context.Context, o Options) (*pool, error) {
 	if err != nil {
 		return nil, errors.Join(err, scratch.close())
 	}
-	turns := o.Processes
+	capacity := o.Processes
 	if o.Room != nil {
-		turns += waitingInRoom
+		capacity += maxQueuedInRoom
 	}
-	p := &pool{o: o, reaper: reaper, scratch: scratch, turns: make(chan struct{}, turns), slots: make([][]*process, o.Processes),
-		gone: make(map[int]bool), news: make(chan struct{}), eager: o.eager}
+	p := &pool{o: o, reaper: reaper, scratch: scratch, semaphore: make(chan struct{}, capacity), slots: make([][]*process, o.Processes),
+		lostSlots: make(map[int]bool), creditAdded: make(chan struct{}), eager: o.eager}
 	p.tenant = o.Room.admit(p)
-	p.life, p.end = context.WithCancelCause(context.WithoutCancel(ctx))
+	p.ctx, p.cancel = context.WithCancelCause(context.WithoutCancel(ctx))
 	p.deadline = sync.OnceValue(func() time.Time { return time.Now().Add(o.StopWithin) })
 	p.unwatch = context.AfterFunc(ctx, func() { p.deadline() })
 	if err := p.load(ctx); err != nil {
@@ -191,15 +192,15 @@ func (p *pool) close() error {
 	idle := p.idle
 	p.idle = nil
 	p.mu.Unlock()
-	p.end(errClosed)
+	p.cancel(errClosed)
 	p.unwatch()
-	if left := time.Until(p.deadline()); p.o.StopWithin > 0 && left < 2*p.o.grace {
-		defer time.AfterFunc(left/2, func() { p.signal(syscall.SIGTERM) }).Stop()
-		defer time.AfterFunc(left, func() { p.signal(syscall.SIGKILL) }).Stop()
+	if remaining := time.Until(p.deadline()); p.o.StopWithin > 0 && remaining < 2*p.o.grace {
+		defer time.AfterFunc(remaining/2, func() { p.signal(syscall.SIGTERM) }).Stop()
+		defer time.AfterFunc(remaining, func() { p.signal(syscall.SIGKILL) }).Stop()
 	}
 	for _, process := range idle {
 		p.wg.Go(func() {
-			if take(process) {
+			if claim(process) {
 				process.stop()
 			}
 		})
@@ -218,7 +219,7 @@ func (p *pool) signal(s syscall.Signal) {
 	}
 }
 
-func (p *pool) remove(dir string) {
+func (p *pool) removeDir(dir string) {
 	if err := removeAll(dir); err != nil {
 		p.o.Logger.Warn("a unit's directory was not removed", "error", err)
 	}
@@ -227,7 +228,7 @@ func (p *pool) remove(dir string) {
 // acquire takes an idle process, or starts one.
 func (p *pool) acquire(ctx context.Context) (*process, error) {
 	if p.o.Room != nil {
-		return p.o.Room.enter(ctx, p)
+		return p.o.Room.acquire(ctx, p)
 	}
 	for {
 		p.mu.Lock()
@@ -235,39 +236,39 @@ func (p *pool) acquire(ctx context.Context) (*process, error) {
 		if n := len(p.idle); n > 0 {
 			idle, p.idle = p.idle[n-1], p.idle[:n-1]
 		}
-		pause := time.Until(p.ready)
+		backoff := time.Until(p.nextStart)
 		p.mu.Unlock()
 		if idle == nil {
-			if ctx.Err() != nil || pause > 0 && !wait.Sleep(ctx, pause) {
+			if ctx.Err() != nil || backoff > 0 && !wait.Sleep(ctx, backoff) {
 				return nil, context.Cause(ctx)
 			}
 			return p.start(ctx, anySlot)
 		}
-		if take(idle) {
+		if claim(idle) {
 			return idle, nil
 		}
 	}
 }
 
-// take claims an idle process from its watch goroutine. It reports false if the process has failed.
-func take(process *process) bool {
+// claim takes an idle process from its watch goroutine. It reports false if the process has failed.
+func claim(process *process) bool {
 	select {
-	case process.taken <- struct{}{}:
+	case process.claimed <- struct{}{}:
 		return true
 	case <-process.lost:
 		return false
 	}
 }
 
-// pick claims a specific process, unless it is no longer idle because it has exited or close has claimed it.
-func (p *pool) pick(process *process) bool {
+// claimIfIdle claims a specific process, unless it is no longer idle because it has exited or close has claimed it.
+func (p *pool) claimIfIdle(process *process) bool {
 	p.mu.Lock()
 	i := slices.Index(p.idle, process)
 	if i >= 0 {
 		p.idle = slices.Delete(p.idle, i, i+1)
 	}
 	p.mu.Unlock()
-	return i >= 0 && take(process)
+	return i >= 0 && claim(process)
 }
 
 // evict stops an idle process and waits until it is gone.
@@ -275,7 +276,7 @@ func (p *pool) evict(process *process) {
 	done := make(chan struct{})
 	if p.spawn(func() {
 		defer close(done)
-		if p.pick(process) {
+		if p.claimIfIdle(process) {
 			process.stop()
 		}
 	}) {
@@ -295,13 +296,13 @@ func (p *pool) spawn(run func()) bool {
 
 // release keeps a process for the next unit.
 func (p *pool) release(process *process) {
-	p.keep(process)
+	p.addIdle(process)
 	if process.resident != nil {
-		p.o.Room.rest(process.resident)
+		p.o.Room.markIdle(process.resident)
 	}
 }
 
-func (p *pool) keep(process *process) {
+func (p *pool) addIdle(process *process) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.notePrinted(process)
@@ -314,39 +315,39 @@ func (p *pool) keep(process *process) {
 	p.wg.Go(func() { p.watch(process) })
 }
 
-// prints returns the first non-protocol line that a process wrote to standard output.
-func (p *pool) prints() string {
+// firstPrinted returns the first non-protocol line that a process wrote to standard output.
+func (p *pool) firstPrinted() string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.printed
+	return p.firstPrint
 }
 
 // notePrinted records a process's first non-protocol line. The caller holds mu.
 func (p *pool) notePrinted(process *process) {
 	process.outputLog.mu.Lock()
 	defer process.outputLog.mu.Unlock()
-	p.printed = cmp.Or(p.printed, process.outputLog.printed)
+	p.firstPrint = cmp.Or(p.firstPrint, process.outputLog.firstPrint)
 }
 
 // idleViolation returns the first violation by an idle process, or nil.
 func (p *pool) idleViolation() *ProtocolViolation {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.stray
+	return p.firstIdleViolation
 }
 
 // watch monitors an idle process until it is claimed, and discards it if it exits or sends a message.
 func (p *pool) watch(process *process) {
-	var breach *ProtocolViolation
+	var violation *ProtocolViolation
 	select {
-	case <-process.taken:
+	case <-process.claimed:
 		return
 	case l, ok := <-process.lines:
 		if ok {
-			breach = &ProtocolViolation{Rule: RuleMessages, Expected: "no line before the next unit", Got: quoted(l),
+			violation = &ProtocolViolation{Rule: RuleMessages, Expected: "no line before the next unit", Got: quoted(l),
 				Remedy: "standard output is for the protocol alone; print everything else to standard error"}
-		} else if breach, ok = errors.AsType[*ProtocolViolation](process.eofError("that it waits for the next unit")); !ok {
-			breach = &ProtocolViolation{Rule: RuleAlive}
+		} else if violation, ok = errors.AsType[*ProtocolViolation](process.eofError("that it waits for the next unit")); !ok {
+			violation = &ProtocolViolation{Rule: RuleAlive}
 		}
 	}
 	p.mu.Lock()
@@ -355,36 +356,36 @@ func (p *pool) watch(process *process) {
 	}
 	p.mu.Unlock()
 	close(process.lost)
-	p.discard(process, breach)
+	p.discard(process, violation)
 	p.mu.Lock()
-	p.stray = cmp.Or(p.stray, breach)
+	p.firstIdleViolation = cmp.Or(p.firstIdleViolation, violation)
 	p.mu.Unlock()
-	p.o.Logger.Warn("the program failed while it was idle", "problem", breach)
+	p.o.Logger.Warn("the program failed while it was idle", "problem", violation)
 }
 
 // start starts a process in a slot and waits for its description.
 func (p *pool) start(ctx context.Context, slot int) (*process, error) {
-	began := time.Now()
+	startedAt := time.Now()
 	process, err := p.startInSlot(slot)
 	if err != nil {
-		p.failed()
+		p.noteFailure()
 		return nil, err
 	}
 	d, err := p.handshake(ctx, process)
-	if breach, ok := errors.AsType[*ProtocolViolation](err); ok {
-		p.discard(process, breach)
-		return nil, breach.ofMemory()
+	if violation, ok := errors.AsType[*ProtocolViolation](err); ok {
+		p.discard(process, violation)
+		return nil, violation.condenseOutOfMemory()
 	}
 	if err != nil {
 		// The caller has given up, and loading might continue for minutes.
 		process.kill()
 		return nil, err
 	}
-	process.loaded = time.Since(began)
+	process.loadTime = time.Since(startedAt)
 	p.mu.Lock()
-	p.loads = cmp.Or(p.loads, process.loaded)
+	p.loadTime = cmp.Or(p.loadTime, process.loadTime)
 	p.mu.Unlock()
-	p.o.Logger.Info("the program has started", "pid", process.cmd.Process.Pid, "version", d.Version, "after", process.loaded.Round(time.Millisecond))
+	p.o.Logger.Info("the program has started", "pid", process.cmd.Process.Pid, "version", d.Version, "after", process.loadTime.Round(time.Millisecond))
 	return process, nil
 }
 
@@ -398,7 +399,7 @@ func (p *pool) startInSlot(slot int) (*process, error) {
 	fewest := -1
 	for i := range p.slots {
 		p.slots[i] = slices.DeleteFunc(p.slots[i], (*process).isGone)
-		if !p.gone[i] && (fewest < 0 || len(p.slots[i]) < len(p.slots[fewest])) {
+		if !p.lostSlots[i] && (fewest < 0 || len(p.slots[i]) < len(p.slots[fewest])) {
 			fewest = i
 		}
 	}
@@ -412,12 +413,12 @@ func (p *pool) startInSlot(slot int) (*process, error) {
 	if p.o.Places != nil {
 		environment = append(environment, p.o.Places.Environment(slot)...)
 	}
-	process, err := start(p.o.Command, append(p.o.Credentials.environment(), environment...), p.o.grace, p.reaper, p.o.Logger)
+	process, err := startProcess(p.o.Command, append(p.o.Credentials.environment(), environment...), p.o.grace, p.reaper, p.o.Logger)
 	if err != nil {
 		return nil, err
 	}
 	if p.eager {
-		process.more = func(samples int) { p.more(process, samples) }
+		process.onMore = func(samples int) { p.addCredit(process, samples) }
 	}
 	p.slots[slot] = append(p.slots[slot], process)
 	return process, nil
@@ -436,49 +437,49 @@ func (p *pool) handshake(ctx context.Context, process *process) (*description, e
 		Expected: fmt.Sprintf("a description within %v", p.o.StartTimeout), Got: "none",
 		Remedy: "answer \"describe\" when everything is loaded, or allow more by --start-timeout"})
 	defer cancel()
-	l, err := line(describe{Type: "describe", Protocol: Protocol})
+	l, err := encodeLine(describe{Type: "describe", Protocol: Protocol})
 	if err != nil {
 		return nil, err
 	}
 	process.send(l)
-	d, gave := new(description), new(failed)
-	kind, err := process.next(ctx, map[string]any{"description": d, "failed": gave})
+	d, failure := new(description), new(failed)
+	kind, err := process.next(ctx, map[string]any{"description": d, "failed": failure})
 	if err != nil {
 		return nil, err
 	}
 	if kind == "failed" {
-		return nil, &ProtocolViolation{Rule: RuleDescription, Expected: "a description", Got: fmt.Sprintf("the answer that it failed: %s", gave.Error)}
+		return nil, &ProtocolViolation{Rule: RuleDescription, Expected: "a description", Got: fmt.Sprintf("the answer that it failed: %s", failure.Error)}
 	}
-	if err := d.check(); err != nil {
+	if err := d.validate(); err != nil {
 		return nil, err
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.described == nil {
-		p.described = d
+	if p.description == nil {
+		p.description = d
 	}
-	if !reflect.DeepEqual(d, p.described) {
-		return nil, &ProtocolViolation{Rule: RuleDescription, Expected: fmt.Sprintf("the description it began with, %+v", *p.described),
+	if !reflect.DeepEqual(d, p.description) {
+		return nil, &ProtocolViolation{Rule: RuleDescription, Expected: fmt.Sprintf("the description it began with, %+v", *p.description),
 			Got: fmt.Sprintf("%+v", *d), Remedy: "start Hone's process again to run the new version"}
 	}
 	return d, nil
 }
 
 // discard kills a failed process and adds the tail of its standard error to the violation.
-func (p *pool) discard(process *process, breach *ProtocolViolation) {
+func (p *pool) discard(process *process, violation *ProtocolViolation) {
 	process.kill()
-	breach.Last = process.outputLog.end()
-	p.failed()
-	p.abandon(process)
+	violation.Last = process.outputLog.tailText()
+	p.noteFailure()
+	p.retireSlot(process)
 }
 
-// failed doubles the restart backoff. Failures within one backoff period count once.
-func (p *pool) failed() {
+// noteFailure doubles the restart backoff. Failures within one backoff period count once.
+func (p *pool) noteFailure() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if now := time.Now(); now.After(p.ready) {
-		p.pause = min(max(2*p.pause, minBackoff), cmp.Or(p.o.maxBackoff, maxBackoff))
-		p.ready = now.Add(p.pause)
+	if now := time.Now(); now.After(p.nextStart) {
+		p.backoff = min(max(2*p.backoff, minBackoff), cmp.Or(p.o.maxBackoff, maxBackoff))
+		p.nextStart = now.Add(p.backoff)
 	}
 }
 
@@ -486,5 +487,5 @@ func (p *pool) failed() {
 func (p *pool) backoffUntil() time.Time {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.ready
+	return p.nextStart
 }

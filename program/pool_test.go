@@ -144,7 +144,7 @@ func TestPickAfterClose(t *testing.T) {
 		t.Error(err)
 	}
 	endsSoon(t, func() {
-		if g.pool.pick(idle) {
+		if g.pool.claimIfIdle(idle) {
 			t.Error("a process that has ended was picked")
 		}
 	})

@@ -17,9 +17,9 @@ import (
 	"hone/internal/wait"
 )
 
-// drained is how long the pipes of an exited program may stay open: a detached child (setsid) could hold them
+// drainTimeout is how long the pipes of an exited program may stay open: a detached child (setsid) could hold them
 // forever.
-const drained = 500 * time.Millisecond
+const drainTimeout = 500 * time.Millisecond
 
 // process is one run of a program: a process group of its own, and three pipes.
 type process struct {
@@ -27,10 +27,10 @@ type process struct {
 	// grace is the delay between closing standard input and SIGTERM, and between SIGTERM and SIGKILL.
 	grace time.Duration
 	stdin *os.File
-	// lines carries the messages from standard output and is closed at its end. If the reader stopped early, cut
+	// lines carries the messages from standard output and is closed at its end. If the reader stopped early, readErr
 	// holds the reason.
 	lines     chan []byte
-	cut       *ProtocolViolation
+	readErr   *ProtocolViolation
 	outputLog *outputLog
 	// stopping is closed when lines no longer has a receiver.
 	stopping chan struct{}
@@ -38,46 +38,46 @@ type process struct {
 	// exited is closed when the process has exited; gone, when the rest of its group has been killed and its pipes
 	// are closed too.
 	exited, gone chan struct{}
-	// taken and lost apply to an idle process: taken claims it, and lost is closed if it exits or sends an
-	// unsolicited message.
-	taken, lost chan struct{}
+	// claimed and lost apply to an idle process: a send on claimed takes it for a request, and lost is closed if it
+	// exits or sends an unsolicited message.
+	claimed, lost chan struct{}
 	// exchanges are its outstanding requests.
-	exchanges exchanges
-	// loaded is the startup time. It is reset once it has been reported with a unit. Once the process has a request,
+	exchanges exchangeRouter
+	// loadTime is the startup time. It is reset once it has been reported with a unit. Once the process has a request,
 	// the pool's mu guards this field and the next three.
-	loaded time.Duration
-	// warm lists the warmUp keys of the requests that it has had.
-	warm []string
-	// failed counts consecutive "failed" responses, and fails is the time of the first.
-	failed int
-	fails  time.Time
+	loadTime time.Duration
+	// warmedUp lists the warmUp keys of the requests that it has had.
+	warmedUp []string
+	// failures counts consecutive "failed" responses, and firstFailure is the time of the first.
+	failures     int
+	firstFailure time.Time
 	// survivors reports that other processes of its group outlived it.
 	survivors bool
-	// resident is the process's entry in its Room, if any. tried reports that it has been given a unit.
+	// resident is the process's entry in its Room, if any. used reports that it has been given a unit.
 	resident *resident
-	tried    bool
-	// more handles a "more" message; it is nil if the process may not send one.
-	more func(samples int)
-	// asked counts the outstanding requests, and last is closed when the newest finishes. room is how many more
-	// samples the process has requested, alone disables pipelining for now, and broken means that it is being
-	// terminated. The pool's mu guards these fields.
-	asked, room   int
-	last          chan struct{}
-	alone, broken bool
+	used     bool
+	// onMore handles a "more" message; it is nil if the process may not send one.
+	onMore func(samples int)
+	// outstanding counts the unfinished requests, and lastDone is closed when the newest finishes. credit is how many
+	// more samples the process has requested, noPipelining is set while it must get no second request, and broken
+	// means that it is being terminated. The pool's mu guards these fields.
+	outstanding, credit  int
+	lastDone             chan struct{}
+	noPipelining, broken bool
 	// written is closed when all sent lines have been written.
 	written chan struct{}
 }
 
-// closed is a channel that is already closed.
-var closed = func() chan struct{} {
+// closedChan is a channel that is already closed.
+var closedChan = func() chan struct{} {
 	c := make(chan struct{})
 	close(c)
 	return c
 }()
 
-// start runs a shell command line in the given environment. The caller must stop or kill the process.
-func start(typed string, environment []string, grace time.Duration, k *reaper, log *slog.Logger) (*process, error) {
-	var ours, theirs [3]*os.File
+// startProcess runs a shell command line in the given environment. The caller must stop or kill the process.
+func startProcess(commandLine string, environment []string, grace time.Duration, groupReaper *reaper, log *slog.Logger) (*process, error) {
+	var parentEnds, childEnds [3]*os.File
 	closeAll := func(files [3]*os.File) {
 		for _, f := range files {
 			if f != nil {
@@ -85,49 +85,49 @@ func start(typed string, environment []string, grace time.Duration, k *reaper, l
 			}
 		}
 	}
-	for i := range ours {
+	for i := range parentEnds {
 		read, write, err := os.Pipe()
 		if err != nil {
-			closeAll(ours)
-			closeAll(theirs)
+			closeAll(parentEnds)
+			closeAll(childEnds)
 			return nil, fmt.Errorf("start: %w", err)
 		}
-		if ours[i], theirs[i] = read, write; i == 0 {
-			ours[i], theirs[i] = write, read
+		if parentEnds[i], childEnds[i] = read, write; i == 0 {
+			parentEnds[i], childEnds[i] = write, read
 		}
 	}
-	cmd := child.Command(context.Background(), "/bin/sh", "-c", registration+command(typed))
+	cmd := child.Command(context.Background(), "/bin/sh", "-c", registration+shellCommand(commandLine))
 	cmd.Env = environment
-	cmd.ExtraFiles = []*os.File{k.input}
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = theirs[0], theirs[1], theirs[2]
+	cmd.ExtraFiles = []*os.File{groupReaper.input}
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = childEnds[0], childEnds[1], childEnds[2]
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	err := cmd.Start()
-	closeAll(theirs)
+	closeAll(childEnds)
 	if err != nil {
-		closeAll(ours)
+		closeAll(parentEnds)
 		return nil, fmt.Errorf("start: %w", err)
 	}
-	p := &process{cmd: cmd, grace: grace, stdin: ours[0], lines: make(chan []byte),
+	p := &process{cmd: cmd, grace: grace, stdin: parentEnds[0], lines: make(chan []byte),
 		outputLog: &outputLog{log: log.With("pid", cmd.Process.Pid)},
 		stopping:  make(chan struct{}), exited: make(chan struct{}), gone: make(chan struct{}),
-		taken: make(chan struct{}), lost: make(chan struct{}), last: closed, written: closed}
+		claimed: make(chan struct{}), lost: make(chan struct{}), lastDone: closedChan, written: closedChan}
 	var readers sync.WaitGroup
-	readers.Go(func() { p.read(ours[1]) })
-	readers.Go(func() { p.outputLog.listen(ours[2]) })
+	readers.Go(func() { p.read(parentEnds[1]) })
+	readers.Go(func() { p.outputLog.consume(parentEnds[2]) })
 	go func() {
 		_ = cmd.Wait() // ProcessState has the result
 		close(p.exited)
-		if p.survivors = p.left(); p.survivors {
+		if p.survivors = p.hasSurvivors(); p.survivors {
 			_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL)
 		}
-		k.ended(cmd.Process.Pid)
+		groupReaper.unregister(cmd.Process.Pid)
 		_ = p.stdin.Close()
-		soon := time.Now().Add(drained)
-		_ = ours[1].SetReadDeadline(soon) // pipes have deadlines
-		_ = ours[2].SetReadDeadline(soon)
+		deadline := time.Now().Add(drainTimeout)
+		_ = parentEnds[1].SetReadDeadline(deadline) // pipes have deadlines
+		_ = parentEnds[2].SetReadDeadline(deadline)
 		readers.Wait()
-		_ = ours[1].Close()
-		_ = ours[2].Close()
+		_ = parentEnds[1].Close()
+		_ = parentEnds[2].Close()
 		close(p.gone)
 	}()
 	return p, nil
@@ -140,33 +140,33 @@ func (p *process) read(stdout *os.File) {
 	in := bufio.NewReaderSize(stdout, 64<<10)
 	for {
 		line, err := readLine(in, maxLine)
-		of, rest := message(line)
+		message, rest := splitMessage(line)
 		if len(rest) > 0 {
-			p.outputLog.print(rest)
+			p.outputLog.logStdout(rest)
 		}
-		if errors.Is(err, errLongLine) && of != nil {
-			p.cut = &ProtocolViolation{Rule: RuleMessages, Expected: fmt.Sprintf("lines of at most %d bytes", maxLine),
+		if errors.Is(err, errLongLine) && message != nil {
+			p.readErr = &ProtocolViolation{Rule: RuleMessages, Expected: fmt.Sprintf("lines of at most %d bytes", maxLine),
 				Got: "a longer one, which begins " + quoted(line), Remedy: "bytes go into files, never through the pipes"}
 			return // the violation kills the process
 		}
 		if err != nil && !errors.Is(err, errLongLine) {
 			return
 		}
-		if of == nil || p.exchanges.route(of) {
+		if message == nil || p.exchanges.route(message) {
 			continue
 		}
 		select {
-		case p.lines <- of:
+		case p.lines <- message:
 		case <-p.stopping:
 		}
 	}
 }
 
-// left reports whether other processes of the group outlived this one. It waits briefly, since they may be
+// hasSurvivors reports whether other processes of the group outlived this one. It waits briefly, since they may be
 // about to exit.
-func (p *process) left() bool {
-	for began := time.Now(); groupLives(p.cmd.Process.Pid); time.Sleep(20 * time.Millisecond) {
-		if time.Since(began) >= drained {
+func (p *process) hasSurvivors() bool {
+	for startedAt := time.Now(); groupAlive(p.cmd.Process.Pid); time.Sleep(20 * time.Millisecond) {
+		if time.Since(startedAt) >= drainTimeout {
 			return true
 		}
 	}
@@ -187,10 +187,10 @@ func (p *process) signal(s syscall.Signal) {
 // send writes a line asynchronously and in order, since a program may respond before it has read everything.
 // The timeout catches a program that does not read.
 func (p *process) send(line []byte) {
-	before, written := p.written, make(chan struct{})
+	previous, written := p.written, make(chan struct{})
 	p.written = written
 	go func() {
-		<-before
+		<-previous
 		_, _ = p.stdin.Write(line)
 		close(written)
 	}()
@@ -198,9 +198,9 @@ func (p *process) send(line []byte) {
 
 // next reads the next message, as parse does. Its error is a *ProtocolViolation, or the cause of ctx.
 func (p *process) next(ctx context.Context, awaited map[string]any) (kind string, err error) {
-	var wish more
-	if p.more != nil {
-		awaited["more"] = &wish
+	var request more
+	if p.onMore != nil {
+		awaited["more"] = &request
 	}
 	for {
 		select {
@@ -212,10 +212,10 @@ func (p *process) next(ctx context.Context, awaited map[string]any) (kind string
 				return "", cmp.Or(misplacedNotice(l), err)
 			}
 			if kind == "more" {
-				if wish.Samples < 1 {
+				if request.Samples < 1 {
 					return "", &ProtocolViolation{Rule: RuleMessages, Expected: `"more" with samples, 1 at least`, Got: quoted(l)}
 				}
-				p.more(wish.Samples)
+				p.onMore(request.Samples)
 				continue
 			}
 			return kind, nil
@@ -227,28 +227,28 @@ func (p *process) next(ctx context.Context, awaited map[string]any) (kind string
 
 // eofError explains why standard output has ended.
 func (p *process) eofError(expected string) error {
-	if p.cut != nil {
-		return new(*p.cut) // each concurrent request gets its own
+	if p.readErr != nil {
+		return new(*p.readErr) // each concurrent request gets its own
 	}
-	b := &ProtocolViolation{Rule: RuleAlive, Expected: expected, Remedy: "a program reads standard input until it ends, and ends then"}
-	if !wait.Within(drained, p.exited) {
-		b.Got = "the end of standard output, although the program lives"
-		return b
+	violation := &ProtocolViolation{Rule: RuleAlive, Expected: expected, Remedy: "a program reads standard input until it ends, and ends then"}
+	if !wait.Within(drainTimeout, p.exited) {
+		violation.Got = "the end of standard output, although the program lives"
+		return violation
 	}
-	b.Got = "the end of the program: " + p.cmd.ProcessState.String()
+	violation.Got = "the end of the program: " + p.cmd.ProcessState.String()
 	switch p.cmd.ProcessState.ExitCode() {
 	case 0:
 	case 126, 127: // the shell could not run the command
-		b.Remedy = "the command is run by /bin/sh in the directory that Hone was started in; a script needs what runs it, as in python3 generator.py"
+		violation.Remedy = "the command is run by /bin/sh in the directory that Hone was started in; a script needs what runs it, as in python3 generator.py"
 	default:
-		b.Remedy = "standard error has the reason, if the program gave one"
+		violation.Remedy = "standard error has the reason, if the program gave one"
 	}
-	return b
+	return violation
 }
 
-// ending describes how a process was stopped.
-type ending struct {
-	took time.Duration
+// stopResult describes how a process was stopped.
+type stopResult struct {
+	elapsed time.Duration
 	// signalled names the signal that was needed; it is empty if the process exited on its own.
 	signalled string
 }
@@ -265,8 +265,8 @@ func (p *process) awaitGone() {
 }
 
 // stop shuts the process down gracefully, as docs/generators.md specifies, and waits until it is gone.
-func (p *process) stop() (e ending) {
-	began := time.Now()
+func (p *process) stop() (e stopResult) {
+	startedAt := time.Now()
 	p.once.Do(func() { close(p.stopping) })
 	_ = p.stdin.Close()
 	if !wait.Within(p.grace, p.exited) {
@@ -277,13 +277,13 @@ func (p *process) stop() (e ending) {
 			p.signal(syscall.SIGKILL)
 		}
 	}
-	e.took = time.Since(began)
+	e.elapsed = time.Since(startedAt)
 	p.awaitGone()
 	return e
 }
 
-// ends waits until the process is gone, or has been stopped and failed to exit in time.
-func (p *process) ends() {
+// awaitEnd waits until the process is gone, or has been stopped and failed to exit in time.
+func (p *process) awaitEnd() {
 	select {
 	case <-p.gone:
 	case <-p.stopping:

@@ -36,15 +36,15 @@ func startReaper() (*reaper, error) {
 		return nil, fmt.Errorf("start the process reaper: %w", err)
 	}
 	defer read.Close()
-	k := &reaper{cmd: child.Command(context.Background(), "/bin/sh", "-c", reaperScript), input: write}
-	k.cmd.Stdin = read
-	k.cmd.Dir = "/"
-	k.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // shields it from the terminal's Ctrl-C
-	if err := k.cmd.Start(); err != nil {
+	r := &reaper{cmd: child.Command(context.Background(), "/bin/sh", "-c", reaperScript), input: write}
+	r.cmd.Stdin = read
+	r.cmd.Dir = "/"
+	r.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // shields it from the terminal's Ctrl-C
+	if err := r.cmd.Start(); err != nil {
 		_ = write.Close()
 		return nil, fmt.Errorf("start the process reaper: %w", err)
 	}
-	return k, nil
+	return r, nil
 }
 
 // registration is the first command of a program's shell: it registers the process group with the reaper
@@ -52,13 +52,13 @@ func startReaper() (*reaper, error) {
 // untracked. The write runs in a subshell, because it raises SIGPIPE if the reaper has been killed.
 const registration = `(echo "start $$" >&3); exec 3>&-; `
 
-// ended unregisters a process group. The write fails if the reaper was killed, which is harmless while this
+// unregister unregisters a process group. The write fails if the reaper was killed, which is harmless while this
 // process lives.
-func (k *reaper) ended(group int) {
-	_, _ = k.input.WriteString("end " + strconv.Itoa(group) + "\n")
+func (r *reaper) unregister(group int) {
+	_, _ = r.input.WriteString("end " + strconv.Itoa(group) + "\n")
 }
 
-func (k *reaper) close() {
-	_ = k.input.Close()
-	_ = k.cmd.Wait() // the exit status is irrelevant
+func (r *reaper) close() {
+	_ = r.input.Close()
+	_ = r.cmd.Wait() // the exit status is irrelevant
 }

@@ -17,18 +17,18 @@ type request struct {
 	// encode writes the input files into the request's directory and returns the message to send.
 	encode func(dir string) (payload []byte, err error)
 	// receive consumes all responses to the request.
-	receive func(ctx context.Context, from *exchange, dir string) error
+	receive func(ctx context.Context, x *exchange, dir string) error
 	// samples is the number of samples in the request.
 	samples int
-	// judges marks the request of a gate.
-	judges bool
-	// taken is called once the request has been sent to a process.
-	taken func()
-	// used and waits, if set, are called from any goroutine for the messages "usage" and "waiting".
-	used  func(loop.Usage)
-	waits func(reason string)
-	// alone disables pipelining: the process gets no other request meanwhile.
-	alone bool
+	// isGate marks the request of a gate.
+	isGate bool
+	// onSent is called once the request has been sent to a process.
+	onSent func()
+	// onUsage and onWaiting, if set, are called from any goroutine for the messages "usage" and "waiting".
+	onUsage   func(loop.Usage)
+	onWaiting func(reason string)
+	// noPipelining disables pipelining: the process gets no other request meanwhile.
+	noPipelining bool
 	// warmUp, if set, identifies data that a process loads for its first such request, which may therefore take
 	// StartTimeout longer.
 	warmUp string
@@ -36,34 +36,38 @@ type request struct {
 
 // turn is a request's position in the pipeline of a process. Responses arrive in request order, unless the program is
 // concurrent: then no turn waits for another.
+//
+// Pipelining uses credit-based flow control: a busy process gets a further request only while it has credit, which a
+// generator grants with a "more" message. Without such a process, a request takes a token of the pool's semaphore
+// and an idle or new process; the token is returned when that process is idle again, or terminated.
 type turn struct {
 	*exchange
-	// before is closed when the previous request is finished, after when this one is. Every turn must close after,
+	// previousDone is closed when the previous request is finished, done when this one is. Every turn must close done,
 	// even if its process has died, because the next turn waits only on that channel.
-	before <-chan struct{}
-	after  chan struct{}
+	previousDone <-chan struct{}
+	done         chan struct{}
 }
 
-// use runs a request in a directory of its own. A protocol violation kills the process; RuleMade does so only
+// do runs a request in a directory of its own. A protocol violation kills the process; RuleMade does so only
 // after maxFailed consecutive failures that span the pool's failureGrace. Other requests pipelined to that
 // process are retried one at a time, because any of them may have caused the failure. After any other error, or
-// when ctx is done, use returns at once, and the process is kept if it finishes the request within the linger
+// when ctx is done, do returns at once, and the process is kept if it finishes the request within the linger
 // timeout. The other requests of a concurrent program fail with its process, since they have all begun.
-func (p *pool) use(ctx context.Context, e request) error {
+func (p *pool) do(ctx context.Context, req request) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	defer context.AfterFunc(p.life, func() { cancel(context.Cause(p.life)) })()
+	defer context.AfterFunc(p.ctx, func() { cancel(context.Cause(p.ctx)) })()
 	for {
-		again, err := p.run(ctx, &e)
-		if !again {
+		retry, err := p.attempt(ctx, &req)
+		if !retry {
 			return err
 		}
-		e.alone = true
+		req.noPipelining = true
 	}
 }
 
-// run makes one attempt at a request. again reports that the process died before the request's turn.
-func (p *pool) run(ctx context.Context, e *request) (again bool, err error) {
+// attempt makes one attempt at a request. retry reports that the process died before the request's turn.
+func (p *pool) attempt(ctx context.Context, req *request) (retry bool, err error) {
 	p.mu.Lock()
 	if p.closed {
 		p.mu.Unlock()
@@ -71,40 +75,40 @@ func (p *pool) run(ctx context.Context, e *request) (again bool, err error) {
 	}
 	p.wg.Add(1)
 	p.mu.Unlock()
-	dir, err := p.scratch.unit()
-	leave := func() {
-		p.remove(dir)
+	dir, err := p.scratch.newDir()
+	cleanUp := func() {
+		p.removeDir(dir)
 		p.wg.Done()
 	}
-	left := false // true once the draining goroutine owns the cleanup
+	draining := false // true once the draining goroutine owns the cleanup
 	defer func() {
-		if !left {
-			leave()
+		if !draining {
+			cleanUp()
 		}
 	}()
 	if err != nil {
 		return false, fmt.Errorf("a unit's directory: %w", err)
 	}
-	payload, err := e.encode(dir)
+	payload, err := req.encode(dir)
 	if err != nil {
 		return false, err
 	}
-	t, err := p.enter(ctx, e, payload)
+	t, err := p.dispatch(ctx, req, payload)
 	if err != nil {
 		return false, err
 	}
-	if e.taken != nil {
-		e.taken()
+	if req.onSent != nil {
+		req.onSent()
 	}
 	drain := func() {
-		left = true
+		draining = true
 		go func() {
-			defer leave()
+			defer cleanUp()
 			p.drain(t)
 		}()
 	}
 	select {
-	case <-t.before:
+	case <-t.previousDone:
 	case <-ctx.Done():
 		drain()
 		return false, context.Cause(ctx)
@@ -112,29 +116,29 @@ func (p *pool) run(ctx context.Context, e *request) (again bool, err error) {
 	process := t.process
 	timeout, ok := p.begin(t)
 	if !ok {
-		close(t.after)
+		close(t.done)
 		return true, nil
 	}
-	late := &ProtocolViolation{Rule: RuleTime, Expected: fmt.Sprintf("the unit within %v", timeout), Got: "no end of it",
+	timeoutErr := &ProtocolViolation{Rule: RuleTime, Expected: fmt.Sprintf("the unit within %v", timeout), Got: "no end of it",
 		Remedy: "ask for smaller units, or allow more by --unit-timeout"}
-	if e.judges {
-		late.Expected, late.Got, late.Remedy = fmt.Sprintf(`all verdicts and "done" within %v`, timeout), "a timeout", "raise --gate-timeout, or declare a smaller batch"
+	if req.isGate {
+		timeoutErr.Expected, timeoutErr.Got, timeoutErr.Remedy = fmt.Sprintf(`all verdicts and "done" within %v`, timeout), "a timeout", "raise --gate-timeout, or declare a smaller batch"
 	}
-	timed, done := t.limit(ctx, timeout, late)
-	err = e.receive(timed, t.exchange, dir)
-	done()
-	breach, broken := errors.AsType[*ProtocolViolation](err)
+	timeoutCtx, stopTimer := t.withTimeout(ctx, timeout, timeoutErr)
+	err = req.receive(timeoutCtx, t.exchange, dir)
+	stopTimer()
+	violation, isViolation := errors.AsType[*ProtocolViolation](err)
 	switch {
 	case err == nil:
 		p.succeeded(t)
-		p.leave(t)
-	case broken && breach.Rule == RuleMade && !p.o.Room.noteOutOfMemory(process.resident, breach) && p.tolerates(process):
-		p.leave(t)
-	case broken:
-		p.breaks(t, func() { p.discard(process, breach) })
-		p.o.Room.noteOutOfMemory(process.resident, breach) // again, now with the tail of standard error
-	case t.over:
-		p.leave(t)
+		p.finish(t)
+	case isViolation && violation.Rule == RuleMade && !p.o.Room.noteOutOfMemory(process.resident, violation) && p.tolerateFailure(process):
+		p.finish(t)
+	case isViolation:
+		p.abort(t, func() { p.discard(process, violation) })
+		p.o.Room.noteOutOfMemory(process.resident, violation) // again, now with the tail of standard error
+	case t.finished:
+		p.finish(t)
 	default:
 		drain()
 	}
@@ -146,15 +150,15 @@ func (p *pool) begin(t *turn) (timeout time.Duration, ok bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	process, warmUp := t.process, t.request.warmUp
-	if process.broken && t.own == nil {
+	if process.broken && t.responses == nil {
 		return 0, false
 	}
-	t.loaded, process.loaded, process.tried = process.loaded, 0, true
-	if warmUp == "" || slices.Contains(process.warm, warmUp) {
+	t.loadTime, process.loadTime, process.used = process.loadTime, 0, true
+	if warmUp == "" || slices.Contains(process.warmedUp, warmUp) {
 		return p.o.UnitTimeout, true
 	}
-	if t.own == nil { // concurrent requests all wait for the data, until one has succeeded
-		process.warm = append(process.warm, warmUp)
+	if t.responses == nil { // concurrent requests all wait for the data, until one has succeeded
+		process.warmedUp = append(process.warmedUp, warmUp)
 	}
 	return p.o.UnitTimeout + p.o.StartTimeout, true
 }
@@ -163,64 +167,64 @@ func (p *pool) begin(t *turn) (timeout time.Duration, ok bool) {
 func (p *pool) succeeded(t *turn) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.pause, t.process.failed = 0, 0
-	if warmUp := t.request.warmUp; warmUp != "" && !slices.Contains(t.process.warm, warmUp) {
-		t.process.warm = append(t.process.warm, warmUp)
+	p.backoff, t.process.failures = 0, 0
+	if warmUp := t.request.warmUp; warmUp != "" && !slices.Contains(t.process.warmedUp, warmUp) {
+		t.process.warmedUp = append(t.process.warmedUp, warmUp)
 	}
 }
 
-// tolerates counts a "failed" response, and reports whether the process is kept.
-func (p *pool) tolerates(process *process) bool {
+// tolerateFailure counts a "failed" response, and reports whether the process is kept.
+func (p *pool) tolerateFailure(process *process) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if process.failed++; process.failed == 1 {
-		process.fails = time.Now()
+	if process.failures++; process.failures == 1 {
+		process.firstFailure = time.Now()
 	}
-	return process.failed < maxFailed || time.Since(process.fails) < p.failureGrace
+	return process.failures < maxFailed || time.Since(process.firstFailure) < p.failureGrace
 }
 
-// pipelines reports whether a busy process can take a request.
-func (p *pool) pipelines(e *request) bool {
-	return (p.eager || p.described.Concurrency > 0) && !e.alone
+// canPipeline reports whether a busy process can take a request.
+func (p *pool) canPipeline(req *request) bool {
+	return (p.eager || p.description.Concurrency > 0) && !req.noPipelining
 }
 
 // errMore cancels the wait for an idle process.
 var errMore = errors.New("a busy process requested more samples")
 
-// enter sends the request to a busy process that asked for more samples, or else to an idle one, which may have
+// dispatch sends the request to a busy process that asked for more samples, or else to an idle one, which may have
 // to be started.
-func (p *pool) enter(ctx context.Context, e *request, payload []byte) (*turn, error) {
+func (p *pool) dispatch(ctx context.Context, req *request, payload []byte) (*turn, error) {
 	for {
 		p.mu.Lock()
-		t, news := p.join(e, payload), p.news
+		t, creditAdded := p.tryPipeline(req, payload), p.creditAdded
 		p.mu.Unlock()
 		if t != nil {
 			return t, nil
 		}
 		select {
-		case p.turns <- struct{}{}:
-		case <-news:
+		case p.semaphore <- struct{}{}:
+		case <-creditAdded:
 			continue
 		case <-ctx.Done():
 			return nil, context.Cause(ctx)
 		}
-		process, err := p.own(ctx, e)
+		process, err := p.acquireOrPipeline(ctx, req)
 		if err == nil {
 			p.mu.Lock()
 			defer p.mu.Unlock()
-			return p.line(process, e, payload), nil
+			return p.send(process, req, payload), nil
 		}
-		<-p.turns
+		<-p.semaphore
 		if !errors.Is(err, errMore) {
 			return nil, err
 		}
 	}
 }
 
-// own is like acquire, but returns errMore as soon as a busy process can take the request: in a Room the wait
-// for an idle process can be long.
-func (p *pool) own(ctx context.Context, e *request) (*process, error) {
-	if p.o.Room == nil || !p.pipelines(e) {
+// acquireOrPipeline is like acquire, but returns errMore as soon as a busy process can take the request: in a Room the
+// wait for an idle process can be long.
+func (p *pool) acquireOrPipeline(ctx context.Context, req *request) (*process, error) {
+	if p.o.Room == nil || !p.canPipeline(req) {
 		return p.acquire(ctx)
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
@@ -228,13 +232,13 @@ func (p *pool) own(ctx context.Context, e *request) (*process, error) {
 	go func() {
 		for {
 			p.mu.Lock()
-			more, news := p.wants(e) != nil, p.news
+			hasCredit, creditAdded := p.pipelineTarget(req) != nil, p.creditAdded
 			p.mu.Unlock()
-			if more {
+			if hasCredit {
 				cancel(errMore)
 			}
 			select {
-			case <-news:
+			case <-creditAdded:
 			case <-ctx.Done():
 				return
 			}
@@ -243,17 +247,17 @@ func (p *pool) own(ctx context.Context, e *request) (*process, error) {
 	return p.acquire(ctx)
 }
 
-// wants returns the busy process with the most spare capacity for the request, or nil. The caller holds mu.
-func (p *pool) wants(e *request) (best *process) {
-	if !p.pipelines(e) || p.o.Room != nil && p.o.Room.contested(p.tenant) {
+// pipelineTarget returns the busy process with the most credit that can take the request, or nil. The caller holds mu.
+func (p *pool) pipelineTarget(req *request) (best *process) {
+	if !p.canPipeline(req) || p.o.Room != nil && p.o.Room.contested(p.tenant) {
 		return nil
 	}
 	for _, slot := range p.slots {
 		for _, process := range slot {
-			if p.described.Concurrency > 0 && process.exchanges.find(e.id) != nil {
+			if p.description.Concurrency > 0 && process.exchanges.find(req.id) != nil {
 				continue // it is still working on an abandoned request with this ID
 			}
-			if process.room > 0 && process.asked > 0 && !process.alone && !process.broken && (best == nil || process.room > best.room) {
+			if process.credit > 0 && process.outstanding > 0 && !process.noPipelining && !process.broken && (best == nil || process.credit > best.credit) {
 				best = process
 			}
 		}
@@ -261,105 +265,105 @@ func (p *pool) wants(e *request) (best *process) {
 	return best
 }
 
-// join pipelines the request to a busy process, if one has asked for more. The caller holds mu.
-func (p *pool) join(e *request, payload []byte) *turn {
-	if process := p.wants(e); process != nil {
-		return p.line(process, e, payload)
+// tryPipeline pipelines the request to a busy process, if one has asked for more. The caller holds mu.
+func (p *pool) tryPipeline(req *request, payload []byte) *turn {
+	if process := p.pipelineTarget(req); process != nil {
+		return p.send(process, req, payload)
 	}
 	return nil
 }
 
-// line sends the request to a process and returns its turn. The caller holds mu.
-func (p *pool) line(process *process, e *request, payload []byte) *turn {
-	t := &turn{exchange: &exchange{request: e, process: process}, before: process.last, after: make(chan struct{})}
-	if concurrency := p.described.Concurrency; concurrency > 0 {
-		// The pool keeps count in place of "more" messages: room is the concurrency less the unanswered samples.
-		if process.asked == 0 {
-			process.room = concurrency
-			p.announce()
+// send sends the request to a process and returns its turn. The caller holds mu.
+func (p *pool) send(process *process, req *request, payload []byte) *turn {
+	t := &turn{exchange: &exchange{request: req, process: process}, previousDone: process.lastDone, done: make(chan struct{})}
+	if concurrency := p.description.Concurrency; concurrency > 0 {
+		// The pool keeps count in place of "more" messages: credit is the concurrency less the unanswered samples.
+		if process.outstanding == 0 {
+			process.credit = concurrency
+			p.announceCredit()
 		}
-		process.room -= e.samples
-		t.own, t.unanswered, t.answered = make(chan []byte, e.samples+1), e.samples, func() { p.more(process, 1) }
+		process.credit -= req.samples
+		t.responses, t.unanswered, t.onAnswer = make(chan []byte, req.samples+1), req.samples, func() { p.addCredit(process, 1) }
 	} else {
-		process.last, process.room = t.after, max(0, process.room-e.samples)
+		process.lastDone, process.credit = t.done, max(0, process.credit-req.samples)
 	}
-	process.asked++
-	process.alone = e.alone
+	process.outstanding++
+	process.noPipelining = req.noPipelining
 	process.exchanges.add(t.exchange)
 	process.send(payload)
 	return t
 }
 
-// more records that a process can accept this many additional samples.
-func (p *pool) more(process *process, samples int) {
+// addCredit records that a process can accept this many additional samples.
+func (p *pool) addCredit(process *process, samples int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	process.room = min(process.room+samples, maxRoom)
-	p.announce()
+	process.credit = min(process.credit+samples, maxCredit)
+	p.announceCredit()
 }
 
-// announce wakes the requests that wait for a process with room. The caller holds mu.
-func (p *pool) announce() {
-	close(p.news)
-	p.news = make(chan struct{})
+// announceCredit wakes the requests that wait for a process with credit. The caller holds mu.
+func (p *pool) announceCredit() {
+	close(p.creditAdded)
+	p.creditAdded = make(chan struct{})
 }
 
-// leave finishes a request and keeps the process for the next one.
-func (p *pool) leave(t *turn) {
+// finish finishes a request and keeps the process for the next one.
+func (p *pool) finish(t *turn) {
 	t.process.exchanges.remove(t.exchange)
 	p.mu.Lock()
-	if t.own != nil {
-		t.process.room += t.unanswered
-		p.announce()
+	if t.responses != nil {
+		t.process.credit += t.unanswered
+		p.announceCredit()
 	}
-	t.process.asked--
-	idle := t.process.asked == 0
+	t.process.outstanding--
+	idle := t.process.outstanding == 0
 	p.mu.Unlock()
 	if idle {
 		p.release(t.process)
-		<-p.turns
+		<-p.semaphore
 	}
-	close(t.after)
+	close(t.done)
 }
 
-// breaks finishes a request and terminates its process. Other requests pipelined to the process are retried.
-func (p *pool) breaks(t *turn, end func()) {
+// abort finishes a request and terminates its process. Other requests pipelined to the process are retried.
+func (p *pool) abort(t *turn, terminate func()) {
 	p.mu.Lock()
-	first := !t.process.broken // of several concurrent requests
+	first := !t.process.broken // several concurrent requests may fail; only the first terminates the process
 	t.process.broken = true
 	p.mu.Unlock()
-	close(t.after)
+	close(t.done)
 	if first {
-		end()
-		<-p.turns
+		terminate()
+		<-p.semaphore
 	}
 }
 
 // drain discards the remaining responses to an abandoned request.
 func (p *pool) drain(t *turn) {
-	<-t.before
+	<-t.previousDone
 	process := t.process
-	if t.own == nil && process.broken {
-		close(t.after)
+	if t.responses == nil && process.broken {
+		close(t.done)
 		return
 	}
-	ctx, cancel := context.WithTimeout(p.life, p.o.linger)
-	if t.own != nil { // the request delays no other, and ending the process would fail them all
+	ctx, cancel := context.WithTimeout(p.ctx, p.o.linger)
+	if t.responses != nil { // the request delays no other, and ending the process would fail them all
 		cancel()
-		ctx, cancel = t.limit(p.life, p.o.UnitTimeout, context.DeadlineExceeded)
+		ctx, cancel = t.withTimeout(p.ctx, p.o.UnitTimeout, context.DeadlineExceeded)
 	}
 	defer cancel()
 	for {
 		kind, err := t.next(ctx, map[string]any{"sample": new(sample), "verdict": new(verdict), "done": new(unitDone), "failed": new(failed)})
 		switch {
-		case p.life.Err() != nil:
-			p.breaks(t, func() { process.stop() })
+		case p.ctx.Err() != nil:
+			p.abort(t, func() { process.stop() })
 			return
 		case err != nil:
-			p.breaks(t, process.kill)
+			p.abort(t, process.kill)
 			return
 		case kind == "done" || kind == "failed":
-			p.leave(t)
+			p.finish(t)
 			return
 		}
 	}

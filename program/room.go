@@ -36,16 +36,16 @@ type Room struct {
 
 	mu sync.Mutex // never held while acquiring a pool's mu
 	placement
-	// asked is the time of the last memory measurement.
-	asked time.Time
-	// before is each GPU's baseline use, measured while none of the Room's processes was on it; -1 if unknown.
-	before []int64
+	// lastMeasured is the time of the last memory measurement.
+	lastMeasured time.Time
+	// baseline is each GPU's baseline use, measured while none of the Room's processes was on it; -1 if unknown.
+	baseline []int64
 }
 
 // NewRoom returns an empty Room.
 func NewRoom(m Memory) *Room {
 	sizes := m.Sizes()
-	return &Room{memory: m, placement: placement{sizes: sizes}, before: slices.Repeat([]int64{-1}, len(sizes))}
+	return &Room{memory: m, placement: placement{sizes: sizes}, baseline: slices.Repeat([]int64{-1}, len(sizes))}
 }
 
 // measureEvery is the interval between memory measurements.
@@ -63,30 +63,30 @@ func (r *Room) admit(p *pool) *tenant {
 	return t
 }
 
-// abandon stops a program from using a slot.
-func (r *Room) abandon(t *tenant, slot int) {
+// retireSlot stops a program from using a slot.
+func (r *Room) retireSlot(t *tenant, slot int) {
 	r.mu.Lock()
-	t.gone = append(t.gone, slot)
+	t.lostSlots = append(t.lostSlots, slot)
 	r.mu.Unlock()
-	r.move()
+	r.schedule()
 }
 
-// enter waits for a process of a program, which may have to be loaded first.
-func (r *Room) enter(ctx context.Context, p *pool) (*process, error) {
-	t := &ticket{of: p.tenant, since: time.Now(), given: make(chan given, 1)}
+// acquire waits for a process of a program, which may have to be loaded first.
+func (r *Room) acquire(ctx context.Context, p *pool) (*process, error) {
+	t := &ticket{tenant: p.tenant, queuedAt: time.Now(), result: make(chan grant, 1)}
 	for {
 		r.mu.Lock()
-		at, _ := slices.BinarySearchFunc(r.queue, t, func(a, b *ticket) int { return cmp.Or(a.since.Compare(b.since), -1) })
-		r.queue = slices.Insert(r.queue, at, t)
+		i, _ := slices.BinarySearchFunc(r.queue, t, func(a, b *ticket) int { return cmp.Or(a.queuedAt.Compare(b.queuedAt), -1) })
+		r.queue = slices.Insert(r.queue, i, t)
 		r.mu.Unlock()
-		r.move()
+		r.schedule()
 		select {
-		case g := <-t.given:
-			if g.err != nil || p.pick(g.process) {
-				return g.process, g.err
+		case granted := <-t.result:
+			if granted.err != nil || p.claimIfIdle(granted.process) {
+				return granted.process, granted.err
 			}
 		case <-ctx.Done():
-			r.withdraw(t)
+			r.cancelTicket(t)
 			return nil, context.Cause(ctx)
 		}
 	}
@@ -96,138 +96,140 @@ func (r *Room) enter(ctx context.Context, p *pool) (*process, error) {
 func (r *Room) contested(t *tenant) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return slices.ContainsFunc(r.queue, func(other *ticket) bool { return other.of != t })
+	return slices.ContainsFunc(r.queue, func(other *ticket) bool { return other.tenant != t })
 }
 
-// withdraw cancels a ticket, and releases any process that was granted to it at the last moment.
-func (r *Room) withdraw(t *ticket) {
+// cancelTicket cancels a ticket, and releases any process that was granted to it at the last moment.
+func (r *Room) cancelTicket(t *ticket) {
 	r.mu.Lock()
 	r.queue = slices.DeleteFunc(r.queue, func(other *ticket) bool { return other == t })
 	r.mu.Unlock()
 	select {
-	case g := <-t.given:
-		if g.err == nil && t.of.pool.pick(g.process) {
-			t.of.pool.release(g.process)
+	case granted := <-t.result:
+		if granted.err == nil && t.tenant.pool.claimIfIdle(granted.process) {
+			t.tenant.pool.release(granted.process)
 		}
 	default:
 	}
 }
 
-// move computes the next placement decisions and carries them out.
-func (r *Room) move() {
+// schedule computes the next placement decisions and carries them out.
+func (r *Room) schedule() {
 	r.mu.Lock()
-	moves := r.moves(time.Now())
-	for _, m := range moves {
-		if m.ticket != nil { // under the lock, or withdraw would miss it and the process stay taken
-			m.ticket.given <- given{process: m.resident.process}
+	decisions := r.decide(time.Now())
+	for _, d := range decisions {
+		if d.ticket != nil { // send under the lock, or cancelTicket could miss the process, which would then stay busy
+			d.ticket.result <- grant{process: d.resident.process}
 		}
 	}
 	r.mu.Unlock()
-	for _, m := range moves {
-		if m.ticket == nil && !m.resident.of.pool.spawn(func() { r.bring(m) }) {
-			r.fail(m.resident, errClosed) // otherwise its queued ticket would trigger the same move forever
+	for _, d := range decisions {
+		if d.ticket == nil && !d.resident.tenant.pool.spawn(func() { r.evictAndLoad(d) }) {
+			r.failLoad(d.resident, errClosed) // otherwise its queued ticket would trigger the same decision forever
 		}
 	}
 }
 
-// bring evicts the processes that a move displaces, then loads the new one.
-func (r *Room) bring(m move) {
-	var ending sync.WaitGroup
-	for _, g := range m.ends {
-		ending.Go(func() { g.of.pool.evict(g.process) })
+// evictAndLoad evicts a decision's victims, then loads the new process.
+func (r *Room) evictAndLoad(d decision) {
+	var evictions sync.WaitGroup
+	for _, res := range d.victims {
+		evictions.Go(func() { res.tenant.pool.evict(res.process) })
 	}
-	ending.Wait()
-	p := m.resident.of.pool
-	if r.first(m.resident) {
-		r.measure(p.life, m.resident)
+	evictions.Wait()
+	p := d.resident.tenant.pool
+	if r.aloneOnGPU(d.resident) {
+		r.measure(p.ctx, d.resident)
 	}
-	process, err := p.start(p.life, m.resident.slot)
+	process, err := p.start(p.ctx, d.resident.slot)
 	if err != nil {
-		r.fail(m.resident, err)
+		r.failLoad(d.resident, err)
 		return
 	}
-	process.resident = m.resident
+	process.resident = d.resident
 	r.mu.Lock()
-	m.resident.process = process
-	m.resident.of.load, m.resident.of.memory = process.loaded, max(m.resident.of.memory, p.described.need().Memory)
-	known := m.resident.of.memory > 0 && !m.resident.of.whole
+	d.resident.process = process
+	d.resident.tenant.loadTime, d.resident.tenant.memory = process.loadTime, max(d.resident.tenant.memory, p.description.need().Memory)
+	known := d.resident.tenant.memory > 0 && !d.resident.tenant.exclusive
 	r.mu.Unlock()
 	if !known {
-		r.measure(p.life, nil)
+		r.measure(p.ctx, nil)
 	}
 	p.spawn(func() {
-		process.ends()
-		r.leave(m.resident)
+		process.awaitEnd()
+		r.remove(d.resident)
 	})
 	p.release(process)
 }
 
-// leave removes a process that has exited.
-func (r *Room) leave(g *resident) {
+// remove removes a process that has exited.
+func (r *Room) remove(res *resident) {
 	r.mu.Lock()
-	r.residents = slices.DeleteFunc(r.residents, func(other *resident) bool { return other == g })
+	r.residents = slices.DeleteFunc(r.residents, func(other *resident) bool { return other == res })
 	r.mu.Unlock()
-	r.move()
+	r.schedule()
 }
 
-// fail passes a load error to the program's first waiting unit. A process that ran out of memory next to other
+// failLoad passes a load error to the program's first waiting unit. A process that ran out of memory next to other
 // programs is instead retried with the GPU to itself.
-func (r *Room) fail(g *resident, err error) {
-	ready := g.of.pool.backoffUntil()
+func (r *Room) failLoad(res *resident, err error) {
+	backoffUntil := res.tenant.pool.backoffUntil()
 	r.mu.Lock()
-	g.of.ready = ready
-	if r.beside(g) && !g.of.whole && LacksMemory(err) {
-		g.of.whole = true
-	} else if i := slices.IndexFunc(r.queue, func(t *ticket) bool { return t.of == g.of }); i >= 0 {
-		r.queue[i].given <- given{err: err}
+	res.tenant.backoffUntil = backoffUntil
+	if r.sharesGPU(res) && !res.tenant.exclusive && LacksMemory(err) {
+		res.tenant.exclusive = true
+	} else if i := slices.IndexFunc(r.queue, func(t *ticket) bool { return t.tenant == res.tenant }); i >= 0 {
+		r.queue[i].result <- grant{err: err}
 		r.queue = slices.Delete(r.queue, i, i+1)
 	}
 	r.mu.Unlock()
-	time.AfterFunc(time.Until(ready), r.move)
-	r.leave(g)
+	time.AfterFunc(time.Until(backoffUntil), r.schedule)
+	r.remove(res)
 }
 
 // noteOutOfMemory reports whether a process ran out of memory during a unit while sharing its GPU. If so, it
 // marks the program to be loaded with the GPU to itself.
-func (r *Room) noteOutOfMemory(g *resident, breach *ProtocolViolation) bool {
-	if r == nil || !LacksMemory(breach) {
+func (r *Room) noteOutOfMemory(res *resident, violation *ProtocolViolation) bool {
+	if r == nil || !LacksMemory(violation) {
 		return false
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if !r.beside(g) || g.of.whole {
+	if !r.sharesGPU(res) || res.tenant.exclusive {
 		return false
 	}
-	g.of.whole = true
+	res.tenant.exclusive = true
 	return true
 }
 
-// beside reports whether other programs are on a process's GPU. The caller holds mu.
-func (r *Room) beside(g *resident) bool {
-	return slices.ContainsFunc(r.residents, func(other *resident) bool { return other.of != g.of && r.card(other.slot) == r.card(g.slot) })
+// sharesGPU reports whether other programs are on a process's GPU. The caller holds mu.
+func (r *Room) sharesGPU(res *resident) bool {
+	return slices.ContainsFunc(r.residents, func(other *resident) bool {
+		return other.tenant != res.tenant && r.card(other.slot) == r.card(res.slot)
+	})
 }
 
-// rest marks a process as idle.
-func (r *Room) rest(g *resident) {
+// markIdle marks a process as idle.
+func (r *Room) markIdle(res *resident) {
 	r.mu.Lock()
-	if g.process.tried {
-		g.used = time.Now()
+	if res.process.used {
+		res.lastUsed = time.Now()
 	}
-	g.stage = resting
-	measure := !g.used.IsZero() && r.sizes[r.card(g.slot)] > 0 && (!g.of.measured || time.Since(r.asked) > measureEvery)
+	res.state = stateIdle
+	measure := !res.lastUsed.IsZero() && r.sizes[r.card(res.slot)] > 0 && (!res.tenant.measured || time.Since(r.lastMeasured) > measureEvery)
 	r.mu.Unlock()
 	if measure {
-		p := g.of.pool
-		p.spawn(func() { r.measure(p.life, nil) })
+		p := res.tenant.pool
+		p.spawn(func() { r.measure(p.ctx, nil) })
 	}
-	r.move()
+	r.schedule()
 }
 
-// measure samples the memory use of the processes, except but, which has not begun to load. It keeps each
+// measure samples the memory use of the processes, other than except, which has not begun to load. It keeps each
 // program's peak, since the program may need that much again.
-func (r *Room) measure(ctx context.Context, but *resident) {
+func (r *Room) measure(ctx context.Context, except *resident) {
 	r.mu.Lock()
-	r.asked = time.Now()
+	r.lastMeasured = time.Now()
 	r.mu.Unlock()
 	taken, err := r.memory.Taken(ctx)
 	if err != nil {
@@ -243,48 +245,48 @@ func (r *Room) measure(ctx context.Context, but *resident) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.sizes = sizes
-	there := make([]int, len(sizes))
-	for _, g := range r.residents {
-		if g != but {
-			there[r.card(g.slot)]++
+	residentCount := make([]int, len(sizes))
+	for _, res := range r.residents {
+		if res != except {
+			residentCount[r.card(res.slot)]++
 		}
 	}
 	for card, mib := range taken.Cards {
-		if there[card] == 0 {
-			r.before[card] = mib
+		if residentCount[card] == 0 {
+			r.baseline[card] = mib
 		}
 	}
-	for _, g := range r.residents {
-		if g.process == nil {
+	for _, res := range r.residents {
+		if res.process == nil {
 			continue
 		}
-		g.of.measured = g.of.measured || !g.used.IsZero()
-		mib := groups[g.process.cmd.Process.Pid]
-		if card := r.card(g.slot); mib == 0 && there[card] == 1 && r.before[card] >= 0 {
-			mib = taken.Cards[card] - r.before[card]
+		res.tenant.measured = res.tenant.measured || !res.lastUsed.IsZero()
+		mib := groups[res.process.cmd.Process.Pid]
+		if card := r.card(res.slot); mib == 0 && residentCount[card] == 1 && r.baseline[card] >= 0 {
+			mib = taken.Cards[card] - r.baseline[card]
 		}
 		if mib > 0 {
-			g.of.taken = max(g.of.taken, mib)
-			g.of.memory, g.of.whole = max(g.of.memory, mib), false
+			res.tenant.peakMemory = max(res.tenant.peakMemory, mib)
+			res.tenant.memory, res.tenant.exclusive = max(res.tenant.memory, mib), false
 		}
 	}
 }
 
-// first reports whether a process about to be loaded is alone on its GPU, in which case a measurement gives the
+// aloneOnGPU reports whether a process about to be loaded is alone on its GPU, in which case a measurement gives the
 // baseline use by processes outside the Room.
-func (r *Room) first(g *resident) bool {
+func (r *Room) aloneOnGPU(res *resident) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	card := r.card(g.slot)
-	return r.sizes[card] > 0 && !slices.ContainsFunc(r.residents, func(other *resident) bool { return other != g && r.card(other.slot) == card })
+	card := r.card(res.slot)
+	return r.sizes[card] > 0 && !slices.ContainsFunc(r.residents, func(other *resident) bool { return other != res && r.card(other.slot) == card })
 }
 
-// taken returns the peak measured memory of a program's processes, in MiB, or 0 if unknown.
-func (r *Room) taken(t *tenant) int64 {
+// peakMemory returns the peak measured memory of a program's processes, in MiB, or 0 if unknown.
+func (r *Room) peakMemory(t *tenant) int64 {
 	if r == nil {
 		return 0
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return t.taken
+	return t.peakMemory
 }

@@ -89,18 +89,18 @@ func TestTranscripts(t *testing.T) {
 			}
 			seen[kind] = true
 			if arrow == "→" {
-				back, err := line(messages[kind])
+				back, err := encodeLine(messages[kind])
 				if err != nil || string(back) != text+"\n" {
 					t.Errorf("%s: Hone writes %s, the page has %s (%v)", name, back, text, err)
 				}
 			}
 			if d, ok := messages[kind].(*description); ok {
-				if err := d.check(); err != nil {
+				if err := d.validate(); err != nil {
 					t.Errorf("%s: %v", name, err)
 				}
 			}
 			if v, ok := messages[kind].(*verdict); ok {
-				if _, _, _, err := v.answer(); err != nil {
+				if _, _, _, err := v.decode(); err != nil {
 					t.Errorf("%s: %v", name, err)
 				}
 			}
@@ -123,15 +123,15 @@ func TestHoneKeepsToTheSchemas(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	message.Samples = []wanted{{u.Samples[0].Index, seedText(u.Samples[0].Seed), given, map[string]loop.LocalAsset{"item": {Name: "bolt", Path: "/assets/bolt.glb", Attributes: map[string]string{}}}}}
-	l, err := line(message)
+	message.Samples = []requestedSample{{u.Samples[0].Index, seedText(u.Samples[0].Seed), given, map[string]loop.LocalAsset{"item": {Name: "bolt", Path: "/assets/bolt.glb", Attributes: map[string]string{}}}}}
+	l, err := encodeLine(message)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if err := valid(c["generator"].schema, string(l)); err != nil {
 		t.Errorf("%s%v", l, err)
 	}
-	if l, err = line(judge{Type: "judge", ID: "1", Dir: "/tmp", Samples: []specimen{{0, given, map[string]string{"a.txt": "0.a.txt"}}}}); err != nil {
+	if l, err = encodeLine(judge{Type: "judge", ID: "1", Dir: "/tmp", Samples: []gateSample{{0, given, map[string]string{"a.txt": "0.a.txt"}}}}); err != nil {
 		t.Fatal(err)
 	}
 	if err := valid(c["gate"].schema, string(l)); err != nil {
@@ -227,18 +227,18 @@ func taken(t *testing.T, text string) error {
 	}
 	switch kind {
 	case "description":
-		return d.check()
+		return d.validate()
 	case "verdict":
-		if _, _, _, err := v.answer(); err != nil {
+		if _, _, _, err := v.decode(); err != nil {
 			return err
 		}
-		return expect(v.Index, 1, map[uint64]bool{100: true})
+		return markAnswered(v.Index, 1, map[uint64]bool{100: true})
 	case "sample":
-		if err := expect(s.Index, 1, map[uint64]bool{100: true}); err != nil {
+		if err := markAnswered(s.Index, 1, map[uint64]bool{100: true}); err != nil {
 			return err
 		}
 		if s.Error != nil {
-			return s.check()
+			return s.validate()
 		}
 		dir := t.TempDir()
 		for _, path := range s.Files {
@@ -256,7 +256,7 @@ func taken(t *testing.T, text string) error {
 		_, err = files.members(s.Files)
 		return err
 	case "done":
-		return complete(e.done, 0, nil)
+		return validateDone(e.done, 0, nil)
 	}
 	return nil
 }

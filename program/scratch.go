@@ -21,9 +21,9 @@ import (
 // scratch holds the directories of units. It is a private directory under a base that several processes may
 // share, and stays locked while its process lives, so that a later process can recognise leftovers.
 type scratch struct {
-	dir  string
-	lock *os.File
-	next atomic.Int64
+	dir    string
+	lock   *os.File
+	lastID atomic.Int64
 }
 
 // openScratch creates a directory under base, which is created if missing, and removes the leftovers of earlier
@@ -37,17 +37,17 @@ func openScratch(base string) (*scratch, error) {
 		return nil, fmt.Errorf("open %s: %w", base, err)
 	}
 	// Lock base, so that a new directory that is not yet locked is not mistaken for a leftover.
-	turn, err := lockDir(base, filelock.Lock)
+	baseLock, err := lockDir(base, filelock.Lock)
 	if err != nil {
 		return nil, fmt.Errorf("open %s: %w", base, err)
 	}
-	defer turn.Close()
+	defer baseLock.Close()
 	entries, err := os.ReadDir(base)
 	if err != nil {
 		return nil, fmt.Errorf("open %s: %w", base, err)
 	}
 	for _, e := range entries {
-		if !strings.HasPrefix(e.Name(), "units-") { // not a pool's
+		if !strings.HasPrefix(e.Name(), "units-") { // not a pool's directory
 			continue
 		}
 		dir := filepath.Join(base, e.Name())
@@ -82,9 +82,9 @@ func lockDir(dir string, lock func(*os.File) error) (*os.File, error) {
 	return f, nil
 }
 
-// unit makes an empty directory.
-func (s *scratch) unit() (string, error) {
-	dir := filepath.Join(s.dir, "u"+strconv.FormatInt(s.next.Add(1), 10))
+// newDir makes an empty directory.
+func (s *scratch) newDir() (string, error) {
+	dir := filepath.Join(s.dir, "u"+strconv.FormatInt(s.lastID.Add(1), 10))
 	return dir, os.Mkdir(dir, 0o750)
 }
 
@@ -127,41 +127,41 @@ func (c *collector) close() { _ = c.root.Close() }
 
 // members reads a sample's files, given by member name. Its errors are violations of RuleFiles.
 func (c *collector) members(files map[string]string) ([]loop.Member, error) {
-	refuse := func(expected, got, remedy string) ([]loop.Member, error) {
+	violation := func(expected, got, remedy string) ([]loop.Member, error) {
 		return nil, &ProtocolViolation{Rule: RuleFiles, Expected: expected, Got: got, Remedy: remedy}
 	}
 	if len(files) == 0 || len(files) > loop.MaxMembers {
-		return refuse(fmt.Sprintf("1 to %d files for a sample", loop.MaxMembers), strconv.Itoa(len(files)), `"files":{"image.png":"the file's path below dir"}`)
+		return violation(fmt.Sprintf("1 to %d files for a sample", loop.MaxMembers), strconv.Itoa(len(files)), `"files":{"image.png":"the file's path below dir"}`)
 	}
 	var members []loop.Member
-	left := int64(loop.MaxSampleBytes)
+	remaining := int64(loop.MaxSampleBytes)
 	for _, name := range slices.Sorted(maps.Keys(files)) {
 		path := files[name]
 		if err := checkMember(name); err != nil {
-			return refuse("a member's name", err.Error(), "")
+			return violation("a member's name", err.Error(), "")
 		}
 		if !filepath.IsLocal(path) {
-			return refuse(fmt.Sprintf("a path below dir for %s", name), quoted(path), "paths are relative to the unit's dir and stay in it")
+			return violation(fmt.Sprintf("a path below dir for %s", name), quoted(path), "paths are relative to the unit's dir and stay in it")
 		}
 		if clean := filepath.Clean(path); c.seen[clean] {
-			return refuse("a file of its own for every member of every sample", fmt.Sprintf("%s a second time", quoted(path)),
+			return violation("a file of its own for every member of every sample", fmt.Sprintf("%s a second time", quoted(path)),
 				"Hone may still be reading it; put the index into its name")
 		} else {
 			c.seen[clean] = true
 		}
-		b, err := c.read(path, left)
+		b, err := c.read(path, remaining)
 		if err != nil {
 			return nil, err
 		}
-		left -= int64(len(b))
+		remaining -= int64(len(b))
 		members = append(members, loop.Member{Ext: name, Bytes: b})
 	}
 	return members, nil
 }
 
-// read reads a regular file of at most most bytes. Larger files and other file types are rejected unread.
-func (c *collector) read(path string, most int64) ([]byte, error) {
-	refuse := func(expected, got, remedy string) ([]byte, error) {
+// read reads a regular file of at most limit bytes. Larger files and other file types are rejected unread.
+func (c *collector) read(path string, limit int64) ([]byte, error) {
+	violation := func(expected, got, remedy string) ([]byte, error) {
 		return nil, &ProtocolViolation{Rule: RuleFiles, Expected: expected, Got: got, Remedy: remedy}
 	}
 	cause := func(err error) string {
@@ -173,30 +173,30 @@ func (c *collector) read(path string, most int64) ([]byte, error) {
 	// Opening a device can have side effects and opening a pipe blocks, so stat first.
 	info, err := c.root.Lstat(path)
 	if err != nil {
-		return refuse("a file below dir that can be read", cause(err), "write and close the file before its sample's line; paths are relative to the unit's dir")
+		return violation("a file below dir that can be read", cause(err), "write and close the file before its sample's line; paths are relative to the unit's dir")
 	}
 	if !info.Mode().IsRegular() {
-		return refuse("a plain file", fmt.Sprintf("%s, which is %s", quoted(path), kindOf(info.Mode())), "links, pipes, devices and directories are not read")
+		return violation("a plain file", fmt.Sprintf("%s, which is %s", quoted(path), kindOf(info.Mode())), "links, pipes, devices and directories are not read")
 	}
 	f, err := c.root.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK|syscall.O_NOFOLLOW, 0)
 	if err != nil {
-		return refuse("a file below dir that can be read", cause(err), "")
+		return violation("a file below dir that can be read", cause(err), "")
 	}
 	defer f.Close()
 	opened, err := f.Stat()
 	if err != nil || !opened.Mode().IsRegular() || !os.SameFile(info, opened) {
-		return refuse("a plain file", fmt.Sprintf("%s, which became another", quoted(path)), "write and close the file before its sample's line")
+		return violation("a plain file", fmt.Sprintf("%s, which became another", quoted(path)), "write and close the file before its sample's line")
 	}
-	if opened.Size() > most {
-		return refuse(fmt.Sprintf("at most %d bytes in a sample", loop.MaxSampleBytes),
+	if opened.Size() > limit {
+		return violation(fmt.Sprintf("at most %d bytes in a sample", loop.MaxSampleBytes),
 			fmt.Sprintf("%s of %d bytes", quoted(path), opened.Size()), "make the sample smaller, or split it into several")
 	}
 	b := make([]byte, opened.Size())
 	if _, err := io.ReadFull(f, b); err != nil {
-		return refuse("a file that stays as it is", cause(err), "write and close the file before its sample's line")
+		return violation("a file that stays as it is", cause(err), "write and close the file before its sample's line")
 	}
 	if n, _ := f.Read(make([]byte, 1)); n > 0 {
-		return refuse("a file that stays as it is", quoted(path)+", which grows", "write and close the file before its sample's line")
+		return violation("a file that stays as it is", quoted(path)+", which grows", "write and close the file before its sample's line")
 	}
 	return b, nil
 }
