@@ -27,9 +27,9 @@ type Identity struct {
 	node      string
 	hosts     []string
 
-	mu      sync.Mutex
-	current *tls.Certificate
-	issued  time.Time
+	mu       sync.Mutex
+	current  *tls.Certificate
+	issuedAt time.Time
 }
 
 // Identity returns the identity of a node. hosts are the names and IP addresses that its certificates list, for clients
@@ -44,7 +44,7 @@ func (i *Identity) Certificate() (*tls.Certificate, error) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	now := time.Now().Round(0) // certificates go by the wall clock
-	if age := now.Sub(i.issued); i.current != nil && age > -clockSkew/2 && age < renewAfter {
+	if age := now.Sub(i.issuedAt); i.current != nil && age > -clockSkew/2 && age < renewAfter {
 		return i.current, nil
 	}
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -69,7 +69,7 @@ func (i *Identity) Certificate() (*tls.Certificate, error) {
 	if err != nil {
 		return nil, fmt.Errorf("issue the node's certificate: %w", err)
 	}
-	i.current, i.issued = &tls.Certificate{Certificate: [][]byte{leaf, issuer.Raw}, PrivateKey: key}, now
+	i.current, i.issuedAt = &tls.Certificate{Certificate: [][]byte{leaf, issuer.Raw}, PrivateKey: key}, now
 	return i.current, nil
 }
 

@@ -16,10 +16,10 @@ type KeyPair struct {
 	certificateFile, keyFile string
 	log                      *slog.Logger
 
-	mu      sync.Mutex
-	current *tls.Certificate
-	loaded  time.Time
-	warned  string
+	mu          sync.Mutex
+	current     *tls.Certificate
+	loadedAt    time.Time
+	lastWarning string
 }
 
 // LoadKeyPair loads a certificate chain and its key from PEM files. Later problems are logged, each once.
@@ -29,20 +29,20 @@ func LoadKeyPair(certificateFile, keyFile string, log *slog.Logger) (*KeyPair, e
 }
 
 func (p *KeyPair) load() error {
-	p.loaded = time.Now()
+	p.loadedAt = time.Now()
 	pair, err := tls.LoadX509KeyPair(p.certificateFile, p.keyFile)
 	if err != nil {
 		return fmt.Errorf("%s and %s: %w", p.certificateFile, p.keyFile, err)
 	}
-	if p.current = &pair; p.loaded.After(pair.Leaf.NotAfter) {
+	if p.current = &pair; p.loadedAt.After(pair.Leaf.NotAfter) {
 		p.warn("the public certificate has expired, so clients without a pin reject it: renew it", fmt.Errorf("%s expired at %s", p.certificateFile, pair.Leaf.NotAfter.Format(time.RFC3339)))
 	}
 	return nil
 }
 
 func (p *KeyPair) warn(message string, err error) {
-	if err.Error() != p.warned {
-		p.warned = err.Error()
+	if err.Error() != p.lastWarning {
+		p.lastWarning = err.Error()
 		p.log.Warn(message, "error", err)
 	}
 }
@@ -51,7 +51,7 @@ func (p *KeyPair) warn(message string, err error) {
 func (p *KeyPair) Certificate() *tls.Certificate {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if time.Since(p.loaded) >= reloadEvery {
+	if time.Since(p.loadedAt) >= reloadEvery {
 		if err := p.load(); err != nil {
 			p.warn("the public certificate cannot be reloaded; the previous one stays in use", err)
 		}

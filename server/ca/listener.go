@@ -23,7 +23,7 @@ const recordHandshake = 22
 // returns, unchanged, the TCP connections that do not begin with one. Handshakes run concurrently, and failed ones are
 // dropped silently: the client knows the reason, and anybody could fill the log with them.
 func NewListener(inner net.Listener, config *tls.Config, plaintext bool) net.Listener {
-	l := &listener{Listener: inner, config: config, plaintext: plaintext, results: make(chan accepted), stopped: make(chan struct{})}
+	l := &listener{Listener: inner, config: config, plaintext: plaintext, results: make(chan acceptResult), stopped: make(chan struct{})}
 	l.ctx, l.cancel = context.WithCancel(context.Background())
 	return l
 }
@@ -34,14 +34,14 @@ type listener struct {
 	plaintext bool
 
 	start   sync.Once
-	results chan accepted
+	results chan acceptResult
 	ctx     context.Context
 	cancel  context.CancelFunc
 	// stopped is closed once the inner listener is no longer used.
 	stopped chan struct{}
 }
 
-type accepted struct {
+type acceptResult struct {
 	conn net.Conn
 	err  error
 }
@@ -70,11 +70,11 @@ func (l *listener) run() {
 	for l.ctx.Err() == nil {
 		conn, err := l.Listener.Accept()
 		if err != nil {
-			wait.Send(l.ctx, l.results, accepted{err: err}) // the caller decides whether to back off or stop
+			wait.Send(l.ctx, l.results, acceptResult{err: err}) // the caller decides whether to back off or stop
 			continue
 		}
 		go func() {
-			if ready, err := l.negotiate(conn); err != nil || !wait.Send(l.ctx, l.results, accepted{conn: ready}) {
+			if ready, err := l.negotiate(conn); err != nil || !wait.Send(l.ctx, l.results, acceptResult{conn: ready}) {
 				_ = conn.Close()
 			}
 		}()
@@ -106,12 +106,12 @@ func peek(conn net.Conn) (byte, error) {
 	}
 	var first [1]byte
 	var n int
-	var failure error
+	var recvErr error
 	err = raw.Read(func(fd uintptr) bool {
-		n, _, failure = syscall.Recvfrom(int(fd), first[:], syscall.MSG_PEEK)
-		return !errors.Is(failure, syscall.EAGAIN)
+		n, _, recvErr = syscall.Recvfrom(int(fd), first[:], syscall.MSG_PEEK)
+		return !errors.Is(recvErr, syscall.EAGAIN)
 	})
-	if err = errors.Join(err, failure); err == nil && n == 0 {
+	if err = errors.Join(err, recvErr); err == nil && n == 0 {
 		err = io.EOF
 	}
 	return first[0], err
