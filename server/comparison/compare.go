@@ -74,7 +74,7 @@ func (r *Request) Compare(ctx context.Context) (Result, error) {
 }
 
 func (r *Request) compare(ctx context.Context, sets []Set) (Result, error) {
-	enough := float64(max(2, r.MinGroups))
+	minGroups := float64(max(2, r.MinGroups))
 	var skipped []string
 	for _, set := range sets {
 		counts, err := r.count(ctx, &set)
@@ -82,18 +82,18 @@ func (r *Request) compare(ctx context.Context, sets []Set) (Result, error) {
 			return Result{}, fmt.Errorf("count the outcomes on %s: %w", describe(set.Name), err)
 		}
 		out := Result{Set: set, Sides: r.Sides, Counts: counts, Overall: &counts[0].Target, Warnings: []string{}}
-		if out.Overall.Groups[0] < enough && !r.Unpaired {
+		if out.Overall.Groups[0] < minGroups && !r.Unpaired {
 			out.Overall = &counts[0].All
 		}
-		if d := out.Overall; min(d.Groups[0], d.Groups[1]) >= enough && !slices.ContainsFunc(slices.Concat(d.Runs[0], d.Runs[1]), func(c statistics.Count) bool { return c.N == 0 }) {
+		if d := out.Overall; min(d.Groups[0], d.Groups[1]) >= minGroups && !slices.ContainsFunc(slices.Concat(d.Runs[0], d.Runs[1]), func(c statistics.Count) bool { return c.N == 0 }) {
 			r.summarise(&out)
 			r.warn(&out)
 			return out, nil
 		}
 		skipped = append(skipped, describe(set.Name))
 	}
-	return Result{}, &loop.Error{Field: "eval_set", Remedy: evaluateAlike,
-		Problem: fmt.Sprintf("%s and %s share fewer than %.0f independent examples of %s", r.Sides[1][0], r.Sides[0][0], enough, strings.Join(skipped, " or "))}
+	return Result{}, &loop.Error{Field: "eval_set", Remedy: sameSetRemedy,
+		Problem: fmt.Sprintf("%s and %s share fewer than %.0f independent examples of %s", r.Sides[1][0], r.Sides[0][0], minGroups, strings.Join(skipped, " or "))}
 }
 
 func (r *Request) check() error {
@@ -132,11 +132,11 @@ func gain(d statistics.Difference, bySeed bool) (expected float64, interval [2]f
 		d.Runs = [2][]statistics.Count{}
 	}
 	lower, loss, upper := d.Interval(.05)
-	half := max(upper-loss, loss-lower) // one end may be clipped
+	halfWidth := max(upper-loss, loss-lower) // one end may be clipped
 	if n := float64(len(gains)); n > 1 {
-		half = math.Hypot(half, distuv.StudentsT{Sigma: 1, Nu: n - 1}.Quantile(.975)*stat.StdDev(gains, nil)/math.Sqrt(n))
+		halfWidth = math.Hypot(halfWidth, distuv.StudentsT{Sigma: 1, Nu: n - 1}.Quantile(.975)*stat.StdDev(gains, nil)/math.Sqrt(n))
 	}
-	return 0 - loss, [2]float64{max(-1, -loss-half), min(1, -loss+half)}
+	return 0 - loss, [2]float64{max(-1, -loss-halfWidth), min(1, -loss+halfWidth)}
 }
 
 // warn lists what weakens a result.
@@ -191,16 +191,16 @@ func points(x float64) float64 { return math.Round(1000*x)/10 + 0 }
 
 // Scope names the evaluation set, and says what the interval covers.
 func (r *Result) Scope() string {
-	on := "the evaluation set " + describe(r.EvalSet)
+	setText := "the evaluation set " + describe(r.EvalSet)
 	switch {
 	case r.Set.Own:
-		on += " and the same scenarios in the control's own set"
+		setText += " and the same scenarios in the control's own set"
 	case r.EvalSet == loop.NoEvalSet:
-		on = "the outcomes that name no evaluation set"
+		setText = "the outcomes that name no evaluation set"
 	}
 	covers := "the sampling of examples, but not training seeds"
 	if r.Seeds > 1 {
 		covers = fmt.Sprintf("the sampling of examples and the variation between %d training seeds", r.Seeds)
 	}
-	return fmt.Sprintf("Paired by example on %s; the interval covers %s.", on, covers)
+	return fmt.Sprintf("Paired by example on %s; the interval covers %s.", setText, covers)
 }

@@ -46,9 +46,9 @@ func (r *Request) count(ctx context.Context, set *Set) ([]Counts, error) {
 			return nil, err
 		}
 		for _, row := range table.Rows {
-			sums, at := r.sums(row[2:]), &out[int(number(row[0]))]
-			if at.All.add(&sums); number(row[1]) == 1 {
-				at.Target.add(&sums)
+			sums, counts := r.sums(row[2:]), &out[int(number(row[0]))]
+			if counts.All.add(&sums); number(row[1]) == 1 {
+				counts.Target.add(&sums)
 			}
 		}
 	}
@@ -80,19 +80,19 @@ func (r *Request) sums(cells []any) (s Sums) {
 	return s
 }
 
-// identified returns the query for a model's outcomes on a set, with the column _example, which identifies an example
-// in every version of the set. A generated sample is identified by its place and its campaign's seed: campaigns with
-// one seed draw the same scenario there, even if the generator does not reproduce the bytes.
-func (r *Request) identified(m Model, set *Set) string {
-	on := fmt.Sprintf("SELECT %s FROM (%s) WHERE %s", r.rebinned(), r.Outcomes(m, r.Task), api.OnEvalSet("eval_set", api.SQLText(set.Of(m))))
-	maker := loop.EvaluatedCampaign(set.Of(m))
-	if maker == "" {
-		return "SELECT *, hash(example) AS _example FROM (" + on + ")"
+// identifiedOutcomes returns the query for a model's outcomes on a set, with the column _example, which identifies an
+// example in every version of the set. A generated sample is identified by its place and its campaign's seed: campaigns
+// with one seed draw the same scenario there, even if the generator does not reproduce the bytes.
+func (r *Request) identifiedOutcomes(m Model, set *Set) string {
+	outcomes := fmt.Sprintf("SELECT %s FROM (%s) WHERE %s", r.rebinned(), r.Outcomes(m, r.Task), api.OnEvalSet("eval_set", api.SQLText(set.Of(m))))
+	campaign := loop.EvaluatedCampaign(set.Of(m))
+	if campaign == "" {
+		return "SELECT *, hash(example) AS _example FROM (" + outcomes + ")"
 	}
 	return fmt.Sprintf(`SELECT o.*, hash(coalesce((SELECT min(seed) FROM main.rounds WHERE campaign = %[4]s) || _place, concat(coalesce(sample, eval_set), example))) AS _example FROM (%[1]s) o LEFT JOIN (
 	WITH own AS (SELECT digest AS _sample, %[2]s AS _place FROM %[3]s.samples s WHERE campaign = %[4]s AND split = 'evaluation')
 	SELECT _sample, _place AS _name, _place FROM own UNION ALL SELECT _sample, _sample, min(_place) FROM own GROUP BY _sample
-) k ON o.sample = k._sample AND o.example = k._name`, on, api.PlaceOf("s"), api.SQLName(r.Schema), api.SQLText(maker))
+) k ON o.sample = k._sample AND o.example = k._name`, outcomes, api.PlaceOf("s"), api.SQLName(r.Schema), api.SQLText(campaign))
 }
 
 // object returns the SQL for the object of an outcome.
@@ -135,31 +135,31 @@ func (r *Request) query(set *Set, partition string) string {
 		}
 	}
 	models, seeds := r.models(), len(r.Sides[0])
-	var rows, failed, has, paired, some, complete, counts, runs []string
+	var rows, failed, has, paired, anyPaired, complete, counts, runs []string
 	present := lists.Tabulate(len(models), func(i int) string { return fmt.Sprintf("_has%d", i) })
-	all := strings.Join(present, " AND ")
+	allPresent := strings.Join(present, " AND ")
 	for i, m := range models {
 		rows = append(rows, fmt.Sprintf(`SELECT %d AS _model, _failed, _example, hash(coalesce(_task, '')) AS _task, hash(%s) AS _object, if("group" <> example, hash("group"), NULL) AS _group, _source%s FROM (%s) WHERE %s`,
-			i, r.object(), levels, r.identified(m, set), partition))
+			i, r.object(), levels, r.identifiedOutcomes(m, set), partition))
 		failed = append(failed, fmt.Sprintf("avg(_failed) FILTER (_model = %d) AS _f%[1]d", i))
 		has = append(has, fmt.Sprintf("count(_f%d) OVER w > 0 AS _has%[1]d", i))
-		with := all
+		pairing := allPresent
 		if r.Unpaired {
-			with = present[i]
+			pairing = present[i]
 		} else if r.BySeed { // each seed may have its own examples
-			with = present[i%seeds] + " AND " + present[seeds+i%seeds]
+			pairing = present[i%seeds] + " AND " + present[seeds+i%seeds]
 		}
-		paired = append(paired, fmt.Sprintf("if(%s, _f%d, NULL) AS _m%[2]d", with, i))
-		some, complete = append(some, with), append(complete, fmt.Sprintf("(%s OR NOT _has%d)", with, i))
+		paired = append(paired, fmt.Sprintf("if(%s, _f%d, NULL) AS _m%[2]d", pairing, i))
+		anyPaired, complete = append(anyPaired, pairing), append(complete, fmt.Sprintf("(%s OR NOT _has%d)", pairing, i))
 		counts = append(counts, fmt.Sprintf("count(_m%d) AS _n%[1]d, coalesce(sum(_m%[1]d), 0) AS _k%[1]d", i))
 		runs = append(runs, fmt.Sprintf("sum(_n%d)::DOUBLE, sum(_k%[1]d)", i))
 	}
 	var means, products []string
-	of := []string{"_na", "_ka", "_nb", "_kb"} // a group's rows and failures, as the mean over a side's models
-	for i, a := range of {
+	totals := []string{"_na", "_ka", "_nb", "_kb"} // a group's rows and failures, as the mean over a side's models
+	for i, a := range totals {
 		terms := lists.Tabulate(len(r.Sides[i/2]), func(model int) string { return a[:2] + strconv.Itoa(i/2*seeds+model) })
 		means = append(means, fmt.Sprintf("(%s) / %d AS %s", strings.Join(terms, " + "), len(terms), a))
-		for _, b := range of[i:] {
+		for _, b := range totals[i:] {
 			products = append(products, "sum("+a+" * "+b+")")
 		}
 	}
@@ -179,6 +179,6 @@ g AS (SELECT _slice, _target, count(DISTINCT _example) FILTER (_slice = 0 AND _p
 	count(DISTINCT _example) FILTER (_slice = 0 AND NOT _complete) AS _unpaired, %s FROM s GROUP BY _slice, _target, _group)
 SELECT _slice, _target::INTEGER, sum(_examples)::DOUBLE, sum(_unpaired)::DOUBLE, count(*) FILTER (_na > 0), sum(_na), sum(_ka), count(*) FILTER (_nb > 0), sum(_nb), sum(_kb), %s, %s
 FROM (SELECT *, %s FROM g) GROUP BY _slice, _target`,
-		strings.Join(rows, "\nUNION ALL "), list(failed), anyLevels, list(has), list(paired), strings.Join(complete, " AND "), strings.Join(some, " OR "),
+		strings.Join(rows, "\nUNION ALL "), list(failed), anyLevels, list(has), list(paired), strings.Join(complete, " AND "), strings.Join(anyPaired, " OR "),
 		list(numbers), list(conditions), list(counts), list(products), list(runs), list(means))
 }

@@ -13,38 +13,38 @@ import (
 type Evaluated struct {
 	Model
 	Space string
-	// Sets names its evaluation sets, as [shownSet] does.
+	// Sets names its evaluation sets, as [setDisplayName] does.
 	Sets []string
 }
 
-// judges is the query for the learn_from entry that defines a failure for each model version. If several campaigns are
-// judged by a version, it is the first by name.
-const judges = `SELECT space, model_line, model_version, unnest(min({entry: entry, campaign: campaign, metric: metric})) FROM main.campaign_models GROUP BY space, model_line, model_version`
+// failureDefinitions is the query for the learn_from entry that defines a failure for each model version. If several
+// campaigns learn from a version, the entry is that of the first by name.
+const failureDefinitions = `SELECT space, model_line, model_version, unnest(min({entry: entry, campaign: campaign, metric: metric})) FROM main.campaign_models GROUP BY space, model_line, model_version`
 
-// shownSet is the SQL for the name of a row's set with its version. The versions of a set that a campaign generates count
-// together.
-var shownSet = fmt.Sprintf("if(ends_with(%[1]s, '%[2]s') OR coalesce(eval_set, '') = '', %[1]s, eval_set)", nameOfSet, loop.EvaluationSet(""))
+// setDisplayName is the SQL for the name of a row's set with its version. The versions of a set that a campaign
+// generates count together.
+var setDisplayName = fmt.Sprintf("if(ends_with(%[1]s, '%[2]s') OR coalesce(eval_set, '') = '', %[1]s, eval_set)", nameOfSet, loop.EvaluationSet(""))
 
 // OfModels returns the condition that a row belongs to one of some model versions, given as LINE@VERSION.
 func OfModels(names ...string) string {
-	lines, versions, whole := []string{"''"}, []string{"''"}, []string{"''"}
+	lines, versions, fullNames := []string{"''"}, []string{"''"}, []string{"''"}
 	for _, name := range names {
 		line, version, _ := strings.Cut(name, "@")
-		lines, versions, whole = append(lines, api.SQLText(line)), append(versions, api.SQLText(version)), append(whole, api.SQLText(name))
+		lines, versions, fullNames = append(lines, api.SQLText(line)), append(versions, api.SQLText(version)), append(fullNames, api.SQLText(name))
 	}
 	// The first two terms let DuckDB skip row groups.
 	return fmt.Sprintf("(model_line IN (%s) AND model_version IN (%s) AND model_line || '@' || model_version IN (%s))",
-		strings.Join(lines, ", "), strings.Join(versions, ", "), strings.Join(whole, ", "))
+		strings.Join(lines, ", "), strings.Join(versions, ", "), strings.Join(fullNames, ", "))
 }
 
-// Models returns the named model versions that have outcomes, and as many of the latest others as recent says. The
-// latest comes first. It needs no space.
-func (s *Source) Models(ctx context.Context, names []string, recent int) ([]Evaluated, error) {
+// Models returns the named model versions that have outcomes, plus the latest maxRecent versions. The latest comes
+// first. It needs no space.
+func (s *Source) Models(ctx context.Context, names []string, maxRecent int) ([]Evaluated, error) {
 	table, err := s.Query(ctx, fmt.Sprintf(`SELECT model_line, model_version, coalesce(campaign, ''), coalesce(entry, 0), coalesce(metric, ''), coalesce(sealed, false), space, sets FROM (
 	SELECT space, model_line, model_version, list(DISTINCT %[1]s ORDER BY %[1]s) AS sets, min(first_post) AS began FROM main.evaluated_on
 	GROUP BY space, model_line, model_version QUALIFY %[2]s OR row_number() OVER (ORDER BY began DESC) <= %[3]d
 ) LEFT JOIN (%[4]s) USING (space, model_line, model_version) LEFT JOIN main.models USING (model_line, model_version) ORDER BY began DESC, sequence DESC`,
-		shownSet, OfModels(names...), recent, judges), s.Sequence)
+		setDisplayName, OfModels(names...), maxRecent, failureDefinitions), s.Sequence)
 	out := make([]Evaluated, len(table.Rows))
 	for i, row := range table.Rows {
 		out[i].Model = Model{Line: fmt.Sprint(row[0]), Version: fmt.Sprint(row[1]), Campaign: fmt.Sprint(row[2]), Entry: int(number(row[3])), Metric: fmt.Sprint(row[4]), Sealed: row[5] == true}
@@ -78,7 +78,7 @@ func (s *Source) Accuracies(ctx context.Context, where string, limit int) ([]Acc
 	FROM o LEFT JOIN main.models USING (model_line, model_version) WHERE failed IS NOT NULL GROUP BY 1, 2, 3, 4, 5)
 SELECT model_line || '@' || model_version AS model, %[5]s AS name, sum(n)::BIGINT AS n, 1 - sum(k) / sum(n), sum(loss) / sum(losses), max(max(latest)) OVER (PARTITION BY model) AS latest
 FROM counted GROUP BY model, name, target QUALIFY target = max(target) OVER (PARTITION BY model, name) ORDER BY 6 DESC, 1, 3 DESC, 2 LIMIT %[6]d`,
-		judges, api.SQLText(s.Space.Name), api.SQLName(s.Schema), where, shownSet, limit,
+		failureDefinitions, api.SQLText(s.Space.Name), api.SQLName(s.Schema), where, setDisplayName, limit,
 		"model_line, model_version, eval_set, _source, _sequence, loss, hash(example, _task, "+s.object()+") AS _outcome"), s.Sequence)
 	out := make([]Accuracy, len(table.Rows))
 	for i, row := range table.Rows {

@@ -47,8 +47,8 @@ type Example struct {
 	Outcomes, Failures, ControlFailures int
 }
 
-// results are the keys of [Page].Counts, with their conditions.
-var results = [][2]string{{"", "true"}, {"right", "_k = 0"}, {"wrong", "_k > 0"}, {"fixed", "_k = 0 AND _c > 0"}, {"broken", "_k > 0 AND _c = 0"}}
+// resultFilters are the keys of [Page].Counts, with their conditions.
+var resultFilters = [][2]string{{"", "true"}, {"right", "_k = 0"}, {"wrong", "_k > 0"}, {"fixed", "_k = 0 AND _c > 0"}, {"broken", "_k > 0 AND _c = 0"}}
 
 // Inspect returns the best set that all models have outcomes on, whether or not they share enough examples, and
 // prepares it for [Request.Examples].
@@ -58,10 +58,10 @@ func (r *Request) Inspect(ctx context.Context) (Set, error) {
 		return Set{}, err
 	}
 	set := &sets[0]
-	each := lists.Map(r.models(), func(m Model) string {
-		return "SELECT count(*) = count(DISTINCT _example) AND bool_and(_group = _example) AS simple, bit_xor(_example) AS examples FROM (" + r.identified(m, set) + ")"
+	perModel := lists.Map(r.models(), func(m Model) string {
+		return "SELECT count(*) = count(DISTINCT _example) AND bool_and(_group = _example) AS simple, bit_xor(_example) AS examples FROM (" + r.identifiedOutcomes(m, set) + ")"
 	})
-	table, err := r.Query(ctx, "SELECT bool_and(simple) AND count(DISTINCT examples) = 1 FROM ("+strings.Join(each, " UNION ALL ")+")", r.Sequence)
+	table, err := r.Query(ctx, "SELECT bool_and(simple) AND count(DISTINCT examples) = 1 FROM ("+strings.Join(perModel, " UNION ALL ")+")", r.Sequence)
 	set.simple = err == nil && table.Rows[0][0] == true
 	return *set, err
 }
@@ -69,7 +69,7 @@ func (r *Request) Inspect(ctx context.Context) (Set, error) {
 // Examples lists the examples of the second side's model on a set. With a control, it lists those that both models were
 // evaluated on.
 func (r *Request) Examples(ctx context.Context, set *Set, l *Listing) (Page, error) {
-	m, where, known := r.Sides[1][0], api.InSlice(r.Space, l.Slice), results[:3]
+	m, where, filters := r.Sides[1][0], api.InSlice(r.Space, l.Slice), resultFilters[:3]
 	if l.Real {
 		where += " AND origin = 'real'"
 	}
@@ -79,42 +79,42 @@ func (r *Request) Examples(ctx context.Context, set *Set, l *Listing) (Page, err
 	}
 	// Only numbers are grouped and sorted. The page's text is then read from one row of each example: a failure, if it has one.
 	const position, prefix = "_reference << 32 | _row | ((1 - _failed)::UBIGINT << 31)", "('0x' || sample[8:23])::UBIGINT"
-	column, as := "loss", "_loss"
+	column, alias := "loss", "_loss"
 	if join != "" {
-		column, as = prefix, "_digest"
+		column, alias = prefix, "_digest"
 	}
-	own := fmt.Sprintf("SELECT _example, count(*)::INTEGER AS _n, sum(_failed)::INTEGER AS _k, min(%s) AS _position, max(%s) AS %s FROM (%s) WHERE %s GROUP BY 1", position, column, as, r.identified(m, set), where)
+	modelExamples := fmt.Sprintf("SELECT _example, count(*)::INTEGER AS _n, sum(_failed)::INTEGER AS _k, min(%s) AS _position, max(%s) AS %s FROM (%s) WHERE %s GROUP BY 1", position, column, alias, r.identifiedOutcomes(m, set), where)
 	if set.simple {
-		own = fmt.Sprintf("SELECT _group AS _example, 1 AS _n, _failed AS _k, %s AS _position, %s AS %s FROM (%s) WHERE %s", position, column, as, r.identified(m, set), where)
+		modelExamples = fmt.Sprintf("SELECT _group AS _example, 1 AS _n, _failed AS _k, %s AS _position, %s AS %s FROM (%s) WHERE %s", position, column, alias, r.identifiedOutcomes(m, set), where)
 	}
-	examples := "SELECT *, 0 AS _c FROM (" + own + ")"
+	examples := "SELECT *, 0 AS _c FROM (" + modelExamples + ")"
 	if len(r.Sides[0]) > 0 {
 		if err := r.check(); err != nil {
 			return Page{}, err
 		}
-		control := r.identified(r.Sides[0][0], set)
-		known, examples = results, fmt.Sprintf("FROM (%s) JOIN (SELECT _example, sum(_failed)::INTEGER AS _c FROM (%s) WHERE %s GROUP BY 1) USING (_example)", own, control, where)
+		control := r.identifiedOutcomes(r.Sides[0][0], set)
+		filters, examples = resultFilters, fmt.Sprintf("FROM (%s) JOIN (SELECT _example, sum(_failed)::INTEGER AS _c FROM (%s) WHERE %s GROUP BY 1) USING (_example)", modelExamples, control, where)
 		if set.simple {
-			examples = fmt.Sprintf("SELECT *, (_example IN (SELECT _group FROM (%s) WHERE _failed = 1))::INTEGER AS _c FROM (%s)", control, own)
+			examples = fmt.Sprintf("SELECT *, (_example IN (SELECT _group FROM (%s) WHERE _failed = 1))::INTEGER AS _c FROM (%s)", control, modelExamples)
 		}
 	}
 	var counts []string
-	wanted := ""
-	for _, result := range known {
+	condition := ""
+	for _, result := range filters {
 		if counts = append(counts, "count(*) FILTER ("+result[1]+")"); result[0] == l.Result {
-			wanted = result[1]
+			condition = result[1]
 		}
 	}
-	if wanted == "" {
+	if condition == "" {
 		return Page{}, &loop.Error{Field: "result", Problem: fmt.Sprintf("%q is not a result here", l.Result), Remedy: "use right or wrong or, with a second model, fixed or broken"}
 	}
-	return r.list(ctx, l, known, fmt.Sprintf(`WITH e AS MATERIALIZED (%[1]s),
+	return r.list(ctx, l, filters, fmt.Sprintf(`WITH e AS MATERIALIZED (%[1]s),
 page AS MATERIALIZED (SELECT _position, %[2]s AS _value, _n, _k, _c FROM e %[3]s WHERE %[4]s ORDER BY %[5]s LIMIT %[6]d OFFSET %[7]d),
 shown AS MATERIALIZED (SELECT page.*, example, uri, sample, %[8]s AS _levels FROM (SELECT %[14]s FROM %[9]s.outcomes) JOIN page ON _reference = _position >> 32 AND _row = (_position & 2147483647)::UINTEGER
 	WHERE model_line = %[10]s AND model_version = %[11]s),
 stored AS (SELECT DISTINCT _digest FROM %[9]s.samples WHERE _digest IN (SELECT %[12]s FROM shown))
 SELECT example, if(_digest IS NULL, NULL, sample), uri, _levels, _value, _n, _k, _c, counts FROM (SELECT [%[13]s] AS counts FROM e) LEFT JOIN shown ON true LEFT JOIN stored ON _digest = %[12]s ORDER BY %[5]s`,
-		examples, value, join, wanted, order(l.Sort), l.Limit, l.Offset, r.levels(), api.SQLName(r.Schema), api.SQLText(m.Line), api.SQLText(m.Version), prefix, strings.Join(counts, ", "), r.rebinned()))
+		examples, value, join, condition, order(l.Sort), l.Limit, l.Offset, r.levels(), api.SQLName(r.Schema), api.SQLText(m.Line), api.SQLText(m.Version), prefix, strings.Join(counts, ", "), r.rebinned()))
 }
 
 // Samples lists the committed samples that meet an SQL condition. Their score is the latest that any model gave them.
@@ -126,7 +126,7 @@ func (s *Source) Samples(ctx context.Context, where string, l *Listing) (Page, e
 	if join == "" && value != "NULL" {
 		return Page{}, &loop.Error{Field: "sort", Problem: "a sample has a loss only for a model", Remedy: "open a model that was evaluated on it"}
 	}
-	return s.list(ctx, l, results[:1], fmt.Sprintf(`WITH e AS NOT MATERIALIZED (SELECT *, _reference << 32 | _row AS _position FROM (SELECT %s FROM %s.samples) WHERE %s AND %s),
+	return s.list(ctx, l, resultFilters[:1], fmt.Sprintf(`WITH e AS NOT MATERIALIZED (SELECT *, _reference << 32 | _row AS _position FROM (SELECT %s FROM %s.samples) WHERE %s AND %s),
 page AS (SELECT _position, %s AS _value FROM e %s ORDER BY %s LIMIT %d OFFSET %d),
 shown AS (SELECT page.*, coalesce(example, %s) AS name, digest, %s AS _levels FROM e JOIN page ON _reference = page._position >> 32 AND _row = (page._position & 4294967295)::UINTEGER)
 SELECT name, digest, NULL, _levels, _value, 0, 0, 0, counts FROM (SELECT [count(*)] AS counts FROM e) LEFT JOIN shown ON true ORDER BY %[7]s`,
@@ -136,17 +136,17 @@ SELECT name, digest, NULL, _levels, _value, 0, 0, 0, counts FROM (SELECT [count(
 // sortValue returns the expression that a listing is sorted by, and the join on _digest that it needs, if any. scorers
 // selects the models whose scores count.
 func (s *Source) sortValue(sort, scorers string) (value, join string, _ error) {
-	const on = "LEFT JOIN (SELECT _digest, %s AS _found FROM %s.%s GROUP BY 1) USING (_digest)"
+	const joinFormat = "LEFT JOIN (SELECT _digest, %s AS _found FROM %s.%s GROUP BY 1) USING (_digest)"
 	key := strings.TrimPrefix(sort, "-")
-	switch gate, ofGate := strings.CutPrefix(key, "gate:"); {
+	switch gate, isGate := strings.CutPrefix(key, "gate:"); {
 	case sort == "":
 		return "NULL", "", nil
 	case key == "loss":
 		return "_loss", "", nil
 	case key == "score":
-		return "_found", fmt.Sprintf(on, "arg_max(score, _sequence << 32 | _row)", api.SQLName(s.Schema), "scores WHERE "+scorers), nil
-	case ofGate:
-		return "_found", fmt.Sprintf(on, "max(try_cast(scores->>"+api.SQLText(gate)+" AS DOUBLE))", api.SQLName(s.Schema), "samples WHERE scores IS NOT NULL"), nil
+		return "_found", fmt.Sprintf(joinFormat, "arg_max(score, _sequence << 32 | _row)", api.SQLName(s.Schema), "scores WHERE "+scorers), nil
+	case isGate:
+		return "_found", fmt.Sprintf(joinFormat, "max(try_cast(scores->>"+api.SQLText(gate)+" AS DOUBLE))", api.SQLName(s.Schema), "samples WHERE scores IS NOT NULL"), nil
 	}
 	return "", "", &loop.Error{Field: "sort", Problem: fmt.Sprintf("examples cannot be sorted by %q", sort), Remedy: "use loss, score or gate:NAME, with a leading - for descending order"}
 }
@@ -165,7 +165,7 @@ func (s *Source) levels() string {
 }
 
 // list runs the query of a page. It yields one row with only the counts if the page is empty.
-func (s *Source) list(ctx context.Context, l *Listing, counted [][2]string, query string) (Page, error) {
+func (s *Source) list(ctx context.Context, l *Listing, filters [][2]string, query string) (Page, error) {
 	table, err := s.Query(ctx, query, s.Sequence)
 	if err != nil {
 		return Page{}, err
@@ -175,7 +175,7 @@ func (s *Source) list(ctx context.Context, l *Listing, counted [][2]string, quer
 	for _, row := range table.Rows {
 		counts, _ := row[8].([]any)
 		for i, n := range counts {
-			out.Counts[counted[i][0]] = int(number(n))
+			out.Counts[filters[i][0]] = int(number(n))
 		}
 		levels, ok := row[3].([]any)
 		if !ok {

@@ -44,13 +44,13 @@ func (s *Source) Newest(ctx context.Context, campaign string, entry int) (Model,
 		return Model{}, err
 	}
 	if len(table.Rows) == 0 {
-		return Model{}, unsealed(campaign)
+		return Model{}, noSealedModelError(campaign)
 	}
 	row := table.Rows[0]
 	return Model{Line: fmt.Sprint(row[0]), Version: fmt.Sprint(row[1]), Campaign: campaign, Entry: entry, Metric: fmt.Sprint(row[2]), Round: int(number(row[3])), Sealed: number(row[4]) == 1}, nil
 }
 
-func unsealed(campaign string) error {
+func noSealedModelError(campaign string) error {
 	return &loop.Error{Field: "campaign", Problem: campaign + " has no sealed model version with outcomes",
 		Remedy: "post outcomes for the model line in its learn_from, and seal the version: hone outcomes push, hone model seal"}
 }
@@ -68,12 +68,12 @@ func Campaigns(ctx context.Context, client *api.Client, pairs []Pair, evalSet st
 				return Result{}, err
 			}
 			s.Sequence = max(s.Sequence, campaign.Sequence)
-			if of, _, _ := strings.Cut(campaign.Space, "@"); s.Space == nil {
-				if err := s.open(ctx, client, of); err != nil {
+			if spaceName, _, _ := strings.Cut(campaign.Space, "@"); s.Space == nil {
+				if err := s.open(ctx, client, spaceName); err != nil {
 					return Result{}, err
 				}
-			} else if of != s.Space.Name {
-				return Result{}, &loop.Error{Field: "control", Problem: fmt.Sprintf("%s uses space %s, but %s uses %s", name, of, pairs[0].Campaign, s.Space.Name), Remedy: "compare campaigns of one space"}
+			} else if spaceName != s.Space.Name {
+				return Result{}, &loop.Error{Field: "control", Problem: fmt.Sprintf("%s uses space %s, but %s uses %s", name, spaceName, pairs[0].Campaign, s.Space.Name), Remedy: "compare campaigns of one space"}
 			}
 		}
 	}
@@ -81,11 +81,11 @@ func Campaigns(ctx context.Context, client *api.Client, pairs []Pair, evalSet st
 }
 
 func (s *Source) open(ctx context.Context, client *api.Client, name string) error {
-	shown, err := client.ShowSpace(ctx, name, 0)
+	response, err := client.ShowSpace(ctx, name, 0)
 	if err != nil {
 		return err
 	}
-	space, err := spec.ParseSpace([]byte(shown.Document))
+	space, err := spec.ParseSpace([]byte(response.Document))
 	if err != nil {
 		return fmt.Errorf("space %s: %w", name, err)
 	}
@@ -104,7 +104,7 @@ func (s *Source) Campaigns(ctx context.Context, pairs []Pair, evalSet string) (R
 				return Result{}, err
 			}
 			if !m.Sealed {
-				return Result{}, unsealed(name)
+				return Result{}, noSealedModelError(name)
 			}
 			r.Sides[side] = append(r.Sides[side], m)
 		}

@@ -55,9 +55,9 @@ func (s *Source) Outcomes(m Model, task *string) string {
 // examinedColumns selects the columns of outcomes from the view examined, in which a factor that is named like one of
 // the view's own columns has a suffix.
 func (s *Source) examinedColumns() string {
-	own := []string{"campaign", "entry", "age", "made", "failed", "counts"}
-	columns := "* EXCLUDE (" + strings.Join(own, ", ") + "), counts AS _counts"
-	for _, name := range own {
+	viewColumns := []string{"campaign", "entry", "age", "made", "failed", "counts"}
+	columns := "* EXCLUDE (" + strings.Join(viewColumns, ", ") + "), counts AS _counts"
+	for _, name := range viewColumns {
 		for n := 1; s.Space.HasColumn(name); n++ {
 			if renamed := fmt.Sprintf("%s_%d", name, n); !s.Space.HasColumn(renamed) {
 				columns += ", " + renamed + " AS " + name
@@ -93,13 +93,13 @@ func (r *Request) Choose(ctx context.Context) (Set, error) {
 // counts, because the same example may differ between versions.
 func (r *Request) sets(ctx context.Context) ([]Set, error) {
 	models := r.models()
-	var each, versions []string
+	var perModel, versions []string
 	campaigns := append([]string{"''"}, lists.Map(r.Involved, api.SQLText)...)
 	for i, m := range models {
-		each = append(each, fmt.Sprintf(`SELECT %d AS model, %s AS name, name = %s AS own, count(*) AS n, bool_or(_source IS NULL) AS training,
+		perModel = append(perModel, fmt.Sprintf(`SELECT %d AS model, %s AS name, name = %s AS own, count(*) AS n, bool_or(_source IS NULL) AS training,
 	coalesce(bool_or(_source = 'target'), false) AS target, bool_and(origin = 'real') AS is_real, bool_or(%[4]s) AS wanted,
 	list(DISTINCT eval_set) FILTER (ends_with(eval_set, %[6]s)) AS versions, min(posted_at) AS posted FROM (%[5]s) GROUP BY 2`,
-			i, nameOfSet, api.SQLText(loop.EvaluationSet(m.Campaign)), r.wanted(), r.Outcomes(m, r.Task), api.SQLText(versionOf(r.EvalSet))))
+			i, nameOfSet, api.SQLText(loop.EvaluationSet(m.Campaign)), r.requestedSetCondition(), r.Outcomes(m, r.Task), api.SQLText(versionOf(r.EvalSet))))
 		versions, campaigns = append(versions, api.SQLText(m.String())), append(campaigns, api.SQLText(m.Campaign))
 	}
 	table, err := r.Query(ctx, fmt.Sprintf(`WITH trained AS (SELECT unnest(trained_on) AS data FROM main.models WHERE model_line || '@' || model_version IN (%[1]s)),
@@ -116,17 +116,17 @@ SELECT arg_max(name, model), joined::INTEGER, coalesce(max(used), ''), max(n), (
 	if(NOT bool_or(fresh) AND list_unique(flatten(list(versions))) > 1, list_reduce(list(versions), lambda a, b: list_intersect(a, b)), [])
 FROM (SELECT *, false AS joined FROM s UNION ALL SELECT *, true FROM s WHERE own) GROUP BY joined, if(joined, '', name)
 ORDER BY max(used) IS NOT NULL, bool_and(target) DESC, bool_and(is_real) DESC, min(n) DESC, 2, 1`,
-		strings.Join(versions, ", "), strings.Join(campaigns, ", "), nameOfSet, strings.Join(each, "\nUNION ALL "), len(models), loop.EvaluationSet("")), r.Sequence)
+		strings.Join(versions, ", "), strings.Join(campaigns, ", "), nameOfSet, strings.Join(perModel, "\nUNION ALL "), len(models), loop.EvaluationSet("")), r.Sequence)
 	if err != nil {
 		return nil, err
 	}
 	var sets []Set
-	has := make([][]string, len(models))
+	setsByModel := make([][]string, len(models))
 	for _, row := range table.Rows {
 		set := Set{Name: fmt.Sprint(row[0]), Own: number(row[1]) == 1, Used: fmt.Sprint(row[2]), rows: int(number(row[3]))}
 		for model := range strings.FieldsSeq(fmt.Sprint(row[5])) {
 			if i := int(number(model)); !set.Own {
-				has[i] = append(has[i], describe(set.Name))
+				setsByModel[i] = append(setsByModel[i], describe(set.Name))
 			}
 		}
 		if number(row[4]) == 1 {
@@ -142,12 +142,12 @@ ORDER BY max(used) IS NOT NULL, bool_and(target) DESC, bool_and(is_real) DESC, m
 		problem = "not all models were evaluated on " + describe(r.EvalSet)
 	}
 	for i, m := range models {
-		if len(has[i]) == 0 {
-			has[i] = []string{"no set"}
+		if len(setsByModel[i]) == 0 {
+			setsByModel[i] = []string{"no set"}
 		}
-		problem += fmt.Sprintf("; %s has outcomes on %s", m, strings.Join(has[i], ", "))
+		problem += fmt.Sprintf("; %s has outcomes on %s", m, strings.Join(setsByModel[i], ", "))
 	}
-	return nil, &loop.Error{Field: "eval_set", Problem: problem, Remedy: evaluateAlike}
+	return nil, &loop.Error{Field: "eval_set", Problem: problem, Remedy: sameSetRemedy}
 }
 
 // latestVersion returns the @VERSION of the latest in a list of NAME@VERSION, or "".
@@ -161,10 +161,10 @@ func latestVersion(cell any) (latest string) {
 	return latest
 }
 
-const evaluateAlike = "evaluate all models on the same examples of one set: hone outcomes push ... --eval-set NAME"
+const sameSetRemedy = "evaluate all models on the same examples of one set: hone outcomes push ... --eval-set NAME"
 
-// wanted returns the condition that an outcome is on the requested set.
-func (r *Request) wanted() string {
+// requestedSetCondition returns the condition that an outcome is on the requested set.
+func (r *Request) requestedSetCondition() string {
 	if r.EvalSet == "" {
 		return "true"
 	}

@@ -21,31 +21,31 @@ func (r *Request) Measure(ctx context.Context) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
-	twice := *r
-	twice.Sides[0] = r.Sides[1]
-	return twice.compare(ctx, sets)
+	mirrored := *r
+	mirrored.Sides[0] = r.Sides[1]
+	return mirrored.compare(ctx, sets)
 }
 
 // BySlice compares the sides overall, and in each of the request's slices that has enough examples. The slices with a
 // significant difference come first, and then the larger differences.
-func (r *Request) BySlice(result *Result) (overall api.ImpactSlice, each []api.ImpactSlice) {
-	few := func(d *statistics.Difference) bool { return min(d.Groups[0], d.Groups[1]) < MinGroups }
+func (r *Request) BySlice(result *Result) (overall api.ImpactSlice, bySlice []api.ImpactSlice) {
+	tooFew := func(d *statistics.Difference) bool { return min(d.Groups[0], d.Groups[1]) < MinGroups }
 	var names []string
-	var enough []statistics.Difference
+	var differences []statistics.Difference
 	for i, slice := range r.Slices {
 		// An evaluation set oversamples narrow slices of interest, and those examples would bias every broad slice that
 		// contains them. So they are used only for a narrow slice that has too few examples drawn from the target.
 		d := &result.Counts[1+i].Target.Difference
-		if few(d) && !r.Unpaired && (len(slice) > 1 || result.Overall == &result.Counts[0].All) {
+		if tooFew(d) && !r.Unpaired && (len(slice) > 1 || result.Overall == &result.Counts[0].All) {
 			d = &result.Counts[1+i].All.Difference
 		}
-		if !few(d) {
-			names, enough = append(names, r.Space.Describe(slice)), append(enough, *d)
+		if !tooFew(d) {
+			names, differences = append(names, r.Space.Describe(slice)), append(differences, *d)
 		}
 	}
-	alpha := statistics.Discoveries(enough)
-	each = lists.Tabulate(len(enough), func(i int) api.ImpactSlice { return inSlice(names[i], &enough[i], alpha) })
-	slices.SortStableFunc(each, func(a, b api.ImpactSlice) int {
+	alpha := statistics.Discoveries(differences)
+	bySlice = lists.Tabulate(len(differences), func(i int) api.ImpactSlice { return sliceImpact(names[i], &differences[i], alpha) })
+	slices.SortStableFunc(bySlice, func(a, b api.ImpactSlice) int {
 		switch {
 		case a.Differs == b.Differs:
 			return cmp.Compare(math.Abs(b.Difference.Expected), math.Abs(a.Difference.Expected))
@@ -54,10 +54,10 @@ func (r *Request) BySlice(result *Result) (overall api.ImpactSlice, each []api.I
 		}
 		return 1
 	})
-	return inSlice("everything", &result.Overall.Difference, .05), each
+	return sliceImpact("everything", &result.Overall.Difference, .05), bySlice
 }
 
-func inSlice(name string, d *statistics.Difference, alpha float64) api.ImpactSlice {
+func sliceImpact(name string, d *statistics.Difference, alpha float64) api.ImpactSlice {
 	lower, expected, upper := d.Interval(alpha)
 	return api.ImpactSlice{Name: name, Examples: int64(min(d.N[0], d.N[1])), A: d.K[0] / d.N[0], B: d.K[1] / d.N[1],
 		Difference: loop.Interval{Lower: lower, Expected: expected, Upper: upper}, Differs: lower > 0 || upper < 0}
