@@ -37,15 +37,15 @@ func encodedSize(batch arrow.RecordBatch) int64 {
 		return 0 // sending it reports the error
 	}
 	defer payload.Release()
-	var n counter
+	var n byteCounter
 	_, _ = payload.WritePayload(&n)
 	return int64(n)
 }
 
-// counter counts the bytes that are written to it.
-type counter int64
+// byteCounter counts the bytes that are written to it.
+type byteCounter int64
 
-func (c *counter) Write(p []byte) (int, error) {
-	*c += counter(len(p))
+func (c *byteCounter) Write(p []byte) (int, error) {
+	*c += byteCounter(len(p))
 	return len(p), nil
 }

@@ -19,44 +19,44 @@ import (
 	"hone/internal/wait"
 )
 
-// table returns a result built from columns of strings.
-func table(ctx context.Context, of *arrow.Schema, columns ...[]string) (*arrow.Schema, <-chan flight.StreamChunk, error) {
-	b := array.NewRecordBuilder(memory.DefaultAllocator, of)
+// stringTable returns a result built from columns of strings.
+func stringTable(ctx context.Context, schema *arrow.Schema, columns ...[]string) (*arrow.Schema, <-chan flight.StreamChunk, error) {
+	b := array.NewRecordBuilder(memory.DefaultAllocator, schema)
 	defer b.Release()
 	for i, values := range columns {
 		for _, v := range values {
-			switch to := b.Field(i).(type) {
+			switch builder := b.Field(i).(type) {
 			case *array.StringBuilder:
-				to.Append(v)
+				builder.Append(v)
 			case *array.BinaryBuilder:
-				to.AppendString(v)
+				builder.AppendString(v)
 			}
 		}
 	}
-	return single(ctx, b.NewRecordBatch())
+	return singleBatch(ctx, b.NewRecordBatch())
 }
 
-// single returns a result of one batch.
-func single(ctx context.Context, batch arrow.RecordBatch) (*arrow.Schema, <-chan flight.StreamChunk, error) {
-	of, chunks := batch.Schema(), make(chan flight.StreamChunk)
+// singleBatch returns a result of one batch.
+func singleBatch(ctx context.Context, batch arrow.RecordBatch) (*arrow.Schema, <-chan flight.StreamChunk, error) {
+	schema, chunks := batch.Schema(), make(chan flight.StreamChunk)
 	go func() {
 		defer close(chunks)
 		if !wait.Send(ctx, chunks, flight.StreamChunk{Data: batch}) {
 			batch.Release()
 		}
 	}()
-	return of, chunks, nil
+	return schema, chunks, nil
 }
 
 // queryStrings runs a query whose small result has only string columns, and returns it by column.
 func (s *server) queryStrings(ctx context.Context, query string, columns int) ([][]string, error) {
 	var stream bytes.Buffer
 	if err := s.o.Queries.Records(ctx, query, nil, &stream); err != nil {
-		return nil, s.problem(err)
+		return nil, s.grpcError(err)
 	}
 	r, err := ipc.NewReader(&stream)
 	if err != nil {
-		return nil, s.problem(err)
+		return nil, s.grpcError(err)
 	}
 	defer r.Release()
 	all := make([][]string, columns)
@@ -68,7 +68,7 @@ func (s *server) queryStrings(ctx context.Context, query string, columns int) ([
 			}
 		}
 	}
-	return all, s.problem(r.Err())
+	return all, s.grpcError(r.Err())
 }
 
 // like returns the SQL condition for a driver's filter pattern, or "" if there is no pattern.
@@ -88,18 +88,18 @@ func catalogFilter(catalog *string) string {
 }
 
 func (s *server) GetFlightInfoCatalogs(_ context.Context, request *flight.FlightDescriptor) (*flight.FlightInfo, error) {
-	return info(request.Cmd, schema_ref.Catalogs, request), nil
+	return flightInfo(request.Cmd, schema_ref.Catalogs, request), nil
 }
 
 func (s *server) DoGetCatalogs(ctx context.Context) (*arrow.Schema, <-chan flight.StreamChunk, error) {
-	return table(ctx, schema_ref.Catalogs, []string{s.o.Catalog, tempCatalog})
+	return stringTable(ctx, schema_ref.Catalogs, []string{s.o.Catalog, tempCatalog})
 }
 
 // tempCatalog is the catalog of the tables that are sent along with each query and are stored in no file.
 const tempCatalog = "temp"
 
 func (s *server) GetFlightInfoSchemas(_ context.Context, _ flightsql.GetDBSchemas, request *flight.FlightDescriptor) (*flight.FlightInfo, error) {
-	return info(request.Cmd, schema_ref.DBSchemas, request), nil
+	return flightInfo(request.Cmd, schema_ref.DBSchemas, request), nil
 }
 
 // tables returns a SQL fragment that lists all tables and views except internal ones.
@@ -114,14 +114,14 @@ func (s *server) DoGetDBSchemas(ctx context.Context, request flightsql.GetDBSche
 	if err != nil {
 		return nil, nil, err
 	}
-	return table(ctx, schema_ref.DBSchemas, all...)
+	return stringTable(ctx, schema_ref.DBSchemas, all...)
 }
 
 func (s *server) GetFlightInfoTables(_ context.Context, tables flightsql.GetTables, request *flight.FlightDescriptor) (*flight.FlightInfo, error) {
 	if tables.GetIncludeSchema() {
-		return info(request.Cmd, schema_ref.TablesWithIncludedSchema, request), nil
+		return flightInfo(request.Cmd, schema_ref.TablesWithIncludedSchema, request), nil
 	}
-	return info(request.Cmd, schema_ref.Tables, request), nil
+	return flightInfo(request.Cmd, schema_ref.Tables, request), nil
 }
 
 func (s *server) DoGetTables(ctx context.Context, request flightsql.GetTables) (*arrow.Schema, <-chan flight.StreamChunk, error) {
@@ -135,13 +135,13 @@ func (s *server) DoGetTables(ctx context.Context, request flightsql.GetTables) (
 		return nil, nil, err
 	}
 	if !request.GetIncludeSchema() {
-		return table(ctx, schema_ref.Tables, all...)
+		return stringTable(ctx, schema_ref.Tables, all...)
 	}
 	schemas, err := s.schemas(ctx, all[0], all[1], all[2])
 	if err != nil {
 		return nil, nil, err
 	}
-	return table(ctx, schema_ref.TablesWithIncludedSchema, append(all, schemas)...)
+	return stringTable(ctx, schema_ref.TablesWithIncludedSchema, append(all, schemas)...)
 }
 
 // schemas returns the serialised Arrow schema of each table, including column comments.
@@ -156,22 +156,22 @@ func (s *server) schemas(ctx context.Context, catalogs, schemas, names []string)
 	}
 	shapes, _, err := s.o.Queries.Shapes(ctx, queries)
 	if err != nil {
-		return nil, s.problem(err)
+		return nil, s.grpcError(err)
 	}
 	columnInfo, err := s.queryStrings(ctx, `SELECT database_name, schema_name, table_name, column_name, data_type, coalesce(comment, '') FROM duckdb_columns()`, 6)
 	if err != nil {
 		return nil, err
 	}
 	type column struct{ kind, comment string }
-	known := map[[4]string]column{}
+	columnsByName := map[[4]string]column{}
 	for i := range columnInfo[0] {
-		known[[4]string{columnInfo[0][i], columnInfo[1][i], columnInfo[2][i], columnInfo[3][i]}] = column{columnInfo[4][i], columnInfo[5][i]}
+		columnsByName[[4]string{columnInfo[0][i], columnInfo[1][i], columnInfo[2][i], columnInfo[3][i]}] = column{columnInfo[4][i], columnInfo[5][i]}
 	}
 	all := make([]string, len(names))
 	for i, shape := range shapes {
 		fields := slices.Clone(shape.Fields())
 		for j := range fields {
-			c := known[[4]string{catalogs[i], schemas[i], names[i], fields[j].Name}]
+			c := columnsByName[[4]string{catalogs[i], schemas[i], names[i], fields[j].Name}]
 			kind, _, _ := strings.Cut(c.kind, "(")
 			fields[j].Metadata = arrow.MetadataFrom(map[string]string{
 				flightsql.CatalogNameKey: catalogs[i], flightsql.SchemaNameKey: schemas[i], flightsql.TableNameKey: names[i],
@@ -184,43 +184,43 @@ func (s *server) schemas(ctx context.Context, catalogs, schemas, names []string)
 }
 
 func (s *server) GetFlightInfoTableTypes(_ context.Context, request *flight.FlightDescriptor) (*flight.FlightInfo, error) {
-	return info(request.Cmd, schema_ref.TableTypes, request), nil
+	return flightInfo(request.Cmd, schema_ref.TableTypes, request), nil
 }
 
 func (s *server) DoGetTableTypes(ctx context.Context) (*arrow.Schema, <-chan flight.StreamChunk, error) {
-	return table(ctx, schema_ref.TableTypes, []string{"TABLE", "VIEW"})
+	return stringTable(ctx, schema_ref.TableTypes, []string{"TABLE", "VIEW"})
 }
 
 // The DuckDB tables declare no primary or foreign keys, so the key listings are empty.
 
 func (s *server) GetFlightInfoPrimaryKeys(_ context.Context, _ flightsql.TableRef, request *flight.FlightDescriptor) (*flight.FlightInfo, error) {
-	return info(request.Cmd, schema_ref.PrimaryKeys, request), nil
+	return flightInfo(request.Cmd, schema_ref.PrimaryKeys, request), nil
 }
 
 func (s *server) DoGetPrimaryKeys(ctx context.Context, _ flightsql.TableRef) (*arrow.Schema, <-chan flight.StreamChunk, error) {
-	return table(ctx, schema_ref.PrimaryKeys)
+	return stringTable(ctx, schema_ref.PrimaryKeys)
 }
 
 func (s *server) GetFlightInfoExportedKeys(_ context.Context, _ flightsql.TableRef, request *flight.FlightDescriptor) (*flight.FlightInfo, error) {
-	return info(request.Cmd, schema_ref.ExportedKeys, request), nil
+	return flightInfo(request.Cmd, schema_ref.ExportedKeys, request), nil
 }
 
 func (s *server) DoGetExportedKeys(ctx context.Context, _ flightsql.TableRef) (*arrow.Schema, <-chan flight.StreamChunk, error) {
-	return table(ctx, schema_ref.ExportedKeys)
+	return stringTable(ctx, schema_ref.ExportedKeys)
 }
 
 func (s *server) GetFlightInfoImportedKeys(_ context.Context, _ flightsql.TableRef, request *flight.FlightDescriptor) (*flight.FlightInfo, error) {
-	return info(request.Cmd, schema_ref.ImportedKeys, request), nil
+	return flightInfo(request.Cmd, schema_ref.ImportedKeys, request), nil
 }
 
 func (s *server) DoGetImportedKeys(ctx context.Context, _ flightsql.TableRef) (*arrow.Schema, <-chan flight.StreamChunk, error) {
-	return table(ctx, schema_ref.ImportedKeys)
+	return stringTable(ctx, schema_ref.ImportedKeys)
 }
 
 func (s *server) GetFlightInfoCrossReference(_ context.Context, _ flightsql.CrossTableRef, request *flight.FlightDescriptor) (*flight.FlightInfo, error) {
-	return info(request.Cmd, schema_ref.CrossReference, request), nil
+	return flightInfo(request.Cmd, schema_ref.CrossReference, request), nil
 }
 
 func (s *server) DoGetCrossReference(ctx context.Context, _ flightsql.CrossTableRef) (*arrow.Schema, <-chan flight.StreamChunk, error) {
-	return table(ctx, schema_ref.CrossReference)
+	return stringTable(ctx, schema_ref.CrossReference)
 }

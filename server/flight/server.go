@@ -55,7 +55,7 @@ func Serve(ctx context.Context, listener net.Listener, o Options) error {
 		grpc.MaxRecvMsgSize(maxMessage), grpc.MaxHeaderListSize(64<<10), grpc.MaxConcurrentStreams(64), grpc.ConnectionTimeout(10*time.Second))...)
 	flight.RegisterFlightServiceServer(server, passwordLogin{flightsql.NewFlightServer(newServer(o))})
 	stopped := make(chan struct{})
-	end := context.AfterFunc(ctx, func() {
+	stop := context.AfterFunc(ctx, func() {
 		defer close(stopped)
 		grace := time.AfterFunc(shutdownGrace, server.Stop)
 		defer grace.Stop()
@@ -64,7 +64,7 @@ func Serve(ctx context.Context, listener net.Listener, o Options) error {
 	if err := server.Serve(listener); err != nil {
 		return fmt.Errorf("serve Flight SQL: %w", err)
 	}
-	if !end() {
+	if !stop() {
 		<-stopped
 	}
 	return ctx.Err()
@@ -92,16 +92,16 @@ func newServer(o Options) *server {
 	return s
 }
 
-// problem converts an error to a gRPC status.
-func (s *server) problem(err error) error {
-	refusal, refused := errors.AsType[*loop.Error](err)
-	p, said := errors.AsType[*api.Problem](err)
+// grpcError converts an error to a gRPC status.
+func (s *server) grpcError(err error) error {
+	invalid, isInvalid := errors.AsType[*loop.Error](err)
+	p, isProblem := errors.AsType[*api.Problem](err)
 	switch {
 	case err == nil:
 		return nil
-	case refused:
-		return status.Error(codes.InvalidArgument, refusal.Error())
-	case said && p.Status == http.StatusInsufficientStorage:
+	case isInvalid:
+		return status.Error(codes.InvalidArgument, invalid.Error())
+	case isProblem && p.Status == http.StatusInsufficientStorage:
 		return status.Error(codes.ResourceExhausted, p.Detail)
 	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
 		return status.FromContextError(err).Err()

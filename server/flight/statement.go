@@ -20,8 +20,8 @@ import (
 	"hone/loop"
 )
 
-// info returns a FlightInfo that tells the client to fetch the result from this server with the ticket.
-func info(ticket []byte, columns *arrow.Schema, request *flight.FlightDescriptor) *flight.FlightInfo {
+// flightInfo returns a FlightInfo that tells the client to fetch the result from this server with the ticket.
+func flightInfo(ticket []byte, columns *arrow.Schema, request *flight.FlightDescriptor) *flight.FlightInfo {
 	i := &flight.FlightInfo{
 		FlightDescriptor: request, TotalRecords: -1, TotalBytes: -1,
 		Endpoint: []*flight.FlightEndpoint{{Ticket: &flight.Ticket{Ticket: ticket}}},
@@ -35,7 +35,7 @@ func info(ticket []byte, columns *arrow.Schema, request *flight.FlightDescriptor
 func (s *server) columns(ctx context.Context, query string) (*arrow.Schema, error) {
 	columns, _, err := s.o.Queries.Shapes(ctx, []string{query})
 	if err != nil {
-		return nil, s.problem(err)
+		return nil, s.grpcError(err)
 	}
 	return columns[0], nil
 }
@@ -49,7 +49,7 @@ func (s *server) GetFlightInfoStatement(ctx context.Context, q flightsql.Stateme
 	if err != nil {
 		return nil, err
 	}
-	return info(ticket, columns, request), nil
+	return flightInfo(ticket, columns, request), nil
 }
 
 func (s *server) GetSchemaStatement(ctx context.Context, q flightsql.StatementQuery, _ *flight.FlightDescriptor) (*flight.SchemaResult, error) {
@@ -61,21 +61,22 @@ func (s *server) GetSchemaStatement(ctx context.Context, q flightsql.StatementQu
 }
 
 func (s *server) DoGetStatement(ctx context.Context, t flightsql.StatementQueryTicket) (*arrow.Schema, <-chan flight.StreamChunk, error) {
-	return s.rows(ctx, string(t.GetStatementHandle()), nil)
+	return s.streamRows(ctx, string(t.GetStatementHandle()), nil)
 }
 
-// prepared is a prepared statement with its bound parameter values. The client holds it, serialised, as the handle.
-type prepared struct {
+// preparedStatement is a prepared statement with its bound parameter values. The client holds it, serialised, as the
+// handle.
+type preparedStatement struct {
 	Query      string `json:"query"`
 	Parameters []byte `json:"parameters,omitempty"`
 }
 
-func (p *prepared) handle() []byte {
+func (p *preparedStatement) handle() []byte {
 	text, _ := json.Marshal(p)
 	return text
 }
 
-func fromHandle(handle []byte) (p prepared, err error) {
+func fromHandle(handle []byte) (p preparedStatement, err error) {
 	if json.Unmarshal(handle, &p) != nil || p.Query == "" {
 		return p, status.Error(codes.InvalidArgument, "invalid prepared statement handle")
 	}
@@ -85,9 +86,9 @@ func fromHandle(handle []byte) (p prepared, err error) {
 func (s *server) CreatePreparedStatement(ctx context.Context, q flightsql.ActionCreatePreparedStatementRequest) (r flightsql.ActionCreatePreparedStatementResult, err error) {
 	columns, parameters, err := s.o.Queries.Shapes(ctx, []string{q.GetQuery()})
 	if err != nil {
-		return r, s.problem(err)
+		return r, s.grpcError(err)
 	}
-	p := prepared{Query: q.GetQuery()}
+	p := preparedStatement{Query: q.GetQuery()}
 	return flightsql.ActionCreatePreparedStatementResult{Handle: p.handle(), DatasetSchema: columns[0], ParameterSchema: parameters[0]}, nil
 }
 
@@ -96,23 +97,23 @@ func (s *server) ClosePreparedStatement(context.Context, flightsql.ActionClosePr
 }
 
 // DoPutPreparedStatementQuery binds parameter values to a statement and returns a new handle.
-func (s *server) DoPutPreparedStatementQuery(_ context.Context, q flightsql.PreparedStatementQuery, from flight.MessageReader, _ flight.MetadataWriter) ([]byte, error) {
+func (s *server) DoPutPreparedStatementQuery(_ context.Context, q flightsql.PreparedStatementQuery, reader flight.MessageReader, _ flight.MetadataWriter) ([]byte, error) {
 	p, err := fromHandle(q.GetPreparedStatementHandle())
 	if err != nil {
 		return nil, err
 	}
 	var values bytes.Buffer
-	to := ipc.NewWriter(&values, ipc.WithSchema(from.Schema()))
-	for from.Next() && values.Len() < maxMessage {
-		if err := to.Write(from.RecordBatch()); err != nil {
+	writer := ipc.NewWriter(&values, ipc.WithSchema(reader.Schema()))
+	for reader.Next() && values.Len() < maxMessage {
+		if err := writer.Write(reader.RecordBatch()); err != nil {
 			return nil, status.Error(codes.InvalidArgument, err.Error())
 		}
 	}
-	if err := errors.Join(from.Err(), to.Close()); err != nil && !errors.Is(err, io.EOF) {
+	if err := errors.Join(reader.Err(), writer.Close()); err != nil && !errors.Is(err, io.EOF) {
 		return nil, status.Error(codes.InvalidArgument, err.Error())
 	}
 	if p.Parameters = values.Bytes(); len(p.handle()) > maxMessage {
-		return nil, s.problem(&loop.Error{Field: "parameters", Problem: "the values exceed 3 MB", Remedy: "send one row, with a value for each ? of the query"})
+		return nil, s.grpcError(&loop.Error{Field: "parameters", Problem: "the values exceed 3 MB", Remedy: "send one row, with a value for each ? of the query"})
 	}
 	return p.handle(), nil
 }
@@ -121,7 +122,7 @@ func (s *server) GetFlightInfoPreparedStatement(_ context.Context, q flightsql.P
 	if _, err := fromHandle(q.GetPreparedStatementHandle()); err != nil {
 		return nil, err
 	}
-	return info(request.Cmd, nil, request), nil // the client got the schema when it prepared the statement
+	return flightInfo(request.Cmd, nil, request), nil // the client got the schema when it prepared the statement
 }
 
 func (s *server) GetSchemaPreparedStatement(ctx context.Context, q flightsql.PreparedStatementQuery, _ *flight.FlightDescriptor) (*flight.SchemaResult, error) {
@@ -141,24 +142,24 @@ func (s *server) DoGetPreparedStatement(ctx context.Context, q flightsql.Prepare
 	if err != nil {
 		return nil, nil, err
 	}
-	return s.rows(ctx, p.Query, p.Parameters)
+	return s.streamRows(ctx, p.Query, p.Parameters)
 }
 
-// rows runs a query and streams its batches as they are produced.
-func (s *server) rows(ctx context.Context, query string, parameters []byte) (*arrow.Schema, <-chan flight.StreamChunk, error) {
-	queryCtx, end := context.WithCancel(ctx)
-	from, to := io.Pipe()
-	ended := make(chan error, 1)
+// streamRows runs a query and streams its batches as they are produced.
+func (s *server) streamRows(ctx context.Context, query string, parameters []byte) (*arrow.Schema, <-chan flight.StreamChunk, error) {
+	queryCtx, cancel := context.WithCancel(ctx)
+	pipeReader, pipeWriter := io.Pipe()
+	queryErr := make(chan error, 1)
 	go func() {
-		err := s.o.Queries.Records(queryCtx, query, parameters, to)
-		_ = to.CloseWithError(err)
-		ended <- err
+		err := s.o.Queries.Records(queryCtx, query, parameters, pipeWriter)
+		_ = pipeWriter.CloseWithError(err)
+		queryErr <- err
 	}()
-	reader, err := ipc.NewReader(from)
+	reader, err := ipc.NewReader(pipeReader)
 	if err != nil {
-		_ = from.Close()
-		end()
-		return nil, nil, s.problem(errors.Join(<-ended, err))
+		_ = pipeReader.Close()
+		cancel()
+		return nil, nil, s.grpcError(errors.Join(<-queryErr, err))
 	}
 	chunks := make(chan flight.StreamChunk)
 	go func() {
@@ -166,13 +167,13 @@ func (s *server) rows(ctx context.Context, query string, parameters []byte) (*ar
 		err := s.forward(ctx, reader, chunks)
 		reader.Release()
 		if err != nil {
-			end() // cancel the rest of the query
+			cancel() // cancel the rest of the query
 		}
-		_, _ = io.Copy(io.Discard, from)
-		if err = errors.Join(err, <-ended); err != nil {
-			wait.Send(ctx, chunks, flight.StreamChunk{Err: s.problem(err)})
+		_, _ = io.Copy(io.Discard, pipeReader)
+		if err = errors.Join(err, <-queryErr); err != nil {
+			wait.Send(ctx, chunks, flight.StreamChunk{Err: s.grpcError(err)})
 		}
-		end()
+		cancel()
 	}()
 	return reader.Schema(), chunks, nil
 }

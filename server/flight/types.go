@@ -39,7 +39,7 @@ var sqlTypes = []struct {
 }
 
 func (s *server) GetFlightInfoXdbcTypeInfo(_ context.Context, _ flightsql.GetXdbcTypeInfo, request *flight.FlightDescriptor) (*flight.FlightInfo, error) {
-	return info(request.Cmd, schema_ref.XdbcTypeInfo, request), nil
+	return flightInfo(request.Cmd, schema_ref.XdbcTypeInfo, request), nil
 }
 
 func (s *server) DoGetXdbcTypeInfo(ctx context.Context, request flightsql.GetXdbcTypeInfo) (*arrow.Schema, <-chan flight.StreamChunk, error) {
@@ -67,7 +67,7 @@ func (s *server) DoGetXdbcTypeInfo(ctx context.Context, request flightsql.GetXdb
 	text, _ := json.Marshal(rows)
 	batch, _, err := array.RecordFromJSON(memory.DefaultAllocator, schema_ref.XdbcTypeInfo, bytes.NewReader(text))
 	if err != nil {
-		return nil, nil, s.problem(err)
+		return nil, nil, s.grpcError(err)
 	}
-	return single(ctx, batch)
+	return singleBatch(ctx, batch)
 }
