@@ -105,7 +105,7 @@ func (q *queries) referenceImages(ctx context.Context, r loop.Reference) ([]neig
 }
 
 // referenceRows returns the rows of a reference that have the lowest digests, and their samples.
-func (q *queries) referenceRows(ctx context.Context, r loop.Reference, most int) ([]*api.Row, iter.Seq2[api.Sample, error], error) {
+func (q *queries) referenceRows(ctx context.Context, r loop.Reference, limit int) ([]*api.Row, iter.Seq2[api.Sample, error], error) {
 	_, all, err := q.client.Rows(ctx, r.Dataset, r.Version, 0)
 	if err != nil {
 		return nil, nil, err
@@ -119,7 +119,7 @@ func (q *queries) referenceRows(ctx context.Context, r loop.Reference, most int)
 			return nil, nil, err
 		}
 		at, _ := slices.BinarySearchFunc(digests, row.Digest, func(a, b loop.Digest) int { return bytes.Compare(a[:], b[:]) })
-		if n := min(len(digests)+1, most); at < n && !row.Erased {
+		if n := min(len(digests)+1, limit); at < n && !row.Erased {
 			digests, positions, rows = slices.Insert(digests, at, row.Digest)[:n], slices.Insert(positions, at, position)[:n], slices.Insert(rows, at, &row)[:n]
 		}
 		position++
@@ -133,8 +133,8 @@ func weightedImages(samples iter.Seq2[api.Sample, error], weights []float64, bud
 		if err != nil {
 			return nil, err
 		}
-		if picture := imageOf(sample.Members); picture != nil && weights[0] > 0 {
-			all = append(all, neighbours.Weighted{Vector: neighbours.Pixels(picture), Weight: weights[0]})
+		if img := imageOf(sample.Members); img != nil && weights[0] > 0 {
+			all = append(all, neighbours.Weighted{Vector: neighbours.Pixels(img), Weight: weights[0]})
 		}
 		weights = weights[1:]
 		for _, m := range sample.Members {
@@ -150,8 +150,8 @@ func weightedImages(samples iter.Seq2[api.Sample, error], weights []float64, bud
 // imageOf decodes a sample's image, or returns nil.
 func imageOf(members []loop.Member) image.Image {
 	m, _ := annotation.MainImage(members)
-	if picture, err := imagefile.Decode(m.Bytes, loop.MaxPixels); err == nil {
-		return imagefile.Upright(picture, m.Bytes)
+	if img, err := imagefile.Decode(m.Bytes, loop.MaxPixels); err == nil {
+		return imagefile.Upright(img, m.Bytes)
 	}
 	return nil
 }

@@ -20,8 +20,8 @@ func classColour(class string) color.RGBA {
 	_, _ = h.Write([]byte(class))
 	hue := float64(h.Sum32()%360) / 60
 	channel := func(at float64) uint8 { // at is the channel's hue: 0 for red, 2 for green, 4 for blue
-		away := math.Abs(math.Mod(hue-at+9, 6) - 3)
-		return uint8(55 + 200*min(1, max(0, 2-away)))
+		distance := math.Abs(math.Mod(hue-at+9, 6) - 3)
+		return uint8(55 + 200*min(1, max(0, 2-distance)))
 	}
 	return color.RGBA{channel(0), channel(2), channel(4), 255}
 }
@@ -37,40 +37,41 @@ func readLabels(members []loop.Member) (*annotation.Picture, error) {
 
 // annotated draws a sample's annotations over its possibly downscaled image: masks as tints, boxes as outlines and
 // keypoints as dots. If there is nothing to draw, it returns the image unchanged.
-func annotated(small image.Image, name string, members []loop.Member) image.Image {
+func annotated(img image.Image, name string, members []loop.Member) image.Image {
 	p, err := readLabels(members)
 	if err != nil || p == nil || strings.TrimPrefix(p.Name, "image.") != strings.TrimPrefix(name, "image.") || len(p.Objects) == 0 {
-		return small // hone generator check reports invalid annotations
+		return img // hone generator check reports invalid annotations
 	}
-	bounds := small.Bounds()
+	bounds := img.Bounds()
 	if (bounds.Dx()-bounds.Dy())*(p.Width-p.Height) < 0 { // COCO labels that ignore the image's orientation
-		return small
+		return img
 	}
 	out := image.NewRGBA(image.Rect(0, 0, bounds.Dx(), bounds.Dy()))
-	draw.Draw(out, out.Bounds(), small, bounds.Min, draw.Src)
+	draw.Draw(out, out.Bounds(), img, bounds.Min, draw.Src)
 	scale := float64(bounds.Dx()) / float64(p.Width)
 	at := func(x float64) int { return int(math.Round(x * scale)) }
 	for i := range p.Objects {
 		o := &p.Objects[i]
-		ink := classColour(o.Class)
-		tint(out, o.Runs, p.Height, scale, ink)
+		colour := classColour(o.Class)
+		tint(out, o.Runs, p.Height, scale, colour)
 		if slices.Contains(p.Declares, annotation.Boxes) {
-			frame(out, image.Rect(at(o.Box.X), at(o.Box.Y), at(o.Box.X+o.Box.Width), at(o.Box.Y+o.Box.Height)), ink)
+			drawOutline(out, image.Rect(at(o.Box.X), at(o.Box.Y), at(o.Box.X+o.Box.Width), at(o.Box.Y+o.Box.Height)), colour)
 		}
 		for _, point := range o.Points {
 			if point != nil {
 				dot := image.Rect(at(point.X)-1, at(point.Y)-1, at(point.X)+2, at(point.Y)+2)
-				draw.Draw(out, dot, image.NewUniform(ink), image.Point{}, draw.Src)
+				draw.Draw(out, dot, image.NewUniform(colour), image.Point{}, draw.Src)
 			}
 		}
 	}
 	return out
 }
 
-// tint blends ink at 50% opacity over a mask. The runs refer to the original image; out is that image scaled by scale.
-func tint(out *image.RGBA, runs []annotation.Run, height int, scale float64, ink color.RGBA) {
-	ink.A = 128
-	over := image.NewUniform(color.NRGBA(ink))
+// tint blends a colour at 50% opacity over a mask. The runs refer to the original image; out is that image scaled by
+// scale.
+func tint(out *image.RGBA, runs []annotation.Run, height int, scale float64, colour color.RGBA) {
+	colour.A = 128
+	over := image.NewUniform(color.NRGBA(colour))
 	done := make([]bool, out.Rect.Dx()*out.Rect.Dy())
 	for _, r := range runs {
 		for i := r.From; i < r.From+r.Length; i++ {
@@ -84,8 +85,8 @@ func tint(out *image.RGBA, runs []annotation.Run, height int, scale float64, ink
 	}
 }
 
-// frame draws a rectangle's outline, one pixel wide.
-func frame(out *image.RGBA, r image.Rectangle, ink color.RGBA) {
+// drawOutline draws a rectangle's outline, one pixel wide.
+func drawOutline(out *image.RGBA, r image.Rectangle, colour color.RGBA) {
 	if r.Max.X = max(r.Min.X+1, min(r.Max.X, out.Rect.Max.X)); r.Max.Y <= r.Min.Y {
 		r.Max.Y = r.Min.Y + 1
 	}
@@ -94,6 +95,6 @@ func frame(out *image.RGBA, r image.Rectangle, ink color.RGBA) {
 		{r.Min, image.Pt(r.Max.X, r.Min.Y+1)}, {image.Pt(r.Min.X, r.Max.Y-1), r.Max},
 		{r.Min, image.Pt(r.Min.X+1, r.Max.Y)}, {image.Pt(r.Max.X-1, r.Min.Y), r.Max},
 	} {
-		draw.Draw(out, edge, image.NewUniform(ink), image.Point{}, draw.Src)
+		draw.Draw(out, edge, image.NewUniform(colour), image.Point{}, draw.Src)
 	}
 }

@@ -16,23 +16,23 @@ type Basis struct {
 	Verdict    string             `json:"verdict,omitempty"`
 	// Caveats name the set, and say what the verdict covers or why there is none.
 	Caveats []string `json:"caveats,omitempty"`
-	// controlExam is the control's counterpart of Exam, which differs if each campaign generated its own set.
-	controlExam string
+	// controlEvalSet is the control's counterpart of Exam, which differs if each campaign generated its own set.
+	controlEvalSet string
 }
 
-// chooseBasis compares a campaign with its control, which is the second arm, if any. exam is as in [Options]. Without a
-// comparison, it chooses the best set that the arms share, or else the campaign's best.
-func chooseBasis(ctx context.Context, sql Query, arms []*arm, exam string) (b Basis, err error) {
-	b.Exam, b.controlExam = exam, exam
+// chooseBasis compares a campaign with its control, which is the second arm, if any. evalSet is as Exam in [Options].
+// Without a comparison, it chooses the best set that the arms share, or else the campaign's best.
+func chooseBasis(ctx context.Context, sql Query, arms []*arm, evalSet string) (b Basis, err error) {
+	b.Exam, b.controlEvalSet = evalSet, evalSet
 	a, control := arms[0], arms[len(arms)-1]
-	r := comparison.Request{Source: comparison.Source{Query: sql, Space: a.space, Schema: a.schema, Sequence: max(a.Sequence, control.Sequence)}, EvalSet: exam}
-	use := func(set *comparison.Set) {
-		b.Exam, b.controlExam = set.Of(comparison.Model{Campaign: a.Name}), set.Of(comparison.Model{Campaign: control.Name})
+	r := comparison.Request{Source: comparison.Source{Query: sql, Space: a.space, Schema: a.schema, Sequence: max(a.Sequence, control.Sequence)}, EvalSet: evalSet}
+	useSet := func(set *comparison.Set) {
+		b.Exam, b.controlEvalSet = set.Of(comparison.Model{Campaign: a.Name}), set.Of(comparison.Model{Campaign: control.Name})
 	}
 	if len(arms) > 1 {
-		result, err := r.Campaigns(ctx, []comparison.Pair{{Campaign: a.Name, Control: control.Name}}, exam)
+		result, err := r.Campaigns(ctx, []comparison.Pair{{Campaign: a.Name, Control: control.Name}}, evalSet)
 		if err == nil {
-			use(&result.Set)
+			useSet(&result.Set)
 			b.Comparison, b.Verdict, b.Caveats = &result, result.Sentence(a.Name, control.Name), append([]string{result.Scope()}, result.Warnings...)
 			return b, nil
 		}
@@ -44,8 +44,8 @@ func chooseBasis(ctx context.Context, sql Query, arms []*arm, exam string) (b Ba
 	var models []comparison.Model
 	for _, arm := range arms {
 		m, err := r.Newest(ctx, arm.Name, 0)
-		if _, other := comparison.Obstacle(err); other != nil {
-			return b, other
+		if _, otherErr := comparison.Obstacle(err); otherErr != nil {
+			return b, otherErr
 		} else if err != nil {
 			break
 		}
@@ -54,13 +54,13 @@ func chooseBasis(ctx context.Context, sql Query, arms []*arm, exam string) (b Ba
 	for ; len(models) > 0; models = models[:len(models)-1] {
 		r.Sides[0] = models
 		set, err := r.Choose(ctx)
-		if _, other := comparison.Obstacle(err); other != nil {
-			return b, other
+		if _, otherErr := comparison.Obstacle(err); otherErr != nil {
+			return b, otherErr
 		} else if err == nil {
 			if len(models) < len(arms) || a.config.Seed != control.config.Seed {
 				control = a // the control's own set is not comparable
 			}
-			use(&set)
+			useSet(&set)
 			b.Caveats = append(b.Caveats, set.Caveats()...)
 			break
 		}
@@ -71,23 +71,23 @@ func chooseBasis(ctx context.Context, sql Query, arms []*arm, exam string) (b Ba
 // addCurves adds the arms' curves to the slices. If there is no comparison on a set, the control keeps only the points
 // that are on the same examples as one of the campaign's.
 func (b *Basis) addCurves(ctx context.Context, sql Query, arms []*arm, wanted []SliceAccuracy) error {
-	own, err := accuracy(ctx, sql, arms[0], wanted, b.Exam)
-	other := make([][]AccuracyPoint, len(wanted))
+	campaignCurves, err := accuracy(ctx, sql, arms[0], wanted, b.Exam)
+	controlCurves := make([][]AccuracyPoint, len(wanted))
 	if err == nil && len(arms) > 1 {
-		other, err = accuracy(ctx, sql, arms[1], wanted, b.controlExam)
+		controlCurves, err = accuracy(ctx, sql, arms[1], wanted, b.controlEvalSet)
 	}
 	if err != nil {
 		return err
 	}
 	for i := range wanted {
-		wanted[i].Campaign, wanted[i].Control = own[i], slices.DeleteFunc(other[i], func(p AccuracyPoint) bool {
-			return b.Comparison == nil && b.Exam != "" && b.Exam == b.controlExam && !slices.ContainsFunc(own[0], func(q AccuracyPoint) bool { return q.Examples == p.Examples })
+		wanted[i].Campaign, wanted[i].Control = campaignCurves[i], slices.DeleteFunc(controlCurves[i], func(p AccuracyPoint) bool {
+			return b.Comparison == nil && b.Exam != "" && b.Exam == b.controlEvalSet && !slices.ContainsFunc(campaignCurves[0], func(q AccuracyPoint) bool { return q.Examples == p.Examples })
 		})
 	}
-	if now, ok := last(own[0]); ok && b.Comparison != nil && now.ModelVersion != b.Comparison.Sides[1][0].Version {
-		b.Caveats = append(b.Caveats, fmt.Sprintf("The verdict is about %s, the newest sealed version. The accuracy is that of version %s, whose outcomes may be incomplete.", b.Comparison.Sides[1][0], now.ModelVersion))
+	if newest, ok := last(campaignCurves[0]); ok && b.Comparison != nil && newest.ModelVersion != b.Comparison.Sides[1][0].Version {
+		b.Caveats = append(b.Caveats, fmt.Sprintf("The verdict is about %s, the newest sealed version. The accuracy is that of version %s, whose outcomes may be incomplete.", b.Comparison.Sides[1][0], newest.ModelVersion))
 	}
-	if all := own[0]; len(all) > 1 && len(trend(all)) < len(all) {
+	if all := campaignCurves[0]; len(all) > 1 && len(trend(all)) < len(all) {
 		b.Caveats = append(b.Caveats, "The model versions were evaluated on different examples. A line joins only versions with the same examples; evaluate every version on one fixed set to see a trend.")
 	}
 	return nil
@@ -95,6 +95,6 @@ func (b *Basis) addCurves(ctx context.Context, sql Query, arms []*arm, wanted []
 
 // trend returns the points of a curve that are on the same examples as its last.
 func trend(points []AccuracyPoint) []AccuracyPoint {
-	now, _ := last(points)
-	return slices.DeleteFunc(slices.Clone(points), func(p AccuracyPoint) bool { return p.Examples != now.Examples })
+	newest, _ := last(points)
+	return slices.DeleteFunc(slices.Clone(points), func(p AccuracyPoint) bool { return p.Examples != newest.Examples })
 }

@@ -51,47 +51,47 @@ const (
 // newBudgetChart stacks each round's base and boosted slices, and colours the largest boosts.
 func newBudgetChart(rounds []RoundBudget) budgetChart {
 	c := budgetChart{Width: 900, Height: 240, Left: 50, Bottom: 216}
-	var list []budgetLegend
-	at, boosted := map[string]int{}, map[string][]int{}
+	var legend []budgetLegend
+	legendIndex, roundsBySlice := map[string]int{}, map[string][]int{}
 	var total int64
 	for _, r := range rounds {
 		total += r.Samples
 		for _, p := range r.Parts {
-			i, ok := at[p.Name]
+			i, ok := legendIndex[p.Name]
 			if !ok {
-				i = len(list)
-				at[p.Name] = i
-				list = append(list, budgetLegend{Name: p.Name, Sentence: p.Sentence, First: r.Round})
+				i = len(legend)
+				legendIndex[p.Name] = i
+				legend = append(legend, budgetLegend{Name: p.Name, Sentence: p.Sentence, First: r.Round})
 			}
-			list[i].Samples += p.Samples
-			boosted[p.Name] = append(boosted[p.Name], r.Round)
+			legend[i].Samples += p.Samples
+			roundsBySlice[p.Name] = append(roundsBySlice[p.Name], r.Round)
 		}
 	}
-	sortLegend(list)
+	sortLegend(legend)
 	class := map[string]string{}
 	coloured := 0
-	for i := range list {
-		list[i].Share = float64(list[i].Samples) / float64(max(1, total))
-		list[i].Rounds = ranges(boosted[list[i].Name])
+	for i := range legend {
+		legend[i].Share = float64(legend[i].Samples) / float64(max(1, total))
+		legend[i].Rounds = formatRanges(roundsBySlice[legend[i].Name])
 		switch {
-		case list[i].Sentence == "":
-			list[i].Class = "base"
+		case legend[i].Sentence == "":
+			legend[i].Class = "base"
 		case coloured < budgetColours:
-			list[i].Class = "c" + strconv.Itoa(coloured)
+			legend[i].Class = "c" + strconv.Itoa(coloured)
 			coloured++
 		default:
-			list[i].Class = "more"
+			legend[i].Class = "more"
 		}
-		class[list[i].Name] = list[i].Class
+		class[legend[i].Name] = legend[i].Class
 	}
-	if len(list) > legendRows {
-		rest := budgetLegend{Class: "more", Name: fmt.Sprintf("%d more slices", len(list)-legendRows)}
-		for _, l := range list[legendRows:] {
+	if len(legend) > legendRows {
+		rest := budgetLegend{Class: "more", Name: fmt.Sprintf("%d more slices", len(legend)-legendRows)}
+		for _, l := range legend[legendRows:] {
 			rest.Samples, rest.Share = rest.Samples+l.Samples, rest.Share+l.Share
 		}
-		list = append(list[:legendRows:legendRows], rest)
+		legend = append(legend[:legendRows:legendRows], rest)
 	}
-	c.Legend = list
+	c.Legend = legend
 	for _, v := range []float64{0, .5, 1} {
 		c.YTicks = append(c.YTicks, chartTick{c.Bottom - v*(c.Bottom-10), strconv.Itoa(int(100*v)) + "%"})
 	}
@@ -99,21 +99,21 @@ func newBudgetChart(rounds []RoundBudget) budgetChart {
 	width := min(step*.8, 56)
 	for i, r := range rounds {
 		x, y := c.Left+step*(float64(i)+.5)-width/2, c.Bottom
-		every := 1 + len(rounds)/16
+		labelEvery := 1 + len(rounds)/16
 		bar := budgetBar{X: x + width/2, Width: width}
-		if i%every == 0 {
+		if i%labelEvery == 0 {
 			bar.Text = strconv.Itoa(r.Round)
 		}
 		c.Bars = append(c.Bars, bar)
 		for _, group := range []string{"base", "", "more"} {
 			for _, p := range r.Parts {
-				k := class[p.Name]
-				if k != group && (group != "" || k == "base" || k == "more") {
+				partClass := class[p.Name]
+				if partClass != group && (group != "" || partClass == "base" || partClass == "more") {
 					continue
 				}
 				height := (c.Bottom - 10) * float64(p.Samples) / float64(max(1, r.Samples))
 				y -= height
-				c.Segments = append(c.Segments, budgetSegment{x, y, width, height, k,
+				c.Segments = append(c.Segments, budgetSegment{x, y, width, height, partClass,
 					fmt.Sprintf("round %d: %s, %s samples (%s)", r.Round, p.Name, humanize.Thousands(p.Samples), humanize.Percent(float64(p.Samples)/float64(max(1, r.Samples))))})
 			}
 		}
@@ -123,8 +123,8 @@ func newBudgetChart(rounds []RoundBudget) budgetChart {
 }
 
 // sortLegend puts the base first, then the slices by descending sample count.
-func sortLegend(list []budgetLegend) {
-	slices.SortStableFunc(list, func(a, b budgetLegend) int {
+func sortLegend(legend []budgetLegend) {
+	slices.SortStableFunc(legend, func(a, b budgetLegend) int {
 		if (a.Sentence == "") != (b.Sentence == "") {
 			return cmp.Compare(len(a.Sentence), len(b.Sentence))
 		}
@@ -132,8 +132,8 @@ func sortLegend(list []budgetLegend) {
 	})
 }
 
-// ranges abbreviates the numbers 1, 2, 3 and 5 to "1–3, 5".
-func ranges(numbers []int) string {
+// formatRanges abbreviates the numbers 1, 2, 3 and 5 to "1–3, 5".
+func formatRanges(numbers []int) string {
 	var out []string
 	for i, n := range numbers {
 		if i == 0 || n != numbers[i-1]+1 {

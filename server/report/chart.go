@@ -72,25 +72,27 @@ func newLineChart(s *SliceAccuracy, width, height int, low, high float64, contro
 	if width > 600 { // a wide chart's labels are enlarged on small screens
 		c.Left = 50
 	}
-	most := int64(1)
+	maxSamples := int64(1)
 	for _, p := range slices.Concat(s.Campaign, s.Control) {
-		most = max(most, p.Samples)
+		maxSamples = max(maxSamples, p.Samples)
 	}
-	x := func(samples int64) float64 { return tenths(c.Left + (c.Right-c.Left)*float64(samples)/float64(most)) }
+	x := func(samples int64) float64 {
+		return tenths(c.Left + (c.Right-c.Left)*float64(samples)/float64(maxSamples))
+	}
 	y := func(accuracy float64) float64 {
 		return tenths(c.Bottom - (c.Bottom-c.Top)*(min(max(accuracy, low), high)-low)/(high-low))
 	}
 	draw := func(points []AccuracyPoint) (segments []chartSegment, dots []chartDot) {
 		var band, line []string
 		for i, p := range points {
-			at, ends := []float64{x(p.Samples)}, i+1 == len(points) || points[i+1].Examples != p.Examples
-			if line = append(line, xy(at[0], y(p.Accuracy))); ends && len(line) == 1 {
-				at = []float64{max(c.Left, at[0]-3), min(c.Right, at[0]+3)} // a single point's band is a bar
+			xs, segmentEnds := []float64{x(p.Samples)}, i+1 == len(points) || points[i+1].Examples != p.Examples
+			if line = append(line, xy(xs[0], y(p.Accuracy))); segmentEnds && len(line) == 1 {
+				xs = []float64{max(c.Left, xs[0]-3), min(c.Right, xs[0]+3)} // a single point's band is a bar
 			}
-			for _, at := range at {
-				band = slices.Insert(band, len(band)/2, xy(at, y(p.Upper)), xy(at, y(p.Lower)))
+			for _, bandX := range xs {
+				band = slices.Insert(band, len(band)/2, xy(bandX, y(p.Upper)), xy(bandX, y(p.Lower)))
 			}
-			if ends {
+			if segmentEnds {
 				segments, band, line = append(segments, chartSegment{strings.Join(band, " "), strings.Join(line, " ")}), nil, nil
 			}
 			dots = append(dots, chartDot{X: x(p.Samples), Y: y(p.Accuracy), Title: fmt.Sprintf("version %s, after round %d and %s samples: %s (%s to %s, %s rows)",
@@ -104,17 +106,17 @@ func newLineChart(s *SliceAccuracy, width, height int, low, high float64, contro
 	for v := math.Ceil(low/step-1e-9) * step; v <= high+1e-9; v += step {
 		c.YTicks = append(c.YTicks, chartTick{y(v), strconv.FormatFloat(math.Abs(100*v), 'f', 0, 64) + "%"})
 	}
-	c.XTicks = []chartTick{{x(0), "0"}, {x(most), humanize.Thousands(most)}}
+	c.XTicks = []chartTick{{x(0), "0"}, {x(maxSamples), humanize.Thousands(maxSamples)}}
 	c.Label = s.Name + ": no model was evaluated on it yet."
-	if now, ok := last(s.Campaign); ok {
-		if same := trend(s.Campaign); len(same) > 1 {
-			c.Start = humanize.Percent(same[0].Accuracy)
+	if newest, ok := last(s.Campaign); ok {
+		if sameExamples := trend(s.Campaign); len(sameExamples) > 1 {
+			c.Start = humanize.Percent(sameExamples[0].Accuracy)
 		}
-		clause, _ := change(s.Campaign)
-		c.Now, c.Rows = humanize.Percent(now.Accuracy), now.Rows
-		c.Label = fmt.Sprintf("%s: accuracy %s after %s samples", s.Name, clause, humanize.Thousands(now.Samples))
-		if other := Counterpart(s.Control, &now); other != nil {
-			c.Control, c.Worse = humanize.Percent(other.Accuracy), other.Accuracy > now.Accuracy
+		clause, _ := describeChange(s.Campaign)
+		c.Now, c.Rows = humanize.Percent(newest.Accuracy), newest.Rows
+		c.Label = fmt.Sprintf("%s: accuracy %s after %s samples", s.Name, clause, humanize.Thousands(newest.Samples))
+		if controlPoint := Counterpart(s.Control, &newest); controlPoint != nil {
+			c.Control, c.Worse = humanize.Percent(controlPoint.Accuracy), controlPoint.Accuracy > newest.Accuracy
 			c.Label += fmt.Sprintf("; %s reached %s", control, c.Control)
 		}
 		c.Label += "."
@@ -150,10 +152,10 @@ func accuracyRange(s *SliceAccuracy) (low, high float64) {
 		return 0, 1
 	}
 	low, high = math.Floor(low*20)/20, math.Ceil(high*20)/20
-	const least = .15
-	if high-low < least {
-		low = max(0, high-least)
-		high = low + least
+	const minSpan = .15
+	if high-low < minSpan {
+		low = max(0, high-minSpan)
+		high = low + minSpan
 	}
 	return low, high
 }

@@ -74,28 +74,28 @@ func (s *ContactSheet) WritePNG(w io.Writer) error {
 	drawText(page, sheetMargin, sheetMargin+sheetLine, s.Title, color.Black, page.Bounds().Dx()/sheetCharWidth)
 	drawText(page, sheetMargin, sheetMargin+2*sheetLine, s.Subtitle, color.Gray{Y: 110}, page.Bounds().Dx()/sheetCharWidth)
 	for i, sample := range s.Samples {
-		at := image.Pt(sheetMargin+i%columns*cell.X, 2*sheetMargin+2*sheetLine+i/columns*cell.Y)
-		tile := image.Rectangle{Min: at, Max: at.Add(image.Pt(sheetTile, sheetTile))}
+		corner := image.Pt(sheetMargin+i%columns*cell.X, 2*sheetMargin+2*sheetLine+i/columns*cell.Y)
+		tile := image.Rectangle{Min: corner, Max: corner.Add(image.Pt(sheetTile, sheetTile))}
 		draw.Draw(page, tile, image.NewUniform(color.Gray{Y: 235}), image.Point{}, draw.Src)
 		if sample.Picture != nil {
-			picture, err := png.Decode(bytes.NewReader(sample.Picture))
+			img, err := png.Decode(bytes.NewReader(sample.Picture))
 			if err != nil {
 				return fmt.Errorf("sample %d: %w", i, err)
 			}
-			paste(page, tile, picture)
+			paste(page, tile, img)
 		} else if len(sample.Text) > 0 {
 			drawTurns(page, tile, sample.Text)
 		} else {
-			drawText(page, at.X+8, at.Y+sheetTile/2, "no image", color.Gray{Y: 110}, sheetLineChars)
+			drawText(page, corner.X+8, corner.Y+sheetTile/2, "no image", color.Gray{Y: 110}, sheetLineChars)
 		}
 		for n, fact := range sample.Facts {
-			y := at.Y + sheetTile + (n+1)*sheetLine
-			drawText(page, at.X, y, fact.Name, color.Gray{Y: 120}, sheetLineChars)
-			taken := utf8.RuneCountInString(fact.Name) + 1
-			drawText(page, at.X+taken*sheetCharWidth, y, fact.Value, color.Black, sheetLineChars-taken)
+			y := corner.Y + sheetTile + (n+1)*sheetLine
+			drawText(page, corner.X, y, fact.Name, color.Gray{Y: 120}, sheetLineChars)
+			nameChars := utf8.RuneCountInString(fact.Name) + 1
+			drawText(page, corner.X+nameChars*sheetCharWidth, y, fact.Value, color.Black, sheetLineChars-nameChars)
 		}
 		if sample.Problem != "" {
-			drawText(page, at.X+4, at.Y+sheetTile-6, sample.Problem, color.RGBA{R: 190, A: 255}, sheetLineChars)
+			drawText(page, corner.X+4, corner.Y+sheetTile-6, sample.Problem, color.RGBA{R: 190, A: 255}, sheetLineChars)
 		}
 	}
 	return png.Encode(w, page)
@@ -103,15 +103,15 @@ func (s *ContactSheet) WritePNG(w io.Writer) error {
 
 // drawTurns fills a tile with the beginning of each turn.
 func drawTurns(page draw.Image, tile image.Rectangle, turns []api.PreviewTurn) {
-	const lines, letters = sheetTile / sheetLine, sheetLineChars - 1
+	const lines, maxChars = sheetTile / sheetLine, sheetLineChars - 1
 	turns, y := turns[:min(len(turns), lines/2)], tile.Min.Y
 	for _, turn := range turns {
 		y += sheetLine
-		drawText(page, tile.Min.X+4, y, turn.Role, color.Gray{Y: 120}, letters)
+		drawText(page, tile.Min.X+4, y, turn.Role, color.Gray{Y: 120}, maxChars)
 		text := []rune(strings.Join(strings.Fields(turn.Text), " "))
-		for line := range slices.Chunk(text[:min(len(text), (lines/len(turns)-1)*letters)], letters) {
+		for line := range slices.Chunk(text[:min(len(text), (lines/len(turns)-1)*maxChars)], maxChars) {
 			y += sheetLine
-			drawText(page, tile.Min.X+4, y, string(line), color.Black, letters)
+			drawText(page, tile.Min.X+4, y, string(line), color.Black, maxChars)
 		}
 	}
 }
@@ -121,25 +121,25 @@ const ShownText = 2000
 
 // paste scales an image to fit a tile and centres it. Small images are enlarged by an integer factor without smoothing,
 // to show the exact pixels that a model gets.
-func paste(page draw.Image, tile image.Rectangle, picture image.Image) {
-	from := picture.Bounds()
-	longer := max(from.Dx(), from.Dy(), 1)
-	size := image.Pt(max(1, from.Dx()*tile.Dx()/longer), max(1, from.Dy()*tile.Dy()/longer))
+func paste(page draw.Image, tile image.Rectangle, img image.Image) {
+	bounds := img.Bounds()
+	longer := max(bounds.Dx(), bounds.Dy(), 1)
+	size := image.Pt(max(1, bounds.Dx()*tile.Dx()/longer), max(1, bounds.Dy()*tile.Dy()/longer))
 	var scaler draw.Scaler = draw.CatmullRom
-	if times := tile.Dx() / longer; times >= 2 {
-		size, scaler = image.Pt(from.Dx()*times, from.Dy()*times), draw.NearestNeighbor
+	if factor := tile.Dx() / longer; factor >= 2 {
+		size, scaler = image.Pt(bounds.Dx()*factor, bounds.Dy()*factor), draw.NearestNeighbor
 	}
-	at := tile.Min.Add(tile.Size().Sub(size).Div(2))
-	scaler.Scale(page, image.Rectangle{Min: at, Max: at.Add(size)}, picture, from, draw.Over, nil)
+	corner := tile.Min.Add(tile.Size().Sub(size).Div(2))
+	scaler.Scale(page, image.Rectangle{Min: corner, Max: corner.Add(size)}, img, bounds, draw.Over, nil)
 }
 
-// drawText draws a line of text, truncated to the given number of letters. The font covers only ASCII and draws other
+// drawText draws a line of text, truncated to maxChars characters. The font covers only ASCII and draws other
 // characters as boxes.
-func drawText(page draw.Image, x, y int, text string, ink color.Color, letters int) {
-	if letters = max(0, letters); utf8.RuneCountInString(text) > letters {
+func drawText(page draw.Image, x, y int, text string, colour color.Color, maxChars int) {
+	if maxChars = max(0, maxChars); utf8.RuneCountInString(text) > maxChars {
 		runes := []rune(text)
-		text = string(runes[:max(0, letters-2)]) + ".."
+		text = string(runes[:max(0, maxChars-2)]) + ".."
 	}
-	d := font.Drawer{Dst: page, Src: image.NewUniform(ink), Face: basicfont.Face7x13, Dot: fixed.P(x, y)}
+	d := font.Drawer{Dst: page, Src: image.NewUniform(colour), Face: basicfont.Face7x13, Dot: fixed.P(x, y)}
 	d.DrawString(text)
 }

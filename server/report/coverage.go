@@ -52,27 +52,27 @@ func (q *queries) coverage(ctx context.Context, n *Numbers) ([]PairCoverage, err
 }
 
 // countPairs counts the committed training samples by each pair of factors, and compares them with scenarios drawn
-// from the target. shown returns the levels that a factor gets.
-func (q *queries) countPairs(ctx context.Context, pairs [][2]int, shown func(factor int) []string, drawn []loop.Scenario) ([]PairCoverage, error) {
+// from the target. levelsOf returns the levels that are shown for a factor.
+func (q *queries) countPairs(ctx context.Context, pairs [][2]int, levelsOf func(factor int) []string, drawn []loop.Scenario) ([]PairCoverage, error) {
 	space := q.arm.space
 	out := make([]PairCoverage, len(pairs))
-	var each []string
+	var subqueries []string
 	for i, p := range pairs {
 		out[i] = PairCoverage{Rows: space.Factors[p[0]].Name, Columns: space.Factors[p[1]].Name}
 		var columns [2]string
 		for side, f := range p {
-			out[i].Levels[side] = shown(f)
+			out[i].Levels[side] = levelsOf(f)
 			columns[side] = levelSQL(&space.Factors[f], out[i].Levels[side])
 		}
-		each = append(each, fmt.Sprintf("SELECT %d, %s, %s, count(*) FROM s GROUP BY ALL", i, columns[0], columns[1]))
+		subqueries = append(subqueries, fmt.Sprintf("SELECT %d, %s, %s, count(*) FROM s GROUP BY ALL", i, columns[0], columns[1]))
 	}
 	table, err := q.query(ctx, "WITH s AS (SELECT * FROM "+q.arm.table("samples")+" WHERE campaign = "+api.SQLText(q.arm.Name)+" AND split = 'train')\n"+
-		strings.Join(each, "\nUNION ALL "))
+		strings.Join(subqueries, "\nUNION ALL "))
 	if err != nil {
 		return nil, err
 	}
 	for i, p := range pairs {
-		out[i].target(space, p, drawn)
+		out[i].estimateTarget(space, p, drawn)
 	}
 	total := make([]int64, len(out))
 	for _, r := range table {
@@ -106,23 +106,23 @@ func choosePairs(space *loop.Space, n *Numbers) [][2]int {
 		}
 	}
 	for _, s := range n.Accuracy {
-		for i := range s.in {
+		for i := range s.slice {
 			for j := range i {
-				add(s.in[j].Factor, s.in[i].Factor)
+				add(s.slice[j].Factor, s.slice[i].Factor)
 			}
 		}
 	}
 	// Skip factors that have only one level.
 	var factors []int
-	bent := make([]float64, len(space.Factors))
+	totalShifts := make([]float64, len(space.Factors))
 	for f := range space.Factors {
 		if len(space.Factors[f].Levels) < 2 {
 			continue
 		}
 		factors = append(factors, f)
-		bent[f] = lists.Sum(levelShifts(space, f, n.latest))
+		totalShifts[f] = lists.Sum(levelShifts(space, f, n.latest))
 	}
-	slices.SortStableFunc(factors, func(a, b int) int { return cmp.Compare(bent[b], bent[a]) })
+	slices.SortStableFunc(factors, func(a, b int) int { return cmp.Compare(totalShifts[b], totalShifts[a]) })
 	factors = factors[:min(len(factors), 4)]
 	for j := range factors {
 		for i := range j {
@@ -152,7 +152,7 @@ func levelShifts(space *loop.Space, factor int, d *api.Decision) []float64 {
 	return shifts
 }
 
-// levelPage is the rows or columns that a factor gets in one map.
+// levelPage lists the levels of a factor that one coverage map shows as its rows or columns.
 type levelPage struct {
 	names []string
 	// others counts the levels in OtherLevels.
@@ -190,19 +190,19 @@ func shownLevels(space *loop.Space, factor int, n *Numbers, q *CoverageQuery) le
 // that the latest round shifts most, and then the most frequent ones.
 func rankLevels(space *loop.Space, factor int, n *Numbers, missing []Missing) []int {
 	levels := space.Factors[factor].Levels
-	order, short, charted, shifts := lists.Indices(len(levels)), map[loop.Code]float64{}, make([]int, len(levels)), levelShifts(space, factor, n.latest)
+	order, abandoned, charted, shifts := lists.Indices(len(levels)), map[loop.Code]float64{}, make([]int, len(levels)), levelShifts(space, factor, n.latest)
 	for _, m := range missing {
 		if m.Abandoned {
-			short[m.Codes[factor]] += m.Samples
+			abandoned[m.Codes[factor]] += m.Samples
 		}
 	}
 	for l := range levels {
-		if at := slices.IndexFunc(n.Accuracy, func(s SliceAccuracy) bool { return s.in.Of(factor) != nil && s.in.Of(factor).Holds(loop.Code(l)) }); at >= 0 {
+		if at := slices.IndexFunc(n.Accuracy, func(s SliceAccuracy) bool { return s.slice.Of(factor) != nil && s.slice.Of(factor).Holds(loop.Code(l)) }); at >= 0 {
 			charted[l] = len(n.Accuracy) - at
 		}
 	}
 	slices.SortStableFunc(order, func(a, b int) int {
-		return cmp.Or(cmp.Compare(short[loop.Code(b)], short[loop.Code(a)]), charted[b]-charted[a], cmp.Compare(shifts[b], shifts[a]), cmp.Compare(levels[b].Target, levels[a].Target))
+		return cmp.Or(cmp.Compare(abandoned[loop.Code(b)], abandoned[loop.Code(a)]), charted[b]-charted[a], cmp.Compare(shifts[b], shifts[a]), cmp.Compare(levels[b].Target, levels[a].Target))
 	})
 	return order
 }
@@ -224,8 +224,8 @@ func levelIndex(shown []string, level string) int {
 	return slices.Index(shown, OtherLevels)
 }
 
-// target allocates the cells and estimates each one's share of deployment from the drawn scenarios.
-func (p *PairCoverage) target(space *loop.Space, pair [2]int, drawn []loop.Scenario) {
+// estimateTarget allocates the cells and estimates each one's share of deployment from the drawn scenarios.
+func (p *PairCoverage) estimateTarget(space *loop.Space, pair [2]int, drawn []loop.Scenario) {
 	p.Cells = lists.Map(p.Levels[0], func(string) []CoverageCell { return make([]CoverageCell, len(p.Levels[1])) })
 	cellOf := p.locator(space, pair)
 	for i := range drawn {
@@ -237,15 +237,15 @@ func (p *PairCoverage) target(space *loop.Space, pair [2]int, drawn []loop.Scena
 
 // locator returns a function that finds a scenario's cell, or nil. It needs no name lookup per scenario.
 func (p *PairCoverage) locator(space *loop.Space, pair [2]int) func([]loop.Code) *CoverageCell {
-	var places [2]map[loop.Code]int
+	var indexByCode [2]map[loop.Code]int
 	for side, f := range pair {
-		places[side] = map[loop.Code]int{loop.Absent: levelIndex(p.Levels[side], loop.AbsentName)}
+		indexByCode[side] = map[loop.Code]int{loop.Absent: levelIndex(p.Levels[side], loop.AbsentName)}
 		for l := range space.Factors[f].Levels {
-			places[side][loop.Code(l)] = levelIndex(p.Levels[side], space.Factors[f].Levels[l].Name)
+			indexByCode[side][loop.Code(l)] = levelIndex(p.Levels[side], space.Factors[f].Levels[l].Name)
 		}
 	}
 	return func(codes []loop.Code) *CoverageCell {
-		if row, column := places[0][codes[pair[0]]], places[1][codes[pair[1]]]; row >= 0 && column >= 0 {
+		if row, column := indexByCode[0][codes[pair[0]]], indexByCode[1][codes[pair[1]]]; row >= 0 && column >= 0 {
 			return &p.Cells[row][column]
 		}
 		return nil

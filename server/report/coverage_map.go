@@ -23,14 +23,15 @@ type CoverageQuery struct {
 	Page int
 }
 
-// Missing is the scenario of training samples that a round has asked for, and that are pending or abandoned.
+// Missing is the scenario of training samples that a round has requested, and that are pending or abandoned.
 type Missing struct {
 	Codes     []loop.Code
 	Samples   float64
 	Abandoned bool
 }
 
-// Coverage compares the training samples with the target, and with what the rounds have asked for, by two factors.
+// Coverage compares the training samples with the target, and with the samples that the rounds requested, by two
+// factors.
 func (s *Source) Coverage(ctx context.Context, q CoverageQuery) (api.Coverage, error) {
 	n, pair := &Numbers{Accuracy: s.charted(q.Boosted), latest: q.Latest}, q.Pair
 	candidates := append(choosePairs(s.Space, n), [2]int{0, len(s.Space.Factors) - 1})[0]
@@ -45,15 +46,15 @@ func (s *Source) Coverage(ctx context.Context, q CoverageQuery) (api.Coverage, e
 		}
 	}
 	shown := map[int]levelPage{pair[0]: shownLevels(s.Space, pair[0], n, &q), pair[1]: shownLevels(s.Space, pair[1], n, &q)}
-	counted, err := s.queries().countPairs(ctx, [][2]int{pair}, func(f int) []string { return shown[f].names }, q.Target)
+	coverages, err := s.queries().countPairs(ctx, [][2]int{pair}, func(f int) []string { return shown[f].names }, q.Target)
 	if err != nil {
 		return api.Coverage{}, err
 	}
-	p, rows, columns := &counted[0], shown[pair[0]], shown[pair[1]]
-	cellOf, pending, short := p.locator(s.Space, pair), map[*CoverageCell]float64{}, map[*CoverageCell]float64{}
+	p, rows, columns := &coverages[0], shown[pair[0]], shown[pair[1]]
+	cellOf, pending, abandoned := p.locator(s.Space, pair), map[*CoverageCell]float64{}, map[*CoverageCell]float64{}
 	for _, m := range q.Missing {
 		if m.Abandoned {
-			short[cellOf(m.Codes)] += m.Samples
+			abandoned[cellOf(m.Codes)] += m.Samples
 		} else {
 			pending[cellOf(m.Codes)] += m.Samples
 		}
@@ -63,9 +64,9 @@ func (s *Source) Coverage(ctx context.Context, q CoverageQuery) (api.Coverage, e
 	for _, row := range p.Cells {
 		cells := make([]api.Covered, len(row))
 		for i, c := range row {
-			wanted := int64(math.Round(c.Target * float64(s.Campaign.Samples)))
-			cells[i] = api.Covered{Target: wanted, Made: c.Samples, Remaining: max(0, wanted-c.Samples), Ratio: c.Ratio,
-				Pending: int64(math.Round(pending[&row[i]])), Short: int64(math.Round(short[&row[i]]))}
+			target := int64(math.Round(c.Target * float64(s.Campaign.Samples)))
+			cells[i] = api.Covered{Target: target, Made: c.Samples, Remaining: max(0, target-c.Samples), Ratio: c.Ratio,
+				Pending: int64(math.Round(pending[&row[i]])), Short: int64(math.Round(abandoned[&row[i]]))}
 		}
 		out.Cells = append(out.Cells, cells)
 	}

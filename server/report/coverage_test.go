@@ -26,7 +26,7 @@ func TestCoverageStaysSmall(t *testing.T) {
 		space.Factors = append(space.Factors, factor)
 	}
 	space.Factors[5].When = &loop.LevelSet{Factor: 3, Levels: []int{0}}
-	n := &Numbers{Accuracy: []SliceAccuracy{{}, {in: loop.Slice{{Factor: 3, Level: 9_876}, {Factor: 5, Level: 19}, {Factor: 7}}}}}
+	n := &Numbers{Accuracy: []SliceAccuracy{{}, {slice: loop.Slice{{Factor: 3, Level: 9_876}, {Factor: 5, Level: 19}, {Factor: 7}}}}}
 	pairs := choosePairs(space, n)
 	if len(pairs) != maxPairs || pairs[0] != [2]int{3, 5} {
 		t.Fatalf("pairs %v", pairs)
@@ -43,12 +43,12 @@ func TestCoverageStaysSmall(t *testing.T) {
 				t.Errorf("factor %d has %d rows", f, len(c.Levels[side]))
 			}
 			for _, slice := range n.Accuracy {
-				if l := slice.in.Level(f); l >= 0 && !slices.Contains(c.Levels[side], space.Factors[f].Levels[l].Name) {
+				if l := slice.slice.Level(f); l >= 0 && !slices.Contains(c.Levels[side], space.Factors[f].Levels[l].Name) {
 					t.Errorf("level %d of factor %d has no row", l, f)
 				}
 			}
 		}
-		c.target(space, p, drawn)
+		c.estimateTarget(space, p, drawn)
 		sum := 0.0
 		for _, row := range c.Cells {
 			for _, cell := range row {
@@ -69,7 +69,7 @@ func TestPagesReachEveryLevelAndStartWithThoseThatMatter(t *testing.T) {
 		base.Levels = append(base.Levels, api.MarginalLevel{Level: name, Share: 0.001, Target: 0.001})
 	}
 	tilt := &api.Tilt{Levels: []api.TiltedLevel{{Factor: "part", Level: "Part 700", From: 0.001, To: 0.01}}}
-	n := &Numbers{Accuracy: []SliceAccuracy{{in: loop.Slice{{Level: 800}}}}, latest: &api.Decision{Base: []api.Marginal{base}, Tilt: tilt}}
+	n := &Numbers{Accuracy: []SliceAccuracy{{slice: loop.Slice{{Level: 800}}}}, latest: &api.Decision{Base: []api.Marginal{base}, Tilt: tilt}}
 	q := &CoverageQuery{Missing: []Missing{{Codes: []loop.Code{900}, Samples: 1, Abandoned: true}, {Codes: []loop.Code{950}, Samples: 5}}}
 	first := shownLevels(space, 0, n, q)
 	if want := []string{"Part 7", "Part 700", "Part 800", "Part 900", OtherLevels}; !slices.Equal(first.names[7:], want) || first.others != 989 {

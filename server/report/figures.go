@@ -44,8 +44,9 @@ type Figures struct {
 	Worst, ControlWorst *Figure
 }
 
-// KeyFigures returns the key figures of curves that begin with the whole space. If the exam pins slices, only those can be
-// the worst. Otherwise every slice on which the newest model was evaluated can, so show its number of outcomes.
+// KeyFigures returns the key figures of curves that begin with the whole space. If the evaluation set pins slices, only
+// those can be the worst. Otherwise every slice on which the newest model was evaluated can, so callers should show the
+// worst slice's number of outcomes.
 func KeyFigures(curves []api.SliceCurves) (f Figures) {
 	f.Overall = NewFigure(&curves[0])
 	pinned := slices.ContainsFunc(curves, func(s api.SliceCurves) bool { return s.Pinned && len(s.Campaign) > 0 })
@@ -64,19 +65,20 @@ func KeyFigures(curves []api.SliceCurves) (f Figures) {
 	return f
 }
 
-// chartedSlices returns the whole space and the slices that get a curve: those that the exam's first decision pins, which may
-// be nil, and then the boosted ones. It skips pinned slices that the space lacks.
-func chartedSlices(space *loop.Space, exam *api.Decision, boosted []loop.Slice) []SliceAccuracy {
+// chartedSlices returns the whole space and the slices that get a curve: those that evalDecision pins, and then the
+// boosted ones. evalDecision is the first decision of the campaign that generated the evaluation set, or nil. Pinned
+// slices that the space lacks are skipped.
+func chartedSlices(space *loop.Space, evalDecision *api.Decision, boosted []loop.Slice) []SliceAccuracy {
 	out := []SliceAccuracy{{Name: space.Describe(nil), Slice: map[string]string{}}}
-	add := func(in loop.Slice, pinned bool) {
-		if len(out) <= maxSlices && !slices.ContainsFunc(out, func(s SliceAccuracy) bool { return s.in.Equal(in) }) {
-			out = append(out, SliceAccuracy{Name: space.Describe(in), Slice: space.Names(in), Asked: pinned, in: in})
+	add := func(slice loop.Slice, pinned bool) {
+		if len(out) <= maxSlices && !slices.ContainsFunc(out, func(s SliceAccuracy) bool { return s.slice.Equal(slice) }) {
+			out = append(out, SliceAccuracy{Name: space.Describe(slice), Slice: space.Names(slice), Asked: pinned, slice: slice})
 		}
 	}
-	if exam != nil {
-		for _, c := range exam.Components {
-			if in, ok := sliceOf(space, c.Slice); ok && loop.Source(c.Source) == loop.SourcePinned {
-				add(in, true)
+	if evalDecision != nil {
+		for _, c := range evalDecision.Components {
+			if slice, ok := sliceOf(space, c.Slice); ok && loop.Source(c.Source) == loop.SourcePinned {
+				add(slice, true)
 			}
 		}
 	}

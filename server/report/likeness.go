@@ -44,7 +44,7 @@ type MovedLevel struct {
 // Likeness compares a campaign's samples with the real images.
 type Likeness struct {
 	Reference string `json:"reference"`
-	// Real and Samples count the images that were compared, and HeldOut the real ones that never steer.
+	// Real and Samples count the images that were compared. HeldOut counts the real images that never influence the tilt.
 	Real    int `json:"real_images"`
 	HeldOut int `json:"held_out"`
 	Samples int `json:"samples"`
@@ -53,7 +53,7 @@ type Likeness struct {
 	// Far names the real images that no compared sample is near, the farthest first.
 	Far []string `json:"far"`
 
-	strips []shownSlice
+	strips []sliceGallery
 }
 
 // Gap has the mean distance from a held-out real image to the nearest image in equally large sets of the first round's
@@ -83,7 +83,7 @@ func GatherGateTilt(ctx context.Context, client *api.Client, campaign string) (*
 	if err != nil {
 		return nil, err
 	}
-	return (&queries{client: client, ask: client.OwnSQL, arm: a}).gateTilt(ctx)
+	return (&queries{client: client, runSQL: client.OwnSQL, arm: a}).gateTilt(ctx)
 }
 
 func (q *queries) gateTilt(ctx context.Context) (*GateTilt, error) {
@@ -106,7 +106,7 @@ func (q *queries) gateTilt(ctx context.Context) (*GateTilt, error) {
 			out.Notes = round.Decision.Notes
 		}
 	}
-	if out.Moved, err = q.moved(ctx); err != nil {
+	if out.Moved, err = q.movedLevels(ctx); err != nil {
 		return nil, err
 	}
 	if i := slices.IndexFunc(q.arm.GateSetups, func(s api.GateSetup) bool { return s.Gate == out.By }); i >= 0 && out.By == loop.LikenessGate {
@@ -122,8 +122,8 @@ func (q *queries) gateTilt(ctx context.Context) (*GateTilt, error) {
 	return out, err
 }
 
-// moved averages the tilts of the rounds after the first, by their samples.
-func (q *queries) moved(ctx context.Context) ([]MovedLevel, error) {
+// movedLevels averages the tilts of the rounds after the first, by their samples.
+func (q *queries) movedLevels(ctx context.Context) ([]MovedLevel, error) {
 	table, err := q.query(ctx, `WITH later AS (SELECT round, sum(quota) AS n, sum(sum(quota)) OVER () AS total
 FROM main.components WHERE campaign = %[1]s AND split = 'train' AND round > 1 GROUP BY round)
 SELECT factor, level, avg(untilted) AS before, before + sum(n * (tilted - untilted)) / any_value(total) AS after
@@ -148,9 +148,9 @@ func readSet(samples iter.Seq2[api.Sample, error], names []imageRequest) (set im
 			return set, err
 		}
 		m, _ := annotation.MainImage(sample.Members)
-		if picture := imageOf(sample.Members); picture != nil {
+		if img := imageOf(sample.Members); img != nil {
 			set.names = append(set.names, names[0])
-			set.appearances = append(set.appearances, neighbours.Appearance(picture))
+			set.appearances = append(set.appearances, neighbours.Appearance(img))
 		}
 		if names, budget = names[1:], budget-len(m.Bytes); budget <= 0 {
 			break
@@ -160,9 +160,9 @@ func readSet(samples iter.Seq2[api.Sample, error], names []imageRequest) (set im
 }
 
 // sampleSet reads a random subset of the training samples that meet a condition.
-func (q *queries) sampleSet(ctx context.Context, condition string, most int) (imageSet, error) {
+func (q *queries) sampleSet(ctx context.Context, condition string, limit int) (imageSet, error) {
 	table, err := q.query(ctx, `SELECT digest, round FROM %s WHERE campaign = %s AND split = 'train' AND %s
-ORDER BY hash(digest, round, component, "index") LIMIT %d`, q.arm.table("samples"), api.SQLText(q.arm.Name), condition, most)
+ORDER BY hash(digest, round, component, "index") LIMIT %d`, q.arm.table("samples"), api.SQLText(q.arm.Name), condition, limit)
 	if err != nil {
 		return imageSet{}, err
 	}
@@ -199,20 +199,20 @@ func (q *queries) likeness(ctx context.Context, r loop.Reference) (*Likeness, er
 		}
 	}
 	all, first, last := sets[0], sets[1], sets[2]
-	var steering, heldOut [][]float32
+	var steeringImages, heldOut [][]float32
 	for i, a := range real.appearances {
 		if isHeldOut[real.names[i].digest] {
 			heldOut = append(heldOut, a)
 		} else {
-			steering = append(steering, a)
+			steeringImages = append(steeringImages, a)
 		}
 	}
 	out := &Likeness{Reference: r.String(), Real: len(real.names), HeldOut: len(heldOut), Samples: len(all.names), Far: []string{}}
-	if len(steering) < 2 || len(first.names) == 0 || len(all.names) == 0 {
+	if len(steeringImages) < 2 || len(first.names) == 0 || len(all.names) == 0 {
 		return out, nil
 	}
 	if len(heldOut) >= minHeldOut {
-		out.Gap = measureGap(neighbours.NewReal(steering), heldOut, first.appearances, all.appearances, steering)
+		out.Gap = measureGap(neighbours.NewReal(steeringImages), heldOut, first.appearances, all.appearances, steeringImages)
 	}
 	var far []imageRequest
 	for _, i := range farImages(neighbours.NewReal(real.appearances), real.appearances, all.appearances) {
@@ -221,8 +221,8 @@ func (q *queries) likeness(ctx context.Context, r loop.Reference) (*Likeness, er
 	budget := maxThumbnailBytes
 	titles := []string{"Real images", "Samples of the first round, which is not tilted", fmt.Sprintf("Samples of round %d", q.arm.Round), "The real images farthest from the samples"}
 	for i, shown := range [][]imageRequest{real.names, first.names, last.names, far} {
-		strip := shownSlice{Name: titles[i], plain: true}
-		if err := q.fetch(ctx, &strip, shown[:min(len(shown), imagesPerSlice)], &budget); err != nil {
+		strip := sliceGallery{Name: titles[i], noLabels: true}
+		if err := q.fetchThumbnails(ctx, &strip, shown[:min(len(shown), imagesPerSlice)], &budget); err != nil {
 			return nil, err
 		}
 		if len(shown) > 0 {
@@ -234,16 +234,16 @@ func (q *queries) likeness(ctx context.Context, r loop.Reference) (*Likeness, er
 
 // measureGap compares three sets by their distance from the held-out images. A larger set has nearer images, so each is
 // cut into parts as large as the smallest, whose distances are averaged.
-func measureGap(units *neighbours.Real, heldOut, untilted, dataset, real [][]float32) *Gap {
+func measureGap(metric *neighbours.Real, heldOut, untilted, dataset, real [][]float32) *Gap {
 	size, n, g := min(len(untilted), len(dataset), len(real)), float64(len(heldOut)), new(Gap)
 	distances := func(set [][]float32, mean *float64) []float64 {
-		each, parts := make([]float64, len(heldOut)), len(set)/size
+		meanDistances, parts := make([]float64, len(heldOut)), len(set)/size
 		for part := range slices.Chunk(set[:parts*size], size) {
-			for i, d := range units.Distances(heldOut, part) {
-				each[i], *mean = each[i]+d/float64(parts), *mean+d/float64(parts)/n
+			for i, d := range metric.Distances(heldOut, part) {
+				meanDistances[i], *mean = meanDistances[i]+d/float64(parts), *mean+d/float64(parts)/n
 			}
 		}
-		return each
+		return meanDistances
 	}
 	before, after, floor := distances(untilted, &g.Untilted), distances(dataset, &g.Dataset), distances(real, &g.Floor)
 	margin := func(deviation func(i int) float64) (squares float64) {
@@ -255,16 +255,16 @@ func measureGap(units *neighbours.Real, heldOut, untilted, dataset, real [][]flo
 	gap := g.Untilted - g.Floor
 	if gap > max(g.Floor/100, margin(func(i int) float64 { return before[i] - floor[i] - gap })) {
 		closed := (g.Untilted - g.Dataset) / gap
-		half := margin(func(i int) float64 { return before[i] - after[i] - closed*(before[i]-floor[i]) }) / gap // the delta method
-		g.Closed, g.Interval = &closed, []float64{closed - half, closed + half}
+		halfWidth := margin(func(i int) float64 { return before[i] - after[i] - closed*(before[i]-floor[i]) }) / gap // the delta method
+		g.Closed, g.Interval = &closed, []float64{closed - halfWidth, closed + halfWidth}
 	}
 	return g
 }
 
 // farImages returns the positions of the real images whose distance to the nearest sample would be an outlier, by
 // Tukey's rule, among the real images' distances to each other. The farthest comes first.
-func farImages(units *neighbours.Real, real, samples [][]float32) (far []int) {
-	spacings, distances := slices.Sorted(slices.Values(units.Spacings())), units.Distances(real, samples)
+func farImages(metric *neighbours.Real, real, samples [][]float32) (far []int) {
+	spacings, distances := slices.Sorted(slices.Values(metric.Spacings())), metric.Distances(real, samples)
 	lower, upper := spacings[len(spacings)/4], spacings[len(spacings)*3/4]
 	for i, d := range distances {
 		if d > max(0.01, upper+1.5*(upper-lower)) { // less is a rounding error
@@ -277,19 +277,19 @@ func farImages(units *neighbours.Real, real, samples [][]float32) (far []int) {
 
 // Sentences describes the result, except for the advice.
 func (t *GateTilt) Sentences() (out []string) {
-	var moved []string
+	var movedLevels []string
 	for _, m := range t.Moved[:min(len(t.Moved), namedLevels)] {
 		if math.Abs(m.To-m.From) >= math.Abs(t.Moved[0].To-t.Moved[0].From)/4 { // much smaller moves are mostly noise
-			moved = append(moved, fmt.Sprintf("%s=%s from %s to %s", m.Factor, m.Level, humanize.Percent(m.From), humanize.Percent(m.To)))
+			movedLevels = append(movedLevels, fmt.Sprintf("%s=%s from %s to %s", m.Factor, m.Level, humanize.Percent(m.From), humanize.Percent(m.To)))
 		}
 	}
 	switch {
 	case t.Tilted == 0:
 		out = append(out, "No round was tilted.")
-	case len(moved) == 0:
+	case len(movedLevels) == 0:
 		out = append(out, "No level's overall share changed by as much as a point.")
 	default:
-		out = append(out, "Levels that moved most after the first round: "+strings.Join(moved, "; ")+".")
+		out = append(out, "Levels that moved most after the first round: "+strings.Join(movedLevels, "; ")+".")
 	}
 	out = append(out, t.Notes...)
 	l := t.Likeness
@@ -300,8 +300,8 @@ func (t *GateTilt) Sentences() (out []string) {
 		out = append(out, fmt.Sprintf("The gap to the real images is not measured: that needs samples, and %d real images that did not steer, which are about a quarter.", minHeldOut))
 	} else {
 		verdict := "The untilted samples show no significant gap to the real images."
-		if whole := func(share float64) float64 { return math.Round(100*share) + 0 }; g.Closed != nil { // + 0 avoids "-0%"
-			verdict = fmt.Sprintf("The gap to the real images closed by %.0f%% (95%% interval over those images: %.0f%% to %.0f%%).", whole(*g.Closed), whole(g.Interval[0]), whole(g.Interval[1]))
+		if percent := func(share float64) float64 { return math.Round(100*share) + 0 }; g.Closed != nil { // + 0 avoids "-0%"
+			verdict = fmt.Sprintf("The gap to the real images closed by %.0f%% (95%% interval over those images: %.0f%% to %.0f%%).", percent(*g.Closed), percent(g.Interval[0]), percent(g.Interval[1]))
 		}
 		out = append(out, fmt.Sprintf("On %s that did not steer, the mean distance to the nearest sample went from %.2f (first round) to %.2f (whole dataset); to other real images it is %.2f. %s",
 			plural(l.HeldOut, "real image"), g.Untilted, g.Dataset, g.Floor, verdict))
@@ -316,4 +316,4 @@ func (t *GateTilt) Sentences() (out []string) {
 }
 
 // Strips returns the images that the page shows side by side.
-func (l *Likeness) Strips() []shownSlice { return l.strips }
+func (l *Likeness) Strips() []sliceGallery { return l.strips }

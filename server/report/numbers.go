@@ -76,22 +76,22 @@ type Numbers struct {
 	// Sequence is the sequence at which the campaign was read; every query waits for the view to reach it.
 	Sequence uint64 `json:"sequence"`
 
-	latest   *api.Decision // the latest round's decision; nil before the first round
-	pictures []shownSlice  // samples of the boosted slices
-	failures []shownSlice  // failures in slices that appear unlearnable
+	latest   *api.Decision  // the latest round's decision; nil before the first round
+	pictures []sliceGallery // samples of the boosted slices
+	failures []sliceGallery // failures in slices that appear unlearnable
 }
 
 // SliceAccuracy has both campaigns' accuracy curves for one slice.
 type SliceAccuracy struct {
 	Name  string            `json:"name"`
 	Slice map[string]string `json:"slice"` // level by factor
-	// Asked is set if the exam has samples drawn specifically from this slice.
+	// Asked is set if the evaluation set has samples drawn specifically from this slice.
 	Asked bool `json:"asked,omitempty"`
 	// Campaign and Control have a point per model version, in the order in which
 	// the versions' first outcomes were posted.
 	Campaign []AccuracyPoint `json:"campaign"`
 	Control  []AccuracyPoint `json:"control,omitempty"`
-	in       loop.Slice
+	slice    loop.Slice
 }
 
 // AccuracyPoint is the accuracy of one model version in one slice.
@@ -202,7 +202,7 @@ func Gather(ctx context.Context, client *api.Client, o Options) (*Numbers, error
 			return nil, err
 		}
 	}
-	q := &queries{client: client, ask: client.OwnSQL, arm: a}
+	q := &queries{client: client, runSQL: client.OwnSQL, arm: a}
 	if n.Budget, err = q.budget(ctx); err != nil {
 		return nil, err
 	}
@@ -224,7 +224,7 @@ func Gather(ctx context.Context, client *api.Client, o Options) (*Numbers, error
 	if n.GateTilt, err = q.gateTilt(ctx); err != nil {
 		return nil, err
 	}
-	if n.Held, err = q.held(ctx); err != nil {
+	if n.Held, err = q.holds(ctx); err != nil {
 		return nil, err
 	}
 	price := a.config.Price
@@ -276,17 +276,17 @@ func (n *Numbers) addLatestRound(ctx context.Context, client *api.Client, a *arm
 }
 
 // chooseSlices picks the slices to chart. The forecast lists the boosted ones.
-func (n *Numbers) chooseSlices(ctx context.Context, client *api.Client, a *arm, exam string) (err error) {
+func (n *Numbers) chooseSlices(ctx context.Context, client *api.Client, a *arm, evalSet string) (err error) {
 	var first api.Round
-	if examiner := loop.EvaluatedCampaign(exam); examiner != "" && examiner != a.Name {
-		if first, err = client.Round(ctx, examiner, 1, 0); err != nil && !errors.Is(err, loop.ErrNotFound) {
+	if evalCampaign := loop.EvaluatedCampaign(evalSet); evalCampaign != "" && evalCampaign != a.Name {
+		if first, err = client.Round(ctx, evalCampaign, 1, 0); err != nil && !errors.Is(err, loop.ErrNotFound) {
 			return err
 		}
 	}
 	var boosted []loop.Slice
 	for _, s := range n.Forecast.Slices {
-		if in, ok := sliceOf(a.space, s.Slice); ok {
-			boosted = append(boosted, in)
+		if slice, ok := sliceOf(a.space, s.Slice); ok {
+			boosted = append(boosted, slice)
 		}
 	}
 	n.Accuracy = chartedSlices(a.space, first.Decision, boosted)

@@ -82,8 +82,8 @@ type page struct {
 	Overall  *lineChart
 	Charts   []lineChart
 	Spent    budgetChart
-	Pictures []shownSlice
-	Failures []shownSlice
+	Pictures []sliceGallery
+	Failures []sliceGallery
 	Ahead    []forecastRow
 	Latest   *api.Decision
 }
@@ -115,7 +115,7 @@ func newPage(n *Numbers) *page {
 		}
 		p.Charts = append(p.Charts, newLineChart(s, 300, 150, 0, 1, control))
 	}
-	p.tiles(control)
+	p.addTiles(control)
 	for _, s := range n.Forecast.Slices {
 		row := forecastRow{Name: s.Name, Line: s.Learned(), Samples: s.Samples, More: s.More, Outlook: s.Outlook}
 		if s.Now != nil && s.Then != nil && s.Best != nil && s.Gain != nil {
@@ -128,8 +128,8 @@ func newPage(n *Numbers) *page {
 	return p
 }
 
-// tiles fills in the headline and the summary tiles: accuracy, samples and cost.
-func (p *page) tiles(control string) {
+// addTiles fills in the headline and the summary tiles: accuracy, samples and cost.
+func (p *page) addTiles(control string) {
 	n := p.Numbers
 	add := func(value, name, note string) { p.Tiles = append(p.Tiles, tile{value, name, note}) }
 	note := "every quota exact"
@@ -141,16 +141,16 @@ func (p *page) tiles(control string) {
 	}
 	p.Headline = humanize.Optional("%s. ", n.Verdict)
 	key := KeyFigures(curvesOf(n.Accuracy))
-	if all := key.Overall; all != nil {
-		clause, compare := change(all.Campaign)
-		if versions := len(trend(all.Campaign)); versions > 1 {
+	if overall := key.Overall; overall != nil {
+		clause, tileNote := describeChange(overall.Campaign)
+		if versions := len(trend(overall.Campaign)); versions > 1 {
 			clause += " over " + plural(versions, "model version")
 		}
-		if all.Other != nil {
-			compare += ", " + control + " " + humanize.Percent(all.Other.Accuracy)
+		if overall.Other != nil {
+			tileNote += ", " + control + " " + humanize.Percent(overall.Other.Accuracy)
 		}
 		p.Headline += "Accuracy " + clause + "."
-		add(humanize.Percent(all.Now.Accuracy), "accuracy now", compare)
+		add(humanize.Percent(overall.Now.Accuracy), "accuracy now", tileNote)
 	} else if n.GateTilt != nil && n.Exam == "" {
 		p.Headline += fmt.Sprintf("The scores of %s tilted %d of %s. No model version has been evaluated.", n.GateTilt.By, n.GateTilt.Tilted, plural(n.Campaign.Round, "round"))
 	} else if n.Exam != "" {
@@ -159,22 +159,22 @@ func (p *page) tiles(control string) {
 		p.Headline += "No model version has been evaluated yet."
 	}
 	if worst := key.Worst; worst != nil {
-		clause, compare := change(worst.Campaign)
+		clause, tileNote := describeChange(worst.Campaign)
 		if len(trend(worst.Campaign)) == 1 {
-			clause = "comes to " + humanize.Percent(worst.Now.Accuracy) + " accuracy " + compare
+			clause = "comes to " + humanize.Percent(worst.Now.Accuracy) + " accuracy " + tileNote
 		}
-		which := "its boosted slices"
+		sliceKind := "its boosted slices"
 		if worst.Pinned {
-			which = "the slices sampled for evaluation"
+			sliceKind = "the slices sampled for evaluation"
 		}
-		sentence := fmt.Sprintf(" The worst of %s, %s, %s", which, worst.Name, clause)
+		sentence := fmt.Sprintf(" The worst of %s, %s, %s", sliceKind, worst.Name, clause)
 		if key.ControlWorst != nil {
-			other := key.ControlWorst.Other.Accuracy
-			compare += ", " + control + "'s worst " + humanize.Percent(other)
-			sentence += fmt.Sprintf("; the control's worst slice is at %s", humanize.Percent(other))
+			controlAccuracy := key.ControlWorst.Other.Accuracy
+			tileNote += ", " + control + "'s worst " + humanize.Percent(controlAccuracy)
+			sentence += fmt.Sprintf("; the control's worst slice is at %s", humanize.Percent(controlAccuracy))
 		}
 		p.Headline += sentence + "."
-		add(humanize.Percent(worst.Now.Accuracy), "worst slice now", compare)
+		add(humanize.Percent(worst.Now.Accuracy), "worst slice now", tileNote)
 	}
 	add(humanize.Thousands(n.Campaign.Committed), "training samples", note)
 	if total := n.Total; total != nil && total.Money != nil {
@@ -184,17 +184,17 @@ func (p *page) tiles(control string) {
 	}
 }
 
-// change describes a curve's last point, as a predicate and as a tile's note. It names an earlier accuracy only if that
-// was measured on the same examples.
-func change(points []AccuracyPoint) (predicate, note string) {
-	same := trend(points)
-	start, now := same[0], same[len(same)-1]
-	if len(same) == 1 {
-		note = "in " + plural(now.Rows, "outcome")
-		return "is " + humanize.Percent(now.Accuracy) + " " + note, note
+// describeChange describes a curve's last point, as a predicate and as a tile's note. It names an earlier accuracy only
+// if that was measured on the same examples.
+func describeChange(points []AccuracyPoint) (predicate, note string) {
+	sameExamples := trend(points)
+	start, newest := sameExamples[0], sameExamples[len(sameExamples)-1]
+	if len(sameExamples) == 1 {
+		note = "in " + plural(newest.Rows, "outcome")
+		return "is " + humanize.Percent(newest.Accuracy) + " " + note, note
 	}
 	note = "from " + humanize.Percent(start.Accuracy)
-	return "went " + note + " to " + humanize.Percent(now.Accuracy), note
+	return "went " + note + " to " + humanize.Percent(newest.Accuracy), note
 }
 
 // HeatClass returns the CSS class of a heat map cell, by how under- or over-represented it is relative to the target.

@@ -45,10 +45,10 @@ func hostileNumbers() *Numbers {
 		Datasets: []api.Dataset{{Name: hostile, Version: 1, Advisory: hostile}}, Version: hostile,
 		Alignment: &Alignment{Reference: hostile, References: 2, Rounds: []RoundAlignment{{Round: 1, Differs: true}, {Round: 2}}},
 		GateTilt: &GateTilt{By: hostile, Tilted: 1, Moved: []MovedLevel{{Factor: hostile, Level: hostile}},
-			Likeness: &Likeness{Reference: hostile, Gap: &Gap{}, Far: []string{hostile}, strips: []shownSlice{{Name: hostile, Missing: hostile}}}},
+			Likeness: &Likeness{Reference: hostile, Gap: &Gap{}, Far: []string{hostile}, strips: []sliceGallery{{Name: hostile, Missing: hostile}}}},
 		latest:   &api.Decision{},
-		pictures: []shownSlice{{Name: hostile, Missing: hostile}, {Name: hostile, Pictures: []inlineImage{{Source: pngDataURI([]byte("png")), Title: hostile, Small: true}}}},
-		failures: []shownSlice{{Name: hostile, Sentence: hostile, Examples: forecast.Examples}},
+		pictures: []sliceGallery{{Name: hostile, Missing: hostile}, {Name: hostile, Pictures: []inlineImage{{Source: pngDataURI([]byte("png")), Title: hostile, Small: true}}}},
+		failures: []sliceGallery{{Name: hostile, Sentence: hostile, Examples: forecast.Examples}},
 	}
 	for round := 1; round <= maxRounds; round++ {
 		b := RoundBudget{Round: round, Samples: 100, Parts: []BudgetShare{{Name: "everything", Samples: 60, Share: .6}}}

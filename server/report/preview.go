@@ -25,13 +25,13 @@ const (
 // Preview describes a sample's image, labels and text.
 func Preview(members []loop.Member) api.SamplePreview {
 	out := api.SamplePreview{Files: []api.PreviewFile{}}
-	picture, m, err := decodeImage(members)
-	if picture != nil {
-		shown := &api.PreviewImage{Member: m.Ext, Width: picture.Bounds().Dx(), Height: picture.Bounds().Dy(), Bits: 8}
+	img, m, err := decodeImage(members)
+	if img != nil {
+		shown := &api.PreviewImage{Member: m.Ext, Width: img.Bounds().Dx(), Height: img.Bounds().Dy(), Bits: 8}
 		if imagefile.Orientation(m.Bytes) >= 5 { // turned by a right angle
 			shown.Width, shown.Height = shown.Height, shown.Width
 		}
-		if low, high, deep := valueRange(picture); deep {
+		if low, high, is16Bit := valueRange(img); is16Bit {
 			shown.Bits, shown.Low, shown.High = 16, low, high
 		}
 		out.Image = shown
@@ -56,20 +56,20 @@ func Preview(members []loop.Member) api.SamplePreview {
 
 func isText(content []byte) bool { return bytes.IndexByte(content, 0) < 0 && utf8.Valid(content) }
 
-// addText adds at most room bytes of a member's text to its preview.
-func addText(file *api.PreviewFile, m loop.Member, room int) {
-	if file.Turns, file.Truncated = turnsOf(m, room); file.Turns != nil {
+// addText adds at most maxBytes of a member's text to its preview.
+func addText(file *api.PreviewFile, m loop.Member, maxBytes int) {
+	if file.Turns, file.Truncated = turnsOf(m, maxBytes); file.Turns != nil {
 		return
 	}
-	file.Text, file.Truncated = clipText(string(m.Bytes[:min(len(m.Bytes), room+1)]), room)
+	file.Text, file.Truncated = clipText(string(m.Bytes[:min(len(m.Bytes), maxBytes+1)]), maxBytes)
 }
 
-// clipText returns at most room bytes of a text, without splitting a character.
-func clipText(text string, room int) (_ string, clipped bool) {
-	if len(text) <= room {
+// clipText returns at most maxBytes of a text, without splitting a character.
+func clipText(text string, maxBytes int) (_ string, clipped bool) {
+	if len(text) <= maxBytes {
 		return text, false
 	}
-	return strings.ToValidUTF8(text[:room], ""), true
+	return strings.ToValidUTF8(text[:maxBytes], ""), true
 }
 
 // countObjects counts objects by class, the most frequent first.
@@ -80,8 +80,8 @@ func countObjects(objects []annotation.Object) (out []api.ObjectCount) {
 	}
 	classes := slices.SortedFunc(maps.Keys(counts), func(a, b string) int { return cmp.Or(counts[b]-counts[a], strings.Compare(a, b)) })
 	for _, class := range classes[:min(len(classes), previewClasses)] {
-		ink := classColour(class)
-		out = append(out, api.ObjectCount{Class: class, Count: counts[class], Colour: fmt.Sprintf("#%02x%02x%02x", ink.R, ink.G, ink.B)})
+		colour := classColour(class)
+		out = append(out, api.ObjectCount{Class: class, Count: counts[class], Colour: fmt.Sprintf("#%02x%02x%02x", colour.R, colour.G, colour.B)})
 	}
 	return out
 }

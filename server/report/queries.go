@@ -17,7 +17,7 @@ import (
 // queries runs a report's SQL queries through the public API.
 type queries struct {
 	client *api.Client // nil in a [Source], which reads no samples
-	ask    Query
+	runSQL Query
 	arm    *arm
 }
 
@@ -48,7 +48,7 @@ func (q *queries) query(ctx context.Context, query string, args ...any) ([]row, 
 	if len(args) > 0 {
 		query = fmt.Sprintf(query, args...)
 	}
-	table, err := q.ask(ctx, query, q.arm.Sequence)
+	table, err := q.runSQL(ctx, query, q.arm.Sequence)
 	if err == nil && table.Truncated {
 		err = fmt.Errorf("the server truncated a query result to %d rows, but the report needs all of them", len(table.Rows))
 	}
@@ -80,8 +80,8 @@ FROM main.components WHERE campaign = %s AND split = 'train' AND round > %d GROU
 	return out, nil
 }
 
-// held queries the holds placed on the campaign's workers between its first decision and its last sample.
-func (q *queries) held(ctx context.Context) ([]HeldWorker, error) {
+// holds queries the holds placed on the campaign's workers between its first decision and its last sample.
+func (q *queries) holds(ctx context.Context) ([]HeldWorker, error) {
 	campaign := api.SQLText(q.arm.Name)
 	table, err := q.query(ctx, `WITH w AS (SELECT worker, committed_at AS last FROM %[1]s WHERE campaign = %[3]s UNION ALL SELECT worker, judged_at FROM %[2]s WHERE campaign = %[3]s)
 SELECT worker, held_at, until, concat_ws(': ', author, nullif(reason, '')), (SELECT count(*) FROM doubtful d WHERE d.campaign = %[3]s AND d.worker = h.worker AND d.held_at = h.held_at)
@@ -97,18 +97,18 @@ ORDER BY held_at, worker LIMIT %[4]d`, q.arm.table("samples"), q.arm.table("verd
 
 // gates queries the pass rates by gate, by worker and by slice.
 func (q *queries) gates(ctx context.Context, n *Numbers, boosts []SliceAccuracy) error {
-	var each []string
-	count := func(kind, name, table, in string) {
-		each = append(each, fmt.Sprintf("SELECT %s, %s::VARCHAR, count(*) FROM %s WHERE campaign = %s AND %s GROUP BY ALL",
-			api.SQLText(kind), name, q.arm.table(table), api.SQLText(q.arm.Name), in))
+	var subqueries []string
+	addCount := func(kind, name, table, condition string) {
+		subqueries = append(subqueries, fmt.Sprintf("SELECT %s, %s::VARCHAR, count(*) FROM %s WHERE campaign = %s AND %s GROUP BY ALL",
+			api.SQLText(kind), name, q.arm.table(table), api.SQLText(q.arm.Name), condition))
 	}
 	for _, table := range []string{"samples", "verdicts"} {
-		count(table, "worker", table, "true")
+		addCount(table, "worker", table, "true")
 		for i, b := range boosts {
-			count(table+" in", api.SQLText(strconv.Itoa(i)), table, api.InSlice(q.arm.space, b.in))
+			addCount(table+" in", api.SQLText(strconv.Itoa(i)), table, api.InSlice(q.arm.space, b.slice))
 		}
 	}
-	table, err := q.query(ctx, strings.Join(each, "\nUNION ALL ")+"\nORDER BY 3 DESC, 2")
+	table, err := q.query(ctx, strings.Join(subqueries, "\nUNION ALL ")+"\nORDER BY 3 DESC, 2")
 	if err != nil {
 		return err
 	}
@@ -141,10 +141,10 @@ func passRate(name string, passed, rejected int64) PassRate {
 }
 
 // byGate queries the pass rate of each gate in a slice, including the gates that rejected nothing.
-func (q *queries) byGate(ctx context.Context, in loop.Slice) ([]PassRate, error) {
+func (q *queries) byGate(ctx context.Context, slice loop.Slice) ([]PassRate, error) {
 	table, err := q.query(ctx, `SELECT gate::VARCHAR, count(*), arg_max(reason, judged_at) FROM %[1]s WHERE campaign = %[3]s AND %[4]s GROUP BY ALL
 UNION ALL SELECT NULL, count(*), NULL FROM %[2]s WHERE campaign = %[3]s AND %[4]s
-ORDER BY 2 DESC, 1`, q.arm.table("verdicts"), q.arm.table("samples"), api.SQLText(q.arm.Name), api.InSlice(q.arm.space, in))
+ORDER BY 2 DESC, 1`, q.arm.table("verdicts"), q.arm.table("samples"), api.SQLText(q.arm.Name), api.InSlice(q.arm.space, slice))
 	if err != nil {
 		return nil, err
 	}

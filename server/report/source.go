@@ -28,18 +28,18 @@ func (s *Source) queries() *queries {
 	if len(a.config.LearnFrom) > 0 {
 		a.line = a.config.LearnFrom[0].ModelLine
 	}
-	return &queries{ask: s.Query, arm: a}
+	return &queries{runSQL: s.Query, arm: a}
 }
 
 // PassRates returns the pass rate of each gate in a slice, which may be empty.
-func (s *Source) PassRates(ctx context.Context, in loop.Slice) ([]api.PassRate, error) {
-	return s.queries().byGate(ctx, in)
+func (s *Source) PassRates(ctx context.Context, slice loop.Slice) ([]api.PassRate, error) {
+	return s.queries().byGate(ctx, slice)
 }
 
 // charted returns the whole space, followed by the slices.
 func (s *Source) charted(slices []loop.Slice) []SliceAccuracy {
-	return lists.Map(append([]loop.Slice{nil}, slices...), func(in loop.Slice) SliceAccuracy {
-		return SliceAccuracy{Name: s.Space.Describe(in), Slice: s.Space.Names(in), in: in}
+	return lists.Map(append([]loop.Slice{nil}, slices...), func(slice loop.Slice) SliceAccuracy {
+		return SliceAccuracy{Name: s.Space.Describe(slice), Slice: s.Space.Names(slice), slice: slice}
 	})
 }
 
@@ -51,16 +51,17 @@ func (s *Source) arms(control *Source) []*arm {
 	return []*arm{s.queries().arm, control.queries().arm}
 }
 
-// Basis chooses the evaluation set, and compares the campaign with its control, which may be nil. exam is as in [Options].
-func (s *Source) Basis(ctx context.Context, control *Source, exam string) (Basis, error) {
-	return chooseBasis(ctx, s.Query, s.arms(control), exam)
+// Basis chooses the evaluation set, and compares the campaign with its control, which may be nil. evalSet is as Exam in
+// [Options].
+func (s *Source) Basis(ctx context.Context, control *Source, evalSet string) (Basis, error) {
+	return chooseBasis(ctx, s.Query, s.arms(control), evalSet)
 }
 
-// Accuracy returns the accuracy curves of the whole space, of the slices that the exam's first decision pins, and of
-// further slices. exam may be nil. It may add to the caveats of on. model is as in [Source.addOrigins].
-func (s *Source) Accuracy(ctx context.Context, exam *api.Decision, slices []loop.Slice, control *Source, on *Basis) (curves []api.SliceCurves, model string, err error) {
-	wanted := chartedSlices(s.Space, exam, slices)
-	err = on.addCurves(ctx, s.Query, s.arms(control), wanted)
+// Accuracy returns the accuracy curves of the whole space, of the slices that evalDecision pins, and of further slices.
+// evalDecision is as in [chartedSlices], and model as in [Source.addOrigins]. Accuracy may add to the caveats of basis.
+func (s *Source) Accuracy(ctx context.Context, evalDecision *api.Decision, slices []loop.Slice, control *Source, basis *Basis) (curves []api.SliceCurves, model string, err error) {
+	wanted := chartedSlices(s.Space, evalDecision, slices)
+	err = basis.addCurves(ctx, s.Query, s.arms(control), wanted)
 	if curves = curvesOf(wanted); err == nil && len(s.Campaign.LearnFrom) > 0 {
 		model, err = s.addOrigins(ctx, wanted[1:], curves)
 	}
@@ -73,26 +74,26 @@ func (s *Source) addOrigins(ctx context.Context, slices []SliceAccuracy, curves 
 	// As in accuracy, the overall rate uses the outcomes drawn from the target or, if there are none, all of them.
 	conditions := []string{"_source = 'target'"}
 	for _, slice := range slices {
-		conditions = append(conditions, api.InSlice(s.Space, slice.in)+" AND "+api.StandsFor(s.Space, slice.in, s.Campaign.QuotaBy))
+		conditions = append(conditions, api.InSlice(s.Space, slice.slice)+" AND "+api.StandsFor(s.Space, slice.slice, s.Campaign.QuotaBy))
 	}
-	var each []string
-	for i, in := range append(conditions, "true") {
-		each = append(each, fmt.Sprintf(`SELECT %d, origin::VARCHAR, count(*), count(DISTINCT "group"), count(*) FILTER (WHERE failed), min(model_line || '@' || model_version) FROM o WHERE %s GROUP BY origin`, i, in))
+	var subqueries []string
+	for i, condition := range append(conditions, "true") {
+		subqueries = append(subqueries, fmt.Sprintf(`SELECT %d, origin::VARCHAR, count(*), count(DISTINCT "group"), count(*) FILTER (WHERE failed), min(model_line || '@' || model_version) FROM o WHERE %s GROUP BY origin`, i, condition))
 	}
 	newest := fmt.Sprintf("model_version = (SELECT arg_max(model_version, posted_at) FROM %s.examined WHERE campaign = %s AND entry = 0 AND origin = 'real')",
 		api.SQLName(s.Schema), api.SQLText(s.Campaign.Name))
 	judged := api.JudgedBy{Schema: s.Schema, Campaign: s.Campaign, AnySet: true, Where: newest}
-	table, err := s.queries().query(ctx, "WITH o AS ("+judged.Query()+")\n"+strings.Join(each, "\nUNION ALL ")+"\nORDER BY 1")
+	table, err := s.queries().query(ctx, "WITH o AS ("+judged.Query()+")\n"+strings.Join(subqueries, "\nUNION ALL ")+"\nORDER BY 1")
 	for _, r := range table {
 		rate := &api.FailureRate{Rows: r.integer(2), Rate: r.number(4) / max(1, r.number(2))}
 		rate.Lower, rate.Upper = wilson(rate.Rate, min(r.number(2), r.number(3)))
-		of := &curves[int(r.integer(0))%len(curves)]
-		to := &of.Synthetic
+		curve := &curves[int(r.integer(0))%len(curves)]
+		field := &curve.Synthetic
 		if r.text(1) == "real" {
-			to = &of.Real
+			field = &curve.Real
 		}
-		if model = r.text(5); *to == nil {
-			*to = rate
+		if model = r.text(5); *field == nil {
+			*field = rate
 		}
 	}
 	return model, err

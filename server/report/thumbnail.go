@@ -23,16 +23,16 @@ import (
 // Thumbnail returns a sample's first image member as a PNG of at most size pixels per side. A member named image takes
 // precedence over masks and depth maps, and gets the sample's boxes, keypoints and masks drawn over it. Thumbnail
 // returns nil if no member is an image, and an error if the image is corrupt or declares more than loop.MaxPixels.
-func Thumbnail(members []loop.Member, size int) (small []byte, width, height int, err error) {
-	picture, err := Draw(members, Drawing{Size: size})
-	if picture == nil {
+func Thumbnail(members []loop.Member, size int) (thumbnail []byte, width, height int, err error) {
+	img, err := Draw(members, Drawing{Size: size})
+	if img == nil {
 		return nil, 0, 0, err
 	}
 	var out bytes.Buffer
-	if err := png.Encode(&out, picture); err != nil {
+	if err := png.Encode(&out, img); err != nil {
 		return nil, 0, 0, err
 	}
-	return out.Bytes(), picture.Bounds().Dx(), picture.Bounds().Dy(), nil
+	return out.Bytes(), img.Bounds().Dx(), img.Bounds().Dy(), nil
 }
 
 // Drawing says how [Draw] shows an image.
@@ -48,22 +48,22 @@ type Drawing struct {
 }
 
 // Draw is [Thumbnail] with options, and without encoding.
-func Draw(members []loop.Member, how Drawing) (image.Image, error) {
-	picture, m, err := decodeImage(members)
-	if picture == nil {
+func Draw(members []loop.Member, options Drawing) (image.Image, error) {
+	img, m, err := decodeImage(members)
+	if img == nil {
 		return nil, err
 	}
-	low := how.Level - how.Window/2
-	high := low + how.Window
-	if how.Window == 0 {
-		low, high, _ = valueRange(picture)
+	low := options.Level - options.Window/2
+	high := low + options.Window
+	if options.Window == 0 {
+		low, high, _ = valueRange(img)
 	}
-	stretch(picture, low, high)
-	picture = imagefile.Upright(shrink(picture, how.Size), m.Bytes)
-	if how.NoLabels {
-		return picture, nil
+	stretch(img, low, high)
+	img = imagefile.Upright(shrink(img, options.Size), m.Bytes)
+	if options.NoLabels {
+		return img, nil
 	}
-	return annotated(picture, m.Ext, members), nil
+	return annotated(img, m.Ext, members), nil
 }
 
 // decodeImage decodes the member that represents a sample, as it is stored. It returns nil if no member is an image.
@@ -73,29 +73,29 @@ func decodeImage(members []loop.Member) (image.Image, loop.Member, error) {
 		members = members[i:]
 	}
 	for _, m := range members {
-		picture, err := imagefile.Decode(m.Bytes, loop.MaxPixels)
+		img, err := imagefile.Decode(m.Bytes, loop.MaxPixels)
 		if errors.Is(err, imagefile.ErrUnreadable) {
 			continue
 		}
 		if err != nil {
 			return nil, m, fmt.Errorf("%s %w", m.Ext, err)
 		}
-		return picture, m, nil
+		return img, m, nil
 	}
 	return nil, loop.Member{}, nil
 }
 
-// deepValues yields the two bytes of every colour value of a 16-bit image, and nothing for other images.
-func deepValues(in image.Image) iter.Seq[[]byte] {
+// values16Bit yields the two bytes of every colour value of a 16-bit image, and nothing for other images.
+func values16Bit(img image.Image) iter.Seq[[]byte] {
 	var pix []byte
 	channels := 4
-	switch in := in.(type) {
+	switch img := img.(type) {
 	case *image.Gray16:
-		pix, channels = in.Pix, 1
+		pix, channels = img.Pix, 1
 	case *image.RGBA64:
-		pix = in.Pix
+		pix = img.Pix
 	case *image.NRGBA64:
-		pix = in.Pix
+		pix = img.Pix
 	}
 	return func(yield func([]byte) bool) {
 		for i := 0; i < len(pix); i += 2 {
@@ -107,39 +107,39 @@ func deepValues(in image.Image) iter.Seq[[]byte] {
 }
 
 // valueRange returns the lowest and highest value of an image, if it has 16 bits.
-func valueRange(in image.Image) (low, high int, deep bool) {
+func valueRange(img image.Image) (low, high int, is16Bit bool) {
 	low = math.MaxUint16
-	for value := range deepValues(in) {
+	for value := range values16Bit(img) {
 		v := int(binary.BigEndian.Uint16(value))
-		low, high, deep = min(low, v), max(high, v), true
+		low, high, is16Bit = min(low, v), max(high, v), true
 	}
-	return min(low, high), high, deep
+	return min(low, high), high, is16Bit
 }
 
 // stretch rescales a 16-bit image in place, so that low is black and high is white. Other images are unchanged.
-func stretch(in image.Image, low, high int) {
+func stretch(img image.Image, low, high int) {
 	if high <= low {
 		return
 	}
-	for value := range deepValues(in) {
+	for value := range values16Bit(img) {
 		v := min(max(int(binary.BigEndian.Uint16(value)), low), high)
 		binary.BigEndian.PutUint16(value, uint16(int64(v-low)*math.MaxUint16/int64(high-low)))
 	}
 }
 
 // shrink scales an image down to at most size pixels per side. A smaller image is unchanged.
-func shrink(in image.Image, size int) image.Image {
-	from := in.Bounds()
-	longer := max(from.Dx(), from.Dy())
+func shrink(img image.Image, size int) image.Image {
+	bounds := img.Bounds()
+	longer := max(bounds.Dx(), bounds.Dy())
 	if longer <= size {
-		return in
+		return img
 	}
-	out := image.NewRGBA(image.Rect(0, 0, max(1, from.Dx()*size/longer), max(1, from.Dy()*size/longer)))
-	draw.CatmullRom.Scale(out, out.Bounds(), in, from, draw.Src, nil)
+	out := image.NewRGBA(image.Rect(0, 0, max(1, bounds.Dx()*size/longer), max(1, bounds.Dy()*size/longer)))
+	draw.CatmullRom.Scale(out, out.Bounds(), img, bounds, draw.Src, nil)
 	return out
 }
 
 // pngDataURI encodes a PNG as a data URI.
-func pngDataURI(picture []byte) template.URL {
-	return template.URL("data:image/png;base64," + base64.StdEncoding.EncodeToString(picture))
+func pngDataURI(img []byte) template.URL {
+	return template.URL("data:image/png;base64," + base64.StdEncoding.EncodeToString(img))
 }
