@@ -13,15 +13,17 @@ import (
 )
 
 const (
-	// A result whose inputs have changed is computed again at the age refreshAfter or, if that is later, at costFactor
-	// times the time that it took. maxInterval bounds that age, because on a busy machine most of the time is waiting.
+	// A result whose inputs have changed is recomputed when its age reaches refreshAfter or costFactor times its
+	// computation time, whichever is longer. maxInterval caps that interval, because on a busy machine most of the time
+	// is spent waiting.
 	refreshAfter = 10 * time.Second
 	costFactor   = 10
 	maxInterval  = 40 * time.Second
-	// recheckAfter is that age if only the sequence has changed. It covers changes that Inputs miss, such as an erasure.
+	// recheckAfter is the interval if only the sequence has changed. It covers changes that Inputs miss, such as an
+	// erasure.
 	recheckAfter = 5 * time.Minute
-	// grace is how much longer than that age a result is served after it was last known to be current.
-	grace = 20 * time.Second
+	// staleGrace is how much longer than the interval a result is served after it was last known to be current.
+	staleGrace = 20 * time.Second
 
 	computeTimeout = time.Minute
 	maxResults     = 512
@@ -48,18 +50,18 @@ func (r Revision) Slowly() Revision {
 // computation is a result, or will be one when done is closed.
 type computation struct {
 	Revision
-	done  chan struct{}
-	took  time.Duration
-	value any
-	err   error
+	done     chan struct{}
+	duration time.Duration
+	value    any
+	err      error
 }
 
 // slot holds the latest result for a key, and its successor while that is computed.
 type slot struct {
 	latest, next *computation
-	// finished is when latest was completed, current when it was last known to be current, and used when it was last
+	// finishedAt is when latest was completed, validAt when it was last known to be current, and usedAt when it was last
 	// requested.
-	finished, current, used time.Time
+	finishedAt, validAt, usedAt time.Time
 }
 
 // Cache holds results by key. Its zero value is empty.
@@ -69,11 +71,11 @@ type Cache struct {
 	computing int
 }
 
-// Get returns the result for a key, which reflects at least the sequence atLeast, which must not exceed now's. compute
-// must read the state of now; it runs at most once at a time per key.
-func Get[T any](ctx context.Context, r *Cache, key string, now Revision, atLeast uint64, compute func(context.Context) (T, error)) (out T, _ error) {
+// Get returns the result for a key. The result reflects at least the sequence atLeast, which must not exceed that of
+// revision. compute must read the state that revision describes; it runs at most once at a time per key.
+func Get[T any](ctx context.Context, r *Cache, key string, revision Revision, atLeast uint64, compute func(context.Context) (T, error)) (out T, _ error) {
 	for {
-		c, err := r.choose(ctx, key, now, atLeast, func(ctx context.Context) (any, error) { return compute(ctx) })
+		c, err := r.choose(ctx, key, revision, atLeast, func(ctx context.Context) (any, error) { return compute(ctx) })
 		if err != nil {
 			return out, err
 		}
@@ -90,26 +92,26 @@ func Get[T any](ctx context.Context, r *Cache, key string, now Revision, atLeast
 }
 
 // choose returns the computation that answers a request, and starts one if it is due.
-func (r *Cache) choose(ctx context.Context, key string, now Revision, atLeast uint64, compute func(context.Context) (any, error)) (*computation, error) {
+func (r *Cache) choose(ctx context.Context, key string, revision Revision, atLeast uint64, compute func(context.Context) (any, error)) (*computation, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	s := r.slot(key)
-	usable, due := false, true
-	if old := s.latest; old != nil && old.Sequence >= atLeast {
-		age := time.Since(s.finished)
-		changed := old.Inputs != now.Inputs || old.err != nil || old.Sequence != now.Sequence && age >= recheckAfter
+	usable, refreshDue := false, true
+	if cached := s.latest; cached != nil && cached.Sequence >= atLeast {
+		age := time.Since(s.finishedAt)
+		changed := cached.Inputs != revision.Inputs || cached.err != nil || cached.Sequence != revision.Sequence && age >= recheckAfter
 		if !changed {
-			s.current = time.Now()
+			s.validAt = time.Now()
 		}
-		interval := min(max(refreshAfter, costFactor*old.took), maxInterval)
-		if now.slowly {
+		interval := min(max(refreshAfter, costFactor*cached.duration), maxInterval)
+		if revision.slowly {
 			interval *= 2
 		}
-		usable, due = time.Since(s.current) < interval+old.took+grace, changed && age >= interval
+		usable, refreshDue = time.Since(s.validAt) < interval+cached.duration+staleGrace, changed && age >= interval
 	}
-	if due && s.next == nil && r.computing < maxComputing {
+	if refreshDue && s.next == nil && r.computing < maxComputing {
 		r.computing++
-		s.next = &computation{Revision: now, done: make(chan struct{})}
+		s.next = &computation{Revision: revision, done: make(chan struct{})}
 		go r.run(context.WithoutCancel(ctx), s, s.next, compute)
 	}
 	switch {
@@ -130,9 +132,9 @@ func (r *Cache) slot(key string) *slot {
 		}
 		if len(r.slots) >= maxResults {
 			oldest := ""
-			for other, o := range r.slots {
-				if oldest == "" || o.used.Before(r.slots[oldest].used) {
-					oldest = other
+			for candidate, o := range r.slots {
+				if oldest == "" || o.usedAt.Before(r.slots[oldest].usedAt) {
+					oldest = candidate
 				}
 			}
 			delete(r.slots, oldest)
@@ -140,15 +142,15 @@ func (r *Cache) slot(key string) *slot {
 		s = &slot{}
 		r.slots[key] = s
 	}
-	s.used = time.Now()
+	s.usedAt = time.Now()
 	return s
 }
 
 // unauthenticated reports whether the credentials of the caller that started a computation were rejected. Such a result
 // says nothing about later callers.
 func unauthenticated(err error) bool {
-	refusal, ok := errors.AsType[*api.Problem](err)
-	return ok && refusal.Status == http.StatusUnauthorized
+	problem, ok := errors.AsType[*api.Problem](err)
+	return ok && problem.Status == http.StatusUnauthorized
 }
 
 func (r *Cache) run(ctx context.Context, s *slot, c *computation, compute func(context.Context) (any, error)) {
@@ -163,10 +165,10 @@ func (r *Cache) run(ctx context.Context, s *slot, c *computation, compute func(c
 		defer r.mu.Unlock()
 		r.computing--
 		if c.err == nil { // a timeout must not delay the next attempt
-			c.took = time.Since(began)
+			c.duration = time.Since(began)
 		}
 		if s.next = nil; !errors.Is(c.err, loop.ErrUnavailable) && !unauthenticated(c.err) {
-			s.latest, s.finished, s.current = c, time.Now(), time.Now()
+			s.latest, s.finishedAt, s.validAt = c, time.Now(), time.Now()
 		}
 		close(c.done)
 	}()

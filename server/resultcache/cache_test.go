@@ -132,7 +132,7 @@ func TestAFailedQueryIsRetriedLater(t *testing.T) {
 			}
 		}
 		q.err = nil
-		time.Sleep(refreshAfter + grace)
+		time.Sleep(refreshAfter + staleGrace)
 		if _, err := q.ask(t.Context(), "k", Revision{Inputs: "a", Sequence: 1}, 0); err != nil {
 			t.Error(err)
 		}
