@@ -15,7 +15,7 @@ func Format(value any) string {
 	case string:
 		return v
 	case json.Number:
-		return readable(v)
+		return roundForDisplay(v)
 	}
 	var text strings.Builder
 	encoder := json.NewEncoder(&text)
@@ -24,9 +24,9 @@ func Format(value any) string {
 	return strings.TrimSpace(text.String())
 }
 
-// readable rounds a number for a table: to six decimals, or six significant digits if it is small.
+// roundForDisplay rounds a number for a table: to six decimals, or six significant digits if it is small.
 // Machine-readable formats keep full precision.
-func readable(n json.Number) string {
+func roundForDisplay(n json.Number) string {
 	text := n.String()
 	x, err := n.Float64()
 	switch {
