@@ -86,7 +86,7 @@ func isEncrypted(address string) bool {
 }
 
 // grant returns the role of the first entry that matches a group, with the owners of all matching entries of that role.
-// A first entry without owners stays so. Every right of the result is thus one that some entry grants.
+// If the first entry has no owners, neither has the result. So the result has only rights that some entry grants.
 func (c *Config) grant(groups []string) (role api.Role, owners []string) {
 	for _, g := range c.Groups {
 		if slices.Contains(groups, g.Group) && (role == "" || role == g.Role && len(owners) > 0) {

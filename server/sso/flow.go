@@ -18,13 +18,13 @@ import (
 	"hone/api"
 )
 
-// Person is somebody whom the provider has identified.
+// Person is a user whom the provider has identified.
 type Person struct {
 	// Subject is a hash of the issuer and the provider's ID of the person. Unlike the name, it never changes.
 	Subject string
 	// Name is the name claim in lower case, percent-encoded so that it has only printable ASCII, and no '#'.
 	Name string
-	// Role is "" if none of Groups has one.
+	// Role is "" if the configuration grants none of Groups a role.
 	Role           api.Role
 	Owners, Groups []string
 }
@@ -38,7 +38,7 @@ func (c *Config) Step(ctx context.Context, in api.SignOn) (next api.SignOnStep, 
 	ctx = oidc.ClientContext(ctx, client)
 	provider, err := oidc.NewProvider(ctx, c.Issuer)
 	if err != nil {
-		return next, nil, c.explain(err)
+		return next, nil, c.providerError(err)
 	}
 	o := oauth2.Config{ClientID: c.ClientID, ClientSecret: c.secret, Endpoint: provider.Endpoint(), Scopes: append([]string{oidc.ScopeOpenID, "email", "profile"}, c.Scopes...)}
 	// Detecting the style would send every poll twice.
@@ -51,39 +51,39 @@ func (c *Config) Step(ctx context.Context, in api.SignOn) (next api.SignOnStep, 
 	}
 	// A flow is the PKCE verifier, from which state and nonce are derived, and then the device code if it has one.
 	verifier, deviceCode, _ := strings.Cut(cmp.Or(in.Flow, oauth2.GenerateVerifier()), " ")
-	state, nonce, proof := hash("state", verifier), hash("nonce", verifier), []oauth2.AuthCodeOption{oauth2.VerifierOption(verifier)}
+	state, nonce, exchangeOptions := hash("state", verifier), hash("nonce", verifier), []oauth2.AuthCodeOption{oauth2.VerifierOption(verifier)}
 	switch {
 	case in.Flow == "" && browser:
 		return api.SignOnStep{Flow: verifier, URL: o.AuthCodeURL(state, oidc.Nonce(nonce), oauth2.S256ChallengeOption(verifier))}, nil, nil
 	case !browser && o.Endpoint.DeviceAuthURL == "":
-		return next, nil, refusal("the identity provider does not offer the device flow; ask an operator for a token")
+		return next, nil, unauthorised("the identity provider does not offer the device flow; ask an operator for a token")
 	case in.Flow == "":
 		d, err := o.DeviceAuth(ctx, oauth2.S256ChallengeOption(verifier), oauth2.SetAuthURLParam("client_secret", c.secret)) // an empty parameter counts as omitted
 		if err != nil {
-			return next, nil, c.explain(err)
+			return next, nil, c.providerError(err)
 		}
 		return api.SignOnStep{Flow: verifier + " " + d.DeviceCode, URL: cmp.Or(d.VerificationURIComplete, d.VerificationURI), UserCode: d.UserCode, Interval: cmp.Or(d.Interval, 5)}, nil, nil
 	case !browser:
 		// This is one poll. The library's own loop would tie the flow to this node and request.
-		proof = append(proof, oauth2.SetAuthURLParam("grant_type", "urn:ietf:params:oauth:grant-type:device_code"), oauth2.SetAuthURLParam("device_code", deviceCode))
+		exchangeOptions = append(exchangeOptions, oauth2.SetAuthURLParam("grant_type", "urn:ietf:params:oauth:grant-type:device_code"), oauth2.SetAuthURLParam("device_code", deviceCode))
 	case in.State != state:
-		return next, nil, refusal("the provider's response belongs to another sign-in; sign in again")
+		return next, nil, unauthorised("the provider's response belongs to another sign-in; sign in again")
 	case in.Error != "":
-		return next, nil, refusal("the identity provider refused the sign-in: %.100q", in.Error)
+		return next, nil, unauthorised("the identity provider refused the sign-in: %.100q", in.Error)
 	}
-	tokens, err := o.Exchange(ctx, in.Code, proof...)
+	tokens, err := o.Exchange(ctx, in.Code, exchangeOptions...)
 	if r, ok := errors.AsType[*oauth2.RetrieveError](err); ok && (r.ErrorCode == "authorization_pending" || r.ErrorCode == "slow_down") {
 		return api.SignOnStep{SlowDown: r.ErrorCode == "slow_down"}, nil, nil
 	} else if err != nil {
-		return next, nil, c.explain(err)
+		return next, nil, c.providerError(err)
 	}
-	text, _ := tokens.Extra("id_token").(string)
-	id, err := provider.Verifier(&oidc.Config{ClientID: c.ClientID}).Verify(ctx, text)
+	rawIDToken, _ := tokens.Extra("id_token").(string)
+	id, err := provider.Verifier(&oidc.Config{ClientID: c.ClientID}).Verify(ctx, rawIDToken)
 	if err == nil && (id.Subject == "" || browser && id.Nonce != nonce) {
 		err = errors.New("it has no subject, or the nonce of another sign-in")
 	}
 	if err != nil {
-		return next, nil, refusal("the provider's ID token is not valid (%.300v); an operator must check the server's clock and its --sso file", err)
+		return next, nil, unauthorised("the provider's ID token is not valid (%.300v); an operator must check the server's clock and its --sso file", err)
 	}
 	person, err := c.person(id)
 	return next, person, err
@@ -96,9 +96,9 @@ func (c *Config) person(id *oidc.IDToken) (*Person, error) {
 	name, _ := claims[c.NameClaim].(string)
 	switch {
 	case name == "":
-		return nil, refusal("the provider's ID token lacks the claim %s; an operator must set name_claim or scopes in the --sso file", c.NameClaim)
+		return nil, unauthorised("the provider's ID token lacks the claim %s; an operator must set name_claim or scopes in the --sso file", c.NameClaim)
 	case c.NameClaim == "email" && fmt.Sprint(claims["email_verified"]) != "true": // some providers send a string
-		return nil, refusal("the identity provider has not verified the address %.100q; verify it there", name)
+		return nil, unauthorised("the identity provider has not verified the address %.100q; verify it there", name)
 	}
 	p := &Person{Subject: hash(c.Issuer, id.Subject), Name: url.PathEscape(strings.ToLower(name))}
 	groups, isList := claims[c.GroupsClaim].([]any)
@@ -118,14 +118,14 @@ func hash(purpose, text string) string {
 	return fmt.Sprintf("%x", sha256.Sum256([]byte(purpose+" "+text)))[:32]
 }
 
-// explain converts the error of a request to the provider.
-func (c *Config) explain(err error) error {
+// providerError converts the error of a request to the provider.
+func (c *Config) providerError(err error) error {
 	if r, ok := errors.AsType[*oauth2.RetrieveError](err); ok && r.ErrorCode != "" && r.Response.StatusCode < http.StatusInternalServerError {
-		return refusal("the identity provider refused the sign-in: %.300q", strings.TrimSpace(r.ErrorCode+" "+r.ErrorDescription))
+		return unauthorised("the identity provider refused the sign-in: %.300q", strings.TrimSpace(r.ErrorCode+" "+r.ErrorDescription))
 	}
 	return api.NewProblem(http.StatusServiceUnavailable, fmt.Sprintf("the identity provider %s is unavailable or misconfigured (%.300v); existing tokens and sessions still work", c.Issuer, err))
 }
 
-func refusal(format string, args ...any) error {
+func unauthorised(format string, args ...any) error {
 	return api.NewProblem(http.StatusUnauthorized, fmt.Sprintf(format, args...))
 }

@@ -1,5 +1,5 @@
 // Package ssotest is an OpenID Connect provider for tests. It has the authorisation code and device flows, requires PKCE
-// and a client secret, and signs in whoever the test names.
+// and a client secret, and signs in the user that the test names.
 package ssotest
 
 import (
@@ -62,7 +62,7 @@ func (p *Provider) File(more string) string {
 	return path
 }
 
-// Person returns the claims of somebody with a verified address at example.com.
+// Person returns the claims of a user with a verified address at example.com.
 func Person(name string, groups ...string) Claims {
 	return Claims{"sub": "id-of-" + name, "email": name + "@example.com", "email_verified": true, "groups": groups}
 }
@@ -129,17 +129,17 @@ func (p *Provider) redeem(r *http.Request, issuer string) Claims {
 	if r.FormValue("grant_type") == "urn:ietf:params:oauth:grant-type:device_code" {
 		code = r.FormValue("device_code")
 	}
-	asked := p.grants[code]
+	authRequest := p.grants[code]
 	switch client, secret, _ := r.BasicAuth(); {
 	case client != "hone" || secret != Secret:
 		return Claims{"error": "invalid_client"}
-	case asked.Get("code_challenge") != oauth2.S256ChallengeFromVerifier(r.FormValue("code_verifier")) || asked.Get("redirect_uri") != r.FormValue("redirect_uri"):
+	case authRequest.Get("code_challenge") != oauth2.S256ChallengeFromVerifier(r.FormValue("code_verifier")) || authRequest.Get("redirect_uri") != r.FormValue("redirect_uri"):
 		return Claims{"error": "invalid_grant"}
-	case asked.Get("pending") != "":
-		return Claims{"error": asked.Get("pending")}
+	case authRequest.Get("pending") != "":
+		return Claims{"error": authRequest.Get("pending")}
 	}
 	delete(p.grants, code)
-	claims := Claims{"iss": issuer, "aud": "hone", "exp": time.Now().Add(time.Minute).Unix(), "nonce": asked.Get("nonce")}
+	claims := Claims{"iss": issuer, "aud": "hone", "exp": time.Now().Add(time.Minute).Unix(), "nonce": authRequest.Get("nonce")}
 	maps.Copy(claims, p.person)
 	text, _ := json.Marshal(claims) // tests pass plain values
 	return Claims{"access_token": "unused", "token_type": "Bearer", "id_token": oidctest.SignIDToken(p.key, p.keyID, oidc.ES256, string(text))}
