@@ -23,7 +23,7 @@ const (
 	maxCurveRows                        = 20
 )
 
-// accuracyCharts is an accuracy response, drawn.
+// accuracyCharts is an accuracy response with its rendered charts.
 type accuracyCharts struct {
 	*api.Accuracy
 	Key report.Figures
@@ -35,7 +35,7 @@ type accuracyCharts struct {
 	Worst   *accuracyChart
 	Small   []accuracyChart
 	Rows    []accuracyRow
-	Origins []origins
+	Origins []originComparison
 	Filters filters
 }
 
@@ -51,8 +51,8 @@ type accuracyRow struct {
 	Now, Other *api.AccuracyPoint
 }
 
-// origins compares the failure rates of a slice on real and on synthetic examples.
-type origins struct {
+// originComparison compares the failure rates of a slice on real and on synthetic examples.
+type originComparison struct {
 	*api.SliceCurves
 	URL, Failures string
 	Verdict       badge
@@ -61,11 +61,11 @@ type origins struct {
 // modelURL returns the URL of the examples on which a model version, LINE@VERSION, was evaluated. The query may have
 // set, where, vs and result. Empty values are left out.
 func modelURL(model string, query url.Values) string {
-	kept := url.Values{}
+	nonEmpty := url.Values{}
 	for name, values := range query {
-		kept[name] = slices.DeleteFunc(slices.Clone(values), func(v string) bool { return v == "" })
+		nonEmpty[name] = slices.DeleteFunc(slices.Clone(values), func(v string) bool { return v == "" })
 	}
-	return strings.TrimSuffix("/models/"+url.PathEscape(model)+"?"+kept.Encode(), "?")
+	return strings.TrimSuffix("/models/"+url.PathEscape(model)+"?"+nonEmpty.Encode(), "?")
 }
 
 // failuresURL returns the URL of the examples in a slice that the model of a point got wrong.
@@ -114,11 +114,11 @@ func (f *campaignFrame) accuracy(ctx context.Context) (a accuracyCharts, _ error
 	}
 	for i := range curves.Slices {
 		if s := &curves.Slices[i]; s.Real != nil {
-			a.Origins = append(a.Origins, origins{s, f.SliceURL(s.Slice), modelURL(curves.Model, url.Values{"where": api.Where(s.Slice), "result": {"wrong"}}), compareOrigins(s.Real, s.Synthetic)})
+			a.Origins = append(a.Origins, originComparison{s, f.SliceURL(s.Slice), modelURL(curves.Model, url.Values{"where": api.Where(s.Slice), "result": {"wrong"}}), compareOrigins(s.Real, s.Synthetic)})
 		}
 	}
 	if len(a.Origins) > maxOrigins { // keep the whole space, and then the slices with a clear difference
-		slices.SortStableFunc(a.Origins[1:], func(x, y origins) int { return strings.Compare(y.Verdict.Tone, x.Verdict.Tone) })
+		slices.SortStableFunc(a.Origins[1:], func(x, y originComparison) int { return strings.Compare(y.Verdict.Tone, x.Verdict.Tone) })
 		a.Origins = a.Origins[:maxOrigins]
 	}
 	return a, nil
@@ -153,13 +153,13 @@ type chartSize struct{ width, height, points int }
 
 func (f *campaignFrame) accuracyChart(s *report.Figure, control string, size chartSize, zoom bool) (c accuracyChart, err error) {
 	c = accuracyChart{Figure: s, Against: control, URL: f.SliceURL(s.Slice)}
-	thinned := api.SliceCurves{Name: s.Name, Campaign: thin(s.Campaign, size.points), Control: thin(s.Control, size.points)}
+	thinned := api.SliceCurves{Name: s.Name, Campaign: downsample(s.Campaign, size.points), Control: downsample(s.Control, size.points)}
 	c.SVG, err = report.Chart(&thinned, control, size.width, size.height, zoom, func(p *api.AccuracyPoint) string { return failuresURL(p, s.Slice) })
 	return c, err
 }
 
-// thin returns at most n evenly spaced entries of a list, including the first and the last.
-func thin[T any](list []T, n int) []T {
+// downsample returns at most n evenly spaced entries of a list, including the first and the last.
+func downsample[T any](list []T, n int) []T {
 	if len(list) <= n {
 		return list
 	}
@@ -178,8 +178,8 @@ func compareOrigins(onReal, onSynthetic *api.FailureRate) badge {
 	return badge{}
 }
 
-// interval draws a failure rate and its confidence interval into an SVG, at the height y.
-func interval(r *api.FailureRate, class string, y int) template.HTML {
+// intervalSVG draws a failure rate and its confidence interval into an SVG, at the height y.
+func intervalSVG(r *api.FailureRate, class string, y int) template.HTML {
 	if r == nil {
 		return ""
 	}

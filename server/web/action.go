@@ -13,7 +13,7 @@ import (
 type action struct {
 	// pattern is an [http.ServeMux] pattern without a method.
 	pattern string
-	do      func(*request) (result, error)
+	handle  func(*request) (result, error)
 }
 
 // result is the outcome of an action.
@@ -32,36 +32,36 @@ type result struct {
 const (
 	// maxForm bounds a posted form, in bytes.
 	maxForm = 1 << 20
-	// actionPatience is how long an action is retried, which is enough for an election.
-	actionPatience = 10 * time.Second
+	// actionRetryTimeout is how long an action is retried, which is enough for an election.
+	actionRetryTimeout = 10 * time.Second
 )
 
 // serveAction responds to a plain form with a redirect or a page, and to the script with JSON.
-func (h *Handler) serveAction(w http.ResponseWriter, visitor *http.Request, a *action) {
-	r, cancel := h.newRequest(visitor, nil)
+func (h *Handler) serveAction(w http.ResponseWriter, httpRequest *http.Request, a *action) {
+	r, cancel := h.newRequest(httpRequest, nil)
 	defer cancel()
-	r.API.Patience = actionPatience
+	r.API.Patience = actionRetryTimeout
 	r.Body = http.MaxBytesReader(w, r.Body, maxForm)
-	var done result
+	var outcome result
 	err := r.ParseForm()
 	if err != nil {
 		err = api.NewProblem(http.StatusBadRequest, "the form is malformed, or larger than 1 MiB")
 	} else {
-		done, err = a.do(r)
+		outcome, err = a.handle(r)
 	}
-	w.Header()["Set-Cookie"] = done.cookies
-	script := r.Header.Get("Accept") == "application/json"
+	w.Header()["Set-Cookie"] = outcome.cookies
+	wantsJSON := r.Header.Get("Accept") == "application/json"
 	switch {
-	case script && err != nil:
+	case wantsJSON && err != nil:
 		problem := h.problem(r, err)
 		writeJSON(w, problem.Status, result{Message: problem.Error()})
-	case script:
-		done.Next = root(visitor) + strings.TrimPrefix(done.Next, "/")
-		writeJSON(w, http.StatusOK, done)
+	case wantsJSON:
+		outcome.Next = relativeRoot(httpRequest) + strings.TrimPrefix(outcome.Next, "/")
+		writeJSON(w, http.StatusOK, outcome)
 	case err != nil:
 		h.serveProblem(w, r, err)
 	default:
-		w.Header().Set("Location", root(visitor)+strings.TrimPrefix(done.Next, "/")) // http.Redirect would make it absolute
+		w.Header().Set("Location", relativeRoot(httpRequest)+strings.TrimPrefix(outcome.Next, "/")) // http.Redirect would make it absolute
 		w.WriteHeader(http.StatusSeeOther)
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"hone/api"
 )
 
-// overviewAttention is how many of the things that need a person the overview shows.
+// overviewAttention is the number of items that need attention that the overview shows.
 const overviewAttention = 4
 
 type attentionView struct {
@@ -41,7 +41,7 @@ func loadAttention(r *request) (page, error) {
 	return page{Title: "Needs attention", JSON: "/v1/attention", Command: command("status"), Data: v}, err
 }
 
-// attention returns a part of the list of what needs a person.
+// attention returns a page of the items that need a user's attention.
 func (r *request) attention(offset, limit int) (attentionView, error) {
 	list, err := r.API.AttentionPage(r.Context(), offset, limit)
 	v := attentionView{Total: list.Total}

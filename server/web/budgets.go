@@ -65,9 +65,9 @@ func loadBudgets(r *request) (page, error) {
 	if len(report.Totals) == 1 && report.Totals[0].Cost > 0 {
 		v.ShareOf, weight = "cost", func(c api.CostRow) float64 { return float64(c.Cost) }
 	}
-	whole := lists.SumOf(report.Totals, weight)
+	total := lists.SumOf(report.Totals, weight)
 	for _, c := range report.Rows[min(r.offset(), len(report.Rows)):v.Pager.Last] {
-		v.Costs = append(v.Costs, costRow{CostRow: c, Name: cmp.Or(c.Campaign, c.Owner, c.Cause), Share: weight(c) / whole})
+		v.Costs = append(v.Costs, costRow{CostRow: c, Name: cmp.Or(c.Campaign, c.Owner, c.Cause), Share: weight(c) / total})
 	}
 	v.Groups = r.segments("by", link{Text: "Campaign"}, link{Text: "Owner", URL: api.ByOwner}, link{Text: "Cause", URL: api.ByCause})
 	v.Periods = r.segments("period", link{Text: "This month"}, link{Text: "This year", URL: time.Now().UTC().Format("2006")}, link{Text: "All time", URL: "all"})

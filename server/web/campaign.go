@@ -25,8 +25,8 @@ type campaignView struct {
 	Filters map[string]filters
 }
 
-// limit says what holds a campaign back, and where to deal with it.
-type limit struct{ Icon, Tone, Text, Link, URL string }
+// statusNotice says what a campaign is waiting for or limited by, and links to the page that deals with it.
+type statusNotice struct{ Icon, Tone, Text, Link, URL string }
 
 func loadCampaign(r *request, f *campaignFrame) (page, error) {
 	space, err := f.space()
@@ -40,16 +40,16 @@ func loadCampaign(r *request, f *campaignFrame) (page, error) {
 	if v.Mixture, err = f.mixture(); err != nil {
 		return page{}, err
 	}
-	slow := f.slowParts()
-	v.Throughput.load(slow, func(ctx context.Context) (throughput, error) {
+	loader := f.deferredLoader()
+	v.Throughput.load(loader, func(ctx context.Context) (throughput, error) {
 		rates, err := r.API.Rates(ctx, f.Name, api.RatesOptions{By: r.query("by"), Window: r.query("window")})
 		return newThroughput(&rates), err
 	})
-	v.Gates.load(slow, func(ctx context.Context) (api.PassRates, error) { return r.API.PassRates(ctx, f.Name, api.Selection{}) })
-	v.Coverage.load(slow, f.coverage)
-	v.Accuracy.load(slow, f.accuracy)
-	v.Tilt = f.tilt(v.Mixture, slow)
-	slow.wait()
+	v.Gates.load(loader, func(ctx context.Context) (api.PassRates, error) { return r.API.PassRates(ctx, f.Name, api.Selection{}) })
+	v.Coverage.load(loader, f.coverage)
+	v.Accuracy.load(loader, f.accuracy)
+	v.Tilt = f.tilt(v.Mixture, loader)
+	loader.wait()
 	v.addFilters(space)
 	return f.page("Progress", page{JSON: f.Route, Command: command("campaign", "show", f.Name), Data: v}), nil
 }
@@ -71,30 +71,30 @@ func (v *campaignView) addFilters(space *loop.Space) {
 func (f *campaignFrame) Finished() bool { return f.Ended() && f.Committed > 0 }
 
 // Limit says what the campaign waits for, or what limits its throughput.
-func (f *campaignFrame) Limit() limit {
+func (f *campaignFrame) Limit() statusNotice {
 	switch steered := f.Steered; {
 	case f.Proposed() && f.State == api.CampaignRunning:
-		return limit{"decision", "info", fmt.Sprintf("Round %d waits for approval.", f.Proposal.Round), "See the proposal", f.URL + "/decisions"}
+		return statusNotice{"decision", "info", fmt.Sprintf("Round %d waits for approval.", f.Proposal.Round), "See the proposal", f.URL + "/decisions"}
 	case steered != nil && steered.Halt:
-		return limit{Icon: "alert", Tone: "bad", Text: sentence("Hone paused it: " + steered.Reason)}
+		return statusNotice{Icon: "alert", Tone: "bad", Text: sentence("Hone paused it: " + steered.Reason)}
 	case f.State == api.CampaignPaused && steered != nil:
-		return limit{Icon: "pause", Tone: "warn", Text: sentence(strings.TrimSuffix("Paused by "+cmp.Or(steered.Author, "a user")+": "+steered.Reason, ": "))}
+		return statusNotice{Icon: "pause", Tone: "warn", Text: sentence(strings.TrimSuffix("Paused by "+cmp.Or(steered.Author, "a user")+": "+steered.Reason, ": "))}
 	case f.Halt != "":
-		return limit{"alert", "bad", sentence("Stalled: " + f.Halt), "See the fleet", "/fleet"}
+		return statusNotice{"alert", "bad", sentence("Stalled: " + f.Halt), "See the fleet", "/fleet"}
 	case strings.Contains(f.Waiting, "sign-off"):
-		return limit{"eye", "info", sentence("Waiting for " + f.Waiting), "Review the samples", f.URL + "/review?queue=" + api.QueueSlice}
+		return statusNotice{"eye", "info", sentence("Waiting for " + f.Waiting), "Review the samples", f.URL + "/review?queue=" + api.QueueSlice}
 	case f.Waiting != "":
-		return limit{Icon: "clock", Text: sentence("Waiting for " + f.Waiting)}
+		return statusNotice{Icon: "clock", Text: sentence("Waiting for " + f.Waiting)}
 	case f.State == api.CampaignDone:
-		return limit{Icon: "check", Tone: "good", Text: "Done: every requested sample is committed."}
+		return statusNotice{Icon: "check", Tone: "good", Text: "Done: every requested sample is committed."}
 	case f.State == api.CampaignDoneShort:
-		return limit{Icon: "alert", Tone: "warn", Text: "Done, with " + plural(float64(f.Abandoned), "sample") + " abandoned. " + sentence(strings.Join(first(f.Reasons, 2), "; "))}
+		return statusNotice{Icon: "alert", Tone: "warn", Text: "Done, with " + plural(float64(f.Abandoned), "sample") + " abandoned. " + sentence(strings.Join(first(f.Reasons, 2), "; "))}
 	case f.State == api.CampaignClosed:
-		return limit{Icon: "info", Text: "Closed, with " + plural(float64(f.GivenUp), "sample") + " given up."}
+		return statusNotice{Icon: "info", Text: "Closed, with " + plural(float64(f.GivenUp), "sample") + " given up."}
 	case f.Completion != nil && f.Completion.Limit != "":
-		return limit{"gpu", "", sentence("Generating; limited by " + limitText(f.Completion.Limit)), "See the fleet", "/fleet"}
+		return statusNotice{"gpu", "", sentence("Generating; limited by " + limitText(f.Completion.Limit)), "See the fleet", "/fleet"}
 	}
-	return limit{Icon: "gpu", Text: "Generating."}
+	return statusNotice{Icon: "gpu", Text: "Generating."}
 }
 
 func pauseCampaign(r *request) (result, error) {

@@ -13,17 +13,18 @@ import (
 	"hone/spec"
 )
 
-// campaignFrame is what all views of a campaign share, for the component "campaign-head".
+// campaignFrame is the data that all pages of a campaign share: the campaign, and the header with its status, tabs and
+// buttons, which the template component "campaign-head" renders. Each of those pages embeds it in its own data.
 type campaignFrame struct {
 	api.Campaign
-	// URL is that of its first view, and Route that of the API's.
+	// URL is the path of the campaign's main page, and Route the path of the campaign in the HTTP API.
 	URL, Route string
 	Status     badge
 	Tabs       []link
 	Actions    []form
-	// CanTune and CanReview say what the visitor may do to it.
+	// CanTune and CanReview report whether the visitor may change the campaign, and review its samples.
 	CanTune, CanReview bool
-	// Queued is the length of its review queue.
+	// Queued is the number of samples that wait for a review.
 	Queued deferred[int]
 
 	r *request
@@ -52,8 +53,9 @@ func (r *request) openCampaign() (*campaignFrame, error) {
 	return f, nil
 }
 
-// ofCampaign adapts the loader of one of a campaign's views, which gets the campaign that the path names.
-func ofCampaign(load func(*request, *campaignFrame) (page, error)) func(*request) (page, error) {
+// withCampaign adapts the load function of a campaign's view: it opens the campaign that the path names and passes it
+// on.
+func withCampaign(load func(*request, *campaignFrame) (page, error)) func(*request) (page, error) {
 	return func(r *request) (page, error) {
 		f, err := r.openCampaign()
 		if err != nil {
@@ -63,19 +65,20 @@ func ofCampaign(load func(*request, *campaignFrame) (page, error)) func(*request
 	}
 }
 
-// slowParts starts loading a view's deferred parts, and those of the frame.
-func (f *campaignFrame) slowParts() *slowParts {
-	slow := f.r.slowParts()
-	f.Queued.load(slow, func(ctx context.Context) (int, error) {
-		return remember(ctx, f.r, asOf(f.Sequence).Slowly(), []any{"queued", f.Name, f.Verdicts}, func(ctx context.Context) (int, error) {
+// deferredLoader returns a loader for a view's deferred parts, which has already started loading f.Queued.
+func (f *campaignFrame) deferredLoader() *deferredLoader {
+	loader := f.r.deferredLoader()
+	f.Queued.load(loader, func(ctx context.Context) (int, error) {
+		return cached(ctx, f.r, revisionAt(f.Sequence).Slowly(), []any{"queued", f.Name, f.Verdicts}, func(ctx context.Context) (int, error) {
 			queue, err := f.r.API.ReviewQueue(ctx, f.Name, api.ReviewFilter{Limit: 1})
-			return toReview(&queue), err
+			return pendingReviews(&queue), err
 		})
 	})
-	return slow
+	return loader
 }
 
-// page completes a view of the campaign. tab is the text of the current tab, if any.
+// page adds the tabs to the frame, and the campaign's name to the title of p. tab is the text of the current tab, if
+// any.
 func (f *campaignFrame) page(tab string, p page) page {
 	f.Tabs = []link{{Text: "Progress", URL: f.URL}, {Text: "Samples", URL: f.URL + "/samples"}, {Text: "Decisions", URL: f.URL + "/decisions"}, {Text: "Review", URL: f.URL + "/review"}}
 	if f.Proposed() {
@@ -111,7 +114,7 @@ func (f *campaignFrame) SampleURL(key string) string {
 
 // space returns the campaign's version of its space.
 func (f *campaignFrame) space() (*loop.Space, error) {
-	return remember(f.r.Context(), f.r, immutable, []any{f.Space}, func(ctx context.Context) (*loop.Space, error) {
+	return cached(f.r.Context(), f.r, immutable, []any{f.Space}, func(ctx context.Context) (*loop.Space, error) {
 		name, version := splitVersion(f.Space)
 		definition, err := f.r.API.ShowSpace(ctx, name, version)
 		if err != nil {
@@ -127,25 +130,26 @@ func (f *campaignFrame) decision(round int) (*api.Decision, error) {
 	if round == 0 {
 		return nil, nil
 	}
-	return remember(f.r.Context(), f.r, immutable, []any{f.Name, round}, func(ctx context.Context) (*api.Decision, error) {
-		found, err := f.r.API.Round(ctx, f.Name, round, 0)
-		return found.Decision, err
+	return cached(f.r.Context(), f.r, immutable, []any{f.Name, round}, func(ctx context.Context) (*api.Decision, error) {
+		response, err := f.r.API.Round(ctx, f.Name, round, 0)
+		return response.Decision, err
 	})
 }
 
 // splitVersion splits the API's NAME@VERSION.
 func splitVersion(text string) (name string, version int) {
-	name, number, _ := strings.Cut(text, "@")
-	version, _ = strconv.Atoi(number)
+	name, versionText, _ := strings.Cut(text, "@")
+	version, _ = strconv.Atoi(versionText)
 	return name, version
 }
 
-// where returns the slice in the request's URL, as FACTOR=LEVEL. A filter without a script also sends its empty fields.
+// where returns the slice in the request's URL, as FACTOR=LEVEL predicates. It drops empty ones, which a filter form
+// sends if scripts are disabled.
 func (r *request) where() []string {
 	return slices.DeleteFunc(r.URL.Query()["where"], func(predicate string) bool { return predicate == "" })
 }
 
-// slice is [request.where] as the level of each factor.
+// slice returns the predicates of [request.where] as a map from factor to level.
 func (r *request) slice() map[string]string {
 	slice := map[string]string{}
 	for _, predicate := range r.where() {
@@ -159,19 +163,19 @@ func withWhere(path string, where []string) string {
 	return strings.TrimSuffix(path+"?"+url.Values{"where": where}.Encode(), "?")
 }
 
-// forward returns an API route with some of the request's query parameters.
-func (r *request) forward(route string, names ...string) string {
+// withParameters returns a path with the named query parameters copied from the request, except for empty values.
+func (r *request) withParameters(path string, names ...string) string {
 	query := url.Values{}
 	for _, name := range names {
 		if values := slices.DeleteFunc(r.URL.Query()[name], func(v string) bool { return v == "" }); len(values) > 0 {
 			query[name] = values
 		}
 	}
-	return strings.TrimSuffix(route+"?"+query.Encode(), "?")
+	return strings.TrimSuffix(path+"?"+query.Encode(), "?")
 }
 
-// number returns a query parameter that is a whole number, or 0 if it is not set.
-func (r *request) number(name string) (int, error) {
+// intParameter returns a query parameter that is a whole number, or 0 if it is not set.
+func (r *request) intParameter(name string) (int, error) {
 	n, err := strconv.ParseUint(r.query(name), 10, 31)
 	if err != nil && r.query(name) != "" {
 		return 0, &loop.Error{Field: name, Problem: fmt.Sprintf("%q is not a whole number", r.query(name)), Remedy: "correct the address"}
@@ -183,7 +187,8 @@ func (r *request) number(name string) (int, error) {
 type filters struct {
 	ID      string
 	Choices []choice
-	// Typed are text fields for the parameter where. Kept are the parameters that the form does not set.
+	// Typed has the values of the text fields for the parameter "where". Kept has the query parameters that the form
+	// does not set, and passes on unchanged.
 	Typed []string
 	Kept  url.Values
 }
@@ -211,9 +216,10 @@ type option struct {
 	Selected    bool
 }
 
-// newChoice returns a choice of a query parameter's values, each of which is its own text.
-func newChoice(name, label, current string, values []string, first ...option) choice {
-	c := choice{ID: "choose-" + name, Name: name, Label: label, Options: first}
+// newChoice returns a select element for the query parameter name. Its options are leading, and then one per value,
+// labelled with the value. The option current is selected, and is added if it is missing.
+func newChoice(name, label, current string, values []string, leading ...option) choice {
+	c := choice{ID: "choose-" + name, Name: name, Label: label, Options: leading}
 	for _, value := range values {
 		c.Options = append(c.Options, option{Value: value, Text: value})
 	}

@@ -175,7 +175,7 @@ func TestTheFirstPaintDoesNotWaitForSQL(t *testing.T) {
 		for path := range campaignViews {
 			began := time.Now()
 			w := visit(h, "/campaigns/c"+path, nil)
-			if waited := time.Since(began); waited > firstPaintPatience {
+			if waited := time.Since(began); waited > firstPaintTimeout {
 				t.Errorf("%q took %s", path, waited)
 			}
 			if path != "/review" {

@@ -53,27 +53,27 @@ func newThroughput(rates *api.Rates) throughput {
 	t.Top = roundUp(float64(slices.Max(totals)) / step.Seconds())
 	clear(totals)
 	y := func(n int64) int { return 1000 - int(math.Round(1000*float64(n)/step.Seconds()/t.Top)) }
-	for number, s := range all {
+	for seriesIndex, s := range all {
 		var path strings.Builder
-		drawn := series{Name: s.Level, Class: fmt.Sprintf("series%d", min(number, seriesColours))}
+		plotted := series{Name: s.Level, Class: fmt.Sprintf("series%d", min(seriesIndex, seriesColours))}
 		for i, n := range s.Samples {
 			if n > 0 {
 				fmt.Fprintf(&path, "M%d %dV%d", 10*(bars-steps+i)+5, y(totals[i]), y(totals[i]+n))
 			}
 			totals[i] += n
-			drawn.Mean += float64(n) / step.Seconds() / float64(steps)
+			plotted.Mean += float64(n) / step.Seconds() / float64(steps)
 		}
-		if drawn.Path = path.String(); number == len(rates.Series) {
-			drawn.Class = "rejected"
+		if plotted.Path = path.String(); seriesIndex == len(rates.Series) {
+			plotted.Class = "rejected"
 		} else {
-			t.Mean += drawn.Mean
+			t.Mean += plotted.Mean
 		}
-		t.Series = append(t.Series, drawn)
+		t.Series = append(t.Series, plotted)
 	}
 	return t
 }
 
-// roundUp returns the first round number from x on. Its half is round too.
+// roundUp returns the smallest round number that is at least x. Half of that number is round too.
 func roundUp(x float64) float64 {
 	unit := math.Pow(10, math.Floor(math.Log10(x)))
 	for _, digits := range []float64{1, 1.2, 1.6, 2, 3, 4, 5, 6, 8} {
@@ -84,7 +84,7 @@ func roundUp(x float64) float64 {
 	return 10 * unit
 }
 
-// shift draws a share as a bar, with a mark at the share that it is compared with. Show both numbers next to it.
-func shift(from, to float64) template.HTML {
+// shiftSVG draws a share as a bar, with a mark at the share that it is compared with. Show both numbers next to it.
+func shiftSVG(from, to float64) template.HTML {
 	return template.HTML(fmt.Sprintf(`<svg class="shift" aria-hidden="true"><rect width="100%%"/><rect width="%.1f%%"/><line x1="%.1f%%" x2="%.1[2]f%%" y2="100%%"/></svg>`, 100*to, 100*from))
 }

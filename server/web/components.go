@@ -85,11 +85,11 @@ type column struct {
 	Order string
 }
 
-// Sort returns the header of a column. first is the value of the parameter sort on the first click, such as "name"
-// or "-rate"; the next click reverses it.
-func (p *page) Sort(text, first, class string) column {
-	c := column{Text: text, Class: class, URL: p.With("sort", first)}
-	switch key := strings.TrimPrefix(first, "-"); p.Query("sort") {
+// Sort returns the header of a column. initialSort is the value of the parameter sort on the first click, such as
+// "name" or "-rate"; the next click reverses it.
+func (p *page) Sort(text, initialSort, class string) column {
+	c := column{Text: text, Class: class, URL: p.With("sort", initialSort)}
+	switch key := strings.TrimPrefix(initialSort, "-"); p.Query("sort") {
 	case key:
 		c.Order, c.URL = "ascending", p.With("sort", "-"+key)
 	case "-" + key:
@@ -115,8 +115,8 @@ func (p *page) Filter(label string) filter {
 	return f
 }
 
-// empty explains why there is nothing to show and what to do next, for the component "empty".
-type empty struct{ Title, Text, Command string }
+// emptyState explains why there is nothing to show and what to do next, for the component "empty".
+type emptyState struct{ Title, Text, Command string }
 
 // command returns a hone command line with its arguments quoted for a shell.
 func command(arguments ...string) string {

@@ -35,7 +35,7 @@ type coverageCell struct {
 // coverage loads the map that the request's URL selects.
 func (f *campaignFrame) coverage(ctx context.Context) (m coverageMap, err error) {
 	o := api.CoverageOptions{Rows: f.r.query("rows"), Columns: f.r.query("columns"), Find: f.r.query("find")}
-	if o.Page, err = f.r.number("levels"); err != nil {
+	if o.Page, err = f.r.intParameter("levels"); err != nil {
 		return m, err
 	}
 	c, err := f.r.API.Coverage(ctx, f.Name, o)
@@ -67,12 +67,12 @@ func (f *campaignFrame) coverage(ctx context.Context) (m coverageMap, err error)
 // cellClass returns the CSS class of a cell, given the campaign's committed and requested training samples. Only
 // abandoned samples make a cell short. A difference from the target is marked if it exceeds a quarter, and two standard
 // deviations of the count and of the target's estimate.
-func cellClass(c api.Covered, made, requested float64) string {
-	expected := float64(c.Target) * made / max(requested, 1)
+func cellClass(c api.Covered, committed, requested float64) string {
+	expected := float64(c.Target) * committed / max(requested, 1)
 	if c.Ratio > 0 {
 		expected = float64(c.Made) / c.Ratio // without the rounding of Target
 	}
-	switch noise := 2 * math.Sqrt(max(expected, float64(c.Made))*(1+made/report.CoverageDraws)); {
+	switch noise := 2 * math.Sqrt(max(expected, float64(c.Made))*(1+committed/report.CoverageDraws)); {
 	case c.Short > 0:
 		return "short"
 	case c.Target+c.Made+c.Pending == 0:

@@ -52,7 +52,7 @@ func loadDataset(r *request) (page, error) {
 
 func (v *datasetView) load(r *request, name string) error {
 	ctx := r.Context()
-	header, err := remember(ctx, r, immutable, []any{name, v.Sequence}, func(ctx context.Context) (api.RowsHeader, error) {
+	header, err := cached(ctx, r, immutable, []any{name, v.Sequence}, func(ctx context.Context) (api.RowsHeader, error) {
 		header, rows, err := r.API.Rows(ctx, v.Name, v.Version, 0)
 		if err == nil {
 			for range rows { // closes the stream
@@ -81,19 +81,19 @@ func (v *datasetView) load(r *request, name string) error {
 		sort, err = r.sortChoice(ctx, &s, where, l.Sort, "score")
 		v.Examples.Filters = r.levelFilters(s.Space, sort)
 	}
-	slow := r.slowParts()
-	v.Models.load(slow, func(ctx context.Context) ([]modelAccuracy, error) {
-		all, err := remember(ctx, r, asOf(s.Sequence).Slowly(), []any{s.Schema, name}, func(ctx context.Context) ([]comparison.Accuracy, error) {
+	loader := r.deferredLoader()
+	v.Models.load(loader, func(ctx context.Context) ([]modelAccuracy, error) {
+		all, err := cached(ctx, r, revisionAt(s.Sequence).Slowly(), []any{s.Schema, name}, func(ctx context.Context) ([]comparison.Accuracy, error) {
 			return s.Accuracies(ctx, "eval_set = "+api.SQLText(name), maxDatasetModels)
 		})
-		return linked(all), err
+		return withLinks(all), err
 	})
-	slow.wait()
+	loader.wait()
 	return err
 }
 
-// condition returns the SQL condition on samples that selects the version, without those that are gone
-// since. It is empty for a subset or a mixture, whose samples only the manifest lists.
+// condition returns the SQL condition that selects the version's samples, except those that were removed since. It is
+// empty for a subset or a mixture, whose samples only the manifest lists.
 func (v *datasetView) condition() string {
 	switch {
 	case v.Origin != "":

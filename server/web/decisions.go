@@ -22,12 +22,13 @@ const (
 	maxRowForms = 10
 )
 
-// decisionsView is what people decide about a campaign.
+// decisionsView is the page on which users steer a campaign: proposed rounds, pins and bans, and drift.
 type decisionsView struct {
 	*campaignFrame
-	// Next is the proposal that waits, or a dry run that the visitor asked for. It is nil if there is neither.
+	// Next is the proposal that waits for approval, or a dry run that the visitor requested. It is nil if there is
+	// neither.
 	Next *deferred[proposal]
-	// CanPreview says whether there is a next round to imagine. Propose requests another proposal after a rejection.
+	// CanPreview reports whether there is a next round to preview. Propose requests another proposal after a rejection.
 	CanPreview bool
 	Propose    *form
 	Rulings    []api.Proposal
@@ -66,13 +67,13 @@ func loadDecisions(r *request, f *campaignFrame) (_ page, err error) {
 		v.Propose = &form{ID: "propose", Label: "Propose again", Title: fmt.Sprintf("Propose round %d again", f.Round+1), Reason: true,
 			Text: "The round is decided again, without earlier amendments.", URL: f.URL + "/propose", Command: command("round", "propose", f.Name)}
 	}
-	slow := f.slowParts()
+	loader := f.deferredLoader()
 	if f.Proposed() || v.CanPreview && r.query("preview") != "" {
 		v.Next = &deferred[proposal]{}
-		v.Next.load(slow, f.proposal)
+		v.Next.load(loader, f.proposal)
 	}
-	v.Drift.load(slow, f.drift)
-	slow.wait()
+	v.Drift.load(loader, f.drift)
+	loader.wait()
 	p := page{Title: "Decisions", JSON: f.Route + "/proposals", Command: command("round", "proposals", f.Name), Data: v}
 	if v.Next != nil {
 		p.JSON, p.Command = fmt.Sprintf("%s/rounds/%d/preview", f.Route, f.Round+1), command("round", "preview", f.Name)
@@ -82,11 +83,11 @@ func loadDecisions(r *request, f *campaignFrame) (_ page, err error) {
 
 // proposal loads the preview of the next round. Its forms carry the digest of what it shows.
 func (f *campaignFrame) proposal(ctx context.Context) (proposal, error) {
-	now, serial := asOf(f.Sequence), 0
-	if f.Proposed() { // it depends on nothing else, apart from the estimate of its cost
-		now, serial = resultcache.Revision{Sequence: f.Sequence}, f.Proposal.Serial
+	revision, serial := revisionAt(f.Sequence), 0
+	if f.Proposed() { // a proposal depends on nothing else in the state, apart from the estimate of its cost
+		revision, serial = resultcache.Revision{Sequence: f.Sequence}, f.Proposal.Serial
 	}
-	preview, err := remember(ctx, f.r, now, []any{f.Name, f.Round, f.Version, serial}, func(ctx context.Context) (api.Preview, error) {
+	preview, err := cached(ctx, f.r, revision, []any{f.Name, f.Round, f.Version, serial}, func(ctx context.Context) (api.Preview, error) {
 		preview, err := f.r.API.PreviewRound(ctx, f.Name, f.Round+1)
 		if err == nil && f.Proposed() && preview.Digest != f.Proposal.Digest {
 			err = fmt.Errorf("the proposal has just changed: %w", loop.ErrUnavailable)
@@ -97,18 +98,18 @@ func (f *campaignFrame) proposal(ctx context.Context) (proposal, error) {
 		return proposal{}, err
 	}
 	p := proposal{Preview: preview, Omitted: max(0, len(preview.Slices)-maxParts), Remarks: remarks(preview.Decision)}
-	decides, parts := f.CanTune && f.Proposed() && preview.Void == "", f.parts(preview.Decision)
+	canDecide, parts := f.CanTune && f.Proposed() && preview.Void == "", f.parts(preview.Decision)
 	for _, change := range first(preview.Slices, maxParts) {
 		row := shareChange{ShareChange: change, URL: f.SliceURL(change.Slice), Why: "No longer boosted."}
-		if i := slices.IndexFunc(parts, func(p part) bool {
+		if i := slices.IndexFunc(parts, func(p mixturePart) bool {
 			return p.Name == change.Name || len(p.Slice) > 0 && maps.Equal(p.Slice, change.Slice)
 		}); i >= 0 {
 			row.Why = parts[i].Why
 		} else if change.To > 0 {
 			row.Why = ""
 		}
-		if decides && len(change.Slice) > 0 && len(p.Changes) <= maxRowForms {
-			row.Actions = []form{f.amendment(&preview, strconv.Itoa(len(p.Changes)), "Set share", change.Slice), f.amendment(&preview, strconv.Itoa(len(p.Changes)), "Ban", change.Slice)}
+		if canDecide && len(change.Slice) > 0 && len(p.Changes) <= maxRowForms {
+			row.Actions = []form{f.amendmentForm(&preview, strconv.Itoa(len(p.Changes)), "Set share", change.Slice), f.amendmentForm(&preview, strconv.Itoa(len(p.Changes)), "Ban", change.Slice)}
 		}
 		p.Changes = append(p.Changes, row)
 	}
@@ -119,27 +120,27 @@ func (f *campaignFrame) proposal(ctx context.Context) (proposal, error) {
 			}
 		}
 	}
-	if p.Shifts = largestShifts(p.Shifts); decides {
-		reject, approve := f.ruling(&preview, "reject", "Reject"), f.ruling(&preview, "approve", "Approve")
+	if p.Shifts = largestShifts(p.Shifts); canDecide {
+		reject, approve := f.rulingForm(&preview, "reject", "Reject"), f.rulingForm(&preview, "approve", "Approve")
 		reject.Tone, reject.Reason, reject.Fields = "danger", false, []field{requiredReason}
 		reject.Text = "The campaign then waits for new evidence, another policy, or a request for a new proposal."
 		approve.Tone, approve.Text = "primary", "It opens exactly as shown, with "+plural(float64(preview.Price.Training), "training sample")+"."
-		p.Actions = []form{f.amendment(&preview, "new", "Amend", nil), reject, approve}
+		p.Actions = []form{f.amendmentForm(&preview, "new", "Amend", nil), reject, approve}
 	}
 	return p, nil
 }
 
-// ruling returns a form that acts on a proposal only if it is still the one that was previewed.
-func (f *campaignFrame) ruling(p *api.Preview, verb, label string) form {
+// rulingForm returns a form that acts on a proposal only if it is still the one that was previewed.
+func (f *campaignFrame) rulingForm(p *api.Preview, verb, label string) form {
 	round, digest := strconv.Itoa(p.Round), p.Digest.String()
 	return form{ID: verb, Label: label, Title: label + " round " + round, Reason: true, URL: f.URL + "/rounds/" + round + "/" + verb,
 		Hidden: map[string]string{"digest": digest}, Command: command("round", verb, f.Name, round, "--digest", digest[:len("sha256:")+12])}
 }
 
-// amendment returns a form that sets the share of a slice in a proposal, or with the label Ban excludes it. Without a
-// slice, it asks for one.
-func (f *campaignFrame) amendment(p *api.Preview, id, label string, slice map[string]string) form {
-	a := f.ruling(p, "amend", label)
+// amendmentForm returns a form that sets the share of a slice in a proposal, or with the label Ban excludes it. Without
+// a slice, the form has a field for one.
+func (f *campaignFrame) amendmentForm(p *api.Preview, id, label string, slice map[string]string) form {
+	a := f.rulingForm(p, "amend", label)
 	a.ID, a.Reason, a.Fields = "amend-"+id, false, []field{shareField, requiredReason}
 	a.Title, a.Text = fmt.Sprintf("Set the share of a slice in round %d", p.Round), "This applies to one round, and makes a new proposal that needs approval."
 	if label == "Ban" {
@@ -179,10 +180,10 @@ func (r *request) postedSlice() (map[string]string, error) {
 
 // postedShare reads the [shareField], which is like the flag --share.
 func (r *request) postedShare() (float64, error) {
-	typed := r.PostFormValue("share")
-	share, err := humanize.ParseShare(typed)
+	text := r.PostFormValue("share")
+	share, err := humanize.ParseShare(text)
 	if err != nil || !(share > 0 && share < 1) {
-		return 0, &loop.Error{Field: "share", Problem: fmt.Sprintf("%q is not a share between 0 and 100%%", typed), Remedy: "for example 10% or 0.1"}
+		return 0, &loop.Error{Field: "share", Problem: fmt.Sprintf("%q is not a share between 0 and 100%%", text), Remedy: "for example 10% or 0.1"}
 	}
 	return share, nil
 }
@@ -198,8 +199,8 @@ func postedNumber(name, text string) (int, error) {
 
 func decisionsURL(r *request) string { return campaignURL(r.PathValue("name")) + "/decisions" }
 
-// ruleRound returns the action that sends a ruling on a proposal. done completes the sentence "Round N is".
-func ruleRound(done string, send func(r *request, round int, rule api.Rule) (api.Proposal, error)) func(*request) (result, error) {
+// rulingAction returns the action that sends a ruling on a proposal. newState completes the sentence "Round N is".
+func rulingAction(newState string, send func(r *request, round int, rule api.Rule) (api.Proposal, error)) func(*request) (result, error) {
 	return func(r *request) (result, error) {
 		round, err := postedNumber("round", r.PathValue("round"))
 		if err != nil {
@@ -209,18 +210,18 @@ func ruleRound(done string, send func(r *request, round int, rule api.Rule) (api
 		if err == nil {
 			_, err = send(r, round, api.Rule{Digest: digest, Steer: r.steer()})
 		}
-		return result{Message: fmt.Sprintf("Round %d is %s.", round, done), Next: decisionsURL(r)}, err
+		return result{Message: fmt.Sprintf("Round %d is %s.", round, newState), Next: decisionsURL(r)}, err
 	}
 }
 
 var (
-	approveRound = ruleRound("approved", func(r *request, round int, rule api.Rule) (api.Proposal, error) {
+	approveRound = rulingAction("approved", func(r *request, round int, rule api.Rule) (api.Proposal, error) {
 		return r.API.ApproveRound(r.Context(), r.PathValue("name"), round, rule)
 	})
-	rejectRound = ruleRound("rejected", func(r *request, round int, rule api.Rule) (api.Proposal, error) {
+	rejectRound = rulingAction("rejected", func(r *request, round int, rule api.Rule) (api.Proposal, error) {
 		return r.API.RejectRound(r.Context(), r.PathValue("name"), round, rule)
 	})
-	amendRound = ruleRound("amended, and waits for approval", func(r *request, round int, rule api.Rule) (_ api.Proposal, err error) {
+	amendRound = rulingAction("amended, and waits for approval", func(r *request, round int, rule api.Rule) (_ api.Proposal, err error) {
 		amend, override := api.Amend{Rule: rule}, []loop.Override{{}}
 		if override[0].Slice, err = r.postedSlice(); err != nil {
 			return api.Proposal{}, err

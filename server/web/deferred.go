@@ -13,86 +13,92 @@ import (
 	"hone/server/resultcache"
 )
 
-// How long a page waits for its slow parts. Their computations continue, so a later update has them.
+// This file keeps slow queries from delaying a page. A view declares each slow part as a [deferred] and loads the parts
+// with a [deferredLoader], which stops waiting after a timeout. A late part is rendered as a placeholder. Its query
+// continues in a result cache (see [cached]), from which a later live update gets the result.
+
+// How long the first rendering of a page (its first paint) and a live update wait for the deferred parts.
 const (
-	firstPaintPatience = 40 * time.Millisecond
-	updatePatience     = 3 * time.Second
+	firstPaintTimeout = 40 * time.Millisecond
+	updateTimeout     = 3 * time.Second
 )
 
-// deferred is a part of a page that may need SQL, for the component "pending". While it is being computed, it has
-// neither a Value nor a Problem.
+// deferred is a part of a page that may need SQL. While it is being computed, it has neither a Value nor a Problem, and
+// the template component "pending" shows a placeholder.
 type deferred[T any] struct {
 	Value   *T
 	Problem string
-	// Retry is the URL of the page that waits for it, for browsers without scripts.
+	// Retry is the page's URL with wait=1, which waits for the part. It is for browsers without scripts.
 	Retry string
 }
 
-// slowParts loads the deferred parts of a page concurrently.
-type slowParts struct {
-	ctx    context.Context
-	cancel context.CancelFunc
-	group  sync.WaitGroup
-	retry  string
+// deferredLoader loads the deferred parts of a page concurrently, with one timeout for all of them.
+type deferredLoader struct {
+	ctx      context.Context
+	cancel   context.CancelFunc
+	group    sync.WaitGroup
+	retryURL string
 }
 
-// slowParts starts the time that the page may wait.
-func (r *request) slowParts() *slowParts {
-	patience := firstPaintPatience
+// deferredLoader returns a loader for the request's page, and starts its timeout.
+func (r *request) deferredLoader() *deferredLoader {
+	timeout := firstPaintTimeout
 	if r.query("wait") != "" {
-		patience = requestTimeout
+		timeout = requestTimeout
 	} else if r.Live {
-		patience = updatePatience
+		timeout = updateTimeout
 	}
-	s := &slowParts{retry: r.with("wait", "1")}
-	s.ctx, s.cancel = context.WithTimeout(r.Context(), patience)
-	return s
+	loader := &deferredLoader{retryURL: r.with("wait", "1")}
+	loader.ctx, loader.cancel = context.WithTimeout(r.Context(), timeout)
+	return loader
 }
 
-// wait returns when all parts are loaded, or known to be late.
-func (s *slowParts) wait() {
-	s.group.Wait()
-	s.cancel()
+// wait returns when every part has loaded, failed or timed out.
+func (l *deferredLoader) wait() {
+	l.group.Wait()
+	l.cancel()
 }
 
-// load fills a part in. get must call a route that caches its result, or [remember].
-func (d *deferred[T]) load(s *slowParts, get func(context.Context) (T, error)) {
-	d.Retry = s.retry
-	s.group.Go(func() {
-		switch value, err := get(s.ctx); {
+// load starts filling in the part with the result of fetch. fetch must use [cached], or call an API route that caches
+// its result, so that the work is not lost on a timeout. A timeout or an unavailable server leaves the part pending.
+func (d *deferred[T]) load(loader *deferredLoader, fetch func(context.Context) (T, error)) {
+	d.Retry = loader.retryURL
+	loader.group.Go(func() {
+		switch value, err := fetch(loader.ctx); {
 		case err == nil:
 			d.Value = &value
-		case s.ctx.Err() == nil && !errors.Is(err, loop.ErrUnavailable):
+		case loader.ctx.Err() == nil && !errors.Is(err, loop.ErrUnavailable):
 			d.Problem = api.ProblemFrom(err).Error()
 		}
 	})
 }
 
-// remember shares the result of an expensive API call between visitors with the same role. key identifies the call. The
-// result is used until now changes, and for up to ten seconds more. It must not be modified.
-func remember[T any](ctx context.Context, r *request, now resultcache.Revision, key []any, get func(context.Context) (T, error)) (T, error) {
-	return resultcache.Get(ctx, r.results, resultKey[T](r, key), now, 0, get)
+// cached returns the result of an expensive API call from a cache that visitors with the same role share. key
+// identifies the call. The result is reused until revision changes, and for up to ten seconds more. It must not be
+// modified.
+func cached[T any](ctx context.Context, r *request, revision resultcache.Revision, key []any, fetch func(context.Context) (T, error)) (T, error) {
+	return resultcache.Get(ctx, r.results, resultKey[T](r, key), revision, 0, fetch)
 }
 
-// upToDate is like [remember], for a result that needs no SQL and that a visitor may just have changed: a first paint
-// gets it as of the given sequence, and only updates may lag.
-func upToDate[T any](ctx context.Context, r *request, sequence uint64, key []any, get func(context.Context) (T, error)) (T, error) {
+// cachedAtLeast is like [cached], for a result that needs no SQL and that a visitor may just have changed. A first
+// paint gets a result that reflects at least the given sequence; only live updates may get an older one.
+func cachedAtLeast[T any](ctx context.Context, r *request, sequence uint64, key []any, fetch func(context.Context) (T, error)) (T, error) {
 	atLeast := sequence
 	if r.Live {
 		atLeast = 0
 	}
-	return resultcache.Get(ctx, r.results, resultKey[T](r, key), asOf(sequence), atLeast, get)
+	return resultcache.Get(ctx, r.results, resultKey[T](r, key), revisionAt(sequence), atLeast, fetch)
 }
 
 func resultKey[T any](r *request, key []any) string {
-	var none T
-	return fmt.Sprintf("%s %T %#v", r.transport.audience, none, key)
+	var zero T
+	return fmt.Sprintf("%s %T %#v", r.transport.audience, zero, key)
 }
 
-// immutable is the revision of a result that its key determines.
+// immutable is the revision of a result that depends only on its key, and so is never recomputed.
 var immutable resultcache.Revision
 
-// asOf returns the revision of a result that any later sequence may change.
-func asOf(sequence uint64) resultcache.Revision {
+// revisionAt returns the revision of a result that becomes outdated whenever the state's sequence number advances.
+func revisionAt(sequence uint64) resultcache.Revision {
 	return resultcache.Revision{Inputs: strconv.FormatUint(sequence, 10), Sequence: sequence}
 }

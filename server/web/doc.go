@@ -44,10 +44,10 @@
 // # Slow data
 //
 // A part of a page that needs SQL is [deferred]: the first paint waits for it only briefly, and an update fills it in.
-// Its route caches the result, or the view does with [remember], so no SQL runs while nothing changes.
+// Its route caches the result, or the view does with [cached], so no SQL runs while nothing changes.
 //
 // The pages of examples have no routes of their own: package comparison builds their queries, which run with the
-// visitor's role. Their first paint waits for the grid, and [current] keeps an erased example out of it.
+// visitor's role. Their first paint waits for the grid, and [cachedCurrent] keeps an erased example out of it.
 //
 // # Failures
 //

@@ -30,18 +30,18 @@ type drift struct {
 
 func (f *campaignFrame) drift(ctx context.Context) (drift, error) {
 	r := f.r
-	name, used := splitVersion(f.Space)
+	name, usedVersion := splitVersion(f.Space)
 	latest, err := r.API.ShowSpace(ctx, name, 0)
 	if err != nil {
 		return drift{}, err
 	}
 	var d drift
-	if d.Drift, err = remember(ctx, r, asOf(f.Sequence), []any{name, latest.Version}, func(ctx context.Context) (api.Drift, error) {
+	if d.Drift, err = cached(ctx, r, revisionAt(f.Sequence), []any{name, latest.Version}, func(ctx context.Context) (api.Drift, error) {
 		return r.API.Drift(ctx, name, api.DriftOptions{Version: latest.Version})
 	}); err != nil {
 		return d, err
 	}
-	fits := len(d.Pairs) > 0
+	canRetarget := len(d.Pairs) > 0
 	for _, factor := range d.Factors {
 		if !factor.Drifted {
 			d.Steady = append(d.Steady, factor.Factor)
@@ -53,28 +53,28 @@ func (f *campaignFrame) drift(ctx context.Context) (drift, error) {
 			}), maxDriftLevels)
 		}
 		factor.New = first(factor.New, maxDriftLevels)
-		d.Shown, fits = append(d.Shown, factor), fits || !factor.OnlyNew
+		d.Shown, canRetarget = append(d.Shown, factor), canRetarget || !factor.OnlyNew
 	}
 	slices.SortStableFunc(d.Shown, func(a, b api.FactorDrift) int { return cmp.Compare(b.Effect, a.Effect) })
 	d.Shown, d.Pairs = first(d.Shown, maxDriftFactors), first(d.Pairs, maxDriftFactors)
-	if fits && r.can(api.RoleTuner) && r.owns("space", name, latest.Owner) {
+	if canRetarget && r.can(api.RoleTuner) && r.owns("space", name, latest.Owner) {
 		d.Retarget = &form{ID: "retarget", Label: "Retarget", Title: "Fit the target of " + name + " to the observations", Reason: true,
 			Text: fmt.Sprintf("This creates space %s@%d, in which the drifted factors have their new targets. A campaign uses it once it is switched to that version, or if it follows the target.", name, latest.Version+1),
 			URL:  f.URL + "/retarget", Hidden: map[string]string{"space": name, "expected": strconv.Itoa(latest.Version)}, Command: command("space", "retarget", name, "--approve")}
 	}
-	if d.Behind = used < latest.Version && !f.Ended(); d.Behind {
-		d.Adopt = f.adoption("space", name, latest.Version)
+	if d.Behind = usedVersion < latest.Version && !f.Ended(); d.Behind {
+		d.Adopt = f.adoptionForm("space", name, latest.Version)
 	}
 	return d, nil
 }
 
 func retargetSpace(r *request) (result, error) {
-	why, err := r.because()
+	because, err := r.because()
 	if err != nil {
 		return result{}, err
 	}
-	done, err := r.API.Retarget(r.Context(), r.PostFormValue("space"), api.Retarget{Approve: true, Because: why})
-	return result{Message: fmt.Sprintf("Space %s is now at version %d. %s", done.Name, done.Version, sentence(done.Unfitted)), Next: decisionsURL(r) + "#drift"}, err
+	retargeted, err := r.API.Retarget(r.Context(), r.PostFormValue("space"), api.Retarget{Approve: true, Because: because})
+	return result{Message: fmt.Sprintf("Space %s is now at version %d. %s", retargeted.Name, retargeted.Version, sentence(retargeted.Unfitted)), Next: decisionsURL(r) + "#drift"}, err
 }
 
 func adoptSpace(r *request) (result, error) {

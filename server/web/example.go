@@ -32,7 +32,7 @@ func loadExample(r *request) (page, error) {
 		return page{}, err
 	}
 	key, quoted := []any{s.Schema, s.Space.Version, digest}, api.SQLText(digest.String())
-	found, err := current(r.Context(), r, key, func(ctx context.Context) (api.Table, error) {
+	found, err := cachedCurrent(r.Context(), r, key, func(ctx context.Context) (api.Table, error) {
 		columns := ""
 		for f := range s.Space.Factors {
 			columns += ", " + api.SQLName(s.Space.Factors[f].Name) + "::VARCHAR"
@@ -57,25 +57,25 @@ WHERE _digest = ('0x' || %[3]s[8:23])::UBIGINT AND digest = %[3]s ORDER BY _sequ
 	for f, cell := range row[7:] {
 		value, known := cell.(string)
 		if x, err := strconv.ParseFloat(value, 64); err == nil && s.Space.Factors[f].Kind == loop.Numeric {
-			value = significant(x)
+			value = formatSignificant(x)
 		}
 		if known && value != loop.AbsentName {
 			v.Sample.Facts = append(v.Sample.Facts, sampleFact{Name: s.Space.Factors[f].Name, Value: value})
 		}
 	}
 	if v.Sample.Preview, err = r.preview(r.Context(), digest, ""); err == nil {
-		err = v.Sample.addPicture(r, "")
+		err = v.Sample.addImage(r, "")
 	}
 	if err != nil {
 		return page{}, err
 	}
-	slow := r.slowParts()
-	v.Outcomes.load(slow, func(ctx context.Context) ([]modelAccuracy, error) {
-		all, err := current(ctx, r, key, func(ctx context.Context) ([]comparison.Accuracy, error) {
+	loader := r.deferredLoader()
+	v.Outcomes.load(loader, func(ctx context.Context) ([]modelAccuracy, error) {
+		all, err := cachedCurrent(ctx, r, key, func(ctx context.Context) ([]comparison.Accuracy, error) {
 			return s.Accuracies(ctx, "sample = "+quoted, maxExampleOutcomes)
 		})
-		return linked(all), err
+		return withLinks(all), err
 	})
-	slow.wait()
+	loader.wait()
 	return page{Title: name, JSON: "/v1/samples/" + digest.String() + "/why", Command: command("sample", "why", digest.String()), Data: v}, nil
 }

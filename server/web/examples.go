@@ -30,16 +30,16 @@ type examplesView struct {
 	WithoutFiles bool
 }
 
-// current is like [remember], for a result that the visitor may just have changed: a first paint gets it as of the
+// cachedCurrent is like [cached], for a result that the visitor may just have changed: a first paint gets it as of the
 // node's sequence, so that it never shows an erased example.
-func current[T any](ctx context.Context, r *request, key []any, get func(context.Context) (T, error)) (T, error) {
-	return upToDate(ctx, r, r.node.Sequence, key, get)
+func cachedCurrent[T any](ctx context.Context, r *request, key []any, fetch func(context.Context) (T, error)) (T, error) {
+	return cachedAtLeast(ctx, r, r.node.Sequence, key, fetch)
 }
 
 // tables returns the tables of a space, with its latest version.
 func (r *request) tables(ctx context.Context, name string) (s comparison.Source, err error) {
 	s = comparison.Source{Query: r.API.OwnSQL, Sequence: r.node.Sequence}
-	s.Space, err = current(ctx, r, []any{name}, func(ctx context.Context) (*loop.Space, error) {
+	s.Space, err = cachedCurrent(ctx, r, []any{name}, func(ctx context.Context) (*loop.Space, error) {
 		definition, err := r.API.ShowSpace(ctx, name, 0)
 		if err != nil {
 			return nil, err
@@ -49,19 +49,19 @@ func (r *request) tables(ctx context.Context, name string) (s comparison.Source,
 		return &space, err
 	})
 	if err == nil {
-		s.Schema, err = remember(ctx, r, immutable, []any{"schema", name}, func(ctx context.Context) (string, error) {
+		s.Schema, err = cached(ctx, r, immutable, []any{"schema", name}, func(ctx context.Context) (string, error) {
 			return api.Schema(ctx, s.Query, name, s.Sequence)
 		})
 	}
 	return s, err
 }
 
-// examples loads a page of examples in the request's slice. key identifies what list lists.
+// examples loads a page of examples in the request's slice by calling list. key identifies that call in the cache.
 func (r *request) examples(ctx context.Context, space *loop.Space, l *comparison.Listing, key []any, list func(context.Context) (comparison.Page, error)) (v examplesView, err error) {
 	if l.Slice, err = r.sliceOf(space); err != nil {
 		return v, err
 	}
-	found, err := current(ctx, r, append(key, space.Version, *l), list)
+	found, err := cachedCurrent(ctx, r, append(key, space.Version, *l), list)
 	if err != nil {
 		return v, err
 	}
@@ -73,7 +73,7 @@ func (r *request) examples(ctx context.Context, space *loop.Space, l *comparison
 
 // draw makes the tiles. An example without files shows its name, and its location if it has one.
 func (v *examplesView) draw(ctx context.Context, r *request, space *loop.Space, examples []comparison.Example, sort string) error {
-	how, err := r.thumbnailOptions()
+	options, err := r.thumbnailOptions()
 	if err != nil {
 		return err
 	}
@@ -83,24 +83,24 @@ func (v *examplesView) draw(ctx context.Context, r *request, space *loop.Space, 
 			digests = append(digests, digest)
 		}
 	}
-	if v.Gallery, err = r.tiles(ctx, digests, how); err != nil {
+	if v.Gallery, err = r.tiles(ctx, digests, options); err != nil {
 		return err
 	}
-	drawn, tiles := v.Gallery.Tiles, make([]tile, len(examples))
+	fileTiles, tiles := v.Gallery.Tiles, make([]tile, len(examples))
 	for i := range examples {
 		e, t := &examples[i], &tiles[i]
 		if e.Digest == "" {
 			t.Text, v.WithoutFiles = strings.TrimSpace(e.Name+"\n"+e.URI), e.Outcomes > 0
 		} else {
-			*t, drawn = drawn[0], drawn[1:]
-			t.URL = r.forward("/examples/"+url.PathEscape(space.Name)+"/"+e.Digest, displayParameters...)
+			*t, fileTiles = fileTiles[0], fileTiles[1:]
+			t.URL = r.withParameters("/examples/"+url.PathEscape(space.Name)+"/"+e.Digest, displayParameters...)
 		}
 		t.Sample, t.Caption, t.Result = fmt.Sprint(e.Name, "-", i), cmp.Or(caption(space, e.Levels), e.Name), resultBadge(e, v.Counts)
 		if t.Name = e.Name; e.Value != nil {
 			t.Note = strings.TrimPrefix(strings.TrimPrefix(sort, "-"), "gate:") + " " + fmt.Sprintf("%.3g", *e.Value)
 		}
 	}
-	v.Gallery.Tiles, v.Display = tiles, r.display(v.Gallery.Image, v.Gallery.Labelled, how)
+	v.Gallery.Tiles, v.Display = tiles, r.display(v.Gallery.Image, v.Gallery.Labelled, options)
 	return nil
 }
 
@@ -138,9 +138,9 @@ func resultBadge(e *comparison.Example, counts map[string]int) badge {
 }
 
 // sortChoice returns the choice of orders: as stored, and both directions of each key.
-func (r *request) sortChoice(ctx context.Context, s *comparison.Source, samples, current string, keys ...string) (choice, error) {
+func (r *request) sortChoice(ctx context.Context, s *comparison.Source, samples, selected string, keys ...string) (choice, error) {
 	// The gates of a campaign score every sample alike, so the latest samples have all names.
-	gates, err := remember(ctx, r, resultcache.Revision{Sequence: s.Sequence}, []any{"gate scores", s.Schema, samples}, func(ctx context.Context) (api.Table, error) {
+	gates, err := cached(ctx, r, resultcache.Revision{Sequence: s.Sequence}, []any{"gate scores", s.Schema, samples}, func(ctx context.Context) (api.Table, error) {
 		return s.Query(ctx, fmt.Sprintf("SELECT DISTINCT unnest(json_keys(scores)) FROM (SELECT scores FROM %s.samples WHERE scores IS NOT NULL AND %s ORDER BY _sequence DESC LIMIT 500) ORDER BY 1 LIMIT 50",
 			api.SQLName(s.Schema), samples), s.Sequence)
 	})
@@ -155,7 +155,7 @@ func (r *request) sortChoice(ctx context.Context, s *comparison.Source, samples,
 		name := strings.TrimPrefix(key, "gate:")
 		options = append(options, option{Value: "-" + key, Text: name + ", highest first"}, option{Value: key, Text: name + ", lowest first"})
 	}
-	return newChoice("sort", "order", current, nil, options...), err
+	return newChoice("sort", "order", selected, nil, options...), err
 }
 
 // sqlRoute returns the API route that runs a query, or "" without one.

@@ -88,12 +88,12 @@ func loadFleet(r *request) (page, error) {
 	return page{Title: "Fleet", JSON: "/v1/fleet?limit=100", Command: command("worker", "list"), Data: v}, nil
 }
 
-// worstMachines returns the first gate machines, beginning with those that have a standing.
+// worstMachines returns the first few gate machines, beginning with those that are not healthy.
 func worstMachines(all []api.GateMachine) []api.GateMachine {
-	const most = 8
+	const maxMachines = 8
 	unhealthy := lists.Filter(all, func(m api.GateMachine) bool { return m.Standing != "" })
 	others := lists.Filter(all, func(m api.GateMachine) bool { return m.Standing == "" })
-	return first(append(unhealthy, others...), most)
+	return first(append(unhealthy, others...), maxMachines)
 }
 
 func loadWorker(r *request) (page, error) {
@@ -101,7 +101,7 @@ func loadWorker(r *request) (page, error) {
 	w, err := r.API.Worker(r.Context(), name)
 	row := newWorkerRow(w)
 	if w.Connected == "" { // holds also apply to gate machines
-		gates, _ := r.API.GateList(r.Context()) // without it, the worker's page or error stands
+		gates, _ := r.API.GateList(r.Context()) // on an error, keep the worker's page or error
 		if m, ok := lists.First(gates.Pool.Machines, func(m api.GateMachine) bool { return m.Name == name }); ok {
 			w.Name, w.Standing, w.Why = name, m.Standing, m.Why
 			row, err = workerRow{FleetWorker: w, Status: standingBadge(m.Standing), GateMachine: true}, nil
@@ -179,7 +179,7 @@ func (r *request) workerActions(name string, verbs ...string) (forms []form) {
 		return nil
 	}
 	for _, verb := range verbs {
-		label := capital(verb)
+		label := capitalise(verb)
 		forms = append(forms, form{ID: verb + "-" + name, Label: label, Title: label + " " + name, Text: workerVerbs[verb].text, Tone: workerVerbs[verb].tone,
 			URL: workerURL(name) + "/" + verb, Command: command("worker", verb, name), Reason: true})
 	}

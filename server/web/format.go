@@ -39,10 +39,10 @@ var functions = template.FuncMap{
 	"units":     func(micros any) float64 { return number(micros) / 1e6 },
 	"gibibytes": numeric(gibibytes),
 	"fraction":  numeric(func(x float64) string { return strconv.FormatFloat(x, 'f', 2, 64) }),
-	"capital":   capital,
+	"capital":   capitalise,
 	"plural":    func(n any, noun string) string { return plural(number(n), noun) },
-	"message":   message,
-	"when":      when,
+	"message":   messageHTML,
+	"when":      timeHTML,
 	"bar":       func(fraction any, tone string) template.HTML { return bar(number(fraction), tone) },
 	"icon":      icon,
 	"sentence":  sentence,
@@ -51,11 +51,11 @@ var functions = template.FuncMap{
 	"command":   command,
 	"join":      strings.Join,
 	"badge":     func(text, tone string) badge { return badge{text, tone} },
-	"empty":     func(title, text, command string) empty { return empty{title, text, command} },
-	"shift":     shift,
-	"interval":  interval,
+	"empty":     func(title, text, command string) emptyState { return emptyState{title, text, command} },
+	"shift":     shiftSVG,
+	"interval":  intervalSVG,
 	"tick":      numeric(func(x float64) string { return strings.TrimSuffix(rate(x), ".0") }),
-	"few":       few,
+	"few":       joinAbbreviated,
 	"dataset":   datasetURL,
 }
 
@@ -163,16 +163,16 @@ func duration(d time.Duration) string {
 // plural formats a count with a regular noun, such as "3 workers".
 func plural(n float64, noun string) string { return count(n) + " " + humanize.Plural(n, noun) }
 
-// few joins a list. Of a long one it keeps the first two entries and the last.
-func few(names []string) string {
+// joinAbbreviated joins a list. Of a long one it keeps the first two entries and the last.
+func joinAbbreviated(names []string) string {
 	if len(names) <= 6 {
 		return strings.Join(names, ", ")
 	}
 	return fmt.Sprintf("%s, %s, … %s (%d in all)", names[0], names[1], names[len(names)-1], len(names))
 }
 
-// when formats a time.Time or an RFC 3339 string in UTC. The script converts it to the visitor's time zone.
-func when(value any) template.HTML {
+// timeHTML formats a time.Time or an RFC 3339 string in UTC. The script converts it to the visitor's time zone.
+func timeHTML(value any) template.HTML {
 	t, _ := value.(time.Time)
 	if text, ok := value.(string); ok {
 		t, _ = time.Parse(time.RFC3339, text) // the zero time if it is empty
@@ -186,12 +186,12 @@ func when(value any) template.HTML {
 // timestamp matches the times in the API's messages.
 var timestamp = regexp.MustCompile(`\d{4}-\d\d-\d\d(T\d\d:\d\d:\d\d(\.\d+)?Z| \d\d:\d\d UTC)`)
 
-// message formats a message of the API as text, with its times as in [when].
-func message(text string) template.HTML {
+// messageHTML formats a message of the API as text, with its times as in [timeHTML].
+func messageHTML(text string) template.HTML {
 	return template.HTML(timestamp.ReplaceAllStringFunc(template.HTMLEscapeString(text), func(found string) string {
 		for _, layout := range []string{time.RFC3339, "2006-01-02 15:04 UTC"} {
 			if t, err := time.Parse(layout, found); err == nil && !t.IsZero() {
-				return string(when(t))
+				return string(timeHTML(t))
 			}
 		}
 		return found
@@ -217,11 +217,11 @@ func sentence(text string) string {
 	if text == "" {
 		return ""
 	}
-	return capital(strings.TrimSuffix(text, ".")) + "."
+	return capitalise(strings.TrimSuffix(text, ".")) + "."
 }
 
-// capital capitalises the first letter.
-func capital(text string) string {
+// capitalise capitalises the first letter.
+func capitalise(text string) string {
 	first, size := utf8.DecodeRuneInString(text)
 	if size == 0 {
 		return ""

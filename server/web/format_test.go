@@ -22,7 +22,7 @@ func TestNumbers(t *testing.T) {
 
 func TestAMessageKeepsItsTextAndMarksItsTimes(t *testing.T) {
 	const want = `&lt;b&gt; at <time datetime="2030-01-02T03:04:05Z">2 Jan 03:04 UTC</time>, not 2030-13-02T03:04:05Z`
-	if got := message("<b> at 2030-01-02T03:04:05.678Z, not 2030-13-02T03:04:05Z"); got != want {
+	if got := messageHTML("<b> at 2030-01-02T03:04:05.678Z, not 2030-13-02T03:04:05Z"); got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }

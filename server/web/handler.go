@@ -12,8 +12,8 @@ import (
 	"hone/server/resultcache"
 )
 
-// policy lets pages load only this server's files, and forbids inline scripts and styles.
-const policy = "default-src 'self'; object-src 'none'; base-uri 'none'; form-action 'self'; frame-ancestors 'none'"
+// contentSecurityPolicy lets pages load only this server's files, and forbids inline scripts and styles.
+const contentSecurityPolicy = "default-src 'self'; object-src 'none'; base-uri 'none'; form-action 'self'; frame-ancestors 'none'"
 
 // Options holds the dependencies of the UI.
 type Options struct {
@@ -79,7 +79,7 @@ func setHeaders(w http.ResponseWriter, contentType, cacheControl string) {
 	h := w.Header()
 	h.Set("Content-Type", contentType)
 	h.Set("Cache-Control", cacheControl)
-	h.Set("Content-Security-Policy", policy)
+	h.Set("Content-Security-Policy", contentSecurityPolicy)
 	h.Set("X-Content-Type-Options", "nosniff")
 	h.Set("Referrer-Policy", "same-origin")
 	h.Set("Vary", "Accept, Accept-Encoding")

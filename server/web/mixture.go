@@ -24,14 +24,14 @@ type mixture struct {
 	Round int
 	// Previous and Next are the URLs of the neighbouring rounds, if any.
 	Previous, Next string
-	Parts          []part
+	Parts          []mixturePart
 	Omitted        int
 	Floored        []levelShift
 	Remarks        []string
 }
 
-// part is the components of a mixture that have the same slice. quota_by and canaries make several.
-type part struct {
+// mixturePart combines the components of a mixture that have the same slice. quota_by and canaries create several.
+type mixturePart struct {
 	Name, URL, Why string
 	Slice          map[string]string
 	Share          float64
@@ -44,9 +44,9 @@ type levelShift struct {
 	From, To  float64
 }
 
-// mixture returns that of the round in the request's URL, or of the latest. It is nil before the first round.
+// mixture returns the mixture of the round in the request's URL, or of the latest round. It is nil before the first.
 func (f *campaignFrame) mixture() (*mixture, error) {
-	round, err := f.r.number("round")
+	round, err := f.r.intParameter("round")
 	if err != nil {
 		return nil, err
 	}
@@ -62,13 +62,13 @@ func (f *campaignFrame) mixture() (*mixture, error) {
 	}
 	parts := f.parts(m.Decision)
 	m.Parts, m.Omitted, m.Remarks = first(parts, maxParts), max(0, len(parts)-maxParts), remarks(m.Decision)
-	m.Floored = f.floored(m.Decision)
+	m.Floored = f.flooredLevels(m.Decision)
 	return m, nil
 }
 
 // parts lists a decision's training components by slice: those of the whole space first, and then by descending share.
-func (f *campaignFrame) parts(d *api.Decision) (parts []part) {
-	at := map[string]int{}
+func (f *campaignFrame) parts(d *api.Decision) (parts []mixturePart) {
+	index := map[string]int{}
 	for i := range d.Components {
 		c := &d.Components[i]
 		if c.Domain != loop.Train.String() {
@@ -78,23 +78,23 @@ func (f *campaignFrame) parts(d *api.Decision) (parts []part) {
 		if len(c.By) > 0 && !c.Replay && c.Rows == 0 { // the name includes the level of quota_by
 			name = sliceName(c.Slice)
 		}
-		if _, listed := at[name]; !listed {
-			at[name], parts = len(parts), append(parts, part{Name: name, URL: f.SliceURL(c.Slice), Slice: c.Slice, Why: f.why(c)})
+		if _, listed := index[name]; !listed {
+			index[name], parts = len(parts), append(parts, mixturePart{Name: name, URL: f.SliceURL(c.Slice), Slice: c.Slice, Why: f.explain(c)})
 		}
-		parts[at[name]].Share += c.Share
-		parts[at[name]].Samples += c.Quota
+		parts[index[name]].Share += c.Share
+		parts[index[name]].Samples += c.Quota
 	}
-	slices.SortStableFunc(parts, func(a, b part) int {
+	slices.SortStableFunc(parts, func(a, b mixturePart) int {
 		return cmp.Or(cmp.Compare(min(len(a.Slice), 1), min(len(b.Slice), 1)), cmp.Compare(b.Share, a.Share))
 	})
 	return parts
 }
 
-// why says in a sentence why a round has a component.
-func (f *campaignFrame) why(c *api.Component) string {
+// explain returns a sentence that says why a round has a component.
+func (f *campaignFrame) explain(c *api.Component) string {
 	switch {
 	case c.Reason != nil:
-		return aboutSlice(c.Name, c.Reason.Sentence)
+		return trimSliceName(c.Name, c.Reason.Sentence)
 	case f.Policy == "":
 		return "Requested in the campaign's document."
 	case c.Replay:
@@ -107,8 +107,8 @@ func (f *campaignFrame) why(c *api.Component) string {
 	return ""
 }
 
-// aboutSlice shortens a sentence that starts with the name of the slice next to which it is shown.
-func aboutSlice(name, text string) string {
+// trimSliceName shortens a sentence that starts with the name of the slice next to which it is shown.
+func trimSliceName(name, text string) string {
 	if rest, ok := strings.CutPrefix(text, name+" "); ok {
 		return sentence(rest)
 	}
@@ -131,8 +131,8 @@ func remarks(d *api.Decision) (out []string) {
 	return first(out, maxNotes)
 }
 
-// floored lists the levels that the policy's floor raises above their target.
-func (f *campaignFrame) floored(d *api.Decision) (shifts []levelShift) {
+// flooredLevels lists the levels that the policy's floor raises above their target.
+func (f *campaignFrame) flooredLevels(d *api.Decision) (shifts []levelShift) {
 	for _, marginal := range d.Base {
 		for _, l := range marginal.Levels {
 			if l.Share > l.Target {

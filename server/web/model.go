@@ -66,11 +66,11 @@ func (r *request) openModels(ctx context.Context, name, control, set string) (*m
 	}
 	v := &modelView{r: r}
 	for _, wanted := range slices.DeleteFunc([]string{control, name}, func(n string) bool { return n == "" }) {
-		at := slices.IndexFunc(all, func(m modelRow) bool { return m.Name == wanted })
-		if at < 0 {
+		index := slices.IndexFunc(all, func(m modelRow) bool { return m.Name == wanted })
+		if index < 0 {
 			return nil, loop.NotFound("model", "there is no model version %q", wanted)
 		}
-		v.rows, v.modelRow = append(v.rows, all[at]), all[at]
+		v.rows, v.modelRow = append(v.rows, all[index]), all[index]
 	}
 	if control != "" {
 		v.Control = &v.rows[0]
@@ -80,14 +80,14 @@ func (r *request) openModels(ctx context.Context, name, control, set string) (*m
 		return nil, err
 	}
 	// A version may have outcomes in several spaces. The set decides which.
-	own := slices.DeleteFunc(slices.Clone(evaluated), func(e comparison.Evaluated) bool { return e.String() != name })
-	if len(own) == 0 {
+	inSpaces := slices.DeleteFunc(slices.Clone(evaluated), func(e comparison.Evaluated) bool { return e.String() != name })
+	if len(inSpaces) == 0 {
 		v.Obstacle = name + " has no outcomes."
 		return v, nil
 	}
 	var others []string
-	m := own[0]
-	for _, e := range own {
+	m := inSpaces[0]
+	for _, e := range inSpaces {
 		if v.sets = append(v.sets, e.Sets...); slices.ContainsFunc(e.Sets, func(s string) bool { return strings.Split(s, "@")[0] == strings.Split(set, "@")[0] }) {
 			m = e
 		}
@@ -109,7 +109,7 @@ func (r *request) openModels(ctx context.Context, name, control, set string) (*m
 	}
 	if control != "" && v.request.Sides[0] == nil {
 		v.Obstacle = "No comparison: " + control + " is not another model version with outcomes in the space " + m.Space + "."
-	} else if v.set, err = aboutModels(ctx, r, v.rows, []any{set, r.query("task")}, v.request.Inspect); err == nil {
+	} else if v.set, err = cachedForModels(ctx, r, v.rows, []any{set, r.query("task")}, v.request.Inspect); err == nil {
 		v.request.EvalSet = v.set.Name
 	} else if v.Obstacle, err = comparison.Obstacle(err); err != nil {
 		return nil, err
@@ -155,7 +155,7 @@ func loadModel(r *request) (page, error) {
 	}
 	for _, result := range []string{"", "fixed", "broken", "wrong", "right"} {
 		if n, ok := v.Examples.Counts[result]; ok {
-			v.Examples.Results = append(v.Examples.Results, link{Text: capital(cmp.Or(result, "all")) + " " + count(float64(n)), URL: result})
+			v.Examples.Results = append(v.Examples.Results, link{Text: capitalise(cmp.Or(result, "all")) + " " + count(float64(n)), URL: result})
 		}
 	}
 	sort, err := r.sortChoice(ctx, &v.request.Source, "true", l.Sort, "loss", "score")
@@ -163,11 +163,11 @@ func loadModel(r *request) (page, error) {
 		return page{}, err
 	}
 	v.Examples.Results, v.Examples.Filters = r.segments("result", v.Examples.Results...), r.levelFilters(v.request.Space, sort)
-	slow := r.slowParts()
-	v.Summary.load(slow, func(ctx context.Context) (modelSummary, error) {
-		return aboutModels(ctx, r, v.rows, []any{v.set, r.query("task"), v.request.Space.Version}, v.summarise)
+	loader := r.deferredLoader()
+	v.Summary.load(loader, func(ctx context.Context) (modelSummary, error) {
+		return cachedForModels(ctx, r, v.rows, []any{v.set, r.query("task"), v.request.Space.Version}, v.summarise)
 	})
-	slow.wait()
+	loader.wait()
 	return page{Title: v.Name, JSON: sqlRoute(v.Examples.Query), Data: v}, nil
 }
 
@@ -196,7 +196,7 @@ func (v *modelView) summarise(ctx context.Context) (out modelSummary, err error)
 		out.Obstacle, err = comparison.Obstacle(err)
 		return out, err
 	}
-	overall, each := request.BySlice(&out.Result)
+	overall, bySlice := request.BySlice(&out.Result)
 	if overall.Examples > out.Examples {
 		out.Notes = append(out.Notes, "The accuracy is the share of correct outcomes. Examples have several, such as one for each object or task, and are wrong if any fails.")
 	}
@@ -209,8 +209,8 @@ func (v *modelView) summarise(ctx context.Context) (out modelSummary, err error)
 		}
 		return 0
 	}
-	slices.SortStableFunc(each, func(a, b api.ImpactSlice) int { return cmp.Compare(urgency(b), urgency(a)) })
-	for _, s := range first(each, maxSliceRows) {
+	slices.SortStableFunc(bySlice, func(a, b api.ImpactSlice) int { return cmp.Compare(urgency(b), urgency(a)) })
+	for _, s := range first(bySlice, maxSliceRows) {
 		row, result := modelSlice{Name: s.Name, Examples: s.Examples, Accuracy: 1 - s.B, Control: 1 - s.A}, "wrong"
 		if s.B < s.A {
 			result, row.Change = "fixed", badge{"better", "good"}

@@ -44,7 +44,7 @@ type modelAccuracy struct {
 	URL, Wrong string
 }
 
-func linked(all []comparison.Accuracy) []modelAccuracy {
+func withLinks(all []comparison.Accuracy) []modelAccuracy {
 	return lists.Map(all, func(a comparison.Accuracy) modelAccuracy {
 		return modelAccuracy{a, modelURL(a.Model, url.Values{"set": {a.Set}}), modelURL(a.Model, url.Values{"set": {a.Set}, "result": {"wrong"}})}
 	})
@@ -65,22 +65,22 @@ func (r *request) models(ctx context.Context) ([]modelRow, error) {
 	return rows, err
 }
 
-// aboutModels is like [remember], for a result that depends only on the outcomes of some models. A first paint includes
-// their latest posts.
-func aboutModels[T any](ctx context.Context, r *request, models []modelRow, key []any, get func(context.Context) (T, error)) (T, error) {
-	now, atLeast := resultcache.Revision{Sequence: r.node.Sequence}, uint64(0)
+// cachedForModels is like [cached], for a result that depends only on the outcomes of some models. A first paint
+// includes their latest posts.
+func cachedForModels[T any](ctx context.Context, r *request, models []modelRow, key []any, fetch func(context.Context) (T, error)) (T, error) {
+	revision, atLeast := resultcache.Revision{Sequence: r.node.Sequence}, uint64(0)
 	for i := range models {
 		m := &models[i]
-		if key, now.Inputs = append(key, m.Name), now.Inputs+fmt.Sprint(m.Rows, m.Sealed, m.Sequence, ";"); !r.Live {
-			atLeast = max(atLeast, min(m.Sequence, now.Sequence))
+		if key, revision.Inputs = append(key, m.Name), revision.Inputs+fmt.Sprint(m.Rows, m.Sealed, m.Sequence, ";"); !r.Live {
+			atLeast = max(atLeast, min(m.Sequence, revision.Sequence))
 		}
 	}
-	return resultcache.Get(ctx, r.results, resultKey[T](r, key), now, atLeast, get)
+	return resultcache.Get(ctx, r.results, resultKey[T](r, key), revision, atLeast, fetch)
 }
 
 // evaluated returns the spaces, campaigns and evaluation sets of some models, and of the latest others.
 func (r *request) evaluated(ctx context.Context, models []modelRow) ([]comparison.Evaluated, error) {
-	return aboutModels(ctx, r, models, nil, func(ctx context.Context) ([]comparison.Evaluated, error) {
+	return cachedForModels(ctx, r, models, nil, func(ctx context.Context) ([]comparison.Evaluated, error) {
 		return (&comparison.Source{Query: r.API.OwnSQL, Sequence: r.node.Sequence}).Models(ctx, modelNames(models), recentModels)
 	})
 }
@@ -99,9 +99,9 @@ func loadModels(r *request) (page, error) {
 	})
 	v := modelsView{Pager: r.pager(pageSize, len(all)), Rows: first(all[min(r.offset(), len(all)):], pageSize)}
 	if len(v.Rows) > 0 {
-		slow := r.slowParts()
-		v.Results.load(slow, func(ctx context.Context) (modelResults, error) { return r.modelResults(ctx, v.Rows) })
-		slow.wait()
+		loader := r.deferredLoader()
+		v.Results.load(loader, func(ctx context.Context) (modelResults, error) { return r.modelResults(ctx, v.Rows) })
+		loader.wait()
 	}
 	return page{Title: "Models", JSON: "/v1/models", Command: command("model", "list"), Data: v}, nil
 }
@@ -112,7 +112,7 @@ func (r *request) modelResults(ctx context.Context, models []modelRow) (modelRes
 	if err != nil {
 		return out, err
 	}
-	counted, newest := map[string]bool{}, map[string]string{}
+	doneSpaces, newest := map[string]bool{}, map[string]string{}
 	for _, e := range slices.Backward(evaluated) {
 		if e.Sealed && e.Entry == 0 {
 			newest[e.Campaign] = e.String()
@@ -126,21 +126,21 @@ func (r *request) modelResults(ctx context.Context, models []modelRow) (modelRes
 		if control := newest[experiment+".control"]; control != "" && control != e.String() && newest[e.Campaign] == e.String() {
 			out.Experiments = append(out.Experiments, link{Text: e.Campaign + " against its control", URL: modelURL(e.String(), url.Values{"vs": {control}})})
 		}
-		if counted[e.Space] {
+		if doneSpaces[e.Space] {
 			continue
 		}
-		counted[e.Space] = true
+		doneSpaces[e.Space] = true
 		s, err := r.tables(ctx, e.Space)
 		if err != nil {
 			return out, err
 		}
-		found, err := aboutModels(ctx, r, models, []any{e.Space}, func(ctx context.Context) ([]comparison.Accuracy, error) {
+		found, err := cachedForModels(ctx, r, models, []any{e.Space}, func(ctx context.Context) ([]comparison.Accuracy, error) {
 			return s.Accuracies(ctx, comparison.OfModels(names...), 100*pageSize)
 		})
 		if err != nil {
 			return out, err
 		}
-		for _, a := range linked(found) {
+		for _, a := range withLinks(found) {
 			out.Accuracies[a.Model] = first(append(out.Accuracies[a.Model], a), 4)
 		}
 	}

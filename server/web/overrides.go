@@ -19,7 +19,8 @@ type overrides struct {
 	Rows    []overrideRow
 	Omitted int
 	Actions []form
-	// Adopt switches the campaign to this version, and Changes are what that changes.
+	// Behind is set if the campaign uses an older version. Adopt then switches it to this one, and Changes lists the
+	// differences.
 	Behind  bool
 	Adopt   *form
 	Changes []loop.PolicyChange
@@ -38,24 +39,24 @@ func (f *campaignFrame) policy() (*overrides, error) {
 		return nil, nil
 	}
 	r := f.r
-	name, used := splitVersion(f.Policy)
+	name, usedVersion := splitVersion(f.Policy)
 	latest, err := r.API.ShowPolicy(r.Context(), name, 0)
 	if err != nil {
 		return nil, err
 	}
-	policy, err := remember(r.Context(), r, immutable, []any{name, latest.Version}, func(context.Context) (loop.Policy, error) {
+	policy, err := cached(r.Context(), r, immutable, []any{name, latest.Version}, func(context.Context) (loop.Policy, error) {
 		return spec.ParsePolicy([]byte(latest.Document))
 	})
 	if err != nil {
 		return nil, err
 	}
 	o := &overrides{Definition: latest, CanEdit: r.can(api.RoleTuner) && r.owns("policy", name, latest.Owner)}
-	add := func(list []loop.Override, kind badge, undo string) {
+	add := func(list []loop.Override, kind badge, removeVerb string) {
 		o.Omitted += max(0, len(list)-maxRowForms)
 		for _, override := range first(list, maxRowForms) {
 			row := overrideRow{Override: override, Name: sliceName(override.Slice), URL: f.SliceURL(override.Slice), Kind: kind}
 			if o.CanEdit {
-				row.Remove = new(o.override(f, undo, override.Slice))
+				row.Remove = new(o.override(f, removeVerb, override.Slice))
 			}
 			o.Rows = append(o.Rows, row)
 		}
@@ -66,18 +67,18 @@ func (f *campaignFrame) policy() (*overrides, error) {
 		o.Actions = []form{o.override(f, "pin", nil), o.override(f, "ban", nil)}
 	}
 	// The latest version may be a canary, which the campaign runs beside its own.
-	if o.Behind = used < latest.Version && f.Canary == nil && !f.Ended(); !o.Behind {
+	if o.Behind = usedVersion < latest.Version && f.Canary == nil && !f.Ended(); !o.Behind {
 		return o, nil
 	}
-	o.Adopt = f.adoption("policy", name, latest.Version)
-	diff, err := remember(r.Context(), r, immutable, []any{name, used, latest.Version}, func(ctx context.Context) (api.PolicyDiff, error) {
-		return r.API.PolicyDiff(ctx, name, used, latest.Version)
+	o.Adopt = f.adoptionForm("policy", name, latest.Version)
+	diff, err := cached(r.Context(), r, immutable, []any{name, usedVersion, latest.Version}, func(ctx context.Context) (api.PolicyDiff, error) {
+		return r.API.PolicyDiff(ctx, name, usedVersion, latest.Version)
 	})
 	o.Changes = first(diff.Changes, maxParts)
 	return o, err
 }
 
-// override returns the form of hone policy VERB. Without a slice, it asks for one.
+// override returns the form of hone policy VERB. Without a slice, the form has a field for one.
 func (o *overrides) override(f *campaignFrame, verb string, slice map[string]string) form {
 	label, version := strings.ToUpper(verb[:1])+verb[1:], strconv.Itoa(o.Version)
 	digest := sha256.Sum256([]byte(sliceName(slice))) // an ID that stays with the slice when other rows change
@@ -101,7 +102,7 @@ func changeOverride(r *request) (result, error) {
 	if err != nil {
 		return result{}, err
 	}
-	why, err := r.because()
+	audit, err := r.because()
 	if err != nil {
 		return result{}, err
 	}
@@ -109,40 +110,40 @@ func changeOverride(r *request) (result, error) {
 	var edited api.PolicyEdited
 	switch verb := r.PathValue("verb"); verb {
 	case "pin":
-		pin := api.Pin{Slice: slice, Expires: expires, Because: why}
+		pin := api.Pin{Slice: slice, Expires: expires, Because: audit}
 		if pin.Share, err = r.postedShare(); err == nil {
 			edited, err = r.API.PinSlice(ctx, policy, pin)
 		}
 	case "ban":
-		edited, err = r.API.BanSlice(ctx, policy, api.Ban{Slice: slice, Expires: expires, Because: why})
+		edited, err = r.API.BanSlice(ctx, policy, api.Ban{Slice: slice, Expires: expires, Because: audit})
 	case "unpin":
-		edited, err = r.API.UnpinSlice(ctx, policy, api.Release{Slice: slice, Because: why})
+		edited, err = r.API.UnpinSlice(ctx, policy, api.Release{Slice: slice, Because: audit})
 	case "unban":
-		edited, err = r.API.UnbanSlice(ctx, policy, api.Release{Slice: slice, Because: why})
+		edited, err = r.API.UnbanSlice(ctx, policy, api.Release{Slice: slice, Because: audit})
 	default:
 		err = loop.NotFound("action", "there is no action %q", verb)
 	}
-	// A slice's view leaves for the page that has the next step.
+	// A form on a slice's page sets "leave", which navigates to the decisions page, where the campaign can be switched.
 	return result{Message: fmt.Sprintf("Policy %s is now at version %d.", policy, edited.Version), Next: decisionsURL(r) + "#overrides", Leave: r.PostFormValue("leave") != ""}, err
 }
 
 // because returns the author and reason of a posted form, and the version that it showed.
 func (r *request) because() (api.Because, error) {
 	expected, err := postedNumber("expected", r.PostFormValue("expected"))
-	why := r.steer()
-	return api.Because{Author: why.Author, Reason: why.Reason, Expected: expected}, err
+	audit := r.steer()
+	return api.Because{Author: audit.Author, Reason: audit.Reason, Expected: expected}, err
 }
 
-// adoption returns the form that switches the campaign to a version of its "policy" or "space", or nil if the visitor
-// may not.
-func (f *campaignFrame) adoption(kind, name string, version int) *form {
+// adoptionForm returns the form that switches the campaign to a version of its "policy" or "space", or nil if the
+// visitor may not.
+func (f *campaignFrame) adoptionForm(kind, name string, version int) *form {
 	if !f.CanTune {
 		return nil
 	}
-	to := fmt.Sprintf("%s@%d", name, version)
-	return &form{ID: fmt.Sprintf("adopt-%s-%d", kind, version), Label: "Switch to " + to, Title: "Switch " + f.Name + " to " + kind + " " + to, Tone: "primary", Reason: true,
+	target := fmt.Sprintf("%s@%d", name, version)
+	return &form{ID: fmt.Sprintf("adopt-%s-%d", kind, version), Label: "Switch to " + target, Title: "Switch " + f.Name + " to " + kind + " " + target, Tone: "primary", Reason: true,
 		Text: "It applies from the next round on. A round that waits for approval is proposed again.", URL: f.URL + "/" + kind,
-		Hidden: map[string]string{"version": strconv.Itoa(version), "name": name}, Command: command("campaign", kind, f.Name, to)}
+		Hidden: map[string]string{"version": strconv.Itoa(version), "name": name}, Command: command("campaign", kind, f.Name, target)}
 }
 
 func adoptPolicy(r *request) (result, error) {

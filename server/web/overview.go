@@ -14,9 +14,9 @@ import (
 // pageSize is the number of rows in a page of a list.
 const pageSize = 25
 
-// listQuery returns the page of a list that the URL selects. standard is the sort key if it names none.
-func (r *request) listQuery(standard string) api.ListQuery {
-	return api.ListQuery{Search: r.query("q"), Sort: cmp.Or(r.query("sort"), standard), Offset: r.offset(), Limit: pageSize}
+// listQuery returns the page of a list that the URL selects. defaultSort is the sort key if the URL names none.
+func (r *request) listQuery(defaultSort string) api.ListQuery {
+	return api.ListQuery{Search: r.query("q"), Sort: cmp.Or(r.query("sort"), defaultSort), Offset: r.offset(), Limit: pageSize}
 }
 
 type overview struct {
@@ -70,11 +70,11 @@ func loadOverview(r *request) (page, error) {
 // loadAccuracies fills in the rows' accuracy, without a chart. It makes the same request as a campaign's page, so the two
 // share the route's cached result.
 func (r *request) loadAccuracies(rows []campaignRow) {
-	slow, turns := r.slowParts(), make(chan struct{}, overviewQueries)
+	loader, semaphore := r.deferredLoader(), make(chan struct{}, overviewQueries)
 	for i := range rows {
-		rows[i].Accuracy.load(slow, func(ctx context.Context) (c accuracyChart, _ error) {
-			turns <- struct{}{}
-			defer func() { <-turns }()
+		rows[i].Accuracy.load(loader, func(ctx context.Context) (c accuracyChart, _ error) {
+			semaphore <- struct{}{}
+			defer func() { <-semaphore }()
 			if ctx.Err() != nil { // a request would start a computation
 				return c, ctx.Err()
 			}
@@ -85,7 +85,7 @@ func (r *request) loadAccuracies(rows []campaignRow) {
 			return c, err
 		})
 	}
-	slow.wait()
+	loader.wait()
 }
 
 func newCampaignRow(c api.CampaignSummary) campaignRow {

@@ -35,7 +35,7 @@ func TestTheOverviewDefersAccuracy(t *testing.T) {
 		h, _ := newUI(routes)
 		began := time.Now()
 		expect(t, visit(h, "/", nil), http.StatusOK, "c24", "!91.2%")
-		if waited, n := time.Since(began), requests.Swap(0); waited > firstPaintPatience || n != overviewQueries {
+		if waited, n := time.Since(began), requests.Swap(0); waited > firstPaintTimeout || n != overviewQueries {
 			t.Errorf("the first paint took %s, and made %d requests", waited, n)
 		}
 		time.Sleep(time.Minute)

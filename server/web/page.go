@@ -45,7 +45,7 @@ type page struct {
 	static bool
 }
 
-// Can reports whether the visitor may do what a role may.
+// Can reports whether the visitor has the permissions of a role.
 func (p *page) Can(role api.Role) bool { return p.request.can(role) }
 
 // With returns the page's URL with query parameters replaced, given as names and values.
@@ -86,8 +86,8 @@ func (r *request) load(v *view) (*page, error) {
 	return &p, err
 }
 
-func (h *Handler) servePage(w http.ResponseWriter, visitor *http.Request, v *view) {
-	r, cancel := h.newRequest(visitor, nil)
+func (h *Handler) servePage(w http.ResponseWriter, httpRequest *http.Request, v *view) {
+	r, cancel := h.newRequest(httpRequest, nil)
 	defer cancel()
 	var p *page
 	err := r.identify()
@@ -151,7 +151,7 @@ func (p *page) render(name, part string) ([]byte, error) {
 	if err := t.ExecuteTemplate(&out, part, p); err != nil {
 		return nil, fmt.Errorf("render %s: %w", name, err)
 	}
-	body, base := out.Bytes(), root(p.request.Request)
+	body, base := out.Bytes(), relativeRoot(p.request.Request)
 	for _, attribute := range urlAttributes {
 		body = bytes.ReplaceAll(body, []byte(attribute+"/"), []byte(attribute+base))
 	}

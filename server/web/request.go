@@ -19,8 +19,8 @@ type request struct {
 	API *api.Client
 	// Live is false for a page's first paint, which should not wait for slow data, and true for its updates.
 	Live bool
-	// Caller is the visitor. Updates have only the role and the owners, because visitors share them. Actions have nothing,
-	// and leave authorisation to the API.
+	// Caller is the visitor. For updates it has only the role and the owners, because visitors share updates. For actions
+	// it is empty: they leave authorisation to the API.
 	Caller api.Caller
 
 	transport *transport
@@ -94,7 +94,7 @@ func (r *request) with(pairs ...string) string {
 	return strings.TrimSuffix(r.URL.EscapedPath()+"?"+query.Encode(), "?")
 }
 
-// can reports whether the visitor may do what a role may.
+// can reports whether the visitor has the permissions of a role.
 func (r *request) can(role api.Role) bool { return r.Caller.Has(role) }
 
 // owns reports whether the visitor's owners allow changes of a resource. declared is the owner that the resource's
@@ -103,7 +103,7 @@ func (r *request) owns(kind, name, declared string) bool {
 	if owned := r.Caller.Owns(declared); owned || declared != "" {
 		return owned
 	}
-	assigned, err := remember(r.Context(), r, asOf(r.node.Applied), []any{"owns", kind, name}, func(ctx context.Context) (string, error) {
+	assigned, err := cached(r.Context(), r, revisionAt(r.node.Applied), []any{"owns", kind, name}, func(ctx context.Context) (string, error) {
 		all, err := r.API.Owners(ctx)
 		for _, o := range all {
 			if o.Kind == kind && o.Name == name {
@@ -120,8 +120,8 @@ func (r *request) steer() api.Steer {
 	return api.Steer{Author: "web", Reason: strings.TrimSpace(r.PostFormValue("reason"))}
 }
 
-// root returns the relative URL of the UI's root.
-func root(r *http.Request) string {
+// relativeRoot returns the relative URL of the UI's root.
+func relativeRoot(r *http.Request) string {
 	if depth := strings.Count(r.URL.EscapedPath(), "/") - 1; depth > 0 {
 		return strings.Repeat("../", depth)
 	}

@@ -35,14 +35,14 @@ var queueNames = []link{
 	{Text: "Suspected labels", URL: api.QueueSuspectedLabel}, {Text: "Rejected", URL: api.QueueRejected},
 }
 
-// toReview returns the number of samples without a verdict in all queues.
-func toReview(q *api.ReviewQueue) int { return q.Pending + q.Queues[api.QueueTilt] }
+// pendingReviews returns the number of samples without a verdict in all queues.
+func pendingReviews(q *api.ReviewQueue) int { return q.Pending + q.Queues[api.QueueTilt] }
 
 func loadReview(r *request, f *campaignFrame) (_ page, err error) {
 	v, filter := reviewView{campaignFrame: f}, api.ReviewFilter{Queue: r.query("queue"), After: r.query("after"), Limit: reviewPage}
 	v.Queue, err = f.queue(filter)
-	if at := slices.IndexFunc(queueNames, func(q link) bool { return v.Queue.Queues[q.URL] > 0 }); filter.Queue == "" && at >= 0 {
-		if filter.Queue = queueNames[at].URL; v.Queue.Queues[filter.Queue] < v.Queue.Pending || filter.Queue == api.QueueTilt {
+	if index := slices.IndexFunc(queueNames, func(q link) bool { return v.Queue.Queues[q.URL] > 0 }); filter.Queue == "" && index >= 0 {
+		if filter.Queue = queueNames[index].URL; v.Queue.Queues[filter.Queue] < v.Queue.Pending || filter.Queue == api.QueueTilt {
 			v.Queue, err = f.queue(filter)
 		}
 	}
@@ -53,7 +53,7 @@ func loadReview(r *request, f *campaignFrame) (_ page, err error) {
 	if err != nil {
 		return page{}, err
 	}
-	f.Queued.Value = new(toReview(&v.Queue))
+	f.Queued.Value = new(pendingReviews(&v.Queue))
 	for _, queue := range queueNames {
 		if queue.Count, queue.Current = v.Queue.Queues[queue.URL], queue.URL == filter.Queue; queue.Count > 0 || queue.Current {
 			queue.URL = r.with("queue", queue.URL, "after", "", "sample", "", "last", "")
@@ -61,21 +61,21 @@ func loadReview(r *request, f *campaignFrame) (_ page, err error) {
 		}
 	}
 	if last := r.query("last"); last != "" {
-		v.Last = v.at(filter.After, last)
+		v.Last = v.sampleURL(filter.After, last)
 	}
 	if err := v.open(filter.After); err != nil {
 		return page{}, err
 	}
-	line := []string{"review", f.Name}
+	arguments := []string{"review", f.Name}
 	if filter.Queue != "" {
-		line = append(line, "--queue", filter.Queue)
+		arguments = append(arguments, "--queue", filter.Queue)
 	}
-	return f.page("Review", page{Title: "Review", JSON: r.forward(f.Route+"/review", "queue", "after"), Command: command(line...), Data: v}), nil
+	return f.page("Review", page{Title: "Review", JSON: r.withParameters(f.Route+"/review", "queue", "after"), Command: command(arguments...), Data: v}), nil
 }
 
 // queue returns a page of the campaign's review queue.
 func (f *campaignFrame) queue(filter api.ReviewFilter) (api.ReviewQueue, error) {
-	return upToDate(f.r.Context(), f.r, f.Sequence, []any{f.Name, f.Verdicts, filter}, func(ctx context.Context) (api.ReviewQueue, error) {
+	return cachedAtLeast(f.r.Context(), f.r, f.Sequence, []any{f.Name, f.Verdicts, filter}, func(ctx context.Context) (api.ReviewQueue, error) {
 		return f.r.API.ReviewQueue(ctx, f.Name, filter)
 	})
 }
@@ -87,41 +87,42 @@ func (v reviewView) SignOffs() []api.SliceReview {
 	return first(needed, maxParts)
 }
 
-// at returns the URL of a sample on the page of the queue that follows after. Without a sample, it is the first.
-func (v *reviewView) at(after, sample string) string {
+// sampleURL returns the URL of a sample on the page of the queue that follows after. Without a sample, the URL opens
+// the page's first.
+func (v *reviewView) sampleURL(after, sample string) string {
 	return v.r.with("after", after, "sample", sample, "last", "")
 }
 
 // open shows the sample that the URL names, which may have left the queue, or else the first of the page.
 func (v *reviewView) open(after string) error {
-	items, named := v.Queue.Items, v.r.query("sample")
-	at := slices.IndexFunc(items, func(item api.ReviewItem) bool { return named == "" || item.Sample == named })
-	if at < 0 && named == "" {
+	items, requested := v.Queue.Items, v.r.query("sample")
+	index := slices.IndexFunc(items, func(item api.ReviewItem) bool { return requested == "" || item.Sample == requested })
+	if index < 0 && requested == "" {
 		return nil
 	}
 	var item api.ReviewItem
 	var err error
-	if at >= 0 {
-		item = items[at]
-	} else if item, err = v.item(named); err != nil {
+	if index >= 0 {
+		item = items[index]
+	} else if item, err = v.item(requested); err != nil {
 		return err
 	}
-	if at > 0 {
-		v.Previous = v.at(after, items[at-1].Sample)
+	if index > 0 {
+		v.Previous = v.sampleURL(after, items[index-1].Sample)
 	} else if after != "" {
-		v.Previous = v.at("", "")
+		v.Previous = v.sampleURL("", "")
 	}
 	// The next sample, as the values of the parameters after and sample.
 	next := [2]string{item.Sample, ""}
-	if at+1 < len(items) {
-		next = [2]string{after, items[at+1].Sample}
+	if index+1 < len(items) {
+		next = [2]string{after, items[index+1].Sample}
 	}
-	if at+1 < len(items) || v.Queue.Next != "" {
-		v.Next = v.at(next[0], next[1])
+	if index+1 < len(items) || v.Queue.Next != "" {
+		v.Next = v.sampleURL(next[0], next[1])
 	}
-	slow := v.r.slowParts()
-	v.Coming.load(slow, func(ctx context.Context) (gallery, error) { return v.coming(ctx, after, item.Sample) })
-	if v.Sample, err = v.show(&item, slow); err != nil {
+	loader := v.r.deferredLoader()
+	v.Coming.load(loader, func(ctx context.Context) (gallery, error) { return v.queueGallery(ctx, after, item.Sample) })
+	if v.Sample, err = v.prepareSample(&item, loader); err != nil {
 		return err
 	}
 	if v.Sample.Display.Kept != nil {
@@ -134,15 +135,15 @@ func (v *reviewView) open(after string) error {
 	return nil
 }
 
-// coming returns the page of the queue as tiles.
-func (v *reviewView) coming(ctx context.Context, after, current string) (gallery, error) {
+// queueGallery returns the page of the queue as tiles.
+func (v *reviewView) queueGallery(ctx context.Context, after, current string) (gallery, error) {
 	digests := lists.Map(v.Queue.Items, func(item api.ReviewItem) loop.Digest { return item.Digest })
-	how, _ := v.r.thumbnailOptions() // show reports the error
-	how.Campaign = v.Name
-	g, err := v.r.tiles(ctx, digests, how)
+	options, _ := v.r.thumbnailOptions() // prepareSample reports the error
+	options.Campaign = v.Name
+	g, err := v.r.tiles(ctx, digests, options)
 	for i := range g.Tiles {
 		key := v.Queue.Items[i].Sample
-		g.Tiles[i].Sample, g.Tiles[i].Caption, g.Tiles[i].URL, g.Tiles[i].Current = key, key, v.at(after, key), key == current
+		g.Tiles[i].Sample, g.Tiles[i].Caption, g.Tiles[i].URL, g.Tiles[i].Current = key, key, v.sampleURL(after, key), key == current
 	}
 	return g, err
 }
@@ -176,8 +177,8 @@ func (v *reviewView) addVerdicts(item *api.ReviewItem, target string) {
 }
 
 func recordVerdict(r *request) (result, error) {
-	why, campaign := r.steer(), r.PathValue("name")
+	steer, campaign := r.steer(), r.PathValue("name")
 	_, err := r.API.RecordVerdicts(r.Context(), campaign, api.Verdicts{Samples: []string{r.PostFormValue("sample")},
-		Verdict: loop.ReviewVerdict(r.PostFormValue("verdict")), Author: why.Author, Reason: why.Reason, Overrule: r.PostFormValue("overrule") != ""})
+		Verdict: loop.ReviewVerdict(r.PostFormValue("verdict")), Author: steer.Author, Reason: steer.Reason, Overrule: r.PostFormValue("overrule") != ""})
 	return result{Next: campaignURL(campaign) + "/review?" + r.URL.Query().Encode(), Leave: true}, err
 }

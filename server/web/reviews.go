@@ -27,12 +27,12 @@ func loadReviews(r *request) (page, error) {
 		return page{}, err
 	}
 	names := lists.Map(list.Campaigns, func(c api.CampaignSummary) string { return c.Name })
-	v, slow := reviewsView{Pager: r.pager(pageSize, list.Total)}, r.slowParts()
-	v.Rows.load(slow, func(ctx context.Context) ([]reviewsRow, error) {
+	v, loader := reviewsView{Pager: r.pager(pageSize, list.Total)}, r.deferredLoader()
+	v.Rows.load(loader, func(ctx context.Context) ([]reviewsRow, error) {
 		// An acceptance advances the log, but not the sequence.
-		return remember(ctx, r, asOf(r.node.Applied).Slowly(), []any{names}, func(ctx context.Context) ([]reviewsRow, error) { return r.reviewRows(ctx, names) })
+		return cached(ctx, r, revisionAt(r.node.Applied).Slowly(), []any{names}, func(ctx context.Context) ([]reviewsRow, error) { return r.reviewRows(ctx, names) })
 	})
-	slow.wait()
+	loader.wait()
 	return page{Title: "Review", Data: v}, nil
 }
 
@@ -45,7 +45,7 @@ func (r *request) reviewRows(ctx context.Context, campaigns []string) (rows []re
 		} else if err != nil {
 			return nil, err
 		}
-		queue.Pending = toReview(&queue)
+		queue.Pending = pendingReviews(&queue)
 		awaited := lists.Count(queue.Slices, func(s api.SliceReview) bool { return s.SignOff == "waiting" })
 		rows = append(rows, reviewsRow{ReviewQueue: queue, Awaited: awaited})
 	}

@@ -13,8 +13,8 @@ import (
 	"hone/loop"
 )
 
-// pictureSize is the size of the image of a single sample.
-const pictureSize = 1600
+// imageSize is the size of the image of a single sample.
+const imageSize = 1600
 
 // shownSample is one sample, for the components "sample-contents" and "sample-facts".
 type shownSample struct {
@@ -33,28 +33,28 @@ type sampleFact struct{ Name, Value, URL string }
 
 // item returns a sample by its name.
 func (f *campaignFrame) item(key string) (api.ReviewItem, error) {
-	return upToDate(f.r.Context(), f.r, f.Sequence, []any{f.Name, f.Verdicts, key}, func(ctx context.Context) (api.ReviewItem, error) {
+	return cachedAtLeast(f.r.Context(), f.r, f.Sequence, []any{f.Name, f.Verdicts, key}, func(ctx context.Context) (api.ReviewItem, error) {
 		return f.r.API.ReviewItem(ctx, f.Name, key)
 	})
 }
 
-// show prepares a sample for display, and waits for the page's slow parts.
-func (f *campaignFrame) show(item *api.ReviewItem, slow *slowParts) (*shownSample, error) {
+// prepareSample prepares a sample for display, and waits for the page's deferred parts.
+func (f *campaignFrame) prepareSample(item *api.ReviewItem, loader *deferredLoader) (*shownSample, error) {
 	s := &shownSample{ReviewItem: *item, Status: sampleBadge(item)}
 	if !item.Withdrawn { // even a first paint waits for it: it needs no SQL, and a reviewer must see what gets a verdict
-		slow.group.Go(func() {
+		loader.group.Go(func() {
 			var err error
 			if s.Preview, err = f.r.preview(f.r.Context(), item.Digest, f.Name); err != nil {
 				s.Preview.Problem = api.ProblemFrom(err).Error()
 			}
 		})
 	}
-	slow.wait()
+	loader.wait()
 	space, err := f.space()
 	if err != nil {
 		return nil, err
 	}
-	if err := s.addPicture(f.r, f.Name); err != nil {
+	if err := s.addImage(f.r, f.Name); err != nil {
 		return nil, err
 	}
 	for i := range space.Factors {
@@ -64,7 +64,7 @@ func (f *campaignFrame) show(item *api.ReviewItem, slow *slowParts) (*shownSampl
 		if !numeric {
 			level = fact.Value
 		} else if x, err := strconv.ParseFloat(fact.Value, 64); err == nil {
-			fact.Value = significant(x)
+			fact.Value = formatSignificant(x)
 		}
 		if item.Scenario[name] != nil && level != loop.AbsentName {
 			fact.URL = withWhere(f.URL+"/samples", []string{name + "=" + level})
@@ -75,23 +75,23 @@ func (f *campaignFrame) show(item *api.ReviewItem, slow *slowParts) (*shownSampl
 		s.Facts = append(s.Facts, sampleFact{Name: name, Value: item.Labels[name]})
 	}
 	for _, name := range slices.Sorted(maps.Keys(item.Scores)) {
-		s.Scored = append(s.Scored, sampleFact{Name: name, Value: significant(item.Scores[name])})
+		s.Scored = append(s.Scored, sampleFact{Name: name, Value: formatSignificant(item.Scores[name])})
 	}
 	return s, nil
 }
 
-// addPicture adds the image that the sample's preview describes, if any.
-func (s *shownSample) addPicture(r *request, campaign string) error {
-	how, err := r.thumbnailOptions()
+// addImage adds the image that the sample's preview describes, if any.
+func (s *shownSample) addImage(r *request, campaign string) error {
+	options, err := r.thumbnailOptions()
 	if preview := &s.Preview; err == nil && preview.Image != nil {
-		how.Size, how.Campaign = pictureSize, campaign
-		s.Picture, s.Small, s.Display = thumbnailURL(s.Digest, how), isSmall(preview.Image), r.display(preview.Image, len(preview.Objects) > 0, how)
+		options.Size, options.Campaign = imageSize, campaign
+		s.Picture, s.Small, s.Display = thumbnailURL(s.Digest, options), isSmall(preview.Image), r.display(preview.Image, len(preview.Objects) > 0, options)
 	}
 	return err
 }
 
-// significant formats a number with five significant digits.
-func significant(x float64) string { return strconv.FormatFloat(x, 'g', 5, 64) }
+// formatSignificant formats a number with five significant digits.
+func formatSignificant(x float64) string { return strconv.FormatFloat(x, 'g', 5, 64) }
 
 func sampleBadge(item *api.ReviewItem) badge {
 	switch {
@@ -125,13 +125,13 @@ func loadSample(r *request, f *campaignFrame) (page, error) {
 	if err != nil {
 		return page{}, err
 	}
-	v, name, slow := sampleView{campaignFrame: f}, f.Name+"/"+item.Sample, f.slowParts()
-	v.Lineage.load(slow, func(ctx context.Context) (lineage, error) {
-		return remember(ctx, r, asOf(f.Sequence), []any{name, f.Verdicts}, func(ctx context.Context) (lineage, error) {
+	v, name, loader := sampleView{campaignFrame: f}, f.Name+"/"+item.Sample, f.deferredLoader()
+	v.Lineage.load(loader, func(ctx context.Context) (lineage, error) {
+		return cached(ctx, r, revisionAt(f.Sequence), []any{name, f.Verdicts}, func(ctx context.Context) (lineage, error) {
 			why, err := r.API.Why(ctx, item.Digest)
 			if i := slices.IndexFunc(why.Made, func(m api.Made) bool { return m.Sample == name }); i >= 0 {
 				made := &why.Made[i]
-				return lineage{made, aboutSlice(made.Slice, made.Sentence), why.Scores, len(why.Made) - 1}, nil
+				return lineage{made, trimSliceName(made.Slice, made.Sentence), why.Scores, len(why.Made) - 1}, nil
 			}
 			if errors.Is(err, loop.ErrNotFound) {
 				err = nil
@@ -139,7 +139,7 @@ func loadSample(r *request, f *campaignFrame) (page, error) {
 			return lineage{}, err
 		})
 	})
-	if v.Sample, err = f.show(&item, slow); err != nil {
+	if v.Sample, err = f.prepareSample(&item, loader); err != nil {
 		return page{}, err
 	}
 	if f.CanTune && !item.Withdrawn && item.RejectedBy == "" {

@@ -72,27 +72,27 @@ func loadSamples(r *request, f *campaignFrame) (page, error) {
 		return page{}, err
 	}
 	filter := api.SampleFilter{Selection: api.Selection{Where: r.where()}, Split: r.query("split"), After: r.query("after"), Limit: galleryPage}
-	if filter.Round, err = r.number("round"); err != nil {
+	if filter.Round, err = r.intParameter("round"); err != nil {
 		return page{}, err
 	}
-	how, err := r.thumbnailOptions()
+	options, err := r.thumbnailOptions()
 	if err != nil {
 		return page{}, err
 	}
 	v := samplesView{campaignFrame: f, Filtered: len(filter.Where) > 0 || filter.Split != "" || filter.Round > 0}
 	v.addFilters(space)
-	slow := f.slowParts()
-	v.Gallery.load(slow, func(ctx context.Context) (gallery, error) { return f.gallery(ctx, filter, how) })
-	slow.wait()
+	loader := f.deferredLoader()
+	v.Gallery.load(loader, func(ctx context.Context) (gallery, error) { return f.gallery(ctx, filter, options) })
+	loader.wait()
 	if g := v.Gallery.Value; g != nil {
-		if v.Display = r.display(g.Image, g.Labelled, how); g.Next != "" {
+		if v.Display = r.display(g.Image, g.Labelled, options); g.Next != "" {
 			v.Older = r.with("after", g.Next)
 		}
 	}
 	if filter.After != "" {
 		v.Newest = r.with("after", "")
 	}
-	return f.page("Samples", page{Title: "Samples", JSON: r.forward(f.Route+"/samples", "where", "split", "round", "after"), Data: v}), nil
+	return f.page("Samples", page{Title: "Samples", JSON: r.withParameters(f.Route+"/samples", "where", "split", "round", "after"), Data: v}), nil
 }
 
 // addFilters adds the choices of levels, round and split.
@@ -111,21 +111,21 @@ func (v *samplesView) addFilters(space *loop.Space) {
 // levelFilters returns a form with a choice for each factor, and then others. Conditions that no choice offers are typed.
 func (r *request) levelFilters(space *loop.Space, others ...choice) filters {
 	var choices []choice
-	typed, room, all := slices.Clone(r.where()), maxFilterOptions, option{Text: "all"}
+	typed, optionsLeft, all := slices.Clone(r.where()), maxFilterOptions, option{Text: "all"}
 	for i := range space.Factors {
 		factor := &space.Factors[i]
-		if len(factor.Levels) > room {
+		if len(factor.Levels) > optionsLeft {
 			continue
 		}
-		room -= len(factor.Levels)
+		optionsLeft -= len(factor.Levels)
 		options := []option{all}
 		for _, level := range factor.Levels {
 			options = append(options, option{Value: factor.Name + "=" + level.Name, Text: level.Name})
 		}
 		current := ""
-		if at := slices.IndexFunc(typed, func(p string) bool { return strings.HasPrefix(p, factor.Name+"=") }); at >= 0 {
-			current = typed[at]
-			typed = slices.Delete(typed, at, at+1)
+		if index := slices.IndexFunc(typed, func(p string) bool { return strings.HasPrefix(p, factor.Name+"=") }); index >= 0 {
+			current = typed[index]
+			typed = slices.Delete(typed, index, index+1)
 		}
 		c := newChoice("where", factor.Name, current, nil, options...)
 		c.ID += "-" + strconv.Itoa(i)
@@ -141,9 +141,9 @@ func (r *request) levelFilters(space *loop.Space, others ...choice) filters {
 	return f
 }
 
-// gallery loads a page of samples. A few examples are spread over the newest samples, because the very newest are often
-// all of one class.
-func (f *campaignFrame) gallery(ctx context.Context, filter api.SampleFilter, how api.ThumbnailOptions) (gallery, error) {
+// gallery loads a page of samples. If filter asks for less than a full page, it picks evenly among the newest samples,
+// because the very newest are often all of one class.
+func (f *campaignFrame) gallery(ctx context.Context, filter api.SampleFilter, options api.ThumbnailOptions) (gallery, error) {
 	shown := filter.Limit
 	if shown < galleryPage {
 		filter.Limit = maxListed
@@ -152,44 +152,44 @@ func (f *campaignFrame) gallery(ctx context.Context, filter api.SampleFilter, ho
 	if err != nil {
 		return gallery{}, err
 	}
-	list.Samples = thin(list.Samples, shown)
+	list.Samples = downsample(list.Samples, shown)
 	space, err := f.space()
 	if err != nil {
 		return gallery{}, err
 	}
 	digests := lists.Map(list.Samples, func(s api.ListedSample) loop.Digest { return s.Digest })
-	g, err := f.r.tiles(ctx, digests, how)
+	g, err := f.r.tiles(ctx, digests, options)
 	g.Matching, g.Next = list.Matching, list.Next
 	for i := range g.Tiles {
 		s := &list.Samples[i]
 		levels := lists.Map(space.Factors, func(f loop.Factor) string { return s.Levels[f.Name] })
-		g.Tiles[i].Sample, g.Tiles[i].URL, g.Tiles[i].Caption = s.Sample, f.r.forward(f.SampleURL(s.Sample), displayParameters...), caption(space, levels)
+		g.Tiles[i].Sample, g.Tiles[i].URL, g.Tiles[i].Caption = s.Sample, f.r.withParameters(f.SampleURL(s.Sample), displayParameters...), caption(space, levels)
 	}
 	return g, err
 }
 
 // tiles returns the images or the texts of samples. The first sample decides which: reading large images only to
 // describe them would be slow.
-func (r *request) tiles(ctx context.Context, digests []loop.Digest, how api.ThumbnailOptions) (g gallery, _ error) {
+func (r *request) tiles(ctx context.Context, digests []loop.Digest, options api.ThumbnailOptions) (g gallery, _ error) {
 	if len(digests) == 0 {
 		return g, nil
 	}
-	leading, err := r.preview(ctx, digests[0], how.Campaign)
+	firstPreview, err := r.preview(ctx, digests[0], options.Campaign)
 	if err != nil {
 		return g, err
 	}
-	g.Image, g.Labelled, g.Tiles = leading.Image, len(leading.Objects) > 0, make([]tile, len(digests))
-	if leading.Image != nil || leading.Problem != "" {
-		how.Size = thumbnailSize
+	g.Image, g.Labelled, g.Tiles = firstPreview.Image, len(firstPreview.Objects) > 0, make([]tile, len(digests))
+	if firstPreview.Image != nil || firstPreview.Problem != "" {
+		options.Size = thumbnailSize
 		for i, digest := range digests {
-			g.Tiles[i] = tile{Image: thumbnailURL(digest, how), Small: isSmall(leading.Image)}
+			g.Tiles[i] = tile{Image: thumbnailURL(digest, options), Small: isSmall(firstPreview.Image)}
 		}
 		return g, nil
 	}
-	excerpts, err := remember(ctx, r, resultcache.Revision{Sequence: r.node.Sequence}, []any{fmt.Sprint(digests)}, func(ctx context.Context) (excerpts []string, _ error) {
+	excerpts, err := cached(ctx, r, resultcache.Revision{Sequence: r.node.Sequence}, []any{fmt.Sprint(digests)}, func(ctx context.Context) (excerpts []string, _ error) {
 		for _, digest := range digests {
-			preview, err := r.API.PreviewSample(ctx, digest, how.Campaign)
-			if err != nil && api.ProblemFrom(err).Status >= 500 { // others are about this sample, which may be gone
+			preview, err := r.API.PreviewSample(ctx, digest, options.Campaign)
+			if err != nil && api.ProblemFrom(err).Status >= 500 { // a 4xx concerns only this sample, which may have been removed
 				return nil, err
 			}
 			excerpts = append(excerpts, excerpt(preview.Files))
@@ -208,7 +208,7 @@ func isSmall(image *api.PreviewImage) bool {
 
 // preview returns the description of a sample's contents. With a campaign, it may be one of its rejected attempts.
 func (r *request) preview(ctx context.Context, digest loop.Digest, campaign string) (api.SamplePreview, error) {
-	return remember(ctx, r, resultcache.Revision{Sequence: r.node.Sequence}, []any{campaign, digest}, func(ctx context.Context) (api.SamplePreview, error) {
+	return cached(ctx, r, resultcache.Revision{Sequence: r.node.Sequence}, []any{campaign, digest}, func(ctx context.Context) (api.SamplePreview, error) {
 		return r.API.PreviewSample(ctx, digest, campaign)
 	})
 }
@@ -239,23 +239,23 @@ func excerpt(files []api.PreviewFile) string {
 	return strings.TrimSpace(text)
 }
 
-func thumbnailURL(digest loop.Digest, how api.ThumbnailOptions) string {
-	return "/v1/samples/" + digest.String() + "/thumbnail?" + how.Values().Encode()
+func thumbnailURL(digest loop.Digest, options api.ThumbnailOptions) string {
+	return "/v1/samples/" + digest.String() + "/thumbnail?" + options.Values().Encode()
 }
 
 // displayParameters are the query parameters that say how images are drawn. Links between samples keep them.
 var displayParameters = []string{"labels", "window", "level"}
 
 // thumbnailOptions reads the [displayParameters].
-func (r *request) thumbnailOptions() (how api.ThumbnailOptions, err error) {
+func (r *request) thumbnailOptions() (options api.ThumbnailOptions, err error) {
 	if r.query("labels") == "off" {
-		how.Labels = "off"
+		options.Labels = "off"
 	}
-	if how.Window, err = r.number("window"); err == nil && how.Window > 0 {
-		how.Level, err = r.number("level")
+	if options.Window, err = r.intParameter("window"); err == nil && options.Window > 0 {
+		options.Level, err = r.intParameter("level")
 	}
-	how.Window, how.Level = min(how.Window, 1<<16), min(how.Level, 1<<16-1)
-	return how, err
+	options.Window, options.Level = min(options.Window, 1<<16), min(options.Level, 1<<16-1)
+	return options, err
 }
 
 // display is the controls for how images are drawn, for the component "display".
@@ -271,8 +271,8 @@ type display struct {
 	Kept      map[string][]string
 }
 
-func (r *request) display(image *api.PreviewImage, labelled bool, how api.ThumbnailOptions) display {
-	d := display{NoLabels: how.Labels == "off", Window: how.Window, Level: how.Level, Kept: r.URL.Query()}
+func (r *request) display(image *api.PreviewImage, labelled bool, options api.ThumbnailOptions) display {
+	d := display{NoLabels: options.Labels == "off", Window: options.Window, Level: options.Level, Kept: r.URL.Query()}
 	delete(d.Kept, "window")
 	delete(d.Kept, "level")
 	if d.NoLabels {

@@ -23,22 +23,22 @@ type loginView struct {
 }
 
 // serveLogin serves the page that hone open links to.
-func (h *Handler) serveLogin(w http.ResponseWriter, visitor *http.Request) {
-	r, cancel := h.newRequest(visitor, nil)
+func (h *Handler) serveLogin(w http.ResponseWriter, httpRequest *http.Request) {
+	r, cancel := h.newRequest(httpRequest, nil)
 	defer cancel()
 	h.writePage(w, http.StatusOK, "login", loginPage(r, nil))
 }
 
 // serveSignOn sends the browser to the identity provider, and signs it in when it returns. In between, a cookie holds the
 // flow and the next page, so the provider's response works only in this browser, and on any node.
-func (h *Handler) serveSignOn(w http.ResponseWriter, visitor *http.Request) {
-	r, cancel := h.newRequest(visitor, nil)
+func (h *Handler) serveSignOn(w http.ResponseWriter, httpRequest *http.Request) {
+	r, cancel := h.newRequest(httpRequest, nil)
 	defer cancel()
-	r.API.Patience = actionPatience
+	r.API.Patience = actionRetryTimeout
 	in, next := api.SignOn{Host: r.Host, Code: r.query("code"), State: r.query("state"), Error: r.query("error")}, r.query("next")
 	cookie := &http.Cookie{Name: "__Host-hone-sso", Path: "/", Secure: true, HttpOnly: true, SameSite: http.SameSiteLaxMode, MaxAge: 600}
-	if kept, err := r.Cookie(cookie.Name); err == nil && in.State != "" {
-		values, _ := url.ParseQuery(kept.Value) // a damaged cookie has no flow
+	if stored, err := r.Cookie(cookie.Name); err == nil && in.State != "" {
+		values, _ := url.ParseQuery(stored.Value) // a damaged cookie has no flow
 		in.Flow, next = values.Get("flow"), values.Get("next")
 	}
 	step, err := r.API.SignOn(r.Context(), in)
@@ -50,7 +50,7 @@ func (h *Handler) serveSignOn(w http.ResponseWriter, visitor *http.Request) {
 		cookie.Value = url.Values{"flow": {step.Flow}, "next": {next}}.Encode()
 	default:
 		w.Header()["Set-Cookie"], err = r.session(http.MethodPost, &api.SignIn{Code: step.Token})
-		step.URL, cookie.MaxAge = root(visitor)+localURL(next)[1:], -1
+		step.URL, cookie.MaxAge = relativeRoot(httpRequest)+localURL(next)[1:], -1
 	}
 	if err != nil {
 		problem := h.problem(r, err)
@@ -64,15 +64,16 @@ func (h *Handler) serveSignOn(w http.ResponseWriter, visitor *http.Request) {
 	w.WriteHeader(http.StatusSeeOther)
 }
 
-// loginPage returns the sign-in page. It takes the place of any page that the API refuses, so deep links are kept.
-func loginPage(r *request, refusal *api.Problem) *page {
+// loginPage returns the sign-in page. It replaces any page for which the API requires a sign-in, so deep links are
+// kept.
+func loginPage(r *request, problem *api.Problem) *page {
 	identity, _ := r.API.Whoami(r.Context()) // tokens work without it
 	v, failed := loginView{Next: r.URL.RequestURI(), SingleSignOn: identity.SingleSignOn}, r.Method == http.MethodPost || r.URL.Path == signOnPath
 	if r.URL.Path == "/login" || failed {
 		v.Next = r.FormValue("next")
 	}
 	if failed {
-		v.Problem = refusal.Error()
+		v.Problem = problem.Error()
 	}
 	v.Next = localURL(v.Next)
 	return &page{Title: "Sign in", Script: loginScript, Data: v, request: r, static: true}
@@ -103,18 +104,18 @@ func (r *request) session(method string, body *api.SignIn) (cookies []string, er
 	if body != nil {
 		content, _ = json.Marshal(body) // a string always encodes
 	}
-	call, err := http.NewRequestWithContext(r.Context(), method, "http://localhost/v1/session", bytes.NewReader(content))
+	req, err := http.NewRequestWithContext(r.Context(), method, "http://localhost/v1/session", bytes.NewReader(content))
 	if err != nil {
 		return nil, err
 	}
-	call.Header.Set("Content-Type", "application/json")
-	answer, err := r.transport.RoundTrip(call)
+	req.Header.Set("Content-Type", "application/json")
+	resp, err := r.transport.RoundTrip(req)
 	if err != nil {
 		return nil, err
 	}
-	defer answer.Body.Close()
-	if answer.StatusCode/100 != 2 {
-		return answer.Header["Set-Cookie"], api.ReadProblem(answer)
+	defer resp.Body.Close()
+	if resp.StatusCode/100 != 2 {
+		return resp.Header["Set-Cookie"], api.ReadProblem(resp)
 	}
-	return answer.Header["Set-Cookie"], nil
+	return resp.Header["Set-Cookie"], nil
 }

@@ -18,7 +18,7 @@ type sliceView struct {
 	Slice string
 	// Boosts are the parts of the latest round that overlap with it by definition: the slice itself, and those that
 	// contain it or that it contains.
-	Boosts    []part
+	Boosts    []mixturePart
 	Overrides []form
 	Accuracy  deferred[accuracyCharts]
 	Gates     deferred[api.PassRates]
@@ -30,7 +30,7 @@ type sliceView struct {
 type sliceColumn struct {
 	Title, URL string
 	Gallery    deferred[gallery]
-	Empty      empty
+	Empty      emptyState
 }
 
 // sliceSamples is the number of samples in a column of a slice's view.
@@ -57,7 +57,7 @@ func loadSlice(r *request, f *campaignFrame) (page, error) {
 		return page{}, err
 	}
 	if decision != nil {
-		v.Boosts = first(slices.DeleteFunc(f.parts(decision), func(p part) bool {
+		v.Boosts = first(slices.DeleteFunc(f.parts(decision), func(p mixturePart) bool {
 			return len(p.Slice) == 0 || !within(p.Slice, slice) && !within(slice, p.Slice)
 		}), maxParts)
 	}
@@ -71,17 +71,17 @@ func loadSlice(r *request, f *campaignFrame) (page, error) {
 			override.Hidden["leave"], v.Overrides = "true", append(v.Overrides, override)
 		}
 	}
-	slow := f.slowParts()
-	v.Accuracy.load(slow, f.accuracy)
-	v.Gates.load(slow, func(ctx context.Context) (api.PassRates, error) { return r.API.PassRates(ctx, f.Name, selection) })
-	v.Overall.load(slow, func(ctx context.Context) (api.PassRates, error) { return r.API.PassRates(ctx, f.Name, api.Selection{}) })
-	v.Columns = []*sliceColumn{{Title: "Real failures", Empty: empty{"No real failures", "The newest model has no outcomes on real examples of this slice, or none of them failed.", ""}}}
-	v.Columns[0].Gallery.load(slow, f.realFailures)
-	if v.addRound(slow, 1); f.Round > 1 {
-		v.addRound(slow, f.Round)
+	loader := f.deferredLoader()
+	v.Accuracy.load(loader, f.accuracy)
+	v.Gates.load(loader, func(ctx context.Context) (api.PassRates, error) { return r.API.PassRates(ctx, f.Name, selection) })
+	v.Overall.load(loader, func(ctx context.Context) (api.PassRates, error) { return r.API.PassRates(ctx, f.Name, api.Selection{}) })
+	v.Columns = []*sliceColumn{{Title: "Real failures", Empty: emptyState{"No real failures", "The newest model has no outcomes on real examples of this slice, or none of them failed.", ""}}}
+	v.Columns[0].Gallery.load(loader, f.realFailures)
+	if v.addRound(loader, 1); f.Round > 1 {
+		v.addRound(loader, f.Round)
 	}
-	slow.wait()
-	return f.page("", page{Title: v.Slice, JSON: r.forward(f.Route+"/accuracy", "where", "control", "exam"), Data: v}), nil
+	loader.wait()
+	return f.page("", page{Title: v.Slice, JSON: r.withParameters(f.Route+"/accuracy", "where", "control", "exam"), Data: v}), nil
 }
 
 // sliceOf returns the slice in the request's URL, or an error if a space lacks its factors or levels.
@@ -101,11 +101,11 @@ func (r *request) sliceOf(space *loop.Space) (out loop.Slice, _ error) {
 }
 
 // addRound loads a column with training samples of a round.
-func (v *sliceView) addRound(slow *slowParts, round int) {
+func (v *sliceView) addRound(loader *deferredLoader, round int) {
 	number, filter := strconv.Itoa(round), api.SampleFilter{Selection: api.Selection{Where: v.r.where()}, Split: "train", Round: round, Limit: sliceSamples}
 	c := &sliceColumn{Title: "Generated in round " + number, URL: withWhere(v.URL+"/samples", filter.Where) + "&split=train&round=" + number,
-		Empty: empty{"No samples of this slice yet", "A pin gives it a share of every round.", ""}}
-	c.Gallery.load(slow, func(ctx context.Context) (gallery, error) {
+		Empty: emptyState{"No samples of this slice yet", "A pin gives it a share of every round.", ""}}
+	c.Gallery.load(loader, func(ctx context.Context) (gallery, error) {
 		g, err := v.gallery(ctx, filter, api.ThumbnailOptions{})
 		g.ID = "-" + number
 		return g, err

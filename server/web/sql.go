@@ -15,9 +15,9 @@ import (
 )
 
 const (
-	// queryPatience exceeds the API's time limit of a query, whose message names a remedy. It is below the usual timeout of
-	// a proxy.
-	queryPatience = 50 * time.Second
+	// queryTimeout exceeds the API's time limit of a query, whose message names a remedy. It is below the usual timeout
+	// of a proxy.
+	queryTimeout = 50 * time.Second
 
 	// A result is shown up to maxResultRows rows or about maxResultBytes of HTML, of which a cell's tags count as cellBytes.
 	maxResultRows, maxResultBytes, cellBytes = 1000, 1 << 20, 40
@@ -59,14 +59,14 @@ type sqlCell struct {
 
 // loadSQL runs the query in the parameter q, and lists the tables.
 func loadSQL(r *request) (page, error) {
-	// No update follows, so the page waits for its slow parts.
-	ctx, cancel := context.WithTimeout(r.transport.visitor.Context(), queryPatience)
-	parts := &slowParts{ctx: ctx, cancel: cancel}
-	defer parts.wait()
+	// No update follows, so the page waits for its deferred parts.
+	ctx, cancel := context.WithTimeout(r.transport.visitor.Context(), queryTimeout)
+	loader := &deferredLoader{ctx: ctx, cancel: cancel}
+	defer loader.wait()
 	v := sqlView{Query: strings.ReplaceAll(r.query("q"), "\r\n", "\n")} // a form sends line breaks as CRLF
 	p := page{Title: "SQL", Script: "sql.js", Command: command("sql"), Data: &v}
-	v.Schema.load(parts, func(ctx context.Context) (api.Table, error) {
-		return remember(ctx, r, asOf(r.node.Sequence), []any{"schema"}, func(ctx context.Context) (api.Table, error) {
+	v.Schema.load(loader, func(ctx context.Context) (api.Table, error) {
+		return cached(ctx, r, revisionAt(r.node.Sequence), []any{"schema"}, func(ctx context.Context) (api.Table, error) {
 			return r.API.SQL(ctx, sqlconsole.SchemaQuery, r.node.Sequence)
 		})
 	})

@@ -40,16 +40,16 @@ const (
 func (h *Handler) serveStream(w http.ResponseWriter, r *http.Request, v *view) {
 	setHeaders(w, eventStream, "no-store")
 	w.Header().Set("X-Accel-Buffering", "no") // for nginx
-	control := http.NewResponseController(w)
+	controller := http.NewResponseController(w)
 	// The first event is not shared: the current tick may predate a change that the visitor has just made.
 	next, last := h.update(r, v, nil), event{}
 	for t := h.ticks.current(); ; {
-		_ = control.SetWriteDeadline(time.Now().Add(writeTimeout)) // unsupported in some tests
+		_ = controller.SetWriteDeadline(time.Now().Add(writeTimeout)) // unsupported in some tests
 		send := next
 		if next.kind == last.kind && bytes.Equal(next.data, last.data) {
 			send = event{kind: eventSame}
 		}
-		if writeEvent(w, send) != nil || control.Flush() != nil || next.kind == eventReload || r.Method == http.MethodHead {
+		if writeEvent(w, send) != nil || controller.Flush() != nil || next.kind == eventReload || r.Method == http.MethodHead {
 			return
 		}
 		if !wait.Sleep(r.Context(), time.Until(t.end)) {
@@ -61,8 +61,8 @@ func (h *Handler) serveStream(w http.ResponseWriter, r *http.Request, v *view) {
 }
 
 // update renders a view as an event. t is the tick within which it is shared, or nil.
-func (h *Handler) update(visitor *http.Request, v *view, t *tick) event {
-	r, cancel := h.newRequest(visitor, t)
+func (h *Handler) update(httpRequest *http.Request, v *view, t *tick) event {
+	r, cancel := h.newRequest(httpRequest, t)
 	defer cancel()
 	if r.Live = true; t != nil {
 		defer t.measure()()

@@ -30,7 +30,7 @@ type tiltedLevel struct {
 
 // tilt prepares a round's tilt, or returns nil if it has none. It starts loading samples of the levels that
 // rose and fell. Of many classes, it keeps those whose level changes most.
-func (f *campaignFrame) tilt(m *mixture, slow *slowParts) *tilt {
+func (f *campaignFrame) tilt(m *mixture, loader *deferredLoader) *tilt {
 	if m == nil || m.Tilt == nil {
 		return nil
 	}
@@ -47,7 +47,7 @@ func (f *campaignFrame) tilt(m *mixture, slow *slowParts) *tilt {
 		}
 	}
 	for i, l := range slices.Concat(t.Rose, t.Fell) {
-		l.Examples.load(slow, func(ctx context.Context) (gallery, error) {
+		l.Examples.load(loader, func(ctx context.Context) (gallery, error) {
 			g, err := f.gallery(ctx, api.SampleFilter{Selection: api.Selection{Where: l.Where}, Limit: tiltExamples}, api.ThumbnailOptions{})
 			g.ID = "-" + strconv.Itoa(i)
 			return g, err

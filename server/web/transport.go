@@ -20,7 +20,8 @@ var credentialHeaders = []string{"Authorization", "Cookie"}
 type transport struct {
 	api     http.Handler
 	visitor *http.Request
-	// tick, if set, shares successful GET responses among the streams of the same audience.
+	// tick, if set, shares successful GET responses among the streams of the same audience. audience is a key that is
+	// equal for visitors to whom the API shows the same data.
 	tick     *tick
 	audience string
 }
@@ -49,7 +50,7 @@ func (t *transport) serve(r *http.Request) (recorded *response, err error) {
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
 	if recorded = (&response{header: http.Header{}, status: http.StatusOK}); strings.HasSuffix(r.URL.Path, "/rows") {
-		recorded.full = cancel
+		recorded.cancelWhenFull = cancel
 	}
 	r = r.Clone(ctx)
 	r.URL.Scheme, r.URL.Host, r.RequestURI = "", "", r.URL.RequestURI()
@@ -67,7 +68,7 @@ func (t *transport) serve(r *http.Request) (recorded *response, err error) {
 	defer func() {
 		// This is how a handler reports that it failed in the middle of a response.
 		if p := recover(); p == http.ErrAbortHandler { //nolint:errorlint // a panic's value is not wrapped
-			if recorded.full == nil || recorded.body.Len() < maxRowBytes {
+			if recorded.cancelWhenFull == nil || recorded.body.Len() < maxRowBytes {
 				err = errors.New("the response was interrupted")
 			}
 		} else if p != nil {
@@ -83,8 +84,8 @@ type response struct {
 	status int
 	header http.Header
 	body   bytes.Buffer
-	// full, if set, cancels the request once the body has maxRowBytes.
-	full context.CancelFunc
+	// cancelWhenFull, if set, cancels the request once the body has maxRowBytes.
+	cancelWhenFull context.CancelFunc
 }
 
 // maxRowBytes is where the stream of a dataset's rows is cut off. A page reads only its beginning.
@@ -94,8 +95,8 @@ func (r *response) Header() http.Header    { return r.header }
 func (r *response) WriteHeader(status int) { r.status = status }
 
 func (r *response) Write(b []byte) (int, error) {
-	if r.full != nil && r.body.Len() >= maxRowBytes {
-		r.full()
+	if r.cancelWhenFull != nil && r.body.Len() >= maxRowBytes {
+		r.cancelWhenFull()
 		return 0, context.Canceled
 	}
 	return r.body.Write(b)
