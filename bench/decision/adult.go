@@ -78,14 +78,14 @@ func incomeLabels(table [][]string) []float64 {
 	return label
 }
 
-// binned encodes every column as categorical, with ten equal-width bins for numeric columns.
-func binned(table [][]string) (*loop.Rows, error) {
+// binnedRows encodes every column as categorical, with ten equal-width bins for numeric columns.
+func binnedRows(table [][]string) (*loop.Rows, error) {
 	r := &loop.Rows{Space: &loop.Space{Name: "adult"}}
 	for column := range adultNames {
 		if column == adultWeight {
 			continue
 		}
-		codes, names, err := code(table, column, slices.Contains(adultNumbers, column))
+		codes, names, err := encodeColumn(table, column, slices.Contains(adultNumbers, column))
 		if err != nil {
 			return nil, err
 		}
@@ -98,12 +98,12 @@ func binned(table [][]string) (*loop.Rows, error) {
 	return r, nil
 }
 
-// cuts is the maximum number of quantile bins per numeric column.
-const cuts = 8
+// maxQuantileBins is the maximum number of quantile bins per numeric column.
+const maxQuantileBins = 8
 
-// raw keeps the column types: numeric columns are ordered and split into up to eight quantile bins, and missing values
-// become loop.Unknown.
-func raw(table [][]string) (*loop.Rows, error) {
+// typedRows keeps the column types: numeric columns are ordered and split into up to eight quantile bins, and missing
+// values become loop.Unknown.
+func typedRows(table [][]string) (*loop.Rows, error) {
 	r := &loop.Rows{Space: &loop.Space{Name: "adult"}}
 	for column, name := range adultNames {
 		if column == adultWeight {
@@ -120,8 +120,8 @@ func raw(table [][]string) (*loop.Rows, error) {
 				values[i] = x
 			}
 			sorted, edges := slices.Sorted(slices.Values(values)), []float64(nil)
-			for q := range cuts {
-				edges = append(edges, sorted[q*len(sorted)/cuts])
+			for q := range maxQuantileBins {
+				edges = append(edges, sorted[q*len(sorted)/maxQuantileBins])
 			}
 			edges = slices.Compact(edges)
 			factor.Kind = loop.Numeric
@@ -133,11 +133,11 @@ func raw(table [][]string) (*loop.Rows, error) {
 				factor.Levels = append(factor.Levels, loop.Level{Name: fmt.Sprintf("[%v,%v)", low, high), Low: low, High: high})
 			}
 			for i, x := range values {
-				at, found := slices.BinarySearch(edges, x)
+				index, found := slices.BinarySearch(edges, x)
 				if !found {
-					at--
+					index--
 				}
-				codes[i] = loop.Code(at)
+				codes[i] = loop.Code(index)
 			}
 		} else {
 			var names []string
@@ -151,8 +151,8 @@ func raw(table [][]string) (*loop.Rows, error) {
 				factor.Levels = append(factor.Levels, loop.Level{Name: level})
 			}
 			for i := range table {
-				at, known := slices.BinarySearch(names, table[i][column])
-				if codes[i] = loop.Code(at); !known {
+				index, known := slices.BinarySearch(names, table[i][column])
+				if codes[i] = loop.Code(index); !known {
 					codes[i] = loop.Unknown
 				}
 			}
@@ -162,8 +162,9 @@ func raw(table [][]string) (*loop.Rows, error) {
 	return r, nil
 }
 
-// code encodes a column: as ten equal-width bins (some may be empty) if it is numeric, otherwise by its sorted values.
-func code(table [][]string, column int, numeric bool) ([]loop.Code, []string, error) {
+// encodeColumn encodes a column: as ten equal-width bins (some may be empty) if it is numeric, otherwise by its sorted
+// values.
+func encodeColumn(table [][]string, column int, numeric bool) ([]loop.Code, []string, error) {
 	names := make([]string, len(table))
 	for i := range table {
 		names[i] = table[i][column]
@@ -191,15 +192,15 @@ func code(table [][]string, column int, numeric bool) ([]loop.Code, []string, er
 	levels := slices.Compact(slices.Sorted(slices.Values(all)))
 	codes := make([]loop.Code, len(names))
 	for i, name := range names {
-		at, _ := slices.BinarySearch(levels, name)
-		codes[i] = loop.Code(at)
+		index, _ := slices.BinarySearch(levels, name)
+		codes[i] = loop.Code(index)
 	}
 	return codes, levels, nil
 }
 
-// fitted returns each row's predicted probability under a logistic regression on the one-hot columns, fitted to all
-// rows by a fixed number of gradient descent steps.
-func fitted(r *loop.Rows, label []float64) []float64 {
+// fitLogistic returns each row's predicted probability under a logistic regression on the one-hot columns, fitted to
+// all rows by a fixed number of gradient descent steps.
+func fitLogistic(r *loop.Rows, label []float64) []float64 {
 	const steps, rate = 300, 2.0
 	weights := make([][]float64, len(r.Codes))
 	for f := range weights {
@@ -214,21 +215,21 @@ func fitted(r *loop.Rows, label []float64) []float64 {
 		return 1 / (1 + math.Exp(-x))
 	}
 	for range steps {
-		slope, slopes := 0.0, make([][]float64, len(weights))
-		for f := range slopes {
-			slopes[f] = make([]float64, len(weights[f]))
+		biasGradient, gradients := 0.0, make([][]float64, len(weights))
+		for f := range gradients {
+			gradients[f] = make([]float64, len(weights[f]))
 		}
 		for i := range label {
 			d := predict(i) - label[i]
-			slope += d
-			for f := range slopes {
-				slopes[f][r.Codes[f][i]] += d
+			biasGradient += d
+			for f := range gradients {
+				gradients[f][r.Codes[f][i]] += d
 			}
 		}
-		bias -= rate * slope / n
+		bias -= rate * biasGradient / n
 		for f := range weights {
 			for l := range weights[f] {
-				weights[f][l] -= rate * slopes[f][l] / n
+				weights[f][l] -= rate * gradients[f][l] / n
 			}
 		}
 	}

@@ -15,9 +15,9 @@ import (
 // production code.
 type arm struct {
 	settings
-	world *world
-	exam  *shapes.Exam
-	log   io.Writer // nil disables logging
+	world   *world
+	testSet *shapes.Exam
+	log     io.Writer // nil disables logging
 
 	policy  loop.Policy
 	learner *shapes.Learner
@@ -34,7 +34,7 @@ type settings struct {
 	Strategy string `json:"strategy"`
 	Seed     uint64 `json:"seed"`
 	// Rounds is the number of rounds that always run. The campaign continues for up to Long rounds, until the worst
-	// slice reaches mark.
+	// slice reaches targetAccuracy.
 	Rounds  int    `json:"rounds"`
 	Long    int    `json:"long"`
 	Samples uint64 `json:"samples"`
@@ -72,16 +72,17 @@ type point struct {
 
 func (p *point) worst() float64 { return slices.Min(p.Slices) }
 
-// mark is the worst-slice accuracy at which sample efficiency is measured.
-const mark = .35
+// targetAccuracy is the worst-slice accuracy at which sample efficiency is measured.
+const targetAccuracy = .35
 
 // last returns the state after Rounds rounds.
 func (c *campaign) last() *point { return &c.Points[min(c.Rounds, len(c.Points))-1] }
 
-// toMark returns the first state in which the worst slice reaches mark, or else the final state and false.
-func (c *campaign) toMark() (*point, bool) {
+// firstAtTarget returns the first state in which the worst slice reaches targetAccuracy, or else the final state and
+// false.
+func (c *campaign) firstAtTarget() (*point, bool) {
 	for i := range c.Points {
-		if c.Points[i].worst() >= mark {
+		if c.Points[i].worst() >= targetAccuracy {
 			return &c.Points[i], true
 		}
 	}
@@ -98,27 +99,27 @@ func (a *arm) run(ctx context.Context) (*campaign, error) {
 	result := &campaign{settings: a.settings}
 	var previous *loop.Round
 	rows, inNoise := 0, 0
-	asked := loop.Campaign{Samples: a.Samples * uint64(a.Rounds), Rounds: a.Rounds, FirstSamples: a.First}
+	spec := loop.Campaign{Samples: a.Samples * uint64(a.Rounds), Rounds: a.Rounds, FirstSamples: a.First}
 	for number := 1; number <= a.Rounds || number <= a.Long; number++ {
 		if number > a.Rounds {
-			if _, ok := result.toMark(); ok {
+			if _, ok := result.firstAtTarget(); ok {
 				break
 			}
 		}
-		budget := loop.Budget{Campaign: "loop", Number: number, Train: a.Samples, Evaluation: plan(a.Evaluation), Revision: loop.LatestRevision}
+		budget := loop.Budget{Campaign: "loop", Number: number, Train: a.Samples, Evaluation: evaluationPlan(a.Evaluation), Revision: loop.LatestRevision}
 		if number <= a.Rounds {
-			budget.Train = asked.RoundSamples(number)
+			budget.Train = spec.RoundSamples(number)
 		}
 		round, err := loop.Decide(a.world.space, &a.policy, previous, a.evidence(), budget, a.Seed)
 		if err != nil {
 			return nil, fmt.Errorf("round %d: %w", number, err)
 		}
 		previous = &round
-		a.tell(&round)
+		a.logRound(&round)
 		var drawn [][]loop.Code
-		var fresh []shapes.Sample
-		err = a.world.make(&round, loop.Train, func(s made) {
-			fresh = append(fresh, shapes.Sample{Picture: s.picture, Class: s.class, Weight: s.weight})
+		var samples []shapes.Sample
+		err = a.world.generate(&round, loop.Train, func(s generatedSample) {
+			samples = append(samples, shapes.Sample{Picture: s.picture, Class: s.class, Weight: s.weight})
 			drawn = append(drawn, s.codes)
 			if a.world.unlearnable.Matches(s.codes) {
 				inNoise++
@@ -127,7 +128,7 @@ func (a *arm) run(ctx context.Context) (*campaign, error) {
 		if err != nil {
 			return nil, err
 		}
-		tested, err := a.train(ctx, fresh)
+		tested, err := a.train(ctx, samples)
 		if err != nil {
 			return nil, err
 		}
@@ -135,19 +136,19 @@ func (a *arm) run(ctx context.Context) (*campaign, error) {
 			result.Noise = float64(inNoise) / float64(a.learner.Len())
 		}
 		p := point{Samples: a.learner.Len()}
-		if p.Move, p.Turn, err = a.moved(&round, drawn); err != nil {
+		if p.Move, p.Turn, err = a.mixtureDistances(&round, drawn); err != nil {
 			return nil, err
 		}
-		unseen := &loop.Evidence{}
+		trainEvidence := &loop.Evidence{}
 		for _, t := range tested {
-			unseen.Append(outcome(drawn[t.At], loop.SourceMixture, fresh[t.At].Weight, t.Judgement))
+			trainEvidence.Append(outcome(drawn[t.At], loop.SourceMixture, samples[t.At].Weight, t.Judgement))
 		}
-		evaluated, err := a.evaluate(&round, unseen)
+		evaluated, err := a.evaluate(&round, trainEvidence)
 		if err != nil {
 			return nil, err
 		}
 		rows += evaluated
-		_, score := a.exam.Take(a.learner)
+		_, score := a.testSet.Take(a.learner)
 		p.Rows, p.Mean, p.Slices = rows, score.Mean, score.Slices
 		result.Points = append(result.Points, p)
 		if a.log != nil {
@@ -168,9 +169,9 @@ func (a *arm) train(ctx context.Context, samples []shapes.Sample) ([]shapes.Test
 	return nil, a.learner.Train(ctx)
 }
 
-// plan splits the evaluation rows: half from the mixture, and half from the target. A sixth of the target's half goes
-// to probes if the strategy suspects any slice.
-func plan(rows uint64) loop.EvaluationPlan {
+// evaluationPlan splits the evaluation rows: half from the mixture, and half from the target. A sixth of the target's
+// half goes to probes if the strategy suspects any slice.
+func evaluationPlan(rows uint64) loop.EvaluationPlan {
 	probe := rows / 12
 	return loop.EvaluationPlan{Target: rows/2 - probe, Mixture: rows - rows/2, Probe: probe}
 }
@@ -178,16 +179,16 @@ func plan(rows uint64) loop.EvaluationPlan {
 // evaluate runs the learner on the round's evaluation samples and adds the outcomes to e, the newest model version's
 // evidence.
 func (a *arm) evaluate(round *loop.Round, e *loop.Evidence) (rows int, err error) {
-	var pictures []shapes.Picture
+	var images []shapes.Picture
 	var classes []uint8
-	var samples []made
-	err = a.world.make(round, loop.Evaluation, func(s made) {
-		pictures, classes, samples = append(pictures, s.picture), append(classes, uint8(s.class)), append(samples, s)
+	var samples []generatedSample
+	err = a.world.generate(round, loop.Evaluation, func(s generatedSample) {
+		images, classes, samples = append(images, s.picture), append(classes, uint8(s.class)), append(samples, s)
 	})
 	if err != nil {
 		return 0, err
 	}
-	for i, j := range a.learner.Evaluate(pictures, classes) {
+	for i, j := range a.learner.Evaluate(images, classes) {
 		s := &samples[i]
 		e.Append(outcome(s.codes, s.component.Source, s.weight, j))
 	}
@@ -227,9 +228,9 @@ func (a *arm) evidence() *loop.Evidence {
 	return all
 }
 
-// moved returns the total variation distance from the round's mixture to each of the two previous ones, or 0 for a
-// missing one. drawn holds the round's training scenarios.
-func (a *arm) moved(round *loop.Round, drawn [][]loop.Code) (move, turn float64, err error) {
+// mixtureDistances returns the total variation distance from the round's mixture to each of the two previous ones, or 0
+// for a missing one. drawn holds the round's training scenarios.
+func (a *arm) mixtureDistances(round *loop.Round, drawn [][]loop.Code) (move, turn float64, err error) {
 	sampler, err := loop.NewSampler(a.world.space, round)
 	if err != nil {
 		return 0, 0, err
@@ -237,17 +238,17 @@ func (a *arm) moved(round *loop.Round, drawn [][]loop.Code) (move, turn float64,
 	a.samplers = append([]*loop.Sampler{sampler}, a.samplers...)
 	a.samplers = a.samplers[:min(len(a.samplers), 3)]
 	if len(a.samplers) > 1 {
-		move = variation(drawn, sampler, a.samplers[1])
+		move = totalVariation(drawn, sampler, a.samplers[1])
 	}
 	if len(a.samplers) > 2 {
-		turn = variation(drawn, sampler, a.samplers[2])
+		turn = totalVariation(drawn, sampler, a.samplers[2])
 	}
 	return move, turn, nil
 }
 
-// variation estimates the total variation between two mixtures from scenarios
+// totalVariation estimates the total variation between two mixtures from scenarios
 // drawn from the first: TV = E max(0, 1 - q(x)/p(x)).
-func variation(drawn [][]loop.Code, p, q *loop.Sampler) float64 {
+func totalVariation(drawn [][]loop.Code, p, q *loop.Sampler) float64 {
 	if len(drawn) == 0 {
 		return 0
 	}
@@ -258,7 +259,7 @@ func variation(drawn [][]loop.Code, p, q *loop.Sampler) float64 {
 	return sum / float64(len(drawn))
 }
 
-func (a *arm) tell(round *loop.Round) {
+func (a *arm) logRound(round *loop.Round) {
 	if a.log == nil {
 		return
 	}

@@ -32,17 +32,17 @@ type options struct {
 	seeds int
 
 	// For the in-process campaigns of samples, growing and stability.
-	rounds     int
-	samples    uint64 // per round
-	small      uint64 // size of the first round if rounds grow
-	evaluation uint64 // rows per round, half of each source
-	steps      int
-	long       int // maximum rounds for uniform to reach mark
-	worlds     []string
-	strategies []string
-	store      string
-	arms       int // concurrent campaigns
-	explain    bool
+	rounds       int
+	samples      uint64 // per round
+	firstSamples uint64 // size of the first round if rounds grow
+	evaluation   uint64 // rows per round, half of each source
+	steps        int
+	maxRounds    int // maximum rounds for uniform to reach targetAccuracy
+	worlds       []string
+	strategies   []string
+	store        string
+	concurrency  int // concurrent campaigns
+	explain      bool
 
 	// For search and holdout.
 	adult, python string
@@ -94,22 +94,22 @@ func Command() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return decide(c, o, chosen)
+			return runParts(c, o, chosen)
 		},
 	}
 }
 
-// decide runs the parts in order and prints their measures, even if it is interrupted.
-func decide(c *cli.Context, o *options, chosen []part) error {
+// runParts runs the parts in order and prints their measures, even if it is interrupted.
+func runParts(c *cli.Context, o *options, chosen []part) error {
 	var measures []measure.Measure
-	var failed error
+	var partErr error
 	byPart := map[string][]measure.Measure{}
 	for _, p := range chosen {
 		found, err := p.run(c.Context, o)
 		if err != nil {
-			failed = fmt.Errorf("%s: %w", p.name(), err)
+			partErr = fmt.Errorf("%s: %w", p.name(), err)
 			if errors.Is(err, context.Canceled) {
-				failed = fmt.Errorf("stopped in part %s; finished campaigns are stored in %s", p.name(), o.store)
+				partErr = fmt.Errorf("stopped in part %s; finished campaigns are stored in %s", p.name(), o.store)
 			}
 			break
 		}
@@ -126,9 +126,9 @@ func decide(c *cli.Context, o *options, chosen []part) error {
 		measure.WriteTable(os.Stdout, measures)
 	}
 	if to := c.String("to"); to != "" && len(byPart) > 0 {
-		return errors.Join(failed, writeResults(to, byPart, o))
+		return errors.Join(partErr, writeResults(to, byPart, o))
 	}
-	return failed
+	return partErr
 }
 
 func readOptions(c *cli.Context) (*options, []part, error) {
@@ -151,8 +151,8 @@ func readOptions(c *cli.Context) (*options, []part, error) {
 	}
 	o := &options{
 		log: os.Stderr, first: c.Uint64("first"), seeds: c.Int("seeds"),
-		rounds: c.Int("rounds"), samples: uint64(c.Int("samples")), small: uint64(c.Int("first-samples")), evaluation: uint64(c.Int("evaluation")),
-		steps: c.Int("steps"), long: max(c.Int("long"), c.Int("rounds")), arms: c.Int("arms"), store: c.String("store"),
+		rounds: c.Int("rounds"), samples: uint64(c.Int("samples")), firstSamples: uint64(c.Int("first-samples")), evaluation: uint64(c.Int("evaluation")),
+		steps: c.Int("steps"), maxRounds: max(c.Int("long"), c.Int("rounds")), concurrency: c.Int("arms"), store: c.String("store"),
 		explain: c.Bool("explain"), adult: c.String("adult"), python: c.String("python"),
 	}
 	var err error

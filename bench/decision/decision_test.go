@@ -14,7 +14,7 @@ import (
 
 func small(t *testing.T) *options {
 	t.Helper()
-	return &options{log: io.Discard, first: 7, seeds: 2, rounds: 3, long: 4, samples: 200, small: 50, evaluation: 400, steps: 4, arms: 2,
+	return &options{log: io.Discard, first: 7, seeds: 2, rounds: 3, maxRounds: 4, samples: 200, firstSamples: 50, evaluation: 400, steps: 4, concurrency: 2,
 		worlds: worldNames(), strategies: []string{loop.StrategyHone}, store: filepath.Join(t.TempDir(), "campaigns.jsonl")}
 }
 
@@ -23,7 +23,7 @@ func small(t *testing.T) *options {
 func TestCampaigns(t *testing.T) {
 	o := small(t)
 	o.seeds = 1
-	wanted := o.sampled()
+	wanted := o.samplesSettings()
 	if len(wanted) != 2*4 {
 		t.Fatalf("%d campaigns, want hone and uniform, planted and null, in two worlds", len(wanted))
 	}
@@ -43,8 +43,8 @@ func TestCampaigns(t *testing.T) {
 		if last.Samples < 590 || last.Samples > 600 || last.Rows < 1150 || len(last.Slices) != 4 {
 			t.Errorf("%s ends with %+v, want 600 samples, or just less where some were abandoned", c.title(), last)
 		}
-		if c.Strategy == loop.StrategyUniform && (c.Noise < .02 || c.Noise > .06 || c.moved() != 0) {
-			t.Errorf("%s: %.3f spent on the unlearnable slice, want about .04; moved %v", c.title(), c.Noise, c.moved())
+		if c.Strategy == loop.StrategyUniform && (c.Noise < .02 || c.Noise > .06 || c.meanMove() != 0) {
+			t.Errorf("%s: %.3f spent on the unlearnable slice, want about .04; moved %v", c.title(), c.Noise, c.meanMove())
 		}
 	}
 	ctx, stop := context.WithCancel(t.Context())
@@ -84,7 +84,7 @@ func TestGrowing(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	campaigns, err := o.campaigns(t.Context(), o.grown())
+	campaigns, err := o.campaigns(t.Context(), o.growingSettings())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -128,9 +128,9 @@ func TestComparison(t *testing.T) {
 		}
 		return c
 	}
-	c := comparison{seeds: []uint64{0, 1}, natural: .02, goals: true,
-		with:    []*campaign{arm("hone", .94, .03, .4, .6), arm("hone", .95, .05, .3, .8)},
-		uniform: []*campaign{arm("uniform", .95, .02, .1, .2, .3, .5), arm("uniform", .95, .02, .1, .2, .3, .3)}}
+	c := comparison{seeds: []uint64{0, 1}, deploymentMass: .02, goals: true,
+		treatment: []*campaign{arm("hone", .94, .03, .4, .6), arm("hone", .95, .05, .3, .8)},
+		uniform:   []*campaign{arm("uniform", .95, .02, .1, .2, .3, .5), arm("uniform", .95, .02, .1, .2, .3, .3)}}
 	for i, want := range []struct{ value, ratio float64 }{
 		{.7, 3.5}, {.5, 0}, {.04, 2}, {150, .353553}, {450, 1.06066},
 	} {

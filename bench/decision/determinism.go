@@ -53,7 +53,7 @@ var conditions = []struct {
 }
 
 func (determinism) run(ctx context.Context, o *options) ([]measure.Measure, error) {
-	differ, rounds := make([]int, len(conditions)), 0
+	differing, rounds := make([]int, len(conditions)), 0
 	seeds := o.seedList()[:min(o.seeds, chainSeeds)]
 	for i, seed := range seeds {
 		for _, name := range o.worlds {
@@ -67,19 +67,19 @@ func (determinism) run(ctx context.Context, o *options) ([]measure.Measure, erro
 					return nil, err
 				}
 				c := chain{world: w, strategy: strategy, seed: seed}
-				first, err := c.decide()
+				reference, err := c.decide()
 				if err != nil {
 					return nil, fmt.Errorf("%s by %s, seed %d: %w", name, strategy, seed, err)
 				}
-				rounds += len(first)
+				rounds += len(reference)
 				for j := range conditions {
-					again, err := conditions[j].run(c)
+					repeated, err := conditions[j].run(c)
 					if err != nil {
 						return nil, fmt.Errorf("%s by %s, seed %d, %s: %w", name, strategy, seed, conditions[j].name, err)
 					}
-					for k := range first {
-						if !bytes.Equal(first[k], again[k]) {
-							differ[j]++
+					for k := range reference {
+						if !bytes.Equal(reference[k], repeated[k]) {
+							differing[j]++
 						}
 					}
 				}
@@ -88,9 +88,9 @@ func (determinism) run(ctx context.Context, o *options) ([]measure.Measure, erro
 	}
 	var out []measure.Measure
 	for j := range conditions {
-		out = append(out, measure.Measure{Name: "determinism/" + conditions[j].name, Value: float64(differ[j]), Unit: "rounds differ", Seeds: seeds,
+		out = append(out, measure.Measure{Name: "determinism/" + conditions[j].name, Value: float64(differing[j]), Unit: "rounds differ", Seeds: seeds,
 			Note: fmt.Sprintf("of %d rounds, by %d strategies in %d worlds", rounds, len(o.strategies), len(o.worlds))}.
-			WithGoal(differ[j] == 0, "0"))
+			WithGoal(differing[j] == 0, "0"))
 	}
 	return out, nil
 }
@@ -127,15 +127,15 @@ func (c chain) rounds(n int) ([]*loop.Round, error) {
 	for number := 1; number <= n; number++ {
 		if c.restore {
 			s, p := loop.Space{}, loop.Policy{}
-			if err := restored(space, &s); err != nil {
+			if err := jsonRoundTrip(space, &s); err != nil {
 				return nil, err
 			}
-			if err := restored(&policy, &p); err != nil {
+			if err := jsonRoundTrip(&policy, &p); err != nil {
 				return nil, err
 			}
 			if previous != nil {
 				r := loop.Round{}
-				if err := restored(previous, &r); err != nil {
+				if err := jsonRoundTrip(previous, &r); err != nil {
 					return nil, err
 				}
 				previous = &r
@@ -156,7 +156,7 @@ func (c chain) rounds(n int) ([]*loop.Round, error) {
 	return out, nil
 }
 
-func restored(from, to any) error {
+func jsonRoundTrip(from, to any) error {
 	b, err := json.Marshal(from)
 	if err != nil {
 		return err

@@ -14,7 +14,7 @@ type growing struct{}
 func (growing) name() string { return "growing" }
 
 func (growing) run(ctx context.Context, o *options) ([]measure.Measure, error) {
-	campaigns, err := o.campaigns(ctx, o.grown())
+	campaigns, err := o.campaigns(ctx, o.growingSettings())
 	if err != nil {
 		return nil, err
 	}
@@ -24,36 +24,36 @@ func (growing) run(ctx context.Context, o *options) ([]measure.Measure, error) {
 		if err != nil {
 			return nil, err
 		}
-		natural, err := w.space.Mass(w.unlearnable)
+		deploymentMass, err := w.space.Mass(w.unlearnable)
 		if err != nil {
 			return nil, err
 		}
-		var uniform, even []*campaign
-		for _, c := range of(campaigns, name, false, loop.StrategyUniform) {
+		var uniform, equalRounds []*campaign
+		for _, c := range campaignsOf(campaigns, name, false, loop.StrategyUniform) {
 			if c.First > 0 {
 				uniform = append(uniform, c)
 			} else {
-				even = append(even, c)
+				equalRounds = append(equalRounds, c)
 			}
 		}
-		c := comparison{name: "growing/" + name + "/hone", seeds: o.seedList(), with: of(campaigns, name, false, loop.StrategyHone), uniform: uniform, natural: natural, goals: true}
+		c := comparison{name: "growing/" + name + "/hone", seeds: o.seedList(), treatment: campaignsOf(campaigns, name, false, loop.StrategyHone), uniform: uniform, deploymentMass: deploymentMass, goals: true}
 		out = append(out, c.measures()...)
-		c.name, c.uniform, c.goals = "growing/"+name+"/hone-against-even", even, false
+		c.name, c.uniform, c.goals = "growing/"+name+"/hone-against-even", equalRounds, false
 		out = append(out, c.measures()...)
-		out = append(out, lostToNull("growing/"+name, o.seedList(), of(campaigns, name, true, loop.StrategyHone), of(campaigns, name, true, loop.StrategyUniform)))
+		out = append(out, nullWorldLoss("growing/"+name, o.seedList(), campaignsOf(campaigns, name, true, loop.StrategyHone), campaignsOf(campaigns, name, true, loop.StrategyUniform)))
 	}
 	return out, nil
 }
 
-// grown returns the campaigns of the part growing, including the second baseline: uniform with equal rounds.
-func (o *options) grown() []settings {
+// growingSettings returns the campaigns of the part growing, including the second baseline: uniform with equal rounds.
+func (o *options) growingSettings() []settings {
 	var out []settings
 	for _, seed := range o.seedList() {
 		for _, world := range o.worlds {
 			for _, null := range []bool{false, true} {
 				for _, strategy := range []string{loop.StrategyHone, loop.StrategyUniform} {
 					s := o.settings(world, strategy, seed, null)
-					s.First = o.small
+					s.First = o.firstSamples
 					out = append(out, s)
 				}
 			}

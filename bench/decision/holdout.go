@@ -18,37 +18,37 @@ type holdout struct{}
 func (holdout) name() string { return "holdout" }
 
 const (
-	// heldRows is the size of the search split and of the verification split.
-	heldRows = 10_000
-	// heldSplits is the number of splits on which each model is trained.
-	heldSplits = 6
+	// splitRows is the size of the search split and of the verification split.
+	splitRows = 10_000
+	// splitsPerModel is the number of splits on which each model is trained.
+	splitsPerModel = 6
 )
 
-// held is a table with a search split and a verification split.
-type held struct {
+// splitTable is a table with a search split and a verification split.
+type splitTable struct {
 	rows *loop.Rows // all of them
-	// chance is each row's true failure probability, or nil if unknown.
-	chance         []float64
+	// failureProbs has each row's true failure probability, or is nil if they are unknown.
+	failureProbs   []float64
 	search, verify []int
 }
 
 // part returns the rows with the given indices.
-func (h *held) part(of []int) *loop.Rows {
-	r := &loop.Rows{Space: h.rows.Space, Codes: make([][]loop.Code, len(h.rows.Codes)), Error: make([]float64, len(of))}
+func (h *splitTable) part(indices []int) *loop.Rows {
+	r := &loop.Rows{Space: h.rows.Space, Codes: make([][]loop.Code, len(h.rows.Codes)), Error: make([]float64, len(indices))}
 	for f := range r.Codes {
-		r.Codes[f] = make([]loop.Code, len(of))
-		for i, at := range of {
-			r.Codes[f][i] = h.rows.Codes[f][at]
+		r.Codes[f] = make([]loop.Code, len(indices))
+		for i, row := range indices {
+			r.Codes[f][i] = h.rows.Codes[f][row]
 		}
 	}
-	for i, at := range of {
-		r.Error[i] = h.rows.Error[at]
+	for i, row := range indices {
+		r.Error[i] = h.rows.Error[row]
 	}
 	return r
 }
 
-// coded is one encoding of Adult: raw columns or categories.
-type coded struct {
+// encoding is one encoding of Adult: raw columns or categories.
+type encoding struct {
 	name string
 	rows *loop.Rows
 }
@@ -62,19 +62,19 @@ func (holdout) run(ctx context.Context, o *options) ([]measure.Measure, error) {
 	if err != nil {
 		return nil, err
 	}
-	if len(table) < 2*heldRows {
-		return nil, fmt.Errorf("%s has %d rows; %d are needed", o.adult, len(table), 2*heldRows)
+	if len(table) < 2*splitRows {
+		return nil, fmt.Errorf("%s has %d rows; %d are needed", o.adult, len(table), 2*splitRows)
 	}
-	columns, err := raw(table)
+	columns, err := typedRows(table)
 	if err != nil {
 		return nil, err
 	}
-	categories, err := binned(table)
+	categories, err := binnedRows(table)
 	if err != nil {
 		return nil, err
 	}
-	codings := []coded{{"columns", columns}, {"categories", categories}}
-	out, err := knownTruth(ctx, o, codings, fitted(categories, incomeLabels(table)))
+	codings := []encoding{{"columns", columns}, {"categories", categories}}
+	out, err := knownTruth(ctx, o, codings, fitLogistic(categories, incomeLabels(table)))
 	if err != nil {
 		return nil, err
 	}
@@ -87,10 +87,10 @@ func (holdout) run(ctx context.Context, o *options) ([]measure.Measure, error) {
 }
 
 // knownTruth searches tables whose errors are drawn from known probabilities, several per seed.
-func knownTruth(ctx context.Context, o *options, codings []coded, likely []float64) ([]measure.Measure, error) {
+func knownTruth(ctx context.Context, o *options, codings []encoding, predictions []float64) ([]measure.Measure, error) {
 	var out []measure.Measure
 	var all [][]verdict
-	for _, c := range chances {
+	for _, c := range errorModels {
 		var tables [][]verdict
 		for _, seed := range o.seedList() {
 			for n, coding := range codings {
@@ -99,14 +99,14 @@ func knownTruth(ctx context.Context, o *options, codings []coded, likely []float
 				}
 				random := rand.New(rand.NewPCG(seed, uint64(n)))
 				r := coding.rows
-				h := &held{rows: &loop.Rows{Space: r.Space, Codes: r.Codes, Error: make([]float64, len(likely))}, chance: c.of(r, likely, random)}
-				for i, p := range h.chance {
+				h := &splitTable{rows: &loop.Rows{Space: r.Space, Codes: r.Codes, Error: make([]float64, len(predictions))}, failureProbs: c.probabilities(r, predictions, random)}
+				for i, p := range h.failureProbs {
 					if random.Float64() < p {
 						h.rows.Error[i] = 1
 					}
 				}
-				order := random.Perm(len(likely))
-				h.search, h.verify = order[:heldRows], order[heldRows:2*heldRows]
+				order := random.Perm(len(predictions))
+				h.search, h.verify = order[:splitRows], order[splitRows:2*splitRows]
 				found, err := h.find()
 				if err != nil {
 					return nil, err
@@ -115,16 +115,16 @@ func knownTruth(ctx context.Context, o *options, codings []coded, likely []float
 			}
 		}
 		fmt.Fprintf(o.log, "holdout: errors by %s, %d tables\n", c.name, len(tables))
-		out = append(out, heldUp("holdout/known truth/"+c.name, o.seedList(), tables)...)
+		out = append(out, replicationMeasures("holdout/known truth/"+c.name, o.seedList(), tables)...)
 		all = append(all, tables...)
 	}
-	total := heldUp("holdout/known truth/all", o.seedList(), all)
+	total := replicationMeasures("holdout/known truth/all", o.seedList(), all)
 	total[0] = total[0].WithGoal(total[0].Value >= .95, ">= 0.95")
 	return append(append(total, intervals("holdout/intervals", o.seedList(), all)...), out...), nil
 }
 
 // find searches the search split and verifies the findings on the other.
-func (h *held) find() ([]verdict, error) {
+func (h *splitTable) find() ([]verdict, error) {
 	survey, err := h.part(h.search).Survey(loop.DefaultSearch())
 	if err != nil {
 		return nil, err
@@ -132,33 +132,33 @@ func (h *held) find() ([]verdict, error) {
 	verify := h.part(h.verify)
 	out := make([]verdict, len(survey.Findings))
 	for i, f := range survey.Findings {
-		out[i] = verdict{rank: i + 1, holds: holds(verify, f.Slice), repeated: f.Repeated}
-		if h.chance != nil {
-			out[i].compare(&f, h.truth(f.Slice))
+		out[i] = verdict{rank: i + 1, replicates: replicates(verify, f.Slice), repeated: f.Repeated}
+		if h.failureProbs != nil {
+			out[i].compare(&f, h.trueRate(f.Slice))
 		}
 	}
 	return out, nil
 }
 
-// truth returns the true failure rate of a slice.
-func (h *held) truth(slice loop.Slice) float64 {
+// trueRate returns the true failure rate of a slice.
+func (h *splitTable) trueRate(slice loop.Slice) float64 {
 	n, sum := 0.0, 0.0
-	inside(h.rows, slice, func(i int) { n, sum = n+1, sum+h.chance[i] })
+	forEachRow(h.rows, slice, func(i int) { n, sum = n+1, sum+h.failureProbs[i] })
 	return sum / n
 }
 
-// chances are error models. Each returns every row's true failure probability, given a classifier's predictions.
-var chances = []struct {
-	name string
-	of   func(r *loop.Rows, likely []float64, random *rand.Rand) []float64
+// errorModels are error models. Each returns every row's true failure probability, given a classifier's predictions.
+var errorModels = []struct {
+	name          string
+	probabilities func(r *loop.Rows, predictions []float64, random *rand.Rand) []float64
 }{
 	// The error rate of a calibrated classifier.
-	{"doubt", func(_ *loop.Rows, likely []float64, _ *rand.Rand) []float64 {
-		return apply(likely, func(p float64) float64 { return min(p, 1-p) })
+	{"doubt", func(_ *loop.Rows, predictions []float64, _ *rand.Rand) []float64 {
+		return mapValues(predictions, func(p float64) float64 { return min(p, 1-p) })
 	}},
 	// The same, concentrated on the most uncertain rows.
-	{"great doubt", func(_ *loop.Rows, likely []float64, _ *rand.Rand) []float64 {
-		return apply(likely, func(p float64) float64 { return 2 * min(p, 1-p) * min(p, 1-p) })
+	{"great doubt", func(_ *loop.Rows, predictions []float64, _ *rand.Rand) []float64 {
+		return mapValues(predictions, func(p float64) float64 { return 2 * min(p, 1-p) * min(p, 1-p) })
 	}},
 	// Every level has a small effect.
 	{"conditions", func(r *loop.Rows, _ []float64, random *rand.Rand) []float64 { return effects(r, random, 1, .35) }},
@@ -170,7 +170,7 @@ var chances = []struct {
 // around a base rate of 8 %.
 func effects(r *loop.Rows, random *rand.Rand, order int, size float64) []float64 {
 	out := make([]float64, len(r.Codes[0]))
-	place := func(f, i int) int {
+	levelIndex := func(f, i int) int {
 		if code := r.Codes[f][i]; code.IsLevel() {
 			return int(code) + 1
 		}
@@ -183,7 +183,7 @@ func effects(r *loop.Rows, random *rand.Rand, order int, size float64) []float64
 			effect[i] = size * random.NormFloat64()
 		}
 		for i := range out {
-			out[i] += effect[place(f, i)*width+place(g, i)]
+			out[i] += effect[levelIndex(f, i)*width+levelIndex(g, i)]
 		}
 	}
 	for f := range r.Codes {
@@ -195,11 +195,11 @@ func effects(r *loop.Rows, random *rand.Rand, order int, size float64) []float64
 			add(f, g)
 		}
 	}
-	middle := math.Log(tableRate / (1 - tableRate))
-	return apply(out, func(x float64) float64 { return 1 / (1 + math.Exp(-middle-x)) })
+	baseLogit := math.Log(tableRate / (1 - tableRate))
+	return mapValues(out, func(x float64) float64 { return 1 / (1 + math.Exp(-baseLogit-x)) })
 }
 
-func apply(values []float64, f func(float64) float64) []float64 {
+func mapValues(values []float64, f func(float64) float64) []float64 {
 	out := make([]float64, len(values))
 	for i, x := range values {
 		out[i] = f(x)

@@ -17,18 +17,18 @@ import (
 
 // realErrors searches the errors of models trained on the remaining rows, and has other packages find the same number
 // of slices in the same tables.
-func realErrors(ctx context.Context, o *options, codings []coded) ([]measure.Measure, error) {
+func realErrors(ctx context.Context, o *options, codings []encoding) ([]measure.Measure, error) {
 	fmt.Fprintln(o.log, "holdout: training models")
-	said, err := o.ask(ctx, "bench/peers/adult_errors.py", append([]string{strconv.Itoa(measure.OrQuick(heldSplits, 1))}, adultFiles(o.adult)...)...)
+	output, err := o.runScript(ctx, "bench/peers/adult_errors.py", append([]string{strconv.Itoa(measure.OrQuick(splitsPerModel, 1))}, adultFiles(o.adult)...)...)
 	if err != nil {
 		return nil, err
 	}
 	var out []measure.Measure
 	var all [][]verdict
 	for _, coding := range codings {
-		var splits []*held
+		var splits []*splitTable
 		var tables [][]verdict
-		for _, letters := range strings.Fields(said) {
+		for _, letters := range strings.Fields(output) {
 			h, err := splitBy(letters, coding.rows)
 			if err != nil {
 				return nil, err
@@ -39,7 +39,7 @@ func realErrors(ctx context.Context, o *options, codings []coded) ([]measure.Mea
 			}
 			splits, tables = append(splits, h), append(tables, found)
 		}
-		out = append(out, heldUp("holdout/models/"+coding.name, nil, tables)...)
+		out = append(out, replicationMeasures("holdout/models/"+coding.name, nil, tables)...)
 		all = append(all, tables...)
 		if coding.name != "categories" {
 			continue // the other packages support only categories
@@ -50,18 +50,18 @@ func realErrors(ctx context.Context, o *options, codings []coded) ([]measure.Mea
 		}
 		out = append(out, others...)
 	}
-	total := heldUp("holdout/models/all", nil, all)
+	total := replicationMeasures("holdout/models/all", nil, all)
 	total[0] = total[0].WithGoal(total[0].Value >= .95, ">= 0.95")
-	total[0].Note = fmt.Sprintf("two scikit-learn models, %d splits each, on raw columns and on categories", measure.OrQuick(heldSplits, 1))
+	total[0].Note = fmt.Sprintf("two scikit-learn models, %d splits each, on raw columns and on categories", measure.OrQuick(splitsPerModel, 1))
 	return append(total, out...), nil
 }
 
 // splitBy decodes the output of adult_errors.py, a letter per row: s for search, v for verify, upper case for an error.
-func splitBy(letters string, r *loop.Rows) (*held, error) {
+func splitBy(letters string, r *loop.Rows) (*splitTable, error) {
 	if len(letters) != len(r.Codes[0]) {
 		return nil, fmt.Errorf("bench/peers/adult_errors.py printed %d letters for %d rows", len(letters), len(r.Codes[0]))
 	}
-	h := &held{rows: &loop.Rows{Space: r.Space, Codes: r.Codes, Error: make([]float64, len(letters))}}
+	h := &splitTable{rows: &loop.Rows{Space: r.Space, Codes: r.Codes, Error: make([]float64, len(letters))}}
 	for i, letter := range letters {
 		switch letter {
 		case 's', 'S':
@@ -76,19 +76,19 @@ func splitBy(letters string, r *loop.Rows) (*held, error) {
 	return h, nil
 }
 
-// ask runs a script, and returns what it prints.
-func (o *options) ask(ctx context.Context, script string, args ...string) (string, error) {
+// runScript runs a script, and returns what it prints.
+func (o *options) runScript(ctx context.Context, script string, args ...string) (string, error) {
 	command := exec.CommandContext(ctx, o.python, append([]string{script}, args...)...)
 	command.Stderr = o.log
-	said, err := command.Output()
+	output, err := command.Output()
 	if err != nil {
 		return "", fmt.Errorf("%s: %w", script, err)
 	}
-	return string(said), nil
+	return string(output), nil
 }
 
 // otherPackages has sliceline and divexplorer find as many slices per table as Hone, and verifies them the same way.
-func otherPackages(ctx context.Context, o *options, splits []*held, found [][]verdict) (out []measure.Measure, err error) {
+func otherPackages(ctx context.Context, o *options, splits []*splitTable, found [][]verdict) (out []measure.Measure, err error) {
 	fmt.Fprintln(o.log, "holdout: the packages sliceline and divexplorer")
 	dir, err := os.MkdirTemp("", "holdout-")
 	if err != nil {
@@ -103,17 +103,17 @@ func otherPackages(ctx context.Context, o *options, splits []*held, found [][]ve
 		}
 		args = append(args, strconv.Itoa(len(found[i])), path)
 	}
-	said, err := o.ask(ctx, "bench/peers/slices_peer.py", args...)
+	output, err := o.runScript(ctx, "bench/peers/slices_peer.py", args...)
 	if err != nil {
 		return nil, err
 	}
-	for _, peer := range []struct{ name, how string }{
+	for _, peer := range []struct{ name, note string }{
 		{"sliceline", "as many slices as Hone finds in the same categories; alpha 0.95, up to 3 conditions, support 0.01"},
 		{"divexplorer", "likewise, by divergence; support 0.05, redundancy 0.01"},
 	} {
 		tables := make([][]verdict, len(splits))
-		taken := make([][]loop.Slice, len(splits))
-		for line := range strings.Lines(said) {
+		earlier := make([][]loop.Slice, len(splits))
+		for line := range strings.Lines(output) {
 			words := strings.Fields(line)
 			if len(words) < 3 || words[1] != peer.name {
 				continue
@@ -132,30 +132,30 @@ func otherPackages(ctx context.Context, o *options, splits []*held, found [][]ve
 				slice = slice.With(p)
 			}
 			h := splits[table]
-			tables[table] = append(tables[table], verdict{holds: holds(h.part(h.verify), slice), repeated: repeated(h.part(h.search), slice, taken[table])})
-			taken[table] = append(taken[table], slice)
+			tables[table] = append(tables[table], verdict{replicates: replicates(h.part(h.verify), slice), repeated: overlapFraction(h.part(h.search), slice, earlier[table])})
+			earlier[table] = append(earlier[table], slice)
 		}
-		up := heldUp("holdout/models/"+peer.name, nil, tables)
-		up[0].Note = peer.how
-		out = append(out, up...)
+		measures := replicationMeasures("holdout/models/"+peer.name, nil, tables)
+		measures[0].Note = peer.note
+		out = append(out, measures...)
 	}
 	return out, nil
 }
 
-// repeated returns the fraction of a slice's rows that also lie in the other slices.
-func repeated(r *loop.Rows, slice loop.Slice, others []loop.Slice) float64 {
+// overlapFraction returns the fraction of a slice's rows that also lie in the other slices.
+func overlapFraction(r *loop.Rows, slice loop.Slice, others []loop.Slice) float64 {
 	rows, in := 0.0, make([]bool, len(r.Error))
 	for _, other := range others {
-		inside(r, other, func(i int) { in[i] = true })
+		forEachRow(r, other, func(i int) { in[i] = true })
 	}
-	again := 0.0
-	inside(r, slice, func(i int) {
+	overlapping := 0.0
+	forEachRow(r, slice, func(i int) {
 		rows++
 		if in[i] {
-			again++
+			overlapping++
 		}
 	})
-	return again / max(1, rows)
+	return overlapping / max(1, rows)
 }
 
 // writeCodes writes a CSV line per row: its error, then each factor's level, counted from 1; 0 is unknown.

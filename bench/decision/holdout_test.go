@@ -31,7 +31,7 @@ func TestAbove(t *testing.T) {
 		more := 0.0
 		for k := c.n; k >= 0; k-- {
 			more += ways[k]
-			if got := above(k, c.n, c.fails, c.all); math.Abs(got-more/total) > 1e-9 {
+			if got := fisherExact(k, c.n, c.fails, c.all); math.Abs(got-more/total) > 1e-9 {
 				t.Errorf("%d of %+v: %v, want %v", k, c, got, more/total)
 			}
 		}
@@ -52,7 +52,7 @@ func TestSplitBy(t *testing.T) {
 		t.Fatalf("%v: %d to search, %d to verify", err, len(h.search), len(h.verify))
 	}
 	a, b := loop.Slice{{Factor: 0, Level: 0}}, loop.Slice{{Factor: 0, Level: 1}}
-	if verify := h.part(h.verify); !holds(verify, a) || holds(verify, b) || repeated(verify, a, []loop.Slice{b}) != 0 || repeated(verify, a, []loop.Slice{a}) != 1 {
+	if verify := h.part(h.verify); !replicates(verify, a) || replicates(verify, b) || overlapFraction(verify, a, []loop.Slice{b}) != 0 || overlapFraction(verify, a, []loop.Slice{a}) != 1 {
 		t.Error("half of the rows with a fail, and none with b")
 	}
 	if _, err := splitBy(letters[1:], r); err == nil {

@@ -12,25 +12,26 @@ import (
 // verdict is the result of verifying a finding.
 type verdict struct {
 	rank int
-	// holds is true if the slice's failure rate is significantly above average on held-out rows.
-	holds bool
+	// replicates is true if the slice's failure rate is significantly above average on held-out rows.
+	replicates bool
 	// repeated is the fraction of its rows that lie in higher-ranked findings.
 	repeated float64
-	// If the true rate is known, held and counted say whether the finding's interval and the naive Wilson interval
-	// cover it. expected and surprising are the errors of the finding's estimate and of the observed rate.
-	held, counted        bool
-	expected, surprising float64
+	// If the true rate is known, covered and wilsonCovered say whether the finding's interval and the naive Wilson
+	// interval cover it. estimateError and observedError are the errors of the finding's estimate and of the observed
+	// rate.
+	covered, wilsonCovered       bool
+	estimateError, observedError float64
 }
 
-func (v *verdict) compare(f *loop.Finding, truth float64) {
-	v.held = f.Lower <= truth && truth <= f.Upper
+func (v *verdict) compare(f *loop.Finding, trueRate float64) {
+	v.covered = f.Lower <= trueRate && trueRate <= f.Upper
 	lower, upper := wilson(f.Failures, float64(f.Rows))
-	v.counted = lower <= truth && truth <= upper
-	v.expected, v.surprising = f.Expected-truth, f.Rate-truth
+	v.wilsonCovered = lower <= trueRate && trueRate <= upper
+	v.estimateError, v.observedError = f.Expected-trueRate, f.Rate-trueRate
 }
 
-// inside calls f with every row of a slice.
-func inside(r *loop.Rows, slice loop.Slice, f func(i int)) {
+// forEachRow calls f with every row of a slice.
+func forEachRow(r *loop.Rows, slice loop.Slice, f func(i int)) {
 	for i := range r.Error {
 		in := true
 		for _, p := range slice {
@@ -42,19 +43,19 @@ func inside(r *loop.Rows, slice loop.Slice, f func(i int)) {
 	}
 }
 
-// holds reports whether rows of a slice fail more than all of them do (p < .05).
-func holds(r *loop.Rows, slice loop.Slice) bool {
+// replicates reports whether rows of a slice fail more than all of them do (p < .05).
+func replicates(r *loop.Rows, slice loop.Slice) bool {
 	n, k, all := 0, 0.0, 0.0
-	inside(r, slice, func(i int) { n, k = n+1, k+r.Error[i] })
+	forEachRow(r, slice, func(i int) { n, k = n+1, k+r.Error[i] })
 	for _, e := range r.Error {
 		all += e
 	}
-	return n > 0 && above(int(k), n, int(all), len(r.Error)) < .05
+	return n > 0 && fisherExact(int(k), n, int(all), len(r.Error)) < .05
 }
 
-// above returns the probability of at least k failures among n rows drawn at random from all (Fisher's exact test,
-// one-sided).
-func above(k, n, fails, all int) float64 {
+// fisherExact returns the probability of at least k failures among n rows drawn at random from all (Fisher's exact
+// test, one-sided).
+func fisherExact(k, n, fails, all int) float64 {
 	choose := func(n, k int) float64 {
 		a, _ := math.Lgamma(float64(n + 1))
 		b, _ := math.Lgamma(float64(k + 1))
@@ -78,15 +79,15 @@ func wilson(k, n float64) (lower, upper float64) {
 	return centre - half, centre + half
 }
 
-// share returns the fraction of verdicts that satisfy is. Its confidence interval is clustered by table, because the
-// findings of one table are correlated.
-func share(name string, tables [][]verdict, is func(v *verdict) bool) measure.Measure {
+// share returns the fraction of verdicts that satisfy predicate. Its confidence interval is clustered by table, because
+// the findings of one table are correlated.
+func share(name string, tables [][]verdict, predicate func(v *verdict) bool) measure.Measure {
 	n, k := 0.0, 0.0
 	sums := make([][2]float64, len(tables))
 	for i, t := range tables {
 		for j := range t {
 			sums[i][0]++
-			if is(&t[j]) {
+			if predicate(&t[j]) {
 				sums[i][1]++
 			}
 		}
@@ -100,18 +101,18 @@ func share(name string, tables [][]verdict, is func(v *verdict) bool) measure.Me
 	return measure.Measure{Name: name, Value: p, Unit: "share"}.Share(p-half, p+half)
 }
 
-// heldUp reports the fraction of findings that replicate, the findings per table, and their overlap.
-func heldUp(name string, seeds []uint64, tables [][]verdict) []measure.Measure {
+// replicationMeasures reports the fraction of findings that replicate, the findings per table, and their overlap.
+func replicationMeasures(name string, seeds []uint64, tables [][]verdict) []measure.Measure {
 	n := 0
 	for _, t := range tables {
 		n += len(t)
 	}
-	up := share(name+"/holds up", tables, func(v *verdict) bool { return v.holds })
-	up.Note = "share of findings in 10,000 rows that fail more than average (p < .05) in 10,000 held-out rows"
-	each := measure.Measure{Name: name + "/findings", Value: float64(n) / float64(len(tables)), Unit: "a table"}
+	replicated := share(name+"/holds up", tables, func(v *verdict) bool { return v.replicates })
+	replicated.Note = "share of findings in 10,000 rows that fail more than average (p < .05) in 10,000 held-out rows"
+	perTable := measure.Measure{Name: name + "/findings", Value: float64(n) / float64(len(tables)), Unit: "a table"}
 	repeats := share(name+"/mostly repeats", tables, func(v *verdict) bool { return v.repeated > .5 })
 	repeats.Note = "more than half of the rows lie in higher-ranked findings, which the finding states"
-	out := []measure.Measure{up, each, repeats}
+	out := []measure.Measure{replicated, perTable, repeats}
 	for i := range out {
 		out[i].Seeds = seeds
 	}
@@ -122,11 +123,11 @@ func heldUp(name string, seeds []uint64, tables [][]verdict) []measure.Measure {
 func intervals(name string, seeds []uint64, tables [][]verdict) []measure.Measure {
 	var out []measure.Measure
 	for _, r := range []struct{ from, to int }{{1, 1}, {2, 2}, {3, 3}, {4, 4}, {5, 5}, {6, 7}, {8, 99}, {1, 99}} {
-		some := make([][]verdict, len(tables))
+		atRank := make([][]verdict, len(tables))
 		n := 0
 		for i, t := range tables {
-			some[i] = slices.DeleteFunc(slices.Clone(t), func(v verdict) bool { return v.rank < r.from || v.rank > r.to })
-			n += len(some[i])
+			atRank[i] = slices.DeleteFunc(slices.Clone(t), func(v verdict) bool { return v.rank < r.from || v.rank > r.to })
+			n += len(atRank[i])
 		}
 		if n == 0 {
 			continue
@@ -140,26 +141,26 @@ func intervals(name string, seeds []uint64, tables [][]verdict) []measure.Measur
 		case r.to > r.from:
 			rank += fmt.Sprint(" and ", r.to)
 		}
-		held := share(name+"/"+rank+"/hold the truth", some, func(v *verdict) bool { return v.held })
-		held.Note = "coverage of the true failure rate by Hone's 95 % confidence intervals"
+		coverage := share(name+"/"+rank+"/hold the truth", atRank, func(v *verdict) bool { return v.covered })
+		coverage.Note = "coverage of the true failure rate by Hone's 95 % confidence intervals"
 		// Allow for the sampling error of a proportion of n.
-		room := .02 + 1.96*math.Sqrt(.95*.05/float64(n))
-		held = held.WithGoal(math.Abs(held.Value-.95) <= room, "0.93 to 0.97, but for chance")
-		counted := share(name+"/"+rank+"/of counted rows", some, func(v *verdict) bool { return v.counted })
-		counted.Note = "coverage by Wilson intervals of the searched rows, which ignore selection bias"
-		out = append(out, held, counted)
+		tolerance := .02 + 1.96*math.Sqrt(.95*.05/float64(n))
+		coverage = coverage.WithGoal(math.Abs(coverage.Value-.95) <= tolerance, "0.93 to 0.97, but for chance")
+		wilsonCoverage := share(name+"/"+rank+"/of counted rows", atRank, func(v *verdict) bool { return v.wilsonCovered })
+		wilsonCoverage.Note = "coverage by Wilson intervals of the searched rows, which ignore selection bias"
+		out = append(out, coverage, wilsonCoverage)
 		if rank == "all" {
-			bias := func(what, note string, of func(v *verdict) float64) {
+			bias := func(what, note string, value func(v *verdict) float64) {
 				sum := 0.0
 				for _, t := range tables {
 					for j := range t {
-						sum += of(&t[j]) / float64(n)
+						sum += value(&t[j]) / float64(n)
 					}
 				}
 				out = append(out, measure.Measure{Name: name + "/" + rank + "/" + what, Value: 100 * sum, Unit: "points", Note: note})
 			}
-			bias("expected too high by", "", func(v *verdict) float64 { return v.expected })
-			bias("counted too high by", "", func(v *verdict) float64 { return v.surprising })
+			bias("expected too high by", "", func(v *verdict) float64 { return v.estimateError })
+			bias("counted too high by", "", func(v *verdict) float64 { return v.observedError })
 		}
 	}
 	for i := range out {

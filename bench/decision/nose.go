@@ -85,9 +85,9 @@ var noseDecoy = [...]int{trapFilm: 1, trapUndershoot: 2, trapMirrored: 4, trapPu
 // nose renders readings.
 type nose struct {
 	traps []loop.Slice // by trap, flooded first; none in a null world
-	// patterns and airs are the sensor responses to the gases and to the interferents.
-	patterns [6][noseSensors]float64
-	airs     [5][noseSensors]float64
+	// patterns and interferents are the sensor responses to the gases and to the interferents.
+	patterns     [6][noseSensors]float64
+	interferents [5][noseSensors]float64
 }
 
 func noseWorld(null bool) (*world, error) {
@@ -100,7 +100,7 @@ func noseWorld(null bool) (*world, error) {
 		n.traps = append([]loop.Slice{w.unlearnable}, w.learnable...)
 	}
 	random := rand.New(rand.NewPCG(noseStream, 0))
-	for _, table := range [][][noseSensors]float64{n.patterns[:], n.airs[1:]} {
+	for _, table := range [][][noseSensors]float64{n.patterns[:], n.interferents[1:]} {
 		for i := range table {
 			for s := range table[i] {
 				table[i][s] = .1 + .9*random.Float64()
@@ -116,16 +116,16 @@ const noseStream = 0x6e6f73652f2f2f31 // "nose///1"
 
 // The effect of each level.
 var (
-	noseStrength = [...]float64{.28, .33, .38, .44, .50}    // by dose
-	noseSlowness = [...]float64{4.6, 3.8, 3.0, 2.4, 1.8}    // by temperature, in readings
-	noseOnset    = [...]float64{4, 3, 2, 1}                 // by flow
-	noseLoads    = [...]float64{.06, .10, .15}              // by load
-	noseVents    = [...]float64{1, .93, .86, 1}             // by vent
-	noseWear     = [...]float64{1, .95, .90, .84, .78}      // by age, of every second sensor
-	noseDamp     = [...]float64{-.06, 0, .03, .06, .1, .14} // by humidity, of every fourth sensor
+	noseStrength     = [...]float64{.28, .33, .38, .44, .50}    // by dose
+	noseTimeConstant = [...]float64{4.6, 3.8, 3.0, 2.4, 1.8}    // by temperature, in readings
+	noseOnset        = [...]float64{4, 3, 2, 1}                 // by flow
+	noseLoads        = [...]float64{.06, .10, .15}              // by load
+	noseVents        = [...]float64{1, .93, .86, 1}             // by vent
+	noseWear         = [...]float64{1, .95, .90, .84, .78}      // by age, of every second sensor
+	noseDamp         = [...]float64{-.06, 0, .03, .06, .1, .14} // by humidity, of every fourth sensor
 )
 
-func (n *nose) in(codes []loop.Code) trap {
+func (n *nose) trapOf(codes []loop.Code) trap {
 	for i, slice := range n.traps {
 		if slice.Matches(codes) {
 			return trapFlooded + trap(i)
@@ -141,10 +141,10 @@ func (n *nose) draw(codes []loop.Code, seed uint64) (reading shapes.Picture, gas
 	}
 	random := rand.New(rand.NewPCG(seed, noseStream))
 	gas = int(codes[noseGas])
-	in := n.in(codes)
+	activeTrap := n.trapOf(codes)
 	deviation := noseNoise
 	var value [noseSensors][noseTimes]float64
-	if in == trapFlooded {
+	if activeTrap == trapFlooded {
 		deviation *= 1.5
 		phase := 2 * math.Pi * random.Float64()
 		for s := range value {
@@ -153,7 +153,7 @@ func (n *nose) draw(codes []loop.Code, seed uint64) (reading shapes.Picture, gas
 			}
 		}
 	} else {
-		n.respond(&value, codes, gas, in, random)
+		n.respond(&value, codes, gas, activeTrap, random)
 	}
 	for s := range value {
 		for t, v := range value[s] {
@@ -165,17 +165,17 @@ func (n *nose) draw(codes []loop.Code, seed uint64) (reading shapes.Picture, gas
 }
 
 // respond computes the noise-free sensor response.
-func (n *nose) respond(value *[noseSensors][noseTimes]float64, codes []loop.Code, gas int, in trap, random *rand.Rand) {
-	within := func(half float64) float64 { return half * (2*random.Float64() - 1) }
-	strength := noseStrength[codes[noseDose]] * noseVents[codes[noseVent]] * (1 + within(.06))
-	slowness := noseSlowness[codes[noseTemperature]] * (1 + within(.08))
-	onset := noseOnset[codes[noseFlow]] + within(.3)
+func (n *nose) respond(value *[noseSensors][noseTimes]float64, codes []loop.Code, gas int, activeTrap trap, random *rand.Rand) {
+	jitter := func(half float64) float64 { return half * (2*random.Float64() - 1) }
+	strength := noseStrength[codes[noseDose]] * noseVents[codes[noseVent]] * (1 + jitter(.06))
+	timeConstant := noseTimeConstant[codes[noseTemperature]] * (1 + jitter(.08))
+	onset := noseOnset[codes[noseFlow]] + jitter(.3)
 	gust := 2 * math.Pi * random.Float64()
 	tilt := float64(codes[noseMount]) * math.Pi / 3
 
-	seen := gas
-	if in != trapNone {
-		seen = (gas + noseDecoy[in]) % len(n.patterns)
+	apparentGas := gas
+	if activeTrap != trapNone {
+		apparentGas = (gas + noseDecoy[activeTrap]) % len(n.patterns)
 	}
 	var rise [noseTimes]float64
 	top := 0.0
@@ -183,33 +183,33 @@ func (n *nose) respond(value *[noseSensors][noseTimes]float64, codes []loop.Code
 		at := float64(t)
 		switch {
 		case t >= nosePurge:
-			rise[t] = top * math.Exp(-(at-nosePurge+1)/slowness)
+			rise[t] = top * math.Exp(-(at-nosePurge+1)/timeConstant)
 		case at >= onset:
-			rise[t] = 1 - math.Exp(-(at-onset+1)/slowness)
+			rise[t] = 1 - math.Exp(-(at-onset+1)/timeConstant)
 			top = rise[t]
 		}
 	}
 	for s := range value {
-		gain := 1 + within(.03)
+		gain := 1 + jitter(.03)
 		if s%2 == 1 {
 			gain *= noseWear[codes[noseAge]]
 		}
-		still := .16 + .05*math.Sin(2*math.Pi*float64(s)/noseSensors+tilt)
+		baseline := .16 + .05*math.Sin(2*math.Pi*float64(s)/noseSensors+tilt)
 		switch s % 4 {
 		case 0:
-			still += noseDamp[codes[noseHumidity]]
+			baseline += noseDamp[codes[noseHumidity]]
 		case 1:
-			still += .03 * float64(codes[noseTemperature])
+			baseline += .03 * float64(codes[noseTemperature])
 		case 2:
-			still += .03 * float64(codes[noseAge])
+			baseline += .03 * float64(codes[noseAge])
 		}
 		if codes[noseLoad].IsLevel() {
-			still += noseLoads[codes[noseLoad]] * n.airs[codes[noseInterferent]][s]
+			baseline += noseLoads[codes[noseLoad]] * n.interferents[codes[noseInterferent]][s]
 		}
 		for t := range value[s] {
-			v := still + supplied(int(codes[noseSupply]), t)
-			v += gain * strength * n.patterns[seen][s] * rise[t]
-			v += gain * noseTrace * strength * n.trace(in, gas, s, t, onset, &rise)
+			v := baseline + supplyInterference(int(codes[noseSupply]), t)
+			v += gain * strength * n.patterns[apparentGas][s] * rise[t]
+			v += gain * noseTrace * strength * n.trace(activeTrap, gas, s, t, onset, &rise)
 			if codes[noseVent] == 3 {
 				v *= 1 + .06*math.Sin(gust+float64(t)*1.9)
 			}
@@ -218,8 +218,8 @@ func (n *nose) respond(value *[noseSensors][noseTimes]float64, codes []loop.Code
 	}
 }
 
-// supplied returns the power supply's interference at time t.
-func supplied(level, t int) float64 {
+// supplyInterference returns the power supply's interference at time t.
+func supplyInterference(level, t int) float64 {
 	switch level {
 	case 1: // a battery droops
 		return -.005 * float64(t)
@@ -232,8 +232,8 @@ func supplied(level, t int) float64 {
 }
 
 // trace returns the weak signal of the true gas in a trap.
-func (n *nose) trace(in trap, gas, s, t int, onset float64, rise *[noseTimes]float64) float64 {
-	switch in {
+func (n *nose) trace(activeTrap trap, gas, s, t int, onset float64, rise *[noseTimes]float64) float64 {
+	switch activeTrap {
 	case trapFilm:
 		if t >= nosePurge {
 			return .8 * n.patterns[gas][s]

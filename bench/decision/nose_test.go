@@ -26,13 +26,13 @@ func TestNoseCanBeLearned(t *testing.T) {
 		t.Fatal(err)
 	}
 	learner := shapes.NewLearner(shapes.LearnerOptions{Seed: 1, Steps: 900})
-	if err := w.make(&round, loop.Train, func(s made) { learner.Add(&s.picture, s.class, 1) }); err != nil {
+	if err := w.generate(&round, loop.Train, func(s generatedSample) { learner.Add(&s.picture, s.class, 1) }); err != nil {
 		t.Fatal(err)
 	}
 	if err := learner.Train(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	exam, err := w.exam(2)
+	exam, err := w.testSet(2)
 	if err != nil {
 		t.Fatal(err)
 	}

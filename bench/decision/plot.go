@@ -14,7 +14,7 @@ import (
 // plot draws worst-slice accuracy against training samples as an SVG with dark-mode support: a panel per world and a
 // line per strategy.
 func (o *options) plot(to string) error {
-	campaigns, err := o.campaigns(context.Background(), o.sampled()) // all stored by now
+	campaigns, err := o.campaigns(context.Background(), o.samplesSettings()) // all stored by now
 	if err != nil {
 		return err
 	}
@@ -25,11 +25,11 @@ func (o *options) plot(to string) error {
 	fmt.Fprintf(&p.b, `<rect width="%d" height="%d" class="paper"/>`, p.width, p.height)
 	fmt.Fprintf(&p.b, `<text x="24" y="32" class="title">Accuracy of the worst slice over training samples</text>`)
 	if o.seeds > 1 {
-		fmt.Fprintf(&p.b, `<text x="24" y="51" class="soft">mean of %d seeds; bands and whiskers are 95 %% intervals; uniform goes on until it is at %.2f</text>`, o.seeds, mark)
+		fmt.Fprintf(&p.b, `<text x="24" y="51" class="soft">mean of %d seeds; bands and whiskers are 95 %% intervals; uniform goes on until it is at %.2f</text>`, o.seeds, targetAccuracy)
 	}
-	p.legend(o.compared())
+	p.legend(o.comparedStrategies())
 	for i, world := range o.worlds {
-		p.panel(float64(24+560*i), world, campaigns, o.compared())
+		p.panel(float64(24+560*i), world, campaigns, o.comparedStrategies())
 	}
 	p.b.WriteString("</svg>\n")
 	return os.WriteFile(to, []byte(p.b.String()), 0o644)
@@ -42,13 +42,13 @@ type plot struct {
 
 // The plot area of a panel.
 const (
-	plotTop, plotBottom = 118.0, 424.0
-	plotLeft, plotRight = 34.0, 524.0
-	plotLeast, plotMost = 1500.0, 72000.0 // samples
+	plotTop, plotBottom            = 118.0, 424.0
+	plotLeft, plotRight            = 34.0, 524.0
+	plotMinSamples, plotMaxSamples = 1500.0, 72000.0 // samples
 )
 
 func plotX(samples float64) float64 {
-	part := math.Log(min(max(samples, plotLeast), plotMost)/plotLeast) / math.Log(plotMost/plotLeast)
+	part := math.Log(min(max(samples, plotMinSamples), plotMaxSamples)/plotMinSamples) / math.Log(plotMaxSamples/plotMinSamples)
 	return plotLeft + (plotRight-plotLeft)*part
 }
 
@@ -60,22 +60,22 @@ func prominent(strategy string) bool {
 	return strategy == loop.StrategyHone || strategy == loop.StrategyUniform
 }
 
-// hue returns the CSS variable for a strategy's colour, with gray as the fallback.
-func hue(strategy string) string { return fmt.Sprintf("var(--%s, var(--soft))", strategy) }
+// strategyColour returns the CSS variable for a strategy's colour, with gray as the fallback.
+func strategyColour(strategy string) string { return fmt.Sprintf("var(--%s, var(--soft))", strategy) }
 
 func (p *plot) legend(strategies []string) {
 	x, y := 24.0, 72
 	for _, s := range strategies {
-		wide := 27 + 6.6*float64(len(s)) + 20
-		if x+wide > float64(p.width) {
+		entryWidth := 27 + 6.6*float64(len(s)) + 20
+		if x+entryWidth > float64(p.width) {
 			x, y = 24, y+18
 		}
 		class := "line"
 		if prominent(s) {
 			class = "line strong"
 		}
-		fmt.Fprintf(&p.b, `<path d="M%.0f %dh20" class="%s" stroke="%s"/><text x="%.0f" y="%d">%s</text>`, x, y, class, hue(s), x+27, y+4, s)
-		x += wide
+		fmt.Fprintf(&p.b, `<path d="M%.0f %dh20" class="%s" stroke="%s"/><text x="%.0f" y="%d">%s</text>`, x, y, class, strategyColour(s), x+27, y+4, s)
+		x += entryWidth
 	}
 }
 
@@ -85,37 +85,38 @@ func (p *plot) panel(at float64, world string, campaigns []*campaign, strategies
 		fmt.Fprintf(&p.b, `<path d="M%.1f %.1fH%.1f" class="grid"/><text x="%.1f" y="%.1f" text-anchor="end" class="soft">%.0f%%</text>`,
 			plotLeft, plotY(v), plotRight, plotLeft-6, plotY(v)+4, 100*v)
 	}
-	for n := plotLeast; n <= plotMost; n *= 2 {
+	for n := plotMinSamples; n <= plotMaxSamples; n *= 2 {
 		fmt.Fprintf(&p.b, `<path d="M%.1f %.1fv4" class="grid"/><text x="%.1f" y="%.1f" text-anchor="middle" class="soft">%gk</text>`,
 			plotX(n), plotBottom, plotX(n), plotBottom+18, n/1000)
 	}
 	fmt.Fprintf(&p.b, `<text x="%.1f" y="%.1f" text-anchor="end" class="soft">training samples</text>`, plotRight, plotBottom+38)
 	fmt.Fprintf(&p.b, `<path d="M%.1f %.1fH%.1f" class="mark"/><text x="%.1f" y="%.1f" text-anchor="end" class="soft">%.2f</text>`,
-		plotLeft, plotY(mark), plotRight, plotRight, plotY(mark)-5, mark)
+		plotLeft, plotY(targetAccuracy), plotRight, plotRight, plotY(targetAccuracy)-5, targetAccuracy)
 	// The main strategies are drawn last, on top.
 	for i := len(strategies) - 1; i >= 0; i-- {
 		if !prominent(strategies[i]) {
-			p.line(of(campaigns, world, false, strategies[i]), strategies[i])
+			p.line(campaignsOf(campaigns, world, false, strategies[i]), strategies[i])
 		}
 	}
 	for _, s := range strategies {
 		if prominent(s) {
-			p.line(of(campaigns, world, false, s), s)
+			p.line(campaignsOf(campaigns, world, false, s), s)
 		}
 	}
 	p.b.WriteString("</g>")
 }
 
-// line draws the mean of one strategy's campaigns. A campaign that stopped early at mark keeps its last value.
+// line draws the mean of one strategy's campaigns. A campaign that stopped early, at targetAccuracy, keeps its last
+// value.
 func (p *plot) line(campaigns []*campaign, strategy string) {
 	rounds := 0
 	for _, c := range campaigns {
 		rounds = max(rounds, len(c.Points))
 	}
-	var path, over, under strings.Builder
+	var path, upperBand, lowerBand strings.Builder
 	var x, lower, upper float64
 	for r := range rounds {
-		worst := each(campaigns, func(c *campaign) float64 { return c.Points[min(r, len(c.Points)-1)].worst() })
+		worst := mapCampaigns(campaigns, func(c *campaign) float64 { return c.Points[min(r, len(c.Points)-1)].worst() })
 		for _, c := range campaigns {
 			if r < len(c.Points) {
 				x = plotX(float64(c.Points[r].Samples))
@@ -127,17 +128,17 @@ func (p *plot) line(campaigns []*campaign, strategy string) {
 			lower, upper = m, m
 		}
 		fmt.Fprintf(&path, "%s%.1f %.1f", map[bool]string{true: "M", false: "L"}[r == 0], x, plotY(m))
-		fmt.Fprintf(&over, "%.1f,%.1f ", x, plotY(upper))
-		back := under.String()
-		under.Reset()
-		fmt.Fprintf(&under, "%.1f,%.1f %s", x, plotY(lower), back)
+		fmt.Fprintf(&upperBand, "%.1f,%.1f ", x, plotY(upper))
+		back := lowerBand.String()
+		lowerBand.Reset()
+		fmt.Fprintf(&lowerBand, "%.1f,%.1f %s", x, plotY(lower), back)
 	}
 	class := "line"
 	if prominent(strategy) {
 		class = "line strong"
-		fmt.Fprintf(&p.b, `<polygon points="%s%s" class="band" fill="%s"/>`, over.String(), under.String(), hue(strategy))
+		fmt.Fprintf(&p.b, `<polygon points="%s%s" class="band" fill="%s"/>`, upperBand.String(), lowerBand.String(), strategyColour(strategy))
 	} else if upper > lower {
-		fmt.Fprintf(&p.b, `<path d="M%.1f %.1fV%.1f" class="line" stroke="%s" opacity=".6"/>`, x, plotY(lower), plotY(upper), hue(strategy))
+		fmt.Fprintf(&p.b, `<path d="M%.1f %.1fV%.1f" class="line" stroke="%s" opacity=".6"/>`, x, plotY(lower), plotY(upper), strategyColour(strategy))
 	}
-	fmt.Fprintf(&p.b, `<path d="%s" class="%s" stroke="%s"><title>%s</title></path>`, path.String(), class, hue(strategy), strategy)
+	fmt.Fprintf(&p.b, `<path d="%s" class="%s" stroke="%s"><title>%s</title></path>`, path.String(), class, strategyColour(strategy), strategy)
 }

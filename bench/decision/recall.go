@@ -44,12 +44,12 @@ type trial struct {
 	// levels is the number of levels per factor (nil means tableLevels). The first ordinal factors are ordered.
 	levels  []int
 	ordinal int
-	// runs plants ranges of adjacent levels; longest is the longest range that the search considers.
-	runs    bool
-	longest int
-	find    func(t *table) ([]loop.Slice, error)
+	// runs plants ranges of adjacent levels; longestRun is the longest range that the search considers.
+	runs       bool
+	longestRun int
+	find       func(t *table) ([]loop.Slice, error)
 
-	recall, null05 float64 // goals; 0: none
+	recall, maxFalseSlices float64 // goals; 0: none
 }
 
 var trials = func() []trial {
@@ -64,26 +64,26 @@ var trials = func() []trial {
 				planted.recall = .95
 			}
 			null := planted
-			null.name, null.null, null.recall, null.null05 = planted.name+"-null", true, 0, .05
+			null.name, null.null, null.recall, null.maxFalseSlices = planted.name+"-null", true, 0, .05
 			all = append(all, planted, null)
 		}
 		base := trial{rows: 10_000, find: finder.find}
 		missing, missingNull := base, base
 		missing.name, missing.missing = finder.name+"/10k-half-missing", .5
-		missingNull.name, missingNull.missing, missingNull.null, missingNull.null05 = finder.name+"/10k-half-missing-null", .5, true, .05
+		missingNull.name, missingNull.missing, missingNull.null, missingNull.maxFalseSlices = finder.name+"/10k-half-missing-null", .5, true, .05
 		all = append(all, missing, missingNull)
 		for _, correlation := range []float64{.05, .2} {
 			t := base
 			t.name = fmt.Sprintf("%s/8k-clips-%g-null", finder.name, correlation)
-			t.rows, t.clip, t.correlation, t.null, t.null05 = 8000, 40, correlation, true, .05
+			t.rows, t.clip, t.correlation, t.null, t.maxFalseSlices = 8000, 40, correlation, true, .05
 			all = append(all, t)
 		}
 	}
 	all = append(all,
 		trial{name: "decide/3k-probes", rows: 3000, find: (*table).probe, recall: .5},
-		trial{name: "decide/3k-probes-null", rows: 3000, find: (*table).probe, null: true, null05: .05},
+		trial{name: "decide/3k-probes-null", rows: 3000, find: (*table).probe, null: true, maxFalseSlices: .05},
 		trial{name: "survey/10k-loss", rows: 10_000, find: (*table).survey, loss: true},
-		trial{name: "survey/10k-loss-null", rows: 10_000, find: (*table).survey, loss: true, null: true, null05: .05})
+		trial{name: "survey/10k-loss-null", rows: 10_000, find: (*table).survey, loss: true, null: true, maxFalseSlices: .05})
 	return append(all, runTrials()...)
 }()
 
@@ -93,7 +93,7 @@ func (recall) run(ctx context.Context, o *options) ([]measure.Measure, error) {
 		t := new(trials[i])
 		t.rows = measure.OrQuick(t.rows, 1000)
 		fmt.Fprintf(o.log, "recall: %d of %d, %s\n", i+1, len(trials), t.name)
-		var recalled, discovered, falseOnes []float64
+		var recalled, falseRates, falseCounts []float64
 		var kinds recalledKinds
 		for _, seed := range o.seedList() {
 			for n := range measure.OrQuick[uint64](tablesPerSeed, 1) {
@@ -105,23 +105,23 @@ func (recall) run(ctx context.Context, o *options) ([]measure.Measure, error) {
 				if err != nil {
 					return nil, fmt.Errorf("%s, seed %d: %w", t.name, seed, err)
 				}
-				hits, wrong := table.judge(found)
+				hits, wrong := table.score(found)
 				recalled = append(recalled, float64(hits)/plantedSlices)
-				kinds.judge(table, found)
-				falseOnes = append(falseOnes, float64(wrong))
-				discovered = append(discovered, float64(wrong)/float64(max(1, len(found))))
+				kinds.record(table, found)
+				falseCounts = append(falseCounts, float64(wrong))
+				falseRates = append(falseRates, float64(wrong)/float64(max(1, len(found))))
 			}
 		}
 		note := fmt.Sprintf("%d tables", len(recalled))
 		if t.null {
-			m, lower, upper := measure.Interval(falseOnes)
+			m, lower, upper := measure.Interval(falseCounts)
 			out = append(out, measure.Measure{Name: "recall/" + t.name, Value: m, Unit: "false slices a run", Seeds: o.seedList(), Note: note}.
-				Within(max(0, lower), upper).WithGoal(m <= t.null05, "<= %v", t.null05))
+				Within(max(0, lower), upper).WithGoal(m <= t.maxFalseSlices, "<= %v", t.maxFalseSlices))
 			continue
 		}
 		m, lower, upper := measure.Interval(recalled)
 		found := measure.Measure{Name: "recall/" + t.name, Value: m, Unit: "recall", Seeds: o.seedList(), Note: note}.Share(lower, upper)
-		m, lower, upper = measure.Interval(discovered)
+		m, lower, upper = measure.Interval(falseRates)
 		wrong := measure.Measure{Name: "recall/" + t.name + "-fdr", Value: m, Unit: "false discovery rate", Seeds: o.seedList(), Note: note}.Share(lower, upper)
 		if t.recall > 0 {
 			found, wrong = found.WithGoal(found.Value >= t.recall, ">= %v", t.recall), wrong.WithGoal(m <= .05, "<= 0.05")
@@ -181,10 +181,10 @@ func (t *table) plant() {
 			slice = append(slice, p)
 			mass *= t.space.Factors[f].Levels[p.Level].Target
 		}
-		shares := slices.ContainsFunc(t.planted, func(other loop.Slice) bool {
+		sharesLevel := slices.ContainsFunc(t.planted, func(other loop.Slice) bool {
 			return slices.ContainsFunc(slice, func(p loop.Predicate) bool { return other.Level(p.Factor) == p.Level })
 		})
-		if mass >= .005 && mass <= .02 && !shares {
+		if mass >= .005 && mass <= .02 && !sharesLevel {
 			t.planted, t.rates = append(t.planted, slice), append(t.rates, plantedRate)
 		}
 	}
@@ -250,8 +250,8 @@ func (t *table) outcome(codes []loop.Code, rate float64) float64 {
 	return 0
 }
 
-// judge counts the true and false findings.
-func (t *table) judge(found []loop.Slice) (hits, wrong int) {
+// score counts the true and false findings.
+func (t *table) score(found []loop.Slice) (hits, wrong int) {
 	for _, slice := range found {
 		if slices.ContainsFunc(t.planted, slice.Equal) {
 			hits++
@@ -270,7 +270,7 @@ func (t *table) survey() ([]loop.Slice, error) {
 	rows := &loop.Rows{Space: t.space, Codes: t.codes, Error: t.errors, Group: t.groups}
 	search := loop.DefaultSearch()
 	if t.levels != nil {
-		search.Runs = t.longest
+		search.Runs = t.longestRun
 	}
 	found, err := rows.Survey(search)
 	if err != nil {
@@ -295,7 +295,7 @@ func (t *table) decide() ([]loop.Slice, error) {
 // probe decides on the first nine tenths of the rows, spends the last tenth on the requested probes, and decides again.
 func (t *table) probe() ([]loop.Slice, error) {
 	probes := len(t.errors) / 10
-	t.cut(len(t.errors) - probes)
+	t.truncate(len(t.errors) - probes)
 	e := t.evidence()
 	round, err := t.next(e, nil, uint64(probes))
 	if err != nil {
@@ -327,8 +327,8 @@ func (t *table) probe() ([]loop.Slice, error) {
 	return boosted(round), nil
 }
 
-// cut keeps the first rows.
-func (t *table) cut(rows int) {
+// truncate keeps the first rows.
+func (t *table) truncate(rows int) {
 	t.errors = t.errors[:rows]
 	for f := range t.codes {
 		t.codes[f] = t.codes[f][:rows]
@@ -367,7 +367,7 @@ func (t *table) next(e *loop.Evidence, previous *loop.Round, probes uint64) (*lo
 	policy := loop.DefaultPolicy()
 	policy.Name, policy.Version = "recall", 1
 	if t.levels != nil {
-		policy.Search.Runs = t.longest
+		policy.Search.Runs = t.longestRun
 	}
 	// Boost every finding, however small its value.
 	policy.Shares.Smallest = 1e-6

@@ -12,37 +12,37 @@ import (
 // orderedLevels are the level counts of tables for runs (ranges of adjacent levels), and longLevels those of tables
 // with longer factors. The first orderedFactors factors are ordinal.
 var (
-	orderedLevels   = []int{10, 10, 6, 6, 5, 5, 4, 4}
-	longLevels      = []int{20, 20, 10, 6, 5, 5, 4, 4}
-	orderedFactors  = 3
-	searchedRun     = 4
-	plantedStandard = 7.
+	orderedLevels  = []int{10, 10, 6, 6, 5, 5, 4, 4}
+	longLevels     = []int{20, 20, 10, 6, 5, 5, 4, 4}
+	orderedFactors = 3
+	searchedRun    = 4
+	plantedZScore  = 7.
 )
 
 // runTrials are tables of ordinal factors, each searched with runs and without.
 func runTrials() []trial {
 	var all []trial
-	for _, with := range []struct {
+	for _, variant := range []struct {
 		name    string
 		longest int
 	}{{"runs", searchedRun}, {"levels", 1}} {
 		add := func(t trial) {
-			t.name, t.ordinal, t.longest = t.name+"-"+with.name, orderedFactors, with.longest
+			t.name, t.ordinal, t.longestRun = t.name+"-"+variant.name, orderedFactors, variant.longest
 			all = append(all, t)
 		}
 		for _, rows := range []int{3000, 10_000, 30_000} {
 			k := fmt.Sprintf("%dk", rows/1000)
 			add(trial{name: "survey/" + k + "-planted-runs", rows: rows, find: (*table).survey, levels: orderedLevels, runs: true})
 			add(trial{name: "survey/" + k + "-planted-levels", rows: rows, find: (*table).survey, levels: tableLevels})
-			add(trial{name: "survey/" + k + "-ordered-null", rows: rows, find: (*table).survey, levels: orderedLevels, null: true, null05: .05})
-			add(trial{name: "survey/" + k + "-long-null", rows: rows, find: (*table).survey, levels: longLevels, null: true, null05: .05})
+			add(trial{name: "survey/" + k + "-ordered-null", rows: rows, find: (*table).survey, levels: orderedLevels, null: true, maxFalseSlices: .05})
+			add(trial{name: "survey/" + k + "-long-null", rows: rows, find: (*table).survey, levels: longLevels, null: true, maxFalseSlices: .05})
 		}
 		add(trial{name: "decide/10k-planted-runs", rows: 10_000, find: (*table).decide, levels: orderedLevels, runs: true})
 		add(trial{name: "decide/10k-planted-levels", rows: 10_000, find: (*table).decide, levels: tableLevels})
-		add(trial{name: "decide/10k-long-null", rows: 10_000, find: (*table).decide, levels: longLevels, null: true, null05: .05})
+		add(trial{name: "decide/10k-long-null", rows: 10_000, find: (*table).decide, levels: longLevels, null: true, maxFalseSlices: .05})
 		for _, correlation := range []float64{.05, .2} {
 			add(trial{name: fmt.Sprintf("survey/8k-clips-%g-long-null", correlation), rows: 8000, find: (*table).survey,
-				levels: longLevels, clip: 40, correlation: correlation, null: true, null05: .05})
+				levels: longLevels, clip: 40, correlation: correlation, null: true, maxFalseSlices: .05})
 		}
 	}
 	return all
@@ -57,7 +57,7 @@ func (t *trial) factorLevels() []int {
 
 // plantRuns plants four slices that share no level: a run of 2 to 4 levels of an ordinal factor, two such runs each
 // combined with a level of another factor, and a pair of levels. Each slice's failure rate gives it an expected z-score
-// of plantedStandard at 10,000 rows, whatever its size. A single level of a run has at most .7 of that score.
+// of plantedZScore at 10,000 rows, whatever its size. A single level of a run has at most .7 of that score.
 func (t *table) plantRuns() {
 	for len(t.planted) < plantedSlices {
 		var slice loop.Slice
@@ -70,13 +70,13 @@ func (t *table) plantRuns() {
 			slice = slice[:len(slice)-1].With(loop.Predicate{Factor: f, Level: t.random.IntN(len(t.space.Factors[f].Levels) - n + 1), Run: n - 1})
 		}
 		mass := t.mass(slice)
-		shares := slices.ContainsFunc(t.planted, func(other loop.Slice) bool {
+		sharesLevel := slices.ContainsFunc(t.planted, func(other loop.Slice) bool {
 			return slices.ContainsFunc(slice, func(p loop.Predicate) bool {
 				q := other.Of(p.Factor)
 				return q != nil && p.Level <= q.Last() && q.Level <= p.Last()
 			})
 		})
-		if !shares && len(slice) == min(2, 1+len(t.planted)) && mass > .002 {
+		if !sharesLevel && len(slice) == min(2, 1+len(t.planted)) && mass > .002 {
 			t.planted, t.rates = append(t.planted, slice), append(t.rates, tableRate)
 		}
 	}
@@ -86,7 +86,7 @@ func (t *table) plantRuns() {
 			overall += t.mass(slice) * (t.rates[i] - tableRate)
 		}
 		for i, slice := range t.planted {
-			t.rates[i] = min(.9, overall+plantedStandard*math.Sqrt(overall*(1-overall)/(10_000*t.mass(slice))))
+			t.rates[i] = min(.9, overall+plantedZScore*math.Sqrt(overall*(1-overall)/(10_000*t.mass(slice))))
 		}
 	}
 }
@@ -126,7 +126,7 @@ type recalledKinds struct{ exact, near [3][]float64 }
 
 var kindNames = [3]string{"run", "run-and-level", "levels"}
 
-func (k *recalledKinds) judge(t *table, found []loop.Slice) {
+func (k *recalledKinds) record(t *table, found []loop.Slice) {
 	if !t.runs {
 		return
 	}

@@ -37,7 +37,7 @@ func TestPlantedRuns(t *testing.T) {
 		if mass := table.mass(slice); math.Abs(rows/100_000-mass) > .005 || math.Abs(failures/rows-table.rates[i]) > .05 {
 			t.Errorf("%v has %v of the rows, want %v; %v of them fail, want %v", slice, rows/100_000, mass, failures/rows, table.rates[i])
 		}
-		if score := (failures/rows - overall) * math.Sqrt(rows/10/(overall*(1-overall))); math.Abs(score-plantedStandard) > 2 {
+		if score := (failures/rows - overall) * math.Sqrt(rows/10/(overall*(1-overall))); math.Abs(score-plantedZScore) > 2 {
 			t.Errorf("%v would have a standard score of %v", slice, score)
 		}
 	}
@@ -63,7 +63,7 @@ func TestOverlap(t *testing.T) {
 		found       loop.Slice
 		hits, wrong int
 	}{{planted, 1, 0}, {loop.Slice{{Factor: 0, Level: 1}}, 0, 0}, {loop.Slice{{Factor: 0, Level: 2, Run: 1}}, 0, 1}, {loop.Slice{{Factor: 0, Level: 0, Run: 2}}, 0, 0}} {
-		if hits, wrong := table.judge([]loop.Slice{c.found}); hits != c.hits || wrong != c.wrong {
+		if hits, wrong := table.score([]loop.Slice{c.found}); hits != c.hits || wrong != c.wrong {
 			t.Errorf("%v: %d hits, %d wrong", c.found, hits, wrong)
 		}
 	}

@@ -63,7 +63,7 @@ func TestJudge(t *testing.T) {
 		"child":      {one.With(loop.Predicate{Factor: 5, Level: 0}), 0, 0},
 		"beside":     {loop.Slice{{Factor: 0, Level: 1}, {Factor: 2, Level: 2}}, 0, 1},
 	} {
-		if hits, wrong := table.judge([]loop.Slice{c.found}); hits != c.hits || wrong != c.wrong {
+		if hits, wrong := table.score([]loop.Slice{c.found}); hits != c.hits || wrong != c.wrong {
 			t.Errorf("%s: %d hits, %d wrong", name, hits, wrong)
 		}
 	}

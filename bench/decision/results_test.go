@@ -18,7 +18,7 @@ import (
 func TestResults(t *testing.T) {
 	o := small(t)
 	o.strategies = []string{loop.StrategyHone, loop.StrategyTarget}
-	o.seeds, o.rounds, o.long = 1, 2, 2
+	o.seeds, o.rounds, o.maxRounds = 1, 2, 2
 	measures, err := samples{}.run(t.Context(), o)
 	if err != nil {
 		t.Fatal(err)

@@ -17,7 +17,7 @@ type samples struct{}
 func (samples) name() string { return "samples" }
 
 func (samples) run(ctx context.Context, o *options) ([]measure.Measure, error) {
-	campaigns, err := o.campaigns(ctx, o.sampled())
+	campaigns, err := o.campaigns(ctx, o.samplesSettings())
 	if err != nil {
 		return nil, err
 	}
@@ -27,25 +27,25 @@ func (samples) run(ctx context.Context, o *options) ([]measure.Measure, error) {
 		if err != nil {
 			return nil, err
 		}
-		natural, err := w.space.Mass(w.unlearnable)
+		deploymentMass, err := w.space.Mass(w.unlearnable)
 		if err != nil {
 			return nil, err
 		}
-		uniform := of(campaigns, name, false, loop.StrategyUniform)
-		for _, strategy := range o.compared() {
+		uniform := campaignsOf(campaigns, name, false, loop.StrategyUniform)
+		for _, strategy := range o.comparedStrategies() {
 			c := comparison{name: "samples/" + name + "/" + strategy, seeds: o.seedList(),
-				with: of(campaigns, name, false, strategy), uniform: uniform, natural: natural, goals: strategy == loop.StrategyHone}
+				treatment: campaignsOf(campaigns, name, false, strategy), uniform: uniform, deploymentMass: deploymentMass, goals: strategy == loop.StrategyHone}
 			out = append(out, c.measures()...)
 		}
-		if hone := of(campaigns, name, true, loop.StrategyHone); len(hone) > 0 {
-			out = append(out, lostToNull("samples/"+name, o.seedList(), hone, of(campaigns, name, true, loop.StrategyUniform)))
+		if hone := campaignsOf(campaigns, name, true, loop.StrategyHone); len(hone) > 0 {
+			out = append(out, nullWorldLoss("samples/"+name, o.seedList(), hone, campaignsOf(campaigns, name, true, loop.StrategyUniform)))
 		}
 	}
 	return out, nil
 }
 
-// compared returns the requested strategies, with uniform and hone first.
-func (o *options) compared() []string {
+// comparedStrategies returns the requested strategies, with uniform and hone first.
+func (o *options) comparedStrategies() []string {
 	out := []string{loop.StrategyUniform}
 	for _, s := range append([]string{loop.StrategyHone}, loop.Strategies()...) {
 		if slices.Contains(o.strategies, s) && !slices.Contains(out, s) {
@@ -55,12 +55,13 @@ func (o *options) compared() []string {
 	return out
 }
 
-// sampled returns the campaigns of the part samples, ordered by seed so that an interrupted run leaves complete seeds.
-func (o *options) sampled() []settings {
+// samplesSettings returns the campaigns of the part samples, ordered by seed so that an interrupted run leaves complete
+// seeds.
+func (o *options) samplesSettings() []settings {
 	var out []settings
 	for _, seed := range o.seedList() {
 		for _, world := range o.worlds {
-			for _, strategy := range o.compared() {
+			for _, strategy := range o.comparedStrategies() {
 				out = append(out, o.settings(world, strategy, seed, false))
 			}
 			if slices.Contains(o.strategies, loop.StrategyHone) {
@@ -78,12 +79,12 @@ func (o *options) settings(world, strategy string, seed uint64, null bool) setti
 	s := settings{World: world, Null: null, Strategy: strategy, Seed: seed, Rounds: o.rounds, Long: o.rounds,
 		Samples: o.samples, Evaluation: o.evaluation, Steps: o.steps, Temper: separateTemper}
 	if strategy == loop.StrategyUniform && !null {
-		s.Long = o.long
+		s.Long = o.maxRounds
 	}
 	return s
 }
 
-func of(campaigns []*campaign, world string, null bool, strategy string) []*campaign {
+func campaignsOf(campaigns []*campaign, world string, null bool, strategy string) []*campaign {
 	var out []*campaign
 	for _, c := range campaigns {
 		if c.World == world && c.Null == null && c.Strategy == strategy {
@@ -95,25 +96,25 @@ func of(campaigns []*campaign, world string, null bool, strategy string) []*camp
 
 // comparison pairs one strategy's campaigns with uniform's, by seed.
 type comparison struct {
-	name          string
-	seeds         []uint64
-	with, uniform []*campaign
-	natural       float64 // the unlearnable slice's mass in deployment
-	goals         bool
+	name               string
+	seeds              []uint64
+	treatment, uniform []*campaign
+	deploymentMass     float64 // the unlearnable slice's mass in deployment
+	goals              bool
 }
 
 func (c *comparison) measures() []measure.Measure {
-	out := []measure.Measure{c.worst(), c.lost(), c.noise(), c.toMark(false), c.toMark(true)}
+	out := []measure.Measure{c.worst(), c.accuracyLost(), c.noise(), c.samplesToTarget(false), c.samplesToTarget(true)}
 	for i := range out {
 		out[i].Seeds = c.seeds
 	}
 	return out
 }
 
-// blind lists the strategies that use no evidence.
-var blind = []string{loop.StrategyUniform, loop.StrategyTarget, loop.StrategyStratified}
+// nonAdaptive lists the strategies that use no evidence.
+var nonAdaptive = []string{loop.StrategyUniform, loop.StrategyTarget, loop.StrategyStratified}
 
-func each(campaigns []*campaign, f func(*campaign) float64) []float64 {
+func mapCampaigns(campaigns []*campaign, f func(*campaign) float64) []float64 {
 	out := make([]float64, len(campaigns))
 	for i, c := range campaigns {
 		out[i] = f(c)
@@ -129,13 +130,13 @@ func mean(values []float64) float64 {
 // worst is the accuracy of the worst slice after the campaign's rounds.
 func (c *comparison) worst() measure.Measure {
 	worst := func(c *campaign) float64 { return c.last().worst() }
-	with, uniform := each(c.with, worst), each(c.uniform, worst)
-	ratios := make([]float64, len(with))
+	treatment, uniform := mapCampaigns(c.treatment, worst), mapCampaigns(c.uniform, worst)
+	ratios := make([]float64, len(treatment))
 	for i := range ratios {
-		ratios[i] = with[i] / max(uniform[i], 1e-3)
+		ratios[i] = treatment[i] / max(uniform[i], 1e-3)
 	}
 	ratio, lower, upper := measure.Interval(ratios)
-	m := measure.Measure{Name: c.name + "/worst", Value: mean(with), Unit: "accuracy"}.Against(mean(uniform)).Within(lower, upper)
+	m := measure.Measure{Name: c.name + "/worst", Value: mean(treatment), Unit: "accuracy"}.Against(mean(uniform)).Within(lower, upper)
 	m.Ratio = &ratio
 	if c.goals {
 		m = m.WithGoal(ratio >= 3 && m.Value >= .6, "ratio >= 3, value >= 0.6")
@@ -143,27 +144,27 @@ func (c *comparison) worst() measure.Measure {
 	return m
 }
 
-// lost returns uniform's advantage in deployment accuracy, in points per seed.
-func lost(with, uniform []*campaign) []float64 {
-	out := make([]float64, len(with))
+// accuracyLost returns uniform's advantage in deployment accuracy, in points per seed.
+func accuracyLost(treatment, uniform []*campaign) []float64 {
+	out := make([]float64, len(treatment))
 	for i := range out {
-		out[i] = 100 * (uniform[i].last().Mean - with[i].last().Mean)
+		out[i] = 100 * (uniform[i].last().Mean - treatment[i].last().Mean)
 	}
 	return out
 }
 
-// lostToNull measures the accuracy that hone loses in a world without planted slices.
-func lostToNull(name string, seeds []uint64, hone, uniform []*campaign) measure.Measure {
-	m, lower, upper := measure.Interval(lost(hone, uniform))
+// nullWorldLoss measures the accuracy that hone loses in a world without planted slices.
+func nullWorldLoss(name string, seeds []uint64, hone, uniform []*campaign) measure.Measure {
+	m, lower, upper := measure.Interval(accuracyLost(hone, uniform))
 	return measure.Measure{Name: name + "-null/hone/mean-lost", Value: m, Unit: "points", Seeds: seeds,
 		Note: "deployment accuracy lost against uniform in a world without planted slices"}.
 		Within(lower, upper).WithGoal(m <= .5, "<= 0.5")
 }
 
-func (c *comparison) lost() measure.Measure {
-	value, lower, upper := measure.Interval(lost(c.with, c.uniform))
+func (c *comparison) accuracyLost() measure.Measure {
+	value, lower, upper := measure.Interval(accuracyLost(c.treatment, c.uniform))
 	m := measure.Measure{Name: c.name + "/mean-lost", Value: value, Unit: "points",
-		Note: fmt.Sprintf("deployment accuracy lost against uniform, which reaches %.4f", mean(each(c.uniform, func(c *campaign) float64 { return c.last().Mean })))}.
+		Note: fmt.Sprintf("deployment accuracy lost against uniform, which reaches %.4f", mean(mapCampaigns(c.uniform, func(c *campaign) float64 { return c.last().Mean })))}.
 		Within(lower, upper)
 	if c.goals {
 		m = m.WithGoal(value <= 1, "<= 1")
@@ -173,71 +174,72 @@ func (c *comparison) lost() measure.Measure {
 
 // noise measures the share of training samples spent on the unlearnable slice.
 func (c *comparison) noise() measure.Measure {
-	shares := each(c.with, func(c *campaign) float64 { return c.Noise })
-	times := each(c.with, func(x *campaign) float64 { return x.Noise / c.natural })
-	ratio, lower, upper := measure.Interval(times)
+	shares := mapCampaigns(c.treatment, func(c *campaign) float64 { return c.Noise })
+	ratios := mapCampaigns(c.treatment, func(x *campaign) float64 { return x.Noise / c.deploymentMass })
+	ratio, lower, upper := measure.Interval(ratios)
 	m := measure.Measure{Name: c.name + "/noise", Value: mean(shares), Unit: "share",
 		Note: fmt.Sprintf("maximum over seeds %.3f", slices.Max(shares))}.
-		Against(c.natural).Within(lower, upper)
+		Against(c.deploymentMass).Within(lower, upper)
 	if c.goals {
 		m = m.WithGoal(ratio <= 2, "ratio <= 2")
 	}
 	return m
 }
 
-// toMark measures the samples needed until the worst slice reaches mark. A campaign that never reaches it is censored
-// at its end. That overstates the ratio if the campaign is uniform's and understates it otherwise; the note says so.
-func (c *comparison) toMark(charged bool) measure.Measure {
+// samplesToTarget measures the samples needed until the worst slice reaches targetAccuracy. A campaign that never
+// reaches it is censored at its end. That overstates the ratio if the campaign is uniform's and understates it
+// otherwise; the note says so.
+func (c *comparison) samplesToTarget(charged bool) measure.Measure {
 	name, goal := c.name+"/to-mark", 1.0/12
 	count := func(p *point) float64 { return float64(p.Samples) }
 	if charged {
 		name, goal = name+"-charged", 1.0/5
 		count = func(p *point) float64 { return float64(p.Samples + p.Rows) }
 	}
-	never, uniformNever := 0, 0
-	var with, uniform, logs []float64
-	for i := range c.with {
-		p, ok := c.with[i].toMark()
+	censored, uniformCensored := 0, 0
+	var treatment, uniform, logs []float64
+	for i := range c.treatment {
+		p, ok := c.treatment[i].firstAtTarget()
 		if !ok {
-			never++
+			censored++
 		}
-		q, ok := c.uniform[i].toMark()
+		q, ok := c.uniform[i].firstAtTarget()
 		if !ok {
-			uniformNever++
+			uniformCensored++
 		}
 		n := count(p)
-		if slices.Contains(blind, c.with[i].Strategy) {
+		if slices.Contains(nonAdaptive, c.treatment[i].Strategy) {
 			n = float64(p.Samples)
 		}
-		with, uniform = append(with, n), append(uniform, float64(q.Samples))
+		treatment, uniform = append(treatment, n), append(uniform, float64(q.Samples))
 		logs = append(logs, math.Log(n/float64(q.Samples)))
 	}
 	l, lower, upper := measure.Interval(logs)
 	ratio := math.Exp(l)
-	m := measure.Measure{Name: name, Value: mean(with), Unit: "samples"}.Against(mean(uniform)).Within(math.Exp(lower), math.Exp(upper))
+	m := measure.Measure{Name: name, Value: mean(treatment), Unit: "samples"}.Against(mean(uniform)).Within(math.Exp(lower), math.Exp(upper))
 	m.Ratio = &ratio
-	if c.with[0].Strategy == loop.StrategyUniform {
-		uniformNever = 0
+	if c.treatment[0].Strategy == loop.StrategyUniform {
+		uniformCensored = 0
 	}
 	switch {
-	case never > 0 && uniformNever > 0:
+	case censored > 0 && uniformCensored > 0:
 		m.Bound = measure.Unbounded
-	case never > 0:
+	case censored > 0:
 		m.Bound = measure.AtLeast
-	case uniformNever > 0:
+	case uniformCensored > 0:
 		m.Bound = measure.AtMost
 	}
-	if never > 0 {
-		m.Note = fmt.Sprintf("%d of %d runs never reached %.2f and are counted at their last round", never, len(with), mark)
+	if censored > 0 {
+		m.Note = fmt.Sprintf("%d of %d runs never reached %.2f and are counted at their last round", censored, len(treatment), targetAccuracy)
 	}
-	if uniformNever > 0 {
+	if uniformCensored > 0 {
 		if m.Note != "" {
 			m.Note += "; "
 		}
-		m.Note += fmt.Sprintf("%d uniform runs never reached the mark and are counted at their last round", uniformNever)
+		m.Note += fmt.Sprintf("%d uniform runs never reached the mark and are counted at their last round", uniformCensored)
 	}
 	if c.goals {
-		m = m.WithGoal(ratio <= goal && never == 0, "ratio <= 1/%.0f", 1/goal)
+		m = m.WithGoal(ratio <= goal && censored == 0, "ratio <= 1/%.0f", 1/goal)
 	}
 	return m
 }

@@ -15,17 +15,17 @@ type stability struct{}
 func (stability) name() string { return "stability" }
 
 const (
-	// calm is the limit on the total variation between consecutive mixtures when failures do not depend on the
-	// scenario.
-	calm       = .02
-	calmRounds = 6
+	// maxNoiseVariation is the limit on the total variation between consecutive mixtures when failures do not depend on
+	// the scenario.
+	maxNoiseVariation = .02
+	noiseRounds       = 6
 )
 
 func (stability) run(ctx context.Context, o *options) ([]measure.Measure, error) {
 	var wanted []settings
 	for _, seed := range o.seedList() {
 		for _, world := range o.worlds {
-			for _, strategy := range o.compared()[1:] {
+			for _, strategy := range o.comparedStrategies()[1:] {
 				wanted = append(wanted, o.settings(world, strategy, seed, false))
 				if strategy == loop.StrategyHone {
 					wanted = append(wanted, o.settings(world, strategy, seed, true))
@@ -42,9 +42,9 @@ func (stability) run(ctx context.Context, o *options) ([]measure.Measure, error)
 		return nil, err
 	}
 	for _, world := range o.worlds {
-		for _, strategy := range o.compared()[1:] {
+		for _, strategy := range o.comparedStrategies()[1:] {
 			for _, null := range []bool{false, true} {
-				found := of(campaigns, world, null, strategy)
+				found := campaignsOf(campaigns, world, null, strategy)
 				if len(found) == 0 {
 					continue
 				}
@@ -52,10 +52,10 @@ func (stability) run(ctx context.Context, o *options) ([]measure.Measure, error)
 				if null {
 					name = fmt.Sprintf("stability/%s-null/%s", world, strategy)
 				}
-				m, lower, upper := measure.Interval(each(found, (*campaign).moved))
+				m, lower, upper := measure.Interval(mapCampaigns(found, (*campaign).meanMove))
 				move := measure.Measure{Name: name + "/move", Value: m, Unit: "total variation", Seeds: o.seedList(),
 					Note: "mean distance between the mixtures of consecutive rounds"}.Within(lower, upper)
-				m, lower, upper = measure.Interval(each(found, (*campaign).oscillation))
+				m, lower, upper = measure.Interval(mapCampaigns(found, (*campaign).oscillation))
 				out = append(out, move, measure.Measure{Name: name + "/oscillation", Value: m, Unit: "index", Seeds: o.seedList(),
 					Note: "0 for a steady trend, .29 for a random walk, 1 for two alternating mixtures"}.
 					Within(lower, upper))
@@ -73,13 +73,13 @@ func (o *options) noise(ctx context.Context) ([]measure.Measure, error) {
 		if err != nil {
 			return nil, err
 		}
-		for _, strategy := range o.compared()[1:] {
+		for _, strategy := range o.comparedStrategies()[1:] {
 			var moves []float64
 			for _, seed := range o.seedList() {
 				if err := ctx.Err(); err != nil {
 					return nil, err
 				}
-				rounds, err := chain{world: w, strategy: strategy, seed: seed, flat: true}.rounds(calmRounds)
+				rounds, err := chain{world: w, strategy: strategy, seed: seed, flat: true}.rounds(noiseRounds)
 				if err != nil {
 					return nil, err
 				}
@@ -97,7 +97,7 @@ func (o *options) noise(ctx context.Context) ([]measure.Measure, error) {
 			noise := measure.Measure{Name: fmt.Sprintf("stability/%s/%s/noise", name, strategy), Value: m, Unit: "total variation", Seeds: o.seedList(),
 				Note: "mean distance between consecutive mixtures when failures do not depend on the scenario"}.Within(lower, upper)
 			if strategy == loop.StrategyHone {
-				noise = noise.WithGoal(m <= calm, "<= %v", calm)
+				noise = noise.WithGoal(m <= maxNoiseVariation, "<= %v", maxNoiseVariation)
 			}
 			out = append(out, noise)
 			fmt.Fprintf(o.log, "stability: noise, world %s, strategy %s: %.3f\n", name, strategy, m)
@@ -130,11 +130,11 @@ func (w *world) variation(a, b *loop.Round) (float64, error) {
 			drawn = append(drawn, x.Codes)
 		}
 	}
-	return variation(drawn, p, q), nil
+	return totalVariation(drawn, p, q), nil
 }
 
-// moved is the mean total variation between consecutive mixtures.
-func (c *campaign) moved() float64 {
+// meanMove is the mean total variation between consecutive mixtures.
+func (c *campaign) meanMove() float64 {
 	if len(c.Points) < 2 {
 		return 0
 	}
@@ -149,13 +149,13 @@ func (c *campaign) moved() float64 {
 // TV(q_t+1, q_t+2)). By the triangle inequality it lies in [0, 1], up to estimation error. It is 0 for a constant
 // mixture.
 func (c *campaign) oscillation() float64 {
-	way, apart := 0.0, 0.0
+	pathLength, directDistance := 0.0, 0.0
 	for i := 2; i < len(c.Points); i++ {
-		way += c.Points[i-1].Move + c.Points[i].Move
-		apart += c.Points[i].Turn
+		pathLength += c.Points[i-1].Move + c.Points[i].Move
+		directDistance += c.Points[i].Turn
 	}
-	if way == 0 {
+	if pathLength == 0 {
 		return 0
 	}
-	return 1 - apart/way
+	return 1 - directDistance/pathLength
 }

@@ -60,7 +60,8 @@ func (s *store) add(c *campaign) error {
 	return errors.Join(json.NewEncoder(file).Encode(c), file.Close())
 }
 
-// campaigns returns the results for the settings, in order. It runs those missing from the store, o.arms at a time.
+// campaigns returns the results for the settings, in order. It runs those missing from the store, o.concurrency at a
+// time.
 func (o *options) campaigns(ctx context.Context, wanted []settings) ([]*campaign, error) {
 	s, err := openStore(o.store)
 	if err != nil {
@@ -73,9 +74,9 @@ func (o *options) campaigns(ctx context.Context, wanted []settings) ([]*campaign
 		}
 	}
 	var lock sync.Mutex
-	ended, start := 0, time.Now()
+	finished, start := 0, time.Now()
 	group, ctx := errgroup.WithContext(ctx)
-	group.SetLimit(o.arms)
+	group.SetLimit(o.concurrency)
 	for _, w := range missing {
 		group.Go(func() error {
 			if ctx.Err() != nil {
@@ -87,10 +88,10 @@ func (o *options) campaigns(ctx context.Context, wanted []settings) ([]*campaign
 			}
 			lock.Lock()
 			defer lock.Unlock()
-			ended++
-			left := time.Since(start) / time.Duration(ended) * time.Duration(len(missing)-ended)
+			finished++
+			remaining := time.Since(start) / time.Duration(finished) * time.Duration(len(missing)-finished)
 			fmt.Fprintf(o.log, "campaign %d of %d: %s, worst slice %.3f, mean %.4f, %.0f s; about %s left\n",
-				ended, len(missing), w.title(), c.last().worst(), c.last().Mean, c.Seconds, left.Round(time.Second))
+				finished, len(missing), w.title(), c.last().worst(), c.last().Mean, c.Seconds, remaining.Round(time.Second))
 			return s.add(c)
 		})
 	}
@@ -123,11 +124,11 @@ func (o *options) campaign(ctx context.Context, w settings) (*campaign, error) {
 	if err != nil {
 		return nil, err
 	}
-	exam, err := world.exam(w.Seed)
+	testSet, err := world.testSet(w.Seed)
 	if err != nil {
 		return nil, fmt.Errorf("exam: %w", err)
 	}
-	a := &arm{settings: w, world: world, exam: exam}
+	a := &arm{settings: w, world: world, testSet: testSet}
 	if o.explain {
 		a.log = o.log
 	}

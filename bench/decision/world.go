@@ -83,8 +83,8 @@ func emptyWorld(name string, document []byte, learnable []map[string]string, unl
 	return w, err
 }
 
-// made is one sample that passed the gate.
-type made struct {
+// generatedSample is one sample that passed the gate.
+type generatedSample struct {
 	component *loop.Component
 	codes     []loop.Code
 	weight    float64
@@ -92,9 +92,9 @@ type made struct {
 	class     int
 }
 
-// make generates a round's samples of one domain, in manifest order. As in production, a sample that the gate would
+// generate generates a round's samples of one domain, in manifest order. As in production, a sample that the gate would
 // reject is retried with the next attempt number.
-func (w *world) make(round *loop.Round, domain loop.Domain, emit func(made)) error {
+func (w *world) generate(round *loop.Round, domain loop.Domain, emit func(generatedSample)) error {
 	sampler, err := loop.NewSampler(w.space, round)
 	if err != nil {
 		return err
@@ -109,7 +109,7 @@ func (w *world) make(round *loop.Round, domain loop.Domain, emit func(made)) err
 			if err != nil {
 				return err
 			}
-			s := made{component: c, codes: scenario.Codes, weight: sampler.Weight(domain, c.Number, scenario.Codes)}
+			s := generatedSample{component: c, codes: scenario.Codes, weight: sampler.Weight(domain, c.Number, scenario.Codes)}
 			for attempt := range loop.DefaultMaxAttempts {
 				name := loop.Name{Domain: domain, Round: round.Number, Component: c.Number, Index: index, Attempt: attempt}
 				if s.picture, s.class, err = w.draw(s.codes, loop.SampleSeed(round.Seed, name)); err != nil {
@@ -137,15 +137,15 @@ func blank(p *shapes.Picture) bool {
 
 // The sizes of the test set: from the target, and per learnable slice.
 const (
-	examTarget = 4000
-	examSlice  = 400
+	testSetTarget   = 4000
+	testSetPerSlice = 400
 )
 
-// exam generates the fixed test set for all campaigns of a seed, as a campaign of evaluation samples only.
-func (w *world) exam(seed uint64) (*shapes.Exam, error) {
-	plan := loop.EvaluationPlan{Target: examTarget}
+// testSet generates the fixed test set for all campaigns of a seed, as a campaign of evaluation samples only.
+func (w *world) testSet(seed uint64) (*shapes.Exam, error) {
+	plan := loop.EvaluationPlan{Target: testSetTarget}
 	for _, slice := range w.learnable {
-		plan.Pinned = append(plan.Pinned, loop.Pinned{Slice: slice, Count: examSlice})
+		plan.Pinned = append(plan.Pinned, loop.Pinned{Slice: slice, Count: testSetPerSlice})
 	}
 	policy := loop.DefaultPolicy()
 	policy.Name, policy.Version = "exam", 1
@@ -153,7 +153,7 @@ func (w *world) exam(seed uint64) (*shapes.Exam, error) {
 	if err != nil {
 		return nil, err
 	}
-	exam := &shapes.Exam{}
-	err = w.make(&round, loop.Evaluation, func(s made) { exam.Add(s.component.Number, &s.picture, s.class) })
-	return exam, err
+	testSet := &shapes.Exam{}
+	err = w.generate(&round, loop.Evaluation, func(s generatedSample) { testSet.Add(s.component.Number, &s.picture, s.class) })
+	return testSet, err
 }
