@@ -14,16 +14,16 @@ import (
 
 // runAlignment measures the gate alignment beside other tools, and the alarms of the report.
 func runAlignment(ctx context.Context, o *options) (measures []Measure, err error) {
-	all, err := decks(o)
+	all, err := imageSources(o)
 	if err != nil {
 		return nil, err
 	}
 	for i, d := range all {
 		fmt.Fprintf(o.log, "alignment: %s\n", d.name)
-		var foreign []card
+		var foreign []labelledImage
 		if other := all[(i+1)%len(all)]; other != d {
 			other.shuffle()
-			foreign = other.deal(d.scaled(faultsPerKind))
+			foreign = other.take(d.scaled(faultsPerKind))
 		}
 		found, err := alignmentRecall(ctx, o, d, foreign)
 		if err = errors.Join(err, d.err); err != nil {
@@ -36,15 +36,15 @@ func runAlignment(ctx context.Context, o *options) (measures []Measure, err erro
 
 const faultsPerKind = 400
 
-func alignmentRecall(ctx context.Context, o *options, d *deck, foreign []card) (measures []Measure, err error) {
+func alignmentRecall(ctx context.Context, o *options, d *imageSource, foreign []labelledImage) (measures []Measure, err error) {
 	d.shuffle()
-	plain := d.samples(d.dealSlice(d.scaled(6000), 0))
+	plain := d.samples(d.takeSlice(d.scaled(6000), 0))
 	perClass, err := loadGate(ctx, "alignment", gate.MemoryReferences{"reference": plain}, map[string]any{})
 	if err != nil {
 		return nil, err
 	}
 	defer perClass.stage.Close()
-	sliced := slices.Concat(plain, d.samples(d.dealSlice(d.scaled(6000), 1)), d.samples(d.dealSlice(d.scaled(6000), 2)))
+	sliced := slices.Concat(plain, d.samples(d.takeSlice(d.scaled(6000), 1)), d.samples(d.takeSlice(d.scaled(6000), 2)))
 	perSlice, err := loadGate(ctx, "alignment", gate.MemoryReferences{"reference": sliced}, map[string]any{"by": []string{"class", "slice"}})
 	if err != nil {
 		return nil, err
@@ -53,18 +53,18 @@ func alignmentRecall(ctx context.Context, o *options, d *deck, foreign []card) (
 
 	var groups []group
 	for slice, name := range sliceNames {
-		groups = append(groups, group{"valid_" + name, d.samples(d.dealSlice(d.scaled(1000), slice))})
+		groups = append(groups, group{"valid_" + name, d.samples(d.takeSlice(d.scaled(1000), slice))})
 	}
 	if foreign != nil {
 		groups = append(groups, group{"foreign", d.samples(foreign)})
 	}
-	groups = append(groups, group{"wrong_label", d.samples(each(d.deal(d.scaled(faultsPerKind)), func(c card) card {
+	groups = append(groups, group{"wrong_label", d.samples(mapImages(d.take(d.scaled(faultsPerKind)), func(c labelledImage) labelledImage {
 		c.class = (c.class + 1 + loop.Code(d.random.IntN(9))) % 10
 		return c
-	}))}, group{"halves", d.samples(each(d.deal(d.scaled(faultsPerKind)), func(c card) card {
-		other := d.deal(1)[0]
+	}))}, group{"halves", d.samples(mapImages(d.take(d.scaled(faultsPerKind)), func(c labelledImage) labelledImage {
+		other := d.take(1)[0]
 		for other.class == c.class {
-			other = d.deal(1)[0]
+			other = d.take(1)[0]
 		}
 		return c.altered(func(at func(x, y float64) float64, x, y float64) float64 {
 			if int(x) < c.Stride/2 {
@@ -98,7 +98,7 @@ func alignmentRecall(ctx context.Context, o *options, d *deck, foreign []card) (
 
 // reportAlarms counts the batches that the report's test finds different from a reference. Each batch has its own
 // reference. One class is boosted to 40 %.
-func reportAlarms(d *deck) (measures []Measure) {
+func reportAlarms(d *imageSource) (measures []Measure) {
 	const boosted = 0.4
 	batches := d.scaled(40)
 	target := 0.0
@@ -117,13 +117,13 @@ func reportAlarms(d *deck) (measures []Measure) {
 		for range batches {
 			var samples, reference []neighbours.Weighted
 			d.shuffle()
-			for _, x := range d.deal(d.scaled(600)) {
+			for _, x := range d.take(d.scaled(600)) {
 				reference = append(reference, neighbours.Weighted{Vector: neighbours.Pixels(x.Gray), Weight: 1})
 			}
 			for range d.scaled(300) {
-				x, inSlice, weight := d.deal(1)[0], d.random.Float64() < boosted, (1-target)/(1-boosted)
+				x, inSlice, weight := d.take(1)[0], d.random.Float64() < boosted, (1-target)/(1-boosted)
 				for (x.class == 0) != inSlice {
-					x = d.deal(1)[0]
+					x = d.take(1)[0]
 				}
 				if !c.weighted {
 					weight = 1

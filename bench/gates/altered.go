@@ -22,8 +22,8 @@ import (
 //go:embed neighbours.py
 var neighboursScript string
 
-// deck deals the images of a labelled set in random order, and alters them.
-type deck struct {
+// imageSource yields the images of a labelled set in random order, without replacement, and alters them.
+type imageSource struct {
 	realSet
 	// divisor shrinks the benchmark; it is 1 without `bench --quick`.
 	divisor int
@@ -33,15 +33,15 @@ type deck struct {
 	err     error
 }
 
-// decks returns the labelled sets whose files are given.
-func decks(o *options) (all []*deck, err error) {
+// imageSources returns the labelled sets whose files are given.
+func imageSources(o *options) (all []*imageSource, err error) {
 	for _, name := range []string{"mnist", "fashion"} {
 		file := o.flags.String(name + "-images")
 		if file == "" {
 			fmt.Fprintf(o.log, "skipping %s: --%s-images is not given\n", name, name)
 			continue
 		}
-		d := &deck{divisor: o.orQuick(1, 10), random: rand.New(rand.NewPCG(o.seed, 31)), encoder: png.Encoder{CompressionLevel: png.NoCompression, BufferPool: new(oneBuffer)}}
+		d := &imageSource{divisor: o.orQuick(1, 10), random: rand.New(rand.NewPCG(o.seed, 31)), encoder: png.Encoder{CompressionLevel: png.NoCompression, BufferPool: new(oneBuffer)}}
 		if d.realSet, err = idxSet(file); err != nil {
 			return nil, fmt.Errorf("--%s-images: %w", name, err)
 		}
@@ -53,31 +53,31 @@ func decks(o *options) (all []*deck, err error) {
 	return all, nil
 }
 
-// card is an image with the levels of the factors class and slice.
-type card struct {
+// labelledImage is an image with the levels of the factors class and slice.
+type labelledImage struct {
 	*image.Gray
 	class, slice loop.Code
 }
 
 // scaled returns a number of images or trials at the size of this run.
-func (d *deck) scaled(n int) int { return n / d.divisor }
+func (d *imageSource) scaled(n int) int { return n / d.divisor }
 
-func (d *deck) shuffle() { d.order = d.random.Perm(d.count) }
+func (d *imageSource) shuffle() { d.order = d.random.Perm(d.count) }
 
-// deal returns n images that were not dealt since the last shuffle.
-func (d *deck) deal(n int) []card {
-	cards := make([]card, n)
+// take returns n images that were not taken since the last shuffle.
+func (d *imageSource) take(n int) []labelledImage {
+	images := make([]labelledImage, n)
 	for i, at := range d.order[:n] {
-		cards[i] = card{Gray: d.images[at].(*image.Gray), class: loop.Code(d.classes[at])}
+		images[i] = labelledImage{Gray: d.images[at].(*image.Gray), class: loop.Code(d.classes[at])}
 	}
 	d.order = d.order[n:]
-	return cards
+	return images
 }
 
 // alteration returns the level of a pixel of an altered image. at interpolates the original, which is black outside.
 type alteration func(at func(x, y float64) float64, x, y float64) float64
 
-func (c card) altered(alter alteration) card {
+func (c labelledImage) altered(alter alteration) labelledImage {
 	from := c.Gray
 	at := func(x, y float64) float64 {
 		left, top := math.Floor(x), math.Floor(y)
@@ -92,25 +92,25 @@ func (c card) altered(alter alteration) card {
 	return c
 }
 
-func each(cards []card, change func(card) card) []card {
-	out := make([]card, len(cards))
-	for i, c := range cards {
+func mapImages(images []labelledImage, change func(labelledImage) labelledImage) []labelledImage {
+	out := make([]labelledImage, len(images))
+	for i, c := range images {
 		out[i] = change(c)
 	}
 	return out
 }
 
-func (d *deck) noisy(gain, sigma float64) func(card) card {
-	return func(c card) card {
+func (d *imageSource) noisy(gain, sigma float64) func(labelledImage) labelledImage {
+	return func(c labelledImage) labelledImage {
 		return c.altered(func(at func(x, y float64) float64, x, y float64) float64 {
 			return gain*at(x, y) + sigma*d.random.NormFloat64()
 		})
 	}
 }
 
-func (d *deck) rotated(least, most float64) func(card) card {
-	return func(c card) card {
-		sin, cos := math.Sincos((least + (most-least)*d.random.Float64()) * math.Pi / 180)
+func (d *imageSource) rotated(minDegrees, maxDegrees float64) func(labelledImage) labelledImage {
+	return func(c labelledImage) labelledImage {
+		sin, cos := math.Sincos((minDegrees + (maxDegrees-minDegrees)*d.random.Float64()) * math.Pi / 180)
 		mid := float64(c.Stride-1) / 2
 		return c.altered(func(at func(x, y float64) float64, x, y float64) float64 {
 			return at(mid+(x-mid)*cos-(y-mid)*sin, mid+(x-mid)*sin+(y-mid)*cos)
@@ -121,14 +121,14 @@ func (d *deck) rotated(least, most float64) func(card) card {
 // sliceNames are the levels of the factor slice. All are valid.
 var sliceNames = []string{"plain", "dark", "tilted"}
 
-// dealSlice deals images of a slice.
-func (d *deck) dealSlice(n, slice int) []card {
-	change := []func(card) card{func(c card) card { return c }, d.noisy(0.15, 2), d.rotated(20, 40)}[slice]
-	return each(d.deal(n), func(c card) card { c.slice = loop.Code(slice); return change(c) })
+// takeSlice takes n images and alters them to belong to a slice.
+func (d *imageSource) takeSlice(n, slice int) []labelledImage {
+	change := []func(labelledImage) labelledImage{func(c labelledImage) labelledImage { return c }, d.noisy(0.15, 2), d.rotated(20, 40)}[slice]
+	return mapImages(d.take(n), func(c labelledImage) labelledImage { c.slice = loop.Code(slice); return change(c) })
 }
 
-// deckSpace has the factors class and slice.
-var deckSpace = func() *loop.Space {
+// imageSpace has the factors class and slice.
+var imageSpace = func() *loop.Space {
 	space := &loop.Space{Name: "deck", Factors: []loop.Factor{{Name: "class"}, {Name: "slice"}}}
 	for f, names := range [][]string{{"0", "1", "2", "3", "4", "5", "6", "7", "8", "9"}, sliceNames} {
 		for _, name := range names {
@@ -139,12 +139,12 @@ var deckSpace = func() *loop.Space {
 }()
 
 // samples encodes images. A failure is kept in d.err.
-func (d *deck) samples(cards []card) []*gate.Sample {
-	samples := make([]*gate.Sample, len(cards))
-	for i, c := range cards {
+func (d *imageSource) samples(images []labelledImage) []*gate.Sample {
+	samples := make([]*gate.Sample, len(images))
+	for i, c := range images {
 		var b bytes.Buffer
 		d.err = errors.Join(d.err, d.encoder.Encode(&b, c.Gray))
-		samples[i] = &gate.Sample{Space: deckSpace, Members: []loop.Member{{Ext: "image.png", Bytes: b.Bytes()}},
+		samples[i] = &gate.Sample{Space: imageSpace, Members: []loop.Member{{Ext: "image.png", Bytes: b.Bytes()}},
 			Scenario: loop.Scenario{Codes: []loop.Code{c.class, c.slice}, Fractions: []uint32{0, 0}}}
 	}
 	return samples
@@ -168,7 +168,7 @@ func loadGate(ctx context.Context, name string, datasets gate.MemoryReferences, 
 		return nil, err
 	}
 	g := &calibratedGate{stage: gate.New(gate.Options{References: datasets}), gating: &loop.Gating{Setups: loop.GateSetups{name: setup}, FalseRejections: 0.01}}
-	loaded, err := g.stage.Load(ctx, deckSpace, []string{name}, g.gating)
+	loaded, err := g.stage.Load(ctx, imageSpace, []string{name}, g.gating)
 	if err != nil {
 		g.stage.Close()
 		return nil, err

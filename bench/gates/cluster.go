@@ -36,8 +36,8 @@ type cluster struct {
 // process is a child process whose output goes to a log file.
 type process struct {
 	*exec.Cmd
-	log  string
-	gone chan struct{}
+	log    string
+	exited chan struct{}
 }
 
 // timeout bounds every wait for a process or a campaign.
@@ -76,7 +76,7 @@ func (o *options) withCluster(ctx context.Context, hone string, use func(c *clus
 				fmt.Fprintf(o.log, "%s:\n%s\n", filepath.Base(p.log), text[max(0, len(text)-2000):])
 			}
 			_ = p.Process.Kill() // it may have ended; its programs end with it
-			<-p.gone
+			<-p.exited
 		}
 		err = errors.Join(err, os.RemoveAll(dir))
 	}()
@@ -93,7 +93,7 @@ func (c *cluster) program(name string, args ...any) string {
 
 // start starts a process without the caller's settings for AWS and Hone.
 func (c *cluster) start(name string, environment []string, command ...string) (*process, error) {
-	p := &process{Cmd: exec.Command(command[0], command[1:]...), log: filepath.Join(c.dir, name+".log"), gone: make(chan struct{})}
+	p := &process{Cmd: exec.Command(command[0], command[1:]...), log: filepath.Join(c.dir, name+".log"), exited: make(chan struct{})}
 	log, err := os.Create(p.log)
 	if err != nil {
 		return nil, err
@@ -106,26 +106,26 @@ func (c *cluster) start(name string, environment []string, command ...string) (*
 	}
 	go func() {
 		_ = p.Wait() // the log says why
-		close(p.gone)
+		close(p.exited)
 	}()
 	c.processes = append(c.processes, p)
 	return p, nil
 }
 
-// until polls a condition. It fails if a process of the cluster ends.
-func (c *cluster) until(ctx context.Context, what string, every time.Duration, so func() bool) error {
+// waitUntil polls a condition. It fails if a process of the cluster ends.
+func (c *cluster) waitUntil(ctx context.Context, description string, interval time.Duration, condition func() bool) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	for !so() {
+	for !condition() {
 		for _, p := range c.processes {
 			if errors.Is(p.Process.Signal(syscall.Signal(0)), os.ErrProcessDone) {
-				return fmt.Errorf("wait for %s: the process of %s has ended", what, filepath.Base(p.log))
+				return fmt.Errorf("wait for %s: the process of %s has ended", description, filepath.Base(p.log))
 			}
 		}
 		select {
-		case <-time.After(every):
+		case <-time.After(interval):
 		case <-ctx.Done():
-			return fmt.Errorf("wait for %s: %w", what, ctx.Err())
+			return fmt.Errorf("wait for %s: %w", description, ctx.Err())
 		}
 	}
 	return nil
@@ -164,7 +164,7 @@ func (c *cluster) useBucket(ctx context.Context) error {
 	}
 	c.lake, c.credentials = "s3://hone", []string{"AWS_ENDPOINT_URL=http://" + address, "AWS_ACCESS_KEY_ID=hone", "AWS_SECRET_ACCESS_KEY=hone-secret",
 		"AWS_EC2_METADATA_DISABLED=true", "AWS_CONFIG_FILE=" + os.DevNull, "AWS_SHARED_CREDENTIALS_FILE=" + os.DevNull}
-	return c.until(ctx, "the S3 server", 50*time.Millisecond, func() bool {
+	return c.waitUntil(ctx, "the S3 server", 50*time.Millisecond, func() bool {
 		conn, err := net.Dial("tcp", address)
 		return err == nil && conn.Close() == nil
 	})
@@ -181,7 +181,7 @@ func (c *cluster) serve(ctx context.Context, flags ...string) (err error) {
 	}
 	c.client = api.New(c.address)
 	c.client.Patience = 0
-	if err := c.until(ctx, "the server", 50*time.Millisecond, func() bool {
+	if err := c.waitUntil(ctx, "the server", 50*time.Millisecond, func() bool {
 		node, err := c.client.Node(ctx)
 		return err == nil && node.Role == "leader"
 	}); err != nil {
@@ -194,8 +194,8 @@ func (c *cluster) serve(ctx context.Context, flags ...string) (err error) {
 	return err
 }
 
-// work starts a worker whose generator makes images of side x side pixels.
-func (c *cluster) work(name string, side int) error {
+// startWorker starts a worker whose generator makes images of side x side pixels.
+func (c *cluster) startWorker(name string, side int) error {
 	_, err := c.start(name, nil, c.hone, "work", "--server", c.address, "--name", name, "--data", filepath.Join(c.dir, name), "--generator-cmd", c.program("noise", side))
 	return err
 }
@@ -212,7 +212,7 @@ func (c *cluster) startPool(ctx context.Context, slotsEach int, flags ...string)
 			return err
 		}
 	}
-	return c.until(ctx, "the gate machines", 50*time.Millisecond, func() bool {
+	return c.waitUntil(ctx, "the gate machines", 50*time.Millisecond, func() bool {
 		list, err := c.client.GateList(ctx)
 		return err == nil && len(list.Pool.Machines) == gateMachines
 	})
@@ -233,7 +233,7 @@ type usage struct {
 // cpu returns the CPU time of all processes, without their generator and gate programs.
 func (c *cluster) cpu() (sum time.Duration, err error) {
 	for _, p := range c.processes {
-		u, err := p.used()
+		u, err := p.usage()
 		if err != nil {
 			return 0, err
 		}
@@ -242,8 +242,8 @@ func (c *cluster) cpu() (sum time.Duration, err error) {
 	return sum, nil
 }
 
-// used reads a process's usage from /proc.
-func (p *process) used() (u usage, err error) {
+// usage reads a process's usage from /proc.
+func (p *process) usage() (u usage, err error) {
 	proc := "/proc/" + strconv.Itoa(p.Process.Pid)
 	stat, err := os.ReadFile(proc + "/stat")
 	if err != nil {

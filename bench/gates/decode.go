@@ -24,7 +24,7 @@ var decodeScript string
 // decode compares the CPU time of the built-in gates with the time that Pillow takes to decode the same file.
 // Hone and Pillow take turns, and the medians are reported.
 func decode(ctx context.Context, o *options) ([]Measure, error) {
-	turns, times := o.orQuick(5, 1), o.orQuick(30, 1)
+	runs, times := o.orQuick(5, 1), o.orQuick(30, 1)
 	if err := o.python(ctx, decodeScript, nil, "write", o.dir); err != nil {
 		return nil, err
 	}
@@ -51,7 +51,7 @@ func decode(ctx context.Context, o *options) ([]Measure, error) {
 			{name: "image-png", call: func() error { _, err := png.Decode(bytes.NewReader(content)); return err }},
 		}
 		var pillow []float64
-		for range turns {
+		for range runs {
 			var seconds [1]float64
 			if err := o.python(ctx, decodeScript, &seconds, "measure", strconv.Itoa(times), file); err != nil {
 				return nil, err
@@ -68,8 +68,8 @@ func decode(ctx context.Context, o *options) ([]Measure, error) {
 		slices.Sort(pillow)
 		for _, c := range calls {
 			slices.Sort(c.readings)
-			measures = append(measures, Measure{Name: "decode/" + name + "/" + c.name, Value: c.readings[turns/2], Unit: "ms of CPU",
-				Baseline: &pillow[turns/2], Note: fmt.Sprintf("a file of %d KB; the baseline is Pillow", len(content)/1000)})
+			measures = append(measures, Measure{Name: "decode/" + name + "/" + c.name, Value: c.readings[runs/2], Unit: "ms of CPU",
+				Baseline: &pillow[runs/2], Note: fmt.Sprintf("a file of %d KB; the baseline is Pillow", len(content)/1000)})
 		}
 	}
 	return measures, nil

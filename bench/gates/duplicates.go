@@ -78,20 +78,20 @@ func runDuplicates(ctx context.Context, o *options) ([]Measure, error) {
 	return append(measures, large...), err
 }
 
-// fingerprinting is the gate with its default parameters.
-type fingerprinting struct{ gate.Gate }
+// fingerprinter is the gate with its default parameters.
+type fingerprinter struct{ gate.Gate }
 
-func loadDuplicates(ctx context.Context) (fingerprinting, error) {
+func loadDuplicates(ctx context.Context) (fingerprinter, error) {
 	plan, err := gate.Duplicates{}.Configure(&loop.Space{}, json.RawMessage("{}"))
 	if err != nil {
-		return fingerprinting{}, err
+		return fingerprinter{}, err
 	}
 	g, err := plan.Load(ctx, nil)
-	return fingerprinting{g}, err
+	return fingerprinter{g}, err
 }
 
 // all returns the fingerprints of n samples of one member each.
-func (g fingerprinting) all(ctx context.Context, n int, member func(i int) (loop.Member, error)) ([]fingerprint.Fingerprint, error) {
+func (g fingerprinter) all(ctx context.Context, n int, member func(i int) (loop.Member, error)) ([]fingerprint.Fingerprint, error) {
 	all := make([]fingerprint.Fingerprint, n)
 	for i := range all {
 		m, err := member(i)
@@ -110,7 +110,7 @@ func (g fingerprinting) all(ctx context.Context, n int, member func(i int) (loop
 }
 
 // folder returns the fingerprints of the files GROUP-N.png by group.
-func (g fingerprinting) folder(ctx context.Context, dir string) (map[string][]fingerprint.Fingerprint, error) {
+func (g fingerprinter) folder(ctx context.Context, dir string) (map[string][]fingerprint.Fingerprint, error) {
 	files, err := os.ReadDir(dir)
 	if err != nil {
 		return nil, err
@@ -128,7 +128,7 @@ func (g fingerprinting) folder(ctx context.Context, dir string) (map[string][]fi
 }
 
 // editedTexts splits texts into the groups kept and valid, and adds a group of edited copies per fault.
-func (g fingerprinting) editedTexts(ctx context.Context, texts []string, random *rand.Rand, member func(text string) loop.Member) (map[string][]fingerprint.Fingerprint, error) {
+func (g fingerprinter) editedTexts(ctx context.Context, texts []string, random *rand.Rand, member func(text string) loop.Member) (map[string][]fingerprint.Fingerprint, error) {
 	texts = slices.Clone(texts)
 	random.Shuffle(len(texts), func(i, j int) { texts[i], texts[j] = texts[j], texts[i] })
 	kept := texts[:len(texts)*7/9]
@@ -157,17 +157,17 @@ func (g fingerprinting) editedTexts(ctx context.Context, texts []string, random 
 // duplicateRecall reports, for each method, the share of each group that it rejects as a duplicate of a kept sample.
 // Each method gets the largest distance at which it rejects at most 1 % of the valid group, or else its smallest.
 func duplicateRecall(set string, groups map[string][]fingerprint.Fingerprint, baselines map[string]map[string][]int) (measures []Measure) {
-	const widest = 80 // the largest value of the parameter distance
+	const maxDistance = 80 // the largest value of the parameter distance
 	var index fingerprint.Index
 	for i := range groups["kept"] {
 		index.Add(&groups["kept"][i], uint64(i))
 	}
-	hone, byDefault := map[string][]int{}, 0
+	hone, defaultDistance := map[string][]int{}, 0
 	for name, group := range groups {
 		for i := 0; name != "kept" && i < len(group); i++ {
-			f, nearest := group[i], widest+1
+			f, nearest := group[i], maxDistance+1
 			if f.Near {
-				byDefault = int(f.Distance)
+				defaultDistance = int(f.Distance)
 			}
 			for found := true; found && nearest > 0; {
 				f.Distance = uint8(nearest - 1)
@@ -185,15 +185,15 @@ func duplicateRecall(set string, groups map[string][]fingerprint.Fingerprint, ba
 				Note: fmt.Sprintf("%d samples against %d, at distance %d", len(distances[group]), len(groups["kept"]), threshold)})
 		}
 	}
-	calibrated := func(method string, distances map[string][]int, most int) {
+	calibrated := func(method string, distances map[string][]int, limit int) {
 		threshold := 0
-		for threshold < most && percentWithin(distances["valid"], threshold+1) <= 1 {
+		for threshold < limit && percentWithin(distances["valid"], threshold+1) <= 1 {
 			threshold++
 		}
 		report(method, distances, threshold)
 	}
-	report("hone-default", hone, byDefault)
-	calibrated("hone", hone, widest)
+	report("hone-default", hone, defaultDistance)
+	calibrated("hone", hone, maxDistance)
 	for _, method := range slices.Sorted(maps.Keys(baselines)) {
 		calibrated(method, baselines[method], fingerprint.HashBits)
 	}

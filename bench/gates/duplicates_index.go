@@ -110,33 +110,33 @@ func largeIndex(ctx context.Context, o *options, sets []realSet) (measures []Mea
 		return nil, err
 	}
 	var index fingerprint.Index
-	before, adding := liveHeap(), 0.0
-	made := make([]fingerprint.Fingerprint, 0, max(batch, queries))
+	before, addSeconds := liveHeap(), 0.0
+	fingerprints := make([]fingerprint.Fingerprint, 0, max(batch, queries))
 	for _, n := range []int{max(1, size/100), max(1, size/10), size} {
 		for index.Len() < n {
 			if err := ctx.Err(); err != nil {
 				return measures, err
 			}
-			for made = made[:0]; len(made) < min(batch, n-index.Len()); {
-				made = append(made, b.blend(index.Len()+len(made), false))
+			for fingerprints = fingerprints[:0]; len(fingerprints) < min(batch, n-index.Len()); {
+				fingerprints = append(fingerprints, b.blend(index.Len()+len(fingerprints), false))
 			}
 			began := processSeconds()
-			for i := range made {
-				index.Add(&made[i], 0)
+			for i := range fingerprints {
+				index.Add(&fingerprints[i], 0)
 			}
-			adding += processSeconds() - began
+			addSeconds += processSeconds() - began
 		}
 		add := func(name string, value float64, unit string) {
 			measures = append(measures, Measure{Name: fmt.Sprintf("duplicates/index/%d/%s", n, name), Value: value, Unit: unit})
 		}
 		add("memory", (liveHeap()-before)/(1<<20), "MiB")
-		add("build", adding, "CPU s")
-		for made = made[:0]; len(made) < queries; {
-			made = append(made, b.blend(size+len(made), false))
+		add("build", addSeconds, "CPU s")
+		for fingerprints = fingerprints[:0]; len(fingerprints) < queries; {
+			fingerprints = append(fingerprints, b.blend(size+len(fingerprints), false))
 		}
 		began, truncated := processSeconds(), 0
-		for i := range made {
-			if index.Search(&made[i]).Truncated {
+		for i := range fingerprints {
+			if index.Search(&fingerprints[i]).Truncated {
 				truncated++
 			}
 		}

@@ -178,7 +178,7 @@ func calibratedCleanvision(crops []*crop) (detectors []detector) {
 
 // mostRejected returns the highest percentage of the crops that one detector rejects, with its Wilson interval.
 func mostRejected(name string, crops []*crop, detectors []detector) (Measure, error) {
-	most := 0
+	maxCount := 0
 	for _, rejects := range detectors {
 		count := 0
 		for _, c := range crops {
@@ -190,10 +190,10 @@ func mostRejected(name string, crops []*crop, detectors []detector) (Measure, er
 				count++
 			}
 		}
-		most = max(most, count)
+		maxCount = max(maxCount, count)
 	}
 	const z = 1.96
-	k, n := float64(most), float64(len(crops))
+	k, n := float64(maxCount), float64(len(crops))
 	centre, half := (k+z*z/2)/(n+z*z), z*math.Sqrt(k*(n-k)/n+z*z/4)/(n+z*z)
 	lower, upper := 100*max(0, centre-half), 100*min(1, centre+half)
 	return Measure{Name: name, Value: 100 * k / n, Unit: "%", Lower: &lower, Upper: &upper}, nil

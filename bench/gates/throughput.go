@@ -29,8 +29,8 @@ func leaderBytes(ctx context.Context, o *options) (all []Measure, err error) {
 			fmt.Fprintf(o.log, "bytes/s3 is skipped: in the repository, run %s versitygw --version to install the S3 server\n", s3Tool)
 			continue
 		}
-		var used [2]usage
-		var took [2]time.Duration
+		var usages [2]usage
+		var elapsed [2]time.Duration
 		for i, pooled := range []bool{false, true} {
 			fmt.Fprintf(o.log, "bytes/%s, pool %t: %d samples\n", lake, pooled, samples)
 			err := o.withCluster(ctx, hone, func(c *cluster) (err error) {
@@ -39,60 +39,60 @@ func leaderBytes(ctx context.Context, o *options) (all []Measure, err error) {
 						return err
 					}
 				}
-				used[i], took[i], err = c.largeCampaign(ctx, pooled, o.orQuick(100, 2), samples)
+				usages[i], elapsed[i], err = c.largeCampaign(ctx, pooled, o.orQuick(100, 2), samples)
 				return err
 			})
 			if err != nil {
 				return all, err
 			}
 		}
-		compare := func(name, unit, note string, of func(i int) float64) {
-			inServer := of(0)
-			all = append(all, Measure{Name: "bytes/" + lake + "/" + name, Value: of(1), Unit: unit, Baseline: &inServer, Note: note})
+		compare := func(name, unit, note string, value func(i int) float64) {
+			inServer := value(0)
+			all = append(all, Measure{Name: "bytes/" + lake + "/" + name, Value: value(1), Unit: unit, Baseline: &inServer, Note: note})
 		}
 		compare("leader-reads", "%", "all that the leader reads from sockets and files, as a share of the samples' bytes",
-			func(i int) float64 { return 100 * float64(used[i].read) / 1e6 / megabytes })
+			func(i int) float64 { return 100 * float64(usages[i].read) / 1e6 / megabytes })
 		compare("leader-cpu", "ms/MB", "from creating the campaign until it is published",
-			func(i int) float64 { return 1000 * used[i].cpu.Seconds() / megabytes })
+			func(i int) float64 { return 1000 * usages[i].cpu.Seconds() / megabytes })
 		compare("throughput", "MB/s", "the baseline uploads through the leader and runs the gates there; all processes share this machine",
-			func(i int) float64 { return megabytes / took[i].Seconds() })
+			func(i int) float64 { return megabytes / elapsed[i].Seconds() })
 	}
 	return all, nil
 }
 
 // largeCampaign returns the leader's usage and the time for a campaign of large samples, after a smaller one.
-func (c *cluster) largeCampaign(ctx context.Context, pooled bool, warmUp, samples int) (used usage, took time.Duration, err error) {
+func (c *cluster) largeCampaign(ctx context.Context, pooled bool, warmUp, samples int) (used usage, elapsed time.Duration, err error) {
 	if err = c.serve(ctx, "--no-direct-uploads="+strconv.FormatBool(!pooled)); err == nil && pooled {
 		err = c.startPool(ctx, 2)
 	}
 	if err != nil {
 		return used, 0, err
 	}
-	if err := errors.Join(c.work("worker-0", largeSide), c.work("worker-1", largeSide)); err != nil {
+	if err := errors.Join(c.startWorker("worker-0", largeSide), c.startWorker("worker-1", largeSide)); err != nil {
 		return used, 0, err
 	}
-	if err := c.complete(ctx, "warm-up", warmUp); err != nil {
+	if err := c.runCampaign(ctx, "warm-up", warmUp); err != nil {
 		return used, 0, err
 	}
-	before, err := c.leader.used()
+	before, err := c.leader.usage()
 	if err != nil {
 		return used, 0, err
 	}
 	began := time.Now()
-	if err := c.complete(ctx, "measured", samples); err != nil {
+	if err := c.runCampaign(ctx, "measured", samples); err != nil {
 		return used, 0, err
 	}
-	after, err := c.leader.used()
+	after, err := c.leader.usage()
 	return usage{after.cpu - before.cpu, after.read - before.read}, time.Since(began), err
 }
 
-// complete runs a campaign with the gates format and blank, all of whose samples must be accepted.
-func (c *cluster) complete(ctx context.Context, name string, samples int) error {
+// runCampaign runs a campaign with the gates format and blank, all of whose samples must be accepted.
+func (c *cluster) runCampaign(ctx context.Context, name string, samples int) error {
 	if err := c.create(ctx, name, samples, 50, "format, blank"); err != nil {
 		return err
 	}
 	var status api.Campaign
-	err := c.until(ctx, "campaign "+name, 250*time.Millisecond, func() bool {
+	err := c.waitUntil(ctx, "campaign "+name, 250*time.Millisecond, func() bool {
 		status, _ = c.client.Campaign(ctx, name) // retried until the timeout
 		return status.Ended()
 	})
@@ -132,7 +132,7 @@ func slots(ctx context.Context, o *options) (all []Measure, err error) {
 			if err != nil {
 				return err
 			}
-			if err := errors.Join(c.work("worker", smallSide), c.create(ctx, "measured", 1_000_000, 20, "wait")); err != nil {
+			if err := errors.Join(c.startWorker("worker", smallSide), c.create(ctx, "measured", 1_000_000, 20, "wait")); err != nil {
 				return err
 			}
 			rate, cpu, err := c.steadyRate(ctx, uint64(o.orQuick(int(2*ideal), 1)), time.Duration(o.orQuick(6, 1))*time.Second)
@@ -159,7 +159,7 @@ func (c *cluster) steadyRate(ctx context.Context, warmUp uint64, window time.Dur
 		committed = max(committed, status.Committed)
 		return err == nil
 	}
-	if err := c.until(ctx, "the warm-up", 100*time.Millisecond, func() bool { return poll() && committed >= warmUp }); err != nil {
+	if err := c.waitUntil(ctx, "the warm-up", 100*time.Millisecond, func() bool { return poll() && committed >= warmUp }); err != nil {
 		return 0, 0, err
 	}
 	before, err := c.cpu()
@@ -168,7 +168,7 @@ func (c *cluster) steadyRate(ctx context.Context, warmUp uint64, window time.Dur
 	}
 	began := time.Now()
 	var seconds, counts []float64
-	if err := c.until(ctx, "a steady rate", 100*time.Millisecond, func() bool {
+	if err := c.waitUntil(ctx, "a steady rate", 100*time.Millisecond, func() bool {
 		if poll() {
 			seconds, counts = append(seconds, time.Since(began).Seconds()), append(counts, float64(committed))
 		}

@@ -27,8 +27,8 @@ def check(export: Path) -> Counter[str]:
                 if file := tar.extractfile(entry):
                     samples[key][member] = file.read()
         for key, files in samples.items():
-            about = json.loads(files["hone.json"])
-            seed, light = int(about["seed"]) % 2**64, about["scenario"]["light"]
+            metadata = json.loads(files["hone.json"])
+            seed, light = int(metadata["seed"]) % 2**64, metadata["scenario"]["light"]
             if fault := fault_of(seed):
                 sys.exit(f"{key} has the fault {fault!r}")
             valid = render(seed, light, None)
