@@ -18,16 +18,16 @@ func OrQuick[T any](full, small T) T {
 }
 
 // ChosenOf validates the values of a flag and returns them, or all if none was given.
-func ChosenOf(flag string, asked, all []string) ([]string, error) {
-	for _, name := range asked {
+func ChosenOf(flag string, chosen, all []string) ([]string, error) {
+	for _, name := range chosen {
 		if !slices.Contains(all, name) {
 			return nil, fmt.Errorf("--%s %q: one of %s", flag, name, strings.Join(all, ", "))
 		}
 	}
-	if len(asked) == 0 {
+	if len(chosen) == 0 {
 		return all, nil
 	}
-	return asked, nil
+	return chosen, nil
 }
 
 // Seeds returns count consecutive seeds, for the flags --first and --seeds.

@@ -40,7 +40,7 @@ func Markdown(measures []Measure) string {
 // writePivot writes a group's pivot table, with a row per subject and a column per quantity. It writes nothing and
 // returns false if the group has a single row.
 func writePivot(b *strings.Builder, group string, measures []Measure) bool {
-	var across, down []string
+	var columns, subjects []string
 	cells := map[[2]string]string{}
 	for i := range measures {
 		m := &measures[i]
@@ -48,15 +48,15 @@ func writePivot(b *strings.Builder, group string, measures []Measure) bool {
 		if !ok {
 			continue
 		}
-		of, what, _ := strings.Cut(name, "/")
+		subject, quantity, _ := strings.Cut(name, "/")
 		if m.Unit != "" {
-			what += ", " + m.Unit
+			quantity += ", " + m.Unit
 		}
-		if !slices.Contains(down, of) {
-			down = append(down, of)
+		if !slices.Contains(subjects, subject) {
+			subjects = append(subjects, subject)
 		}
-		if !slices.Contains(across, what) {
-			across = append(across, what)
+		if !slices.Contains(columns, quantity) {
+			columns = append(columns, quantity)
 		}
 		text := Figure(m.Value)
 		if m.Ratio != nil {
@@ -65,20 +65,20 @@ func writePivot(b *strings.Builder, group string, measures []Measure) bool {
 		if m.Lower != nil {
 			text += " [" + Figure(*m.Lower) + ", " + Figure(*m.Upper) + "]"
 		}
-		cells[[2]string{of, what}] = text
+		cells[[2]string{subject, quantity}] = text
 	}
-	if len(down) < 2 {
+	if len(subjects) < 2 {
 		return false
 	}
 	var rows [][]string
-	for _, of := range down {
-		row := []string{of}
-		for _, what := range across {
-			row = append(row, cells[[2]string{of, what}])
+	for _, subject := range subjects {
+		row := []string{subject}
+		for _, quantity := range columns {
+			row = append(row, cells[[2]string{subject, quantity}])
 		}
 		rows = append(rows, row)
 	}
-	WriteMarkdown(b, append([]string{group}, across...), rows)
+	WriteMarkdown(b, append([]string{group}, columns...), rows)
 	return true
 }
 

@@ -102,11 +102,11 @@ func (m *Measure) Row() []string {
 		}
 		return Figure(*x)
 	}
-	between := ""
+	interval := ""
 	if m.Lower != nil && m.Upper != nil {
-		between = Figure(*m.Lower) + " to " + Figure(*m.Upper)
+		interval = Figure(*m.Lower) + " to " + Figure(*m.Upper)
 	}
-	return []string{m.Name, Figure(m.Value), m.Unit, optional(m.Baseline), m.sign() + optional(m.Ratio), between}
+	return []string{m.Name, Figure(m.Value), m.Unit, optional(m.Baseline), m.sign() + optional(m.Ratio), interval}
 }
 
 // sign returns the prefix of a censored ratio.
@@ -175,10 +175,10 @@ func WriteTable(w io.Writer, measures []Measure) {
 // notes returns each distinct note, prefixed with the name of the first measure that has it.
 func notes(measures []Measure) []string {
 	var out []string
-	said := map[string]bool{}
+	seen := map[string]bool{}
 	for i := range measures {
-		if m := &measures[i]; m.Note != "" && !said[m.Note] {
-			said[m.Note] = true
+		if m := &measures[i]; m.Note != "" && !seen[m.Note] {
+			seen[m.Note] = true
 			out = append(out, m.Name+": "+m.Note)
 		}
 	}
