@@ -16,17 +16,17 @@ import (
 // baselineScheduler leases a unit to any free worker, and is given unit durations instead of learning
 // them.
 type baselineScheduler struct {
-	choose     func(r *baselineScheduler, w *baselineWorker) *lane
+	choose     func(r *baselineScheduler, w *baselineWorker) *campaignQueue
 	campaigns  map[string]*fleet.Campaign
 	generators map[string]*fleet.Generator
-	lanes      []*lane // in order of arrival
+	queues     []*campaignQueue // in order of arrival
 	workers    map[string]*baselineWorker
 	left       uint64
 	random     *rand.Rand
 }
 
-// lane is a campaign's queue of remaining work.
-type lane struct {
+// campaignQueue is a campaign's queue of remaining work.
+type campaignQueue struct {
 	*fleet.Campaign
 	generator *fleet.Generator
 	runs      []schedule.Run
@@ -38,10 +38,10 @@ type baselineWorker struct {
 	loop.Worker
 	loaded string
 	barred bool
-	makes  []loop.Lease
+	leases []loop.Lease
 }
 
-func newBaseline(f *fleet.Fleet, told float64, choose func(r *baselineScheduler, w *baselineWorker) *lane) *baselineScheduler {
+func newBaseline(f *fleet.Fleet, durationError float64, choose func(r *baselineScheduler, w *baselineWorker) *campaignQueue) *baselineScheduler {
 	r := &baselineScheduler{choose: choose, campaigns: make(map[string]*fleet.Campaign), generators: make(map[string]*fleet.Generator),
 		workers: make(map[string]*baselineWorker), random: rand.New(rand.NewPCG(f.Seed, 3))}
 	for i := range f.Campaigns {
@@ -51,7 +51,7 @@ func newBaseline(f *fleet.Fleet, told float64, choose func(r *baselineScheduler,
 		g := f.Generators[i]
 		each := make(map[string]time.Duration, len(g.Each))
 		for _, kind := range slices.Sorted(maps.Keys(g.Each)) {
-			each[kind] = time.Duration(float64(g.Each[kind]) * math.Exp(told*r.random.NormFloat64()))
+			each[kind] = time.Duration(float64(g.Each[kind]) * math.Exp(durationError*r.random.NormFloat64()))
 		}
 		g.Each = each
 		r.generators[g.Name] = &g
@@ -59,13 +59,13 @@ func newBaseline(f *fleet.Fleet, told float64, choose func(r *baselineScheduler,
 	return r
 }
 
-// can yields the nonempty lanes that a worker can serve.
-func (r *baselineScheduler) can(w *baselineWorker) func(yield func(*lane) bool) {
-	return func(yield func(*lane) bool) {
+// eligible yields the nonempty queues that a worker can serve.
+func (r *baselineScheduler) eligible(w *baselineWorker) func(yield func(*campaignQueue) bool) {
+	return func(yield func(*campaignQueue) bool) {
 		if w.barred {
 			return
 		}
-		for _, l := range r.lanes {
+		for _, l := range r.queues {
 			if l.left > 0 && slices.ContainsFunc(w.Generators, func(g loop.Generator) bool { return g.Name == l.Generator }) && !yield(l) {
 				return
 			}
@@ -74,47 +74,47 @@ func (r *baselineScheduler) can(w *baselineWorker) func(yield func(*lane) bool) 
 }
 
 // fifo picks the oldest campaign, and breaks ties at random in proportion to the remaining work.
-func fifo(r *baselineScheduler, w *baselineWorker) (first *lane) {
+func fifo(r *baselineScheduler, w *baselineWorker) (best *campaignQueue) {
 	total := uint64(0)
-	for l := range r.can(w) {
-		if first != nil && l.From > first.From {
+	for l := range r.eligible(w) {
+		if best != nil && l.From > best.From {
 			break
 		}
 		if total += l.left; r.random.Uint64N(total) < l.left {
-			first = l
+			best = l
 		}
 	}
-	return first
+	return best
 }
 
 // earliestFinish picks the unit that the worker would finish first, including the model's load time.
-func earliestFinish(r *baselineScheduler, w *baselineWorker) (first *lane) {
-	least := time.Duration(0)
-	for l := range r.can(w) {
-		took := l.generator.Each[w.Type] * time.Duration(l.UnitSize)
+func earliestFinish(r *baselineScheduler, w *baselineWorker) (best *campaignQueue) {
+	shortest := time.Duration(0)
+	for l := range r.eligible(w) {
+		duration := l.generator.Each[w.Type] * time.Duration(l.UnitSize)
 		if w.loaded != l.Generator {
-			took += l.generator.Loading
+			duration += l.generator.Loading
 		}
-		if first == nil || took < least {
-			first, least = l, took
+		if best == nil || duration < shortest {
+			best, shortest = l, duration
 		}
 	}
-	return first
+	return best
 }
 
 // earliestDeadline picks the earliest deadline. Ties go to the loaded model, then to the most remaining work.
-func earliestDeadline(r *baselineScheduler, w *baselineWorker) (first *lane) {
-	due := func(l *lane) time.Duration { return cmp.Or(l.Deadline, fleet.Limit) }
-	for l := range r.can(w) {
-		if first == nil || cmp.Or(cmp.Compare(due(l), due(first)), before(l.Generator == w.loaded, first.Generator == w.loaded), cmp.Compare(first.left, l.left)) < 0 {
-			first = l
+func earliestDeadline(r *baselineScheduler, w *baselineWorker) (best *campaignQueue) {
+	due := func(l *campaignQueue) time.Duration { return cmp.Or(l.Deadline, fleet.Limit) }
+	for l := range r.eligible(w) {
+		if best == nil || cmp.Or(cmp.Compare(due(l), due(best)), trueFirst(l.Generator == w.loaded, best.Generator == w.loaded), cmp.Compare(best.left, l.left)) < 0 {
+			best = l
 		}
 	}
-	return first
+	return best
 }
 
-// before orders true before false.
-func before(a, b bool) int {
+// trueFirst orders true before false.
+func trueFirst(a, b bool) int {
 	switch {
 	case a == b:
 		return 0
@@ -133,25 +133,25 @@ func (r *baselineScheduler) Bar(name, _ string, barred bool) { r.workers[name].b
 func (*baselineScheduler) Agree(string, schedule.Terms, time.Time) {}
 
 func (r *baselineScheduler) Leave(name string, _ time.Time) {
-	for _, l := range r.workers[name].makes {
-		r.open(l.Unit)
+	for _, l := range r.workers[name].leases {
+		r.requeue(l.Unit)
 	}
-	r.workers[name].makes, r.workers[name].loaded = nil, ""
+	r.workers[name].leases, r.workers[name].loaded = nil, ""
 }
 
-// open requeues a unit.
-func (r *baselineScheduler) open(u loop.Unit) {
+// requeue requeues a unit.
+func (r *baselineScheduler) requeue(u loop.Unit) {
 	r.Offer(schedule.Run{Place: schedule.PlaceOf(u), Attempt: u.Attempt, First: u.First, Count: uint64(u.Count)}, time.Time{})
 }
 
 func (r *baselineScheduler) Offer(run schedule.Run, _ time.Time) {
-	i := slices.IndexFunc(r.lanes, func(l *lane) bool { return l.Name == run.Campaign })
+	i := slices.IndexFunc(r.queues, func(l *campaignQueue) bool { return l.Name == run.Campaign })
 	if i < 0 {
 		c := r.campaigns[run.Campaign]
-		i = len(r.lanes)
-		r.lanes = append(r.lanes, &lane{Campaign: c, generator: r.generators[c.Generator]})
+		i = len(r.queues)
+		r.queues = append(r.queues, &campaignQueue{Campaign: c, generator: r.generators[c.Generator]})
 	}
-	l := r.lanes[i]
+	l := r.queues[i]
 	l.runs = append(l.runs, run)
 	l.left += run.Count
 	r.left += run.Count
@@ -176,7 +176,7 @@ func (r *baselineScheduler) Next(name string, free int, _ time.Time) (leases []l
 		w.loaded = l.Generator
 		leases = append(leases, loop.Lease{Unit: u, Generator: l.Generator})
 	}
-	w.makes = append(w.makes, leases...)
+	w.leases = append(w.leases, leases...)
 	return leases
 }
 
@@ -186,7 +186,7 @@ func (r *baselineScheduler) Staged(u loop.Unit, name string, _ int64, _ time.Tim
 
 func (r *baselineScheduler) drop(u loop.Unit, name string) {
 	w := r.workers[name]
-	w.makes = slices.DeleteFunc(w.makes, func(l loop.Lease) bool { return l.Unit == u })
+	w.leases = slices.DeleteFunc(w.leases, func(l loop.Lease) bool { return l.Unit == u })
 }
 
 func (r *baselineScheduler) Settled(u loop.Unit, name string, _ time.Time) { r.drop(u, name) }
@@ -199,7 +199,7 @@ func (*baselineScheduler) Done(loop.Unit, time.Time) {}
 
 func (r *baselineScheduler) Failed(u loop.Unit, name string, _ time.Time) {
 	r.drop(u, name)
-	r.open(u)
+	r.requeue(u)
 }
 
 func (*baselineScheduler) Expire(time.Time) []schedule.Grant { return nil }

@@ -11,10 +11,11 @@ import (
 
 // scenario is a fleet that is simulated with every scheduler.
 type scenario struct {
-	name, about string
-	fleet       func(seed uint64) (*fleet.Fleet, error)
-	// told is the error of the unit durations given to baseline schedulers: the standard deviation of their logarithms.
-	told float64
+	name, description string
+	fleet             func(seed uint64) (*fleet.Fleet, error)
+	// durationError is the error of the unit durations given to baseline schedulers: the standard deviation of their
+	// logarithms.
+	durationError float64
 	// large scenarios take minutes and run with a third of the seeds.
 	large bool
 	// goals are upper limits for Hone's scheduler, by measure.
@@ -22,23 +23,23 @@ type scenario struct {
 }
 
 var scenarios = []scenario{
-	{name: "s1", about: "10 million samples by one generator on 400 workers of three types", fleet: oneGenerator,
+	{name: "s1", description: "10 million samples by one generator on 400 workers of three types", fleet: oneGenerator,
 		goals: map[string]float64{"makespan-over-bound": 1.013, "lost-work": .001}},
-	{name: "s2", about: "20 generators of uneven demand, 1,000 workers, three deadlines that take 90 % of the fleet", fleet: manyGenerators,
+	{name: "s2", description: "20 generators of uneven demand, 1,000 workers, three deadlines that take 90 % of the fleet", fleet: manyGenerators,
 		goals: map[string]float64{"makespan-over-bound": 1.05, "missed-deadlines": 0, "loading": .02, "lost-work": .001}},
-	{name: "s2-experienced", about: "as s2, with workers that report their past throughput for all generators", fleet: experienced,
+	{name: "s2-experienced", description: "as s2, with workers that report their past throughput for all generators", fleet: experienced,
 		goals: map[string]float64{"makespan-over-bound": 1.05, "missed-deadlines": 0, "loading": .02, "lost-work": .001}},
-	{name: "s3", about: "as s1, but machines are preempted, and from the second hour on 5 % of them produce 30 % bad samples", fleet: badMachines,
+	{name: "s3", description: "as s1, but machines are preempted, and from the second hour on 5 % of them produce 30 % bad samples", fleet: badMachines,
 		goals: map[string]float64{"makespan-over-available": 1.015, "spoilt-samples": 600, "sound-workers-held": 0, "lost-work": .001}},
-	{name: "s4", about: "47 million frames by 6 generators on 10,000 workers, a quarter of them preempted once in 20 hours, with one deadline that takes 90 % of the fleet", fleet: frames, large: true,
+	{name: "s4", description: "47 million frames by 6 generators on 10,000 workers, a quarter of them preempted once in 20 hours, with one deadline that takes 90 % of the fleet", fleet: frames, large: true,
 		goals: map[string]float64{"makespan-over-bound": 1.055, "lost-work": .001}},
-	{name: "s4-experienced", about: "as s4, with workers that report their past throughput", fleet: experiencedFrames, large: true,
+	{name: "s4-experienced", description: "as s4, with workers that report their past throughput", fleet: experiencedFrames, large: true,
 		goals: map[string]float64{"makespan-over-bound": 1.055, "lost-work": .001}},
-	{name: "se", about: "as s2 with deadlines that take 92 %, where the baselines are given durations that are 15 % off", fleet: tighter, told: .15,
+	{name: "se", description: "as s2 with deadlines that take 92 %, where the baselines are given durations that are 15 % off", fleet: tighter, durationError: .15,
 		goals: map[string]float64{"makespan-over-bound": 1.09, "missed-deadlines": 0}},
-	{name: "pairs", about: "24 generators of which two fit an 80 GB GPU, on 400 workers", fleet: pairs},
-	{name: "gates", about: "gates that need 200 ms a sample on 32 cores, which cannot keep up with 400 workers", fleet: slowGates},
-	{name: "week", about: "a week in which a campaign comes every half hour, every third with a deadline, to 100 workers", fleet: week, large: true,
+	{name: "pairs", description: "24 generators of which two fit an 80 GB GPU, on 400 workers", fleet: pairs},
+	{name: "gates", description: "gates that need 200 ms a sample on 32 cores, which cannot keep up with 400 workers", fleet: slowGates},
+	{name: "week", description: "a week in which a campaign comes every half hour, every third with a deadline, to 100 workers", fleet: week, large: true,
 		goals: map[string]float64{"missed-deadlines": 0}},
 }
 
@@ -49,8 +50,8 @@ const (
 	loading  = 90 * time.Second
 )
 
-// usual holds the fault rates of a healthy fleet.
-var usual = func() fleet.Odds {
+// healthyOdds holds the fault rates of a healthy fleet.
+var healthyOdds = func() fleet.Odds {
 	odds := fleet.Usual
 	odds.Rejected = 7e-5
 	return odds
@@ -82,14 +83,14 @@ func evenly(samples uint64, parts int) []uint64 {
 }
 
 func oneGenerator(seed uint64) (*fleet.Fleet, error) {
-	return &fleet.Fleet{Seed: seed, Odds: usual, Gates: fleet.Gates{Each: 3 * time.Second}, Pools: pools(160, 160, 80, 0),
+	return &fleet.Fleet{Seed: seed, Odds: healthyOdds, Gates: fleet.Gates{Each: 3 * time.Second}, Pools: pools(160, 160, 80, 0),
 		Generators: []fleet.Generator{{Name: "diffusion", Each: perSample(38, 52, 84), Overhead: overhead, Loading: loading, Memory: 40}},
 		Campaigns:  []fleet.Campaign{{Name: "images", Generator: "diffusion", Quotas: evenly(10_000_000, 40), UnitSize: unitSize}},
 	}, nil
 }
 
-// zoo returns similar generators, each with its own model.
-func zoo(seed uint64, count int) []fleet.Generator {
+// similarGenerators returns similar generators, each with its own model.
+func similarGenerators(seed uint64, count int) []fleet.Generator {
 	random := rand.New(rand.NewPCG(seed, 2))
 	out := make([]fleet.Generator, count)
 	for i := range out {
@@ -118,26 +119,26 @@ func experienced(seed uint64) (*fleet.Fleet, error) {
 func tighter(seed uint64) (*fleet.Fleet, error) { return withDeadlines(seed, .92) }
 
 // withDeadlines returns a fleet with three deadlines that need the given fraction of its capacity.
-func withDeadlines(seed uint64, part float64) (*fleet.Fleet, error) {
-	f := &fleet.Fleet{Seed: seed, Odds: usual, Gates: fleet.Gates{Each: 3 * time.Second}, Pools: pools(350, 400, 250, 0), Generators: zoo(seed, 20)}
+func withDeadlines(seed uint64, utilisation float64) (*fleet.Fleet, error) {
+	f := &fleet.Fleet{Seed: seed, Odds: healthyOdds, Gates: fleet.Gates{Each: 3 * time.Second}, Pools: pools(350, 400, 250, 0), Generators: similarGenerators(seed, 20)}
 	// Each job requests samples from every generator and has one deadline. The deadlines are proportional to the lower
 	// bounds for the first job, the first two, and all three.
 	const samples = 13_000_000
 	for job, share := range []float64{.2, .3, .5} {
-		askAll(f, fmt.Sprintf("job-%d", job+1), share*samples, 10)
-		least, err := fleet.Bound(f)
+		addCampaigns(f, fmt.Sprintf("job-%d", job+1), share*samples, 10)
+		lowerBound, err := fleet.Bound(f)
 		if err != nil {
 			return nil, err
 		}
 		for i := range f.Generators {
-			f.Campaigns[job*len(f.Generators)+i].Deadline = least
+			f.Campaigns[job*len(f.Generators)+i].Deadline = lowerBound
 		}
 	}
-	return f, loaded(f, part)
+	return f, scaleDeadlines(f, utilisation)
 }
 
-// askAll adds a campaign per generator, with Zipf-distributed sizes (exponent 1.1).
-func askAll(f *fleet.Fleet, name string, samples float64, components int) {
+// addCampaigns adds a campaign per generator, with Zipf-distributed sizes (exponent 1.1).
+func addCampaigns(f *fleet.Fleet, name string, samples float64, components int) {
 	weights := 0.0
 	for i := range f.Generators {
 		weights += math.Pow(float64(i+1), -1.1)
@@ -149,21 +150,21 @@ func askAll(f *fleet.Fleet, name string, samples float64, components int) {
 	}
 }
 
-// loaded scales the deadlines so that meeting them needs the given fraction of the fleet's capacity.
-func loaded(f *fleet.Fleet, part float64) error {
+// scaleDeadlines scales the deadlines so that meeting them needs the given fraction of the fleet's capacity.
+func scaleDeadlines(f *fleet.Fleet, utilisation float64) error {
 	load, err := fleet.Load(f, func(c *fleet.Campaign) time.Duration { return c.Deadline })
 	for i := range f.Campaigns {
-		f.Campaigns[i].Deadline = time.Duration(float64(f.Campaigns[i].Deadline) * load / part)
+		f.Campaigns[i].Deadline = time.Duration(float64(f.Campaigns[i].Deadline) * load / utilisation)
 	}
 	return err
 }
 
 func frames(seed uint64) (*fleet.Fleet, error) {
-	f := &fleet.Fleet{Seed: seed, Odds: usual, Gates: fleet.Gates{Each: 3 * time.Second}, Pools: pools(3000, 4500, 2500, .05), Generators: zoo(seed, 6)}
-	askAll(f, "frames", 47_000_000, 40)
-	least, err := fleet.Bound(f)
+	f := &fleet.Fleet{Seed: seed, Odds: healthyOdds, Gates: fleet.Gates{Each: 3 * time.Second}, Pools: pools(3000, 4500, 2500, .05), Generators: similarGenerators(seed, 6)}
+	addCampaigns(f, "frames", 47_000_000, 40)
+	lowerBound, err := fleet.Bound(f)
 	for i := range f.Campaigns { // one request: without a common deadline the campaigns would get fair shares and finish at different times
-		f.Campaigns[i].Deadline = least * 10 / 9
+		f.Campaigns[i].Deadline = lowerBound * 10 / 9
 	}
 	return f, err
 }
@@ -175,14 +176,14 @@ func experiencedFrames(seed uint64) (*fleet.Fleet, error) {
 }
 
 func pairs(seed uint64) (*fleet.Fleet, error) {
-	f := &fleet.Fleet{Seed: seed, Odds: usual, Gates: fleet.Gates{Each: 3 * time.Second}, Pools: pools(160, 160, 80, 0), Generators: zoo(seed, 24)}
+	f := &fleet.Fleet{Seed: seed, Odds: healthyOdds, Gates: fleet.Gates{Each: 3 * time.Second}, Pools: pools(160, 160, 80, 0), Generators: similarGenerators(seed, 24)}
 	for i := range f.Pools {
 		f.Pools[i].Models = 0 // as many as fit
 	}
 	for i := range f.Generators {
 		f.Generators[i].Memory -= 10 // 20 to 36
 	}
-	askAll(f, "pairs", 5_000_000, 10)
+	addCampaigns(f, "pairs", 5_000_000, 10)
 	return f, nil
 }
 
@@ -196,38 +197,38 @@ func slowGates(seed uint64) (*fleet.Fleet, error) {
 // week loads the fleet to 70 %. Campaign sizes vary a hundredfold, and a deadline allows 3 to 8 times the campaign's
 // duration on an idle fleet.
 func week(seed uint64) (*fleet.Fleet, error) {
-	const days, perHour, use = 7, 2, .7
-	f := &fleet.Fleet{Seed: seed, Odds: usual, Gates: fleet.Gates{Each: 3 * time.Second}, Pools: pools(40, 40, 20, .05), Generators: zoo(seed, 12)}
+	const days, perHour, utilisation = 7, 2, .7
+	f := &fleet.Fleet{Seed: seed, Odds: healthyOdds, Gates: fleet.Gates{Each: 3 * time.Second}, Pools: pools(40, 40, 20, .05), Generators: similarGenerators(seed, 12)}
 	random := rand.New(rand.NewPCG(seed, 4))
 	total := time.Duration(0)
 	for at := time.Duration(0); at < days*24*time.Hour; at += time.Duration(random.ExpFloat64() * float64(time.Hour) / perHour) {
 		i := min(random.IntN(12), random.IntN(12))
 		c := fleet.Campaign{Name: fmt.Sprintf("campaign-%03d", len(f.Campaigns)+1), Generator: f.Generators[i].Name, UnitSize: unitSize, From: at,
 			Quotas: evenly(uint64(100_000*math.Exp(random.NormFloat64())), 5)}
-		alone, err := alone(f, &c)
+		duration, err := soloDuration(f, &c)
 		if err != nil {
 			return nil, err
 		}
-		total += alone
+		total += duration
 		f.Campaigns = append(f.Campaigns, c)
 	}
-	share := use * days * 24 * float64(time.Hour) / float64(total)
+	share := utilisation * days * 24 * float64(time.Hour) / float64(total)
 	for i := range f.Campaigns {
 		c := &f.Campaigns[i]
 		c.Quotas = evenly(uint64(share*float64(c.Samples())), len(c.Quotas))
 		if i%3 == 0 {
-			alone, err := alone(f, c)
+			duration, err := soloDuration(f, c)
 			if err != nil {
 				return nil, err
 			}
-			c.Deadline = c.From + 10*time.Minute + time.Duration((3+5*random.Float64())*float64(alone))
+			c.Deadline = c.From + 10*time.Minute + time.Duration((3+5*random.Float64())*float64(duration))
 		}
 	}
 	return f, nil
 }
 
-// alone returns the lower bound on a campaign's duration if it has the whole fleet.
-func alone(f *fleet.Fleet, c *fleet.Campaign) (time.Duration, error) {
+// soloDuration returns the lower bound on a campaign's duration if it has the whole fleet.
+func soloDuration(f *fleet.Fleet, c *fleet.Campaign) (time.Duration, error) {
 	return fleet.Bound(&fleet.Fleet{Pools: f.Pools, Generators: f.Generators, Campaigns: []fleet.Campaign{*c}})
 }
 

@@ -20,16 +20,20 @@ import (
 
 // contestant is a scheduler under test.
 type contestant struct {
-	name string
-	of   func(f *fleet.Fleet, told float64) fleet.Schedule
+	name  string
+	build func(f *fleet.Fleet, durationError float64) fleet.Schedule
 }
 
 // contestants are the leader's scheduler and the baselines.
 var contestants = []contestant{
 	{"hone", func(*fleet.Fleet, float64) fleet.Schedule { return schedule.New(schedule.Options{}) }},
-	{"fifo", func(f *fleet.Fleet, told float64) fleet.Schedule { return newBaseline(f, told, fifo) }},
-	{"earliest-finish", func(f *fleet.Fleet, told float64) fleet.Schedule { return newBaseline(f, told, earliestFinish) }},
-	{"earliest-deadline", func(f *fleet.Fleet, told float64) fleet.Schedule { return newBaseline(f, told, earliestDeadline) }},
+	{"fifo", func(f *fleet.Fleet, durationError float64) fleet.Schedule { return newBaseline(f, durationError, fifo) }},
+	{"earliest-finish", func(f *fleet.Fleet, durationError float64) fleet.Schedule {
+		return newBaseline(f, durationError, earliestFinish)
+	}},
+	{"earliest-deadline", func(f *fleet.Fleet, durationError float64) fleet.Schedule {
+		return newBaseline(f, durationError, earliestDeadline)
+	}},
 }
 
 // Command returns the command `schedule`.
@@ -39,16 +43,16 @@ func Command() *cli.Command {
 		names = append(names, s.name)
 	}
 	names = append(names, "decision")
-	var about strings.Builder
+	var description strings.Builder
 	for _, s := range scenarios {
-		fmt.Fprintf(&about, "%s: %s.\n", s.name, s.about)
+		fmt.Fprintf(&description, "%s: %s.\n", s.name, s.description)
 	}
-	about.WriteString("decision: the latency of scheduling decisions, with 10,000 workers and 200 generators.\n")
+	description.WriteString("decision: the latency of scheduling decisions, with 10,000 workers and 200 generators.\n")
 	return &cli.Command{
 		Name:  "schedule",
 		Usage: "measure the scheduler on simulated fleets, in virtual time",
 		Description: "Simulates fleets under the leader's scheduler and under baseline schedulers,\n" +
-			"and compares them with a lower bound from a linear programme.\n" + about.String(),
+			"and compares them with a lower bound from a linear programme.\n" + description.String(),
 		UsageText: "bench schedule --seeds 10\nbench schedule --scenario s1 --contestant hone --output json",
 		Flags: []cli.Flag{
 			&cli.StringSliceFlag{Name: "scenario", Usage: "a `SCENARIO` to simulate, repeatable: " + strings.Join(names, ", ") + " (default: all)"},
@@ -69,30 +73,30 @@ func Command() *cli.Command {
 			if c.Int("seeds") < 1 {
 				return errors.New("--seeds must be at least 1")
 			}
-			played, err := measure.ChosenOf("scenario", c.StringSlice("scenario"), names)
+			scenarioNames, err := measure.ChosenOf("scenario", c.StringSlice("scenario"), names)
 			if err != nil {
 				return err
 			}
-			playing, err := measure.ChosenOf("contestant", c.StringSlice("contestant"), contestantNames())
+			schedulers, err := measure.ChosenOf("contestant", c.StringSlice("contestant"), contestantNames())
 			if err != nil {
 				return err
 			}
 			var measures []measure.Measure
 			for i := range scenarios {
-				if !slices.Contains(played, scenarios[i].name) {
+				if !slices.Contains(scenarioNames, scenarios[i].name) {
 					continue
 				}
 				seeds := measure.Seeds(c.Uint64("first"), c.Int("seeds"))
 				if scenarios[i].large {
 					seeds = seeds[:(len(seeds)+2)/3]
 				}
-				found, err := contest(c.Context, &scenarios[i], playing, seeds)
+				found, err := contest(c.Context, &scenarios[i], schedulers, seeds)
 				if err != nil {
 					return err
 				}
 				measures = append(measures, found...)
 			}
-			if slices.Contains(played, "decision") {
+			if slices.Contains(scenarioNames, "decision") {
 				measures = append(measures, decisions()...)
 			}
 			if to := c.String("to"); to != "" {
@@ -117,13 +121,13 @@ func contestantNames() (names []string) {
 }
 
 // contest simulates a scenario with each contestant, running seeds in parallel.
-func contest(ctx context.Context, s *scenario, playing []string, seeds []uint64) (measures []measure.Measure, err error) {
-	runs := make([]map[string]played, len(seeds))
+func contest(ctx context.Context, s *scenario, schedulers []string, seeds []uint64) (measures []measure.Measure, err error) {
+	runs := make([]map[string]simulationResult, len(seeds))
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(runtime.GOMAXPROCS(0))
 	for i, seed := range seeds {
 		group.Go(func() (err error) {
-			if runs[i], err = s.play(ctx, playing, seed); err != nil {
+			if runs[i], err = s.simulate(ctx, schedulers, seed); err != nil {
 				return fmt.Errorf("%s, seed %d: %w", s.name, seed, err)
 			}
 			return nil
@@ -133,19 +137,19 @@ func contest(ctx context.Context, s *scenario, playing []string, seeds []uint64)
 		return nil, err
 	}
 	for _, c := range contestants {
-		if slices.Contains(playing, c.name) {
-			of := make([]played, len(runs))
+		if slices.Contains(schedulers, c.name) {
+			results := make([]simulationResult, len(runs))
 			for i := range runs {
-				of[i] = runs[i][c.name]
+				results[i] = runs[i][c.name]
 			}
-			measures = append(measures, s.measures(c.name, of, seeds)...)
+			measures = append(measures, s.measures(c.name, results, seeds)...)
 		}
 	}
 	return measures, nil
 }
 
-// play simulates the same fleet with each contestant.
-func (s *scenario) play(ctx context.Context, playing []string, seed uint64) (map[string]played, error) {
+// simulate runs each contestant on the same fleet.
+func (s *scenario) simulate(ctx context.Context, schedulers []string, seed uint64) (map[string]simulationResult, error) {
 	f, err := s.fleet(seed)
 	if err != nil {
 		return nil, err
@@ -154,13 +158,13 @@ func (s *scenario) play(ctx context.Context, playing []string, seed uint64) (map
 		shrink(f)
 	}
 	f.Stopped = ctx.Err
-	least, err := fleet.Bound(f)
+	lowerBound, err := fleet.Bound(f)
 	if err != nil {
 		return nil, err
 	}
-	runs := make(map[string]played)
+	runs := make(map[string]simulationResult)
 	for _, c := range contestants {
-		if !slices.Contains(playing, c.name) {
+		if !slices.Contains(schedulers, c.name) {
 			continue
 		}
 		f.Ahead = 0
@@ -168,66 +172,66 @@ func (s *scenario) play(ctx context.Context, playing []string, seed uint64) (map
 			f.Ahead = 1 // Hone's workers prefetch one unit
 		}
 		began := time.Now()
-		tally, err := fleet.Play(f, c.of(f, s.told))
+		tally, err := fleet.Play(f, c.build(f, s.durationError))
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", c.name, err)
 		}
 		fmt.Fprintf(os.Stderr, "%s, seed %d, %s: %s, simulated in %s\n", s.name, seed, c.name, tally.End.Round(time.Second), time.Since(began).Round(10*time.Millisecond))
-		run := played{Tally: tally, least: least}
+		run := simulationResult{Tally: tally, lowerBound: lowerBound}
 		if slices.ContainsFunc(f.Campaigns, func(c fleet.Campaign) bool { return c.From > 0 }) {
-			if run.delay, err = timesAlone(f, &tally); err != nil {
+			if run.slowdown, err = meanSlowdown(f, &tally); err != nil {
 				return nil, err
 			}
 		}
 		if f.Odds.Broken > 0 {
-			run.available = timesNeeded(f, &tally)
+			run.available = capacityOverDemand(f, &tally)
 		}
 		runs[c.name] = run
 	}
 	return runs, nil
 }
 
-// played is the result of a simulation and the lower bound on its makespan.
-type played struct {
+// simulationResult is the result of a simulation and the lower bound on its makespan.
+type simulationResult struct {
 	fleet.Tally
-	least time.Duration
-	// delay is the mean slowdown of campaigns relative to running alone, or 0 if all start together.
-	delay float64
+	lowerBound time.Duration
+	// slowdown is the mean slowdown of campaigns relative to running alone, or 0 if all start together.
+	slowdown float64
 	// available is, for a fleet with faulty workers, the capacity of the connected and not held workers divided by the
 	// demand.
 	available float64
 }
 
-// timesNeeded computes available for a fleet with one campaign.
-func timesNeeded(f *fleet.Fleet, t *fleet.Tally) float64 {
+// capacityOverDemand computes available for a fleet with one campaign.
+func capacityOverDemand(f *fleet.Fleet, t *fleet.Tally) float64 {
 	units := 0.0
 	g := &f.Generators[0]
-	each := g.Overhead + float64(f.Campaigns[0].UnitSize)
+	samplesPerUnit := g.Overhead + float64(f.Campaigns[0].UnitSize)
 	for i, steps := range t.Timeline.Pools {
 		for _, u := range steps {
-			units += float64(u.There-u.Held) / float64(g.Each[f.Pools[i].Type]) / each
+			units += float64(u.There-u.Held) / float64(g.Each[f.Pools[i].Type]) / samplesPerUnit
 		}
 	}
 	return units * float64(f.Campaigns[0].UnitSize) / float64(f.Campaigns[0].Samples())
 }
 
-// timesAlone returns the mean slowdown of campaigns relative to running alone.
-func timesAlone(f *fleet.Fleet, t *fleet.Tally) (float64, error) {
+// meanSlowdown returns the mean slowdown of campaigns relative to running alone.
+func meanSlowdown(f *fleet.Fleet, t *fleet.Tally) (float64, error) {
 	sum := 0.0
 	for i := range t.Campaigns {
 		c := &t.Campaigns[i]
-		least, err := alone(f, c.Campaign)
+		lowerBound, err := soloDuration(f, c.Campaign)
 		if err != nil {
 			return 0, err
 		}
-		sum += (c.At - c.From).Seconds() / least.Seconds()
+		sum += (c.At - c.From).Seconds() / lowerBound.Seconds()
 	}
 	return sum / float64(len(t.Campaigns)), nil
 }
 
 // missed returns the numbers of missed and of all deadlines, and the worst ratio of duration to allowed time. Campaigns
 // with the same deadline count once.
-func (p *played) missed() (missed, of int, worst float64) {
+func (p *simulationResult) missed() (missed, total int, worst float64) {
 	deadlines := make(map[time.Duration]bool)
 	for i := range p.Campaigns {
 		if c := &p.Campaigns[i]; c.Deadline > 0 {
@@ -243,47 +247,47 @@ func (p *played) missed() (missed, of int, worst float64) {
 	return missed, len(deadlines), worst
 }
 
-func (s *scenario) measures(who string, runs []played, seeds []uint64) (out []measure.Measure) {
-	over := func(what, unit string, of func(p *played) float64) {
+func (s *scenario) measures(scheduler string, runs []simulationResult, seeds []uint64) (out []measure.Measure) {
+	addMean := func(quantity, unit string, value func(p *simulationResult) float64) {
 		var values []float64
 		for i := range runs {
-			values = append(values, of(&runs[i]))
+			values = append(values, value(&runs[i]))
 		}
 		mean, lower, upper := measure.Interval(values)
-		out = append(out, s.measure(who, what, unit, mean, seeds).Within(max(0, lower), upper)) // no measure is negative
+		out = append(out, s.measure(scheduler, quantity, unit, mean, seeds).Within(max(0, lower), upper)) // no measure is negative
 	}
 	if runs[0].available > 0 {
-		over("makespan-over-available", "", func(p *played) float64 { return p.available })
-		over("spoilt-samples", "", func(p *played) float64 { return float64(p.BadSamples) })
-		over("sound-workers-held", "", func(p *played) float64 { return float64(p.HeldSound) })
-		over("bad-workers-held", "", func(p *played) float64 { return float64(p.HeldBroken) })
-	} else if runs[0].delay > 0 {
-		over("time-over-alone", "", func(p *played) float64 { return p.delay })
+		addMean("makespan-over-available", "", func(p *simulationResult) float64 { return p.available })
+		addMean("spoilt-samples", "", func(p *simulationResult) float64 { return float64(p.BadSamples) })
+		addMean("sound-workers-held", "", func(p *simulationResult) float64 { return float64(p.HeldSound) })
+		addMean("bad-workers-held", "", func(p *simulationResult) float64 { return float64(p.HeldBroken) })
+	} else if runs[0].slowdown > 0 {
+		addMean("time-over-alone", "", func(p *simulationResult) float64 { return p.slowdown })
 	} else {
-		over("makespan-over-bound", "", func(p *played) float64 { return p.End.Seconds() / p.least.Seconds() })
+		addMean("makespan-over-bound", "", func(p *simulationResult) float64 { return p.End.Seconds() / p.lowerBound.Seconds() })
 	}
 	missed, deadlines, worst := 0, 0, 0.0
 	for i := range runs {
-		m, of, w := runs[i].missed()
-		missed, deadlines, worst = missed+m, deadlines+of, max(worst, w)
+		m, total, w := runs[i].missed()
+		missed, deadlines, worst = missed+m, deadlines+total, max(worst, w)
 	}
 	if deadlines > 0 {
-		out = append(out, s.measure(who, "missed-deadlines", fmt.Sprintf("of %d", deadlines), float64(missed), seeds),
-			s.measure(who, "worst-end-over-deadline", "", worst, seeds))
+		out = append(out, s.measure(scheduler, "missed-deadlines", fmt.Sprintf("of %d", deadlines), float64(missed), seeds),
+			s.measure(scheduler, "worst-end-over-deadline", "", worst, seeds))
 	}
-	over("loading", "of time", func(p *played) float64 { return ofTime(p.Cards.Loading, p.Cards.There) })
-	over("lost-work", "of time", func(p *played) float64 { return ofTime(p.Cards.Lost, p.Cards.There) })
-	over("made-twice", "of time", func(p *played) float64 { return ofTime(p.Cards.Duplicated, p.Cards.There) })
-	over("cost", "USD", func(p *played) float64 { return p.Cost })
+	addMean("loading", "of time", func(p *simulationResult) float64 { return timeShare(p.Cards.Loading, p.Cards.There) })
+	addMean("lost-work", "of time", func(p *simulationResult) float64 { return timeShare(p.Cards.Lost, p.Cards.There) })
+	addMean("made-twice", "of time", func(p *simulationResult) float64 { return timeShare(p.Cards.Duplicated, p.Cards.There) })
+	addMean("cost", "USD", func(p *simulationResult) float64 { return p.Cost })
 	return out
 }
 
-func ofTime(of, all time.Duration) float64 { return of.Seconds() / all.Seconds() }
+func timeShare(part, all time.Duration) float64 { return part.Seconds() / all.Seconds() }
 
-func (s *scenario) measure(who, what, unit string, value float64, seeds []uint64) measure.Measure {
-	m := measure.Measure{Name: "schedule/" + s.name + "/" + who + "/" + what, Value: value, Unit: unit, Seeds: seeds}
-	if most, ok := s.goals[what]; ok && who == "hone" {
-		m = m.WithGoal(value <= most, "at most %s", measure.Figure(most))
+func (s *scenario) measure(scheduler, quantity, unit string, value float64, seeds []uint64) measure.Measure {
+	m := measure.Measure{Name: "schedule/" + s.name + "/" + scheduler + "/" + quantity, Value: value, Unit: unit, Seeds: seeds}
+	if limit, ok := s.goals[quantity]; ok && scheduler == "hone" {
+		m = m.WithGoal(value <= limit, "at most %s", measure.Figure(limit))
 	}
 	return m
 }

@@ -27,7 +27,7 @@ func TestContestants(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, c := range contestants {
-		if tally, err := fleet.Play(f, c.of(f, .15)); err != nil || tally.End < least {
+		if tally, err := fleet.Play(f, c.build(f, .15)); err != nil || tally.End < least {
 			t.Errorf("%s: %v after %v; the least is %v", c.name, err, tally.End, least)
 		}
 	}
