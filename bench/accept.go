@@ -38,7 +38,7 @@ func acceptCommand() *cli.Command {
 			if measure.Quick && !c.IsSet("to") {
 				return errors.New("--quick needs a file of its own in --to: a full run would resume from its results")
 			}
-			a := &acceptance{first: c.Uint64("first"), seeds: c.Int("seeds"), to: c.String("to"), hone: c.String("hone")}
+			a := &acceptance{first: c.Uint64("first"), seeds: c.Int("seeds"), resultsPath: c.String("to"), hone: c.String("hone")}
 			return a.run(c.Context)
 		},
 	}
@@ -46,14 +46,14 @@ func acceptCommand() *cli.Command {
 
 // acceptance runs the demo over a range of seeds.
 type acceptance struct {
-	first uint64
-	seeds int
-	to    string
-	hone  string
+	first       uint64
+	seeds       int
+	resultsPath string
+	hone        string
 }
 
-// accepted is one line of the results file: the demo's output, with its world and seed.
-type accepted struct {
+// demoResult is one line of the results file: the demo's output, with its world and seed.
+type demoResult struct {
 	World string `json:"world"`
 	Seed  uint64 `json:"seed"`
 	// PeakMiB is the peak resident memory of the demo's process.
@@ -61,12 +61,12 @@ type accepted struct {
 	Samples struct {
 		QuotaExact bool `json:"quota_exact"`
 	} `json:"samples"`
-	Loop    acceptedArm `json:"loop"`
-	Uniform acceptedArm `json:"uniform"`
-	Elapsed float64     `json:"elapsed_seconds"`
+	Loop    demoArm `json:"loop"`
+	Uniform demoArm `json:"uniform"`
+	Elapsed float64 `json:"elapsed_seconds"`
 }
 
-type acceptedArm struct {
+type demoArm struct {
 	Worst     float64 `json:"worst_slice_accuracy"`
 	Mean      float64 `json:"mean_accuracy"`
 	Noise     float64 `json:"noise_slice_share"`
@@ -80,7 +80,7 @@ const (
 )
 
 func (a *acceptance) run(ctx context.Context) error {
-	done, err := a.read()
+	results, err := a.read()
 	if err != nil {
 		return err
 	}
@@ -89,16 +89,16 @@ func (a *acceptance) run(ctx context.Context) error {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	binary, err := builtUnlessGiven(ctx, a.hone, dir)
+	binary, err := buildIfNeeded(ctx, a.hone, dir)
 	if err != nil {
 		return err
 	}
 	for seed := a.first; seed < a.first+uint64(a.seeds); seed++ {
 		for _, world := range []string{planted, null} {
-			if find(done, world, seed) != nil {
+			if findResult(results, world, seed) != nil {
 				continue
 			}
-			line, err := demo(ctx, binary, filepath.Join(dir, "data"), world, seed)
+			line, err := runDemo(ctx, binary, filepath.Join(dir, "data"), world, seed)
 			if err != nil {
 				return fmt.Errorf("seed %d, world %s: %w", seed, world, err)
 			}
@@ -107,15 +107,15 @@ func (a *acceptance) run(ctx context.Context) error {
 			}
 			fmt.Fprintf(os.Stderr, "seed %d, world %s: worst %.3f against %.3f, mean %.3f against %.3f, %.0f s, %.0f MiB\n",
 				seed, world, line.Loop.Worst, line.Uniform.Worst, line.Loop.Mean, line.Uniform.Mean, line.Elapsed, line.PeakMiB)
-			done = append(done, line)
+			results = append(results, line)
 		}
 	}
-	return a.judge(os.Stdout, done)
+	return a.checkCriteria(os.Stdout, results)
 }
 
-// demo runs one demo and reads the last line that it prints.
-func demo(ctx context.Context, binary, data, world string, seed uint64) (accepted, error) {
-	line := accepted{World: world, Seed: seed}
+// runDemo runs one demo and reads the last line that it prints.
+func runDemo(ctx context.Context, binary, data, world string, seed uint64) (demoResult, error) {
+	line := demoResult{World: world, Seed: seed}
 	defer os.RemoveAll(data)
 	command := exec.CommandContext(ctx, binary, "demo", "--output", "json", "--world", world, "--seed", fmt.Sprint(seed), "--data", data, fmt.Sprint("--quick=", measure.Quick))
 	command.Cancel = func() error { return command.Process.Signal(os.Interrupt) }
@@ -133,7 +133,7 @@ func demo(ctx context.Context, binary, data, world string, seed uint64) (accepte
 	return line, nil
 }
 
-func find(lines []accepted, world string, seed uint64) *accepted {
+func findResult(lines []demoResult, world string, seed uint64) *demoResult {
 	for i := range lines {
 		if lines[i].World == world && lines[i].Seed == seed {
 			return &lines[i]
@@ -142,8 +142,8 @@ func find(lines []accepted, world string, seed uint64) *accepted {
 	return nil
 }
 
-func (a *acceptance) read() ([]accepted, error) {
-	file, err := os.Open(a.to)
+func (a *acceptance) read() ([]demoResult, error) {
+	file, err := os.Open(a.resultsPath)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
@@ -151,31 +151,31 @@ func (a *acceptance) read() ([]accepted, error) {
 		return nil, err
 	}
 	defer file.Close()
-	var lines []accepted
+	var lines []demoResult
 	for scanner := bufio.NewScanner(file); scanner.Scan(); {
-		var line accepted
+		var line demoResult
 		if err := json.Unmarshal(scanner.Bytes(), &line); err != nil {
-			return nil, fmt.Errorf("%s: line %d is not a result: %w", a.to, len(lines)+1, err)
+			return nil, fmt.Errorf("%s: line %d is not a result: %w", a.resultsPath, len(lines)+1, err)
 		}
 		lines = append(lines, line)
 	}
 	return lines, nil
 }
 
-func (a *acceptance) append(line accepted) error {
-	file, err := os.OpenFile(a.to, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o644)
+func (a *acceptance) append(line demoResult) error {
+	file, err := os.OpenFile(a.resultsPath, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o644)
 	if err != nil {
 		return err
 	}
 	return errors.Join(json.NewEncoder(file).Encode(line), file.Close())
 }
 
-// judge prints each acceptance criterion with its figure, and returns an error if any fails.
-func (a *acceptance) judge(w io.Writer, done []accepted) error {
+// checkCriteria prints each acceptance criterion with its figure, and returns an error if any fails.
+func (a *acceptance) checkCriteria(w io.Writer, results []demoResult) error {
 	var ratios, losses, nullLosses []float64
 	noise, exact, seconds, memory := 0.0, true, 0.0, 0.0
 	for seed := a.first; seed < a.first+uint64(a.seeds); seed++ {
-		p, n := find(done, planted, seed), find(done, null, seed)
+		p, n := findResult(results, planted, seed), findResult(results, null, seed)
 		ratios = append(ratios, p.Loop.Worst/math.Max(p.Uniform.Worst, 1e-3))
 		losses = append(losses, 100*(p.Uniform.Mean-p.Loop.Mean))
 		nullLosses = append(nullLosses, 100*(n.Uniform.Mean-n.Loop.Mean))
@@ -187,22 +187,22 @@ func (a *acceptance) judge(w io.Writer, done []accepted) error {
 	mean, lower, upper := measure.Interval(ratios)
 	loss, _, _ := measure.Interval(losses)
 	nullLoss, _, _ := measure.Interval(nullLosses)
-	kept := true
-	say := func(ok bool, format string, args ...any) {
+	allPassed := true
+	report := func(ok bool, format string, args ...any) {
 		verdict := "ok  "
 		if !ok {
-			verdict, kept = "MISS", false
+			verdict, allPassed = "MISS", false
 		}
 		fmt.Fprintf(w, "%s  %s\n", verdict, fmt.Sprintf(format, args...))
 	}
-	say(mean >= 2 && lower >= 1.5, "worst slice, loop over uniform, paired over %d seeds: %.2f [%.2f, %.2f] (mean >= 2, lower >= 1.5)", a.seeds, mean, lower, upper)
-	say(loss <= 2, "mean accuracy lost: %.2f points (<= 2)", loss)
-	say(noise <= 4*noiseTarget, "most spent on the unlearnable slice: %.1f %% (<= 4 x %.2f %%)", 100*noise, 100*noiseTarget)
-	say(nullLoss <= 1, "mean accuracy lost where nothing is planted: %.2f points (<= 1)", nullLoss)
-	say(exact, "every quota exact in every run")
-	say(seconds <= 180, "longest run: %.0f s (<= 180)", seconds)
-	say(memory <= 1536, "most memory: %.0f MiB (<= 1536)", memory)
-	if !kept && !measure.Quick { // the criteria are those of the full demo
+	report(mean >= 2 && lower >= 1.5, "worst slice, loop over uniform, paired over %d seeds: %.2f [%.2f, %.2f] (mean >= 2, lower >= 1.5)", a.seeds, mean, lower, upper)
+	report(loss <= 2, "mean accuracy lost: %.2f points (<= 2)", loss)
+	report(noise <= 4*noiseTarget, "most spent on the unlearnable slice: %.1f %% (<= 4 x %.2f %%)", 100*noise, 100*noiseTarget)
+	report(nullLoss <= 1, "mean accuracy lost where nothing is planted: %.2f points (<= 1)", nullLoss)
+	report(exact, "every quota exact in every run")
+	report(seconds <= 180, "longest run: %.0f s (<= 180)", seconds)
+	report(memory <= 1536, "most memory: %.0f MiB (<= 1536)", memory)
+	if !allPassed && !measure.Quick { // the criteria are those of the full demo
 		return errors.New("an acceptance criterion failed")
 	}
 	return nil

@@ -67,37 +67,37 @@ func analyticsCommand() *cli.Command {
 
 // A posted row has eight factors of five levels, a boolean and a loss.
 const (
-	analystFactors = 8
-	analystSpace   = "bench"
+	benchFactors = 8
+	benchSpace   = "bench"
 )
 
-var analystLevels = []string{"a", "b", "c", "d", "e"}
+var benchLevels = []string{"a", "b", "c", "d", "e"}
 
-func analystDocument() []byte {
+func benchSpaceDocument() []byte {
 	var s strings.Builder
-	fmt.Fprintf(&s, "name: %s\nfactors:\n", analystSpace)
-	for f := range analystFactors {
+	fmt.Fprintf(&s, "name: %s\nfactors:\n", benchSpace)
+	for f := range benchFactors {
 		fmt.Fprintf(&s, "  - {name: f%d, levels: [{name: a, target: 0.2}, {name: b, target: 0.2}, {name: c, target: 0.2}, {name: d, target: 0.2}, {name: e, target: 0.2}]}\n", f)
 	}
 	return []byte(s.String())
 }
 
-// analystRows returns consecutive rows, starting at first, as an Arrow stream.
-func analystRows(first, rows int) ([]byte, error) {
+// outcomeBatch returns consecutive rows, starting at first, as an Arrow stream.
+func outcomeBatch(first, rows int) ([]byte, error) {
 	fields := []arrow.Field{{Name: "example", Type: arrow.BinaryTypes.String}, {Name: "correct", Type: arrow.FixedWidthTypes.Boolean}, {Name: "loss", Type: arrow.PrimitiveTypes.Float64}}
-	for f := range analystFactors {
+	for f := range benchFactors {
 		fields = append(fields, arrow.Field{Name: fmt.Sprint("f", f), Type: arrow.BinaryTypes.String})
 	}
 	schema := arrow.NewSchema(fields, nil)
 	b := array.NewRecordBuilder(memory.DefaultAllocator, schema)
 	defer b.Release()
 	for i := first; i < first+rows; i++ {
-		example, correct, loss := analystRow(i)
+		example, correct, loss := outcomeRow(i)
 		b.Field(0).(*array.StringBuilder).Append(example)
 		b.Field(1).(*array.BooleanBuilder).Append(correct)
 		b.Field(2).(*array.Float64Builder).Append(loss)
-		for f := range analystFactors {
-			b.Field(3 + f).(*array.StringBuilder).Append(analystLevel(i, f))
+		for f := range benchFactors {
+			b.Field(3 + f).(*array.StringBuilder).Append(benchLevel(i, f))
 		}
 	}
 	batch := b.NewRecordBatch()
@@ -108,25 +108,25 @@ func analystRows(first, rows int) ([]byte, error) {
 	return out.Bytes(), err
 }
 
-func analystRow(i int) (example string, correct bool, loss float64) {
+func outcomeRow(i int) (example string, correct bool, loss float64) {
 	return fmt.Sprintf("example-%09d", i), i%7 != 0, float64(i%1000) / 1000
 }
 
-func analystLevel(i, factor int) string {
-	return analystLevels[(i*2654435761>>(3*factor+4))%len(analystLevels)]
+func benchLevel(i, factor int) string {
+	return benchLevels[(i*2654435761>>(3*factor+4))%len(benchLevels)]
 }
 
-// analystBench is the server under test and the number of the next row to post.
-type analystBench struct {
-	client *api.Client
-	url    string
-	each   time.Duration
-	next   int
-	server *node
+// analyticsBench is the server under test and the number of the next row to post.
+type analyticsBench struct {
+	client   *api.Client
+	url      string
+	duration time.Duration
+	nextRow  int
+	server   *node
 }
 
-// builtUnlessGiven returns binary, or else builds the product into dir.
-func builtUnlessGiven(ctx context.Context, binary, dir string) (string, error) {
+// buildIfNeeded returns binary, or else builds the product into dir.
+func buildIfNeeded(ctx context.Context, binary, dir string) (string, error) {
 	if binary != "" {
 		return binary, nil
 	}
@@ -137,8 +137,8 @@ func builtUnlessGiven(ctx context.Context, binary, dir string) (string, error) {
 	return binary, nil
 }
 
-// startAnalyst starts a server that has the benchmark's space.
-func startAnalyst(ctx context.Context, binary, data string, each time.Duration, secure bool) (_ *analystBench, err error) {
+// startAnalyticsBench starts a server that has the benchmark's space.
+func startAnalyticsBench(ctx context.Context, binary, data string, duration time.Duration, secure bool) (_ *analyticsBench, err error) {
 	address, _, err := freePorts()
 	if err != nil {
 		return nil, err
@@ -152,7 +152,7 @@ func startAnalyst(ctx context.Context, binary, data string, each time.Duration, 
 	if err := server.Start(); err != nil {
 		return nil, err
 	}
-	b := &analystBench{each: each, server: &node{name: "the server", process: server, log: os.Stderr}}
+	b := &analyticsBench{duration: duration, server: &node{name: "the server", process: server, log: os.Stderr}}
 	defer func() {
 		if err != nil {
 			b.stop()
@@ -169,25 +169,25 @@ func startAnalyst(ctx context.Context, binary, data string, each time.Duration, 
 	if t, ok := b.client.HTTP.Transport.(*http.Transport); ok { // real training jobs reuse their connections
 		t.MaxIdleConns, t.MaxIdleConnsPerHost = 1000, 1000
 	}
-	_, err = b.client.PutSpace(ctx, analystDocument())
+	_, err = b.client.PutSpace(ctx, benchSpaceDocument())
 	return b, err
 }
 
-func (b *analystBench) stop() {
+func (b *analyticsBench) stop() {
 	_ = b.server.process.Process.Signal(os.Interrupt)
 	_ = b.server.process.Wait() // it was interrupted above
 }
 
-func measureAnalytics(ctx context.Context, binary string, each time.Duration, held int) (all []measure.Measure, err error) {
+func measureAnalytics(ctx context.Context, binary string, duration time.Duration, storedRows int) (all []measure.Measure, err error) {
 	dir, err := os.MkdirTemp("", "hone-analytics-")
 	if err != nil {
 		return nil, err
 	}
 	defer os.RemoveAll(dir)
-	if binary, err = builtUnlessGiven(ctx, binary, dir); err != nil {
+	if binary, err = buildIfNeeded(ctx, binary, dir); err != nil {
 		return nil, err
 	}
-	b, err := startAnalyst(ctx, binary, filepath.Join(dir, "server"), each, false)
+	b, err := startAnalyticsBench(ctx, binary, filepath.Join(dir, "server"), duration, false)
 	if err != nil {
 		return nil, err
 	}
@@ -208,53 +208,53 @@ func measureAnalytics(ctx context.Context, binary string, each time.Duration, he
 		}
 		all = append(all, measures...)
 	}
-	alone, beside, err := b.compareSmall(ctx)
+	alone, withQueries, err := b.compareSmall(ctx)
 	if err != nil {
 		return all, err
 	}
 	all = append(all, measure.Measure{Name: "small/p99", Value: alone, Unit: "ms", Note: "1,000 single-row posts a second; median of five runs"}.WithGoal(alone < 50, "below 50"),
-		measure.Measure{Name: "small/p99/analysts", Value: beside, Unit: "ms", Note: "the same during two long-running queries"}.Against(alone).WithGoal(beside < 1.2*alone, "below 1.2 times that without"))
-	few, many, err := b.hold(ctx, held)
+		measure.Measure{Name: "small/p99/analysts", Value: withQueries, Unit: "ms", Note: "the same during two long-running queries"}.Against(alone).WithGoal(withQueries < 1.2*alone, "below 1.2 times that without"))
+	costWhenEmpty, costWhenFull, err := b.fillTo(ctx, storedRows)
 	if err != nil {
 		return all, err
 	}
-	all = append(all, measure.Measure{Name: "held/processors", Value: many, Unit: "µs/row", Note: fmt.Sprintf("CPU time per row with %d rows stored; the baseline is the first rows", held)}.Against(few).WithGoal(many < 1.2*few, "below 1.2 times that"))
-	sent, err := b.stream(ctx)
+	all = append(all, measure.Measure{Name: "held/processors", Value: costWhenFull, Unit: "µs/row", Note: fmt.Sprintf("CPU time per row with %d rows stored; the baseline is the first rows", storedRows)}.Against(costWhenEmpty).WithGoal(costWhenFull < 1.2*costWhenEmpty, "below 1.2 times that"))
+	honeRate, err := b.stream(ctx)
 	if err != nil {
 		return all, err
 	}
-	read, err := plain.stream(ctx)
+	plainRate, err := plain.stream(ctx)
 	if err != nil {
 		return all, err
 	}
-	all = append(all, measure.Measure{Name: "stream/arrow", Value: sent, Unit: "rows/s"}.Against(read).WithGoal(sent >= 2.5e6, "at least 2.5 million"))
-	before, err := b.server.used()
+	all = append(all, measure.Measure{Name: "stream/arrow", Value: honeRate, Unit: "rows/s"}.Against(plainRate).WithGoal(honeRate >= 2.5e6, "at least 2.5 million"))
+	before, err := b.server.usage()
 	if err != nil {
 		return all, err
 	}
-	took, err := b.reweighed(ctx, measure.OrQuick(20, 2), 10_000)
+	latencies, err := b.measureRoundLatency(ctx, measure.OrQuick(20, 2), 10_000)
 	if err != nil {
 		return all, err
 	}
-	after, err := b.server.used()
+	after, err := b.server.usage()
 	if err != nil {
 		return all, err
 	}
-	all = append(all, measure.Measure{Name: "round/processors", Value: float64((after.cpu - before.cpu).Milliseconds()) / float64(len(took)), Unit: "ms", Note: "server CPU time per round, from its outcomes to its samples"},
-		measure.Measure{Name: "round/median", Value: float64(took[len(took)/2].Microseconds()) / 1000, Unit: "ms"})
-	last := float64(took[len(took)*99/100].Microseconds()) / 1000
-	return append(all, measure.Measure{Name: "round/p99", Value: last, Unit: "ms", Note: "from 10,000 outcomes of a new model version until a worker has a unit of the round decided from them"}.WithGoal(last < 500, "below 500")), nil
+	all = append(all, measure.Measure{Name: "round/processors", Value: float64((after.cpu - before.cpu).Milliseconds()) / float64(len(latencies)), Unit: "ms", Note: "server CPU time per round, from its outcomes to its samples"},
+		measure.Measure{Name: "round/median", Value: float64(latencies[len(latencies)/2].Microseconds()) / 1000, Unit: "ms"})
+	p99 := float64(latencies[len(latencies)*99/100].Microseconds()) / 1000
+	return append(all, measure.Measure{Name: "round/p99", Value: p99, Unit: "ms", Note: "from 10,000 outcomes of a new model version until a worker has a unit of the round decided from them"}.WithGoal(p99 < 500, "below 500")), nil
 }
 
-// hold posts until the server stores the given number of rows. It returns the CPU time per row for the first and the
+// fillTo posts until the server stores the given number of rows. It returns the CPU time per row for the first and the
 // last tenth.
-func (b *analystBench) hold(ctx context.Context, rows int) (first, last float64, err error) {
+func (b *analyticsBench) fillTo(ctx context.Context, rows int) (first, last float64, err error) {
 	large := measure.OrQuick(100_000, 1000)
 	tenth := max(rows/10, large)
 	if _, first, err = b.ingest(ctx, large, tenth); err != nil {
 		return 0, 0, err
 	}
-	if between := rows - tenth - b.next; between > 0 {
+	if between := rows - tenth - b.nextRow; between > 0 {
 		if _, _, err = b.ingest(ctx, large, between); err != nil {
 			return 0, 0, err
 		}
@@ -265,20 +265,20 @@ func (b *analystBench) hold(ctx context.Context, rows int) (first, last float64,
 
 // compareIngest compares ingest throughput at a batch size with DuckDB's appender. The two alternate, because
 // background load changes from second to second.
-func (b *analystBench) compareIngest(ctx context.Context, plain *plainDuckDB, rows int) ([]measure.Measure, error) {
-	turns := measure.OrQuick(6.0, 1)
+func (b *analyticsBench) compareIngest(ctx context.Context, plain *plainDuckDB, rows int) ([]measure.Measure, error) {
+	runs := measure.OrQuick(6.0, 1)
 	var hone, cost, duck, plainCost float64
-	for range int(turns) {
-		speed, each, err := b.ingest(ctx, rows, 0)
+	for range int(runs) {
+		speed, cpuPerRow, err := b.ingest(ctx, rows, 0)
 		if err != nil {
 			return nil, err
 		}
-		hone, cost = hone+speed/turns, cost+each/turns
-		spent, first := measure.ProcessorTime(), plain.next
-		if speed, err = plain.ingest(rows, b.each); err != nil {
+		hone, cost = hone+speed/runs, cost+cpuPerRow/runs
+		cpuBefore, first := measure.ProcessorTime(), plain.nextRow
+		if speed, err = plain.ingest(rows, b.duration); err != nil {
 			return nil, err
 		}
-		duck, plainCost = duck+speed/turns, plainCost+float64((measure.ProcessorTime()-spent).Microseconds())/float64(plain.next-first)/turns
+		duck, plainCost = duck+speed/runs, plainCost+float64((measure.ProcessorTime()-cpuBefore).Microseconds())/float64(plain.nextRow-first)/runs
 	}
 	m := measure.Measure{Name: fmt.Sprintf("ingest/%d", rows), Value: hone, Unit: "rows/s"}.Against(duck)
 	if rows == 10_000 {
@@ -290,25 +290,25 @@ func (b *analystBench) compareIngest(ctx context.Context, plain *plainDuckDB, ro
 
 // compareSmall returns the p99 latency of small posts in milliseconds, alternately alone and during two expensive
 // queries.
-func (b *analystBench) compareSmall(ctx context.Context) (alone, beside float64, err error) {
-	var each [2][]float64 // the p99 of each run; the median is reported, because a disk stall can dominate a run
+func (b *analyticsBench) compareSmall(ctx context.Context) (alone, withQueries float64, err error) {
+	var p99s [2][]float64 // the p99 of each run; the median is reported, because a disk stall can dominate a run
 	for i := range measure.OrQuick(10, 2) {
-		asking, stop := context.WithCancel(ctx)
+		queryCtx, stop := context.WithCancel(ctx)
 		var analysts sync.WaitGroup
 		for range 2 * (i % 2) {
 			analysts.Go(func() {
-				for asking.Err() == nil { // the query fails with a time or resource limit
-					_, _ = b.client.SQL(asking, "SELECT sum(a.loss * b.loss) FROM bench.outcomes a, bench.outcomes b WHERE a.f0 = b.f0", 0)
+				for queryCtx.Err() == nil { // the query fails with a time or resource limit
+					_, _ = b.client.SQL(queryCtx, "SELECT sum(a.loss * b.loss) FROM bench.outcomes a, bench.outcomes b WHERE a.f0 = b.f0", 0)
 				}
 			})
 		}
 		var err error
 		if i%2 > 0 { // a new query counts as interactive and yields less CPU, so wait until both are older
-			err = until(ctx, startWithin, "both queries are under way", func() bool { return b.server.busy(measure.OrQuick(time.Second, 0)) >= 2 })
+			err = waitUntil(ctx, startTimeout, "both queries are under way", func() bool { return b.server.busyChildren(measure.OrQuick(time.Second, 0)) >= 2 })
 		}
 		var posts []time.Duration
 		if err == nil {
-			posts, err = b.small(ctx)
+			posts, err = b.postSingleRows(ctx)
 		}
 		stop()
 		analysts.Wait()
@@ -316,82 +316,82 @@ func (b *analystBench) compareSmall(ctx context.Context) (alone, beside float64,
 			return 0, 0, err
 		}
 		slices.Sort(posts)
-		each[i%2] = append(each[i%2], float64(posts[len(posts)*99/100].Microseconds())/1000)
+		p99s[i%2] = append(p99s[i%2], float64(posts[len(posts)*99/100].Microseconds())/1000)
 	}
-	slices.Sort(each[0])
-	slices.Sort(each[1])
-	return each[0][len(each[0])/2], each[1][len(each[1])/2], nil
+	slices.Sort(p99s[0])
+	slices.Sort(p99s[1])
+	return p99s[0][len(p99s[0])/2], p99s[1][len(p99s[1])/2], nil
 }
 
-// ingest posts batches of rows from four clients, for b.each or until all rows are posted. It returns the rows per
-// second and the server's CPU microseconds per row.
-func (b *analystBench) ingest(ctx context.Context, rows, all int) (speed, cost float64, err error) {
+// ingest posts batches of rows from four clients: totalRows rows or, if that is 0, for b.duration. It returns the rows
+// per second and the server's CPU microseconds per row.
+func (b *analyticsBench) ingest(ctx context.Context, rows, totalRows int) (speed, cost float64, err error) {
 	const clients = 4
 	bodies := make(chan []byte, clients)
-	before, err := b.server.used()
+	before, err := b.server.usage()
 	if err != nil {
 		return 0, 0, err
 	}
 	var posted, seconds float64
 	var mu sync.Mutex
-	var failed error
+	var postErr error
 	var posting sync.WaitGroup
-	began, first := time.Now(), b.next
+	began, first := time.Now(), b.nextRow
 	for range clients {
 		posting.Go(func() {
 			for body := range bodies {
-				p, err := b.client.PostOutcomes(ctx, api.OutcomesOptions{Space: analystSpace, Model: "net@1", EvalSet: "set", ContentType: api.Arrow}, bytes.NewReader(body))
+				p, err := b.client.PostOutcomes(ctx, api.OutcomesOptions{Space: benchSpace, Model: "net@1", EvalSet: "set", ContentType: api.Arrow}, bytes.NewReader(body))
 				mu.Lock()
-				posted, seconds, failed = posted+float64(p.Accepted), time.Since(began).Seconds(), errors.Join(failed, err)
+				posted, seconds, postErr = posted+float64(p.Accepted), time.Since(began).Seconds(), errors.Join(postErr, err)
 				mu.Unlock()
 			}
 		})
 	}
-	for err == nil && ctx.Err() == nil && (all == 0 && time.Since(began) < b.each || b.next-first < all) {
+	for err == nil && ctx.Err() == nil && (totalRows == 0 && time.Since(began) < b.duration || b.nextRow-first < totalRows) {
 		var body []byte
-		if body, err = analystRows(b.next, rows); err == nil {
-			b.next += rows
+		if body, err = outcomeBatch(b.nextRow, rows); err == nil {
+			b.nextRow += rows
 			bodies <- body
 		}
 	}
 	close(bodies)
 	posting.Wait()
-	err = errors.Join(err, failed, b.followed(ctx))
-	after, gone := b.server.used()
-	return posted / seconds, float64((after.cpu - before.cpu).Microseconds()) / posted, errors.Join(err, gone)
+	err = errors.Join(err, postErr, b.waitForView(ctx))
+	after, usageErr := b.server.usage()
+	return posted / seconds, float64((after.cpu - before.cpu).Microseconds()) / posted, errors.Join(err, usageErr)
 }
 
-// followed waits until the view has caught up, so that the server's deferred work is counted too.
-func (b *analystBench) followed(ctx context.Context) error {
-	return until(ctx, startWithin, "queries see what was posted", func() bool {
+// waitForView waits until the view has caught up, so that the server's deferred work is counted too.
+func (b *analyticsBench) waitForView(ctx context.Context) error {
+	return waitUntil(ctx, startTimeout, "queries see what was posted", func() bool {
 		status, err := b.client.Status(ctx)
 		return err == nil && status.ViewSequence >= status.Sequence
 	})
 }
 
-// small posts 1,000 single rows a second and returns each latency, measured from the scheduled send time.
-func (b *analystBench) small(ctx context.Context) (took []time.Duration, failed error) {
+// postSingleRows posts 1,000 single rows a second and returns each latency, measured from the scheduled send time.
+func (b *analyticsBench) postSingleRows(ctx context.Context) (latencies []time.Duration, postErr error) {
 	var mu sync.Mutex
 	var posting sync.WaitGroup
 	began := time.Now()
-	for i := range int(b.each / time.Millisecond) {
+	for i := range int(b.duration / time.Millisecond) {
 		due := began.Add(time.Duration(i) * time.Millisecond)
 		time.Sleep(time.Until(due))
-		body := fmt.Sprintf(`{"example":"small-%d-%d","correct":true,"scenario":{"f0":"a"}}`, b.next, i)
+		body := fmt.Sprintf(`{"example":"small-%d-%d","correct":true,"scenario":{"f0":"a"}}`, b.nextRow, i)
 		posting.Go(func() {
-			_, err := b.client.PostOutcomes(ctx, api.OutcomesOptions{Space: analystSpace, Model: "net@2"}, strings.NewReader(body))
+			_, err := b.client.PostOutcomes(ctx, api.OutcomesOptions{Space: benchSpace, Model: "net@2"}, strings.NewReader(body))
 			mu.Lock()
 			defer mu.Unlock()
-			took, failed = append(took, time.Since(due)), errors.Join(failed, err)
+			latencies, postErr = append(latencies, time.Since(due)), errors.Join(postErr, err)
 		})
 	}
 	posting.Wait()
-	b.next++
-	return took, failed
+	b.nextRow++
+	return latencies, postErr
 }
 
 // stream reads all rows as Arrow.
-func (b *analystBench) stream(ctx context.Context) (float64, error) {
+func (b *analyticsBench) stream(ctx context.Context) (float64, error) {
 	if _, err := b.client.SQL(ctx, "SELECT count(*) FROM bench.outcomes", 0); err != nil { // warm up the query copy of the view
 		return 0, err
 	}
@@ -425,7 +425,7 @@ func perSecond(r array.RecordReader, began time.Time) (float64, error) {
 type plainDuckDB struct {
 	connector *duckdb.Connector
 	conn      driver.Conn
-	next      int
+	nextRow   int
 }
 
 func openPlain(ctx context.Context, path string) (*plainDuckDB, error) {
@@ -438,8 +438,8 @@ func openPlain(ctx context.Context, path string) (*plainDuckDB, error) {
 		return nil, errors.Join(err, connector.Close())
 	}
 	columns := "example VARCHAR, correct BOOLEAN, loss DOUBLE"
-	for f := range analystFactors {
-		columns += fmt.Sprintf(", f%d ENUM ('%s')", f, strings.Join(analystLevels, "', '"))
+	for f := range benchFactors {
+		columns += fmt.Sprintf(", f%d ENUM ('%s')", f, strings.Join(benchLevels, "', '"))
 	}
 	_, err = conn.(driver.ExecerContext).ExecContext(ctx, "CREATE TABLE outcomes ("+columns+")", nil)
 	return &plainDuckDB{connector: connector, conn: conn}, err
@@ -447,29 +447,29 @@ func openPlain(ctx context.Context, path string) (*plainDuckDB, error) {
 
 func (p *plainDuckDB) close() error { return errors.Join(p.conn.Close(), p.connector.Close()) }
 
-func (p *plainDuckDB) ingest(rows int, each time.Duration) (float64, error) {
-	began, first := time.Now(), p.next
-	for time.Since(began) < each {
+func (p *plainDuckDB) ingest(rows int, duration time.Duration) (float64, error) {
+	began, first := time.Now(), p.nextRow
+	for time.Since(began) < duration {
 		a, err := duckdb.NewAppenderFromConn(p.conn, "", "outcomes")
 		if err != nil {
 			return 0, err
 		}
-		values := make([]driver.Value, 3+analystFactors)
+		values := make([]driver.Value, 3+benchFactors)
 		for range rows {
-			values[0], values[1], values[2] = analystRow(p.next)
-			for f := range analystFactors {
-				values[3+f] = analystLevel(p.next, f)
+			values[0], values[1], values[2] = outcomeRow(p.nextRow)
+			for f := range benchFactors {
+				values[3+f] = benchLevel(p.nextRow, f)
 			}
 			if err := a.AppendRow(values...); err != nil {
 				return 0, errors.Join(err, a.Close())
 			}
-			p.next++
+			p.nextRow++
 		}
 		if err := a.Close(); err != nil {
 			return 0, err
 		}
 	}
-	return float64(p.next-first) / time.Since(began).Seconds(), nil
+	return float64(p.nextRow-first) / time.Since(began).Seconds(), nil
 }
 
 func (p *plainDuckDB) stream(ctx context.Context) (float64, error) {

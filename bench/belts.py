@@ -35,16 +35,16 @@ SAMPLES, REAL, SIDE = 1000, 1200, 96
 def rendered(hall: studio.Studio, count: int, seed: int) -> tuple[list[Any], list[list[int]]]:
     """Renders images with uniformly distributed levels; returns them with their level indices by factor."""
     random = Random(seed)
-    pictures, shown = [], []
+    images, indices = [], []
     for number in range(count):
-        places = [random.randrange(len(levels)) for levels in LEVELS.values()]
-        scenario: dict[str, Any] = {name: levels[at] for (name, levels), at in zip(LEVELS.items(), places)}
+        chosen = [random.randrange(len(levels)) for levels in LEVELS.values()]
+        scenario: dict[str, Any] = {name: levels[at] for (name, levels), at in zip(LEVELS.items(), chosen)}
         scenario["distance"] = random.uniform(0.7, 0.9) if scenario["distance"] == "near" else random.uniform(0.9, 1.1)
-        pictures.append(hall.shoot(lay(scenario, random), random.getrandbits(31)).image)
-        shown.append(places)
+        images.append(hall.shoot(lay(scenario, random), random.getrandbits(31)).image)
+        indices.append(chosen)
         if number % 100 == 99:
             print(f"{number + 1} of {count}", file=sys.stderr, flush=True)
-    return pictures, shown
+    return images, indices
 
 
 def elsewhere() -> studio.Studio:
@@ -61,23 +61,23 @@ def elsewhere() -> studio.Studio:
 
 def photographed(picture: Any, random: np.random.Generator) -> Any:
     """Degrades an image like a cheap camera."""
-    soft = np.asarray(Image.fromarray(picture).filter(ImageFilter.GaussianBlur(0.6)), dtype=np.float64)
-    noisy = soft * random.normal([1.05, 1.0, 0.92], 0.03) + random.normal(0, 5, picture.shape)
-    kept = io.BytesIO()
-    Image.fromarray(noisy.clip(0, 255).astype(np.uint8)).save(kept, "JPEG", quality=75)
-    return np.asarray(Image.open(kept))
+    blurred = np.asarray(Image.fromarray(picture).filter(ImageFilter.GaussianBlur(0.6)), dtype=np.float64)
+    noisy = blurred * random.normal([1.05, 1.0, 0.92], 0.03) + random.normal(0, 5, picture.shape)
+    jpeg = io.BytesIO()
+    Image.fromarray(noisy.clip(0, 255).astype(np.uint8)).save(jpeg, "JPEG", quality=75)
+    return np.asarray(Image.open(jpeg))
 
 
 def main() -> None:
-    samples, made = rendered(studio.Studio(studio.Film(SIDE, rays=8, denoise=False)), SAMPLES, 1)
-    real, shown = rendered(elsewhere(), REAL, 2)
+    samples, sample_levels = rendered(studio.Studio(studio.Film(SIDE, rays=8, denoise=False)), SAMPLES, 1)
+    real, real_levels = rendered(elsewhere(), REAL, 2)
     random = np.random.default_rng(3)
     np.savez_compressed(
         sys.argv[1],
         samples=np.stack(samples),
-        made=np.array(made),
+        made=np.array(sample_levels),
         real=np.stack([photographed(picture, random) for picture in real]),
-        shown=np.array(shown),
+        shown=np.array(real_levels),
     )
 
 

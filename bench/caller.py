@@ -21,9 +21,9 @@ client = openai.AsyncOpenAI(max_retries=100 if ALONE else 0)
 
 async def ask(model: str, text: str, sample: hone.Draft | hone.Candidate) -> str:
     """One paid call."""
-    answer: Any = await client.chat.completions.create(model=model, messages=[{"role": "user", "content": text}])
-    sample.report_usage(calls=1, output_tokens=answer.usage.completion_tokens)
-    return str(answer.choices[0].message.content)
+    response: Any = await client.chat.completions.create(model=model, messages=[{"role": "user", "content": text}])
+    sample.report_usage(calls=1, output_tokens=response.usage.completion_tokens)
+    return str(response.choices[0].message.content)
 
 
 @hone.generator(version="1", outputs=["text.txt"], concurrency=CONCURRENCY)

@@ -23,23 +23,23 @@ UNLIKE = ("cmex", "cmsy", "cmmi", "STIXNonUni", "STIXSiz", "Display")
 
 def printed(count: int) -> tuple[list[Image.Image], list[int]]:
     """Renders digits in many fonts, slightly rotated and sheared."""
-    chance = random.Random(1)
+    rng = random.Random(1)
     folder = Path(matplotlib.get_data_path()) / "fonts" / "ttf"
     fonts = [
         ImageFont.truetype(str(path), 64)
         for path in sorted(folder.glob("*.ttf"))
         if not any(part in path.name for part in UNLIKE)
     ]
-    shown = [chance.randrange(10) for _ in range(count)]
-    return [_scanned(str(digit), chance.choice(fonts), chance) for digit in shown], shown
+    labels = [rng.randrange(10) for _ in range(count)]
+    return [_scanned(str(digit), rng.choice(fonts), rng) for digit in labels], labels
 
 
 def _scanned(digit: str, font: Any, chance: random.Random) -> Image.Image:
     sheet = Image.new("L", (160, 160))
     ImageDraw.Draw(sheet).text((80, 80), digit, fill=255, font=font, anchor="mm")
-    lean = chance.uniform(-0.3, 0.3)
+    shear = chance.uniform(-0.3, 0.3)
     sheet = sheet.transform(
-        sheet.size, Image.Transform.AFFINE, (1, lean, -80 * lean, 0, 1, 0), Image.Resampling.BILINEAR
+        sheet.size, Image.Transform.AFFINE, (1, shear, -80 * shear, 0, 1, 0), Image.Resampling.BILINEAR
     )
     sheet = sheet.rotate(chance.uniform(-15, 15), Image.Resampling.BILINEAR)
     box = sheet.getbbox()
@@ -52,6 +52,6 @@ def _scanned(digit: str, font: Any, chance: random.Random) -> Image.Image:
 
 def written() -> tuple[list[Image.Image], list[int]]:
     """Returns all handwritten digits and their labels."""
-    found = load_digits()
-    pictures = [Image.fromarray((page * 15.9).astype(np.uint8)).convert("RGB") for page in found.images]
-    return pictures, found.target.tolist()
+    dataset = load_digits()
+    images = [Image.fromarray((page * 15.9).astype(np.uint8)).convert("RGB") for page in dataset.images]
+    return images, dataset.target.tolist()

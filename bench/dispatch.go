@@ -35,22 +35,22 @@ type dispatchOptions struct {
 	cycles []cycle
 	// nodes is the size of a cluster; 0 means three.
 	nodes int
-	// unit is the number of samples per unit, and payload the bytes per sample.
-	unit, payload int
-	seconds       time.Duration
-	rate          int
-	connections   []int
-	window        int
-	repeat        int
-	times         int
-	// clusters are the numbers of nodes in the part failover.
-	clusters []int
-	idle     int
+	// unitSize is the number of samples per unit, and payload the bytes per sample.
+	unitSize, payload int
+	duration          time.Duration
+	rate              int
+	connections       []int
+	window            int
+	repeat            int
+	failovers         int
+	// clusterSizes are the numbers of nodes in the part failover.
+	clusterSizes []int
+	idle         int
 	// idleFor is how long workers idle before memory is read, and how long CPU time is then measured.
 	idleFor time.Duration
-	// peers is the binary of bench/peers, and kinds are the queues to compare with.
-	peers string
-	kinds []string
+	// peers is the binary of bench/peers, and peerKinds are the queues to compare with.
+	peers     string
+	peerKinds []string
 	// profile is a directory for a CPU profile of each core node, and of this process;
 	// empty for none.
 	profile string
@@ -139,10 +139,10 @@ func readDispatch(c *cli.Context) (*dispatchOptions, []dispatchPart, error) {
 		return nil, nil, fmt.Errorf("--nodes %d: a failover needs at least 3", n)
 	}
 	o := &dispatchOptions{
-		log: os.Stderr, dir: c.String("dir"), hone: c.String("hone"), unit: c.Int("unit-size"), payload: c.Int("payload"),
-		seconds: c.Duration("seconds"), rate: c.Int("rate"), connections: c.IntSlice("connections"), window: c.Int("window"),
-		repeat: c.Int("repeat"), times: c.Int("times"), idle: c.Int("idle"), idleFor: c.Duration("idle-for"), profile: c.String("profile"),
-		peers: c.String("peers"), kinds: c.StringSlice("peer"), clusters: c.IntSlice("nodes"),
+		log: os.Stderr, dir: c.String("dir"), hone: c.String("hone"), unitSize: c.Int("unit-size"), payload: c.Int("payload"),
+		duration: c.Duration("seconds"), rate: c.Int("rate"), connections: c.IntSlice("connections"), window: c.Int("window"),
+		repeat: c.Int("repeat"), failovers: c.Int("times"), idle: c.Int("idle"), idleFor: c.Duration("idle-for"), profile: c.String("profile"),
+		peers: c.String("peers"), peerKinds: c.StringSlice("peer"), clusterSizes: c.IntSlice("nodes"),
 	}
 	names, err := measure.ChosenOf("cycle", c.StringSlice("cycle"), []string{string(product), string(core), string(secure)})
 	if err != nil {
@@ -184,24 +184,24 @@ func dispatch(c *cli.Context, o *dispatchOptions, chosen []dispatchPart) (err er
 		}
 	}
 	if o.profile != "" {
-		end, err := profiled(filepath.Join(o.profile, "workers.pprof"))
+		stopProfile, err := startProfile(filepath.Join(o.profile, "workers.pprof"))
 		if err != nil {
 			return err
 		}
-		defer end()
+		defer stopProfile()
 	}
 	var measures []measure.Measure
-	var failed error
+	var partErrs error
 	for _, p := range chosen {
 		for _, step := range []func() ([]measure.Measure, error){
-			func() ([]measure.Measure, error) { return o.syncs(p.name() + "/fsync/before") },
+			func() ([]measure.Measure, error) { return o.measureFsync(p.name() + "/fsync/before") },
 			func() ([]measure.Measure, error) { return p.run(c.Context, o) },
-			func() ([]measure.Measure, error) { return o.syncs(p.name() + "/fsync/after") },
+			func() ([]measure.Measure, error) { return o.measureFsync(p.name() + "/fsync/after") },
 		} {
 			found, err := step()
 			measures = append(measures, found...)
 			if err != nil {
-				failed = errors.Join(failed, fmt.Errorf("%s: %w", p.name(), err))
+				partErrs = errors.Join(partErrs, fmt.Errorf("%s: %w", p.name(), err))
 			}
 		}
 		if c.Context.Err() != nil {
@@ -209,12 +209,12 @@ func dispatch(c *cli.Context, o *dispatchOptions, chosen []dispatchPart) (err er
 		}
 	}
 	if c.String("output") == "json" {
-		return errors.Join(failed, measure.WriteLines(os.Stdout, measures))
+		return errors.Join(partErrs, measure.WriteLines(os.Stdout, measures))
 	}
 	if len(measures) > 0 {
 		measure.WriteTable(os.Stdout, measures)
 	}
-	return failed
+	return partErrs
 }
 
 // build builds the product, unless a binary was given.

@@ -45,28 +45,28 @@ type node struct {
 	command []string
 	log     *os.File
 	process *exec.Cmd
-	// gone is closed when the process has ended.
-	gone chan struct{}
+	// exited is closed when the process has ended.
+	exited chan struct{}
 }
 
-// startWithin is the timeout for a node to start or catch up.
-const startWithin = time.Minute
+// startTimeout is the timeout for a node to start or catch up.
+const startTimeout = time.Minute
 
 // start starts empty nodes and waits until all are voters.
-func (o *dispatchOptions) start(ctx context.Context, of cycle) (_ *cluster, err error) {
-	dir, err := os.MkdirTemp(o.dir, string(of)+"-")
+func (o *dispatchOptions) start(ctx context.Context, mode cycle) (_ *cluster, err error) {
+	dir, err := os.MkdirTemp(o.dir, string(mode)+"-")
 	if err != nil {
 		return nil, err
 	}
 	var urls []string
-	c := &cluster{cycle: of}
+	c := &cluster{cycle: mode}
 	defer func() {
 		if err != nil {
 			err = errors.Join(err, c.stop())
 		}
 	}()
 	scheme, token, caFile := "http://", "", filepath.Join(dir, "ca.key")
-	if of == secure {
+	if mode == secure {
 		authority, err := ca.New()
 		if err != nil {
 			return nil, err
@@ -83,10 +83,10 @@ func (o *dispatchOptions) start(ctx context.Context, of cycle) (_ *cluster, err 
 		}
 		n := &node{name: fmt.Sprintf("n%d", i+1), url: scheme + http, token: token}
 		n.command = []string{o.hone, "serve"}
-		if of == secure {
+		if mode == secure {
 			n.command = append(n.command, "--ca", caFile)
 		}
-		if of == core {
+		if mode == core {
 			self, err := os.Executable()
 			if err != nil {
 				return nil, err
@@ -108,58 +108,58 @@ func (o *dispatchOptions) start(ctx context.Context, of cycle) (_ *cluster, err 
 			return nil, err
 		}
 	}
-	if of == secure {
+	if mode == secure {
 		if token, err = operatorToken(ctx, filepath.Join(dir, "n1")); err != nil {
 			return nil, err
 		}
 	}
 	c.client = api.NewWithToken(strings.Join(urls, ","), token)
-	return c, c.settled(ctx)
+	return c, c.waitHealthy(ctx)
 }
 
 // freePorts returns two unused addresses.
 func freePorts() (http, peer string, err error) {
-	one, err := net.Listen("tcp", "127.0.0.1:0")
+	first, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return "", "", err
 	}
-	defer one.Close()
-	two, err := net.Listen("tcp", "127.0.0.1:0")
+	defer first.Close()
+	second, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return "", "", err
 	}
-	defer two.Close()
-	return one.Addr().String(), two.Addr().String(), nil
+	defer second.Close()
+	return first.Addr().String(), second.Addr().String(), nil
 }
 
 // start starts or restarts the process and waits until it responds.
 func (n *node) start(ctx context.Context) error {
 	n.process = exec.Command(n.command[0], n.command[1:]...)
 	n.process.Stdout, n.process.Stderr = n.log, n.log
-	n.gone = make(chan struct{})
+	n.exited = make(chan struct{})
 	if err := n.process.Start(); err != nil {
 		return fmt.Errorf("start %s: %w", n.name, err)
 	}
-	go func(process *exec.Cmd, gone chan struct{}) {
+	go func(process *exec.Cmd, exited chan struct{}) {
 		_ = process.Wait() // the log says why
-		close(gone)
-	}(n.process, n.gone)
+		close(exited)
+	}(n.process, n.exited)
 	client := clientOf(n)
-	return until(ctx, startWithin, n.name+" answers", func() bool {
-		about, err := client.Node(ctx)
-		return err == nil && (about.Role == "leader" || about.Role == "follower")
+	return waitUntil(ctx, startTimeout, n.name+" answers", func() bool {
+		info, err := client.Node(ctx)
+		return err == nil && (info.Role == "leader" || info.Role == "follower")
 	})
 }
 
 // kill sends SIGKILL and waits for the process to exit.
 func (n *node) kill() {
 	_ = n.process.Process.Kill() // it may have exited already
-	<-n.gone
+	<-n.exited
 }
 
-// settled waits until all nodes vote and are healthy.
-func (c *cluster) settled(ctx context.Context) error {
-	return until(ctx, startWithin, "all nodes vote", func() bool {
+// waitHealthy waits until all nodes vote and are healthy.
+func (c *cluster) waitHealthy(ctx context.Context) error {
+	return waitUntil(ctx, startTimeout, "all nodes vote", func() bool {
 		cluster, err := c.client.Cluster(ctx)
 		if err != nil {
 			return false
@@ -179,16 +179,16 @@ func (c *cluster) settled(ctx context.Context) error {
 
 // leader returns the current leader.
 func (c *cluster) leader(ctx context.Context) (*node, error) {
-	about, err := c.client.Cluster(ctx)
+	info, err := c.client.Cluster(ctx)
 	if err != nil {
 		return nil, err
 	}
 	for _, n := range c.nodes {
-		if n.name == about.Leader {
+		if n.name == info.Leader {
 			return n, nil
 		}
 	}
-	return nil, fmt.Errorf("the leader %q is not a node of this benchmark", about.Leader)
+	return nil, fmt.Errorf("the leader %q is not a node of this benchmark", info.Leader)
 }
 
 // stop shuts all nodes down gracefully and keeps their data.
@@ -199,11 +199,11 @@ func (c *cluster) stop() error {
 		}
 	}
 	for _, n := range c.nodes {
-		if n.gone == nil {
+		if n.exited == nil {
 			continue
 		}
 		select {
-		case <-n.gone:
+		case <-n.exited:
 		case <-time.After(20 * time.Second):
 			n.kill()
 		}
@@ -220,7 +220,7 @@ type usage struct {
 	parent   int           // parent process ID
 }
 
-func (n *node) used() (usage, error) {
+func (n *node) usage() (usage, error) {
 	u, err := usageOf(n.process.Process)
 	if errors.Is(err, fs.ErrNotExist) {
 		return u, fmt.Errorf("%s has ended, or there is no /proc on this machine: its log is %s", n.name, n.log.Name())
@@ -228,16 +228,16 @@ func (n *node) used() (usage, error) {
 	return u, err
 }
 
-// busy counts the node's child processes whose CPU time has reached least.
-func (n *node) busy(least time.Duration) (busy int) {
+// busyChildren counts the node's child processes whose CPU time has reached minCPU.
+func (n *node) busyChildren(minCPU time.Duration) (busyChildren int) {
 	all, _ := filepath.Glob("/proc/[0-9]*")
 	for _, path := range all {
 		pid, _ := strconv.Atoi(filepath.Base(path))
-		if u, err := usageOf(&os.Process{Pid: pid}); err == nil && u.parent == n.process.Process.Pid && u.cpu >= least {
-			busy++
+		if u, err := usageOf(&os.Process{Pid: pid}); err == nil && u.parent == n.process.Process.Pid && u.cpu >= minCPU {
+			busyChildren++
 		}
 	}
-	return busy
+	return busyChildren
 }
 
 // usageOf reads a process's usage from /proc.
@@ -252,8 +252,8 @@ func usageOf(process *os.Process) (u usage, err error) {
 	if u.parent, err = strconv.Atoi(fields[parent]); err != nil {
 		return u, err
 	}
-	for at, sum := range map[int]*time.Duration{user: &u.cpu, system: &u.cpu, childrenUser: &u.children, childrenSystem: &u.children} {
-		ticks, err := strconv.ParseInt(fields[at], 10, 64)
+	for field, sum := range map[int]*time.Duration{user: &u.cpu, system: &u.cpu, childrenUser: &u.children, childrenSystem: &u.children} {
+		ticks, err := strconv.ParseInt(fields[field], 10, 64)
 		if err != nil {
 			return u, err
 		}
@@ -264,15 +264,15 @@ func usageOf(process *os.Process) (u usage, err error) {
 	return u, err
 }
 
-// until polls a condition until it is true or the timeout expires.
-func until(ctx context.Context, within time.Duration, what string, so func() bool) error {
-	ctx, done := context.WithTimeout(ctx, within)
-	defer done()
-	for !so() {
+// waitUntil polls a condition until it is true or the timeout expires.
+func waitUntil(ctx context.Context, timeout time.Duration, description string, condition func() bool) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	for !condition() {
 		select {
 		case <-time.After(50 * time.Millisecond):
 		case <-ctx.Done():
-			return fmt.Errorf("%s: not within %v", what, within)
+			return fmt.Errorf("%s: not within %v", description, timeout)
 		}
 	}
 	return nil
@@ -287,8 +287,8 @@ func (c *cluster) node(ctx context.Context, n *node) (api.Node, error) {
 	return clientOf(n).Node(ctx)
 }
 
-// maker is the generator that the benchmark's workers offer and its campaign requests.
-var maker = loop.Generator{Name: "bench", Version: "1"}
+// benchGenerator is the generator that the benchmark's workers offer and its campaign requests.
+var benchGenerator = loop.Generator{Name: "bench", Version: "1"}
 
 const dispatchSpace = `name: bench
 factors:
@@ -303,15 +303,15 @@ make: [{count: %d}]
 unit_size: %d
 `
 
-// work creates a campaign that is too large to finish during the benchmark.
-func (c *cluster) work(ctx context.Context, unit int) error {
+// startCampaign creates a campaign that is too large to finish during the benchmark.
+func (c *cluster) startCampaign(ctx context.Context, unit int) error {
 	if _, err := c.client.PutSpace(ctx, []byte(dispatchSpace)); err != nil {
 		return err
 	}
 	if _, err := c.client.CreateCampaign(ctx, fmt.Appendf(nil, dispatchCampaign, 1<<30, unit)); err != nil {
 		return err
 	}
-	return until(ctx, startWithin, "the round opens", func() bool {
+	return waitUntil(ctx, startTimeout, "the round opens", func() bool {
 		_, err := c.client.Round(ctx, "bench", 1, 0)
 		return err == nil
 	})

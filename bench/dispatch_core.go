@@ -37,19 +37,19 @@ func coreNodeCommand() *cli.Command {
 		},
 		Action: func(c *cli.Context) error {
 			if to := c.String("profile"); to != "" {
-				end, err := profiled(filepath.Join(to, c.String("node")+".pprof"))
+				stop, err := startProfile(filepath.Join(to, c.String("node")+".pprof"))
 				if err != nil {
 					return err
 				}
-				defer end()
+				defer stop()
 			}
 			return coreNode(c)
 		},
 	}
 }
 
-// profiled writes a CPU profile of this process until end is called.
-func profiled(path string) (end func(), err error) {
+// startProfile writes a CPU profile of this process until end is called.
+func startProfile(path string) (stop func(), err error) {
 	file, err := os.Create(path)
 	if err != nil {
 		return nil, err
@@ -82,21 +82,21 @@ func coreNode(c *cli.Context) error {
 		Peers: &replica.Peers{Listener: peers}, URL: "http://" + c.String("listen")}
 	o.Logger = slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))
 	if join := c.String("join"); join != "" {
-		known, err := api.New(join).Node(c.Context)
+		joined, err := api.New(join).Node(c.Context)
 		if err != nil {
 			return err
 		}
-		o.Cluster, o.Join = known.Cluster, []string{join}
+		o.Cluster, o.Join = joined.Cluster, []string{join}
 	}
 	node, err := replica.New(o)
 	if err != nil {
 		return err
 	}
-	coord := coordinator.New(coordinator.Options{Node: node, Gates: acceptAll{}, Parts: store, Staging: unstaged{store}, Collection: store,
+	coord := coordinator.New(coordinator.Options{Node: node, Gates: acceptAll{}, Parts: store, Staging: noStaging{store}, Collection: store,
 		View: noView{}, Logger: o.Logger, Build: "bench"})
 	hub := gpuworker.NewHub(gpuworker.HubOptions{Dispatcher: coord, Receiver: coord, Logger: o.Logger})
 	mux := http.NewServeMux()
-	httpapi.Register(httpapi.NewAPI(mux, "bench"), httpapi.Options{Coordinator: coord, Gates: acceptAll{}, Staging: unstaged{store},
+	httpapi.Register(httpapi.NewAPI(mux, "bench"), httpapi.Options{Coordinator: coord, Gates: acceptAll{}, Staging: noStaging{store},
 		Objects: store, Samples: noView{}, Queries: noView{}, Logger: o.Logger, Version: "bench", Started: time.Now()})
 	mux.Handle("GET /v1/workers", hub)
 
@@ -118,17 +118,17 @@ func coreNode(c *cli.Context) error {
 	return group.Wait()
 }
 
-// unstaged is a lake without a staging area to sweep.
-type unstaged struct{ *lake.Lake }
+// noStaging is a lake without a staging area to sweep.
+type noStaging struct{ *lake.Lake }
 
-func (unstaged) Sweep(context.Context, string, string) error { return nil }
+func (noStaging) Sweep(context.Context, string, string) error { return nil }
 
 // acceptAll is a gate stage that accepts every delivery without reading its bytes. Its rows are the same size as those
 // of real samples.
 type acceptAll struct{}
 
-// packed is a placeholder for the key of a pack.
-const packed = "packs/0/00/0000000000000000000000000000000000000000000000000000000000000000.tar"
+// placeholderPack is a placeholder for the key of a pack.
+const placeholderPack = "packs/0/00/0000000000000000000000000000000000000000000000000000000000000000.tar"
 
 func (acceptAll) Judge(_ context.Context, lookup func(string, int) (*loop.Definition, []string, error), _ uint64, deliveries []loop.Delivery) ([]loop.Judged, error) {
 	out := make([]loop.Judged, len(deliveries))
@@ -145,7 +145,7 @@ func (acceptAll) Judge(_ context.Context, lookup func(string, int) (*loop.Defini
 			out[i].Verdicts = append(out[i].Verdicts, loop.Verdict{Index: s.Index, Accepted: true})
 			out[i].Samples = append(out[i].Samples, loop.SampleRow{Campaign: d.Unit.Campaign, Name: name, Seed: loop.SampleSeed(definition.Seed, name),
 				Scenario: loop.Scenario{Codes: make([]loop.Code, len(definition.Space.Factors)), Fractions: make([]uint32, len(definition.Space.Factors))},
-				Weight:   1, Digest: s.Digest, Address: loop.Address{Key: packed, Offset: s.Offset, Length: s.Length},
+				Weight:   1, Digest: s.Digest, Address: loop.Address{Key: placeholderPack, Offset: s.Offset, Length: s.Length},
 				Worker: d.Worker, Generator: d.Generator.Name + "@" + d.Generator.Version})
 		}
 	}

@@ -19,8 +19,8 @@ import (
 	"hone/loop"
 )
 
-// failoverPart repeatedly kills the leader with SIGKILL and measures the time until a unit is acknowledged
-// again, and until one is that the new leader has leased. It uses real workers and default settings.
+// failoverPart repeatedly kills the leader with SIGKILL. It measures the time until any unit is acknowledged again, and
+// the time until a unit that the new leader leased is acknowledged. It uses real workers and default settings.
 type failoverPart struct{}
 
 func (failoverPart) name() string { return "failover" }
@@ -30,12 +30,12 @@ const (
 	failoverWorkers = 8
 	failoverSlots   = 2
 	failoverUnit    = 50 * time.Millisecond
-	// flows is how long units must have flowed before the next kill.
-	flows = time.Second
+	// minSteadyTime is how long units must have been committed normally before the next kill.
+	minSteadyTime = time.Second
 )
 
 func (p failoverPart) run(ctx context.Context, o *dispatchOptions) (all []measure.Measure, err error) {
-	for _, size := range o.clusters {
+	for _, size := range o.clusterSizes {
 		found, err := p.runOn(ctx, o, size)
 		if all = append(all, found...); err != nil {
 			return all, fmt.Errorf("%d nodes: %w", size, err)
@@ -52,12 +52,12 @@ func (failoverPart) runOn(ctx context.Context, o *dispatchOptions, size int) (_ 
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, cluster.stop()) }()
-	if err := cluster.work(ctx, o.unit); err != nil {
+	if err := cluster.startCampaign(ctx, o.unitSize); err != nil {
 		return nil, err
 	}
-	acks := &acknowledgements{units: make(map[string]bool), begun: make(map[string]time.Time)}
-	working, rest := context.WithCancel(ctx)
-	defer rest()
+	acks := &acknowledgements{units: make(map[string]bool), startedAt: make(map[string]time.Time)}
+	workCtx, stopWorkers := context.WithCancel(ctx)
+	defer stopWorkers()
 	var agents errgroup.Group
 	var servers []string
 	for _, n := range cluster.nodes {
@@ -66,18 +66,18 @@ func (failoverPart) runOn(ctx context.Context, o *dispatchOptions, size int) (_ 
 	for i := range failoverWorkers {
 		name := fmt.Sprintf("w%d", i)
 		agent, err := gpuworker.NewAgent(gpuworker.AgentOptions{Server: strings.Join(servers, ","), Name: name, Slots: failoverSlots, Type: "bench",
-			Dir: filepath.Join(o.dir, fmt.Sprintf("failover-%d-%s", size, name)), Generators: []gpuworker.Generator{slow{o.payload, acks}}, Logger: slog.New(listener{acks: acks})})
+			Dir: filepath.Join(o.dir, fmt.Sprintf("failover-%d-%s", size, name)), Generators: []gpuworker.Generator{slowGenerator{o.payload, acks}}, Logger: slog.New(ackLogHandler{acks: acks})})
 		if err != nil {
 			return nil, err
 		}
-		agents.Go(func() error { return agent.Run(working) })
+		agents.Go(func() error { return agent.Run(workCtx) })
 	}
 	if _, _, err := acks.await(ctx); err != nil {
 		return nil, err
 	}
 	var gaps, leased []time.Duration
-	for i, resumed := 0, time.Now(); i < o.times; i++ {
-		time.Sleep(flows - time.Since(resumed))
+	for i, resumed := 0, time.Now(); i < o.failovers; i++ {
+		time.Sleep(minSteadyTime - time.Since(resumed))
 		leader, err := cluster.leader(ctx)
 		if err != nil {
 			return nil, err
@@ -90,12 +90,12 @@ func (failoverPart) runOn(ctx context.Context, o *dispatchOptions, size int) (_ 
 		}
 		gaps, leased = append(gaps, first.Sub(killed)), append(leased, resumed.Sub(killed))
 		fmt.Fprintf(o.log, "%d nodes, failover %d of %d: a unit is acknowledged after %v, a newly leased one after %v\n",
-			size, i+1, o.times, gaps[i].Round(time.Millisecond), leased[i].Round(time.Millisecond))
+			size, i+1, o.failovers, gaps[i].Round(time.Millisecond), leased[i].Round(time.Millisecond))
 		if err := cluster.restart(ctx, leader); err != nil {
 			return nil, err
 		}
 	}
-	rest()
+	stopWorkers()
 	if err := agents.Wait(); err != nil {
 		return nil, err
 	}
@@ -104,7 +104,7 @@ func (failoverPart) runOn(ctx context.Context, o *dispatchOptions, size int) (_ 
 		return nil, err
 	}
 	deliveries, units := acks.count()
-	lost := max(0, units*o.unit-int(committed))
+	lost := max(0, units*o.unitSize-int(committed))
 	name := fmt.Sprintf("failover/%d nodes/", size)
 	measures := []measure.Measure{{Name: name + "times", Value: float64(len(gaps)), Unit: "leaders",
 		Note: fmt.Sprintf("kill -9 of the leader; %d workers of %d slots, units of %v; defaults as shipped", failoverWorkers, failoverSlots, failoverUnit)},
@@ -115,24 +115,24 @@ func (failoverPart) runOn(ctx context.Context, o *dispatchOptions, size int) (_ 
 }
 
 // failoverTimes summarises the times from the kills until an event.
-func failoverTimes(name string, taken []time.Duration, until string) []measure.Measure {
-	quick := len(slices.DeleteFunc(slices.Clone(taken), func(d time.Duration) bool { return d >= time.Second }))
-	return []measure.Measure{quantile(name+"/p50", taken, .5), quantile(name+"/p95", taken, .95), quantile(name+"/max", taken, 1),
-		measure.Measure{Name: name + "/under 1 s", Value: float64(quick), Unit: "leaders", Note: until}.WithGoal(100*quick >= 95*len(taken), ">= 95 %%")}
+func failoverTimes(name string, durations []time.Duration, note string) []measure.Measure {
+	underOneSecond := len(slices.DeleteFunc(slices.Clone(durations), func(d time.Duration) bool { return d >= time.Second }))
+	return []measure.Measure{quantile(name+"/p50", durations, .5), quantile(name+"/p95", durations, .95), quantile(name+"/max", durations, 1),
+		measure.Measure{Name: name + "/under 1 s", Value: float64(underOneSecond), Unit: "leaders", Note: note}.WithGoal(100*underOneSecond >= 95*len(durations), ">= 95 %%")}
 }
 
 // restart starts a killed node, and waits until the cluster is healthy and the node has replayed its log.
 func (c *cluster) restart(ctx context.Context, n *node) error {
-	if err := errors.Join(n.start(ctx), c.settled(ctx)); err != nil {
+	if err := errors.Join(n.start(ctx), c.waitHealthy(ctx)); err != nil {
 		return err
 	}
 	leader, err := c.client.Cluster(ctx)
 	if err != nil {
 		return err
 	}
-	return until(ctx, startWithin, n.name+" has applied the log", func() bool {
-		about, err := c.node(ctx, n)
-		return err == nil && about.Sequence >= leader.Sequence
+	return waitUntil(ctx, startTimeout, n.name+" has applied the log", func() bool {
+		info, err := c.node(ctx, n)
+		return err == nil && info.Sequence >= leader.Sequence
 	})
 }
 
@@ -141,23 +141,23 @@ type acknowledgements struct {
 	mu         sync.Mutex
 	deliveries int
 	units      map[string]bool
-	// begun is when the generation of each unacknowledged unit began.
-	begun map[string]time.Time
+	// startedAt is when the generation of each unacknowledged unit began.
+	startedAt map[string]time.Time
 	// connected is when the first worker connected since reset. first is the first acknowledgement after that, and leased
-	// the first of a unit that was begun after that. Workers finish the lost leader's units long before the election.
+	// the first of a unit that was started after that. Workers finish the lost leader's units long before the election.
 	connected, first, leased time.Time
 }
 
-// listener is a slog.Handler that records the commit of one unit.
-type listener struct {
+// ackLogHandler is a slog.Handler that records the commit of one unit.
+type ackLogHandler struct {
 	acks *acknowledgements
 	unit string
 }
 
-func (l listener) Enabled(context.Context, slog.Level) bool { return true }
-func (l listener) WithGroup(string) slog.Handler            { return l }
+func (l ackLogHandler) Enabled(context.Context, slog.Level) bool { return true }
+func (l ackLogHandler) WithGroup(string) slog.Handler            { return l }
 
-func (l listener) WithAttrs(attrs []slog.Attr) slog.Handler {
+func (l ackLogHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
 	for _, a := range attrs {
 		if a.Key == "unit" {
 			l.unit = a.Value.String()
@@ -166,7 +166,7 @@ func (l listener) WithAttrs(attrs []slog.Attr) slog.Handler {
 	return l
 }
 
-func (l listener) Handle(_ context.Context, r slog.Record) error {
+func (l ackLogHandler) Handle(_ context.Context, r slog.Record) error {
 	a := l.acks
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -178,11 +178,11 @@ func (l listener) Handle(_ context.Context, r slog.Record) error {
 		a.units[l.unit] = true
 		if !a.connected.IsZero() {
 			a.first = cmp.Or(a.first, r.Time)
-			if a.begun[l.unit].After(a.connected) {
+			if a.startedAt[l.unit].After(a.connected) {
 				a.leased = cmp.Or(a.leased, r.Time)
 			}
 		}
-		delete(a.begun, l.unit)
+		delete(a.startedAt, l.unit)
 	}
 	return nil
 }
@@ -203,9 +203,9 @@ func (a *acknowledgements) reset() time.Time {
 	return time.Now()
 }
 
-// await waits until units flow over a new connection.
+// await waits until a unit was leased and acknowledged over a new connection.
 func (a *acknowledgements) await(ctx context.Context) (first, leased time.Time, err error) {
-	err = until(ctx, startWithin, "units are leased and acknowledged", func() bool {
+	err = waitUntil(ctx, startTimeout, "units are leased and acknowledged", func() bool {
 		a.mu.Lock()
 		defer a.mu.Unlock()
 		first, leased = a.first, a.leased
@@ -214,17 +214,17 @@ func (a *acknowledgements) await(ctx context.Context) (first, leased time.Time, 
 	return first, leased, err
 }
 
-// slow is a generator that takes failoverUnit per unit.
-type slow struct {
+// slowGenerator is a generator that takes failoverUnit per unit.
+type slowGenerator struct {
 	payload int
 	acks    *acknowledgements
 }
 
-func (slow) Describe() loop.Generator { return maker }
+func (slowGenerator) Describe() loop.Generator { return benchGenerator }
 
-func (g slow) Make(ctx context.Context, work gpuworker.Work, emit func(uint64, []loop.Member) error) error {
+func (g slowGenerator) Make(ctx context.Context, work gpuworker.Work, emit func(uint64, []loop.Member) error) error {
 	g.acks.mu.Lock()
-	g.acks.begun[work.Unit.ID()] = time.Now()
+	g.acks.startedAt[work.Unit.ID()] = time.Now()
 	g.acks.mu.Unlock()
 	select {
 	case <-time.After(failoverUnit):

@@ -15,18 +15,18 @@ type idlePart struct{}
 func (idlePart) name() string { return "idle" }
 
 func (idlePart) run(ctx context.Context, o *dispatchOptions) (measures []measure.Measure, err error) {
-	for _, of := range o.cycles {
-		found, err := o.idleness(ctx, of)
+	for _, mode := range o.cycles {
+		found, err := o.measureIdle(ctx, mode)
 		measures = append(measures, found...)
 		if err != nil {
-			return measures, fmt.Errorf("%s: %w", of, err)
+			return measures, fmt.Errorf("%s: %w", mode, err)
 		}
 	}
 	return measures, nil
 }
 
-func (o *dispatchOptions) idleness(ctx context.Context, of cycle) (_ []measure.Measure, err error) {
-	cluster, err := o.start(ctx, of)
+func (o *dispatchOptions) measureIdle(ctx context.Context, mode cycle) (_ []measure.Measure, err error) {
+	cluster, err := o.start(ctx, mode)
 	if err != nil {
 		return nil, err
 	}
@@ -35,42 +35,42 @@ func (o *dispatchOptions) idleness(ctx context.Context, of cycle) (_ []measure.M
 	if err != nil {
 		return nil, err
 	}
-	empty, err := leader.used()
+	baseline, err := leader.usage()
 	if err != nil {
 		return nil, err
 	}
 	began := time.Now()
-	load, err := o.gather(ctx, cluster, o.idle, 1, false)
+	load, err := o.connectWorkers(ctx, cluster, o.idle, 1, false)
 	if err != nil {
 		return nil, err
 	}
-	defer load.leave()
+	defer load.close()
 	for _, w := range load.workers {
-		w.ask(1)
+		w.requestUnits(1)
 	}
-	took := time.Since(began)
-	if err := load.pass(o.idleFor); err != nil {
+	connectTime := time.Since(began)
+	if err := load.sleep(o.idleFor); err != nil {
 		return nil, err
 	}
-	before, err := leader.used()
+	before, err := leader.usage()
 	if err != nil {
 		return nil, err
 	}
-	if err := load.pass(o.idleFor); err != nil {
+	if err := load.sleep(o.idleFor); err != nil {
 		return nil, err
 	}
-	after, err := leader.used()
+	after, err := leader.usage()
 	if err != nil {
 		return nil, err
 	}
 	const mebi = 1 << 20
-	name := "idle/" + string(of)
+	name := "idle/" + string(mode)
 	resident := float64(after.resident) / mebi
 	return []measure.Measure{
-		{Name: name + "/workers", Value: float64(o.idle), Unit: "workers", Note: fmt.Sprintf("connected within %v; each has asked for a unit", took.Round(time.Second/10))},
+		{Name: name + "/workers", Value: float64(o.idle), Unit: "workers", Note: fmt.Sprintf("connected within %v; each has asked for a unit", connectTime.Round(time.Second/10))},
 		measure.Measure{Name: name + "/memory", Value: resident, Unit: "MiB", Note: "resident memory of the leader; the workers run in another process"}.
-			Against(float64(empty.resident)/mebi).WithGoal(resident <= 200, "<= 200"),
-		{Name: name + "/each", Value: float64(after.resident-empty.resident) / 1024 / float64(o.idle), Unit: "KiB per worker"},
+			Against(float64(baseline.resident)/mebi).WithGoal(resident <= 200, "<= 200"),
+		{Name: name + "/each", Value: float64(after.resident-baseline.resident) / 1024 / float64(o.idle), Unit: "KiB per worker"},
 		{Name: name + "/cpu", Value: (after.cpu - before.cpu).Seconds() / o.idleFor.Seconds() * 100, Unit: "% of a core"},
 	}, nil
 }

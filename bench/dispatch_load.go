@@ -20,77 +20,77 @@ type loadGenerator struct {
 	// tls and header connect to a secure server; both are nil for a plain one.
 	tls    *tls.Config
 	header http.Header
-	// bytes makes the workers send real sample bytes. closed selects a closed loop: a worker requests a unit whenever
-	// one of its units is committed.
-	bytes, closed bool
-	payload       int
-	workers       []*worker
-	tally         tally
-	running       sync.WaitGroup
-	// leased, if set, is called for each unit that a worker receives.
-	leased func(loop.Unit)
+	// sendBytes makes the workers send real sample bytes. In a closed loop, a worker requests a unit whenever one of its
+	// units is committed.
+	sendBytes, closedLoop bool
+	payload               int
+	workers               []*worker
+	loadStats             loadStats
+	running               sync.WaitGroup
+	// onLease, if set, is called for each unit that a worker receives.
+	onLease func(loop.Unit)
 	// fail stops all workers.
 	fail context.CancelCauseFunc
 	ctx  context.Context
 }
 
-// tally collects counts and latencies between begin and end.
-type tally struct {
+// loadStats collects counts and latencies between begin and end.
+type loadStats struct {
 	mu sync.Mutex
 	// since is the start of the measurement, or zero outside a measurement.
-	since                  time.Time
-	committed, lost, later uint64
-	starts, cycles         []time.Duration
+	since                           time.Time
+	committed, lost, later          uint64
+	leaseLatencies, commitLatencies []time.Duration
 }
 
-// started records the latency of a lease request.
-func (t *tally) started(now time.Time, after time.Duration) {
+// recordLease records the latency of a lease request.
+func (t *loadStats) recordLease(now time.Time, latency time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if !t.since.IsZero() && now.Sub(t.since) > after {
-		t.starts = append(t.starts, after)
+	if !t.since.IsZero() && now.Sub(t.since) > latency {
+		t.leaseLatencies = append(t.leaseLatencies, latency)
 	}
 }
 
-func (t *tally) ended(count *uint64, now time.Time, after time.Duration) {
+func (t *loadStats) recordResponse(count *uint64, now time.Time, latency time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if !t.since.IsZero() {
 		*count++
-		t.cycles = append(t.cycles, after)
+		t.commitLatencies = append(t.commitLatencies, latency)
 	}
 }
 
-func (t *tally) begin() {
+func (t *loadStats) begin() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.since, t.committed, t.lost, t.later, t.starts, t.cycles = time.Now(), 0, 0, 0, nil, nil
+	t.since, t.committed, t.lost, t.later, t.leaseLatencies, t.commitLatencies = time.Now(), 0, 0, 0, nil, nil
 }
 
-// counted is the result of a tally.
-type counted struct {
-	seconds                float64
-	committed, lost, later uint64
-	starts, cycles         []time.Duration
+// loadResult is a snapshot of [loadStats] at the end of a measurement.
+type loadResult struct {
+	seconds                         float64
+	committed, lost, later          uint64
+	leaseLatencies, commitLatencies []time.Duration
 }
 
-func (t *tally) end() counted {
+func (t *loadStats) end() loadResult {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	c := counted{time.Since(t.since).Seconds(), t.committed, t.lost, t.later, t.starts, t.cycles}
+	c := loadResult{time.Since(t.since).Seconds(), t.committed, t.lost, t.later, t.leaseLatencies, t.commitLatencies}
 	t.since = time.Time{}
 	return c
 }
 
-// gather connects simulated workers to the leader.
-func (o *dispatchOptions) gather(ctx context.Context, c *cluster, connections, slots int, closed bool) (*loadGenerator, error) {
+// connectWorkers connects simulated workers to the leader.
+func (o *dispatchOptions) connectWorkers(ctx context.Context, c *cluster, connections, slots int, closedLoop bool) (*loadGenerator, error) {
 	leader, err := c.leader(ctx)
 	if err != nil {
 		return nil, err
 	}
 	transport := http.DefaultTransport.(*http.Transport).Clone()
 	transport.MaxIdleConns, transport.MaxIdleConnsPerHost, transport.MaxConnsPerHost = 64, 64, 64
-	load := &loadGenerator{server: leader.url, client: &http.Client{Transport: transport}, bytes: c.cycle != core, closed: closed, payload: o.payload}
+	load := &loadGenerator{server: leader.url, client: &http.Client{Transport: transport}, sendBytes: c.cycle != core, closedLoop: closedLoop, payload: o.payload}
 	if c.cycle == secure {
 		load.tls, load.header = c.client.TLSConfig(), http.Header{"Authorization": {c.client.Credentials(leader.url)}}
 		transport.TLSClientConfig = c.client.TLSConfig()
@@ -99,7 +99,7 @@ func (o *dispatchOptions) gather(ctx context.Context, c *cluster, connections, s
 	var group errgroup.Group
 	group.SetLimit(16)
 	for i := range connections {
-		w := &worker{name: fmt.Sprintf("w%d", i), load: load, delivered: make(map[string]time.Time)}
+		w := &worker{name: fmt.Sprintf("w%d", i), load: load, deliveredAt: make(map[string]time.Time)}
 		load.workers = append(load.workers, w)
 		group.Go(func() error {
 			if err := w.connect(load.ctx, leader.url, slots); err != nil {
@@ -114,14 +114,14 @@ func (o *dispatchOptions) gather(ctx context.Context, c *cluster, connections, s
 		})
 	}
 	if err := group.Wait(); err != nil {
-		load.leave()
+		load.close()
 		return nil, err
 	}
 	return load, nil
 }
 
-// leave closes all connections.
-func (c *loadGenerator) leave() {
+// close closes all connections.
+func (c *loadGenerator) close() {
 	c.fail(context.Canceled)
 	c.running.Wait()
 	for _, w := range c.workers {
@@ -132,8 +132,8 @@ func (c *loadGenerator) leave() {
 	c.client.CloseIdleConnections()
 }
 
-// pass waits for d, or until a worker fails.
-func (c *loadGenerator) pass(d time.Duration) error {
+// sleep waits for d, or until a worker fails.
+func (c *loadGenerator) sleep(d time.Duration) error {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
 	select {

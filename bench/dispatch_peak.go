@@ -14,19 +14,19 @@ type peakPart struct{}
 
 func (peakPart) name() string { return "peak" }
 
-// settleFor is the warm-up time before a run.
-const settleFor = 2 * time.Second
+// peakWarmUp is the warm-up time before a run.
+const peakWarmUp = 2 * time.Second
 
 // contender is a system whose peak throughput is measured; their runs are interleaved.
 type contender interface {
 	name() string
-	// read performs one run with the given number of connections.
-	read(ctx context.Context, connections int) (reading, error)
+	// runOnce performs one run with the given number of connections.
+	runOnce(ctx context.Context, connections int) (runResult, error)
 	close() error
 }
 
-// reading is the result of one run.
-type reading struct {
+// runResult is the result of one run.
+type runResult struct {
 	rate float64 // units per second
 	// cost is the nodes' CPU time per unit in microseconds, or 0 if unknown.
 	cost     float64
@@ -41,30 +41,30 @@ func (p peakPart) run(ctx context.Context, o *dispatchOptions) (measures []measu
 			err = errors.Join(err, c.close())
 		}
 	}()
-	for _, of := range o.cycles {
-		c, err := o.contend(ctx, of)
+	for _, mode := range o.cycles {
+		c, err := o.startHone(ctx, mode)
 		if err != nil {
 			return nil, err
 		}
 		all = append(all, c)
 	}
-	others, err := o.contending(ctx)
+	others, err := o.peerContenders(ctx)
 	if err != nil {
 		return nil, err
 	}
 	all = append(all, others...)
 	rates, costs := make(map[string][]float64), make(map[string][]float64)
-	last := make(map[string]reading)
+	last := make(map[string]runResult)
 	var order []string
 	for i := range o.repeat {
 		for _, connections := range o.connections {
 			for _, c := range all {
 				cell := fmt.Sprintf("peak/%s/%d", c.name(), connections)
-				r, failed := c.read(ctx, connections)
-				if failed != nil {
+				r, runErr := c.runOnce(ctx, connections)
+				if runErr != nil {
 					// The remaining runs are still useful.
-					err = errors.Join(err, fmt.Errorf("%s: %w", cell, failed))
-					fmt.Fprintf(o.log, "%s: reading %d of %d failed: %v\n", cell, i+1, o.repeat, failed)
+					err = errors.Join(err, fmt.Errorf("%s: %w", cell, runErr))
+					fmt.Fprintf(o.log, "%s: reading %d of %d failed: %v\n", cell, i+1, o.repeat, runErr)
 					continue
 				}
 				fmt.Fprintf(o.log, "%s: reading %d of %d, %.0f units/s\n", cell, i+1, o.repeat, r.rate)
@@ -81,9 +81,9 @@ func (p peakPart) run(ctx context.Context, o *dispatchOptions) (measures []measu
 		measures = append(measures, last[cell].measures...)
 	}
 	for _, n := range o.connections {
-		if with, without := fmt.Sprint("peak/hone-secure/", n), fmt.Sprint("peak/hone-product/", n); rates[with] != nil && rates[without] != nil {
-			measures = append(measures, againstPlain(fmt.Sprintf("secure/%d/units", n), "units/s", rates[with], rates[without]),
-				againstPlain(fmt.Sprintf("secure/%d/processors", n), "µs/unit", costs[with], costs[without]))
+		if secureCell, plainCell := fmt.Sprint("peak/hone-secure/", n), fmt.Sprint("peak/hone-product/", n); rates[secureCell] != nil && rates[plainCell] != nil {
+			measures = append(measures, compareWithPlain(fmt.Sprintf("secure/%d/units", n), "units/s", rates[secureCell], rates[plainCell]),
+				compareWithPlain(fmt.Sprintf("secure/%d/processors", n), "µs/unit", costs[secureCell], costs[plainCell]))
 		}
 	}
 	return measures, err
@@ -95,12 +95,12 @@ type honeContender struct {
 	cluster *cluster
 }
 
-func (o *dispatchOptions) contend(ctx context.Context, of cycle) (contender, error) {
-	c, err := o.start(ctx, of)
+func (o *dispatchOptions) startHone(ctx context.Context, mode cycle) (contender, error) {
+	c, err := o.start(ctx, mode)
 	if err != nil {
 		return nil, err
 	}
-	if err := c.work(ctx, o.unit); err != nil {
+	if err := c.startCampaign(ctx, o.unitSize); err != nil {
 		return nil, errors.Join(err, c.stop())
 	}
 	return &honeContender{o, c}, nil
@@ -110,20 +110,20 @@ func (u *honeContender) name() string { return "hone-" + string(u.cluster.cycle)
 
 func (u *honeContender) close() error { return u.cluster.stop() }
 
-func (u *honeContender) read(ctx context.Context, connections int) (r reading, err error) {
+func (u *honeContender) runOnce(ctx context.Context, connections int) (r runResult, err error) {
 	window := max(1, min(1000, u.o.window/connections))
-	load, err := u.o.gather(ctx, u.cluster, connections, window, true)
+	load, err := u.o.connectWorkers(ctx, u.cluster, connections, window, true)
 	if err != nil {
 		return r, err
 	}
-	defer load.leave()
+	defer load.close()
 	for _, w := range load.workers {
-		w.ask(window)
+		w.requestUnits(window)
 	}
-	if err := load.pass(measure.OrQuick(settleFor, settleFor/20)); err != nil {
+	if err := load.sleep(measure.OrQuick(peakWarmUp, peakWarmUp/20)); err != nil {
 		return r, err
 	}
-	before, err := u.cluster.used()
+	before, err := u.cluster.usage()
 	if err != nil {
 		return r, err
 	}
@@ -131,32 +131,32 @@ func (u *honeContender) read(ctx context.Context, connections int) (r reading, e
 	if err != nil {
 		return r, err
 	}
-	load.tally.begin()
-	if err := load.pass(u.o.seconds); err != nil {
+	load.loadStats.begin()
+	if err := load.sleep(u.o.duration); err != nil {
 		return r, err
 	}
-	got := load.tally.end()
-	after, err := u.cluster.used()
+	result := load.loadStats.end()
+	after, err := u.cluster.usage()
 	if err != nil {
 		return r, err
 	}
-	then, err := u.entries(ctx)
+	entriesAfter, err := u.entries(ctx)
 	if err != nil {
 		return r, err
 	}
-	r.rate, r.note = float64(got.committed)/got.seconds, u.o.unitNote(u.cluster.cycle)
+	r.rate, r.note = float64(result.committed)/result.seconds, u.o.unitNote(u.cluster.cycle)
 	for i := range after {
-		r.cost += float64((after[i].cpu - before[i].cpu).Microseconds()) / float64(max(1, got.committed))
+		r.cost += float64((after[i].cpu - before[i].cpu).Microseconds()) / float64(max(1, result.committed))
 	}
 	name := fmt.Sprintf("peak/%s/%d", u.name(), connections)
 	r.measures = append(r.measures,
-		measure.Measure{Name: name + "/samples", Value: r.rate * float64(u.o.unit), Unit: "samples/s"},
-		measure.Measure{Name: name + "/batch", Value: float64(got.committed) / float64(max(1, then-entries)), Unit: "units per entry"},
+		measure.Measure{Name: name + "/samples", Value: r.rate * float64(u.o.unitSize), Unit: "samples/s"},
+		measure.Measure{Name: name + "/batch", Value: float64(result.committed) / float64(max(1, entriesAfter-entries)), Unit: "units per entry"},
 		measure.Measure{Name: name + "/window", Value: float64(window * connections), Unit: "units out"},
-		measure.Measure{Name: name + "/lost", Value: float64(got.lost + got.later), Unit: "units"})
-	r.measures = append(r.measures, quantiles(name+"/start", got.starts)...)
-	r.measures = append(r.measures, quantiles(name+"/commit", got.cycles)...)
-	r.measures = append(r.measures, u.cluster.shares(name, before, after, got.seconds, false)...)
+		measure.Measure{Name: name + "/lost", Value: float64(result.lost + result.later), Unit: "units"})
+	r.measures = append(r.measures, quantiles(name+"/start", result.leaseLatencies)...)
+	r.measures = append(r.measures, quantiles(name+"/commit", result.commitLatencies)...)
+	r.measures = append(r.measures, u.cluster.cpuMeasures(name, before, after, result.seconds, false)...)
 	return r, nil
 }
 
@@ -166,6 +166,6 @@ func (u *honeContender) entries(ctx context.Context) (uint64, error) {
 	if err != nil {
 		return 0, err
 	}
-	about, err := u.cluster.node(ctx, leader)
-	return about.LastIndex, err
+	info, err := u.cluster.node(ctx, leader)
+	return info.LastIndex, err
 }

@@ -20,8 +20,8 @@ type peer struct {
 	kind string
 }
 
-// contending returns the requested peers, or all that are installed.
-func (o *dispatchOptions) contending(ctx context.Context) ([]contender, error) {
+// peerContenders returns the requested peers, or all that are installed.
+func (o *dispatchOptions) peerContenders(ctx context.Context) ([]contender, error) {
 	if o.peers == "" {
 		return nil, nil
 	}
@@ -29,7 +29,7 @@ func (o *dispatchOptions) contending(ctx context.Context) ([]contender, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", o.peers, err)
 	}
-	kinds, err := measure.ChosenOf("peer", o.kinds, strings.Fields(string(out)))
+	kinds, err := measure.ChosenOf("peer", o.peerKinds, strings.Fields(string(out)))
 	if err != nil {
 		return nil, err
 	}
@@ -44,15 +44,15 @@ func (p *peer) name() string { return p.kind }
 
 func (p *peer) close() error { return nil }
 
-func (p *peer) read(ctx context.Context, connections int) (r reading, err error) {
+func (p *peer) runOnce(ctx context.Context, connections int) (r runResult, err error) {
 	window := max(connections, p.o.window)
 	command := exec.CommandContext(ctx, p.o.peers, "--peer", p.kind, "--connections", strconv.Itoa(connections), "--window", strconv.Itoa(window),
-		"--payload", strconv.Itoa(p.o.payload), "--seconds", p.o.seconds.String(), "--dir", p.o.dir)
-	var problems bytes.Buffer
-	command.Stderr = &problems
+		"--payload", strconv.Itoa(p.o.payload), "--seconds", p.o.duration.String(), "--dir", p.o.dir)
+	var stderr bytes.Buffer
+	command.Stderr = &stderr
 	out, err := command.Output()
 	if err != nil {
-		return r, fmt.Errorf("%s: %w\n%s", p.o.peers, err, problems.String())
+		return r, fmt.Errorf("%s: %w\n%s", p.o.peers, err, stderr.String())
 	}
 	for decoder := json.NewDecoder(bytes.NewReader(out)); decoder.More(); {
 		var m measure.Measure

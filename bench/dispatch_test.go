@@ -28,12 +28,12 @@ func TestQuantiles(t *testing.T) {
 // was made before the connection is not newly leased.
 func TestFailoverTimes(t *testing.T) {
 	at := func(ms int64) time.Time { return time.UnixMilli(ms) }
-	a := &acknowledgements{units: map[string]bool{}, begun: map[string]time.Time{"stray": at(-60), "kept": at(10), "new": at(610)}}
+	a := &acknowledgements{units: map[string]bool{}, startedAt: map[string]time.Time{"stray": at(-60), "kept": at(10), "new": at(610)}}
 	for _, e := range []struct {
 		ms            int64
 		message, unit string
 	}{{20, "committed", "stray"}, {600, "connected", ""}, {620, "committed", "kept"}, {650, "connected", ""}, {680, "committed", "new"}} {
-		if err := (listener{a, e.unit}).Handle(t.Context(), slog.Record{Time: at(e.ms), Message: e.message}); err != nil {
+		if err := (ackLogHandler{a, e.unit}).Handle(t.Context(), slog.Record{Time: at(e.ms), Message: e.message}); err != nil {
 			t.Fatal(err)
 		}
 	}

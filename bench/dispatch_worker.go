@@ -29,46 +29,46 @@ type worker struct {
 	name string
 	load *loadGenerator
 	conn *websocket.Conn
-	tcp  *lazyConn
-	// small is the maximum size of a bundle that is sent inline with its delivery.
-	small int
+	tcp  *bufferedConn
+	// maxInline is the maximum size of a bundle that is sent inline with its delivery.
+	maxInline int
 
 	mu sync.Mutex
-	// asked holds the send times of unused credits, oldest first.
-	asked []time.Time
-	// owed is the number of credits to send with the next write.
-	owed int
-	// made holds the deliveries to send with the next request.
-	made [][]byte
-	// delivered are the units that wait for their verdict.
-	delivered map[string]time.Time
+	// creditTimes holds the send times of unused credits, oldest first.
+	creditTimes []time.Time
+	// pendingCredits is the number of credits to send with the next write.
+	pendingCredits int
+	// pendingDeliveries holds the deliveries to send with the next request.
+	pendingDeliveries [][]byte
+	// deliveredAt has the delivery time of each unit that waits for its verdict.
+	deliveredAt map[string]time.Time
 }
 
-// lazyConn buffers writes until the next read, so that all replies to a batch of messages take one system call.
-type lazyConn struct {
+// bufferedConn buffers writes until the next read, so that all replies to a batch of messages take one system call.
+type bufferedConn struct {
 	net.Conn
-	// idle is called before each read.
-	idle func()
+	// beforeRead is called before each read.
+	beforeRead func()
 
 	mu  sync.Mutex
 	buf []byte
 }
 
-func (c *lazyConn) Read(b []byte) (int, error) {
-	if c.idle != nil {
-		c.idle()
+func (c *bufferedConn) Read(b []byte) (int, error) {
+	if c.beforeRead != nil {
+		c.beforeRead()
 	}
 	return c.Conn.Read(b)
 }
 
-func (c *lazyConn) Write(b []byte) (int, error) {
+func (c *bufferedConn) Write(b []byte) (int, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.buf = append(c.buf, b...)
 	return len(b), nil
 }
 
-func (c *lazyConn) flush() error {
+func (c *bufferedConn) flush() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if len(c.buf) == 0 {
@@ -81,7 +81,7 @@ func (c *lazyConn) flush() error {
 
 // connect opens the WebSocket, sends Hello and waits for Welcome.
 func (w *worker) connect(ctx context.Context, server string, slots int) error {
-	dialer := websocket.Dialer{Subprotocols: []string{gpuworker.Subprotocol}, HandshakeTimeout: startWithin, ReadBufferSize: 4 << 10, WriteBufferSize: 1 << 10,
+	dialer := websocket.Dialer{Subprotocols: []string{gpuworker.Subprotocol}, HandshakeTimeout: startTimeout, ReadBufferSize: 4 << 10, WriteBufferSize: 1 << 10,
 		NetDialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
 			conn, err := new(net.Dialer).DialContext(ctx, network, address)
 			if err != nil {
@@ -90,23 +90,23 @@ func (w *worker) connect(ctx context.Context, server string, slots int) error {
 			if w.load.tls != nil {
 				conn = tls.Client(conn, w.load.tls) // below the buffer, as in a real worker
 			}
-			w.tcp = &lazyConn{Conn: conn}
-			w.tcp.idle = func() { _ = w.tcp.flush() } // on error the read fails too
+			w.tcp = &bufferedConn{Conn: conn}
+			w.tcp.beforeRead = func() { _ = w.tcp.flush() } // on error the read fails too
 			return w.tcp, nil
 		}}
 	dialer.NetDialTLSContext = dialer.NetDialContext
-	conn, answer, err := dialer.DialContext(ctx, "ws"+strings.TrimPrefix(server, "http")+"/v1/workers", w.load.header)
-	if answer != nil {
-		defer answer.Body.Close()
+	conn, resp, err := dialer.DialContext(ctx, "ws"+strings.TrimPrefix(server, "http")+"/v1/workers", w.load.header)
+	if resp != nil {
+		defer resp.Body.Close()
 	}
 	if err != nil {
-		if answer != nil {
-			err = fmt.Errorf("%w: %s", err, answer.Status)
+		if resp != nil {
+			err = fmt.Errorf("%w: %s", err, resp.Status)
 		}
 		return fmt.Errorf("worker %s: %w", w.name, err)
 	}
 	w.conn = conn
-	hello := &wire.Hello{Name: w.name, Instance: strings.Repeat("0", 16) + w.name, Slots: slots, Type: "bench", Generators: []wire.Generator{{Name: maker.Name, Version: maker.Version}}}
+	hello := &wire.Hello{Name: w.name, Instance: strings.Repeat("0", 16) + w.name, Slots: slots, Type: "bench", Generators: []wire.Generator{{Name: benchGenerator.Name, Version: benchGenerator.Version}}}
 	if err := w.send(wire.Frame{Hello: hello}); err != nil {
 		return err
 	}
@@ -117,7 +117,7 @@ func (w *worker) connect(ctx context.Context, server string, slots int) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", w.name, err)
 	}
-	w.small, w.tcp.idle = f.Welcome.Small, w.flush
+	w.maxInline, w.tcp.beforeRead = f.Welcome.Small, w.flush
 	return nil
 }
 
@@ -143,16 +143,16 @@ func (w *worker) read() (f wire.Frame, err error) {
 	return f, nil
 }
 
-// ask requests units immediately, then sends the pending deliveries.
-func (w *worker) ask(units int) {
+// requestUnits requests units immediately, then sends the pending deliveries.
+func (w *worker) requestUnits(units int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.owed += units
-	w.credit()
-	for _, b := range w.made {
+	w.pendingCredits += units
+	w.sendCredits()
+	for _, b := range w.pendingDeliveries {
 		_ = w.conn.WriteMessage(websocket.BinaryMessage, b)
 	}
-	w.made = nil
+	w.pendingDeliveries = nil
 	_ = w.tcp.flush()
 }
 
@@ -160,19 +160,19 @@ func (w *worker) ask(units int) {
 func (w *worker) flush() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.credit()
+	w.sendCredits()
 	_ = w.tcp.flush()
 }
 
-// credit sends the owed credits. The caller holds the lock.
-func (w *worker) credit() {
-	if w.owed > 0 {
+// sendCredits sends the pending credits. The caller holds the lock.
+func (w *worker) sendCredits() {
+	if w.pendingCredits > 0 {
 		now := time.Now()
-		for range w.owed {
-			w.asked = append(w.asked, now)
+		for range w.pendingCredits {
+			w.creditTimes = append(w.creditTimes, now)
 		}
-		_ = w.send(wire.Frame{Credit: &wire.Credit{Free: w.owed}})
-		w.owed = 0
+		_ = w.send(wire.Frame{Credit: &wire.Credit{Free: w.pendingCredits}})
+		w.pendingCredits = 0
 	}
 }
 
@@ -187,67 +187,67 @@ func (w *worker) work(ctx context.Context) error {
 		case err != nil:
 			return fmt.Errorf("%s: %w", w.name, err)
 		case f.Lease != nil:
-			w.leased(ctx, f.Lease.Leases)
+			w.handleLeases(ctx, f.Lease.Leases)
 		case f.Committed != nil:
-			w.answered(f.Committed, &w.load.tally.committed)
+			w.handleResponses(f.Committed, &w.load.loadStats.committed)
 		case f.Again != nil:
-			w.answered(f.Again, &w.load.tally.lost)
+			w.handleResponses(f.Again, &w.load.loadStats.lost)
 		case f.Refused != nil:
 			return fmt.Errorf("%s: refused: %s", w.name, f.Refused[0].Problem)
 		case f.Later != nil:
 			// An agent would deliver it again; here it counts as a failure.
-			w.answered(f.Later, &w.load.tally.later)
+			w.handleResponses(f.Later, &w.load.loadStats.later)
 		}
 	}
 }
 
-// leased generates and delivers the leased units.
-func (w *worker) leased(ctx context.Context, leases []wire.Lease) {
+// handleLeases generates and delivers the leased units.
+func (w *worker) handleLeases(ctx context.Context, leases []wire.Lease) {
 	now := time.Now()
 	w.mu.Lock()
 	for range leases {
-		w.load.tally.started(now, now.Sub(w.asked[0]))
-		w.asked = w.asked[1:]
+		w.load.loadStats.recordLease(now, now.Sub(w.creditTimes[0]))
+		w.creditTimes = w.creditTimes[1:]
 	}
 	w.mu.Unlock()
-	together := w.delivery()
+	batch := w.delivery()
 	for _, l := range leases {
 		unit, err := loop.ParseUnit(l.Unit)
 		if err != nil {
 			w.load.fail(err)
 			return
 		}
-		if w.load.leased != nil {
-			w.load.leased(unit)
+		if w.load.onLease != nil {
+			w.load.onLease(unit)
 		}
-		samples, bundle := w.load.make(unit)
-		if len(bundle) <= w.small {
-			if len(together.samples)+len(samples) > loop.MaxUnit {
-				together.send()
+		samples, bundle := w.load.generate(unit)
+		if len(bundle) <= w.maxInline {
+			if len(batch.samples)+len(samples) > loop.MaxUnit {
+				batch.send()
 			}
-			together.add(l.Unit, samples, bundle)
+			batch.add(l.Unit, samples, bundle)
 			continue
 		}
 		w.load.running.Go(func() {
-			if err := w.load.put(ctx, w.name, unit, bundle); err != nil {
+			if err := w.load.stage(ctx, w.name, unit, bundle); err != nil {
 				if ctx.Err() == nil {
 					w.load.fail(err)
 				}
 				return
 			}
-			alone := w.delivery()
-			alone.add(l.Unit, samples, nil)
-			alone.send()
+			single := w.delivery()
+			single.add(l.Unit, samples, nil)
+			single.send()
 			_ = w.tcp.flush()
 		})
 	}
-	together.send()
+	batch.send()
 }
 
 // deliveryBatch is a batch of units in one delivery.
 type deliveryBatch struct {
 	worker  *worker
-	made    []wire.Made
+	units   []wire.Made
 	samples []loop.Staged
 }
 
@@ -255,13 +255,13 @@ func (w *worker) delivery() *deliveryBatch { return &deliveryBatch{worker: w} }
 
 // add adds a unit, with its bundle unless that is staged.
 func (p *deliveryBatch) add(u string, samples []loop.Staged, bundle []byte) {
-	p.made = append(p.made, wire.Made{Unit: u, Millis: 1, Bundle: bundle})
+	p.units = append(p.units, wire.Made{Unit: u, Millis: 1, Bundle: bundle})
 	p.samples = append(p.samples, samples...)
 }
 
 // send delivers the added units.
 func (p *deliveryBatch) send() {
-	if len(p.made) == 0 {
+	if len(p.units) == 0 {
 		return
 	}
 	w := p.worker
@@ -270,47 +270,47 @@ func (p *deliveryBatch) send() {
 		w.load.fail(err)
 		return
 	}
-	b := wire.Encode(wire.Frame{Delivery: &wire.Delivery{Worker: w.name, Generator: wire.Generator{Name: maker.Name, Version: maker.Version},
-		Rows: rows, Made: p.made}})
+	b := wire.Encode(wire.Frame{Delivery: &wire.Delivery{Worker: w.name, Generator: wire.Generator{Name: benchGenerator.Name, Version: benchGenerator.Version},
+		Rows: rows, Made: p.units}})
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	now := time.Now()
-	for i := range p.made {
-		w.delivered[p.made[i].Unit] = now
+	for i := range p.units {
+		w.deliveredAt[p.units[i].Unit] = now
 	}
-	if w.load.closed {
+	if w.load.closedLoop {
 		_ = w.conn.WriteMessage(websocket.BinaryMessage, b) // the reader reports connection errors
 	} else {
-		w.made = append(w.made, b)
+		w.pendingDeliveries = append(w.pendingDeliveries, b)
 	}
-	p.made, p.samples = nil, nil
+	p.units, p.samples = nil, nil
 }
 
-// answered counts responses and, in a closed loop, requests as many new units.
-func (w *worker) answered(answers []wire.Answer, count *uint64) {
+// handleResponses counts responses and, in a closed loop, requests as many new units.
+func (w *worker) handleResponses(responses []wire.Answer, count *uint64) {
 	now := time.Now()
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for i := range answers {
-		at, ok := w.delivered[answers[i].Unit]
+	for i := range responses {
+		deliveredAt, ok := w.deliveredAt[responses[i].Unit]
 		if !ok {
 			continue
 		}
-		delete(w.delivered, answers[i].Unit)
-		w.load.tally.ended(count, now, now.Sub(at))
-		if w.load.closed {
-			w.owed++
+		delete(w.deliveredAt, responses[i].Unit)
+		w.load.loadStats.recordResponse(count, now, now.Sub(deliveredAt))
+		if w.load.closedLoop {
+			w.pendingCredits++
 		}
 	}
 }
 
-// make returns the rows of a unit's samples and, if c.bytes is set, their bundle.
-func (c *loadGenerator) make(u loop.Unit) (samples []loop.Staged, bundle []byte) {
+// generate returns the rows of a unit's samples and, if c.sendBytes is set, their bundle.
+func (c *loadGenerator) generate(u loop.Unit) (samples []loop.Staged, bundle []byte) {
 	content := make([]byte, c.payload)
 	for i := range u.Count {
 		s := loop.Staged{Index: u.First + uint64(i), Offset: int64(len(bundle))}
 		binary.BigEndian.PutUint64(s.Digest[:], s.Index)
-		if c.bytes {
+		if c.sendBytes {
 			copy(content, u.Name(i).Key())
 			var err error
 			if bundle, s.Digest, err = loop.AppendSample(bundle, u.Name(i).Key(), []loop.Member{{Ext: "bin", Bytes: content}}); err != nil {
@@ -322,27 +322,27 @@ func (c *loadGenerator) make(u loop.Unit) (samples []loop.Staged, bundle []byte)
 		}
 		samples = append(samples, s)
 	}
-	if c.bytes {
+	if c.sendBytes {
 		bundle = loop.AppendEnd(bundle)
 	}
 	return samples, bundle
 }
 
-// put stages a bundle.
-func (c *loadGenerator) put(ctx context.Context, worker string, u loop.Unit, bundle []byte) error {
+// stage stages a bundle.
+func (c *loadGenerator) stage(ctx context.Context, worker string, u loop.Unit, bundle []byte) error {
 	r, err := http.NewRequestWithContext(ctx, http.MethodPut, c.server+"/v1/staging/"+worker+"/"+u.ID()+"/"+loop.Bundle, bytes.NewReader(bundle))
 	if err != nil {
 		return err
 	}
 	maps.Copy(r.Header, c.header)
-	answer, err := c.client.Do(r)
+	resp, err := c.client.Do(r)
 	if err != nil {
 		return err
 	}
-	defer answer.Body.Close()
-	text, err := io.ReadAll(answer.Body)
-	if err == nil && answer.StatusCode != http.StatusOK {
-		err = fmt.Errorf("stage: %s: %s", answer.Status, text)
+	defer resp.Body.Close()
+	text, err := io.ReadAll(resp.Body)
+	if err == nil && resp.StatusCode != http.StatusOK {
+		err = fmt.Errorf("stage: %s: %s", resp.Status, text)
 	}
 	return err
 }

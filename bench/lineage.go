@@ -47,8 +47,8 @@ func lineageCommand() *cli.Command {
 	}
 }
 
-// traced is the campaign whose samples are traced.
-const traced = "traced"
+// tracedCampaign is the campaign whose samples are traced.
+const tracedCampaign = "traced"
 
 func measureLineage(ctx context.Context, binary, dir string, samples uint64) (all []measure.Measure, err error) {
 	if dir == "" {
@@ -57,12 +57,12 @@ func measureLineage(ctx context.Context, binary, dir string, samples uint64) (al
 		}
 		defer os.RemoveAll(dir)
 	}
-	if binary, err = builtUnlessGiven(ctx, binary, dir); err != nil {
+	if binary, err = buildIfNeeded(ctx, binary, dir); err != nil {
 		return nil, err
 	}
 	data := filepath.Join(dir, "server")
 	if _, err := os.Stat(filepath.Join(dir, "complete")); err != nil {
-		if err := serving(ctx, binary, data, func(client *api.Client, _ *os.Process) error { return askForSamples(ctx, client, samples) }); err != nil {
+		if err := withServer(ctx, binary, data, func(client *api.Client, _ *os.Process) error { return openRound(ctx, client, samples) }); err != nil {
 			return nil, err
 		}
 		if err := commitSamples(ctx, data, samples); err != nil {
@@ -72,21 +72,21 @@ func measureLineage(ctx context.Context, binary, dir string, samples uint64) (al
 			return nil, err
 		}
 	}
-	err = serving(ctx, binary, data, func(client *api.Client, server *os.Process) error {
+	err = withServer(ctx, binary, data, func(client *api.Client, server *os.Process) error {
 		all, err = traceSamples(ctx, binary, client, server, samples)
 		return err
 	})
 	return all, err
 }
 
-// serving starts a server, and ends it when f has returned.
-func serving(ctx context.Context, binary, data string, f func(*api.Client, *os.Process) error) error {
-	free, err := new(net.ListenConfig).Listen(ctx, "tcp", "127.0.0.1:0")
+// withServer starts a server, and ends it when f has returned.
+func withServer(ctx context.Context, binary, data string, f func(*api.Client, *os.Process) error) error {
+	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", "127.0.0.1:0")
 	if err != nil {
 		return err
 	}
-	address := free.Addr().String()
-	free.Close()
+	address := listener.Addr().String()
+	listener.Close()
 	server := exec.CommandContext(ctx, binary, "serve", "--data", data, "--listen", address)
 	server.Stderr = os.Stderr
 	if err := server.Start(); err != nil {
@@ -101,9 +101,9 @@ func serving(ctx context.Context, binary, data string, f func(*api.Client, *os.P
 	return f(client, server.Process)
 }
 
-// askForSamples has the server decide a round from the outcomes of a model that fails in one slice.
-func askForSamples(ctx context.Context, client *api.Client, samples uint64) error {
-	if _, err := client.PutSpace(ctx, analystDocument()); err != nil {
+// openRound has the server decide a round from the outcomes of a model that fails in one slice.
+func openRound(ctx context.Context, client *api.Client, samples uint64) error {
+	if _, err := client.PutSpace(ctx, benchSpaceDocument()); err != nil {
 		return err
 	}
 	if _, err := client.PutPolicy(ctx, []byte("name: follows\nstrategy: hone\n"), api.Because{}); err != nil {
@@ -112,27 +112,27 @@ func askForSamples(ctx context.Context, client *api.Client, samples uint64) erro
 	var rows strings.Builder
 	const outcomes = 50_000
 	for i := range outcomes {
-		fmt.Fprintf(&rows, `{"example":"e%d","correct":%v,"scenario":{`, i, i%20 != 0 && (analystLevel(i, 0) != "a" || analystLevel(i, 1) != "b" || i%3 != 0))
-		for f := range analystFactors {
+		fmt.Fprintf(&rows, `{"example":"e%d","correct":%v,"scenario":{`, i, i%20 != 0 && (benchLevel(i, 0) != "a" || benchLevel(i, 1) != "b" || i%3 != 0))
+		for f := range benchFactors {
 			if f > 0 {
 				rows.WriteByte(',')
 			}
-			fmt.Fprintf(&rows, `"f%d":%q`, f, analystLevel(i, f))
+			fmt.Fprintf(&rows, `"f%d":%q`, f, benchLevel(i, f))
 		}
 		rows.WriteString("}}\n")
 	}
-	if _, err := client.PostOutcomes(ctx, api.OutcomesOptions{Space: analystSpace, Model: "net@1", Key: "all"}, strings.NewReader(rows.String())); err != nil {
+	if _, err := client.PostOutcomes(ctx, api.OutcomesOptions{Space: benchSpace, Model: "net@1", Key: "all"}, strings.NewReader(rows.String())); err != nil {
 		return err
 	}
 	if _, err := client.SealModel(ctx, "net", "1", outcomes); err != nil {
 		return err
 	}
-	campaign := fmt.Sprintf("name: %s\nspace: %s\npolicy: follows\ngenerator: none\nsamples: %d\nrounds: 1\nlearn_from: [{model_line: net}]\n", traced, analystSpace, samples)
+	campaign := fmt.Sprintf("name: %s\nspace: %s\npolicy: follows\ngenerator: none\nsamples: %d\nrounds: 1\nlearn_from: [{model_line: net}]\n", tracedCampaign, benchSpace, samples)
 	if _, err := client.CreateCampaign(ctx, []byte(campaign)); err != nil {
 		return err
 	}
 	for {
-		c, err := client.Campaign(ctx, traced)
+		c, err := client.Campaign(ctx, tracedCampaign)
 		if err != nil || c.Round == 1 {
 			return err
 		}
@@ -151,40 +151,40 @@ func commitSamples(ctx context.Context, data string, samples uint64) (err error)
 		return err
 	}
 	defer func() { err = errors.Join(err, store.Close()) }()
-	running, stop := context.WithCancel(ctx)
+	runCtx, stop := context.WithCancel(ctx)
 	defer stop()
-	leads, ended := make(chan struct{}), make(chan error, 1)
+	isLeader, runErr := make(chan struct{}), make(chan error, 1)
 	go func() {
-		ended <- node.Run(running, func(ctx context.Context) error {
-			close(leads)
+		runErr <- node.Run(runCtx, func(ctx context.Context) error {
+			close(isLeader)
 			<-ctx.Done()
 			return nil
 		})
 	}()
 	select {
-	case <-leads:
-	case err := <-ended:
+	case <-isLeader:
+	case err := <-runErr:
 		return err
 	}
-	c := committing{node: node, store: store, left: samples - 1}
+	c := sampleCommitter{node: node, store: store, remaining: samples - 1}
 	err = c.run(ctx)
 	stop()
-	return errors.Join(err, <-ended)
+	return errors.Join(err, <-runErr)
 }
 
-// committing commits sample rows as a server does, in parts of up to a million rows.
-type committing struct {
-	node  *replica.Node
-	store *lake.Lake
-	left  uint64
+// sampleCommitter commits sample rows as a server does, in parts of up to a million rows.
+type sampleCommitter struct {
+	node      *replica.Node
+	store     *lake.Lake
+	remaining uint64
 }
 
-func (c *committing) run(ctx context.Context) error {
+func (c *sampleCommitter) run(ctx context.Context) error {
 	var round state.Round
 	var space *loop.Space
 	c.node.View(func(s *state.State) {
-		round, _ = s.Round(traced, 1)
-		v, _ := s.Space(analystSpace, 0)
+		round, _ = s.Round(tracedCampaign, 1)
+		v, _ := s.Space(benchSpace, 0)
 		space = v.Space
 	})
 	if round.Decided == nil {
@@ -197,26 +197,26 @@ func (c *committing) run(ctx context.Context) error {
 	var reserve state.Commit
 	for i := range round.Decided.Round.Components {
 		k := &round.Decided.Round.Components[i]
-		reserve.Extensions = append(reserve.Extensions, state.Extension{Campaign: traced, Round: 1, Domain: k.Domain, Component: k.Number, Reserved: k.Quota})
+		reserve.Extensions = append(reserve.Extensions, state.Extension{Campaign: tracedCampaign, Round: 1, Domain: k.Domain, Component: k.Number, Reserved: k.Quota})
 	}
 	if _, err := c.node.Propose(ctx, state.Command{Commit: &reserve}); err != nil {
 		return err
 	}
 	for i := range round.Decided.Round.Components {
 		k := &round.Decided.Round.Components[i]
-		for first := uint64(0); k.Domain == loop.Train && first < k.Quota && c.left > 0; {
-			n := min(1_000_000, k.Quota-first, c.left)
+		for first := uint64(0); k.Domain == loop.Train && first < k.Quota && c.remaining > 0; {
+			n := min(1_000_000, k.Quota-first, c.remaining)
 			if err := c.commit(ctx, space, sampler, k.Number, first, n); err != nil {
 				return err
 			}
 			first += n
-			c.left -= n
+			c.remaining -= n
 		}
 	}
 	return c.publish(ctx)
 }
 
-func (c *committing) commit(ctx context.Context, space *loop.Space, sampler *loop.Sampler, component int, first, n uint64) error {
+func (c *sampleCommitter) commit(ctx context.Context, space *loop.Space, sampler *loop.Sampler, component int, first, n uint64) error {
 	const unit = 512
 	rows := make([]loop.SampleRow, n)
 	for i := range rows {
@@ -225,8 +225,8 @@ func (c *committing) commit(ctx context.Context, space *loop.Space, sampler *loo
 		if err != nil {
 			return err
 		}
-		rows[i] = loop.SampleRow{Campaign: traced, Name: name, Seed: loop.SampleSeed(1, name), Scenario: scenario, Weight: 1, Digest: tracedDigest(component, name.Index),
-			Address: loop.Address{Key: packed, Offset: int64(i%unit) << 14, Length: 1 << 14}, Worker: fmt.Sprint("gpu-", i/unit%100), Generator: "none@1", Millis: 250}
+		rows[i] = loop.SampleRow{Campaign: tracedCampaign, Name: name, Seed: loop.SampleSeed(1, name), Scenario: scenario, Weight: 1, Digest: tracedDigest(component, name.Index),
+			Address: loop.Address{Key: placeholderPack, Offset: int64(i%unit) << 14, Length: 1 << 14}, Worker: fmt.Sprint("gpu-", i/unit%100), Generator: "none@1", Millis: 250}
 	}
 	_, err := c.node.ProposePut(ctx, func(epoch uint64) (state.Command, error) {
 		part, err := c.store.WriteSamples(ctx, epoch, space, rows)
@@ -234,7 +234,7 @@ func (c *committing) commit(ctx context.Context, space *loop.Space, sampler *loo
 		for at := uint64(0); at < n; at += unit {
 			count := int(min(unit, n-at))
 			command.Deliveries = append(command.Deliveries, state.Delivered{Worker: "gpu", FirstRow: uint32(at), Accepted: state.FirstOffsets(count),
-				Unit: loop.Unit{Campaign: traced, Domain: loop.Train, Round: 1, Component: component, First: first + at, Count: count}})
+				Unit: loop.Unit{Campaign: tracedCampaign, Domain: loop.Train, Round: 1, Component: component, First: first + at, Count: count}})
 		}
 		return state.Command{Commit: &command}, err
 	})
@@ -251,10 +251,12 @@ func tracedDigest(component int, index uint64) (d loop.Digest) {
 }
 
 // publish creates a dataset version with a placeholder manifest, which the benchmark never reads.
-func (c *committing) publish(ctx context.Context) error {
+func (c *sampleCommitter) publish(ctx context.Context) error {
 	_, err := c.node.ProposePut(ctx, func(epoch uint64) (state.Command, error) {
-		p := state.Publish{Name: "half", Version: 1, Campaign: traced}
-		c.node.View(func(s *state.State) { p.Selection, p.Sequence = s.Select(traced, loop.Train, 1, 1), s.Sequence() })
+		p := state.Publish{Name: "half", Version: 1, Campaign: tracedCampaign}
+		c.node.View(func(s *state.State) {
+			p.Selection, p.Sequence = s.Select(tracedCampaign, loop.Train, 1, 1), s.Sequence()
+		})
 		rows := int64(0)
 		for _, x := range p.Selection {
 			rows += int64(x.Indices.Count())
@@ -278,18 +280,18 @@ func traceSamples(ctx context.Context, binary string, client *api.Client, server
 	if _, err := client.SQL(ctx, "SELECT 1", 0); err != nil { // waits for the query copy of the view
 		return nil, err
 	}
-	took := func(name string, times int, goal float64, ask func(loop.Digest) error) error {
-		var each []float64
+	timeQuery := func(name string, times int, goal float64, query func(loop.Digest) error) error {
+		var latencies []float64
 		for i := range times {
 			digest := tracedDigest(0, uint64(i)*samples/uint64(4*times)) // from the base component, the largest
 			began := time.Now()
-			if err := ask(digest); err != nil {
+			if err := query(digest); err != nil {
 				return fmt.Errorf("%s: %w", name, err)
 			}
-			each = append(each, float64(time.Since(began).Microseconds())/1000)
+			latencies = append(latencies, float64(time.Since(began).Microseconds())/1000)
 		}
-		slices.Sort(each)
-		m := measure.Measure{Name: "lineage/" + name, Value: each[len(each)/2], Unit: "ms", Note: fmt.Sprintf("the median of %d; %.0f to %.0f", times, each[0], each[len(each)-1])}
+		slices.Sort(latencies)
+		m := measure.Measure{Name: "lineage/" + name, Value: latencies[len(latencies)/2], Unit: "ms", Note: fmt.Sprintf("the median of %d; %.0f to %.0f", times, latencies[0], latencies[len(latencies)-1])}
 		if goal > 0 {
 			m = m.WithGoal(m.Value < goal, "below %.0f", goal)
 		}
@@ -304,33 +306,33 @@ func traceSamples(ctx context.Context, binary string, client *api.Client, server
 	}
 	sql := func(format string) func(loop.Digest) error {
 		return func(d loop.Digest) error {
-			table, err := client.SQL(ctx, fmt.Sprintf(format, analystSpace, d), 0)
+			table, err := client.SQL(ctx, fmt.Sprintf(format, benchSpace, d), 0)
 			if err == nil && (len(table.Rows) != 1 || fmt.Sprint(table.Rows[0][0]) == "0") {
 				err = fmt.Errorf("%s has no lineage", d)
 			}
 			return err
 		}
 	}
-	questions := measure.OrQuick(50, 1)
+	queryCount := measure.OrQuick(50, 1)
 	before, err := usageOf(server)
 	if err != nil {
 		return nil, err
 	}
-	err = took("why", questions, 100, func(d loop.Digest) error {
+	err = timeQuery("why", queryCount, 100, func(d loop.Digest) error {
 		_, err := client.Why(ctx, d)
 		return err
 	})
-	after, failed := usageOf(server)
-	if err = errors.Join(err, failed); err != nil {
+	after, usageErr := usageOf(server)
+	if err = errors.Join(err, usageErr); err != nil {
 		return all, err
 	}
-	all = append(all, measure.Measure{Name: "lineage/why/cpu", Value: 1000 * (after.cpu - before.cpu).Seconds() / float64(questions), Unit: "ms", Note: "server CPU time per query: the latency on an idle machine"})
+	all = append(all, measure.Measure{Name: "lineage/why/cpu", Value: 1000 * (after.cpu - before.cpu).Seconds() / float64(queryCount), Unit: "ms", Note: "server CPU time per query: the latency on an idle machine"})
 	return all, errors.Join(
-		took("command", measure.OrQuick(20, 1), 0, func(d loop.Digest) error {
+		timeQuery("command", measure.OrQuick(20, 1), 0, func(d loop.Digest) error {
 			return command("sample", "why", d.String(), "--server", client.Servers.Turn()[0])
 		}),
-		took("command/version", measure.OrQuick(20, 1), 0, func(loop.Digest) error { return command("version") }),
-		took("sql/literal", measure.OrQuick(5, 1), 0, sql("SELECT count(*) FROM %s.lineage_of('%s')")),
-		took("sql/subselect", measure.OrQuick(5, 1), 0, sql("SELECT count(*) FROM %[1]s.lineage_of((SELECT any_value(digest) FROM %[1]s.samples WHERE component = 0 AND \"index\" = 7 AND '%[2]s' <> ''))")),
+		timeQuery("command/version", measure.OrQuick(20, 1), 0, func(loop.Digest) error { return command("version") }),
+		timeQuery("sql/literal", measure.OrQuick(5, 1), 0, sql("SELECT count(*) FROM %s.lineage_of('%s')")),
+		timeQuery("sql/subselect", measure.OrQuick(5, 1), 0, sql("SELECT count(*) FROM %[1]s.lineage_of((SELECT any_value(digest) FROM %[1]s.samples WHERE component = 0 AND \"index\" = 7 AND '%[2]s' <> ''))")),
 	)
 }

@@ -60,11 +60,11 @@ over HTTP and are hashed; webdataset's come from the page cache and are not.`,
 				return err
 			}
 			l := &loaderBench{dir: dir, python: c.String("python"), hone: binary.hone}
-			turns, err := l.read(c.Context, c.Int("samples"), c.Int("turns"), c.Int("workers"))
+			runs, err := l.read(c.Context, c.Int("samples"), c.Int("turns"), c.Int("workers"))
 			if err != nil {
 				return err
 			}
-			measures := compared(turns)
+			measures := compareLoaders(runs)
 			if c.String("output") == "json" {
 				return measure.WriteLines(os.Stdout, measures)
 			}
@@ -77,17 +77,17 @@ over HTTP and are hashed; webdataset's come from the page cache and are not.`,
 // loaderBench generates a dataset and reads it with both loaders.
 type loaderBench struct{ dir, python, hone string }
 
-// turn is one output line of loader.py.
-type turn struct {
-	name         string
-	ours, theirs float64 // samples a second
+// loaderRun is one output line of loader.py.
+type loaderRun struct {
+	name                   string
+	honeRate, baselineRate float64 // samples a second
 }
 
-func (t *turn) UnmarshalJSON(line []byte) error {
-	return json.Unmarshal(line, &[]any{&t.name, &t.ours, &t.theirs})
+func (t *loaderRun) UnmarshalJSON(line []byte) error {
+	return json.Unmarshal(line, &[]any{&t.name, &t.honeRate, &t.baselineRate})
 }
 
-func (l *loaderBench) read(ctx context.Context, samples, turns, workers int) (_ []turn, err error) {
+func (l *loaderBench) read(ctx context.Context, samples, runs, workers int) (_ []loaderRun, err error) {
 	address, _, err := freePorts()
 	if err != nil {
 		return nil, err
@@ -137,36 +137,36 @@ func (l *loaderBench) read(ctx context.Context, samples, turns, workers int) (_ 
 	if err := os.WriteFile(script, loader, 0o600); err != nil {
 		return nil, err
 	}
-	out, err := run(l.python, script, "made@1", shards, strconv.Itoa(turns), strconv.Itoa(workers))
+	out, err := run(l.python, script, "made@1", shards, strconv.Itoa(runs), strconv.Itoa(workers))
 	if err != nil {
 		return nil, err
 	}
-	var read []turn
+	var results []loaderRun
 	for lines := bufio.NewScanner(bytes.NewReader(out)); lines.Scan(); {
-		var t turn
+		var t loaderRun
 		if err := json.Unmarshal(lines.Bytes(), &t); err != nil {
 			return nil, fmt.Errorf("loader.py printed %q: %w", lines.Bytes(), err)
 		}
-		read = append(read, t)
+		results = append(results, t)
 	}
-	return read, nil
+	return results, nil
 }
 
-// compared returns a measure each for samples and batches, paired by turn.
-func compared(turns []turn) (out []measure.Measure) {
+// compareLoaders returns a measure each for samples and batches, paired by run.
+func compareLoaders(runs []loaderRun) (out []measure.Measure) {
 	for _, name := range []string{"samples", "batches"} {
-		var ours, theirs, ratios []float64
-		for _, t := range turns {
+		var honeRate, baselineRate, ratios []float64
+		for _, t := range runs {
 			if t.name == name {
-				ours, theirs, ratios = append(ours, t.ours), append(theirs, t.theirs), append(ratios, t.ours/t.theirs)
+				honeRate, baselineRate, ratios = append(honeRate, t.honeRate), append(baselineRate, t.baselineRate), append(ratios, t.honeRate/t.baselineRate)
 			}
 		}
 		if ratios == nil { // batches need PyTorch, which --quick does not require
 			continue
 		}
 		ratio, lower, upper := measure.Interval(ratios)
-		m := measure.Measure{Name: "loader/" + name, Value: stat.Mean(ours, nil), Unit: "samples a second",
-			Note: "the baseline is webdataset, which reads the same samples from tars"}.Against(stat.Mean(theirs, nil)).Within(lower, upper)
+		m := measure.Measure{Name: "loader/" + name, Value: stat.Mean(honeRate, nil), Unit: "samples a second",
+			Note: "the baseline is webdataset, which reads the same samples from tars"}.Against(stat.Mean(baselineRate, nil)).Within(lower, upper)
 		m.Ratio = &ratio
 		out = append(out, m.WithGoal(ratio >= 1, "at least as fast"))
 	}

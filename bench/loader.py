@@ -36,12 +36,12 @@ def rate(items: Iterable[Any], size: int) -> float:
 
 def decoded(sample: dict[str, Any]) -> dict[str, Any]:
     pixels = np.array(Image.open(io.BytesIO(sample["image.png"])))
-    described = json.loads(sample["hone.json"])
+    metadata = json.loads(sample["hone.json"])
     return {
         "image.png": torch.from_numpy(pixels),
         "label.json": json.loads(sample["label.json"]),
-        "importance_weight": described["importance_weight"],
-        "digest": described["digest"],
+        "importance_weight": metadata["importance_weight"],
+        "digest": metadata["digest"],
     }
 
 
@@ -52,14 +52,14 @@ def main(name: str, folder: str, turns: int, workers: int) -> None:
         return webdataset.WebDataset(tars, shardshuffle=100, seed=turn).shuffle(1000)
 
     for turn in range(turns):
-        ours, theirs = rate(data.shuffle(turn), 1), rate(tar(turn), 1)
-        print(json.dumps(["samples", ours, theirs]), flush=True)
+        hone_rate, tar_rate = rate(data.shuffle(turn), 1), rate(tar(turn), 1)
+        print(json.dumps(["samples", hone_rate, tar_rate]), flush=True)
         if not TORCH:
             continue
-        ours = rate(torch.utils.data.DataLoader(data, BATCH, shuffle=True, num_workers=workers), 0)
+        hone_rate = rate(torch.utils.data.DataLoader(data, BATCH, shuffle=True, num_workers=workers), 0)
         batched = tar(turn).map(decoded).batched(BATCH, collation_fn=torch.utils.data.default_collate)
-        theirs = rate(webdataset.WebLoader(batched, batch_size=None, num_workers=workers), 0)
-        print(json.dumps(["batches", ours, theirs]), flush=True)
+        tar_rate = rate(webdataset.WebLoader(batched, batch_size=None, num_workers=workers), 0)
+        print(json.dumps(["batches", hone_rate, tar_rate]), flush=True)
 
 
 if __name__ == "__main__":

@@ -43,24 +43,24 @@ def smoothed_noise(seeds: list[int]) -> Any:
         return np.stack([np.random.default_rng(seed).integers(0, 256, (SIZE, SIZE, 3), np.uint8) for seed in seeds])
     with torch.inference_mode():
         noise = [torch.randn(3, SIZE // 8, SIZE // 8, generator=torch.Generator().manual_seed(seed)) for seed in seeds]
-        pictures = torch.nn.functional.interpolate(torch.stack(noise).to(device), scale_factor=8)
+        images = torch.nn.functional.interpolate(torch.stack(noise).to(device), scale_factor=8)
         for _ in range(400 if GPU else 1):
-            pictures = net(pictures)
-        return pictures
+            images = net(images)
+        return images
 
 
 @hone.generator(version="1", outputs=["image.png", "label.json"], batch=BATCH)
 def paint(drafts: list[hone.Draft]) -> dict[str, Any]:
     """Generates a batch, and logs the call."""
     began = time.monotonic()
-    pictures = smoothed_noise([draft.seed >> 1 for draft in drafts])
+    images = smoothed_noise([draft.seed >> 1 for draft in drafts])
     if GPU:
         torch.cuda.synchronize()
     else:
         time.sleep(max(0.0, began + STEP - time.monotonic()))
     with open(os.environ["PAINTER_CALLS"], "a") as calls:
         print(began, time.monotonic(), len(drafts), file=calls)
-    return {"image.png": pictures, "label.json": [draft.scenario for draft in drafts]}
+    return {"image.png": images, "label.json": [draft.scenario for draft in drafts]}
 
 
 if __name__ == "__main__":

@@ -51,14 +51,14 @@ func plotReal(results []realResult) string {
 // panel draws the axes and curves of one task. The labels' axis is logarithmic, with 0 at the place of 10.
 func (c realCurves) panel(b *strings.Builder) {
 	counts := c.counts("hone")
-	place := func(labels int) float64 {
+	logScale := func(labels int) float64 {
 		if labels == 0 {
 			labels = 10
 		}
 		return math.Log(float64(labels))
 	}
 	x := func(labels int) float64 {
-		return curveLeft + (curveRight-curveLeft)*(place(labels)-place(counts[0]))/max(1, place(slices.Max(counts))-place(counts[0]))
+		return curveLeft + (curveRight-curveLeft)*(logScale(labels)-logScale(counts[0]))/max(1, logScale(slices.Max(counts))-logScale(counts[0]))
 	}
 	low, high := 100.0, 0.0
 	for _, labels := range counts {
@@ -83,13 +83,13 @@ func (c realCurves) panel(b *strings.Builder) {
 	fmt.Fprintf(b, `<text x="%.0f" y="%.0f" text-anchor="middle" class="soft">real labels</text>`, (curveLeft+curveRight)/2, curveBottom+36)
 	fmt.Fprintf(b, `<svg width="%.0f" height="%.0f">`, curveRight+2, curveBottom) // clips the curves to the axes
 	for _, a := range curveArms {
-		var line, over, under string
+		var line, upperBand, lowerBand string
 		for _, labels := range c.counts(a.arm) {
 			mean, lower, upper := measure.Interval(c.values(a.arm, "", labels))
 			point := func(accuracy float64) string { return fmt.Sprintf("%.1f,%.1f ", x(labels), y(accuracy)) }
-			line, over, under = line+point(mean), over+point(upper), point(lower)+under
+			line, upperBand, lowerBand = line+point(mean), upperBand+point(upper), point(lower)+lowerBand
 		}
-		fmt.Fprintf(b, `<polygon points="%s%s" class="band" fill="%s"/><polyline points="%s" %s stroke="%[3]s"/>`, over, under, a.colour, line, a.style)
+		fmt.Fprintf(b, `<polygon points="%s%s" class="band" fill="%s"/><polyline points="%s" %s stroke="%[3]s"/>`, upperBand, lowerBand, a.colour, line, a.style)
 	}
 	b.WriteString("</svg>")
 }

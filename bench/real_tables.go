@@ -31,15 +31,16 @@ func (c realCurves) counts(arm string) (counts []int) {
 	return slices.Compact(counts)
 }
 
-// values has an arm's accuracy for each seed, minus that of the arm over with the same seed unless over is empty.
-func (c realCurves) values(arm, over string, labels int) (values []float64) {
+// values returns an arm's accuracy for each seed. If reference names an arm, its accuracy with the same seed is
+// subtracted.
+func (c realCurves) values(arm, reference string, labels int) (values []float64) {
 	for _, r := range c {
 		if r.Arm != arm || r.Labels != labels {
 			continue
 		}
-		if over == "" {
+		if reference == "" {
 			values = append(values, r.Accuracy)
-		} else if at := slices.IndexFunc(c, func(b realResult) bool { return b.Arm == over && b.Labels == labels && b.Seed == r.Seed }); at >= 0 {
+		} else if at := slices.IndexFunc(c, func(b realResult) bool { return b.Arm == reference && b.Labels == labels && b.Seed == r.Seed }); at >= 0 {
 			values = append(values, r.Accuracy-c[at].Accuracy)
 		}
 	}
@@ -47,13 +48,13 @@ func (c realCurves) values(arm, over string, labels int) (values []float64) {
 }
 
 // cell formats the mean of values, with the half-width of its 95 % confidence interval.
-func (c realCurves) cell(arm, over string, labels int) string {
-	values := c.values(arm, over, labels)
+func (c realCurves) cell(arm, reference string, labels int) string {
+	values := c.values(arm, reference, labels)
 	if len(values) == 0 {
 		return ""
 	}
 	mean, _, upper := measure.Interval(values)
-	if over == "" {
+	if reference == "" {
 		return fmt.Sprintf("%.1f ± %.1f", mean, upper-mean)
 	}
 	return fmt.Sprintf("%+.1f ± %.1f", mean, upper-mean)
@@ -62,22 +63,23 @@ func (c realCurves) cell(arm, over string, labels int) string {
 // labelsFor is how many labels the baseline needs for an accuracy. It interpolates the baseline's means linearly in
 // the logarithm of the labels, and never extrapolates.
 func (c realCurves) labelsFor(accuracy float64) string {
-	var before, previous float64
+	var previousMean, previousLabels float64
 	for _, labels := range slices.DeleteFunc(c.counts("baseline"), func(n int) bool { return n == 0 }) {
 		mean := stat.Mean(c.values("baseline", "", labels), nil)
 		switch {
-		case mean >= accuracy && previous == 0:
+		case mean >= accuracy && previousLabels == 0:
 			return fmt.Sprintf("≤ %d", labels)
 		case mean >= accuracy:
-			return fmt.Sprintf("%.0f", previous*math.Pow(float64(labels)/previous, (accuracy-before)/(mean-before)))
+			return fmt.Sprintf("%.0f", previousLabels*math.Pow(float64(labels)/previousLabels, (accuracy-previousMean)/(mean-previousMean)))
 		}
-		before, previous = mean, float64(labels)
+		previousMean, previousLabels = mean, float64(labels)
 	}
-	return fmt.Sprintf("> %.0f", previous)
+	return fmt.Sprintf("> %.0f", previousLabels)
 }
 
-// worth is how many labels the baseline needs to match Hone's mean accuracy, and both ends of its confidence interval.
-func (c realCurves) worth(labels int) string {
+// equivalentLabels is how many labels the baseline needs to match Hone's mean accuracy, and both ends of its confidence
+// interval.
+func (c realCurves) equivalentLabels(labels int) string {
 	if labels == 0 {
 		return ""
 	}
@@ -90,7 +92,7 @@ func (c realCurves) worth(labels int) string {
 }
 
 // realRows are the rows of a task's table: an arm of bench/real/arms.py, and the arm that it is compared with.
-var realRows = []struct{ title, arm, over string }{
+var realRows = []struct{ title, arm, reference string }{
 	{"baseline, %", "baseline", ""},
 	{"**Hone**", "hone", "baseline"},
 	{"tilt alone", "tilt", "baseline"},
@@ -121,10 +123,10 @@ func writeReal(w io.Writer, results []realResult) {
 		}
 		var rows [][]string
 		for _, r := range realRows {
-			rows = append(rows, row(r.title, func(labels int) string { return c.cell(r.arm, r.over, labels) }))
+			rows = append(rows, row(r.title, func(labels int) string { return c.cell(r.arm, r.reference, labels) }))
 		}
 		fmt.Fprintf(&b, "### %s\n\n", task.title)
-		measure.WriteMarkdown(&b, row("real labels", strconv.Itoa), append(rows, row("random labels that match Hone", c.worth)))
+		measure.WriteMarkdown(&b, row("real labels", strconv.Itoa), append(rows, row("random labels that match Hone", c.equivalentLabels)))
 		for _, labels := range c.counts("withheld") {
 			weights = append(weights, []string{task.title, strconv.Itoa(labels), c.cell("withheld", "", labels), c.cell("withheld, weights", "withheld", labels)})
 		}

@@ -83,19 +83,19 @@ It needs Linux. bench/SCALE.md describes the method.`,
 }
 
 // run measures each size and prints the table, even if a step fails.
-func (o *scaleOptions) run(ctx context.Context, w io.Writer) (failed error) {
+func (o *scaleOptions) run(ctx context.Context, w io.Writer) (runErrs error) {
 	columns := make([][]scaleRow, len(o.sizes))
 	for i, size := range o.sizes {
 		r := &scaleRun{scaleOptions: o, size: size}
 		if err := r.run(ctx); err != nil {
-			failed = errors.Join(failed, fmt.Errorf("%d samples: %w", size, err))
+			runErrs = errors.Join(runErrs, fmt.Errorf("%d samples: %w", size, err))
 		}
 		if columns[i] = r.rows; ctx.Err() != nil {
 			break
 		}
 	}
 	_, err := fmt.Fprintf(w, "%s · --nodes %d\n\n%s", measure.MachineAndDate(), o.nodes, scaleTable(o.sizes, columns))
-	return errors.Join(failed, err)
+	return errors.Join(runErrs, err)
 }
 
 // scaleRow is the cost of one operation at one size: a figure for each of scaleFigures. Trailing ones may be missing.

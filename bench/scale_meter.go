@@ -39,15 +39,15 @@ func (m *processMeter) read() (cpu time.Duration, peak float64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for root := range m.cpu {
-		var used time.Duration
+		var treeCPU time.Duration
 		var resident int64
 		for _, pid := range processTree(root) {
 			if u, err := usageOf(&os.Process{Pid: pid}); err == nil {
-				used += u.cpu + u.children
+				treeCPU += u.cpu + u.children
 				resident += highWaterMark(pid)
 			}
 		}
-		m.cpu[root], m.peak = max(m.cpu[root], used), max(m.peak, resident)
+		m.cpu[root], m.peak = max(m.cpu[root], treeCPU), max(m.peak, resident)
 		cpu += m.cpu[root]
 	}
 	return cpu, float64(m.peak) / (1 << 10)
@@ -66,10 +66,10 @@ func (m *processMeter) reset() {
 }
 
 // poll reads until ctx ends, because a process's peak is lost when it exits.
-func (m *processMeter) poll(ctx context.Context, every time.Duration) {
+func (m *processMeter) poll(ctx context.Context, interval time.Duration) {
 	for {
 		select {
-		case <-time.After(every):
+		case <-time.After(interval):
 			m.read()
 		case <-ctx.Done():
 			return
@@ -77,18 +77,18 @@ func (m *processMeter) poll(ctx context.Context, every time.Duration) {
 	}
 }
 
-// settle waits until the processes use under 4 % of a core each, so that an operation's background work is counted
+// waitIdle waits until the processes use under 4 % of a core each, so that an operation's background work is counted
 // with it.
-func (m *processMeter) settle(ctx context.Context, processes int) error {
-	quiet := measure.OrQuick(time.Second, 100*time.Millisecond)
+func (m *processMeter) waitIdle(ctx context.Context, processes int) error {
+	window := measure.OrQuick(time.Second, 100*time.Millisecond)
 	for {
 		before, _ := m.read()
 		select {
-		case <-time.After(quiet):
+		case <-time.After(window):
 		case <-ctx.Done():
 			return fmt.Errorf("the servers do not become idle: %w", ctx.Err())
 		}
-		if after, _ := m.read(); measure.Quick || after-before < time.Duration(processes)*quiet/25 {
+		if after, _ := m.read(); measure.Quick || after-before < time.Duration(processes)*window/25 {
 			return nil
 		}
 	}

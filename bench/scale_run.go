@@ -38,7 +38,7 @@ type scaleRun struct {
 }
 
 // run starts the servers and a worker, and measures each step. A failed step ends only the steps that need it.
-func (r *scaleRun) run(ctx context.Context) (failed error) {
+func (r *scaleRun) run(ctx context.Context) (stepErrs error) {
 	o := r.dispatchOptions
 	o.dir = filepath.Join(r.dir, "run")
 	r.data = o.dir
@@ -76,31 +76,31 @@ func (r *scaleRun) run(ctx context.Context) (failed error) {
 		}
 		if err := r.measure(ctx, s); err != nil {
 			fmt.Fprintf(r.log, "%d samples, %s: failed: %v\n", r.size, s.operation, err)
-			failed = errors.Join(failed, fmt.Errorf("%s: %w", s.name, err))
+			stepErrs = errors.Join(stepErrs, fmt.Errorf("%s: %w", s.name, err))
 		} else {
 			done = append(done, s.name)
 		}
 		if ctx.Err() != nil {
-			return errors.Join(failed, context.Cause(ctx))
+			return errors.Join(stepErrs, context.Cause(ctx))
 		}
 	}
-	return failed
+	return stepErrs
 }
 
 // measure runs a step, and records the servers' cost and that of the step's client process.
 func (r *scaleRun) measure(ctx context.Context, s scaleStep) error {
 	ctx, cancel := context.WithTimeout(ctx, r.timeout)
 	defer cancel()
-	unmeasured := func(do func(*scaleRun, context.Context) error) error {
+	runUnmeasured := func(do func(*scaleRun, context.Context) error) error {
 		if do == nil {
 			return nil
 		}
 		if err := do(r, ctx); err != nil {
 			return err
 		}
-		return r.servers.settle(ctx, r.nodes)
+		return r.servers.waitIdle(ctx, r.nodes)
 	}
-	if err := unmeasured(s.prepare); err != nil {
+	if err := runUnmeasured(s.prepare); err != nil {
 		return err
 	}
 	r.servers.reset()
@@ -113,34 +113,34 @@ func (r *scaleRun) measure(ctx context.Context, s scaleStep) error {
 	} else {
 		err = s.do(r, ctx)
 	}
-	took := time.Since(began)
-	if err := errors.Join(err, r.servers.settle(ctx, r.nodes)); err != nil {
+	elapsed := time.Since(began)
+	if err := errors.Join(err, r.servers.waitIdle(ctx, r.nodes)); err != nil {
 		return err
 	}
 	after, peak := r.servers.read()
 	cpu := (after - before).Seconds()
-	r.record(s.operation, took, cpu, peak, diskMiB(r.data))
+	r.record(s.operation, elapsed, cpu, peak, diskMiB(r.data))
 	if s.needs == "" {
-		r.record(s.operation+": a million samples (µs per sample)", took, cpu*1e6/float64(r.size))
+		r.record(s.operation+": a million samples (µs per sample)", elapsed, cpu*1e6/float64(r.size))
 	}
 	if client != nil {
-		r.record(s.operation+": the client", took, client...)
+		r.record(s.operation+": the client", elapsed, client...)
 	}
-	return unmeasured(s.check)
+	return runUnmeasured(s.check)
 }
 
-func (r *scaleRun) record(operation string, took time.Duration, figures ...float64) {
+func (r *scaleRun) record(operation string, elapsed time.Duration, figures ...float64) {
 	r.rows = append(r.rows, scaleRow{operation, figures})
 	line := fmt.Sprintf("%d samples, %s:", r.size, operation)
 	for i, f := range figures {
 		line += fmt.Sprintf(" %s %s,", measure.Figure(f), scaleFigures[i])
 	}
-	fmt.Fprintf(r.log, "%s in %.1f s\n", line, took.Seconds())
+	fmt.Fprintf(r.log, "%s in %.1f s\n", line, elapsed.Seconds())
 }
 
 // measureClient runs a command, and returns its CPU seconds, its peak memory and the size of what it has exported.
 func (r *scaleRun) measureClient(ctx context.Context, args []string) ([]float64, error) {
-	defer os.RemoveAll(r.exported())
+	defer os.RemoveAll(r.exportDir())
 	var meter processMeter
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
@@ -152,11 +152,11 @@ func (r *scaleRun) measureClient(ctx context.Context, args []string) ([]float64,
 		return nil, err
 	}
 	_, peak := meter.read()
-	return []float64{(state.UserTime() + state.SystemTime()).Seconds(), peak, diskMiB(r.exported())}, nil
+	return []float64{(state.UserTime() + state.SystemTime()).Seconds(), peak, diskMiB(r.exportDir())}, nil
 }
 
-// exported is the directory for an export and its metadata.
-func (r *scaleRun) exported() string { return filepath.Join(r.dir, "export") }
+// exportDir is the directory for an export and its metadata.
+func (r *scaleRun) exportDir() string { return filepath.Join(r.dir, "export") }
 
 // command runs a client of the servers to its end.
 func (r *scaleRun) command(ctx context.Context, args []string, started func(pid int)) (*os.ProcessState, error) {
@@ -184,7 +184,7 @@ func (r *scaleRun) cli(ctx context.Context, args ...string) error {
 // duplicates gate must reject; the first ten indices never do, so that steps can name them.
 type hexGenerator struct{}
 
-func (hexGenerator) Describe() loop.Generator { return maker }
+func (hexGenerator) Describe() loop.Generator { return benchGenerator }
 
 func (hexGenerator) Make(_ context.Context, work gpuworker.Work, emit func(uint64, []loop.Member) error) error {
 	for _, s := range work.Samples {

@@ -35,8 +35,8 @@ var scaleSteps = []scaleStep{
 	{name: "sql", operation: "the first SQL query, which copies the view", needs: "generate", do: (*scaleRun).query, check: (*scaleRun).checkCounts},
 	{name: "restart", operation: "restart and first query", needs: "generate", do: (*scaleRun).restart},
 	// The first round after a restart also loads the duplicates index.
-	{name: "first-round", operation: "a round of 100, after the restart", needs: "restart", do: (*scaleRun).furtherRound},
-	{name: "round", operation: "a further round of 100", needs: "generate", do: (*scaleRun).furtherRound, check: (*scaleRun).checkCounts},
+	{name: "first-round", operation: "a round of 100, after the restart", needs: "restart", do: (*scaleRun).runExtraRound},
+	{name: "round", operation: "a further round of 100", needs: "generate", do: (*scaleRun).runExtraRound, check: (*scaleRun).checkCounts},
 	{name: "show", operation: "`campaign show`", needs: "generate",
 		do: func(r *scaleRun, ctx context.Context) error { return r.cli(ctx, "campaign", "show", "c") }},
 	{name: "status", operation: "`status`", needs: "generate",
@@ -46,7 +46,7 @@ var scaleSteps = []scaleStep{
 	{name: "scenario", operation: "Python, opening and `.scenario`", needs: "generate", client: pythonStep("scenario")},
 	{name: "log_scores", operation: "Python, opening and `log_scores`", needs: "generate", client: pythonStep("log_scores")},
 	{name: "export", operation: "export", needs: "generate", client: func(r *scaleRun) []string {
-		return []string{r.hone, "dataset", "export", "c", "--format", r.format, "--to", filepath.Join(r.exported(), "c")}
+		return []string{r.hone, "dataset", "export", "c", "--format", r.format, "--to", filepath.Join(r.exportDir(), "c")}
 	}},
 	{name: "reject", operation: "rejecting a sample, with the revised version", needs: "generate", prepare: lookUpSample(rejectedSample),
 		do: func(r *scaleRun, ctx context.Context) error {
@@ -62,7 +62,7 @@ var scaleSteps = []scaleStep{
 			if err := r.cli(ctx, "lake", "gc"); err != nil {
 				return err
 			}
-			return r.caughtUp(ctx)
+			return r.waitForView(ctx)
 		}},
 }
 
@@ -107,7 +107,7 @@ func (r *scaleRun) generate(ctx context.Context) error {
 			}
 		}
 		r.rounds++
-		if err := r.published(ctx, "c", r.rounds); err != nil {
+		if err := r.waitForVersion(ctx, "c", r.rounds); err != nil {
 			return err
 		}
 		fmt.Fprintf(r.log, "%d samples: round %d is published\n", r.size, r.rounds)
@@ -115,7 +115,7 @@ func (r *scaleRun) generate(ctx context.Context) error {
 	if r.samples != r.size {
 		return fmt.Errorf("the last version has %d samples", r.samples)
 	}
-	return r.caughtUp(ctx)
+	return r.waitForView(ctx)
 }
 
 // evaluate seals a model version with one outcome, which the next round waits for.
@@ -134,7 +134,7 @@ func (r *scaleRun) evaluate(ctx context.Context) error {
 
 // killLeader kills the leader once that many samples are committed, and starts it again.
 func (r *scaleRun) killLeader(ctx context.Context, committed uint64) error {
-	if err := until(ctx, r.timeout, "half of the round is committed", func() bool {
+	if err := waitUntil(ctx, r.timeout, "half of the round is committed", func() bool {
 		all, err := r.client.Campaigns(ctx)
 		return err == nil && all[0].Committed >= committed
 	}); err != nil {
@@ -154,7 +154,7 @@ func (r *scaleRun) startAgain(ctx context.Context, n *node) error {
 		return err
 	}
 	r.servers.add(n.process.Process.Pid)
-	return r.cluster.settled(ctx)
+	return r.cluster.waitHealthy(ctx)
 }
 
 // restart stops the leader gracefully, and starts it again.
@@ -169,7 +169,7 @@ func (r *scaleRun) restart(ctx context.Context) error {
 	for stopped := false; !stopped; {
 		r.servers.read()
 		select {
-		case <-leader.gone:
+		case <-leader.exited:
 			stopped = true
 		case <-time.After(10 * time.Millisecond):
 		case <-ctx.Done():
@@ -183,9 +183,9 @@ func (r *scaleRun) restart(ctx context.Context) error {
 	return r.query(ctx)
 }
 
-// published waits for a version, and notes its size.
-func (r *scaleRun) published(ctx context.Context, name string, version int) error {
-	return r.await(ctx, fmt.Sprintf("%s@%d is not published", name, version), func() error {
+// waitForVersion waits for a version, and notes its size.
+func (r *scaleRun) waitForVersion(ctx context.Context, name string, version int) error {
+	return r.retry(ctx, fmt.Sprintf("%s@%d is not published", name, version), func() error {
 		d, err := r.client.Dataset(ctx, name, version)
 		if err == nil {
 			r.samples = int(d.Samples)
@@ -194,8 +194,8 @@ func (r *scaleRun) published(ctx context.Context, name string, version int) erro
 	})
 }
 
-// await retries until try succeeds. It polls slowly, because its requests count towards the servers' CPU time.
-func (r *scaleRun) await(ctx context.Context, problem string, try func() error) error {
+// retry retries until try succeeds. It polls slowly, because its requests count towards the servers' CPU time.
+func (r *scaleRun) retry(ctx context.Context, problem string, try func() error) error {
 	for {
 		err := try()
 		if err == nil {
@@ -209,9 +209,9 @@ func (r *scaleRun) await(ctx context.Context, problem string, try func() error) 
 	}
 }
 
-// caughtUp waits until the leader's view has applied every change.
-func (r *scaleRun) caughtUp(ctx context.Context) error {
-	return r.await(ctx, "the view does not catch up", func() error {
+// waitForView waits until the leader's view has applied every change.
+func (r *scaleRun) waitForView(ctx context.Context) error {
+	return r.retry(ctx, "the view does not catch up", func() error {
 		status, err := r.client.Status(ctx)
 		if err == nil && status.ViewSequence < status.Sequence {
 			err = fmt.Errorf("it has applied %d of %d changes", status.ViewSequence, status.Sequence)
@@ -263,7 +263,7 @@ func (r *scaleRun) checkCounts(ctx context.Context) error {
 	return err
 }
 
-func (r *scaleRun) furtherRound(ctx context.Context) error {
+func (r *scaleRun) runExtraRound(ctx context.Context) error {
 	if err := r.evaluate(ctx); err != nil {
 		return err
 	}
@@ -271,7 +271,7 @@ func (r *scaleRun) furtherRound(ctx context.Context) error {
 		return err
 	}
 	r.rounds++
-	return r.published(ctx, "c", r.rounds)
+	return r.waitForVersion(ctx, "c", r.rounds)
 }
 
 // revise runs a command that withdraws a sample, and waits for the version with its replacement.
@@ -280,7 +280,7 @@ func (r *scaleRun) revise(ctx context.Context, args ...string) error {
 		return err
 	}
 	r.revisions++
-	return r.published(ctx, "c.revised", r.revisions)
+	return r.waitForVersion(ctx, "c.revised", r.revisions)
 }
 
 // lookUpSample returns a preparation that finds a sample's digest.
@@ -315,7 +315,7 @@ func (r *scaleRun) postScores(ctx context.Context) error {
 			return err
 		}
 	}
-	return r.caughtUp(ctx)
+	return r.waitForView(ctx)
 }
 
 func pythonStep(name string) func(*scaleRun) []string {

@@ -20,7 +20,7 @@ const maxSecureCost = .05
 
 // operatorToken waits for the token that a secure server writes into its data directory at its first start.
 func operatorToken(ctx context.Context, data string) (token string, err error) {
-	err = until(ctx, startWithin, "the server writes its operator's token", func() bool {
+	err = waitUntil(ctx, startTimeout, "the server writes its operator's token", func() bool {
 		text, _ := os.ReadFile(server.OperatorTokenPath(data)) // missing until then
 		token = strings.TrimSpace(string(text))
 		return token != ""
@@ -28,9 +28,9 @@ func operatorToken(ctx context.Context, data string) (token string, err error) {
 	return token, err
 }
 
-// againstPlain compares runs on a secure server with the plain runs that they alternated with. Its ratio is the mean
-// of the pairs' ratios.
-func againstPlain(name, unit string, secure, plain []float64) measure.Measure {
+// compareWithPlain compares runs on a secure server with the plain runs that they alternated with. Its ratio is the
+// mean of the pairs' ratios.
+func compareWithPlain(name, unit string, secure, plain []float64) measure.Measure {
 	ratios := make([]float64, min(len(secure), len(plain)))
 	for i := range ratios {
 		ratios[i] = secure[i] / plain[i]
@@ -46,24 +46,24 @@ func againstPlain(name, unit string, secure, plain []float64) measure.Measure {
 }
 
 // measureSecureAnalytics runs the same posts and queries on a plain and a secure server, alternately.
-func measureSecureAnalytics(ctx context.Context, binary string, each time.Duration) (all []measure.Measure, err error) {
+func measureSecureAnalytics(ctx context.Context, binary string, duration time.Duration) (all []measure.Measure, err error) {
 	dir, err := os.MkdirTemp("", "hone-analytics-")
 	if err != nil {
 		return nil, err
 	}
 	defer os.RemoveAll(dir)
-	if binary, err = builtUnlessGiven(ctx, binary, dir); err != nil {
+	if binary, err = buildIfNeeded(ctx, binary, dir); err != nil {
 		return nil, err
 	}
-	var servers [2]*analystBench // plain, secure
+	var servers [2]*analyticsBench // plain, secure
 	for i := range servers {
-		if servers[i], err = startAnalyst(ctx, binary, filepath.Join(dir, fmt.Sprint("server", i)), each, i == 1); err != nil {
+		if servers[i], err = startAnalyticsBench(ctx, binary, filepath.Join(dir, fmt.Sprint("server", i)), duration, i == 1); err != nil {
 			return nil, err
 		}
 		defer servers[i].stop()
 	}
 	// compare alternates the servers, and which of them goes first. run returns one figure for each of names.
-	compare := func(names, units []string, run func(b *analystBench) ([]float64, error)) error {
+	compare := func(names, units []string, run func(b *analyticsBench) ([]float64, error)) error {
 		figures := make([][2][]float64, len(names))
 		for turn := range measure.OrQuick(10, 1) {
 			for _, i := range []int{turn % 2, 1 - turn%2} {
@@ -77,25 +77,25 @@ func measureSecureAnalytics(ctx context.Context, binary string, each time.Durati
 			}
 		}
 		for n, name := range names {
-			all = append(all, againstPlain("secure/"+name, units[n], figures[n][1], figures[n][0]))
+			all = append(all, compareWithPlain("secure/"+name, units[n], figures[n][1], figures[n][0]))
 		}
 		return nil
 	}
 	for _, rows := range []int{10_000, 100} {
 		name := fmt.Sprint("ingest/", rows)
-		err = errors.Join(err, compare([]string{name, name + "/processors"}, []string{"rows/s", "µs/row"}, func(b *analystBench) ([]float64, error) {
+		err = errors.Join(err, compare([]string{name, name + "/processors"}, []string{"rows/s", "µs/row"}, func(b *analyticsBench) ([]float64, error) {
 			speed, cost, err := b.ingest(ctx, rows, 0)
 			return []float64{speed, cost}, err
 		}))
 	}
-	err = errors.Join(err, compare([]string{"stream/arrow"}, []string{"rows/s"}, func(b *analystBench) ([]float64, error) {
+	err = errors.Join(err, compare([]string{"stream/arrow"}, []string{"rows/s"}, func(b *analyticsBench) ([]float64, error) {
 		speed, err := b.stream(ctx)
 		return []float64{speed}, err
 	}))
-	err = errors.Join(err, compare([]string{"small/median"}, []string{"ms"}, func(b *analystBench) ([]float64, error) {
-		took, err := b.small(ctx)
-		slices.Sort(took)
-		return []float64{float64(took[len(took)/2].Microseconds()) / 1000}, err
+	err = errors.Join(err, compare([]string{"small/median"}, []string{"ms"}, func(b *analyticsBench) ([]float64, error) {
+		latencies, err := b.postSingleRows(ctx)
+		slices.Sort(latencies)
+		return []float64{float64(latencies[len(latencies)/2].Microseconds()) / 1000}, err
 	}))
 	return all, err
 }

@@ -80,11 +80,11 @@ def photographed(shown: Scene, chance: random.Random, *, far: bool) -> Image.Ima
         glint = 1 - ((right - x) ** 2 + (down - y) ** 2) / 384
         light += chance.uniform(0.5, 1.1) * glint.clip(0, 1)
     if shown["hand"] == "holding":
-        away = (right - x) / 8 * (1 if shown["hand_side"] == "right" else -1)
-        light[away > 3.2] = 0.45
-    seen = gray(light).filter(ImageFilter.GaussianBlur(5 if far else 3)).resize((SIZE, SIZE), Image.Resampling.BOX)
+        offset = (right - x) / 8 * (1 if shown["hand_side"] == "right" else -1)
+        light[offset > 3.2] = 0.45
+    image = gray(light).filter(ImageFilter.GaussianBlur(5 if far else 3)).resize((SIZE, SIZE), Image.Resampling.BOX)
     noise = np.random.default_rng(chance.getrandbits(32)).normal(0, 0.05 if far else 0.03, (SIZE, SIZE))
-    brightness = np.asarray(seen.convert("L")) / 255
+    brightness = np.asarray(image.convert("L")) / 255
     return gray((0.85 * brightness**0.8 if far else brightness) + noise)
 
 
@@ -156,62 +156,62 @@ def digits() -> Pair:
 
 def belts(path: str) -> Pair:
     """Loads the images that belts.py rendered."""
-    with np.load(path) as kept:
-        samples, real = ([Image.fromarray(picture) for picture in kept[name]] for name in ("samples", "real"))
-        levels = {name: [str(level) for level in range(kept["made"][:, n].max() + 1)] for n, name in enumerate(BELT)}
-        return Pair("belt", levels, samples, kept["made"], real, kept["shown"], (DEFAULT,))
+    with np.load(path) as arrays:
+        samples, real = ([Image.fromarray(picture) for picture in arrays[name]] for name in ("samples", "real"))
+        levels = {name: [str(level) for level in range(arrays["made"][:, n].max() + 1)] for n, name in enumerate(BELT)}
+        return Pair("belt", levels, samples, arrays["made"], real, arrays["shown"], (DEFAULT,))
 
 
 def measure(factor: Factor, seen: dict[str, Array], truth: Any, errs: float) -> list[tuple[float, ...]]:
     """Returns per set: interval coverage, the error in points, the fraction tagged, and the tags' error rate."""
     count = len(factor.levels)
-    found: list[tuple[float, ...]] = []
+    results: list[tuple[float, ...]] = []
     for seed in range(SETS):
         chance = np.random.default_rng([seed, *truth[:9]])
         shares = np.full(count, (1 - FREQUENT[count]) / (count - 1))
         shares[chance.integers(count)] = FREQUENT[count]
         weights = shares[truth] / np.bincount(truth)[truth]
         size = min(SET, len(truth) // 2)
-        taken = chance.permutation(chance.choice(len(truth), size, replace=False, p=weights / weights.sum()))
-        shown, here = truth[taken], {view: rows[taken] for view, rows in seen.items()}
+        subset = chance.permutation(chance.choice(len(truth), size, replace=False, p=weights / weights.sum()))
+        shown, views_of_set = truth[subset], {view: rows[subset] for view, rows in seen.items()}
 
         def look(places: Any, shown: Any = shown, chance: Any = chance) -> Any:
             slips = chance.random(len(places)) < errs
             return (shown[places] + slips * chance.integers(1, count, len(places))) % count
 
         checked = np.arange(CHECKED)
-        said = look(checked)
-        first = {view: rows[:CHECKED] for view, rows in here.items()}
-        again = doubted(factor, first, [factor.levels[level] for level in said], CHECKED // 10)
-        said[again] = look(np.array(again, dtype=int))
-        judged = judge(factor, here, checked, [factor.levels[level] for level in said], chance)
+        labels = look(checked)
+        first = {view: rows[:CHECKED] for view, rows in views_of_set.items()}
+        rechecked = doubted(factor, first, [factor.levels[level] for level in labels], CHECKED // 10)
+        labels[rechecked] = look(np.array(rechecked, dtype=int))
+        judged = judge(factor, views_of_set, checked, [factor.levels[level] for level in labels], chance)
         true = np.bincount(shown, minlength=count) / size
-        held = (judged.shares.low <= true) & (true <= judged.shares.high)
+        covered = (judged.shares.low <= true) & (true <= judged.shares.high)
         tags = [(tag, factor.levels[level]) for tag, level in zip(judged.tags, shown)][CHECKED:]
-        given = [tag == level for tag, level in tags if tag]
-        wrong = 1 - sum(given) / len(given) if given else 0.0
+        correct = [tag == level for tag, level in tags if tag]
+        wrong = 1 - sum(correct) / len(correct) if correct else 0.0
         error = 50 * np.abs(judged.shares.share - true).sum()
-        found.append((float(held.mean()), float(error), len(given) / len(tags), wrong))
-    return found
+        results.append((float(covered.mean()), float(error), len(correct) / len(tags), wrong))
+    return results
 
 
 def judged(pair: Pair) -> Iterator[list[list[tuple[float, ...]]]]:
     """Prints a line per factor, and yields its measurements for each error rate of the user."""
-    seers = views(pair.encoders)
+    all_views = views(pair.encoders)
     samples, real = (
-        {view.name: np.stack(list(features(view, pictures))) for view in seers}
+        {view.name: np.stack(list(features(view, pictures))) for view in all_views}
         for pictures in (pair.samples, pair.real)
     )
     for number, (name, levels) in enumerate(pair.levels.items()):
-        truth, field = pair.made[:, number].astype(np.int64), pair.shown[:, number]
-        taggers, known = {}, []
+        truth, actual = pair.made[:, number].astype(np.int64), pair.shown[:, number]
+        taggers, accuracies = {}, []
         for view, rows in samples.items():
             taggers[view], share = train(rows, truth, len(levels), np.random.default_rng(0))
-            known.append(share)
-        right = max((tagger.chances(real[view]).argmax(axis=1) == field).mean() for view, tagger in taggers.items())
-        found = [measure(Factor(levels, truth, samples, taggers), real, field, errs) for errs in ERRORS]
-        print(f"{pair.name:10}{name:18}{max(known):8.0%}{right:7.0%}  " + "".join(map(row, found)), flush=True)
-        yield found
+            accuracies.append(share)
+        right = max((tagger.chances(real[view]).argmax(axis=1) == actual).mean() for view, tagger in taggers.items())
+        results = [measure(Factor(levels, truth, samples, taggers), real, actual, errs) for errs in ERRORS]
+        print(f"{pair.name:10}{name:18}{max(accuracies):8.0%}{right:7.0%}  " + "".join(map(row, results)), flush=True)
+        yield results
 
 
 def main() -> None:
@@ -222,20 +222,20 @@ def main() -> None:
     )
     everything = []
     for pair in (drawn(far=False), drawn(far=True), digits(), *map(belts, sys.argv[2:])):
-        found = list(judged(pair))
-        everything += found
+        results = list(judged(pair))
+        everything += results
         print(
-            f"{pair.name:10}{'all':33}  " + "".join(row(list(chain.from_iterable(each))) for each in zip(*found)),
+            f"{pair.name:10}{'all':33}  " + "".join(row(list(chain.from_iterable(each))) for each in zip(*results)),
             flush=True,
         )
     print(f"{'all':43}  " + "".join(row(list(chain.from_iterable(each))) for each in zip(*everything)))
 
 
 def row(found: list[tuple[float, ...]]) -> str:
-    held, error, tagged, _ = np.mean(found, axis=0)
+    coverage, error, tagged, _ = np.mean(found, axis=0)
     given = sum(each[2] for each in found)
     wrong = sum(each[2] * each[3] for each in found) / max(given, 1e-9)
-    return f"{held:9.0%}{error:7.1f}{tagged:8.0%}{wrong:6.1%}"
+    return f"{coverage:9.0%}{error:7.1f}{tagged:8.0%}{wrong:6.1%}"
 
 
 if __name__ == "__main__":

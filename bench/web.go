@@ -70,8 +70,8 @@ on all of them. It loads pages of 60 examples with their images, which no cache 
 				if !ok {
 					return fmt.Errorf("--part: %q is neither fleet nor examples", name)
 				}
-				found, failure := part(c)
-				measures, err = append(measures, found...), errors.Join(err, failure)
+				found, partErr := part(c)
+				measures, err = append(measures, found...), errors.Join(err, partErr)
 			}
 			if c.String("output") == "json" {
 				return errors.Join(err, measure.WriteLines(os.Stdout, measures))
@@ -85,7 +85,7 @@ on all of them. It loads pages of 60 examples with their images, which no cache 
 }
 
 func measureWeb(c *cli.Context) (measures []measure.Measure, err error) {
-	ctx, o := c.Context, &dispatchOptions{log: os.Stderr, hone: c.String("hone"), payload: 300, repeat: c.Int("repeat"), seconds: c.Duration("seconds")}
+	ctx, o := c.Context, &dispatchOptions{log: os.Stderr, hone: c.String("hone"), payload: 300, repeat: c.Int("repeat"), duration: c.Duration("seconds")}
 	if o.dir, err = os.MkdirTemp("", "hone-web-"); err != nil {
 		return nil, err
 	}
@@ -98,18 +98,18 @@ func measureWeb(c *cli.Context) (measures []measure.Measure, err error) {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, cluster.stop()) }()
-	if err := cluster.campaigns(ctx, c.Int("campaigns")); err != nil {
+	if err := cluster.createCampaigns(ctx, c.Int("campaigns")); err != nil {
 		return nil, err
 	}
-	load, err := o.gather(ctx, cluster, c.Int("workers"), 8, false)
+	load, err := o.connectWorkers(ctx, cluster, c.Int("workers"), 8, false)
 	if err != nil {
 		return nil, err
 	}
-	defer load.leave()
+	defer load.close()
 	load.reportGPUs()
 	load.running.Go(func() {
-		for i := 0; load.pass(time.Second/webUnitsPerSecond) == nil; i++ {
-			load.workers[i%min(len(load.workers), 20)].ask(1)
+		for i := 0; load.sleep(time.Second/webUnitsPerSecond) == nil; i++ {
+			load.workers[i%min(len(load.workers), 20)].requestUnits(1)
 		}
 	})
 	leader, err := cluster.leader(ctx)
@@ -124,19 +124,19 @@ func measureWeb(c *cli.Context) (measures []measure.Measure, err error) {
 	if _, err := cluster.client.SQL(ctx, "SELECT count(*) FROM bench.samples", status.Sequence); err != nil {
 		return nil, err
 	}
-	if err := load.pass(measure.OrQuick(webWarmUp, time.Second/2)); err != nil {
+	if err := load.sleep(measure.OrQuick(webWarmUp, time.Second/2)); err != nil {
 		return nil, err
 	}
 	if measures, err = o.paints(ctx, c.String("chromium"), leader.url); err != nil {
 		return measures, err
 	}
-	open, err := o.openPages(load, leader, c.Int("pages"))
+	open, err := o.measureOpenPages(load, leader, c.Int("pages"))
 	return append(measures, open...), err
 }
 
-// campaigns creates the campaign bench, and further ones like it until there are n.
-func (c *cluster) campaigns(ctx context.Context, n int) error {
-	if err := c.work(ctx, 1); err != nil {
+// createCampaigns creates the campaign bench, and further ones like it until there are n.
+func (c *cluster) createCampaigns(ctx context.Context, n int) error {
+	if err := c.startCampaign(ctx, 1); err != nil {
 		return err
 	}
 	group, ctx := errgroup.WithContext(ctx)
@@ -198,8 +198,8 @@ func (o *dispatchOptions) paints(ctx context.Context, chromium, server string) (
 // core, and the number of updates.
 type webPeriod struct{ leader, queries, updates float64 }
 
-// period keeps some pages open, and measures after a warm-up.
-func (o *dispatchOptions) period(load *loadGenerator, leader *node, pages int) (webPeriod, error) {
+// measurePeriod keeps some pages open, and measures after a warm-up.
+func (o *dispatchOptions) measurePeriod(load *loadGenerator, leader *node, pages int) (webPeriod, error) {
 	ctx, closePages := context.WithCancel(load.ctx)
 	var events atomic.Int64
 	var streams errgroup.Group
@@ -211,27 +211,27 @@ func (o *dispatchOptions) period(load *loadGenerator, leader *node, pages int) (
 		}
 		streams.Go(func() error { return readUpdates(ctx, page, &events) })
 	}
-	warmed := load.pass(measure.OrQuick(webWarmUp, time.Second/2))
-	before, first := leader.used()
+	warmUpErr := load.sleep(measure.OrQuick(webWarmUp, time.Second/2))
+	before, beforeErr := leader.usage()
 	events.Store(0)
-	passed := load.pass(o.seconds)
-	after, second := leader.used()
+	sleepErr := load.sleep(o.duration)
+	after, afterErr := leader.usage()
 	closePages()
-	percent := func(d time.Duration) float64 { return 100 * d.Seconds() / o.seconds.Seconds() }
+	percent := func(d time.Duration) float64 { return 100 * d.Seconds() / o.duration.Seconds() }
 	return webPeriod{percent(after.cpu - before.cpu), percent(after.children - before.children), float64(events.Load())},
-		errors.Join(warmed, first, passed, second, streams.Wait())
+		errors.Join(warmUpErr, beforeErr, sleepErr, afterErr, streams.Wait())
 }
 
-// openPages measures the CPU time that open pages add to the leader's.
-func (o *dispatchOptions) openPages(load *loadGenerator, leader *node, pages int) ([]measure.Measure, error) {
+// measureOpenPages measures the CPU time that open pages add to the leader's.
+func (o *dispatchOptions) measureOpenPages(load *loadGenerator, leader *node, pages int) ([]measure.Measure, error) {
 	var without, added, queries []float64
 	var updates float64
 	for range o.repeat {
-		closed, err := o.period(load, leader, 0)
+		closed, err := o.measurePeriod(load, leader, 0)
 		if err != nil {
 			return nil, err
 		}
-		open, err := o.period(load, leader, pages)
+		open, err := o.measurePeriod(load, leader, pages)
 		if err != nil {
 			return nil, err
 		}
@@ -247,7 +247,7 @@ func (o *dispatchOptions) openPages(load *loadGenerator, leader *node, pages int
 		cpu("without pages", without, ""),
 		byPages.WithGoal(byPages.Value < 2, "< 2"),
 		cpu("added by queries", queries, "the SQL processes of the one open campaign, which keeps changing"),
-		{Name: "web/leader/update interval", Value: o.seconds.Seconds() * float64(o.repeat*pages) / max(updates, 1), Unit: "s"},
+		{Name: "web/leader/update interval", Value: o.duration.Seconds() * float64(o.repeat*pages) / max(updates, 1), Unit: "s"},
 	}, nil
 }
 
@@ -263,10 +263,10 @@ func openPage(ctx context.Context, url string, visitor int) (*http.Response, err
 }
 
 // readUpdates counts a page's updates until ctx ends. An event that reports a problem is an error.
-func readUpdates(ctx context.Context, answer *http.Response, events *atomic.Int64) error {
-	defer answer.Body.Close()
-	url := answer.Request.URL
-	lines := bufio.NewScanner(answer.Body)
+func readUpdates(ctx context.Context, resp *http.Response, events *atomic.Int64) error {
+	defer resp.Body.Close()
+	url := resp.Request.URL
+	lines := bufio.NewScanner(resp.Body)
 	for lines.Buffer(nil, 1<<20); lines.Scan(); {
 		if kind, ok := strings.CutPrefix(lines.Text(), "event: "); ok && kind == "problem" && lines.Scan() {
 			return fmt.Errorf("%s: %s", url, lines.Text())
@@ -275,7 +275,7 @@ func readUpdates(ctx context.Context, answer *http.Response, events *atomic.Int6
 		}
 	}
 	if ctx.Err() == nil {
-		return errors.Join(fmt.Errorf("%s: the stream ended (%s)", url, answer.Status), lines.Err())
+		return errors.Join(fmt.Errorf("%s: the stream ended (%s)", url, resp.Status), lines.Err())
 	}
 	return nil
 }

@@ -14,12 +14,12 @@ import (
 
 // browser is a headless Chromium with one tab, controlled through the DevTools protocol over pipes.
 type browser struct {
-	process *exec.Cmd
-	to      *os.File
-	from    *os.File
-	lines   *bufio.Reader
-	session string
-	lastID  int
+	process      *exec.Cmd
+	commandPipe  *os.File
+	responsePipe *os.File
+	lines        *bufio.Reader
+	session      string
+	lastID       int
 }
 
 func startBrowser(ctx context.Context, command, dir string) (*browser, error) {
@@ -29,17 +29,17 @@ func startBrowser(ctx context.Context, command, dir string) (*browser, error) {
 		args = append(args, "--no-sandbox")
 	}
 	b := &browser{process: exec.CommandContext(ctx, command, args...)}
-	commands, to, err := os.Pipe()
+	commands, commandPipe, err := os.Pipe()
 	if err != nil {
 		return nil, err
 	}
 	defer commands.Close()
-	from, responses, err := os.Pipe()
+	responsePipe, responses, err := os.Pipe()
 	if err != nil {
 		return nil, err
 	}
 	defer responses.Close()
-	b.to, b.from, b.lines, b.process.ExtraFiles = to, from, bufio.NewReader(from), []*os.File{commands, responses}
+	b.commandPipe, b.responsePipe, b.lines, b.process.ExtraFiles = commandPipe, responsePipe, bufio.NewReader(responsePipe), []*os.File{commands, responses}
 	if err := b.process.Start(); err != nil {
 		return nil, fmt.Errorf("start the browser: %w (install Chromium, or name it with --chromium)", err)
 	}
@@ -60,7 +60,7 @@ func startBrowser(ctx context.Context, command, dir string) (*browser, error) {
 
 // stop closes the pipes, which makes the browser exit.
 func (b *browser) stop() {
-	_ = errors.Join(b.to.Close(), b.from.Close(), b.process.Wait())
+	_ = errors.Join(b.commandPipe.Close(), b.responsePipe.Close(), b.process.Wait())
 }
 
 // call sends a command and decodes its result into out, unless that is nil. Each message ends with a zero byte.
@@ -73,9 +73,9 @@ func (b *browser) call(method string, parameters map[string]any, out any) error 
 		Parameters map[string]any `json:"params,omitempty"`
 	}{b.lastID, b.session, method, parameters})
 	if err == nil {
-		_, err = b.to.Write(append(message, 0))
+		_, err = b.commandPipe.Write(append(message, 0))
 	}
-	err = errors.Join(err, b.from.SetReadDeadline(time.Now().Add(startWithin)))
+	err = errors.Join(err, b.responsePipe.SetReadDeadline(time.Now().Add(startTimeout)))
 	for err == nil {
 		var response struct {
 			ID     int

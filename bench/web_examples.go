@@ -48,11 +48,11 @@ func measureExamples(c *cli.Context) (measures []measure.Measure, err error) {
 		return nil, err
 	}
 	defer os.RemoveAll(dir)
-	binary, err := builtUnlessGiven(ctx, c.String("hone"), dir)
+	binary, err := buildIfNeeded(ctx, c.String("hone"), dir)
 	if err != nil {
 		return nil, err
 	}
-	b, err := startAnalyst(ctx, binary, filepath.Join(dir, "server"), 0, false)
+	b, err := startAnalyticsBench(ctx, binary, filepath.Join(dir, "server"), 0, false)
 	if err != nil {
 		return nil, err
 	}
@@ -71,20 +71,20 @@ func measureExamples(c *cli.Context) (measures []measure.Measure, err error) {
 		}
 		var whole, documents, baselines []float64
 		for i := 1; i <= c.Int("repeat") && err == nil; i++ {
-			var took, document float64
-			if took, document, err = loadExamples(ctx, b.url, fmt.Sprint(url, "offset=", i*examplesPerPage)); err == nil {
+			var total, document float64
+			if total, document, err = loadExamples(ctx, b.url, fmt.Sprint(url, "offset=", i*examplesPerPage)); err == nil {
 				began := time.Now()
 				_, err = b.client.SQL(ctx, fmt.Sprintf(failuresQuery, i*examplesPerPage), 0)
-				whole, documents, baselines = append(whole, took), append(documents, document), append(baselines, time.Since(began).Seconds()*1000)
+				whole, documents, baselines = append(whole, total), append(documents, document), append(baselines, time.Since(began).Seconds()*1000)
 			}
 		}
 		if err != nil {
 			return measures, err
 		}
-		middle := func(values []float64) float64 { return slices.Sorted(slices.Values(values))[len(values)/2] }
+		median := func(values []float64) float64 { return slices.Sorted(slices.Values(values))[len(values)/2] }
 		measures = append(measures,
-			measure.Measure{Name: name + "/page", Value: middle(documents), Unit: "ms", Note: "the median; the baseline is SQL for the names of 60 failures"}.Against(middle(baselines)).WithGoal(middle(documents) < 300, "< 300"),
-			measure.Measure{Name: name + "/with images", Value: middle(whole), Unit: "ms", Note: "the page, and then its 60 images over six connections"}.WithGoal(middle(whole) < 300, "< 300"),
+			measure.Measure{Name: name + "/page", Value: median(documents), Unit: "ms", Note: "the median; the baseline is SQL for the names of 60 failures"}.Against(median(baselines)).WithGoal(median(documents) < 300, "< 300"),
+			measure.Measure{Name: name + "/with images", Value: median(whole), Unit: "ms", Note: "the page, and then its 60 images over six connections"}.WithGoal(median(whole) < 300, "< 300"),
 			measure.Measure{Name: name + "/first visit", Value: first, Unit: "ms", Note: "with images; it also finds the evaluation set, and starts counting the whole set"})
 	}
 	return measures, nil
@@ -99,15 +99,15 @@ func loadExamples(ctx context.Context, server, url string) (whole, document floa
 		if err != nil {
 			return nil, err
 		}
-		answer, err := browserClient.Do(r)
+		resp, err := browserClient.Do(r)
 		if err != nil {
 			return nil, err
 		}
-		defer answer.Body.Close()
-		if answer.StatusCode != http.StatusOK {
-			return nil, fmt.Errorf("%s: %s", url, answer.Status)
+		defer resp.Body.Close()
+		if resp.StatusCode != http.StatusOK {
+			return nil, fmt.Errorf("%s: %s", url, resp.Status)
 		}
-		return io.ReadAll(answer.Body)
+		return io.ReadAll(resp.Body)
 	}
 	began := time.Now()
 	page, err := get(url)
@@ -134,10 +134,10 @@ func loadExamples(ctx context.Context, server, url string) (whole, document floa
 var browserClient = &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: browserConnections}}
 
 // importImages imports different PNGs of 28 × 28 pixels as the dataset photos.
-func (b *analystBench) importImages(ctx context.Context, n int) error {
+func (b *analyticsBench) importImages(ctx context.Context, n int) error {
 	const unitSize = 512
-	request := api.Import{Space: analystSpace, Split: "evaluation", Origin: "real"}
-	encoder, picture := png.Encoder{CompressionLevel: png.NoCompression, BufferPool: new(oneBuffer)}, image.NewGray(image.Rect(0, 0, 28, 28))
+	request := api.Import{Space: benchSpace, Split: "evaluation", Origin: "real"}
+	encoder, img := png.Encoder{CompressionLevel: png.NoCompression, BufferPool: new(oneBuffer)}, image.NewGray(image.Rect(0, 0, 28, 28))
 	pixels := rand.NewChaCha8([32]byte{})
 	for first := 0; first < n; first += unitSize {
 		size := min(unitSize, n-first)
@@ -145,21 +145,21 @@ func (b *analystBench) importImages(ctx context.Context, n int) error {
 		var bundle, rows []byte
 		for i := range size {
 			var encoded bytes.Buffer
-			_, _ = pixels.Read(picture.Pix) // it never fails
-			if err := encoder.Encode(&encoded, picture); err != nil {
+			_, _ = pixels.Read(img.Pix) // it never fails
+			if err := encoder.Encode(&encoded, img); err != nil {
 				return err
 			}
-			longer, digest, err := loop.AppendSample(bundle, unit.Name(i).Key(), []loop.Member{{Ext: "image.png", Bytes: encoded.Bytes()}})
+			extended, digest, err := loop.AppendSample(bundle, unit.Name(i).Key(), []loop.Member{{Ext: "image.png", Bytes: encoded.Bytes()}})
 			if err != nil {
 				return err
 			}
-			levels := make([]string, analystFactors)
+			levels := make([]string, benchFactors)
 			for f := range levels {
-				levels[f] = fmt.Sprintf(`"f%d":%q`, f, analystLevel(first+i, f))
+				levels[f] = fmt.Sprintf(`"f%d":%q`, f, benchLevel(first+i, f))
 			}
-			example, _, _ := analystRow(first + i)
-			rows = fmt.Appendf(rows, `{"example":%q,"scenario":{%s},"digest":%q,"bytes":%d}`+"\n", example, strings.Join(levels, ","), digest, len(longer)-len(bundle))
-			bundle = longer
+			example, _, _ := outcomeRow(first + i)
+			rows = fmt.Appendf(rows, `{"example":%q,"scenario":{%s},"digest":%q,"bytes":%d}`+"\n", example, strings.Join(levels, ","), digest, len(extended)-len(bundle))
+			bundle = extended
 		}
 		for name, content := range map[string][]byte{loop.Bundle: bundle, api.ImportRows: rows} {
 			if err := b.client.Stage(ctx, api.ImportWorker, unit, name, bytes.NewReader(content)); err != nil {
@@ -173,13 +173,13 @@ func (b *analystBench) importImages(ctx context.Context, n int) error {
 }
 
 // oneBuffer lets a sequential PNG encoder reuse its memory.
-type oneBuffer struct{ kept *png.EncoderBuffer }
+type oneBuffer struct{ buffer *png.EncoderBuffer }
 
-func (o *oneBuffer) Get() *png.EncoderBuffer  { return o.kept }
-func (o *oneBuffer) Put(b *png.EncoderBuffer) { o.kept = b }
+func (o *oneBuffer) Get() *png.EncoderBuffer  { return o.buffer }
+func (o *oneBuffer) Put(b *png.EncoderBuffer) { o.buffer = b }
 
 // evaluateImages posts and seals the outcomes of each model on all images, of which it fails a random fifth.
-func (b *analystBench) evaluateImages(ctx context.Context, n int) error {
+func (b *analyticsBench) evaluateImages(ctx context.Context, n int) error {
 	const postSize = 50_000
 	random := rand.New(rand.NewPCG(1, 2))
 	var sealed api.Model
@@ -187,11 +187,11 @@ func (b *analystBench) evaluateImages(ctx context.Context, n int) error {
 		for first := 0; first < n; first += postSize {
 			var rows []byte
 			for i := first; i < min(n, first+postSize); i++ {
-				example, _, _ := analystRow(i)
+				example, _, _ := outcomeRow(i)
 				loss := random.Float64()
 				rows = fmt.Appendf(rows, `{"example":%q,"correct":%t,"loss":%.6f}`+"\n", example, loss < 0.8, loss)
 			}
-			o := api.OutcomesOptions{Space: analystSpace, Model: fmt.Sprint("net@", version), EvalSet: "photos@1", ContentType: api.NDJSON}
+			o := api.OutcomesOptions{Space: benchSpace, Model: fmt.Sprint("net@", version), EvalSet: "photos@1", ContentType: api.NDJSON}
 			if _, err := b.client.PostOutcomes(ctx, o, bytes.NewReader(rows)); err != nil {
 				return err
 			}

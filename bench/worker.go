@@ -72,13 +72,13 @@ They use the package openai against a mock on this machine, which answers after 
 			for i, part := range c.StringSlice("part") {
 				s := &workerBench{dir: filepath.Join(dir, fmt.Sprint(i)), python: c.String("python"), hone: binary.hone,
 					batches: c.Int("batches"), step: c.Duration("step"), samples: c.Int("samples")}
-				run, packages := s.measurePictures, measure.OrQuick("torch, numpy", "numpy")
+				run, packages := s.measureImages, measure.OrQuick("torch, numpy", "numpy")
 				if part == "api" {
 					run, packages = s.measureAPI, "openai"
 				} else if part != "pictures" {
 					return fmt.Errorf("--part %q: pictures or api", part)
 				}
-				if err := s.ready(c.Context, packages); err != nil {
+				if err := s.prepare(c.Context, packages); err != nil {
 					return err
 				}
 				rows, err := run(c.Context, c.Int("turns"))
@@ -108,8 +108,8 @@ type workerBench struct {
 	environment []string
 }
 
-// ready checks the Python dependencies and writes the programs and their space.
-func (s *workerBench) ready(ctx context.Context, packages string) (err error) {
+// prepare checks the Python dependencies and writes the programs and their space.
+func (s *workerBench) prepare(ctx context.Context, packages string) (err error) {
 	if s.source, err = filepath.Abs("python/src"); err != nil {
 		return err
 	}
@@ -124,8 +124,8 @@ func (s *workerBench) ready(ctx context.Context, packages string) (err error) {
 // runHone runs a command of the CLI against the benchmark's server.
 type runHone func(args ...string) error
 
-// serving calls during while a server with these flags, and a worker with this --generator-cmd, are running.
-func (s *workerBench) serving(ctx context.Context, generator string, flags []string, during func(context.Context, runHone) error) (err error) {
+// withServerAndWorker calls body while a server with these flags, and a worker with this --generator-cmd, are running.
+func (s *workerBench) withServerAndWorker(ctx context.Context, generator string, flags []string, body func(context.Context, runHone) error) (err error) {
 	address, _, err := freePorts()
 	if err != nil {
 		return err
@@ -164,21 +164,21 @@ func (s *workerBench) serving(ctx context.Context, generator string, flags []str
 		return err
 	}
 	ctx, fail := context.WithCancelCause(ctx) // stop waiting for samples if the worker exits
-	gone := make(chan struct{})
+	exited := make(chan struct{})
 	go func() {
-		defer close(gone)
+		defer close(exited)
 		fail(fmt.Errorf("the worker has ended: %w", worker.Wait()))
 	}()
 	defer func() {
 		_ = worker.Process.Signal(os.Interrupt) // it may have exited already
-		<-gone
+		<-exited
 	}()
-	return during(ctx, run)
+	return body(ctx, run)
 }
 
-// measurePictures alternates between the painter under Hone and the bare function.
-func (s *workerBench) measurePictures(ctx context.Context, turns int) (all []measure.Measure, err error) {
-	err = s.serving(ctx, "painter="+s.python+" "+filepath.Join(s.dir, "painter.py"), nil, func(ctx context.Context, run runHone) (err error) {
+// measureImages alternates between the painter under Hone and the bare function.
+func (s *workerBench) measureImages(ctx context.Context, turns int) (all []measure.Measure, err error) {
+	err = s.withServerAndWorker(ctx, "painter="+s.python+" "+filepath.Join(s.dir, "painter.py"), nil, func(ctx context.Context, run runHone) (err error) {
 		all, err = s.alternatePainters(ctx, run, turns)
 		return err
 	})
@@ -188,11 +188,11 @@ func (s *workerBench) measurePictures(ctx context.Context, turns int) (all []mea
 func (s *workerBench) alternatePainters(ctx context.Context, run runHone, turns int) ([]measure.Measure, error) {
 	alone := s.command(ctx, "alone", s.python, filepath.Join(s.dir, "painter.py"), "alone")
 	alone.Stderr = os.Stderr
-	asks, err := alone.StdinPipe()
+	stdin, err := alone.StdinPipe()
 	if err != nil {
 		return nil, err
 	}
-	answers, err := alone.StdoutPipe()
+	stdout, err := alone.StdoutPipe()
 	if err != nil {
 		return nil, err
 	}
@@ -200,42 +200,42 @@ func (s *workerBench) alternatePainters(ctx context.Context, run runHone, turns 
 		return nil, err
 	}
 	defer func() {
-		asks.Close()
+		stdin.Close()
 		_ = alone.Wait()
 	}()
-	painted := bufio.NewReader(answers)
+	output := bufio.NewReader(stdout)
 
-	var ratios, with, without, gaps []float64
+	var ratios, honeRates, baselineRates, gaps []float64
 	for turn := range turns + 1 {
 		if err := run("make", "--space", "noise", "--generator", "painter", "--yes", "--to", filepath.Join(s.dir, fmt.Sprint("made", turn)),
 			"--seed", fmt.Sprint(turn), "-n", fmt.Sprint(s.batches*painterBatch)); err != nil {
 			return nil, err
 		}
-		if _, err := fmt.Fprintln(asks, s.batches); err != nil {
+		if _, err := fmt.Fprintln(stdin, s.batches); err != nil {
 			return nil, err
 		}
-		if _, err := painted.ReadString('\n'); err != nil {
+		if _, err := output.ReadString('\n'); err != nil {
 			return nil, fmt.Errorf("the painter has ended: %w", err)
 		}
-		ours, gap, err := s.calls("hone")
+		honeRate, gap, err := s.calls("hone")
 		if err != nil {
 			return nil, err
 		}
-		theirs, _, err := s.calls("alone")
+		baselineRate, _, err := s.calls("alone")
 		if err != nil {
 			return nil, err
 		}
 		if turn == 0 {
 			continue // warm-up
 		}
-		ratios, with, without, gaps = append(ratios, ours/theirs), append(with, ours), append(without, theirs), append(gaps, gap.Seconds()*1000)
+		ratios, honeRates, baselineRates, gaps = append(ratios, honeRate/baselineRate), append(honeRates, honeRate), append(baselineRates, baselineRate), append(gaps, gap.Seconds()*1000)
 	}
 	ratio, lower, upper := measure.Interval(ratios)
-	pictures := measure.Measure{Name: "worker/pictures", Value: stat.Mean(with, nil), Unit: "a second",
-		Note: "the baseline is the same function, called without Hone in turn"}.Against(stat.Mean(without, nil)).Within(lower, upper)
-	pictures.Ratio = &ratio
+	images := measure.Measure{Name: "worker/pictures", Value: stat.Mean(honeRates, nil), Unit: "a second",
+		Note: "the baseline is the same function, called without Hone in turn"}.Against(stat.Mean(baselineRates, nil)).Within(lower, upper)
+	images.Ratio = &ratio
 	return []measure.Measure{
-		pictures.WithGoal(ratio >= .98, "at least 98 %%"),
+		images.WithGoal(ratio >= .98, "at least 98 %%"),
 		{Name: "worker/between", Value: stat.Mean(gaps, nil), Unit: "ms", Note: "mean time between two calls of the function, in which the GPU is idle"},
 	}, nil
 }
@@ -250,15 +250,15 @@ func (s *workerBench) command(ctx context.Context, calls, program string, args .
 }
 
 // calls reads and deletes a call log. It returns the images per second and the mean idle time between calls.
-func (s *workerBench) calls(under string) (rate float64, between time.Duration, err error) {
-	name := filepath.Join(s.dir, under+".calls")
+func (s *workerBench) calls(mode string) (rate float64, between time.Duration, err error) {
+	name := filepath.Join(s.dir, mode+".calls")
 	file, err := os.Open(name)
 	if err != nil {
 		return 0, 0, err
 	}
 	defer file.Close()
-	var first, last, worked float64
-	pictures, calls := 0, 0
+	var first, last, busy float64
+	images, calls := 0, 0
 	for {
 		var began, ended float64
 		var count int
@@ -270,12 +270,12 @@ func (s *workerBench) calls(under string) (rate float64, between time.Duration, 
 		if calls == 0 {
 			first = began
 		}
-		last, worked = ended, worked+ended-began
-		pictures, calls = pictures+count, calls+1
+		last, busy = ended, busy+ended-began
+		images, calls = images+count, calls+1
 	}
-	if want := s.batches * painterBatch; pictures != want || calls < 2 {
-		return 0, 0, fmt.Errorf("%s: %d images were generated in %d calls, not %d", under, pictures, calls, want)
+	if want := s.batches * painterBatch; images != want || calls < 2 {
+		return 0, 0, fmt.Errorf("%s: %d images were generated in %d calls, not %d", mode, images, calls, want)
 	}
-	idle := (last - first - worked) / float64(calls-1)
-	return float64(pictures) / (last - first), time.Duration(idle * float64(time.Second)), os.Remove(name)
+	idle := (last - first - busy) / float64(calls-1)
+	return float64(images) / (last - first), time.Duration(idle * float64(time.Second)), os.Remove(name)
 }

@@ -28,18 +28,19 @@ type mockAPI struct {
 	traffic
 }
 
-// traffic is what the mock has seen since it was last asked.
+// traffic is what the mock has recorded since the last call of take.
 type traffic struct {
 	// first is when the first request arrived, and last when the last one was answered.
 	first, last time.Time
-	// answered counts the successful requests. inFlight and most are those in progress, by model.
-	answered       int
-	inFlight, most map[string]int
+	// succeeded counts the successful requests. inFlight counts the requests in progress by model, and maxInFlight has
+	// the peaks.
+	succeeded             int
+	inFlight, maxInFlight map[string]int
 }
 
 func (m *mockAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	var asked struct{ Model string }
-	if err := json.NewDecoder(r.Body).Decode(&asked); err != nil {
+	var request struct{ Model string }
+	if err := json.NewDecoder(r.Body).Decode(&request); err != nil {
 		http.Error(w, err.Error(), http.StatusBadRequest)
 		return
 	}
@@ -52,16 +53,16 @@ func (m *mockAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	m.mu.Lock()
 	if m.first.IsZero() {
-		m.traffic = traffic{first: time.Now(), inFlight: map[string]int{}, most: map[string]int{}}
+		m.traffic = traffic{first: time.Now(), inFlight: map[string]int{}, maxInFlight: map[string]int{}}
 	}
 	inFlight := m.inFlight
-	inFlight[asked.Model]++
-	m.most[asked.Model] = max(m.most[asked.Model], inFlight[asked.Model])
+	inFlight[request.Model]++
+	m.maxInFlight[request.Model] = max(m.maxInFlight[request.Model], inFlight[request.Model])
 	m.mu.Unlock()
 	time.Sleep(measure.OrQuick(500*time.Millisecond+rand.N(1500*time.Millisecond), 10*time.Millisecond))
 	m.mu.Lock()
-	inFlight[asked.Model]--
-	m.answered, m.last = m.answered+1, time.Now()
+	inFlight[request.Model]--
+	m.succeeded, m.last = m.succeeded+1, time.Now()
 	m.mu.Unlock()
 	fmt.Fprintf(w, `{"choices":[{"finish_reason":"stop","message":{"role":"assistant","content":"%d%s"}}],"usage":{"completion_tokens":200}}`,
 		rand.Uint64(), strings.Repeat(" word", 200))
@@ -71,9 +72,9 @@ func (m *mockAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (m *mockAPI) take() traffic {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	seen := m.traffic
+	observed := m.traffic
 	m.traffic = traffic{}
-	return seen
+	return observed
 }
 
 // measureAPI alternates between the caller under Hone and the bare client, first without a gate and then with one.
@@ -84,46 +85,46 @@ func (s *workerBench) measureAPI(ctx context.Context, turns int) (all []measure.
 	s.environment = []string{"OPENAI_BASE_URL=" + endpoint.URL, "OPENAI_API_KEY=none"}
 	script := filepath.Join(s.dir, "caller.py")
 	program := s.python + " " + script
-	err = s.serving(ctx, "caller="+program+" write", []string{"--gate-cmd", "judge=" + program + " judge"}, func(ctx context.Context, run runHone) error {
+	err = s.withServerAndWorker(ctx, "caller="+program+" write", []string{"--gate-cmd", "judge=" + program + " judge"}, func(ctx context.Context, run runHone) error {
 		for _, part := range []struct {
 			name        string
 			calls       int // for each sample
 			flags, bare []string
 		}{{"worker/api", 1, nil, nil}, {"worker/api+judge", 2, []string{"--gates", "judge"}, []string{"judge"}}} {
-			var ratios, with, without []float64
-			most := 0
+			var ratios, honeRates, baselineRates []float64
+			maxInFlight := 0
 			// rate returns the samples a second of the last run, which must not have paid for any call twice.
-			rate := func(under string) (float64, error) {
-				seen := mock.take()
-				if under == "hone" {
-					most = max(most, seen.most["writer"], seen.most["judge"])
+			rate := func(mode string) (float64, error) {
+				observed := mock.take()
+				if mode == "hone" {
+					maxInFlight = max(maxInFlight, observed.maxInFlight["writer"], observed.maxInFlight["judge"])
 				}
-				if want := part.calls * s.samples; seen.answered != want {
-					return 0, fmt.Errorf("%s: %d calls were answered, not %d", under, seen.answered, want)
+				if want := part.calls * s.samples; observed.succeeded != want {
+					return 0, fmt.Errorf("%s: %d calls were answered, not %d", mode, observed.succeeded, want)
 				}
-				return float64(s.samples) / seen.last.Sub(seen.first).Seconds(), nil
+				return float64(s.samples) / observed.last.Sub(observed.first).Seconds(), nil
 			}
 			for turn := range turns {
 				name := fmt.Sprint("calls", part.calls, "-", turn)
 				if err := run(append([]string{"make", "--space", "noise", "--generator", "caller", "--yes", "--name", name, "-n", fmt.Sprint(s.samples)}, part.flags...)...); err != nil {
 					return err
 				}
-				ours, err := rate("hone")
+				honeRate, err := rate("hone")
 				if err != nil {
 					return err
 				}
 				if out, err := s.command(ctx, "alone", s.python, append([]string{script, "alone", fmt.Sprint(s.samples)}, part.bare...)...).CombinedOutput(); err != nil {
 					return fmt.Errorf("the client alone: %w\n%s", err, out)
 				}
-				theirs, err := rate("alone")
+				baselineRate, err := rate("alone")
 				if err != nil {
 					return err
 				}
-				ratios, with, without = append(ratios, ours/theirs), append(with, ours), append(without, theirs)
+				ratios, honeRates, baselineRates = append(ratios, honeRate/baselineRate), append(honeRates, honeRate), append(baselineRates, baselineRate)
 			}
 			ratio, lower, upper := measure.Interval(ratios)
-			row := measure.Measure{Name: part.name, Value: stat.Mean(with, nil), Unit: "a second",
-				Note: fmt.Sprintf("the baseline is the same client without Hone; up to %d requests in flight from one process", most)}.Against(stat.Mean(without, nil)).Within(lower, upper)
+			row := measure.Measure{Name: part.name, Value: stat.Mean(honeRates, nil), Unit: "a second",
+				Note: fmt.Sprintf("the baseline is the same client without Hone; up to %d requests in flight from one process", maxInFlight)}.Against(stat.Mean(baselineRates, nil)).Within(lower, upper)
 			row.Ratio = &ratio
 			all = append(all, row.WithGoal(ratio >= .9, "at least 90 %%"))
 		}

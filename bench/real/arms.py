@@ -173,21 +173,21 @@ def main() -> None:
     parser.add_argument("--labels", type=int, action="append", default=[])
     parser.add_argument("--like", action="store_true", help="only the arm like, and its baseline")
     parser.add_argument("--quick", action="store_true", help="a tenth of the samples")
-    given = parser.parse_args()
+    args = parser.parse_args()
     logging.getLogger("hone").setLevel(logging.ERROR)  # with few real examples, classes without any are expected
     with tempfile.TemporaryDirectory() as temporary:
         folder = Path(temporary)
-        task = load(given.task, Path(given.data), Path(given.cache), folder, given.seed)
-        if given.quick:
+        task = load(args.task, Path(args.data), Path(args.cache), folder, args.seed)
+        if args.quick:
             task.campaign = {**task.campaign, "samples": task.campaign["samples"] // 10}
-        with service(given.hone, folder, "generator", task.generator) as server:
+        with service(args.hone, folder, "generator", task.generator) as server:
             (folder / "space.yaml").write_text(task.space)
             space = json.loads(server.run("--output", "json", "space", "put", f"{folder}/space.yaml"))["name"]
             for strategy in ("hone", "uniform"):
                 server.run("policy", "put", "-", document={"name": strategy, "strategy": strategy})
-            bench = Bench(task, server, space, given.seed, times=1 if given.like else 3)
-            for labels, arm, model in bench.only_like() if given.like else bench.run(given.labels):
-                line = {"task": given.task, "seed": given.seed, "labels": labels, "arm": arm}
+            bench = Bench(task, server, space, args.seed, times=1 if args.like else 3)
+            for labels, arm, model in bench.only_like() if args.like else bench.run(args.labels):
+                line = {"task": args.task, "seed": args.seed, "labels": labels, "arm": arm}
                 print(json.dumps(line | {"accuracy": task.measure(model)}), flush=True)
 
 

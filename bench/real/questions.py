@@ -51,10 +51,10 @@ def write(scenario: Mapping[str, Any]) -> str:
     if scenario["spelling"] == "keywords":
         words = [word for word in words if len(word) > 3 or word.isupper()] or words
     elif scenario["spelling"] == "typos":
-        chance = random.Random(core + scenario["tone"] + scenario["context"])
-        for at in chance.sample(range(len(words)), min(2, len(words))):
+        rng = random.Random(core + scenario["tone"] + scenario["context"])
+        for at in rng.sample(range(len(words)), min(2, len(words))):
             if len(word := words[at]) > 2:
-                cut = chance.randrange(1, len(word) - 1)
+                cut = rng.randrange(1, len(word) - 1)
                 words[at] = word[:cut] + word[cut + 1] + word[cut] + word[cut + 2 :]
     return CONTEXTS[scenario["context"]].format(TONES[scenario["tone"]].format(" ".join(words)))
 
@@ -75,16 +75,16 @@ class Encoder:
         self._cache.execute("CREATE TABLE IF NOT EXISTS embeddings (text TEXT PRIMARY KEY, vector BLOB)")
 
     def __call__(self, texts: Sequence[str]) -> NDArray[np.float32]:
-        ask = "SELECT vector FROM embeddings WHERE text = ?"
-        known = {text: row[0] for text in set(texts) if (row := self._cache.execute(ask, [text]).fetchone())}
+        query = "SELECT vector FROM embeddings WHERE text = ?"
+        known = {text: row[0] for text in set(texts) if (row := self._cache.execute(query, [text]).fetchone())}
         tokens = {text: [t for t in self._tokenizer.encode(text).ids if t] for text in set(texts) - set(known)}
         missing = sorted(tokens, key=lambda text: (len(tokens[text]), text))
         for start in range(0, len(missing), BATCH):
             batch = missing[start : start + BATCH]
-            fresh = {text: vector.tobytes() for text, vector in zip(batch, self._embed([tokens[t] for t in batch]))}
+            computed = {text: vector.tobytes() for text, vector in zip(batch, self._embed([tokens[t] for t in batch]))}
             with self._cache:
-                self._cache.executemany("INSERT OR IGNORE INTO embeddings VALUES (?, ?)", fresh.items())
-            known |= fresh
+                self._cache.executemany("INSERT OR IGNORE INTO embeddings VALUES (?, ?)", computed.items())
+            known |= computed
         return np.array([np.frombuffer(known[text], np.float32) for text in texts])
 
     def _embed(self, tokens: list[list[int]]) -> NDArray[np.float32]:

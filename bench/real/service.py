@@ -27,10 +27,10 @@ class Service:
     def run(self, *arguments: str, document: Mapping[str, Any] | None = None) -> str:
         """Runs a command of hone against the server; a document is its standard input."""
         command = [self.program, "--server", self.client.server, *arguments]
-        done = subprocess.run(command, input=json.dumps(document), text=True, capture_output=True, check=False)
-        if done.returncode:
-            raise hone.HoneError(f"hone {' '.join(arguments)}: {done.stderr.strip()}")
-        return done.stdout
+        result = subprocess.run(command, input=json.dumps(document), text=True, capture_output=True, check=False)
+        if result.returncode:
+            raise hone.HoneError(f"hone {' '.join(arguments)}: {result.stderr.strip()}")
+        return result.stdout
 
 
 @contextmanager
