@@ -255,9 +255,7 @@ func (p *placement) victims(t *tenant, slot int, usedMemory int64, spare map[*te
 	if size == 0 || free >= 0 {
 		return nil, true
 	}
-	idle := lists.Filter(p.residents, func(res *resident) bool {
-		return res.state == stateIdle && res.tenant != t && p.card(res.slot) == p.card(slot)
-	})
+	idle := lists.Filter(p.residents, func(r *resident) bool { return r.state == stateIdle && r.tenant != t && p.card(r.slot) == p.card(slot) })
 	slices.SortStableFunc(idle, func(a, b *resident) int { return a.lastUsed.Compare(b.lastUsed) })
 	evicted := make(map[*tenant]int)
 	for _, res := range idle {

@@ -204,9 +204,7 @@ func (r *Room) noteOutOfMemory(res *resident, violation *ProtocolViolation) bool
 
 // sharesGPU reports whether other programs are on a process's GPU. The caller holds mu.
 func (r *Room) sharesGPU(res *resident) bool {
-	return slices.ContainsFunc(r.residents, func(other *resident) bool {
-		return other.tenant != res.tenant && r.card(other.slot) == r.card(res.slot)
-	})
+	return slices.ContainsFunc(r.residents, func(o *resident) bool { return o.tenant != res.tenant && r.card(o.slot) == r.card(res.slot) })
 }
 
 // markIdle marks a process as idle.

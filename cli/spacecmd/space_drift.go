@@ -133,7 +133,7 @@ func writeDrift(w io.Writer, d *api.Drift, all bool, retargetCommand string) {
 	for i := range d.Factors {
 		f := &d.Factors[i]
 		if !f.Drifted && !all {
-			stable = append(stable, fmt.Sprintf("%s (%s observed)", f.Factor, formatCount(f.Things)))
+			stable = append(stable, fmt.Sprintf("%s (%s observed)", f.Factor, countText(f.Things)))
 			continue
 		}
 		rows = append(rows, driftRows(f)...)
@@ -268,7 +268,7 @@ func newValues(d *api.Drift) string {
 				values = append(values, fmt.Sprintf("%d more of %s", len(f.New)-maxShown, f.Factor))
 				break
 			}
-			values = append(values, fmt.Sprintf("%s (%s)", newValue(f.Factor, v.Value), formatCount(v.Things)))
+			values = append(values, fmt.Sprintf("%s (%s)", newValue(f.Factor, v.Value), countText(v.Things)))
 		}
 	}
 	return humanize.Printable(strings.Join(values, ", "))
@@ -281,10 +281,8 @@ func newValue(factor, value string) string {
 	return factor + "=" + value
 }
 
-// formatCount formats an observation count, rounding a fraction of a group up to one.
-func formatCount(n float64) string {
-	return humanize.Thousands(int64(math.Round(min(max(n, 1), 1e18))))
-}
+// countText formats an observation count, rounding a fraction of a group up to one.
+func countText(n float64) string { return humanize.Thousands(int64(math.Round(min(max(n, 1), 1e18)))) }
 
 // utcDate returns the UTC date of a server timestamp plus an offset. Callers need the offset because a window's end is
 // exclusive.
