@@ -8,8 +8,8 @@ import (
 	"hone/loop"
 )
 
-// rounding is the distance in pixels by which rounding alone can put a label outside its image.
-const rounding = 1
+// roundingSlack is the distance in pixels by which rounding alone can put a label outside its image.
+const roundingSlack = 1
 
 // Outside counts labels that lay outside their image by more than rounding explains.
 type Outside struct {
@@ -25,7 +25,7 @@ func (n *Outside) Add(other Outside) {
 
 // Clip restricts an object to an image of that size, as in COCO: the box is clipped, and a keypoint outside the image
 // becomes unlabelled. An object whose box lies wholly outside is no longer [Object.Seen], and is not counted.
-func (o *Object) Clip(width, height int) (n Outside) {
+func (o *Object) Clip(width, height int) (outside Outside) {
 	w, h := float64(width), float64(height)
 	for name, p := range o.Points {
 		switch {
@@ -34,7 +34,7 @@ func (o *Object) Clip(width, height int) (n Outside) {
 			p.X, p.Y = min(max(0, p.X), w), min(max(0, p.Y), h)
 		default:
 			o.Points[name] = nil
-			n.Keypoints++
+			outside.Keypoints++
 		}
 	}
 	crosses := !o.Box.within(w, h)
@@ -44,9 +44,9 @@ func (o *Object) Clip(width, height int) (n Outside) {
 		return Outside{}
 	}
 	if crosses {
-		n.Boxes++
+		outside.Boxes++
 	}
-	return n
+	return outside
 }
 
 // clipSpan clips an interval to that from 0 to size.
@@ -59,7 +59,7 @@ func clipSpan(from, length, size float64) (float64, float64) {
 }
 
 func (p Point) within(w, h float64) bool {
-	return p.X >= -rounding && p.Y >= -rounding && p.X <= w+rounding && p.Y <= h+rounding
+	return p.X >= -roundingSlack && p.Y >= -roundingSlack && p.X <= w+roundingSlack && p.Y <= h+roundingSlack
 }
 
 func (b Box) within(w, h float64) bool {
@@ -72,8 +72,8 @@ func (p *Picture) requireInside(files map[Kind]loop.Member) error {
 	w, h := float64(p.Width), float64(p.Height)
 	for i := range p.Objects {
 		o := &p.Objects[i]
-		outside := func(file Kind, what, remedy string) error {
-			return fileError(files[file].Ext, fmt.Sprintf("%s of object %d, %s, is outside the image of %d x %d pixels", what, i+1, o.Class, p.Width, p.Height),
+		outside := func(file Kind, label, remedy string) error {
+			return fileError(files[file].Ext, fmt.Sprintf("%s of object %d, %s, is outside the image of %d x %d pixels", label, i+1, o.Class, p.Width, p.Height),
 				"give it in pixels, from the top left corner; "+remedy)
 		}
 		clipped := Object{Box: o.Box}

@@ -30,7 +30,7 @@ type YOLOLabel struct {
 func (y *YOLOLabel) Class(number string) loop.ObjectClass {
 	c := loop.ObjectClass{Name: cmp.Or(y.Names[number], number), Keypoints: y.Keypoints[number]}
 	if len(c.Keypoints) != y.Shape[0] {
-		c.Keypoints = numbered(y.Shape[0])
+		c.Keypoints = numberedNames(y.Shape[0])
 	}
 	for i, j := range y.Flip {
 		if i < j && j < len(c.Keypoints) {
@@ -40,7 +40,7 @@ func (y *YOLOLabel) Class(number string) loop.ObjectClass {
 	return c
 }
 
-func numbered(n int) (names []string) {
+func numberedNames(n int) (names []string) {
 	for i := range min(n, loop.MaxKeypoints) {
 		names = append(names, strconv.Itoa(i))
 	}
@@ -69,39 +69,39 @@ type cocoObject struct {
 // annotations in label.json or YOLO lines in the member txt; Declares then includes Boxes. Boxes that extend beyond the
 // image are kept, since real datasets have them.
 func ReadImported(members []loop.Member) (*Picture, error) {
-	named := func(name string) int {
+	indexOf := func(name string) int {
 		return slices.IndexFunc(members, func(m loop.Member) bool { return m.Ext == name })
 	}
-	at := slices.IndexFunc(members, func(m loop.Member) bool { return KindOf(m.Ext) == Image })
-	if at < 0 {
-		at = slices.IndexFunc(members, func(m loop.Member) bool { return m.Ext == "bmp" || KindOf("image."+m.Ext) == Image })
+	imageIndex := slices.IndexFunc(members, func(m loop.Member) bool { return KindOf(m.Ext) == Image })
+	if imageIndex < 0 {
+		imageIndex = slices.IndexFunc(members, func(m loop.Member) bool { return m.Ext == "bmp" || KindOf("image."+m.Ext) == Image })
 	}
-	if at < 0 {
+	if imageIndex < 0 {
 		return nil, nil
 	}
 	members = slices.Clone(members)
-	ending := strings.TrimPrefix(members[at].Ext, "image.")
-	if members[at].Ext = "image." + ending; ending == "bmp" { // KindOf does not know BMP, which only imports have
-		members[at].Ext = "image.png"
+	ext := strings.TrimPrefix(members[imageIndex].Ext, "image.")
+	if members[imageIndex].Ext = "image." + ext; ext == "bmp" { // KindOf does not know BMP, which only imports have
+		members[imageIndex].Ext = "image.png"
 	}
 	p, err := Read(members)
 	if err != nil {
 		return nil, err
 	}
-	if p.Name = "image." + ending; slices.ContainsFunc(p.Declares, Kind.Locates) {
+	if p.Name = "image." + ext; slices.ContainsFunc(p.Declares, Kind.Locates) {
 		return p, nil
 	}
 	var label importedLabel
-	if i := named("label.json"); i >= 0 {
+	if i := indexOf("label.json"); i >= 0 {
 		if err := json.Unmarshal(members[i].Bytes, &label); err != nil && bytes.Contains(members[i].Bytes, []byte(`"annotations"`)) {
 			return nil, fileError("label.json", "its annotations are not in COCO format: "+err.Error(), "")
 		}
 	}
-	switch lines := max(named("txt"), named("labels.txt")); {
+	switch labelsIndex := max(indexOf("txt"), indexOf("labels.txt")); {
 	case label.Annotations != nil:
 		err = p.addCOCO(&label)
-	case lines >= 0:
-		err = p.addYOLO(members[lines], cmp.Or(label.YOLO, &YOLOLabel{}))
+	case labelsIndex >= 0:
+		err = p.addYOLO(members[labelsIndex], cmp.Or(label.YOLO, &YOLOLabel{}))
 	case label.YOLO == nil:
 		return p, nil
 	}
@@ -112,6 +112,7 @@ func ReadImported(members []loop.Member) (*Picture, error) {
 // Locates reports whether files of this kind locate objects within the image.
 func (k Kind) Locates() bool { return k == Boxes || k == Keypoints || k == Mask }
 
+// addCOCO adds an object for each COCO annotation. It fails if the annotations are for an image of another size.
 func (p *Picture) addCOCO(label *importedLabel) error {
 	number := func(raw json.RawMessage) int {
 		x, _ := strconv.ParseFloat(strings.Trim(string(raw), `"`), 64) // 0 if missing
@@ -141,7 +142,7 @@ func (p *Picture) addCOCO(label *importedLabel) error {
 		}
 		if n := len(a.Keypoints) / 3; n > 0 {
 			if len(a.Names) != n {
-				a.Names = numbered(n)
+				a.Names = numberedNames(n)
 			}
 			o.setPoints(a.Names, a.Keypoints, 3)
 		}
@@ -151,13 +152,13 @@ func (p *Picture) addCOCO(label *importedLabel) error {
 	return nil
 }
 
-// setPoints sets the keypoints from a flat list of x, y and, if each is 3, visibility.
-func (o *Object) setPoints(names []string, values []float64, each int) {
+// setPoints sets the keypoints from a flat list of x, y and, if stride is 3, visibility.
+func (o *Object) setPoints(names []string, values []float64, stride int) {
 	o.Order, o.Points = names, make(map[string]*Point, len(names))
 	for i, name := range names {
-		v := values[i*each:]
-		if o.Points[name] = nil; each == 3 && v[2] > 0 || each == 2 && (v[0] != 0 || v[1] != 0) {
-			o.Points[name] = &Point{X: v[0], Y: v[1], Occluded: each == 3 && v[2] == 1}
+		v := values[i*stride:]
+		if o.Points[name] = nil; stride == 3 && v[2] > 0 || stride == 2 && (v[0] != 0 || v[1] != 0) {
+			o.Points[name] = &Point{X: v[0], Y: v[1], Occluded: stride == 3 && v[2] == 1}
 		}
 	}
 }
@@ -199,8 +200,8 @@ func (p *Picture) addYOLO(m loop.Member, y *YOLOLabel) error {
 		if len(v) == 0 {
 			continue
 		}
-		points, each := y.Shape[0], y.Shape[1]
-		pose := points > 0 && points <= loop.MaxKeypoints && (each == 2 || each == 3) && len(v) == 5+points*each
+		points, stride := y.Shape[0], y.Shape[1]
+		pose := points > 0 && points <= loop.MaxKeypoints && (stride == 2 || stride == 3) && len(v) == 5+points*stride
 		polygon := !pose && len(v) >= 7 && len(v)%2 == 1
 		if !valid || v[0] < 0 || v[0] != math.Trunc(v[0]) || !pose && !polygon && len(v) != 5 && len(v) != 6 || slices.Max(v[1:5]) > 1.5 || polygon && slices.Max(v[1:]) > 1.5 {
 			return fileError(m.Ext, fmt.Sprintf("line %d is not a YOLO label: %.60q", n+1, line), "a line is a class number, then a box or a polygon in fractions of the image; keypoints need kpt_shape in data.yaml")
@@ -217,10 +218,10 @@ func (p *Picture) addYOLO(m loop.Member, y *YOLOLabel) error {
 			o.Box = Box{rounded((v[0] - v[2]/2) * size[0]), rounded((v[1] - v[3]/2) * size[1]), rounded(v[2] * size[0]), rounded(v[3] * size[1])}
 		}
 		if pose {
-			for i := 4; i < len(v); i += each {
+			for i := 4; i < len(v); i += stride {
 				v[i], v[i+1] = rounded(v[i]*size[0]), rounded(v[i+1]*size[1])
 			}
-			o.setPoints(class.Keypoints, v[4:], each)
+			o.setPoints(class.Keypoints, v[4:], stride)
 			o.Mirror = class.Mirror
 		}
 		p.Objects = append(p.Objects, o)

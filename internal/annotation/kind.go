@@ -23,9 +23,10 @@ const (
 	Depth     Kind = "depth"
 )
 
+// kinds has the file extensions and the validator of each kind.
 var kinds = map[Kind]struct {
-	endings []string
-	// check validates the content of a file that has one of the endings.
+	extensions []string
+	// check validates the content of a file that has one of the extensions.
 	check func(name string, content []byte) error
 }{
 	Image:     {[]string{"png", "jpg", "jpeg", "webp", "tif", "tiff", "gif"}, checkImage},
@@ -39,8 +40,8 @@ var kinds = map[Kind]struct {
 // KindOf returns the kind that a file name declares, such as Boxes for boxes.json. It returns "" for any other name,
 // including a known name with an unknown extension.
 func KindOf(name string) Kind {
-	kind, ending, _ := strings.Cut(name, ".")
-	if !slices.Contains(kinds[Kind(kind)].endings, ending) {
+	kind, ext, _ := strings.Cut(name, ".")
+	if !slices.Contains(kinds[Kind(kind)].extensions, ext) {
 		return ""
 	}
 	return Kind(kind)

@@ -10,14 +10,14 @@ import (
 	"hone/loop"
 )
 
-// mask is a decoded mask file of the image's size. Value N belongs to the N-th object.
-type mask struct {
+// instanceMask is a decoded mask file of the image's size. Value N belongs to the N-th object.
+type instanceMask struct {
 	name  string
 	plane image.Image
-	// step is the factor by which the decoder scales grey values of 1, 2 and 4 bits.
-	step int
-	// listed is true if another file lists the objects.
-	listed bool
+	// greyScale is the factor by which the decoder scales grey values of 1, 2 and 4 bits.
+	greyScale int
+	// objectsListed is true if another file lists the objects.
+	objectsListed bool
 }
 
 // decodeImage decodes a file as it is stored. Its error starts with the file's name.
@@ -29,56 +29,58 @@ func decodeImage(m loop.Member) (image.Image, error) {
 	return decoded, nil
 }
 
-func (p *Picture) openMask(m loop.Member, decode func(loop.Member) (image.Image, error)) (*mask, error) {
-	if err := checkSingleChannel(m.Ext, m.Bytes); err != nil {
+// openMask decodes a mask file, and checks that it has one channel and the size of the image.
+func (p *Picture) openMask(file loop.Member, decode func(loop.Member) (image.Image, error)) (*instanceMask, error) {
+	if err := checkSingleChannel(file.Ext, file.Bytes); err != nil {
 		return nil, err
 	}
-	plane, err := decode(m)
+	plane, err := decode(file)
 	if err != nil {
-		return nil, undecodable(m.Ext, err)
+		return nil, decodeError(file.Ext, err)
 	}
 	if size := plane.Bounds().Size(); size != image.Pt(p.Width, p.Height) {
-		return nil, fileError(m.Ext, fmt.Sprintf("it has %d x %d pixels, and %s %d x %d", size.X, size.Y, p.Name, p.Width, p.Height), "give both the same size")
+		return nil, fileError(file.Ext, fmt.Sprintf("it has %d x %d pixels, and %s %d x %d", size.X, size.Y, p.Name, p.Width, p.Height), "give both the same size")
 	}
-	k := &mask{name: m.Ext, plane: plane, step: 1, listed: slices.Contains(p.Declares, Boxes) || slices.Contains(p.Declares, Keypoints)}
-	const depthAt = 24
-	if _, grey := plane.(*image.Gray); grey && fastpng.HasSignature(m.Bytes) && m.Bytes[depthAt] < 8 {
-		k.step = 255 / (1<<m.Bytes[depthAt] - 1)
+	mask := &instanceMask{name: file.Ext, plane: plane, greyScale: 1, objectsListed: slices.Contains(p.Declares, Boxes) || slices.Contains(p.Declares, Keypoints)}
+	const bitDepthOffset = 24
+	if _, grey := plane.(*image.Gray); grey && fastpng.HasSignature(file.Bytes) && file.Bytes[bitDepthOffset] < 8 {
+		mask.greyScale = 255 / (1<<file.Bytes[bitDepthOffset] - 1)
 	}
-	return k, nil
+	return mask, nil
 }
 
-func (k *mask) at(x, y int) int {
-	switch plane := k.plane.(type) {
+// at returns the value of a pixel: the number of its object, or 0 for the background.
+func (m *instanceMask) at(x, y int) int {
+	switch plane := m.plane.(type) {
 	case *image.Paletted:
 		return int(plane.Pix[y*plane.Stride+x])
 	case *image.Gray16:
 		return int(plane.Pix[y*plane.Stride+2*x])<<8 | int(plane.Pix[y*plane.Stride+2*x+1])
 	case *image.Gray:
 		v := int(plane.Pix[y*plane.Stride+x])
-		if k.step > 1 {
-			v /= k.step
+		if m.greyScale > 1 {
+			v /= m.greyScale
 		}
 		return v
 	}
-	origin := k.plane.Bounds().Min
-	r, _, _, _ := k.plane.At(origin.X+x, origin.Y+y).RGBA()
+	origin := m.plane.Bounds().Min
+	r, _, _, _ := m.plane.At(origin.X+x, origin.Y+y).RGBA()
 	return int(r >> 8)
 }
 
-func (k *mask) unlisted(value, objects int) error {
-	return fileError(k.name, fmt.Sprintf("it has the value %d, and there are %d objects", value, objects), "0 is the background, and N the N-th object")
+func (m *instanceMask) unlistedValueError(value, objects int) error {
+	return fileError(m.name, fmt.Sprintf("it has the value %d, and there are %d objects", value, objects), "0 is the background, and N the N-th object")
 }
 
 // extents returns the bounding rectangle of each listed object's pixels. Unlike runs, extents need no memory per pixel.
-func (k *mask) extents(objects int) ([]image.Rectangle, error) {
-	extents, size := make([]image.Rectangle, objects), k.plane.Bounds().Size()
+func (m *instanceMask) extents(objects int) ([]image.Rectangle, error) {
+	extents, size := make([]image.Rectangle, objects), m.plane.Bounds().Size()
 	for y := range size.Y {
 		for x := range size.X {
-			switch value := k.at(x, y); {
+			switch value := m.at(x, y); {
 			case value == 0:
 			case value > objects:
-				return nil, k.unlisted(value, objects)
+				return nil, m.unlistedValueError(value, objects)
 			case extents[value-1].Max.Y == 0:
 				extents[value-1] = image.Rect(x, y, x+1, y+1)
 			default:
@@ -92,18 +94,18 @@ func (k *mask) extents(objects int) ([]image.Rectangle, error) {
 
 // addMask assigns the mask's pixels to the objects. If no file lists objects, each distinct value becomes an object of
 // the image's class.
-func (p *Picture) addMask(k *mask) error {
+func (p *Picture) addMask(mask *instanceMask) error {
 	class := p.Class
 	if class == "" {
 		class = "object"
 	}
 	for i := range p.Width * p.Height {
-		value := k.at(i/p.Height, i%p.Height)
+		value := mask.at(i/p.Height, i%p.Height)
 		if value == 0 {
 			continue
 		}
-		if value > len(p.Objects) && k.listed {
-			return k.unlisted(value, len(p.Objects))
+		if value > len(p.Objects) && mask.objectsListed {
+			return mask.unlistedValueError(value, len(p.Objects))
 		}
 		for value > len(p.Objects) {
 			p.Objects = append(p.Objects, Object{Class: class})
@@ -115,7 +117,7 @@ func (p *Picture) addMask(k *mask) error {
 			o.Runs = append(o.Runs, Run{From: i, Length: 1})
 		}
 	}
-	if !k.listed { // drop the placeholders for values that no pixel has
+	if !mask.objectsListed { // drop the placeholders for values that no pixel has
 		p.Objects = slices.DeleteFunc(p.Objects, func(o Object) bool { return o.Runs == nil })
 	}
 	for i := range p.Objects {

@@ -43,7 +43,7 @@ type Box struct{ X, Y, Width, Height float64 }
 
 // UnmarshalJSON reads [x, y, width, height].
 func (b *Box) UnmarshalJSON(text []byte) error {
-	return numbers(text, "a box is [x, y, width, height] in pixels", &b.X, &b.Y, &b.Width, &b.Height)
+	return decodeNumbers(text, "a box is [x, y, width, height] in pixels", &b.X, &b.Y, &b.Width, &b.Height)
 }
 
 // MarshalJSON writes [x, y, width, height].
@@ -72,11 +72,11 @@ func (p *Point) Visibility() int {
 func (p *Point) UnmarshalJSON(text []byte) error {
 	const form = "a point is [x, y] in pixels, [x, y, 1] if it is occluded, or null"
 	var visibility float64
-	if numbers(text, form, &p.X, &p.Y, &visibility) == nil && (visibility == 1 || visibility == 2) {
+	if decodeNumbers(text, form, &p.X, &p.Y, &visibility) == nil && (visibility == 1 || visibility == 2) {
 		p.Occluded = visibility == 1
 		return nil
 	}
-	return numbers(text, form, &p.X, &p.Y)
+	return decodeNumbers(text, form, &p.X, &p.Y)
 }
 
 // MarshalJSON writes [x, y], or [x, y, 1] for an occluded point.
@@ -115,13 +115,13 @@ func (o *orderedPoints) UnmarshalJSON(text []byte) error {
 		}
 		var p *Point
 		var x, y, visibility float64
-		if numbers(raw, "", &x, &y, &visibility) != nil || visibility != 0 {
+		if decodeNumbers(raw, "", &x, &y, &visibility) != nil || visibility != 0 {
 			if err := json.Unmarshal(raw, &p); err != nil {
 				return err
 			}
 		}
 		name := fmt.Sprint(key)
-		if _, again := o.points[name]; !again {
+		if _, duplicate := o.points[name]; !duplicate {
 			o.names = append(o.names, name)
 		}
 		o.points[name] = p
@@ -129,7 +129,8 @@ func (o *orderedPoints) UnmarshalJSON(text []byte) error {
 	return nil
 }
 
-func numbers(text []byte, form string, into ...*float64) error {
+// decodeNumbers decodes a JSON list of exactly len(into) numbers. form describes the expected format, for the error.
+func decodeNumbers(text []byte, form string, into ...*float64) error {
 	var list []*float64
 	if err := json.Unmarshal(text, &list); err != nil || len(list) != len(into) || slices.Contains(list, nil) {
 		return fmt.Errorf("%s, not %.60s", form, text)
@@ -198,12 +199,12 @@ func readList(content []byte, into any) error {
 		return errors.New("it is null")
 	}
 	err := json.Unmarshal(content, into)
-	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-		at := "it"
-		if wrong.Field != "" {
-			at = "its " + wrong.Field
+	if typeErr, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
+		subject := "it"
+		if typeErr.Field != "" {
+			subject = "its " + typeErr.Field
 		}
-		return fmt.Errorf("%s is a JSON %s", at, wrong.Value)
+		return fmt.Errorf("%s is a JSON %s", subject, typeErr.Value)
 	}
 	return err
 }
@@ -230,27 +231,27 @@ func (o *Object) deriveBox(height int) {
 	if o.Box != (Box{}) {
 		return
 	}
-	left, top, right, below := math.Inf(1), math.Inf(1), math.Inf(-1), math.Inf(-1)
-	add := func(x, y, more int) {
+	left, top, right, bottom := math.Inf(1), math.Inf(1), math.Inf(-1), math.Inf(-1)
+	addRun := func(x, y, length int) {
 		left, right = min(left, float64(x)), max(right, float64(x+1))
-		top, below = min(top, float64(y)), max(below, float64(y+more))
+		top, bottom = min(top, float64(y)), max(bottom, float64(y+length))
 	}
 	for _, r := range o.Runs {
 		for r.Length > 0 {
 			y := r.From % height
-			here := min(r.Length, height-y)
-			add(r.From/height, y, here)
-			r.From, r.Length = r.From+here, r.Length-here
+			inColumn := min(r.Length, height-y)
+			addRun(r.From/height, y, inColumn)
+			r.From, r.Length = r.From+inColumn, r.Length-inColumn
 		}
 	}
 	if len(o.Runs) == 0 {
 		for _, p := range o.Points {
 			if p != nil {
-				left, top, right, below = min(left, p.X), min(top, p.Y), max(right, p.X), max(below, p.Y)
+				left, top, right, bottom = min(left, p.X), min(top, p.Y), max(right, p.X), max(bottom, p.Y)
 			}
 		}
 	}
 	if !math.IsInf(left, 1) {
-		o.Box = Box{left, top, right - left, below - top}
+		o.Box = Box{left, top, right - left, bottom - top}
 	}
 }

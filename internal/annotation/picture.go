@@ -25,7 +25,7 @@ type Picture struct {
 
 // Read parses and merges a sample's files, and clips its objects to the image. It returns nil for a sample without an image.
 func Read(members []loop.Member) (*Picture, error) {
-	p, files, err := readLists(members)
+	p, files, err := readWithoutMask(members)
 	if p == nil {
 		return nil, err
 	}
@@ -45,8 +45,8 @@ func Read(members []loop.Member) (*Picture, error) {
 	return p, nil
 }
 
-// readLists is Read without the mask, derived boxes and clipping. It also returns the first file of each kind.
-func readLists(members []loop.Member) (*Picture, map[Kind]loop.Member, error) {
+// readWithoutMask is Read without the mask, derived boxes and clipping. It also returns the first file of each kind.
+func readWithoutMask(members []loop.Member) (*Picture, map[Kind]loop.Member, error) {
 	p := &Picture{}
 	files := make(map[Kind]loop.Member)
 	for _, m := range members {
@@ -56,11 +56,11 @@ func readLists(members []loop.Member) (*Picture, map[Kind]loop.Member, error) {
 		}
 	}
 	slices.Sort(p.Declares)
-	picture, ok := files[Image]
+	imageFile, ok := files[Image]
 	if !ok {
 		return nil, nil, nil
 	}
-	err := p.open(picture)
+	err := p.open(imageFile)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -94,21 +94,21 @@ func (p *Picture) open(m loop.Member) error {
 
 // addKeypoints attaches keypoints to the objects. The N-th entries of the boxes and keypoints files describe the same
 // object.
-func (p *Picture) addKeypoints(m loop.Member, boxes string) error {
+func (p *Picture) addKeypoints(m loop.Member, boxesName string) error {
 	list, err := readKeypoints(m.Ext, m.Bytes)
 	if err != nil {
 		return err
 	}
-	if boxes == "" {
+	if boxesName == "" {
 		p.Objects = list
 		return nil
 	}
 	if len(list) != len(p.Objects) {
-		return fileError(m.Ext, fmt.Sprintf("it has %d objects, and %s has %d", len(list), boxes, len(p.Objects)), "list the same objects in both, in the same order")
+		return fileError(m.Ext, fmt.Sprintf("it has %d objects, and %s has %d", len(list), boxesName, len(p.Objects)), "list the same objects in both, in the same order")
 	}
 	for i := range list {
 		if list[i].Class != p.Objects[i].Class {
-			return fileError(m.Ext, fmt.Sprintf("object %d is %s, and %s in %s", i+1, list[i].Class, p.Objects[i].Class, boxes), "list the same objects in both, in the same order")
+			return fileError(m.Ext, fmt.Sprintf("object %d is %s, and %s in %s", i+1, list[i].Class, p.Objects[i].Class, boxesName), "list the same objects in both, in the same order")
 		}
 		p.Objects[i].Points, p.Objects[i].Order, p.Objects[i].Skeleton = list[i].Points, list[i].Order, list[i].Skeleton
 	}

@@ -8,9 +8,10 @@ import (
 	"hone/loop"
 )
 
-// Validator validates the files of a sample. The zero value is ready to use.
+// Validator validates the files (members) of a sample: the image and its annotations. The zero value is ready to use.
 type Validator struct {
-	// Decode decodes a PNG file, for a caller that caches images. Its error starts with the file's name.
+	// Decode, if set, returns the decoded image of the sample's PNG file with that name, so that a caller that caches
+	// images need not decode them twice. The text of its error must start with the file's name.
 	Decode func(name string) (image.Image, error)
 	// Geometry, if set, also requires that each object's box, mask and keypoints agree.
 	Geometry *Geometry
@@ -22,51 +23,57 @@ func CheckAll(members []loop.Member) error { return Validator{}.Check(members) }
 // Check returns an error if any file is invalid for its kind, if the files are inconsistent with each other, or if a
 // label lies outside the image. It decodes the PNG files of known kinds.
 func (v Validator) Check(members []loop.Member) error {
-	for _, m := range members {
-		if err := Check(m.Ext, m.Bytes); err != nil {
+	for _, member := range members {
+		if err := Check(member.Ext, member.Bytes); err != nil {
 			return err
 		}
 	}
-	p, files, err := readLists(members)
-	if p != nil {
-		err = p.requireInside(files)
+	// Merge the annotations, and compare them with the image. picture is nil if the sample has no image.
+	picture, filesByKind, err := readWithoutMask(members)
+	if picture != nil {
+		err = picture.requireInside(filesByKind)
 	}
 	if err != nil {
 		return err
 	}
-	var k *mask
-	for _, m := range members {
-		switch kind := KindOf(m.Ext); {
-		case kind == Mask && p != nil:
-			if k, err = p.openMask(m, v.decode); err != nil {
+	// So far only the headers of image files were read. Decoding finds corrupt pixel data, and yields the mask.
+	var mask *instanceMask
+	for _, member := range members {
+		switch kind := KindOf(member.Ext); {
+		case kind == Mask && picture != nil:
+			if mask, err = picture.openMask(member, v.decode); err != nil {
 				return err
 			}
-		case kind != "" && fastpng.HasSignature(m.Bytes):
-			if _, err := v.decode(m); err != nil {
-				return undecodable(m.Ext, err)
+		case kind != "" && fastpng.HasSignature(member.Bytes):
+			if _, err := v.decode(member); err != nil {
+				return decodeError(member.Ext, err)
 			}
 		}
 	}
+	// If another file lists the objects, every mask value must belong to one of them. Finding the bounding rectangle of
+	// each object's pixels checks that.
 	var extents []image.Rectangle
-	if k != nil && k.listed {
-		if extents, err = k.extents(len(p.Objects)); err != nil {
+	if mask != nil && mask.objectsListed {
+		if extents, err = mask.extents(len(picture.Objects)); err != nil {
 			return err
 		}
 	}
-	if p == nil || v.Geometry == nil {
+	if picture == nil || v.Geometry == nil {
 		return nil
 	}
-	return v.Geometry.check(p, files, k, extents)
+	return v.Geometry.check(picture, filesByKind, mask, extents)
 }
 
-func (v Validator) decode(m loop.Member) (image.Image, error) {
-	if v.Decode != nil && fastpng.HasSignature(m.Bytes) {
-		return v.Decode(m.Ext)
+// decode decodes an image file, with v.Decode if that is set and the file is a PNG.
+func (v Validator) decode(member loop.Member) (image.Image, error) {
+	if v.Decode != nil && fastpng.HasSignature(member.Bytes) {
+		return v.Decode(member.Ext)
 	}
-	return decodeImage(m)
+	return decodeImage(member)
 }
 
-// undecodable converts a decoder's error, which starts with the file's name.
-func undecodable(name string, err error) error {
+// decodeError converts a decoder's error, such as "mask.png is truncated", to a validation error. That has the file's
+// name in a field of its own, so "it" replaces the name in the text.
+func decodeError(name string, err error) error {
 	return fileError(name, "it"+strings.TrimPrefix(err.Error(), name), "write a complete, valid PNG")
 }

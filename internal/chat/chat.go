@@ -12,8 +12,8 @@ type Message struct {
 	Text string
 }
 
-// message is a turn in the format of OpenAI's chat API, which Hugging Face's libraries share.
-type message struct {
+// wireMessage is a turn in the format of OpenAI's chat API, which Hugging Face's libraries share.
+type wireMessage struct {
 	Role      string          `json:"role"`
 	Content   json.RawMessage `json:"content"`
 	ToolCalls []struct {
@@ -28,26 +28,26 @@ type message struct {
 // It returns nil for anything else.
 func Parse(file []byte) []Message {
 	var wrapped struct {
-		Messages []message `json:"messages"`
+		Messages []wireMessage `json:"messages"`
 	}
 	if json.Unmarshal(file, &wrapped.Messages) != nil && json.Unmarshal(file, &wrapped) != nil {
 		return nil
 	}
-	var all []Message
+	var messages []Message
 	for _, m := range wrapped.Messages {
 		if m.Role == "" || m.Content == nil && m.ToolCalls == nil {
 			return nil
 		}
-		all = append(all, Message{Role: m.Role, Text: m.text()})
+		messages = append(messages, Message{Role: m.Role, Text: m.text()})
 	}
-	return all
+	return messages
 }
 
-func (m *message) text() string {
+func (m *wireMessage) text() string {
 	var lines []string
 	var parts []struct{ Type, Text string }
 	if json.Unmarshal(m.Content, &parts) != nil && m.Content != nil {
-		lines = append(lines, plain(m.Content))
+		lines = append(lines, unquote(m.Content))
 	}
 	for _, part := range parts {
 		if part.Text == "" {
@@ -56,13 +56,13 @@ func (m *message) text() string {
 		lines = append(lines, part.Text)
 	}
 	for _, call := range m.ToolCalls {
-		lines = append(lines, "["+call.Function.Name+" "+plain(call.Function.Arguments)+"]")
+		lines = append(lines, "["+call.Function.Name+" "+unquote(call.Function.Arguments)+"]")
 	}
 	return strings.Join(lines, "\n")
 }
 
-// plain returns a JSON string's text, and any other value as it is written.
-func plain(value json.RawMessage) string {
+// unquote returns a JSON string's text, and any other value as it is written.
+func unquote(value json.RawMessage) string {
 	var text string
 	if json.Unmarshal(value, &text) != nil {
 		return string(value)

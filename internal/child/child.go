@@ -26,8 +26,8 @@ func Environment(inherit ...string) []string {
 	return slices.DeleteFunc(os.Environ(), func(variable string) bool {
 		name, _, _ := strings.Cut(variable, "=")
 		matches := func(pattern string) bool {
-			is, _ := path.Match(pattern, name) // a malformed pattern matches nothing
-			return is
+			matched, _ := path.Match(pattern, name) // a malformed pattern matches nothing
+			return matched
 		}
 		return slices.ContainsFunc(credentials, matches) && !slices.ContainsFunc(inherit, matches)
 	})

@@ -20,25 +20,25 @@ func Open(path, settings string) (*sql.DB, error) {
 	if err != nil {
 		return nil, err
 	}
-	first := []string{"SET GLOBAL TimeZone = 'UTC'"}
-	if most := values.Get("max_temp_directory_size"); most != "" { // DuckDB reports the DSN's value, but does not enforce it
-		first = append(first, "SET GLOBAL max_temp_directory_size = '"+most+"'")
+	setup := []string{"SET GLOBAL TimeZone = 'UTC'"}
+	if limit := values.Get("max_temp_directory_size"); limit != "" { // DuckDB reports the DSN's value, but does not enforce it
+		setup = append(setup, "SET GLOBAL max_temp_directory_size = '"+limit+"'")
 	}
 	if values.Get("lock_configuration") == "true" {
 		values.Del("lock_configuration")
-		first = append(first, "SET GLOBAL lock_configuration = true")
+		setup = append(setup, "SET GLOBAL lock_configuration = true")
 	}
 	var once sync.Once
-	var failed error // permanent: an unlocked instance must not be used
+	var setupErr error // permanent: an unlocked instance must not be used
 	connector, err := duckdb.NewConnector(path+"?"+values.Encode(), func(conn driver.ExecerContext) error {
 		once.Do(func() {
-			for _, statement := range first {
-				if failed == nil {
-					_, failed = conn.ExecContext(context.Background(), statement, nil)
+			for _, statement := range setup {
+				if setupErr == nil {
+					_, setupErr = conn.ExecContext(context.Background(), statement, nil)
 				}
 			}
 		})
-		return failed
+		return setupErr
 	})
 	if err != nil {
 		return nil, err

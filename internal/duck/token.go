@@ -22,7 +22,7 @@ func IsBareName(name string) bool {
 // Token returns the length of the first token of s: white space or a comment (both blank), a quoted string, a word, or
 // one other character.
 func Token(s string) (n int, blank bool) {
-	until := func(start int, end string) int {
+	endOf := func(start int, end string) int {
 		if i := strings.Index(s[start:], end); i >= 0 {
 			return start + i + len(end)
 		}
@@ -39,14 +39,14 @@ func Token(s string) (n int, blank bool) {
 		}
 		return len(s), true
 	case strings.HasPrefix(s, "/*"):
-		return comment(s), true
+		return blockCommentLen(s), true
 	case c == '\'', c == '"':
-		return until(1, string(c)), false
+		return endOf(1, string(c)), false
 	case (c == 'e' || c == 'E') && strings.HasPrefix(s[1:], "'"):
-		return escaped(s), false
+		return escapeStringLen(s), false
 	case c == '$':
 		if tag, ok := dollarTag(s); ok {
-			return until(len(tag), tag), false
+			return endOf(len(tag), tag), false
 		}
 		return 1, false
 	case isWord(c):
@@ -63,8 +63,8 @@ func isWord(c byte) bool {
 	return c == '_' || c >= '0' && c <= '9' || c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= 0x80
 }
 
-// comment returns the length of a block comment, which may be nested.
-func comment(s string) int {
+// blockCommentLen returns the length of a block comment, which may be nested.
+func blockCommentLen(s string) int {
 	depth := 0
 	for i := 0; i < len(s); {
 		switch {
@@ -84,8 +84,8 @@ func comment(s string) int {
 	return len(s)
 }
 
-// escaped returns the length of an E'...' string, in which a backslash escapes the next character.
-func escaped(s string) int {
+// escapeStringLen returns the length of an E'...' string, in which a backslash escapes the next character.
+func escapeStringLen(s string) int {
 	for i := 2; i < len(s); i++ {
 		switch s[i] {
 		case '\\':

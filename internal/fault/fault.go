@@ -26,21 +26,21 @@ func getenv(variable string) string {
 	return os.Getenv(variable)
 }
 
-var planted atomic.Pointer[string]
+var enabledBug atomic.Pointer[string]
 
 func init() {
 	name := getenv("HONE_PLANT")
-	planted.Store(&name)
+	enabledBug.Store(&name)
 	if name != "" && Plants[name] == "" {
 		panic(fmt.Sprintf("fault: HONE_PLANT=%q is not a known injectable bug", name))
 	}
 }
 
 // Planted reports whether the named injected bug is enabled.
-func Planted(name string) bool { return enabled && *planted.Load() == name }
+func Planted(name string) bool { return enabled && *enabledBug.Load() == name }
 
 // Plant enables an injected bug in this process, replacing any other; "" disables it.
-func Plant(name string) { planted.Store(&name) }
+func Plant(name string) { enabledBug.Store(&name) }
 
 // Point marks a failpoint, at which HONE_FAULT can kill or stop the process, or panic.
 func Point(place string) {
@@ -50,12 +50,12 @@ func Point(place string) {
 	if Points[place] == "" {
 		panic("fault: " + place + " is not a known failpoint")
 	}
-	p := places()[place]
-	if p == nil || p.passed.Add(1) != p.at {
+	p := failpoints()[place]
+	if p == nil || p.hits.Add(1) != p.triggerHit {
 		return
 	}
-	fmt.Fprintf(os.Stderr, "fault: %s at %s\n", p.what, place)
-	switch p.what {
+	fmt.Fprintf(os.Stderr, "fault: %s at %s\n", p.action, place)
+	switch p.action {
 	case "kill":
 		_ = syscall.Kill(os.Getpid(), syscall.SIGKILL) // the process dies
 		select {}
@@ -66,59 +66,60 @@ func Point(place string) {
 	}
 }
 
-type point struct {
-	what   string
-	at     int64
-	passed atomic.Int64
+// failpoint is an entry of HONE_FAULT: the action runs when hits reaches triggerHit.
+type failpoint struct {
+	action     string
+	triggerHit int64
+	hits       atomic.Int64
 }
 
-var places = sync.OnceValue(func() map[string]*point {
-	marked := map[string]*point{}
-	for _, one := range strings.Split(getenv("HONE_FAULT"), ",") {
-		place, what, ok := strings.Cut(one, "=")
+var failpoints = sync.OnceValue(func() map[string]*failpoint {
+	byPlace := map[string]*failpoint{}
+	for _, entry := range strings.Split(getenv("HONE_FAULT"), ",") {
+		place, action, ok := strings.Cut(entry, "=")
 		if !ok {
 			continue
 		}
-		p := &point{at: 1}
+		p := &failpoint{triggerHit: 1}
 		var at string
-		if p.what, at, ok = strings.Cut(what, "@"); ok {
+		if p.action, at, ok = strings.Cut(action, "@"); ok {
 			n, err := strconv.ParseInt(at, 10, 64)
 			if err != nil || n < 1 {
-				panic(fmt.Sprintf("fault: HONE_FAULT: %q is not PLACE=WHAT@N", one))
+				panic(fmt.Sprintf("fault: HONE_FAULT: %q is not PLACE=WHAT@N", entry))
 			}
-			p.at = n
+			p.triggerHit = n
 		}
-		switch p.what {
+		switch p.action {
 		case "kill", "stop", "panic":
 		default:
-			panic(fmt.Sprintf("fault: HONE_FAULT: %q is neither kill, stop nor panic", p.what))
+			panic(fmt.Sprintf("fault: HONE_FAULT: %q is neither kill, stop nor panic", p.action))
 		}
 		if Points[place] == "" {
 			panic(fmt.Sprintf("fault: HONE_FAULT: there is no place %q", place))
 		}
-		marked[place] = p
+		byPlace[place] = p
 	}
-	return marked
+	return byPlace
 })
 
 // Number returns a setting that fault tests can override: its value in HONE_NUMBERS, or else n.
 func Number(name string, n uint64) uint64 {
-	if other, ok := numbers()[name]; ok {
-		return other
+	if override, ok := numbers()[name]; ok {
+		return override
 	}
 	return n
 }
 
 var numbers = sync.OnceValue(func() map[string]uint64 {
 	out := map[string]uint64{}
-	for _, one := range strings.Split(getenv("HONE_NUMBERS"), ",") {
-		name, text, ok := strings.Cut(one, "=")
+	for _, entry := range strings.Split(getenv("HONE_NUMBERS"), ",") {
+		name, text, ok := strings.Cut(entry, "=")
 		if !ok {
 			continue
 		}
 		n, err := strconv.ParseUint(text, 10, 64)
 		if err != nil {
-			panic(fmt.Sprintf("fault: HONE_NUMBERS: %q is not NAME=N", one))
+			panic(fmt.Sprintf("fault: HONE_NUMBERS: %q is not NAME=N", entry))
 		}
 		out[name] = n
 	}
@@ -127,39 +128,39 @@ var numbers = sync.OnceValue(func() map[string]uint64 {
 
 // Time returns t plus the clock skew in the file that HONE_CLOCK names.
 func Time(t time.Time) time.Time {
-	if clock == "" {
+	if clockFile == "" {
 		return t
 	}
-	text, err := os.ReadFile(clock)
+	text, err := os.ReadFile(clockFile)
 	if err != nil {
 		return t
 	}
-	off, err := time.ParseDuration(strings.TrimSpace(string(text)))
+	skew, err := time.ParseDuration(strings.TrimSpace(string(text)))
 	if err != nil {
 		return t // the file is being written
 	}
-	return t.Add(off)
+	return t.Add(skew)
 }
 
-var clock = getenv("HONE_CLOCK")
+var clockFile = getenv("HONE_CLOCK")
 
 // Record appends b to a file in HONE_RECORD, one per place and process. A record is the index (8 bytes, big-endian),
 // the length (4 bytes), a CRC-32 of those two and of b, and then b. Records survive a kill, but the last one may be
 // torn.
 func Record(place string, index uint64, b []byte) {
-	if recordings == "" {
+	if recordDir == "" {
 		return
 	}
-	recording.Lock()
-	defer recording.Unlock()
-	file := records[place]
+	recordMu.Lock()
+	defer recordMu.Unlock()
+	file := recordFiles[place]
 	if file == nil {
 		var err error
 		name := fmt.Sprintf("%s-%d-%d", place, time.Now().UnixNano(), os.Getpid())
-		if file, err = os.OpenFile(filepath.Join(recordings, name), os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o644); err != nil {
+		if file, err = os.OpenFile(filepath.Join(recordDir, name), os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o644); err != nil {
 			panic("fault: record: " + err.Error())
 		}
-		records[place] = file
+		recordFiles[place] = file
 	}
 	head := binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint64(nil, index), uint32(len(b)))
 	sum := crc32.Update(crc32.ChecksumIEEE(head), crc32.IEEETable, b)
@@ -169,7 +170,7 @@ func Record(place string, index uint64, b []byte) {
 }
 
 var (
-	recordings = getenv("HONE_RECORD")
-	recording  sync.Mutex
-	records    = map[string]*os.File{}
+	recordDir   = getenv("HONE_RECORD")
+	recordMu    sync.Mutex
+	recordFiles = map[string]*os.File{}
 )

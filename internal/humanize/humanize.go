@@ -36,12 +36,12 @@ func Optional[T comparable](format string, value T) string {
 	return fmt.Sprintf(format, value)
 }
 
-// Few returns the first most items, followed by "and N more" if there are others.
-func Few(items []string, most int) []string {
-	if len(items) <= most {
+// Few returns the first limit items, followed by "and N more" if there are others.
+func Few(items []string, limit int) []string {
+	if len(items) <= limit {
 		return items
 	}
-	return append(items[:most:most], fmt.Sprintf("and %d more", len(items)-most))
+	return append(items[:limit:limit], fmt.Sprintf("and %d more", len(items)-limit))
 }
 
 // Clip returns at most the first limit bytes of s, as valid UTF-8: a character that the cut splits is dropped.

@@ -23,9 +23,9 @@ var reworded = []struct {
 		"$1 has a value in $2 of the rows$3. Of those rows $4, and of the rest $5, so findings about $1 do not apply to the rest."},
 }
 
-// Notes returns a round's notes for display. A campaign that scores steer needs only a few outcomes, which need no
-// factors, so a tilted round does not present their number as a fault. Stored notes must replay unchanged, and JSON
-// output keeps them.
+// Notes returns a round's notes for display. tilted says that sample scores steered the round. Such a campaign needs
+// only a few outcomes, which need no factors, so their small number is not presented as a fault. The notes are reworded
+// only here because stored notes must replay unchanged; JSON output keeps them too.
 func Notes(stored []string, tilted bool) []string {
 	notes := slices.Clone(stored)
 	for i, note := range notes {

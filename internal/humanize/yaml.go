@@ -38,29 +38,29 @@ type yamlWriter struct {
 	out bytes.Buffer
 }
 
-// value writes the next value. before is the prefix of its line. A scalar follows the prefix; a collection starts on
+// value writes the next value, on a line that starts with prefix. A scalar follows the prefix; a collection starts on
 // the next line, or on the same line if it is a list item.
-func (y *yamlWriter) value(depth int, before string) error {
+func (y *yamlWriter) value(depth int, prefix string) error {
 	token, err := y.in.Token()
 	if err != nil {
 		return err
 	}
 	delimiter, collection := token.(json.Delim)
 	if !collection {
-		y.line(before, scalar(token))
+		y.line(prefix, scalar(token))
 		return nil
 	}
 	if !y.in.More() {
 		end, err := y.in.Token()
-		y.line(before, fmt.Sprint(delimiter)+fmt.Sprint(end))
+		y.line(prefix, fmt.Sprint(delimiter)+fmt.Sprint(end))
 		return err
 	}
 	indent := strings.Repeat("  ", depth)
 	first := indent
-	if strings.HasSuffix(before, "- ") {
-		first = before // the first entry shares the line with the dash
-	} else if before != "" {
-		y.line(before, "")
+	if strings.HasSuffix(prefix, "- ") {
+		first = prefix // the first entry shares the line with the dash
+	} else if prefix != "" {
+		y.line(prefix, "")
 	}
 	for ; y.in.More(); first = indent {
 		if delimiter == '[' {
@@ -79,8 +79,8 @@ func (y *yamlWriter) value(depth int, before string) error {
 	return err
 }
 
-func (y *yamlWriter) line(before, text string) {
-	y.out.WriteString(strings.TrimRight(before+text, " "))
+func (y *yamlWriter) line(prefix, text string) {
+	y.out.WriteString(strings.TrimRight(prefix+text, " "))
 	y.out.WriteByte('\n')
 }
 

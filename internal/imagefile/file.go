@@ -45,7 +45,7 @@ func Open(content []byte, maxPixels int64) (*File, error) {
 	config, err := f.readHeader(content, maxPixels)
 	switch {
 	case unsupported(err):
-		return nil, variant(err)
+		return nil, variantError(err)
 	case err != nil:
 		return nil, fmt.Errorf("%w: %w", ErrUnreadable, err)
 	case config.Width < 1 || config.Height < 1:
@@ -77,7 +77,7 @@ func (f *File) readHeader(b []byte, maxPixels int64) (config image.Config, err e
 	case f.Format == "jpeg" && lacksEndMarker(b), f.Format == "webp" && int64(binary.LittleEndian.Uint32(b[4:])) > int64(len(b)-8):
 		f.Problem = errTruncated
 	case f.Format == "webp" && string(b[12:16]) == "VP8X" && b[20]&animated != 0:
-		f.Problem = variant(errors.New("an animated WebP"))
+		f.Problem = variantError(errors.New("an animated WebP"))
 	}
 	return config, err
 }
@@ -96,7 +96,7 @@ func unsupported(err error) bool {
 	return ok || errors.Is(err, bmp.ErrUnsupported)
 }
 
-func variant(cause error) error { return fmt.Errorf("%w (%w)", ErrVariant, cause) }
+func variantError(cause error) error { return fmt.Errorf("%w (%w)", ErrVariant, cause) }
 
 // Memory returns an upper bound of the bytes that [Decode] and [Upright] use at once.
 func (f *File) Memory() int64 {
@@ -127,9 +127,9 @@ func Decode(content []byte, maxPixels int64) (image.Image, error) {
 	decoded, _, err := image.Decode(bytes.NewReader(content))
 	switch {
 	case unsupported(err), err != nil && f.Format == "tiff": // the TIFF decoder calls many valid files invalid
-		return nil, variant(err)
+		return nil, variantError(err)
 	case err != nil && f.Format == "jpeg" && bytes.Contains(content, []byte("\xff\xc2")) && bytes.Contains(content, []byte("\xff\xdd\x00\x04")):
-		return nil, variant(errors.New("a progressive JPEG with restart markers")) // package jpeg miscounts them in subsampled scans
+		return nil, variantError(errors.New("a progressive JPEG with restart markers")) // package jpeg miscounts them in subsampled scans
 	case err != nil:
 		return nil, fmt.Errorf("cannot be decoded: %w", err)
 	case decoded.Bounds().Empty():

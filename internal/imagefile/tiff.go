@@ -48,20 +48,21 @@ func (d directory) number(at, size uint64) (n uint64) {
 // integerSizes has the sizes of the types BYTE, SHORT, LONG and LONG8.
 var integerSizes = map[uint64]uint64{1: 1, 3: 2, 4: 4, 16: 8}
 
+// find locates the values of a tag. They are in the directory entry if they fit in a word, and otherwise at an offset.
 func (d directory) find(tag uint64) field {
-	word, countSize := uint64(4), uint64(2)
+	wordSize, countSize := uint64(4), uint64(2)
 	if d.number(2, 2) == '+' { // BigTIFF
-		word, countSize = 8, 8
+		wordSize, countSize = 8, 8
 	}
-	start := d.number(word, word)
+	start := d.number(wordSize, wordSize)
 	for i := range min(d.number(start, countSize), uint64(len(d))/12) {
-		entry := start + countSize + i*(4+2*word)
+		entry := start + countSize + i*(4+2*wordSize)
 		if d.number(entry, 2) != tag {
 			continue
 		}
-		f := field{at: entry + 4 + word, size: integerSizes[d.number(entry+2, 2)], count: min(d.number(entry+4, word), uint64(len(d)))}
-		if f.size*f.count > word {
-			f.at = d.number(f.at, word)
+		f := field{at: entry + 4 + wordSize, size: integerSizes[d.number(entry+2, 2)], count: min(d.number(entry+4, wordSize), uint64(len(d)))}
+		if f.size*f.count > wordSize {
+			f.at = d.number(f.at, wordSize)
 		}
 		if f.size > 0 {
 			return f
@@ -104,12 +105,12 @@ func (f *File) readTIFFHeader(d directory) (image.Config, error) {
 	case !d.complete(), errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
 		f.Problem = errTruncated
 	case d.number(2, 2) == '+':
-		f.Problem = variant(errors.New("a BigTIFF"))
+		f.Problem = variantError(errors.New("a BigTIFF"))
 	case err != nil:
-		f.Problem = variant(err)
+		f.Problem = variantError(err)
 	// Package tiff ignores the following tags, and would return wrong pixels.
 	case d.value(tagPlanar) == 2 && d.value(tagSamples) > 1, d.value(tagFillOrder) == 2 && compression != fax3 && compression != fax4:
-		f.Problem = variant(errors.New("a TIFF with separate colour planes or reversed bit order"))
+		f.Problem = variantError(errors.New("a TIFF with separate colour planes or reversed bit order"))
 	}
 	f.Format = "tiff"
 	return config, nil

@@ -55,48 +55,48 @@ type Socket struct {
 	// Watch must be told of all activity from the server.
 	Watch *api.LeaderWatch
 	// Over is done when another node leads, or the context of Dial ends.
-	Over context.Context
-	end  context.CancelCauseFunc
+	Over   context.Context
+	cancel context.CancelCauseFunc
 }
 
 // Release stops watching the leader. The caller closes Conn.
-func (o *Socket) Release() {
-	o.Watch.End()
-	o.end(nil)
+func (s *Socket) Release() {
+	s.Watch.End()
+	s.cancel(nil)
 }
 
 // Dial opens a websocket to the leader. It tries the servers in order and skips unreachable ones. If a follower
 // cannot name the leader, Dial gives up and the next attempt tries the next server after a backoff: thousands
 // of workers polling every node at once would keep the nodes from electing a leader.
-func (d *Dialer) Dial(ctx context.Context) (o *Socket, err error) {
-	asked := make(map[string]bool)
-	var rejection error // the most telling failure: a refusal, or else the first
-	refused, untrusted := false, true
+func (d *Dialer) Dial(ctx context.Context) (socket *Socket, err error) {
+	tried := make(map[string]bool)
+	var rejection error // the most informative error: a rejected token, or else the first
+	tokenRefused, allUntrusted := false, true
 	for _, server := range d.Client.Servers.Turn() {
-		for hops := 0; server != "" && !asked[server]; hops++ {
-			asked[server] = true
-			o, next, trouble := d.dialOne(ctx, server)
-			if trouble == nil {
+		for hops := 0; server != "" && !tried[server]; hops++ {
+			tried[server] = true
+			socket, next, dialErr := d.dialOne(ctx, server)
+			if dialErr == nil {
 				d.Client.Servers.Answered(server)
-				return o, nil
+				return socket, nil
 			}
 			d.Client.Servers.Failed(server)
-			_, distrusts := errors.AsType[*api.TrustError](trouble)
-			trouble = fmt.Errorf("%s: %w", server, trouble)
-			if rejection == nil || refusesToken(trouble) {
-				rejection = trouble
+			_, isTrustErr := errors.AsType[*api.TrustError](dialErr)
+			dialErr = fmt.Errorf("%s: %w", server, dialErr)
+			if rejection == nil || refusesToken(dialErr) {
+				rejection = dialErr
 			}
-			refused, untrusted = refusesToken(rejection), untrusted && distrusts
+			tokenRefused, allUntrusted = refusesToken(rejection), allUntrusted && isTrustErr
 			if err != nil {
-				trouble = fmt.Errorf("%w; %w", err, trouble)
+				dialErr = fmt.Errorf("%w; %w", err, dialErr)
 			}
-			if err = trouble; next == "" && errors.Is(err, errNotLeading) || hops == maxHops || ctx.Err() != nil {
+			if err = dialErr; next == "" && errors.Is(err, errNotLeading) || hops == maxHops || ctx.Err() != nil {
 				return nil, err
 			}
 			server = next
 		}
 	}
-	if (refused || untrusted) && api.IsToken(d.Client.Token) {
+	if (tokenRefused || allUntrusted) && api.IsToken(d.Client.Token) {
 		return nil, fmt.Errorf("%w: %w", ErrRejected, rejection)
 	}
 	return nil, err
@@ -130,18 +130,18 @@ func (d *Dialer) proxied(server string) bool {
 
 // dialOne opens a websocket to one server, or returns the server that it redirects to.
 func (d *Dialer) dialOne(ctx context.Context, server string) (_ *Socket, next string, err error) {
-	o := &Socket{Server: server}
-	o.Over, o.end = context.WithCancelCause(ctx)
+	socket := &Socket{Server: server}
+	socket.Over, socket.cancel = context.WithCancelCause(ctx)
 	var leader string
-	o.Watch = d.Client.Vigil(server, d.Silence, func(other string) {
+	socket.Watch = d.Client.Vigil(server, d.Silence, func(newLeader string) {
 		d.Client.Servers.Failed(server)
-		d.Client.Servers.Answered(other) // as reported by the other nodes
-		leader = other
-		o.end(ErrMoved)
+		d.Client.Servers.Answered(newLeader) // as reported by the other nodes
+		leader = newLeader
+		socket.cancel(ErrMoved)
 	})
 	defer func() {
 		if err != nil {
-			o.Release()
+			socket.Release()
 		}
 	}()
 	t := d.Transport
@@ -149,22 +149,23 @@ func (d *Dialer) dialOne(ctx context.Context, server string) (_ *Socket, next st
 	if connect == nil {
 		connect = new(net.Dialer).DialContext
 	}
-	// The websocket library honours the context only until the connection is established.
-	hangUp := func() bool { return true }
-	defer func() { hangUp() }()
+	// The websocket library honours the context only until the connection is established, so open arranges to close
+	// the connection when the context ends. stopClosing undoes that, and returns false if it is too late.
+	stopClosing := func() bool { return true }
+	defer func() { stopClosing() }()
 	// open connects, with TLS if there is a configuration. Wrap goes above TLS, so that it can batch writes into one record.
 	open := func(config *tls.Config) func(context.Context, string, string) (net.Conn, error) {
-		return func(dialing context.Context, network, address string) (net.Conn, error) {
-			tcp, err := connect(dialing, network, address)
+		return func(dialCtx context.Context, network, address string) (net.Conn, error) {
+			tcp, err := connect(dialCtx, network, address)
 			if err != nil {
 				return nil, err
 			}
-			hangUp = context.AfterFunc(o.Over, func() { _ = tcp.Close() })
+			stopClosing = context.AfterFunc(socket.Over, func() { _ = tcp.Close() })
 			conn := tcp
 			if config != nil {
 				config.ServerName, _, _ = net.SplitHostPort(address)
 				secured := tls.Client(tcp, config)
-				if err := secured.HandshakeContext(dialing); err != nil {
+				if err := secured.HandshakeContext(dialCtx); err != nil {
 					_ = tcp.Close()
 					return nil, err
 				}
@@ -192,31 +193,31 @@ func (d *Dialer) dialOne(ctx context.Context, server string) (_ *Socket, next st
 	if credentials := d.Client.Credentials(server); credentials != "" {
 		header.Set("Authorization", credentials)
 	}
-	var answer *http.Response
-	o.Conn, answer, err = dialer.DialContext(o.Over, "ws"+strings.TrimPrefix(server, "http")+d.Path, header)
-	if answer != nil {
-		defer answer.Body.Close()
+	var resp *http.Response
+	socket.Conn, resp, err = dialer.DialContext(socket.Over, "ws"+strings.TrimPrefix(server, "http")+d.Path, header)
+	if resp != nil {
+		defer resp.Body.Close()
 	}
 	switch {
-	case err == nil && hangUp():
-		o.Watch.Heard()
-		return o, "", nil
-	case errors.Is(context.Cause(o.Over), ErrMoved):
+	case err == nil && stopClosing():
+		socket.Watch.Heard()
+		return socket, "", nil
+	case errors.Is(context.Cause(socket.Over), ErrMoved):
 		return nil, leader, fmt.Errorf("%w: %s", ErrMoved, leader)
 	case err == nil:
-		return nil, "", context.Cause(o.Over)
-	case answer == nil:
+		return nil, "", context.Cause(socket.Over)
+	case resp == nil:
 		return nil, "", err
 	}
-	if next, problem := api.Redirected(answer, server, d.Path); next != "" || problem != nil {
+	if next, problem := api.Redirected(resp, server, d.Path); next != "" || problem != nil {
 		if problem == nil {
 			problem = fmt.Errorf("it names %s as the leader", next)
 		}
 		return nil, next, fmt.Errorf("%w: %w", errNotLeading, problem)
 	}
-	problem := api.ReadProblem(answer)
-	err = fmt.Errorf("%s: %w", answer.Status, problem)
-	if answer.StatusCode == http.StatusUpgradeRequired {
+	problem := api.ReadProblem(resp)
+	err = fmt.Errorf("%s: %w", resp.Status, problem)
+	if resp.StatusCode == http.StatusUpgradeRequired {
 		err = errors.New("a proxy blocks the websocket: configure it to forward the Upgrade and Connection headers (docs/behind-a-proxy.md)")
 	}
 	if errors.Is(problem, loop.ErrUnavailable) {

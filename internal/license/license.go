@@ -42,11 +42,11 @@ func Normalise(expression string) (string, error) {
 func CheckList(field string, list []string) error {
 	for _, entry := range list {
 		id, _ := Normalise(entry)
-		valid := id != "" && (strings.EqualFold(id, entry) || split(id) == split(entry))
-		if start, _, pattern := strings.Cut(strings.ToLower(entry), "*"); pattern {
-			valid = strings.Contains(start, "ref-") || slices.ContainsFunc(append(identifiers(), "LicenseRef", "DocumentRef"), func(id string) bool { return matches(start+"*", id) })
+		valid := id != "" && (strings.EqualFold(id, entry) || parseLicence(id) == parseLicence(entry))
+		if prefix, _, isPattern := strings.Cut(strings.ToLower(entry), "*"); isPattern {
+			valid = strings.Contains(prefix, "ref-") || slices.ContainsFunc(append(identifiers(), "LicenseRef", "DocumentRef"), func(id string) bool { return matches(prefix+"*", id) })
 			// A word of a licence's title, as in *NonCommercial*, is not part of its identifier.
-			valid = valid && (start != "" || abbreviations.Replace(strings.ToLower(entry)) == strings.ToLower(entry))
+			valid = valid && (prefix != "" || abbreviations.Replace(strings.ToLower(entry)) == strings.ToLower(entry))
 		}
 		if _, err := path.Match(entry, ""); err != nil || !valid || strings.ContainsAny(entry, " ()") {
 			return &loop.Error{Field: field, Problem: fmt.Sprintf("%.80q is not an SPDX identifier", entry),
@@ -59,16 +59,16 @@ func CheckList(field string, list []string) error {
 // Allowed reports whether a valid expression can be satisfied with licences of the list.
 func Allowed(expression string, list []string) bool {
 	return satisfied(expression, func(id string) bool {
-		return slices.ContainsFunc(list, func(entry string) bool { return names(entry, id) })
+		return slices.ContainsFunc(list, func(entry string) bool { return namesLicence(entry, id) })
 	})
 }
 
 // Forbidden reports whether a valid expression needs a licence of the list.
 func Forbidden(expression string, list []string) bool {
 	return len(list) > 0 && !satisfied(expression, func(id string) bool {
-		own := strings.TrimPrefix(id, "LicenseRef-") // users name a licence that way if they do not know its version
+		bareID := strings.TrimPrefix(id, "LicenseRef-") // users name a licence that way if they do not know its version
 		return !slices.ContainsFunc(list, func(entry string) bool {
-			return names(entry, id) || names(entry, own) || split(entry).covers(split(id))
+			return namesLicence(entry, id) || namesLicence(entry, bareID) || parseLicence(entry).covers(parseLicence(id))
 		})
 	})
 }
@@ -93,9 +93,9 @@ func matches(pattern, id string) bool {
 	return ok
 }
 
-// names reports whether an entry matches a licence as it is written, without its range, or under its other name.
-func names(entry, id string) bool {
-	l := split(id)
+// namesLicence reports whether an entry matches a licence as it is written, without its range, or under its other name.
+func namesLicence(entry, id string) bool {
+	l := parseLicence(id)
 	spellings := []string{id, l.name}
 	if only, _ := spdxexp.ActiveLicense(l.name + "-only"); l.later {
 		spellings = append(spellings, l.name+"+", l.name+"-or-later")
@@ -116,12 +116,12 @@ type licence struct {
 var renamed = map[string]string{"bsd-2-clause-freebsd": "bsd-2-clause-views", "bsd-2-clause-netbsd": "bsd-2-clause", "bzip2-1.0.5": "bzip2-1.0.6",
 	"ecos-2.0": "gpl-2.0+", "nunit": "zlib-acknowledgement", "standardml-nj": "smlnj", "wxwindows": "lgpl-2.0+"}
 
-// parts matches any identifier. It captures the name, family, version, variant and range.
-var parts = regexp.MustCompile(`(?s)^((.*?)(?:-(\d+\.[\d.]+[a-z]?)(-.*?)??)?)(?:-with-\w+-exception)?(?:-only)?(-or-later\+?|\+)?$`)
+// identifierParts matches any identifier. It captures the name, family, version, variant and range.
+var identifierParts = regexp.MustCompile(`(?s)^((.*?)(?:-(\d+\.[\d.]+[a-z]?)(-.*?)??)?)(?:-with-\w+-exception)?(?:-only)?(-or-later\+?|\+)?$`)
 
-func split(id string) licence {
+func parseLicence(id string) licence {
 	id = strings.ToLower(id)
-	m := parts.FindStringSubmatch(cmp.Or(renamed[id], id))
+	m := identifierParts.FindStringSubmatch(cmp.Or(renamed[id], id))
 	return licence{m[1], m[2], m[3], m[4], m[5] != ""}
 }
 

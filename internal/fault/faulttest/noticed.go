@@ -28,21 +28,21 @@ func Noticed(t *testing.T, folder string) {
 	}
 	var table strings.Builder
 	for _, plant := range plants {
-		test := notices[plant].test
-		if notices[plant].folder != folder {
+		test := detectingTests[plant].test
+		if detectingTests[plant].folder != folder {
 			test = simulation.test
 		}
-		began := time.Now()
+		start := time.Now()
 		passed, out := run(t, binary, test, plant)
 		if passed {
 			t.Errorf("undetected bug: %s: %s passes", fault.Plants[plant], test)
 			continue
 		}
-		after, why := time.Since(began).Round(10*time.Millisecond).String(), ""
-		if m := bySeed.FindStringSubmatch(out); m != nil {
-			after, why = m[1]+" seeds", m[2]
+		effort, reason := time.Since(start).Round(10*time.Millisecond).String(), ""
+		if m := failingSeed.FindStringSubmatch(out); m != nil {
+			effort, reason = m[1]+" seeds", m[2]
 		}
-		fmt.Fprintf(&table, "%-38s  %-42s  %9s  %.100s\n", plant, test, after, why)
+		fmt.Fprintf(&table, "%-38s  %-42s  %9s  %.100s\n", plant, test, effort, reason)
 	}
 	t.Logf("\n%s", table.String())
 }
@@ -51,8 +51,8 @@ func Noticed(t *testing.T, folder string) {
 // simulation must also detect those of coordinator/state; it finds them all, but may take minutes.
 func Plants(folder string) []string {
 	var out []string
-	for plant, by := range notices {
-		if by.folder == folder || folder == simulation.folder && by.folder == "coordinator/state" && os.Getenv("HONE_PLANTS") == "simulation" {
+	for plant, detector := range detectingTests {
+		if detector.folder == folder || folder == simulation.folder && detector.folder == "coordinator/state" && os.Getenv("HONE_PLANTS") == "simulation" {
 			out = append(out, plant)
 		}
 	}
@@ -63,8 +63,8 @@ func Plants(folder string) []string {
 // Folders returns the directories of the packages whose tests detect injected bugs.
 func Folders() []string {
 	var out []string
-	for _, by := range notices {
-		out = append(out, by.folder)
+	for _, detector := range detectingTests {
+		out = append(out, detector.folder)
 	}
 	slices.Sort(out)
 	return slices.Compact(out)
@@ -84,5 +84,5 @@ func run(t *testing.T, binary, test, plant string) (passed bool, output string) 
 	return passed, string(out)
 }
 
-// bySeed matches the simulation's report of the failing seed and the reason.
-var bySeed = regexp.MustCompile(`the (\d+)\. seed: (.*)`)
+// failingSeed matches the simulation's report of the failing seed and the reason.
+var failingSeed = regexp.MustCompile(`the (\d+)\. seed: (.*)`)

@@ -6,8 +6,8 @@ type test struct{ folder, test string }
 // simulation is the deterministic simulation, which runs seeds until an invariant is violated.
 var simulation = test{"tests/simulation", "TestSimulation"}
 
-// notices maps each injected bug to the test that must fail while it is enabled.
-var notices = map[string]test{
+// detectingTests maps each injected bug to the test that must fail while it is enabled.
+var detectingTests = map[string]test{
 	"accept a stale attempt":                     {"coordinator/state", "TestJudgement"},
 	"acknowledge before apply":                   {"coordinator", "TestFailuresAreUnknown"},
 	"admit a key of a closed epoch":              {"coordinator/state", "TestClosedEpoch"},

@@ -4,7 +4,7 @@ package artifacts
 // image of 16 levels. Of three channels the lowest share counts. A channel that spans fewer than 8 levels is left out.
 func (p *Picture) Banding() float64 {
 	score, scored := 1.0, false
-	for _, counts := range p.counts {
+	for _, counts := range p.histograms {
 		step := p.step
 		if len(counts) == 1<<8 {
 			step = 1

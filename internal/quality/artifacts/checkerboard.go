@@ -75,10 +75,10 @@ func basisAt(position, size int) (b basis) {
 // only those bins. Shifting by half a cycle negates every other pixel, so the transforms of the even and the odd pixels
 // give both frequencies.
 func (p *Picture) spectra(width, height int) (spectra [2][2]spectrum) {
-	// The basis of a very wide image is made in pieces, to bound its memory.
-	const piece = 2048
+	// The basis of a very wide image is computed in chunks, to bound its memory.
+	const chunkSize = 2048
 	var phases [2][2]spectrum // by the parity of x and y
-	bases := make([]basis, min(piece, width/2+1))
+	bases := make([]basis, min(chunkSize, width/2+1))
 	for from := 1; from <= width/2; from += len(bases) { // the window is 0 at position 0
 		bases = bases[:min(len(bases), width/2+1-from)]
 		for i := range bases {

@@ -9,27 +9,27 @@ import (
 // √(π/2) / 6, to blocks of 8 x 8 pixels and returns the 10th percentile, because edges and texture raise the estimate
 // only where they are, and noise raises it everywhere.
 func (p *Picture) Noise() float64 {
-	wide, high := min(8, p.width-2), min(8, p.height-2)
-	if wide < 1 || high < 1 {
+	blockWidth, blockHeight := min(8, p.width-2), min(8, p.height-2)
+	if blockWidth < 1 || blockHeight < 1 {
 		return 0
 	}
-	columns, rows := (p.width-2)/wide, (p.height-2)/high
-	row, sums := make([]int32, columns*wide), make([]int32, columns*wide)
+	columns, rows := (p.width-2)/blockWidth, (p.height-2)/blockHeight
+	row, sums := make([]int32, columns*blockWidth), make([]int32, columns*blockWidth)
 	blocks := make([]int32, 0, columns*rows)
 	for r := range rows {
 		clear(sums)
-		for y := range high {
-			p.laplacian(row, r*high+y)
+		for y := range blockHeight {
+			p.laplacian(row, r*blockHeight+y)
 			for x, v := range row {
 				sums[x] += abs(v)
 			}
 		}
 		for c := range columns {
-			if p.hides(c*wide, r*high, wide+2, high+2) {
+			if p.hasTransparent(c*blockWidth, r*blockHeight, blockWidth+2, blockHeight+2) {
 				continue
 			}
 			sum := int32(0)
-			for _, v := range sums[c*wide:][:wide] {
+			for _, v := range sums[c*blockWidth:][:blockWidth] {
 				sum += v
 			}
 			blocks = append(blocks, sum)
@@ -39,13 +39,13 @@ func (p *Picture) Noise() float64 {
 		return 0
 	}
 	slices.Sort(blocks)
-	return float64(blocks[len(blocks)/10]) / float64(wide*high) * math.Sqrt(math.Pi/2) / 6 / p.level
+	return float64(blocks[len(blocks)/10]) / float64(blockWidth*blockHeight) * math.Sqrt(math.Pi/2) / 6 / p.level
 }
 
-// hides reports whether a rectangle has a wholly transparent pixel.
-func (p *Picture) hides(left, top, width, height int) bool {
-	for y := top; p.hidden != nil && y < top+height; y++ {
-		if slices.Contains(p.hidden[y*p.width+left:][:width], true) {
+// hasTransparent reports whether a rectangle has a wholly transparent pixel.
+func (p *Picture) hasTransparent(left, top, width, height int) bool {
+	for y := top; p.transparent != nil && y < top+height; y++ {
+		if slices.Contains(p.transparent[y*p.width+left:][:width], true) {
 			return true
 		}
 	}

@@ -13,10 +13,10 @@ type Picture struct {
 	width, height int
 	// luma has 16 bits per pixel, in row-major order.
 	luma []uint16
-	// hidden marks the wholly transparent pixels. It is nil if there are none.
-	hidden []bool
-	// counts has a histogram of the visible pixels for each colour channel, with 256 or 65,536 entries.
-	counts [][]uint32
+	// transparent marks the wholly transparent pixels. It is nil if there are none.
+	transparent []bool
+	// histograms has a histogram of the visible pixels for each colour channel, with 256 or 65,536 entries.
+	histograms [][]uint32
 	// level is the size of a level in units of luma. It does not depend on the pixels, so that noise is comparable
 	// between a dark image and a bright one.
 	level float64
@@ -39,7 +39,7 @@ func New(img image.Image, significant int) *Picture {
 		values = 1 << 16
 	}
 	for range channels {
-		p.counts = append(p.counts, make([]uint32, values))
+		p.histograms = append(p.histograms, make([]uint32, values))
 	}
 	p.read(img)
 	switch {
@@ -48,7 +48,7 @@ func New(img image.Image, significant int) *Picture {
 		p.level = float64(int(1)<<significant-1) / 255
 		p.step = p.level
 	default:
-		p.step = inferStep(p.counts)
+		p.step = inferStep(p.histograms)
 	}
 	return p
 }
@@ -67,16 +67,16 @@ func (p *Picture) read(img image.Image) {
 		luma := p.luma[at:][:p.width]
 		switch img := img.(type) {
 		case *image.Gray:
-			counts := (*[1 << 8]uint32)(p.counts[0])
+			histogram := (*[1 << 8]uint32)(p.histograms[0])
 			for x, v := range img.Pix[img.PixOffset(b.Min.X, y):][:p.width] {
 				luma[x] = 257 * uint16(v)
-				counts[v]++
+				histogram[v]++
 			}
 		case *image.Gray16:
-			counts, row := (*[1 << 16]uint32)(p.counts[0]), img.Pix[img.PixOffset(b.Min.X, y):]
+			histogram, row := (*[1 << 16]uint32)(p.histograms[0]), img.Pix[img.PixOffset(b.Min.X, y):]
 			for x := range luma {
 				luma[x] = binary.BigEndian.Uint16(row[2*x:])
-				counts[luma[x]]++
+				histogram[luma[x]]++
 			}
 		case *image.RGBA:
 			p.read8(at, img.Pix[img.PixOffset(b.Min.X, y):], true)
@@ -107,13 +107,13 @@ const redWeight, greenWeight, blueWeight = 19595, 38470, 7471
 // read8 reads a row of 8-bit RGBA pixels, whose first has the index at.
 func (p *Picture) read8(at int, row []byte, premultiplied bool) {
 	luma := p.luma[at:][:p.width]
-	reds, greens, blues := (*[1 << 8]uint32)(p.counts[0]), (*[1 << 8]uint32)(p.counts[1]), (*[1 << 8]uint32)(p.counts[2])
+	reds, greens, blues := (*[1 << 8]uint32)(p.histograms[0]), (*[1 << 8]uint32)(p.histograms[1]), (*[1 << 8]uint32)(p.histograms[2])
 	for x := range luma {
 		c := (*[4]byte)(row[4*x:])
 		red, green, blue, alpha := c[0], c[1], c[2], c[3]
 		v := 257 * (redWeight*uint32(red) + greenWeight*uint32(green) + blueWeight*uint32(blue)) >> 16
 		if alpha == 0 {
-			p.hide(at + x)
+			p.markTransparent(at + x)
 			continue
 		}
 		if alpha != 0xff && !premultiplied {
@@ -134,34 +134,34 @@ func (p *Picture) read16(at int, row []byte, premultiplied bool) {
 		red, green, blue, alpha := uint16(c>>48), uint16(c>>32), uint16(c>>16), uint16(c)
 		v := (redWeight*uint32(red) + greenWeight*uint32(green) + blueWeight*uint32(blue)) >> 16
 		if alpha == 0 {
-			p.hide(at + x)
+			p.markTransparent(at + x)
 			continue
 		}
 		if !premultiplied {
 			v = v * uint32(alpha) / 0xffff
 		}
 		luma[x] = uint16(v)
-		p.counts[0][red]++
-		p.counts[1][green]++
-		p.counts[2][blue]++
+		p.histograms[0][red]++
+		p.histograms[1][green]++
+		p.histograms[2][blue]++
 	}
 }
 
-func (p *Picture) hide(index int) {
-	if p.hidden == nil {
-		p.hidden = make([]bool, len(p.luma))
+func (p *Picture) markTransparent(index int) {
+	if p.transparent == nil {
+		p.transparent = make([]bool, len(p.luma))
 	}
-	p.hidden[index] = true
+	p.transparent[index] = true
 }
 
 // inferStep returns the size of a level in 16-bit data of unknown origin. Data of 8 to 14 bits is stored in the low
 // bits, shifted to the high bits, or scaled to the whole range. A level is 1/255 of the smallest range that holds the
 // values, and at least the spacing of a grid on which they all lie: otherwise the gaps in a dark 8-bit image that was
 // converted to 16 bits would count as banding.
-func inferStep(counts [][]uint32) float64 {
+func inferStep(histograms [][]uint32) float64 {
 	var used []int
 	highest, union := 0, 0
-	for _, channel := range counts {
+	for _, channel := range histograms {
 		for v, n := range channel {
 			if n > 0 {
 				used, highest, union = append(used, v), max(highest, v), union|v

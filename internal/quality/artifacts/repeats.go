@@ -6,7 +6,7 @@ import (
 )
 
 const (
-	// window is the side of the square of L whose signs are a key.
+	// window is the side of a square of L, the filtered luma: see [Picture.laplacian]. The square's signs are its key.
 	window = 6
 	// minDistance is the shortest offset that counts, along the longer axis.
 	minDistance = 8
@@ -40,14 +40,14 @@ func (p *Picture) Repeats() float64 {
 		}
 	}
 	slices.Sort(offsets)
-	most, from := 0, 0
+	maxVotes, from := 0, 0
 	for i := range offsets {
 		if offsets[i] != offsets[from] {
 			from = i
 		}
-		most = max(most, i-from+1)
+		maxVotes = max(maxVotes, i-from+1)
 	}
-	return float64(most)
+	return float64(maxVotes)
 }
 
 // windows returns an entry for each window that is not skipped.

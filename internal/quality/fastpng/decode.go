@@ -21,7 +21,7 @@ func (f *File) Decode() (image.Image, error) {
 	}
 	decoded, err := png.Decode(bytes.NewReader(f.content))
 	if err != nil {
-		return nil, invalid(err)
+		return nil, invalidError(err)
 	}
 	return decoded, nil
 }
@@ -57,7 +57,7 @@ func (f *File) decodeCommon() image.Image {
 		return nil
 	}
 	decoded, pix, stride := f.allocate()
-	size, pixel := int(f.rowBytes()), channels[f.colour]*f.depth/8
+	size, pixelBytes := int(f.rowBytes()), channels[f.colour]*f.depth/8
 	row, above := make([]byte, 1+size), make([]byte, 1+size)
 	checksum := adler32.New()
 	for out := range slices.Chunk(pix, stride) {
@@ -65,7 +65,7 @@ func (f *File) decodeCommon() image.Image {
 			return nil
 		}
 		_, _ = checksum.Write(row) // a hash never fails
-		if !unfilter(row[0], row[1:], above[1:], pixel) {
+		if !unfilter(row[0], row[1:], above[1:], pixelBytes) {
 			return nil
 		}
 		switch {
@@ -90,18 +90,18 @@ func (f *File) decodeCommon() image.Image {
 // open verifies the chunks and the zlib header, and points the inflater at the image data.
 func (d *decoder) open(f *File) bool {
 	d.stream = slices.Grow(d.stream[:0], f.compressed)
-	number, lastData := 0, 0
+	chunkIndex, lastData := 0, 0
 	for c := range f.chunks() {
-		if crc32.ChecksumIEEE(c[4:len(c)-4]) != binary.BigEndian.Uint32(c[len(c)-4:]) || c.is("IHDR") != (number == 0) {
+		if crc32.ChecksumIEEE(c[4:len(c)-4]) != binary.BigEndian.Uint32(c[len(c)-4:]) || c.is("IHDR") != (chunkIndex == 0) {
 			return false
 		}
 		switch {
-		case c.is("IDAT") && (lastData == 0 || lastData == number-1):
-			d.stream, lastData = append(d.stream, c.data()...), number
+		case c.is("IDAT") && (lastData == 0 || lastData == chunkIndex-1):
+			d.stream, lastData = append(d.stream, c.data()...), chunkIndex
 		case c.is("IDAT"), c.is("PLTE"), c.is("IEND") && len(c.data()) > 0:
 			return false
 		}
-		number++
+		chunkIndex++
 	}
 	// The header declares DEFLATE with a window of at most 32 KiB, and no preset dictionary (RFC 1950).
 	s := d.stream

@@ -50,7 +50,7 @@ func HasSignature(content []byte) bool { return bytes.HasPrefix(content, []byte(
 func Parse(content []byte, maxPixels int64) (*File, error) {
 	config, err := png.DecodeConfig(bytes.NewReader(content))
 	if err != nil {
-		return nil, invalid(err)
+		return nil, invalidError(err)
 	}
 	if int64(config.Width)*int64(config.Height) > maxPixels {
 		return nil, fmt.Errorf("has %d x %d pixels; at most %d in all are allowed", config.Width, config.Height, maxPixels)
@@ -85,11 +85,11 @@ func (f *File) rowBytes() int64 {
 
 // Memory returns an upper bound of the bytes that Decode uses at once.
 func (f *File) Memory() int64 {
-	pixel := int64(max(1, f.depth/8))
+	pixelBytes := int64(max(1, f.depth/8))
 	if f.colour != indexed && (f.colour != grey || f.transparent) {
-		pixel *= 4
+		pixelBytes *= 4
 	}
-	pixels, rows := pixel*int64(f.Width)*int64(f.Height), 2*(f.rowBytes()+8)
+	pixels, rows := pixelBytes*int64(f.Width)*int64(f.Height), 2*(f.rowBytes()+8)
 	if f.interlaced { // image/png decodes each pass into an image and rows of its own
 		pixels, rows = 2*pixels, 4*rows
 	}
@@ -119,7 +119,7 @@ func (f *File) chunks() iter.Seq[chunk] {
 	}
 }
 
-// invalid rewords an error of image/png.
-func invalid(err error) error {
+// invalidError rewords an error of image/png.
+func invalidError(err error) error {
 	return errors.New("is not a PNG: " + strings.TrimPrefix(strings.TrimPrefix(err.Error(), "png: "), "invalid format: "))
 }

@@ -1,12 +1,12 @@
 package fastpng
 
-// unfilter reverses a row's filter in place. above is the unfiltered previous row, and pixel the number of bytes per
-// pixel. It returns false for an unknown filter.
-func unfilter(filter byte, row, above []byte, pixel int) bool {
+// unfilter reverses a row's filter in place. above is the unfiltered previous row, and pixelBytes the size of a pixel.
+// It returns false for an unknown filter.
+func unfilter(filter byte, row, above []byte, pixelBytes int) bool {
 	above = above[:len(row)]
 	// Slices of equal length, so that the loops need no bounds checks.
-	rest := row[pixel:]
-	left, up, corner := row[:len(rest)], above[pixel:][:len(rest)], above[:len(rest)]
+	rest := row[pixelBytes:]
+	left, up, corner := row[:len(rest)], above[pixelBytes:][:len(rest)], above[:len(rest)]
 	switch filter {
 	case 0: // none
 	case 1: // sub
@@ -18,14 +18,14 @@ func unfilter(filter byte, row, above []byte, pixel int) bool {
 			row[i] += above[i]
 		}
 	case 3: // average
-		for i := range pixel {
+		for i := range pixelBytes {
 			row[i] += above[i] / 2
 		}
 		for i := range rest {
 			rest[i] += byte((uint(left[i]) + uint(up[i])) / 2)
 		}
 	case 4: // Paeth
-		for i := range pixel {
+		for i := range pixelBytes {
 			row[i] += above[i]
 		}
 		for i := range rest {

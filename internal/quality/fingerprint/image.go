@@ -20,17 +20,17 @@ const (
 
 	// level is one 8-bit level, in 16-bit values.
 	level = 257
-	// basisOne is 1 in the fixed-point cosine basis, and fraction the number of fractional bits of a coefficient.
-	basisOne = 1 << 12
-	fraction = 8
+	// basisOne is 1 in the fixed-point cosine basis, and fractionBits the number of fractional bits of a coefficient.
+	basisOne     = 1 << 12
+	fractionBits = 8
 )
 
-// The quality floor. A bit whose coefficient is within weak of the median is decided by rounding or symmetry, not by
-// content. With more than maxWeak such bits, as in a flat, dark, smooth or symmetric image, different images would
-// have similar hashes.
+// The quality floor. A bit whose coefficient is within weakMargin of the median is decided by rounding or symmetry, not
+// by content. With more than maxWeakBits such bits, as in a flat, dark, smooth or symmetric image, different images
+// would have similar hashes.
 const (
-	weak    = level << fraction / 128
-	maxWeak = 96
+	weakMargin  = level << fractionBits / 128
+	maxWeakBits = 96
 )
 
 // Spectrum holds the 2-D DCT-II of an image's luma at the frequencies 1 to 16 of each axis, as in Meta's PDQ. It is
@@ -87,7 +87,7 @@ func SpectrumOf(img image.Image) (s Spectrum, ok bool) {
 			partial[u][j] = dot(&cells[j], &xs.basis[u])
 		}
 	}
-	divisor := int64(xs.cells*ys.cells) * basisOne * basisOne >> fraction
+	divisor := int64(xs.cells*ys.cells) * basisOne * basisOne >> fractionBits
 	low, high := 0, lowFrequencies*lowFrequencies
 	for v := range frequencies {
 		for u := range frequencies {
@@ -185,7 +185,7 @@ func readRow(img image.Image, y int, row [][3]uint32) {
 // Hash compares each coefficient with a median. The 64 lowest frequencies have their own median, as in pHash, and form
 // the first word. ok is false if the image is below the quality floor.
 func (s *Spectrum) Hash() (h Hash, t Tone, ok bool) {
-	floor, weaks := int32(weak), 0
+	floor, weakBits := int32(weakMargin), 0
 	if s.Deep {
 		floor /= 16
 	}
@@ -198,7 +198,7 @@ func (s *Spectrum) Hash() (h Hash, t Tone, ok bool) {
 			h[i/64] |= 1 << (i % 64)
 		}
 		if max(above, -above) < floor {
-			weaks++
+			weakBits++
 		}
 		if i < 64 {
 			sum += int64(max(c, -c))
@@ -208,7 +208,7 @@ func (s *Spectrum) Hash() (h Hash, t Tone, ok bool) {
 		t[c] = uint8((mean + level/2) / level)
 	}
 	t[3] = eighthOctaves(sum)
-	return h, t, weaks <= maxWeak
+	return h, t, weakBits <= maxWeakBits
 }
 
 // eighthOctaves approximates 8 log2(x/8) piecewise linearly.
@@ -251,13 +251,13 @@ func WritePixels(digest io.Writer, img image.Image) error {
 	var format string
 	switch img := img.(type) {
 	case *image.Gray:
-		format, pix = "gray", whole(img.Pix, r, 1)
+		format, pix = "gray", exactPixels(img.Pix, r, 1)
 	case *image.Gray16:
-		format, pix = "gray16", whole(img.Pix, r, 2)
+		format, pix = "gray16", exactPixels(img.Pix, r, 2)
 	case *image.RGBA:
-		format, pix = "rgba", whole(img.Pix, r, 4)
+		format, pix = "rgba", exactPixels(img.Pix, r, 4)
 	case *image.NRGBA:
-		format, pix = "nrgba", whole(img.Pix, r, 4)
+		format, pix = "nrgba", exactPixels(img.Pix, r, 4)
 	}
 	if _, err := fmt.Fprintf(digest, "%s %d %d\n", format, r.Dx(), r.Dy()); err != nil {
 		return err
@@ -283,8 +283,8 @@ func WritePixels(digest io.Writer, img image.Image) error {
 	return nil
 }
 
-// whole returns pix if it holds only the pixels of r, and otherwise nil.
-func whole(pix []byte, r image.Rectangle, bytesPerPixel int) []byte {
+// exactPixels returns pix if it holds only the pixels of r, and otherwise nil.
+func exactPixels(pix []byte, r image.Rectangle, bytesPerPixel int) []byte {
 	if len(pix) != r.Dx()*r.Dy()*bytesPerPixel {
 		return nil
 	}

@@ -47,7 +47,7 @@ func TestSpectrumAgreesWithTheDCT(t *testing.T) {
 		}
 		var power, noise float64
 		for i, c := range s.Coefficients {
-			power, noise = power+want[i]*want[i], noise+math.Pow(float64(c)/(level<<fraction)-want[i], 2)
+			power, noise = power+want[i]*want[i], noise+math.Pow(float64(c)/(level<<fractionBits)-want[i], 2)
 		}
 		if limit := map[bool]float64{true: .01, false: .15}[max(size.X, size.Y) <= grid]; math.Sqrt(noise/power) > limit {
 			t.Errorf("%v: relative error %.3f, above %v", size, math.Sqrt(noise/power), limit)

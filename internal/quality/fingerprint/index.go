@@ -28,8 +28,8 @@ type Index struct {
 	leaves chunks[leaf]
 	// queue is Search's buffer.
 	queue []branch
-	// loaded is never read. Adding to it loads leaves into the cache, since Go has no prefetch instruction.
-	loaded uint64
+	// prefetchSink is never read. Adding to it loads leaves into the cache, since Go has no prefetch instruction.
+	prefetchSink uint64
 }
 
 type entry struct {
@@ -96,15 +96,15 @@ func (x *Index) slot(d *Digest) *uint32 {
 }
 
 // insert adds entry n to the subtree at a depth.
-func (x *Index) insert(at *link, trie, depth int, n uint32) {
+func (x *Index) insert(subtree *link, trie, depth int, n uint32) {
 	e := x.entries.at(n)
-	for ; *at > 0; depth++ {
-		at = &x.nodes.at(uint32(*at))[e.bit(trie, depth)]
+	for ; *subtree > 0; depth++ {
+		subtree = &x.nodes.at(uint32(*subtree))[e.bit(trie, depth)]
 	}
-	if *at == 0 {
-		*at = -link(x.leaves.add(leaf{}))
+	if *subtree == 0 {
+		*subtree = -link(x.leaves.add(leaf{}))
 	}
-	l := x.leaves.at(uint32(-*at))
+	l := x.leaves.at(uint32(-*subtree))
 	for i := range l.entries {
 		if l.entries[i] == 0 {
 			l.entries[i], l.words[i] = n, e.hash[3]
@@ -115,12 +115,12 @@ func (x *Index) insert(at *link, trie, depth int, n uint32) {
 	full := l.entries
 	*l = leaf{}
 	var children [2]link
-	children[x.entries.at(full[0]).bit(trie, depth)] = *at
-	*at = link(x.nodes.add(children))
+	children[x.entries.at(full[0]).bit(trie, depth)] = *subtree
+	*subtree = link(x.nodes.add(children))
 	for _, m := range full {
-		x.insert(at, trie, depth, m)
+		x.insert(subtree, trie, depth, m)
 	}
-	x.insert(at, trie, depth, n)
+	x.insert(subtree, trie, depth, n)
 }
 
 // bit returns the bit on which a trie branches at a depth. The tries take the bits in different orders, so that one
@@ -149,7 +149,7 @@ type Match struct {
 
 // branch is a subtree that remains to be searched. Its prefix differs from the query in the given number of bits.
 type branch struct {
-	at               link
+	subtree          link
 	trie             uint8
 	depth, differing uint16
 	// steps counts the nodes that descend has visited for it.
@@ -171,7 +171,7 @@ func (x *Index) Search(f *Fingerprint) Match {
 	query := entry{hash: f.Hash, digest: f.Digest}
 	x.queue = x.queue[:0]
 	for trie, root := range x.roots {
-		x.queue = append(x.queue, branch{at: root, trie: uint8(trie)})
+		x.queue = append(x.queue, branch{subtree: root, trie: uint8(trie)})
 	}
 	for next, steps := 0, 0; next < len(x.queue); next++ {
 		if steps >= MaxSteps {
@@ -182,19 +182,19 @@ func (x *Index) Search(f *Fingerprint) Match {
 		}
 		b := x.queue[next]
 		steps += int(b.steps)
-		trie, block := int(b.trie), uint16(blockStart[b.trie+1]-blockStart[b.trie])
-		for ; b.at > 0; b.depth, steps = b.depth+1, steps+1 {
-			children, bit := x.nodes.at(uint32(b.at)), query.bit(trie, int(b.depth))
-			other := branch{at: children[1-bit], trie: b.trie, depth: b.depth + 1, differing: b.differing + 1}
-			if other.at != 0 && (b.depth >= block || b.differing == 0) && (b.depth >= HashBits || b.differing < uint16(f.Distance)) {
-				x.queue = append(x.queue, other)
+		trie, blockBits := int(b.trie), uint16(blockStart[b.trie+1]-blockStart[b.trie])
+		for ; b.subtree > 0; b.depth, steps = b.depth+1, steps+1 {
+			children, bit := x.nodes.at(uint32(b.subtree)), query.bit(trie, int(b.depth))
+			sibling := branch{subtree: children[1-bit], trie: b.trie, depth: b.depth + 1, differing: b.differing + 1}
+			if sibling.subtree != 0 && (b.depth >= blockBits || b.differing == 0) && (b.depth >= HashBits || b.differing < uint16(f.Distance)) {
+				x.queue = append(x.queue, sibling)
 			}
-			b.at = children[bit]
+			b.subtree = children[bit]
 		}
-		if b.at == 0 {
+		if b.subtree == 0 {
 			continue
 		}
-		best, compared := x.nearest(f, x.leaves.at(uint32(-b.at)))
+		best, compared := x.nearest(f, x.leaves.at(uint32(-b.subtree)))
 		if best != nil {
 			return Match{Found: true, ID: best.id, Distance: f.Hash.Distance(&best.hash)}
 		}
@@ -210,15 +210,15 @@ func (x *Index) descend(query *entry, branches []branch) {
 		moved = false
 		for i := range branches {
 			b := &branches[i]
-			if bit := blockStart[b.trie] + int(b.depth); b.at > 0 && bit < blockStart[b.trie+1] {
-				b.at, b.depth, b.steps, moved = x.nodes.at(uint32(b.at))[query.hash[0]>>bit&1], b.depth+1, b.steps+1, true
+			if bit := blockStart[b.trie] + int(b.depth); b.subtree > 0 && bit < blockStart[b.trie+1] {
+				b.subtree, b.depth, b.steps, moved = x.nodes.at(uint32(b.subtree))[query.hash[0]>>bit&1], b.depth+1, b.steps+1, true
 			}
 		}
 	}
 	for _, b := range branches {
-		if b.at < 0 {
-			l := x.leaves.at(uint32(-b.at))
-			x.loaded += uint64(l.entries[0]) + l.words[0] + l.words[leafSize/2]
+		if b.subtree < 0 {
+			l := x.leaves.at(uint32(-b.subtree))
+			x.prefetchSink += uint64(l.entries[0]) + l.words[0] + l.words[leafSize/2]
 		}
 	}
 }

@@ -39,11 +39,11 @@ func HashText(text string) (h Hash, ok bool) {
 // the two give a short text the same hash, and it tells a reader which of them made a stored fingerprint.
 var TextTone = Tone{1}
 
-// A part of more than longPart characters also has edge characters at each end hashed alone. bench/GATES.md has the
-// measurements behind that length.
+// A part of more than longPart characters also has edgeLength characters at each end hashed alone. bench/GATES.md has
+// the measurements behind that length.
 const (
-	longPart = 320
-	edge     = 96
+	longPart   = 320
+	edgeLength = 96
 )
 
 // Part is a part of a text.
@@ -68,7 +68,7 @@ func HashParts(parts []Part) (h Hash, ok bool) {
 		significant += len(string(characters)) // in bytes, so that an ideograph counts as several letters
 		pieces := [][]rune{characters}
 		if n := len(characters); n > longPart && !part.Answer {
-			pieces = append(pieces, characters[:edge], characters[n-edge:])
+			pieces = append(pieces, characters[:edgeLength], characters[n-edgeLength:])
 		}
 		for i := 0; len(characters) > 0 && i < len(pieces); i++ {
 			for word, bits := range minHash(pieces[i], salt+uint64(i)) {
@@ -113,8 +113,8 @@ func minHash(characters []rune, salt uint64) (h Hash) {
 			values[i] = mix(salt*HashBits + first + uint64(i))
 		}
 		minima(shingles, &values)
-		for i, least := range values {
-			h[first/64] |= least & 1 << (first%64 + uint64(i))
+		for i, minimum := range values {
+			h[first/64] |= minimum & 1 << (first%64 + uint64(i))
 		}
 	}
 	return h
@@ -126,11 +126,11 @@ const lanes = 4
 // minimaGeneric replaces each seed by the least hash of a shingle under that seed.
 func minimaGeneric(shingles []uint64, seeds *[lanes]uint64) {
 	for i, seed := range seeds {
-		least := uint64(math.MaxUint64)
+		minimum := uint64(math.MaxUint64)
 		for _, s := range shingles {
-			least = min(least, mix(s^seed))
+			minimum = min(minimum, mix(s^seed))
 		}
-		seeds[i] = least
+		seeds[i] = minimum
 	}
 }
 

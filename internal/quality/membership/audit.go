@@ -51,17 +51,17 @@ const tail = 0.025
 // rejects ratios below radius. Neither set may be empty.
 func Audit(members, holdout []Record, radius float64) Result {
 	// An attack flags the lowest scores, and never +Inf.
-	never := math.Inf(1)
+	neverFlagged := math.Inf(1)
 	nearest := func(r Record) float64 { return r.Ratio }
 	rim := func(r Record) float64 {
 		if r.Ratio < radius {
-			return never
+			return neverFlagged
 		}
 		return r.Ratio
 	}
 	margin := func(r Record) float64 {
 		if r.Ratio < radius || r.Margin == 0 {
-			return never
+			return neverFlagged
 		}
 		return -r.Margin
 	}

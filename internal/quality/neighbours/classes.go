@@ -7,53 +7,53 @@ const K = 5
 
 // Classes holds reference vectors of equal length by class. The zero value is empty. After the last Add it is safe for
 // concurrent use.
-type Classes struct{ of map[int]*class }
+type Classes struct{ byLabel map[int]*class }
 
 type class struct {
 	vectors [][]float32
-	// squares are the vectors' squared lengths.
-	squares []float32
+	// squaredNorms are the vectors' squared lengths.
+	squaredNorms []float32
 }
 
 // Add adds a reference, and retains the vector.
 func (c *Classes) Add(label int, vector []float32) {
-	if c.of == nil {
-		c.of = map[int]*class{}
+	if c.byLabel == nil {
+		c.byLabel = map[int]*class{}
 	}
-	if c.of[label] == nil {
-		c.of[label] = &class{}
+	if c.byLabel[label] == nil {
+		c.byLabel[label] = &class{}
 	}
-	of := c.of[label]
-	of.vectors, of.squares = append(of.vectors, vector), append(of.squares, dot(vector, vector))
+	references := c.byLabel[label]
+	references.vectors, references.squaredNorms = append(references.vectors, vector), append(references.squaredNorms, dot(vector, vector))
 }
 
 // Score returns the mean distance to the [K] nearest references of a class, and the ratio of that to the least such
 // distance of any other class. Classes with fewer than K references are ignored: a result that needs one is NaN.
 func (c *Classes) Score(label int, vector []float32) (distance, ratio float64) {
-	distance, other := math.NaN(), math.Inf(1)
-	for l, of := range c.of {
+	distance, nearestOther := math.NaN(), math.Inf(1)
+	for l, references := range c.byLabel {
 		switch {
-		case len(of.vectors) < K:
+		case len(references.vectors) < K:
 		case l == label:
-			distance = of.distance(vector)
+			distance = references.distance(vector)
 		default:
-			other = min(other, of.distance(vector))
+			nearestOther = min(nearestOther, references.distance(vector))
 		}
 	}
-	if math.IsInf(other, 1) {
+	if math.IsInf(nearestOther, 1) {
 		return distance, math.NaN()
 	}
-	const least = 1e-3 // keeps the ratio finite, and at 1 if both distances are rounding errors
-	return distance, max(distance, least) / max(other, least)
+	const epsilon = 1e-3 // keeps the ratio finite, and at 1 if both distances are rounding errors
+	return distance, max(distance, epsilon) / max(nearestOther, epsilon)
 }
 
 func (c *class) distance(vector []float32) (mean float64) {
-	square, best := dot(vector, vector), newShortlist(K)
+	squaredNorm, best := dot(vector, vector), newShortlist(K)
 	for i, reference := range c.vectors {
-		best.offer(i, square+c.squares[i]-2*dot(vector, reference))
+		best.offer(i, squaredNorm+c.squaredNorms[i]-2*dot(vector, reference))
 	}
-	for _, near := range best.entries {
-		mean += math.Sqrt(float64(max(0, near.cost))) / K
+	for _, neighbour := range best.entries {
+		mean += math.Sqrt(float64(max(0, neighbour.cost))) / K
 	}
 	return mean
 }

@@ -12,7 +12,8 @@ const (
 	MaxReal = 3000
 )
 
-// HeldOut reports whether a real image is among the quarter that never steers, so that it can measure the result.
+// HeldOut reports whether a real image is among the quarter that never influences sampling, so that it can measure the
+// result.
 func HeldOut(digest [32]byte) bool { return digest[31]%4 == 0 }
 
 const (
@@ -30,7 +31,7 @@ func Appearance(img image.Image) []float32 {
 	t := NewThumbnail(img, appearanceSide)
 	vector := shrink(t.luma, appearanceSide, lumaSide)
 	centre(vector)
-	if !unit(vector) { // the zero vector would be nearer to every image than other images are
+	if !scaleToUnit(vector) { // the zero vector would be nearer to every image than other images are
 		vector = slices.Repeat([]float32{1.0 / lumaSide}, layoutLength)
 	}
 	for _, plane := range [][]float32{t.luma, t.blue, t.red} {
@@ -103,37 +104,39 @@ func (r *Real) Likeness(samples [][]float32) []float64 {
 
 // Distances returns the distance from each image to the nearest of others, which must not be empty.
 func (r *Real) Distances(images, others [][]float32) []float64 {
-	return roots(r.nearest(images, others, 1, false))
+	return squareRoots(r.nearest(images, others, 1, false))
 }
 
 // Spacings returns the distance from each real image to the nearest other one. It needs two.
-func (r *Real) Spacings() []float64 { return roots(r.nearest(r.appearances, r.appearances, 1, true)) }
+func (r *Real) Spacings() []float64 {
+	return squareRoots(r.nearest(r.appearances, r.appearances, 1, true))
+}
 
-func roots(squares []float64) []float64 {
+func squareRoots(squares []float64) []float64 {
 	for i, x := range squares {
 		squares[i] = math.Sqrt(x)
 	}
 	return squares
 }
 
-// nearest returns each image's mean squared distance to the k nearest of others. If same is set, both lists are one,
-// and an image is not its own neighbour.
-func (r *Real) nearest(images, others [][]float32, k int, same bool) []float64 {
+// nearest returns each image's mean squared distance to the k nearest of others. If skipSelf is set, both lists are the
+// same, and an image is not its own neighbour.
+func (r *Real) nearest(images, others [][]float32, k int, skipSelf bool) []float64 {
 	scaled, out := new(class), make([]float64, len(images))
 	for _, other := range others {
 		v := r.scaled(other)
-		scaled.vectors, scaled.squares = append(scaled.vectors, v), append(scaled.squares, dot(v, v))
+		scaled.vectors, scaled.squaredNorms = append(scaled.vectors, v), append(scaled.squaredNorms, dot(v, v))
 	}
 	for i := range images {
 		v, best := r.scaled(images[i]), newShortlist(k)
-		square := dot(v, v)
+		squaredNorm := dot(v, v)
 		for j, other := range scaled.vectors {
-			if !same || i != j {
-				best.offer(j, square+scaled.squares[j]-2*dot(v, other))
+			if !skipSelf || i != j {
+				best.offer(j, squaredNorm+scaled.squaredNorms[j]-2*dot(v, other))
 			}
 		}
-		for _, near := range best.entries {
-			out[i] += float64(max(0, near.cost)) / float64(k)
+		for _, neighbour := range best.entries {
+			out[i] += float64(max(0, neighbour.cost)) / float64(k)
 		}
 	}
 	return out

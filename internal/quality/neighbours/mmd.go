@@ -79,23 +79,23 @@ func MMD(samples, reference []Weighted, random *rand.Rand) Discrepancy {
 	return Discrepancy{Squared: observed, Threshold: null[int((bootstraps+1)*(1-MMDLevel))-1], Effective: 1 / squares}
 }
 
-// gaussianKernel returns the kernel matrix. The vectors from first on set the bandwidth.
-func gaussianKernel(all []Weighted, first int) []float32 {
+// gaussianKernel returns the kernel matrix. The vectors from the index firstReference on set the bandwidth.
+func gaussianKernel(all []Weighted, firstReference int) []float32 {
 	n := len(all)
-	kernel, between := make([]float32, n*n), []float32{}
+	kernel, referenceDistances := make([]float32, n*n), []float32{}
 	difference := make([]float32, len(all[0].Vector))
 	for i := range n {
 		for j := range i {
 			copy(difference, all[i].Vector)
 			blas.Saxpy(len(difference), -1, all[j].Vector, 1, difference, 1)
-			if kernel[i*n+j] = dot(difference, difference); j >= first && kernel[i*n+j] > 0 {
-				between = append(between, kernel[i*n+j])
+			if kernel[i*n+j] = dot(difference, difference); j >= firstReference && kernel[i*n+j] > 0 {
+				referenceDistances = append(referenceDistances, kernel[i*n+j])
 			}
 		}
 	}
 	median := 1.0
-	if slices.Sort(between); len(between) > 0 {
-		median = float64(between[len(between)/2])
+	if slices.Sort(referenceDistances); len(referenceDistances) > 0 {
+		median = float64(referenceDistances[len(referenceDistances)/2])
 	}
 	for i := range n {
 		kernel[i*n+i] = 1

@@ -14,13 +14,14 @@ const (
 	// recordSide is the largest side of a record, and coarseSide that of the summary by which records are shortlisted.
 	recordSide = 32
 	coarseSide = 8
-	// shortlisted is the number of records whose distance a search computes in full.
-	shortlisted = 16
-	// quantum is the value 1 in a record's pixels.
+	// shortlistSize is the number of records whose distance a search computes in full.
+	shortlistSize = 16
+	// quantum is the fixed-point scale of a record's pixels: it stands for the value 1.
 	quantum = math.MaxInt16
 )
 
-// Record is an image's luma at up to 32 x 32 pixels, centred and scaled to length 1. It takes 2.3 KiB.
+// Record is a real image, reduced for the detection of copies: its luma at up to 32 x 32 pixels, centred and scaled to
+// length 1. It takes 2.3 KiB.
 type Record struct {
 	side   int
 	pixels []int16
@@ -40,14 +41,14 @@ func NewRecord(img image.Image, side int) *Record {
 
 // recordOf overwrites plane.
 func recordOf(plane []float32, side int) *Record {
-	if centre(plane); !unit(plane) {
+	if centre(plane); !scaleToUnit(plane) {
 		return nil
 	}
 	r := &Record{side: side, pixels: make([]int16, len(plane)), coarse: shrink(plane, side, coarseSide)}
 	for i, v := range plane {
 		r.pixels[i] = int16(math.Round(float64(v) * quantum))
 	}
-	unit(r.coarse)
+	scaleToUnit(r.coarse)
 	return r
 }
 
@@ -136,23 +137,23 @@ type Match struct {
 // Search returns up to 16 records near a query, the nearest first. It shortlists them by their 8 x 8 summaries, so it
 // may miss a nearer record if more than 16 others have a more similar summary.
 func (s *Records) Search(query *Record) []Match {
-	variants, best := query.variants(), newShortlist(shortlisted)
+	variants, best := query.variants(), newShortlist(shortlistSize)
 	for i, r := range s.all {
-		most := float32(-1)
+		maxSimilarity := float32(-1)
 		for _, v := range variants {
-			if similarity := dot(v.coarse, r.coarse); similarity > most {
-				most = similarity
+			if similarity := dot(v.coarse, r.coarse); similarity > maxSimilarity {
+				maxSimilarity = similarity
 			}
 		}
-		best.offer(i, -most)
+		best.offer(i, -maxSimilarity)
 	}
 	matches := make([]Match, len(best.entries))
 	for i, e := range best.entries {
-		least := int64(math.MaxInt64)
+		minSquared := int64(math.MaxInt64)
 		for _, v := range variants {
-			least = squaredDistance(v, s.all[e.id], least)
+			minSquared = squaredDistance(v, s.all[e.id], minSquared)
 		}
-		matches[i] = Match{e.id, math.Sqrt(float64(least)) / quantum}
+		matches[i] = Match{e.id, math.Sqrt(float64(minSquared)) / quantum}
 	}
 	slices.SortStableFunc(matches, func(a, b Match) int { return cmp.Compare(a.Distance, b.Distance) })
 	return matches

@@ -144,7 +144,7 @@ func Pixels(img image.Image) []float32 {
 func Normalised(img image.Image) []float32 {
 	vector := Pixels(img)
 	centre(vector[:lumaSide*lumaSide])
-	unit(vector)
+	scaleToUnit(vector)
 	return vector
 }
 
@@ -158,17 +158,17 @@ func centre(vector []float32) {
 	}
 }
 
-// flat is the length below which a centred vector is only rounding error. One 16-bit level in one cell is longer.
-const flat = 1e-5
+// minLength is the length below which a centred vector is only rounding error. One 16-bit level in one cell is longer.
+const minLength = 1e-5
 
-// unit scales a vector to length 1. It clears a flat one, and reports false.
-func unit(vector []float32) bool {
+// scaleToUnit scales a vector to length 1. It clears a vector that is shorter than minLength, and then reports false.
+func scaleToUnit(vector []float32) bool {
 	sum := 0.0
 	for _, v := range vector {
 		sum += float64(v) * float64(v)
 	}
 	length := math.Sqrt(sum)
-	if length < flat {
+	if length < minLength {
 		clear(vector)
 		return false
 	}
