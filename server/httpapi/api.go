@@ -47,15 +47,16 @@ func NewAPIWithin(mux *http.ServeMux, version string, memory BodyMemory, first .
 	config.Security = []map[string][]string{{"token": {}}, {}} // a server may have no tokens
 	config.OnAddOperation = append(config.OnAddOperation, requireRole)
 	describeProblems()
-	to := humago.New(mux, config)
-	to.UseMiddleware(first...)
-	to.UseMiddleware(withIdleTimeout, newBodies(memory).limit)
-	apidocs.Register(mux, to)
-	mux.Handle("/", unknown(mux))
-	return to
+	routes := humago.New(mux, config)
+	routes.UseMiddleware(first...)
+	routes.UseMiddleware(withIdleTimeout, newBodyLimiter(memory).limit)
+	apidocs.Register(mux, routes)
+	mux.Handle("/", unmatchedHandler(mux))
+	return routes
 }
 
-// requireRole stops the start of a server that has a route without a role (C33). It describes the route's refusals.
+// requireRole stops the start of a server that has a route without a role (C33). It also adds the route's 401 and 403
+// responses to the OpenAPI document.
 func requireRole(document *huma.OpenAPI, o *huma.Operation) {
 	roles := route.Roles(o)
 	if len(roles) == 0 {
@@ -65,12 +66,12 @@ func requireRole(document *huma.OpenAPI, o *huma.Operation) {
 		return
 	}
 	problem := map[string]*huma.MediaType{api.ProblemType: {Schema: document.Components.Schemas.Schema(reflect.TypeFor[api.Problem](), true, "Problem")}}
-	needs := "Forbidden: it needs the role " + string(roles[0])
+	description := "Forbidden: it needs the role " + string(roles[0])
 	for _, role := range roles[1:] {
-		needs += " or " + string(role)
+		description += " or " + string(role)
 	}
 	o.Responses["401"] = &huma.Response{Description: http.StatusText(http.StatusUnauthorized), Content: problem}
-	o.Responses["403"] = &huma.Response{Description: needs, Content: problem}
+	o.Responses["403"] = &huma.Response{Description: description, Content: problem}
 }
 
 // tags are the resources of the API, in the order in which a new user needs them.
@@ -97,14 +98,14 @@ var tags = []*huma.Tag{
 	{Name: "Status", Description: "Server status, health checks, metrics and worker management."},
 }
 
-// unknown responds with 404 or 405 to requests that match no route.
-func unknown(mux *http.ServeMux) http.Handler {
+// unmatchedHandler responds with 404 or 405 to requests that match no route.
+func unmatchedHandler(mux *http.ServeMux) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var allowed []string
 		for _, method := range []string{http.MethodGet, http.MethodHead, http.MethodPost, http.MethodPut, http.MethodPatch, http.MethodDelete} {
-			other := r.Clone(r.Context())
-			other.Method = method
-			if _, pattern := mux.Handler(other); pattern != "/" && pattern != "" {
+			probe := r.Clone(r.Context())
+			probe.Method = method
+			if _, pattern := mux.Handler(probe); pattern != "/" && pattern != "" {
 				allowed = append(allowed, method)
 			}
 		}
@@ -144,17 +145,17 @@ const Healthy = cluster.Healthy
 type Options = route.Options
 
 // Register adds the routes of every resource package.
-func Register(to huma.API, o Options) {
+func Register(routes huma.API, o Options) {
 	s := route.NewServer(o)
-	spaces.Register(to, s)
-	assets.Register(to, s)
-	campaigns.Register(to, s)
-	models.Register(to, s)
-	datasets.Register(to, s)
-	reviews.Register(to, s)
-	deletions.Register(to, s)
-	browse.Register(to, s)
-	budgets.Register(to, s)
-	attention.Register(to, s)
-	cluster.Register(to, s)
+	spaces.Register(routes, s)
+	assets.Register(routes, s)
+	campaigns.Register(routes, s)
+	models.Register(routes, s)
+	datasets.Register(routes, s)
+	reviews.Register(routes, s)
+	deletions.Register(routes, s)
+	browse.Register(routes, s)
+	budgets.Register(routes, s)
+	attention.Register(routes, s)
+	cluster.Register(routes, s)
 }

@@ -31,20 +31,20 @@ type BodyMemory struct {
 // memoryTimeout is how long a request waits for memory before it fails with 503.
 const memoryTimeout = 20 * time.Second
 
-// bodies is admission control for request bodies. It enforces each route's MaxBodyBytes, and reserves memory before
-// a body is read and again before it is decoded. Routes without MaxBodyBytes, such as those of package ingest, do
-// both themselves.
-type bodies struct {
-	single            int64
-	received, decoded lanes
+// bodyLimiter is admission control for request bodies. It enforces each route's MaxBodyBytes, and reserves memory
+// before a body is read and again before it is decoded. Routes without MaxBodyBytes, such as those of package ingest,
+// do both themselves.
+type bodyLimiter struct {
+	maxPerRequest            int64
+	readBudget, decodeBudget laneBudget
 }
 
-func newBodies(m BodyMemory) *bodies {
-	return &bodies{single: m.Single, received: newLanes(m.Shared/2, 256<<10), decoded: newLanes(m.Shared/2, 4<<20)}
+func newBodyLimiter(m BodyMemory) *bodyLimiter {
+	return &bodyLimiter{maxPerRequest: m.Single, readBudget: newLaneBudget(m.Shared/2, 256<<10), decodeBudget: newLaneBudget(m.Shared/2, 4<<20)}
 }
 
 // limit is the middleware.
-func (b *bodies) limit(c huma.Context, next func(huma.Context)) {
+func (b *bodyLimiter) limit(c huma.Context, next func(huma.Context)) {
 	op := c.Operation()
 	if op.RequestBody == nil || op.MaxBodyBytes <= 0 {
 		next(c)
@@ -59,42 +59,42 @@ func (b *bodies) limit(c huma.Context, next func(huma.Context)) {
 		next(c)
 		return
 	}
-	most := op.MaxBodyBytes
+	maxBytes := op.MaxBodyBytes
 	if r.ContentLength >= 0 {
-		most = r.ContentLength
+		maxBytes = r.ContentLength
 	}
-	free, ok := b.received.reserve(c.Context(), 2*most) // io.ReadAll copies it
+	free, ok := b.readBudget.reserve(c.Context(), 2*maxBytes) // io.ReadAll copies it
 	if !ok {
-		busy(w)
+		writeBusy(w)
 		return
 	}
 	defer func() { free() }()
-	content, problem := readBody(c, most)
+	content, problem := readBody(c, maxBytes)
 	if problem != nil {
 		route.WriteProblem(w, problem)
 		return
 	}
 	need := decodingMemory(op, content)
-	if need > b.single {
+	if need > b.maxPerRequest {
 		route.WriteProblem(w, api.NewProblem(http.StatusRequestEntityTooLarge, fmt.Sprintf(
-			"the body may take %d MiB of the server's memory, and %d MiB are allowed; send fewer values, or start the server with more --memory", need>>20, b.single>>20)))
+			"the body may take %d MiB of the server's memory, and %d MiB are allowed; send fewer values, or start the server with more --memory", need>>20, b.maxPerRequest>>20)))
 		return
 	}
-	decoded, ok := b.decoded.reserve(c.Context(), need)
+	freeDecoded, ok := b.decodeBudget.reserve(c.Context(), need)
 	if !ok {
-		busy(w)
+		writeBusy(w)
 		return
 	}
 	free() // need includes the bytes themselves
-	free = decoded
-	next(buffered{c, bytes.NewReader(content)})
+	free = freeDecoded
+	next(bufferedRequest{c, bytes.NewReader(content)})
 }
 
 // readBody reads a body of up to most bytes.
-func readBody(c huma.Context, most int64) ([]byte, *api.Problem) {
-	content, err := io.ReadAll(io.LimitReader(c.BodyReader(), most+1))
+func readBody(c huma.Context, maxBytes int64) ([]byte, *api.Problem) {
+	content, err := io.ReadAll(io.LimitReader(c.BodyReader(), maxBytes+1))
 	switch {
-	case int64(len(content)) > most:
+	case int64(len(content)) > maxBytes:
 		return nil, tooLarge(c.Operation())
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		return nil, api.NewProblem(http.StatusRequestTimeout, "timed out while reading the body; retry the request")
@@ -112,7 +112,7 @@ func tooLarge(op *huma.Operation) *api.Problem {
 	return api.NewProblem(http.StatusRequestEntityTooLarge, "the body is too large: the limit is "+limit)
 }
 
-func busy(w http.ResponseWriter) {
+func writeBusy(w http.ResponseWriter) {
 	w.Header().Set("Retry-After", "1")
 	route.WriteProblem(w, api.NewProblem(http.StatusServiceUnavailable, "the server has no memory available for this request; nothing was changed: retry it"))
 }
@@ -151,32 +151,32 @@ func decodingMemory(op *huma.Operation, content []byte) int64 {
 	return need
 }
 
-// buffered is a request whose body has been read.
-type buffered struct {
+// bufferedRequest is a request whose body has been read.
+type bufferedRequest struct {
 	request
 	body io.Reader
 }
 
 // Unwrap gives huma access to the underlying context.
-func (b buffered) Unwrap() huma.Context { return b.request }
+func (b bufferedRequest) Unwrap() huma.Context { return b.request }
 
-func (b buffered) BodyReader() io.Reader { return b.body }
+func (b bufferedRequest) BodyReader() io.Reader { return b.body }
 
-// lanes is a memory budget that sets a quarter aside for small reservations, so that they never queue behind large
+// laneBudget is a memory budget that sets a quarter aside for small reservations, so that they never queue behind large
 // ones.
-type lanes struct {
+type laneBudget struct {
 	small, large *semaphore.Weighted
 	// threshold is the largest small reservation, and size is the capacity of the large lane.
 	threshold, size int64
 }
 
-func newLanes(bytes, threshold int64) lanes {
+func newLaneBudget(bytes, threshold int64) laneBudget {
 	small, large := bytes/4, bytes-bytes/4
-	return lanes{small: semaphore.NewWeighted(small), large: semaphore.NewWeighted(large), threshold: min(threshold, small), size: large}
+	return laneBudget{small: semaphore.NewWeighted(small), large: semaphore.NewWeighted(large), threshold: min(threshold, small), size: large}
 }
 
 // reserve waits for the given number of bytes, or for the whole lane if that is smaller.
-func (l *lanes) reserve(ctx context.Context, bytes int64) (free func(), ok bool) {
+func (l *laneBudget) reserve(ctx context.Context, bytes int64) (free func(), ok bool) {
 	lane := l.small
 	if bytes > l.threshold {
 		lane, bytes = l.large, min(bytes, l.size)

@@ -20,7 +20,7 @@ func Drain(next http.Handler) http.Handler {
 			return
 		}
 		body := r.Body
-		r.Body = io.NopCloser(body) // the relay would close the body
+		r.Body = io.NopCloser(body) // the reverse proxy to the leader would close the body
 		next.ServeHTTP(w, r)
 		_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(route.IdleTimeout)) // unsupported in some tests
 		_, _ = io.CopyN(io.Discard, body, maxDrained)                                        // the proxy may have disconnected

@@ -17,30 +17,30 @@ func echoed(value any) any {
 	if text, ok := value.(string); ok {
 		return clipped(text)
 	}
-	if room := maxEchoed; !fits(value, &room) {
+	if remaining := maxEchoed; !fits(value, &remaining) {
 		return nil
 	}
 	return value
 }
 
-// fits subtracts the approximate length of a JSON value from room, and returns false once room is exhausted.
-func fits(value any, room *int) bool {
-	*room -= 4
+// fits subtracts the approximate length of a JSON value from remaining, and returns false once that is negative.
+func fits(value any, remaining *int) bool {
+	*remaining -= 4
 	switch value := value.(type) {
 	case string:
-		*room -= len(value)
+		*remaining -= len(value)
 	case []any:
 		for _, item := range value {
-			if !fits(item, room) {
+			if !fits(item, remaining) {
 				return false
 			}
 		}
 	case map[string]any:
 		for key, item := range value {
-			if *room -= len(key); !fits(item, room) {
+			if *remaining -= len(key); !fits(item, remaining) {
 				return false
 			}
 		}
 	}
-	return *room >= 0
+	return *remaining >= 0
 }

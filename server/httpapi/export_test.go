@@ -6,4 +6,4 @@ import "net/http"
 const SearchPatience = leaderTimeout
 
 // RelayBy replaces the transport that followers use to relay requests to the leader.
-func RelayBy(by http.RoundTripper) { relaying = by }
+func RelayBy(by http.RoundTripper) { plainTransport = by }

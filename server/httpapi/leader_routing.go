@@ -18,8 +18,8 @@ import (
 
 // The query parameter that allows a stale read.
 const (
-	consistency = "consistency"
-	stale       = "stale"
+	consistencyParam = "consistency"
+	staleConsistency = "stale"
 )
 
 // leaderTimeout is how long a request waits for a leader to be known. startTimeout is how long it waits for the
@@ -40,24 +40,24 @@ func Front(c *coordinator.Coordinator, next http.Handler) http.Handler {
 
 // FrontWithTLS is Front for a secure cluster: it forwards requests to the leader with this TLS configuration.
 func FrontWithTLS(c *coordinator.Coordinator, config *tls.Config, next http.Handler) http.Handler {
-	f := &front{coordinator: c, node: c.Node(), next: next, relay: &relay{coordinator: c, name: c.Node().Name()}}
+	f := &leaderRouter{coordinator: c, node: c.Node(), next: next, proxy: &leaderProxy{coordinator: c, name: c.Node().Name()}}
 	if config != nil {
-		f.relay.secure = relayTransport(config)
+		f.proxy.secureTransport = relayTransport(config)
 	}
 	return http.HandlerFunc(f.serve)
 }
 
-type front struct {
+type leaderRouter struct {
 	coordinator *coordinator.Coordinator
 	node        *replica.Node
 	next        http.Handler
-	relay       *relay
+	proxy       *leaderProxy
 }
 
-func (f *front) serve(w http.ResponseWriter, r *http.Request) {
+func (f *leaderRouter) serve(w http.ResponseWriter, r *http.Request) {
 	// A leader with clock skew does not begin its term until its clock is confirmed, so let that request through
 	// (C24).
-	if local(r.URL.Path) || r.Method == http.MethodPost && r.URL.Path == "/v1/cluster/clock" && f.node.Leading() {
+	if isNodeLocal(r.URL.Path) || r.Method == http.MethodPost && r.URL.Path == "/v1/cluster/clock" && f.node.Leading() {
 		f.next.ServeHTTP(w, r)
 		return
 	}
@@ -68,28 +68,28 @@ func (f *front) serve(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 	}
-	patience := time.NewTimer(startTimeout)
-	defer patience.Stop()
+	timeout := time.NewTimer(startTimeout)
+	defer timeout.Stop()
 	select {
 	case <-f.coordinator.Ready(): // until then, reads could miss acknowledged writes
-	case <-patience.C:
-		f.noLeader(w)
+	case <-timeout.C:
+		f.writeNoLeader(w)
 		return
 	case <-r.Context().Done(): // avoid an empty 200: the node may be stopping while the client still waits
-		f.noLeader(w)
+		f.writeNoLeader(w)
 		return
 	}
-	if isRead(r) && r.URL.Query().Get(consistency) == stale {
-		w.Header().Set("Hone-Consistency", stale)
+	if isRead(r) && r.URL.Query().Get(consistencyParam) == staleConsistency {
+		w.Header().Set("Hone-Consistency", staleConsistency)
 		w.Header().Set("Hone-Sequence", strconv.FormatUint(f.node.Sequence(), 10))
 		f.next.ServeHTTP(w, r)
 		return
 	}
-	f.lead(w, r)
+	f.serveOrForward(w, r)
 }
 
-// local reports whether a path is about the node itself, or the same on every node.
-func local(path string) bool {
+// isNodeLocal reports whether a path is about the node itself, or the same on every node.
+func isNodeLocal(path string) bool {
 	return path == "/v1/node" || path == "/v1/whoami" || path == "/healthz" || path == "/readyz" || path == "/metrics" || path == "/openapi.json" || path == "/openapi.yaml" || path == "/docs" || strings.HasPrefix(path, "/docs/")
 }
 
@@ -99,47 +99,47 @@ func isRead(r *http.Request) bool {
 		r.Method == http.MethodPost && r.URL.Path == "/v1/sql"
 }
 
-// lead serves the request if this node leads, or else sends it to the leader. It waits until either is possible.
-// It also waits while the leader is silent: a client that was sent to a dead leader would back off, and miss the end of
-// the election.
-func (f *front) lead(w http.ResponseWriter, r *http.Request) {
-	patience := time.NewTimer(leaderTimeout)
-	defer patience.Stop()
+// serveOrForward serves the request if this node leads, or else sends it to the leader. It waits until either is
+// possible. It also waits while the leader is silent: a client that was sent to a dead leader would back off, and miss
+// the end of the election.
+func (f *leaderRouter) serveOrForward(w http.ResponseWriter, r *http.Request) {
+	timeout := time.NewTimer(leaderTimeout)
+	defer timeout.Stop()
 	for {
-		moved := f.coordinator.Moved()
+		leaderChanged := f.coordinator.Moved()
 		if _, leads := f.coordinator.LeadsSince(); leads {
 			if !isRead(r) {
 				if r.Header.Get("Upgrade") == "" {
-					w = &verifyingWriter{ResponseWriter: w, front: f, request: r}
+					w = &verifyingWriter{ResponseWriter: w, leaderRouter: f, request: r}
 				}
 				f.next.ServeHTTP(w, r)
 				return
 			}
-			if f.read(w, r) {
+			if f.serveRead(w, r) {
 				return
 			}
 		} else if leader, ok := f.coordinator.Elsewhere(); ok && !f.node.LeaderSilent() && r.Header.Get(relayedBy) == "" {
 			if !followsRedirects(r) {
-				f.relay.serve(w, r, leader)
+				f.proxy.serve(w, r, leader)
 			} else {
 				redirect(w, r, leader)
 			}
 			return
 		}
 		select {
-		case <-moved:
-		case <-patience.C:
-			f.noLeader(w)
+		case <-leaderChanged:
+		case <-timeout.C:
+			f.writeNoLeader(w)
 			return
 		case <-r.Context().Done():
-			f.noLeader(w)
+			f.writeNoLeader(w)
 			return
 		}
 	}
 }
 
-// read serves a read if this node is still the leader.
-func (f *front) read(w http.ResponseWriter, r *http.Request) (answered bool) {
+// serveRead serves a read if this node is still the leader.
+func (f *leaderRouter) serveRead(w http.ResponseWriter, r *http.Request) (served bool) {
 	if !fault.Planted("read without asking the others") && f.node.Verify() != nil {
 		return false
 	}
@@ -148,11 +148,11 @@ func (f *front) read(w http.ResponseWriter, r *http.Request) (answered bool) {
 		return true
 	}
 	// Cancel the read when leadership ends: a long poll on a deposed leader might never finish.
-	ctx, end, leads := f.coordinator.WhileLeading(r.Context())
+	ctx, cancel, leads := f.coordinator.WhileLeading(r.Context())
 	if !leads {
 		return false
 	}
-	defer end()
+	defer cancel()
 	f.next.ServeHTTP(w, r.WithContext(ctx))
 	return true
 }
@@ -177,28 +177,28 @@ func redirect(w http.ResponseWriter, r *http.Request, leader state.Node) {
 // retry.
 type verifyingWriter struct {
 	http.ResponseWriter
-	front   *front
-	request *http.Request
-	// again is true if the client was told to retry, so that the original response is discarded.
-	again bool
+	leaderRouter *leaderRouter
+	request      *http.Request
+	// discard is true if the client was told to retry, so that the handler's response is dropped.
+	discard bool
 }
 
 func (w *verifyingWriter) WriteHeader(status int) {
-	if status < 400 || status >= 500 || w.front.node.Verify() == nil {
+	if status < 400 || status >= 500 || w.leaderRouter.node.Verify() == nil {
 		w.ResponseWriter.WriteHeader(status)
 		return
 	}
-	w.again = true
+	w.discard = true
 	clear(w.Header())
-	if leader, ok := w.front.coordinator.Elsewhere(); ok && followsRedirects(w.request) && w.request.Header.Get(relayedBy) == "" {
+	if leader, ok := w.leaderRouter.coordinator.Elsewhere(); ok && followsRedirects(w.request) && w.request.Header.Get(relayedBy) == "" {
 		redirect(w.ResponseWriter, w.request, leader)
 	} else {
-		w.front.noLeader(w.ResponseWriter)
+		w.leaderRouter.writeNoLeader(w.ResponseWriter)
 	}
 }
 
 func (w *verifyingWriter) Write(b []byte) (int, error) {
-	if w.again {
+	if w.discard {
 		return len(b), nil
 	}
 	return w.ResponseWriter.Write(b)
@@ -207,7 +207,7 @@ func (w *verifyingWriter) Write(b []byte) (int, error) {
 // Unwrap is for http.ResponseController.
 func (w *verifyingWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
-func (f *front) noLeader(w http.ResponseWriter) {
+func (f *leaderRouter) writeNoLeader(w http.ResponseWriter) {
 	w.Header().Set("Retry-After", "1")
 	route.WriteProblem(w, api.NewProblem(http.StatusServiceUnavailable,
 		fmt.Sprintf("node %s knows of no leader at the moment; try another node, or retry the request", f.node.Name())))

@@ -17,16 +17,15 @@ import (
 // own host name resolves to this machine, by the Host header.
 type Door struct {
 	hosts map[string]bool
-	// local is true if the server listens only on loopback.
-	local  bool
-	origin http.CrossOriginProtection
+	// loopbackOnly is true if the server listens only on loopback.
+	loopbackOnly bool
+	origin       http.CrossOriginProtection
 }
 
-// NewDoor returns a Door that allows the given host names. Unless local is true, meaning that the server listens
-// only on loopback, it also allows every name without a dot: those belong to the local network, like Docker Compose
-// service names.
-func NewDoor(local bool, hosts ...string) (*Door, error) {
-	d := &Door{hosts: map[string]bool{}, local: local}
+// NewDoor returns a Door that allows the given host names. Unless the server listens only on loopback, it also allows
+// every name without a dot: those belong to the local network, like Docker Compose service names.
+func NewDoor(loopbackOnly bool, hosts ...string) (*Door, error) {
+	d := &Door{hosts: map[string]bool{}, loopbackOnly: loopbackOnly}
 	for _, host := range hosts {
 		name, ok := hostName(host)
 		if !ok || strings.ContainsAny(host, "/@* ") {
@@ -58,12 +57,12 @@ func (d *Door) Guard(next http.Handler) http.Handler {
 // every GET, but a GET opens the worker websocket, and other GETs are expensive. Only a navigation, where a user
 // follows a link, is harmless. That of a frame is not, because a page can repeat it unnoticed.
 func forOriginCheck(r *http.Request) *http.Request {
-	if to := r.Header.Get("Sec-Fetch-Dest"); r.Method == http.MethodGet && r.Header.Get("Sec-Fetch-Mode") == "navigate" && (to == "" || to == "document") {
+	if dest := r.Header.Get("Sec-Fetch-Dest"); r.Method == http.MethodGet && r.Header.Get("Sec-Fetch-Mode") == "navigate" && (dest == "" || dest == "document") {
 		return r
 	}
-	changing := *r
-	changing.Method = http.MethodPost
-	return &changing
+	asPost := *r
+	asPost.Method = http.MethodPost
+	return &asPost
 }
 
 // allowsHost reports whether a Host header is allowed. Every IP address is, because DNS rebinding needs a name. So is
@@ -79,7 +78,7 @@ func (d *Door) allowsHost(host string) bool {
 	if _, err := netip.ParseAddr(name); err == nil {
 		return true
 	}
-	return name == "localhost" || strings.HasSuffix(name, ".localhost") || d.hosts[name] || !d.local && !strings.Contains(name, ".")
+	return name == "localhost" || strings.HasSuffix(name, ".localhost") || d.hosts[name] || !d.loopbackOnly && !strings.Contains(name, ".")
 }
 
 // hostName returns the normalised host of a Host header, without the port.

@@ -25,16 +25,16 @@ import (
 // leader does not forward the request again.
 const relayedBy = "Hone-Relayed-By"
 
-// relay is a reverse proxy to the leader. It serves clients that cannot follow a redirect.
-type relay struct {
+// leaderProxy is a reverse proxy to the leader. It serves clients that cannot follow a redirect.
+type leaderProxy struct {
 	coordinator *coordinator.Coordinator
 	name        string
-	// secure replaces relaying in a secure cluster.
-	secure http.RoundTripper
+	// secureTransport replaces plainTransport in a secure cluster.
+	secureTransport http.RoundTripper
 }
 
-// relaying is the transport from a follower to the leader in a cluster without TLS.
-var relaying http.RoundTripper = relayTransport(nil)
+// plainTransport is the transport from a follower to the leader in a cluster without TLS.
+var plainTransport http.RoundTripper = relayTransport(nil)
 
 func relayTransport(config *tls.Config) *http.Transport {
 	return &http.Transport{
@@ -69,35 +69,35 @@ func followsRedirects(r *http.Request) bool {
 
 // serve forwards a request to the leader. It cancels the request if the leader changes, because the old leader may
 // be suspended and never respond.
-func (p *relay) serve(w http.ResponseWriter, r *http.Request, leader state.Node) {
-	to, err := url.Parse(leaderURL(r, leader))
+func (p *leaderProxy) serve(w http.ResponseWriter, r *http.Request, leader state.Node) {
+	target, err := url.Parse(leaderURL(r, leader))
 	if err != nil {
-		p.again(w, leader, err)
+		p.writeRetry(w, leader, err)
 		return
 	}
-	ctx, moved := context.WithCancelCause(r.Context())
-	defer moved(nil)
+	ctx, cancel := context.WithCancelCause(r.Context())
+	defer cancel(nil)
 	go func() {
 		for {
-			turn := p.coordinator.Moved()
-			now, elsewhere := p.coordinator.Elsewhere()
-			if _, here := p.coordinator.LeadsSince(); here || elsewhere && now.URL != leader.URL {
-				moved(errLeaderMoved)
+			leaderChanged := p.coordinator.Moved()
+			current, elsewhere := p.coordinator.Elsewhere()
+			if _, leads := p.coordinator.LeadsSince(); leads || elsewhere && current.URL != leader.URL {
+				cancel(errLeaderMoved)
 				return
 			}
 			select {
-			case <-turn:
+			case <-leaderChanged:
 			case <-ctx.Done():
 				return
 			}
 		}
 	}()
 	(&httputil.ReverseProxy{
-		Transport:     cmp.Or(p.secure, relaying),
+		Transport:     cmp.Or(p.secureTransport, plainTransport),
 		FlushInterval: -1, // a campaign watch needs each line immediately
 		ErrorLog:      log.New(io.Discard, "", 0),
 		Rewrite: func(r *httputil.ProxyRequest) {
-			r.SetURL(to)
+			r.SetURL(target)
 			r.Out.Header.Set(relayedBy, p.name)
 			// The request has passed this node's origin check. The leader's check expects other host names.
 			for name := range r.Out.Header {
@@ -110,16 +110,16 @@ func (p *relay) serve(w http.ResponseWriter, r *http.Request, leader state.Node)
 			if errors.Is(context.Cause(ctx), errLeaderMoved) {
 				err = errLeaderMoved
 			}
-			p.again(w, leader, err)
+			p.writeRetry(w, leader, err)
 		},
 	}).ServeHTTP(w, r.WithContext(ctx))
 }
 
 var errLeaderMoved = errors.New("the leader has changed")
 
-// again tells the client that the outcome of its request is unknown, and that it should retry. The client need not
-// wait, because this node holds the next request during an election.
-func (p *relay) again(w http.ResponseWriter, leader state.Node, err error) {
+// writeRetry tells the client that the outcome of its request is unknown, and that it should retry. The client need not
+// wait, because this node delays the next request during an election.
+func (p *leaderProxy) writeRetry(w http.ResponseWriter, leader state.Node, err error) {
 	w.Header().Set("Retry-After", "0")
 	route.WriteProblem(w, api.NewProblem(http.StatusServiceUnavailable,
 		fmt.Sprintf("node %s got no response from the leader, node %s (%v); retry the request", p.name, leader.Name, err)))

@@ -51,16 +51,16 @@ func (l *RequestLog) Wrap(next http.Handler) http.Handler {
 			id = rand.Text()[:16]
 			r.Header.Set(RequestIDHeader, id) // so that the leader logs a relayed request under the same ID
 		}
-		ctx, began, response := route.WithRequestID(r.Context(), id), time.Now(), &recordedResponse{ResponseWriter: w, id: id}
+		ctx, start, response := route.WithRequestID(r.Context(), id), time.Now(), &recordedResponse{ResponseWriter: w, id: id}
 		defer func() { // also if the handler aborts the connection
-			response.begin(http.StatusOK)
+			response.recordStatus(http.StatusOK)
 			l.mu.Lock()
 			l.responses[response.status]++
 			l.mu.Unlock()
-			// Rejected credentials are logged as sums, so that an unknown client cannot flood the log.
+			// Rejected credentials are logged as counts, so that an unknown client cannot flood the log.
 			if response.status != http.StatusUnauthorized && l.logger.Enabled(ctx, slog.LevelInfo) {
 				l.logger.InfoContext(ctx, "request", "method", r.Method, "path", loggedPath(r.URL.Path), "status", response.status,
-					"seconds", time.Since(began).Round(time.Microsecond).Seconds(), "client", r.RemoteAddr)
+					"seconds", time.Since(start).Round(time.Microsecond).Seconds(), "client", r.RemoteAddr)
 			}
 		}()
 		next.ServeHTTP(response, r.WithContext(ctx))
@@ -83,8 +83,9 @@ type recordedResponse struct {
 	status int
 }
 
-// begin sets the header last, which replaces the copy in a relayed response.
-func (r *recordedResponse) begin(status int) {
+// recordStatus keeps the first status, and sets the ID header. It does so just before the header is sent, which
+// replaces the leader's copy of the ID in a forwarded response.
+func (r *recordedResponse) recordStatus(status int) {
 	if r.status == 0 {
 		r.Header().Set(RequestIDHeader, r.id)
 	}
@@ -93,19 +94,19 @@ func (r *recordedResponse) begin(status int) {
 
 func (r *recordedResponse) WriteHeader(status int) {
 	if status >= http.StatusOK || status == http.StatusSwitchingProtocols { // not 100 Continue
-		r.begin(status)
+		r.recordStatus(status)
 	}
 	r.ResponseWriter.WriteHeader(status)
 }
 
 func (r *recordedResponse) Write(p []byte) (int, error) {
-	r.begin(http.StatusOK)
+	r.recordStatus(http.StatusOK)
 	return r.ResponseWriter.Write(p)
 }
 
 // ReadFrom keeps sendfile available.
 func (r *recordedResponse) ReadFrom(from io.Reader) (int64, error) {
-	r.begin(http.StatusOK)
+	r.recordStatus(http.StatusOK)
 	return io.Copy(r.ResponseWriter, from)
 }
 
@@ -114,13 +115,13 @@ func (r *recordedResponse) Flush() { _ = r.FlushError() } // the next write repo
 
 // FlushError supports [http.ResponseController].
 func (r *recordedResponse) FlushError() error {
-	r.begin(http.StatusOK)
+	r.recordStatus(http.StatusOK)
 	return http.NewResponseController(r.ResponseWriter).Flush()
 }
 
 // Hijack implements [http.Hijacker], for WebSockets.
 func (r *recordedResponse) Hijack() (net.Conn, *bufio.ReadWriter, error) {
-	r.begin(http.StatusSwitchingProtocols)
+	r.recordStatus(http.StatusSwitchingProtocols)
 	return http.NewResponseController(r.ResponseWriter).Hijack()
 }
 

@@ -17,7 +17,7 @@ import (
 	"hone/server/httpapi/route"
 )
 
-// auditLine is a line of the audit file. Its keys are promised to log shippers in docs/security.md.
+// auditLine is a line of the audit file. Its keys are stable: docs/security.md documents them for log shippers.
 type auditLine struct {
 	Time   time.Time `json:"time"`
 	Event  string    `json:"event"`
@@ -32,8 +32,8 @@ type auditLine struct {
 // concurrent use, and a repeat costs one map update. The resource must exist, so that clients cannot choose the text.
 func (r *request) auditRead(kind route.Kind, name string) {
 	host, _, _ := net.SplitHostPort(r.client)
-	by := state.Request{Author: r.who.Name, TokenID: r.who.TokenID, Role: string(r.who.Role), Operation: r.operation, Kind: kind, Name: name}
-	if read := (auditLine{Event: "read", Request: by, Client: host}); r.guard.o.AuditLog != "" && r.guard.reads.isFirst(read) {
+	entry := state.Request{Author: r.caller.Name, TokenID: r.caller.TokenID, Role: string(r.caller.Role), Operation: r.operation, Kind: kind, Name: name}
+	if read := (auditLine{Event: "read", Request: entry, Client: host}); r.guard.options.AuditLog != "" && r.guard.reads.isFirst(read) {
 		r.guard.writeRead(read, 1)
 	}
 }
@@ -41,13 +41,13 @@ func (r *request) auditRead(kind route.Kind, name string) {
 func (g *Guard) writeRead(read auditLine, requests uint64) {
 	read.Time, read.Requests = time.Now().UTC(), requests
 	if err := g.appendAudit(read); err != nil {
-		g.o.Logger.Error("a read is missing from the audit file", "read", read, "error", err)
+		g.options.Logger.Error("a read is missing from the audit file", "read", read, "error", err)
 	}
 }
 
 // openAudit opens the audit file for one use, so that it can be rotated at any time.
 func (g *Guard) openAudit() (*os.File, error) {
-	return os.OpenFile(g.o.AuditLog, os.O_RDWR|os.O_APPEND|os.O_CREATE, 0o600)
+	return os.OpenFile(g.options.AuditLog, os.O_RDWR|os.O_APPEND|os.O_CREATE, 0o600)
 }
 
 // appendAudit appends lines in one write, so that concurrent calls do not mix them.
@@ -60,23 +60,23 @@ func (g *Guard) appendAudit(lines ...auditLine) error {
 	for i := range lines {
 		err = errors.Join(err, json.NewEncoder(&text).Encode(&lines[i]))
 	}
-	_, failed := text.WriteTo(file)
-	return errors.Join(err, failed, file.Sync(), file.Close())
+	_, writeErr := text.WriteTo(file)
+	return errors.Join(err, writeErr, file.Sync(), file.Close())
 }
 
 // writeChanges appends the changes that the file lacks; after an error, the next call does. It follows the state, not
 // the Raft log, so it also writes the changes that a node receives in a snapshot.
 func (g *Guard) writeChanges() (err error) {
-	if g.o.AuditLog != "" && g.written == nil {
-		g.written, err = g.resumeAudit()
+	if g.options.AuditLog != "" && g.lastAudited == nil {
+		g.lastAudited, err = g.resumeAudit()
 	}
-	if g.written == nil {
+	if g.lastAudited == nil {
 		return err
 	}
 	var changes []state.AuditEntry
 	g.node.View(func(s *state.State) { changes = s.AuditLog() })
 	// The time comes first, because a cluster that is restored from a snapshot repeats numbers.
-	from, _ := slices.BinarySearchFunc(changes, g.written, func(e state.AuditEntry, l *auditLine) int {
+	from, _ := slices.BinarySearchFunc(changes, g.lastAudited, func(e state.AuditEntry, l *auditLine) int {
 		return cmp.Or(time.UnixMicro(e.At).Compare(l.Time), cmp.Compare(e.Number, l.Number), -1)
 	})
 	lines := lists.Map(changes[from:], func(e state.AuditEntry) auditLine {
@@ -86,12 +86,12 @@ func (g *Guard) writeChanges() (err error) {
 		return nil
 	}
 	if err := g.appendAudit(lines...); err != nil {
-		g.written = nil // some lines may be in the file
+		g.lastAudited = nil // some lines may be in the file
 		return err
 	}
-	g.written = new(lines[len(lines)-1])
-	position, err := json.Marshal(g.written)
-	return errors.Join(err, ca.WriteSecret(g.o.AuditPosition, position))
+	g.lastAudited = new(lines[len(lines)-1])
+	position, err := json.Marshal(g.lastAudited)
+	return errors.Join(err, ca.WriteSecret(g.options.AuditPosition, position))
 }
 
 // resumeAudit returns the latest change that was written. The position file outlives a rotation, but after a crash the
@@ -107,7 +107,7 @@ func (g *Guard) resumeAudit() (*auditLine, error) {
 	if err == nil && len(tail) > 0 && tail[len(tail)-1] != '\n' {
 		_, err = file.WriteString("\n")
 	}
-	position, _ := os.ReadFile(g.o.AuditPosition) // without it, changes may be repeated, but none is lost
+	position, _ := os.ReadFile(g.options.AuditPosition) // without it, changes may be repeated, but none is lost
 	last := new(auditLine)
 	for text := range bytes.Lines(slices.Concat(position, []byte("\n"), tail)) {
 		if line := new(auditLine); json.Unmarshal(text, line) == nil && line.Event == "change" && !line.Time.Before(last.Time) {

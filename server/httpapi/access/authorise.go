@@ -21,42 +21,42 @@ import (
 	"hone/server/httpapi/route"
 )
 
-// request implements [route.Access].
+// request is the access state of one HTTP request or Flight SQL call. It implements [route.Access].
 type request struct {
-	guard *Guard
-	who   principal
-	// failed is why the caller is not authenticated, and presented is set if it sent a token.
-	failed    reason
-	presented bool
-	client    string
-	operation string
-	logOnly   bool
-	// generates is set for a worker on one of its own routes. It gets the units and assets of private spaces too.
-	generates bool
+	guard  *Guard
+	caller principal
+	// authFailure is why the caller is not authenticated, or "". sentToken is set if such a caller sent a token.
+	authFailure reason
+	sentToken   bool
+	client      string
+	operation   string
+	logOnly     bool
+	// onWorkerRoute is set for a worker on one of its own routes. It gets the units and assets of private spaces too.
+	onWorkerRoute bool
 	// kind and name identify the first resource that the request changes, for the audit log. Only the handler's
 	// goroutine sets them, before it proposes.
 	kind, name string
-	// claim is the name that the request's commands take for its owner. It is set like kind.
+	// claim assigns a name to the caller's owner, together with the request's commands. It is set like kind.
 	claim *state.AssignOwner
 }
 
 // Authorise is the first middleware of every route (C33).
 func (g *Guard) Authorise(c huma.Context, next func(huma.Context)) {
 	op := c.Operation()
-	in, w := humago.Unwrap(c)
-	r := &request{guard: g, client: in.RemoteAddr, operation: op.OperationID, logOnly: g.o.LogOnly && !grantsAccess(op)}
-	if g.o.Authority == nil {
-		r.who.Role = api.RoleOperator
+	httpRequest, w := humago.Unwrap(c)
+	r := &request{guard: g, client: httpRequest.RemoteAddr, operation: op.OperationID, logOnly: g.options.LogOnly && !grantsAccess(op)}
+	if g.options.Authority == nil {
+		r.caller.Role = api.RoleOperator
 	} else {
-		r.who, r.failed = g.authenticate(in)
-		r.presented = r.failed != "" && bearer(in.Header.Get("Authorization")) != ""
+		r.caller, r.authFailure = g.authenticate(httpRequest)
+		r.sentToken = r.authFailure != "" && bearer(httpRequest.Header.Get("Authorization")) != ""
 		stale := w.Header().Get("Hone-Consistency") != "" // set by Front
-		if p := r.admit(r.failed, route.Roles(op), stale); p != nil {
+		if p := r.admit(r.authFailure, route.Roles(op), stale); p != nil {
 			writeRefusal(w, p)
 			return
 		}
-		r.generates = r.who.Role == api.RoleWorker && slices.Contains(route.Roles(op), api.RoleWorker)
-		if err := r.seeNamed(c); err != nil {
+		r.onWorkerRoute = r.caller.Role == api.RoleWorker && slices.Contains(route.Roles(op), api.RoleWorker)
+		if err := r.checkURLVisibility(c); err != nil {
 			route.WriteProblem(w, api.ProblemFrom(err))
 			return
 		}
@@ -66,21 +66,21 @@ func (g *Guard) Authorise(c huma.Context, next func(huma.Context)) {
 		next(huma.WithContext(c, ctx))
 		return
 	}
-	path := clip(in.URL.Path)
+	path := clip(httpRequest.URL.Path)
 	ctx = replica.WithRequest(ctx, func() state.Request {
-		by := state.Request{Author: r.who.Name, TokenID: r.who.TokenID, Operation: op.OperationID, Path: path, Kind: r.kind, Name: clip(r.name), Claim: r.claim}
-		if r.who.Name != "" {
-			by.Role = string(r.who.Role)
+		entry := state.Request{Author: r.caller.Name, TokenID: r.caller.TokenID, Operation: op.OperationID, Path: path, Kind: r.kind, Name: clip(r.name), Claim: r.claim}
+		if r.caller.Name != "" {
+			entry.Role = string(r.caller.Role)
 		}
-		return by
+		return entry
 	})
-	if err := r.ownNamed(ctx, c); err != nil {
+	if err := r.checkURLOwners(ctx, c); err != nil {
 		route.WriteProblem(w, api.ProblemFrom(err))
 		return
 	}
 	next(huma.WithContext(c, ctx))
-	if slices.Contains(postPaths, op.Path) && r.who.Name != "" && c.Status() == http.StatusOK && g.posts.isFirst([3]string{r.who.TokenID, r.operation, r.name}) {
-		route.Note(ctx, g.node, g.o.Logger)
+	if slices.Contains(postPaths, op.Path) && r.caller.Name != "" && c.Status() == http.StatusOK && g.posts.isFirst([3]string{r.caller.TokenID, r.operation, r.name}) {
+		route.Note(ctx, g.node, g.options.Logger)
 	}
 }
 
@@ -94,47 +94,48 @@ func allows(role api.Role, op *huma.Operation) bool {
 	return slices.ContainsFunc(route.Roles(op), role.Includes)
 }
 
-// admit returns the response to a caller that may not use a route. stale is set if the node answers from its own state.
-func (r *request) admit(failed reason, roles []api.Role, stale bool) *api.Problem {
+// admit returns nil if the caller may use a route with these roles, and otherwise the error response. stale is set if
+// the node serves the request from its own state, which may lag behind the leader's.
+func (r *request) admit(authFailure reason, roles []api.Role, stale bool) *api.Problem {
 	g := r.guard
-	if failed == "" && r.who.used && !slices.Contains(roles, api.RoleNode) {
-		failed = usedToken
+	if authFailure == "" && r.caller.used && !slices.Contains(roles, api.RoleNode) {
+		authFailure = usedToken
 	}
-	if failed != "" {
-		known := r.who.Name
-		r.who = principal{Caller: api.Caller{Role: api.RoleAnyone}}
-		if g.o.LogOnly {
-			r.who.Role = api.RoleOperator // as before the migration
+	if authFailure != "" {
+		tokenName := r.caller.Name
+		r.caller = principal{Caller: api.Caller{Role: api.RoleAnyone}}
+		if g.options.LogOnly {
+			r.caller.Role = api.RoleOperator // as before the migration
 		}
 		if slices.Contains(roles, api.RoleAnyone) {
 			return nil
 		}
-		if failed == unknownToken && !r.logOnly && !g.started() {
-			return starting()
+		if authFailure == unknownToken && !r.logOnly && !g.started() {
+			return stillStartingProblem()
 		}
-		return r.refuse(failed, known, unauthenticated(failed))
+		return r.refuse(authFailure, tokenName, unauthenticated(authFailure))
 	}
 	switch {
-	case !slices.ContainsFunc(roles, r.who.Has):
-		return r.refuse(wrongRole, r.who.Name, route.Forbidden("%s, but this request needs the role %s", r.describe(), JoinRoles(roles, " or ")))
-	case r.who.derived && r.who.Role == api.RoleOperator && r.operation != createTokens && r.operation != "cluster": // tokens list the nodes
-		return r.refuse(wrongRole, r.who.Name, route.Forbidden("the recovery token can only create tokens"))
-	case stale && r.who.Role != api.RoleOperator && !r.who.derived && !r.logOnly && g.isolated():
+	case !slices.ContainsFunc(roles, r.caller.Has):
+		return r.refuse(wrongRole, r.caller.Name, route.Forbidden("%s, but this request needs the role %s", r.describe(), JoinRoles(roles, " or ")))
+	case r.caller.derived && r.caller.Role == api.RoleOperator && r.operation != createTokens && r.operation != "cluster": // tokens list the nodes
+		return r.refuse(wrongRole, r.caller.Name, route.Forbidden("the recovery token can only create tokens"))
+	case stale && r.caller.Role != api.RoleOperator && !r.caller.derived && !r.logOnly && g.isolated():
 		return api.NewProblem(http.StatusServiceUnavailable,
 			"this node has no leader and may have missed a revocation, so it serves only operators")
 	}
 	return nil
 }
 
-func starting() *api.Problem {
+func stillStartingProblem() *api.Problem {
 	return api.NewProblem(http.StatusServiceUnavailable, "the node is still starting, and cannot check this token yet")
 }
 
-func (g *Guard) started() bool { return wait.Closed(g.o.Coordinator.Ready()) }
+func (g *Guard) started() bool { return wait.Closed(g.options.Coordinator.Ready()) }
 
 // refuse records a refusal, and returns p unless refusals are only logged.
-func (r *request) refuse(why reason, token string, p *api.Problem) *api.Problem {
-	r.guard.refusals.add(refusal{reason: why, client: r.client, token: token, operation: r.operation, allowed: r.logOnly})
+func (r *request) refuse(cause reason, token string, p *api.Problem) *api.Problem {
+	r.guard.refusals.add(refusal{reason: cause, client: r.client, token: token, operation: r.operation, allowed: r.logOnly})
 	if r.logOnly {
 		return nil
 	}
@@ -142,18 +143,18 @@ func (r *request) refuse(why reason, token string, p *api.Problem) *api.Problem 
 }
 
 // forbid is refuse for a caller with a valid token.
-func (r *request) forbid(why reason, format string, args ...any) error {
-	if p := r.refuse(why, r.who.Name, route.Forbidden(format, args...)); p != nil {
+func (r *request) forbid(cause reason, format string, args ...any) error {
+	if p := r.refuse(cause, r.caller.Name, route.Forbidden(format, args...)); p != nil {
 		return p
 	}
 	return nil
 }
 
 func (r *request) describe() string {
-	if r.who.readOnly {
-		return fmt.Sprintf("this is the read-only form of token %s", r.who.Name)
+	if r.caller.readOnly {
+		return fmt.Sprintf("this is the read-only form of token %s", r.caller.Name)
 	}
-	return fmt.Sprintf("token %s has the role %s", r.who.Name, r.who.Role)
+	return fmt.Sprintf("token %s has the role %s", r.caller.Name, r.caller.Role)
 }
 
 // JoinRoles lists roles for a message.
@@ -164,17 +165,17 @@ func JoinRoles(roles []api.Role, separator string) string {
 // clip bounds client-supplied text that enters the state.
 func clip(text string) string { return humanize.Clip(text, 256) }
 
-func (r *request) Caller() api.Caller { return r.who.Caller }
+func (r *request) Caller() api.Caller { return r.caller.Caller }
 
 func (r *request) Require(role api.Role, action string) error {
-	if r.who.Has(role) {
+	if r.caller.Has(role) {
 		return nil
 	}
 	return r.forbid(wrongRole, "%s, but only the role %s may %s", r.describe(), role, action)
 }
 
 func (r *request) ReadProtected(dataset string) error {
-	if !r.who.judges && !r.who.Has(api.RoleOperator) {
+	if !r.caller.runsGates && !r.caller.Has(api.RoleOperator) {
 		if err := r.forbid(protectedData, "%s, but dataset %s is protected: only gates and operators may read its records", r.describe(), dataset); err != nil {
 			return err
 		}
@@ -184,12 +185,12 @@ func (r *request) ReadProtected(dataset string) error {
 }
 
 func (r *request) Redeem(ctx context.Context, holder string) error {
-	if r.who.Role != api.RoleNode || r.who.derived {
+	if r.caller.Role != api.RoleNode || r.caller.derived {
 		return nil
 	}
-	_, err := r.guard.node.Propose(ctx, state.Command{EndTokens: &state.EndTokens{IDs: []string{r.who.TokenID}, Holder: "node " + clip(holder)}})
+	_, err := r.guard.node.Propose(ctx, state.Command{EndTokens: &state.EndTokens{IDs: []string{r.caller.TokenID}, Holder: "node " + clip(holder)}})
 	if errors.Is(err, loop.ErrConflict) {
-		r.guard.refusals.add(refusal{reason: usedToken, client: r.client, token: r.who.Name, operation: r.operation})
+		r.guard.refusals.add(refusal{reason: usedToken, client: r.client, token: r.caller.Name, operation: r.operation})
 		return unauthenticated(usedToken)
 	}
 	return err

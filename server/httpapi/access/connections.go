@@ -18,12 +18,12 @@ type connections struct {
 
 type connection struct {
 	credential credential
-	// end must not block. It may be called repeatedly, but not after the connection was removed.
-	end func()
+	// terminate must not block. It may be called repeatedly, but not after the connection was removed.
+	terminate func()
 }
 
-func (c *connections) add(by credential, end func()) (remove func()) {
-	added := &connection{by, end}
+func (c *connections) add(cred credential, terminate func()) (remove func()) {
+	added := &connection{cred, terminate}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.open == nil {
@@ -39,73 +39,73 @@ func (c *connections) add(by credential, end func()) (remove func()) {
 
 // sweep ends the connections whose credential has ended. It calls ended without the lock, since that may wait for Apply.
 func (c *connections) sweep(ended func(credential) bool) {
-	over, some := map[credential]bool{}, false
+	isEnded, anyEnded := map[credential]bool{}, false
 	c.mu.Lock()
-	for open := range c.open {
-		over[open.credential] = false
+	for conn := range c.open {
+		isEnded[conn.credential] = false
 	}
 	c.mu.Unlock()
-	for by := range over {
-		over[by] = ended(by)
-		some = some || over[by]
+	for cred := range isEnded {
+		isEnded[cred] = ended(cred)
+		anyEnded = anyEnded || isEnded[cred]
 	}
-	if !some {
+	if !anyEnded {
 		return
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for open := range c.open {
-		if over[open.credential] {
-			open.end()
+	for conn := range c.open {
+		if isEnded[conn.credential] {
+			conn.terminate()
 		}
 	}
 }
 
 // addRequest registers an HTTP request until done is called, and the socket that it may become until that is closed.
-func (c *connections) addRequest(by credential, w http.ResponseWriter, r *http.Request) (_ http.ResponseWriter, _ *http.Request, done func()) {
+func (c *connections) addRequest(cred credential, w http.ResponseWriter, r *http.Request) (_ http.ResponseWriter, _ *http.Request, done func()) {
 	ctx, cancel := context.WithCancel(r.Context())
-	control := http.NewResponseController(w)
-	remove := c.add(by, func() {
+	controller := http.NewResponseController(w)
+	remove := c.add(cred, func() {
 		// The deadlines unblock a handler that waits for the client, and keep a cut response from looking complete.
 		// They are unsupported only without a connection.
-		_ = control.SetWriteDeadline(time.Unix(1, 0))
-		_ = control.SetReadDeadline(time.Unix(1, 0))
+		_ = controller.SetWriteDeadline(time.Unix(1, 0))
+		_ = controller.SetReadDeadline(time.Unix(1, 0))
 		cancel()
 	})
 	if r.Header.Get("Upgrade") != "" {
-		w = &upgrading{w, c, by}
+		w = &hijackTracker{w, c, cred}
 	}
 	return w, r.WithContext(ctx), func() { remove(); cancel() }
 }
 
-// upgrading registers a hijacked connection, which may outlive its handler.
-type upgrading struct {
+// hijackTracker registers a hijacked connection, which may outlive its handler.
+type hijackTracker struct {
 	http.ResponseWriter
 	connections *connections
 	credential  credential
 }
 
 // Hijack implements [http.Hijacker].
-func (u *upgrading) Hijack() (net.Conn, *bufio.ReadWriter, error) {
+func (u *hijackTracker) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 	conn, buffered, err := http.NewResponseController(u.ResponseWriter).Hijack()
 	if err != nil {
 		return nil, nil, err
 	}
 	remove := u.connections.add(u.credential, sync.OnceFunc(func() { go closeQuietly(conn) })) // closing TLS may block
-	return socket{conn, remove}, buffered, nil
+	return trackedConn{conn, remove}, buffered, nil
 }
 
 func closeQuietly(c io.Closer) { _ = c.Close() }
 
 // Unwrap supports [http.ResponseController].
-func (u *upgrading) Unwrap() http.ResponseWriter { return u.ResponseWriter }
+func (u *hijackTracker) Unwrap() http.ResponseWriter { return u.ResponseWriter }
 
-type socket struct {
+type trackedConn struct {
 	net.Conn
 	remove func()
 }
 
-func (s socket) Close() error {
+func (s trackedConn) Close() error {
 	s.remove()
 	return s.Conn.Close()
 }

@@ -23,21 +23,22 @@ type principal struct {
 	api.Caller
 	// readOnly is set for the read-only form of a token, and derived for a token that is derived from the CA's key.
 	readOnly, derived bool
-	// judges is set for nodes, gate machines and their gate programs, which read protected datasets.
-	judges bool
+	// runsGates is set for nodes, gate machines and their gate programs, which read protected datasets.
+	runsGates bool
 	// used is set for a one-time token with which a node has joined.
 	used bool
-	// session is when the cookie expires, if the caller sent one instead of a token. It also identifies the session.
-	session time.Time
+	// sessionExpiry is when the cookie expires, if the caller sent one instead of a token. It also identifies the
+	// session.
+	sessionExpiry time.Time
 }
 
 // credential is what an open connection depends on.
 type credential struct {
-	id      string
-	session time.Time
+	id            string
+	sessionExpiry time.Time
 }
 
-func (p *principal) credential() credential { return credential{p.TokenID, p.session} }
+func (p *principal) credential() credential { return credential{p.TokenID, p.sessionExpiry} }
 
 type derivedToken struct {
 	role               api.Role
@@ -58,7 +59,7 @@ func (g *Guard) authenticate(r *http.Request) (principal, reason) {
 	if text := bearer(r.Header.Get("Authorization")); text != "" {
 		return g.verify(text)
 	}
-	if cookie, err := r.Cookie(g.cookie); err == nil {
+	if cookie, err := r.Cookie(g.cookieName); err == nil {
 		return g.verifyCookie(cookie.Value)
 	}
 	return principal{}, noToken
@@ -88,23 +89,23 @@ func (g *Guard) verify(text string) (principal, reason) {
 		return principal{}, invalidToken
 	}
 	hash := presented.Hash()
-	is := func(stored [32]byte) bool { return subtle.ConstantTimeCompare(hash[:], stored[:]) == 1 }
+	matches := func(stored [32]byte) bool { return subtle.ConstantTimeCompare(hash[:], stored[:]) == 1 }
 	if d, ok := g.derived[presented.ID]; ok {
-		who := principal{Caller: api.Caller{Name: "hone:" + presented.ID, Role: d.role}, derived: true, judges: d.role == api.RoleNode}
-		if is(d.readOnlyHash) {
-			who.Role, who.readOnly = api.RoleViewer, true
-		} else if !is(d.hash) {
+		caller := principal{Caller: api.Caller{Name: "hone:" + presented.ID, Role: d.role}, derived: true, runsGates: d.role == api.RoleNode}
+		if matches(d.readOnlyHash) {
+			caller.Role, caller.readOnly = api.RoleViewer, true
+		} else if !matches(d.hash) {
 			return principal{}, invalidToken
 		}
-		return who, ""
+		return caller, ""
 	}
 	stored, ok := g.token(presented.ID)
 	switch {
 	case !ok:
 		return principal{Caller: api.Caller{TokenID: presented.ID}}, unknownToken
-	case is(stored.Hash):
+	case matches(stored.Hash):
 		return principalOf(&stored, false)
-	case is(stored.ReadOnlyHash):
+	case matches(stored.ReadOnlyHash):
 		return principalOf(&stored, true)
 	}
 	return principal{}, invalidToken
@@ -117,40 +118,40 @@ func (g *Guard) token(id string) (t state.Token, ok bool) {
 
 // principalOf returns the principal of a token whose secret the caller has proved to know.
 func principalOf(t *state.Token, readOnly bool) (principal, reason) {
-	who := principal{Caller: api.Caller{Name: t.Name, TokenID: t.ID}, readOnly: readOnly, used: t.Holder != ""}
+	caller := principal{Caller: api.Caller{Name: t.Name, TokenID: t.ID}, readOnly: readOnly, used: t.Holder != ""}
 	switch {
 	case t.Revoked != nil:
-		return who, revokedToken
+		return caller, revokedToken
 	case !t.Active(time.Now().UnixMicro()):
-		return who, expiredToken
+		return caller, expiredToken
 	}
-	who.Role, who.Owners, who.judges = api.Role(t.Role), t.Owners, api.Role(t.Role) == api.RoleGate
+	caller.Role, caller.Owners, caller.runsGates = api.Role(t.Role), t.Owners, api.Role(t.Role) == api.RoleGate
 	if readOnly {
-		who.Role = api.RoleViewer
+		caller.Role = api.RoleViewer
 	}
 	if t.Expires != 0 {
-		who.Expires = route.ToSecond(time.UnixMicro(t.Expires))
+		caller.Expires = route.ToSecond(time.UnixMicro(t.Expires))
 	}
-	return who, ""
+	return caller, ""
 }
 
-// ended reports whether a credential has expired, was revoked or was signed out.
-func (g *Guard) ended(c credential) bool {
+// hasEnded reports whether a credential has expired, was revoked or was signed out.
+func (g *Guard) hasEnded(c credential) bool {
 	now := time.Now()
 	t, known := g.token(c.id)
-	return known && !t.Active(now.UnixMicro()) || !c.session.IsZero() && (now.After(c.session) || t.HasSignedOut(c.session.UnixMicro()))
+	return known && !t.Active(now.UnixMicro()) || !c.sessionExpiry.IsZero() && (now.After(c.sessionExpiry) || t.HasSignedOut(c.sessionExpiry.UnixMicro()))
 }
 
 // unauthenticated returns the response to a failed authentication. Only the holder of a secret learns that its token
 // exists.
-func unauthenticated(why reason) *api.Problem {
-	const ask = "; an operator creates one with hone token create, or with single sign-on run hone login"
+func unauthenticated(cause reason) *api.Problem {
+	const remedy = "; an operator creates one with hone token create, or with single sign-on run hone login"
 	details := map[reason]string{
-		noToken:        "this server requires a token: set HONE_TOKEN or HONE_TOKEN_FILE" + ask,
-		expiredToken:   "the token has expired" + ask,
-		revokedToken:   "the token was revoked" + ask,
-		usedToken:      "the token works once, and a node has joined with it" + ask,
+		noToken:        "this server requires a token: set HONE_TOKEN or HONE_TOKEN_FILE" + remedy,
+		expiredToken:   "the token has expired" + remedy,
+		revokedToken:   "the token was revoked" + remedy,
+		usedToken:      "the token works once, and a node has joined with it" + remedy,
 		expiredSession: "the session has expired or was signed out; sign in again",
 	}
-	return api.NewProblem(http.StatusUnauthorized, cmp.Or(details[why], "the token is not valid on this cluster"+ask))
+	return api.NewProblem(http.StatusUnauthorized, cmp.Or(details[cause], "the token is not valid on this cluster"+remedy))
 }

@@ -40,35 +40,35 @@ type Options struct {
 
 // Guard enforces a node's access rules. It is safe for concurrent use.
 type Guard struct {
-	o    Options
-	node *replica.Node
+	options Options
+	node    *replica.Node
 	// derived holds the tokens that are derived from the CA's key, by ID.
-	derived   map[string]derivedToken
-	cookie    string
-	cookieKey [32]byte
-	// operations returns all routes, and open the methods and paths of those that need no token.
-	operations func() []*huma.Operation
-	open       func() map[[2]string]bool
-	// leaderSeen is when this node last knew of a leader.
-	leaderSeen atomic.Pointer[time.Time]
+	derived    map[string]derivedToken
+	cookieName string
+	cookieKey  [32]byte
+	// operations returns all routes, and publicRoutes is true for the method and path of those that need no token.
+	operations   func() []*huma.Operation
+	publicRoutes func() map[[2]string]bool
+	// leaderSeenAt is when this node last knew of a leader.
+	leaderSeenAt atomic.Pointer[time.Time]
 
-	refusals    refusals
-	reads       repeats[auditLine]
+	refusals    refusalLog
+	reads       repeatCounter[auditLine]
 	connections connections
-	codes       codes
+	codes       codeStore
 	// posts has the token, route and resource of the posts that the audit log has had in this hour.
-	posts repeats[[3]string]
-	// written is the latest change in the audit file, or nil if it has to be looked up. Only Run uses it.
-	written *auditLine
+	posts repeatCounter[[3]string]
+	// lastAudited is the latest change in the audit file, or nil if it has to be looked up. Only Run uses it.
+	lastAudited *auditLine
 }
 
 // New returns a guard. Call [Guard.Register] before it serves requests.
 func New(o Options) *Guard {
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
-	g := &Guard{o: o, cookie: cookieName(""), node: o.Coordinator.Node(), refusals: refusals{log: o.Logger, total: map[reason]uint64{}}, codes: codes{issued: map[[32]byte]code{}}}
-	g.leaderSeen.Store(new(time.Time))
+	g := &Guard{options: o, cookieName: cookieName(""), node: o.Coordinator.Node(), refusals: refusalLog{log: o.Logger, total: map[reason]uint64{}}, codes: codeStore{issued: map[[32]byte]signInCode{}}}
+	g.leaderSeenAt.Store(new(time.Time))
 	if o.Authority != nil {
-		g.cookie = cookieName(g.node.Cluster())
+		g.cookieName = cookieName(g.node.Cluster())
 		g.derived, g.cookieKey = derivedTokens(o.Authority), o.Authority.Key("session cookies")
 	}
 	return g
@@ -81,19 +81,19 @@ type routes struct {
 }
 
 // Register adds the routes for tokens, owners and sessions.
-func (g *Guard) Register(to huma.API) {
-	g.operations = sync.OnceValue(func() []*huma.Operation { return Operations(to.OpenAPI()) })
-	g.open = sync.OnceValue(func() map[[2]string]bool {
-		open := map[[2]string]bool{}
+func (g *Guard) Register(humaAPI huma.API) {
+	g.operations = sync.OnceValue(func() []*huma.Operation { return Operations(humaAPI.OpenAPI()) })
+	g.publicRoutes = sync.OnceValue(func() map[[2]string]bool {
+		public := map[[2]string]bool{}
 		for _, o := range g.operations() {
-			open[[2]string{o.Method, o.Path}] = allows(api.RoleAnyone, o)
+			public[[2]string{o.Method, o.Path}] = allows(api.RoleAnyone, o)
 		}
-		return open
+		return public
 	})
-	c := &routes{route.NewServer(route.Options{Coordinator: g.o.Coordinator, Logger: g.o.Logger}), g}
-	c.tokens(to)
-	c.owners(to)
-	c.sessions(to)
+	c := &routes{route.NewServer(route.Options{Coordinator: g.options.Coordinator, Logger: g.options.Logger}), g}
+	c.registerTokens(humaAPI)
+	c.registerOwners(humaAPI)
+	c.registerSessions(humaAPI)
 }
 
 // Operations returns all operations of an API.
@@ -115,35 +115,35 @@ const (
 	leaderlessLimit = time.Minute
 )
 
-// Run ends the connections of revoked and expired tokens, writes the audit file, and logs the sums of refusals,
+// Run ends the connections of revoked and expired tokens, writes the audit file, and logs the counts of refusals,
 // until ctx ends.
 func (g *Guard) Run(ctx context.Context) error {
 	defer g.refusals.flush()
 	defer g.reads.flush(g.writeRead)
-	if g.o.Authority == nil {
+	if g.options.Authority == nil {
 		<-ctx.Done()
 		return ctx.Err()
 	}
-	unwritten := g.writeChanges()
-	if unwritten != nil {
-		return fmt.Errorf("--audit-log: %w", unwritten)
+	auditErr := g.writeChanges()
+	if auditErr != nil {
+		return fmt.Errorf("--audit-log: %w", auditErr)
 	}
 	sweep, flush, hour := time.Tick(sweepInterval), time.Tick(time.Minute), time.Tick(time.Hour)
 	for {
 		select {
 		case <-sweep:
 			if _, known := g.node.Leader(); known {
-				g.leaderSeen.Store(new(time.Now()))
+				g.leaderSeenAt.Store(new(time.Now()))
 			}
-			g.connections.sweep(g.ended)
-			unwritten = g.writeChanges()
+			g.connections.sweep(g.hasEnded)
+			auditErr = g.writeChanges()
 		case <-hour:
 			g.posts.flush(func([3]string, uint64) {})
 		case <-flush:
 			g.refusals.flush()
 			g.reads.flush(g.writeRead)
-			if unwritten != nil {
-				g.o.Logger.Error("cannot write changes to the audit file; retrying", "error", unwritten)
+			if auditErr != nil {
+				g.options.Logger.Error("cannot write changes to the audit file; retrying", "error", auditErr)
 			}
 		case <-ctx.Done():
 			return cmp.Or(g.writeChanges(), ctx.Err())
@@ -156,7 +156,7 @@ func (g *Guard) Refusals() map[string]uint64 { return g.refusals.totals() }
 
 // Filter is the middleware in front of leader routing. Pages outside the API pass: they get their data from the API.
 func (g *Guard) Filter(next http.Handler) http.Handler {
-	if g.o.Authority == nil {
+	if g.options.Authority == nil {
 		return next
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -166,15 +166,15 @@ func (g *Guard) Filter(next http.Handler) http.Handler {
 				"the URL contains a token, which proxies and browsers record: revoke it, and send tokens only in the Authorization header"))
 			return
 		}
-		who, failed := g.authenticate(r)
-		if failed != "" && !g.o.LogOnly && g.needsToken(r) && (failed != unknownToken || g.leads()) {
-			g.refusals.add(refusal{reason: failed, client: r.RemoteAddr, token: who.Name})
-			writeRefusal(w, unauthenticated(failed))
+		caller, authFailure := g.authenticate(r)
+		if authFailure != "" && !g.options.LogOnly && g.needsToken(r) && (authFailure != unknownToken || g.leads()) {
+			g.refusals.add(refusal{reason: authFailure, client: r.RemoteAddr, token: caller.Name})
+			writeRefusal(w, unauthenticated(authFailure))
 			return
 		}
-		if who.TokenID != "" && (failed == "" || failed == unknownToken) && !g.o.LogOnly && !slices.Contains(sessionPaths, r.URL.Path) {
+		if caller.TokenID != "" && (authFailure == "" || authFailure == unknownToken) && !g.options.LogOnly && !slices.Contains(sessionPaths, r.URL.Path) {
 			var done func()
-			w, r, done = g.connections.addRequest(who.credential(), w, r)
+			w, r, done = g.connections.addRequest(caller.credential(), w, r)
 			defer done()
 		}
 		next.ServeHTTP(w, r)
@@ -185,17 +185,17 @@ func (g *Guard) Filter(next http.Handler) http.Handler {
 var sessionPaths = []string{"/v1/session", "/logout", "/login/sso"}
 
 func (g *Guard) needsToken(r *http.Request) bool {
-	return (strings.HasPrefix(r.URL.Path, "/v1/") || r.URL.Path == "/metrics") && !g.open()[[2]string{r.Method, r.URL.Path}]
+	return (strings.HasPrefix(r.URL.Path, "/v1/") || r.URL.Path == "/metrics") && !g.publicRoutes()[[2]string{r.Method, r.URL.Path}]
 }
 
 func (g *Guard) leads() bool {
-	_, leads := g.o.Coordinator.LeadsSince()
+	_, leads := g.options.Coordinator.LeadsSince()
 	return leads
 }
 
 // isolated reports whether this node may have missed a revocation long ago, or while it was stopped.
 func (g *Guard) isolated() bool {
-	if time.Since(*g.leaderSeen.Load()) < leaderlessLimit {
+	if time.Since(*g.leaderSeenAt.Load()) < leaderlessLimit {
 		return false
 	}
 	_, known := g.node.Leader()
@@ -216,20 +216,20 @@ func hasToken(u *url.URL) bool {
 // AdmitReader authenticates a Flight SQL call by the value of its authorization header. The returned context ends
 // with the token, and the caller must call done. The error is an [*api.Problem].
 func (g *Guard) AdmitReader(ctx context.Context, authorization, client string) (_ context.Context, done func(), err error) {
-	if g.o.Authority == nil {
+	if g.options.Authority == nil {
 		return ctx, func() {}, nil
 	}
-	who, failed := g.verify(bearer(authorization))
-	r := &request{guard: g, who: who, client: client, operation: "flight-sql", logOnly: g.o.LogOnly}
-	if p := r.admit(failed, []api.Role{api.RoleViewer}, true); p != nil {
+	caller, authFailure := g.verify(bearer(authorization))
+	r := &request{guard: g, caller: caller, client: client, operation: "flight-sql", logOnly: g.options.LogOnly}
+	if p := r.admit(authFailure, []api.Role{api.RoleViewer}, true); p != nil {
 		return nil, nil, p
 	}
 	r.auditSearch()
 	ctx, cancel := context.WithCancel(route.WithAccess(ctx, r))
-	if g.o.LogOnly {
+	if g.options.LogOnly {
 		return ctx, cancel, nil
 	}
-	remove := g.connections.add(who.credential(), cancel)
+	remove := g.connections.add(caller.credential(), cancel)
 	return ctx, func() { remove(); cancel() }, nil
 }
 

@@ -81,7 +81,7 @@ func (f *fixture) wants(status int, credential, request, body string) string {
 	if api.IsToken(credential) {
 		r.Header.Set("Authorization", "Bearer "+credential)
 	} else if credential != "" {
-		r.AddCookie(&http.Cookie{Name: f.guard.cookie, Value: credential})
+		r.AddCookie(&http.Cookie{Name: f.guard.cookieName, Value: credential})
 	}
 	if f.handler.ServeHTTP(w, r); w.Code != status {
 		f.T.Fatalf("%s: %d %s, want %d", request, w.Code, w.Body, status)
@@ -117,7 +117,7 @@ func TestExpiryEndsATokenAndItsStreamsC33(t *testing.T) {
 func TestCodesAndSessionsExpire(t *testing.T) {
 	guardedTest(t, false, func(t *testing.T, f *fixture) {
 		token := f.token(api.RoleViewer, time.Hour)
-		session := f.guard.signed(fmt.Sprintf("%s.false.%d", token.ID, time.Now().Add(codeLifetime).Unix()))
+		session := f.guard.sign(fmt.Sprintf("%s.false.%d", token.ID, time.Now().Add(codeLifetime).Unix()))
 		_, code, _ := strings.Cut(f.wants(200, token.Encode(), "POST /v1/session/code", ""), `"code":"`)
 		code, _, _ = strings.Cut(code, `"`)
 		f.wants(200, session, "GET /v1/spaces", "")
@@ -132,7 +132,7 @@ func TestTheRightIDWithAWrongSecretIsRefusedC33(t *testing.T) {
 		for _, id := range []string{f.token(api.RoleOperator, time.Hour).ID, ca.NodeToken, RecoveryToken, ""} {
 			f.wants(401, api.Token{ID: id}.Encode(), "GET /v1/spaces", "")
 		}
-		f.wants(403, f.guard.o.Authority.Token(RecoveryToken).Encode(), "GET /v1/cluster/snapshot", "")
+		f.wants(403, f.guard.options.Authority.Token(RecoveryToken).Encode(), "GET /v1/cluster/snapshot", "")
 	})
 }
 
@@ -159,7 +159,7 @@ func TestRefusalsAreSummedAndStayOutOfRaftC33(t *testing.T) {
 
 func TestManyClientsCannotFillTheLog(t *testing.T) {
 	var log strings.Builder
-	l := refusals{log: slog.New(slog.NewTextHandler(&log, nil)), total: map[reason]uint64{}}
+	l := refusalLog{log: slog.New(slog.NewTextHandler(&log, nil)), total: map[reason]uint64{}}
 	for i := range 10 * maxDistinct {
 		l.add(refusal{reason: noToken, client: fmt.Sprint("client", i)})
 	}
@@ -272,7 +272,7 @@ func TestSigningOutEndsOnlyThatSessionC33(t *testing.T) {
 			time.Sleep(time.Microsecond)
 			cookies = append(cookies, f.guard.newCookie(&principal{Caller: api.Caller{TokenID: token.ID}}).Value)
 		}
-		released := f.guard.signed(fmt.Sprintf("%s.false.%d", token.ID, time.Now().Add(time.Minute).Unix()))
+		released := f.guard.sign(fmt.Sprintf("%s.false.%d", token.ID, time.Now().Add(time.Minute).Unix()))
 		for _, cookie := range []string{cookies[0], released} {
 			f.wants(200, cookie, "GET /v1/spaces", "")
 			f.wants(200, cookie, "DELETE /v1/session", "")

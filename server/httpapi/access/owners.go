@@ -25,13 +25,13 @@ type ownership struct {
 	exists bool
 	// declared is the owner that the latest version names, and assigned the one that a claim or an operator gave it.
 	declared, assigned string
-	// learner is the owner of the campaign that learns from a model line without versions.
-	learner string
+	// learnerOwner is the owner of the campaign that learns from a model line without versions.
+	learnerOwner string
 	// campaign is set for a dataset that a campaign publishes, which always belongs to the campaign's owner.
 	campaign string
 }
 
-func (o ownership) owner() string { return cmp.Or(o.declared, o.assigned, o.learner) }
+func (o ownership) owner() string { return cmp.Or(o.declared, o.assigned, o.learnerOwner) }
 
 func ownershipOf(s *state.State, kind route.Kind, name string) ownership {
 	o := ownership{assigned: s.Assigned(kind, name)}
@@ -52,23 +52,23 @@ func ownershipOf(s *state.State, kind route.Kind, name string) ownership {
 	case route.Model:
 		if _, o.exists = s.ModelLine(name); !o.exists && o.assigned == "" {
 			campaign := ownershipOf(s, route.Campaign, s.Learner(name))
-			o.exists, o.learner = campaign.exists, campaign.owner()
+			o.exists, o.learnerOwner = campaign.exists, campaign.owner()
 		}
 	case route.Dataset:
 		campaign := s.Publisher(name)
 		latest, exists := s.Dataset(name, 0)
 		// Creating the campaign x must not take over a dataset x.eval that was imported earlier.
-		if of := ownershipOf(s, route.Campaign, campaign); of.exists && (!exists || latest.Campaign == campaign) {
-			of.campaign = campaign
-			return of
+		if publisher := ownershipOf(s, route.Campaign, campaign); publisher.exists && (!exists || latest.Campaign == campaign) {
+			publisher.campaign = campaign
+			return publisher
 		}
 		o.exists, o.declared = exists, latest.Owner
 	}
 	return o
 }
 
-// namedBy maps the path prefix of a resource's routes to its kind.
-var namedBy = map[string]route.Kind{
+// kindByPathPrefix maps the path prefix of a resource's routes to its kind.
+var kindByPathPrefix = map[string]route.Kind{
 	"/v1/campaigns/{name}": route.Campaign,
 	"/v1/spaces/{name}":    route.Space,
 	"/v1/policies/{name}":  route.Policy,
@@ -76,11 +76,11 @@ var namedBy = map[string]route.Kind{
 	"/v1/models/{line}":    route.Model,
 }
 
-// ownNamed checks the owners of the resources that the URL of a change names.
-func (r *request) ownNamed(ctx context.Context, c huma.Context) error {
+// checkURLOwners checks that the caller may change the resources that the request's URL names.
+func (r *request) checkURLOwners(ctx context.Context, c huma.Context) error {
 	op := c.Operation()
 	if prefix, _, ok := strings.Cut(op.Path, "}"); ok {
-		kind := namedBy[prefix+"}"]
+		kind := kindByPathPrefix[prefix+"}"]
 		if kind == "" {
 			return nil
 		}
@@ -88,54 +88,54 @@ func (r *request) ownNamed(ctx context.Context, c huma.Context) error {
 		if allows(api.RoleViewer, op) {
 			return nil
 		}
-		return r.own(ctx, kind, r.name, "", kind == route.Model) // a model line exists from its first mention
+		return r.checkOwner(ctx, kind, r.name, "", kind == route.Model) // a model line exists from its first mention
 	}
 	if !slices.Contains(postPaths, op.Path) {
 		return nil
 	}
 	// Observations move a space's target, also when they are posted as outcomes.
-	observes := op.Path == "/v1/observations"
-	if line, _, _ := strings.Cut(c.Query("model"), "@"); !observes {
+	isObservations := op.Path == "/v1/observations"
+	if line, _, _ := strings.Cut(c.Query("model"), "@"); !isObservations {
 		if err := r.Own(ctx, route.Model, line, ""); err != nil || c.Query("observed_by") == "" {
 			return err
 		}
 	}
-	return r.own(ctx, route.Space, c.Query("space"), "", false)
+	return r.checkOwner(ctx, route.Space, c.Query("space"), "", false)
 }
 
 func (r *request) Own(ctx context.Context, kind route.Kind, name, declared string) error {
 	if kind == route.Worker {
-		return r.bind(ctx, name)
+		return r.bindWorkerName(ctx, name)
 	}
-	return r.own(ctx, kind, name, declared, true)
+	return r.checkOwner(ctx, kind, name, declared, true)
 }
 
-// own implements Own. With claim, the command that creates the resource also assigns it to the caller's owner.
-func (r *request) own(ctx context.Context, kind route.Kind, name, declared string, claim bool) error {
+// checkOwner implements Own. With claim, the command that creates the resource also assigns it to the caller's owner.
+func (r *request) checkOwner(ctx context.Context, kind route.Kind, name, declared string, claim bool) error {
 	if r.kind == "" {
 		r.kind, r.name = kind, name
 	}
-	if _, err := r.see(kind, name); err != nil {
+	if _, err := r.checkVisible(kind, name); err != nil {
 		return route.Forbidden("the name %s is taken by a private %s; choose another", name, kind)
 	}
-	owners := r.who.Owners
+	owners := r.caller.Owners
 	if len(owners) == 0 || name == "" {
 		return nil
 	}
-	limit := fmt.Sprintf("token %s may change only what belongs to %s", r.who.Name, strings.Join(owners, " or "))
-	if declared != "" && !r.who.Owns(declared) {
-		return r.forbid(wrongOwner, "%s, so it cannot name the owner %q", limit, declared)
+	restriction := fmt.Sprintf("token %s may change only what belongs to %s", r.caller.Name, strings.Join(owners, " or "))
+	if declared != "" && !r.caller.Owns(declared) {
+		return r.forbid(wrongOwner, "%s, so it cannot name the owner %q", restriction, declared)
 	}
 	var o ownership
 	r.guard.node.View(func(s *state.State) { o = ownershipOf(s, kind, name) })
 	switch {
-	case o.owner() != "" && !r.who.Owns(o.owner()):
-		return r.forbid(wrongOwner, "%s, and %s %s belongs to %s", limit, kind, name, o.owner())
+	case o.owner() != "" && !r.caller.Owns(o.owner()):
+		return r.forbid(wrongOwner, "%s, and %s %s belongs to %s", restriction, kind, name, o.owner())
 	case o.owner() == "" && o.exists:
 		if o.campaign != "" {
 			kind, name = route.Campaign, o.campaign
 		}
-		return r.forbid(wrongOwner, "%s, and %s %s has no owner; an operator can give it one: hone owner set %[2]s %[3]s OWNER", limit, kind, name)
+		return r.forbid(wrongOwner, "%s, and %s %s has no owner; an operator can give it one: hone owner set %[2]s %[3]s OWNER", restriction, kind, name)
 	}
 	// A campaign always names its owner, and the state claims the names that it uses.
 	owner := cmp.Or(declared, o.owner(), owners[0])
@@ -151,15 +151,15 @@ func (r *request) own(ctx context.Context, kind route.Kind, name, declared strin
 	return nil
 }
 
-// bind checks that the caller may use a worker's or gate machine's name, and binds a free name to its token's name when
-// the machine connects. A name is free again once all tokens of that name have ended.
-func (r *request) bind(ctx context.Context, worker string) error {
+// bindWorkerName checks that the caller may use a worker's or gate machine's name, and binds a free name to its token's
+// name when the machine connects. A name is free again once all tokens of that name have ended.
+func (r *request) bindWorkerName(ctx context.Context, worker string) error {
 	switch {
 	case worker == api.ImportWorker:
 		return r.Require(api.RoleTuner, "upload imports")
-	case !r.who.Has(api.RoleWorker) && !r.who.Has(api.RoleGate):
+	case !r.caller.Has(api.RoleWorker) && !r.caller.Has(api.RoleGate):
 		return r.Require(api.RoleWorker, "use a worker's name")
-	case r.who.Name == "":
+	case r.caller.Name == "":
 		return nil
 	case !loop.ValidName(worker):
 		return &loop.Error{Field: "worker", Problem: fmt.Sprintf("%.80q is not a worker's name", worker)}
@@ -170,23 +170,23 @@ func (r *request) bind(ctx context.Context, worker string) error {
 		var taken bool
 		r.guard.node.View(func(s *state.State) {
 			holder = s.Assigned(route.Worker, worker)
-			taken = holder != "" && holder != r.who.Name && s.HasActiveToken(holder, time.Now().UnixMicro())
+			taken = holder != "" && holder != r.caller.Name && s.HasActiveToken(holder, time.Now().UnixMicro())
 		})
 		switch {
-		case holder == r.who.Name, taken && r.who.Has(api.RoleOperator), !taken && !connects:
+		case holder == r.caller.Name, taken && r.caller.Has(api.RoleOperator), !taken && !connects:
 			return nil
 		case taken:
 			return r.forbid(wrongOwner, "the name %s is bound to token %s, not to %s; choose another --name, or have an operator run: hone owner set worker %[1]s %[3]s",
-				worker, holder, r.who.Name)
+				worker, holder, r.caller.Name)
 		}
-		assign := &state.AssignOwner{Assignment: state.Assignment{Kind: route.Worker, Name: worker, Owner: r.who.Name}, Previous: holder}
+		assign := &state.AssignOwner{Assignment: state.Assignment{Kind: route.Worker, Name: worker, Owner: r.caller.Name}, Previous: holder}
 		if _, err := r.guard.node.Propose(ctx, state.Command{AssignOwner: assign}); !errors.Is(err, replica.ErrStale) {
 			return err
 		}
 	}
 }
 
-func (c *routes) owners(to huma.API) {
+func (c *routes) registerOwners(to huma.API) {
 	route.Add(to, c, c.listOwners, route.Operation(http.MethodGet, "/v1/owners", "list-owners", "List the owners of resources", tag, api.RoleViewer))
 	route.Add(to, c, c.setOwner, route.Operation(http.MethodPost, "/v1/owners", "set-owner", "Assign a resource to an owner", tag, api.RoleOperator),
 		"An owner that the resource's own document names takes precedence, and cannot be changed here.")
@@ -224,23 +224,23 @@ func (c *routes) listOwners(ctx context.Context, _ *struct{}) (api.OwnershipList
 }
 
 func (c *routes) setOwner(ctx context.Context, in *route.Body[api.Ownership]) (api.Ownership, error) {
-	to, r := in.Body, requestOf(ctx)
-	r.kind, r.name = to.Kind, to.Name
+	body, r := in.Body, requestOf(ctx)
+	r.kind, r.name = body.Kind, body.Name
 	_, err := c.Node.ProposeAnew(ctx, func(s *state.State) (state.Command, error) {
-		o := ownershipOf(s, to.Kind, to.Name)
+		o := ownershipOf(s, body.Kind, body.Name)
 		switch {
 		case o.campaign != "":
-			return state.Command{}, loop.Conflict("name", "dataset %s belongs to the owner of campaign %s", to.Name, o.campaign)
-		case o.declared != "" && o.declared != to.Owner:
-			return state.Command{}, loop.Conflict("owner", "%s %s itself names the owner %s, which takes precedence", to.Kind, to.Name, o.declared)
-		case !o.exists && o.assigned == "" && to.Owner != "" && to.Kind != route.Worker && to.Kind != route.Model:
-			return state.Command{}, loop.NotFound("name", "there is no %s %q", to.Kind, to.Name)
-		case to.Kind == route.Worker && to.Owner != "" && !s.HasActiveToken(to.Owner, time.Now().UnixMicro()):
-			return state.Command{}, loop.NotFound("owner", "there is no active token named %q", to.Owner)
+			return state.Command{}, loop.Conflict("name", "dataset %s belongs to the owner of campaign %s", body.Name, o.campaign)
+		case o.declared != "" && o.declared != body.Owner:
+			return state.Command{}, loop.Conflict("owner", "%s %s itself names the owner %s, which takes precedence", body.Kind, body.Name, o.declared)
+		case !o.exists && o.assigned == "" && body.Owner != "" && body.Kind != route.Worker && body.Kind != route.Model:
+			return state.Command{}, loop.NotFound("name", "there is no %s %q", body.Kind, body.Name)
+		case body.Kind == route.Worker && body.Owner != "" && !s.HasActiveToken(body.Owner, time.Now().UnixMicro()):
+			return state.Command{}, loop.NotFound("owner", "there is no active token named %q", body.Owner)
 		}
-		return state.Command{AssignOwner: &state.AssignOwner{Assignment: state.Assignment{Kind: to.Kind, Name: to.Name, Owner: to.Owner}, Previous: o.assigned}}, nil
+		return state.Command{AssignOwner: &state.AssignOwner{Assignment: state.Assignment{Kind: body.Kind, Name: body.Name, Owner: body.Owner}, Previous: o.assigned}}, nil
 	})
-	return to, err
+	return body, err
 }
 
 // requestOf returns the request that [Guard.Authorise] has put into ctx.

@@ -40,24 +40,24 @@ type refusal struct {
 // maxDistinct bounds the distinct refusals that are logged per minute, so that clients cannot fill the log.
 const maxDistinct = 100
 
-// refusals counts refusals. It logs the first of each kind at once, and the sum of the others at the next flush. They
-// never enter the Raft log.
-type refusals struct {
+// refusalLog counts refusals. It logs the first of each kind at once, and the number of the others at the next flush.
+// They never enter the Raft log.
+type refusalLog struct {
 	log      *slog.Logger
-	repeated repeats[refusal]
+	repeated repeatCounter[refusal]
 
 	mu    sync.Mutex
 	total map[reason]uint64
 }
 
-func (l *refusals) add(r refusal) {
+func (l *refusalLog) add(r refusal) {
 	if host, _, err := net.SplitHostPort(r.client); err == nil {
 		r.client = host
 	}
 	l.mu.Lock()
 	l.total[r.reason]++
 	l.mu.Unlock()
-	if l.repeated.lacksRoom(r, maxDistinct) {
+	if l.repeated.exceedsLimit(r, maxDistinct) {
 		r = refusal{reason: r.reason, client: "others", allowed: r.allowed}
 	}
 	if l.repeated.isFirst(r) {
@@ -65,9 +65,9 @@ func (l *refusals) add(r refusal) {
 	}
 }
 
-func (l *refusals) flush() { l.repeated.flush(l.write) }
+func (l *refusalLog) flush() { l.repeated.flush(l.write) }
 
-func (l *refusals) write(r refusal, count uint64) {
+func (l *refusalLog) write(r refusal, count uint64) {
 	message, attributes := "access refused", []any{"reason", r.reason, "requests", count, "client", r.client}
 	if r.allowed {
 		message = "access would be refused"
@@ -81,7 +81,7 @@ func (l *refusals) write(r refusal, count uint64) {
 	l.log.Warn(message, attributes...)
 }
 
-func (l *refusals) totals() map[string]uint64 {
+func (l *refusalLog) totals() map[string]uint64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	totals := make(map[string]uint64, len(reasons))

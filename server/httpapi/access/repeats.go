@@ -2,14 +2,14 @@ package access
 
 import "sync"
 
-// repeats counts equal events, so that only the first is logged at once. It is safe for concurrent use.
-type repeats[K comparable] struct {
+// repeatCounter counts equal events, so that only the first is logged at once. It is safe for concurrent use.
+type repeatCounter[K comparable] struct {
 	mu     sync.Mutex
 	counts map[K]uint64
 }
 
 // isFirst counts an event, and reports whether it is the first of its kind since the last flush.
-func (r *repeats[K]) isFirst(event K) bool {
+func (r *repeatCounter[K]) isFirst(event K) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.counts == nil {
@@ -19,15 +19,15 @@ func (r *repeats[K]) isFirst(event K) bool {
 	return r.counts[event] == 1
 }
 
-// lacksRoom reports whether an event would be the first of its kind, and there are limit kinds already.
-func (r *repeats[K]) lacksRoom(event K, limit int) bool {
+// exceedsLimit reports whether an event would be the first of its kind, and there are limit kinds already.
+func (r *repeatCounter[K]) exceedsLimit(event K, limit int) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.counts[event] == 0 && len(r.counts) >= limit
 }
 
 // flush forgets all events, and calls write for those that were repeated, with the number of repeats.
-func (r *repeats[K]) flush(write func(K, uint64)) {
+func (r *repeatCounter[K]) flush(write func(K, uint64)) {
 	r.mu.Lock()
 	counts := r.counts
 	r.counts = nil

@@ -28,7 +28,7 @@ const (
 	codeLifetime    = time.Minute
 	// maxCodes bounds a token's unused sign-in codes.
 	maxCodes = 32
-	// maxSignIn is small, because anybody may send this body, and memory is reserved for it.
+	// maxSignIn is small, because any client may send this body without a token, and memory is reserved for it.
 	maxSignIn  = 8 << 10
 	codePath   = "/v1/session/code"
 	signOnPath = "/v1/sso"
@@ -40,8 +40,8 @@ func cookieName(cluster string) string {
 	return "__Host-hone-" + hex.EncodeToString(sum[:4])
 }
 
-// signed returns text with its signature. The key is derived from the CA's, so every node accepts it.
-func (g *Guard) signed(text string) string {
+// sign returns text with its signature. The key is derived from the CA's, so every node accepts it.
+func (g *Guard) sign(text string) string {
 	mac := hmac.New(sha256.New, g.cookieKey[:])
 	mac.Write([]byte(text))
 	return text + "." + base64.RawURLEncoding.EncodeToString(mac.Sum(nil))
@@ -49,17 +49,17 @@ func (g *Guard) signed(text string) string {
 
 // newCookie returns a cookie whose value is TOKEN_ID.READ_ONLY.EXPIRY.SIGNATURE. Without a caller it deletes the cookie.
 // EXPIRY is SECONDS_MICROSECONDS, or only the seconds while some node may not understand more.
-func (g *Guard) newCookie(who *principal) http.Cookie {
-	cookie := http.Cookie{Name: g.cookie, Path: "/", Secure: true, HttpOnly: true, SameSite: http.SameSiteLaxMode, MaxAge: -1}
-	if who != nil {
+func (g *Guard) newCookie(caller *principal) http.Cookie {
+	cookie := http.Cookie{Name: g.cookieName, Path: "/", Secure: true, HttpOnly: true, SameSite: http.SameSiteLaxMode, MaxAge: -1}
+	if caller != nil {
 		expires := time.Now().Add(sessionLifetime)
-		text := fmt.Sprintf("%s.%t.%d", who.TokenID, who.readOnly, expires.Unix())
+		text := fmt.Sprintf("%s.%t.%d", caller.TokenID, caller.readOnly, expires.Unix())
 		g.node.View(func(s *state.State) {
 			if s.Version() >= state.SigningOn {
 				text += fmt.Sprintf("_%d", expires.Nanosecond()/1000)
 			}
 		})
-		cookie.Value = g.signed(text)
+		cookie.Value = g.sign(text)
 		cookie.MaxAge = int(sessionLifetime.Seconds())
 	}
 	return cookie
@@ -67,7 +67,7 @@ func (g *Guard) newCookie(who *principal) http.Cookie {
 
 func (g *Guard) verifyCookie(value string) (principal, reason) {
 	parts := strings.SplitN(value, ".", 4)
-	if len(parts) != 4 || !hmac.Equal([]byte(value), []byte(g.signed(strings.Join(parts[:3], ".")))) {
+	if len(parts) != 4 || !hmac.Equal([]byte(value), []byte(g.sign(strings.Join(parts[:3], ".")))) {
 		return principal{}, expiredSession // for example after a change of the CA
 	}
 	var seconds, micros int64
@@ -78,47 +78,47 @@ func (g *Guard) verifyCookie(value string) (principal, reason) {
 		return principal{}, expiredSession
 	}
 	if !ok {
-		return principal{Caller: api.Caller{TokenID: parts[0]}, session: expires}, unknownToken
+		return principal{Caller: api.Caller{TokenID: parts[0]}, sessionExpiry: expires}, unknownToken
 	}
-	who, failed := principalOf(&stored, parts[1] == "true")
-	if who.session = expires; stored.Expires == 0 || expires.UnixMicro() < stored.Expires {
-		who.Expires = route.ToSecond(expires)
+	caller, authFailure := principalOf(&stored, parts[1] == "true")
+	if caller.sessionExpiry = expires; stored.Expires == 0 || expires.UnixMicro() < stored.Expires {
+		caller.Expires = route.ToSecond(expires)
 	}
-	return who, failed
+	return caller, authFailure
 }
 
-// codes holds the unused sign-in codes, by their hash.
-type codes struct {
+// codeStore holds the unused sign-in codes, by their hash.
+type codeStore struct {
 	mu     sync.Mutex
-	issued map[[32]byte]code
+	issued map[[32]byte]signInCode
 }
 
-type code struct {
+type signInCode struct {
 	tokenID  string
 	readOnly bool
 	expires  time.Time
 }
 
 // issue returns a new code, or "" if the token has too many.
-func (c *codes) issue(to code) string {
+func (c *codeStore) issue(grant signInCode) string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	now, own := time.Now(), 0
-	maps.DeleteFunc(c.issued, func(_ [32]byte, old code) bool { return now.After(old.expires) })
-	for _, other := range c.issued {
-		if other.tokenID == to.tokenID && other.readOnly == to.readOnly {
-			own++
+	now, unused := time.Now(), 0
+	maps.DeleteFunc(c.issued, func(_ [32]byte, old signInCode) bool { return now.After(old.expires) })
+	for _, issued := range c.issued {
+		if issued.tokenID == grant.tokenID && issued.readOnly == grant.readOnly {
+			unused++
 		}
 	}
-	if own >= maxCodes {
+	if unused >= maxCodes {
 		return ""
 	}
 	text := rand.Text()
-	c.issued[sha256.Sum256([]byte(text))] = to
+	c.issued[sha256.Sum256([]byte(text))] = grant
 	return text
 }
 
-func (c *codes) redeem(text string) (code, bool) {
+func (c *codeStore) redeem(text string) (signInCode, bool) {
 	key := sha256.Sum256([]byte(text))
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -132,7 +132,7 @@ type sessionResponse struct {
 	Body   api.Identity
 }
 
-func (c *routes) sessions(to huma.API) {
+func (c *routes) registerSessions(to huma.API) {
 	o := route.Operation(http.MethodGet, "/v1/whoami", "whoami", "Get the caller, and what its role allows", tag, api.RoleAnyone)
 	o.Description = "A caller without a token or a valid session has the role anyone. A token that is not valid gets 401."
 	o.Errors = append(o.Errors, http.StatusUnauthorized)
@@ -153,21 +153,21 @@ func (c *routes) sessions(to huma.API) {
 
 func (c *routes) whoami(ctx context.Context, _ *struct{}) (api.Identity, error) {
 	r := requestOf(ctx)
-	if r.failed == unknownToken && !c.guard.started() {
-		return api.Identity{}, starting()
+	if r.authFailure == unknownToken && !c.guard.started() {
+		return api.Identity{}, stillStartingProblem()
 	}
-	if r.failed != "" && r.presented {
+	if r.authFailure != "" && r.sentToken {
 		r.logOnly = false // so that a token can be tested during a migration
-		return api.Identity{}, r.refuse(r.failed, "", unauthenticated(r.failed))
+		return api.Identity{}, r.refuse(r.authFailure, "", unauthenticated(r.authFailure))
 	}
-	return c.guard.identity(r.who.Caller), nil
+	return c.guard.identity(r.caller.Caller), nil
 }
 
 func (g *Guard) identity(caller api.Caller) api.Identity {
-	out := api.Identity{Caller: caller, Authentication: api.AuthenticationEnforced, SingleSignOn: g.o.SSO != nil}
-	if g.o.Authority == nil {
+	out := api.Identity{Caller: caller, Authentication: api.AuthenticationEnforced, SingleSignOn: g.options.SSO != nil}
+	if g.options.Authority == nil {
 		out.Authentication = api.AuthenticationOff
-	} else if g.o.LogOnly {
+	} else if g.options.LogOnly {
 		out.Authentication = api.AuthenticationLogged
 	}
 	for _, o := range g.operations() {
@@ -180,15 +180,15 @@ func (g *Guard) identity(caller api.Caller) api.Identity {
 }
 
 func (c *routes) createCode(ctx context.Context, _ *struct{}) (api.SignInCode, error) {
-	who := &requestOf(ctx).who
+	caller := &requestOf(ctx).caller
 	switch {
-	case c.guard.o.Authority == nil:
+	case c.guard.options.Authority == nil:
 		return api.SignInCode{}, errNoTokens
-	case who.derived || !who.session.IsZero(): // otherwise a session could renew itself for ever
+	case caller.derived || !caller.sessionExpiry.IsZero(): // otherwise a session could renew itself for ever
 		return api.SignInCode{}, route.Forbidden("a sign-in code needs a token from hone token create")
 	}
 	expires := time.Now().Add(codeLifetime)
-	text := c.guard.codes.issue(code{who.TokenID, who.readOnly, expires})
+	text := c.guard.codes.issue(signInCode{caller.TokenID, caller.readOnly, expires})
 	if text == "" {
 		return api.SignInCode{}, api.NewProblem(http.StatusTooManyRequests, "the token has too many unused sign-in codes; try again in a minute")
 	}
@@ -197,40 +197,40 @@ func (c *routes) createCode(ctx context.Context, _ *struct{}) (api.SignInCode, e
 
 func (c *routes) signIn(ctx context.Context, in *route.Body[api.SignIn]) (*sessionResponse, error) {
 	g, r := c.guard, requestOf(ctx)
-	if g.o.Authority == nil {
+	if g.options.Authority == nil {
 		return nil, c.Problem(ctx, errNoTokens)
 	}
 	r.logOnly = false
-	var who principal
-	var failed reason
+	var caller principal
+	var authFailure reason
 	if api.IsToken(in.Body.Code) {
-		who, failed = g.verify(in.Body.Code)
+		caller, authFailure = g.verify(in.Body.Code)
 	} else if found, ok := g.codes.redeem(strings.TrimSpace(in.Body.Code)); ok {
 		stored, _ := g.token(found.tokenID) // a token outlasts its codes
-		who, failed = principalOf(&stored, found.readOnly)
+		caller, authFailure = principalOf(&stored, found.readOnly)
 	} else {
 		return nil, r.refuse(invalidToken, "", api.NewProblem(http.StatusUnauthorized, "the sign-in code has expired or was used; run hone open again"))
 	}
-	if failed == "" && (who.derived || who.used) {
-		failed = invalidToken
+	if authFailure == "" && (caller.derived || caller.used) {
+		authFailure = invalidToken
 	}
-	if failed != "" {
-		return nil, r.refuse(failed, who.Name, unauthenticated(failed))
+	if authFailure != "" {
+		return nil, r.refuse(authFailure, caller.Name, unauthenticated(authFailure))
 	}
-	return &sessionResponse{g.newCookie(&who), g.identity(who.Caller)}, nil
+	return &sessionResponse{g.newCookie(&caller), g.identity(caller.Caller)}, nil
 }
 
 // signOut ends the caller's session on all nodes, or revokes the caller's token if it is from single sign-on. It deletes
 // the cookie even if that fails.
 func (c *routes) signOut(ctx context.Context, _ *struct{}) (_ *sessionResponse, err error) {
 	r, cookie := requestOf(ctx), c.guard.newCookie(nil)
-	command := &state.EndTokens{IDs: []string{r.who.TokenID}}
-	if r.kind, r.name = "token", r.who.Name; !r.who.session.IsZero() {
-		command.Session = r.who.session.UnixMicro()
+	command := &state.EndTokens{IDs: []string{r.caller.TokenID}}
+	if r.kind, r.name = "token", r.caller.Name; !r.caller.sessionExpiry.IsZero() {
+		command.Session = r.caller.sessionExpiry.UnixMicro()
 	}
-	if command.Session != 0 || strings.HasPrefix(r.who.Name, state.PersonPrefix) && !r.who.readOnly {
+	if command.Session != 0 || strings.HasPrefix(r.caller.Name, state.PersonPrefix) && !r.caller.readOnly {
 		_, err = c.Node.Propose(ctx, state.Command{EndTokens: command})
-	} else if _, known := c.Node.Leader(); r.failed == unknownToken && !(known && c.guard.started()) {
+	} else if _, known := c.Node.Leader(); r.authFailure == unknownToken && !(known && c.guard.started()) {
 		err = errors.New("this node may not know the token yet")
 	}
 	if err != nil {

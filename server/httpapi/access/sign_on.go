@@ -16,7 +16,7 @@ import (
 // signOn is one step of single sign-on. The last step creates an ordinary token, so that no other request depends on the
 // provider.
 func (c *routes) signOn(ctx context.Context, in *route.Body[api.SignOn]) (api.SignOnStep, error) {
-	config, r := c.guard.o.SSO, requestOf(ctx)
+	config, r := c.guard.options.SSO, requestOf(ctx)
 	if config == nil {
 		return api.SignOnStep{}, loop.Conflict("", "node %s has no single sign-on: ask an operator for a token, or start every node with --sso FILE", c.Node.Name())
 	}
@@ -39,11 +39,11 @@ func (c *routes) signOn(ctx context.Context, in *route.Body[api.SignOn]) (api.Si
 	})
 	t := state.Token{ID: token.ID, Name: name, Subject: person.Subject, Role: string(person.Role), Owners: person.Owners,
 		Expires: time.Now().Add(lifetime).UnixMicro(), Hash: token.Hash(), ReadOnlyHash: token.ReadOnly().Hash()}
-	r.who, r.kind, r.name = principal{Caller: api.Caller{Name: t.Name, Role: person.Role}}, "token", t.Name // for the audit log
+	r.caller, r.kind, r.name = principal{Caller: api.Caller{Name: t.Name, Role: person.Role}}, "token", t.Name // for the audit log
 	if person.Role == "" {
 		return next, c.refusePerson(ctx, person)
 	}
-	r.who.TokenID, token.Pins = t.ID, c.guard.o.Authority.Pins()
+	r.caller.TokenID, token.Pins = t.ID, c.guard.options.Authority.Pins()
 	_, err = c.Node.Propose(ctx, state.Command{CreateTokens: &state.CreateTokens{Person: &t}})
 	return api.SignOnStep{Token: token.Encode()}, err
 }

@@ -28,7 +28,7 @@ type revokeRequest struct {
 	Body  *api.Steer
 }
 
-func (c *routes) tokens(to huma.API) {
+func (c *routes) registerTokens(to huma.API) {
 	route.Add(to, c, c.createTokens, route.Operation(http.MethodPost, "/v1/tokens", createTokens, "Register tokens by their hashes", tag, api.RoleOperator),
 		"All are registered, or none. A token that is registered already stays as it is, even if it was revoked.")
 	route.Add(to, c, c.listTokens, route.Operation(http.MethodGet, "/v1/tokens", "list-tokens", "List tokens", tag, api.RoleOperator))
@@ -39,12 +39,12 @@ func (c *routes) tokens(to huma.API) {
 var errNoTokens = loop.Conflict("", "this server has no authentication, and so no tokens: start it with --secure")
 
 func (c *routes) createTokens(ctx context.Context, in *route.Body[api.NewTokens]) (api.TokenList, error) {
-	if c.guard.o.Authority == nil {
+	if c.guard.options.Authority == nil {
 		return api.TokenList{}, errNoTokens
 	}
 	command, ids, names := &state.CreateTokens{}, map[string]bool{}, []string{}
-	for _, asked := range in.Body.Tokens {
-		t, err := parseToken(&asked)
+	for _, requested := range in.Body.Tokens {
+		t, err := parseToken(&requested)
 		if err != nil {
 			return api.TokenList{}, err
 		}
@@ -61,8 +61,8 @@ func (c *routes) createTokens(ctx context.Context, in *route.Body[api.NewTokens]
 // validID excludes the IDs of derived tokens.
 var validID = regexp.MustCompile(`^[0-9a-f]{16,64}$`)
 
-// limitable are the roles that can have owners.
-var limitable = []api.Role{api.RoleViewer, api.RoleReviewer, api.RoleTrainer, api.RoleTuner, api.RoleWorker}
+// rolesWithOwners are the roles that can have owners.
+var rolesWithOwners = []api.Role{api.RoleViewer, api.RoleReviewer, api.RoleTrainer, api.RoleTuner, api.RoleWorker}
 
 func parseToken(n *api.NewToken) (state.Token, error) {
 	t := state.Token{ID: n.ID, Name: n.Name, Role: string(n.Role), Owners: n.Owners}
@@ -77,7 +77,7 @@ func parseToken(n *api.NewToken) (state.Token, error) {
 		return invalid("id", "the ID is not 16 to 64 hexadecimal digits", "")
 	case t.Hash == t.ReadOnlyHash:
 		return invalid("read_only_hash", "both hashes are equal, so the read-only form would have all rights", "")
-	case len(n.Owners) > 0 && !slices.Contains(limitable, n.Role):
+	case len(n.Owners) > 0 && !slices.Contains(rolesWithOwners, n.Role):
 		return invalid("owners", "owners cannot limit the role "+t.Role, "only a viewer, reviewer, trainer, tuner or worker has owners")
 	case n.Expires == "" && n.Role == api.RoleNode:
 		return invalid("expires", "a node's token must expire", "")
@@ -97,9 +97,9 @@ func (c *routes) listTokens(context.Context, *struct{}) (api.TokenList, error) {
 }
 
 func (c *routes) revokeToken(ctx context.Context, in *revokeRequest) (api.TokenList, error) {
-	named := func(t *state.Token) bool { return t.ID == in.Token || t.Name == in.Token }
+	matches := func(t *state.Token) bool { return t.ID == in.Token || t.Name == in.Token }
 	command, r := &state.EndTokens{}, requestOf(ctx)
-	for _, t := range c.tokensWhere(named).Tokens {
+	for _, t := range c.tokensWhere(matches).Tokens {
 		command.IDs, r.kind, r.name = append(command.IDs, t.ID), "token", t.Name
 	}
 	if len(command.IDs) == 0 {
@@ -111,7 +111,7 @@ func (c *routes) revokeToken(ctx context.Context, in *revokeRequest) (api.TokenL
 	if _, err := c.Node.Propose(ctx, state.Command{EndTokens: command}); err != nil {
 		return api.TokenList{}, err
 	}
-	return c.tokensWhere(named), nil
+	return c.tokensWhere(matches), nil
 }
 
 func (c *routes) tokensWhere(keep func(*state.Token) bool) api.TokenList {

@@ -34,8 +34,8 @@ const docsPolicy = "default-src 'self'; script-src 'none'; object-src 'none'; ba
 
 // Register adds the page. It is rendered per request, so that it includes routes that are added later.
 func Register(mux *http.ServeMux, to huma.API) {
-	send := func(w http.ResponseWriter, kind string, content []byte) {
-		w.Header().Set("Content-Type", kind)
+	send := func(w http.ResponseWriter, contentType string, content []byte) {
+		w.Header().Set("Content-Type", contentType)
 		w.Header().Set("Content-Security-Policy", docsPolicy)
 		w.Header().Set("X-Content-Type-Options", "nosniff")
 		w.Header().Set("Cache-Control", "no-cache")
@@ -83,7 +83,7 @@ type docsRoute struct {
 // docsBody is a request or response body in one content type.
 type docsBody struct {
 	Status, Description, Kind, Example string
-	Type                               docsTyped
+	Type                               typeDescription
 	// Fields is set for an anonymous type, which has no entry of its own on the page.
 	Fields []docsField
 }
@@ -98,14 +98,14 @@ type docsType struct {
 type docsField struct {
 	Name, In, Description, Limits string
 	Required                      bool
-	Type                          docsTyped
+	Type                          typeDescription
 }
 
 func (d *docs) page() docsPage {
 	page := docsPage{Title: d.api.Info.Title, Version: d.api.Info.Version, Description: d.api.Info.Description, Server: d.server}
-	at := map[string]int{}
+	groupIndex := map[string]int{}
 	for _, tag := range d.api.Tags {
-		at[tag.Name] = len(page.Groups)
+		groupIndex[tag.Name] = len(page.Groups)
 		page.Groups = append(page.Groups, docsGroup{Name: tag.Name, Description: tag.Description})
 	}
 	for path, item := range d.api.Paths {
@@ -117,11 +117,11 @@ func (d *docs) page() docsPage {
 			if len(o.Tags) > 0 {
 				name = o.Tags[0]
 			}
-			if _, ok := at[name]; !ok {
-				at[name] = len(page.Groups)
+			if _, ok := groupIndex[name]; !ok {
+				groupIndex[name] = len(page.Groups)
 				page.Groups = append(page.Groups, docsGroup{Name: name})
 			}
-			g := &page.Groups[at[name]]
+			g := &page.Groups[groupIndex[name]]
 			g.Routes = append(g.Routes, d.route(method, path, o))
 		}
 	}
@@ -142,39 +142,39 @@ func (d *docs) route(method, path string, o *huma.Operation) docsRoute {
 	r := docsRoute{ID: o.OperationID, Method: method, Path: path, Summary: o.Summary, Description: o.Description}
 	for _, p := range o.Parameters {
 		f := docsField{Name: p.Name, In: p.In, Description: cmp.Or(p.Description, p.Schema.Description), Required: p.Required,
-			Type: d.typed(p.Schema), Limits: limits(p.Schema)}
+			Type: d.describeType(p.Schema), Limits: limits(p.Schema)}
 		r.Parameters = append(r.Parameters, f)
 	}
 	if o.RequestBody != nil {
-		for _, kind := range slices.Sorted(maps.Keys(o.RequestBody.Content)) {
-			r.Bodies = append(r.Bodies, d.body("", o.RequestBody.Description, kind, o.RequestBody.Content[kind]))
+		for _, contentType := range slices.Sorted(maps.Keys(o.RequestBody.Content)) {
+			r.Bodies = append(r.Bodies, d.body("", o.RequestBody.Description, contentType, o.RequestBody.Content[contentType]))
 		}
 	}
 	for _, status := range slices.Sorted(maps.Keys(o.Responses)) {
-		answer := o.Responses[status]
+		response := o.Responses[status]
 		if status >= "400" {
-			r.Refusals = append(r.Refusals, docsRefusal{status, answer.Description})
+			r.Refusals = append(r.Refusals, docsRefusal{status, response.Description})
 			continue
 		}
-		for _, kind := range slices.Sorted(maps.Keys(answer.Content)) {
-			r.Answers = append(r.Answers, d.body(status, answer.Description, kind, answer.Content[kind]))
+		for _, contentType := range slices.Sorted(maps.Keys(response.Content)) {
+			r.Answers = append(r.Answers, d.body(status, response.Description, contentType, response.Content[contentType]))
 		}
-		if len(answer.Content) == 0 {
-			r.Answers = append(r.Answers, docsBody{Status: status, Description: answer.Description})
+		if len(response.Content) == 0 {
+			r.Answers = append(r.Answers, docsBody{Status: status, Description: response.Description})
 		}
 	}
 	r.Curl = d.curl(&r, o)
 	return r
 }
 
-func (d *docs) body(status, description, kind string, m *huma.MediaType) docsBody {
-	b := docsBody{Status: status, Description: description, Kind: kind}
+func (d *docs) body(status, description, contentType string, m *huma.MediaType) docsBody {
+	b := docsBody{Status: status, Description: description, Kind: contentType}
 	if b.Description == "OK" {
 		b.Description = ""
 	}
 	switch example := m.Example.(type) {
 	case nil:
-		if m.Schema != nil && strings.Contains(kind, "json") {
+		if m.Schema != nil && strings.Contains(contentType, "json") {
 			b.Example = indented(d.example(m.Schema, 0))
 		}
 	case string:
@@ -184,7 +184,7 @@ func (d *docs) body(status, description, kind string, m *huma.MediaType) docsBod
 		b.Example = string(text)
 	}
 	if m.Schema != nil {
-		b.Type = d.typed(m.Schema)
+		b.Type = d.describeType(m.Schema)
 		b.Fields = d.fields(m.Schema, "")
 	}
 	return b

@@ -16,31 +16,31 @@ import (
 	"hone/internal/lists"
 )
 
-// docsTyped is a readable description of a type. Ref names the type's entry on the page, if it has one.
-type docsTyped struct{ Words, Ref string }
+// typeDescription is a readable description of a type. Ref names the type's entry on the page, if it has one.
+type typeDescription struct{ Words, Ref string }
 
-// typed describes a schema's type.
-func (d *docs) typed(s *huma.Schema) docsTyped {
+// describeType describes a schema's type.
+func (d *docs) describeType(s *huma.Schema) typeDescription {
 	switch {
 	case s.Ref != "":
-		return docsTyped{Ref: s.Ref[strings.LastIndex(s.Ref, "/")+1:]}
+		return typeDescription{Ref: s.Ref[strings.LastIndex(s.Ref, "/")+1:]}
 	case s.Type == huma.TypeArray && s.Items != nil:
-		of := d.typed(s.Items)
-		return docsTyped{strings.TrimSpace("list of " + of.Words), of.Ref}
+		element := d.describeType(s.Items)
+		return typeDescription{strings.TrimSpace("list of " + element.Words), element.Ref}
 	case s.Type == huma.TypeObject:
-		if of, ok := s.AdditionalProperties.(*huma.Schema); ok && len(s.Properties) == 0 {
-			t := d.typed(of)
-			return docsTyped{strings.TrimSpace("object of " + t.Words), t.Ref}
+		if element, ok := s.AdditionalProperties.(*huma.Schema); ok && len(s.Properties) == 0 {
+			t := d.describeType(element)
+			return typeDescription{strings.TrimSpace("object of " + t.Words), t.Ref}
 		}
-		return docsTyped{Words: "object"}
+		return typeDescription{Words: "object"}
 	case s.Format == "binary":
-		return docsTyped{Words: "bytes"}
+		return typeDescription{Words: "bytes"}
 	case s.Format == "date-time":
-		return docsTyped{Words: "time"}
+		return typeDescription{Words: "time"}
 	case s.Type == "":
-		return docsTyped{Words: "anything"}
+		return typeDescription{Words: "anything"}
 	}
-	return docsTyped{Words: s.Type}
+	return typeDescription{Words: s.Type}
 }
 
 func limits(s *huma.Schema) string {
@@ -71,7 +71,7 @@ func limits(s *huma.Schema) string {
 func (d *docs) fields(s *huma.Schema, ref string) []docsField {
 	return lists.Map(d.order(s, ref), func(name string) docsField {
 		p := s.Properties[name]
-		return docsField{Name: name, Description: p.Description, Required: slices.Contains(s.Required, name), Type: d.typed(p), Limits: limits(p)}
+		return docsField{Name: name, Description: p.Description, Required: slices.Contains(s.Required, name), Type: d.describeType(p), Limits: limits(p)}
 	})
 }
 
@@ -85,12 +85,12 @@ func (d *docs) order(s *huma.Schema, ref string) []string {
 	if t == nil || t.Kind() != reflect.Struct {
 		return names
 	}
-	place := map[string]int{}
+	position := map[string]int{}
 	for i, f := range reflect.VisibleFields(t) {
 		name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
-		place[cmp.Or(name, f.Name)] = i
+		position[cmp.Or(name, f.Name)] = i
 	}
-	slices.SortStableFunc(names, func(a, b string) int { return place[a] - place[b] })
+	slices.SortStableFunc(names, func(a, b string) int { return position[a] - position[b] })
 	return names
 }
 
@@ -134,8 +134,8 @@ func (d *docs) example(s *huma.Schema, depth int) string {
 
 func (d *docs) objectExample(s *huma.Schema, ref string, depth int) string {
 	members := lists.Map(d.order(s, ref), func(name string) string { return fmt.Sprintf("%q:%s", name, d.example(s.Properties[name], depth+1)) })
-	if of, ok := s.AdditionalProperties.(*huma.Schema); ok {
-		members = append(members, `"...":`+d.example(of, depth+1))
+	if element, ok := s.AdditionalProperties.(*huma.Schema); ok {
+		members = append(members, `"...":`+d.example(element, depth+1))
 	}
 	return "{" + strings.Join(members, ",") + "}"
 }

@@ -34,26 +34,26 @@ func (b *batch) Resolve(ctx huma.Context) []error {
 	return nil
 }
 
-// upload records why a body could not be read, to tell a lost connection from a malformed tar.
-type upload struct {
+// errorTrackingReader records why a body could not be read, to tell a lost connection from a malformed tar.
+type errorTrackingReader struct {
 	io.Reader
-	broken error
+	readErr error
 }
 
-func (u *upload) Read(p []byte) (int, error) {
+func (u *errorTrackingReader) Read(p []byte) (int, error) {
 	n, err := u.Reader.Read(p)
 	if err != nil && !errors.Is(err, io.EOF) {
-		u.broken = err
+		u.readErr = err
 	}
 	return n, err
 }
 
 func (c *routes) importAssets(ctx context.Context, in *batch) (api.AssetsImported, error) {
-	body := &upload{Reader: io.LimitReader(in.body, maxBatchBytes)}
+	body := &errorTrackingReader{Reader: io.LimitReader(in.body, maxBatchBytes)}
 	out, err := c.store(ctx, tar.NewReader(body))
 	switch {
-	case err != nil && body.broken != nil:
-		err = api.NewProblem(http.StatusServiceUnavailable, "the upload was interrupted: "+body.broken.Error()+"; retry it")
+	case err != nil && body.readErr != nil:
+		err = api.NewProblem(http.StatusServiceUnavailable, "the upload was interrupted: "+body.readErr.Error()+"; retry it")
 	case errors.Is(err, loop.ErrEpochClosed): // the body cannot be read again
 		err = api.NewProblem(http.StatusServiceUnavailable, "the lake was collected during the upload; retry it")
 	}
@@ -157,46 +157,46 @@ func (w *countingWriter) Write(p []byte) (int, error) {
 func pack(w io.Writer, in *tar.Reader, assets []loop.StoredAsset) error {
 	counted := &countingWriter{Writer: w}
 	out := tar.NewWriter(counted)
-	h, unread := in.Next()
-	entry := func(name string) (at loop.Address, digest loop.Digest, err error) {
+	h, nextErr := in.Next()
+	copyEntry := func(name string) (address loop.Address, digest loop.Digest, err error) {
 		if err := out.WriteHeader(&tar.Header{Name: name, Size: h.Size, Mode: 0o644}); err != nil {
-			return at, digest, err
+			return address, digest, err
 		}
-		at = loop.Address{Offset: counted.n, Length: h.Size}
+		address = loop.Address{Offset: counted.n, Length: h.Size}
 		sum := sha256.New()
 		if _, err := io.CopyN(io.MultiWriter(out, sum), in, h.Size); err != nil {
 			if counted.err == nil {
 				err = malformed("entry %s is cut short", h.Name)
 			}
-			return at, digest, err
+			return address, digest, err
 		}
-		h, unread = in.Next()
-		return at, loop.Digest(sum.Sum(nil)), nil
+		h, nextErr = in.Next()
+		return address, loop.Digest(sum.Sum(nil)), nil
 	}
 	for i := range assets {
 		a, name := &assets[i], strconv.Itoa(i)
-		if unread != nil || h.Name != name || h.Size != a.Bytes {
+		if nextErr != nil || h.Name != name || h.Size != a.Bytes {
 			return malformed("entry %s, with the %d bytes of asset %q, is missing", name, a.Bytes, a.Name)
 		}
 		var digest loop.Digest
 		var err error
-		if a.Content, digest, err = entry(fmt.Sprintf("%x", a.Digest[:])); err != nil {
+		if a.Content, digest, err = copyEntry(fmt.Sprintf("%x", a.Digest[:])); err != nil {
 			return err
 		}
 		if digest != a.Digest {
 			return &loop.Error{Field: fmt.Sprintf("assets[%d].digest", i), Problem: fmt.Sprintf("the content of asset %q has the digest %s, not %s", a.Name, digest, a.Digest)}
 		}
-		if unread != nil || h.Name != name+api.ThumbnailSuffix {
+		if nextErr != nil || h.Name != name+api.ThumbnailSuffix {
 			continue
 		}
 		if h.Size > loop.MaxAssetThumbnail {
 			return malformed("the thumbnail of asset %q has more than %d KiB", a.Name, loop.MaxAssetThumbnail>>10)
 		}
-		if a.Thumbnail, _, err = entry(fmt.Sprintf("%x%s", a.Digest[:], api.ThumbnailSuffix)); err != nil {
+		if a.Thumbnail, _, err = copyEntry(fmt.Sprintf("%x%s", a.Digest[:], api.ThumbnailSuffix)); err != nil {
 			return err
 		}
 	}
-	if !errors.Is(unread, io.EOF) {
+	if !errors.Is(nextErr, io.EOF) {
 		return malformed("it goes on after the last asset")
 	}
 	return out.Close()

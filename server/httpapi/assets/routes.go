@@ -43,26 +43,26 @@ func Register(to huma.API, s *route.Server) {
 		api.NDJSON, "One line per asset and factor"), c.spaceAssets)
 }
 
-type pageOf struct {
+type pageRequest struct {
 	Search string `query:"q" maxLength:"200" doc:"Only assets whose name, kind, licence, tags or attributes (as NAME=VALUE) contain each of these words, in any case"`
 	Offset int    `query:"offset" minimum:"0" maximum:"1000000000" doc:"The number of assets to skip"`
 	Limit  int    `query:"limit" minimum:"1" maximum:"1000" default:"100" doc:"The maximum number of assets"`
 }
 
-func (c *routes) list(ctx context.Context, in *pageOf) (api.AssetPage, error) {
+func (c *routes) list(ctx context.Context, in *pageRequest) (api.AssetPage, error) {
 	return c.Assets.AssetPage(ctx, api.ListQuery{Search: in.Search, Offset: in.Offset, Limit: in.Limit}, c.Node.Sequence())
 }
 
-type assetOf struct {
+type thumbnailRequest struct {
 	Digest string `path:"digest" example:"sha256:9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08"`
 }
 
-type contentOf struct {
+type contentRequest struct {
 	Digest string `path:"digest" example:"sha256:9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08"`
 	From   int64  `query:"from" minimum:"0" doc:"The first byte to return. Use it to resume a download"`
 }
 
-type listOf struct {
+type spaceAssetsRequest struct {
 	Name    string `path:"name" example:"shapes"`
 	Version int    `path:"version" minimum:"1"`
 	From    int64  `query:"from" minimum:"0" doc:"The first byte to return. Use it to resume a download"`
@@ -86,7 +86,7 @@ func (c *routes) find(ctx context.Context, text string) ([]loop.StoredAsset, err
 	return found, err
 }
 
-func (c *routes) content(ctx context.Context, in *contentOf) (*huma.StreamResponse, error) {
+func (c *routes) content(ctx context.Context, in *contentRequest) (*huma.StreamResponse, error) {
 	found, err := c.find(ctx, in.Digest)
 	if err != nil {
 		return nil, c.Problem(ctx, err)
@@ -94,7 +94,7 @@ func (c *routes) content(ctx context.Context, in *contentOf) (*huma.StreamRespon
 	return c.send(ctx, found[0].Content, in.From, "application/octet-stream")
 }
 
-func (c *routes) thumbnail(ctx context.Context, in *assetOf) (*huma.StreamResponse, error) {
+func (c *routes) thumbnail(ctx context.Context, in *thumbnailRequest) (*huma.StreamResponse, error) {
 	found, err := c.find(ctx, in.Digest)
 	i := slices.IndexFunc(found, func(a loop.StoredAsset) bool { return a.Thumbnail.Length > 0 })
 	if err == nil && i < 0 {
@@ -106,7 +106,7 @@ func (c *routes) thumbnail(ctx context.Context, in *assetOf) (*huma.StreamRespon
 	return c.send(ctx, found[i].Thumbnail, 0, "image/jpeg")
 }
 
-func (c *routes) spaceAssets(ctx context.Context, in *listOf) (*huma.StreamResponse, error) {
+func (c *routes) spaceAssets(ctx context.Context, in *spaceAssetsRequest) (*huma.StreamResponse, error) {
 	var list *loop.AssetList
 	c.Node.View(func(s *state.State) {
 		if v, ok := s.Space(in.Name, in.Version); ok {
@@ -119,33 +119,33 @@ func (c *routes) spaceAssets(ctx context.Context, in *listOf) (*huma.StreamRespo
 	return c.send(ctx, loop.Address{Key: list.Key, Length: list.Bytes}, in.From, api.NDJSON)
 }
 
-// readAtOnce bounds the memory of one download.
-const readAtOnce = 4 << 20
+// chunkSize bounds the memory of one download.
+const chunkSize = 4 << 20
 
 // send streams a range of an object, from one of its bytes on.
-func (c *routes) send(ctx context.Context, at loop.Address, from int64, contentType string) (*huma.StreamResponse, error) {
-	if from >= at.Length {
-		return nil, c.Problem(ctx, &loop.Error{Field: "from", Problem: fmt.Sprintf("there are only %d bytes", at.Length)})
+func (c *routes) send(ctx context.Context, address loop.Address, from int64, contentType string) (*huma.StreamResponse, error) {
+	if from >= address.Length {
+		return nil, c.Problem(ctx, &loop.Error{Field: "from", Problem: fmt.Sprintf("there are only %d bytes", address.Length)})
 	}
-	next := func() ([]byte, error) {
-		b, err := c.Objects.ReadRange(ctx, at.Key, at.Offset+from, min(readAtOnce, at.Length-from))
+	nextChunk := func() ([]byte, error) {
+		b, err := c.Objects.ReadRange(ctx, address.Key, address.Offset+from, min(chunkSize, address.Length-from))
 		from += int64(len(b))
 		return b, err
 	}
-	length := at.Length - from
-	b, err := next()
+	length := address.Length - from
+	b, err := nextChunk()
 	if err != nil {
 		return nil, c.Problem(ctx, err)
 	}
-	return &huma.StreamResponse{Body: func(answer huma.Context) {
-		answer.SetHeader("Content-Type", contentType)
-		answer.SetHeader("Content-Length", strconv.FormatInt(length, 10))
-		answer.SetHeader("X-Content-Type-Options", "nosniff")
-		answer.SetHeader("Cache-Control", "private, max-age=86400")
+	return &huma.StreamResponse{Body: func(response huma.Context) {
+		response.SetHeader("Content-Type", contentType)
+		response.SetHeader("Content-Length", strconv.FormatInt(length, 10))
+		response.SetHeader("X-Content-Type-Options", "nosniff")
+		response.SetHeader("Cache-Control", "private, max-age=86400")
 		// After an error the client notices the short body, and asks for the rest.
-		for _, err = answer.BodyWriter().Write(b); err == nil && from < at.Length; {
-			if b, err = next(); err == nil {
-				_, err = answer.BodyWriter().Write(b)
+		for _, err = response.BodyWriter().Write(b); err == nil && from < address.Length; {
+			if b, err = nextChunk(); err == nil {
+				_, err = response.BodyWriter().Write(b)
 			}
 		}
 	}}, nil

@@ -44,19 +44,19 @@ func (c *routes) withdraw(ctx context.Context, in *struct{ Body api.WithdrawAsse
 		}
 	}
 	out.Named, out.Versions = []api.AssetSample{}, []string{}
-	name := func(kept []loop.KeptSample) {
+	addNamed := func(kept []loop.KeptSample) {
 		for _, k := range kept[:min(len(kept), maxNamed-len(out.Named))] {
 			out.Named = append(out.Named, api.AssetSample{Name: k.Campaign + "/" + k.Name.Key(), Digest: k.Digest})
 		}
 	}
 	if in.Body.DryRun || !w.Samples {
 		kept, total, err := c.Assets.Containing(ctx, w.Digests, "", maxNamed, c.Node.Sequence())
-		name(kept)
+		addNamed(kept)
 		out.Samples = total
 		return out, err
 	}
 	err = c.Coordinator.RevokeContaining(ctx, w, "", func(kept []loop.KeptSample, revoked state.Revoked) {
-		name(kept)
+		addNamed(kept)
 		operations.Advance(ctx, len(kept))
 		out.Samples += int64(len(kept))
 		for _, v := range revoked.Advisories {
@@ -88,10 +88,10 @@ func (c *routes) delete(ctx context.Context, w *loop.AssetWithdrawal) error {
 	}
 	for _, list := range lists {
 		_, err := readLines(ctx, c.Objects, list, func(a *loop.StoredAsset) {
-			for _, at := range []loop.Address{a.Content, a.Thumbnail} {
-				if wanted[a.Digest] && at.Length > 0 {
-					command.Bytes += uint64(at.Length)
-					command.Addresses = append(command.Addresses, loop.Address{Key: at.Key, Offset: at.Offset - tarBlock, Length: tarBlock + (at.Length+tarBlock-1)/tarBlock*tarBlock})
+			for _, address := range []loop.Address{a.Content, a.Thumbnail} {
+				if wanted[a.Digest] && address.Length > 0 {
+					command.Bytes += uint64(address.Length)
+					command.Addresses = append(command.Addresses, loop.Address{Key: address.Key, Offset: address.Offset - tarBlock, Length: tarBlock + (address.Length+tarBlock-1)/tarBlock*tarBlock})
 				}
 			}
 		})
@@ -103,11 +103,11 @@ func (c *routes) delete(ctx context.Context, w *loop.AssetWithdrawal) error {
 	return err
 }
 
-type withdrawalsAfter struct {
+type withdrawalsRequest struct {
 	Skip int `query:"skip" minimum:"0" doc:"The number of withdrawals that the client has already"`
 }
 
-func (c *routes) withdrawals(_ context.Context, in *withdrawalsAfter) (out api.AssetWithdrawals, _ error) {
+func (c *routes) withdrawals(_ context.Context, in *withdrawalsRequest) (out api.AssetWithdrawals, _ error) {
 	c.Node.View(func(s *state.State) {
 		all := s.AssetWithdrawals()
 		out.Withdrawals = append([]*loop.AssetWithdrawal{}, all[min(in.Skip, len(all)):]...)

@@ -46,17 +46,17 @@ type Held struct {
 	At int64
 }
 
-// kinds is the order of the list: first what stops the most work.
-var kinds = []string{api.AttentionBudget, api.AttentionPaused, api.AttentionStalled, api.AttentionDeadline, api.AttentionProposal, api.AttentionReview, api.AttentionWorker}
+// kindOrder is the order of the list: the kinds that block the most work come first.
+var kindOrder = []string{api.AttentionBudget, api.AttentionPaused, api.AttentionStalled, api.AttentionDeadline, api.AttentionProposal, api.AttentionReview, api.AttentionWorker}
 
-// List returns what needs a person. An item's ID stays the same while its figures change, and differs when a person
-// should be told again.
+// List returns the items that need a person's attention. An item's ID stays the same while its figures change, and
+// differs when the person should be notified again.
 func List(f *Facts) []api.Attention {
 	items := []api.Attention{}
 	for i := range f.Budgets {
 		// The warning starts at 80%.
 		if b := &f.Budgets[i]; b.Spent >= b.Micros-b.Micros/5 {
-			items = append(items, api.Attention{Kind: api.AttentionBudget, ID: id(api.AttentionBudget, b.Owner, b.Period, b.Micros, b.Spent >= b.Micros), Owner: b.Owner,
+			items = append(items, api.Attention{Kind: api.AttentionBudget, ID: itemID(api.AttentionBudget, b.Owner, b.Period, b.Micros, b.Spent >= b.Micros), Owner: b.Owner,
 				Command: "hone budget list", Summary: fmt.Sprintf("%d%% of %s is spent: %s of %s, with %s reserved and %s forecast",
 					int(100*float64(b.Spent)/float64(b.Micros)), b.Title(), b.Amount(b.Spent), b.Amount(b.Micros), b.Amount(b.Reserved), b.Amount(b.Forecast))})
 		}
@@ -66,18 +66,18 @@ func List(f *Facts) []api.Attention {
 	}
 	for part, problem := range f.Problems {
 		if problem != "" {
-			items = append(items, api.Attention{Kind: api.AttentionStalled, ID: id(api.AttentionStalled, "", f.Node, part), Command: "hone status", Summary: "On node " + f.Node + ", " + problem})
+			items = append(items, api.Attention{Kind: api.AttentionStalled, ID: itemID(api.AttentionStalled, "", f.Node, part), Command: "hone status", Summary: "On node " + f.Node + ", " + problem})
 		}
 	}
 	for _, h := range f.Held {
-		items = append(items, api.Attention{Kind: api.AttentionWorker, ID: id(api.AttentionWorker, h.Name), Worker: h.Name, Since: route.RFC3339(h.At),
-			Command: "hone worker show " + h.Name, Summary: "Worker " + h.Name + " is held" + because(h.Author, h.Reason)})
+		items = append(items, api.Attention{Kind: api.AttentionWorker, ID: itemID(api.AttentionWorker, h.Name), Worker: h.Name, Since: route.RFC3339(h.At),
+			Command: "hone worker show " + h.Name, Summary: "Worker " + h.Name + " is held" + authorAndReason(h.Author, h.Reason)})
 	}
 	for i := range items {
 		items[i].Summary = strings.TrimSuffix(humanize.Printable(items[i].Summary), ".") + "."
 	}
 	slices.SortStableFunc(items, func(a, b api.Attention) int {
-		return cmp.Or(cmp.Compare(slices.Index(kinds, a.Kind), slices.Index(kinds, b.Kind)), cmp.Compare(a.ID, b.ID))
+		return cmp.Or(cmp.Compare(slices.Index(kindOrder, a.Kind), slices.Index(kindOrder, b.Kind)), cmp.Compare(a.ID, b.ID))
 	})
 	return slices.CompactFunc(items, func(a, b api.Attention) bool { return a.ID == b.ID }) // a worker may be held for several generators
 }
@@ -85,20 +85,20 @@ func List(f *Facts) []api.Attention {
 func (c *Campaign) items(now time.Time) (items []api.Attention) {
 	name := c.Campaign.Campaign.Name
 	add := func(kind, command, summary string, episode ...any) *api.Attention {
-		items = append(items, api.Attention{Kind: kind, ID: id(append([]any{kind, name}, episode...)...), Campaign: name, Owner: c.Campaign.Campaign.Owner,
+		items = append(items, api.Attention{Kind: kind, ID: itemID(append([]any{kind, name}, episode...)...), Campaign: name, Owner: c.Campaign.Campaign.Owner,
 			Command: "hone " + command + " " + name, Summary: "Campaign " + name + " " + summary})
 		return &items[len(items)-1]
 	}
 	if c.State == state.Paused {
-		add(api.AttentionPaused, "campaign show", "is paused"+because(c.Steered.Author, c.Steered.Reason), c.Steered.At).Since = route.RFC3339(c.Steered.At)
+		add(api.AttentionPaused, "campaign show", "is paused"+authorAndReason(c.Steered.Author, c.Steered.Reason), c.Steered.At).Since = route.RFC3339(c.Steered.At)
 	}
 	if c.State != state.Paused && c.Stalled != "" {
 		add(api.AttentionStalled, "campaign show", "is stalled: "+c.Stalled)
 	}
 	if verb := c.lateness(now); verb != "" {
-		summary := verb + " its deadline of " + minute(time.UnixMicro(c.Deadline))
+		summary := verb + " its deadline of " + formatMinute(time.UnixMicro(c.Deadline))
 		if !c.Completion.Expected.IsZero() {
-			summary += ": it is expected to end at " + minute(c.Completion.Expected)
+			summary += ": it is expected to end at " + formatMinute(c.Completion.Expected)
 		}
 		add(api.AttentionDeadline, "campaign show", summary, c.Deadline)
 	}
@@ -126,7 +126,7 @@ func (c *Campaign) lateness(now time.Time) string {
 	return map[leader.Keeping]string{leader.AtRisk: "may miss", leader.Missed: "is expected to miss"}[c.Completion.Deadline]
 }
 
-func id(parts ...any) string {
+func itemID(parts ...any) string {
 	texts := make([]string, len(parts))
 	for i, part := range parts {
 		texts[i] = fmt.Sprint(part)
@@ -134,8 +134,8 @@ func id(parts ...any) string {
 	return strings.Join(texts, "/")
 }
 
-// because formats the author of a decision, unless it is Hone, and its reason.
-func because(author, reason string) (text string) {
+// authorAndReason formats the author of a decision, unless it is Hone, and its reason.
+func authorAndReason(author, reason string) (text string) {
 	if author != "" && author != state.Hone {
 		text = " by " + author
 	}
@@ -145,4 +145,4 @@ func because(author, reason string) (text string) {
 	return text
 }
 
-func minute(at time.Time) string { return at.UTC().Format("2006-01-02 15:04 UTC") }
+func formatMinute(at time.Time) string { return at.UTC().Format("2006-01-02 15:04 UTC") }

@@ -64,11 +64,11 @@ type putRequest struct {
 }
 
 func (c *routes) put(ctx context.Context, in *putRequest) (api.Webhook, error) {
-	to := state.Endpoint{Name: in.Name, URL: in.Body.URL, Secret: in.Body.Secret, Format: cmp.Or(in.Body.Format, api.WebhookJSON), Owner: strings.TrimSpace(in.Body.Owner)}
-	if err := webhook.Check(&to); err != nil {
+	endpoint := state.Endpoint{Name: in.Name, URL: in.Body.URL, Secret: in.Body.Secret, Format: cmp.Or(in.Body.Format, api.WebhookJSON), Owner: strings.TrimSpace(in.Body.Owner)}
+	if err := webhook.Check(&endpoint); err != nil {
 		return api.Webhook{}, err
 	}
-	return api.Webhook{Name: to.Name, Format: to.Format, Owner: to.Owner}, c.propose(ctx, to)
+	return api.Webhook{Name: endpoint.Name, Format: endpoint.Format, Owner: endpoint.Owner}, c.propose(ctx, endpoint)
 }
 
 func (c *routes) remove(ctx context.Context, in *route.Named) (api.WebhookList, error) {
@@ -78,9 +78,9 @@ func (c *routes) remove(ctx context.Context, in *route.Named) (api.WebhookList, 
 	return c.list(ctx, nil)
 }
 
-func (c *routes) propose(ctx context.Context, to state.Endpoint) error {
+func (c *routes) propose(ctx context.Context, endpoint state.Endpoint) error {
 	_, err := c.Node.ProposeAnew(ctx, func(s *state.State) (state.Command, error) {
-		return state.Command{PutWebhook: &state.PutWebhook{Endpoint: to, Version: s.Configuration()}}, nil
+		return state.Command{PutWebhook: &state.PutWebhook{Endpoint: endpoint, Version: s.Configuration()}}, nil
 	})
 	return err
 }

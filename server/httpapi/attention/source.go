@@ -16,16 +16,16 @@ import (
 // Source reads the facts from a node. It is safe for concurrent use.
 type Source struct {
 	server *route.Server
-	// flagged maps the names of campaigns to their last flagCount.
-	flagged sync.Map
+	// flagCounts maps the names of campaigns to their last flagCount.
+	flagCounts sync.Map
 }
 
 // NewSource returns a source that uses the server's coordinator, gates and samples.
 func NewSource(s *route.Server) *Source { return &Source{server: s} }
 
 const (
-	// reviewFor is how long after its last dataset version a finished campaign's review queue stays on the list.
-	reviewFor = 7 * 24 * time.Hour
+	// reviewRetention is how long after its last dataset version a finished campaign's review queue stays on the list.
+	reviewRetention = 7 * 24 * time.Hour
 	// recountAfter is how long the size of a review queue is reused while samples arrive, and countTimeout how long all
 	// counting may delay the list.
 	recountAfter = 30 * time.Second
@@ -37,12 +37,12 @@ func (o *Source) List(ctx context.Context) []api.Attention {
 	now := time.Now()
 	f, verdicts := Facts{Now: now, Node: o.server.Node.Name(), Problems: o.server.Problems()}, map[string]int{}
 	o.server.Coordinator.View(func(s *state.State, l *coordinator.Leadership) {
-		f.Budgets, f.Held = route.Budgets(ctx, s, l), held(s, l, now)
+		f.Budgets, f.Held = route.Budgets(ctx, s, l), heldWorkers(s, l, now)
 		for _, c := range route.Visible(ctx, s).Campaigns() {
 			name := c.Campaign.Name
-			last, _ := s.Dataset(name, 0)
-			if c.State != state.Running && c.State != state.Paused && (c.State == state.Closed || now.Sub(time.UnixMicro(last.At)) > reviewFor) && l.Stalled(s, &c) == "" {
-				o.flagged.Delete(name)
+			latestVersion, _ := s.Dataset(name, 0)
+			if c.State != state.Running && c.State != state.Paused && (c.State == state.Closed || now.Sub(time.UnixMicro(latestVersion.At)) > reviewRetention) && l.Stalled(s, &c) == "" {
+				o.flagCounts.Delete(name)
 				continue
 			}
 			f.Campaigns, verdicts[name] = append(f.Campaigns, readCampaign(s, l, &c)), len(s.Reviews(name))
@@ -85,22 +85,22 @@ func readCampaign(s *state.State, l *coordinator.Leadership, c *state.Campaign) 
 	return out
 }
 
-// held returns Hone's holds that last, and users' holds of workers that are connected.
-func held(s *state.State, l *coordinator.Leadership, now time.Time) (all []Held) {
+// heldWorkers returns the automatic holds that have not expired, and users' holds of workers that are connected.
+func heldWorkers(s *state.State, l *coordinator.Leadership, now time.Time) (all []Held) {
 	for _, h := range s.Holds() {
 		if h.Until > now.UnixMicro() {
 			all = append(all, Held{Name: h.Worker, Reason: h.Reason, At: h.At})
 		}
 	}
-	for _, by := range s.SteeredWorkers() {
-		if _, connected := l.Worker(by.Name); connected && by.To == state.WorkerHeld {
-			all = append(all, Held{Name: by.Name, Author: by.Author, Reason: by.Reason, At: by.At})
+	for _, steered := range s.SteeredWorkers() {
+		if _, connected := l.Worker(steered.Name); connected && steered.To == state.WorkerHeld {
+			all = append(all, Held{Name: steered.Name, Author: steered.Author, Reason: steered.Reason, At: steered.At})
 		}
 	}
 	return all
 }
 
-// flagCount is the size of a campaign's queue of flagged samples, with what it was counted from.
+// flagCount caches n, the size of a campaign's queue of flagged samples, with the campaign's counters at that time.
 type flagCount struct {
 	n, verdicts, version int
 	committed            uint64
@@ -110,7 +110,7 @@ type flagCount struct {
 // countFlagged queries the view only if the campaign has changed. If the view does not respond, the last count stands.
 func (o *Source) countFlagged(ctx context.Context, c *state.Campaign, verdicts int, count func(string) (int, error)) int {
 	name := c.Campaign.Name
-	stored, _ := o.flagged.Load(name)
+	stored, _ := o.flagCounts.Load(name)
 	last, known := stored.(flagCount)
 	arriving := c.Total.Pending > 0 && time.Since(last.at) < recountAfter
 	if known && last.verdicts == verdicts && last.version == c.Version && (last.committed == c.Total.Committed || arriving) || ctx.Err() != nil {
@@ -121,6 +121,6 @@ func (o *Source) countFlagged(ctx context.Context, c *state.Campaign, verdicts i
 		o.server.Logger.Debug("cannot count a review queue", "campaign", name, "error", err)
 		return last.n
 	}
-	o.flagged.Store(name, flagCount{n, verdicts, c.Version, c.Total.Committed, time.Now()})
+	o.flagCounts.Store(name, flagCount{n, verdicts, c.Version, c.Total.Committed, time.Now()})
 	return n
 }

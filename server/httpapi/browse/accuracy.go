@@ -30,9 +30,9 @@ func (c *routes) accuracy(ctx context.Context, in *accuracyRequest) (api.Accurac
 	var control *campaign
 	out := api.Accuracy{Control: in.Control, Exams: []string{}, Sequence: k.Sequence}
 	c.View(ctx, func(s *state.State) {
-		var usual string
-		if out.Controls, usual = controls(s, k.Campaign); out.Control == "" {
-			out.Control = usual
+		var defaultControl string
+		if out.Controls, defaultControl = controls(s, k.Campaign); out.Control == "" {
+			out.Control = defaultControl
 		}
 		if out.Control == api.None {
 			out.Control = ""
@@ -44,33 +44,33 @@ func (c *routes) accuracy(ctx context.Context, in *accuracyRequest) (api.Accurac
 	if err != nil {
 		return api.Accuracy{}, err
 	}
-	now := k.outcomes
+	revision := k.outcomes
 	if control != nil {
 		if control.Space.Name != k.Space.Name {
 			mismatch := report.Mismatch{Campaign: in.Name, Space: k.Space.Name, Control: out.Control, ControlSpace: control.Space.Name}
 			return api.Accuracy{}, &loop.Error{Field: "control", Problem: mismatch.Error()}
 		}
-		now.Inputs += " " + control.outcomes.Inputs
+		revision.Inputs += " " + control.outcomes.Inputs
 	}
-	result, err := summary(ctx, c, k, now, in.AtLeast, []any{slice, out.Control, in.Exam}, func(ctx context.Context) (api.Accuracy, error) {
+	result, err := cachedResult(ctx, c, k, revision, in.AtLeast, []any{slice, out.Control, in.Exam}, func(ctx context.Context) (api.Accuracy, error) {
 		return c.curves(ctx, k, control, slice, in.Exam, out)
 	})
 	result.Controls = out.Controls
 	return result, err
 }
 
-// curves completes a response. control may be nil.
+// curves adds the accuracy curves and the comparison with the control to out. control may be nil.
 func (c *routes) curves(ctx context.Context, k, control *campaign, slice loop.Slice, exam string, out api.Accuracy) (_ api.Accuracy, err error) {
 	learns := len(k.Campaign.LearnFrom) > 0
-	var other *report.Source
+	var controlSource *report.Source
 	if control != nil {
-		control.Schema, other = k.Schema, &control.Source
+		control.Schema, controlSource = k.Schema, &control.Source
 	}
-	on := report.Basis{Caveats: []string{"Each campaign is measured on the outcomes that it learns from. They are not held out, and may differ between the campaigns."}}
+	basis := report.Basis{Caveats: []string{"Each campaign is measured on the outcomes that it learns from. They are not held out, and may differ between the campaigns."}}
 	if !learns {
-		on = report.Basis{}
+		basis = report.Basis{}
 	} else if exam != api.None {
-		on, err = k.Basis(ctx, other, exam)
+		basis, err = k.Basis(ctx, controlSource, exam)
 	}
 	if err == nil && learns {
 		out.Exams, err = k.exams(ctx)
@@ -78,11 +78,11 @@ func (c *routes) curves(ctx context.Context, k, control *campaign, slice loop.Sl
 	if err != nil {
 		return out, err
 	}
-	if on.Exam != loop.NoEvalSet {
-		out.Exam = on.Exam
+	if basis.Exam != loop.NoEvalSet {
+		out.Exam = basis.Exam
 	}
 	charted := []loop.Slice{slice}
-	var first *api.Decision
+	var examDecision *api.Decision
 	c.View(ctx, func(s *state.State) {
 		if len(slice) > 0 {
 			return
@@ -90,50 +90,50 @@ func (c *routes) curves(ctx context.Context, k, control *campaign, slice loop.Sl
 		charted = campaigns.Boosted(s.Rounds(k.Campaign.Name))
 		if examiner := loop.EvaluatedCampaign(out.Exam); examiner != k.Campaign.Name {
 			if d, ok := s.Definition(examiner, 1); ok {
-				first = api.NewDecision(&d.Space, &d.Round)
+				examDecision = api.NewDecision(&d.Space, &d.Round)
 			}
 		}
 	})
-	out.Slices, out.Model, err = k.Accuracy(ctx, first, charted, other, &on)
-	if out.Verdict, out.Notes = on.Verdict, on.Caveats; on.Comparison != nil {
-		out.Compared = []string{on.Comparison.Sides[1][0].String(), on.Comparison.Sides[0][0].String()}
+	out.Slices, out.Model, err = k.Accuracy(ctx, examDecision, charted, controlSource, &basis)
+	if out.Verdict, out.Notes = basis.Verdict, basis.Caveats; basis.Comparison != nil {
+		out.Compared = []string{basis.Comparison.Sides[1][0].String(), basis.Comparison.Sides[0][0].String()}
 	}
 	return out, err
 }
 
-// controls returns the campaigns that one can be compared with, and the default among them, if any: the control of its
-// experiment, or else the only one that samples uniformly.
-func controls(s *state.State, of *loop.Campaign) (names []string, usual string) {
+// controls returns the campaigns that subject can be compared with, and the default among them, if any: the control of
+// its experiment, or else the only one that samples uniformly.
+func controls(s *state.State, subject *loop.Campaign) (names []string, defaultControl string) {
 	names = []string{}
-	if len(of.LearnFrom) == 0 {
+	if len(subject.LearnFrom) == 0 {
 		return names, ""
 	}
 	var uniform []string
 	for _, other := range s.Campaigns() {
-		k := other.Campaign
-		if k.Space != of.Space || k.Samples == 0 || len(k.LearnFrom) == 0 || k.Name == of.Name {
+		candidate := other.Campaign
+		if candidate.Space != subject.Space || candidate.Samples == 0 || len(candidate.LearnFrom) == 0 || candidate.Name == subject.Name {
 			continue
 		}
-		if dot := strings.LastIndex(of.Name, "."); dot > 0 && k.Name == of.Name[:dot]+".control" {
-			usual = k.Name
+		if dot := strings.LastIndex(subject.Name, "."); dot > 0 && candidate.Name == subject.Name[:dot]+".control" {
+			defaultControl = candidate.Name
 		}
 		// A campaign that trains the same model shows nothing about this one's effect.
-		if policy, ok := s.Policy(k.Policy, other.PolicyVersion); ok && policy.Policy.Strategy == "uniform" && k.LearnFrom[0].ModelLine != of.LearnFrom[0].ModelLine {
-			uniform = append(uniform, k.Name)
+		if policy, ok := s.Policy(candidate.Policy, other.PolicyVersion); ok && policy.Policy.Strategy == "uniform" && candidate.LearnFrom[0].ModelLine != subject.LearnFrom[0].ModelLine {
+			uniform = append(uniform, candidate.Name)
 		}
 		if len(names) < maxChoices {
-			names = append(names, k.Name)
+			names = append(names, candidate.Name)
 		}
 	}
-	if usual == "" && len(uniform) == 1 {
-		usual = uniform[0]
+	if defaultControl == "" && len(uniform) == 1 {
+		defaultControl = uniform[0]
 	}
-	return names, usual
+	return names, defaultControl
 }
 
 // exams returns the evaluation sets of the campaign's models, the largest first.
 func (k *campaign) exams(ctx context.Context) ([]string, error) {
 	table, err := k.Query(ctx, fmt.Sprintf(`SELECT split_part(eval_set, '@', 1) FROM %s.examined WHERE campaign = %s AND entry = 0 AND eval_set <> '' GROUP BY 1 ORDER BY count(*) DESC, 1 LIMIT %d`,
 		api.SQLName(k.Schema), api.SQLText(k.Campaign.Name), maxChoices), k.Sequence)
-	return lists.Map(table.Rows, func(row []any) string { return text(row[0]) }), err
+	return lists.Map(table.Rows, func(row []any) string { return cellText(row[0]) }), err
 }

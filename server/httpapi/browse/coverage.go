@@ -31,7 +31,7 @@ func (c *routes) coverage(ctx context.Context, in *coverageRequest) (api.Coverag
 			return api.Coverage{}, err
 		}
 	}
-	return summary(ctx, c, k, k.samples.Slowly(), in.AtLeast, []any{pair, in.Find, in.Page}, func(ctx context.Context) (api.Coverage, error) {
+	return cachedResult(ctx, c, k, k.samples.Slowly(), in.AtLeast, []any{pair, in.Find, in.Page}, func(ctx context.Context) (api.Coverage, error) {
 		basis, target, err := k.target()
 		if err != nil {
 			return api.Coverage{}, err
@@ -111,10 +111,10 @@ func (k *campaign) boosted() (out []loop.Slice) {
 	remembered := slices.Clone(k.latest.Memory.Slices)
 	slices.SortStableFunc(remembered, func(a, b loop.Remembered) int { return cmp.Compare(b.Samples, a.Samples) })
 	for i := range remembered {
-		out = withSlice(out, remembered[i].Slice)
+		out = appendSlice(out, remembered[i].Slice)
 	}
 	for i := range k.latest.Components {
-		out = withSlice(out, k.latest.Components[i].Slice)
+		out = appendSlice(out, k.latest.Components[i].Slice)
 	}
 	return out
 }
@@ -122,8 +122,8 @@ func (k *campaign) boosted() (out []loop.Slice) {
 // maxSlices is the number of slices that get a curve.
 const maxSlices = 12
 
-// withSlice appends a slice to a list, unless it is empty or listed, or the list is full.
-func withSlice(list []loop.Slice, slice loop.Slice) []loop.Slice {
+// appendSlice appends a slice to a list, unless it is empty or listed, or the list is full.
+func appendSlice(list []loop.Slice, slice loop.Slice) []loop.Slice {
 	if len(slice) == 0 || len(list) == maxSlices || slices.ContainsFunc(list, slice.Equal) {
 		return list
 	}

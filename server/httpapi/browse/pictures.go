@@ -31,18 +31,18 @@ const (
 	entryBytes      = 1 << 10
 )
 
-// pictures caches thumbnails and previews in two generations. When the young one is full it replaces the old one, so
+// renderCache caches thumbnails and previews in two generations. When the young one is full it replaces the old one, so
 // an entry stays if it is used once per generation.
-type pictures struct {
+type renderCache struct {
 	decoding chan struct{}
 
 	mu         sync.Mutex
-	young, old map[pictureKey]*picture
-	bytes      int // of young
+	young, old map[renderKey]*picture
+	youngBytes int // the memory that young takes
 }
 
-// pictureKey has a zero drawing for a preview.
-type pictureKey struct {
+// renderKey has a zero drawing for a preview.
+type renderKey struct {
 	digest  loop.Digest
 	drawing report.Drawing
 }
@@ -53,11 +53,11 @@ type picture struct {
 	preview api.SamplePreview
 }
 
-func newPictures() *pictures {
-	return &pictures{decoding: make(chan struct{}, maxDecoding), young: map[pictureKey]*picture{}}
+func newRenderCache() *renderCache {
+	return &renderCache{decoding: make(chan struct{}, maxDecoding), young: map[renderKey]*picture{}}
 }
 
-func (p *pictures) get(key pictureKey) *picture {
+func (p *renderCache) get(key renderKey) *picture {
 	p.mu.Lock()
 	young, old := p.young[key], p.old[key]
 	p.mu.Unlock()
@@ -68,7 +68,7 @@ func (p *pictures) get(key pictureKey) *picture {
 	return young
 }
 
-func (p *pictures) put(key pictureKey, value *picture) {
+func (p *renderCache) put(key renderKey, value *picture) {
 	size := entryBytes + len(value.encoded) + len(value.preview.Class)
 	for _, file := range value.preview.Files {
 		size += len(file.Member) + len(file.Text)
@@ -78,22 +78,22 @@ func (p *pictures) put(key pictureKey, value *picture) {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.bytes+size > generationBytes {
-		p.young, p.old, p.bytes = map[pictureKey]*picture{}, p.young, 0
+	if p.youngBytes+size > generationBytes {
+		p.young, p.old, p.youngBytes = map[renderKey]*picture{}, p.young, 0
 	}
-	p.young[key], p.bytes = value, p.bytes+size
+	p.young[key], p.youngBytes = value, p.youngBytes+size
 }
 
 // locate returns the address of a committed sample, or of a rejected attempt that a campaign kept.
 func (c *routes) locate(ctx context.Context, digest loop.Digest, campaign string) (loop.Address, error) {
 	found, err := c.Samples.Locate(ctx, []loop.Digest{digest})
-	if at, ok := found[digest]; ok || err != nil {
-		return at, err
+	if address, ok := found[digest]; ok || err != nil {
+		return address, err
 	}
 	query := loop.ReviewQuery{Campaign: campaign, Rejected: true}
 	c.View(ctx, func(s *state.State) {
-		if asked, ok := s.Asked(campaign); ok {
-			query.Space, query.AtLeast = asked.Space, s.Sequence()
+		if requested, ok := s.Asked(campaign); ok {
+			query.Space, query.AtLeast = requested.Space, s.Sequence()
 		}
 	})
 	if view, ok := c.Samples.(reviews.Rows); ok && query.Space != "" {
@@ -114,13 +114,13 @@ func (c *routes) locate(ctx context.Context, digest loop.Digest, campaign string
 	return loop.Address{}, loop.NotFound("digest", "there is no committed sample %s", digest)
 }
 
-// picture returns a sample's cached picture, or else renders it from the sample's members.
-func (c *routes) picture(ctx context.Context, digest, campaign string, how report.Drawing, render func([]loop.Member) (*picture, error)) (_ *picture, err error) {
-	key := pictureKey{drawing: how}
+// renderCached returns a sample's cached picture, or else renders it from the sample's members.
+func (c *routes) renderCached(ctx context.Context, digest, campaign string, drawing report.Drawing, render func([]loop.Member) (*picture, error)) (_ *picture, err error) {
+	key := renderKey{drawing: drawing}
 	if key.digest, err = loop.ParseDigest(digest); err != nil {
 		return nil, err
 	}
-	at, err := c.locate(ctx, key.digest, campaign)
+	address, err := c.locate(ctx, key.digest, campaign)
 	if err != nil {
 		return nil, err
 	}
@@ -131,19 +131,19 @@ func (c *routes) picture(ctx context.Context, digest, campaign string, how repor
 		return nil, fmt.Errorf("other samples are being drawn: %w", loop.ErrUnavailable)
 	}
 	defer func() { <-c.pictures.decoding }()
-	entries, err := c.Objects.ReadRange(ctx, at.Key, at.Offset, at.Length)
+	entries, err := c.Objects.ReadRange(ctx, address.Key, address.Offset, address.Length)
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", digest, err)
 	}
-	_, members, read, err := loop.ReadSample(entries, loop.MaxSampleBytes)
-	if err != nil || read != key.digest {
-		return nil, fmt.Errorf("%s is damaged in pack %s", digest, at.Key)
+	_, members, actualDigest, err := loop.ReadSample(entries, loop.MaxSampleBytes)
+	if err != nil || actualDigest != key.digest {
+		return nil, fmt.Errorf("%s is damaged in pack %s", digest, address.Key)
 	}
-	made, err := render(members)
+	result, err := render(members)
 	if err == nil {
-		c.pictures.put(key, made)
+		c.pictures.put(key, result)
 	}
-	return made, err
+	return result, err
 }
 
 // SampleOf names a sample in a request's path. It is exported so that huma sees its field when it is embedded.
@@ -157,7 +157,7 @@ type previewRequest struct {
 }
 
 func (c *routes) preview(ctx context.Context, in *previewRequest) (api.SamplePreview, error) {
-	found, err := c.picture(ctx, in.Digest, in.Campaign, report.Drawing{}, func(members []loop.Member) (*picture, error) {
+	found, err := c.renderCached(ctx, in.Digest, in.Campaign, report.Drawing{}, func(members []loop.Member) (*picture, error) {
 		return &picture{preview: report.Preview(members)}, nil
 	})
 	if err != nil {
@@ -175,26 +175,26 @@ func (c *routes) thumbnail(ctx context.Context, in *thumbnailRequest) (*huma.Str
 	if in.Level != 0 && in.Window == 0 {
 		return nil, c.Problem(ctx, &loop.Error{Field: "window", Problem: "level is set, but window is not", Remedy: "give both, or neither"})
 	}
-	how := report.Drawing{Size: in.Size, NoLabels: in.Labels == "off", Window: in.Window, Level: in.Level}
-	found, err := c.picture(ctx, in.Digest, in.Campaign, how, func(members []loop.Member) (*picture, error) {
-		drawn, err := report.Draw(members, how)
+	drawing := report.Drawing{Size: in.Size, NoLabels: in.Labels == "off", Window: in.Window, Level: in.Level}
+	found, err := c.renderCached(ctx, in.Digest, in.Campaign, drawing, func(members []loop.Member) (*picture, error) {
+		drawn, err := report.Draw(members, drawing)
 		if err != nil {
 			return nil, &loop.Error{Field: "digest", Problem: "its image cannot be shown: " + err.Error()}
 		}
 		if drawn == nil {
 			return nil, loop.NotFound("digest", "sample %s has no image; its preview has its text", in.Digest)
 		}
-		encoded, err := encode(drawn, how.Size)
+		encoded, err := encode(drawn, drawing.Size)
 		return &picture{encoded: encoded}, err
 	})
 	if err != nil {
 		return nil, c.Problem(ctx, err)
 	}
-	return &huma.StreamResponse{Body: func(answer huma.Context) {
-		answer.SetHeader("Content-Type", http.DetectContentType(found.encoded))
-		answer.SetHeader("X-Content-Type-Options", "nosniff")
-		answer.SetHeader("Cache-Control", "private, max-age=600")
-		_, _ = answer.BodyWriter().Write(found.encoded) // the client may have disconnected
+	return &huma.StreamResponse{Body: func(response huma.Context) {
+		response.SetHeader("Content-Type", http.DetectContentType(found.encoded))
+		response.SetHeader("X-Content-Type-Options", "nosniff")
+		response.SetHeader("Cache-Control", "private, max-age=600")
+		_, _ = response.BodyWriter().Write(found.encoded) // the client may have disconnected
 	}}, nil
 }
 
@@ -203,8 +203,8 @@ func (c *routes) thumbnail(ctx context.Context, in *thumbnailRequest) (*huma.Str
 func encode(drawn image.Image, size int) ([]byte, error) {
 	var out bytes.Buffer
 	var err error
-	solid, can := drawn.(interface{ Opaque() bool })
-	if longer := max(drawn.Bounds().Dx(), drawn.Bounds().Dy()); longer == size && size <= maxLossy && can && solid.Opaque() {
+	opaquer, ok := drawn.(interface{ Opaque() bool })
+	if longer := max(drawn.Bounds().Dx(), drawn.Bounds().Dy()); longer == size && size <= maxLossy && ok && opaquer.Opaque() {
 		err = jpeg.Encode(&out, drawn, &jpeg.Options{Quality: 90})
 	} else {
 		err = (&png.Encoder{CompressionLevel: png.BestSpeed}).Encode(&out, drawn)

@@ -7,8 +7,8 @@ import (
 )
 
 func TestThumbnailsStayWithinTheirMemory(t *testing.T) {
-	p, megabyte := newPictures(), &picture{encoded: make([]byte, 1<<20)}
-	key := func(i int) pictureKey { return pictureKey{drawing: report.Drawing{Size: i}} }
+	p, megabyte := newRenderCache(), &picture{encoded: make([]byte, 1<<20)}
+	key := func(i int) renderKey { return renderKey{drawing: report.Drawing{Size: i}} }
 	for i := range 200 {
 		p.put(key(i), megabyte)
 		if p.get(key(0)) == nil {

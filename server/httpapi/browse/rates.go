@@ -20,8 +20,8 @@ const (
 	maxWindow = 365 * 24 * time.Hour
 )
 
-// steps is an SQL list of round lengths of a step, in seconds. The last fits the longest window.
-const steps = "[1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 21600, 43200, 86400, 604800]"
+// stepLengths is an SQL list of the lengths that a chart's step may have, in seconds. The last fits the longest window.
+const stepLengths = "[1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 21600, 43200, 86400, 604800]"
 
 type ratesRequest struct {
 	route.Named
@@ -41,7 +41,7 @@ func (c *routes) rates(ctx context.Context, in *ratesRequest) (api.Rates, error)
 	if err != nil {
 		return api.Rates{}, err
 	}
-	return summary(ctx, c, k, k.samples, in.AtLeast, []any{slice, by, window}, func(ctx context.Context) (api.Rates, error) {
+	return cachedResult(ctx, c, k, k.samples, in.AtLeast, []any{slice, by, window}, func(ctx context.Context) (api.Rates, error) {
 		factor := &k.Space.Factors[by]
 		// A rejected attempt has no level. Times are whole seconds since 1970.
 		table, err := k.Query(ctx, fmt.Sprintf(`WITH e AS (
@@ -54,7 +54,7 @@ func (c *routes) rates(ctx context.Context, in *ratesRequest) (api.Rates, error)
 SELECT bucket, step, CASE WHEN levels > %[8]d AND place >= %[8]d THEN %[9]s ELSE level END, sum(n)::BIGINT
 FROM recent LEFT JOIN ranked USING (level) GROUP BY 1, 2, 3 ORDER BY 1`,
 			api.LevelColumn(factor), api.SQLText(loop.UnknownName), k.from("samples", slice), k.from("verdicts", slice),
-			int64(window.Seconds()), steps, maxSteps, maxSeries, api.SQLText(report.OtherLevels)), k.Sequence)
+			int64(window.Seconds()), stepLengths, maxSteps, maxSeries, api.SQLText(report.OtherLevels)), k.Sequence)
 		out := ratesOf(factor, table.Rows)
 		out.Sequence = k.Sequence
 		return out, err
@@ -77,19 +77,19 @@ func ratesOf(factor *loop.Factor, rows [][]any) api.Rates {
 	if len(rows) == 0 {
 		return out
 	}
-	first := integer(rows[0][0])
-	out.Step, out.Rejected = integer(rows[0][1]), make([]int64, integer(rows[len(rows)-1][0])-first+1)
+	first := cellInt(rows[0][0])
+	out.Step, out.Rejected = cellInt(rows[0][1]), make([]int64, cellInt(rows[len(rows)-1][0])-first+1)
 	out.Start = route.ToSecond(time.Unix(first*out.Step, 0))
 	for _, row := range rows {
 		counts := out.Rejected
 		if level, committed := row[2].(string); committed {
-			at := slices.IndexFunc(out.Series, func(s api.RateSeries) bool { return s.Level == level })
-			if at < 0 {
-				at, out.Series = len(out.Series), append(out.Series, api.RateSeries{Level: level, Samples: make([]int64, len(counts))})
+			index := slices.IndexFunc(out.Series, func(s api.RateSeries) bool { return s.Level == level })
+			if index < 0 {
+				index, out.Series = len(out.Series), append(out.Series, api.RateSeries{Level: level, Samples: make([]int64, len(counts))})
 			}
-			counts = out.Series[at].Samples
+			counts = out.Series[index].Samples
 		}
-		counts[integer(row[0])-first] += integer(row[3])
+		counts[cellInt(row[0])-first] += cellInt(row[3])
 	}
 	// As unsigned numbers, the -1 of a name that is not a level sorts last.
 	slices.SortFunc(out.Series, func(a, b api.RateSeries) int {
@@ -98,15 +98,15 @@ func ratesOf(factor *loop.Factor, rows [][]any) api.Rates {
 	return out
 }
 
-// text and integer read a cell of a query's result. NULL is "" or 0.
-func text(cell any) string {
+// cellText and cellInt read a cell of a query's result. NULL is "" or 0.
+func cellText(cell any) string {
 	if cell == nil {
 		return ""
 	}
 	return fmt.Sprint(cell)
 }
 
-func integer(cell any) int64 {
-	n, _ := strconv.ParseInt(text(cell), 10, 64)
+func cellInt(cell any) int64 {
+	n, _ := strconv.ParseInt(cellText(cell), 10, 64)
 	return n
 }

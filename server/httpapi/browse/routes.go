@@ -24,16 +24,16 @@ import (
 type routes struct {
 	*route.Server
 	results  resultcache.Cache
-	pictures *pictures
+	pictures *renderCache
 	// schemas maps a space's name to its SQL schema, which never changes.
 	schemas sync.Map
 }
 
 // Register adds the routes for dashboards.
 func Register(to huma.API, s *route.Server) {
-	c := &routes{Server: s, pictures: newPictures()}
-	get := func(path, id, summary, tag string) huma.Operation {
-		return route.Operation(http.MethodGet, path, id, summary, tag, api.RoleViewer)
+	c := &routes{Server: s, pictures: newRenderCache()}
+	get := func(path, id, cachedResult, tag string) huma.Operation {
+		return route.Operation(http.MethodGet, path, id, cachedResult, tag, api.RoleViewer)
 	}
 	route.Add(to, c, c.rates, get("/v1/campaigns/{name}/rates", "campaign-rates", "Get a campaign's throughput over time, by class", "Campaigns"))
 	route.Add(to, c, c.passRates, get("/v1/campaigns/{name}/pass-rates", "campaign-pass-rates", "Get a campaign's pass rates by gate", "Campaigns"))
@@ -74,8 +74,8 @@ func (c *routes) find(s *state.State, name string) (*campaign, error) {
 	}
 	k.samples = resultcache.Revision{Inputs: fmt.Sprint(found.Version, found.SpaceVersion, found.Round, found.Total), Sequence: k.Sequence}
 	k.outcomes = resultcache.Revision{Inputs: fmt.Sprint(found.SpaceVersion, found.Round), Sequence: k.Sequence}
-	if from := found.Campaign.LearnFrom; len(from) > 0 {
-		line, _ := s.ModelLine(from[0].ModelLine)
+	if learnFrom := found.Campaign.LearnFrom; len(learnFrom) > 0 {
+		line, _ := s.ModelLine(learnFrom[0].ModelLine)
 		var rows uint64
 		for _, version := range slices.Concat(line.Sealed, line.Open) {
 			rows += version.Rows
@@ -86,15 +86,15 @@ func (c *routes) find(s *state.State, name string) (*campaign, error) {
 }
 
 // selected returns a campaign, and the slice that a request selects in it.
-func (c *routes) selected(name string, of api.Selection) (k *campaign, in loop.Slice, err error) {
+func (c *routes) selected(name string, selection api.Selection) (k *campaign, slice loop.Slice, err error) {
 	if c.Node.View(func(s *state.State) { k, err = c.find(s, name) }); err != nil {
 		return nil, nil, err
 	}
-	if of.AtLeast > k.Sequence {
-		return nil, nil, &loop.Error{Field: "at_least", Problem: fmt.Sprintf("there is no sequence %d yet; the newest is %d", of.AtLeast, k.Sequence),
+	if selection.AtLeast > k.Sequence {
+		return nil, nil, &loop.Error{Field: "at_least", Problem: fmt.Sprintf("there is no sequence %d yet; the newest is %d", selection.AtLeast, k.Sequence),
 			Remedy: "give one that a post or a commit has returned"}
 	}
-	for _, predicate := range of.Where {
+	for _, predicate := range selection.Where {
 		factor, level, ok := strings.Cut(predicate, "=")
 		if !ok {
 			return nil, nil, &loop.Error{Field: "where", Problem: fmt.Sprintf("%q is not FACTOR=LEVEL", predicate), Remedy: "for example light=low"}
@@ -103,17 +103,17 @@ func (c *routes) selected(name string, of api.Selection) (k *campaign, in loop.S
 		if err != nil {
 			return nil, nil, err
 		}
-		if in.Of(f) != nil {
+		if slice.Of(f) != nil {
 			return nil, nil, &loop.Error{Field: "where", Problem: fmt.Sprintf("factor %q is named twice", factor), Remedy: "name it once"}
 		}
 		p, err := k.Space.Predicate("where", f, level)
 		if err != nil {
 			return nil, nil, err
 		}
-		in = append(in, p)
+		slice = append(slice, p)
 	}
-	slices.SortFunc(in, func(a, b loop.Predicate) int { return a.Factor - b.Factor })
-	return k, in, nil
+	slices.SortFunc(slice, func(a, b loop.Predicate) int { return a.Factor - b.Factor })
+	return k, slice, nil
 }
 
 // factor returns the index of the factor that a request's field names.
@@ -126,21 +126,21 @@ func (k *campaign) factor(field, name string) (int, error) {
 }
 
 // from is the SQL for the campaign's rows of a table that are in a slice.
-func (k *campaign) from(table string, in loop.Slice) string {
-	return fmt.Sprintf("%s.%s WHERE campaign = %s AND %s", api.SQLName(k.Schema), table, api.SQLText(k.Campaign.Name), api.InSlice(k.Space, in))
+func (k *campaign) from(table string, slice loop.Slice) string {
+	return fmt.Sprintf("%s.%s WHERE campaign = %s AND %s", api.SQLName(k.Schema), table, api.SQLText(k.Campaign.Name), api.InSlice(k.Space, slice))
 }
 
-// summary returns a cached result about a campaign. parameters are all that distinguishes it from other results of its
-// type. compute may use k.Schema.
-func summary[T any](ctx context.Context, c *routes, k *campaign, now resultcache.Revision, atLeast uint64, parameters []any, compute func(context.Context) (T, error)) (T, error) {
-	var none T
-	key := fmt.Sprintf("%T %q %d %d %d %#v", none, k.Campaign.Name, k.created, k.deletions, k.Space.Version, parameters)
-	return resultcache.Get(ctx, &c.results, key, now, atLeast, func(ctx context.Context) (T, error) {
+// cachedResult returns a cached result about a campaign, or computes it. parameters must distinguish it from all other
+// results of its type. compute may use k.Schema.
+func cachedResult[T any](ctx context.Context, c *routes, k *campaign, revision resultcache.Revision, atLeast uint64, parameters []any, compute func(context.Context) (T, error)) (T, error) {
+	var zero T
+	key := fmt.Sprintf("%T %q %d %d %d %#v", zero, k.Campaign.Name, k.created, k.deletions, k.Space.Version, parameters)
+	return resultcache.Get(ctx, &c.results, key, revision, atLeast, func(ctx context.Context) (T, error) {
 		schema, known := c.schemas.Load(k.Space.Name)
 		if !known {
 			name, err := api.Schema(ctx, k.Query, k.Space.Name, k.Sequence)
 			if err != nil {
-				return none, err
+				return zero, err
 			}
 			schema, _ = c.schemas.LoadOrStore(k.Space.Name, name)
 		}
@@ -159,7 +159,7 @@ func (c *routes) passRates(ctx context.Context, in *passRatesRequest) (api.PassR
 	if err != nil {
 		return api.PassRates{}, err
 	}
-	return summary(ctx, c, k, k.samples.Slowly(), in.AtLeast, []any{slice}, func(ctx context.Context) (api.PassRates, error) {
+	return cachedResult(ctx, c, k, k.samples.Slowly(), in.AtLeast, []any{slice}, func(ctx context.Context) (api.PassRates, error) {
 		gates, err := k.PassRates(ctx, slice)
 		return api.PassRates{Gates: gates, Sequence: k.Sequence}, err
 	})

@@ -32,11 +32,11 @@ func (c *routes) list(ctx context.Context, in *listRequest) (api.SampleList, err
 		filter += fmt.Sprintf(" AND round = %d", in.Round)
 	}
 	if in.After != "" {
-		if page, err = after(in.After); err != nil {
+		if page, err = afterCursor(in.After); err != nil {
 			return api.SampleList{}, err
 		}
 	}
-	return summary(ctx, c, k, k.samples, in.AtLeast, []any{slice, filter, page, in.Limit}, func(ctx context.Context) (api.SampleList, error) {
+	return cachedResult(ctx, c, k, k.samples, in.AtLeast, []any{slice, filter, page, in.Limit}, func(ctx context.Context) (api.SampleList, error) {
 		levels := ""
 		for f := range k.Space.Factors {
 			levels += ", " + api.LevelColumn(&k.Space.Factors[f]) + "::VARCHAR"
@@ -49,42 +49,42 @@ ORDER BY 1 DESC, 2 DESC, 3 DESC, 4 DESC, 5 DESC LIMIT %[5]d`, listOrder, levels,
 		out := api.SampleList{Samples: []api.ListedSample{}, Sequence: k.Sequence}
 		for i, row := range table.Rows {
 			if i == in.Limit {
-				out.Next = text(table.Rows[i-1][0]) + "." + out.Samples[i-1].Sample
+				out.Next = cellText(table.Rows[i-1][0]) + "." + out.Samples[i-1].Sample
 				break
 			}
-			sample, err := listed(k.Space, row)
+			sample, err := listedSample(k.Space, row)
 			if err != nil {
 				return out, err
 			}
-			out.Samples, out.Matching = append(out.Samples, sample), integer(row[8])
+			out.Samples, out.Matching = append(out.Samples, sample), cellInt(row[8])
 		}
 		return out, nil
 	})
 }
 
-// after returns the SQL condition for the samples after a cursor, which is the last sample's time and name.
-func after(cursor string) (string, error) {
+// afterCursor returns the SQL condition for the samples after a cursor, which is the last sample's time and name.
+func afterCursor(cursor string) (string, error) {
 	micros, key, _ := strings.Cut(cursor, ".")
 	at, err := strconv.ParseInt(micros, 10, 64)
-	name, wrong := loop.ParseKey(key)
-	if err != nil || wrong != nil {
+	name, keyErr := loop.ParseKey(key)
+	if err != nil || keyErr != nil {
 		return "", &loop.Error{Field: "after", Problem: fmt.Sprintf("%q is not a cursor", cursor), Remedy: "pass the previous page's next, or nothing for the first page"}
 	}
 	return fmt.Sprintf("(%s) < (%d::BIGINT, %d, %t, %d, %d::UBIGINT)", listOrder, at, name.Round, name.Domain == loop.Train, name.Component, name.Index), nil
 }
 
-// listed converts a row of the list's query.
-func listed(space *loop.Space, row []any) (out api.ListedSample, err error) {
-	name := loop.Name{Domain: loop.Evaluation, Round: int(integer(row[1])), Component: int(integer(row[3])), Index: uint64(integer(row[4])), Attempt: int(integer(row[5]))}
+// listedSample converts a row of the list's query.
+func listedSample(space *loop.Space, row []any) (out api.ListedSample, err error) {
+	name := loop.Name{Domain: loop.Evaluation, Round: int(cellInt(row[1])), Component: int(cellInt(row[3])), Index: uint64(cellInt(row[4])), Attempt: int(cellInt(row[5]))}
 	if row[2] == true {
 		name.Domain = loop.Train
 	}
-	out = api.ListedSample{Sample: name.Key(), Round: name.Round, Split: name.Domain.String(), Levels: map[string]string{}, Worker: text(row[7]), Committed: route.RFC3339(integer(row[0]))}
+	out = api.ListedSample{Sample: name.Key(), Round: name.Round, Split: name.Domain.String(), Levels: map[string]string{}, Worker: cellText(row[7]), Committed: route.RFC3339(cellInt(row[0]))}
 	for f, level := range row[9:] {
 		if level != nil {
-			out.Levels[space.Factors[f].Name] = text(level)
+			out.Levels[space.Factors[f].Name] = cellText(level)
 		}
 	}
-	out.Digest, err = loop.ParseDigest(text(row[6]))
+	out.Digest, err = loop.ParseDigest(cellText(row[6]))
 	return out, err
 }

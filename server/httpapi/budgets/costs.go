@@ -43,16 +43,17 @@ type account struct {
 	space string
 }
 
-// costs takes each campaign's total from the ledger, and divides it by the times of its samples and verdicts.
+// costs reports the cost of a period. Each campaign's total comes from the ledger, and is divided among slices and
+// causes in proportion to the generation times of its samples and rejected attempts.
 func (c *routes) costs(ctx context.Context, in *api.CostQuery) (api.CostReport, error) {
 	out := api.CostReport{Period: cmp.Or(in.Period, time.Now().UTC().Format("2006-01")), By: strings.Split(cmp.Or(in.By, "owner,campaign"), ",")}
 	months, err := parsePeriod(out.Period)
 	if err != nil {
 		return out, err
 	}
-	for _, by := range out.By {
-		if !slices.Contains([]string{api.ByOwner, api.ByCampaign, api.BySlice, api.ByCause}, by) {
-			return out, &loop.Error{Field: "by", Problem: fmt.Sprintf("%.40q is not a dimension", by), Remedy: "owner, campaign, slice or cause, separated by commas"}
+	for _, dimension := range out.By {
+		if !slices.Contains([]string{api.ByOwner, api.ByCampaign, api.BySlice, api.ByCause}, dimension) {
+			return out, &loop.Error{Field: "by", Problem: fmt.Sprintf("%.40q is not a dimension", dimension), Remedy: "owner, campaign, slice or cause, separated by commas"}
 		}
 	}
 	var accounts map[state.Charged]account
@@ -61,9 +62,9 @@ func (c *routes) costs(ctx context.Context, in *api.CostQuery) (api.CostReport, 
 	work := map[string][]budget.Work{}
 	if slices.Contains(out.By, api.BySlice) || slices.Contains(out.By, api.ByCause) {
 		campaigns := map[string][]string{} // by space
-		for of, a := range accounts {
+		for key, a := range accounts {
 			if a.space != "" {
-				campaigns[a.space] = append(campaigns[a.space], api.SQLText(of.Campaign))
+				campaigns[a.space] = append(campaigns[a.space], api.SQLText(key.Campaign))
 			}
 		}
 		for _, space := range slices.Sorted(maps.Keys(campaigns)) {
@@ -73,13 +74,13 @@ func (c *routes) costs(ctx context.Context, in *api.CostQuery) (api.CostReport, 
 		}
 	}
 	var rows []api.CostRow
-	for of, a := range accounts {
+	for key, a := range accounts {
 		divided := budget.Divide(a.spent, nil, api.CauseDeleted)
 		if a.space != "" {
-			divided = budget.Divide(a.spent, work[of.Campaign], api.CauseLost)
+			divided = budget.Divide(a.spent, work[key.Campaign], api.CauseLost)
 		}
 		for _, r := range divided {
-			r.Owner, r.Campaign, r.Currency = of.Owner, of.Campaign, of.Currency
+			r.Owner, r.Campaign, r.Currency = key.Owner, key.Campaign, key.Currency
 			rows = append(rows, r)
 		}
 	}
@@ -95,21 +96,21 @@ func accountsOf(s *state.State, months period, q *api.CostQuery) map[state.Charg
 	}
 	accounts := map[state.Charged]account{}
 	for _, charge := range s.Charges(months.first, months.last) {
-		of := charge.Charged
-		if q.Owner != "" && of.Owner != q.Owner || q.Campaign != "" && of.Campaign != q.Campaign {
+		key := charge.Charged
+		if q.Owner != "" && key.Owner != q.Owner || q.Campaign != "" && key.Campaign != q.Campaign {
 			continue
 		}
-		if of.Month = 0; of.Currency == "" && charge.Spent.Micros > 0 || strings.EqualFold(of.Currency, currency) {
-			of.Currency = currency
+		if key.Month = 0; key.Currency == "" && charge.Spent.Micros > 0 || strings.EqualFold(key.Currency, currency) {
+			key.Currency = currency
 		}
-		a, seen := accounts[of]
+		a, seen := accounts[key]
 		if !seen {
-			if campaign, ok := s.Campaign(of.Campaign); ok && campaign.At == of.Created {
+			if campaign, ok := s.Campaign(key.Campaign); ok && campaign.At == key.Created {
 				a.space = campaign.Campaign.Space
 			}
 		}
 		a.spent = a.spent.Plus(charge.Spent)
-		accounts[of] = a
+		accounts[key] = a
 	}
 	return accounts
 }

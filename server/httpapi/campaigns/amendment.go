@@ -16,13 +16,13 @@ import (
 // amendRound recomputes a proposed round from the same evidence with a user's pins and bans, and proposes the
 // result in its place.
 func (c *routes) amendRound(ctx context.Context, in *roundRequest[api.Amend]) (api.Proposal, error) {
-	pins, bans := overrides(&in.Body, in.Body.Pins), overrides(&in.Body, in.Body.Bans)
+	pins, bans := withDefaultAuthor(&in.Body, in.Body.Pins), withDefaultAuthor(&in.Body, in.Body.Bans)
 	if len(pins)+len(bans) == 0 {
 		return api.Proposal{}, &loop.Error{Field: "pins", Problem: "the amendment is empty", Remedy: "name a slice and its share under pins, or a slice under bans"}
 	}
 	var p state.Proposal
-	var from arguments
-	var size, done int
+	var inputs decisionInputs
+	var unitSize, retriedSerial int
 	var err error
 	c.View(ctx, func(s *state.State) {
 		if p, err = reviewedProposal(s, in.Name, in.Number, in.Body.Digest); err != nil {
@@ -33,58 +33,58 @@ func (c *routes) amendRound(ctx context.Context, in *roundRequest[api.Amend]) (a
 			// A retry of the same amendment after a lost response (C10).
 			if all := s.Proposals(in.Name); p.Ruling.To == state.ProposalAmended && p.Serial < len(all) && all[p.Serial].Open != nil &&
 				p.Ruling.Author == in.Body.Author && p.Ruling.Reason == in.Body.Reason && startsWithOverrides(all[p.Serial].Open.Budget, pins, bans) {
-				done, err = p.Serial+1, nil
+				retriedSerial, err = p.Serial+1, nil
 			}
 			return
 		}
 		campaign, _ := s.Campaign(in.Name)
 		if campaign.State == state.Paused {
-			err = paused(in.Name)
+			err = pausedError(in.Name)
 			return
 		}
 		if _, void, _ := s.Proposed(in.Name); void != nil {
 			err = loop.Conflict("round", "the proposal can no longer be opened and is being recomputed: %s", void.Problem)
 			return
 		}
-		size = campaign.Campaign.UnitSize
+		unitSize = campaign.Campaign.UnitSize
 		o := p.Open
-		from, err = argumentsOf(s, &loop.DecidedRound{Round: o.Round, Space: campaign.Campaign.Space, Policy: campaign.Campaign.Policy,
+		inputs, err = decisionInputsOf(s, &loop.DecidedRound{Round: o.Round, Space: campaign.Campaign.Space, Policy: campaign.Campaign.Policy,
 			EvidenceKey: o.EvidenceKey, Budget: o.Budget})
 	})
-	if err != nil || done > 0 {
-		return c.proposal(in.Name, done, err)
+	if err != nil || retriedSerial > 0 {
+		return c.proposal(in.Name, retriedSerial, err)
 	}
-	evidence, err := c.evidence(ctx, from.decided)
+	evidence, err := c.evidence(ctx, inputs.decided)
 	if err != nil {
 		return api.Proposal{}, fmt.Errorf("amend round %d of %s: %w", in.Number, in.Name, err)
 	}
-	from.budget.Pins, from.budget.Bans = mergeOverrides(pins, bans, from.budget.Pins), mergeOverrides(bans, pins, from.budget.Bans)
-	round, err := from.decide(evidence)
+	inputs.budget.Pins, inputs.budget.Bans = mergeOverrides(pins, bans, inputs.budget.Pins), mergeOverrides(bans, pins, inputs.budget.Bans)
+	round, err := inputs.decide(evidence)
 	if err != nil {
 		return api.Proposal{}, err
 	}
 	open := *p.Open
-	open.Round, open.Budget, open.FirstReserve = round, &from.budget, leader.FirstReserve(&round, size)
+	open.Round, open.Budget, open.FirstReserve = round, &inputs.budget, leader.FirstReserve(&round, unitSize)
 	_, err = c.Node.Propose(ctx, state.Command{ProposeRound: &state.ProposeRound{Open: open, Serial: p.Serial + 1,
 		Author: in.Body.Author, Reason: in.Body.Reason, Amends: true}})
 	return c.proposal(in.Name, p.Serial+1, err)
 }
 
-// overrides defaults the author and reason of each pin or ban to those of the amendment.
-func overrides(by *api.Amend, all []loop.Override) (out []loop.Override) {
+// withDefaultAuthor defaults the author and reason of each pin or ban to those of the amendment.
+func withDefaultAuthor(amendment *api.Amend, all []loop.Override) (out []loop.Override) {
 	for _, o := range all {
-		o.Author, o.Reason = cmp.Or(o.Author, by.Author), cmp.Or(o.Reason, by.Reason)
+		o.Author, o.Reason = cmp.Or(o.Author, amendment.Author), cmp.Or(o.Reason, amendment.Reason)
 		out = append(out, o)
 	}
 	return out
 }
 
-// mergeOverrides returns the new overrides in own, followed by the earlier ones in before whose slice is in neither
-// own nor other. It is called for pins with the new bans as other, and vice versa.
-func mergeOverrides(own, other, before []loop.Override) []loop.Override {
-	out := slices.Clone(own)
-	for _, o := range before {
-		if !slices.ContainsFunc(slices.Concat(own, other), func(n loop.Override) bool { return reflect.DeepEqual(n.Slice, o.Slice) }) {
+// mergeOverrides returns the added overrides, followed by the earlier ones whose slice is in neither added nor
+// opposite. It is called for pins with the new bans as opposite, and vice versa.
+func mergeOverrides(added, opposite, earlier []loop.Override) []loop.Override {
+	out := slices.Clone(added)
+	for _, o := range earlier {
+		if !slices.ContainsFunc(slices.Concat(added, opposite), func(n loop.Override) bool { return reflect.DeepEqual(n.Slice, o.Slice) }) {
 			out = append(out, o)
 		}
 	}

@@ -19,11 +19,11 @@ type armTotals struct {
 	effective float64
 }
 
-func (t *armTotals) add(u *armTotals) {
-	t.samples, t.accepted, t.rejected = t.samples+u.samples, t.accepted+u.accepted, t.rejected+u.rejected
-	t.measured, t.millis = t.measured+u.measured, t.millis+u.millis
-	t.evaluated, t.failed = t.evaluated+u.evaluated, t.failed+u.failed
-	t.effective += u.effective
+func (t *armTotals) add(other *armTotals) {
+	t.samples, t.accepted, t.rejected = t.samples+other.samples, t.accepted+other.accepted, t.rejected+other.rejected
+	t.measured, t.millis = t.measured+other.measured, t.millis+other.millis
+	t.evaluated, t.failed = t.evaluated+other.evaluated, t.failed+other.failed
+	t.effective += other.effective
 }
 
 func (t *armTotals) yield(price *loop.Price) api.CanaryYield {
@@ -44,10 +44,10 @@ func (t *armTotals) yield(price *loop.Price) api.CanaryYield {
 	return out
 }
 
-// compared returns the results of both arms and the difference between their failure rates.
-func compared(stable, canary *armTotals, price *loop.Price) api.CanaryArms {
+// compareTotals returns the results of both arms and the difference between their failure rates.
+func compareTotals(stable, canary *armTotals, price *loop.Price) api.CanaryArms {
 	out := api.CanaryArms{Stable: stable.yield(price), Canary: canary.yield(price)}
-	if least := min(stable.evaluated, canary.evaluated); least < comparison.MinGroups {
+	if minEvaluated := min(stable.evaluated, canary.evaluated); minEvaluated < comparison.MinGroups {
 		out.Refused = fmt.Sprintf("a sealed model was evaluated on %.0f samples of the stable arm and %.0f of the canary's; at least %d of each are needed to tell a difference: "+
 			"evaluate on samples of the mixture (evaluation.mixture in the campaign), or wait for more rounds", stable.evaluated, canary.evaluated, comparison.MinGroups)
 		return out

@@ -36,12 +36,12 @@ rounds: 4
 learn_from: [{model_line: detector}]
 `
 
-func (c *routes) campaigns(to huma.API) {
+func (c *routes) registerCampaigns(to huma.API) {
 	route.Add(to, c, c.createCampaign, route.Operation(http.MethodPost, "/v1/campaigns", "create-campaign", "Create a campaign", "Campaigns", api.RoleTuner))
 	route.DescribeDocumentBody(to, "/v1/campaigns", "campaign", campaignExample)
 	route.Add(to, c, c.listCampaigns, route.Operation(http.MethodGet, "/v1/campaigns", "list-campaigns", "List campaigns", "Campaigns", api.RoleViewer), listDescription)
 	route.Add(to, c, c.showCampaign, route.Operation(http.MethodGet, "/v1/campaigns/{name}", "show-campaign", "Get a campaign and its sample counts", "Campaigns", api.RoleViewer))
-	c.steer(to)
+	c.registerSteering(to)
 }
 
 // authoriseCampaign checks that the caller may create a campaign, whose owner defaults to the caller's first.
@@ -109,19 +109,19 @@ func (c *routes) createCampaign(ctx context.Context, in *campaignDocument) (api.
 		err = c.checkEndDate(&campaign)
 	}
 	if err == nil {
-		err = c.fits(&campaign)
+		err = c.checkGeneratorFits(&campaign)
 	}
 	if err != nil {
 		return api.Put{}, spec.Locate(in.RawBody, err)
 	}
 	// Dry-run the first round. If it cannot be decided, the campaign would silently never start.
-	first := leader.Budget(&campaign, 1, 0)
-	first.Day = leader.Day(time.Now())
-	if _, err := arms.Decide(space, nil, nil, first, campaign.Seed); err != nil {
+	firstBudget := leader.Budget(&campaign, 1, 0)
+	firstBudget.Day = leader.Day(time.Now())
+	if _, err := arms.Decide(space, nil, nil, firstBudget, campaign.Seed); err != nil {
 		return api.Put{}, err
 	}
-	if by := campaign.Deadline.By(time.Now().UnixMicro()); by > 0 && !c.campaignExists(campaign.Name) {
-		if err := c.admit(&campaign, by, in.Force); err != nil {
+	if deadline := campaign.Deadline.By(time.Now().UnixMicro()); deadline > 0 && !c.campaignExists(campaign.Name) {
+		if err := c.checkDeadline(&campaign, deadline, in.Force); err != nil {
 			return api.Put{}, err
 		}
 	}
@@ -130,7 +130,7 @@ func (c *routes) createCampaign(ctx context.Context, in *campaignDocument) (api.
 	err = c.withinBudgets(ctx, func(b *budget.Book) error { return b.Create(&command.Campaign) }, func() (err error) {
 		event, err = c.Node.Propose(ctx, state.Command{CreateCampaign: &command})
 		// Store the policy only for a campaign that lacks nothing else. Rounds replay from it, as from any other.
-		if refusal, ok := errors.AsType[*loop.Error](err); ok && refusal.Field == "policy" && builtIn != nil {
+		if rejection, ok := errors.AsType[*loop.Error](err); ok && rejection.Field == "policy" && builtIn != nil {
 			builtIn.Next, builtIn.Reason = 1, "built in"
 			if _, err = c.Node.Propose(ctx, state.Command{PutPolicy: builtIn}); err == nil {
 				event, err = c.Node.Propose(ctx, state.Command{CreateCampaign: &command})
@@ -148,8 +148,8 @@ func (c *routes) createCampaign(ctx context.Context, in *campaignDocument) (api.
 	return api.Put{Name: created.Name, Version: created.Version, Created: created.Created}, nil
 }
 
-// withinBudgets makes a change if the budgets admit it. Such changes take turns, so two cannot reserve the same money
-// (C36).
+// withinBudgets makes a change if the budgets admit it. Such changes are serialised, so two cannot reserve the same
+// money (C36).
 func (c *routes) withinBudgets(ctx context.Context, admit func(*budget.Book) error, change func() error) (err error) {
 	if !wait.Send(ctx, c.admitting, struct{}{}) {
 		return ctx.Err()
@@ -182,9 +182,9 @@ func (c *routes) checkLearnFrom(ctx context.Context, campaign *loop.Campaign) (e
 
 // campaignExists reports whether the campaign exists. A request to create it is then a retry, which skips the admission
 // checks.
-func (c *routes) campaignExists(name string) (there bool) {
-	c.Node.View(func(s *state.State) { _, there = s.Asked(name) })
-	return there
+func (c *routes) campaignExists(name string) (exists bool) {
+	c.Node.View(func(s *state.State) { _, exists = s.Asked(name) })
+	return exists
 }
 
 // checkEndDate rejects a campaign whose end date has passed. If the campaign exists, the request is a retry and is
@@ -271,18 +271,18 @@ func (c *routes) showCampaign(ctx context.Context, in *route.Named) (out api.Cam
 		if campaign.PolicyVersion > 0 {
 			out.Policy = fmt.Sprintf("%s@%d", campaign.Campaign.Policy, campaign.PolicyVersion)
 			if arms := leader.ArmsOf(s, &campaign); arms.Canary != nil {
-				out.Canary = &api.Canary{Policy: fmt.Sprintf("%s@%d", arms.Canary.Name, arms.Canary.Version), Share: micro(arms.Share)}
+				out.Canary = &api.Canary{Policy: fmt.Sprintf("%s@%d", arms.Canary.Name, arms.Canary.Version), Share: fromMillionths(arms.Share)}
 			}
 		}
 		out.Proposal, out.Verdicts = latestProposal(s, in.Name), len(s.Reviews(in.Name))
-		out.Partial = judgedInPart(s, campaign.Campaign, c.Coordinator.KnownModels(campaign.Campaign.Name))
+		out.Partial = describePartialEvaluation(s, campaign.Campaign, c.Coordinator.KnownModels(campaign.Campaign.Name))
 		if spent := campaign.Spent; spent.Millis+spent.Micros > 0 {
 			out.Cost = new(metered(campaign.Campaign, spent))
 		}
-		var flight [3]uint64
+		var inFlight [3]uint64
 		by := l.Obstacles(s, campaign.Campaign)
 		if out.Halt = l.Stalled(s, &campaign); by != nil {
-			flight = by.InFlight
+			inFlight = by.InFlight
 			if staging := api.Staging(by.Staging); staging.Staged+staging.Leased > 0 {
 				out.Staging = &staging
 			}
@@ -290,10 +290,10 @@ func (c *routes) showCampaign(ctx context.Context, in *route.Named) (out api.Cam
 			out.Waiting = waiting(s, &campaign, by, &models)
 		}
 		domain := countedDomain(campaign.Campaign)
-		out.Counts = accounting(campaign.Requested[domain], campaign.Domains[domain], flight[domain])
+		out.Counts = accounting(campaign.Requested[domain], campaign.Domains[domain], inFlight[domain])
 		out.GivenUp = campaign.GivenUp[domain]
 		if domain == loop.Train && campaign.Requested[loop.Evaluation]+campaign.GivenUp[loop.Evaluation] > 0 {
-			evaluation := accounting(campaign.Requested[loop.Evaluation], campaign.Domains[loop.Evaluation], flight[loop.Evaluation])
+			evaluation := accounting(campaign.Requested[loop.Evaluation], campaign.Domains[loop.Evaluation], inFlight[loop.Evaluation])
 			evaluation.GivenUp = campaign.GivenUp[loop.Evaluation]
 			out.Evaluation = &evaluation
 		}

@@ -17,15 +17,15 @@ import (
 	"hone/server/httpapi/route"
 )
 
-// canaries adds the routes that compare, promote and withdraw a canary policy.
-func (c *routes) canaries(to huma.API) {
+// registerCanaries adds the routes that compare, promote and withdraw a canary policy.
+func (c *routes) registerCanaries(to huma.API) {
 	route.Add(to, c, c.policyCanary, route.Operation(http.MethodGet, "/v1/policies/{name}/canary", "policy-canary", "Compare a policy's canary with its stable version", "Policies", api.RoleViewer),
 		"Reports on the latest canary of each campaign: samples per arm, gate rejections, cost per sample, slices",
 		"that only one arm boosts, and the models' failure rate on each arm's evaluation samples. It cannot show",
 		"which arm improved a model, because one model is trained on both. Use an experiment for that.")
-	for _, end := range []struct {
+	for _, action := range []struct {
 		verb, id, summary, description string
-		of                             func(s *state.State, canary *state.PolicyVersion) state.PolicyVersion
+		nextVersion                    func(s *state.State, canary *state.PolicyVersion) state.PolicyVersion
 	}{
 		{"promote", "promote-policy", "Promote a policy's canary", "The canary's content becomes the next stable version. Campaigns keep their version until they are switched.",
 			func(_ *state.State, canary *state.PolicyVersion) state.PolicyVersion { return *canary }},
@@ -38,29 +38,29 @@ func (c *routes) canaries(to huma.API) {
 				return versions[len(versions)-1]
 			}},
 	} {
-		o := route.Operation(http.MethodPost, "/v1/policies/{name}/"+end.verb, end.id, end.summary, "Policies", api.RoleTuner)
-		o.Description = end.description
-		huma.Register(to, o, route.Handler(c, func(ctx context.Context, in *edit[api.Because]) (api.PolicyEdited, error) {
+		o := route.Operation(http.MethodPost, "/v1/policies/{name}/"+action.verb, action.id, action.summary, "Policies", api.RoleTuner)
+		o.Description = action.description
+		huma.Register(to, o, route.Handler(c, func(ctx context.Context, in *policyRequest[api.Because]) (api.PolicyEdited, error) {
 			return c.editPolicy(ctx, in.Name, in.Body, func(s *state.State, latest *state.PolicyVersion) (*state.PutPolicy, error) {
 				if latest.Canary == 0 {
 					return nil, loop.Conflict("policy", "%s@%d, the latest version, is not a canary", in.Name, latest.Policy.Version)
 				}
-				v := end.of(s, latest)
+				v := action.nextVersion(s, latest)
 				return &state.PutPolicy{Policy: *v.Policy, Document: v.Document}, nil
 			})
 		}))
 	}
 }
 
-// micro converts a share from millionths.
-func micro(share uint32) float64 { return float64(share) / loop.MicroUnits }
+// fromMillionths converts a share from millionths.
+func fromMillionths(share uint32) float64 { return float64(share) / loop.MicroUnits }
 
 // formatCanaryShare formats a canary's share of each round, or returns "" for a version that is not a canary.
 func formatCanaryShare(share uint32) string {
 	if share == 0 {
 		return ""
 	}
-	return strconv.FormatFloat(100*micro(share), 'g', -1, 64) + "% of each round"
+	return strconv.FormatFloat(100*fromMillionths(share), 'g', -1, 64) + "% of each round"
 }
 
 // checkNotCanary rejects an edit of a policy whose latest version is a canary: the edit could be meant for the canary
@@ -91,7 +91,7 @@ func (c *routes) canaryShare(ctx context.Context, policy *loop.Policy, share flo
 	if err := loop.ValidateCanary(arms.Share); err != nil {
 		return 0, err
 	}
-	var trials []func() error
+	var dryRuns []func() error
 	var err error
 	c.View(ctx, func(s *state.State) {
 		stable, ok := s.Policy(policy.Name, 0)
@@ -103,16 +103,16 @@ func (c *routes) canaryShare(ctx context.Context, policy *loop.Policy, share flo
 			return
 		}
 		users := canaryUsers(s, campaignsBehind(s, policy.Name, math.MaxInt))
-		for _, user := range users[:min(len(users), maxTrials)] {
+		for _, user := range users[:min(len(users), maxDryRuns)] {
 			campaign, _ := s.Campaign(user.Campaign)
-			beside := arms
-			beside.Stable = leader.ArmsOf(s, &campaign).Stable
-			trials = append(trials, trial(s, &campaign, beside, fmt.Sprintf("try this beside %s@%d", policy.Name, user.Version)))
+			campaignArms := arms
+			campaignArms.Stable = leader.ArmsOf(s, &campaign).Stable
+			dryRuns = append(dryRuns, dryRun(s, &campaign, campaignArms, fmt.Sprintf("try this beside %s@%d", policy.Name, user.Version)))
 		}
 	})
-	for _, try := range trials {
+	for _, run := range dryRuns {
 		if err == nil {
-			err = try()
+			err = run()
 		}
 	}
 	return arms.Share, err

@@ -17,7 +17,7 @@ import (
 // canaryRounds is how many of a canary's most recent rounds are compared.
 const canaryRounds = 64
 
-type canaryOf struct {
+type canaryRequest struct {
 	Name     string `path:"name" doc:"The policy" example:"careful"`
 	Version  int    `query:"version" minimum:"0" doc:"A canary version. Defaults to the latest that each campaign ran"`
 	Campaign string `query:"campaign" doc:"Only this campaign"`
@@ -25,14 +25,14 @@ type canaryOf struct {
 
 // canaryTrial is a campaign that ran a canary, with the rounds that had two arms.
 type canaryTrial struct {
-	outlook
+	forecastInputs
 	trial  api.CanaryTrial
 	price  loop.Price
 	rounds []state.Round
 	spaces []*loop.Space // one per round
 }
 
-func (c *routes) policyCanary(ctx context.Context, in *canaryOf) (api.CanaryComparison, error) {
+func (c *routes) policyCanary(ctx context.Context, in *canaryRequest) (api.CanaryComparison, error) {
 	out := api.CanaryComparison{Name: in.Name, Campaigns: []api.CanaryTrial{}, Caveat: api.CanaryCaveat}
 	var found []*canaryTrial
 	var err error
@@ -58,10 +58,10 @@ func (c *routes) policyCanary(ctx context.Context, in *canaryOf) (api.CanaryComp
 		return out, err
 	}
 	for _, k := range found {
-		if k.outlook, err = c.outlook(ctx, k.trial.Campaign); err != nil {
+		if k.forecastInputs, err = c.readForecastInputs(ctx, k.trial.Campaign); err != nil {
 			return out, err
 		}
-		if err := c.fill(ctx, k); err != nil {
+		if err := c.fillArmResults(ctx, k); err != nil {
 			return out, fmt.Errorf("compare the arms of %s: %w", k.trial.Campaign, err)
 		}
 		out.Campaigns = append(out.Campaigns, k.trial)
@@ -71,10 +71,10 @@ func (c *routes) policyCanary(ctx context.Context, in *canaryOf) (api.CanaryComp
 
 // findCanaryTrial gathers the rounds in which a campaign ran a canary of the policy. It returns nil if the campaign has
 // never run one and is not running one now.
-func findCanaryTrial(s *state.State, campaign *state.Campaign, in *canaryOf) *canaryTrial {
+func findCanaryTrial(s *state.State, campaign *state.Campaign, in *canaryRequest) *canaryTrial {
 	name, version := campaign.Campaign.Name, in.Version
-	own := campaign.Campaign.Policy == in.Name
-	if version == 0 && own {
+	usesPolicy := campaign.Campaign.Policy == in.Name
+	if version == 0 && usesPolicy {
 		version = campaign.Canary
 	}
 	k := &canaryTrial{price: campaign.Price(), trial: api.CanaryTrial{Campaign: name, Rounds: []api.CanaryRound{}}}
@@ -95,13 +95,13 @@ func findCanaryTrial(s *state.State, campaign *state.Campaign, in *canaryOf) *ca
 	slices.Reverse(k.rounds)
 	slices.Reverse(k.spaces)
 	k.trial.Canary = version
-	k.trial.Running = own && version != 0 && version == campaign.Canary && campaign.Round < campaign.Campaign.Rounds &&
+	k.trial.Running = usesPolicy && version != 0 && version == campaign.Canary && campaign.Round < campaign.Campaign.Rounds &&
 		(campaign.State == state.Running || campaign.State == state.Paused)
 	if k.trial.Running && k.trial.Stable == 0 {
 		k.trial.Stable = campaign.PolicyVersion
 	}
 	if v, ok := s.Policy(in.Name, version); ok {
-		k.trial.Share = micro(v.Canary)
+		k.trial.Share = fromMillionths(v.Canary)
 	}
 	if len(k.rounds) == 0 && !k.trial.Running {
 		return nil
@@ -109,41 +109,41 @@ func findCanaryTrial(s *state.State, campaign *state.Campaign, in *canaryOf) *ca
 	return k
 }
 
-// fill computes each arm's sample counts and failure rates, per round and in total.
-func (c *routes) fill(ctx context.Context, k *canaryTrial) error {
-	var together [2]armTotals
+// fillArmResults computes each arm's sample counts and failure rates, per round and in total.
+func (c *routes) fillArmResults(ctx context.Context, k *canaryTrial) error {
+	var totals [2]armTotals
 	if len(k.rounds) > 0 {
-		schema, err := c.schema(ctx, &k.outlook)
+		schema, err := c.schema(ctx, &k.forecastInputs)
 		if err != nil {
 			return err
 		}
-		taken, err := c.counts(ctx, k.taken(schema), k.sequence)
+		times, err := c.queryByComponent(ctx, k.timesQuery(schema), k.sequence)
 		if err != nil {
 			return err
 		}
-		failed := map[[2]int64][2]float64{}
-		if query := k.failed(schema); query != "" {
-			if failed, err = c.counts(ctx, query, k.sequence); err != nil {
+		failures := map[[2]int64][2]float64{}
+		if query := k.failuresQuery(schema); query != "" {
+			if failures, err = c.queryByComponent(ctx, query, k.sequence); err != nil {
 				return err
 			}
 		}
 		for i := range k.rounds {
 			r := &k.rounds[i]
 			decided := &r.Decided.Round
-			var own [2]armTotals
-			for at := range decided.Components {
-				component, progress := &decided.Components[at], &r.Components[at]
-				arm := &own[0]
+			var roundTotals [2]armTotals
+			for j := range decided.Components {
+				component, progress := &decided.Components[j], &r.Components[j]
+				arm := &roundTotals[0]
 				if component.Canary {
-					arm = &own[1]
+					arm = &roundTotals[1]
 				}
-				name := [2]int64{int64(decided.Number), int64(component.Number)}
+				key := [2]int64{int64(decided.Number), int64(component.Number)}
 				switch {
 				case component.Domain == loop.Train:
 					arm.add(&armTotals{samples: progress.Quota, accepted: progress.Committed, rejected: progress.Rejected,
-						measured: taken[name][0], millis: taken[name][1]})
+						measured: times[key][0], millis: times[key][1]})
 				case component.Source == loop.SourceMixture:
-					arm.add(&armTotals{evaluated: failed[name][0], failed: failed[name][1]})
+					arm.add(&armTotals{evaluated: failures[key][0], failed: failures[key][1]})
 				}
 			}
 			for arm, canary := range []bool{false, true} {
@@ -155,21 +155,21 @@ func (c *routes) fill(ctx context.Context, k *canaryTrial) error {
 				if err != nil {
 					return err
 				}
-				own[arm].effective = effective * float64(own[arm].samples)
-				together[arm].add(&own[arm])
+				roundTotals[arm].effective = effective * float64(roundTotals[arm].samples)
+				totals[arm].add(&roundTotals[arm])
 			}
-			out := api.CanaryRound{Round: decided.Number, CanaryArms: compared(&own[0], &own[1], &k.price)}
-			out.OnlyStable, out.OnlyCanary = only(k.spaces[i], decided, false), only(k.spaces[i], decided, true)
+			out := api.CanaryRound{Round: decided.Number, CanaryArms: compareTotals(&roundTotals[0], &roundTotals[1], &k.price)}
+			out.OnlyStable, out.OnlyCanary = boostedOnlyBy(k.spaces[i], decided, false), boostedOnlyBy(k.spaces[i], decided, true)
 			k.trial.Rounds = append(k.trial.Rounds, out)
 		}
 	}
-	k.trial.Together = compared(&together[0], &together[1], &k.price)
+	k.trial.Together = compareTotals(&totals[0], &totals[1], &k.price)
 	return nil
 }
 
-// only returns the slices that one arm boosts and the other does not, in the order of the
+// boostedOnlyBy returns the slices that one arm boosts and the other does not, in the order of the
 // round.
-func only(space *loop.Space, r *loop.Round, canary bool) (names []string) {
+func boostedOnlyBy(space *loop.Space, r *loop.Round, canary bool) (names []string) {
 	boosts := func(arm bool, slice loop.Slice) bool {
 		return slices.ContainsFunc(r.Components, func(c loop.Component) bool {
 			return c.Domain == loop.Train && c.Canary == arm && c.Slice.Equal(slice)
@@ -187,9 +187,9 @@ func only(space *loop.Space, r *loop.Round, canary bool) (names []string) {
 	return names
 }
 
-// counts runs a query for two numbers per round and component. Results have a row limit, so it paginates with
+// queryByComponent runs a query for two numbers per round and component. Results have a row limit, so it paginates with
 // OFFSET, and the query must order its rows.
-func (c *routes) counts(ctx context.Context, query string, sequence uint64) (map[[2]int64][2]float64, error) {
+func (c *routes) queryByComponent(ctx context.Context, query string, sequence uint64) (map[[2]int64][2]float64, error) {
 	out := make(map[[2]int64][2]float64)
 	for more := true; more; {
 		table, err := c.Queries.Query(ctx, fmt.Sprintf("%s OFFSET %d", query, len(out)), sequence)
@@ -206,30 +206,30 @@ func (c *routes) counts(ctx context.Context, query string, sequence uint64) (map
 					return nil, err
 				}
 			}
-			out[[2]int64{integer(row[0]), integer(row[1])}] = numbers
+			out[[2]int64{cellInt(row[0]), cellInt(row[1])}] = numbers
 		}
 		more = table.Truncated && len(table.Rows) > 0
 	}
 	return out, nil
 }
 
-// of returns the SQL condition for the campaign's samples of a split in the compared rounds.
-func (k *canaryTrial) of(split string) string {
+// splitCondition returns the SQL condition for the campaign's samples of a split in the compared rounds.
+func (k *canaryTrial) splitCondition(split string) string {
 	numbers := lists.Map(k.rounds, func(r state.Round) string { return strconv.Itoa(r.Decided.Round.Number) })
 	return fmt.Sprintf("campaign = %s AND split = '%s' AND round IN (%s)", api.SQLText(k.campaign.Name), split, strings.Join(numbers, ", "))
 }
 
-// taken returns a query for the number of accepted samples with a known generation time, and their total time.
-func (k *canaryTrial) taken(schema string) string {
-	return fmt.Sprintf("SELECT round, component, count(millis), coalesce(sum(millis), 0)::DOUBLE FROM %s.samples WHERE %s GROUP BY ALL ORDER BY ALL", api.SQLName(schema), k.of("train"))
+// timesQuery returns a query for the number of accepted samples with a known generation time, and their total time.
+func (k *canaryTrial) timesQuery(schema string) string {
+	return fmt.Sprintf("SELECT round, component, count(millis), coalesce(sum(millis), 0)::DOUBLE FROM %s.samples WHERE %s GROUP BY ALL ORDER BY ALL", api.SQLName(schema), k.splitCondition("train"))
 }
 
-// failed returns a query for the number of evaluated and of failed samples in each component. For each model line
-// it uses the newest sealed version that was evaluated on that round. The rows of one sample are not independent
+// failuresQuery returns a query for the number of evaluated and of failed samples in each component. For each model
+// line it uses the newest sealed version that was evaluated on that round. The rows of one sample are not independent
 // and count as one. The query is empty if there is no sealed version.
-func (k *canaryTrial) failed(schema string) string {
+func (k *canaryTrial) failuresQuery(schema string) string {
 	var versions []string
-	for _, line := range k.lines() {
+	for _, line := range k.modelLines() {
 		for i, version := range slices.Backward(k.sealed[line]) {
 			versions = append(versions, fmt.Sprintf("(%s, %s, %d)", api.SQLText(line), api.SQLText(version), i))
 		}
@@ -244,5 +244,5 @@ o AS (SELECT k.round, k.component, o.sample || k.place AS sample, o.model_line, 
 	WHERE o.campaign = %[4]s
 	QUALIFY v.sealed = max(v.sealed) OVER (PARTITION BY o.model_line, k.round))
 SELECT round, component, count(*), sum(failed)::DOUBLE FROM (SELECT round, component, sample, avg(failed) AS failed FROM o GROUP BY ALL) GROUP BY ALL ORDER BY ALL`,
-		strings.Join(versions, ", "), api.SQLName(schema), api.SamplesByPlace(schema, k.of("evaluation")), api.SQLText(k.campaign.Name), api.OfSample("o", "k"))
+		strings.Join(versions, ", "), api.SQLName(schema), api.SamplesByPlace(schema, k.splitCondition("evaluation")), api.SQLText(k.campaign.Name), api.OfSample("o", "k"))
 }

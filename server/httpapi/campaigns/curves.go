@@ -13,51 +13,52 @@ import (
 	"hone/server/httpapi/route"
 )
 
-// curves holds the learning curves of a model line: the performance of its sealed versions on each slice, for one
-// entry of the campaign's learn_from.
-type curves struct {
-	*outlook
-	entry  int
-	line   string
-	points [][]api.ForecastPoint // by slice, then by version
-	// latest counts the samples of each slice in the campaign's latest round.
-	latest []int64
+// learningCurves holds one learning curve per slice: how often the successive sealed versions of a model line failed on
+// the slice, against how many of its samples they could train on. The curves are loaded from the analytics tables with
+// load, and extrapolated with forecast.
+type learningCurves struct {
+	*forecastInputs
+	entry     int // the index in the campaign's learn_from that names the model line
+	modelLine string
+	points    [][]api.ForecastPoint // by index in slices, then by version; the first curve is the overall one
+	// latestRoundSamples counts the samples of each slice in the campaign's latest round.
+	latestRoundSamples []int64
 }
 
-func newCurves(o *outlook, entry int) *curves {
-	line := o.campaign.LearnFrom[entry].ModelLine
-	k := &curves{outlook: o, entry: entry, line: line, latest: make([]int64, len(o.slices))}
-	// The extra curve is the fallback: see outcomes.
-	for range len(o.slices) + 1 {
-		k.points = append(k.points, lists.Map(o.sealed[line], func(version string) api.ForecastPoint { return api.ForecastPoint{ModelVersion: version} }))
+func newLearningCurves(inputs *forecastInputs, entry int) *learningCurves {
+	modelLine := inputs.campaign.LearnFrom[entry].ModelLine
+	c := &learningCurves{forecastInputs: inputs, entry: entry, modelLine: modelLine, latestRoundSamples: make([]int64, len(inputs.slices))}
+	// There is one more curve than slices: the last is the fallback for the overall curve. See loadOutcomes.
+	for range len(inputs.slices) + 1 {
+		c.points = append(c.points, lists.Map(inputs.sealed[modelLine], func(version string) api.ForecastPoint { return api.ForecastPoint{ModelVersion: version} }))
 	}
-	return k
+	return c
 }
 
-// ask fills the curves from the analytics tables.
-func (k *curves) ask(ctx context.Context, queries route.Queries, schema string) error {
-	if err := k.outcomes(ctx, queries, schema); err != nil {
+// load fills the curves from the analytics tables.
+func (c *learningCurves) load(ctx context.Context, queries route.Queries, schema string) error {
+	if err := c.loadOutcomes(ctx, queries, schema); err != nil {
 		return err
 	}
-	return k.samples(ctx, queries, schema)
+	return c.loadSampleCounts(ctx, queries, schema)
 }
 
-// outcomes counts rows by slice and version. The overall curve uses only rows drawn from the target, because the
-// mixture oversamples failures. If there are none it falls back to all rows, which are counted in the extra curve
-// after the last slice.
-func (k *curves) outcomes(ctx context.Context, queries route.Queries, schema string) error {
-	var each []string
-	for i := range k.points {
-		in := "_source = 'target'"
+// loadOutcomes sets each point's numbers of outcome rows, groups and failures. The overall curve uses only rows drawn
+// from the target distribution, because the mixture oversamples failures. If there are none it falls back to all rows,
+// which are counted in the extra curve after the last slice.
+func (c *learningCurves) loadOutcomes(ctx context.Context, queries route.Queries, schema string) error {
+	var selects []string
+	for i := range c.points {
+		condition := "_source = 'target'"
 		switch {
-		case i == len(k.slices):
-			in = "true"
+		case i == len(c.slices):
+			condition = "true"
 		case i > 0:
-			in = api.InSlice(k.space, k.slices[i]) + " AND " + api.StandsFor(k.space, k.slices[i], k.campaign.QuotaBy)
+			condition = api.InSlice(c.space, c.slices[i]) + " AND " + api.StandsFor(c.space, c.slices[i], c.campaign.QuotaBy)
 		}
-		each = append(each, fmt.Sprintf(`SELECT %d, model_version, count(*), count(DISTINCT "group"), count(*) FILTER (WHERE failed) FROM o WHERE %s GROUP BY ALL`, i, in))
+		selects = append(selects, fmt.Sprintf(`SELECT %d, model_version, count(*), count(DISTINCT "group"), count(*) FILTER (WHERE failed) FROM o WHERE %s GROUP BY ALL`, i, condition))
 	}
-	table, err := queries.Query(ctx, "WITH o AS ("+k.judged(schema).Query()+")\n"+strings.Join(each, "\nUNION ALL "), k.sequence)
+	table, err := queries.Query(ctx, "WITH o AS ("+c.outcomeSelection(schema).Query()+")\n"+strings.Join(selects, "\nUNION ALL "), c.sequence)
 	if err != nil {
 		return err
 	}
@@ -65,20 +66,22 @@ func (k *curves) outcomes(ctx context.Context, queries route.Queries, schema str
 		if len(row) != 5 {
 			return fmt.Errorf("a row of %d columns", len(row))
 		}
-		if slice, at := integer(row[0]), slices.Index(k.sealed[k.line], fmt.Sprint(row[1])); at >= 0 {
-			p := &k.points[slice][at]
-			p.Rows, p.Groups, p.Failures = integer(row[2]), integer(row[3]), integer(row[4])
+		// The columns are the curve's index, the version, and the numbers of rows, groups and failures.
+		if sliceIndex, versionIndex := cellInt(row[0]), slices.Index(c.sealed[c.modelLine], fmt.Sprint(row[1])); versionIndex >= 0 {
+			point := &c.points[sliceIndex][versionIndex]
+			point.Rows, point.Groups, point.Failures = cellInt(row[2]), cellInt(row[3]), cellInt(row[4])
 		}
 	}
-	if !slices.ContainsFunc(k.points[0], func(p api.ForecastPoint) bool { return p.Rows > 0 }) {
-		k.points[0] = k.points[len(k.slices)]
+	if !slices.ContainsFunc(c.points[0], func(point api.ForecastPoint) bool { return point.Rows > 0 }) {
+		c.points[0] = c.points[len(c.slices)]
 	}
 	return nil
 }
 
-// samples counts how many samples of each slice every version could learn from.
-func (k *curves) samples(ctx context.Context, queries route.Queries, schema string) error {
-	table, err := queries.Query(ctx, k.sampling.Query(k.space, k.slices, k.judged(schema)), k.sequence)
+// loadSampleCounts sets each point's number of training samples: all samples of the slice that the version could learn
+// from. It also fills latestRoundSamples.
+func (c *learningCurves) loadSampleCounts(ctx context.Context, queries route.Queries, schema string) error {
+	table, err := queries.Query(ctx, c.sampling.Query(c.space, c.slices, c.outcomeSelection(schema)), c.sequence)
 	if err != nil {
 		return err
 	}
@@ -86,16 +89,18 @@ func (k *curves) samples(ctx context.Context, queries route.Queries, schema stri
 		if len(row) != 4 {
 			return fmt.Errorf("a row of %d columns", len(row))
 		}
-		slice := integer(row[0])
-		k.latest[slice] += integer(row[3])
+		// The columns are the slice's index, the version, its new samples, and those of them in the latest round.
+		sliceIndex := cellInt(row[0])
+		c.latestRoundSamples[sliceIndex] += cellInt(row[3])
 		// The version is NULL for samples that no version has trained on yet.
 		if version, ok := row[1].(string); ok {
-			if at := slices.Index(k.sealed[k.line], version); at >= 0 {
-				k.points[slice][at].Samples = uint64(integer(row[2]))
+			if versionIndex := slices.Index(c.sealed[c.modelLine], version); versionIndex >= 0 {
+				c.points[sliceIndex][versionIndex].Samples = uint64(cellInt(row[2]))
 			}
 		}
 	}
-	for _, points := range k.points[:len(k.slices)] {
+	// The query counts a sample only for the first version that could learn from it, so accumulate the counts.
+	for _, points := range c.points[:len(c.slices)] {
 		for i := range points[min(1, len(points)):] {
 			points[i+1].Samples += points[i].Samples
 		}
@@ -103,37 +108,38 @@ func (k *curves) samples(ctx context.Context, queries route.Queries, schema stri
 	return nil
 }
 
-// judged selects the outcomes of the line's sealed versions that the campaign learns from.
-func (k *curves) judged(schema string) *api.JudgedBy {
-	versions := lists.Map(k.sealed[k.line], api.SQLText)
-	return &api.JudgedBy{Schema: schema, Campaign: k.campaign, Entry: k.entry, Where: "model_version IN (" + strings.Join(versions, ", ") + ")"}
+// outcomeSelection selects the outcomes of the model line's sealed versions that the campaign learns from.
+func (c *learningCurves) outcomeSelection(schema string) *api.JudgedBy {
+	versions := lists.Map(c.sealed[c.modelLine], api.SQLText)
+	return &api.JudgedBy{Schema: schema, Campaign: c.campaign, Entry: c.entry, Where: "model_version IN (" + strings.Join(versions, ", ") + ")"}
 }
 
-// forecast returns the forecast of the i-th slice.
-func (k *curves) forecast(i int) api.SliceForecast {
-	from := &k.campaign.LearnFrom[k.entry]
-	out := api.SliceForecast{ModelLine: from.ModelLine, Task: from.Task, Metric: from.Metric, Name: k.space.Describe(k.slices[i]), Slice: k.space.Names(k.slices[i]), Curve: k.points[i]}
+// forecast extrapolates the curve of the i-th slice to the additional samples. A slice gets the same share of those as
+// it has in the latest round.
+func (c *learningCurves) forecast(i int) api.SliceForecast {
+	learnFrom := &c.campaign.LearnFrom[c.entry]
+	out := api.SliceForecast{ModelLine: learnFrom.ModelLine, Task: learnFrom.Task, Metric: learnFrom.Metric, Name: c.space.Describe(c.slices[i]), Slice: c.space.Names(c.slices[i]), Curve: c.points[i]}
 	points := make([]loop.CurvePoint, len(out.Curve))
-	for j, p := range out.Curve {
-		points[j] = loop.CurvePoint{Samples: p.Samples, Rows: p.Rows, Groups: p.Groups, Failures: p.Failures}
-		out.Samples = max(out.Samples, p.Samples)
+	for j, point := range out.Curve {
+		points[j] = loop.CurvePoint{Samples: point.Samples, Rows: point.Rows, Groups: point.Groups, Failures: point.Failures}
+		out.Samples = max(out.Samples, point.Samples)
 	}
-	out.Estimated = i > 0 && k.sampling != Sampling{}
-	if total := uint64(k.latest[0]); i == 0 {
-		out.More = k.more
+	out.Estimated = i > 0 && c.sampling != Sampling{}
+	if total := uint64(c.latestRoundSamples[0]); i == 0 {
+		out.More = c.extraSamples
 	} else if total > 0 {
-		out.More = (k.more*uint64(k.latest[i]) + total/2) / total
+		out.More = (c.extraSamples*uint64(c.latestRoundSamples[i]) + total/2) / total
 	}
-	f := loop.Extrapolate(points, out.More)
-	out.Outlook, out.Sentence = f.Outlook, f.Sentence(out.Name)
-	if f.Enough {
-		out.Now, out.Then, out.Gain, out.Best = &f.Now, &f.Then, &f.Gain, &f.Best
+	extrapolation := loop.Extrapolate(points, out.More)
+	out.Outlook, out.Sentence = extrapolation.Outlook, extrapolation.Sentence(out.Name)
+	if extrapolation.Enough {
+		out.Now, out.Then, out.Gain, out.Best = &extrapolation.Now, &extrapolation.Then, &extrapolation.Gain, &extrapolation.Best
 	}
 	return out
 }
 
-// integer reads a count from a cell.
-func integer(cell any) int64 {
+// cellInt reads an integer from a cell of a query's result. NULL is 0.
+func cellInt(cell any) int64 {
 	n, _ := strconv.ParseInt(fmt.Sprint(cell), 10, 64)
 	return n
 }

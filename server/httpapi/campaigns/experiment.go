@@ -20,16 +20,16 @@ import (
 // controlArm is the arm that runs the experiment's document unchanged. Each arm is a campaign named EXPERIMENT.ARM.
 const controlArm = "control"
 
-type experimentOf struct {
+type experimentRequest struct {
 	Name    string `path:"name" doc:"The experiment. Its arms are the campaigns NAME.ARM, which include NAME.control" example:"shapes-first"`
 	EvalSet string `query:"eval_set" example:"test" doc:"The evaluation set, NAME or NAME@VERSION. Default: one that all arms were evaluated on, held out if possible"`
 }
 
-func (c *routes) experiments(to huma.API) {
+func (c *routes) registerExperiments(to huma.API) {
 	route.Add(to, c, c.showExperiment, route.Operation(http.MethodGet, "/v1/experiments/{name}", "show-experiment", "Compare the accuracy and cost of an experiment's arms", "Campaigns", api.RoleViewer))
 }
 
-func (c *routes) showExperiment(ctx context.Context, in *experimentOf) (api.Experiment, error) {
+func (c *routes) showExperiment(ctx context.Context, in *experimentRequest) (api.Experiment, error) {
 	e := api.Experiment{Experiment: in.Name, Arms: []api.ExperimentArm{}}
 	var names []string
 	c.View(ctx, func(s *state.State) {
@@ -70,31 +70,31 @@ func (c *routes) showExperiment(ctx context.Context, in *experimentOf) (api.Expe
 
 // compareArms lists the differences between each arm and the control, which is the first, that confound a comparison.
 func compareArms(e *api.Experiment) {
-	first := &e.Arms[0]
+	control := &e.Arms[0]
 	for i := range e.Arms[1:] {
 		a := &e.Arms[i+1]
-		if a.Requested != first.Requested {
-			e.Uneven = append(e.Uneven, fmt.Sprintf("%s requests %s samples, and the control %s", a.Arm, humanize.Thousands(a.Requested), humanize.Thousands(first.Requested)))
+		if a.Requested != control.Requested {
+			e.Uneven = append(e.Uneven, fmt.Sprintf("%s requests %s samples, and the control %s", a.Arm, humanize.Thousands(a.Requested), humanize.Thousands(control.Requested)))
 		}
-		if a.Round != first.Round {
-			e.Uneven = append(e.Uneven, fmt.Sprintf("%s is in round %d, and the control in round %d", a.Arm, a.Round, first.Round))
+		if a.Round != control.Round {
+			e.Uneven = append(e.Uneven, fmt.Sprintf("%s is in round %d, and the control in round %d", a.Arm, a.Round, control.Round))
 		}
 	}
 }
 
 func (c *routes) arm(ctx context.Context, experiment, name string) (api.ExperimentArm, error) {
-	shown, err := c.showCampaign(ctx, &route.Named{Name: experiment + "." + name})
+	campaign, err := c.showCampaign(ctx, &route.Named{Name: experiment + "." + name})
 	if err != nil {
 		return api.ExperimentArm{}, err
 	}
-	a := api.ExperimentArm{Arm: name, Campaign: shown.Name, Policy: shown.Policy, State: shown.State, Round: shown.Round,
-		Requested: shown.Requested, Committed: shown.Committed, Rejected: shown.Rejected, Models: []api.ExperimentModel{}}
+	a := api.ExperimentArm{Arm: name, Campaign: campaign.Name, Policy: campaign.Policy, State: campaign.State, Round: campaign.Round,
+		Requested: campaign.Requested, Committed: campaign.Committed, Rejected: campaign.Rejected, Models: []api.ExperimentModel{}}
 	c.View(ctx, func(s *state.State) {
-		if shown.Round == 0 {
+		if campaign.Round == 0 {
 			return
 		}
 		var round api.Round
-		if round, err = decidedRound(s, &roundWait{Name: shown.Name, Number: shown.Round}); err != nil || round.Decision == nil {
+		if round, err = decidedRound(s, &showRoundRequest{Name: campaign.Name, Number: campaign.Round}); err != nil || round.Decision == nil {
 			return
 		}
 		for _, k := range round.Decision.Components {
@@ -104,7 +104,7 @@ func (c *routes) arm(ctx context.Context, experiment, name string) (api.Experime
 		}
 	})
 	if err == nil {
-		a.Cost, a.Training, err = c.armCost(ctx, shown.Name)
+		a.Cost, a.Training, err = c.armCost(ctx, campaign.Name)
 	}
 	return a, err
 }

@@ -69,11 +69,11 @@ func (c *routes) armCost(ctx context.Context, name string) (total, training api.
 			}
 		}
 	}
-	var trained state.Spent
+	var trainingSpent state.Spent
 	for _, row := range budget.Divide(campaign.Spent, splits, api.CauseLost) {
 		if row.Slice == loop.Train.String() {
-			trained = trained.Plus(state.Spent{Millis: row.Millis, Micros: uint64(row.Cost)})
+			trainingSpent = trainingSpent.Plus(state.Spent{Millis: row.Millis, Micros: uint64(row.Cost)})
 		}
 	}
-	return metered(campaign.Campaign, campaign.Spent), metered(campaign.Campaign, trained), nil
+	return metered(campaign.Campaign, campaign.Spent), metered(campaign.Campaign, trainingSpent), nil
 }

@@ -37,19 +37,19 @@ func addModels(ctx context.Context, e *api.Experiment, source comparison.Source,
 			tasks[fmt.Sprint(row[0])] = append(tasks[fmt.Sprint(row[0])], armModel{m, &e.Arms[i]})
 		}
 	}
-	var missing error
+	var lastErr error
 	found := false
 	for _, task := range slices.Sorted(maps.Keys(tasks)) {
 		err := addTask(ctx, e, comparison.Request{Source: source, EvalSet: evalSet, Task: &task}, tasks[task])
-		if _, other := comparison.Obstacle(err); other != nil {
-			return other
+		if _, fatal := comparison.Obstacle(err); fatal != nil {
+			return fatal
 		}
-		missing, found = err, found || err == nil
+		lastErr, found = err, found || err == nil
 	}
 	if found || entry > 0 {
 		return nil
 	}
-	return missing
+	return lastErr
 }
 
 // addTask adds the models' results on one task. All are measured on one evaluation set, if they share one. It fails if
@@ -59,16 +59,16 @@ func addTask(ctx context.Context, e *api.Experiment, r comparison.Request, model
 		r.Sides[min(i, 1)], r.Involved = append(r.Sides[min(i, 1)], m.Model), append(r.Involved, m.Campaign)
 	}
 	shared, err := r.Choose(ctx)
-	if _, other := comparison.Obstacle(err); other != nil || err != nil && r.EvalSet != "" {
+	if _, fatal := comparison.Obstacle(err); fatal != nil || err != nil && r.EvalSet != "" {
 		return err
 	}
 	for i, m := range models {
-		one := r
-		one.Sides, one.BySeed, one.EvalSet = [2][]comparison.Model{nil, {m.Model}}, true, shared.Of(m.Model)
+		pairwise := r
+		pairwise.Sides, pairwise.BySeed, pairwise.EvalSet = [2][]comparison.Model{nil, {m.Model}}, true, shared.Of(m.Model)
 		out, set := api.ExperimentModel{Model: m.String(), Task: *r.Task, Metric: m.Metric}, shared
 		if i > 0 && models[0].arm.Arm == controlArm {
-			one.Sides[0] = []comparison.Model{models[0].Model}
-			result, err := one.Compare(ctx)
+			pairwise.Sides[0] = []comparison.Model{models[0].Model}
+			result, err := pairwise.Compare(ctx)
 			obstacle, err := comparison.Obstacle(err)
 			if err != nil {
 				return err
@@ -82,8 +82,8 @@ func addTask(ctx context.Context, e *api.Experiment, r comparison.Request, model
 			e.Notes = append(e.Notes, slices.DeleteFunc(notes, func(note string) bool { return slices.Contains(e.Notes, note) })...)
 		}
 		if set.Name == "" {
-			one.Sides[0] = nil
-			if set, err = one.Choose(ctx); err != nil {
+			pairwise.Sides[0] = nil
+			if set, err = pairwise.Choose(ctx); err != nil {
 				return err
 			}
 		}

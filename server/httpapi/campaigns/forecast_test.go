@@ -39,10 +39,10 @@ func TestBoostedSlices(t *testing.T) {
 // that were not requested are omitted.
 func TestCurves(t *testing.T) {
 	n := func(i int) json.Number { return json.Number(fmt.Sprint(i)) }
-	o := &outlook{campaign: &loop.Campaign{Name: "c", LearnFrom: []loop.LearnFrom{{ModelLine: "m", EvalSet: "e"}}}, space: forecastSpace(),
-		sealed: map[string][]string{"m": {"1", "2", "3"}}, slices: []loop.Slice{nil, {{Factor: 0, Level: 1}, {Factor: 1, Level: 0}}}, sequence: 7, more: forecastSamples}
-	k := newCurves(o, 0)
-	err := k.ask(t.Context(), routetest.Tables{
+	o := &forecastInputs{campaign: &loop.Campaign{Name: "c", LearnFrom: []loop.LearnFrom{{ModelLine: "m", EvalSet: "e"}}}, space: forecastSpace(),
+		sealed: map[string][]string{"m": {"1", "2", "3"}}, slices: []loop.Slice{nil, {{Factor: 0, Level: 1}, {Factor: 1, Level: 0}}}, sequence: 7, extraSamples: forecastSamples}
+	k := newLearningCurves(o, 0)
+	err := k.load(t.Context(), routetest.Tables{
 		"WHERE failed": {Rows: [][]any{
 			{n(1), "1", n(40), n(40), n(20)}, {n(1), "3", n(40), n(40), n(8)}, {n(1), "9", n(40), n(40), n(8)},
 			{n(2), "1", n(500), n(500), n(50)}, {n(2), "2", n(500), n(500), n(40)}, {n(2), "3", n(500), n(400), n(30)}}},
@@ -60,7 +60,7 @@ func TestCurves(t *testing.T) {
 	if got := fmt.Sprint(slice.Curve); got != "[{1 10 40 40 20} {2 10 0 0 0} {3 40 40 40 8}]" || slice.More != 100 || slice.Samples != 40 {
 		t.Errorf("the slice: %+v", slice)
 	}
-	if o.sampling = NewSampling(countedSamples+1, 100); slice.Estimated || k.forecast(0).Estimated || !k.forecast(1).Estimated {
+	if o.sampling = NewSampling(sampleBudget+1, 100); slice.Estimated || k.forecast(0).Estimated || !k.forecast(1).Estimated {
 		t.Error("only the slices of a large campaign are estimated")
 	}
 	if slice.Outlook != loop.Unclear || slice.Now != nil {

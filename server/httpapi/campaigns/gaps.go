@@ -24,17 +24,17 @@ import (
 // maxGaps is the maximum number of slices in each list.
 const maxGaps = 10
 
-func (c *routes) gaps(to huma.API) {
-	route.Add(to, c, c.gapsOf, route.Operation(http.MethodGet, "/v1/campaigns/{name}/gaps", "campaign-gaps", "Find a campaign's data gaps", "Campaigns", api.RoleViewer),
+func (c *routes) registerGaps(to huma.API) {
+	route.Add(to, c, c.findGaps, route.Operation(http.MethodGet, "/v1/campaigns/{name}/gaps", "campaign-gaps", "Find a campaign's data gaps", "Campaigns", api.RoleViewer),
 		"Lists under-represented scenarios, combinations on which the model fails, and rare but costly slices. The",
 		"deployment distribution is estimated from observations or, where they are few, from the space's target.")
 }
 
-type gapsOf struct {
+type gapsRequest struct {
 	Name string `path:"name" doc:"The campaign" example:"loop"`
 }
 
-func (c *routes) gapsOf(ctx context.Context, in *gapsOf) (out api.Gaps, err error) {
+func (c *routes) findGaps(ctx context.Context, in *gapsRequest) (out api.Gaps, err error) {
 	models, err := c.Coordinator.Models(ctx, in.Name)
 	if err != nil {
 		return out, err
@@ -43,8 +43,8 @@ func (c *routes) gapsOf(ctx context.Context, in *gapsOf) (out api.Gaps, err erro
 	var query loop.EvidenceQuery
 	var sequence uint64
 	unboosted := 1.0
-	err = c.viewCampaign(ctx, in.Name, func(s *state.State, campaign *state.Campaign, its *loop.Space) {
-		space, sequence = its, s.Sequence()
+	err = c.viewCampaign(ctx, in.Name, func(s *state.State, campaign *state.Campaign, campaignSpace *loop.Space) {
+		space, sequence = campaignSpace, s.Sequence()
 		query = leader.EvidenceQuery(s, campaign, &loop.Policy{Window: 1}, &models)
 		unboosted = unboostedPart(s.Rounds(in.Name))
 	})
@@ -67,10 +67,10 @@ func (c *routes) gapsOf(ctx context.Context, in *gapsOf) (out api.Gaps, err erro
 		return out, err
 	}
 	g := gapQueries{queries: c.Queries, space: space, schema: api.SQLName(schema), atLeast: sequence}
-	if err := g.represented(ctx, &out, unboosted); err != nil {
+	if err := g.addUnderrepresented(ctx, &out, unboosted); err != nil {
 		return out, err
 	}
-	return out, g.failing(ctx, &out, &evidence)
+	return out, g.addFailing(ctx, &out, &evidence)
 }
 
 // unboostedPart returns the fraction of a campaign's training samples that are not in boosted components.
@@ -96,22 +96,22 @@ type gapQueries struct {
 	atLeast uint64
 }
 
-// represented finds the under-represented slices.
-func (g *gapQueries) represented(ctx context.Context, out *api.Gaps, unboosted float64) error {
-	answer, err := g.queries.Query(ctx, `SELECT to_json(fixed)::VARCHAR, things, _things, samples, _samples, examples, _examples, (SELECT to_json(list(DISTINCT _source ORDER BY _source))::VARCHAR FROM `+g.schema+`._things) FROM `+g.schema+`.gaps
+// addUnderrepresented finds the under-represented slices.
+func (g *gapQueries) addUnderrepresented(ctx context.Context, out *api.Gaps, unboosted float64) error {
+	table, err := g.queries.Query(ctx, `SELECT to_json(fixed)::VARCHAR, things, _things, samples, _samples, examples, _examples, (SELECT to_json(list(DISTINCT _source ORDER BY _source))::VARCHAR FROM `+g.schema+`._things) FROM `+g.schema+`.gaps
 WHERE campaign = `+api.SQLText(out.Campaign)+` ORDER BY deployment DESC, slice`, g.atLeast)
 	if err != nil {
 		return err
 	}
-	if len(answer.Rows) > 0 {
-		if sources, ok := answer.Rows[0][7].(string); ok {
+	if len(table.Rows) > 0 {
+		if sources, ok := table.Rows[0][7].(string); ok {
 			if err := json.Unmarshal([]byte(sources), &out.Sources); err != nil {
 				return err
 			}
 		}
 	}
 	var counts []loop.Represented
-	for _, row := range answer.Rows {
+	for _, row := range table.Rows {
 		var fixed map[string]string
 		if err := json.Unmarshal([]byte(fmt.Sprint(row[0])), &fixed); err != nil {
 			return err
@@ -123,11 +123,11 @@ WHERE campaign = `+api.SQLText(out.Campaign)+` ORDER BY deployment DESC, slice`,
 		r := loop.Represented{Slice: slice, Observed: presence(row[1:]), Made: presence(row[3:]), Evaluated: presence(row[5:])}
 		counts, out.Samples = append(counts, r), max(out.Samples, int64(r.Made.Of))
 	}
-	missed, err := g.space.Underrepresented(counts, unboosted)
+	underrepresented, err := g.space.Underrepresented(counts, unboosted)
 	if err != nil {
 		return err
 	}
-	for _, m := range missed[:min(len(missed), maxGaps)] {
+	for _, m := range underrepresented[:min(len(underrepresented), maxGaps)] {
 		u := api.Underrepresented{Name: g.space.Describe(m.Slice), Slice: g.space.Names(m.Slice), Deployment: m.Deployment}
 		if m.Made.Of > 0 {
 			u.Made = new(m.Made.Share())
@@ -143,8 +143,8 @@ WHERE campaign = `+api.SQLText(out.Campaign)+` ORDER BY deployment DESC, slice`,
 // presence reads a count and its denominator from a row.
 func presence(row []any) loop.Presence {
 	count, _ := strconv.ParseFloat(fmt.Sprint(row[0]), 64)
-	of, _ := strconv.ParseFloat(fmt.Sprint(row[1]), 64)
-	return loop.Presence{Count: count, Of: of}
+	total, _ := strconv.ParseFloat(fmt.Sprint(row[1]), 64)
+	return loop.Presence{Count: count, Of: total}
 }
 
 // slice converts a map from factor to level into a slice.
@@ -159,42 +159,42 @@ func (g *gapQueries) slice(fixed map[string]string) (slice loop.Slice, ok bool) 
 	return slice, len(slice) > 0
 }
 
-// failing finds the failing slices and the rare but costly ones.
-func (g *gapQueries) failing(ctx context.Context, out *api.Gaps, e *loop.Evidence) error {
-	for from := range max(1, len(e.Learned)) {
-		of := ""
+// addFailing finds the failing slices and the rare but costly ones.
+func (g *gapQueries) addFailing(ctx context.Context, out *api.Gaps, e *loop.Evidence) error {
+	for entry := range max(1, len(e.Learned)) {
+		entryName := ""
 		if len(e.Learned) > 1 {
-			of = e.Learned[from].Describe()
+			entryName = e.Learned[entry].Describe()
 		}
-		survey, err := e.Breaking(g.space, uint8(from))
+		survey, err := e.Breaking(g.space, uint8(entry))
 		if err != nil {
 			return err
 		}
 		out.Examples += int64(survey.Rows)
-		var some []loop.Slice
+		var candidates []loop.Slice
 		for i, f := range slices.Concat(survey.Findings, survey.Uncertain) {
-			some = append(some, f.Slice)
+			candidates = append(candidates, f.Slice)
 			if i < maxGaps {
 				out.Breaking = append(out.Breaking, api.BreakingSlice{Name: g.space.Describe(f.Slice), Slice: g.space.Names(f.Slice), Rows: f.Rows, Failures: f.Failures,
-					Lower: f.Lower, Upper: f.Upper, Lift: f.Lift, Uncertain: i >= len(survey.Findings), Of: of, Sentence: f.Sentence})
+					Lower: f.Lower, Upper: f.Upper, Lift: f.Lift, Uncertain: i >= len(survey.Findings), Of: entryName, Sentence: f.Sentence})
 			}
 		}
 		for _, r := range g.space.Risks {
-			if !slices.ContainsFunc(some, r.Slice.Equal) {
-				some = append(some, r.Slice)
+			if !slices.ContainsFunc(candidates, r.Slice.Equal) {
+				candidates = append(candidates, r.Slice)
 			}
 		}
-		shares, err := g.deployment(ctx, some)
+		shares, err := g.deploymentShares(ctx, candidates)
 		if err != nil {
 			return err
 		}
-		each, all := e.Costs(g.space, uint8(from), some, shares)
-		if all.PerThousand > out.PerThousand {
-			out.Rate, out.PerThousand = all.Rate, all.PerThousand
+		bySlice, overall := e.Costs(g.space, uint8(entry), candidates, shares)
+		if overall.PerThousand > out.PerThousand {
+			out.Rate, out.PerThousand = overall.Rate, overall.PerThousand
 		}
-		for _, c := range loop.Costly(each, &all) {
+		for _, c := range loop.Costly(bySlice, &overall) {
 			out.Costly = append(out.Costly, api.CostlySlice{Name: g.space.Describe(c.Slice), Slice: g.space.Names(c.Slice), Deployment: c.Deployment,
-				Rate: c.Rate, Risk: c.Risk, PerThousand: c.PerThousand, Of: of})
+				Rate: c.Rate, Risk: c.Risk, PerThousand: c.PerThousand, Of: entryName})
 		}
 	}
 	slices.SortStableFunc(out.Costly, func(a, b api.CostlySlice) int { return cmp.Compare(b.PerThousand, a.PerThousand) })
@@ -202,23 +202,23 @@ func (g *gapQueries) failing(ctx context.Context, out *api.Gaps, e *loop.Evidenc
 	return nil
 }
 
-// deployment returns each slice's share of deployment.
-func (g *gapQueries) deployment(ctx context.Context, some []loop.Slice) ([]float64, error) {
-	shares := make([]float64, len(some))
-	if len(some) == 0 {
+// deploymentShares returns each slice's share of deployment.
+func (g *gapQueries) deploymentShares(ctx context.Context, candidates []loop.Slice) ([]float64, error) {
+	shares := make([]float64, len(candidates))
+	if len(candidates) == 0 {
 		return shares, nil
 	}
-	each := lists.Map(some, func(slice loop.Slice) string { return spaces.CountsOf(g.space, slice, "_things") })
-	answer, err := g.queries.Query(ctx, "SELECT "+strings.Join(each, ", ")+" FROM "+g.schema+"._things", g.atLeast)
+	columns := lists.Map(candidates, func(slice loop.Slice) string { return spaces.CountsOf(g.space, slice, "_things") })
+	table, err := g.queries.Query(ctx, "SELECT "+strings.Join(columns, ", ")+" FROM "+g.schema+"._things", g.atLeast)
 	if err != nil {
 		return nil, err
 	}
-	for i, slice := range some {
+	for i, slice := range candidates {
 		target, err := g.space.Mass(slice)
 		if err != nil {
 			return nil, err
 		}
-		r := loop.Represented{Observed: spaces.PresenceOf(answer.Rows[0][spaces.PresenceColumns*i:])}
+		r := loop.Represented{Observed: spaces.PresenceOf(table.Rows[0][spaces.PresenceColumns*i:])}
 		shares[i] = r.Deployed(target)
 	}
 	return shares, nil

@@ -36,19 +36,19 @@ func (c *routes) pinGates(ctx context.Context, space *loop.Space, campaign *loop
 		if i := slices.IndexFunc(keep, func(r loop.Reference) bool { return r.Dataset == name && (version == 0 || version == r.Version) }); i >= 0 {
 			return keep[i], nil
 		}
-		c.View(ctx, func(s *state.State) { r, err = reference(s, campaign, name, version) })
+		c.View(ctx, func(s *state.State) { r, err = findReference(s, campaign, name, version) })
 		return r, err
 	})
 	return err
 }
 
-// reference finds a dataset version that a campaign's gates may use.
-func reference(s *state.State, campaign *loop.Campaign, name string, version int) (loop.Reference, error) {
+// findReference finds a dataset version that a campaign's gates may use.
+func findReference(s *state.State, campaign *loop.Campaign, name string, version int) (loop.Reference, error) {
 	d, ok := s.Dataset(name, version)
 	if latest, exists := s.Dataset(name, 0); !exists {
 		remedy := "hone import creates one"
-		if near := spec.Suggest(name, s.Datasets()); near != "" {
-			remedy = near
+		if suggestion := spec.Suggest(name, s.Datasets()); suggestion != "" {
+			remedy = suggestion
 		}
 		return loop.Reference{}, &loop.Error{Problem: fmt.Sprintf("there is no dataset %q", name), Remedy: remedy}
 	} else if !ok {
@@ -56,7 +56,7 @@ func reference(s *state.State, campaign *loop.Campaign, name string, version int
 	}
 	r := loop.Reference{Dataset: d.Name, Version: d.Version, Manifest: d.Manifest.Digest, Samples: d.Samples, Protected: d.Protected()}
 	if d.Retired != nil && !slices.Contains(referencesOf(s.Gating(campaign.Name)), r) {
-		return r, &loop.Error{Problem: retired(&d), Remedy: "name another dataset or version"}
+		return r, &loop.Error{Problem: retiredMessage(&d), Remedy: "name another dataset or version"}
 	}
 	if space := s.SpaceOf(&d); space != campaign.Space {
 		return r, &loop.Error{Problem: fmt.Sprintf("%s belongs to space %q, but the campaign to %q", r, space, campaign.Space),
@@ -65,7 +65,7 @@ func reference(s *state.State, campaign *loop.Campaign, name string, version int
 	return r, nil
 }
 
-func retired(d *state.DatasetVersion) string {
+func retiredMessage(d *state.DatasetVersion) string {
 	text := fmt.Sprintf("%s@%d is retired", d.Name, d.Version)
 	text += humanize.Optional(": %s", d.Retired.Reason)
 	return text
@@ -110,7 +110,7 @@ func (c *routes) addGateStatus(out *api.Campaign) {
 		out.GateSetups, out.FalseRejections = api.NewGateSetups(campaign.Campaign.GateSetups), campaign.Campaign.FalseRejections
 		for _, r := range referencesOf(gating) {
 			if d, _ := s.Dataset(r.Dataset, r.Version); d.Retired != nil {
-				out.RetiredReferences = append(out.RetiredReferences, retired(&d))
+				out.RetiredReferences = append(out.RetiredReferences, retiredMessage(&d))
 			}
 		}
 	})

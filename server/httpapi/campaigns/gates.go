@@ -14,7 +14,7 @@ import (
 	"hone/server/httpapi/route"
 )
 
-func (c *routes) gates(to huma.API) {
+func (c *routes) registerGates(to huma.API) {
 	route.Add(to, c, c.changeGates, route.Operation(http.MethodPost, "/v1/campaigns/{name}/gates", "change-gates", "Replace a campaign's gates", "Campaigns", api.RoleTuner),
 		"The new gates apply to all uncommitted samples, including those being checked. Samples that earlier gates",
 		"rejected keep their verdict.")
@@ -42,16 +42,16 @@ func (c *routes) listGates(context.Context, *struct{}) (api.GateList, error) {
 func (c *routes) changeGates(ctx context.Context, in *campaignRequest[api.ChangeGates]) (api.Campaign, error) {
 	command := state.ChangeGates{Campaign: in.Name, Version: in.Body.Version, Gates: in.Body.Gates, FalseRejections: in.Body.FalseRejections,
 		Author: in.Body.Author, Reason: in.Body.Reason}
-	var asked *loop.Campaign
+	var current *loop.Campaign
 	var space state.SpaceVersion
 	c.View(ctx, func(s *state.State) {
 		if campaign, ok := s.Campaign(in.Name); ok {
-			asked = campaign.Campaign
-			space, _ = s.Space(asked.Space, campaign.SpaceVersion)
+			current = campaign.Campaign
+			space, _ = s.Space(current.Space, campaign.SpaceVersion)
 		}
 	})
-	if asked != nil { // otherwise the state machine reports the unknown campaign
-		next := *asked
+	if current != nil { // otherwise the state machine reports the unknown campaign
+		next := *current
 		next.Gates, next.GateSetups, next.FalseRejections = in.Body.Gates, loop.GateSetups{}, in.Body.FalseRejections
 		for name, values := range in.Body.Parameters {
 			if parameters, err := loop.CanonicalParameters(values); err != nil {
@@ -74,9 +74,9 @@ func (c *routes) changeGates(ctx context.Context, in *campaignRequest[api.Change
 	})
 }
 
-// fits rejects a campaign whose generator cannot produce what it requests. If the campaign exists, the request is a
-// retry and is accepted.
-func (c *routes) fits(campaign *loop.Campaign) error {
+// checkGeneratorFits rejects a campaign whose generator cannot produce what it requests. If the campaign exists, the
+// request is a retry and is accepted.
+func (c *routes) checkGeneratorFits(campaign *loop.Campaign) error {
 	if c.campaignExists(campaign.Name) {
 		return nil
 	}

@@ -22,17 +22,17 @@ type listQuery struct {
 const listDescription = "q searches names, spaces, generators and owners. The sort keys are name, state, progress, rate, rejected and cost. " +
 	"By state, running campaigns come first and ended ones last, each newest first."
 
-// listed is a campaign with its sort keys.
-type listed struct {
+// listEntry is a campaign with its sort keys.
+type listEntry struct {
 	*state.Campaign
 	state                          string
 	requested, committed, rejected uint64
 	rate                           float64
 }
 
-func newListed(s *state.State, l *coordinator.Leadership, c *state.Campaign) listed {
+func newListEntry(s *state.State, l *coordinator.Leadership, c *state.Campaign) listEntry {
 	domain := countedDomain(c.Campaign)
-	e := listed{Campaign: c, state: coordinator.StateOf(s, c), requested: c.Requested[domain], committed: c.Domains[domain].Committed, rejected: c.Domains[domain].Rejected}
+	e := listEntry{Campaign: c, state: coordinator.StateOf(s, c), requested: c.Requested[domain], committed: c.Domains[domain].Committed, rejected: c.Domains[domain].Rejected}
 	if e.state == api.CampaignRunning {
 		e.rate = l.Throughput(c.Campaign.Name)
 	}
@@ -40,7 +40,7 @@ func newListed(s *state.State, l *coordinator.Leadership, c *state.Campaign) lis
 }
 
 // group returns the value of the parameter state that selects the campaign, and its place in the order by state.
-func (e *listed) group() (string, int) {
+func (e *listEntry) group() (string, int) {
 	switch e.state {
 	case api.CampaignRunning:
 		return e.state, 0
@@ -50,15 +50,15 @@ func (e *listed) group() (string, int) {
 	return api.CampaignEnded, 2
 }
 
-var campaignOrders = route.Orders[listed]{
-	"name":     route.By(func(e listed) string { return e.Campaign.Campaign.Name }),
-	"progress": route.By(func(e listed) float64 { return float64(e.committed) / math.Max(1, float64(e.requested)) }),
-	"rate":     route.By(func(e listed) float64 { return e.rate }),
-	"rejected": route.By(func(e listed) float64 { return float64(e.rejected) / math.Max(1, float64(e.rejected+e.committed)) }),
-	"cost": func(a, b listed) int {
+var campaignOrders = route.Orders[listEntry]{
+	"name":     route.By(func(e listEntry) string { return e.Campaign.Campaign.Name }),
+	"progress": route.By(func(e listEntry) float64 { return float64(e.committed) / math.Max(1, float64(e.requested)) }),
+	"rate":     route.By(func(e listEntry) float64 { return e.rate }),
+	"rejected": route.By(func(e listEntry) float64 { return float64(e.rejected) / math.Max(1, float64(e.rejected+e.committed)) }),
+	"cost": func(a, b listEntry) int {
 		return cmp.Or(cmp.Compare(a.Spent.Micros, b.Spent.Micros), cmp.Compare(a.Spent.Millis, b.Spent.Millis))
 	},
-	"state": func(a, b listed) int {
+	"state": func(a, b listEntry) int {
 		_, first := a.group()
 		_, second := b.group()
 		return cmp.Or(first-second, cmp.Compare(b.At, a.At))
@@ -74,11 +74,11 @@ func (c *routes) listCampaigns(ctx context.Context, in *listQuery) (api.Campaign
 	c.Coordinator.View(func(s *state.State, l *coordinator.Leadership) {
 		all := route.Visible(ctx, s).Campaigns()
 		for i := range all {
-			e, asked := newListed(s, l, &all[i]), all[i].Campaign
-			group, place := e.group()
-			*[...]*int{&totals.Running, &totals.Paused, &totals.Ended}[place]++
+			e, definition := newListEntry(s, l, &all[i]), all[i].Campaign
+			group, order := e.group()
+			*[...]*int{&totals.Running, &totals.Paused, &totals.Ended}[order]++
 			totals.Committed, totals.Rejected, totals.Rate = totals.Committed+e.committed, totals.Rejected+e.rejected, totals.Rate+e.rate
-			if (in.Name == "" || in.Name == asked.Name) && (in.State == "" || in.State == group) && page.Matches(asked.Name, asked.Space, asked.Generator, asked.Owner) {
+			if (in.Name == "" || in.Name == definition.Name) && (in.State == "" || in.State == group) && page.Matches(definition.Name, definition.Space, definition.Generator, definition.Owner) {
 				page.Add(e)
 			}
 		}
@@ -97,26 +97,26 @@ func Summaries(ctx context.Context, c *route.Server) []api.CampaignSummary {
 	out := []api.CampaignSummary{}
 	c.Coordinator.View(func(s *state.State, l *coordinator.Leadership) {
 		for _, campaign := range route.Visible(ctx, s).Campaigns() {
-			e := newListed(s, l, &campaign)
+			e := newListEntry(s, l, &campaign)
 			out = append(out, summary(c, s, l, &e, false))
 		}
 	})
 	return out
 }
 
-func summary(c *route.Server, s *state.State, l *coordinator.Leadership, e *listed, progress bool) api.CampaignSummary {
-	asked := e.Campaign.Campaign
-	obstacles, models := l.Obstacles(s, asked), c.Coordinator.KnownModels(asked.Name)
+func summary(c *route.Server, s *state.State, l *coordinator.Leadership, e *listEntry, progress bool) api.CampaignSummary {
+	definition := e.Campaign.Campaign
+	obstacles, models := l.Obstacles(s, definition), c.Coordinator.KnownModels(definition.Name)
 	out := api.CampaignSummary{
-		Name: asked.Name, State: e.state, Space: asked.Space, Requested: e.requested, Committed: e.committed, Round: e.Round, Rounds: asked.Rounds,
+		Name: definition.Name, State: e.state, Space: definition.Space, Requested: e.requested, Committed: e.committed, Round: e.Round, Rounds: definition.Rounds,
 		Deadline: formatDeadline(e.Deadline), Completion: completion(l.Completion(s, e.Campaign)),
-		Halt: l.Stalled(s, e.Campaign), Partial: judgedInPart(s, asked, models),
+		Halt: l.Stalled(s, e.Campaign), Partial: describePartialEvaluation(s, definition, models),
 	}
-	if asked.Priority != loop.PriorityNormal {
-		out.Priority = asked.Priority.String()
+	if definition.Priority != loop.PriorityNormal {
+		out.Priority = definition.Priority.String()
 	}
 	if progress {
-		out.Progress = &api.CampaignProgress{Owner: asked.Owner, Rejected: e.rejected, Rate: e.rate, Cost: metered(asked, e.Spent), Money: asked.Money}
+		out.Progress = &api.CampaignProgress{Owner: definition.Owner, Rejected: e.rejected, Rate: e.rate, Cost: metered(definition, e.Spent), Money: definition.Money}
 		if obstacles != nil {
 			out.Progress.Waiting = waiting(s, e.Campaign, obstacles, &models)
 		}

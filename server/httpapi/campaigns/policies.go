@@ -33,19 +33,19 @@ type putPolicyRequest struct {
 	RawBody  []byte  `contentType:"application/yaml"`
 }
 
-type policyVersions struct {
+type diffRequest struct {
 	Name string `path:"name" doc:"The policy" example:"careful"`
 	From int    `query:"from" minimum:"0" doc:"The version to compare from. Defaults to the one before to"`
 	To   int    `query:"to" minimum:"0" doc:"The version to compare to. Defaults to the latest"`
 }
 
-type edit[T any] struct {
+type policyRequest[T any] struct {
 	Name string `path:"name" doc:"The policy" example:"careful"`
 	Body T
 }
 
-// policies adds the routes that manage policies.
-func (c *routes) policies(to huma.API) {
+// registerPolicies adds the routes that manage policies.
+func (c *routes) registerPolicies(to huma.API) {
 	post := func(path, id, summary string) huma.Operation {
 		return route.Operation(http.MethodPost, path, id, summary, "Policies", api.RoleTuner)
 	}
@@ -58,15 +58,15 @@ func (c *routes) policies(to huma.API) {
 	route.Add(to, c, c.diffPolicy, route.Operation(http.MethodGet, "/v1/policies/{name}/diff", "diff-policy", "Compare two versions of a policy", "Policies", api.RoleViewer))
 	route.Add(to, c, c.rollbackPolicy, post("/v1/policies/{name}/rollback", "rollback-policy", "Roll a policy back to an older version"),
 		"The older version's document and settings become the next version. No version is ever deleted.")
-	const keeps = "The edit creates the next version of the policy's document, preserving comments and order. Campaigns keep their version until they are switched."
+	const editNote = "The edit creates the next version of the policy's document, preserving comments and order. Campaigns keep their version until they are switched."
 	route.Add(to, c, c.pinSlice, post("/v1/policies/{name}/pin", "pin-slice", "Pin a slice"),
-		"A pinned slice gets exactly its share of every training mixture, regardless of the evidence. Pinning it again changes the share.", keeps)
-	route.Add(to, c, c.unpinSlice, post("/v1/policies/{name}/unpin", "unpin-slice", "Unpin a slice"), keeps)
+		"A pinned slice gets exactly its share of every training mixture, regardless of the evidence. Pinning it again changes the share.", editNote)
+	route.Add(to, c, c.unpinSlice, post("/v1/policies/{name}/unpin", "unpin-slice", "Unpin a slice"), editNote)
 	route.Add(to, c, c.banSlice, post("/v1/policies/{name}/ban", "ban-slice", "Ban a slice"),
-		"A banned slice and its sub-slices are never boosted or probed. Its rows still count as evidence.", keeps)
-	route.Add(to, c, c.unbanSlice, post("/v1/policies/{name}/unban", "unban-slice", "Unban a slice"), keeps)
+		"A banned slice and its sub-slices are never boosted or probed. Its rows still count as evidence.", editNote)
+	route.Add(to, c, c.unbanSlice, post("/v1/policies/{name}/unban", "unban-slice", "Unban a slice"), editNote)
 
-	c.canaries(to)
+	c.registerCanaries(to)
 
 	route.Add(to, c, c.adoptPolicy, route.Operation(http.MethodPost, "/v1/campaigns/{name}/policy", "adopt-policy", "Switch a campaign to a policy version", "Campaigns", api.RoleTuner),
 		"Takes effect from the next round. Rounds already decided keep their version. The request is idempotent.")
@@ -77,7 +77,7 @@ func (c *routes) putPolicy(ctx context.Context, in *putPolicyRequest) (api.Polic
 	if err != nil {
 		return api.PolicyPut{}, err
 	}
-	why := api.Because{Author: in.Author, Reason: in.Reason, Expected: in.Expected}
+	meta := api.Because{Author: in.Author, Reason: in.Reason, Expected: in.Expected}
 	share, err := c.canaryShare(ctx, &policy, in.Canary)
 	if err != nil {
 		return api.PolicyPut{}, err
@@ -85,19 +85,19 @@ func (c *routes) putPolicy(ctx context.Context, in *putPolicyRequest) (api.Polic
 	if err := route.AccessOf(ctx).Own(ctx, route.Policy, policy.Name, policy.Owner); err != nil {
 		return api.PolicyPut{}, err
 	}
-	return c.newPolicy(ctx, policy.Name, why, func(*state.State, *state.PolicyVersion) (*state.PutPolicy, error) {
+	return c.newPolicy(ctx, policy.Name, meta, func(*state.State, *state.PolicyVersion) (*state.PutPolicy, error) {
 		return &state.PutPolicy{Policy: policy, Document: string(in.RawBody), Canary: share}, nil
 	})
 }
 
 // newPolicy proposes the policy version that change derives from the latest one, which is nil if there is none. If
 // another version is stored concurrently it calls change again, unless the request names an expected version.
-func (c *routes) newPolicy(ctx context.Context, name string, why api.Because, change func(*state.State, *state.PolicyVersion) (*state.PutPolicy, error)) (api.PolicyPut, error) {
-	ended := 0
+func (c *routes) newPolicy(ctx context.Context, name string, meta api.Because, change func(*state.State, *state.PolicyVersion) (*state.PutPolicy, error)) (api.PolicyPut, error) {
+	endedCanary := 0
 	event, err := c.Node.ProposeAnew(ctx, func(s *state.State) (state.Command, error) {
 		var latest *state.PolicyVersion
 		version := 0
-		ended = 0
+		endedCanary = 0
 		if versions := s.PolicyVersions(name); len(versions) > 0 {
 			version = len(versions)
 			latest = &versions[version-1]
@@ -108,13 +108,13 @@ func (c *routes) newPolicy(ctx context.Context, name string, why api.Because, ch
 		}
 		// If the latest version already has this content, the request is a retry and not a conflict.
 		same := latest != nil && latest.Canary == put.Canary && len(latest.Policy.Changes(&put.Policy)) == 0
-		if why.Expected != 0 && why.Expected != version && !same {
-			return state.Command{}, loop.Conflict("expected", "version %d of policy %q is the latest, not %d: it was changed concurrently", version, name, why.Expected)
+		if meta.Expected != 0 && meta.Expected != version && !same {
+			return state.Command{}, loop.Conflict("expected", "version %d of policy %q is the latest, not %d: it was changed concurrently", version, name, meta.Expected)
 		}
 		if latest != nil && latest.Canary > 0 {
-			ended = version
+			endedCanary = version
 		}
-		put.Next, put.Author, put.Reason = version+1, why.Author, why.Reason
+		put.Next, put.Author, put.Reason = version+1, meta.Author, meta.Reason
 		return state.Command{PutPolicy: put}, nil
 	})
 	if err != nil {
@@ -122,32 +122,32 @@ func (c *routes) newPolicy(ctx context.Context, name string, why api.Because, ch
 	}
 	put := event.(state.PolicyPut)
 	out := api.PolicyPut{Put: api.Put{Name: put.Name, Version: put.Version, Created: put.Created}}
-	var trials []func() error
+	var dryRuns []func() error
 	c.View(ctx, func(s *state.State) {
 		v, _ := s.Policy(put.Name, put.Version)
-		out.Canary, out.Campaigns = micro(v.Canary), campaignsBehind(s, put.Name, put.Version)
+		out.Canary, out.Campaigns = fromMillionths(v.Canary), campaignsBehind(s, put.Name, put.Version)
 		if v.Canary > 0 {
 			out.Campaigns = canaryUsers(s, out.Campaigns)
 		}
 		out.Campaigns = slices.DeleteFunc(out.Campaigns, func(user api.PolicyUser) bool {
-			own, _ := s.Policy(put.Name, user.Version)
-			return len(own.Policy.Changes(v.Policy)) == 0 // the campaign's version has the same content
+			current, _ := s.Policy(put.Name, user.Version)
+			return len(current.Policy.Changes(v.Policy)) == 0 // the campaign's version has the same content
 		})
-		for _, user := range out.Campaigns[:min(len(out.Campaigns), maxTrials)] {
+		for _, user := range out.Campaigns[:min(len(out.Campaigns), maxDryRuns)] {
 			if v.Canary > 0 {
 				break // canaryShare has already checked it against these campaigns
 			}
 			campaign, _ := s.Campaign(user.Campaign)
-			trials = append(trials, trial(s, &campaign, loop.Arms{Stable: v.Policy}, fmt.Sprintf("follow %s@%d", put.Name, put.Version)))
+			dryRuns = append(dryRuns, dryRun(s, &campaign, loop.Arms{Stable: v.Policy}, fmt.Sprintf("follow %s@%d", put.Name, put.Version)))
 		}
 	})
-	for i, try := range trials {
-		if refused, ok := errors.AsType[*loop.Error](try()); ok {
-			out.Campaigns[i].Refused = refused.Error()
+	for i, run := range dryRuns {
+		if rejection, ok := errors.AsType[*loop.Error](run()); ok {
+			out.Campaigns[i].Refused = rejection.Error()
 		}
 	}
 	if put.Created {
-		out.Ended = ended
+		out.Ended = endedCanary
 	}
 	return out, nil
 }
@@ -179,7 +179,7 @@ func (c *routes) policyHistory(ctx context.Context, in *route.Named) (out api.Po
 	return out, nil
 }
 
-func (c *routes) diffPolicy(ctx context.Context, in *policyVersions) (out api.PolicyDiff, err error) {
+func (c *routes) diffPolicy(ctx context.Context, in *diffRequest) (out api.PolicyDiff, err error) {
 	c.View(ctx, func(s *state.State) {
 		b, ok := s.Policy(in.Name, cmp.Or(in.To, len(s.PolicyVersions(in.Name))))
 		if !ok {

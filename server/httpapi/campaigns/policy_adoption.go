@@ -14,20 +14,20 @@ import (
 	"hone/server/httpapi/route"
 )
 
-// maxTrials is the maximum number of campaigns against which a new version is dry-run. Each dry run decides a
+// maxDryRuns is the maximum number of campaigns against which a new version is dry-run. Each dry run decides a
 // round.
-const maxTrials = 16
+const maxDryRuns = 16
 
 // adoptPolicy switches a campaign to another policy, provided that the policy can decide its next round. Otherwise
 // the campaign would stall without explanation.
-func (c *routes) adoptPolicy(ctx context.Context, in *edit[api.Adopt]) (api.Campaign, error) {
-	return c.amend(ctx, in.Name, in.Body.Expected, func(s *state.State, campaign *state.Campaign, seen int) (state.Command, func() error, error) {
+func (c *routes) adoptPolicy(ctx context.Context, in *policyRequest[api.Adopt]) (api.Campaign, error) {
+	return c.amend(ctx, in.Name, in.Body.Expected, func(s *state.State, campaign *state.Campaign, version int) (state.Command, func() error, error) {
 		name := cmp.Or(in.Body.Policy, campaign.Campaign.Policy)
 		policy, ok := s.Policy(name, in.Body.Version)
 		if !ok {
 			return state.Command{}, nil, route.MissingVersion("policy", &route.NamedVersion{Name: name, Version: in.Body.Version})
 		}
-		command := state.Command{AdoptPolicy: &state.AdoptPolicy{Campaign: in.Name, Version: seen,
+		command := state.Command{AdoptPolicy: &state.AdoptPolicy{Campaign: in.Name, Version: version,
 			Policy: name, PolicyVersion: policy.Policy.Version, Author: in.Body.Author, Reason: in.Body.Reason}}
 		if len(campaign.Campaign.Make) > 0 {
 			return command, nil, nil // the state machine rejects this
@@ -36,13 +36,13 @@ func (c *routes) adoptPolicy(ctx context.Context, in *edit[api.Adopt]) (api.Camp
 		if canary, ok := s.Canary(name); ok && canary.Policy.Version != policy.Policy.Version && campaign.Campaign.TriesCanaries() {
 			arms.Canary, arms.Share = canary.Policy, canary.Canary
 		}
-		return command, trial(s, campaign, arms, fmt.Sprintf("follow %s@%d", name, policy.Policy.Version)), nil
+		return command, dryRun(s, campaign, arms, fmt.Sprintf("follow %s@%d", name, policy.Policy.Version)), nil
 	})
 }
 
-// trial returns a function that dry-runs the campaign's next round with these policies and no evidence. An error
+// dryRun returns a function that dry-runs the campaign's next round with these policies and no evidence. An error
 // means that the campaign cannot use them.
-func trial(s *state.State, campaign *state.Campaign, arms loop.Arms, that string) func() error {
+func dryRun(s *state.State, campaign *state.Campaign, arms loop.Arms, action string) func() error {
 	c := campaign.Campaign
 	space, _ := s.Space(c.Space, campaign.SpaceVersion)
 	var last *loop.Round
@@ -52,10 +52,10 @@ func trial(s *state.State, campaign *state.Campaign, arms loop.Arms, that string
 	next := loop.Budget{Campaign: c.Name, Number: campaign.Round + 1, Train: min(2, c.Samples), Day: leader.Day(time.Now()), Evaluation: c.Evaluation, QuotaBy: c.QuotaBy, Hold: c.Hold}
 	return func() error {
 		_, err := arms.Decide(space.Space, last, nil, next, c.Seed)
-		if refused, ok := errors.AsType[*loop.Error](err); ok {
-			told := *refused
-			told.Problem = fmt.Sprintf("campaign %q cannot %s: %s", c.Name, that, refused.Problem)
-			return &told
+		if rejection, ok := errors.AsType[*loop.Error](err); ok {
+			reworded := *rejection
+			reworded.Problem = fmt.Sprintf("campaign %q cannot %s: %s", c.Name, action, rejection.Problem)
+			return &reworded
 		}
 		return err
 	}

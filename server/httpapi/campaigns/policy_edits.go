@@ -15,15 +15,15 @@ import (
 )
 
 // editPolicy stores the version that edit derives from the latest one, and returns the diff.
-func (c *routes) editPolicy(ctx context.Context, name string, why api.Because, edit func(*state.State, *state.PolicyVersion) (*state.PutPolicy, error)) (out api.PolicyEdited, err error) {
+func (c *routes) editPolicy(ctx context.Context, name string, meta api.Because, edit func(*state.State, *state.PolicyVersion) (*state.PutPolicy, error)) (out api.PolicyEdited, err error) {
 	from := 0
-	out.PolicyPut, err = c.newPolicy(ctx, name, why, func(s *state.State, latest *state.PolicyVersion) (*state.PutPolicy, error) {
+	out.PolicyPut, err = c.newPolicy(ctx, name, meta, func(s *state.State, latest *state.PolicyVersion) (*state.PutPolicy, error) {
 		if latest == nil {
 			return nil, route.MissingVersion("policy", &route.NamedVersion{Name: name})
 		}
 		from = latest.Policy.Version
 		put, err := edit(s, latest)
-		if err != nil && resent(s, latest, why, edit) {
+		if err != nil && isRetry(s, latest, meta, edit) {
 			// Storing the same content again is a no-op that returns the existing version.
 			return &state.PutPolicy{Policy: *latest.Policy, Document: latest.Document, Canary: latest.Canary}, nil
 		}
@@ -40,18 +40,18 @@ func (c *routes) editPolicy(ctx context.Context, name string, why api.Because, e
 	return out, nil
 }
 
-// resent reports whether this same edit created the latest version, which means that the request is a retry after a
+// isRetry reports whether this same edit created the latest version, which means that the request is a retry after a
 // lost response (C10).
-func resent(s *state.State, latest *state.PolicyVersion, why api.Because, edit func(*state.State, *state.PolicyVersion) (*state.PutPolicy, error)) bool {
+func isRetry(s *state.State, latest *state.PolicyVersion, meta api.Because, edit func(*state.State, *state.PolicyVersion) (*state.PutPolicy, error)) bool {
 	before, ok := s.Policy(latest.Policy.Name, max(1, latest.Policy.Version-1))
-	if !ok || latest.Author != why.Author || latest.Reason != why.Reason {
+	if !ok || latest.Author != meta.Author || latest.Reason != meta.Reason {
 		return false
 	}
 	put, err := edit(s, &before)
 	return err == nil && put.Canary == latest.Canary && len(put.Policy.Changes(latest.Policy)) == 0
 }
 
-func (c *routes) rollbackPolicy(ctx context.Context, in *edit[api.Rollback]) (api.PolicyEdited, error) {
+func (c *routes) rollbackPolicy(ctx context.Context, in *policyRequest[api.Rollback]) (api.PolicyEdited, error) {
 	return c.editPolicy(ctx, in.Name, in.Body.Because, func(s *state.State, latest *state.PolicyVersion) (*state.PutPolicy, error) {
 		old, ok := s.Policy(in.Name, in.Body.Version)
 		switch {
@@ -64,25 +64,25 @@ func (c *routes) rollbackPolicy(ctx context.Context, in *edit[api.Rollback]) (ap
 	})
 }
 
-func (c *routes) pinSlice(ctx context.Context, in *edit[api.Pin]) (api.PolicyEdited, error) {
+func (c *routes) pinSlice(ctx context.Context, in *policyRequest[api.Pin]) (api.PolicyEdited, error) {
 	b := &in.Body
 	return c.setOverride(ctx, in.Name, spec.Pins, b.Because, loop.Override{Slice: b.Slice, Share: b.Share, Author: b.Author, Reason: b.Reason, Expires: b.Expires})
 }
 
-func (c *routes) banSlice(ctx context.Context, in *edit[api.Ban]) (api.PolicyEdited, error) {
+func (c *routes) banSlice(ctx context.Context, in *policyRequest[api.Ban]) (api.PolicyEdited, error) {
 	b := &in.Body
 	return c.setOverride(ctx, in.Name, spec.Bans, b.Because, loop.Override{Slice: b.Slice, Author: b.Author, Reason: b.Reason, Expires: b.Expires})
 }
 
-func (c *routes) setOverride(ctx context.Context, name, list string, why api.Because, o loop.Override) (api.PolicyEdited, error) {
+func (c *routes) setOverride(ctx context.Context, name, list string, meta api.Because, o loop.Override) (api.PolicyEdited, error) {
 	if o.Expired(leader.Day(time.Now())) {
 		return api.PolicyEdited{}, &loop.Error{Field: "expires", Problem: o.Expires + " is in the past", Remedy: "give a future date, or none"}
 	}
-	return c.editPolicy(ctx, name, why, func(s *state.State, latest *state.PolicyVersion) (*state.PutPolicy, error) {
+	return c.editPolicy(ctx, name, meta, func(s *state.State, latest *state.PolicyVersion) (*state.PutPolicy, error) {
 		if err := cmp.Or(checkNotCanary(latest), checkSliceKnown(s, name, &o)); err != nil {
 			return nil, err
 		}
-		return edited(spec.SetOverride([]byte(latest.Document), list, o))
+		return putCommand(spec.SetOverride([]byte(latest.Document), list, o))
 	})
 }
 
@@ -99,25 +99,25 @@ func checkSliceKnown(s *state.State, policy string, o *loop.Override) (err error
 	return err
 }
 
-func (c *routes) unpinSlice(ctx context.Context, in *edit[api.Release]) (api.PolicyEdited, error) {
+func (c *routes) unpinSlice(ctx context.Context, in *policyRequest[api.Release]) (api.PolicyEdited, error) {
 	return c.removeOverride(ctx, in, spec.Pins)
 }
 
-func (c *routes) unbanSlice(ctx context.Context, in *edit[api.Release]) (api.PolicyEdited, error) {
+func (c *routes) unbanSlice(ctx context.Context, in *policyRequest[api.Release]) (api.PolicyEdited, error) {
 	return c.removeOverride(ctx, in, spec.Bans)
 }
 
-func (c *routes) removeOverride(ctx context.Context, in *edit[api.Release], list string) (api.PolicyEdited, error) {
+func (c *routes) removeOverride(ctx context.Context, in *policyRequest[api.Release], list string) (api.PolicyEdited, error) {
 	return c.editPolicy(ctx, in.Name, in.Body.Because, func(_ *state.State, latest *state.PolicyVersion) (*state.PutPolicy, error) {
 		if err := checkNotCanary(latest); err != nil {
 			return nil, err
 		}
-		return edited(spec.RemoveOverride([]byte(latest.Document), list, in.Body.Slice))
+		return putCommand(spec.RemoveOverride([]byte(latest.Document), list, in.Body.Slice))
 	})
 }
 
-// edited returns the command that stores an edited document.
-func edited(document []byte, err error) (*state.PutPolicy, error) {
+// putCommand returns the command that stores an edited document.
+func putCommand(document []byte, err error) (*state.PutPolicy, error) {
 	if err != nil {
 		return nil, err
 	}

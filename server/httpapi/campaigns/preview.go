@@ -18,11 +18,11 @@ const previewSamples = 20_000
 const changeSamples = 2000
 
 // previewRound returns the proposal that is waiting for approval or, if there is none, a dry run of the next round.
-func (c *routes) previewRound(ctx context.Context, in *roundOf) (api.Preview, error) {
+func (c *routes) previewRound(ctx context.Context, in *roundPath) (api.Preview, error) {
 	var campaign state.Campaign
 	var previous *state.Round
-	var last state.Proposal
-	var void *loop.Error
+	var proposal state.Proposal
+	var invalidated *loop.Error
 	var proposed bool
 	var space state.SpaceVersion
 	var policy state.PolicyVersion
@@ -39,7 +39,7 @@ func (c *routes) previewRound(ctx context.Context, in *roundOf) (api.Preview, er
 		if round, ok := s.Round(in.Name, campaign.Round); ok {
 			previous = &round
 		}
-		last, void, proposed = s.Proposed(in.Name)
+		proposal, invalidated, proposed = s.Proposed(in.Name)
 		space, _ = s.Space(campaign.Campaign.Space, campaign.SpaceVersion)
 		policy, _ = s.Policy(campaign.Campaign.Policy, campaign.PolicyVersion)
 	})
@@ -48,12 +48,12 @@ func (c *routes) previewRound(ctx context.Context, in *roundOf) (api.Preview, er
 	}
 	out := api.Preview{Campaign: in.Name, Round: in.Number, Standing: "imagined"}
 	if proposed {
-		out.Proposal = new(proposalAnswer(in.Name, space.Space, &last))
+		out.Proposal = new(proposalResponse(in.Name, space.Space, &proposal))
 	}
-	if void != nil {
-		out.Void = void.Problem
+	if invalidated != nil {
+		out.Void = invalidated.Problem
 	}
-	open := last.Open
+	open := proposal.Open
 	if open != nil {
 		out.Standing = "proposed"
 	} else {
@@ -148,8 +148,8 @@ func mixtureChange(space *loop.Space, before, next *loop.Round) (*float64, error
 		return nil, nil //nolint:nilnil // the figure does not apply
 	}
 	from, err := loop.NewSampler(space, before)
-	to, other := loop.NewSampler(space, next)
-	if err := cmp.Or(err, other); err != nil {
+	to, nextErr := loop.NewSampler(space, next)
+	if err := cmp.Or(err, nextErr); err != nil {
 		return nil, err
 	}
 	change := 0.0
@@ -175,14 +175,14 @@ func mixtureChange(space *loop.Space, before, next *loop.Round) (*float64, error
 // attempts. If that is unknown, the cost is omitted.
 func (c *routes) price(ctx context.Context, name string, r *loop.Round) api.Price {
 	p := api.Price{Training: r.Quota(loop.Train), Evaluation: r.Quota(loop.Evaluation)}
-	spent, err := c.spending(ctx, name)
+	spent, err := c.readSpending(ctx, name)
 	if err != nil {
 		c.Logger.Warn("cannot read generation times", "campaign", name, "error", err)
 		return p
 	}
-	p.Measured = lists.SumOf(spent.made, func(m loop.Made) int64 { return m.Accepted })
-	if p.Measured > 0 && spent.now.Millis > 0 {
-		cost := spent.cost(spent.now.Millis / float64(p.Measured) * float64(p.Training+p.Evaluation))
+	p.Measured = lists.SumOf(spent.generationTimes, func(m loop.Made) int64 { return m.Accepted })
+	if p.Measured > 0 && spent.progress.Millis > 0 {
+		cost := spent.cost(spent.progress.Millis / float64(p.Measured) * float64(p.Training+p.Evaluation))
 		p.GPUSeconds, p.Money, p.Currency = &cost.GPUSeconds, cost.Money, cost.Currency
 	}
 	return p

@@ -22,7 +22,7 @@ type roundRequest[T any] struct {
 	Body   T
 }
 
-func (c *routes) proposals(to huma.API) {
+func (c *routes) registerProposals(to huma.API) {
 	route.Add(to, c, c.listProposals, route.Operation(http.MethodGet, "/v1/campaigns/{name}/proposals", "list-proposals", "List a campaign's proposals and their states", "Rounds", api.RoleViewer))
 	route.Add(to, c, c.proposeRound, route.Operation(http.MethodPost, "/v1/campaigns/{name}/propose", "propose-round", "Request a new proposal for the next round", "Rounds", api.RoleTuner),
 		"Recomputes the round without earlier amendments, and replaces any waiting proposal.")
@@ -47,8 +47,8 @@ func (c *routes) proposals(to huma.API) {
 		"idempotent.")
 }
 
-// proposalAnswer converts a proposal to its API form. It needs the space to name the slices.
-func proposalAnswer(campaign string, space *loop.Space, p *state.Proposal) api.Proposal {
+// proposalResponse converts a proposal to its API form. It needs the space to name the slices.
+func proposalResponse(campaign string, space *loop.Space, p *state.Proposal) api.Proposal {
 	out := api.Proposal{Campaign: campaign, Round: p.Number, Serial: p.Serial, Digest: p.Digest, State: api.ProposalWaiting,
 		At: route.RFC3339(p.At), Author: p.Author, Reason: p.Reason}
 	if p.Ruling != nil {
@@ -60,7 +60,7 @@ func proposalAnswer(campaign string, space *loop.Space, p *state.Proposal) api.P
 }
 
 func shareChanges(space *loop.Space, changes []loop.ShareChange) (out []api.ShareChange) {
-	const whole = 1 << 32
+	const fixedPointOne = 1 << 32
 	for _, x := range changes {
 		name := space.Describe(x.Slice)
 		if x.Over == loop.OverCurriculum {
@@ -69,7 +69,7 @@ func shareChanges(space *loop.Space, changes []loop.ShareChange) (out []api.Shar
 		if x.Replay {
 			name = api.ReplayName
 		}
-		out = append(out, api.ShareChange{Name: name, Slice: space.Names(x.Slice), From: float64(x.From) / whole, To: float64(x.To) / whole})
+		out = append(out, api.ShareChange{Name: name, Slice: space.Names(x.Slice), From: float64(x.From) / fixedPointOne, To: float64(x.To) / fixedPointOne})
 	}
 	return out
 }
@@ -82,13 +82,13 @@ func latestProposal(s *state.State, name string) *api.Proposal {
 	}
 	campaign, _ := s.Campaign(name)
 	space, _ := s.Space(campaign.Campaign.Space, campaign.SpaceVersion)
-	answer := proposalAnswer(name, space.Space, &p)
-	return &answer
+	response := proposalResponse(name, space.Space, &p)
+	return &response
 }
 
 func (c *routes) listProposals(ctx context.Context, in *route.Named) (out api.ProposalList, err error) {
 	err = c.viewCampaign(ctx, in.Name, func(s *state.State, _ *state.Campaign, space *loop.Space) {
-		out.Proposals = lists.Map(s.Proposals(in.Name), func(p state.Proposal) api.Proposal { return proposalAnswer(in.Name, space, &p) })
+		out.Proposals = lists.Map(s.Proposals(in.Name), func(p state.Proposal) api.Proposal { return proposalResponse(in.Name, space, &p) })
 	})
 	return out, err
 }
@@ -133,26 +133,26 @@ func (c *routes) proposal(name string, serial int, err error) (out api.Proposal,
 		campaign, _ := s.Campaign(name)
 		space, _ := s.Space(campaign.Campaign.Space, campaign.SpaceVersion)
 		if all := s.Proposals(name); serial >= 1 && serial <= len(all) {
-			out = proposalAnswer(name, space.Space, &all[serial-1])
+			out = proposalResponse(name, space.Space, &all[serial-1])
 		}
 	})
 	return out, nil
 }
 
-// paused returns the error for an attempt to decide a round of a paused campaign.
-func paused(name string) error {
+// pausedError returns the error for an attempt to decide a round of a paused campaign.
+func pausedError(name string) error {
 	return loop.Conflict("campaign", "campaign %q is paused: resume it first (hone campaign resume %s)", name, name)
 }
 
-// due returns the campaign and its latest round, which is nil if there is none. It returns an error unless the next
-// round can be decided now.
-func due(s *state.State, name string, models *leader.Models) (campaign state.Campaign, previous *state.Round, err error) {
+// checkRoundDue returns the campaign and its latest round, which is nil if there is none. It returns an error unless
+// the next round can be decided now.
+func checkRoundDue(s *state.State, name string, models *leader.Models) (campaign state.Campaign, previous *state.Round, err error) {
 	campaign, ok := s.Campaign(name)
 	if !ok {
 		return campaign, nil, loop.NotFound("campaign", "there is no campaign %q", name)
 	}
 	if campaign.State == state.Paused {
-		return campaign, nil, paused(name)
+		return campaign, nil, pausedError(name)
 	}
 	if campaign.State != state.Running {
 		return campaign, nil, loop.Conflict("campaign", "campaign %q is %s", name, campaign.State)
@@ -184,25 +184,25 @@ func (c *routes) proposeRound(ctx context.Context, in *campaignRequest[*api.Stee
 	}
 	var campaign state.Campaign
 	var previous *state.Round
-	resent := false
+	isRetry := false
 	models, err := c.Coordinator.Models(ctx, in.Name)
 	if err != nil {
 		return api.Proposal{}, err
 	}
 	c.View(ctx, func(s *state.State) {
-		if campaign, previous, err = due(s, in.Name, &models); err == nil && campaign.Campaign.Decide != loop.DecidePropose {
+		if campaign, previous, err = checkRoundDue(s, in.Name, &models); err == nil && campaign.Campaign.Decide != loop.DecidePropose {
 			err = loop.Conflict("campaign", "campaign %q opens its rounds without approval", in.Name)
 		}
 		next.Serial = len(s.Proposals(in.Name)) + 1
 		if err == nil {
 			// A retry after a lost response must not create another proposal (C10).
-			last, there, changed := leader.Proposed(s, &campaign, &models)
-			resent = there && changed == "" && last.Ruling == nil && last.Author == next.Author && last.Reason == next.Reason &&
+			last, exists, changed := leader.Proposed(s, &campaign, &models)
+			isRetry = exists && changed == "" && last.Ruling == nil && last.Author == next.Author && last.Reason == next.Reason &&
 				(last.Open.Budget == nil || len(last.Open.Budget.Pins) == 0 &&
 					!slices.ContainsFunc(last.Open.Budget.Bans, func(ban loop.Override) bool { return !leader.IsSignOffBan(ban) }))
 		}
 	})
-	if resent {
+	if isRetry {
 		return c.proposal(in.Name, next.Serial-1, nil)
 	}
 	if err == nil {

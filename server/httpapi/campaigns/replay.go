@@ -21,14 +21,14 @@ import (
 // maxDifferences is the maximum number of differences that a replay lists.
 const maxDifferences = 20
 
-func (c *routes) replays(to huma.API) {
+func (c *routes) registerReplays(to huma.API) {
 	route.Add(to, c, c.replayRound, route.Operation(http.MethodPost, "/v1/campaigns/{name}/rounds/{number}/replay", "replay-round", "Recompute a past round and compare the result", "Rounds", api.RoleViewer),
 		"Uses the round's evidence object, space and policy versions, previous round, budget and seed. The same",
 		"build on the same architecture must produce the same bytes. No state is changed.")
 }
 
-// arguments are the inputs of a round's decision, except for its evidence.
-type arguments struct {
+// decisionInputs are the inputs of a round's decision, except for its evidence.
+type decisionInputs struct {
 	decided  *loop.DecidedRound
 	space    *loop.Space
 	arms     loop.Arms   // empty if the campaign lists its samples explicitly
@@ -37,14 +37,14 @@ type arguments struct {
 	seed     uint64
 }
 
-// argumentsOf gathers the arguments of a decided round, which need not have opened.
-func argumentsOf(s *state.State, decided *loop.DecidedRound) (a arguments, err error) {
+// decisionInputsOf gathers the inputs of a decided round, which need not have opened.
+func decisionInputsOf(s *state.State, decided *loop.DecidedRound) (a decisionInputs, err error) {
 	r := &decided.Round
 	campaign, ok := s.Campaign(r.Campaign)
 	if !ok {
 		return a, loop.NotFound("campaign", "there is no campaign %q", r.Campaign)
 	}
-	a = arguments{decided: decided, budget: decided.BudgetOf(campaign.Campaign), seed: campaign.Campaign.Seed}
+	a = decisionInputs{decided: decided, budget: decided.BudgetOf(campaign.Campaign), seed: campaign.Campaign.Seed}
 	space, ok := s.Space(decided.Space, r.SpaceVersion)
 	if !ok {
 		return a, fmt.Errorf("there is no version %d of space %q", r.SpaceVersion, decided.Space)
@@ -71,7 +71,7 @@ func argumentsOf(s *state.State, decided *loop.DecidedRound) (a arguments, err e
 }
 
 // decide decides the round again; e is nil if it had no evidence.
-func (a *arguments) decide(e *loop.Evidence) (loop.Round, error) {
+func (a *decisionInputs) decide(e *loop.Evidence) (loop.Round, error) {
 	return a.arms.Decide(a.space, a.previous, e, a.budget, a.seed)
 }
 
@@ -111,8 +111,8 @@ func (c *routes) evidence(ctx context.Context, decided *loop.DecidedRound) (*loo
 	return &e, nil
 }
 
-func (c *routes) replayRound(ctx context.Context, in *roundOf) (api.Replay, error) {
-	var from arguments
+func (c *routes) replayRound(ctx context.Context, in *roundPath) (api.Replay, error) {
+	var inputs decisionInputs
 	var err error
 	c.View(ctx, func(s *state.State) {
 		round, ok := s.Round(in.Name, in.Number)
@@ -120,12 +120,12 @@ func (c *routes) replayRound(ctx context.Context, in *roundOf) (api.Replay, erro
 			err = loop.NotFound("round", "campaign %q has no round %d", in.Name, in.Number)
 			return
 		}
-		from, err = argumentsOf(s, round.Decided)
+		inputs, err = decisionInputsOf(s, round.Decided)
 	})
 	if err != nil {
 		return api.Replay{}, err
 	}
-	decided := from.decided
+	decided := inputs.decided
 	out := api.Replay{Campaign: in.Name, Round: in.Number, Digest: decided.Round.Digest(), Evidence: api.EvidenceNone, Sequence: decided.Sequence,
 		ReplayedBy: api.Build{Version: c.Version, Architecture: runtime.GOARCH}}
 	if decided.Build != "" || decided.Architecture != "" {
@@ -148,7 +148,7 @@ func (c *routes) replayRound(ctx context.Context, in *roundOf) (api.Replay, erro
 		out.Problem = err.Error()
 		return out, nil //nolint:nilerr // the error is reported in the response
 	}
-	round, err := from.decide(evidence)
+	round, err := inputs.decide(evidence)
 	if err != nil {
 		out.Problem = "the decision now fails: " + err.Error()
 		return out, nil //nolint:nilerr // the error is reported in the response

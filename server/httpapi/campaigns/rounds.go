@@ -17,18 +17,18 @@ import (
 	"hone/spec"
 )
 
-type roundOf struct {
+type roundPath struct {
 	Name   string `path:"name" doc:"The campaign"`
 	Number int    `path:"number" minimum:"1" doc:"The round, from 1"`
 }
 
-type roundWait struct {
+type showRoundRequest struct {
 	Name   string `path:"name" doc:"The campaign"`
 	Number int    `path:"number" minimum:"1" doc:"The round, from 1"`
 	Wait   string `query:"wait" example:"30s" doc:"Wait up to this long for the round to be published; at most 1m"`
 }
 
-func (c *routes) rounds(to huma.API) {
+func (c *routes) registerRounds(to huma.API) {
 	route.Add(to, c, c.listRounds, route.Operation(http.MethodGet, "/v1/campaigns/{name}/rounds", "list-rounds", "List a campaign's rounds", "Rounds", api.RoleViewer))
 	route.Add(to, c, c.showRound, route.Operation(http.MethodGet, "/v1/campaigns/{name}/rounds/{number}", "show-round", "Get a round, optionally waiting until it is published", "Rounds", api.RoleViewer))
 	huma.Register(to, route.Streams(route.Operation(http.MethodGet, "/v1/campaigns/{name}/rounds/{number}/canonical", "canonical-round", "Download a round's canonical bytes", "Rounds", api.RoleViewer),
@@ -37,20 +37,20 @@ func (c *routes) rounds(to huma.API) {
 
 func (c *routes) listRounds(ctx context.Context, in *route.Named) (out api.RoundList, err error) {
 	err = c.viewCampaign(ctx, in.Name, func(s *state.State, _ *state.Campaign, _ *loop.Space) {
-		out.Rounds = lists.Map(s.Rounds(in.Name), func(r state.Round) api.Round { return roundAnswer(s, in.Name, &r) })
+		out.Rounds = lists.Map(s.Rounds(in.Name), func(r state.Round) api.Round { return roundResponse(s, in.Name, &r) })
 	})
 	return out, err
 }
 
 // showRound returns a round, optionally after waiting for it to be published.
-func (c *routes) showRound(ctx context.Context, in *roundWait) (api.Round, error) {
+func (c *routes) showRound(ctx context.Context, in *showRoundRequest) (api.Round, error) {
 	wait, err := route.ParseWait(in.Wait)
 	if err != nil {
 		return api.Round{}, err
 	}
 	timer := time.NewTimer(wait)
 	defer timer.Stop()
-	for done := wait == 0; ; {
+	for timedOut := wait == 0; ; {
 		changed := c.Node.Changed()
 		var out api.Round
 		var space state.SpaceVersion
@@ -62,28 +62,28 @@ func (c *routes) showRound(ctx context.Context, in *roundWait) (api.Round, error
 				ready = leader.Published(s, in.Name, &round) || leader.Barren(s, in.Name, &round)
 				space, _ = s.Space(round.Decided.Space, round.Decided.Round.SpaceVersion)
 			}
-			if ready || done {
+			if ready || timedOut {
 				out, err = decidedRound(s, in)
 			} else if !ok {
-				err = refuseRound(s, in)
+				err = checkRoundPossible(s, in)
 			}
 		})
-		if ready || done || err != nil {
+		if ready || timedOut || err != nil {
 			addEdits(out.Decision, space.Document)
 			return out, err
 		}
 		select {
 		case <-changed:
 		case <-timer.C:
-			done = true
+			timedOut = true
 		case <-ctx.Done(): // leadership may have ended, so the local state may be stale
 			return api.Round{}, ctx.Err()
 		}
 	}
 }
 
-// refuseRound returns an error for a round that the campaign will never have.
-func refuseRound(s *state.State, in *roundWait) error {
+// checkRoundPossible returns an error for a round that the campaign will never have.
+func checkRoundPossible(s *state.State, in *showRoundRequest) error {
 	campaign, ok := s.Campaign(in.Name)
 	switch {
 	case !ok:
@@ -96,19 +96,19 @@ func refuseRound(s *state.State, in *roundWait) error {
 	return nil
 }
 
-func decidedRound(s *state.State, in *roundWait) (api.Round, error) {
+func decidedRound(s *state.State, in *showRoundRequest) (api.Round, error) {
 	round, ok := s.Round(in.Name, in.Number)
 	if !ok {
-		if err := refuseRound(s, in); err != nil {
+		if err := checkRoundPossible(s, in); err != nil {
 			return api.Round{}, err
 		}
 		return api.Round{}, loop.NotFound("round", "campaign %q has no round %d yet: hone campaign show %s shows what it is waiting for", in.Name, in.Number, in.Name)
 	}
-	out := roundAnswer(s, in.Name, &round)
+	out := roundResponse(s, in.Name, &round)
 	if space, ok := s.Space(round.Decided.Space, round.Decided.Round.SpaceVersion); ok {
 		out.Decision = api.NewDecision(space.Space, &round.Decided.Round)
-		out.Decision.Moved = moved(s, &round)
-		out.Decision.Notes = append(partsJudged(s, round.Decided.Models), out.Decision.Notes...)
+		out.Decision.Moved = targetMoves(s, &round)
+		out.Decision.Notes = append(partialEvaluationNotes(s, round.Decided.Models), out.Decision.Notes...)
 	}
 	return out, nil
 }
@@ -125,8 +125,8 @@ func addEdits(d *api.Decision, document string) {
 	}
 }
 
-// roundAnswer converts a round to its API form, without its decision.
-func roundAnswer(s *state.State, campaign string, round *state.Round) api.Round {
+// roundResponse converts a round to its API form, without its decision.
+func roundResponse(s *state.State, campaign string, round *state.Round) api.Round {
 	decided := &round.Decided.Round
 	out := api.Round{Campaign: campaign, Round: decided.Number, State: api.RoundOpen, Sequence: round.Decided.Sequence}
 	if leader.Published(s, campaign, round) {
@@ -162,7 +162,7 @@ type canonical struct {
 	Body        []byte
 }
 
-func (c *routes) canonicalRound(ctx context.Context, in *roundOf) (*canonical, error) {
+func (c *routes) canonicalRound(ctx context.Context, in *roundPath) (*canonical, error) {
 	var out *canonical
 	c.View(ctx, func(s *state.State) {
 		if round, ok := s.Round(in.Name, in.Number); ok {

@@ -41,15 +41,15 @@ func (c *routes) viewCampaign(ctx context.Context, name string, read func(*state
 // Register adds the routes for policies, campaigns and rounds.
 func Register(to huma.API, s *route.Server) {
 	c := &routes{Server: s, simulating: make(chan struct{}, 1), admitting: make(chan struct{}, 1)}
-	c.policies(to)
-	c.campaigns(to)
-	c.spaceAdoption(to)
-	c.experiments(to)
-	c.forecasts(to)
-	c.gaps(to)
-	c.suspectRoutes(to)
-	c.simulations(to)
-	c.rounds(to)
-	c.replays(to)
-	c.proposals(to)
+	c.registerPolicies(to)
+	c.registerCampaigns(to)
+	c.registerSpaceAdoption(to)
+	c.registerExperiments(to)
+	c.registerForecasts(to)
+	c.registerGaps(to)
+	c.registerSuspects(to)
+	c.registerSimulations(to)
+	c.registerRounds(to)
+	c.registerReplays(to)
+	c.registerProposals(to)
 }

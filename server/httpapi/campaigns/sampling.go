@@ -8,27 +8,27 @@ import (
 	"hone/loop"
 )
 
-// A forecast reads the factors of about countedSamples samples, and of at least countedEach of each component.
+// A forecast reads the factors of about sampleBudget samples, and of at least minPerComponent of each component.
 const (
-	countedSamples = 50_000
-	countedEach    = 64
+	sampleBudget    = 50_000
+	minPerComponent = 64
 )
 
 // Sampling selects the training samples whose factors a forecast reads: the first indices of each component, in
 // proportion to its size. The zero value selects all.
 type Sampling struct {
 	fraction float64
-	// below bounds the selected indices, so that DuckDB skips row groups.
-	below uint64
+	// indexLimit bounds the selected indices, so that DuckDB skips row groups.
+	indexLimit uint64
 }
 
 // NewSampling returns the sampling for a number of committed samples. largest is the largest quota of a component.
 func NewSampling(committed, largest uint64) Sampling {
-	if committed <= countedSamples {
+	if committed <= sampleBudget {
 		return Sampling{}
 	}
-	fraction := countedSamples / float64(committed)
-	return Sampling{fraction, max(countedEach, min(countedSamples, uint64(fraction*float64(largest))))}
+	fraction := sampleBudget / float64(committed)
+	return Sampling{fraction, max(minPerComponent, min(sampleBudget, uint64(fraction*float64(largest))))}
 }
 
 // Query returns SQL that counts the samples of each slice that each version could first learn from, as
@@ -36,15 +36,16 @@ func NewSampling(committed, largest uint64) Sampling {
 // that is in the latest round. The first slice must be the empty one: its counts come from the view's tallies, and are
 // exact. Any other slice's share of a component is that among the selected samples.
 func (s Sampling) Query(space *loop.Space, slices []loop.Slice, judged *api.JudgedBy) string {
-	least := uint64(countedEach)
+	minSelected := uint64(minPerComponent)
 	if s == (Sampling{}) {
-		least, s.below = loop.MaxQuota, loop.MaxQuota
+		minSelected, s.indexLimit = loop.MaxQuota, loop.MaxQuota
 	}
-	var in []string
+	var sliceCases []string
 	for i, slice := range slices {
-		in = append(in, fmt.Sprintf("CASE WHEN %s THEN %d END", api.InSlice(space, slice), i))
+		sliceCases = append(sliceCases, fmt.Sprintf("CASE WHEN %s THEN %d END", api.InSlice(space, slice), i))
 	}
-	// In t, the slice -1 has the samples that were not selected.
+	// tallies has the exact sample counts of each component, and counted the selected samples by slice. t assigns both to
+	// model versions; its slice -1 has the samples that were not selected, which the last step divides by shares.
 	return fmt.Sprintf(`WITH tallies AS (
 	SELECT round, component, committed_at, n FROM main._tallies WHERE kind = 'samples' AND campaign = %[3]s AND split = 'train'
 ), counted AS (
@@ -64,5 +65,5 @@ func (s Sampling) Query(space *loop.Space, slices []loop.Slice, judged *api.Judg
 SELECT slice, model_version, round(sum(n))::BIGINT, round(sum(if(round = (SELECT max(round) FROM counted), n, 0)))::BIGINT FROM (
 	SELECT round, model_version, slice, n FROM t WHERE slice >= 0
 	UNION ALL SELECT round, model_version, coalesce(shares.slice, 0), n * coalesce(share, 1) FROM t LEFT JOIN shares USING (round, component) WHERE t.slice = -1
-) GROUP BY slice, model_version`, strings.Join(in, ", "), api.SQLName(judged.Schema), api.SQLText(judged.Campaign.Name), s.below, judged.Versions(), least, s.fraction)
+) GROUP BY slice, model_version`, strings.Join(sliceCases, ", "), api.SQLName(judged.Schema), api.SQLText(judged.Campaign.Name), s.indexLimit, judged.Versions(), minSelected, s.fraction)
 }

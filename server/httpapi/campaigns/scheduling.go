@@ -15,8 +15,8 @@ import (
 	"hone/server/httpapi/route"
 )
 
-// terms adds the routes that set a campaign's priority and deadline.
-func (c *routes) terms(to huma.API) {
+// registerTerms adds the routes that set a campaign's priority and deadline.
+func (c *routes) registerTerms(to huma.API) {
 	o := route.Operation(http.MethodPost, "/v1/campaigns/{name}/priority", "prioritise-campaign", "Set a campaign's priority", "Campaigns", api.RoleTuner)
 	o.Description = "Applies to leases from now on; units in flight finish. It does not change which samples the campaign " +
 		"generates."
@@ -52,16 +52,16 @@ func (c *routes) setDeadline(ctx context.Context, in *campaignRequest[api.SetDea
 		deadline, err := loop.ParseDeadline(in.Body.Deadline)
 		if err == nil && deadline.At == 0 {
 			// A relative deadline is not idempotent: a retry would mean a later time.
-			err = &loop.Error{Field: "deadline", Problem: fmt.Sprintf("%q is a duration, not a date and time", in.Body.Deadline), Remedy: "for example " + moment(soon())}
+			err = &loop.Error{Field: "deadline", Problem: fmt.Sprintf("%q is a duration, not a date and time", in.Body.Deadline), Remedy: "for example " + formatMinute(exampleDeadline())}
 		}
-		var asked *loop.Campaign // nil for an unknown campaign, which the state machine reports
-		var standing int64
+		var campaign *loop.Campaign // nil for an unknown campaign, which the state machine reports
+		var currentDeadline int64
 		c.View(ctx, func(s *state.State) {
-			asked, _ = s.Asked(in.Name)
-			_, standing = s.Terms(in.Name)
+			campaign, _ = s.Asked(in.Name)
+			_, currentDeadline = s.Terms(in.Name)
 		})
-		if err == nil && asked != nil && deadline.At != standing {
-			err = c.admit(asked, deadline.At, in.Body.Force)
+		if err == nil && campaign != nil && deadline.At != currentDeadline {
+			err = c.checkDeadline(campaign, deadline.At, in.Body.Force)
 		}
 		if err != nil {
 			return api.Campaign{}, err
@@ -71,36 +71,36 @@ func (c *routes) setDeadline(ctx context.Context, in *campaignRequest[api.SetDea
 	return c.changeTerms(ctx, command)
 }
 
-func (c *routes) changeTerms(ctx context.Context, to *state.ChangeTerms) (api.Campaign, error) {
-	return c.amend(ctx, to.Campaign, to.Version, func(_ *state.State, _ *state.Campaign, version int) (state.Command, func() error, error) {
-		to.Version = version
-		return state.Command{ChangeTerms: to}, nil, nil
+func (c *routes) changeTerms(ctx context.Context, command *state.ChangeTerms) (api.Campaign, error) {
+	return c.amend(ctx, command.Campaign, command.Version, func(_ *state.State, _ *state.Campaign, version int) (state.Command, func() error, error) {
+		command.Version = version
+		return state.Command{ChangeTerms: command}, nil, nil
 	})
 }
 
-func soon() time.Time { return time.Now().UTC().Add(24 * time.Hour).Truncate(time.Minute) }
+func exampleDeadline() time.Time { return time.Now().UTC().Add(24 * time.Hour).Truncate(time.Minute) }
 
-// admit rejects a deadline in the past. Unless force is set it also rejects a deadline that cannot be met, and
+// checkDeadline rejects a deadline in the past. Unless force is set it also rejects a deadline that cannot be met, and
 // names the earliest feasible one.
-func (c *routes) admit(campaign *loop.Campaign, deadline int64, force bool) error {
-	by, now := time.UnixMicro(deadline), time.Now()
-	if !by.After(now) {
-		return &loop.Error{Field: "deadline", Problem: fmt.Sprintf("%s has passed: the server's time is %s", moment(by), moment(now)), Remedy: "a later one, for example " + moment(soon())}
+func (c *routes) checkDeadline(campaign *loop.Campaign, deadline int64, force bool) error {
+	due, now := time.UnixMicro(deadline), time.Now()
+	if !due.After(now) {
+		return &loop.Error{Field: "deadline", Problem: fmt.Sprintf("%s has passed: the server's time is %s", formatMinute(due), formatMinute(now)), Remedy: "a later one, for example " + formatMinute(exampleDeadline())}
 	}
 	if force {
 		return nil
 	}
-	keeps, possible := c.Coordinator.Admit(campaign, by)
-	if keeps != leader.Missed {
+	prognosis, possible := c.Coordinator.Admit(campaign, due)
+	if prognosis != leader.Missed {
 		return nil
 	}
 	return fmt.Errorf("%w: %w", loop.ErrConflict, &loop.Error{Field: "deadline",
-		Problem: fmt.Sprintf("%s cannot be kept with the connected workers and their other work; %s can", moment(by), moment(possible.Add(time.Minute))),
+		Problem: fmt.Sprintf("%s cannot be kept with the connected workers and their other work; %s can", formatMinute(due), formatMinute(possible.Add(time.Minute))),
 		Remedy:  "use that deadline, add workers, raise the priority, or override with --force (HTTP: force=true)"})
 }
 
-// moment formats a time to the minute.
-func moment(at time.Time) string { return at.UTC().Format("2006-01-02T15:04Z") }
+// formatMinute formats a time to the minute.
+func formatMinute(at time.Time) string { return at.UTC().Format("2006-01-02T15:04Z") }
 
 // completion converts a campaign's ETA to its API form, or returns nil if there is none.
 func completion(c leader.Completion) *api.Completion {

@@ -18,16 +18,16 @@ import (
 type spending struct {
 	campaign state.Campaign
 	rounds   []state.Round
-	// made holds generation times: those of training samples by the slice of their component, and all others under
-	// the empty slice.
-	made []loop.Made
-	now  loop.Progress
+	// generationTimes has the times of training samples by the slice of their component, and all others under the empty
+	// slice.
+	generationTimes []loop.Made
+	progress        loop.Progress
 	// generators counts the committed samples by the generator's version, most first.
 	generators []api.MadeCount
 }
 
-// spending queries the view for the campaign's generation times, if it has committed samples.
-func (c *routes) spending(ctx context.Context, name string) (*spending, error) {
+// readSpending queries the view for the campaign's generation times, if it has committed samples.
+func (c *routes) readSpending(ctx context.Context, name string) (*spending, error) {
 	p, sequence := &spending{}, uint64(0)
 	c.View(ctx, func(s *state.State) {
 		p.campaign, _ = s.Campaign(name)
@@ -41,20 +41,20 @@ func (c *routes) spending(ctx context.Context, name string) (*spending, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cost of campaign %s: %w", name, err)
 	}
-	sliced := map[[2]int64]loop.Slice{}
+	sliceByComponent := map[[2]int64]loop.Slice{}
 	for i := range p.rounds {
 		round := &p.rounds[i].Decided.Round
 		for j := range round.Components {
 			if k := &round.Components[j]; k.Domain == loop.Train && len(k.Slice) > 0 {
-				sliced[[2]int64{int64(round.Number), int64(k.Number)}] = k.Slice
+				sliceByComponent[[2]int64{int64(round.Number), int64(k.Number)}] = k.Slice
 			}
 		}
 	}
 	var evidence loop.Evidence
 	byGenerator := map[string]int64{}
 	for _, row := range table.Rows {
-		evidence.AddMade(loop.Made{Slice: sliced[[2]int64{integer(row[0]), integer(row[1])}], Accepted: integer(row[3]), Rejected: integer(row[4]), Millis: integer(row[5])})
-		byGenerator[fmt.Sprint(row[2])] += integer(row[3])
+		evidence.AddMade(loop.Made{Slice: sliceByComponent[[2]int64{cellInt(row[0]), cellInt(row[1])}], Accepted: cellInt(row[3]), Rejected: cellInt(row[4]), Millis: cellInt(row[5])})
+		byGenerator[fmt.Sprint(row[2])] += cellInt(row[3])
 	}
 	for i := range evidence.Made {
 		evidence.Made[i].Millis = (evidence.Made[i].Millis + 500) / 1000 // the tallies have microseconds
@@ -65,8 +65,8 @@ func (c *routes) spending(ctx context.Context, name string) (*spending, error) {
 		}
 	}
 	slices.SortStableFunc(p.generators, func(a, b api.MadeCount) int { return cmp.Compare(b.Samples, a.Samples) })
-	p.made, p.now = evidence.Made, leader.ProgressOf(&p.campaign, leader.Day(time.Now()))
-	leader.Spend(&p.now, p.campaign.Campaign, p.made, p.campaign.Spent)
+	p.generationTimes, p.progress = evidence.Made, leader.ProgressOf(&p.campaign, leader.Day(time.Now()))
+	leader.Spend(&p.progress, p.campaign.Campaign, p.generationTimes, p.campaign.Spent)
 	return p, nil
 }
 
@@ -92,47 +92,47 @@ func costOf(price *loop.Price, millis float64) api.Cost {
 	return out
 }
 
-// ahead estimates the cost of more training samples, including their evaluation samples. It returns nil if there is
-// no data.
-func (p *spending) ahead(samples uint64) *api.Cost {
-	if p.now.Samples == 0 || !(p.now.Millis > 0) {
+// estimateCost estimates the cost of more training samples, including their evaluation samples. It returns nil if there
+// is no data.
+func (p *spending) estimateCost(samples uint64) *api.Cost {
+	if p.progress.Samples == 0 || !(p.progress.Millis > 0) {
 		return nil
 	}
-	return new(p.cost(p.now.Millis / float64(p.now.Samples) * float64(samples)))
+	return new(p.cost(p.progress.Millis / float64(p.progress.Samples) * float64(samples)))
 }
 
-// buys estimates how many training samples an amount of money buys, including their evaluation samples.
-func (p *spending) buys(money float64) (uint64, error) {
+// samplesFor estimates how many training samples an amount of money buys, including their evaluation samples.
+func (p *spending) samplesFor(money float64) (uint64, error) {
 	switch {
 	case !p.campaign.Campaign.Price.Known():
 		return 0, &loop.Error{Field: "money", Problem: fmt.Sprintf("campaign %q has no price", p.campaign.Campaign.Name),
 			Remedy: "forecast by samples instead; a new campaign can set price: {gpu_hour: 2.50}"}
-	case p.now.Samples == 0 || !(p.now.Money > 0):
+	case p.progress.Samples == 0 || !(p.progress.Money > 0):
 		return 0, loop.Conflict("money", "the cost per sample of campaign %q is unknown until it has generated some", p.campaign.Campaign.Name)
 	}
-	return uint64(min(max(1, money/p.now.Money*float64(p.now.Samples)), float64(loop.MaxQuota))), nil
+	return uint64(min(max(1, money/p.progress.Money*float64(p.progress.Samples)), float64(loop.MaxQuota))), nil
 }
 
 // total returns the campaign's cost so far, or nil if it has generated nothing.
 func (p *spending) total() *api.Spent {
-	if !(p.now.Millis > 0) {
+	if !(p.progress.Millis > 0) {
 		return nil
 	}
-	asked := p.campaign.Campaign
-	out := &api.Spent{Cost: p.cost(p.now.Millis), Samples: p.now.Samples, Evaluation: p.now.Evaluation, Most: asked.Money}
-	if pays, ok := asked.Pays(&p.now); ok {
-		left := asked.Samples - min(asked.Samples, p.now.Samples)
-		out.Pays, out.Left, out.Binds = &pays, &left, "samples"
-		if pays < left || asked.ByMoney {
+	definition := p.campaign.Campaign
+	out := &api.Spent{Cost: p.cost(p.progress.Millis), Samples: p.progress.Samples, Evaluation: p.progress.Evaluation, Most: definition.Money}
+	if affordable, ok := definition.Pays(&p.progress); ok {
+		left := definition.Samples - min(definition.Samples, p.progress.Samples)
+		out.Pays, out.Left, out.Binds = &affordable, &left, "samples"
+		if affordable < left || definition.ByMoney {
 			out.Binds = "money"
 		}
 	}
 	return out
 }
 
-// own returns the generation time of one slice's samples, in total and per sample.
-func (p *spending) own(slice loop.Slice) (millis, each float64) {
-	for _, m := range p.made {
+// sliceTime returns the generation time of one slice's samples, in total and per sample.
+func (p *spending) sliceTime(slice loop.Slice) (millis, perSample float64) {
+	for _, m := range p.generationTimes {
 		if m.Slice.Equal(slice) {
 			millis = loop.Spent([]loop.Made{m})
 			return millis, millis / float64(max(1, m.Accepted))
@@ -141,9 +141,9 @@ func (p *spending) own(slice loop.Slice) (millis, each float64) {
 	return 0, 0
 }
 
-// flat returns the slices that more samples do not help, with their cost: those that are damped or quarantined, and
-// those that are forecast not to improve.
-func (p *spending) flat(space *loop.Space, forecasts []api.SliceForecast, sliced []loop.Slice) []api.FlatSlice {
+// flatSlices returns the slices that more samples do not help, with their cost: those that are damped or quarantined,
+// and those that are forecast not to improve.
+func (p *spending) flatSlices(space *loop.Space, forecasts []api.SliceForecast, sliced []loop.Slice) []api.FlatSlice {
 	var memory []loop.Remembered
 	if n := len(p.rounds); n > 0 {
 		memory = p.rounds[n-1].Decided.Round.Memory.Slices
@@ -169,8 +169,8 @@ func (p *spending) flat(space *loop.Space, forecasts []api.SliceForecast, sliced
 				f.Most, f.MostRound = quota, round.Number
 			}
 		}
-		millis, each := p.own(slice)
-		f.Cost, f.Saved = p.cost(millis), p.cost(each*float64(f.Most-f.Latest))
+		millis, perSample := p.sliceTime(slice)
+		f.Cost, f.Saved = p.cost(millis), p.cost(perSample*float64(f.Most-f.Latest))
 		out = append(out, f)
 	}
 	for _, r := range damped(memory) {

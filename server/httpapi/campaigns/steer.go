@@ -20,13 +20,13 @@ import (
 	"hone/server/httpapi/route"
 )
 
-type extension struct {
+type extendRequest struct {
 	Name string `path:"name" doc:"The campaign" example:"loop"`
 	Body api.Extend
 }
 
-// steer adds the routes that control a campaign. Each is idempotent and returns the updated campaign.
-func (c *routes) steer(to huma.API) {
+// registerSteering adds the routes that control a campaign. Each is idempotent and returns the updated campaign.
+func (c *routes) registerSteering(to huma.API) {
 	for _, r := range []struct {
 		verb, summary, description string
 		to                         state.CampaignState
@@ -46,9 +46,9 @@ func (c *routes) steer(to huma.API) {
 			}
 			steer := func() error {
 				_, err := c.Node.ProposeAnew(ctx, func(s *state.State) (state.Command, error) {
-					now, _ := s.Steered(in.Name)
+					current, _ := s.Steered(in.Name)
 					next := command
-					next.Version = now.Version()
+					next.Version = current.Version()
 					return state.Command{SteerCampaign: &next}, nil
 				})
 				return err
@@ -62,8 +62,8 @@ func (c *routes) steer(to huma.API) {
 	route.Add(to, c, c.extendCampaign, route.Operation(http.MethodPost, "/v1/campaigns/{name}/extend", "extend-campaign", "Change a campaign's total samples, rounds or spending limit", "Campaigns", api.RoleTuner),
 		"The values are totals: later rounds share the remaining samples. A finished campaign starts running again.")
 
-	c.gates(to)
-	c.terms(to)
+	c.registerGates(to)
+	c.registerTerms(to)
 
 	watch := route.Operation(http.MethodGet, "/v1/campaigns/{name}/watch", "watch-campaign", "Watch a campaign until it ends", "Campaigns", api.RoleViewer)
 	watch.Description = "Sends the current status as a line of JSON, and another line on every change; at most one per second if " +
@@ -86,7 +86,7 @@ func (c *routes) steered(ctx context.Context, name string, err error) (api.Campa
 
 // extendCampaign computes new totals from one version of the campaign and proposes them for that version only, so
 // that concurrent extensions never overwrite each other.
-func (c *routes) extendCampaign(ctx context.Context, in *extension) (api.Campaign, error) {
+func (c *routes) extendCampaign(ctx context.Context, in *extendRequest) (api.Campaign, error) {
 	var command state.Command
 	var err error
 	if c.View(ctx, func(s *state.State) { command, err = in.command(s) }); err != nil {
@@ -103,7 +103,7 @@ func (c *routes) extendCampaign(ctx context.Context, in *extension) (api.Campaig
 	return c.steered(ctx, in.Name, err)
 }
 
-func (in *extension) command(s *state.State) (state.Command, error) {
+func (in *extendRequest) command(s *state.State) (state.Command, error) {
 	campaign, ok := s.Campaign(in.Name)
 	if !ok {
 		return state.Command{}, loop.NotFound("campaign", "there is no campaign %q", in.Name)
@@ -133,20 +133,20 @@ func (in *extension) command(s *state.State) (state.Command, error) {
 	if in.Body.Money != nil && money != campaign.Campaign.Money && next.Rounds == campaign.Round && next.Samples == campaign.Domains[loop.Train].Quota {
 		return state.Command{}, loop.Conflict("rounds", "all %d rounds are decided, so more money would buy nothing: add rounds as well", next.Rounds)
 	}
-	asked := next
+	toValidate := next
 	if campaign.Round > 0 {
-		asked.FirstSamples = 0 // the first round is decided, so its size no longer constrains the others
+		toValidate.FirstSamples = 0 // the first round is decided, so its size no longer constrains the others
 	}
-	if err := asked.Validate(space.Space); err != nil {
+	if err := toValidate.Validate(space.Space); err != nil {
 		return state.Command{}, err
 	}
 	return state.Command{ExtendCampaign: &state.ExtendCampaign{Campaign: in.Name, Version: cmp.Or(in.Body.Version, campaign.Version),
 		Samples: next.Samples, Rounds: next.Rounds, Money: money, Author: in.Body.Author, Reason: in.Body.Reason}}, nil
 }
 
-// A watch sends changes to counts alone once per countsEvery, and any update at most once per minWatchInterval.
+// A watch sends changes to counts alone once per countsInterval, and any update at most once per minWatchInterval.
 const (
-	countsEvery      = time.Second
+	countsInterval   = time.Second
 	minWatchInterval = time.Second / 10
 )
 
@@ -155,44 +155,44 @@ func (c *routes) watchCampaign(ctx context.Context, in *route.Named) (*huma.Stre
 	if _, err := c.showCampaign(ctx, in); err != nil {
 		return nil, c.Problem(ctx, err)
 	}
-	return &huma.StreamResponse{Body: func(answer huma.Context) {
-		answer.SetHeader("Content-Type", api.NDJSON)
-		answer.SetHeader("Cache-Control", "no-store")
-		lines := json.NewEncoder(answer.BodyWriter())
-		flusher, _ := answer.BodyWriter().(http.Flusher)
+	return &huma.StreamResponse{Body: func(response huma.Context) {
+		response.SetHeader("Content-Type", api.NDJSON)
+		response.SetHeader("Cache-Control", "no-store")
+		lines := json.NewEncoder(response.BodyWriter())
+		flusher, _ := response.BodyWriter().(http.Flusher)
 		// Units in flight and the reason for waiting are not in the log, so poll for them.
-		pace := time.NewTicker(countsEvery)
-		defer pace.Stop()
-		rest := time.NewTicker(minWatchInterval)
-		defer rest.Stop()
-		var told api.Campaign
-		for counts := true; ; {
+		countsTicker := time.NewTicker(countsInterval)
+		defer countsTicker.Stop()
+		throttle := time.NewTicker(minWatchInterval)
+		defer throttle.Stop()
+		var lastSent api.Campaign
+		for sendCounts := true; ; {
 			changed := c.Node.Changed()
-			now, err := c.showCampaign(ctx, in)
+			current, err := c.showCampaign(ctx, in)
 			if err != nil {
 				return
 			}
-			now.Document, now.Sequence = "", 0
-			if counts && !reflect.DeepEqual(now, told) || !reflect.DeepEqual(withoutCounts(now), withoutCounts(told)) {
-				if lines.Encode(now) != nil {
+			current.Document, current.Sequence = "", 0
+			if sendCounts && !reflect.DeepEqual(current, lastSent) || !reflect.DeepEqual(withoutCounts(current), withoutCounts(lastSent)) {
+				if lines.Encode(current) != nil {
 					return // the client has disconnected
 				}
 				if flusher != nil {
 					flusher.Flush()
 				}
-				told = now
-				if now.Ended() {
+				lastSent = current
+				if current.Ended() {
 					return
 				}
 			}
-			if !wait.For(ctx, rest.C) {
+			if !wait.For(ctx, throttle.C) {
 				return
 			}
 			select {
 			case <-changed:
-				counts = false
-			case <-pace.C:
-				counts = true
+				sendCounts = false
+			case <-countsTicker.C:
+				sendCounts = true
 			case <-ctx.Done():
 				return
 			}
@@ -209,24 +209,24 @@ func withoutCounts(c api.Campaign) api.Campaign {
 	return c
 }
 
-// versioned builds a command that changes a campaign at one of its versions. trial, which may be nil, must succeed
+// commandBuilder builds a command that changes a campaign at one of its versions. check, which may be nil, must succeed
 // first; it runs without the state's lock.
-type versioned func(s *state.State, campaign *state.Campaign, version int) (command state.Command, trial func() error, err error)
+type commandBuilder func(s *state.State, campaign *state.Campaign, version int) (command state.Command, check func() error, err error)
 
 // amend changes a campaign at the version that the request expects. If that is 0, it takes the current version, and
 // tries again after a concurrent change.
-func (c *routes) amend(ctx context.Context, name string, expected int, build versioned) (api.Campaign, error) {
+func (c *routes) amend(ctx context.Context, name string, expected int, build commandBuilder) (api.Campaign, error) {
 	for {
 		var command state.Command
-		var trial func() error
+		var check func() error
 		err := loop.NotFound("campaign", "there is no campaign %q", name)
 		c.View(ctx, func(s *state.State) {
 			if campaign, ok := s.Campaign(name); ok {
-				command, trial, err = build(s, &campaign, cmp.Or(expected, campaign.Version))
+				command, check, err = build(s, &campaign, cmp.Or(expected, campaign.Version))
 			}
 		})
-		if err == nil && trial != nil {
-			err = trial()
+		if err == nil && check != nil {
+			err = check()
 		}
 		if err == nil {
 			_, err = c.Node.Propose(ctx, command)

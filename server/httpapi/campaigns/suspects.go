@@ -20,14 +20,14 @@ import (
 // suspectSlices is the maximum number of slices in a response. Each needs a scan of the outcomes.
 const suspectSlices = 24
 
-type suspectsOf struct {
+type suspectsRequest struct {
 	Name   string `path:"name" doc:"The campaign"`
 	Number int    `path:"number" minimum:"1" doc:"The round, from 1"`
 	Top    int    `query:"top" minimum:"1" maximum:"1000" default:"20" doc:"The maximum number of failures listed per slice"`
 	Where  string `query:"where" maxLength:"1024" example:"light=low & glove=yes" doc:"List this slice instead of the damped ones"`
 }
 
-func (c *routes) suspectRoutes(to huma.API) {
+func (c *routes) registerSuspects(to huma.API) {
 	route.Add(to, c, c.suspects, route.Operation(http.MethodGet, "/v1/campaigns/{name}/rounds/{number}/suspects", "round-suspects",
 		"List failures that may be mislabelled", "Rounds", api.RoleViewer),
 		"Covers the slices that the round quarantines or damps because more samples have not helped, and those",
@@ -36,8 +36,8 @@ func (c *routes) suspectRoutes(to huma.API) {
 }
 
 // suspects is read-only and, like a forecast, is computed from the analytics tables.
-func (c *routes) suspects(ctx context.Context, in *suspectsOf) (api.Suspects, error) {
-	o, err := c.outlook(ctx, in.Name)
+func (c *routes) suspects(ctx context.Context, in *suspectsRequest) (api.Suspects, error) {
+	inputs, err := c.readForecastInputs(ctx, in.Name)
 	if err != nil {
 		return api.Suspects{}, err
 	}
@@ -54,48 +54,48 @@ func (c *routes) suspects(ctx context.Context, in *suspectsOf) (api.Suspects, er
 		return api.Suspects{}, err
 	}
 	if in.Where != "" {
-		slice, err := spec.ParseSlice(o.space, in.Where)
+		slice, err := spec.ParseSlice(inputs.space, in.Where)
 		if err != nil {
 			return api.Suspects{}, err
 		}
 		remembered = []loop.Remembered{{Slice: slice, Damping: 1}}
 	}
 	schema := ""
-	if slices.ContainsFunc(o.lines(), func(line string) bool { return len(o.sealed[line]) > 0 }) {
-		if schema, err = c.schema(ctx, &o); err != nil {
+	if slices.ContainsFunc(inputs.modelLines(), func(line string) bool { return len(inputs.sealed[line]) > 0 }) {
+		if schema, err = c.schema(ctx, &inputs); err != nil {
 			return api.Suspects{}, err
 		}
 	}
-	var found []suspicion
+	var found []suspectEntry
 	for i := range remembered {
-		for entry := range o.campaign.LearnFrom {
-			found = append(found, o.suspect(entry, &remembered[i]))
+		for entry := range inputs.campaign.LearnFrom {
+			found = append(found, inputs.newSuspectEntry(entry, &remembered[i]))
 		}
 	}
 	if in.Where == "" {
-		hopeless, err := o.unlearnable(ctx, c.Queries, schema)
+		unlearnable, err := inputs.unlearnable(ctx, c.Queries, schema)
 		if err != nil {
 			return api.Suspects{}, fmt.Errorf("suspects of %s: %w", in.Name, err)
 		}
-		for _, s := range hopeless {
-			if !slices.ContainsFunc(found, func(f suspicion) bool { return f.entry == s.entry && f.Name == s.Name }) {
+		for _, s := range unlearnable {
+			if !slices.ContainsFunc(found, func(f suspectEntry) bool { return f.entry == s.entry && f.Name == s.Name }) {
 				found = append(found, s)
 			}
 		}
 	}
-	out := api.Suspects{Campaign: in.Name, Round: in.Number, Sequence: o.sequence, Slices: []api.SuspectSlice{}}
+	out := api.Suspects{Campaign: in.Name, Round: in.Number, Sequence: inputs.sequence, Slices: []api.SuspectSlice{}}
 	out.LeftOut = max(0, len(found)-suspectSlices)
 	for _, s := range found[:len(found)-out.LeftOut] {
 		if s.ModelVersion == "" {
 			out.Slices = append(out.Slices, s.SuspectSlice)
 			continue
 		}
-		slice, err := spec.PredicatesOf(o.space, "slice", s.Slice)
+		slice, err := spec.PredicatesOf(inputs.space, "slice", s.Slice)
 		if err != nil {
 			return api.Suspects{}, fmt.Errorf("suspects of %s: %w", in.Name, err)
 		}
-		k := &curves{outlook: &o, entry: s.entry, line: s.ModelLine}
-		if s.Examples, s.Failures, err = k.failures(ctx, c.Queries, schema, slice, in.Top); err != nil {
+		curves := &learningCurves{forecastInputs: &inputs, entry: s.entry, modelLine: s.ModelLine}
+		if s.Examples, s.Failures, err = curves.failures(ctx, c.Queries, schema, slice, in.Top); err != nil {
 			return api.Suspects{}, fmt.Errorf("suspects of %s: %w", in.Name, err)
 		}
 		out.Slices = append(out.Slices, s.SuspectSlice)
@@ -103,37 +103,37 @@ func (c *routes) suspects(ctx context.Context, in *suspectsOf) (api.Suspects, er
 	return out, nil
 }
 
-// suspicion is a slice with suspect failures, for one entry of learn_from.
-type suspicion struct {
+// suspectEntry is a slice with suspect failures, for one entry of learn_from.
+type suspectEntry struct {
 	api.SuspectSlice
 	entry int
 }
 
-// suspect returns a suspicion without its failures.
-func (o *outlook) suspect(entry int, r *loop.Remembered) suspicion {
-	from := &o.campaign.LearnFrom[entry]
-	out := suspicion{api.SuspectSlice{ModelLine: from.ModelLine, Task: from.Task, Metric: from.Metric, Name: o.space.Describe(r.Slice), Slice: o.space.Names(r.Slice),
+// newSuspectEntry returns the entry of a slice, without its failures.
+func (inputs *forecastInputs) newSuspectEntry(entry int, r *loop.Remembered) suspectEntry {
+	from := &inputs.campaign.LearnFrom[entry]
+	out := suspectEntry{api.SuspectSlice{ModelLine: from.ModelLine, Task: from.Task, Metric: from.Metric, Name: inputs.space.Describe(r.Slice), Slice: inputs.space.Names(r.Slice),
 		Quarantined: r.Quarantined, Until: r.Until, Damping: r.Damping, Sentence: r.Sentence, Examples: []api.Failure{}}, entry}
-	if sealed := o.sealed[from.ModelLine]; len(sealed) > 0 {
+	if sealed := inputs.sealed[from.ModelLine]; len(sealed) > 0 {
 		out.ModelVersion = sealed[len(sealed)-1]
 	}
 	return out
 }
 
 // unlearnable returns the slices that are forecast to be unlearnable, whether or not they are damped.
-func (o *outlook) unlearnable(ctx context.Context, queries route.Queries, schema string) ([]suspicion, error) {
-	var out []suspicion
-	for entry := range o.campaign.LearnFrom {
-		k := newCurves(o, entry)
-		if len(o.sealed[k.line]) == 0 {
+func (inputs *forecastInputs) unlearnable(ctx context.Context, queries route.Queries, schema string) ([]suspectEntry, error) {
+	var out []suspectEntry
+	for entry := range inputs.campaign.LearnFrom {
+		curves := newLearningCurves(inputs, entry)
+		if len(inputs.sealed[curves.modelLine]) == 0 {
 			continue
 		}
-		if err := k.ask(ctx, queries, schema); err != nil {
+		if err := curves.load(ctx, queries, schema); err != nil {
 			return nil, err
 		}
-		for i, slice := range o.slices {
-			if f := k.forecast(i); len(slice) > 0 && f.Outlook == loop.Unlearnable {
-				out = append(out, o.suspect(entry, &loop.Remembered{Slice: slice, Damping: 1, Sentence: f.Sentence}))
+		for i, slice := range inputs.slices {
+			if f := curves.forecast(i); len(slice) > 0 && f.Outlook == loop.Unlearnable {
+				out = append(out, inputs.newSuspectEntry(entry, &loop.Remembered{Slice: slice, Damping: 1, Sentence: f.Sentence}))
 			}
 		}
 	}
@@ -142,20 +142,20 @@ func (o *outlook) unlearnable(ctx context.Context, queries route.Queries, schema
 
 // damped returns the quarantined slices, and then the damped ones, most damped first.
 func damped(memory []loop.Remembered) []loop.Remembered {
-	held := slices.DeleteFunc(slices.Clone(memory), func(r loop.Remembered) bool { return !r.Quarantined && !(r.Damping < 1) })
-	slices.SortStableFunc(held, func(a, b loop.Remembered) int {
+	filtered := slices.DeleteFunc(slices.Clone(memory), func(r loop.Remembered) bool { return !r.Quarantined && !(r.Damping < 1) })
+	slices.SortStableFunc(filtered, func(a, b loop.Remembered) int {
 		return cmp.Or(trueFirst(a.Quarantined, b.Quarantined), cmp.Compare(a.Damping, b.Damping))
 	})
-	return held
+	return filtered
 }
 
 // failures returns failures of the newest version in a slice, and the number of groups that failed. It lists one
 // failure per group, so that they do not all come from one clip. The highest loss comes first, because a confident
 // wrong prediction suggests a wrong label.
-func (k *curves) failures(ctx context.Context, queries route.Queries, schema string, slice loop.Slice, top int) ([]api.Failure, int64, error) {
-	sealed := k.sealed[k.line]
+func (curves *learningCurves) failures(ctx context.Context, queries route.Queries, schema string, slice loop.Slice, top int) ([]api.Failure, int64, error) {
+	sealed := curves.sealed[curves.modelLine]
 	object := "coalesce(object, '')"
-	if k.space.HasColumn("object") { // the column belongs to the space, not to the outcome
+	if curves.space.HasColumn("object") { // the column belongs to the space, not to the outcome
 		object = "''"
 	}
 	const order = `loss DESC NULLS LAST, hash("group"), "group"`
@@ -168,7 +168,7 @@ SELECT eval_set, f.example, f.sample, uri, loss, coalesce(made, ''), object, tot
 		ORDER BY s.campaign <> m.maker, %[8]s <> m.example, s.campaign, s.round, s.component, s."index") AS made -- of equal ones, its own
 	FROM %[6]s.samples s JOIN (SELECT DISTINCT sample, maker, example FROM f) m ON m.sample = s.digest GROUP BY m.sample, m.maker, m.example
 ) s ON s.sample = f.sample AND s.maker = f.maker AND s.named = f.example ORDER BY %[4]s`,
-		k.judged(schema).Query(), api.SQLText(sealed[len(sealed)-1]), api.InSlice(k.space, slice), order, top, api.SQLName(schema), object, api.PlaceOf("s")), k.sequence)
+		curves.outcomeSelection(schema).Query(), api.SQLText(sealed[len(sealed)-1]), api.InSlice(curves.space, slice), order, top, api.SQLName(schema), object, api.PlaceOf("s")), curves.sequence)
 	if err != nil {
 		return nil, 0, err
 	}
@@ -182,7 +182,7 @@ SELECT eval_set, f.example, f.sample, uri, loss, coalesce(made, ''), object, tot
 		if loss, err := strconv.ParseFloat(fmt.Sprint(row[4]), 64); err == nil { // NULL means no loss was posted
 			f.Loss = &loss
 		}
-		out, total = append(out, f), integer(row[7])
+		out, total = append(out, f), cellInt(row[7])
 	}
 	return out, total, nil
 }

@@ -16,9 +16,9 @@ import (
 )
 
 // waiting describes what a campaign is waiting for, or returns "" if it is not waiting.
-func waiting(s *state.State, campaign *state.Campaign, by *leader.Obstacles, models *leader.Models) string {
+func waiting(s *state.State, campaign *state.Campaign, obstacles *leader.Obstacles, models *leader.Models) string {
 	name, number := campaign.Campaign.Name, campaign.Round
-	inFlight := by.InFlight != [3]uint64{}
+	inFlight := obstacles.InFlight != [3]uint64{}
 	switch {
 	case campaign.Steered.Halt:
 		return "a user to fix and resume it: " + campaign.Steered.Reason
@@ -26,8 +26,8 @@ func waiting(s *state.State, campaign *state.Campaign, by *leader.Obstacles, mod
 		return "the units in flight, and then to be resumed"
 	case campaign.State == state.Paused:
 		return "a user to resume it"
-	case by.Trouble != "":
-		return "another try, since this failed: " + by.Trouble
+	case obstacles.Trouble != "":
+		return "another try, since this failed: " + obstacles.Trouble
 	case campaign.State == state.Closed && campaign.Total.Pending > 0:
 		return "the units in flight"
 	case campaign.State == state.Closed:
@@ -35,13 +35,13 @@ func waiting(s *state.State, campaign *state.Campaign, by *leader.Obstacles, mod
 			return fmt.Sprintf("round %d to be published", number)
 		}
 		return ""
-	case by.Ungated != "" && campaign.Total.Pending > 0:
-		return "a gate machine: " + by.Ungated
-	case by.Unfit != "" && campaign.Total.Pending > 0:
-		return "a suitable worker: " + by.Unfit
-	case by.RateLimit != "" && inFlight:
-		return "a service that limits the rate of its generator: " + by.RateLimit
-	case by.Spent && campaign.Total.Pending > 0:
+	case obstacles.Ungated != "" && campaign.Total.Pending > 0:
+		return "a gate machine: " + obstacles.Ungated
+	case obstacles.Unfit != "" && campaign.Total.Pending > 0:
+		return "a suitable worker: " + obstacles.Unfit
+	case obstacles.RateLimit != "" && inFlight:
+		return "a service that limits the rate of its generator: " + obstacles.RateLimit
+	case obstacles.Spent && campaign.Total.Pending > 0:
 		return "the units in flight: its money is spent"
 	}
 	if campaign.Total.Pending == 0 {
@@ -53,11 +53,11 @@ func waiting(s *state.State, campaign *state.Campaign, by *leader.Obstacles, mod
 	switch {
 	case !ok:
 		return "its first round"
-	case campaign.Total.Pending > 0 && by.Problem != "" && s.JudgeUnit(by.Failed).Fresh > 0:
-		return fmt.Sprintf("%s%s, since this failed: %s", api.WaitsForAnother, by.Failed.ID(), by.Problem)
-	case by.Staging.Full() && campaign.Total.Pending > by.InFlight[0]+by.InFlight[1]+by.InFlight[2]:
-		return "staging space: its samples in flight fill the server's --staging-limit of " + humanize.Size(by.Staging.Limit)
-	case campaign.Total.Pending > 0 && (inFlight || by.Maker):
+	case campaign.Total.Pending > 0 && obstacles.Problem != "" && s.JudgeUnit(obstacles.Failed).Fresh > 0:
+		return fmt.Sprintf("%s%s, since this failed: %s", api.WaitsForAnother, obstacles.Failed.ID(), obstacles.Problem)
+	case obstacles.Staging.Full() && campaign.Total.Pending > obstacles.InFlight[0]+obstacles.InFlight[1]+obstacles.InFlight[2]:
+		return "staging space: its samples in flight fill the server's --staging-limit of " + humanize.Size(obstacles.Staging.Limit)
+	case campaign.Total.Pending > 0 && (inFlight || obstacles.Maker):
 		return ""
 	case campaign.Total.Pending > 0:
 		return api.WaitsForWorker + campaign.Campaign.Generator
@@ -70,14 +70,14 @@ func waiting(s *state.State, campaign *state.Campaign, by *leader.Obstacles, mod
 	}
 	signOff := leader.AwaitedSignOff(s, campaign)
 	if lines := leader.Unsealed(s, campaign, &round, models); len(lines) > 0 {
-		on := "trained on " + name
+		relation := "trained on " + name
 		if campaign.Campaign.Samples == 0 {
-			on = "evaluated on " + loop.EvaluationSet(name)
+			relation = "evaluated on " + loop.EvaluationSet(name)
 		}
 		if signOff != "" {
 			signOff = "; and " + signOff
 		}
-		return fmt.Sprintf("a sealed version of model line %s, %s@%d", strings.Join(lines, " and one of "), on, number) + models.Others(s, lines) + unfinished(s, lines) + signOff
+		return fmt.Sprintf("a sealed version of model line %s, %s@%d", strings.Join(lines, " and one of "), relation, number) + models.Others(s, lines) + describeUnfinished(s, lines) + signOff
 	}
 	return cmp.Or(signOff, "the evidence of round "+strconv.Itoa(number))
 }
@@ -103,13 +103,13 @@ func waitingForApproval(s *state.State, name string) string {
 	return ""
 }
 
-// unfinished describes the newest versions of these lines that are still waiting for some ranks of their job.
-func unfinished(s *state.State, lines []string) (said string) {
+// describeUnfinished describes the newest versions of these lines that are still waiting for some ranks of their job.
+func describeUnfinished(s *state.State, lines []string) (text string) {
 	for _, name := range lines {
 		line, _ := s.ModelLine(name)
 		if n := len(line.Open); n > 0 && len(line.Open[n-1].Finished) > 0 {
-			said += fmt.Sprintf("; %s@%s waits for %s", name, line.Open[n-1].Version, coordinator.AwaitedRanks(&line.Open[n-1]))
+			text += fmt.Sprintf("; %s@%s waits for %s", name, line.Open[n-1].Version, coordinator.AwaitedRanks(&line.Open[n-1]))
 		}
 	}
-	return said
+	return text
 }

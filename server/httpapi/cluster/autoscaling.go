@@ -23,7 +23,7 @@ type machinesRequest struct {
 	Within string   `query:"within" default:"1h" doc:"The time allowed for campaigns that have no deadline"`
 }
 
-func (c *routes) rentals(to huma.API) {
+func (c *routes) registerAutoscaling(to huma.API) {
 	o := route.Operation(http.MethodGet, "/v1/machines", "machines", "Get the desired size of each machine pool", "Workers", api.RoleViewer)
 	o.Description = "Returns the smallest and cheapest set of machines that finishes the open rounds in time. An autoscaler can " +
 		"poll this every minute. Workers belong to the pool that they name with --pool. Workers without a pool count " +
@@ -32,8 +32,8 @@ func (c *routes) rentals(to huma.API) {
 }
 
 func (c *routes) machines(_ context.Context, in *machinesRequest) (out api.Machines, err error) {
-	patience, err := loop.ParseDeadline(in.Within)
-	if err != nil || patience.Within == 0 {
+	timeLimit, err := loop.ParseDeadline(in.Within)
+	if err != nil || timeLimit.Within == 0 {
 		return out, &loop.Error{Field: "within", Problem: fmt.Sprintf("%q is not a duration", in.Within), Remedy: "for example 1h, 30m or 2d"}
 	}
 	pools := make([]schedule.Pool, len(in.Pools))
@@ -46,7 +46,7 @@ func (c *routes) machines(_ context.Context, in *machinesRequest) (out api.Machi
 	}
 	var rental *schedule.Rental
 	c.Coordinator.View(func(_ *state.State, l *coordinator.Leadership) {
-		rental = l.Rental(pools, time.Duration(patience.Within)*time.Microsecond)
+		rental = l.Rental(pools, time.Duration(timeLimit.Within)*time.Microsecond)
 	})
 	if rental == nil {
 		return out, fmt.Errorf("this node is no longer the leader: %w", loop.ErrUnavailable)

@@ -29,8 +29,8 @@ type removeRequest struct {
 	Instance string `query:"instance" doc:"The expected instance ID. If another instance now has the name, the request does nothing"`
 }
 
-// cluster adds the routes by which nodes and operators manage the cluster.
-func (c *routes) cluster(to huma.API) {
+// registerCluster adds the routes by which nodes and operators manage the cluster.
+func (c *routes) registerCluster(to huma.API) {
 	huma.Register(to, route.Operation(http.MethodGet, "/v1/node", "node", "Get this node's status", "Cluster", api.RoleViewer), route.Handler(c, c.showNode))
 	huma.Register(to, route.Operation(http.MethodGet, "/v1/cluster", "cluster", "List cluster members", "Cluster", api.RoleViewer), route.Handler(c, c.showCluster))
 	huma.Register(to, route.Operation(http.MethodPost, "/v1/cluster/members", "join", "Add a node to the cluster", "Cluster", api.RoleNode), route.Handler(c, c.join))
@@ -51,19 +51,19 @@ func (c *routes) showCluster(context.Context, *struct{}) (api.Cluster, error) {
 }
 
 func (c *routes) join(ctx context.Context, in *joinRequest) (api.Cluster, error) {
-	who := in.Body.Node
-	if err := route.AccessOf(ctx).Redeem(ctx, who.Instance); err != nil {
+	node := in.Body.Node
+	if err := route.AccessOf(ctx).Redeem(ctx, node.Instance); err != nil {
 		return api.Cluster{}, err
 	}
-	err := c.Node.Admit(ctx, in.Body.Cluster, state.Node{Name: who.Name, Instance: who.Instance, URL: who.URL,
-		Address: who.Address, Version: who.Version, Build: who.Build})
+	err := c.Node.Admit(ctx, in.Body.Cluster, state.Node{Name: node.Name, Instance: node.Instance, URL: node.URL,
+		Address: node.Address, Version: node.Version, Build: node.Build})
 	if err != nil {
 		return api.Cluster{}, err
 	}
 	return c.Node.Members()
 }
 
-// redeem hands out the CA's key, but only for a token that it uses up (C34).
+// redeem returns the CA's key, but only in exchange for a one-time token (C34).
 func (c *routes) redeem(ctx context.Context, in *struct{ Body api.Redemption }) (api.ClusterCA, error) {
 	if c.CA == nil {
 		return api.ClusterCA{}, loop.Conflict("token", "this cluster has no CA and uses no tokens: join it without one")
@@ -113,13 +113,13 @@ func (c *routes) confirmClock(ctx context.Context, _ *struct{}) (api.Cluster, er
 }
 
 func (c *routes) snapshot(ctx context.Context, _ *struct{}) (*huma.StreamResponse, error) {
-	frozen, err := c.Node.Snapshot()
+	snapshot, err := c.Node.Snapshot()
 	if err != nil {
 		return nil, c.Problem(ctx, err)
 	}
-	return &huma.StreamResponse{Body: func(to huma.Context) {
-		to.SetHeader("Content-Type", "application/octet-stream")
-		if err := frozen.Encode(to.BodyWriter()); err != nil {
+	return &huma.StreamResponse{Body: func(response huma.Context) {
+		response.SetHeader("Content-Type", "application/octet-stream")
+		if err := snapshot.Encode(response.BodyWriter()); err != nil {
 			c.Logger.Warn("snapshot download aborted", "error", err)
 			panic(http.ErrAbortHandler) // a truncated snapshot must not look complete
 		}

@@ -21,7 +21,7 @@ type fleetQuery struct {
 	Only string `query:"only" enum:"unhealthy,idle" doc:"Only the workers that the total of this name counts"`
 }
 
-func (c *routes) fleet(to huma.API) {
+func (c *routes) registerFleet(to huma.API) {
 	o := route.Operation(http.MethodGet, "/v1/fleet", "list-workers", "List the connected workers, worst first", "Status", api.RoleViewer)
 	o.Description = "q searches names, hardware types, pools and generators. The sort keys are health, name, rate, rejected and temperature. " +
 		"By health, held workers come first; then those with a GPU problem, on trial, doubted and draining; then those with many rejections."
@@ -32,9 +32,9 @@ func (c *routes) fleet(to huma.API) {
 
 // workerKeys are the sort keys of a worker.
 type workerKeys struct {
-	name              string
-	severity, hottest int
-	rate, rejected    float64
+	name                 string
+	severity, maxCelsius int
+	rate, rejected       float64
 }
 
 var workerOrders = route.Orders[workerKeys]{
@@ -42,11 +42,11 @@ var workerOrders = route.Orders[workerKeys]{
 	"health":      route.By(func(k workerKeys) int { return -k.severity }),
 	"rate":        route.By(func(k workerKeys) float64 { return k.rate }),
 	"rejected":    route.By(func(k workerKeys) float64 { return k.rejected }),
-	"temperature": route.By(func(k workerKeys) int { return k.hottest }),
+	"temperature": route.By(func(k workerKeys) int { return k.maxCelsius }),
 }
 
 // Severities order workers by health. Those below severityDraining are rejection rates in steps of 10%, which are
-// coarse so that healthy workers keep their places.
+// coarse so that the order of healthy workers is stable.
 const (
 	severityDraining = 11 + iota
 	severityDoubted
@@ -61,7 +61,7 @@ func keysOf(w *leader.Worker, now time.Time) workerKeys {
 	k := workerKeys{name: w.Name, rate: w.Throughput(now), rejected: float64(w.Rejected) / float64(max(1, w.Rejected+w.Committed))}
 	k.severity = max(int(10*k.rejected), severities[w.Standing])
 	for i := range w.Cards {
-		if k.hottest = max(k.hottest, w.Cards[i].Celsius); api.GPUProblem(&w.Cards[i]) != "" {
+		if k.maxCelsius = max(k.maxCelsius, w.Cards[i].Celsius); api.GPUProblem(&w.Cards[i]) != "" {
 			k.severity = max(k.severity, severityGPU)
 		}
 	}
@@ -82,7 +82,7 @@ func (c *routes) listWorkers(ctx context.Context, in *fleetQuery) (api.Fleet, er
 		for w := range l.EachWorker() {
 			k, t := keysOf(w, now), &out.Totals
 			unhealthy, idle := k.severity >= severityDraining, w.Making == 0
-			t.Workers, t.Unhealthy, t.Idle, t.Rate = t.Workers+1, t.Unhealthy+count(unhealthy), t.Idle+count(idle), t.Rate+k.rate
+			t.Workers, t.Unhealthy, t.Idle, t.Rate = t.Workers+1, t.Unhealthy+oneIf(unhealthy), t.Idle+oneIf(idle), t.Rate+k.rate
 			t.Slots, t.Busy, t.GPUs = t.Slots+w.Slots, t.Busy+min(w.Making, w.Slots), t.GPUs+len(w.Cards)
 			for i := range w.Cards {
 				if busy := w.Cards[i].Busy; busy >= 0 {
@@ -107,7 +107,7 @@ func (c *routes) listWorkers(ctx context.Context, in *fleetQuery) (api.Fleet, er
 	return out, nil
 }
 
-func count(b bool) int {
+func oneIf(b bool) int {
 	if b {
 		return 1
 	}

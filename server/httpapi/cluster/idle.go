@@ -21,24 +21,24 @@ type idleReason struct{ generator, campaign, why string }
 // idleReasons returns a reason for each running or paused campaign that the caller may see.
 func idleReasons(ctx context.Context, s *state.State, l *coordinator.Leadership) (all []idleReason) {
 	for _, c := range route.Visible(ctx, s).Campaigns() {
-		now := coordinator.StateOf(s, &c)
-		if now != api.CampaignRunning && now != api.CampaignPaused {
+		campaignState := coordinator.StateOf(s, &c)
+		if campaignState != api.CampaignRunning && campaignState != api.CampaignPaused {
 			continue
 		}
-		by, stalled := l.Obstacles(s, c.Campaign), l.Stalled(s, &c)
+		obstacles, stalled := l.Obstacles(s, c.Campaign), l.Stalled(s, &c)
 		r := idleReason{generator: c.Campaign.Generator, campaign: c.Campaign.Name}
-		switch inFlight := by.InFlight[0] + by.InFlight[1] + by.InFlight[2]; {
-		case now == api.CampaignPaused:
+		switch inFlight := obstacles.InFlight[0] + obstacles.InFlight[1] + obstacles.InFlight[2]; {
+		case campaignState == api.CampaignPaused:
 			r.why = "is paused"
 		case stalled != "":
 			r.why = "is stalled: " + stalled
-		case by.Spent:
+		case obstacles.Spent:
 			r.why = "has spent its money"
 		case c.Total.Pending == 0:
 			r.why = "waits for its next round"
 		case inFlight >= c.Total.Pending:
 			r.why = "has leased all its remaining samples"
-		case by.Staging.Full():
+		case obstacles.Staging.Full():
 			r.why = "has reached the server's --staging-limit"
 		}
 		all = append(all, r)
@@ -51,20 +51,20 @@ func lazyIdleReasons(ctx context.Context, s *state.State, l *coordinator.Leaders
 	return sync.OnceValue(func() []idleReason { return idleReasons(ctx, s, l) })
 }
 
-// idle explains why a worker is underutilised. It returns "" if the worker is busy or is about to get work.
-func idle(w *leader.Worker, reasons func() []idleReason) string {
+// explainIdle explains why a worker is underutilised. It returns "" if the worker is busy or is about to get work.
+func explainIdle(w *leader.Worker, reasons func() []idleReason) string {
 	switch {
 	case w.Making >= w.Slots:
 		return ""
 	case w.Standing == state.WorkerHeld.String() || w.Standing == state.WorkerDraining.String():
 		return "it is " + w.Standing
 	}
-	var whys, names []string
+	var explanations, names []string
 	all := reasons()
 	for _, g := range w.Generators {
 		names = append(names, g.Name)
 		if slices.Contains(w.Lacks, g.Name) {
-			whys = append(whys, fmt.Sprintf("it has too little memory for generator %s, which needs %d MiB", g.Name, w.Needs[g.Name].Memory))
+			explanations = append(explanations, fmt.Sprintf("it has too little memory for generator %s, which needs %d MiB", g.Name, w.Needs[g.Name].Memory))
 			continue
 		}
 		for i := range all {
@@ -72,16 +72,16 @@ func idle(w *leader.Worker, reasons func() []idleReason) string {
 				if r.why == "" {
 					return ""
 				}
-				whys = append(whys, "campaign "+r.campaign+" "+r.why)
+				explanations = append(explanations, "campaign "+r.campaign+" "+r.why)
 			}
 		}
 	}
-	if len(whys) == 0 {
+	if len(explanations) == 0 {
 		return "no campaign needs its generators: " + cmp.Or(strings.Join(names, ", "), "it has no generator")
 	}
-	const most = 3
-	if n := len(whys); n > most {
-		whys = append(slices.Clone(whys[:most]), fmt.Sprintf("and %d more like these", n-most))
+	const maxListed = 3
+	if n := len(explanations); n > maxListed {
+		explanations = append(slices.Clone(explanations[:maxListed]), fmt.Sprintf("and %d more like these", n-maxListed))
 	}
-	return strings.Join(whys, "; ")
+	return strings.Join(explanations, "; ")
 }

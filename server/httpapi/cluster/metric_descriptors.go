@@ -106,13 +106,13 @@ type metric struct {
 // allMetrics has every metric that newMetric has returned, in order.
 var allMetrics []metric
 
-func newMetric(name string, kind prometheus.ValueType, by reporter, help string, labels ...string) metric {
-	m := metric{name: name, help: help, kind: kind, reporter: by, labels: labels, desc: prometheus.NewDesc(name, help, labels, nil)}
+func newMetric(name string, kind prometheus.ValueType, reportedBy reporter, help string, labels ...string) metric {
+	m := metric{name: name, help: help, kind: kind, reporter: reportedBy, labels: labels, desc: prometheus.NewDesc(name, help, labels, nil)}
 	allMetrics = append(allMetrics, m)
 	return m
 }
 
 // emit sends one value of the metric, with a value for each of its labels.
-func (m metric) emit(to chan<- prometheus.Metric, value float64, labels ...string) {
-	to <- prometheus.MustNewConstMetric(m.desc, m.kind, value, labels...)
+func (m metric) emit(out chan<- prometheus.Metric, value float64, labels ...string) {
+	out <- prometheus.MustNewConstMetric(m.desc, m.kind, value, labels...)
 }

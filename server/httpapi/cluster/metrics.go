@@ -22,18 +22,18 @@ import (
 	"hone/server/httpapi/route"
 )
 
-// metrics adds the Prometheus endpoint. Each node reports on itself, and only the leader reports on campaigns and
-// workers, so sums over all nodes count nothing twice.
-func (c *routes) metrics(to huma.API) {
+// registerMetrics adds the Prometheus endpoint. Each node reports on itself, and only the leader reports on campaigns
+// and workers, so sums over all nodes count nothing twice.
+func (c *routes) registerMetrics(to huma.API) {
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	huma.Register(to, route.Streams(route.Operation(http.MethodGet, "/metrics", "metrics", "Get Prometheus metrics", "Status", api.RoleViewer), "text/plain", "The Prometheus text format"),
 		func(ctx context.Context, _ *struct{}) (*huma.StreamResponse, error) {
-			own := prometheus.NewRegistry()
-			own.MustRegister(collector{c, ctx})
-			return &huma.StreamResponse{Body: func(answer huma.Context) {
-				r, w := humago.Unwrap(answer)
-				promhttp.HandlerFor(prometheus.Gatherers{registry, own}, promhttp.HandlerOpts{}).ServeHTTP(w, r)
+			scrapeRegistry := prometheus.NewRegistry()
+			scrapeRegistry.MustRegister(collector{c, ctx})
+			return &huma.StreamResponse{Body: func(response huma.Context) {
+				r, w := humago.Unwrap(response)
+				promhttp.HandlerFor(prometheus.Gatherers{registry, scrapeRegistry}, promhttp.HandlerOpts{}).ServeHTTP(w, r)
 			}}, nil
 		})
 }
@@ -46,46 +46,46 @@ type collector struct {
 }
 
 // Describe implements [prometheus.Collector].
-func (g collector) Describe(to chan<- *prometheus.Desc) {
+func (g collector) Describe(out chan<- *prometheus.Desc) {
 	for _, m := range allMetrics {
-		to <- m.desc
+		out <- m.desc
 	}
 }
 
 // Collect implements [prometheus.Collector].
-func (g collector) Collect(to chan<- prometheus.Metric) {
+func (g collector) Collect(out chan<- prometheus.Metric) {
 	_, leads := g.Coordinator.LeadsSince()
-	nodeInfoMetric.emit(to, 1, g.Node.Name(), g.Version)
-	leadingMetric.emit(to, map[bool]float64{true: 1}[leads])
-	sequenceMetric.emit(to, float64(g.Node.Sequence()))
-	viewSequenceMetric.emit(to, float64(g.Queries.Sequence()))
+	nodeInfoMetric.emit(out, 1, g.Node.Name(), g.Version)
+	leadingMetric.emit(out, map[bool]float64{true: 1}[leads])
+	sequenceMetric.emit(out, float64(g.Node.Sequence()))
+	viewSequenceMetric.emit(out, float64(g.Queries.Sequence()))
 	if g.Responses != nil {
 		for status, count := range g.Responses() {
-			responsesMetric.emit(to, float64(count), strconv.Itoa(status))
+			responsesMetric.emit(out, float64(count), strconv.Itoa(status))
 		}
 	}
-	g.collectDisk(to, leads)
+	g.collectDisk(out, leads)
 	for part, problem := range g.Problems() {
-		nodeFailingMetric.emit(to, map[bool]float64{true: 1}[problem != ""], part)
+		nodeFailingMetric.emit(out, map[bool]float64{true: 1}[problem != ""], part)
 	}
 	if g.Refusals != nil {
 		for reason, count := range g.Refusals() {
-			refusalsMetric.emit(to, float64(count), reason)
+			refusalsMetric.emit(out, float64(count), reason)
 		}
 	}
 	if !leads {
 		return
 	}
 	for job, failing := range g.Coordinator.FailingJobs() {
-		jobFailingMetric.emit(to, map[bool]float64{true: 1}[failing], job)
+		jobFailingMetric.emit(out, map[bool]float64{true: 1}[failing], job)
 	}
 	if cluster, err := g.Node.Members(); err == nil {
-		nodesMetric.emit(to, float64(len(cluster.Members)))
-		failureToleranceMetric.emit(to, float64(cluster.Tolerate))
+		nodesMetric.emit(out, float64(len(cluster.Members)))
+		failureToleranceMetric.emit(out, float64(cluster.Tolerate))
 	}
 
-	states, owed := map[string]float64{api.CampaignRunning: 0, api.CampaignPaused: 0}, map[string]float64{}
-	var committed, rejected, halted, full float64
+	states, backlog := map[string]float64{api.CampaignRunning: 0, api.CampaignPaused: 0}, map[string]float64{}
+	var committed, rejected, halted, stagingFull float64
 	var delivered leader.Delivered
 	staged := map[string]float64{}
 	g.Coordinator.View(func(s *state.State, l *coordinator.Leadership) {
@@ -94,73 +94,73 @@ func (g collector) Collect(to chan<- prometheus.Metric) {
 			states[coordinator.StateOf(s, &campaign)]++
 			committed, rejected = committed+float64(campaign.Total.Committed), rejected+float64(campaign.Total.Rejected)
 			if campaign.State == state.Running {
-				owed[campaign.Campaign.Generator] += float64(campaign.Total.Pending)
+				backlog[campaign.Campaign.Generator] += float64(campaign.Total.Pending)
 			}
-			by := l.Obstacles(s, campaign.Campaign)
+			obstacles := l.Obstacles(s, campaign.Campaign)
 			if l.Stalled(s, &campaign) != "" {
 				halted++
 			}
-			if by != nil && campaign.State == state.Running {
+			if obstacles != nil && campaign.State == state.Running {
 				if !route.Hidden(g.ctx, s, route.Campaign, campaign.Campaign.Name) {
-					staged[campaign.Campaign.Name] = float64(by.Staging.Staged)
+					staged[campaign.Campaign.Name] = float64(obstacles.Staging.Staged)
 				}
-				if by.Staging.Full() {
-					full++
+				if obstacles.Staging.Full() {
+					stagingFull++
 				}
 			}
 		}
 	})
 	for _, name := range slices.Sorted(maps.Keys(states)) {
-		campaignsMetric.emit(to, states[name], name)
+		campaignsMetric.emit(out, states[name], name)
 	}
-	campaignsHaltedMetric.emit(to, halted)
-	for _, name := range slices.Sorted(maps.Keys(owed)) {
-		samplesOwedMetric.emit(to, owed[name], name)
+	campaignsHaltedMetric.emit(out, halted)
+	for _, name := range slices.Sorted(maps.Keys(backlog)) {
+		samplesOwedMetric.emit(out, backlog[name], name)
 	}
-	samplesCommittedMetric.emit(to, committed)
-	samplesRejectedMetric.emit(to, rejected)
+	samplesCommittedMetric.emit(out, committed)
+	samplesRejectedMetric.emit(out, rejected)
 	for _, name := range slices.Sorted(maps.Keys(staged)) {
-		stagedBytesMetric.emit(to, staged[name], name)
+		stagedBytesMetric.emit(out, staged[name], name)
 	}
-	stagingFullMetric.emit(to, full)
-	deliveredBytesMetric.emit(to, float64(delivered.Direct), "direct")
-	deliveredBytesMetric.emit(to, float64(delivered.ThroughLeader), "leader")
+	stagingFullMetric.emit(out, stagingFull)
+	deliveredBytesMetric.emit(out, float64(delivered.Direct), "direct")
+	deliveredBytesMetric.emit(out, float64(delivered.ThroughLeader), "leader")
 
-	standings := map[string]float64{healthyLabel: 0, state.WorkerHeld.String(): 0}
+	byStatus := map[string]float64{healthyLabel: 0, state.WorkerHeld.String(): 0}
 	var slots, busy float64
-	for _, w := range g.connected(g.ctx) {
-		standings[cmp.Or(w.Standing, healthyLabel)]++
+	for _, w := range g.connectedWorkers(g.ctx) {
+		byStatus[cmp.Or(w.Standing, healthyLabel)]++
 		slots, busy = slots+float64(w.Slots), busy+float64(w.Busy)
 	}
-	for _, name := range slices.Sorted(maps.Keys(standings)) {
-		workersMetric.emit(to, standings[name], name)
+	for _, name := range slices.Sorted(maps.Keys(byStatus)) {
+		workersMetric.emit(out, byStatus[name], name)
 	}
-	slotsMetric.emit(to, slots)
-	slotsBusyMetric.emit(to, busy)
-	g.collectGatePool(to)
-	g.collectBudgets(to)
+	slotsMetric.emit(out, slots)
+	slotsBusyMetric.emit(out, busy)
+	g.collectGatePool(out)
+	g.collectBudgets(out)
 }
 
-func (g collector) collectBudgets(to chan<- prometheus.Metric) {
+func (g collector) collectBudgets(out chan<- prometheus.Metric) {
 	var budgets []budget.Status
 	var webhooks []state.Webhook
 	g.Coordinator.View(func(s *state.State, l *coordinator.Leadership) {
 		budgets, webhooks = route.Budgets(g.ctx, s, l), s.Webhooks()
 	})
 	for _, b := range budgets {
-		budgetLimitMetric.emit(to, float64(b.Micros)/1e6, b.Owner, b.Currency)
-		budgetSpentMetric.emit(to, float64(b.Spent)/1e6, b.Owner, b.Currency)
-		budgetReservedMetric.emit(to, float64(b.Reserved)/1e6, b.Owner, b.Currency)
-		budgetForecastMetric.emit(to, float64(b.Forecast)/1e6, b.Owner, b.Currency)
+		budgetLimitMetric.emit(out, float64(b.Micros)/1e6, b.Owner, b.Currency)
+		budgetSpentMetric.emit(out, float64(b.Spent)/1e6, b.Owner, b.Currency)
+		budgetReservedMetric.emit(out, float64(b.Reserved)/1e6, b.Owner, b.Currency)
+		budgetForecastMetric.emit(out, float64(b.Forecast)/1e6, b.Owner, b.Currency)
 	}
 	for _, w := range webhooks {
 		status := g.Webhooks.Status(w.Name)
-		webhookFailuresMetric.emit(to, float64(status.Failures), w.Name)
-		webhookPendingMetric.emit(to, float64(status.Pending), w.Name)
+		webhookFailuresMetric.emit(out, float64(status.Failures), w.Name)
+		webhookPendingMetric.emit(out, float64(status.Pending), w.Name)
 	}
 }
 
-func (g collector) collectDisk(to chan<- prometheus.Metric, leads bool) {
+func (g collector) collectDisk(out chan<- prometheus.Metric, leads bool) {
 	if g.Disk == nil {
 		return
 	}
@@ -169,41 +169,41 @@ func (g collector) collectDisk(to chan<- prometheus.Metric, leads bool) {
 		return
 	}
 	for _, use := range disk.Node {
-		nodeBytesMetric.emit(to, float64(use.Bytes), use.Kind)
+		nodeBytesMetric.emit(out, float64(use.Bytes), use.Kind)
 	}
 	if disk.Capacity > 0 {
-		diskFreeMetric.emit(to, float64(disk.Free))
-		diskCapacityMetric.emit(to, float64(disk.Capacity))
+		diskFreeMetric.emit(out, float64(disk.Free))
+		diskCapacityMetric.emit(out, float64(disk.Capacity))
 	}
 	if disk.LakeCapacity > 0 {
-		lakeFreeMetric.emit(to, float64(disk.LakeFree))
-		lakeCapacityMetric.emit(to, float64(disk.LakeCapacity))
+		lakeFreeMetric.emit(out, float64(disk.LakeFree))
+		lakeCapacityMetric.emit(out, float64(disk.LakeCapacity))
 	}
 	if leads {
 		for _, use := range disk.Lake {
-			lakeBytesMetric.emit(to, float64(use.Bytes), use.Kind)
+			lakeBytesMetric.emit(out, float64(use.Bytes), use.Kind)
 		}
 	}
 }
 
-func (g collector) collectGatePool(to chan<- prometheus.Metric) {
+func (g collector) collectGatePool(out chan<- prometheus.Metric) {
 	var pool api.GatePool
 	if gates, ok := g.Gates.(route.GatePool); ok {
 		pool = gates.Describe(g.Coordinator.GateQueues()).Pool
 	}
-	standings := map[string]float64{healthyLabel: 0, state.WorkerHeld.String(): 0}
+	byStatus := map[string]float64{healthyLabel: 0, state.WorkerHeld.String(): 0}
 	for i := range pool.Machines {
-		standings[cmp.Or(pool.Machines[i].Standing, healthyLabel)]++
+		byStatus[cmp.Or(pool.Machines[i].Standing, healthyLabel)]++
 	}
-	for _, name := range slices.Sorted(maps.Keys(standings)) {
-		gateMachinesMetric.emit(to, standings[name], name)
+	for _, name := range slices.Sorted(maps.Keys(byStatus)) {
+		gateMachinesMetric.emit(out, byStatus[name], name)
 	}
-	gateSlotsMetric.emit(to, float64(pool.Slots))
-	gateSlotsBusyMetric.emit(to, float64(pool.Busy))
-	gateSlotsWantedMetric.emit(to, float64(pool.Wanted))
-	gateQueueMetric.emit(to, float64(pool.Queued))
-	gateChecksMetric.emit(to, float64(pool.Checked))
-	gateDisputesMetric.emit(to, float64(pool.Disputes))
+	gateSlotsMetric.emit(out, float64(pool.Slots))
+	gateSlotsBusyMetric.emit(out, float64(pool.Busy))
+	gateSlotsWantedMetric.emit(out, float64(pool.Wanted))
+	gateQueueMetric.emit(out, float64(pool.Queued))
+	gateChecksMetric.emit(out, float64(pool.Checked))
+	gateDisputesMetric.emit(out, float64(pool.Disputes))
 }
 
 // healthyLabel is the metric label of a healthy worker. The API uses an empty status instead.

@@ -18,14 +18,14 @@ const Healthy = "ok\n"
 
 // readiness is the request of a readiness probe.
 type readiness struct {
-	Leader string `query:"leader" enum:"true" doc:"Report ready only on the leader. The value may be omitted: ?leader"`
-	leads  bool
+	Leader     string `query:"leader" enum:"true" doc:"Report ready only on the leader. The value may be omitted: ?leader"`
+	leaderOnly bool
 }
 
 // Resolve treats ?leader as ?leader=true.
 func (r *readiness) Resolve(ctx huma.Context) []error {
-	at := ctx.URL()
-	r.leads = at.Query().Has("leader")
+	requestURL := ctx.URL()
+	r.leaderOnly = requestURL.Query().Has("leader")
 	return nil
 }
 
@@ -33,8 +33,8 @@ type demandRequest struct {
 	Generator string `query:"generator" required:"true" doc:"The generator's name" example:"shapes"`
 }
 
-// probes adds the routes for orchestrators and autoscalers, such as Kubernetes.
-func (c *routes) probes(to huma.API) {
+// registerProbes adds the routes for orchestrators and autoscalers, such as Kubernetes.
+func (c *routes) registerProbes(to huma.API) {
 	huma.Register(to, route.Streams(route.Operation(http.MethodGet, "/healthz", "healthy", "Liveness probe", "Status", api.RoleAnyone), "text/plain", "The process is responding, although it may still be starting"),
 		func(context.Context, *struct{}) (*huma.StreamResponse, error) {
 			return &huma.StreamResponse{Body: func(to huma.Context) {
@@ -48,16 +48,16 @@ func (c *routes) probes(to huma.API) {
 
 func (c *routes) ready(ctx context.Context, in *readiness) (api.Node, error) {
 	_, leads := c.Coordinator.LeadsSince()
-	leader, elsewhere := c.Coordinator.Elsewhere()
-	if elsewhere && !in.leads { // a rolling restart must not stop the next node before this one can count towards the quorum
+	leader, otherLeads := c.Coordinator.Elsewhere()
+	if otherLeads && !in.leaderOnly { // a rolling restart must not stop the next node before this one can count towards the quorum
 		if err := c.Node.CheckReady(ctx, &leader); err != nil {
 			return api.Node{}, api.NewProblem(http.StatusServiceUnavailable, err.Error())
 		}
 	}
 	switch {
-	case leads || elsewhere && !in.leads:
+	case leads || otherLeads && !in.leaderOnly:
 		return c.Node.Self(), nil
-	case elsewhere:
+	case otherLeads:
 		return api.Node{}, api.NewProblem(http.StatusServiceUnavailable, "node "+c.Node.Name()+" does not lead")
 	}
 	return api.Node{}, api.NewProblem(http.StatusServiceUnavailable, "node "+c.Node.Name()+" knows of no leader at the moment")

@@ -14,12 +14,12 @@ type routes struct {
 // Register adds the routes for the cluster, its workers, and monitoring.
 func Register(to huma.API, s *route.Server) {
 	c := &routes{Server: s}
-	c.status(to)
-	c.probes(to)
-	c.metrics(to)
-	c.rentals(to)
-	c.workers(to)
-	c.fleet(to)
-	c.staging(to)
-	c.cluster(to)
+	c.registerStatus(to)
+	c.registerProbes(to)
+	c.registerMetrics(to)
+	c.registerAutoscaling(to)
+	c.registerWorkers(to)
+	c.registerFleet(to)
+	c.registerStaging(to)
+	c.registerCluster(to)
 }

@@ -38,24 +38,24 @@ type sqlRowsRequest struct {
 	Format  string `query:"format" enum:"csv,ndjson,arrow,parquet,json" doc:"The result format, for clients that cannot set the Accept header. Defaults to Accept, and then to CSV. JSON has the same shape as the POST response"`
 }
 
-func (c *routes) sql(to huma.API) {
+func (c *routes) registerSQL(to huma.API) {
 	post := route.Operation(http.MethodPost, "/v1/sql", "sql", "Run a read-only SQL query", "Queries", api.RoleViewer)
-	post.Middlewares = huma.Middlewares{c.streamed}
+	post.Middlewares = huma.Middlewares{c.streamIfAccepted}
 	huma.Register(to, post, route.Handler(c, c.query))
 	get := route.Operation(http.MethodGet, "/v1/sql", "sql-rows", "Run a read-only SQL query and stream all rows", "Queries", api.RoleViewer)
 	get.Responses = map[string]*huma.Response{"200": {Description: "All rows, streamed", Content: map[string]*huma.MediaType{}}}
 	huma.Register(to, get, func(_ context.Context, in *sqlRowsRequest) (*huma.StreamResponse, error) {
-		return &huma.StreamResponse{Body: func(answer huma.Context) {
-			format := cmp.Or(accepted(answer.Header("Accept")), api.CSV)
+		return &huma.StreamResponse{Body: func(response huma.Context) {
+			format := cmp.Or(preferredFormat(response.Header("Accept")), api.CSV)
 			if i := slices.Index([]string{"arrow", "csv", "ndjson", "parquet", "json"}, in.Format); i >= 0 {
 				format = append(formats, jsonType)[i]
 			}
 			q := api.Query{Query: in.Query, AtLeast: in.AtLeast}
 			if format == jsonType {
-				c.table(answer, &q)
+				c.writeTable(response, &q)
 				return
 			}
-			c.stream(answer, &q, format)
+			c.stream(response, &q, format)
 		}}, nil
 	})
 	get.Responses["200"].Content[jsonType] = to.OpenAPI().Paths["/v1/sql"].Post.Responses["200"].Content[jsonType]
@@ -66,29 +66,29 @@ func (c *routes) sql(to huma.API) {
 	}
 }
 
-// accepted returns the supported format that an Accept header prefers, or "" if it lists none.
-func accepted(accept string) (best string) {
-	most := 0.0
+// preferredFormat returns the supported format that an Accept header prefers, or "" if it lists none.
+func preferredFormat(accept string) (best string) {
+	bestQuality := 0.0
 	for part := range strings.SplitSeq(accept, ",") {
-		kind, parameters, err := mime.ParseMediaType(part)
-		if err != nil || kind != jsonType && !slices.Contains(formats, kind) {
+		mediaType, parameters, err := mime.ParseMediaType(part)
+		if err != nil || mediaType != jsonType && !slices.Contains(formats, mediaType) {
 			continue
 		}
-		liked, err := strconv.ParseFloat(parameters["q"], 64)
+		quality, err := strconv.ParseFloat(parameters["q"], 64)
 		if err != nil {
-			liked = 1
+			quality = 1
 		}
-		if liked > most {
-			best, most = kind, liked
+		if quality > bestQuality {
+			best, bestQuality = mediaType, quality
 		}
 	}
 	return best
 }
 
-// table responds with a query's result in JSON, as POST does.
-func (c *routes) table(ctx huma.Context, q *api.Query) {
+// writeTable responds with a query's result in JSON, as POST does.
+func (c *routes) writeTable(ctx huma.Context, q *api.Query) {
 	_, w := humago.Unwrap(ctx)
-	answer, err := c.query(ctx.Context(), &query{Body: *q})
+	result, err := c.query(ctx.Context(), &query{Body: *q})
 	if err != nil {
 		if p, ok := errors.AsType[*api.Problem](c.Problem(ctx.Context(), err)); ok {
 			route.WriteProblem(w, p)
@@ -96,12 +96,12 @@ func (c *routes) table(ctx huma.Context, q *api.Query) {
 		return
 	}
 	w.Header().Set("Content-Type", jsonType)
-	_ = json.NewEncoder(w).Encode(answer) // the client may have disconnected
+	_ = json.NewEncoder(w).Encode(result) // the client may have disconnected
 }
 
-// streamed is middleware that handles a query whose Accept header prefers a format other than JSON.
-func (c *routes) streamed(ctx huma.Context, next func(huma.Context)) {
-	format := accepted(ctx.Header("Accept"))
+// streamIfAccepted is middleware that handles a query whose Accept header prefers a format other than JSON.
+func (c *routes) streamIfAccepted(ctx huma.Context, next func(huma.Context)) {
+	format := preferredFormat(ctx.Header("Accept"))
 	if format == "" || format == jsonType {
 		next(ctx)
 		return
@@ -122,21 +122,21 @@ func (c *routes) streamed(ctx huma.Context, next func(huma.Context)) {
 // stream writes all rows of a query's result.
 func (c *routes) stream(ctx huma.Context, q *api.Query, format string) {
 	_, w := humago.Unwrap(ctx)
-	to := &lazyHeaderWriter{w: w, control: http.NewResponseController(w), format: format}
-	defer func() { _ = to.control.SetWriteDeadline(time.Time{}) }() // the connection may be reused
-	atLeast, err := c.since(ctx.Context(), q.AtLeast)
+	out := &lazyHeaderWriter{w: w, controller: http.NewResponseController(w), format: format}
+	defer func() { _ = out.controller.SetWriteDeadline(time.Time{}) }() // the connection may be reused
+	atLeast, err := c.minSequence(ctx.Context(), q.AtLeast)
 	if err == nil {
-		if streams, can := c.Queries.(Streams); can {
-			err = streams.Stream(ctx.Context(), q.Query, atLeast, format, to)
+		if streams, ok := c.Queries.(Streams); ok {
+			err = streams.Stream(ctx.Context(), q.Query, atLeast, format, out)
 		} else {
 			err = &loop.Error{Field: "format", Problem: "this server supports only JSON results"}
 		}
 	}
 	switch {
-	case err == nil && !to.begun: // no rows and no header line
-		_, _ = to.Write(nil)
+	case err == nil && !out.headerSent: // no rows and no header line
+		_, _ = out.Write(nil)
 	case err == nil:
-	case to.begun:
+	case out.headerSent:
 		// The status has been sent, so abort the connection.
 		if ctx.Context().Err() == nil {
 			c.Logger.Warn("query response aborted", "error", err)
@@ -152,19 +152,19 @@ func (c *routes) stream(ctx huma.Context, q *api.Query, format string) {
 // lazyHeaderWriter is a response writer that defers the status until the first write. Writes time out if the client
 // stops reading, because the query occupies one of a few slots.
 type lazyHeaderWriter struct {
-	w       http.ResponseWriter
-	control *http.ResponseController
-	format  string
-	begun   bool
+	w          http.ResponseWriter
+	controller *http.ResponseController
+	format     string
+	headerSent bool
 }
 
 func (l *lazyHeaderWriter) Write(p []byte) (int, error) {
-	if !l.begun {
-		l.begun = true
+	if !l.headerSent {
+		l.headerSent = true
 		l.w.Header().Set("Content-Type", l.format)
 		l.w.WriteHeader(http.StatusOK)
 	}
 	// This fails only without a connection, as in tests.
-	_ = l.control.SetWriteDeadline(time.Now().Add(route.IdleTimeout))
+	_ = l.controller.SetWriteDeadline(time.Now().Add(route.IdleTimeout))
 	return l.w.Write(p)
 }

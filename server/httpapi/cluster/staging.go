@@ -19,8 +19,8 @@ import (
 	"hone/server/httpapi/route"
 )
 
-// staged is the upload of one file of a unit. Its body is streamed.
-type staged struct {
+// stageRequest is the upload of one file of a unit. Its body is streamed.
+type stageRequest struct {
 	Worker string `path:"worker"`
 	Unit   string `path:"unit" example:"loop.3-t2-0-100-50"`
 	Name   string `path:"name" example:"samples.tar"`
@@ -28,12 +28,12 @@ type staged struct {
 }
 
 // Resolve keeps the body for stage.
-func (s *staged) Resolve(ctx huma.Context) []error {
+func (s *stageRequest) Resolve(ctx huma.Context) []error {
 	s.body = ctx.BodyReader()
 	return nil
 }
 
-type stagedAs struct {
+type stagedFilePath struct {
 	Worker string `path:"worker"`
 	Unit   string `path:"unit" example:"loop.3-t2-0-100-50"`
 	Name   string `path:"name" example:"rows.ndjson"`
@@ -46,9 +46,9 @@ type stagedBytes struct {
 // maxStaged is the maximum size of a staged file. The lake enforces the same limit on a body of unknown length.
 const maxStaged = 1 << 30
 
-// staging adds the upload route, which is always available to workers (C19). The handler, not huma, reads the body,
-// so that it is streamed.
-func (c *routes) staging(to huma.API) {
+// registerStaging adds the upload route, which is always available to workers (C19). The handler, not huma, reads the
+// body, so that it is streamed.
+func (c *routes) registerStaging(to huma.API) {
 	o := route.Operation(http.MethodPut, "/v1/staging/{worker}/{unit}/{name}", "stage", "Upload a file of a finished unit for the gates", "Workers", api.RoleWorker, api.RoleTuner)
 	o.RequestBody = &huma.RequestBody{Required: true, Content: map[string]*huma.MediaType{"application/octet-stream": {}}}
 	o.Description = "The file may be up to 1 GiB. The unit must belong to an existing round or to an import."
@@ -60,7 +60,7 @@ func (c *routes) staging(to huma.API) {
 	huma.Register(to, route.Streams(o, "application/octet-stream", "The file"), c.downloadStaged)
 }
 
-func (c *routes) downloadStaged(ctx context.Context, in *stagedAs) (*huma.StreamResponse, error) {
+func (c *routes) downloadStaged(ctx context.Context, in *stagedFilePath) (*huma.StreamResponse, error) {
 	file, size, err := c.Staging.OpenStaged(ctx, in.Worker, in.Unit, in.Name)
 	if errors.Is(err, fs.ErrNotExist) {
 		err = loop.NotFound("name", "%s of unit %s is not staged", in.Name, in.Unit)
@@ -68,15 +68,15 @@ func (c *routes) downloadStaged(ctx context.Context, in *stagedAs) (*huma.Stream
 	if err != nil {
 		return nil, c.Problem(ctx, err)
 	}
-	return &huma.StreamResponse{Body: func(answer huma.Context) {
+	return &huma.StreamResponse{Body: func(response huma.Context) {
 		defer file.Close()
-		answer.SetHeader("Content-Type", "application/octet-stream")
-		answer.SetHeader("Content-Length", strconv.FormatInt(size, 10))
-		_, _ = io.Copy(answer.BodyWriter(), file) // the client notices a short body
+		response.SetHeader("Content-Type", "application/octet-stream")
+		response.SetHeader("Content-Length", strconv.FormatInt(size, 10))
+		_, _ = io.Copy(response.BodyWriter(), file) // the client notices a short body
 	}}, nil
 }
 
-func (c *routes) showStaged(ctx context.Context, in *stagedAs) (out api.Staged, err error) {
+func (c *routes) showStaged(ctx context.Context, in *stagedFilePath) (out api.Staged, err error) {
 	if err := route.AccessOf(ctx).Own(ctx, route.Worker, in.Worker, ""); err != nil {
 		return out, err
 	}
@@ -95,7 +95,7 @@ func (c *routes) showStaged(ctx context.Context, in *stagedAs) (out api.Staged, 
 	return api.Staged{Bytes: size, Digest: loop.Digest(hash.Sum(nil))}, nil
 }
 
-func (c *routes) stage(ctx context.Context, in *staged) (stagedBytes, error) {
+func (c *routes) stage(ctx context.Context, in *stageRequest) (stagedBytes, error) {
 	if err := route.AccessOf(ctx).Own(ctx, route.Worker, in.Worker, ""); err != nil {
 		return stagedBytes{}, err
 	}
@@ -115,11 +115,11 @@ func (c *routes) stage(ctx context.Context, in *staged) (stagedBytes, error) {
 	uploadBody := &uploadBody{in: in.body, heartbeat: func() { c.Coordinator.Brings(in.Worker) }}
 	n, err := c.Staging.Stage(ctx, in.Worker, in.Unit, in.Name, uploadBody)
 	uploadBody.heartbeat() // the delivery follows
-	if uploadBody.broken != nil {
+	if uploadBody.readErr != nil {
 		// The sender or the network failed, and nothing was kept.
-		return stagedBytes{}, api.NewProblem(http.StatusServiceUnavailable, "the upload was interrupted: "+uploadBody.broken.Error()+"; retry it")
+		return stagedBytes{}, api.NewProblem(http.StatusServiceUnavailable, "the upload was interrupted: "+uploadBody.readErr.Error()+"; retry it")
 	}
-	if _, refused := errors.AsType[*loop.Error](err); err != nil && !refused && ctx.Err() == nil {
+	if _, invalid := errors.AsType[*loop.Error](err); err != nil && !invalid && ctx.Err() == nil {
 		c.Coordinator.Unstaged(in.Worker, unit, err)
 	}
 	return stagedBytes{n}, err
@@ -128,7 +128,7 @@ func (c *routes) stage(ctx context.Context, in *staged) (stagedBytes, error) {
 // uploadBody wraps an upload's body. It records a read error, and sends the leader a heartbeat while bytes arrive.
 type uploadBody struct {
 	in            io.Reader
-	broken        error
+	readErr       error
 	heartbeat     func()
 	lastHeartbeat time.Time
 }
@@ -143,7 +143,7 @@ func (s *uploadBody) Read(p []byte) (int, error) {
 	}
 	n, err := s.in.Read(p)
 	if err != nil && !errors.Is(err, io.EOF) {
-		s.broken = err
+		s.readErr = err
 	}
 	return n, err
 }

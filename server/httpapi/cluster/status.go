@@ -21,19 +21,19 @@ type query struct {
 	Body api.Query
 }
 
-func (c *routes) status(to huma.API) {
+func (c *routes) registerStatus(to huma.API) {
 	huma.Register(to, route.Operation(http.MethodGet, "/v1/status", "status", "Get the status of the node and its workers", "Status", api.RoleViewer), route.Handler(c, c.showStatus))
 	disk := route.Operation(http.MethodGet, "/v1/disk", "show-disk", "Get the disk usage of the lake and the node", "Status", api.RoleViewer)
 	disk.Errors = append(disk.Errors, http.StatusNotFound)
 	huma.Register(to, disk, route.Handler(c, c.showDisk))
-	c.sql(to)
+	c.registerSQL(to)
 }
 
 // catchUpTimeout is how long a follower may take to catch up with a sequence that a client saw on another node.
 const catchUpTimeout = 5 * time.Second
 
-// reached rejects a sequence that does not exist yet, because a query could wait for it forever.
-func (c *routes) reached(ctx context.Context, sequence uint64) error {
+// checkSequence rejects a sequence that does not exist yet, because a query could wait for it forever.
+func (c *routes) checkSequence(ctx context.Context, sequence uint64) error {
 	if sequence <= c.Node.Sequence() {
 		return nil
 	}
@@ -49,20 +49,20 @@ func (c *routes) reached(ctx context.Context, sequence uint64) error {
 }
 
 func (c *routes) query(ctx context.Context, in *query) (api.Table, error) {
-	atLeast, err := c.since(ctx, in.Body.AtLeast)
+	atLeast, err := c.minSequence(ctx, in.Body.AtLeast)
 	if err != nil {
 		return api.Table{}, err
 	}
 	return c.Queries.Query(ctx, in.Body.Query, atLeast)
 }
 
-// since validates atLeast and returns the sequence that a query must wait for.
-func (c *routes) since(ctx context.Context, atLeast uint64) (uint64, error) {
-	if err := c.reached(ctx, atLeast); err != nil {
+// minSequence validates atLeast and returns the sequence that a query must wait for.
+func (c *routes) minSequence(ctx context.Context, atLeast uint64) (uint64, error) {
+	if err := c.checkSequence(ctx, atLeast); err != nil {
 		return 0, err
 	}
-	if since, leads := c.Coordinator.LeadsSince(); leads {
-		atLeast = max(atLeast, since) // otherwise a view that is being rebuilt would return partial results
+	if termStart, leads := c.Coordinator.LeadsSince(); leads {
+		atLeast = max(atLeast, termStart) // otherwise a view that is being rebuilt would return partial results
 	}
 	return atLeast, nil
 }
@@ -77,20 +77,20 @@ func (c *routes) showStatus(ctx context.Context, _ *struct{}) (api.Status, error
 	if c.Disk != nil {
 		out.Disk = c.Disk()
 	}
-	if other, ok := c.Node.Leader(); ok {
-		out.Leader = other.Name
+	if leaderNode, ok := c.Node.Leader(); ok {
+		out.Leader = leaderNode.Name
 	}
 	c.Coordinator.View(func(_ *state.State, l *coordinator.Leadership) {
 		if l != nil {
 			out.Role, out.Leader = "leader", c.Node.Name()
 		}
 	})
-	out.Workers = c.connected(ctx)
+	out.Workers = c.connectedWorkers(ctx)
 	return out, nil
 }
 
-// connected returns the workers connected to this node, sorted by name. Only the leader has any.
-func (c *routes) connected(ctx context.Context) []api.Worker {
+// connectedWorkers returns the workers connected to this node, sorted by name. Only the leader has any.
+func (c *routes) connectedWorkers(ctx context.Context) []api.Worker {
 	var workers []leader.Worker
 	var reasons []idleReason
 	c.Coordinator.View(func(s *state.State, l *coordinator.Leadership) {
@@ -105,18 +105,18 @@ func (c *routes) connected(ctx context.Context) []api.Worker {
 	return out
 }
 
-func describeWorker(k *leader.Worker, reasons func() []idleReason) api.Worker {
-	w := api.Worker{Name: k.Name, Type: k.Type, Slots: k.Slots,
-		Busy:      min(k.Making, k.Slots), // further units are queued on the worker
-		Committed: k.Committed, Rejected: k.Rejected, Loading: float64(k.Loading) / 1000, Standing: k.Standing, Why: k.Why, Idle: idle(k, reasons), Cards: k.Cards}
-	if k.Pool != (loop.Pool{}) {
-		w.Pool = &k.Pool
+func describeWorker(worker *leader.Worker, reasons func() []idleReason) api.Worker {
+	w := api.Worker{Name: worker.Name, Type: worker.Type, Slots: worker.Slots,
+		Busy:      min(worker.Making, worker.Slots), // further units are queued on the worker
+		Committed: worker.Committed, Rejected: worker.Rejected, Loading: float64(worker.Loading) / 1000, Standing: worker.Standing, Why: worker.Why, Idle: explainIdle(worker, reasons), Cards: worker.Cards}
+	if worker.Pool != (loop.Pool{}) {
+		w.Pool = &worker.Pool
 	}
-	w.Since, w.Until = route.ToSecond(k.StandsSince), route.ToSecond(k.Until)
-	if seconds := time.Since(k.Since).Seconds(); seconds > 0 {
-		w.Rate = float64(k.Committed) / seconds
+	w.Since, w.Until = route.ToSecond(worker.StandsSince), route.ToSecond(worker.Until)
+	if seconds := time.Since(worker.Since).Seconds(); seconds > 0 {
+		w.Rate = float64(worker.Committed) / seconds
 	}
-	for _, g := range k.Generators {
+	for _, g := range worker.Generators {
 		w.Generators = append(w.Generators, g.Name+"@"+g.Version)
 	}
 	return w

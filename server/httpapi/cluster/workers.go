@@ -23,9 +23,9 @@ type workerRequest struct {
 	Body *api.Steer
 }
 
-// workers adds the routes that cordon, drain and uncordon workers. Each is idempotent and returns the updated
+// registerWorkers adds the routes that cordon, drain and uncordon workers. Each is idempotent and returns the updated
 // worker.
-func (c *routes) workers(to huma.API) {
+func (c *routes) registerWorkers(to huma.API) {
 	for _, r := range []struct {
 		verb, summary, description string
 		to                         state.WorkerState
@@ -46,13 +46,13 @@ func (c *routes) steerWorker(ctx context.Context, in *workerRequest, to state.Wo
 	if !loop.ValidName(in.Name) {
 		return api.Worker{}, &loop.Error{Field: "name", Problem: fmt.Sprintf("%q is not a valid worker name", in.Name)}
 	}
-	now, connected := c.worker(ctx, in.Name)
+	current, connected := c.worker(ctx, in.Name)
 	command := state.SteerWorker{Worker: in.Name, To: to}
 	if to == state.WorkerDraining {
 		if !connected {
 			return api.Worker{}, fmt.Errorf("worker %s is not connected, so it can be stopped without draining: %w", in.Name, loop.ErrConflict)
 		}
-		if command.Process = now.process; command.Process == "" {
+		if command.Process = current.process; command.Process == "" {
 			return api.Worker{}, fmt.Errorf("worker %s runs an older build, which can be held but not drained: %w", in.Name, loop.ErrConflict)
 		}
 	}
@@ -68,8 +68,8 @@ func (c *routes) steerWorker(ctx context.Context, in *workerRequest, to state.Wo
 		return api.Worker{}, err
 	}
 	c.Coordinator.SteeredWorker(in.Name)
-	now, _ = c.worker(ctx, in.Name)
-	return now.Worker, nil
+	current, _ = c.worker(ctx, in.Name)
+	return current.Worker, nil
 }
 
 // connected is a worker and the ID of its process.
@@ -80,17 +80,17 @@ type connected struct {
 
 // worker returns a worker and whether it is connected. A disconnected worker has only its name and any status that
 // a user set.
-func (c *routes) worker(ctx context.Context, name string) (w connected, is bool) {
+func (c *routes) worker(ctx context.Context, name string) (w connected, isConnected bool) {
 	c.Coordinator.View(func(s *state.State, l *coordinator.Leadership) {
 		var k leader.Worker
-		if k, is = l.Worker(name); is {
+		if k, isConnected = l.Worker(name); isConnected {
 			w = connected{fleetWorker(&k, l, lazyIdleReasons(ctx, s, l)), k.Process}
 			return
 		}
 		w.Worker = api.Worker{Name: name, Generators: []string{}}
-		if by := s.SteeredWorker(name); by.To != state.WorkerFree {
-			w.Standing, w.Why, w.Since = by.To.String(), strings.Trim(by.Author+": "+by.Reason, ": "), route.ToSecond(time.UnixMicro(by.At))
+		if steered := s.SteeredWorker(name); steered.To != state.WorkerFree {
+			w.Standing, w.Why, w.Since = steered.To.String(), strings.Trim(steered.Author+": "+steered.Reason, ": "), route.ToSecond(time.UnixMicro(steered.At))
 		}
 	})
-	return w, is
+	return w, isConnected
 }

@@ -25,8 +25,8 @@ const (
 	crowdedTTL         = time.Minute
 )
 
-// addresses is an LRU cache of the sample addresses of dataset versions.
-type addresses struct {
+// addressCache is an LRU cache of the sample addresses of dataset versions.
+type addressCache struct {
 	objects route.Objects
 
 	mu sync.Mutex
@@ -52,8 +52,8 @@ type rowAddress struct {
 	length, pack uint32
 }
 
-// of returns the addresses of the given rows of a version.
-func (a *addresses) of(ctx context.Context, d *state.DatasetVersion, rows []int64) ([]loop.Address, error) {
+// lookup returns the addresses of the given rows of a version.
+func (a *addressCache) lookup(ctx context.Context, d *state.DatasetVersion, rows []int64) ([]loop.Address, error) {
 	for _, row := range rows {
 		if row < 0 || uint64(row) >= d.Samples {
 			return nil, &loop.Error{Field: "rows", Problem: fmt.Sprintf("%s@%d has no row %d", d.Name, d.Version, row),
@@ -63,40 +63,40 @@ func (a *addresses) of(ctx context.Context, d *state.DatasetVersion, rows []int6
 			return nil, api.NewProblem(http.StatusGone, fmt.Sprintf("row %d of %s@%d was erased: %s (open the version again to skip its erased rows, with a client of this release)", row, d.Name, d.Version, e.Reason))
 		}
 	}
-	v := a.keep(d)
+	entry := a.touch(d)
 	select {
-	case v.loading <- struct{}{}:
+	case entry.loading <- struct{}{}:
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	err := v.load(ctx, a.objects)
-	<-v.loading
+	err := entry.load(ctx, a.objects)
+	<-entry.loading
 	if err != nil {
 		return nil, fmt.Errorf("%s@%d: %w", d.Name, d.Version, err)
 	}
 	out := make([]loop.Address, len(rows))
 	for i, row := range rows {
-		r := &v.rows[row]
-		out[i] = loop.Address{Key: v.packs[r.pack], Offset: r.offset, Length: int64(r.length)}
+		r := &entry.rows[row]
+		out[i] = loop.Address{Key: entry.packs[r.pack], Offset: r.offset, Length: int64(r.length)}
 	}
 	return out, nil
 }
 
-// keep returns a version's entry, moves it to the front, and evicts other entries while the cache is too large.
-func (a *addresses) keep(d *state.DatasetVersion) *addressEntry {
+// touch returns a version's entry, moves it to the front, and evicts other entries while the cache is too large.
+func (a *addressCache) touch(d *state.DatasetVersion) *addressEntry {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	at := slices.IndexFunc(a.entries, func(v *addressEntry) bool { return v.key == d.Addresses.Key })
-	if at < 0 {
-		v := &addressEntry{key: d.Addresses.Key, size: d.Samples, loading: make(chan struct{}, 1)}
-		v.idle = time.AfterFunc(addressTTL, func() { a.drop(v) })
-		at, a.entries = len(a.entries), append(a.entries, v)
+	index := slices.IndexFunc(a.entries, func(entry *addressEntry) bool { return entry.key == d.Addresses.Key })
+	if index < 0 {
+		entry := &addressEntry{key: d.Addresses.Key, size: d.Samples, loading: make(chan struct{}, 1)}
+		entry.idle = time.AfterFunc(addressTTL, func() { a.evict(entry) })
+		index, a.entries = len(a.entries), append(a.entries, entry)
 	}
-	v := a.entries[at]
-	v.idle.Reset(addressTTL)
-	v.lastUsed = time.Now()
-	copy(a.entries[1:], a.entries[:at])
-	a.entries[0] = v
+	entry := a.entries[index]
+	entry.idle.Reset(addressTTL)
+	entry.lastUsed = time.Now()
+	copy(a.entries[1:], a.entries[:index])
+	a.entries[0] = entry
 	for rows, i := uint64(0), 0; i < len(a.entries); i++ {
 		if rows += a.entries[i].size; i > 0 && (rows > 4*maxCachedAddresses || rows > maxCachedAddresses && time.Since(a.entries[i].lastUsed) > crowdedTTL) {
 			a.entries[i].idle.Stop()
@@ -105,35 +105,35 @@ func (a *addresses) keep(d *state.DatasetVersion) *addressEntry {
 			i--
 		}
 	}
-	return v
+	return entry
 }
 
-func (a *addresses) drop(v *addressEntry) {
+func (a *addressCache) evict(entry *addressEntry) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.entries = slices.DeleteFunc(a.entries, func(other *addressEntry) bool { return other == v })
+	a.entries = slices.DeleteFunc(a.entries, func(other *addressEntry) bool { return other == entry })
 }
 
 // load reads the address object unless it has been read. The caller holds v.loading.
-func (v *addressEntry) load(ctx context.Context, from route.Objects) error {
-	if v.rows != nil {
+func (entry *addressEntry) load(ctx context.Context, objects route.Objects) error {
+	if entry.rows != nil {
 		return nil
 	}
-	rows, packs, numbers := make([]rowAddress, 0, v.size), []string(nil), map[string]uint32{}
-	for at, err := range from.Addresses(ctx, v.key) {
+	rows, packs, packNumbers := make([]rowAddress, 0, entry.size), []string(nil), map[string]uint32{}
+	for address, err := range objects.Addresses(ctx, entry.key) {
 		if err != nil {
 			return err
 		}
-		pack, ok := numbers[at.Key]
+		pack, ok := packNumbers[address.Key]
 		if !ok {
 			pack = uint32(len(packs))
-			packs, numbers[at.Key] = append(packs, at.Key), pack
+			packs, packNumbers[address.Key] = append(packs, address.Key), pack
 		}
-		rows = append(rows, rowAddress{offset: at.Offset, length: uint32(at.Length), pack: pack})
+		rows = append(rows, rowAddress{offset: address.Offset, length: uint32(address.Length), pack: pack})
 	}
-	if uint64(len(rows)) != v.size {
-		return fmt.Errorf("%s has the addresses of %d samples, not of %d", v.key, len(rows), v.size)
+	if uint64(len(rows)) != entry.size {
+		return fmt.Errorf("%s has the addresses of %d samples, not of %d", entry.key, len(rows), entry.size)
 	}
-	v.packs, v.rows = packs, rows
+	entry.packs, entry.rows = packs, rows
 	return nil
 }

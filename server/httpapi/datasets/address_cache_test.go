@@ -41,13 +41,13 @@ func (s *shelves) Addresses(ctx context.Context, key string) iter.Seq2[loop.Addr
 func TestAddresses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		shelves := &shelves{fail: errors.New("the disk is away")}
-		a := &addresses{objects: shelves}
+		a := &addressCache{objects: shelves}
 		version := func(key string, samples uint64) *state.DatasetVersion {
 			return &state.DatasetVersion{Name: "loop", Version: 1, Samples: samples, Addresses: loop.Object{Key: key}}
 		}
 		find := func(key string) {
 			t.Helper()
-			at, err := a.of(t.Context(), version(key, 3), []int64{2, 0, 2})
+			at, err := a.lookup(t.Context(), version(key, 3), []int64{2, 0, 2})
 			want := []loop.Address{{Key: key + "1", Offset: 2 << 40, Length: loop.MaxSampleBytes}, {Key: key + "0", Length: loop.MaxSampleBytes}}
 			if err != nil || len(at) != 3 || at[0] != want[0] || at[1] != want[1] || at[2] != want[0] {
 				t.Fatalf("%+v, %v", at, err)
@@ -59,13 +59,13 @@ func TestAddresses(t *testing.T) {
 				t.Fatalf("asked for %s, want %s", got, want)
 			}
 		}
-		if _, err := a.of(t.Context(), version("a", 3), []int64{0}); !errors.Is(err, shelves.fail) {
+		if _, err := a.lookup(t.Context(), version("a", 3), []int64{0}); !errors.Is(err, shelves.fail) {
 			t.Fatal(err)
 		}
 		shelves.fail = nil
 		gone, leave := context.WithCancel(t.Context())
 		leave()
-		if _, err := a.of(gone, version("a", 3), []int64{0}); !errors.Is(err, context.Canceled) {
+		if _, err := a.lookup(gone, version("a", 3), []int64{0}); !errors.Is(err, context.Canceled) {
 			t.Fatal(err)
 		}
 		shelves.asked = nil
@@ -82,7 +82,7 @@ func TestAddresses(t *testing.T) {
 		asked("a b b")
 
 		// Three addresses come for four samples: the object is of another version.
-		if _, err := a.of(t.Context(), version("c", 4), []int64{0}); err == nil || !strings.Contains(err.Error(), "3 samples, not of 4") {
+		if _, err := a.lookup(t.Context(), version("c", 4), []int64{0}); err == nil || !strings.Contains(err.Error(), "3 samples, not of 4") {
 			t.Fatal(err)
 		}
 		for _, v := range a.entries {

@@ -63,25 +63,25 @@ func (x *expansion) countAssets(ctx context.Context) (map[assetID]*assetUse, err
 	defer manifest.Close()
 	uses := map[assetID]*assetUse{}
 	for row, err := range api.DecodeManifest(manifest) {
-		from, own := x, row
+		source, sourceRow := x, row
 		if err == nil && x.origins != nil {
-			from, own, err = x.origins.of(&row)
+			source, sourceRow, err = x.origins.sourceOf(&row)
 		}
 		if err != nil {
 			return nil, err
 		}
-		if !from.drawsAssets() {
+		if !source.drawsAssets() {
 			continue
 		}
-		name, err := nameOf(&own)
+		name, err := nameOf(&sourceRow)
 		if err != nil {
 			return nil, err
 		}
-		scenario, err := from.scenario(name)
+		scenario, err := source.scenario(name)
 		if err != nil {
 			return nil, err
 		}
-		drawn, err := from.assetsOf(ctx, scenario, name)
+		drawn, err := source.assetsOf(ctx, scenario, name)
 		if err != nil {
 			return nil, err
 		}
@@ -92,8 +92,8 @@ func (x *expansion) countAssets(ctx context.Context) (map[assetID]*assetUse, err
 			}
 			seen = append(seen, id)
 			use := cmp.Or(uses[id], &assetUse{})
-			if use.samples++; !slices.Contains(use.campaigns, from.version.Campaign) {
-				use.campaigns = append(use.campaigns, from.version.Campaign)
+			if use.samples++; !slices.Contains(use.campaigns, source.version.Campaign) {
+				use.campaigns = append(use.campaigns, source.version.Campaign)
 			}
 			uses[id] = use
 		}
@@ -101,13 +101,13 @@ func (x *expansion) countAssets(ctx context.Context) (map[assetID]*assetUse, err
 	return uses, nil
 }
 
-type assetsOf struct {
+type assetsRequest struct {
 	Name    string `path:"name" example:"loop"`
 	Version int    `path:"version" minimum:"1"`
 }
 
 // usedAssets lists the assets of a version, with their current licences.
-func (c *routes) usedAssets(ctx context.Context, in *assetsOf) (out api.DatasetAssets, err error) {
+func (c *routes) usedAssets(ctx context.Context, in *assetsRequest) (out api.DatasetAssets, err error) {
 	out.Assets = []api.UsedAsset{}
 	d, err := c.DatasetVersion(ctx, in.Name, in.Version)
 	if err != nil {

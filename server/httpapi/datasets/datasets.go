@@ -18,19 +18,19 @@ import (
 	"hone/spec"
 )
 
-type datasetOf struct {
+type versionPath struct {
 	Name    string `path:"name" example:"loop"`
 	Version int    `path:"version" minimum:"1"`
 }
 
-func (c *routes) datasets(to huma.API) {
-	huma.Register(to, listing(route.Operation(http.MethodGet, "/v1/datasets", "list-datasets", "List the latest version of each dataset", "Datasets", api.RoleViewer)), route.Handler(c, c.listDatasets))
+func (c *routes) registerDatasets(to huma.API) {
+	huma.Register(to, withListDescription(route.Operation(http.MethodGet, "/v1/datasets", "list-datasets", "List the latest version of each dataset", "Datasets", api.RoleViewer)), route.Handler(c, c.listDatasets))
 	huma.Register(to, route.Operation(http.MethodPost, "/v1/datasets", "publish-dataset", "Publish a subset or a mix of dataset versions", "Datasets", api.RoleTuner), route.Handler(c, c.publishDataset))
 	o := route.Operation(http.MethodPost, "/v1/datasets/{name}/import", "import-dataset", "Import staged samples as a dataset's next version", "Datasets", api.RoleTuner)
 	o.Description = "Outcomes posted with this version as their evaluation set need only name its examples. All digests are " +
 		"verified. Errors are reported by example and column, and any error aborts the whole import."
 	huma.Register(to, o, route.Handler(c, c.importDataset))
-	huma.Register(to, listing(route.Operation(http.MethodGet, "/v1/datasets/{name}", "list-dataset-versions", "List a dataset's versions", "Datasets", api.RoleViewer)), route.Handler(c, c.listVersions))
+	huma.Register(to, withListDescription(route.Operation(http.MethodGet, "/v1/datasets/{name}", "list-dataset-versions", "List a dataset's versions", "Datasets", api.RoleViewer)), route.Handler(c, c.listVersions))
 	huma.Register(to, route.Operation(http.MethodGet, "/v1/datasets/{name}/{version}", "show-dataset", "Get a dataset version", "Datasets", api.RoleViewer), route.Handler(c, c.showDataset))
 	huma.Register(to, route.Operation(http.MethodPost, "/v1/datasets/{name}/{version}/retire", "retire-dataset", "Retire (deprecate) a dataset version", "Datasets", api.RoleTuner), route.Handler(c, c.retireDataset))
 	huma.Register(to, route.Operation(http.MethodGet, "/v1/datasets/{name}/{version}/diff", "diff-datasets", "Compare the scenarios and provenance of two dataset versions", "Datasets", api.RoleViewer), route.Handler(c, c.difference))
@@ -48,7 +48,7 @@ func (c *routes) datasets(to huma.API) {
 		"List a dataset version's samples with their scenarios", "Datasets", api.RoleViewer), api.NDJSON, "A header line, then a line per sample"), c.rows)
 }
 
-func dataset(d *state.DatasetVersion) api.Dataset {
+func datasetResponse(d *state.DatasetVersion) api.Dataset {
 	out := api.Dataset{Name: d.Name, Version: d.Version, Samples: int64(d.Samples), Manifest: d.Manifest.Digest,
 		Sequence: d.Sequence, Campaign: d.Campaign, Split: d.Split, Protected: d.Protected(), Audit: d.Audit}
 	if d.Import != nil {
@@ -85,20 +85,20 @@ func dataset(d *state.DatasetVersion) api.Dataset {
 // advisory describes the withdrawals, erasures and retirement that followed a version's publication.
 func advisory(d *state.DatasetVersion) string {
 	var all []string
-	were := func(n uint64) string {
+	samplesWere := func(n uint64) string {
 		if n == 1 {
 			return "1 of its samples was"
 		}
 		return fmt.Sprintf("%d of its samples were", n)
 	}
 	if revoked := d.Revoked(); revoked > d.Erased() {
-		all = append(all, were(revoked-d.Erased())+" withdrawn after it was published")
+		all = append(all, samplesWere(revoked-d.Erased())+" withdrawn after it was published")
 		if len(d.Withdrawn) > 0 {
 			all[0] += ": " + strings.Join(d.Withdrawn, "; ")
 		}
 	}
 	for _, e := range d.Erasures {
-		all = append(all, were(e.Rows.Count())+" erased: "+e.Reason)
+		all = append(all, samplesWere(e.Rows.Count())+" erased: "+e.Reason)
 	}
 	if r := d.Retired; r != nil {
 		text := "it is retired"
@@ -113,9 +113,9 @@ func advisory(d *state.DatasetVersion) string {
 	return strings.Join(all, "; ")
 }
 
-func (c *routes) showDataset(ctx context.Context, in *datasetOf) (api.Dataset, error) {
+func (c *routes) showDataset(ctx context.Context, in *versionPath) (api.Dataset, error) {
 	d, err := c.DatasetVersion(ctx, in.Name, in.Version)
-	return dataset(&d), err
+	return datasetResponse(&d), err
 }
 
 type retireRequest struct {
@@ -129,11 +129,11 @@ func (c *routes) retireDataset(ctx context.Context, in *retireRequest) (out api.
 	if err != nil {
 		return out, err
 	}
-	return c.showDataset(ctx, &datasetOf{in.Name, in.Version})
+	return c.showDataset(ctx, &versionPath{in.Name, in.Version})
 }
 
 // manifest sends the bytes that hash to the version's digest.
-func (c *routes) manifest(ctx context.Context, in *datasetOf) (*huma.StreamResponse, error) {
+func (c *routes) manifest(ctx context.Context, in *versionPath) (*huma.StreamResponse, error) {
 	d, err := c.ReadableVersion(ctx, in.Name, in.Version)
 	if err != nil {
 		return nil, c.Problem(ctx, err)
@@ -142,11 +142,11 @@ func (c *routes) manifest(ctx context.Context, in *datasetOf) (*huma.StreamRespo
 	if err != nil {
 		return nil, c.Problem(ctx, fmt.Errorf("open manifest: %w", err))
 	}
-	return &huma.StreamResponse{Body: func(answer huma.Context) {
+	return &huma.StreamResponse{Body: func(response huma.Context) {
 		defer object.Close()
-		answer.SetHeader("Content-Type", api.NDJSON)
-		answer.SetHeader("Content-Length", fmt.Sprint(d.Manifest.Bytes))
-		if _, err := io.Copy(answer.BodyWriter(), object); err != nil {
+		response.SetHeader("Content-Type", api.NDJSON)
+		response.SetHeader("Content-Length", fmt.Sprint(d.Manifest.Bytes))
+		if _, err := io.Copy(response.BodyWriter(), object); err != nil {
 			c.Logger.Debug("manifest download aborted", "dataset", in.Name, "error", err)
 		}
 	}}, nil
@@ -163,7 +163,7 @@ func (c *routes) publishDataset(ctx context.Context, in *publishBody) (api.Publi
 // publish publishes a subset of a version's samples under another name. This explicit request is the only way for
 // probe or evaluation samples to enter training data (C7). The new version contains the samples that are still
 // committed in the same attempt.
-func (c *routes) publish(ctx context.Context, what *api.Publish, from *state.DatasetVersion, at operations.At) (api.Published, error) {
+func (c *routes) publish(ctx context.Context, request *api.Publish, from *state.DatasetVersion, progress operations.At) (api.Published, error) {
 	if len(from.Sources) > 0 {
 		return api.Published{}, &loop.Error{Field: "from", Problem: fmt.Sprintf("%s@%d is a mixture", from.Name, from.Version), Remedy: "publish a subset of one of its sources"}
 	}
@@ -175,22 +175,22 @@ func (c *routes) publish(ctx context.Context, what *api.Publish, from *state.Dat
 	if err != nil {
 		return api.Published{}, err
 	}
-	where, err := spec.PredicatesOf(x.space, "where", what.Where)
+	where, err := spec.PredicatesOf(x.space, "where", request.Where)
 	if err != nil {
 		return api.Published{}, err
 	}
-	subset := coordinator.Subset{Name: what.Name, Owner: what.Owner, Reason: what.Reason, From: from, Space: x.space.Name, Slice: x.space.Describe(where)}
+	subset := coordinator.Subset{Name: request.Name, Owner: request.Owner, Reason: request.Reason, From: from, Space: x.space.Name, Slice: x.space.Describe(where)}
 	if len(where) > 0 {
 		subset.Holds = func(name loop.Name) (bool, error) {
 			scenario, err := x.scenario(name)
 			return err == nil && where.Matches(scenario.Codes), err
 		}
 	}
-	v, created, revoked, err := c.Coordinator.PublishSubset(ctx, subset, at)
+	v, created, revoked, err := c.Coordinator.PublishSubset(ctx, subset, progress)
 	if err != nil {
 		return api.Published{}, err
 	}
-	return api.Published{Dataset: dataset(&v), Created: created, Revoked: revoked}, nil
+	return api.Published{Dataset: datasetResponse(&v), Created: created, Revoked: revoked}, nil
 }
 
 type importBody struct {
@@ -199,6 +199,6 @@ type importBody struct {
 }
 
 func (c *routes) importDataset(ctx context.Context, in *importBody) (api.Imported, error) {
-	what := api.Operate{Import: &api.ImportInto{Name: in.Name, Import: in.Body}}
-	return runOperation(ctx, c, what, func(r *api.OperationResult) *api.Imported { return r.Imported })
+	request := api.Operate{Import: &api.ImportInto{Name: in.Name, Import: in.Body}}
+	return runOperation(ctx, c, request, func(r *api.OperationResult) *api.Imported { return r.Imported })
 }

@@ -22,29 +22,29 @@ const (
 	minDifference = .005
 )
 
-type differenceOf struct {
+type diffRequest struct {
 	Name    string `path:"name" example:"loop"`
 	Version int    `path:"version" minimum:"1"`
 	With    string `query:"with" required:"true" example:"both@1" doc:"The version to compare with: NAME@VERSION, or NAME for the latest"`
 }
 
 // difference compares the scenario distributions and the provenance of two dataset versions.
-func (c *routes) difference(ctx context.Context, in *differenceOf) (out api.DatasetDiff, err error) {
+func (c *routes) difference(ctx context.Context, in *diffRequest) (out api.DatasetDiff, err error) {
 	name, version, err := route.SplitVersion("with", in.With)
 	if err != nil {
 		return out, err
 	}
 	var both [2]*tally
 	var setups []api.GateSetup
-	for i, of := range []*datasetOf{{in.Name, in.Version}, {name, version}} {
-		d, err := c.ReadableVersion(ctx, of.Name, of.Version)
+	for i, path := range []*versionPath{{in.Name, in.Version}, {name, version}} {
+		d, err := c.ReadableVersion(ctx, path.Name, path.Version)
 		if err != nil {
 			return out, err
 		}
-		if both[i], err = c.tallied(ctx, &d); err != nil {
+		if both[i], err = c.tallyVersion(ctx, &d); err != nil {
 			return out, err
 		}
-		for _, gates := range slices.Sorted(maps.Keys(both[i].gates.of)) {
+		for _, gates := range slices.Sorted(maps.Keys(both[i].gates.byValue)) {
 			setups = c.addVersionSetups(setups, &d, gates)
 		}
 	}
@@ -60,35 +60,35 @@ func (c *routes) difference(ctx context.Context, in *differenceOf) (out api.Data
 	return out, nil
 }
 
-// counts counts samples by attribute value, such as light=low, among the samples whose attribute is known.
-type counts struct {
-	of map[string]int64
-	// among maps each value to its attribute, such as light. known counts the samples in which each attribute is
+// valueCounts counts samples by attribute value, such as light=low, among the samples whose attribute is known.
+type valueCounts struct {
+	byValue map[string]int64
+	// attributeOf maps each value to its attribute, such as light. known counts the samples in which each attribute is
 	// known, which is the denominator of a share.
-	among map[string]string
-	known map[string]int64
+	attributeOf map[string]string
+	known       map[string]int64
 }
 
-func newCounts() counts {
-	return counts{map[string]int64{}, map[string]string{}, map[string]int64{}}
+func newCounts() valueCounts {
+	return valueCounts{map[string]int64{}, map[string]string{}, map[string]int64{}}
 }
 
-func (c *counts) add(key, among string, n int64) {
-	c.of[key] += n
-	c.among[key] = among
+func (c *valueCounts) add(key, attribute string, n int64) {
+	c.byValue[key] += n
+	c.attributeOf[key] = attribute
 }
 
-func (c *counts) share(key, among string) float64 {
-	return float64(c.of[key]) / float64(max(c.known[among], 1))
+func (c *valueCounts) share(key, attribute string) float64 {
+	return float64(c.byValue[key]) / float64(max(c.known[attribute], 1))
 }
 
-// differences returns the shares in a and b that differ by at least least, largest difference first.
-func differences(a, b counts, least float64) []api.ShareDiff {
-	among := maps.Clone(a.among)
-	maps.Copy(among, b.among)
+// differences returns the shares in a and b that differ by at least minDiff, largest difference first.
+func differences(a, b valueCounts, minDiff float64) []api.ShareDiff {
+	attributeOf := maps.Clone(a.attributeOf)
+	maps.Copy(attributeOf, b.attributeOf)
 	out := []api.ShareDiff{}
-	for key, of := range among {
-		if d := (api.ShareDiff{Name: key, A: a.share(key, of), B: b.share(key, of)}); math.Abs(d.A-d.B) >= least {
+	for key, attribute := range attributeOf {
+		if d := (api.ShareDiff{Name: key, A: a.share(key, attribute), B: b.share(key, attribute)}); math.Abs(d.A-d.B) >= minDiff {
 			out = append(out, d)
 		}
 	}
@@ -103,17 +103,17 @@ type tally struct {
 	dataset string
 	samples int64
 	// By level, by pair of levels of different factors, by generator and by policy.
-	levels, slices, generators, policies counts
+	levels, slices, generators, policies valueCounts
 	// Among generated samples: by the generator's version, its settings, and the gates' versions.
-	versions, settings, gates counts
+	versions, settings, gates valueCounts
 	split                     string
 	// digests has the first 64 bits of each sample's digest, and contents those of its content
 	// digest, or 0; contents is nil if no sample has one.
 	digests, contents []uint64
 }
 
-// keep records the digests of the next sample.
-func (t *tally) keep(digest, content loop.Digest) {
+// addDigests records the digests of the next sample.
+func (t *tally) addDigests(digest, content loop.Digest) {
 	if !content.IsZero() {
 		t.contents = append(append(t.contents, make([]uint64, len(t.digests)-len(t.contents))...), binary.BigEndian.Uint64(content[:]))
 	}
@@ -136,7 +136,7 @@ func (t *tally) sharedWith(other *tally) (n int64) {
 	return n
 }
 
-func (c *routes) tallied(ctx context.Context, d *state.DatasetVersion) (*tally, error) {
+func (c *routes) tallyVersion(ctx context.Context, d *state.DatasetVersion) (*tally, error) {
 	x, err := c.newExpansion(ctx, d)
 	if err != nil {
 		return nil, err
@@ -154,89 +154,89 @@ func (c *routes) tallied(ctx context.Context, d *state.DatasetVersion) (*tally, 
 		return nil, err
 	}
 	for _, m := range made {
-		for of, key := range map[*counts]string{&t.versions: m.Generator, &t.settings: cmp.Or(m.Settings, "defaults"), &t.gates: cmp.Or(m.Gates, "none recorded")} {
-			of.add(key, "", m.Samples)
-			of.known[""] += m.Samples
+		for counter, key := range map[*valueCounts]string{&t.versions: m.Generator, &t.settings: cmp.Or(m.Settings, "defaults"), &t.gates: cmp.Or(m.Gates, "none recorded")} {
+			counter.add(key, "", m.Samples)
+			counter.known[""] += m.Samples
 		}
 	}
-	counted, n := map[*expansion]*codes{}, uint64(0)
+	counted, n := map[*expansion]*codeCounts{}, uint64(0)
 	for row, err := range api.DecodeManifest(manifest) {
 		if err != nil {
 			return nil, err
 		}
-		from, own := x, row
+		source, sourceRow := x, row
 		if x.origins != nil {
-			if from, own, err = x.origins.of(&row); err != nil {
+			if source, sourceRow, err = x.origins.sourceOf(&row); err != nil {
 				return nil, err
 			}
 		}
 		if n++; d.ErasureOf(n-1) != nil {
 			continue
 		}
-		scenario, err := from.shown(ctx, &own)
+		scenario, err := source.scenarioOfRow(ctx, &sourceRow)
 		if err != nil {
 			return nil, err
 		}
-		if counted[from] == nil {
-			counted[from] = &codes{of: map[[4]int]int64{}, rounds: map[int]int64{}}
+		if counted[source] == nil {
+			counted[source] = &codeCounts{byCodes: map[[4]int]int64{}, rounds: map[int]int64{}}
 		}
-		counted[from].add(own.Round, scenario.Codes)
+		counted[source].add(sourceRow.Round, scenario.Codes)
 		var content loop.Digest
-		if from.version.Import != nil {
-			if s, err := from.imported(ctx, &own); err == nil { // it was just read
+		if source.version.Import != nil {
+			if s, err := source.imported(ctx, &sourceRow); err == nil { // it was just read
 				content = s.Content
 			}
 		}
-		t.keep(row.Digest, content)
+		t.addDigests(row.Digest, content)
 		t.samples++
 	}
-	for from, codes := range counted {
-		t.add(c, from, codes)
+	for source, codes := range counted {
+		t.add(c, source, codes)
 	}
 	return t, nil
 }
 
-// codes counts by level code. Codes are cheap to compare, but are meaningful only within one space.
-type codes struct {
-	// The keys of the map of are two (factor, level) pairs. A key with known in place of the levels counts the
-	// samples in which the factors are known. For a single factor, the second pair is none.
-	of     map[[4]int]int64
-	rounds map[int]int64
+// codeCounts counts by level code. Codes are cheap to compare, but are meaningful only within one space.
+type codeCounts struct {
+	// The keys of byCodes are two (factor, level) pairs. A key with known in place of the levels counts the
+	// samples in which the factors are known. For a single factor, the second pair is noFactor.
+	byCodes map[[4]int]int64
+	rounds  map[int]int64
 }
 
-const none, known = -1, -2
+const noFactor, known = -1, -2
 
-func (n *codes) add(round int, shown []loop.Code) {
+func (n *codeCounts) add(round int, codesByFactor []loop.Code) {
 	n.rounds[round]++
-	for f, code := range shown {
+	for f, code := range codesByFactor {
 		if code == loop.Unknown {
 			continue
 		}
-		n.of[[4]int{f, known, none, none}]++
+		n.byCodes[[4]int{f, known, noFactor, noFactor}]++
 		if code != loop.Absent {
-			n.of[[4]int{f, int(code), none, none}]++
+			n.byCodes[[4]int{f, int(code), noFactor, noFactor}]++
 		}
-		for g, other := range shown[:f] {
+		for g, other := range codesByFactor[:f] {
 			if other == loop.Unknown {
 				continue
 			}
-			n.of[[4]int{g, known, f, known}]++
+			n.byCodes[[4]int{g, known, f, known}]++
 			if code != loop.Absent && other != loop.Absent {
-				n.of[[4]int{g, int(other), f, int(code)}]++
+				n.byCodes[[4]int{g, int(other), f, int(code)}]++
 			}
 		}
 	}
 }
 
 // add adds the counts of one source, converting codes to names.
-func (t *tally) add(c *routes, from *expansion, counted *codes) {
-	factor := func(f int) string { return from.space.Factors[f].Name }
-	level := func(f, code int) string { return factor(f) + "=" + from.space.Factors[f].Levels[code].Name }
-	for key, n := range counted.of {
+func (t *tally) add(c *routes, source *expansion, counted *codeCounts) {
+	factor := func(f int) string { return source.space.Factors[f].Name }
+	level := func(f, code int) string { return factor(f) + "=" + source.space.Factors[f].Levels[code].Name }
+	for key, n := range counted.byCodes {
 		switch f, code, g, other := key[0], key[1], key[2], key[3]; {
-		case g == none && code == known:
+		case g == noFactor && code == known:
 			t.levels.known[factor(f)] += n
-		case g == none:
+		case g == noFactor:
 			t.levels.add(level(f, code), factor(f), n)
 		case code == known:
 			t.slices.known[factor(f)+factor(g)] += n
@@ -245,11 +245,11 @@ func (t *tally) add(c *routes, from *expansion, counted *codes) {
 		}
 	}
 	for round, n := range counted.rounds {
-		generator, policy := "none: "+from.version.Name+" was imported", "none"
+		generator, policy := "none: "+source.version.Name+" was imported", "none"
 		c.Node.View(func(s *state.State) {
-			if campaign, ok := s.Campaign(from.version.Campaign); ok && from.version.Import == nil {
+			if campaign, ok := s.Campaign(source.version.Campaign); ok && source.version.Import == nil {
 				generator, policy = campaign.Campaign.Generator, campaign.Campaign.Policy
-				if r, ok := s.Round(from.version.Campaign, round); ok {
+				if r, ok := s.Round(source.version.Campaign, round); ok {
 					policy = fmt.Sprintf("%s@%d", policy, r.Decided.Round.PolicyVersion)
 				}
 			}

@@ -21,7 +21,7 @@ const (
 	impactModels = 16
 )
 
-type impactOf struct {
+type impactRequest struct {
 	Name    string `path:"name" example:"loop"`
 	Version int    `path:"version" minimum:"1"`
 	With    string `query:"with" required:"true" example:"loop@4" doc:"The version to compare with: NAME@VERSION, or NAME for the latest"`
@@ -30,14 +30,14 @@ type impactOf struct {
 }
 
 // impact compares the models that were trained on two versions.
-func (c *routes) impact(ctx context.Context, in *impactOf) (out api.DatasetImpact, err error) {
+func (c *routes) impact(ctx context.Context, in *impactRequest) (out api.DatasetImpact, err error) {
 	name, version, err := route.SplitVersion("with", in.With)
 	if err != nil {
 		return out, err
 	}
 	var both [2]state.DatasetVersion
-	for i, of := range []*datasetOf{{in.Name, in.Version}, {name, version}} {
-		if both[i], err = c.DatasetVersion(ctx, of.Name, of.Version); err != nil {
+	for i, path := range []*versionPath{{in.Name, in.Version}, {name, version}} {
+		if both[i], err = c.DatasetVersion(ctx, path.Name, path.Version); err != nil {
 			return out, err
 		}
 	}
@@ -58,7 +58,7 @@ func (c *routes) impact(ctx context.Context, in *impactOf) (out api.DatasetImpac
 		}
 	}
 	result, err := r.Compare(ctx)
-	if _, other := comparison.Obstacle(err); err != nil && other == nil {
+	if _, fatal := comparison.Obstacle(err); err != nil && fatal == nil {
 		r.Unpaired = true
 		result, err = r.Compare(ctx)
 	}
@@ -80,23 +80,23 @@ func (c *routes) impact(ctx context.Context, in *impactOf) (out api.DatasetImpac
 // modelComparison holds the models that represent each of two dataset versions, and the slices to compare them on.
 type modelComparison struct {
 	datasets [2]state.DatasetName
-	models   [2][]trained
+	models   [2][]trainedModel
 	space    *loop.Space
 	slices   []loop.Slice
-	// campaigns made the versions.
+	// campaigns lists the campaigns that generated the versions.
 	campaigns []string
 	sequence  uint64
 }
 
-// trained is a sealed model version.
-type trained struct {
+// trainedModel is a sealed model version.
+type trainedModel struct {
 	line string
 	state.ModelVersion
 	// guessed is true if the training data was inferred from the version's name.
 	guessed bool
 }
 
-func (m *trained) String() string { return m.line + "@" + m.Version }
+func (m *trainedModel) String() string { return m.line + "@" + m.Version }
 
 // load finds the models of both versions and the slices to compare them on.
 func (x *modelComparison) load(s *state.State, both *[2]state.DatasetVersion, line string) error {
@@ -117,21 +117,21 @@ func (x *modelComparison) load(s *state.State, both *[2]state.DatasetVersion, li
 	x.space = space.Space
 	for _, l := range s.ModelLines() {
 		for _, v := range l.Sealed {
-			var on [2]bool
+			var trainedOnSide [2]bool
 			guessed := len(v.TrainedOn) == 0
 			for side, d := range x.datasets {
-				on[side] = slices.Contains(v.TrainedOn, d) || guessed && strings.Replace(v.Version, ".", "@", 1) == d.String()
+				trainedOnSide[side] = slices.Contains(v.TrainedOn, d) || guessed && strings.Replace(v.Version, ".", "@", 1) == d.String()
 			}
-			if on[0] != on[1] && v.Rows > 0 && (line == "" || line == l.Line) {
+			if trainedOnSide[0] != trainedOnSide[1] && v.Rows > 0 && (line == "" || line == l.Line) {
 				side := 0
-				if on[1] {
+				if trainedOnSide[1] {
 					side = 1
 				}
-				x.models[side] = append(x.models[side], trained{l.Line, v, guessed})
+				x.models[side] = append(x.models[side], trainedModel{l.Line, v, guessed})
 			}
 		}
 	}
-	if err := x.choose(); err != nil {
+	if err := x.keepSharedLine(); err != nil {
 		return err
 	}
 	for f := range x.space.Factors {
@@ -139,17 +139,17 @@ func (x *modelComparison) load(s *state.State, both *[2]state.DatasetVersion, li
 			x.slices = append(x.slices, loop.Slice{{Factor: f, Level: level}})
 		}
 	}
-	x.boosted(s, both)
+	x.addBoostedSlices(s, both)
 	x.slices = x.slices[max(0, len(x.slices)-impactSlices):]
 	return nil
 }
 
-// choose keeps only the models of the line that was trained on both versions, if there is one, so that the data is
-// the only difference.
-func (x *modelComparison) choose() error {
+// keepSharedLine keeps only the models of the line that was trained on both versions, if there is one, so that the data
+// is the only difference.
+func (x *modelComparison) keepSharedLine() error {
 	var lines []string
 	for _, a := range x.models[0] {
-		if !slices.Contains(lines, a.line) && slices.ContainsFunc(x.models[1], func(b trained) bool { return b.line == a.line }) {
+		if !slices.Contains(lines, a.line) && slices.ContainsFunc(x.models[1], func(b trainedModel) bool { return b.line == a.line }) {
 			lines = append(lines, a.line)
 		}
 	}
@@ -158,7 +158,7 @@ func (x *modelComparison) choose() error {
 	}
 	for side := range x.models {
 		if len(lines) == 1 {
-			x.models[side] = slices.DeleteFunc(x.models[side], func(m trained) bool { return m.line != lines[0] })
+			x.models[side] = slices.DeleteFunc(x.models[side], func(m trainedModel) bool { return m.line != lines[0] })
 		}
 		if len(x.models[side]) == 0 {
 			return &loop.Error{Field: "dataset", Problem: fmt.Sprintf("no sealed model is known to be trained on %s but not on the other version", x.datasets[side]),
@@ -169,8 +169,8 @@ func (x *modelComparison) choose() error {
 	return nil
 }
 
-// boosted adds the slices that the versions' campaigns boosted, translated to the latest space version.
-func (x *modelComparison) boosted(s *state.State, both *[2]state.DatasetVersion) {
+// addBoostedSlices adds the slices that the versions' campaigns boosted, translated to the latest space version.
+func (x *modelComparison) addBoostedSlices(s *state.State, both *[2]state.DatasetVersion) {
 	known := map[string]bool{}
 	for _, slice := range x.slices {
 		known[x.space.Describe(slice)] = true
@@ -183,12 +183,12 @@ func (x *modelComparison) boosted(s *state.State, both *[2]state.DatasetVersion)
 				continue
 			}
 			decided := &round.Decided.Round
-			then, ok := s.Space(round.Decided.Space, decided.SpaceVersion)
-			at := slices.IndexFunc(decided.Components, func(k loop.Component) bool { return k.Domain == selected.Domain && k.Number == selected.Component })
-			if !ok || at < 0 || len(decided.Components[at].Slice) == 0 {
+			roundSpace, ok := s.Space(round.Decided.Space, decided.SpaceVersion)
+			index := slices.IndexFunc(decided.Components, func(k loop.Component) bool { return k.Domain == selected.Domain && k.Number == selected.Component })
+			if !ok || index < 0 || len(decided.Components[index].Slice) == 0 {
 				continue
 			}
-			slice, err := spec.PredicatesOf(x.space, "slice", then.Space.Names(decided.Components[at].Slice))
+			slice, err := spec.PredicatesOf(x.space, "slice", roundSpace.Space.Names(decided.Components[index].Slice))
 			if err != nil { // the space no longer has these levels
 				continue
 			}
@@ -232,8 +232,8 @@ func (x *modelComparison) notes(paired bool) []string {
 	if la, lb := x.models[0][0].line, x.models[1][0].line; la != lb {
 		notes = append(notes, fmt.Sprintf("The models are of different lines, %s and %s: any other difference between the lines confounds the comparison.", la, lb))
 	}
-	if ours, theirs := x.otherDatasets(0), x.otherDatasets(1); !slices.Equal(ours, theirs) {
-		notes = append(notes, fmt.Sprintf("Besides, the models of %s were trained on %s, and those of %s on %s.", x.datasets[0], orNothing(ours), x.datasets[1], orNothing(theirs)))
+	if othersA, othersB := x.otherDatasets(0), x.otherDatasets(1); !slices.Equal(othersA, othersB) {
+		notes = append(notes, fmt.Sprintf("Besides, the models of %s were trained on %s, and those of %s on %s.", x.datasets[0], orNothing(othersA), x.datasets[1], orNothing(othersB)))
 	}
 	var guessed []string
 	for side := range x.models {

@@ -10,11 +10,11 @@ import (
 	"hone/server/httpapi/route"
 )
 
-type collection struct {
+type collectRequest struct {
 	Body api.Collect
 }
 
-func (c *routes) collections(to huma.API) {
+func (c *routes) registerCollection(to huma.API) {
 	o := route.Operation(http.MethodPost, "/v1/lake/collect", "collect-lake", "Garbage-collect the lake", "Lake", api.RoleOperator)
 	o.Description = "Closes the lake's epoch and deletes unreferenced objects from it and from earlier epochs. Also deletes " +
 		"staged files of settled or unknown units, such as those left by lost workers, and of imports that were " +
@@ -23,6 +23,6 @@ func (c *routes) collections(to huma.API) {
 	huma.Register(to, o, route.Handler(c, c.collect))
 }
 
-func (c *routes) collect(ctx context.Context, in *collection) (api.Collected, error) {
+func (c *routes) collect(ctx context.Context, in *collectRequest) (api.Collected, error) {
 	return runOperation(ctx, c, api.Operate{Collect: &in.Body}, func(r *api.OperationResult) *api.Collected { return r.Collected })
 }

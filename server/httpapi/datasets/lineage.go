@@ -15,7 +15,7 @@ import (
 
 // why returns a sample's lineage: the round that requested it, and the models trained on it. Only the location of
 // its row comes from the view; the rest comes from the decisions in the state.
-func (c *routes) why(ctx context.Context, in *digestOf) (out api.Why, err error) {
+func (c *routes) why(ctx context.Context, in *digestPath) (out api.Why, err error) {
 	digest, err := loop.ParseDigest(in.Digest)
 	if err != nil {
 		return out, err
@@ -33,14 +33,14 @@ func (c *routes) why(ctx context.Context, in *digestOf) (out api.Why, err error)
 		return out, notCommitted("digest", digest)
 	}
 	for i := range kept {
-		made, err := c.made(ctx, &kept[i])
+		made, err := c.describeLineage(ctx, &kept[i])
 		if err != nil {
 			return out, err
 		}
 		if review := reviews[made.Sample]; review != nil {
 			made.Review, made.RejectedBy = route.Review(review), review.Sample.RejectedBy
 		}
-		if i >= committed { // the datasets that made found hold another attempt
+		if i >= committed { // the sample is not committed, so the datasets that describeLineage found contain another attempt
 			made.Datasets, made.Models, made.NamedAfter = nil, nil, nil
 			if made.RejectedBy == "" {
 				made.Withdrawn = "yes; versions that were published with it have an advisory"
@@ -83,8 +83,8 @@ func (c *routes) scoresOf(ctx context.Context, campaign string, digest loop.Dige
 			return // skip the query, which would dominate the request's latency
 		}
 		name := ""
-		if asked, ok := s.Asked(campaign); ok {
-			name = asked.Space
+		if definition, ok := s.Asked(campaign); ok {
+			name = definition.Space
 		} else if d, ok := s.Dataset(campaign, 0); ok && d.Import != nil {
 			name = d.Import.Space
 		}
@@ -122,10 +122,10 @@ func notCommitted(field string, digest loop.Digest) error {
 	return loop.NotFound(field, "there is no committed sample %s; if it was withdrawn or erased, hone dataset show gives the reason", digest)
 }
 
-func (c *routes) made(ctx context.Context, k *loop.KeptSample) (out api.Made, err error) {
+func (c *routes) describeLineage(ctx context.Context, k *loop.KeptSample) (out api.Made, err error) {
 	out = api.Made{Campaign: k.Campaign, Round: k.Name.Round, Sample: sampleName(k.Campaign, k.Name)}
 	c.View(ctx, func(s *state.State) {
-		out.Datasets = holding(s, k)
+		out.Datasets = versionsContaining(s, k)
 		out.Models, out.NamedAfter = trainedOn(s, out.Datasets)
 		if d, ok := s.Dataset(k.Campaign, k.Name.Round); ok && k.Imported && contains(d.Advisory, k.Name) {
 			out.Withdrawn = "yes"
@@ -143,18 +143,18 @@ func (c *routes) made(ctx context.Context, k *loop.KeptSample) (out api.Made, er
 	if err != nil {
 		return out, err
 	}
-	shown, err := x.scenario(k.Name)
+	scenario, err := x.scenario(k.Name)
 	if err != nil {
 		return out, err
 	}
 	var all []string
-	for f, code := range shown.Codes {
+	for f, code := range scenario.Codes {
 		if code != loop.Absent {
 			all = append(all, x.space.Factors[f].Name+"="+x.space.Factors[f].Levels[code].Name)
 		}
 	}
 	out.Shows = strings.Join(all, " ∧ ")
-	drawn, err := x.assetsOf(ctx, shown, k.Name)
+	drawn, err := x.assetsOf(ctx, scenario, k.Name)
 	if err != nil {
 		return out, err
 	}
@@ -169,7 +169,7 @@ func (c *routes) made(ctx context.Context, k *loop.KeptSample) (out api.Made, er
 		}
 		campaign, _ := s.Campaign(k.Campaign)
 		decided := round.Decided
-		out.Generator, out.Settings = campaign.Campaign.Generator, decided.SettingsFor.Of(decided.Settings, k.Name.Domain, shown.Codes).String()
+		out.Generator, out.Settings = campaign.Campaign.Generator, decided.SettingsFor.Of(decided.Settings, k.Name.Domain, scenario.Codes).String()
 		_, out.GeneratorVersion, _ = strings.Cut(k.Generator, "@")
 		out.Gates, out.GateSetups = k.Gates, addSetups(nil, s, k.Campaign, k.Gates)
 		out.Policy = fmt.Sprintf("%s@%d", decided.Policy, decided.Round.PolicyVersion)
@@ -181,28 +181,28 @@ func (c *routes) made(ctx context.Context, k *loop.KeptSample) (out api.Made, er
 			}
 		}
 		for i := range decided.Round.Components {
-			of := &decided.Round.Components[i]
-			if of.Domain != k.Name.Domain || of.Number != k.Name.Component {
+			component := &decided.Round.Components[i]
+			if component.Domain != k.Name.Domain || component.Number != k.Name.Component {
 				continue
 			}
 			out.Sentence = "deployment shows such scenarios"
-			if fixed := of.Fixed(); len(fixed) > 0 {
+			if fixed := component.Fixed(); len(fixed) > 0 {
 				out.Slice = x.space.Describe(fixed)
 				out.AskedFor += ", for " + out.Slice
 			}
-			if t := decided.Round.TiltOf(of); t != nil {
+			if t := decided.Round.TiltOf(component); t != nil {
 				out.Sentence, out.TiltedBy = "the base draws such scenarios, more often those whose samples scored high", t.Models
 			}
-			if of.Reason != nil {
-				out.Sentence = of.Reason.Sentence
+			if component.Reason != nil {
+				out.Sentence = component.Reason.Sentence
 			}
 		}
 	})
 	return out, nil
 }
 
-// holding returns the dataset versions that contain a sample, sorted by name.
-func holding(s *state.State, k *loop.KeptSample) (all []string) {
+// versionsContaining returns the dataset versions that contain a sample, sorted by name.
+func versionsContaining(s *state.State, k *loop.KeptSample) (all []string) {
 	for _, name := range s.Datasets() {
 		for _, v := range s.DatasetVersions(name) {
 			// A version with an advisory for a committed sample's index holds an earlier attempt.
@@ -224,16 +224,16 @@ func holding(s *state.State, k *loop.KeptSample) (all []string) {
 
 // trainedOn returns the model versions that are recorded as trained on one of the datasets, and those without a
 // record whose name suggests it: detector@loop.3 was probably trained on loop@3.
-func trainedOn(s *state.State, datasets []string) (said, named []string) {
+func trainedOn(s *state.State, datasets []string) (recorded, inferred []string) {
 	for _, line := range s.ModelLines() {
 		for _, v := range slices.Concat(line.Sealed, line.Open) {
 			switch name := line.Line + "@" + v.Version; {
 			case slices.ContainsFunc(v.TrainedOn, func(d state.DatasetName) bool { return slices.Contains(datasets, d.String()) }):
-				said = append(said, name)
+				recorded = append(recorded, name)
 			case len(v.TrainedOn) == 0 && slices.Contains(datasets, strings.Replace(v.Version, ".", "@", 1)):
-				named = append(named, name)
+				inferred = append(inferred, name)
 			}
 		}
 	}
-	return said, named
+	return recorded, inferred
 }

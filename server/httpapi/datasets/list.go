@@ -11,8 +11,8 @@ import (
 	"hone/server/httpapi/route"
 )
 
-// listing describes the query of a route that lists dataset versions.
-func listing(o huma.Operation) huma.Operation {
+// withListDescription describes the query of a route that lists dataset versions.
+func withListDescription(o huma.Operation) huma.Operation {
 	o.Description = "q searches names, campaigns, splits and owners. The sort keys are name (and then version), samples and published."
 	return o
 }
@@ -23,22 +23,22 @@ var datasetOrders = route.Orders[*state.DatasetVersion]{
 	"published": route.By(func(d *state.DatasetVersion) uint64 { return d.Sequence }),
 }
 
-// list returns a page of the versions that all finds.
-func (c *routes) list(ctx context.Context, q api.ListQuery, all func(*state.State) []state.DatasetVersion) (api.DatasetList, error) {
+// list returns a page of the versions that findVersions returns.
+func (c *routes) list(ctx context.Context, q api.ListQuery, findVersions func(*state.State) []state.DatasetVersion) (api.DatasetList, error) {
 	page, err := route.NewPage(q, "name", datasetOrders)
 	if err != nil {
 		return api.DatasetList{}, err
 	}
 	out := api.DatasetList{Datasets: []api.Dataset{}}
 	c.View(ctx, func(s *state.State) {
-		versions := all(s)
+		versions := findVersions(s)
 		for i := range versions {
 			if d := &versions[i]; page.Matches(d.Name, d.Campaign, d.Split, d.Owner) {
 				page.Add(d)
 			}
 		}
 		for _, d := range page.Entries() {
-			out.Datasets = append(out.Datasets, dataset(d))
+			out.Datasets = append(out.Datasets, datasetResponse(d))
 		}
 	})
 	out.Total = page.Total

@@ -30,37 +30,37 @@ type mixSource struct {
 
 // mix publishes samples of several versions as one version, at the requested shares. Samples keep their importance
 // weights: each weighted source matches the target distribution, and so does any mix of them.
-func (c *routes) mix(ctx context.Context, what *api.Publish, at operations.At) (api.Published, error) {
-	if len(what.Where) > 0 {
+func (c *routes) mix(ctx context.Context, request *api.Publish, progress operations.At) (api.Published, error) {
+	if len(request.Where) > 0 {
 		return api.Published{}, &loop.Error{Field: "where", Problem: "a filter cannot be combined with several sources", Remedy: "publish the filtered subset first, then mix it"}
 	}
 	for tries := 0; ; tries++ {
-		all, sequence, err := c.mixSources(ctx, what)
+		all, sequence, err := c.mixSources(ctx, request)
 		if err != nil {
 			return api.Published{}, err
 		}
-		if err := allocateShares(all, what.Mix); err != nil {
+		if err := allocateShares(all, request.Mix); err != nil {
 			return api.Published{}, err
 		}
-		command := state.Publish{Name: what.Name, Owner: what.Owner, Reason: what.Reason, Sequence: sequence}
+		command := state.Publish{Name: request.Name, Owner: request.Owner, Reason: request.Reason, Sequence: sequence}
 		revoked := uint64(0)
 		for i := range all {
 			x := &all[i]
 			revoked += x.from.Revoked()
 			command.Sources = append(command.Sources, state.Source{Dataset: x.from.Name, Version: x.from.Version, Campaign: x.from.Campaign, Selection: x.selection()})
 		}
-		v, created, err := c.Coordinator.PublishMixture(ctx, command, c.placed(ctx, all, command.Sources), at)
+		v, created, err := c.Coordinator.PublishMixture(ctx, command, c.mixedSamples(ctx, all, command.Sources), progress)
 		// A concurrent revoke or publish invalidates the selection.
 		if errors.Is(err, loop.ErrConflict) && tries < 3 && ctx.Err() == nil {
 			continue
 		}
-		return api.Published{Dataset: dataset(&v), Created: created, Revoked: int64(revoked)}, err
+		return api.Published{Dataset: datasetResponse(&v), Created: created, Revoked: int64(revoked)}, err
 	}
 }
 
 // mixSources returns the current state of the source versions, and its sequence.
-func (c *routes) mixSources(ctx context.Context, what *api.Publish) (all []mixSource, sequence uint64, err error) {
-	for i, text := range what.Sources {
+func (c *routes) mixSources(ctx context.Context, request *api.Publish) (all []mixSource, sequence uint64, err error) {
+	for i, text := range request.Sources {
 		name, version, err := route.SplitVersion(fmt.Sprintf("sources[%d]", i), text)
 		if err != nil {
 			return nil, 0, err
@@ -110,19 +110,19 @@ func allocateShares(all []mixSource, mix map[string]float64) error {
 	if len(mix) == 0 {
 		return nil
 	}
-	left, rest := 1.0, make([]*mixSource, len(all))
+	shareLeft, rest := 1.0, make([]*mixSource, len(all))
 	for i := range all {
 		rest[i] = &all[i]
 	}
 	type group struct {
 		share     float64
-		of        []*mixSource
+		sources   []*mixSource
 		available uint64
 	}
 	var groups []group
-	add := func(share float64, of []*mixSource) {
-		g := group{share: share, of: of}
-		for _, x := range of {
+	add := func(share float64, sources []*mixSource) {
+		g := group{share: share, sources: sources}
+		for _, x := range sources {
 			g.available += x.available
 		}
 		groups = append(groups, g)
@@ -132,35 +132,35 @@ func allocateShares(all []mixSource, mix map[string]float64) error {
 		if !(share > 0 && share <= 1) {
 			return &loop.Error{Field: "mix." + key, Problem: fmt.Sprintf("%v is not a valid share", share), Remedy: "a number above 0 and at most 1"}
 		}
-		is := func(x *mixSource) bool { return x.from.Name == key || string(x.origin) == key }
-		var own []*mixSource
+		matches := func(x *mixSource) bool { return x.from.Name == key || string(x.origin) == key }
+		var matched []*mixSource
 		for _, x := range rest {
-			if is(x) {
-				own = append(own, x)
+			if matches(x) {
+				matched = append(matched, x)
 			}
 		}
-		if len(own) == 0 {
-			return &loop.Error{Field: "mix." + key, Problem: fmt.Sprintf("no source has the name or origin %q", key), Remedy: "say " + strings.Join(names(all), ", ") + ", real or synthetic"}
+		if len(matched) == 0 {
+			return &loop.Error{Field: "mix." + key, Problem: fmt.Sprintf("no source has the name or origin %q", key), Remedy: "say " + strings.Join(sourceNames(all), ", ") + ", real or synthetic"}
 		}
-		rest = slices.DeleteFunc(rest, is)
-		add(share, own)
-		left -= share
+		rest = slices.DeleteFunc(rest, matches)
+		add(share, matched)
+		shareLeft -= share
 	}
 	switch {
-	case len(rest) > 0 && left > 1e-9:
-		add(left, rest)
-	case len(rest) > 0 || math.Abs(left) > 1e-9:
-		return &loop.Error{Field: "mix", Problem: fmt.Sprintf("the shares sum to %.4g%%", 100*(1-left)), Remedy: "shares of all sources sum to 100%; sources without a share get the rest"}
+	case len(rest) > 0 && shareLeft > 1e-9:
+		add(shareLeft, rest)
+	case len(rest) > 0 || math.Abs(shareLeft) > 1e-9:
+		return &loop.Error{Field: "mix", Problem: fmt.Sprintf("the shares sum to %.4g%%", 100*(1-shareLeft)), Remedy: "shares of all sources sum to 100%; sources without a share get the rest"}
 	}
 	samples := math.Inf(1)
 	for _, g := range groups {
 		samples = min(samples, float64(g.available)/g.share)
 	}
 	for _, g := range groups {
-		take, passed, taken := math.Round(samples*g.share), uint64(0), uint64(0)
-		for _, x := range g.of {
-			passed += x.available
-			x.take = min(uint64(math.Round(take*float64(passed)/float64(g.available)))-taken, x.available)
+		take, cumulative, taken := math.Round(samples*g.share), uint64(0), uint64(0)
+		for _, x := range g.sources {
+			cumulative += x.available
+			x.take = min(uint64(math.Round(take*float64(cumulative)/float64(g.available)))-taken, x.available)
 			taken += x.take
 		}
 	}
@@ -170,7 +170,7 @@ func allocateShares(all []mixSource, mix map[string]float64) error {
 	return nil
 }
 
-func names(all []mixSource) (out []string) {
+func sourceNames(all []mixSource) (out []string) {
 	for i := range all {
 		out = append(out, all[i].from.Name)
 	}
@@ -180,36 +180,36 @@ func names(all []mixSource) (out []string) {
 // selection picks the samples by systematic sampling, so that rounds and components keep their shares and the
 // result is deterministic.
 func (x *mixSource) selection() (out []state.Selected) {
-	passed := uint64(0)
-	for _, of := range x.from.Selection {
-		var gone state.Indices
+	visited := uint64(0)
+	for _, selected := range x.from.Selection {
+		var revoked state.Indices
 		for _, a := range x.from.Advisory {
-			if a.Round == of.Round && a.Domain == of.Domain && a.Component == of.Component {
-				gone = a.Indices
+			if a.Round == selected.Round && a.Domain == selected.Domain && a.Component == selected.Component {
+				revoked = a.Indices
 			}
 		}
 		var indices []uint64
-		for index := range of.Indices.All() {
-			if gone.Contains(index) {
+		for index := range selected.Indices.All() {
+			if revoked.Contains(index) {
 				continue
 			}
-			if passed++; passed*x.take/x.available > (passed-1)*x.take/x.available {
+			if visited++; visited*x.take/x.available > (visited-1)*x.take/x.available {
 				indices = append(indices, index)
 			}
 		}
 		if len(indices) > 0 {
-			out = append(out, state.Selected{Round: of.Round, Domain: of.Domain, Component: of.Component, Indices: state.IndicesOf(indices...)})
+			out = append(out, state.Selected{Round: selected.Round, Domain: selected.Domain, Component: selected.Component, Indices: state.IndicesOf(indices...)})
 		}
 	}
 	return out
 }
 
-// placed yields the samples of a mixed version, under their names in that version.
-func (c *routes) placed(ctx context.Context, all []mixSource, sources []state.Source) iter.Seq2[coordinator.Placed, error] {
+// mixedSamples yields the samples of a mixed version, under their names in that version.
+func (c *routes) mixedSamples(ctx context.Context, all []mixSource, sources []state.Source) iter.Seq2[coordinator.Placed, error] {
 	return func(yield func(coordinator.Placed, error) bool) {
 		for i := range all {
 			n := uint64(0)
-			for sample, err := range c.read(ctx, &all[i].from) {
+			for sample, err := range c.readPlaced(ctx, &all[i].from) {
 				if err != nil {
 					yield(sample, err)
 					return
@@ -234,8 +234,8 @@ func contains(selection []state.Selected, name loop.Name) bool {
 	return ok && selection[i].Indices.Contains(name.Index)
 }
 
-// read yields the manifest rows of a version with the addresses of their samples.
-func (c *routes) read(ctx context.Context, d *state.DatasetVersion) iter.Seq2[coordinator.Placed, error] {
+// readPlaced yields the manifest rows of a version with the addresses of their samples.
+func (c *routes) readPlaced(ctx context.Context, d *state.DatasetVersion) iter.Seq2[coordinator.Placed, error] {
 	return func(yield func(coordinator.Placed, error) bool) {
 		manifest, _, err := c.Objects.OpenObject(ctx, d.Manifest.Key)
 		if err != nil {

@@ -10,17 +10,17 @@ import (
 	"hone/loop"
 )
 
-// origins maps the rows of a mixed version to the rows of its sources.
-type origins struct {
+// mixedSources maps the rows of a mixed version to the rows of its sources.
+type mixedSources struct {
 	sources []*expansion
 	// names has one iterator per source, which yields the selected samples' names in that source, in row order.
 	names []func() (loop.Name, bool)
 	stop  []func()
 }
 
-// origins opens the sources of a mixed version. All are described by the space of the first.
-func (c *routes) origins(ctx context.Context, d *state.DatasetVersion) (*origins, error) {
-	o := &origins{}
+// openSources opens the sources of a mixed version. All are described by the space of the first.
+func (c *routes) openSources(ctx context.Context, d *state.DatasetVersion) (*mixedSources, error) {
+	o := &mixedSources{}
 	for i := range d.Sources {
 		source := &d.Sources[i].Source
 		from, err := c.DatasetVersion(ctx, source.Dataset, source.Version)
@@ -41,7 +41,7 @@ func (c *routes) origins(ctx context.Context, d *state.DatasetVersion) (*origins
 	return o, nil
 }
 
-func (o *origins) close() {
+func (o *mixedSources) close() {
 	for _, stop := range o.stop {
 		stop()
 	}
@@ -60,16 +60,16 @@ func samplesOf(selection []state.Selected) iter.Seq[loop.Name] {
 	}
 }
 
-// of returns a row's source and the corresponding row there. It must be called for every row, in order.
-func (o *origins) of(row *api.ManifestRow) (from *expansion, own api.ManifestRow, err error) {
+// sourceOf returns a row's source and the corresponding row there. It must be called for every row, in order.
+func (o *mixedSources) sourceOf(row *api.ManifestRow) (from *expansion, sourceRow api.ManifestRow, err error) {
 	if row.Round < 1 || row.Round > len(o.sources) {
-		return nil, own, fmt.Errorf("manifest: there is no source %d", row.Round)
+		return nil, sourceRow, fmt.Errorf("manifest: there is no source %d", row.Round)
 	}
 	name, ok := o.names[row.Round-1]()
 	if !ok {
-		return nil, own, fmt.Errorf("manifest: source %d has fewer samples", row.Round)
+		return nil, sourceRow, fmt.Errorf("manifest: source %d has fewer samples", row.Round)
 	}
-	own = *row
-	own.Round, own.Component, own.Index = name.Round, name.Component, name.Index
-	return o.sources[row.Round-1], own, nil
+	sourceRow = *row
+	sourceRow.Round, sourceRow.Component, sourceRow.Index = name.Round, name.Component, name.Index
+	return o.sources[row.Round-1], sourceRow, nil
 }

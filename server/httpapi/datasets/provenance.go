@@ -20,10 +20,10 @@ type Provenances interface {
 	Shared(ctx context.Context, s loop.Selection, begin func(), each func(loop.SharedSample)) error
 }
 
-// holdings are a dataset version's samples from one campaign or imported dataset.
-type holdings struct {
-	// of selects a superset of their rows. selected lists those in the version, and advisory those withdrawn.
-	of                 loop.Selection
+// versionPart is a dataset version's samples from one campaign or imported dataset.
+type versionPart struct {
+	// rows selects a superset of their rows. selected lists those in the version, and advisory those withdrawn.
+	rows               loop.Selection
 	selected, advisory []state.Selected
 	// withdrawn has the provenance of the whole version's withdrawn samples.
 	withdrawn []state.KeptProvenance
@@ -31,7 +31,7 @@ type holdings struct {
 	campaign *loop.Campaign
 }
 
-func (c *routes) holdingsOf(d *state.DatasetVersion) (all []holdings) {
+func (c *routes) partsOf(d *state.DatasetVersion) (all []versionPart) {
 	sources := d.Sources
 	if len(sources) == 0 {
 		sources = []state.Mixed{{Source: state.Source{Dataset: d.Name, Version: d.Version, Campaign: d.Campaign, Selection: d.Selection}, Advisory: d.Advisory}}
@@ -42,12 +42,12 @@ func (c *routes) holdingsOf(d *state.DatasetVersion) (all []holdings) {
 				continue
 			}
 			first, last := source.Selection[0], source.Selection[len(source.Selection)-1]
-			p := holdings{selected: source.Selection, advisory: source.Advisory, withdrawn: d.Provenances,
-				of: loop.Selection{Campaign: cmp.Or(source.Campaign, source.Dataset), Domain: first.Domain, FirstRound: first.Round, LastRound: last.Round, AtLeast: d.Sequence}}
-			if asked, ok := s.Campaign(source.Campaign); ok {
-				p.campaign, p.of.Space = asked.Campaign, asked.Campaign.Space
+			p := versionPart{selected: source.Selection, advisory: source.Advisory, withdrawn: d.Provenances,
+				rows: loop.Selection{Campaign: cmp.Or(source.Campaign, source.Dataset), Domain: first.Domain, FirstRound: first.Round, LastRound: last.Round, AtLeast: d.Sequence}}
+			if campaign, ok := s.Campaign(source.Campaign); ok {
+				p.campaign, p.rows.Space = campaign.Campaign, campaign.Campaign.Space
 			} else if from, ok := s.Dataset(source.Dataset, source.Version); ok && from.Import != nil {
-				p.of.Space = from.Import.Space
+				p.rows.Space = from.Import.Space
 			}
 			all = append(all, p)
 		}
@@ -57,22 +57,22 @@ func (c *routes) holdingsOf(d *state.DatasetVersion) (all []holdings) {
 
 // provenanceIndex looks up the provenance of a campaign's samples.
 type provenanceIndex struct {
-	holdings
+	versionPart
 	settings string
 	runs     []loop.MadeRun
 	// scenarios derives the samples' scenarios, if their settings depend on them.
 	scenarios *expansion
 }
 
-func (c *routes) provenanceIndex(ctx context.Context, p holdings) (m *provenanceIndex, err error) {
-	m = &provenanceIndex{holdings: p, settings: p.campaign.Settings.String()}
+func (c *routes) newProvenanceIndex(ctx context.Context, p versionPart) (m *provenanceIndex, err error) {
+	m = &provenanceIndex{versionPart: p, settings: p.campaign.Settings.String()}
 	if len(p.campaign.SettingsFor) > 0 {
 		if m.scenarios, err = c.newExpansion(ctx, &state.DatasetVersion{Name: p.campaign.Name, Campaign: p.campaign.Name}); err != nil {
 			return nil, err
 		}
 	}
 	if view, ok := c.Samples.(Provenances); ok {
-		m.runs, err = view.MadeRuns(ctx, p.of)
+		m.runs, err = view.MadeRuns(ctx, p.rows)
 	}
 	return m, err
 }
@@ -80,9 +80,9 @@ func (c *routes) provenanceIndex(ctx context.Context, p holdings) (m *provenance
 // uniform reports whether all samples have the same provenance.
 func (m *provenanceIndex) uniform() bool { return len(m.runs) == 1 && m.runs[0].Round == 0 }
 
-// of returns a sample's provenance. That of a withdrawn sample is in the version, if anywhere: its row is gone, and
+// lookup returns a sample's provenance. That of a withdrawn sample is in the version, if anywhere: its row is gone, and
 // another attempt has its index.
-func (m *provenanceIndex) of(name loop.Name) (api.MadeBy, error) {
+func (m *provenanceIndex) lookup(name loop.Name) (api.MadeBy, error) {
 	i, settings := 0, m.settings
 	if m.scenarios != nil {
 		scenario, err := m.scenarios.scenario(name)
@@ -111,18 +111,18 @@ func (m *provenanceIndex) of(name loop.Name) (api.MadeBy, error) {
 // count adds the samples to counts.
 func (m *provenanceIndex) count(counts map[api.MadeBy]int64) error {
 	if m.uniform() && len(m.advisory) == 0 && m.scenarios == nil {
-		by, err := m.of(loop.Name{})
+		madeBy, err := m.lookup(loop.Name{})
 		for _, x := range m.selected {
-			counts[by] += int64(x.Indices.Count())
+			counts[madeBy] += int64(x.Indices.Count())
 		}
 		return err
 	}
 	for name := range samplesOf(m.selected) {
-		by, err := m.of(name)
+		madeBy, err := m.lookup(name)
 		if err != nil {
 			return err
 		}
-		counts[by]++
+		counts[madeBy]++
 	}
 	return nil
 }
@@ -130,11 +130,11 @@ func (m *provenanceIndex) count(counts map[api.MadeBy]int64) error {
 // madeCounts counts the generated samples of a version by provenance.
 func (c *routes) madeCounts(ctx context.Context, d *state.DatasetVersion) ([]api.MadeCount, error) {
 	counts := make(map[api.MadeBy]int64)
-	for _, p := range c.holdingsOf(d) {
+	for _, p := range c.partsOf(d) {
 		if p.campaign == nil {
 			continue
 		}
-		m, err := c.provenanceIndex(ctx, p)
+		m, err := c.newProvenanceIndex(ctx, p)
 		if err != nil {
 			return nil, err
 		}
@@ -143,8 +143,8 @@ func (c *routes) madeCounts(ctx context.Context, d *state.DatasetVersion) ([]api
 		}
 	}
 	all := []api.MadeCount{}
-	for by, n := range counts {
-		all = append(all, api.MadeCount{MadeBy: by, Samples: n})
+	for madeBy, n := range counts {
+		all = append(all, api.MadeCount{MadeBy: madeBy, Samples: n})
 	}
 	slices.SortFunc(all, func(a, b api.MadeCount) int {
 		return cmp.Or(cmp.Compare(b.Samples, a.Samples), cmp.Compare(a.Generator, b.Generator), cmp.Compare(a.Settings, b.Settings), cmp.Compare(a.Gates, b.Gates))
@@ -170,7 +170,7 @@ func addSetups(all []api.GateSetup, s *state.State, campaign, gates string) []ap
 
 // addVersionSetups is like addSetups for the campaigns of a dataset version.
 func (c *routes) addVersionSetups(all []api.GateSetup, d *state.DatasetVersion, gates string) []api.GateSetup {
-	for _, p := range c.holdingsOf(d) {
+	for _, p := range c.partsOf(d) {
 		if p.campaign != nil {
 			c.Node.View(func(s *state.State) { all = addSetups(all, s, p.campaign.Name, gates) })
 		}
@@ -178,41 +178,41 @@ func (c *routes) addVersionSetups(all []api.GateSetup, d *state.DatasetVersion, 
 	return all
 }
 
-type provenanceOf struct {
+type provenanceRequest struct {
 	Name    string `path:"name" example:"loop"`
 	Version int    `path:"version" minimum:"1"`
 	Shared  bool   `query:"shared" doc:"Also count the samples whose content is in the other split of the space"`
 }
 
-func (c *routes) provenance(ctx context.Context, in *provenanceOf) (out api.Provenance, err error) {
+func (c *routes) provenance(ctx context.Context, in *provenanceRequest) (out api.Provenance, err error) {
 	d, err := c.DatasetVersion(ctx, in.Name, in.Version)
 	if err != nil {
 		return out, err
 	}
-	view, can := c.Samples.(Provenances)
+	view, hasProvenance := c.Samples.(Provenances)
 	if out.Made, err = c.madeCounts(ctx, &d); err != nil {
 		return out, err
 	}
 	for _, m := range out.Made {
 		out.GateSetups = c.addVersionSetups(out.GateSetups, &d, m.Gates)
 	}
-	if !in.Shared || !can {
+	if !in.Shared || !hasProvenance {
 		return out, nil
 	}
 	shared := make(map[string]int64)
-	for _, p := range c.holdingsOf(&d) {
-		own := make(map[string]int64)
-		p.of.AtLeast = c.Node.Sequence()
-		err := view.Shared(ctx, p.of, func() { clear(own) }, func(s loop.SharedSample) {
-			name := loop.Name{Domain: p.of.Domain, Round: s.Place.Round, Component: s.Place.Component, Index: s.Place.Index}
+	for _, p := range c.partsOf(&d) {
+		inPart := make(map[string]int64)
+		p.rows.AtLeast = c.Node.Sequence()
+		err := view.Shared(ctx, p.rows, func() { clear(inPart) }, func(s loop.SharedSample) {
+			name := loop.Name{Domain: p.rows.Domain, Round: s.Place.Round, Component: s.Place.Component, Index: s.Place.Index}
 			if contains(p.selected, name) && (p.campaign == nil || !contains(p.advisory, name)) {
-				own[s.With]++
+				inPart[s.With]++
 			}
 		})
 		if err != nil {
 			return out, err
 		}
-		for with, n := range own {
+		for with, n := range inPart {
 			shared[with] += n
 		}
 	}

@@ -9,14 +9,14 @@ import (
 // routes is the receiver of the package's handlers.
 type routes struct {
 	*route.Server
-	addresses addresses
+	addresses addressCache
 }
 
 // Register adds the routes for datasets, samples, the lake and long-running operations.
 func Register(to huma.API, s *route.Server) {
-	c := &routes{Server: s, addresses: addresses{objects: s.Objects}}
-	c.datasets(to)
-	c.samples(to)
-	c.collections(to)
-	c.operations(to)
+	c := &routes{Server: s, addresses: addressCache{objects: s.Objects}}
+	c.registerDatasets(to)
+	c.registerSamples(to)
+	c.registerCollection(to)
+	c.registerOperations(to)
 }

@@ -19,7 +19,7 @@ import (
 	"hone/server/httpapi/route"
 )
 
-type rowsOf struct {
+type rowsRequest struct {
 	Name    string `path:"name" example:"loop"`
 	Version int    `path:"version" minimum:"1"`
 	From    int64  `query:"from" minimum:"0" doc:"The first row to return, counted from 0. Use it to resume a download"`
@@ -28,7 +28,7 @@ type rowsOf struct {
 // rows streams the samples of a version with their scenarios. Scenarios are not stored: a sample's name determines
 // its scenario (I4), so it is recomputed, even for a revoked sample. Only the scenarios of imported samples come
 // from the view, which keeps all that are not erased.
-func (c *routes) rows(ctx context.Context, in *rowsOf) (*huma.StreamResponse, error) {
+func (c *routes) rows(ctx context.Context, in *rowsRequest) (*huma.StreamResponse, error) {
 	d, err := c.ReadableVersion(ctx, in.Name, in.Version)
 	if err != nil {
 		return nil, c.Problem(ctx, err)
@@ -49,14 +49,14 @@ func (c *routes) rows(ctx context.Context, in *rowsOf) (*huma.StreamResponse, er
 		x.close()
 		return nil, c.Problem(ctx, fmt.Errorf("open manifest: %w", err))
 	}
-	return &huma.StreamResponse{Body: func(answer huma.Context) {
+	return &huma.StreamResponse{Body: func(response huma.Context) {
 		defer object.Close()
 		defer x.close()
-		answer.SetHeader("Content-Type", api.NDJSON)
-		to := bufio.NewWriterSize(answer.BodyWriter(), 1<<16)
-		err := x.write(ctx, to, object, in.From)
+		response.SetHeader("Content-Type", api.NDJSON)
+		w := bufio.NewWriterSize(response.BodyWriter(), 1<<16)
+		err := x.write(ctx, w, object, in.From)
 		if err == nil {
-			err = to.Flush()
+			err = w.Flush()
 		}
 		if err != nil {
 			// The status has been sent, so abort the connection, as in send.
@@ -68,7 +68,8 @@ func (c *routes) rows(ctx context.Context, in *rowsOf) (*huma.StreamResponse, er
 	}}, nil
 }
 
-// expansion recomputes the scenarios of a version's samples.
+// expansion expands the manifest rows of a dataset version into full rows: it recomputes the samples' scenarios, and
+// looks up their provenance and assets.
 type expansion struct {
 	node    *replica.Node
 	version *state.DatasetVersion
@@ -81,7 +82,7 @@ type expansion struct {
 	view route.Samples
 	page []loop.ImportedSample
 	// origins is set for a mixed version.
-	origins *origins
+	origins *mixedSources
 	// provenanceIndex is set by addProvenance, for a version of a campaign.
 	provenanceIndex *provenanceIndex
 	// assets is the space's list of assets by slot, once it has been read from objects.
@@ -96,8 +97,8 @@ func (c *routes) addProvenance(ctx context.Context, x *expansion) (err error) {
 		sources = x.origins.sources
 	}
 	for _, source := range sources {
-		if held := c.holdingsOf(source.version); len(held) == 1 && held[0].campaign != nil {
-			if source.provenanceIndex, err = c.provenanceIndex(ctx, held[0]); err != nil {
+		if parts := c.partsOf(source.version); len(parts) == 1 && parts[0].campaign != nil {
+			if source.provenanceIndex, err = c.newProvenanceIndex(ctx, parts[0]); err != nil {
 				return err
 			}
 		}
@@ -119,14 +120,14 @@ func (c *routes) newExpansion(ctx context.Context, d *state.DatasetVersion) (*ex
 	}
 	if len(d.Sources) > 0 {
 		var err error
-		if x.origins, err = c.origins(ctx, d); err == nil {
+		if x.origins, err = c.openSources(ctx, d); err == nil {
 			x.space = x.origins.sources[0].space
 		}
 		return x, err
 	}
 	ok := false
 	c.View(ctx, func(s *state.State) {
-		if campaign, there := s.Campaign(d.Campaign); there {
+		if campaign, exists := s.Campaign(d.Campaign); exists {
 			space, _ := s.Space(campaign.Campaign.Space, campaign.SpaceVersion)
 			x.space, x.seed, ok = space.Space, campaign.Campaign.Seed, space.Space != nil
 		}
@@ -214,8 +215,8 @@ func (x *expansion) header() api.RowsHeader {
 }
 
 // write writes a header and the rows of a manifest, skipping the rows before first.
-func (x *expansion) write(ctx context.Context, to io.Writer, manifest io.Reader, first int64) error {
-	lines := json.NewEncoder(to)
+func (x *expansion) write(ctx context.Context, w io.Writer, manifest io.Reader, first int64) error {
+	lines := json.NewEncoder(w)
 	lines.SetEscapeHTML(false)
 	if err := lines.Encode(x.header()); err != nil {
 		return err
@@ -226,9 +227,9 @@ func (x *expansion) write(ctx context.Context, to io.Writer, manifest io.Reader,
 			return err
 		}
 		// Skipped rows must also go through origins, which matches rows to sources by position.
-		from, own := x, row
+		source, sourceRow := x, row
 		if x.origins != nil {
-			if from, own, err = x.origins.of(&row); err != nil {
+			if source, sourceRow, err = x.origins.sourceOf(&row); err != nil {
 				return err
 			}
 		}
@@ -245,7 +246,7 @@ func (x *expansion) write(ctx context.Context, to io.Writer, manifest io.Reader,
 			}
 			continue
 		}
-		described, err := from.describe(ctx, &own)
+		described, err := source.describe(ctx, &sourceRow)
 		if err != nil {
 			return err
 		}
@@ -254,7 +255,7 @@ func (x *expansion) write(ctx context.Context, to io.Writer, manifest io.Reader,
 			if err != nil {
 				return err
 			}
-			described.From = fmt.Sprintf("%s@%d/%s", from.version.Name, from.version.Version, described.Key)
+			described.From = fmt.Sprintf("%s@%d/%s", source.version.Name, source.version.Version, described.Key)
 			described.ManifestRow, described.Key, described.Example = row, name.Key(), described.From
 		}
 		if err := lines.Encode(described); err != nil {
@@ -280,7 +281,7 @@ func (x *expansion) describe(ctx context.Context, row *api.ManifestRow) (out api
 	scenario, err := x.scenario(name)
 	out = api.Row{ManifestRow: *row, Key: name.Key(), Seed: loop.SampleSeed(x.seed, name), Described: api.Describe(x.space, scenario)}
 	if x.provenanceIndex != nil && err == nil {
-		out.MadeBy, err = x.provenanceIndex.of(name)
+		out.MadeBy, err = x.provenanceIndex.lookup(name)
 	}
 	if err != nil {
 		return out, err
@@ -295,8 +296,8 @@ func (x *expansion) describe(ctx context.Context, row *api.ManifestRow) (out api
 	return out, err
 }
 
-// shown returns a sample's scenario. That of an imported sample refers to the latest space version.
-func (x *expansion) shown(ctx context.Context, row *api.ManifestRow) (loop.Scenario, error) {
+// scenarioOfRow returns a sample's scenario. That of an imported sample refers to the latest space version.
+func (x *expansion) scenarioOfRow(ctx context.Context, row *api.ManifestRow) (loop.Scenario, error) {
 	if x.version.Import != nil {
 		s, err := x.imported(ctx, row)
 		if err != nil {

@@ -13,17 +13,17 @@ import (
 	"hone/server/httpapi/route"
 )
 
-type digestOf struct {
+type digestPath struct {
 	Digest string `path:"digest" example:"sha256:9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08"`
 }
 
-type wanted struct {
+type samplesRequest struct {
 	Body api.Wanted
 }
 
 const tarType = "application/x-tar"
 
-func (c *routes) samples(to huma.API) {
+func (c *routes) registerSamples(to huma.API) {
 	huma.Register(to, route.Streams(route.Operation(http.MethodGet, "/v1/samples/{digest}", "sample", "Download a sample", "Samples", api.RoleViewer), tarType,
 		"A tar of the sample's members, named KEY.EXT"), c.sample)
 	huma.Register(to, route.Streams(route.Operation(http.MethodPost, "/v1/samples", "samples", "Download a batch of samples", "Samples", api.RoleViewer), tarType,
@@ -35,34 +35,34 @@ func (c *routes) samples(to huma.API) {
 	huma.Register(to, o, route.Handler(c, c.withdraw))
 }
 
-func (c *routes) sample(ctx context.Context, in *digestOf) (*huma.StreamResponse, error) {
+func (c *routes) sample(ctx context.Context, in *digestPath) (*huma.StreamResponse, error) {
 	digest, err := loop.ParseDigest(in.Digest)
 	if err != nil {
 		return nil, c.Problem(ctx, err)
 	}
-	at, err := c.located(ctx, []loop.Digest{digest})
+	addresses, err := c.locate(ctx, []loop.Digest{digest})
 	if err != nil {
 		return nil, c.Problem(ctx, err)
 	}
-	return c.send(ctx, at), nil
+	return c.send(ctx, addresses), nil
 }
 
-func (c *routes) manySamples(ctx context.Context, in *wanted) (*huma.StreamResponse, error) {
-	at, err := c.wanted(ctx, &in.Body)
+func (c *routes) manySamples(ctx context.Context, in *samplesRequest) (*huma.StreamResponse, error) {
+	addresses, err := c.wantedAddresses(ctx, &in.Body)
 	if err != nil {
 		return nil, c.Problem(ctx, err)
 	}
-	return c.send(ctx, at), nil
+	return c.send(ctx, addresses), nil
 }
 
-func (c *routes) wanted(ctx context.Context, w *api.Wanted) ([]loop.Address, error) {
+func (c *routes) wantedAddresses(ctx context.Context, w *api.Wanted) ([]loop.Address, error) {
 	switch {
 	case len(w.Digests)+len(w.Rows) == 0: // minItems does not apply to null
 		return nil, &loop.Error{Field: "digests", Problem: "no samples were requested", Remedy: "give digests, or a dataset and rows"}
 	case len(w.Digests) > 0 && (len(w.Rows) > 0 || w.Dataset != ""):
 		return nil, &loop.Error{Field: "digests", Problem: "both digests and dataset rows are set", Remedy: "give digests, or a dataset and rows"}
 	case len(w.Digests) > 0:
-		return c.located(ctx, w.Digests)
+		return c.locate(ctx, w.Digests)
 	}
 	name, version, err := route.SplitVersion("dataset", w.Dataset)
 	if err != nil {
@@ -75,35 +75,35 @@ func (c *routes) wanted(ctx context.Context, w *api.Wanted) ([]loop.Address, err
 	if err != nil {
 		return nil, err
 	}
-	return c.addresses.of(ctx, &d, w.Rows)
+	return c.addresses.lookup(ctx, &d, w.Rows)
 }
 
-// located returns the addresses of samples.
-func (c *routes) located(ctx context.Context, digests []loop.Digest) ([]loop.Address, error) {
+// locate returns the addresses of samples.
+func (c *routes) locate(ctx context.Context, digests []loop.Digest) ([]loop.Address, error) {
 	found, err := c.Samples.Locate(ctx, digests)
 	if err != nil {
 		return nil, err
 	}
-	at := make([]loop.Address, len(digests))
+	addresses := make([]loop.Address, len(digests))
 	for i, d := range digests {
 		var ok bool
-		if at[i], ok = found[d]; !ok {
+		if addresses[i], ok = found[d]; !ok {
 			return nil, loop.NotFound("digest", "there is no committed sample %s", d)
 		}
 	}
-	return at, nil
+	return addresses, nil
 }
 
 // send sends samples as one tar.
 func (c *routes) send(ctx context.Context, samples []loop.Address) *huma.StreamResponse {
-	return &huma.StreamResponse{Body: func(answer huma.Context) {
-		answer.SetHeader("Content-Type", tarType)
-		to := bufio.NewWriterSize(answer.BodyWriter(), 1<<16)
+	return &huma.StreamResponse{Body: func(response huma.Context) {
+		response.SetHeader("Content-Type", tarType)
+		to := bufio.NewWriterSize(response.BodyWriter(), 1<<16)
 		defer to.Flush() //nolint:errcheck // it fails if the client has disconnected
-		for _, at := range samples {
-			bytes, err := c.Objects.ReadRange(ctx, at.Key, at.Offset, at.Length)
+		for _, address := range samples {
+			bytes, err := c.Objects.ReadRange(ctx, address.Key, address.Offset, address.Length)
 			if err != nil && ctx.Err() == nil {
-				c.Logger.Error("cannot read sample", "pack", at.Key, "offset", at.Offset, "error", err)
+				c.Logger.Error("cannot read sample", "pack", address.Key, "offset", address.Offset, "error", err)
 			}
 			if err == nil {
 				_, err = to.Write(bytes) // fails if the client has disconnected

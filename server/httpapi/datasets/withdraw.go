@@ -23,7 +23,7 @@ func (c *routes) withdraw(ctx context.Context, in *withdrawRequest) (out api.Wit
 	for tries := 0; ; tries++ {
 		command := state.Revoke{Author: in.Body.Author, Reason: in.Body.Reason}
 		command.Revise = c.Node.EncodingVersion() >= state.Revising
-		if err = c.find(ctx, &in.Body, &command); err != nil {
+		if err = c.addSamplesToRevoke(ctx, &in.Body, &command); err != nil {
 			return out, err
 		}
 		event, err := c.Node.Propose(ctx, state.Command{Revoke: &command})
@@ -52,9 +52,9 @@ func (c *routes) withdraw(ctx context.Context, in *withdrawRequest) (out api.Wit
 	}
 }
 
-// find adds the samples to revoke to command.
-func (c *routes) find(ctx context.Context, asked *api.Withdraw, command *state.Revoke) error {
-	digests := asked.Digests
+// addSamplesToRevoke adds the samples to revoke to command.
+func (c *routes) addSamplesToRevoke(ctx context.Context, request *api.Withdraw, command *state.Revoke) error {
+	digests := request.Digests
 	var sequence uint64
 	c.View(ctx, func(s *state.State) { sequence = s.Sequence() })
 	kept, err := c.Samples.Kept(ctx, digests, sequence)
@@ -66,16 +66,16 @@ func (c *routes) find(ctx context.Context, asked *api.Withdraw, command *state.R
 			return notCommitted("digests", digest)
 		}
 	}
-	named := func(k loop.KeptSample, only string) bool {
+	matches := func(k loop.KeptSample, only string) bool {
 		return only == k.Campaign || only == sampleName(k.Campaign, k.Name)
 	}
-	for _, only := range asked.Only {
-		if !slices.ContainsFunc(kept, func(k loop.KeptSample) bool { return named(k, only) }) {
+	for _, only := range request.Only {
+		if !slices.ContainsFunc(kept, func(k loop.KeptSample) bool { return matches(k, only) }) {
 			return loop.NotFound("only", "no committed sample with these digests is %q or is of that campaign; hone sample why lists their names", only)
 		}
 	}
 	for _, k := range kept {
-		if len(asked.Only) > 0 && !slices.ContainsFunc(asked.Only, func(only string) bool { return named(k, only) }) {
+		if len(request.Only) > 0 && !slices.ContainsFunc(request.Only, func(only string) bool { return matches(k, only) }) {
 			continue
 		}
 		// A campaign's dataset belongs to the campaign's owner.

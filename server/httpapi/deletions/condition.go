@@ -17,18 +17,19 @@ import (
 // lostColumns matches the columns whose values are gone with the row of a withdrawn sample.
 var lostColumns = regexp.MustCompile(`(?i)\b(seed|importance_weight|worker|generator|committed_at|pack|offset|length|millis|scores|gates|judge)\b`)
 
-// withdrawnAtOnce bounds the withdrawn samples in the text of one query.
-const withdrawnAtOnce = 5000
+// maxWithdrawnPerQuery bounds the withdrawn samples in the text of one query.
+const maxWithdrawnPerQuery = 5000
 
 // attempts returns a subquery for the committed and the rejected samples of the request's space.
-func (s *search) attempts(ctx context.Context) (string, error) {
-	schema, err := s.schemaOf(ctx, s.asked.Space, s.Node.Sequence())
+func (s *traceSearch) attempts(ctx context.Context) (string, error) {
+	schema, err := s.schemaOf(ctx, s.request.Space, s.Node.Sequence())
 	return fmt.Sprintf("(FROM %[1]s.samples UNION ALL BY NAME FROM %[1]s.verdicts)", api.SQLName(schema)), err
 }
 
-// matching returns the digests that the request's condition selects, among committed, rejected and withdrawn samples.
-func (s *search) matching(ctx context.Context) ([]loop.Digest, error) {
-	if err := checkCondition(s.asked.Where); err != nil {
+// matchingDigests returns the digests that the request's condition selects, among committed, rejected and withdrawn
+// samples.
+func (s *traceSearch) matchingDigests(ctx context.Context) ([]loop.Digest, error) {
+	if err := checkCondition(s.request.Where); err != nil {
 		return nil, err
 	}
 	attempts, err := s.attempts(ctx)
@@ -40,17 +41,17 @@ func (s *search) matching(ctx context.Context) ([]loop.Digest, error) {
 		// The samples of a mixture are in its sources too.
 		if err == nil && v.Campaign != "" && v.Revoked() > v.Erased() {
 			var found []occurrence
-			found, err = s.withdrawn(ctx, &v)
+			found, err = s.withdrawnFrom(ctx, &v)
 			published = append(published, slices.DeleteFunc(found, func(o occurrence) bool { return v.ErasureOf(o.row) != nil })...)
 		}
 	}
 	if err == nil {
 		err = s.matchWithdrawn(ctx, attempts, published)
 	}
-	// The purge of any erasure removes all unused samples. So they matter only if nothing else matches.
+	// The purge after any erasure removes all unused samples anyway, so they matter only if nothing else matches.
 	if err == nil && len(s.wanted) == 0 {
 		var unused []occurrence
-		if unused, err = s.unused(ctx); err == nil {
+		if unused, err = s.unusedSamples(ctx); err == nil {
 			err = s.matchWithdrawn(ctx, attempts, unused)
 		}
 	}
@@ -59,16 +60,16 @@ func (s *search) matching(ctx context.Context) ([]loop.Digest, error) {
 
 // match adds the digests of a subquery's rows that match the condition. If strict is set, a row for which the condition
 // is NULL is an error.
-func (s *search) match(ctx context.Context, from string, strict bool) error {
-	rows, err := s.query(ctx, s.asked.Space, loop.SampleParts, fmt.Sprintf("SELECT DISTINCT digest, _match FROM (SELECT digest, %%[2]s::BOOLEAN AS _match FROM %s samples) WHERE digest IS NOT NULL AND coalesce(_match, %t)",
-		strings.ReplaceAll(from, "%", "%%"), strict), s.asked.Where)
+func (s *traceSearch) match(ctx context.Context, from string, strict bool) error {
+	rows, err := s.query(ctx, s.request.Space, loop.SampleParts, fmt.Sprintf("SELECT DISTINCT digest, _match FROM (SELECT digest, %%[2]s::BOOLEAN AS _match FROM %s samples) WHERE digest IS NOT NULL AND coalesce(_match, %t)",
+		strings.ReplaceAll(from, "%", "%%"), strict), s.request.Where)
 	for _, row := range rows {
-		digest, err := loop.ParseDigest(text(row[0]))
+		digest, err := loop.ParseDigest(cellText(row[0]))
 		if err != nil {
 			return err
 		}
 		if s.wanted[digest] = true; row[1] == nil {
-			column := lostColumns.FindString(s.asked.Where)
+			column := lostColumns.FindString(s.request.Where)
 			return &loop.Error{Field: "where", Problem: fmt.Sprintf("the withdrawn sample %s may match, but its %s is no longer known; nothing was erased", digest, column),
 				Remedy: fmt.Sprintf("select by campaign, round or factors; or add AND %s IS NOT NULL to leave out withdrawn samples", api.SQLName(column))}
 		}
@@ -77,12 +78,12 @@ func (s *search) match(ctx context.Context, from string, strict bool) error {
 }
 
 // matchWithdrawn is like match for samples without a row. It derives their columns from their names (I4).
-func (s *search) matchWithdrawn(ctx context.Context, attempts string, all []occurrence) error {
+func (s *traceSearch) matchWithdrawn(ctx context.Context, attempts string, all []occurrence) error {
 	rows, samplers := map[string]map[string]any{}, map[component]*loop.Sampler{}
 	for _, o := range all {
 		var d loop.Definition
-		s.Node.View(func(now *state.State) { d, _ = now.Definition(o.campaign, o.name.Round) })
-		if d.Space.Name != s.asked.Space {
+		s.Node.View(func(current *state.State) { d, _ = current.Definition(o.campaign, o.name.Round) })
+		if d.Space.Name != s.request.Space {
 			continue
 		}
 		round, err := component{o.campaign, loop.Name{Round: o.name.Round}}, error(nil)
@@ -111,13 +112,13 @@ func (s *search) matchWithdrawn(ctx context.Context, attempts string, all []occu
 	}
 	// The tables' own types keep the order of ordinal levels.
 	types, err := s.Queries.Query(ctx, "SELECT json_array(json_group_object(column_name, column_type))::VARCHAR FROM (DESCRIBE FROM "+attempts+")", s.Node.Sequence())
-	for chunk := range slices.Chunk(slices.Collect(maps.Values(rows)), withdrawnAtOnce) {
+	for chunk := range slices.Chunk(slices.Collect(maps.Values(rows)), maxWithdrawnPerQuery) {
 		var list []byte
 		if err == nil {
 			list, err = json.Marshal(chunk)
 		}
 		if err == nil {
-			err = s.match(ctx, fmt.Sprintf("(SELECT unnest(r) FROM (SELECT unnest(from_json(%s, %s)) AS r))", api.SQLText(string(list)), api.SQLText(text(types.Rows[0][0]))), lostColumns.MatchString(s.asked.Where))
+			err = s.match(ctx, fmt.Sprintf("(SELECT unnest(r) FROM (SELECT unnest(from_json(%s, %s)) AS r))", api.SQLText(string(list)), api.SQLText(cellText(types.Rows[0][0]))), lostColumns.MatchString(s.request.Where))
 		}
 	}
 	return err

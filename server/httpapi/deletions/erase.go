@@ -20,22 +20,22 @@ type eraseRequest struct {
 }
 
 func (c *routes) erase(ctx context.Context, in *eraseRequest) (api.Deletion, error) {
-	asked := &in.Body
-	if byCondition := asked.Where != "" || asked.Space != ""; byCondition == (len(asked.Digests) > 0) {
+	request := &in.Body
+	if byCondition := request.Where != "" || request.Space != ""; byCondition == (len(request.Digests) > 0) {
 		return api.Deletion{}, &loop.Error{Field: "digests", Problem: "samples are selected either by digest or by a condition", Remedy: "give digests, or space and where"}
 	}
-	unexamined := c.unexamined(asked.Space) // before the search, so that a sample that is committed meanwhile is counted or examined
-	d, err := c.delete(ctx, &asked.Delete, state.DeleteSamples, "", func(command *state.Delete) (err error) {
-		s := &search{routes: c, command: command, asked: asked, wanted: map[loop.Digest]bool{}, present: map[loop.Digest]bool{}, erased: map[loop.Digest]bool{}, addresses: map[loop.Address]bool{}}
-		if s.digests = asked.Digests; len(s.digests) == 0 {
-			if s.digests, err = s.matching(ctx); err != nil {
+	unexamined := c.unexamined(request.Space) // before the search, so that a sample that is committed meanwhile is counted or examined
+	d, err := c.delete(ctx, &request.Delete, state.DeleteSamples, "", func(command *state.Delete) (err error) {
+		s := &traceSearch{routes: c, command: command, request: request, wanted: map[loop.Digest]bool{}, present: map[loop.Digest]bool{}, erased: map[loop.Digest]bool{}, addresses: map[loop.Address]bool{}}
+		if s.digests = request.Digests; len(s.digests) == 0 {
+			if s.digests, err = s.matchingDigests(ctx); err != nil {
 				return err
 			}
 		}
-		return s.complete(ctx)
+		return s.addAllTraces(ctx)
 	})
 	if unexamined != "" && (errors.Is(err, loop.ErrNotFound) || errors.Is(err, errErased)) {
-		err = loop.NotFound("where", "no samples of space %q match the condition; nothing was erased. %s", asked.Space, unexamined)
+		err = loop.NotFound("where", "no samples of space %q match the condition; nothing was erased. %s", request.Space, unexamined)
 	}
 	d.Unexamined = unexamined
 	return d, err
@@ -58,12 +58,13 @@ func (c *routes) unexamined(space string) string {
 	return strings.Join(notes, " ")
 }
 
-// search finds every trace of some samples, and adds them to a command. The view knows the committed samples and the
-// rejected ones. Only manifests know protected samples, and those that were withdrawn after they were published. Only
-// packs know those that were withdrawn earlier, and second copies. Only the leader knows those that no gate has judged.
-type search struct {
+// traceSearch finds every trace of some samples, and adds them to a command. The view knows the committed samples and
+// the rejected ones. Only manifests know protected samples, and those that were withdrawn after they were published.
+// Only packs know those that were withdrawn earlier, and second copies. Only the leader knows those that no gate has
+// judged.
+type traceSearch struct {
 	*routes
-	asked   *api.Erase
+	request *api.Erase
 	command *state.Delete
 	digests []loop.Digest
 	// present holds the wanted digests whose bytes exist, and erased those that an earlier deletion has erased.
@@ -71,7 +72,7 @@ type search struct {
 	addresses               map[loop.Address]bool
 }
 
-func (s *search) add(digest loop.Digest, a loop.Address) {
+func (s *traceSearch) add(digest loop.Digest, a loop.Address) {
 	if s.present[digest] = true; !s.addresses[a] {
 		s.addresses[a], s.command.Addresses = true, append(s.command.Addresses, a)
 	}
@@ -79,10 +80,10 @@ func (s *search) add(digest loop.Digest, a loop.Address) {
 
 // versions returns all dataset versions. They must be read after the view, so that a sample that is withdrawn meanwhile
 // is found in one or the other.
-func (s *search) versions() (all []state.DatasetVersion) {
-	s.Node.View(func(now *state.State) {
-		for _, name := range now.Datasets() {
-			all = append(all, now.DatasetVersions(name)...)
+func (s *traceSearch) versions() (all []state.DatasetVersion) {
+	s.Node.View(func(current *state.State) {
+		for _, name := range current.Datasets() {
+			all = append(all, current.DatasetVersions(name)...)
 		}
 	})
 	return all
@@ -90,8 +91,8 @@ func (s *search) versions() (all []state.DatasetVersion) {
 
 var errErased = loop.Conflict("digests", "all of these samples are already erased")
 
-// complete adds all traces of the samples to the command.
-func (s *search) complete(ctx context.Context) (err error) {
+// addAllTraces adds all traces of the samples to the command.
+func (s *traceSearch) addAllTraces(ctx context.Context) (err error) {
 	command := s.command
 	for _, d := range s.digests {
 		s.wanted[d] = true
@@ -101,14 +102,14 @@ func (s *search) complete(ctx context.Context) (err error) {
 		return err
 	}
 	var spaces []state.SpaceVersion
-	s.Node.View(func(now *state.State) { spaces = now.Spaces() })
+	s.Node.View(func(current *state.State) { spaces = current.Spaces() })
 	for _, space := range spaces {
-		if err := s.inTables(ctx, space.Space.Name); err != nil {
+		if err := s.addTableTraces(ctx, space.Space.Name); err != nil {
 			return err
 		}
 	}
 	if len(s.digests) == 0 && len(command.Rows) == 0 {
-		return loop.NotFound("where", "no samples of space %q match the condition; nothing was erased", s.asked.Space)
+		return loop.NotFound("where", "no samples of space %q match the condition; nothing was erased", s.request.Space)
 	} else if len(s.digests) == 0 { // only rejections whose bytes were not kept
 		return nil
 	}
@@ -118,8 +119,8 @@ func (s *search) complete(ctx context.Context) (err error) {
 	}
 	live, importedRows := map[component][]uint64{}, map[uint64][]uint64{}
 	for _, k := range committed {
-		in := component{k.Campaign, loop.Name{Domain: k.Name.Domain, Round: k.Name.Round, Component: k.Name.Component}}
-		live[in] = append(live[in], k.Name.Index)
+		key := component{k.Campaign, loop.Name{Domain: k.Name.Domain, Round: k.Name.Round, Component: k.Name.Component}}
+		live[key] = append(live[key], k.Name.Index)
 		if !k.Imported {
 			command.Withdraw.Samples = append(command.Withdraw.Samples, state.NewRevokedSample(&k, s.Node.EncodingVersion()))
 		} else {
@@ -134,7 +135,7 @@ func (s *search) complete(ctx context.Context) (err error) {
 		slices.Sort(indices)
 	}
 	for _, v := range s.versions() {
-		if err := s.inVersion(ctx, &v, live); err != nil {
+		if err := s.addVersionTraces(ctx, &v, live); err != nil {
 			return err
 		}
 	}
@@ -146,11 +147,11 @@ func (s *search) complete(ctx context.Context) (err error) {
 	}
 	command.Samples = uint64(len(s.present))
 	// Rows and versions may name one pack by its old and its new key.
-	sizes := map[loop.Address]bool{}
-	s.Node.View(func(now *state.State) {
+	counted := map[loop.Address]bool{}
+	s.Node.View(func(current *state.State) {
 		for _, a := range command.Addresses {
-			if a.Key = now.Forwarded(a.Key); !sizes[a] {
-				sizes[a], command.Bytes = true, command.Bytes+uint64(a.Length)
+			if a.Key = current.Forwarded(a.Key); !counted[a] {
+				counted[a], command.Bytes = true, command.Bytes+uint64(a.Length)
 			}
 		}
 	})
@@ -159,11 +160,11 @@ func (s *search) complete(ctx context.Context) (err error) {
 
 // findMissing looks for the digests that have no trace so far in the places that are expensive to read, and returns an
 // error if one is not there either.
-func (s *search) findMissing(ctx context.Context) error {
+func (s *traceSearch) findMissing(ctx context.Context) error {
 	unknown := func(d loop.Digest) bool { return !s.present[d] && !s.erased[d] }
 	for _, v := range s.versions() {
 		if v.Erased() > 0 && slices.ContainsFunc(s.digests, unknown) {
-			found, err := s.withdrawn(ctx, &v)
+			found, err := s.withdrawnFrom(ctx, &v)
 			if err != nil {
 				return err
 			}
@@ -177,7 +178,7 @@ func (s *search) findMissing(ctx context.Context) error {
 	if !slices.ContainsFunc(s.digests, unknown) {
 		return nil
 	}
-	unused, err := s.unused(ctx)
+	unused, err := s.unusedSamples(ctx)
 	for _, o := range unused {
 		if s.wanted[o.digest] { // every purge of an erasure removes all unused samples, so it needs no address
 			s.present[o.digest] = true
@@ -189,9 +190,9 @@ func (s *search) findMissing(ctx context.Context) error {
 	return err
 }
 
-// naming returns the SQL condition that a table's row names one of the samples. Where the table has the column _digest,
-// that is compared first, so that the other rows' digests are not read.
-func (s *search) naming(table loop.PartKind) string {
+// namesSampleCondition returns the SQL condition that a table's row names one of the samples. Where the table has the
+// column _digest, that is compared first, so that the other rows' digests are not read.
+func (s *traceSearch) namesSampleCondition(table loop.PartKind) string {
 	texts, prefixes := []string{"NULL"}, []string{"NULL"}
 	for _, d := range s.digests {
 		texts, prefixes = append(texts, api.SQLText(d.String())), append(prefixes, fmt.Sprintf("%d::UBIGINT", binary.BigEndian.Uint64(d[:])))
@@ -207,64 +208,64 @@ func (s *search) naming(table loop.PartKind) string {
 	return condition
 }
 
-// inTables adds the traces in a space's tables.
-func (s *search) inTables(ctx context.Context, space string) error {
+// addTableTraces adds the traces in a space's tables.
+func (s *traceSearch) addTableTraces(ctx context.Context, space string) error {
 	command := s.command
 	for _, table := range []loop.PartKind{loop.SampleParts, loop.VerdictParts} {
-		rows, err := s.query(ctx, space, table, `SELECT DISTINCT digest, pack, "offset", _length FROM %s WHERE %s ORDER BY ALL`, s.naming(table))
+		rows, err := s.query(ctx, space, table, `SELECT DISTINCT digest, pack, "offset", _length FROM %s WHERE %s ORDER BY ALL`, s.namesSampleCondition(table))
 		if err != nil {
 			return err
 		}
 		for _, row := range rows {
-			digest, err := loop.ParseDigest(text(row[0]))
+			digest, err := loop.ParseDigest(cellText(row[0]))
 			if err != nil {
 				return err
 			}
-			a := loop.Address{Key: text(row[1]), Offset: int64(number(row[2])), Length: int64(number(row[3]))}
+			a := loop.Address{Key: cellText(row[1]), Offset: int64(cellUint(row[2])), Length: int64(cellUint(row[3]))}
 			if table == loop.SampleParts {
 				s.add(digest, a)
 				continue
 			}
-			s.Node.View(func(now *state.State) {
-				if s.erased[digest] = true; now.References(a.Key) { // the whole pack of rejected samples goes
+			s.Node.View(func(current *state.State) {
+				if s.erased[digest] = true; current.References(a.Key) { // the whole pack of rejected samples is deleted
 					s.present[digest], command.Kept, command.Bytes = true, append(command.Kept, a.Key), command.Bytes+uint64(a.Length)
 				}
 			})
 		}
 	}
 	// A gate's reason may quote the sample, even if its bytes were not kept.
-	rejected := s.naming(loop.VerdictParts)
-	if space == s.asked.Space {
+	rejected := s.namesSampleCondition(loop.VerdictParts)
+	if space == s.request.Space {
 		attempts, err := s.attempts(ctx)
 		if err != nil {
 			return err
 		}
-		rejected += fmt.Sprintf(" OR (_reference << 32) + _row IN (SELECT (_reference << 32) + _row FROM %s samples WHERE (%s\n))", attempts, s.asked.Where)
+		rejected += fmt.Sprintf(" OR (_reference << 32) + _row IN (SELECT (_reference << 32) + _row FROM %s samples WHERE (%s\n))", attempts, s.request.Where)
 	}
 	quoting, err := s.query(ctx, space, loop.VerdictParts, "SELECT DISTINCT campaign FROM %s WHERE %s ORDER BY ALL", rejected)
 	for _, row := range quoting {
-		command.Quoting = append(command.Quoting, text(row[0]))
+		command.Quoting = append(command.Quoting, cellText(row[0]))
 	}
 	if len(quoting) > 0 && err == nil {
 		err = s.addRows(ctx, command, space, loop.VerdictParts, rejected)
 	}
 	for _, table := range []loop.PartKind{loop.OutcomeParts, loop.ScoreParts} {
 		if err == nil {
-			err = s.addRows(ctx, command, space, table, s.naming(table))
+			err = s.addRows(ctx, command, space, table, s.namesSampleCondition(table))
 		}
 	}
 	return err
 }
 
-// inVersion adds the traces in a dataset version. live are the indices of the wanted samples that are committed. It reads
-// only those rows of the manifest that the view does not know.
-func (s *search) inVersion(ctx context.Context, v *state.DatasetVersion, live map[component][]uint64) (err error) {
+// addVersionTraces adds the traces in a dataset version. live are the indices of the wanted samples that are committed.
+// It reads only those rows of the manifest that the view does not know.
+func (s *traceSearch) addVersionTraces(ctx context.Context, v *state.DatasetVersion, live map[component][]uint64) (err error) {
 	var rows []uint64
 	var found []occurrence
 	if v.Protected() {
 		found, err = s.inManifest(ctx, v, func(o occurrence) bool { return s.wanted[o.digest] })
 	} else {
-		found, err = s.withdrawn(ctx, v)
+		found, err = s.withdrawnFrom(ctx, v)
 		// A withdrawn row holds an earlier attempt than the committed one.
 		rows = slices.DeleteFunc(rowsAt(v, live), func(row uint64) bool {
 			_, withdrawn := slices.BinarySearchFunc(found, row, func(o occurrence, row uint64) int { return cmp.Compare(o.row, row) })

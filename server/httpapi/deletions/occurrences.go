@@ -24,10 +24,10 @@ type occurrence struct {
 	address  loop.Address
 }
 
-// component names a component of a campaign's round, or of an imported version.
+// component names a component of a campaign's round, or of an imported version. origin is the campaign or the dataset.
 type component struct {
-	maker string
-	name  loop.Name
+	origin string
+	name   loop.Name
 }
 
 // rowsAt returns the rows of a version that hold the given indices, which must ascend. It needs no manifest, whose order
@@ -37,11 +37,11 @@ func rowsAt(v *state.DatasetVersion, indices map[component][]uint64) (rows []uin
 	if len(sources) == 0 {
 		sources = []state.Mixed{{Source: state.Source{Dataset: v.Name, Campaign: v.Campaign, Selection: v.Selection}}}
 	}
-	for _, from := range sources {
-		for _, x := range from.Selection {
+	for _, source := range sources {
+		for _, x := range source.Selection {
 			row, last := end, uint64(0)
 			end += x.Indices.Count()
-			for _, index := range indices[component{cmp.Or(from.Campaign, from.Dataset), loop.Name{Domain: x.Domain, Round: x.Round, Component: x.Component}}] {
+			for _, index := range indices[component{cmp.Or(source.Campaign, source.Dataset), loop.Name{Domain: x.Domain, Round: x.Round, Component: x.Component}}] {
 				if row, last = row+x.Indices.Between(last, index), index; x.Indices.Contains(index) {
 					rows = append(rows, row)
 				}
@@ -51,8 +51,8 @@ func rowsAt(v *state.DatasetVersion, indices map[component][]uint64) (rows []uin
 	return rows
 }
 
-// withdrawn returns the samples that were withdrawn after a version was published, without their addresses.
-func (c *routes) withdrawn(ctx context.Context, v *state.DatasetVersion) (all []occurrence, _ error) {
+// withdrawnFrom returns the samples that were withdrawn after a version was published, without their addresses.
+func (c *routes) withdrawnFrom(ctx context.Context, v *state.DatasetVersion) (all []occurrence, _ error) {
 	numbers, rows, err := coordinator.WithdrawnRows(ctx, c.Objects, v)
 	for i, row := range rows {
 		all = append(all, occurrence{row: numbers[i], digest: row.Digest, campaign: v.Campaign, name: row.Name})
@@ -86,8 +86,8 @@ func (c *routes) inManifest(ctx context.Context, v *state.DatasetVersion, want f
 }
 
 // locate sets the addresses of occurrences in a version, whose rows must ascend.
-func (c *routes) locate(ctx context.Context, v *state.DatasetVersion, next []occurrence) error {
-	if len(next) == 0 {
+func (c *routes) locate(ctx context.Context, v *state.DatasetVersion, pending []occurrence) error {
+	if len(pending) == 0 {
 		return nil
 	}
 	n := uint64(0)
@@ -95,8 +95,8 @@ func (c *routes) locate(ctx context.Context, v *state.DatasetVersion, next []occ
 		if err != nil {
 			return err
 		}
-		if n == next[0].row {
-			if next[0].address, next = a, next[1:]; len(next) == 0 {
+		if n == pending[0].row {
+			if pending[0].address, pending = a, pending[1:]; len(pending) == 0 {
 				return nil
 			}
 		}
@@ -105,8 +105,8 @@ func (c *routes) locate(ctx context.Context, v *state.DatasetVersion, next []occ
 	return fmt.Errorf("%s has %d rows of %d", v.Addresses.Key, n, v.Samples)
 }
 
-// unused reads and hashes the samples that nothing refers to.
-func (c *routes) unused(ctx context.Context) (found []occurrence, _ error) {
+// unusedSamples reads and hashes the samples in packs that nothing refers to.
+func (c *routes) unusedSamples(ctx context.Context) (found []occurrence, _ error) {
 	ranges, err := c.Coordinator.Unused(ctx, c.Node.Epoch(), true)
 	for campaign, all := range ranges {
 		for _, a := range all {
@@ -121,8 +121,8 @@ func (c *routes) unused(ctx context.Context) (found []occurrence, _ error) {
 				samples[key] = append(samples[key], loop.Member{Ext: ext, Bytes: content})
 			}
 			for key, members := range samples {
-				name, zeros := loop.ParseKey(key)
-				if digest, err := loop.SampleDigest(members); zeros == nil && err == nil {
+				name, keyErr := loop.ParseKey(key)
+				if digest, err := loop.SampleDigest(members); keyErr == nil && err == nil {
 					found = append(found, occurrence{digest: digest, campaign: campaign, name: name})
 				}
 			}

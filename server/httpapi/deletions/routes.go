@@ -43,9 +43,9 @@ func Register(to huma.API, s *route.Server) {
 }
 
 // delete runs a deletion. find completes the command, and is called again if its result has become stale.
-func (c *routes) delete(ctx context.Context, asked *api.Delete, kind state.DeletionKind, name string, find func(*state.Delete) error) (api.Deletion, error) {
-	id, reason := cmp.Or(asked.ID, rand.Text()), asked.Reason
-	if asked.DryRun {
+func (c *routes) delete(ctx context.Context, request *api.Delete, kind state.DeletionKind, name string, find func(*state.Delete) error) (api.Deletion, error) {
+	id, reason := cmp.Or(request.ID, rand.Text()), request.Reason
+	if request.DryRun {
 		reason = cmp.Or(reason, "dry run")
 	}
 	if kind != state.DeleteSeal && kind != state.DeleteRejected {
@@ -55,8 +55,8 @@ func (c *routes) delete(ctx context.Context, asked *api.Delete, kind state.Delet
 		}
 	}
 	var repeated *api.Deletion
-	d, err := c.Coordinator.Delete(ctx, asked.DryRun, func() (*state.Delete, error) {
-		command := &state.Delete{ID: id, Kind: kind, Name: name, Author: asked.Author, Reason: reason}
+	d, err := c.Coordinator.Delete(ctx, request.DryRun, func() (*state.Delete, error) {
+		command := &state.Delete{ID: id, Kind: kind, Name: name, Author: request.Author, Reason: reason}
 		c.Node.View(func(s *state.State) { command.Published = s.PublishedVersions() })
 		err := find(command)
 		c.Node.View(func(s *state.State) {
@@ -65,9 +65,9 @@ func (c *routes) delete(ctx context.Context, asked *api.Delete, kind state.Delet
 				if err == nil && refusal != nil {
 					err = *refusal
 				}
-				repeated, err = repetition(s, command, &earlier, &planned, err)
-			} else if now := Describe(&planned, 0).Count; err == nil && refusal == nil && asked.Expect != nil && now != *asked.Expect {
-				err = loop.Conflict("expect", "the data has changed since the dry run, which counted %d: the count is %d now; nothing was deleted", *asked.Expect, now)
+				repeated, err = checkRetry(s, command, &earlier, &planned, err)
+			} else if count := Describe(&planned, 0).Count; err == nil && refusal == nil && request.Expect != nil && count != *request.Expect {
+				err = loop.Conflict("expect", "the data has changed since the dry run, which counted %d: the count is %d now; nothing was deleted", *request.Expect, count)
 			}
 		})
 		return command, err
@@ -77,30 +77,30 @@ func (c *routes) delete(ctx context.Context, asked *api.Delete, kind state.Delet
 	} else if err != nil {
 		return api.Deletion{}, err
 	}
-	if !asked.DryRun && kind != state.DeleteSeal && kind != state.DeleteRejected {
+	if !request.DryRun && kind != state.DeleteSeal && kind != state.DeleteRejected {
 		// Queries may lag the view. Once the view has the deletion, none shows the deleted rows. The deletion stands even if this fails.
 		_, _ = c.OwnQueries.Query(ctx, "SELECT 1", d.Sequence)
 	}
 	out := Describe(&d, 0)
-	if asked.DryRun {
-		out.DryRun, out.Number, out.At, out.Reason = true, 0, time.Time{}, asked.Reason
+	if request.DryRun {
+		out.DryRun, out.Number, out.At, out.Reason = true, 0, time.Time{}, request.Reason
 	}
 	return out, nil
 }
 
-// repetition judges a request that has the ID of an earlier deletion, and always returns an error. A condition is never
-// stored, so the request counts as a retry if it agrees with the record and finds nothing left to delete: then repeated
-// is the response. failure is why the request would fail without its ID.
-func repetition(s *state.State, asked *state.Delete, earlier, planned *state.Deletion, failure error) (repeated *api.Deletion, _ error) {
-	name := asked.Name
-	if asked.Version != 0 {
-		name = state.DatasetName{Name: name, Version: asked.Version}.String()
+// checkRetry handles a request that has the ID of an earlier deletion, and always returns an error. A condition is
+// never stored, so the request counts as a retry if it agrees with the record and finds nothing left to delete: then
+// repeated is the response. failure is why the request would fail without its ID.
+func checkRetry(s *state.State, request *state.Delete, earlier, planned *state.Deletion, failure error) (repeated *api.Deletion, _ error) {
+	name := request.Name
+	if request.Version != 0 {
+		name = state.DatasetName{Name: name, Version: request.Version}.String()
 	}
-	nothing := errors.Is(failure, loop.ErrNotFound) || errors.Is(failure, errErased) || asked.Kind == state.DeleteSeal && failure != nil || asked.Kind == state.DeleteRejected && planned.Samples == 0
-	if _, refused := errors.AsType[*loop.Error](failure); failure != nil && !refused && !nothing {
+	nothingLeft := errors.Is(failure, loop.ErrNotFound) || errors.Is(failure, errErased) || request.Kind == state.DeleteSeal && failure != nil || request.Kind == state.DeleteRejected && planned.Samples == 0
+	if _, invalid := errors.AsType[*loop.Error](failure); failure != nil && !invalid && !nothingLeft {
 		return nil, failure
 	}
-	if nothing && earlier.Kind == asked.Kind && earlier.Name == name && earlier.Reason == asked.Reason {
+	if nothingLeft && earlier.Kind == request.Kind && earlier.Name == name && earlier.Reason == request.Reason {
 		_, purged := s.Deletions()
 		out := Describe(earlier, purged)
 		repeated, out.Repeated = &out, true
@@ -112,7 +112,7 @@ func repetition(s *state.State, asked *state.Delete, earlier, planned *state.Del
 func Describe(d *state.Deletion, purged int) api.Deletion {
 	out := api.Deletion{Number: d.Number, Kind: string(d.Kind), Name: d.Name, Author: d.Author, Reason: d.Reason, At: time.UnixMicro(d.At).UTC(),
 		Samples: int64(d.Samples), Bytes: int64(d.Bytes), Rows: int64(d.Rows), Evidence: len(d.Evidence), Purged: d.Number <= purged}
-	if d.Kind == state.DeleteAssets { // released clients know no further kind
+	if d.Kind == state.DeleteAssets { // clients of earlier releases do not know this kind
 		out.Kind, out.Name = string(state.DeleteSamples), "assets"
 	}
 	for _, v := range d.Datasets {
@@ -198,16 +198,16 @@ func (c *routes) deleteCampaign(ctx context.Context, in *campaignRequest) (api.D
 		if refusal != nil && refusal.Reason != state.Stale { // stale: the rows are not listed yet
 			return *refusal
 		}
-		space, own := campaign.Campaign.Space, "campaign = "+api.SQLText(in.Name)
-		sums, err := c.query(ctx, space, loop.SampleParts, "SELECT count(*), coalesce(sum(_length), 0)::BIGINT FROM %s WHERE %s", own)
+		space, ofCampaign := campaign.Campaign.Space, "campaign = "+api.SQLText(in.Name)
+		sums, err := c.query(ctx, space, loop.SampleParts, "SELECT count(*), coalesce(sum(_length), 0)::BIGINT FROM %s WHERE %s", ofCampaign)
 		if err != nil {
 			return err
 		}
-		command.Samples, command.Bytes = number(sums[0][0])+uint64(kept.Samples), number(sums[0][1])+uint64(kept.Bytes)
-		if err := c.addRows(ctx, command, space, loop.SampleParts, own); err != nil {
+		command.Samples, command.Bytes = cellUint(sums[0][0])+uint64(kept.Samples), cellUint(sums[0][1])+uint64(kept.Bytes)
+		if err := c.addRows(ctx, command, space, loop.SampleParts, ofCampaign); err != nil {
 			return err
 		}
-		return c.addRows(ctx, command, space, loop.VerdictParts, own)
+		return c.addRows(ctx, command, space, loop.VerdictParts, ofCampaign)
 	})
 }
 
@@ -216,16 +216,16 @@ type rowsRequest struct {
 }
 
 func (c *routes) deleteRows(ctx context.Context, in *rowsRequest) (api.Deletion, error) {
-	asked := &in.Body
-	table := cmp.Or(loop.PartKind(asked.Table), loop.OutcomeParts)
-	return c.delete(ctx, &asked.Delete, state.DeleteRows, asked.Space, func(command *state.Delete) error {
-		if err := checkCondition(asked.Where); err != nil {
+	request := &in.Body
+	table := cmp.Or(loop.PartKind(request.Table), loop.OutcomeParts)
+	return c.delete(ctx, &request.Delete, state.DeleteRows, request.Space, func(command *state.Delete) error {
+		if err := checkCondition(request.Where); err != nil {
 			return err
 		}
-		if err := c.addRows(ctx, command, asked.Space, table, asked.Where); err != nil || len(command.Rows) > 0 {
+		if err := c.addRows(ctx, command, request.Space, table, request.Where); err != nil || len(command.Rows) > 0 {
 			return err
 		}
-		return loop.NotFound("where", "no %s of space %q match the condition; nothing was deleted", table, asked.Space)
+		return loop.NotFound("where", "no %s of space %q match the condition; nothing was deleted", table, request.Space)
 	})
 }
 

@@ -25,15 +25,15 @@ func (c *routes) query(ctx context.Context, space string, table loop.PartKind, f
 		return nil, err
 	}
 	// The line break ends a comment in the condition.
-	answer, err := c.Queries.Query(ctx, fmt.Sprintf(format, api.SQLName(schema)+"."+api.SQLName(string(table)), "("+where+"\n)"), sequence)
+	result, err := c.Queries.Query(ctx, fmt.Sprintf(format, api.SQLName(schema)+"."+api.SQLName(string(table)), "("+where+"\n)"), sequence)
 	if invalid, ok := errors.AsType[*loop.Error](err); ok && invalid.Field == "query" {
 		problem, _, _ := strings.Cut(invalid.Problem, "\n\nLINE") // it would quote the whole query
 		return nil, &loop.Error{Field: "where", Problem: problem, Remedy: invalid.Remedy}
 	}
-	if err == nil && answer.Truncated {
+	if err == nil && result.Truncated {
 		err = &loop.Error{Field: "where", Problem: "it selects too much for one request", Remedy: "narrow the condition, and repeat the request for the rest"}
 	}
-	return answer.Rows, err
+	return result.Rows, err
 }
 
 // schemaOf returns the SQL schema of a space.
@@ -53,7 +53,8 @@ func checkCondition(where string) error {
 	return nil
 }
 
-// Rows travel from the view as bitmaps, in words of wordRows rows. One query returns the words of about batchRows rows.
+// The view returns row numbers as bitmaps, in words of wordRows rows. One query returns the words of about batchRows
+// rows.
 const (
 	wordRows  = 32
 	batchRows = 1 << 20
@@ -67,16 +68,16 @@ func (c *routes) addRows(ctx context.Context, command *state.Delete, space strin
 		model = "model_line AS _line, model_version AS _version"
 	}
 	for err == nil && len(parts) > 0 {
-		first, last := number(parts[0][0]), uint64(0)
+		first, last := cellUint(parts[0][0]), uint64(0)
 		for rows := uint64(0); len(parts) > 0 && rows < batchRows; parts = parts[1:] {
-			last, rows = number(parts[0][0]), rows+number(parts[0][1])
+			last, rows = cellUint(parts[0][0]), rows+cellUint(parts[0][1])
 		}
 		var found [][]any
 		found, err = c.query(ctx, space, table, fmt.Sprintf(`SELECT _reference, _line, _version, list([_word, _bits] ORDER BY _word) FROM (
 			SELECT _reference, %s, (_row // %d)::BIGINT AS _word, bit_or(1::BIGINT << (_row & %d)::BIGINT) AS _bits
 			FROM (FROM %%s WHERE %%s) WHERE _reference BETWEEN %d AND %d GROUP BY ALL) GROUP BY ALL ORDER BY 1, 2, 3`, model, wordRows, wordRows-1, first, last), where)
 		for _, row := range found {
-			command.Rows = append(command.Rows, state.DeletedRows{Reference: number(row[0]), Model: state.ModelName{Line: text(row[1]), Version: text(row[2])}, Rows: rowsOf(row[3])})
+			command.Rows = append(command.Rows, state.DeletedRows{Reference: cellUint(row[0]), Model: state.ModelName{Line: cellText(row[1]), Version: cellText(row[2])}, Rows: rowsOf(row[3])})
 		}
 	}
 	return err
@@ -88,22 +89,22 @@ func rowsOf(cell any) state.Indices {
 	words, _ := cell.([]any)
 	for _, word := range words {
 		if pair, _ := word.([]any); len(pair) == 2 {
-			for set := number(pair[1]); set != 0; set &= set - 1 {
-				rows = append(rows, number(pair[0])*wordRows+uint64(bits.TrailingZeros64(set)))
+			for remaining := cellUint(pair[1]); remaining != 0; remaining &= remaining - 1 {
+				rows = append(rows, cellUint(pair[0])*wordRows+uint64(bits.TrailingZeros64(remaining)))
 			}
 		}
 	}
 	return state.IndicesOf(rows...)
 }
 
-// number and text decode the cells of a query's result.
-func number(cell any) uint64 {
+// cellUint and cellText decode the cells of a query's result.
+func cellUint(cell any) uint64 {
 	digits, _ := cell.(json.Number)
 	n, _ := strconv.ParseUint(string(digits), 10, 64)
 	return n
 }
 
-func text(cell any) string {
+func cellText(cell any) string {
 	s, _ := cell.(string)
 	return s
 }

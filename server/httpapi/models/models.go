@@ -21,7 +21,7 @@ type versionRequest[T any] struct {
 	Body    T
 }
 
-func (c *routes) models(to huma.API) {
+func (c *routes) registerModels(to huma.API) {
 	route.Add(to, c, c.sealModel, route.Operation(http.MethodPost, "/v1/models/{line}/{version}/seal", "seal-model", "Seal a model version", "Models", api.RoleTrainer),
 		"Closes the version to further outcomes and advances the campaigns that learn from its line. rows is the",
 		"total over all posts. If examples were posted again, for example by a restarted job, rows may be the number",
@@ -39,7 +39,7 @@ func (c *routes) sealModel(ctx context.Context, in *versionRequest[api.Seal]) (a
 	if err != nil {
 		return api.Model{}, err
 	}
-	out := model(in.Line, &v.ModelVersion)
+	out := modelResponse(in.Line, &v.ModelVersion)
 	out.Warning = strings.Join(v.Warnings, "\n")
 	return out, nil
 }
@@ -73,7 +73,7 @@ func (c *routes) listModels(ctx context.Context, _ *struct{}) (out api.ModelList
 		for _, line := range s.ModelLines() {
 			for _, versions := range [][]state.ModelVersion{line.Sealed, line.Open} {
 				for _, v := range versions {
-					out.Models = append(out.Models, model(line.Line, &v))
+					out.Models = append(out.Models, modelResponse(line.Line, &v))
 				}
 			}
 		}
@@ -81,8 +81,8 @@ func (c *routes) listModels(ctx context.Context, _ *struct{}) (out api.ModelList
 	return out, nil
 }
 
-// model converts a model version to its API form.
-func model(line string, v *state.ModelVersion) api.Model {
+// modelResponse converts a model version to its API form.
+func modelResponse(line string, v *state.ModelVersion) api.Model {
 	m := api.Model{ModelLine: line, Version: v.Version, Rows: int64(v.Rows), Scores: int64(v.Scores), Sealed: v.Sealed, Sequence: v.Sequence, WaitsFor: coordinator.AwaitedRanks(v)}
 	parts := make([]string, len(v.Partial))
 	for i, p := range v.Partial {

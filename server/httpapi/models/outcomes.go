@@ -16,8 +16,8 @@ import (
 	"hone/server/httpapi/route"
 )
 
-// outcomesOf selects outcomes of a model version.
-type outcomesOf struct {
+// outcomesRequest selects outcomes of a model version.
+type outcomesRequest struct {
 	Line    string `path:"line" doc:"The model line" example:"detector"`
 	Version string `path:"version" doc:"The model version" example:"7"`
 	Space   string `query:"space" required:"true" doc:"The space that the outcomes belong to" example:"shapes"`
@@ -25,11 +25,11 @@ type outcomesOf struct {
 	EvalSet string `query:"eval_set" doc:"Only outcomes on this evaluation set, NAME or NAME@VERSION"`
 }
 
-func (c *routes) outcomes(to huma.API) {
+func (c *routes) registerOutcomes(to huma.API) {
 	route.Add(to, c, c.summariseOutcomes, route.Operation(http.MethodGet, "/v1/models/{line}/{version}/outcomes", "summarise-outcomes", "Summarise a model version's outcomes", "Models", api.RoleViewer))
 }
 
-func (c *routes) summariseOutcomes(ctx context.Context, in *outcomesOf) (out api.OutcomeSummary, err error) {
+func (c *routes) summariseOutcomes(ctx context.Context, in *outcomesRequest) (out api.OutcomeSummary, err error) {
 	var space *loop.Space
 	var sequence uint64
 	partial := ""
@@ -42,7 +42,7 @@ func (c *routes) summariseOutcomes(ctx context.Context, in *outcomesOf) (out api
 		space, sequence = v.Space, s.Sequence()
 		if line, ok := s.ModelLine(in.Line); ok {
 			if i := slices.IndexFunc(line.Sealed, func(v state.ModelVersion) bool { return v.Version == in.Version }); i >= 0 {
-				partial = model(in.Line, &line.Sealed[i]).Partial
+				partial = modelResponse(in.Line, &line.Sealed[i]).Partial
 			}
 		}
 	})
@@ -55,7 +55,7 @@ func (c *routes) summariseOutcomes(ctx context.Context, in *outcomesOf) (out api
 }
 
 // condition returns the selection as an SQL condition.
-func (s *outcomesOf) condition() string {
+func (s *outcomesRequest) condition() string {
 	all := []string{"model_line = " + api.SQLText(s.Line), "model_version = " + api.SQLText(s.Version)}
 	if s.Task != "" {
 		all = append(all, "_task = "+api.SQLText(s.Task))
@@ -66,8 +66,8 @@ func (s *outcomesOf) condition() string {
 	return strings.Join(all, " AND ")
 }
 
-// narrowed describes the selection's filters, if any.
-func (s *outcomesOf) narrowed() (text string) {
+// describeFilters describes the selection's filters, if any.
+func (s *outcomesRequest) describeFilters() (text string) {
 	if s.Task != "" {
 		text += " for task " + s.Task
 	}
@@ -78,34 +78,34 @@ func (s *outcomesOf) narrowed() (text string) {
 }
 
 // summarise counts the selected outcomes, as of sequence atLeast or later.
-func summarise(ctx context.Context, queries route.Queries, space *loop.Space, s *outcomesOf, atLeast uint64) (api.OutcomeSummary, error) {
+func summarise(ctx context.Context, queries route.Queries, space *loop.Space, s *outcomesRequest, atLeast uint64) (api.OutcomeSummary, error) {
 	schema, err := api.Schema(ctx, queries.Query, space.Name, atLeast)
 	if err != nil {
 		return api.OutcomeSummary{}, err
 	}
 	from := " FROM " + api.SQLName(schema) + ".outcomes WHERE " + s.condition()
-	answer, err := queries.Query(ctx, "SELECT "+strings.Join(countColumns(space), ", ")+from, atLeast)
+	table, err := queries.Query(ctx, "SELECT "+strings.Join(countColumns(space), ", ")+from, atLeast)
 	if err != nil {
 		return api.OutcomeSummary{}, err
 	}
-	out, err := readSummary(space, &answer)
+	out, err := readSummary(space, &table)
 	if err != nil {
 		return api.OutcomeSummary{}, err
 	}
 	if out.Model = s.Line + "@" + s.Version; out.Rows == 0 {
-		return api.OutcomeSummary{}, loop.NotFound("model", "%s has no outcomes in space %q%s", out.Model, space.Name, s.narrowed())
+		return api.OutcomeSummary{}, loop.NotFound("model", "%s has no outcomes in space %q%s", out.Model, space.Name, s.describeFilters())
 	}
 	sets, err := queries.Query(ctx, "SELECT coalesce(_task, ''), coalesce(eval_set, ''), count(*), count(*) FILTER (NOT correct)"+from+" GROUP BY ALL ORDER BY ALL", atLeast)
 	if err != nil {
 		return api.OutcomeSummary{}, err
 	}
 	for _, row := range sets.Rows {
-		cells := cells{left: row[2:]}
-		one := api.SetSummary{Task: fmt.Sprint(row[0]), EvalSet: fmt.Sprint(row[1]), Rows: cells.count(), Failures: cells.count()}
-		if one.Rate = rate(one.Failures, one.Rows); cells.err != nil {
+		cells := cells{remaining: row[2:]}
+		set := api.SetSummary{Task: fmt.Sprint(row[0]), EvalSet: fmt.Sprint(row[1]), Rows: cells.count(), Failures: cells.count()}
+		if set.Rate = rate(set.Failures, set.Rows); cells.err != nil {
 			return api.OutcomeSummary{}, cells.err
 		}
-		out.Sets = append(out.Sets, one)
+		out.Sets = append(out.Sets, set)
 	}
 	return out, nil
 }
@@ -136,13 +136,13 @@ func countColumns(space *loop.Space) []string {
 }
 
 // readSummary parses the result of a query for [countColumns].
-func readSummary(space *loop.Space, answer *api.Table) (api.OutcomeSummary, error) {
+func readSummary(space *loop.Space, table *api.Table) (api.OutcomeSummary, error) {
 	metrics := space.Metrics()
-	if len(answer.Rows) != 1 || len(answer.Rows[0]) != 3+8*len(space.Factors)+3*len(metrics) {
-		return api.OutcomeSummary{}, fmt.Errorf("the view's answer has %d rows", len(answer.Rows))
+	if len(table.Rows) != 1 || len(table.Rows[0]) != 3+8*len(space.Factors)+3*len(metrics) {
+		return api.OutcomeSummary{}, fmt.Errorf("the view's answer has %d rows", len(table.Rows))
 	}
-	c := cells{left: answer.Rows[0]}
-	out := api.OutcomeSummary{Rows: c.count(), Failures: c.count(), URIs: c.count(), Sequence: answer.Sequence, Factors: []api.FactorSummary{}, Metrics: []api.MetricSummary{}, Sets: []api.SetSummary{}}
+	c := cells{remaining: table.Rows[0]}
+	out := api.OutcomeSummary{Rows: c.count(), Failures: c.count(), URIs: c.count(), Sequence: table.Sequence, Factors: []api.FactorSummary{}, Metrics: []api.MetricSummary{}, Sets: []api.SetSummary{}}
 	out.Rate = rate(out.Failures, out.Rows)
 	for i := range space.Factors {
 		f := api.FactorSummary{Factor: space.Factors[i].Name, Known: c.count(), Absent: c.count()}
@@ -164,13 +164,13 @@ func readSummary(space *loop.Space, answer *api.Table) (api.OutcomeSummary, erro
 
 // cells reads the cells of a row in order, and keeps the first error.
 type cells struct {
-	left []any
-	err  error
+	remaining []any
+	err       error
 }
 
 func (c *cells) next() json.Number {
-	cell := c.left[0]
-	c.left = c.left[1:]
+	cell := c.remaining[0]
+	c.remaining = c.remaining[1:]
 	return json.Number(fmt.Sprint(cell)) // not a number for the mean of zero rows
 }
 

@@ -35,7 +35,7 @@ func TestSummarise(t *testing.T) {
 		"GROUP BY":    {Rows: [][]any{{"detect", "field@3", int64(8), int64(4)}, {"detect", "", int64(2), int64(0)}}},
 		"count(uri)":  {Rows: [][]any{{10, 4, 3, 9, 2, 3, 1, 0, 0, 0, 0, 0, 0, 0, 4, 0, 0, 2, 1, 10, 0.75, 2, 0, nil, 0}}, Sequence: 7},
 	}
-	got, err := summarise(t.Context(), view, &space, &outcomesOf{Line: "detector", Version: "7"}, 7)
+	got, err := summarise(t.Context(), view, &space, &outcomesRequest{Line: "detector", Version: "7"}, 7)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -49,7 +49,7 @@ func TestSummarise(t *testing.T) {
 	}
 
 	view["count(uri)"] = api.Table{Rows: [][]any{{0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, nil, 0, 0, nil, 0}}}
-	if _, err := summarise(t.Context(), view, &space, &outcomesOf{Line: "detector", Version: "8"}, 7); !errors.Is(err, loop.ErrNotFound) {
+	if _, err := summarise(t.Context(), view, &space, &outcomesRequest{Line: "detector", Version: "8"}, 7); !errors.Is(err, loop.ErrNotFound) {
 		t.Errorf("a version without outcomes: %v", err)
 	}
 }

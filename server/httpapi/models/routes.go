@@ -14,6 +14,6 @@ type routes struct {
 // Register adds the routes for model versions and their outcomes.
 func Register(to huma.API, s *route.Server) {
 	c := &routes{Server: s}
-	c.models(to)
-	c.outcomes(to)
+	c.registerModels(to)
+	c.registerOutcomes(to)
 }

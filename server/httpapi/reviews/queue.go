@@ -59,8 +59,8 @@ type entry struct {
 	// row is nil if the sample was withdrawn.
 	row    *loop.ReviewRow
 	review *state.Review
-	// queues and why are the reasons for which it is queued now.
-	queues, why []string
+	// queues lists the queues that it is in now, and reasons explains why.
+	queues, reasons []string
 	// unbiased lists the gates that it may calibrate, because its selection did not depend on their scores.
 	unbiased []string
 }
@@ -69,7 +69,7 @@ func (e *entry) add(queue, format string, args ...any) {
 	if !slices.Contains(e.queues, queue) {
 		e.queues = append(e.queues, queue)
 	}
-	e.why = append(e.why, fmt.Sprintf(format, args...))
+	e.reasons = append(e.reasons, fmt.Sprintf(format, args...))
 }
 
 // queuedFor returns why the sample was queued when it was reviewed, or else why it is queued now.
@@ -80,8 +80,9 @@ func (e *entry) queuedFor() []string {
 	return e.queues
 }
 
-// read derives a campaign's queue. With names, it derives only the entries of those samples, which need not be queued.
-func (c *routes) read(ctx context.Context, name string, named []loop.Name) (*queue, error) {
+// buildQueue derives a campaign's queue. With onlyNames, it derives only the entries of those samples, which need not
+// be queued.
+func (c *routes) buildQueue(ctx context.Context, name string, onlyNames []loop.Name) (*queue, error) {
 	q := &queue{routes: c, campaign: name, entries: map[loop.Name]*entry{}, samplers: map[int]*loop.Sampler{}}
 	query := loop.ReviewQuery{Campaign: name, Rejected: true}
 	var gates []string
@@ -117,13 +118,13 @@ func (c *routes) read(ctx context.Context, name string, named []loop.Name) (*que
 		}
 	}
 	for _, gate := range gates {
-		of := q.strata[gate]
+		gateStrata := q.strata[gate]
 		query.Flags = append(query.Flags,
-			loop.ReviewFlag{Score: gate + uncalibratedScore, Gate: of.Label, By: of.By, PerStratum: max(of.Needed, spotCheck), Total: maxFlagged},
+			loop.ReviewFlag{Score: gate + uncalibratedScore, Gate: gateStrata.Label, By: gateStrata.By, PerStratum: max(gateStrata.Needed, spotCheck), Total: maxFlagged},
 			loop.ReviewFlag{Score: gate + suspectedLabelScore, PerStratum: maxFlagged, Total: maxFlagged})
 	}
-	if len(named) > 0 {
-		query.Places, query.Only = named, true
+	if len(onlyNames) > 0 {
+		query.Places, query.Only = onlyNames, true
 	}
 	rows, err := c.rows(ctx, query)
 	if err != nil {
@@ -179,31 +180,31 @@ func (q *queue) entry(name loop.Name) *entry {
 	return q.entries[name]
 }
 
-// stratum counts the flagged samples of one gate's stratum.
+// stratum counts the flagged samples of one gate's stratum that were seen, and the scores that its calibration lacks.
 type stratum struct{ seen, missing int }
 
 // addUncalibrated queues a sample that a gate could not judge, if its stratum still lacks scores.
 func (q *queue) addUncalibrated(e *entry, gate string, strata map[string]*stratum) error {
-	of, calibrated := q.strata[gate]
-	levels, err := q.levels(e.name, of.By)
+	gateStrata, calibrated := q.strata[gate]
+	levels, err := q.levels(e.name, gateStrata.By)
 	if err != nil {
 		return err
 	}
-	words := lists.Map(of.By, func(factor string) string { return factor + "=" + levels[factor] })
-	why := gate + " asks for a review"
+	labels := lists.Map(gateStrata.By, func(factor string) string { return factor + "=" + levels[factor] })
+	reason := gate + " asks for a review"
 	if calibrated {
-		why = strings.TrimSuffix(gate+" had no threshold for "+strings.Join(words, ","), " for ")
+		reason = strings.TrimSuffix(gate+" had no threshold for "+strings.Join(labels, ","), " for ")
 	}
-	s := strata[why]
+	s := strata[reason]
 	if s == nil {
 		s = &stratum{}
-		if strata[why] = s; calibrated {
-			s.missing = of.Missing(levels)
+		if strata[reason] = s; calibrated {
+			s.missing = gateStrata.Missing(levels)
 		}
 	}
 	if s.seen++; e.review == nil && (s.missing > 0 || s.seen <= spotCheck) {
 		s.missing--
-		e.add(api.QueueUncalibrated, "%s", why)
+		e.add(api.QueueUncalibrated, "%s", reason)
 		e.unbiased = append(e.unbiased, gate)
 	}
 	return nil
@@ -244,14 +245,14 @@ func (q *queue) levels(name loop.Name, factors []string) (map[string]string, err
 // gate chose by its score, or that the reviewer chose, has none; a rejected one has those of the gate that rejected it.
 func (q *queue) calibration(e *entry) (*loop.Reviewed, error) {
 	out := &loop.Reviewed{Gates: e.row.Gates, RejectedBy: e.row.RejectedBy}
-	var by []string
+	var factors []string
 	for _, gate := range slices.Sorted(maps.Keys(q.strata)) {
 		unjudged := slices.Contains(e.row.Scores, loop.Score{Name: gate + uncalibratedScore, Value: 1})
 		current := slices.Contains(strings.Split(e.row.Gates, ","), q.strata[gate].Label)
 		if !current || gate != e.row.RejectedBy && !(unjudged && slices.Contains(e.unbiased, gate)) {
 			continue
 		}
-		by = append(by, q.strata[gate].By...)
+		factors = append(factors, q.strata[gate].By...)
 		for _, score := range e.row.Scores {
 			if strings.HasPrefix(score.Name, gate+".") {
 				out.Scores = append(out.Scores, score)
@@ -262,7 +263,7 @@ func (q *queue) calibration(e *entry) (*loop.Reviewed, error) {
 		return nil, nil
 	}
 	var err error
-	out.Levels, err = q.levels(e.name, by)
+	out.Levels, err = q.levels(e.name, factors)
 	return out, err
 }
 
@@ -272,8 +273,8 @@ func (q *queue) item(e *entry) (api.ReviewItem, error) {
 	if err != nil {
 		return api.ReviewItem{}, err
 	}
-	out := api.ReviewItem{Sample: e.name.Key(), Queues: append([]string{}, e.queuedFor()...), Why: e.why, Described: api.Describe(q.space, scenario), Withdrawn: e.row == nil}
-	out.Queues = slices.DeleteFunc(out.Queues, func(queue string) bool { return queue == api.QueueTilt }) // the released schema lacks it
+	out := api.ReviewItem{Sample: e.name.Key(), Queues: append([]string{}, e.queuedFor()...), Why: e.reasons, Described: api.Describe(q.space, scenario), Withdrawn: e.row == nil}
+	out.Queues = slices.DeleteFunc(out.Queues, func(queue string) bool { return queue == api.QueueTilt }) // the released API schema lacks this queue
 	if e.review != nil {
 		out.Digest, out.RejectedBy, out.Review = e.review.Sample.Digest, e.review.Sample.RejectedBy, route.Review(e.review)
 	}
@@ -304,12 +305,12 @@ func Flagged(ctx context.Context, s *route.Server) func(campaign string) (int, e
 		if names, err := candidates(); !slices.Contains(names, campaign) {
 			return 0, err
 		}
-		return (&routes{s}).flagged(ctx, campaign)
+		return (&routes{s}).countFlagged(ctx, campaign)
 	}
 }
 
-func (c *routes) flagged(ctx context.Context, campaign string) (n int, err error) {
-	q, err := c.read(ctx, campaign, nil)
+func (c *routes) countFlagged(ctx context.Context, campaign string) (n int, err error) {
+	q, err := c.buildQueue(ctx, campaign, nil)
 	if err != nil {
 		return 0, err
 	}

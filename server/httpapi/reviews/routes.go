@@ -40,8 +40,8 @@ func Register(to huma.API, s *route.Server) {
 	files := route.Streams(route.Operation(http.MethodGet, queue+"/{sample}/files", "review-files", "Download a committed or kept sample", tag, api.RoleViewer), tarType,
 		"A tar of the sample's members, named KEY.EXT; or, with member, that member's bytes")
 	content := files.Responses["200"].Content
-	for _, kind := range append(slices.Collect(maps.Values(memberTypes)), binaryType) {
-		content[kind] = content[tarType]
+	for _, mediaType := range append(slices.Collect(maps.Values(memberTypes)), binaryType) {
+		content[mediaType] = content[tarType]
 	}
 	huma.Register(to, files, c.files)
 }
@@ -58,7 +58,7 @@ func (c *routes) list(ctx context.Context, in *listRequest) (out api.ReviewQueue
 			return out, err
 		}
 	}
-	q, err := c.read(ctx, in.Name, nil)
+	q, err := c.buildQueue(ctx, in.Name, nil)
 	if err != nil {
 		return out, err
 	}
@@ -107,8 +107,8 @@ func (c *routes) list(ctx context.Context, in *listRequest) (out api.ReviewQueue
 // parseKey reads a sample's name from a field of a request.
 func parseKey(field, key string) (loop.Name, error) {
 	name, err := loop.ParseKey(key)
-	if refused, ok := errors.AsType[*loop.Error](err); ok {
-		refused.Field = field
+	if invalid, ok := errors.AsType[*loop.Error](err); ok {
+		invalid.Field = field
 	}
 	return name, err
 }
@@ -124,30 +124,30 @@ func (c *routes) show(ctx context.Context, in *SampleOf) (out api.ReviewItem, er
 	if err != nil {
 		return out, err
 	}
-	q, err := c.read(ctx, in.Name, []loop.Name{name})
+	q, err := c.buildQueue(ctx, in.Name, []loop.Name{name})
 	if err != nil {
 		return out, err
 	}
 	e := q.entries[name]
 	if e == nil {
-		return out, unavailable("sample", in.Name, name)
+		return out, sampleNotFound("sample", in.Name, name)
 	}
 	if out, err = q.item(e); err != nil || e.row == nil {
 		return out, err
 	}
-	_, members, err := c.bytesOf(ctx, e.row)
+	_, members, err := c.readSample(ctx, e.row)
 	for _, m := range members {
 		out.Files = append(out.Files, api.ReviewFile{Member: m.Ext, Bytes: len(m.Bytes)})
 	}
 	return out, err
 }
 
-func unavailable(field, campaign string, name loop.Name) error {
+func sampleNotFound(field, campaign string, name loop.Name) error {
 	return loop.NotFound(field, "%s is neither a committed sample of campaign %q nor a kept rejected one", name.Key(), campaign)
 }
 
-// bytesOf reads a sample from the lake, and verifies its digest.
-func (c *routes) bytesOf(ctx context.Context, row *loop.ReviewRow) ([]byte, []loop.Member, error) {
+// readSample reads a sample from the lake, and verifies its digest.
+func (c *routes) readSample(ctx context.Context, row *loop.ReviewRow) ([]byte, []loop.Member, error) {
 	b, err := c.Objects.ReadRange(ctx, row.Address.Key, row.Address.Offset, row.Address.Length)
 	if err != nil {
 		return nil, nil, fmt.Errorf("read %s: %w", row.Name.Key(), err)
@@ -165,19 +165,19 @@ type filesRequest struct {
 }
 
 func (c *routes) files(ctx context.Context, in *filesRequest) (*huma.StreamResponse, error) {
-	body, kind, err := c.file(ctx, in)
+	body, mediaType, err := c.file(ctx, in)
 	if err != nil {
 		return nil, c.Problem(ctx, err)
 	}
-	return &huma.StreamResponse{Body: func(answer huma.Context) {
-		answer.SetHeader("Content-Type", kind)
-		answer.SetHeader("X-Content-Type-Options", "nosniff")
-		_, _ = answer.BodyWriter().Write(body) // the client may have disconnected
+	return &huma.StreamResponse{Body: func(response huma.Context) {
+		response.SetHeader("Content-Type", mediaType)
+		response.SetHeader("X-Content-Type-Options", "nosniff")
+		_, _ = response.BodyWriter().Write(body) // the client may have disconnected
 	}}, nil
 }
 
 // file returns the requested bytes and their media type. It does not derive the queue, since a page asks for many files.
-func (c *routes) file(ctx context.Context, in *filesRequest) (body []byte, kind string, err error) {
+func (c *routes) file(ctx context.Context, in *filesRequest) (body []byte, mediaType string, err error) {
 	name, err := parseKey("sample", in.Sample)
 	if err != nil {
 		return nil, "", err
@@ -195,18 +195,18 @@ func (c *routes) file(ctx context.Context, in *filesRequest) (body []byte, kind 
 	if err != nil {
 		return nil, "", err
 	}
-	at := slices.IndexFunc(rows, func(r loop.ReviewRow) bool { return r.Name == name })
-	if at < 0 {
-		return nil, "", unavailable("sample", in.Name, name)
+	index := slices.IndexFunc(rows, func(r loop.ReviewRow) bool { return r.Name == name })
+	if index < 0 {
+		return nil, "", sampleNotFound("sample", in.Name, name)
 	}
-	entries, members, err := c.bytesOf(ctx, &rows[at])
+	entries, members, err := c.readSample(ctx, &rows[index])
 	if err != nil || in.Member == "" {
 		return loop.AppendEnd(entries), tarType, err
 	}
-	if at = slices.IndexFunc(members, func(m loop.Member) bool { return m.Ext == in.Member }); at < 0 {
+	if index = slices.IndexFunc(members, func(m loop.Member) bool { return m.Ext == in.Member }); index < 0 {
 		return nil, "", loop.NotFound("member", "%s has no member %q", name.Key(), in.Member)
 	}
-	return members[at].Bytes, cmp.Or(memberTypes[path.Ext("."+in.Member)], binaryType), nil
+	return members[index].Bytes, cmp.Or(memberTypes[path.Ext("."+in.Member)], binaryType), nil
 }
 
 type recordRequest struct {
@@ -246,7 +246,7 @@ func (c *routes) record(ctx context.Context, in *recordRequest) (out api.Verdict
 
 // command adds to the verdict what the view knows about each sample.
 func (c *routes) command(ctx context.Context, in *recordRequest, names []loop.Name) (*state.RecordReviews, error) {
-	q, err := c.read(ctx, in.Name, names)
+	q, err := c.buildQueue(ctx, in.Name, names)
 	if err != nil {
 		return nil, err
 	}
@@ -263,7 +263,7 @@ func (c *routes) command(ctx context.Context, in *recordRequest, names []loop.Na
 				return nil, err
 			}
 		case e == nil: // otherwise it is withdrawn and has a verdict, which the state machine compares
-			if err := c.missing(fmt.Sprintf("samples[%d]", i), in.Name, name); err != nil {
+			if err := c.explainMissing(fmt.Sprintf("samples[%d]", i), in.Name, name); err != nil {
 				return nil, err
 			}
 		}
@@ -272,17 +272,18 @@ func (c *routes) command(ctx context.Context, in *recordRequest, names []loop.Na
 	return command, nil
 }
 
-// missing explains why the view has no row for a sample. It returns nil if a concurrent verdict withdrew the sample.
-func (c *routes) missing(field, campaign string, name loop.Name) (err error) {
+// explainMissing explains why the view has no row for a sample. It returns nil if a concurrent verdict withdrew the
+// sample.
+func (c *routes) explainMissing(field, campaign string, name loop.Name) (err error) {
 	c.Node.View(func(s *state.State) {
-		later := name
-		later.Attempt++
+		nextAttempt := name
+		nextAttempt.Attempt++
 		switch {
 		case state.LatestReviews(s.Reviews(campaign))[name] != nil:
-		case s.Judge(campaign, later) == state.JudgedFresh || s.Judge(campaign, later) == state.JudgedDuplicate:
-			err = loop.Conflict(field, "%s was withdrawn, or rejected and not kept, and %s replaces it; nothing was recorded", name.Key(), later.Key())
+		case s.Judge(campaign, nextAttempt) == state.JudgedFresh || s.Judge(campaign, nextAttempt) == state.JudgedDuplicate:
+			err = loop.Conflict(field, "%s was withdrawn, or rejected and not kept, and %s replaces it; nothing was recorded", name.Key(), nextAttempt.Key())
 		default:
-			err = unavailable(field, campaign, name)
+			err = sampleNotFound(field, campaign, name)
 		}
 	})
 	return err

@@ -20,8 +20,8 @@ import (
 )
 
 // Begin starts an operation with the permissions of a request, or joins the running one that has the same key.
-func (c *Server) Begin(request context.Context, as api.Operation, audience operations.Audience, key any, work operations.Work) (*operations.Operation, error) {
-	book, err := c.Coordinator.Operations()
+func (c *Server) Begin(requestCtx context.Context, description api.Operation, audience operations.Audience, key any, work operations.Work) (*operations.Operation, error) {
+	registry, err := c.Coordinator.Operations()
 	if err != nil {
 		return nil, err
 	}
@@ -30,11 +30,11 @@ func (c *Server) Begin(request context.Context, as api.Operation, audience opera
 		return nil, err
 	}
 	// Two owners must not join one operation, because it claims its dataset for one of them.
-	sum := sha256.Sum256(append(text, strings.Join(Caller(request).Owners, "\x00")...))
-	as.ID = hex.EncodeToString(sum[:8])
-	return book.Begin(as, audience, func(ctx context.Context, at operations.At) (api.OperationResult, error) {
-		ctx = WithRequestID(WithAccess(replica.WithRequestOf(ctx, request), AccessOf(request)), RequestID(request))
-		result, err := work(ctx, at)
+	sum := sha256.Sum256(append(text, strings.Join(Caller(requestCtx).Owners, "\x00")...))
+	description.ID = hex.EncodeToString(sum[:8])
+	return registry.Begin(description, audience, func(ctx context.Context, progress operations.At) (api.OperationResult, error) {
+		ctx = WithRequestID(WithAccess(replica.WithRequestOf(ctx, requestCtx), AccessOf(requestCtx)), RequestID(requestCtx))
+		result, err := work(ctx, progress)
 		if err != nil {
 			return api.OperationResult{}, c.Problem(ctx, err)
 		}
@@ -53,10 +53,10 @@ type accepted struct{ api.Operation } //nolint:errname // see above
 func (*accepted) Error() string  { return "the operation is still running" }
 func (*accepted) GetStatus() int { return http.StatusAccepted }
 
-// accepting passes the response 202 on to huma.
-type accepting struct{ *Server }
+// acceptedPassthrough passes the response 202 on to huma.
+type acceptedPassthrough struct{ *Server }
 
-func (c accepting) Problem(ctx context.Context, err error) error {
+func (c acceptedPassthrough) Problem(ctx context.Context, err error) error {
 	if running, ok := errors.AsType[*accepted](err); ok {
 		return running
 	}
@@ -72,10 +72,11 @@ func RegisterLong[I, O any](to huma.API, c *Server, o huma.Operation, field func
 	o.Middlewares = append(o.Middlewares, func(h huma.Context, next func(huma.Context)) {
 		next(huma.WithValue(h, asyncKey{}, strings.Contains(h.Header("Prefer"), "respond-async")))
 	})
-	huma.Register(to, o, Handler(accepting{c}, func(ctx context.Context, in *I) (out O, err error) {
+	huma.Register(to, o, Handler(acceptedPassthrough{c}, func(ctx context.Context, in *I) (out O, err error) {
 		caller := Caller(ctx)
 		key := []any{o.OperationID, caller.Name, in}
-		// A deletion without an ID is no retry. It must also find the rows that arrived after the earlier request's search.
+		// A deletion without an ID is not a retry, so it must not join an earlier one: it must also find the rows that
+		// arrived after that one's search.
 		if id := reflect.ValueOf(in).Elem().FieldByName("Body").FieldByName("ID"); id.IsValid() && id.IsZero() {
 			key = append(key, rand.Text())
 		}
@@ -88,15 +89,15 @@ func RegisterLong[I, O any](to huma.API, c *Server, o huma.Operation, field func
 		if err != nil {
 			return out, err
 		}
-		within, cancel := ctx, context.CancelFunc(func() {})
+		waitCtx, cancel := ctx, context.CancelFunc(func() {})
 		if async, _ := ctx.Value(asyncKey{}).(bool); async {
-			within, cancel = context.WithTimeout(ctx, asyncAfter)
+			waitCtx, cancel = context.WithTimeout(ctx, asyncAfter)
 		}
 		defer cancel()
-		switch result, err := running.Wait(within); {
+		switch result, err := running.Wait(waitCtx); {
 		case err == nil:
 			return **field(&result), nil
-		case within.Err() != nil && ctx.Err() == nil:
+		case waitCtx.Err() != nil && ctx.Err() == nil:
 			return out, &accepted{running.Now()}
 		default:
 			return out, err

@@ -46,9 +46,9 @@ func Streams(o huma.Operation, contentType, description string) huma.Operation {
 
 // DescribeDocumentBody describes the body of a route that takes a YAML or JSON document, which huma treats as raw
 // bytes.
-func DescribeDocumentBody(to huma.API, path, what, example string) {
+func DescribeDocumentBody(to huma.API, path, kind, example string) {
 	body := to.OpenAPI().Paths[path].Post.RequestBody
-	body.Description = "A YAML or JSON document. The command \"hone schema " + what + "\" prints its JSON Schema"
+	body.Description = "A YAML or JSON document. The command \"hone schema " + kind + "\" prints its JSON Schema"
 	body.Content["application/yaml"] = &huma.MediaType{Schema: &huma.Schema{Type: huma.TypeString}, Example: example}
 	body.Content["application/json"] = &huma.MediaType{Schema: &huma.Schema{Type: huma.TypeObject, AdditionalProperties: true}}
 }
@@ -71,14 +71,14 @@ const (
 // Body wraps a response body for huma.
 type Body[T any] struct{ Body T }
 
-// problems is a [Server], or a type that embeds one.
-type problems interface {
+// problemConverter is a [Server], or a type that embeds one.
+type problemConverter interface {
 	Problem(context.Context, error) error
 }
 
 // Handler adapts a function to a huma handler, and converts its error to a problem document. The caller's token
 // replaces the author that the input states.
-func Handler[I, O any](c problems, f func(context.Context, *I) (O, error)) func(context.Context, *I) (*Body[O], error) {
+func Handler[I, O any](c problemConverter, f func(context.Context, *I) (O, error)) func(context.Context, *I) (*Body[O], error) {
 	return func(ctx context.Context, in *I) (*Body[O], error) {
 		if name := Caller(ctx).Name; name != "" {
 			setAuthor(reflect.ValueOf(in), name)
@@ -93,7 +93,7 @@ func Handler[I, O any](c problems, f func(context.Context, *I) (O, error)) func(
 
 // Add registers a route whose handler returns a JSON body; see [Handler]. The parts of its description are joined by
 // spaces.
-func Add[I, O any](to huma.API, c problems, f func(context.Context, *I) (O, error), o huma.Operation, description ...string) {
+func Add[I, O any](to huma.API, c problemConverter, f func(context.Context, *I) (O, error), o huma.Operation, description ...string) {
 	o.Description = strings.Join(description, " ")
 	huma.Register(to, o, Handler(c, f))
 }

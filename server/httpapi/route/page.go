@@ -33,9 +33,9 @@ type Page[T any] struct {
 	full bool
 }
 
-// NewPage returns the empty page for a query. standard is the default sort key.
-func NewPage[T any](q api.ListQuery, standard string, orders Orders[T]) (*Page[T], error) {
-	key, descending := strings.CutPrefix(cmp.Or(q.Sort, standard), "-")
+// NewPage returns the empty page for a query. defaultSort is the sort key if the query names none.
+func NewPage[T any](q api.ListQuery, defaultSort string, orders Orders[T]) (*Page[T], error) {
+	key, descending := strings.CutPrefix(cmp.Or(q.Sort, defaultSort), "-")
 	order, tie := orders[key], orders["name"]
 	if order == nil {
 		return nil, &loop.Error{Field: "sort", Problem: fmt.Sprintf("%q is not a sort key", key),

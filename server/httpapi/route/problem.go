@@ -47,27 +47,28 @@ func WriteProblem(w http.ResponseWriter, p *api.Problem) {
 }
 
 // MissingVersion returns the error for a space or policy, or a version of one, that does not exist.
-func MissingVersion(what string, in *NamedVersion) error {
+func MissingVersion(kind string, in *NamedVersion) error {
 	if in.Version > 0 {
-		return loop.NotFound(what, "there is no version %d of %s %q", in.Version, what, in.Name)
+		return loop.NotFound(kind, "there is no version %d of %s %q", in.Version, kind, in.Name)
 	}
-	return loop.NotFound(what, "there is no %s %q", what, in.Name)
+	return loop.NotFound(kind, "there is no %s %q", kind, in.Name)
 }
 
 // MissingName returns the error for a document that refers to an unknown space or policy.
-func MissingName[T any](what, name string, known []T, nameOf func(T) string) error {
+func MissingName[T any](kind, name string, known []T, nameOf func(T) string) error {
 	names := make([]string, len(known))
 	for i := range known {
 		names[i] = nameOf(known[i])
 	}
-	remedy := fmt.Sprintf("hone %s put FILE stores one", what)
+	remedy := fmt.Sprintf("hone %s put FILE stores one", kind)
 	if suggestion := spec.Suggest(name, names); suggestion != "" {
 		remedy = suggestion + "; " + remedy
 	}
-	return &loop.Error{Field: what, Problem: fmt.Sprintf("there is no %s %q", what, name), Remedy: remedy}
+	return &loop.Error{Field: kind, Problem: fmt.Sprintf("there is no %s %q", kind, name), Remedy: remedy}
 }
 
-// StaleAsConflict marks the error of a command that another change has overtaken as a conflict, and keeps any other.
+// StaleAsConflict marks the error of a command that lost a race with another change as a conflict. It returns any other
+// error unchanged.
 func StaleAsConflict(err error) error {
 	if errors.Is(err, replica.ErrStale) {
 		return fmt.Errorf("%w: %w", loop.ErrConflict, err)

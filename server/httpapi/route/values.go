@@ -41,7 +41,7 @@ func SplitVersion(field, s string) (name string, version int, err error) {
 // MaxWait is the maximum duration of a long poll.
 const MaxWait = time.Minute
 
-// ParseWait parses a wait parameter and caps it at maxWait. An empty parameter means no wait.
+// ParseWait parses a wait parameter and caps it at [MaxWait]. An empty parameter means no wait.
 func ParseWait(text string) (time.Duration, error) {
 	if text == "" {
 		return 0, nil

@@ -19,41 +19,41 @@ import (
 	"hone/server/httpapi/route"
 )
 
-// observedOf selects observations of a space.
-type observedOf struct {
+// driftRequest selects observations of a space.
+type driftRequest struct {
 	Name    string `path:"name" doc:"The space" example:"shapes"`
 	Version int    `query:"version" minimum:"0" doc:"The space version whose target is compared. Defaults to the latest"`
 	Since   string `query:"since" example:"30d" doc:"Use only observations since this date, timestamp or duration before now"`
 	Source  string `query:"source" example:"line-2" doc:"Use only observations from this source"`
 }
 
-func (c *routes) drifts(to huma.API) {
+func (c *routes) registerDrift(to huma.API) {
 	route.Add(to, c, c.drift, route.Operation(http.MethodGet, "/v1/spaces/{name}/drift", "space-drift", "Compare deployment observations with the target", "Spaces", api.RoleViewer),
 		"A factor has drifted if its observed shares differ significantly from the target. The test is",
 		"anytime-valid: if the target is correct, the probability of ever reporting drift is at most 5%, however",
 		"often it is run. The rows of a group count as one item.")
 }
 
-func (c *routes) drift(ctx context.Context, in *observedOf) (api.Drift, error) {
+func (c *routes) drift(ctx context.Context, in *driftRequest) (api.Drift, error) {
 	space, sequence, err := c.latestSpace(in.Name, in.Version)
 	if err != nil {
 		return api.Drift{}, err
 	}
-	d, err := observed(ctx, c.Queries, space, in, sequence)
-	if err != nil || len(d.answer.Factors) == 0 {
-		return d.answer, err
+	d, err := factorDrift(ctx, c.Queries, space, in, sequence)
+	if err != nil || len(d.response.Factors) == 0 {
+		return d.response, err
 	}
-	if err := c.uses(ctx, d.schema, sequence, &d.answer); err != nil {
-		return d.answer, err
+	if err := c.addLevelUses(ctx, d.schema, sequence, &d.response); err != nil {
+		return d.response, err
 	}
-	_, err = c.together(ctx, space, in, d.schema, sequence, &d.answer)
-	return d.answer, err
+	_, err = c.addJointDrift(ctx, space, in, d.schema, sequence, &d.response)
+	return d.response, err
 }
 
-// comparison is a drift result and its API form.
-type comparison struct {
-	compared *loop.Drift
-	answer   api.Drift
+// driftResult is the drift of a space's factors, and its API form.
+type driftResult struct {
+	drift    *loop.Drift
+	response api.Drift
 	schema   string // the SQL schema of the space
 }
 
@@ -71,7 +71,7 @@ func (c *routes) latestSpace(name string, version int) (space *loop.Space, seque
 }
 
 // condition returns the selection as an SQL condition on a table that has the source in that column.
-func (in *observedOf) condition(source string, now time.Time) (string, error) {
+func (in *driftRequest) condition(source string, now time.Time) (string, error) {
 	where := "true"
 	if in.Source != "" {
 		where = source + " = " + api.SQLText(in.Source)
@@ -107,57 +107,57 @@ func beyondEdges(space *loop.Space) string {
 	return cases + " ELSE value END"
 }
 
-// observed compares observations with the target. Query results have a row limit, so a value that is rarer than
-// thousands of others is not reported.
-func observed(ctx context.Context, queries route.Queries, space *loop.Space, in *observedOf, atLeast uint64) (comparison, error) {
+// factorDrift compares each factor's observed values with the target. Query results have a row limit, so a value that
+// is rarer than thousands of others is not reported.
+func factorDrift(ctx context.Context, queries route.Queries, space *loop.Space, in *driftRequest, atLeast uint64) (driftResult, error) {
 	where, err := in.condition("source", time.Now())
 	if err != nil {
-		return comparison{}, err
+		return driftResult{}, err
 	}
 	schema, err := api.Schema(ctx, queries.Query, space.Name, atLeast)
 	if err != nil {
-		return comparison{}, err
+		return driftResult{}, err
 	}
 	// Scale the weights to at most 1. Otherwise an item with weight ten would count as ten independent
 	// observations.
 	from := " FROM (SELECT * REPLACE (" + beyondEdges(space) + " AS value) FROM " + api.SQLName(schema) + ".observed) WHERE " + where
-	answer, err := queries.Query(ctx, `SELECT factor, value, sum(things) / max(max(things / counted)) OVER () AS things,
+	table, err := queries.Query(ctx, `SELECT factor, value, sum(things) / max(max(things / counted)) OVER () AS things,
 		to_json(list(DISTINCT source ORDER BY source))::VARCHAR, epoch_us(min(observed_from)), epoch_us(max(observed_until))`+from+` GROUP BY factor, value ORDER BY things DESC, factor, value`, atLeast)
 	if err != nil {
-		return comparison{}, err
+		return driftResult{}, err
 	}
-	var seen []loop.Sighting
+	var sightings []loop.Sighting
 	var sources []string
-	began, ended := int64(math.MaxInt64), int64(math.MinInt64)
-	for _, row := range answer.Rows {
-		var by []string
-		if err := json.Unmarshal([]byte(fmt.Sprint(row[3])), &by); err != nil {
-			return comparison{}, err
+	earliest, latest := int64(math.MaxInt64), int64(math.MinInt64)
+	for _, row := range table.Rows {
+		var rowSources []string
+		if err := json.Unmarshal([]byte(fmt.Sprint(row[3])), &rowSources); err != nil {
+			return driftResult{}, err
 		}
-		sources = append(sources, by...)
+		sources = append(sources, rowSources...)
 		first, err1 := strconv.ParseInt(fmt.Sprint(row[4]), 10, 64)
 		last, err2 := strconv.ParseInt(fmt.Sprint(row[5]), 10, 64)
 		if err := errors.Join(err1, err2); err != nil {
-			return comparison{}, err
+			return driftResult{}, err
 		}
-		began, ended = min(began, first), max(ended, last)
+		earliest, latest = min(earliest, first), max(latest, last)
 		name, _ := row[0].(string)
 		value, _ := row[1].(string)
-		things, err := strconv.ParseFloat(fmt.Sprint(row[2]), 64)
+		weight, err := strconv.ParseFloat(fmt.Sprint(row[2]), 64)
 		f := space.Factor(name)
 		if f < 0 || err != nil {
 			continue // a factor that this version does not have
 		}
-		seen = append(seen, loop.Sighting{Factor: f, Value: value, Things: things})
+		sightings = append(sightings, loop.Sighting{Factor: f, Value: value, Things: weight})
 	}
-	drift, err := space.Drift(seen)
+	drift, err := space.Drift(sightings)
 	if err != nil {
-		return comparison{}, err
+		return driftResult{}, err
 	}
 	out := api.DriftOf(space, &drift)
-	if len(answer.Rows) > 0 {
+	if len(table.Rows) > 0 {
 		slices.Sort(sources)
-		out.Sources, out.From, out.Until = slices.Compact(sources), route.RFC3339(began), route.RFC3339(ended)
+		out.Sources, out.From, out.Until = slices.Compact(sources), route.RFC3339(earliest), route.RFC3339(latest)
 	}
-	return comparison{&drift, out, schema}, nil
+	return driftResult{&drift, out, schema}, nil
 }

@@ -21,33 +21,33 @@ const (
 	maxNotableSlices = 100
 )
 
-// together adds the drift of factor pairs and of notable slices to out, and returns the drift of the pairs.
-func (c *routes) together(ctx context.Context, space *loop.Space, in *observedOf, schema string, atLeast uint64, out *api.Drift) ([]loop.PairDrift, error) {
+// addJointDrift adds the drift of factor pairs and of notable slices to out, and returns the drift of the pairs.
+func (c *routes) addJointDrift(ctx context.Context, space *loop.Space, in *driftRequest, schema string, atLeast uint64, out *api.Drift) ([]loop.PairDrift, error) {
 	where, err := in.condition("_source", time.Now())
 	if err != nil {
 		return nil, err
 	}
-	// Scale the weights to at most 1, as in observed.
-	things := "WITH t AS MATERIALIZED (SELECT *, _things / max(_things / _counted) OVER () AS n FROM " + api.SQLName(schema) + "._things WHERE " + where + ")\n"
+	// Scale the weights to at most 1, as in factorDrift.
+	withWeights := "WITH t AS MATERIALIZED (SELECT *, _things / max(_things / _counted) OVER () AS n FROM " + api.SQLName(schema) + "._things WHERE " + where + ")\n"
 	var pairs []string
 	cells := 0
 	for g := range space.Factors {
 		for f := range g {
-			one, other := &space.Factors[f], &space.Factors[g]
-			if len(one.Levels) > loop.PairedLevels || len(other.Levels) > loop.PairedLevels || cells+len(one.Levels)*len(other.Levels) > maxPairs {
+			first, second := &space.Factors[f], &space.Factors[g]
+			if len(first.Levels) > loop.PairedLevels || len(second.Levels) > loop.PairedLevels || cells+len(first.Levels)*len(second.Levels) > maxPairs {
 				continue
 			}
-			cells += len(one.Levels) * len(other.Levels)
-			pairs = append(pairs, fmt.Sprintf("SELECT %d, %d, %s::VARCHAR, %s::VARCHAR, sum(n) FROM t GROUP BY ALL", f, g, api.LevelColumn(one), api.LevelColumn(other)))
+			cells += len(first.Levels) * len(second.Levels)
+			pairs = append(pairs, fmt.Sprintf("SELECT %d, %d, %s::VARCHAR, %s::VARCHAR, sum(n) FROM t GROUP BY ALL", f, g, api.LevelColumn(first), api.LevelColumn(second)))
 		}
 	}
-	var seen []loop.PairSighting
+	var pairSightings []loop.PairSighting
 	if len(pairs) > 0 {
-		answer, err := c.Queries.Query(ctx, things+"SELECT * FROM (\n"+strings.Join(pairs, "\nUNION ALL ")+"\n) AS p(f, g, a, b, n) WHERE a IS NOT NULL AND b IS NOT NULL ORDER BY g, f", atLeast)
+		table, err := c.Queries.Query(ctx, withWeights+"SELECT * FROM (\n"+strings.Join(pairs, "\nUNION ALL ")+"\n) AS p(f, g, a, b, n) WHERE a IS NOT NULL AND b IS NOT NULL ORDER BY g, f", atLeast)
 		if err != nil {
 			return nil, err
 		}
-		for _, row := range answer.Rows {
+		for _, row := range table.Rows {
 			var s loop.PairSighting
 			for i := range s.Factors {
 				if s.Factors[i], err = strconv.Atoi(fmt.Sprint(row[i])); err != nil {
@@ -56,34 +56,34 @@ func (c *routes) together(ctx context.Context, space *loop.Space, in *observedOf
 				s.Levels[i] = space.Factors[s.Factors[i]].Held(fmt.Sprint(row[2+i]))
 			}
 			if s.Things, err = strconv.ParseFloat(fmt.Sprint(row[4]), 64); err == nil && s.Levels[0] >= 0 && s.Levels[1] >= 0 {
-				seen = append(seen, s)
+				pairSightings = append(pairSightings, s)
 			}
 		}
 	}
 	notableSlices := c.notableSlices(space)
-	each := lists.Map(notableSlices, func(slice loop.Slice) string { return CountsOf(space, slice, "n") })
-	var some []loop.SliceSighting
-	if len(each) > 0 {
-		answer, err := c.Queries.Query(ctx, things+"SELECT "+strings.Join(each, ", ")+" FROM t", atLeast)
+	columns := lists.Map(notableSlices, func(slice loop.Slice) string { return CountsOf(space, slice, "n") })
+	var sliceSightings []loop.SliceSighting
+	if len(columns) > 0 {
+		table, err := c.Queries.Query(ctx, withWeights+"SELECT "+strings.Join(columns, ", ")+" FROM t", atLeast)
 		if err != nil {
 			return nil, err
 		}
 		for i, slice := range notableSlices {
-			if p := PresenceOf(answer.Rows[0][PresenceColumns*i:]); p.Of > 0 {
-				some = append(some, loop.SliceSighting{Slice: slice, Seen: p})
+			if p := PresenceOf(table.Rows[0][PresenceColumns*i:]); p.Of > 0 {
+				sliceSightings = append(sliceSightings, loop.SliceSighting{Slice: slice, Seen: p})
 			}
 		}
 	}
-	byPair, err := space.DriftOfPairs(seen)
+	byPair, err := space.DriftOfPairs(pairSightings)
 	if err != nil {
 		return nil, err
 	}
-	bySlice, err := space.DriftOfSlices(some)
+	bySlice, err := space.DriftOfSlices(sliceSightings)
 	if err != nil {
 		return nil, err
 	}
 	out.AddTogether(space, byPair, bySlice)
-	return byPair, c.usesTogether(ctx, space, schema, atLeast, byPair, bySlice, out)
+	return byPair, c.addJointUses(ctx, space, schema, atLeast, byPair, bySlice, out)
 }
 
 // notableSlices returns the notable slices: those that the space names, and those that its campaigns currently boost.
@@ -105,10 +105,10 @@ func (c *routes) notableSlices(space *loop.Space) (all []loop.Slice) {
 			if !ok || campaign.Campaign.Space != space.Name {
 				continue
 			}
-			then, _ := s.Space(space.Name, round.Decided.Round.SpaceVersion)
+			roundSpace, _ := s.Space(space.Name, round.Decided.Round.SpaceVersion)
 			for i := range round.Decided.Round.Components {
-				if k := &round.Decided.Round.Components[i]; k.Reason != nil && then.Space != nil {
-					if slice, ok := space.Translate(then.Space, k.Slice); ok {
+				if k := &round.Decided.Round.Components[i]; k.Reason != nil && roundSpace.Space != nil {
+					if slice, ok := space.Translate(roundSpace.Space, k.Slice); ok {
 						add(slice)
 					}
 				}

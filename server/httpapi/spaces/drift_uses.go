@@ -12,14 +12,14 @@ import (
 	"hone/loop"
 )
 
-// uses adds each level's share of the requested samples, the training samples and the evaluation examples to d.
-func (c *routes) uses(ctx context.Context, schema string, atLeast uint64, d *api.Drift) error {
-	answer, err := c.Queries.Query(ctx, "SELECT factor, level, requested, made, evaluated FROM "+api.SQLName(schema)+".drift", atLeast)
+// addLevelUses adds each level's share of the requested samples, the training samples and the evaluation examples to d.
+func (c *routes) addLevelUses(ctx context.Context, schema string, atLeast uint64, d *api.Drift) error {
+	result, err := c.Queries.Query(ctx, "SELECT factor, level, requested, made, evaluated FROM "+api.SQLName(schema)+".drift", atLeast)
 	if err != nil {
 		return err
 	}
-	levels := make(map[[2]string]api.Uses, len(answer.Rows))
-	for _, row := range answer.Rows {
+	levels := make(map[[2]string]api.Uses, len(result.Rows))
+	for _, row := range result.Rows {
 		levels[[2]string{fmt.Sprint(row[0]), fmt.Sprint(row[1])}] = api.Uses{Requested: share(row[2]), Made: share(row[3]), Evaluated: share(row[4])}
 	}
 	for i := range d.Factors {
@@ -39,21 +39,21 @@ func share(value any) *float64 {
 	return nil
 }
 
-// usesOf returns the same shares as uses, for slices.
-func (c *routes) usesOf(ctx context.Context, space *loop.Space, schema string, atLeast uint64, of []loop.Slice) ([]api.Uses, error) {
-	uses := make([]api.Uses, len(of))
-	if len(of) == 0 {
+// sliceUses returns the same shares as addLevelUses, for slices.
+func (c *routes) sliceUses(ctx context.Context, space *loop.Space, schema string, atLeast uint64, wanted []loop.Slice) ([]api.Uses, error) {
+	uses := make([]api.Uses, len(wanted))
+	if len(wanted) == 0 {
 		return uses, nil
 	}
-	each := lists.Map(of, func(slice loop.Slice) string { return CountsOf(space, slice, "1") })
-	counts := ", " + strings.Join(each, ", ") + " FROM " + api.SQLName(schema)
-	answer, err := c.Queries.Query(ctx, "SELECT 1"+counts+".samples WHERE split = 'train' UNION ALL SELECT 2"+counts+".outcomes ORDER BY 1", atLeast)
+	columns := lists.Map(wanted, func(slice loop.Slice) string { return CountsOf(space, slice, "1") })
+	counts := ", " + strings.Join(columns, ", ") + " FROM " + api.SQLName(schema)
+	result, err := c.Queries.Query(ctx, "SELECT 1"+counts+".samples WHERE split = 'train' UNION ALL SELECT 2"+counts+".outcomes ORDER BY 1", atLeast)
 	if err != nil {
 		return nil, err
 	}
-	requested, shareAt := c.requested(space, of), func(table, i int) *float64 {
-		if seen := PresenceOf(answer.Rows[table][1+PresenceColumns*i:]); seen.Of > 0 {
-			return new(seen.Share())
+	requested, shareAt := c.requestedShares(space, wanted), func(table, i int) *float64 {
+		if presence := PresenceOf(result.Rows[table][1+PresenceColumns*i:]); presence.Of > 0 {
+			return new(presence.Share())
 		}
 		return nil
 	}
@@ -63,9 +63,9 @@ func (c *routes) usesOf(ctx context.Context, space *loop.Space, schema string, a
 	return uses, nil
 }
 
-// requested returns each slice's share of the training samples that all rounds requested, or nil entries if there
+// requestedShares returns each slice's share of the training samples that all rounds requested, or nil entries if there
 // are no such samples.
-func (c *routes) requested(space *loop.Space, of []loop.Slice) []*float64 {
+func (c *routes) requestedShares(space *loop.Space, wanted []loop.Slice) []*float64 {
 	type decided struct {
 		round *loop.Round
 		space *loop.Space
@@ -78,47 +78,47 @@ func (c *routes) requested(space *loop.Space, of []loop.Slice) []*float64 {
 				if !ok1 {
 					continue
 				}
-				if then, ok := s.Space(space.Name, round.Decided.Round.SpaceVersion); ok {
-					rounds = append(rounds, decided{&round.Decided.Round, then.Space})
+				if inRound, ok := s.Space(space.Name, round.Decided.Round.SpaceVersion); ok {
+					rounds = append(rounds, decided{&round.Decided.Round, inRound.Space})
 				}
 			}
 		}
 	})
-	samples, all := make([]float64, len(of)), 0.0
+	samples, total := make([]float64, len(wanted)), 0.0
 	for _, d := range rounds {
-		var there []loop.Slice // translated to the round's space version
-		var at []int
-		for i, slice := range of {
-			if then, ok := d.space.Translate(space, slice); ok {
-				there, at = append(there, then), append(at, i)
+		var translated []loop.Slice // in the round's space version
+		var positions []int
+		for i, slice := range wanted {
+			if inRound, ok := d.space.Translate(space, slice); ok {
+				translated, positions = append(translated, inRound), append(positions, i)
 			}
 		}
 		sampler, err := loop.NewSampler(d.space, d.round)
 		if err != nil {
 			continue
 		}
-		some, err := sampler.Requested(append(there, nil)) // the nil slice gives the total
+		quotas, err := sampler.Requested(append(translated, nil)) // the nil slice gives the total
 		if err != nil {
 			continue // the analytics tables skip such a round, too
 		}
-		for i, n := range some[:len(there)] {
-			samples[at[i]] += n
+		for i, n := range quotas[:len(translated)] {
+			samples[positions[i]] += n
 		}
-		all += some[len(there)]
+		total += quotas[len(translated)]
 	}
-	shares := make([]*float64, len(of))
+	shares := make([]*float64, len(wanted))
 	for i := range shares {
-		if all > 0 {
-			shares[i] = new(samples[i] / all)
+		if total > 0 {
+			shares[i] = new(samples[i] / total)
 		}
 	}
 	return shares
 }
 
-// usesTogether adds the shares from usesOf to the level pairs and slices in out.
-func (c *routes) usesTogether(ctx context.Context, space *loop.Space, schema string, atLeast uint64, pairs []loop.PairDrift, some []loop.SliceDrift, out *api.Drift) error {
-	var of []loop.Slice
-	var to []*api.Uses
+// addJointUses adds the shares from sliceUses to the level pairs and slices in out.
+func (c *routes) addJointUses(ctx context.Context, space *loop.Space, schema string, atLeast uint64, pairs []loop.PairDrift, sliceDrifts []loop.SliceDrift, out *api.Drift) error {
+	var wanted []loop.Slice
+	var targets []*api.Uses
 	next := 0
 	for i := range pairs {
 		if !pairs[i].Drifted {
@@ -126,17 +126,17 @@ func (c *routes) usesTogether(ctx context.Context, space *loop.Space, schema str
 		}
 		for l := range out.Pairs[next].Levels {
 			cell := pairs[i].Cells[l]
-			of = append(of, loop.Slice{{Factor: pairs[i].Factors[0], Level: cell.Levels[0]}, {Factor: pairs[i].Factors[1], Level: cell.Levels[1]}})
-			to = append(to, &out.Pairs[next].Levels[l].Uses)
+			wanted = append(wanted, loop.Slice{{Factor: pairs[i].Factors[0], Level: cell.Levels[0]}, {Factor: pairs[i].Factors[1], Level: cell.Levels[1]}})
+			targets = append(targets, &out.Pairs[next].Levels[l].Uses)
 		}
 		next++
 	}
-	for i := range some {
-		of, to = append(of, some[i].Slice), append(to, &out.Slices[i].Uses)
+	for i := range sliceDrifts {
+		wanted, targets = append(wanted, sliceDrifts[i].Slice), append(targets, &out.Slices[i].Uses)
 	}
-	uses, err := c.usesOf(ctx, space, schema, atLeast, of)
+	uses, err := c.sliceUses(ctx, space, schema, atLeast, wanted)
 	for i := range uses {
-		*to[i] = uses[i]
+		*targets[i] = uses[i]
 	}
 	return err
 }

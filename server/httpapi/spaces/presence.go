@@ -14,21 +14,23 @@ const PresenceColumns = 4
 
 // CountsOf returns SQL columns that count the rows in a slice, each with weight n. [PresenceOf] parses the result.
 func CountsOf(space *loop.Space, slice loop.Slice, n string) string {
-	known, there, due := []string{"true"}, []string{"true"}, []string{"true"}
+	// The conditions on a row: known, that each factor has a level or is known to be absent; present, that no
+	// conditional factor is absent; expected, that the row has the factors, whether or not their levels are recorded.
+	known, present, expected := []string{"true"}, []string{"true"}, []string{"true"}
 	for _, p := range slice {
 		f := &space.Factors[p.Factor]
 		column := api.LevelColumn(f)
 		known = append(known, column+" IS NOT NULL")
 		if f.When == nil {
-			due = append(due, column+" IS NOT NULL")
+			expected = append(expected, column+" IS NOT NULL")
 			continue
 		}
-		there = append(there, column+" <> "+api.SQLText(loop.AbsentName))
+		present = append(present, column+" <> "+api.SQLText(loop.AbsentName))
 		// If the factor's own level is unknown, it counts as present when its parent's level is known.
-		due = append(due, fmt.Sprintf("coalesce(%s <> %s, %s IS NOT NULL)", column, api.SQLText(loop.AbsentName), api.LevelColumn(&space.Factors[f.When.Factor])))
+		expected = append(expected, fmt.Sprintf("coalesce(%s <> %s, %s IS NOT NULL)", column, api.SQLText(loop.AbsentName), api.LevelColumn(&space.Factors[f.When.Factor])))
 	}
 	sum := func(where ...string) string { return "sum(" + n + ") FILTER (" + strings.Join(where, " AND ") + ")" }
-	return strings.Join([]string{sum(api.InSlice(space, slice)), sum(append(known, there...)...), sum(due...), sum(known...)}, ", ")
+	return strings.Join([]string{sum(api.InSlice(space, slice)), sum(append(known, present...)...), sum(expected...), sum(known...)}, ", ")
 }
 
 // PresenceOf parses the columns of [CountsOf].

@@ -16,7 +16,7 @@ import (
 	"hone/spec"
 )
 
-func (c *routes) retargets(to huma.API) {
+func (c *routes) registerRetarget(to huma.API) {
 	route.Add(to, c, c.retarget, route.Operation(http.MethodPost, "/v1/spaces/{name}/retarget", "retarget-space", "Update the target to the observed distribution", "Spaces", api.RoleTuner),
 		"Creates the next version of the space, in which drifted factors have their observed shares, shrunk towards",
 		"the old ones if observations are few. If the dependence of two factors has drifted, the later factor is",
@@ -33,18 +33,18 @@ func (c *routes) retarget(ctx context.Context, in *spaceRequest[api.Retarget]) (
 	if in.Body.Expected != 0 && in.Body.Expected != space.Version {
 		return out, loop.Conflict("expected", "version %d of space %q is the latest, not %d: it was changed concurrently", space.Version, in.Name, in.Body.Expected)
 	}
-	selected := &observedOf{Name: in.Name, Since: in.Body.Since, Source: in.Body.Source}
-	drift, err := observed(ctx, c.Queries, space, selected, sequence)
+	selected := &driftRequest{Name: in.Name, Since: in.Body.Since, Source: in.Body.Source}
+	drift, err := factorDrift(ctx, c.Queries, space, selected, sequence)
 	if err != nil {
 		return out, err
 	}
-	pairs, err := c.together(ctx, space, selected, drift.schema, sequence, &drift.answer)
-	if _, tooTangled := errors.AsType[*loop.Error](err); err != nil && !tooTangled {
+	pairs, err := c.addJointDrift(ctx, space, selected, drift.schema, sequence, &drift.response)
+	if _, tooComplex := errors.AsType[*loop.Error](err); err != nil && !tooComplex {
 		return out, err
 	}
-	next, left, err := space.RetargetPairs(drift.compared, pairs)
-	if err != nil && len(left) > 0 {
-		return out, &loop.Error{Field: "target", Problem: unfitted(space, &left[0]), Remedy: "write the pair's shares under target: joint in the document, and put it"}
+	next, unfittedPairs, err := space.RetargetPairs(drift.drift, pairs)
+	if err != nil && len(unfittedPairs) > 0 {
+		return out, &loop.Error{Field: "target", Problem: unfitted(space, &unfittedPairs[0]), Remedy: "write the pair's shares under target: joint in the document, and put it"}
 	}
 	if err != nil {
 		return out, err
@@ -63,14 +63,14 @@ func (c *routes) retarget(ctx context.Context, in *spaceRequest[api.Retarget]) (
 	if len(space.Constraints) > 0 {
 		out.Note = "The document's shares apply before the constraints. They are fitted so that the shares after the constraints, which hone space drift shows, are the observed ones."
 	}
-	for i := range left {
-		out.Unfitted += unfitted(space, &left[i]) + "\n"
+	for i := range unfittedPairs {
+		out.Unfitted += unfitted(space, &unfittedPairs[i]) + "\n"
 	}
 	if out.Waits = space.Approve == loop.ApproveRequired && !in.Body.Approve; out.Waits {
 		return out, nil
 	}
-	why := cmp.Or(in.Body.Reason, fmt.Sprintf("deployment as observed from %s to %s", drift.answer.From, drift.answer.Until))
-	event, err := c.Node.Propose(ctx, state.Command{PutSpace: &state.PutSpace{Space: *next, Document: string(document), Next: space.Version + 1, Author: in.Body.Author, Reason: why}})
+	reason := cmp.Or(in.Body.Reason, fmt.Sprintf("deployment as observed from %s to %s", drift.response.From, drift.response.Until))
+	event, err := c.Node.Propose(ctx, state.Command{PutSpace: &state.PutSpace{Space: *next, Document: string(document), Next: space.Version + 1, Author: in.Body.Author, Reason: reason}})
 	if err != nil {
 		return api.Retargeted{}, route.StaleAsConflict(err)
 	}

@@ -14,7 +14,7 @@ type routes struct {
 // Register adds the routes for spaces and drift.
 func Register(to huma.API, s *route.Server) {
 	c := &routes{Server: s}
-	c.spaces(to)
-	c.drifts(to)
-	c.retargets(to)
+	c.registerSpaces(to)
+	c.registerDrift(to)
+	c.registerRetarget(to)
 }

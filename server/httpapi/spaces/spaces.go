@@ -23,8 +23,8 @@ factors:
   - {name: glove, kind: categorical, levels: {worn: 0.4, bare: 0.6}}
 `
 
-// spaces adds the routes that manage spaces.
-func (c *routes) spaces(to huma.API) {
+// registerSpaces adds the routes that manage spaces.
+func (c *routes) registerSpaces(to huma.API) {
 	route.Add(to, c, c.putSpace, route.Operation(http.MethodPost, "/v1/spaces", "put-space", "Create or update a space", "Spaces", api.RoleTuner))
 	route.DescribeDocumentBody(to, "/v1/spaces", "space", spaceExample)
 	route.Add(to, c, c.listSpaces, route.Operation(http.MethodGet, "/v1/spaces", "list-spaces", "List spaces", "Spaces", api.RoleViewer))
