@@ -28,7 +28,7 @@ func OperatorTokenPath(data string) string { return filepath.Join(data, "operato
 func newGuard(coord *coordinator.Coordinator, secure *nodeTLS, dir, auditLog string, log *slog.Logger) *access.Guard {
 	o := access.Options{Coordinator: coord, Logger: log}
 	if secure != nil {
-		o.Authority, o.LogOnly, o.SSO = secure.authority, secure.o.Migrating, secure.o.SSO
+		o.Authority, o.LogOnly, o.SSO = secure.authority, secure.options.Migrating, secure.options.SSO
 		o.AuditLog, o.AuditPosition = cmp.Or(auditLog, filepath.Join(dir, "audit.jsonl")), filepath.Join(dir, "audit.position")
 	}
 	if o.LogOnly {
@@ -37,11 +37,11 @@ func newGuard(coord *coordinator.Coordinator, secure *nodeTLS, dir, auditLog str
 	return access.New(o)
 }
 
-// boundNames checks the names with which workers and gate machines connect.
-type boundNames struct{}
+// nameAuthoriser checks the names with which workers and gate machines connect.
+type nameAuthoriser struct{}
 
-// Authorise returns a refusal as a *loop.Error, which both take as final.
-func (boundNames) Authorise(ctx context.Context, name string) error {
+// Authorise returns a rejection as a *loop.Error, which workers and gate machines do not retry.
+func (nameAuthoriser) Authorise(ctx context.Context, name string) error {
 	err := route.AccessOf(ctx).Own(ctx, route.Worker, name, "")
 	if p, ok := errors.AsType[*api.Problem](err); ok && p.Status == http.StatusForbidden {
 		return &loop.Error{Problem: p.Detail}
@@ -55,8 +55,8 @@ type firstToken struct {
 	coord     *coordinator.Coordinator
 	path, url string
 	log       *slog.Logger
-	// exists is closed once the cluster has a token, or needs none.
-	exists chan struct{}
+	// ready is closed once the cluster has a token, or needs none.
+	ready chan struct{}
 }
 
 func newFirstToken(secure *nodeTLS, coord *coordinator.Coordinator, dir, url string, log *slog.Logger) *firstToken {
@@ -66,7 +66,7 @@ func newFirstToken(secure *nodeTLS, coord *coordinator.Coordinator, dir, url str
 // wait gives the first token time to be created, so that a server is announced only when it can be used.
 func (f *firstToken) wait(ctx context.Context) {
 	select {
-	case <-f.exists:
+	case <-f.ready:
 	case <-ctx.Done():
 	case <-time.After(5 * time.Second): // other nodes may have to be upgraded first
 	}
@@ -78,51 +78,51 @@ func (f *firstToken) run(ctx context.Context) error {
 			return err
 		}
 	}
-	close(f.exists)
+	close(f.ready)
 	<-ctx.Done()
 	return ctx.Err()
 }
 
-// create writes the file before it proposes the token, so that no crash leaves a cluster whose only token nobody has.
+// create writes the file before it proposes the token, so that a crash cannot lose the cluster's only token.
 func (f *firstToken) create(ctx context.Context) error {
 	node, token := f.coord.Node(), api.GenerateToken()
 	token.Servers, token.Pins = []string{withTLS(f.url)}, f.secure.authority.Pins()
 	command := state.CreateTokens{First: true, Tokens: []state.Token{
 		{ID: token.ID, Name: "operator", Role: string(api.RoleOperator), Hash: token.Hash(), ReadOnlyHash: token.ReadOnly().Hash()}}}
-	attributed := replica.WithRequest(ctx, func() state.Request {
+	authoredCtx := replica.WithRequest(ctx, func() state.Request {
 		return state.Request{Author: state.Hone, Operation: "create-tokens", Kind: "token", Name: "operator"}
 	})
 	for written, warned := false, false; ; {
-		var some, own bool
+		var hasTokens, hasOurToken bool
 		node.View(func(s *state.State) {
-			_, own = s.Token(token.ID)
-			some = s.HasTokens()
+			_, hasOurToken = s.Token(token.ID)
+			hasTokens = s.HasTokens()
 		})
-		if some && written && !own { // another leader was first
-			_ = os.Remove(f.path) // it grants nothing
+		if hasTokens && written && !hasOurToken { // another leader was first
+			_ = os.Remove(f.path) // the token in the file was never registered
 		}
-		if some {
+		if hasTokens {
 			return nil
 		}
-		pause := 50 * time.Millisecond
+		delay := 50 * time.Millisecond
 		if _, leads := f.coord.LeadsSince(); leads {
 			if err := ca.WriteSecret(f.path, []byte(token.Encode()+"\n")); err != nil {
 				return fmt.Errorf("write the operator's token: %w", err)
 			}
 			written = true
-			_, err := node.Propose(attributed, state.Command{CreateTokens: &command})
+			_, err := node.Propose(authoredCtx, state.Command{CreateTokens: &command})
 			if err == nil {
 				return nil
 			}
 			if errors.Is(err, loop.ErrConflict) {
-				if pause = time.Second; !warned {
+				if delay = time.Second; !warned {
 					f.log.Warn("cannot create the operator's token yet", "error", err)
 				}
 				warned = true
 			}
 		}
 		select {
-		case <-time.After(pause):
+		case <-time.After(delay):
 		case <-ctx.Done():
 			return ctx.Err()
 		}

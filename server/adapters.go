@@ -64,8 +64,8 @@ func (v currentView) Resolve(ctx context.Context, space, evalSet string, digests
 }
 
 func (v currentView) Placed(ctx context.Context, space, evalSet string, samples []loop.PlacedSample) (map[loop.PlacedSample]loop.Resolved, error) {
-	return coordinator.ResolvePlaces(v.node, space, evalSet, samples, func(set string, own []loop.PlacedSample) (map[loop.PlacedSample]loop.Resolved, error) {
-		return v.View.Placed(ctx, space, set, own)
+	return coordinator.ResolvePlaces(v.node, space, evalSet, samples, func(set string, inSet []loop.PlacedSample) (map[loop.PlacedSample]loop.Resolved, error) {
+		return v.View.Placed(ctx, space, set, inSet)
 	})
 }
 
@@ -126,37 +126,37 @@ type flightQueries struct {
 	coord *coordinator.Coordinator
 }
 
-// since returns the minimum sequence that a query must see. On the leader that is the sequence at which its term
+// minSequence returns the lowest sequence that a query must see. On the leader that is the sequence at which its term
 // began; otherwise a view that is being rebuilt would return partial results.
-func (t flightQueries) since() uint64 {
-	since, _ := t.coord.LeadsSince()
-	return since
+func (q flightQueries) minSequence() uint64 {
+	minSequence, _ := q.coord.LeadsSince()
+	return minSequence
 }
 
-func (t flightQueries) Records(ctx context.Context, query string, parameters []byte, to io.Writer) error {
-	return t.view.Records(ctx, query, parameters, t.since(), to)
+func (q flightQueries) Records(ctx context.Context, query string, parameters []byte, w io.Writer) error {
+	return q.view.Records(ctx, query, parameters, q.minSequence(), w)
 }
 
-func (t flightQueries) Shapes(ctx context.Context, queries []string) (columns, parameters []*arrow.Schema, err error) {
-	return t.view.Shapes(ctx, queries, t.since())
+func (q flightQueries) Shapes(ctx context.Context, queries []string) (columns, parameters []*arrow.Schema, err error) {
+	return q.view.Shapes(ctx, queries, q.minSequence())
 }
 
-// queries adapts the view to the HTTP API. own is set for the SQL that routes write themselves.
+// queries adapts the view to the HTTP API. internal is set for SQL that the routes build, as opposed to a user's SQL.
 type queries struct {
 	*analytics.View
-	own bool
+	internal bool
 }
 
 func (q queries) Query(ctx context.Context, query string, atLeast uint64) (api.Table, error) {
 	run := q.OwnQuery
-	if !q.own {
+	if !q.internal {
 		run = func(ctx context.Context, query string, atLeast uint64) (analytics.Answer, error) {
 			return q.View.Query(ctx, query, atLeast, 0)
 		}
 	}
 	answer, err := run(ctx, query, atLeast)
-	if held, ok := errors.AsType[*analytics.HeldError](err); ok && ctx.Err() == nil {
-		return api.Table{}, api.NewProblem(http.StatusInsufficientStorage, held.Error()) // not retryable: a retry would wait in vain
+	if heldErr, ok := errors.AsType[*analytics.HeldError](err); ok && ctx.Err() == nil {
+		return api.Table{}, api.NewProblem(http.StatusInsufficientStorage, heldErr.Error()) // not retryable: a retry would wait in vain
 	}
 	if err != nil {
 		return api.Table{}, err

@@ -33,8 +33,8 @@ func LockDir(dir string) (unlock func(), err error) {
 	return func() { _ = file.Close() }, nil
 }
 
-// keepPrivate removes group and other permissions from an existing directory.
-func keepPrivate(dir string) error {
+// restrictToOwner removes group and other permissions from an existing directory.
+func restrictToOwner(dir string) error {
 	info, err := os.Stat(dir)
 	if err != nil || info.Mode().Perm()&0o077 == 0 {
 		return err
@@ -44,22 +44,22 @@ func keepPrivate(dir string) error {
 
 // RequireLake checks that the directory of a cluster's lake exists, so that a mistyped path does not create a new,
 // empty lake.
-func RequireLake(at string) error {
-	if at == "" || strings.HasPrefix(at, "s3://") {
+func RequireLake(location string) error {
+	if location == "" || strings.HasPrefix(location, "s3://") {
 		return nil
 	}
-	if _, err := os.Stat(at); errors.Is(err, fs.ErrNotExist) {
-		return loop.NotFound("--lake", "%s does not exist: pass the lake that the cluster uses", at)
+	if _, err := os.Stat(location); errors.Is(err, fs.ErrNotExist) {
+		return loop.NotFound("--lake", "%s does not exist: pass the lake that the cluster uses", location)
 	}
 	return nil
 }
 
 // OpenLake opens the lake given by --lake for the node whose data is in dir.
-func OpenLake(at, dir string, copyLimit int64) (*lake.Lake, error) {
-	if strings.HasPrefix(at, "s3://") {
+func OpenLake(location, dir string, copyLimit int64) (*lake.Lake, error) {
+	if strings.HasPrefix(location, "s3://") {
 		// The cache has its own directory, never that of an earlier local lake, because anything in it may be
 		// evicted.
-		return lake.Open(lake.Options{Dir: filepath.Join(dir, "lake-copies"), Bucket: at, CopyLimit: copyLimit})
+		return lake.Open(lake.Options{Dir: filepath.Join(dir, "lake-copies"), Bucket: location, CopyLimit: copyLimit})
 	}
-	return lake.Open(lake.Options{Dir: cmp.Or(at, filepath.Join(dir, "lake"))})
+	return lake.Open(lake.Options{Dir: cmp.Or(location, filepath.Join(dir, "lake"))})
 }

@@ -12,20 +12,20 @@ import (
 	"hone/lake"
 )
 
-// diskMeter measures disk usage on demand. Counting lists every file of the lake, so the result is cached for a thousand
-// times as long as the count took, and a slow count finishes in the background.
-type diskMeter struct {
-	ctx    context.Context // ends with the server
-	dir    string
-	lakeAt string // a directory, or the URL of a bucket, whose free space is unknown
-	lake   *lake.Lake
-	logger *slog.Logger
+// diskUsageCache measures disk usage on demand. Counting lists every file of the lake, so the result is cached for a
+// thousand times as long as the count took, and a slow count finishes in the background.
+type diskUsageCache struct {
+	ctx          context.Context // ends with the server
+	dir          string
+	lakeLocation string // a directory, or the URL of a bucket, whose free space is unknown
+	lake         *lake.Lake
+	logger       *slog.Logger
 
 	mu      sync.Mutex
 	last    *api.Disk
 	expires time.Time
-	// counted is closed when the count in progress ends; nil if there is none.
-	counted chan struct{}
+	// countDone is closed when the count in progress ends; nil if there is none.
+	countDone chan struct{}
 }
 
 const (
@@ -36,16 +36,16 @@ const (
 )
 
 // Usage returns the latest count with the current free space, or nil before the first count has finished.
-func (m *diskMeter) Usage() *api.Disk {
+func (m *diskUsageCache) Usage() *api.Disk {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.counted == nil && time.Now().After(m.expires) {
-		counted := make(chan struct{})
-		m.counted = counted
-		go m.count(counted)
+	if m.countDone == nil && time.Now().After(m.expires) {
+		countDone := make(chan struct{})
+		m.countDone = countDone
+		go m.count(countDone)
 		m.mu.Unlock()
 		select {
-		case <-counted:
+		case <-countDone:
 		case <-time.After(diskWait):
 		}
 		m.mu.Lock()
@@ -55,27 +55,27 @@ func (m *diskMeter) Usage() *api.Disk {
 	}
 	disk := *m.last
 	disk.Free, disk.Capacity = freeSpace(m.dir)
-	disk.LakeFree, disk.LakeCapacity = freeSpace(m.lakeAt)
+	disk.LakeFree, disk.LakeCapacity = freeSpace(m.lakeLocation)
 	return &disk
 }
 
 // Invalidate makes the next call of Usage count again.
-func (m *diskMeter) Invalidate() {
+func (m *diskUsageCache) Invalidate() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.expires = time.Time{}
 }
 
-func (m *diskMeter) count(counted chan struct{}) {
-	defer close(counted)
-	began := time.Now()
+func (m *diskUsageCache) count(countDone chan struct{}) {
+	defer close(countDone)
+	start := time.Now()
 	disk, err := m.measure()
 	if err != nil && m.ctx.Err() == nil {
 		m.logger.Warn("cannot measure the lake's size", "error", err)
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.counted, m.expires = nil, time.Now().Add(min(1000*time.Since(began), maxDiskAge))
+	m.countDone, m.expires = nil, time.Now().Add(min(1000*time.Since(start), maxDiskAge))
 	if err != nil {
 		m.expires = time.Now().Add(time.Minute)
 		return
@@ -83,7 +83,7 @@ func (m *diskMeter) count(counted chan struct{}) {
 	m.last = disk
 }
 
-func (m *diskMeter) measure() (disk *api.Disk, err error) {
+func (m *diskUsageCache) measure() (disk *api.Disk, err error) {
 	disk = &api.Disk{MeasuredAt: time.Now().UTC()}
 	if disk.Lake, err = m.lake.Usage(m.ctx); err != nil {
 		return nil, err

@@ -83,6 +83,6 @@ func RunGateMachine(ctx context.Context, o GateMachineOptions) (err error) {
 		return err
 	}
 	return runInOrder(ctx, machine.Run, func(ctx context.Context) error {
-		return followDeletions(ctx, machineFollowsEvery, o.Client.Deletions, stage, store, o.Logger)
+		return followDeletions(ctx, machineDeletionPoll, o.Client.Deletions, stage, store, o.Logger)
 	})
 }

@@ -54,7 +54,7 @@ func (g configurableProgram) Configure(*loop.Space, json.RawMessage) (gate.Plan,
 
 // load copies the references for the program.
 func (g gateProgram) load(ctx context.Context, data *gate.Data) (gateProgram, error) {
-	with, err := g.With(data.Space, data.Setup, func(parameter string) iter.Seq2[program.TestSample, error] {
+	loaded, err := g.With(data.Space, data.Setup, func(parameter string) iter.Seq2[program.TestSample, error] {
 		return func(yield func(program.TestSample, error) bool) {
 			for s, err := range data.Samples(ctx, parameter) {
 				if err != nil {
@@ -67,7 +67,7 @@ func (g gateProgram) load(ctx context.Context, data *gate.Data) (gateProgram, er
 			}
 		}
 	})
-	return gateProgram{with}, err
+	return gateProgram{loaded}, err
 }
 
 // calibratedProgram is a gate program that declares checks: it scores, and the stage sets the thresholds.
@@ -86,9 +86,9 @@ func (g calibratedProgram) Configure(*loop.Space, json.RawMessage) (plan gate.Pl
 		plan.Checks = append(plan.Checks, gate.Check{Name: c.Name, Problem: c.Problem, Floor: c.Floor, Flag: c.Flag})
 	}
 	plan.FitShare, plan.Fit = fitShare, func(ctx context.Context, data *gate.Data) (gate.Scorer, error) {
-		with, err := g.load(ctx, data)
+		loaded, err := g.load(ctx, data)
 		return func(ctx context.Context, s *gate.Sample) (gate.Scored, error) {
-			accepted, reason, scores, err := with.Judge(ctx, s)
+			accepted, reason, scores, err := loaded.Judge(ctx, s)
 			if err != nil || !accepted {
 				return gate.Scored{Reject: cmp.Or(reason, "no reason given")}, err
 			}
@@ -106,6 +106,7 @@ func (g calibratedProgram) Configure(*loop.Space, json.RawMessage) (plan gate.Pl
 	return plan, nil
 }
 
+// adapt wraps a gate program in the adapter that matches what the program declares.
 func adapt(g *program.Gate) gate.Gate {
 	if checks, _ := g.Checks(); len(checks) > 0 {
 		return calibratedProgram{gateProgram{g}}
@@ -127,21 +128,21 @@ func OpenGates(ctx context.Context, values []string, o program.Options) (gates [
 		return err
 	}
 	gates = gate.BuiltIn()
-	taken := map[string]bool{}
+	reservedNames := map[string]bool{}
 	for _, g := range gates {
-		// A program may override the later gates, because users had programs of those names before they were built in.
-		// The last gate of a name wins.
-		taken[g.Name()] = g.Name() == gate.Format{}.Name() || g.Name() == gate.Blank{}.Name()
+		// A program may override any built-in gate but these two, because users had programs with the names of the others
+		// before those were built in. The last gate of a name wins.
+		reservedNames[g.Name()] = g.Name() == gate.Format{}.Name() || g.Name() == gate.Blank{}.Name()
 	}
 	for _, value := range values {
 		name, command, err := usage.NamedCommand("gate-cmd", value)
-		if err == nil && taken[name] {
+		if err == nil && reservedNames[name] {
 			err = usage.Errorf("--gate-cmd: there is a gate %q already; give this one another name", name)
 		}
 		if err != nil {
 			return nil, nil, errors.Join(err, stop())
 		}
-		taken[name] = true
+		reservedNames[name] = true
 		o.Name, o.Command = name, command
 		g, err := program.OpenGate(ctx, o)
 		if err != nil {
@@ -157,8 +158,8 @@ func OpenGates(ctx context.Context, values []string, o program.Options) (gates [
 // saves their workers a redelivery.
 const loadWait = time.Second
 
-// ownClient returns a client of this node's own API, through which its gates read datasets as a gate machine's do.
-func ownClient(listener net.Addr, secure *nodeTLS) *api.Client {
+// selfClient returns a client of this node's own API, through which its gates read datasets as a gate machine's do.
+func selfClient(listener net.Addr, secure *nodeTLS) *api.Client {
 	address := listener.String()
 	if tcp, ok := listener.(*net.TCPAddr); ok && tcp.IP.IsUnspecified() {
 		address = net.JoinHostPort("localhost", strconv.Itoa(tcp.Port))

@@ -31,8 +31,8 @@ func RunHTTP(ctx context.Context, listener net.Listener, routes http.Handler, re
 		MaxHeaderBytes:    64 << 10,
 		BaseContext:       func(net.Listener) context.Context { return base },
 	}
-	unused := newUnused()
-	server.ConnState = unused.changed
+	unused := newUnusedConns()
+	server.ConnState = unused.onStateChange
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error {
 		if err := server.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
@@ -43,8 +43,8 @@ func RunHTTP(ctx context.Context, listener net.Listener, routes http.Handler, re
 	group.Go(func() error {
 		<-ctx.Done()
 		cancel()
-		grace, done := context.WithTimeout(context.WithoutCancel(ctx), ShutdownGrace)
-		defer done()
+		grace, cancelGrace := context.WithTimeout(context.WithoutCancel(ctx), ShutdownGrace)
+		defer cancelGrace()
 		unused.close()
 		if err := server.Shutdown(grace); err != nil {
 			return errors.Join(server.Close())
@@ -63,14 +63,14 @@ type unusedConns struct {
 	closed bool
 }
 
-func newUnused() *unusedConns { return &unusedConns{conns: make(map[net.Conn]struct{})} }
+func newUnusedConns() *unusedConns { return &unusedConns{conns: make(map[net.Conn]struct{})} }
 
-// changed is the server's ConnState hook.
-func (u *unusedConns) changed(conn net.Conn, to http.ConnState) {
+// onStateChange is the server's ConnState hook.
+func (u *unusedConns) onStateChange(conn net.Conn, state http.ConnState) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	switch {
-	case to != http.StateNew:
+	case state != http.StateNew:
 		delete(u.conns, conn)
 	case u.closed:
 		conn.Close()

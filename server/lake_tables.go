@@ -11,22 +11,22 @@ import (
 	"hone/loop"
 )
 
-// tablesEvery is how often tables.sql is rewritten while the catalogue changes.
-const tablesEvery = 10 * time.Second
+// tablesInterval is how often tables.sql is rewritten while the catalogue changes.
+const tablesInterval = 10 * time.Second
 
-// describeLake keeps the lake's tables.sql up to date on the leader, so that the lake can be queried without a
+// maintainTablesSQL keeps the lake's tables.sql up to date on the leader, so that the lake can be queried without a
 // server.
-func describeLake(ctx context.Context, coord *coordinator.Coordinator, store *lake.Lake, logger *slog.Logger) error {
-	again := time.NewTicker(tablesEvery)
-	defer again.Stop()
-	written, failing := uint64(0), false
+func maintainTablesSQL(ctx context.Context, coord *coordinator.Coordinator, store *lake.Lake, logger *slog.Logger) error {
+	ticker := time.NewTicker(tablesInterval)
+	defer ticker.Stop()
+	writtenSequence, failing := uint64(0), false
 	for {
 		select {
-		case <-again.C:
+		case <-ticker.C:
 		case <-ctx.Done():
 			return ctx.Err()
 		}
-		if _, leads := coord.LeadsSince(); !leads || coord.Node().Sequence() == written {
+		if _, leads := coord.LeadsSince(); !leads || coord.Node().Sequence() == writtenSequence {
 			continue
 		}
 		var sequence uint64
@@ -39,7 +39,7 @@ func describeLake(ctx context.Context, coord *coordinator.Coordinator, store *la
 		})
 		err := store.WriteTables(ctx, sequence, parts)
 		if err == nil {
-			written = sequence
+			writtenSequence = sequence
 		} else if !failing && ctx.Err() == nil {
 			logger.Warn("cannot write the lake's tables.sql; will retry", "error", err)
 		}

@@ -29,31 +29,33 @@ const defaultMemory = 4 << 30
 const MinMemory = 1 << 30
 
 // budgetOf returns the budget for a limit in bytes. 0 means the machine's limit.
-func budgetOf(given int64) budget {
-	if given > 0 {
-		return budget{given, given}
+func budgetOf(limit int64) budget {
+	if limit > 0 {
+		return budget{limit, limit}
 	}
 	allowed := max(allowedMemory(os.DirFS("/")), MinMemory)
 	return budget{allowed, min(allowed, defaultMemory)}
 }
 
-// posts sets the memory limits for ingestion. Rows stay in memory until they are written, and the writer needs the
-// same amount again.
-func (b budget) posts(o *ingest.Options) { o.MaxInFlight, o.MaxMemory = b.shared/8, b.total/3 }
+// configureIngest sets the memory limits for ingestion. Rows stay in memory until they are written, and the writer
+// needs the same amount again.
+func (b budget) configureIngest(o *ingest.Options) {
+	o.MaxInFlight, o.MaxMemory = b.shared/8, b.total/3
+}
 
-// bodies returns the memory limits for the bodies of all other requests.
-func (b budget) bodies() httpapi.BodyMemory {
+// bodyMemory returns the memory limits for the bodies of all other requests.
+func (b budget) bodyMemory() httpapi.BodyMemory {
 	return httpapi.BodyMemory{Shared: b.shared / 8, Single: b.total / 3}
 }
 
-// view sets DuckDB's memory limits. They must cover the view's own instance, a copy that is catching up (half as
-// much), and up to four queries.
-func (b budget) view(o *analytics.Options) {
+// configureView sets DuckDB's memory limits. They must cover the view's own instance, a copy that is catching up (half
+// as much), and up to four queries.
+func (b budget) configureView(o *analytics.Options) {
 	o.Memory, o.Queries.Memory = b.shared/8, b.shared/20
 }
 
-// heap sets Go's soft memory limit, to leave memory for the other consumers, unless GOMEMLIMIT is set.
-func (b budget) heap() {
+// limitHeap sets Go's soft memory limit, to leave memory for the other consumers, unless GOMEMLIMIT is set.
+func (b budget) limitHeap() {
 	if debug.SetMemoryLimit(-1) == math.MaxInt64 {
 		debug.SetMemoryLimit(b.shared / 2)
 	}
@@ -83,16 +85,16 @@ func allowedMemory(root fs.FS) int64 {
 		if len(fields) != 3 {
 			continue
 		}
-		under, file := "sys/fs/cgroup", "memory.max"
+		mount, file := "sys/fs/cgroup", "memory.max"
 		switch {
 		case strings.Contains(","+fields[1]+",", ",memory,"):
-			under, file = "sys/fs/cgroup/memory", "memory.limit_in_bytes"
+			mount, file = "sys/fs/cgroup/memory", "memory.limit_in_bytes"
 		case fields[1] != "":
 			continue
 		}
 		// In a container the cgroup's own path often does not exist, and its limit is at the root.
 		for group := path.Clean("/" + fields[2]); ; group = path.Dir(group) {
-			text, err := fs.ReadFile(root, path.Join(under, group, file))
+			text, err := fs.ReadFile(root, path.Join(mount, group, file))
 			if limit, e := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64); err == nil && e == nil && limit > 0 { // "max" means no limit
 				allowed = min(allowed, limit)
 			}

@@ -58,10 +58,10 @@ func (o *PeerOptions) open(ctx context.Context, http net.Addr) (*replica.Peers, 
 }
 
 // advertised returns the address that others use to reach a local listen address.
-func (o *PeerOptions) advertised(at net.Addr) string {
-	host, port, err := net.SplitHostPort(at.String())
+func (o *PeerOptions) advertised(listenAddr net.Addr) string {
+	host, port, err := net.SplitHostPort(listenAddr.String())
 	if err != nil {
-		return at.String()
+		return listenAddr.String()
 	}
 	if ip := net.ParseIP(host); o.Advertise == "" && ip != nil && ip.IsUnspecified() {
 		if name, err := os.Hostname(); err == nil {
@@ -76,14 +76,14 @@ func (o *PeerOptions) advertised(at net.Addr) string {
 
 // hostCheck returns the Host and Origin check. It allows the listen host, the advertised host and the names from
 // --host.
-func (o *Options) hostCheck(at net.Addr) (*httpapi.Door, error) {
+func (o *Options) hostCheck(listenAddr net.Addr) (*httpapi.Door, error) {
 	names := slices.Clone(o.Hosts)
-	for _, address := range []string{o.Listen, o.Peers.advertised(at)} {
+	for _, address := range []string{o.Listen, o.Peers.advertised(listenAddr)} {
 		if host, _, err := net.SplitHostPort(address); err == nil && host != "" {
 			names = append(names, host)
 		}
 	}
-	tcp, ok := at.(*net.TCPAddr)
+	tcp, ok := listenAddr.(*net.TCPAddr)
 	return httpapi.NewDoor(ok && tcp.IP.IsLoopback(), names...)
 }
 

@@ -18,7 +18,7 @@ func TestDataIsPrivate(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer unlock()
-		if err := keepPrivate(dir); err != nil {
+		if err := restrictToOwner(dir); err != nil {
 			t.Fatal(err)
 		}
 		if info, err := os.Stat(dir); err != nil || info.Mode().Perm() != 0o700 {

@@ -27,8 +27,8 @@ func forwardPacks(store *lake.Lake, node *replica.Node) {
 
 // How often a node, and a gate machine, looks for new deletions.
 const (
-	nodeFollowsEvery    = time.Second
-	machineFollowsEvery = 10 * time.Second
+	nodeDeletionPoll    = time.Second
+	machineDeletionPoll = 10 * time.Second
 )
 
 // localDeletions returns a function that lists the deletions in a node's state.
@@ -47,27 +47,27 @@ func localDeletions(node *replica.Node) func(context.Context) ([]api.Deletion, e
 // followDeletions removes a process's copies of deleted data (C35): the references that its gates have loaded, and after
 // each purge its cache of a bucket, because only the collecting node knows which objects were deleted. That includes a
 // purge that happened while the process was down.
-func followDeletions(ctx context.Context, every time.Duration, list func(context.Context) ([]api.Deletion, error), stage *gate.Stage, store *lake.Lake, logger *slog.Logger) error {
-	for seen, failing := 0, false; ; {
+func followDeletions(ctx context.Context, interval time.Duration, list func(context.Context) ([]api.Deletion, error), stage *gate.Stage, store *lake.Lake, logger *slog.Logger) error {
+	for handled, failing := 0, false; ; {
 		all, err := list(ctx)
-		purged := 0
+		lastPurged := 0
 		for i := range all {
 			if all[i].Purged && all[i].Kind != string(state.DeleteSeal) {
-				purged = all[i].Number
+				lastPurged = all[i].Number
 			}
 			for _, dataset := range all[i].Datasets {
-				if i >= seen {
+				if i >= handled {
 					err = errors.Join(err, stage.Forget(dataset))
 				}
 			}
 		}
-		seen = max(seen, len(all))
-		if err = errors.Join(err, store.PurgeCache(uint64(purged))); err != nil && !failing && ctx.Err() == nil {
+		handled = max(handled, len(all))
+		if err = errors.Join(err, store.PurgeCache(uint64(lastPurged))); err != nil && !failing && ctx.Err() == nil {
 			logger.Warn("cannot drop the local copies of deleted data; retrying", "error", err)
 		}
 		failing = err != nil
 		select {
-		case <-time.After(every):
+		case <-time.After(interval):
 		case <-ctx.Done():
 			return ctx.Err()
 		}
@@ -80,10 +80,10 @@ const defaultCollectEvery = 24 * time.Hour
 // collectsByDefault reports whether a data directory was created by a release that collects garbage by default, and
 // marks a new one. An older directory's owner may rely on restoring old snapshot files, which need the garbage.
 func collectsByDefault(dir string) (bool, error) {
-	mark := filepath.Join(dir, "gc-by-default")
+	marker := filepath.Join(dir, "gc-by-default")
 	if _, err := os.Stat(RaftDir(dir)); errors.Is(err, fs.ErrNotExist) {
-		return true, os.WriteFile(mark, nil, 0o600)
+		return true, os.WriteFile(marker, nil, 0o600)
 	}
-	_, err := os.Stat(mark)
+	_, err := os.Stat(marker)
 	return err == nil, nil
 }

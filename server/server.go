@@ -105,7 +105,7 @@ func Run(ctx context.Context, o Options) (err error) {
 		return err
 	}
 	defer unlock()
-	if err := keepPrivate(o.Dir); err != nil {
+	if err := restrictToOwner(o.Dir); err != nil {
 		o.Logger.Warn("other users of this machine may be able to read the data directory", "data", o.Dir, "error", err)
 	}
 	if collects, err := collectsByDefault(o.Dir); err != nil {
@@ -118,9 +118,9 @@ func Run(ctx context.Context, o Options) (err error) {
 			return err
 		}
 	}
-	p.begin = serveStarting(p.listener, p.secure, 10*time.Second)
-	defer p.begin()
-	p.self = ownClient(p.listener.Addr(), p.secure)
+	p.stopStartingServer = serveStarting(p.listener, p.secure, 10*time.Second)
+	defer p.stopStartingServer()
+	p.self = selfClient(p.listener.Addr(), p.secure)
 	o.Programs.Credentials = (*program.Credentials)(child.ReadOnly(p.self, o.PassEnv))
 	o.Programs.Dir, o.Programs.Logger = filepath.Join(o.Dir, "programs"), o.Logger
 	allGates, stopGates, err := OpenGates(ctx, o.Gates, o.Programs)
@@ -136,8 +136,8 @@ type process struct {
 	listener, flightListener net.Listener
 	hostCheck                *httpapi.Door
 	secure                   *nodeTLS // nil without TLS
-	// begin ends the responses that say that the server is still starting.
-	begin func()
+	// stopStartingServer stops the temporary server that responds with "still starting": see serveStarting.
+	stopStartingServer func()
 	// self is the server's client of its own API, and url its advertised address.
 	self *api.Client
 	url  string
@@ -185,11 +185,11 @@ func (p *process) runNode(ctx context.Context, o *Options, gates []gate.Gate) (e
 		}
 	}()
 	forwardPacks(store, node)
-	owns := store.Confirm
+	checkOwner := store.Confirm
 	if node.Founds() {
-		owns = store.Claim
+		checkOwner = store.Claim
 	}
-	if err := owns(ctx, node.Cluster()); err != nil {
+	if err := checkOwner(ctx, node.Cluster()); err != nil {
 		return err
 	}
 	return p.serve(ctx, o, node, store, gates)
@@ -198,20 +198,20 @@ func (p *process) runNode(ctx context.Context, o *Options, gates []gate.Gate) (e
 // serve connects the components of a node, and runs them until ctx ends or one of them fails.
 func (p *process) serve(ctx context.Context, o *Options, node *replica.Node, store *lake.Lake, gates []gate.Gate) error {
 	memory := budgetOf(o.Memory)
-	memory.heap()
+	memory.limitHeap()
 	workers := new(workerSource)
-	viewing := analytics.Options{Dir: filepath.Join(o.Dir, "analytics"), Cluster: node.Cluster(), Catalogue: node, Parts: store, Machines: workers, Records: workers, Scope: workers.scope, Logger: o.Logger}
-	viewing.Space = func() (int64, int64) { return freeSpace(o.Dir) }
-	memory.view(&viewing)
-	view, err := analytics.New(viewing)
+	viewOptions := analytics.Options{Dir: filepath.Join(o.Dir, "analytics"), Cluster: node.Cluster(), Catalogue: node, Parts: store, Machines: workers, Records: workers, Scope: workers.scope, Logger: o.Logger}
+	viewOptions.Space = func() (int64, int64) { return freeSpace(o.Dir) }
+	memory.configureView(&viewOptions)
+	view, err := analytics.New(viewOptions)
 	if err != nil {
 		return err
 	}
 	current := currentView{view, node, store}
 	stage := gate.New(gate.Options{Lake: store, Gates: gates, References: gate.ServerReferences{Client: p.self}, LoadWait: loadWait})
 	defer stage.Close()
-	pool := gatepool.New(gatepool.Options{Stage: stage, Lake: store, Leader: workers, Authorise: boundNames{}.Authorise, Cluster: node.Cluster(), Logger: o.Logger})
-	disk := &diskMeter{ctx: ctx, dir: o.Dir, lakeAt: cmp.Or(o.Lake, filepath.Join(o.Dir, "lake")), lake: store, logger: o.Logger}
+	pool := gatepool.New(gatepool.Options{Stage: stage, Lake: store, Leader: workers, Authorise: nameAuthoriser{}.Authorise, Cluster: node.Cluster(), Logger: o.Logger})
+	disk := &diskUsageCache{ctx: ctx, dir: o.Dir, lakeLocation: cmp.Or(o.Lake, filepath.Join(o.Dir, "lake")), lake: store, logger: o.Logger}
 	coord := coordinator.New(coordinator.Options{
 		Node: node, Gates: pool, GateRows: view, Parts: store, Staging: store, Uploads: store, StagingLimit: o.StagingLimit, Collection: store, Merger: store, View: current, Outcomes: view, Judges: view, Assets: view, Logger: o.Logger, Build: buildinfo.Version(),
 		Auditor: stage, Comparer: stage, Packs: store,
@@ -222,19 +222,19 @@ func (p *process) serve(ctx context.Context, o *Options, node *replica.Node, sto
 	if !o.NoDirectUploads {
 		uploads = coord
 	}
-	hub := gpuworker.NewHub(gpuworker.HubOptions{Uploads: uploads, Cluster: node.Cluster(), Dispatcher: coord, Receiver: coord, Names: boundNames{}, Small: smallBundle, Logger: o.Logger})
-	taking := ingest.Options{Spaces: coord, Samples: current, Parts: outcomeParts{store, coord}, Log: coord, Join: replica.WithRequests, Logger: o.Logger}
-	memory.posts(&taking)
-	intake := ingest.New(taking)
+	hub := gpuworker.NewHub(gpuworker.HubOptions{Uploads: uploads, Cluster: node.Cluster(), Dispatcher: coord, Receiver: coord, Names: nameAuthoriser{}, Small: smallBundle, Logger: o.Logger})
+	ingestOptions := ingest.Options{Spaces: coord, Samples: current, Parts: outcomeParts{store, coord}, Log: coord, Join: replica.WithRequests, Logger: o.Logger}
+	memory.configureIngest(&ingestOptions)
+	intake := ingest.New(ingestOptions)
 
 	mux, requests := http.NewServeMux(), httpapi.NewRequestLog(o.Logger)
-	guard, first := newGuard(coord, p.secure, o.Dir, o.AuditLog, o.Logger), newFirstToken(p.secure, coord, o.Dir, p.url, o.Logger)
-	routes := httpapi.NewAPIWithin(mux, buildinfo.Version(), memory.bodies(), guard.Authorise)
-	waiting := attention.NewSource(route.NewServer(route.Options{Coordinator: coord, Gates: pool, Samples: current, Problems: nodeProblems(view, disk), Logger: o.Logger}))
-	announcer := webhook.New(webhook.Options{Leader: coord, Log: node, Items: waiting.List, Logger: o.Logger})
+	guard, operatorToken := newGuard(coord, p.secure, o.Dir, o.AuditLog, o.Logger), newFirstToken(p.secure, coord, o.Dir, p.url, o.Logger)
+	routes := httpapi.NewAPIWithin(mux, buildinfo.Version(), memory.bodyMemory(), guard.Authorise)
+	attentionItems := attention.NewSource(route.NewServer(route.Options{Coordinator: coord, Gates: pool, Samples: current, Problems: nodeProblems(view, disk), Logger: o.Logger}))
+	webhooks := webhook.New(webhook.Options{Leader: coord, Log: node, Items: attentionItems.List, Logger: o.Logger})
 	httpapi.Register(routes, httpapi.Options{
-		Webhooks:    announcer,
-		Coordinator: coord, Gates: pool, Staging: store, Objects: store, Samples: current, Queries: queries{View: view}, OwnQueries: queries{View: view, own: true}, Assets: assetStore{view, store},
+		Webhooks:    webhooks,
+		Coordinator: coord, Gates: pool, Staging: store, Objects: store, Samples: current, Queries: queries{View: view}, OwnQueries: queries{View: view, internal: true}, Assets: assetStore{view, store},
 		Logger: o.Logger, Version: buildinfo.Version(), Started: time.Now(), CA: p.secure.caFile(), Responses: requests.Responses, Refusals: guard.Refusals, Disk: disk.Usage, Problems: nodeProblems(view, disk),
 	})
 	guard.Register(routes)
@@ -243,7 +243,7 @@ func (p *process) serve(ctx context.Context, o *Options, node *replica.Node, sto
 	RegisterGateMachines(routes, pool)
 	ui := web.New(web.Options{API: httpapi.FrontWithTLS(coord, p.secure.clientConfig(), mux), Logger: o.Logger})
 
-	p.begin()
+	p.stopStartingServer()
 	return runInOrder(ctx,
 		func(ctx context.Context) error {
 			<-ctx.Done()
@@ -252,7 +252,7 @@ func (p *process) serve(ctx context.Context, o *Options, node *replica.Node, sto
 		},
 		func(ctx context.Context) error {
 			return RunHTTP(ctx, p.secure.httpListener(p.listener), requests.Wrap(httpapi.Drain(p.secure.guard(p.hostCheck.Guard(guard.Filter(ui))))), func() {
-				p.reportReady(ctx, o, node, coord, first)
+				p.reportReady(ctx, o, node, coord, operatorToken)
 			})
 		},
 		func(ctx context.Context) error {
@@ -263,14 +263,14 @@ func (p *process) serve(ctx context.Context, o *Options, node *replica.Node, sto
 			return flight.Serve(ctx, p.secure.flightListener(p.flightListener), flight.Options{Queries: flightQueries{view, coord}, Admit: guard.AdmitReader, Catalog: analytics.Catalog, Version: buildinfo.Version(), Logger: o.Logger})
 		},
 		func(ctx context.Context) error { return store.Keep(ctx, node.Cluster()) },
-		func(ctx context.Context) error { return describeLake(ctx, coord, store, o.Logger) },
+		func(ctx context.Context) error { return maintainTablesSQL(ctx, coord, store, o.Logger) },
 		func(ctx context.Context) error {
-			return followDeletions(ctx, nodeFollowsEvery, localDeletions(node), stage, store, o.Logger)
+			return followDeletions(ctx, nodeDeletionPoll, localDeletions(node), stage, store, o.Logger)
 		},
 		func(ctx context.Context) error { return p.secure.keepOperatorToken(ctx, o.Dir, node, o.Logger) },
-		first.run,
+		operatorToken.run,
 		guard.Run,
-		announcer.Run,
+		webhooks.Run,
 		coordinator.PaceGarbage,
 		intake.Run,
 		hub.Run,
@@ -280,19 +280,19 @@ func (p *process) serve(ctx context.Context, o *Options, node *replica.Node, sto
 }
 
 // reportReady calls Options.Ready once the node can serve requests, and warns if it finds no leader meanwhile.
-func (p *process) reportReady(ctx context.Context, o *Options, node *replica.Node, coord *coordinator.Coordinator, first *firstToken) {
-	noLeader := time.AfterFunc(10*time.Second, func() { o.Logger.Warn(leaderless(node)) })
+func (p *process) reportReady(ctx context.Context, o *Options, node *replica.Node, coord *coordinator.Coordinator, operatorToken *firstToken) {
+	noLeader := time.AfterFunc(10*time.Second, func() { o.Logger.Warn(noLeaderMessage(node)) })
 	defer noLeader.Stop()
 	select {
 	case <-coord.Ready():
-		first.wait(ctx)
+		operatorToken.wait(ctx)
 		o.Ready(p.url)
 	case <-ctx.Done():
 	}
 }
 
-// leaderless explains why a node knows of no leader.
-func leaderless(node *replica.Node) string {
+// noLeaderMessage explains why a node knows of no leader.
+func noLeaderMessage(node *replica.Node) string {
 	if node.Self().Role == "starting" {
 		return "the node is still reading its log, or waiting for the cluster to admit it"
 	}
@@ -333,7 +333,7 @@ const smallBundle = 64 << 10
 // runInOrder runs all parts until ctx ends or one returns. It then stops them in the given order, waiting for
 // each.
 func runInOrder(ctx context.Context, parts ...func(context.Context) error) error {
-	first := make(chan struct{}, len(parts))
+	anyDone := make(chan struct{}, len(parts))
 	type running struct {
 		stop context.CancelFunc
 		done chan error
@@ -341,16 +341,16 @@ func runInOrder(ctx context.Context, parts ...func(context.Context) error) error
 	started := make([]running, len(parts))
 	// Start dependencies first.
 	for i := len(parts) - 1; i >= 0; i-- {
-		own, stop := context.WithCancel(context.WithoutCancel(ctx))
+		partCtx, stop := context.WithCancel(context.WithoutCancel(ctx))
 		started[i] = running{stop, make(chan error, 1)}
 		go func() {
-			started[i].done <- parts[i](own)
-			first <- struct{}{}
+			started[i].done <- parts[i](partCtx)
+			anyDone <- struct{}{}
 		}()
 	}
 	select {
 	case <-ctx.Done():
-	case <-first:
+	case <-anyDone:
 	}
 	var err error
 	for _, p := range started {

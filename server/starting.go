@@ -14,15 +14,15 @@ import (
 	"hone/server/httpapi"
 )
 
-// serveStarting responds with 503 on the listener until begin is called. Gates may take minutes to load models,
+// serveStarting responds with 503 on the listener until stop is called. Gates may take minutes to load models,
 // during which connections would otherwise be accepted but never served. Clients retry a limited number of times,
-// so each request is delayed by hold, except for clients such as workers that would rather try another node.
-func serveStarting(listener net.Listener, secure *nodeTLS, hold time.Duration) (begin func()) {
+// so each response waits for delay, except for clients such as workers that would rather try another node.
+func serveStarting(listener net.Listener, secure *nodeTLS, delay time.Duration) (stop func()) {
 	tcp, ok := listener.(*net.TCPListener)
 	if !ok {
 		return func() {}
 	}
-	beginning := make(chan struct{})
+	stopping := make(chan struct{})
 	server := &http.Server{ReadHeaderTimeout: 10 * time.Second, Handler: secure.guard(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
 		case r.URL.Path == "/healthz": // a failed liveness probe would cause a restart loop
@@ -30,11 +30,11 @@ func serveStarting(listener net.Listener, secure *nodeTLS, hold time.Duration) (
 			return
 		case r.URL.Path == "/readyz": // readiness probes retry on their own
 		case r.Method != http.MethodHead && r.Header.Get("Upgrade") == "" && r.URL.Query().Get("consistency") == "":
-			held := time.NewTimer(hold)
-			defer held.Stop()
+			timer := time.NewTimer(delay)
+			defer timer.Stop()
 			select {
-			case <-held.C:
-			case <-beginning:
+			case <-timer.C:
+			case <-stopping:
 			case <-r.Context().Done():
 			}
 		}
@@ -49,10 +49,10 @@ func serveStarting(listener net.Listener, secure *nodeTLS, hold time.Duration) (
 		_ = server.Serve(secure.httpListener(borrowedListener{tcp}))
 	}()
 	return sync.OnceFunc(func() {
-		close(beginning)
-		answered, done := context.WithTimeout(context.Background(), time.Second)
-		defer done()
-		_ = errors.Join(server.Shutdown(answered), server.Close())
+		close(stopping)
+		shutdownCtx, cancel := context.WithTimeout(context.Background(), time.Second)
+		defer cancel()
+		_ = errors.Join(server.Shutdown(shutdownCtx), server.Close())
 		<-ended
 		_ = tcp.SetDeadline(time.Time{})
 	})

@@ -41,7 +41,7 @@ type TLSOptions struct {
 
 // nodeTLS is the transport security of a node (C34). Its methods treat nil as a server without TLS.
 type nodeTLS struct {
-	o         TLSOptions
+	options   TLSOptions
 	authority *ca.Authority
 	identity  *ca.Identity
 	public    *ca.KeyPair
@@ -50,13 +50,13 @@ type nodeTLS struct {
 // wantsTLS reports whether the server is secure.
 func (o *Options) wantsTLS() (bool, error) {
 	t := o.TLS
-	asked := t.Secure || t.CA != "" || t.Certificate != "" || t.AllowHTTP || t.Migrating || t.SSO != nil
+	requested := t.Secure || t.CA != "" || t.Certificate != "" || t.AllowHTTP || t.Migrating || t.SSO != nil
 	switch hasCA := exists(ca.Path(o.Dir)); {
-	case o.InsecureListen && asked:
+	case o.InsecureListen && requested:
 		return false, usage.Errorf("--insecure-listen disables TLS and tokens, which the other flags ask for: remove it")
 	case o.InsecureListen && hasCA:
 		return false, usage.Errorf("%s makes this a secure server: remove --insecure-listen", ca.Path(o.Dir))
-	case o.InsecureListen || asked || hasCA:
+	case o.InsecureListen || requested || hasCA:
 		return !o.InsecureListen, nil
 	}
 	if _, _, err := net.SplitHostPort(o.Peers.Listen); o.Peers.Listen != "" && err != nil { // it is opened only after the CA is created
@@ -72,19 +72,19 @@ func exists(path string) bool {
 }
 
 // openTLS finds, fetches or creates the cluster's CA. The caller has locked the data directory.
-func (o *Options) openTLS(ctx context.Context, at net.Addr) (_ *nodeTLS, err error) {
-	s := &nodeTLS{o: o.TLS}
-	if s.o.Certificate != "" {
-		if s.public, err = ca.LoadKeyPair(s.o.Certificate, s.o.Key, o.Logger); err != nil {
+func (o *Options) openTLS(ctx context.Context, listenAddr net.Addr) (_ *nodeTLS, err error) {
+	s := &nodeTLS{options: o.TLS}
+	if s.options.Certificate != "" {
+		if s.public, err = ca.LoadKeyPair(s.options.Certificate, s.options.Key, o.Logger); err != nil {
 			return nil, &loop.Error{Field: "--tls-cert", Problem: err.Error()}
 		}
 	}
-	own := ca.Path(o.Dir)
+	caPath := ca.Path(o.Dir)
 	switch {
-	case s.o.CA != "":
-		s.authority, err = o.adoptCA(own)
-	case exists(own):
-		s.authority, err = ca.Load(own)
+	case s.options.CA != "":
+		s.authority, err = o.adoptCA(caPath)
+	case exists(caPath):
+		s.authority, err = ca.Load(caPath)
 	case o.Peers.Clustered && exists(RaftDir(o.Dir)):
 		// Each node would create a CA of its own, and trust no other node.
 		err = &loop.Error{Field: "--ca", Problem: o.Dir + " belongs to a cluster, but has no CA",
@@ -94,30 +94,30 @@ func (o *Options) openTLS(ctx context.Context, at net.Addr) (_ *nodeTLS, err err
 	default:
 		s.authority, err = ca.New()
 	}
-	if err == nil && !exists(own) {
-		err = s.authority.Save(own)
+	if err == nil && !exists(caPath) {
+		err = s.authority.Save(caPath)
 	}
 	if err != nil {
 		return nil, err
 	}
-	s.identity = s.authority.Identity(o.Peers.Node, o.certifiedHosts(at)...)
+	s.identity = s.authority.Identity(o.Peers.Node, o.certifiedHosts(listenAddr)...)
 	return s, nil
 }
 
 // adoptCA copies the CA of --ca into the data directory. It keeps the file of a different CA, which may be the only one.
-func (o *Options) adoptCA(own string) (*ca.Authority, error) {
+func (o *Options) adoptCA(caPath string) (*ca.Authority, error) {
 	given, err := ca.Load(o.TLS.CA)
 	if err != nil {
 		return nil, &loop.Error{Field: "--ca", Problem: err.Error()}
 	}
-	if previous, err := ca.Load(own); err == nil && previous.Pins()[0] != given.Pins()[0] {
-		kept := filepath.Join(o.Dir, "ca-"+previous.Pins()[0].String()+".key")
-		if err := previous.Save(kept); err != nil {
+	if previous, err := ca.Load(caPath); err == nil && previous.Pins()[0] != given.Pins()[0] {
+		backupPath := filepath.Join(o.Dir, "ca-"+previous.Pins()[0].String()+".key")
+		if err := previous.Save(backupPath); err != nil {
 			return nil, err
 		}
-		o.Logger.Warn("--ca replaces this node's CA: nodes and tokens that know only the previous one cannot connect", "previous", kept)
+		o.Logger.Warn("--ca replaces this node's CA: nodes and tokens that know only the previous one cannot connect", "previous", backupPath)
 	}
-	return given, given.Save(own)
+	return given, given.Save(caPath)
 }
 
 // redeemJoinToken exchanges the one-time node token for the cluster's CA.
@@ -143,9 +143,9 @@ func (o *Options) redeemJoinToken(ctx context.Context) (*ca.Authority, error) {
 }
 
 // certifiedHosts lists the names and addresses by which clients may reach this node.
-func (o *Options) certifiedHosts(at net.Addr) []string {
+func (o *Options) certifiedHosts(listenAddr net.Addr) []string {
 	hosts := []string{"localhost", "127.0.0.1", "::1"}
-	for _, address := range slices.Concat(o.Hosts, []string{o.Listen, o.Flight, o.Peers.advertised(at)}) {
+	for _, address := range slices.Concat(o.Hosts, []string{o.Listen, o.Flight, o.Peers.advertised(listenAddr)}) {
 		if host, _, err := net.SplitHostPort(address); err == nil {
 			address = host
 		}
@@ -154,8 +154,8 @@ func (o *Options) certifiedHosts(at net.Addr) []string {
 		}
 	}
 	if !isLoopback(o.Listen) || o.Flight != "" && !isLoopback(o.Flight) {
-		own, _ := net.InterfaceAddrs() // without them, clients can still use a name
-		for _, address := range own {
+		interfaceAddrs, _ := net.InterfaceAddrs() // without them, clients can still use a name
+		for _, address := range interfaceAddrs {
 			if network, ok := address.(*net.IPNet); ok && network.IP.IsGlobalUnicast() {
 				hosts = append(hosts, network.IP.String())
 			}
@@ -166,7 +166,7 @@ func (o *Options) certifiedHosts(at net.Addr) []string {
 
 // url returns the URL that the node registers. While it migrates, nodes without TLS must be able to use it.
 func (s *nodeTLS) url(address string) string {
-	if s == nil || s.o.Migrating {
+	if s == nil || s.options.Migrating {
 		return "http://" + address
 	}
 	return "https://" + address
@@ -184,7 +184,7 @@ func (s *nodeTLS) flightListener(tcp net.Listener) net.Listener {
 	if s == nil {
 		return tcp
 	}
-	return ca.NewListener(tcp, s.identity.ServerConfig("h2", s.public), s.o.AllowHTTP || s.o.Migrating)
+	return ca.NewListener(tcp, s.identity.ServerConfig("h2", s.public), s.options.AllowHTTP || s.options.Migrating)
 }
 
 // guard serves the CA's certificate, and rejects plaintext requests other than health checks.
@@ -199,7 +199,7 @@ func (s *nodeTLS) guard(next http.Handler) http.Handler {
 			_, _ = w.Write(s.authority.PEM())
 		case r.TLS != nil || path == "/healthz" || path == "/readyz":
 			next.ServeHTTP(w, r)
-		case (s.o.AllowHTTP || s.o.Migrating) && path != api.RedeemPath:
+		case (s.options.AllowHTTP || s.options.Migrating) && path != api.RedeemPath:
 			next.ServeHTTP(w, r)
 		default:
 			route.WriteProblem(w, api.NewProblem(http.StatusBadRequest,
@@ -216,7 +216,7 @@ func (s *nodeTLS) clientConfig() *tls.Config {
 	return api.NewWithToken("", s.authority.Token(ca.NodeToken).Encode()).TLSConfig()
 }
 
-// caFile returns what a joining node receives.
+// caFile returns the content of the CA's file, which a joining node receives.
 func (s *nodeTLS) caFile() []byte {
 	if s == nil {
 		return nil

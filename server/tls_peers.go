@@ -24,13 +24,13 @@ func (s *nodeTLS) securePeers(p *replica.Peers) {
 		return
 	}
 	config := s.identity.PeerConfig()
-	p.Listener = ca.NewListener(p.Listener, config, s.o.Migrating)
+	p.Listener = ca.NewListener(p.Listener, config, s.options.Migrating)
 	p.Dial = func(ctx context.Context, address string) (net.Conn, error) {
 		conn, err := (&tls.Dialer{Config: config}).DialContext(ctx, "tcp", address)
 		if _, untrusted := errors.AsType[*api.TrustError](err); untrusted {
 			return nil, errors.Join(errors.New("the node at "+address+" has another CA or a wrong clock; all nodes need the same ca.key"), err)
 		}
-		if err != nil && s.o.Migrating {
+		if err != nil && s.options.Migrating {
 			return new(net.Dialer).DialContext(ctx, "tcp", address)
 		}
 		return conn, err
@@ -45,6 +45,7 @@ func (s *nodeTLS) others() replica.Others {
 	return &otherNodes{tls: s}
 }
 
+// otherNodes implements [replica.Others] for a secure cluster.
 type otherNodes struct {
 	tls *nodeTLS
 	// clients maps a URL to its client for status requests, which are frequent enough to keep the connection.
@@ -54,7 +55,7 @@ type otherNodes struct {
 func (o *otherNodes) Node(ctx context.Context, url string) (node api.Node, err error) {
 	client, ok := o.clients.Load(url)
 	if !ok {
-		client, _ = o.clients.LoadOrStore(url, impatient(o.tls.client(url)))
+		client, _ = o.clients.LoadOrStore(url, withoutRetries(o.tls.client(url)))
 	}
 	err = o.call(client.(*api.Client), url, func(c *api.Client) (err error) {
 		node, err = c.Node(ctx)
@@ -64,7 +65,7 @@ func (o *otherNodes) Node(ctx context.Context, url string) (node api.Node, err e
 }
 
 func (o *otherNodes) Join(ctx context.Context, url string, j api.Join) error {
-	client := impatient(o.tls.client(url)) // not shared, because it remembers the leader
+	client := withoutRetries(o.tls.client(url)) // not shared, because it remembers the leader
 	defer client.HTTP.CloseIdleConnections()
 	return o.call(client, url, func(c *api.Client) error {
 		_, err := c.Join(ctx, j)
@@ -75,16 +76,16 @@ func (o *otherNodes) Join(ctx context.Context, url string, j api.Join) error {
 // call sends a request over TLS. A migrating node then tries plaintext, without its token, for a node that has no TLS yet.
 func (o *otherNodes) call(client *api.Client, url string, request func(*api.Client) error) error {
 	err := request(client)
-	if p, ok := errors.AsType[*api.Problem](err); !ok || p.Status < 500 || !o.tls.o.Migrating || !strings.HasPrefix(url, "http://") {
+	if p, ok := errors.AsType[*api.Problem](err); !ok || p.Status < 500 || !o.tls.options.Migrating || !strings.HasPrefix(url, "http://") {
 		return err
 	}
-	plain := impatient(api.New(url))
+	plain := withoutRetries(api.New(url))
 	defer plain.HTTP.CloseIdleConnections()
 	return request(plain)
 }
 
-// impatient makes a client try each server once.
-func impatient(c *api.Client) *api.Client {
+// withoutRetries makes a client try each server once.
+func withoutRetries(c *api.Client) *api.Client {
 	c.Patience = 0
 	return c
 }

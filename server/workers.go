@@ -17,22 +17,22 @@ import (
 const workersPath = "/v1/workers"
 
 // RegisterWorkers adds the workers' WebSocket and documents it in OpenAPI. Its protocol is internal.
-func RegisterWorkers(to huma.API, hub http.Handler) {
-	registerSocket(to, hub, api.RoleWorker, huma.Operation{Path: workersPath, OperationID: "work", Summary: "Connect as a worker",
+func RegisterWorkers(routes huma.API, hub http.Handler) {
+	registerSocket(routes, hub, api.RoleWorker, huma.Operation{Path: workersPath, OperationID: "work", Summary: "Connect as a worker",
 		Description: "A WebSocket over which \"hone work\" receives units and delivers them. Its frames are not part of this API and change between versions: " +
 			"to connect your own generator, implement the generator protocol instead."}, "workers connect by WebSocket: hone work --server URL")
 }
 
 // RegisterGateMachines is like [RegisterWorkers], for gate machines.
-func RegisterGateMachines(to huma.API, pool http.Handler) {
-	registerSocket(to, pool, api.RoleGate, huma.Operation{Path: gatepool.Path, OperationID: "gate-work", Summary: "Connect as a gate machine",
+func RegisterGateMachines(routes huma.API, pool http.Handler) {
+	registerSocket(routes, pool, api.RoleGate, huma.Operation{Path: gatepool.Path, OperationID: "gate-work", Summary: "Connect as a gate machine",
 		Description: "A WebSocket over which \"hone gate work\" receives batches and returns verdicts. Its frames are not part of this API and change between versions: " +
 			"to connect your own gate, implement the gate protocol instead."}, "gate machines connect by WebSocket: hone gate work --server URL")
 }
 
 // registerSocket adds a WebSocket route. hint is the response to a plain request.
-func registerSocket(to huma.API, hub http.Handler, role api.Role, o huma.Operation, hint string) {
-	schemas := to.OpenAPI().Components.Schemas
+func registerSocket(routes huma.API, hub http.Handler, role api.Role, o huma.Operation, hint string) {
+	schemas := routes.OpenAPI().Components.Schemas
 	problem := map[string]*huma.MediaType{api.ProblemType: {Schema: schemas.Schema(reflect.TypeFor[api.Problem](), true, "Problem")}}
 	text := map[string]*huma.MediaType{"text/plain": {Schema: &huma.Schema{Type: huma.TypeString}}}
 	operation := &huma.Operation{
@@ -45,8 +45,8 @@ func registerSocket(to huma.API, hub http.Handler, role api.Role, o huma.Operati
 			"503": {Description: "The server cannot accept a worker now", Content: text},
 		},
 	}
-	to.OpenAPI().AddOperation(operation)
-	to.Adapter().Handle(operation, to.Middlewares().Handler(func(c huma.Context) {
+	routes.OpenAPI().AddOperation(operation)
+	routes.Adapter().Handle(operation, routes.Middlewares().Handler(func(c huma.Context) {
 		r, w := humago.Unwrap(c)
 		if strings.EqualFold(r.Header.Get("Upgrade"), "websocket") {
 			hub.ServeHTTP(w, r.WithContext(c.Context()))
