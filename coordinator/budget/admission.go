@@ -10,12 +10,12 @@ import (
 )
 
 // ApplyPrice raises a campaign's price of generator time to that of its owner's budget, or else to that of the
-// installation's. If the campaign exists, it gets the price that it got then, so that a repeated request stays a
-// duplicate.
+// installation's. If the campaign already exists, the price that it was created with is used instead, so that a
+// repeated request stays a duplicate.
 func ApplyPrice(s *state.State, c *loop.Campaign) {
 	var floor loop.Price
 	for _, b := range s.Budgets() { // the installation's comes first
-		if status := (Status{Budget: b}); b.GPUHour > 0 && status.covers(c.Owner) && status.takes(c.Price.Currency) {
+		if status := (Status{Budget: b}); b.GPUHour > 0 && status.covers(c.Owner) && status.acceptsCurrency(c.Price.Currency) {
 			floor = loop.Price{GPUHour: b.GPUHour, Currency: b.Currency}
 		}
 	}
@@ -37,27 +37,27 @@ func (b *Book) Create(c *loop.Campaign) error {
 	return cmp.Or(b.checkPrice(c), b.admit(c, 0, b.reservation(&state.Campaign{Campaign: c})))
 }
 
-// Extend returns an error if an extension would exceed a budget. One that needs no more money is always admitted, and a
-// paused campaign is checked when it is resumed.
+// Extend returns an error if an extension would exceed a budget. An extension that needs no more money is always
+// admitted, and a paused campaign is checked when it is resumed.
 func (b *Book) Extend(e *state.ExtendCampaign) error {
 	c := b.find(e.Campaign)
 	if c == nil || c.State == state.Closed {
 		return nil
 	}
-	asked, extended := *c.Campaign, *c
-	asked.Samples, asked.Rounds, asked.Money, extended.Campaign = e.Samples, e.Rounds, cmp.Or(e.Money, asked.Money), &asked
-	grows := asked.Samples > c.Campaign.Samples || asked.Rounds > c.Campaign.Rounds
-	if err := b.checkPrice(&asked); err != nil && grows {
+	spec, extended := *c.Campaign, *c
+	spec.Samples, spec.Rounds, spec.Money, extended.Campaign = e.Samples, e.Rounds, cmp.Or(e.Money, spec.Money), &spec
+	grows := spec.Samples > c.Campaign.Samples || spec.Rounds > c.Campaign.Rounds
+	if err := b.checkPrice(&spec); err != nil && grows {
 		return err
 	}
-	held, needed := uint64(0), b.reservation(&extended)
+	reserved, needed := uint64(0), b.reservation(&extended)
 	if c.State == state.Running {
-		held = b.reservation(c)
+		reserved = b.reservation(c)
 	}
-	if c.Steered.To == state.Paused || !grows && (needed <= held || c.State != state.Running) {
+	if c.Steered.To == state.Paused || !grows && (needed <= reserved || c.State != state.Running) {
 		return nil
 	}
-	return b.admit(&asked, held, needed)
+	return b.admit(&spec, reserved, needed)
 }
 
 // Resume returns an error if a paused campaign would exceed a budget.
@@ -70,18 +70,18 @@ func (b *Book) Resume(name string) error {
 }
 
 func (b *Book) find(name string) *state.Campaign {
-	at, ok := slices.BinarySearchFunc(b.campaigns, name, func(c state.Campaign, name string) int { return cmp.Compare(c.Campaign.Name, name) })
+	i, ok := slices.BinarySearchFunc(b.campaigns, name, func(c state.Campaign, name string) int { return cmp.Compare(c.Campaign.Name, name) })
 	if !ok {
 		return nil
 	}
-	return &b.campaigns[at]
+	return &b.campaigns[i]
 }
 
 // checkPrice refuses a campaign whose cost a budget could not count.
 func (b *Book) checkPrice(c *loop.Campaign) error {
 	for i := range b.Statuses {
 		switch s := &b.Statuses[i]; {
-		case !s.covers(c.Owner) || s.counts(c):
+		case !s.covers(c.Owner) || s.appliesTo(c):
 		case !c.Price.Known():
 			return &loop.Error{Field: "price", Problem: fmt.Sprintf("the campaign has no price, so %s cannot count it", s.Title()),
 				Remedy: fmt.Sprintf("create it with price: {gpu_hour: 2.50, currency: %s}, or give the budget a default: hone budget set --gpu-hour", s.Currency)}
@@ -93,29 +93,31 @@ func (b *Book) checkPrice(c *loop.Campaign) error {
 	return nil
 }
 
-// admit refuses a campaign that holds a reservation and needs another in its place, unless each of its budgets has room.
-func (b *Book) admit(c *loop.Campaign, held, needed uint64) error {
+// admit returns an error unless each of a campaign's budgets can cover the needed amount, in place of the amount that
+// the campaign has already reserved.
+func (b *Book) admit(c *loop.Campaign, reserved, needed uint64) error {
 	for i := range b.Statuses {
 		s := &b.Statuses[i]
-		if others := s.Reserved - min(s.Reserved, held); s.counts(c) && !s.fits(others, needed) {
-			return fmt.Errorf("%w: %w", loop.ErrConflict, &loop.Error{Field: "budget", Problem: s.shortfall(others, needed),
+		if reservedByOthers := s.Reserved - min(s.Reserved, reserved); s.appliesTo(c) && !s.fits(reservedByOthers, needed) {
+			return fmt.Errorf("%w: %w", loop.ErrConflict, &loop.Error{Field: "budget", Problem: s.shortfall(reservedByOthers, needed),
 				Remedy: "ask for fewer samples or less money, pause another campaign, or raise the budget: hone budget set"})
 		}
 	}
 	return nil
 }
 
-// fits reports whether a reservation fits beside others. A campaign of unknown cost needs some money to be left.
-func (b *Status) fits(others, needed uint64) bool {
-	return add(add(b.Spent, others), max(needed, 1)) <= b.Micros
+// fits reports whether a reservation fits into the budget beside those of other campaigns. A campaign of unknown cost
+// needs some money to be left.
+func (b *Status) fits(reservedByOthers, needed uint64) bool {
+	return saturatingAdd(saturatingAdd(b.Spent, reservedByOthers), max(needed, 1)) <= b.Micros
 }
 
-func (b *Status) shortfall(others, needed uint64) string {
-	need := "the campaign needs " + b.Amount(needed) + ", but " + b.Title() + " has " + b.Amount(b.Micros-min(b.Micros, add(b.Spent, others))) + " left"
+func (b *Status) shortfall(reservedByOthers, needed uint64) string {
+	message := "the campaign needs " + b.Amount(needed) + ", but " + b.Title() + " has " + b.Amount(b.Micros-min(b.Micros, saturatingAdd(b.Spent, reservedByOthers))) + " left"
 	if needed == 0 {
-		need = b.Title() + " has nothing left"
+		message = b.Title() + " has nothing left"
 	}
-	return fmt.Sprintf("%s (limit %s, spent %s, reserved by other campaigns %s)", need, b.Amount(b.Micros), b.Amount(b.Spent), b.Amount(others))
+	return fmt.Sprintf("%s (limit %s, spent %s, reserved by other campaigns %s)", message, b.Amount(b.Micros), b.Amount(b.Spent), b.Amount(reservedByOthers))
 }
 
 // Pauses returns commands that pause the running campaigns that do not fit their budgets (C36). Money goes to campaigns
@@ -133,21 +135,21 @@ func (b *Book) Pauses() (pauses []*state.SteerCampaign) {
 	})
 	granted := make([]uint64, len(b.Statuses))
 	for _, c := range running {
-		needed, why := b.reservation(c), ""
+		needed, reason := b.reservation(c), ""
 		for i := range b.Statuses {
 			// A campaign that needs nothing more is left to finish, unless the money is spent and its cost is unknown.
 			s := &b.Statuses[i]
-			if finishing := needed == 0 && (c.Campaign.Money > 0 || b.made(c) >= leastSamples || s.Spent < s.Micros); s.counts(c.Campaign) && !finishing && !s.fits(granted[i], needed) {
-				why = s.shortfall(granted[i], needed)
+			if finishing := needed == 0 && (c.Campaign.Money > 0 || b.paidSamples(c) >= minSamples || s.Spent < s.Micros); s.appliesTo(c.Campaign) && !finishing && !s.fits(granted[i], needed) {
+				reason = s.shortfall(granted[i], needed)
 			}
 		}
-		if why != "" {
-			pauses = append(pauses, &state.SteerCampaign{Campaign: c.Campaign.Name, To: state.Paused, Author: state.Hone, Version: c.Steered.Version(), Reason: why})
+		if reason != "" {
+			pauses = append(pauses, &state.SteerCampaign{Campaign: c.Campaign.Name, To: state.Paused, Author: state.Hone, Version: c.Steered.Version(), Reason: reason})
 			continue
 		}
 		for i := range b.Statuses {
-			if b.Statuses[i].counts(c.Campaign) {
-				granted[i] = add(granted[i], needed)
+			if b.Statuses[i].appliesTo(c.Campaign) {
+				granted[i] = saturatingAdd(granted[i], needed)
 			}
 		}
 	}

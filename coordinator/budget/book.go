@@ -22,7 +22,9 @@ type Status struct {
 }
 
 // Available returns what is neither spent nor reserved.
-func (b *Status) Available() uint64 { return b.Micros - min(b.Micros, add(b.Spent, b.Reserved)) }
+func (b *Status) Available() uint64 {
+	return b.Micros - min(b.Micros, saturatingAdd(b.Spent, b.Reserved))
+}
 
 // Title names the budget in a sentence.
 func (b *Status) Title() string {
@@ -36,17 +38,17 @@ func (b *Status) Title() string {
 func (b *Status) Amount(micros uint64) string { return api.Micros(micros).In(b.Currency) }
 
 // covers ignores spaces around owners, so that a pasted name does not evade a budget.
-func (b *Status) covers(o string) bool {
-	return b.Owner == "" || strings.TrimSpace(b.Owner) == strings.TrimSpace(o)
+func (b *Status) covers(owner string) bool {
+	return b.Owner == "" || strings.TrimSpace(b.Owner) == strings.TrimSpace(owner)
 }
 
-// counts reports whether a campaign's spending counts towards the budget.
-func (b *Status) counts(c *loop.Campaign) bool {
-	return b.covers(c.Owner) && c.Price.Known() && b.takes(c.Price.Currency)
+// appliesTo reports whether a campaign's spending counts towards the budget.
+func (b *Status) appliesTo(c *loop.Campaign) bool {
+	return b.covers(c.Owner) && c.Price.Known() && b.acceptsCurrency(c.Price.Currency)
 }
 
-// takes reports whether amounts in a currency count. A price without a currency is taken to be in the budget's.
-func (b *Status) takes(currency string) bool {
+// acceptsCurrency reports whether amounts in a currency count. A price without a currency is taken to be in the budget's.
+func (b *Status) acceptsCurrency(currency string) bool {
 	return currency == "" || strings.EqualFold(currency, b.Currency)
 }
 
@@ -59,12 +61,12 @@ type Book struct {
 	queued    func(campaign string) uint64
 	// finished is 1 for the campaigns that have published their last round: they run only to replace samples.
 	finished map[string]int
-	// paces sums the work of all campaigns, by generator and settings.
-	paces map[string]pace
+	// history sums the work of all campaigns, by generator and settings.
+	history map[string]costHistory
 }
 
-// pace is what some samples took.
-type pace struct {
+// costHistory is the amount spent on a number of samples.
+type costHistory struct {
 	spent   state.Spent
 	samples uint64
 }
@@ -76,14 +78,14 @@ func Read(s *state.State, now time.Time, queued func(campaign string) uint64) *B
 	if len(budgets) == 0 {
 		return &Book{queued: queued}
 	}
-	b := &Book{campaigns: s.Campaigns(), queued: queued, finished: map[string]int{}, paces: map[string]pace{}}
+	b := &Book{campaigns: s.Campaigns(), queued: queued, finished: map[string]int{}, history: map[string]costHistory{}}
 	for i := range b.campaigns {
 		c := &b.campaigns[i]
 		if _, ok := s.Dataset(c.Campaign.Name, c.Campaign.Rounds); ok {
 			b.finished[c.Campaign.Name] = 1
 		}
-		if key := paceKey(c.Campaign); c.Spent.Millis > 0 {
-			b.paces[key] = pace{b.paces[key].spent.Plus(c.Spent), b.paces[key].samples + b.made(c)}
+		if key := historyKey(c.Campaign); c.Spent.Millis > 0 {
+			b.history[key] = costHistory{b.history[key].spent.Plus(c.Spent), b.history[key].samples + b.paidSamples(c)}
 		}
 	}
 	month := state.MonthOf(now.UnixMicro())
@@ -93,8 +95,8 @@ func Read(s *state.State, now time.Time, queued func(campaign string) uint64) *B
 		for i := range b.campaigns {
 			switch c := &b.campaigns[i]; {
 			case c.State != state.Running || !status.covers(c.Campaign.Owner):
-			case status.counts(c.Campaign):
-				status.Reserved = add(status.Reserved, b.reservation(c))
+			case status.appliesTo(c.Campaign):
+				status.Reserved = saturatingAdd(status.Reserved, b.reservation(c))
 			default:
 				status.Uncounted = append(status.Uncounted, c.Campaign.Name)
 			}
@@ -105,7 +107,8 @@ func Read(s *state.State, now time.Time, queued func(campaign string) uint64) *B
 	return b
 }
 
-// tally sets the period, what is spent and the forecast. The forecast continues the rate of this month and the last.
+// tally sets the period, the amount spent and the forecast. The forecast extrapolates the rate of this month and the
+// last.
 func (b *Status) tally(charges []state.Charge, now time.Time) {
 	month := state.MonthOf(now.UnixMicro())
 	first, end := month, month+1
@@ -116,64 +119,67 @@ func (b *Status) tally(charges []state.Charge, now time.Time) {
 	recent, began := uint64(0), now.UnixMicro()
 	for i := range charges {
 		c := &charges[i]
-		if !b.covers(c.Owner) || !b.takes(c.Currency) || c.Spent.Micros == 0 {
+		if !b.covers(c.Owner) || !b.acceptsCurrency(c.Currency) || c.Spent.Micros == 0 {
 			continue
 		}
 		if c.Month >= first {
-			b.Spent = add(b.Spent, c.Spent.Micros)
+			b.Spent = saturatingAdd(b.Spent, c.Spent.Micros)
 		}
 		if began = min(began, c.Created); c.Month >= month-1 {
-			recent = add(recent, c.Spent.Micros)
+			recent = saturatingAdd(recent, c.Spent.Micros)
 		}
 	}
 	began = max(began, (month - 1).Start().UnixMicro())
-	elapsed := max(now.Sub(time.UnixMicro(began)), leastHistory)
-	b.Forecast = add(b.Spent, max(b.Reserved, scale(recent, uint64(end.Start().Sub(now)), uint64(elapsed))))
+	elapsed := max(now.Sub(time.UnixMicro(began)), minRateWindow)
+	b.Forecast = saturatingAdd(b.Spent, max(b.Reserved, scale(recent, uint64(end.Start().Sub(now)), uint64(elapsed))))
 }
 
-// leastHistory is the shortest time over which a rate is taken, so that a first busy hour is not continued for a year.
-const leastHistory = 7 * 24 * time.Hour
+// minRateWindow is the shortest time over which a spending rate is measured, so that a first busy hour is not
+// extrapolated to a year.
+const minRateWindow = 7 * 24 * time.Hour
 
-// leastSamples is how many samples must have been generated before their cost predicts that of others.
-const leastSamples = 20
+// minSamples is how many samples must have been generated before their cost predicts that of others.
+const minSamples = 20
 
-func paceKey(c *loop.Campaign) string {
+func historyKey(c *loop.Campaign) string {
 	return c.Generator + " " + c.SettingsFor.Overall(c.Settings).String()
 }
 
-// made counts the samples that a campaign has paid for, without rejected attempts.
-func (b *Book) made(c *state.Campaign) uint64 { return c.Total.Committed + b.queued(c.Campaign.Name) }
+// paidSamples counts the samples that a campaign has paid for, without rejected attempts.
+func (b *Book) paidSamples(c *state.Campaign) uint64 {
+	return c.Total.Committed + b.queued(c.Campaign.Name)
+}
 
 // reservation returns what a campaign is expected to spend from now on: the rest of its own limit if it has one, and
 // otherwise its remaining samples at its own cost per sample, or at that of other campaigns with its generator and
 // settings. It is 0 if the cost is unknown.
 func (b *Book) reservation(c *state.Campaign) uint64 {
-	asked, made := c.Campaign, b.made(c)
-	if asked.Money > 0 {
-		limit := micros(asked.Money)
+	spec, paid := c.Campaign, b.paidSamples(c)
+	if spec.Money > 0 {
+		limit := toMicros(spec.Money)
 		return limit - min(limit, c.Spent.Micros)
 	}
-	left := asked.Samples + uint64(asked.Rounds)*asked.Evaluation.Samples()
-	left -= min(left, made+c.Total.Abandoned)
-	if made >= leastSamples {
-		loading := micros(asked.Price.Of(float64(c.Spent.Loading)))
-		return scale(c.Spent.Micros-min(c.Spent.Micros, loading), left, made)
+	remaining := spec.Samples + uint64(spec.Rounds)*spec.Evaluation.Samples()
+	remaining -= min(remaining, paid+c.Total.Abandoned)
+	if paid >= minSamples {
+		loading := toMicros(spec.Price.Of(float64(c.Spent.Loading)))
+		return scale(c.Spent.Micros-min(c.Spent.Micros, loading), remaining, paid)
 	}
-	if p := b.paces[paceKey(asked)]; p.samples >= leastSamples {
-		cost := micros(asked.Price.Of(float64(scale(p.spent.Millis-min(p.spent.Millis, p.spent.Loading), left, p.samples))))
-		if asked.Price.PerMillion != nil {
-			cost = add(cost, scale(p.spent.UsageMicros, left, p.samples))
+	if p := b.history[historyKey(spec)]; p.samples >= minSamples {
+		cost := toMicros(spec.Price.Of(float64(scale(p.spent.Millis-min(p.spent.Millis, p.spent.Loading), remaining, p.samples))))
+		if spec.Price.PerMillion != nil {
+			cost = saturatingAdd(cost, scale(p.spent.UsageMicros, remaining, p.samples))
 		}
 		return cost
 	}
 	return 0
 }
 
-// micros converts an amount to millionths.
-func micros(money float64) uint64 { return uint64(min(math.Round(money*1e6), state.MaxMicros)) }
+// toMicros converts an amount to millionths.
+func toMicros(money float64) uint64 { return uint64(min(math.Round(money*1e6), state.MaxMicros)) }
 
-// add is saturating addition.
-func add(a, b uint64) uint64 { return a + min(b, math.MaxUint64-a) }
+// saturatingAdd is saturating addition.
+func saturatingAdd(a, b uint64) uint64 { return a + min(b, math.MaxUint64-a) }
 
 // scale returns x*numerator/denominator, rounded down and saturating.
 func scale(x, numerator, denominator uint64) uint64 {

@@ -16,16 +16,16 @@ type Work struct {
 }
 
 // Divide splits what a campaign spent among slices and causes. The rows sum to spent exactly (C36). Metered time that
-// neither loading nor work explains has the cause rest. If the work took longer than was metered, as when a unit is
-// charged in one month and committed in the next, it is scaled down.
-func Divide(spent state.Spent, work []Work, rest string) []api.CostRow {
+// neither loading nor work explains is attributed to restCause. If the work took longer than was metered, as when a
+// unit is charged in one month and committed in the next, it is scaled down.
+func Divide(spent state.Spent, work []Work, restCause string) []api.CostRow {
 	loading := min(spent.Loading, spent.Millis)
 	rows, weights, explained := make([]api.CostRow, len(work)), make([]uint64, len(work)), uint64(0)
 	for i, w := range work {
-		rows[i], weights[i], explained = api.CostRow{Slice: w.Slice, Cause: w.Cause}, w.Millis, add(explained, w.Millis)
+		rows[i], weights[i], explained = api.CostRow{Slice: w.Slice, Cause: w.Cause}, w.Millis, saturatingAdd(explained, w.Millis)
 	}
 	explained = min(explained, spent.Millis-loading)
-	rows = append(rows, api.CostRow{Cause: api.CauseLoading}, api.CostRow{Cause: rest})
+	rows = append(rows, api.CostRow{Cause: api.CauseLoading}, api.CostRow{Cause: restCause})
 	millis := append(apportion(explained, weights), loading, spent.Millis-loading-explained)
 	usage := min(spent.UsageMicros, spent.Micros)
 	for i, cost := range apportion(spent.Micros-usage, millis) {
@@ -46,18 +46,18 @@ func Divide(spent state.Spent, work []Work, rest string) []api.CostRow {
 // apportion splits total in proportion to weights. Each part is the difference of two rounded cumulative shares, so it
 // is off by less than 1, and the parts sum to total. Without any weight, the last part gets all.
 func apportion(total uint64, weights []uint64) []uint64 {
-	var sum, cumulative, given uint64
+	var sum, cumulative, assigned uint64
 	for _, w := range weights {
-		sum = add(sum, w)
+		sum = saturatingAdd(sum, w)
 	}
 	parts := make([]uint64, len(weights))
 	for i, w := range weights {
-		cumulative = add(cumulative, w)
+		cumulative = saturatingAdd(cumulative, w)
 		upTo := total
 		if i < len(weights)-1 {
 			upTo = scale(total, cumulative, max(sum, 1))
 		}
-		parts[i], given = upTo-given, upTo
+		parts[i], assigned = upTo-assigned, upTo
 	}
 	return parts
 }
@@ -75,7 +75,7 @@ func Group(rows []api.CostRow, by ...string) []api.CostRow {
 		key := api.CostRow{Owner: keep(api.ByOwner, r.Owner), Campaign: keep(api.ByCampaign, r.Campaign), Slice: keep(api.BySlice, r.Slice),
 			Cause: keep(api.ByCause, r.Cause), Currency: r.Currency}
 		sum := key
-		sum.Millis, sum.Cost = add(sums[key].Millis, r.Millis), api.Micros(add(uint64(sums[key].Cost), uint64(r.Cost)))
+		sum.Millis, sum.Cost = saturatingAdd(sums[key].Millis, r.Millis), api.Micros(saturatingAdd(uint64(sums[key].Cost), uint64(r.Cost)))
 		sums[key] = sum
 	}
 	out := slices.AppendSeq([]api.CostRow{}, maps.Values(sums))
