@@ -7,145 +7,145 @@ import (
 	"hone/loop/statistics"
 )
 
-// charted lists the alternative hypotheses: the excess fractions of samples that a faulty worker corrupts. Each has
+// faultRates lists the alternative hypotheses: the excess fractions of samples that a faulty worker corrupts. Each has
 // its own chart, since the chart for a dead machine hardly moves for a degraded one.
-var charted = [...]float64{.03, .3, .95}
+var faultRates = [...]float64{.03, .3, .95}
 
 const (
-	// least and most clamp the step per unit, so that one outlier never causes a hold, and good units do not cancel
-	// bad ones too quickly.
-	least, most = -3, 12
-	// trialSamples is the minimum number of samples of a probation.
-	trialSamples = 20
-	// tooFast is the speedup over peers of the same type that makes a worker suspect. suspicionPenalty is what such a
-	// speedup, or throttled hardware, adds to a nonzero chart.
-	tooFast, suspicionPenalty = 20, 4
+	// minStep and maxStep clamp the step per unit, so that one outlier never causes a hold, and good units do not
+	// cancel bad ones too quickly.
+	minStep, maxStep = -3, 12
+	// probationSamples is the minimum number of samples of a probation.
+	probationSamples = 20
+	// suspectSpeedup is the speedup over peers of the same type that makes a worker suspect. suspicionPenalty is what
+	// such a speedup, or throttled hardware, adds to a nonzero chart.
+	suspectSpeedup, suspicionPenalty = 20, 4
 	// maxUncompared bounds the units that wait for a peer to be compared with.
 	maxUncompared = 64
 )
 
-// unit is one observation. Without a class it records the success or failure of a whole unit.
-type unit struct {
+// observation counts the rejected samples of a unit. Without a class it records the success or failure of a whole unit.
+type observation struct {
 	class             Class
 	samples, rejected int
 }
 
 // chart is the CUSUM state of one worker and generator.
 type chart struct {
-	worker   string
-	standing Standing
-	why      string
-	scores   [len(charted)]float64
-	// clean is when all scores were last 0.
-	clean time.Time
-	// own is the worker's contribution to the pool's classes.
-	own map[Class]rate
-	// alone are classes of sticky levels that were charted although no other worker had made any.
-	alone map[Class]bool
-	// waiting are units that have no peer to be compared with yet.
-	waiting []unit
-	// made and sent count all samples and rejected samples since clean.
-	made, sent int
-	// kind is the hardware type, and pace the moving average of the log seconds per sample, over paced units.
-	kind  string
-	pace  float64
-	paced int
+	worker       string
+	status       Standing
+	statusReason string
+	scores       [len(faultRates)]float64
+	// lastClean is when all scores were last 0.
+	lastClean time.Time
+	// ownRates is the worker's contribution to the pool's classes.
+	ownRates map[Class]counts
+	// unsharedClasses are classes of sticky levels that were charted although no other worker had made any.
+	unsharedClasses map[Class]bool
+	// uncompared are units that have no peer to be compared with yet.
+	uncompared []observation
+	// samples and rejected count all samples and rejected samples since lastClean.
+	samples, rejected int
+	// logSeconds is the moving average of the logarithm of the seconds per sample, over timedUnits units.
+	hardwareType string
+	logSeconds   float64
+	timedUnits   int
 
-	since, until time.Time // start of the current status; start of probation
-	pause        time.Duration
-	tried        int // samples judged on probation
+	since, until      time.Time // start of the current status; start of probation
+	backoff           time.Duration
+	probationProgress int // samples judged on probation
 }
 
-// step charts the waiting units that can now be compared with peers, and returns their number of samples.
+// step charts the observations that can now be compared with peers, and returns their number of samples.
 func (c *chart) step(p *pool, now time.Time) (samples int) {
-	kept := c.waiting[:0]
-	for _, u := range c.waiting {
-		rate, precision, known := p.others(c, u.class)
+	remaining := c.uncompared[:0]
+	for _, u := range c.uncompared {
+		rate, precision, known := p.peerRate(c, u.class)
 		if !known {
-			kept = append(kept, u)
+			remaining = append(remaining, u)
 			continue
 		}
 		if u.class.Sticky != "" && !p.seenByOthers(c, u.class) {
 			// These levels may be hard for all workers, so all their units count as one observation.
-			if c.alone[u.class] {
+			if c.unsharedClasses[u.class] {
 				continue
 			}
-			if len(c.alone) == 0 || len(c.alone) >= classes {
-				c.alone = make(map[Class]bool)
+			if len(c.unsharedClasses) == 0 || len(c.unsharedClasses) >= maxOwnClasses {
+				c.unsharedClasses = make(map[Class]bool)
 			}
-			c.alone[u.class] = true
+			c.unsharedClasses[u.class] = true
 		}
 		if u.class != (Class{}) {
 			samples += u.samples
-			c.made, c.sent = c.made+u.samples, c.sent+u.rejected
+			c.samples, c.rejected = c.samples+u.samples, c.rejected+u.rejected
 		}
-		clean := true
-		for i, part := range charted {
+		allZero := true
+		for i, faultRate := range faultRates {
 			if u.rejected > 0 || c.scores[i] > 0 { // a unit without a rejection never raises a chart
-				c.scores[i] = max(0, c.scores[i]+evidence(u, rate, precision, rate+(1-rate)*part))
+				c.scores[i] = max(0, c.scores[i]+logLikelihoodRatio(u, rate, precision, rate+(1-rate)*faultRate))
 			}
-			clean = clean && c.scores[i] == 0
+			allZero = allZero && c.scores[i] == 0
 		}
-		if clean {
-			c.clean, c.made, c.sent = now, 0, 0
+		if allZero {
+			c.lastClean, c.samples, c.rejected = now, 0, 0
 		}
 	}
-	if c.waiting = kept; len(kept) > maxUncompared {
-		c.waiting = append(kept[:0], kept[len(kept)-maxUncompared:]...)
+	if c.uncompared = remaining; len(remaining) > maxUncompared {
+		c.uncompared = append(remaining[:0], remaining[len(remaining)-maxUncompared:]...)
 	}
 	return samples
 }
 
-// evidence returns the clamped log-likelihood ratio of a unit: a faulty worker with rejection rate faultyRate against
+// logLikelihoodRatio returns the clamped log-likelihood ratio of a unit: a faulty worker with rejection rate faultyRate against
 // a worker like its peers.
-func evidence(u unit, rate, precision, faultyRate float64) float64 {
+func logLikelihoodRatio(u observation, rate, precision, faultyRate float64) float64 {
 	k, n := float64(u.rejected), float64(u.samples)
-	like := func(mean, precision float64) float64 {
+	logLikelihood := func(mean, precision float64) float64 {
 		a, b := precision*mean, precision*(1-mean)
 		return statistics.LogBeta(a+k, b+n-k) - statistics.LogBeta(a, b)
 	}
-	return min(most, max(least, like(faultyRate, unitPrecision)-like(rate, precision)))
+	return min(maxStep, max(minStep, logLikelihood(faultyRate, unitPrecision)-logLikelihood(rate, precision)))
 }
 
-// height returns the highest of the worker's CUSUM scores.
-func (c *chart) height() float64 {
-	height := 0.
+// maxScore returns the highest of the worker's CUSUM scores.
+func (c *chart) maxScore() float64 {
+	highest := 0.
 	for _, score := range c.scores {
-		height = max(height, score)
+		highest = max(highest, score)
 	}
-	return height
+	return highest
 }
 
 // allRejected reports whether, before any peer has delivered, the worker has had several samples and all were
 // rejected, or has failed several times.
 func (c *chart) allRejected() bool {
-	sent := 0
-	for _, u := range c.waiting {
+	rejected := 0
+	for _, u := range c.uncompared {
 		if u.rejected < u.samples && u.class != (Class{}) {
 			return false
 		}
-		sent += u.rejected
+		rejected += u.rejected
 	}
-	return sent >= 4
+	return rejected >= 4
 }
 
 // hold cordons the worker, with exponential backoff.
 func (c *chart) hold(now time.Time, o *Options) {
-	c.pause = min(max(2*c.pause, o.Pause), o.LongestPause)
-	c.standing, c.why, c.since, c.until = Held, c.reason(), now, now.Add(c.pause)
+	c.backoff = min(max(2*c.backoff, o.Pause), o.LongestPause)
+	c.status, c.statusReason, c.since, c.until = Held, c.reason(), now, now.Add(c.backoff)
 }
 
 // reason describes the evidence against the worker.
 func (c *chart) reason() string {
-	if c.sent == 0 {
+	if c.rejected == 0 {
 		return "it fails on units that other workers complete"
 	}
-	return fmt.Sprintf("%d of its last %d samples were rejected, a far higher rate than other workers'", c.sent, c.made)
+	return fmt.Sprintf("%d of its last %d samples were rejected, a far higher rate than other workers'", c.rejected, c.samples)
 }
 
 func (c *chart) change(generator string) Change {
-	change := Change{Worker: c.worker, Generator: generator, Standing: c.standing, Why: c.why, Since: c.clean, At: c.since}
-	if c.standing == Held {
+	change := Change{Worker: c.worker, Generator: generator, Standing: c.status, Why: c.statusReason, Since: c.lastClean, At: c.since}
+	if c.status == Held {
 		change.Until = c.until
 	}
 	return change

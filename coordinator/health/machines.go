@@ -87,8 +87,8 @@ type Machines struct {
 	pools map[string]*pool // by generator
 	// held maps the charts of held workers to their generators.
 	held map[*chart]string
-	// strained are the workers whose hardware is throttled.
-	strained map[string]bool
+	// throttled are the workers whose hardware is throttled.
+	throttled map[string]bool
 }
 
 // New returns an empty Machines.
@@ -96,28 +96,28 @@ func New(o Options) *Machines {
 	o.Doubt, o.Hold, o.Watch = cmp.Or(o.Doubt, 8), cmp.Or(o.Hold, 17), cmp.Or(o.Watch, 2)
 	o.Pause, o.LongestPause = cmp.Or(o.Pause, 15*time.Minute), cmp.Or(o.LongestPause, 4*time.Hour)
 	o.Window = cmp.Or(o.Window, 10*time.Minute)
-	return &Machines{o: o, pools: make(map[string]*pool), held: make(map[*chart]string), strained: make(map[string]bool)}
+	return &Machines{o: o, pools: make(map[string]*pool), held: make(map[*chart]string), throttled: make(map[string]bool)}
 }
 
 // Made records a judged unit and returns the resulting status changes. These may concern other workers, whose earlier
 // units now have a peer to be compared with.
 func (m *Machines) Made(w Work, now time.Time) []Change {
-	return m.note(w.Worker, w.Generator, pace{w.Type, w.Each}, now, unit{class: w.Class, samples: w.Samples, rejected: w.Rejected}, unit{samples: 1})
+	return m.observe(w.Worker, w.Generator, timing{w.Type, w.Each}, now, observation{class: w.Class, samples: w.Samples, rejected: w.Rejected}, observation{samples: 1})
 }
 
 // Failed records that a worker could not generate a unit.
 func (m *Machines) Failed(worker, generator string, now time.Time) []Change {
-	return m.note(worker, generator, pace{}, now, unit{samples: 1, rejected: 1})
+	return m.observe(worker, generator, timing{}, now, observation{samples: 1, rejected: 1})
 }
 
-// note charts observations. An observation without a class is of a whole unit: 1 rejected of 1 is a failure.
-func (m *Machines) note(worker, generator string, pace pace, now time.Time, units ...unit) (changes []Change) {
-	p, c := m.chart(worker, generator, now)
-	p.pace(c, pace)
+// observe charts observations. An observation without a class is of a whole unit: 1 rejected of 1 is a failure.
+func (m *Machines) observe(worker, generator string, timing timing, now time.Time, units ...observation) (changes []Change) {
+	p, c := m.chartOf(worker, generator, now)
+	p.recordTiming(c, timing)
 	for _, u := range units {
 		p.add(c, u)
 	}
-	c.waiting = append(c.waiting, units...)
+	c.uncompared = append(c.uncompared, units...)
 	charts := []*chart{c}
 	if len(p.uncompared) > 0 {
 		p.uncompared[c] = true
@@ -125,91 +125,91 @@ func (m *Machines) note(worker, generator string, pace pace, now time.Time, unit
 		charts = slices.SortedFunc(maps.Keys(p.uncompared), func(a, b *chart) int { return cmp.Compare(a.worker, b.worker) })
 	}
 	for _, c := range charts {
-		was, why := c.standing, c.why
-		if !m.judge(p, c, generator, now) {
+		previous, why := c.status, c.statusReason
+		if !m.updateStatus(p, c, generator, now) {
 			for _, change := range p.reset(generator, now, m.o.Window) {
-				if of := p.charts[change.Worker]; of != nil {
-					delete(m.held, of)
+				if resetChart := p.charts[change.Worker]; resetChart != nil {
+					delete(m.held, resetChart)
 				}
 				changes = append(changes, change)
 			}
-			return sorted(changes)
+			return sortChanges(changes)
 		}
-		if c.standing == Held {
+		if c.status == Held {
 			m.held[c] = generator
 		}
-		if c.standing != was && c.standing != Held {
+		if c.status != previous && c.status != Held {
 			c.since = now
 		}
-		if c.standing != was || c.why != why && c.standing == Held {
+		if c.status != previous || c.statusReason != why && c.status == Held {
 			changes = append(changes, c.change(generator))
 		}
-		if len(c.waiting) == 0 {
+		if len(c.uncompared) == 0 {
 			delete(p.uncompared, c)
 		} else {
 			p.uncompared[c] = true
 		}
 	}
-	return sorted(changes)
+	return sortChanges(changes)
 }
 
-// chart returns the pool and the chart of a worker and generator, creating them if needed.
-func (m *Machines) chart(worker, generator string, now time.Time) (*pool, *chart) {
+// chartOf returns the pool and the chart of a worker and generator, creating them if needed.
+func (m *Machines) chartOf(worker, generator string, now time.Time) (*pool, *chart) {
 	p := m.pools[generator]
 	if p == nil {
-		p = &pool{classes: make(map[Class]*rate), charts: make(map[string]*chart), uncompared: make(map[*chart]bool), paces: make(map[string]*paces)}
+		p = &pool{classes: make(map[Class]*counts), charts: make(map[string]*chart), uncompared: make(map[*chart]bool), timingsByType: make(map[string]*timingTotals)}
 		m.pools[generator] = p
 	}
 	c := p.charts[worker]
 	if c == nil {
-		c = &chart{worker: worker, own: make(map[Class]rate), clean: now}
+		c = &chart{worker: worker, ownRates: make(map[Class]counts), lastClean: now}
 		p.charts[worker] = c
 	}
 	return p, c
 }
 
-// judge advances a worker's chart and updates its status. It returns false if holding the worker would exceed the rate
+// updateStatus advances a worker's chart and updates its status. It returns false if holding the worker would exceed the rate
 // limit, which indicates a fleet-wide cause.
-func (m *Machines) judge(p *pool, c *chart, generator string, now time.Time) bool {
+func (m *Machines) updateStatus(p *pool, c *chart, generator string, now time.Time) bool {
 	samples := c.step(p, now)
-	height, hold := m.height(p, c), m.o.Hold+math.Log(float64(len(p.charts)))
+	score, holdThreshold := m.score(p, c), m.o.Hold+math.Log(float64(len(p.charts)))
 	switch {
-	case c.standing == Held: // units leased before the hold add no information
-	case height >= hold, c.standing == Trial && height >= hold/2:
+	case c.status == Held: // units leased before the hold add no information
+	case score >= holdThreshold, c.status == Trial && score >= holdThreshold/2:
 		if !p.allowHold(now, m.o.Window) {
 			return false
 		}
 		c.hold(now, &m.o)
-	case c.standing == Trial:
-		if c.tried += samples; c.tried >= trialSamples && height == 0 {
-			c.standing, c.why, c.pause = Sound, "", 0
+	case c.status == Trial:
+		if c.probationProgress += samples; c.probationProgress >= probationSamples && score == 0 {
+			c.status, c.statusReason, c.backoff = Sound, "", 0
 		}
-	case height >= m.o.Doubt:
-		c.standing, c.why = Doubted, c.reason()
+	case score >= m.o.Doubt:
+		c.status, c.statusReason = Doubted, c.reason()
 	case c.allRejected():
-		c.standing, c.why = Doubted, "generator "+generator+" has made no accepted sample on it; the cause may be the generator, since no other worker has delivered yet"
+		c.status, c.statusReason = Doubted, "generator "+generator+" has made no accepted sample on it; the cause may be the generator, since no other worker has delivered yet"
 	case p.implausiblyFast(c):
-		c.standing, c.why = Doubted, fmt.Sprintf("it generates samples more than %d times as fast as other workers of its type: check that they are valid", tooFast)
+		c.status, c.statusReason = Doubted, fmt.Sprintf("it generates samples more than %d times as fast as other workers of its type: check that they are valid", suspectSpeedup)
 	default:
-		c.standing, c.why = Sound, ""
+		c.status, c.statusReason = Sound, ""
 	}
 	return true
 }
 
-// height returns the worker's highest CUSUM score, plus the penalty for other suspicious signs.
-func (m *Machines) height(p *pool, c *chart) float64 {
-	height := c.height()
-	if height > 0 && (p.implausiblyFast(c) || m.strained[c.worker]) {
-		height += suspicionPenalty
+// score returns the worker's highest CUSUM score, plus the penalty for other suspicious signs.
+func (m *Machines) score(p *pool, c *chart) float64 {
+	score := c.maxScore()
+	if score > 0 && (p.implausiblyFast(c) || m.throttled[c.worker]) {
+		score += suspicionPenalty
 	}
-	return height
+	return score
 }
 
 // Strain sets whether a worker's hardware is throttled, for example by heat. That makes it slightly more suspect, but
 // never suffices by itself.
-func (m *Machines) Strain(worker string, is bool) {
-	if delete(m.strained, worker); is {
-		m.strained[worker] = true
+func (m *Machines) Strain(worker string, throttled bool) {
+	if delete(m.throttled, worker); throttled {
+		m.throttled[worker] = true
 	}
 }
 
@@ -221,7 +221,7 @@ func (m *Machines) Worse(worker, generator string) bool {
 		return false
 	}
 	c := p.charts[worker]
-	return c.standing == Held || c.standing == Trial || c.standing == Doubted && m.height(p, c) >= m.o.Doubt
+	return c.status == Held || c.status == Trial || c.status == Doubted && m.score(p, c) >= m.o.Doubt
 }
 
 // Watched reports whether a worker should get small units, so that it is assessed sooner: it is suspect, or its peers
@@ -232,7 +232,7 @@ func (m *Machines) Watched(worker, generator string) bool {
 		return p != nil && len(p.charts) > 0
 	}
 	c := p.charts[worker]
-	return c.standing != Sound || m.height(p, c) >= m.o.Watch
+	return c.status != Sound || m.score(p, c) >= m.o.Watch
 }
 
 // Early reports whether all of a worker's samples were rejected before any peer has delivered. The cause may then be
@@ -266,7 +266,7 @@ type Hold struct {
 // Holds returns the held workers.
 func (m *Machines) Holds() (holds []Hold) {
 	for c, generator := range m.held {
-		holds = append(holds, Hold{c.worker, generator, c.why, c.clean, c.since, c.until})
+		holds = append(holds, Hold{c.worker, generator, c.statusReason, c.lastClean, c.since, c.until})
 	}
 	slices.SortFunc(holds, func(a, b Hold) int {
 		return cmp.Or(cmp.Compare(a.Worker, b.Worker), cmp.Compare(a.Generator, b.Generator))
@@ -276,8 +276,8 @@ func (m *Machines) Holds() (holds []Hold) {
 
 // Recall restores a hold of the previous leader.
 func (m *Machines) Recall(h Hold) {
-	_, c := m.chart(h.Worker, h.Generator, h.Clean)
-	c.standing, c.why, c.clean, c.since, c.until, c.pause = Held, h.Why, h.Clean, h.At, h.Until, h.Until.Sub(h.At)
+	_, c := m.chartOf(h.Worker, h.Generator, h.Clean)
+	c.status, c.statusReason, c.lastClean, c.since, c.until, c.backoff = Held, h.Why, h.Clean, h.At, h.Until, h.Until.Sub(h.At)
 	m.held[c] = h.Generator
 }
 
@@ -296,18 +296,18 @@ func (m *Machines) Tick(now time.Time) (changes []Change) {
 	for c, generator := range m.held {
 		if !c.until.After(now) {
 			delete(m.held, c)
-			c.standing, c.since, c.scores, c.tried = Trial, now, [len(charted)]float64{}, 0
+			c.status, c.since, c.scores, c.probationProgress = Trial, now, [len(faultRates)]float64{}, 0
 			changes = append(changes, c.change(generator))
 		}
 	}
-	return sorted(changes)
+	return sortChanges(changes)
 }
 
 // Left drops the charts of a departed worker, except unhealthy ones: the worker may return.
 func (m *Machines) Left(worker string) {
-	delete(m.strained, worker)
+	delete(m.throttled, worker)
 	for _, p := range m.pools {
-		if c := p.charts[worker]; c != nil && c.standing == Sound {
+		if c := p.charts[worker]; c != nil && c.status == Sound {
 			p.drop(c)
 		}
 	}
@@ -319,13 +319,13 @@ func (m *Machines) Release(worker string) (changes []Change) {
 		if c := p.charts[worker]; c != nil {
 			p.drop(c)
 			delete(m.held, c)
-			if c.standing != Sound {
-				c.standing, c.why = Sound, ""
+			if c.status != Sound {
+				c.status, c.statusReason = Sound, ""
 				changes = append(changes, c.change(generator))
 			}
 		}
 	}
-	return sorted(changes)
+	return sortChanges(changes)
 }
 
 // Forget drops the statistics of a campaign's components.
@@ -339,7 +339,7 @@ func (m *Machines) Forget(campaign string) {
 	}
 }
 
-func sorted(changes []Change) []Change {
+func sortChanges(changes []Change) []Change {
 	slices.SortFunc(changes, func(a, b Change) int {
 		return cmp.Or(cmp.Compare(a.Worker, b.Worker), cmp.Compare(a.Generator, b.Generator))
 	})
