@@ -53,14 +53,14 @@ func BatchOf(deliveries []*Delivery) (b Batch) {
 // Complete adds to a commit the meter readings of its deliveries' workers, and the campaigns that it is too early
 // to halt. It marks deliveries from workers whose rejection rate is far above that of other workers.
 func (l *Leader) Complete(s *state.State, c *state.Commit, deliveries []*Delivery, now time.Time) {
-	by := make(map[meterKey]bool, len(deliveries))
+	meterKeys := make(map[meterKey]bool, len(deliveries))
 	for _, d := range deliveries {
-		if by[meterKey{l.o.Run, d.Unit.Campaign}] = true; d.Meter != nil {
-			by[meterKey{d.Meter.Process, d.Meter.Campaign}] = true
+		if meterKeys[meterKey{l.options.Run, d.Unit.Campaign}] = true; d.Meter != nil {
+			meterKeys[meterKey{d.Meter.Process, d.Meter.Campaign}] = true
 		}
 	}
 	for i, d := range deliveries {
-		c.Deliveries[i].Doubted = s.Version() >= state.Halting && !d.poison && len(d.Judged.Rejected) > 0 && l.machines.Worse(d.Worker, l.generatorOf(d.Unit.Campaign))
+		c.Deliveries[i].Doubted = s.Version() >= state.Halting && !d.poison && len(d.Judged.Rejected) > 0 && l.health.Worse(d.Worker, l.generatorOf(d.Unit.Campaign))
 		// A reason may quote its sample, and cannot be erased from the log (C35).
 		if len(d.Judged.Rejected) > 0 && !s.NeedsReasons(d.Unit, len(d.Judged.Samples) > 0) {
 			for r := range c.Deliveries[i].Rejected {
@@ -68,5 +68,5 @@ func (l *Leader) Complete(s *state.State, c *state.Commit, deliveries []*Deliver
 			}
 		}
 	}
-	c.Meters, c.Awaited = l.readings(s, maps.Keys(by)), l.awaited(s, deliveries)
+	c.Meters, c.Awaited = l.readings(s, maps.Keys(meterKeys)), l.tooEarlyToHalt(s, deliveries)
 }

@@ -16,14 +16,14 @@ func TestBreakerSparesTheGates(t *testing.T) {
 		var busy time.Duration
 		leased, tried := 0, 0
 		for begin := now; now.Sub(begin) < 24*time.Hour; now = now.Add(time.Second) {
-			if b.closes(now) {
+			if b.tryHalfOpen(now) {
 				leased++
 			}
 			if b.startProbe(now) { // some worker always holds a unit
 				tried++
 				now, busy = now.Add(hangs), busy+hangs
 				b.probeFailed(now, &p)
-				if b.open.IsZero() {
+				if b.openUntil.IsZero() {
 					b.trip(now, &p)
 				}
 			}

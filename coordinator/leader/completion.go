@@ -66,17 +66,17 @@ const outlookTTL = time.Second
 // outlook is the completion forecast for all campaigns.
 type outlook struct {
 	at        time.Time
-	makers    map[string]schedule.Makers
+	capacity  map[string]schedule.Makers
 	demands   []demand
 	forecasts []forecast
-	// hurried are the forecasts if all deadlines are treated as urgent from now on.
-	hurried []forecast
-	// of indexes each campaign's demands: first on workers, then on gates.
-	of map[string][]int
-	// judging is, per campaign, the number of units awaiting judging minus the number being generated.
-	judging map[string]int
-	// lacking counts, per generator, the slots of workers that have too little memory for it.
-	lacking map[string]int
+	// urgentForecasts are the forecasts if all deadlines are treated as urgent from now on.
+	urgentForecasts []forecast
+	// demandsOf indexes each campaign's demands: first on workers, then on gates.
+	demandsOf map[string][]int
+	// gateBacklog is, per campaign, the number of units awaiting judging minus the number being generated.
+	gateBacklog map[string]int
+	// lowMemorySlots counts, per generator, the slots of workers that have too little memory for it.
+	lowMemorySlots map[string]int
 }
 
 // currentOutlook returns the cached outlook, or computes a new one.
@@ -84,31 +84,31 @@ func (l *Leader) currentOutlook(s *state.State, now time.Time) *outlook {
 	if l.outlook != nil && now.Sub(l.outlook.at).Abs() < outlookTTL {
 		return l.outlook
 	}
-	o := &outlook{at: now, makers: l.schedule.Makers(), of: make(map[string][]int), judging: make(map[string]int), lacking: make(map[string]int)}
+	o := &outlook{at: now, capacity: l.schedule.Makers(), demandsOf: make(map[string][]int), gateBacklog: make(map[string]int), lowMemorySlots: make(map[string]int)}
 	for _, name := range slices.Sorted(maps.Keys(l.campaignInfos)) {
-		known := l.campaignInfos[name]
-		if steered, _ := s.Steered(name); steered.To == state.Paused || steered.To == state.Closed || known.terms.Left+known.terms.Later == 0 {
+		info := l.campaignInfos[name]
+		if steered, _ := s.Steered(name); steered.To == state.Paused || steered.To == state.Closed || info.terms.Left+info.terms.Later == 0 {
 			continue
 		}
-		for _, d := range l.demands(s, o, known.campaign, known.terms) {
-			o.of[name] = append(o.of[name], len(o.demands))
+		for _, d := range l.demands(s, o, info.campaign, info.terms) {
+			o.demandsOf[name] = append(o.demandsOf[name], len(o.demands))
 			o.demands = append(o.demands, d)
 		}
 	}
-	for _, from := range l.sessions {
-		for g := range from.worker.Needs {
-			if from.lacks(g) {
-				o.lacking[g] += from.worker.Slots
+	for _, sess := range l.sessions {
+		for g := range sess.worker.Needs {
+			if sess.lacksMemory(g) {
+				o.lowMemorySlots[g] += sess.worker.Slots
 			}
 		}
-		for u := range from.making {
-			o.judging[u.Campaign]--
+		for u := range sess.leased {
+			o.gateBacklog[u.Campaign]--
 		}
-		for u := range from.judging {
-			o.judging[u.Campaign]++
+		for u := range sess.judging {
+			o.gateBacklog[u.Campaign]++
 		}
 	}
-	o.forecasts, o.hurried = simulate(o.demands, false), simulate(o.demands, true)
+	o.forecasts, o.urgentForecasts = simulate(o.demands, false), simulate(o.demands, true)
 	l.outlook = o
 	return o
 }
@@ -116,8 +116,8 @@ func (l *Leader) currentOutlook(s *state.State, now time.Time) *outlook {
 // earlyBias corrects early throughput estimates, which are too high because the fastest workers deliver first.
 const earlyBias = .3
 
-// longest caps forecasts, in seconds.
-const longest = 100 * 365 * 24 * 3600
+// maxForecast caps forecasts, in seconds.
+const maxForecast = 100 * 365 * 24 * 3600
 
 // demands returns a campaign's demands on workers and gates; none while its throughput is unknown.
 func (l *Leader) demands(s *state.State, o *outlook, c *loop.Campaign, terms schedule.Terms) []demand {
@@ -126,45 +126,45 @@ func (l *Leader) demands(s *state.State, o *outlook, c *loop.Campaign, terms sch
 		return nil
 	}
 	gates, attempts := c.Gates, 1.0
-	if known, ok := s.Campaign(c.Name); ok {
-		if gates = known.Campaign.Gates; known.Total.Committed > 0 { // rejected samples are regenerated
-			attempts = min(1+float64(known.Total.Rejected)/float64(known.Total.Committed), 10)
+	if current, ok := s.Campaign(c.Name); ok {
+		if gates = current.Campaign.Gates; current.Total.Committed > 0 { // rejected samples are regenerated
+			attempts = min(1+float64(current.Total.Rejected)/float64(current.Total.Committed), 10)
 		}
 	}
 	all := append([]demand{d}, l.gateDemands(&d, c, gates, terms.Left+terms.Later)...)
 	for i := range all {
-		all[i].takes *= attempts
+		all[i].duration *= attempts
 	}
 	return all
 }
 
 // bottleneck returns the index of the campaign's demand that finishes last.
 func (o *outlook) bottleneck(name string, forecasts []forecast) (i int, ok bool) {
-	if len(o.of[name]) == 0 {
+	if len(o.demandsOf[name]) == 0 {
 		return 0, false
 	}
-	return slices.MaxFunc(o.of[name], func(i, j int) int { return cmp.Compare(forecasts[i].at, forecasts[j].at) }), true
+	return slices.MaxFunc(o.demandsOf[name], func(i, j int) int { return cmp.Compare(forecasts[i].at, forecasts[j].at) }), true
 }
 
-// keeps says whether a campaign will meet its deadline.
-func (o *outlook) keeps(name string) (worst Keeping) {
-	for _, i := range o.of[name] {
-		worst = max(worst, o.hurried[i].keeps(&o.demands[i]))
+// deadlineStatus says whether a campaign will meet its deadline.
+func (o *outlook) deadlineStatus(name string) (worst Keeping) {
+	for _, i := range o.demandsOf[name] {
+		worst = max(worst, o.urgentForecasts[i].deadlineStatus(&o.demands[i]))
 	}
 	return worst
 }
 
 // demand returns a campaign's demand on workers; ok is false while its throughput is unknown.
 func (l *Leader) demand(o *outlook, c *loop.Campaign, terms schedule.Terms) (d demand, ok bool) {
-	by, samples := o.makers[c.Generator], terms.Left+terms.Later
-	if by.Rate == 0 {
+	capacity, samples := o.capacity[c.Generator], terms.Left+terms.Later
+	if capacity.Rate == 0 {
 		return d, false
 	}
-	rate := by.Rate / l.schedule.Slower(c.Generator, c.SettingsFor.Overall(c.Settings))
-	each := float64(by.Slots) / rate
+	rate := capacity.Rate / l.schedule.Slower(c.Generator, c.SettingsFor.Overall(c.Settings))
+	secondsPerSample := float64(capacity.Slots) / rate
 	waiting := samples - min(samples, l.schedule.Flying(c.Name))
-	d = demand{campaign: c.Name, team: by.Team, share: float64(by.Slots) / float64(by.Of), fresh: by.New, planned: l.schedule.Planned(c.Name).Sub(o.at).Seconds(), priority: terms.Priority, due: math.Inf(1),
-		takes: min(float64(waiting)/rate*(1+earlyBias*by.New), longest), loads: by.Loading, unit: each * float64(min(samples, uint64(c.UnitSize))), turn: l.schedule.Turn(c.Name, c.Generator, samples)}
+	d = demand{campaign: c.Name, resource: capacity.Team, share: float64(capacity.Slots) / float64(capacity.Of), unmeasured: capacity.New, planned: l.schedule.Planned(c.Name).Sub(o.at).Seconds(), priority: terms.Priority, due: math.Inf(1),
+		duration: min(float64(waiting)/rate*(1+earlyBias*capacity.New), maxForecast), loadTime: capacity.Loading, unitTime: secondsPerSample * float64(min(samples, uint64(c.UnitSize))), rank: l.schedule.Turn(c.Name, c.Generator, samples)}
 	if !terms.Deadline.IsZero() {
 		d.due = terms.Deadline.Sub(o.at).Seconds()
 	}
@@ -174,14 +174,14 @@ func (l *Leader) demand(o *outlook, c *loop.Campaign, terms schedule.Terms) (d d
 // Completion returns the ETA of an existing campaign; the zero value if it is not generating anything.
 func (l *Leader) Completion(s *state.State, name string, now time.Time) Completion {
 	o := l.currentOutlook(s, now)
-	known := l.campaignInfos[name]
-	if known == nil || known.terms.Left+known.terms.Later == 0 {
+	info := l.campaignInfos[name]
+	if info == nil || info.terms.Left+info.terms.Later == 0 {
 		return Completion{}
 	}
 	i, ok := o.bottleneck(name, o.forecasts)
 	if !ok {
-		if steered, _ := s.Steered(name); steered.To != state.Paused && steered.To != state.Closed && o.makers[known.campaign.Generator].Slots == 0 {
-			if o.lacking[known.campaign.Generator] > 0 {
+		if steered, _ := s.Steered(name); steered.To != state.Paused && steered.To != state.Closed && o.capacity[info.campaign.Generator].Slots == 0 {
+			if o.lowMemorySlots[info.campaign.Generator] > 0 {
 				return Completion{Limit: ByMemory}
 			}
 			return Completion{Limit: ByNobody}
@@ -189,22 +189,22 @@ func (l *Leader) Completion(s *state.State, name string, now time.Time) Completi
 		return Completion{}
 	}
 	c := o.completion(&o.demands[i], &o.forecasts[i])
-	c.Deadline = o.keeps(name)
+	c.Deadline = o.deadlineStatus(name)
 	c.Limit = l.limit(s, o, name, c.Limit)
 	return c
 }
 
 func (o *outlook) completion(d *demand, f *forecast) Completion {
-	when := func(after float64) time.Time {
-		return o.at.Add(time.Duration(min(after, longest) * float64(time.Second)))
+	timeAfter := func(after float64) time.Time {
+		return o.at.Add(time.Duration(min(after, maxForecast) * float64(time.Second)))
 	}
-	earliest, latest := f.within(d)
-	c := Completion{Expected: when(f.at), Earliest: when(earliest), Latest: when(latest), Limit: ByWorkers}
+	earliest, latest := f.interval(d)
+	c := Completion{Expected: timeAfter(f.at), Earliest: timeAfter(earliest), Latest: timeAfter(latest), Limit: ByWorkers}
 	switch {
 	case d.gate:
 		c.Limit = ByGates
-	case f.waits <= d.takes:
-	case f.hurried > f.waits/2:
+	case f.waitTime <= d.duration:
+	case f.urgentWait > f.waitTime/2:
 		c.Limit = ByDeadlines
 	default:
 		c.Limit = ByOthers
@@ -214,16 +214,16 @@ func (o *outlook) completion(d *demand, f *forecast) Completion {
 
 // limit returns a campaign's bottleneck: the forecast's, unless a cause that the forecast ignores dominates.
 func (l *Leader) limit(s *state.State, o *outlook, name string, expected Limit) Limit {
-	asked, _ := s.Asked(name)
+	spec, _ := s.Asked(name)
 	spent, _ := s.Spent(name)
-	by := o.makers[asked.Generator]
-	needs := o.demands[o.of[name][0]].takes * float64(by.Slots) * 1000
+	capacity := o.capacity[spec.Generator]
+	neededMillis := o.demands[o.demandsOf[name][0]].duration * float64(capacity.Slots) * 1000
 	switch {
-	case asked.Money > 0 && asked.Price.Known() && needs > l.affordable(asked, spent):
+	case spec.Money > 0 && spec.Price.Known() && neededMillis > l.affordableMillis(spec, spent):
 		return ByMoney
-	case o.lacking[asked.Generator] > by.Slots:
+	case o.lowMemorySlots[spec.Generator] > capacity.Slots:
 		return ByMemory
-	case o.judging[name] > 0, expected == ByGates:
+	case o.gateBacklog[name] > 0, expected == ByGates:
 		return ByGates
 	case 4*spent.Loading > spent.Millis:
 		return ByLoading
@@ -234,21 +234,21 @@ func (l *Leader) limit(s *state.State, o *outlook, name string, expected Limit) 
 // Admit is admission control for deadlines. It reports whether an existing or new campaign can meet a deadline, and
 // the earliest deadline that it can meet without making another campaign miss its own. The result is Unknown while the
 // throughput is unknown.
-func (l *Leader) Admit(s *state.State, c *loop.Campaign, deadline time.Time, now time.Time) (keeps Keeping, possible time.Time) {
+func (l *Leader) Admit(s *state.State, c *loop.Campaign, deadline time.Time, now time.Time) (status Keeping, possible time.Time) {
 	others, own := l.splitDemands(s, c, deadline, now)
 	if len(own) == 0 {
 		return Unknown, time.Time{}
 	}
-	keeps, after := admit(append(own, others...), 0)
-	return keeps, now.Add(time.Duration(min(after, longest) * float64(time.Second)))
+	status, after := admit(append(own, others...), 0)
+	return status, now.Add(time.Duration(min(after, maxForecast) * float64(time.Second)))
 }
 
 // splitDemands returns the demands of all other campaigns, and those of c with the given deadline.
 func (l *Leader) splitDemands(s *state.State, c *loop.Campaign, deadline, now time.Time) (others, own []demand) {
 	o := l.currentOutlook(s, now)
 	terms := schedule.Terms{Left: c.Samples + uint64(c.Rounds)*c.Evaluation.Samples()}
-	if known := l.campaignInfos[c.Name]; known != nil && known.terms.Left+known.terms.Later > 0 {
-		terms = known.terms
+	if info := l.campaignInfos[c.Name]; info != nil && info.terms.Left+info.terms.Later > 0 {
+		terms = info.terms
 	}
 	terms.Priority, terms.Deadline = int(c.Priority), deadline
 	return slices.DeleteFunc(slices.Clone(o.demands), func(d demand) bool { return d.campaign == c.Name }), l.demands(s, o, c, terms)
@@ -265,9 +265,9 @@ func (l *Leader) Endangers(s *state.State, c *state.Campaign, now time.Time) (na
 		deadline = time.UnixMicro(c.Deadline)
 	}
 	others, own := l.splitDemands(s, c.Campaign, deadline, now)
-	without, with := verdicts(others), verdicts(append(own, others...))
-	for name, keeps := range without {
-		if with[name] > keeps {
+	without, with := deadlineStatuses(others), deadlineStatuses(append(own, others...))
+	for name, status := range without {
+		if with[name] > status {
 			names = append(names, name)
 		}
 	}
@@ -301,39 +301,39 @@ func Ended(s *state.State, name string) (ended Completion, ok bool) {
 // logDeadlines logs when deadlines become at risk or missed, because workers have left or demand has grown, and when
 // they are safe again.
 func (l *Leader) logDeadlines(s *state.State, now time.Time) {
-	dated := func(known *campaignInfo) bool {
-		return !known.terms.Deadline.IsZero() && known.terms.Left+known.terms.Later > 0
+	hasDeadline := func(info *campaignInfo) bool {
+		return !info.terms.Deadline.IsZero() && info.terms.Left+info.terms.Later > 0
 	}
-	maps.DeleteFunc(l.warned, func(name string, _ Keeping) bool { return !dated(l.campaignInfos[name]) })
+	maps.DeleteFunc(l.loggedDeadlines, func(name string, _ Keeping) bool { return !hasDeadline(l.campaignInfos[name]) })
 	var o *outlook
 	for _, name := range slices.Sorted(maps.Keys(l.campaignInfos)) {
-		if !dated(l.campaignInfos[name]) {
+		if !hasDeadline(l.campaignInfos[name]) {
 			continue
 		}
 		if o == nil {
 			o = l.currentOutlook(s, now)
 		}
-		i, ok := o.bottleneck(name, o.hurried)
+		i, ok := o.bottleneck(name, o.urgentForecasts)
 		if !ok {
 			continue
 		}
-		d, f := &o.demands[i], &o.hurried[i]
-		keeps := o.keeps(name)
-		_, latest := f.within(d)
-		switch told := l.warned[name]; {
-		case keeps > max(told, Kept):
-			if l.warned == nil {
-				l.warned = make(map[string]Keeping)
+		d, f := &o.demands[i], &o.urgentForecasts[i]
+		status := o.deadlineStatus(name)
+		_, latest := f.interval(d)
+		switch logged := l.loggedDeadlines[name]; {
+		case status > max(logged, Kept):
+			if l.loggedDeadlines == nil {
+				l.loggedDeadlines = make(map[string]Keeping)
 			}
-			l.warned[name] = keeps
-			l.note("a deadline is "+keeps.String(), "campaign", name, "deadline", l.campaignInfos[name].terms.Deadline.UTC(), "expected", o.completion(d, f).Expected.UTC())
-		case told > Kept && latest < safe*d.due:
-			delete(l.warned, name)
-			l.note("a deadline is safe again", "campaign", name)
+			l.loggedDeadlines[name] = status
+			l.logLine("a deadline is "+status.String(), "campaign", name, "deadline", l.campaignInfos[name].terms.Deadline.UTC(), "expected", o.completion(d, f).Expected.UTC())
+		case logged > Kept && latest < safeFraction*d.due:
+			delete(l.loggedDeadlines, name)
+			l.logLine("a deadline is safe again", "campaign", name)
 		}
 	}
 }
 
-// safe adds hysteresis against repeated log lines: a deadline is safe again only when the campaign needs less than
+// safeFraction adds hysteresis against repeated log lines: a deadline is safe again only when the campaign needs less than
 // this fraction of the remaining time.
-const safe = .9
+const safeFraction = .9

@@ -15,12 +15,12 @@ type Conductor struct {
 	name string
 	// round is the latest round that was seen.
 	round int
-	// weighed identifies the last inputs for which no stopping condition held.
-	weighed string
-	// ending is when the campaign was first seen to be closed or out of budget.
-	ending time.Time
-	// settled is when the latest round was first seen to lack only the replacements of rejected samples.
-	settled time.Time
+	// lastCheckKey identifies the last inputs for which no stopping condition held.
+	lastCheckKey string
+	// endingSince is when the campaign was first seen to be closed or out of budget.
+	endingSince time.Time
+	// settledSince is when the latest round was first seen to lack only the replacements of rejected samples.
+	settledSince time.Time
 }
 
 // Conduct returns a Conductor for a campaign.
@@ -78,17 +78,17 @@ type Proposal struct {
 // Next returns the campaign's next step. models is nil on the first call; see FindModels.
 func (c *Conductor) Next(s *state.State, models *Models, now time.Time) Step {
 	for _, more := s.Round(c.name, c.round+1); more; _, more = s.Round(c.name, c.round+1) {
-		c.round, c.settled = c.round+1, time.Time{}
+		c.round, c.settledSince = c.round+1, time.Time{}
 	}
-	c.l.afford(s, c.name)
+	c.l.updateAllowance(s, c.name)
 	steered, exists := s.Steered(c.name)
-	spent := c.l.meters.spent[c.name]
-	if steered.To != state.Closed && !spent {
-		c.ending = time.Time{}
+	outOfBudget := c.l.meters.exhausted[c.name]
+	if steered.To != state.Closed && !outOfBudget {
+		c.endingSince = time.Time{}
 	}
 	round, started := s.Round(c.name, c.round) // not after the campaign is deleted
-	unchecked := s.Deduplication(c.name)
-	if !exists || started && !settled(s, c.name, &round) && steered.To != state.Closed && !spent && unchecked.Partial == 0 {
+	dedup := s.Deduplication(c.name)
+	if !exists || started && !settled(s, c.name, &round) && steered.To != state.Closed && !outOfBudget && dedup.Partial == 0 {
 		return Step{}
 	}
 	campaign, exists := s.Campaign(c.name)
@@ -100,12 +100,12 @@ func (c *Conductor) Next(s *state.State, models *Models, now time.Time) Step {
 		step.Round = &round
 	}
 	switch {
-	case unchecked.Partial != 0:
+	case dedup.Partial != 0:
 		step.Action, step.Pass = Deduplicate, passOf(s, &campaign)
 		return step
 	case campaign.State == state.Closed && campaign.Total.Pending > 0:
 		return c.giveUp(s, &step, &state.GiveUp{Campaign: c.name}, now)
-	case campaign.State == state.Running && spent && campaign.Total.Pending > 0:
+	case campaign.State == state.Running && outOfBudget && campaign.Total.Pending > 0:
 		price := &campaign.Campaign.Price
 		return c.giveUp(s, &step, &state.GiveUp{Campaign: c.name, Version: campaign.Version,
 			Reason: fmt.Sprintf("money: %s of %s are spent", price.Amount(float64(campaign.Spent.Micros)/1e6), price.Amount(campaign.Campaign.Money))}, now)
@@ -118,26 +118,26 @@ func (c *Conductor) Next(s *state.State, models *Models, now time.Time) Step {
 	}
 	pending := campaign.Total.Pending > 0
 	// The next round comes before the replacements of rejected samples, and before revised versions (C32).
-	owed := Unpublished(s, c.name, &round)
-	if len(owed) == 0 && !steered.Withheld && (!pending && !unchecked.Due() || Published(s, c.name, &round)) {
+	unpublished := Unpublished(s, c.name, &round)
+	if len(unpublished) == 0 && !steered.Withheld && (!pending && !dedup.Due() || Published(s, c.name, &round)) {
 		if next := c.proceed(s, step, models, now); next.Action != Wait {
 			return next
 		}
 	}
-	if pending && c.settled.IsZero() {
-		c.settled = now
+	if pending && c.settledSince.IsZero() {
+		c.settledSince = now
 	}
 	switch {
-	case pending && (len(owed) == 0 || campaign.State != state.Running || campaign.Round >= campaign.Campaign.Rounds):
-		// The last version is complete.
-	case pending && now.Sub(c.settled) < ReplacementGrace:
+	case pending && (len(unpublished) == 0 || campaign.State != state.Running || campaign.Round >= campaign.Campaign.Rounds):
+		// The last version waits for all replacements, so that it is complete.
+	case pending && now.Sub(c.settledSince) < ReplacementGrace:
 		step.Action = WaitBriefly
-	case unchecked.Due():
+	case dedup.Due():
 		step.Action, step.Pass = Deduplicate, passOf(s, &campaign)
 	case steered.Withheld: // until a user resumes or closes the campaign (C31)
-	case len(owed) > 0:
+	case len(unpublished) > 0:
 		// Publish the training set last, so that a model trained on it is newer than all of the round's versions.
-		step.Action, step.Domain = Publish, owed[len(owed)-1]
+		step.Action, step.Domain = Publish, unpublished[len(unpublished)-1]
 	default:
 		if v, ok := s.Unrevised(c.name); ok {
 			step.Action, step.Domain, step.Revises = Publish, v.Selection[0].Domain, v.Version
@@ -150,7 +150,7 @@ func (c *Conductor) Next(s *state.State, models *Models, now time.Time) Step {
 // rejected. Those that are still missing then are in its revision, and in the next version (C32).
 const ReplacementGrace = 30 * time.Second
 
-// proceed returns the step towards the round after a published one, or a step that waits.
+// proceed returns the step towards the round that follows a published round, or a step that waits.
 func (c *Conductor) proceed(s *state.State, step Step, models *Models, now time.Time) Step {
 	campaign, round := step.Campaign, *step.Round
 	// A finished campaign resumes if it is extended.
@@ -161,10 +161,10 @@ func (c *Conductor) proceed(s *state.State, step Step, models *Models, now time.
 		step.Action = FindModels
 		return step
 	}
-	if teaches(s, c.name, &round) && len(Unsealed(s, &campaign, &round, models)) > 0 {
+	if awaitsModel(s, c.name, &round) && len(Unsealed(s, &campaign, &round, models)) > 0 {
 		return step
 	}
-	if step.Weighing = c.weigh(s, &campaign, models, now); step.Weighing != nil {
+	if step.Weighing = c.stoppingCheck(s, &campaign, models, now); step.Weighing != nil {
 		step.Action = Weigh
 		return step
 	}
@@ -177,11 +177,11 @@ func (c *Conductor) proceed(s *state.State, step Step, models *Models, now time.
 // giveUp ends a campaign that is closed or out of budget, once nothing is in flight and disconnected workers have had
 // time to return with their units.
 func (c *Conductor) giveUp(s *state.State, step *Step, command *state.GiveUp, now time.Time) Step {
-	if c.ending.IsZero() {
-		c.ending = now
+	if c.endingSince.IsZero() {
+		c.endingSince = now
 	}
 	step.Action, step.GiveUp = GiveUp, command
-	if c.l.InFlight(s, c.name) != [3]uint64{} || now.Sub(c.ending) < c.l.o.ReconnectWindow {
+	if c.l.InFlight(s, c.name) != [3]uint64{} || now.Sub(c.endingSince) < c.l.options.ReconnectWindow {
 		step.Action = WaitBriefly
 	}
 	return *step
@@ -199,13 +199,13 @@ func (c *Conductor) decide(s *state.State, step *Step, models *Models) Step {
 		step.Action = FindModels
 		return *step
 	}
-	last, there, changed := Proposed(s, &step.Campaign, models)
-	if there && changed == "" {
+	last, exists, changed := Proposed(s, &step.Campaign, models)
+	if exists && changed == "" {
 		return *step
 	}
 	step.Action = Propose
 	step.Proposal = Proposal{Serial: len(s.Proposals(c.name)) + 1, Author: state.Hone, Reason: changed}
-	if there && last.Ruling == nil && last.Open.Budget != nil {
+	if exists && last.Ruling == nil && last.Open.Budget != nil {
 		step.Proposal.Pins, step.Proposal.Bans = last.Open.Budget.Pins, last.Open.Budget.Bans
 	}
 	return *step

@@ -33,7 +33,6 @@
 //
 // C2 (reservations, and which workers may already hold reserved indices), C3 and C15 (the inputs of a round), C4 (a
 // sample that cannot be generated is abandoned after a limited number of attempts), C8 (when a round is decided, and
-// who opens it), C9 (again), C14 (meters, budget), C28 (the pass that finds duplicates), C36
-// (replacements wait for their budget), I3 (in flight and
-// waiting).
+// who opens it), C9 (the response Again), C14 (meters, budget), C28 (the pass that finds duplicates), C36
+// (replacements wait for their budget), I3 (counts of in-flight and waiting samples).
 package leader

@@ -26,12 +26,12 @@ type split struct {
 // passOf returns a campaign's next pass: the one that a previous leader recorded in part, or else a new one.
 func passOf(s *state.State, campaign *state.Campaign) *Pass {
 	name := campaign.Campaign.Name
-	now := s.Deduplication(name)
+	dedup := s.Deduplication(name)
 	p := &Pass{lastRevoke: campaign.LastRevoke, committed: map[split]uint64{}}
-	p.Kept = loop.FingerprintQuery{Space: campaign.Campaign.Space, Campaign: name, Through: now.Checked, AtLeast: s.Sequence()}
+	p.Kept = loop.FingerprintQuery{Space: campaign.Campaign.Space, Campaign: name, Through: dedup.Checked, AtLeast: s.Sequence()}
 	p.Unchecked = p.Kept
-	if p.Unchecked.After, p.Unchecked.Through = now.Checked, now.Committed; now.Partial != 0 {
-		p.Unchecked.Through = now.Partial
+	if p.Unchecked.After, p.Unchecked.Through = dedup.Checked, dedup.Committed; dedup.Partial != 0 {
+		p.Unchecked.Through = dedup.Partial
 	}
 	for _, round := range s.Rounds(name) {
 		for _, k := range round.Components {
@@ -62,15 +62,15 @@ type Deduplicator struct {
 
 	pass  *Pass
 	stats PassStats
-	// found lists the duplicates that are not yet recorded, and bySplit counts all of the pass.
+	// found lists the duplicates that are not yet recorded, and bySplit counts all duplicates of the pass.
 	found   []match
 	bySplit map[split]uint64
-	// sent is how many of found the last command took.
-	sent int
+	// inLastCommand is how many of found the last command took.
+	inLastCommand int
 }
 
-// PassStats counts the samples of a pass. Truncated counts the searches that reached their step limit.
-// OlderTexts is set if the pass compares texts that version 2 of the gate hashed with so many that version 1 did.
+// PassStats counts the samples of a pass. Truncated counts the searches that reached their step limit. If the pass
+// checks texts that version 2 of the gate hashed, OlderTexts is the number of indexed texts that version 1 hashed.
 type PassStats struct{ Checked, Duplicates, Truncated, OlderTexts int }
 
 // match is the compact form of a Duplicate: a collapsed generator may produce millions.
@@ -162,10 +162,10 @@ func (d *Deduplicator) Next(limit int) (state.Deduplicate, []Duplicate) {
 	q := &d.pass.Unchecked
 	command := state.Deduplicate{Campaign: q.Campaign, After: q.After, Through: q.Through, LastRevoke: d.lastRevoke, More: len(d.found) > limit}
 	if len(d.found) == d.stats.Duplicates { // the first command
-		command.Halt = d.collapse()
+		command.Halt = d.collapseReason()
 	}
-	d.sent = min(limit, len(d.found))
-	duplicates := make([]Duplicate, d.sent)
+	d.inLastCommand = min(limit, len(d.found))
+	duplicates := make([]Duplicate, d.inLastCommand)
 	for i := range duplicates {
 		duplicates[i] = d.duplicate(d.found[i])
 	}
@@ -174,23 +174,23 @@ func (d *Deduplicator) Next(limit int) (state.Deduplicate, []Duplicate) {
 
 // Recorded notes that a command from Next was applied.
 func (d *Deduplicator) Recorded(command *state.Deduplicate, event state.Deduplicated) {
-	d.found, d.lastRevoke = d.found[d.sent:], event.LastRevoke
+	d.found, d.lastRevoke = d.found[d.inLastCommand:], event.LastRevoke
 	if !command.More {
 		d.complete, d.checked, d.found = true, command.Through, nil
 	}
 }
 
-// collapse returns the reason to pause the campaign, or "". It is paused if several samples, and more than half, of
+// collapseReason returns the reason to pause the campaign, or "". It is paused if several samples, and more than half, of
 // one split of a round are duplicates: most replacements would be duplicates, too.
-func (d *Deduplicator) collapse() string {
+func (d *Deduplicator) collapseReason() string {
 	for _, m := range d.found {
 		name := d.name(m.sample)
-		in := split{name.Round, name.Domain}
-		if n := d.bySplit[in]; n > 1 && 2*n > d.pass.committed[in] {
+		key := split{name.Round, name.Domain}
+		if n := d.bySplit[key]; n > 1 && 2*n > d.pass.committed[key] {
 			example := d.duplicate(m)
 			return fmt.Sprintf("gate %s rejected %d of the %d %s samples of round %d (%s is %s): make the generator use each sample's seed; "+
 				"if the samples are meant to be alike, set the gate's parameters members, within or near",
-				loop.DuplicatesGate, n, d.pass.committed[in], in.domain, in.round, name.Key(), example.Reason())
+				loop.DuplicatesGate, n, d.pass.committed[key], key.domain, key.round, name.Key(), example.Reason())
 		}
 	}
 	return ""

@@ -13,8 +13,8 @@ import (
 
 // Unfinished charges for a unit that a worker returns half done, unless the worker's own meter counts it.
 func (l *Leader) Unfinished(s *state.State, id string, u loop.Unit, now time.Time) {
-	if from := l.sessions[id]; from != nil && !from.worker.Metered {
-		l.chargeTime(s, from, u, now)
+	if sess := l.sessions[id]; sess != nil && !sess.worker.Metered {
+		l.chargeTime(s, sess, u, now)
 	}
 }
 
@@ -22,36 +22,36 @@ func (l *Leader) Unfinished(s *state.State, id string, u loop.Unit, now time.Tim
 // and returns the unit. ok is false if the session has ended. If the unit is a poison sample, Fail returns a delivery
 // that rejects it, for the caller to commit.
 func (l *Leader) Fail(s *state.State, id string, u loop.Unit, problem string, now time.Time) (rejection *Delivery, ok bool) {
-	from := l.sessions[id]
-	if from == nil {
+	sess := l.sessions[id]
+	if sess == nil {
 		return nil, false
 	}
 	l.wants.Hand = true
 	if problem == "" || l.recordExhausted(u.Campaign, problem) { // neither the unit nor the worker is at fault
-		delete(from.making, u)
-		l.schedule.Unmade(u, from.worker.Name, now)
+		delete(sess.leased, u)
+		l.schedule.Unmade(u, sess.worker.Name, now)
 		return nil, true
 	}
-	l.note("unit failed", "worker", from.worker.Name, "unit", u.ID(), "problem", problem)
+	l.logLine("unit failed", "worker", sess.worker.Name, "unit", u.ID(), "problem", problem)
 	l.recordFailure(u, problem, now)
-	l.failed(from, u.Campaign, now)
+	l.extendFailureStreak(sess, u.Campaign, now)
 	l.Unfinished(s, id, u, now)
-	delete(from.making, u)
-	delete(l.meters.charged, workerUnit{from.worker.Name, u}) // it has nothing to deliver
-	l.changed(l.machines.Failed(from.worker.Name, l.generatorOf(u.Campaign), now))
-	if d := l.rejectPoison(s, from, u, problem); d != nil {
+	delete(sess.leased, u)
+	delete(l.meters.charged, workerUnit{sess.worker.Name, u}) // it has nothing to deliver
+	l.applyHealthChanges(l.health.Failed(sess.worker.Name, l.generatorOf(u.Campaign), now))
+	if d := l.rejectPoison(s, sess, u, problem); d != nil {
 		l.schedule.Staged(u, "", 0, now) // in flight until that is committed
 		return d, true
 	}
-	l.schedule.Failed(u, from.worker.Name, now)
+	l.schedule.Failed(u, sess.worker.Name, now)
 	return nil, true
 }
 
 // rejectPoison returns a delivery that rejects a poison sample: one that its generator fails on, for example by
 // crashing, while it produces others. Like a sample rejected by a gate, it gets a limited number of attempts, each
 // with a fresh seed, and is then abandoned with the generator's error as the reason (C4).
-func (l *Leader) rejectPoison(s *state.State, from *session, u loop.Unit, problem string) *Delivery {
-	if !s.Judged(u.Campaign) || !l.schedule.IsPoison(u, from.worker.Name) || fault.Planted("try for ever what nobody can make") {
+func (l *Leader) rejectPoison(s *state.State, sess *session, u loop.Unit, problem string) *Delivery {
+	if !s.Judged(u.Campaign) || !l.schedule.IsPoison(u, sess.worker.Name) || fault.Planted("try for ever what nobody can make") {
 		return nil
 	}
 	definition, ok := s.Definition(u.Campaign, u.Round)
@@ -68,34 +68,34 @@ func (l *Leader) rejectPoison(s *state.State, from *session, u loop.Unit, proble
 		return nil
 	}
 	generator := loop.Generator{Name: definition.Generator}
-	if i := slices.IndexFunc(from.worker.Generators, func(g loop.Generator) bool { return g.Name == generator.Name }); i >= 0 {
-		generator = from.worker.Generators[i]
+	if i := slices.IndexFunc(sess.worker.Generators, func(g loop.Generator) bool { return g.Name == generator.Name }); i >= 0 {
+		generator = sess.worker.Generators[i]
 	}
 	reason := fmt.Sprintf("%s fails at index %d: %s", generator.Name, name.Index, summarise(problem))
-	d := &Delivery{Delivery: loop.Delivery{Worker: from.worker.Name, Unit: u, Generator: generator}, Session: from.id, Epoch: s.Epoch(), poison: true}
+	d := &Delivery{Delivery: loop.Delivery{Worker: sess.worker.Name, Unit: u, Generator: generator}, Session: sess.id, Epoch: s.Epoch(), poison: true}
 	_, d.Gatings = s.Gates(u.Campaign)
 	d.Judged = loop.Judged{Delivery: d.Delivery, Verdicts: []loop.Verdict{{Index: name.Index, Reason: reason}},
-		Rejected: []loop.VerdictRow{{Campaign: u.Campaign, Name: name, Worker: from.worker.Name, Generator: generator.Name + "@" + generator.Version, Reason: reason, Scenario: scenario}}}
-	l.note("sample rejected: its generator keeps failing on it", "unit", u.ID(), "worker", from.worker.Name, "problem", problem)
+		Rejected: []loop.VerdictRow{{Campaign: u.Campaign, Name: name, Worker: sess.worker.Name, Generator: generator.Name + "@" + generator.Version, Reason: reason, Scenario: scenario}}}
+	l.logLine("sample rejected: its generator keeps failing on it", "unit", u.ID(), "worker", sess.worker.Name, "problem", problem)
 	return d
 }
 
 // summarise shortens a problem to fit a reason: the program's last line of output, and how it exited.
 func summarise(problem string) string {
-	const most = 100 // bytes of each
-	cut := func(text string) string {
+	const maxBytes = 100 // bytes of each
+	truncate := func(text string) string {
 		text = strings.TrimSpace(text)
-		if len(text) > most {
-			text = strings.ToValidUTF8(text[:most], "") + "…"
+		if len(text) > maxBytes {
+			text = strings.ToValidUTF8(text[:maxBytes], "") + "…"
 		}
 		return text
 	}
 	first, rest, more := strings.Cut(strings.TrimSpace(problem), "\n")
 	if !more {
-		return cut(first)
+		return truncate(first)
 	}
 	if _, got, ok := strings.Cut(first, ", got "); ok {
 		first, _, _ = strings.Cut(got, " (")
 	}
-	return cut(rest[strings.LastIndexByte(rest, '\n')+1:]) + " (" + cut(first) + ")"
+	return truncate(rest[strings.LastIndexByte(rest, '\n')+1:]) + " (" + truncate(first) + ")"
 }

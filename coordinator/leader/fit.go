@@ -14,48 +14,48 @@ import (
 // Misfit explains why, going by the connected workers' declarations, a campaign's generator cannot serve it: no worker
 // supports its settings, no GPU has enough memory, or a gate would reject every sample. It returns nil if no such
 // problem is known.
-func (l *Leader) Misfit(asked *loop.Campaign) *loop.Error {
-	if err := l.checkSettings(asked); err != nil {
+func (l *Leader) Misfit(spec *loop.Campaign) *loop.Error {
+	if err := l.checkSettings(spec); err != nil {
 		return err
 	}
-	if err := l.checkMemory(asked.Generator, func(s *session) int64 { return s.worker.Memory }); err != nil {
+	if err := l.checkMemory(spec.Generator, func(s *session) int64 { return s.worker.Memory }); err != nil {
 		return err
 	}
-	return l.checkOutputs(asked.Generator, asked.Gates)
+	return l.checkOutputs(spec.Generator, spec.Gates)
 }
 
 // checkSettings returns an error if no worker with the campaign's generator supports its settings. The error is that
 // of the worker with the most settings, regardless of map order.
-func (l *Leader) checkSettings(asked *loop.Campaign) (refusal *loop.Error) {
-	if len(asked.Settings)+len(asked.SettingsFor) == 0 {
+func (l *Leader) checkSettings(spec *loop.Campaign) (mismatch *loop.Error) {
+	if len(spec.Settings)+len(spec.SettingsFor) == 0 {
 		return nil
 	}
-	has := 0
+	mostSettings := 0
 	for _, s := range l.sessions {
-		if !slices.ContainsFunc(s.worker.Generators, func(g loop.Generator) bool { return g.Name == asked.Generator }) {
+		if !slices.ContainsFunc(s.worker.Generators, func(g loop.Generator) bool { return g.Name == spec.Generator }) {
 			continue
 		}
-		choices := s.worker.Settings[asked.Generator]
-		err := cmp.Or(choices.Allow(asked.Generator, asked.Settings), asked.SettingsFor.AllowedBy(choices, asked.Generator))
-		if err == nil && len(asked.SettingsFor) > 0 && !s.worker.SettingsFor {
-			err = &loop.Error{Field: "settings_for", Problem: "the workers with generator " + asked.Generator + " run a release that cannot vary settings", Remedy: "upgrade them"}
+		choices := s.worker.Settings[spec.Generator]
+		err := cmp.Or(choices.Allow(spec.Generator, spec.Settings), spec.SettingsFor.AllowedBy(choices, spec.Generator))
+		if err == nil && len(spec.SettingsFor) > 0 && !s.worker.SettingsFor {
+			err = &loop.Error{Field: "settings_for", Problem: "the workers with generator " + spec.Generator + " run a release that cannot vary settings", Remedy: "upgrade them"}
 		}
 		if err == nil {
 			return nil
 		}
-		if n := len(choices); refusal == nil || n > has || n == has && err.Error() > refusal.Error() {
-			refusal, has = err, n
+		if n := len(choices); mismatch == nil || n > mostSettings || n == mostSettings && err.Error() > mismatch.Error() {
+			mismatch, mostSettings = err, n
 		}
 	}
-	return refusal
+	return mismatch
 }
 
-// review rechecks the campaigns that depend on a worker's settings or memory, after the worker has joined or left or
+// recheckCampaigns rechecks the campaigns that depend on a worker's settings or memory, after the worker has joined or left or
 // its free GPU memory has changed.
-func (l *Leader) review(s *state.State, w *loop.Worker) {
-	for name, known := range l.campaignInfos {
-		asks := len(known.campaign.Settings)+len(known.campaign.SettingsFor) > 0 || w.Needs[known.campaign.Generator].Memory > 0
-		if asks && len(known.open) > 0 && slices.ContainsFunc(w.Generators, func(g loop.Generator) bool { return g.Name == known.campaign.Generator }) {
+func (l *Leader) recheckCampaigns(s *state.State, w *loop.Worker) {
+	for name, info := range l.campaignInfos {
+		hasRequirements := len(info.campaign.Settings)+len(info.campaign.SettingsFor) > 0 || w.Needs[info.campaign.Generator].Memory > 0
+		if hasRequirements && len(info.open) > 0 && slices.ContainsFunc(w.Generators, func(g loop.Generator) bool { return g.Name == info.campaign.Generator }) {
 			l.updateLeasing(s, name)
 		}
 	}
@@ -69,7 +69,7 @@ func (l *Leader) checkOutputs(generator string, gates []string) *loop.Error {
 		return nil
 	}
 	for i, gate := range gates {
-		for _, member := range l.o.Members[gate] {
+		for _, member := range l.options.Members[gate] {
 			lacking := "" // outputs of a worker that lacks the member, chosen deterministically
 			for outputs := range declared {
 				if slices.ContainsFunc(strings.Fields(outputs), func(name string) bool { ok, _ := path.Match(member, name); return ok }) {
@@ -88,25 +88,25 @@ func (l *Leader) checkOutputs(generator string, gates []string) *loop.Error {
 	return nil
 }
 
-// unfit is Misfit for an existing campaign and the currently free memory. An error suspends leasing.
-func (l *Leader) unfit(s *state.State, name string) *loop.Error {
-	asked, ok := s.Asked(name)
+// checkFit is Misfit for an existing campaign and the currently free memory. An error suspends leasing.
+func (l *Leader) checkFit(s *state.State, name string) *loop.Error {
+	spec, ok := s.Asked(name)
 	if !ok {
 		return nil
 	}
-	err := l.checkFreeMemory(asked.Generator)
+	err := l.checkFreeMemory(spec.Generator)
 	if err == nil {
-		err = l.Misfit(asked)
+		err = l.Misfit(spec)
 	}
 	text := ""
 	if err != nil {
 		text = err.Error()
 	}
-	if text != l.unfits[name] {
-		if l.unfits[name] = text; text != "" {
-			l.note("leasing suspended: the generator cannot serve the campaign", "campaign", name, "why", text)
+	if text != l.unfitReasons[name] {
+		if l.unfitReasons[name] = text; text != "" {
+			l.logLine("leasing suspended: the generator cannot serve the campaign", "campaign", name, "why", text)
 		} else {
-			delete(l.unfits, name)
+			delete(l.unfitReasons, name)
 		}
 	}
 	return err
@@ -114,23 +114,23 @@ func (l *Leader) unfit(s *state.State, name string) *loop.Error {
 
 // countOutputs counts the declared outputs of a worker that has joined (1) or left (-1), and rechecks the affected
 // campaigns.
-func (l *Leader) countOutputs(s *state.State, w *loop.Worker, more int) {
+func (l *Leader) countOutputs(s *state.State, w *loop.Worker, delta int) {
 	for _, g := range w.Generators {
 		outputs := strings.Join(w.Outputs[g.Name], " ")
-		of := l.outputs[g.Name]
-		if of == nil {
-			of = make(map[string]int)
-			l.outputs[g.Name] = of
+		counts := l.outputs[g.Name]
+		if counts == nil {
+			counts = make(map[string]int)
+			l.outputs[g.Name] = counts
 		}
-		before := of[outputs]
-		if of[outputs] += more; of[outputs] == 0 {
-			delete(of, outputs)
+		before := counts[outputs]
+		if counts[outputs] += delta; counts[outputs] == 0 {
+			delete(counts, outputs)
 		}
-		if before > 0 && of[outputs] > 0 {
+		if before > 0 && counts[outputs] > 0 {
 			continue
 		}
-		for name, known := range l.campaignInfos {
-			if known.campaign.Generator == g.Name && len(known.open) > 0 {
+		for name, info := range l.campaignInfos {
+			if info.campaign.Generator == g.Name && len(info.open) > 0 {
 				l.updateLeasing(s, name)
 			}
 		}
@@ -142,7 +142,7 @@ func (l *Leader) Halted(s *state.State, campaigns []state.Halted) {
 	for _, h := range campaigns {
 		l.updateLeasing(s, h.Campaign)
 		l.Pardon(h.Campaign) // it is not a worker's fault
-		l.note("campaign paused: no sample passes its gates", "campaign", h.Campaign, "why", h.Reason, "remedy",
+		l.logLine("campaign paused: no sample passes its gates", "campaign", h.Campaign, "why", h.Reason, "remedy",
 			fmt.Sprintf("fix the generator and restart its workers, or change the gates (hone campaign gates %s --gates NAME,...); then run hone campaign resume %[1]s, which resets the attempts of all samples", h.Campaign))
 	}
 }

@@ -130,7 +130,7 @@ func (a *asker) Staged(u loop.Unit, name string, millis int64, now time.Time) {
 func (a *asker) Next(name string, free int, now time.Time) []loop.Lease {
 	if now.After(a.next) {
 		a.next = now.Add(time.Duration(a.luck.ExpFloat64() * float64(5*time.Minute)))
-		l, o := &Leader{schedule: a.Schedule}, &outlook{at: now, makers: a.Makers()}
+		l, o := &Leader{schedule: a.Schedule}, &outlook{at: now, capacity: a.Makers()}
 		for _, campaign := range slices.Sorted(maps.Keys(a.of)) {
 			if d, ok := l.demand(o, a.of[campaign], a.terms[campaign]); ok && a.terms[campaign].Left > 0 {
 				o.demands = append(o.demands, d)

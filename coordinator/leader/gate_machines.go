@@ -14,10 +14,10 @@ import (
 // GatesChanged updates the gates' required members, and reconsiders backpressure, leasing and ETAs, after gate machines
 // have joined or left.
 func (l *Leader) GatesChanged(s *state.State, members map[string][]string) {
-	l.o.Members, l.outlook, l.wants.Hand = members, nil, true
+	l.options.Members, l.outlook, l.wants.Hand = members, nil, true
 	for _, name := range slices.Sorted(maps.Keys(l.campaignInfos)) {
-		if known := l.campaignInfos[name]; len(known.open) > 0 {
-			l.throttle(s, known)
+		if info := l.campaignInfos[name]; len(info.open) > 0 {
+			l.throttle(s, info)
 			l.updateLeasing(s, name)
 		}
 	}
@@ -25,20 +25,20 @@ func (l *Leader) GatesChanged(s *state.State, members map[string][]string) {
 
 // missingGate explains why neither the server nor a machine can judge a campaign's samples now, or is empty.
 func (l *Leader) missingGate(s *state.State, campaign string) string {
-	if l.o.Gates.Capacity == nil {
+	if l.options.Gates.Capacity == nil {
 		return ""
 	}
 	gates, _ := s.Gates(campaign)
-	return l.o.Gates.Capacity(gates, l.generatorOf(campaign)).Missing
+	return l.options.Gates.Capacity(gates, l.generatorOf(campaign)).Missing
 }
 
 // GateQueues returns the gate queue of every campaign that has one, or is running and has open samples.
 func (l *Leader) GateQueues(s *state.State) (queues []loop.GateQueue) {
 	for _, name := range slices.Sorted(maps.Keys(l.campaignInfos)) {
-		known := l.campaignInfos[name]
-		if steered, _ := s.Steered(name); known.queued > 0 || len(known.open) > 0 && steered.To != state.Paused && steered.To != state.Closed {
+		info := l.campaignInfos[name]
+		if steered, _ := s.Steered(name); info.queued > 0 || len(info.open) > 0 && steered.To != state.Paused && steered.To != state.Closed {
 			gates, _ := s.Gates(name)
-			queues = append(queues, loop.GateQueue{Gates: gates, Generator: known.campaign.Generator, Samples: known.queued})
+			queues = append(queues, loop.GateQueue{Gates: gates, Generator: info.campaign.Generator, Samples: info.queued})
 		}
 	}
 	return queues
@@ -65,8 +65,8 @@ func HoldGateMachine(name, gate, reason string, since time.Time) *state.HoldWork
 	return &state.HoldWorker{Worker: name, Gate: gate, Since: since.UnixMicro(), Until: state.Indefinitely, Reason: strings.ToValidUTF8(reason, "")}
 }
 
-// withdrawFor is how long after a gate machine's release a new leader still checks that its samples were withdrawn.
-const withdrawFor = 7 * 24 * time.Hour
+// withdrawalWindow is how long after a gate machine's release a new leader still checks that its samples were withdrawn.
+const withdrawalWindow = 7 * 24 * time.Hour
 
 // GateHolds returns the holds of gate machines whose samples may remain to be withdrawn: those committed from a hold's
 // Since until its Until.
@@ -74,7 +74,7 @@ func GateHolds(s *state.State) []state.Hold {
 	if fault.Planted("keep what a held gate machine passed") {
 		return nil
 	}
-	return slices.DeleteFunc(s.Holds(), func(h state.Hold) bool { return h.Gate == "" || h.Until < s.Time()-withdrawFor.Microseconds() })
+	return slices.DeleteFunc(s.Holds(), func(h state.Hold) bool { return h.Gate == "" || h.Until < s.Time()-withdrawalWindow.Microseconds() })
 }
 
 // WithdrawPassed returns the command, of an encoding version, that withdraws samples that a held gate machine passed.

@@ -21,8 +21,8 @@ type GateLoad struct {
 	Capacity func(gates []string, generator string) loop.GateCapacity
 }
 
-// gateTeam is a set of slots that a campaign's samples must pass.
-type gateTeam struct {
+// gateGroup is a set of slots that a campaign's samples must pass.
+type gateGroup struct {
 	// name is empty for the server's gates that share its CPUs, and then slots is 0.
 	name  string
 	slots int
@@ -30,12 +30,12 @@ type gateTeam struct {
 	interval float64
 }
 
-// teams returns the teams of known throughput that judge a campaign's samples: the gate machines, or else each of the
-// server's gates with its own slots, and the others together.
-func (g *GateLoad) teams(gates []string, generator string) (teams []gateTeam) {
+// groups returns the slot groups of known throughput that judge a campaign's samples: the gate machines, or else each
+// of the server's gates with its own slots, and the others together.
+func (g *GateLoad) groups(gates []string, generator string) (groups []gateGroup) {
 	if g.Capacity != nil {
 		if c := g.Capacity(gates, generator); c.Interval > 0 {
-			return []gateTeam{{"machines like " + c.Team, c.Slots, c.Interval.Seconds()}}
+			return []gateGroup{{"machines like " + c.Team, c.Slots, c.Interval.Seconds()}}
 		} else if c.Pooled() {
 			return nil
 		}
@@ -46,34 +46,34 @@ func (g *GateLoad) teams(gates []string, generator string) (teams []gateTeam) {
 	shared := 0.0
 	for _, gate := range gates {
 		if interval := g.Interval(gate, generator).Seconds(); interval > 0 && g.Slots[gate] > 0 {
-			teams = append(teams, gateTeam{gate, g.Slots[gate], interval})
+			groups = append(groups, gateGroup{gate, g.Slots[gate], interval})
 		} else {
 			shared += interval
 		}
 	}
 	if shared > 0 {
-		teams = append(teams, gateTeam{interval: shared})
+		groups = append(groups, gateGroup{interval: shared})
 	}
-	return teams
+	return groups
 }
 
 // gateDemands derives a campaign's demands on its gates from its demand on workers. The slots of each gate form a
-// separate team, and every uncommitted sample has yet to pass them.
+// separate resource, and every uncommitted sample has yet to pass them.
 func (l *Leader) gateDemands(workers *demand, c *loop.Campaign, gates []string, samples uint64) (all []demand) {
-	for _, team := range l.o.Gates.teams(gates, c.Generator) {
-		d, interval := *workers, team.interval
-		d.team, d.gate, d.share, d.fresh, d.planned = "gate "+team.name, true, 1, 0, -1
+	for _, group := range l.options.Gates.groups(gates, c.Generator) {
+		d, interval := *workers, group.interval
+		d.resource, d.gate, d.share, d.unmeasured, d.planned = "gate "+group.name, true, 1, 0, -1
 		// A batch is committed as a whole, so on average half of one is judged already.
-		d.unit = interval * float64(min(samples, uint64(max(c.UnitSize, team.slots))))
-		d.takes = min(interval*float64(samples)-d.unit/2, longest)
-		if known := l.campaignInfos[c.Name]; known == nil || known.queued == 0 {
-			d.loads += workers.unit // the gate waits for the first unit
+		d.unitTime = interval * float64(min(samples, uint64(max(c.UnitSize, group.slots))))
+		d.duration = min(interval*float64(samples)-d.unitTime/2, maxForecast)
+		if info := l.campaignInfos[c.Name]; info == nil || info.queued == 0 {
+			d.loadTime += workers.unitTime // the gate waits for the first unit
 		} else {
-			d.loads = 0
+			d.loadTime = 0
 		}
 		all = append(all, d)
 	}
-	slices.SortFunc(all, func(a, b demand) int { return cmp.Compare(a.team, b.team) })
+	slices.SortFunc(all, func(a, b demand) int { return cmp.Compare(a.resource, b.resource) })
 	return all
 }
 
@@ -86,7 +86,7 @@ func (l *Leader) RankAtGates(s *state.State, campaigns []string, now time.Time) 
 	l.schedule.Rank(campaigns)
 	o := l.currentOutlook(s, now)
 	due := func(name string) float64 {
-		for _, i := range o.of[name] {
+		for _, i := range o.demandsOf[name] {
 			if o.demands[i].gate && o.forecasts[i].urgent {
 				return o.demands[i].due
 			}
@@ -104,28 +104,28 @@ func (l *Leader) RankAtGates(s *state.State, campaigns []string, now time.Time) 
 // refill the queue. Workers keep uncommitted units, and a worker that keeps too many takes no work of any campaign.
 const maxGateQueue = 10 * time.Second
 
-// enqueued counts samples of a campaign that enter or, with a negative count, leave the gate queue.
-func (l *Leader) enqueued(s *state.State, known *campaignInfo, samples int) {
-	known.queued += samples
-	l.throttle(s, known)
+// adjustGateQueue counts samples of a campaign that enter or, with a negative count, leave the gate queue.
+func (l *Leader) adjustGateQueue(s *state.State, info *campaignInfo, samples int) {
+	info.queued += samples
+	l.throttle(s, info)
 }
 
 // throttle applies backpressure: it suspends leasing for a campaign while its gate queue is long.
-func (l *Leader) throttle(s *state.State, known *campaignInfo) {
-	campaign := known.campaign.Name
-	if len(l.o.Gates.Slots) == 0 && l.o.Gates.Capacity == nil || known.queued == 0 && !known.slow {
+func (l *Leader) throttle(s *state.State, info *campaignInfo) {
+	campaign := info.campaign.Name
+	if len(l.options.Gates.Slots) == 0 && l.options.Gates.Capacity == nil || info.queued == 0 && !info.slow {
 		return
 	}
 	gates, _ := s.Gates(campaign)
-	slow, full := known.queued > 0 && l.missingGate(s, campaign) != "", false
-	for _, team := range l.o.Gates.teams(gates, known.campaign.Generator) {
-		if team.slots > 0 && float64(known.queued)*team.interval > (maxGateQueue+2*known.unitTime).Seconds() {
+	slow, full := info.queued > 0 && l.missingGate(s, campaign) != "", false
+	for _, group := range l.options.Gates.groups(gates, info.campaign.Generator) {
+		if group.slots > 0 && float64(info.queued)*group.interval > (maxGateQueue+2*info.unitTime).Seconds() {
 			// Several batches are judged at once. The next must already be queued, or another campaign takes the slot.
-			slow, full = true, full || known.queued > 5*team.slots+4*known.campaign.UnitSize
+			slow, full = true, full || info.queued > 5*group.slots+4*info.campaign.UnitSize
 		}
 	}
-	if slow != known.slow || full != known.throttled {
-		known.slow, known.throttled = slow, full
+	if slow != info.slow || full != info.throttled {
+		info.slow, info.throttled = slow, full
 		l.updateLeasing(s, campaign)
 		l.wants.Hand = true
 	}
@@ -133,14 +133,14 @@ func (l *Leader) throttle(s *state.State, known *campaignInfo) {
 
 // throttled reports whether a campaign is under backpressure from its gates.
 func (l *Leader) throttled(campaign string) bool {
-	known := l.campaignInfos[campaign]
-	return known != nil && known.throttled
+	info := l.campaignInfos[campaign]
+	return info != nil && info.throttled
 }
 
 // awaitsVerdict reports whether a verdict on a worker's samples is expected soon.
-func (l *Leader) awaitsVerdict(from *session) bool {
-	for u := range from.judging {
-		if known := l.campaignInfos[u.Campaign]; known == nil || !known.slow {
+func (l *Leader) awaitsVerdict(sess *session) bool {
+	for u := range sess.judging {
+		if info := l.campaignInfos[u.Campaign]; info == nil || !info.slow {
 			return true
 		}
 	}
@@ -149,8 +149,8 @@ func (l *Leader) awaitsVerdict(from *session) bool {
 
 // Queued returns the number of a campaign's samples that are generated and charged, but still await the gates.
 func (l *Leader) Queued(campaign string) uint64 {
-	if known := l.campaignInfos[campaign]; known != nil {
-		return uint64(max(0, known.queued))
+	if info := l.campaignInfos[campaign]; info != nil {
+		return uint64(max(0, info.queued))
 	}
 	return 0
 }

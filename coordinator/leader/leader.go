@@ -36,7 +36,7 @@ type Options struct {
 //
 // Methods that take a state expect the newest that the node has applied.
 type Leader struct {
-	o        Options
+	options  Options
 	schedule *schedule.Schedule
 
 	// sessions are the workers' connections by ID, and workers the same by worker name: each worker has one. slots is
@@ -46,19 +46,19 @@ type Leader struct {
 	slots    int
 	// gpuUsers maps the ID of each GPU to the first session that reported it.
 	gpuUsers map[string]*session
-	// away lists the workers that disconnected while holding leases, oldest first. absent has the reconnect deadline
-	// of those that have not returned.
-	away   []absence
-	absent map[string]time.Time
+	// disconnected lists the workers that disconnected while holding leases, oldest first. reconnectBy has the
+	// deadline of those that have not returned.
+	disconnected []absence
+	reconnectBy  map[string]time.Time
 	// idle are the sessions with unfilled capacity, longest waiting first.
 	idle []*session
 
 	campaignInfos map[string]*campaignInfo // by campaign
 	places        map[schedule.Place]*place
-	// window is when inherited reservations may be leased to any worker; zero after that.
-	window time.Time
-	// wanting are the generators of workers that got fewer leases than they requested since the last reservation.
-	wanting map[string]bool
+	// inheritUntil is when inherited reservations may be leased to any worker; zero after that.
+	inheritUntil time.Time
+	// starvedGenerators are the generators of workers that got fewer leases than they requested since the last reservation.
+	starvedGenerators map[string]bool
 
 	// stagingFull holds the campaigns that have reached the staging limit.
 	stagingFull map[string]bool
@@ -73,25 +73,25 @@ type Leader struct {
 	failures map[string]failure
 	// steps has the campaigns whose step is in progress or has failed.
 	steps map[string]stepStatus
-	// kept counts each campaign's kept rejected samples, including those whose commit is in flight.
-	kept map[string]state.Kept
-	// outputs counts sessions by generator and declared output files. unfits holds, by campaign, why its generator
-	// cannot serve it.
-	outputs map[string]map[string]int
-	unfits  map[string]string
+	// keptRejections counts each campaign's kept rejected samples, including those whose commit is in flight.
+	keptRejections map[string]state.Kept
+	// outputs counts sessions by generator and declared output files. unfitReasons holds, by campaign, why its
+	// generator cannot serve it.
+	outputs      map[string]map[string]int
+	unfitReasons map[string]string
 
-	// machines distinguishes faulty workers from hard samples.
-	machines *health.Machines
-	// heard is a ring buffer of GPU readings that starts at index oldest.
-	heard  []loop.Reading
-	oldest int
-	// holdsRestored means that the worker holds in state have been loaded into machines.
+	// health distinguishes faulty workers from hard samples.
+	health *health.Machines
+	// gpuReadings is a ring buffer that starts at index oldestReading.
+	gpuReadings   []loop.Reading
+	oldestReading int
+	// holdsRestored means that the worker holds in state have been loaded into health.
 	holdsRestored bool
 
 	// outlook is the cached forecast; nil if invalidated.
 	outlook *outlook
-	// warned is the last logged status of each endangered deadline.
-	warned map[string]Keeping
+	// loggedDeadlines is the last logged status of each endangered deadline.
+	loggedDeadlines map[string]Keeping
 
 	wants Wants
 }
@@ -108,12 +108,12 @@ func New(o Options) *Leader {
 	o.StagingLimit = cmp.Or(o.StagingLimit, DefaultStagingLimit)
 	o.Patience = o.Patience.OrDefault()
 	return &Leader{
-		o: o, schedule: schedule.New(o.Schedule),
-		sessions: make(map[string]*session), workers: make(map[string]*session), gpuUsers: make(map[string]*session), absent: make(map[string]time.Time),
-		campaignInfos: make(map[string]*campaignInfo), places: make(map[schedule.Place]*place), wanting: make(map[string]bool),
+		options: o, schedule: schedule.New(o.Schedule),
+		sessions: make(map[string]*session), workers: make(map[string]*session), gpuUsers: make(map[string]*session), reconnectBy: make(map[string]time.Time),
+		campaignInfos: make(map[string]*campaignInfo), places: make(map[schedule.Place]*place), starvedGenerators: make(map[string]bool),
 		stagingFull: make(map[string]bool), meters: newMeters(), breakers: make(map[string]*breaker), failures: make(map[string]failure), steps: make(map[string]stepStatus),
-		kept:    make(map[string]state.Kept),
-		outputs: make(map[string]map[string]int), unfits: make(map[string]string), machines: health.New(o.Health),
+		keptRejections: make(map[string]state.Kept),
+		outputs:        make(map[string]map[string]int), unfitReasons: make(map[string]string), health: health.New(o.Health),
 	}
 }
 
@@ -148,26 +148,26 @@ func (l *Leader) Wants() Wants {
 	return w
 }
 
-func (l *Leader) note(text string, attributes ...any) {
+func (l *Leader) logLine(text string, attributes ...any) {
 	l.wants.Notes = append(l.wants.Notes, Note{text, attributes})
 }
 
 // Due returns when [Leader.Tick] must be called next; ok is false if no timer is pending.
 func (l *Leader) Due() (due time.Time, ok bool) {
 	due, ok = l.schedule.Due()
-	earlier := func(at time.Time) {
+	consider := func(at time.Time) {
 		if !ok || at.Before(due) {
 			due, ok = at, true
 		}
 	}
-	if !l.window.IsZero() {
-		earlier(l.window)
+	if !l.inheritUntil.IsZero() {
+		consider(l.inheritUntil)
 	}
-	if len(l.away) > 0 {
-		earlier(l.away[0].until)
+	if len(l.disconnected) > 0 {
+		consider(l.disconnected[0].until)
 	}
-	if trial := l.machines.Due(); !trial.IsZero() {
-		earlier(trial)
+	if probation := l.health.Due(); !probation.IsZero() {
+		consider(probation)
 	}
 	return due, ok
 }
@@ -177,25 +177,25 @@ func (l *Leader) Due() (due time.Time, ok bool) {
 func (l *Leader) Tick(s *state.State, now time.Time) []schedule.Grant {
 	expired := l.schedule.Expire(now)
 	for _, g := range expired {
-		l.note("lease expired", "worker", g.Worker, "unit", g.Lease.Unit.ID())
-		if from := l.workers[g.Worker]; from != nil {
-			l.chargeTime(s, from, g.Lease.Unit, now)
-			delete(from.making, g.Lease.Unit)
-			delete(from.judging, g.Lease.Unit) // no result will arrive
+		l.logLine("lease expired", "worker", g.Worker, "unit", g.Lease.Unit.ID())
+		if sess := l.workers[g.Worker]; sess != nil {
+			l.chargeTime(s, sess, g.Lease.Unit, now)
+			delete(sess.leased, g.Lease.Unit)
+			delete(sess.judging, g.Lease.Unit) // no result will arrive
 		}
 	}
-	for len(l.away) > 0 && !l.away[0].until.After(now) {
-		if gone := l.away[0]; l.absent[gone.worker].Equal(gone.until) { // it has not reconnected since
-			delete(l.absent, gone.worker)
-			l.schedule.Leave(gone.worker, now)
+	for len(l.disconnected) > 0 && !l.disconnected[0].until.After(now) {
+		if entry := l.disconnected[0]; l.reconnectBy[entry.worker].Equal(entry.until) { // it has not reconnected since
+			delete(l.reconnectBy, entry.worker)
+			l.schedule.Leave(entry.worker, now)
 		}
-		l.away = l.away[1:]
+		l.disconnected = l.disconnected[1:]
 	}
-	if !l.window.IsZero() && !l.window.After(now) {
-		l.window = time.Time{}
-		l.release(s, now)
+	if !l.inheritUntil.IsZero() && !l.inheritUntil.After(now) {
+		l.inheritUntil = time.Time{}
+		l.offerInherited(s, now)
 	}
-	l.changed(l.machines.Tick(now))
+	l.applyHealthChanges(l.health.Tick(now))
 	if p := l.schedule.Problem(now); p != nil {
 		l.wants.Plan = p
 	}

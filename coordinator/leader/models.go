@@ -84,8 +84,8 @@ func Unsealed(s *state.State, campaign *state.Campaign, round *state.Round, mode
 		sealed := models.Sealed(s, l.ModelLine)
 		if n := len(sealed); n > 0 {
 			newest := &sealed[n-1]
-			since := newest.Sequence > sequence && newest.At >= at || newest.Sequence == sequence && newest.At > at
-			if last, was := used[l.ModelLine]; since && (!was || newest.Version != last) {
+			sealedSince := newest.Sequence > sequence && newest.At >= at || newest.Sequence == sequence && newest.At > at
+			if last, wasUsed := used[l.ModelLine]; sealedSince && (!wasUsed || newest.Version != last) {
 				continue
 			}
 		}

@@ -38,11 +38,11 @@ type Obstacles struct {
 func (l *Leader) Obstacles(s *state.State, campaign *loop.Campaign) Obstacles {
 	name := campaign.Name
 	f := l.failures[name]
-	o := Obstacles{InFlight: l.InFlight(s, name), Unfit: l.unfits[name], Trouble: l.steps[name].trouble, Spent: l.meters.spent[name],
-		Failed: f.unit, Problem: f.problem, Maker: l.has(campaign.Generator), Ungated: l.missingGate(s, name)}
+	o := Obstacles{InFlight: l.InFlight(s, name), Unfit: l.unfitReasons[name], Trouble: l.steps[name].lastError, Spent: l.meters.exhausted[name],
+		Failed: f.unit, Problem: f.problem, Maker: l.hasWorkerFor(campaign.Generator), Ungated: l.missingGate(s, name)}
 	o.Staging = l.Staging(name)
-	if known := l.campaignInfos[name]; known != nil {
-		o.RateLimit = known.rateLimit.reason
+	if info := l.campaignInfos[name]; info != nil {
+		o.RateLimit = info.rateLimit.reason
 	}
 	if l.breakerOpen(name) {
 		o.Unjudged = f.problem
@@ -83,12 +83,12 @@ func (l *Leader) otherVersions(campaign *loop.Campaign) (versions []string) {
 }
 
 // outdated reports whether a campaign has a round open that needs a feature which no worker of its generator has.
-func (l *Leader) outdated(s *state.State, campaign *loop.Campaign, has func(*loop.Worker) bool, needs func(*place) bool) bool {
+func (l *Leader) outdated(s *state.State, campaign *loop.Campaign, supports func(*loop.Worker) bool, needs func(*place) bool) bool {
 	if !l.anyPlace(s, campaign.Name, needs) { // first, because lists call this for every campaign, and there may be many workers
 		return false
 	}
-	for _, from := range l.sessions {
-		if has(&from.worker) && slices.ContainsFunc(from.worker.Generators, func(g loop.Generator) bool { return g.Name == campaign.Generator }) {
+	for _, sess := range l.sessions {
+		if supports(&sess.worker) && slices.ContainsFunc(sess.worker.Generators, func(g loop.Generator) bool { return g.Name == campaign.Generator }) {
 			return false
 		}
 	}
@@ -97,11 +97,11 @@ func (l *Leader) outdated(s *state.State, campaign *loop.Campaign, has func(*loo
 
 // anyPlace reports whether a component of a campaign's open rounds matches.
 func (l *Leader) anyPlace(s *state.State, campaign string, matches func(*place) bool) bool {
-	known := l.campaignInfos[campaign]
-	if known == nil {
+	info := l.campaignInfos[campaign]
+	if info == nil {
 		return false
 	}
-	for _, number := range known.open {
+	for _, number := range info.open {
 		round, _ := s.Round(campaign, number)
 		for i := range round.Components {
 			c := &round.Components[i]
@@ -114,19 +114,19 @@ func (l *Leader) anyPlace(s *state.State, campaign string, matches func(*place) 
 }
 
 // InFlight counts a campaign's leased or staged samples, by domain.
-func (l *Leader) InFlight(s *state.State, name string) (by [3]uint64) {
-	known := l.campaignInfos[name]
-	if known == nil {
-		return by
+func (l *Leader) InFlight(s *state.State, name string) (counts [3]uint64) {
+	info := l.campaignInfos[name]
+	if info == nil {
+		return counts
 	}
-	for _, number := range known.open {
+	for _, number := range info.open {
 		round, _ := s.Round(name, number)
 		for _, p := range round.Components {
 			n, _ := l.schedule.InFlight(schedule.Place{Campaign: name, Round: number, Domain: p.Domain, Component: p.Component})
-			by[p.Domain] += n
+			counts[p.Domain] += n
 		}
 	}
-	return by
+	return counts
 }
 
 // Supply describes the indices available for leasing in one component of a round.
@@ -149,15 +149,15 @@ func (l *Leader) Supply(at schedule.Place) (out Supply) {
 }
 
 // Supplies calls look for each open component, in no particular order.
-func (l *Leader) Supplies(look func(schedule.Place, Supply)) {
+func (l *Leader) Supplies(visit func(schedule.Place, Supply)) {
 	for at := range l.places {
-		look(at, l.Supply(at))
+		visit(at, l.Supply(at))
 	}
 }
 
 // Remembers counts the entries kept for departed workers and possible redeliveries. The count must not grow over time.
 func (l *Leader) Remembers() (n int) {
-	n = len(l.meters.of) + len(l.meters.charged) + len(l.meters.used)
+	n = len(l.meters.byKey) + len(l.meters.charged) + len(l.meters.usageCharged)
 	for _, s := range l.sessions {
 		n += len(s.kept)
 	}

@@ -11,31 +11,31 @@ import (
 // demand is a campaign's remaining work on one resource. Times are in seconds.
 type demand struct {
 	campaign string
-	// team names the group of workers that it competes for, and share is the fraction of the team that can serve it.
-	team  string
-	share float64
-	// gate says that the team is the slots of a gate. A campaign has one demand on workers, and one on each gate.
+	// resource names the group of workers that it competes for, and share is the fraction of them that can serve it.
+	resource string
+	share    float64
+	// gate says that the resource is the slots of a gate. A campaign has one demand on workers, and one on each gate.
 	gate bool
-	// takes is the time that its workers need if they do nothing else, and unit one worker's time for a unit.
-	takes, unit float64
-	// loads is the remaining load time of its generator once it is served.
-	loads float64
-	// fresh is the fraction of its workers whose throughput is not known yet.
-	fresh float64
+	// duration is the time that its workers need if they do nothing else, and unitTime one worker's time for a unit.
+	duration, unitTime float64
+	// loadTime is the remaining load time of its generator once it is served.
+	loadTime float64
+	// unmeasured is the fraction of its workers whose throughput is not known yet.
+	unmeasured float64
 	// planned is its finish time under the plan, which serves campaigns concurrently; negative without a plan.
 	planned  float64
 	priority int
 	// due is the time left until its deadline; infinite without one.
 	due float64
-	// turn orders otherwise equal demands, lowest first.
-	turn float64
+	// rank orders otherwise equal demands, lowest first.
+	rank float64
 }
 
 // forecast is a demand's predicted finish time, in seconds from now.
 type forecast struct {
 	at float64
-	// waits is the part spent waiting for other demands, and hurried the part of that due to urgent deadlines.
-	waits, hurried float64
+	// waitTime is the part spent waiting for other demands, and urgentWait the part of that due to urgent deadlines.
+	waitTime, urgentWait float64
 	// urgent means that its deadline is urgent now.
 	urgent bool
 }
@@ -44,25 +44,25 @@ type forecast struct {
 // unknown which worker gets the last unit and whether that unit is retried. The New terms widen the interval for
 // workers that are new to a generator.
 const (
-	sooner, soonerNew           = .15, .1
-	later, laterNew             = .1, .2
-	unitsSooner                 = 1
-	unitsLater, unitsLaterNew   = 1.5, 3
-	unitsFlying, unitsFlyingNew = 1.5, 1.5 // units still leased when none is pending
+	earlyMargin, earlyMarginNew     = .15, .1
+	lateMargin, lateMarginNew       = .1, .2
+	unitsEarly                      = 1
+	unitsLate, unitsLateNew         = 1.5, 3
+	unitsInFlight, unitsInFlightNew = 1.5, 1.5 // units still leased when none is pending
 )
 
-// within returns a demand's 90% prediction interval.
-func (f *forecast) within(d *demand) (earliest, latest float64) {
+// interval returns a demand's 90% prediction interval.
+func (f *forecast) interval(d *demand) (earliest, latest float64) {
 	first, last := f.at, f.at
 	if d.planned > 0 { // it may run before other demands or concurrently with them
 		first, last = min(first, d.planned), max(last, d.planned)
 	}
-	return max(0, first*(1-sooner-soonerNew*d.fresh)-unitsSooner*d.unit), d.latest(last)
+	return max(0, first*(1-earlyMargin-earlyMarginNew*d.unmeasured)-unitsEarly*d.unitTime), d.latest(last)
 }
 
 // latest returns the 95th percentile of a demand's finish time, given its expected finish time.
 func (d *demand) latest(at float64) float64 {
-	return at*(1+later+laterNew*d.fresh) + (unitsLater+unitsLaterNew*d.fresh)*d.unit
+	return at*(1+lateMargin+lateMarginNew*d.unmeasured) + (unitsLate+unitsLateNew*d.unmeasured)*d.unitTime
 }
 
 // drainTime returns how long the last leased units of a demand take to finish.
@@ -70,12 +70,12 @@ func (d *demand) drainTime() float64 {
 	if d.gate {
 		return 0
 	}
-	return (unitsFlying + unitsFlyingNew*d.fresh) * d.unit
+	return (unitsInFlight + unitsInFlightNew*d.unmeasured) * d.unitTime
 }
 
-// keeps says whether a demand meets its deadline. The forecast must treat all deadlines as urgent, because the
+// deadlineStatus says whether a demand meets its deadline. The forecast must treat all deadlines as urgent, because the
 // scheduler serves other work first only while there is slack.
-func (f *forecast) keeps(d *demand) Keeping {
+func (f *forecast) deadlineStatus(d *demand) Keeping {
 	latest := d.latest(f.at)
 	switch {
 	case math.IsInf(d.due, 1):
@@ -88,122 +88,125 @@ func (f *forecast) keeps(d *demand) Keeping {
 	return Missed
 }
 
-// simulate predicts how the scheduler serves demands, assuming no new work and a constant fleet. With hurry, all
+// simulate predicts how the scheduler serves demands, assuming no new work and a constant fleet. With allUrgent, all
 // deadlines are urgent from the start.
-func simulate(demands []demand, hurry bool) []forecast {
-	s := service{demands: demands, left: make([]float64, len(demands)), speed: make([]float64, len(demands)), urgent: make([]bool, len(demands)), out: make([]forecast, len(demands))}
-	teams := make(map[string][]int)
+func simulate(demands []demand, allUrgent bool) []forecast {
+	s := simulation{demands: demands, remaining: make([]float64, len(demands)), speed: make([]float64, len(demands)), urgent: make([]bool, len(demands)), out: make([]forecast, len(demands))}
+	byResource := make(map[string][]int)
 	for i := range demands {
-		s.left[i], s.urgent[i] = demands[i].takes, hurry && !math.IsInf(demands[i].due, 1)
-		teams[demands[i].team] = append(teams[demands[i].team], i)
+		s.remaining[i], s.urgent[i] = demands[i].duration, allUrgent && !math.IsInf(demands[i].due, 1)
+		byResource[demands[i].resource] = append(byResource[demands[i].resource], i)
 	}
-	for _, of := range teams { // teams are independent, so map order does not matter
-		s.runTeam(of)
+	for _, indices := range byResource { // resources are independent, so map order does not matter
+		s.runResource(indices)
 	}
 	return s.out
 }
 
-// service is the state of the forecast simulation.
-type service struct {
+// simulation is the state of the forecast simulation.
+type simulation struct {
 	demands []demand
-	// left is each demand's remaining time, speed its current service rate, and urgent whether its deadline is urgent.
-	left, speed []float64
-	urgent      []bool
-	out         []forecast
+	// remaining is each demand's remaining time, speed its current service rate, and urgent whether its deadline is
+	// urgent.
+	remaining, speed []float64
+	urgent           []bool
+	out              []forecast
 }
 
 // epsilon is the tolerance for floating-point error in times.
 const epsilon = 1e-3
 
-// runTeam simulates one team. In each step a demand finishes or another deadline becomes urgent.
-func (s *service) runTeam(open []int) {
+// runResource is a discrete-event simulation of the demands on one resource. It gives each demand its share of the
+// capacity, in scheduling order, until none is free. It then advances to the next event: a demand finishes, or another
+// deadline becomes urgent.
+func (s *simulation) runResource(open []int) {
 	// A demand with nothing pending finishes regardless of the order.
-	met := func(i int) bool { return s.left[i] <= epsilon }
+	finished := func(i int) bool { return s.remaining[i] <= epsilon }
 	for _, i := range open {
 		s.out[i] = forecast{at: s.demands[i].drainTime()}
 	}
-	open = slices.DeleteFunc(open, met)
+	open = slices.DeleteFunc(open, finished)
 	slices.SortFunc(open, s.order)
-	var dated []int
+	var withDeadline []int
 	for _, i := range open {
 		if !math.IsInf(s.demands[i].due, 1) {
-			dated = append(dated, i)
+			withDeadline = append(withDeadline, i)
 		}
 	}
-	slices.SortFunc(dated, func(i, j int) int {
+	slices.SortFunc(withDeadline, func(i, j int) int {
 		return cmp.Or(cmp.Compare(s.demands[i].due, s.demands[j].due), cmp.Compare(s.demands[i].campaign, s.demands[j].campaign))
 	})
-	now, hurried := 0.0, 0.0
+	now, urgentTime := 0.0, 0.0
 	for len(open) > 0 {
-		news, step := s.markUrgent(dated, now)
-		for _, i := range news {
+		newlyUrgent, step := s.markUrgent(withDeadline, now)
+		for _, i := range newlyUrgent {
 			s.out[i].urgent = now == 0
 		}
-		if len(news) > 0 {
-			open = slices.DeleteFunc(open, func(i int) bool { return slices.Contains(news, i) })
+		if len(newlyUrgent) > 0 {
+			open = slices.DeleteFunc(open, func(i int) bool { return slices.Contains(newlyUrgent, i) })
 		}
-		for _, i := range news {
+		for _, i := range newlyUrgent {
 			at, _ := slices.BinarySearchFunc(open, i, s.order)
 			open = slices.Insert(open, at, i)
 		}
-		served, free, hurry := 0, 1.0, 0.0
+		served, free, urgentShare := 0, 1.0, 0.0
 		for ; served < len(open) && free > 0; served++ {
 			i := open[served]
 			share := s.demands[i].share
-			given := min(share, free)
-			free -= given
-			s.speed[i] = given / share
-			step = min(step, s.left[i]/s.speed[i])
+			allocated := min(share, free)
+			free -= allocated
+			s.speed[i] = allocated / share
+			step = min(step, s.remaining[i]/s.speed[i])
 			if s.urgent[i] {
-				hurry += given
+				urgentShare += allocated
 			}
 		}
 		now += step
-		hurried += step * hurry
+		urgentTime += step * urgentShare
 		for k := served - 1; k >= 0; k-- {
 			i := open[k]
-			if s.left[i] -= step * s.speed[i]; !met(i) {
+			if s.remaining[i] -= step * s.speed[i]; !finished(i) {
 				continue
 			}
 			d := &s.demands[i]
-			waits := max(0, now-d.takes)
+			waitTime := max(0, now-d.duration)
 			own := 0.0
 			if s.urgent[i] {
-				own = d.takes * d.share
+				own = d.duration * d.share
 			}
-			s.out[i] = forecast{at: now + d.loads + d.drainTime(), waits: waits, hurried: min(waits, hurried-own), urgent: s.out[i].urgent}
+			s.out[i] = forecast{at: now + d.loadTime + d.drainTime(), waitTime: waitTime, urgentWait: min(waitTime, urgentTime-own), urgent: s.out[i].urgent}
 			open = slices.Delete(open, k, k+1)
-			if at := slices.Index(dated, i); at >= 0 {
-				dated = slices.Delete(dated, at, at+1)
+			if at := slices.Index(withDeadline, i); at >= 0 {
+				withDeadline = slices.Delete(withDeadline, at, at+1)
 			}
 		}
 	}
 }
 
-// markUrgent marks the deadlines that are urgent at now; dated is sorted by deadline. It returns the newly urgent
-// ones, and the time until the next becomes urgent.
-func (s *service) markUrgent(dated []int, now float64) (news []int, next float64) {
+// markUrgent marks the deadlines that are urgent at now; withDeadline is sorted by deadline. It returns the newly
+// urgent demands, and the time until the next becomes urgent.
+func (s *simulation) markUrgent(withDeadline []int, now float64) (newlyUrgent []int, next float64) {
 	next = math.Inf(1)
 	work, last := 0.0, 0
-	for k, i := range dated {
-		work += s.left[i] * s.demands[i].share
-		if leisure := schedule.Leisure(work, s.demands[i].due-now); leisure <= epsilon {
+	for k, i := range withDeadline {
+		work += s.remaining[i] * s.demands[i].share
+		if slack := schedule.Leisure(work, s.demands[i].due-now); slack <= epsilon {
 			last = k + 1
 		} else if !s.urgent[i] {
-			next = min(next, leisure)
+			next = min(next, slack)
 		}
 	}
-	for _, i := range dated[:last] {
+	for _, i := range withDeadline[:last] {
 		if !s.urgent[i] {
 			s.urgent[i] = true
-			news = append(news, i)
+			newlyUrgent = append(newlyUrgent, i)
 		}
 	}
-	return news, next
+	return newlyUrgent, next
 }
 
 // order compares two demands in scheduling order.
-func (s *service) order(i, j int) int {
+func (s *simulation) order(i, j int) int {
 	a, b := &s.demands[i], &s.demands[j]
 	if a.priority != b.priority {
 		return b.priority - a.priority
@@ -217,65 +220,65 @@ func (s *service) order(i, j int) int {
 	if s.urgent[i] && a.due != b.due {
 		return cmp.Compare(a.due, b.due)
 	}
-	return cmp.Or(cmp.Compare(a.turn, b.turn), cmp.Compare(a.campaign, b.campaign))
+	return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(a.campaign, b.campaign))
 }
 
-// verdicts says of each campaign whether all of its demands are met by its deadline.
-func verdicts(demands []demand) map[string]Keeping {
+// deadlineStatuses says of each campaign whether all of its demands are met by its deadline.
+func deadlineStatuses(demands []demand) map[string]Keeping {
 	all := make(map[string]Keeping)
 	for i, f := range simulate(demands, true) {
 		d := &demands[i]
-		all[d.campaign] = max(all[d.campaign], f.keeps(d))
+		all[d.campaign] = max(all[d.campaign], f.deadlineStatus(d))
 	}
 	return all
 }
 
-// admit reports whether the campaign of demands[which] meets its deadline, and finds the earliest deadline that it can
-// meet, to within 1%. A deadline also counts as missed if it makes another campaign miss one that it would otherwise
-// meet.
-func admit(demands []demand, which int) (keeps Keeping, earliest float64) {
+// admit reports whether the campaign of demands[target] meets its deadline, and finds the earliest deadline that it
+// can meet, to within 1%, by bisection. A deadline also counts as missed if it makes another campaign miss a deadline
+// that it would otherwise meet.
+func admit(demands []demand, target int) (status Keeping, earliest float64) {
 	demands = slices.Clone(demands)
-	name, wanted := demands[which].campaign, demands[which].due
-	date := func(due float64) {
+	name, wanted := demands[target].campaign, demands[target].due
+	setDeadline := func(due float64) {
 		for i := range demands {
 			if demands[i].campaign == name {
 				demands[i].due = due
 			}
 		}
 	}
-	date(math.Inf(1))
-	undated, most := verdicts(demands), 0.0
+	setDeadline(math.Inf(1))
+	baseline, high := deadlineStatuses(demands), 0.0
 	for i, f := range simulate(demands, true) {
 		if demands[i].campaign == name {
-			most = max(most, demands[i].latest(f.at))
+			high = max(high, demands[i].latest(f.at))
 		}
 	}
 	try := func(due float64) Keeping {
-		date(due)
-		then := verdicts(demands)
-		for other, keeps := range then {
-			if other != name && keeps == Missed && undated[other] != Missed {
+		setDeadline(due)
+		statuses := deadlineStatuses(demands)
+		for other, status := range statuses {
+			if other != name && status == Missed && baseline[other] != Missed {
 				return Missed
 			}
 		}
-		return then[name]
+		return statuses[name]
 	}
-	if keeps = try(wanted); keeps == Kept {
-		return keeps, wanted
+	if status = try(wanted); status == Kept {
+		return status, wanted
 	}
 	for range 8 { // this deadline may make other campaigns miss theirs
-		if try(most) == Kept {
+		if try(high) == Kept {
 			break
 		}
-		most *= 2
+		high *= 2
 	}
-	least := 0.0
-	for most-least > most/100 {
-		if middle := (least + most) / 2; try(middle) == Kept {
-			most = middle
+	low := 0.0
+	for high-low > high/100 {
+		if middle := (low + high) / 2; try(middle) == Kept {
+			high = middle
 		} else {
-			least = middle
+			low = middle
 		}
 	}
-	return keeps, most
+	return status, high
 }

@@ -36,12 +36,12 @@ func TestForesee(t *testing.T) {
 		{name: "until a deadline presses", others: []other{{takes: 4, due: 4/.75 + .5}}, ends: 5, limit: ByDeadlines},
 		{name: "beside those who can make nothing else", others: []other{{priority: 1, share: .5, takes: 1}}, ends: 1.5, limit: ByWorkers},
 		{name: "with time enough", due: 1.4, ends: 1, limit: ByWorkers, keeps: Kept, possible: 1.4},
-		{name: "with hardly time enough", due: 1.05, ends: 1, limit: ByWorkers, keeps: AtRisk, possible: 1 + later},
-		{name: "too late", due: .5, ends: 1, limit: ByWorkers, keeps: Missed, possible: 1 + later},
-		{name: "long ago", due: -100, ends: 1, limit: ByWorkers, keeps: Missed, possible: 1 + later},
+		{name: "with hardly time enough", due: 1.05, ends: 1, limit: ByWorkers, keeps: AtRisk, possible: 1 + lateMargin},
+		{name: "too late", due: .5, ends: 1, limit: ByWorkers, keeps: Missed, possible: 1 + lateMargin},
+		{name: "long ago", due: -100, ends: 1, limit: ByWorkers, keeps: Missed, possible: 1 + lateMargin},
 		{name: "before others because of its deadline", others: []other{{takes: .5}}, due: 1.32, ends: 1, limit: ByWorkers, keeps: Kept, possible: 1.32},
-		{name: "behind a higher priority", others: []other{{priority: 1, takes: 8}}, due: 2, ends: 9, limit: ByOthers, keeps: Missed, possible: 9 * (1 + later)},
-		{name: "where another would miss its own", others: []other{{takes: 2, due: 2.3}}, due: 1.4, ends: 1, limit: ByWorkers, keeps: Missed, possible: 3 * (1 + later)},
+		{name: "behind a higher priority", others: []other{{priority: 1, takes: 8}}, due: 2, ends: 9, limit: ByOthers, keeps: Missed, possible: 9 * (1 + lateMargin)},
+		{name: "where another would miss its own", others: []other{{takes: 2, due: 2.3}}, due: 1.4, ends: 1, limit: ByWorkers, keeps: Missed, possible: 3 * (1 + lateMargin)},
 	} {
 		const hour = 3600.
 		whole := func(share float64) float64 {
@@ -56,9 +56,9 @@ func TestForesee(t *testing.T) {
 			}
 			return hours * hour
 		}
-		demands := []demand{{campaign: "mine", share: whole(test.share), priority: test.priority, takes: hour, turn: hour, due: due(test.due)}}
+		demands := []demand{{campaign: "mine", share: whole(test.share), priority: test.priority, duration: hour, rank: hour, due: due(test.due)}}
 		for _, e := range test.others {
-			demands = append(demands, demand{campaign: "other", team: e.team, share: whole(e.share), priority: e.priority, takes: e.takes * hour, turn: e.takes * hour, due: due(e.due)})
+			demands = append(demands, demand{campaign: "other", resource: e.team, share: whole(e.share), priority: e.priority, duration: e.takes * hour, rank: e.takes * hour, due: due(e.due)})
 		}
 		f := simulate(demands, false)[0]
 		limit := (&outlook{}).completion(&demands[0], &f).Limit
@@ -85,8 +85,8 @@ func TestForesee(t *testing.T) {
 // cannot, and hears when it can.
 func TestBothWantEverything(t *testing.T) {
 	demands := []demand{
-		{campaign: "a", share: 1, takes: 3600, turn: 1, due: 1.4 * 3600},
-		{campaign: "b", share: 1, takes: 3600, turn: 1, due: 1.4 * 3600},
+		{campaign: "a", share: 1, duration: 3600, rank: 1, due: 1.4 * 3600},
+		{campaign: "b", share: 1, duration: 3600, rank: 1, due: 1.4 * 3600},
 	}
 	if keeps, _ := admit(demands[:1], 0); keeps != Kept {
 		t.Errorf("alone the first keeps %d", keeps)
@@ -101,7 +101,7 @@ func TestBothWantEverything(t *testing.T) {
 func BenchmarkForesee(b *testing.B) {
 	demands := make([]demand, 1000)
 	for i := range demands {
-		demands[i] = demand{campaign: string(rune('a' + i)), share: 1, takes: 60, turn: float64(i * 7 % 1000), due: float64(100 * (i * 13 % 1000))}
+		demands[i] = demand{campaign: string(rune('a' + i)), share: 1, duration: 60, rank: float64(i * 7 % 1000), due: float64(100 * (i * 13 % 1000))}
 	}
 	for b.Loop() {
 		simulate(demands, false)

@@ -9,9 +9,9 @@ import (
 
 // Proposed returns the last proposal for a campaign's next round, if any, and what has changed since it was decided.
 // changed is empty if deciding again would give the same result.
-func Proposed(s *state.State, campaign *state.Campaign, models *Models) (last state.Proposal, there bool, changed string) {
-	last, void, there := s.Proposed(campaign.Campaign.Name)
-	if !there {
+func Proposed(s *state.State, campaign *state.Campaign, models *Models) (last state.Proposal, exists bool, changed string) {
+	last, invalid, exists := s.Proposed(campaign.Campaign.Name)
+	if !exists {
 		return last, false, ""
 	}
 	arms := ArmsOf(s, campaign)
@@ -22,8 +22,8 @@ func Proposed(s *state.State, campaign *state.Campaign, models *Models) (last st
 		changed = "a canary of its policy began or ended"
 	case !sameModels(last.Models, EvidenceQuery(s, campaign, Widest(arms.Stable, arms.Canary), models).Models):
 		changed = "there is new evidence"
-	case void != nil:
-		changed = "the one before could not open any more: " + void.Problem
+	case invalid != nil:
+		changed = "the one before could not open any more: " + invalid.Problem
 	}
 	return last, true, changed
 }

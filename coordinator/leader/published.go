@@ -21,31 +21,31 @@ func DatasetsOf(campaign string) []Dataset {
 // Unpublished returns the domains for which a terminal round has yet to publish a dataset version. Empty datasets are
 // not published. The training set includes earlier rounds' samples, but a closed campaign publishes no version for
 // those alone.
-func Unpublished(s *state.State, campaign string, round *state.Round) (owed []loop.Domain) {
+func Unpublished(s *state.State, campaign string, round *state.Round) (unpublished []loop.Domain) {
 	steered, _ := s.Steered(campaign)
 	if steered.To == state.Closed && steered.Withheld {
 		return nil
 	}
-	made := map[loop.Domain]bool{}
+	hasSamples := map[loop.Domain]bool{}
 	for _, p := range round.Components {
-		made[p.Domain] = made[p.Domain] || p.Committed > 0
+		hasSamples[p.Domain] = hasSamples[p.Domain] || p.Committed > 0
 	}
 	if steered.To != state.Closed {
 		earlier, _ := s.Dataset(campaign, 0)
-		made[loop.Train] = made[loop.Train] || earlier.Samples > 0
+		hasSamples[loop.Train] = hasSamples[loop.Train] || earlier.Samples > 0
 		if s.Version() < state.Halting {
 			// Clients of that version wait for every round's version, and take an empty one
 			// for "there are no samples".
-			made[loop.Train], made[loop.Evaluation] = true, true
+			hasSamples[loop.Train], hasSamples[loop.Evaluation] = true, true
 		}
 	}
 	for _, set := range DatasetsOf(campaign) {
-		_, there := s.Dataset(set.Name, round.Decided.Round.Number)
-		if !there && round.Decided.Round.Quota(set.Domain) > 0 && made[set.Domain] {
-			owed = append(owed, set.Domain)
+		_, exists := s.Dataset(set.Name, round.Decided.Round.Number)
+		if !exists && round.Decided.Round.Quota(set.Domain) > 0 && hasSamples[set.Domain] {
+			unpublished = append(unpublished, set.Domain)
 		}
 	}
-	return owed
+	return unpublished
 }
 
 // Settled reports whether a campaign's rounds lack no samples but the replacements of those that reviewers have rejected,
@@ -62,7 +62,7 @@ func settled(s *state.State, campaign string, round *state.Round) bool {
 
 // Published reports whether a round is settled and all its dataset versions exist.
 func Published(s *state.State, campaign string, round *state.Round) bool {
-	return (round.Terminal || settled(s, campaign, round) && teaches(s, campaign, round)) && !Barren(s, campaign, round) && len(Unpublished(s, campaign, round)) == 0
+	return (round.Terminal || settled(s, campaign, round) && awaitsModel(s, campaign, round)) && !Barren(s, campaign, round) && len(Unpublished(s, campaign, round)) == 0
 }
 
 // Barren reports whether a round will never have its dataset versions: it ended without samples, because its campaign
@@ -70,26 +70,26 @@ func Published(s *state.State, campaign string, round *state.Round) bool {
 func Barren(s *state.State, campaign string, round *state.Round) bool {
 	if steered, _ := s.Steered(campaign); steered.To == state.Closed && steered.Withheld {
 		return slices.ContainsFunc(DatasetsOf(campaign), func(set Dataset) bool {
-			_, there := s.Dataset(set.Name, round.Decided.Round.Number)
-			return !there && round.Decided.Round.Quota(set.Domain) > 0
+			_, exists := s.Dataset(set.Name, round.Decided.Round.Number)
+			return !exists && round.Decided.Round.Quota(set.Domain) > 0
 		})
 	}
 	if !round.Terminal || round.Total.Committed > 0 || len(Unpublished(s, campaign, round)) > 0 {
 		return false
 	}
 	return !slices.ContainsFunc(DatasetsOf(campaign), func(set Dataset) bool {
-		_, there := s.Dataset(set.Name, round.Decided.Round.Number)
-		return there
+		_, exists := s.Dataset(set.Name, round.Decided.Round.Number)
+		return exists
 	})
 }
 
-// teaches reports whether a published round has a training set or, if it has no training quota, an evaluation set.
+// awaitsModel reports whether a published round has a training set or, if it has no training quota, an evaluation set.
 // Otherwise the campaign does not wait for a model.
-func teaches(s *state.State, campaign string, round *state.Round) bool {
+func awaitsModel(s *state.State, campaign string, round *state.Round) bool {
 	set := campaign
 	if round.Decided.Round.Quota(loop.Train) == 0 {
 		set = loop.EvaluationSet(campaign)
 	}
-	_, there := s.Dataset(set, round.Decided.Round.Number)
-	return there
+	_, exists := s.Dataset(set, round.Decided.Round.Number)
+	return exists
 }

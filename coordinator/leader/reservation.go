@@ -12,12 +12,12 @@ import (
 // carries them, and they are idempotent.
 func (l *Leader) Extensions() []state.Extension {
 	var out []state.Extension
-	for at := range l.places {
-		if to := l.extends(at); to > 0 {
-			out = append(out, state.Extension{Campaign: at.Campaign, Round: at.Round, Domain: at.Domain, Component: at.Component, Reserved: to})
+	for key := range l.places {
+		if end := l.nextReservation(key); end > 0 {
+			out = append(out, state.Extension{Campaign: key.Campaign, Round: key.Round, Domain: key.Domain, Component: key.Component, Reserved: end})
 		}
 	}
-	clear(l.wanting)
+	clear(l.starvedGenerators)
 	slices.SortFunc(out, func(a, b state.Extension) int { return placeOf(&a).Compare(placeOf(&b)) })
 	return out
 }
@@ -26,22 +26,22 @@ func placeOf(e *state.Extension) schedule.Place {
 	return schedule.Place{Campaign: e.Campaign, Round: e.Round, Domain: e.Domain, Component: e.Component}
 }
 
-// fullBlocks bounds the reservations of all places together, in blocks. The schedule tracks every reserved index, so a
+// maxFullBlocks bounds the reservations of all places together, in blocks. The schedule tracks every reserved index, so a
 // full block for each of 1,000 campaigns would occupy the leader of 10,000 workers for minutes.
-const fullBlocks = 16
+const maxFullBlocks = 16
 
-// extends returns the new end of a place's reservation, or 0 if enough is reserved.
+// nextReservation returns the new end of a place's reservation, or 0 if enough is reserved.
 //
 // A block is several units for every slot of the fleet, or a share of that if there are many places. The next block is
 // reserved when less than half a block is pending, or when a worker with the generator got fewer leases than it
 // requested: the pending units may be in backoff or avoid that worker.
-func (l *Leader) extends(at schedule.Place) uint64 {
-	p := l.places[at]
+func (l *Leader) nextReservation(key schedule.Place) uint64 {
+	p := l.places[key]
 	if p == nil || p.reserved >= p.quota {
 		return 0
 	}
-	block := uint64(p.unitSize * max(8, 4*l.slots*fullBlocks/max(fullBlocks, len(l.places))))
-	if _, waits := l.schedule.InFlight(at); waits >= block/2 && (!l.wanting[p.generator] || l.schedule.Rests(at.Campaign)) {
+	block := uint64(p.unitSize * max(8, 4*l.slots*maxFullBlocks/max(maxFullBlocks, len(l.places))))
+	if _, pending := l.schedule.InFlight(key); pending >= block/2 && (!l.starvedGenerators[p.generator] || l.schedule.Rests(key.Campaign)) {
 		return 0
 	}
 	if p.reserved+block > p.quota && fault.Planted("reserve whole blocks only") {

@@ -11,7 +11,7 @@ import (
 	"hone/loop"
 )
 
-// SignOffState is how far a boosted slice is with its sign-off (C32).
+// SignOffState is the status of a boosted slice's sign-off (C32).
 type SignOffState string
 
 // The states of a sign-off.
@@ -51,7 +51,7 @@ func NewSlices(s *state.State, campaign *state.Campaign) (all []NewSlice) {
 			if seen[key] {
 				continue
 			}
-			if n.queue(s, name, components, size, verdicts); n.Reviewed+len(n.Unreviewed) == 0 {
+			if n.fillQueue(s, name, components, size, verdicts); n.Reviewed+len(n.Unreviewed) == 0 {
 				continue // it has no samples, so a later round is its first
 			}
 			switch {
@@ -88,7 +88,7 @@ func TiltedSamples(s *state.State, campaign *state.Campaign) (all []loop.Name) {
 			}
 		}
 		n := NewSlice{Round: r.Number}
-		n.queue(s, name, components, loop.DefaultSignOff().Samples, verdicts)
+		n.fillQueue(s, name, components, loop.DefaultSignOff().Samples, verdicts)
 		all = append(all, n.Unreviewed...)
 	}
 	return all
@@ -97,9 +97,9 @@ func TiltedSamples(s *state.State, campaign *state.Campaign) (all []loop.Name) {
 // maxAbandoned bounds how many abandoned indices are skipped in search of a slice's samples.
 const maxAbandoned = 1 << 14
 
-// queue takes the first indices of the slice's components in turn. That is a stratified sample: the components are the
+// fillQueue takes the first indices of the slice's components in turn. That is a stratified sample: the components are the
 // levels of quota_by, and every prefix of a component is balanced in each factor.
-func (n *NewSlice) queue(s *state.State, campaign string, components []*loop.Component, size int, verdicts map[loop.Name]*state.Review) {
+func (n *NewSlice) fillQueue(s *state.State, campaign string, components []*loop.Component, size int, verdicts map[loop.Name]*state.Review) {
 	skipped := 0
 	for index := uint64(0); len(components) > 0; index++ {
 		components = slices.DeleteFunc(components, func(c *loop.Component) bool { return index >= c.Quota })
@@ -137,17 +137,17 @@ func firstVerdicts(reviews []state.Review) map[loop.Name]*state.Review {
 
 // bySlice groups a round's training components that have a slice.
 func bySlice(r *loop.Round) (groups [][]*loop.Component) {
-	at := map[string]int{}
+	groupOf := map[string]int{}
 	for i := range r.Components {
 		c := &r.Components[i]
 		if c.Domain != loop.Train || len(c.Slice) == 0 {
 			continue
 		}
 		key := fmt.Sprint(c.Slice)
-		if _, ok := at[key]; !ok {
-			at[key], groups = len(groups), append(groups, nil)
+		if _, ok := groupOf[key]; !ok {
+			groupOf[key], groups = len(groups), append(groups, nil)
 		}
-		groups[at[key]] = append(groups[at[key]], c)
+		groups[groupOf[key]] = append(groups[groupOf[key]], c)
 	}
 	return groups
 }
@@ -164,14 +164,14 @@ func signOffOf(s *state.State, campaign *state.Campaign) (required loop.SignOff,
 	}
 	for _, policy := range []*loop.Policy{arms.Stable, arms.Canary} {
 		if policy != nil {
-			exempt = append(exempt, pinned(space.Space, policy.Pins, Day(time.UnixMicro(s.Time())))...)
+			exempt = append(exempt, pinnedSlices(space.Space, policy.Pins, Day(time.UnixMicro(s.Time())))...)
 		}
 	}
 	return arms.Stable.SignOff, exempt
 }
 
-// pinned resolves the pins that have not expired. It skips invalid ones, which the decision reports.
-func pinned(space *loop.Space, pins []loop.Override, day int) (all []loop.Slice) {
+// pinnedSlices resolves the pins that have not expired. It skips invalid ones, which the decision reports.
+func pinnedSlices(space *loop.Space, pins []loop.Override, day int) (all []loop.Slice) {
 	for i := range pins {
 		if slice, err := pins[i].Resolve(space, "pins"); err == nil && !pins[i].Expired(day) {
 			all = append(all, slice)
@@ -228,7 +228,7 @@ func (d *Decision) Override(pins, bans []loop.Override) {
 			banned = append(banned, slice)
 		}
 	}
-	exempt := pinned(d.Space, pins, d.Budget.Day)
+	exempt := pinnedSlices(d.Space, pins, d.Budget.Day)
 	for _, n := range d.signOffs {
 		if n.SignOff != SignOffFailed || containsAny(n.Slice, exempt) || slices.ContainsFunc(banned, n.Slice.Within) {
 			continue
@@ -258,11 +258,11 @@ func (l *Leader) LimitKept(s *state.State, deliveries []*Delivery) {
 		if pack != nil && d.keptKey != pack.Key {
 			name := d.Unit.Campaign
 			kept, limit := s.KeptRejections(name)
-			if promised, ok := l.kept[name]; ok {
-				kept = promised
+			if counted, ok := l.keptRejections[name]; ok {
+				kept = counted
 			}
 			if kept = kept.Add(pack); kept.Within(limit) {
-				l.kept[name], d.keptKey = kept, pack.Key
+				l.keptRejections[name], d.keptKey = kept, pack.Key
 			}
 		}
 		for i := range d.Judged.Rejected {
@@ -276,8 +276,8 @@ func (l *Leader) LimitKept(s *state.State, deliveries []*Delivery) {
 // KeepRoom returns how many bytes of rejected samples the gates may keep of one of the campaign's deliveries.
 func (l *Leader) KeepRoom(s *state.State, campaign string) int64 {
 	kept, limit := s.KeptRejections(campaign)
-	if promised, ok := l.kept[campaign]; ok {
-		kept = promised
+	if counted, ok := l.keptRejections[campaign]; ok {
+		kept = counted
 	}
 	if gates, _ := s.Gates(campaign); kept.Samples+int64(len(gates)) > limit.Samples { // a pack has up to one sample per gate
 		return 0
@@ -286,4 +286,4 @@ func (l *Leader) KeepRoom(s *state.State, campaign string) int64 {
 }
 
 // RecountKept forgets the count of a campaign's kept rejected samples, some of which were deleted.
-func (l *Leader) RecountKept(campaign string) { delete(l.kept, campaign) }
+func (l *Leader) RecountKept(campaign string) { delete(l.keptRejections, campaign) }

@@ -19,28 +19,29 @@ type session struct {
 	id     string
 	worker loop.Worker
 	since  time.Time
-	// free is the number of further units that the worker has requested, and most its request when it held none. waits
-	// means that the session is in Leader.idle.
-	free, most int
-	waits      bool
-	// making maps the worker's leased units to their lease times.
-	making map[loop.Unit]time.Time
+	// requested is the number of further units that the worker has requested, and initialRequest its request when it
+	// held none. idle means that the session is in Leader.idle.
+	requested, initialRequest int
+	idle                      bool
+	// leased maps the worker's leased units to their lease times.
+	leased map[loop.Unit]time.Time
 	// kept are the units that could not be judged, and since when; nil while there are none.
 	kept map[loop.Unit]time.Time
 	// committed and rejected count the samples of its deliveries.
 	committed, rejected uint64
 	throughput          throughput
-	// doubts are the generators for which the worker is suspect; last describes its latest rejection.
-	doubts []health.Change
-	last   string
-	// cards is the worker's latest GPU telemetry, and read is when a reading was last stored.
-	cards []loop.Card
-	read  time.Time
+	// suspicions has the worker's status for each generator for which it is not healthy. lastRejection describes its
+	// latest rejected sample.
+	suspicions    []health.Change
+	lastRejection string
+	// gpus is the worker's latest GPU telemetry, and lastReading is when a reading was last stored.
+	gpus        []loop.Card
+	lastReading time.Time
 	// steered is an operator's decision about the worker.
 	steered state.SteeredWorker
-	// judging are its units at the gates; known means that at least one has been through them.
-	judging map[loop.Unit]bool
-	known   bool
+	// judging are its units at the gates; hasVerdict means that at least one has been through them.
+	judging    map[loop.Unit]bool
+	hasVerdict bool
 	// loading is how many milliseconds its generators have taken to load.
 	loading int64
 }
@@ -63,13 +64,13 @@ func (l *Leader) Join(s *state.State, id string, w loop.Worker, now time.Time) {
 	w.Holds = slices.DeleteFunc(slices.Clone(w.Holds), func(u loop.Unit) bool { return s.JudgeUnit(u).Fresh == 0 })
 	l.countOutputs(s, &w, 1) // before ending the old session, which declared the same outputs
 	if old := l.workers[w.Name]; old != nil {
-		l.end(s, old, now)
+		l.endSession(s, old, now)
 	}
-	joined := &session{id: id, worker: w, since: now, making: make(map[loop.Unit]time.Time), judging: make(map[loop.Unit]bool)}
+	joined := &session{id: id, worker: w, since: now, leased: make(map[loop.Unit]time.Time), judging: make(map[loop.Unit]bool)}
 	l.sessions[id], l.workers[w.Name] = joined, joined
 	l.slots += w.Slots
-	delete(l.absent, w.Name)
-	l.review(s, &w)
+	delete(l.reconnectBy, w.Name)
+	l.recheckCampaigns(s, &w)
 	l.schedule.Join(w, now)
 	l.restoreStatus(joined)
 	joined.steered = s.SteeredWorker(w.Name)
@@ -79,95 +80,95 @@ func (l *Leader) Join(s *state.State, id string, w loop.Worker, now time.Time) {
 // Leave ends a session and returns its worker's name; ok is false if it had already ended. The worker's units are
 // requeued after the reconnect window.
 func (l *Leader) Leave(s *state.State, id string, now time.Time) (worker string, ok bool) {
-	from := l.sessions[id]
-	if from == nil {
+	sess := l.sessions[id]
+	if sess == nil {
 		return "", false
 	}
-	l.end(s, from, now)
-	if l.schedule.Makes(from.worker.Name) {
-		gone := absence{from.worker.Name, now.Add(l.o.ReconnectWindow)}
-		l.away, l.absent[gone.worker] = append(l.away, gone), gone.until
+	l.endSession(s, sess, now)
+	if l.schedule.Makes(sess.worker.Name) {
+		entry := absence{sess.worker.Name, now.Add(l.options.ReconnectWindow)}
+		l.disconnected, l.reconnectBy[entry.worker] = append(l.disconnected, entry), entry.until
 	} else {
-		l.schedule.Leave(from.worker.Name, now)
+		l.schedule.Leave(sess.worker.Name, now)
 		l.wants.Hand = true
 	}
-	return from.worker.Name, true
+	return sess.worker.Name, true
 }
 
-// end removes a session and charges for the units that its worker may have started: one per slot.
-func (l *Leader) end(s *state.State, from *session, now time.Time) {
-	units := slices.SortedFunc(maps.Keys(from.making), func(a, b loop.Unit) int {
-		return cmp.Or(from.making[a].Compare(from.making[b]), cmp.Compare(a.ID(), b.ID()))
+// endSession removes a session and charges for the units that its worker may have started: one per slot.
+func (l *Leader) endSession(s *state.State, sess *session, now time.Time) {
+	units := slices.SortedFunc(maps.Keys(sess.leased), func(a, b loop.Unit) int {
+		return cmp.Or(sess.leased[a].Compare(sess.leased[b]), cmp.Compare(a.ID(), b.ID()))
 	})
-	for _, u := range units[:min(len(units), from.worker.Slots)] {
-		l.chargeTime(s, from, u, now)
+	for _, u := range units[:min(len(units), sess.worker.Slots)] {
+		l.chargeTime(s, sess, u, now)
 	}
-	l.machines.Left(from.worker.Name)
-	delete(l.sessions, from.id)
-	delete(l.workers, from.worker.Name)
-	l.releaseGPUs(from, nil)
-	l.slots -= from.worker.Slots
-	l.countOutputs(s, &from.worker, -1)
-	l.review(s, &from.worker)
+	l.health.Left(sess.worker.Name)
+	delete(l.sessions, sess.id)
+	delete(l.workers, sess.worker.Name)
+	l.releaseGPUs(sess, nil)
+	l.slots -= sess.worker.Slots
+	l.countOutputs(s, &sess.worker, -1)
+	l.recheckCampaigns(s, &sess.worker)
 }
 
 // Ask records a worker's request for free more units; 0 cancels its outstanding requests. It returns the leases
 // granted immediately; ok is false if the session has ended.
 func (l *Leader) Ask(id string, free int, now time.Time) (out Handout, ok bool) {
-	from := l.sessions[id]
-	if from == nil {
+	sess := l.sessions[id]
+	if sess == nil {
 		return Handout{}, false
 	}
-	out.Worker = from.worker.Name
-	if from.free += free; free == 0 {
-		from.free = 0
+	out.Worker = sess.worker.Name
+	if sess.requested += free; free == 0 {
+		sess.requested = 0
 	} else {
-		if len(from.making)+len(from.judging) == 0 {
-			from.most = from.free
+		if len(sess.leased)+len(sess.judging) == 0 {
+			sess.initialRequest = sess.requested
 		}
-		out.Leases = l.serve(from, now)
+		out.Leases = l.grantLeases(sess, now)
 	}
 	return out, true
 }
 
-// serve grants a session the leases available now, and adds it to the idle list if it has capacity left.
-func (l *Leader) serve(to *session, now time.Time) []loop.Lease {
-	room := l.leaseLimit(to)
+// grantLeases grants a session the leases available now, and adds it to the idle list if it has capacity left.
+func (l *Leader) grantLeases(sess *session, now time.Time) []loop.Lease {
+	limit := l.leaseLimit(sess)
 	if l.schedule.Plans(now) {
-		room = 0
+		limit = 0
 	}
-	if room < to.free { // this limit can change without the schedule's knowledge
+	if limit < sess.requested { // this limit can change without the schedule's knowledge
 		l.schedule.Unasked()
 	}
-	leases := l.schedule.Next(to.worker.Name, room, now)
-	to.free -= len(leases)
-	low := room > len(leases)
-	if low {
-		for _, g := range to.worker.Generators {
-			l.wanting[g.Name] = true
+	leases := l.schedule.Next(sess.worker.Name, limit, now)
+	sess.requested -= len(leases)
+	needsReserve := limit > len(leases)
+	if needsReserve {
+		for _, g := range sess.worker.Generators {
+			l.starvedGenerators[g.Name] = true
 		}
 	}
 	var at schedule.Place
 	for _, lease := range leases {
-		to.making[lease.Unit] = now
-		if late := l.Overtakes(lease.Unit, to.worker.Name); late != "" {
-			l.note("speculative execution: a straggler's unit was leased to a second worker", "unit", lease.Unit.ID(), "worker", to.worker.Name, "late", late)
+		sess.leased[lease.Unit] = now
+		if straggler := l.Overtakes(lease.Unit, sess.worker.Name); straggler != "" {
+			l.logLine("speculative execution: a straggler's unit was leased to a second worker", "unit", lease.Unit.ID(), "worker", sess.worker.Name, "late", straggler)
 		}
-		delete(l.meters.charged, workerUnit{to.worker.Name, lease.Unit}) // regenerating it is charged anew
+		delete(l.meters.charged, workerUnit{sess.worker.Name, lease.Unit}) // regenerating it is charged anew
 		if next := schedule.PlaceOf(lease.Unit); next != at {
 			at = next
-			low = low || l.extends(at) > 0
+			needsReserve = needsReserve || l.nextReservation(at) > 0
 			l.limitStaging(at.Campaign)
 		}
 	}
-	l.wants.Reserve = l.wants.Reserve || low
-	if to.free > 0 && !to.waits {
-		to.waits = true
+	l.wants.Reserve = l.wants.Reserve || needsReserve
+	if sess.requested > 0 && !sess.idle {
+		sess.idle = true
 		// Hand does not prune the idle list while there is nothing to lease, so drop ended sessions here.
 		if len(l.idle) > 2*len(l.sessions) {
 			l.idle = slices.DeleteFunc(l.idle, func(s *session) bool { return l.sessions[s.id] != s })
 		}
-		l.idle = append(l.idle, to)
+		l.idle = append(l.idle, sess)
 	}
 	return leases
 }
@@ -176,17 +177,17 @@ func (l *Leader) serve(to *session, now time.Time) []loop.Lease {
 func (l *Leader) Hand(now time.Time) (out []Handout) {
 	waiting, limited := l.idle, false
 	l.idle = nil
-	for i, to := range waiting {
+	for i, sess := range waiting {
 		if !l.schedule.Ready() || l.schedule.Plans(now) {
 			l.idle = append(l.idle, waiting[i:]...)
 			return out
 		}
-		if to.waits = false; l.sessions[to.id] != to || to.free == 0 {
+		if sess.idle = false; l.sessions[sess.id] != sess || sess.requested == 0 {
 			continue
 		}
-		limited = limited || l.leaseLimit(to) < to.free
-		if leases := l.serve(to, now); len(leases) > 0 {
-			out = append(out, Handout{to.worker.Name, leases})
+		limited = limited || l.leaseLimit(sess) < sess.requested
+		if leases := l.grantLeases(sess, now); len(leases) > 0 {
+			out = append(out, Handout{sess.worker.Name, leases})
 		}
 	}
 	if !limited {
@@ -261,31 +262,31 @@ func (l *Leader) LoadedGenerators(worker string) []loop.Generator {
 }
 
 func (s *session) describe(w *Worker) {
-	*w = Worker{Worker: s.worker, Since: s.since, Making: len(s.making), Committed: s.committed, Rejected: s.rejected, Loading: s.loading, Cards: s.cards,
+	*w = Worker{Worker: s.worker, Since: s.since, Making: len(s.leased), Committed: s.committed, Rejected: s.rejected, Loading: s.loading, Cards: s.gpus,
 		throughput: s.throughput}
 	for _, g := range s.worker.Generators {
-		if s.lacks(g.Name) {
+		if s.lacksMemory(g.Name) {
 			w.Lacks = append(w.Lacks, g.Name)
 		}
 	}
 	worst := health.Sound
-	for _, d := range s.doubts {
+	for _, d := range s.suspicions {
 		if d.Standing > worst {
 			worst = d.Standing
 			w.Standing, w.Why, w.StandsSince, w.Until = d.Standing.String(), d.Why, d.At, d.Until
-			if d.Why != "" && s.last != "" {
-				w.Why += ", " + s.last
+			if d.Why != "" && s.lastRejection != "" {
+				w.Why += ", " + s.lastRejection
 			}
 		}
 	}
-	if by := &s.steered; by.Bars(s.worker.Process) {
-		w.Standing, w.Why = by.To.String(), strings.Trim(by.Author+": "+by.Reason, ": ")
-		w.StandsSince, w.Until = time.UnixMicro(by.At), time.Time{}
+	if steered := &s.steered; steered.Bars(s.worker.Process) {
+		w.Standing, w.Why = steered.To.String(), strings.Trim(steered.Author+": "+steered.Reason, ": ")
+		w.StandsSince, w.Until = time.UnixMicro(steered.At), time.Time{}
 	}
 }
 
-// has reports whether a worker that is connected, and not held, has the generator.
-func (l *Leader) has(generator string) bool {
+// hasWorkerFor reports whether a worker that is connected, and not held, has the generator.
+func (l *Leader) hasWorkerFor(generator string) bool {
 	if len(l.outputs[generator]) == 0 { // no session has it
 		return false
 	}

@@ -10,9 +10,9 @@ const sizeWindow = 1024
 type staging struct {
 	// bytes is the size of its deliveries in the gate queue.
 	bytes int64
-	// mean is the moving average of its sample size, over seen samples.
-	mean float64
-	seen int
+	// mean is the moving average of its sample size, over count samples.
+	mean  float64
+	count int
 }
 
 // Staging describes a campaign's use of staging space, in bytes.
@@ -40,11 +40,11 @@ func (d *Delivery) size() (bytes int64) {
 }
 
 // countStaged records that a delivery has entered its campaign's gate queue.
-func (l *Leader) countStaged(known *campaignInfo, d *Delivery) {
-	size, n, s := d.size(), d.Unit.Count, &known.staging
+func (l *Leader) countStaged(info *campaignInfo, d *Delivery) {
+	size, n, s := d.size(), d.Unit.Count, &info.staging
 	s.bytes += size
-	s.seen = min(s.seen+n, sizeWindow)
-	s.mean += (float64(size) - float64(n)*s.mean) / float64(s.seen)
+	s.count = min(s.count+n, sizeWindow)
+	s.mean += (float64(size) - float64(n)*s.mean) / float64(s.count)
 	if d.Direct {
 		l.delivered.Direct += uint64(size)
 	} else {
@@ -54,10 +54,10 @@ func (l *Leader) countStaged(known *campaignInfo, d *Delivery) {
 
 // Staging returns a campaign's use of staging space. Leased samples count, since nothing can stop their upload.
 func (l *Leader) Staging(campaign string) Staging {
-	out := Staging{Limit: l.o.StagingLimit}
-	if known := l.campaignInfos[campaign]; known != nil {
-		leased := max(0, int64(l.schedule.Flying(campaign))-int64(known.queued))
-		out.Staged, out.Leased = known.staging.bytes, int64(float64(leased)*known.staging.mean)
+	out := Staging{Limit: l.options.StagingLimit}
+	if info := l.campaignInfos[campaign]; info != nil {
+		leased := max(0, int64(l.schedule.Flying(campaign))-int64(info.queued))
+		out.Staged, out.Leased = info.staging.bytes, int64(float64(leased)*info.staging.mean)
 	}
 	return out
 }
@@ -87,7 +87,7 @@ func (l *Leader) CanWait(batch []*Delivery) bool {
 	for _, d := range batch {
 		j, from := &d.Judged, l.sessions[d.Session]
 		pooled := len(j.Samples) > 0 && j.Samples[0].Judge != ""
-		if !d.Direct || !pooled && d.Unit.Count < LargeUnit || from == nil || !from.known || len(from.doubts) > 0 || l.schedule.Rests(d.Unit.Campaign) {
+		if !d.Direct || !pooled && d.Unit.Count < LargeUnit || from == nil || !from.hasVerdict || len(from.suspicions) > 0 || l.schedule.Rests(d.Unit.Campaign) {
 			return false
 		}
 		samples[d.Unit.Campaign] += uint64(d.Unit.Count)

@@ -13,16 +13,16 @@ import (
 
 // How long a campaign may make no progress before it is stalled.
 const (
-	// stepFailsFor: its steps between rounds keep failing.
-	stepFailsFor = 10 * time.Second
-	// stepRunsFor: one step does not return. A step may read every sample, so each adds stepPerSample.
-	stepRunsFor, stepPerSample = 10 * time.Minute, 60 * time.Microsecond
-	// unitsFailFor: its units keep failing, at the generator, the gates or the lake.
-	unitsFailFor = time.Minute
-	// rateLimitedFor: its generator waits for an outside service.
-	rateLimitedFor = 5 * time.Minute
-	// idleFor: the cause is unknown. untimedIdleFor applies instead until its first commit.
-	idleFor, untimedIdleFor = 15 * time.Minute, time.Hour
+	// stepFailureTimeout: its steps between rounds keep failing.
+	stepFailureTimeout = 10 * time.Second
+	// stepTimeout: one step does not return. A step may read every sample, so each adds stepPerSample.
+	stepTimeout, stepPerSample = 10 * time.Minute, 60 * time.Microsecond
+	// unitFailureTimeout: its units keep failing, at the generator, the gates or the lake.
+	unitFailureTimeout = time.Minute
+	// rateLimitTimeout: its generator waits for an outside service.
+	rateLimitTimeout = 5 * time.Minute
+	// idleTimeout: the cause is unknown. firstCommitTimeout applies instead until its first commit.
+	idleTimeout, firstCommitTimeout = 15 * time.Minute, time.Hour
 	// slowUnits extends the limits on units for a slow generator, to this many times the duration of a unit.
 	slowUnits = 5
 )
@@ -32,8 +32,8 @@ type stepStatus struct {
 	// action is the step in progress, which began at began.
 	action Action
 	began  time.Time
-	// trouble is the error of the last step. The first step failed at firstFailure.
-	trouble                   string
+	// lastError is the error of the last step. The first step failed at firstFailure.
+	lastError                 string
 	firstFailure, lastFailure time.Time
 }
 
@@ -58,14 +58,14 @@ func (l *Leader) Stepping(campaign string, action Action, now time.Time) {
 
 // Stuck records why a campaign's last step failed. No retry fixes an invalid tilt_by, so [Leader.Pauses] pauses that
 // campaign.
-func (l *Leader) Stuck(campaign string, why error, now time.Time) {
+func (l *Leader) Stuck(campaign string, cause error, now time.Time) {
 	last := l.steps[campaign]
-	if last.trouble != why.Error() {
-		l.note("cannot advance campaign; retrying", "campaign", campaign, "error", why)
+	if last.lastError != cause.Error() {
+		l.logLine("cannot advance campaign; retrying", "campaign", campaign, "error", cause)
 	}
-	l.steps[campaign] = stepStatus{trouble: why.Error(), firstFailure: cmp.Or(last.firstFailure, now), lastFailure: now}
-	if invalid, ok := errors.AsType[*loop.Error](why); ok && invalid.Field == "tilt_by" && l.campaignInfos[campaign] != nil {
-		l.campaignInfos[campaign].pause = fmt.Sprintf("%.250s", invalid) // fits a reason
+	l.steps[campaign] = stepStatus{lastError: cause.Error(), firstFailure: cmp.Or(last.firstFailure, now), lastFailure: now}
+	if invalid, ok := errors.AsType[*loop.Error](cause); ok && invalid.Field == "tilt_by" && l.campaignInfos[campaign] != nil {
+		l.campaignInfos[campaign].pauseReason = fmt.Sprintf("%.250s", invalid) // fits a reason
 	}
 }
 
@@ -75,16 +75,16 @@ func (l *Leader) Unstuck(campaign string) { delete(l.steps, campaign) }
 // recordFailure records that a unit could not be generated, judged or stored.
 func (l *Leader) recordFailure(u loop.Unit, problem string, now time.Time) {
 	l.failures[u.Campaign] = failure{u, problem}
-	if known := l.campaignInfos[u.Campaign]; known != nil {
-		known.progress.firstFailure, known.progress.lastFailure = cmp.Or(known.progress.firstFailure, now), now
+	if info := l.campaignInfos[u.Campaign]; info != nil {
+		info.progress.firstFailure, info.progress.lastFailure = cmp.Or(info.progress.firstFailure, now), now
 	}
 }
 
-// excuseIdle restarts the clock of a campaign that is not expected to commit: it has no open round, is paused, lacks a
+// resetIdleTimer restarts the clock of a campaign that is not expected to commit: it has no open round, is paused, lacks a
 // worker, or its workers serve other campaigns first.
-func (l *Leader) excuseIdle(s *state.State, known *campaignInfo, now time.Time) {
-	c, p := known.campaign, &known.progress
-	if steered, _ := s.Steered(c.Name); len(known.open) == 0 || p.at.IsZero() || steered.To == state.Paused || !l.has(c.Generator) {
+func (l *Leader) resetIdleTimer(s *state.State, info *campaignInfo, now time.Time) {
+	c, p := info.campaign, &info.progress
+	if steered, _ := s.Steered(c.Name); len(info.open) == 0 || p.at.IsZero() || steered.To == state.Paused || !l.hasWorkerFor(c.Generator) {
 		*p = progress{at: now}
 	} else if p.lastFailure.IsZero() && l.InFlight(s, c.Name) == [3]uint64{} && l.busy(c.Generator) {
 		p.at = now
@@ -93,8 +93,8 @@ func (l *Leader) excuseIdle(s *state.State, known *campaignInfo, now time.Time) 
 
 // busy reports whether a worker that has a generator is working on a unit.
 func (l *Leader) busy(generator string) bool {
-	for _, from := range l.sessions {
-		if len(from.making)+len(from.judging) > 0 && slices.ContainsFunc(from.worker.Generators, func(g loop.Generator) bool { return g.Name == generator }) {
+	for _, sess := range l.sessions {
+		if len(sess.leased)+len(sess.judging) > 0 && slices.ContainsFunc(sess.worker.Generators, func(g loop.Generator) bool { return g.Name == generator }) {
 			return true
 		}
 	}
@@ -105,43 +105,43 @@ func (l *Leader) busy(generator string) bool {
 // for a person or for its turn. Status, the attention list, webhooks, metrics and ETAs all depend on this one answer.
 func (l *Leader) Stalled(s *state.State, c *state.Campaign, now time.Time) string {
 	name := c.Campaign.Name
-	step, known := l.steps[name], l.campaignInfos[name]
+	step, info := l.steps[name], l.campaignInfos[name]
 	switch took := now.Sub(step.began); {
 	case c.State == state.Paused:
 		return ""
-	case step.lastFailure.Sub(step.firstFailure) >= stepFailsFor:
-		return step.trouble
-	case stepNames[step.action] != "" && took >= stepRunsFor+time.Duration(c.Total.Committed)*stepPerSample:
+	case step.lastFailure.Sub(step.firstFailure) >= stepFailureTimeout:
+		return step.lastError
+	case stepNames[step.action] != "" && took >= stepTimeout+time.Duration(c.Total.Committed)*stepPerSample:
 		return fmt.Sprintf("it has been %s for %d min; check the leader's access to the lake", stepNames[step.action], took/time.Minute)
-	case c.State != state.Running || c.Total.Pending == 0 || known == nil:
+	case c.State != state.Running || c.Total.Pending == 0 || info == nil:
 		return ""
 	}
-	by := l.Obstacles(s, c.Campaign)
+	obstacles := l.Obstacles(s, c.Campaign)
 	switch {
-	case by.Ungated != "" || by.Unfit != "":
-		return cmp.Or(by.Ungated, by.Unfit)
-	case by.Unjudged != "":
-		return "its gates cannot run: " + by.Unjudged
-	case !by.Maker:
+	case obstacles.Ungated != "" || obstacles.Unfit != "":
+		return cmp.Or(obstacles.Ungated, obstacles.Unfit)
+	case obstacles.Unjudged != "":
+		return "its gates cannot run: " + obstacles.Unjudged
+	case !obstacles.Maker:
 		return "no connected worker has generator " + c.Campaign.Generator
 	}
-	p, unit, limit := known.progress, known.unitTime, untimedIdleFor
-	if made := c.Total.Committed + c.Total.Rejected; made > 0 { // a new leader has timed no unit, but knows the time per sample
-		unit, limit = max(unit, time.Duration(c.Spent.Millis/made)*time.Millisecond), idleFor
+	p, unit, limit := info.progress, info.unitTime, firstCommitTimeout
+	if attempts := c.Total.Committed + c.Total.Rejected; attempts > 0 { // a new leader has timed no unit, but knows the time per sample
+		unit, limit = max(unit, time.Duration(c.Spent.Millis/attempts)*time.Millisecond), idleTimeout
 	}
 	idle := now.Sub(cmp.Or(p.at, now))
-	if known.failing != nil { // the problem includes the generator's output
-		by.Problem = summarise(by.Problem)
+	if info.failureStreak != nil { // the problem includes the generator's output
+		obstacles.Problem = summarise(obstacles.Problem)
 	}
-	nothing := fmt.Sprintf("no sample was committed for %d min", idle/time.Minute)
-	switch failing := p.lastFailure.Sub(p.firstFailure) >= unitsFailFor && (known.failing == nil || !l.newWorkerIsTrying(name, known.failing)); {
+	noProgress := fmt.Sprintf("no sample was committed for %d min", idle/time.Minute)
+	switch failing := p.lastFailure.Sub(p.firstFailure) >= unitFailureTimeout && (info.failureStreak == nil || !l.newWorkerIsTrying(name, info.failureStreak)); {
 	case idle < slowUnits*unit:
-	case by.RateLimit != "" && idle >= rateLimitedFor:
-		return nothing + ", because a service limits the rate of its generator: " + by.RateLimit
+	case obstacles.RateLimit != "" && idle >= rateLimitTimeout:
+		return noProgress + ", because a service limits the rate of its generator: " + obstacles.RateLimit
 	case failing || !p.lastFailure.IsZero() && idle >= limit:
-		return nothing + "; the last failure: " + by.Problem
+		return noProgress + "; the last failure: " + obstacles.Problem
 	case idle >= limit:
-		return fmt.Sprintf("%s, and no error was reported (%d samples are in flight, %d of them at the gates)", nothing, by.InFlight[0]+by.InFlight[1]+by.InFlight[2], known.queued)
+		return fmt.Sprintf("%s, and no error was reported (%d samples are in flight, %d of them at the gates)", noProgress, obstacles.InFlight[0]+obstacles.InFlight[1]+obstacles.InFlight[2], info.queued)
 	}
 	return ""
 }

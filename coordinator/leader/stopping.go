@@ -14,17 +14,17 @@ type Weighing struct {
 	// Query selects the evidence.
 	Query loop.EvidenceQuery
 
-	c        *Conductor
-	of       string // see Conductor.weighed
-	campaign state.Campaign
-	space    *loop.Space
-	progress loop.Progress
-	// news means that a model was sealed since the campaign's request was last amended.
-	news bool
+	conductor *Conductor
+	key       string // identifies the inputs: see Conductor.lastCheckKey
+	campaign  state.Campaign
+	space     *loop.Space
+	progress  loop.Progress
+	// newModel means that a model was sealed since the campaign's request was last amended.
+	newModel bool
 }
 
-// lookBack returns how many versions of a line the conditions need: the longest plateau plus one, and at least 32.
-func lookBack(c *loop.Campaign) int {
+// versionsNeeded returns how many versions of a line the conditions need: the longest plateau plus one, and at least 32.
+func versionsNeeded(c *loop.Campaign) int {
 	n := 32
 	for i := range c.Until {
 		if p := c.Until[i].Plateau; p != nil {
@@ -34,33 +34,33 @@ func lookBack(c *loop.Campaign) int {
 	return n
 }
 
-// weigh returns the check to run before a campaign's next round, or nil. A check that changed nothing is not repeated
+// stoppingCheck returns the check to run before a campaign's next round, or nil. A check that changed nothing is not repeated
 // until its inputs change, for example by a newly sealed version or a new day.
-func (c *Conductor) weigh(s *state.State, campaign *state.Campaign, models *Models, now time.Time) *Weighing {
-	asked := campaign.Campaign
-	if len(asked.Until) == 0 && asked.Money == 0 {
+func (c *Conductor) stoppingCheck(s *state.State, campaign *state.Campaign, models *Models, now time.Time) *Weighing {
+	spec := campaign.Campaign
+	if len(spec.Until) == 0 && spec.Money == 0 {
 		return nil
 	}
-	w := &Weighing{c: c, campaign: *campaign, progress: ProgressOf(campaign, Day(now))}
-	if v, ok := s.Space(asked.Space, campaign.SpaceVersion); ok {
+	w := &Weighing{conductor: c, campaign: *campaign, progress: ProgressOf(campaign, Day(now))}
+	if v, ok := s.Space(spec.Space, campaign.SpaceVersion); ok {
 		w.space = v.Space
 	}
-	w.Query = EvidenceQuery(s, campaign, &loop.Policy{Window: lookBack(asked)}, models)
+	w.Query = EvidenceQuery(s, campaign, &loop.Policy{Window: versionsNeeded(spec)}, models)
 	amended := int64(0)
 	for i := range campaign.Amendments {
 		if a := &campaign.Amendments[i]; a.Asks() {
 			amended = a.At
 		}
 	}
-	for _, l := range asked.LearnFrom {
+	for _, l := range spec.LearnFrom {
 		sealed := models.Sealed(s, l.ModelLine)
-		w.progress.Lines = append(w.progress.Lines, progressOf(s, asked, l.ModelLine, sealed))
+		w.progress.Lines = append(w.progress.Lines, lineProgress(s, spec, l.ModelLine, sealed))
 		if n := len(sealed); n > 0 && sealed[n-1].At > amended {
-			w.news = true
+			w.newModel = true
 		}
 	}
-	w.of = fmt.Sprint(campaign.Version, campaign.Round, campaign.Total.Committed+campaign.Total.Pending, w.progress.Day, w.Query.Models)
-	if w.of == c.weighed || !w.news && asked.Money == 0 {
+	w.key = fmt.Sprint(campaign.Version, campaign.Round, campaign.Total.Committed+campaign.Total.Pending, w.progress.Day, w.Query.Models)
+	if w.key == c.lastCheckKey || !w.newModel && spec.Money == 0 {
 		return nil
 	}
 	// Spending covers all rounds and all components.
@@ -76,40 +76,40 @@ func (c *Conductor) weigh(s *state.State, campaign *state.Campaign, models *Mode
 // campaign gets one more round, and the conditions are checked again when the model trained on it is sealed. No round
 // exceeds the budget.
 func (w *Weighing) Hold(evidence *loop.Evidence) *state.ExtendCampaign {
-	asked := w.campaign.Campaign
-	Spend(&w.progress, asked, evidence.Made, w.campaign.Spent)
+	spec := w.campaign.Campaign
+	Spend(&w.progress, spec, evidence.Made, w.campaign.Spent)
 	for from := range w.progress.Lines {
 		line := &w.progress.Lines[from]
 		for i := range line.Versions {
 			line.Versions[i].Proportion = evidence.InDeployment(nil, uint8(from), uint8(len(line.Versions)-1-i))
 		}
-		for i := range asked.Until {
-			if f := asked.Until[i].Failure; f != nil {
+		for i := range spec.Until {
+			if f := spec.Until[i].Failure; f != nil {
 				line.Slices[i] = evidence.InDeployment(f.Slice, uint8(from), 0)
 			}
 		}
 	}
-	samples, rounds, why := w.progress.Decided, w.campaign.Round, ""
-	if w.news {
-		if condition, holds := asked.Reached(w.space, w.progress); condition >= 0 {
-			why = fmt.Sprintf("until[%d]: %s", condition, holds)
+	samples, rounds, reason := w.progress.Decided, w.campaign.Round, ""
+	if w.newModel {
+		if condition, description := spec.Reached(w.space, w.progress); condition >= 0 {
+			reason = fmt.Sprintf("until[%d]: %s", condition, description)
 		}
 	}
-	if why == "" && len(w.campaign.Amendments) < state.MaxAmendments/2 { // the rest is reserved for users and the final stop
-		samples, rounds, why = asked.Afford(&w.progress, w.campaign.Wanted)
+	if reason == "" && len(w.campaign.Amendments) < state.MaxAmendments/2 { // the rest is reserved for users and the final stop
+		samples, rounds, reason = spec.Afford(&w.progress, w.campaign.Wanted)
 	}
-	if why == "" {
-		w.c.weighed = w.of
+	if reason == "" {
+		w.conductor.lastCheckKey = w.key
 		return nil
 	}
-	return &state.ExtendCampaign{Campaign: asked.Name, Version: w.campaign.Version, Samples: samples, Rounds: rounds, Author: state.Hone, Reason: why}
+	return &state.ExtendCampaign{Campaign: spec.Name, Version: w.campaign.Version, Samples: samples, Rounds: rounds, Author: state.Hone, Reason: reason}
 }
 
-// progressOf returns the campaign's number of training samples at the time each of a line's newest versions was
+// lineProgress returns the campaign's number of training samples at the time each of a line's newest versions was
 // sealed.
-func progressOf(s *state.State, campaign *loop.Campaign, line string, sealed []state.ModelVersion) loop.ProgressLine {
+func lineProgress(s *state.State, campaign *loop.Campaign, line string, sealed []state.ModelVersion) loop.ProgressLine {
 	out := loop.ProgressLine{Name: line, Slices: map[int]loop.Proportion{}}
-	for _, v := range sealed[max(0, len(sealed)-lookBack(campaign)):] {
+	for _, v := range sealed[max(0, len(sealed)-versionsNeeded(campaign)):] {
 		var version loop.VersionProgress
 		for _, r := range s.Rounds(campaign.Name) {
 			if d, ok := s.Dataset(campaign.Name, r.Decided.Round.Number); ok && d.At <= v.At {

@@ -28,13 +28,13 @@ type campaignInfo struct {
 	unitTime        time.Duration
 	staging         staging
 	throughput      throughput
-	// failing is nil unless its last unit failed.
-	failing *failing
+	// failureStreak is nil unless its last unit failed.
+	failureStreak *failureStreak
 	// rateLimit is zero unless its generator has recently waited for an outside service.
 	rateLimit rateLimit
-	// pause is the reason to pause it because of an error that no retry fixes, or "".
-	pause    string
-	progress progress
+	// pauseReason is the reason to pause it because of an error that no retry fixes, or "".
+	pauseReason string
+	progress    progress
 	// sticky are the sticky factors of the space of round stickyRound.
 	sticky      []int
 	stickyRound int
@@ -50,10 +50,10 @@ type place struct {
 	usage     bool
 	unitSize  int
 	quota     uint64
-	// rules are the campaign's, and own the settings that they give the component.
-	rules    loop.SettingsRules
-	own      loop.Settings
-	reserved uint64
+	// rules are the campaign's settings rules, and ownSettings the settings that they give the component.
+	rules       loop.SettingsRules
+	ownSettings loop.Settings
+	reserved    uint64
 	// offered is the index up to which open runs have been offered to the schedule.
 	offered uint64
 	// inherited is the reservation at the start of the term. Open indices below it may be held by the previous
@@ -63,7 +63,7 @@ type place struct {
 
 // Begin loads all campaigns from state at the start of the term.
 func (l *Leader) Begin(s *state.State, now time.Time) {
-	l.window = now.Add(l.o.ReconnectWindow)
+	l.inheritUntil = now.Add(l.options.ReconnectWindow)
 	for _, c := range s.Campaigns() {
 		l.campaignInfos[c.Campaign.Name] = &campaignInfo{campaign: c.Campaign}
 		l.scan(s, c.Campaign.Name, true, now)
@@ -75,23 +75,23 @@ func (l *Leader) Begin(s *state.State, now time.Time) {
 // Survey rescans a campaign that a log entry has changed, and offers its newly reserved indices to the schedule.
 // reopened means that settled indices have become open again.
 func (l *Leader) Survey(s *state.State, name string, reopened bool, now time.Time) {
-	known := l.campaignInfos[name]
-	if known == nil {
+	info := l.campaignInfos[name]
+	if info == nil {
 		c, ok := s.Campaign(name)
 		if !ok {
 			return
 		}
-		known = &campaignInfo{campaign: c.Campaign}
-		l.campaignInfos[name] = known
+		info = &campaignInfo{campaign: c.Campaign}
+		l.campaignInfos[name] = info
 	}
 	if reopened && !fault.Planted("lease replacements without admission") || slices.Contains(l.overBudget, name) {
 		l.OverBudget(s, now)
 	}
 	if reopened {
 		// Offers are idempotent, so offer everything again.
-		known.open = known.open[:0]
-		for n := range known.rounds {
-			known.open = append(known.open, n+1)
+		info.open = info.open[:0]
+		for n := range info.rounds {
+			info.open = append(info.open, n+1)
 		}
 		for at, p := range l.places {
 			if at.Campaign == name {
@@ -105,68 +105,68 @@ func (l *Leader) Survey(s *state.State, name string, reopened bool, now time.Tim
 }
 
 // scan reads a campaign's new and open rounds, and reports whether anything was offered.
-func (l *Leader) scan(s *state.State, name string, inherit bool, now time.Time) (news bool) {
-	known := l.campaignInfos[name]
+func (l *Leader) scan(s *state.State, name string, inherit bool, now time.Time) (offered bool) {
+	info := l.campaignInfos[name]
 	l.updateLeasing(s, name)
-	for round, more := s.Round(name, known.rounds+1); more; round, more = s.Round(name, known.rounds+1) {
-		known.rounds++
-		known.open = append(known.open, known.rounds)
+	for round, more := s.Round(name, info.rounds+1); more; round, more = s.Round(name, info.rounds+1) {
+		info.rounds++
+		info.open = append(info.open, info.rounds)
 		for i := range round.Components {
 			if p := &round.Components[i]; p.Domain == loop.Train {
-				known.decided += p.Quota
+				info.decided += p.Quota
 			}
 		}
 	}
-	left := uint64(0)
-	known.open = slices.DeleteFunc(known.open, func(number int) bool {
+	remaining := uint64(0)
+	info.open = slices.DeleteFunc(info.open, func(number int) bool {
 		round, _ := s.Round(name, number)
 		for i := range round.Components {
 			p := &round.Components[i]
-			left += p.Pending
+			remaining += p.Pending
 			at := schedule.Place{Campaign: name, Round: number, Domain: p.Domain, Component: p.Component}
 			if round.Terminal {
 				delete(l.places, at)
 				// Drop the indices that were given up.
 				l.schedule.Done(loop.Unit{Campaign: name, Round: number, Domain: p.Domain, Component: p.Component, Attempt: loop.MaxAttempt, Count: int(p.Quota)}, now)
 			} else {
-				news = l.scanPlace(s, at, known.campaign, p, inherit, now) || news
+				offered = l.scanPlace(s, at, info.campaign, p, inherit, now) || offered
 			}
 		}
 		return round.Terminal
 	})
-	l.agree(s, known, left, now)
-	if len(known.open) == 0 {
-		l.machines.Forget(name)
+	l.updateTerms(s, info, remaining, now)
+	if len(info.open) == 0 {
+		l.health.Forget(name)
 		if steered, _ := s.Steered(name); steered.To == state.Closed {
 			l.schedule.Drop(name) // its remaining work is not needed
 		}
 	}
-	return news
+	return offered
 }
 
-// agree passes a campaign's terms and remaining work to the schedule.
-func (l *Leader) agree(s *state.State, known *campaignInfo, left uint64, now time.Time) {
-	priority, deadline := s.Terms(known.campaign.Name)
-	terms := schedule.Terms{Priority: int(priority), Left: left}
+// updateTerms passes a campaign's terms and remaining work to the schedule.
+func (l *Leader) updateTerms(s *state.State, info *campaignInfo, remaining uint64, now time.Time) {
+	priority, deadline := s.Terms(info.campaign.Name)
+	terms := schedule.Terms{Priority: int(priority), Left: remaining}
 	if deadline > 0 {
 		terms.Deadline = time.UnixMicro(deadline)
 	}
-	if asked, ok := s.Asked(known.campaign.Name); ok {
-		terms.Later = uint64(max(0, asked.Rounds-known.rounds)) * asked.Evaluation.Samples()
-		if asked.Samples > known.decided {
-			terms.Later += asked.Samples - known.decided
+	if spec, ok := s.Asked(info.campaign.Name); ok {
+		terms.Later = uint64(max(0, spec.Rounds-info.rounds)) * spec.Evaluation.Samples()
+		if spec.Samples > info.decided {
+			terms.Later += spec.Samples - info.decided
 		}
 	}
-	if terms != known.terms {
-		if terms.Priority != known.terms.Priority || !terms.Deadline.Equal(known.terms.Deadline) {
+	if terms != info.terms {
+		if terms.Priority != info.terms.Priority || !terms.Deadline.Equal(info.terms.Deadline) {
 			l.outlook = nil
 		}
-		known.terms = terms
-		l.schedule.Agree(known.campaign.Name, terms, now)
+		info.terms = terms
+		l.schedule.Agree(info.campaign.Name, terms, now)
 	}
 }
 
-func (l *Leader) scanPlace(s *state.State, at schedule.Place, campaign *loop.Campaign, progress *state.Progress, inherit bool, now time.Time) (news bool) {
+func (l *Leader) scanPlace(s *state.State, at schedule.Place, campaign *loop.Campaign, progress *state.Progress, inherit bool, now time.Time) (offered bool) {
 	p := l.places[at]
 	if p == nil {
 		p = &place{generator: campaign.Generator, version: campaign.GeneratorVersion, settings: campaign.Settings, unitSize: campaign.UnitSize}
@@ -175,7 +175,7 @@ func (l *Leader) scanPlace(s *state.State, at schedule.Place, campaign *loop.Cam
 		if v, ok := s.Space(campaign.Space, round.Decided.Round.SpaceVersion); ok {
 			p.assets = v.Space.Assets != nil
 		}
-		p.rules, p.own = campaign.SettingsFor, campaign.SettingsFor.Within(campaign.Settings, round.Decided.Round.Find(at.Domain, at.Component))
+		p.rules, p.ownSettings = campaign.SettingsFor, campaign.SettingsFor.Within(campaign.Settings, round.Decided.Round.Find(at.Domain, at.Component))
 		if inherit && !fault.Planted("lease below reserved too early") {
 			p.offered, p.inherited = progress.Reserved, progress.Reserved
 		}
@@ -191,25 +191,25 @@ func (l *Leader) scanPlace(s *state.State, at schedule.Place, campaign *loop.Cam
 }
 
 // updateLeasing suspends or resumes leasing for a campaign, and updates its budget. Leasing is suspended if the
-// campaign is paused, closed or over budget, its breaker is open, it is under backpressure, no judge has its gates, or its generator
-// cannot serve it.
+// campaign is paused, closed or over budget, its breaker is open, it is under backpressure, neither the server nor a
+// gate machine has its gates, or its generator cannot serve it.
 func (l *Leader) updateLeasing(s *state.State, name string) {
 	if fault.Planted("lease of a paused campaign") {
 		return
 	}
 	if steered, _ := s.Steered(name); steered.To == state.Paused || steered.To == state.Closed || slices.Contains(l.overBudget, name) ||
-		l.breakerOpen(name) || l.throttled(name) || l.missingGate(s, name) != "" || l.unfit(s, name) != nil {
+		l.breakerOpen(name) || l.throttled(name) || l.missingGate(s, name) != "" || l.checkFit(s, name) != nil {
 		l.schedule.Hold(name)
 	} else {
 		l.wakeIfResumed(name, func() { l.schedule.Release(name) })
 	}
-	l.afford(s, name)
+	l.updateAllowance(s, name)
 }
 
 // wakeIfResumed calls do, and requests a call of Hand if that resumes leasing for the campaign.
 func (l *Leader) wakeIfResumed(campaign string, do func()) {
-	rested := l.schedule.Rests(campaign)
-	if do(); rested && !l.schedule.Rests(campaign) {
+	wasSuspended := l.schedule.Rests(campaign)
+	if do(); wasSuspended && !l.schedule.Rests(campaign) {
 		l.wants.Hand = true
 	}
 }
@@ -227,7 +227,7 @@ func (l *Leader) offer(s *state.State, at schedule.Place, p *place, first, end u
 				return
 			}
 			count := min(uint64(u.Count), end-u.First)
-			l.schedule.Offer(schedule.Run{Place: at, Attempt: u.Attempt, First: u.First, Count: count, Rules: p.rules, Own: p.own,
+			l.schedule.Offer(schedule.Run{Place: at, Attempt: u.Attempt, First: u.First, Count: count, Rules: p.rules, Own: p.ownSettings,
 				Generator: p.generator, Version: p.version, Settings: p.settings, Tilted: p.tilted, Assets: p.assets, Usage: p.usage, UnitSize: p.unitSize, Avoid: avoid}, now)
 			first = u.First + count
 		}
@@ -239,20 +239,20 @@ func (l *Leader) offer(s *state.State, at schedule.Place, p *place, first, end u
 
 // offerUnit offers the open indices of a returned unit. Its stale indices are at a later attempt, which a worker of
 // the previous leader may hold, so like all inherited indices they wait for the reconnect window (C2).
-func (l *Leader) offerUnit(s *state.State, u loop.Unit, standing loop.Standing, avoid string, now time.Time) {
+func (l *Leader) offerUnit(s *state.State, u loop.Unit, status loop.Standing, avoid string, now time.Time) {
 	at := schedule.PlaceOf(u)
 	if p := l.places[at]; p != nil {
 		first := u.First
-		if standing.Stale > 0 {
+		if status.Stale > 0 {
 			first = max(first, p.inherited)
 		}
 		l.offer(s, at, p, first, min(p.reserved, u.First+uint64(u.Count)), avoid, now)
 	}
 }
 
-// release offers the inherited indices that no worker has announced (C2).
-func (l *Leader) release(s *state.State, now time.Time) {
-	for _, at := range l.sorted() { // the round that is offered first is leased first
+// offerInherited offers the inherited indices that no worker has announced (C2).
+func (l *Leader) offerInherited(s *state.State, now time.Time) {
+	for _, at := range l.sortedPlaces() { // the round that is offered first is leased first
 		if p := l.places[at]; p.inherited > 0 {
 			l.offer(s, at, p, 0, p.inherited, "", now)
 			p.inherited = 0
@@ -260,8 +260,8 @@ func (l *Leader) release(s *state.State, now time.Time) {
 	}
 }
 
-// sorted returns the places in order.
-func (l *Leader) sorted() []schedule.Place {
+// sortedPlaces returns the places in order.
+func (l *Leader) sortedPlaces() []schedule.Place {
 	all := make([]schedule.Place, 0, len(l.places))
 	for at := range l.places {
 		all = append(all, at)

@@ -44,8 +44,8 @@ func (t *throughput) perSecond(now time.Time) float64 {
 
 // Throughput returns a campaign's commits per second in the last minute.
 func (l *Leader) Throughput(campaign string, now time.Time) float64 {
-	if known := l.campaignInfos[campaign]; known != nil {
-		return known.throughput.perSecond(now)
+	if info := l.campaignInfos[campaign]; info != nil {
+		return info.throughput.perSecond(now)
 	}
 	return 0
 }

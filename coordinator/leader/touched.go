@@ -18,67 +18,67 @@ func (t *Touched) Any() bool { return t.All || len(t.Campaigns) > 0 }
 // Note records an entry's changes, given the event that Apply returned for each of its commands.
 func (t *Touched) Note(e *state.Entry, events []state.Event) {
 	for i := range e.Commands {
-		t.command(&e.Commands[i], events[i])
+		t.noteCommand(&e.Commands[i], events[i])
 	}
 }
 
-func (t *Touched) command(c *state.Command, event state.Event) {
+func (t *Touched) noteCommand(c *state.Command, event state.Event) {
 	switch e := event.(type) {
 	case state.CampaignCreated:
-		t.campaign(e.Name, false)
+		t.touch(e.Name, false)
 	case state.CampaignSteered:
-		t.campaign(e.Name, false)
+		t.touch(e.Name, false)
 	case state.CampaignExtended:
-		t.campaign(e.Name, false)
+		t.touch(e.Name, false)
 	case state.PolicyAdopted: // the pending proposal used the previous policy
-		t.campaign(e.Name, false)
+		t.touch(e.Name, false)
 	case state.SpaceAdopted:
-		t.campaign(e.Name, false)
+		t.touch(e.Name, false)
 	case state.GatesChanged:
-		t.campaign(e.Name, false)
+		t.touch(e.Name, false)
 	case state.TermsChanged:
-		t.campaign(e.Name, false)
+		t.touch(e.Name, false)
 	case state.GivenUp:
-		t.campaign(e.Name, false)
+		t.touch(e.Name, false)
 	case state.RoundOpened:
-		t.campaign(e.Campaign, false)
+		t.touch(e.Campaign, false)
 	case state.RoundProposed:
-		t.campaign(e.Campaign, false)
+		t.touch(e.Campaign, false)
 	case state.ProposalRuled:
-		t.campaign(e.Campaign, false)
+		t.touch(e.Campaign, false)
 	case state.Committed:
 		for i := range c.Commit.Deliveries {
-			t.campaign(c.Commit.Deliveries[i].Unit.Campaign, false)
+			t.touch(c.Commit.Deliveries[i].Unit.Campaign, false)
 		}
 		for i := range c.Commit.Extensions {
-			t.campaign(c.Commit.Extensions[i].Campaign, false)
+			t.touch(c.Commit.Extensions[i].Campaign, false)
 		}
 		for i := range e.Halted { // its abandoned samples are reopened
-			t.campaign(e.Halted[i].Campaign, true)
+			t.touch(e.Halted[i].Campaign, true)
 		}
 	case state.Accounted:
 		for i := range c.Account.Meters {
-			t.campaign(c.Account.Meters[i].Campaign, false)
+			t.touch(c.Account.Meters[i].Campaign, false)
 		}
 	case state.Published:
 		if c.Publish != nil { // an import belongs to no campaign
-			t.campaign(c.Publish.Campaign, false)
+			t.touch(c.Publish.Campaign, false)
 		}
 	case state.Revoked:
 		for i := range e.Reopened {
-			t.campaign(e.Reopened[i].Campaign, true)
+			t.touch(e.Reopened[i].Campaign, true)
 		}
 	case state.Deduplicated:
-		t.campaign(c.Deduplicate.Campaign, len(c.Deduplicate.Samples) > 0)
+		t.touch(c.Deduplicate.Campaign, len(c.Deduplicate.Samples) > 0)
 	case state.ReviewsRecorded:
-		t.campaign(e.Campaign, len(e.Revoked.Reopened) > 0)
+		t.touch(e.Campaign, len(e.Revoked.Reopened) > 0)
 	case state.Deleted: // a pending proposal may be void
 		t.All = true
 		for i := range c.Delete.Withdraw.Samples {
-			t.campaign(c.Delete.Withdraw.Samples[i].Campaign, true)
+			t.touch(c.Delete.Withdraw.Samples[i].Campaign, true)
 		}
 		for i := range c.Delete.Unjudged {
-			t.campaign(c.Delete.Unjudged[i].Unit.Campaign, true)
+			t.touch(c.Delete.Unjudged[i].Unit.Campaign, true)
 		}
 	case state.ModelSealed:
 		t.All = true
@@ -88,7 +88,7 @@ func (t *Touched) command(c *state.Command, event state.Event) {
 	}
 }
 
-func (t *Touched) campaign(name string, reopened bool) {
+func (t *Touched) touch(name string, reopened bool) {
 	if t.Campaigns == nil {
 		t.Campaigns = make(map[string]bool)
 	}

@@ -10,37 +10,37 @@ import (
 
 // Used meters usage that is reported once: that of the gates, or of a failed unit of a worker without meters.
 func (l *Leader) Used(s *state.State, campaign string, used loop.Usage) {
-	l.addUsage(s, meterKey{l.o.Run, campaign}, used)
-	l.afford(s, campaign)
+	l.addUsage(s, meterKey{l.options.Run, campaign}, used)
+	l.updateAllowance(s, campaign)
 }
 
 // addUsage advances a meter's usage.
-func (l *Leader) addUsage(s *state.State, at meterKey, used loop.Usage) {
-	asked, ok := s.Asked(at.campaign)
+func (l *Leader) addUsage(s *state.State, key meterKey, used loop.Usage) {
+	spec, ok := s.Asked(key.campaign)
 	if !ok || len(used) == 0 || s.Version() < state.Usage {
 		return
 	}
-	m := &l.meter(s, at).now
+	m := &l.meter(s, key).current
 	before := m.UsageMicros
 	m.Usage = m.Usage.Plus(used)
-	m.UsageMicros = uint64(min(micros(asked.Price.OfUsage(m.Usage)), state.MaxMicros/2))
-	l.meters.unreportedUsage[at.campaign] += int64(m.UsageMicros - before)
+	m.UsageMicros = uint64(min(toMicros(spec.Price.OfUsage(m.Usage)), state.MaxMicros/2))
+	l.meters.unreportedUsage[key.campaign] += int64(m.UsageMicros - before)
 }
 
 // affordableWithUsage is [Leader.affordable] for a campaign that prices usage. It assumes that a millisecond will need
 // as much usage as it has so far. Until that is known, the result pays for one lease at a time.
-func (l *Leader) affordableWithUsage(asked *loop.Campaign, spent state.Spent) float64 {
-	millis, usage := float64(l.meters.unreported[asked.Name]), float64(l.meters.unreportedUsage[asked.Name])
-	left := micros(asked.Money) - float64(spent.Micros) - usage - micros(asked.Price.Of(millis))
+func (l *Leader) affordableWithUsage(spec *loop.Campaign, spent state.Spent) float64 {
+	millis, usage := float64(l.meters.unreported[spec.Name]), float64(l.meters.unreportedUsage[spec.Name])
+	remaining := toMicros(spec.Money) - float64(spent.Micros) - usage - toMicros(spec.Price.Of(millis))
 	millis, usage = millis+float64(spent.Millis-spent.Loading), usage+float64(spent.UsageMicros)
 	switch {
-	case left <= 0:
+	case remaining <= 0:
 		return 0
 	case millis == 0 && usage == 0:
 		return 1
 	}
-	price := asked.Price.Including(usage/1e6, millis)
-	return math.Ceil(left / (1e6 * price.Of(1))) // infinite while nothing has cost anything
+	price := spec.Price.Including(usage/1e6, millis)
+	return math.Ceil(remaining / (1e6 * price.Of(1))) // infinite while nothing has cost anything
 }
 
 // rateLimit is a generator's latest report that it waits for an outside service.
@@ -49,16 +49,16 @@ type rateLimit struct {
 	until  time.Time
 }
 
-// rateLimitLasts is how long a report is shown. Workers repeat theirs more often.
-const rateLimitLasts = 30 * time.Second
+// rateLimitTTL is how long a report is shown. Workers repeat theirs more often.
+const rateLimitTTL = 30 * time.Second
 
 // RateLimited records that a session's generator waits for an outside service in the middle of a unit. That is no
 // failure: the worker's leases are renewed.
 func (l *Leader) RateLimited(session string, u loop.Unit, reason string, now time.Time) {
-	from, known := l.sessions[session], l.campaignInfos[u.Campaign]
-	if from == nil || known == nil {
+	sess, info := l.sessions[session], l.campaignInfos[u.Campaign]
+	if sess == nil || info == nil {
 		return
 	}
-	l.schedule.Brings(from.worker.Name, now)
-	known.rateLimit = rateLimit{summarise(reason), now.Add(rateLimitLasts)}
+	l.schedule.Brings(sess.worker.Name, now)
+	info.rateLimit = rateLimit{summarise(reason), now.Add(rateLimitTTL)}
 }

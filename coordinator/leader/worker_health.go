@@ -17,7 +17,7 @@ func (l *Leader) Weigh(s *state.State, deliveries []*Delivery, now time.Time) {
 		l.observe(s, d, now)
 	}
 	for _, d := range deliveries {
-		if standing, why := l.machines.Standing(d.Worker, l.generatorOf(d.Unit.Campaign)); standing == health.Held && s.Version() >= state.Halting {
+		if status, why := l.health.Standing(d.Worker, l.generatorOf(d.Unit.Campaign)); status == health.Held && s.Version() >= state.Halting {
 			d.rejectAll("its worker is held: " + why)
 		}
 	}
@@ -56,21 +56,21 @@ func (l *Leader) observe(s *state.State, d *Delivery, now time.Time) {
 	work := health.Work{Worker: d.Worker, Generator: l.generatorOf(u.Campaign),
 		Class: health.Class{Campaign: u.Campaign, Round: u.Round, Domain: u.Domain, Component: u.Component, Again: u.Attempt > 0},
 		Each:  time.Duration(max(1, d.Millis)) * time.Millisecond / time.Duration(u.Count)} // a duration of 0 is not plausible
-	if from := l.sessions[d.Session]; from != nil {
-		work.Type = from.worker.Type
+	if sess := l.sessions[d.Session]; sess != nil {
+		work.Type = sess.worker.Type
 		if rejected > 0 {
 			last := &d.Judged.Rejected[rejected-1]
-			from.last = "the last because " + last.Reason
+			sess.lastRejection = "the last because " + last.Reason
 			if last.Gate != "" {
-				from.last = "the last by gate " + last.Gate + ": " + last.Reason
+				sess.lastRejection = "the last by gate " + last.Gate + ": " + last.Reason
 			}
 		}
 	}
 	for _, run := range l.stickyRuns(s, d, make([]stickyRun, 0, 1)) {
 		work.Class.Sticky, work.Samples, work.Rejected = run.levels, run.samples, run.rejected
-		l.changed(l.machines.Made(work, now))
+		l.applyHealthChanges(l.health.Made(work, now))
 	}
-	l.schedule.Watch(work.Worker, work.Generator, l.machines.Watched(work.Worker, work.Generator))
+	l.schedule.Watch(work.Worker, work.Generator, l.health.Watched(work.Worker, work.Generator))
 }
 
 // stickyRun counts consecutive samples that share the levels of the sticky factors.
@@ -86,17 +86,17 @@ const minSticky = 4
 // stickyRuns appends the runs of a delivery, split by the levels of its sticky factors: one of them may be hard for every
 // worker. Without such factors the delivery is one run.
 func (l *Leader) stickyRuns(s *state.State, d *Delivery, runs []stickyRun) []stickyRun {
-	known := l.campaignInfos[d.Unit.Campaign]
-	if known != nil && known.stickyRound != d.Unit.Round {
-		known.sticky, known.stickyRound = nil, d.Unit.Round
+	info := l.campaignInfos[d.Unit.Campaign]
+	if info != nil && info.stickyRound != d.Unit.Round {
+		info.sticky, info.stickyRound = nil, d.Unit.Round
 		definition, _ := s.Definition(d.Unit.Campaign, d.Unit.Round)
 		for f := range definition.Space.Factors {
 			if definition.Space.Factors[f].Sticky >= minSticky {
-				known.sticky = append(known.sticky, f)
+				info.sticky = append(info.sticky, f)
 			}
 		}
 	}
-	if known == nil || len(known.sticky) == 0 {
+	if info == nil || len(info.sticky) == 0 {
 		return append(runs, stickyRun{samples: len(d.Judged.Verdicts), rejected: len(d.Judged.Rejected)})
 	}
 	accepted, rejected := d.Judged.Samples, d.Judged.Rejected
@@ -108,7 +108,7 @@ func (l *Leader) stickyRuns(s *state.State, d *Delivery, runs []stickyRun) []sti
 			codes, rejected = rejected[0].Scenario.Codes, rejected[1:]
 		}
 		var levels []byte
-		for _, f := range known.sticky {
+		for _, f := range info.sticky {
 			if f < len(codes) {
 				levels = append(levels, byte(codes[f]>>8), byte(codes[f]))
 			}
@@ -126,35 +126,35 @@ func (l *Leader) stickyRuns(s *state.State, d *Delivery, runs []stickyRun) []sti
 
 // generatorOf returns the name of a campaign's generator.
 func (l *Leader) generatorOf(campaign string) string {
-	if known := l.campaignInfos[campaign]; known != nil {
-		return known.campaign.Generator
+	if info := l.campaignInfos[campaign]; info != nil {
+		return info.campaign.Generator
 	}
 	return ""
 }
 
-// changed applies changes of worker health status.
-func (l *Leader) changed(changes []health.Change) {
+// applyHealthChanges applies changes of worker health status.
+func (l *Leader) applyHealthChanges(changes []health.Change) {
 	for _, c := range changes {
 		l.wants.Hand, l.wants.Hold = true, true
 		if c.Worker == "" {
-			l.note(c.Why, "generator", c.Generator)
+			l.logLine(c.Why, "generator", c.Generator)
 			continue
 		}
-		of := l.workers[c.Worker]
-		l.schedule.Bar(c.Worker, c.Generator, c.Standing == health.Held || of != nil && of.lacks(c.Generator))
+		sess := l.workers[c.Worker]
+		l.schedule.Bar(c.Worker, c.Generator, c.Standing == health.Held || sess != nil && sess.lacksMemory(c.Generator))
 		why := c.Why
-		if of != nil {
-			of.setStatus(c)
-			if of.last != "" && why != "" {
-				why += ", " + of.last
+		if sess != nil {
+			sess.setStatus(c)
+			if sess.lastRejection != "" && why != "" {
+				why += ", " + sess.lastRejection
 			}
 		}
 		switch c.Standing {
 		case health.Held:
-			l.note("worker held: it gets no leases for this generator until its probation", "worker", c.Worker, "generator", c.Generator, "why", why,
+			l.logLine("worker held: it gets no leases for this generator until its probation", "worker", c.Worker, "generator", c.Generator, "why", why,
 				"doubtful", "its deliveries since "+c.Since.UTC().Format(time.RFC3339))
 		case health.Trial:
-			l.note("worker on trial (probation): it gets one unit at a time", "worker", c.Worker, "generator", c.Generator)
+			l.logLine("worker on trial (probation): it gets one unit at a time", "worker", c.Worker, "generator", c.Generator)
 		case health.Doubted, health.Sound:
 		}
 	}
@@ -164,7 +164,7 @@ func (l *Leader) changed(changes []health.Change) {
 func (l *Leader) restoreHolds(s *state.State, now time.Time) {
 	for _, h := range s.Holds() {
 		if until := time.UnixMicro(h.Until); until.After(now) && h.Gate == "" {
-			l.machines.Recall(health.Hold{Worker: h.Worker, Generator: h.Generator, Why: h.Reason, Clean: time.UnixMicro(h.Since), At: time.UnixMicro(h.At), Until: until})
+			l.health.Recall(health.Hold{Worker: h.Worker, Generator: h.Generator, Why: h.Reason, Clean: time.UnixMicro(h.Since), At: time.UnixMicro(h.At), Until: until})
 		}
 	}
 	l.holdsRestored = true
@@ -178,16 +178,16 @@ func (l *Leader) Holds(s *state.State, now time.Time) (out []*state.HoldWorker) 
 	if !l.holdsRestored || s.Version() < state.Halting {
 		return nil
 	}
-	known, held := s.Holds(), l.machines.Holds()
+	replicated, held := s.Holds(), l.health.Holds()
 	for _, h := range held {
 		until := h.Until.UnixMicro()
-		if loop.ValidName(h.Generator) && !slices.ContainsFunc(known, func(k state.Hold) bool {
+		if loop.ValidName(h.Generator) && !slices.ContainsFunc(replicated, func(k state.Hold) bool {
 			return k.Worker == h.Worker && k.Generator == h.Generator && k.Until == until
 		}) {
 			out = append(out, &state.HoldWorker{Worker: h.Worker, Generator: h.Generator, Since: h.Clean.UnixMicro(), Until: until, Reason: h.Why})
 		}
 	}
-	for _, k := range known {
+	for _, k := range replicated {
 		if k.Gate == "" && k.Until > now.UnixMicro() && !slices.ContainsFunc(held, func(h health.Hold) bool { return h.Worker == k.Worker && h.Generator == k.Generator }) {
 			out = append(out, &state.HoldWorker{Worker: k.Worker, Generator: k.Generator})
 		}
@@ -197,30 +197,30 @@ func (l *Leader) Holds(s *state.State, now time.Time) (out []*state.HoldWorker) 
 
 // setStatus records a session's health status for a generator.
 func (s *session) setStatus(c health.Change) {
-	s.doubts = slices.DeleteFunc(s.doubts, func(known health.Change) bool { return known.Generator == c.Generator })
+	s.suspicions = slices.DeleteFunc(s.suspicions, func(previous health.Change) bool { return previous.Generator == c.Generator })
 	if c.Standing != health.Sound {
-		s.doubts = append(s.doubts, c)
+		s.suspicions = append(s.suspicions, c)
 	}
 }
 
 // restoreStatus gives a joining worker its previous health status: a restart alone does not clear it.
 func (l *Leader) restoreStatus(joined *session) {
 	for _, g := range joined.worker.Generators {
-		if latest := l.machines.Latest(joined.worker.Name, g.Name); latest.Standing != health.Sound {
+		if latest := l.health.Latest(joined.worker.Name, g.Name); latest.Standing != health.Sound {
 			joined.setStatus(latest)
 		}
-		l.schedule.Watch(joined.worker.Name, g.Name, l.machines.Watched(joined.worker.Name, g.Name))
+		l.schedule.Watch(joined.worker.Name, g.Name, l.health.Watched(joined.worker.Name, g.Name))
 	}
 	l.updateBars(joined)
 }
 
 // Heed applies an operator's decision about a worker. Releasing a worker clears the evidence against it.
 func (l *Leader) Heed(s *state.State, worker string) {
-	if of := l.workers[worker]; of != nil {
-		of.steered = s.SteeredWorker(worker)
+	if sess := l.workers[worker]; sess != nil {
+		sess.steered = s.SteeredWorker(worker)
 	}
 	if s.SteeredWorker(worker).To == state.WorkerFree {
-		l.changed(l.machines.Release(worker))
+		l.applyHealthChanges(l.health.Release(worker))
 	}
 	l.wants.Hand = true
 }
@@ -229,55 +229,56 @@ func (l *Leader) Heed(s *state.State, worker string) {
 // a time. A worker whose samples were all rejected before any other worker delivered waits for the others' first
 // results; if there are no others, the samples may be the cause. A new worker gets no more than its initial request
 // until its first unit is judged.
-func (l *Leader) leaseLimit(to *session) int {
-	room := to.free
+func (l *Leader) leaseLimit(sess *session) int {
+	limit := sess.requested
 	// A worker requests its next unit while it still uploads the last, so a worker at its maximum number of units is
 	// uploading. Other workers, if there are any, can take the work meanwhile.
-	brings := len(l.sessions) > 1 && len(to.making) >= max(to.most, to.worker.Slots+1)
-	if to.steered.Bars(to.worker.Process) || !to.known && (l.awaitsVerdict(to) || brings) {
+	uploading := len(l.sessions) > 1 && len(sess.leased) >= max(sess.initialRequest, sess.worker.Slots+1)
+	if sess.steered.Bars(sess.worker.Process) || !sess.hasVerdict && (l.awaitsVerdict(sess) || uploading) {
 		return 0
 	}
-	for _, d := range to.doubts {
+	for _, d := range sess.suspicions {
 		switch units := d.Standing.Units(); {
 		case units <= 0: // enforced by the schedule
-		case l.machines.Worse(to.worker.Name, d.Generator):
-			room = min(room, max(0, units-len(to.making)-len(to.judging)))
-		case l.machines.Early(to.worker.Name, d.Generator) && l.awaitsOf(d.Generator, to):
+		case l.health.Worse(sess.worker.Name, d.Generator):
+			limit = min(limit, max(0, units-len(sess.leased)-len(sess.judging)))
+		case l.health.Early(sess.worker.Name, d.Generator) && l.awaitsPeerOfGenerator(d.Generator, sess):
 			return 0
 		}
 	}
-	return room
+	return limit
 }
 
-// awaitsOf is awaits for all campaigns of a generator. It includes units at the gates, which may take longer than the
-// worker did.
-func (l *Leader) awaitsOf(generator string, but *session) bool {
-	of := func(u loop.Unit) bool { return l.generatorOf(u.Campaign) == generator }
+// awaitsPeerOfGenerator is awaitsPeer for all campaigns of a generator. It includes units at the gates, which may take
+// longer than the worker did.
+func (l *Leader) awaitsPeerOfGenerator(generator string, except *session) bool {
+	usesGenerator := func(u loop.Unit) bool { return l.generatorOf(u.Campaign) == generator }
 	for _, s := range l.sessions {
-		if s == but || s.committed+s.rejected > 0 {
+		if s == except || s.committed+s.rejected > 0 {
 			continue
 		}
 		for u := range s.judging {
-			if of(u) {
+			if usesGenerator(u) {
 				return true
 			}
 		}
 	}
-	return l.awaitsAny(of, but)
+	return l.awaitsPeerMatching(usesGenerator, except)
 }
 
-// awaits reports whether a worker other than but is generating samples of a campaign and has had none judged yet.
-func (l *Leader) awaits(campaign string, but *session) bool {
-	return l.awaitsAny(func(u loop.Unit) bool { return u.Campaign == campaign }, but)
+// awaitsPeer reports whether a worker other than except is generating samples of a campaign and has had none judged
+// yet.
+func (l *Leader) awaitsPeer(campaign string, except *session) bool {
+	return l.awaitsPeerMatching(func(u loop.Unit) bool { return u.Campaign == campaign }, except)
 }
 
-func (l *Leader) awaitsAny(is func(loop.Unit) bool, but *session) bool {
+func (l *Leader) awaitsPeerMatching(matches func(loop.Unit) bool, except *session) bool {
 	for _, s := range l.sessions {
-		if s == but || s.committed+s.rejected > 0 {
+		if s == except || s.committed+s.rejected > 0 {
 			continue
 		}
-		for u := range s.making {
-			if is(u) {
+		for u := range s.leased {
+			if matches(u) {
 				return true
 			}
 		}
@@ -285,15 +286,15 @@ func (l *Leader) awaitsAny(is func(loop.Unit) bool, but *session) bool {
 	return false
 }
 
-// awaited returns the campaigns of a batch that it is too early to halt: no sample has passed yet, but a worker with
+// tooEarlyToHalt returns the campaigns of a batch that it is too early to halt: no sample has passed yet, but a worker with
 // no judged samples is still generating.
-func (l *Leader) awaited(s *state.State, batch []*Delivery) (names []string) {
+func (l *Leader) tooEarlyToHalt(s *state.State, batch []*Delivery) (names []string) {
 	if s.Version() < state.Halting {
 		return nil
 	}
 	for _, d := range batch {
 		name := d.Unit.Campaign
-		if !slices.Contains(names, name) && !s.Accepted(name) && l.awaits(name, l.sessions[d.Session]) {
+		if !slices.Contains(names, name) && !s.Accepted(name) && l.awaitsPeer(name, l.sessions[d.Session]) {
 			names = append(names, name)
 		}
 	}
@@ -305,8 +306,8 @@ func (l *Leader) awaited(s *state.State, batch []*Delivery) (names []string) {
 func (l *Leader) Pardon(campaign string) {
 	generator := l.generatorOf(campaign)
 	for _, s := range l.workers {
-		if slices.ContainsFunc(s.doubts, func(c health.Change) bool { return c.Generator == generator }) {
-			l.changed(l.machines.Release(s.worker.Name))
+		if slices.ContainsFunc(s.suspicions, func(c health.Change) bool { return c.Generator == generator }) {
+			l.applyHealthChanges(l.health.Release(s.worker.Name))
 		}
 	}
 }

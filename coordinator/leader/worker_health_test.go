@@ -65,10 +65,10 @@ func TestReadingsAreFew(t *testing.T) {
 		t.Errorf("%d readings of ten minutes", len(got))
 	}
 	cards := make([]loop.Card, 100)
-	for i := range 2 * readings / len(cards) {
+	for i := range 2 * maxGPUReadings / len(cards) {
 		l.Cards(state.New("cluster"), "s", cards, now.Add(time.Duration(i+10)*time.Minute))
 	}
-	if got := l.Readings(); len(got) != readings || !slices.IsSortedFunc(got, func(a, b loop.Reading) int { return a.At.Compare(b.At) }) {
+	if got := l.Readings(); len(got) != maxGPUReadings || !slices.IsSortedFunc(got, func(a, b loop.Reading) int { return a.At.Compare(b.At) }) {
 		t.Errorf("%d readings in all", len(got))
 	}
 }
