@@ -14,10 +14,10 @@ import (
 const maxEnded = 100
 
 // At reports progress: done out of a total, which is 0 while unknown.
-type At func(done, of int64)
+type At func(done, total int64)
 
 // Work is the function that an operation runs.
-type Work func(ctx context.Context, at At) (api.OperationResult, error)
+type Work func(ctx context.Context, progress At) (api.OperationResult, error)
 
 // errTermEnded is the error of an operation that was interrupted by the end of the leader's term.
 var errTermEnded = api.NewProblem(http.StatusServiceUnavailable, "this node lost leadership before the operation finished: retry the request")
@@ -26,7 +26,7 @@ var errTermEnded = api.NewProblem(http.StatusServiceUnavailable, "this node lost
 type Book struct {
 	ctx     context.Context
 	cancel  context.CancelFunc
-	working sync.WaitGroup
+	running sync.WaitGroup
 
 	mu  sync.Mutex
 	all []*Operation
@@ -55,20 +55,20 @@ type Operation struct {
 	done chan struct{}
 	err  error
 
-	mu  sync.Mutex
-	now api.Operation
+	mu     sync.Mutex
+	status api.Operation
 }
 
 // Begin returns the running operation with the same ID, or else starts a new one.
-func (b *Book) Begin(as api.Operation, audience Audience, work Work) *Operation {
+func (b *Book) Begin(status api.Operation, audience Audience, work Work) *Operation {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	same := slices.IndexFunc(b.all, func(o *Operation) bool { return o.now.ID == as.ID })
-	if same >= 0 && !b.all[same].ended() {
-		return b.all[same]
+	existing := slices.IndexFunc(b.all, func(o *Operation) bool { return o.status.ID == status.ID })
+	if existing >= 0 && !b.all[existing].ended() {
+		return b.all[existing]
 	}
-	if same >= 0 {
-		b.all = slices.Delete(b.all, same, same+1)
+	if existing >= 0 {
+		b.all = slices.Delete(b.all, existing, existing+1)
 	}
 	ended := 0
 	for i := len(b.all) - 1; i >= 0; i-- {
@@ -78,15 +78,15 @@ func (b *Book) Begin(as api.Operation, audience Audience, work Work) *Operation 
 			}
 		}
 	}
-	as.State, as.Began = api.OperationRunning, time.Now().UTC()
-	o := &Operation{Audience: audience, done: make(chan struct{}), now: as}
+	status.State, status.Began = api.OperationRunning, time.Now().UTC()
+	o := &Operation{Audience: audience, done: make(chan struct{}), status: status}
 	b.all = append(b.all, o)
 	if b.ctx.Err() != nil {
 		o.end(api.OperationResult{}, errTermEnded)
 		return o
 	}
-	b.working.Go(func() {
-		result, err := work(context.WithValue(b.ctx, operationKey{}, o), o.at)
+	b.running.Go(func() {
+		result, err := work(context.WithValue(b.ctx, operationKey{}, o), o.setProgress)
 		if err != nil && b.ctx.Err() != nil {
 			err = errTermEnded
 		}
@@ -100,7 +100,7 @@ func (b *Book) End() {
 	b.cancel()
 	b.mu.Lock()
 	b.mu.Unlock() //nolint:staticcheck // barrier: every later Begin sees the cancellation
-	b.working.Wait()
+	b.running.Wait()
 }
 
 // All returns the operations, oldest first.
@@ -117,25 +117,25 @@ func Advance(ctx context.Context, done int) {
 	if o, ok := ctx.Value(operationKey{}).(*Operation); ok {
 		o.mu.Lock()
 		defer o.mu.Unlock()
-		o.now.Done += int64(done)
+		o.status.Done += int64(done)
 	}
 }
 
-func (o *Operation) at(done, of int64) {
+func (o *Operation) setProgress(done, total int64) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.now.Done, o.now.Of = done, of
+	o.status.Done, o.status.Of = done, total
 }
 
 func (o *Operation) end(result api.OperationResult, err error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.now.State, o.now.Result = api.OperationDone, result
+	o.status.State, o.status.Result = api.OperationDone, result
 	if o.err = err; err != nil {
-		o.now.State, o.now.Problem = api.OperationFailed, api.ProblemFrom(err)
+		o.status.State, o.status.Problem = api.OperationFailed, api.ProblemFrom(err)
 	}
-	at := time.Now().UTC()
-	o.now.Ended = &at
+	now := time.Now().UTC()
+	o.status.Ended = &now
 	close(o.done)
 }
 
@@ -152,14 +152,14 @@ func (o *Operation) ended() bool {
 func (o *Operation) Now() api.Operation {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return o.now
+	return o.status
 }
 
 // Wait waits for the result or until ctx ends. Cancelling ctx does not cancel the operation.
 func (o *Operation) Wait(ctx context.Context) (api.OperationResult, error) {
 	select {
 	case <-o.done:
-		return o.now.Result, o.err
+		return o.status.Result, o.err
 	case <-ctx.Done():
 		return api.OperationResult{}, ctx.Err()
 	}

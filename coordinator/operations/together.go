@@ -5,12 +5,12 @@ import (
 	"sync/atomic"
 )
 
-// Together returns a parallel for loop: it calls do for each part, on at most `most` goroutines, and waits for them.
-func Together(most int) func(parts int, do func(part int)) {
+// Together returns a parallel for loop: it calls do for each part, on at most limit goroutines, and waits for them.
+func Together(limit int) func(parts int, do func(part int)) {
 	return func(parts int, do func(part int)) {
 		var next atomic.Int64
 		var running sync.WaitGroup
-		for range min(most, parts) {
+		for range min(limit, parts) {
 			running.Go(func() {
 				for part := int(next.Add(1)) - 1; part < parts; part = int(next.Add(1)) - 1 {
 					do(part)
