@@ -14,48 +14,48 @@ import (
 
 // AssetSamples finds the samples of assets. Package analytics implements it.
 type AssetSamples interface {
-	// Containing returns the first limit committed samples that contain any of the assets, and the number of all.
+	// Containing returns the first limit committed samples that contain any of the assets, and their total number.
 	// An empty campaign stands for all campaigns.
 	Containing(ctx context.Context, assets []loop.Digest, campaign string, limit int, atLeast uint64) ([]loop.KeptSample, int64, error)
 }
 
-// revokedAtOnce bounds the samples of one command.
-const revokedAtOnce = 4096
+// maxRevokedPerCommand bounds the samples of one command.
+const maxRevokedPerCommand = 4096
 
 // RevokeContaining revokes the committed samples that contain a withdrawal's assets, of one campaign or, if that is
-// empty, of all (C37). It calls each with the samples of every command and its result.
-func (c *Coordinator) RevokeContaining(ctx context.Context, w *loop.AssetWithdrawal, campaign string, each func([]loop.KeptSample, state.Revoked)) error {
-	for stale := 0; ; {
-		kept, _, err := c.o.Assets.Containing(ctx, w.Digests, campaign, revokedAtOnce, c.node.Sequence())
-		if err != nil || len(kept) == 0 {
+// empty, of all (C37). It calls onRevoked with the samples of every command and its result.
+func (c *Coordinator) RevokeContaining(ctx context.Context, w *loop.AssetWithdrawal, campaign string, onRevoked func([]loop.KeptSample, state.Revoked)) error {
+	for staleRetries := 0; ; {
+		samples, _, err := c.options.Assets.Containing(ctx, w.Digests, campaign, maxRevokedPerCommand, c.node.Sequence())
+		if err != nil || len(samples) == 0 {
 			return err
 		}
 		command := state.Revoke{Author: w.Author, Reason: w.Reason, Revise: true}
 		if command.Reason == "" {
 			command.Reason = "it contains a withdrawn asset"
 		}
-		for _, k := range kept {
+		for _, k := range samples {
 			command.Samples = append(command.Samples, state.NewRevokedSample(&k, c.node.EncodingVersion()))
 		}
 		event, err := c.node.Propose(ctx, state.Command{Revoke: &command})
 		revoked, _ := event.(state.Revoked)
 		switch {
 		case err == nil && len(revoked.Reopened) > 0:
-			stale = 0
-			each(kept, revoked)
+			staleRetries = 0
+			onRevoked(samples, revoked)
 		case err != nil && !errors.Is(err, replica.ErrStale):
 			return err
-		case stale == 3:
+		case staleRetries == 3:
 			return fmt.Errorf("the samples of the assets keep changing: %w", errors.Join(loop.ErrUnavailable, err))
 		default: // parts were merged, or another request revoked the samples
-			stale++
+			staleRetries++
 		}
 	}
 }
 
 // revokeLate revokes a campaign's samples that were committed after their asset was withdrawn together with its
-// samples, or that a failed leader left. It reports whether there were any. No version is published before it finds
-// none (C37).
+// samples, or that a failed leader did not get to revoke. It reports whether there were any. A version is published
+// only after revokeLate has found none (C37).
 func (c *conductor) revokeLate(ctx context.Context, campaign *state.Campaign) (found bool, err error) {
 	var space state.SpaceVersion
 	c.t.c.node.View(func(s *state.State) { space, _ = s.Space(campaign.Campaign.Space, campaign.SpaceVersion) })
@@ -65,16 +65,16 @@ func (c *conductor) revokeLate(ctx context.Context, campaign *state.Campaign) (f
 	return c.t.c.revokeRemaining(ctx, c.name)
 }
 
-// finishWithdrawals revokes the samples that an earlier leader's withdrawals of assets left (C37). A finished campaign
+// finishWithdrawals completes the asset withdrawals that an earlier leader left unfinished (C37). A finished campaign
 // publishes nothing, so revokeLate does not reach its samples, and the client may be gone.
 func (t *term) finishWithdrawals(ctx context.Context) error {
-	for pause := retryAfter; ; pause = min(2*pause, time.Hour) {
+	for backoff := retryAfter; ; backoff = min(2*backoff, time.Hour) {
 		_, err := t.c.revokeRemaining(ctx, "")
 		if err == nil || ctx.Err() != nil {
 			return nil //nolint:nilerr // the term has ended, and the next leader continues
 		}
 		t.c.log.Warn("cannot finish the withdrawal of assets; retrying", "error", err)
-		if !wait.Sleep(ctx, pause) {
+		if !wait.Sleep(ctx, backoff) {
 			return nil
 		}
 	}
@@ -95,12 +95,12 @@ func (c *Coordinator) revokeRemaining(ctx context.Context, campaign string) (fou
 	if len(digests) == 0 {
 		return false, nil
 	}
-	if _, n, err := c.o.Assets.Containing(ctx, digests, campaign, 0, c.node.Sequence()); err != nil || n == 0 {
+	if _, n, err := c.options.Assets.Containing(ctx, digests, campaign, 0, c.node.Sequence()); err != nil || n == 0 {
 		return false, err
 	}
 	for _, w := range withdrawals {
-		err := c.RevokeContaining(ctx, w, campaign, func(kept []loop.KeptSample, _ state.Revoked) {
-			c.log.Info("withdrew samples that contain a withdrawn asset", "campaign", campaign, "samples", len(kept))
+		err := c.RevokeContaining(ctx, w, campaign, func(samples []loop.KeptSample, _ state.Revoked) {
+			c.log.Info("withdrew samples that contain a withdrawn asset", "campaign", campaign, "samples", len(samples))
 		})
 		if err != nil {
 			return true, fmt.Errorf("withdraw the samples of withdrawn assets: %w", err)

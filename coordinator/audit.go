@@ -39,17 +39,17 @@ type auditProgress struct {
 	first, last int
 }
 
-// audited is the result of an audit, with the number of samples that the version had.
-type audited struct {
+// auditResult is the result of an audit, with the number of samples that the version had.
+type auditResult struct {
 	loop.Audit
 	inputs  auditInputs
 	samples uint64
 }
 
-// audit audits the version that wanted selects, or returns nil if the campaign has no audit. It runs in the campaign's
-// own goroutine and holds no lock, so it does not delay other campaigns.
-func (c *conductor) audit(ctx context.Context, wanted loop.Selection) (*audited, error) {
-	o, began := &c.t.c.o, time.Now()
+// audit audits the selected version, or returns nil if the campaign has no audit. It runs in the campaign's own
+// goroutine and holds no lock, so it does not delay other campaigns.
+func (c *conductor) audit(ctx context.Context, selection loop.Selection) (*auditResult, error) {
+	o, began := &c.t.c.options, time.Now()
 	if o.Auditor == nil {
 		return nil, nil //nolint:nilnil // there is nothing to audit
 	}
@@ -63,59 +63,59 @@ func (c *conductor) audit(ctx context.Context, wanted loop.Selection) (*audited,
 		}
 		space, _ = s.Space(campaign.Campaign.Space, campaign.SpaceVersion)
 		gates, _ = s.Gates(c.name)
-		gating, wanted.AtLeast = s.Gating(c.name), s.Sequence()
+		gating, selection.AtLeast = s.Gating(c.name), s.Sequence()
 	})
 	if campaign.Campaign == nil {
 		return nil, loop.NotFound("campaign", "campaign %q was deleted", c.name)
 	}
-	p, inputs := c.audits[wanted.Domain], auditInputsOf(&campaign)
-	delete(c.audits, wanted.Domain) // it is invalid after an error
-	if p == nil || p.inputs != inputs || p.first != wanted.FirstRound || p.last > wanted.LastRound {
-		p = &auditProgress{inputs: inputs, first: wanted.FirstRound, last: wanted.FirstRound - 1}
+	progress, inputs := c.audits[selection.Domain], auditInputsOf(&campaign)
+	delete(c.audits, selection.Domain) // it is invalid after an error
+	if progress == nil || progress.inputs != inputs || progress.first != selection.FirstRound || progress.last > selection.LastRound {
+		progress = &auditProgress{inputs: inputs, first: selection.FirstRound, last: selection.FirstRound - 1}
 	}
-	start := func() (err error) {
-		p.Auditing, err = o.Auditor.NewAudit(ctx, space.Space, gates, gating)
-		p.last = p.first - 1
+	restart := func() (err error) {
+		progress.Auditing, err = o.Auditor.NewAudit(ctx, space.Space, gates, gating)
+		progress.last = progress.first - 1
 		return err
 	}
-	if p.Auditing == nil {
-		if err := start(); err != nil || p.Auditing == nil {
+	if progress.Auditing == nil {
+		if err := restart(); err != nil || progress.Auditing == nil {
 			return nil, err
 		}
 	}
-	frozen, err := o.Node.Snapshot()
+	snapshot, err := o.Node.Snapshot()
 	if err != nil {
 		return nil, err
 	}
-	samples := state.Count(frozen.Select(c.name, wanted.Domain, wanted.FirstRound, wanted.LastRound))
+	samples := state.Count(snapshot.Select(c.name, selection.Domain, selection.FirstRound, selection.LastRound))
 	// Beyond the limit, samples are taken at equal intervals. The interval changes with each version.
-	limit, seen := min(samples, p.Limit()), uint64(0)
-	if limit < samples && p.last >= p.first {
-		if err := start(); err != nil {
+	limit, accumulator := min(samples, progress.Limit()), uint64(0)
+	if limit < samples && progress.last >= progress.first {
+		if err := restart(); err != nil {
 			return nil, err
 		}
 	}
 	take := func(loop.Name) bool {
-		seen += limit
-		taken := seen >= samples
-		seen %= max(1, samples)
+		accumulator += limit
+		taken := accumulator >= samples
+		accumulator %= max(1, samples)
 		return taken
 	}
-	for ; p.last < wanted.LastRound; p.last++ {
-		round := wanted
-		round.FirstRound, round.LastRound = p.last+1, p.last+1
-		if err := p.Add(ctx, c.t.c.readSamples(ctx, round, take)); err != nil {
+	for ; progress.last < selection.LastRound; progress.last++ {
+		round := selection
+		round.FirstRound, round.LastRound = progress.last+1, progress.last+1
+		if err := progress.Add(ctx, c.t.c.readSamples(ctx, round, take)); err != nil {
 			return nil, err
 		}
 	}
-	result := &audited{p.Result(), inputs, samples}
+	result := &auditResult{progress.Result(), inputs, samples}
 	if result.Samples != limit {
 		return nil, fmt.Errorf("read %d samples instead of %d: %w", result.Samples, limit, errAuditStale)
 	}
 	if limit == samples {
-		c.audits[wanted.Domain] = p
+		c.audits[selection.Domain] = progress
 	}
-	c.t.c.log.Info("audited", "campaign", c.name, "split", wanted.Domain.String(), "round", wanted.LastRound, "result", result.Describe(samples),
+	c.t.c.log.Info("audited", "campaign", c.name, "split", selection.Domain.String(), "round", selection.LastRound, "result", result.Describe(samples),
 		"took", time.Since(began).Round(time.Millisecond))
 	return result, nil
 }
@@ -127,28 +127,28 @@ var errAuditStale = errors.New("the samples or gates changed during the audit")
 func (c *Coordinator) readSamples(ctx context.Context, selection loop.Selection, take func(loop.Name) bool) iter.Seq2[[]byte, error] {
 	return func(yield func([]byte, error) bool) {
 		var addresses []loop.Address
-		for sample, err := range c.o.View.Committed(ctx, selection) {
+		for sample, err := range c.options.View.Committed(ctx, selection) {
 			if err != nil {
 				yield(nil, err)
 				return
 			}
-			if at := sample.Address; take(sample.Row.Name) {
-				if n := len(addresses); n > 0 && addresses[n-1].Key == at.Key {
-					at.Key = addresses[n-1].Key // share the string
+			if address := sample.Address; take(sample.Row.Name) {
+				if n := len(addresses); n > 0 && addresses[n-1].Key == address.Key {
+					address.Key = addresses[n-1].Key // share the string
 				}
-				addresses = append(addresses, at)
+				addresses = append(addresses, address)
 			}
 		}
-		for _, at := range addresses {
-			if b, err := c.o.Packs.ReadRange(ctx, at.Key, at.Offset, at.Length); !yield(b, err) || err != nil {
+		for _, address := range addresses {
+			if b, err := c.options.Packs.ReadRange(ctx, address.Key, address.Offset, address.Length); !yield(b, err) || err != nil {
 				return
 			}
 		}
 	}
 }
 
-// current returns an error unless the audit still describes a campaign's version with that many samples.
-func (a *audited) current(campaign *state.Campaign, samples uint64) error {
+// checkCurrent returns an error unless the audit still describes a campaign's version with that many samples.
+func (a *auditResult) checkCurrent(campaign *state.Campaign, samples uint64) error {
 	if a.inputs != auditInputsOf(campaign) || a.samples != samples {
 		return errAuditStale
 	}
@@ -156,10 +156,10 @@ func (a *audited) current(campaign *state.Campaign, samples uint64) error {
 }
 
 // withhold pauses the campaign instead of publishing a version whose audit exceeds its bound.
-func (c *conductor) withhold(ctx context.Context, version string, a *audited) error {
-	var now state.Campaign
-	c.t.c.node.View(func(s *state.State) { now, _ = s.Campaign(c.name) })
-	if err := a.current(&now, a.samples); err != nil {
+func (c *conductor) withhold(ctx context.Context, version string, a *auditResult) error {
+	var campaign state.Campaign
+	c.t.c.node.View(func(s *state.State) { campaign, _ = s.Campaign(c.name) })
+	if err := a.checkCurrent(&campaign, a.samples); err != nil {
 		return err
 	}
 	remedy := "The generator reproduces its training records: retrain it, and start a new campaign"
@@ -170,7 +170,7 @@ func (c *conductor) withhold(ctx context.Context, version string, a *audited) er
 		remedy = "The rejected copies leave gaps that reveal the records: start a new campaign with a lower false_rejections or fewer samples"
 	}
 	reason := fmt.Sprintf("%s is not published, because its membership audit exceeds the bound: %s. %s; or raise max_tpr of gate privacy", version, a.Describe(a.samples), remedy)
-	command := state.SteerCampaign{Campaign: c.name, To: state.Paused, Author: state.Hone, Reason: reason, Version: now.Steered.Version(), Withhold: true}
+	command := state.SteerCampaign{Campaign: c.name, To: state.Paused, Author: state.Hone, Reason: reason, Version: campaign.Steered.Version(), Withhold: true}
 	if _, err := c.t.c.node.Propose(ctx, state.Command{SteerCampaign: &command}); err != nil {
 		return fmt.Errorf("withhold %s: %w", version, err)
 	}

@@ -18,15 +18,15 @@ import (
 // Collection is the lake's interface for garbage collection. Package lake implements it.
 type Collection interface {
 	// Objects lists the objects of a kind that were put under an epoch up to last.
-	Objects(ctx context.Context, kind string, last uint64) iter.Seq2[loop.Object, error]
+	Objects(ctx context.Context, kind string, lastEpoch uint64) iter.Seq2[loop.Object, error]
 	// Packs returns the keys of the packs that a part of samples or an address object references.
 	Packs(ctx context.Context, key string) ([]string, error)
 	// Delete removes an object. Deleting a missing object succeeds.
 	Delete(ctx context.Context, key string) error
 	// Erase stores a copy of a pack in which the given samples are overwritten.
 	Erase(ctx context.Context, epoch uint64, pack string, samples []loop.Address) (loop.Object, error)
-	// Unused returns, by campaign, the ranges of packs up to an epoch to which no live row of lists refers.
-	Unused(ctx context.Context, lists []loop.Part, last uint64, whole bool) (map[string][]loop.Address, error)
+	// Unused returns, by campaign, the ranges of packs up to an epoch to which no live row of the parts in lists refers.
+	Unused(ctx context.Context, lists []loop.Part, lastEpoch uint64, whole bool) (map[string][]loop.Address, error)
 	// Versioned reports whether deleted objects still use storage.
 	Versioned(ctx context.Context) bool
 	// StagingWorkers lists the workers that may have staged data.
@@ -35,34 +35,34 @@ type Collection interface {
 	StagedAt(ctx context.Context, worker, unitID string) (time.Time, error)
 }
 
-// collected lists the kinds of object by key prefix (C16). Packs are deleted last, so that an interrupted collection
+// objectKinds lists the kinds of object by key prefix (C16). Packs are deleted last, so that an interrupted collection
 // never removes a pack while all objects that list it still exist.
-var collected = [...]string{"parts", "manifests", "evidence", "packs"}
+var objectKinds = [...]string{"parts", "manifests", "evidence", "packs"}
 
 // Collect garbage-collects the lake. Progress is reported without a total, since the number of objects is unknown.
-func (c *Coordinator) Collect(ctx context.Context, how api.Collect, at operations.At) (api.Collected, error) {
-	t, err := c.leading()
+func (c *Coordinator) Collect(ctx context.Context, options api.Collect, progress operations.At) (api.Collected, error) {
+	t, err := c.currentTerm()
 	if err != nil {
 		return api.Collected{}, err
 	}
-	return t.collect(ctx, how, at)
+	return t.collect(ctx, options, progress)
 }
 
 // collect deletes the keys of closed epochs that are unreferenced at one sequence after the epoch was closed (C18).
 // Such a key is garbage for ever, since Apply rejects any later command that names it. So collection needs no
 // coordination and no lock, and a deletion that is late, repeated or made by a deposed leader is harmless.
-func (t *term) collect(ctx context.Context, how api.Collect, at operations.At) (out api.Collected, err error) {
-	dryRun := how.DryRun
-	defer t.c.o.Maintained()
-	out.DryRun, out.Epoch, out.Versioned = dryRun, t.c.node.Epoch(), t.c.o.Collection.Versioned(ctx)
-	last := out.Epoch
+func (t *term) collect(ctx context.Context, options api.Collect, progress operations.At) (out api.Collected, err error) {
+	dryRun := options.DryRun
+	defer t.c.options.Maintained()
+	out.DryRun, out.Epoch, out.Versioned = dryRun, t.c.node.Epoch(), t.c.options.Collection.Versioned(ctx)
+	lastEpoch := out.Epoch
 	// Read the deletions before the epoch closes, so that all objects with their data are of closed epochs.
 	var deletions []state.Deletion
 	t.c.node.View(func(s *state.State) {
 		all, purged := s.Deletions()
 		deletions, out.Deletions = all[purged:], len(all)-purged
 	})
-	staged, err := t.everStaged(ctx)
+	staged, err := t.listStaged(ctx)
 	if err != nil {
 		return out, fmt.Errorf("collect: %w", err)
 	}
@@ -74,9 +74,9 @@ func (t *term) collect(ctx context.Context, how api.Collect, at operations.At) (
 			return out, fmt.Errorf("collect: close the lake epoch: %w", err)
 		}
 		out.Epoch = event.(state.EpochRaised).Epoch
-		last = out.Epoch - 1
+		lastEpoch = out.Epoch - 1
 		if fault.Planted("delete a key of the open epoch") {
-			last = out.Epoch
+			lastEpoch = out.Epoch
 		}
 	}
 	var purged *state.Purge
@@ -91,42 +91,42 @@ func (t *term) collect(ctx context.Context, how api.Collect, at operations.At) (
 	if out.Staged.Units, out.Staged.Kept, err = t.sweepSettled(ctx, staged, false, dryRun); err != nil {
 		return out, fmt.Errorf("collect: %w", err)
 	}
-	left, err := t.sweepAbandonedImports(ctx, importTimeout, dryRun)
+	abandoned, err := t.sweepAbandonedImports(ctx, importTimeout, dryRun)
 	if err != nil {
 		return out, fmt.Errorf("collect: %w", err)
 	}
-	out.Staged.Units += left
-	kept, pinned, err := t.live(ctx, how, &out.Sequence)
+	out.Staged.Units += abandoned
+	kept, pinned, err := t.liveKeys(ctx, options, &out.Sequence)
 	if err != nil {
 		return out, fmt.Errorf("collect: %w", err)
 	}
-	seen := int64(0)
-	for _, kind := range collected {
-		of := api.CollectedKind{Kind: kind}
-		for object, err := range t.c.o.Collection.Objects(ctx, kind, last) {
+	scanned := int64(0)
+	for _, kind := range objectKinds {
+		stats := api.CollectedKind{Kind: kind}
+		for object, err := range t.c.options.Collection.Objects(ctx, kind, lastEpoch) {
 			if err != nil {
 				return out, fmt.Errorf("collect: %w", err)
 			}
-			seen++
-			at(seen, 0)
+			scanned++
+			progress(scanned, 0)
 			if kept[object.Key] || pinned[object.Key] {
-				of.Kept, of.KeptBytes = of.Kept+1, of.KeptBytes+object.Bytes
+				stats.Kept, stats.KeptBytes = stats.Kept+1, stats.KeptBytes+object.Bytes
 				if !kept[object.Key] {
 					out.PinnedBytes += object.Bytes
 				}
 				continue
 			}
 			if !dryRun {
-				if err := t.c.o.Collection.Delete(ctx, object.Key); err != nil {
+				if err := t.c.options.Collection.Delete(ctx, object.Key); err != nil {
 					return out, fmt.Errorf("collect: %w", err)
 				}
 			}
-			of.Objects, of.Bytes = of.Objects+1, of.Bytes+object.Bytes
+			stats.Objects, stats.Bytes = stats.Objects+1, stats.Bytes+object.Bytes
 		}
-		if of.Objects > 0 && !dryRun {
-			t.c.log.Info("collected garbage", "kind", kind, "objects", of.Objects, "bytes", of.Bytes, "before_epoch", out.Epoch)
+		if stats.Objects > 0 && !dryRun {
+			t.c.log.Info("collected garbage", "kind", kind, "objects", stats.Objects, "bytes", stats.Bytes, "before_epoch", out.Epoch)
 		}
-		out.Kinds = append(out.Kinds, of)
+		out.Kinds = append(out.Kinds, stats)
 	}
 	if purged != nil {
 		t.awaitView(ctx) // a view that has applied every deletion keeps serving decisions while it is rewritten
@@ -147,7 +147,7 @@ type PurgedView interface {
 // awaitView waits until this node's view has followed all purges. A stalled view does not fail the collection: it
 // removes its files when it recovers.
 func (t *term) awaitView(ctx context.Context) {
-	if view, ok := t.c.o.View.(PurgedView); ok {
+	if view, ok := t.c.options.View.(PurgedView); ok {
 		if err := view.WaitPurged(ctx, t.c.node.Sequence()); err != nil && ctx.Err() == nil {
 			t.c.log.Warn("the view has not followed the purge yet", "error", err)
 		}
@@ -161,23 +161,23 @@ const importTimeout = 24 * time.Hour
 // sweepAbandonedImports deletes the staged data of imports that have been idle for that long, and returns the number of units.
 func (t *term) sweepAbandonedImports(ctx context.Context, idle time.Duration, dryRun bool) (units int64, err error) {
 	select {
-	case t.c.importing <- struct{}{}:
-		defer func() { <-t.c.importing }()
+	case t.c.importSlot <- struct{}{}:
+		defer func() { <-t.c.importSlot }()
 	default:
 		return 0, nil // an import is running
 	}
-	staged, err := t.c.o.Staging.StagedUnits(ctx, api.ImportWorker)
+	staged, err := t.c.options.Staging.StagedUnits(ctx, api.ImportWorker)
 	if err != nil {
 		return 0, err
 	}
 	latest := make(map[string]time.Time) // by dataset
 	for _, u := range staged {
-		at, err := t.c.o.Collection.StagedAt(ctx, api.ImportWorker, u.ID())
+		stagedAt, err := t.c.options.Collection.StagedAt(ctx, api.ImportWorker, u.ID())
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return 0, err
 		}
-		if at.After(latest[u.Campaign]) {
-			latest[u.Campaign] = at
+		if stagedAt.After(latest[u.Campaign]) {
+			latest[u.Campaign] = stagedAt
 		}
 	}
 	for _, u := range staged {
@@ -185,7 +185,7 @@ func (t *term) sweepAbandonedImports(ctx context.Context, idle time.Duration, dr
 			continue
 		}
 		if !dryRun {
-			if err := t.c.o.Staging.Sweep(ctx, api.ImportWorker, u.ID()); err != nil {
+			if err := t.c.options.Staging.Sweep(ctx, api.ImportWorker, u.ID()); err != nil {
 				return units, err
 			}
 		}
@@ -194,10 +194,10 @@ func (t *term) sweepAbandonedImports(ctx context.Context, idle time.Duration, dr
 	return units, nil
 }
 
-// live returns the keys that the state references at one sequence, which it sets, and those that snapshots in the lake
+// liveKeys returns the keys that the state references at one sequence, which it sets, and those that snapshots in the lake
 // reference.
-func (t *term) live(ctx context.Context, how api.Collect, sequence *uint64) (kept, pinned map[string]bool, err error) {
-	if how.ReplaceSnapshots && !how.DryRun {
+func (t *term) liveKeys(ctx context.Context, options api.Collect, sequence *uint64) (kept, pinned map[string]bool, err error) {
+	if options.ReplaceSnapshots && !options.DryRun {
 		stored, err := t.storedSnapshots(ctx)
 		if len(stored) > 0 {
 			err = t.snapshot(ctx, 1)
@@ -207,22 +207,22 @@ func (t *term) live(ctx context.Context, how api.Collect, sequence *uint64) (kep
 		}
 	}
 	lists := packLists{}
-	if kept, *sequence, err = t.referenced(ctx, t.c.node.View, lists); err != nil || how.ReplaceSnapshots && how.DryRun {
+	if kept, *sequence, err = t.referencedKeys(ctx, t.c.node.View, lists); err != nil || options.ReplaceSnapshots && options.DryRun {
 		return kept, nil, err
 	}
-	pinned, err = t.pinned(ctx, lists)
+	pinned, err = t.pinnedKeys(ctx, lists)
 	return kept, pinned, err
 }
 
 // packLists caches the packs that objects list, because the state and its snapshots share most objects.
 type packLists map[string][]string
 
-// errObjectLost means that the lake lacks a referenced object.
+// errObjectLost means that a referenced object is missing from the lake.
 var errObjectLost = errors.New("the lake lacks")
 
-// referenced returns the keys that are live at one sequence: those referenced by state, and the packs that referenced
+// referencedKeys returns the keys that are live at one sequence: those referenced by state, and the packs that referenced
 // objects list. Voided rows count too: their packs stay until a compaction drops the rows.
-func (t *term) referenced(ctx context.Context, view func(func(*state.State)), cache packLists) (kept map[string]bool, sequence uint64, err error) {
+func (t *term) referencedKeys(ctx context.Context, view func(func(*state.State)), cache packLists) (kept map[string]bool, sequence uint64, err error) {
 	for {
 		var lists []string
 		view(func(s *state.State) {
@@ -231,14 +231,14 @@ func (t *term) referenced(ctx context.Context, view func(func(*state.State)), ca
 				kept[key] = true
 			}
 		})
-		gone := ""
+		missing := ""
 		for _, list := range lists {
 			packs, cached := cache[list]
 			if !cached {
-				packs, err = t.c.o.Collection.Packs(ctx, list)
+				packs, err = t.c.options.Collection.Packs(ctx, list)
 			}
 			if errors.Is(err, fs.ErrNotExist) {
-				gone = list
+				missing = list
 				break
 			}
 			if err != nil {
@@ -251,14 +251,14 @@ func (t *term) referenced(ctx context.Context, view func(func(*state.State)), ca
 				}
 			})
 		}
-		if gone == "" {
+		if missing == "" {
 			return kept, sequence, nil
 		}
 		// The object was either compacted and collected meanwhile, or is lost.
 		lost := false
-		view(func(s *state.State) { lost = s.References(gone) })
+		view(func(s *state.State) { lost = s.References(missing) })
 		if lost {
-			return nil, 0, fmt.Errorf("%w %s, which is referenced; nothing is deleted", errObjectLost, gone)
+			return nil, 0, fmt.Errorf("%w %s, which is referenced; nothing is deleted", errObjectLost, missing)
 		}
 		err = nil
 	}

@@ -17,8 +17,8 @@ import (
 )
 
 // maxPartRows bounds the rows of one part of samples. enoughRows amortises the cost of writing a part, syncing it and
-// loading it into every node's view, so a batch of that size does not wait for more. Large units that can wait do
-// so until bulkRows, from which a part is rarely compacted (see mergedBelow).
+// loading it into every node's view, so a batch of that size does not wait for more. A batch of large units that are
+// not urgent waits until it has bulkRows, the size from which a part is rarely compacted (see tierLimits).
 const (
 	maxPartRows = 8192
 	enoughRows  = 1024
@@ -29,70 +29,70 @@ const (
 // commit costs a part, a log entry and a transaction in every view.
 const bulkInterval = 2 * time.Second
 
-// commit is the group commit loop: it batches judged deliveries of one space version into a part and a log entry.
-func (t *term) commit(ctx context.Context) error {
+// commitLoop is the group commit loop: it batches judged deliveries of one space version into a part and a log entry.
+func (t *term) commitLoop(ctx context.Context) error {
 	group, ctx := errgroup.WithContext(ctx)
-	slots := make(chan struct{}, judges)
-	var waiting [][]*delivery
-	var last time.Time
+	semaphore := make(chan struct{}, maxConcurrentBatches)
+	var carriedOver [][]*delivery
+	var lastCommit time.Time
 	for {
 		var batch []*delivery
-		var rest [][]*delivery
+		var deferred [][]*delivery
 		space, rows := "", 0
 		// take adds deliveries to the batch or, if they do not fit, defers them to the next. It asks for more until
 		// the batch is full or something was deferred.
 		take := func(judged []*delivery) (more bool) {
-			of := t.spaceOf(judged[0].Unit.Campaign)
-			if len(batch) > 0 && (of != space || rows > maxPartRows) {
-				rest = append(rest, judged)
+			judgedSpace := t.spaceOf(judged[0].Unit.Campaign)
+			if len(batch) > 0 && (judgedSpace != space || rows > maxPartRows) {
+				deferred = append(deferred, judged)
 				return false
 			}
-			space = of
+			space = judgedSpace
 			batch = append(batch, judged...)
 			for _, d := range judged {
 				rows += d.Unit.Count
 			}
-			return len(rest) == 0 && rows < enoughRows
+			return len(deferred) == 0 && rows < enoughRows
 		}
 		more := true
-		for _, judged := range waiting {
+		for _, judged := range carriedOver {
 			more = take(judged)
 		}
 		switch {
 		case len(batch) == 0:
-			if !gather(ctx, t.judged, func() time.Duration { return t.c.o.Linger }, take) {
+			if !gather(ctx, t.judged, func() time.Duration { return t.c.options.Linger }, take) {
 				return errors.Join(context.Cause(ctx), group.Wait())
 			}
 		case more:
-			gatherMore(ctx, t.judged, t.c.o.Linger, take)
+			gatherMore(ctx, t.judged, t.c.options.Linger, take)
 		}
-		wanted := enoughRows
+		targetRows := enoughRows
 		if batch[0].Unit.Count >= leader.LargeUnit {
-			wanted = bulkRows
+			targetRows = bulkRows
 		}
-		for len(rest) == 0 && rows < wanted && time.Since(last) < bulkInterval && ctx.Err() == nil && t.canWait(batch) {
+		for len(deferred) == 0 && rows < targetRows && time.Since(lastCommit) < bulkInterval && ctx.Err() == nil && t.canWait(batch) {
 			gatherMore(ctx, t.judged, bulkInterval/8, func(judged []*delivery) bool { take(judged); return false })
 		}
-		last = time.Now()
+		lastCommit = time.Now()
 		// Keep growing the batch while earlier batches occupy all commit slots.
-		for held := false; !held; {
+		for acquired := false; !acquired; {
 			more := t.judged
-			if len(rest) > 0 || rows >= maxPartRows {
+			if len(deferred) > 0 || rows >= maxPartRows {
 				more = nil
 			}
 			select {
 			case judged := <-more:
 				take(judged)
-			case slots <- struct{}{}:
-				held = true
+			case semaphore <- struct{}{}:
+				acquired = true
 			case <-ctx.Done():
 				return errors.Join(context.Cause(ctx), group.Wait())
 			}
 		}
-		waiting = rest
+		carriedOver = deferred
 		group.Go(func() error {
 			t.commitBatch(ctx, batch)
-			<-slots
+			<-semaphore
 			return nil
 		})
 	}
@@ -100,7 +100,7 @@ func (t *term) commit(ctx context.Context) error {
 
 func (t *term) canWait(batch []*delivery) (can bool) {
 	if batch[0].Direct {
-		t.withLeader(func(l *leader.Leader, _ *state.State, _ time.Time) { can = l.CanWait(inner(batch)) })
+		t.withLeader(func(l *leader.Leader, _ *state.State, _ time.Time) { can = l.CanWait(leaderDeliveries(batch)) })
 	}
 	return can
 }
@@ -119,39 +119,41 @@ func (t *term) spaceOf(campaign string) (space string) {
 func (t *term) commitBatch(ctx context.Context, batch []*delivery) {
 	if fault.Planted("acknowledge before apply") {
 		for _, d := range batch {
-			d.answer(loop.Answer{Standing: loop.Standing{Fresh: d.Unit.Count}})
+			d.respond(loop.Answer{Standing: loop.Standing{Fresh: d.Unit.Count}})
 		}
 	}
 	var readings []state.Meter
-	put := func(epoch uint64) (state.Command, error) {
+	prepare := func(epoch uint64) (state.Command, error) {
 		batch = t.dropErased(batch)
-		packed, err := t.packed(ctx, epoch, batch)
+		packed, err := t.ensurePacked(ctx, epoch, batch)
 		if err != nil {
 			return state.Command{}, err
 		}
 		batch = packed
-		commit, err := t.commitOf(ctx, epoch, batch)
-		t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) { l.Complete(s, &commit, inner(batch), now) })
+		commit, err := t.buildCommit(ctx, epoch, batch)
+		t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) {
+			l.Complete(s, &commit, leaderDeliveries(batch), now)
+		})
 		readings = commit.Meters
 		return state.Command{Commit: &commit}, err
 	}
-	event, err := t.c.node.ProposePut(ctx, put)
-	for errors.Is(err, replica.ErrStale) && slices.ContainsFunc(batch, t.regated) && ctx.Err() == nil {
-		event, err = t.c.node.ProposePut(ctx, put)
+	event, err := t.c.node.ProposePut(ctx, prepare)
+	for errors.Is(err, replica.ErrStale) && slices.ContainsFunc(batch, t.gatesChangedSince) && ctx.Err() == nil {
+		event, err = t.c.node.ProposePut(ctx, prepare)
 	}
 	if err != nil {
 		if ctx.Err() == nil {
 			t.c.log.Error("cannot commit deliveries", "deliveries", len(batch), "error", err)
 		}
 		for _, d := range batch {
-			t.unknown(d, fmt.Errorf("commit: %w", err))
+			t.respondUnknown(d, fmt.Errorf("commit: %w", err))
 		}
 		return
 	}
 	fault.Point("commit-answered")
 	committed := event.(state.Committed)
-	if slices.ContainsFunc(batch, t.judgeHeld) { // the hold entered the log first
-		poke(t.misjudged)
+	if slices.ContainsFunc(batch, t.gateMachineHeld) { // the hold entered the log first
+		signal(t.withdrawalNeeded)
 	}
 	t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) {
 		l.Accounted(s, readings)
@@ -163,8 +165,8 @@ func (t *term) commitBatch(ctx context.Context, batch []*delivery) {
 	t.acknowledge(ctx, batch, committed.Deliveries)
 }
 
-// inner returns the leader.Delivery of each delivery.
-func inner(batch []*delivery) []*leader.Delivery {
+// leaderDeliveries returns the leader.Delivery of each delivery.
+func leaderDeliveries(batch []*delivery) []*leader.Delivery {
 	out := make([]*leader.Delivery, len(batch))
 	for i, d := range batch {
 		out[i] = &d.Delivery
@@ -172,53 +174,53 @@ func inner(batch []*delivery) []*leader.Delivery {
 	return out
 }
 
-// regated reports whether the campaign's gates have changed since the delivery was judged.
-func (t *term) regated(d *delivery) (is bool) {
+// gatesChangedSince reports whether the campaign's gates have changed since the delivery was judged.
+func (t *term) gatesChangedSince(d *delivery) (changed bool) {
 	t.c.node.View(func(s *state.State) {
 		_, changes := s.Gates(d.Unit.Campaign)
-		is = changes != d.Gatings
+		changed = changes != d.Gatings
 	})
-	return is
+	return changed
 }
 
-// Repacker is a gate stage that can write the packs of judged deliveries again, under another
-// epoch, without asking the gates.
+// Repacker is a gate stage that can write the packs of judged deliveries again, under another epoch, without running
+// the gates again.
 type Repacker interface {
 	Repack(ctx context.Context, epoch uint64, judged []loop.Judged) ([]loop.Judged, error)
 }
 
-// packed returns the deliveries of a batch that can be committed under the epoch. Those with packs of an earlier epoch
+// ensurePacked returns the deliveries of a batch that can be committed under the epoch. Those with packs of an earlier epoch
 // are repacked with their verdicts, and get a response here if that fails. Those whose campaign's gates have changed,
 // or whose gate machine has been held, go back into the gate queue.
-func (t *term) packed(ctx context.Context, epoch uint64, batch []*delivery) ([]*delivery, error) {
-	var packed, stale, regated []*delivery
+func (t *term) ensurePacked(ctx context.Context, epoch uint64, batch []*delivery) ([]*delivery, error) {
+	var ready, stale, rejudge []*delivery
 	for _, d := range batch {
 		switch {
-		case t.regated(d), t.judgeHeld(d):
-			regated = append(regated, d)
+		case t.gatesChangedSince(d), t.gateMachineHeld(d):
+			rejudge = append(rejudge, d)
 		case d.Epoch != epoch && len(d.Judged.Packs) > 0:
 			stale = append(stale, d)
 		default:
-			packed = append(packed, d)
+			ready = append(ready, d)
 		}
 	}
 	repacked, err := t.repack(ctx, epoch, stale)
 	if err != nil {
 		return nil, err
 	}
-	if len(regated) > 0 {
-		t.route(regated)
+	if len(rejudge) > 0 {
+		t.route(rejudge)
 	}
-	return append(packed, repacked...), nil
+	return append(ready, repacked...), nil
 }
 
 func (t *term) repack(ctx context.Context, epoch uint64, stale []*delivery) (repacked []*delivery, err error) {
 	if len(stale) == 0 {
 		return nil, nil
 	}
-	stage, ok := t.c.o.Gates.(Repacker)
+	stage, ok := t.c.options.Gates.(Repacker)
 	if !ok {
-		return t.pass(ctx, epoch, stale)
+		return t.runGates(ctx, epoch, stale)
 	}
 	judged := make([]loop.Judged, len(stale))
 	for i, d := range stale {
@@ -229,7 +231,7 @@ func (t *term) repack(ctx context.Context, epoch uint64, stale []*delivery) (rep
 	}
 	for i, d := range stale {
 		if d.Judged, d.Epoch = judged[i], epoch; d.Judged.Err != nil {
-			t.unjudged(d, d.Judged.Err)
+			t.respondUnjudged(d, d.Judged.Err)
 		} else {
 			repacked = append(repacked, d)
 		}
@@ -237,31 +239,31 @@ func (t *term) repack(ctx context.Context, epoch uint64, stale []*delivery) (rep
 	return repacked, nil
 }
 
-// commitOf makes the rows of a batch durable under the epoch, and returns the commit command.
-func (t *term) commitOf(ctx context.Context, epoch uint64, batch []*delivery) (command state.Commit, err error) {
+// buildCommit makes the rows of a batch durable under the epoch, and returns the commit command.
+func (t *term) buildCommit(ctx context.Context, epoch uint64, batch []*delivery) (command state.Commit, err error) {
 	if len(batch) == 0 { // all were handled elsewhere
 		return command, nil
 	}
 	fault.Point("commit-judged")
 	t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) {
-		l.Weigh(s, inner(batch), now)
-		l.LimitKept(s, inner(batch))
+		l.Weigh(s, leaderDeliveries(batch), now)
+		l.LimitKept(s, leaderDeliveries(batch))
 	})
-	b := leader.BatchOf(inner(batch))
+	b := leader.BatchOf(leaderDeliveries(batch))
 	command = b.Commit
 	definition, err := t.c.definition(batch[0].Unit.Campaign, batch[0].Unit.Round)
 	if err != nil {
 		return command, err
 	}
 	if len(b.Samples) > 0 {
-		part, err := t.c.o.Parts.WriteSamples(ctx, epoch, &definition.Space, b.Samples)
+		part, err := t.c.options.Parts.WriteSamples(ctx, epoch, &definition.Space, b.Samples)
 		if err != nil {
 			return command, err
 		}
 		command.Samples = &part
 	}
 	if len(b.Verdicts) > 0 {
-		part, err := t.c.o.Parts.WriteVerdicts(ctx, epoch, &definition.Space, b.Verdicts)
+		part, err := t.c.options.Parts.WriteVerdicts(ctx, epoch, &definition.Space, b.Verdicts)
 		if err != nil {
 			return command, err
 		}

@@ -18,18 +18,18 @@ type Merger interface {
 	Merge(ctx context.Context, epoch uint64, parts []loop.Added) (object loop.Object, taken int, err error)
 }
 
-// mergedBelow holds the row limits of the size tiers (size-tiered compaction). Parts are merged when a tier has enough
+// tierLimits holds the row limits of the size tiers (size-tiered compaction). Parts are merged when a tier has enough
 // of them, so a row is rewritten only a few times, and references grow with rows rather than with commits.
-var mergedBelow = [...]int64{16, 256, 4096, 65_536, mostRows}
+var tierLimits = [...]int64{16, 256, 4096, 65_536, maxMergedRows}
 
 // Merging large parts costs the leader about as much as ingesting their rows, and every node's view has to follow. So
 // parts of 4096 rows or more are merged only while the catalogue has more than someParts, and those of 65,536 or more
 // only while it has more than manyParts, oldest first. This keeps the catalogue within the limit of C21 up to about
-// 1e10 rows, without moving references into a lake object. A part with mostRows rows is never merged.
+// 1e10 rows, without moving references into a lake object. A part with maxMergedRows rows is never merged.
 const (
-	someParts = 1024
-	manyParts = 4096
-	mostRows  = 1 << 20
+	someParts     = 1024
+	manyParts     = 4096
+	maxMergedRows = 1 << 20
 )
 
 // maxVoids is how often rows of a part may be voided before it is rewritten without them: each void is a change that
@@ -71,8 +71,8 @@ func (t *term) compact(ctx context.Context) error {
 // compaction is the compactor's state for one term.
 type compaction struct {
 	t *term
-	// looked is the last sequence at which there was nothing to merge.
-	looked uint64
+	// idleSequence is the last sequence at which there was nothing to merge.
+	idleSequence uint64
 	// unmergeable marks, by reference, the parts that are incompatible with their successor.
 	unmergeable map[uint64]bool
 	// damaged marks missing or damaged parts. They are skipped until the next term.
@@ -88,22 +88,22 @@ func (c *compaction) step(ctx context.Context) (merged bool, err error) {
 	defer unlock()
 	var run []loop.Added
 	c.t.c.node.View(func(s *state.State) {
-		if s.Version() < 2 || s.Sequence() == c.looked {
+		if s.Version() < 2 || s.Sequence() == c.idleSequence {
 			return
 		}
 		partLists := s.PartLists()
 		for _, partList := range partLists {
 			for i := range partList.Parts {
 				if c.damaged[partList.Parts[i].Reference] {
-					partList.Parts[i] = state.PartSummary{Rows: mostRows}
+					partList.Parts[i] = state.PartSummary{Rows: maxMergedRows}
 				}
 			}
 		}
-		if of, first, n := pickCompaction(partLists, c.t.c.o.MergeParts, c.unmergeable); n > 0 {
-			run = s.Parts(of.Kind, of.Space)[first : first+n]
+		if list, first, n := pickCompaction(partLists, c.t.c.options.MergeParts, c.unmergeable); n > 0 {
+			run = s.Parts(list.Kind, list.Space)[first : first+n]
 			return
 		}
-		c.looked = s.Sequence()
+		c.idleSequence = s.Sequence()
 	})
 	if len(run) == 0 {
 		return false, nil
@@ -125,12 +125,12 @@ func (c *compaction) step(ctx context.Context) (merged bool, err error) {
 	return true, nil
 }
 
-// merge replaces the longest compatible prefix of run by one part, and returns its length. forwards allows rewriting a
-// single part that has no void rows.
+// merge replaces the longest compatible prefix of run by one part, and returns the prefix's length. forwards allows
+// rewriting a single part that has no void rows, to update its references to replaced packs.
 func (t *term) merge(ctx context.Context, run []loop.Added, forwards bool) (event state.Event, taken int, err error) {
 	event, err = t.c.node.ProposePut(ctx, func(epoch uint64) (state.Command, error) {
 		command := state.Compact{Forwards: forwards}
-		if command.Part, taken, err = t.c.o.Merger.Merge(ctx, epoch, run); err != nil {
+		if command.Part, taken, err = t.c.options.Merger.Merge(ctx, epoch, run); err != nil {
 			return state.Command{}, err
 		}
 		if command.Part.Key == "" {
@@ -151,8 +151,8 @@ func (t *term) merge(ctx context.Context, run []loop.Added, forwards bool) (even
 // lockParts stops others from replacing parts, which would move their rows, until unlock is called.
 func (t *term) lockParts(ctx context.Context) (unlock func(), err error) {
 	select {
-	case t.replacing <- struct{}{}:
-		return func() { <-t.replacing }, nil
+	case t.partsLock <- struct{}{}:
+		return func() { <-t.partsLock }, nil
 	case <-ctx.Done():
 		return nil, context.Cause(ctx)
 	}
@@ -180,17 +180,17 @@ func (c *compaction) skipDamaged(run []loop.Added, damage *loop.Damage) error {
 var errIncompatible = errors.New("the parts cannot be merged")
 
 // pickCompaction selects the list and the parts to merge next; n is 0 if there are none.
-func pickCompaction(partLists []state.PartList, fan int, unmergeable map[uint64]bool) (of *state.PartList, first, n int) {
+func pickCompaction(partLists []state.PartList, fanIn int, unmergeable map[uint64]bool) (list *state.PartList, first, n int) {
 	parts := 0
 	for i := range partLists {
 		parts += len(partLists[i].Parts)
 	}
-	for _, step := range []struct{ above, sizes int }{{0, 3}, {someParts, 4}, {manyParts, 5}} {
-		if parts <= step.above {
+	for _, stage := range []struct{ aboveParts, tiers int }{{0, 3}, {someParts, 4}, {manyParts, 5}} {
+		if parts <= stage.aboveParts {
 			break
 		}
 		for i := range partLists {
-			if first, n := pickRun(partLists[i].Parts, mergedBelow[:step.sizes], fan, unmergeable); n > 0 {
+			if first, n := pickRun(partLists[i].Parts, tierLimits[:stage.tiers], fanIn, unmergeable); n > 0 {
 				return &partLists[i], first, n
 			}
 		}
@@ -199,33 +199,33 @@ func pickCompaction(partLists []state.PartList, fan int, unmergeable map[uint64]
 }
 
 // pickRun selects the first run of parts to merge: fan adjacent, compatible parts of one size tier, with any smaller
-// ones between them; or fewer if they reach mostRows; or a single part that was voided too often. n is 0 if there is
+// ones between them; or fewer if they reach maxMergedRows; or a single part that was voided too often. n is 0 if there is
 // none.
-func pickRun(parts []state.PartSummary, sizes []int64, fan int, unmergeable map[uint64]bool) (first, n int) {
+func pickRun(parts []state.PartSummary, limits []int64, fanIn int, unmergeable map[uint64]bool) (first, n int) {
 	for i := range parts {
 		if parts[i].Voids >= maxVoids && parts[i].Rows > 0 {
 			return i, 1
 		}
 	}
-	above := int64(0)
-	for _, below := range sizes {
-		first, of, rows := 0, 0, int64(0)
+	lowerLimit := int64(0)
+	for _, upperLimit := range limits {
+		first, inTier, rows := 0, 0, int64(0)
 		for i := range parts {
-			if parts[i].Rows >= below {
-				first, of, rows = i+1, 0, 0
+			if parts[i].Rows >= upperLimit {
+				first, inTier, rows = i+1, 0, 0
 				continue
 			}
 			if i > first && unmergeable[parts[i-1].Reference] {
-				first, of, rows = i, 0, 0
+				first, inTier, rows = i, 0, 0
 			}
-			if parts[i].Rows >= above {
-				of++
+			if parts[i].Rows >= lowerLimit {
+				inTier++
 			}
-			if rows += parts[i].Rows; of == fan || rows >= mostRows {
+			if rows += parts[i].Rows; inTier == fanIn || rows >= maxMergedRows {
 				return first, i + 1 - first
 			}
 		}
-		above = below
+		lowerLimit = upperLimit
 	}
 	return 0, 0
 }

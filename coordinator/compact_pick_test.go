@@ -18,7 +18,7 @@ func TestRipe(t *testing.T) {
 			next++
 			parts = append(parts, state.PartSummary{Reference: next, Rows: rows})
 			for {
-				first, n := pickRun(parts, mergedBelow[:4], 16, nil)
+				first, n := pickRun(parts, tierLimits[:4], 16, nil)
 				if n == 0 {
 					break
 				}
@@ -37,7 +37,7 @@ func TestRipe(t *testing.T) {
 			t.Errorf("%d rows a part: %d are left of %d, at most %d are to be; %.1f writes a row", rows, len(parts), commits, most, float64(written)/float64(total))
 		}
 	}
-	if first, n := pickRun([]state.PartSummary{{Rows: 1 << 20}, {Rows: 1 << 20, Voids: maxVoids}, {Voids: maxVoids}}, mergedBelow[:], 16, nil); first != 1 || n != 1 {
+	if first, n := pickRun([]state.PartSummary{{Rows: 1 << 20}, {Rows: 1 << 20, Voids: maxVoids}, {Voids: maxVoids}}, tierLimits[:], 16, nil); first != 1 || n != 1 {
 		t.Errorf("%d parts from %d, where rows were taken out of one so often", n, first)
 	}
 	small := func(references ...uint64) (parts []state.PartSummary) {
@@ -46,10 +46,10 @@ func TestRipe(t *testing.T) {
 		}
 		return parts
 	}
-	if first, n := pickRun(small(1, 2, 3, 4, 5), mergedBelow[:], 3, map[uint64]bool{2: true}); first != 2 || n != 3 {
+	if first, n := pickRun(small(1, 2, 3, 4, 5), tierLimits[:], 3, map[uint64]bool{2: true}); first != 2 || n != 3 {
 		t.Errorf("%d parts from %d", n, first)
 	}
-	if _, n := pickRun(small(1, 2, 3, 4, 5), mergedBelow[:], 3, map[uint64]bool{2: true, 4: true}); n != 0 {
+	if _, n := pickRun(small(1, 2, 3, 4, 5), tierLimits[:], 3, map[uint64]bool{2: true, 4: true}); n != 0 {
 		t.Errorf("%d parts", n)
 	}
 }
@@ -89,7 +89,7 @@ func TestCatalogueStaysSmall(t *testing.T) {
 				for _, p := range of.Parts[first : first+n] {
 					merged.Rows += p.Rows
 				}
-				if merged.Rows > 2*mostRows || parts <= c.few {
+				if merged.Rows > 2*maxMergedRows || parts <= c.few {
 					t.Fatalf("%d of %d parts are merged into one of %d rows", n, parts, merged.Rows)
 				}
 				of.Parts = slices.Replace(of.Parts, first, first+n, merged)

@@ -18,20 +18,20 @@ import (
 	"hone/loop"
 )
 
-// conduct runs one goroutine per campaign, so that a campaign that waits for its evidence does not block others.
-func (t *term) conduct(ctx context.Context) error {
-	watch, end := watchOver(t.c.node)
-	defer end()
+// runConductors runs one goroutine per campaign, so that a campaign that waits for its evidence does not block others.
+func (t *term) runConductors(ctx context.Context) error {
+	watch, stopWatch := startWatch(t.c.node)
+	defer stopWatch()
 	group, ctx := errgroup.WithContext(ctx)
 	conductors := make(map[string]*conductor)
-	begin := func(name string) {
+	notify := func(name string) {
 		c := conductors[name]
 		if c == nil {
-			c = &conductor{t: t, name: name, next: t.leader.Conduct(name), news: make(chan struct{}, 1), audits: map[loop.Domain]*auditProgress{}}
+			c = &conductor{t: t, name: name, planner: t.leader.Conduct(name), changed: make(chan struct{}, 1), audits: map[loop.Domain]*auditProgress{}}
 			conductors[name] = c
 			group.Go(func() error { return c.run(ctx) })
 		}
-		poke(c.news)
+		signal(c.changed)
 	}
 	var names []string
 	t.c.node.View(func(s *state.State) {
@@ -40,7 +40,7 @@ func (t *term) conduct(ctx context.Context) error {
 		}
 	})
 	for _, name := range names {
-		begin(name)
+		notify(name)
 	}
 	for {
 		select {
@@ -50,11 +50,11 @@ func (t *term) conduct(ctx context.Context) error {
 		}
 		touched := watch.take()
 		for name := range touched.Campaigns {
-			begin(name)
+			notify(name)
 		}
 		if touched.All {
 			for _, c := range conductors {
-				poke(c.news)
+				signal(c.changed)
 			}
 		}
 	}
@@ -62,11 +62,11 @@ func (t *term) conduct(ctx context.Context) error {
 
 // conductor executes a campaign's steps in sequence, as the leader decides them.
 type conductor struct {
-	t    *term
-	name string
-	next *leader.Conductor
-	// news is signalled when the campaign or a model has changed.
-	news chan struct{}
+	t       *term
+	name    string
+	planner *leader.Conductor
+	// changed is signalled when the campaign or a model has changed.
+	changed chan struct{}
 	// audits holds the latest audit of each split in this term.
 	audits map[loop.Domain]*auditProgress
 	// duplicates holds the index of the campaign's fingerprints for this term.
@@ -84,37 +84,37 @@ const (
 )
 
 func (c *conductor) run(ctx context.Context) error {
-	pause := retryAfter
+	backoff := retryAfter
 	for {
 		action, err := c.advance(ctx)
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		var wakes, idle <-chan time.Time
-		news := c.news
+		var timer, indexExpiry <-chan time.Time
+		changed := c.changed
 		switch {
 		case err != nil:
 			c.t.withLeader(func(l *leader.Leader, _ *state.State, now time.Time) { l.Stuck(c.name, err, now) })
-			wakes, news = time.After(pause), nil
-			pause = min(2*pause, maxRetryAfter)
+			timer, changed = time.After(backoff), nil
+			backoff = min(2*backoff, maxRetryAfter)
 		default:
-			pause = retryAfter
+			backoff = retryAfter
 			c.t.withLeader(func(l *leader.Leader, _ *state.State, _ time.Time) { l.Unstuck(c.name) })
 			switch action {
 			case leader.Wait:
 				if c.ended && c.duplicates.Len() > 0 {
-					idle = time.After(keepIndex)
+					indexExpiry = time.After(indexRetention)
 				}
 			case leader.WaitBriefly:
-				wakes = time.After(pollEvery)
+				timer = time.After(pollEvery)
 			default:
 				continue
 			}
 		}
 		select {
-		case <-news:
-		case <-wakes:
-		case <-idle:
+		case <-changed:
+		case <-timer:
+		case <-indexExpiry:
 			c.duplicates = leader.Deduplicator{}
 		case <-ctx.Done():
 			return context.Cause(ctx)
@@ -122,8 +122,9 @@ func (c *conductor) run(ctx context.Context) error {
 	}
 }
 
-// keepIndex is how long the index of an ended campaign stays in memory after a change, in case a review goes on.
-const keepIndex = time.Hour
+// indexRetention is how long the duplicate index of an ended campaign stays in memory after a change, in case a review
+// is still in progress.
+const indexRetention = time.Hour
 
 // pollEvery is the polling interval for a campaign that waits for an event outside the log.
 const pollEvery = time.Second / 4
@@ -131,23 +132,23 @@ const pollEvery = time.Second / 4
 // advance executes the campaign's next step, and returns its action.
 func (c *conductor) advance(ctx context.Context) (leader.Action, error) {
 	var step leader.Step
-	look := func(models *leader.Models) {
-		c.t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) {
-			step = c.next.Next(s, models, now)
-			l.Stepping(c.name, step.Action, now)
+	computeStep := func(models *leader.Models) {
+		c.t.withLeader(func(l *leader.Leader, s *state.State, current time.Time) {
+			step = c.planner.Next(s, models, current)
+			l.Stepping(c.name, step.Action, current)
 		})
 	}
-	look(nil)
+	computeStep(nil)
 	if step.Action == leader.FindModels {
 		models, err := c.t.c.Models(ctx, c.name)
 		if err != nil {
 			return step.Action, err
 		}
-		look(&models)
+		computeStep(&models)
 	}
 	switch step.Action {
 	case leader.Weigh:
-		return step.Action, c.weigh(ctx, step.Weighing)
+		return step.Action, c.checkStopping(ctx, step.Weighing)
 	case leader.Deduplicate:
 		return step.Action, c.deduplicate(ctx, step.Pass)
 	case leader.Publish:
@@ -156,12 +157,12 @@ func (c *conductor) advance(ctx context.Context) (leader.Action, error) {
 		}
 		return c.publishStep(ctx, &step)
 	case leader.Open:
-		if moved, err := c.t.follow(ctx, &step.Campaign); moved || err != nil {
+		if moved, err := c.t.followTarget(ctx, &step.Campaign); moved || err != nil {
 			return step.Action, err
 		}
-		return step.Action, c.t.open(ctx, &step.Campaign, step.Round)
+		return step.Action, c.t.openRound(ctx, &step.Campaign, step.Round)
 	case leader.Propose:
-		if moved, err := c.t.follow(ctx, &step.Campaign); moved || err != nil {
+		if moved, err := c.t.followTarget(ctx, &step.Campaign); moved || err != nil {
 			return step.Action, err
 		}
 		return step.Action, c.t.propose(ctx, &step.Campaign, step.Round, step.Proposal)
@@ -172,17 +173,17 @@ func (c *conductor) advance(ctx context.Context) (leader.Action, error) {
 		}
 		c.t.c.log.Info("campaign ended", "campaign", c.name, "why", cmp.Or(step.GiveUp.Reason, "closed"), "given_up", event.(state.GivenUp).Indices)
 	default: // there is nothing to do
-		now := step.Campaign.State
-		if c.ended = now == state.Done || now == state.DoneShort || now == state.Closed; c.ended {
+		current := step.Campaign.State
+		if c.ended = current == state.Done || current == state.DoneShort || current == state.Closed; c.ended {
 			clear(c.audits) // release the protected records
 		}
 	}
 	return step.Action, nil
 }
 
-// weigh resizes a campaign if a stopping condition holds or its budget covers a different number of samples.
-func (c *conductor) weigh(ctx context.Context, w *leader.Weighing) error {
-	evidence, _, err := c.t.c.o.View.Evidence(ctx, w.Query)
+// checkStopping resizes a campaign if a stopping condition holds or its budget covers a different number of samples.
+func (c *conductor) checkStopping(ctx context.Context, w *leader.Weighing) error {
+	evidence, _, err := c.t.c.options.View.Evidence(ctx, w.Query)
 	if err != nil {
 		return fmt.Errorf("read the evidence for the stopping conditions of %s: %w", c.name, err)
 	}
@@ -197,12 +198,12 @@ func (c *conductor) weigh(ctx context.Context, w *leader.Weighing) error {
 	return nil
 }
 
-// open decides the next round and opens it.
-func (t *term) open(ctx context.Context, campaign *state.Campaign, previous *state.Round) error {
+// openRound decides the next round and opens it.
+func (t *term) openRound(ctx context.Context, campaign *state.Campaign, previous *state.Round) error {
 	c, number := campaign.Campaign, campaign.Round+1
 	var command *state.OpenRound
 	_, err := t.c.node.ProposePut(ctx, func(epoch uint64) (_ state.Command, err error) {
-		if command, err = t.decide(ctx, campaign, previous, deciding{epoch: epoch}); err != nil {
+		if command, err = t.decide(ctx, campaign, previous, decisionOptions{epoch: epoch}); err != nil {
 			err = fmt.Errorf("decide: %w", err)
 		}
 		fault.Point("open-decided")
@@ -211,12 +212,12 @@ func (t *term) open(ctx context.Context, campaign *state.Campaign, previous *sta
 	if err != nil {
 		return fmt.Errorf("open round %d of %s: %w", number, c.Name, err)
 	}
-	t.c.log.Info("round opened", "campaign", c.Name, "round", number, "boosts", boosts(&command.Round), "evidence_rows", command.Round.EvidenceRows)
+	t.c.log.Info("round opened", "campaign", c.Name, "round", number, "boosts", countBoosts(&command.Round), "evidence_rows", command.Round.EvidenceRows)
 	return nil
 }
 
-// deciding holds the inputs of a decision that are not in state.
-type deciding struct {
+// decisionOptions holds the inputs of a decision that are not in state.
+type decisionOptions struct {
 	// pins and bans are a user's overrides for this round only.
 	pins, bans []loop.Override
 	// epoch is the lake epoch under which the evidence is stored, which opening the round requires; 0 for a dry run.
@@ -224,20 +225,20 @@ type deciding struct {
 }
 
 // decide reads the evidence and decides the round after previous, which is nil for the first round.
-func (t *term) decide(ctx context.Context, campaign *state.Campaign, previous *state.Round, how deciding) (*state.OpenRound, error) {
+func (t *term) decide(ctx context.Context, campaign *state.Campaign, previous *state.Round, options decisionOptions) (*state.OpenRound, error) {
 	models, err := t.c.Models(ctx, campaign.Campaign.Name)
 	if err != nil {
 		return nil, err
 	}
 	var d *leader.Decision
 	t.c.node.View(func(s *state.State) { d = leader.Decide(s, campaign, previous, &models, time.Now()) })
-	d.Override(how.pins, how.bans)
-	d.Open.Build, d.Open.Architecture = t.c.o.Build, runtime.GOARCH
+	d.Override(options.pins, options.bans)
+	d.Open.Build, d.Open.Architecture = t.c.options.Build, runtime.GOARCH
 	var evidence *loop.Evidence
 	var digest loop.Digest
-	var put errgroup.Group
+	var upload errgroup.Group
 	if len(d.Query.Models) > 0 || d.Query.TiltBy != "" {
-		read, sequence, err := t.c.o.View.Evidence(ctx, d.Query)
+		read, sequence, err := t.c.options.View.Evidence(ctx, d.Query)
 		if err != nil {
 			return nil, err
 		}
@@ -254,25 +255,25 @@ func (t *term) decide(ctx context.Context, campaign *state.Campaign, previous *s
 		if !read.Empty() {
 			evidence = &read
 		}
-		if !read.Empty() && how.epoch > 0 {
+		if !read.Empty() && options.epoch > 0 {
 			encoded := read.Encode()
 			digest = sha256.Sum256(encoded)
-			put.Go(func() error { // concurrently with the decision
-				object, err := t.c.o.Parts.PutEvidence(ctx, how.epoch, int64(read.Len()), encoded)
+			upload.Go(func() error { // concurrently with the decision
+				object, err := t.c.options.Parts.PutEvidence(ctx, options.epoch, int64(read.Len()), encoded)
 				d.Open.EvidenceKey = object.Key
 				return err
 			})
 		}
 	}
 	round, err := d.Arms.DecideEncoded(operations.Together(max(1, runtime.GOMAXPROCS(0)/2)), d.Space, d.Last, evidence, digest, d.Budget, campaign.Campaign.Seed)
-	if err := cmp.Or(put.Wait(), err); err != nil {
+	if err := cmp.Or(upload.Wait(), err); err != nil {
 		return nil, err
 	}
 	d.Settle(round)
 	return d.Open, nil
 }
 
-func boosts(r *loop.Round) (n int) {
+func countBoosts(r *loop.Round) (n int) {
 	for i := range r.Components {
 		if c := &r.Components[i]; c.Domain == loop.Train && c.Over == loop.OverBase && len(c.Slice) > 0 {
 			n++

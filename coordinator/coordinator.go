@@ -95,7 +95,8 @@ type Options struct {
 	GateRows GateRows
 	// Auditor may be nil: then no version is audited. Packs is required with it.
 	Auditor Auditor
-	// Comparer may be nil: then a campaign that the gate likeness tilts stops after its first round. It needs Packs, too.
+	// Comparer may be nil: then a campaign that is tilted by the likeness gate stops after its first round. Packs is
+	// required with it.
 	Comparer Comparer
 	Packs    Packs
 	// Outcomes may be nil: then rows count as they were posted.
@@ -125,30 +126,30 @@ type Options struct {
 // Coordinator does the leader's work: it decides rounds, leases units, accepts deliveries and publishes datasets. It
 // implements gpuworker's Dispatcher and Receiver.
 type Coordinator struct {
-	o    Options
-	node *replica.Node
-	log  *slog.Logger
+	options Options
+	node    *replica.Node
+	log     *slog.Logger
 
-	// importing is a semaphore that allows one import at a time. This bounds memory, and versions are sequential
+	// importSlot is a semaphore that allows one import at a time. This bounds memory, and versions are sequential
 	// anyway.
-	importing chan struct{}
-	// finishing is held while a rank's launch is chosen and recorded: see finishRank.
-	finishing chan struct{}
-	// snapshotting is held from the freezing of the state until its snapshot is in the lake (C38).
-	snapshotting sync.Mutex
-	// joined numbers sessions uniquely across terms.
-	joined atomic.Uint64
+	importSlot chan struct{}
+	// finishRankSlot is held while a rank's launch is chosen and recorded: see finishRank.
+	finishRankSlot chan struct{}
+	// snapshotMu is held from the freezing of the state until its snapshot is in the lake (C38).
+	snapshotMu sync.Mutex
+	// sessionCounter numbers sessions uniquely across terms.
+	sessionCounter atomic.Uint64
 
 	mu sync.Mutex
 	// term is the current one, nil while this node does not lead.
 	term *term
 	// ready is closed when the node first becomes leader or learns the leader.
-	ready chan struct{}
-	once  sync.Once
-	// judges caches the result of Models by campaign name.
-	judges sync.Map
-	// moved is closed and replaced when the leader changes.
-	moved chan struct{}
+	ready     chan struct{}
+	readyOnce sync.Once
+	// modelsCache caches the result of Models by campaign name.
+	modelsCache sync.Map
+	// leaderChanged is closed and replaced when the leader changes.
+	leaderChanged chan struct{}
 }
 
 // New returns a coordinator. Run starts it, and its node.
@@ -168,36 +169,36 @@ func New(o Options) *Coordinator {
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
-	return &Coordinator{o: o, node: o.Node, log: o.Logger, ready: make(chan struct{}), moved: make(chan struct{}), importing: make(chan struct{}, 1),
-		finishing: make(chan struct{}, 1)}
+	return &Coordinator{options: o, node: o.Node, log: o.Logger, ready: make(chan struct{}), leaderChanged: make(chan struct{}), importSlot: make(chan struct{}, 1),
+		finishRankSlot: make(chan struct{}, 1)}
 }
 
 // Run runs the node, and a term whenever it leads, until ctx ends.
 func (c *Coordinator) Run(ctx context.Context) error {
-	looks, done := context.WithCancel(ctx)
-	var looking sync.WaitGroup
-	looking.Go(func() { c.watchLeader(looks) })
-	defer looking.Wait()
-	defer done()
-	return c.node.Run(ctx, c.lead)
+	watchCtx, cancel := context.WithCancel(ctx)
+	var watcher sync.WaitGroup
+	watcher.Go(func() { c.watchLeader(watchCtx) })
+	defer watcher.Wait()
+	defer cancel()
+	return c.node.Run(ctx, c.runTerm)
 }
 
-func (c *Coordinator) lead(ctx context.Context) error {
+func (c *Coordinator) runTerm(ctx context.Context) error {
 	t := newTerm(ctx, c)
-	t.since = c.node.Sequence()
+	t.startSequence = c.node.Sequence()
 	c.mu.Lock()
 	c.term = t
 	c.mu.Unlock()
-	c.once.Do(func() { close(c.ready) })
-	c.notifyMoved()
+	c.readyOnce.Do(func() { close(c.ready) })
+	c.notifyLeaderChanged()
 	// A gate may hang, so fail the pending deliveries as soon as the term ends.
-	end := func() { t.inbox.end(fmt.Errorf("deliver: %w: %w", context.Cause(ctx), loop.ErrUnavailable)) }
-	defer context.AfterFunc(ctx, end)()
+	failPending := func() { t.inbox.failAll(fmt.Errorf("deliver: %w: %w", context.Cause(ctx), loop.ErrUnavailable)) }
+	defer context.AfterFunc(ctx, failPending)()
 	defer func() {
 		c.mu.Lock()
 		c.term = nil
 		c.mu.Unlock()
-		end()
+		failPending()
 	}()
 	return t.run()
 }
@@ -208,8 +209,8 @@ func (c *Coordinator) Ready() <-chan struct{} { return c.ready }
 // Node returns the coordinator's node.
 func (c *Coordinator) Node() *replica.Node { return c.node }
 
-// leading returns the current term. Its error wraps loop.ErrUnavailable.
-func (c *Coordinator) leading() (*term, error) {
+// currentTerm returns the current term. Its error wraps loop.ErrUnavailable.
+func (c *Coordinator) currentTerm() (*term, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.term == nil {
@@ -220,7 +221,7 @@ func (c *Coordinator) leading() (*term, error) {
 
 // Operations returns the current term's long-running operations. Its error wraps loop.ErrUnavailable.
 func (c *Coordinator) Operations() (*operations.Book, error) {
-	t, err := c.leading()
+	t, err := c.currentTerm()
 	if err != nil {
 		return nil, err
 	}

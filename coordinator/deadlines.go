@@ -10,7 +10,7 @@ import (
 
 // Promises returns the deadline and ETA of every campaign, by name. Only the leader has ETAs.
 func (c *Coordinator) Promises() (all []loop.Promise) {
-	known := func(at time.Time) *time.Time {
+	timeOrNil := func(at time.Time) *time.Time {
 		if at.IsZero() {
 			return nil
 		}
@@ -19,13 +19,13 @@ func (c *Coordinator) Promises() (all []loop.Promise) {
 	c.View(func(s *state.State, l *Leadership) {
 		for _, campaign := range s.Campaigns() {
 			name := campaign.Campaign.Name
-			ends := l.Completion(s, &campaign)
-			p := loop.Promise{Campaign: name, Priority: campaign.Campaign.Priority.String(), Expected: known(ends.Expected), Earliest: known(ends.Earliest), Latest: known(ends.Latest)}
+			completion := l.Completion(s, &campaign)
+			p := loop.Promise{Campaign: name, Priority: campaign.Campaign.Priority.String(), Expected: timeOrNil(completion.Expected), Earliest: timeOrNil(completion.Earliest), Latest: timeOrNil(completion.Latest)}
 			if campaign.Deadline > 0 {
-				p.Deadline = known(time.UnixMicro(campaign.Deadline))
+				p.Deadline = timeOrNil(time.UnixMicro(campaign.Deadline))
 			}
-			if ends.Deadline != leader.Unknown {
-				p.Keeps = ends.Deadline.String()
+			if completion.Deadline != leader.Unknown {
+				p.Keeps = completion.Deadline.String()
 			}
 			all = append(all, p)
 		}

@@ -14,9 +14,9 @@ import (
 )
 
 // Join admits a worker and registers its generators' versions. The session ends with the term. The worker's leases are
-// passed to lease, which must not block.
-func (c *Coordinator) Join(ctx context.Context, w loop.Worker, lease func([]loop.Lease)) (session string, term context.Context, err error) {
-	t, err := c.leading()
+// passed to sendLeases, which must not block.
+func (c *Coordinator) Join(ctx context.Context, w loop.Worker, sendLeases func([]loop.Lease)) (session string, term context.Context, err error) {
+	t, err := c.currentTerm()
 	if err != nil {
 		return "", nil, err
 	}
@@ -34,11 +34,11 @@ func (c *Coordinator) Join(ctx context.Context, w loop.Worker, lease func([]loop
 			return "", nil, fmt.Errorf("register generator %s: %w", g.Name, err)
 		}
 	}
-	t.sweepLeft(ctx, &w)
-	id := strconv.FormatUint(c.joined.Add(1), 36)
+	t.sweepLeftovers(ctx, &w)
+	id := strconv.FormatUint(c.sessionCounter.Add(1), 36)
 	t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) {
 		l.Join(s, id, w, now)
-		t.senders[w.Name] = lease
+		t.senders[w.Name] = sendLeases
 	})
 	c.log.Info("worker connected", "worker", w.Name, "slots", w.Slots, "holds", len(w.Holds))
 	return id, t.ctx, nil
@@ -49,19 +49,19 @@ var errSessionEnded = fmt.Errorf("the session has ended: %w", loop.ErrUnavailabl
 
 // Ask records a worker's request for free more units; 0 cancels its outstanding requests.
 func (c *Coordinator) Ask(id string, free int) error {
-	t, err := c.leading()
+	t, err := c.currentTerm()
 	if err != nil {
 		return err
 	}
 	t.mu.Lock()
-	out, ok := t.leader.Ask(id, free, time.Now())
-	send := t.senders[out.Worker]
+	handout, ok := t.leader.Ask(id, free, time.Now())
+	send := t.senders[handout.Worker]
 	t.unlock()
 	if !ok {
 		return errSessionEnded
 	}
-	if len(out.Leases) > 0 {
-		send(out.Leases)
+	if len(handout.Leases) > 0 {
+		send(handout.Leases)
 	}
 	return nil
 }
@@ -70,7 +70,7 @@ func (c *Coordinator) Ask(id string, free int) error {
 func (t *term) dispatch(ctx context.Context) error {
 	for {
 		select {
-		case <-t.offered:
+		case <-t.workAvailable:
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}
@@ -105,13 +105,13 @@ func (c *Coordinator) definition(campaign string, round int) (d loop.Definition,
 // gateLookup caches what the gates need for one batch: the last round definition, since most of a batch belongs to one
 // round, and each campaign's gate names, which must not change within the batch.
 type gateLookup struct {
-	t    *term
-	last *loop.Definition
-	of   map[string]gating
+	t          *term
+	last       *loop.Definition
+	byCampaign map[string]campaignGates
 }
 
-// gating is a campaign's list of gates and its change count.
-type gating struct {
+// campaignGates is a campaign's list of gates and its change count.
+type campaignGates struct {
 	gates   []string
 	changes int
 	setup   *loop.Gating
@@ -125,28 +125,28 @@ func (g *gateLookup) lookup(campaign string, round int) (*loop.Definition, []str
 		}
 		g.last = &d
 	}
-	now, known := g.of[campaign]
+	gates, known := g.byCampaign[campaign]
 	if !known {
 		g.t.withLeader(func(l *leader.Leader, s *state.State, _ time.Time) {
-			now.gates, now.changes = s.Gates(campaign)
-			now.setup = s.Gating(campaign)
-			if room := l.KeepRoom(s, campaign); room > 0 && len(now.gates) > 0 {
-				now.setup = cmp.Or(now.setup, &loop.Gating{})
-				now.setup.KeepBytes = room
+			gates.gates, gates.changes = s.Gates(campaign)
+			gates.setup = s.Gating(campaign)
+			if keepBytes := l.KeepRoom(s, campaign); keepBytes > 0 && len(gates.gates) > 0 {
+				gates.setup = cmp.Or(gates.setup, &loop.Gating{})
+				gates.setup.KeepBytes = keepBytes
 			}
 		})
-		g.of[campaign] = now
+		g.byCampaign[campaign] = gates
 	}
-	if g.last.Gating != now.setup { // only a new definition, which no gate has seen yet
-		g.last.Gating = now.setup
+	if g.last.Gating != gates.setup { // only a new definition, which no gate has seen yet
+		g.last.Gating = gates.setup
 	}
-	return g.last, now.gates, nil
+	return g.last, gates.gates, nil
 }
 
 // Leave ends a session. Its leases are requeued only after the reconnect window, so that a broken connection does not
 // cause duplicate work.
 func (c *Coordinator) Leave(id string, cause error) {
-	t, err := c.leading()
+	t, err := c.currentTerm()
 	if err != nil {
 		return
 	}
@@ -160,35 +160,35 @@ func (c *Coordinator) Leave(id string, cause error) {
 
 // Unfinished records that a worker is stopping in the middle of a unit, which it returns through Fail.
 func (c *Coordinator) Unfinished(session string, unit loop.Unit) {
-	if t, err := c.leading(); err == nil {
+	if t, err := c.currentTerm(); err == nil {
 		t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) { l.Unfinished(s, session, unit, now) })
 	}
 }
 
 // Used records the usage of a unit that a worker returns through Fail.
 func (c *Coordinator) Used(_ string, unit loop.Unit, used loop.Usage) {
-	if t, err := c.leading(); err == nil {
+	if t, err := c.currentTerm(); err == nil {
 		t.withLeader(func(l *leader.Leader, s *state.State, _ time.Time) { l.Used(s, unit.Campaign, used) })
 	}
 }
 
 // Metered records a reading of a worker's meter.
 func (c *Coordinator) Metered(reading *loop.Meter) {
-	if t, err := c.leading(); err == nil {
+	if t, err := c.currentTerm(); err == nil {
 		t.withLeader(func(l *leader.Leader, s *state.State, _ time.Time) { l.Metered(s, reading) })
 	}
 }
 
 // RateLimited records that a worker's generator waits for an outside service.
 func (c *Coordinator) RateLimited(session string, unit loop.Unit, reason string) {
-	if t, err := c.leading(); err == nil {
+	if t, err := c.currentTerm(); err == nil {
 		t.withLeader(func(l *leader.Leader, _ *state.State, now time.Time) { l.RateLimited(session, unit, reason, now) })
 	}
 }
 
 // Fail records that a worker could not generate a unit. An empty problem means that the worker is stopping.
 func (c *Coordinator) Fail(_ context.Context, id string, unit loop.Unit, problem string) error {
-	t, err := c.leading()
+	t, err := c.currentTerm()
 	if err != nil {
 		return err
 	}

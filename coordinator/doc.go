@@ -42,8 +42,9 @@
 // leader logs the cause and a remedy. If the connected workers' declared outputs lack a member that a gate needs,
 // nothing is leased at all.
 //
-// If the gates are [PooledGates], batches in flight follow the gate machines' slots. A campaign whose gates no judge has
-// gets no leases, and its deliveries wait. What a held gate machine passed is withdrawn (C29).
+// If the gates are [PooledGates], the number of batches in flight depends on the gate machines' slots. A campaign whose
+// gates no machine offers gets no leases, and its deliveries wait. Samples that a held gate machine passed are
+// withdrawn (C29).
 //
 // A campaign that decides by proposals never opens a round by itself. The proposal stays in state, across failovers,
 // until users approve, amend or reject it; approval opens exactly the proposed bytes. A proposal whose inputs have

@@ -53,10 +53,10 @@ func (c *conductor) deduplicate(ctx context.Context, pass *leader.Pass) error {
 	return nil
 }
 
-func (c *conductor) eachFingerprint(ctx context.Context, q loop.FingerprintQuery, do func(loop.Fingerprinted) error) error {
-	for sample, err := range c.t.c.o.View.Fingerprints(ctx, q) {
+func (c *conductor) eachFingerprint(ctx context.Context, q loop.FingerprintQuery, visit func(loop.Fingerprinted) error) error {
+	for sample, err := range c.t.c.options.View.Fingerprints(ctx, q) {
 		if err == nil {
-			err = errors.Join(ctx.Err(), do(sample))
+			err = errors.Join(ctx.Err(), visit(sample))
 		}
 		if err != nil {
 			return fmt.Errorf("check %s for duplicates: %w", c.name, err)
@@ -73,29 +73,29 @@ func (c *conductor) rejectDuplicates(ctx context.Context, space string, command 
 	for {
 		var sequence uint64
 		node.View(func(s *state.State) {
-			now, _ := s.Campaign(c.name)
-			sequence, command.LastRevoke = s.Sequence(), now.LastRevoke
+			campaign, _ := s.Campaign(c.name)
+			sequence, command.LastRevoke = s.Sequence(), campaign.LastRevoke
 			duplicates = slices.DeleteFunc(duplicates, func(d leader.Duplicate) bool { return s.Judge(c.name, d.Name) != state.JudgedDuplicate })
 		})
 		event, err := node.ProposePut(ctx, func(epoch uint64) (state.Command, error) {
-			sent := *command
-			err := c.locate(ctx, epoch, space, &sent, duplicates)
-			return state.Command{Deduplicate: &sent}, err
+			attempt := *command
+			err := c.locateRows(ctx, epoch, space, &attempt, duplicates)
+			return state.Command{Deduplicate: &attempt}, err
 		})
 		if err == nil {
 			return event.(state.Deduplicated), nil
 		}
-		var now state.Campaign
-		node.View(func(s *state.State) { now, _ = s.Campaign(c.name) })
-		moved := errors.Is(err, replica.ErrStale) && len(duplicates) > 0 && node.Sequence() != sequence
-		if ctx.Err() != nil || !moved && now.LastRevoke == command.LastRevoke {
+		var campaign state.Campaign
+		node.View(func(s *state.State) { campaign, _ = s.Campaign(c.name) })
+		rowsMoved := errors.Is(err, replica.ErrStale) && len(duplicates) > 0 && node.Sequence() != sequence
+		if ctx.Err() != nil || !rowsMoved && campaign.LastRevoke == command.LastRevoke {
 			return state.Deduplicated{}, err
 		}
 	}
 }
 
-// locate sets the command's rows, and writes its verdicts.
-func (c *conductor) locate(ctx context.Context, epoch uint64, space string, command *state.Deduplicate, duplicates []leader.Duplicate) error {
+// locateRows sets the command's rows, and writes its verdicts.
+func (c *conductor) locateRows(ctx context.Context, epoch uint64, space string, command *state.Deduplicate, duplicates []leader.Duplicate) error {
 	if len(duplicates) == 0 {
 		return nil
 	}
@@ -103,7 +103,7 @@ func (c *conductor) locate(ctx context.Context, epoch uint64, space string, comm
 	for i := range duplicates {
 		names[i] = duplicates[i].Name
 	}
-	rows, err := c.t.c.o.View.Named(ctx, space, c.name, names, c.t.c.node.Sequence())
+	rows, err := c.t.c.options.View.Named(ctx, space, c.name, names, c.t.c.node.Sequence())
 	if err != nil {
 		return err
 	}
@@ -133,7 +133,7 @@ func (c *conductor) locate(ctx context.Context, epoch uint64, space string, comm
 			Gate: loop.DuplicatesGate, Reason: duplicates[i].Reason(), Scenario: scenario,
 			Scores: []loop.Score{{Name: loop.DuplicatesGate + ".distance", Value: float64(duplicates[i].Distance)}}}
 	}
-	part, err := c.t.c.o.Parts.WriteVerdicts(ctx, epoch, &definition.Space, verdicts)
+	part, err := c.t.c.options.Parts.WriteVerdicts(ctx, epoch, &definition.Space, verdicts)
 	command.Verdicts = &part
 	return err
 }

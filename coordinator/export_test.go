@@ -16,9 +16,9 @@ const (
 )
 
 // Collected are the kinds of objects that are collected.
-var Collected = collected
+var Collected = objectKinds
 
-func (c *Coordinator) ReconnectWindow() time.Duration { return c.o.ReconnectWindow }
+func (c *Coordinator) ReconnectWindow() time.Duration { return c.options.ReconnectWindow }
 
 // Leader is what the leadership is of.
 func (l *Leadership) Leader() *leader.Leader { return l.l }

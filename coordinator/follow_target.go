@@ -9,21 +9,21 @@ import (
 	"hone/coordinator/state"
 )
 
-// follow moves a campaign with follow_target to the latest version of its space before its next round is decided. It
+// followTarget moves a campaign with follow_target to the latest version of its space before its next round is decided. It
 // reports whether the campaign has changed.
-func (t *term) follow(ctx context.Context, campaign *state.Campaign) (bool, error) {
+func (t *term) followTarget(ctx context.Context, campaign *state.Campaign) (bool, error) {
 	c := campaign.Campaign
 	if !c.FollowTarget {
 		return false, nil
 	}
 	var latest state.SpaceVersion
-	moved := false
+	adoptable := false
 	t.c.node.View(func(s *state.State) {
-		now, _ := s.Space(c.Space, campaign.SpaceVersion)
+		current, _ := s.Space(c.Space, campaign.SpaceVersion)
 		latest, _ = s.Space(c.Space, 0)
-		moved = latest.Space.Version > campaign.SpaceVersion && s.Adoptable(now.Space, latest.Space)
+		adoptable = latest.Space.Version > campaign.SpaceVersion && s.Adoptable(current.Space, latest.Space)
 	})
-	if !moved {
+	if !adoptable {
 		return false, nil
 	}
 	version := latest.Space.Version

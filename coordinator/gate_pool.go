@@ -19,7 +19,7 @@ type PooledGates interface {
 	Capacity(gates []string, generator string) loop.GateCapacity
 }
 
-// GateRows finds what a gate machine passed. Package analytics implements it.
+// GateRows finds the samples that a gate machine passed. Package analytics implements it.
 type GateRows interface {
 	// PassedBy returns up to limit committed samples that the machine judged, and that were committed from since until
 	// before until, as of sequence atLeast or later.
@@ -28,7 +28,7 @@ type GateRows interface {
 
 // AdmitGateMachine returns a context that ends with the term. Its error wraps loop.ErrUnavailable.
 func (c *Coordinator) AdmitGateMachine() (context.Context, error) {
-	t, err := c.leading()
+	t, err := c.currentTerm()
 	if err != nil {
 		return nil, err
 	}
@@ -53,22 +53,22 @@ func (c *Coordinator) GateMachineStanding(name, process string) (standing, reaso
 	return standing, reason
 }
 
-// HoldGateMachine holds a gate machine until a user releases it, and has the samples withdrawn that it passed since the
-// given time. It retries until the hold is replicated or the term ends. It then tries the withdrawal once itself, so
-// that the batch that exposed the machine cannot complete a round that still has its samples.
+// HoldGateMachine holds (cordons) a gate machine until a user releases it, and withdraws the samples that it passed since
+// the given time. It retries until the hold is replicated or the term ends. It then tries the withdrawal once itself,
+// so that the batch that exposed the machine cannot complete a round that still has the machine's samples.
 func (c *Coordinator) HoldGateMachine(name, gate, reason string, since time.Time) error {
-	t, err := c.leading()
+	t, err := c.currentTerm()
 	if err != nil {
 		return err
 	}
-	defer poke(t.misjudged)
+	defer signal(t.withdrawalNeeded)
 	for {
 		_, err := c.node.Propose(t.ctx, state.Command{HoldWorker: leader.HoldGateMachine(name, gate, reason, since)})
 		if err == nil {
 			t.withdrawAll(t.ctx)
 			return nil
 		}
-		if _, refused := errors.AsType[*loop.Error](err); refused && !errors.Is(err, loop.ErrUnavailable) {
+		if _, rejected := errors.AsType[*loop.Error](err); rejected && !errors.Is(err, loop.ErrUnavailable) {
 			return err
 		}
 		select {
@@ -81,8 +81,8 @@ func (c *Coordinator) HoldGateMachine(name, gate, reason string, since time.Time
 
 // GatesChanged tells the leader that gate machines have joined or left.
 func (c *Coordinator) GatesChanged() {
-	if t, err := c.leading(); err == nil {
-		poke(t.lanes.changed)
+	if t, err := c.currentTerm(); err == nil {
+		signal(t.lanes.changed)
 	}
 }
 
@@ -98,14 +98,14 @@ func (c *Coordinator) UsedGates() (names []string) {
 
 // GateQueues returns the gate queue of every campaign that is generating; none on a follower.
 func (c *Coordinator) GateQueues() (queues []loop.GateQueue) {
-	if t, err := c.leading(); err == nil {
+	if t, err := c.currentTerm(); err == nil {
 		t.withLeader(func(l *leader.Leader, s *state.State, _ time.Time) { queues = l.GateQueues(s) })
 	}
 	return queues
 }
 
-// judgeHeld reports whether the gate machine that judged a delivery has been held since.
-func (t *term) judgeHeld(d *delivery) (held bool) {
+// gateMachineHeld reports whether the gate machine that judged a delivery has been held since.
+func (t *term) gateMachineHeld(d *delivery) (held bool) {
 	t.c.node.View(func(s *state.State) { held = d.JudgeHeld(s) })
 	return held
 }
@@ -122,7 +122,7 @@ func (t *term) withdrawMisjudged(ctx context.Context) error {
 			retry = time.After(retryAfter)
 		}
 		select {
-		case <-t.misjudged:
+		case <-t.withdrawalNeeded:
 		case <-retry:
 		case <-ctx.Done():
 			return context.Cause(ctx)
@@ -130,11 +130,11 @@ func (t *term) withdrawMisjudged(ctx context.Context) error {
 	}
 }
 
-// withdrawAll reports whether nothing is left to withdraw.
+// withdrawAll withdraws the samples that held gate machines passed, and reports whether nothing is left to withdraw.
 func (t *term) withdrawAll(ctx context.Context) (done bool) {
 	select {
-	case t.withdrawing <- struct{}{}:
-		defer func() { <-t.withdrawing }()
+	case t.withdrawalSlot <- struct{}{}:
+		defer func() { <-t.withdrawalSlot }()
 	case <-ctx.Done():
 		return false
 	}
@@ -152,7 +152,7 @@ func (t *term) withdrawAll(ctx context.Context) (done bool) {
 
 func (t *term) withdrawPassed(ctx context.Context, h state.Hold) error {
 	for {
-		rows, err := t.c.o.GateRows.PassedBy(ctx, h.Worker, time.UnixMicro(h.Since), time.UnixMicro(h.Until), maxWithdrawn, t.c.node.Sequence())
+		rows, err := t.c.options.GateRows.PassedBy(ctx, h.Worker, time.UnixMicro(h.Since), time.UnixMicro(h.Until), maxWithdrawn, t.c.node.Sequence())
 		if err != nil || len(rows) == 0 {
 			return err
 		}
@@ -185,7 +185,7 @@ func (t *term) reroute() {
 		}
 		missing := t.lanes.capacity(gates, d.Generator.Name).Missing
 		if missing != "" {
-			t.refuse(d, &loop.Error{Field: "unit", Problem: "its campaign is closed, and " + missing})
+			t.reject(d, &loop.Error{Field: "unit", Problem: "its campaign is closed, and " + missing})
 		}
 		return missing != ""
 	})

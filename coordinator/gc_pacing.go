@@ -8,11 +8,11 @@ import (
 	"time"
 )
 
-// The heap may accumulate garbageFor's worth of allocations, up to mostGarbage bytes or the live heap size, whichever
+// The heap may accumulate garbageWindow's worth of allocations, up to maxGarbageBytes bytes or the live heap size, whichever
 // is greater.
 const (
-	garbageFor  = 10 * time.Second
-	mostGarbage = 64 << 20
+	garbageWindow   = 10 * time.Second
+	maxGarbageBytes = 64 << 20
 )
 
 // PaceGarbage tunes Go's garbage collector to the allocation rate until ctx ends, unless GOGC is set. It is meant for
@@ -24,22 +24,22 @@ func PaceGarbage(ctx context.Context) error {
 		<-ctx.Done()
 		return nil
 	}
-	const standard = 100
-	defer debug.SetGCPercent(standard)
-	now := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/heap/allocs:bytes"}}
-	metrics.Read(now)
-	again := time.NewTicker(time.Second)
-	defer again.Stop()
-	for percent := uint64(standard); ; {
-		before := now[1].Value.Uint64()
+	const defaultPercent = 100
+	defer debug.SetGCPercent(defaultPercent)
+	samples := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/heap/allocs:bytes"}}
+	metrics.Read(samples)
+	ticker := time.NewTicker(time.Second)
+	defer ticker.Stop()
+	for percent := uint64(defaultPercent); ; {
+		before := samples[1].Value.Uint64()
 		select {
-		case <-again.C:
+		case <-ticker.C:
 		case <-ctx.Done():
 			return nil
 		}
-		metrics.Read(now)
-		live, made := max(1, now[0].Value.Uint64()), now[1].Value.Uint64()-before
-		garbage := min(made*uint64(garbageFor/time.Second), max(mostGarbage, live))
+		metrics.Read(samples)
+		live, allocated := max(1, samples[0].Value.Uint64()), samples[1].Value.Uint64()-before
+		garbage := min(allocated*uint64(garbageWindow/time.Second), max(maxGarbageBytes, live))
 		next := min(1000, max(25, 100*garbage/live))
 		if next < percent*3/4 || next > percent*4/3 {
 			percent = next

@@ -20,16 +20,16 @@ import (
 const (
 	// maxImportRows bounds a unit's rows.ndjson, in bytes.
 	maxImportRows = 64 << 20
-	// maxImportMistakes is the maximum number of field errors that a validation error lists.
-	maxImportMistakes = 20
+	// maxImportFieldErrors is the maximum number of field errors that a validation error lists.
+	maxImportFieldErrors = 20
 	// importPartRows is how many rows a part of imported samples has.
 	importPartRows = 65_536
 )
 
 // Import atomically creates a dataset version from staged samples. It is idempotent: packs are content-addressed, and
 // one log entry commits everything. It returns the version, and whether this request created it.
-func (c *Coordinator) Import(ctx context.Context, name string, body *api.Import, at operations.At) (out state.DatasetVersion, created bool, err error) {
-	t, err := c.leading()
+func (c *Coordinator) Import(ctx context.Context, name string, body *api.Import, progress operations.At) (out state.DatasetVersion, created bool, err error) {
+	t, err := c.currentTerm()
 	if err != nil {
 		return out, false, err
 	}
@@ -41,12 +41,12 @@ func (c *Coordinator) Import(ctx context.Context, name string, body *api.Import,
 		return out, false, &loop.Error{Field: "split", Problem: fmt.Sprintf("%q; train and evaluation are allowed", body.Split)}
 	}
 	select {
-	case c.importing <- struct{}{}:
-		defer func() { <-c.importing }()
+	case c.importSlot <- struct{}{}:
+		defer func() { <-c.importSlot }()
 	case <-ctx.Done():
 		return out, false, ctx.Err()
 	}
-	i := &importing{t: t, name: name, domain: domain, body: body, at: at}
+	i := &importJob{t: t, name: name, domain: domain, body: body, progress: progress}
 	for tries := 0; ; tries++ {
 		out, created, err = i.run(ctx)
 		// ErrStale means a concurrent import or a new lake epoch.
@@ -59,9 +59,9 @@ func (c *Coordinator) Import(ctx context.Context, name string, body *api.Import,
 	}
 	// Keep the staged data after other failures, such as a full disk: the client retries with it, and uploads only the
 	// missing units.
-	_, refused := errors.AsType[*loop.Error](err)
-	_, mistaken := errors.AsType[*api.Problem](err)
-	if ctx.Err() == nil && !i.lacks && !errors.Is(err, loop.ErrUnavailable) && (err == nil || refused || mistaken || errors.Is(err, loop.ErrConflict)) {
+	_, rejected := errors.AsType[*loop.Error](err)
+	_, invalidRows := errors.AsType[*api.Problem](err)
+	if ctx.Err() == nil && !i.unitMissing && !errors.Is(err, loop.ErrUnavailable) && (err == nil || rejected || invalidRows || errors.Is(err, loop.ErrConflict)) {
 		i.sweep(ctx)
 	}
 	return out, created, err
@@ -70,8 +70,8 @@ func (c *Coordinator) Import(ctx context.Context, name string, body *api.Import,
 // Imported resolves an evaluation set to a version of an imported dataset. set is empty if the dataset is not
 // imported.
 func Imported(n *replica.Node, space, evalSet string) (set string, version int, err error) {
-	set, text, _ := strings.Cut(evalSet, "@")
-	version, _ = strconv.Atoi(text) // 0 is no version
+	set, versionText, _ := strings.Cut(evalSet, "@")
+	version, _ = strconv.Atoi(versionText) // 0 is no version
 	var latest, d state.DatasetVersion
 	n.View(func(s *state.State) {
 		latest, _ = s.Dataset(set, 0)
@@ -80,7 +80,7 @@ func Imported(n *replica.Node, space, evalSet string) (set string, version int, 
 	switch {
 	case latest.Import == nil:
 		return "", 0, nil
-	case d.Version == 0 || strconv.Itoa(version) != text || version < 1:
+	case d.Version == 0 || strconv.Itoa(version) != versionText || version < 1:
 		err = &loop.Error{Field: "eval_set", Problem: fmt.Sprintf("%q is not a version of the imported dataset %s", evalSet, set),
 			Remedy: fmt.Sprintf("the latest is %s@%d", set, latest.Version)}
 	case d.Protected():
@@ -91,22 +91,22 @@ func Imported(n *replica.Node, space, evalSet string) (set string, version int, 
 	return set, version, err
 }
 
-// importing is the state of one import.
-type importing struct {
-	t      *term
-	name   string
-	domain loop.Domain
-	body   *api.Import
-	space  *loop.Space
-	at     operations.At
-	lacks  bool // a unit is not staged as the request describes it
+// importJob is the state of one import.
+type importJob struct {
+	t           *term
+	name        string
+	domain      loop.Domain
+	body        *api.Import
+	space       *loop.Space
+	progress    operations.At
+	unitMissing bool // a unit is not staged as the request describes it
 
-	mistakes []api.Mistake
-	more     int // field errors beyond the listed ones
+	fieldErrors    []api.Mistake
+	unlistedErrors int // field errors beyond the listed ones
 }
 
 // run makes two passes over the rows: it validates all of them, then packs their bytes.
-func (i *importing) run(ctx context.Context) (out state.DatasetVersion, created bool, err error) {
+func (i *importJob) run(ctx context.Context) (out state.DatasetVersion, created bool, err error) {
 	var latest state.DatasetVersion
 	var last int
 	i.t.c.node.View(func(s *state.State) {
@@ -125,7 +125,7 @@ func (i *importing) run(ctx context.Context) (out state.DatasetVersion, created 
 	case latest.Import != nil && latest.Protected() != i.body.Protected:
 		return out, false, loop.Conflict("protected", "either all versions of dataset %q are protected, or none; choose another name", i.name)
 	}
-	content, err := i.content()
+	content, err := i.contentDigest()
 	if err != nil {
 		return out, false, err
 	}
@@ -133,7 +133,7 @@ func (i *importing) run(ctx context.Context) (out state.DatasetVersion, created 
 	if latest.Import != nil && latest.Import.Content == content {
 		return latest, false, nil
 	}
-	samples, err := i.judge(ctx)
+	samples, err := i.validateRows(ctx)
 	if err != nil {
 		return out, false, err
 	}
@@ -153,40 +153,40 @@ func (i *importing) run(ctx context.Context) (out state.DatasetVersion, created 
 	return version, !published.Duplicate, nil
 }
 
-// content returns a digest of the whole import: the request contains the rows' digests, and the rows those of the
+// contentDigest returns a digest of the whole import: the request contains the rows' digests, and the rows those of the
 // bytes.
-func (i *importing) content() (loop.Digest, error) {
-	text, err := json.Marshal(i.body)
-	return sha256.Sum256(append([]byte("hone/import/1"), text...)), err
+func (i *importJob) contentDigest() (loop.Digest, error) {
+	encoded, err := json.Marshal(i.body)
+	return sha256.Sum256(append([]byte("hone/import/1"), encoded...)), err
 }
 
 // pack packs the staged bytes, writes their rows as parts, and writes the manifest.
-func (i *importing) pack(ctx context.Context, samples int64, command *state.Import) error {
-	var broken error
+func (i *importJob) pack(ctx context.Context, samples int64, command *state.Import) error {
+	var iterErr error
 	var rows []loop.SampleRow
 	epoch := i.t.c.node.Epoch()
-	write := func() error {
+	flush := func() error {
 		if len(rows) == 0 || command.Protected { // protected samples have no rows (C31)
 			rows = nil
 			return nil
 		}
-		object, err := i.t.c.o.Parts.WriteSamples(ctx, epoch, i.space, rows)
+		object, err := i.t.c.options.Parts.WriteSamples(ctx, epoch, i.space, rows)
 		if err != nil {
 			return err
 		}
 		command.Samples, rows = append(command.Samples, object), nil
 		return nil
 	}
-	all := func(yield func(loop.ManifestRow, loop.Address) bool) {
+	manifestRows := func(yield func(loop.ManifestRow, loop.Address) bool) {
 		first := uint64(0)
 		for n := range i.body.Units {
-			unit, err := i.unit(ctx, epoch, n, first, command)
+			unit, err := i.packUnit(ctx, epoch, n, first, command)
 			if err != nil {
-				broken = err
+				iterErr = err
 				return
 			}
 			first += uint64(len(unit))
-			i.at(int64(first), samples)
+			i.progress(int64(first), samples)
 			for j := range unit {
 				row := &unit[j]
 				if !yield(loop.ManifestRow{Name: row.Name, Digest: row.Digest, Weight: 1, Split: i.domain.String()}, row.Address) {
@@ -194,17 +194,17 @@ func (i *importing) pack(ctx context.Context, samples int64, command *state.Impo
 				}
 			}
 			if rows = append(rows, unit...); len(rows) >= importPartRows {
-				if broken = write(); broken != nil {
+				if iterErr = flush(); iterErr != nil {
 					return
 				}
 			}
 		}
-		broken = write()
+		iterErr = flush()
 	}
 	var err error
-	command.Manifest, command.Addresses, err = i.t.c.o.Parts.WriteManifest(ctx, epoch, i.name, samples, all)
-	if broken != nil {
-		err = broken
+	command.Manifest, command.Addresses, err = i.t.c.options.Parts.WriteManifest(ctx, epoch, i.name, samples, manifestRows)
+	if iterErr != nil {
+		err = iterErr
 	}
 	if err != nil {
 		return fmt.Errorf("import %s: %w", i.name, err)
@@ -212,21 +212,21 @@ func (i *importing) pack(ctx context.Context, samples int64, command *state.Impo
 	return nil
 }
 
-// unit packs one unit and returns its rows.
-func (i *importing) unit(ctx context.Context, epoch uint64, n int, first uint64, command *state.Import) ([]loop.SampleRow, error) {
-	described, err := i.rows(ctx, n, first)
+// packUnit packs one unit and returns its rows.
+func (i *importJob) packUnit(ctx context.Context, epoch uint64, n int, first uint64, command *state.Import) ([]loop.SampleRow, error) {
+	importRows, err := i.readRows(ctx, n, first)
 	if err != nil {
 		return nil, err
 	}
-	d := loop.Delivery{Worker: api.ImportWorker, Unit: api.ImportedUnit(i.name, i.domain, first, len(described)), Samples: make([]loop.Staged, len(described))}
-	at := int64(0)
-	for j := range described {
-		d.Samples[j] = loop.Staged{Index: first + uint64(j), Digest: described[j].Digest, Offset: at, Length: described[j].Bytes}
-		at += described[j].Bytes
+	d := loop.Delivery{Worker: api.ImportWorker, Unit: api.ImportedUnit(i.name, i.domain, first, len(importRows)), Samples: make([]loop.Staged, len(importRows))}
+	offset := int64(0)
+	for j := range importRows {
+		d.Samples[j] = loop.Staged{Index: first + uint64(j), Digest: importRows[j].Digest, Offset: offset, Length: importRows[j].Bytes}
+		offset += importRows[j].Bytes
 	}
-	judged, err := i.t.c.o.Gates.Import(ctx, epoch, d)
+	judged, err := i.t.c.options.Gates.Import(ctx, epoch, d)
 	if errors.Is(err, loop.ErrStagingGone) {
-		return nil, i.gone(d.Unit.ID())
+		return nil, i.unitMissingError(d.Unit.ID())
 	}
 	if err != nil {
 		return nil, err
@@ -237,20 +237,20 @@ func (i *importing) unit(ctx context.Context, epoch uint64, n int, first uint64,
 	for j := range judged.Samples {
 		row := &judged.Samples[j]
 		row.Name.Round = command.ExpectedLatest + 1
-		row.Example, row.Origin = described[j].Example, command.Origin
-		row.Scenario, _ = api.ReadScenario(i.space, described[j].Scenario) // already validated
-		row.Values = i.values(described[j].Scenario)
+		row.Example, row.Origin = importRows[j].Example, command.Origin
+		row.Scenario, _ = api.ReadScenario(i.space, importRows[j].Scenario) // already validated
+		row.Values = i.values(importRows[j].Scenario)
 	}
 	return judged.Samples, nil
 }
 
 // sweep removes everything that was ever staged for this dataset. If that fails, the next
 // import sweeps again.
-func (i *importing) sweep(ctx context.Context) {
-	units, err := i.t.c.o.Staging.StagedUnits(ctx, api.ImportWorker)
+func (i *importJob) sweep(ctx context.Context) {
+	units, err := i.t.c.options.Staging.StagedUnits(ctx, api.ImportWorker)
 	for _, u := range units {
 		if u.Campaign == i.name {
-			err = errors.Join(err, i.t.c.o.Staging.Sweep(ctx, api.ImportWorker, u.ID()))
+			err = errors.Join(err, i.t.c.options.Staging.Sweep(ctx, api.ImportWorker, u.ID()))
 		}
 	}
 	if err != nil {

@@ -17,60 +17,60 @@ import (
 	"strings"
 )
 
-// judge validates and counts all rows.
-func (i *importing) judge(ctx context.Context) (samples uint64, err error) {
-	i.mistakes, i.more = nil, 0
+// validateRows validates and counts all rows.
+func (i *importJob) validateRows(ctx context.Context) (samples uint64, err error) {
+	i.fieldErrors, i.unlistedErrors = nil, 0
 	seen := map[[16]byte]bool{}
 	for n := range i.body.Units {
-		rows, err := i.rows(ctx, n, samples)
+		rows, err := i.readRows(ctx, n, samples)
 		if err != nil {
 			return samples, err
 		}
 		for _, row := range rows {
-			i.check(&row)
+			i.checkRow(&row)
 			sum := sha256.Sum256([]byte(row.Example))
 			key := [16]byte(sum[:16])
 			if seen[key] {
-				i.mistake(row.Example, "example", "there are two examples of that name")
+				i.addFieldError(row.Example, "example", "there are two examples of that name")
 			}
 			seen[key] = true
 		}
 		samples += uint64(len(rows))
 	}
-	if len(i.mistakes) == 0 {
+	if len(i.fieldErrors) == 0 {
 		return samples, nil
 	}
-	detail := fmt.Sprintf("%d mistakes in the rows; nothing was imported", len(i.mistakes)+i.more)
-	if i.more > 0 {
-		detail += fmt.Sprintf(" (the first %d are listed)", len(i.mistakes))
+	detail := fmt.Sprintf("%d mistakes in the rows; nothing was imported", len(i.fieldErrors)+i.unlistedErrors)
+	if i.unlistedErrors > 0 {
+		detail += fmt.Sprintf(" (the first %d are listed)", len(i.fieldErrors))
 	}
-	return samples, api.NewProblem(http.StatusUnprocessableEntity, detail, i.mistakes...)
+	return samples, api.NewProblem(http.StatusUnprocessableEntity, detail, i.fieldErrors...)
 }
 
-// rows reads the rows of the n-th unit, whose first sample has the index first.
-func (i *importing) rows(ctx context.Context, n int, first uint64) ([]api.ImportRow, error) {
+// readRows reads the rows of the n-th unit, whose first sample has the index first.
+func (i *importJob) readRows(ctx context.Context, n int, first uint64) ([]api.ImportRow, error) {
 	u := &i.body.Units[n]
 	id := api.ImportedUnit(i.name, i.domain, first, u.Samples).ID()
-	refuse := func(format string, args ...any) ([]api.ImportRow, error) {
+	reject := func(format string, args ...any) ([]api.ImportRow, error) {
 		return nil, &loop.Error{Field: fmt.Sprintf("units[%d]", n), Problem: fmt.Sprintf(format, args...)}
 	}
-	in, size, err := i.t.c.o.Staging.OpenStaged(ctx, api.ImportWorker, id, api.ImportRows)
+	in, size, err := i.t.c.options.Staging.OpenStaged(ctx, api.ImportWorker, id, api.ImportRows)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, i.gone(id)
+		return nil, i.unitMissingError(id)
 	}
 	if err != nil {
 		return nil, err
 	}
 	defer in.Close()
 	if size > maxImportRows {
-		return refuse("%s of %s has %d bytes; at most %d are allowed", api.ImportRows, id, size, maxImportRows)
+		return reject("%s of %s has %d bytes; at most %d are allowed", api.ImportRows, id, size, maxImportRows)
 	}
 	text, err := io.ReadAll(in)
 	if err != nil {
 		return nil, fmt.Errorf("read %s of %s: %w", api.ImportRows, id, err)
 	}
 	if loop.Digest(sha256.Sum256(text)) != u.Rows {
-		return nil, i.gone(id)
+		return nil, i.unitMissingError(id)
 	}
 	rows := make([]api.ImportRow, 0, u.Samples)
 	lines := bufio.NewScanner(bytes.NewReader(text))
@@ -80,54 +80,54 @@ func (i *importing) rows(ctx context.Context, n int, first uint64) ([]api.Import
 		decoder := json.NewDecoder(bytes.NewReader(lines.Bytes()))
 		decoder.DisallowUnknownFields()
 		if err := decoder.Decode(&row); err != nil {
-			return refuse("row %d of %s: %s", len(rows)+1, id, strings.TrimPrefix(err.Error(), "json: "))
+			return reject("row %d of %s: %s", len(rows)+1, id, strings.TrimPrefix(err.Error(), "json: "))
 		}
 		rows = append(rows, row)
 	}
 	if err := lines.Err(); err != nil {
-		return refuse("%s of %s: %v", api.ImportRows, id, err)
+		return reject("%s of %s: %v", api.ImportRows, id, err)
 	}
 	if len(rows) != u.Samples {
-		return refuse("%s of %s has %d rows, not %d", api.ImportRows, id, len(rows), u.Samples)
+		return reject("%s of %s has %d rows, not %d", api.ImportRows, id, len(rows), u.Samples)
 	}
 	return rows, nil
 }
 
-// gone returns the error for a unit that is not staged as the request describes it: an earlier attempt swept it, or
+// unitMissingError returns the error for a unit that is not staged as the request describes it: an earlier attempt swept it, or
 // another client is importing under the same name.
-func (i *importing) gone(id string) error {
-	i.lacks = true
+func (i *importJob) unitMissingError(id string) error {
+	i.unitMissing = true
 	return loop.Conflict("units", "unit %s is no longer staged, or differs from the request; stage it again", id)
 }
 
-func (i *importing) mistake(example, column, format string, args ...any) {
-	if len(i.mistakes) == maxImportMistakes {
-		i.more++
+func (i *importJob) addFieldError(example, column, format string, args ...any) {
+	if len(i.fieldErrors) == maxImportFieldErrors {
+		i.unlistedErrors++
 		return
 	}
-	i.mistakes = append(i.mistakes, api.Mistake{Location: fmt.Sprintf("example %q, column %s", example, column), Message: fmt.Sprintf(format, args...)})
+	i.fieldErrors = append(i.fieldErrors, api.Mistake{Location: fmt.Sprintf("example %q, column %s", example, column), Message: fmt.Sprintf(format, args...)})
 }
 
-// check validates one row.
-func (i *importing) check(row *api.ImportRow) {
+// checkRow validates one row.
+func (i *importJob) checkRow(row *api.ImportRow) {
 	if !api.ValidExample(row.Example) {
-		i.mistake(row.Example, "example", "a name has 1 to 1024 bytes of UTF-8 without control characters")
+		i.addFieldError(row.Example, "example", "a name has 1 to 1024 bytes of UTF-8 without control characters")
 	}
 	if row.Digest.IsZero() || row.Bytes <= 0 || row.Bytes > loop.MaxSampleBytes {
-		i.mistake(row.Example, "digest", "%d bytes with digest %s are not a valid sample", row.Bytes, row.Digest)
+		i.addFieldError(row.Example, "digest", "%d bytes with digest %s are not a valid sample", row.Bytes, row.Digest)
 	}
-	_, refusals := api.ReadScenario(i.space, row.Scenario)
-	for _, r := range refusals {
-		i.mistake(row.Example, r.Field, "%s (%s)", r.Problem, r.Remedy)
+	_, problems := api.ReadScenario(i.space, row.Scenario)
+	for _, r := range problems {
+		i.addFieldError(row.Example, r.Field, "%s (%s)", r.Problem, r.Remedy)
 	}
 }
 
 // values returns a row's own values of the numeric factors.
-func (i *importing) values(described map[string]any) []float64 {
+func (i *importJob) values(scenario map[string]any) []float64 {
 	values := make([]float64, len(i.space.Factors))
 	for f := range values {
 		factor := &i.space.Factors[f]
-		value, ok := described[factor.Name].(float64)
+		value, ok := scenario[factor.Name].(float64)
 		if values[f] = math.NaN(); ok && factor.Kind == loop.Numeric {
 			values[f] = factor.Wrap(value)
 		}

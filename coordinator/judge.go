@@ -14,57 +14,57 @@ import (
 	"hone/loop"
 )
 
-// judges is the number of concurrent batches at the gates, and also in commit, so that judging overlaps with disk I/O.
-const judges = 4
+// maxConcurrentBatches is the number of concurrent batches at the gates, and also in commit, so that judging overlaps with disk I/O.
+const maxConcurrentBatches = 4
 
-// spacing is the minimum interval between partial batches, in multiples of Linger. A trickle of deliveries then makes
+// spacingFactor is the minimum interval between partial batches, in multiples of Linger. A trickle of deliveries then makes
 // two or three packs and parts a second rather than a hundred, each of which every node's view has to read.
-const spacing = 16
+const spacingFactor = 16
 
 // batchSpacing returns the minimum interval between partial batches. There is none in the first second after a failover
 // or restart: workers reconnect one by one, and each gets new leases only when one of its units has been judged.
 func (t *term) batchSpacing() time.Duration {
-	if t.since > 0 && time.Since(t.began) < time.Second {
+	if t.startSequence > 0 && time.Since(t.startTime) < time.Second {
 		return 0
 	}
-	return spacing * t.c.o.Linger
+	return spacingFactor * t.c.options.Linger
 }
 
-// judge runs deliveries through the gates in batches of up to a pack. The first delivery after an idle period waits
+// judgeLoop runs deliveries through the gates in batches of up to a pack. The first delivery after an idle period waits
 // only for Linger.
-func (t *term) judge(ctx context.Context) error {
+func (t *term) judgeLoop(ctx context.Context) error {
 	group, ctx := errgroup.WithContext(ctx)
-	before := make(chan struct{}, judges) // semaphore for the gates
-	var next time.Time
+	semaphore := make(chan struct{}, maxConcurrentBatches) // semaphore for the gates
+	var nextBatchAt time.Time
 	for {
 		select {
-		case <-t.inbox.came:
+		case <-t.inbox.arrived:
 		case <-ctx.Done():
 			return errors.Join(context.Cause(ctx), group.Wait())
 		}
-		timer := time.NewTimer(max(t.c.o.Linger, time.Until(next)))
-		for waits := true; waits && !t.inbox.enough(); {
+		timer := time.NewTimer(max(t.c.options.Linger, time.Until(nextBatchAt)))
+		for lingering := true; lingering && !t.inbox.fillsPack(); {
 			select {
-			case <-t.inbox.came:
+			case <-t.inbox.arrived:
 			case <-timer.C:
-				waits = false
+				lingering = false
 			case <-ctx.Done():
-				waits = false
+				lingering = false
 			}
 		}
 		timer.Stop()
 		select { // acquire first: urgent deliveries may arrive while all slots are busy
-		case before <- struct{}{}:
+		case semaphore <- struct{}{}:
 		case <-ctx.Done():
 			continue
 		}
 		batch := t.inbox.take(t.rank)
 		if len(batch) > 0 {
-			next = time.Now().Add(t.batchSpacing())
+			nextBatchAt = time.Now().Add(t.batchSpacing())
 		}
 		group.Go(func() error {
 			t.judgeBatch(ctx, batch)
-			<-before
+			<-semaphore
 			return nil
 		})
 	}
@@ -109,73 +109,73 @@ func gatherMore[T any](ctx context.Context, from <-chan T, linger time.Duration,
 }
 
 func (t *term) judgeBatch(ctx context.Context, batch []*delivery) {
-	// The batch is registered before dropErased reads the state, so that no erasure misses both.
-	gating, cancel := context.WithCancelCause(ctx)
+	// Register the batch before dropErased reads the state: an erasure is then seen either there or by interruptErased.
+	gateCtx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	all, done := batch, make(chan struct{})
-	t.atGates.Store(&all, func() { cancel(loop.ErrRerouted); <-done })
-	defer t.atGates.Delete(&all)
+	original, done := batch, make(chan struct{})
+	t.batchesAtGates.Store(&original, func() { cancel(loop.ErrRerouted); <-done })
+	defer t.batchesAtGates.Delete(&original)
 	defer close(done)
 	if batch = t.applyBreaker(t.dropErased(batch)); len(batch) == 0 {
 		return
 	}
-	judged, err := t.pass(gating, t.c.node.Epoch(), batch)
+	judged, err := t.runGates(gateCtx, t.c.node.Epoch(), batch)
 	if err != nil {
 		if ctx.Err() == nil {
 			t.c.log.Error("the gate stage failed", "deliveries", len(batch), "error", err)
 		}
 		for _, d := range batch {
-			t.unknown(d, fmt.Errorf("judge: %w", err))
+			t.respondUnknown(d, fmt.Errorf("judge: %w", err))
 		}
 		return
 	}
 	// A part has the columns of one version of a space.
 	var order []string
-	passed := make(map[string][]*delivery)
+	bySpace := make(map[string][]*delivery)
 	campaign, space := "", ""
 	for _, d := range judged {
 		if d.Unit.Campaign != campaign {
 			campaign, space = d.Unit.Campaign, t.spaceOf(d.Unit.Campaign)
 		}
-		if passed[space] == nil {
+		if bySpace[space] == nil {
 			order = append(order, space)
 		}
-		passed[space] = append(passed[space], d)
+		bySpace[space] = append(bySpace[space], d)
 	}
 	for _, space := range order {
 		select {
-		case t.judged <- passed[space]:
+		case t.judged <- bySpace[space]:
 		case <-ctx.Done():
 			return // the end of the term fails these deliveries
 		}
 	}
 }
 
-// pass runs a batch through the gates, which write packs under the epoch, and returns the judged deliveries. The
-// others have had their response, unless pass returns an error; then none has.
-func (t *term) pass(ctx context.Context, epoch uint64, batch []*delivery) (judged []*delivery, err error) {
+// runGates runs a batch through the gates, which write packs under the epoch, and returns the judged deliveries. It
+// responds to, or requeues, the deliveries that could not be judged, unless it returns an error.
+func (t *term) runGates(ctx context.Context, epoch uint64, batch []*delivery) (judged []*delivery, err error) {
 	deliveries := make([]loop.Delivery, len(batch))
 	for i, d := range batch {
 		deliveries[i] = d.Delivery.Delivery
 	}
-	by := &gateLookup{t: t, of: make(map[string]gating)}
-	answers, err := t.c.o.Gates.Judge(ctx, by.lookup, epoch, deliveries)
+	lookup := &gateLookup{t: t, byCampaign: make(map[string]campaignGates)}
+	results, err := t.c.options.Gates.Judge(ctx, lookup.lookup, epoch, deliveries)
 	if err != nil && errors.Is(context.Cause(ctx), loop.ErrRerouted) { // see interruptErased
-		answers, err = slices.Repeat([]loop.Judged{{Err: loop.ErrRerouted}}, len(batch)), nil
+		results, err = slices.Repeat([]loop.Judged{{Err: loop.ErrRerouted}}, len(batch)), nil
 	}
-	if err == nil && len(answers) != len(batch) {
-		err = fmt.Errorf("%d answers for %d deliveries", len(answers), len(batch))
+	if err == nil && len(results) != len(batch) {
+		err = fmt.Errorf("%d answers for %d deliveries", len(results), len(batch))
 	}
 	if err != nil {
 		return nil, err
 	}
 	for i, d := range batch {
-		if used := answers[i].Usage; len(used) > 0 {
+		if used := results[i].Usage; len(used) > 0 {
 			t.withLeader(func(l *leader.Leader, s *state.State, _ time.Time) { l.Used(s, d.Unit.Campaign, used) })
 		}
-		d.Gatings = by.of[d.Unit.Campaign].changes
-		if d.Judged, d.Epoch = answers[i], epoch; d.Judged.Err != nil {
-			t.unjudged(d, d.Judged.Err)
+		d.Gatings = lookup.byCampaign[d.Unit.Campaign].changes
+		if d.Judged, d.Epoch = results[i], epoch; d.Judged.Err != nil {
+			t.respondUnjudged(d, d.Judged.Err)
 			continue
 		}
 		judged = append(judged, d)
@@ -183,9 +183,9 @@ func (t *term) pass(ctx context.Context, epoch uint64, batch []*delivery) (judge
 	return judged, nil
 }
 
-// unjudged responds to a delivery that the gates could not judge.
-func (t *term) unjudged(d *delivery, err error) {
-	refused, isRefused := errors.AsType[*loop.Error](err)
+// respondUnjudged responds to a delivery that the gates could not judge.
+func (t *term) respondUnjudged(d *delivery, err error) {
+	rejection, isRejection := errors.AsType[*loop.Error](err)
 	switch {
 	case errors.Is(err, loop.ErrRerouted):
 		t.withLeader(func(l *leader.Leader, _ *state.State, _ time.Time) { l.Inconclusive(d.Unit.Campaign) })
@@ -195,73 +195,74 @@ func (t *term) unjudged(d *delivery, err error) {
 			t.c.log.Warn("cannot read a direct upload; the worker will send it through the leader", "worker", d.Worker, "unit", d.Unit.ID(), "error", err)
 			t.sweep(t.ctx, d) // a damaged copy must not hide the next one
 		}
-		t.gone(d)
+		t.respondStagingGone(d)
 	case errors.Is(err, loop.ErrGateLoading):
 		t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) { l.GateLoading(s, &d.Delivery, err, now) })
 		t.retryLater(d, false, err)
-	case isRefused && !errors.Is(err, loop.ErrNotFound) && !errors.Is(err, loop.ErrConflict) && !errors.Is(err, loop.ErrUnavailable):
+	case isRejection && !errors.Is(err, loop.ErrNotFound) && !errors.Is(err, loop.ErrConflict) && !errors.Is(err, loop.ErrUnavailable):
 		t.c.log.Warn("delivery refused", "worker", d.Worker, "unit", d.Unit.ID(), "error", err)
 		t.withLeader(func(l *leader.Leader, _ *state.State, _ time.Time) { l.Inconclusive(d.Unit.Campaign) })
-		t.refuse(d, refused)
+		t.reject(d, rejection)
 	default:
 		// Not-found and unavailable errors are failures of the stage, not invalid data from the worker.
 		t.c.log.Error("delivery not judged", "worker", d.Worker, "unit", d.Unit.ID(), "error", err)
-		t.unknown(d, fmt.Errorf("judge: %w", err))
+		t.respondUnknown(d, fmt.Errorf("judge: %w", err))
 	}
 }
 
-// gone responds to a delivery whose bytes are no longer staged.
-func (t *term) gone(d *delivery) {
-	var standing loop.Standing
-	t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) { standing = l.Gone(s, &d.Delivery, now) })
-	d.answer(loop.Answer{Standing: standing})
+// respondStagingGone responds to a delivery whose bytes are no longer staged.
+func (t *term) respondStagingGone(d *delivery) {
+	var status loop.Standing
+	t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) { status = l.Gone(s, &d.Delivery, now) })
+	d.respond(loop.Answer{Standing: status})
 }
 
-// refuse rejects a delivery as a whole. Its unit is retried on another worker.
-func (t *term) refuse(d *delivery, err *loop.Error) {
+// reject rejects a delivery as a whole. Its unit is retried on another worker.
+func (t *term) reject(d *delivery, err *loop.Error) {
 	t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) { l.Refused(s, &d.Delivery, err.Error(), now) })
 	t.sweep(t.ctx, d) // before the unit can be staged again
-	d.answer(loop.Answer{Err: err})
+	d.respond(loop.Answer{Err: err})
 }
 
-// unknown responds that the result of a delivery is unknown (C10).
-func (t *term) unknown(d *delivery, err error) {
-	hopeless := false
-	t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) { hopeless = l.Unknown(s, &d.Delivery, err, now) })
-	t.retryLater(d, hopeless, err)
+// respondUnknown responds that the result of a delivery is unknown (C10).
+func (t *term) respondUnknown(d *delivery, err error) {
+	exhausted := false
+	t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) { exhausted = l.Unknown(s, &d.Delivery, err, now) })
+	t.retryLater(d, exhausted, err)
 }
 
 // applyBreaker turns away the deliveries that a circuit breaker blocks, so that they do not delay others, and returns
 // the rest.
 func (t *term) applyBreaker(batch []*delivery) (rest []*delivery) {
-	type spared struct {
-		d        *delivery
-		hopeless bool
-		why      error
+	type blockedDelivery struct {
+		d         *delivery
+		exhausted bool
+		cause     error
 	}
-	var others []spared
+	var blocked []blockedDelivery
 	t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) {
 		for _, d := range batch {
 			if l.Tries(d.Unit.Campaign, now) {
 				rest = append(rest, d)
 				continue
 			}
-			hopeless, why := l.Spared(s, &d.Delivery, now)
-			others = append(others, spared{d, hopeless, why})
+			exhausted, cause := l.Spared(s, &d.Delivery, now)
+			blocked = append(blocked, blockedDelivery{d, exhausted, cause})
 		}
 	})
-	for _, o := range others {
-		t.retryLater(o.d, o.hopeless, o.why)
+	for _, o := range blocked {
+		t.retryLater(o.d, o.exhausted, o.cause)
 	}
 	return rest
 }
 
-// retryLater asks the worker to redeliver a unit or, if that is hopeless, rejects the delivery.
-func (t *term) retryLater(d *delivery, hopeless bool, why error) {
-	if hopeless {
-		t.c.log.Error("unit could not be judged and will be regenerated", "worker", d.Worker, "unit", d.Unit.ID(), "error", why)
-		t.refuse(d, &loop.Error{Field: "unit", Problem: fmt.Sprintf("%s cannot be judged: %v", d.Unit.ID(), why)})
+// retryLater asks the worker to redeliver a unit or, if the worker has exhausted its retry budget, rejects
+// the delivery.
+func (t *term) retryLater(d *delivery, exhausted bool, cause error) {
+	if exhausted {
+		t.c.log.Error("unit could not be judged and will be regenerated", "worker", d.Worker, "unit", d.Unit.ID(), "error", cause)
+		t.reject(d, &loop.Error{Field: "unit", Problem: fmt.Sprintf("%s cannot be judged: %v", d.Unit.ID(), cause)})
 		return
 	}
-	d.answer(loop.Answer{Err: fmt.Errorf("%w: %w", why, loop.ErrUnavailable)})
+	d.respond(loop.Answer{Err: fmt.Errorf("%w: %w", cause, loop.ErrUnavailable)})
 }

@@ -30,8 +30,8 @@ type lanes struct {
 	// wake is signalled when a delivery has arrived or a batch has ended, and changed when the pool has changed.
 	wake, changed chan struct{}
 
-	mu sync.Mutex
-	of map[laneKey]*lane
+	mu    sync.Mutex
+	byKey map[laneKey]*lane
 }
 
 type laneKey struct {
@@ -41,14 +41,15 @@ type laneKey struct {
 
 type lane struct {
 	gates []string
-	// pooled means that gate machines judge its batches. Otherwise slots is that of all its gates on the server.
+	// pooled means that gate machines judge the lane's batches. Otherwise slots is the total of its gates' slots on the
+	// server.
 	pooled bool
 	slots  int
 	// waiting are deliveries by campaign, the oldest first.
 	waiting map[string][]*delivery
-	// running are the batches that are being judged, and next is when a small one may start.
-	running []*laneBatch
-	next    time.Time
+	// running are the batches that are being judged, and nextBatchAt is when a small batch may start.
+	running     []*laneBatch
+	nextBatchAt time.Time
 }
 
 // laneBatch has deliveries of one campaign.
@@ -65,7 +66,7 @@ const batchTime = time.Second
 const rerouteEvery = time.Second
 
 func newLanes(gates Gates) *lanes {
-	l := &lanes{wake: make(chan struct{}, 1), changed: make(chan struct{}, 1), of: make(map[laneKey]*lane)}
+	l := &lanes{wake: make(chan struct{}, 1), changed: make(chan struct{}, 1), byKey: make(map[laneKey]*lane)}
 	if slotted, ok := gates.(SlottedGates); ok {
 		l.gates, l.slots = slotted, slotted.Slots()
 	}
@@ -82,7 +83,7 @@ func (l *lanes) capacity(gates []string, generator string) loop.GateCapacity {
 
 // route puts deliveries into their lanes, and the others into the inbox.
 func (t *term) route(deliveries []*delivery) {
-	var plain []*delivery
+	var unlaned []*delivery
 	var gates []string
 	campaign, pooled := "", false
 	for _, d := range deliveries {
@@ -92,11 +93,11 @@ func (t *term) route(deliveries []*delivery) {
 			pooled = t.lanes.capacity(gates, d.Generator.Name).Pooled()
 		}
 		if !t.lanes.put(d, gates, pooled) {
-			plain = append(plain, d)
+			unlaned = append(unlaned, d)
 		}
 	}
-	if len(plain) > 0 {
-		t.inbox.put(plain)
+	if len(unlaned) > 0 {
+		t.inbox.put(unlaned)
 	}
 }
 
@@ -111,16 +112,16 @@ func (l *lanes) put(d *delivery, gates []string, pooled bool) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	key := laneKey{strings.Join(gates, ","), pooled}
-	to := l.of[key]
-	if to == nil {
-		to = &lane{gates: gates, pooled: pooled, waiting: make(map[string][]*delivery)}
+	target := l.byKey[key]
+	if target == nil {
+		target = &lane{gates: gates, pooled: pooled, waiting: make(map[string][]*delivery)}
 		for _, name := range gates {
-			to.slots += l.slots[name]
+			target.slots += l.slots[name]
 		}
-		l.of[key] = to
+		l.byKey[key] = target
 	}
-	to.waiting[d.Unit.Campaign] = append(to.waiting[d.Unit.Campaign], d)
-	poke(l.wake)
+	target.waiting[d.Unit.Campaign] = append(target.waiting[d.Unit.Campaign], d)
+	signal(l.wake)
 	return true
 }
 
@@ -128,7 +129,7 @@ func (l *lanes) put(d *delivery, gates []string, pooled bool) bool {
 func (l *lanes) takeAll() (all []*delivery) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for _, lane := range l.of {
+	for _, lane := range l.byKey {
 		for _, waiting := range lane.waiting {
 			all = append(all, waiting...)
 		}
@@ -141,59 +142,59 @@ func (l *lanes) takeAll() (all []*delivery) {
 func (t *term) judgeLanes(ctx context.Context) error {
 	var running sync.WaitGroup
 	defer running.Wait()
-	var spaced, stranded <-chan time.Time
+	var spacingTimer, rerouteTimer <-chan time.Time
 	for {
 		select {
 		case <-t.lanes.wake:
-		case <-spaced:
-			spaced = nil
+		case <-spacingTimer:
+			spacingTimer = nil
 		case <-t.lanes.changed:
-			members := t.c.o.Gates.Members()
+			members := t.c.options.Gates.Members()
 			t.withLeader(func(l *leader.Leader, s *state.State, _ time.Time) { l.GatesChanged(s, members) })
 			t.reroute()
-		case <-stranded:
-			stranded = nil
+		case <-rerouteTimer:
+			rerouteTimer = nil
 			t.reroute()
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}
 		t.lanes.mu.Lock()
-		all := slices.Collect(maps.Values(t.lanes.of))
+		all := slices.Collect(maps.Values(t.lanes.byKey))
 		t.lanes.mu.Unlock()
 		for _, lane := range all {
-			batch, why := t.nextBatch(lane)
-			if why == tooSmall && spaced == nil {
-				spaced = time.After(t.c.o.Linger)
-			} else if why == noMachine && stranded == nil {
-				stranded = time.After(rerouteEvery)
+			batch, reason := t.nextBatch(lane)
+			if reason == tooSmall && spacingTimer == nil {
+				spacingTimer = time.After(t.c.options.Linger)
+			} else if reason == noMachine && rerouteTimer == nil {
+				rerouteTimer = time.After(rerouteEvery)
 			}
 			if batch == nil {
 				continue
 			}
-			poke(t.lanes.wake) // there may be capacity for another batch
+			signal(t.lanes.wake) // there may be capacity for another batch
 			running.Go(func() {
 				t.judgeBatch(ctx, batch.deliveries)
 				t.lanes.mu.Lock()
 				lane.running = slices.DeleteFunc(lane.running, func(b *laneBatch) bool { return b == batch })
 				t.lanes.mu.Unlock()
-				poke(t.lanes.wake)
+				signal(t.lanes.wake)
 			})
 		}
 	}
 }
 
-// delay is why a lane with waiting deliveries starts no batch, if the end of another batch does not resolve it.
-type delay int
+// delayReason is why a lane with waiting deliveries starts no batch, if the end of another batch does not resolve it.
+type delayReason int
 
 const (
-	noDelay   delay = iota
-	tooSmall        // a small batch waits for more deliveries
-	noMachine       // the lane has no gate machine
+	noDelay   delayReason = iota
+	tooSmall              // a small batch waits for more deliveries
+	noMachine             // the lane has no gate machine
 )
 
 // nextBatch dequeues deliveries of a lane's first campaign if the lane has capacity. A campaign with a higher priority
 // than all running batches is always admitted, and the stage gives it the next free slots.
-func (t *term) nextBatch(lane *lane) (batch *laneBatch, why delay) {
+func (t *term) nextBatch(lane *lane) (batch *laneBatch, reason delayReason) {
 	t.lanes.mu.Lock()
 	campaigns := slices.Collect(maps.Keys(lane.waiting))
 	t.lanes.mu.Unlock()
@@ -210,8 +211,8 @@ func (t *term) nextBatch(lane *lane) (batch *laneBatch, why delay) {
 	t.lanes.mu.Lock()
 	defer t.lanes.mu.Unlock()
 	waiting := lane.waiting[campaigns[0]]
-	c := t.lanes.capacityOf(lane, waiting[0].Generator.Name)
-	if c.Machines == 0 {
+	capacity := t.lanes.capacityOf(lane, waiting[0].Generator.Name)
+	if capacity.Machines == 0 {
 		return nil, noMachine
 	}
 	batches, samples := 0, 0
@@ -221,15 +222,15 @@ func (t *term) nextBatch(lane *lane) (batch *laneBatch, why delay) {
 		}
 	}
 	// A batch ends with its slowest sample, and the others must keep all slots busy meanwhile.
-	if batches >= 2*c.Machines && samples >= 4*c.Slots {
+	if batches >= 2*capacity.Machines && samples >= 4*capacity.Slots {
 		return nil, noDelay
 	}
-	size, n := batchSize(c), 0
+	size, n := batchSize(capacity), 0
 	for ; n < len(waiting) && batch.samples < size && batch.samples+waiting[n].Unit.Count <= loop.MaxUnit; n++ {
 		batch.samples += waiting[n].Unit.Count
 	}
 	now := time.Now()
-	if n == len(waiting) && batch.samples < size && len(campaigns) == 1 && now.Before(lane.next) {
+	if n == len(waiting) && batch.samples < size && len(campaigns) == 1 && now.Before(lane.nextBatchAt) {
 		return nil, tooSmall
 	}
 	batch.deliveries = slices.Clone(waiting[:n])
@@ -239,7 +240,7 @@ func (t *term) nextBatch(lane *lane) (batch *laneBatch, why delay) {
 	if lane.waiting[campaigns[0]] = waiting[n:]; n == len(waiting) {
 		delete(lane.waiting, campaigns[0])
 	}
-	lane.running, lane.next = append(lane.running, batch), now.Add(t.batchSpacing()/time.Duration(c.Machines))
+	lane.running, lane.nextBatchAt = append(lane.running, batch), now.Add(t.batchSpacing()/time.Duration(capacity.Machines))
 	return batch, noDelay
 }
 

@@ -13,22 +13,22 @@ import (
 // launch would each start a new one, and the second would replace the first.
 func (c *Coordinator) finishRank(ctx context.Context, in *Sealing, version func() state.ModelVersion) error {
 	select {
-	case c.finishing <- struct{}{}:
-		defer func() { <-c.finishing }()
+	case c.finishRankSlot <- struct{}{}:
+		defer func() { <-c.finishRankSlot }()
 	case <-ctx.Done():
 		return ctx.Err()
 	}
 	v := version()
 	_, err := c.node.Propose(ctx, state.Command{FinishRank: &state.FinishRank{Line: in.Line, Version: in.Version,
-		Job: launch(&v, &in.Seal), Rank: in.Rank, Ranks: in.Ranks, Rows: uint64(in.Rows)}})
+		Job: launchName(&v, &in.Seal), Rank: in.Rank, Ranks: in.Ranks, Rows: uint64(in.Rows)}})
 	return err
 }
 
-// launch returns the name under which state counts a rank, which is v.Job if it belongs with
-// those that have finished. A job may keep its name when it is launched again (torchrun with a
-// fixed port), so the name ends with the time at which the launch's first rank finished: a
-// process that started after that belongs to a later launch.
-func launch(v *state.ModelVersion, rank *api.Seal) string {
+// launchName returns the job name under which the state records a rank of a distributed job. It is v.Job if the rank
+// belongs to the same launch as the ranks that have finished. A job may keep its name when it is launched again
+// (torchrun with a fixed port), so the name ends with the time at which the launch's first rank finished: a process
+// that started after that belongs to a later launch.
+func launchName(v *state.ModelVersion, rank *api.Seal) string {
 	prefix := rank.Job + "\n"
 	if suffix, ok := strings.CutPrefix(v.Job, prefix); ok {
 		if first, err := strconv.ParseInt(suffix, 10, 64); err == nil && rank.StartedMillis <= first {

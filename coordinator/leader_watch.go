@@ -16,32 +16,32 @@ func (c *Coordinator) Elsewhere() (leader state.Node, ok bool) {
 func (c *Coordinator) Moved() <-chan struct{} {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.moved
+	return c.leaderChanged
 }
 
-// notifyMoved wakes the waiters on [Coordinator.Moved].
-func (c *Coordinator) notifyMoved() {
+// notifyLeaderChanged wakes the waiters on [Coordinator.Moved].
+func (c *Coordinator) notifyLeaderChanged() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	close(c.moved)
-	c.moved = make(chan struct{})
+	close(c.leaderChanged)
+	c.leaderChanged = make(chan struct{})
 }
 
 // watchLeader runs until ctx ends. When another node becomes leader, or is heard again after a silence, it calls
-// notifyMoved and, the first time, closes ready.
+// notifyLeaderChanged and, the first time, closes ready.
 func (c *Coordinator) watchLeader(ctx context.Context) {
-	known := ""
+	knownURL := ""
 	for {
 		// Raft learns the leader first; its URL is known only once it is in the state.
 		changed := c.node.Changed()
 		leader, ok := c.Elsewhere()
 		switch {
 		case !ok || c.node.LeaderSilent():
-			known = ""
-		case leader.URL != known:
-			known = leader.URL
-			c.once.Do(func() { close(c.ready) })
-			c.notifyMoved()
+			knownURL = ""
+		case leader.URL != knownURL:
+			knownURL = leader.URL
+			c.readyOnce.Do(func() { close(c.ready) })
+			c.notifyLeaderChanged()
 		}
 		if ok || c.node.Leading() {
 			changed = nil
@@ -58,7 +58,7 @@ func (c *Coordinator) watchLeader(ctx context.Context) {
 // WhileLeading derives a context that ends with this node's term; leads is false if the node is not the leader. The
 // caller must call end.
 func (c *Coordinator) WhileLeading(ctx context.Context) (bounded context.Context, end func(), leads bool) {
-	t, err := c.leading()
+	t, err := c.currentTerm()
 	if err != nil {
 		return nil, nil, false
 	}
@@ -69,9 +69,9 @@ func (c *Coordinator) WhileLeading(ctx context.Context) (bounded context.Context
 
 // LeadsSince returns the state's sequence when this node became leader; leads is false if it is not the leader.
 func (c *Coordinator) LeadsSince() (sequence uint64, leads bool) {
-	t, err := c.leading()
+	t, err := c.currentTerm()
 	if err != nil {
 		return 0, false
 	}
-	return t.since, true
+	return t.startSequence, true
 }

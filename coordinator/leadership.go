@@ -18,7 +18,7 @@ type Leadership struct{ l *leader.Leader }
 // until read returns, and must not be retained.
 func (c *Coordinator) View(read func(s *state.State, l *Leadership)) {
 	var l *Leadership
-	if t, err := c.leading(); err == nil { // lock order: see term.mu
+	if t, err := c.currentTerm(); err == nil { // lock order: see term.mu
 		t.mu.Lock()
 		defer t.unlock()
 		l = &Leadership{t.leader}
@@ -27,7 +27,7 @@ func (c *Coordinator) View(read func(s *state.State, l *Leadership)) {
 }
 
 // InFlight counts a component's leased or staged samples, and its pending ones.
-func (l *Leadership) InFlight(at schedule.Place) (flying, pending uint64) {
+func (l *Leadership) InFlight(at schedule.Place) (inFlight, pending uint64) {
 	supply := l.l.Supply(at)
 	return supply.InFlight, supply.Waiting
 }
@@ -127,9 +127,9 @@ func (l *Leadership) Throughput(campaign string) float64 {
 }
 
 // Rental returns the autoscaling problem for some pools, and fills in their current sizes; nil on a follower.
-func (l *Leadership) Rental(pools []schedule.Pool, patience time.Duration) *schedule.Rental {
+func (l *Leadership) Rental(pools []schedule.Pool, maxWait time.Duration) *schedule.Rental {
 	if l == nil {
 		return nil
 	}
-	return l.l.Rental(pools, patience, time.Now())
+	return l.l.Rental(pools, maxWait, time.Now())
 }

@@ -19,11 +19,11 @@ type Comparer interface {
 // maxCompared bounds the samples that one decision reads and compares with each other.
 const maxCompared = 3000
 
-// likeness scores the training samples of a campaign that is tilted by the gate likeness; beyond maxCompared, samples
-// at equal intervals. The scores are stored with the round's evidence, so a replay reads no image (I4).
+// likeness scores the training samples of a campaign that is tilted by the likeness gate. Beyond maxCompared, it takes
+// samples at equal intervals. The scores are stored with the round's evidence, so a replay reads no image (I4).
 func (c *Coordinator) likeness(ctx context.Context, q *loop.EvidenceQuery) (loop.SampleScores, error) {
 	out := loop.SampleScores{Model: q.TiltBy}
-	frozen, err := c.node.Snapshot()
+	snapshot, err := c.node.Snapshot()
 	if err != nil {
 		return out, err
 	}
@@ -33,18 +33,18 @@ func (c *Coordinator) likeness(ctx context.Context, q *loop.EvidenceQuery) (loop
 		space, _ = s.Space(q.Space, q.SpaceVersion)
 		gating = s.Gating(q.Campaign)
 	})
-	if space.Space == nil || c.o.Comparer == nil {
+	if space.Space == nil || c.options.Comparer == nil {
 		return out, errors.New("this server cannot compare the samples with real images")
 	}
-	total := state.Count(frozen.Select(q.Campaign, loop.Train, 1, q.LastRound))
-	wanted := loop.Selection{Space: q.Space, Campaign: q.Campaign, Domain: loop.Train, FirstRound: 1, LastRound: q.LastRound, AtLeast: q.AtLeast}
+	total := state.Count(snapshot.Select(q.Campaign, loop.Train, 1, q.LastRound))
+	selection := loop.Selection{Space: q.Space, Campaign: q.Campaign, Domain: loop.Train, FirstRound: 1, LastRound: q.LastRound, AtLeast: q.AtLeast}
 	var names []loop.Name
-	seen := uint64(0)
-	scores, err := c.o.Comparer.Likeness(ctx, space.Space, gating, c.readSamples(ctx, wanted, func(name loop.Name) bool {
-		if seen += min(total, maxCompared); seen < total {
+	accumulator := uint64(0)
+	scores, err := c.options.Comparer.Likeness(ctx, space.Space, gating, c.readSamples(ctx, selection, func(name loop.Name) bool {
+		if accumulator += min(total, maxCompared); accumulator < total {
 			return false
 		}
-		seen, names = seen-total, append(names, name)
+		accumulator, names = accumulator-total, append(names, name)
 		return true
 	}))
 	if err != nil {

@@ -14,8 +14,8 @@ import (
 func (c *Coordinator) Holds() (holds []loop.Hold) {
 	c.node.View(func(s *state.State) {
 		for _, h := range s.Holds() {
-			clean, until := time.UnixMicro(h.Since).UTC(), time.UnixMicro(h.Until).UTC()
-			hold := loop.Hold{Worker: h.Worker, Generator: h.Generator, Gate: h.Gate, Reason: h.Reason, Clean: &clean, At: time.UnixMicro(h.At).UTC()}
+			lastClean, until := time.UnixMicro(h.Since).UTC(), time.UnixMicro(h.Until).UTC()
+			hold := loop.Hold{Worker: h.Worker, Generator: h.Generator, Gate: h.Gate, Reason: h.Reason, Clean: &lastClean, At: time.UnixMicro(h.At).UTC()}
 			if h.Until != state.Indefinitely {
 				hold.Until = &until
 			}
@@ -33,7 +33,7 @@ func (c *Coordinator) Holds() (holds []loop.Hold) {
 
 // Readings returns the workers' GPU readings of this term, oldest first; none on a follower.
 func (c *Coordinator) Readings() (readings []loop.Reading) {
-	if t, err := c.leading(); err == nil {
+	if t, err := c.currentTerm(); err == nil {
 		t.withLeader(func(l *leader.Leader, _ *state.State, _ time.Time) { readings = l.Readings() })
 	}
 	return readings

@@ -44,8 +44,8 @@ const retryJobAfter = 5 * time.Minute
 // FailingJobs reports, for each scheduled job, whether its last run on this leader failed.
 func (c *Coordinator) FailingJobs() map[string]bool {
 	failing := map[string]bool{}
-	if t, err := c.leading(); err == nil {
-		t.failing.Range(func(job, failed any) bool {
+	if t, err := c.currentTerm(); err == nil {
+		t.jobFailed.Range(func(job, failed any) bool {
 			failing[job.(string)] = failed.(bool)
 			return true
 		})
@@ -58,7 +58,7 @@ func (c *Coordinator) FailingJobs() map[string]bool {
 func (t *term) runEvery(ctx context.Context, name string, interval time.Duration, atStart bool, job func(context.Context) error) error {
 	var err error
 	for ; ; atStart = false {
-		t.failing.Store(name, err != nil)
+		t.jobFailed.Store(name, err != nil)
 		wait := time.Until(time.Now().Truncate(interval).Add(interval))
 		if atStart {
 			wait = 0
@@ -78,11 +78,11 @@ func (t *term) runEvery(ctx context.Context, name string, interval time.Duration
 
 // collectPeriodically runs garbage collection as an operation, so that its progress is visible.
 func (t *term) collectPeriodically(ctx context.Context) error {
-	return t.runEvery(ctx, collectJob, t.c.o.Maintenance.CollectEvery, false, func(ctx context.Context) error {
+	return t.runEvery(ctx, collectJob, t.c.options.Maintenance.CollectEvery, false, func(ctx context.Context) error {
 		var cause error // the operation's own error has no cause, because clients read it
-		_, err := t.operations.Begin(api.Operation{ID: "scheduled-gc", Kind: "collect"}, operations.Audience{}, func(ctx context.Context, at operations.At) (api.OperationResult, error) {
+		_, err := t.operations.Begin(api.Operation{ID: "scheduled-gc", Kind: "collect"}, operations.Audience{}, func(ctx context.Context, progress operations.At) (api.OperationResult, error) {
 			var out api.Collected
-			out, cause = t.collect(ctx, api.Collect{}, at)
+			out, cause = t.collect(ctx, api.Collect{}, progress)
 			return api.OperationResult{Collected: &out}, cause
 		}).Wait(ctx)
 		if ctx.Err() == nil && cause != nil {
@@ -94,23 +94,23 @@ func (t *term) collectPeriodically(ctx context.Context) error {
 
 // snapshotPeriodically also takes a snapshot at the start of the term, if the latest one is overdue.
 func (t *term) snapshotPeriodically(ctx context.Context) error {
-	m := t.c.o.Maintenance
-	stored, err := t.c.o.Snapshots.Snapshots(ctx)
+	m := t.c.options.Maintenance
+	stored, err := t.c.options.Snapshots.Snapshots(ctx)
 	overdue := err != nil || len(stored) == 0 || time.Since(stored[0]) > m.SnapshotEvery
 	return t.runEvery(ctx, snapshotJob, m.SnapshotEvery, overdue, func(ctx context.Context) error { return t.snapshot(ctx, m.SnapshotsKept) })
 }
 
 // snapshot stores the state in the lake, and then deletes all but the newest keep snapshots (C38).
 func (t *term) snapshot(ctx context.Context, keep int) error {
-	t.c.snapshotting.Lock()
-	defer t.c.snapshotting.Unlock()
-	defer t.c.o.Maintained()
-	frozen, err := t.c.node.Snapshot()
+	t.c.snapshotMu.Lock()
+	defer t.c.snapshotMu.Unlock()
+	defer t.c.options.Maintained()
+	snapshot, err := t.c.node.Snapshot()
 	if err != nil {
 		return err
 	}
-	store := t.c.o.Snapshots
-	if err := store.PutSnapshot(ctx, time.UnixMicro(frozen.Time()), frozen.Encode); err != nil {
+	store := t.c.options.Snapshots
+	if err := store.PutSnapshot(ctx, time.UnixMicro(snapshot.Time()), snapshot.Encode); err != nil {
 		return err
 	}
 	// A new leader may have collected objects of this snapshot before it appeared, so a deposed leader deletes nothing.
@@ -132,17 +132,17 @@ func (t *term) snapshot(ctx context.Context, keep int) error {
 // storedSnapshots lists the snapshots after any snapshot in progress has finished. A snapshot that is not listed
 // therefore has a state that is newer than the call.
 func (t *term) storedSnapshots(ctx context.Context) ([]time.Time, error) {
-	if t.c.o.Snapshots == nil {
+	if t.c.options.Snapshots == nil {
 		return nil, nil
 	}
-	t.c.snapshotting.Lock()
-	defer t.c.snapshotting.Unlock()
-	return t.c.o.Snapshots.Snapshots(ctx)
+	t.c.snapshotMu.Lock()
+	defer t.c.snapshotMu.Unlock()
+	return t.c.options.Snapshots.Snapshots(ctx)
 }
 
-// pinned returns the keys that stored snapshots reference (C38). It must be called after the state's own references
+// pinnedKeys returns the keys that stored snapshots reference (C38). It must be called after the state's own references
 // were read. An unreadable snapshot is an error, because its references are unknown.
-func (t *term) pinned(ctx context.Context, lists packLists) (map[string]bool, error) {
+func (t *term) pinnedKeys(ctx context.Context, lists packLists) (map[string]bool, error) {
 	stored, err := t.storedSnapshots(ctx)
 	if err != nil {
 		return nil, err
@@ -155,7 +155,7 @@ func (t *term) pinned(ctx context.Context, lists packLists) (map[string]bool, er
 		} else if err != nil {
 			return nil, unreadableSnapshot(at, err)
 		}
-		keys, _, err := t.referenced(ctx, func(read func(*state.State)) { read(s) }, lists)
+		keys, _, err := t.referencedKeys(ctx, func(read func(*state.State)) { read(s) }, lists)
 		if errors.Is(err, errObjectLost) {
 			t.c.log.Warn("a snapshot in the lake cannot be restored, and keeps no objects", "snapshot", at, "error", err)
 			continue
@@ -170,7 +170,7 @@ func (t *term) pinned(ctx context.Context, lists packLists) (map[string]bool, er
 }
 
 func (t *term) readSnapshot(ctx context.Context, at time.Time) (*state.State, error) {
-	r, err := t.c.o.Snapshots.OpenSnapshot(ctx, at)
+	r, err := t.c.options.Snapshots.OpenSnapshot(ctx, at)
 	if err != nil {
 		return nil, err
 	}

@@ -13,18 +13,18 @@ import (
 
 // writeManifest writes the manifest and the addresses of the samples that the command selects. It reads from the view
 // only the samples that an earlier version lacks (C26). space is the campaign's.
-func (t *term) writeManifest(ctx context.Context, frozen *state.Frozen, epoch uint64, space string, command *state.Publish, at operations.At) (err error) {
+func (t *term) writeManifest(ctx context.Context, snapshot *state.Frozen, epoch uint64, space string, command *state.Publish, progress operations.At) (err error) {
 	rows := int64(state.Count(command.Selection))
-	r := &selectionReader{t: t, ctx: ctx, space: space, command: command, at: at}
-	base, number := frozen.DeltaBase(command)
+	r := &selectionReader{t: t, ctx: ctx, space: space, command: command, progress: progress}
+	base, baseVersion := snapshot.DeltaBase(command)
 	// The versions of an evaluation set share no samples.
 	if copies, fresh := base.Difference(command.Selection); len(copies) > 0 {
-		if deltas, ok := t.c.o.Parts.(DeltaWriter); ok {
+		if deltas, ok := t.c.options.Parts.(DeltaWriter); ok {
 			var stored bool
 			r.selection = fresh
 			command.Manifest, command.Addresses, stored, err = deltas.WriteDelta(ctx, epoch, base.Manifest.Key, base.Addresses.Key, command.Name, rows, copies, r.samples)
 			if stored || err != nil {
-				command.Base = number
+				command.Base = baseVersion
 				return cmp.Or(r.err, err)
 			}
 		}
@@ -32,7 +32,7 @@ func (t *term) writeManifest(ctx context.Context, frozen *state.Frozen, epoch ui
 	if r.selection = command.Selection; t.c.node.EncodingVersion() < state.PacksInLake {
 		r.packs = map[string]bool{}
 	}
-	command.Manifest, command.Addresses, err = t.c.o.Parts.WriteManifest(ctx, epoch, command.Name, rows, r.samples)
+	command.Manifest, command.Addresses, err = t.c.options.Parts.WriteManifest(ctx, epoch, command.Name, rows, r.samples)
 	return cmp.Or(r.err, err)
 }
 
@@ -43,15 +43,15 @@ type selectionReader struct {
 	space     string
 	command   *state.Publish
 	selection []state.Selected
-	at        operations.At
+	progress  operations.At
 	// packs, if not nil, holds the packs that were added to the command.
 	packs map[string]bool
 	// err is why samples ended early.
 	err error
 }
 
-// fewSamples is the largest number of a round's samples that are looked up by index, instead of reading the round.
-const fewSamples = 1024
+// maxIndexLookups is the largest number of a round's samples that are looked up by index, instead of reading the round.
+const maxIndexLookups = 1024
 
 // samples yields the selected samples in order, a round at a time. If the view lacks one, nothing is published.
 func (r *selectionReader) samples(yield func(loop.ManifestRow, loop.Address) bool) {
@@ -61,17 +61,17 @@ func (r *selectionReader) samples(yield func(loop.ManifestRow, loop.Address) boo
 		for n < len(rest) && rest[n].Round == first.Round {
 			n++
 		}
-		selected, lacking := selector(rest[:n]), state.Count(rest[:n])
+		isSelected, missing := selector(rest[:n]), state.Count(rest[:n])
 		var indices []uint64
-		for i := 0; i < n && lacking <= fewSamples; i++ {
+		for i := 0; i < n && missing <= maxIndexLookups; i++ {
 			indices = slices.AppendSeq(indices, rest[i].Indices.All())
 		}
 		round := loop.Selection{Space: r.space, Campaign: r.command.Campaign, Domain: first.Domain, FirstRound: first.Round, LastRound: first.Round, AtLeast: r.command.Sequence}
-		for sample, err := range r.t.c.o.View.Committed(r.ctx, round, indices...) {
+		for sample, err := range r.t.c.options.View.Committed(r.ctx, round, indices...) {
 			if r.err = err; err != nil {
 				return
 			}
-			if name := sample.Row.Name; !selected(&state.Selected{Round: name.Round, Component: name.Component}, name.Index) {
+			if name := sample.Row.Name; !isSelected(&state.Selected{Round: name.Round, Component: name.Component}, name.Index) {
 				continue
 			}
 			if pack := sample.Address.Key; r.packs != nil && !r.packs[pack] {
@@ -80,11 +80,11 @@ func (r *selectionReader) samples(yield func(loop.ManifestRow, loop.Address) boo
 			if !yield(sample.Row, sample.Address) {
 				return
 			}
-			done, lacking = done+1, lacking-1
-			r.at(done, total)
+			done, missing = done+1, missing-1
+			r.progress(done, total)
 		}
-		if lacking > 0 {
-			r.err = fmt.Errorf("the view lacks %d %s samples of round %d, which state has committed", lacking, first.Domain, first.Round)
+		if missing > 0 {
+			r.err = fmt.Errorf("the view lacks %d %s samples of round %d, which state has committed", missing, first.Domain, first.Round)
 			return
 		}
 		rest = rest[n:]

@@ -21,8 +21,8 @@ type Placed struct {
 // PublishMixture publishes samples of several versions as one version. The command selects the samples as of a
 // sequence, and samples yields them in the order of its sources. It returns the new version, or the latest one if that
 // is identical. If the command has become stale the error is loop.ErrConflict, and a new command may succeed.
-func (c *Coordinator) PublishMixture(ctx context.Context, command state.Publish, samples iter.Seq2[Placed, error], at operations.At) (v state.DatasetVersion, created bool, err error) {
-	t, err := c.leading()
+func (c *Coordinator) PublishMixture(ctx context.Context, command state.Publish, samples iter.Seq2[Placed, error], progress operations.At) (v state.DatasetVersion, created bool, err error) {
+	t, err := c.currentTerm()
 	if err != nil {
 		return v, false, err
 	}
@@ -41,24 +41,24 @@ func (c *Coordinator) PublishMixture(ctx context.Context, command state.Publish,
 			rows += x.Indices.Count()
 		}
 	}
-	var broken error
+	var iterErr error
 	done := int64(0)
-	command.Manifest, command.Addresses, err = t.c.o.Parts.WriteManifest(ctx, epoch, command.Name, int64(rows), func(yield func(loop.ManifestRow, loop.Address) bool) {
+	command.Manifest, command.Addresses, err = t.c.options.Parts.WriteManifest(ctx, epoch, command.Name, int64(rows), func(yield func(loop.ManifestRow, loop.Address) bool) {
 		for sample, err := range samples {
 			if err != nil {
-				broken = err
+				iterErr = err
 				return
 			}
 			if done++; done%1024 == 0 {
-				at(done, int64(rows))
+				progress(done, int64(rows))
 			}
 			if !yield(sample.Row, sample.Address) {
 				return
 			}
 		}
 	})
-	if broken != nil {
-		err = broken
+	if iterErr != nil {
+		err = iterErr
 	}
 	if err == nil && v.Version > 0 && v.Manifest.Digest == command.Manifest.Digest {
 		return v, false, nil

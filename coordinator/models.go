@@ -43,27 +43,27 @@ func (c *Coordinator) Models(ctx context.Context, name string) (leader.Models, e
 			campaign = view.Campaign
 		}
 	})
-	if c.o.Judges == nil || len(sealed) == 0 {
+	if c.options.Judges == nil || len(sealed) == 0 {
 		return leader.Models{}, nil
 	}
-	if k := c.KnownModels(name); k.Known && maps.Equal(k.Looked, count) && k.Deletions == len(deletions) {
-		return k, nil
+	if models := c.KnownModels(name); models.Known && maps.Equal(models.Looked, count) && models.Deletions == len(deletions) {
+		return models, nil
 	}
-	judged, err := c.o.Judges.Judged(ctx, campaign, sealed, atLeast)
+	judged, err := c.options.Judges.Judged(ctx, campaign, sealed, atLeast)
 	if err != nil {
 		return leader.Models{}, err
 	}
-	k := leader.Models{Known: true, EvalSets: make(map[string][]string, len(judged)), Looked: count, Deletions: len(deletions)}
+	models := leader.Models{Known: true, EvalSets: make(map[string][]string, len(judged)), Looked: count, Deletions: len(deletions)}
 	for _, j := range judged {
-		k.EvalSets[j.ModelLine+"@"+j.Version] = j.EvalSets
+		models.EvalSets[j.ModelLine+"@"+j.Version] = j.EvalSets
 	}
-	c.judges.Store(name, k)
-	return k, nil
+	c.modelsCache.Store(name, models)
+	return models, nil
 }
 
 // KnownModels returns the cached result of Models, without querying the view.
 func (c *Coordinator) KnownModels(name string) leader.Models {
-	k, _ := c.judges.Load(name)
-	known, _ := k.(leader.Models)
+	models, _ := c.modelsCache.Load(name)
+	known, _ := models.(leader.Models)
 	return known
 }

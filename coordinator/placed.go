@@ -11,27 +11,27 @@ import (
 	"hone/loop"
 )
 
-// ResolvePlaces resolves samples that outcomes name by their place in an evaluation set. look finds
-// committed samples by their place in their own campaign, and prefers those of the given set.
+// ResolvePlaces resolves samples that outcomes name by their place (round, component and index) in an evaluation set.
+// lookup finds committed samples by their place in their own campaign, and prefers those of the given set.
 //
 // A mixed version numbers its samples anew, so their places are translated. A sample that
 // was withdrawn has an unknown scenario, even if another one has the same bytes.
-func ResolvePlaces(n *replica.Node, space, evalSet string, samples []loop.PlacedSample, look func(set string, samples []loop.PlacedSample) (map[loop.PlacedSample]loop.Resolved, error)) (map[loop.PlacedSample]loop.Resolved, error) {
+func ResolvePlaces(n *replica.Node, space, evalSet string, samples []loop.PlacedSample, lookup func(set string, samples []loop.PlacedSample) (map[loop.PlacedSample]loop.Resolved, error)) (map[loop.PlacedSample]loop.Resolved, error) {
 	var set state.DatasetVersion
 	var latest state.SpaceVersion
 	n.View(func(s *state.State) {
-		name, text, _ := strings.Cut(evalSet, "@")
-		version, _ := strconv.Atoi(text) // 0 is the latest
+		name, versionText, _ := strings.Cut(evalSet, "@")
+		version, _ := strconv.Atoi(versionText) // 0 is the latest
 		set, _ = s.Dataset(name, max(version, 0))
 		latest, _ = s.Space(space, 0)
 	})
 	found := make(map[loop.PlacedSample]loop.Resolved, len(samples))
-	resolve := func(from string, advisory []state.Selected, own map[loop.PlacedSample]loop.PlacedSample) error {
-		if len(own) == 0 {
+	resolve := func(from string, advisory []state.Selected, places map[loop.PlacedSample]loop.PlacedSample) error {
+		if len(places) == 0 {
 			return nil
 		}
-		resolved, err := look(from, slices.Collect(maps.Values(own)))
-		for named, sample := range own {
+		resolved, err := lookup(from, slices.Collect(maps.Values(places)))
+		for named, sample := range places {
 			if r, ok := resolved[sample]; ok {
 				found[named] = r
 			} else if i := slices.IndexFunc(advisory, func(x state.Selected) bool {
@@ -43,11 +43,11 @@ func ResolvePlaces(n *replica.Node, space, evalSet string, samples []loop.Placed
 		return err
 	}
 	if len(set.Sources) == 0 {
-		same := make(map[loop.PlacedSample]loop.PlacedSample, len(samples))
+		identity := make(map[loop.PlacedSample]loop.PlacedSample, len(samples))
 		for _, s := range samples {
-			same[s] = s
+			identity[s] = s
 		}
-		return found, resolve(evalSet, set.Advisory, same)
+		return found, resolve(evalSet, set.Advisory, identity)
 	}
 	for i, source := range set.Sources {
 		if err := resolve(source.Dataset, source.Advisory, sourcePlaces(samples, i+1, source.Selection)); err != nil {
@@ -66,20 +66,20 @@ func sourcePlaces(samples []loop.PlacedSample, round int, selection []state.Sele
 			wanted[s.Place.Index] = s
 		}
 	}
-	own, left, end := make(map[loop.PlacedSample]loop.PlacedSample, len(wanted)), slices.Sorted(maps.Keys(wanted)), uint64(0)
-	for _, of := range selection {
+	places, remaining, end := make(map[loop.PlacedSample]loop.PlacedSample, len(wanted)), slices.Sorted(maps.Keys(wanted)), uint64(0)
+	for _, selected := range selection {
 		position := end
-		end += of.Indices.Count()
-		for index := range of.Indices.All() {
-			if len(left) == 0 || left[0] >= end {
+		end += selected.Indices.Count()
+		for index := range selected.Indices.All() {
+			if len(remaining) == 0 || remaining[0] >= end {
 				break
 			}
-			if position == left[0] {
+			if position == remaining[0] {
 				s := wanted[position]
-				own[s], left = loop.PlacedSample{Digest: s.Digest, Place: loop.Place{Round: of.Round, Component: of.Component, Index: index}}, left[1:]
+				places[s], remaining = loop.PlacedSample{Digest: s.Digest, Place: loop.Place{Round: selected.Round, Component: selected.Component, Index: index}}, remaining[1:]
 			}
 			position++
 		}
 	}
-	return own
+	return places
 }

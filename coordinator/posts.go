@@ -35,7 +35,7 @@ func (c *Coordinator) Append(ctx context.Context, posts []loop.PostRows, object 
 		receipts[i] = loop.Receipt{Sequence: a.Sequence, Accepted: int64(a.Accepted), DuplicateOf: a.DuplicateOf}
 		if a.Refused != nil {
 			receipts[i].Err = replica.Refusal(*a.Refused)
-			if err := c.known(ctx, &posts[i], &receipts[i]); err != nil {
+			if err := c.acceptIfDuplicate(ctx, &posts[i], &receipts[i]); err != nil {
 				return nil, err
 			}
 		}

@@ -13,7 +13,7 @@ func (t *term) propose(ctx context.Context, campaign *state.Campaign, previous *
 	c, number := campaign.Campaign, campaign.Round+1
 	var open *state.OpenRound
 	_, err := t.c.node.ProposePut(ctx, func(epoch uint64) (_ state.Command, err error) {
-		if open, err = t.decide(ctx, campaign, previous, deciding{pins: p.Pins, bans: p.Bans, epoch: epoch}); err != nil {
+		if open, err = t.decide(ctx, campaign, previous, decisionOptions{pins: p.Pins, bans: p.Bans, epoch: epoch}); err != nil {
 			return state.Command{}, fmt.Errorf("decide: %w", err)
 		}
 		return state.Command{ProposeRound: &state.ProposeRound{Open: *open, Serial: p.Serial, Author: p.Author, Reason: p.Reason}}, nil
@@ -21,6 +21,6 @@ func (t *term) propose(ctx context.Context, campaign *state.Campaign, previous *
 	if err != nil {
 		return fmt.Errorf("propose round %d of %s: %w", number, c.Name, err)
 	}
-	t.c.log.Info("round proposed", "campaign", c.Name, "round", number, "serial", p.Serial, "author", p.Author, "boosts", boosts(&open.Round))
+	t.c.log.Info("round proposed", "campaign", c.Name, "round", number, "serial", p.Serial, "author", p.Author, "boosts", countBoosts(&open.Round))
 	return nil
 }

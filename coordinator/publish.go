@@ -27,12 +27,12 @@ func (c *conductor) publishStep(ctx context.Context, step *leader.Step) (leader.
 	if step.Revises != 0 {
 		c.reviseAfter = time.Now().Add(revisionPause * time.Since(began))
 	}
-	var overtaken bool
+	var superseded bool
 	c.t.c.node.View(func(s *state.State) {
-		now, _ := s.Campaign(c.name)
-		overtaken = now.LastRevoke != step.Campaign.LastRevoke || s.Deduplication(c.name).Due()
+		current, _ := s.Campaign(c.name)
+		superseded = current.LastRevoke != step.Campaign.LastRevoke || s.Deduplication(c.name).Due()
 	})
-	if overtaken { // the failure is no fault, and needs no backoff
+	if superseded { // a concurrent change is not a failure, and needs no backoff
 		err = nil
 	}
 	return leader.Publish, err
@@ -48,7 +48,7 @@ const maxVerdictDelay = time.Minute
 // AwaitPublishing waits while a version of the campaign's latest round is being written. A reviewer's rejection waits for
 // that, because it would make the version stale (C32).
 func (c *Coordinator) AwaitPublishing(ctx context.Context, campaign string) {
-	t, err := c.leading()
+	t, err := c.currentTerm()
 	if err != nil {
 		return
 	}
@@ -67,17 +67,17 @@ func (c *Coordinator) AwaitPublishing(ctx context.Context, campaign string) {
 // its bound is withheld instead (C31).
 func (c *conductor) publish(ctx context.Context, campaign *state.Campaign, domain loop.Domain, revises int) error {
 	t, name, round := c.t, campaign.Campaign.Name, cmp.Or(revises, campaign.Round)
-	wanted := loop.Selection{Space: campaign.Campaign.Space, Campaign: name, Domain: domain,
+	selection := loop.Selection{Space: campaign.Campaign.Space, Campaign: name, Domain: domain,
 		FirstRound: 1, LastRound: round}
 	set := name
 	if domain == loop.Evaluation {
-		set, wanted.FirstRound = loop.EvaluationSet(name), round
+		set, selection.FirstRound = loop.EvaluationSet(name), round
 	}
 	version := fmt.Sprintf("%s@%d", set, round)
 	if revises != 0 {
 		version = "the revision of " + version
 	}
-	audit, err := c.audit(ctx, wanted)
+	audit, err := c.audit(ctx, selection)
 	if err != nil {
 		return fmt.Errorf("audit %s: %w", version, err)
 	}
@@ -91,33 +91,33 @@ func (c *conductor) publish(ctx context.Context, campaign *state.Campaign, domai
 			command.Name, command.Revises = state.RevisedSet(set), revises
 			command.Reason = fmt.Sprintf("%s@%d with replacements for its withdrawn samples", set, revises)
 		}
-		frozen, err := t.c.node.Snapshot()
+		snapshot, err := t.c.node.Snapshot()
 		if err != nil {
 			return state.Command{}, err
 		}
-		command.ExpectedLatest = frozen.LastVersion(command.Name)
+		command.ExpectedLatest = snapshot.LastVersion(command.Name)
 		if revises != 0 {
 			command.Version = command.ExpectedLatest + 1
 		}
-		command.Sequence = frozen.Sequence()
-		command.Selection = frozen.Select(name, domain, wanted.FirstRound, wanted.LastRound)
-		var now state.Campaign // no older than the snapshot
+		command.Sequence = snapshot.Sequence()
+		command.Selection = snapshot.Select(name, domain, selection.FirstRound, selection.LastRound)
+		var current state.Campaign // no older than the snapshot
 		var unchecked bool
 		t.c.node.View(func(s *state.State) {
-			now, _ = s.Campaign(name)
+			current, _ = s.Campaign(name)
 			unchecked = s.Deduplication(name).Due()
 		})
-		if unchecked || now.LastRevoke != campaign.LastRevoke {
-			return state.Command{}, errOvertaken
+		if unchecked || current.LastRevoke != campaign.LastRevoke {
+			return state.Command{}, errSuperseded
 		}
 		command.Checked = campaign.Total.Pending > 0 && t.c.node.EncodingVersion() >= state.PublishingUnderReview
 		if audit != nil {
-			if err := audit.current(&now, state.Count(command.Selection)); err != nil {
+			if err := audit.checkCurrent(&current, state.Count(command.Selection)); err != nil {
 				return state.Command{}, err
 			}
 			command.Audit = &audit.Audit
 		}
-		err = t.writeManifest(ctx, frozen, epoch, wanted.Space, &command, func(int64, int64) {})
+		err = t.writeManifest(ctx, snapshot, epoch, selection.Space, &command, func(int64, int64) {})
 		fault.Point("publish-written")
 		return state.Command{Publish: &command}, err
 	})
@@ -128,17 +128,17 @@ func (c *conductor) publish(ctx context.Context, campaign *state.Campaign, domai
 	return nil
 }
 
-var errOvertaken = errors.New("samples were withdrawn or replaced meanwhile")
+var errSuperseded = errors.New("samples were withdrawn or replaced meanwhile")
 
-// selector returns a membership test for a selection. It must be called in the selection's order.
-func selector(of []state.Selected) func(in *state.Selected, index uint64) bool {
-	return func(in *state.Selected, index uint64) bool {
-		for len(of) > 0 && (of[0].Round != in.Round || of[0].Component != in.Component) {
-			if of[0].Round > in.Round || of[0].Round == in.Round && of[0].Component > in.Component {
+// selector returns a membership test for a selection. The test must be called in the selection's order.
+func selector(selection []state.Selected) func(part *state.Selected, index uint64) bool {
+	return func(part *state.Selected, index uint64) bool {
+		for len(selection) > 0 && (selection[0].Round != part.Round || selection[0].Component != part.Component) {
+			if selection[0].Round > part.Round || selection[0].Round == part.Round && selection[0].Component > part.Component {
 				return false
 			}
-			of = of[1:]
+			selection = selection[1:]
 		}
-		return len(of) > 0 && of[0].Indices.Contains(index)
+		return len(selection) > 0 && selection[0].Indices.Contains(index)
 	}
 }

@@ -21,7 +21,7 @@ const deleteAttempts = 8
 // Delete applies the command that find returns, or only validates it in a dry run (C35). Compaction pauses meanwhile,
 // so that the rows stay where find has seen them. If the command is stale for another reason, find is called again.
 func (c *Coordinator) Delete(ctx context.Context, dryRun bool, find func() (*state.Delete, error)) (d state.Deletion, err error) {
-	t, err := c.leading()
+	t, err := c.currentTerm()
 	if err != nil {
 		return d, err
 	}
@@ -35,10 +35,10 @@ func (c *Coordinator) Delete(ctx context.Context, dryRun bool, find func() (*sta
 		if command, err = find(); err != nil {
 			return d, err
 		}
-		var refusal *state.Refused
-		c.node.View(func(s *state.State) { d, refusal = s.CheckDelete(command) })
-		if refusal != nil {
-			if err = *refusal; refusal.Reason == state.Stale {
+		var rejection *state.Refused
+		c.node.View(func(s *state.State) { d, rejection = s.CheckDelete(command) })
+		if rejection != nil {
+			if err = *rejection; rejection.Reason == state.Stale {
 				continue
 			}
 		}
@@ -68,22 +68,22 @@ func (c *Coordinator) Delete(ctx context.Context, dryRun bool, find func() (*sta
 
 // purge replaces every pack and part that holds data of the deletions, so that collection can delete it (C35). Each
 // replacement is one log entry, and the state records what remains, so the next collection continues after a failure.
-// last is the latest closed epoch.
-func (t *term) purge(ctx context.Context, deletions []state.Deletion, last uint64) error {
-	var erased time.Time // of the latest erasure
+// lastEpoch is the latest closed epoch.
+func (t *term) purge(ctx context.Context, deletions []state.Deletion, lastEpoch uint64) error {
+	var lastErasure time.Time // of the latest erasure
 	for i := range deletions {
 		if deletions[i].Kind == state.DeleteSamples {
-			erased = time.UnixMicro(deletions[i].At)
+			lastErasure = time.UnixMicro(deletions[i].At)
 		}
 	}
-	if !erased.IsZero() {
-		if err := t.sweepCopies(ctx, time.Since(erased)); err != nil {
+	if !lastErasure.IsZero() {
+		if err := t.sweepCopies(ctx, time.Since(lastErasure)); err != nil {
 			return fmt.Errorf("purge staged copies: %w", err)
 		}
 	}
 	for _, step := range []func() error{
-		func() error { return t.erasePacks(ctx, !erased.IsZero(), last) },
-		func() error { return t.rewriteParts(ctx, deletions, !erased.IsZero()) },
+		func() error { return t.erasePacks(ctx, !lastErasure.IsZero(), lastEpoch) },
+		func() error { return t.rewriteParts(ctx, deletions, !lastErasure.IsZero()) },
 	} {
 		// A concurrent revoke or seal voids more rows. The repetition skips what is done.
 		err := step()
@@ -97,32 +97,32 @@ func (t *term) purge(ctx context.Context, deletions []state.Deletion, last uint6
 	return nil
 }
 
-// sweepCopies removes what is staged and may be a copy of an erased sample: the units of which some index is settled,
+// sweepCopies removes staged data that may be a copy of an erased sample: the units of which some index is settled,
 // and the files of imports that have been idle for that long. A worker or an importer that is alive stages them again.
-// It also takes erased deliveries from the gates.
+// It also interrupts the judging of erased deliveries.
 func (t *term) sweepCopies(ctx context.Context, idle time.Duration) error {
 	t.interruptErased()
-	staged, err := t.everStaged(ctx)
-	_, _, unswept := t.sweepSettled(ctx, staged, true, false)
-	_, failed := t.sweepAbandonedImports(ctx, idle, false)
-	return errors.Join(err, unswept, failed)
+	staged, err := t.listStaged(ctx)
+	_, _, sweepErr := t.sweepSettled(ctx, staged, true, false)
+	_, importsErr := t.sweepAbandonedImports(ctx, idle, false)
+	return errors.Join(err, sweepErr, importsErr)
 }
 
 // Unused returns, by campaign, where the lake holds samples that no row and no dataset version refers to: those that
 // were withdrawn before they were published, and second copies. whole includes the packs that have no other sample.
 // Once a pack's epoch is closed, nothing can refer to such a sample again (C18).
-func (c *Coordinator) Unused(ctx context.Context, last uint64, whole bool) (map[string][]loop.Address, error) {
+func (c *Coordinator) Unused(ctx context.Context, lastEpoch uint64, whole bool) (map[string][]loop.Address, error) {
 	var lists []loop.Part
 	c.node.View(func(s *state.State) { lists = s.SampleLists() })
-	return c.o.Collection.Unused(ctx, lists, last, whole)
+	return c.options.Collection.Unused(ctx, lists, lastEpoch, whole)
 }
 
-// erasePacks rewrites the packs that have erased samples or deleted assets. With unused, it also removes all unused
-// samples up to an epoch: no query finds them, but they may be about the same person.
-func (t *term) erasePacks(ctx context.Context, unused bool, last uint64) error {
+// erasePacks rewrites the packs that have erased samples or deleted assets. With includeUnused, it also removes all
+// unused samples up to an epoch: no query finds them, but they may be about the same person.
+func (t *term) erasePacks(ctx context.Context, includeUnused bool, lastEpoch uint64) error {
 	ranges := map[string][]loop.Address{}
-	if unused {
-		found, err := t.c.Unused(ctx, last, false)
+	if includeUnused {
+		found, err := t.c.Unused(ctx, lastEpoch, false)
 		if err != nil {
 			return err
 		}
@@ -137,7 +137,7 @@ func (t *term) erasePacks(ctx context.Context, unused bool, last uint64) error {
 	}
 	for _, pack := range slices.Sorted(maps.Keys(ranges)) {
 		_, err := t.c.node.ProposePut(ctx, func(epoch uint64) (state.Command, error) {
-			rewritten, err := t.c.o.Collection.Erase(ctx, epoch, pack, ranges[pack])
+			rewritten, err := t.c.options.Collection.Erase(ctx, epoch, pack, ranges[pack])
 			if errors.Is(err, fs.ErrNotExist) { // its dataset was deleted and collected
 				err = nil
 			}
@@ -197,7 +197,7 @@ func (t *term) rewritePart(ctx context.Context, reference uint64, forwards bool)
 	}
 	rewrite := len(part.Part.Void) > 0
 	if !rewrite {
-		packs, err := t.c.o.Collection.Packs(ctx, part.Part.Object.Key)
+		packs, err := t.c.options.Collection.Packs(ctx, part.Part.Object.Key)
 		if err != nil {
 			return err
 		}
@@ -213,10 +213,10 @@ func (t *term) rewritePart(ctx context.Context, reference uint64, forwards bool)
 
 // OldestSnapshot returns the time of the oldest snapshot in the lake, or the zero time if there is none.
 func (c *Coordinator) OldestSnapshot(ctx context.Context) (time.Time, error) {
-	if c.o.Snapshots == nil {
+	if c.options.Snapshots == nil {
 		return time.Time{}, nil
 	}
-	stored, err := c.o.Snapshots.Snapshots(ctx)
+	stored, err := c.options.Snapshots.Snapshots(ctx)
 	if len(stored) == 0 {
 		return time.Time{}, err
 	}

@@ -37,7 +37,7 @@ func RecordsOf(s *state.State) (r loop.Records) {
 			for _, v := range versions {
 				m := loop.ModelRecord{Line: line.Line, Version: v.Version, Outcomes: v.Rows, Sealed: v.Sealed}
 				if v.Sealed {
-					m.At, m.Sequence = new(moment(v.At)), new(v.Sequence)
+					m.At, m.Sequence = new(timeFromMicros(v.At)), new(v.Sequence)
 				}
 				for _, d := range v.TrainedOn {
 					m.TrainedOn = append(m.TrainedOn, d.String())
@@ -49,7 +49,7 @@ func RecordsOf(s *state.State) (r loop.Records) {
 	for _, latest := range s.Policies() {
 		for _, p := range s.PolicyVersions(latest.Policy.Name) {
 			r.Policies = append(r.Policies, loop.PolicyRecord{Policy: p.Policy.Name, Version: p.Policy.Version, Strategy: p.Policy.Strategy,
-				Canary: float64(p.Canary) / 1e6, Author: p.Author, Reason: p.Reason, Document: p.Document, At: moment(p.At)})
+				Canary: float64(p.Canary) / 1e6, Author: p.Author, Reason: p.Reason, Document: p.Document, At: timeFromMicros(p.At)})
 		}
 	}
 	return r
@@ -61,33 +61,33 @@ func auditLogRecords(s *state.State) func() []loop.AuditLogRecord {
 	entries, partial := s.AuditLog(), s.Partial()
 	return func() (records []loop.AuditLogRecord) {
 		for _, e := range entries {
-			by := &e.Request
-			if partial && !s.Has(by.Kind, by.Name) {
+			request := &e.Request
+			if partial && !s.Has(request.Kind, request.Name) {
 				continue
 			}
-			records = append(records, loop.AuditLogRecord{At: moment(e.At), Author: by.Author, TokenID: by.TokenID, Role: by.Role,
-				Operation: by.Operation, Kind: by.Kind, Name: by.Name, Reason: by.Reason, Path: by.Path, Command: by.Command})
+			records = append(records, loop.AuditLogRecord{At: timeFromMicros(e.At), Author: request.Author, TokenID: request.TokenID, Role: request.Role,
+				Operation: request.Operation, Kind: request.Kind, Name: request.Name, Reason: request.Reason, Path: request.Path, Command: request.Command})
 		}
 		return records
 	}
 }
 
-func moment(micros int64) time.Time { return time.UnixMicro(micros).UTC() }
+func timeFromMicros(micros int64) time.Time { return time.UnixMicro(micros).UTC() }
 
 func campaignRecord(s *state.State, c *state.Campaign) loop.CampaignRecord {
-	asked := c.Campaign
+	spec := c.Campaign
 	r := loop.CampaignRecord{
-		Campaign: asked.Name, State: StateOf(s, c), Owner: asked.Owner, Space: fmt.Sprintf("%s@%d", asked.Space, c.SpaceVersion), Generator: asked.Generator, Gates: asked.Gates,
-		Samples: asked.Samples, Committed: c.Domains[loop.Train].Committed, Rejected: c.Total.Rejected, Abandoned: c.Total.Abandoned, Round: c.Round, Rounds: asked.Rounds,
-		Currency: asked.Price.Currency, Seconds: float64(c.Spent.Millis) / 1000, Document: c.Document, At: moment(c.At),
+		Campaign: spec.Name, State: StateOf(s, c), Owner: spec.Owner, Space: fmt.Sprintf("%s@%d", spec.Space, c.SpaceVersion), Generator: spec.Generator, Gates: spec.Gates,
+		Samples: spec.Samples, Committed: c.Domains[loop.Train].Committed, Rejected: c.Total.Rejected, Abandoned: c.Total.Abandoned, Round: c.Round, Rounds: spec.Rounds,
+		Currency: spec.Price.Currency, Seconds: float64(c.Spent.Millis) / 1000, Document: c.Document, At: timeFromMicros(c.At),
 	}
 	if c.PolicyVersion > 0 {
-		r.Policy = fmt.Sprintf("%s@%d", asked.Policy, c.PolicyVersion)
+		r.Policy = fmt.Sprintf("%s@%d", spec.Policy, c.PolicyVersion)
 	}
-	if asked.Money > 0 {
-		r.Budget = new(asked.Money)
+	if spec.Money > 0 {
+		r.Budget = new(spec.Money)
 	}
-	if asked.Price.Known() {
+	if spec.Price.Known() {
 		r.Spent = new(float64(c.Spent.Micros) / 1e6)
 	}
 	return r
@@ -100,13 +100,13 @@ func appendReviews(records []loop.ReviewRecord, campaign string, reviews []state
 		overruled := latest[x.Name] != v
 		records = append(records, loop.ReviewRecord{Campaign: campaign, Sample: x.Name.Key(), Digest: x.Digest.String(), Round: x.Name.Round,
 			Split: x.Name.Domain.String(), Component: x.Name.Component, Index: x.Name.Index, Attempt: x.Name.Attempt, Verdict: string(v.Verdict), Author: v.Author,
-			Reason: v.Reason, Queues: x.Queues, RejectedBy: x.RejectedBy, Calibrates: x.Calibration != nil && !overruled, Overruled: overruled, At: moment(v.At)})
+			Reason: v.Reason, Queues: x.Queues, RejectedBy: x.RejectedBy, Calibrates: x.Calibration != nil && !overruled, Overruled: overruled, At: timeFromMicros(v.At)})
 	}
 	return records
 }
 
 func datasetRecord(d *state.DatasetVersion) loop.DatasetRecord {
-	r := loop.DatasetRecord{Dataset: d.Name, Version: d.Version, Campaign: d.Campaign, Split: d.Split, Samples: d.Samples, Manifest: d.Manifest.Digest.String(), Sequence: d.Sequence, At: moment(d.At)}
+	r := loop.DatasetRecord{Dataset: d.Name, Version: d.Version, Campaign: d.Campaign, Split: d.Split, Samples: d.Samples, Manifest: d.Manifest.Digest.String(), Sequence: d.Sequence, At: timeFromMicros(d.At)}
 	if d.Import != nil {
 		r.Origin = string(d.Import.Origin)
 	}

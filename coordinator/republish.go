@@ -25,15 +25,15 @@ type Subset struct {
 
 // PublishSubset publishes the subset's samples that are still committed and not revoked. It returns the new version,
 // or the latest one if that is identical, and the number of revoked samples in the slice.
-func (c *Coordinator) PublishSubset(ctx context.Context, of Subset, at operations.At) (v state.DatasetVersion, created bool, revoked int64, err error) {
-	t, err := c.leading()
+func (c *Coordinator) PublishSubset(ctx context.Context, subset Subset, progress operations.At) (v state.DatasetVersion, created bool, revoked int64, err error) {
+	t, err := c.currentTerm()
 	if err != nil {
 		return v, false, 0, err
 	}
-	if err := t.checkDatasetName(of.Name); err != nil {
+	if err := t.checkDatasetName(subset.Name); err != nil {
 		return v, false, 0, err
 	}
-	p := &republication{Subset: of, t: t, at: at}
+	p := &republication{Subset: subset, t: t, progress: progress}
 	for tries := 0; ; tries++ {
 		v, created, revoked, err = p.publish(ctx)
 		// A concurrent revoke or publish invalidates the selection.
@@ -50,8 +50,8 @@ func (c *Coordinator) PublishSubset(ctx context.Context, of Subset, at operation
 // republication is the state of publishing one subset.
 type republication struct {
 	Subset
-	t  *term
-	at operations.At
+	t        *term
+	progress operations.At
 	// sequence, latest and epoch are the values that the last attempt read.
 	sequence uint64
 	latest   int
@@ -85,20 +85,20 @@ func (p *republication) publish(ctx context.Context) (latest state.DatasetVersio
 		return latest, false, 0, &loop.Error{Field: "from", Problem: fmt.Sprintf("%s@%d holds no sample", p.From.Name, p.From.Version)}
 	}
 	command := state.Publish{Name: p.Name, Campaign: p.From.Campaign, Owner: p.Owner, Reason: p.Reason}
-	frozen, err := p.t.c.node.Snapshot()
+	snapshot, err := p.t.c.node.Snapshot()
 	if err != nil {
 		return latest, false, 0, err
 	}
-	latest, _ = frozen.Dataset(p.Name, 0)
-	from, _ := frozen.Dataset(p.From.Name, p.From.Version) // its advisory may have grown
-	command.Sequence, p.epoch = frozen.Sequence(), frozen.Epoch()
+	latest, _ = snapshot.Dataset(p.Name, 0)
+	from, _ := snapshot.Dataset(p.From.Name, p.From.Version) // its advisory may have grown
+	command.Sequence, p.epoch = snapshot.Sequence(), snapshot.Epoch()
 	p.sequence, p.latest = command.Sequence, latest.Version
-	command.ExpectedLatest = frozen.LastVersion(p.Name)
+	command.ExpectedLatest = snapshot.LastVersion(p.Name)
 	command.Version = command.ExpectedLatest + 1
 	if command.Selection, revoked, err = p.selection(&from); err != nil {
 		return latest, false, 0, err
 	}
-	if err := p.t.writeManifest(ctx, frozen, p.epoch, p.Space, &command, p.at); err != nil {
+	if err := p.t.writeManifest(ctx, snapshot, p.epoch, p.Space, &command, p.progress); err != nil {
 		return latest, false, 0, fmt.Errorf("publish %s@%d: %w", command.Name, command.Version, err)
 	}
 	if latest.Version == 0 || latest.Manifest.Digest != command.Manifest.Digest {
@@ -113,28 +113,28 @@ func (p *republication) publish(ctx context.Context) (latest state.DatasetVersio
 
 // selection returns the samples of a version that are in the slice and have not been revoked.
 func (p *republication) selection(from *state.DatasetVersion) (out []state.Selected, revoked int64, err error) {
-	gone := selector(from.Advisory)
+	isRevoked := selector(from.Advisory)
 	for i := range from.Selection {
-		of := &from.Selection[i]
+		selected := &from.Selection[i]
 		var indices []uint64
-		for index := range of.Indices.All() {
+		for index := range selected.Indices.All() {
 			if p.Holds != nil {
-				holds, err := p.Holds(loop.Name{Domain: of.Domain, Round: of.Round, Component: of.Component, Index: index})
+				matches, err := p.Holds(loop.Name{Domain: selected.Domain, Round: selected.Round, Component: selected.Component, Index: index})
 				if err != nil {
 					return nil, 0, err
 				}
-				if !holds {
+				if !matches {
 					continue
 				}
 			}
-			if gone(of, index) {
+			if isRevoked(selected, index) {
 				revoked++
 				continue
 			}
 			indices = append(indices, index)
 		}
 		if len(indices) > 0 {
-			out = append(out, state.Selected{Round: of.Round, Domain: of.Domain, Component: of.Component, Indices: state.IndicesOf(indices...)})
+			out = append(out, state.Selected{Round: selected.Round, Domain: selected.Domain, Component: selected.Component, Indices: state.IndicesOf(indices...)})
 		}
 	}
 	if len(out) == 0 {

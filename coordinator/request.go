@@ -11,16 +11,16 @@ import (
 
 // Decide returns the round that a campaign would open now. It is a dry run and stores nothing.
 func (c *Coordinator) Decide(ctx context.Context, campaign *state.Campaign, previous *state.Round) (*state.OpenRound, error) {
-	t, err := c.leading()
+	t, err := c.currentTerm()
 	if err != nil {
 		return nil, err
 	}
-	return t.decide(ctx, campaign, previous, deciding{})
+	return t.decide(ctx, campaign, previous, decisionOptions{})
 }
 
 // ProposeRound decides a campaign's next round and submits it for approval (C8).
 func (c *Coordinator) ProposeRound(ctx context.Context, campaign *state.Campaign, previous *state.Round, p leader.Proposal) error {
-	t, err := c.leading()
+	t, err := c.currentTerm()
 	if err != nil {
 		return err
 	}
@@ -29,54 +29,54 @@ func (c *Coordinator) ProposeRound(ctx context.Context, campaign *state.Campaign
 
 // Steered tells the leader that a user has steered a campaign. Later leases reflect the change.
 func (c *Coordinator) Steered(campaign string) {
-	t, err := c.leading()
+	t, err := c.currentTerm()
 	if err != nil {
 		return
 	}
 	// The user may have fixed the cause of the rejections.
 	t.withLeader(func(l *leader.Leader, _ *state.State, _ time.Time) { l.Pardon(campaign) })
-	t.survey(campaign, false)
+	t.rescan(campaign, false)
 }
 
 // SteeredWorker tells the leader that an operator has made a decision about a worker.
 func (c *Coordinator) SteeredWorker(worker string) {
-	if t, err := c.leading(); err == nil {
+	if t, err := c.currentTerm(); err == nil {
 		t.withLeader(func(l *leader.Leader, s *state.State, _ time.Time) { l.Heed(s, worker) })
 	}
 }
 
 // Cards passes a worker's GPU telemetry to the leader.
 func (c *Coordinator) Cards(session string, cards []loop.Card) {
-	if t, err := c.leading(); err == nil {
+	if t, err := c.currentTerm(); err == nil {
 		t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) { l.Cards(s, session, cards, now) })
 	}
 }
 
 // Brings tells the leader that a worker is uploading a unit, which may take long.
 func (c *Coordinator) Brings(worker string) {
-	if t, err := c.leading(); err == nil {
+	if t, err := c.currentTerm(); err == nil {
 		t.withLeader(func(l *leader.Leader, _ *state.State, now time.Time) { l.Brings(worker, now) })
 	}
 }
 
 // Unstaged tells the leader why the bytes of a unit could not be stored. The worker keeps the
 // unit and sends them again.
-func (c *Coordinator) Unstaged(worker string, unit loop.Unit, why error) {
-	if t, err := c.leading(); err == nil {
-		t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) { l.Unstaged(s, worker, unit, why, now) })
+func (c *Coordinator) Unstaged(worker string, unit loop.Unit, cause error) {
+	if t, err := c.currentTerm(); err == nil {
+		t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) { l.Unstaged(s, worker, unit, cause, now) })
 	}
 }
 
 // Misfit explains why, going by the connected workers' declarations, a campaign's generator cannot serve it. It
 // returns nil if no such problem is known or this node is not the leader.
-func (c *Coordinator) Misfit(asked *loop.Campaign) error {
-	t, err := c.leading()
+func (c *Coordinator) Misfit(campaign *loop.Campaign) error {
+	t, err := c.currentTerm()
 	if err != nil {
 		return nil //nolint:nilerr // the subsequent proposal reports that the node is not the leader
 	}
 	t.mu.Lock()
 	defer t.unlock()
-	if err := t.leader.Misfit(asked); err != nil {
+	if err := t.leader.Misfit(campaign); err != nil {
 		return err
 	}
 	return nil
@@ -85,7 +85,7 @@ func (c *Coordinator) Misfit(asked *loop.Campaign) error {
 // Admit reports whether a campaign can meet a deadline, and the earliest deadline that it can meet. The result is
 // unknown on a follower.
 func (c *Coordinator) Admit(campaign *loop.Campaign, deadline time.Time) (keeps leader.Keeping, possible time.Time) {
-	if t, err := c.leading(); err == nil {
+	if t, err := c.currentTerm(); err == nil {
 		t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) {
 			keeps, possible = l.Admit(s, campaign, deadline, now)
 		})

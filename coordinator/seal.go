@@ -35,15 +35,15 @@ func (c *Coordinator) Seal(ctx context.Context, in *Sealing) (Sealed, error) {
 		c.node.View(func(s *state.State) { v, _ = s.Model(in.Line, in.Version) })
 		return v
 	}
-	ranks := in.Ranks > 1
-	if v := version(); v.Sealed && ranks {
+	distributed := in.Ranks > 1
+	if v := version(); v.Sealed && distributed {
 		return Sealed{ModelVersion: v}, nil // by another rank
 	}
 	sealed, err := c.trySeal(ctx, in, version)
 	for tries := 1; errors.Is(err, replica.ErrStale) && tries < 5 && ctx.Err() == nil; tries++ {
 		sealed, err = c.trySeal(ctx, in, version) // the inspected parts were compacted meanwhile
 	}
-	if errors.Is(err, loop.ErrConflict) && ranks {
+	if errors.Is(err, loop.ErrConflict) && distributed {
 		if v := version(); v.Sealed { // two ranks finished concurrently
 			return Sealed{ModelVersion: v}, nil
 		}
@@ -59,39 +59,39 @@ func (c *Coordinator) trySeal(ctx context.Context, in *Sealing, version func() s
 	}
 	v, rows := version(), uint64(in.Rows)
 	var posted loop.Posted
-	if c.o.Outcomes != nil && !v.Sealed {
+	if c.options.Outcomes != nil && !v.Sealed {
 		var err error
-		if posted, err = c.o.Outcomes.Posted(ctx, in.Line, in.Version, c.node.Sequence()); err != nil {
+		if posted, err = c.options.Outcomes.Posted(ctx, in.Line, in.Version, c.node.Sequence()); err != nil {
 			return Sealed{}, fmt.Errorf("seal %s@%s: %w", in.Line, in.Version, err)
 		}
 	}
-	sizes := c.sizes(posted.Sets)
-	repeated := repeated(&posted)
+	sizes := c.evalSetSizes(posted.Sets)
+	repeated := countRepeated(&posted)
 	if in.Ranks > 1 {
 		var err error
-		if rows, err = rowsOfRanks(&v, v.Rows-repeated, objects(posted.Sets), complete(&posted, sizes) && c.allScored(&v, posted.Scores)); err != nil || rows == waits {
+		if rows, err = rowsOfRanks(&v, v.Rows-repeated, maxObjects(posted.Sets), allPosted(&posted, sizes) && c.allScored(&v, posted.Scores)); err != nil || rows == ranksPending {
 			return Sealed{ModelVersion: v}, err
 		}
 	}
 	seal := &state.SealModel{Line: in.Line, Version: in.Version, Rows: rows}
-	again := repeated > 0 && rows != v.Rows && rows == v.Rows-repeated
-	if again {
-		if err := c.void(ctx, in, posted.Repeated, false); err != nil {
+	dropRepeats := repeated > 0 && rows != v.Rows && rows == v.Rows-repeated
+	if dropRepeats {
+		if err := c.voidRows(ctx, in, posted.Repeated, false); err != nil {
 			return Sealed{}, err
 		}
 	}
 	if len(posted.RepeatedScores) > 0 {
-		if err := c.void(ctx, in, posted.RepeatedScores, true); err != nil {
+		if err := c.voidRows(ctx, in, posted.RepeatedScores, true); err != nil {
 			return Sealed{}, err
 		}
 	}
 	c.node.View(func(s *state.State) {
 		if s.Version() >= state.RepeatedOutcomes {
-			seal.Partial = partial(posted.Sets, sizes, again)
+			seal.Partial = partialSets(posted.Sets, sizes, dropRepeats)
 		}
 	})
 	event, err := c.node.Propose(ctx, state.Command{SealModel: seal})
-	if refusal, ok := errors.AsType[*loop.Error](err); ok && repeated > 0 && refusal.Field == "rows" {
+	if rejection, ok := errors.AsType[*loop.Error](err); ok && repeated > 0 && rejection.Field == "rows" {
 		return Sealed{}, loop.Conflict("rows", "%d rows, but %d were posted for %s@%s, of which %d are of examples that were posted again: "+
 			"seal with %d to count each example once, as it was posted last, or with %d to count all",
 			rows, v.Rows, in.Line, in.Version, repeated, v.Rows-repeated, v.Rows)
@@ -127,16 +127,16 @@ func (c *Coordinator) sealWarnings(line string, posted *loop.Posted) (warnings [
 	return warnings
 }
 
-// repeated counts the rows whose examples were posted again later.
-func repeated(posted *loop.Posted) (n uint64) {
+// countRepeated counts the rows whose examples were posted again later.
+func countRepeated(posted *loop.Posted) (n uint64) {
 	for i := range posted.Repeated {
 		n += uint64(len(posted.Repeated[i].Rows))
 	}
 	return n
 }
 
-// void removes superseded outcomes or scores from the counts and the views.
-func (c *Coordinator) void(ctx context.Context, in *Sealing, rows []loop.Void, scores bool) error {
+// voidRows removes superseded outcomes or scores from the counts and the views.
+func (c *Coordinator) voidRows(ctx context.Context, in *Sealing, rows []loop.Void, scores bool) error {
 	command := &state.VoidOutcomes{Line: in.Line, Version: in.Version, Scores: scores}
 	for i := range rows {
 		indices := make([]uint64, len(rows[i].Rows))
@@ -149,16 +149,16 @@ func (c *Coordinator) void(ctx context.Context, in *Sealing, rows []loop.Void, s
 	return err
 }
 
-// waits is returned by rowsOfRanks while some ranks have not finished.
-const waits = ^uint64(0)
+// ranksPending is returned by rowsOfRanks while some ranks have not finished.
+const ranksPending = ^uint64(0)
 
-// objects is the largest number of outcomes that an example of the sets has.
-func objects(sets []loop.PostedSet) uint64 {
-	most := int64(1)
+// maxObjects is the largest number of outcomes that an example of the sets has.
+func maxObjects(sets []loop.PostedSet) uint64 {
+	largest := int64(1)
 	for i := range sets {
-		most = max(most, sets[i].Objects)
+		largest = max(largest, sets[i].Objects)
 	}
-	return uint64(most)
+	return uint64(largest)
 }
 
 // rowsOfRanks returns the number of rows that count for a version posted by several ranks, once all have finished.
@@ -167,16 +167,16 @@ func objects(sets []loop.PostedSet) uint64 {
 // rank does, which is detectable if the set's size is known. Anything else is rejected, because ranks that each number
 // their examples from 0 give different examples the same names.
 func rowsOfRanks(v *state.ModelVersion, distinct, objects uint64, complete bool) (uint64, error) {
-	sum, most := uint64(0), uint64(0)
+	sum, largest := uint64(0), uint64(0)
 	for _, r := range v.Finished {
-		sum, most = sum+r.Rows, max(most, r.Rows)
+		sum, largest = sum+r.Rows, max(largest, r.Rows)
 	}
 	switch {
 	case complete && sum >= distinct:
 		return distinct, nil
 	case len(v.Finished) < v.Ranks:
-		return waits, nil
-	case distinct == most, distinct <= sum && sum-distinct < uint64(v.Ranks)*objects:
+		return ranksPending, nil
+	case distinct == largest, distinct <= sum && sum-distinct < uint64(v.Ranks)*objects:
 		return distinct, nil
 	}
 	return 0, loop.Conflict("rows", "%d ranks posted %d rows, but there are %d examples: where ranks give different examples the same name, "+
@@ -184,13 +184,13 @@ func rowsOfRanks(v *state.ModelVersion, distinct, objects uint64, complete bool)
 		v.Ranks, sum, distinct, distinct, v.Rows)
 }
 
-// sizes returns how many examples the evaluation sets have, 0 where this node does not know.
-func (c *Coordinator) sizes(sets []loop.PostedSet) []int64 {
+// evalSetSizes returns how many examples the evaluation sets have, 0 where this node does not know.
+func (c *Coordinator) evalSetSizes(sets []loop.PostedSet) []int64 {
 	sizes := make([]int64, len(sets))
 	c.node.View(func(s *state.State) {
 		for i := range sets {
-			name, text, _ := strings.Cut(sets[i].EvalSet, "@")
-			version, err := strconv.Atoi(text)
+			name, versionText, _ := strings.Cut(sets[i].EvalSet, "@")
+			version, err := strconv.Atoi(versionText)
 			d, ok := s.Dataset(name, version)
 			unseen := sets[i].Mixture && d.Campaign == name // only a training set's newest samples can be unseen
 			if ok && err == nil && version > 0 && !unseen {
@@ -201,8 +201,8 @@ func (c *Coordinator) sizes(sets []loop.PostedSet) []int64 {
 	return sizes
 }
 
-// complete reports whether outcomes of all examples of all sets were posted.
-func complete(posted *loop.Posted, sizes []int64) bool {
+// allPosted reports whether outcomes of all examples of all sets were posted.
+func allPosted(posted *loop.Posted, sizes []int64) bool {
 	for i := range sizes {
 		if sizes[i] == 0 || posted.Sets[i].Examples < sizes[i] {
 			return false
@@ -224,11 +224,11 @@ func (c *Coordinator) allScored(v *state.ModelVersion, scores int64) bool {
 	return scores == 0 || trained > 0 && uint64(scores) >= trained
 }
 
-// partial returns the sets of which examples are missing. With again, each example counts once.
-func partial(sets []loop.PostedSet, sizes []int64, again bool) (parts []state.PartialSet) {
+// partialSets returns the sets of which examples are missing. With dropRepeats, each example counts once.
+func partialSets(sets []loop.PostedSet, sizes []int64, dropRepeats bool) (parts []state.PartialSet) {
 	for i := range sets {
 		examples := sets[i].Examples
-		if sets[i].Unnamed && !again && sets[i].Objects == 0 {
+		if sets[i].Unnamed && !dropRepeats && sets[i].Objects == 0 {
 			examples = sets[i].Rows
 		}
 		part := state.PartialSet{EvalSet: sets[i].EvalSet, Examples: uint64(examples), Of: uint64(sizes[i])}
@@ -239,15 +239,15 @@ func partial(sets []loop.PostedSet, sizes []int64, again bool) (parts []state.Pa
 	return parts
 }
 
-// known accepts a post to a sealed version as a duplicate if all its examples already have outcomes: a job that
+// acceptIfDuplicate accepts a post to a sealed version as a duplicate if all its examples already have outcomes: a job that
 // restarts after sealing the version posts them again.
-func (c *Coordinator) known(ctx context.Context, p *loop.PostRows, receipt *loop.Receipt) error {
+func (c *Coordinator) acceptIfDuplicate(ctx context.Context, p *loop.PostRows, receipt *loop.Receipt) error {
 	var v state.ModelVersion
 	c.node.View(func(s *state.State) { v, _ = s.Model(p.Post.ModelLine, p.Post.Version) })
-	if !v.Sealed || !errors.Is(receipt.Err, loop.ErrConflict) || c.o.Outcomes == nil {
+	if !v.Sealed || !errors.Is(receipt.Err, loop.ErrConflict) || c.options.Outcomes == nil {
 		return nil
 	}
-	missing, err := c.o.Outcomes.Unposted(ctx, p, v.Sequence)
+	missing, err := c.options.Outcomes.Unposted(ctx, p, v.Sequence)
 	if err == nil && missing == 0 {
 		*receipt = loop.Receipt{DuplicateOf: v.Sequence, Sealed: true}
 	}
@@ -265,14 +265,14 @@ func AwaitedRanks(v *state.ModelVersion) string {
 	if len(ranks) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("%d of %d ranks (%s)", len(ranks), v.Ranks, few(ranks))
+	return fmt.Sprintf("%d of %d ranks (%s)", len(ranks), v.Ranks, abbreviateList(ranks))
 }
 
-// few lists the first eight names.
-func few(names []string) string {
-	const most = 8
-	if len(names) > most {
-		return strings.Join(names[:most], ", ") + " and more"
+// abbreviateList lists the first eight names.
+func abbreviateList(names []string) string {
+	const maxListed = 8
+	if len(names) > maxListed {
+		return strings.Join(names[:maxListed], ", ") + " and more"
 	}
 	return strings.Join(names, ", ")
 }

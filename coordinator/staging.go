@@ -26,7 +26,7 @@ type Uploads interface {
 
 // UploadTarget authorises a worker to upload a unit's bundle directly into the lake.
 func (c *Coordinator) UploadTarget(ctx context.Context, worker string, u loop.Unit, size int64) (loop.UploadTarget, error) {
-	if c.o.Uploads == nil {
+	if c.options.Uploads == nil {
 		return loop.UploadTarget{}, errors.New("the lake accepts no direct uploads")
 	}
 	known := false
@@ -35,7 +35,7 @@ func (c *Coordinator) UploadTarget(ctx context.Context, worker string, u loop.Un
 		return loop.UploadTarget{}, &loop.Error{Field: "unit", Problem: fmt.Sprintf("%s is not a unit of this cluster", u.ID())}
 	}
 	c.Brings(worker)
-	return c.o.Uploads.UploadTarget(ctx, worker, u.ID(), size)
+	return c.options.Uploads.UploadTarget(ctx, worker, u.ID(), size)
 }
 
 // stagedUnit is a unit's staging area or, if uploaded is set, its bundle in a bucket.
@@ -45,17 +45,17 @@ type stagedUnit struct {
 	uploaded bool
 }
 
-// remove deletes staged bytes.
-func (t *term) remove(ctx context.Context, s stagedUnit) error {
+// removeStaged deletes staged bytes.
+func (t *term) removeStaged(ctx context.Context, s stagedUnit) error {
 	if s.uploaded {
-		return t.c.o.Uploads.SweepUploaded(ctx, s.worker, s.unit.ID())
+		return t.c.options.Uploads.SweepUploaded(ctx, s.worker, s.unit.ID())
 	}
-	return t.c.o.Staging.Sweep(ctx, s.worker, s.unit.ID())
+	return t.c.options.Staging.Sweep(ctx, s.worker, s.unit.ID())
 }
 
 // sweepUnit is remove for callers that leave a failure to the periodic sweep.
 func (t *term) sweepUnit(ctx context.Context, s stagedUnit) {
-	if err := t.remove(ctx, s); err != nil && ctx.Err() == nil {
+	if err := t.removeStaged(ctx, s); err != nil && ctx.Err() == nil {
 		t.c.log.Warn("cannot sweep staging", "worker", s.worker, "unit", s.unit.ID(), "error", err)
 	}
 }
@@ -66,7 +66,7 @@ func (t *term) sweep(ctx context.Context, d *delivery) {
 		return
 	}
 	t.sweepUnit(ctx, stagedUnit{worker: d.Worker, unit: d.Unit})
-	if d.Direct && t.c.o.Uploads != nil {
+	if d.Direct && t.c.options.Uploads != nil {
 		t.sweepUnit(ctx, stagedUnit{worker: d.Worker, unit: d.Unit, uploaded: true})
 	}
 }
@@ -75,13 +75,13 @@ func (t *term) sweep(ctx context.Context, d *delivery) {
 const maxSweeps = 16
 
 // acknowledge sweeps committed deliveries, and responds to their workers.
-func (t *term) acknowledge(ctx context.Context, batch []*delivery, standings []loop.Standing) {
+func (t *term) acknowledge(ctx context.Context, batch []*delivery, statuses []loop.Standing) {
 	var group errgroup.Group
 	group.SetLimit(maxSweeps)
 	for i, d := range batch {
 		finish := func() error {
 			t.sweep(ctx, d)
-			d.answer(loop.Answer{Standing: standings[i]})
+			d.respond(loop.Answer{Standing: statuses[i]})
 			return nil
 		}
 		if d.Direct {
@@ -93,11 +93,11 @@ func (t *term) acknowledge(ctx context.Context, batch []*delivery, standings []l
 	_ = group.Wait() // never fails
 }
 
-// sweepLeft removes the staged data of settled units that the worker does not announce. The worker has had its final
+// sweepLeftovers removes the staged data of settled units that the worker does not announce. The worker has had its final
 // response for them, but a sweep is not durable, so a power loss may have restored the data. The bucket is left to the
 // periodic sweep, because a reconnecting fleet must not wait for a request per worker (C2).
-func (t *term) sweepLeft(ctx context.Context, w *loop.Worker) {
-	staged, err := t.c.o.Staging.StagedUnits(ctx, w.Name)
+func (t *term) sweepLeftovers(ctx context.Context, w *loop.Worker) {
+	staged, err := t.c.options.Staging.StagedUnits(ctx, w.Name)
 	if err != nil {
 		t.c.log.Warn("cannot list staged units", "worker", w.Name, "error", err)
 		return
@@ -130,7 +130,7 @@ func (t *term) sweepPeriodically(ctx context.Context) error {
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}
-		staged, err := t.everStaged(ctx)
+		staged, err := t.listStaged(ctx)
 		if err == nil && len(staged) > 0 {
 			if err = t.c.node.Barrier(); err == nil {
 				_, _, err = t.sweepSettled(ctx, staged, false, false)
@@ -143,11 +143,11 @@ func (t *term) sweepPeriodically(ctx context.Context) error {
 	}
 }
 
-// everStaged lists the staged units of all workers, except those of imports, which belong to no round. A caller that
+// listStaged lists the staged units of all workers, except those of imports, which belong to no round. A caller that
 // sweeps based on state must list before it commits a log entry. Once that entry is applied, the state includes every
 // listed attempt, even if another node has become leader (C9).
-func (t *term) everStaged(ctx context.Context) (staged []stagedUnit, err error) {
-	workers, err := t.c.o.Collection.StagingWorkers(ctx)
+func (t *term) listStaged(ctx context.Context) (staged []stagedUnit, err error) {
+	workers, err := t.c.options.Collection.StagingWorkers(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -155,7 +155,7 @@ func (t *term) everStaged(ctx context.Context) (staged []stagedUnit, err error) 
 		if worker == api.ImportWorker {
 			continue
 		}
-		units, err := t.c.o.Staging.StagedUnits(ctx, worker)
+		units, err := t.c.options.Staging.StagedUnits(ctx, worker)
 		if err != nil {
 			return nil, err
 		}
@@ -163,10 +163,10 @@ func (t *term) everStaged(ctx context.Context) (staged []stagedUnit, err error) 
 			staged = append(staged, stagedUnit{worker: worker, unit: u})
 		}
 	}
-	if t.c.o.Uploads == nil {
+	if t.c.options.Uploads == nil {
 		return staged, nil
 	}
-	uploaded, err := t.c.o.Uploads.Uploaded(ctx)
+	uploaded, err := t.c.options.Uploads.Uploaded(ctx)
 	for worker, units := range uploaded {
 		for _, u := range units {
 			staged = append(staged, stagedUnit{worker: worker, unit: u, uploaded: true})
@@ -175,15 +175,16 @@ func (t *term) everStaged(ctx context.Context) (staged []stagedUnit, err error) 
 	return staged, err
 }
 
-// sweepSettled removes those of the staged units that have no open index or, if partly is set, some settled one, and counts both kinds.
+// sweepSettled removes the staged units that have no open index or, if partly is set, at least one settled index. It
+// returns the numbers of removed and kept units.
 func (t *term) sweepSettled(ctx context.Context, staged []stagedUnit, partly, dryRun bool) (swept, kept int64, err error) {
 	for _, s := range staged {
-		if _, standing := t.unitStatus(s.unit); standing.Fresh == s.unit.Count || standing.Fresh > 0 && !partly { // a unit of an unknown round is never accepted
+		if _, status := t.unitStatus(s.unit); status.Fresh == s.unit.Count || status.Fresh > 0 && !partly { // a unit of an unknown round is never accepted
 			kept++
 			continue
 		}
 		if !dryRun {
-			if err := t.remove(ctx, s); err != nil {
+			if err := t.removeStaged(ctx, s); err != nil {
 				return swept, kept, err
 			}
 		}

@@ -20,49 +20,49 @@ import (
 type term struct {
 	c   *Coordinator
 	ctx context.Context
-	// since is the sequence that the term began with, and began the time.
-	since uint64
-	began time.Time
+	// startSequence and startTime are the state's sequence and the time when the term began.
+	startSequence uint64
+	startTime     time.Time
 	// inbox receives deliveries, and judged carries the gates' results, in batches of one space version.
 	inbox  *inbox
 	lanes  *lanes
 	judged chan []*delivery
-	// reserveNeeded is signalled when more indices may have to be reserved, offered when a waiting worker may get a
-	// lease, and armed when the leader's next timer has moved earlier.
-	reserveNeeded, offered, armed chan struct{}
-	// holds is signalled when changes to worker holds must be replicated.
-	holds chan struct{}
-	// misjudged is signalled when samples that a held gate machine passed may have to be withdrawn, and
-	// withdrawing is a semaphore that allows one withdrawal at a time.
-	misjudged, withdrawing chan struct{}
-	// replacing is the semaphore of lockParts.
-	replacing chan struct{}
+	// reserveNeeded is signalled when more indices may have to be reserved, workAvailable when a waiting worker may get
+	// a lease, and timerChanged when the leader's next timer has moved earlier.
+	reserveNeeded, workAvailable, timerChanged chan struct{}
+	// holdsChanged is signalled when changes to worker holds must be replicated.
+	holdsChanged chan struct{}
+	// withdrawalNeeded is signalled when samples that a held gate machine passed may have to be withdrawn, and
+	// withdrawalSlot is a semaphore that allows one withdrawal at a time.
+	withdrawalNeeded, withdrawalSlot chan struct{}
+	// partsLock is the semaphore of lockParts.
+	partsLock chan struct{}
 	// plans holds the newest unsolved planning problem.
 	plans chan *schedule.Problem
 	// operations are the term's long-running operations.
 	operations *operations.Book
 	// publishing maps each campaign that is publishing a round to a channel that is closed afterwards.
 	publishing sync.Map
-	// failing maps each scheduled job to whether its last run failed.
-	failing sync.Map
-	// atGates maps each batch that is being judged, a *[]*delivery, to a func() that interrupts it and waits.
-	atGates sync.Map
+	// jobFailed maps each scheduled job to whether its last run failed.
+	jobFailed sync.Map
+	// batchesAtGates maps each batch that is being judged, a *[]*delivery, to a func() that interrupts it and waits.
+	batchesAtGates sync.Map
 
 	// mu guards the fields below. Lock order: take mu before reading the state, or a deadlock is possible.
 	mu     sync.Mutex
 	leader *leader.Leader
 	// senders holds the function that sends leases to each connected worker.
 	senders map[string]func([]loop.Lease)
-	// due is when Tick must be called next; zero if no timer is pending.
-	due time.Time
+	// nextTick is when Tick must be called next; zero if no timer is pending.
+	nextTick time.Time
 }
 
 func newTerm(ctx context.Context, c *Coordinator) *term {
 	var members map[string][]string
-	if c.o.Gates != nil {
-		members = c.o.Gates.Members()
+	if c.options.Gates != nil {
+		members = c.options.Gates.Members()
 	}
-	lanes, load := newLanes(c.o.Gates), leader.GateLoad{}
+	lanes, load := newLanes(c.options.Gates), leader.GateLoad{}
 	if lanes.gates != nil {
 		load = leader.GateLoad{Slots: lanes.slots, Interval: lanes.gates.Interval}
 	}
@@ -70,12 +70,12 @@ func newTerm(ctx context.Context, c *Coordinator) *term {
 		load.Capacity = lanes.pool.Capacity
 	}
 	return &term{
-		c: c, ctx: ctx, began: time.Now(),
+		c: c, ctx: ctx, startTime: time.Now(),
 		inbox: newInbox(), lanes: lanes, judged: make(chan []*delivery),
-		reserveNeeded: make(chan struct{}, 1), armed: make(chan struct{}, 1), offered: make(chan struct{}, 1), holds: make(chan struct{}, 1),
+		reserveNeeded: make(chan struct{}, 1), timerChanged: make(chan struct{}, 1), workAvailable: make(chan struct{}, 1), holdsChanged: make(chan struct{}, 1),
 		plans: make(chan *schedule.Problem, 1), operations: operations.New(ctx),
-		misjudged: make(chan struct{}, 1), withdrawing: make(chan struct{}, 1), replacing: make(chan struct{}, 1),
-		leader: leader.New(leader.Options{Schedule: c.o.Schedule, ReconnectWindow: c.o.ReconnectWindow, StagingLimit: c.o.StagingLimit,
+		withdrawalNeeded: make(chan struct{}, 1), withdrawalSlot: make(chan struct{}, 1), partsLock: make(chan struct{}, 1),
+		leader: leader.New(leader.Options{Schedule: c.options.Schedule, ReconnectWindow: c.options.ReconnectWindow, StagingLimit: c.options.StagingLimit,
 			Run: rand.Text()[:13], Members: members, Gates: load}),
 		senders: make(map[string]func([]loop.Lease)),
 	}
@@ -84,32 +84,32 @@ func newTerm(ctx context.Context, c *Coordinator) *term {
 func (t *term) run() error {
 	defer t.operations.End()
 	group, ctx := errgroup.WithContext(t.ctx)
-	group.Go(func() error { return t.feed(ctx) })
+	group.Go(func() error { return t.feedLeader(ctx) })
 	group.Go(func() error { return t.dispatch(ctx) })
 	group.Go(func() error { return t.tick(ctx) })
-	group.Go(func() error { return t.judge(ctx) })
+	group.Go(func() error { return t.judgeLoop(ctx) })
 	group.Go(func() error { return t.judgeLanes(ctx) })
-	group.Go(func() error { return t.commit(ctx) })
-	group.Go(func() error { return t.conduct(ctx) })
-	group.Go(func() error { return t.report(ctx) })
-	group.Go(func() error { return t.hold(ctx) })
-	group.Go(func() error { return t.plan(ctx) })
-	if t.c.o.Uploads != nil && t.c.o.Collection != nil {
+	group.Go(func() error { return t.commitLoop(ctx) })
+	group.Go(func() error { return t.runConductors(ctx) })
+	group.Go(func() error { return t.reportMeters(ctx) })
+	group.Go(func() error { return t.replicateHolds(ctx) })
+	group.Go(func() error { return t.solvePlans(ctx) })
+	if t.c.options.Uploads != nil && t.c.options.Collection != nil {
 		group.Go(func() error { return t.sweepPeriodically(ctx) })
 	}
 	if t.lanes.pool != nil {
 		group.Go(func() error { return t.withdrawMisjudged(ctx) })
 	}
-	if t.c.o.Assets != nil {
+	if t.c.options.Assets != nil {
 		group.Go(func() error { return t.finishWithdrawals(ctx) })
 	}
-	if t.c.o.Maintenance.SnapshotEvery > 0 && t.c.o.Snapshots != nil {
+	if t.c.options.Maintenance.SnapshotEvery > 0 && t.c.options.Snapshots != nil {
 		group.Go(func() error { return t.snapshotPeriodically(ctx) })
 	}
-	if t.c.o.Maintenance.CollectEvery > 0 {
+	if t.c.options.Maintenance.CollectEvery > 0 {
 		group.Go(func() error { return t.collectPeriodically(ctx) })
 	}
-	if t.c.o.Merger != nil {
+	if t.c.options.Merger != nil {
 		group.Go(func() error { return t.compact(ctx) })
 	}
 	return group.Wait()
@@ -125,19 +125,19 @@ func (t *term) withLeader(do func(l *leader.Leader, s *state.State, now time.Tim
 // unlock releases mu and triggers the actions that the leader wants.
 func (t *term) unlock() {
 	wants := t.leader.Wants()
-	if due, waits := t.leader.Due(); waits && (t.due.IsZero() || due.Before(t.due)) {
-		t.due = due
-		poke(t.armed)
+	if due, pending := t.leader.Due(); pending && (t.nextTick.IsZero() || due.Before(t.nextTick)) {
+		t.nextTick = due
+		signal(t.timerChanged)
 	}
 	t.mu.Unlock()
 	if wants.Hand {
-		poke(t.offered)
+		signal(t.workAvailable)
 	}
 	if wants.Reserve {
-		poke(t.reserveNeeded)
+		signal(t.reserveNeeded)
 	}
 	if wants.Hold {
-		poke(t.holds)
+		signal(t.holdsChanged)
 	}
 	if wants.Plan != nil {
 		select {
@@ -161,37 +161,37 @@ func (t *term) tick(ctx context.Context) error {
 	for {
 		select {
 		case <-timer.C:
-		case <-t.armed:
+		case <-t.timerChanged:
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}
 		t.mu.Lock()
 		now := time.Now()
-		// Check t.due rather than Leader.Due: another call may already have fired a timer that waiting workers still
+		// Check t.nextTick rather than Leader.Due: another call may already have fired a timer that waiting workers still
 		// depend on.
-		if !t.due.IsZero() && !t.due.After(now) {
+		if !t.nextTick.IsZero() && !t.nextTick.After(now) {
 			t.c.node.View(func(s *state.State) { t.leader.Tick(s, now) })
 		}
-		due, waits := t.leader.Due()
-		if t.due = due; !waits {
-			t.due = time.Time{}
+		due, pending := t.leader.Due()
+		if t.nextTick = due; !pending {
+			t.nextTick = time.Time{}
 		}
 		t.unlock()
 		timer.Stop()
-		if waits {
+		if pending {
 			timer.Reset(max(time.Millisecond, due.Sub(now)))
 		}
 	}
 }
 
-// feed tells the leader which campaigns log entries have changed, and proposes new reservations when they run low.
-func (t *term) feed(ctx context.Context) error {
-	watch, end := watchOver(t.c.node)
-	defer end()
+// feedLeader tells the leader which campaigns log entries have changed, and proposes new reservations when they run low.
+func (t *term) feedLeader(ctx context.Context) error {
+	watch, stopWatch := startWatch(t.c.node)
+	defer stopWatch()
 	t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) { l.Begin(s, now) })
 	for {
 		for name, reopened := range watch.take().Campaigns {
-			t.survey(name, reopened)
+			t.rescan(name, reopened)
 		}
 		t.mu.Lock()
 		extensions := t.leader.Extensions()
@@ -213,13 +213,13 @@ func (t *term) feed(ctx context.Context) error {
 	}
 }
 
-// survey makes the leader rescan a campaign. reopened means that settled indices have become open again.
-func (t *term) survey(name string, reopened bool) {
+// rescan makes the leader rescan a campaign. reopened means that settled indices have become open again.
+func (t *term) rescan(name string, reopened bool) {
 	t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) { l.Survey(s, name, reopened, now) })
 }
 
-// hold replicates changes to worker holds.
-func (t *term) hold(ctx context.Context) error {
+// replicateHolds replicates changes to worker holds.
+func (t *term) replicateHolds(ctx context.Context) error {
 	for {
 		var retry <-chan time.Time
 		var holds []*state.HoldWorker
@@ -231,7 +231,7 @@ func (t *term) hold(ctx context.Context) error {
 			}
 		}
 		select {
-		case <-t.holds:
+		case <-t.holdsChanged:
 		case <-retry:
 		case <-ctx.Done():
 			return context.Cause(ctx)
@@ -239,8 +239,8 @@ func (t *term) hold(ctx context.Context) error {
 	}
 }
 
-// plan solves the leader's planning problems in the background. Leasing waits only for the first plan.
-func (t *term) plan(ctx context.Context) error {
+// solvePlans solves the leader's planning problems in the background. Leasing waits only for the first plan.
+func (t *term) solvePlans(ctx context.Context) error {
 	for {
 		select {
 		case p := <-t.plans:
@@ -257,9 +257,9 @@ func (t *term) plan(ctx context.Context) error {
 // reportEvery is how often meter readings that no commit has carried are replicated.
 const reportEvery = 5 * time.Second
 
-// report replicates the meter readings that no commit carries: failed units and wasted work (C14). It also pauses
+// reportMeters replicates the meter readings that no commit carries: failed units and wasted work (C14). It also pauses
 // campaigns whose generator keeps failing, or that would exceed a budget (C36).
-func (t *term) report(ctx context.Context) error {
+func (t *term) reportMeters(ctx context.Context) error {
 	ticker := time.NewTicker(reportEvery)
 	defer ticker.Stop()
 	for {

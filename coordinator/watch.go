@@ -16,10 +16,10 @@ type watch struct {
 	touched leader.Touched
 }
 
-// watchOver starts a watch on a node; end stops it.
-func watchOver(n *replica.Node) (w *watch, end func()) {
+// startWatch starts a watch on a node; stop ends it.
+func startWatch(n *replica.Node) (w *watch, stop func()) {
 	w = &watch{wake: make(chan struct{}, 1)}
-	return w, n.Watch(w.note)
+	return w, n.Watch(w.record)
 }
 
 // take returns and clears the accumulated changes.
@@ -31,17 +31,17 @@ func (w *watch) take() leader.Touched {
 	return t
 }
 
-func (w *watch) note(e *state.Entry, events []state.Event) {
+func (w *watch) record(e *state.Entry, events []state.Event) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.touched.Note(e, events)
 	if w.touched.Any() {
-		poke(w.wake)
+		signal(w.wake)
 	}
 }
 
-// poke signals a channel of capacity 1 without blocking.
-func poke(c chan struct{}) {
+// signal signals a channel of capacity 1 without blocking.
+func signal(c chan struct{}) {
 	select {
 	case c <- struct{}{}:
 	default: // already signalled

@@ -45,25 +45,25 @@ func Withdrawn(ctx context.Context, n *replica.Node, manifests Manifests, space,
 			}
 			return
 		}
-		name, text, _ := strings.Cut(evalSet, "@")
-		version, _ := strconv.Atoi(text) // 0 is the latest
+		name, versionText, _ := strings.Cut(evalSet, "@")
+		version, _ := strconv.Atoi(versionText) // 0 is the latest
 		set, _ := s.Dataset(name, max(version, 0))
 		sets = append(sets, set)
 	})
 	if latest.Space == nil {
 		return nil, nil
 	}
-	asked, found := make(map[loop.Digest]bool, len(digests)), make(map[loop.Digest]loop.Resolved)
+	wanted, found := make(map[loop.Digest]bool, len(digests)), make(map[loop.Digest]loop.Resolved)
 	for _, d := range digests {
-		asked[d] = true
+		wanted[d] = true
 	}
-	for i := len(sets) - 1; i >= 0 && len(found) < len(asked); i-- {
+	for i := len(sets) - 1; i >= 0 && len(found) < len(wanted); i-- {
 		_, rows, err := WithdrawnRows(ctx, manifests, &sets[i])
 		if err != nil {
 			return nil, err
 		}
 		for _, row := range rows {
-			if asked[row.Digest] {
+			if wanted[row.Digest] {
 				found[row.Digest] = withdrawnSample(latest.Space, row.Digest, row.Name.Domain, row.Weight)
 			}
 		}
