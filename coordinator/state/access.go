@@ -10,7 +10,7 @@ import (
 	"hone/loop"
 )
 
-// Token is a credential, of whose secret the state has only hashes (C33). Times are in Unix microseconds.
+// Token is a credential (C33). The state holds only hashes of its secret. Times are in Unix microseconds.
 type Token struct {
 	ID string `cbor:"1,keyasint"`
 	// Name is the identity. Several tokens may share it, so that one can replace another without downtime.
@@ -92,17 +92,17 @@ const (
 type access struct {
 	tokens      map[string]Token
 	assignments map[resource]Assignment
-	// assigned counts the assignments by kind and owner. It is derived.
-	assigned map[resource]int
+	// counts counts the assignments by kind and owner. It is derived.
+	counts map[resource]int
 }
 
 type resource struct{ kind, name string }
 
 func newAccess() access {
-	return access{tokens: map[string]Token{}, assignments: map[resource]Assignment{}, assigned: map[resource]int{}}
+	return access{tokens: map[string]Token{}, assignments: map[resource]Assignment{}, counts: map[resource]int{}}
 }
 
-func (a *access) frozen() access {
+func (a *access) snapshot() access {
 	return access{tokens: maps.Clone(a.tokens), assignments: maps.Clone(a.assignments)}
 }
 
@@ -113,7 +113,7 @@ func (s *State) createTokens(c *CreateTokens) Event {
 	added := map[string]Token{}
 	active := map[string]Token{} // by name; the tokens of a name agree in what is compared
 	for _, t := range s.access.tokens {
-		if t.Active(s.last) {
+		if t.Active(s.logTime) {
 			active[t.Name] = t
 		}
 	}
@@ -121,17 +121,17 @@ func (s *State) createTokens(c *CreateTokens) Event {
 		if r := checkToken(&t); r != nil {
 			return *r
 		}
-		known, ok := s.access.tokens[t.ID]
+		existing, ok := s.access.tokens[t.ID]
 		if !ok {
-			known, ok = added[t.ID]
+			existing, ok = added[t.ID]
 		}
 		if ok {
-			if known.Name != t.Name || !sameRights(&known, &t) || known.Expires != t.Expires || known.Hash != t.Hash || known.ReadOnlyHash != t.ReadOnlyHash {
+			if existing.Name != t.Name || !sameRights(&existing, &t) || existing.Expires != t.Expires || existing.Hash != t.Hash || existing.ReadOnlyHash != t.ReadOnlyHash {
 				return *refused(Conflict, "id", "another token has the ID %s", t.ID).remedy("a token cannot be changed: create a new one")
 			}
 			continue
 		}
-		if t.Created, t.Revoked, t.Holder = s.last, nil, ""; t.Active(s.last) {
+		if t.Created, t.Revoked, t.Holder = s.logTime, nil, ""; t.Active(s.logTime) {
 			if other, ok := active[t.Name]; ok && !sameRights(&other, &t) {
 				return *refused(Conflict, "name", "a token named %s exists with another role or other owners", t.Name).
 					remedy("choose another name, or revoke that token first")
@@ -148,7 +148,7 @@ func (s *State) createTokens(c *CreateTokens) Event {
 	case len(s.access.tokens)+len(added) > maxTokens:
 		return *refused(Conflict, "tokens", "a cluster can have at most %d tokens, including revoked ones", maxTokens)
 	}
-	s.accept()
+	s.beginWrite()
 	maps.Copy(s.access.tokens, added)
 	return AccessChanged{}
 }
@@ -184,7 +184,7 @@ func (s *State) endTokens(c *EndTokens) Event {
 				remedy("hone token create NAME --role node creates another")
 		}
 	}
-	s.accept()
+	s.beginWrite()
 	duplicate := true
 	for _, id := range c.IDs {
 		t := s.access.tokens[id]
@@ -194,7 +194,7 @@ func (s *State) endTokens(c *EndTokens) Event {
 		} else if c.Holder != "" && t.Holder == "" {
 			t.Holder, duplicate = c.Holder, false
 		} else if c.Holder == "" && c.Session == 0 && t.Revoked == nil {
-			t.Revoked, duplicate = new(s.last), false
+			t.Revoked, duplicate = new(s.logTime), false
 		}
 		s.access.tokens[id] = t
 	}
@@ -206,34 +206,34 @@ func (s *State) assignOwner(c *AssignOwner) Event {
 	if a.Kind == "" || a.Name == "" || len(a.Name) > maxAuthorLength || len(a.Owner) > maxAuthorLength {
 		return *refused(Invalid, "name", "a %s's name must have 1 to %d bytes, and its owner at most as many", a.Kind, maxAuthorLength)
 	}
-	switch now := s.Assigned(a.Kind, a.Name); now {
+	switch current := s.Assigned(a.Kind, a.Name); current {
 	case a.Owner:
 		return AccessChanged{Duplicate: true}
 	case c.Previous:
 	default:
-		return *refused(Stale, "owner", "%s %s was assigned to %q in the meantime", a.Kind, a.Name, now)
+		return *refused(Stale, "owner", "%s %s was assigned to %q in the meantime", a.Kind, a.Name, current)
 	}
-	s.accept()
+	s.beginWrite()
 	s.access.unassign(resource{a.Kind, a.Name})
 	if a.Owner != "" {
-		if s.access.assigned[resource{a.Kind, a.Owner}] >= maxAssignments {
+		if s.access.counts[resource{a.Kind, a.Owner}] >= maxAssignments {
 			s.access.unassign(s.access.oldest(a.Kind, a.Owner))
 		}
-		a.At = s.last
+		a.At = s.logTime
 		s.access.assign(a)
 	}
 	return AccessChanged{}
 }
 
-func (a *access) assign(to Assignment) {
-	a.assignments[resource{to.Kind, to.Name}] = to
-	a.assigned[resource{to.Kind, to.Owner}]++
+func (a *access) assign(assignment Assignment) {
+	a.assignments[resource{assignment.Kind, assignment.Name}] = assignment
+	a.counts[resource{assignment.Kind, assignment.Owner}]++
 }
 
 func (a *access) unassign(r resource) {
-	if was, ok := a.assignments[r]; ok {
+	if previous, ok := a.assignments[r]; ok {
 		delete(a.assignments, r)
-		a.assigned[resource{was.Kind, was.Owner}]--
+		a.counts[resource{previous.Kind, previous.Owner}]--
 	}
 }
 
@@ -339,34 +339,34 @@ func (s *State) signIn(t Token) Event {
 	if s.NameTaken(t.Name, t.Subject) {
 		return *refused(Conflict, "name", "another person has just signed in as %s", t.Name).remedy("sign in again")
 	}
-	latest := map[string]int64{t.Subject: s.last}
+	latest := map[string]int64{t.Subject: s.logTime}
 	for _, old := range s.access.tokens {
 		latest[old.Subject] = max(latest[old.Subject], old.Created)
 	}
-	var removed, own []Token
-	before := s.last - endedTokenRetention
+	var removed, personTokens []Token
+	cutoff := s.logTime - endedTokenRetention
 	for _, old := range s.access.tokens {
-		if ended := old.Expires < before || old.Revoked != nil && *old.Revoked < before; ended && old.Subject != "" && old.Created < latest[old.Subject] {
+		if ended := old.Expires < cutoff || old.Revoked != nil && *old.Revoked < cutoff; ended && old.Subject != "" && old.Created < latest[old.Subject] {
 			removed = append(removed, old)
 		} else if old.Subject == t.Subject {
-			own = append(own, old)
+			personTokens = append(personTokens, old)
 		}
 	}
-	if len(own) >= maxSignIns || len(s.access.tokens)-len(removed) >= maxTokens {
+	if len(personTokens) >= maxSignIns || len(s.access.tokens)-len(removed) >= maxTokens {
 		return *refused(Conflict, "", "a person can have at most %d tokens, and a cluster %d", maxSignIns, maxTokens).
 			remedy("a person's token counts until an hour after it has expired or was revoked")
 	}
-	s.accept()
+	s.beginWrite()
 	for _, old := range removed {
 		delete(s.access.tokens, old.ID)
 	}
-	for _, old := range own {
-		if old.Active(s.last) && !sameRights(&old, &t) {
-			old.Revoked = new(s.last)
+	for _, old := range personTokens {
+		if old.Active(s.logTime) && !sameRights(&old, &t) {
+			old.Revoked = new(s.logTime)
 			s.access.tokens[old.ID] = old
 		}
 	}
-	t.Created = s.last
+	t.Created = s.logTime
 	s.access.tokens[t.ID] = t
 	return AccessChanged{}
 }
@@ -386,8 +386,8 @@ func (s *State) NameTaken(name, subject string) bool {
 // HasSignedOut reports whether the browser session that expires at this time was signed out. A full list also ends all
 // sessions before its first, so a session that has left the list stays signed out.
 func (t *Token) HasSignedOut(session int64) bool {
-	at, listed := slices.BinarySearch(t.SignedOut, session)
-	return listed || at == 0 && len(t.SignedOut) == maxSignedOut
+	i, listed := slices.BinarySearch(t.SignedOut, session)
+	return listed || i == 0 && len(t.SignedOut) == maxSignedOut
 }
 
 // signOut adds a session to a copy of the list.

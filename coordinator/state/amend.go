@@ -8,14 +8,14 @@ func (s *State) adoptPolicy(a *AdoptPolicy) Event {
 	if r != nil {
 		return *r
 	}
-	if len(c.loop.Make) > 0 {
+	if len(c.spec.Make) > 0 {
 		return *refused(Conflict, "campaign", "campaign %q makes what it lists, and follows no policy", a.Campaign)
 	}
 	if _, ok := s.Policy(a.Policy, a.PolicyVersion); !ok || a.PolicyVersion == 0 {
 		return *refused(NotFound, "policy", "there is no version %d of policy %q", a.PolicyVersion, a.Policy)
 	}
 	event := PolicyAdopted{Name: a.Campaign, Version: c.version(), Policy: a.Policy, PolicyVersion: a.PolicyVersion}
-	if c.loop.Policy == a.Policy && c.policyVersion == a.PolicyVersion {
+	if c.spec.Policy == a.Policy && c.policyVersion == a.PolicyVersion {
 		event.Duplicate = true
 		return event
 	}
@@ -29,8 +29,8 @@ func (s *State) adoptPolicy(a *AdoptPolicy) Event {
 
 // Adoptable reports whether a campaign may switch from one version of its space to another. Nodes older than encoding
 // version Scoring reject a change of dependence, and all replicas must agree.
-func (s *State) Adoptable(now, next *loop.Space) bool {
-	return now.SameButTarget(next) || s.version >= Scoring && now.SameButDependence(next)
+func (s *State) Adoptable(current, next *loop.Space) bool {
+	return current.SameButTarget(next) || s.version >= Scoring && current.SameButDependence(next)
 }
 
 // adoptSpace switches a campaign to another version of its space. Existing rounds keep the version that they were
@@ -40,13 +40,13 @@ func (s *State) adoptSpace(a *AdoptSpace) Event {
 	if r != nil {
 		return *r
 	}
-	now, _ := s.Space(c.loop.Space, c.spaceVersion)
-	next, ok := s.Space(c.loop.Space, a.SpaceVersion)
+	current, _ := s.Space(c.spec.Space, c.spaceVersion)
+	next, ok := s.Space(c.spec.Space, a.SpaceVersion)
 	if !ok || a.SpaceVersion == 0 {
-		return *refused(NotFound, "space", "there is no version %d of space %q", a.SpaceVersion, c.loop.Space)
+		return *refused(NotFound, "space", "there is no version %d of space %q", a.SpaceVersion, c.spec.Space)
 	}
-	if !s.Adoptable(now.Space, next.Space) {
-		return *refused(Conflict, "space", "%s@%d differs from version %d, which campaign %q follows, in more than its target", c.loop.Space, a.SpaceVersion, c.spaceVersion, a.Campaign).
+	if !s.Adoptable(current.Space, next.Space) {
+		return *refused(Conflict, "space", "%s@%d differs from version %d, which campaign %q follows, in more than its target", c.spec.Space, a.SpaceVersion, c.spaceVersion, a.Campaign).
 			remedy("create another campaign")
 	}
 	if c.spaceVersion == a.SpaceVersion {
@@ -77,10 +77,10 @@ func (s *State) amend(c *campaign, version int, a Amendment) (*campaign, *Refuse
 	case version != 0 && version != c.version():
 		return nil, refused(Stale, "version", "version %d is not the campaign's, %d is", version, c.version())
 	case len(c.amendments) >= MaxAmendments:
-		return nil, refused(Conflict, "campaign", "campaign %q was changed %d times already", c.loop.Name, MaxAmendments).remedy("create another campaign")
+		return nil, refused(Conflict, "campaign", "campaign %q was changed %d times already", c.spec.Name, MaxAmendments).remedy("create another campaign")
 	}
-	a.Samples, a.Rounds, a.At = c.loop.Samples, c.loop.Rounds, s.last
-	c = s.ownCampaign(c.loop.Name)
+	a.Samples, a.Rounds, a.At = c.spec.Samples, c.spec.Rounds, s.logTime
+	c = s.mutableCampaign(c.spec.Name)
 	c.amend(a)
 	return c, nil
 }
@@ -99,7 +99,7 @@ func (s *State) changeTerms(t *ChangeTerms) Event {
 	case t.Deadline != nil && *t.Deadline < 0:
 		return *refused(Invalid, "deadline", "%d is not a moment", *t.Deadline)
 	}
-	if (t.Priority == nil || *t.Priority == c.loop.Priority) && (t.Deadline == nil || *t.Deadline == c.deadline()) {
+	if (t.Priority == nil || *t.Priority == c.spec.Priority) && (t.Deadline == nil || *t.Deadline == c.deadline()) {
 		return TermsChanged{Name: t.Campaign, Version: c.version(), Duplicate: true}
 	}
 	if c, r = s.amend(c, t.Version, Amendment{Author: t.Author, Reason: t.Reason, Priority: t.Priority, Deadline: t.Deadline}); r != nil {
@@ -109,7 +109,7 @@ func (s *State) changeTerms(t *ChangeTerms) Event {
 }
 
 // deadline returns the campaign's deadline in Unix microseconds, or 0 if it has none.
-func (c *campaign) deadline() int64 { return c.loop.Deadline.By(c.at) }
+func (c *campaign) deadline() int64 { return c.spec.Deadline.By(c.createdAt) }
 
 // changesTerms reports whether the amendment changed only the priority or deadline.
 func (a *Amendment) changesTerms() bool { return a.Priority != nil || a.Deadline != nil }
@@ -122,11 +122,11 @@ func (a *Amendment) Asks() bool {
 // acceptsVersion reports whether a round decided for the given campaign version is still valid. Priority and deadline
 // do not affect decisions, so changing them does not force a proposal to be reviewed again.
 func (c *campaign) acceptsVersion(version int) bool {
-	return version >= c.decisive() && version <= c.version()
+	return version >= c.decisiveVersion() && version <= c.version()
 }
 
-// decisive returns the latest version that changed more than priority or deadline.
-func (c *campaign) decisive() int {
+// decisiveVersion returns the latest version that changed more than priority or deadline.
+func (c *campaign) decisiveVersion() int {
 	n := len(c.amendments)
 	for n > 0 && c.amendments[n-1].changesTerms() {
 		n--
@@ -140,5 +140,5 @@ func (s *State) Terms(name string) (priority loop.Priority, deadline int64) {
 	if c == nil {
 		return 0, 0
 	}
-	return c.loop.Priority, c.deadline()
+	return c.spec.Priority, c.deadline()
 }

@@ -16,8 +16,8 @@ func (AssetsChanged) event() {}
 type assetIndex struct {
 	// lists are the keys of the imports' lists, oldest first.
 	lists []string
-	// withdrawals lists the withdrawals in order, and withdrawn tells for each of their assets whether its samples
-	// are withdrawn too.
+	// withdrawals lists the withdrawals in order. withdrawn maps each of their assets to whether its samples are
+	// withdrawn too.
 	withdrawals []*loop.AssetWithdrawal
 	withdrawn   map[loop.Digest]bool
 }
@@ -25,32 +25,32 @@ type assetIndex struct {
 // changeAssets adds a batch of assets to the catalogue, or withdraws assets (C37). The state holds references to a
 // batch, never its assets.
 func (s *State) changeAssets(c *loop.AssetChange) Event {
-	switch in, out := c.Import, c.Withdrawal; {
-	case (in == nil) == (out == nil):
+	switch imported, withdrawal := c.Import, c.Withdrawal; {
+	case (imported == nil) == (withdrawal == nil):
 		return *refused(Invalid, "assets", "a change either imports or withdraws assets")
-	case in != nil:
-		if r := s.admit("list", &in.List); r != nil {
+	case imported != nil:
+		if r := s.admitObject("list", &imported.List); r != nil {
 			return *r
 		}
-		if r := s.admit("pack", &in.Pack); r != nil {
+		if r := s.admitObject("pack", &imported.Pack); r != nil {
 			return *r
 		}
-		if n := len(s.assets.lists); n == 0 || in.List.Key != s.assets.lists[n-1] {
-			s.add(loop.Change{Assets: c})
+		if n := len(s.assets.lists); n == 0 || imported.List.Key != s.assets.lists[n-1] {
+			s.addChange(loop.Change{Assets: c})
 		}
-	case len(out.Digests) == 0 || len(out.Digests) > loop.MaxWithdrawnAssets:
-		return *refused(Invalid, "assets", "%d assets; 1 to %d can be withdrawn at once", len(out.Digests), loop.MaxWithdrawnAssets)
+	case len(withdrawal.Digests) == 0 || len(withdrawal.Digests) > loop.MaxWithdrawnAssets:
+		return *refused(Invalid, "assets", "%d assets; 1 to %d can be withdrawn at once", len(withdrawal.Digests), loop.MaxWithdrawnAssets)
 	default:
-		if r := checkAuthorAndReason(out.Author, out.Reason); r != nil {
+		if r := checkAuthorAndReason(withdrawal.Author, withdrawal.Reason); r != nil {
 			return *r
 		}
-		news := *out
-		news.Digests = slices.DeleteFunc(slices.Clone(out.Digests), func(d loop.Digest) bool {
-			samples, already := s.assets.withdrawn[d]
-			return already && (samples || !out.Samples)
+		fresh := *withdrawal
+		fresh.Digests = slices.DeleteFunc(slices.Clone(withdrawal.Digests), func(d loop.Digest) bool {
+			withSamples, already := s.assets.withdrawn[d]
+			return already && (withSamples || !withdrawal.Samples)
 		})
-		if len(news.Digests) > 0 {
-			s.add(loop.Change{Assets: &loop.AssetChange{Withdrawal: &news}})
+		if len(fresh.Digests) > 0 {
+			s.addChange(loop.Change{Assets: &loop.AssetChange{Withdrawal: &fresh}})
 		}
 	}
 	return AssetsChanged{s.sequence}
@@ -58,18 +58,18 @@ func (s *State) changeAssets(c *loop.AssetChange) Event {
 
 // deriveAssets updates the referenced keys and the index for a change.
 func (s *State) deriveAssets(c *loop.AssetChange) {
-	if in := c.Import; in != nil {
-		s.reference(in.Pack.Key)
-		s.assets.lists = append(s.assets.lists, s.reference(in.List.Key))
+	if imported := c.Import; imported != nil {
+		s.reference(imported.Pack.Key)
+		s.assets.lists = append(s.assets.lists, s.reference(imported.List.Key))
 	}
-	if out := c.Withdrawal; out != nil {
+	if withdrawal := c.Withdrawal; withdrawal != nil {
 		if s.assets.withdrawn == nil {
 			s.assets.withdrawn = map[loop.Digest]bool{}
 		}
-		for _, d := range out.Digests {
-			s.assets.withdrawn[d] = out.Samples
+		for _, d := range withdrawal.Digests {
+			s.assets.withdrawn[d] = withdrawal.Samples
 		}
-		s.assets.withdrawals = append(s.assets.withdrawals, out)
+		s.assets.withdrawals = append(s.assets.withdrawals, withdrawal)
 	}
 }
 
@@ -81,7 +81,7 @@ func (s *State) admitAssets(space *loop.Space) *Refused {
 	if space.Assets == nil {
 		return nil
 	}
-	return s.admit("assets", (*loop.Object)(space.Assets))
+	return s.admitObject("assets", (*loop.Object)(space.Assets))
 }
 
 // AssetWithdrawals returns all withdrawals of assets, oldest first. They are shared and must not be modified.

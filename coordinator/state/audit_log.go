@@ -50,8 +50,8 @@ type auditLog struct {
 	counts map[string]int
 }
 
-// verified returns the author if a token proves it. All stated authors share "", since a client can invent them.
-func (r *Request) verified() string {
+// verifiedAuthor returns the author if a token proves it. All stated authors share "", since a client can invent them.
+func (r *Request) verifiedAuthor() string {
 	if r.Role == "" {
 		return ""
 	}
@@ -60,27 +60,27 @@ func (r *Request) verified() string {
 
 func (l *auditLog) append(e AuditEntry) {
 	l.entries = append(l.entries, e)
-	l.counts[e.Request.verified()]++
+	l.counts[e.Request.verifiedAuthor()]++
 }
 
 // audit adds a change to the audit log. An author's changes displace only that author's own.
-func (s *State) audit(by *Request, index uint64, result Event) {
-	l, e := &s.auditLog, AuditEntry{At: s.last, Request: *by}
-	author, shared := by.verified(), s.version < Claiming // older builds have one limit for all authors
-	if !shared {
+func (s *State) audit(request *Request, index uint64, result Event) {
+	l, e := &s.auditLog, AuditEntry{At: s.logTime, Request: *request}
+	author, sharedLimit := request.verifiedAuthor(), s.version < Claiming // older builds have one limit for all authors
+	if !sharedLimit {
 		e.Index, e.Number = index, 1
-		if d, ok := result.(Deleted); ok && by.Kind == "" { // the deletion's record says what it removed
+		if d, ok := result.(Deleted); ok && request.Kind == "" { // the deletion's record says what it removed
 			e.Request.Kind, e.Request.Name = "deletion", strconv.Itoa(d.Number)
 		}
 		if n := len(l.entries); n > 0 {
 			e.Number += l.entries[n-1].Number
 		}
 	}
-	if l.counts[author] >= 2*AuditedChanges || shared && len(l.entries) >= 2*AuditedChanges {
+	if l.counts[author] >= 2*AuditedChanges || sharedLimit && len(l.entries) >= 2*AuditedChanges {
 		old, dropped := l.entries, 0
 		*l = auditLog{counts: map[string]int{}}
 		for _, x := range old {
-			if dropped < AuditedChanges && (shared || x.Request.verified() == author) {
+			if dropped < AuditedChanges && (sharedLimit || x.Request.verifiedAuthor() == author) {
 				dropped++
 			} else {
 				l.append(x)
@@ -100,15 +100,15 @@ func (c *Command) Attribute(r Request) {
 		if c.ChangeAssets != nil && c.ChangeAssets.Withdrawal != nil {
 			value = reflect.ValueOf(c.ChangeAssets.Withdrawal)
 		}
-		text := func(name string) string {
+		stringField := func(name string) string {
 			if v := value.Elem().FieldByName(name); v.Kind() == reflect.String {
 				return v.String()
 			}
 			return ""
 		}
-		r.Command, r.Reason = field.Name, text("Reason")
+		r.Command, r.Reason = field.Name, stringField("Reason")
 		if r.Author == "" {
-			r.Author = text("Author")
+			r.Author = stringField("Author")
 		}
 	}
 	if c.SetBudget != nil { // its path does not say whose budget it is
@@ -120,9 +120,9 @@ func (c *Command) Attribute(r Request) {
 	c.By, c.Claim, r.Claim = &r, r.Claim, nil
 }
 
-// changed reports whether a command took effect. An event says that its command was a repetition by a true field
+// tookEffect reports whether a command took effect. An event says that its command was a repetition by a true field
 // Duplicate or a false field Created.
-func changed(e Event) bool {
+func tookEffect(e Event) bool {
 	if _, refused := e.(Refused); refused {
 		return false
 	}

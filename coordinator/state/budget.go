@@ -102,10 +102,10 @@ func (s *State) setBudget(c *SetBudget) Event {
 	case c.Version != s.budgeting.version:
 		return *refused(Stale, "version", "budgets or webhooks were changed since")
 	case next.Micros == 0:
-		s.accept()
+		s.beginWrite()
 		delete(s.budgeting.budgets, next.Owner)
 	default:
-		s.accept()
+		s.beginWrite()
 		s.budgeting.budgets[next.Owner] = next
 	}
 	s.budgeting.version++
@@ -140,25 +140,25 @@ func (s *State) Budgets() []Budget {
 	return slices.SortedFunc(maps.Values(s.budgeting.budgets), func(a, b Budget) int { return cmp.Compare(a.Owner, b.Owner) })
 }
 
-// charge adds what a campaign has spent since it stood at before to a month of the ledger (C36).
+// charge adds a campaign's spending since the earlier total before to a month of the ledger (C36).
 func (s *State) charge(c *campaign, before Spent, month Month) {
 	if s.version < Budgeting || c.meters.spent == before {
 		return
 	}
-	at := Charged{Month: month, Campaign: c.loop.Name, Created: c.at, Owner: c.loop.Owner, Currency: c.loop.Price.Currency}
-	s.budgeting.ledger[at] = s.budgeting.ledger[at].Plus(c.meters.spent.minus(before))
+	key := Charged{Month: month, Campaign: c.spec.Name, Created: c.createdAt, Owner: c.spec.Owner, Currency: c.spec.Price.Currency}
+	s.budgeting.ledger[key] = s.budgeting.ledger[key].Plus(c.meters.spent.minus(before))
 }
 
 // openLedger charges what was spent before there was a ledger to the month in which each campaign was created.
 func (s *State) openLedger() {
 	for _, c := range s.campaigns { // each has an entry of its own, so the order does not matter
-		s.charge(c, Spent{}, MonthOf(c.at))
+		s.charge(c, Spent{}, MonthOf(c.createdAt))
 	}
 }
 
 // Plus returns the saturating sum of two usages.
 func (a Spent) Plus(b Spent) Spent {
-	return Spent{Millis: add(a.Millis, b.Millis), Micros: add(a.Micros, b.Micros), Loading: add(a.Loading, b.Loading), UsageMicros: add(a.UsageMicros, b.UsageMicros)}
+	return Spent{Millis: saturatingAdd(a.Millis, b.Millis), Micros: saturatingAdd(a.Micros, b.Micros), Loading: saturatingAdd(a.Loading, b.Loading), UsageMicros: saturatingAdd(a.UsageMicros, b.UsageMicros)}
 }
 
 func (a Spent) minus(b Spent) Spent {
@@ -167,9 +167,9 @@ func (a Spent) minus(b Spent) Spent {
 
 // Charges returns the ledger's entries of the months from first to last, in no particular order.
 func (s *State) Charges(first, last Month) (all []Charge) {
-	for at, spent := range s.budgeting.ledger {
-		if first <= at.Month && at.Month <= last {
-			all = append(all, Charge{at, spent})
+	for key, spent := range s.budgeting.ledger {
+		if first <= key.Month && key.Month <= last {
+			all = append(all, Charge{key, spent})
 		}
 	}
 	return all
@@ -185,8 +185,8 @@ type budgetingRecord struct {
 
 func (e *emitter) budgeting(s *State) {
 	r := &budgetingRecord{Version: s.budgeting.version, Budgets: s.Budgets(), Webhooks: s.Webhooks()}
-	for at, spent := range s.budgeting.ledger {
-		r.Ledger = append(r.Ledger, Charge{at, spent})
+	for key, spent := range s.budgeting.ledger {
+		r.Ledger = append(r.Ledger, Charge{key, spent})
 	}
 	slices.SortFunc(r.Ledger, func(a, b Charge) int {
 		return cmp.Or(cmp.Compare(a.Month, b.Month), cmp.Compare(a.Campaign, b.Campaign), cmp.Compare(a.Created, b.Created),
@@ -198,20 +198,20 @@ func (e *emitter) budgeting(s *State) {
 }
 
 func (b *builder) addBudgeting(r *budgetingRecord) error {
-	to := newBudgeting()
-	to.version = r.Version
+	restored := newBudgeting()
+	restored.version = r.Version
 	for _, budget := range r.Budgets {
-		to.budgets[budget.Owner] = budget
+		restored.budgets[budget.Owner] = budget
 	}
 	for _, c := range r.Ledger {
-		to.ledger[c.Charged] = c.Spent
+		restored.ledger[c.Charged] = c.Spent
 	}
 	for _, w := range r.Webhooks {
-		to.webhooks[w.Name] = w
+		restored.webhooks[w.Name] = w
 	}
-	if len(to.budgets) != len(r.Budgets) || len(to.ledger) != len(r.Ledger) || len(to.webhooks) != len(r.Webhooks) {
+	if len(restored.budgets) != len(r.Budgets) || len(restored.ledger) != len(r.Ledger) || len(restored.webhooks) != len(r.Webhooks) {
 		return errOrder
 	}
-	b.s.budgeting = to
+	b.s.budgeting = restored
 	return nil
 }

@@ -33,7 +33,7 @@ func (b *builder) add(r *record) error {
 			return errors.New("the header is out of bounds")
 		}
 		b.s = newSized(r.Header.Cluster, r.Header.Remembered)
-		b.s.last, b.s.epoch, b.s.version = r.Header.Last, r.Header.Epoch, b.version
+		b.s.logTime, b.s.epoch, b.s.version = r.Header.Last, r.Header.Epoch, b.version
 		return nil
 	}
 	if b.s == nil {
@@ -100,10 +100,10 @@ func (b *builder) add(r *record) error {
 	case r.Hold != nil:
 		return b.addHold(r.Hold)
 	case r.Forgotten != nil:
-		if len(b.s.forgotten) > 0 || len(r.Forgotten) > maxForgotten {
+		if len(b.s.removedInstances) > 0 || len(r.Forgotten) > maxForgotten {
 			return errOrder
 		}
-		b.s.forgotten = r.Forgotten
+		b.s.removedInstances = r.Forgotten
 		return nil
 	}
 	return errors.New("it is empty")
@@ -121,8 +121,8 @@ func (b *builder) addPolicy(r *PolicyVersion) error {
 	if r.Policy == nil || r.Policy.Version != len(b.s.policies[r.Policy.Name])+1 {
 		return errOrder
 	}
-	if refusal := checkCanary(r.Canary, r.Policy.Version); refusal != nil {
-		return refusal
+	if rejection := checkCanary(r.Canary, r.Policy.Version); rejection != nil {
+		return rejection
 	}
 	b.s.policies[r.Policy.Name] = append(b.s.policies[r.Policy.Name], *r)
 	return nil
@@ -132,14 +132,14 @@ func (b *builder) addCampaign(r *campaignRecord) error {
 	if r.Campaign == nil || b.s.campaigns[r.Campaign.Name] != nil {
 		return errOrder
 	}
-	if refusal := checkCampaign(r.Campaign); refusal != nil {
-		return refusal
+	if rejection := checkCampaign(r.Campaign); rejection != nil {
+		return rejection
 	}
-	if _, ok := pick(b.s.spaces[r.Campaign.Space], r.SpaceVersion); !ok || r.SpaceVersion == 0 {
+	if _, ok := versionAt(b.s.spaces[r.Campaign.Space], r.SpaceVersion); !ok || r.SpaceVersion == 0 {
 		return fmt.Errorf("campaign %q is of a space that is not there", r.Campaign.Name)
 	}
-	b.campaign = &campaign{loop: r.Campaign, first: r.Campaign, spaceVersion: r.SpaceVersion, policyVersion: r.PolicyVersion,
-		document: r.Document, at: r.At, lastRevoke: r.LastRevoke}
+	b.campaign = &campaign{spec: r.Campaign, original: r.Campaign, spaceVersion: r.SpaceVersion, policyVersion: r.PolicyVersion,
+		document: r.Document, createdAt: r.At, lastRevoke: r.LastRevoke}
 	if r.Steered != nil {
 		// Resuming a running campaign increments Answers but leaves To empty.
 		if !steerable(r.Steered.To) && (r.Steered.To != "" || r.Steered.Answers == 0) || r.Steered.Answers < 0 {
@@ -148,15 +148,15 @@ func (b *builder) addCampaign(r *campaignRecord) error {
 		b.campaign.steered = *r.Steered
 	}
 	for _, a := range r.Amendments {
-		if _, ok := pick(b.s.policies[a.Policy], a.PolicyVersion); !ok && a.Policy != "" {
+		if _, ok := versionAt(b.s.policies[a.Policy], a.PolicyVersion); !ok && a.Policy != "" {
 			return fmt.Errorf("campaign %q follows a policy that is not there", r.Campaign.Name)
 		}
-		if _, ok := pick(b.s.spaces[r.Campaign.Space], a.SpaceVersion); !ok {
+		if _, ok := versionAt(b.s.spaces[r.Campaign.Space], a.SpaceVersion); !ok {
 			return fmt.Errorf("campaign %q follows a version of its space that is not there", r.Campaign.Name)
 		}
 		b.campaign.amend(a)
-		if refusal := checkCampaign(b.campaign.loop); refusal != nil {
-			return refusal
+		if rejection := checkCampaign(b.campaign.spec); rejection != nil {
+			return rejection
 		}
 	}
 	if r.Deduplication != nil {
@@ -176,12 +176,12 @@ func (b *builder) addCampaign(r *campaignRecord) error {
 }
 
 func (b *builder) addRound(r *roundRecord) error {
-	if b.campaign == nil || r.Decided == nil || r.Decided.Round.Campaign != b.campaign.loop.Name ||
+	if b.campaign == nil || r.Decided == nil || r.Decided.Round.Campaign != b.campaign.spec.Name ||
 		r.Decided.Round.Number != len(b.campaign.rounds)+1 {
 		return errOrder
 	}
-	if refusal := checkComponents(r.Decided.Round.Components); refusal != nil {
-		return refusal
+	if rejection := checkComponents(r.Decided.Round.Components); rejection != nil {
+		return rejection
 	}
 	b.round = &round{decided: r.Decided}
 	b.campaign.rounds = append(b.campaign.rounds, b.round)
@@ -198,7 +198,7 @@ func (b *builder) addComponent(r *componentRecord) error {
 	if k.reserved > k.quota || k.quota > decided.Quota {
 		return fmt.Errorf("%d reserved of a quota of %d, decided %d", k.reserved, k.quota, decided.Quota)
 	}
-	if max(k.committed.end(), k.abandoned.end()) > k.reserved || k.committed.common(&k.abandoned) > 0 {
+	if max(k.committed.end(), k.abandoned.end()) > k.reserved || k.committed.intersectionCount(&k.abandoned) > 0 {
 		return errors.New("committed and abandoned indices overlap, or are beyond what is reserved")
 	}
 	k.open.addRange(0, k.reserved)
@@ -210,56 +210,56 @@ func (b *builder) addComponent(r *componentRecord) error {
 	if k.attempts, err = restoreAttempts(r.Attempts, k.reserved); err != nil {
 		return err
 	}
-	if k.spared, err = restoreAttempts(r.Spared, k.reserved); err != nil {
+	if k.refunded, err = restoreAttempts(r.Spared, k.reserved); err != nil {
 		return err
 	}
 	for i := range k.attempts {
-		if k.attempts[i].indices.common(&k.abandoned) > 0 {
+		if k.attempts[i].indices.intersectionCount(&k.abandoned) > 0 {
 			return errors.New("the attempts are of indices that have none")
 		}
 	}
-	var explained set
+	var withReason set
 	for _, a := range r.Reasons {
 		indices := a.Indices.set
-		if indices.count == 0 || indices.common(&k.abandoned) != indices.count || indices.common(&explained) > 0 {
+		if indices.count == 0 || indices.intersectionCount(&k.abandoned) != indices.count || indices.intersectionCount(&withReason) > 0 {
 			return errors.New("the reasons are not of what was abandoned")
 		}
-		explained.merge(&indices)
-		k.reasons = append(k.reasons, abandonIndices{a.Gate, a.Reason, indices})
+		withReason.merge(&indices)
+		k.reasons = append(k.reasons, abandonedGroup{a.Gate, a.Reason, indices})
 	}
-	if explained.count != k.abandoned.count {
+	if withReason.count != k.abandoned.count {
 		return errors.New("indices are abandoned without a reason")
 	}
 	b.round.components = append(b.round.components, k)
 	return nil
 }
 
-func restoreAttempts(from []attemptRecord, reserved uint64) (to attempts, err error) {
+func restoreAttempts(records []attemptRecord, reserved uint64) (restored attempts, err error) {
 	var seen set
-	for _, a := range from {
-		if a.Attempt < 1 || len(to) > 0 && a.Attempt <= to[len(to)-1].attempt || a.Indices.Count() == 0 {
+	for _, a := range records {
+		if a.Attempt < 1 || len(restored) > 0 && a.Attempt <= restored[len(restored)-1].attempt || a.Indices.Count() == 0 {
 			return nil, errors.New("the attempts are out of order")
 		}
 		indices := a.Indices.set
-		if indices.common(&seen) > 0 || indices.end() > reserved {
+		if indices.intersectionCount(&seen) > 0 || indices.end() > reserved {
 			return nil, errors.New("the attempts overlap, or are of indices that have none")
 		}
 		seen.merge(&indices)
-		to = append(to, attemptIndices{a.Attempt, indices})
+		restored = append(restored, attemptIndices{a.Attempt, indices})
 	}
-	return to, nil
+	return restored, nil
 }
 
 func (b *builder) addModel(r *modelRecord) error {
 	if b.s.models[r.Line] != nil {
 		return errOrder
 	}
-	l := &modelLine{at: map[string]int{}, versions: r.Versions, sealed: r.Sealed}
+	l := &modelLine{positions: map[string]int{}, versions: r.Versions, sealed: r.Sealed}
 	for i, v := range r.Versions {
-		if _, ok := l.at[v.Version]; ok {
+		if _, ok := l.positions[v.Version]; ok {
 			return fmt.Errorf("model version %q is there twice", v.Version)
 		}
-		l.at[v.Version] = i
+		l.positions[v.Version] = i
 	}
 	for _, i := range r.Sealed {
 		if i < 0 || i >= len(l.versions) || l.versions[i].Sealed {
@@ -278,7 +278,7 @@ func (b *builder) addChange(r *changeRecord) error {
 	}
 	switch {
 	case r.Space != "":
-		v, ok := pick(b.s.spaces[r.Space], r.Version)
+		v, ok := versionAt(b.s.spaces[r.Space], r.Version)
 		if !ok {
 			return fmt.Errorf("change %d is of a space that is not there", c.Sequence)
 		}
@@ -289,7 +289,7 @@ func (b *builder) addChange(r *changeRecord) error {
 			return fmt.Errorf("change %d is of a round that is not there", c.Sequence)
 		}
 		opened := campaign.round(r.Number)
-		opened.sequence, opened.at = c.Sequence, c.At
+		opened.sequence, opened.openedAt = c.Sequence, c.At
 		c.Round = opened.decided
 	case r.Part != nil && r.First > 0:
 		if r.Last < r.First || r.Last >= c.Sequence || len(r.Part.Void) > 0 {
@@ -311,7 +311,7 @@ func (b *builder) addChange(r *changeRecord) error {
 	default:
 		return fmt.Errorf("change %d is empty", c.Sequence)
 	}
-	b.s.keep(&c)
+	b.s.appendChange(&c)
 	return nil
 }
 
@@ -323,12 +323,12 @@ func (b *builder) addKeys(r *keysRecord) error {
 	if len(r.Uses)%packedKey != 0 || g.uses.len()+len(r.Uses)/packedKey > b.s.keys.size {
 		return errors.New("the keys do not fit")
 	}
-	if len(g.at) == 0 && len(r.Uses) >= keysPerRecord*packedKey {
-		g.at = make(map[[keyBytes]byte]int, min(b.s.keys.size, RememberedKeys)) // a full record: expect more
+	if len(g.positions) == 0 && len(r.Uses) >= keysPerRecord*packedKey {
+		g.positions = make(map[[keyBytes]byte]int, min(b.s.keys.size, RememberedKeys)) // a full record: expect more
 	}
 	for packed := range slices.Chunk(r.Uses, packedKey) {
 		u := keyUse{key: [keyBytes]byte(packed), body: [keyBytes]byte(packed[keyBytes:]), sequence: binary.BigEndian.Uint64(packed[2*keyBytes:])}
-		if _, ok := g.at[u.key]; ok {
+		if _, ok := g.positions[u.key]; ok {
 			return errors.New("a key is there twice")
 		}
 		g.put(u)
@@ -355,7 +355,7 @@ func (b *builder) addDataset(r *datasetRecord) error {
 			}
 		}
 	}
-	share(r.Selection, versions)
+	reuseIndices(r.Selection, versions)
 	v := &DatasetVersion{Name: r.Name, Version: r.Version, Campaign: r.Campaign, Split: splitOf(r.Selection),
 		Samples: uint64(r.Manifest.Rows), Manifest: loop.Object(r.Manifest), Addresses: loop.Object(r.Addresses),
 		Sequence: r.Sequence, At: r.At, Selection: r.Selection, Advisory: r.Advisory, Import: r.Import, Sources: r.Sources,
@@ -378,8 +378,8 @@ func (b *builder) addNode(n *Node) error {
 	if _, ok := b.s.nodes[n.Name]; ok {
 		return errOrder
 	}
-	if refusal := n.check(); refusal != nil {
-		return refusal
+	if rejection := n.check(); rejection != nil {
+		return rejection
 	}
 	b.s.nodes[n.Name] = *n
 	return nil

@@ -11,9 +11,9 @@ import (
 // campaign is a campaign and its rounds; round n is at index n-1.
 type campaign struct {
 	generation uint64
-	// first is the definition as created; loop is the current one, with all amendments applied.
-	loop, first *loop.Campaign
-	amendments  []Amendment
+	// original is the definition as created; spec is the current one, with all amendments applied.
+	spec, original *loop.Campaign
+	amendments     []Amendment
 	// gateChanges counts the amendments that changed the gates.
 	gateChanges   int
 	steered       Steered
@@ -21,14 +21,14 @@ type campaign struct {
 	spaceVersion  int
 	policyVersion int
 	document      string
-	at            int64
+	createdAt     int64
 	lastRevoke    uint64
 	deduplication Deduplication
 	rounds        []*round
 	// proposals holds every proposal made; only the last can be pending.
 	proposals []Proposal
 	meters    meters
-	review    reviewing
+	review    reviewState
 	// deleted is set for what remains of a deleted campaign (C35).
 	deleted bool
 }
@@ -49,7 +49,7 @@ func (s *State) createCampaign(c *CreateCampaign) Event {
 		return *refused(Conflict, "name", "campaign %q was deleted, and names are not used twice", campaignName).remedy("choose another name")
 	} else if old != nil {
 		// The command is a duplicate if it matches the original or the amended definition.
-		if !bytes.Equal(must(encoding.Marshal(old.first)), content) && !bytes.Equal(must(encoding.Marshal(old.loop)), content) {
+		if !bytes.Equal(must(encoding.Marshal(old.original)), content) && !bytes.Equal(must(encoding.Marshal(old.spec)), content) {
 			return *refused(Conflict, "name", "there is another campaign %q", campaignName).remedy("choose another name")
 		}
 		return CampaignCreated{Name: campaignName, Version: old.version(),
@@ -83,11 +83,11 @@ func (s *State) createCampaign(c *CreateCampaign) Event {
 	} else if _, ok := s.Policy(c.Campaign.Policy, c.PolicyVersion); !ok || c.PolicyVersion == 0 {
 		return *refused(NotFound, "policy", "there is no version %d of policy %q", c.PolicyVersion, c.Campaign.Policy)
 	}
-	s.accept()
+	s.beginWrite()
 	s.claimInputs(&c.Campaign)
 	s.campaigns[campaignName] = &campaign{
-		generation: s.generation, loop: &c.Campaign, first: &c.Campaign, spaceVersion: c.SpaceVersion, policyVersion: c.PolicyVersion,
-		document: c.Document, at: s.last,
+		generation: s.generation, spec: &c.Campaign, original: &c.Campaign, spaceVersion: c.SpaceVersion, policyVersion: c.PolicyVersion,
+		document: c.Document, createdAt: s.logTime,
 	}
 	return CampaignCreated{Name: campaignName, Version: 1,
 		SpaceVersion: c.SpaceVersion, PolicyVersion: c.PolicyVersion, Created: true}
@@ -107,19 +107,19 @@ func checkCampaign(c *loop.Campaign) *Refused {
 	return nil
 }
 
-// ownCampaign returns the campaign for modification (copy-on-write), or nil.
-func (s *State) ownCampaign(name string) *campaign {
-	s.accept()
+// mutableCampaign returns the campaign for modification (copy-on-write), or nil.
+func (s *State) mutableCampaign(name string) *campaign {
+	s.beginWrite()
 	c := s.campaigns[name]
 	if c == nil || c.generation == s.generation {
 		return c
 	}
-	own := *c
-	own.generation = s.generation
-	own.rounds, own.amendments, own.proposals = slices.Clone(c.rounds), slices.Clone(c.amendments), slices.Clone(c.proposals)
-	own.meters.current = slices.Clone(c.meters.current)
-	s.campaigns[name] = &own
-	return &own
+	clone := *c
+	clone.generation = s.generation
+	clone.rounds, clone.amendments, clone.proposals = slices.Clone(c.rounds), slices.Clone(c.amendments), slices.Clone(c.proposals)
+	clone.meters.current = slices.Clone(c.meters.current)
+	s.campaigns[name] = &clone
+	return &clone
 }
 
 // round returns round n, or nil.
@@ -132,29 +132,29 @@ func (c *campaign) round(n int) *round {
 
 // requested returns the number of samples requested over all rounds, by domain.
 func (c *campaign) requested() [3]uint64 {
-	return [3]uint64{loop.Train: c.loop.Samples, loop.Evaluation: uint64(c.loop.Rounds) * c.evaluationQuota()}
+	return [3]uint64{loop.Train: c.spec.Samples, loop.Evaluation: uint64(c.spec.Rounds) * c.evaluationQuota()}
 }
 
 // evaluationQuota returns the number of evaluation samples per round.
 func (c *campaign) evaluationQuota() uint64 {
-	return c.loop.Evaluation.Samples()
+	return c.spec.Evaluation.Samples()
 }
 
-// wanted returns the size that a user last requested, ignoring Hone's own amendments.
-func (c *campaign) wanted() loop.Extent {
-	wanted := loop.Extent{Samples: c.first.Samples, Rounds: c.first.Rounds}
+// userRequested returns the size that a user last requested, ignoring Hone's own amendments.
+func (c *campaign) userRequested() loop.Extent {
+	extent := loop.Extent{Samples: c.original.Samples, Rounds: c.original.Rounds}
 	for i := range c.amendments {
 		if a := &c.amendments[i]; a.Author != Hone && a.Asks() {
-			wanted = loop.Extent{Samples: a.Samples, Rounds: a.Rounds}
+			extent = loop.Extent{Samples: a.Samples, Rounds: a.Rounds}
 		}
 	}
-	return wanted
+	return extent
 }
 
 // LearnFrom returns the model lines that a campaign learns from. The slice is shared and must not be modified.
 func (s *State) LearnFrom(campaign string) []loop.LearnFrom {
 	if c := s.campaigns[campaign]; c != nil && !c.deleted {
-		return c.loop.LearnFrom
+		return c.spec.LearnFrom
 	}
 	return nil
 }
@@ -166,9 +166,9 @@ func (s *State) Campaign(name string) (Campaign, bool) {
 		return Campaign{}, false
 	}
 	view := Campaign{
-		Campaign: c.loop, Version: c.version(), Decisive: c.decisive(), Deadline: c.deadline(), Gatings: c.gateChanges, SpaceVersion: c.spaceVersion, PolicyVersion: c.policyVersion, Canary: s.canary(c),
-		Document: c.document, At: c.at, Round: len(c.rounds), State: c.state(),
-		Steered: c.steered, Amendments: slices.Clone(c.amendments), Wanted: c.wanted(), Requested: c.requested(), LastRevoke: c.lastRevoke, Usage: c.meters.usage, Spent: c.meters.spent,
+		Campaign: c.spec, Version: c.version(), Decisive: c.decisiveVersion(), Deadline: c.deadline(), Gatings: c.gateChanges, SpaceVersion: c.spaceVersion, PolicyVersion: c.policyVersion, Canary: s.canary(c),
+		Document: c.document, At: c.createdAt, Round: len(c.rounds), State: c.state(),
+		Steered: c.steered, Amendments: slices.Clone(c.amendments), Wanted: c.userRequested(), Requested: c.requested(), LastRevoke: c.lastRevoke, Usage: c.meters.usage, Spent: c.meters.spent,
 	}
 	for n, r := range c.rounds {
 		for _, k := range r.components {
@@ -196,7 +196,7 @@ func (s *State) Asked(name string) (*loop.Campaign, bool) {
 	if c == nil {
 		return nil, false
 	}
-	return c.loop, true
+	return c.spec, true
 }
 
 // Campaigns returns all campaigns, sorted by name.

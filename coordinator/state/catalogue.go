@@ -10,25 +10,25 @@ import (
 	"hone/loop"
 )
 
-// add assigns the next sequence and the current time to a change, appends it to the catalogue and returns the sequence
-// (C20).
-func (s *State) add(c loop.Change) uint64 {
-	s.accept()
+// addChange assigns the next sequence and the current time to a change, appends it to the catalogue and returns the
+// sequence (C20).
+func (s *State) addChange(c loop.Change) uint64 {
+	s.beginWrite()
 	c.Sequence = s.sequence + 1
-	c.At = s.last
-	s.keep(&c)
+	c.At = s.logTime
+	s.appendChange(&c)
 	return c.Sequence
 }
 
-// keep appends a change that already has its sequence, and updates the derived state.
-func (s *State) keep(c *loop.Change) {
+// appendChange appends a change that already has its sequence, and updates the derived state.
+func (s *State) appendChange(c *loop.Change) {
 	s.changes.append(*c)
 	s.sequence = c.Sequence
-	s.derive(c)
+	s.updateDerived(c)
 }
 
-// derive updates the referenced keys and void rows for a change.
-func (s *State) derive(c *loop.Change) {
+// updateDerived updates the referenced keys and void rows for a change.
+func (s *State) updateDerived(c *loop.Change) {
 	switch {
 	case c.Assets != nil:
 		s.deriveAssets(c.Assets)
@@ -58,14 +58,14 @@ func (s *State) derive(c *loop.Change) {
 	}
 }
 
-// removeChanges removes changes from the catalogue. The same command must add a Replace or a Deleted, from which on a
-// view that has missed them is complete.
-func (s *State) removeChanges(gone func(*loop.Change) bool) {
+// removeChanges removes changes from the catalogue. The same command must add a Replace or a Deleted change: a view
+// that has missed the removed changes is complete again once it has applied that change.
+func (s *State) removeChanges(remove func(*loop.Change) bool) {
 	kept := list[loop.Change]{} // a snapshot may share the old list
-	for piece := range s.changes.pieces(0) {
-		for i := range piece {
-			if !gone(&piece[i]) {
-				kept.append(piece[i])
+	for chunk := range s.changes.slicesFrom(0) {
+		for i := range chunk {
+			if !remove(&chunk[i]) {
+				kept.append(chunk[i])
 			}
 		}
 	}
@@ -75,20 +75,20 @@ func (s *State) removeChanges(gone func(*loop.Change) bool) {
 // Sequence returns the sequence of the last change, or 0 if there is none.
 func (s *State) Sequence() uint64 { return s.sequence }
 
-// after returns the list position of the first change after sequence.
-func (s *State) after(sequence uint64) int {
+// positionAfter returns the list position of the first change after sequence.
+func (s *State) positionAfter(sequence uint64) int {
 	if s.sequence == uint64(s.changes.len()) { // no gaps from compaction
 		return int(min(sequence, s.sequence))
 	}
 	return sort.Search(s.changes.len(), func(i int) bool { return s.changes.at(i).Sequence > sequence })
 }
 
-// find returns the change with the given sequence, if it is still in the catalogue.
-func (s *State) find(sequence uint64) (*loop.Change, bool) {
+// findChange returns the change with the given sequence, if it is still in the catalogue.
+func (s *State) findChange(sequence uint64) (*loop.Change, bool) {
 	if sequence == 0 {
 		return nil, false
 	}
-	i := s.after(sequence - 1)
+	i := s.positionAfter(sequence - 1)
 	if i == s.changes.len() || s.changes.at(i).Sequence != sequence {
 		return nil, false
 	}
@@ -98,14 +98,14 @@ func (s *State) find(sequence uint64) (*loop.Change, bool) {
 // Changes returns up to limit changes after a sequence, in order. A change that follows a gap left by compaction has
 // Whole set. The values that the changes point to are shared and must not be modified.
 func (s *State) Changes(after uint64, limit int) []loop.Change {
-	from := s.after(after)
+	from := s.positionAfter(after)
 	limit = min(limit, s.changes.len()-from)
 	if limit <= 0 {
 		return nil
 	}
 	changes := make([]loop.Change, 0, limit)
-	for piece := range s.changes.pieces(from) {
-		changes = append(changes, piece[:min(limit-len(changes), len(piece))]...)
+	for chunk := range s.changes.slicesFrom(from) {
+		changes = append(changes, chunk[:min(limit-len(changes), len(chunk))]...)
 		if len(changes) == limit {
 			break
 		}
@@ -135,15 +135,15 @@ func (s *State) Part(reference uint64) (loop.Part, bool) {
 
 // Added is like Part, and also says when the rows arrived.
 func (s *State) Added(reference uint64) (loop.Added, bool) {
-	change, ok := s.find(reference)
+	change, ok := s.findChange(reference)
 	if !ok || partOf(change) == nil {
 		return loop.Added{}, false
 	}
-	return s.added(change), true
+	return s.describePart(change), true
 }
 
-// added describes the part that c adds, with its current void rows.
-func (s *State) added(c *loop.Change) loop.Added {
+// describePart describes the part that c adds, with its current void rows.
+func (s *State) describePart(c *loop.Change) loop.Added {
 	a := loop.Added{Reference: c.Sequence, First: c.Sequence, Last: c.Sequence, At: c.At, Part: *partOf(c)}
 	if c.Replace != nil {
 		a.First, a.Last = c.Replace.First, c.Replace.Last
@@ -155,17 +155,17 @@ func (s *State) added(c *loop.Change) loop.Added {
 	return a
 }
 
-// run is a range of consecutive rows of a part.
-type run struct{ first, count uint32 }
+// rowRange is a range of consecutive rows of a part.
+type rowRange struct{ first, count uint32 }
 
-// covers rejects runs that do not cover every row of a part exactly once. An uncovered row would be visible but not
-// counted.
-func covers(field string, runs []run, rows int64) *Refused {
-	slices.SortFunc(runs, func(a, b run) int {
+// checkCoverage rejects ranges that do not cover every row of a part exactly once. An uncovered row would be visible
+// but not counted.
+func checkCoverage(field string, ranges []rowRange, rows int64) *Refused {
+	slices.SortFunc(ranges, func(a, b rowRange) int {
 		return cmp.Or(cmp.Compare(a.first, b.first), cmp.Compare(a.count, b.count))
 	})
 	next := int64(0)
-	for _, r := range runs {
+	for _, r := range ranges {
 		if r.count == 0 {
 			continue
 		}

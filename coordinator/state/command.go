@@ -6,7 +6,7 @@ import "hone/loop"
 type Command struct {
 	// By is the API request that caused the command, if any.
 	By *Request `cbor:"50,keyasint,omitempty"`
-	// Claim is the name that the request takes for its owner, if any.
+	// Claim assigns the name of the resource that the command creates to the request's owner; it may be nil.
 	Claim *AssignOwner `cbor:"59,keyasint,omitempty"`
 
 	CreateTokens *CreateTokens `cbor:"51,keyasint,omitempty"`
@@ -222,8 +222,9 @@ type Account struct {
 	Meters []Meter `cbor:"1,keyasint"`
 }
 
-// Meter is the cumulative usage of one worker process, or one leader term, for one campaign; Connection names it. Readings are monotonic and only the greatest
-// counts, so a retried or delayed reading adds nothing (C14).
+// Meter is the cumulative usage of one worker process, or one leader term, for one campaign; Connection names the
+// process or term. Readings are monotonic and only the greatest counts, so a retried or delayed reading adds nothing
+// (C14).
 type Meter struct {
 	Connection string `cbor:"1,keyasint"`
 	Campaign   string `cbor:"2,keyasint"`
@@ -371,7 +372,7 @@ type Posted struct {
 	Post     loop.Post `cbor:"1,keyasint"`
 	FirstRow uint32    `cbor:"2,keyasint"`
 	Rows     uint32    `cbor:"3,keyasint"`
-	// Claim takes a new model line for the sender's owner.
+	// Claim assigns a new model line to the sender's owner.
 	Claim *AssignOwner `cbor:"4,keyasint,omitempty"`
 }
 

@@ -14,50 +14,50 @@ func (s *State) commit(c *Commit) Event {
 	if r != nil {
 		return *r
 	}
-	judged := make([]loop.Standing, len(c.Deliveries))
-	var samples, verdicts freshness
+	statuses := make([]loop.Standing, len(c.Deliveries))
+	var samples, verdicts rowTally
 	for i := range c.Deliveries {
-		judged[i] = s.judgeDelivery(&c.Deliveries[i], &samples, &verdicts)
+		statuses[i] = s.judgeDelivery(&c.Deliveries[i], &samples, &verdicts)
 	}
-	event := Committed{Deliveries: judged, Halted: s.halts(c)}
-	if samples.fresh {
-		event.Samples = s.add(loop.Change{Part: newPart(loop.SampleParts, space, *c.Samples, samples.void)})
+	event := Committed{Deliveries: statuses, Halted: s.haltFailingCampaigns(c)}
+	if samples.anyFresh {
+		event.Samples = s.addChange(loop.Change{Part: newPart(loop.SampleParts, space, *c.Samples, samples.void)})
 		for i := range c.Deliveries {
-			if d := &c.Deliveries[i]; d.Fingerprinted && judged[i].Fresh > judged[i].Rejected {
-				s.ownCampaign(d.Unit.Campaign).deduplication.Committed = event.Samples
+			if d := &c.Deliveries[i]; d.Fingerprinted && statuses[i].Fresh > statuses[i].Rejected {
+				s.mutableCampaign(d.Unit.Campaign).deduplication.Committed = event.Samples
 			}
 		}
 	}
-	if verdicts.fresh {
-		event.Verdicts = s.add(loop.Change{Part: newPart(loop.VerdictParts, space, *c.Verdicts, verdicts.void)})
+	if verdicts.anyFresh {
+		event.Verdicts = s.addChange(loop.Change{Part: newPart(loop.VerdictParts, space, *c.Verdicts, verdicts.void)})
 	}
 	for _, e := range c.Extensions {
-		if k := s.ownComponent(e.Campaign, e.Round, e.Domain, e.Component); k != nil {
+		if k := s.mutableComponent(e.Campaign, e.Round, e.Domain, e.Component); k != nil {
 			k.reserve(e.Reserved)
 		}
 	}
-	s.note(c.Meters)
+	s.recordReadings(c.Meters)
 	return event
 }
 
-// freshness collects the void rows of a part, and whether the part has any fresh row.
-type freshness struct {
-	fresh bool
-	void  []uint32
+// rowTally collects the void rows of a part, and whether the part has any fresh row.
+type rowTally struct {
+	anyFresh bool
+	void     []uint32
 }
 
-func (f *freshness) row(row uint32, j Judgement) {
+func (f *rowTally) record(row uint32, j Judgement) {
 	if j == JudgedFresh || j == JudgedDuplicate && fault.Planted("count duplicates") {
-		f.fresh = true
+		f.anyFresh = true
 	} else {
 		f.void = append(f.void, row)
 	}
 }
 
-func (s *State) judgeDelivery(d *Delivered, samples, verdicts *freshness) loop.Standing {
-	var judged loop.Standing
+func (s *State) judgeDelivery(d *Delivered, samples, verdicts *rowTally) loop.Standing {
+	var status loop.Standing
 	u := &d.Unit
-	k := s.ownComponent(u.Campaign, u.Round, u.Domain, u.Component)
+	k := s.mutableComponent(u.Campaign, u.Round, u.Domain, u.Component)
 	judge := func(offset int) Judgement {
 		j := JudgedClosed
 		if k != nil {
@@ -66,7 +66,7 @@ func (s *State) judgeDelivery(d *Delivered, samples, verdicts *freshness) loop.S
 		if k != nil && u.Round < len(s.campaigns[u.Campaign].rounds) && fault.Planted("judge by the round that is open") {
 			j = JudgedClosed
 		}
-		countStanding(&judged, j)
+		countJudgement(&status, j)
 		return j
 	}
 	row := d.FirstRow
@@ -75,7 +75,7 @@ func (s *State) judgeDelivery(d *Delivered, samples, verdicts *freshness) loop.S
 		if j == JudgedFresh { // otherwise the row just becomes void
 			k.commit(u.First + uint64(offset))
 		}
-		samples.row(row, j)
+		samples.record(row, j)
 		row++
 	}
 	row = d.FirstVerdict
@@ -83,23 +83,23 @@ func (s *State) judgeDelivery(d *Delivered, samples, verdicts *freshness) loop.S
 		rejected := &d.Rejected[i]
 		j := judge(int(rejected.Offset))
 		if j == JudgedFresh {
-			judged.Rejected++
+			status.Rejected++
 			s.reject(k, d, rejected)
 		}
-		verdicts.row(row, j)
+		verdicts.record(row, j)
 		row++
 	}
-	if d.Kept != nil && judged.Rejected > 0 {
-		s.keepPack(s.ownCampaign(u.Campaign), *d.Kept)
+	if d.Kept != nil && status.Rejected > 0 {
+		s.keepPack(s.mutableCampaign(u.Campaign), *d.Kept)
 	}
-	return judged
+	return status
 }
 
 // checkCommit rejects an inconsistent commit, and returns the space of its parts. An unknown campaign, round or
 // component is not an error: its samples are classified as closed.
 func (s *State) checkCommit(c *Commit) (space string, r *Refused) {
-	accepted := make([]run, len(c.Deliveries))
-	rejected := make([]run, len(c.Deliveries))
+	accepted := make([]rowRange, len(c.Deliveries))
+	rejected := make([]rowRange, len(c.Deliveries))
 	for i := range c.Deliveries {
 		d := &c.Deliveries[i]
 		field := "deliveries[" + strconv.Itoa(i) + "]"
@@ -110,7 +110,7 @@ func (s *State) checkCommit(c *Commit) (space string, r *Refused) {
 			return "", refused(Invalid, field+".accepted", "an offset is beyond the unit's %d samples", d.Unit.Count)
 		}
 		if d.Kept != nil {
-			if r := s.admit(field+".kept", d.Kept); r != nil {
+			if r := s.admitObject(field+".kept", d.Kept); r != nil {
 				return "", r
 			}
 		}
@@ -121,20 +121,20 @@ func (s *State) checkCommit(c *Commit) (space string, r *Refused) {
 			}
 			last = int(v.Offset)
 		}
-		accepted[i] = run{d.FirstRow, uint32(d.Accepted.Count())}
-		rejected[i] = run{d.FirstVerdict, uint32(len(d.Rejected))}
+		accepted[i] = rowRange{d.FirstRow, uint32(d.Accepted.Count())}
+		rejected[i] = rowRange{d.FirstVerdict, uint32(len(d.Rejected))}
 		campaign := s.campaigns[d.Unit.Campaign]
 		if campaign == nil {
 			continue
 		}
 		if space == "" {
-			space = campaign.loop.Space
+			space = campaign.spec.Space
 		}
 		if d.Gates != campaign.gateChanges {
 			return "", refused(Stale, field+".gates", "the gates of campaign %q have changed since", d.Unit.Campaign)
 		}
-		if space != campaign.loop.Space {
-			return "", refused(Invalid, field, "campaign %q is of space %q, but the parts are of space %q", d.Unit.Campaign, campaign.loop.Space, space)
+		if space != campaign.spec.Space {
+			return "", refused(Invalid, field, "campaign %q is of space %q, but the parts are of space %q", d.Unit.Campaign, campaign.spec.Space, space)
 		}
 	}
 	if r := s.checkPart("samples", c.Samples, accepted); r != nil {
@@ -144,7 +144,7 @@ func (s *State) checkCommit(c *Commit) (space string, r *Refused) {
 		return "", r
 	}
 	for i := range c.Packs {
-		if r := s.admit("packs["+strconv.Itoa(i)+"]", &c.Packs[i]); r != nil {
+		if r := s.admitObject("packs["+strconv.Itoa(i)+"]", &c.Packs[i]); r != nil {
 			return "", r
 		}
 	}
@@ -153,17 +153,17 @@ func (s *State) checkCommit(c *Commit) (space string, r *Refused) {
 
 // checkPart rejects a part unless the deliveries' rows cover it exactly. The part must be present if and only if there
 // are rows.
-func (s *State) checkPart(field string, part *loop.Object, rows []run) *Refused {
+func (s *State) checkPart(field string, part *loop.Object, rows []rowRange) *Refused {
 	if part == nil {
-		return covers(field, rows, 0)
+		return checkCoverage(field, rows, 0)
 	}
 	if part.Rows == 0 {
 		return refused(Invalid, field, "a part without rows")
 	}
-	if r := s.admit(field, part); r != nil {
+	if r := s.admitObject(field, part); r != nil {
 		return r
 	}
-	return covers(field, rows, part.Rows)
+	return checkCoverage(field, rows, part.Rows)
 }
 
 // Judge returns how the named sample would be classified if it were committed now (I5).
@@ -178,14 +178,14 @@ func (s *State) Judge(campaign string, name loop.Name) Judgement {
 // JudgeUnit counts how the samples of a unit would be classified if they were committed now. A unit without a fresh
 // sample need not be generated or gated.
 func (s *State) JudgeUnit(u loop.Unit) loop.Standing {
-	var standing loop.Standing
+	var status loop.Standing
 	for i := range u.Count {
-		countStanding(&standing, s.Judge(u.Campaign, u.Name(i)))
+		countJudgement(&status, s.Judge(u.Campaign, u.Name(i)))
 	}
-	return standing
+	return status
 }
 
-func countStanding(s *loop.Standing, j Judgement) {
+func countJudgement(s *loop.Standing, j Judgement) {
 	switch j {
 	case JudgedFresh:
 		s.Fresh++

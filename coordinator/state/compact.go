@@ -19,15 +19,15 @@ func (s *State) compact(c *Compact) Event {
 	if event.Duplicate {
 		return event
 	}
-	gone := make(map[uint64]bool, len(inputs))
+	replaced := make(map[uint64]bool, len(inputs))
 	for i := range inputs {
-		gone[inputs[i].Reference] = true
+		replaced[inputs[i].Reference] = true
 		delete(s.void, inputs[i].Reference)
 		s.unreference(inputs[i].Part.Object.Key)
 	}
-	s.removeChanges(func(c *loop.Change) bool { return gone[c.Sequence] || c.Void != nil && gone[c.Void.Reference] })
+	s.removeChanges(func(c *loop.Change) bool { return replaced[c.Sequence] || c.Void != nil && replaced[c.Void.Reference] })
 	first, last := &inputs[0], &inputs[len(inputs)-1]
-	event.Sequence = s.add(loop.Change{Replace: &loop.Replace{First: first.First, Last: last.Last,
+	event.Sequence = s.addChange(loop.Change{Replace: &loop.Replace{First: first.First, Last: last.Last,
 		Part: loop.Part{Kind: first.Part.Kind, Space: first.Part.Space, Object: c.Part}}})
 	return event
 }
@@ -42,9 +42,9 @@ func (s *State) checkCompact(c *Compact) (inputs []loop.Added, event Compacted, 
 	rows := int64(0)
 	for i := range c.Inputs {
 		input, field := &c.Inputs[i], "inputs["+strconv.Itoa(i)+"]"
-		change, ok := s.find(input.Reference)
+		change, ok := s.findChange(input.Reference)
 		if !ok {
-			if sequence, ok := s.replaced(c); ok {
+			if sequence, ok := s.findReplacement(c); ok {
 				return nil, Compacted{Sequence: sequence, Duplicate: true}, nil
 			}
 			return nil, event, refused(Stale, field, "change %d is not in the catalogue", input.Reference)
@@ -52,10 +52,10 @@ func (s *State) checkCompact(c *Compact) (inputs []loop.Added, event Compacted, 
 		if partOf(change) == nil {
 			return nil, event, refused(Invalid, field, "change %d added no part", input.Reference)
 		}
-		if !s.voids(input.Reference, input.Void) && !fault.Planted("compact what has changed") {
+		if !s.voidRowsEqual(input.Reference, input.Void) && !fault.Planted("compact what has changed") {
 			return nil, event, refused(Stale, field+".void", "other rows of change %d are void by now", input.Reference)
 		}
-		added := s.added(change)
+		added := s.describePart(change)
 		if i == 0 {
 			all = s.partsOf(added.Part.Kind, added.Part.Space)
 		}
@@ -65,18 +65,18 @@ func (s *State) checkCompact(c *Compact) (inputs []loop.Added, event Compacted, 
 	if len(inputs) == 1 && len(inputs[0].Part.Void) == 0 && !c.Forwards {
 		return nil, event, refused(Invalid, "inputs", "one part alone, of which no row is void")
 	}
-	at := slices.IndexFunc(all, func(a *loop.Change) bool { return a.Sequence == inputs[0].Reference })
-	if len(all)-at < len(inputs) || !slices.EqualFunc(inputs, all[at:at+len(inputs)], func(a loop.Added, b *loop.Change) bool { return a.Reference == b.Sequence }) {
+	start := slices.IndexFunc(all, func(a *loop.Change) bool { return a.Sequence == inputs[0].Reference })
+	if len(all)-start < len(inputs) || !slices.EqualFunc(inputs, all[start:start+len(inputs)], func(a loop.Added, b *loop.Change) bool { return a.Reference == b.Sequence }) {
 		return nil, event, refused(Invalid, "inputs", "they are not parts of one kind and space that stand one after another")
 	}
 	if rows == 0 || rows != c.Part.Rows && !fault.Planted("compact what has changed") {
 		return nil, event, refused(Invalid, "part", "%d rows, but %d count in what it replaces", c.Part.Rows, rows)
 	}
-	return inputs, event, s.admit("part", &c.Part)
+	return inputs, event, s.admitObject("part", &c.Part)
 }
 
-// voids reports whether rows is exactly the set of void rows of a part.
-func (s *State) voids(reference uint64, rows Indices) bool {
+// voidRowsEqual reports whether rows is exactly the set of void rows of a part.
+func (s *State) voidRowsEqual(reference uint64, rows Indices) bool {
 	void := s.void[reference]
 	if void == nil {
 		return rows.Count() == 0
@@ -92,12 +92,12 @@ func (s *State) voids(reference uint64, rows Indices) bool {
 	return true
 }
 
-// replaced returns the sequence of the change that has already applied c, if any.
-func (s *State) replaced(c *Compact) (sequence uint64, ok bool) {
-	for piece := range s.changes.pieces(s.after(c.Inputs[len(c.Inputs)-1].Reference)) {
-		for i := range piece {
-			if r := piece[i].Replace; r != nil && r.Part.Object.Digest == c.Part.Digest {
-				return piece[i].Sequence, true
+// findReplacement returns the sequence of the change that has already applied c, if any.
+func (s *State) findReplacement(c *Compact) (sequence uint64, ok bool) {
+	for chunk := range s.changes.slicesFrom(s.positionAfter(c.Inputs[len(c.Inputs)-1].Reference)) {
+		for i := range chunk {
+			if r := chunk[i].Replace; r != nil && r.Part.Object.Digest == c.Part.Digest {
+				return chunk[i].Sequence, true
 			}
 		}
 	}
@@ -107,26 +107,26 @@ func (s *State) replaced(c *Compact) (sequence uint64, ok bool) {
 // Parts returns the catalogue's parts of a kind and space, in the order in which their rows arrived.
 func (s *State) Parts(kind loop.PartKind, space string) (all []loop.Added) {
 	for _, c := range s.partsOf(kind, space) {
-		all = append(all, s.added(c))
+		all = append(all, s.describePart(c))
 	}
 	return all
 }
 
 // partsOf returns the changes that added the parts of a kind and space, in the order in which their rows arrived.
 func (s *State) partsOf(kind loop.PartKind, space string) (all []*loop.Change) {
-	for piece := range s.changes.pieces(0) {
-		for i := range piece {
-			if part := partOf(&piece[i]); part != nil && part.Kind == kind && part.Space == space {
-				all = append(all, &piece[i])
+	for chunk := range s.changes.slicesFrom(0) {
+		for i := range chunk {
+			if part := partOf(&chunk[i]); part != nil && part.Kind == kind && part.Space == space {
+				all = append(all, &chunk[i])
 			}
 		}
 	}
-	slices.SortFunc(all, func(a, b *loop.Change) int { return cmp.Compare(firstOf(a), firstOf(b)) })
+	slices.SortFunc(all, func(a, b *loop.Change) int { return cmp.Compare(firstSequence(a), firstSequence(b)) })
 	return all
 }
 
-// firstOf returns the sequence at which the earliest rows of a part arrived.
-func firstOf(c *loop.Change) uint64 {
+// firstSequence returns the sequence at which the earliest rows of a part arrived.
+func firstSequence(c *loop.Change) uint64 {
 	if c.Replace != nil {
 		return c.Replace.First
 	}
@@ -152,31 +152,31 @@ type PartSummary struct {
 
 // PartLists returns all parts of the catalogue, grouped by kind and space.
 func (s *State) PartLists() (all []PartList) {
-	type at struct {
+	type listKey struct {
 		kind  loop.PartKind
 		space string
 	}
-	places, voids := map[at]int{}, map[uint64]int{}
-	for piece := range s.changes.pieces(0) {
-		for i := range piece {
-			part := partOf(&piece[i])
-			if v := piece[i].Void; v != nil {
+	positions, voids := map[listKey]int{}, map[uint64]int{}
+	for chunk := range s.changes.slicesFrom(0) {
+		for i := range chunk {
+			part := partOf(&chunk[i])
+			if v := chunk[i].Void; v != nil {
 				voids[v.Reference]++
 			}
 			if part == nil {
 				continue
 			}
-			place, ok := places[at{part.Kind, part.Space}]
+			position, ok := positions[listKey{part.Kind, part.Space}]
 			if !ok {
-				place = len(all)
-				places[at{part.Kind, part.Space}] = place
+				position = len(all)
+				positions[listKey{part.Kind, part.Space}] = position
 				all = append(all, PartList{Kind: part.Kind, Space: part.Space})
 			}
-			summary := PartSummary{Reference: piece[i].Sequence, Rows: part.Object.Rows, first: firstOf(&piece[i])}
-			if void := s.void[piece[i].Sequence]; void != nil {
+			summary := PartSummary{Reference: chunk[i].Sequence, Rows: part.Object.Rows, first: firstSequence(&chunk[i])}
+			if void := s.void[chunk[i].Sequence]; void != nil {
 				summary.Rows -= int64(void.GetCardinality())
 			}
-			all[place].Parts = append(all[place].Parts, summary)
+			all[position].Parts = append(all[position].Parts, summary)
 		}
 	}
 	for i := range all {

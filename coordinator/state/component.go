@@ -21,11 +21,11 @@ type component struct {
 	// attempts holds the open and committed indices whose current attempt is not 0. Committed indices must keep their
 	// attempt, or a retried commit could revive a revoked sample.
 	attempts attempts
-	// spared is the number of each index's attempts that do not count towards the limit, because they were refunded
+	// refunded is the number of each index's attempts that do not count towards the limit, because they were refunded
 	// (C4).
-	spared attempts
+	refunded attempts
 	// reasons groups the abandoned indices by reason, in order of first occurrence.
-	reasons []abandonIndices
+	reasons []abandonedGroup
 	// rejected counts the attempts that a gate rejected.
 	rejected uint64
 
@@ -41,8 +41,8 @@ type attemptIndices struct {
 	indices set
 }
 
-// of returns the attempt number of an index, or 0.
-func (a attempts) of(index uint64) int {
+// get returns the attempt number of an index, or 0.
+func (a attempts) get(index uint64) int {
 	for i := range a {
 		if a[i].indices.contains(index) {
 			return a[i].attempt
@@ -73,16 +73,16 @@ func (a *attempts) find(attempt int) (int, bool) {
 	return slices.BinarySearchFunc(*a, attempt, func(a attemptIndices, attempt int) int { return a.attempt - attempt })
 }
 
-// share returns a copy-on-write copy for a new generation.
-func (a attempts) share(generation uint64) attempts {
-	own := slices.Clone(a)
-	for i := range own {
-		own[i].indices = a[i].indices.share(generation)
+// cowCopy returns a copy-on-write copy for a new generation.
+func (a attempts) cowCopy(generation uint64) attempts {
+	clone := slices.Clone(a)
+	for i := range clone {
+		clone[i].indices = a[i].indices.cowCopy(generation)
 	}
-	return own
+	return clone
 }
 
-type abandonIndices struct {
+type abandonedGroup struct {
 	gate, reason string
 	indices      set
 }
@@ -104,17 +104,17 @@ func newComponent(generation uint64, c *loop.Component, reserve uint64) *compone
 	return k
 }
 
-// share returns a copy-on-write copy for a new generation. k must not be modified afterwards.
-func (k *component) share(generation uint64) *component {
-	own := *k
-	own.generation = generation
-	own.committed, own.abandoned, own.open = k.committed.share(generation), k.abandoned.share(generation), k.open.share(generation)
-	own.attempts, own.spared = k.attempts.share(generation), k.spared.share(generation)
-	own.reasons = slices.Clone(k.reasons)
-	for i := range own.reasons {
-		own.reasons[i].indices = k.reasons[i].indices.share(generation)
+// cowCopy returns a copy-on-write copy for a new generation. k must not be modified afterwards.
+func (k *component) cowCopy(generation uint64) *component {
+	clone := *k
+	clone.generation = generation
+	clone.committed, clone.abandoned, clone.open = k.committed.cowCopy(generation), k.abandoned.cowCopy(generation), k.open.cowCopy(generation)
+	clone.attempts, clone.refunded = k.attempts.cowCopy(generation), k.refunded.cowCopy(generation)
+	clone.reasons = slices.Clone(k.reasons)
+	for i := range clone.reasons {
+		clone.reasons[i].indices = k.reasons[i].indices.cowCopy(generation)
 	}
-	return &own
+	return &clone
 }
 
 // reserve raises reserved to the absolute value extension. reserved never decreases and never exceeds the quota (C2).
@@ -128,7 +128,7 @@ func (k *component) reserve(extension uint64) {
 }
 
 // attempt returns the current attempt of an index.
-func (k *component) attempt(index uint64) int { return k.attempts.of(index) }
+func (k *component) attempt(index uint64) int { return k.attempts.get(index) }
 
 // setAttempt moves an index from one attempt to another.
 func (k *component) setAttempt(index uint64, from, to int) {
@@ -174,7 +174,7 @@ func (k *component) commit(index uint64) {
 
 // reject moves a rejected fresh sample to its next attempt, or abandons it after the last one (C4).
 func (k *component) reject(index uint64, attempt, maxAttempts int, gate, reason string) {
-	if attempt+1 >= maxAttempts+k.spared.of(index) {
+	if attempt+1 >= maxAttempts+k.refunded.get(index) {
 		k.rejectLast(index, attempt, gate, reason)
 		return
 	}
@@ -182,11 +182,12 @@ func (k *component) reject(index uint64, attempt, maxAttempts int, gate, reason 
 	k.setAttempt(index, attempt, attempt+1)
 }
 
-// spare moves a rejected fresh sample to its next attempt, and sets how many of its attempts do not count (C4).
-func (k *component) spare(index uint64, attempt, spared int) {
+// rejectRefunding moves a rejected fresh sample to its next attempt, and sets how many of its attempts do not count
+// (C4).
+func (k *component) rejectRefunding(index uint64, attempt, refunded int) {
 	k.rejected++
 	k.setAttempt(index, attempt, attempt+1)
-	k.spared.move(k.generation, index, k.spared.of(index), spared)
+	k.refunded.move(k.generation, index, k.refunded.get(index), refunded)
 }
 
 // skip moves a sample to its next attempt if it is fresh. The skipped attempt does not count towards the limit (C35).
@@ -197,7 +198,7 @@ func (k *component) skip(index uint64, attempt int) {
 		k.abandon(index, "erased at the last attempt")
 	default:
 		k.setAttempt(index, attempt, attempt+1)
-		k.spared.move(k.generation, index, k.spared.of(index), k.spared.of(index)+1)
+		k.refunded.move(k.generation, index, k.refunded.get(index), k.refunded.get(index)+1)
 	}
 }
 
@@ -220,7 +221,7 @@ func (k *component) abandonedFor(gate, reason string) *set {
 			}
 		}
 		if len(k.reasons) < maxReasons || pass > 0 {
-			k.reasons = append(k.reasons, abandonIndices{gate, reason, set{generation: k.generation}})
+			k.reasons = append(k.reasons, abandonedGroup{gate, reason, set{generation: k.generation}})
 			return &k.reasons[len(k.reasons)-1].indices
 		}
 		gate, reason = "", otherReasons
@@ -271,7 +272,7 @@ func (k *component) counts() Counts {
 	c := Counts{Quota: k.quota, Committed: k.committed.count, Abandoned: k.abandoned.count, Rejected: k.rejected}
 	c.Pending = c.Quota - c.Committed - c.Abandoned
 	for i := range k.attempts {
-		c.Replaced += k.attempts[i].indices.common(&k.committed)
+		c.Replaced += k.attempts[i].indices.intersectionCount(&k.committed)
 	}
 	return c
 }
@@ -290,7 +291,7 @@ func (c *Counts) add(d Counts) {
 // permanently.
 func (k *component) check() {
 	sum := k.open.count + k.committed.count + k.abandoned.count
-	disjoint := k.open.common(&k.committed) == 0 && k.open.common(&k.abandoned) == 0 && k.committed.common(&k.abandoned) == 0
+	disjoint := k.open.intersectionCount(&k.committed) == 0 && k.open.intersectionCount(&k.abandoned) == 0 && k.committed.intersectionCount(&k.abandoned) == 0
 	invariant(disjoint && k.reserved <= k.quota && sum == k.reserved, "%s component %d: %d of %d reserved, but %d accounted for",
 		k.domain, k.number, k.reserved, k.quota, sum)
 }

@@ -47,9 +47,9 @@ func (s *State) putSpace(c *PutSpace) Event {
 	if c.Next != 0 && c.Next != space.Version {
 		return *refused(Stale, "version", "the next version of space %q is %d, not %d", space.Name, space.Version, c.Next)
 	}
-	s.accept()
-	s.spaces[space.Name] = append(versions, SpaceVersion{Space: &space, Document: c.Document, At: s.last, Author: c.Author, Reason: c.Reason})
-	s.add(loop.Change{Space: &space})
+	s.beginWrite()
+	s.spaces[space.Name] = append(versions, SpaceVersion{Space: &space, Document: c.Document, At: s.logTime, Author: c.Author, Reason: c.Reason})
+	s.addChange(loop.Change{Space: &space})
 	return SpacePut{Name: space.Name, Version: space.Version, Created: true}
 }
 
@@ -81,8 +81,8 @@ func (s *State) putPolicy(c *PutPolicy) Event {
 	if c.Next != 0 && c.Next != policy.Version {
 		return *refused(Stale, "version", "the next version of policy %q is %d, not %d", policy.Name, policy.Version, c.Next)
 	}
-	s.accept()
-	s.policies[policy.Name] = append(versions, PolicyVersion{Policy: &policy, Document: c.Document, At: s.last, Author: c.Author, Reason: c.Reason, Canary: c.Canary})
+	s.beginWrite()
+	s.policies[policy.Name] = append(versions, PolicyVersion{Policy: &policy, Document: c.Document, At: s.logTime, Author: c.Author, Reason: c.Reason, Canary: c.Canary})
 	return PolicyPut{Name: policy.Name, Version: policy.Version, Created: true}
 }
 
@@ -102,7 +102,7 @@ func checkCanary(share uint32, version int) *Refused {
 
 // Canary returns the latest version of a policy if that version is a canary.
 func (s *State) Canary(policy string) (PolicyVersion, bool) {
-	if v, ok := pick(s.policies[policy], 0); ok && v.Canary > 0 {
+	if v, ok := versionAt(s.policies[policy], 0); ok && v.Canary > 0 {
 		return v, true
 	}
 	return PolicyVersion{}, false
@@ -110,7 +110,7 @@ func (s *State) Canary(policy string) (PolicyVersion, bool) {
 
 // canary returns the policy version that a campaign runs as a canary alongside its own, or 0.
 func (s *State) canary(c *campaign) int {
-	if v, ok := s.Canary(c.loop.Policy); ok && v.Policy.Version != c.policyVersion && c.loop.TriesCanaries() {
+	if v, ok := s.Canary(c.spec.Policy); ok && v.Policy.Version != c.policyVersion && c.spec.TriesCanaries() {
 		return v.Policy.Version
 	}
 	return 0
@@ -125,12 +125,12 @@ func (s *State) registerGenerator(c *RegisterGenerator) Event {
 	if g.Version == "" || len(g.Version) > maxVersionLength {
 		return *refused(Invalid, "generator.version", "%d bytes; 1 to %d are allowed", len(g.Version), maxVersionLength)
 	}
-	for _, known := range s.generators[g.Name] {
-		if known.Version != g.Version {
+	for _, existing := range s.generators[g.Name] {
+		if existing.Version != g.Version {
 			continue
 		}
-		if known != g {
-			return *refused(Conflict, "generator.deterministic", "%s@%s is registered with deterministic=%v", g.Name, g.Version, known.Deterministic).
+		if existing != g {
+			return *refused(Conflict, "generator.deterministic", "%s@%s is registered with deterministic=%v", g.Name, g.Version, existing.Deterministic).
 				remedy("give what behaves otherwise another version")
 		}
 		return GeneratorRegistered{Generator: g}
@@ -144,22 +144,22 @@ const maxVersionLength = 128
 
 // Space returns a version of a space; version 0 is the latest.
 func (s *State) Space(name string, version int) (SpaceVersion, bool) {
-	return pick(s.spaces[name], version)
+	return versionAt(s.spaces[name], version)
 }
 
 // Spaces returns the latest version of every space, sorted by name.
-func (s *State) Spaces() []SpaceVersion { return latest(s.spaces) }
+func (s *State) Spaces() []SpaceVersion { return latestVersions(s.spaces) }
 
 // Policy returns a version of a policy. Version 0 selects the stable version: the latest that is not a canary.
 func (s *State) Policy(name string, version int) (PolicyVersion, bool) {
 	if version == 0 {
-		return stable(s.policies[name])
+		return stableVersion(s.policies[name])
 	}
-	return pick(s.policies[name], version)
+	return versionAt(s.policies[name], version)
 }
 
-// stable returns the latest version that is not a canary. The first version never is one.
-func stable(versions []PolicyVersion) (PolicyVersion, bool) {
+// stableVersion returns the latest version that is not a canary. The first version never is one.
+func stableVersion(versions []PolicyVersion) (PolicyVersion, bool) {
 	for _, v := range slices.Backward(versions) {
 		if v.Canary == 0 {
 			return v, true
@@ -175,7 +175,7 @@ func (s *State) PolicyVersions(name string) []PolicyVersion { return slices.Clon
 func (s *State) Policies() []PolicyVersion {
 	all := make([]PolicyVersion, 0, len(s.policies))
 	for _, name := range slices.Sorted(maps.Keys(s.policies)) {
-		v, _ := stable(s.policies[name])
+		v, _ := stableVersion(s.policies[name])
 		all = append(all, v)
 	}
 	return all
@@ -190,18 +190,18 @@ func (s *State) Generators() []loop.Generator {
 	return all
 }
 
-func pick[T any](versions []T, version int) (T, bool) {
+func versionAt[T any](versions []T, version int) (T, bool) {
 	if version == 0 {
 		version = len(versions)
 	}
 	if version < 1 || version > len(versions) {
-		var none T
-		return none, false
+		var zero T
+		return zero, false
 	}
 	return versions[version-1], true
 }
 
-func latest[T any](named map[string][]T) []T {
+func latestVersions[T any](named map[string][]T) []T {
 	all := make([]T, 0, len(named))
 	for _, name := range slices.Sorted(maps.Keys(named)) {
 		versions := named[name]
@@ -236,7 +236,7 @@ func (s *State) registerClasses(c *RegisterClasses) Event {
 		return *refused(Conflict, "classes", "space %q would have more than %d classes, or a class more than %d keypoints", c.Space, loop.MaxObjectClasses, loop.MaxKeypoints)
 	}
 	if changed {
-		s.accept()
+		s.beginWrite()
 		s.classes[c.Space] = all
 	}
 	return ClassesRegistered{all}

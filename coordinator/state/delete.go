@@ -43,12 +43,12 @@ type Delete struct {
 	Reason string       `cbor:"5,keyasint"`
 	// Version is the dataset version to delete; 0 deletes all.
 	Version int `cbor:"6,keyasint,omitempty"`
-	// Rows are the rows that go with what is deleted. The proposer has looked them up in the view.
+	// Rows are the rows that are deleted with the resource. The proposer has looked them up in the view.
 	Rows []DeletedRows `cbor:"7,keyasint,omitempty"`
-	// Samples and Bytes are the number and size of the samples whose bytes go, as the proposer counted them.
+	// Samples and Bytes are the number and size of the samples whose bytes are deleted, as the proposer counted them.
 	Samples uint64 `cbor:"8,keyasint,omitempty"`
 	Bytes   uint64 `cbor:"9,keyasint,omitempty"`
-	// Published is [State.PublishedVersions] at the lookup. A later version may hold what the lookup missed.
+	// Published is [State.PublishedVersions] at the lookup. A later version may hold samples that the lookup missed.
 	Published int `cbor:"10,keyasint,omitempty"`
 	// Withdraw, Erased, Addresses and Kept describe erased samples: their names, their rows in manifests, their bytes,
 	// and the packs of rejected samples that hold one of them.
@@ -191,14 +191,14 @@ func (s *State) delete(c *Delete) Event {
 	}
 	// Equal bytes that are put from now on get other keys, which this deletion does not affect.
 	s.epoch++
-	d.Sequence = s.add(loop.Change{Deleted: &change})
+	d.Sequence = s.addChange(loop.Change{Deleted: &change})
 	s.retention.record(d)
 	return Deleted{Deletion: d}
 }
 
 // CheckDelete validates a command without applying it, and returns the record that it would leave.
 func (s *State) CheckDelete(c *Delete) (d Deletion, r *Refused) {
-	d = Deletion{Number: len(s.retention.deletions) + 1, At: s.last, ID: c.ID, Kind: c.Kind, Name: c.Name, Author: c.Author, Reason: c.Reason, Samples: c.Samples, Bytes: c.Bytes}
+	d = Deletion{Number: len(s.retention.deletions) + 1, At: s.logTime, ID: c.ID, Kind: c.Kind, Name: c.Name, Author: c.Author, Reason: c.Reason, Samples: c.Samples, Bytes: c.Bytes}
 	switch r := checkAuthorAndReason(c.Author, c.Reason); {
 	case r != nil:
 		return d, r
@@ -251,7 +251,7 @@ func (s *State) checkRows(all []DeletedRows, d *Deletion) (samples uint64, _ *Re
 	counts, seen := map[counter]uint64{}, map[uint64]*set{}
 	for i := range all {
 		x, field := &all[i], "rows["+strconv.Itoa(i)+"]"
-		change, ok := s.find(x.Reference)
+		change, ok := s.findChange(x.Reference)
 		if !ok || partOf(change) == nil {
 			return 0, refused(Stale, field, "change %d is not a part of the catalogue", x.Reference)
 		}
@@ -259,7 +259,7 @@ func (s *State) checkRows(all []DeletedRows, d *Deletion) (samples uint64, _ *Re
 			seen[x.Reference] = new(set)
 		}
 		part, n := partOf(change), x.Rows.Count()
-		if n == 0 || x.Rows.set.end() > uint64(part.Object.Rows) || seen[x.Reference].common(&x.Rows.set) > 0 {
+		if n == 0 || x.Rows.set.end() > uint64(part.Object.Rows) || seen[x.Reference].intersectionCount(&x.Rows.set) > 0 {
 			return 0, refused(Invalid, field, "the rows are missing, repeated, or not in the part")
 		}
 		seen[x.Reference].merge(&x.Rows.set)
@@ -272,10 +272,10 @@ func (s *State) checkRows(all []DeletedRows, d *Deletion) (samples uint64, _ *Re
 		case loop.ObservationParts:
 			d.Rows += n
 		case loop.OutcomeParts, loop.ScoreParts:
-			of := counter{x.Model, part.Kind == loop.ScoreParts}
+			key := counter{x.Model, part.Kind == loop.ScoreParts}
 			v, _ := s.Model(x.Model.Line, x.Model.Version)
-			if counts[of] += n; counts[of] > *v.count(of.scores) {
-				return 0, refused(Invalid, field, "%s has only %d %s", x.Model, *v.count(of.scores), part.Kind)
+			if counts[key] += n; counts[key] > *v.count(key.scores) {
+				return 0, refused(Invalid, field, "%s has only %d %s", x.Model, *v.count(key.scores), part.Kind)
 			}
 			if d.Rows += n; !slices.Contains(d.Models, x.Model) {
 				d.Models = append(d.Models, x.Model)
@@ -290,17 +290,17 @@ func (s *State) checkRows(all []DeletedRows, d *Deletion) (samples uint64, _ *Re
 
 // evidenceOf returns the keys of the evidence objects that count outcomes of the model versions, sorted.
 func (s *State) evidenceOf(models []ModelName) (keys []string) {
-	note := func(key string, counted []loop.EvidenceModel) {
+	collect := func(key string, counted []loop.EvidenceModel) {
 		if key != "" && s.References(key) && countsAny(counted, models) {
 			keys = append(keys, key)
 		}
 	}
 	for _, c := range s.campaigns {
 		for _, r := range c.rounds {
-			note(r.decided.EvidenceKey, r.decided.Models)
+			collect(r.decided.EvidenceKey, r.decided.Models)
 		}
 		for i := range c.proposals {
-			note(c.proposals[i].EvidenceKey, c.proposals[i].Models)
+			collect(c.proposals[i].EvidenceKey, c.proposals[i].Models)
 		}
 	}
 	slices.Sort(keys)
@@ -316,9 +316,9 @@ func (s *State) voidRows(all []DeletedRows) {
 	byPart := map[uint64]*set{}
 	for i := range all {
 		x := &all[i]
-		change, _ := s.find(x.Reference)
+		change, _ := s.findChange(x.Reference)
 		if kind := partOf(change).Kind; kind == loop.OutcomeParts || kind == loop.ScoreParts {
-			*s.ownVersion(x.Model.Line, x.Model.Version).count(kind == loop.ScoreParts) -= x.Rows.Count()
+			*s.mutableVersion(x.Model.Line, x.Model.Version).count(kind == loop.ScoreParts) -= x.Rows.Count()
 		}
 		if byPart[x.Reference] == nil {
 			byPart[x.Reference] = new(set)
@@ -328,10 +328,10 @@ func (s *State) voidRows(all []DeletedRows) {
 	var emptied []uint64
 	for _, reference := range slices.Sorted(maps.Keys(byPart)) {
 		rows := byPart[reference].bitmap()
-		if change, _ := s.find(reference); rows.GetCardinality() >= s.liveRows(change) {
+		if change, _ := s.findChange(reference); rows.GetCardinality() >= s.liveRows(change) {
 			emptied = append(emptied, reference) // a list of its rows might be huge
 		} else {
-			s.add(loop.Change{Void: &loop.Void{Reference: reference, Rows: rows.ToArray()}})
+			s.addChange(loop.Change{Void: &loop.Void{Reference: reference, Rows: rows.ToArray()}})
 		}
 	}
 	s.dropParts(emptied)
@@ -346,7 +346,7 @@ func (s *State) checkErase(c *Delete, d *Deletion) *Refused {
 	}
 	for i, x := range c.Erased {
 		v, ok := s.Dataset(x.Dataset.Name, x.Dataset.Version)
-		if !ok || slices.ContainsFunc(v.Erasures, func(e Erasure) bool { return e.Rows.set.common(&x.Rows.set) > 0 }) {
+		if !ok || slices.ContainsFunc(v.Erasures, func(e Erasure) bool { return e.Rows.set.intersectionCount(&x.Rows.set) > 0 }) {
 			return refused(Stale, "erased", "%s was deleted or erased meanwhile", x.Dataset)
 		}
 		if v.Version != x.Dataset.Version || x.Rows.Count() == 0 || x.Rows.set.end() > v.Samples || i > 0 && compareDatasets(c.Erased[i-1].Dataset, x.Dataset) >= 0 {
@@ -385,13 +385,13 @@ func (s *State) erase(c *Delete, d *Deletion) {
 	for _, x := range c.Erased {
 		versions := slices.Clone(s.datasets[x.Dataset.Name]) // copy-on-write, as in advise
 		i := slices.IndexFunc(versions, func(v *DatasetVersion) bool { return v.Version == x.Dataset.Version })
-		own := *versions[i]
-		own.Erasures = append(slices.Clip(own.Erasures), Erasure{d.Number, c.Reason, x.Rows})
-		versions[i], s.datasets[x.Dataset.Name] = &own, versions
+		clone := *versions[i]
+		clone.Erasures = append(slices.Clip(clone.Erasures), Erasure{d.Number, c.Reason, x.Rows})
+		versions[i], s.datasets[x.Dataset.Name] = &clone, versions
 	}
 	for _, x := range c.Unjudged {
 		u := x.Unit
-		k := s.ownComponent(u.Campaign, u.Round, u.Domain, u.Component)
+		k := s.mutableComponent(u.Campaign, u.Round, u.Domain, u.Component)
 		for i := range u.Count {
 			k.skip(u.Name(i).Index, u.Attempt)
 		}
@@ -405,7 +405,7 @@ func (s *State) erase(c *Delete, d *Deletion) {
 	for _, name := range slices.Sorted(maps.Keys(s.campaigns)) {
 		s.dropKept(name, func(key string) bool { return slices.Contains(c.Kept, key) })
 		if slices.Contains(c.Quoting, name) {
-			s.ownCampaign(name).eraseReasons()
+			s.mutableCampaign(name).eraseReasons()
 		}
 	}
 }
@@ -424,10 +424,10 @@ func (c *campaign) eraseReasons() {
 	}
 	for n := range c.rounds {
 		for i := range c.rounds[n].components {
-			k := c.ownRound(n + 1).own(i)
-			before := k.reasons
+			k := c.mutableRound(n + 1).mutableComponent(i)
+			reasons := k.reasons
 			k.reasons = nil
-			for _, x := range before {
+			for _, x := range reasons {
 				if x.gate != "" {
 					x.reason = erasedReason
 				}
@@ -458,10 +458,10 @@ func (s *State) checkUnseal(name string, d *Deletion) *Refused {
 }
 
 func (s *State) unseal(m ModelName) {
-	v := s.ownVersion(m.Line, m.Version)
+	v := s.mutableVersion(m.Line, m.Version)
 	v.Sealed, v.At, v.Sequence, v.Partial = false, 0, 0, nil
 	line := s.models[m.Line]
-	line.sealed = slices.DeleteFunc(line.sealed, func(i int) bool { return i == line.at[m.Version] })
+	line.sealed = slices.DeleteFunc(line.sealed, func(i int) bool { return i == line.positions[m.Version] })
 }
 
 // checkEvidence rejects a round whose evidence was read before one of its model versions lost rows or its seal.

@@ -10,24 +10,24 @@ import (
 )
 
 func (s *State) checkDeleteDataset(c *Delete, d *Deletion) *Refused {
-	var doomed []*DatasetVersion
+	var targets []*DatasetVersion
 	for _, v := range s.datasets[c.Name] {
 		if c.Version == 0 || v.Version == c.Version {
-			doomed, d.External = append(doomed, v), v.Import != nil
+			targets, d.External = append(targets, v), v.Import != nil
 		}
 	}
-	if len(doomed) == 0 {
+	if len(targets) == 0 {
 		return s.NoDataset(c.Name, c.Version)
 	}
 	if c.Version != 0 {
 		d.Name = DatasetName{c.Name, c.Version}.String()
 	}
-	if r := s.checkUnused(doomed, "", d); r != nil {
+	if r := s.checkUnused(targets, "", d); r != nil {
 		return r
 	}
 	// The leader would publish the last round's version again.
-	last := doomed[len(doomed)-1]
-	if of := s.campaigns[last.Campaign]; of != nil && isRoundSet(last) && last.Version == len(of.rounds) {
+	last := targets[len(targets)-1]
+	if publisher := s.campaigns[last.Campaign]; publisher != nil && isRoundSet(last) && last.Version == len(publisher.rounds) {
 		return refused(Conflict, "dataset", "%s@%d is the last version of campaign %q, whose samples it holds", last.Name, last.Version, last.Campaign).
 			remedy("delete the campaign with all its samples: hone campaign delete " + last.Campaign)
 	}
@@ -44,7 +44,7 @@ func isRoundSet(v *DatasetVersion) bool {
 
 // finished reports whether the leader has no samples left to generate or check for the campaign.
 func (c *campaign) finished() bool {
-	if now := c.state(); now == Running || now == Paused || c.deduplication.Due() {
+	if current := c.state(); current == Running || current == Paused || c.deduplication.Due() {
 		return false
 	}
 	return !slices.ContainsFunc(c.rounds, func(r *round) bool {
@@ -62,13 +62,13 @@ func (s *State) checkDeleteCampaign(name string, d *Deletion) *Refused {
 	case !c.finished():
 		return refused(Conflict, "campaign", "campaign %q is %s", name, c.state()).remedy("close it first: hone campaign close " + name)
 	}
-	var own []*DatasetVersion
+	var campaignVersions []*DatasetVersion
 	var subsets []string
 	for _, set := range s.Datasets() {
 		switch versions := s.datasets[set]; {
 		case versions[0].Campaign != name:
 		case slices.Contains(campaignSets(name), set):
-			own = append(own, versions...)
+			campaignVersions = append(campaignVersions, versions...)
 		default:
 			subsets = append(subsets, set)
 		}
@@ -77,18 +77,19 @@ func (s *State) checkDeleteCampaign(name string, d *Deletion) *Refused {
 		return refused(Conflict, "campaign", "the samples of campaign %q are also in dataset %s", name, strings.Join(subsets, ", ")).
 			remedy("delete that first: hone dataset delete " + subsets[0])
 	}
-	return s.checkUnused(own, name, d)
+	return s.checkUnused(campaignVersions, name, d)
 }
 
-// checkUnused lists the versions in d, and rejects their deletion if anything but the campaign except uses one.
+// checkUnused lists the versions in d, and rejects their deletion if one is in use. Uses by the campaign named except
+// do not count.
 func (s *State) checkUnused(versions []*DatasetVersion, except string, d *Deletion) *Refused {
 	var uses []string
-	named := map[string]bool{}
+	listed := map[string]bool{}
 	for _, v := range slices.Backward(versions) {
 		d.Datasets = append(d.Datasets, DatasetName{v.Name, v.Version})
 		for _, user := range s.usersOf(v, except) {
-			if !named[user] {
-				named[user], uses = true, append(uses, fmt.Sprintf("%s@%d is used by %s", v.Name, v.Version, user))
+			if !listed[user] {
+				listed[user], uses = true, append(uses, fmt.Sprintf("%s@%d is used by %s", v.Name, v.Version, user))
 			}
 		}
 	}
@@ -103,7 +104,7 @@ func (s *State) checkUnused(versions []*DatasetVersion, except string, d *Deleti
 func (s *State) usersOf(v *DatasetVersion, except string) (users []string) {
 	for _, name := range slices.Sorted(maps.Keys(s.campaigns)) {
 		c := s.campaigns[name]
-		use := func(how string) {
+		addUse := func(how string) {
 			switch owner := s.PrivateTo(CampaignKind, name); {
 			case name == except || c.finished():
 			case owner != "" && owner != s.PrivateTo(DatasetKind, v.Name):
@@ -113,15 +114,15 @@ func (s *State) usersOf(v *DatasetVersion, except string) (users []string) {
 			}
 		}
 		if v.Campaign == name && isRoundSet(v) {
-			use("it publishes the dataset")
+			addUse("it publishes the dataset")
 		}
-		for _, gate := range slices.Sorted(maps.Keys(c.loop.GateSetups)) {
-			if slices.ContainsFunc(slices.Collect(maps.Values(c.loop.GateSetups[gate].References)), func(r loop.Reference) bool { return r.Dataset == v.Name && r.Version == v.Version }) {
-				use("a reference of its gate " + gate)
+		for _, gate := range slices.Sorted(maps.Keys(c.spec.GateSetups)) {
+			if slices.ContainsFunc(slices.Collect(maps.Values(c.spec.GateSetups[gate].References)), func(r loop.Reference) bool { return r.Dataset == v.Name && r.Version == v.Version }) {
+				addUse("a reference of its gate " + gate)
 			}
 		}
-		if latest, _ := s.Dataset(v.Name, 0); latest.Version == v.Version && slices.ContainsFunc(c.loop.LearnFrom, func(l loop.LearnFrom) bool { return l.EvalSet == v.Name }) {
-			use("its evaluation set")
+		if latest, _ := s.Dataset(v.Name, 0); latest.Version == v.Version && slices.ContainsFunc(c.spec.LearnFrom, func(l loop.LearnFrom) bool { return l.EvalSet == v.Name }) {
+			addUse("its evaluation set")
 		}
 	}
 	for _, name := range s.Datasets() {
@@ -151,21 +152,21 @@ func (s *State) removeVersions(names []DatasetName) {
 // deliveries count as closed, and still meters their cost (C14).
 func (s *State) removeCampaign(name string) {
 	s.dropKept(name, func(string) bool { return true })
-	c := s.ownCampaign(name)
+	c := s.mutableCampaign(name)
 	for i := range c.proposals {
 		if key := c.proposals[i].EvidenceKey; key != "" {
 			s.unreference(key)
 		}
 	}
 	s.removeChanges(func(change *loop.Change) bool {
-		own := change.Round != nil && change.Round.Round.Campaign == name
-		if own && change.Round.EvidenceKey != "" {
+		ofCampaign := change.Round != nil && change.Round.Round.Campaign == name
+		if ofCampaign && change.Round.EvidenceKey != "" {
 			s.unreference(change.Round.EvidenceKey)
 		}
-		return own
+		return ofCampaign
 	})
-	c.rounds, c.proposals, c.review, c.streak, c.deduplication = nil, nil, reviewing{}, rejectionStreak{}, Deduplication{}
-	c.steered, c.deleted = Steered{To: Closed, At: s.last, Answers: c.steered.Answers + 1}, true
+	c.rounds, c.proposals, c.review, c.streak, c.deduplication = nil, nil, reviewState{}, rejectionStreak{}, Deduplication{}
+	c.steered, c.deleted = Steered{To: Closed, At: s.logTime, Answers: c.steered.Answers + 1}, true
 }
 
 // dropKept releases some of a campaign's packs of rejected samples.
@@ -173,7 +174,7 @@ func (s *State) dropKept(campaign string, drop func(key string) bool) {
 	if !slices.ContainsFunc(s.campaigns[campaign].review.kept, func(pack loop.Object) bool { return drop(pack.Key) }) {
 		return
 	}
-	review := &s.ownCampaign(campaign).review
+	review := &s.mutableCampaign(campaign).review
 	review.kept = slices.DeleteFunc(slices.Clone(review.kept), func(pack loop.Object) bool {
 		if drop(pack.Key) {
 			s.unreference(pack.Key)

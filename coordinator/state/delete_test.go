@@ -59,8 +59,8 @@ func TestEraseUnjudgedC35(t *testing.T) {
 		if got := s.JudgeUnit(unit("c", 1, 0, 0, 0, 4)); got != (loop.Standing{Duplicate: 1, Stale: 3}) {
 			t.Errorf("the erased unit is delivered again: %+v", got)
 		}
-		if k := s.component("c", 1, loop.Train, 0); k.open.count != 3 || k.attempt(1) != 3 || k.spared.of(1) != 3 {
-			t.Errorf("%d indices are open, at attempt %d, of which %d do not count", k.open.count, k.attempt(1), k.spared.of(1))
+		if k := s.component("c", 1, loop.Train, 0); k.open.count != 3 || k.attempt(1) != 3 || k.refunded.get(1) != 3 {
+			t.Errorf("%d indices are open, at attempt %d, of which %d do not count", k.open.count, k.attempt(1), k.refunded.get(1))
 		}
 	}
 }

@@ -16,7 +16,7 @@ type Copied = struct{ Row, From, Count int64 }
 // sample is fresh for the zero version.
 func (v *DatasetVersion) Difference(selection []Selected) (copies []Copied, fresh []Selected) {
 	var next Copied
-	add := func(count uint64) {
+	copyRows := func(count uint64) {
 		if last := len(copies) - 1; last >= 0 && copies[last].Row+copies[last].Count == next.Row && copies[last].From+copies[last].Count == next.From {
 			copies[last].Count += int64(count)
 		} else if count > 0 {
@@ -42,7 +42,7 @@ func (v *DatasetVersion) Difference(selection []Selected) (copies []Copied, fres
 		changed, from := old.without(kept), uint64(0)
 		changed.set.merge(&added.set)
 		for index := range changed.All() {
-			add(kept.set.between(from, index))
+			copyRows(kept.set.countBetween(from, index))
 			if from = index; added.Contains(index) {
 				next.Row++
 			}
@@ -50,7 +50,7 @@ func (v *DatasetVersion) Difference(selection []Selected) (copies []Copied, fres
 				next.From++
 			}
 		}
-		add(kept.set.between(from, kept.set.end()))
+		copyRows(kept.set.countBetween(from, kept.set.end()))
 	}
 	return copies, fresh
 }
@@ -70,7 +70,7 @@ func (v *DatasetVersion) Advised() iter.Seq2[uint64, loop.Name] {
 				row, from := end, uint64(0)
 				end += x.Indices.Count()
 				for index := range indicesAt(source.Advisory, x).All() {
-					row, from = row+x.Indices.set.between(from, index), index
+					row, from = row+x.Indices.set.countBetween(from, index), index
 					name := loop.Name{Domain: x.Domain, Round: x.Round, Component: x.Component, Index: index}
 					if len(v.Sources) > 0 { // see Source
 						name = loop.Name{Domain: x.Domain, Round: i + 1, Index: row - first}

@@ -40,7 +40,7 @@ func TestDifferenceRebuildsTheSelection(t *testing.T) {
 		}
 		for row, name := range next {
 			from, isCopy := copied[row]
-			if reusable := slices.Contains(old, name) && !slices.Contains(withdrawn, name); isCopy != reusable || isCopy == holds(fresh, name) || isCopy && old[from] != name {
+			if reusable := slices.Contains(old, name) && !slices.Contains(withdrawn, name); isCopy != reusable || isCopy == selectionContains(fresh, name) || isCopy && old[from] != name {
 				t.Fatalf("%s in row %d: copies %v", name.Key(), row, copies)
 			}
 		}

@@ -36,7 +36,7 @@
 // leaf, and the catalogue and the idempotency keys are append-only lists.
 //
 // Copy-on-write works by generation. Each snapshot starts a new generation, and a value is "owned", and may be modified
-// in place, only if it belongs to the current one. The methods named own… copy a value first if necessary.
+// in place, only if it belongs to the current one. The methods named mutable… copy a value first if necessary.
 //
 // # Invariants and rules enforced here
 //

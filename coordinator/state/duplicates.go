@@ -67,29 +67,29 @@ func (s *State) deduplicate(d *Deduplicate) Event {
 	if r != nil {
 		return *r
 	}
-	c := s.ownCampaign(d.Campaign)
+	c := s.mutableCampaign(d.Campaign)
 	var event Deduplicated
 	if d.Halt != "" && c.steered.To != Closed && !c.steered.Halt {
 		s.halt(c, d.Halt)
 		event.Halted = true
 	}
 	for _, x := range d.Samples {
-		k, name := s.ownComponent(d.Campaign, x.Name.Round, x.Name.Domain, x.Name.Component), x.Name
+		k, name := s.mutableComponent(d.Campaign, x.Name.Round, x.Name.Domain, x.Name.Component), x.Name
 		k.uncommit(name.Index)
 		switch {
 		case c.steered.To == Closed: // nothing is generated again (C13)
 			k.rejectLast(name.Index, name.Attempt, loop.DuplicatesGate, duplicateReason)
 		case c.steered.Halt:
-			k.spare(name.Index, name.Attempt, name.Attempt+1)
+			k.rejectRefunding(name.Index, name.Attempt, name.Attempt+1)
 		default:
-			k.reject(name.Index, name.Attempt, c.loop.MaxAttempts, loop.DuplicatesGate, duplicateReason)
+			k.reject(name.Index, name.Attempt, c.spec.MaxAttempts, loop.DuplicatesGate, duplicateReason)
 		}
 	}
 	for _, reference := range slices.Sorted(maps.Keys(rows)) {
-		c.lastRevoke = s.add(loop.Change{Void: &loop.Void{Reference: reference, Rows: slices.Sorted(maps.Keys(rows[reference]))}})
+		c.lastRevoke = s.addChange(loop.Change{Void: &loop.Void{Reference: reference, Rows: slices.Sorted(maps.Keys(rows[reference]))}})
 	}
 	if d.Verdicts != nil {
-		s.add(loop.Change{Part: newPart(loop.VerdictParts, c.loop.Space, *d.Verdicts, nil)})
+		s.addChange(loop.Change{Part: newPart(loop.VerdictParts, c.spec.Space, *d.Verdicts, nil)})
 	}
 	if d.More {
 		c.deduplication.Partial = d.Through
@@ -106,13 +106,13 @@ func (s *State) checkDeduplicate(d *Deduplicate) (map[uint64]map[uint32]bool, *R
 	if c == nil {
 		return nil, refused(NotFound, "campaign", "there is no campaign %q", d.Campaign)
 	}
-	switch now := c.deduplication; {
-	case d.After != now.Checked || now.Partial != 0 && d.Through != now.Partial:
+	switch current := c.deduplication; {
+	case d.After != current.Checked || current.Partial != 0 && d.Through != current.Partial:
 		return nil, refused(Stale, "after", "another pass has been recorded since")
 	case d.LastRevoke != c.lastRevoke:
 		return nil, refused(Stale, "last_revoke", "samples of campaign %q have been revoked since", d.Campaign)
-	case d.Through <= d.After || d.Through > now.Committed:
-		return nil, refused(Invalid, "through", "%d is outside the unchecked sequences, %d to %d", d.Through, now.Checked+1, now.Committed)
+	case d.Through <= d.After || d.Through > current.Committed:
+		return nil, refused(Invalid, "through", "%d is outside the unchecked sequences, %d to %d", d.Through, current.Checked+1, current.Committed)
 	}
 	if r := checkAuthorAndReason("", d.Halt); r != nil {
 		return nil, r
@@ -120,14 +120,14 @@ func (s *State) checkDeduplicate(d *Deduplicate) (map[uint64]map[uint32]bool, *R
 	if i := slices.IndexFunc(d.Samples, func(x RevokedSample) bool { return x.Campaign != d.Campaign }); i >= 0 {
 		return nil, refused(Invalid, "samples["+strconv.Itoa(i)+"]", "it is of another campaign")
 	}
-	taken, rows, r := s.checkRevoke(&Revoke{Samples: d.Samples})
+	revocable, rows, r := s.checkRevoke(&Revoke{Samples: d.Samples})
 	if r != nil {
 		return nil, r
 	}
-	if len(taken) != len(d.Samples) {
+	if len(revocable) != len(d.Samples) {
 		return nil, refused(Stale, "samples", "a sample is not committed, or is listed twice")
 	}
-	return rows, s.checkPart("verdicts", d.Verdicts, []run{{0, uint32(len(d.Samples))}})
+	return rows, s.checkPart("verdicts", d.Verdicts, []rowRange{{0, uint32(len(d.Samples))}})
 }
 
 // checkDeduplicated rejects a version of a campaign's own datasets while the campaign has unchecked samples (C28). A

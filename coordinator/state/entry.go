@@ -43,7 +43,7 @@ func DecodeEntryUpTo(b []byte, version int) (Entry, error) {
 		return Entry{}, fmt.Errorf("decode entry: %w", err)
 	}
 	for i := range e.Commands {
-		if e.Commands[i].set() != 1 {
+		if e.Commands[i].fieldsSet() != 1 {
 			return Entry{}, fmt.Errorf("decode entry: command %d is not one command", i)
 		}
 	}
@@ -53,10 +53,10 @@ func DecodeEntryUpTo(b []byte, version int) (Entry, error) {
 	return e, nil
 }
 
-// set counts the fields that are set.
-func (c *Command) set() int {
+// fieldsSet counts the fields that are set.
+func (c *Command) fieldsSet() int {
 	n := 0
-	for _, is := range [...]bool{c.PutSpace != nil, c.PutPolicy != nil, c.CreateCampaign != nil,
+	for _, isSet := range [...]bool{c.PutSpace != nil, c.PutPolicy != nil, c.CreateCampaign != nil,
 		c.CreateTokens != nil, c.EndTokens != nil, c.AssignOwner != nil, c.Note != nil,
 		c.Delete != nil, c.Purge != nil,
 		c.RegisterGenerator != nil, c.ChangeAssets != nil, c.OpenRound != nil, c.Commit != nil, c.Append != nil, c.Deduplicate != nil,
@@ -65,7 +65,7 @@ func (c *Command) set() int {
 		c.SteerCampaign != nil, c.ExtendCampaign != nil, c.GiveUp != nil, c.Import != nil, c.AdoptPolicy != nil,
 		c.ProposeRound != nil, c.RuleProposal != nil, c.RegisterNode != nil, c.ForgetNode != nil, c.RaiseVersion != nil,
 		c.Account != nil, c.Compact != nil, c.Checkpoint != nil, c.VoidOutcomes != nil, c.FinishRank != nil, c.ChangeGates != nil, c.SteerWorker != nil, c.HoldWorker != nil, c.ChangeTerms != nil, c.AdoptSpace != nil, c.RetireDataset != nil, c.NoteTraining != nil, c.RegisterClasses != nil, c.RecordReviews != nil} {
-		if is {
+		if isSet {
 			n++
 		}
 	}

@@ -119,9 +119,9 @@ func refusedAs(t testing.TB, s *State, want Reason, c Command) Refused {
 // digestBut is the digest but for the time of the last entry.
 func digestBut(t testing.TB, s *State) loop.Digest {
 	t.Helper()
-	last := s.last
-	s.last = 0
-	defer func() { s.last = last }()
+	last := s.logTime
+	s.logTime = 0
+	defer func() { s.logTime = last }()
 	return s.Digest()
 }
 

@@ -23,10 +23,10 @@ func (s *State) changeGates(g *ChangeGates) Event {
 	if err := (&loop.Gating{Setups: g.Setups, FalseRejections: g.FalseRejections}).Validate(g.Gates); err != nil {
 		return *refused(Invalid, "gates", "%v", err)
 	}
-	if !c.loop.CanTilt(g.Gates) {
-		return *refused(Invalid, "gates", "campaign %q is tilted by %s", g.Campaign, c.loop.TiltBy).remedy("keep that gate in the list")
+	if !c.spec.CanTilt(g.Gates) {
+		return *refused(Invalid, "gates", "campaign %q is tilted by %s", g.Campaign, c.spec.TiltBy).remedy("keep that gate in the list")
 	}
-	if slices.Equal(g.Gates, c.loop.Gates) && g.Setups.Equal(c.loop.GateSetups) && (g.FalseRejections == 0 || g.FalseRejections == c.loop.FalseRejections) {
+	if slices.Equal(g.Gates, c.spec.Gates) && g.Setups.Equal(c.spec.GateSetups) && (g.FalseRejections == 0 || g.FalseRejections == c.spec.FalseRejections) {
 		return GatesChanged{Name: g.Campaign, Version: c.version(), Duplicate: true}
 	}
 	if c, r = s.amend(c, g.Version, Amendment{Author: g.Author, Reason: g.Reason, Gates: g.Gates, Gated: true,
@@ -43,14 +43,14 @@ func (s *State) Gates(campaign string) (gates []string, changes int) {
 	if c == nil {
 		return nil, 0
 	}
-	return c.loop.Gates, c.gateChanges
+	return c.spec.Gates, c.gateChanges
 }
 
 // Gating returns the current parameters, references, budget and reviewed scores of a campaign's gates, or nil if it has
 // none. The caller owns the struct, but not its map and slice.
 func (s *State) Gating(campaign string) *loop.Gating {
 	if c := s.campaigns[campaign]; c != nil {
-		gating := c.loop.Gating()
+		gating := c.spec.Gating()
 		if len(c.review.calibration) > 0 {
 			gating = cmp.Or(gating, &loop.Gating{})
 			gating.Reviewed = c.review.calibration
@@ -66,7 +66,7 @@ func (s *State) GateSetups(campaign string) []loop.GateSetups {
 	if c == nil {
 		return nil
 	}
-	all := []loop.GateSetups{c.first.GateSetups}
+	all := []loop.GateSetups{c.original.GateSetups}
 	for i := range c.amendments {
 		if a := &c.amendments[i]; a.Gated {
 			all = append(all, a.Setups)

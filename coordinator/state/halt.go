@@ -21,7 +21,7 @@ type rejectionStreak struct {
 	Reason string    `cbor:"5,keyasint,omitempty"`
 }
 
-func (t *rejectionStreak) note(name loop.Name, r *Rejected) {
+func (t *rejectionStreak) record(name loop.Name, r *Rejected) {
 	reason := r.Reason[:min(len(r.Reason), maxReasonLength)]
 	if t.Rejected == 0 {
 		t.Name, t.Gate, t.Reason = name, r.Gate, reason
@@ -32,13 +32,13 @@ func (t *rejectionStreak) note(name loop.Name, r *Rejected) {
 	}
 }
 
-// why returns the reason for halting the campaign. verb is the result of [State.rejectionVerb].
-func (t *rejectionStreak) why(verb string) string {
+// haltReason returns the reason for halting the campaign. verb is the result of [State.rejectionVerb].
+func (t *rejectionStreak) haltReason(verb string) string {
 	if t.Alike == t.Rejected {
-		return fmt.Sprintf("%s %s all of the first %d samples: %s (one of them is %s)", byGate(t.Gate), verb, t.Rejected, t.Reason, t.Name.Key())
+		return fmt.Sprintf("%s %s all of the first %d samples: %s (one of them is %s)", rejecterName(t.Gate), verb, t.Rejected, t.Reason, t.Name.Key())
 	}
 	return fmt.Sprintf("all of the first %d samples were %s, %d of them by %s: %s (one of them is %s)",
-		t.Rejected, verb, t.Alike, byGate(t.Gate), t.Reason, t.Name.Key())
+		t.Rejected, verb, t.Alike, rejecterName(t.Gate), t.Reason, t.Name.Key())
 }
 
 // rejectionVerb returns the verb for a rejection in the reason for a halt. That reason is replicated state, so it must
@@ -50,7 +50,7 @@ func (s *State) rejectionVerb() string {
 	return "rejected"
 }
 
-func byGate(name string) string {
+func rejecterName(name string) string {
 	if name == "" {
 		return "the generator"
 	}
@@ -62,29 +62,29 @@ func byGate(name string) string {
 func (s *State) reject(k *component, d *Delivered, r *Rejected) {
 	c, name := s.campaigns[d.Unit.Campaign], d.Unit.Name(int(r.Offset)) // owned, because k is
 	if (c.steered.Halt || d.Doubted) && name.Attempt < loop.MaxAttempt {
-		free := k.spared.of(name.Index) + 1
+		refunded := k.refunded.get(name.Index) + 1
 		if c.steered.Halt {
-			free = name.Attempt + 1 // refund all earlier attempts too
+			refunded = name.Attempt + 1 // refund all earlier attempts too
 		}
-		k.spare(name.Index, name.Attempt, free)
+		k.rejectRefunding(name.Index, name.Attempt, refunded)
 		return
 	}
 	if s.version >= Halting {
-		c.streak.note(name, r)
+		c.streak.record(name, r)
 	}
-	k.reject(name.Index, name.Attempt, c.loop.MaxAttempts, r.Gate, r.Reason)
+	k.reject(name.Index, name.Attempt, c.spec.MaxAttempts, r.Gate, r.Reason)
 }
 
 // NeedsReasons reports whether the state may keep the reasons of a unit's rejections: to explain an index that has used
-// its last attempt, or a halt before any sample is accepted. accepts is set if the unit has accepted samples too.
-func (s *State) NeedsReasons(u loop.Unit, accepts bool) bool {
+// its last attempt, or a halt before any sample is accepted. hasAccepted is set if the unit has accepted samples too.
+func (s *State) NeedsReasons(u loop.Unit, hasAccepted bool) bool {
 	c := s.campaigns[u.Campaign]
-	return c != nil && (u.Attempt+1 >= c.loop.MaxAttempts || !accepts && !c.accepted())
+	return c != nil && (u.Attempt+1 >= c.spec.MaxAttempts || !hasAccepted && !c.accepted())
 }
 
-// halts is a circuit breaker. It pauses each campaign of a commit whose gates have rejected all of the first samples,
-// or every sample of a dataset version, and refunds the attempts of the rejected samples.
-func (s *State) halts(commit *Commit) (halted []Halted) {
+// haltFailingCampaigns is a circuit breaker. It pauses each campaign of a commit whose gates have rejected all of the
+// first samples, or every sample of a dataset version, and refunds the attempts of the rejected samples.
+func (s *State) haltFailingCampaigns(commit *Commit) (halted []Halted) {
 	if s.version < Halting {
 		return nil
 	}
@@ -94,35 +94,35 @@ func (s *State) halts(commit *Commit) (halted []Halted) {
 		if c == nil || c.streak.Rejected == 0 || c.steered.Halt || c.steered.To == Closed {
 			continue
 		}
-		c = s.ownCampaign(name)
+		c = s.mutableCampaign(name)
 		accepted := c.accepted()
-		why, in := c.streak.why(s.rejectionVerb()), func(int, *component) bool { return true }
+		reason, affected := c.streak.haltReason(s.rejectionVerb()), func(int, *component) bool { return true }
 		if accepted || c.streak.Rejected < haltAfterRejections || slices.Contains(commit.Awaited, name) {
-			why, in = c.emptyVersionReason(s.rejectionVerb())
+			reason, affected = c.emptyVersionReason(s.rejectionVerb())
 		}
 		if accepted {
 			c.streak = rejectionStreak{}
 		}
-		if why == "" {
+		if reason == "" {
 			continue
 		}
 		for n, r := range c.rounds {
 			for i, k := range r.components {
-				if k.rejected > 0 && in(n+1, k) {
-					c.ownRound(n + 1).own(i).refundAttempts(c.loop.MaxAttempts)
+				if k.rejected > 0 && affected(n+1, k) {
+					c.mutableRound(n + 1).mutableComponent(i).refundAttempts(c.spec.MaxAttempts)
 				}
 			}
 		}
 		c.streak = rejectionStreak{}
-		s.halt(c, why)
-		halted = append(halted, Halted{name, why})
+		s.halt(c, reason)
+		halted = append(halted, Halted{name, reason})
 	}
 	return halted
 }
 
 // halt pauses a campaign because of its gates' rejections; c must be owned.
-func (s *State) halt(c *campaign, why string) {
-	c.steered = Steered{To: Paused, At: s.last, Author: Hone, Reason: why, Answers: c.steered.Answers + 1, Halt: true}
+func (s *State) halt(c *campaign, reason string) {
+	c.steered = Steered{To: Paused, At: s.logTime, Author: Hone, Reason: reason, Answers: c.steered.Answers + 1, Halt: true}
 }
 
 // accepted reports whether a sample of the campaign has ever passed its gates.
@@ -134,18 +134,18 @@ func (c *campaign) accepted() bool {
 
 // emptyVersionReason explains why a dataset version of the latest round would be empty, and returns a filter for that
 // version's components. why is empty if the version has samples or is still being generated.
-func (c *campaign) emptyVersionReason(verb string) (why string, in func(round int, k *component) bool) {
+func (c *campaign) emptyVersionReason(verb string) (reason string, affected func(round int, k *component) bool) {
 	if c.lastRevoke > 0 { // an abandoned index may then have been at any attempt
 		return "", nil
 	}
 	var empty [3]bool
 	for _, domain := range [...]loop.Domain{loop.Evaluation, loop.Train} {
-		if because := c.emptyDomainReason(domain, verb); because != "" {
+		if domainReason := c.emptyDomainReason(domain, verb); domainReason != "" {
 			empty[domain] = true
-			why = fmt.Sprintf("no %s sample of round %d has passed: %s", domain, len(c.rounds), because)
+			reason = fmt.Sprintf("no %s sample of round %d has passed: %s", domain, len(c.rounds), domainReason)
 		}
 	}
-	return why, func(round int, k *component) bool { return empty[k.domain] && c.inLatestVersion(round, k.domain) }
+	return reason, func(round int, k *component) bool { return empty[k.domain] && c.inLatestVersion(round, k.domain) }
 }
 
 // inLatestVersion reports whether a round's samples belong to the latest round's dataset version. A training version
@@ -154,8 +154,8 @@ func (c *campaign) inLatestVersion(round int, domain loop.Domain) bool {
 	return domain == loop.Train || round == len(c.rounds)
 }
 
-func (c *campaign) emptyDomainReason(domain loop.Domain, verb string) (why string) {
-	most := uint64(0)
+func (c *campaign) emptyDomainReason(domain loop.Domain, verb string) (reason string) {
+	largest := uint64(0)
 	for n, r := range c.rounds {
 		for _, k := range r.components {
 			if k.domain != domain || !c.inLatestVersion(n+1, domain) {
@@ -165,32 +165,32 @@ func (c *campaign) emptyDomainReason(domain loop.Domain, verb string) (why strin
 				return ""
 			}
 			for _, a := range k.reasons {
-				if a.indices.count > most && a.gate != "" {
-					most, why = a.indices.count, fmt.Sprintf("%s %s %d, at every attempt: %s", byGate(a.gate), verb, a.indices.count, a.reason)
+				if a.indices.count > largest && a.gate != "" {
+					largest, reason = a.indices.count, fmt.Sprintf("%s %s %d, at every attempt: %s", rejecterName(a.gate), verb, a.indices.count, a.reason)
 				}
 			}
 		}
 	}
-	return why
+	return reason
 }
 
 // refundAttempts reopens the indices that gates abandoned, and stops all attempts so far from counting towards the
 // limit. No sample of the component may ever have been committed.
 func (k *component) refundAttempts(maxAttempts int) {
-	k.reasons = slices.DeleteFunc(k.reasons, func(a abandonIndices) bool {
+	k.reasons = slices.DeleteFunc(k.reasons, func(a abandonedGroup) bool {
 		if a.gate == "" && a.reason != otherReasons {
 			return false
 		}
 		for index := range a.indices.all() {
 			// Continue after the index's last attempt, so that no sample name is reused (C5).
-			next := min(maxAttempts+k.spared.of(index), loop.MaxAttempt)
+			next := min(maxAttempts+k.refunded.get(index), loop.MaxAttempt)
 			invariant(k.abandoned.remove(index) && k.open.add(index), "index %d is open again but was not abandoned", index)
 			k.setAttempt(index, 0, next)
 		}
 		return true
 	})
-	k.spared = nil
+	k.refunded = nil
 	for _, a := range k.attempts {
-		k.spared = append(k.spared, attemptIndices{a.attempt, a.indices.clone()})
+		k.refunded = append(k.refunded, attemptIndices{a.attempt, a.indices.clone()})
 	}
 }

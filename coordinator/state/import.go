@@ -11,7 +11,7 @@ import (
 // version as the round, and component 0. A campaign and an imported dataset therefore cannot share a name (I2).
 func (s *State) importDataset(c *Import) Event {
 	versions := s.datasets[c.Name]
-	if r := s.checkOwner(c.Name, owner{imported: true}); r != nil {
+	if r := s.checkOwner(c.Name, datasetOwner{imported: true}); r != nil {
 		return *r
 	}
 	latest := s.LastVersion(c.Name)
@@ -27,15 +27,15 @@ func (s *State) importDataset(c *Import) Event {
 	if r := s.checkImport(c, versions); r != nil {
 		return *r
 	}
-	s.accept()
+	s.beginWrite()
 	for _, part := range c.Samples {
-		s.add(loop.Change{Part: newPart(loop.SampleParts, c.Space, part, nil)})
+		s.addChange(loop.Change{Part: newPart(loop.SampleParts, c.Space, part, nil)})
 	}
 	packs := slices.Clone(c.Packs)
 	slices.Sort(packs)
 	version := &DatasetVersion{
 		Name: c.Name, Version: latest + 1, Samples: uint64(c.Manifest.Rows), Split: c.Domain.String(),
-		Manifest: c.Manifest, Addresses: c.Addresses, Packs: slices.Compact(packs), Sequence: s.Sequence(), At: s.last,
+		Manifest: c.Manifest, Addresses: c.Addresses, Packs: slices.Compact(packs), Sequence: s.Sequence(), At: s.logTime,
 		Selection: []Selected{{Round: latest + 1, Domain: c.Domain, Indices: allBelow(uint64(c.Manifest.Rows))}},
 		Import:    &Imported{Space: c.Space, Origin: c.Origin, Content: c.Content, Protected: c.Protected},
 	}
@@ -72,10 +72,10 @@ func (s *State) checkImport(c *Import, versions []*DatasetVersion) *Refused {
 	if _, ok := s.Space(c.Space, 0); !ok {
 		return refused(NotFound, "space", "there is no space %q", c.Space)
 	}
-	if r := s.admit("manifest", &c.Manifest); r != nil {
+	if r := s.admitObject("manifest", &c.Manifest); r != nil {
 		return r
 	}
-	if r := s.admit("addresses", &c.Addresses); r != nil {
+	if r := s.admitObject("addresses", &c.Addresses); r != nil {
 		return r
 	}
 	for i, key := range c.Packs {
@@ -86,7 +86,7 @@ func (s *State) checkImport(c *Import, versions []*DatasetVersion) *Refused {
 	rows := int64(0)
 	for i := range c.Samples {
 		field := "samples[" + strconv.Itoa(i) + "]"
-		if r := s.admit(field, &c.Samples[i]); r != nil {
+		if r := s.admitObject(field, &c.Samples[i]); r != nil {
 			return r
 		}
 		if c.Samples[i].Rows == 0 {

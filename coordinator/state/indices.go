@@ -31,7 +31,7 @@ func (s Indices) Count() uint64 { return s.set.count }
 func (s Indices) Contains(index uint64) bool { return s.set.contains(index) }
 
 // Between counts the indices in [from, to).
-func (s Indices) Between(from, to uint64) uint64 { return s.set.between(from, to) }
+func (s Indices) Between(from, to uint64) uint64 { return s.set.countBetween(from, to) }
 
 // All iterates over the indices in ascending order.
 func (s Indices) All() iter.Seq[uint64] { return s.set.all() }
@@ -122,7 +122,7 @@ func setOf(b *roaring.Bitmap) (s set) {
 		l := &leaf{}
 		copy(l.words[:], words)
 		s.leaves = append(s.leaves, l)
-		s.setLeafCount(uint64(len(s.leaves)-1), l.ones())
+		s.setLeafCount(uint64(len(s.leaves)-1), l.popCount())
 	}
 	return s
 }
@@ -187,7 +187,7 @@ func (o Offsets) within(n int) bool {
 type set struct {
 	// generation is the owner's generation. Leaves of other generations may be shared.
 	generation uint64
-	// leaves hold leafBits indices each; nil is an empty leaf and full a complete one.
+	// leaves hold leafBits indices each; nil is an empty leaf and fullLeaf a complete one.
 	leaves []*leaf
 	count  uint64
 }
@@ -203,8 +203,8 @@ const (
 	leafWords = leafBits / 64
 )
 
-// full is the shared leaf with all bits set. No set has its generation, so it is never modified.
-var full = func() *leaf {
+// fullLeaf is the shared leaf with all bits set. No set has its generation, so it is never modified.
+var fullLeaf = func() *leaf {
 	l := &leaf{generation: ^uint64(0), count: leafBits}
 	for w := range l.words {
 		l.words[w] = ^uint64(0)
@@ -212,18 +212,18 @@ var full = func() *leaf {
 	return l
 }()
 
-// share returns a copy-on-write copy for a new generation. s must not be modified while the copy exists.
-func (s *set) share(generation uint64) set {
+// cowCopy returns a copy-on-write copy for a new generation. s must not be modified while the copy exists.
+func (s *set) cowCopy(generation uint64) set {
 	return set{generation, slices.Clone(s.leaves), s.count}
 }
 
 // clone returns a deep copy.
 func (s *set) clone() set {
-	c := s.share(s.generation)
+	c := s.cowCopy(s.generation)
 	for i, l := range c.leaves {
-		if l != nil && l != full {
-			own := *l
-			c.leaves[i] = &own
+		if l != nil && l != fullLeaf {
+			copied := *l
+			c.leaves[i] = &copied
 		}
 	}
 	return c
@@ -239,7 +239,7 @@ func (s *set) add(index uint64) bool {
 	if s.contains(index) {
 		return false
 	}
-	l := s.own(index / leafBits)
+	l := s.mutableLeaf(index / leafBits)
 	l.words[index%leafBits/64] |= 1 << (index % 64)
 	s.setLeafCount(index/leafBits, l.count+1)
 	return true
@@ -250,7 +250,7 @@ func (s *set) remove(index uint64) bool {
 	if !s.contains(index) {
 		return false
 	}
-	l := s.own(index / leafBits)
+	l := s.mutableLeaf(index / leafBits)
 	l.words[index%leafBits/64] &^= 1 << (index % 64)
 	s.setLeafCount(index/leafBits, l.count-1)
 	return true
@@ -266,18 +266,18 @@ func (s *set) addRange(from, to uint64) {
 			if old := s.leaves[i]; old != nil {
 				s.count -= uint64(old.count)
 			}
-			s.leaves[i] = full
+			s.leaves[i] = fullLeaf
 			s.count += leafBits
 			from = end
 			continue
 		}
-		l := s.own(i)
+		l := s.mutableLeaf(i)
 		for from < end {
 			n := min(end, (from/64+1)*64) - from // the bits within one word
 			l.words[from%leafBits/64] |= ^uint64(0) >> (64 - n) << (from % 64)
 			from += n
 		}
-		s.setLeafCount(i, l.ones())
+		s.setLeafCount(i, l.popCount())
 	}
 }
 
@@ -285,7 +285,7 @@ func (s *set) addRange(from, to uint64) {
 func (s *set) merge(t *set) {
 	for i, l := range t.leaves {
 		if l != nil {
-			s.change(uint64(i), l, func(a, b uint64) uint64 { return a | b })
+			s.combine(uint64(i), l, func(a, b uint64) uint64 { return a | b })
 		}
 	}
 }
@@ -294,27 +294,27 @@ func (s *set) merge(t *set) {
 func (s *set) subtract(t *set) {
 	for i, l := range t.leaves {
 		if l != nil && i < len(s.leaves) && s.leaves[i] != nil {
-			s.change(uint64(i), l, func(a, b uint64) uint64 { return a &^ b })
+			s.combine(uint64(i), l, func(a, b uint64) uint64 { return a &^ b })
 		}
 	}
 }
 
-func (s *set) change(i uint64, with *leaf, word func(a, b uint64) uint64) {
-	l := s.own(i)
+func (s *set) combine(i uint64, other *leaf, op func(a, b uint64) uint64) {
+	l := s.mutableLeaf(i)
 	for w := range l.words {
-		l.words[w] = word(l.words[w], with.words[w])
+		l.words[w] = op(l.words[w], other.words[w])
 	}
-	s.setLeafCount(i, l.ones())
+	s.setLeafCount(i, l.popCount())
 }
 
-// common returns the size of the intersection of s and t.
-func (s *set) common(t *set) (n uint64) {
+// intersectionCount returns the size of the intersection of s and t.
+func (s *set) intersectionCount(t *set) (n uint64) {
 	for i := range min(len(s.leaves), len(t.leaves)) {
 		switch a, b := s.leaves[i], t.leaves[i]; {
 		case a == nil || b == nil:
-		case a == full:
+		case a == fullLeaf:
 			n += uint64(b.count)
-		case b == full:
+		case b == fullLeaf:
 			n += uint64(a.count)
 		default:
 			for w := range a.words {
@@ -325,8 +325,8 @@ func (s *set) common(t *set) (n uint64) {
 	return n
 }
 
-// between counts the indices in [from, to).
-func (s *set) between(from, to uint64) (n uint64) {
+// countBetween counts the indices in [from, to).
+func (s *set) countBetween(from, to uint64) (n uint64) {
 	for to = min(to, uint64(len(s.leaves))*leafBits); from < to; {
 		end := min(to, (from/64+1)*64)
 		if l := s.leaves[from/leafBits]; l != nil {
@@ -376,17 +376,17 @@ func (s *set) end() uint64 {
 }
 
 func (s *set) equal(t *set) bool {
-	return s.count == t.count && s.common(t) == s.count
+	return s.count == t.count && s.intersectionCount(t) == s.count
 }
 
-// own returns leaf i for modification (copy-on-write). The caller must then call setLeafCount.
-func (s *set) own(i uint64) *leaf {
+// mutableLeaf returns leaf i for modification (copy-on-write). The caller must then call setLeafCount.
+func (s *set) mutableLeaf(i uint64) *leaf {
 	s.grow(i)
 	l := s.leaves[i]
 	switch {
 	case l == nil:
 		l = &leaf{generation: s.generation}
-	case l.generation != s.generation && (l == full || !fault.Planted("change what a snapshot shares")):
+	case l.generation != s.generation && (l == fullLeaf || !fault.Planted("change what a snapshot shares")):
 		copied := *l
 		l = &copied
 		l.generation = s.generation
@@ -412,11 +412,11 @@ func (s *set) setLeafCount(i uint64, count int) {
 	case 0:
 		s.leaves[i] = nil
 	case leafBits:
-		s.leaves[i] = full
+		s.leaves[i] = fullLeaf
 	}
 }
 
-func (l *leaf) ones() (n int) {
+func (l *leaf) popCount() (n int) {
 	for _, w := range l.words {
 		n += bits.OnesCount64(w)
 	}

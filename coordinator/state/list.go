@@ -24,16 +24,16 @@ func (l *list[T]) append(x T) {
 	l.n++
 }
 
-// pieces iterates over the elements from position from on, in slices of at most one chunk.
-func (l *list[T]) pieces(from int) iter.Seq[[]T] {
+// slicesFrom iterates over the elements from position from on, in slices of at most one chunk.
+func (l *list[T]) slicesFrom(from int) iter.Seq[[]T] {
 	return func(yield func([]T) bool) {
 		for from < l.n {
 			first := from % chunkLength
-			piece := l.chunks[from/chunkLength][first:min(chunkLength, first+l.n-from)]
-			if !yield(piece) {
+			chunk := l.chunks[from/chunkLength][first:min(chunkLength, first+l.n-from)]
+			if !yield(chunk) {
 				return
 			}
-			from += len(piece)
+			from += len(chunk)
 		}
 	}
 }

@@ -21,18 +21,18 @@ type Spent struct {
 	UsageMicros uint64
 }
 
-// meters holds a campaign's greatest reading per connection (a worker process or a leader term), in two generations that rotate by count, like keys. A
-// connection is kept until at least rememberedMeters newer ones have reported. If it reports again after that, its
-// usage counts twice.
+// meters holds a campaign's greatest reading per connection (a worker process or a leader term), in two generations
+// that rotate by count, like the idempotency keys. A connection is kept until at least metersPerGeneration newer ones
+// have reported. If it reports again after that, its usage counts twice.
 type meters struct {
 	spent             Spent
 	usage             loop.Usage // replaced, never modified, like that of a Meter
 	current, previous []Meter    // sorted by Connection; Campaign is unset
 }
 
-// rememberedMeters must exceed the number of workers that a leader admits (gpuworker: 20,000). Otherwise a full fleet
-// would evict connections between two of their readings.
-const rememberedMeters = 1 << 15
+// metersPerGeneration must exceed the number of workers that a leader admits (gpuworker: 20,000). Otherwise a full
+// fleet would evict connections between two of their readings.
+const metersPerGeneration = 1 << 15
 
 // Bounds of a reading.
 const (
@@ -62,21 +62,21 @@ func (s *State) account(a *Account) Event {
 	if r := checkMeters(a.Meters); r != nil {
 		return *r
 	}
-	s.note(a.Meters)
+	s.recordReadings(a.Meters)
 	return Accounted{}
 }
 
-// note adds the increase of each reading to its campaign's usage. Readings for unknown campaigns are ignored.
-func (s *State) note(readings []Meter) {
+// recordReadings adds the increase of each reading to its campaign's usage. Readings for unknown campaigns are ignored.
+func (s *State) recordReadings(readings []Meter) {
 	for i := range readings {
 		r := &readings[i]
 		if c := s.campaigns[r.Campaign]; c == nil || !r.Exceeds(c.meters.find(r.Connection)) {
 			continue
 		}
-		c := s.ownCampaign(r.Campaign)
+		c := s.mutableCampaign(r.Campaign)
 		before := c.meters.spent
-		c.meters.note(*r)
-		s.charge(c, before, MonthOf(s.last))
+		c.meters.record(*r)
+		s.charge(c, before, MonthOf(s.logTime))
 	}
 }
 
@@ -86,23 +86,23 @@ func (m *Meter) Exceeds(last Meter) bool {
 }
 
 // Increase returns the amounts by which a reading exceeds the last one.
-func Increase(last, reading loop.Usage) (more loop.Usage) {
+func Increase(last, reading loop.Usage) (increase loop.Usage) {
 	for name, amount := range reading {
 		if amount > last[name] {
-			if more == nil {
-				more = loop.Usage{}
+			if increase == nil {
+				increase = loop.Usage{}
 			}
-			more[name] = amount - last[name]
+			increase[name] = amount - last[name]
 		}
 	}
-	return more
+	return increase
 }
 
 // find returns the greatest stored reading of a connection, or the zero value.
 func (m *meters) find(connection string) Meter {
-	for _, of := range [...][]Meter{m.current, m.previous} {
-		if i, ok := slices.BinarySearchFunc(of, connection, compareConnection); ok {
-			return of[i]
+	for _, generation := range [...][]Meter{m.current, m.previous} {
+		if i, ok := slices.BinarySearchFunc(generation, connection, compareConnection); ok {
+			return generation[i]
 		}
 	}
 	return Meter{}
@@ -110,32 +110,32 @@ func (m *meters) find(connection string) Meter {
 
 func compareConnection(m Meter, connection string) int { return cmp.Compare(m.Connection, connection) }
 
-// note records a reading that has increased; the campaign must be owned.
-func (m *meters) note(r Meter) {
+// record stores a reading that has increased; the campaign must be owned.
+func (m *meters) record(r Meter) {
 	last := m.find(r.Connection)
 	if fault.Planted("sum the readings of a meter") {
 		r.Millis += last.Millis
 	}
 	next := Meter{Connection: r.Connection, Millis: max(last.Millis, r.Millis), Micros: max(last.Micros, r.Micros), Loading: max(last.Loading, r.Loading)}
-	more := Increase(last.Usage, r.Usage)
-	next.Usage, next.UsageMicros = last.Usage.Plus(more), max(last.UsageMicros, r.UsageMicros)
-	m.usage, m.spent.UsageMicros = m.usage.Plus(more), add(m.spent.UsageMicros, next.UsageMicros-last.UsageMicros)
-	m.spent.Millis = add(m.spent.Millis, next.Millis-last.Millis)
-	m.spent.Micros = add(m.spent.Micros, next.Micros-last.Micros)
-	m.spent.Loading = add(m.spent.Loading, next.Loading-last.Loading)
+	increase := Increase(last.Usage, r.Usage)
+	next.Usage, next.UsageMicros = last.Usage.Plus(increase), max(last.UsageMicros, r.UsageMicros)
+	m.usage, m.spent.UsageMicros = m.usage.Plus(increase), saturatingAdd(m.spent.UsageMicros, next.UsageMicros-last.UsageMicros)
+	m.spent.Millis = saturatingAdd(m.spent.Millis, next.Millis-last.Millis)
+	m.spent.Micros = saturatingAdd(m.spent.Micros, next.Micros-last.Micros)
+	m.spent.Loading = saturatingAdd(m.spent.Loading, next.Loading-last.Loading)
 	i, ok := slices.BinarySearchFunc(m.current, r.Connection, compareConnection)
 	switch {
 	case ok:
 		m.current[i] = next
-	case len(m.current) < rememberedMeters:
+	case len(m.current) < metersPerGeneration:
 		m.current = slices.Insert(m.current, i, next)
 	default:
 		m.previous, m.current = m.current, []Meter{next}
 	}
 }
 
-// add is saturating addition.
-func add(a, b uint64) uint64 {
+// saturatingAdd returns a+b, or the largest uint64 on overflow.
+func saturatingAdd(a, b uint64) uint64 {
 	if a+b < a {
 		return ^uint64(0)
 	}
@@ -176,13 +176,13 @@ func (s *State) endAtCostLimit(g *GiveUp) Event {
 	if r := checkAuthorAndReason("", g.Reason); r != nil {
 		return *r
 	}
-	c = s.ownCampaign(g.Campaign)
+	c = s.mutableCampaign(g.Campaign)
 	event := GivenUp{Name: g.Campaign, Indices: c.abandonOpen(g.Reason, true)}
 	if p := c.pendingProposal(); p != nil {
-		c.resolveProposal(ProposalVoid, s.last, Hone, g.Reason)
+		c.resolveProposal(ProposalVoid, s.logTime, Hone, g.Reason)
 	}
-	if decided := c.decided(); c.loop.Samples != decided || c.loop.Rounds != len(c.rounds) {
-		c.amend(Amendment{Samples: decided, Rounds: len(c.rounds), At: s.last, Author: Hone, Reason: g.Reason})
+	if decided := c.decidedSamples(); c.spec.Samples != decided || c.spec.Rounds != len(c.rounds) {
+		c.amend(Amendment{Samples: decided, Rounds: len(c.rounds), At: s.logTime, Author: Hone, Reason: g.Reason})
 	}
 	return event
 }
@@ -191,8 +191,8 @@ func (s *State) endAtCostLimit(g *GiveUp) Event {
 // cost limit or goal.
 const Hone = "hone"
 
-// decided returns the sum of the training quotas of the campaign's rounds.
-func (c *campaign) decided() (samples uint64) {
+// decidedSamples returns the sum of the training quotas of the campaign's rounds.
+func (c *campaign) decidedSamples() (samples uint64) {
 	for _, r := range c.rounds {
 		for _, k := range r.components {
 			if k.domain == loop.Train {
@@ -211,19 +211,19 @@ func (c *campaign) abandonOpen(reason string, all bool) (indices uint64) {
 			if k.open.count == 0 && (!all || k.reserved == k.quota) {
 				continue
 			}
-			own := c.ownRound(n + 1).own(i)
+			component := c.mutableRound(n + 1).mutableComponent(i)
 			if all {
-				own.reserve(own.quota)
+				component.reserve(component.quota)
 			}
-			indices += own.open.count
-			own.abandonOpen(reason)
+			indices += component.open.count
+			component.abandonOpen(reason)
 		}
 	}
 	return indices
 }
 
-// record returns nil if there is no usage, which matches snapshots that predate meters.
-func (m *meters) record() *spentRecord {
+// toRecord returns nil if there is no usage, which matches snapshots that predate meters.
+func (m *meters) toRecord() *spentRecord {
 	if len(m.current) == 0 {
 		return nil
 	}
@@ -239,17 +239,17 @@ func (m *meters) record() *spentRecord {
 
 func (m *meters) restore(r *spentRecord) error {
 	m.spent, m.usage = Spent{r.Millis, r.Micros, r.Loading, r.UsageMicros}, r.Usage
-	for _, of := range [...]struct {
+	for _, generation := range [...]struct {
 		to   *[]Meter
 		from []meterRecord
 	}{{&m.current, r.Current}, {&m.previous, r.Previous}} {
-		for i, x := range of.from {
-			if i >= rememberedMeters || i > 0 && x.Connection <= of.from[i-1].Connection {
+		for i, x := range generation.from {
+			if i >= metersPerGeneration || i > 0 && x.Connection <= generation.from[i-1].Connection {
 				return errors.New("the meters are out of order, or too many")
 			}
-			*of.to = append(*of.to, Meter{Connection: x.Connection, Millis: x.Millis, Micros: x.Micros, Loading: x.Loading, Usage: x.Usage, UsageMicros: x.UsageMicros})
+			*generation.to = append(*generation.to, Meter{Connection: x.Connection, Millis: x.Millis, Micros: x.Micros, Loading: x.Loading, Usage: x.Usage, UsageMicros: x.UsageMicros})
 		}
-		if r := checkMeters(*of.to); r != nil {
+		if r := checkMeters(*generation.to); r != nil {
 			return r
 		}
 	}

@@ -107,13 +107,13 @@ func TestMetersAgainstTwin(t *testing.T) {
 		}
 	})
 	s := prepared(t, 4, 1, 3)
-	for i := range 2*rememberedMeters + 100 {
+	for i := range 2*metersPerGeneration + 100 {
 		answer[Accounted](t, s, accounting(reading(fmt.Sprint(i), "c", 1, 1)))
 		if i%1000 == 0 {
 			answer[Accounted](t, s, accounting(reading("steady", "c", uint64(1+i), 0)))
 		}
 	}
-	want := Spent{Millis: 2*rememberedMeters + 100 + (2*rememberedMeters/1000)*1000 + 1, Micros: 2*rememberedMeters + 100}
+	want := Spent{Millis: 2*metersPerGeneration + 100 + (2*metersPerGeneration/1000)*1000 + 1, Micros: 2*metersPerGeneration + 100}
 	if got := spent(t, restored(t, s), "c"); got != want {
 		t.Errorf("%+v, want %+v", got, want)
 	}
@@ -201,9 +201,9 @@ func TestMetersOfUsage(t *testing.T) {
 		{Connection: "a", Usage: loop.Usage{"tokens": 10}, Micros: 5, UsageMicros: 5},
 	} {
 		if r.Exceeds(m.find(r.Connection)) {
-			m.note(r)
+			m.recordReadings(r)
 		}
-		record := m.record()
+		record := m.toRecord()
 		m = meters{}
 		if err := m.restore(record); err != nil {
 			t.Fatal(err)

@@ -14,19 +14,19 @@ type modelLine struct {
 	versions   []ModelVersion
 	// sealed are positions in versions, in the order of sealing.
 	sealed []int
-	// at maps a version to its position. It is derived, append-only, and shared across generations.
-	at map[string]int
+	// positions maps a version to its position. It is derived, append-only, and shared across generations.
+	positions map[string]int
 }
 
-// ownLine returns a model line for modification (copy-on-write), creating it if necessary.
-func (s *State) ownLine(name string) *modelLine {
-	s.accept()
+// mutableLine returns a model line for modification (copy-on-write), creating it if necessary.
+func (s *State) mutableLine(name string) *modelLine {
+	s.beginWrite()
 	l := s.models[name]
 	switch {
 	case l == nil:
-		l = &modelLine{generation: s.generation, at: map[string]int{}}
+		l = &modelLine{generation: s.generation, positions: map[string]int{}}
 	case l.generation != s.generation:
-		l = &modelLine{generation: s.generation, versions: slices.Clone(l.versions), sealed: slices.Clone(l.sealed), at: l.at}
+		l = &modelLine{generation: s.generation, versions: slices.Clone(l.versions), sealed: slices.Clone(l.sealed), positions: l.positions}
 	default:
 		return l
 	}
@@ -34,14 +34,14 @@ func (s *State) ownLine(name string) *modelLine {
 	return l
 }
 
-// ownVersion returns a model version for modification, creating it if necessary.
-func (s *State) ownVersion(line, version string) *ModelVersion {
-	l := s.ownLine(line)
-	i, ok := l.at[version]
+// mutableVersion returns a model version for modification, creating it if necessary.
+func (s *State) mutableVersion(line, version string) *ModelVersion {
+	l := s.mutableLine(line)
+	i, ok := l.positions[version]
 	if !ok {
 		i = len(l.versions)
 		l.versions = append(l.versions, ModelVersion{Version: version})
-		l.at[version] = i
+		l.positions[version] = i
 	}
 	return &l.versions[i]
 }
@@ -67,12 +67,12 @@ func (s *State) sealModel(c *SealModel) Event {
 	if v.Sealed {
 		return ModelSealed{Line: c.Line, Version: c.Version, Rows: v.Rows, Sequence: v.Sequence, Duplicate: true}
 	}
-	owned := s.ownVersion(c.Line, c.Version)
-	owned.Sealed, owned.At, owned.Sequence, owned.Partial = true, s.last, s.Sequence(), c.Partial
-	owned.Job, owned.Ranks, owned.Finished = "", 0, nil
+	mutable := s.mutableVersion(c.Line, c.Version)
+	mutable.Sealed, mutable.At, mutable.Sequence, mutable.Partial = true, s.logTime, s.Sequence(), c.Partial
+	mutable.Job, mutable.Ranks, mutable.Finished = "", 0, nil
 	line := s.models[c.Line]
-	line.sealed = append(line.sealed, line.at[c.Version])
-	return ModelSealed{Line: c.Line, Version: c.Version, Rows: owned.Rows, Sequence: owned.Sequence}
+	line.sealed = append(line.sealed, line.positions[c.Version])
+	return ModelSealed{Line: c.Line, Version: c.Version, Rows: mutable.Rows, Sequence: mutable.Sequence}
 }
 
 // maxTrainedOn bounds how many dataset versions a model version is trained on.
@@ -104,7 +104,7 @@ func (s *State) noteTraining(c *NoteTraining) Event {
 	if len(all) > maxTrainedOn {
 		return *refused(Invalid, "datasets", "%d of %s@%s; at most %d are allowed", len(all), c.Line, c.Version, maxTrainedOn)
 	}
-	s.ownVersion(c.Line, c.Version).TrainedOn = all
+	s.mutableVersion(c.Line, c.Version).TrainedOn = all
 	return TrainingNoted{}
 }
 
@@ -114,7 +114,7 @@ func (s *State) Model(line, version string) (ModelVersion, bool) {
 	if l == nil {
 		return ModelVersion{}, false
 	}
-	i, ok := l.at[version]
+	i, ok := l.positions[version]
 	if !ok {
 		return ModelVersion{}, false
 	}
@@ -169,7 +169,7 @@ func (s *State) voidOutcomes(c *VoidOutcomes) Event {
 		if i > 0 && x.Reference <= c.Parts[i-1].Reference {
 			return *refused(Invalid, field, "references ascend")
 		}
-		change, ok := s.find(x.Reference)
+		change, ok := s.findChange(x.Reference)
 		if !ok || partOf(change) == nil || partOf(change).Kind != modelParts(c.Scores) {
 			return *refused(Stale, field, "change %d did not add %s", x.Reference, modelParts(c.Scores))
 		}
@@ -194,10 +194,10 @@ func (s *State) voidOutcomes(c *VoidOutcomes) Event {
 	}
 	for i, rows := range fresh {
 		if len(rows) > 0 {
-			s.add(loop.Change{Void: &loop.Void{Reference: c.Parts[i].Reference, Rows: rows}})
+			s.addChange(loop.Change{Void: &loop.Void{Reference: c.Parts[i].Reference, Rows: rows}})
 		}
 	}
-	count := s.ownVersion(c.Line, c.Version).count(c.Scores)
+	count := s.mutableVersion(c.Line, c.Version).count(c.Scores)
 	*count -= total
 	return OutcomesVoided{Rows: *count}
 }
@@ -219,7 +219,7 @@ func (s *State) finishRank(c *FinishRank) Event {
 	if v, _ := s.Model(c.Line, c.Version); v.Sealed {
 		return *refused(Conflict, "model", "%s@%s is sealed", c.Line, c.Version)
 	}
-	v := s.ownVersion(c.Line, c.Version)
+	v := s.mutableVersion(c.Line, c.Version)
 	if v.Job != c.Job || v.Ranks != c.Ranks {
 		v.Job, v.Ranks, v.Finished = c.Job, c.Ranks, nil
 	}

@@ -51,7 +51,7 @@ func (s *State) registerNode(c *RegisterNode) Event {
 	if r := n.check(); r != nil {
 		return *r
 	}
-	if slices.Contains(s.forgotten, n.Instance) {
+	if slices.Contains(s.removedInstances, n.Instance) {
 		return *refused(Conflict, "node", "node %s was removed from the cluster", n.Name).
 			remedy("start it with an empty --data, and it joins as a new one")
 	}
@@ -59,9 +59,9 @@ func (s *State) registerNode(c *RegisterNode) Event {
 		return *refused(Conflict, "version", "node %s understands encoding version %d, but the cluster has version %d", n.Name, n.Version, s.version).
 			remedy("start it with a build as new as the others'")
 	}
-	known, ok := s.nodes[n.Name]
-	if ok && known.Instance != n.Instance {
-		return *refused(Conflict, "node", "another node is called %s, at %s", n.Name, known.Address).
+	existing, ok := s.nodes[n.Name]
+	if ok && existing.Instance != n.Instance {
+		return *refused(Conflict, "node", "another node is called %s, at %s", n.Name, existing.Address).
 			remedy("choose another --node; if that node lost its disk or is gone for good, first: hone cluster remove " + n.Name)
 	}
 	for _, other := range s.Nodes() {
@@ -70,28 +70,28 @@ func (s *State) registerNode(c *RegisterNode) Event {
 				remedy("give each node a --peer-listen of its own")
 		}
 	}
-	s.accept()
+	s.beginWrite()
 	s.nodes[n.Name] = n
-	return NodeRegistered{Node: n, Changed: known != n}
+	return NodeRegistered{Node: n, Changed: existing != n}
 }
 
 // forgetNode deregisters a node and bans its instance from rejoining. It does nothing if the name is unknown or belongs
 // to another instance.
 func (s *State) forgetNode(c *ForgetNode) Event {
-	known, ok := s.nodes[c.Name]
-	if !ok || known.Instance != c.Instance {
+	existing, ok := s.nodes[c.Name]
+	if !ok || existing.Instance != c.Instance {
 		return NodeForgotten{Name: c.Name}
 	}
 	delete(s.nodes, c.Name)
 	// The removed node may keep running behind a partition and reconnect much later.
-	s.forgotten = append(s.forgotten[max(0, len(s.forgotten)+1-maxForgotten):len(s.forgotten):len(s.forgotten)], c.Instance)
+	s.removedInstances = append(s.removedInstances[max(0, len(s.removedInstances)+1-maxForgotten):len(s.removedInstances):len(s.removedInstances)], c.Instance)
 	return NodeForgotten{Name: c.Name, Forgotten: true}
 }
 
 // Refound turns s into the state of a new cluster without nodes. The caller must pass a lake epoch later than any that
 // the old cluster may have closed since, because the old cluster may still delete garbage of those epochs (C18).
 func (s *State) Refound(cluster string, epoch uint64) {
-	s.cluster, s.nodes, s.forgotten, s.epoch = cluster, map[string]Node{}, nil, max(s.epoch+1, epoch)
+	s.cluster, s.nodes, s.removedInstances, s.epoch = cluster, map[string]Node{}, nil, max(s.epoch+1, epoch)
 }
 
 // Nodes returns the registered cluster members, sorted by name.

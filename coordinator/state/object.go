@@ -44,9 +44,9 @@ func (s *State) Referenced() iter.Seq[string] {
 // objects. A listed pack may have been rewritten: see [State.Forwarded].
 func (s *State) PackLists() []string {
 	var keys []string
-	for piece := range s.changes.pieces(0) {
-		for i := range piece {
-			if part := partOf(&piece[i]); part != nil && part.Kind == loop.SampleParts {
+	for chunk := range s.changes.slicesFrom(0) {
+		for i := range chunk {
+			if part := partOf(&chunk[i]); part != nil && part.Kind == loop.SampleParts {
 				keys = append(keys, part.Object.Key)
 			}
 		}
@@ -87,22 +87,22 @@ func (s *State) reference(key string) string {
 	if !ok {
 		r.key = key
 	}
-	r.times++
+	r.count++
 	s.referenced[key] = r
 	return r.key
 }
 
-// referenced is an interned key and its reference count.
-type referenced struct {
+// refCount is an interned key and its reference count.
+type refCount struct {
 	key   string
-	times int
+	count int
 }
 
 // unreference decrements the reference count of a key.
 func (s *State) unreference(key string) {
 	r := s.referenced[key]
-	invariant(r.times > 0, "%s was not referenced", key)
-	if r.times--; r.times == 0 {
+	invariant(r.count > 0, "%s was not referenced", key)
+	if r.count--; r.count == 0 {
 		delete(s.referenced, key)
 		return
 	}
@@ -146,8 +146,8 @@ func (s *State) finalKey(field, key string) (epoch uint64, r *Refused) {
 	return epoch, nil
 }
 
-// admit is admitKey for an object; it also validates the digest and the sizes.
-func (s *State) admit(field string, o *loop.Object) *Refused {
+// admitObject is admitKey for an object; it also validates the digest and the sizes.
+func (s *State) admitObject(field string, o *loop.Object) *Refused {
 	if r := s.admitKey(field+".key", o.Key); r != nil {
 		return r
 	}

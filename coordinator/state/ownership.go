@@ -15,27 +15,27 @@ func (s *State) applyClaiming(c *Command) Event {
 		return *r
 	}
 	event := s.apply(c)
-	if c.Claim != nil && changed(event) {
+	if c.Claim != nil && tookEffect(event) {
 		s.assignOwner(c.Claim)
 	}
 	return event
 }
 
-// checkClaim refuses a claim, which may be nil, if the name was taken after the proposer had looked. So of two owners
-// who create the same name at once, one is refused.
+// checkClaim rejects a claim, which may be nil, if the name was taken after the proposer had checked it. So of two
+// owners who create the same name at once, one is rejected.
 func (s *State) checkClaim(c *AssignOwner) *Refused {
 	if c == nil {
 		return nil
 	}
 	a := &c.Assignment
-	if now := s.Assigned(a.Kind, a.Name); now != a.Owner && (now != c.Previous || c.New && s.used(a.Kind, a.Name)) {
+	if current := s.Assigned(a.Kind, a.Name); current != a.Owner && (current != c.Previous || c.New && s.nameInUse(a.Kind, a.Name)) {
 		return refused(Conflict, "name", "another request has taken %s %s in the meantime", a.Kind, a.Name).remedy("choose another name")
 	}
 	return nil
 }
 
-// used reports whether a resource exists, or a campaign uses its name.
-func (s *State) used(kind, name string) bool {
+// nameInUse reports whether a resource exists, or a campaign uses its name.
+func (s *State) nameInUse(kind, name string) bool {
 	switch kind {
 	case "space":
 		return len(s.spaces[name]) > 0
@@ -53,7 +53,7 @@ func (s *State) claimInputs(c *loop.Campaign) {
 	for _, from := range c.LearnFrom {
 		set, _, _ := strings.Cut(from.EvalSet, "@")
 		for _, a := range [...]Assignment{{Kind: "model", Name: from.ModelLine, Owner: c.Owner}, {Kind: "dataset", Name: set, Owner: c.Owner}} {
-			if s.version >= Claiming && loop.ValidName(a.Name) && (a.Kind == "model" || loop.EvaluatedCampaign(set) == "" && set != c.Name) && !s.used(a.Kind, a.Name) {
+			if s.version >= Claiming && loop.ValidName(a.Name) && (a.Kind == "model" || loop.EvaluatedCampaign(set) == "" && set != c.Name) && !s.nameInUse(a.Kind, a.Name) {
 				s.assignOwner(&AssignOwner{Assignment: a}) // refused if the name is assigned
 			}
 		}
@@ -63,8 +63,8 @@ func (s *State) claimInputs(c *loop.Campaign) {
 // Learner returns the oldest campaign that learns from a model line, or "".
 func (s *State) Learner(line string) (first string) {
 	for name, c := range s.campaigns {
-		learns := !c.deleted && slices.ContainsFunc(c.loop.LearnFrom, func(l loop.LearnFrom) bool { return l.ModelLine == line })
-		if learns && (first == "" || cmp.Or(cmp.Compare(c.at, s.campaigns[first].at), cmp.Compare(name, first)) < 0) {
+		learns := !c.deleted && slices.ContainsFunc(c.spec.LearnFrom, func(l loop.LearnFrom) bool { return l.ModelLine == line })
+		if learns && (first == "" || cmp.Or(cmp.Compare(c.createdAt, s.campaigns[first].createdAt), cmp.Compare(name, first)) < 0) {
 			first = name
 		}
 	}
@@ -104,7 +104,7 @@ const (
 // private is the value of Space.Visibility that hides a space.
 const private = "private"
 
-// PrivateTo returns the owner to whom a resource is private, or "" if everybody may see it or it does not exist (C39).
+// PrivateTo returns the owner to whom a resource is private, or "" if it is public or does not exist (C39).
 //
 // A campaign or dataset is private if its space is. Policies, model lines and budgets are in no space: they are private
 // if their owner has a private space, unless a campaign that others may see depends on them.
@@ -116,7 +116,7 @@ func (s *State) PrivateTo(kind, name string) string {
 		}
 	case CampaignKind:
 		if c := s.campaigns[name]; c != nil {
-			return s.PrivateTo(SpaceKind, c.loop.Space)
+			return s.PrivateTo(SpaceKind, c.spec.Space)
 		}
 	case DatasetKind:
 		for _, v := range s.datasets[name] {
@@ -125,7 +125,7 @@ func (s *State) PrivateTo(kind, name string) string {
 			}
 		}
 	case PolicyKind:
-		if v, ok := pick(s.policies[name], 0); ok {
+		if v, ok := versionAt(s.policies[name], 0); ok {
 			owner := s.PrivateTo(BudgetKind, cmp.Or(v.Policy.Owner, s.Assigned(kind, name)))
 			return s.unlessShared(owner, func(c *loop.Campaign) bool { return c.Policy == name })
 		}
@@ -151,8 +151,8 @@ func (s *State) modelPrivateTo(line string) string {
 		return s.unlessShared(s.PrivateTo(BudgetKind, owner), learns)
 	}
 	for _, c := range s.campaigns {
-		if learns(c.loop) { // any will do: unless all agree, the line is shared
-			return s.unlessShared(s.PrivateTo(SpaceKind, c.loop.Space), learns)
+		if learns(c.spec) { // any will do: unless all agree, the line is shared
+			return s.unlessShared(s.PrivateTo(SpaceKind, c.spec.Space), learns)
 		}
 	}
 	return ""
@@ -164,7 +164,7 @@ func (s *State) unlessShared(owner string, uses func(*loop.Campaign) bool) strin
 		return ""
 	}
 	for _, c := range s.campaigns {
-		if uses(c.loop) && s.PrivateTo(SpaceKind, c.loop.Space) != owner {
+		if uses(c.spec) && s.PrivateTo(SpaceKind, c.spec.Space) != owner {
 			return ""
 		}
 	}
@@ -181,31 +181,31 @@ func (s *State) SpaceOf(v *DatasetVersion) string {
 		return s.SpaceOf(&from)
 	}
 	if c := s.campaigns[v.Campaign]; c != nil {
-		return c.loop.Space
+		return c.spec.Space
 	}
 	return ""
 }
 
-// VisibleTo returns the state without the resources that a reader may not see, or s itself if there are none. sees
-// reports whether the reader may see what is private to an owner.
+// VisibleTo returns the state without the resources that a reader may not see, or s itself if there are none. canSee
+// reports whether the reader may see an owner's private resources.
 //
 // The result shares its data with s, and is valid only while s does not change. It is for describing resources to the
 // reader: totals, admission and the leader's methods need the whole state.
-func (s *State) VisibleTo(sees func(owner string) bool) *State {
+func (s *State) VisibleTo(canSee func(owner string) bool) *State {
 	hidden := func(kind, name string) bool {
 		owner := s.PrivateTo(kind, name)
-		return owner != "" && !sees(owner)
+		return owner != "" && !canSee(owner)
 	}
 	hiddenSpace := func(name string) bool { return hidden(SpaceKind, name) }
 	if !slices.ContainsFunc(slices.Collect(maps.Keys(s.spaces)), hiddenSpace) {
 		return s
 	}
 	v := *s
-	v.spaces, v.classes = without(s.spaces, SpaceKind, hidden), without(s.classes, SpaceKind, hidden)
-	v.campaigns, v.datasets = without(s.campaigns, CampaignKind, hidden), without(s.datasets, DatasetKind, hidden)
-	v.policies, v.models = without(s.policies, PolicyKind, hidden), without(s.models, ModelKind, hidden)
+	v.spaces, v.classes = withoutHidden(s.spaces, SpaceKind, hidden), withoutHidden(s.classes, SpaceKind, hidden)
+	v.campaigns, v.datasets = withoutHidden(s.campaigns, CampaignKind, hidden), withoutHidden(s.datasets, DatasetKind, hidden)
+	v.policies, v.models = withoutHidden(s.policies, PolicyKind, hidden), withoutHidden(s.models, ModelKind, hidden)
 	v.budgeting.ledger = maps.Clone(s.budgeting.ledger)
-	maps.DeleteFunc(v.budgeting.ledger, func(of Charged, _ Spent) bool { return hidden(CampaignKind, of.Campaign) })
+	maps.DeleteFunc(v.budgeting.ledger, func(charged Charged, _ Spent) bool { return hidden(CampaignKind, charged.Campaign) })
 	v.retention.deletions = slices.DeleteFunc(slices.Clone(s.retention.deletions), func(d Deletion) bool {
 		return slices.ContainsFunc(d.Private, hiddenSpace) || slices.ContainsFunc(d.Models, func(m ModelName) bool { return hidden(ModelKind, m.Line) }) ||
 			slices.ContainsFunc(s.spacesOf(&d), hiddenSpace)
@@ -214,7 +214,7 @@ func (s *State) VisibleTo(sees func(owner string) bool) *State {
 	return &v
 }
 
-func without[T any](named map[string]T, kind string, hidden func(kind, name string) bool) map[string]T {
+func withoutHidden[T any](named map[string]T, kind string, hidden func(kind, name string) bool) map[string]T {
 	kept := maps.Clone(named)
 	maps.DeleteFunc(kept, func(name string, _ T) bool { return hidden(kind, name) })
 	return kept
@@ -232,7 +232,7 @@ func (s *State) Has(kind, name string) bool {
 // spacesOf returns the spaces of the resources that a deletion names, as far as they still exist.
 func (s *State) spacesOf(d *Deletion) (spaces []string) {
 	if c := s.campaigns[d.Name]; c != nil && (d.Kind == DeleteCampaign || d.Kind == DeleteRejected) {
-		spaces = append(spaces, c.loop.Space)
+		spaces = append(spaces, c.spec.Space)
 	}
 	if d.Kind == DeleteRows {
 		spaces = append(spaces, d.Name)
@@ -249,7 +249,7 @@ func (s *State) spacesOf(d *Deletion) (spaces []string) {
 func (s *State) privateSpacesOf(c *Delete, d *Deletion) []string {
 	spaces := s.spacesOf(d)
 	for i := range c.Rows {
-		change, _ := s.find(c.Rows[i].Reference)
+		change, _ := s.findChange(c.Rows[i].Reference)
 		spaces = append(spaces, partOf(change).Space)
 	}
 	if d.Kind == DeleteSamples && d.Name == "" && len(spaces) == 0 { // samples without a row may be of any space
@@ -263,17 +263,17 @@ func (s *State) privateSpacesOf(c *Delete, d *Deletion) []string {
 // checkVisibility rejects the next version of a space if it would publish the space by omission, or hide another
 // owner's unfinished campaign from that owner.
 func (s *State) checkVisibility(next *loop.Space) *Refused {
-	was := s.PrivateTo(SpaceKind, next.Name)
-	if was != "" && next.Visibility == "" {
+	previousOwner := s.PrivateTo(SpaceKind, next.Name)
+	if previousOwner != "" && next.Visibility == "" {
 		return refused(Conflict, "visibility", "space %q is private, but the document does not say so", next.Name).
 			remedy("add visibility: private, or visibility: public to let every token read it")
 	}
-	if next.Visibility != private || was == next.Owner {
+	if next.Visibility != private || previousOwner == next.Owner {
 		return nil
 	}
 	for _, name := range slices.Sorted(maps.Keys(s.campaigns)) {
-		if c := s.campaigns[name]; c.loop.Space == next.Name && c.loop.Owner != "" && c.loop.Owner != next.Owner && !c.finished() {
-			return refused(Conflict, "visibility", "campaign %q of %s uses the space, and would be hidden from its owner", name, c.loop.Owner).
+		if c := s.campaigns[name]; c.spec.Space == next.Name && c.spec.Owner != "" && c.spec.Owner != next.Owner && !c.finished() {
+			return refused(Conflict, "visibility", "campaign %q of %s uses the space, and would be hidden from its owner", name, c.spec.Owner).
 				remedy("wait until it is done, or have it closed")
 		}
 	}

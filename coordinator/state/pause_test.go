@@ -40,13 +40,13 @@ func loaded(t testing.TB, committed, keys, references int, random bool) *State {
 	k.open.subtract(&k.committed)
 	for i := range references {
 		o := object("parts", 1, fmt.Sprint("reference", i), 4096)
-		s.add(loop.Change{Part: newPart(loop.SampleParts, "lab", o, nil)})
+		s.addChange(loop.Change{Part: newPart(loop.SampleParts, "lab", o, nil)})
 	}
 	for i := range 2 * keys {
 		var u keyUse
 		binary.BigEndian.PutUint64(u.key[:], uint64(i))
 		u.sequence = 1
-		s.keys.remember(u)
+		s.keys.add(u)
 	}
 	return s
 }

@@ -65,7 +65,7 @@ func TestASignInWithOtherRightsRevokesThePersonsTokensC33(t *testing.T) {
 	signInAt(t, s, 3e6, "laptop", "a", "ann", "viewer")
 	signInAt(t, s, 4e6, "browser", "a", "ann", "viewer")
 	for id, want := range map[string]bool{"old": false, "bob": true, "laptop": true, "browser": true} {
-		if token, ok := s.Token(id); !ok || token.Active(s.last) != want {
+		if token, ok := s.Token(id); !ok || token.Active(s.logTime) != want {
 			t.Errorf("%s: %+v", id, token)
 		}
 	}

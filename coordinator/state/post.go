@@ -15,39 +15,39 @@ func (s *State) appendPart(c *Append) Event {
 		return *r
 	}
 	space := c.Posts[0].Post.Space
-	answers := make([]PostAnswer, len(c.Posts))
+	results := make([]PostAnswer, len(c.Posts))
 	sequence := s.Sequence() + 1 // of the part's change, if one is added
 	fresh := false
 	var void []uint32
 	for i := range c.Posts {
 		p := &c.Posts[i]
-		answer := s.judgePost(p)
-		if answer.Refused == nil && answer.DuplicateOf == 0 {
-			s.accept()
+		result := s.judgePost(p)
+		if result.Refused == nil && result.DuplicateOf == 0 {
+			s.beginWrite()
 			fresh = true
-			answer.Accepted, answer.Sequence = uint64(p.Rows), sequence
+			result.Accepted, result.Sequence = uint64(p.Rows), sequence
 			use := keyUse{key: keyOf(&p.Post), sequence: sequence}
 			copy(use.body[:], p.Post.Body[:])
 			if p.Claim != nil {
 				s.assignOwner(p.Claim)
 			}
-			s.keys.remember(use)
+			s.keys.add(use)
 			if !c.Observed {
-				*s.ownVersion(p.Post.ModelLine, p.Post.Version).count(c.Scored) += uint64(p.Rows)
+				*s.mutableVersion(p.Post.ModelLine, p.Post.Version).count(c.Scored) += uint64(p.Rows)
 			}
 		} else {
 			void = appendRows(void, p.FirstRow, p.Rows)
 		}
-		answers[i] = answer
+		results[i] = result
 	}
 	if fresh {
 		kind := modelParts(c.Scored)
 		if c.Observed {
 			kind = loop.ObservationParts
 		}
-		s.add(loop.Change{Part: newPart(kind, space, c.Part, void)})
+		s.addChange(loop.Change{Part: newPart(kind, space, c.Part, void)})
 	}
-	return Appended{Posts: answers}
+	return Appended{Posts: results}
 }
 
 // modelParts returns the part kind for scores or for outcomes.
@@ -89,10 +89,10 @@ func (s *State) checkAppend(c *Append) *Refused {
 	if c.Observed && c.Scored {
 		return refused(Invalid, "posts", "the rows are both observations and scores")
 	}
-	if r := s.admit("part", &c.Part); r != nil {
+	if r := s.admitObject("part", &c.Part); r != nil {
 		return r
 	}
-	rows := make([]run, len(c.Posts))
+	rows := make([]rowRange, len(c.Posts))
 	for i := range c.Posts {
 		p := &c.Posts[i]
 		field := "posts[" + strconv.Itoa(i) + "]"
@@ -111,17 +111,17 @@ func (s *State) checkAppend(c *Append) *Refused {
 		case p.Post.Version == "" || len(p.Post.Version) > maxVersionLength:
 			return refused(Invalid, field+".version", "%d bytes; 1 to %d are allowed", len(p.Post.Version), maxVersionLength)
 		}
-		rows[i] = run{p.FirstRow, p.Rows}
+		rows[i] = rowRange{p.FirstRow, p.Rows}
 	}
 	if _, ok := s.Space(c.Posts[0].Post.Space, 0); !ok {
 		return refused(NotFound, "space", "there is no space %q", c.Posts[0].Post.Space)
 	}
-	return covers("part", rows, c.Part.Rows)
+	return checkCoverage("part", rows, c.Part.Rows)
 }
 
-// keys stores idempotency keys in two generations that rotate by count, never by time. A key is kept until at least
-// `size` newer keys have been added (C21).
-type keys struct {
+// idempotencyKeys stores idempotency keys in two generations that rotate by count, never by time. A key is kept until
+// at least `size` newer keys have been added (C21).
+type idempotencyKeys struct {
 	size              int
 	current, previous keyGeneration
 }
@@ -129,15 +129,15 @@ type keys struct {
 // keyGeneration is append-only, so that a snapshot may share its uses.
 type keyGeneration struct {
 	uses list[keyUse]
-	// at maps a key to its position in uses. It is derived.
-	at map[[keyBytes]byte]int
+	// positions maps a key to its position in uses. It is derived.
+	positions map[[keyBytes]byte]int
 }
 
-func newKeyGeneration() keyGeneration { return keyGeneration{at: map[[keyBytes]byte]int{}} }
+func newKeyGeneration() keyGeneration { return keyGeneration{positions: map[[keyBytes]byte]int{}} }
 
 // put appends the use of a key that is not present yet.
 func (g *keyGeneration) put(u keyUse) {
-	g.at[u.key] = g.uses.len()
+	g.positions[u.key] = g.uses.len()
 	g.uses.append(u)
 }
 
@@ -152,8 +152,8 @@ type keyUse struct {
 
 const keyBytes = 16
 
-func newKeys(size int) keys {
-	return keys{size: size, current: newKeyGeneration(), previous: newKeyGeneration()}
+func newKeys(size int) idempotencyKeys {
+	return idempotencyKeys{size: size, current: newKeyGeneration(), previous: newKeyGeneration()}
 }
 
 // keyOf hashes the identity of a post: (space, model, run, Idempotency-Key) (C22). Each field is length-prefixed, so
@@ -173,17 +173,17 @@ func keyOf(p *loop.Post) (key [keyBytes]byte) {
 }
 
 // find returns the first use of a key, unless it has been rotated out.
-func (k *keys) find(key [keyBytes]byte) (keyUse, bool) {
+func (k *idempotencyKeys) find(key [keyBytes]byte) (keyUse, bool) {
 	for _, g := range [...]*keyGeneration{&k.current, &k.previous} {
-		if i, ok := g.at[key]; ok {
+		if i, ok := g.positions[key]; ok {
 			return *g.uses.at(i), true
 		}
 	}
 	return keyUse{}, false
 }
 
-// remember records the first use of a new key.
-func (k *keys) remember(u keyUse) {
+// add records the first use of a new key.
+func (k *idempotencyKeys) add(u keyUse) {
 	if k.current.uses.len() >= k.size {
 		k.previous, k.current = k.current, newKeyGeneration()
 	}

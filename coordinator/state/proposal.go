@@ -79,20 +79,20 @@ func (s *State) proposeRound(p *ProposeRound) Event {
 	if c == nil {
 		return *refused(NotFound, "campaign", "there is no campaign %q", o.Round.Campaign)
 	}
-	if c.loop.Decide != loop.DecidePropose {
-		return *refused(Conflict, "campaign", "campaign %q opens its rounds without approval", c.loop.Name)
+	if c.spec.Decide != loop.DecidePropose {
+		return *refused(Conflict, "campaign", "campaign %q opens its rounds without approval", c.spec.Name)
 	}
 	if r := checkAuthorAndReason(p.Author, p.Reason); r != nil {
 		return *r
 	}
-	digest, before := o.Round.Digest(), c.pendingProposal()
-	if before != nil && before.Serial == p.Serial && before.Digest == digest {
-		return RoundProposed{Campaign: c.loop.Name, Number: before.Number, Serial: p.Serial, Digest: digest, Duplicate: true}
+	digest, pending := o.Round.Digest(), c.pendingProposal()
+	if pending != nil && pending.Serial == p.Serial && pending.Digest == digest {
+		return RoundProposed{Campaign: c.spec.Name, Number: pending.Number, Serial: p.Serial, Digest: digest, Duplicate: true}
 	}
 	if p.Serial != len(c.proposals)+1 {
 		return *refused(Stale, "serial", "the next proposal is number %d, not %d", len(c.proposals)+1, p.Serial)
 	}
-	if p.Amends && before == nil {
+	if p.Amends && pending == nil {
 		return *refused(Stale, "amends", "no proposal waits to be amended")
 	}
 	if r := s.checkOpening(c, o); r != nil {
@@ -102,63 +102,63 @@ func (s *State) proposeRound(p *ProposeRound) Event {
 		return *refused(Conflict, "round", "round %d was proposed %d times already", o.Round.Number, maxProposals).remedy("approve the one that waits, or close the campaign")
 	}
 
-	c = s.ownCampaign(c.loop.Name)
-	next := Proposal{Serial: p.Serial, Number: o.Round.Number, Digest: digest, At: s.last, Author: p.Author, Reason: p.Reason,
+	c = s.mutableCampaign(c.spec.Name)
+	next := Proposal{Serial: p.Serial, Number: o.Round.Number, Digest: digest, At: s.logTime, Author: p.Author, Reason: p.Reason,
 		CampaignVersion: o.CampaignVersion, PolicyVersion: o.PolicyVersion, Canary: o.Canary, Models: o.Models, Open: o}
 	if o.EvidenceKey != "" {
 		next.EvidenceKey = s.reference(o.EvidenceKey)
 	}
-	if before = c.pendingProposal(); before != nil {
+	if pending = c.pendingProposal(); pending != nil {
 		to := ProposalReplaced
 		if p.Amends {
 			to = ProposalAmended
-			for _, change := range before.Open.Round.Shift(&o.Round) {
+			for _, change := range pending.Open.Round.Shift(&o.Round) {
 				if change.From != change.To {
 					next.Changes = append(next.Changes, change)
 				}
 			}
 		}
-		c.resolveProposal(to, s.last, p.Author, p.Reason)
+		c.resolveProposal(to, s.logTime, p.Author, p.Reason)
 	}
 	c.proposals = append(c.proposals, next)
-	return RoundProposed{Campaign: c.loop.Name, Number: next.Number, Serial: next.Serial, Digest: digest}
+	return RoundProposed{Campaign: c.spec.Name, Number: next.Number, Serial: next.Serial, Digest: digest}
 }
 
-func (s *State) ruleProposal(j *RuleProposal) Event {
-	c := s.campaigns[j.Campaign]
+func (s *State) ruleProposal(ruling *RuleProposal) Event {
+	c := s.campaigns[ruling.Campaign]
 	if c == nil {
-		return *refused(NotFound, "campaign", "there is no campaign %q", j.Campaign)
+		return *refused(NotFound, "campaign", "there is no campaign %q", ruling.Campaign)
 	}
-	if r := checkAuthorAndReason(j.Author, j.Reason); r != nil {
+	if r := checkAuthorAndReason(ruling.Author, ruling.Reason); r != nil {
 		return *r
 	}
-	if j.Serial < 1 || j.Serial > len(c.proposals) {
-		return *refused(NotFound, "serial", "campaign %q has no proposal %d", j.Campaign, j.Serial)
+	if ruling.Serial < 1 || ruling.Serial > len(c.proposals) {
+		return *refused(NotFound, "serial", "campaign %q has no proposal %d", ruling.Campaign, ruling.Serial)
 	}
-	p := c.proposals[j.Serial-1]
+	p := c.proposals[ruling.Serial-1]
 	to := ProposalRejected
-	if j.Approve {
+	if ruling.Approve {
 		to = ProposalApproved
 	}
-	event := ProposalRuled{Campaign: j.Campaign, Number: p.Number, Serial: p.Serial, To: to}
+	event := ProposalRuled{Campaign: ruling.Campaign, Number: p.Number, Serial: p.Serial, To: to}
 	switch {
-	case p.Digest != j.Digest:
-		return *refused(Stale, "digest", "%s is not the current proposal, which is %s", j.Digest, p.Digest)
+	case p.Digest != ruling.Digest:
+		return *refused(Stale, "digest", "%s is not the current proposal, which is %s", ruling.Digest, p.Digest)
 	case p.Ruling != nil && p.Ruling.To == to:
 		event.Duplicate = true // the first author and reason are kept
 		return event
 	case p.Ruling != nil:
-		return Refused{Stale, p.Settled(j.Campaign)}
+		return Refused{Stale, p.Settled(ruling.Campaign)}
 	}
-	if j.Approve {
+	if ruling.Approve {
 		// The cuts or the campaign version may have changed since (C3, C15). The round must then be decided and
 		// proposed again.
 		if r := s.checkOpening(c, p.Open); r != nil {
 			return *r
 		}
-		s.open(j.Campaign, p.Open)
+		s.open(ruling.Campaign, p.Open)
 	}
-	s.ownCampaign(j.Campaign).resolveProposal(to, s.last, j.Author, j.Reason)
+	s.mutableCampaign(ruling.Campaign).resolveProposal(to, s.logTime, ruling.Author, ruling.Reason)
 	return event
 }
 
@@ -169,16 +169,16 @@ func (p *Proposal) Settled(campaign string) *loop.Error {
 		by = " by " + p.Ruling.Author
 	}
 	e := &loop.Error{Field: "round"}
-	look := fmt.Sprintf("review the current proposal: hone round preview %s %d", campaign, p.Number)
+	reviewRemedy := fmt.Sprintf("review the current proposal: hone round preview %s %d", campaign, p.Number)
 	switch p.Ruling.To {
 	case ProposalApproved:
 		e.Problem, e.Remedy = fmt.Sprintf("round %d was approved%s, and is open", p.Number, by), "only later rounds can be changed"
 	case ProposalRejected:
 		e.Problem, e.Remedy = fmt.Sprintf("this proposal of round %d was rejected%s", p.Number, by), "request a new one: hone round propose "+campaign
 	case ProposalAmended:
-		e.Problem, e.Remedy = fmt.Sprintf("this proposal of round %d was amended%s", p.Number, by), look
+		e.Problem, e.Remedy = fmt.Sprintf("this proposal of round %d was amended%s", p.Number, by), reviewRemedy
 	case ProposalReplaced:
-		e.Problem, e.Remedy = fmt.Sprintf("this proposal of round %d was replaced%s: a user requested a new one, or its inputs have changed", p.Number, by), look
+		e.Problem, e.Remedy = fmt.Sprintf("this proposal of round %d was replaced%s: a user requested a new one, or its inputs have changed", p.Number, by), reviewRemedy
 	default:
 		e.Problem, e.Remedy = fmt.Sprintf("this proposal of round %d is void: the campaign was closed, or has no such round any more", p.Number), "see hone campaign show "+campaign
 	}
@@ -195,29 +195,29 @@ func (s *State) Proposals(campaign string) []Proposal {
 }
 
 // Proposed returns the latest proposal for a campaign's next round, pending or not; ok is false if there is none. If
-// the proposal is pending but could not be opened now, void gives the reason.
-func (s *State) Proposed(campaign string) (p Proposal, void *loop.Error, ok bool) {
+// the proposal is pending but could not be opened now, invalid gives the reason.
+func (s *State) Proposed(campaign string) (p Proposal, invalid *loop.Error, ok bool) {
 	c := s.campaigns[campaign]
 	if c == nil || len(c.proposals) == 0 {
 		return Proposal{}, nil, false
 	}
 	p = c.proposals[len(c.proposals)-1]
-	if p.Number != len(c.rounds)+1 || p.Number > c.loop.Rounds {
+	if p.Number != len(c.rounds)+1 || p.Number > c.spec.Rounds {
 		return Proposal{}, nil, false
 	}
 	if p.Ruling == nil {
 		if r := s.checkOpening(c, p.Open); r != nil {
-			void = r.Err
+			invalid = r.Err
 		}
 	}
-	return p, void, true
+	return p, invalid, true
 }
 
 func (b *builder) addProposal(r *Proposal) error {
 	if b.campaign == nil || b.campaign.pendingProposal() != nil || (r.Open == nil) == (r.Ruling == nil) {
 		return errOrder
 	}
-	if r.Open != nil && (r.Open.Round.Campaign != b.campaign.loop.Name || r.Open.Round.Number != r.Number || r.Open.Round.Digest() != r.Digest) {
+	if r.Open != nil && (r.Open.Round.Campaign != b.campaign.spec.Name || r.Open.Round.Number != r.Number || r.Open.Round.Digest() != r.Digest) {
 		return errOrder
 	}
 	p := *r

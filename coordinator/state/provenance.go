@@ -35,15 +35,15 @@ type KeptProvenance struct {
 
 // keepProvenance records the provenance of revoked samples. It omits those that already had an advisory, because the
 // version contains an earlier attempt of them.
-func (v *DatasetVersion) keepProvenance(of source, names []loop.Name, advisory []Selected) {
-	names = slices.DeleteFunc(names, func(name loop.Name) bool { return holds(advisory, name) })
-	if len(names) == 0 || of.provenance == (Provenance{}) {
+func (v *DatasetVersion) keepProvenance(origin source, names []loop.Name, advisory []Selected) {
+	names = slices.DeleteFunc(names, func(name loop.Name) bool { return selectionContains(advisory, name) })
+	if len(names) == 0 || origin.provenance == (Provenance{}) {
 		return
 	}
 	v.Provenances = slices.Clone(v.Provenances)
-	i := slices.IndexFunc(v.Provenances, func(k KeptProvenance) bool { return k.Campaign == of.campaign && k.Provenance == of.provenance })
+	i := slices.IndexFunc(v.Provenances, func(k KeptProvenance) bool { return k.Campaign == origin.campaign && k.Provenance == origin.provenance })
 	if i < 0 {
-		i, v.Provenances = len(v.Provenances), append(v.Provenances, KeptProvenance{Campaign: of.campaign, Provenance: of.provenance})
+		i, v.Provenances = len(v.Provenances), append(v.Provenances, KeptProvenance{Campaign: origin.campaign, Provenance: origin.provenance})
 	}
 	v.Provenances[i].Samples = withSelected(v.Provenances[i].Samples, names)
 }

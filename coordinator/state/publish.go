@@ -29,8 +29,8 @@ func (s *State) publish(c *Publish) Event {
 	if r := s.checkPublish(c, s.LastVersion(c.Name)); r != nil {
 		return *r
 	}
-	s.accept()
-	share(c.Selection, versions)
+	s.beginWrite()
+	reuseIndices(c.Selection, versions)
 	split := splitOf(c.Selection)
 	var sources []Mixed
 	for _, source := range c.Sources {
@@ -42,30 +42,30 @@ func (s *State) publish(c *Publish) Event {
 	version := &DatasetVersion{
 		Name: c.Name, Version: c.Version, Campaign: c.Campaign, Samples: uint64(c.Manifest.Rows),
 		Manifest: c.Manifest, Addresses: c.Addresses, Packs: slices.Compact(packs),
-		Sequence: c.Sequence, At: s.last, Selection: c.Selection, Split: split,
+		Sequence: c.Sequence, At: s.logTime, Selection: c.Selection, Split: split,
 		Sources: sources, Owner: c.Owner, Reason: c.Reason, Audit: c.Audit, Base: c.Base,
 	}
 	if c.Checked && c.Name == c.Campaign { // it may lack replacements (C32)
-		now, _ := s.Campaign(c.Campaign)
-		version.Revise = now.Domains[loop.Train].Committed+now.Domains[loop.Train].Pending > version.Samples
+		current, _ := s.Campaign(c.Campaign)
+		version.Revise = current.Domains[loop.Train].Committed+current.Domains[loop.Train].Pending > version.Samples
 	}
 	s.datasets[c.Name] = append(versions, version)
 	s.referenceDataset(version)
-	s.noteRevised(c)
+	s.linkRevision(c)
 	return Published{Name: c.Name, Version: c.Version, Samples: version.Samples, Sequence: version.Sequence}
 }
 
-// share makes a selection reuse equal sets of the previous version. Each version of a campaign includes all earlier
-// rounds, so memory would otherwise grow quadratically with the number of versions.
-func share(selection []Selected, versions []*DatasetVersion) {
+// reuseIndices makes a selection reuse equal sets of the previous version. Each version of a campaign includes all
+// earlier rounds, so memory would otherwise grow quadratically with the number of versions.
+func reuseIndices(selection []Selected, versions []*DatasetVersion) {
 	if len(versions) == 0 {
 		return
 	}
-	before := versions[len(versions)-1].Selection
+	previous := versions[len(versions)-1].Selection
 	for i := range selection {
 		x := &selection[i]
-		if at, ok := slices.BinarySearchFunc(before, *x, compareSelected); ok && before[at].Indices.Equal(x.Indices) {
-			x.Indices = before[at].Indices
+		if at, ok := slices.BinarySearchFunc(previous, *x, compareSelected); ok && previous[at].Indices.Equal(x.Indices) {
+			x.Indices = previous[at].Indices
 		}
 	}
 }
@@ -109,15 +109,15 @@ func (s *State) checkPublish(c *Publish, latest int) *Refused {
 			}
 		}
 	}
-	revoked := uint64(0) // sequence of the latest revoke
+	lastRevoke := uint64(0) // sequence of the latest revoke
 	for _, name := range campaigns {
 		campaign := s.campaigns[name]
 		if campaign == nil || campaign.deleted {
 			return s.NoCampaign(name)
 		}
-		revoked = max(revoked, campaign.lastRevoke)
+		lastRevoke = max(lastRevoke, campaign.lastRevoke)
 	}
-	if r := s.checkOwner(c.Name, owner{campaign: c.Campaign}); r != nil {
+	if r := s.checkOwner(c.Name, datasetOwner{campaign: c.Campaign}); r != nil {
 		return r
 	}
 	switch {
@@ -129,8 +129,8 @@ func (s *State) checkPublish(c *Publish, latest int) *Refused {
 		return refused(Stale, "expected_latest", "version %d is not the latest, %d is", c.ExpectedLatest, latest)
 	case c.Sequence > s.Sequence():
 		return refused(Invalid, "sequence", "%d is beyond the catalogue, which ends at %d", c.Sequence, s.Sequence())
-	case c.Sequence < revoked && !fault.Planted("publish revoked samples"):
-		return refused(Stale, "sequence", "%d is older than the campaign's last revoke, %d", c.Sequence, revoked)
+	case c.Sequence < lastRevoke && !fault.Planted("publish revoked samples"):
+		return refused(Stale, "sequence", "%d is older than the campaign's last revoke, %d", c.Sequence, lastRevoke)
 	}
 	if r := s.checkDeduplicated(c); r != nil {
 		return r
@@ -138,7 +138,7 @@ func (s *State) checkPublish(c *Publish, latest int) *Refused {
 	if r := s.admitManifest(c); r != nil {
 		return r
 	}
-	if r := s.admit("addresses", &c.Addresses); r != nil {
+	if r := s.admitObject("addresses", &c.Addresses); r != nil {
 		return r
 	}
 	// Packs may belong to a closed epoch. The rows of the selected samples name them, and those rows have been in the
@@ -159,10 +159,10 @@ func (s *State) checkPublish(c *Publish, latest int) *Refused {
 	return r
 }
 
-// admitManifest is admit for a version's manifest, which may be a delta.
+// admitManifest is admitObject for a version's manifest, which may be a delta.
 func (s *State) admitManifest(c *Publish) *Refused {
 	if c.Base == 0 {
-		return s.admit("manifest", &c.Manifest)
+		return s.admitObject("manifest", &c.Manifest)
 	}
 	base := DatasetName{c.Name, c.Base}
 	if c.Base == BaseRevised {
@@ -208,26 +208,26 @@ func lastRound(selection []Selected) int {
 	return selection[len(selection)-1].Round
 }
 
-// owner identifies what a dataset belongs to. campaign is empty for imported and mixed datasets.
-type owner struct {
+// datasetOwner identifies what a dataset belongs to. campaign is empty for imported and mixed datasets.
+type datasetOwner struct {
 	campaign string
 	imported bool
 }
 
 // checkOwner rejects a dataset name that belongs to, or is reserved for, another owner.
-func (s *State) checkOwner(name string, of owner) *Refused {
+func (s *State) checkOwner(name string, wanted datasetOwner) *Refused {
 	if versions := s.datasets[name]; len(versions) > 0 {
-		switch now := (owner{versions[0].Campaign, versions[0].Import != nil}); {
-		case now == of:
-		case now.imported:
+		switch current := (datasetOwner{versions[0].Campaign, versions[0].Import != nil}); {
+		case current == wanted:
+		case current.imported:
 			return refused(Conflict, "name", "dataset %q was imported", name).remedy("choose another name")
-		case now.campaign == "":
+		case current.campaign == "":
 			return refused(Conflict, "name", "dataset %q mixes several", name).remedy("choose another name")
 		default:
-			return refused(Conflict, "name", "dataset %q is of campaign %q", name, now.campaign).remedy("choose another name")
+			return refused(Conflict, "name", "dataset %q is of campaign %q", name, current.campaign).remedy("choose another name")
 		}
 	}
-	if campaign := s.publisher(name, s.version >= Claiming); campaign != "" && campaign != of.campaign {
+	if campaign := s.publisher(name, s.version >= Claiming); campaign != "" && campaign != wanted.campaign {
 		return refused(Conflict, "name", "the name is kept for the datasets of campaign %q", campaign).remedy("choose another name")
 	}
 	return nil
@@ -238,7 +238,7 @@ func (s *State) checkSources(c *Publish) *Refused {
 	if c.Campaign != "" || len(c.Selection) > 0 {
 		return refused(Invalid, "sources", "a version is of one campaign, or mixes several")
 	}
-	var all uint64
+	var total uint64
 	for i, source := range c.Sources {
 		field := "sources[" + strconv.Itoa(i) + "]"
 		from, ok := s.Dataset(source.Dataset, source.Version)
@@ -265,10 +265,10 @@ func (s *State) checkSources(c *Publish) *Refused {
 		} else {
 			for _, x := range source.Selection {
 				at, ok := slices.BinarySearchFunc(from.Selection, x, compareSelected)
-				if samples += x.Indices.Count(); !ok || x.Indices.set.common(&from.Selection[at].Indices.set) != x.Indices.Count() {
+				if samples += x.Indices.Count(); !ok || x.Indices.set.intersectionCount(&from.Selection[at].Indices.set) != x.Indices.Count() {
 					return refused(Invalid, field, "%s@%d does not hold all of it", source.Dataset, source.Version)
 				}
-				if at, ok := slices.BinarySearchFunc(from.Advisory, x, compareSelected); ok && x.Indices.set.common(&from.Advisory[at].Indices.set) > 0 {
+				if at, ok := slices.BinarySearchFunc(from.Advisory, x, compareSelected); ok && x.Indices.set.intersectionCount(&from.Advisory[at].Indices.set) > 0 {
 					return refused(Stale, field, "samples of %s@%d were withdrawn since", source.Dataset, source.Version)
 				}
 			}
@@ -276,10 +276,10 @@ func (s *State) checkSources(c *Publish) *Refused {
 		if samples == 0 {
 			return refused(Invalid, field, "no sample is selected")
 		}
-		all += samples
+		total += samples
 	}
-	if all != uint64(c.Manifest.Rows) {
-		return refused(Invalid, "manifest", "%d rows for %d selected samples", c.Manifest.Rows, all)
+	if total != uint64(c.Manifest.Rows) {
+		return refused(Invalid, "manifest", "%d rows for %d selected samples", c.Manifest.Rows, total)
 	}
 	return nil
 }
@@ -297,11 +297,11 @@ func (s *State) retireDataset(c *RetireDataset) Event {
 	if versions[i].Retired != nil {
 		return DatasetRetired{Name: c.Name, Version: c.Version, Duplicate: true}
 	}
-	s.accept()
-	own := *versions[i] // copy-on-write, as in advise
-	own.Retired = &Retired{At: s.last, Author: c.Author, Reason: c.Reason}
+	s.beginWrite()
+	updated := *versions[i] // copy-on-write, as in addAdvisories
+	updated.Retired = &Retired{At: s.logTime, Author: c.Author, Reason: c.Reason}
 	versions = slices.Clone(versions)
-	versions[i] = &own
+	versions[i] = &updated
 	s.datasets[c.Name] = versions
 	return DatasetRetired{Name: c.Name, Version: c.Version}
 }
@@ -321,7 +321,7 @@ func (s *State) checkSelection(field, campaign string, selection []Selected) (sa
 		if n == 0 {
 			return 0, refused(Invalid, field, "no index of the component is selected")
 		}
-		if x.Indices.set.common(&k.committed) != n {
+		if x.Indices.set.intersectionCount(&k.committed) != n {
 			return 0, refused(Stale, field, "it holds indices that are not committed")
 		}
 		samples += n
@@ -339,77 +339,77 @@ type source struct {
 	provenance        Provenance
 }
 
-// advise adds an advisory to every dataset version that contains one of the revoked samples. The version's data does
-// not change (I8, C13). A version that contains an earlier attempt got its advisory when that attempt was revoked.
-func (s *State) advise(of source, names []loop.Name, c *Revoke, advised map[DatasetName]bool) {
+// addAdvisories adds an advisory to every dataset version that contains one of the revoked samples. The version's data
+// does not change (I8, C13). A version that contains an earlier attempt got its advisory when that attempt was revoked.
+func (s *State) addAdvisories(origin source, names []loop.Name, c *Revoke, affected map[DatasetName]bool) {
 	for _, dataset := range slices.Sorted(maps.Keys(s.datasets)) {
 		versions := s.datasets[dataset]
 		for i, v := range versions {
-			own := v.advised(of, names)
-			if own == nil {
+			updated := v.withAdvisory(origin, names)
+			if updated == nil {
 				continue
 			}
-			if c.Reason != "" && !slices.Contains(own.Withdrawn, c.Reason) {
-				own.Withdrawn = append(slices.Clone(own.Withdrawn), c.Reason)
+			if c.Reason != "" && !slices.Contains(updated.Withdrawn, c.Reason) {
+				updated.Withdrawn = append(slices.Clone(updated.Withdrawn), c.Reason)
 			}
 			// Each training version holds all earlier rounds, so only the latest is revised.
-			if c.Revise && of.campaign != "" && (dataset == of.campaign && i == len(versions)-1 || dataset == loop.EvaluationSet(of.campaign)) {
-				own.Revise = true
+			if c.Revise && origin.campaign != "" && (dataset == origin.campaign && i == len(versions)-1 || dataset == loop.EvaluationSet(origin.campaign)) {
+				updated.Revise = true
 			} else if s.version >= PublishingUnderReview {
-				own.Revised = 0 // that version lacks this replacement
+				updated.Revised = 0 // that version lacks this replacement
 			}
-			advised[DatasetName{v.Name, v.Version}] = true
+			affected[DatasetName{v.Name, v.Version}] = true
 			// A snapshot or a reader may share the version and the slice, so replace both.
 			versions = slices.Clone(versions)
-			versions[i] = own
+			versions[i] = updated
 			s.datasets[dataset] = versions
 		}
 	}
 }
 
-// advised returns a copy of v with an advisory for the named samples that it contains, or nil if it contains none.
-func (v *DatasetVersion) advised(of source, names []loop.Name) *DatasetVersion {
-	if v.Campaign == of.campaign && (of.campaign != "" || v.Name == of.dataset) {
-		held := selectedNames(v.Selection, names)
-		if len(held) == 0 {
+// withAdvisory returns a copy of v with an advisory for the named samples that it contains, or nil if it contains none.
+func (v *DatasetVersion) withAdvisory(origin source, names []loop.Name) *DatasetVersion {
+	if v.Campaign == origin.campaign && (origin.campaign != "" || v.Name == origin.dataset) {
+		contained := selectedNames(v.Selection, names)
+		if len(contained) == 0 {
 			return nil
 		}
-		own := *v
-		own.Advisory = withSelected(v.Advisory, held)
-		own.keepProvenance(of, held, v.Advisory)
-		return &own
+		updated := *v
+		updated.Advisory = withSelected(v.Advisory, contained)
+		updated.keepProvenance(origin, contained, v.Advisory)
+		return &updated
 	}
 	for i, source := range v.Sources {
-		if source.Campaign != of.campaign || of.campaign == "" && source.Dataset != of.dataset {
+		if source.Campaign != origin.campaign || origin.campaign == "" && source.Dataset != origin.dataset {
 			continue
 		}
-		held := selectedNames(source.Selection, names)
-		if len(held) == 0 {
+		contained := selectedNames(source.Selection, names)
+		if len(contained) == 0 {
 			return nil
 		}
-		own := *v
-		own.Sources = slices.Clone(v.Sources)
-		own.Sources[i].Advisory = withSelected(source.Advisory, held)
-		own.keepProvenance(of, held, source.Advisory)
-		return &own
+		updated := *v
+		updated.Sources = slices.Clone(v.Sources)
+		updated.Sources[i].Advisory = withSelected(source.Advisory, contained)
+		updated.keepProvenance(origin, contained, source.Advisory)
+		return &updated
 	}
 	return nil
 }
 
-func selectedNames(selection []Selected, names []loop.Name) (held []loop.Name) {
+func selectedNames(selection []Selected, names []loop.Name) (contained []loop.Name) {
 	for _, name := range names {
-		if holds(selection, name) {
-			held = append(held, name)
+		if selectionContains(selection, name) {
+			contained = append(contained, name)
 		}
 	}
-	return held
+	return contained
 }
 
 func compareDatasets(a, b DatasetName) int {
 	return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Version, b.Version))
 }
 
-func holds(selection []Selected, name loop.Name) bool {
+func selectionContains(selection []Selected, name loop.Name) bool {
 	i, ok := findSelected(selection, name)
 	return ok && selection[i].Indices.Contains(name.Index)
 }
@@ -422,15 +422,15 @@ func findSelected(selection []Selected, name loop.Name) (int, bool) {
 // withSelected returns a copy of selection with the named samples added.
 func withSelected(selection []Selected, names []loop.Name) []Selected {
 	selection = slices.Clone(selection)
-	own := map[loop.Name]bool{} // components whose indices are no longer shared
+	cloned := map[loop.Name]bool{} // components whose indices are no longer shared
 	for _, name := range names {
 		i, ok := findSelected(selection, name)
 		if !ok {
 			selection = slices.Insert(selection, i, Selected{Round: name.Round, Domain: name.Domain, Component: name.Component})
 		}
 		component := loop.Name{Round: name.Round, Domain: name.Domain, Component: name.Component}
-		if !own[component] {
-			own[component] = true
+		if !cloned[component] {
+			cloned[component] = true
 			selection[i].Indices.set = selection[i].Indices.set.clone()
 		}
 		selection[i].Indices.set.add(name.Index)

@@ -29,7 +29,7 @@ func newRetention() retention {
 	return retention{erasing: map[string][]loop.Address{}, forwarded: map[string]string{}, evidence: map[string]bool{}}
 }
 
-func (r *retention) frozen() retention {
+func (r *retention) snapshot() retention {
 	return retention{r.deletions, r.purged, r.rebuilt, maps.Clone(r.erasing), maps.Clone(r.forwarded), nil}
 }
 
@@ -40,7 +40,8 @@ func (r *retention) record(d Deletion) {
 	}
 }
 
-// releases reports whether a deletion has doomed an object, although rounds or versions may still name its key.
+// releases reports whether a deletion has marked an object for removal, although rounds or versions may still name
+// its key.
 func (r *retention) releases(key string) bool {
 	return r.evidence[key] || r.forwarded[key] != "" || r.erasing[key] != nil
 }
@@ -76,7 +77,7 @@ func (s *State) purge(c *Purge) Event {
 	}
 	var empty []uint64
 	for _, reference := range slices.Sorted(maps.Keys(s.void)) {
-		if change, ok := s.find(reference); ok && s.liveRows(change) == 0 {
+		if change, ok := s.findChange(reference); ok && s.liveRows(change) == 0 {
 			empty = append(empty, reference)
 		}
 	}
@@ -85,9 +86,9 @@ func (s *State) purge(c *Purge) Event {
 		return Purged{}
 	}
 	if slices.ContainsFunc(r.deletions[r.purged:c.Through], func(d Deletion) bool { return d.External }) {
-		// Every view now starts again from the first change, and so needs no notice of what is gone.
+		// Every view is now rebuilt from the first change, and so needs no Deleted changes.
 		s.removeChanges(func(change *loop.Change) bool { return change.Deleted != nil })
-		r.rebuilt = s.add(loop.Change{Deleted: &loop.Deleted{}})
+		r.rebuilt = s.addChange(loop.Change{Deleted: &loop.Deleted{}})
 	}
 	r.deletions = slices.Clone(r.deletions)
 	for ; r.purged < c.Through; r.purged++ {
@@ -107,11 +108,11 @@ func (s *State) forward(c *Purge) Event {
 	}
 	if c.Rewritten != "" {
 		// Only a pack of a closed epoch is forwarded, so forwarding has no cycles.
-		if epoch, refusal := s.finalKey("pack", c.Pack); refusal != nil || epoch == s.epoch {
+		if epoch, rejection := s.finalKey("pack", c.Pack); rejection != nil || epoch == s.epoch {
 			return *refused(Invalid, "pack", "%q is not a pack of a closed epoch", c.Pack)
 		}
-		if epoch, refusal := s.finalKey("rewritten", c.Rewritten); refusal != nil {
-			return *refusal
+		if epoch, rejection := s.finalKey("rewritten", c.Rewritten); rejection != nil {
+			return *rejection
 		} else if epoch < s.epoch {
 			return *refused(EpochClosed, "rewritten", "%q is of epoch %d, which is closed", c.Rewritten, epoch)
 		}
@@ -132,17 +133,17 @@ func (s *State) liveRows(c *loop.Change) uint64 {
 
 // dropParts removes parts from the catalogue, and tells the views that have loaded them.
 func (s *State) dropParts(references []uint64) {
-	gone := make(map[uint64]bool, len(references))
+	dropped := make(map[uint64]bool, len(references))
 	for _, reference := range references {
-		change, _ := s.find(reference)
+		change, _ := s.findChange(reference)
 		delete(s.void, reference)
-		part := s.added(change)
-		gone[reference] = true
+		part := s.describePart(change)
+		dropped[reference] = true
 		s.unreference(part.Part.Object.Key)
-		s.add(loop.Change{Deleted: &loop.Deleted{Kind: part.Part.Kind, Space: part.Part.Space, First: part.First, Last: part.Last}})
+		s.addChange(loop.Change{Deleted: &loop.Deleted{Kind: part.Part.Kind, Space: part.Part.Space, First: part.First, Last: part.Last}})
 	}
-	if len(gone) > 0 {
-		s.removeChanges(func(c *loop.Change) bool { return gone[c.Sequence] || c.Void != nil && gone[c.Void.Reference] })
+	if len(dropped) > 0 {
+		s.removeChanges(func(c *loop.Change) bool { return dropped[c.Sequence] || c.Void != nil && dropped[c.Void.Reference] })
 	}
 }
 
@@ -184,12 +185,12 @@ func (s *State) Forwarded(key string) string {
 // EvidenceDeleted reports whether an evidence object was released because it counted deleted rows.
 func (s *State) EvidenceDeleted(key string) bool { return s.retention.evidence[key] }
 
-// deletedVersions calls each with every deleted dataset version, oldest deletion first.
-func (s *State) deletedVersions(each func(DatasetName, *Deletion)) {
+// deletedVersions calls visit with every deleted dataset version, oldest deletion first.
+func (s *State) deletedVersions(visit func(DatasetName, *Deletion)) {
 	for i := range s.retention.deletions {
 		if d := &s.retention.deletions[i]; d.Kind != DeleteSamples {
 			for _, name := range d.Datasets {
-				each(name, d)
+				visit(name, d)
 			}
 		}
 	}
@@ -233,27 +234,27 @@ func (s *State) DeletionOf(name string, version int) (found *Deletion) {
 
 // NoDataset returns the error for a dataset version that is missing or deleted.
 func (s *State) NoDataset(name string, version int) *Refused {
-	what := name
+	label := name
 	if version != 0 {
-		what = DatasetName{name, version}.String()
+		label = DatasetName{name, version}.String()
 	}
 	if d := s.DeletionOf(name, version); d != nil {
-		return refused(NotFound, "dataset", "dataset %s was deleted%s", what, d.why())
+		return refused(NotFound, "dataset", "dataset %s was deleted%s", label, d.attribution())
 	}
-	return refused(NotFound, "dataset", "there is no dataset %s", what)
+	return refused(NotFound, "dataset", "there is no dataset %s", label)
 }
 
 // NoCampaign returns the error for a campaign that is missing or deleted.
 func (s *State) NoCampaign(name string) *Refused {
 	for i := range s.retention.deletions {
 		if d := &s.retention.deletions[i]; d.Kind == DeleteCampaign && d.Name == name {
-			return refused(NotFound, "campaign", "campaign %q was deleted%s", name, d.why())
+			return refused(NotFound, "campaign", "campaign %q was deleted%s", name, d.attribution())
 		}
 	}
 	return refused(NotFound, "campaign", "there is no campaign %q", name)
 }
 
-func (d *Deletion) why() string {
+func (d *Deletion) attribution() string {
 	if d.Author == "" {
 		return ": " + d.Reason
 	}

@@ -36,7 +36,7 @@ type RecordReviews struct {
 	Overrule bool `cbor:"6,keyasint,omitempty"`
 }
 
-// ReviewedSample is what the proposer read about a sample from the view.
+// ReviewedSample holds the facts about a sample that the proposer read from the view.
 type ReviewedSample struct {
 	Name   loop.Name   `cbor:"1,keyasint"`
 	Digest loop.Digest `cbor:"2,keyasint"`
@@ -75,8 +75,8 @@ type ReviewsRecorded struct {
 
 func (ReviewsRecorded) event() {}
 
-// reviewing is a campaign's part of review. Its slices only grow or are replaced, so snapshots share them.
-type reviewing struct {
+// reviewState holds a campaign's review data. Its slices only grow or are replaced, so snapshots share them.
+type reviewState struct {
 	// verdicts are in log order. An overruled acceptance stays in the list.
 	verdicts []Review
 	// kept are the packs of rejected samples.
@@ -152,9 +152,9 @@ func (s *State) recordReviews(c *RecordReviews) Event {
 		}
 	}
 	if len(fresh) > 0 {
-		own := &s.ownCampaign(c.Campaign).review
-		own.verdicts = append(own.verdicts, fresh...)
-		own.calibrate()
+		review := &s.mutableCampaign(c.Campaign).review
+		review.verdicts = append(review.verdicts, fresh...)
+		review.calibrate()
 	}
 	return event
 }
@@ -180,13 +180,13 @@ func (s *State) checkReviews(c *RecordReviews) (fresh []Review, r *Refused) {
 	latest := LatestReviews(campaign.review.verdicts)
 	for i, x := range c.Samples {
 		field := "samples[" + strconv.Itoa(i) + "]"
-		switch before := latest[x.Name]; {
-		case before != nil && before.Verdict == c.Verdict:
+		switch previous := latest[x.Name]; {
+		case previous != nil && previous.Verdict == c.Verdict:
 			continue
-		case before != nil && (before.Verdict != loop.ReviewAccept || !c.Overrule):
-			return nil, disagreement(field, before)
-		case before != nil && s.Judge(c.Campaign, x.Name) != JudgedDuplicate:
-			x = before.Sample // it may have been withdrawn since, and must still be removable from the calibration
+		case previous != nil && (previous.Verdict != loop.ReviewAccept || !c.Overrule):
+			return nil, verdictConflict(field, previous)
+		case previous != nil && s.Judge(c.Campaign, x.Name) != JudgedDuplicate:
+			x = previous.Sample // it may have been withdrawn since, and must still be removable from the calibration
 		default:
 			if r := s.checkReviewed(field, c.Campaign, &x); r != nil {
 				return nil, r
@@ -195,7 +195,7 @@ func (s *State) checkReviews(c *RecordReviews) (fresh []Review, r *Refused) {
 		if c.Verdict != loop.ReviewAccept {
 			x.Calibration = nil
 		}
-		review := Review{x, c.Verdict, c.Author, c.Reason, s.last}
+		review := Review{x, c.Verdict, c.Author, c.Reason, s.logTime}
 		fresh, latest[x.Name] = append(fresh, review), &review
 	}
 	if len(campaign.review.verdicts)+len(fresh) > MaxReviews {
@@ -205,10 +205,10 @@ func (s *State) checkReviews(c *RecordReviews) (fresh []Review, r *Refused) {
 	return fresh, nil
 }
 
-// disagreement rejects a verdict that differs from an earlier one.
-func disagreement(field string, before *Review) *Refused {
-	r := refused(Conflict, field, "%s already has the verdict %s by %s (%s); nothing was recorded", before.Sample.Name.Key(), before.Verdict, before.Author, cmp.Or(before.Reason, "no reason given"))
-	if before.Verdict == loop.ReviewAccept {
+// verdictConflict rejects a verdict that differs from an earlier one.
+func verdictConflict(field string, previous *Review) *Refused {
+	r := refused(Conflict, field, "%s already has the verdict %s by %s (%s); nothing was recorded", previous.Sample.Name.Key(), previous.Verdict, previous.Author, cmp.Or(previous.Reason, "no reason given"))
+	if previous.Verdict == loop.ReviewAccept {
 		return r.remedy("leave the sample out, or overrule the acceptance with --overrule")
 	}
 	return r.remedy("that verdict is final: leave the sample out")
@@ -232,7 +232,7 @@ func (s *State) checkReviewed(field, campaign string, x *ReviewedSample) *Refuse
 }
 
 // calibrate derives the scores of the accepted samples, in the order of their verdicts.
-func (r *reviewing) calibrate() {
+func (r *reviewState) calibrate() {
 	r.calibration = nil
 	latest := LatestReviews(r.verdicts)
 	for i := range r.verdicts {
@@ -258,13 +258,13 @@ func (s *State) KeptRejections(campaign string) (kept, limit Kept) {
 	if c == nil || s.version < Reviewing {
 		return kept, limit
 	}
-	part := func(whole int64) int64 {
-		return whole/8 + (whole-whole/8)*int64(min(len(c.rounds), c.loop.Rounds))/int64(c.loop.Rounds)
+	allowance := func(whole int64) int64 {
+		return whole/8 + (whole-whole/8)*int64(min(len(c.rounds), c.spec.Rounds))/int64(c.spec.Rounds)
 	}
-	return c.review.keptTotal(), Kept{part(MaxKeptSamples), part(MaxKeptBytes)}
+	return c.review.keptTotal(), Kept{allowance(MaxKeptSamples), allowance(MaxKeptBytes)}
 }
 
-func (r *reviewing) keptTotal() (total Kept) {
+func (r *reviewState) keptTotal() (total Kept) {
 	for i := range r.kept {
 		total = total.Add(&r.kept[i])
 	}
@@ -282,13 +282,13 @@ func (s *State) keepPack(c *campaign, pack loop.Object) bool {
 	return fits
 }
 
-// reviewRecord is the stored form of a campaign's reviewing. It follows the campaign's other records.
+// reviewRecord is the stored form of a campaign's reviewState. It follows the campaign's other records.
 type reviewRecord struct {
 	Verdicts []Review       `cbor:"1,keyasint,omitempty"`
 	Kept     []objectRecord `cbor:"2,keyasint,omitempty"`
 }
 
-func (e *emitter) reviewing(r *reviewing) {
+func (e *emitter) review(r *reviewState) {
 	stored := &reviewRecord{Verdicts: r.verdicts}
 	for _, pack := range r.kept {
 		stored.Kept = append(stored.Kept, objectRecord(pack))
@@ -303,7 +303,7 @@ func (b *builder) addReviewing(r *reviewRecord) error {
 		return errOrder
 	}
 	for _, v := range r.Verdicts {
-		if n := v.Sample.Name; b.s.component(b.campaign.loop.Name, n.Round, n.Domain, n.Component) == nil {
+		if n := v.Sample.Name; b.s.component(b.campaign.spec.Name, n.Round, n.Domain, n.Component) == nil {
 			return errors.New("it has a verdict on a sample of no round")
 		}
 	}

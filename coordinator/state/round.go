@@ -13,23 +13,23 @@ import (
 type round struct {
 	generation uint64
 	decided    *loop.DecidedRound
-	at         int64
+	openedAt   int64
 	sequence   uint64
 	// components are in the order of decided.Round.Components.
 	components []*component
 }
 
-// ownRound returns round n for modification (copy-on-write), or nil; c must be owned.
-func (c *campaign) ownRound(n int) *round {
+// mutableRound returns round n for modification (copy-on-write), or nil; c must be owned.
+func (c *campaign) mutableRound(n int) *round {
 	r := c.round(n)
 	if r == nil || r.generation == c.generation {
 		return r
 	}
-	own := *r
-	own.generation = c.generation
-	own.components = slices.Clone(r.components)
-	c.rounds[n-1] = &own
-	return &own
+	clone := *r
+	clone.generation = c.generation
+	clone.components = slices.Clone(r.components)
+	c.rounds[n-1] = &clone
+	return &clone
 }
 
 // find returns the position of a component, or -1.
@@ -42,11 +42,11 @@ func (r *round) find(domain loop.Domain, number int) int {
 	return -1
 }
 
-// own returns component i for modification (copy-on-write); r must be owned.
-func (r *round) own(i int) *component {
+// mutableComponent returns component i for modification (copy-on-write); r must be owned.
+func (r *round) mutableComponent(i int) *component {
 	k := r.components[i]
 	if k.generation != r.generation {
-		k = k.share(r.generation)
+		k = k.cowCopy(r.generation)
 		r.components[i] = k
 	}
 	return k
@@ -68,13 +68,13 @@ func (s *State) component(campaign string, n int, domain loop.Domain, number int
 	return nil
 }
 
-// ownComponent returns a component for modification (copy-on-write), or nil.
-func (s *State) ownComponent(campaign string, n int, domain loop.Domain, number int) *component {
+// mutableComponent returns a component for modification (copy-on-write), or nil.
+func (s *State) mutableComponent(campaign string, n int, domain loop.Domain, number int) *component {
 	if s.component(campaign, n, domain, number) == nil {
 		return nil
 	}
-	r := s.ownCampaign(campaign).ownRound(n)
-	return r.own(r.find(domain, number))
+	r := s.mutableCampaign(campaign).mutableRound(n)
+	return r.mutableComponent(r.find(domain, number))
 }
 
 // openRound opens a campaign's next round and cuts the previous round's quotas to their reserved indices (C3, C15).
@@ -83,20 +83,20 @@ func (s *State) openRound(o *OpenRound) Event {
 	if c == nil {
 		return *refused(NotFound, "campaign", "there is no campaign %q", o.Round.Campaign)
 	}
-	if there := c.round(o.Round.Number); there != nil {
+	if existing := c.round(o.Round.Number); existing != nil {
 		content, err := encoding.Marshal(&o.Round)
-		if err == nil && bytes.Equal(content, must(encoding.Marshal(&there.decided.Round))) {
-			return RoundOpened{Campaign: c.loop.Name, Number: o.Round.Number, Sequence: there.sequence, Duplicate: true}
+		if err == nil && bytes.Equal(content, must(encoding.Marshal(&existing.decided.Round))) {
+			return RoundOpened{Campaign: c.spec.Name, Number: o.Round.Number, Sequence: existing.sequence, Duplicate: true}
 		}
-		return *refused(Stale, "round.number", "round %d of %q is open already", o.Round.Number, c.loop.Name)
+		return *refused(Stale, "round.number", "round %d of %q is open already", o.Round.Number, c.spec.Name)
 	}
-	if c.loop.Decide == loop.DecidePropose {
-		return *refused(Conflict, "campaign", "the rounds of campaign %q are proposed first", c.loop.Name)
+	if c.spec.Decide == loop.DecidePropose {
+		return *refused(Conflict, "campaign", "the rounds of campaign %q are proposed first", c.spec.Name)
 	}
 	if r := s.checkOpening(c, o); r != nil {
 		return *r
 	}
-	return RoundOpened{Campaign: c.loop.Name, Number: o.Round.Number, Sequence: s.open(c.loop.Name, o)}
+	return RoundOpened{Campaign: c.spec.Name, Number: o.Round.Number, Sequence: s.open(c.spec.Name, o)}
 }
 
 // checkOpening rejects a round that cannot be opened in the current state.
@@ -124,21 +124,21 @@ func (s *State) checkOpening(c *campaign, o *OpenRound) *Refused {
 
 // open opens a round that passed checkOpening, and returns the sequence of its change.
 func (s *State) open(name string, o *OpenRound) uint64 {
-	c := s.ownCampaign(name)
-	if previous := c.ownRound(len(c.rounds)); previous != nil {
+	c := s.mutableCampaign(name)
+	if previous := c.mutableRound(len(c.rounds)); previous != nil {
 		for i, cut := range o.Cuts {
 			previous.components[i].check()
 			if previous.components[i].quota != cut {
-				previous.own(i).cut(cut)
+				previous.mutableComponent(i).cut(cut)
 			}
 		}
 	}
 	opened := &round{
 		generation: s.generation,
-		decided: &loop.DecidedRound{Round: o.Round, Space: c.loop.Space, Policy: c.loop.Policy, Settings: c.loop.Settings, SettingsFor: c.loop.SettingsFor,
+		decided: &loop.DecidedRound{Round: o.Round, Space: c.spec.Space, Policy: c.spec.Policy, Settings: c.spec.Settings, SettingsFor: c.spec.SettingsFor,
 			Sequence: o.Sequence, EvidenceKey: o.EvidenceKey, Models: o.Models,
 			Budget: o.Budget, Build: o.Build, Architecture: o.Architecture},
-		at: s.last,
+		openedAt: s.logTime,
 	}
 	for i := range o.Round.Components {
 		var reserve uint64
@@ -147,7 +147,7 @@ func (s *State) open(name string, o *OpenRound) uint64 {
 		}
 		opened.components = append(opened.components, newComponent(s.generation, &o.Round.Components[i], reserve))
 	}
-	opened.sequence = s.add(loop.Change{Round: opened.decided})
+	opened.sequence = s.addChange(loop.Change{Round: opened.decided})
 	c.rounds = append(c.rounds, opened)
 	return opened.sequence
 }
@@ -161,22 +161,22 @@ func (s *State) checkExpected(c *campaign, o *OpenRound) *Refused {
 	case o.Previous != last:
 		return refused(Stale, "previous", "round %d is not the last one, %d is", o.Previous, last)
 	case c.steered.To == Paused:
-		return refused(Stale, "campaign", "campaign %q is paused", c.loop.Name).remedy("resume it first: hone campaign resume " + c.loop.Name)
+		return refused(Stale, "campaign", "campaign %q is paused", c.spec.Name).remedy("resume it first: hone campaign resume " + c.spec.Name)
 	case c.steered.To == Closed:
-		return refused(Stale, "campaign", "campaign %q is closed, and opens no round any more", c.loop.Name)
+		return refused(Stale, "campaign", "campaign %q is closed, and opens no round any more", c.spec.Name)
 	case !c.acceptsVersion(o.CampaignVersion):
 		return refused(Stale, "campaign_version", "version %d is not the campaign's, %d is", o.CampaignVersion, c.version())
-	case o.Round.Number > c.loop.Rounds:
-		return refused(Conflict, "round.number", "the campaign has only %d rounds", c.loop.Rounds)
+	case o.Round.Number > c.spec.Rounds:
+		return refused(Conflict, "round.number", "the campaign has only %d rounds", c.spec.Rounds)
 	case o.SpaceVersion != c.spaceVersion || o.Round.SpaceVersion != c.spaceVersion:
 		return refused(Stale, "space_version", "version %d is not the campaign's, %d is", o.SpaceVersion, c.spaceVersion)
 	case o.PolicyVersion != c.policyVersion || o.Round.PolicyVersion != c.policyVersion:
 		return refused(Stale, "policy_version", "version %d is not the campaign's, %d is", o.PolicyVersion, c.policyVersion)
 	case o.Canary != s.canary(c):
-		return refused(Stale, "canary", "decided beside version %d of policy %q, but version %d is its canary (0 is none)", o.Canary, c.loop.Policy, s.canary(c))
+		return refused(Stale, "canary", "decided beside version %d of policy %q, but version %d is its canary (0 is none)", o.Canary, c.spec.Policy, s.canary(c))
 	case o.Round.Canary != nil && o.Round.Canary.PolicyVersion != o.Canary:
 		return refused(Invalid, "round.canary", "the canary's arm is of version %d, not of %d", o.Round.Canary.PolicyVersion, o.Canary)
-	case o.Round.Seed != c.loop.Seed:
+	case o.Round.Seed != c.spec.Seed:
 		return refused(Invalid, "round.seed", "%d is not the campaign's seed", o.Round.Seed)
 	case o.Sequence > s.Sequence():
 		return refused(Invalid, "sequence", "%d is beyond the catalogue, which ends at %d", o.Sequence, s.Sequence())
@@ -243,8 +243,8 @@ func (c *campaign) checkBudget(o *OpenRound) *Refused {
 		}
 	}
 	train += o.Round.Quota(loop.Train)
-	if train > c.loop.Samples || o.Round.Number == c.loop.Rounds && train != c.loop.Samples {
-		return refused(Invalid, "round", "with this round the quotas sum to %d training samples of %d requested", train, c.loop.Samples)
+	if train > c.spec.Samples || o.Round.Number == c.spec.Rounds && train != c.spec.Samples {
+		return refused(Invalid, "round", "with this round the quotas sum to %d training samples of %d requested", train, c.spec.Samples)
 	}
 	if n := o.Round.Quota(loop.Evaluation); n > c.evaluationQuota() {
 		return refused(Invalid, "round", "%d evaluation samples of %d requested", n, c.evaluationQuota())
@@ -275,7 +275,7 @@ func (s *State) Rounds(campaign string) []Round {
 }
 
 func (r *round) view() Round {
-	view := Round{Decided: r.decided, At: r.at, Sequence: r.sequence, Terminal: true}
+	view := Round{Decided: r.decided, At: r.openedAt, Sequence: r.sequence, Terminal: true}
 	for _, k := range r.components {
 		p := Progress{Domain: k.domain, Component: k.number, Reserved: k.reserved, Counts: k.counts()}
 		view.Components = append(view.Components, p)
@@ -291,9 +291,9 @@ func (s *State) Definition(campaign string, n int) (loop.Definition, bool) {
 	if c == nil || c.round(n) == nil {
 		return loop.Definition{}, false
 	}
-	space, ok := s.Space(c.loop.Space, c.round(n).decided.Round.SpaceVersion) // the campaign may have adopted another version
+	space, ok := s.Space(c.spec.Space, c.round(n).decided.Round.SpaceVersion) // the campaign may have adopted another version
 	invariant(ok, "campaign %q is of a space that is not there", campaign)
-	return loop.Definition{Campaign: campaign, Seed: c.loop.Seed, Generator: c.loop.Generator, Settings: c.loop.Settings, SettingsFor: c.loop.SettingsFor,
+	return loop.Definition{Campaign: campaign, Seed: c.spec.Seed, Generator: c.spec.Generator, Settings: c.spec.Settings, SettingsFor: c.spec.SettingsFor,
 		Space: *space.Space, Round: c.round(n).decided.Round}, true
 }
 
@@ -305,7 +305,7 @@ func (s *State) OpenRuns(campaign string, n int, domain loop.Domain, number int,
 	if k == nil || from >= k.reserved || limit <= 0 {
 		return nil
 	}
-	size := s.campaigns[campaign].loop.UnitSize
+	size := s.campaigns[campaign].spec.UnitSize
 	var units []loop.Unit
 	for index, ok := k.open.next(from); ok; index, ok = k.open.next(index + 1) {
 		attempt := k.attempt(index)

@@ -59,7 +59,7 @@ func TestSet(t *testing.T) {
 			},
 			"share": func(t *rapid.T) {
 				frozen = append(frozen, pair{now.set, maps.Clone(now.twin)})
-				now.set = now.set.share(now.set.generation + 1)
+				now.set = now.set.cowCopy(now.set.generation + 1)
 			},
 			"clone": func(*rapid.T) {
 				frozen = append(frozen, pair{now.set.clone(), maps.Clone(now.twin)})
@@ -78,7 +78,7 @@ func TestSet(t *testing.T) {
 				other := frozen[rapid.IntRange(0, len(frozen)-1).Draw(t, "other")]
 				both := maps.Clone(other.twin)
 				maps.DeleteFunc(both, func(i uint64, _ bool) bool { return !now.twin[i] })
-				if n := now.set.common(&other.set); n != uint64(len(both)) {
+				if n := now.set.intersectionCount(&other.set); n != uint64(len(both)) {
 					t.Fatalf("%d in common, want %d", n, len(both))
 				}
 				if now.set.equal(&other.set) != maps.Equal(now.twin, other.twin) {
@@ -123,7 +123,7 @@ func TestList(t *testing.T) {
 	for _, l := range append(frozen, l) {
 		for _, from := range []int{0, 1, chunkLength - 1, chunkLength, l.len() - 1, l.len()} {
 			n := max(from, 0)
-			for piece := range l.pieces(n) {
+			for piece := range l.slicesFrom(n) {
 				for _, x := range piece {
 					if x != n || *l.at(n) != n {
 						t.Fatalf("%d at %d of %d", x, n, l.len())

@@ -35,13 +35,13 @@ func (s *State) Snapshot() *Frozen {
 	f.state.budgeting = s.budgeting.clone()
 	f.state.models = maps.Clone(s.models)
 	f.state.datasets = maps.Clone(s.datasets)
-	f.state.access = s.access.frozen()
-	f.state.retention = s.retention.frozen()
+	f.state.access = s.access.snapshot()
+	f.state.retention = s.retention.snapshot()
 	f.state.nodes = maps.Clone(s.nodes)
 	f.state.workers = maps.Clone(s.workers)
 	f.state.referenced, f.state.void = nil, nil
 	f.state.assets = assetIndex{}
-	f.state.keys.current.at, f.state.keys.previous.at = nil, nil
+	f.state.keys.current.positions, f.state.keys.previous.positions = nil, nil
 	s.generation++
 	return f
 }
@@ -117,7 +117,7 @@ func (f *Frozen) encode(w io.Writer) (loop.Digest, error) {
 // records emits the state as records, in snapshot order. It does not modify the state.
 func (s *State) records(emit func(*record) error) error {
 	e := emitter{emit: emit}
-	e.put(&record{Header: &headerRecord{s.cluster, s.last, s.epoch, s.keys.size}})
+	e.put(&record{Header: &headerRecord{s.cluster, s.logTime, s.epoch, s.keys.size}})
 	for _, name := range slices.Sorted(maps.Keys(s.spaces)) {
 		for _, v := range s.spaces[name] {
 			e.put(&record{Space: &v})
@@ -141,8 +141,8 @@ func (s *State) records(emit func(*record) error) error {
 		l := s.models[name]
 		e.put(&record{Model: &modelRecord{Line: name, Versions: l.versions, Sealed: l.sealed}})
 	}
-	for piece := range s.changes.pieces(0) {
-		e.changes(piece)
+	for chunk := range s.changes.slicesFrom(0) {
+		e.changes(chunk)
 	}
 	if !fault.Planted("forget keys on restart") {
 		e.keys(&s.keys.previous.uses, true)
@@ -153,13 +153,13 @@ func (s *State) records(emit func(*record) error) error {
 	for _, n := range s.Nodes() {
 		e.put(&record{Node: &n})
 	}
-	if len(s.forgotten) > 0 {
-		e.put(&record{Forgotten: s.forgotten})
+	if len(s.removedInstances) > 0 {
+		e.put(&record{Forgotten: s.removedInstances})
 	}
 	e.access(s)
 	for generation := range slices.Chunk(s.auditLog.entries, AuditedChanges) { // as in older builds, whose digests must agree
-		for piece := range slices.Chunk(generation, chunkLength) {
-			e.put(&record{AuditLog: piece})
+		for chunk := range slices.Chunk(generation, chunkLength) {
+			e.put(&record{AuditLog: chunk})
 		}
 	}
 	e.budgeting(s)
@@ -187,8 +187,8 @@ func (e *emitter) put(r *record) {
 }
 
 func (e *emitter) campaign(c *campaign) {
-	r := &campaignRecord{Campaign: c.first, SpaceVersion: c.spaceVersion, PolicyVersion: c.policyVersion,
-		Document: c.document, At: c.at, LastRevoke: c.lastRevoke, Amendments: c.amendments, Spent: c.meters.record()}
+	r := &campaignRecord{Campaign: c.original, SpaceVersion: c.spaceVersion, PolicyVersion: c.policyVersion,
+		Document: c.document, At: c.createdAt, LastRevoke: c.lastRevoke, Amendments: c.amendments, Spent: c.meters.toRecord()}
 	if c.steered != (Steered{}) {
 		r.Steered = &c.steered
 	}
@@ -208,7 +208,7 @@ func (e *emitter) campaign(c *campaign) {
 	for _, p := range c.proposals {
 		e.put(&record{Proposal: &p})
 	}
-	e.reviewing(&c.review)
+	e.review(&c.review)
 }
 
 func (e *emitter) component(k *component) {
@@ -217,7 +217,7 @@ func (e *emitter) component(k *component) {
 	for _, a := range k.attempts {
 		r.Attempts = append(r.Attempts, attemptRecord{a.attempt, Indices{a.indices}})
 	}
-	for _, a := range k.spared {
+	for _, a := range k.refunded {
 		r.Spared = append(r.Spared, attemptRecord{a.attempt, Indices{a.indices}})
 	}
 	for _, a := range k.reasons {
@@ -260,11 +260,11 @@ func (e *emitter) keys(uses *list[keyUse], previous bool) {
 			packed = packed[:0]
 		}
 	}
-	for piece := range uses.pieces(0) {
-		for i := range piece {
-			packed = append(packed, piece[i].key[:]...)
-			packed = append(packed, piece[i].body[:]...)
-			packed = binary.BigEndian.AppendUint64(packed, piece[i].sequence)
+	for chunk := range uses.slicesFrom(0) {
+		for i := range chunk {
+			packed = append(packed, chunk[i].key[:]...)
+			packed = append(packed, chunk[i].body[:]...)
+			packed = binary.BigEndian.AppendUint64(packed, chunk[i].sequence)
 		}
 		if len(packed) >= keysPerRecord*packedKey {
 			flush()
@@ -276,17 +276,17 @@ func (e *emitter) keys(uses *list[keyUse], previous bool) {
 // datasets writes one sorted table of all packs and then the versions, which index the table, because a campaign's
 // versions share most of their packs.
 func (e *emitter) datasets(datasets map[string][]*DatasetVersion) {
-	at := map[string]uint64{}
+	positions := map[string]uint64{}
 	for _, versions := range datasets {
 		for _, v := range versions {
 			for _, key := range v.Packs {
-				at[key] = 0
+				positions[key] = 0
 			}
 		}
 	}
-	table := slices.Sorted(maps.Keys(at))
+	table := slices.Sorted(maps.Keys(positions))
 	for i, key := range table {
-		at[key] = uint64(i)
+		positions[key] = uint64(i)
 	}
 	for chunk := range slices.Chunk(table, packsPerRecord) {
 		e.put(&record{Packs: chunk})
@@ -295,7 +295,7 @@ func (e *emitter) datasets(datasets map[string][]*DatasetVersion) {
 		for _, v := range datasets[name] {
 			packs := make([]uint64, len(v.Packs))
 			for i, key := range v.Packs {
-				packs[i] = at[key]
+				packs[i] = positions[key]
 			}
 			r := &datasetRecord{v.Name, v.Version, v.Campaign, objectRecord(v.Manifest), objectRecord(v.Addresses),
 				v.Sequence, v.At, v.Selection, v.Advisory, IndicesOf(packs...), v.Import, v.Sources, v.Owner, v.Reason, v.Withdrawn, v.Retired, v.Revise, v.Revised, v.Audit, v.Base, v.Erasures, v.Provenances}
@@ -324,7 +324,7 @@ func RestoreUpTo(r io.Reader, version int) (*State, error) {
 	want := loop.Digest(in.hash.Sum(nil))
 	var got loop.Digest
 	if _, err := io.ReadFull(in, got[:]); err != nil {
-		return nil, fmt.Errorf("restore: the snapshot is damaged: checksum: %w", unexpected(err))
+		return nil, fmt.Errorf("restore: the snapshot is damaged: checksum: %w", unexpectedEOF(err))
 	}
 	if got != want {
 		return nil, fmt.Errorf("restore: the snapshot is damaged: its checksum is %s, but the content's is %s", got, want)
@@ -355,8 +355,8 @@ func (r *hashingReader) ReadByte() (byte, error) {
 	return b, err
 }
 
-// unexpected converts io.EOF to io.ErrUnexpectedEOF.
-func unexpected(err error) error {
+// unexpectedEOF converts io.EOF to io.ErrUnexpectedEOF.
+func unexpectedEOF(err error) error {
 	if errors.Is(err, io.EOF) {
 		return io.ErrUnexpectedEOF
 	}
@@ -367,21 +367,21 @@ func unexpected(err error) error {
 func readState(in *hashingReader, version int) (*State, error) {
 	start := make([]byte, len(snapshotMagic)+1)
 	if _, err := io.ReadFull(in, start); err != nil {
-		return nil, unexpected(err)
+		return nil, unexpectedEOF(err)
 	}
 	if string(start[:len(snapshotMagic)]) != snapshotMagic {
 		return nil, errors.New("this is no snapshot")
 	}
-	inForce := start[len(snapshotMagic)]
-	if err := checkVersion("snapshot", inForce, version); err != nil {
+	activeVersion := start[len(snapshotMagic)]
+	if err := checkVersion("snapshot", activeVersion, version); err != nil {
 		return nil, err
 	}
-	b := builder{version: int(inForce)}
+	b := builder{version: int(activeVersion)}
 	var frame bytes.Buffer
 	for n := 0; ; n++ {
 		length, err := binary.ReadUvarint(in)
 		if err != nil {
-			return nil, unexpected(err)
+			return nil, unexpectedEOF(err)
 		}
 		if length == 0 {
 			return b.finish()
@@ -391,7 +391,7 @@ func readState(in *hashingReader, version int) (*State, error) {
 		}
 		frame.Reset()
 		if _, err := io.CopyN(&frame, in, int64(length)); err != nil {
-			return nil, unexpected(err)
+			return nil, unexpectedEOF(err)
 		}
 		var r record
 		if err := decoding.Unmarshal(frame.Bytes(), &r); err != nil {

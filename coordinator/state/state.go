@@ -13,8 +13,8 @@ import (
 // State is the replicated state. Create one with New or Restore.
 type State struct {
 	cluster string
-	// last is the time of the last entry (C24).
-	last int64
+	// logTime is the time of the last entry (C24).
+	logTime int64
 	// epoch is the lake's open epoch (C18).
 	epoch uint64
 	// version is the active encoding version (C25).
@@ -29,15 +29,15 @@ type State struct {
 	datasets   map[string][]*DatasetVersion
 	// changes is the catalogue, in order. Compaction removes the changes that it replaces.
 	changes  list[loop.Change]
-	keys     keys
+	keys     idempotencyKeys
 	access   access
 	auditLog auditLog
 	// retention holds the deletions.
 	retention retention
 	// nodes are the members of the cluster.
 	nodes map[string]Node
-	// forgotten holds the instance IDs of removed nodes, oldest first.
-	forgotten []string
+	// removedInstances holds the instance IDs of removed nodes, oldest first.
+	removedInstances []string
 
 	budgeting budgeting
 
@@ -59,7 +59,7 @@ type State struct {
 	// the compacted changes is complete again from lastCompaction on.
 	sequence, lastCompaction uint64
 	// referenced holds the reference counts of object keys (C18).
-	referenced map[string]referenced
+	referenced map[string]refCount
 	// void holds the rows that do not count, by part reference (C11, C13).
 	void map[uint64]*roaring.Bitmap
 	// assets indexes the changes that import and withdraw assets (C37).
@@ -75,35 +75,35 @@ const RememberedKeys = 1 << 20
 // New returns the empty state of a cluster.
 func New(clusterID string) *State { return newSized(clusterID, RememberedKeys) }
 
-func newSized(clusterID string, remembered int) *State {
+func newSized(clusterID string, keysPerGeneration int) *State {
 	return &State{
 		cluster: clusterID, epoch: 1, version: FirstVersion, budgeting: newBudgeting(),
 		spaces: map[string][]SpaceVersion{}, policies: map[string][]PolicyVersion{},
 		generators: map[string][]loop.Generator{}, classes: map[string][]loop.ObjectClass{}, campaigns: map[string]*campaign{},
 		access: newAccess(), auditLog: auditLog{counts: map[string]int{}},
 		models: map[string]*modelLine{}, datasets: map[string][]*DatasetVersion{},
-		keys: newKeys(remembered), nodes: map[string]Node{}, workers: map[string]SteeredWorker{},
+		keys: newKeys(keysPerGeneration), nodes: map[string]Node{}, workers: map[string]SteeredWorker{},
 		retention:  newRetention(),
-		referenced: map[string]referenced{}, void: map[uint64]*roaring.Bitmap{},
+		referenced: map[string]refCount{}, void: map[uint64]*roaring.Bitmap{},
 	}
 }
 
 // Apply applies the commands of a log entry in order, and returns one event for each. It retains parts of the entry,
 // which the caller must not modify afterwards.
 func (s *State) Apply(e Entry) []Event {
-	s.last = max(s.last, e.At)
+	s.logTime = max(s.logTime, e.At)
 	events := make([]Event, len(e.Commands))
 	for i := range e.Commands {
 		events[i] = s.applyClaiming(&e.Commands[i])
-		if by := e.Commands[i].By; by != nil && changed(events[i]) {
-			s.audit(by, e.Index, events[i])
+		if request := e.Commands[i].By; request != nil && tookEffect(events[i]) {
+			s.audit(request, e.Index, events[i])
 		}
 	}
 	return events
 }
 
 func (s *State) apply(c *Command) Event {
-	if c.set() != 1 {
+	if c.fieldsSet() != 1 {
 		return *refused(Invalid, "", "a command has exactly one kind")
 	}
 	switch {
@@ -206,7 +206,7 @@ func (s *State) apply(c *Command) Event {
 func (s *State) Cluster() string { return s.cluster }
 
 // Time returns the time of the last log entry, in Unix microseconds (C24).
-func (s *State) Time() int64 { return s.last }
+func (s *State) Time() int64 { return s.logTime }
 
 // refused returns a Refused without a remedy.
 func refused(reason Reason, field, format string, args ...any) *Refused {
@@ -220,8 +220,8 @@ func (r *Refused) remedy(remedy string) *Refused {
 
 // invalid wraps a validation error from package loop.
 func invalid(err error) *Refused {
-	if refusal, ok := errors.AsType[*loop.Error](err); ok {
-		return &Refused{Invalid, refusal}
+	if cause, ok := errors.AsType[*loop.Error](err); ok {
+		return &Refused{Invalid, cause}
 	}
 	return refused(Invalid, "", "%v", err)
 }
@@ -234,7 +234,8 @@ func invariant(holds bool, format string, args ...any) {
 	}
 }
 
-// checkable lists the commands that call [State.accept] before their first write. Deletions have [State.CheckDelete].
+// checkable lists the commands that call [State.beginWrite] before their first write. Deletions have
+// [State.CheckDelete].
 var checkable = []string{
 	"PutSpace", "PutPolicy", "CreateCampaign", "ChangeAssets", "RegisterClasses", "SealModel", "Publish", "Revoke", "RecordReviews",
 	"SteerCampaign", "ExtendCampaign", "AdoptPolicy", "AdoptSpace", "RetireDataset", "ChangeGates", "ChangeTerms", "SteerWorker",
@@ -242,13 +243,13 @@ var checkable = []string{
 	"VoidOutcomes", "FinishRank", "NoteTraining",
 }
 
-// accepted is the panic that ends a [State.Check].
-type accepted struct{}
+// checksPassed is the panic that ends a [State.Check].
+type checksPassed struct{}
 
-// accept marks the point at which a command has passed its checks, and begins to write.
-func (s *State) accept() {
+// beginWrite marks the point at which a command has passed its checks, and begins to write.
+func (s *State) beginWrite() {
 	if s.checking {
-		panic(accepted{})
+		panic(checksPassed{})
 	}
 }
 
@@ -259,13 +260,13 @@ func (s *State) Check(c *Command, now int64) Event {
 		return nil
 	}
 	defer func() {
-		if p := recover(); p != nil && p != (accepted{}) {
+		if p := recover(); p != nil && p != (checksPassed{}) {
 			panic(p)
 		}
 	}()
-	trial := *s
-	trial.checking, trial.last = true, max(s.last, now)
-	switch e := trial.applyClaiming(c).(type) {
+	dryRun := *s
+	dryRun.checking, dryRun.logTime = true, max(s.logTime, now)
+	switch e := dryRun.applyClaiming(c).(type) {
 	case Refused:
 		return e
 	case Appended:

@@ -30,33 +30,33 @@ func (s *State) steer(c *SteerCampaign) Event {
 	if c.Withhold {
 		return s.withhold(c)
 	}
-	now := campaign.state()
+	lifecycle := campaign.state()
 	switch {
-	case now == Closed && c.To != Closed:
+	case lifecycle == Closed && c.To != Closed:
 		return *refused(Conflict, "campaign", "campaign %q is closed, and stays so", c.Campaign).remedy("create another campaign")
-	case (now == Done || now == DoneShort) && c.To == Paused:
-		return *refused(Conflict, "campaign", "campaign %q is %s: there is nothing to pause", c.Campaign, now)
+	case (lifecycle == Done || lifecycle == DoneShort) && c.To == Paused:
+		return *refused(Conflict, "campaign", "campaign %q is %s: there is nothing to pause", c.Campaign, lifecycle)
 	}
-	current := c.Version == campaign.steered.Version()
-	if campaign.is(c.To) {
-		if current {
-			s.ownCampaign(c.Campaign).steered.Answers++
+	versionMatches := c.Version == campaign.steered.Version()
+	if campaign.alreadyIn(c.To) {
+		if versionMatches {
+			s.mutableCampaign(c.Campaign).steered.Answers++
 		}
-		return CampaignSteered{Name: c.Campaign, To: now, Duplicate: true}
+		return CampaignSteered{Name: c.Campaign, To: lifecycle, Duplicate: true}
 	}
-	if c.Version != 0 && !current {
+	if c.Version != 0 && !versionMatches {
 		return *refused(Stale, "version", "version %d is not that of the campaign's steering, %d is", c.Version, campaign.steered.Version())
 	}
-	campaign = s.ownCampaign(c.Campaign)
-	steered := Steered{To: c.To, At: s.last, Author: c.Author, Reason: c.Reason, Answers: campaign.steered.Answers}
-	if current {
+	campaign = s.mutableCampaign(c.Campaign)
+	steered := Steered{To: c.To, At: s.logTime, Author: c.Author, Reason: c.Reason, Answers: campaign.steered.Answers}
+	if versionMatches {
 		steered.Answers++
 	}
 	campaign.steered = steered
 	if c.To == Closed {
 		campaign.cutAll()
 		if campaign.pendingProposal() != nil {
-			campaign.resolveProposal(ProposalVoid, s.last, c.Author, c.Reason)
+			campaign.resolveProposal(ProposalVoid, s.logTime, c.Author, c.Reason)
 		}
 	}
 	return CampaignSteered{Name: c.Campaign, To: campaign.state()}
@@ -70,8 +70,8 @@ func (s *State) withhold(c *SteerCampaign) Event {
 	case c.Version != steered.Version():
 		return *refused(Stale, "version", "version %d is not that of the campaign's steering, %d is", c.Version, steered.Version())
 	}
-	campaign := s.ownCampaign(c.Campaign)
-	steered := Steered{To: Paused, At: s.last, Author: c.Author, Reason: c.Reason, Answers: campaign.steered.Answers + 1, Halt: true, Withheld: true}
+	campaign := s.mutableCampaign(c.Campaign)
+	steered := Steered{To: Paused, At: s.logTime, Author: c.Author, Reason: c.Reason, Answers: campaign.steered.Answers + 1, Halt: true, Withheld: true}
 	if campaign.steered.To == Closed {
 		steered.To, steered.Halt = Closed, false
 	}
@@ -79,16 +79,17 @@ func (s *State) withhold(c *SteerCampaign) Event {
 	return CampaignSteered{Name: c.Campaign, To: steered.To}
 }
 
-// is reports whether steering the campaign to a state would be a no-op: it is already in that state, or has finished. A
-// campaign that finished while paused must still be resumed, or it would be paused again after an extension.
-func (c *campaign) is(to CampaignState) bool {
-	switch now := c.state(); to {
+// alreadyIn reports whether steering the campaign to a state would be a no-op: it is already in that state, or has
+// finished. A campaign that finished while paused must still be resumed, or it would be paused again after an
+// extension.
+func (c *campaign) alreadyIn(to CampaignState) bool {
+	switch lifecycle := c.state(); to {
 	case Running:
 		return c.steered.To != Paused
 	case Closed:
-		return now != Running && now != Paused
+		return lifecycle != Running && lifecycle != Paused
 	default:
-		return now == to
+		return lifecycle == to
 	}
 }
 
@@ -110,7 +111,7 @@ func (c *campaign) cutAll() {
 		for i, k := range r.components {
 			k.check()
 			if k.quota != k.reserved {
-				c.ownRound(n + 1).own(i).cut(k.reserved)
+				c.mutableRound(n + 1).mutableComponent(i).cut(k.reserved)
 			}
 		}
 	}
@@ -123,7 +124,7 @@ func (c *campaign) state() CampaignState {
 	}
 	// Check all rounds, not only the last: a revoke may have reopened an index of an earlier round (C8, C13).
 	// The check for duplicates may reopen some, too (C28).
-	terminal, abandoned := len(c.rounds) == c.loop.Rounds && !c.deduplication.Due(), false
+	terminal, abandoned := len(c.rounds) == c.spec.Rounds && !c.deduplication.Due(), false
 	for _, r := range c.rounds {
 		for _, k := range r.components {
 			terminal = terminal && k.terminal()
@@ -149,7 +150,7 @@ func (s *State) giveUp(g *GiveUp) Event {
 	}
 	switch {
 	case c.steered.To == Closed:
-		return GivenUp{Name: g.Campaign, Indices: s.ownCampaign(g.Campaign).abandonOpen(closedReason, false)}
+		return GivenUp{Name: g.Campaign, Indices: s.mutableCampaign(g.Campaign).abandonOpen(closedReason, false)}
 	case g.Reason != "":
 		return s.endAtCostLimit(g)
 	}
@@ -162,7 +163,7 @@ func (s *State) extend(e *ExtendCampaign) Event {
 	if r != nil {
 		return *r
 	}
-	if e.Samples == c.loop.Samples && e.Rounds == c.loop.Rounds && (e.Money == 0 || e.Money == c.loop.Money) {
+	if e.Samples == c.spec.Samples && e.Rounds == c.spec.Rounds && (e.Money == 0 || e.Money == c.spec.Money) {
 		return CampaignExtended{Name: e.Campaign, Version: c.version(), Duplicate: true}
 	}
 	if e.Version != 0 && e.Version != c.version() {
@@ -171,11 +172,11 @@ func (s *State) extend(e *ExtendCampaign) Event {
 	if r := c.checkExtension(e); r != nil {
 		return *r
 	}
-	c = s.ownCampaign(e.Campaign)
+	c = s.mutableCampaign(e.Campaign)
 	if p := c.pendingProposal(); p != nil && p.Number > e.Rounds {
-		c.resolveProposal(ProposalVoid, s.last, e.Author, e.Reason)
+		c.resolveProposal(ProposalVoid, s.logTime, e.Author, e.Reason)
 	}
-	c.amend(Amendment{Samples: e.Samples, Rounds: e.Rounds, At: s.last, Author: e.Author, Reason: e.Reason, Money: e.Money})
+	c.amend(Amendment{Samples: e.Samples, Rounds: e.Rounds, At: s.logTime, Author: e.Author, Reason: e.Reason, Money: e.Money})
 	return CampaignExtended{Name: e.Campaign, Version: c.version()}
 }
 
@@ -193,14 +194,14 @@ func (c *campaign) checkExtension(e *ExtendCampaign) *Refused {
 			}
 		}
 	}
-	next := *c.loop
+	next := *c.spec
 	next.Samples, next.Rounds = e.Samples, e.Rounds
 	if r := checkCampaign(&next); r != nil {
 		return r
 	}
 	switch {
 	case len(c.amendments) >= MaxAmendments:
-		return refused(Conflict, "campaign", "campaign %q was extended or given a policy %d times already", c.loop.Name, MaxAmendments).remedy("create another campaign")
+		return refused(Conflict, "campaign", "campaign %q was extended or given a policy %d times already", c.spec.Name, MaxAmendments).remedy("create another campaign")
 	case !(e.Money >= 0 && e.Money <= loop.MaxMoney):
 		return refused(Invalid, "money", "%v is not an amount", e.Money).remedy("above 0")
 	case e.Samples >= loop.MaxQuota:
@@ -221,7 +222,7 @@ func (c *campaign) checkExtension(e *ExtendCampaign) *Refused {
 
 // amend applies an amendment, which creates the campaign's next version; c must be owned.
 func (c *campaign) amend(a Amendment) {
-	next := *c.loop
+	next := *c.spec
 	next.Samples, next.Rounds = a.Samples, a.Rounds
 	if a.Money > 0 {
 		next.Money = a.Money
@@ -242,7 +243,7 @@ func (c *campaign) amend(a Amendment) {
 	if a.Deadline != nil {
 		next.Deadline = loop.Deadline{At: *a.Deadline}
 	}
-	c.loop = &next
+	c.spec = &next
 	c.amendments = append(c.amendments, a)
 }
 

@@ -119,7 +119,7 @@ func TestAnAuthorDisplacesOnlyItsOwnAuditRowsC33(t *testing.T) {
 	}
 	kept, counts := s.AuditLog(), map[string]int{}
 	for _, e := range kept {
-		counts[e.Request.verified()]++
+		counts[e.Request.verifiedAuthor()]++
 	}
 	if want := map[string]int{"old": AuditedChanges + 1, "ann": 1, "tim": AuditedChanges + 1, "": AuditedChanges + 1}; !maps.Equal(counts, want) {
 		t.Errorf("entries by author: %v, want %v", counts, want)

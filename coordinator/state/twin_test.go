@@ -380,7 +380,7 @@ func (w *twin) commit(c *Commit) Event {
 			}
 			name := d.Unit.Name(offset)
 			j := w.judge(d.Unit.Campaign, name)
-			countStanding(&judged, j)
+			countJudgement(&judged, j)
 			if j == JudgedFresh {
 				w.find(d.Unit.Campaign, name.Round, name.Domain, name.Component).sample(name.Index).committed = true
 				if d.Fingerprinted {
@@ -396,7 +396,7 @@ func (w *twin) commit(c *Commit) Event {
 		for _, r := range d.Rejected {
 			name := d.Unit.Name(int(r.Offset))
 			j := w.judge(d.Unit.Campaign, name)
-			countStanding(&judged, j)
+			countJudgement(&judged, j)
 			if j == JudgedFresh {
 				judged.Rejected++
 				k := w.find(d.Unit.Campaign, name.Round, name.Domain, name.Component)

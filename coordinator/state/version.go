@@ -153,7 +153,7 @@ func (c *Command) Needs() int {
 		return GatePool
 	case c.VoidOutcomes != nil, c.FinishRank != nil, c.SealModel != nil && len(c.SealModel.Partial) > 0:
 		return RepeatedOutcomes
-	case c.Append != nil && c.Append.Observed, c.AdoptSpace != nil, c.PutSpace != nil && (c.PutSpace.Author != "" || c.PutSpace.Reason != "" || c.PutSpace.Space.Approve != "" || renames(&c.PutSpace.Space)):
+	case c.Append != nil && c.Append.Observed, c.AdoptSpace != nil, c.PutSpace != nil && (c.PutSpace.Author != "" || c.PutSpace.Reason != "" || c.PutSpace.Space.Approve != "" || hasFormerNames(&c.PutSpace.Space)):
 		return Observing
 	case c.RetireDataset != nil, c.NoteTraining != nil, c.Publish != nil && (len(c.Publish.Sources) > 0 || c.Publish.Owner != "" || c.Publish.Reason != ""), c.Revoke != nil && (c.Revoke.Author != "" || c.Revoke.Reason != "" || len(c.Revoke.Imported) > 0):
 		return Mixing
@@ -190,8 +190,8 @@ func (c *CreateCampaign) needsHalting() bool {
 	return c.Campaign.Priority != loop.PriorityNormal || c.Campaign.Deadline != loop.Deadline{} || len(c.Campaign.Settings) > 0 || c.Campaign.FollowTarget
 }
 
-// renames reports whether a space gives a former name for a factor or level.
-func renames(s *loop.Space) bool {
+// hasFormerNames reports whether a space gives a former name for a factor or level.
+func hasFormerNames(s *loop.Space) bool {
 	return slices.ContainsFunc(s.Factors, func(f loop.Factor) bool {
 		return f.Was != "" || slices.ContainsFunc(f.Levels, func(l loop.Level) bool { return l.Was != "" })
 	})
@@ -230,7 +230,7 @@ func (s *State) raiseVersion(c *RaiseVersion) Event {
 		return *refused(Invalid, "to", "version %d does not fit into the byte that says it", c.To)
 	}
 	if behind := s.Behind(c.To); len(behind) > 0 {
-		return *refused(Conflict, "to", "%s not encoding version %d", understand(behind), c.To).
+		return *refused(Conflict, "to", "%s not encoding version %d", nodesUnderstand(behind), c.To).
 			remedy("upgrade them first, or remove them: hone cluster remove NODE")
 	}
 	hadLedger := s.version >= Budgeting
@@ -253,14 +253,14 @@ func (s *State) CheckVersion(c *Command) *Refused {
 		return nil
 	}
 	if behind := s.Behind(needs); len(behind) > 0 {
-		return refused(Conflict, "", "this needs encoding version %d of the cluster, which has version %d: %s no later one", needs, s.version, understand(behind)).
+		return refused(Conflict, "", "this needs encoding version %d of the cluster, which has version %d: %s no later one", needs, s.version, nodesUnderstand(behind)).
 			remedy("upgrade these nodes; what all understand is put in force by itself")
 	}
 	return refused(Stale, "", "this needs encoding version %d of the cluster, which has version %d until the leader raises it", needs, s.version).
 		remedy("try again in a moment")
 }
 
-func understand(nodes []Node) string {
+func nodesUnderstand(nodes []Node) string {
 	names := make([]string, len(nodes))
 	for i, n := range nodes {
 		names[i] = n.Name

@@ -18,7 +18,7 @@ type Endpoint struct {
 	Owner string `cbor:"5,keyasint,omitempty"`
 }
 
-// Webhook is an endpoint, with what it has been told.
+// Webhook is an endpoint, with the record of the items that were announced to it.
 type Webhook struct {
 	Endpoint `cbor:"1,keyasint"`
 	// Announced holds the sorted IDs of the items that the endpoint has acknowledged. It is replaced, never modified.
@@ -59,12 +59,12 @@ func (s *State) putWebhook(c *PutWebhook) Event {
 	case c.Version != s.budgeting.version:
 		return *refused(Stale, "version", "budgets or webhooks were changed since")
 	case next.URL == "":
-		s.accept()
+		s.beginWrite()
 		delete(s.budgeting.webhooks, next.Name)
 	case !exists && len(s.budgeting.webhooks) >= maxWebhooks:
 		return *refused(Conflict, "name", "there are %d webhooks already", maxWebhooks).remedy("delete one")
 	default:
-		s.accept()
+		s.beginWrite()
 		hook.Endpoint = next
 		s.budgeting.webhooks[next.Name] = hook
 	}
@@ -85,7 +85,7 @@ func (s *State) announce(c *Announce) Event {
 	slices.Sort(ids)
 	hook.Announced, hook.Serial = slices.Compact(ids), hook.Serial+1
 	if len(c.Add) > 0 {
-		hook.At = s.last
+		hook.At = s.logTime
 	}
 	s.budgeting.webhooks[c.Webhook] = hook
 	return Configured{}

@@ -57,22 +57,22 @@ func (s *State) steerWorker(c *SteerWorker) Event {
 	if r := checkAuthorAndReason(c.Author, c.Reason); r != nil {
 		return *r
 	}
-	now, known := s.workers[c.Worker]
-	held := slices.ContainsFunc(s.holds, func(h Hold) bool { return h.Worker == c.Worker && h.Until > s.last })
-	if now.To == c.To && now.Process == c.Process && !(held && c.To == WorkerFree) {
+	current, known := s.workers[c.Worker]
+	held := slices.ContainsFunc(s.holds, func(h Hold) bool { return h.Worker == c.Worker && h.Until > s.logTime })
+	if current.To == c.To && current.Process == c.Process && !(held && c.To == WorkerFree) {
 		return WorkerSteered{Name: c.Worker, Duplicate: true}
 	}
-	if c.Version != now.Version {
+	if c.Version != current.Version {
 		return *refused(Stale, "version", "worker %s was steered since", c.Worker)
 	}
 	if !known && len(s.workers) >= maxSteeredWorkers {
 		return *refused(Conflict, "worker", "people decided about %d workers already; no more are remembered", maxSteeredWorkers).
 			remedy("stop the worker")
 	}
-	s.accept()
-	s.workers[c.Worker] = SteeredWorker{Name: c.Worker, To: c.To, Process: c.Process, At: s.last, Author: c.Author, Reason: c.Reason, Version: now.Version + 1}
+	s.beginWrite()
+	s.workers[c.Worker] = SteeredWorker{Name: c.Worker, To: c.To, Process: c.Process, At: s.logTime, Author: c.Author, Reason: c.Reason, Version: current.Version + 1}
 	if held && c.To == WorkerFree {
-		s.release(c.Worker)
+		s.releaseHolds(c.Worker)
 	}
 	return WorkerSteered{Name: c.Worker}
 }
@@ -119,32 +119,32 @@ func (s *State) holdWorker(c *HoldWorker) Event {
 	if r := checkAuthorAndReason("", c.Reason); r != nil {
 		return *r
 	}
-	lasts := func(h Hold) bool {
-		return h.Worker == c.Worker && h.Generator == c.Generator && h.Gate == c.Gate && h.Until > s.last
+	isActive := func(h Hold) bool {
+		return h.Worker == c.Worker && h.Generator == c.Generator && h.Gate == c.Gate && h.Until > s.logTime
 	}
-	if held := slices.ContainsFunc(s.holds, lasts); held != (c.Until == 0) {
+	if held := slices.ContainsFunc(s.holds, isActive); held != (c.Until == 0) {
 		return WorkerHeldBack{Name: c.Worker, Duplicate: true}
 	}
 	holds := slices.Clone(s.holds) // a snapshot may share the slice
 	if len(holds) >= maxHolds {
 		// Drop the oldest, but do not release a gate machine by doing so.
-		oldest := max(0, slices.IndexFunc(holds, func(h Hold) bool { return h.Gate == "" || h.Until <= s.last }))
+		oldest := max(0, slices.IndexFunc(holds, func(h Hold) bool { return h.Gate == "" || h.Until <= s.logTime }))
 		holds = slices.Delete(holds, oldest, oldest+1)
 	}
 	if c.Until == 0 {
-		s.holds = slices.DeleteFunc(holds, lasts)
+		s.holds = slices.DeleteFunc(holds, isActive)
 	} else {
-		s.holds = append(holds, Hold{Worker: c.Worker, Generator: c.Generator, Gate: c.Gate, Since: min(c.Since, s.last), At: s.last, Until: c.Until, Reason: c.Reason})
+		s.holds = append(holds, Hold{Worker: c.Worker, Generator: c.Generator, Gate: c.Gate, Since: min(c.Since, s.logTime), At: s.logTime, Until: c.Until, Reason: c.Reason})
 	}
 	return WorkerHeldBack{Name: c.Worker}
 }
 
-// release ends the active holds of a worker that a user has released.
-func (s *State) release(worker string) {
+// releaseHolds ends the active holds of a worker that a user has released.
+func (s *State) releaseHolds(worker string) {
 	s.holds = slices.Clone(s.holds)
 	for i := range s.holds {
-		if h := &s.holds[i]; h.Worker == worker && h.Until > s.last {
-			h.Until = s.last
+		if h := &s.holds[i]; h.Worker == worker && h.Until > s.logTime {
+			h.Until = s.logTime
 		}
 	}
 }
@@ -155,7 +155,7 @@ func (s *State) Holds() []Hold { return slices.Clone(s.holds) }
 // GateHold returns the hold of a gate machine, if it is held.
 func (s *State) GateHold(machine string) (Hold, bool) {
 	for i := range s.holds {
-		if h := &s.holds[i]; h.Gate != "" && h.Worker == machine && h.Until > s.last {
+		if h := &s.holds[i]; h.Gate != "" && h.Worker == machine && h.Until > s.logTime {
 			return *h, true
 		}
 	}
