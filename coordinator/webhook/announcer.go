@@ -27,7 +27,7 @@ type Options struct {
 		View(read func(*state.State))
 		Propose(ctx context.Context, c state.Command) (state.Event, error)
 	}
-	// Items returns what needs a person now.
+	// Items returns the items that need a user's attention now.
 	Items func(ctx context.Context) []api.Attention
 	// Transport may be nil for the default.
 	Transport http.RoundTripper
@@ -35,16 +35,16 @@ type Options struct {
 }
 
 const (
-	// interval is how often the list is read, and so the least time between two messages to an endpoint.
-	interval   = 5 * time.Second
-	maxBackoff = 10 * time.Minute
+	// pollInterval is how often the list is read, and so the least time between two messages to an endpoint.
+	pollInterval = 5 * time.Second
+	maxBackoff   = 10 * time.Minute
 	// forgetAfter is how long an item must stay off the list before its return is announced again. A flapping item, or
 	// one that a new leader has yet to derive, is therefore announced once.
 	forgetAfter = time.Hour
 )
 
-// settle is how long an item of a kind must last to be announced. These kinds come and go as workers connect.
-var settle = map[string]time.Duration{api.AttentionDeadline: time.Minute, api.AttentionStalled: 5 * time.Minute}
+// debounce is how long an item of a kind must last to be announced. These kinds come and go as workers connect.
+var debounce = map[string]time.Duration{api.AttentionDeadline: time.Minute, api.AttentionStalled: 5 * time.Minute}
 
 // Announcer sends announcements while its node leads.
 type Announcer struct {
@@ -65,7 +65,7 @@ type Status struct {
 // endpoint is the soft state of a webhook.
 type endpoint struct {
 	Status
-	to      state.Endpoint
+	config  state.Endpoint
 	busy    bool
 	backoff time.Duration
 	retryAt time.Time
@@ -93,29 +93,29 @@ func (a *Announcer) Status(name string) Status {
 }
 
 // Test sends a test message once. a may be nil.
-func (a *Announcer) Test(ctx context.Context, to *state.Endpoint) error {
+func (a *Announcer) Test(ctx context.Context, target *state.Endpoint) error {
 	if a == nil {
 		return errors.New("this server sends no messages")
 	}
-	_, err := a.send(ctx, to, &message{id: "msg_" + rand.Text(), kind: "hone.test", lines: []string{"This is a test of Hone's webhook " + to.Name + "."}})
+	_, err := a.send(ctx, target, &message{id: "msg_" + rand.Text(), kind: "hone.test", lines: []string{"This is a test of Hone's webhook " + target.Name + "."}})
 	return err
 }
 
 // Run announces in every term of this node, until ctx ends.
 func (a *Announcer) Run(ctx context.Context) error {
-	for wait(ctx) {
+	for waitInterval(ctx) {
 		if term, end, leads := a.o.Leader.WhileLeading(ctx); leads {
-			a.lead(term)
+			a.runTerm(term)
 			end()
 		}
 	}
 	return ctx.Err()
 }
 
-// wait sleeps for an interval, and reports whether ctx is still alive.
-func wait(ctx context.Context) bool {
+// waitInterval sleeps for pollInterval, and reports whether ctx is still alive.
+func waitInterval(ctx context.Context) bool {
 	select {
-	case <-time.After(interval):
+	case <-time.After(pollInterval):
 		return true
 	case <-ctx.Done():
 		return false
@@ -124,41 +124,41 @@ func wait(ctx context.Context) bool {
 
 // history is when each item was first and last on the list, in the term that began at start.
 type history struct {
-	start       time.Time
-	first, last map[string]time.Time
+	start               time.Time
+	firstSeen, lastSeen map[string]time.Time
 }
 
-// note records the list, and returns the items that have lasted long enough.
-func (h *history) note(items []api.Attention, now time.Time) (settled []api.Attention) {
-	first := make(map[string]time.Time, len(items))
+// observe records the list, and returns the items that have lasted long enough.
+func (h *history) observe(items []api.Attention, now time.Time) (lasting []api.Attention) {
+	firstSeen := make(map[string]time.Time, len(items))
 	for _, item := range items {
-		since, known := h.first[item.ID]
+		since, known := h.firstSeen[item.ID]
 		if !known {
 			since = now
 		}
-		if first[item.ID], h.last[item.ID] = since, now; now.Sub(since) >= settle[item.Kind] {
-			settled = append(settled, item)
+		if firstSeen[item.ID], h.lastSeen[item.ID] = since, now; now.Sub(since) >= debounce[item.Kind] {
+			lasting = append(lasting, item)
 		}
 	}
-	h.first = first
-	maps.DeleteFunc(h.last, func(_ string, at time.Time) bool { return now.Sub(at) >= forgetAfter })
-	return settled
+	h.firstSeen = firstSeen
+	maps.DeleteFunc(h.lastSeen, func(_ string, at time.Time) bool { return now.Sub(at) >= forgetAfter })
+	return lasting
 }
 
 // resolved reports whether an item has been off the list for forgetAfter.
 func (h *history) resolved(id string, now time.Time) bool {
-	_, recent := h.last[id]
+	_, recent := h.lastSeen[id]
 	return !recent && now.Sub(h.start) >= forgetAfter
 }
 
-func (a *Announcer) lead(ctx context.Context) {
+func (a *Announcer) runTerm(ctx context.Context) {
 	var sending sync.WaitGroup
 	defer sending.Wait()
-	seen := history{start: time.Now(), last: map[string]time.Time{}}
-	for alive := true; alive; alive = wait(ctx) {
+	itemHistory := history{start: time.Now(), lastSeen: map[string]time.Time{}}
+	for alive := true; alive; alive = waitInterval(ctx) {
 		var items []api.Attention
 		if len(a.webhooks()) > 0 {
-			items = seen.note(a.o.Items(ctx), time.Now())
+			items = itemHistory.observe(a.o.Items(ctx), time.Now())
 		}
 		private := a.privateTo(items)
 		a.mu.Lock() // before the state is read: a delivery that is no longer busy has been recorded
@@ -166,20 +166,20 @@ func (a *Announcer) lead(ctx context.Context) {
 		a.endpoints = map[string]*endpoint{}
 		for _, hook := range a.webhooks() {
 			e := previous[hook.Name]
-			if e == nil || e.to != hook.Endpoint && !e.busy {
-				e = &endpoint{to: hook.Endpoint} // a corrected URL is tried at once
+			if e == nil || e.config != hook.Endpoint && !e.busy {
+				e = &endpoint{config: hook.Endpoint} // a corrected URL is tried at once
 			}
-			news := slices.DeleteFunc(slices.Clone(items), func(item api.Attention) bool {
+			unannounced := slices.DeleteFunc(slices.Clone(items), func(item api.Attention) bool {
 				_, announced := slices.BinarySearch(hook.Announced, item.ID)
 				if owner := private[item.ID]; owner != "" {
 					return announced || owner != hook.Owner
 				}
 				return announced || hook.Owner != "" && strings.TrimSpace(item.Owner) != strings.TrimSpace(hook.Owner)
 			})
-			forget := slices.DeleteFunc(slices.Clone(hook.Announced), func(id string) bool { return !seen.resolved(id, now) })
-			if a.endpoints[hook.Name], e.Pending = e, len(news); !e.busy && !now.Before(e.retryAt) && len(news)+len(forget) > 0 {
+			forget := slices.DeleteFunc(slices.Clone(hook.Announced), func(id string) bool { return !itemHistory.resolved(id, now) })
+			if a.endpoints[hook.Name], e.Pending = e, len(unannounced); !e.busy && !now.Before(e.retryAt) && len(unannounced)+len(forget) > 0 {
 				e.busy = true
-				sending.Go(func() { a.deliver(ctx, e, &hook, news, forget) })
+				sending.Go(func() { a.deliver(ctx, e, &hook, unannounced, forget) })
 			}
 		}
 		a.mu.Unlock()
@@ -204,13 +204,13 @@ func (a *Announcer) webhooks() (all []state.Webhook) {
 	return all
 }
 
-// deliver sends one message about the news, and records its acknowledgement (C36).
-func (a *Announcer) deliver(ctx context.Context, e *endpoint, hook *state.Webhook, news []api.Attention, forget []string) {
+// deliver sends one message about the unannounced items, and records its acknowledgement (C36).
+func (a *Announcer) deliver(ctx context.Context, e *endpoint, hook *state.Webhook, unannounced []api.Attention, forget []string) {
 	record := &state.Announce{Webhook: hook.Name, Serial: hook.Serial, Forget: forget}
 	var retryAfter time.Duration
 	var err error
-	if len(news) > 0 {
-		m := announcement(hook, news)
+	if len(unannounced) > 0 {
+		m := announcement(hook, unannounced)
 		retryAfter, err = a.send(ctx, &hook.Endpoint, m)
 		for _, item := range m.items {
 			record.Add = append(record.Add, item.ID)
@@ -225,7 +225,7 @@ func (a *Announcer) deliver(ctx context.Context, e *endpoint, hook *state.Webhoo
 	case err == nil:
 		e.Pending, e.Problem, e.backoff = max(0, e.Pending-len(record.Add)), "", 0
 	case ctx.Err() == nil:
-		e.Failures, e.Problem, e.backoff = e.Failures+1, err.Error(), min(max(2*e.backoff, interval), maxBackoff)
+		e.Failures, e.Problem, e.backoff = e.Failures+1, err.Error(), min(max(2*e.backoff, pollInterval), maxBackoff)
 		delay := max(e.backoff, min(retryAfter, maxBackoff))
 		e.retryAt = time.Now().Add(delay)
 		a.o.Logger.Warn("cannot deliver to a webhook; retrying", "webhook", hook.Name, "error", err, "retry_in", delay)

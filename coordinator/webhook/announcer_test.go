@@ -132,7 +132,7 @@ func TestFailoverNeitherLosesNorRepeatsC36(t *testing.T) {
 		if got := c.after(3*time.Hour, func() { c.items = paused(2) }); len(got) > 0 {
 			t.Fatalf("repeated after a failover: %+v", got)
 		}
-		unrecorded := c.after(interval, func() { c.items, c.losing = paused(3), true })["all"]
+		unrecorded := c.after(pollInterval, func() { c.items, c.losing = paused(3), true })["all"]
 		c.failover()
 		if got := c.after(time.Minute, func() { c.losing = false })["all"]; len(got) != 1 || len(unrecorded) != 1 || got[0] != unrecorded[0] || got[0].items != 1 {
 			t.Fatalf("an unrecorded message %+v should be sent once more with its ID: %+v", unrecorded, got)
@@ -146,7 +146,7 @@ func TestFailoverNeitherLosesNorRepeatsC36(t *testing.T) {
 
 func TestFailingEndpointsDelayNoOtherC36(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *cluster) {
-		got := c.after(2*interval, func() { c.items, c.status = paused(1), map[string]int{"a-silent": -1, "busy": 429, "redirects": 307} })
+		got := c.after(2*pollInterval, func() { c.items, c.status = paused(1), map[string]int{"a-silent": -1, "busy": 429, "redirects": 307} })
 		if len(got["works"]) != 1 || len(got["moved"]) > 0 {
 			t.Fatalf("%+v", got)
 		}

@@ -11,7 +11,7 @@ import (
 	"hone/coordinator/state"
 )
 
-// message is what one request says.
+// message is the content of one request.
 type message struct {
 	id, kind string
 	lines    []string
@@ -27,10 +27,10 @@ const (
 	maxSummary = 400
 )
 
-// announcement returns the message about the first of the news. Its ID depends only on the replicated state and the
-// items, so a retry has the same one, on any node.
-func announcement(hook *state.Webhook, news []api.Attention) *message {
-	m := &message{kind: "hone.attention", items: news[:min(len(news), maxItems)]}
+// announcement returns the message about the first maxItems unannounced items. Its ID depends only on the replicated
+// state and the items, so a retry has the same ID, on any node.
+func announcement(hook *state.Webhook, unannounced []api.Attention) *message {
+	m := &message{kind: "hone.attention", items: unannounced[:min(len(unannounced), maxItems)]}
 	identity, size := fmt.Appendln(nil, hook.Name, hook.Serial, hook.At), 0
 	for _, item := range m.items {
 		identity = fmt.Appendln(identity, item.ID)
@@ -39,20 +39,20 @@ func announcement(hook *state.Webhook, news []api.Attention) *message {
 			line = strings.ToValidUTF8(line[:maxSummary], "") + "…"
 		}
 		line += " → " + item.Command
-		if size += len(inert.Replace(line)) + 1; size <= maxText {
+		if size += len(defuseMarkup.Replace(line)) + 1; size <= maxText {
 			m.lines = append(m.lines, line)
 		}
 	}
-	if more := len(m.items) - len(m.lines); more > 0 {
-		m.lines = append(m.lines, fmt.Sprintf("And %d more → hone status", more))
+	if omitted := len(m.items) - len(m.lines); omitted > 0 {
+		m.lines = append(m.lines, fmt.Sprintf("And %d more → hone status", omitted))
 	}
 	sum := sha256.Sum256(identity)
 	m.id = "msg_" + hex.EncodeToString(sum[:16])
 	return m
 }
 
-// inert keeps users' text from becoming a mention or a labelled link in a chat tool, with zero-width spaces.
-var inert = strings.NewReplacer("@", "@\u200b", "<", "<\u200b", "](", "]\u200b(")
+// defuseMarkup keeps users' text from becoming a mention or a labelled link in a chat tool, with zero-width spaces.
+var defuseMarkup = strings.NewReplacer("@", "@\u200b", "<", "<\u200b", "](", "]\u200b(")
 
 // slackEscapes are the control characters of Slack's text.
 var slackEscapes = strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;")
@@ -61,7 +61,7 @@ type object = map[string]any
 
 // body returns the message in a format, ready to be encoded as JSON.
 func (m *message) body(format string, now time.Time) object {
-	text := inert.Replace(strings.Join(m.lines, "\n"))
+	text := defuseMarkup.Replace(strings.Join(m.lines, "\n"))
 	switch format {
 	case api.WebhookSlack:
 		return object{"text": slackEscapes.Replace(text)}

@@ -56,23 +56,23 @@ func signature(key []byte, id, timestamp string, body []byte) string {
 }
 
 // send posts a message once. retryAfter is the delay that the endpoint asked for, or 0.
-func (a *Announcer) send(ctx context.Context, to *state.Endpoint, m *message) (retryAfter time.Duration, err error) {
-	key, err := signingKey(to.Secret)
+func (a *Announcer) send(ctx context.Context, target *state.Endpoint, m *message) (retryAfter time.Duration, err error) {
+	key, err := signingKey(target.Secret)
 	if err != nil {
 		return 0, err
 	}
 	now := time.Now()
-	body, err := json.Marshal(m.body(to.Format, now))
+	body, err := json.Marshal(m.body(target.Format, now))
 	if err != nil {
 		return 0, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, to.URL, bytes.NewReader(body))
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, target.URL, bytes.NewReader(body))
 	if err != nil {
 		return 0, errors.New("its URL is invalid")
 	}
-	if to.Format == api.WebhookDiscord { // without wait, Discord acknowledges a message that it then fails to save
+	if target.Format == api.WebhookDiscord { // without wait, Discord acknowledges a message that it then fails to save
 		query := request.URL.Query()
 		query.Set("wait", "true")
 		request.URL.RawQuery = query.Encode()
