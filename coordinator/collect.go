@@ -25,7 +25,8 @@ type Collection interface {
 	Delete(ctx context.Context, key string) error
 	// Erase stores a copy of a pack in which the given samples are overwritten.
 	Erase(ctx context.Context, epoch uint64, pack string, samples []loop.Address) (loop.Object, error)
-	// Unused returns, by campaign, the ranges of packs up to an epoch to which no live row of the parts in lists refers.
+	// Unused returns, by campaign, the ranges of packs up to an epoch to which no live row of the parts in lists
+	// refers.
 	Unused(ctx context.Context, lists []loop.Part, lastEpoch uint64, whole bool) (map[string][]loop.Address, error)
 	// Versioned reports whether deleted objects still use storage.
 	Versioned(ctx context.Context) bool
@@ -194,8 +195,8 @@ func (t *term) sweepAbandonedImports(ctx context.Context, idle time.Duration, dr
 	return units, nil
 }
 
-// liveKeys returns the keys that the state references at one sequence, which it sets, and those that snapshots in the lake
-// reference.
+// liveKeys returns the keys that the state references at one sequence, which it sets, and those that snapshots in the
+// lake reference.
 func (t *term) liveKeys(ctx context.Context, options api.Collect, sequence *uint64) (kept, pinned map[string]bool, err error) {
 	if options.ReplaceSnapshots && !options.DryRun {
 		stored, err := t.storedSnapshots(ctx)
@@ -220,8 +221,8 @@ type packLists map[string][]string
 // errObjectLost means that a referenced object is missing from the lake.
 var errObjectLost = errors.New("the lake lacks")
 
-// referencedKeys returns the keys that are live at one sequence: those referenced by state, and the packs that referenced
-// objects list. Voided rows count too: their packs stay until a compaction drops the rows.
+// referencedKeys returns the keys that are live at one sequence: those referenced by state, and the packs that
+// referenced objects list. Voided rows count too: their packs stay until a compaction drops the rows.
 func (t *term) referencedKeys(ctx context.Context, view func(func(*state.State)), cache packLists) (kept map[string]bool, sequence uint64, err error) {
 	for {
 		var lists []string

@@ -100,7 +100,7 @@ func (t *term) commitLoop(ctx context.Context) error {
 
 func (t *term) canWait(batch []*delivery) (can bool) {
 	if batch[0].Direct {
-		t.withLeader(func(l *leader.Leader, _ *state.State, _ time.Time) { can = l.CanWait(leaderDeliveries(batch)) })
+		t.withLeader(func(l *leader.Leader, _ *state.State, _ time.Time) { can = l.CanWait(unwrapAll(batch)) })
 	}
 	return can
 }
@@ -131,9 +131,7 @@ func (t *term) commitBatch(ctx context.Context, batch []*delivery) {
 		}
 		batch = packed
 		commit, err := t.buildCommit(ctx, epoch, batch)
-		t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) {
-			l.Complete(s, &commit, leaderDeliveries(batch), now)
-		})
+		t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) { l.Complete(s, &commit, unwrapAll(batch), now) })
 		readings = commit.Meters
 		return state.Command{Commit: &commit}, err
 	}
@@ -165,8 +163,8 @@ func (t *term) commitBatch(ctx context.Context, batch []*delivery) {
 	t.acknowledge(ctx, batch, committed.Deliveries)
 }
 
-// leaderDeliveries returns the leader.Delivery of each delivery.
-func leaderDeliveries(batch []*delivery) []*leader.Delivery {
+// unwrapAll returns the leader.Delivery of each delivery.
+func unwrapAll(batch []*delivery) []*leader.Delivery {
 	out := make([]*leader.Delivery, len(batch))
 	for i, d := range batch {
 		out[i] = &d.Delivery
@@ -189,9 +187,9 @@ type Repacker interface {
 	Repack(ctx context.Context, epoch uint64, judged []loop.Judged) ([]loop.Judged, error)
 }
 
-// ensurePacked returns the deliveries of a batch that can be committed under the epoch. Those with packs of an earlier epoch
-// are repacked with their verdicts, and get a response here if that fails. Those whose campaign's gates have changed,
-// or whose gate machine has been held, go back into the gate queue.
+// ensurePacked returns the deliveries of a batch that can be committed under the epoch. Those with packs of an earlier
+// epoch are repacked with their verdicts, and get a response here if that fails. Those whose campaign's gates have
+// changed, or whose gate machine has been held, go back into the gate queue.
 func (t *term) ensurePacked(ctx context.Context, epoch uint64, batch []*delivery) ([]*delivery, error) {
 	var ready, stale, rejudge []*delivery
 	for _, d := range batch {
@@ -246,10 +244,10 @@ func (t *term) buildCommit(ctx context.Context, epoch uint64, batch []*delivery)
 	}
 	fault.Point("commit-judged")
 	t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) {
-		l.Weigh(s, leaderDeliveries(batch), now)
-		l.LimitKept(s, leaderDeliveries(batch))
+		l.Weigh(s, unwrapAll(batch), now)
+		l.LimitKept(s, unwrapAll(batch))
 	})
-	b := leader.BatchOf(leaderDeliveries(batch))
+	b := leader.BatchOf(unwrapAll(batch))
 	command = b.Commit
 	definition, err := t.c.definition(batch[0].Unit.Campaign, batch[0].Unit.Round)
 	if err != nil {

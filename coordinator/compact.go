@@ -198,9 +198,9 @@ func pickCompaction(partLists []state.PartList, fanIn int, unmergeable map[uint6
 	return nil, 0, 0
 }
 
-// pickRun selects the first run of parts to merge: fan adjacent, compatible parts of one size tier, with any smaller
-// ones between them; or fewer if they reach maxMergedRows; or a single part that was voided too often. n is 0 if there is
-// none.
+// pickRun selects the first run of parts to merge: fanIn adjacent, compatible parts of one size tier, with any smaller
+// ones between them; or fewer if they reach maxMergedRows; or a single part that was voided too often. n is 0 if there
+// is none.
 func pickRun(parts []state.PartSummary, limits []int64, fanIn int, unmergeable map[uint64]bool) (first, n int) {
 	for i := range parts {
 		if parts[i].Voids >= maxVoids && parts[i].Rows > 0 {

@@ -183,7 +183,7 @@ func (b *inbox) failAll(err error) {
 	}
 }
 
-// Deliver runs finished units through the gates and commits them (C9). It does not block: answered is called once,
+// Deliver runs finished units through the gates and commits them (C9). It does not block: onResponses is called once,
 // when every delivery has a response. The session may have ended, and a unit may be leased to another worker, because
 // samples are identified by name alone (I5).
 func (c *Coordinator) Deliver(session string, deliveries []loop.Delivery, onStaged func(), onResponses func([]loop.Answer)) {
@@ -244,8 +244,8 @@ func (t *term) partition(deliveries []*delivery) (open, settled []*delivery) {
 	return open, settled
 }
 
-// respondSettled responds to deliveries that appear to have no open indices. The response is final, so it needs a barrier
-// first: a deposed or lagging leader may not know the round or the attempt yet.
+// respondSettled responds to deliveries that appear to have no open indices. The response is final, so it needs a
+// barrier first: a deposed or lagging leader may not know the round or the attempt yet.
 func (t *term) respondSettled(deliveries []*delivery) {
 	if !fault.Planted("settle a unit by what a deposed leader has") {
 		if err := t.c.node.Barrier(); err != nil {

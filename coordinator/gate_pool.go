@@ -53,9 +53,9 @@ func (c *Coordinator) GateMachineStanding(name, process string) (standing, reaso
 	return standing, reason
 }
 
-// HoldGateMachine holds (cordons) a gate machine until a user releases it, and withdraws the samples that it passed since
-// the given time. It retries until the hold is replicated or the term ends. It then tries the withdrawal once itself,
-// so that the batch that exposed the machine cannot complete a round that still has the machine's samples.
+// HoldGateMachine holds (cordons) a gate machine until a user releases it, and withdraws the samples that it passed
+// since the given time. It retries until the hold is replicated or the term ends. It then tries the withdrawal once
+// itself, so that the batch that exposed the machine cannot complete a round that still has the machine's samples.
 func (c *Coordinator) HoldGateMachine(name, gate, reason string, since time.Time) error {
 	t, err := c.currentTerm()
 	if err != nil {

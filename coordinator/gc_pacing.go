@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// The heap may accumulate garbageWindow's worth of allocations, up to maxGarbageBytes bytes or the live heap size, whichever
-// is greater.
+// The heap may accumulate garbageWindow's worth of allocations, up to maxGarbageBytes bytes or the live heap size,
+// whichever is greater.
 const (
 	garbageWindow   = 10 * time.Second
 	maxGarbageBytes = 64 << 20

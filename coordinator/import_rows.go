@@ -93,8 +93,8 @@ func (i *importJob) readRows(ctx context.Context, n int, first uint64) ([]api.Im
 	return rows, nil
 }
 
-// unitMissingError returns the error for a unit that is not staged as the request describes it: an earlier attempt swept it, or
-// another client is importing under the same name.
+// unitMissingError returns the error for a unit that is not staged as the request describes it: an earlier attempt
+// swept it, or another client is importing under the same name.
 func (i *importJob) unitMissingError(id string) error {
 	i.unitMissing = true
 	return loop.Conflict("units", "unit %s is no longer staged, or differs from the request; stage it again", id)

@@ -14,11 +14,12 @@ import (
 	"hone/loop"
 )
 
-// maxConcurrentBatches is the number of concurrent batches at the gates, and also in commit, so that judging overlaps with disk I/O.
+// maxConcurrentBatches is the number of concurrent batches at the gates, and also in commit, so that judging overlaps
+// with disk I/O.
 const maxConcurrentBatches = 4
 
-// spacingFactor is the minimum interval between partial batches, in multiples of Linger. A trickle of deliveries then makes
-// two or three packs and parts a second rather than a hundred, each of which every node's view has to read.
+// spacingFactor is the minimum interval between partial batches, in multiples of Linger. A trickle of deliveries then
+// makes two or three packs and parts a second rather than a hundred, each of which every node's view has to read.
 const spacingFactor = 16
 
 // batchSpacing returns the minimum interval between partial batches. There is none in the first second after a failover

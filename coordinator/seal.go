@@ -239,8 +239,8 @@ func partialSets(sets []loop.PostedSet, sizes []int64, dropRepeats bool) (parts 
 	return parts
 }
 
-// acceptIfDuplicate accepts a post to a sealed version as a duplicate if all its examples already have outcomes: a job that
-// restarts after sealing the version posts them again.
+// acceptIfDuplicate accepts a post to a sealed version as a duplicate if all its examples already have outcomes: a job
+// that restarts after sealing the version posts them again.
 func (c *Coordinator) acceptIfDuplicate(ctx context.Context, p *loop.PostRows, receipt *loop.Receipt) error {
 	var v state.ModelVersion
 	c.node.View(func(s *state.State) { v, _ = s.Model(p.Post.ModelLine, p.Post.Version) })

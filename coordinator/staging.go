@@ -53,7 +53,7 @@ func (t *term) removeStaged(ctx context.Context, s stagedUnit) error {
 	return t.c.options.Staging.Sweep(ctx, s.worker, s.unit.ID())
 }
 
-// sweepUnit is remove for callers that leave a failure to the periodic sweep.
+// sweepUnit is removeStaged for callers that leave a failure to the periodic sweep.
 func (t *term) sweepUnit(ctx context.Context, s stagedUnit) {
 	if err := t.removeStaged(ctx, s); err != nil && ctx.Err() == nil {
 		t.c.log.Warn("cannot sweep staging", "worker", s.worker, "unit", s.unit.ID(), "error", err)
@@ -93,9 +93,9 @@ func (t *term) acknowledge(ctx context.Context, batch []*delivery, statuses []lo
 	_ = group.Wait() // never fails
 }
 
-// sweepLeftovers removes the staged data of settled units that the worker does not announce. The worker has had its final
-// response for them, but a sweep is not durable, so a power loss may have restored the data. The bucket is left to the
-// periodic sweep, because a reconnecting fleet must not wait for a request per worker (C2).
+// sweepLeftovers removes the staged data of settled units that the worker does not announce. The worker has had its
+// final response for them, but a sweep is not durable, so a power loss may have restored the data. The bucket is left
+// to the periodic sweep, because a reconnecting fleet must not wait for a request per worker (C2).
 func (t *term) sweepLeftovers(ctx context.Context, w *loop.Worker) {
 	staged, err := t.c.options.Staging.StagedUnits(ctx, w.Name)
 	if err != nil {

@@ -167,8 +167,8 @@ func (t *term) tick(ctx context.Context) error {
 		}
 		t.mu.Lock()
 		now := time.Now()
-		// Check t.nextTick rather than Leader.Due: another call may already have fired a timer that waiting workers still
-		// depend on.
+		// Check t.nextTick rather than Leader.Due: another call may already have fired a timer that waiting workers
+		// still depend on.
 		if !t.nextTick.IsZero() && !t.nextTick.After(now) {
 			t.c.node.View(func(s *state.State) { t.leader.Tick(s, now) })
 		}
@@ -184,7 +184,8 @@ func (t *term) tick(ctx context.Context) error {
 	}
 }
 
-// feedLeader tells the leader which campaigns log entries have changed, and proposes new reservations when they run low.
+// feedLeader tells the leader which campaigns log entries have changed, and proposes new reservations when they run
+// low.
 func (t *term) feedLeader(ctx context.Context) error {
 	watch, stopWatch := startWatch(t.c.node)
 	defer stopWatch()

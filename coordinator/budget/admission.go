@@ -109,11 +109,11 @@ func (b *Book) admit(c *loop.Campaign, reserved, needed uint64) error {
 // fits reports whether a reservation fits into the budget beside those of other campaigns. A campaign of unknown cost
 // needs some money to be left.
 func (b *Status) fits(reservedByOthers, needed uint64) bool {
-	return saturatingAdd(saturatingAdd(b.Spent, reservedByOthers), max(needed, 1)) <= b.Micros
+	return add(add(b.Spent, reservedByOthers), max(needed, 1)) <= b.Micros
 }
 
 func (b *Status) shortfall(reservedByOthers, needed uint64) string {
-	message := "the campaign needs " + b.Amount(needed) + ", but " + b.Title() + " has " + b.Amount(b.Micros-min(b.Micros, saturatingAdd(b.Spent, reservedByOthers))) + " left"
+	message := "the campaign needs " + b.Amount(needed) + ", but " + b.Title() + " has " + b.Amount(b.Micros-min(b.Micros, add(b.Spent, reservedByOthers))) + " left"
 	if needed == 0 {
 		message = b.Title() + " has nothing left"
 	}
@@ -139,7 +139,7 @@ func (b *Book) Pauses() (pauses []*state.SteerCampaign) {
 		for i := range b.Statuses {
 			// A campaign that needs nothing more is left to finish, unless the money is spent and its cost is unknown.
 			s := &b.Statuses[i]
-			if finishing := needed == 0 && (c.Campaign.Money > 0 || b.paidSamples(c) >= minSamples || s.Spent < s.Micros); s.appliesTo(c.Campaign) && !finishing && !s.fits(granted[i], needed) {
+			if finishing := needed == 0 && (c.Campaign.Money > 0 || b.paid(c) >= minSamples || s.Spent < s.Micros); s.appliesTo(c.Campaign) && !finishing && !s.fits(granted[i], needed) {
 				reason = s.shortfall(granted[i], needed)
 			}
 		}
@@ -149,7 +149,7 @@ func (b *Book) Pauses() (pauses []*state.SteerCampaign) {
 		}
 		for i := range b.Statuses {
 			if b.Statuses[i].appliesTo(c.Campaign) {
-				granted[i] = saturatingAdd(granted[i], needed)
+				granted[i] = add(granted[i], needed)
 			}
 		}
 	}

@@ -22,9 +22,7 @@ type Status struct {
 }
 
 // Available returns what is neither spent nor reserved.
-func (b *Status) Available() uint64 {
-	return b.Micros - min(b.Micros, saturatingAdd(b.Spent, b.Reserved))
-}
+func (b *Status) Available() uint64 { return b.Micros - min(b.Micros, add(b.Spent, b.Reserved)) }
 
 // Title names the budget in a sentence.
 func (b *Status) Title() string {
@@ -47,7 +45,8 @@ func (b *Status) appliesTo(c *loop.Campaign) bool {
 	return b.covers(c.Owner) && c.Price.Known() && b.acceptsCurrency(c.Price.Currency)
 }
 
-// acceptsCurrency reports whether amounts in a currency count. A price without a currency is taken to be in the budget's.
+// acceptsCurrency reports whether amounts in a currency count. A price without a currency is taken to be in the
+// budget's.
 func (b *Status) acceptsCurrency(currency string) bool {
 	return currency == "" || strings.EqualFold(currency, b.Currency)
 }
@@ -85,7 +84,7 @@ func Read(s *state.State, now time.Time, queued func(campaign string) uint64) *B
 			b.finished[c.Campaign.Name] = 1
 		}
 		if key := historyKey(c.Campaign); c.Spent.Millis > 0 {
-			b.history[key] = costHistory{b.history[key].spent.Plus(c.Spent), b.history[key].samples + b.paidSamples(c)}
+			b.history[key] = costHistory{b.history[key].spent.Plus(c.Spent), b.history[key].samples + b.paid(c)}
 		}
 	}
 	month := state.MonthOf(now.UnixMicro())
@@ -96,7 +95,7 @@ func Read(s *state.State, now time.Time, queued func(campaign string) uint64) *B
 			switch c := &b.campaigns[i]; {
 			case c.State != state.Running || !status.covers(c.Campaign.Owner):
 			case status.appliesTo(c.Campaign):
-				status.Reserved = saturatingAdd(status.Reserved, b.reservation(c))
+				status.Reserved = add(status.Reserved, b.reservation(c))
 			default:
 				status.Uncounted = append(status.Uncounted, c.Campaign.Name)
 			}
@@ -123,15 +122,15 @@ func (b *Status) tally(charges []state.Charge, now time.Time) {
 			continue
 		}
 		if c.Month >= first {
-			b.Spent = saturatingAdd(b.Spent, c.Spent.Micros)
+			b.Spent = add(b.Spent, c.Spent.Micros)
 		}
 		if began = min(began, c.Created); c.Month >= month-1 {
-			recent = saturatingAdd(recent, c.Spent.Micros)
+			recent = add(recent, c.Spent.Micros)
 		}
 	}
 	began = max(began, (month - 1).Start().UnixMicro())
 	elapsed := max(now.Sub(time.UnixMicro(began)), minRateWindow)
-	b.Forecast = saturatingAdd(b.Spent, max(b.Reserved, scale(recent, uint64(end.Start().Sub(now)), uint64(elapsed))))
+	b.Forecast = add(b.Spent, max(b.Reserved, scale(recent, uint64(end.Start().Sub(now)), uint64(elapsed))))
 }
 
 // minRateWindow is the shortest time over which a spending rate is measured, so that a first busy hour is not
@@ -145,16 +144,14 @@ func historyKey(c *loop.Campaign) string {
 	return c.Generator + " " + c.SettingsFor.Overall(c.Settings).String()
 }
 
-// paidSamples counts the samples that a campaign has paid for, without rejected attempts.
-func (b *Book) paidSamples(c *state.Campaign) uint64 {
-	return c.Total.Committed + b.queued(c.Campaign.Name)
-}
+// paid counts the samples that a campaign has paid for, without rejected attempts.
+func (b *Book) paid(c *state.Campaign) uint64 { return c.Total.Committed + b.queued(c.Campaign.Name) }
 
 // reservation returns what a campaign is expected to spend from now on: the rest of its own limit if it has one, and
 // otherwise its remaining samples at its own cost per sample, or at that of other campaigns with its generator and
 // settings. It is 0 if the cost is unknown.
 func (b *Book) reservation(c *state.Campaign) uint64 {
-	spec, paid := c.Campaign, b.paidSamples(c)
+	spec, paid := c.Campaign, b.paid(c)
 	if spec.Money > 0 {
 		limit := toMicros(spec.Money)
 		return limit - min(limit, c.Spent.Micros)
@@ -168,7 +165,7 @@ func (b *Book) reservation(c *state.Campaign) uint64 {
 	if p := b.history[historyKey(spec)]; p.samples >= minSamples {
 		cost := toMicros(spec.Price.Of(float64(scale(p.spent.Millis-min(p.spent.Millis, p.spent.Loading), remaining, p.samples))))
 		if spec.Price.PerMillion != nil {
-			cost = saturatingAdd(cost, scale(p.spent.UsageMicros, remaining, p.samples))
+			cost = add(cost, scale(p.spent.UsageMicros, remaining, p.samples))
 		}
 		return cost
 	}
@@ -178,8 +175,8 @@ func (b *Book) reservation(c *state.Campaign) uint64 {
 // toMicros converts an amount to millionths.
 func toMicros(money float64) uint64 { return uint64(min(math.Round(money*1e6), state.MaxMicros)) }
 
-// saturatingAdd is saturating addition.
-func saturatingAdd(a, b uint64) uint64 { return a + min(b, math.MaxUint64-a) }
+// add is saturating addition.
+func add(a, b uint64) uint64 { return a + min(b, math.MaxUint64-a) }
 
 // scale returns x*numerator/denominator, rounded down and saturating.
 func scale(x, numerator, denominator uint64) uint64 {

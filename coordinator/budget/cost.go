@@ -22,7 +22,7 @@ func Divide(spent state.Spent, work []Work, restCause string) []api.CostRow {
 	loading := min(spent.Loading, spent.Millis)
 	rows, weights, explained := make([]api.CostRow, len(work)), make([]uint64, len(work)), uint64(0)
 	for i, w := range work {
-		rows[i], weights[i], explained = api.CostRow{Slice: w.Slice, Cause: w.Cause}, w.Millis, saturatingAdd(explained, w.Millis)
+		rows[i], weights[i], explained = api.CostRow{Slice: w.Slice, Cause: w.Cause}, w.Millis, add(explained, w.Millis)
 	}
 	explained = min(explained, spent.Millis-loading)
 	rows = append(rows, api.CostRow{Cause: api.CauseLoading}, api.CostRow{Cause: restCause})
@@ -48,11 +48,11 @@ func Divide(spent state.Spent, work []Work, restCause string) []api.CostRow {
 func apportion(total uint64, weights []uint64) []uint64 {
 	var sum, cumulative, assigned uint64
 	for _, w := range weights {
-		sum = saturatingAdd(sum, w)
+		sum = add(sum, w)
 	}
 	parts := make([]uint64, len(weights))
 	for i, w := range weights {
-		cumulative = saturatingAdd(cumulative, w)
+		cumulative = add(cumulative, w)
 		upTo := total
 		if i < len(weights)-1 {
 			upTo = scale(total, cumulative, max(sum, 1))
@@ -75,7 +75,7 @@ func Group(rows []api.CostRow, by ...string) []api.CostRow {
 		key := api.CostRow{Owner: keep(api.ByOwner, r.Owner), Campaign: keep(api.ByCampaign, r.Campaign), Slice: keep(api.BySlice, r.Slice),
 			Cause: keep(api.ByCause, r.Cause), Currency: r.Currency}
 		sum := key
-		sum.Millis, sum.Cost = saturatingAdd(sums[key].Millis, r.Millis), api.Micros(saturatingAdd(uint64(sums[key].Cost), uint64(r.Cost)))
+		sum.Millis, sum.Cost = add(sums[key].Millis, r.Millis), api.Micros(add(uint64(sums[key].Cost), uint64(r.Cost)))
 		sums[key] = sum
 	}
 	out := slices.AppendSeq([]api.CostRow{}, maps.Values(sums))

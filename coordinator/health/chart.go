@@ -96,8 +96,8 @@ func (c *chart) step(p *pool, now time.Time) (samples int) {
 	return samples
 }
 
-// logLikelihoodRatio returns the clamped log-likelihood ratio of a unit: a faulty worker with rejection rate faultyRate against
-// a worker like its peers.
+// logLikelihoodRatio returns the clamped log-likelihood ratio of a unit: a faulty worker with rejection rate faultyRate
+// against a worker like its peers.
 func logLikelihoodRatio(u observation, rate, precision, faultyRate float64) float64 {
 	k, n := float64(u.rejected), float64(u.samples)
 	logLikelihood := func(mean, precision float64) float64 {

@@ -168,8 +168,8 @@ func (m *Machines) chartOf(worker, generator string, now time.Time) (*pool, *cha
 	return p, c
 }
 
-// updateStatus advances a worker's chart and updates its status. It returns false if holding the worker would exceed the rate
-// limit, which indicates a fleet-wide cause.
+// updateStatus advances a worker's chart and updates its status. It returns false if holding the worker would exceed
+// the rate limit, which indicates a fleet-wide cause.
 func (m *Machines) updateStatus(p *pool, c *chart, generator string, now time.Time) bool {
 	samples := c.step(p, now)
 	score, holdThreshold := m.score(p, c), m.o.Hold+math.Log(float64(len(p.charts)))

@@ -176,7 +176,8 @@ func (l *Leader) Inconclusive(campaign string) {
 	}
 }
 
-// halfOpenBreakers resumes leasing for campaigns whose open period is over (half-open): one more failure trips the breaker again.
+// halfOpenBreakers resumes leasing for campaigns whose open period is over (half-open): one more failure trips the
+// breaker again.
 func (l *Leader) halfOpenBreakers(s *state.State, now time.Time) {
 	for campaign, b := range l.breakers {
 		if b.tryHalfOpen(now) {

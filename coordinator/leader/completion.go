@@ -334,6 +334,6 @@ func (l *Leader) logDeadlines(s *state.State, now time.Time) {
 	}
 }
 
-// safeFraction adds hysteresis against repeated log lines: a deadline is safe again only when the campaign needs less than
-// this fraction of the remaining time.
+// safeFraction adds hysteresis against repeated log lines: a deadline is safe again only when the campaign needs less
+// than this fraction of the remaining time.
 const safeFraction = .9

@@ -180,8 +180,8 @@ func (d *Deduplicator) Recorded(command *state.Deduplicate, event state.Deduplic
 	}
 }
 
-// collapseReason returns the reason to pause the campaign, or "". It is paused if several samples, and more than half, of
-// one split of a round are duplicates: most replacements would be duplicates, too.
+// collapseReason returns the reason to pause the campaign, or "". It is paused if several samples, and more than half,
+// of one split of a round are duplicates: most replacements would be duplicates, too.
 func (d *Deduplicator) collapseReason() string {
 	for _, m := range d.found {
 		name := d.name(m.sample)

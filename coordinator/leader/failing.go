@@ -15,7 +15,7 @@ import (
 type failureStreak struct {
 	since time.Time
 	units int
-	// sessions are the sessions that failed them.
+	// sessions holds the IDs of the sessions that failed them.
 	sessions map[string]bool
 }
 

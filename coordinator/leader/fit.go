@@ -50,8 +50,8 @@ func (l *Leader) checkSettings(spec *loop.Campaign) (mismatch *loop.Error) {
 	return mismatch
 }
 
-// recheckCampaigns rechecks the campaigns that depend on a worker's settings or memory, after the worker has joined or left or
-// its free GPU memory has changed.
+// recheckCampaigns rechecks the campaigns that depend on a worker's settings or memory, after the worker has joined or
+// left or its free GPU memory has changed.
 func (l *Leader) recheckCampaigns(s *state.State, w *loop.Worker) {
 	for name, info := range l.campaignInfos {
 		hasRequirements := len(info.campaign.Settings)+len(info.campaign.SettingsFor) > 0 || w.Needs[info.campaign.Generator].Memory > 0

@@ -65,7 +65,8 @@ func HoldGateMachine(name, gate, reason string, since time.Time) *state.HoldWork
 	return &state.HoldWorker{Worker: name, Gate: gate, Since: since.UnixMicro(), Until: state.Indefinitely, Reason: strings.ToValidUTF8(reason, "")}
 }
 
-// withdrawalWindow is how long after a gate machine's release a new leader still checks that its samples were withdrawn.
+// withdrawalWindow is how long after a gate machine's release a new leader still checks that its samples were
+// withdrawn.
 const withdrawalWindow = 7 * 24 * time.Hour
 
 // GateHolds returns the holds of gate machines whose samples may remain to be withdrawn: those committed from a hold's

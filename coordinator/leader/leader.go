@@ -57,7 +57,8 @@ type Leader struct {
 	places        map[schedule.Place]*place
 	// inheritUntil is when inherited reservations may be leased to any worker; zero after that.
 	inheritUntil time.Time
-	// starvedGenerators are the generators of workers that got fewer leases than they requested since the last reservation.
+	// starvedGenerators are the generators of workers that got fewer leases than they requested since the last
+	// reservation.
 	starvedGenerators map[string]bool
 
 	// stagingFull holds the campaigns that have reached the staging limit.

@@ -22,8 +22,8 @@ type meters struct {
 	unreported map[string]int64
 	// unreportedUsage likewise holds the cost of its usage, in millionths.
 	unreportedUsage map[string]int64
-	// usageCharged holds the deliveries without a reading whose usage has been charged, and which may be delivered again. The
-	// value is the unit's duration, which tells a regenerated unit from a redelivery.
+	// usageCharged holds the deliveries without a reading whose usage has been charged, and which may be delivered
+	// again. The value is the unit's duration, which tells a regenerated unit from a redelivery.
 	usageCharged map[workerUnit]int64
 	// exhausted marks the campaigns whose budget is exhausted.
 	exhausted map[string]bool
@@ -192,8 +192,8 @@ func (l *Leader) Accounted(s *state.State, readings []state.Meter) {
 	}
 }
 
-// updateAllowance passes a campaign's remaining budget to the schedule: its money less both the replicated and the unreported
-// spending.
+// updateAllowance passes a campaign's remaining budget to the schedule: its money less both the replicated and the
+// unreported spending.
 func (l *Leader) updateAllowance(s *state.State, name string) {
 	spec, ok := s.Asked(name)
 	if !ok || spec.Money == 0 || !spec.Price.Known() || fault.Planted("lease on credit") {

@@ -148,7 +148,7 @@ func (l *Leader) Supply(at schedule.Place) (out Supply) {
 	return out
 }
 
-// Supplies calls look for each open component, in no particular order.
+// Supplies calls visit for each open component, in no particular order.
 func (l *Leader) Supplies(visit func(schedule.Place, Supply)) {
 	for at := range l.places {
 		visit(at, l.Supply(at))

@@ -26,8 +26,8 @@ func placeOf(e *state.Extension) schedule.Place {
 	return schedule.Place{Campaign: e.Campaign, Round: e.Round, Domain: e.Domain, Component: e.Component}
 }
 
-// maxFullBlocks bounds the reservations of all places together, in blocks. The schedule tracks every reserved index, so a
-// full block for each of 1,000 campaigns would occupy the leader of 10,000 workers for minutes.
+// maxFullBlocks bounds the reservations of all places together, in blocks. The schedule tracks every reserved index, so
+// a full block for each of 1,000 campaigns would occupy the leader of 10,000 workers for minutes.
 const maxFullBlocks = 16
 
 // nextReservation returns the new end of a place's reservation, or 0 if enough is reserved.

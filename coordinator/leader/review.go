@@ -97,8 +97,8 @@ func TiltedSamples(s *state.State, campaign *state.Campaign) (all []loop.Name) {
 // maxAbandoned bounds how many abandoned indices are skipped in search of a slice's samples.
 const maxAbandoned = 1 << 14
 
-// fillQueue takes the first indices of the slice's components in turn. That is a stratified sample: the components are the
-// levels of quota_by, and every prefix of a component is balanced in each factor.
+// fillQueue takes the first indices of the slice's components in turn. That is a stratified sample: the components are
+// the levels of quota_by, and every prefix of a component is balanced in each factor.
 func (n *NewSlice) fillQueue(s *state.State, campaign string, components []*loop.Component, size int, verdicts map[loop.Name]*state.Review) {
 	skipped := 0
 	for index := uint64(0); len(components) > 0; index++ {

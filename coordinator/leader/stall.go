@@ -80,8 +80,8 @@ func (l *Leader) recordFailure(u loop.Unit, problem string, now time.Time) {
 	}
 }
 
-// resetIdleTimer restarts the clock of a campaign that is not expected to commit: it has no open round, is paused, lacks a
-// worker, or its workers serve other campaigns first.
+// resetIdleTimer restarts the clock of a campaign that is not expected to commit: it has no open round, is paused,
+// lacks a worker, or its workers serve other campaigns first.
 func (l *Leader) resetIdleTimer(s *state.State, info *campaignInfo, now time.Time) {
 	c, p := info.campaign, &info.progress
 	if steered, _ := s.Steered(c.Name); len(info.open) == 0 || p.at.IsZero() || steered.To == state.Paused || !l.hasWorkerFor(c.Generator) {

@@ -23,7 +23,8 @@ type Weighing struct {
 	newModel bool
 }
 
-// versionsNeeded returns how many versions of a line the conditions need: the longest plateau plus one, and at least 32.
+// versionsNeeded returns how many versions of a line the conditions need: the longest plateau plus one, and at least
+// 32.
 func versionsNeeded(c *loop.Campaign) int {
 	n := 32
 	for i := range c.Until {
@@ -34,8 +35,8 @@ func versionsNeeded(c *loop.Campaign) int {
 	return n
 }
 
-// stoppingCheck returns the check to run before a campaign's next round, or nil. A check that changed nothing is not repeated
-// until its inputs change, for example by a newly sealed version or a new day.
+// stoppingCheck returns the check to run before a campaign's next round, or nil. A check that changed nothing is not
+// repeated until its inputs change, for example by a newly sealed version or a new day.
 func (c *Conductor) stoppingCheck(s *state.State, campaign *state.Campaign, models *Models, now time.Time) *Weighing {
 	spec := campaign.Campaign
 	if len(spec.Until) == 0 && spec.Money == 0 {

@@ -286,8 +286,8 @@ func (l *Leader) awaitsPeerMatching(matches func(loop.Unit) bool, except *sessio
 	return false
 }
 
-// tooEarlyToHalt returns the campaigns of a batch that it is too early to halt: no sample has passed yet, but a worker with
-// no judged samples is still generating.
+// tooEarlyToHalt returns the campaigns of a batch that it is too early to halt: no sample has passed yet, but a worker
+// with no judged samples is still generating.
 func (l *Leader) tooEarlyToHalt(s *state.State, batch []*Delivery) (names []string) {
 	if s.Version() < state.Halting {
 		return nil
