@@ -201,7 +201,7 @@ func TestMetersOfUsage(t *testing.T) {
 		{Connection: "a", Usage: loop.Usage{"tokens": 10}, Micros: 5, UsageMicros: 5},
 	} {
 		if r.Exceeds(m.find(r.Connection)) {
-			m.recordReadings(r)
+			m.record(r)
 		}
 		record := m.toRecord()
 		m = meters{}
