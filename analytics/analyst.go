@@ -43,9 +43,9 @@ type Column struct {
 // Each audience (see [Scope]) has its own analyst. All share one limiter.
 type analyst struct {
 	v *View
-	// turn is a semaphore that admits one refresh at a time.
-	turn chan struct{}
-	// followers are opened and closed only by the goroutine that holds turn.
+	// refreshLock is a semaphore that admits one refresh at a time.
+	refreshLock chan struct{}
+	// followers are opened and closed only by the goroutine that holds refreshLock.
 	followers [2]*follower
 
 	mu sync.Mutex
@@ -57,10 +57,10 @@ type analyst struct {
 
 // replica is a database file that its follower has closed, frozen at one sequence.
 type replica struct {
-	file     int
-	sequence uint64
-	made     time.Time
-	scope    *Scope
+	file      int
+	sequence  uint64
+	createdAt time.Time
+	scope     *Scope
 	// users counts the running queries. A retired replica takes no new queries. A damaged replica failed to open.
 	// shared means that some query has no hard link of its own, so the file must not change until the queries end.
 	users   int
@@ -76,9 +76,9 @@ type replica struct {
 type replicaRef struct {
 	*replica
 	// path is the query's own hard link if linked is set.
-	path   string
-	linked bool
-	done   func()
+	path    string
+	linked  bool
+	cleanup func()
 }
 
 // analyst returns the analyst of a scope's audience.
@@ -87,7 +87,7 @@ func (v *View) analyst(scope *Scope) *analyst {
 	defer v.mu.Unlock()
 	suffix := scope.suffix()
 	if v.analysts[suffix] == nil {
-		a := &analyst{v: v, turn: make(chan struct{}, 1)}
+		a := &analyst{v: v, refreshLock: make(chan struct{}, 1)}
 		for i := range a.followers {
 			a.followers[i] = v.newFollower(fmt.Sprintf("_copy%d%s.duckdb", i, suffix), v.o.Memory/2, v.o.Threads)
 		}
@@ -104,20 +104,20 @@ func (v *View) Query(ctx context.Context, query string, atLeast uint64, limit in
 		limit = v.o.Queries.Rows
 	}
 	var answer Answer
-	err := v.ask(ctx, query, atLeast, func(ctx context.Context, s statement) (err error) {
+	err := v.withStatement(ctx, query, atLeast, func(ctx context.Context, s statement) (err error) {
 		answer, err = v.query(ctx, s, atLeast, limit)
 		return err
 	})
 	return answer, err
 }
 
-// ask parses a query and passes it to put once the view has applied atLeast.
-func (v *View) ask(ctx context.Context, query string, atLeast uint64, put func(context.Context, statement) error) error {
+// withStatement parses a query and passes it to run once the view has applied atLeast.
+func (v *View) withStatement(ctx context.Context, query string, atLeast uint64, run func(context.Context, statement) error) error {
 	s, err := parseStatement(query)
 	if err != nil {
 		return err
 	}
-	return v.whenReached(ctx, atLeast, func(ctx context.Context) error { return put(ctx, s) })
+	return v.whenReached(ctx, atLeast, func(ctx context.Context) error { return run(ctx, s) })
 }
 
 // whenReached calls do as a registered read, once the view has applied atLeast.
@@ -128,7 +128,7 @@ func (v *View) whenReached(ctx context.Context, atLeast uint64, do func(context.
 	if err := v.WaitPurged(ctx, 0); err != nil { // copying the new file is cheaper than building another
 		return fmt.Errorf("query: %w", err)
 	}
-	ctx, leave, err := v.enter(ctx)
+	ctx, leave, err := v.beginRead(ctx)
 	if err != nil {
 		return err
 	}
@@ -144,7 +144,7 @@ func (v *View) whenReached(ctx context.Context, atLeast uint64, do func(context.
 func (v *View) query(ctx context.Context, s statement, atLeast uint64, limit int) (answer Answer, err error) {
 	err = v.runAdmitted(ctx, s, atLeast, v.o.Queries.Time, func(ctx context.Context, _ *ticket, q request, sequence uint64) error {
 		q.Limit = limit
-		answer, err = ask(ctx, q)
+		answer, err = queryChild(ctx, q)
 		answer.Sequence = sequence
 		return err
 	})
@@ -154,19 +154,19 @@ func (v *View) query(ctx context.Context, s statement, atLeast uint64, limit int
 	return answer, nil
 }
 
-// attempt runs a query's child process once, on a replica at the given sequence.
-type attempt func(ctx context.Context, k *ticket, q request, sequence uint64) error
+// attemptFunc runs a query's child process once, on a replica at the given sequence.
+type attemptFunc func(ctx context.Context, ticket *ticket, q request, sequence uint64) error
 
 // runAdmitted runs a query once the limiter admits it. It retries after every preemption, and once if
 // the replica is damaged.
-func (v *View) runAdmitted(ctx context.Context, s statement, atLeast uint64, most time.Duration, put attempt) error {
-	k := v.queries.arrive()
-	defer k.leave()
+func (v *View) runAdmitted(ctx context.Context, s statement, atLeast uint64, timeout time.Duration, run attemptFunc) error {
+	ticket := v.queries.enqueue()
+	defer ticket.release()
 	for retried := false; ; {
-		if err := k.wait(ctx); err != nil {
+		if err := ticket.wait(ctx); err != nil {
 			return fmt.Errorf("query: waiting for other queries to end: %w", err)
 		}
-		switch err := v.runOnce(ctx, k, s, atLeast, most, put); {
+		switch err := v.runOnce(ctx, ticket, s, atLeast, timeout, run); {
 		case err == nil:
 			return nil
 		case errors.Is(err, errPreempted):
@@ -178,38 +178,38 @@ func (v *View) runAdmitted(ctx context.Context, s statement, atLeast uint64, mos
 	}
 }
 
-// runOnce makes one attempt, with most as its timeout.
-func (v *View) runOnce(ctx context.Context, k *ticket, s statement, atLeast uint64, most time.Duration, put attempt) error {
+// runOnce makes one attempt: it acquires a replica, calls run, and turns a timeout or a crash into a *loop.Error.
+func (v *View) runOnce(ctx context.Context, ticket *ticket, s statement, atLeast uint64, timeout time.Duration, run attemptFunc) error {
 	scope := v.scope(ctx)
 	a := v.analyst(scope)
 	r, err := a.acquire(ctx, scope, atLeast, s.wantsComments())
 	if ctx.Err() == nil {
 		v.mu.Lock()
-		v.copyTrouble, v.copyFailed = err, time.Now()
+		v.copyErr, v.copyFailedAt = err, time.Now()
 		v.mu.Unlock()
 	}
 	if err != nil {
 		return &HeldError{err}
 	}
 	defer a.release(r)
-	told, err := v.liveFor(&s, scope)
+	liveRows, err := v.liveRowsFor(&s, scope)
 	if err != nil {
 		return err
 	}
-	limited, cancel := context.WithTimeout(ctx, most)
+	timeoutCtx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	q := request{Path: r.path, Unlink: r.linked, Text: s.text, First: s.first, Limits: v.o.Queries, Live: told, Comments: s.wantsComments()}
-	q.Limits.Disk = min(q.Limits.Disk, v.spare()/int64(2*q.Limits.AtOnce)) // an equal share for each slot of the limiter
-	err = k.run(limited, func(ctx context.Context) error { return put(ctx, k, q, r.sequence) })
-	broken, isBroken := errors.AsType[*brokenError](err)
+	q := request{Path: r.path, Unlink: r.linked, Text: s.text, First: s.first, Limits: v.o.Queries, Live: liveRows, Comments: s.wantsComments()}
+	q.Limits.Disk = min(q.Limits.Disk, v.spareDisk()/int64(2*q.Limits.AtOnce)) // an equal share for each slot of the limiter
+	err = ticket.run(timeoutCtx, func(ctx context.Context) error { return run(ctx, ticket, q, r.sequence) })
+	crash, crashed := errors.AsType[*crashError](err)
 	switch {
 	case ctx.Err() != nil:
 		return ctx.Err()
-	case limited.Err() != nil:
-		return &loop.Error{Field: "query", Problem: fmt.Sprintf("it ran for longer than %v", most),
+	case timeoutCtx.Err() != nil:
+		return &loop.Error{Field: "query", Problem: fmt.Sprintf("it ran for longer than %v", timeout),
 			Remedy: "query less data at a time, or aggregate earlier"}
-	case isBroken:
-		v.o.Logger.Warn("a query crashed its process", "query", s.text[:min(len(s.text), 200)], "error", broken)
+	case crashed:
+		v.o.Logger.Warn("a query crashed its process", "query", s.text[:min(len(s.text), 200)], "error", crash)
 		return &loop.Error{Field: "query", Problem: "its process crashed, most likely because it ran out of memory",
 			Remedy: "query less data at a time, or aggregate earlier"}
 	case errors.Is(err, errDamaged):
@@ -218,27 +218,27 @@ func (v *View) runOnce(ctx context.Context, k *ticket, s statement, atLeast uint
 	return err
 }
 
-// lend returns a reference to the replica for one query. The query gets a hard link in a private directory, for two
+// newRef returns a reference to the replica for one query. The query gets a hard link in a private directory, for two
 // reasons: DuckDB names and removes spill files beside the database as if it were the only process, and the query must
 // not be affected if the file is replaced. The caller holds a.mu.
-func (a *analyst) lend(r *replica) (*replicaRef, error) {
+func (a *analyst) newRef(r *replica) (*replicaRef, error) {
 	path := a.followers[r.file].path
 	dir, err := os.MkdirTemp(filepath.Dir(path), queryDir)
 	if err != nil {
 		return nil, err
 	}
-	l := &replicaRef{replica: r, path: filepath.Join(dir, Catalog+".duckdb"), linked: true, done: func() { _ = os.RemoveAll(dir) }} // or else at the next start
-	if os.Link(path, l.path) != nil {
-		l.done()
+	ref := &replicaRef{replica: r, path: filepath.Join(dir, Catalog+".duckdb"), linked: true, cleanup: func() { _ = os.RemoveAll(dir) }} // or else at the next start
+	if os.Link(path, ref.path) != nil {
+		ref.cleanup()
 		if _, err := os.Stat(path); err != nil {
 			a.markDamagedLocked(r)
 			r.drain()
 			return nil, fmt.Errorf("%w: %w", errDamaged, err)
 		}
-		l.path, l.linked, l.done, r.shared = path, false, func() {}, true // no hard links here: two queries that spill at once may fail
+		ref.path, ref.linked, ref.cleanup, r.shared = path, false, func() {}, true // no hard links here: two queries that spill at once may fail
 	}
 	r.users++
-	return l, nil
+	return ref, nil
 }
 
 const queryDir = "query-"
@@ -249,44 +249,44 @@ const Catalog = "hone"
 // acquire returns a replica that is recent enough, with SQL comments if requested, and refreshes one if necessary. The
 // caller must call release.
 func (a *analyst) acquire(ctx context.Context, scope *Scope, atLeast uint64, comments bool) (*replicaRef, error) {
-	if l, err := a.lendCurrent(scope, atLeast, comments); l != nil || err != nil {
-		return l, err
+	if ref, err := a.refCurrent(scope, atLeast, comments); ref != nil || err != nil {
+		return ref, err
 	}
 	select {
-	case a.turn <- struct{}{}:
-		defer func() { <-a.turn }()
+	case a.refreshLock <- struct{}{}:
+		defer func() { <-a.refreshLock }()
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	if now := a.v.scope(ctx); now.suffix() == scope.suffix() { // an outdated scope would rebuild the file
-		scope = now
+	if current := a.v.scope(ctx); current.suffix() == scope.suffix() { // an outdated scope would rebuild the file
+		scope = current
 	}
-	if l, err := a.lendCurrent(scope, atLeast, comments); l != nil || err != nil {
-		return l, err
+	if ref, err := a.refCurrent(scope, atLeast, comments); ref != nil || err != nil {
+		return ref, err
 	}
-	return a.refresh(ctx, scope, max(atLeast, a.v.reached()), comments)
+	return a.refresh(ctx, scope, max(atLeast, a.v.highestSequence()), comments)
 }
 
-// lendCurrent lends the current replica if it has applied atLeast and is up to date or within QueryLimits.Lag.
-// No lag is allowed behind a deletion (C35). Otherwise it returns nil.
-func (a *analyst) lendCurrent(scope *Scope, atLeast uint64, comments bool) (*replicaRef, error) {
-	latest := a.v.reached()
-	atLeast = max(atLeast, min(latest, a.v.follower.deleted.Load()))
+// refCurrent returns a reference to the current replica if it has applied atLeast and is up to date or within
+// QueryLimits.Lag. No lag is allowed behind a deletion (C35). Otherwise it returns nil.
+func (a *analyst) refCurrent(scope *Scope, atLeast uint64, comments bool) (*replicaRef, error) {
+	latest := a.v.highestSequence()
+	atLeast = max(atLeast, min(latest, a.v.follower.lastDeletion.Load()))
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	r := a.current
-	if r == nil || !scope.equal(r.scope) || comments && !r.commented || r.sequence < atLeast || r.sequence < latest && time.Since(r.made) > a.v.o.Queries.Lag {
+	if r == nil || !scope.equal(r.scope) || comments && !r.commented || r.sequence < atLeast || r.sequence < latest && time.Since(r.createdAt) > a.v.o.Queries.Lag {
 		return nil, nil
 	}
-	return a.lend(r)
+	return a.newRef(r)
 }
 
-func (a *analyst) release(l *replicaRef) {
-	l.done()
+func (a *analyst) release(ref *replicaRef) {
+	ref.cleanup()
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	l.users--
-	l.drain()
+	ref.users--
+	ref.drain()
 }
 
 // markDamaged takes a replica that failed to open out of service.
@@ -310,8 +310,8 @@ func (r *replica) drain() {
 	}
 }
 
-// refresh brings the standby file up to the sequence and makes it current. The caller holds a.turn, and
-// must release the result.
+// refresh brings the standby file up to the sequence and makes it current. The caller holds a.refreshLock, and must
+// release the result.
 func (a *analyst) refresh(ctx context.Context, scope *Scope, sequence uint64, comments bool) (*replicaRef, error) {
 	a.mu.Lock()
 	file := 0
@@ -325,7 +325,7 @@ func (a *analyst) refresh(ctx context.Context, scope *Scope, sequence uint64, co
 		growth -= fileSize(f.path)
 	}
 	a.mu.Unlock()
-	if spare := a.v.spare(); growth > spare {
+	if spare := a.v.spareDisk(); growth > spare {
 		return nil, fmt.Errorf("the view's copy needs %d MiB more, and may take only half of the %d MiB that are free on the disk of --data", growth>>20+1, spare>>19)
 	}
 	if old != nil {
@@ -338,7 +338,7 @@ func (a *analyst) refresh(ctx context.Context, scope *Scope, sequence uint64, co
 	}
 	if f.scope = scope; scope != nil {
 		sequence = max(sequence, scope.Sequence)
-	} else if err := a.v.seed(ctx, f); err != nil && ctx.Err() == nil {
+	} else if err := a.v.cloneIfCheaper(ctx, f); err != nil && ctx.Err() == nil {
 		a.v.o.Logger.Warn("cannot copy the view's file; applying its changes instead", "file", filepath.Base(f.path), "reason", err)
 	}
 	var reached uint64
@@ -351,14 +351,14 @@ func (a *analyst) refresh(ctx context.Context, scope *Scope, sequence uint64, co
 			}
 		}
 		if err == nil && comments {
-			err = f.store.comment(ctx)
+			err = f.store.writeComments(ctx)
 		}
 		err = errors.Join(err, f.close())
 	})
 	if err != nil {
 		return nil, fmt.Errorf("update the view's copy: %w", err)
 	}
-	next := &replica{file: file, sequence: reached, made: time.Now(), scope: scope, drained: make(chan struct{}), commented: comments}
+	next := &replica{file: file, sequence: reached, createdAt: time.Now(), scope: scope, drained: make(chan struct{}), commented: comments}
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.current != nil {
@@ -366,7 +366,7 @@ func (a *analyst) refresh(ctx context.Context, scope *Scope, sequence uint64, co
 		a.current.drain()
 	}
 	a.replicas[file], a.current = next, next
-	return a.lend(next)
+	return a.newRef(next)
 }
 
 // fileSize returns 0 for a missing file.
@@ -382,7 +382,7 @@ func (v *View) follow(ctx context.Context, f *follower, sequence uint64) (uint64
 	if err := f.open(ctx); err != nil {
 		return 0, err
 	}
-	for failures := 0; f.store == nil || f.store.sequence < max(sequence, f.store.whole); {
+	for failures := 0; f.store == nil || f.store.sequence < max(sequence, f.store.completeAt); {
 		err := f.advance(ctx)
 		if ctx.Err() != nil {
 			return 0, ctx.Err()
@@ -391,7 +391,7 @@ func (v *View) follow(ctx context.Context, f *follower, sequence uint64) (uint64
 			failures = 0
 			continue
 		}
-		if failures++; failures > attempts {
+		if failures++; failures > maxAttempts {
 			return 0, err
 		}
 		select {
@@ -408,8 +408,8 @@ func (v *View) follow(ctx context.Context, f *follower, sequence uint64) (uint64
 // rows keep their Go types. One query runs at a time, because it shares the view's memory with decisions.
 func (v *View) OwnQuery(ctx context.Context, query string, atLeast uint64) (answer Answer, err error) {
 	select {
-	case v.own <- struct{}{}:
-		defer func() { <-v.own }()
+	case v.ownQueryLock <- struct{}{}:
+		defer func() { <-v.ownQueryLock }()
 	case <-ctx.Done():
 		return Answer{}, ctx.Err()
 	}

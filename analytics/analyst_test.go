@@ -208,7 +208,7 @@ func TestOrphan(t *testing.T) {
 	if _, err := v.Query(t.Context(), "SELECT 1", 1, 0); err != nil {
 		t.Fatal(err)
 	}
-	program, err := self()
+	program, err := executablePath()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -345,7 +345,7 @@ func TestSlowQueriesKeepTheirCopy(t *testing.T) {
 		}
 	}
 	for i, l := range slow {
-		a, err := ask(t.Context(), request{Path: l.path, Text: "SELECT count(*) FROM shapes.samples", First: "select", Limit: 1, Limits: v.o.Queries})
+		a, err := queryChild(t.Context(), request{Path: l.path, Text: "SELECT count(*) FROM shapes.samples", First: "select", Limit: 1, Limits: v.o.Queries})
 		if err != nil || fmt.Sprint(a.Rows) != fmt.Sprintf("[[%d]]", i+1) {
 			t.Errorf("slow query %d: %+v: %v", i, a, err)
 		}
@@ -495,7 +495,7 @@ func FuzzStatement(f *testing.F) {
 		if err != nil {
 			return
 		}
-		for _, sql := range []string{s.text, s.limited(1)} {
+		for _, sql := range []string{s.text, s.withLimit(1)} {
 			conn, err := db.Conn(t.Context())
 			if err != nil {
 				t.Fatal(err)

@@ -25,7 +25,7 @@ func (s *store) apply(ctx context.Context, parts Parts, scope *Scope, changes []
 	s.writing.Lock()
 	defer s.writing.Unlock()
 	spaces := maps.Clone(s.spaces)
-	sequence, whole := s.sequence, s.whole
+	sequence, completeAt := s.sequence, s.completeAt
 	if err := s.setVacuum(ctx, changes); err != nil {
 		return fmt.Errorf("apply: %w", err)
 	}
@@ -34,7 +34,7 @@ func (s *store) apply(ctx context.Context, parts Parts, scope *Scope, changes []
 		defer b.release()
 		for i := range changes {
 			if changes[i].Sequence != sequence+1 {
-				whole = max(whole, changes[i].Whole)
+				completeAt = max(completeAt, changes[i].Whole)
 			}
 			// Insert pending parts first: a void, for example, deletes their rows.
 			if changes[i].Part == nil {
@@ -42,8 +42,8 @@ func (s *store) apply(ctx context.Context, parts Parts, scope *Scope, changes []
 					return err
 				}
 			}
-			b.whole = whole
-			if err := b.change(ctx, &changes[i]); err != nil {
+			b.completeAt = completeAt
+			if err := b.applyChange(ctx, &changes[i]); err != nil {
 				return fmt.Errorf("change %d: %w", changes[i].Sequence, err)
 			}
 			sequence = changes[i].Sequence
@@ -51,12 +51,12 @@ func (s *store) apply(ctx context.Context, parts Parts, scope *Scope, changes []
 		if err := b.flush(ctx); err != nil {
 			return err
 		}
-		return b.exec(ctx, `UPDATE _view SET sequence = ?, whole = ?, purged = ?, tainted = ?`, sequence, whole, changes[0].Purged, s.tainted.Load())
+		return b.exec(ctx, `UPDATE _view SET sequence = ?, whole = ?, purged = ?, tainted = ?`, sequence, completeAt, changes[0].Purged, s.tainted.Load())
 	})
 	if err != nil {
 		return fmt.Errorf("apply: %w", err)
 	}
-	s.sequence, s.whole, s.purged = sequence, whole, changes[0].Purged
+	s.sequence, s.completeAt, s.purged = sequence, completeAt, changes[0].Purged
 	// Readers use the map of layouts without a lock of its own. They are excluded only while a space changes, so the
 	// map must not be replaced at any other time.
 	if !maps.Equal(spaces, s.spaces) {
@@ -71,19 +71,19 @@ type batch struct {
 	parts  Parts
 	scope  *Scope
 	spaces map[string]*layout
-	// whole is the sequence from which the file is complete, with no missing and no extra rows.
-	whole uint64
-	// incoming are the parts whose rows are not inserted yet. done has one function per part, which releases its file.
-	incoming []incoming
-	done     []func()
+	// completeAt is the sequence from which the file is complete, with no missing and no extra rows.
+	completeAt uint64
+	// pending are the parts whose rows are not inserted yet. releases has one function per part, which releases its file.
+	pending  []pendingPart
+	releases []func()
 }
 
 // release releases the files of the fetched parts.
 func (b *batch) release() {
-	for _, done := range b.done {
+	for _, done := range b.releases {
 		done()
 	}
-	b.done = nil
+	b.releases = nil
 }
 
 func (b *batch) exec(ctx context.Context, statement string, args ...any) error {
@@ -91,24 +91,24 @@ func (b *batch) exec(ctx context.Context, statement string, args ...any) error {
 	return err
 }
 
-func (b *batch) change(ctx context.Context, c *loop.Change) error {
+func (b *batch) applyChange(ctx context.Context, c *loop.Change) error {
 	switch {
 	case b.skips(c):
 		return nil
 	case c.Space != nil:
-		return b.space(ctx, c)
+		return b.applySpace(ctx, c)
 	case c.Round != nil:
-		return b.round(ctx, c)
+		return b.applyRound(ctx, c)
 	case c.Part != nil:
-		return b.part(ctx, c, c.Part, c.Sequence)
+		return b.addPart(ctx, c, c.Part, c.Sequence)
 	case c.Assets != nil:
-		return b.assets(ctx, c)
+		return b.applyAssets(ctx, c)
 	case c.Void != nil:
-		return b.void(ctx, c.Void)
+		return b.applyVoid(ctx, c.Void)
 	case c.Replace != nil:
-		return b.replace(ctx, c)
+		return b.applyReplace(ctx, c)
 	case c.Deleted != nil:
-		return b.deleted(ctx, c.Deleted)
+		return b.applyDeletion(ctx, c.Deleted)
 	default:
 		return errors.New("unknown kind of change")
 	}
@@ -122,7 +122,7 @@ func (b *batch) layout(space string) (*layout, error) {
 	return l, nil
 }
 
-func (b *batch) space(ctx context.Context, c *loop.Change) error {
+func (b *batch) applySpace(ctx context.Context, c *loop.Change) error {
 	document, err := json.Marshal(c.Space)
 	if err != nil {
 		return err
@@ -134,15 +134,15 @@ func (b *batch) space(ctx context.Context, c *loop.Change) error {
 			return err
 		}
 	}
-	next := old.with(c.Space)
+	next := old.withVersion(c.Space)
 	if err := b.migrate(ctx, old, next); err != nil {
 		return fmt.Errorf("space %q: %w", c.Space.Name, err)
 	}
 	b.spaces[c.Space.Name] = next
-	if err := b.spaceAssets(ctx, c.Space); err != nil {
+	if err := b.insertSpaceAssets(ctx, c.Space); err != nil {
 		return fmt.Errorf("space %q: %w", c.Space.Name, err)
 	}
-	if err := b.targets(ctx, c.Space); err != nil {
+	if err := b.insertTargets(ctx, c.Space); err != nil {
 		return fmt.Errorf("space %q: %w", c.Space.Name, err)
 	}
 	return b.exec(ctx, `INSERT INTO spaces VALUES (?, ?, ?, ?, ?)`, c.Space.Name, c.Space.Version, next.schema, string(document), c.Sequence)
@@ -152,13 +152,13 @@ func (b *batch) space(ctx context.Context, c *loop.Change) error {
 func (b *batch) migrate(ctx context.Context, old, next *layout) error {
 	if len(old.versions) > 0 {
 		if old.sameShape(next) {
-			if old.gaps() == next.gaps() {
+			if old.gapsDDL() == next.gapsDDL() {
 				return nil
 			}
 			if err := b.exec(ctx, "DROP VIEW "+old.table(gapsView.name)); err != nil {
 				return err
 			}
-			return b.exec(ctx, next.gaps()) // only the risk weights changed
+			return b.exec(ctx, next.gapsDDL()) // only the risk weights changed
 		}
 		if err := b.exec(ctx, "DROP MACRO TABLE "+old.table("lineage_of")); err != nil {
 			return err
@@ -169,13 +169,13 @@ func (b *batch) migrate(ctx context.Context, old, next *layout) error {
 			}
 		}
 	}
-	for _, kind := range kinds {
+	for _, kind := range partKinds {
 		table := string(kind)
-		statements := []string{next.create(kind, table)}
+		statements := []string{next.createSQL(kind, table)}
 		if len(old.versions) > 0 {
 			statements = []string{
-				next.create(kind, "_next"),
-				old.move(kind, next, "_next"),
+				next.createSQL(kind, "_next"),
+				old.migrateSQL(kind, next, "_next"),
 				"DROP TABLE " + old.table(table),
 				"ALTER TABLE " + next.table("_next") + " RENAME TO " + ident(table),
 			}
@@ -186,7 +186,7 @@ func (b *batch) migrate(ctx context.Context, old, next *layout) error {
 			}
 		}
 	}
-	for _, view := range []string{next.examined(), next.judged(), next.lineage(), next.lineageOf(), next.sampleAssets(), next.observed(), next.drift(), next.things(), next.gaps()} {
+	for _, view := range []string{next.examinedDDL(), next.judgedDDL(), next.lineageDDL(), next.lineageMacroDDL(), next.sampleAssetsDDL(), next.observedDDL(), next.driftDDL(), next.thingsDDL(), next.gapsDDL()} {
 		if err := b.exec(ctx, view); err != nil {
 			return err
 		}
@@ -197,7 +197,7 @@ func (b *batch) migrate(ctx context.Context, old, next *layout) error {
 // roundTables have rows for each round of a campaign.
 var roundTables = []string{"rounds", "components", "requested", "tilts", "evidence_models"}
 
-func (b *batch) round(ctx context.Context, c *loop.Change) error {
+func (b *batch) applyRound(ctx context.Context, c *loop.Change) error {
 	r := &c.Round.Round
 	l, err := b.layout(c.Round.Space)
 	if err != nil {
@@ -233,13 +233,13 @@ func (b *batch) round(ctx context.Context, c *loop.Change) error {
 		c.Round.Sequence, r.EvidenceRows, strconv.FormatUint(r.Seed, 10), r.Step, r.KL, failureRate, c.At); err != nil {
 		return err
 	}
-	if err := b.components(ctx, r, space); err != nil {
+	if err := b.insertComponents(ctx, r, space); err != nil {
 		return fmt.Errorf("components: %w", err)
 	}
-	if err := b.requested(ctx, r, space); err != nil {
+	if err := b.insertRequested(ctx, r, space); err != nil {
 		return fmt.Errorf("requested samples of round %d of %q: %w", r.Number, r.Campaign, err)
 	}
-	if err := b.tilts(ctx, r, space); err != nil {
+	if err := b.insertTilts(ctx, r, space); err != nil {
 		return fmt.Errorf("the tilt of round %d of %q: %w", r.Number, r.Campaign, err)
 	}
 	if err := b.storeLearnFrom(ctx, r.Campaign, space, c.Learn); err != nil {
@@ -276,9 +276,9 @@ type componentRow struct {
 	Levels  [][]string `json:"levels"`
 }
 
-// components inserts all components of a round in one statement. A campaign that lists its scenarios has thousands, and
+// insertComponents inserts all components of a round in one statement. A campaign that lists its scenarios has thousands, and
 // each statement would cost the transaction several hundred kilobytes.
-func (b *batch) components(ctx context.Context, r *loop.Round, space *loop.Space) error {
+func (b *batch) insertComponents(ctx context.Context, r *loop.Round, space *loop.Space) error {
 	rows := make([]componentRow, len(r.Components))
 	for i := range r.Components {
 		c := &r.Components[i]
@@ -295,9 +295,9 @@ func (b *batch) components(ctx context.Context, r *loop.Round, space *loop.Space
 				rows[i].Levels[k] = append(rows[i].Levels[k], l.Name)
 			}
 		}
-		if why := c.Reason; why != nil {
-			rows[i].Rows, rows[i].Failures, rows[i].Rate = &why.Rows, &why.Failures, &why.Rate
-			rows[i].Lift, rows[i].Q, rows[i].Sentence = &why.Lift, &why.Q, &why.Sentence
+		if reason := c.Reason; reason != nil {
+			rows[i].Rows, rows[i].Failures, rows[i].Rate = &reason.Rows, &reason.Failures, &reason.Rate
+			rows[i].Lift, rows[i].Q, rows[i].Sentence = &reason.Lift, &reason.Q, &reason.Sentence
 		}
 	}
 	text, err := json.Marshal(rows)
@@ -311,8 +311,8 @@ func (b *batch) components(ctx context.Context, r *loop.Round, space *loop.Space
 		r.Campaign, r.Number, string(text))
 }
 
-// replace substitutes the rows of a merged (compacted) part for the rows of the parts that it replaces.
-func (b *batch) replace(ctx context.Context, c *loop.Change) error {
+// applyReplace substitutes the rows of a merged (compacted) part for the rows of the parts that it replaces.
+func (b *batch) applyReplace(ctx context.Context, c *loop.Change) error {
 	r := c.Replace
 	l, err := b.layout(r.Part.Space)
 	if err != nil {
@@ -324,14 +324,14 @@ func (b *batch) replace(ctx context.Context, c *loop.Change) error {
 	if err := b.exec(ctx, `DELETE FROM parts WHERE kind = ? AND space = ? AND _first BETWEEN ? AND ?`, string(r.Part.Kind), r.Part.Space, r.First, r.Last); err != nil {
 		return err
 	}
-	if c.Sequence > b.whole {
+	if c.Sequence > b.completeAt {
 		return b.renumber(ctx, l.table(string(r.Part.Kind)), c)
 	}
 	// The file may have some, all or none of the rows, so delete them by the sequence that first added them.
 	if err := b.removeAdded(ctx, l, r.Part.Kind, r.First, r.Last); err != nil {
 		return err
 	}
-	return b.part(ctx, c, &r.Part, r.First)
+	return b.addPart(ctx, c, &r.Part, r.First)
 }
 
 // renumber points existing rows to their positions in a merged part. All rows are present, and reinserting them would
@@ -347,11 +347,11 @@ WHERE t.rowid = n.id`, table, sequenceColumn, c.Sequence, r.First, r.Last))
 	if n, err := result.RowsAffected(); err != nil || n != r.Part.Object.Rows {
 		return fmt.Errorf("part %s: it has %d rows, but the parts that it replaces have %d: %w", r.Part.Object.Key, r.Part.Object.Rows, n, errors.Join(errPart, err))
 	}
-	return b.exec(ctx, "INSERT INTO parts VALUES "+registration(c, &r.Part, r.First))
+	return b.exec(ctx, "INSERT INTO parts VALUES "+partsRow(c, &r.Part, r.First))
 }
 
-// void deletes the voided rows of a part, if they are still present.
-func (b *batch) void(ctx context.Context, v *loop.Void) error {
+// applyVoid deletes the voided rows of a part, if they are still present.
+func (b *batch) applyVoid(ctx context.Context, v *loop.Void) error {
 	var space, kind string
 	switch err := b.conn.QueryRowContext(ctx, `SELECT space, kind FROM parts WHERE reference = ?`, v.Reference).Scan(&space, &kind); {
 	case errors.Is(err, sql.ErrNoRows) && b.scope != nil: // a part of another space
@@ -372,8 +372,8 @@ func (b *batch) void(ctx context.Context, v *loop.Void) error {
 	return b.exec(ctx, `DELETE FROM `+l.table(kind)+` WHERE `+voided, v.Reference, v.Rows)
 }
 
-// deleted removes what a deletion has taken out of the catalogue, if it is present (C35).
-func (b *batch) deleted(ctx context.Context, d *loop.Deleted) (err error) {
+// applyDeletion removes the rows that a deletion has taken out of the catalogue, if they are present (C35).
+func (b *batch) applyDeletion(ctx context.Context, d *loop.Deleted) (err error) {
 	exec := func(statement string, args ...any) {
 		if err == nil {
 			err = b.exec(ctx, statement, args...)
@@ -384,7 +384,7 @@ func (b *batch) deleted(ctx context.Context, d *loop.Deleted) (err error) {
 			exec("DELETE FROM "+table+" WHERE campaign = ?", d.Campaign)
 		}
 	}
-	for _, l := range sorted(b.spaces) {
+	for _, l := range sortedLayouts(b.spaces) {
 		if d.Space == l.space && err == nil {
 			err = b.removeAdded(ctx, l, d.Kind, d.First, d.Last)
 			exec(`DELETE FROM parts WHERE kind = ? AND space = ? AND _first BETWEEN ? AND ?`, string(d.Kind), d.Space, d.First, d.Last)

@@ -79,21 +79,21 @@ var sampleAssetsView = sqlTable{name: "sample_assets", view: true, comment: "The
 	{name: "digest", comment: "The asset's digest."},
 }}
 
-// sampleAssets returns the statement that creates the view sample_assets (C37).
-func (l *layout) sampleAssets() string {
+// sampleAssetsDDL returns the statement that creates the view sample_assets (C37).
+func (l *layout) sampleAssetsDDL() string {
 	return fmt.Sprintf(`CREATE VIEW %s AS SELECT s.* EXCLUDE (_slot), a.factor, a.name, a.digest
 FROM (SELECT digest AS sample, campaign, round, split, component, "index", attempt, unnest(_assets) AS _slot FROM %s) s
 JOIN main.rounds r USING (campaign, round)
 JOIN main.space_assets a ON a.space = r.space AND a.version = r.space_version AND a._slot = s._slot`, l.table(sampleAssetsView.name), l.table("samples"))
 }
 
-// assets applies an import or a withdrawal.
-func (b *batch) assets(ctx context.Context, c *loop.Change) error {
+// applyAssets applies an import or a withdrawal.
+func (b *batch) applyAssets(ctx context.Context, c *loop.Change) error {
 	if w := c.Assets.Withdrawal; w != nil {
 		return b.exec(ctx, `INSERT INTO asset_withdrawals SELECT unnest(?::VARCHAR[]), ?, nullif(?, ''), nullif(?, ''), make_timestamptz(?::BIGINT)`,
-			texts(w.Digests), w.Samples, w.Author, w.Reason, c.At)
+			digestStrings(w.Digests), w.Samples, w.Author, w.Reason, c.At)
 	}
-	var m mapping
+	var m columnMapping
 	types := "content: " + literal(addressType) + ", thumbnail: " + literal(addressType) + ", fingerprint: 'VARCHAR'"
 	for _, column := range assetVersionsTable.columns {
 		if column.source == "" {
@@ -114,8 +114,8 @@ func (b *batch) assets(ctx context.Context, c *loop.Change) error {
 	})
 }
 
-// spaceAssets stores the list of a space's version.
-func (b *batch) spaceAssets(ctx context.Context, s *loop.Space) error {
+// insertSpaceAssets stores the asset list of a space's version.
+func (b *batch) insertSpaceAssets(ctx context.Context, s *loop.Space) error {
 	if s.Assets == nil {
 		return nil
 	}
@@ -145,8 +145,8 @@ func (b *batch) readList(ctx context.Context, list *loop.Object, insert func(pat
 // Assets returns the name, licence, attribution, source and addresses of the assets with these digests, including
 // replaced ones. Unknown digests are omitted.
 func (v *View) Assets(ctx context.Context, digests []loop.Digest, atLeast uint64) (found []loop.StoredAsset, err error) {
-	where, arg := "IN (SELECT unnest(?::VARCHAR[]))", any(texts(digests))
-	if len(digests) == 1 { // each download asks, and a scan applies this filter without a join
+	where, arg := "IN (SELECT unnest(?::VARCHAR[]))", any(digestStrings(digests))
+	if len(digests) == 1 { // the case of every download; a scan applies this filter without a join
 		where, arg = "= ?", digests[0].String()
 	}
 	_, err = v.read(ctx, atLeast, func(ctx context.Context, conn *sql.Conn, _ map[string]*layout) error {
@@ -197,28 +197,28 @@ func (v *View) AssetPage(ctx context.Context, q api.ListQuery, atLeast uint64) (
 
 // Containing returns the first limit committed samples that contain any of the assets, and the number of all. An
 // empty campaign stands for all campaigns.
-func (v *View) Containing(ctx context.Context, assets []loop.Digest, campaign string, limit int, atLeast uint64) (kept []loop.KeptSample, total int64, err error) {
+func (v *View) Containing(ctx context.Context, assets []loop.Digest, campaign string, limit int, atLeast uint64) (samples []loop.KeptSample, total int64, err error) {
 	_, err = v.read(ctx, atLeast, func(ctx context.Context, conn *sql.Conn, spaces map[string]*layout) error {
-		kept, total = nil, 0
-		for _, l := range sorted(spaces) {
-			draws := false
+		samples, total = nil, 0
+		for _, l := range sortedLayouts(spaces) {
+			usesAssets := false
 			for _, s := range l.versions {
-				draws = draws || s.Assets != nil
+				usesAssets = usesAssets || s.Assets != nil
 			}
-			if !draws {
+			if !usesAssets {
 				continue
 			}
-			having := ` SEMI JOIN (SELECT * FROM ` + l.table(sampleAssetsView.name) + ` WHERE digest IN (SELECT unnest($1::VARCHAR[])) AND $2::VARCHAR IN ('', campaign)) a
+			join := ` SEMI JOIN (SELECT * FROM ` + l.table(sampleAssetsView.name) + ` WHERE digest IN (SELECT unnest($1::VARCHAR[])) AND $2::VARCHAR IN ('', campaign)) a
 				USING (campaign, round, split, component, "index")`
 			var n int64
-			if err := conn.QueryRowContext(ctx, "SELECT count(*) FROM "+l.table("samples")+having, texts(assets), campaign).Scan(&n); err != nil {
+			if err := conn.QueryRowContext(ctx, "SELECT count(*) FROM "+l.table("samples")+join, digestStrings(assets), campaign).Scan(&n); err != nil {
 				return err
 			}
 			if total += n; n == 0 {
 				continue
 			}
-			if err := eachRow(ctx, conn, keptColumns(l)+having+fmt.Sprintf(` ORDER BY campaign, round, split, component, "index" LIMIT %d`, limit-len(kept)),
-				[]any{texts(assets), campaign}, appendKept(&kept)); err != nil {
+			if err := eachRow(ctx, conn, selectKept(l)+join+fmt.Sprintf(` ORDER BY campaign, round, split, component, "index" LIMIT %d`, limit-len(samples)),
+				[]any{digestStrings(assets), campaign}, appendKept(&samples)); err != nil {
 				return err
 			}
 		}
@@ -227,5 +227,5 @@ func (v *View) Containing(ctx context.Context, assets []loop.Digest, campaign st
 	if err != nil {
 		return nil, 0, fmt.Errorf("find the samples of assets: %w", err)
 	}
-	return kept, total, nil
+	return samples, total, nil
 }

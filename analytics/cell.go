@@ -16,36 +16,38 @@ import (
 	duckdb "github.com/duckdb/duckdb-go/v2"
 )
 
-// columns returns an accessor per column of the batch, which yields a row's value as Answer.Rows describes.
-func (r *rows) columns(b arrow.RecordBatch) []func(row int) any {
-	columns := make([]func(int) any, b.NumCols())
+// This file converts the cells of Arrow batches, which a cursor returns, to Go values and to JSON.
+
+// accessors returns an accessor per column of the batch, which yields a row's value as Answer.Rows describes.
+func (r *rows) accessors(b arrow.RecordBatch) []func(row int) any {
+	accessors := make([]func(int) any, b.NumCols())
 	for i, column := range b.Columns() {
-		of := cells(column)
-		if r.json[i] {
-			texts := of
-			of = func(row int) any { return parsed(texts(row)) }
+		of := columnAccessor(column)
+		if r.isJSON[i] {
+			getText := of
+			of = func(row int) any { return decodeJSON(getText(row)) }
 		}
-		columns[i] = of
+		accessors[i] = of
 	}
-	return columns
+	return accessors
 }
 
-// texts returns an encoder per column of the batch, which appends a row's value as JSON. Common types take a fast path.
-func (r *rows) texts(b arrow.RecordBatch) []func(to []byte, row int) ([]byte, error) {
-	columns, any := make([]func([]byte, int) ([]byte, error), b.NumCols()), r.columns(b)
+// jsonEncoders returns an encoder per column of the batch, which appends a row's value as JSON. Common types take a fast path.
+func (r *rows) jsonEncoders(b arrow.RecordBatch) []func(to []byte, row int) ([]byte, error) {
+	columns, getters := make([]func([]byte, int) ([]byte, error), b.NumCols()), r.accessors(b)
 	for i, column := range b.Columns() {
-		plain := fastEncoder(column)
-		if r.json[i] {
-			plain = nil
+		fast := fastEncoder(column)
+		if r.isJSON[i] {
+			fast = nil
 		}
 		columns[i] = func(to []byte, row int) ([]byte, error) {
 			switch {
 			case column.IsNull(row):
 				return append(to, "null"...), nil
-			case plain != nil:
-				return plain(to, row), nil
+			case fast != nil:
+				return fast(to, row), nil
 			}
-			text, err := json.Marshal(any[i](row))
+			text, err := json.Marshal(getters[i](row))
 			return append(to, text...), err
 		}
 	}
@@ -73,10 +75,10 @@ func fastEncoder(column arrow.Array) func(to []byte, row int) []byte {
 			return append(to, text...)
 		}
 	case *array.String:
-		return func(to []byte, row int) []byte { return quoted(to, c.Value(row)) }
+		return func(to []byte, row int) []byte { return appendJSONString(to, c.Value(row)) }
 	case *array.Dictionary:
 		levels := make([][]byte, c.Dictionary().Len())
-		of := cells(c.Dictionary())
+		of := columnAccessor(c.Dictionary())
 		for i := range levels {
 			levels[i], _ = json.Marshal(of(i))
 		}
@@ -85,8 +87,8 @@ func fastEncoder(column arrow.Array) func(to []byte, row int) []byte {
 	return nil
 }
 
-// quoted appends a JSON string.
-func quoted(to []byte, text string) []byte {
+// appendJSONString appends a JSON string.
+func appendJSONString(to []byte, text string) []byte {
 	for i := range len(text) {
 		if c := text[i]; c < ' ' || c >= utf8.RuneSelf || strings.IndexByte(`"\<>&`, c) >= 0 {
 			escaped, _ := json.Marshal(text)
@@ -96,8 +98,8 @@ func quoted(to []byte, text string) []byte {
 	return append(append(append(to, '"'), text...), '"')
 }
 
-// parsed decodes a JSON string value. It returns any other value, and invalid JSON, unchanged.
-func parsed(text any) any {
+// decodeJSON decodes a JSON string value. It returns any other value, and invalid JSON, unchanged.
+func decodeJSON(text any) any {
 	s, ok := text.(string)
 	if !ok {
 		return text
@@ -111,9 +113,9 @@ func parsed(text any) any {
 	return value
 }
 
-// cells returns an accessor for an Arrow column. It yields the same values as jsonValue does for the driver's rows.
-func cells(column arrow.Array) func(row int) any {
-	of := valid(column)
+// columnAccessor returns an accessor for an Arrow column. It yields the same values as jsonValue does for the driver's rows.
+func columnAccessor(column arrow.Array) func(row int) any {
+	of := nonNullAccessor(column)
 	return func(row int) any {
 		if column.IsNull(row) {
 			return nil
@@ -122,7 +124,8 @@ func cells(column arrow.Array) func(row int) any {
 	}
 }
 
-func valid(column arrow.Array) func(row int) any {
+// nonNullAccessor is columnAccessor for rows that are not NULL.
+func nonNullAccessor(column arrow.Array) func(row int) any {
 	switch c := column.(type) {
 	case *array.Boolean:
 		return func(row int) any { return c.Value(row) }
@@ -169,12 +172,12 @@ func valid(column arrow.Array) func(row int) any {
 			return iso8601(duckdb.Interval{Months: v.Months, Days: v.Days, Micros: v.Nanoseconds / int64(time.Microsecond)})
 		}
 	case *array.Dictionary:
-		of := cells(c.Dictionary())
+		of := columnAccessor(c.Dictionary())
 		return func(row int) any { return of(c.GetValueIndex(row)) }
 	case *array.Map:
-		return mapCells(c)
+		return mapAccessor(c)
 	case array.ListLike:
-		of := cells(c.ListValues())
+		of := columnAccessor(c.ListValues())
 		return func(row int) any {
 			from, to := c.ValueOffsets(row)
 			list := make([]any, 0, to-from)
@@ -187,7 +190,7 @@ func valid(column arrow.Array) func(row int) any {
 		fields := c.DataType().(*arrow.StructType).Fields()
 		of := make([]func(int) any, len(fields))
 		for i := range fields {
-			of[i] = cells(c.Field(i))
+			of[i] = columnAccessor(c.Field(i))
 		}
 		return func(row int) any {
 			object := make(map[string]any, len(fields))
@@ -199,7 +202,7 @@ func valid(column arrow.Array) func(row int) any {
 	case *array.SparseUnion:
 		of := make([]func(int) any, c.NumFields())
 		for i := range of {
-			of[i] = cells(c.Field(i))
+			of[i] = columnAccessor(c.Field(i))
 		}
 		return func(row int) any { return of[c.ChildID(row)](row) }
 	}
@@ -208,28 +211,28 @@ func valid(column arrow.Array) func(row int) any {
 
 // exactDecimal converts a decimal without loss. HUGEINT arrives as a decimal of scale 0.
 func exactDecimal(x *big.Int, kind arrow.DataType) any {
-	of := kind.(arrow.DecimalType)
-	if of.GetScale() == 0 {
+	decimalType := kind.(arrow.DecimalType)
+	if decimalType.GetScale() == 0 {
 		return jsonValue(x, nil)
 	}
-	return jsonValue(duckdb.Decimal{Width: uint8(of.GetPrecision()), Scale: uint8(of.GetScale()), Value: x}, nil)
+	return jsonValue(duckdb.Decimal{Width: uint8(decimalType.GetPrecision()), Scale: uint8(decimalType.GetScale()), Value: x}, nil)
 }
 
-// mapCells returns an accessor that yields a map as an object if its keys are strings, else as a list of pairs.
-func mapCells(c *array.Map) func(row int) any {
-	keys, values := cells(c.Keys()), cells(c.Items())
-	texts := arrow.IsBaseBinary(c.Keys().DataType().ID())
+// mapAccessor returns an accessor that yields a map as an object if its keys are strings, else as a list of pairs.
+func mapAccessor(c *array.Map) func(row int) any {
+	keys, values := columnAccessor(c.Keys()), columnAccessor(c.Items())
+	stringKeys := arrow.IsBaseBinary(c.Keys().DataType().ID())
 	return func(row int) any {
 		from, to := c.ValueOffsets(row)
 		object, list := map[string]any{}, []any{}
 		for i := int(from); i < int(to); i++ {
-			if texts {
+			if stringKeys {
 				object[keys(i).(string)] = values(i)
 			} else {
 				list = append(list, map[string]any{"key": keys(i), "value": values(i)})
 			}
 		}
-		if texts || len(list) == 0 {
+		if stringKeys || len(list) == 0 {
 			return object
 		}
 		return list

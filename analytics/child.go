@@ -54,8 +54,8 @@ type request struct {
 	// rows (C35).
 	Unlink bool `json:"unlink,omitempty"`
 	// Live has the rows of tables that are not in the file. Comments requests their SQL comments.
-	Live     live `json:"live,omitempty"`
-	Comments bool `json:"comments,omitempty"`
+	Live     liveRows `json:"live,omitempty"`
+	Comments bool     `json:"comments,omitempty"`
 	// Format is a media type. If set, all rows are streamed in it, after a response that carries only an error, if any.
 	Format string `json:"format,omitempty"`
 	// Parameters are the values of the query's placeholders: an Arrow stream of one row.
@@ -77,6 +77,7 @@ type response struct {
 	Damaged bool        `json:"damaged,omitempty"`
 }
 
+// childMain is the main function of a query process. It returns the exit status.
 func childMain(in io.Reader, out io.Writer) int {
 	debug.SetGCPercent(100)
 	decoder := json.NewDecoder(in)
@@ -92,9 +93,9 @@ func childMain(in io.Reader, out io.Writer) int {
 	}()
 	confine(q.Limits)
 	if q.Format != "" || len(q.Shapes) > 0 {
-		return q.send(out)
+		return q.serveStream(out)
 	}
-	if err := json.NewEncoder(out).Encode(q.run()); err != nil {
+	if err := json.NewEncoder(out).Encode(q.execute()); err != nil {
 		return 1
 	}
 	return 0
@@ -141,11 +142,11 @@ func confine(limits QueryLimits) {
 	_ = syscall.Setrlimit(syscall.RLIMIT_AS, &syscall.Rlimit{Cur: total, Max: total})
 }
 
-func (q *request) run() response { return q.withConn(context.Background(), q.answer) }
+func (q *request) execute() response { return q.withConn(context.Background(), q.readRows) }
 
 // withConn calls do with a connection to the locked-down file, and turns its error into a response.
 func (q *request) withConn(ctx context.Context, do func(context.Context, *sql.Conn) (response, error)) response {
-	db, err := openLocked(ctx, q.Path, q.Limits)
+	db, err := openSandboxed(ctx, q.Path, q.Limits)
 	if err != nil {
 		return response{Failure: err.Error(), Damaged: true}
 	}
@@ -156,7 +157,7 @@ func (q *request) withConn(ctx context.Context, do func(context.Context, *sql.Co
 	}
 	defer conn.Close()
 	var r response
-	if q.Text, err = inLevelOrder(ctx, conn, q.Text); err == nil {
+	if q.Text, err = rewriteLevelComparisons(ctx, conn, q.Text); err == nil {
 		r, err = do(ctx, conn)
 	}
 	if err == nil {
@@ -166,17 +167,18 @@ func (q *request) withConn(ctx context.Context, do func(context.Context, *sql.Co
 		return response{Refusal: &loop.Error{Field: "query", Problem: fmt.Sprintf("it needs more than its %d MiB of memory and %d MiB of disk", q.Limits.Memory>>20, q.Limits.Disk>>20),
 			Remedy: "query less data at a time, or aggregate earlier"}}
 	} else if ok {
-		return response{Refusal: &loop.Error{Field: "query", Problem: explainLevel(de.Msg)}}
+		return response{Refusal: &loop.Error{Field: "query", Problem: explainLevelError(de.Msg)}}
 	}
-	if refusal, ok := errors.AsType[*loop.Error](err); ok {
-		return response{Refusal: refusal}
+	if queryErr, ok := errors.AsType[*loop.Error](err); ok {
+		return response{Refusal: queryErr}
 	}
 	return response{Failure: err.Error()}
 }
 
-// prepare is the last step before the query runs on the connection on.
-func (q *request) prepare(ctx context.Context, on execer, conn *sql.Conn) error {
-	if err := q.Live.createTables(ctx, on, conn, q.Comments); err != nil {
+// prepare is the last step before the query runs on the connection target: it creates the live tables there, and
+// unlinks the file if requested.
+func (q *request) prepare(ctx context.Context, target execer, conn *sql.Conn) error {
+	if err := q.Live.createTables(ctx, target, conn, q.Comments); err != nil {
 		return errors.New("live tables: " + err.Error()) // an internal error, not the query's
 	}
 	if q.Unlink {
@@ -185,21 +187,21 @@ func (q *request) prepare(ctx context.Context, on execer, conn *sql.Conn) error 
 	return nil
 }
 
-// answer runs the statement and reads its rows.
-func (q *request) answer(ctx context.Context, conn *sql.Conn) (response, error) {
+// readRows runs the statement and reads its rows.
+func (q *request) readRows(ctx context.Context, conn *sql.Conn) (response, error) {
 	if err := q.prepare(ctx, conn, conn); err != nil {
 		return response{}, err
 	}
 	s := statement{text: q.Text, first: q.First}
 	r, size := response{Rows: []json.RawMessage{}}, 0
 	// Fetch one extra row to detect truncation.
-	err := s.rows(ctx, conn, s.limited(q.Limit+1), func(columns []Column) error {
+	err := s.rows(ctx, conn, s.withLimit(q.Limit+1), func(columns []Column) error {
 		r.Columns = columns
 		return nil
 	}, func(row []any) error {
 		if len(r.Rows) == q.Limit {
 			r.Truncated = true
-			return errEnough
+			return errStopRead
 		}
 		text, err := json.Marshal(row)
 		if err != nil {
@@ -211,22 +213,22 @@ func (q *request) answer(ctx context.Context, conn *sql.Conn) (response, error) 
 		r.Rows = append(r.Rows, text)
 		return nil
 	})
-	if err != nil && !errors.Is(err, errEnough) {
+	if err != nil && !errors.Is(err, errStopRead) {
 		return response{}, err
 	}
 	return r, nil
 }
 
-// rows runs text, a form of the statement. It calls head with the columns, then each with every row, encoded as
+// rows runs text, a form of the statement. It calls onColumns with the columns, then onRow with every row, encoded as
 // Answer.Rows describes. A row is valid only during the call.
-func (s *statement) rows(ctx context.Context, conn *sql.Conn, text string, head func([]Column) error, each func(row []any) error) error {
-	kinds, err := single(conn, text)
+func (s *statement) rows(ctx context.Context, conn *sql.Conn, text string, onColumns func([]Column) error, onRow func(row []any) error) error {
+	kinds, err := checkSingleStatement(conn, text)
 	if err != nil {
-		return s.clarify(ctx, conn, err)
+		return s.originalError(ctx, conn, err)
 	}
 	rows, err := conn.QueryContext(ctx, text)
 	if err != nil {
-		return s.clarify(ctx, conn, err)
+		return s.originalError(ctx, conn, err)
 	}
 	defer rows.Close()
 	types, err := rows.ColumnTypes()
@@ -237,7 +239,7 @@ func (s *statement) rows(ctx context.Context, conn *sql.Conn, text string, head 
 	for i, t := range types {
 		columns[i] = Column{Name: t.Name(), Type: t.DatabaseTypeName()}
 	}
-	if err := head(columns); err != nil {
+	if err := onColumns(columns); err != nil {
 		return err
 	}
 	if len(kinds) != len(types) { // the types of a PIVOT are known only once it runs
@@ -246,26 +248,26 @@ func (s *statement) rows(ctx context.Context, conn *sql.Conn, text string, head 
 			kinds[i] = plainType(t.DatabaseTypeName())
 		}
 	}
-	cells, into, row := make([]any, len(types)), make([]any, len(types)), make([]any, len(types))
+	cells, dest, row := make([]any, len(types)), make([]any, len(types)), make([]any, len(types))
 	for i := range cells {
-		into[i] = &cells[i]
+		dest[i] = &cells[i]
 	}
 	for rows.Next() {
-		if err := rows.Scan(into...); err != nil {
+		if err := rows.Scan(dest...); err != nil {
 			return err
 		}
 		for i, cell := range cells {
 			row[i] = jsonValue(cell, kinds[i])
 		}
-		if err := each(row); err != nil {
+		if err := onRow(row); err != nil {
 			return err
 		}
 	}
 	return errors.Join(rows.Err(), rows.Close())
 }
 
-// locked returns the settings of a sandboxed instance, except for lock_configuration itself.
-func locked(limits QueryLimits) url.Values {
+// sandboxSettings returns the settings of a sandboxed instance, except for lock_configuration itself.
+func sandboxSettings(limits QueryLimits) url.Values {
 	return url.Values{
 		"access_mode":                  {"READ_ONLY"},
 		"memory_limit":                 {kibibytes(limits.Memory)},
@@ -277,20 +279,20 @@ func locked(limits QueryLimits) url.Values {
 	}
 }
 
-// openLocked opens a file read-only and locked down, and verifies that the settings took effect.
-func openLocked(ctx context.Context, path string, limits QueryLimits) (*sql.DB, error) {
-	settings := locked(limits)
+// openSandboxed opens a file read-only and locked down, and verifies that the settings took effect.
+func openSandboxed(ctx context.Context, path string, limits QueryLimits) (*sql.DB, error) {
+	settings := sandboxSettings(limits)
 	settings.Set("lock_configuration", "true")
 	db, err := duck.Open(path, settings.Encode())
 	if err != nil {
 		return nil, err
 	}
 	var mode string
-	var external, locked bool
+	var external, sandboxSettings bool
 	err = db.QueryRowContext(ctx, `SELECT current_setting('access_mode'), current_setting('enable_external_access')::BOOLEAN,
-		current_setting('lock_configuration')::BOOLEAN`).Scan(&mode, &external, &locked)
-	if err == nil && (mode != "read_only" || external || !locked) {
-		err = fmt.Errorf("the copy is not locked down: access mode %q, external access %v, configuration locked %v", mode, external, locked)
+		current_setting('lock_configuration')::BOOLEAN`).Scan(&mode, &external, &sandboxSettings)
+	if err == nil && (mode != "read_only" || external || !sandboxSettings) {
+		err = fmt.Errorf("the copy is not locked down: access mode %q, external access %v, configuration locked %v", mode, external, sandboxSettings)
 	}
 	if err != nil {
 		return nil, errors.Join(err, db.Close())
@@ -298,19 +300,19 @@ func openLocked(ctx context.Context, path string, limits QueryLimits) (*sql.DB, 
 	return db, nil
 }
 
-// ask runs a query in a child process and waits for the result. Cancelling the context kills the process. The process
-// has always exited when ask returns.
-func ask(ctx context.Context, q request) (Answer, error) {
+// queryChild runs a query in a child process and waits for the result. Cancelling the context kills the process. The process
+// has always exited when it returns.
+func queryChild(ctx context.Context, q request) (Answer, error) {
 	text, err := json.Marshal(q)
 	if err != nil {
 		return Answer{}, err
 	}
-	child, stdin, err := process(ctx)
+	child, stdin, err := newChildCommand(ctx)
 	if err != nil {
 		return Answer{}, err
 	}
 	// The child limits the size of the rows; the rest of the response is small.
-	stdout, stderr := &bounded{limit: q.Limits.Bytes + 1<<20}, &bounded{limit: 4 << 10}
+	stdout, stderr := &cappedBuffer{limit: q.Limits.Bytes + 1<<20}, &cappedBuffer{limit: 4 << 10}
 	child.Stdout, child.Stderr = stdout, stderr
 	if err := child.Start(); err != nil {
 		return Answer{}, err
@@ -325,8 +327,8 @@ func ask(ctx context.Context, q request) (Answer, error) {
 	}
 	var r response
 	decoder := json.NewDecoder(&stdout.Buffer)
-	if decoded := decoder.Decode(&r); err != nil || decoded != nil || text == nil {
-		return Answer{}, &brokenError{how: errors.Join(err, decoded), stderr: stderr.String()}
+	if decodeErr := decoder.Decode(&r); err != nil || decodeErr != nil || text == nil {
+		return Answer{}, &crashError{cause: errors.Join(err, decodeErr), stderr: stderr.String()}
 	}
 	if err := r.err(); err != nil {
 		return Answer{}, err
@@ -342,17 +344,17 @@ func ask(ctx context.Context, q request) (Answer, error) {
 	return answer, nil
 }
 
-// process prepares a query process without starting it. The process exits when its standard input is closed.
-func process(ctx context.Context) (*exec.Cmd, io.Writer, error) {
-	program, err := self()
+// newChildCommand prepares a query process without starting it. The process exits when its standard input is closed.
+func newChildCommand(ctx context.Context) (*exec.Cmd, io.Writer, error) {
+	program, err := executablePath()
 	if err != nil {
 		return nil, nil, err
 	}
 	child := exec.CommandContext(ctx, program)
 	child.Env = []string{childEnv + "=1", "GOGC=off"} // until childMain: initialization makes no garbage
-	for _, libraries := range []string{"LD_LIBRARY_PATH", "DYLD_LIBRARY_PATH"} {
-		if at, ok := os.LookupEnv(libraries); ok {
-			child.Env = append(child.Env, libraries+"="+at) // may be needed to find a recent C++ library
+	for _, name := range []string{"LD_LIBRARY_PATH", "DYLD_LIBRARY_PATH"} {
+		if value, ok := os.LookupEnv(name); ok {
+			child.Env = append(child.Env, name+"="+value) // may be needed to find a recent C++ library
 		}
 	}
 	child.WaitDelay = time.Second
@@ -373,31 +375,31 @@ func (r *response) err() error {
 	return nil
 }
 
-// brokenError reports a query process that exited without a response: it ran out of memory or crashed.
-type brokenError struct {
-	how    error
+// crashError reports a query process that exited without a response: it ran out of memory or crashed.
+type crashError struct {
+	cause  error
 	stderr string
 }
 
-func (e *brokenError) Error() string {
-	return fmt.Sprintf("the query process exited without a response: %v: %s", e.how, cmp.Or(e.stderr, "no output on stderr"))
+func (e *crashError) Error() string {
+	return fmt.Sprintf("the query process exited without a response: %v: %s", e.cause, cmp.Or(e.stderr, "no output on stderr"))
 }
 
-// self returns a path to this executable. On Linux it stays valid after the file is replaced.
-func self() (string, error) {
+// executablePath returns a path to this executable. On Linux it stays valid after the file is replaced.
+func executablePath() (string, error) {
 	if runtime.GOOS == "linux" {
 		return "/proc/self/exe", nil
 	}
 	return os.Executable()
 }
 
-// bounded is a buffer that keeps the first limit bytes and discards the rest.
-type bounded struct {
+// cappedBuffer is a buffer that keeps the first limit bytes and discards the rest.
+type cappedBuffer struct {
 	bytes.Buffer
 	limit int
 }
 
-func (b *bounded) Write(p []byte) (int, error) {
+func (b *cappedBuffer) Write(p []byte) (int, error) {
 	_, _ = b.Buffer.Write(p[:min(len(p), max(0, b.limit-b.Len()))])
 	return len(p), nil
 }

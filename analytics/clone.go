@@ -8,28 +8,29 @@ import (
 	"os"
 )
 
-// The costs of updating a copy, in the time that it takes to insert one row: about 6 µs.
+// The costs of updating a copy, in units of the time to insert one row: about 6 µs.
 const (
 	rowsPerChange = 250
-	bytesPerRow   = 4000   // that the file system copies
+	bytesPerRow   = 4000   // the file system copies this many bytes in one unit
 	rowsPerClone  = 20_000 // for the checkpoint, and for opening the new file
 )
 
-// seed replaces a copy by the view's own file, unless it is cheaper to apply the changes that the copy lacks. The copy
-// must have all spaces. The caller holds the analyst's turn, so a purge deletes the result (see discardCopies).
-func (v *View) seed(ctx context.Context, f *follower) error {
-	at := uint64(0)
+// cloneIfCheaper replaces a copy by the view's own file, unless it is cheaper to apply the changes that the copy lacks.
+// The copy must have all spaces. The caller holds the analyst's refreshLock, so a purge deletes the result (see
+// discardCopies).
+func (v *View) cloneIfCheaper(ctx context.Context, f *follower) error {
+	copySequence := uint64(0)
 	if _, err := os.Stat(f.path); err == nil {
 		if err := f.open(ctx); err != nil {
 			return err
 		}
-		at = f.store.sequence
+		copySequence = f.store.sequence
 	}
-	latest := v.reached()
+	latest := v.highestSequence()
 	v.follower.mu.RLock()
 	defer v.follower.mu.RUnlock()
 	s := v.follower.store
-	if s == nil || s.tainted.Load() || at >= latest {
+	if s == nil || s.tainted.Load() || copySequence >= latest {
 		return nil
 	}
 	info, err := os.Stat(s.path)
@@ -37,8 +38,8 @@ func (v *View) seed(ctx context.Context, f *follower) error {
 		return err
 	}
 	var rows int64
-	err = s.db.QueryRowContext(ctx, `SELECT coalesce(sum(rows), 0)::BIGINT FROM parts WHERE reference > ?`, at).Scan(&rows)
-	if err != nil || at > 0 && rows+rowsPerChange*int64(latest-at) < rowsPerClone+info.Size()/bytesPerRow {
+	err = s.db.QueryRowContext(ctx, `SELECT coalesce(sum(rows), 0)::BIGINT FROM parts WHERE reference > ?`, copySequence).Scan(&rows)
+	if err != nil || copySequence > 0 && rows+rowsPerChange*int64(latest-copySequence) < rowsPerClone+info.Size()/bytesPerRow {
 		return err
 	}
 	if err := errors.Join(f.close(), removeFile(f.path)); err != nil {

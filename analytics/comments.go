@@ -23,21 +23,21 @@ func (s *statement) wantsComments() bool {
 	return slices.ContainsFunc([]string{"duckdb_", "information_schema", "comment"}, func(word string) bool { return strings.Contains(text, word) })
 }
 
-// comment writes the comments of all tables, views and columns, unless the file already has the current ones.
-func (s *store) comment(ctx context.Context) error {
+// writeComments writes the comments of all tables, views and columns, unless the file already has the current ones.
+func (s *store) writeComments(ctx context.Context) error {
 	tables := append([]sqlTable{viewTable, campaignModelsView, assetsView}, sharedTables...)
 	for _, name := range slices.Sorted(maps.Keys(s.spaces)) {
-		tables = append(tables, s.spaces[name].described()...)
+		tables = append(tables, s.spaces[name].tablesAndViews()...)
 	}
 	// The comment on _view ends in a checksum of all comments.
 	sum := crc32.NewIEEE()
 	fmt.Fprint(sum, tables)
 	tables[0].comment += fmt.Sprintf(" Its comments are %08x.", sum.Sum32())
-	var has sql.NullString
-	if err := s.db.QueryRowContext(ctx, "SELECT comment FROM duckdb_tables() WHERE table_name = ?", viewTable.name).Scan(&has); err != nil {
+	var stored sql.NullString
+	if err := s.db.QueryRowContext(ctx, "SELECT comment FROM duckdb_tables() WHERE table_name = ?", viewTable.name).Scan(&stored); err != nil {
 		return err
 	}
-	if has.String == tables[0].comment {
+	if stored.String == tables[0].comment {
 		return nil
 	}
 	return s.transact(ctx, func(conn *sql.Conn) error {
@@ -51,7 +51,7 @@ func (s *store) comment(ctx context.Context) error {
 }
 
 // commentOn writes the comments of one table or view.
-func (t *sqlTable) commentOn(ctx context.Context, on execer) error {
+func (t *sqlTable) commentOn(ctx context.Context, conn execer) error {
 	kind := "TABLE"
 	if t.view {
 		kind = "VIEW"
@@ -61,16 +61,16 @@ func (t *sqlTable) commentOn(ctx context.Context, on execer) error {
 	for i := range t.columns {
 		fmt.Fprintf(&s, "COMMENT ON COLUMN %s.%s IS %s;", t.name, ident(t.columns[i].name), literal(t.columns[i].comment))
 	}
-	_, err := on.ExecContext(ctx, s.String())
+	_, err := conn.ExecContext(ctx, s.String())
 	return err
 }
 
-// described returns the tables and views of a space, with the names that they and their columns have in DuckDB.
-func (l *layout) described() []sqlTable {
+// tablesAndViews returns the tables and views of a space, with the names that they and their columns have in DuckDB.
+func (l *layout) tablesAndViews() []sqlTable {
 	var all []sqlTable
-	for _, kind := range kinds {
+	for _, kind := range partKinds {
 		t := *partTables[kind]
-		t.columns = l.all(kind)
+		t.columns = l.tableColumns(kind)
 		all = append(all, t)
 	}
 	examined, judged, lineage := examinedView, judgedView, lineageView
@@ -78,7 +78,7 @@ func (l *layout) described() []sqlTable {
 	judged.columns = slices.Concat(judged.columns, l.outcomeColumnsAfter(examinedView.columns))
 	lineage.columns = l.lineageColumns()
 	things := thingsView
-	things.columns = slices.Concat(l.all(loop.ObservationParts), thingsView.columns)
+	things.columns = slices.Concat(l.tableColumns(loop.ObservationParts), thingsView.columns)
 	all = append(all, examined, judged, lineage, sampleAssetsView, observedView, driftView, things, gapsView)
 	for i := range all {
 		all[i].name = l.table(all[i].name)

@@ -31,7 +31,7 @@ func openCursor(path string, limits QueryLimits) (*cursor, error) {
 	if bindings.CreateConfig(&config) == bindings.StateError {
 		return nil, errors.New("no configuration")
 	}
-	settings := locked(limits)
+	settings := sandboxSettings(limits)
 	settings.Set("duckdb_api", "go") // must match the driver's setting
 	for name := range settings {
 		if bindings.SetConfig(config, name, settings.Get(name)) == bindings.StateError {
@@ -62,7 +62,7 @@ func (c *cursor) ExecContext(_ context.Context, text string, args ...any) (sql.R
 	defer bindings.DestroyResult(&r)
 	if len(args) == 0 {
 		if bindings.Query(c.conn, text, &r) == bindings.StateError {
-			return nil, failure(bindings.ResultError(&r))
+			return nil, duckError(bindings.ResultError(&r))
 		}
 		return nil, nil
 	}
@@ -76,13 +76,13 @@ func (c *cursor) ExecContext(_ context.Context, text string, args ...any) (sql.R
 		bindings.BindVarcharLength(q.statement, bindings.IdxT(i+1), s, bindings.IdxT(len(s)))
 	}
 	if bindings.ExecutePrepared(q.statement, &r) == bindings.StateError {
-		return nil, failure(bindings.ResultError(&r))
+		return nil, duckError(bindings.ResultError(&r))
 	}
 	return nil, nil
 }
 
-// failure wraps a DuckDB message in the driver's error type.
-func failure(text string) error { return &duckdb.Error{Msg: text} }
+// duckError wraps a DuckDB message in the driver's error type.
+func duckError(text string) error { return &duckdb.Error{Msg: text} }
 
 // prepared is a prepared statement on a cursor.
 type prepared struct {
@@ -90,22 +90,22 @@ type prepared struct {
 	statement bindings.PreparedStatement
 }
 
-// prepare prepares one statement. Like single, it accepts a PIVOT, which DuckDB expands into several statements; it
-// runs all but the last of those.
+// prepare prepares one statement. Like checkSingleStatement, it accepts a PIVOT, which DuckDB expands into several
+// statements; it runs all but the last of those.
 func (c *cursor) prepare(text string) (*prepared, error) {
-	var all bindings.ExtractedStatements
-	n := bindings.ExtractStatements(c.conn, text, &all)
-	defer bindings.DestroyExtracted(&all)
+	var statements bindings.ExtractedStatements
+	n := bindings.ExtractStatements(c.conn, text, &statements)
+	defer bindings.DestroyExtracted(&statements)
 	if n == 0 {
-		return nil, failure(bindings.ExtractStatementsError(all))
+		return nil, duckError(bindings.ExtractStatementsError(statements))
 	}
 	if n > 1 && strings.Contains(text, ";") {
-		return nil, errSeveral
+		return nil, errMultipleStatements
 	}
 	for i := range n {
 		q := &prepared{conn: c.conn}
-		if bindings.PrepareExtractedStatement(c.conn, all, i, &q.statement) == bindings.StateError {
-			err := failure(bindings.PrepareError(q.statement))
+		if bindings.PrepareExtractedStatement(c.conn, statements, i, &q.statement) == bindings.StateError {
+			err := duckError(bindings.PrepareError(q.statement))
 			q.close()
 			return nil, err
 		}
@@ -113,11 +113,11 @@ func (c *cursor) prepare(text string) (*prepared, error) {
 			return q, nil
 		}
 		var r bindings.Result
-		ran := bindings.ExecutePrepared(q.statement, &r)
-		err := failure(bindings.ResultError(&r))
+		state := bindings.ExecutePrepared(q.statement, &r)
+		err := duckError(bindings.ResultError(&r))
 		bindings.DestroyResult(&r)
 		q.close()
-		if ran == bindings.StateError {
+		if state == bindings.StateError {
 			return nil, err
 		}
 	}
@@ -126,67 +126,67 @@ func (c *cursor) prepare(text string) (*prepared, error) {
 
 func (q *prepared) close() { bindings.DestroyPrepare(&q.statement) }
 
-// replaced returns REPLACE expressions that convert the result columns whose types the client cannot read.
-func (q *prepared) replaced(instead map[bindings.Type]string) []string {
+// castExpressions returns REPLACE expressions that convert the result columns whose types the client cannot read.
+func (q *prepared) castExpressions(casts map[bindings.Type]string) []string {
 	var columns []string
 	for i := range bindings.PreparedStatementColumnCount(q.statement) {
 		name, kind := ident(bindings.PreparedStatementColumnName(q.statement, i)), bindings.PreparedStatementColumnType(q.statement, i)
-		as := cmp.Or(instead[kind], unsupportedTypes[kind])
-		if as == "" && instead[bindings.TypeEnum] != "" {
-			whole := bindings.PreparedStatementColumnLogicalType(q.statement, i)
-			as = levelsWithin(whole)
-			bindings.DestroyLogicalType(&whole)
+		cast := cmp.Or(casts[kind], unsupportedTypes[kind])
+		if cast == "" && casts[bindings.TypeEnum] != "" {
+			columnType := bindings.PreparedStatementColumnLogicalType(q.statement, i)
+			cast = nestedEnumCast(columnType)
+			bindings.DestroyLogicalType(&columnType)
 		}
-		if as != "" {
-			columns = append(columns, fmt.Sprintf(as, name)+" AS "+name)
+		if cast != "" {
+			columns = append(columns, fmt.Sprintf(cast, name)+" AS "+name)
 		}
 	}
 	return columns
 }
 
-// levelsWithin returns the cast for a list or other nested type that contains ENUMs, which clients would show as
+// nestedEnumCast returns the cast for a list or other nested type that contains ENUMs, which clients would show as
 // integers. It returns "" if no cast is needed.
-func levelsWithin(of bindings.LogicalType) string {
-	var parts []bindings.LogicalType
-	switch bindings.GetTypeId(of) {
+func nestedEnumCast(logicalType bindings.LogicalType) string {
+	var children []bindings.LogicalType
+	switch bindings.GetTypeId(logicalType) {
 	case bindings.TypeEnum:
-		return asText
+		return textCast
 	case bindings.TypeList:
-		parts = []bindings.LogicalType{bindings.ListTypeChildType(of)}
+		children = []bindings.LogicalType{bindings.ListTypeChildType(logicalType)}
 	case bindings.TypeMap:
-		parts = []bindings.LogicalType{bindings.MapTypeKeyType(of), bindings.MapTypeValueType(of)}
+		children = []bindings.LogicalType{bindings.MapTypeKeyType(logicalType), bindings.MapTypeValueType(logicalType)}
 	case bindings.TypeStruct:
-		for i := range bindings.StructTypeChildCount(of) {
-			parts = append(parts, bindings.StructTypeChildType(of, i))
+		for i := range bindings.StructTypeChildCount(logicalType) {
+			children = append(children, bindings.StructTypeChildType(logicalType, i))
 		}
 	}
-	as := ""
-	for i := range parts {
-		if within := levelsWithin(parts[i]); within != "" {
-			if as = asText; bindings.GetTypeId(of) == bindings.TypeList {
-				as = within + "[]"
+	cast := ""
+	for i := range children {
+		if childCast := nestedEnumCast(children[i]); childCast != "" {
+			if cast = textCast; bindings.GetTypeId(logicalType) == bindings.TypeList {
+				cast = childCast + "[]"
 			}
 		}
-		bindings.DestroyLogicalType(&parts[i])
+		bindings.DestroyLogicalType(&children[i])
 	}
-	return as
+	return cast
 }
 
-const asText = "%s::VARCHAR"
+const textCast = "%s::VARCHAR"
 
 var (
 	// unsupportedTypes has the casts for types that Arrow lacks or that its readers misinterpret.
 	unsupportedTypes = map[bindings.Type]string{
-		bindings.TypeVariant: asText, bindings.TypeBit: asText, bindings.TypeBigNum: asText,
-		bindings.TypeTimeTZ: asText, bindings.TypeUHugeInt: asText, bindings.TypeGeometry: asText,
+		bindings.TypeVariant: textCast, bindings.TypeBit: textCast, bindings.TypeBigNum: textCast,
+		bindings.TypeTimeTZ: textCast, bindings.TypeUHugeInt: textCast, bindings.TypeGeometry: textCast,
 	}
-	// forDrivers has the casts for the JDBC driver, which shows an ENUM as its index and cannot read
+	// driverCasts has the casts for the JDBC driver, which shows an ENUM as its index and cannot read
 	// timestamps with a time zone.
-	forDrivers = map[bindings.Type]string{bindings.TypeEnum: asText, bindings.TypeTimestampTZ: "timezone('UTC', %s)", bindings.TypeInterval: asText}
-	// forArrow has the casts for types that crash Polars.
-	forArrow = map[bindings.Type]string{bindings.TypeInterval: asText}
-	// forParquet has the casts for types that Parquet cannot store.
-	forParquet = map[bindings.Type]string{bindings.TypeInterval: asText, bindings.TypeUnion: asText}
+	driverCasts = map[bindings.Type]string{bindings.TypeEnum: textCast, bindings.TypeTimestampTZ: "timezone('UTC', %s)", bindings.TypeInterval: textCast}
+	// arrowCasts has the casts for types that crash Polars.
+	arrowCasts = map[bindings.Type]string{bindings.TypeInterval: textCast}
+	// parquetCasts has the casts for types that Parquet cannot store.
+	parquetCasts = map[bindings.Type]string{bindings.TypeInterval: textCast, bindings.TypeUnion: textCast}
 )
 
 // parameters returns the schema of the statement's placeholders. Untyped and ENUM parameters become strings.
@@ -241,7 +241,7 @@ func (q *prepared) schema(types []bindings.LogicalType, names []string) (*arrow.
 	schema, data := bindings.NewArrowSchema(o, types, names)
 	defer bindings.DestroyErrorData(&data)
 	if bindings.ErrorDataHasError(data) {
-		return nil, failure(bindings.ErrorDataMessage(data))
+		return nil, duckError(bindings.ErrorDataMessage(data))
 	}
 	return schema, nil
 }
@@ -250,7 +250,7 @@ func (q *prepared) schema(types []bindings.LogicalType, names []string) (*arrow.
 func (q *prepared) run() (*rows, error) {
 	r := new(rows)
 	if bindings.ExecutePreparedStreaming(q.statement, &r.result) == bindings.StateError {
-		err := failure(bindings.ResultError(&r.result))
+		err := duckError(bindings.ResultError(&r.result))
 		bindings.DestroyResult(&r.result)
 		return nil, err
 	}
@@ -259,7 +259,7 @@ func (q *prepared) run() (*rows, error) {
 	types, names := make([]bindings.LogicalType, n), make([]string, n)
 	for i := range n {
 		types[i], names[i] = bindings.ColumnLogicalType(&r.result, i), bindings.ColumnName(&r.result, i)
-		r.json = append(r.json, bindings.LogicalTypeGetAlias(types[i]) == "JSON")
+		r.isJSON = append(r.isJSON, bindings.LogicalTypeGetAlias(types[i]) == "JSON")
 	}
 	var err error
 	r.schema, err = q.schema(types, names)
@@ -278,7 +278,7 @@ type rows struct {
 	result  bindings.Result
 	options bindings.ArrowOptions
 	schema  *arrow.Schema
-	json    []bool // by column: whether its type is JSON
+	isJSON  []bool // by column: whether its type is JSON
 }
 
 func (r *rows) close() {
@@ -291,7 +291,7 @@ func (r *rows) next() (arrow.RecordBatch, error) {
 	chunk := bindings.FetchChunk(r.result)
 	if chunk.Ptr == nil {
 		if problem := bindings.ResultError(&r.result); problem != "" {
-			return nil, failure(problem)
+			return nil, duckError(problem)
 		}
 		return nil, nil
 	}
@@ -302,9 +302,9 @@ func (r *rows) next() (arrow.RecordBatch, error) {
 	batch, data := bindings.DataChunkToArrowArray(r.options, r.schema, chunk)
 	defer bindings.DestroyErrorData(&data)
 	if bindings.ErrorDataHasError(data) {
-		return nil, failure(bindings.ErrorDataMessage(data))
+		return nil, duckError(bindings.ErrorDataMessage(data))
 	}
 	return batch, nil
 }
 
-var errSeveral = &loop.Error{Field: "query", Problem: "there are several statements", Remedy: "send them one at a time; with a PIVOT that does not list its values, use no semicolon at all"}
+var errMultipleStatements = &loop.Error{Field: "query", Problem: "there are several statements", Remedy: "send them one at a time; with a PIVOT that does not list its values, use no semicolon at all"}

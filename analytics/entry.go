@@ -14,24 +14,26 @@ import (
 	"hone/loop"
 )
 
-// entry is one learn_from entry of an evidence query: the models whose outcomes count, and the measure of failure.
-type entry struct {
+// This file builds the SQL that reads the outcomes of one learn_from entry. evidence.go runs it and collects the rows.
+
+// evidenceEntry is one learn_from entry of an evidence query: the models whose outcomes count, and the measure of failure.
+type evidenceEntry struct {
 	learned loop.Learned
 	models  []loop.EvidenceModel
 	// value is the column with the measured value, and metric its definition in the space. metric is nil if outcomes
 	// are judged by the column correct.
 	value  string
 	metric *loop.Metric
-	entryRows
+	entryStats
 }
 
-// entryRows has statistics of an entry's outcomes, used to choose a cheaper query.
-type entryRows struct {
+// entryStats has statistics of an entry's outcomes, used to choose a cheaper query.
+type entryStats struct {
 	rows int
-	// most is set if the entry has most of the space's outcomes, so that filtering would skip little.
-	most bool
-	// lossless is set if no outcome has a loss.
-	lossless bool
+	// isMajority is set if the entry has most of the space's outcomes, so that filtering would skip little.
+	isMajority bool
+	// noLoss is set if no outcome has a loss.
+	noLoss bool
 	// preaggregate is set if outcomes far outnumber scenarios. Many are then identical, and DuckDB merges them first.
 	preaggregate bool
 }
@@ -42,8 +44,8 @@ var (
 	evidenceOrigins = []loop.Origin{loop.Real, loop.Synthetic}
 )
 
-func (r *evidenceReader) entry(from *loop.LearnFrom) (entry, error) {
-	x := entry{value: "loss", learned: loop.Learned{ModelLine: from.ModelLine, EvalSet: from.EvalSet, Task: from.Task, Metric: from.Metric,
+func (r *evidenceReader) newEntry(from *loop.LearnFrom) (evidenceEntry, error) {
+	x := evidenceEntry{value: "loss", learned: loop.Learned{ModelLine: from.ModelLine, EvalSet: from.EvalSet, Task: from.Task, Metric: from.Metric,
 		Importance: cmp.Or(from.Importance, 1)}}
 	switch from.Metric {
 	case "":
@@ -52,11 +54,11 @@ func (r *evidenceReader) entry(from *loop.LearnFrom) (entry, error) {
 		x.metric = &loop.Metric{Name: loop.MetricLoss, Better: loop.Lower}
 	default:
 		metrics := r.space.Metrics()
-		at := slices.IndexFunc(metrics, func(m loop.Metric) bool { return m.Name == from.Metric })
-		if at < 0 {
+		i := slices.IndexFunc(metrics, func(m loop.Metric) bool { return m.Name == from.Metric })
+		if i < 0 {
 			return x, loop.NotFound("metric", "version %d of space %q has no metric %q", r.space.Version, r.space.Name, from.Metric)
 		}
-		x.metric, x.value = &metrics[at], ident(r.layout.metric(from.Metric).base)
+		x.metric, x.value = &metrics[i], ident(r.layout.metric(from.Metric).base)
 	}
 	x.learned.Unit, x.learned.Better = x.metric.Unit, x.metric.Better
 	return x, nil
@@ -73,28 +75,28 @@ func (s *sqlBuilder) add(text string, args ...any) {
 	s.args = append(s.args, args...)
 }
 
-// outcomes starts a statement with the CTE o of the entry's outcomes. It has the given columns, _age, _drawn (the source's number), and
-// _value if the entry has a metric.
-func (x *entry) outcomes(r *evidenceReader, columns string) *sqlBuilder {
+// withOutcomes starts a statement with the CTE o of the entry's outcomes. It has the given columns, _age, _drawn (the
+// index in evidenceSources), and _value if the entry has a metric.
+func (x *evidenceEntry) withOutcomes(r *evidenceReader, columns string) *sqlBuilder {
 	s := &sqlBuilder{}
 	s.add("WITH o AS ")
-	x.table(r, s, columns)
+	x.addSubquery(r, s, columns)
 	return s
 }
 
-// table appends the subquery of that CTE, without a name.
-func (x *entry) table(r *evidenceReader, s *sqlBuilder, columns string) {
+// addSubquery appends the subquery of that CTE, without a name.
+func (x *evidenceEntry) addSubquery(r *evidenceReader, s *sqlBuilder, columns string) {
 	s.add("(SELECT * FROM (SELECT " + columns)
 	if x.metric != nil {
 		// Values are clamped so that their sums cannot overflow. Failures use _measured, because a threshold may lie
 		// outside the clamped range.
 		s.add(", "+x.value+" AS _measured, greatest(least(_measured, ?), ?) AS _value", loop.MaxMeasured, -loop.MaxMeasured)
 	}
-	s.add(", " + x.age() + " AS _age, map_extract_value(MAP {" + numbers(evidenceSources) + "}, _source) AS _drawn FROM " + r.layout.table("outcomes") +
-		" WHERE model_line IN (" + literals(x.each(func(m *loop.EvidenceModel) string { return m.ModelLine })) + ")")
-	if !x.most {
+	s.add(", " + x.ageSQL() + " AS _age, map_extract_value(MAP {" + indexMapSQL(evidenceSources) + "}, _source) AS _drawn FROM " + r.layout.table("outcomes") +
+		" WHERE model_line IN (" + literals(x.distinctValues(func(m *loop.EvidenceModel) string { return m.ModelLine })) + ")")
+	if !x.isMajority {
 		// DuckDB does not infer this filter from _age. It lets the scan skip rows of other versions.
-		s.add(" AND model_version IN (" + literals(x.each(func(m *loop.EvidenceModel) string { return m.Version })) + ")")
+		s.add(" AND model_version IN (" + literals(x.distinctValues(func(m *loop.EvidenceModel) string { return m.Version })) + ")")
 	}
 	if x.metric != nil {
 		s.add(" AND " + x.value + " IS NOT NULL")
@@ -102,19 +104,19 @@ func (x *entry) table(r *evidenceReader, s *sqlBuilder, columns string) {
 	s.add(") WHERE _age IS NOT NULL AND _drawn IS NOT NULL)\n")
 }
 
-// each returns the distinct values of a field of the entry's models.
-func (x *entry) each(of func(*loop.EvidenceModel) string) (all []string) {
+// distinctValues returns the distinct values of a field of the entry's models.
+func (x *evidenceEntry) distinctValues(field func(*loop.EvidenceModel) string) (all []string) {
 	for i := range x.models {
-		if text := of(&x.models[i]); !slices.Contains(all, text) {
+		if text := field(&x.models[i]); !slices.Contains(all, text) {
 			all = append(all, text)
 		}
 	}
 	return all
 }
 
-// age returns SQL for the age of the first model that matches a row. It uses a map because DuckDB then looks up each
+// ageSQL returns SQL for the age of the first model that matches a row. It uses a map because DuckDB then looks up each
 // version once, instead of comparing it with every row.
-func (x *entry) age() string {
+func (x *evidenceEntry) ageSQL() string {
 	var all []string
 	for rest := x.models; len(rest) > 0; {
 		// Models that differ only in version share a map.
@@ -136,17 +138,17 @@ func (x *entry) age() string {
 		if first.Task != "" {
 			where += " AND _task = " + literal(first.Task)
 		}
-		age := "map_extract_value(MAP {" + strings.Join(versions, ", ") + "}, model_version)"
+		ageSQL := "map_extract_value(MAP {" + strings.Join(versions, ", ") + "}, model_version)"
 		if len(rest) > 0 || len(all) > 0 || first.EvalSet != "" || first.Task != "" { // otherwise all rows are of this model line
-			age = "CASE WHEN " + where + " THEN " + age + " END"
+			ageSQL = "CASE WHEN " + where + " THEN " + ageSQL + " END"
 		}
-		all = append(all, age)
+		all = append(all, ageSQL)
 	}
 	return "coalesce(" + strings.Join(all, ", ") + ")"
 }
 
-// numbers returns the entries of an SQL map from each string to its index.
-func numbers[T ~string](texts []T) string {
+// indexMapSQL returns the entries of an SQL map from each string to its index.
+func indexMapSQL[T ~string](texts []T) string {
 	var all []string
 	for i, text := range texts {
 		all = append(all, fmt.Sprintf("%s: %d::UTINYINT", literal(string(text)), i))
@@ -154,8 +156,8 @@ func numbers[T ~string](texts []T) string {
 	return strings.Join(all, ", ")
 }
 
-// grade finds the best value and the cap (the worst value) of a metric without a threshold: see loop.Learned.
-func (x *entry) grade(ctx context.Context, r *evidenceReader) error {
+// findMetricRange finds the best value and the cap (the worst value) of a metric without a threshold: see loop.Learned.
+func (x *evidenceEntry) findMetricRange(ctx context.Context, r *evidenceReader) error {
 	if x.metric == nil || x.metric.Fail != nil || len(x.models) == 0 {
 		return nil
 	}
@@ -163,53 +165,54 @@ func (x *entry) grade(ctx context.Context, r *evidenceReader) error {
 	if x.metric.Better == loop.Higher {
 		best, worse, quantile = "quantile_disc(_value, 0.99)", "<", "0.01"
 	}
-	s := x.outcomes(r, "1")
+	s := x.withOutcomes(r, "1")
 	s.add(`, n AS (SELECT _value FROM o WHERE _age = (SELECT min(_age) FROM o)),
 	b AS (SELECT ` + best + ` AS _best FROM n)
 SELECT any_value(_best), quantile_disc(_value, ` + quantile + `) FILTER (_value ` + worse + ` _best) FROM n, b`)
-	var lowest, highest sql.NullFloat64
-	if err := r.conn.QueryRowContext(ctx, s.String(), s.args...).Scan(&lowest, &highest); err != nil {
+	var bestValue, capValue sql.NullFloat64
+	if err := r.conn.QueryRowContext(ctx, s.String(), s.args...).Scan(&bestValue, &capValue); err != nil {
 		return err
 	}
-	if lowest.Valid {
-		x.learned.Best, x.learned.Cap = lowest.Float64, lowest.Float64
+	if bestValue.Valid {
+		x.learned.Best, x.learned.Cap = bestValue.Float64, bestValue.Float64
 	}
-	if highest.Valid {
-		x.learned.Cap = highest.Float64
+	if capValue.Valid {
+		x.learned.Cap = capValue.Float64
 	}
 	return nil
 }
 
-// find counts the entry's outcomes and fills in entryRows.
-func (x *entry) find(ctx context.Context, r *evidenceReader) error {
-	s, losses, all, scenarios := x.outcomes(r, "loss"), 0, 0, 1.
+// loadStats counts the entry's outcomes and fills in entryStats.
+func (x *evidenceEntry) loadStats(ctx context.Context, r *evidenceReader) error {
+	s, losses, total, scenarios := x.withOutcomes(r, "loss"), 0, 0, 1.
 	s.add("SELECT count(*), count(loss), (SELECT count(*) FROM " + r.layout.table("outcomes") + ") FROM o")
-	err := r.conn.QueryRowContext(ctx, s.String(), s.args...).Scan(&x.rows, &losses, &all)
+	err := r.conn.QueryRowContext(ctx, s.String(), s.args...).Scan(&x.rows, &losses, &total)
 	if err != nil || x.rows == 0 {
 		return err
 	}
 	for f := range r.space.Factors {
 		scenarios *= float64(len(r.space.Factors[f].Levels))
 	}
-	x.most, x.lossless, x.preaggregate = x.rows > all/2, losses == 0 && x.metric == nil, float64(x.rows) > r.crowd*scenarios
+	x.isMajority, x.noLoss, x.preaggregate = x.rows > total/2, losses == 0 && x.metric == nil, float64(x.rows) > r.preaggregateRatio*scenarios
 	return nil
 }
 
-// lines builds the query for the entry's evidence rows.
-func (x *entry) lines(r *evidenceReader) *sqlBuilder {
+// rowsQuery builds the query for the entry's evidence rows. Its columns are the packed codes, the group, the sums
+// (failures and, where needed, loss, severity, squared severity and row count), and age, source, origin and weight.
+func (x *evidenceEntry) rowsQuery(r *evidenceReader) *sqlBuilder {
 	var levels strings.Builder
 	for f := range r.space.Factors {
-		levels.WriteString(r.layout.level(&r.space.Factors[f]) + " AS " + r.key(f) + ", ")
+		levels.WriteString(r.layout.levelSQL(&r.space.Factors[f]) + " AS " + r.levelColumn(f) + ", ")
 	}
-	s := x.outcomes(r, levels.String()+fmt.Sprintf(`"group" AS _name, _group, loss, NOT correct AS _wrong,
+	s := x.withOutcomes(r, levels.String()+fmt.Sprintf(`"group" AS _name, _group, loss, NOT correct AS _wrong,
 	coalesce(map_extract_value(MAP {%[2]s}, origin), 0::UTINYINT) AS _origin,
 	CASE WHEN map_extract_value(MAP {'target': true}, _source) OR importance_weight IS NULL THEN %[1]d
-		ELSE greatest(least(round(importance_weight * %[1]d), 1e12), 1)::BIGINT END AS _weight`, loop.MicroUnits, numbers(evidenceOrigins)))
+		ELSE greatest(least(round(importance_weight * %[1]d), 1e12), 1)::BIGINT END AS _weight`, loop.MicroUnits, indexMapSQL(evidenceOrigins)))
 	group, join := "_group, ", ""
 	if x.preaggregate {
 		// Group names are long and most occur once, so compare only names whose hash occurs more than once.
 		s.add(", n AS ")
-		x.table(r, s, `"group" AS _name, _group`)
+		x.addSubquery(r, s, `"group" AS _name, _group`)
 		s.add(`, g AS (SELECT _name, row_number() OVER (ORDER BY _name) AS _number FROM n
 	WHERE _group IN (SELECT _group FROM n GROUP BY ALL HAVING count(*) > 1) GROUP BY _name HAVING count(*) > 1)`)
 		group, join = "coalesce(_number, 0)::UINTEGER, ", " LEFT JOIN g USING (_name)"
@@ -222,31 +225,31 @@ func (x *entry) lines(r *evidenceReader) *sqlBuilder {
 	}
 	s.add(", l AS (SELECT *, (" + failed + ") AS _failed")
 	sums := []string{"coalesce(_failed, false)"}
-	if !x.lossless {
+	if !x.noLoss {
 		sums = append(sums, fmt.Sprintf("coalesce(round(%s * %d), 0)", loss, loop.MicroUnits))
 	}
 	if r.graded {
 		s.add(", ")
-		x.severity(s)
+		x.addSeverity(s)
 		sums = append(sums, "_severity", fmt.Sprintf("round(_severity * _severity / %d)", loop.MicroUnits))
 	}
 	if x.preaggregate {
 		sums = append(sums, "1")
 	}
-	by := ""
+	groupBy := ""
 	for i, sum := range sums {
 		if sums[i] = sum + "::BIGINT"; x.preaggregate {
 			// A sum of BIGINT is a HUGEINT, which Arrow has only as a decimal. Cast it back, saturating on overflow.
-			sums[i], by = "greatest(least(sum("+sums[i]+"), 9e18::HUGEINT), -9e18::HUGEINT)::BIGINT", " GROUP BY ALL"
+			sums[i], groupBy = "greatest(least(sum("+sums[i]+"), 9e18::HUGEINT), -9e18::HUGEINT)::BIGINT", " GROUP BY ALL"
 		}
 	}
-	s.add(" FROM o)\nSELECT " + r.codes.words(r.key) + group + strings.Join(sums, ", ") + ", _age, _drawn, _origin, _weight" +
-		"\nFROM l" + join + by)
+	s.add(" FROM o)\nSELECT " + r.codes.selectWords(r.levelColumn) + group + strings.Join(sums, ", ") + ", _age, _drawn, _origin, _weight" +
+		"\nFROM l" + join + groupBy)
 	return s
 }
 
-// severity appends the column of a row's failure severity, in micro-units: see loop.Learned.
-func (x *entry) severity(s *sqlBuilder) {
+// addSeverity appends the column of a row's failure severity, in micro-units: see loop.Learned.
+func (x *evidenceEntry) addSeverity(s *sqlBuilder) {
 	switch l := &x.learned; {
 	case !l.Graded():
 		s.add("(CASE WHEN _failed THEN ? ELSE 0 END)", loop.MicroUnits)

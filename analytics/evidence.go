@@ -34,15 +34,15 @@ func (v *View) Evidence(ctx context.Context, q loop.EvidenceQuery) (loop.Evidenc
 				return loop.NotFound("space", "there is no version %d of space %q", q.SpaceVersion, q.Space)
 			}
 		}
-		defer v.follower.threads.all(ctx, v.follower.store.db)() // conn runs nothing more after an error
-		r := evidenceReader{conn: conn, layout: l, space: space, crowd: v.crowd, each: parallelExecutor(v.o.Threads)}
+		defer v.follower.threads.useAll(ctx, v.follower.store.db)() // conn runs nothing more after an error
+		r := evidenceReader{conn: conn, layout: l, space: space, preaggregateRatio: v.preaggregateRatio, executor: parallelExecutor(v.o.Threads)}
 		read := r.read
 		if len(q.Models) == 0 {
-			read = r.made
+			read = r.readGenerationStats
 		}
 		err := read(ctx, &q)
 		if err == nil && q.Scores && q.TiltBy != "" && q.TiltBy != loop.LikenessGate {
-			err = r.gateScores(ctx, &q)
+			err = r.readGateScores(ctx, &q)
 		}
 		evidence = r.evidence
 		return err
@@ -55,20 +55,20 @@ func (v *View) Evidence(ctx context.Context, q loop.EvidenceQuery) (loop.Evidenc
 
 // evidenceReader reads the entries of an evidence query in turn.
 type evidenceReader struct {
-	conn     *sql.Conn
-	layout   *layout
-	space    *loop.Space
-	crowd    float64 // View.crowd
-	each     loop.Executor
-	codes    packedCodes
-	graded   bool
-	rows     loop.EvidenceRows
-	evidence loop.Evidence
+	conn              *sql.Conn
+	layout            *layout
+	space             *loop.Space
+	preaggregateRatio float64 // see View.preaggregateRatio
+	executor          loop.Executor
+	codes             packedCodes
+	graded            bool
+	rows              loop.EvidenceRows
+	evidence          loop.Evidence
 }
 
-// key returns the quoted name of a factor's level column.
-func (r *evidenceReader) key(factor int) string {
-	return ident(r.layout.holder(r.space.Factors[factor].Name).labels())
+// levelColumn returns the quoted name of a factor's level column.
+func (r *evidenceReader) levelColumn(factor int) string {
+	return ident(r.layout.storageColumn(r.space.Factors[factor].Name).levelColumn())
 }
 
 func (r *evidenceReader) read(ctx context.Context, q *loop.EvidenceQuery) error {
@@ -76,10 +76,10 @@ func (r *evidenceReader) read(ctx context.Context, q *loop.EvidenceQuery) error 
 	if len(learn) == 0 {
 		learn = make([]loop.LearnFrom, 1)
 	}
-	entries := make([]entry, len(learn))
+	entries := make([]evidenceEntry, len(learn))
 	for i := range learn {
 		var err error
-		if entries[i], err = r.entry(&learn[i]); err != nil {
+		if entries[i], err = r.newEntry(&learn[i]); err != nil {
 			return err
 		}
 	}
@@ -91,14 +91,14 @@ func (r *evidenceReader) read(ctx context.Context, q *loop.EvidenceQuery) error 
 	}
 	var learned []loop.Learned
 	for i := range entries {
-		if err := entries[i].grade(ctx, r); err != nil {
+		if err := entries[i].findMetricRange(ctx, r); err != nil {
 			return err
 		}
 		r.graded = r.graded || entries[i].learned.Graded()
 		learned = append(learned, entries[i].learned)
 	}
 	r.codes = packCodes(r.layout, r.space)
-	r.rows = loop.EvidenceRows{Codes: make([][]uint64, r.codes.count), Places: r.codes.places, Sources: evidenceSources, Origins: evidenceOrigins}
+	r.rows = loop.EvidenceRows{Codes: make([][]uint64, r.codes.numWords), Places: r.codes.places, Sources: evidenceSources, Origins: evidenceOrigins}
 	if r.graded {
 		r.rows.Severity, r.rows.Squares = []int64{}, []int64{}
 	}
@@ -106,7 +106,7 @@ func (r *evidenceReader) read(ctx context.Context, q *loop.EvidenceQuery) error 
 		if len(entries[i].models) == 0 {
 			continue
 		}
-		if err := r.outcomes(ctx, uint8(i), &entries[i]); err != nil {
+		if err := r.readOutcomes(ctx, uint8(i), &entries[i]); err != nil {
 			return err
 		}
 	}
@@ -115,33 +115,33 @@ func (r *evidenceReader) read(ctx context.Context, q *loop.EvidenceQuery) error 
 	for f := range levels {
 		levels[f] = len(r.space.Factors[f].Levels)
 	}
-	r.evidence = r.rows.Evidence(levels, r.each)
+	r.evidence = r.rows.Evidence(levels, r.executor)
 	if len(q.Learn) > 0 {
 		r.evidence.Learned = learned
 	}
 	if q.Scores {
-		if err := r.scores(ctx, q); err != nil {
+		if err := r.readLatestScores(ctx, q); err != nil {
 			return err
 		}
 	}
-	return r.made(ctx, q)
+	return r.readGenerationStats(ctx, q)
 }
 
-// outcomes reads the outcomes of one entry.
-func (r *evidenceReader) outcomes(ctx context.Context, from uint8, x *entry) error {
-	if err := x.find(ctx, r); err != nil || x.rows == 0 {
+// readOutcomes reads the outcomes of one entry.
+func (r *evidenceReader) readOutcomes(ctx context.Context, from uint8, x *evidenceEntry) error {
+	if err := x.loadStats(ctx, r); err != nil || x.rows == 0 {
 		return err
 	}
 	var kinds [3][]uint8 // ages, sources and origins of a batch
 	var weights []int64
 	var names []uint64 // the hashes of the groups' names
-	columns := append(r.columns(x, &names), into(&kinds[0], 0, (*array.Uint8).Uint8Values), into(&kinds[1], 0, (*array.Uint8).Uint8Values),
-		into(&kinds[2], 0, (*array.Uint8).Uint8Values), into(&weights, 0, (*array.Int64).Int64Values))
-	s := x.lines(r)
+	columns := append(r.appenders(x, &names), columnAppender(&kinds[0], 0, (*array.Uint8).Uint8Values), columnAppender(&kinds[1], 0, (*array.Uint8).Uint8Values),
+		columnAppender(&kinds[2], 0, (*array.Uint8).Uint8Values), columnAppender(&weights, 0, (*array.Int64).Int64Values))
+	s := x.rowsQuery(r)
 	err := duck.ReadArrow(ctx, r.conn, s.String(), s.args, func(b arrow.RecordBatch) error {
 		kinds, weights = [3][]uint8{kinds[0][:0], kinds[1][:0], kinds[2][:0]}, weights[:0]
-		for i, appended := range columns {
-			if !appended(b.Column(i)) {
+		for i, appendColumn := range columns {
+			if !appendColumn(b.Column(i)) {
 				return fmt.Errorf("column %d is %s", i, b.Column(i).DataType())
 			}
 		}
@@ -153,7 +153,7 @@ func (r *evidenceReader) outcomes(ctx context.Context, from uint8, x *entry) err
 	if err != nil || x.preaggregate {
 		return err
 	}
-	groups, err := x.groups(ctx, r, names)
+	groups, err := x.groupNumbers(ctx, r, names)
 	if groups != nil {
 		w := &r.rows
 		w.Group = append(append(w.Group, make([]uint32, len(w.Kinds)-len(names)-len(w.Group))...), groups...)
@@ -161,47 +161,47 @@ func (r *evidenceReader) outcomes(ctx context.Context, from uint8, x *entry) err
 	return err
 }
 
-// columns returns an appender for each column of entry.lines except the last four. It preallocates for all rows unless
-// DuckDB preaggregates them.
-func (r *evidenceReader) columns(x *entry, names *[]uint64) (all []func(arrow.Array) bool) {
-	w, had, rows := &r.rows, len(r.rows.Kinds), x.rows
+// appenders returns an appender for each column of evidenceEntry.rowsQuery except the last four. It preallocates for all rows
+// unless DuckDB preaggregates them.
+func (r *evidenceReader) appenders(x *evidenceEntry, names *[]uint64) (all []func(arrow.Array) bool) {
+	w, existing, rows := &r.rows, len(r.rows.Kinds), x.rows
 	if x.preaggregate {
 		rows = 0
 	}
 	w.Kinds = slices.Grow(w.Kinds, rows)
 	for i := range w.Codes {
-		all = append(all, into(&w.Codes[i], rows, (*array.Uint64).Uint64Values))
+		all = append(all, columnAppender(&w.Codes[i], rows, (*array.Uint64).Uint64Values))
 	}
 	if x.preaggregate {
-		w.Group = append(w.Group, make([]uint32, had-len(w.Group))...)
-		all = append(all, into(&w.Group, rows, (*array.Uint32).Uint32Values))
+		w.Group = append(w.Group, make([]uint32, existing-len(w.Group))...)
+		all = append(all, columnAppender(&w.Group, rows, (*array.Uint32).Uint32Values))
 	} else {
-		all = append(all, into(names, rows, (*array.Uint64).Uint64Values))
+		all = append(all, columnAppender(names, rows, (*array.Uint64).Uint64Values))
 	}
 	numbers := []*[]int64{&w.Failures}
-	if !x.lossless {
-		w.Loss = append(w.Loss, make([]int64, had-len(w.Loss))...)
+	if !x.noLoss {
+		w.Loss = append(w.Loss, make([]int64, existing-len(w.Loss))...)
 		numbers = append(numbers, &w.Loss)
 	}
 	if r.graded {
 		numbers = append(numbers, &w.Severity, &w.Squares)
 	}
 	if x.preaggregate {
-		for range had - len(w.Rows) {
+		for range existing - len(w.Rows) {
 			w.Rows = append(w.Rows, 1)
 		}
 		numbers = append(numbers, &w.Rows)
 	}
 	for _, column := range numbers {
-		all = append(all, into(column, rows, (*array.Int64).Int64Values))
+		all = append(all, columnAppender(column, rows, (*array.Int64).Int64Values))
 	}
 	return all
 }
 
-// into reserves capacity for room more values in *to, and returns a function that appends a column's values to it. The
-// function reports whether the column has type A.
-func into[T any, A arrow.Array](to *[]T, room int, values func(A) []T) func(arrow.Array) bool {
-	*to = slices.Grow(*to, room)
+// columnAppender reserves capacity for extra more values in *to, and returns a function that appends a column's values
+// to it. The function reports whether the column has type A.
+func columnAppender[T any, A arrow.Array](to *[]T, extra int, values func(A) []T) func(arrow.Array) bool {
+	*to = slices.Grow(*to, extra)
 	return func(column arrow.Array) bool {
 		a, ok := column.(A)
 		if ok {
@@ -211,30 +211,30 @@ func into[T any, A arrow.Array](to *[]T, room int, values func(A) []T) func(arro
 	}
 }
 
-// made adds the generation statistics of the query's rounds, as of the snapshot: committed samples, attempts that gates
+// readGenerationStats adds the generation statistics of the query's rounds, as of the snapshot: committed samples, attempts that gates
 // rejected, and indices that have only rejected attempts. All rounds before the one being decided are terminal, so
 // those indices were abandoned.
-func (r *evidenceReader) made(ctx context.Context, q *loop.EvidenceQuery) error {
+func (r *evidenceReader) readGenerationStats(ctx context.Context, q *loop.EvidenceQuery) error {
 	if q.Campaign == "" {
 		return nil
 	}
-	type place struct {
+	type componentKey struct {
 		split            string
 		round, component int
 	}
-	slice := make(map[place]loop.Slice, len(q.Sliced))
+	slice := make(map[componentKey]loop.Slice, len(q.Sliced))
 	for _, s := range q.Sliced {
-		slice[place{s.Domain.String(), s.Round, s.Component}] = s.Slice
+		slice[componentKey{s.Domain.String(), s.Round, s.Component}] = s.Slice
 	}
-	const own = ` WHERE campaign = $1 AND round BETWEEN $2 AND $3`
+	const where = ` WHERE campaign = $1 AND round BETWEEN $2 AND $3`
 	err := eachRow(ctx, r.conn, `SELECT split, round, component, sum(accepted)::BIGINT AS a, sum(rejected)::BIGINT AS r, sum(abandoned)::BIGINT, sum(micros)::BIGINT
 FROM (
 	SELECT split, round, component, if(kind = 'samples', n, 0) AS accepted, if(kind = 'samples', 0, n) AS rejected, 0 AS abandoned, if(kind = 'samples', micros, 0) AS micros
-	FROM _tallies`+own+` AND space = $4
-	UNION ALL SELECT split, round, component, 0, 0, count(DISTINCT "index"), 0 FROM (FROM `+r.layout.table("verdicts")+own+`) v
-	ANTI JOIN (FROM `+r.layout.table("samples")+own+`) s USING (split, round, component, "index") GROUP BY ALL
+	FROM _tallies`+where+` AND space = $4
+	UNION ALL SELECT split, round, component, 0, 0, count(DISTINCT "index"), 0 FROM (FROM `+r.layout.table("verdicts")+where+`) v
+	ANTI JOIN (FROM `+r.layout.table("samples")+where+`) s USING (split, round, component, "index") GROUP BY ALL
 ) GROUP BY split, round, component HAVING a + r > 0`, []any{q.Campaign, q.FirstRound, q.LastRound, r.layout.space}, func(rows *sql.Rows) error {
-		var p place
+		var p componentKey
 		var m loop.Made
 		if err := rows.Scan(&p.split, &p.round, &p.component, &m.Accepted, &m.Rejected, &m.Abandoned, &m.Millis); err != nil {
 			return err
@@ -255,8 +255,8 @@ FROM (
 // packedCodes describes how DuckDB bit-packs the codes of a space's factors into 64-bit words. A query returns one word
 // much faster than twenty columns.
 type packedCodes struct {
-	places []loop.CodePlace
-	count  int // of words
+	places   []loop.CodePlace
+	numWords int // of words
 	// nulls has, per factor, the number that encodes NULL. It follows the ENUM's values.
 	nulls []int
 	// recoded maps, per factor, ENUM indices to the numbers of the space's codes; nil if they are equal.
@@ -282,14 +282,14 @@ func packCodes(l *layout, space *loop.Space) packedCodes {
 		numbers[f] = max(len(codes), levels+2)
 		p.nulls, p.recoded = append(p.nulls, len(codes)-1), append(p.recoded, recoded)
 	}
-	p.places, p.count = loop.PlaceCodes(numbers)
+	p.places, p.numWords = loop.PlaceCodes(numbers)
 	return p
 }
 
-// words returns the select expressions of the words, each followed by a comma. name returns a factor's column name.
-func (p *packedCodes) words(name func(factor int) string) string {
+// selectWords returns the select expressions of the words, each followed by a comma. name returns a factor's column name.
+func (p *packedCodes) selectWords(name func(factor int) string) string {
 	var s strings.Builder
-	for word := range p.count {
+	for word := range p.numWords {
 		var known, all []string
 		for f, at := range p.places {
 			if at.Word == word {

@@ -246,7 +246,7 @@ func TestEvidenceIsExact(t *testing.T) {
 	}
 	dir := t.TempDir()
 	v, other := w.run(dir), mixed.run(t.TempDir())
-	other.crowd = math.Inf(1) // Sort groups outcomes there, and DuckDB in the first one
+	other.preaggregateRatio = math.Inf(1) // Sort groups outcomes there, and DuckDB in the first one
 	other.latest(mixed)
 	first := []loop.EvidenceModel{{ModelLine: "m", Version: "3"}, {ModelLine: "m", Version: "2", Age: 1}, {ModelLine: "m", Version: "1", Age: 2}}
 	learn := func(of ...loop.LearnFrom) (learn []loop.LearnFrom, models []loop.EvidenceModel) {

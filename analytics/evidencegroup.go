@@ -16,26 +16,30 @@ import (
 	"hone/loop"
 )
 
-// groups returns the group number of each of the entry's rows, given the hashes of their group names, or nil if every
+// This file numbers the groups of an entry's outcomes without reading their long names. The rows carry a hash of the
+// name. If some hash repeats, DuckDB lists the repeated groups in the order of their names, and a partitioned hash join
+// gives each row its group's position in that list.
+
+// groupNumbers returns the group number of each of the entry's rows, given the hashes of their group names, or nil if every
 // row is alone in its group. Among ten million names, the probability of a hash collision is 1 in 400,000.
-func (x *entry) groups(ctx context.Context, r *evidenceReader, hashes []uint64) ([]uint32, error) {
-	rows := partitionHashes(hashes, r.each)
-	if !rows.hasDuplicate(r.each) {
+func (x *evidenceEntry) groupNumbers(ctx context.Context, r *evidenceReader, hashes []uint64) ([]uint32, error) {
+	rows := partitionHashes(hashes, r.executor)
+	if !rows.hasDuplicate(r.executor) {
 		return nil, nil
 	}
 	var first, last string
-	s := x.outcomes(r, `"group" AS _name`)
+	s := x.withOutcomes(r, `"group" AS _name`)
 	s.add("SELECT coalesce(min(_name), ''), coalesce(max(_name), '') FROM o")
 	if err := r.conn.QueryRowContext(ctx, s.String(), s.args...).Scan(&first, &last); err != nil {
 		return nil, err
 	}
 	// DuckDB sorts names faster without their common prefix, such as sha256.
-	s = x.outcomes(r, `"group" AS _name, _group`)
+	s = x.withOutcomes(r, `"group" AS _name, _group`)
 	s.add(fmt.Sprintf("SELECT _group FROM (SELECT _name, _group FROM o WHERE _name IS NOT NULL GROUP BY ALL HAVING count(*) > 1) ORDER BY substr(_name, %d)", commonPrefixLen(first, last)+1))
-	var several []uint64
-	column := into(&several, 0, (*array.Uint64).Uint64Values)
+	var repeated []uint64
+	appendHashes := columnAppender(&repeated, 0, (*array.Uint64).Uint64Values)
 	err := duck.ReadArrow(ctx, r.conn, s.String(), s.args, func(b arrow.RecordBatch) error {
-		if !column(b.Column(0)) {
+		if !appendHashes(b.Column(0)) {
 			return fmt.Errorf("hashes are %s", b.Column(0).DataType())
 		}
 		return nil
@@ -43,7 +47,7 @@ func (x *entry) groups(ctx context.Context, r *evidenceReader, hashes []uint64) 
 	if err != nil {
 		return nil, err
 	}
-	return rows.numbers(several, r.each), nil
+	return rows.numbers(repeated, r.executor), nil
 }
 
 // commonPrefixLen returns the length of the common prefix of two strings, in runes.
@@ -62,9 +66,9 @@ func commonPrefixLen(a, b string) (n int) {
 // hashPartitions holds hashes radix-partitioned by their top bits, so that all candidates for equality
 // fit in the CPU cache.
 type hashPartitions struct {
-	hashes []uint64
-	at     []uint32 // the original index of each hash
-	ends   [numPartitions + 1]uint32
+	hashes  []uint64
+	indices []uint32 // the original index of each hash
+	ends    [numPartitions + 1]uint32
 }
 
 const (
@@ -72,48 +76,49 @@ const (
 	partitionShift = 64 - 9
 )
 
-func partitionHashes(hashes []uint64, each loop.Executor) *hashPartitions {
+// partitionHashes is one pass of a parallel radix sort: count per chunk, compute the offsets, then scatter.
+func partitionHashes(hashes []uint64, executor loop.Executor) *hashPartitions {
 	n := len(hashes)
-	d := &hashPartitions{hashes: make([]uint64, n), at: make([]uint32, n)}
-	places := make([][numPartitions]uint32, min(16, n>>16+1)) // per input chunk; chunks run in parallel
-	each(len(places), func(part int) {
-		for _, h := range hashes[n*part/len(places) : n*(part+1)/len(places)] {
-			places[part][h>>partitionShift]++
+	d := &hashPartitions{hashes: make([]uint64, n), indices: make([]uint32, n)}
+	offsets := make([][numPartitions]uint32, min(16, n>>16+1)) // per input chunk; chunks run in parallel
+	executor(len(offsets), func(chunk int) {
+		for _, h := range hashes[n*chunk/len(offsets) : n*(chunk+1)/len(offsets)] {
+			offsets[chunk][h>>partitionShift]++
 		}
 	})
-	place := uint32(0)
+	offset := uint32(0)
 	for partition := range numPartitions {
-		for part := range places {
-			place, places[part][partition] = place+places[part][partition], place
+		for chunk := range offsets {
+			offset, offsets[chunk][partition] = offset+offsets[chunk][partition], offset
 		}
-		d.ends[partition+1] = place
+		d.ends[partition+1] = offset
 	}
-	each(len(places), func(part int) {
-		next := &places[part]
-		for i := n * part / len(places); i < n*(part+1)/len(places); i++ {
+	executor(len(offsets), func(chunk int) {
+		next := &offsets[chunk]
+		for i := n * chunk / len(offsets); i < n*(chunk+1)/len(offsets); i++ {
 			h := hashes[i]
 			to := next[h>>partitionShift]
-			d.hashes[to], d.at[to] = h, uint32(i)
+			d.hashes[to], d.indices[to] = h, uint32(i)
 			next[h>>partitionShift] = to + 1
 		}
 	})
 	return d
 }
 
-func (d *hashPartitions) partition(partition int) (hashes []uint64, at []uint32) {
+func (d *hashPartitions) partition(partition int) (hashes []uint64, indices []uint32) {
 	from, to := d.ends[partition], d.ends[partition+1]
-	return d.hashes[from:to], d.at[from:to]
+	return d.hashes[from:to], d.indices[from:to]
 }
 
 // hasDuplicate reports whether any hash occurs more than once.
-func (d *hashPartitions) hasDuplicate(each loop.Executor) bool {
+func (d *hashPartitions) hasDuplicate(executor loop.Executor) bool {
 	var found atomic.Bool
-	each(numPartitions, func(partition int) {
+	executor(numPartitions, func(partition int) {
 		hashes, _ := d.partition(partition)
-		seen := newHashTable(len(hashes))
+		table := newHashTable(len(hashes))
 		for i := 0; i < len(hashes) && !found.Load(); i++ {
-			if place := seen.find(hashes[i]); seen.numbers[place] == 0 {
-				seen.hashes[place], seen.numbers[place] = hashes[i], 1
+			if slot := table.find(hashes[i]); table.numbers[slot] == 0 {
+				table.hashes[slot], table.numbers[slot] = hashes[i], 1
 			} else {
 				found.Store(true)
 			}
@@ -123,18 +128,18 @@ func (d *hashPartitions) hasDuplicate(each loop.Executor) bool {
 }
 
 // numbers returns, for each hash in the original order, its 1-based position in list, or 0 if it is not in list.
-func (d *hashPartitions) numbers(list []uint64, each loop.Executor) []uint32 {
-	numbers, listed := make([]uint32, len(d.hashes)), partitionHashes(list, each)
-	each(numPartitions, func(partition int) {
-		hashes, at := listed.partition(partition)
+func (d *hashPartitions) numbers(list []uint64, executor loop.Executor) []uint32 {
+	numbers, listed := make([]uint32, len(d.hashes)), partitionHashes(list, executor)
+	executor(numPartitions, func(partition int) {
+		hashes, indices := listed.partition(partition)
 		table := newHashTable(len(hashes))
 		for i, h := range hashes {
-			place := table.find(h)
-			table.hashes[place], table.numbers[place] = h, at[i]+1
+			slot := table.find(h)
+			table.hashes[slot], table.numbers[slot] = h, indices[i]+1
 		}
-		hashes, at = d.partition(partition)
+		hashes, indices = d.partition(partition)
 		for i, h := range hashes {
-			numbers[at[i]] = table.numbers[table.find(h)]
+			numbers[indices[i]] = table.numbers[table.find(h)]
 		}
 	})
 	return numbers
@@ -153,9 +158,9 @@ func newHashTable(hashes int) hashTable {
 
 // find returns the slot that holds h, or the empty slot where h belongs.
 func (t *hashTable) find(h uint64) int {
-	place := int(h) & (len(t.hashes) - 1)
-	for t.numbers[place] != 0 && t.hashes[place] != h {
-		place = (place + 1) & (len(t.hashes) - 1)
+	slot := int(h) & (len(t.hashes) - 1)
+	for t.numbers[slot] != 0 && t.hashes[slot] != h {
+		slot = (slot + 1) & (len(t.hashes) - 1)
 	}
-	return place
+	return slot
 }

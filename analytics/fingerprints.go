@@ -19,8 +19,8 @@ import (
 	"hone/loop"
 )
 
-// passPosition is a number that ascends in the order of loop.FingerprintQuery.
-const passPosition = `(round::HUGEINT << 96) + ((CASE split WHEN 'evaluation' THEN 0 WHEN 'probe' THEN 1 ELSE 2 END)::HUGEINT << 88) +
+// fingerprintOrder is an SQL expression that ascends in the order of loop.FingerprintQuery.
+const fingerprintOrder = `(round::HUGEINT << 96) + ((CASE split WHEN 'evaluation' THEN 0 WHEN 'probe' THEN 1 ELSE 2 END)::HUGEINT << 88) +
 	(attempt::HUGEINT << 64) + (component::HUGEINT << 32) + "index"::HUGEINT`
 
 // Fingerprints yields the fingerprints that a query selects, in its order. It reads them a page at a time, each from a
@@ -40,7 +40,7 @@ func (v *View) Fingerprints(ctx context.Context, q loop.FingerprintQuery) iter.S
 		}
 		var pages []string
 		err := read(func(ctx context.Context, conn *sql.Conn, from string) (err error) {
-			pages, err = fingerprintPages(ctx, conn, from, v.page)
+			pages, err = fingerprintPages(ctx, conn, from, v.pageSize)
 			return err
 		})
 		var samples []loop.Fingerprinted
@@ -48,7 +48,7 @@ func (v *View) Fingerprints(ctx context.Context, q loop.FingerprintQuery) iter.S
 			err = read(func(ctx context.Context, conn *sql.Conn, from string) error {
 				samples = samples[:0]
 				return duck.ReadArrow(ctx, conn, `SELECT round::BIGINT, split, attempt::BIGINT, component::BIGINT, "index"::BIGINT, _fingerprint`+
-					from+` AND `+pages[0]+` ORDER BY `+passPosition, nil, func(b arrow.RecordBatch) (err error) {
+					from+` AND `+pages[0]+` ORDER BY `+fingerprintOrder, nil, func(b arrow.RecordBatch) (err error) {
 					samples, err = appendFingerprints(samples, b)
 					return err
 				})
@@ -68,7 +68,7 @@ func (v *View) Fingerprints(ctx context.Context, q loop.FingerprintQuery) iter.S
 // fingerprintPages returns SQL conditions that split the samples, in order, into pages of at most size.
 func fingerprintPages(ctx context.Context, conn *sql.Conn, from string, size int) (pages []string, err error) {
 	// A block has the largest power of two that fits a page, because dividing 128 bits is slow.
-	block := fmt.Sprintf(`((%s) >> %d)`, passPosition, bits.Len(uint(size))-1)
+	block := fmt.Sprintf(`((%s) >> %d)`, fingerprintOrder, bits.Len(uint(size))-1)
 	rows, err := conn.QueryContext(ctx, `SELECT min(round), max(round), block::VARCHAR, count(*) FROM (SELECT round, `+block+` AS block`+from+`) GROUP BY block ORDER BY block`)
 	if err != nil {
 		return nil, err
@@ -123,17 +123,17 @@ func (v *View) Named(ctx context.Context, space, campaign string, names []loop.N
 		rounds[i], splits[i], components[i], indices[i], attempts[i] = int64(name.Round), name.Domain.String(), int64(name.Component), name.Index, int64(name.Attempt)
 		first, last = min(first, name.Round), max(last, name.Round)
 	}
-	var kept []loop.KeptSample
+	var samples []loop.KeptSample
 	_, err := v.readSpace(ctx, space, atLeast, func(ctx context.Context, conn *sql.Conn, l *layout) error {
-		return eachRow(ctx, conn, keptColumns(l)+` SEMI JOIN (SELECT unnest(?::BIGINT[]) AS round, unnest(?::VARCHAR[]) AS split, unnest(?::BIGINT[]) AS component,
+		return eachRow(ctx, conn, selectKept(l)+` SEMI JOIN (SELECT unnest(?::BIGINT[]) AS round, unnest(?::VARCHAR[]) AS split, unnest(?::BIGINT[]) AS component,
 			unnest(?::UBIGINT[]) AS "index", unnest(?::BIGINT[]) AS attempt) USING (round, split, component, "index", attempt)
-			WHERE campaign = ? AND round BETWEEN ? AND ?`, []any{rounds, splits, components, indices, attempts, campaign, first, last}, appendKept(&kept))
+			WHERE campaign = ? AND round BETWEEN ? AND ?`, []any{rounds, splits, components, indices, attempts, campaign, first, last}, appendKept(&samples))
 	})
 	if err != nil {
 		return nil, fmt.Errorf("find samples by name: %w", err)
 	}
-	byName := make(map[loop.Name]loop.KeptSample, len(kept))
-	for _, k := range kept {
+	byName := make(map[loop.Name]loop.KeptSample, len(samples))
+	for _, k := range samples {
 		byName[k.Name] = k
 	}
 	return byName, nil

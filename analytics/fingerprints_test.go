@@ -46,7 +46,7 @@ func TestFingerprintsC28(t *testing.T) {
 	merged := w.compact(first, second)
 	v := w.run(t.TempDir()).latest(w)
 	for _, page := range []int{4, 1000} {
-		v.page = page
+		v.pageSize = page
 		for _, c := range []struct {
 			after, through uint64
 			among          []loop.Name

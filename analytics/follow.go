@@ -41,25 +41,25 @@ type follower struct {
 	cluster   string
 	catalogue Catalogue
 	parts     Parts
-	batch     int
+	batchSize int
 	logger    *slog.Logger
 	threads   *threads
 	// scope, if set, limits the file to some spaces.
 	scope *Scope
-	// purging, if set, is called before the file follows a purge. The caller then replaces a tainted file; otherwise the
+	// beforePurge, if set, is called before the file follows a purge. The caller then replaces a tainted file; otherwise the
 	// follower rebuilds it at once.
-	purging func(context.Context) error
-	// The WAL is checkpointed when it has at least much bytes and no change arrives for the duration quiet.
-	much  int64
-	quiet time.Duration
+	beforePurge func(context.Context) error
+	// The WAL is checkpointed when it has at least idleWALBytes and no change arrives for idleTime.
+	idleWALBytes int64
+	idleTime     time.Duration
 
 	// mu is held for writing while table schemas change or the store is replaced.
 	mu    sync.RWMutex
 	store *store
-	// rows is the number of rows in the last batch of changes.
-	rows int64
-	// deleted is the sequence of the latest deletion that the follower has read.
-	deleted atomic.Uint64
+	// lastBatchRows is the number of rows in the last batch of changes.
+	lastBatchRows int64
+	// lastDeletion is the sequence of the latest deletion that the follower has read.
+	lastDeletion atomic.Uint64
 
 	// The last failed batch covered the sequences (good, suspect]. In that range changes are applied one at a time, to
 	// get as far as possible. failures counts the failures at the same change. rebuilt is set if a failure at failedAt
@@ -75,9 +75,9 @@ func (f *follower) open(ctx context.Context) error {
 	if f.store != nil {
 		return nil
 	}
-	s, fresh, err := openStore(ctx, f.path, f.settings, f.cluster)
-	if fresh != nil {
-		f.logger.Warn("rebuilding the view", "file", filepath.Base(f.path), "reason", fresh)
+	s, rebuildReason, err := openStore(ctx, f.path, f.settings, f.cluster)
+	if rebuildReason != nil {
+		f.logger.Warn("rebuilding the view", "file", filepath.Base(f.path), "reason", rebuildReason)
 	}
 	if err != nil {
 		return err
@@ -104,9 +104,9 @@ func (f *follower) behind() bool {
 	return f.store != nil && f.store.sequence < max(f.good, f.suspect)
 }
 
-// attempts is how often a failing change is tried before the view is rebuilt, unless the error is fatal. A missing part
+// maxAttempts is how often a failing change is tried before the view is rebuilt, unless the error is fatal. A missing part
 // may have been merged and deleted since its change was read; the next attempt finds its replacement.
-const attempts = 3
+const maxAttempts = 3
 
 // errPurged is the reason for a new file after a purge (C35).
 var errPurged = errors.New("deleted rows were purged from the lake")
@@ -117,7 +117,7 @@ func (f *follower) advance(ctx context.Context) error {
 	if err := f.open(ctx); err != nil {
 		return err
 	}
-	after, limit := f.store.sequence, f.batch
+	after, limit := f.store.sequence, f.batchSize
 	switch {
 	case after < f.good:
 		limit = int(min(uint64(limit), f.good-after))
@@ -136,22 +136,22 @@ func (f *follower) advance(ctx context.Context) error {
 	}
 	if len(changes) > 0 && changes[0].Purged != f.store.purged {
 		f.store.tainted.Store(after > 0)
-		if f.purging != nil {
-			if err := f.purging(ctx); err != nil {
+		if f.beforePurge != nil {
+			if err := f.beforePurge(ctx); err != nil {
 				return err
 			}
 		}
 	}
 	// A purge takes the notices of deleted rows out of the catalogue, so a file that has missed one cannot continue.
 	missed := func(c loop.Change) bool { return c.Whole != 0 && c.Sequence <= c.Purged }
-	if f.store.tainted.Load() && (f.purging == nil || slices.ContainsFunc(changes, missed)) {
+	if f.store.tainted.Load() && (f.beforePurge == nil || slices.ContainsFunc(changes, missed)) {
 		return f.rebuild(ctx, errPurged)
 	}
 	changes = limitRows(changes)
-	f.rows = rowsIn(changes)
+	f.lastBatchRows = rowsIn(changes)
 	for i := range changes {
 		if changes[i].Deleted != nil {
-			f.deleted.Store(max(f.deleted.Load(), changes[i].Sequence))
+			f.lastDeletion.Store(max(f.lastDeletion.Load(), changes[i].Sequence))
 		}
 	}
 	if err := f.apply(ctx, changes); err != nil {
@@ -177,13 +177,13 @@ const (
 	checkpointIdleTime  = time.Second
 )
 
-// next waits for the next changes. It checkpoints a large WAL if none arrives for f.quiet.
+// next waits for the next changes. It checkpoints a large WAL if none arrives for f.idleTime.
 func (f *follower) next(ctx context.Context, after uint64, limit int) ([]loop.Change, error) {
-	if f.store.walSize() < f.much {
+	if f.store.walSize() < f.idleWALBytes {
 		return f.catalogue.Changes(ctx, after, limit)
 	}
-	quiet, cancel := context.WithTimeout(ctx, f.quiet)
-	changes, err := f.catalogue.Changes(quiet, after, limit)
+	idleCtx, cancel := context.WithTimeout(ctx, f.idleTime)
+	changes, err := f.catalogue.Changes(idleCtx, after, limit)
 	cancel()
 	if err == nil || ctx.Err() != nil || !errors.Is(err, context.DeadlineExceeded) {
 		return changes, err
@@ -212,8 +212,8 @@ func limitRows(changes []loop.Change) []loop.Change {
 // apply applies changes. Each change of a space gets its own transaction with readers excluded, because it
 // alters table schemas.
 func (f *follower) apply(ctx context.Context, changes []loop.Change) error {
-	if large(changes) {
-		defer f.threads.all(ctx, f.store.db)()
+	if hasLargeChange(changes) {
+		defer f.threads.useAll(ctx, f.store.db)()
 	}
 	for len(changes) > 0 {
 		n := 0
@@ -227,7 +227,7 @@ func (f *follower) apply(ctx context.Context, changes []loop.Change) error {
 			changes = changes[n:]
 			continue
 		}
-		done := f.threads.all(ctx, f.store.db) // all rows may be rewritten
+		done := f.threads.useAll(ctx, f.store.db) // all rows may be rewritten
 		f.lockExclusive(ctx)
 		err := f.store.apply(ctx, f.parts, f.scope, changes[:1])
 		f.mu.Unlock()
@@ -280,7 +280,7 @@ func (f *follower) handleFailure(ctx context.Context, err error, changes []loop.
 		}
 		return err
 	}
-	if !isFatal(err) && f.failures < attempts {
+	if !isFatal(err) && f.failures < maxAttempts {
 		return err
 	}
 	f.rebuilt, f.failedAt, f.failures = true, position, 0
@@ -295,15 +295,15 @@ func (f *follower) rebuild(ctx context.Context, reason error) error {
 	return f.reopen(ctx, func() error { return nil })
 }
 
-// reopen deletes the file, calls provide, and opens the file that is then in its place. The caller holds mu.
-func (f *follower) reopen(ctx context.Context, provide func() error) error {
+// reopen deletes the file, calls install, and opens the file that is then in its place. The caller holds mu.
+func (f *follower) reopen(ctx context.Context, install func() error) error {
 	// Delete the file even if it does not close cleanly.
 	_ = f.store.db.Close()
 	f.store = nil
 	if err := removeFile(f.path); err != nil {
 		return err
 	}
-	if err := provide(); err != nil {
+	if err := install(); err != nil {
 		return err
 	}
 	s, _, err := openStore(ctx, f.path, f.settings, f.cluster)
@@ -314,8 +314,8 @@ func (f *follower) reopen(ctx context.Context, provide func() error) error {
 	return nil
 }
 
-// forget deletes a closed file that may be corrupt.
-func (f *follower) forget() error {
+// discardFile deletes a closed file that may be corrupt.
+func (f *follower) discardFile() error {
 	if err := os.Remove(f.path + ".opening"); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}

@@ -10,7 +10,7 @@ import (
 	"hone/loop"
 )
 
-// gapsView is in the schema of each space. Sorted by different columns, it answers three questions.
+// gapsView is in the schema of each space. It compares each slice's share of deployment, of training and of evaluation.
 var gapsView = sqlTable{name: "gaps", view: true, comment: "Coverage gaps of each campaign: one row per level, and per pair of levels of two factors. " +
 	"Sort by deployment - made to find under-represented scenarios, by failing to find combinations that break the model, and by cost to find the rare ones that matter. " +
 	"hone gaps reports which differences are statistically significant. The view covers the first 12 factors that have at most 50 levels.",
@@ -34,35 +34,35 @@ var gapsView = sqlTable{name: "gaps", view: true, comment: "Coverage gaps of eac
 
 const (
 	// The number of level pairs is limited so that the view fits in one query result.
-	gapFactors, gapLevels, gapPairs = 12, 50, 8000
-	// observedWorth is the weight of the target as a prior, in observed items (a pseudo-count).
-	observedWorth = 10
+	maxGapFactors, maxGapLevels, maxGapPairs = 12, 50, 8000
+	// targetPriorWeight is the weight of the target as a prior, in observed items (a pseudo-count).
+	targetPriorWeight = 10
 )
 
 // Codes for a row without a level of a factor: the scenario lacks the factor, or its level was not reported.
 const gapAbsent, gapUnreported = 65534, 65535
 
-// gaps returns the statement that creates the view gaps. A row of samples, outcomes or observations counts for each of
+// gapsDDL returns the statement that creates the view gaps. A row of samples, outcomes or observations counts for each of
 // its levels and each pair of them. A level is encoded as 16 bits for the factor and 16 for the level. The denominators
 // of the shares follow from these counts as in [loop.PresenceAmong].
-func (l *layout) gaps() string {
+func (l *layout) gapsDDL() string {
 	// A list needs at least one element, and the space may have no eligible factor.
 	columns, keys := []string{"NULL::BIGINT AS f0"}, []string{"f0"}
 	var factors, levels []string
-	all, pairs := 0, 0
+	totalLevels, pairs := 0, 0
 	for i := range l.current.Factors {
 		f := &l.current.Factors[i]
 		of := l.column(f.Name).levels
-		if len(of) > gapLevels || len(factors) == gapFactors || pairs+all*len(of) > gapPairs {
+		if len(of) > maxGapLevels || len(factors) == maxGapFactors || pairs+totalLevels*len(of) > maxGapPairs {
 			continue
 		}
-		all, pairs = all+len(of), pairs+all*len(of)
+		totalLevels, pairs = totalLevels+len(of), pairs+totalLevels*len(of)
 		factors, levels = append(factors, f.Name), append(levels, "["+literals(of)+"]")
 		code := fmt.Sprintf("f%d", len(factors))
-		level := l.level(f)
+		level := l.levelSQL(f)
 		coded := fmt.Sprintf("CASE WHEN %s = %s THEN %d ELSE enum_code(%[1]s) END", level, literal(loop.AbsentName), gapAbsent)
 		if f.When != nil { // a conditional factor is present if its parent is known and it is not marked absent
-			coded = fmt.Sprintf("coalesce(%s, CASE WHEN %s IS NOT NULL THEN %d END)", coded, l.level(&l.current.Factors[f.When.Factor]), gapUnreported)
+			coded = fmt.Sprintf("coalesce(%s, CASE WHEN %s IS NOT NULL THEN %d END)", coded, l.levelSQL(&l.current.Factors[f.When.Factor]), gapUnreported)
 		}
 		columns = append(columns, fmt.Sprintf("(%d + %s)::BIGINT AS %s", len(factors)<<16, coded, code))
 		for before := 1; before < len(factors); before++ {
@@ -71,19 +71,22 @@ func (l *layout) gaps() string {
 		keys = append(keys, code)
 	}
 	of := strings.Join(columns, ", ")
-	name := func(key string) string {
+	decodeLevel := func(key string) string {
 		return fmt.Sprintf("{'k': [%s][%[2]s >> 16], 'v': [%[3]s][%[2]s >> 16][(%[2]s & 65535) + 1]}", literals(append(factors, "")), key, strings.Join(append(levels, "['']"), ", "))
 	}
 	var judged []string // the columns of judged, renamed to their names in outcomes
 	for _, c := range l.outcomeColumnsAfter(examinedView.columns) {
 		judged = append(judged, ident(c.name)+" AS "+ident(c.source))
 	}
-	among := func(column string) string {
+	// denominator returns SQL for the total of a column over the slices of one factor or pair of factors. Rows with an
+	// unreported level count in proportion to the reported rows that have the factor. In the SQL, lacks means absent, and
+	// hides means unreported.
+	denominator := func(column string) string {
 		sum := func(where string) string {
 			return fmt.Sprintf("coalesce(sum(%s) FILTER (WHERE %s) OVER f, 0)", column, where)
 		}
-		told, untold := sum("NOT lacks AND NOT hides"), sum("NOT lacks AND hides")
-		return fmt.Sprintf("%[1]s + %[3]s * coalesce(%[1]s / nullif(%[1]s + %[2]s, 0), 1)", told, untold, sum("lacks AND NOT hides"))
+		reported, unreported := sum("NOT lacks AND NOT hides"), sum("NOT lacks AND hides")
+		return fmt.Sprintf("%[1]s + %[3]s * coalesce(%[1]s / nullif(%[1]s + %[2]s, 0), 1)", reported, unreported, sum("lacks AND NOT hides"))
 	}
 	return fmt.Sprintf(`CREATE VIEW %[1]s AS WITH r AS (
 	SELECT campaign, %[2]s, 1 AS samples, importance_weight AS target, 0 AS examples, 0 AS failures, 0 AS cost, 0 AS things FROM %[3]s WHERE split = 'train'
@@ -110,12 +113,12 @@ SELECT campaign, array_to_string(list_transform(named, lambda x: x.k || '=' || x
 	failures / nullif(examples, 0) AS failing, 1000 * deployment * cost AS cost, things, samples::BIGINT AS samples, examples::BIGINT AS examples, failures::BIGINT AS failures,
 	_things, _samples::BIGINT AS _samples, _examples::BIGINT AS _examples
 FROM n`,
-		l.table(gapsView.name), of, l.table("samples"), l.risk(), strings.Join(judged, ", "), l.table("judged"), l.table(thingsView.name),
-		strings.Join(keys, ", "), observedWorth, name("(key >> 32)"), name("(key & 4294967295)"), gapAbsent, among("c.samples"), among("c.examples"), among("o.things"), gapUnreported)
+		l.table(gapsView.name), of, l.table("samples"), l.riskSQL(), strings.Join(judged, ", "), l.table("judged"), l.table(thingsView.name),
+		strings.Join(keys, ", "), targetPriorWeight, decodeLevel("(key >> 32)"), decodeLevel("(key & 4294967295)"), gapAbsent, denominator("c.samples"), denominator("c.examples"), denominator("o.things"), gapUnreported)
 }
 
-// risk returns SQL for the risk weight of a row.
-func (l *layout) risk() string {
+// riskSQL returns SQL for the risk weight of a row.
+func (l *layout) riskSQL() string {
 	weights := []string{"NULL"}
 	for _, r := range l.current.Risks {
 		weights = append(weights, fmt.Sprintf("CASE WHEN %s THEN %v END", api.InSlice(l.current, r.Slice), r.Weight))

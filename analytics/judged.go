@@ -79,10 +79,10 @@ func campaignModels(learnedFrom, evaluatedOn string) string {
 	return query + ` SELECT assigned.*, age FROM assigned JOIN ages USING (campaign, model_line, model_version)`
 }
 
-// examined returns the statement that creates the view of the outcomes of all of a campaign's models. An outcome has
+// examinedDDL returns the statement that creates the view of the outcomes of all of a campaign's models. An outcome has
 // failed if the metric of the learn_from entry is beyond its threshold or, without a threshold, if it is not correct.
 // Outcomes of another task, or without a value of that metric, are omitted.
-func (l *layout) examined() string {
+func (l *layout) examinedDDL() string {
 	metricValue := "CASE models.metric WHEN " + literal(loop.MetricLoss) + " THEN outcomes.loss"
 	for _, metric := range l.metrics {
 		metricValue += " WHEN " + literal(metric.name) + " THEN outcomes." + ident(metric.base)
@@ -103,8 +103,8 @@ WHERE models.space = ` + literal(l.space) + ` AND (models.task = '' OR models.ta
 	AND (models.metric = '' OR ` + metricValue + ` IS NOT NULL)`
 }
 
-// judged returns the statement that creates the view of the outcomes that count for a campaign.
-func (l *layout) judged() string {
+// judgedDDL returns the statement that creates the view of the outcomes that count for a campaign.
+func (l *layout) judgedDDL() string {
 	return fmt.Sprintf("CREATE VIEW %s AS SELECT * EXCLUDE (counts) FROM %s WHERE counts", l.table("judged"), l.table("examined"))
 }
 
@@ -112,7 +112,7 @@ func (l *layout) judged() string {
 // or metric whose name collides with a leading column gets a numeric suffix. The source of each column is its name in
 // the table.
 func (l *layout) outcomeColumnsAfter(leading []sqlColumn) []sqlColumn {
-	columns, taken := l.all(loop.OutcomeParts), names{}
+	columns, taken := l.tableColumns(loop.OutcomeParts), names{}
 	for _, c := range columns {
 		taken[strings.ToLower(c.name)] = true
 	}

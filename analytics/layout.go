@@ -32,8 +32,8 @@ type layout struct {
 	columns  []column
 	metrics  []metric
 	derived  []derived
-	// fixed maps each built-in column that yields its name (see sqlColumn) to its name in this space.
-	fixed map[string]string
+	// builtinNames maps each renamable built-in column (see sqlColumn) to its name in this space.
+	builtinNames map[string]string
 }
 
 // column is one factor across all versions of its space. Factors and levels that a later version dropped are kept,
@@ -43,51 +43,51 @@ type column struct {
 	// base is the factor's name in tables. A dropped factor is renamed if the current version reuses its name.
 	base    string
 	numeric bool
-	// valued is set if the factor is or was numeric, so that its rows have values.
-	valued bool
-	levels []string
-	// was lists the factor's former names.
-	was []string
+	// hasValues is set if the factor is or was numeric, so that its rows have values.
+	hasValues bool
+	levels    []string
+	// formerNames lists the factor's former names.
+	formerNames []string
 }
 
 // metric is one metric over all versions, a column of the outcomes.
 type metric struct{ name, base string }
 
-// labels is the name of the column that holds the level.
-func (c *column) labels() string {
+// levelColumn is the name of the column that holds the level.
+func (c *column) levelColumn() string {
 	if c.numeric {
 		return c.base + levelSuffix
 	}
 	return c.base
 }
 
-// values is the name of the column that holds the values of a valued factor.
-func (c *column) values() string {
+// valueColumn is the name of the column that holds the values of a factor that is or was numeric.
+func (c *column) valueColumn() string {
 	if c.numeric {
 		return c.base
 	}
 	return c.base + valueSuffix
 }
 
-// with returns the layout after adding a version: that version's factors and levels in its order, then those of earlier
+// withVersion returns the layout after adding a version: that version's factors and levels in its order, then those of earlier
 // versions only. Derived labels come from that version alone, since they store no data.
-func (l *layout) with(s *loop.Space) *layout {
+func (l *layout) withVersion(s *loop.Space) *layout {
 	next := &layout{space: l.space, schema: l.schema, versions: maps.Clone(l.versions), current: s}
 	if next.versions == nil {
 		next.versions = map[int]*loop.Space{}
 	}
 	next.versions[s.Version] = s
 	for _, c := range s.Columns() {
-		merged := column{name: c.Name, numeric: c.Kind == loop.Numeric, valued: c.Kind == loop.Numeric, levels: slices.Clone(c.Levels)}
+		merged := column{name: c.Name, numeric: c.Kind == loop.Numeric, hasValues: c.Kind == loop.Numeric, levels: slices.Clone(c.Levels)}
 		if old := l.column(c.Name); old != nil {
-			merged.take(old)
+			merged.merge(old)
 		}
-		if was := s.Factors[c.Factor].Was; was != "" && !slices.Contains(merged.was, was) {
-			merged.was = append(merged.was, was)
+		if was := s.Factors[c.Factor].Was; was != "" && !slices.Contains(merged.formerNames, was) {
+			merged.formerNames = append(merged.formerNames, was)
 		}
-		for _, name := range merged.was {
+		for _, name := range merged.formerNames {
 			if old := l.column(name); old != nil {
-				merged.take(old)
+				merged.merge(old)
 			}
 		}
 		next.columns = append(next.columns, merged)
@@ -108,83 +108,83 @@ func (l *layout) with(s *loop.Space) *layout {
 	}
 	// The current version's columns get their names first; dropped columns get names that are still free.
 	names := newNames()
-	names.factors(next.columns[:factors])
-	names.metrics(next.metrics[:metrics])
-	next.derive(names)
-	next.yield(names)
-	names.factors(next.columns[factors:])
-	names.metrics(next.metrics[metrics:])
+	names.nameFactors(next.columns[:factors])
+	names.nameMetrics(next.metrics[:metrics])
+	next.addDerivedLabels(names)
+	next.nameBuiltins(names)
+	names.nameFactors(next.columns[factors:])
+	names.nameMetrics(next.metrics[metrics:])
 	return next
 }
 
-// take merges an earlier column of the same factor into c.
-func (c *column) take(old *column) {
-	c.valued = c.valued || old.valued
-	c.levels = append(c.levels, missing(c.levels, old.levels)...)
-	c.was = append(c.was, missing(c.was, old.was)...)
+// merge adds the levels and former names of an earlier column of the same factor to c.
+func (c *column) merge(old *column) {
+	c.hasValues = c.hasValues || old.hasValues
+	c.levels = append(c.levels, difference(c.levels, old.levels)...)
+	c.formerNames = append(c.formerNames, difference(c.formerNames, old.formerNames)...)
 }
 
-// holder returns the column that stores a factor of any version, following renames.
-func (l *layout) holder(factor string) *column {
+// storageColumn returns the column that stores a factor of any version, following renames.
+func (l *layout) storageColumn(factor string) *column {
 	for i := range l.columns {
-		if slices.ContainsFunc(l.columns[i].was, func(was string) bool { return strings.EqualFold(was, factor) }) {
+		if slices.ContainsFunc(l.columns[i].formerNames, func(was string) bool { return strings.EqualFold(was, factor) }) {
 			return &l.columns[i]
 		}
 	}
 	return l.column(factor)
 }
 
-// renamed maps the names that other versions use for f's levels to the names in f's own version.
-func (l *layout) renamed(f *loop.Factor) map[string]string {
-	c := l.holder(f.Name)
-	also := map[string][]string{}
+// levelRenames maps the names that other versions use for f's levels to the names in f's own version.
+func (l *layout) levelRenames(f *loop.Factor) map[string]string {
+	c := l.storageColumn(f.Name)
+	aliases := map[string][]string{}
 	for _, s := range l.versions {
 		for i := range s.Factors {
 			for _, level := range s.Factors[i].Levels {
-				if level.Was != "" && l.holder(s.Factors[i].Name) == c {
-					also[level.Was], also[level.Name] = append(also[level.Was], level.Name), append(also[level.Name], level.Was)
+				if level.Was != "" && l.storageColumn(s.Factors[i].Name) == c {
+					aliases[level.Was], aliases[level.Name] = append(aliases[level.Was], level.Name), append(aliases[level.Name], level.Was)
 				}
 			}
 		}
 	}
-	if len(also) == 0 {
+	if len(aliases) == 0 {
 		return nil
 	}
 	names := map[string]string{}
 	for _, name := range c.levels {
-		seen := []string{name}
-		for i := 0; i < len(seen); i++ {
-			if f.Level(seen[i]) >= 0 {
+		queue := []string{name}
+		for i := 0; i < len(queue); i++ {
+			if f.Level(queue[i]) >= 0 {
 				if i > 0 {
-					names[name] = seen[i]
+					names[name] = queue[i]
 				}
 				break
 			}
-			seen = append(seen, missing(seen, also[seen[i]])...)
+			queue = append(queue, difference(queue, aliases[queue[i]])...)
 		}
 	}
 	return names
 }
 
-// yield names the built-in columns that yield: each keeps its name unless the space uses it.
-func (l *layout) yield(n names) {
-	l.fixed = map[string]string{}
-	for _, kind := range kinds {
+// nameBuiltins names the renamable built-in columns: each keeps its name unless the space uses it.
+func (l *layout) nameBuiltins(n names) {
+	l.builtinNames = map[string]string{}
+	for _, kind := range partKinds {
 		for _, c := range partTables[kind].columns {
-			if _, named := l.fixed[c.name]; c.yields && !named { // several tables may have the column
-				l.fixed[c.name] = n.take(c.name, itself)
+			if _, named := l.builtinNames[c.name]; c.renamable && !named { // several tables may have the column
+				l.builtinNames[c.name] = n.reserve(c.name, singleColumn)
 			}
 		}
 	}
 }
 
-// missing returns the names that are not in others.
-func missing(others, names []string) []string {
-	among := make(map[string]bool, len(others))
+// difference returns the names that are not in others.
+func difference(others, names []string) []string {
+	excluded := make(map[string]bool, len(others))
 	for _, name := range others {
-		among[name] = true
+		excluded[name] = true
 	}
-	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return among[name] })
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return excluded[name] })
 }
 
 // names is the set of column names in use in a table, in lower case.
@@ -197,7 +197,7 @@ func newNames() names {
 	}
 	for _, t := range partTables {
 		for _, c := range t.columns {
-			if !c.yields {
+			if !c.renamable {
 				n[c.name] = true
 			}
 		}
@@ -205,39 +205,39 @@ func newNames() names {
 	return n
 }
 
-// take reserves the column names that made derives from a base name, and returns that base. It appends a number to name
-// if any of them is in use.
-func (n names) take(name string, made func(base string) []string) string {
+// reserve reserves the column names that columnsOf derives from a base name, and returns that base. It appends a number
+// to name if any of them is in use.
+func (n names) reserve(name string, columnsOf func(base string) []string) string {
 	base := name
-	for i := 2; slices.ContainsFunc(made(base), func(s string) bool { return n[strings.ToLower(s)] }); i++ {
+	for i := 2; slices.ContainsFunc(columnsOf(base), func(s string) bool { return n[strings.ToLower(s)] }); i++ {
 		base = name + "_" + strconv.Itoa(i)
 	}
-	for _, s := range made(base) {
+	for _, s := range columnsOf(base) {
 		n[strings.ToLower(s)] = true
 	}
 	return base
 }
 
-func (n names) factors(columns []column) {
+func (n names) nameFactors(columns []column) {
 	for i := range columns {
 		c := &columns[i]
-		c.base = n.take(c.name, func(base string) []string {
+		c.base = n.reserve(c.name, func(base string) []string {
 			as := column{base: base, numeric: c.numeric}
-			if c.valued {
-				return []string{as.labels(), as.values()}
+			if c.hasValues {
+				return []string{as.levelColumn(), as.valueColumn()}
 			}
-			return []string{as.labels()}
+			return []string{as.levelColumn()}
 		})
 	}
 }
 
-func (n names) metrics(metrics []metric) {
+func (n names) nameMetrics(metrics []metric) {
 	for i := range metrics {
-		metrics[i].base = n.take(metrics[i].name, itself)
+		metrics[i].base = n.reserve(metrics[i].name, singleColumn)
 	}
 }
 
-func itself(base string) []string { return []string{base} }
+func singleColumn(base string) []string { return []string{base} }
 
 // column finds a factor by name, ignoring case as SQL does.
 func (l *layout) column(name string) *column {
@@ -262,22 +262,22 @@ func (l *layout) metric(name string) *metric {
 // sameShape reports whether both layouts have the same tables.
 func (l *layout) sameShape(m *layout) bool {
 	return slices.EqualFunc(l.columns, m.columns, func(a, b column) bool {
-		return a.name == b.name && a.base == b.base && a.numeric == b.numeric && a.valued == b.valued && slices.Equal(a.levels, b.levels) && slices.Equal(a.was, b.was)
-	}) && slices.Equal(l.metrics, m.metrics) && slices.Equal(l.derived, m.derived) && maps.Equal(l.fixed, m.fixed)
+		return a.name == b.name && a.base == b.base && a.numeric == b.numeric && a.hasValues == b.hasValues && slices.Equal(a.levels, b.levels) && slices.Equal(a.formerNames, b.formerNames)
+	}) && slices.Equal(l.metrics, m.metrics) && slices.Equal(l.derived, m.derived) && maps.Equal(l.builtinNames, m.builtinNames)
 }
 
-// level returns SQL for a factor's level as one version of the space defines it. If versions have different bins, the
+// levelSQL returns SQL for a factor's level as one version of the space defines it. If versions have different bins, the
 // level is recomputed from the row's value, not taken from the stored bin.
-func (l *layout) level(f *loop.Factor) string {
-	c := l.holder(f.Name)
-	label := ident(c.labels())
-	same := func(s *loop.Space) bool {
-		i := slices.IndexFunc(s.Factors, func(other loop.Factor) bool { return l.holder(other.Name) == c && other.Kind == loop.Numeric })
+func (l *layout) levelSQL(f *loop.Factor) string {
+	c := l.storageColumn(f.Name)
+	label := ident(c.levelColumn())
+	sameBins := func(s *loop.Space) bool {
+		i := slices.IndexFunc(s.Factors, func(other loop.Factor) bool { return l.storageColumn(other.Name) == c && other.Kind == loop.Numeric })
 		return i < 0 || slices.EqualFunc(s.Factors[i].Levels, f.Levels, func(a, b loop.Level) bool {
 			return a.Name == b.Name && a.Low == b.Low && a.High == b.High
 		})
 	}
-	if renamed := l.renamed(f); len(renamed) > 0 {
+	if renamed := l.levelRenames(f); len(renamed) > 0 {
 		cases := ""
 		for _, old := range slices.Sorted(maps.Keys(renamed)) {
 			cases += " WHEN " + literal(old) + " THEN " + literal(renamed[old])
@@ -286,26 +286,26 @@ func (l *layout) level(f *loop.Factor) string {
 	}
 	rebinned := false
 	for _, s := range l.versions {
-		rebinned = rebinned || !same(s)
+		rebinned = rebinned || !sameBins(s)
 	}
-	if f.Kind != loop.Numeric || !c.valued || !rebinned {
+	if f.Kind != loop.Numeric || !c.hasValues || !rebinned {
 		return label
 	}
-	value := ident(c.values())
+	value := ident(c.valueColumn())
 	number := func(v float64) string { return strconv.FormatFloat(v, 'g', -1, 64) + "::DOUBLE" }
 	if f.Scale == loop.Circular { // as loop.Factor.Wrap
-		low, turn := number(f.Levels[0].Low), number(f.Levels[len(f.Levels)-1].High-f.Levels[0].Low)
-		value = "(" + value + " - " + turn + " * floor((" + value + " - " + low + ") / " + turn + "))"
+		low, period := number(f.Levels[0].Low), number(f.Levels[len(f.Levels)-1].High-f.Levels[0].Low)
+		value = "(" + value + " - " + period + " * floor((" + value + " - " + low + ") / " + period + "))"
 	}
 	var s strings.Builder
 	s.WriteString("(CASE WHEN " + value + " IS NULL THEN " + label + "::VARCHAR")
 	for i := range f.Levels {
 		bin := &f.Levels[i]
-		below := " < "
+		upperOp := " < "
 		if i == len(f.Levels)-1 { // as loop.Factor.Code
-			below = " <= "
+			upperOp = " <= "
 		}
-		s.WriteString(" WHEN " + value + " >= " + number(bin.Low) + " AND " + value + below + number(bin.High) + " THEN " + literal(bin.Name))
+		s.WriteString(" WHEN " + value + " >= " + number(bin.Low) + " AND " + value + upperOp + number(bin.High) + " THEN " + literal(bin.Name))
 	}
 	s.WriteString(" END)::" + enum(append(slices.Clone(c.levels), loop.AbsentName)))
 	return s.String()
@@ -315,14 +315,14 @@ func (l *layout) level(f *loop.Factor) string {
 // lacks maps to Unknown.
 func (l *layout) codes(s *loop.Space, factor int) []loop.Code {
 	f := &s.Factors[factor]
-	c, renamed := l.holder(f.Name), l.renamed(f)
-	of := make(map[string]loop.Code, len(f.Levels))
+	c, renamed := l.storageColumn(f.Name), l.levelRenames(f)
+	codeByName := make(map[string]loop.Code, len(f.Levels))
 	for i := range f.Levels {
-		of[f.Levels[i].Name] = loop.Code(i)
+		codeByName[f.Levels[i].Name] = loop.Code(i)
 	}
 	codes := make([]loop.Code, len(c.levels)+1)
 	for i, name := range c.levels {
-		code, ok := of[cmp.Or(renamed[name], name)]
+		code, ok := codeByName[cmp.Or(renamed[name], name)]
 		if !ok {
 			code = loop.Unknown
 		}
@@ -336,77 +336,77 @@ func (l *layout) codes(s *loop.Space, factor int) []loop.Code {
 // and expression. DuckDB computes it on every read, so old rows have it too and follow a changed definition.
 type derived struct{ name, base, definition string }
 
-// derive adds the derived labels of the current version.
-func (l *layout) derive(n names) {
-	left := maxLabels
+// addDerivedLabels adds the derived labels of the current version.
+func (l *layout) addDerivedLabels(n names) {
+	budget := maxLabelBytes
 	for i := range l.current.Derived {
 		d := &l.current.Derived[i]
 		label := "NULL" // over the size limit, fall back to unknown
-		if left -= l.weight(d); left >= 0 {
-			label = l.label(d)
+		if budget -= l.labelSize(d); budget >= 0 {
+			label = l.labelSQL(d)
 		}
-		base := n.take(d.Name, itself)
+		base := n.reserve(d.Name, singleColumn)
 		l.derived = append(l.derived, derived{name: d.Name, base: base,
 			definition: fmt.Sprintf("%s GENERATED ALWAYS AS (TRY_CAST(%s AS %s)) VIRTUAL", enum(d.Levels), label, enum(d.Levels))})
 	}
 }
 
-// maxLabels limits the total SQL of a space's labels, in bytes. An ordinary space needs a few kilobytes; a malicious
+// maxLabelBytes limits the total SQL of a space's labels, in bytes. An ordinary space needs a few kilobytes; a malicious
 // one must not keep the view from opening.
-const maxLabels = 16 << 20
+const maxLabelBytes = 16 << 20
 
-// weight estimates the length of a label's expression, in bytes.
-func (l *layout) weight(d *loop.Derived) int {
+// labelSize estimates the length of a label's expression, in bytes.
+func (l *layout) labelSize(d *loop.Derived) int {
 	bytes := 0
 	for _, r := range d.Rules {
 		for _, set := range r.When {
-			bytes += copies * (128 + len(l.column(l.current.Factors[set.Factor].Name).levels))
+			bytes += conditionCopies * (128 + len(l.column(l.current.Factors[set.Factor].Name).levels))
 		}
 	}
 	return bytes
 }
 
-// copies is how many times label writes each condition into its expression.
-const copies = 5
+// conditionCopies is how many times labelSQL writes each condition into its expression.
+const conditionCopies = 5
 
-// label returns loop.Space.Derive as an SQL expression, in which NULL plays the role of Unknown.
+// labelSQL returns loop.Space.Derive as an SQL expression, in which NULL plays the role of Unknown.
 //
 // Usually all factors are known, and the first matching rule gives the level. If an earlier rule is undecided, the
 // candidates are the levels of all rules that may match, up to the first that certainly does. Differing candidates are
 // joined into a string that is not a level, and so is cast to NULL.
-func (l *layout) label(d *loop.Derived) string {
-	var first strings.Builder
-	var levels, may, must []string
+func (l *layout) labelSQL(d *loop.Derived) string {
+	var firstMatch strings.Builder
+	var levels, mayMatch, mustMatch []string
 	for _, r := range d.Rules {
 		sets := make([]string, len(r.When))
 		for i, set := range r.When {
-			sets[i] = "(" + l.holds(set) + ")"
+			sets[i] = "(" + l.inSetSQL(set) + ")"
 		}
-		holds, level := strings.Join(sets, " AND "), literal(d.Levels[r.Level])
-		fmt.Fprintf(&first, " WHEN %s THEN %s WHEN (%s) IS NULL THEN NULL", holds, level, holds)
-		levels, may, must = append(levels, level), append(may, "("+holds+") IS DISTINCT FROM false"), append(must, "("+holds+") IS NOT DISTINCT FROM true")
+		condition, level := strings.Join(sets, " AND "), literal(d.Levels[r.Level])
+		fmt.Fprintf(&firstMatch, " WHEN %s THEN %s WHEN (%s) IS NULL THEN NULL", condition, level, condition)
+		levels, mayMatch, mustMatch = append(levels, level), append(mayMatch, "("+condition+") IS DISTINCT FROM false"), append(mustMatch, "("+condition+") IS NOT DISTINCT FROM true")
 	}
 	otherwise := literal(d.Levels[d.Otherwise])
-	all := func(of []string, last string) string { return "[" + strings.Join(append(of, last), ", ") + "]" }
-	upTo := "[:list_position(" + all(must, "true") + ", true)]"
+	list := func(of []string, last string) string { return "[" + strings.Join(append(of, last), ", ") + "]" }
+	upTo := "[:list_position(" + list(mustMatch, "true") + ", true)]"
 	return fmt.Sprintf("coalesce(CASE%s ELSE %s END, array_to_string(list_distinct(list_where(%s%s, %s%s)), chr(10)))",
-		first.String(), otherwise, all(levels, otherwise), upTo, all(may, "true"), upTo)
+		firstMatch.String(), otherwise, list(levels, otherwise), upTo, list(mayMatch, "true"), upTo)
 }
 
-// holds returns SQL that tests whether a factor has one of a set's levels. It is NULL if the level is unknown or not in
+// inSetSQL returns SQL that tests whether a factor has one of a set's levels. It is NULL if the level is unknown or not in
 // the current version. It uses a bitmap lookup, because a comparison with names takes time in proportion to their
 // number, which may be thousands.
-func (l *layout) holds(set loop.LevelSet) string {
+func (l *layout) inSetSQL(set loop.LevelSet) string {
 	f := &l.current.Factors[set.Factor]
 	c := l.column(f.Name)
 	bits := bytes.Repeat([]byte{'0'}, len(c.levels)+1) // plus one for absent
 	for _, level := range set.Levels {
 		bits[level] = '1' // the column lists the current version's levels first
 	}
-	code := "enum_code(" + ident(c.labels()) + ")"
-	holds := fmt.Sprintf("get_bit('%s'::BIT, %s) = 1", bits, code)
+	code := "enum_code(" + ident(c.levelColumn()) + ")"
+	inSetSQL := fmt.Sprintf("get_bit('%s'::BIT, %s) = 1", bits, code)
 	if n := len(f.Levels); n < len(c.levels) {
-		return fmt.Sprintf("CASE WHEN %s NOT BETWEEN %d AND %d THEN %s END", code, n, len(c.levels)-1, holds)
+		return fmt.Sprintf("CASE WHEN %s NOT BETWEEN %d AND %d THEN %s END", code, n, len(c.levels)-1, inSetSQL)
 	}
-	return holds
+	return inSetSQL
 }

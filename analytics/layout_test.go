@@ -214,9 +214,9 @@ func TestDerivedProperty(t *testing.T) {
 			}
 			return s
 		}
-		l := (&layout{space: "s", schema: "s"}).with(version(1))
+		l := (&layout{space: "s", schema: "s"}).withVersion(version(1))
 		if rapid.Bool().Draw(rt, "a new version") {
-			l = l.with(version(2))
+			l = l.withVersion(version(2))
 		}
 		current := l.current
 		var rows []string
@@ -231,11 +231,11 @@ func TestDerivedProperty(t *testing.T) {
 			}
 			rows = append(rows, "("+strings.Join(values, ", ")+")")
 		}
-		var filled mapping
+		var filled columnMapping
 		for i := range l.columns {
-			filled.add(l.columns[i].labels(), "")
+			filled.add(l.columns[i].levelColumn(), "")
 		}
-		for _, statement := range []string{"DROP SCHEMA IF EXISTS s CASCADE", "CREATE SCHEMA s", l.create(loop.SampleParts, "samples"),
+		for _, statement := range []string{"DROP SCHEMA IF EXISTS s CASCADE", "CREATE SCHEMA s", l.createSQL(loop.SampleParts, "samples"),
 			"INSERT INTO s.samples(" + filled.columns() + ") VALUES " + strings.Join(rows, ", ")} {
 			if _, err := db.Exec(statement); err != nil {
 				rt.Fatalf("%s: %v", statement, err)
@@ -243,7 +243,7 @@ func TestDerivedProperty(t *testing.T) {
 		}
 		query := "SELECT "
 		for f := range current.Factors {
-			query += ident(l.column(current.Factors[f].Name).labels()) + "::VARCHAR, "
+			query += ident(l.column(current.Factors[f].Name).levelColumn()) + "::VARCHAR, "
 		}
 		for d := range current.Derived {
 			query += ident(current.Derived[d].Name) + "::VARCHAR, "

@@ -19,14 +19,15 @@ var errPreempted = errors.New("preempted by a shorter query")
 
 // queryLimiter is admission control for queries: short queries never wait for slow ones to finish.
 //
-// It has 2×atOnce slots. Up to atOnce queries run unprotected. Queries that turn out to be slow are protected, oldest
-// first and up to atOnce of them, and run to completion. Any other slow query keeps its slot only until a potentially
-// shorter query waits for it. It is then preempted and restarted later, which is safe because queries are read-only.
+// It has 2×concurrency slots. Up to concurrency queries run unprotected. Queries that turn out to be slow are protected,
+// oldest first and up to concurrency of them, and run to completion. Any other slow query keeps its slot only until a
+// potentially shorter query waits for it. It is then preempted and restarted later, which is safe because queries are
+// read-only.
 //
 // A query that has begun to send rows cannot be restarted, so it must be protected first. Such queries may
 // take all slots but one.
 type queryLimiter struct {
-	atOnce int
+	concurrency int
 
 	mu      sync.Mutex
 	tickets []*ticket // in order of arrival
@@ -35,28 +36,28 @@ type queryLimiter struct {
 
 // ticket tracks one query from arrival to completion. It is guarded by the limiter's mu.
 type ticket struct {
-	of *queryLimiter
+	limiter *queryLimiter
 	// admitted: the query has a slot. protected: it cannot be preempted. preempted: it was told to release its slot.
 	// sending: it has rows to send and waits for protection.
 	admitted, protected, preempted, sending bool
 	// changed is signalled when the query is admitted or protected.
 	changed chan struct{}
-	// began is the start time of the query's process, and stop kills it. Both are zero while no process runs.
-	began time.Time
-	stop  context.CancelCauseFunc
-	// ran is the longest of its earlier runs.
-	ran time.Duration
+	// startedAt is the start time of the query's process, and stop kills it. Both are zero while no process runs.
+	startedAt time.Time
+	stop      context.CancelCauseFunc
+	// longestRun is the longest of its earlier runs.
+	longestRun time.Duration
 }
 
-// arrive enqueues a query. The caller must call leave on the ticket.
-func (t *queryLimiter) arrive() *ticket {
-	k := &ticket{of: t, changed: make(chan struct{}, 1)}
+// enqueue adds a query to the queue. The caller must call release on the ticket.
+func (t *queryLimiter) enqueue() *ticket {
+	k := &ticket{limiter: t, changed: make(chan struct{}, 1)}
 	t.update(func() { t.tickets = append(t.tickets, k) })
 	return k
 }
 
-func (k *ticket) leave() {
-	t := k.of
+func (k *ticket) release() {
+	t := k.limiter
 	t.update(func() { t.tickets = slices.DeleteFunc(t.tickets, func(o *ticket) bool { return o == k }) })
 }
 
@@ -65,15 +66,15 @@ func (k *ticket) wait(ctx context.Context) error { return k.await(ctx, &k.admitt
 
 // protect blocks until the query can no longer be preempted. ctx is the context that run passed to the process.
 func (k *ticket) protect(ctx context.Context) error {
-	k.of.update(func() { k.sending = true })
+	k.limiter.update(func() { k.sending = true })
 	return k.await(ctx, &k.protected)
 }
 
 func (k *ticket) await(ctx context.Context, state *bool) error {
 	for {
-		k.of.mu.Lock()
+		k.limiter.mu.Lock()
 		reached := *state
-		k.of.mu.Unlock()
+		k.limiter.mu.Unlock()
 		if reached {
 			return nil
 		}
@@ -89,28 +90,28 @@ func (k *ticket) await(ctx context.Context, state *bool) error {
 func (k *ticket) run(ctx context.Context, process func(context.Context) error) error {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
-	k.of.update(func() { k.began, k.stop = time.Now(), stop })
+	k.limiter.update(func() { k.startedAt, k.stop = time.Now(), stop })
 	err := process(ctx)
-	k.of.update(func() {
+	k.limiter.update(func() {
 		if k.preempted && err != nil {
 			err, k.admitted, k.preempted = errPreempted, false, false
 		}
-		k.ran, k.began, k.stop, k.sending = k.took(time.Now()), time.Time{}, nil, false
+		k.longestRun, k.startedAt, k.stop, k.sending = k.runTime(time.Now()), time.Time{}, nil, false
 	})
 	return err
 }
 
-// took returns a lower bound on the query's running time.
-func (k *ticket) took(now time.Time) time.Duration {
-	if k.began.IsZero() {
-		return k.ran
+// runTime returns a lower bound on the query's running time.
+func (k *ticket) runTime(now time.Time) time.Duration {
+	if k.startedAt.IsZero() {
+		return k.longestRun
 	}
-	return max(k.ran, now.Sub(k.began))
+	return max(k.longestRun, now.Sub(k.startedAt))
 }
 
-// claim returns how long another query must have run before this one may preempt it. It grows with each run, so that
+// preemptThreshold returns how long another query must have run before this one may preempt it. It grows with each run, so that
 // two slow queries preempt each other only a few times.
-func (k *ticket) claim() time.Duration { return max(slowAfter, 4*k.ran) }
+func (k *ticket) preemptThreshold() time.Duration { return max(slowAfter, 4*k.longestRun) }
 
 func (k *ticket) grant(protected bool) {
 	k.admitted, k.protected = true, protected
@@ -153,10 +154,10 @@ func (t *queryLimiter) count() (admitted, protected int) {
 func (t *queryLimiter) protectSlow(now time.Time) {
 	admitted, protected := t.count()
 	for _, k := range t.tickets {
-		if k.protected || k.preempted || !k.admitted && admitted == 2*t.atOnce {
+		if k.protected || k.preempted || !k.admitted && admitted == 2*t.concurrency {
 			continue
 		}
-		if k.sending && protected < 2*t.atOnce-1 || k.took(now) >= slowAfter && protected < t.atOnce {
+		if k.sending && protected < 2*t.concurrency-1 || k.runTime(now) >= slowAfter && protected < t.concurrency {
 			if protected++; !k.admitted {
 				admitted++
 			}
@@ -172,9 +173,9 @@ func (t *queryLimiter) admit() (waiting []*ticket) {
 			waiting = append(waiting, k)
 		}
 	}
-	slices.SortStableFunc(waiting, func(a, b *ticket) int { return cmp.Compare(a.claim(), b.claim()) })
+	slices.SortStableFunc(waiting, func(a, b *ticket) int { return cmp.Compare(a.preemptThreshold(), b.preemptThreshold()) })
 	admitted, protected := t.count()
-	free := max(0, min(len(waiting), 2*t.atOnce-admitted, t.atOnce-(admitted-protected)))
+	free := max(0, min(len(waiting), 2*t.concurrency-admitted, t.concurrency-(admitted-protected)))
 	for _, k := range waiting[:free] {
 		k.grant(false)
 	}
@@ -191,9 +192,9 @@ func (t *queryLimiter) preempt(waiting []*ticket, now time.Time) {
 			running = append(running, k)
 		}
 	}
-	slices.SortStableFunc(running, func(a, b *ticket) int { return cmp.Compare(b.took(now), a.took(now)) })
+	slices.SortStableFunc(running, func(a, b *ticket) int { return cmp.Compare(b.runTime(now), a.runTime(now)) })
 	for i, k := range running[:min(len(running), len(waiting))] {
-		if k.took(now) >= waiting[i].claim() {
+		if k.runTime(now) >= waiting[i].preemptThreshold() {
 			k.preempted = true
 			k.stop(errPreempted)
 		}

@@ -30,8 +30,8 @@ type load struct {
 // query plays one that computes for a while, and then sends rows for a while. It returns how long it waited.
 func (l *load) query(computes, sends time.Duration) time.Duration {
 	arrived := time.Now()
-	k := l.turns.arrive()
-	defer k.leave()
+	k := l.turns.enqueue()
+	defer k.release()
 	pass := func(ctx context.Context, d time.Duration) error {
 		select {
 		case <-time.After(d):
@@ -46,7 +46,7 @@ func (l *load) query(computes, sends time.Duration) time.Duration {
 			break
 		}
 		err = k.run(l.t.Context(), func(ctx context.Context) error {
-			if n := l.running.Add(1); int(n) > 2*l.turns.atOnce {
+			if n := l.running.Add(1); int(n) > 2*l.turns.concurrency {
 				l.t.Errorf("%d queries run at once", n)
 			}
 			defer l.running.Add(-1)
@@ -79,7 +79,7 @@ func TestShortQueriesGetThrough(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				l := &load{t: t, turns: queryLimiter{atOnce: 2}}
+				l := &load{t: t, turns: queryLimiter{concurrency: 2}}
 				var slow sync.WaitGroup
 				for range c.slow {
 					slow.Go(func() { l.query(c.computes, c.sends) })
@@ -100,10 +100,10 @@ func TestNoQueryStarves(t *testing.T) {
 	for seed := range uint64(10) {
 		synctest.Test(t, func(t *testing.T) {
 			random := rand.New(rand.NewPCG(seed, 0))
-			l := &load{t: t, turns: queryLimiter{atOnce: 1 + int(seed%3)}}
+			l := &load{t: t, turns: queryLimiter{concurrency: 1 + int(seed%3)}}
 			var mix, short sync.WaitGroup
 			var over atomic.Bool
-			for range 2 * l.turns.atOnce {
+			for range 2 * l.turns.concurrency {
 				short.Go(func() {
 					for began := time.Now(); !over.Load() && time.Since(began) < 10*time.Minute; {
 						l.query(300*time.Millisecond, 0)

@@ -78,21 +78,21 @@ var (
 // machineTables lists the tables and views above, in dependency order.
 var machineTables = []*sqlTable{&holdsTable, &gpusTable, &cardsView, &doubtfulView, &promisesTable}
 
-// live has the rows of the live tables that a query needs, as JSON by table name.
-type live map[string]json.RawMessage
+// liveRows has the rows of the live tables that a query needs, as JSON by table name.
+type liveRows map[string]json.RawMessage
 
-// liveFor returns the rows of the live tables that the query may read. The result is empty if it names none.
-func (v *View) liveFor(s *statement, scope *Scope) (live, error) {
+// liveRowsFor returns the rows of the live tables that the query may read. The result is empty if it names none.
+func (v *View) liveRowsFor(s *statement, scope *Scope) (liveRows, error) {
 	text := strings.ToLower(s.text)
 	all := s.wantsComments() || slices.Contains([]string{"show", "describe", "desc"}, s.first)
-	names := func(tables ...*sqlTable) bool {
+	mentions := func(tables ...*sqlTable) bool {
 		return all || slices.ContainsFunc(tables, func(t *sqlTable) bool { return strings.Contains(text, t.name) })
 	}
-	rows := live{}
+	rows := liveRows{}
 	var err error
-	tell := func(t *sqlTable, of any) {
-		text, failed := json.Marshal(of)
-		rows[t.name], err = text, errors.Join(err, failed)
+	addTable := func(t *sqlTable, value any) {
+		text, marshalErr := json.Marshal(value)
+		rows[t.name], err = text, errors.Join(err, marshalErr)
 	}
 	records := func() loop.Records { return loop.Records{} }
 	if scope != nil {
@@ -100,21 +100,21 @@ func (v *View) liveFor(s *statement, scope *Scope) (live, error) {
 	} else if v.o.Records != nil {
 		records = v.o.Records.Records
 	}
-	tellRecords(records, names, tell)
+	addRecordTables(records, mentions, addTable)
 	holds, readings, promises := []loop.Hold{}, []loop.Reading{}, []loop.Promise{}
-	if names(&holdsTable, &doubtfulView) {
+	if mentions(&holdsTable, &doubtfulView) {
 		if v.o.Machines != nil {
 			holds = append(holds, v.o.Machines.Holds()...)
 		}
-		tell(&holdsTable, holds)
+		addTable(&holdsTable, holds)
 	}
-	if names(&gpusTable, &cardsView) {
+	if mentions(&gpusTable, &cardsView) {
 		if v.o.Machines != nil {
 			readings = append(readings, v.o.Machines.Readings()...)
 		}
-		tell(&gpusTable, readings)
+		addTable(&gpusTable, readings)
 	}
-	if names(&promisesTable) {
+	if mentions(&promisesTable) {
 		if v.o.Machines != nil {
 			promises = append(promises, v.o.Machines.Promises()...)
 		}
@@ -124,7 +124,7 @@ func (v *View) liveFor(s *statement, scope *Scope) (live, error) {
 				return !slices.ContainsFunc(visible, func(c loop.CampaignRecord) bool { return c.Campaign == p.Campaign })
 			})
 		}
-		tell(&promisesTable, promises)
+		addTable(&promisesTable, promises)
 	}
 	return rows, err
 }
@@ -134,9 +134,9 @@ type execer interface {
 	ExecContext(ctx context.Context, text string, args ...any) (sql.Result, error)
 }
 
-// createTables creates the live tables and views as temporary objects of the connection on. It reads the list of
+// createTables creates the live tables and views as temporary objects of the connection target. It reads the list of
 // schemas through conn.
-func (l live) createTables(ctx context.Context, on execer, conn *sql.Conn, comments bool) error {
+func (l liveRows) createTables(ctx context.Context, target execer, conn *sql.Conn, comments bool) error {
 	if len(l) == 0 {
 		return nil
 	}
@@ -147,25 +147,25 @@ func (l live) createTables(ctx context.Context, on execer, conn *sql.Conn, comme
 	for _, t := range liveTables {
 		temporary := *t
 		temporary.name, temporary.temporary = "temp.main."+t.name, true
-		rows, told := l[t.name]
+		rows, hasRows := l[t.name]
 		view, isView := liveViews[t]
 		switch {
-		case told:
-			if _, err := on.ExecContext(ctx, temporary.create()); err != nil {
+		case hasRows:
+			if _, err := target.ExecContext(ctx, temporary.createSQL()); err != nil {
 				return err
 			}
-			if _, err := on.ExecContext(ctx, temporary.fill(), string(rows)); err != nil {
+			if _, err := target.ExecContext(ctx, temporary.insertSQL(), string(rows)); err != nil {
 				return err
 			}
-		case isView && l[view.of.name] != nil:
-			if _, err := on.ExecContext(ctx, "CREATE TEMP VIEW "+temporary.name+" AS "+view.query(schemas)); err != nil {
+		case isView && l[view.table.name] != nil:
+			if _, err := target.ExecContext(ctx, "CREATE TEMP VIEW "+temporary.name+" AS "+view.query(schemas)); err != nil {
 				return err
 			}
 		default:
 			continue
 		}
 		if comments {
-			if err := temporary.commentOn(ctx, on); err != nil {
+			if err := temporary.commentOn(ctx, target); err != nil {
 				return err
 			}
 		}
@@ -189,8 +189,8 @@ func schemasOf(ctx context.Context, conn *sql.Conn) (schemas []string, err error
 	return schemas, rows.Err()
 }
 
-// fill returns the statement that inserts rows from one JSON parameter.
-func (t *sqlTable) fill() string {
+// insertSQL returns the statement that inserts rows from one JSON parameter.
+func (t *sqlTable) insertSQL() string {
 	parts, values := make([]string, len(t.columns)), make([]string, len(t.columns))
 	for i, c := range t.columns {
 		part := c.part
@@ -206,10 +206,10 @@ func (t *sqlTable) fill() string {
 		" FROM (SELECT unnest(from_json(?, " + literal("[{"+strings.Join(parts, ", ")+"}]") + "), recursive := true)) p"
 }
 
-// doubtful returns the query for the samples, in all spaces, that workers made shortly before they were held.
-func doubtful(schemas []string) string {
+// doubtfulQuery returns the query for the samples, in all spaces, that workers made shortly before they were held.
+func doubtfulQuery(schemas []string) string {
 	return `SELECT s.worker, s.generator, s.space, s.campaign, s.round, s.split, s.digest, s.committed_at, h.held_at, h.reason
-FROM temp.main.holds h JOIN ` + ofSpaces(schemas,
+FROM temp.main.holds h JOIN ` + unionOverSpaces(schemas,
 		"NULL::VARCHAR AS space, NULL::VARCHAR AS worker, NULL::VARCHAR AS generator, NULL::VARCHAR AS campaign, NULL::INTEGER AS round, NULL::VARCHAR AS split, NULL::VARCHAR AS digest, NULL::TIMESTAMPTZ AS committed_at",
 		"SCHEMA, worker, generator, campaign, round, split, digest, committed_at", &samplesTable) + ` s
 ON s.worker = h.worker AND starts_with(s.generator, h.generator || '@') AND s.committed_at > h.clean_at AND s.committed_at <= h.held_at`

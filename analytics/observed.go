@@ -45,43 +45,43 @@ var thingsView = sqlTable{name: "_things", view: true, comment: "Internal: the o
 	{name: "_things", comment: "Internal: that number times the weight."},
 }}
 
-// things returns the statement that creates the view _things.
-func (l *layout) things() string {
-	own := func(name string) string { return ident(l.named(name)) }
+// thingsDDL returns the statement that creates the view _things.
+func (l *layout) thingsDDL() string {
+	builtin := func(name string) string { return ident(l.builtinName(name)) }
 	return fmt.Sprintf(`CREATE VIEW %s AS SELECT *, _counted * %s AS _things FROM (
 	SELECT *, (CASE WHEN "group" IS NULL THEN %[3]s ELSE %[3]s / sum(%[3]s) OVER (PARTITION BY _source, "group") END)::DOUBLE AS _counted FROM %[4]s WHERE %[3]s > 0
-)`, l.table(thingsView.name), own("weight"), own("count"), l.table(string(loop.ObservationParts)))
+)`, l.table(thingsView.name), builtin("weight"), builtin("count"), l.table(string(loop.ObservationParts)))
 }
 
-// eachFactor returns the UNION ALL of one query per factor of the current version.
-func (l *layout) eachFactor(query func(f *loop.Factor, level string) string) string {
+// unionOverFactors returns the UNION ALL of one query per factor of the current version.
+func (l *layout) unionOverFactors(query func(f *loop.Factor, level string) string) string {
 	var all []string
 	for i := range l.current.Factors {
 		f := &l.current.Factors[i]
-		all = append(all, query(f, l.level(f)+"::VARCHAR"))
+		all = append(all, query(f, l.levelSQL(f)+"::VARCHAR"))
 	}
 	return strings.Join(all, "\nUNION ALL ")
 }
 
-// observed returns the statement that creates the view observed.
-func (l *layout) observed() string {
-	own := func(name string) string { return ident(l.named(name)) }
-	return "CREATE VIEW " + l.table(observedView.name) + " AS " + l.eachFactor(func(f *loop.Factor, level string) string {
-		seen := fmt.Sprintf(`(SELECT coalesce(%s, json_extract_string(%s, %s)) AS value, _source AS source, "group" AS g, %s AS since, %s AS until, %s AS w, %s AS n FROM %s) WHERE value IS NOT NULL AND n > 0`,
-			level, own("new_values"), literal(`$."`+f.Name+`"`), own("observed_from"), own("observed_until"), own("weight"), own("count"), l.table(string(loop.ObservationParts)))
+// observedDDL returns the statement that creates the view observed.
+func (l *layout) observedDDL() string {
+	builtin := func(name string) string { return ident(l.builtinName(name)) }
+	return "CREATE VIEW " + l.table(observedView.name) + " AS " + l.unionOverFactors(func(f *loop.Factor, level string) string {
+		from := fmt.Sprintf(`(SELECT coalesce(%s, json_extract_string(%s, %s)) AS value, _source AS source, "group" AS g, %s AS since, %s AS until, %s AS w, %s AS n FROM %s) WHERE value IS NOT NULL AND n > 0`,
+			level, builtin("new_values"), literal(`$."`+f.Name+`"`), builtin("observed_from"), builtin("observed_until"), builtin("weight"), builtin("count"), l.table(string(loop.ObservationParts)))
 		return fmt.Sprintf(`SELECT %s AS factor, value, source, since AS observed_from, until AS observed_until, sum(n * w)::DOUBLE AS things, sum(n)::DOUBLE AS counted FROM (
 	SELECT value, source, since, until, w, n FROM %[2]s AND g IS NULL
 	UNION ALL SELECT value, source, since, until, w, n / sum(n) OVER (PARTITION BY source, g) FROM (
 		SELECT value, source, g, min(since) AS since, max(until) AS until, max(w) AS w, sum(n) AS n FROM %[2]s AND g IS NOT NULL GROUP BY value, source, g
 	)
-) GROUP BY ALL`, literal(f.Name), seen)
+) GROUP BY ALL`, literal(f.Name), from)
 	})
 }
 
-// drift returns the statement that creates the view drift.
-func (l *layout) drift() string {
+// driftDDL returns the statement that creates the view drift.
+func (l *layout) driftDDL() string {
 	count := func(table, where string) string {
-		return l.eachFactor(func(f *loop.Factor, level string) string {
+		return l.unionOverFactors(func(f *loop.Factor, level string) string {
 			return fmt.Sprintf("SELECT %s AS factor, %s AS level, count(*) AS n FROM %s WHERE %s GROUP BY ALL", literal(f.Name), level, l.table(table), where)
 		})
 	}
@@ -95,15 +95,15 @@ SELECT factor, level, round(t.n / sum(t.n) OVER f, 6) AS target, round(coalesce(
 	round(coalesce(r.n, 0) / sum(r.n) OVER f, 6) AS requested, round(coalesce(m.n, 0) / sum(m.n) OVER f, 6) AS made, round(coalesce(e.n, 0) / sum(e.n) OVER f, 6) AS evaluated, coalesce(o.n, 0) AS things
 FROM t FULL JOIN o USING (factor, level) FULL JOIN r USING (factor, level) FULL JOIN m USING (factor, level) FULL JOIN e USING (factor, level)
 WINDOW f AS (PARTITION BY factor) ORDER BY min(position) OVER f, position NULLS LAST, things DESC, level`,
-		l.table(driftView.name), literal(l.space), l.table(observedView.name), loop.AbsentName, count("samples", "split = 'train'"), count("outcomes", "true"), l.asked())
+		l.table(driftView.name), literal(l.space), l.table(observedView.name), loop.AbsentName, count("samples", "split = 'train'"), count("outcomes", "true"), l.requestedQuery())
 }
 
-// asked returns a query for the samples that rounds requested, using the current names of factors and levels.
-func (l *layout) asked() string {
+// requestedQuery returns a query for the samples that rounds requested, using the current names of factors and levels.
+func (l *layout) requestedQuery() string {
 	var all []string
 	for i := range l.current.Factors {
 		f := &l.current.Factors[i]
-		level, renamed := "level", l.renamed(f)
+		level, renamed := "level", l.levelRenames(f)
 		if len(renamed) > 0 {
 			level = "CASE level"
 			for _, old := range slices.Sorted(maps.Keys(renamed)) {
@@ -112,14 +112,14 @@ func (l *layout) asked() string {
 			level += " ELSE level END"
 		}
 		all = append(all, fmt.Sprintf("SELECT %s AS factor, %s AS level, samples AS n FROM main.requested WHERE space = %s AND factor IN (%s)",
-			literal(f.Name), level, literal(l.space), literals(append([]string{f.Name}, l.holder(f.Name).was...))))
+			literal(f.Name), level, literal(l.space), literals(append([]string{f.Name}, l.storageColumn(f.Name).formerNames...))))
 	}
 	return strings.Join(all, "\nUNION ALL ")
 }
 
-// targets stores the target shares of a version. It stores nothing if constraints couple too many
+// insertTargets stores the target shares of a version. It stores nothing if constraints couple too many
 // factors to compute them.
-func (b *batch) targets(ctx context.Context, s *loop.Space) error {
+func (b *batch) insertTargets(ctx context.Context, s *loop.Space) error {
 	shares, err := s.TargetShares()
 	if err != nil {
 		return nil //nolint:nilerr // the view drift has no target then
@@ -133,9 +133,9 @@ func (b *batch) targets(ctx context.Context, s *loop.Space) error {
 	return b.exec(ctx, "INSERT INTO targets VALUES "+strings.Join(rows, ", "))
 }
 
-// requested stores how many samples of each level a round requests. It stores nothing if constraints couple too many
+// insertRequested stores how many samples of each level a round requests. It stores nothing if constraints couple too many
 // factors to compute that.
-func (b *batch) requested(ctx context.Context, r *loop.Round, s *loop.Space) error {
+func (b *batch) insertRequested(ctx context.Context, r *loop.Round, s *loop.Space) error {
 	levels := s.EachLevel()
 	sampler, err := loop.NewSampler(s, r)
 	if err != nil {

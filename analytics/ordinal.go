@@ -11,36 +11,42 @@ import (
 	"hone/internal/duck"
 )
 
-// DuckDB sorts an ENUM in the order of its levels, but compares it with a string as text, so
-// light < 'day' would be alphabetical. Queries are therefore rewritten to cast such a string to
-// the type of the other operand, which changes nothing for operands of any other type.
+// This file makes order comparisons of levels follow the order of the space. DuckDB sorts an ENUM in the order of its
+// levels, but compares it with a string as text, so light < 'day' would be alphabetical. Such a query is rewritten to
+//
+//	light < cast_to_type('day', light)
+//
+// The cast changes nothing for operands of any other type. There is no SQL parser: tokenize splits the query,
+// stringComparisons finds each string literal that is compared with an operand, and rewriteLevelComparisons adds the casts.
 
 // sqlToken is a non-blank token and its byte range in the query.
 type sqlToken struct {
-	text     string
-	from, to int
+	text       string
+	start, end int
 }
 
 type sqlTokens []sqlToken
 
-func tokensOf(query string) (all sqlTokens) {
+// tokenize splits a query into tokens, without blanks. It joins adjacent operator characters, as in <=, and the pieces
+// of a string or name that contains a doubled quote.
+func tokenize(query string) (tokens sqlTokens) {
 	for i := 0; i < len(query); {
 		n, blank := duck.Token(query[i:])
-		last := len(all) - 1
+		last := len(tokens) - 1
 		switch c := query[i]; {
 		case blank:
-		case last >= 0 && all[last].to == i && (c == '\'' || c == '"') && all[last].text[0] == c, // a doubled quote
-			last >= 0 && all[last].to == i && strings.IndexByte(operatorSigns, c) >= 0 && strings.IndexByte(operatorSigns, all[last].text[0]) >= 0:
-			all[last].text, all[last].to = query[all[last].from:i+n], i+n
+		case last >= 0 && tokens[last].end == i && (c == '\'' || c == '"') && tokens[last].text[0] == c, // a doubled quote
+			last >= 0 && tokens[last].end == i && strings.IndexByte(operatorChars, c) >= 0 && strings.IndexByte(operatorChars, tokens[last].text[0]) >= 0:
+			tokens[last].text, tokens[last].end = query[tokens[last].start:i+n], i+n
 		default:
-			all = append(all, sqlToken{query[i : i+n], i, i + n})
+			tokens = append(tokens, sqlToken{query[i : i+n], i, i + n})
 		}
 		i += n
 	}
-	return all
+	return tokens
 }
 
-const operatorSigns = "<>=!:|-+*/~@^%&"
+const operatorChars = "<>=!:|-+*/~@^%&"
 
 // at returns token i in lower case, or "" if i is out of range.
 func (t sqlTokens) at(i int) string {
@@ -50,32 +56,36 @@ func (t sqlTokens) at(i int) string {
 	return strings.ToLower(t[i].text)
 }
 
+// isName reports whether token i is a quoted or bare identifier. Keywords count as identifiers.
 func (t sqlTokens) isName(i int) bool {
 	text := t.at(i)
 	return text != "" && (text[0] == '"' || duck.IsBareName(text))
 }
 
-// binds reports whether a token is an operator that makes its neighbour part of a larger operand.
-func (t sqlTokens) binds(i int) bool {
+// extendsOperand reports whether token i is an operator that makes the adjacent token part of a larger expression.
+func (t sqlTokens) extendsOperand(i int) bool {
 	text := t.at(i)
-	return text == "[" || text == "collate" || text != "" && strings.IndexByte(operatorSigns, text[0]) >= 0
+	return text == "[" || text == "collate" || text != "" && strings.IndexByte(operatorChars, text[0]) >= 0
 }
 
 func (t sqlTokens) isString(i int) bool { return strings.HasPrefix(t.at(i), "'") }
 
-// operand finds the far end of the column, function call or parenthesis that has a token as its
-// near end. step is -1 for a left operand and 1 for a right one. It returns -1 for anything else.
-func (t sqlTokens) operand(near, step int) int {
-	far := near
-	for t.isName(far) && t.at(far+step) == "." && t.isName(far+2*step) {
-		far += 2 * step
+// operandEnd scans an operand outwards from the token adjacent to its comparison operator, and returns the index of the
+// token at its other end. step is -1 for a left operand and 1 for a right one. It returns -1 unless the whole operand
+// is a column, a function call or a parenthesised expression.
+func (t sqlTokens) operandEnd(adjacent, step int) int {
+	end := adjacent
+	// Skip the parts of a qualified name, such as s.light.
+	for t.isName(end) && t.at(end+step) == "." && t.isName(end+2*step) {
+		end += 2 * step
 	}
-	if step > 0 && t.isName(far) && t.at(far+1) == "(" {
-		far++
+	if step > 0 && t.isName(end) && t.at(end+1) == "(" {
+		end++
 	}
-	if opening := map[int]string{1: "(", -1: ")"}[step]; t.at(far) == opening {
+	// At a parenthesis, find the matching one. To the left, a function's name may precede it.
+	if opening := map[int]string{1: "(", -1: ")"}[step]; t.at(end) == opening {
 		for depth := 1; depth > 0; {
-			switch far += step; t.at(far) {
+			switch end += step; t.at(end) {
 			case "":
 				return -1
 			case opening:
@@ -84,80 +94,84 @@ func (t sqlTokens) operand(near, step int) int {
 				depth--
 			}
 		}
-		if step < 0 && slices.Contains([]string{"over", "filter", "in"}, t.at(far-1)) {
+		if step < 0 && slices.Contains([]string{"over", "filter", "in"}, t.at(end-1)) {
 			return -1
 		}
-		if step < 0 && t.isName(far-1) {
-			far--
+		if step < 0 && t.isName(end-1) {
+			end--
 		}
-	} else if !t.isName(far) {
+	} else if !t.isName(end) {
 		return -1
 	}
-	if t.binds(far+step) || t.at(far+step) == "." || step > 0 && slices.Contains([]string{"over", "filter"}, t.at(far+1)) {
+	// Reject an operand that continues beyond this point.
+	if t.extendsOperand(end+step) || t.at(end+step) == "." || step > 0 && slices.Contains([]string{"over", "filter"}, t.at(end+1)) {
 		return -1
 	}
-	return far
+	return end
 }
 
-// textComparison is a string that is compared by order with the tokens first to last.
-type textComparison struct{ text, first, last int }
+// stringComparison is an order comparison of a string literal with an operand. Its fields are token indices.
+type stringComparison struct{ literal, operandFirst, operandLast int }
 
-func (t sqlTokens) comparisons() (found []textComparison) {
-	left := func(text, near int) {
-		if far := t.operand(near, -1); far >= 0 && t.isString(text) && !t.binds(text+1) {
-			found = append(found, textComparison{text, far, near})
+// stringComparisons finds the forms x < 'a', 'a' < x and x [NOT] BETWEEN 'a' AND 'b', with any order operator. It skips
+// a string that is part of a larger expression.
+func (t sqlTokens) stringComparisons() (found []stringComparison) {
+	// addLeftOperand records a comparison whose operand ends at the token adjacent, left of the operator.
+	addLeftOperand := func(literalAt, adjacent int) {
+		if end := t.operandEnd(adjacent, -1); end >= 0 && t.isString(literalAt) && !t.extendsOperand(literalAt+1) {
+			found = append(found, stringComparison{literalAt, end, adjacent})
 		}
 	}
 	for i := range t {
 		switch t.at(i) {
 		case "<", "<=", ">", ">=":
-			left(i+1, i-1)
-			if far := t.operand(i+1, 1); far >= 0 && t.isString(i-1) && !t.binds(i-2) && !t.isName(i-2) {
-				found = append(found, textComparison{i - 1, i + 1, far})
+			addLeftOperand(i+1, i-1)
+			if end := t.operandEnd(i+1, 1); end >= 0 && t.isString(i-1) && !t.extendsOperand(i-2) && !t.isName(i-2) {
+				found = append(found, stringComparison{i - 1, i + 1, end})
 			}
 		case "between":
-			near := i - 1
-			if t.at(near) == "not" {
-				near--
+			adjacent := i - 1
+			if t.at(adjacent) == "not" {
+				adjacent--
 			}
-			if left(i+1, near); t.at(i+2) == "and" {
-				left(i+3, near)
+			if addLeftOperand(i+1, adjacent); t.at(i+2) == "and" {
+				addLeftOperand(i+3, adjacent)
 			}
 		}
 	}
 	return found
 }
 
-// inLevelOrder rewrites a query so that <, <=, >, >= and BETWEEN compare levels in the order of
-// the space. It touches a comparison only if it names an ENUM column or one of its levels.
-func inLevelOrder(ctx context.Context, conn *sql.Conn, query string) (string, error) {
-	t := tokensOf(query)
-	found := t.comparisons()
+// rewriteLevelComparisons rewrites a query so that <, <=, >, >= and BETWEEN compare levels in the order of the space.
+// It changes a comparison only if the operand is an ENUM column, or the string is a level of one.
+func rewriteLevelComparisons(ctx context.Context, conn *sql.Conn, query string) (string, error) {
+	t := tokenize(query)
+	found := t.stringComparisons()
 	if len(found) == 0 {
 		return query, nil
 	}
-	var columns, types string
+	var enumColumns, enumTypes string
 	err := conn.QueryRowContext(ctx, `SELECT coalesce(lower(string_agg(DISTINCT '"' || column_name || '"')), ''), coalesce(string_agg(DISTINCT data_type), '')
-		FROM duckdb_columns() WHERE database_name = current_database() AND starts_with(data_type, 'ENUM')`).Scan(&columns, &types)
+		FROM duckdb_columns() WHERE database_name = current_database() AND starts_with(data_type, 'ENUM')`).Scan(&enumColumns, &enumTypes)
 	if err != nil {
 		return "", err
 	}
 	var out strings.Builder
-	done := 0
+	copied := 0
 	for _, c := range found {
-		text := t[c.text]
-		level := strings.Contains(types, text.text)
-		named := t.isName(c.last) && strings.Contains(columns, `"`+strings.Trim(t.at(c.last), `"`)+`"`)
-		if (level || named) && text.from >= done {
-			out.WriteString(query[done:text.from] + "cast_to_type(" + text.text + ", " + query[t[c.first].from:t[c.last].to] + ")")
-			done = text.to
+		token := t[c.literal]
+		isLevel := strings.Contains(enumTypes, token.text)
+		isEnumColumn := t.isName(c.operandLast) && strings.Contains(enumColumns, `"`+strings.Trim(t.at(c.operandLast), `"`)+`"`)
+		if (isLevel || isEnumColumn) && token.start >= copied {
+			out.WriteString(query[copied:token.start] + "cast_to_type(" + token.text + ", " + query[t[c.operandFirst].start:t[c.operandLast].end] + ")")
+			copied = token.end
 		}
 	}
-	return out.String() + query[done:], nil
+	return out.String() + query[copied:], nil
 }
 
-// explainLevel adds the cause to DuckDB's error for a string that is no value of an ENUM.
-func explainLevel(message string) string {
+// explainLevelError replaces DuckDB's message about a string that is not a value of the ENUM that it was cast to.
+func explainLevelError(message string) string {
 	rest, ok := strings.CutPrefix(message, "Conversion Error: Could not convert string ")
 	if text, _, found := strings.Cut(rest, " to UINT"); ok && found && strings.Contains(message, "cast_to_type") {
 		return text + " is not a level of the factor that it is compared with; levels compare in the order of the space, and FACTOR::VARCHAR compares as text"

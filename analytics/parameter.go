@@ -17,18 +17,18 @@ import (
 // bind binds the statement's parameters from an Arrow stream of one row, with one column per parameter, in order.
 func (q *prepared) bind(stream []byte) error {
 	wanted := int(bindings.NParams(q.statement))
-	refuse := func(format string, args ...any) error {
+	invalid := func(format string, args ...any) error {
 		return &loop.Error{Field: "parameters", Problem: fmt.Sprintf(format, args...), Remedy: "send one row, with a value for each ? of the query"}
 	}
 	if len(stream) == 0 {
 		if wanted > 0 {
-			return refuse("the query has %d, and none was sent", wanted)
+			return invalid("the query has %d, and none was sent", wanted)
 		}
 		return nil
 	}
 	reader, err := ipc.NewReader(bytes.NewReader(stream))
 	if err != nil {
-		return refuse("not an Arrow stream: %v", err)
+		return invalid("not an Arrow stream: %v", err)
 	}
 	defer reader.Release()
 	bound := false
@@ -38,32 +38,32 @@ func (q *prepared) bind(stream []byte) error {
 		case row.NumRows() == 0:
 			continue
 		case bound || row.NumRows() > 1:
-			return refuse("the stream has more than one row")
+			return invalid("the stream has more than one row")
 		case int(row.NumCols()) != wanted:
-			return refuse("the query has %d, and %d were sent", wanted, row.NumCols())
+			return invalid("the query has %d, and %d were sent", wanted, row.NumCols())
 		}
 		bound = true
 		for i, column := range row.Columns() {
-			if q.set(bindings.IdxT(i+1), column, 0) == bindings.StateError {
-				return refuse("parameter %d has the unsupported type %s", i+1, column.DataType())
+			if q.bindValue(bindings.IdxT(i+1), column, 0) == bindings.StateError {
+				return invalid("parameter %d has the unsupported type %s", i+1, column.DataType())
 			}
 		}
 	}
 	if !bound && wanted > 0 && reader.Err() == nil {
-		return refuse("the query has %d, and none was sent", wanted)
+		return invalid("the query has %d, and none was sent", wanted)
 	}
 	if err := reader.Err(); err != nil {
-		return refuse("not an Arrow stream: %v", err)
+		return invalid("not an Arrow stream: %v", err)
 	}
 	return nil
 }
 
-// set binds one value. It returns StateError for an unsupported type.
-func (q *prepared) set(i bindings.IdxT, column arrow.Array, row int) bindings.State {
+// bindValue binds one value. It returns StateError for an unsupported type.
+func (q *prepared) bindValue(i bindings.IdxT, column arrow.Array, row int) bindings.State {
 	if _, untyped := column.(*array.Null); untyped || column.IsNull(row) { // IsNull is false for an array of type Null
 		return bindings.BindNull(q.statement, i)
 	}
-	text := func(s string) bindings.State {
+	bindText := func(s string) bindings.State {
 		return bindings.BindVarcharLength(q.statement, i, s, bindings.IdxT(len(s)))
 	}
 	switch c := column.(type) {
@@ -90,11 +90,11 @@ func (q *prepared) set(i bindings.IdxT, column arrow.Array, row int) bindings.St
 	case *array.Float64:
 		return bindings.BindDouble(q.statement, i, c.Value(row))
 	case *array.String:
-		return text(c.Value(row))
+		return bindText(c.Value(row))
 	case *array.LargeString:
-		return text(c.Value(row))
+		return bindText(c.Value(row))
 	case *array.StringView:
-		return text(c.Value(row))
+		return bindText(c.Value(row))
 	case *array.Binary:
 		return bindings.BindBlob(q.statement, i, c.Value(row))
 	case *array.Date32:
@@ -102,17 +102,17 @@ func (q *prepared) set(i bindings.IdxT, column arrow.Array, row int) bindings.St
 	case *array.Time64:
 		return bindings.BindTime(q.statement, i, bindings.NewTime(c.Value(row).ToTime(c.DataType().(*arrow.Time64Type).Unit).UnixMicro()))
 	case *array.Timestamp:
-		of := c.DataType().(*arrow.TimestampType)
-		at := bindings.NewTimestamp(c.Value(row).ToTime(of.Unit).UnixMicro())
-		if of.TimeZone == "" {
+		dataType := c.DataType().(*arrow.TimestampType)
+		at := bindings.NewTimestamp(c.Value(row).ToTime(dataType.Unit).UnixMicro())
+		if dataType.TimeZone == "" {
 			return bindings.BindTimestamp(q.statement, i, at)
 		}
 		return bindings.BindTimestampTZ(q.statement, i, at)
 	case *array.Decimal128:
-		of, v := c.DataType().(*arrow.Decimal128Type), c.Value(row)
-		return bindings.BindDecimal(q.statement, i, bindings.NewDecimal(uint8(of.Precision), uint8(of.Scale), bindings.NewHugeInt(v.LowBits(), v.HighBits())))
+		dataType, v := c.DataType().(*arrow.Decimal128Type), c.Value(row)
+		return bindings.BindDecimal(q.statement, i, bindings.NewDecimal(uint8(dataType.Precision), uint8(dataType.Scale), bindings.NewHugeInt(v.LowBits(), v.HighBits())))
 	case *array.Dictionary:
-		return q.set(i, c.Dictionary(), c.GetValueIndex(row))
+		return q.bindValue(i, c.Dictionary(), c.GetValueIndex(row))
 	}
 	return bindings.StateError
 }

@@ -17,9 +17,12 @@ import (
 	"hone/loop"
 )
 
-// incoming is a part whose rows await insertion. first is the earliest sequence at which any of its rows was added.
+// This file loads parts (Parquet files of the lake) into the view's tables. batch.addPart fetches and checks each part,
+// and batch.flush inserts all pending parts, with one statement per group of parts that have the same columns.
+
+// pendingPart is a part whose rows await insertion. first is the earliest sequence at which any of its rows was added.
 // columns maps each lower-case column name to its Parquet physical type.
-type incoming struct {
+type pendingPart struct {
 	change  *loop.Change
 	part    *loop.Part
 	first   uint64
@@ -30,11 +33,11 @@ type incoming struct {
 // errPart means that a part's file does not have the rows or columns that the catalogue records.
 var errPart = errors.New("the part does not match its reference")
 
-// part fetches a part and checks it against the catalogue; flush inserts its rows.
-func (b *batch) part(ctx context.Context, c *loop.Change, part *loop.Part, first uint64) error {
+// addPart fetches a part and checks it against the catalogue; flush inserts its rows.
+func (b *batch) addPart(ctx context.Context, c *loop.Change, part *loop.Part, first uint64) error {
 	if fault.Planted("skip the void bitmap") {
-		whole := *part
-		whole.Void, part = nil, &whole
+		unvoided := *part
+		unvoided.Void, part = nil, &unvoided
 	}
 	if _, err := b.layout(part.Space); err != nil {
 		return err
@@ -46,21 +49,21 @@ func (b *batch) part(ctx context.Context, c *loop.Change, part *loop.Part, first
 	if err != nil {
 		return fmt.Errorf("part %s: %w", part.Object.Key, err)
 	}
-	b.done = append(b.done, done)
-	columns, rows, err := footer(path)
+	b.releases = append(b.releases, done)
+	columns, rows, err := readFooter(path)
 	if err != nil {
 		return fmt.Errorf("part %s: %w", part.Object.Key, err)
 	}
 	if rows != part.Object.Rows {
 		return fmt.Errorf("part %s: %d rows, expected %d: %w", part.Object.Key, rows, part.Object.Rows, errPart)
 	}
-	b.incoming = append(b.incoming, incoming{change: c, part: part, first: first, path: path, columns: columns})
+	b.pending = append(b.pending, pendingPart{change: c, part: part, first: first, path: path, columns: columns})
 	return nil
 }
 
-// footer reads the footer of a Parquet file, and returns its columns (as in incoming) and row count. DuckDB could read
-// it too, but more slowly, and its error does not distinguish a missing file from a damaged one.
-func footer(path string) (columns map[string]string, rows int64, err error) {
+// readFooter reads the footer of a Parquet file, and returns its columns (as in pendingPart) and row count. DuckDB could
+// read it too, but more slowly, and its error does not distinguish a missing file from a damaged one.
+func readFooter(path string) (columns map[string]string, rows int64, err error) {
 	// The library panics on an unknown logical type, which corruption can cause.
 	defer func() {
 		if p := recover(); p != nil {
@@ -83,12 +86,12 @@ func footer(path string) (columns map[string]string, rows int64, err error) {
 
 // insertGroup is a list of parts that one statement inserts. They have the same table and the same columns.
 type insertGroup struct {
-	parts []incoming
+	parts []pendingPart
 	rows  int64
 }
 
-// takes reports whether a part can be inserted together with the others.
-func (s *insertGroup) takes(in *incoming) bool {
+// accepts reports whether a part can be inserted together with the others.
+func (s *insertGroup) accepts(in *pendingPart) bool {
 	first := &s.parts[0]
 	return first.part.Kind == in.part.Kind && first.part.Space == in.part.Space && s.rows+in.part.Object.Rows <= maxInsertRows && maps.Equal(first.columns, in.columns)
 }
@@ -103,32 +106,32 @@ const (
 // flush inserts the rows of the fetched parts. A busy cluster adds many small parts, and a statement takes about as
 // long for twenty as for one, so parts are batched.
 func (b *batch) flush(ctx context.Context) error {
-	if len(b.incoming) == 0 {
+	if len(b.pending) == 0 {
 		return nil
 	}
 	var inserts []*insertGroup
-	rows := make([]string, len(b.incoming))
-	for i, in := range b.incoming {
-		n := slices.IndexFunc(inserts, func(s *insertGroup) bool { return s.takes(&in) })
+	rows := make([]string, len(b.pending))
+	for i, in := range b.pending {
+		n := slices.IndexFunc(inserts, func(s *insertGroup) bool { return s.accepts(&in) })
 		if n < 0 {
 			n = len(inserts)
 			inserts = append(inserts, &insertGroup{})
 		}
 		inserts[n].parts = append(inserts[n].parts, in)
 		inserts[n].rows += in.part.Object.Rows
-		rows[i] = registration(in.change, in.part, in.first)
+		rows[i] = partsRow(in.change, in.part, in.first)
 	}
-	first := b.incoming[0].change.Sequence
-	b.incoming = nil
-	filled := map[[2]string]*loop.Part{} // a part of each table
+	first := b.pending[0].change.Sequence
+	b.pending = nil
+	partByTable := map[[2]string]*loop.Part{} // one part for each table that received rows
 	for _, s := range inserts {
 		if err := b.insert(ctx, s); err != nil {
-			return fmt.Errorf("%s: %w", named(s.parts), err)
+			return fmt.Errorf("%s: %w", describeParts(s.parts), err)
 		}
 		part := s.parts[0].part
-		filled[[2]string{part.Space, string(part.Kind)}] = part
+		partByTable[[2]string{part.Space, string(part.Kind)}] = part
 	}
-	for _, part := range filled {
+	for _, part := range partByTable {
 		err := b.tally(ctx, b.spaces[part.Space], part.Kind, 1, "_reference >= ?::UBIGINT", first)
 		if err == nil && part.Kind == loop.OutcomeParts {
 			err = b.recordEvaluations(ctx, b.spaces[part.Space], first)
@@ -141,16 +144,16 @@ func (b *batch) flush(ctx context.Context) error {
 	return b.exec(ctx, "INSERT INTO parts VALUES "+strings.Join(rows, ", "))
 }
 
-// registration returns the row of the table parts for a part that a change added.
-func registration(c *loop.Change, part *loop.Part, first uint64) string {
+// partsRow returns the row of the table parts for a part that a change added.
+func partsRow(c *loop.Change, part *loop.Part, first uint64) string {
 	o := part.Object
 	return fmt.Sprintf("(%d, %s, %s, %s, %s, %d, make_timestamptz(%d::BIGINT), %d)", c.Sequence, literal(string(part.Kind)),
 		literal(part.Space), literal(o.Key), literal(o.Digest.String()), o.Rows, c.At, first)
 }
 
-// named describes parts for an error message. After a failure changes are applied one at a time, so the next error
+// describeParts describes parts for an error message. After a failure changes are applied one at a time, so the next error
 // identifies the faulty part.
-func named(parts []incoming) string {
+func describeParts(parts []pendingPart) string {
 	name := "part " + parts[0].part.Object.Key
 	if n := len(parts) - 1; n > 0 {
 		name += fmt.Sprintf(" or one of the next %d", n)
@@ -160,7 +163,7 @@ func named(parts []incoming) string {
 
 // insert inserts the rows of an insertGroup, except for voided rows.
 func (b *batch) insert(ctx context.Context, s *insertGroup) error {
-	statement, err := s.insertion(b.spaces[s.parts[0].part.Space])
+	statement, err := s.insertSQL(b.spaces[s.parts[0].part.Space])
 	if err != nil {
 		return err
 	}
@@ -192,41 +195,41 @@ func (b *batch) insert(ctx context.Context, s *insertGroup) error {
 	return nil
 }
 
-// insertion returns the INSERT statement for the group, up to and including its FROM clause.
-func (s *insertGroup) insertion(l *layout) (string, error) {
-	kind, has := s.parts[0].part.Kind, s.parts[0].columns
+// insertSQL returns the INSERT statement for the group, up to and including its FROM clause.
+func (s *insertGroup) insertSQL(l *layout) (string, error) {
+	kind, columnTypes := s.parts[0].part.Kind, s.parts[0].columns
 	// Per-part values, as lists indexed by file_index.
 	paths, references, times := make([]string, len(s.parts)), make([]string, len(s.parts)), make([]string, len(s.parts))
 	for i, in := range s.parts {
 		paths[i], references[i], times[i] = in.path, fmt.Sprint(in.change.Sequence), fmt.Sprint(in.change.At)
 	}
-	by := func(values []string, sql string) string {
+	perFile := func(values []string, sql string) string {
 		return fmt.Sprintf("([%s]::%s[])[p.file_index::BIGINT + 1]", strings.Join(values, ", "), sql)
 	}
-	reference := by(references, "UBIGINT")
+	reference := perFile(references, "UBIGINT")
 	// A merged part stores the sequence and time of each row. Other parts take them from their change.
-	own := func(column, otherwise string) string {
-		if has[column] != "" {
+	columnOr := func(column, fallback string) string {
+		if columnTypes[column] != "" {
 			return "p." + column
 		}
-		return otherwise
+		return fallback
 	}
-	var m mapping
+	var m columnMapping
 	for i := range l.columns {
 		// A part written under another version of the space may lack a factor, or store it as another kind.
 		column := &l.columns[i]
-		for _, called := range slices.Concat([]string{column.name}, column.was) {
-			name := strings.ToLower(loop.PartColumn(called))
+		for _, factorName := range slices.Concat([]string{column.name}, column.formerNames) {
+			name := strings.ToLower(loop.PartColumn(factorName))
 			labels := name + levelSuffix
-			if has[labels] != "" {
-				m.add(column.labels(), "p."+ident(labels))
-				if column.valued {
-					m.add(column.values(), "p."+ident(name))
+			if columnTypes[labels] != "" {
+				m.add(column.levelColumn(), "p."+ident(labels))
+				if column.hasValues {
+					m.add(column.valueColumn(), "p."+ident(name))
 				}
 				break
 			}
-			if has[name] == "BYTE_ARRAY" {
-				m.add(column.labels(), "p."+ident(name))
+			if columnTypes[name] == "BYTE_ARRAY" {
+				m.add(column.levelColumn(), "p."+ident(name))
 				break
 			}
 		}
@@ -235,25 +238,25 @@ func (s *insertGroup) insertion(l *layout) (string, error) {
 		for _, metric := range l.metrics {
 			// The name may have belonged to a factor when the part was written.
 			name := strings.ToLower(metric.name)
-			if has[name] == "DOUBLE" && has[name+levelSuffix] == "" {
+			if columnTypes[name] == "DOUBLE" && columnTypes[name+levelSuffix] == "" {
 				m.add(metric.base, "p."+ident(name))
 			}
 		}
 	}
 	for _, c := range partTables[kind].columns {
 		if c.source == changeTime {
-			m.add(l.named(c.name), fmt.Sprintf("make_timestamptz(%s)", own(atColumn, by(times, "BIGINT"))))
+			m.add(l.builtinName(c.name), fmt.Sprintf("make_timestamptz(%s)", columnOr(atColumn, perFile(times, "BIGINT"))))
 			continue
 		}
-		needs := cmp.Or(c.part, c.name)
-		if has[needs] == "" {
+		required := cmp.Or(c.part, c.name)
+		if columnTypes[required] == "" {
 			if c.optional {
 				continue
 			}
-			return "", fmt.Errorf("column %q is missing: %w", needs, errPart)
+			return "", fmt.Errorf("column %q is missing: %w", required, errPart)
 		}
-		m.add(l.named(c.name), cmp.Or(c.source, "p."+ident(c.name)))
+		m.add(l.builtinName(c.name), cmp.Or(c.source, "p."+ident(c.name)))
 	}
 	return fmt.Sprintf("INSERT INTO %s(%s, _reference, _row, %s) SELECT %s, %s, p.file_row_number, %s FROM read_parquet([%s], file_row_number = true) p",
-		l.table(string(kind)), m.columns(), sequenceColumn, m.expressions(), reference, own(sequenceColumn, reference), literals(paths)), nil
+		l.table(string(kind)), m.columns(), sequenceColumn, m.expressions(), reference, columnOr(sequenceColumn, reference), literals(paths)), nil
 }

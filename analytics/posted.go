@@ -24,18 +24,18 @@ func (v *View) Posted(ctx context.Context, line, version string, atLeast uint64)
 	_, err := v.read(ctx, atLeast, func(ctx context.Context, conn *sql.Conn, spaces map[string]*layout) error {
 		posted = loop.Posted{}
 		voids, scoreVoids := map[uint64]*loop.Void{}, map[uint64]*loop.Void{}
-		for _, l := range sorted(spaces) {
+		for _, l := range sortedLayouts(spaces) {
 			if err := l.postedScores(ctx, conn, line, version, &posted, scoreVoids); err != nil {
 				return err
 			}
-			sets, err := l.posted(ctx, conn, line, version)
+			sets, err := l.postedSets(ctx, conn, line, version)
 			if err != nil {
 				return err
 			}
 			for i := range sets {
 				set := &sets[i]
-				if set.Examples = set.distinct; set.several {
-					if err := l.examples(ctx, conn, line, version, set); err != nil {
+				if set.Examples = set.distinct; set.usesOtherKeys {
+					if err := l.countExamples(ctx, conn, line, version, set); err != nil {
 						return err
 					}
 				}
@@ -43,7 +43,7 @@ func (v *View) Posted(ctx context.Context, line, version string, atLeast uint64)
 				if set.Rows == set.distinct {
 					continue
 				}
-				if err := l.repeated(ctx, conn, line, version, set, voids); err != nil {
+				if err := l.voidDuplicates(ctx, conn, line, version, set, voids); err != nil {
 					return err
 				}
 			}
@@ -64,80 +64,81 @@ func byReference(voids map[uint64]*loop.Void) (all []loop.Void) {
 	return all
 }
 
-// ofVersion selects a model version's outcomes, ofSet those of one task and evaluation set.
+// whereVersion selects a model version's outcomes, whereSet those of one task and evaluation set.
 const (
-	ofVersion = "model_line = ? AND model_version = ?"
-	ofSet     = ofVersion + " AND coalesce(_task, '') = ? AND coalesce(eval_set, '') = ?"
+	whereVersion = "model_line = ? AND model_version = ?"
+	whereSet     = whereVersion + " AND coalesce(_task, '') = ? AND coalesce(eval_set, '') = ?"
 )
 
-// postedSet holds the counts of one set. distinct is the number of outcomes after deduplication. several is set if an
-// example may have several outcomes, because rows use key columns other than example.
+// postedSet holds the counts of one set. distinct is the number of outcomes after deduplication. usesOtherKeys is set if
+// rows use key columns other than example, so that an example may have several outcomes.
 type postedSet struct {
 	loop.PostedSet
-	distinct int64
-	several  bool
+	distinct      int64
+	usesOtherKeys bool
 }
 
-func (l *layout) posted(ctx context.Context, conn *sql.Conn, line, version string) (sets []postedSet, err error) {
-	several := "false"
-	for _, column := range l.keys()[1:] {
-		several += " OR " + ident(column) + " IS NOT NULL"
+func (l *layout) postedSets(ctx context.Context, conn *sql.Conn, line, version string) (sets []postedSet, err error) {
+	usesOtherKeys := "false"
+	for _, column := range l.keyColumns()[1:] {
+		usesOtherKeys += " OR " + ident(column) + " IS NOT NULL"
 	}
 	known := "false"
 	for i := range l.columns {
 		c := &l.columns[i]
-		if known += " OR " + ident(c.labels()) + " IS NOT NULL"; c.valued {
-			known += " OR " + ident(c.values()) + " IS NOT NULL"
+		if known += " OR " + ident(c.levelColumn()) + " IS NOT NULL"; c.hasValues {
+			known += " OR " + ident(c.valueColumn()) + " IS NOT NULL"
 		}
 	}
-	err = eachRow(ctx, conn, `SELECT coalesce(_task, ''), coalesce(eval_set, ''), count(*), count(DISTINCT hash(`+l.key(ident)+`)), coalesce(bool_or(example = sample), false),
-		coalesce(bool_or(_source = 'mixture'), false), bool_or(`+several+`), NOT bool_or(`+known+`) FROM `+l.table("outcomes")+` WHERE `+ofVersion+` GROUP BY ALL ORDER BY ALL`, []any{line, version}, func(rows *sql.Rows) error {
+	err = eachRow(ctx, conn, `SELECT coalesce(_task, ''), coalesce(eval_set, ''), count(*), count(DISTINCT hash(`+l.keySQL(ident)+`)), coalesce(bool_or(example = sample), false),
+		coalesce(bool_or(_source = 'mixture'), false), bool_or(`+usesOtherKeys+`), NOT bool_or(`+known+`) FROM `+l.table("outcomes")+` WHERE `+whereVersion+` GROUP BY ALL ORDER BY ALL`, []any{line, version}, func(rows *sql.Rows) error {
 		set := postedSet{PostedSet: loop.PostedSet{Space: l.space}}
-		err := rows.Scan(&set.Task, &set.EvalSet, &set.Rows, &set.distinct, &set.Unnamed, &set.Mixture, &set.several, &set.Factorless)
+		err := rows.Scan(&set.Task, &set.EvalSet, &set.Rows, &set.distinct, &set.Unnamed, &set.Mixture, &set.usesOtherKeys, &set.Factorless)
 		sets = append(sets, set)
 		return err
 	})
 	return sets, err
 }
 
-// examples counts the distinct examples of a set, and the maximum number of outcomes per example.
-func (l *layout) examples(ctx context.Context, conn *sql.Conn, line, version string, set *postedSet) error {
-	return conn.QueryRowContext(ctx, `SELECT count(*), max(n) FROM (SELECT count(DISTINCT hash(`+l.key(ident)+`)) AS n FROM `+l.table("outcomes")+` WHERE `+ofSet+` GROUP BY hash(example))`,
+// countExamples counts the distinct examples of a set, and the maximum number of outcomes per example.
+func (l *layout) countExamples(ctx context.Context, conn *sql.Conn, line, version string, set *postedSet) error {
+	return conn.QueryRowContext(ctx, `SELECT count(*), max(n) FROM (SELECT count(DISTINCT hash(`+l.keySQL(ident)+`)) AS n FROM `+l.table("outcomes")+` WHERE `+whereSet+` GROUP BY hash(example))`,
 		line, version, set.Task, set.EvalSet).Scan(&set.Examples, &set.Objects)
 }
 
-// keys returns the key columns of [loop.OutcomeColumns], example first, by their names in this space.
-func (l *layout) keys() []string {
+// keyColumns returns the key columns of [loop.OutcomeColumns], example first, by their names in this space.
+func (l *layout) keyColumns() []string {
 	var columns []string
 	for i := range loop.OutcomeColumns {
 		if c := &loop.OutcomeColumns[i]; c.Key {
-			columns = append(columns, l.named(c.Name))
+			columns = append(columns, l.builtinName(c.Name))
 		}
 	}
 	return columns
 }
 
-// key returns the SQL list of the columns that identify an outcome within a set. text renders each string column.
-func (l *layout) key(text func(column string) string) string {
+// keySQL returns the SQL list of the columns that identify an outcome within a set. render is applied to each string
+// column.
+func (l *layout) keySQL(render func(column string) string) string {
 	var columns []string
-	for _, column := range l.keys() {
-		columns = append(columns, text(column))
+	for _, column := range l.keyColumns() {
+		columns = append(columns, render(column))
 	}
 	for i := range l.columns {
-		columns = append(columns, ident(l.columns[i].labels()))
+		columns = append(columns, ident(l.columns[i].levelColumn()))
 	}
 	return strings.Join(columns, ", ")
 }
 
-// repeated adds to voids the rows of a set that a later duplicate supersedes. It partitions by MD5 digests, because a
+// voidDuplicates adds to voids the rows of a set that a later duplicate supersedes. It partitions by MD5 digests, because a
 // window over ten million long names would not fit in memory.
-func (l *layout) repeated(ctx context.Context, conn *sql.Conn, line, version string, set *postedSet, voids map[uint64]*loop.Void) error {
-	key := l.key(func(column string) string { return "md5_number(" + ident(column) + ")" })
-	return replaced(ctx, conn, " FROM "+l.table("outcomes")+" WHERE "+ofSet, key, []any{line, version, set.Task, set.EvalSet}, voids)
+func (l *layout) voidDuplicates(ctx context.Context, conn *sql.Conn, line, version string, set *postedSet, voids map[uint64]*loop.Void) error {
+	key := l.keySQL(func(column string) string { return "md5_number(" + ident(column) + ")" })
+	return voidSuperseded(ctx, conn, " FROM "+l.table("outcomes")+" WHERE "+whereSet, key, []any{line, version, set.Task, set.EvalSet}, voids)
 }
 
-// replaced adds to voids the rows of a FROM clause that a later row with the same key supersedes.
-func replaced(ctx context.Context, conn *sql.Conn, from, key string, args []any, voids map[uint64]*loop.Void) error {
+// voidSuperseded adds to voids the rows of a FROM clause that a later row with the same key supersedes.
+func voidSuperseded(ctx context.Context, conn *sql.Conn, from, key string, args []any, voids map[uint64]*loop.Void) error {
 	return duck.ReadArrow(ctx, conn, `SELECT _reference::UBIGINT, _row::UINTEGER`+from+`
 		QUALIFY row_number() OVER (PARTITION BY `+key+` ORDER BY `+sequenceColumn+` DESC, _row DESC) > 1 ORDER BY ALL`,
 		args, func(b arrow.RecordBatch) error {
@@ -164,10 +165,10 @@ func (v *View) Unposted(ctx context.Context, post *loop.PostRows, atLeast uint64
 	p := &post.Post
 	_, err = v.readSpace(ctx, p.Space, atLeast, func(ctx context.Context, conn *sql.Conn, l *layout) error {
 		if post.Kind() == loop.ScoreParts {
-			n, err = l.unscored(ctx, conn, post)
+			n, err = l.countUnscored(ctx, conn, post)
 			return err
 		}
-		var asked, there, same []string
+		var postedColumns, storedColumns, joinColumns []string
 		var args []any
 		for i := range loop.OutcomeColumns {
 			c := &loop.OutcomeColumns[i]
@@ -179,13 +180,13 @@ func (v *View) Unposted(ctx context.Context, post *loop.PostRows, atLeast uint64
 				texts[r] = c.Get(p, &post.Rows[r]).Text
 			}
 			name := ident(c.Name)
-			asked = append(asked, "unnest(?::VARCHAR[]) AS "+name)
-			there = append(there, "coalesce("+ident(l.named(c.Name))+", '') AS "+name)
-			same, args = append(same, name), append(args, texts)
+			postedColumns = append(postedColumns, "unnest(?::VARCHAR[]) AS "+name)
+			storedColumns = append(storedColumns, "coalesce("+ident(l.builtinName(c.Name))+", '') AS "+name)
+			joinColumns, args = append(joinColumns, name), append(args, texts)
 		}
 		args = append(args, p.ModelLine, p.Version, p.Task, p.EvalSet)
-		return conn.QueryRowContext(ctx, `SELECT count(*) FROM (SELECT DISTINCT `+strings.Join(asked, ", ")+`) q
-			ANTI JOIN (SELECT `+strings.Join(there, ", ")+` FROM `+l.table("outcomes")+` WHERE `+ofSet+`) o USING (`+strings.Join(same, ", ")+`)`, args...).Scan(&n)
+		return conn.QueryRowContext(ctx, `SELECT count(*) FROM (SELECT DISTINCT `+strings.Join(postedColumns, ", ")+`) q
+			ANTI JOIN (SELECT `+strings.Join(storedColumns, ", ")+` FROM `+l.table("outcomes")+` WHERE `+whereSet+`) o USING (`+strings.Join(joinColumns, ", ")+`)`, args...).Scan(&n)
 	})
 	if err != nil {
 		return 0, fmt.Errorf("unposted: %w", err)

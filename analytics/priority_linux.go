@@ -47,7 +47,7 @@ func atLowPriority(do func()) {
 		lowerThreadPriority(0, niceness)
 		do()
 	}()
-	if failed := <-done; failed != nil {
-		panic(failed)
+	if panicValue := <-done; panicValue != nil {
+		panic(panicValue)
 	}
 }

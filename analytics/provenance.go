@@ -13,8 +13,8 @@ import (
 	"hone/loop"
 )
 
-// selected returns the FROM and WHERE clauses for a selection's samples, and their arguments.
-func selected(l *layout, s *loop.Selection) (from string, args []any) {
+// selectionSQL returns the FROM and WHERE clauses for a selection's samples, and their arguments.
+func selectionSQL(l *layout, s *loop.Selection) (from string, args []any) {
 	return " FROM " + l.table("samples") + " WHERE campaign = ? AND split = ? AND round BETWEEN ? AND ?", []any{s.Campaign, s.Domain.String(), s.FirstRound, s.LastRound}
 }
 
@@ -22,8 +22,8 @@ func selected(l *layout, s *loop.Selection) (from string, args []any) {
 // all samples share them, as is usual, there is one run, with round 0.
 func (v *View) MadeRuns(ctx context.Context, s loop.Selection) (runs []loop.MadeRun, err error) {
 	_, err = v.readSpace(ctx, s.Space, s.AtLeast, func(ctx context.Context, conn *sql.Conn, l *layout) error {
-		from, args := selected(l, &s)
-		versions := "coalesce(generator, '') AS g, coalesce(" + ident(l.named("gates")) + ", '') AS v"
+		from, args := selectionSQL(l, &s)
+		versions := "coalesce(generator, '') AS g, coalesce(" + ident(l.builtinName("gates")) + ", '') AS v"
 		if runs, err = scanRuns(ctx, conn, fmt.Sprintf("SELECT DISTINCT 0, 0, 0, %d, %s%s LIMIT 2", int64(math.MaxInt64), versions, from), args); err != nil || len(runs) < 2 {
 			return err
 		}
@@ -52,18 +52,18 @@ func scanRuns(ctx context.Context, conn *sql.Conn, query string, args []any) (ru
 // occurs in the other split of the space. It calls begin first, and again if the read is retried.
 func (v *View) Shared(ctx context.Context, s loop.Selection, begin func(), each func(loop.SharedSample)) error {
 	_, err := v.readSpace(ctx, s.Space, s.AtLeast, func(ctx context.Context, conn *sql.Conn, l *layout) error {
-		from, args := selected(l, &s)
+		from, args := selectionSQL(l, &s)
 		begin()
 		return eachRow(ctx, conn, `WITH own AS NOT MATERIALIZED (SELECT round, component, "index", _digest, _content`+from+`),
 other AS NOT MATERIALIZED (SELECT campaign || CASE WHEN example IS NOT NULL THEN '@' || round WHEN split = 'train' THEN '' ELSE '`+loop.EvaluationSet("")+`' END AS name, _digest, _content
 	FROM `+l.table("samples")+` WHERE (split = 'train') <> ?)
 SELECT round, component, "index", name FROM own JOIN (SELECT DISTINCT name, _digest FROM other SEMI JOIN own USING (_digest)) USING (_digest)
 UNION SELECT round, component, "index", name FROM own JOIN (SELECT DISTINCT name, _content FROM other WHERE _content IS NOT NULL) USING (_content)`, append(args, s.Domain == loop.Train), func(rows *sql.Rows) error {
-			var one loop.SharedSample
-			if err := rows.Scan(&one.Place.Round, &one.Place.Component, &one.Place.Index, &one.With); err != nil {
+			var sample loop.SharedSample
+			if err := rows.Scan(&sample.Place.Round, &sample.Place.Component, &sample.Place.Index, &sample.With); err != nil {
 				return err
 			}
-			each(one)
+			each(sample)
 			return nil
 		})
 	})
@@ -95,11 +95,11 @@ func settingsRules(rules loop.SettingsRules, space *loop.Space) ([]byte, error) 
 	return json.Marshal(rows)
 }
 
-// sampleSettings is the SQL equivalent of [loop.SettingsRules.Of], for a sample s of a round r.
-func (l *layout) sampleSettings() string {
+// sampleSettingsSQL is the SQL equivalent of [loop.SettingsRules.Of], for a sample s of a round r.
+func (l *layout) sampleSettingsSQL() string {
 	var applies strings.Builder
 	for _, c := range l.columns {
-		fmt.Fprintf(&applies, " AND (_rule.levels[%[1]s] IS NULL OR list_contains(_rule.levels[%[1]s], s.%[2]s::VARCHAR))", literal(c.name), ident(c.labels()))
+		fmt.Fprintf(&applies, " AND (_rule.levels[%[1]s] IS NULL OR list_contains(_rule.levels[%[1]s], s.%[2]s::VARCHAR))", literal(c.name), ident(c.levelColumn()))
 	}
 	return `CASE WHEN len(r.settings_for) = 0 THEN r.settings ELSE list_reduce(list_prepend(r.settings, list_transform(
 	list_filter(r.settings_for, lambda _rule: (_rule.split IS NULL OR (_rule.split = 'train') = (s.split = 'train'))` + applies.String() + `),

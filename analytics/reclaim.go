@@ -27,19 +27,19 @@ func (a *analyst) reclaim(ctx context.Context, old *replica, f *follower) error 
 	damaged, shared := old.damaged, old.shared
 	a.mu.Unlock()
 	if shared || !damaged {
-		if err := a.free(ctx, old, f.path, shared); err != nil {
+		if err := a.detachQueries(ctx, old, f.path, shared); err != nil {
 			return err
 		}
 	}
 	if damaged {
 		a.v.o.Logger.Warn("rebuilding the view", "file", filepath.Base(f.path), "reason", errDamaged)
-		return f.forget()
+		return f.discardFile()
 	}
 	return nil
 }
 
-// free blocks until no query uses the file at path.
-func (a *analyst) free(ctx context.Context, old *replica, path string, shared bool) error {
+// detachQueries blocks until no query uses the file at path.
+func (a *analyst) detachQueries(ctx context.Context, old *replica, path string, shared bool) error {
 	timeout := time.NewTimer(reclaimAfter)
 	defer timeout.Stop()
 	select {
@@ -73,12 +73,12 @@ func copyFile(ctx context.Context, source, path string, drained <-chan struct{})
 		return err
 	}
 	defer from.Close()
-	next := filepath.Join(filepath.Dir(path), queryDir+filepath.Base(path))
-	to, err := os.OpenFile(next, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
+	tempPath := filepath.Join(filepath.Dir(path), queryDir+filepath.Base(path))
+	to, err := os.OpenFile(tempPath, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = os.Remove(next) }() // unless it was renamed
+	defer func() { _ = os.Remove(tempPath) }() // unless it was renamed
 	for err == nil {
 		select {
 		case <-drained:
@@ -95,7 +95,7 @@ func copyFile(ctx context.Context, source, path string, drained <-chan struct{})
 	if err := errors.Join(to.Sync(), to.Close()); err != nil {
 		return err
 	}
-	return os.Rename(next, path)
+	return os.Rename(tempPath, path)
 }
 
 // discardCopies deletes the copies of all audiences, including those from before a restart. Running queries keep their
@@ -106,8 +106,8 @@ func (v *View) discardCopies(ctx context.Context) error {
 	v.mu.Unlock()
 	for _, a := range analysts {
 		select {
-		case a.turn <- struct{}{}:
-			defer func() { <-a.turn }()
+		case a.refreshLock <- struct{}{}:
+			defer func() { <-a.refreshLock }()
 		case <-ctx.Done():
 			return ctx.Err()
 		}

@@ -115,69 +115,69 @@ var liveTables = append(append([]*sqlTable{}, machineTables...), recordTables...
 
 // liveViews defines the views of live tables. Most join one with the tables of all spaces.
 var liveViews = map[*sqlTable]struct {
-	of    *sqlTable
+	table *sqlTable
 	query func(schemas []string) string
 }{
 	&cardsView:    {&gpusTable, func([]string) string { return "FROM temp.main.gpus" }},
-	&doubtfulView: {&holdsTable, doubtful},
-	&spendingView: {&campaignsTable, spending},
-	&gatesView:    {&campaignsTable, passing},
+	&doubtfulView: {&holdsTable, doubtfulQuery},
+	&spendingView: {&campaignsTable, spendingQuery},
+	&gatesView:    {&campaignsTable, gatesQuery},
 }
 
-// ofSpaces returns the union of the given columns of a table over all spaces. none is a select list of typed NULLs,
-// which keeps the query valid when there is no space.
-func ofSpaces(schemas []string, none, columns string, table *sqlTable) string {
-	all := []string{"SELECT " + none + " WHERE false"}
+// unionOverSpaces returns the union of the given columns of a table over all spaces. nulls is a select list of typed
+// NULLs, which keeps the query valid when there is no space.
+func unionOverSpaces(schemas []string, nulls, columns string, table *sqlTable) string {
+	selects := []string{"SELECT " + nulls + " WHERE false"}
 	for _, schema := range schemas {
-		all = append(all, "SELECT "+strings.ReplaceAll(columns, "SCHEMA", literal(schema))+" FROM "+ident(schema)+"."+table.name)
+		selects = append(selects, "SELECT "+strings.ReplaceAll(columns, "SCHEMA", literal(schema))+" FROM "+ident(schema)+"."+table.name)
 	}
-	return "(" + strings.Join(all, " UNION ALL ") + ")"
+	return "(" + strings.Join(selects, " UNION ALL ") + ")"
 }
 
-func spending(schemas []string) string {
+func spendingQuery(schemas []string) string {
 	return `SELECT s.campaign, any_value(c.owner) AS owner, s.split, coalesce(k.slice, 'everything') AS slice, count(*) AS samples,
 coalesce(any_value(c.seconds) * sum(s.millis) / nullif(any_value(a.millis), 0), 0) AS seconds, any_value(c.spent) * sum(s.millis) / nullif(any_value(a.millis), 0) AS money, any_value(c.currency) AS currency
-FROM ` + ofSpaces(schemas, "NULL::VARCHAR AS campaign, NULL::INTEGER AS round, NULL::VARCHAR AS split, NULL::INTEGER AS component, NULL::DOUBLE AS millis",
+FROM ` + unionOverSpaces(schemas, "NULL::VARCHAR AS campaign, NULL::INTEGER AS round, NULL::VARCHAR AS split, NULL::INTEGER AS component, NULL::DOUBLE AS millis",
 		"campaign, round, split::VARCHAR, component, millis", &samplesTable) + ` s
 JOIN temp.main.campaigns c ON c.campaign = s.campaign
-JOIN (SELECT campaign, sum(millis) AS millis FROM ` + ofSpaces(schemas, "NULL::VARCHAR AS campaign, NULL::DOUBLE AS millis", "campaign, millis", &samplesTable) + ` GROUP BY campaign) a ON a.campaign = s.campaign
+JOIN (SELECT campaign, sum(millis) AS millis FROM ` + unionOverSpaces(schemas, "NULL::VARCHAR AS campaign, NULL::DOUBLE AS millis", "campaign, millis", &samplesTable) + ` GROUP BY campaign) a ON a.campaign = s.campaign
 LEFT JOIN main.components k ON k.campaign = s.campaign AND k.round = s.round AND k.split::VARCHAR = s.split AND k.component = s.component
 GROUP BY s.campaign, s.split, coalesce(k.slice, 'everything')`
 }
 
-func passing(schemas []string) string {
+func gatesQuery(schemas []string) string {
 	return `SELECT coalesce(p.campaign, r.campaign) AS campaign, coalesce(p.generator, r.generator) AS generator, coalesce(p.gate, r.gate) AS gate, coalesce(p.passed, 0) AS passed, coalesce(r.rejected, 0) AS rejected, r.seconds, k.spent * r.seconds / nullif(k.seconds, 0) AS money, k.currency
 FROM (SELECT s.campaign, s.generator, unnest(c.gates) AS gate, s.passed FROM (SELECT campaign, generator, count(*) AS passed FROM ` +
-		ofSpaces(schemas, "NULL::VARCHAR AS campaign, NULL::VARCHAR AS generator", "campaign, generator::VARCHAR", &samplesTable) + ` GROUP BY ALL) s JOIN temp.main.campaigns c ON c.campaign = s.campaign) p
+		unionOverSpaces(schemas, "NULL::VARCHAR AS campaign, NULL::VARCHAR AS generator", "campaign, generator::VARCHAR", &samplesTable) + ` GROUP BY ALL) s JOIN temp.main.campaigns c ON c.campaign = s.campaign) p
 FULL JOIN (SELECT campaign, generator, gate, count(*) AS rejected, round(sum(millis)) / 1000 AS seconds FROM ` +
-		ofSpaces(schemas, "NULL::VARCHAR AS campaign, NULL::VARCHAR AS generator, NULL::VARCHAR AS gate, NULL::DOUBLE AS millis", "campaign, generator::VARCHAR, gate, millis", &verdictsTable) + ` WHERE gate <> '' GROUP BY ALL) r
+		unionOverSpaces(schemas, "NULL::VARCHAR AS campaign, NULL::VARCHAR AS generator, NULL::VARCHAR AS gate, NULL::DOUBLE AS millis", "campaign, generator::VARCHAR, gate, millis", &verdictsTable) + ` WHERE gate <> '' GROUP BY ALL) r
 ON r.campaign = p.campaign AND r.generator = p.generator AND r.gate = p.gate
 LEFT JOIN temp.main.campaigns k ON k.campaign = coalesce(p.campaign, r.campaign)`
 }
 
-// tellRecords calls tell with the rows of each record table that the query needs.
-func tellRecords(records func() loop.Records, names func(...*sqlTable) bool, tell func(*sqlTable, any)) {
-	if !names(recordTables...) {
+// addRecordTables calls addTable with the rows of each record table that the query needs.
+func addRecordTables(records func() loop.Records, mentions func(...*sqlTable) bool, addTable func(*sqlTable, any)) {
+	if !mentions(recordTables...) {
 		return
 	}
 	r := records()
-	if names(&auditTable) {
+	if mentions(&auditTable) {
 		var changes []loop.AuditLogRecord
 		if r.AuditLog != nil {
 			changes = r.AuditLog()
 		}
-		tell(&auditTable, all(changes))
+		addTable(&auditTable, nonNil(changes))
 	}
 	for _, t := range []struct {
 		table *sqlTable
 		rows  any
-	}{{&campaignsTable, all(r.Campaigns)}, {&datasetsTable, all(r.Datasets)}, {&contentsTable, all(r.Contents)}, {&modelsTable, all(r.Models)}, {&policiesTable, all(r.Policies)},
-		{&reviewsTable, all(r.Reviews)}} {
-		if names(t.table) || t.table == &campaignsTable && names(&spendingView, &gatesView) {
-			tell(t.table, t.rows)
+	}{{&campaignsTable, nonNil(r.Campaigns)}, {&datasetsTable, nonNil(r.Datasets)}, {&contentsTable, nonNil(r.Contents)}, {&modelsTable, nonNil(r.Models)}, {&policiesTable, nonNil(r.Policies)},
+		{&reviewsTable, nonNil(r.Reviews)}} {
+		if mentions(t.table) || t.table == &campaignsTable && mentions(&spendingView, &gatesView) {
+			addTable(t.table, t.rows)
 		}
 	}
 }
 
-// all returns a non-nil copy of list, so that JSON encodes an empty list as [] instead of null.
-func all[T any](list []T) []T { return append([]T{}, list...) }
+// nonNil returns a non-nil copy of list, so that JSON encodes an empty list as [] instead of null.
+func nonNil[T any](list []T) []T { return append([]T{}, list...) }

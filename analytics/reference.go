@@ -23,8 +23,8 @@ type sqlColumn struct {
 	part string
 	// optional columns are NULL for the rows of a part that lacks them.
 	optional bool
-	// yields means that the column is renamed if the space uses its name for a factor, label or metric.
-	yields bool
+	// renamable means that the column is renamed if the space uses its name for a factor, label or metric.
+	renamable bool
 }
 
 // sqlTable defines and documents a table or view.
@@ -38,8 +38,8 @@ type sqlTable struct {
 	temporary bool
 }
 
-// create returns the CREATE TABLE statement.
-func (t *sqlTable) create() string {
+// createSQL returns the CREATE TABLE statement.
+func (t *sqlTable) createSQL() string {
 	columns := make([]string, len(t.columns))
 	for i, c := range t.columns {
 		columns[i] = ident(c.name) + " " + c.kind
@@ -47,11 +47,11 @@ func (t *sqlTable) create() string {
 	if t.constraint != "" {
 		columns = append(columns, t.constraint)
 	}
-	create := "CREATE TABLE "
+	createSQL := "CREATE TABLE "
 	if t.temporary {
-		create = "CREATE TEMP TABLE "
+		createSQL = "CREATE TEMP TABLE "
 	}
-	return create + t.name + "(" + strings.Join(columns, ", ") + ")"
+	return createSQL + t.name + "(" + strings.Join(columns, ", ") + ")"
 }
 
 // changeTime is the source of a column that holds the time of the change that added the row.
@@ -83,11 +83,11 @@ func digestPrefix(digest string) sqlColumn {
 // outcomesTable, observationsTable, scoresTable, samplesTable and verdictsTable are in the schema of each space. The
 // space's own columns precede the columns listed here.
 var (
-	outcomesTable = sqlTable{name: string(loop.OutcomeParts), columns: append(outcomesOf(loop.OutcomeColumns), groupHash),
+	outcomesTable = sqlTable{name: string(loop.OutcomeParts), columns: append(toSQLColumns(loop.OutcomeColumns), groupHash),
 		comment: "Evaluation results: one row per evaluated example, as posted. Until a model version is sealed, an example that was posted again has several rows."}
-	observationsTable = sqlTable{name: string(loop.ObservationParts), columns: outcomesOf(loop.ObservationColumns),
+	observationsTable = sqlTable{name: string(loop.ObservationParts), columns: toSQLColumns(loop.ObservationColumns),
 		comment: "Observations of deployment: one row per observed item, or per combination with its count, as posted."}
-	scoresTable = sqlTable{name: string(loop.ScoreParts), columns: append(outcomesOf(loop.ScoreColumns), digestPrefix("sample")),
+	scoresTable = sqlTable{name: string(loop.ScoreParts), columns: append(toSQLColumns(loop.ScoreColumns), digestPrefix("sample")),
 		comment: "How useful training samples are: one row per sample and model version, with the sample's factors. Until a model version is sealed, a sample that was scored again has several rows."}
 	samplesTable = sqlTable{name: string(loop.SampleParts), comment: "The committed samples, generated or imported.", columns: []sqlColumn{
 		{name: "digest", kind: "VARCHAR", comment: "The digest of the sample's bytes: sha256: and 64 hexadecimal digits."},
@@ -101,12 +101,12 @@ var (
 		{name: "committed_at", kind: "TIMESTAMPTZ", source: changeTime, comment: "When it was committed."},
 		{name: "pack", kind: "VARCHAR", comment: "The tar object in the lake that holds its bytes."},
 		{name: "offset", kind: "BIGINT", comment: "The sample's byte offset in the pack."},
-		{name: "length", kind: "BIGINT", yields: true, comment: "The sample's length in bytes."},
+		{name: "length", kind: "BIGINT", renamable: true, comment: "The sample's length in bytes."},
 		{name: "millis", kind: "DOUBLE", optional: true, comment: "Generation time, in milliseconds."},
 		scoresColumn,
 		{name: "example", kind: "VARCHAR", optional: true, comment: "The name of an imported sample; NULL for a generated one."},
 		{name: "origin", kind: "VARCHAR", optional: true, comment: "Whether an imported sample is real or synthetic; NULL for a generated one."},
-		{name: "gates", kind: "VARCHAR", part: "_gates", source: "p._gates", optional: true, yields: true,
+		{name: "gates", kind: "VARCHAR", part: "_gates", source: "p._gates", optional: true, renamable: true,
 			comment: "The gates that it passed, as NAME@VERSION joined by commas; NULL without gates, and for samples of releases that did not store them."},
 		judgeColumn,
 		{name: "_content", kind: "VARCHAR", optional: true, comment: "Internal: the digest of an imported sample's input, without its labels."},
@@ -126,7 +126,7 @@ var (
 		{name: "digest", kind: "VARCHAR", optional: true, comment: "The digest of the attempt's bytes if they are kept for review; otherwise NULL."},
 		{name: "pack", kind: "VARCHAR", optional: true, comment: "The tar object in the lake that holds the kept bytes. It holds only rejected attempts."},
 		{name: "offset", kind: "BIGINT", optional: true, comment: "The byte offset of the kept bytes in the pack."},
-		{name: "length", kind: "BIGINT", optional: true, yields: true, comment: "The length of the kept bytes."},
+		{name: "length", kind: "BIGINT", optional: true, renamable: true, comment: "The length of the kept bytes."},
 		{name: "_gates", kind: "VARCHAR", optional: true, comment: "Internal: the versions of the campaign's gates, for a kept attempt."},
 		{name: "judged_at", kind: "TIMESTAMPTZ", source: changeTime, comment: "When the rejection was recorded."},
 		lengthCopy,
@@ -142,15 +142,15 @@ func copyOf(c sqlColumn) sqlColumn {
 
 var lengthCopy = copyOf(sqlColumn{name: "length", kind: "BIGINT", source: "p.length", optional: true})
 
-var judgeColumn = sqlColumn{name: "judge", kind: "VARCHAR", part: "_judge", source: "p._judge", optional: true, yields: true,
+var judgeColumn = sqlColumn{name: "judge", kind: "VARCHAR", part: "_judge", source: "p._judge", optional: true, renamable: true,
 	comment: "The gate machine that judged it; NULL if the server did."}
 
 // partTables are the tables that the rows of parts go into, by the kind of part.
 var partTables = map[loop.PartKind]*sqlTable{loop.OutcomeParts: &outcomesTable, loop.SampleParts: &samplesTable, loop.VerdictParts: &verdictsTable,
 	loop.ObservationParts: &observationsTable, loop.ScoreParts: &scoresTable}
 
-// kinds are the keys of partTables, in a fixed order.
-var kinds = []loop.PartKind{loop.OutcomeParts, loop.SampleParts, loop.VerdictParts, loop.ObservationParts, loop.ScoreParts}
+// partKinds are the keys of partTables, in a fixed order.
+var partKinds = []loop.PartKind{loop.OutcomeParts, loop.SampleParts, loop.VerdictParts, loop.ObservationParts, loop.ScoreParts}
 
 // internalColumns are the last columns of each table in partTables.
 var internalColumns = []sqlColumn{
@@ -159,15 +159,15 @@ var internalColumns = []sqlColumn{
 	{name: loop.SequenceColumn, kind: "UBIGINT", comment: "Internal: the sequence of the change that first added the row."},
 }
 
-// outcomesOf converts outcome column definitions to table columns.
-func outcomesOf(list []loop.OutcomeColumn) []sqlColumn {
+// toSQLColumns converts outcome column definitions to table columns.
+func toSQLColumns(list []loop.OutcomeColumn) []sqlColumn {
 	var columns, copies []sqlColumn
 	for i := range list {
 		from := &list[i]
 		if from.Said {
 			continue
 		}
-		c := sqlColumn{name: from.Name, comment: from.Doc, part: from.PartName(), optional: from.Optional, yields: from.Yields()}
+		c := sqlColumn{name: from.Name, comment: from.Doc, part: from.PartName(), optional: from.Optional, renamable: from.Yields()}
 		c.source = "p." + ident(c.part)
 		switch from.Type {
 		case loop.OutcomeText:
@@ -190,7 +190,7 @@ func outcomesOf(list []loop.OutcomeColumn) []sqlColumn {
 			c.kind, c.source = "TIMESTAMPTZ", changeTime
 		}
 		if loop.SharedColumn(c.name) {
-			c.yields, copies = true, append(copies, copyOf(c))
+			c.renamable, copies = true, append(copies, copyOf(c))
 		}
 		columns = append(columns, c)
 	}

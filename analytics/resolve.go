@@ -29,51 +29,51 @@ func (v *View) Resolve(ctx context.Context, space, evalSet string, digests []loo
 	resolved := make(map[loop.Digest]loop.Resolved, len(digests))
 	set, version, _ := strings.Cut(evalSet, "@")
 	campaign := loop.EvaluatedCampaign(evalSet)
-	look := func(among string, args ...any) error {
-		left := slices.DeleteFunc(slices.Clone(digests), func(d loop.Digest) bool { _, ok := resolved[d]; return ok })
-		if len(left) == 0 {
+	lookup := func(filter string, args ...any) error {
+		unresolved := slices.DeleteFunc(slices.Clone(digests), func(d loop.Digest) bool { _, ok := resolved[d]; return ok })
+		if len(unresolved) == 0 {
 			return nil
 		}
-		found := make(map[loop.Digest]loop.Resolved, len(left))
-		var makers map[loop.Digest]string
+		found := make(map[loop.Digest]loop.Resolved, len(unresolved))
+		var campaignOf map[loop.Digest]string
 		// The join with the prefixes comes first, and its condition makes DuckDB push a Bloom filter into the scan. The
 		// scan then decompresses the other columns only for the rows that match.
-		err := v.resolve(ctx, space, `FROM (WITH _found AS MATERIALIZED (SELECT s.* FROM (SELECT * FROM %s`+among+`) s
+		err := v.resolve(ctx, space, `FROM (WITH _found AS MATERIALIZED (SELECT s.* FROM (SELECT * FROM %s`+filter+`) s
 			JOIN (FROM (SELECT DISTINCT unnest(string_split(?, ', ')::UBIGINT[]) AS _prefix) WHERE _prefix IS NOT NULL) q ON s._digest = q._prefix)
 			FROM _found WHERE digest IN (SELECT unnest(?::VARCHAR[]))) s`,
-			preferSet, slices.Concat(args, []any{digestPrefixes(left), texts(left)}, preferred(evalSet)), func(one *loop.Resolved, maker string) {
-				if first, ok := found[one.Digest]; !ok {
-					found[one.Digest], makers[one.Digest] = *one, maker
-				} else if maker == makers[one.Digest] && (one.Domain == loop.Train) == (first.Domain == loop.Train) && (one.Example == "" || one.Place.Round == first.Place.Round) {
-					found[one.Digest] = common(first, one)
+			preferSet, slices.Concat(args, []any{digestPrefixes(unresolved), digestStrings(unresolved)}, preferSetArgs(evalSet)), func(sample *loop.Resolved, campaign string) {
+				if first, ok := found[sample.Digest]; !ok {
+					found[sample.Digest], campaignOf[sample.Digest] = *sample, campaign
+				} else if campaign == campaignOf[sample.Digest] && (sample.Domain == loop.Train) == (first.Domain == loop.Train) && (sample.Example == "" || sample.Place.Round == first.Place.Round) {
+					found[sample.Digest] = mergeAmbiguous(first, sample)
 				}
-			}, func() { clear(found); makers = make(map[loop.Digest]string, len(left)) })
+			}, func() { clear(found); campaignOf = make(map[loop.Digest]string, len(unresolved)) })
 		maps.Copy(resolved, found)
 		return err
 	}
 	// Try the set's round first: lookups within one round take the same time, regardless of the table's size.
 	if round, err := strconv.Atoi(version); err == nil {
-		if err := look(` WHERE round = ? AND (campaign = ? AND (example IS NOT NULL OR split = 'train') OR campaign = ? AND split = 'evaluation')`, round, set, campaign); err != nil {
+		if err := lookup(` WHERE round = ? AND (campaign = ? AND (example IS NOT NULL OR split = 'train') OR campaign = ? AND split = 'evaluation')`, round, set, campaign); err != nil {
 			return nil, fmt.Errorf("resolve: %w", err)
 		}
 	}
-	if err := look(""); err != nil {
+	if err := lookup(""); err != nil {
 		return nil, fmt.Errorf("resolve: %w", err)
 	}
 	return resolved, nil
 }
 
 // preferSet is an ORDER BY prefix that puts the samples of an evaluation set first. The set may be a campaign's
-// evaluation samples or its training samples. preferred returns its arguments.
+// evaluation samples or its training samples. preferSetArgs returns its arguments.
 const preferSet = `s.campaign = ? DESC, s.split = 'train' AND (s.campaign = ? AND s.example IS NULL OR ?) DESC, `
 
-func preferred(evalSet string) []any {
+func preferSetArgs(evalSet string) []any {
 	set, _, _ := strings.Cut(evalSet, "@")
 	return []any{loop.EvaluatedCampaign(evalSet), set, evalSet == loop.AnyTrainingSet}
 }
 
-// common merges two samples with the same bytes: factors in which they differ become unknown.
-func common(first loop.Resolved, other *loop.Resolved) loop.Resolved {
+// mergeAmbiguous merges two samples with the same bytes: factors in which they differ become unknown.
+func mergeAmbiguous(first loop.Resolved, other *loop.Resolved) loop.Resolved {
 	first.Ambiguous = true
 	for f, code := range other.Scenario.Codes {
 		if code != first.Scenario.Codes[f] {
@@ -97,10 +97,10 @@ func (v *View) Placed(ctx context.Context, space, evalSet string, samples []loop
 	}
 	err := v.resolve(ctx, space, `FROM (SELECT DISTINCT unnest(?::VARCHAR[]) AS digest, unnest(?::VARCHAR[]) AS place) q
 		JOIN (SELECT * FROM %s WHERE round BETWEEN ? AND ?) s ON s.digest = q.digest AND `+api.PlaceOf("s")+` = q.place`,
-		preferSet, append([]any{digests, places, first, last}, preferred(evalSet)...), func(one *loop.Resolved, _ string) {
-			key := loop.PlacedSample{Digest: one.Digest, Place: one.Place}
+		preferSet, append([]any{digests, places, first, last}, preferSetArgs(evalSet)...), func(sample *loop.Resolved, _ string) {
+			key := loop.PlacedSample{Digest: sample.Digest, Place: sample.Place}
 			if _, ok := found[key]; !ok {
-				found[key] = *one
+				found[key] = *sample
 			}
 		}, func() { clear(found) })
 	if err != nil {
@@ -117,23 +117,23 @@ func (v *View) Examples(ctx context.Context, space, set string, version int, exa
 	}
 	err := v.resolve(ctx, space, `FROM %s s JOIN (SELECT DISTINCT unnest(?::VARCHAR[]) AS example) q
 		ON s.example = q.example AND s.campaign = ? AND s.round = ?`, "", []any{examples, set, version},
-		func(one *loop.Resolved, _ string) { resolved[one.Example] = *one }, func() { clear(resolved) })
+		func(sample *loop.Resolved, _ string) { resolved[sample.Example] = *sample }, func() { clear(resolved) })
 	if err != nil {
 		return nil, fmt.Errorf("examples: %w", err)
 	}
 	return resolved, nil
 }
 
-// resolve calls each with the samples s that the clause from yields, sorted by order and then by name. It calls begin
-// first, and again if the read is retried.
-func (v *View) resolve(ctx context.Context, space, from, order string, args []any, each func(one *loop.Resolved, campaign string), begin func()) error {
+// resolve calls onSample with the samples s that the clause from yields, sorted by order and then by name. It calls
+// begin first, and again if the read is retried.
+func (v *View) resolve(ctx context.Context, space, from, order string, args []any, onSample func(sample *loop.Resolved, campaign string), begin func()) error {
 	_, err := v.readSpace(ctx, space, 0, func(ctx context.Context, conn *sql.Conn, l *layout) error {
 		r := newResolver(l)
 		begin()
 		return eachRow(ctx, conn, r.query(fmt.Sprintf(from, l.table("samples")), order), args, func(rows *sql.Rows) error {
-			one, err := r.scan(rows)
+			sample, err := r.scan(rows)
 			if err == nil {
-				each(&one, r.campaign)
+				onSample(&sample, r.campaign)
 			}
 			return err
 		})
@@ -145,16 +145,16 @@ func (v *View) resolve(ctx context.Context, space, from, order string, args []an
 type resolver struct {
 	l      *layout
 	codes  [][]loop.Code
-	into   []any
+	dest   []any
 	levels []sql.NullInt64
-	reals  []sql.NullFloat64
+	values []sql.NullFloat64
 	// campaign and content belong to the last scanned sample.
 	campaign, content string
 }
 
 func newResolver(l *layout) *resolver {
 	n := len(l.current.Factors)
-	r := &resolver{l: l, codes: make([][]loop.Code, n), levels: make([]sql.NullInt64, n), reals: make([]sql.NullFloat64, n)}
+	r := &resolver{l: l, codes: make([][]loop.Code, n), levels: make([]sql.NullInt64, n), values: make([]sql.NullFloat64, n)}
 	for f := range n {
 		r.codes[f] = l.codes(l.current, f)
 	}
@@ -166,9 +166,9 @@ func (r *resolver) query(from, order string) string {
 	columns := ""
 	for f := range r.l.current.Factors {
 		c := r.l.column(r.l.current.Factors[f].Name)
-		columns += ", enum_code(s." + ident(c.labels()) + ")::BIGINT"
+		columns += ", enum_code(s." + ident(c.levelColumn()) + ")::BIGINT"
 		if c.numeric {
-			columns += ", s." + ident(c.values())
+			columns += ", s." + ident(c.valueColumn())
 		}
 	}
 	return `SELECT s.digest, s.split, s.campaign, s.round, s.component, s.index, coalesce(s._content, ''), coalesce(s.importance_weight, 0), coalesce(s.example, ''), coalesce(s.origin, 'synthetic'),
@@ -181,15 +181,15 @@ func (r *resolver) scan(rows *sql.Rows) (loop.Resolved, error) {
 	var digest, split, example, origin, source string
 	var weight float64
 	var place loop.Place
-	into := append(r.into[:0], &digest, &split, &r.campaign, &place.Round, &place.Component, &place.Index, &r.content, &weight, &example, &origin, &source)
+	dest := append(r.dest[:0], &digest, &split, &r.campaign, &place.Round, &place.Component, &place.Index, &r.content, &weight, &example, &origin, &source)
 	for f := range r.l.current.Factors {
-		into = append(into, &r.levels[f])
+		dest = append(dest, &r.levels[f])
 		if r.l.column(r.l.current.Factors[f].Name).numeric {
-			into = append(into, &r.reals[f])
+			dest = append(dest, &r.values[f])
 		}
 	}
-	r.into = into
-	if err := rows.Scan(into...); err != nil {
+	r.dest = dest
+	if err := rows.Scan(dest...); err != nil {
 		return loop.Resolved{}, err
 	}
 	d, err := loop.ParseDigest(digest)
@@ -200,26 +200,26 @@ func (r *resolver) scan(rows *sql.Rows) (loop.Resolved, error) {
 	if !ok {
 		return loop.Resolved{}, fmt.Errorf("%q is not a domain", split)
 	}
-	one := loop.Resolved{SpaceVersion: r.l.current.Version, Domain: domain, Source: loop.Source(source), Weight: weight, Digest: d, Place: place, Example: example, Origin: loop.Origin(origin), Scenario: loop.Scenario{
+	sample := loop.Resolved{SpaceVersion: r.l.current.Version, Domain: domain, Source: loop.Source(source), Weight: weight, Digest: d, Place: place, Example: example, Origin: loop.Origin(origin), Scenario: loop.Scenario{
 		Codes: make([]loop.Code, len(r.codes)), Fractions: make([]uint32, len(r.codes))}}
 	for f := range r.codes {
-		one.Scenario.Codes[f] = loop.Unknown
+		sample.Scenario.Codes[f] = loop.Unknown
 		if r.levels[f].Valid {
-			one.Scenario.Codes[f] = r.codes[f][r.levels[f].Int64]
+			sample.Scenario.Codes[f] = r.codes[f][r.levels[f].Int64]
 		}
-		if factor := &r.l.current.Factors[f]; r.reals[f].Valid {
-			if code, ok := factor.Code(r.reals[f].Float64); ok { // the bin edges may have changed
-				one.Scenario.Codes[f], one.Scenario.Fractions[f] = code, factor.Fraction(code, factor.Wrap(r.reals[f].Float64))
+		if factor := &r.l.current.Factors[f]; r.values[f].Valid {
+			if code, ok := factor.Code(r.values[f].Float64); ok { // the bin edges may have changed
+				sample.Scenario.Codes[f], sample.Scenario.Fractions[f] = code, factor.Fraction(code, factor.Wrap(r.values[f].Float64))
 			} else {
-				one.Scenario.Codes[f] = loop.Unknown
+				sample.Scenario.Codes[f] = loop.Unknown
 			}
 		}
 		if example != "" {
-			one.Values = append(one.Values, math.NaN())
-			if r.reals[f].Valid {
-				one.Values[f] = r.reals[f].Float64
+			sample.Values = append(sample.Values, math.NaN())
+			if r.values[f].Valid {
+				sample.Values[f] = r.values[f].Float64
 			}
 		}
 	}
-	return one, nil
+	return sample, nil
 }

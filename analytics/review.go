@@ -49,38 +49,38 @@ func (v *View) ReviewRows(ctx context.Context, q loop.ReviewQuery) (found []loop
 				return err
 			})
 		}
-		const shared = `SELECT split::VARCHAR, round, component, "index", attempt, digest, pack, "offset", _length, coalesce(scores::VARCHAR, '{}'), _reference, _row, coalesce(generator, ''), `
-		gates := ident(l.named("gates"))
-		committed := shared + `coalesce(` + gates + `, ''), '', '' FROM ` + l.table("samples") + ` s `
-		placed, ranked := "", ""
+		const selectColumns = `SELECT split::VARCHAR, round, component, "index", attempt, digest, pack, "offset", _length, coalesce(scores::VARCHAR, '{}'), _reference, _row, coalesce(generator, ''), `
+		gates := ident(l.builtinName("gates"))
+		committed := selectColumns + `coalesce(` + gates + `, ''), '', '' FROM ` + l.table("samples") + ` s `
+		placeJoin, rankFilter := "", ""
 		if len(q.Places) > 0 {
 			last := slices.MaxFunc(q.Places, func(a, b loop.Name) int { return cmp.Or(cmp.Compare(a.Round, b.Round), cmp.Compare(a.Index, b.Index)) })
-			placed = `SEMI JOIN (VALUES ` + placeValues(q.Places) + `) p(r, d, c, i) ON s.round = p.r AND s.split::VARCHAR = p.d AND s.component = p.c AND s."index" = p.i `
+			placeJoin = `SEMI JOIN (VALUES ` + placeValues(q.Places) + `) p(r, d, c, i) ON s.round = p.r AND s.split::VARCHAR = p.d AND s.component = p.c AND s."index" = p.i `
 			if q.Only { // the first condition lets DuckDB skip row groups
-				ranked = fmt.Sprintf(` AND round <= %d AND (round < %[1]d OR "index" <= %d)`, last.Round, last.Index)
+				rankFilter = fmt.Sprintf(` AND round <= %d AND (round < %[1]d OR "index" <= %d)`, last.Round, last.Index)
 			}
-			if err := read(-1, committed+placed+`WHERE campaign = ?`, q.Campaign); err != nil {
+			if err := read(-1, committed+placeJoin+`WHERE campaign = ?`, q.Campaign); err != nil {
 				return err
 			}
 		}
-		named, flagged := found, q.Only
+		requestedRows, flagged := found, q.Only
 		if len(q.Flags) > 0 && !q.Only {
 			if err := conn.QueryRowContext(ctx, `SELECT coalesce(sum(flagged), 0) > 0 FROM _tallies WHERE kind = 'samples' AND campaign = ?`, q.Campaign).Scan(&flagged); err != nil {
 				return err
 			}
 		}
 		for i, f := range q.Flags {
-			has := func(r loop.ReviewRow) bool { return slices.Contains(r.Scores, loop.Score{Name: f.Score, Value: 1}) }
-			if !flagged || q.Only && !slices.ContainsFunc(named, has) {
+			hasFlag := func(r loop.ReviewRow) bool { return slices.Contains(r.Scores, loop.Score{Name: f.Score, Value: 1}) }
+			if !flagged || q.Only && !slices.ContainsFunc(requestedRows, hasFlag) {
 				continue
 			}
 			strata := []string{"true"}
 			for _, factor := range f.By {
-				c := l.holder(factor)
+				c := l.storageColumn(factor)
 				if c == nil {
 					return loop.NotFound("by", "%q is not a factor of space %q", factor, q.Space)
 				}
-				strata = append(strata, ident(c.labels()))
+				strata = append(strata, ident(c.levelColumn()))
 			}
 			// The text of scores is canonical, so a substring search finds a flag without parsing JSON. Only narrow
 			// columns are ranked.
@@ -90,7 +90,7 @@ func (v *View) ReviewRows(ctx context.Context, q loop.ReviewQuery) (found []loop
 			}
 			const order = `round, "index", split, component`
 			if err := read(i, committed+`JOIN (SELECT _reference AS _at, _row AS _in, row_number() OVER (PARTITION BY `+strings.Join(strata, ", ")+` ORDER BY `+order+`) AS _rank
-				FROM `+l.table("samples")+` WHERE campaign = $1`+ranked+` AND (contains(scores::VARCHAR, $2 || ':1,') OR suffix(scores::VARCHAR, $2 || ':1}'))
+				FROM `+l.table("samples")+` WHERE campaign = $1`+rankFilter+` AND (contains(scores::VARCHAR, $2 || ':1,') OR suffix(scores::VARCHAR, $2 || ':1}'))
 				AND ($3 = '' OR contains(',' || `+gates+` || ',', ',' || $3 || ',')) QUALIFY _rank <= `+fmt.Sprint(f.PerStratum)+`) k ON s._reference = k._at AND s._row = k._in
 				ORDER BY k._rank, `+order+` LIMIT `+fmt.Sprint(f.Total), q.Campaign, string(name), f.Gate); err != nil {
 				return err
@@ -100,9 +100,9 @@ func (v *View) ReviewRows(ctx context.Context, q loop.ReviewQuery) (found []loop
 			return nil
 		}
 		if !q.Only {
-			placed = ""
+			placeJoin = ""
 		}
-		return read(-1, shared+`coalesce(_gates, ''), gate, reason FROM `+l.table("verdicts")+` s `+placed+`WHERE campaign = ? AND pack IS NOT NULL`, q.Campaign)
+		return read(-1, selectColumns+`coalesce(_gates, ''), gate, reason FROM `+l.table("verdicts")+` s `+placeJoin+`WHERE campaign = ? AND pack IS NOT NULL`, q.Campaign)
 	})
 	if err != nil {
 		return nil, fmt.Errorf("read the review queue: %w", err)

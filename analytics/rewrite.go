@@ -16,8 +16,8 @@ import (
 // nextFile is the file that replaces a tainted one.
 const nextFile = "_next.duckdb"
 
-// rewrite is the building of nextFile. err is set before ended is cancelled.
-type rewrite struct {
+// rewriteJob tracks the goroutine that builds nextFile. It sets err, and then cancels ended.
+type rewriteJob struct {
 	ended context.Context
 	err   error
 }
@@ -47,12 +47,12 @@ func (v *View) replaceTainted(ctx context.Context) error {
 }
 
 func (v *View) beginRewrite(ctx context.Context) error {
-	ctx, leave, err := v.enter(ctx)
+	ctx, leave, err := v.beginRead(ctx)
 	if err != nil {
 		return err
 	}
 	ended, end := context.WithCancel(context.Background())
-	r, f := &rewrite{ended: ended}, v.newFollower(nextFile, v.o.Memory/2, v.o.Threads)
+	r, f := &rewriteJob{ended: ended}, v.newFollower(nextFile, v.o.Memory/2, v.o.Threads)
 	v.rewrite = r
 	v.o.Logger.Info("rewriting the view in the background", "reason", errPurged)
 	go func() {
@@ -61,7 +61,7 @@ func (v *View) beginRewrite(ctx context.Context) error {
 		atLowPriority(func() {
 			// The second pass applies what has arrived during the first, so that readers hardly wait after the switch.
 			for pass := 0; pass < 2 && r.err == nil; pass++ {
-				_, r.err = v.follow(ctx, f, v.reached())
+				_, r.err = v.follow(ctx, f, v.highestSequence())
 			}
 			r.err = errors.Join(r.err, f.close())
 		})
@@ -83,7 +83,7 @@ func (v *View) WaitPurged(ctx context.Context, sequence uint64) error {
 		}
 		select {
 		case <-advanced:
-		case <-v.life.Done():
+		case <-v.lifetime.Done():
 		case <-ctx.Done():
 			return ctx.Err()
 		}

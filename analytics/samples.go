@@ -31,7 +31,7 @@ func (v *View) Committed(ctx context.Context, s loop.Selection, indices ...uint6
 			if l == nil {
 				return loop.NotFound("space", "%q is not a space", s.Space)
 			}
-			pages, err := committedPages(ctx, conn, l, &s, indices, v.page)
+			pages, err := committedPages(ctx, conn, l, &s, indices, v.pageSize)
 			if err != nil {
 				return err
 			}
@@ -39,14 +39,14 @@ func (v *View) Committed(ctx context.Context, s loop.Selection, indices ...uint6
 			for _, page := range pages {
 				err := duck.ReadArrow(ctx, conn, `SELECT round::BIGINT, component::BIGINT, "index"::UBIGINT, attempt::BIGINT, digest, importance_weight, pack, "offset", _length
 				FROM `+l.table("samples")+` WHERE campaign = ? AND split = ? AND `+page+` ORDER BY round, component, "index"`, []any{s.Campaign, s.Domain.String()}, func(b arrow.RecordBatch) error {
-					return committedBatch(b, s.Domain, func(c loop.CommittedSample) error {
+					return eachCommitted(b, s.Domain, func(c loop.CommittedSample) error {
 						name := c.Row.Name
 						if name.Round == last.Round && name.Component == last.Component && name.Index == last.Index {
 							return fmt.Errorf("%s of campaign %q is committed twice, as attempts %d and %d", name.Key(), s.Campaign, last.Attempt, name.Attempt)
 						}
 						last = name
 						if !yield(c, nil) {
-							return errEnough
+							return errStopRead
 						}
 						return nil
 					})
@@ -57,7 +57,7 @@ func (v *View) Committed(ctx context.Context, s loop.Selection, indices ...uint6
 			}
 			return nil
 		})
-		if err != nil && !errors.Is(err, errEnough) {
+		if err != nil && !errors.Is(err, errStopRead) {
 			yield(loop.CommittedSample{}, fmt.Errorf("committed: %w", err))
 		}
 	}
@@ -76,7 +76,7 @@ func committedPages(ctx context.Context, conn *sql.Conn, l *layout, s *loop.Sele
 	}
 	defer rows.Close()
 	from, first, count := "", s.FirstRound, 0
-	end := func(last int, before string) {
+	endPage := func(last int, before string) {
 		page := fmt.Sprintf("round BETWEEN %d AND %d", first, last) // lets DuckDB skip other row groups
 		if from != "" {
 			page += " AND NOT " + from
@@ -93,19 +93,20 @@ func committedPages(ctx context.Context, conn *sql.Conn, l *layout, s *loop.Sele
 		}
 		if count > 0 && count+n > size {
 			before := fmt.Sprintf(`(round < %[1]d OR round = %[1]d AND (component < %[2]d OR component = %[2]d AND "index" < %[3]d))`, round, component, indices*size)
-			end(round, before)
+			endPage(round, before)
 			from, first, count = before, round, 0
 		}
 		count += n
 	}
-	end(s.LastRound, "")
+	endPage(s.LastRound, "")
 	return pages, errors.Join(rows.Err(), rows.Close())
 }
 
-// errEnough stops a read whose consumer needs no more rows.
-var errEnough = errors.New("enough")
+// errStopRead stops a read whose consumer needs no more rows.
+var errStopRead = errors.New("enough")
 
-func committedBatch(b arrow.RecordBatch, domain loop.Domain, each func(loop.CommittedSample) error) error {
+// eachCommitted calls each with every row of a batch of Committed's query.
+func eachCommitted(b arrow.RecordBatch, domain loop.Domain, each func(loop.CommittedSample) error) error {
 	round, ok0 := b.Column(0).(*array.Int64)
 	component, ok1 := b.Column(1).(*array.Int64)
 	index, ok2 := b.Column(2).(*array.Uint64)
@@ -137,25 +138,25 @@ func committedBatch(b arrow.RecordBatch, domain loop.Domain, each func(loop.Comm
 
 // Imported returns up to limit samples of an imported version in index order, starting at from, and the space version
 // whose codes they use. It waits until the view has applied atLeast.
-func (v *View) Imported(ctx context.Context, space, set string, version int, from uint64, limit int, atLeast uint64) (of *loop.Space, samples []loop.ImportedSample, err error) {
+func (v *View) Imported(ctx context.Context, space, set string, version int, from uint64, limit int, atLeast uint64) (current *loop.Space, samples []loop.ImportedSample, err error) {
 	_, err = v.readSpace(ctx, space, atLeast, func(ctx context.Context, conn *sql.Conn, l *layout) error {
-		of, samples = l.current, nil
+		current, samples = l.current, nil
 		r := newResolver(l)
 		return eachRow(ctx, conn, r.query(`FROM (SELECT * FROM `+l.table("samples")+` WHERE campaign = ? AND round = ? AND "index" >= ?
 			ORDER BY "index" LIMIT ?) s`, ""), []any{set, version, from, limit}, func(rows *sql.Rows) error {
-			one, err := r.scan(rows)
+			sample, err := r.scan(rows)
 			if err != nil {
 				return err
 			}
 			content, _ := loop.ParseDigest(r.content) // zero for NULL
-			samples = append(samples, loop.ImportedSample{Index: one.Place.Index, Content: content, Digest: one.Digest, Example: one.Example, Scenario: one.Scenario, Values: one.Values})
+			samples = append(samples, loop.ImportedSample{Index: sample.Place.Index, Content: content, Digest: sample.Digest, Example: sample.Example, Scenario: sample.Scenario, Values: sample.Values})
 			return nil
 		})
 	})
 	if err != nil {
 		return nil, nil, fmt.Errorf("imported: %w", err)
 	}
-	return of, samples, nil
+	return current, samples, nil
 }
 
 // Locate returns the lake addresses of committed samples, in any space. Unknown digests are omitted from the result.
@@ -167,11 +168,11 @@ func (v *View) Locate(ctx context.Context, digests []loop.Digest) (map[loop.Dige
 	}
 	_, err := v.read(ctx, 0, func(ctx context.Context, conn *sql.Conn, spaces map[string]*layout) error {
 		clear(located)
-		for _, l := range sorted(spaces) {
+		for _, l := range sortedLayouts(spaces) {
 			query, args := `SELECT s.digest, s.pack, s."offset", s._length
 				FROM (SELECT DISTINCT unnest(?::VARCHAR[]) AS digest) q JOIN `+l.table("samples")+` s ON s.digest = q.digest
 				WHERE s._digest IN (`+digestPrefixes(digests)+`)
-				ORDER BY s._sequence, s._row`, []any{texts(digests)}
+				ORDER BY s._sequence, s._row`, []any{digestStrings(digests)}
 			if len(digests) == 1 { // as for each thumbnail of a page: planning the join would take longer than the lookup
 				query, args = `SELECT digest, pack, "offset", _length FROM `+l.table("samples")+` WHERE _digest = `+digestPrefixes(digests)+
 					`::UBIGINT AND digest || '' = `+literal(digests[0].String())+` ORDER BY _sequence, _row`, nil
@@ -189,12 +190,12 @@ func (v *View) Locate(ctx context.Context, digests []loop.Digest) (map[loop.Dige
 }
 
 // Kept returns the rows of committed samples, in any space, at sequence atLeast or later.
-func (v *View) Kept(ctx context.Context, digests []loop.Digest, atLeast uint64) (kept []loop.KeptSample, err error) {
+func (v *View) Kept(ctx context.Context, digests []loop.Digest, atLeast uint64) (samples []loop.KeptSample, err error) {
 	_, err = v.read(ctx, atLeast, func(ctx context.Context, conn *sql.Conn, spaces map[string]*layout) error {
-		kept = nil
-		for _, l := range sorted(spaces) {
-			if err := eachRow(ctx, conn, keptColumns(l)+` WHERE _digest IN (`+digestPrefixes(digests)+`) AND digest IN (SELECT unnest(?::VARCHAR[])) ORDER BY _sequence, _row`,
-				[]any{texts(digests)}, appendKept(&kept)); err != nil {
+		samples = nil
+		for _, l := range sortedLayouts(spaces) {
+			if err := eachRow(ctx, conn, selectKept(l)+` WHERE _digest IN (`+digestPrefixes(digests)+`) AND digest IN (SELECT unnest(?::VARCHAR[])) ORDER BY _sequence, _row`,
+				[]any{digestStrings(digests)}, appendKept(&samples)); err != nil {
 				return err
 			}
 		}
@@ -203,7 +204,7 @@ func (v *View) Kept(ctx context.Context, digests []loop.Digest, atLeast uint64) 
 	if err != nil {
 		return nil, fmt.Errorf("find samples: %w", err)
 	}
-	return kept, nil
+	return samples, nil
 }
 
 // digestPrefixes returns an SQL list of the digests' values in the column _digest.
@@ -215,13 +216,13 @@ func digestPrefixes(digests []loop.Digest) string {
 	return strings.Join(all, ", ")
 }
 
-// keptColumns returns the SELECT and FROM clauses whose rows appendKept reads.
-func keptColumns(l *layout) string {
+// selectKept returns the SELECT and FROM clauses whose rows appendKept reads.
+func selectKept(l *layout) string {
 	return `SELECT digest, campaign, split, round, component, "index", attempt, _reference, _row, origin IS NOT NULL,
-		coalesce(generator, ''), coalesce(` + ident(l.named("gates")) + `, ''), coalesce(worker, ''), coalesce(millis, 0) FROM ` + l.table("samples")
+		coalesce(generator, ''), coalesce(` + ident(l.builtinName("gates")) + `, ''), coalesce(worker, ''), coalesce(millis, 0) FROM ` + l.table("samples")
 }
 
-func appendKept(kept *[]loop.KeptSample) func(*sql.Rows) error {
+func appendKept(samples *[]loop.KeptSample) func(*sql.Rows) error {
 	return func(rows *sql.Rows) error {
 		var k loop.KeptSample
 		var digest, split string
@@ -231,12 +232,12 @@ func appendKept(kept *[]loop.KeptSample) func(*sql.Rows) error {
 		}
 		k.Digest, err = loop.ParseDigest(digest)
 		k.Name.Domain, _ = loop.ParseDomain(split)
-		*kept = append(*kept, k)
+		*samples = append(*samples, k)
 		return err
 	}
 }
 
-func addAddress(into map[loop.Digest]loop.Address) func(*sql.Rows) error {
+func addAddress(addresses map[loop.Digest]loop.Address) func(*sql.Rows) error {
 	return func(rows *sql.Rows) error {
 		var digest string
 		var a loop.Address
@@ -244,14 +245,14 @@ func addAddress(into map[loop.Digest]loop.Address) func(*sql.Rows) error {
 			return err
 		}
 		d, err := loop.ParseDigest(digest)
-		if _, ok := into[d]; !ok {
-			into[d] = a
+		if _, ok := addresses[d]; !ok {
+			addresses[d] = a
 		}
 		return err
 	}
 }
 
-func sorted(spaces map[string]*layout) []*layout {
+func sortedLayouts(spaces map[string]*layout) []*layout {
 	all := make([]*layout, 0, len(spaces))
 	for _, l := range spaces {
 		all = append(all, l)
@@ -260,7 +261,7 @@ func sorted(spaces map[string]*layout) []*layout {
 	return all
 }
 
-func texts(digests []loop.Digest) []string {
+func digestStrings(digests []loop.Digest) []string {
 	all := make([]string, len(digests))
 	for i, d := range digests {
 		all[i] = d.String()
@@ -274,9 +275,9 @@ func texts(digests []loop.Digest) []string {
 func (v *View) PassedBy(ctx context.Context, machine string, since, until time.Time, limit int, atLeast uint64) (passed []loop.KeptSample, err error) {
 	_, err = v.read(ctx, atLeast, func(ctx context.Context, conn *sql.Conn, spaces map[string]*layout) error {
 		passed = nil
-		for _, l := range sorted(spaces) {
-			if err := eachRow(ctx, conn, keptColumns(l)+`
-				WHERE `+ident(l.named("judge"))+` = ? AND epoch_us(committed_at) >= ? AND epoch_us(committed_at) < ? AND attempt < ? LIMIT ?`,
+		for _, l := range sortedLayouts(spaces) {
+			if err := eachRow(ctx, conn, selectKept(l)+`
+				WHERE `+ident(l.builtinName("judge"))+` = ? AND epoch_us(committed_at) >= ? AND epoch_us(committed_at) < ? AND attempt < ? LIMIT ?`,
 				[]any{machine, since.UnixMicro(), until.UnixMicro(), loop.MaxAttempt, limit - len(passed)}, appendKept(&passed)); err != nil {
 				return err
 			}

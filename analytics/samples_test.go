@@ -296,7 +296,7 @@ func TestCommitted(t *testing.T) {
 	}
 	v := w.run(t.TempDir())
 	selection := loop.Selection{Space: "shapes", Campaign: "c", FirstRound: 1, LastRound: 2, AtLeast: uint64(len(w.changes))}
-	for _, v.page = range []int{100, 699, 700, 2500, 1 << 19} {
+	for _, v.pageSize = range []int{100, 699, 700, 2500, 1 << 19} {
 		var got []loop.CommittedSample
 		for c, err := range v.Committed(t.Context(), selection) {
 			if err != nil {
@@ -305,7 +305,7 @@ func TestCommitted(t *testing.T) {
 			got = append(got, c)
 		}
 		if !slices.Equal(got, want) {
-			t.Errorf("by pages of %d: %d samples, want %d, or not in order", v.page, len(got), len(want))
+			t.Errorf("by pages of %d: %d samples, want %d, or not in order", v.pageSize, len(got), len(want))
 		}
 	}
 	// Leaving the loop ends the read.

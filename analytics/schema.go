@@ -13,27 +13,27 @@ import (
 	"hone/loop"
 )
 
-// edition is part of a file's format. Increment it when the same tables must be filled differently. Changes to the
+// formatRevision is part of a file's format. Increment it when the same tables must be filled differently. Changes to the
 // statements that create tables and views change the format automatically.
-const edition = 11
+const formatRevision = 11
 
 // format is a fingerprint of the tables and views; a file with another format is rebuilt. It excludes SQL comments,
-// because store.comment updates those in place.
-var format = fingerprint(edition)
+// because store.writeComments updates those in place.
+var format = fingerprint(formatRevision)
 
-func fingerprint(edition int) int32 {
+func fingerprint(formatRevision int) int32 {
 	h := crc32.NewIEEE()
-	l := &layout{space: "space", schema: "space", fixed: map[string]string{}}
+	l := &layout{space: "space", schema: "space", builtinNames: map[string]string{}}
 	factor := loop.Factor{Name: "factor"}
-	withFactor := &layout{space: "space", schema: "space", fixed: map[string]string{}, current: &loop.Space{Factors: []loop.Factor{factor}}, columns: []column{{name: "factor", base: "factor"}}}
-	fmt.Fprintln(h, edition, viewTable.create(), campaignModelsView.name, campaignModels("main.learned_from", "main.evaluated_on"), l.examined(), l.judged(), l.lineage(), l.lineageOf(), l.sampleAssets(), createAssetsView, withFactor.observed(), withFactor.drift(), l.things(), withFactor.gaps())
+	withFactor := &layout{space: "space", schema: "space", builtinNames: map[string]string{}, current: &loop.Space{Factors: []loop.Factor{factor}}, columns: []column{{name: "factor", base: "factor"}}}
+	fmt.Fprintln(h, formatRevision, viewTable.createSQL(), campaignModelsView.name, campaignModels("main.learned_from", "main.evaluated_on"), l.examinedDDL(), l.judgedDDL(), l.lineageDDL(), l.lineageMacroDDL(), l.sampleAssetsDDL(), createAssetsView, withFactor.observedDDL(), withFactor.driftDDL(), l.thingsDDL(), withFactor.gapsDDL())
 	for i := range sharedTables {
-		fmt.Fprintln(h, sharedTables[i].create())
+		fmt.Fprintln(h, sharedTables[i].createSQL())
 	}
-	for _, kind := range kinds {
-		fmt.Fprintln(h, l.create(kind, string(kind)))
+	for _, kind := range partKinds {
+		fmt.Fprintln(h, l.createSQL(kind, string(kind)))
 		for _, c := range partTables[kind].columns {
-			fmt.Fprintln(h, c.source, c.part, c.optional, c.yields)
+			fmt.Fprintln(h, c.source, c.part, c.optional, c.renamable)
 		}
 	}
 	return int32(h.Sum32())
@@ -45,7 +45,7 @@ var reservedSchemas = []string{"main", "temp", "system", "information_schema", "
 // schemaName returns the schema name for a new space: the space's name, with a numeric suffix if that is taken. SQL
 // names are case-insensitive, so Shapes collides with shapes.
 func schemaName(space string, taken map[string]*layout) string {
-	free := func(name string) bool {
+	isFree := func(name string) bool {
 		for _, l := range taken {
 			if strings.EqualFold(l.schema, name) {
 				return false
@@ -54,7 +54,7 @@ func schemaName(space string, taken map[string]*layout) string {
 		return !slices.Contains(reservedSchemas, strings.ToLower(name))
 	}
 	name := space
-	for n := 2; !free(name); n++ {
+	for n := 2; !isFree(name); n++ {
 		name = space + "_" + strconv.Itoa(n)
 	}
 	return name
@@ -67,22 +67,22 @@ const (
 	atColumn       = loop.AtColumn
 )
 
-// all returns the columns of the table for one kind of part, by their names in this space: first the space's own
+// tableColumns returns the columns of the table for one kind of part, by their names in this space: first the space's own
 // columns, then the built-in ones.
-func (l *layout) all(kind loop.PartKind) []sqlColumn {
+func (l *layout) tableColumns(kind loop.PartKind) []sqlColumn {
 	var columns []sqlColumn
 	for i := range l.columns {
 		c := &l.columns[i]
 		levels := enum(append(slices.Clone(c.levels), loop.AbsentName))
 		if c.numeric {
 			columns = append(columns,
-				sqlColumn{name: c.values(), kind: "DOUBLE", comment: "The factor " + c.name + ": its value, NULL where it is not known."},
-				sqlColumn{name: c.labels(), kind: levels, comment: "The bin that the value of " + c.name + " lies in; absent where the scenario has no such factor, NULL where it is not known."})
+				sqlColumn{name: c.valueColumn(), kind: "DOUBLE", comment: "The factor " + c.name + ": its value, NULL where it is not known."},
+				sqlColumn{name: c.levelColumn(), kind: levels, comment: "The bin that the value of " + c.name + " lies in; absent where the scenario has no such factor, NULL where it is not known."})
 			continue
 		}
-		columns = append(columns, sqlColumn{name: c.labels(), kind: levels, comment: "The factor " + c.name + ": its level; absent where the scenario has no such factor, NULL where it is not known."})
-		if c.valued {
-			columns = append(columns, sqlColumn{name: c.values(), kind: "DOUBLE", comment: "The values that " + c.name + " had while it was a number."})
+		columns = append(columns, sqlColumn{name: c.levelColumn(), kind: levels, comment: "The factor " + c.name + ": its level; absent where the scenario has no such factor, NULL where it is not known."})
+		if c.hasValues {
+			columns = append(columns, sqlColumn{name: c.valueColumn(), kind: "DOUBLE", comment: "The values that " + c.name + " had while it was a number."})
 		}
 	}
 	for i := range l.derived {
@@ -95,24 +95,24 @@ func (l *layout) all(kind loop.PartKind) []sqlColumn {
 		}
 	}
 	for _, c := range partTables[kind].columns {
-		c.name = l.named(c.name)
+		c.name = l.builtinName(c.name)
 		columns = append(columns, c)
 	}
 	return append(columns, internalColumns...)
 }
 
-// named returns the name of a built-in column in this space.
-func (l *layout) named(column string) string {
-	if other, ok := l.fixed[column]; ok {
+// builtinName returns the name of a built-in column in this space.
+func (l *layout) builtinName(column string) string {
+	if other, ok := l.builtinNames[column]; ok {
 		return other
 	}
 	return column
 }
 
-// create returns the CREATE TABLE statement for one kind of part.
-func (l *layout) create(kind loop.PartKind, table string) string {
-	t := sqlTable{name: l.table(table), columns: l.all(kind)}
-	return t.create()
+// createSQL returns the CREATE TABLE statement for one kind of part.
+func (l *layout) createSQL(kind loop.PartKind, table string) string {
+	t := sqlTable{name: l.table(table), columns: l.tableColumns(kind)}
+	return t.createSQL()
 }
 
 func enum(levels []string) string { return "ENUM(" + literals(levels) + ")" }
@@ -125,13 +125,13 @@ func literals(texts []string) string {
 	return strings.Join(all, ", ")
 }
 
-// move returns the statement that copies a table's rows into a table of the next layout. New columns are NULL.
-func (l *layout) move(kind loop.PartKind, next *layout, table string) string {
-	var m mapping
+// migrateSQL returns the statement that copies a table's rows into a table of the next layout. New columns are NULL.
+func (l *layout) migrateSQL(kind loop.PartKind, next *layout, table string) string {
+	var m columnMapping
 	for i := range next.columns {
 		c := &next.columns[i]
 		old := l.column(c.name)
-		for _, was := range c.was {
+		for _, was := range c.formerNames {
 			if old == nil {
 				old = l.column(was)
 			}
@@ -139,9 +139,9 @@ func (l *layout) move(kind loop.PartKind, next *layout, table string) string {
 		if old == nil {
 			continue
 		}
-		m.add(c.labels(), ident(old.labels())+"::VARCHAR")
-		if c.valued && old.valued {
-			m.add(c.values(), ident(old.values()))
+		m.add(c.levelColumn(), ident(old.levelColumn())+"::VARCHAR")
+		if c.hasValues && old.hasValues {
+			m.add(c.valueColumn(), ident(old.valueColumn()))
 		}
 	}
 	if kind == loop.OutcomeParts {
@@ -152,7 +152,7 @@ func (l *layout) move(kind loop.PartKind, next *layout, table string) string {
 		}
 	}
 	for _, c := range partTables[kind].columns {
-		m.add(next.named(c.name), ident(l.named(c.name)))
+		m.add(next.builtinName(c.name), ident(l.builtinName(c.name)))
 	}
 	m.add("_reference", "_reference")
 	m.add("_row", "_row")
@@ -160,56 +160,56 @@ func (l *layout) move(kind loop.PartKind, next *layout, table string) string {
 	return fmt.Sprintf("INSERT INTO %s(%s) SELECT %s FROM %s", next.table(table), m.columns(), m.expressions(), l.table(string(kind)))
 }
 
-// mapping pairs the target columns of an INSERT with their source expressions.
-type mapping struct{ into, from []string }
+// columnMapping pairs the target columns of an INSERT with their source expressions.
+type columnMapping struct{ into, from []string }
 
-func (m *mapping) add(column, expression string) {
+func (m *columnMapping) add(column, expression string) {
 	m.into, m.from = append(m.into, ident(column)), append(m.from, expression)
 }
 
-func (m *mapping) columns() string     { return strings.Join(m.into, ", ") }
-func (m *mapping) expressions() string { return strings.Join(m.from, ", ") }
+func (m *columnMapping) columns() string     { return strings.Join(m.into, ", ") }
+func (m *columnMapping) expressions() string { return strings.Join(m.from, ", ") }
 
 // lineageColumns returns the columns of the view lineage. Each source refers to the sample s, the round r, its
 // component c, or an outcome o of the evidence.
 func (l *layout) lineageColumns() []sqlColumn {
 	var columns []sqlColumn
-	take := func(of string, from []sqlColumn, names ...string) {
+	addColumns := func(alias string, from []sqlColumn, names ...string) {
 		for _, name := range names {
 			c := from[slices.IndexFunc(from, func(c sqlColumn) bool { return c.name == name })]
-			c.source = of + "." + ident(name)
+			c.source = alias + "." + ident(name)
 			columns = append(columns, c)
 		}
 	}
-	shared := func(name string) []sqlColumn {
+	sharedColumns := func(name string) []sqlColumn {
 		return sharedTables[slices.IndexFunc(sharedTables, func(t sqlTable) bool { return t.name == name })].columns
 	}
-	take("s", samplesTable.columns, "digest", "campaign", "round", "split", "component", "index", "attempt", "committed_at")
-	take("r", shared("rounds"), "space_version", "policy", "policy_version", "strategy", "settings", "evidence", "evidence_key", "evidence_sequence", "decided_at")
+	addColumns("s", samplesTable.columns, "digest", "campaign", "round", "split", "component", "index", "attempt", "committed_at")
+	addColumns("r", sharedColumns("rounds"), "space_version", "policy", "policy_version", "strategy", "settings", "evidence", "evidence_key", "evidence_sequence", "decided_at")
 	settings := &columns[slices.IndexFunc(columns, func(c sqlColumn) bool { return c.name == "settings" })]
-	settings.source, settings.comment = l.sampleSettings(), "The sample's generator settings: settings['fidelity']."
-	take("c", shared("components"), "slice", "share", "sentence")
+	settings.source, settings.comment = l.sampleSettingsSQL(), "The sample's generator settings: settings['fidelity']."
+	addColumns("c", sharedColumns("components"), "slice", "share", "sentence")
 	for _, c := range outcomesTable.columns {
 		if c.name == "sample" || c.name == "importance_weight" || strings.HasPrefix(c.name, "_") { // the first two would be mistaken for the sample's own columns
 			continue
 		}
-		c.source = "o." + ident(l.named(c.name))
+		c.source = "o." + ident(l.builtinName(c.name))
 		if columns = append(columns, c); c.name == "model_version" {
-			take("o", shared("evidence_models"), "age")
+			addColumns("o", sharedColumns("evidence_models"), "age")
 		}
 	}
 	return columns
 }
 
-// lineage returns the statement that creates the view lineage (I10).
-func (l *layout) lineage() string {
+// lineageDDL returns the statement that creates the view lineage (I10).
+func (l *layout) lineageDDL() string {
 	return "CREATE VIEW " + l.table("lineage") + " AS " + l.lineageFrom(l.table("samples"))
 }
 
-// lineageOf returns the statement that creates the macro lineage_of(digest), which yields one sample's rows of lineage.
+// lineageMacroDDL returns the statement that creates the macro lineage_of(digest), which yields one sample's rows of lineage.
 // If the digest comes from a subquery, DuckDB filters the view only after joining all samples with all outcomes. The
 // macro finds the sample first, by its digest prefix.
-func (l *layout) lineageOf() string {
+func (l *layout) lineageMacroDDL() string {
 	return "CREATE MACRO " + l.table("lineage_of") + "(_wanted) AS TABLE WITH _one AS MATERIALIZED (SELECT _wanted::VARCHAR AS digest), " +
 		"_found AS MATERIALIZED (SELECT s.* FROM " + l.table("samples") + " s JOIN _one ON s._digest = TRY_CAST('0x' || _one.digest[8:23] AS UBIGINT) AND s.digest = _one.digest) " +
 		l.lineageFrom("_found")
@@ -219,16 +219,16 @@ func (l *layout) lineageOf() string {
 func (l *layout) lineageFrom(samples string) string {
 	var inSlice strings.Builder
 	for _, c := range l.columns {
-		fmt.Fprintf(&inSlice, "\n\tAND (c.levels[%s] IS NULL OR list_contains(c.levels[%s], o.%s::VARCHAR))", literal(c.name), literal(c.name), ident(c.labels()))
+		fmt.Fprintf(&inSlice, "\n\tAND (c.levels[%s] IS NULL OR list_contains(c.levels[%s], o.%s::VARCHAR))", literal(c.name), literal(c.name), ident(c.levelColumn()))
 	}
 	scored := "w.m = '' OR w.m = " + literal(loop.MetricLoss) + " AND o.loss IS NOT NULL"
 	for _, m := range l.metrics {
 		scored += " OR w.m = " + literal(m.name) + " AND o." + ident(m.base) + " IS NOT NULL"
 	}
 	columns := l.lineageColumns()
-	shown := make([]string, len(columns))
+	selectList := make([]string, len(columns))
 	for i, c := range columns {
-		shown[i] = c.source + " AS " + ident(c.name)
+		selectList[i] = c.source + " AS " + ident(c.name)
 	}
 	return fmt.Sprintf(`SELECT %s
 FROM %s s
@@ -244,7 +244,7 @@ LEFT JOIN (
 	WHERE o._source IN %s AND len(list_filter(m.wanted, lambda w:
 		(w.e = '' OR %s) AND (w.t = '' OR o._task = w.t) AND (%s))) > 0
 ) o ON o._campaign = r.campaign AND o._round = r.round AND o._sequence <= r.evidence_sequence%s`,
-		strings.Join(shown, ", "), samples, literal(l.space), l.table("outcomes"), countedSources, api.OnEvalSet("o.eval_set", "w.e"), scored, inSlice.String())
+		strings.Join(selectList, ", "), samples, literal(l.space), l.table("outcomes"), countedSources, api.OnEvalSet("o.eval_set", "w.e"), scored, inSlice.String())
 }
 
 // table is the qualified name of a table of the space.

@@ -52,9 +52,9 @@ func (s *Scope) layouts(all map[string]*layout) map[string]*layout {
 	if s == nil {
 		return all
 	}
-	some := maps.Clone(all)
-	maps.DeleteFunc(some, func(space string, _ *layout) bool { return s.excludes(space) })
-	return some
+	visible := maps.Clone(all)
+	maps.DeleteFunc(visible, func(space string, _ *layout) bool { return s.excludes(space) })
+	return visible
 }
 
 var errScope = errors.New("a space has become private or public")

@@ -18,9 +18,9 @@ import (
 	"hone/loop"
 )
 
-// scores adds, for each model line of the query, the sample scores of its newest version that has
+// readLatestScores adds, for each model line of the query, the sample scores of its newest version that has
 // any.
-func (r *evidenceReader) scores(ctx context.Context, q *loop.EvidenceQuery) error {
+func (r *evidenceReader) readLatestScores(ctx context.Context, q *loop.EvidenceQuery) error {
 	models := slices.Clone(q.Models)
 	slices.SortStableFunc(models, func(a, b loop.EvidenceModel) int { return int(a.Age) - int(b.Age) })
 	found, tried := map[string]bool{}, map[string]bool{}
@@ -61,64 +61,65 @@ func (r *evidenceReader) readScores(ctx context.Context, with string, s *loop.Sa
 	if err != nil {
 		return err
 	}
-	most, greatest := r.subsample(s.Scored)
-	return r.scoreRows(ctx, s, fmt.Sprintf(`%[1]s, latest AS (
+	limit, maxDigest := r.subsample(s.Scored)
+	return r.scanScores(ctx, s, fmt.Sprintf(`%[1]s, latest AS (
 	SELECT _digest, %[2]s AS _value%[3]s FROM scored WHERE _digest <= %[4]d::UBIGINT
 	QUALIFY row_number() OVER (PARTITION BY _digest ORDER BY _sequence DESC, _row DESC) = 1
 ), made AS (SELECT DISTINCT _digest%[3]s FROM own WHERE _digest <= %[4]d::UBIGINT)
 SELECT * FROM (
 	SELECT _digest, _value, made.* EXCLUDE (_digest) FROM made JOIN latest USING (_digest)
 	UNION ALL SELECT * FROM latest ANTI JOIN made USING (_digest) SEMI JOIN %[5]s USING (_digest)
-) ORDER BY ALL LIMIT %[6]d`, with, ident(r.layout.named("score")), r.levelCodes(), greatest, samples, most))
+) ORDER BY ALL LIMIT %[6]d`, with, ident(r.layout.builtinName("score")), r.levelCodes(), maxDigest, samples, limit))
 }
 
-// gateScores adds the scores that the gate of the query's TiltBy gave to the campaign's training samples.
-func (r *evidenceReader) gateScores(ctx context.Context, q *loop.EvidenceQuery) error {
-	s, sign, scores := loop.SampleScores{Model: q.TiltBy}, "", ident(r.layout.named("scores"))
+// readGateScores adds the scores that the gate of the query's TiltBy gave to the campaign's training samples.
+func (r *evidenceReader) readGateScores(ctx context.Context, q *loop.EvidenceQuery) error {
+	s, sign, scores := loop.SampleScores{Model: q.TiltBy}, "", ident(r.layout.builtinName("scores"))
 	name, lowIsBetter := strings.CutPrefix(q.TiltBy, "-")
 	if lowIsBetter {
 		sign = "-"
 	}
 	value := fmt.Sprintf("%s(%s->>%s)::DOUBLE", sign, scores, literal(`$."`+name+`"`))
-	own := fmt.Sprintf(" FROM %s WHERE campaign = %s AND split = 'train' AND round <= %d", r.layout.table("samples"), literal(q.Campaign), q.LastRound)
-	if err := r.conn.QueryRowContext(ctx, "SELECT count("+value+"), count(*) - count("+value+")"+own).Scan(&s.Scored, &s.Unscored); err != nil {
+	from := fmt.Sprintf(" FROM %s WHERE campaign = %s AND split = 'train' AND round <= %d", r.layout.table("samples"), literal(q.Campaign), q.LastRound)
+	if err := r.conn.QueryRowContext(ctx, "SELECT count("+value+"), count(*) - count("+value+")"+from).Scan(&s.Scored, &s.Unscored); err != nil {
 		return err
 	}
 	if s.Scored == 0 && s.Unscored > 0 { // generating the remaining rounds untilted would hide a mistyped name
 		var known string
-		err := r.conn.QueryRowContext(ctx, "SELECT coalesce(string_agg(DISTINCT name, ', ' ORDER BY name), 'none') FROM (SELECT unnest(json_keys("+scores+")) AS name"+own+")").Scan(&known)
+		err := r.conn.QueryRowContext(ctx, "SELECT coalesce(string_agg(DISTINCT name, ', ' ORDER BY name), 'none') FROM (SELECT unnest(json_keys("+scores+")) AS name"+from+")").Scan(&known)
 		return cmp.Or(err, error(&loop.Error{Field: "tilt_by", Problem: fmt.Sprintf("no sample has the score %s (their scores: %s)", name, known),
 			Remedy: "close the campaign, and create one with another tilt_by"}))
 	}
-	most, greatest := r.subsample(s.Scored)
-	err := r.scoreRows(ctx, &s, fmt.Sprintf("SELECT _digest, %s AS _value%s%s AND _value IS NOT NULL AND _digest <= %d::UBIGINT ORDER BY ALL LIMIT %d", value, r.levelCodes(), own, greatest, most))
+	limit, maxDigest := r.subsample(s.Scored)
+	err := r.scanScores(ctx, &s, fmt.Sprintf("SELECT _digest, %s AS _value%s%s AND _value IS NOT NULL AND _digest <= %d::UBIGINT ORDER BY ALL LIMIT %d", value, r.levelCodes(), from, maxDigest, limit))
 	r.evidence.Scores = append(r.evidence.Scores, s)
 	return err
 }
 
-// subsample returns how many scores a decision may read, and the greatest _digest that selects about so many of scored.
-func (r *evidenceReader) subsample(scored int64) (most int64, greatest uint64) {
-	most, greatest = int64(loop.MaxScored(len(r.space.Factors))), math.MaxUint64
-	if scored > most {
-		greatest = greatest / uint64(scored) * uint64(most)
+// subsample returns how many scores a decision may read, and the greatest _digest that selects about that many of the
+// scored samples.
+func (r *evidenceReader) subsample(scored int64) (limit int64, maxDigest uint64) {
+	limit, maxDigest = int64(loop.MaxScored(len(r.space.Factors))), math.MaxUint64
+	if scored > limit {
+		maxDigest = maxDigest / uint64(scored) * uint64(limit)
 	}
-	return most, greatest
+	return limit, maxDigest
 }
 
-// levelCodes returns a select list, with a leading comma, of the factors' levels as scoreRows reads them.
+// levelCodes returns a select list, with a leading comma, of the factors' levels as scanScores reads them.
 func (r *evidenceReader) levelCodes() string {
 	var levels strings.Builder
 	for f := range r.space.Factors {
-		fmt.Fprintf(&levels, ", coalesce(enum_code(%s)::INTEGER, -1) AS _%d", r.layout.level(&r.space.Factors[f]), f)
+		fmt.Fprintf(&levels, ", coalesce(enum_code(%s)::INTEGER, -1) AS _%d", r.layout.levelSQL(&r.space.Factors[f]), f)
 	}
 	return levels.String()
 }
 
-// scoreRows fills s from a query whose columns are a digest, a score and levelCodes.
-func (r *evidenceReader) scoreRows(ctx context.Context, s *loop.SampleScores, query string) error {
+// scanScores fills s from a query whose columns are a digest, a score and levelCodes.
+func (r *evidenceReader) scanScores(ctx context.Context, s *loop.SampleScores, query string) error {
 	s.Codes = make([][]loop.Code, len(r.space.Factors))
 	err := duck.ReadArrow(ctx, r.conn, query, nil, func(b arrow.RecordBatch) error {
-		if !into(&s.Values, 0, (*array.Float64).Float64Values)(b.Column(1)) {
+		if !columnAppender(&s.Values, 0, (*array.Float64).Float64Values)(b.Column(1)) {
 			return fmt.Errorf("columns of unexpected types: %s", b.Schema())
 		}
 		for f := range s.Codes {
@@ -140,34 +141,34 @@ func (r *evidenceReader) scoreRows(ctx context.Context, s *loop.SampleScores, qu
 // postedScores adds the counts of a model version's scores to posted, and to voids the rows that a later
 // score of the same sample replaces.
 func (l *layout) postedScores(ctx context.Context, conn *sql.Conn, line, version string, posted *loop.Posted, voids map[uint64]*loop.Void) error {
-	from, args := " FROM "+l.table("scores")+" WHERE "+ofVersion, []any{line, version}
+	from, args := " FROM "+l.table("scores")+" WHERE "+whereVersion, []any{line, version}
 	var rows, distinct, digests, rescored int64
 	err := conn.QueryRowContext(ctx, "SELECT count(*), count(DISTINCT hash(_digest, example)), count(DISTINCT _digest)"+from, args...).Scan(&rows, &distinct, &digests)
 	if posted.Scores += distinct; err != nil || rows == digests {
 		return err
 	}
-	// Rows that each name another place are of distinct samples with equal bytes.
+	// Rows whose examples are distinct places (r1-c2-i3) belong to distinct samples with equal bytes, and are not rescored.
 	err = conn.QueryRowContext(ctx, fmt.Sprintf(`SELECT count(*) FROM (SELECT _digest%s GROUP BY _digest HAVING min(%[2]s) < max(%[2]s)
-	AND count(DISTINCT example) FILTER (regexp_full_match(example, 'r\d+-c\d+-i\d+')) < count(*))`, from, ident(l.named("score"))), args...).Scan(&rescored)
+	AND count(DISTINCT example) FILTER (regexp_full_match(example, 'r\d+-c\d+-i\d+')) < count(*))`, from, ident(l.builtinName("score"))), args...).Scan(&rescored)
 	if posted.Rescored += rescored; err != nil || rows == distinct {
 		return err
 	}
-	return replaced(ctx, conn, from, "_digest, md5_number(example)", args, voids)
+	return voidSuperseded(ctx, conn, from, "_digest, md5_number(example)", args, voids)
 }
 
-// unscored is how many samples of a post have no score of its model version.
-func (l *layout) unscored(ctx context.Context, conn *sql.Conn, post *loop.PostRows) (n int, err error) {
+// countUnscored is how many samples of a post have no score of its model version.
+func (l *layout) countUnscored(ctx context.Context, conn *sql.Conn, post *loop.PostRows) (n int, err error) {
 	digests := make([]string, len(post.Rows))
 	for i := range post.Rows {
 		digests[i] = post.Rows[i].Sample.String()
 	}
 	err = conn.QueryRowContext(ctx, `SELECT count(*) FROM (SELECT DISTINCT unnest(?::VARCHAR[]) AS sample) ANTI JOIN (SELECT sample FROM `+
-		l.table("scores")+` WHERE `+ofVersion+`) USING (sample)`, digests, post.Post.ModelLine, post.Post.Version).Scan(&n)
+		l.table("scores")+` WHERE `+whereVersion+`) USING (sample)`, digests, post.Post.ModelLine, post.Post.Version).Scan(&n)
 	return n, err
 }
 
-// tilts stores how the tilt of a round moves the share of each level.
-func (b *batch) tilts(ctx context.Context, r *loop.Round, space *loop.Space) error {
+// insertTilts stores how the tilt of a round moves the share of each level.
+func (b *batch) insertTilts(ctx context.Context, r *loop.Round, space *loop.Space) error {
 	if r.Tilt == nil {
 		return nil
 	}

@@ -30,10 +30,11 @@ type statement struct {
 	explained string
 }
 
-// queries lists the words that a query may begin with. wrapped lists those of queries that can be used as subqueries.
+// queryKeywords lists the words that a query may begin with, and subqueryKeywords those of queries that can be used as
+// subqueries.
 var (
-	wrapped = []string{"select", "with", "from", "values", "table", "(", "pivot", "unpivot"}
-	queries = append(slices.Clone(wrapped), "describe", "desc", "show", "summarize", "explain")
+	subqueryKeywords = []string{"select", "with", "from", "values", "table", "(", "pivot", "unpivot"}
+	queryKeywords    = append(slices.Clone(subqueryKeywords), "describe", "desc", "show", "summarize", "explain")
 )
 
 // forbidden matches the functions that bypass the lockdown: they read the statistics of a table's storage or its file,
@@ -59,11 +60,11 @@ func forbiddenCall(text string) string {
 
 // parseStatement returns an error unless text is a single query.
 func parseStatement(text string) (statement, error) {
-	refuse := func(remedy, format string, args ...any) (statement, error) {
+	invalid := func(remedy, format string, args ...any) (statement, error) {
 		return statement{}, &loop.Error{Field: "query", Problem: fmt.Sprintf(format, args...), Remedy: remedy}
 	}
 	if !utf8.ValidString(text) || strings.ContainsRune(text, 0) {
-		return refuse("", "it is not valid UTF-8 text")
+		return invalid("", "it is not valid UTF-8 text")
 	}
 	s := statement{text: text}
 	end := -1
@@ -76,7 +77,7 @@ func parseStatement(text string) (statement, error) {
 				end = i
 			}
 		case end >= 0:
-			return refuse("send them one at a time", "there are several statements")
+			return invalid("send them one at a time", "there are several statements")
 		case s.first == "":
 			s.first = strings.ToLower(text[i : i+n])
 		case s.first == "explain" && (s.explained == "" || s.explained == "analyze"):
@@ -88,58 +89,58 @@ func parseStatement(text string) (statement, error) {
 		s.text = text[:end]
 	}
 	if s.first == "" {
-		return refuse("", "there is no query")
+		return invalid("", "there is no query")
 	}
-	if !slices.Contains(queries, s.first) {
-		return refuse("begin with SELECT, WITH, FROM, VALUES, TABLE, PIVOT, DESCRIBE, SHOW, SUMMARIZE or EXPLAIN", "only queries are answered here, not %.40q", strings.ToUpper(s.first))
+	if !slices.Contains(queryKeywords, s.first) {
+		return invalid("begin with SELECT, WITH, FROM, VALUES, TABLE, PIVOT, DESCRIBE, SHOW, SUMMARIZE or EXPLAIN", "only queries are answered here, not %.40q", strings.ToUpper(s.first))
 	}
 	// The explained statement may run and write, even to the database file itself, which the lockdown does not protect.
-	if s.first == "explain" && (s.explained == "(" || !slices.Contains(wrapped, s.explained)) {
-		return refuse("follow it by SELECT, WITH, FROM, VALUES, TABLE or PIVOT", "only queries are explained here, not %.40q", strings.ToUpper(s.explained))
+	if s.first == "explain" && (s.explained == "(" || !slices.Contains(subqueryKeywords, s.explained)) {
+		return invalid("follow it by SELECT, WITH, FROM, VALUES, TABLE or PIVOT", "only queries are explained here, not %.40q", strings.ToUpper(s.explained))
 	}
 	if name := forbiddenCall(s.text); name != "" {
-		return refuse("if it is your own alias, rename it", "the function %s is not allowed here", name)
+		return invalid("if it is your own alias, rename it", "the function %s is not allowed here", name)
 	}
 	return s, nil
 }
 
-// limited returns the query with a LIMIT. DuckDB materializes the whole result, so the limit must be in the SQL.
-func (s *statement) limited(rows int) string {
-	if !slices.Contains(wrapped, s.first) {
+// withLimit returns the query with a LIMIT. DuckDB materializes the whole result, so the limit must be in the SQL.
+func (s *statement) withLimit(rows int) string {
+	if !slices.Contains(subqueryKeywords, s.first) {
 		return s.text
 	}
-	return fmt.Sprintf("%s LIMIT %d", s.whole(), rows)
+	return fmt.Sprintf("%s LIMIT %d", s.asSubquery(), rows)
 }
 
-// whole returns the statement wrapped as a subquery where possible, so that it can only be a query.
-func (s *statement) whole() string {
-	if !slices.Contains(wrapped, s.first) {
+// asSubquery returns the statement wrapped as a subquery where possible, so that it can only be a query.
+func (s *statement) asSubquery() string {
+	if !slices.Contains(subqueryKeywords, s.first) {
 		return s.text
 	}
 	return fmt.Sprintf("SELECT * FROM (%s\n)", s.text)
 }
 
-// single returns an error unless DuckDB parses text as one runnable statement; given several, the driver would run all
+// checkSingleStatement returns an error unless DuckDB parses text as one runnable statement; given several, the driver would run all
 // but the last while preparing. DuckDB expands a PIVOT without listed values into two statements, which is accepted if
 // the text has no semicolon. types are the column types, as far as they are known before execution.
-func single(conn *sql.Conn, text string) (types []duckdb.TypeInfo, err error) {
-	several := false
+func checkSingleStatement(conn *sql.Conn, text string) (types []duckdb.TypeInfo, err error) {
+	multiple := false
 	err = conn.Raw(func(c any) error {
 		prepared, err := c.(driver.Conn).Prepare(text)
 		if err != nil {
-			_, ofText := errors.AsType[*duckdb.Error](err)
-			several = !ofText
+			_, isSQLError := errors.AsType[*duckdb.Error](err)
+			multiple = !isSQLError
 			return err
 		}
-		if own, ok := prepared.(*duckdb.Stmt); ok {
-			types = columnTypes(own)
+		if stmt, ok := prepared.(*duckdb.Stmt); ok {
+			types = columnTypes(stmt)
 		}
 		return prepared.Close()
 	})
 	switch {
-	case several && strings.Contains(text, ";"):
-		return nil, errSeveral
-	case several:
+	case multiple && strings.Contains(text, ";"):
+		return nil, errMultipleStatements
+	case multiple:
 		return nil, nil
 	}
 	return types, err
@@ -159,15 +160,15 @@ func columnTypes(s *duckdb.Stmt) []duckdb.TypeInfo {
 	return types
 }
 
-// clarify returns the error of the query as the user wrote it, without the wrapping, if it has one.
+// originalError returns the error of the query as the user wrote it, without the wrapping, if it has one.
 // Otherwise it returns err.
-func (s *statement) clarify(ctx context.Context, conn *sql.Conn, err error) error {
-	if ctx.Err() != nil || !slices.Contains(wrapped, s.first) {
+func (s *statement) originalError(ctx context.Context, conn *sql.Conn, err error) error {
+	if ctx.Err() != nil || !slices.Contains(subqueryKeywords, s.first) {
 		return err
 	}
-	_, own := single(conn, s.text)
-	if _, ok := errors.AsType[*duckdb.Error](own); ok {
-		return own
+	_, originalErr := checkSingleStatement(conn, s.text)
+	if _, ok := errors.AsType[*duckdb.Error](originalErr); ok {
+		return originalErr
 	}
 	return err
 }

@@ -29,9 +29,9 @@ type store struct {
 	// spaces has the layouts by space name. The map is copy-on-write.
 	spaces   map[string]*layout
 	sequence uint64
-	// whole is the sequence from which the file is complete. It is set if the file fell so far behind that the
+	// completeAt is the sequence from which the file is complete. It is set if the file fell so far behind that the
 	// catalogue compacted changes that the file had not applied.
-	whole uint64
+	completeAt uint64
 	// purged is the last purge that the file knows of. tainted is set if the file was begun before it, and so may keep the
 	// bytes of purged rows (C35).
 	purged  uint64
@@ -43,9 +43,9 @@ type store struct {
 	bulk bool
 }
 
-// seen returns the sequence up to which the file is complete, or 0 while it still lacks rows of compacted changes.
-func (s *store) seen() uint64 {
-	if s.sequence < s.whole {
+// completeSequence returns the sequence up to which the file is complete, or 0 while it still lacks rows of compacted changes.
+func (s *store) completeSequence() uint64 {
+	if s.sequence < s.completeAt {
 		return 0
 	}
 	return s.sequence
@@ -55,34 +55,34 @@ func (s *store) seen() uint64 {
 var errDamaged = errors.New("the file is damaged, or of another format or cluster")
 
 // openStore opens or creates the file. A file that fails to open, or has another format or cluster, is recreated, since
-// it holds only derived data; fresh is then the reason.
-func openStore(ctx context.Context, path, settings, cluster string) (s *store, fresh error, err error) {
+// it holds only derived data; rebuildReason is then set.
+func openStore(ctx context.Context, path, settings, cluster string) (s *store, rebuildReason error, err error) {
 	// A damaged file may make DuckDB crash the process. The marker survives the crash, and the next
 	// start discards the file.
 	marker := path + ".opening"
 	if _, err := os.Stat(marker); err == nil {
-		fresh = fmt.Errorf("an earlier attempt to open it did not finish: %w", errDamaged)
+		rebuildReason = fmt.Errorf("an earlier attempt to open it did not finish: %w", errDamaged)
 		if err := removeFile(path); err != nil {
-			return nil, fresh, err
+			return nil, rebuildReason, err
 		}
 	}
 	if err := os.WriteFile(marker, nil, 0o600); err != nil {
-		return nil, fresh, fmt.Errorf("open: %w", err)
+		return nil, rebuildReason, fmt.Errorf("open: %w", err)
 	}
 	s, err = tryOpen(ctx, path, settings, cluster)
 	if err != nil && ctx.Err() == nil {
-		fresh = err
+		rebuildReason = err
 		if err := removeFile(path); err != nil {
-			return nil, fresh, err
+			return nil, rebuildReason, err
 		}
 		s, err = tryOpen(ctx, path, settings, cluster)
 	}
 	// The process survived, so remove the marker even if the file did not open.
-	removed := os.Remove(marker)
+	removeErr := os.Remove(marker)
 	if err != nil {
-		return nil, fresh, fmt.Errorf("open %s: %w", path, err)
+		return nil, rebuildReason, fmt.Errorf("open %s: %w", path, err)
 	}
-	return s, fresh, removed
+	return s, rebuildReason, removeErr
 }
 
 func tryOpen(ctx context.Context, path, settings, cluster string) (*store, error) {
@@ -116,9 +116,9 @@ func removeFile(path string) error {
 
 func (s *store) create(ctx context.Context, cluster string) error {
 	return s.transact(ctx, func(conn *sql.Conn) error {
-		statements := []string{viewTable.create()}
+		statements := []string{viewTable.createSQL()}
 		for i := range sharedTables {
-			statements = append(statements, sharedTables[i].create())
+			statements = append(statements, sharedTables[i].createSQL())
 		}
 		statements = append(statements, "CREATE VIEW "+campaignModelsView.name+" AS "+campaignModels("main.learned_from", "main.evaluated_on"), createAssetsView)
 		for _, statement := range statements {
@@ -141,7 +141,7 @@ func (s *store) load(ctx context.Context, cluster string) error {
 		return fmt.Errorf("%w: format %d of cluster %q", errDamaged, gotFormat, gotCluster)
 	}
 	var tainted bool
-	if err := s.db.QueryRowContext(ctx, `SELECT sequence, whole, purged, tainted FROM _view`).Scan(&s.sequence, &s.whole, &s.purged, &tainted); err != nil {
+	if err := s.db.QueryRowContext(ctx, `SELECT sequence, whole, purged, tainted FROM _view`).Scan(&s.sequence, &s.completeAt, &s.purged, &tainted); err != nil {
 		return err
 	}
 	s.tainted.Store(tainted)
@@ -163,7 +163,7 @@ func (s *store) load(ctx context.Context, cluster string) error {
 		if l == nil {
 			l = &layout{space: space.Name, schema: schema}
 		}
-		s.spaces[space.Name] = l.with(&space)
+		s.spaces[space.Name] = l.withVersion(&space)
 	}
 	return rows.Err()
 }
@@ -190,7 +190,7 @@ func (s *store) transact(ctx context.Context, f func(*sql.Conn) error) error {
 	if err != nil {
 		// ROLLBACK fails after a failed commit, or if a late interrupt hits it. Then discard the connection, which also
 		// ends the transaction.
-		if _, failed := conn.ExecContext(context.WithoutCancel(ctx), "ROLLBACK"); failed != nil {
+		if _, rollbackErr := conn.ExecContext(context.WithoutCancel(ctx), "ROLLBACK"); rollbackErr != nil {
 			_ = conn.Raw(func(any) error { return driver.ErrBadConn })
 		}
 	}
@@ -264,11 +264,11 @@ const maxVacuumTasks = 1
 // of the time to apply batches of 160,000 rows.
 func (s *store) setVacuum(ctx context.Context, changes []loop.Change) error {
 	if bulk := rowsIn(changes) >= rowGroup; bulk != s.bulk {
-		most := maxVacuumTasks
+		tasks := maxVacuumTasks
 		if bulk {
-			most = 0
+			tasks = 0
 		}
-		if _, err := s.db.ExecContext(ctx, fmt.Sprintf("SET GLOBAL max_vacuum_tasks = %d", most)); err != nil {
+		if _, err := s.db.ExecContext(ctx, fmt.Sprintf("SET GLOBAL max_vacuum_tasks = %d", tasks)); err != nil {
 			return err
 		}
 		s.bulk = bulk

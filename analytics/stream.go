@@ -29,20 +29,24 @@ import (
 	"hone/api"
 )
 
-// longStream multiplies the timeout of a streaming query, because its client may read slowly.
-const longStream = 10
+// This file streams the whole result of a query from its child process (see child.go) to the client. The child writes
+// one line of JSON, a response that is empty unless there is an error, and then the rows in the requested format. The
+// server's side comes first, up to growPipe. The child's side begins at serveStream.
+
+// streamTimeoutFactor multiplies the timeout of a streaming query, because its client may read slowly.
+const streamTimeoutFactor = 10
 
 // Stream runs a query like Query, and writes all its rows in a format: api.Arrow, api.CSV, api.NDJSON or api.Parquet.
 // An invalid query fails before anything is written; a later error means that the output is incomplete.
-func (v *View) Stream(ctx context.Context, query string, atLeast uint64, format string, to io.Writer) error {
-	return v.stream(ctx, query, atLeast, func(q *request) { q.Format = format }, to)
+func (v *View) Stream(ctx context.Context, query string, atLeast uint64, format string, w io.Writer) error {
+	return v.stream(ctx, query, atLeast, func(q *request) { q.Format = format }, w)
 }
 
 // Records is Stream in the format api.Arrow, with types that database drivers can read: levels are strings, and
 // timestamps are in UTC without a time zone. parameters is an Arrow stream of one row, with one column per placeholder
 // in order, or nil if the query has none.
-func (v *View) Records(ctx context.Context, query string, parameters []byte, atLeast uint64, to io.Writer) error {
-	return v.stream(ctx, query, atLeast, func(q *request) { q.Format, q.Parameters, q.ForDrivers = api.Arrow, parameters, true }, to)
+func (v *View) Records(ctx context.Context, query string, parameters []byte, atLeast uint64, w io.Writer) error {
+	return v.stream(ctx, query, atLeast, func(q *request) { q.Format, q.Parameters, q.ForDrivers = api.Arrow, parameters, true }, w)
 }
 
 // Shapes returns the result and parameter schemas that queries have in Records, without running them.
@@ -53,24 +57,25 @@ func (v *View) Shapes(ctx context.Context, queries []string, atLeast uint64) (co
 		}
 	}
 	// The concatenation is not valid SQL, but it names every table that the queries need.
-	all := statement{text: strings.Join(queries, "\n")}
+	combined := statement{text: strings.Join(queries, "\n")}
 	var streams bytes.Buffer
 	err = v.whenReached(ctx, atLeast, func(ctx context.Context) error {
-		return v.relay(ctx, all, atLeast, func(q *request) { q.Shapes, q.ForDrivers = queries, true }, &streams)
+		return v.streamStatement(ctx, combined, atLeast, func(q *request) { q.Shapes, q.ForDrivers = queries, true }, &streams)
 	})
 	for range queries {
-		for _, to := range []*[]*arrow.Schema{&columns, &parameters} {
+		for _, schemas := range []*[]*arrow.Schema{&columns, &parameters} {
 			if err == nil {
-				var of *arrow.Schema
-				of, err = schemaOf(&streams)
-				*to = append(*to, of)
+				var schema *arrow.Schema
+				schema, err = readSchema(&streams)
+				*schemas = append(*schemas, schema)
 			}
 		}
 	}
 	return columns, parameters, err
 }
 
-func schemaOf(stream io.Reader) (*arrow.Schema, error) {
+// readSchema reads one Arrow stream without rows, and returns its schema.
+func readSchema(stream io.Reader) (*arrow.Schema, error) {
 	r, err := ipc.NewReader(stream)
 	if err != nil {
 		return nil, err
@@ -80,17 +85,18 @@ func schemaOf(stream io.Reader) (*arrow.Schema, error) {
 	return r.Schema(), r.Err()
 }
 
-func (v *View) stream(ctx context.Context, query string, atLeast uint64, how func(*request), to io.Writer) error {
-	return v.ask(ctx, query, atLeast, func(ctx context.Context, s statement) error { return v.relay(ctx, s, atLeast, how, to) })
+func (v *View) stream(ctx context.Context, query string, atLeast uint64, configure func(*request), w io.Writer) error {
+	return v.withStatement(ctx, query, atLeast, func(ctx context.Context, s statement) error { return v.streamStatement(ctx, s, atLeast, configure, w) })
 }
 
-// relay runs the statement in a query process, with the request adjusted by how, and copies its output.
-func (v *View) relay(ctx context.Context, s statement, atLeast uint64, how func(*request), to io.Writer) error {
+// streamStatement runs the statement in a query process, with the request adjusted by configure, and copies its output
+// to w.
+func (v *View) streamStatement(ctx context.Context, s statement, atLeast uint64, configure func(*request), w io.Writer) error {
 	var out deferredWriter
-	err := v.runAdmitted(ctx, s, atLeast, longStream*v.o.Queries.Time, func(ctx context.Context, k *ticket, q request, _ uint64) error {
-		how(&q)
-		out = deferredWriter{to: to, protect: func() error { return k.protect(ctx) }}
-		return relay(ctx, q, &out)
+	err := v.runAdmitted(ctx, s, atLeast, streamTimeoutFactor*v.o.Queries.Time, func(ctx context.Context, ticket *ticket, q request, _ uint64) error {
+		configure(&q)
+		out = deferredWriter{w: w, protect: func() error { return ticket.protect(ctx) }}
+		return streamFromChild(ctx, q, &out)
 	})
 	if err != nil {
 		return err
@@ -101,18 +107,19 @@ func (v *View) relay(ctx context.Context, s statement, atLeast uint64, how func(
 	return nil
 }
 
-// deferredWriter buffers the first bytes of a result, so that its query can still be preempted. A short result is sent
-// after the query has released its slot, a longer one once the query is protected.
+// deferredWriter buffers the first bytes of a result, so that the queryLimiter can still preempt and restart the query.
+// A short result is sent after the query has released its slot. A longer one is sent once protect has made the query
+// exempt from preemption.
 type deferredWriter struct {
-	to      io.Writer
-	protect func() error // nil once it has succeeded
-	held    []byte
+	w        io.Writer
+	protect  func() error // nil once it has succeeded
+	buffered []byte
 }
 
 func (h *deferredWriter) Write(p []byte) (int, error) {
 	if h.protect != nil {
-		if len(h.held)+len(p) <= relayBufferSize {
-			h.held = append(h.held, p...)
+		if len(h.buffered)+len(p) <= pipeBufferSize {
+			h.buffered = append(h.buffered, p...)
 			return len(p), nil
 		}
 		if err := h.protect(); err != nil {
@@ -123,30 +130,30 @@ func (h *deferredWriter) Write(p []byte) (int, error) {
 			return 0, err
 		}
 	}
-	return h.to.Write(p)
+	return h.w.Write(p)
 }
 
 func (h *deferredWriter) flush() (err error) {
-	if len(h.held) > 0 {
-		_, err = h.to.Write(h.held)
-		h.held = nil
+	if len(h.buffered) > 0 {
+		_, err = h.w.Write(h.buffered)
+		h.buffered = nil
 	}
 	return err
 }
 
-// relay starts a query process and copies its output. The process has exited when relay returns.
-func relay(ctx context.Context, q request, to io.Writer) error {
-	ctx, end := context.WithCancel(ctx)
-	defer end()
-	text, err := json.Marshal(q)
+// streamFromChild starts a query process and copies its output to w. The process has exited when it returns.
+func streamFromChild(ctx context.Context, q request, w io.Writer) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	encoded, err := json.Marshal(q)
 	if err != nil {
 		return err
 	}
-	child, stdin, err := process(ctx)
+	child, stdin, err := newChildCommand(ctx)
 	if err != nil {
 		return err
 	}
-	stderr := &bounded{limit: 4 << 10}
+	stderr := &cappedBuffer{limit: 4 << 10}
 	child.Stderr = stderr
 	stdout, err := child.StdoutPipe()
 	if err != nil {
@@ -155,50 +162,50 @@ func relay(ctx context.Context, q request, to io.Writer) error {
 	if err := child.Start(); err != nil {
 		return err
 	}
-	_, told := stdin.Write(append(text, '\n'))
+	_, writeErr := stdin.Write(append(encoded, '\n'))
 	growPipe(stdout)
-	from := bufio.NewReaderSize(stdout, relayBufferSize)
+	reader := bufio.NewReaderSize(stdout, pipeBufferSize)
 	var r response
-	head, err := from.ReadBytes('\n')
-	if err = errors.Join(told, err); err == nil {
-		err = json.Unmarshal(head, &r)
+	header, err := reader.ReadBytes('\n')
+	if err = errors.Join(writeErr, err); err == nil {
+		err = json.Unmarshal(header, &r)
 	}
 	if err == nil && r.err() == nil {
 		// The wrappers hide ReadFrom and WriteTo, which would copy only 32 KiB at a time.
-		if _, sent := io.CopyBuffer(struct{ io.Writer }{to}, struct{ io.Reader }{from}, make([]byte, relayBufferSize)); sent != nil {
-			end() // the client is gone: kill the process
+		if _, copyErr := io.CopyBuffer(struct{ io.Writer }{w}, struct{ io.Reader }{reader}, make([]byte, pipeBufferSize)); copyErr != nil {
+			cancel() // the client is gone: kill the process
 			_ = child.Wait()
-			return sent
+			return copyErr
 		}
 	}
-	if ended := child.Wait(); err != nil || ended != nil {
-		return &brokenError{how: errors.Join(err, ended), stderr: stderr.String()}
+	if waitErr := child.Wait(); err != nil || waitErr != nil {
+		return &crashError{cause: errors.Join(err, waitErr), stderr: stderr.String()}
 	}
 	return r.err()
 }
 
-// relayBufferSize is the size of each transfer between the two processes. With 64 KiB, context switches make a row a
+// pipeBufferSize is the size of each transfer between the two processes. With 64 KiB, context switches make a row a
 // quarter more expensive.
-const relayBufferSize = 1 << 18
+const pipeBufferSize = 1 << 18
 
 // growPipe enlarges a pipe's buffer to several transfers, if the system supports that.
 func growPipe(pipe io.Reader) {
 	const setPipeSize = 1031 // F_SETPIPE_SZ on Linux
 	if f, ok := pipe.(*os.File); ok && runtime.GOOS == "linux" {
 		if raw, err := f.SyscallConn(); err == nil {
-			_ = raw.Control(func(fd uintptr) { _, _, _ = syscall.Syscall(syscall.SYS_FCNTL, fd, setPipeSize, 4*relayBufferSize) })
+			_ = raw.Control(func(fd uintptr) { _, _, _ = syscall.Syscall(syscall.SYS_FCNTL, fd, setPipeSize, 4*pipeBufferSize) })
 		}
 	}
 }
 
-// send writes an empty response followed by all rows or schemas, or else a response with the error. It returns the exit
-// status of the process: 1 if the output is incomplete.
-func (q *request) send(out io.Writer) int {
-	to, begun := bufio.NewWriterSize(out, relayBufferSize), false
+// serveStream runs in the child process. It writes an empty response followed by all rows or schemas, or else a response
+// with the error. It returns the exit status of the process: 1 if the output is incomplete.
+func (q *request) serveStream(out io.Writer) int {
+	w, headerSent := bufio.NewWriterSize(out, pipeBufferSize), false
 	debug.SetGCPercent(1000) // little memory stays live between batches, so collect rarely
-	begin := func() error {
-		begun = true
-		return json.NewEncoder(to).Encode(response{})
+	sendHeader := func() error {
+		headerSent = true
+		return json.NewEncoder(w).Encode(response{})
 	}
 	r := q.withConn(context.Background(), func(ctx context.Context, conn *sql.Conn) (response, error) {
 		c, err := openCursor(q.Path, q.Limits)
@@ -210,77 +217,79 @@ func (q *request) send(out io.Writer) int {
 			return response{}, err
 		}
 		if len(q.Shapes) > 0 {
-			return response{}, q.sendShapes(ctx, c, conn, begin, to)
+			return response{}, q.sendShapes(ctx, c, conn, sendHeader, w)
 		}
-		return response{}, q.sendRows(ctx, c, conn, begin, to)
+		return response{}, q.sendRows(ctx, c, conn, sendHeader, w)
 	})
 	err := r.err()
-	if !begun {
-		err = json.NewEncoder(to).Encode(r)
+	if !headerSent {
+		err = json.NewEncoder(w).Encode(r)
 	}
-	if err = errors.Join(err, to.Flush()); err != nil {
+	if err = errors.Join(err, w.Flush()); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		return 1
 	}
 	return 0
 }
 
-func (q *request) sendRows(ctx context.Context, c *cursor, conn *sql.Conn, begin func() error, to io.Writer) error {
+// sendRows runs the query and writes its rows. It calls sendHeader only once the first batch has arrived, so that an
+// earlier error can still be sent as the response.
+func (q *request) sendRows(ctx context.Context, c *cursor, conn *sql.Conn, sendHeader func() error, w io.Writer) error {
 	s := statement{text: q.Text, first: q.First}
-	asked, err := s.ask(c, q.casts())
+	stmt, err := s.prepareWithCasts(c, q.casts())
 	if err != nil {
-		return s.clarify(ctx, conn, err)
+		return s.originalError(ctx, conn, err)
 	}
-	defer asked.close()
-	if err := asked.bind(q.Parameters); err != nil {
+	defer stmt.close()
+	if err := stmt.bind(q.Parameters); err != nil {
 		return err
 	}
-	found, err := asked.run()
+	result, err := stmt.run()
 	if err != nil {
-		return s.clarify(ctx, conn, err)
+		return s.originalError(ctx, conn, err)
 	}
-	defer found.close()
-	batch, err := found.next() // most errors occur before the first batch
+	defer result.close()
+	batch, err := result.next() // most errors occur before the first batch
 	if err == nil {
-		err = begin()
+		err = sendHeader()
 	}
 	if err != nil {
 		return err
 	}
-	write, end := rowWriters[q.Format](found, to)
+	write, finish := rowWriters[q.Format](result, w)
 	for batch != nil && err == nil {
 		err = write(batch)
 		batch.Release()
 		if err == nil {
-			batch, err = found.next()
+			batch, err = result.next()
 		}
 	}
-	return errors.Join(err, end())
+	return errors.Join(err, finish())
 }
 
 // sendShapes sends two empty Arrow streams per query: one with its result schema, one with its parameter schema.
-func (q *request) sendShapes(ctx context.Context, c *cursor, conn *sql.Conn, begin func() error, to io.Writer) error {
-	var all []*arrow.Schema
+func (q *request) sendShapes(ctx context.Context, c *cursor, conn *sql.Conn, sendHeader func() error, w io.Writer) error {
+	var schemas []*arrow.Schema
 	for _, text := range q.Shapes {
 		s, err := parseStatement(text)
 		if err != nil {
 			return err
 		}
-		asked, err := s.ask(c, q.casts())
+		stmt, err := s.prepareWithCasts(c, q.casts())
 		if err != nil {
-			return s.clarify(ctx, conn, err)
+			return s.originalError(ctx, conn, err)
 		}
-		columns, err := asked.columns()
-		parameters, failed := asked.parameters()
-		asked.close()
-		if err = errors.Join(err, failed); err != nil {
+		columns, err := stmt.columns()
+		parameters, parametersErr := stmt.parameters()
+		stmt.close()
+		if err = errors.Join(err, parametersErr); err != nil {
 			return err
 		}
-		all = append(all, columns, parameters)
+		schemas = append(schemas, columns, parameters)
 	}
-	err := begin()
-	for _, of := range all {
-		err = errors.Join(err, ipc.NewWriter(to, ipc.WithSchema(of)).Close())
+	err := sendHeader()
+	for _, schema := range schemas {
+		err = errors.Join(err, ipc.NewWriter(w, ipc.WithSchema(schema)).Close())
 	}
 	return err
 }
@@ -289,45 +298,45 @@ func (q *request) sendShapes(ctx context.Context, c *cursor, conn *sql.Conn, beg
 func (q *request) casts() map[bindings.Type]string {
 	switch {
 	case q.ForDrivers:
-		return forDrivers
+		return driverCasts
 	case q.Format == api.Parquet:
-		return forParquet
+		return parquetCasts
 	case q.Format == api.Arrow:
-		return forArrow
+		return arrowCasts
 	}
 	return nil
 }
 
-// ask prepares the statement, with casts for the columns that the client cannot read.
-func (s *statement) ask(c *cursor, instead map[bindings.Type]string) (*prepared, error) {
-	text := s.whole()
+// prepareWithCasts prepares the statement, with casts for the columns that the client cannot read.
+func (s *statement) prepareWithCasts(c *cursor, casts map[bindings.Type]string) (*prepared, error) {
+	text := s.asSubquery()
 	q, err := c.prepare(text)
 	if err != nil || text == s.text {
 		return q, err
 	}
-	replaced := q.replaced(instead)
-	if len(replaced) == 0 {
+	expressions := q.castExpressions(casts)
+	if len(expressions) == 0 {
 		return q, nil
 	}
 	q.close()
-	return c.prepare("SELECT * REPLACE (" + strings.Join(replaced, ", ") + ") FROM (" + text + ")")
+	return c.prepare("SELECT * REPLACE (" + strings.Join(expressions, ", ") + ") FROM (" + text + ")")
 }
 
 // rowWriters has a constructor per media type. Each returns a function that writes a batch and one
 // that ends the output.
 var rowWriters = map[string]func(*rows, io.Writer) (write func(arrow.RecordBatch) error, end func() error){
-	api.Arrow: func(r *rows, to io.Writer) (func(arrow.RecordBatch) error, func() error) {
-		out := ipc.NewWriter(to, ipc.WithSchema(r.schema))
+	api.Arrow: func(r *rows, w io.Writer) (func(arrow.RecordBatch) error, func() error) {
+		out := ipc.NewWriter(w, ipc.WithSchema(r.schema))
 		return out.Write, out.Close
 	},
 	api.CSV:     writeCSV,
-	api.NDJSON:  writeLines,
+	api.NDJSON:  writeNDJSON,
 	api.Parquet: writeParquet,
 }
 
 // writeParquet writes a Parquet file, buffering one row group in memory.
-func writeParquet(r *rows, to io.Writer) (func(arrow.RecordBatch) error, func() error) {
-	out, err := pqarrow.NewFileWriter(r.schema, to, parquet.NewWriterProperties(parquet.WithCompression(compress.Codecs.Zstd),
+func writeParquet(r *rows, w io.Writer) (func(arrow.RecordBatch) error, func() error) {
+	out, err := pqarrow.NewFileWriter(r.schema, w, parquet.NewWriterProperties(parquet.WithCompression(compress.Codecs.Zstd),
 		parquet.WithMaxRowGroupLength(1<<17)), pqarrow.NewArrowWriterProperties(pqarrow.WithStoreSchema()))
 	if err != nil {
 		return func(arrow.RecordBatch) error { return err }, func() error { return err }
@@ -337,17 +346,17 @@ func writeParquet(r *rows, to io.Writer) (func(arrow.RecordBatch) error, func() 
 
 // writeCSV writes a header and one line per row. NULL is an empty field, lists and structs are JSON, and text that a
 // spreadsheet would run as a formula is prefixed with an apostrophe.
-func writeCSV(r *rows, to io.Writer) (func(arrow.RecordBatch) error, func() error) {
-	lines, fields, line := csv.NewWriter(to), make([]string, r.schema.NumFields()), []byte{}
+func writeCSV(r *rows, w io.Writer) (func(arrow.RecordBatch) error, func() error) {
+	csvWriter, fields, line := csv.NewWriter(w), make([]string, r.schema.NumFields()), []byte{}
 	for i, f := range r.schema.Fields() {
 		fields[i] = f.Name
 	}
-	err := lines.Write(fields)
+	err := csvWriter.Write(fields)
 	write := func(b arrow.RecordBatch) error {
-		texts, values := r.texts(b), r.columns(b)
+		encoders, values := r.jsonEncoders(b), r.accessors(b)
 		for row := range int(b.NumRows()) {
 			for i, column := range b.Columns() {
-				text, err := texts[i](line[:0], row)
+				text, err := encoders[i](line[:0], row)
 				if line = text; err != nil {
 					return err
 				}
@@ -362,19 +371,19 @@ func writeCSV(r *rows, to io.Writer) (func(arrow.RecordBatch) error, func() erro
 				}
 			}
 			if len(fields) == 1 && fields[0] == "" { // avoid a blank line, which readers skip
-				lines.Flush()
-				if _, err := io.WriteString(to, "\"\"\n"); err != nil {
+				csvWriter.Flush()
+				if _, err := io.WriteString(w, "\"\"\n"); err != nil {
 					return err
 				}
-			} else if err := lines.Write(fields); err != nil {
+			} else if err := csvWriter.Write(fields); err != nil {
 				return err
 			}
 		}
 		return nil
 	}
 	return write, func() error {
-		lines.Flush()
-		return errors.Join(err, lines.Error())
+		csvWriter.Flush()
+		return errors.Join(err, csvWriter.Error())
 	}
 }
 
@@ -389,28 +398,28 @@ func escapeFormula(text string) string {
 	return "'" + text
 }
 
-// writeLines writes a JSON object for each row.
-func writeLines(r *rows, to io.Writer) (func(arrow.RecordBatch) error, func() error) {
+// writeNDJSON writes a JSON object for each row.
+func writeNDJSON(r *rows, w io.Writer) (func(arrow.RecordBatch) error, func() error) {
 	var keys [][]byte
 	for i, f := range r.schema.Fields() { // DuckDB makes the names unique
 		key, _ := json.Marshal(f.Name)
-		before := byte(',')
+		separator := byte(',')
 		if i == 0 {
-			before = '{'
+			separator = '{'
 		}
-		keys = append(keys, append(append([]byte{before}, key...), ':'))
+		keys = append(keys, append(append([]byte{separator}, key...), ':'))
 	}
 	var line []byte
 	write := func(b arrow.RecordBatch) (err error) {
-		texts := r.texts(b)
+		encoders := r.jsonEncoders(b)
 		for row := range int(b.NumRows()) {
 			line = line[:0]
-			for i, text := range texts {
-				if line, err = text(append(line, keys[i]...), row); err != nil {
+			for i, encode := range encoders {
+				if line, err = encode(append(line, keys[i]...), row); err != nil {
 					return err
 				}
 			}
-			if _, err := to.Write(append(line, "}\n"...)); err != nil {
+			if _, err := w.Write(append(line, "}\n"...)); err != nil {
 				return err
 			}
 		}

@@ -28,13 +28,13 @@ const mayBeFlagged = `contains(scores::VARCHAR, '.review":1') OR contains(scores
 // tally adds the rows of a table that match a condition to the tallies, or subtracts them if sign is -1. Milliseconds are
 // floats: rounding each to microseconds makes the sum independent of the order.
 func (b *batch) tally(ctx context.Context, l *layout, kind loop.PartKind, sign int, where string, args ...any) error {
-	at := map[loop.PartKind]string{loop.SampleParts: "committed_at", loop.VerdictParts: "judged_at"}[kind]
-	if at == "" {
+	timeColumn := map[loop.PartKind]string{loop.SampleParts: "committed_at", loop.VerdictParts: "judged_at"}[kind]
+	if timeColumn == "" {
 		return nil
 	}
 	return b.exec(ctx, fmt.Sprintf(`INSERT INTO _tallies SELECT %s, '%s', campaign, round, split, component, generator, %s, _sequence,
 		%[4]d * count(*), %[4]d * coalesce(sum(round(millis * 1000)::BIGINT), 0), %[4]d * count(*) FILTER (%[5]s) FROM %[6]s WHERE %[7]s GROUP BY ALL`,
-		literal(l.space), kind, at, sign, mayBeFlagged, l.table(string(kind)), where), args...)
+		literal(l.space), kind, timeColumn, sign, mayBeFlagged, l.table(string(kind)), where), args...)
 }
 
 // removeAdded deletes the rows that the changes first to last have added to a table, with their tallies.

@@ -18,40 +18,41 @@ import (
 // threads for even the smallest statement, and they spin for a while. Following a thousand samples per second cost
 // three nodes 87 % of a core with two threads each, and 63 % with one.
 type threads struct {
-	most int
+	limit int
 
 	mu    sync.Mutex
 	users int // large operations in progress
 }
 
-// all lets the instance use all its threads until done is called. It ignores errors, which only cost speed.
-func (t *threads) all(ctx context.Context, instance *sql.DB) (done func()) {
-	set := func(by, when, n int) {
+// useAll lets the instance use all its threads until done is called. It ignores errors, which only cost speed.
+func (t *threads) useAll(ctx context.Context, instance *sql.DB) (done func()) {
+	// set adds delta to the users, and sets n threads if there are then ifUsers.
+	set := func(delta, ifUsers, n int) {
 		t.mu.Lock()
 		defer t.mu.Unlock()
-		if t.users += by; t.users == when && t.most > 1 {
+		if t.users += delta; t.users == ifUsers && t.limit > 1 {
 			_, _ = instance.ExecContext(context.WithoutCancel(ctx), fmt.Sprintf("SET threads = %d", n))
 		}
 	}
-	set(1, 1, t.most)
+	set(1, 1, t.limit)
 	return func() { set(-1, 0, 1) }
 }
 
-// parallelExecutor returns an Executor that runs at most most tasks at once.
-func parallelExecutor(most int) loop.Executor {
+// parallelExecutor returns an Executor that runs at most limit tasks at once.
+func parallelExecutor(limit int) loop.Executor {
 	return func(n int, do func(int)) {
-		var parts errgroup.Group
-		parts.SetLimit(most)
+		var group errgroup.Group
+		group.SetLimit(limit)
 		for i := range n {
-			parts.Go(func() error { do(i); return nil })
+			group.Go(func() error { do(i); return nil })
 		}
-		_ = parts.Wait() // no part fails
+		_ = group.Wait() // no task fails
 	}
 }
 
-// large reports whether a change has enough rows to be applied with all threads. DuckDB parallelizes a part by row
+// hasLargeChange reports whether a change has enough rows to be applied with all threads. DuckDB parallelizes a part by row
 // groups of 122,880 rows, and an idle thread costs as much CPU as a busy one.
-func large(changes []loop.Change) bool {
+func hasLargeChange(changes []loop.Change) bool {
 	return slices.ContainsFunc(changes, func(c loop.Change) bool { return rowsOf(&c) >= 500_000 })
 }
 

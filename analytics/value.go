@@ -56,17 +56,17 @@ func jsonValue(value any, kind duckdb.TypeInfo) any {
 	case duckdb.Bit:
 		return x.String()
 	case duckdb.Union:
-		return jsonValue(x.Value, inside(kind, x.Tag))
+		return jsonValue(x.Value, childType(kind, x.Tag))
 	case []any:
 		list := make([]any, len(x))
 		for i := range x {
-			list[i] = jsonValue(x[i], inside(kind, ""))
+			list[i] = jsonValue(x[i], childType(kind, ""))
 		}
 		return list
 	case map[string]any:
 		object := make(map[string]any, len(x))
 		for key, field := range x {
-			object[key] = jsonValue(field, inside(kind, key))
+			object[key] = jsonValue(field, childType(kind, key))
 		}
 		return object
 	case duckdb.OrderedMap:
@@ -105,7 +105,7 @@ var plainTypes = map[string]duckdb.Type{
 	"TIMESTAMP_S": duckdb.TYPE_TIMESTAMP_S, "TIMESTAMP_MS": duckdb.TYPE_TIMESTAMP_MS, "TIMESTAMP_NS": duckdb.TYPE_TIMESTAMP_NS,
 }
 
-// plainType is the type of that name; nil where it is not one of plainTypes.
+// plainType returns the type with that name, or nil if it is not one of plainTypes.
 func plainType(name string) duckdb.TypeInfo {
 	if t, ok := plainTypes[name]; ok {
 		if info, err := duckdb.NewTypeInfo(t); err == nil {
@@ -115,8 +115,8 @@ func plainType(name string) duckdb.TypeInfo {
 	return nil
 }
 
-// inside returns the element type of a list or array, or the type of the named field of a struct or union.
-func inside(kind duckdb.TypeInfo, name string) duckdb.TypeInfo {
+// childType returns the element type of a list or array, or the type of the named field of a struct or union.
+func childType(kind duckdb.TypeInfo, name string) duckdb.TypeInfo {
 	if kind == nil {
 		return nil
 	}
@@ -155,21 +155,21 @@ func jsonFloat(x float64) any {
 
 // jsonMap returns a map as an object if its keys are strings, else as a list of key-value pairs.
 func jsonMap(m duckdb.OrderedMap, kind duckdb.TypeInfo) any {
-	var ofKeys, ofValues duckdb.TypeInfo
+	var keyType, valueType duckdb.TypeInfo
 	if kind != nil {
 		if d, ok := kind.Details().(*duckdb.MapDetails); ok {
-			ofKeys, ofValues = d.Key, d.Value
+			keyType, valueType = d.Key, d.Value
 		}
 	}
 	keys, values := m.Keys(), m.Values()
 	object := make(map[string]any, len(keys))
 	var list []any
 	for i, key := range keys {
-		value := jsonValue(values[i], ofValues)
+		value := jsonValue(values[i], valueType)
 		if text, ok := key.(string); ok {
 			object[text] = value
 		}
-		list = append(list, map[string]any{"key": jsonValue(key, ofKeys), "value": value})
+		list = append(list, map[string]any{"key": jsonValue(key, keyType), "value": value})
 	}
 	if len(object) < len(keys) {
 		return list

@@ -148,14 +148,14 @@ func read(t *rapid.T, db *sql.DB, l *layout, example string) posted {
 	}
 	for i := range l.columns {
 		c := &l.columns[i]
-		columns = append(columns, ident(c.labels())+"::VARCHAR")
+		columns = append(columns, ident(c.levelColumn())+"::VARCHAR")
 		take = append(take, func(cell sql.NullString) {
 			if cell.Valid {
 				got.labels[strings.ToLower(c.name)] = cell.String
 			}
 		})
-		if c.valued {
-			columns, take = append(columns, ident(c.values())+"::VARCHAR"), append(take, number(got.values, c.name))
+		if c.hasValues {
+			columns, take = append(columns, ident(c.valueColumn())+"::VARCHAR"), append(take, number(got.values, c.name))
 		}
 	}
 	for _, m := range l.metrics {

@@ -90,15 +90,15 @@ type View struct {
 	o        Options
 	follower *follower
 	queries  queryLimiter
-	// own is a semaphore that admits one OwnQuery at a time.
-	own chan struct{}
+	// ownQueryLock is a semaphore that admits one OwnQuery at a time.
+	ownQueryLock chan struct{}
 	// rewrite is set while the file's replacement is built. Only Run's goroutine uses it.
-	rewrite *rewrite
+	rewrite *rewriteJob
 
-	// opened is closed when reads may begin; life is cancelled when they must end.
-	opened chan struct{}
-	life   context.Context
-	end    context.CancelCauseFunc
+	// opened is closed when reads may begin; lifetime is cancelled, by stop, when they must end.
+	opened   chan struct{}
+	lifetime context.Context
+	stop     context.CancelCauseFunc
 
 	mu sync.Mutex
 	// analysts are indexed by the suffix of their files.
@@ -108,25 +108,25 @@ type View struct {
 	sequence uint64
 	highest  uint64
 	advanced chan struct{} // closed and replaced when sequence changes
-	trouble  error         // the last failure to advance, nil after a success
-	// failing is when the view first failed after it last reached a new sequence, or zero.
-	failing time.Time
-	// copyTrouble is why the last query could not get a copy, at copyFailed; nil after a success.
-	copyTrouble error
-	copyFailed  time.Time
-	nudge       func() // interrupts the wait for changes
-	// waiting counts the readers that wait for a sequence; called is signalled when one starts to wait.
-	waiting int
-	called  chan struct{}
-	closed  bool
-	tainted bool // as the file, at sequence
-	reads   sync.WaitGroup
+	lastErr  error         // the last failure to advance, nil after a success
+	// failingSince is when the view first failed after it last reached a new sequence, or zero.
+	failingSince time.Time
+	// copyErr is why the last query could not get a copy, at copyFailedAt; nil after a success.
+	copyErr      error
+	copyFailedAt time.Time
+	interrupt    func() // interrupts the wait for changes
+	// waiting counts the readers that wait for a sequence; waiterAdded is signalled when a reader starts to wait.
+	waiting     int
+	waiterAdded chan struct{}
+	closed      bool
+	tainted     bool // whether the file is tainted (see store), as of sequence
+	reads       sync.WaitGroup
 
-	// page is the number of samples that Committed reads at a time. DuckDB materializes each result, and a version may
+	// pageSize is the number of samples that Committed reads at a time. DuckDB materializes each result, and a version may
 	// have ten million samples.
-	page int
-	// crowd is the number of outcomes per scenario above which DuckDB preaggregates them for evidence.
-	crowd float64
+	pageSize int
+	// preaggregateRatio is the number of outcomes per scenario above which DuckDB preaggregates them for evidence.
+	preaggregateRatio float64
 	// hungAfter is how long a reader waits for the next transaction before the view counts as failing.
 	hungAfter time.Duration
 }
@@ -156,24 +156,25 @@ func New(o Options) (*View, error) {
 	q.AtOnce = cmp.Or(q.AtOnce, 2)
 	q.Lag = cmp.Or(q.Lag, time.Second)
 	q.Hold = cmp.Or(q.Hold, 5*time.Second)
-	v := &View{o: o, opened: make(chan struct{}), advanced: make(chan struct{}), nudge: func() {}, page: 1 << 19, crowd: 4, hungAfter: time.Minute}
-	v.called, v.own = make(chan struct{}, 1), make(chan struct{}, 1)
-	v.life, v.end = context.WithCancelCause(context.Background())
+	v := &View{o: o, opened: make(chan struct{}), advanced: make(chan struct{}), interrupt: func() {}, pageSize: 1 << 19, preaggregateRatio: 4, hungAfter: time.Minute}
+	v.waiterAdded, v.ownQueryLock = make(chan struct{}, 1), make(chan struct{}, 1)
+	v.lifetime, v.stop = context.WithCancelCause(context.Background())
 	v.follower = v.newFollower("_view.duckdb", o.Memory, o.Threads)
-	v.queries.atOnce, v.analysts = q.AtOnce, map[string]*analyst{}
-	v.follower.purging = v.discardCopies
+	v.queries.concurrency, v.analysts = q.AtOnce, map[string]*analyst{}
+	v.follower.beforePurge = v.discardCopies
 	return v, nil
 }
 
-// leastMemory is what a follower needs: DuckDB allocates several buffers of 32 MiB to read a list of assets of any size.
-const leastMemory = 128 << 20
+// minFollowerMemory is the least that a follower needs: DuckDB allocates several buffers of 32 MiB to read a list of
+// assets of any size.
+const minFollowerMemory = 128 << 20
 
-func (v *View) newFollower(name string, memory int64, most int) *follower {
+func (v *View) newFollower(name string, memory int64, maxThreads int) *follower {
 	return &follower{
 		path: filepath.Join(v.o.Dir, name), cluster: v.o.Cluster, catalogue: v.o.Catalogue, parts: v.o.Parts,
-		batch: v.o.Batch, logger: v.o.Logger, threads: &threads{most: most}, much: idleCheckpointBytes, quiet: checkpointIdleTime,
+		batchSize: v.o.Batch, logger: v.o.Logger, threads: &threads{limit: maxThreads}, idleWALBytes: idleCheckpointBytes, idleTime: checkpointIdleTime,
 		settings: url.Values{
-			"memory_limit":                 {kibibytes(max(memory, leastMemory))},
+			"memory_limit":                 {kibibytes(max(memory, minFollowerMemory))},
 			"threads":                      {"1"},
 			"max_vacuum_tasks":             {strconv.Itoa(maxVacuumTasks)},
 			"preserve_insertion_order":     {"false"},
@@ -200,9 +201,9 @@ func (v *View) Run(ctx context.Context) (err error) {
 		return fmt.Errorf("analytics: %w", err)
 	}
 	defer func() { err = errors.Join(err, v.close(), lock.Close()) }()
-	left, _ := filepath.Glob(filepath.Join(v.o.Dir, queryDir+"*")) // left by queries that were killed with their server
+	leftovers, _ := filepath.Glob(filepath.Join(v.o.Dir, queryDir+"*")) // left by queries that were killed with their server
 	next, _ := filepath.Glob(filepath.Join(v.o.Dir, nextFile+"*"))
-	for _, dir := range append(left, next...) {
+	for _, dir := range append(leftovers, next...) {
 		if err := os.RemoveAll(dir); err != nil {
 			return fmt.Errorf("analytics: %w", err)
 		}
@@ -213,63 +214,63 @@ func (v *View) Run(ctx context.Context) (err error) {
 		}
 		return fmt.Errorf("analytics: %w", err)
 	}
-	v.publish(v.follower.store.seen(), nil)
+	v.publish(v.follower.store.completeSequence(), nil)
 	close(v.opened)
 
-	pause, gather, last, at := v.o.Pause, time.Duration(0), uint64(0), time.Time{}
+	backoff, delay, lastSequence, lastStart := v.o.Pause, time.Duration(0), uint64(0), time.Time{}
 	for ctx.Err() == nil {
 		before, now := v.Sequence(), time.Now()
-		if gather = v.o.gather(gather, now.Sub(at), before-last, v.follower.rows); v.follower.behind() {
-			gather = 0
+		if delay = v.o.batchDelay(delay, now.Sub(lastStart), before-lastSequence, v.follower.lastBatchRows); v.follower.behind() {
+			delay = 0
 		}
-		err := v.advance(ctx, gather)
-		last, at = before, now
+		err := v.advance(ctx, delay)
+		lastSequence, lastStart = before, now
 		if ctx.Err() != nil {
 			break
 		}
 		sequence := uint64(0)
 		if v.follower.store != nil {
-			sequence = v.follower.store.seen()
+			sequence = v.follower.store.completeSequence()
 		}
 		v.publish(sequence, err)
 		if err == nil {
-			pause = v.o.Pause
+			backoff = v.o.Pause
 			continue
 		}
-		v.o.Logger.Error("the view cannot follow the catalogue", "at", sequence, "again_in", pause, "error", err)
+		v.o.Logger.Error("the view cannot follow the catalogue", "at", sequence, "again_in", backoff, "error", err)
 		select {
 		case <-ctx.Done():
-		case <-time.After(pause):
+		case <-time.After(backoff):
 		}
-		pause = min(2*pause, 64*v.o.Pause)
+		backoff = min(2*backoff, 64*v.o.Pause)
 	}
 	return nil
 }
 
-// gather returns the next batching delay. last is the previous delay; in the time since, n changes arrived, with the
+// batchDelay returns the next batching delay. last is the previous delay; in the time since, n changes arrived, with the
 // given number of rows. An isolated change is applied soon. Under load, when each transaction slows down other work,
 // many changes share one. If a row group fills within seconds, a transaction gets at least a full group (see rowGroup).
-func (o *Options) gather(last, since time.Duration, n uint64, rows int64) time.Duration {
-	most := 10 * o.Gather
-	full := 1.25 * rowGroup / float64(max(rows, 1)) * float64(since) // would overflow a Duration after a long idle time
+func (o *Options) batchDelay(last, since time.Duration, n uint64, rows int64) time.Duration {
+	maxDelay := 10 * o.Gather
+	fillTime := 1.25 * rowGroup / float64(max(rows, 1)) * float64(since) // would overflow a Duration after a long idle time
 	switch {
 	case n >= uint64(o.Batch):
 		return 0 // the view is far behind: a full batch is ready
-	case full <= float64(3*most):
-		return max(time.Duration(full)-max(since-last, 0), 0) // more changes arrive while these are applied
-	case since < 2*most:
-		return min(max(2*last, o.Gather), most)
+	case fillTime <= float64(3*maxDelay):
+		return max(time.Duration(fillTime)-max(since-last, 0), 0) // more changes arrive while these are applied
+	case since < 2*maxDelay:
+		return min(max(2*last, o.Gather), maxDelay)
 	default:
 		return o.Gather
 	}
 }
 
-// errNudge interrupts the wait for changes after a reader hit a fatal error.
-var errNudge = errors.New("a read hit a fatal error in the view")
+// errReadFatal interrupts the wait for changes after a reader hit a fatal error.
+var errReadFatal = errors.New("a read hit a fatal error in the view")
 
 // advance runs one step of the follower. A reader that hits a fatal error interrupts the wait, and the file is rebuilt.
 // The end of a rewrite interrupts it too.
-func (v *View) advance(ctx context.Context, gather time.Duration) error {
+func (v *View) advance(ctx context.Context, delay time.Duration) error {
 	before := v.follower.store
 	if err := v.replaceTainted(ctx); err != nil || v.follower.store != before {
 		return err
@@ -280,24 +281,24 @@ func (v *View) advance(ctx context.Context, gather time.Duration) error {
 		defer context.AfterFunc(v.rewrite.ended, func() { cancel(errPurged) })()
 	}
 	v.mu.Lock()
-	v.nudge = func() { cancel(errNudge) }
+	v.interrupt = func() { cancel(errReadFatal) }
 	v.mu.Unlock()
-	if gather > 0 {
-		v.gather(step, gather)
+	if delay > 0 {
+		v.sleepForBatch(step, delay)
 	}
 	err := v.follower.advance(step)
-	if ctx.Err() == nil && errors.Is(context.Cause(step), errNudge) && v.follower.store != nil {
-		v.publish(0, errNudge)
-		return v.follower.rebuild(ctx, errNudge)
+	if ctx.Err() == nil && errors.Is(context.Cause(step), errReadFatal) && v.follower.store != nil {
+		v.publish(0, errReadFatal)
+		return v.follower.rebuild(ctx, errReadFatal)
 	} else if errors.Is(context.Cause(step), errPurged) {
 		return nil
 	}
 	return err
 }
 
-// gather sleeps for the batching delay, or until a reader waits for changes.
-func (v *View) gather(ctx context.Context, long time.Duration) {
-	timer := time.NewTimer(long)
+// sleepForBatch sleeps for the batching delay, or until a reader waits for changes.
+func (v *View) sleepForBatch(ctx context.Context, delay time.Duration) {
+	timer := time.NewTimer(delay)
 	defer timer.Stop()
 	for {
 		v.mu.Lock()
@@ -307,7 +308,7 @@ func (v *View) gather(ctx context.Context, long time.Duration) {
 			return
 		}
 		select {
-		case <-v.called:
+		case <-v.waiterAdded:
 		case <-timer.C:
 			return
 		case <-ctx.Done():
@@ -317,14 +318,14 @@ func (v *View) gather(ctx context.Context, long time.Duration) {
 }
 
 // publish records the view's sequence and its last error, and wakes waiting readers.
-func (v *View) publish(sequence uint64, trouble error) {
+func (v *View) publish(sequence uint64, lastErr error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if sequence > v.highest || sequence == v.highest && trouble == nil { // a rebuild has not helped until it gets this far
-		v.failing = time.Time{}
+	if sequence > v.highest || sequence == v.highest && lastErr == nil { // a rebuild has not helped until it gets this far
+		v.failingSince = time.Time{}
 	}
-	if v.trouble = trouble; trouble != nil {
-		v.failing = cmp.Or(v.failing, time.Now())
+	if v.lastErr = lastErr; lastErr != nil {
+		v.failingSince = cmp.Or(v.failingSince, time.Now())
 	}
 	v.sequence, v.tainted = sequence, v.follower.store != nil && v.follower.store.tainted.Load()
 	v.highest = max(v.highest, sequence)
@@ -340,7 +341,7 @@ func (v *View) close() error {
 		return nil
 	}
 	v.closed = true
-	v.end(ErrClosed)
+	v.stop(ErrClosed)
 	v.mu.Unlock()
 	v.reads.Wait()
 	return v.follower.close() // a refresh closes its own follower
@@ -353,8 +354,8 @@ func (v *View) Sequence() uint64 {
 	return v.sequence
 }
 
-// reached returns the view's highest sequence in this process. The catalogue is at least that far.
-func (v *View) reached() uint64 {
+// highestSequence returns the view's highest sequence in this process. The catalogue is at least that far.
+func (v *View) highestSequence() uint64 {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	return v.highest
@@ -370,45 +371,45 @@ func (v *View) Wait(ctx context.Context, sequence uint64) error {
 func (v *View) wait(ctx context.Context, sequence uint64) (uint64, error) {
 	select {
 	case <-v.opened:
-	case <-v.life.Done():
+	case <-v.lifetime.Done():
 		return 0, ErrClosed
 	case <-ctx.Done():
 		return 0, fmt.Errorf("analytics: the view is not open yet: %w", ctx.Err())
 	}
-	waits := false
+	registered := false
 	for {
 		v.mu.Lock()
 		at, want, advanced, closed := v.sequence, max(sequence, v.highest), v.advanced, v.closed
-		trouble, patience := v.trouble, v.o.Queries.Hold-time.Since(v.failing)
+		lastErr, timeout := v.lastErr, v.o.Queries.Hold-time.Since(v.failingSince)
 		v.mu.Unlock()
 		switch {
 		case closed:
 			return 0, ErrClosed
 		case at >= want:
 			return at, nil
-		case trouble == nil:
-			patience = v.hungAfter
-		case patience <= 0:
-			return 0, &HeldError{trouble}
+		case lastErr == nil:
+			timeout = v.hungAfter
+		case timeout <= 0:
+			return 0, &HeldError{lastErr}
 		}
-		if !waits {
-			waits = true
-			defer v.await()()
+		if !registered {
+			registered = true
+			defer v.addWaiter()()
 		}
 		select {
 		case <-advanced:
-		case <-v.life.Done():
+		case <-v.lifetime.Done():
 			return 0, ErrClosed
-		case <-time.After(patience):
+		case <-time.After(timeout):
 			v.mu.Lock()
-			if v.advanced == advanced && v.trouble == nil {
-				v.trouble, v.failing = fmt.Errorf("the view has applied no change for %v: check the node's access to the lake", patience), time.Now()
+			if v.advanced == advanced && v.lastErr == nil {
+				v.lastErr, v.failingSince = fmt.Errorf("the view has applied no change for %v: check the node's access to the lake", timeout), time.Now()
 			}
 			v.mu.Unlock()
 		case <-ctx.Done():
 			err := fmt.Errorf("analytics: at sequence %d, waiting for %d: %w", at, want, ctx.Err())
-			if trouble != nil {
-				err = fmt.Errorf("%w; the view is stalled by: %w", err, trouble)
+			if lastErr != nil {
+				err = fmt.Errorf("%w; the view is stalled by: %w", err, lastErr)
 			}
 			return 0, err
 		}
@@ -426,24 +427,24 @@ func (e *HeldError) Unwrap() []error {
 	return []error{api.NewProblem(http.StatusServiceUnavailable, e.Error()), e.Reason}
 }
 
-// copyFailureLasts is how long a query's failure to get a copy is reported. Only another query could show its end.
-const copyFailureLasts = 2 * time.Minute
+// copyFailureTTL is how long a query's failure to get a copy is reported. Only another query could show its end.
+const copyFailureTTL = 2 * time.Minute
 
 // Failure says why the view or its copy for analysts cannot be updated, or returns "".
 func (v *View) Failure() string {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	switch {
-	case v.trouble != nil && time.Since(v.failing) >= v.o.Queries.Hold:
-		return "the view cannot be updated: " + v.trouble.Error()
-	case v.copyTrouble != nil && time.Since(v.copyFailed) < copyFailureLasts:
-		return "SQL queries fail: " + v.copyTrouble.Error()
+	case v.lastErr != nil && time.Since(v.failingSince) >= v.o.Queries.Hold:
+		return "the view cannot be updated: " + v.lastErr.Error()
+	case v.copyErr != nil && time.Since(v.copyFailedAt) < copyFailureTTL:
+		return "SQL queries fail: " + v.copyErr.Error()
 	}
 	return ""
 }
 
-// spare returns how many bytes analysts' queries may add to the disk: half of its free space.
-func (v *View) spare() int64 {
+// spareDisk returns how many bytes analysts' queries may add to the disk: half of its free space.
+func (v *View) spareDisk() int64 {
 	if v.o.Space != nil {
 		if free, capacity := v.o.Space(); capacity > 0 {
 			return free / 2
@@ -452,13 +453,13 @@ func (v *View) spare() int64 {
 	return math.MaxInt64
 }
 
-// await registers a reader that waits for changes, until end is called.
-func (v *View) await() (end func()) {
+// addWaiter registers a reader that waits for changes, until end is called.
+func (v *View) addWaiter() (end func()) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.waiting++
 	select {
-	case v.called <- struct{}{}:
+	case v.waiterAdded <- struct{}{}:
 	default: // already signalled
 	}
 	return func() {
@@ -468,9 +469,9 @@ func (v *View) await() (end func()) {
 	}
 }
 
-// enter registers a read. The files stay open until the returned function is called, and the returned context is
+// beginRead registers a read. The files stay open until the returned function is called, and the returned context is
 // cancelled when the view closes.
-func (v *View) enter(ctx context.Context) (context.Context, func(), error) {
+func (v *View) beginRead(ctx context.Context) (context.Context, func(), error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if v.closed {
@@ -478,7 +479,7 @@ func (v *View) enter(ctx context.Context) (context.Context, func(), error) {
 	}
 	v.reads.Add(1)
 	ctx, cancel := context.WithCancelCause(ctx)
-	stop := context.AfterFunc(v.life, func() { cancel(ErrClosed) })
+	stop := context.AfterFunc(v.lifetime, func() { cancel(ErrClosed) })
 	return ctx, func() {
 		stop()
 		cancel(nil)
@@ -495,7 +496,7 @@ func (v *View) read(ctx context.Context, atLeast uint64, f func(context.Context,
 			return 0, err
 		}
 		sequence, err := v.snapshot(ctx, want, f)
-		if !errors.Is(err, errEarlier) {
+		if !errors.Is(err, errStaleSnapshot) {
 			return sequence, err
 		}
 	}
@@ -511,11 +512,11 @@ func (v *View) readSpace(ctx context.Context, space string, atLeast uint64, f fu
 	})
 }
 
-// errEarlier means that the view is being rebuilt, and a snapshot would be older than an earlier one.
-var errEarlier = errors.New("the view is being rebuilt")
+// errStaleSnapshot means that the view is being rebuilt, and a snapshot would be older than an earlier one.
+var errStaleSnapshot = errors.New("the view is being rebuilt")
 
 func (v *View) snapshot(ctx context.Context, want uint64, f func(context.Context, *sql.Conn, map[string]*layout) error) (sequence uint64, err error) {
-	ctx, leave, err := v.enter(ctx)
+	ctx, leave, err := v.beginRead(ctx)
 	if err != nil {
 		return 0, err
 	}
@@ -525,7 +526,7 @@ func (v *View) snapshot(ctx context.Context, want uint64, f func(context.Context
 	defer v.follower.mu.RUnlock()
 	s := v.follower.store
 	if s == nil {
-		return 0, errEarlier
+		return 0, errStaleSnapshot
 	}
 	err = s.transact(ctx, func(conn *sql.Conn) error {
 		var whole uint64
@@ -533,21 +534,21 @@ func (v *View) snapshot(ctx context.Context, want uint64, f func(context.Context
 			return err
 		}
 		if sequence < max(want, whole) {
-			return errEarlier
+			return errStaleSnapshot
 		}
 		return f(ctx, conn, scope.layouts(s.spaces))
 	})
 	switch {
 	case err == nil:
 		return sequence, nil
-	case errors.Is(err, errEarlier):
-		return 0, errEarlier
+	case errors.Is(err, errStaleSnapshot):
+		return 0, errStaleSnapshot
 	case errors.Is(context.Cause(ctx), ErrClosed):
 		return 0, ErrClosed
 	}
 	if isFatal(err) {
 		v.mu.Lock()
-		v.nudge()
+		v.interrupt()
 		v.mu.Unlock()
 	}
 	return 0, fmt.Errorf("analytics: %w", err)

@@ -161,9 +161,9 @@ func TestLogIsEmptiedInQuiet(t *testing.T) {
 		t.Fatal(err)
 	}
 	f = v.newFollower("followed.duckdb", 64<<20, 1)
-	f.quiet = time.Millisecond
+	f.idleTime = time.Millisecond
 	for _, much := range []int64{1 << 30, 1 << 30, 1} {
-		f.much = much
+		f.idleWALBytes = much
 		if err := f.advance(t.Context()); err != nil {
 			t.Fatal(err)
 		}
@@ -405,7 +405,7 @@ func TestGather(t *testing.T) {
 		{400, 4, 40_000, 1236}, {1500, 9, 153_600, 1236}, {3000, 9, 153_600, 1236}, {400, 9, 600_000, 102}, {1e6, 1, 600_000, 100},
 		{2e8, 1, 0, 100}, // two days without a change
 	} {
-		if long = o.gather(long, step.since*time.Millisecond, step.n, step.rows).Truncate(time.Millisecond); long != step.want*time.Millisecond {
+		if long = o.batchDelay(long, step.since*time.Millisecond, step.n, step.rows).Truncate(time.Millisecond); long != step.want*time.Millisecond {
 			t.Fatalf("step %d: got %v, want %d ms", i, long, step.want)
 		}
 	}

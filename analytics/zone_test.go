@@ -21,7 +21,7 @@ func TestTimeZone(t *testing.T) {
 	if _, err := v.Query(t.Context(), "SELECT 1", 2, 0); err != nil { // there is a copy now
 		t.Fatal(err)
 	}
-	program, err := self()
+	program, err := executablePath()
 	if err != nil {
 		t.Fatal(err)
 	}
