@@ -5,46 +5,47 @@ import "github.com/apache/arrow-go/v18/arrow/memory"
 // limitedAllocator caps Arrow's allocations for one post. It panics at the limit, or when the server cannot grant the
 // memory; the decoder recovers and reads the cause from err.
 type limitedAllocator struct {
-	// left is the remaining budget for cumulative allocations. Freeing does not restore it.
-	left int64
-	// take charges the post for more memory; nil charges nothing.
-	take func(bytes int64) error
-	// held is the number of bytes currently allocated, and most its peak.
-	held, most int64
-	err        error
+	// budget is the remaining budget for cumulative allocations. Freeing does not restore it.
+	budget int64
+	// charge charges the post for more memory; nil charges nothing.
+	charge func(bytes int64) error
+	// allocated is the number of bytes currently allocated, and peak its maximum so far.
+	allocated, peak int64
+	err             error
 }
 
-func (p *limitedAllocator) spend(n int) {
-	if p.left -= int64(n); n < 0 || p.left < 0 {
+// account records an allocation of n bytes, and charges the post for any increase of the peak.
+func (p *limitedAllocator) account(n int) {
+	if p.budget -= int64(n); n < 0 || p.budget < 0 {
 		p.err = errTooLarge
 		panic(p.err)
 	}
-	if p.held += int64(n); p.held <= p.most {
+	if p.allocated += int64(n); p.allocated <= p.peak {
 		return
 	}
-	if p.take != nil {
-		if p.err = p.take(p.held - p.most); p.err != nil {
+	if p.charge != nil {
+		if p.err = p.charge(p.allocated - p.peak); p.err != nil {
 			panic(p.err)
 		}
 	}
-	p.most = p.held
+	p.peak = p.allocated
 }
 
 // Allocate implements memory.Allocator.
 func (p *limitedAllocator) Allocate(size int) []byte {
-	p.spend(size)
+	p.account(size)
 	return memory.DefaultAllocator.Allocate(size)
 }
 
 // Reallocate implements memory.Allocator.
 func (p *limitedAllocator) Reallocate(size int, b []byte) []byte {
-	p.held -= int64(len(b))
-	p.spend(size)
+	p.allocated -= int64(len(b))
+	p.account(size)
 	return memory.DefaultAllocator.Reallocate(size, b)
 }
 
 // Free implements memory.Allocator.
 func (p *limitedAllocator) Free(b []byte) {
-	p.held -= int64(len(b))
+	p.allocated -= int64(len(b))
 	memory.DefaultAllocator.Free(b)
 }

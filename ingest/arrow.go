@@ -17,12 +17,12 @@ import (
 )
 
 // decodeArrow reads an Arrow IPC stream with one column per row field, factor and metric. It returns the reader's
-// error, errTooManyRows, or a *malformed. A panic in the Arrow library becomes a *malformed.
+// error, errTooManyRows, or a *malformedError. A panic in the Arrow library becomes a *malformedError.
 func decodeArrow(r io.Reader, b *builder) (err error) {
 	// The library recovers from some panics itself and wraps the reader's error, so check for both a panic and a
 	// wrapped error.
-	e := &messageReader{r: r, maxRows: int64(b.maxRows), columns: len(b.members) + len(b.names) + len(b.metricSet.names) + 16,
-		allocator: &limitedAllocator{left: b.unpacked(), take: b.take}, scratch: scratch{take: b.take}}
+	e := &messageReader{r: r, maxRows: int64(b.maxRows), maxColumns: len(b.fields) + len(b.factorNames) + len(b.metricSet.names) + 16,
+		allocator: &limitedAllocator{budget: b.maxDecompressed(), charge: b.charge}, scratch: scratch{charge: b.charge}}
 	defer func() {
 		recovered := recover()
 		switch {
@@ -34,12 +34,12 @@ func decodeArrow(r io.Reader, b *builder) (err error) {
 	}()
 	reader, err := ipc.NewReaderFromMessageReader(e, ipc.WithAllocator(e.allocator))
 	if err != nil {
-		return e.translate(err)
+		return e.translateError(err)
 	}
 	defer reader.Release()
-	columns := bind(reader.Schema(), b)
+	columns := bindSchema(reader.Schema(), b)
 	if columns == nil {
-		return nil // bind has recorded the errors; every row would only repeat them
+		return nil // bindSchema has recorded the errors; every row would only repeat them
 	}
 	for reader.Next() {
 		if err := readBatch(reader.RecordBatch(), columns, b); err != nil {
@@ -47,7 +47,7 @@ func decodeArrow(r io.Reader, b *builder) (err error) {
 		}
 	}
 	if err := reader.Err(); err != nil {
-		return e.translate(err)
+		return e.translateError(err)
 	}
 	if !e.ended {
 		return e.malformed("the stream has no end marker (close the writer)")
@@ -60,10 +60,10 @@ func decodeArrow(r io.Reader, b *builder) (err error) {
 	return nil
 }
 
-// translate returns err if it wraps one of this package's errors, and otherwise a *malformed with the library's
+// translateError returns err if it wraps one of this package's errors, and otherwise a *malformedError with the library's
 // message.
-func (e *messageReader) translate(err error) error {
-	if _, ok := errors.AsType[*malformed](err); ok || errors.Is(err, errTooManyRows) || errors.Is(err, errTooLarge) || errors.Is(err, errBusy) || errors.Is(err, errMemoryLimit) {
+func (e *messageReader) translateError(err error) error {
+	if _, ok := errors.AsType[*malformedError](err); ok || errors.Is(err, errTooManyRows) || errors.Is(err, errTooLarge) || errors.Is(err, errBusy) || errors.Is(err, errMemoryLimit) {
 		return err
 	}
 	if errors.Is(err, io.EOF) {
@@ -72,120 +72,120 @@ func (e *messageReader) translate(err error) error {
 	return e.malformed("not a valid Arrow IPC stream: %v", err)
 }
 
-// column maps an input column to the index of a row field (member), a factor or a metric. The other two indexes are -1.
-type column struct {
-	name                   string
-	member, factor, metric int
-	// index marks a pandas index column, which is ignored.
-	index bool
+// column maps an input column to the index of a row field, a factor or a metric. The other two indexes are -1.
+type resolve struct {
+	name                  string
+	field, factor, metric int
+	// isIndex marks a pandas index column, which is ignored.
+	isIndex bool
 }
 
-// indexColumn is the prefix of the name that pandas gives an unnamed index.
-const indexColumn = "__index_level_"
+// indexColumnPrefix is the prefix of the name that pandas gives an unnamed index.
+const indexColumnPrefix = "__index_level_"
 
-// binding maps a table's columns to row fields, factors and metrics. It records a validation error for each unknown
+// columnBinder maps a table's columns to row fields, factors and metrics. It records a validation error for each unknown
 // column and each missing required one.
-type binding struct {
-	b      *builder
-	seen   map[string]bool
-	judged bool // whether a metric with a failure threshold has a column
-	broken bool
+type columnBinder struct {
+	b                  *builder
+	seen               map[string]bool
+	hasThresholdMetric bool // whether a metric with a failure threshold has a column
+	invalid            bool
 }
 
-func (t *binding) wrong(name string, format string, args ...any) {
-	t.b.mistakes.add("column "+shortName(name), nil, format, args...)
-	t.broken = true
+func (t *columnBinder) addError(name string, format string, args ...any) {
+	t.b.errs.add("column "+shortName(name), nil, format, args...)
+	t.invalid = true
 }
 
-// column resolves a column name; known is false if it matches nothing.
-func (t *binding) column(name string) (c column, known bool) {
+// resolve resolves a column name; known is false if it matches nothing.
+func (t *columnBinder) resolve(name string) (c resolve, known bool) {
 	b := t.b
-	c = column{name: name, member: -1, factor: -1, metric: -1}
+	c = resolve{name: name, field: -1, factor: -1, metric: -1}
 	if f, ok := b.factors[name]; ok {
 		c.factor = f
-	} else if place, ok := b.metricSet.places[name]; ok {
-		c.metric = place
-		t.judged = t.judged || b.metricSet.all[place].Fail != nil
-	} else if place, ok := b.members[name]; ok && place != b.scenarioAt {
-		c.member = place
+	} else if index, ok := b.metricSet.indexOf[name]; ok {
+		c.metric = index
+		t.hasThresholdMetric = t.hasThresholdMetric || b.metricSet.all[index].Fail != nil
+	} else if index, ok := b.fields[name]; ok && index != b.scenarioIndex {
+		c.field = index
 	} else {
-		if t.broken = true; b.mistakes.unlisted() {
+		if t.invalid = true; b.errs.countIfFull() {
 			return c, false
 		}
-		own := slices.DeleteFunc(b.memberNames(), func(s string) bool { return s == scenarioColumn })
-		t.wrong(name, "%s", b.unknownColumn(name, slices.Concat(own, b.names), "a row field", fmt.Sprintf("a factor of space %q", b.space.Name)))
+		fieldNames := slices.DeleteFunc(b.fieldNames(), func(s string) bool { return s == scenarioColumn })
+		t.addError(name, "%s", b.unknownColumn(name, slices.Concat(fieldNames, b.factorNames), "a row field", fmt.Sprintf("a factor of space %q", b.space.Name)))
 		return c, false
 	}
 	if t.seen[name] {
-		t.wrong(name, "duplicate column")
+		t.addError(name, "duplicate column")
 	}
 	t.seen[name] = true
 	return c, true
 }
 
-// complete reports whether the columns are valid and include all required ones. booleans describes the values of the
+// checkRequired reports whether the columns are valid and include all required ones. booleans describes the values of the
 // correct column, for messages.
-func (t *binding) complete(booleans string) bool {
+func (t *columnBinder) checkRequired(booleans string) bool {
 	b := t.b
 	switch {
-	case b.scored:
+	case b.isScores:
 		for _, name := range []string{sampleColumn, scoreColumn} {
 			if !t.seen[name] {
-				t.wrong(name, "missing (scores have the columns sample and score)")
+				t.addError(name, "missing (scores have the columns sample and score)")
 			}
 		}
-		return !t.broken
+		return !t.invalid
 	case b.observed != nil:
-	case t.seen[correctColumn] || t.judged:
+	case t.seen[correctColumn] || t.hasThresholdMetric:
 	case len(b.metricSet.thresholded) > 0:
-		t.wrong(correctColumn, "missing (a column of %s, or else one of numbers for %s)", booleans, strings.Join(b.metricSet.thresholded, " or "))
+		t.addError(correctColumn, "missing (a column of %s, or else one of numbers for %s)", booleans, strings.Join(b.metricSet.thresholded, " or "))
 	default:
-		t.wrong(correctColumn, "missing (a column of %s)", booleans)
+		t.addError(correctColumn, "missing (a column of %s)", booleans)
 	}
 	if b.observed == nil && !t.seen[exampleColumn] && !t.seen[sampleColumn] {
-		t.wrong(exampleColumn, "missing: rows name neither an example nor a sample (an example is your own name for the row, such as a file name or an ID)")
+		t.addError(exampleColumn, "missing: rows name neither an example nor a sample (an example is your own name for the row, such as a file name or an ID)")
 	}
-	return !t.broken
+	return !t.invalid
 }
 
-// bind resolves the columns of a schema. If one is invalid or a required one is missing, it records validation errors
+// bindSchema resolves the columns of a schema. If one is invalid or a required one is missing, it records validation errors
 // and returns nil.
-func bind(schema *arrow.Schema, b *builder) []column {
-	columns := make([]column, schema.NumFields())
-	t := binding{b: b, seen: map[string]bool{}}
+func bindSchema(schema *arrow.Schema, b *builder) []resolve {
+	columns := make([]resolve, schema.NumFields())
+	t := columnBinder{b: b, seen: map[string]bool{}}
 	for i, field := range schema.Fields() {
-		if strings.HasPrefix(field.Name, indexColumn) {
-			columns[i].index = true
+		if strings.HasPrefix(field.Name, indexColumnPrefix) {
+			columns[i].isIndex = true
 			continue
 		}
-		c, known := t.column(field.Name)
+		c, known := t.resolve(field.Name)
 		if !known {
 			continue
 		}
 		if allowed := c.typeMismatch(field.Type, b); allowed != "" && field.Type.ID() != arrow.NULL {
-			t.wrong(field.Name, "the column has type %s; it must hold %s", field.Type, allowed)
+			t.addError(field.Name, "the column has type %s; it must hold %s", field.Type, allowed)
 		}
 		columns[i] = c
 	}
-	if !t.complete("booleans") {
+	if !t.checkRequired("booleans") {
 		return nil
 	}
 	return columns
 }
 
 // typeMismatch returns "" if the column accepts the type, and otherwise describes the accepted types.
-func (c *column) typeMismatch(kind arrow.DataType, b *builder) (allowed string) {
+func (c *resolve) typeMismatch(kind arrow.DataType, b *builder) (allowed string) {
 	var fits bool
 	switch {
 	case c.factor >= 0 && b.space.Factors[c.factor].Kind == loop.Numeric:
 		fits, allowed = isText(kind) || isNumber(kind), "numbers, or text with levels' names"
 	case c.factor >= 0:
 		fits, allowed = isText(kind) || isNumber(kind) || kind.ID() == arrow.BOOL, "text, a dictionary of text, numbers or booleans"
-	case c.metric >= 0 || b.isNumeric(c.member):
+	case c.metric >= 0 || b.isNumeric(c.field):
 		fits, allowed = isNumber(kind), "numbers"
-	case b.columns[c.member].Type == loop.OutcomeTruth:
+	case b.columns[c.field].Type == loop.OutcomeTruth:
 		fits, allowed = kind.ID() == arrow.BOOL, "booleans"
-	case b.columns[c.member].Name == momentColumn:
+	case b.columns[c.field].Name == observedAtColumn:
 		fits, allowed = isText(kind) || kind.ID() == arrow.TIMESTAMP || kind.ID() == arrow.DATE32, "times, days or text"
 	default:
 		fits, allowed = isText(kind) || arrow.IsInteger(kind.ID()), "text, a dictionary of text or whole numbers"
@@ -208,20 +208,20 @@ func isNumber(t arrow.DataType) bool {
 }
 
 // readBatch reads the rows of a batch.
-func readBatch(batch arrow.RecordBatch, columns []column, b *builder) error {
-	cells := make([]cells, len(columns))
+func readBatch(batch arrow.RecordBatch, columns []resolve, b *builder) error {
+	cellReader := make([]cellReader, len(columns))
 	for i := range columns {
-		if columns[i].index {
-			cells[i].null = func(int) bool { return true }
+		if columns[i].isIndex {
+			cellReader[i].null = func(int) bool { return true }
 			continue
 		}
 		a := batch.Column(i)
 		if int64(a.Len()) != batch.NumRows() {
 			return malformedf("column "+columns[i].name, "%d values in a batch of %d rows", a.Len(), batch.NumRows())
 		}
-		cells[i] = cellsOf(a)
+		cellReader[i] = newCellReader(a)
 	}
-	if err := b.expect(int(batch.NumRows())); err != nil {
+	if err := b.preallocate(int(batch.NumRows())); err != nil {
 		return err
 	}
 	for i := range int(batch.NumRows()) {
@@ -229,8 +229,8 @@ func readBatch(batch arrow.RecordBatch, columns []column, b *builder) error {
 			return err
 		}
 		for j := range columns {
-			if c := &cells[j]; !c.null(i) {
-				b.cell(&columns[j], c, i)
+			if c := &cellReader[j]; !c.null(i) {
+				b.setCell(&columns[j], c, i)
 			}
 		}
 		b.end()
@@ -238,120 +238,120 @@ func readBatch(batch arrow.RecordBatch, columns []column, b *builder) error {
 	return nil
 }
 
-// cell puts the value of column col in row i into the draft.
-func (b *builder) cell(col *column, c *cells, i int) {
+// setCell puts the value of column col in row i into the draft.
+func (b *builder) setCell(col *resolve, c *cellReader, i int) {
 	switch {
 	case col.factor >= 0 && c.text != nil:
-		b.text(col.factor, c.text(i))
-	case col.factor >= 0 && c.truth != nil:
-		if truth := c.truth(i); !b.setBool(col.factor, truth) {
-			b.text(col.factor, strconv.FormatBool(truth))
+		b.setLevel(col.factor, c.text(i))
+	case col.factor >= 0 && c.boolean != nil:
+		if boolean := c.boolean(i); !b.setBool(col.factor, boolean) {
+			b.setLevel(col.factor, strconv.FormatBool(boolean))
 		}
 	case col.factor >= 0:
-		b.number(col.factor, c.number(i))
+		b.setNumber(col.factor, c.number(i))
 	case col.metric >= 0:
-		b.metric(col.metric, c.number(i))
-	case c.truth != nil:
-		b.draft.raw[col.member] = loop.OutcomeValue{Truth: c.truth(i), Known: true}
-	case c.number != nil && b.isNumeric(col.member):
-		b.draft.raw[col.member] = loop.OutcomeValue{Number: c.number(i), Known: true}
+		b.setMetric(col.metric, c.number(i))
+	case c.boolean != nil:
+		b.draft.raw[col.field] = loop.OutcomeValue{Truth: c.boolean(i), Known: true}
+	case c.number != nil && b.isNumeric(col.field):
+		b.draft.raw[col.field] = loop.OutcomeValue{Number: c.number(i), Known: true}
 	case c.number != nil: // such as an image ID
-		b.setString(col.member, c.id(i))
+		b.setString(col.field, c.id(i))
 	default:
 		text := c.text(i)
-		if last := b.texts[col.member]; last == text {
+		if last := b.lastStrings[col.field]; last == text {
 			text = last
-		} else if !c.kept {
-			text = keep(text)
+		} else if !c.cloned {
+			text = cloneString(text)
 		}
 		if text == "" {
-			b.mistake(col.name, "", "empty (null where there is none)")
+			b.addError(col.name, "", "empty (null where there is none)")
 		}
-		b.setString(col.member, text)
+		b.setString(col.field, text)
 	}
 }
 
-// keep copies a string that aliases the batch's memory. A string too long for any column is not copied: its row is
+// cloneString copies a string that aliases the batch's memory. A string too long for any column is not copied: its row is
 // rejected before the batch is released.
-func keep(text string) string {
+func cloneString(text string) string {
 	if len(text) > loop.MaxURI {
 		return text
 	}
 	return strings.Clone(text)
 }
 
-// cells reads the values of an array. Only the accessor for the array's type is set: text, number or truth.
-type cells struct {
-	null   func(int) bool
-	text   func(int) string
-	number func(int) float64
-	id     func(int) string // formats a number without losing digits
-	truth  func(int) bool
-	// kept means that the strings are already copies: dictionary values are copied once for all rows.
-	kept bool
+// cellReader reads the values of an array. Only the accessor for the array's type is set: text, number or boolean.
+type cellReader struct {
+	null    func(int) bool
+	text    func(int) string
+	number  func(int) float64
+	id      func(int) string // formats a number without losing digits
+	boolean func(int) bool
+	// cloned means that the strings are already copies: dictionary values are copied once for all rows.
+	cloned bool
 }
 
-func cellsOf(a arrow.Array) cells {
+func newCellReader(a arrow.Array) cellReader {
 	switch a := a.(type) {
 	case *array.Null:
-		return cells{null: func(int) bool { return true }}
+		return cellReader{null: func(int) bool { return true }}
 	case *array.Boolean:
-		return cells{null: a.IsNull, truth: a.Value}
+		return cellReader{null: a.IsNull, boolean: a.Value}
 	case *array.Dictionary:
-		values := cellsOf(a.Dictionary())
+		values := newCellReader(a.Dictionary())
 		copies := make(map[int]string)
-		return cells{
-			kept: true,
-			null: func(i int) bool { return a.IsNull(i) || values.null(a.GetValueIndex(i)) },
+		return cellReader{
+			cloned: true,
+			null:   func(i int) bool { return a.IsNull(i) || values.null(a.GetValueIndex(i)) },
 			text: func(i int) string {
-				at := a.GetValueIndex(i)
-				text, ok := copies[at]
+				index := a.GetValueIndex(i)
+				text, ok := copies[index]
 				if !ok {
-					text = keep(values.text(at))
-					copies[at] = text
+					text = cloneString(values.text(index))
+					copies[index] = text
 				}
 				return text
 			},
 		}
 	case *array.Timestamp:
 		unit := a.DataType().(*arrow.TimestampType).Unit
-		return cells{null: a.IsNull, text: func(i int) string { return a.Value(i).ToTime(unit).UTC().Format(time.RFC3339Nano) }}
+		return cellReader{null: a.IsNull, text: func(i int) string { return a.Value(i).ToTime(unit).UTC().Format(time.RFC3339Nano) }}
 	case *array.Date32:
-		return cells{null: a.IsNull, text: func(i int) string { return a.Value(i).ToTime().Format(time.DateOnly) }}
+		return cellReader{null: a.IsNull, text: func(i int) string { return a.Value(i).ToTime().Format(time.DateOnly) }}
 	case array.StringLike:
-		return cells{null: a.IsNull, text: a.Value}
+		return cellReader{null: a.IsNull, text: a.Value}
 	case *array.Float16:
-		return cells{null: a.IsNull, number: func(i int) float64 { return float64(a.Value(i).Float32()) }}
+		return cellReader{null: a.IsNull, number: func(i int) float64 { return float64(a.Value(i).Float32()) }}
 	case *array.Decimal128:
 		scale := a.DataType().(*arrow.Decimal128Type).Scale
-		return cells{null: a.IsNull, number: func(i int) float64 { return a.Value(i).ToFloat64(scale) }}
+		return cellReader{null: a.IsNull, number: func(i int) float64 { return a.Value(i).ToFloat64(scale) }}
 	case *array.Decimal256:
 		scale := a.DataType().(*arrow.Decimal256Type).Scale
-		return cells{null: a.IsNull, number: func(i int) float64 { return a.Value(i).ToFloat64(scale) }}
+		return cellReader{null: a.IsNull, number: func(i int) float64 { return a.Value(i).ToFloat64(scale) }}
 	case *array.Float32:
-		return numbers(a, a.Float32Values())
+		return numberReader(a, a.Float32Values())
 	case *array.Float64:
-		return numbers(a, a.Float64Values())
+		return numberReader(a, a.Float64Values())
 	case *array.Int8:
-		return numbers(a, a.Int8Values())
+		return numberReader(a, a.Int8Values())
 	case *array.Int16:
-		return numbers(a, a.Int16Values())
+		return numberReader(a, a.Int16Values())
 	case *array.Int32:
-		return numbers(a, a.Int32Values())
+		return numberReader(a, a.Int32Values())
 	case *array.Int64:
-		return numbers(a, a.Int64Values())
+		return numberReader(a, a.Int64Values())
 	case *array.Uint8:
-		return numbers(a, a.Uint8Values())
+		return numberReader(a, a.Uint8Values())
 	case *array.Uint16:
-		return numbers(a, a.Uint16Values())
+		return numberReader(a, a.Uint16Values())
 	case *array.Uint32:
-		return numbers(a, a.Uint32Values())
+		return numberReader(a, a.Uint32Values())
 	case *array.Uint64:
-		return numbers(a, a.Uint64Values())
+		return numberReader(a, a.Uint64Values())
 	}
-	panic(fmt.Sprintf("a column of type %s", a.DataType())) // bind rejects all other types
+	panic(fmt.Sprintf("a column of type %s", a.DataType())) // bindSchema rejects all other types
 }
 
-func numbers[T int8 | int16 | int32 | int64 | uint8 | uint16 | uint32 | uint64 | float32 | float64](a arrow.Array, values []T) cells {
-	return cells{null: a.IsNull, number: func(i int) float64 { return float64(values[i]) }, id: a.ValueStr}
+func numberReader[T int8 | int16 | int32 | int64 | uint8 | uint16 | uint32 | uint64 | float32 | float64](a arrow.Array, values []T) cellReader {
+	return cellReader{null: a.IsNull, number: func(i int) float64 { return float64(values[i]) }, id: a.ValueStr}
 }

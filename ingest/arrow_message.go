@@ -28,11 +28,12 @@ type messageReader struct {
 	allocator *limitedAllocator
 	// scratch accounts for reading the body of a message.
 	scratch scratch
-	// columns is the maximum number of columns.
-	columns int
-	// schema is the layout that each record batch must have. views holds the IDs of the dictionaries of string views.
-	schema batchLayout
-	views  map[int64]bool
+	// maxColumns is the maximum number of columns.
+	maxColumns int
+	// schema is the layout that each record batch must have. viewDictionaries holds the IDs of the dictionaries of string
+	// views.
+	schema           batchLayout
+	viewDictionaries map[int64]bool
 	// count is the number of messages read; ended is set at the end-of-stream marker.
 	count int
 	ended bool
@@ -57,7 +58,7 @@ func (e *messageReader) Message() (*ipc.Message, error) {
 		if n == 0 && e.count == 1 {
 			return nil, e.malformed("the body is empty")
 		}
-		return nil, e.cut(err, "the stream has no end marker (close the writer)")
+		return nil, e.readError(err, "the stream has no end marker (close the writer)")
 	}
 	if binary.LittleEndian.Uint32(prefix[:4]) != 0xFFFFFFFF {
 		return nil, e.malformed("not an Arrow IPC stream (an Arrow or Feather file is not one: write it with a stream writer)")
@@ -72,16 +73,16 @@ func (e *messageReader) Message() (*ipc.Message, error) {
 	}
 	meta := make([]byte, length)
 	if _, err := io.ReadFull(e.r, meta); err != nil {
-		return nil, e.cut(err, "the stream is truncated")
+		return nil, e.readError(err, "the stream is truncated")
 	}
-	size, err := e.walk(meta)
+	size, err := e.checkMessage(meta)
 	if err != nil {
 		return nil, err
 	}
 	// Allocate as bytes arrive, not by the declared size.
 	content, err := e.scratch.readAll(io.LimitReader(e.r, size))
 	if err != nil {
-		return nil, e.cut(err, "the stream is truncated")
+		return nil, e.readError(err, "the stream is truncated")
 	}
 	if int64(len(content)) < size {
 		return nil, e.malformed("the stream is truncated: %d of %d bytes", len(content), size)
@@ -90,7 +91,8 @@ func (e *messageReader) Message() (*ipc.Message, error) {
 	return e.last, nil
 }
 
-func (e *messageReader) cut(err error, message string) error {
+// readError turns an unexpected end of the stream into a *malformedError with the message, and returns other errors unchanged.
+func (e *messageReader) readError(err error, message string) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 		return e.malformed("%s", message)
 	}
@@ -136,11 +138,12 @@ const (
 	recordHeader
 )
 
-// zstdBuffers is the highest compression codec number in Message.fbs; the only other codec is lz4.
-const zstdBuffers = 1
+// zstdCodec is the highest compression codec number in Message.fbs; the only other codec is lz4.
+const zstdCodec = 1
 
-// walk checks a message's metadata and returns the length of its body.
-func (e *messageReader) walk(meta []byte) (int64, error) {
+// checkMessage checks a message's metadata and returns the length of its body. In this method and those that it calls,
+// the number passed to a flatbuffer accessor is the field's slot in Arrow's Message.fbs or Schema.fbs.
+func (e *messageReader) checkMessage(meta []byte) (int64, error) {
 	message := flatbuffer.Root(meta)
 	size := message.Int64(3)
 	if size < 0 || size > 1<<40 {
@@ -151,8 +154,8 @@ func (e *messageReader) walk(meta []byte) (int64, error) {
 	if !ok {
 		return 0, e.malformed("no header")
 	}
-	spare := len(meta)
-	if err := e.walkMetadata(message, 4, &spare); err != nil {
+	budget := len(meta)
+	if err := e.checkKeyValues(message, 4, &budget); err != nil {
 		return 0, err
 	}
 	switch {
@@ -160,11 +163,11 @@ func (e *messageReader) walk(meta []byte) (int64, error) {
 		if size != 0 {
 			return 0, e.malformed("a schema with a body")
 		}
-		return 0, e.walkSchema(header, &spare)
+		return 0, e.checkSchema(header, &budget)
 	case e.count == 1:
 		return 0, e.malformed("the first message is not a schema")
 	case kind == recordHeader:
-		return size, e.walkBatch(header, size, e.maxRows, e.schema)
+		return size, e.checkBatch(header, size, e.maxRows, e.schema)
 	case kind == dictionaryHeader:
 		if header.Byte(2) != 0 {
 			return 0, e.malformed("delta dictionaries are not accepted (send whole dictionaries, or plain text)")
@@ -173,37 +176,37 @@ func (e *messageReader) walk(meta []byte) (int64, error) {
 		if !ok {
 			return 0, e.malformed("a dictionary without values")
 		}
-		need := batchLayout{nodes: 1, buffers: 3}
-		if e.views[header.Int64(0)] {
-			need = batchLayout{nodes: 1, buffers: 2, views: 1}
+		want := batchLayout{nodes: 1, buffers: 3}
+		if e.viewDictionaries[header.Int64(0)] {
+			want = batchLayout{nodes: 1, buffers: 2, views: 1}
 		}
 		// Every dictionary value takes some bytes, so the byte budget bounds their number.
-		return size, e.walkBatch(values, size, e.allocator.left, need)
+		return size, e.checkBatch(values, size, e.allocator.budget, want)
 	}
 	return 0, e.malformed("messages of kind %d are not accepted", kind)
 }
 
-func (e *messageReader) walkSchema(schema flatbuffer.Table, spare *int) error {
+func (e *messageReader) checkSchema(schema flatbuffer.Table, budget *int) error {
 	if at, ok := schema.Field(0); ok && binary.LittleEndian.Uint16(schema.Bytes[at:]) != 0 {
 		return e.malformed("big-endian numbers are not accepted")
 	}
-	if err := e.walkMetadata(schema, 2, spare); err != nil {
+	if err := e.checkKeyValues(schema, 2, budget); err != nil {
 		return err
 	}
 	_, n := schema.Vector(1)
-	if n > e.columns {
-		return e.malformed("%d columns; at most %d are allowed", n, e.columns)
+	if n > e.maxColumns {
+		return e.malformed("%d columns; at most %d are allowed", n, e.maxColumns)
 	}
 	for i := range n {
 		field := schema.Element(1, i)
 		name := field.Text(0)
-		if *spare -= len(name); *spare < 0 {
+		if *budget -= len(name); *budget < 0 {
 			return e.malformed("the metadata repeats itself")
 		}
 		if _, children := field.Vector(5); children > 0 {
 			return e.malformed("column %s is nested (only text, numbers, booleans and dictionaries of text are accepted)", quote(name))
 		}
-		if err := e.walkMetadata(field, 6, spare); err != nil {
+		if err := e.checkKeyValues(field, 6, budget); err != nil {
 			return err
 		}
 		kind := field.Byte(2)
@@ -212,32 +215,33 @@ func (e *messageReader) walkSchema(schema flatbuffer.Table, spare *int) error {
 			return e.malformed("column %s is a dictionary of something other than text", quote(name))
 		}
 		if dictionary && kind == utf8ViewType {
-			if e.views == nil {
-				e.views = make(map[int64]bool)
+			if e.viewDictionaries == nil {
+				e.viewDictionaries = make(map[int64]bool)
 			}
-			e.views[encoding.Int64(0)] = true
+			e.viewDictionaries[encoding.Int64(0)] = true
 		}
 		e.schema.add(kind, dictionary)
 	}
 	return nil
 }
 
-// walkMetadata rejects key-value pairs that share bytes, so that copies of them cannot exceed the message's size.
-func (e *messageReader) walkMetadata(t flatbuffer.Table, slot int, spare *int) error {
+// checkKeyValues rejects key-value pairs that share bytes, so that copies of them cannot exceed the message's size.
+// budget is the number of bytes of the message that no string has used yet.
+func (e *messageReader) checkKeyValues(t flatbuffer.Table, slot int, budget *int) error {
 	_, n := t.Vector(slot)
 	for i := range n {
 		pair := t.Element(slot, i)
-		if *spare -= 8 + len(pair.Text(0)) + len(pair.Text(1)); *spare < 0 {
+		if *budget -= 8 + len(pair.Text(0)) + len(pair.Text(1)); *budget < 0 {
 			return e.malformed("the metadata repeats itself")
 		}
 	}
 	return nil
 }
 
-// walkBatch checks a record batch's declared lengths against its body, and that it has every node and buffer that the
+// checkBatch checks a record batch's declared lengths against its body, and that it has every node and buffer that the
 // library will read.
-func (e *messageReader) walkBatch(batch flatbuffer.Table, size, maxRows int64, need batchLayout) error {
-	if compression, ok := batch.Table(3); ok && compression.Byte(0) > zstdBuffers {
+func (e *messageReader) checkBatch(batch flatbuffer.Table, size, maxRows int64, want batchLayout) error {
+	if compression, ok := batch.Table(3); ok && compression.Byte(0) > zstdCodec {
 		return e.malformed("buffers that are compressed by neither lz4 nor zstd")
 	}
 	rows := batch.Int64(0)
@@ -248,8 +252,8 @@ func (e *messageReader) walkBatch(batch flatbuffer.Table, size, maxRows int64, n
 		return errTooManyRows
 	}
 	nodes, n := batch.Vector(1)
-	if n != need.nodes {
-		return e.malformed("a batch has %d columns, expected %d", n, need.nodes)
+	if n != want.nodes {
+		return e.malformed("a batch has %d columns, expected %d", n, want.nodes)
 	}
 	for i := range n {
 		node := batch.Bytes[nodes+16*i:]
@@ -270,16 +274,16 @@ func (e *messageReader) walkBatch(batch flatbuffer.Table, size, maxRows int64, n
 		}
 	}
 	variadic, count := batch.Vector(4)
-	if count != need.views {
-		return e.malformed("%d counts of buffers for %d columns of views", count, need.views)
+	if count != want.views {
+		return e.malformed("%d counts of buffers for %d columns of views", count, want.views)
 	}
-	buffersNeeded := int64(need.buffers)
+	buffersNeeded := int64(want.buffers)
 	for i := range count {
-		more := int64(binary.LittleEndian.Uint64(batch.Bytes[variadic+8*i:]))
-		if more < 0 || more > int64(n) {
-			return e.malformed("a column with %d buffers, of %d", more, n)
+		extra := int64(binary.LittleEndian.Uint64(batch.Bytes[variadic+8*i:]))
+		if extra < 0 || extra > int64(n) {
+			return e.malformed("a column with %d buffers, of %d", extra, n)
 		}
-		buffersNeeded += more
+		buffersNeeded += extra
 	}
 	if int64(n) < buffersNeeded {
 		return e.malformed("%d buffers, expected %d", n, buffersNeeded)

@@ -50,8 +50,8 @@ func field(name string, kind arrow.DataType) arrow.Field {
 var common = []arrow.Field{field("example", arrow.BinaryTypes.String), field("correct", arrow.FixedWidthTypes.Boolean)}
 
 // decode runs a decoder as a post does, but for HTTP.
-func decode(f decodeFunc, b []byte) (*builder, *mistakes, error) {
-	wrong := &mistakes{limit: 20}
+func decode(f decodeFunc, b []byte) (*builder, *validationErrors, error) {
+	wrong := &validationErrors{limit: 20}
 	rows := newBuilder(testSpace(), nil, wrong, 10_000)
 	err := f(bytes.NewReader(b), rows)
 	return rows, wrong, err
@@ -69,8 +69,8 @@ func TestDictionaryIsKeptOnce(t *testing.T) {
 	if first, last := b.outcomes[0].Example, b.outcomes[99].Example; unsafe.StringData(first) != unsafe.StringData(last) {
 		t.Error("each row has a copy of its name")
 	}
-	if b.owed < 100*rowBytes {
-		t.Errorf("%d bytes are accounted for", b.owed)
+	if b.uncharged < 100*rowBytes {
+		t.Errorf("%d bytes are accounted for", b.uncharged)
 	}
 	_, wrong, err = decode(decodeArrow, stream(t, fields, []string{`[{"example":"` + strings.Repeat("e", 1<<20) + `","correct":true}]`}))
 	if err != nil || len(wrong.list) != 1 || !strings.Contains(wrong.list[0].Message, "1048576 bytes") {

@@ -59,9 +59,9 @@ func BenchmarkDecode(b *testing.B) {
 			b.SetBytes(int64(len(c.body)))
 			b.ReportAllocs()
 			for b.Loop() {
-				rows := newBuilder(testSpace(), nil, &mistakes{limit: 20}, benchRows)
+				rows := newBuilder(testSpace(), nil, &validationErrors{limit: 20}, benchRows)
 				if err := c.decode(bytes.NewReader(c.body), rows); err != nil || len(rows.outcomes) != benchRows {
-					b.Fatal(err, rows.mistakes.list)
+					b.Fatal(err, rows.errs.list)
 				}
 			}
 			b.ReportMetric(float64(b.N)*benchRows/b.Elapsed().Seconds(), "rows/s")
@@ -77,7 +77,7 @@ func BenchmarkGroups(b *testing.B) {
 	c.linger, c.logger = 1, slog.New(slog.DiscardHandler)
 	ctx, cancel := context.WithCancel(b.Context())
 	defer cancel()
-	c.open, c.work = true, ctx
+	c.open, c.commitCtx = true, ctx
 	b.SetParallelism(64)
 	b.RunParallel(func(pb *testing.PB) {
 		for pb.Next() {

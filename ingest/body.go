@@ -13,13 +13,13 @@ import (
 type body struct {
 	r    io.Reader
 	hash hash.Hash
-	// left is how many more bytes may be read.
-	left int64
-	// taken is the memory charged to the post so far, and expected an estimate of its total. begun is set once the post
-	// is admitted. The limiter's mutex guards all three.
-	taken, expected int64
-	begun           bool
-	limiter         *memoryLimiter
+	// remaining is how many more bytes may be read.
+	remaining int64
+	// charged is the memory charged to the post so far, and expected an estimate of its total. admitted is set by the first
+	// successful charge. The limiter's mutex guards all three.
+	charged, expected int64
+	admitted          bool
+	limiter           *memoryLimiter
 	// ctx is the request's context; timeout is how much longer the post may wait for memory.
 	ctx     context.Context //nolint:containedctx // Read cannot take a context
 	timeout time.Duration
@@ -31,16 +31,16 @@ func (b *body) Read(p []byte) (int, error) {
 	if b.err != nil {
 		return 0, b.err
 	}
-	if !b.begun { // wait for admission first: a client using Expect: 100-continue has not sent the body yet
-		if b.err = b.take(0); b.err != nil {
+	if !b.admitted { // wait for admission first: a client using Expect: 100-continue has not sent the body yet
+		if b.err = b.charge(0); b.err != nil {
 			return 0, b.err
 		}
 	}
 	n, err := b.r.Read(p)
 	b.hash.Write(p[:n])
-	if b.left -= int64(n); b.left < 0 {
+	if b.remaining -= int64(n); b.remaining < 0 {
 		err = errTooLarge
-	} else if e := b.take(int64(n)); e != nil {
+	} else if e := b.charge(int64(n)); e != nil {
 		err = e
 	}
 	b.err = err

@@ -69,7 +69,7 @@ func TestFactorKeepsItsName(t *testing.T) {
 		if format == "Arrow" {
 			body = stream(t, append(common[:2:2], field("object", dictionary)), []string{"[" + row + "]"})
 		}
-		wrong := &mistakes{limit: 20}
+		wrong := &validationErrors{limit: 20}
 		b := newBuilder(space, nil, wrong, 10)
 		if err := read(bytes.NewReader(body), b); err != nil || len(wrong.list) > 0 {
 			t.Fatalf("%s: %+v, %v", format, wrong.list, err)

@@ -13,19 +13,19 @@ import (
 	"hone/loop"
 )
 
-// pending is a validated post that waits for its receipt.
-type pending struct {
+// pendingPost is a validated post that waits for its receipt.
+type pendingPost struct {
 	rows loop.PostRows
-	// assigned means that ingest generated the key, so only ingest's own retries can repeat it.
-	assigned bool
-	answer   chan answer // buffered, because the client may have disconnected
-	// done is called once, when the post's rows no longer need their memory. The client may have disconnected by then.
-	done func()
-	// request is the context of the post's request, for its values.
-	request context.Context
+	// randomKey means that ingest generated the key, so only ingest's own retries can repeat it.
+	randomKey bool
+	result    chan commitResult // buffered, because the client may have disconnected
+	// release is called once, when the post's rows no longer need their memory. The client may have disconnected by then.
+	release func()
+	// requestCtx is the context of the post's request, for its values.
+	requestCtx context.Context
 }
 
-type answer struct {
+type commitResult struct {
 	receipt loop.Receipt
 	err     error
 }
@@ -42,11 +42,11 @@ type committer struct {
 	maxGroup int
 	join     func(context.Context, []context.Context) context.Context
 
-	mu    sync.Mutex // guards all below
-	open  bool
-	work  context.Context // outlives the run's context, so that queued posts are still committed
-	lanes map[laneKey]*lane
-	group sync.WaitGroup
+	mu        sync.Mutex // guards all below
+	open      bool
+	commitCtx context.Context // outlives the run's context, so that queued posts are still committed
+	lanes     map[laneKey]*lane
+	drainers  sync.WaitGroup
 }
 
 type laneKey struct {
@@ -57,39 +57,39 @@ type laneKey struct {
 
 type lane struct {
 	space   *loop.Space
-	waiting []*pending
+	waiting []*pendingPost
 	rows    int
 	full    chan struct{} // of size 1; signals a full group, which need not linger
 }
 
 func (c *committer) run(ctx context.Context) error {
 	c.mu.Lock()
-	c.open, c.work = true, context.WithoutCancel(ctx)
+	c.open, c.commitCtx = true, context.WithoutCancel(ctx)
 	c.mu.Unlock()
 	<-ctx.Done()
 	c.mu.Lock()
 	c.open = false
 	c.mu.Unlock()
-	c.group.Wait()
+	c.drainers.Wait()
 	return nil
 }
 
 // submit queues a post in its lane and waits for the receipt. The post is committed even if ctx ends first.
-func (c *committer) submit(ctx context.Context, space *loop.Space, p *pending) (loop.Receipt, error) {
-	p.request = ctx
+func (c *committer) submit(ctx context.Context, space *loop.Space, p *pendingPost) (loop.Receipt, error) {
+	p.requestCtx = ctx
 	if err := c.enqueue(space, p); err != nil {
-		p.done()
+		p.release()
 		return loop.Receipt{}, err
 	}
 	select {
-	case a := <-p.answer:
+	case a := <-p.result:
 		return a.receipt, a.err
 	case <-ctx.Done():
 		return loop.Receipt{}, fmt.Errorf("%w: %w", loop.ErrUnavailable, ctx.Err())
 	}
 }
 
-func (c *committer) enqueue(space *loop.Space, p *pending) error {
+func (c *committer) enqueue(space *loop.Space, p *pendingPost) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !c.open {
@@ -100,7 +100,7 @@ func (c *committer) enqueue(space *loop.Space, p *pending) error {
 	if l == nil {
 		l = &lane{space: space, full: make(chan struct{}, 1)}
 		c.lanes[key] = l
-		c.group.Go(func() { c.drain(key, l) })
+		c.drainers.Go(func() { c.drain(key, l) })
 	}
 	l.waiting = append(l.waiting, p)
 	l.rows += len(p.rows.Rows)
@@ -128,25 +128,25 @@ func (c *committer) drain(key laneKey, l *lane) {
 		case <-timer.C:
 		case <-l.full:
 		}
-		began, group := time.Now(), c.take(key, l)
+		start, group := time.Now(), c.nextGroup(key, l)
 		if len(group) == 0 {
 			return
 		}
 		c.commit(l.space, group)
-		timer.Reset(time.Until(began.Add(spacing(len(group)))))
+		timer.Reset(time.Until(start.Add(groupSpacing(len(group)))))
 	}
 }
 
-// spacing returns the minimum time from the start of a group with that many posts to the start of the next. Each group
+// groupSpacing returns the minimum time from the start of a group with that many posts to the start of the next. Each group
 // costs about 10 ms of CPU regardless of its size: for its part, its log entry, loading it into the view, and merging
 // the part. At 1,000 single-row posts per second, back-to-back groups would saturate two cores. The pause scales with
 // the group, so that a lone sequential client is barely delayed.
-func spacing(posts int) time.Duration {
+func groupSpacing(posts int) time.Duration {
 	return min(time.Duration(posts)*2500*time.Microsecond, 25*time.Millisecond)
 }
 
-// take removes the next group from the lane, or the lane if it is empty.
-func (c *committer) take(key laneKey, l *lane) []*pending {
+// nextGroup removes the next group from the lane, or the lane if it is empty.
+func (c *committer) nextGroup(key laneKey, l *lane) []*pendingPost {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if len(l.waiting) == 0 {
@@ -165,35 +165,35 @@ func (c *committer) take(key laneKey, l *lane) []*pending {
 	return group
 }
 
-// perRow is added to a commit's timeout for each row. A busy single-core machine needs that long to write a row, and
+// timeoutPerRow is added to a commit's timeout for each row. A busy single-core machine needs that long to write a row, and
 // would otherwise never commit a large post.
-const perRow = 80 * time.Microsecond
+const timeoutPerRow = 80 * time.Microsecond
 
 // commit writes a group as one part, appends it to the log, and responds to every post.
-func (c *committer) commit(space *loop.Space, group []*pending) {
+func (c *committer) commit(space *loop.Space, group []*pendingPost) {
 	posts, requests, rows := make([]loop.PostRows, len(group)), make([]context.Context, len(group)), 0
 	for i, p := range group {
-		posts[i], requests[i] = p.rows, p.request
+		posts[i], requests[i] = p.rows, p.requestCtx
 		rows += len(p.rows.Rows)
 	}
-	ctx, cancel := context.WithTimeout(c.work, c.timeout+time.Duration(rows)*perRow)
+	ctx, cancel := context.WithTimeout(c.commitCtx, c.timeout+time.Duration(rows)*timeoutPerRow)
 	defer cancel()
 	if c.join != nil {
 		ctx = c.join(ctx, requests)
 	}
 	receipts, resent, err := c.write(ctx, space, posts)
 	for i, p := range group {
-		p.done()
+		p.release()
 		if err != nil {
-			p.answer <- answer{err: err}
+			p.result <- commitResult{err: err}
 			continue
 		}
 		r := receipts[i]
-		if r.DuplicateOf != 0 && resent && p.assigned {
+		if r.DuplicateOf != 0 && resent && p.randomKey {
 			// No client knows this key, so the duplicate is our own earlier attempt, whose response was lost.
 			r = loop.Receipt{Sequence: r.DuplicateOf, Accepted: int64(len(p.rows.Rows))}
 		}
-		p.answer <- answer{receipt: r}
+		p.result <- commitResult{receipt: r}
 	}
 }
 
@@ -203,7 +203,7 @@ func (c *committer) commit(space *loop.Space, group []*pending) {
 func (c *committer) write(ctx context.Context, space *loop.Space, posts []loop.PostRows) (receipts []loop.Receipt, resent bool, err error) {
 	var object loop.Object
 	written := false
-	for pause := 20 * time.Millisecond; ; pause = min(2*pause, time.Second) {
+	for backoff := 20 * time.Millisecond; ; backoff = min(2*backoff, time.Second) {
 		if !written {
 			if object, err = c.parts.WriteOutcomes(ctx, space, posts); err == nil {
 				written = true
@@ -227,14 +227,14 @@ func (c *committer) write(ctx context.Context, space *loop.Space, posts []loop.P
 			resent = true
 		}
 		// A *loop.Error from the store would recur on a retry, and nothing is in the log yet.
-		if _, refused := errors.AsType[*loop.Error](err); refused && (!written || !errors.Is(err, loop.ErrUnavailable)) {
+		if _, rejected := errors.AsType[*loop.Error](err); rejected && (!written || !errors.Is(err, loop.ErrUnavailable)) {
 			return nil, resent, err
 		}
 		if errors.Is(err, loop.ErrNotLeader) || errors.Is(err, loop.ErrStopped) {
 			return nil, resent, err // the clients retry with the new leader
 		}
 		c.logger.Warn("outcomes not committed yet", "space", space.Name, "posts", len(posts), "error", err)
-		if !wait.Sleep(ctx, pause) {
+		if !wait.Sleep(ctx, backoff) {
 			return nil, resent, fmt.Errorf("commit outcomes: %w: %w", loop.ErrUnavailable, err)
 		}
 	}

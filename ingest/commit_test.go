@@ -18,8 +18,8 @@ func newCommitter(w *world, maxGroup int) *committer {
 		timeout: 20 * time.Second, maxGroup: maxGroup, lanes: map[laneKey]*lane{}}
 }
 
-func rowsOf(key string, n int) *pending {
-	p := &pending{rows: loop.PostRows{Post: loop.Post{Space: "test", ModelLine: "line", Version: "1", Key: key}}, answer: make(chan answer, 1), done: func() {}}
+func rowsOf(key string, n int) *pendingPost {
+	p := &pendingPost{rows: loop.PostRows{Post: loop.Post{Space: "test", ModelLine: "line", Version: "1", Key: key}}, result: make(chan commitResult, 1), release: func() {}}
 	p.rows.Rows = make([]loop.Outcome, n)
 	return p
 }
@@ -180,7 +180,7 @@ func TestPosterGone(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
 		p, held := rowsOf("k", 1), true
-		p.done = func() { held = false }
+		p.release = func() { held = false }
 		if _, err := c.submit(ctx, w.space, p); !errors.Is(err, loop.ErrUnavailable) || !held {
 			t.Errorf("got %v; held: %t", err, held)
 		}

@@ -19,130 +19,130 @@ const cellBytes = 64
 const maxColumns = 1 << 14
 
 // decodeCSV reads a header line and then one row per line. An empty cell is a missing value. It returns the reader's
-// error, errTooManyRows, or a *malformed.
+// error, errTooManyRows, or a *malformedError.
 func decodeCSV(r io.Reader, b *builder) error {
-	parsing := scratch{take: b.take}
-	limit := &rowLimit{r: r, hold: func(bytes int64) error { return parsing.need(bytes * cellBytes) }}
-	lines := csv.NewReader(limit)
-	lines.ReuseRecord = true
-	names, err := lines.Read()
+	buffers := scratch{charge: b.charge}
+	limit := &rowLimitReader{r: r, onBuffered: func(bytes int64) error { return buffers.reserve(bytes * cellBytes) }}
+	reader := csv.NewReader(limit)
+	reader.ReuseRecord = true
+	names, err := reader.Read()
 	if err == io.EOF {
-		return nil // no row
+		return nil // an empty body
 	}
 	if err != nil {
 		return csvError(err, 1)
 	}
 	if len(names) > maxColumns {
-		return malformedf(place(1, ""), "%d columns; at most %d are allowed", len(names), maxColumns)
+		return malformedf(location(1, ""), "%d columns; at most %d are allowed", len(names), maxColumns)
 	}
 	names = slices.Clone(names)
 	names[0] = strings.TrimPrefix(names[0], "\ufeff")
-	t := binding{b: b, seen: map[string]bool{}}
-	columns := make([]column, len(names))
+	t := columnBinder{b: b, seen: map[string]bool{}}
+	columns := make([]resolve, len(names))
 	for i, name := range names {
-		columns[i], _ = t.column(name)
+		columns[i], _ = t.resolve(name)
 	}
-	if !t.complete("true and false") {
-		return nil // complete has recorded the errors; every row would only repeat them
+	if !t.checkRequired("true and false") {
+		return nil // checkRequired has recorded the errors; every row would only repeat them
 	}
 	for line := 1; ; {
-		limit.start = lines.InputOffset()
-		cells, err := lines.Read()
+		limit.start = reader.InputOffset()
+		cells, err := reader.Read()
 		if err == io.EOF {
 			return nil
 		}
 		if err != nil {
 			return csvError(err, line+1)
 		}
-		line, _ = lines.FieldPos(0)
+		line, _ = reader.FieldPos(0)
 		if err := b.begin(line); err != nil {
 			return err
 		}
 		for i, text := range cells {
 			if text != "" {
-				b.csvCell(&columns[i], text)
+				b.setCSVCell(&columns[i], text)
 			}
 		}
 		b.end()
 	}
 }
 
-// csvError turns a parse error into a *malformed and returns other errors unchanged. line is the line after the last
+// csvError turns a parse error into a *malformedError and returns other errors unchanged. line is the line after the last
 // row read.
 func csvError(err error, line int) error {
 	if errors.Is(err, errLongRow) {
-		return longRow(line)
+		return longRowError(line)
 	}
-	if wrong, ok := errors.AsType[*csv.ParseError](err); ok {
-		return malformedf(place(wrong.Line, ""), "not CSV: %v", wrong.Err)
+	if parseErr, ok := errors.AsType[*csv.ParseError](err); ok {
+		return malformedf(location(parseErr.Line, ""), "not CSV: %v", parseErr.Err)
 	}
 	return err
 }
 
-// csvCell parses a cell of column c into the draft.
-func (b *builder) csvCell(c *column, text string) {
+// setCSVCell parses a cell of column c into the draft.
+func (b *builder) setCSVCell(c *resolve, text string) {
 	number, err := strconv.ParseFloat(text, 64)
 	isNumber := err == nil || errors.Is(err, strconv.ErrRange)
 	wanted := "a number"
 	switch {
 	case c.factor >= 0:
-		b.csvLevel(c.factor, text, number, isNumber)
+		b.setCSVLevel(c.factor, text, number, isNumber)
 		return
-	case isNumber && math.IsNaN(number) && (c.metric >= 0 || b.isNumeric(c.member)):
+	case isNumber && math.IsNaN(number) && (c.metric >= 0 || b.isNumeric(c.field)):
 		return // tables write a missing number as NaN
 	case isNumber && c.metric >= 0:
-		b.metric(c.metric, number)
+		b.setMetric(c.metric, number)
 		return
 	case c.metric >= 0:
-		b.draft.judged = true // avoids a second error for this row
-	case b.isNumeric(c.member):
-		if b.draft.raw[c.member] = (loop.OutcomeValue{Number: number, Known: isNumber}); isNumber {
+		b.draft.hasThresholdMetric = true // avoids a second error for this row
+	case b.isNumeric(c.field):
+		if b.draft.raw[c.field] = (loop.OutcomeValue{Number: number, Known: isNumber}); isNumber {
 			return
 		}
-	case b.columns[c.member].Type == loop.OutcomeTruth:
-		truth, known := parseBool(text)
-		b.draft.raw[c.member] = loop.OutcomeValue{Truth: truth, Known: true} // avoids a second error for this row
+	case b.columns[c.field].Type == loop.OutcomeTruth:
+		boolean, known := parseBool(text)
+		b.draft.raw[c.field] = loop.OutcomeValue{Truth: boolean, Known: true} // avoids a second error for this row
 		if known {
 			return
 		}
 		wanted = "true or false"
 	default:
-		if last := b.texts[c.member]; last == text {
+		if last := b.lastStrings[c.field]; last == text {
 			text = last
 		} else {
-			text = keep(text)
+			text = cloneString(text)
 		}
-		b.setString(c.member, text)
+		b.setString(c.field, text)
 		return
 	}
-	b.mistake(c.name, text, "%s is not %s", quote(text), wanted)
+	b.addError(c.name, text, "%s is not %s", quote(text), wanted)
 }
 
-// csvLevel sets a factor from a cell that holds a level's name, a number or a boolean.
-func (b *builder) csvLevel(f int, text string, number float64, isNumber bool) {
+// setCSVLevel sets a factor from a cell that holds a level's name, a number or a boolean.
+func (b *builder) setCSVLevel(f int, text string, number float64, isNumber bool) {
 	_, named := b.levels[f][text]
-	truth, isTruth := parseBool(text)
+	boolean, isBool := parseBool(text)
 	numeric := b.space.Factors[f].Kind == loop.Numeric
 	switch {
 	case named:
 	case isNumber && math.IsNaN(number) && numeric:
 		return
 	case isNumber && numeric:
-		b.number(f, number)
+		b.setNumber(f, number)
 		return
 	case isNumber: // 3.0 is the class 3
 		name := strconv.FormatFloat(number, 'f', -1, 64)
 		if _, ok := b.levels[f][name]; ok {
 			text = name
 		}
-	case isTruth && b.setBool(f, truth):
+	case isBool && b.setBool(f, boolean):
 		return
 	}
-	b.text(f, keep(text))
+	b.setLevel(f, cloneString(text))
 }
 
 // parseBool parses a boolean as tables write it.
-func parseBool(text string) (truth, known bool) {
+func parseBool(text string) (boolean, known bool) {
 	switch strings.ToLower(text) {
 	case "true", "1":
 		return true, true

@@ -1,9 +1,9 @@
 // Package ingest receives outcomes, observations (what is seen in deployment) and training sample scores over HTTP. One
 // request is called a post.
 //
-//	POST /v1/outcomes ─▶ decode ─▶ validate ─▶ resolve samples ─┐   one post each
+//	POST /v1/outcomes ─▶ decode ─▶ validate ─▶ resolve samples ─┐   for each post
 //	                                                            ▼
-//	                      one per space and a few ms:  part ─▶ log ─▶ receipts ─▶ 200
+//	                  for each space, every few ms:  part ─▶ log ─▶ receipts ─▶ 200
 //
 // # What it owns
 //

@@ -17,10 +17,10 @@ import (
 
 // checkDecoded is what must hold of any decoder on any bytes: it ends with
 // outcomes that make sense, or says why not.
-func checkDecoded(t *testing.T, b *builder, wrong *mistakes, err error) {
+func checkDecoded(t *testing.T, b *builder, wrong *validationErrors, err error) {
 	t.Helper()
 	if err != nil {
-		if _, ok := errors.AsType[*malformed](err); !ok && !errors.Is(err, errTooManyRows) {
+		if _, ok := errors.AsType[*malformedError](err); !ok && !errors.Is(err, errTooManyRows) {
 			t.Fatalf("an error of no kind: %v", err)
 		}
 		return
@@ -31,7 +31,7 @@ func checkDecoded(t *testing.T, b *builder, wrong *mistakes, err error) {
 		}
 	}
 	for i, o := range b.outcomes {
-		if o.Example == "" || o.Group == "" || len(o.Scenario) != len(b.names) || len(o.Values) != len(b.names) ||
+		if o.Example == "" || o.Group == "" || len(o.Scenario) != len(b.factorNames) || len(o.Values) != len(b.factorNames) ||
 			o.Origin != loop.Real && o.Origin != loop.Synthetic && o.Origin != "" || o.Loss > loop.MaxLoss*loop.MicroUnits || o.Loss < -loop.MaxLoss*loop.MicroUnits ||
 			len(o.URI) > loop.MaxURI || strings.ContainsAny(o.URI, "\n\r\x00\x7f") || !utf8.ValidString(o.URI) ||
 			!utf8.ValidString(o.Example) || !utf8.ValidString(o.Group) || b.line(i) < 1 {

@@ -13,8 +13,8 @@ import (
 // maxWindow bounds the zstd window size; RFC 9659 allows no more over HTTP.
 const maxWindow = 8 << 20
 
-// openers maps each supported Content-Encoding to its decompressor.
-var openers = map[string]func(io.Reader) (io.ReadCloser, error){
+// decompressors maps each supported Content-Encoding to its decompressor.
+var decompressors = map[string]func(io.Reader) (io.ReadCloser, error){
 	"":     func(r io.Reader) (io.ReadCloser, error) { return io.NopCloser(r), nil },
 	"gzip": func(r io.Reader) (io.ReadCloser, error) { return gzip.NewReader(r) },
 	"zstd": func(r io.Reader) (io.ReadCloser, error) {
@@ -26,38 +26,38 @@ var openers = map[string]func(io.Reader) (io.ReadCloser, error){
 	},
 }
 
-// inflate returns a reader that decompresses r, or nil if the Content-Encoding is not supported.
-func inflate(r io.Reader, encoding string) *inflated {
+// newDecompressor returns a reader that decompresses r, or nil if the Content-Encoding is not supported.
+func newDecompressor(r io.Reader, encoding string) *decompressor {
 	encoding = strings.ToLower(strings.TrimSpace(encoding))
-	open, known := openers[encoding]
+	open, known := decompressors[encoding]
 	if !known {
 		return nil
 	}
-	return &inflated{r: r, encoding: encoding, open: open}
+	return &decompressor{r: r, encoding: encoding, open: open}
 }
 
-// inflated decompresses a body. It opens the decompressor on the first Read, because the client may be waiting for 100
+// decompressor decompresses a body. It opens the decompressor on the first Read, because the client may be waiting for 100
 // Continue.
-type inflated struct {
+type decompressor struct {
 	r        io.Reader
 	encoding string
 	open     func(io.Reader) (io.ReadCloser, error)
-	opened   io.ReadCloser
+	decoder  io.ReadCloser
 }
 
-func (i *inflated) Read(p []byte) (int, error) {
-	if i.opened == nil {
-		opened, err := i.open(i.r)
+func (i *decompressor) Read(p []byte) (int, error) {
+	if i.decoder == nil {
+		decoder, err := i.open(i.r)
 		if err != nil {
-			return 0, i.wrong(err)
+			return 0, i.wrapError(err)
 		}
-		i.opened = opened
+		i.decoder = decoder
 	}
-	n, err := i.opened.Read(p)
-	return n, i.wrong(err)
+	n, err := i.decoder.Read(p)
+	return n, i.wrapError(err)
 }
 
-func (i *inflated) wrong(err error) error {
+func (i *decompressor) wrapError(err error) error {
 	if err == nil || errors.Is(err, io.EOF) || i.encoding == "" {
 		return err
 	}
@@ -65,8 +65,8 @@ func (i *inflated) wrong(err error) error {
 }
 
 // Close frees what the decoder holds, but leaves the body open.
-func (i *inflated) Close() {
-	if i.opened != nil {
-		i.opened.Close()
+func (i *decompressor) Close() {
+	if i.decoder != nil {
+		i.decoder.Close()
 	}
 }

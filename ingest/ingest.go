@@ -56,8 +56,7 @@ type Options struct {
 
 	// MaxBody bounds the bytes of one post. Default 256 MiB.
 	MaxBody int64
-	// MaxRows bounds the rows of one post: a row may need many times the memory
-	// of its line. Default 1,000,000.
+	// MaxRows bounds the rows of one post: a row may need many times the memory of its line. Default 1,000,000.
 	MaxRows int
 	// MaxInFlight bounds the memory of all posts being read or committed, in bytes. Beyond it, all but the oldest post
 	// wait for up to Patience and then get 503. Default 512 MiB.

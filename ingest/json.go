@@ -10,17 +10,17 @@ import (
 // maxDepth bounds nesting. A row needs two levels.
 const maxDepth = 16
 
-// cursor is a strict JSON (RFC 8259) scanner: it rejects invalid UTF-8, lone surrogates and deep nesting. It allocates
+// scanner is a strict JSON (RFC 8259) scanner: it rejects invalid UTF-8, lone surrogates and deep nesting. It allocates
 // only for strings with escapes. Its methods skip leading white space and advance past what they read.
 //
 // It is faster than jsontext, the scanner of encoding/json/v2. In CPU time, jsontext takes about 1.2 times as long to
-// scan the same rows (BenchmarkScan), and BenchmarkDecode takes at least 1.4 times as long with a cursor built on it.
-type cursor struct {
+// scan the same rows (BenchmarkScan), and BenchmarkDecode takes at least 1.4 times as long with a scanner built on it.
+type scanner struct {
 	b []byte
 	i int
 }
 
-func (c *cursor) space() {
+func (c *scanner) skipSpace() {
 	for c.i < len(c.b) {
 		switch c.b[c.i] {
 		case ' ', '\t', '\r', '\n':
@@ -32,16 +32,16 @@ func (c *cursor) space() {
 }
 
 // peek is the next byte, or 0 at the end.
-func (c *cursor) peek() byte {
-	c.space()
+func (c *scanner) peek() byte {
+	c.skipSpace()
 	if c.i == len(c.b) {
 		return 0
 	}
 	return c.b[c.i]
 }
 
-// wrong returns a syntax error that names the expected token.
-func (c *cursor) wrong(expected string) error {
+// syntaxError returns a syntax error that names the expected token.
+func (c *scanner) syntaxError(expected string) error {
 	got := "the end of the line"
 	if c.i < len(c.b) {
 		r, _ := utf8.DecodeRune(c.b[c.i:])
@@ -53,17 +53,17 @@ func (c *cursor) wrong(expected string) error {
 	return errors.New("not JSON: expected " + expected + " but got " + got + " at byte " + strconv.Itoa(c.i+1))
 }
 
-// take reads one byte of punctuation.
-func (c *cursor) take(b byte) error {
+// expect reads one byte of punctuation.
+func (c *scanner) expect(b byte) error {
 	if c.peek() != b {
-		return c.wrong(strconv.QuoteRune(rune(b)))
+		return c.syntaxError(strconv.QuoteRune(rune(b)))
 	}
 	c.i++
 	return nil
 }
 
 // more reads a comma or the closing byte of an object or array, and reports whether another element follows.
-func (c *cursor) more(closing byte) (bool, error) {
+func (c *scanner) more(closing byte) (bool, error) {
 	switch c.peek() {
 	case ',':
 		c.i++
@@ -72,12 +72,12 @@ func (c *cursor) more(closing byte) (bool, error) {
 		c.i++
 		return false, nil
 	}
-	return false, c.wrong("',' or " + strconv.QuoteRune(rune(closing)))
+	return false, c.syntaxError("',' or " + strconv.QuoteRune(rune(closing)))
 }
 
 // open reads an opening byte and reports whether anything is inside.
-func (c *cursor) open(opening, closing byte) (bool, error) {
-	if err := c.take(opening); err != nil {
+func (c *scanner) open(opening, closing byte) (bool, error) {
+	if err := c.expect(opening); err != nil {
 		return false, err
 	}
 	if c.peek() == closing {
@@ -88,9 +88,9 @@ func (c *cursor) open(opening, closing byte) (bool, error) {
 }
 
 // str reads a string. The result may alias the input line.
-func (c *cursor) str() ([]byte, error) {
+func (c *scanner) str() ([]byte, error) {
 	if c.peek() != '"' {
-		return nil, c.wrong("a string")
+		return nil, c.syntaxError("a string")
 	}
 	start := c.i
 	c.i++
@@ -108,7 +108,7 @@ func (c *cursor) str() ([]byte, error) {
 			}
 			return raw, nil
 		case b < 0x20:
-			return nil, c.wrong("a string without control characters")
+			return nil, c.syntaxError("a string without control characters")
 		case b == '\\':
 			escaped = true
 			c.i++ // an escaped byte cannot end the string; unescape validates it
@@ -118,19 +118,19 @@ func (c *cursor) str() ([]byte, error) {
 		c.i++
 	}
 	c.i = len(c.b)
-	return nil, c.wrong("the end of a string")
+	return nil, c.syntaxError("the end of a string")
 }
 
 // unescape reads a quoted string with escapes.
-func unescape(quoted []byte, at int) ([]byte, error) {
+func unescape(quoted []byte, offset int) ([]byte, error) {
 	var s string
 	if err := json.Unmarshal(quoted, &s); err != nil {
-		return nil, errors.New("not JSON: a bad escape in the string at byte " + strconv.Itoa(at+1))
+		return nil, errors.New("not JSON: a bad escape in the string at byte " + strconv.Itoa(offset+1))
 	}
 	// encoding/json replaces a lone surrogate with U+FFFD. Reject that, but accept a literal U+FFFD.
 	for i, r := range s {
 		if r == utf8.RuneError && loneSurrogate(quoted) {
-			return nil, errors.New("not JSON: half a surrogate pair in the string at byte " + strconv.Itoa(at+1+i))
+			return nil, errors.New("not JSON: half a surrogate pair in the string at byte " + strconv.Itoa(offset+1+i))
 		}
 	}
 	return []byte(s), nil
@@ -165,8 +165,8 @@ func loneSurrogate(quoted []byte) bool {
 }
 
 // number reads a number; overflow gives an infinity.
-func (c *cursor) number() (float64, error) {
-	c.space()
+func (c *scanner) number() (float64, error) {
+	c.skipSpace()
 	start := c.i
 	digits := func() bool {
 		from := c.i
@@ -175,7 +175,7 @@ func (c *cursor) number() (float64, error) {
 		}
 		return c.i > from
 	}
-	at := func(options string) bool {
+	accept := func(options string) bool {
 		if c.i == len(c.b) {
 			return false
 		}
@@ -187,58 +187,58 @@ func (c *cursor) number() (float64, error) {
 		}
 		return false
 	}
-	at("-")
-	if !at("0") && !digits() {
-		return 0, c.wrong("a number")
+	accept("-")
+	if !accept("0") && !digits() {
+		return 0, c.syntaxError("a number")
 	}
-	if at(".") && !digits() {
-		return 0, c.wrong("a digit")
+	if accept(".") && !digits() {
+		return 0, c.syntaxError("a digit")
 	}
-	if at("eE") {
-		at("+-")
+	if accept("eE") {
+		accept("+-")
 		if !digits() {
-			return 0, c.wrong("a digit")
+			return 0, c.syntaxError("a digit")
 		}
 	}
 	v, err := strconv.ParseFloat(string(c.b[start:c.i]), 64)
 	if err != nil && !errors.Is(err, strconv.ErrRange) {
-		return 0, c.wrong("a number")
+		return 0, c.syntaxError("a number")
 	}
 	return v, nil
 }
 
-// word reads true, false or null.
-func (c *cursor) word(w string) error {
-	c.space()
+// literal reads true, false or null.
+func (c *scanner) literal(w string) error {
+	c.skipSpace()
 	if len(c.b)-c.i < len(w) || string(c.b[c.i:c.i+len(w)]) != w {
-		return c.wrong(w)
+		return c.syntaxError(w)
 	}
 	c.i += len(w)
 	return nil
 }
 
 // skip reads any value.
-func (c *cursor) skip(depth int) error {
+func (c *scanner) skip(depth int) error {
 	switch b := c.peek(); b {
 	case '"':
 		_, err := c.str()
 		return err
 	case 't':
-		return c.word("true")
+		return c.literal("true")
 	case 'f':
-		return c.word("false")
+		return c.literal("false")
 	case 'n':
-		return c.word("null")
+		return c.literal("null")
 	case '{', '[':
 		if depth >= maxDepth {
 			return errors.New("nested more than " + strconv.Itoa(maxDepth) + " deep at byte " + strconv.Itoa(c.i+1))
 		}
-		closing := b + 2 // as '{' to '}' and '[' to ']' in ASCII
-		again, err := c.open(b, closing)
-		for ; again && err == nil; again, err = c.more(closing) {
+		closing := b + 2 // in ASCII, '}' is '{' + 2 and ']' is '[' + 2
+		hasNext, err := c.open(b, closing)
+		for ; hasNext && err == nil; hasNext, err = c.more(closing) {
 			if b == '{' {
 				if _, err = c.str(); err == nil {
-					err = c.take(':')
+					err = c.expect(':')
 				}
 			}
 			if err == nil {

@@ -7,9 +7,9 @@ import (
 )
 
 // decodeList reads a JSON array of rows, each in the same form as an NDJSON line. It returns the reader's error,
-// errTooManyRows, or a *malformed.
+// errTooManyRows, or a *malformedError.
 func decodeList(r io.Reader, b *builder) error {
-	limit := &rowLimit{r: r}
+	limit := &rowLimitReader{r: r}
 	decoder := json.NewDecoder(limit)
 	if first, err := decoder.Token(); err != nil || first != json.Delim('[') {
 		return listError(err, "expected a list of rows: [{...}, {...}]")
@@ -18,18 +18,18 @@ func decodeList(r io.Reader, b *builder) error {
 		var text json.RawMessage
 		err := decoder.Decode(&text)
 		if errors.Is(err, errLongRow) || len(text) > maxLine {
-			return longRow(row)
+			return longRowError(row)
 		}
 		if err != nil {
-			return listError(err, place(row, "")+": not JSON")
+			return listError(err, location(row, "")+": not JSON")
 		}
 		limit.start = decoder.InputOffset()
 		if err := b.begin(row); err != nil {
 			return err
 		}
-		isRow, err := readRow(&cursor{b: text}, b)
+		isRow, err := readRow(&scanner{b: text}, b)
 		if err != nil {
-			return malformedf(place(row, ""), "%s", err)
+			return malformedf(location(row, ""), "%s", err)
 		}
 		if isRow {
 			b.end()
@@ -44,11 +44,11 @@ func decodeList(r io.Reader, b *builder) error {
 	return nil
 }
 
-// listError returns a *malformed with the given message, unless err is an I/O error.
-func listError(err error, what string) error {
+// listError returns a *malformedError with the given message, unless err is an I/O error.
+func listError(err error, message string) error {
 	_, syntax := errors.AsType[*json.SyntaxError](err)
 	if err == nil || syntax || errors.Is(err, errLongRow) || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-		return malformedf("body", "%s", what)
+		return malformedf("body", "%s", message)
 	}
 	return err
 }

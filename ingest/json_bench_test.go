@@ -24,11 +24,11 @@ func BenchmarkScan(b *testing.B) {
 		scan func(line []byte) error
 	}{
 		{"cursor", func(line []byte) error {
-			c := cursor{b: line}
+			c := scanner{b: line}
 			if err := c.skip(0); err != nil {
 				return err
 			}
-			return c.ended()
+			return c.expectEnd()
 		}},
 		{"jsontext", func(line []byte) error {
 			input = *bytes.NewBuffer(line)

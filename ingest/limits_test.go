@@ -20,7 +20,7 @@ func TestRowLimit(t *testing.T) {
 		"NDJSON": {decodeNDJSON, "", `{"example":"` + name + `","correct":true}` + "\n", `{"example":"`},
 	} {
 		body := strings.NewReader(c.head + strings.Repeat(c.row, 2000) + c.tail + strings.Repeat("x", 3*maxLine))
-		b := newBuilder(testSpace(), nil, &mistakes{limit: 20}, 10_000)
+		b := newBuilder(testSpace(), nil, &validationErrors{limit: 20}, 10_000)
 		if err := c.decode(body, b); err == nil || !strings.Contains(err.Error(), "more than 1048576 bytes") || len(b.outcomes) != 2000 || body.Len() < maxLine {
 			t.Errorf("%s: %v, after %d rows and with %d bytes unread", kind, err, len(b.outcomes), body.Len())
 		}
@@ -40,8 +40,8 @@ func TestDecodersAreCharged(t *testing.T) {
 		"a copy of Parquet": {decodeParquet, make([]byte, size), size},
 		"a Parquet footer":  {decodeParquet, footer, 40 * size},
 	} {
-		b, charged := newBuilder(testSpace(), nil, &mistakes{limit: 20}, 10), int64(0)
-		b.take = func(n int64) error { charged += n; return nil }
+		b, charged := newBuilder(testSpace(), nil, &validationErrors{limit: 20}, 10), int64(0)
+		b.charge = func(n int64) error { charged += n; return nil }
 		if err := c.decode(bytes.NewReader(c.body), b); err == nil || charged < c.least {
 			t.Errorf("%s: %v, %d bytes charged, want at least %d", name, err, charged, c.least)
 		}

@@ -23,9 +23,9 @@ var (
 // share the limit, so every post eventually makes progress. A large post is not admitted until its estimated memory is
 // available. A post that waits too long fails with errBusy.
 type memoryLimiter struct {
-	// limit is the total for all posts but the oldest, and most the maximum for one post, in bytes.
-	limit, most int64
-	timeout     time.Duration
+	// limit is the total for all posts but the oldest, and perPost the maximum for one post, in bytes.
+	limit, perPost int64
+	timeout        time.Duration
 
 	mu    sync.Mutex
 	posts []*body       // in order of arrival
@@ -33,7 +33,7 @@ type memoryLimiter struct {
 }
 
 func newMemoryLimiter(o *Options) memoryLimiter {
-	return memoryLimiter{limit: o.MaxInFlight, most: o.MaxMemory, timeout: o.Patience, freed: make(chan struct{})}
+	return memoryLimiter{limit: o.MaxInFlight, perPost: o.MaxMemory, timeout: o.Patience, freed: make(chan struct{})}
 }
 
 // expansion is the typical ratio of the memory of decoded rows to their encoded size.
@@ -41,7 +41,7 @@ const expansion = 3
 
 // open registers a post. length is its declared size in bytes, or -1 if unknown.
 func (m *memoryLimiter) open(ctx context.Context, r io.Reader, limit, length int64) *body {
-	b := &body{r: r, hash: sha256.New(), left: limit, limiter: m, ctx: ctx, timeout: m.timeout}
+	b := &body{r: r, hash: sha256.New(), remaining: limit, limiter: m, ctx: ctx, timeout: m.timeout}
 	if length > 1<<20 { // smaller posts finish too quickly to matter
 		b.expected = expansion * length
 	}
@@ -51,44 +51,44 @@ func (m *memoryLimiter) open(ctx context.Context, r io.Reader, limit, length int
 	return b
 }
 
-// take charges the post n more bytes of memory, waiting until they are available.
-func (b *body) take(n int64) error {
-	freed, err := b.limiter.grant(b, n)
+// charge charges the post n more bytes of memory, waiting until they are available.
+func (b *body) charge(n int64) error {
+	freed, err := b.limiter.tryCharge(b, n)
 	if freed == nil {
 		return err
 	}
-	began := time.Now()
+	start := time.Now()
 	ctx, cancel := context.WithTimeout(b.ctx, b.timeout)
 	defer cancel()
 	for wait.For(ctx, freed) {
-		if freed, err = b.limiter.grant(b, n); freed == nil {
-			b.timeout -= time.Since(began)
+		if freed, err = b.limiter.tryCharge(b, n); freed == nil {
+			b.timeout -= time.Since(start)
 			return err
 		}
 	}
 	return errBusy
 }
 
-// grant charges a post n more bytes, or returns a channel that is closed when it should try again.
-func (m *memoryLimiter) grant(b *body, n int64) (freed <-chan struct{}, err error) {
+// tryCharge charges a post n more bytes, or returns a channel that is closed when it should try again.
+func (m *memoryLimiter) tryCharge(b *body, n int64) (freed <-chan struct{}, err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if b.taken+n > m.most {
+	if b.charged+n > m.perPost {
 		return nil, errMemoryLimit
 	}
-	if first := m.posts[0]; first != b {
+	if oldest := m.posts[0]; oldest != b {
 		used := int64(0)
 		for _, other := range m.posts {
-			if other != first && other != b && other.begun {
-				used += max(other.taken, other.expected)
+			if other != oldest && other != b && other.admitted {
+				used += max(other.charged, other.expected)
 			}
 		}
-		if used+max(b.taken+n, b.expected) > m.limit {
+		if used+max(b.charged+n, b.expected) > m.limit {
 			return m.freed, nil
 		}
 	}
-	b.begun = true
-	b.taken += n
+	b.admitted = true
+	b.charged += n
 	return nil, nil
 }
 

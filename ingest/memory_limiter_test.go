@@ -19,13 +19,13 @@ func TestPostsWaitForMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := testMeter()
 		first, second, third := m.open(t.Context(), nil, 0, -1), m.open(t.Context(), nil, 0, -1), m.open(t.Context(), nil, 0, -1)
-		if err := errors.Join(second.take(6<<20), third.take(4<<20), first.take(50<<20)); err != nil {
+		if err := errors.Join(second.charge(6<<20), third.charge(4<<20), first.charge(50<<20)); err != nil {
 			t.Fatal(err)
 		}
 		order := make(chan *body)
 		for _, b := range []*body{third, second} {
 			go func() {
-				if err := b.take(20 << 20); err != nil {
+				if err := b.charge(20 << 20); err != nil {
 					t.Error(err)
 				}
 				order <- b
@@ -55,13 +55,13 @@ func TestLargePostsGetBackpressure(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := testMeter()
 		first, large, small := m.open(t.Context(), nil, 0, 4<<20), m.open(t.Context(), nil, 0, 4<<20), m.open(t.Context(), nil, 0, 1000)
-		if err := errors.Join(first.take(0), small.take(0)); err != nil {
+		if err := errors.Join(first.charge(0), small.charge(0)); err != nil {
 			t.Fatal(err)
 		}
 		begun := make(chan error)
-		go func() { begun <- large.take(0) }()
+		go func() { begun <- large.charge(0) }()
 		synctest.Wait()
-		if large.begun {
+		if large.admitted {
 			t.Error("a large post began beside another one")
 		}
 		first.close()
@@ -77,19 +77,19 @@ func TestPostsDoNotWaitForEver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := testMeter()
 		first := m.open(t.Context(), nil, 0, -1)
-		if err := first.take(10 << 20); err != nil {
+		if err := first.charge(10 << 20); err != nil {
 			t.Fatal(err)
 		}
 		began := time.Now()
-		if err := m.open(t.Context(), nil, 0, -1).take(11 << 20); !errors.Is(err, errBusy) || time.Since(began) != time.Minute {
+		if err := m.open(t.Context(), nil, 0, -1).charge(11 << 20); !errors.Is(err, errBusy) || time.Since(began) != time.Minute {
 			t.Errorf("%v after %v", err, time.Since(began))
 		}
 		ctx, stop := context.WithCancel(t.Context())
 		stop()
-		if err := m.open(ctx, nil, 0, -1).take(11 << 20); !errors.Is(err, errBusy) || time.Since(began) != time.Minute {
+		if err := m.open(ctx, nil, 0, -1).charge(11 << 20); !errors.Is(err, errBusy) || time.Since(began) != time.Minute {
 			t.Errorf("%v after %v", err, time.Since(began))
 		}
-		if err := first.take(100 << 20); !errors.Is(err, errMemoryLimit) {
+		if err := first.charge(100 << 20); !errors.Is(err, errMemoryLimit) {
 			t.Error(err)
 		}
 	})

@@ -208,7 +208,7 @@ func TestCorrectProperty(t *testing.T) {
 		}
 		space.Tasks = []loop.Task{task}
 		given := rapid.SampledFrom([]string{"", `,"correct":true`, `,"correct":false`}).Draw(t, "correct")
-		wrong := &mistakes{limit: 20}
+		wrong := &validationErrors{limit: 20}
 		b := newBuilder(space, &space.Tasks[0], wrong, 10)
 		if err := decodeNDJSON(strings.NewReader(row+given+"}"), b); err != nil {
 			t.Fatal(err)
@@ -234,7 +234,7 @@ func TestCircular(t *testing.T) {
 		code  loop.Code
 		value float64
 	}{"-45": {0, -45}, "315": {0, -45}, "405": {1, 45}, "-90": {1, 270}, "720": {0, 0}, "null": {loop.Unknown, math.NaN()}} {
-		wrong := &mistakes{limit: 20}
+		wrong := &validationErrors{limit: 20}
 		b := newBuilder(space, nil, wrong, 10)
 		if err := decodeNDJSON(strings.NewReader(`{"example":"e","correct":true,"scenario":{"size":`+posted+`}}`), b); err != nil || len(wrong.list) > 0 {
 			t.Fatal(posted, err, wrong.list)
@@ -253,7 +253,7 @@ func FuzzMetrics(f *testing.F) {
 		f.Add([]byte(s))
 	}
 	f.Fuzz(func(t *testing.T, text []byte) {
-		space, wrong := taskSpace(), &mistakes{limit: 20}
+		space, wrong := taskSpace(), &validationErrors{limit: 20}
 		b := newBuilder(space, &space.Tasks[1], wrong, 10_000)
 		err := decodeNDJSON(bytes.NewReader(text), b)
 		checkDecoded(t, b, wrong, err)

@@ -9,36 +9,36 @@ import (
 	"hone/spec"
 )
 
-// mistakes collects a post's validation errors: it lists the first few and counts the rest.
-type mistakes struct {
-	list  []api.Mistake
-	limit int
-	more  int
+// validationErrors collects a post's validation errors: it lists the first few and counts the rest.
+type validationErrors struct {
+	list    []api.Mistake
+	limit   int
+	omitted int
 	// rows holds the numbers of the invalid rows, ascending.
 	rows []int
 	// malformed says that the encoding itself is broken (400, not 422).
 	malformed bool
 }
 
-// unlisted counts an error if the list is full, and reports whether it did. Callers check it before building an
+// countIfFull counts an error if the list is full, and reports whether it did. Callers check it before building an
 // expensive message, because a post may have millions of errors.
-func (m *mistakes) unlisted() bool {
+func (m *validationErrors) countIfFull() bool {
 	full := len(m.list) >= m.limit
 	if full {
-		m.more++
+		m.omitted++
 	}
 	return full
 }
 
-func (m *mistakes) add(location string, value any, format string, args ...any) {
-	if m.unlisted() {
+func (m *validationErrors) add(location string, value any, format string, args ...any) {
+	if m.countIfFull() {
 		return
 	}
 	m.list = append(m.list, api.Mistake{Location: location, Message: fmt.Sprintf(format, args...), Value: shorten(value)})
 }
 
 // problem returns the error response, or nil if there are no errors.
-func (m *mistakes) problem() *api.Problem {
+func (m *validationErrors) problem() *api.Problem {
 	if len(m.list) == 0 {
 		return nil
 	}
@@ -47,8 +47,8 @@ func (m *mistakes) problem() *api.Problem {
 		status = http.StatusBadRequest
 	}
 	detail := "nothing of the post was counted: 1 mistake"
-	switch n := len(m.list) + m.more; {
-	case m.more > 0:
+	switch n := len(m.list) + m.omitted; {
+	case m.omitted > 0:
 		detail = fmt.Sprintf("nothing of the post was counted: %d mistakes, of which the first %d", n, len(m.list))
 	case n > 1:
 		detail = fmt.Sprintf("nothing of the post was counted: %d mistakes", n)
@@ -58,23 +58,23 @@ func (m *mistakes) problem() *api.Problem {
 	return p
 }
 
-// row records an invalid row. Rows arrive in order: sample lookup makes a second pass, but only if the first found no
+// addRow records an invalid row. Rows arrive in order: sample lookup makes a second pass, but only if the first found no
 // error.
-func (m *mistakes) row(number int) {
+func (m *validationErrors) addRow(number int) {
 	if n := len(m.rows); n == 0 || m.rows[n-1] != number {
 		m.rows = append(m.rows, number)
 	}
 }
 
-// malformed is an encoding error. It aborts decoding, because the rest of the body cannot be interpreted.
-type malformed struct {
+// malformedError is an encoding error. It aborts decoding, because the rest of the body cannot be interpreted.
+type malformedError struct {
 	location, message string
 }
 
-func (e *malformed) Error() string { return e.location + ": " + e.message }
+func (e *malformedError) Error() string { return e.location + ": " + e.message }
 
 func malformedf(location, format string, args ...any) error {
-	return &malformed{location, fmt.Sprintf(format, args...)}
+	return &malformedError{location, fmt.Sprintf(format, args...)}
 }
 
 // shorten truncates a long string, so that a response does not echo megabytes.

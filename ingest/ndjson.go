@@ -20,7 +20,7 @@ const maxLine = 1 << 20
 var lineReaders = sync.Pool{New: func() any { return bufio.NewReaderSize(nil, 64<<10) }}
 
 // decodeNDJSON reads one row per line. Empty lines are allowed and counted, so that errors give the line number an
-// editor shows. It returns the reader's error, errTooManyRows, or a *malformed.
+// editor shows. It returns the reader's error, errTooManyRows, or a *malformedError.
 func decodeNDJSON(r io.Reader, b *builder) error {
 	lines, _ := lineReaders.Get().(*bufio.Reader)
 	lines.Reset(r)
@@ -39,20 +39,20 @@ func decodeNDJSON(r io.Reader, b *builder) error {
 			}
 			text = long
 			if len(text) > maxLine {
-				return malformedf(place(line, ""), "the line has more than %d bytes", maxLine)
+				return malformedf(location(line, ""), "the line has more than %d bytes", maxLine)
 			}
 		}
 		if err != nil && err != io.EOF {
 			return err
 		}
-		c := cursor{b: text}
+		c := scanner{b: text}
 		if c.peek() != 0 || c.i < len(c.b) {
 			if err := b.begin(line); err != nil {
 				return err
 			}
 			isRow, err := readRow(&c, b)
 			if err != nil {
-				return malformedf(place(line, ""), "%s", err)
+				return malformedf(location(line, ""), "%s", err)
 			}
 			if isRow {
 				b.end()
@@ -66,56 +66,56 @@ func decodeNDJSON(r io.Reader, b *builder) error {
 
 // readRow reads a line's object into the draft. Invalid JSON is returned as an error and aborts the post. Valid JSON
 // that is not a valid row is recorded as a validation error.
-func readRow(c *cursor, b *builder) (isRow bool, err error) {
+func readRow(c *scanner, b *builder) (isRow bool, err error) {
 	if c.peek() != '{' {
 		if err := c.skip(0); err != nil {
 			return false, err
 		}
-		b.mistake("", nil, "a row is an object")
-		return false, c.ended()
+		b.addError("", nil, "a row is an object")
+		return false, c.expectEnd()
 	}
-	again, err := c.open('{', '}')
-	for ; again && err == nil; again, err = c.more('}') {
+	hasNext, err := c.open('{', '}')
+	for ; hasNext && err == nil; hasNext, err = c.more('}') {
 		key, err := c.str()
 		if err != nil {
 			return false, err
 		}
-		if place, ok := b.members[string(key)]; ok {
-			if b.told[place] == b.rows {
+		if index, ok := b.fields[string(key)]; ok {
+			if b.fieldSetAt[index] == b.rows {
 				return false, fmt.Errorf("duplicate field %s", quote(string(key)))
 			}
-			b.told[place] = b.rows
-			if err := c.take(':'); err != nil {
+			b.fieldSetAt[index] = b.rows
+			if err := c.expect(':'); err != nil {
 				return false, err
 			}
-			if err := readMember(c, b, place); err != nil {
-				return false, err
-			}
-			continue
-		}
-		if place, ok := b.metricSet.places[string(key)]; ok {
-			if b.measured[place] == b.rows {
-				return false, fmt.Errorf("duplicate metric %q", b.metricSet.all[place].Name)
-			}
-			b.measured[place] = b.rows
-			if err := c.take(':'); err != nil {
-				return false, err
-			}
-			if err := readMetric(c, b, place); err != nil {
+			if err := readField(c, b, index); err != nil {
 				return false, err
 			}
 			continue
 		}
-		f, factor := b.factors[string(key)]
-		if !factor && b.reject() {
+		if index, ok := b.metricSet.indexOf[string(key)]; ok {
+			if b.metricSetAt[index] == b.rows {
+				return false, fmt.Errorf("duplicate metric %q", b.metricSet.all[index].Name)
+			}
+			b.metricSetAt[index] = b.rows
+			if err := c.expect(':'); err != nil {
+				return false, err
+			}
+			if err := readMetric(c, b, index); err != nil {
+				return false, err
+			}
+			continue
+		}
+		f, isFactor := b.factors[string(key)]
+		if !isFactor && b.reject() {
 			name := string(key)
-			b.mistake(shortName(name), nil, "%s", b.unknownColumn(name, slices.Concat(b.memberNames(), b.names), "a row field", fmt.Sprintf("a factor of space %q", b.space.Name)))
+			b.addError(shortName(name), nil, "%s", b.unknownColumn(name, slices.Concat(b.fieldNames(), b.factorNames), "a row field", fmt.Sprintf("a factor of space %q", b.space.Name)))
 		}
-		if err := c.take(':'); err != nil {
+		if err := c.expect(':'); err != nil {
 			return false, err
 		}
-		if factor { // a flat row, with factors outside the scenario object
-			err = b.factor(c, f)
+		if isFactor { // a flat row, with factors outside the scenario object
+			err = b.readFactor(c, f)
 		} else {
 			err = c.skip(0)
 		}
@@ -126,13 +126,13 @@ func readRow(c *cursor, b *builder) (isRow bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	return true, c.ended()
+	return true, c.expectEnd()
 }
 
-// ended returns an error if data follows the row.
-func (c *cursor) ended() error {
+// expectEnd returns an error if data follows the row.
+func (c *scanner) expectEnd() error {
 	if c.peek(); c.i < len(c.b) {
-		return c.wrong("the end of the line")
+		return c.syntaxError("the end of the line")
 	}
 	return nil
 }
@@ -144,24 +144,24 @@ func shortName(name string) string {
 	return name
 }
 
-// readMember reads the value of a row field.
-func readMember(c *cursor, b *builder, place int) error {
+// readField reads the value of a row field.
+func readField(c *scanner, b *builder, index int) error {
 	if c.peek() == 'n' { // null is the same as omitting the field
-		return c.word("null")
+		return c.literal("null")
 	}
-	if place == b.scenarioAt {
+	if index == b.scenarioIndex {
 		return readScenario(c, b)
 	}
-	column, raw := &b.columns[place], &b.draft.raw[place]
+	column, raw := &b.columns[index], &b.draft.raw[index]
 	switch column.Type {
 	case loop.OutcomeTruth:
 		raw.Known = true // avoids a second error for this row
 		switch c.peek() {
 		case 't':
 			raw.Truth = true
-			return c.word("true")
+			return c.literal("true")
 		case 'f':
-			return c.word("false")
+			return c.literal("false")
 		}
 		return b.wrongType(c, column.Name, "true or false")
 	case loop.OutcomeNumber, loop.OutcomeExact, loop.OutcomeWhole:
@@ -172,28 +172,28 @@ func readMember(c *cursor, b *builder, place int) error {
 		*raw = loop.OutcomeValue{Number: v, Known: true}
 		return err
 	default:
-		return readText(c, b, place)
+		return readText(c, b, index)
 	}
 }
 
-func readMetric(c *cursor, b *builder, place int) error {
+func readMetric(c *scanner, b *builder, index int) error {
 	if c.peek() == 'n' {
-		return c.word("null")
+		return c.literal("null")
 	}
 	if !c.atNumber() {
-		b.draft.judged = true // avoids a second error for this row
-		return b.wrongType(c, b.metricSet.all[place].Name, "a number")
+		b.draft.hasThresholdMetric = true // avoids a second error for this row
+		return b.wrongType(c, b.metricSet.all[index].Name, "a number")
 	}
 	v, err := c.number()
 	if err == nil {
-		b.metric(place, v)
+		b.setMetric(index, v)
 	}
 	return err
 }
 
 // atNumber reports whether the next value can only be a number: it does not start like a string, literal, object or
 // array.
-func (c *cursor) atNumber() bool {
+func (c *scanner) atNumber() bool {
 	switch c.peek() {
 	case '"', '{', '[', 't', 'f', 'n':
 		return false
@@ -202,17 +202,17 @@ func (c *cursor) atNumber() bool {
 }
 
 // wrongType skips a value and records that it has the wrong type for the column.
-func (b *builder) wrongType(c *cursor, column, wanted string) error {
+func (b *builder) wrongType(c *scanner, column, wanted string) error {
 	start := c.i
 	if err := c.skip(0); err != nil {
 		return err
 	}
-	b.mistake(column, string(c.b[start:c.i]), "%s is not %s", shortName(string(c.b[start:c.i])), wanted)
+	b.addError(column, string(c.b[start:c.i]), "%s is not %s", shortName(string(c.b[start:c.i])), wanted)
 	return nil
 }
 
-func readText(c *cursor, b *builder, place int) error {
-	column := b.columns[place].Name
+func readText(c *scanner, b *builder, index int) error {
+	column := b.columns[index].Name
 	if c.peek() != '"' {
 		return b.wrongType(c, column, "a string")
 	}
@@ -221,24 +221,24 @@ func readText(c *cursor, b *builder, place int) error {
 		return err
 	}
 	if len(text) == 0 {
-		b.mistake(column, "", "empty (leave it out where there is none)")
+		b.addError(column, "", "empty (leave it out where there is none)")
 	}
-	if last := b.texts[place]; last == string(text) { // does not allocate
-		b.setString(place, last)
+	if last := b.lastStrings[index]; last == string(text) { // does not allocate
+		b.setString(index, last)
 	} else {
-		b.setString(place, string(text))
+		b.setString(index, string(text))
 	}
 	return nil
 }
 
 // readScenario reads the values of factors: a level's name, a number, "absent",
 // or null for unknown.
-func readScenario(c *cursor, b *builder) error {
+func readScenario(c *scanner, b *builder) error {
 	if c.peek() != '{' {
 		return b.wrongType(c, scenarioColumn, `an object such as {"light":"low"}`)
 	}
-	again, err := c.open('{', '}')
-	for ; again && err == nil; again, err = c.more('}') {
+	hasNext, err := c.open('{', '}')
+	for ; hasNext && err == nil; hasNext, err = c.more('}') {
 		key, err := c.str()
 		if err != nil {
 			return err
@@ -246,9 +246,9 @@ func readScenario(c *cursor, b *builder) error {
 		f, ok := b.factors[string(key)]
 		if !ok && b.reject() {
 			name := string(key)
-			b.mistake(shortName(name), nil, "%s is not a factor of space %q%s", quote(name), b.space.Name, suggest(name, b.names))
+			b.addError(shortName(name), nil, "%s is not a factor of space %q%s", quote(name), b.space.Name, suggest(name, b.factorNames))
 		}
-		if err := c.take(':'); err != nil {
+		if err := c.expect(':'); err != nil {
 			return err
 		}
 		if !ok {
@@ -257,29 +257,29 @@ func readScenario(c *cursor, b *builder) error {
 			}
 			continue
 		}
-		if err := b.factor(c, f); err != nil {
+		if err := b.readFactor(c, f); err != nil {
 			return err
 		}
 	}
 	return err
 }
 
-// factor reads a factor's value, inside or outside the scenario object.
-func (b *builder) factor(c *cursor, f int) error {
-	if b.seen[f] == b.rows {
-		return fmt.Errorf("duplicate factor %q", b.names[f])
+// readFactor reads a factor's value, inside or outside the scenario object.
+func (b *builder) readFactor(c *scanner, f int) error {
+	if b.factorSetAt[f] == b.rows {
+		return fmt.Errorf("duplicate factor %q", b.factorNames[f])
 	}
-	b.seen[f] = b.rows
-	return readValue(c, b, f)
+	b.factorSetAt[f] = b.rows
+	return readFactorValue(c, b, f)
 }
 
-func readValue(c *cursor, b *builder, f int) error {
+func readFactorValue(c *scanner, b *builder, f int) error {
 	switch first := c.peek(); first {
 	case 'n':
-		return c.word("null")
+		return c.literal("null")
 	case 't', 'f':
 		if word := strconv.FormatBool(first == 't'); b.setBool(f, first == 't') {
-			return c.word(word)
+			return c.literal(word)
 		}
 	case '"':
 		name, err := c.str()
@@ -290,15 +290,15 @@ func readValue(c *cursor, b *builder, f int) error {
 			b.draft.codes[f] = code
 			return nil
 		}
-		b.text(f, string(name))
+		b.setLevel(f, string(name))
 		return nil
 	}
 	if c.atNumber() {
 		v, err := c.number()
 		if err == nil {
-			b.number(f, v)
+			b.setNumber(f, v)
 		}
 		return err
 	}
-	return b.wrongType(c, b.names[f], `a level's name, a number, "absent" or null`)
+	return b.wrongType(c, b.factorNames[f], `a level's name, a number, "absent" or null`)
 }

@@ -25,8 +25,8 @@ const (
 	defaultSource = "deployment"
 	// maxNewValue bounds the length of a value that matches no level of the space, in bytes.
 	maxNewValue = 200
-	// skew is how far the client's clock may be ahead.
-	skew = 5 * time.Minute
+	// maxClockSkew is how far the client's clock may be ahead.
+	maxClockSkew = 5 * time.Minute
 )
 
 // registerObservations adds POST /v1/observations.
@@ -35,7 +35,7 @@ func (in *Ingest) registerObservations(server huma.API, parameter func(name, des
 	row := rowSchema[api.ObservationRow](schemas, loop.ObservationColumns)
 	weight := &huma.Param{Name: "weight", In: "query", Description: "The sampling weight of each observation: 10 if one frame in ten was kept", Example: 10,
 		Schema: &huma.Schema{Type: huma.TypeNumber}}
-	in.add(server, &huma.Operation{
+	in.addRoute(server, &huma.Operation{
 		OperationID: "post-observations",
 		Method:      http.MethodPost,
 		Path:        ObservationsPath,
@@ -55,86 +55,86 @@ func (in *Ingest) registerObservations(server huma.API, parameter func(name, des
 		},
 		RequestBody: in.requestBody(row, `{"scenario":{"light":"low","pose":null},"count":812}`, "light,pose,count\nlow,,812\n"),
 		Responses:   postedResponse(schemas),
-	}, in.observations)
+	}, in.handleObservations)
 }
 
-// observations handles a post of observations.
-func (in *Ingest) observations(c huma.Context) (*api.Posted, error) {
+// handleObservations handles a post of observations.
+func (in *Ingest) handleObservations(c huma.Context) (*api.Posted, error) {
 	post, observed, problem := readObserved(c, time.Now())
 	if problem != nil {
 		return nil, problem
 	}
 	posted, err := in.post(c, post, func(space *loop.Space) (*builder, *api.Problem) {
-		b := newBuilderOf(loop.ObservationColumns, space, nil, &mistakes{limit: in.MaxMistakes}, in.MaxRows)
-		b.observed, b.counted = observed, make([]int64, len(space.Factors))
+		b := newBuilderOf(loop.ObservationColumns, space, nil, &validationErrors{limit: in.MaxMistakes}, in.MaxRows)
+		b.observed, b.marginalCounts = observed, make([]int64, len(space.Factors))
 		return b, nil
 	})
-	if refused := api.ProblemFrom(err); err != nil && refused.Status == http.StatusUnprocessableEntity && strings.HasPrefix(post.Key, windowKey) && len(refused.Errors) == 1 && refused.Errors[0].Location == "Idempotency-Key" {
+	if rejection := api.ProblemFrom(err); err != nil && rejection.Status == http.StatusUnprocessableEntity && strings.HasPrefix(post.Key, windowKeyPrefix) && len(rejection.Errors) == 1 && rejection.Errors[0].Location == "Idempotency-Key" {
 		return nil, api.NewProblem(http.StatusConflict, fmt.Sprintf("source %q has posted something else for this window; nothing was counted: "+
 			"post additional observations under another source, or with an Idempotency-Key", post.Run))
 	}
 	return posted, err
 }
 
-// windowKey is the prefix of the key assigned to a post that has a time window but no key.
-const windowKey = reservedKeyPrefix + "window:"
+// windowKeyPrefix is the prefix of the key assigned to a post that has a time window but no key.
+const windowKeyPrefix = reservedKeyPrefix + "window:"
 
 // readObserved parses the parameters shared by all rows of a post of observations.
 func readObserved(c huma.Context, now time.Time) (*loop.Post, *loop.Observation, *api.Problem) {
-	wrong := &mistakes{limit: 20}
+	errs := &validationErrors{limit: 20}
 	post := &loop.Post{Space: c.Query("space"), Run: c.Query("source"), Key: c.Header("Idempotency-Key")}
 	observed := &loop.Observation{Count: 1, Weight: 1}
-	checkShared(post, wrong, "query.source")
+	checkCommonParameters(post, errs, "query.source")
 	post.Run = cmp.Or(post.Run, defaultSource)
 	if text := c.Query("weight"); text != "" {
 		w, err := strconv.ParseFloat(text, 64)
 		if err != nil || !(w > 0 && w <= loop.MaxObservedWeight) {
-			wrong.add("query.weight", text, "%s is not a valid weight (more than 0, at most %v)", quote(text), float64(loop.MaxObservedWeight))
+			errs.add("query.weight", text, "%s is not a valid weight (more than 0, at most %v)", quote(text), float64(loop.MaxObservedWeight))
 		}
 		observed.Weight = w
 	}
 	until, from := now, time.Time{}
-	for _, end := range []struct {
-		name string
-		at   *time.Time
-		last bool
+	for _, bound := range []struct {
+		name  string
+		at    *time.Time
+		isEnd bool
 	}{{"until", &until, true}, {"from", &from, false}} {
-		text := c.Query(end.name)
+		text := c.Query(bound.name)
 		if text == "" {
 			continue
 		}
 		var ok bool
-		if *end.at, ok = parseWindowBound(text, end.last); !ok {
-			wrong.add("query."+end.name, text, "%s is neither a day (2026-12-01) nor a time with its zone (2026-12-01T08:00:00Z)", quote(text))
+		if *bound.at, ok = parseWindowBound(text, bound.isEnd); !ok {
+			errs.add("query."+bound.name, text, "%s is neither a day (2026-12-01) nor a time with its zone (2026-12-01T08:00:00Z)", quote(text))
 		}
 	}
 	if from.IsZero() {
 		from = until
 	}
 	switch {
-	case len(wrong.list) > 0:
+	case len(errs.list) > 0:
 	case from.After(until):
-		wrong.add("query.from", c.Query("from"), "the window begins after it ends")
-	case from.After(now.Add(skew)):
-		wrong.add("query.from", c.Query("from"), "the window lies in the future: by the server's clock it is %s", now.UTC().Format(time.RFC3339))
+		errs.add("query.from", c.Query("from"), "the window begins after it ends")
+	case from.After(now.Add(maxClockSkew)):
+		errs.add("query.from", c.Query("from"), "the window lies in the future: by the server's clock it is %s", now.UTC().Format(time.RFC3339))
 	case until.After(now.Add(24 * time.Hour)): // allows today's date in any time zone
-		wrong.add("query.until", c.Query("until"), "the window ends in the future: by the server's clock it is %s", now.UTC().Format(time.RFC3339))
+		errs.add("query.until", c.Query("until"), "the window ends in the future: by the server's clock it is %s", now.UTC().Format(time.RFC3339))
 	}
-	unknownParameters(c, wrong, "space", "source", "from", "until", "weight")
-	if p := wrong.problem(); p != nil {
+	rejectUnknownParameters(c, errs, "space", "source", "from", "until", "weight")
+	if p := errs.problem(); p != nil {
 		return nil, nil, p
 	}
 	observed.From, observed.Until = from.UnixMicro(), until.UnixMicro()
 	if post.Key == "" && (c.Query("from") != "" || c.Query("until") != "") {
-		post.Key = windowKey + c.Query("from") + "/" + c.Query("until")
+		post.Key = windowKeyPrefix + c.Query("from") + "/" + c.Query("until")
 	}
 	return post, observed, nil
 }
 
-// parseWindowBound parses a timestamp or a UTC date. If last is set, a date means the end of that day.
-func parseWindowBound(text string, last bool) (time.Time, bool) {
+// parseWindowBound parses a timestamp or a UTC date. If isEnd is set, a date means the end of that day.
+func parseWindowBound(text string, isEnd bool) (time.Time, bool) {
 	if day, err := time.Parse(time.DateOnly, text); err == nil {
-		if last {
+		if isEnd {
 			day = day.AddDate(0, 0, 1)
 		}
 		return day, true
@@ -143,27 +143,27 @@ func parseWindowBound(text string, last bool) (time.Time, bool) {
 	return at, err == nil && at.Year() >= 1970
 }
 
-// seenAt gives the draft its own time window: an instant or a day.
-func (b *builder) seenAt(text string) {
-	at, whole, ok := parseRowTime(text)
+// setObservedAt gives the draft its own time window: an instant or a day.
+func (b *builder) setObservedAt(text string) {
+	at, isDate, ok := parseRowTime(text)
 	switch {
 	case !ok:
-		b.mistake(momentColumn, text, "%s is neither a day (2026-12-01) nor a time (2026-12-01T08:00:00Z)", quote(text))
-	case at.After(time.Now().Add(skew)):
-		b.mistake(momentColumn, text, "%s lies in the future", quote(text))
+		b.addError(observedAtColumn, text, "%s is neither a day (2026-12-01) nor a time (2026-12-01T08:00:00Z)", quote(text))
+	case at.After(time.Now().Add(maxClockSkew)):
+		b.addError(observedAtColumn, text, "%s lies in the future", quote(text))
 	default:
-		b.columns[momentAt].Set(&b.draft.out, loop.OutcomeValue{Number: float64(at.UnixMicro()), Known: true})
-		if whole {
+		b.columns[observedAtIndex].Set(&b.draft.out, loop.OutcomeValue{Number: float64(at.UnixMicro()), Known: true})
+		if isDate {
 			b.draft.out.Observed.Until = at.AddDate(0, 0, 1).UnixMicro()
 		}
 	}
 }
 
-// parseRowTime parses a row's time in the formats that tables use; whole reports that it is a date.
-func parseRowTime(text string) (at time.Time, whole, ok bool) {
-	for _, form := range []string{time.DateOnly, time.RFC3339, "2006-01-02 15:04:05Z07", "2006-01-02 15:04:05Z07:00", time.DateTime, "2006-01-02T15:04:05", "2006-01-02 15:04", "2006-01-02T15:04"} {
-		if at, err := time.Parse(form, text); err == nil && at.Year() >= 1970 {
-			return at, form == time.DateOnly, true
+// parseRowTime parses a row's time in the formats that tables use; isDate reports that it has no time of day.
+func parseRowTime(text string) (at time.Time, isDate, ok bool) {
+	for _, layout := range []string{time.DateOnly, time.RFC3339, "2006-01-02 15:04:05Z07", "2006-01-02 15:04:05Z07:00", time.DateTime, "2006-01-02T15:04:05", "2006-01-02 15:04", "2006-01-02T15:04"} {
+		if at, err := time.Parse(layout, text); err == nil && at.Year() >= 1970 {
+			return at, layout == time.DateOnly, true
 		}
 	}
 	return time.Time{}, false, false
@@ -188,9 +188,9 @@ func (b *builder) observedExamples(now time.Time) (all []loop.Outcome, problem *
 	return all, nil
 }
 
-// observe commits the examples of an accepted post of outcomes as observations. The same body again is a duplicate.
-func (in *Ingest) observe(ctx context.Context, space *loop.Space, b *builder, rows []loop.Outcome, evalSet string, body loop.Digest, done func()) error {
-	p := &pending{rows: loop.PostRows{Post: loop.Post{Space: space.Name, Run: b.observer, Key: reservedKeyPrefix + "seen:" + evalSet + ":" + body.String(), Body: body}, Rows: rows}, answer: make(chan answer, 1), done: done}
+// commitObservations commits the examples of an accepted post of outcomes as observations. The same body again is a duplicate.
+func (in *Ingest) commitObservations(ctx context.Context, space *loop.Space, b *builder, rows []loop.Outcome, evalSet string, body loop.Digest, release func()) error {
+	p := &pendingPost{rows: loop.PostRows{Post: loop.Post{Space: space.Name, Run: b.observer, Key: reservedKeyPrefix + "seen:" + evalSet + ":" + body.String(), Body: body}, Rows: rows}, result: make(chan commitResult, 1), release: release}
 	receipt, err := in.committer.submit(ctx, space, p)
 	if err == nil {
 		err = receipt.Err
@@ -198,99 +198,99 @@ func (in *Ingest) observe(ctx context.Context, space *loop.Space, b *builder, ro
 	return err
 }
 
-// newValue records a value that matches no level of the space.
-func (b *builder) newValue(f int, value string) {
+// addNewValue records a value that matches no level of the space.
+func (b *builder) addNewValue(f int, value string) {
 	if len(value) > maxNewValue {
-		b.mistake(b.names[f], value, "a value of %d bytes is too long for a level of %q (at most %d)", len(value), b.names[f], maxNewValue)
+		b.addError(b.factorNames[f], value, "a value of %d bytes is too long for a level of %q (at most %d)", len(value), b.factorNames[f], maxNewValue)
 		return
 	}
-	b.checkText(b.names[f], value, maxNewValue)
+	b.checkText(b.factorNames[f], value, maxNewValue)
 	if b.draft.newValues == nil {
 		b.draft.newValues = map[string]string{}
 	}
-	b.draft.newValues[b.names[f]] = value
-	b.owed += int64(len(value)) + 64
+	b.draft.newValues[b.factorNames[f]] = value
+	b.uncharged += int64(len(value)) + 64
 }
 
 // endObservation validates the draft and, if it is valid, keeps it as an observation.
 func (b *builder) endObservation() {
 	d := &b.draft
-	seen := *b.observed
-	d.out.Observed = &seen
-	b.setTexts()
+	observation := *b.observed
+	d.out.Observed = &observation
+	b.copyNonNumeric()
 	b.checkTexts()
 	d.out.Group = cmp.Or(d.out.Group, d.out.Example)
-	if count := d.raw[countAt]; count.Known {
+	if count := d.raw[countIndex]; count.Known {
 		if !(count.Number >= 0 && count.Number <= loop.MaxCount && count.Number == math.Trunc(count.Number)) {
-			b.mistake(countColumn, finite(count.Number), "%v is not a count (a whole number from 0 to %d)", count.Number, int64(loop.MaxCount))
+			b.addError(countColumn, jsonSafe(count.Number), "%v is not a count (a whole number from 0 to %d)", count.Number, int64(loop.MaxCount))
 			return
 		}
-		b.columns[countAt].Set(&d.out, count)
+		b.columns[countIndex].Set(&d.out, count)
 		b.hasCount = true
-	} else if b.noCount == 0 {
-		b.noCount = d.line
+	} else if b.firstUncounted == 0 {
+		b.firstUncounted = d.line
 	}
-	if at := d.raw[momentAt].Text; at != "" {
-		b.seenAt(at)
+	if at := d.raw[observedAtIndex].Text; at != "" {
+		b.setObservedAt(at)
 	}
-	factor, level := d.raw[factorAt], d.raw[levelAt]
+	factor, level := d.raw[factorIndex], d.raw[levelIndex]
 	switch f, ok := b.factors[factor.Text]; {
 	case !factor.Known && level.Known:
-		b.mistake(levelColumn, level.Text, "a level without its factor")
+		b.addError(levelColumn, level.Text, "a level without its factor")
 	case !factor.Known:
 	case !ok:
 		if b.reject() {
-			b.mistake(factorColumn, factor.Text, "%s is not a factor of space %q%s", quote(factor.Text), b.space.Name, suggest(factor.Text, b.names))
+			b.addError(factorColumn, factor.Text, "%s is not a factor of space %q%s", quote(factor.Text), b.space.Name, suggest(factor.Text, b.factorNames))
 		}
 	case d.codes[f] != loop.Unknown || d.newValues != nil:
-		b.mistake(factorColumn, factor.Text, "the row sets %s twice", factor.Text)
+		b.addError(factorColumn, factor.Text, "the row sets %s twice", factor.Text)
 	default:
 		if level.Known {
-			b.text(f, level.Text)
+			b.setLevel(f, level.Text)
 		}
-		b.counted[f] += d.out.Observed.Count
+		b.marginalCounts[f] += d.out.Observed.Count
 	}
 	if d.out.Observed.Count == 0 { // tools list levels that never occurred; ignore the row's levels
 		for f := range d.codes {
 			d.codes[f] = loop.Unknown
 		}
-		copy(d.values, b.none)
-		d.numbers, d.newValues = false, nil
+		copy(d.values, b.noValues)
+		d.hasValues, d.newValues = false, nil
 	}
-	b.infer()
-	if d.newValues != nil && !d.broken {
+	b.inferAbsent()
+	if d.newValues != nil && !d.invalid {
 		text, err := json.Marshal(d.newValues) // sorts the keys
 		if err != nil {
 			panic(err) // a map of strings always marshals
 		}
 		d.out.Observed.NewValues = string(text)
 	}
-	b.owed += observationBytes
-	b.keep()
+	b.uncharged += observationBytes
+	b.appendRow()
 }
 
 // checkCounts rejects a post in which only some rows have a count, because the weight of the others is unknown. It also
 // rejects inconsistent marginal counts: every factor's counts must have the same sum, or for a conditional factor at
 // most that sum.
 func (b *builder) checkCounts() {
-	if len(b.mistakes.list) > 0 {
+	if len(b.errs.list) > 0 {
 		return // an invalid count may be the cause
 	}
-	if b.hasCount && b.noCount > 0 {
-		b.mistakes.add(place(b.noCount, countColumn), nil, "missing, but other rows have a count (give a count, or omit the row)")
+	if b.hasCount && b.firstUncounted > 0 {
+		b.errs.add(location(b.firstUncounted, countColumn), nil, "missing, but other rows have a count (give a count, or omit the row)")
 		return
 	}
 	first := -1
-	for f, n := range b.counted {
+	for f, n := range b.marginalCounts {
 		if n > 0 && b.space.Factors[f].When == nil && first < 0 {
 			first = f
 		}
 	}
-	for f, n := range b.counted {
-		if first < 0 || n == 0 || n == b.counted[first] || b.space.Factors[f].When != nil && n < b.counted[first] {
+	for f, n := range b.marginalCounts {
+		if first < 0 || n == 0 || n == b.marginalCounts[first] || b.space.Factors[f].When != nil && n < b.marginalCounts[first] {
 			continue
 		}
-		b.mistakes.add("column "+countColumn, nil, "the counts of %s sum to %d, and those of %s to %d (both must count the same things: add a row with the level unknown for the rest)",
-			b.names[first], b.counted[first], b.names[f], n)
+		b.errs.add("column "+countColumn, nil, "the counts of %s sum to %d, and those of %s to %d (both must count the same things: add a row with the level unknown for the rest)",
+			b.factorNames[first], b.marginalCounts[first], b.factorNames[f], n)
 	}
 }

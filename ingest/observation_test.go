@@ -178,12 +178,12 @@ func TestOwnTimesOfRows(t *testing.T) {
 // The observations that are made of outcomes take memory, too.
 func TestObservedExamplesTakeMemory(t *testing.T) {
 	owed := func(observer string) int64 {
-		b := newBuilder(testSpace(), nil, &mistakes{limit: 1}, 10)
+		b := newBuilder(testSpace(), nil, &validationErrors{limit: 1}, 10)
 		b.observer = observer
 		if err := decodeNDJSON(strings.NewReader(`{"example":"a","correct":true}`), b); err != nil || len(b.outcomes) != 1 {
-			t.Fatal(b.mistakes.list, err)
+			t.Fatal(b.errs.list, err)
 		}
-		return b.owed
+		return b.uncharged
 	}
 	if more := owed("field") - owed(""); more < rowBytes {
 		t.Errorf("%d bytes more are accounted for, and a row takes %d", more, rowBytes)

@@ -26,8 +26,8 @@ const (
 
 func init() {
 	codec, _ := compress.GetCodec(compress.Codecs.Zstd)
-	own, _ := zstd.NewReader(nil, zstd.WithDecoderConcurrency(0), zstd.WithDecodeAllCapLimit(true))
-	compress.RegisterCodec(compress.Codecs.Zstd, exactZstd{codec, codec.(compress.StreamingCodec), own})
+	decoder, _ := zstd.NewReader(nil, zstd.WithDecoderConcurrency(0), zstd.WithDecodeAllCapLimit(true))
+	compress.RegisterCodec(compress.Codecs.Zstd, exactZstd{codec, codec.(compress.StreamingCodec), decoder})
 }
 
 // exactZstd decompresses a page only into the buffer provided. As of arrow-go 18.9.0, the library's codec grows the
@@ -46,32 +46,32 @@ func (z exactZstd) DecodeWithError(dst, src []byte) ([]byte, error) {
 // decodeParquet reads a Parquet file, whose columns mean what they do in an Arrow stream. Its
 // errors are those of decodeArrow.
 func decodeParquet(r io.Reader, b *builder) (err error) {
-	p := &limitedAllocator{left: allocationFactor * b.unpacked(), take: b.take}
+	allocator := &limitedAllocator{budget: allocationFactor * b.maxDecompressed(), charge: b.charge}
 	defer func() {
 		recovered := recover()
 		switch {
-		case p.err != nil: // takes precedence over the library's error
-			err = p.err
+		case allocator.err != nil: // takes precedence over the library's error
+			err = allocator.err
 		case recovered != nil:
 			err = malformedf("body", "not a valid Parquet file: %v", recovered)
 		}
 	}()
 	// The footer is at the end of the file, so read all of it first.
-	reading := scratch{take: b.take}
-	content, err := reading.readAll(r)
+	buffers := scratch{charge: b.charge}
+	content, err := buffers.readAll(r)
 	if err != nil {
 		return err
 	}
 	if n := len(content) - 8; n > 0 && string(content[n+4:]) == "PAR1" {
 		footer := min(int64(binary.LittleEndian.Uint32(content[n:])), int64(n))
-		if err := reading.need(footer * footerGrowth); err != nil {
+		if err := buffers.reserve(footer * footerGrowth); err != nil {
 			return err
 		}
 	}
-	broken := func(err error) error { return malformedf("body", "not a valid Parquet file: %v", err) }
-	f, err := file.NewParquetReader(bytes.NewReader(content), file.WithReadProps(parquet.NewReaderProperties(p)))
+	invalid := func(err error) error { return malformedf("body", "not a valid Parquet file: %v", err) }
+	f, err := file.NewParquetReader(bytes.NewReader(content), file.WithReadProps(parquet.NewReaderProperties(allocator)))
 	if err != nil {
-		return broken(err)
+		return invalid(err)
 	}
 	defer f.Close()
 	if f.NumRows() > int64(b.maxRows) {
@@ -81,24 +81,24 @@ func decodeParquet(r io.Reader, b *builder) (err error) {
 	for i := range f.NumRowGroups() {
 		size += f.MetaData().RowGroup(i).TotalByteSize()
 	}
-	if size > b.unpacked() {
+	if size > b.maxDecompressed() {
 		return errTooLarge
 	}
-	reader, err := pqarrow.NewFileReader(f, pqarrow.ArrowReadProperties{BatchSize: parquetRows}, p)
+	reader, err := pqarrow.NewFileReader(f, pqarrow.ArrowReadProperties{BatchSize: parquetRows}, allocator)
 	if err != nil {
-		return broken(err)
+		return invalid(err)
 	}
 	schema, err := reader.Schema()
 	if err != nil {
-		return broken(err)
+		return invalid(err)
 	}
-	columns := bind(schema, b)
+	columns := bindSchema(schema, b)
 	if columns == nil {
-		return nil // bind has recorded the errors; every row would only repeat them
+		return nil // bindSchema has recorded the errors; every row would only repeat them
 	}
 	batches, err := reader.GetRecordReader(context.Background(), nil, nil)
 	if err != nil {
-		return broken(err)
+		return invalid(err)
 	}
 	defer batches.Release()
 	for {
@@ -107,7 +107,7 @@ func decodeParquet(r io.Reader, b *builder) (err error) {
 			return nil
 		}
 		if err != nil {
-			return broken(err)
+			return invalid(err)
 		}
 		if err := readBatch(batch, columns, b); err != nil {
 			return err

@@ -26,59 +26,59 @@ const reservedKeyPrefix = "hone:"
 
 // readPost parses the query parameters and headers shared by all rows of a post. known lists the route's parameters.
 func readPost(c huma.Context, known ...string) (*loop.Post, *api.Problem) {
-	wrong := &mistakes{limit: 20}
+	errs := &validationErrors{limit: 20}
 	query := func(name string) string { return c.Query(name) }
 	post := &loop.Post{
 		Space: query("space"), Task: query("task"), EvalSet: query("eval_set"), Run: query("run"),
 		Key: c.Header("Idempotency-Key"),
 	}
-	checkShared(post, wrong, "query.run")
+	checkCommonParameters(post, errs, "query.run")
 	line, version, ok := strings.Cut(query("model"), "@")
 	if !ok || !loop.ValidName(line) || !validVersion(version) {
-		wrong.add("query.model", query("model"), "%s is not a model version (LINE@VERSION, as in detector@7)", quote(query("model")))
+		errs.add("query.model", query("model"), "%s is not a model version (LINE@VERSION, as in detector@7)", quote(query("model")))
 	}
 	post.ModelLine, post.Version = line, version
 	if post.Task != "" && !loop.ValidName(post.Task) {
-		wrong.add("query.task", post.Task, "%s is not a task's name", quote(post.Task))
+		errs.add("query.task", post.Task, "%s is not a task's name", quote(post.Task))
 	}
 	if post.EvalSet != "" {
 		name, version, versioned := strings.Cut(post.EvalSet, "@")
 		if !loop.ValidName(name) || versioned && !validVersion(version) {
-			wrong.add("query.eval_set", post.EvalSet, "%s is not an eval set (NAME or NAME@VERSION)", quote(post.EvalSet))
+			errs.add("query.eval_set", post.EvalSet, "%s is not an eval set (NAME or NAME@VERSION)", quote(post.EvalSet))
 		}
 	}
-	if by := query("observed_by"); len(by) > maxName || !printable(by) {
-		wrong.add("query.observed_by", by, "an observer is named by at most %d bytes of printable text", maxName)
+	if observer := query("observed_by"); len(observer) > maxName || !printable(observer) {
+		errs.add("query.observed_by", observer, "an observer is named by at most %d bytes of printable text", maxName)
 	}
-	unknownParameters(c, wrong, known...)
-	if p := wrong.problem(); p != nil {
+	rejectUnknownParameters(c, errs, known...)
+	if p := errs.problem(); p != nil {
 		return nil, p
 	}
 	return post, nil
 }
 
-// checkShared validates the parameters common to all kinds of post: space, run or source, and key.
-func checkShared(post *loop.Post, wrong *mistakes, who string) {
+// checkCommonParameters validates the parameters common to all kinds of post: space, run or source, and key.
+func checkCommonParameters(post *loop.Post, errs *validationErrors, runLocation string) {
 	if !loop.ValidName(post.Space) {
-		wrong.add("query.space", post.Space, "%s is not a space's name", quote(post.Space))
+		errs.add("query.space", post.Space, "%s is not a space's name", quote(post.Space))
 	}
 	if len(post.Run) > maxName || !printable(post.Run) {
-		wrong.add(who, post.Run, "a %s is named by at most %d bytes of printable text", strings.TrimPrefix(who, "query."), maxName)
+		errs.add(runLocation, post.Run, "a %s is named by at most %d bytes of printable text", strings.TrimPrefix(runLocation, "query."), maxName)
 	}
 	switch {
 	case len(post.Key) > maxKey || !printable(post.Key):
-		wrong.add("header.Idempotency-Key", post.Key, "a key has at most %d bytes of printable text", maxKey)
+		errs.add("header.Idempotency-Key", post.Key, "a key has at most %d bytes of printable text", maxKey)
 	case strings.HasPrefix(post.Key, reservedKeyPrefix):
-		wrong.add("header.Idempotency-Key", post.Key, "keys that start with %q are reserved for the server", reservedKeyPrefix)
+		errs.add("header.Idempotency-Key", post.Key, "keys that start with %q are reserved for the server", reservedKeyPrefix)
 	}
 }
 
-// unknownParameters rejects query parameters that the route does not define.
-func unknownParameters(c huma.Context, wrong *mistakes, known ...string) {
+// rejectUnknownParameters rejects query parameters that the route does not define.
+func rejectUnknownParameters(c huma.Context, errs *validationErrors, known ...string) {
 	u := c.URL()
 	for name := range u.Query() {
 		if !slices.Contains(known, name) {
-			wrong.add("query."+shortName(name), nil, "there is no such parameter%s", suggest(name, known))
+			errs.add("query."+shortName(name), nil, "there is no such parameter%s", suggest(name, known))
 		}
 	}
 }
@@ -93,7 +93,7 @@ func printable(s string) bool {
 // assignKey assigns an idempotency key to a post that has none (C22). If the post names a run, the key is derived from
 // the body, so that an identical post of that run is a duplicate. Otherwise, and for observations, the key is random,
 // and only ingest's own retries repeat it. assignKey reports whether the key is random.
-func assignKey(p *loop.Post, observed bool) (fresh bool) {
+func assignKey(p *loop.Post, observed bool) (random bool) {
 	if p.Key != "" {
 		return false
 	}

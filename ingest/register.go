@@ -64,7 +64,7 @@ func (in *Ingest) Register(server huma.API) {
 			"example,group,light,correct\na17,clip3,low,false\n"),
 		Responses: postedResponse(schemas),
 	}
-	in.add(server, op, in.outcomes)
+	in.addRoute(server, op, in.handleOutcomes)
 	in.registerObservations(server, parameter)
 	in.registerScores(server, parameter)
 }
@@ -73,8 +73,8 @@ func (in *Ingest) Register(server huma.API) {
 func rowSchema[T any](schemas huma.Registry, columns []loop.OutcomeColumn) *huma.Schema {
 	row := huma.SchemaFromType(schemas, reflect.TypeFor[T]())
 	for _, c := range columns {
-		if member := row.Properties[c.Name]; member != nil {
-			member.Description = c.Doc
+		if property := row.Properties[c.Name]; property != nil {
+			property.Description = c.Doc
 		}
 	}
 	return row
@@ -115,8 +115,8 @@ func encodingParameter() *huma.Param {
 		Schema: &huma.Schema{Type: huma.TypeString, Enum: []any{"gzip", "zstd"}}}
 }
 
-// add registers an operation for trainers, and its error responses.
-func (in *Ingest) add(server huma.API, op *huma.Operation, take func(huma.Context) (*api.Posted, error)) {
+// addRoute registers an operation for trainers, and its error responses.
+func (in *Ingest) addRoute(server huma.API, op *huma.Operation, handle func(huma.Context) (*api.Posted, error)) {
 	problem := server.OpenAPI().Components.Schemas.Schema(reflect.TypeFor[api.Problem](), true, "Problem")
 	for _, status := range []int{400, 404, 409, 413, 415, 422, 503} {
 		op.Responses[strconv.Itoa(status)] = &huma.Response{Description: http.StatusText(status),
@@ -124,12 +124,12 @@ func (in *Ingest) add(server huma.API, op *huma.Operation, take func(huma.Contex
 	}
 	op.Extensions = map[string]any{api.RolesExtension: []api.Role{api.RoleTrainer}}
 	server.OpenAPI().AddOperation(op)
-	server.Adapter().Handle(op, server.Middlewares().Handler(func(c huma.Context) { in.serve(c, take) }))
+	server.Adapter().Handle(op, server.Middlewares().Handler(func(c huma.Context) { in.serve(c, handle) }))
 }
 
 // serve handles one post and writes the response.
-func (in *Ingest) serve(c huma.Context, take func(huma.Context) (*api.Posted, error)) {
-	posted, err := take(c)
+func (in *Ingest) serve(c huma.Context, handle func(huma.Context) (*api.Posted, error)) {
+	posted, err := handle(c)
 	if err == nil {
 		c.SetHeader("Content-Type", "application/json")
 		c.SetStatus(http.StatusOK)
@@ -148,8 +148,8 @@ func (in *Ingest) serve(c huma.Context, take func(huma.Context) (*api.Posted, er
 	_ = json.NewEncoder(c.BodyWriter()).Encode(problem) // the client may have disconnected
 }
 
-// outcomes handles a post of outcomes.
-func (in *Ingest) outcomes(c huma.Context) (*api.Posted, error) {
+// handleOutcomes handles a post of outcomes.
+func (in *Ingest) handleOutcomes(c huma.Context) (*api.Posted, error) {
 	post, problem := readPost(c, "space", "model", "task", "eval_set", "run", "observed_by")
 	if problem != nil {
 		return nil, problem
@@ -162,16 +162,16 @@ func (in *Ingest) outcomes(c huma.Context) (*api.Posted, error) {
 		if task != nil {
 			post.Task = task.Name
 		}
-		b := newBuilder(space, task, &mistakes{limit: in.MaxMistakes}, in.MaxRows)
+		b := newBuilder(space, task, &validationErrors{limit: in.MaxMistakes}, in.MaxRows)
 		b.observer = c.Query("observed_by")
 		return b, nil
 	})
 }
 
-// post processes one post from request to receipt. rows creates the row builder for the post's space.
-func (in *Ingest) post(c huma.Context, post *loop.Post, rows func(*loop.Space) (*builder, *api.Problem)) (*api.Posted, error) {
+// post processes one post from request to receipt. makeBuilder creates the row builder for the post's space.
+func (in *Ingest) post(c huma.Context, post *loop.Post, makeBuilder func(*loop.Space) (*builder, *api.Problem)) (*api.Posted, error) {
 	ctx := c.Context()
-	decode, problem := decoder(c)
+	decode, problem := decoderFor(c)
 	if problem != nil {
 		return nil, problem
 	}
@@ -183,23 +183,23 @@ func (in *Ingest) post(c huma.Context, post *loop.Post, rows func(*loop.Space) (
 		return nil, in.tooLarge()
 	}
 	encoding := c.Header("Content-Encoding")
-	inflated := inflate(c.BodyReader(), encoding)
-	if inflated == nil {
+	decompressed := newDecompressor(c.BodyReader(), encoding)
+	if decompressed == nil {
 		return nil, api.NewProblem(http.StatusUnsupportedMediaType, "the body is encoded as "+quote(encoding)+"; send it as gzip, as zstd or uncompressed")
 	}
-	defer inflated.Close()
-	if inflated.encoding != "" {
+	defer decompressed.Close()
+	if decompressed.encoding != "" {
 		length = -1 // the decompressed length is unknown
 	}
 	space, err := in.Spaces.Space(ctx, post.Space)
 	if err != nil {
 		return nil, err
 	}
-	b, problem := rows(space)
+	b, problem := makeBuilder(space)
 	if problem != nil {
 		return nil, problem
 	}
-	body := in.limiter.open(ctx, inflated, in.MaxBody, length)
+	body := in.limiter.open(ctx, decompressed, in.MaxBody, length)
 	queued := false
 	defer func() {
 		if !queued {
@@ -209,34 +209,34 @@ func (in *Ingest) post(c huma.Context, post *loop.Post, rows func(*loop.Space) (
 	if err := in.read(ctx, b, post.EvalSet, body, decode); err != nil {
 		return nil, err
 	}
-	seen, problem := b.observedExamples(time.Now())
+	observations, problem := b.observedExamples(time.Now())
 	if problem != nil {
 		return nil, problem
 	}
-	done, warning := body.close, b.warnings()
-	if len(seen) > 0 { // outcomes and observations share memory: release it after both
-		var both atomic.Int32
-		done = func() {
-			if both.Add(1) == 2 {
+	release, warning := body.close, b.warnings()
+	if len(observations) > 0 { // outcomes and observations share memory: release it after both
+		var released atomic.Int32
+		release = func() {
+			if released.Add(1) == 2 {
 				body.close()
 			}
 		}
 	}
-	p := &pending{rows: loop.PostRows{Post: *post, Rows: b.outcomes}, answer: make(chan answer, 1), done: done}
+	p := &pendingPost{rows: loop.PostRows{Post: *post, Rows: b.outcomes}, result: make(chan commitResult, 1), release: release}
 	p.rows.Post.Body = body.digest()
-	p.assigned = assignKey(&p.rows.Post, b.observed != nil)
+	p.randomKey = assignKey(&p.rows.Post, b.observed != nil)
 	queued = true
 	receipt, err := in.committer.submit(ctx, space, p)
 	if err == nil {
 		err = receipt.Err
 	}
-	if len(seen) > 0 && err != nil {
-		done()
-	} else if len(seen) > 0 {
-		err = in.observe(ctx, space, b, seen, post.EvalSet, p.rows.Post.Body, done)
+	if len(observations) > 0 && err != nil {
+		release()
+	} else if len(observations) > 0 {
+		err = in.commitObservations(ctx, space, b, observations, post.EvalSet, p.rows.Post.Body, release)
 	}
-	if _, said := errors.AsType[*loop.Error](err); errors.Is(err, loop.ErrUnavailable) && !said {
-		if b.observed != nil && !strings.HasPrefix(post.Key, windowKey) {
+	if _, hasDetail := errors.AsType[*loop.Error](err); errors.Is(err, loop.ErrUnavailable) && !hasDetail {
+		if b.observed != nil && !strings.HasPrefix(post.Key, windowKeyPrefix) {
 			return nil, unknownResult(c.Header("Idempotency-Key"), "")
 		}
 		return nil, unknownResult(c.Header("Idempotency-Key"), post.Run)
@@ -252,17 +252,17 @@ func (in *Ingest) post(c huma.Context, post *loop.Post, rows func(*loop.Space) (
 
 // read decodes, validates and resolves a body. Rejections are *api.Problem.
 func (in *Ingest) read(ctx context.Context, b *builder, evalSet string, r *body, decode decodeFunc) error {
-	wrong := b.mistakes
-	b.take, b.maxBytes = r.take, in.MaxBody
+	errs := b.errs
+	b.charge, b.maxBytes = r.charge, in.MaxBody
 	err := decode(r, b)
 	if r.err != nil && !errors.Is(r.err, io.EOF) {
 		err = r.err // takes precedence over the decoder's error
 	}
-	if m, ok := errors.AsType[*malformed](err); ok {
-		wrong.malformed = true
-		wrong.limit = max(wrong.limit, len(wrong.list)+1) // always list this error: it determines the status
-		wrong.add(m.location, nil, "%s", m.message)
-		return wrong.problem()
+	if m, ok := errors.AsType[*malformedError](err); ok {
+		errs.malformed = true
+		errs.limit = max(errs.limit, len(errs.list)+1) // always list this error: it determines the status
+		errs.add(m.location, nil, "%s", m.message)
+		return errs.problem()
 	}
 	switch {
 	case errors.Is(err, errTooLarge):
@@ -281,7 +281,7 @@ func (in *Ingest) read(ctx context.Context, b *builder, evalSet string, r *body,
 		return api.NewProblem(http.StatusBadRequest, "cannot read the body: "+err.Error())
 	}
 	b.checkCounts()
-	if p := wrong.problem(); p != nil {
+	if p := errs.problem(); p != nil {
 		return p
 	}
 	if len(b.outcomes) == 0 {
@@ -313,8 +313,8 @@ func unknownResult(key, run string) *api.Problem {
 
 type decodeFunc func(io.Reader, *builder) error
 
-// decoder chooses by the content type.
-func decoder(c huma.Context) (decodeFunc, *api.Problem) {
+// decoderFor returns the decoder for the request's content type.
+func decoderFor(c huma.Context) (decodeFunc, *api.Problem) {
 	kind, _, err := mime.ParseMediaType(c.Header("Content-Type"))
 	if err != nil {
 		kind = c.Header("Content-Type")

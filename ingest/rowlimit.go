@@ -7,34 +7,34 @@ import (
 
 var errLongRow = errors.New("the row is too long")
 
-// rowLimit stops a decoder that buffers whole rows once a row exceeds maxLine bytes.
-type rowLimit struct {
+// rowLimitReader stops a decoder that buffers whole rows once a row exceeds maxLine bytes.
+type rowLimitReader struct {
 	r io.Reader
 	// read is how many bytes the decoder got, and start the offset of its current row.
 	read, start int64
-	// hold, if set, is told how many bytes of the current row the decoder has.
-	hold func(bytes int64) error
+	// onBuffered, if set, is called with the number of bytes of the current row that the decoder has read.
+	onBuffered func(bytes int64) error
 }
 
-// separators is the allowance for the bytes between two rows.
-const separators = 1 << 10
+// separatorBytes is the allowance for the bytes between two rows.
+const separatorBytes = 1 << 10
 
-func (l *rowLimit) Read(p []byte) (int, error) {
-	held := l.read - l.start
-	left := maxLine + separators - held
-	if left <= 0 {
+func (l *rowLimitReader) Read(p []byte) (int, error) {
+	buffered := l.read - l.start
+	remaining := maxLine + separatorBytes - buffered
+	if remaining <= 0 {
 		return 0, errLongRow
 	}
-	if l.hold != nil {
-		if err := l.hold(held); err != nil {
+	if l.onBuffered != nil {
+		if err := l.onBuffered(buffered); err != nil {
 			return 0, err
 		}
 	}
-	n, err := l.r.Read(p[:min(int64(len(p)), left)])
+	n, err := l.r.Read(p[:min(int64(len(p)), remaining)])
 	l.read += int64(n)
 	return n, err
 }
 
-func longRow(row int) error {
-	return malformedf(place(row, ""), "the row has more than %d bytes", maxLine)
+func longRowError(row int) error {
+	return malformedf(location(row, ""), "the row has more than %d bytes", maxLine)
 }

@@ -16,42 +16,45 @@ import (
 
 // resolve fills in what is known of the samples that rows refer to: by their digest or, where the
 // evaluation set is an imported dataset, by the name of the example.
+//
+// It looks the samples up by digest, by position where a digest is not enough, and by example name. It then applies the
+// most specific match to each row.
 func (in *Ingest) resolve(ctx context.Context, b *builder, evalSet string) error {
-	var known map[loop.Digest]loop.Resolved
-	var placed map[loop.PlacedSample]loop.Resolved
+	var byDigest map[loop.Digest]loop.Resolved
+	var byPlace map[loop.PlacedSample]loop.Resolved
 	if len(b.digests) > 0 {
 		digests := slices.SortedFunc(maps.Keys(b.digests), func(a, b loop.Digest) int { return slices.Compare(a[:], b[:]) })
 		set := evalSet
-		if b.scored {
+		if b.isScores {
 			set = loop.AnyTrainingSet
 		}
 		var err error
-		if known, err = in.Samples.Resolve(ctx, b.space.Name, set, digests); err != nil {
+		if byDigest, err = in.Samples.Resolve(ctx, b.space.Name, set, digests); err != nil {
 			return err
 		}
 		// A score belongs to the bytes, whichever scenarios they were made from.
-		if others := b.otherPlaces(known); len(others) > 0 && !b.scored {
-			if placed, err = in.Samples.Placed(ctx, b.space.Name, set, others); err != nil {
+		if places := b.unresolvedPlaces(byDigest); len(places) > 0 && !b.isScores {
+			if byPlace, err = in.Samples.Placed(ctx, b.space.Name, set, places); err != nil {
 				return err
 			}
 		}
 	}
 	var examples map[string]loop.Resolved
 	imported := false
-	var named []string
+	var exampleNames []string
 	for i := range b.outcomes {
-		if out := &b.outcomes[i]; evalSet != "" && !unnamed(out) {
-			named = append(named, out.Example)
+		if out := &b.outcomes[i]; evalSet != "" && !hasOnlyDigest(out) {
+			exampleNames = append(exampleNames, out.Example)
 		}
 	}
-	if len(named) > 0 {
+	if len(exampleNames) > 0 {
 		var err error
-		if examples, imported, err = in.Samples.Examples(ctx, b.space.Name, evalSet, named); err != nil {
+		if examples, imported, err = in.Samples.Examples(ctx, b.space.Name, evalSet, exampleNames); err != nil {
 			return err
 		}
 	}
-	for _, all := range [...]iter.Seq[loop.Resolved]{maps.Values(known), maps.Values(placed), maps.Values(examples)} {
-		for r := range all {
+	for _, results := range [...]iter.Seq[loop.Resolved]{maps.Values(byDigest), maps.Values(byPlace), maps.Values(examples)} {
+		for r := range results {
 			// The space was updated after the post read it. The new version may order its factors differently, so the
 			// codes are not comparable.
 			if r.SpaceVersion != b.space.Version {
@@ -63,31 +66,31 @@ func (in *Ingest) resolve(ctx context.Context, b *builder, evalSet string) error
 	for i := range b.outcomes {
 		out := &b.outcomes[i]
 		b.draft.line = b.line(i)
-		r, ok := known[out.Sample]
-		if len(placed) > 0 {
-			if place, is := loop.ParsePlace(out.Example); is {
-				if exact, found := placed[loop.PlacedSample{Digest: out.Sample, Place: place}]; found {
+		r, ok := byDigest[out.Sample]
+		if len(byPlace) > 0 {
+			if place, isPlace := loop.ParsePlace(out.Example); isPlace {
+				if exact, found := byPlace[loop.PlacedSample{Digest: out.Sample, Place: place}]; found {
 					r = exact
 				}
 			}
 		}
 		switch {
-		case imported && !unnamed(out):
+		case imported && !hasOnlyDigest(out):
 			if r, ok = examples[out.Example]; !ok {
-				b.mistake(exampleColumn, out.Example, "eval set %s has no example %s", evalSet, quote(out.Example))
+				b.addError(exampleColumn, out.Example, "eval set %s has no example %s", evalSet, quote(out.Example))
 				continue
 			}
 			if !out.Sample.IsZero() && out.Sample != r.Digest {
-				b.mistake(sampleColumn, out.Sample.String(), "the sample of the example %s is %s (leave one of the two out)", quote(out.Example), r.Digest)
+				b.addError(sampleColumn, out.Sample.String(), "the sample of the example %s is %s (leave one of the two out)", quote(out.Example), r.Digest)
 				continue
 			}
 		case out.Sample.IsZero():
 			out.Origin = cmp.Or(out.Origin, loop.Real)
 			continue
 		case !ok:
-			b.mistake(sampleColumn, out.Sample.String(), "no committed sample of space %q has this digest", b.space.Name)
+			b.addError(sampleColumn, out.Sample.String(), "no committed sample of space %q has this digest", b.space.Name)
 			continue
-		case b.scored:
+		case b.isScores:
 			b.applyScoredSample(out, &r)
 			continue
 		}
@@ -96,30 +99,31 @@ func (in *Ingest) resolve(ctx context.Context, b *builder, evalSet string) error
 		}
 		b.applySample(out, &r)
 	}
-	if p := b.mistakes.problem(); p != nil {
+	if p := b.errs.problem(); p != nil {
 		return p
 	}
-	if b.scored {
-		b.averageScores(known)
+	if b.isScores {
+		b.averageScores(byDigest)
 	}
 	return nil
 }
 
-// otherPlaces lists the samples that rows identify by a position that their digest alone does not resolve to.
-func (b *builder) otherPlaces(known map[loop.Digest]loop.Resolved) (others []loop.PlacedSample) {
+// unresolvedPlaces lists the samples that rows identify by a position, where the digest alone is ambiguous or resolves to
+// another position.
+func (b *builder) unresolvedPlaces(byDigest map[loop.Digest]loop.Resolved) (places []loop.PlacedSample) {
 	for i := range b.outcomes {
 		out := &b.outcomes[i]
-		if r, ok := known[out.Sample]; ok && !r.Withdrawn {
-			if place, is := loop.ParsePlace(out.Example); is && (r.Ambiguous || place != r.Place) {
-				others = append(others, loop.PlacedSample{Digest: out.Sample, Place: place})
+		if r, ok := byDigest[out.Sample]; ok && !r.Withdrawn {
+			if place, isPlace := loop.ParsePlace(out.Example); isPlace && (r.Ambiguous || place != r.Place) {
+				places = append(places, loop.PlacedSample{Digest: out.Sample, Place: place})
 			}
 		}
 	}
-	return others
+	return places
 }
 
-// unnamed reports whether a row has only a sample digest and no example name.
-func unnamed(out *loop.Outcome) bool {
+// hasOnlyDigest reports whether a row has only a sample digest and no example name.
+func hasOnlyDigest(out *loop.Outcome) bool {
 	return !out.Sample.IsZero() && out.Example == out.Sample.String()
 }
 
@@ -128,9 +132,9 @@ func unnamed(out *loop.Outcome) bool {
 func (b *builder) applySample(out *loop.Outcome, r *loop.Resolved) {
 	origin := cmp.Or(r.Origin, loop.Synthetic)
 	if out.Origin != "" && out.Origin != origin {
-		b.mistake(originColumn, string(out.Origin), "the sample is %s (leave origin out)", origin)
+		b.addError(originColumn, string(out.Origin), "the sample is %s (leave origin out)", origin)
 	}
-	values := b.none
+	values := b.noValues
 	for f, code := range r.Scenario.Codes {
 		v, ok := b.space.Value(f, r.Scenario)
 		if f < len(r.Values) {
@@ -143,19 +147,19 @@ func (b *builder) applySample(out *loop.Outcome, r *loop.Resolved) {
 				v, ok = out.Values[f], true
 			}
 		case posted != loop.Unknown && posted != code:
-			made := "the sample was made with"
+			prefix := "the sample was made with"
 			if r.Example != "" {
-				made = "the example was imported with"
+				prefix = "the example was imported with"
 			}
-			b.mistake(b.names[f], b.space.Text(f, posted), "%s %s=%s (omit the scenario: the sample determines it)", made, b.names[f], b.space.Text(f, code))
+			b.addError(b.factorNames[f], b.space.Text(f, posted), "%s %s=%s (omit the scenario: the sample determines it)", prefix, b.factorNames[f], b.space.Text(f, code))
 		default:
 			out.Scenario[f] = code
 		}
 		if !ok || math.IsNaN(v) {
 			continue
 		}
-		if &values[0] == &b.none[0] {
-			values = slices.Clone(b.none)
+		if &values[0] == &b.noValues[0] {
+			values = slices.Clone(b.noValues)
 		}
 		values[f] = v
 	}

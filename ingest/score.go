@@ -18,8 +18,8 @@ const scoreColumn = "score"
 
 // The indexes of the required columns of scores.
 var (
-	scoredSampleAt = placeOf(loop.ScoreColumns, sampleColumn)
-	scoreAt        = placeOf(loop.ScoreColumns, scoreColumn)
+	scoreSampleIndex = columnIndex(loop.ScoreColumns, sampleColumn)
+	scoreIndex       = columnIndex(loop.ScoreColumns, scoreColumn)
 )
 
 // registerScores adds POST /v1/scores.
@@ -27,7 +27,7 @@ func (in *Ingest) registerScores(server huma.API, parameter func(name, descripti
 	schemas := server.OpenAPI().Components.Schemas
 	row := rowSchema[api.ScoreRow](schemas, loop.ScoreColumns)
 	const digest = "sha256:9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08"
-	in.add(server, &huma.Operation{
+	in.addRoute(server, &huma.Operation{
 		OperationID: "post-scores",
 		Method:      http.MethodPost,
 		Path:        ScoresPath,
@@ -47,52 +47,52 @@ func (in *Ingest) registerScores(server huma.API, parameter func(name, descripti
 		},
 		RequestBody: in.requestBody(row, `{"sample":"`+digest+`","score":0.83}`, "sample,score\n"+digest+",0.83\n"),
 		Responses:   postedResponse(schemas),
-	}, in.scores)
+	}, in.handleScores)
 }
 
-// scores handles a post of sample scores.
-func (in *Ingest) scores(c huma.Context) (*api.Posted, error) {
+// handleScores handles a post of sample scores.
+func (in *Ingest) handleScores(c huma.Context) (*api.Posted, error) {
 	post, problem := readPost(c, "space", "model", "run")
 	if problem != nil {
 		return nil, problem
 	}
 	return in.post(c, post, func(space *loop.Space) (*builder, *api.Problem) {
-		return newScoreBuilder(space, &mistakes{limit: in.MaxMistakes}, in.MaxRows), nil
+		return newScoreBuilder(space, &validationErrors{limit: in.MaxMistakes}, in.MaxRows), nil
 	})
 }
 
 // newScoreBuilder makes a builder whose rows name no factor, so a factor or metric that is
 // called score does not hide the column.
-func newScoreBuilder(space *loop.Space, m *mistakes, maxRows int) *builder {
+func newScoreBuilder(space *loop.Space, m *validationErrors, maxRows int) *builder {
 	b := newBuilderOf(loop.ScoreColumns, space, nil, m, maxRows)
-	b.scored, b.members[scoreColumn] = true, scoreAt
+	b.isScores, b.fields[scoreColumn] = true, scoreIndex
 	clear(b.factors)
-	delete(b.members, scenarioColumn)
+	delete(b.fields, scenarioColumn)
 	return b
 }
 
 // endScore checks the draft of a score.
 func (b *builder) endScore() {
 	d := &b.draft
-	b.setTexts()
+	b.copyNonNumeric()
 	b.checkTexts()
-	if sample := d.raw[scoredSampleAt].Text; sample == "" {
-		b.mistake(sampleColumn, nil, "missing (the digest of a training sample)")
+	if sample := d.raw[scoreSampleIndex].Text; sample == "" {
+		b.addError(sampleColumn, nil, "missing (the digest of a training sample)")
 	} else if d.out.Sample.IsZero() {
-		b.mistake(sampleColumn, sample, "%s is not a digest (sha256: and 64 lower-case hex digits)", quote(sample))
+		b.addError(sampleColumn, sample, "%s is not a digest (sha256: and 64 lower-case hex digits)", quote(sample))
 	}
-	score := d.raw[scoreAt]
-	if !d.broken && (!score.Known || math.IsNaN(score.Number) || math.IsInf(score.Number, 0)) {
-		b.mistake(scoreColumn, nil, "missing, NaN or infinite (a score is a finite number; leave out samples that have none)")
+	score := d.raw[scoreIndex]
+	if !d.invalid && (!score.Known || math.IsNaN(score.Number) || math.IsInf(score.Number, 0)) {
+		b.addError(scoreColumn, nil, "missing, NaN or infinite (a score is a finite number; leave out samples that have none)")
 	}
 	d.out.Score, d.out.Scored = score.Number, true
-	b.keep()
+	b.appendRow()
 }
 
 // applyScoredSample gives a score the scenario of its sample.
 func (b *builder) applyScoredSample(out *loop.Outcome, r *loop.Resolved) {
 	if r.Domain != loop.Train {
-		b.mistake(sampleColumn, out.Sample.String(), "this is an evaluation sample (only training samples have scores; post outcomes for it)")
+		b.addError(sampleColumn, out.Sample.String(), "this is an evaluation sample (only training samples have scores; post outcomes for it)")
 		return
 	}
 	example := out.Example
@@ -102,7 +102,7 @@ func (b *builder) applyScoredSample(out *loop.Outcome, r *loop.Resolved) {
 
 // averageScores gives the rows that share a digest the mean of their scores, since a decision reads one score for each
 // digest. It counts the samples whose rows differed, except where the rows may be of distinct samples with equal bytes.
-func (b *builder) averageScores(known map[loop.Digest]loop.Resolved) {
+func (b *builder) averageScores(byDigest map[loop.Digest]loop.Resolved) {
 	if len(b.digests) == len(b.outcomes) {
 		return
 	}
@@ -111,21 +111,21 @@ func (b *builder) averageScores(known map[loop.Digest]loop.Resolved) {
 		out := &b.outcomes[i]
 		rows[out.Sample] = append(rows[out.Sample], out)
 	}
-	for digest, same := range rows {
-		if !slices.ContainsFunc(same, func(o *loop.Outcome) bool { return o.Score != same[0].Score }) {
+	for digest, duplicates := range rows {
+		if !slices.ContainsFunc(duplicates, func(o *loop.Outcome) bool { return o.Score != duplicates[0].Score }) {
 			continue
 		}
 		mean, places := 0.0, map[loop.Place]bool{}
-		for _, o := range same {
-			mean += o.Score / float64(len(same))
+		for _, o := range duplicates {
+			mean += o.Score / float64(len(duplicates))
 			if place, ok := loop.ParsePlace(o.Example); ok {
 				places[place] = true
 			}
 		}
-		for _, o := range same {
+		for _, o := range duplicates {
 			o.Score = max(-math.MaxFloat64, min(mean, math.MaxFloat64)) // rounding may overflow
 		}
-		if distinct := len(places) == len(same) || len(places) == 0 && known[digest].Ambiguous; !distinct {
+		if distinct := len(places) == len(duplicates) || len(places) == 0 && byDigest[digest].Ambiguous; !distinct {
 			b.averaged++
 		}
 	}

@@ -5,18 +5,18 @@ import "io"
 // scratch accounts for memory that a decoder needs for one row or message and then reuses or
 // frees: the post is charged for the largest amount so far.
 type scratch struct {
-	// take charges the post; nil charges nothing.
-	take func(bytes int64) error
-	peak int64
+	// charge charges the post; nil charges nothing.
+	charge func(bytes int64) error
+	peak   int64
 }
 
-func (s *scratch) need(bytes int64) error {
-	if s.take == nil || bytes <= s.peak {
+func (s *scratch) reserve(bytes int64) error {
+	if s.charge == nil || bytes <= s.peak {
 		return nil
 	}
 	more := bytes - s.peak
 	s.peak = bytes
-	return s.take(more)
+	return s.charge(more)
 }
 
 // readAll is io.ReadAll, and accounts for the second copy that it makes at the end.
@@ -33,8 +33,8 @@ type chargingReader struct {
 func (c *chargingReader) Read(p []byte) (int, error) {
 	n, err := c.r.Read(p)
 	c.bytes += int64(n)
-	if refused := c.scratch.need(c.bytes); refused != nil {
-		return n, refused
+	if chargeErr := c.scratch.reserve(c.bytes); chargeErr != nil {
+		return n, chargeErr
 	}
 	return n, err
 }

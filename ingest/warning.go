@@ -16,21 +16,21 @@ func (b *builder) warnings() string {
 		return fmt.Sprintf("%d of %d samples have several different scores, and get their mean. Hone uses one score for each sample: "+
 			"to combine the scores of its objects or crops in another way, do so before you post them.", b.averaged, len(b.digests))
 	}
-	if b.observed != nil || b.scored || len(b.outcomes) == 0 {
+	if b.observed != nil || b.isScores || len(b.outcomes) == 0 {
 		return ""
 	}
 	var lines []string
-	beyond := map[string]int{}
+	outOfRange := map[string]int{}
 	for i := range b.outcomes {
 		out := &b.outcomes[i]
 		for f, code := range out.Scenario {
 			if code == loop.Unknown && !math.IsNaN(out.Values[f]) {
-				beyond[b.names[f]+" "+b.space.Factors[f].Beyond(out.Values[f])]++
+				outOfRange[b.factorNames[f]+" "+b.space.Factors[f].Beyond(out.Values[f])]++
 			}
 		}
 	}
-	for _, side := range slices.Sorted(maps.Keys(beyond)) {
-		lines = append(lines, fmt.Sprintf("%d of %d rows have %s, beyond the factor's edges. Their values are kept, and count in a bin once the edges are widened.", beyond[side], len(b.outcomes), side))
+	for _, side := range slices.Sorted(maps.Keys(outOfRange)) {
+		lines = append(lines, fmt.Sprintf("%d of %d rows have %s, beyond the factor's edges. Their values are kept, and count in a bin once the edges are widened.", outOfRange[side], len(b.outcomes), side))
 	}
 	if b.ambiguous > 0 {
 		lines = append(lines, fmt.Sprintf("%d rows have a digest that several samples share, so the factors in which these differ are unknown. Name the sample in example, too, as r1-c0-i17 (hone.Sample.example).", b.ambiguous))
