@@ -192,13 +192,13 @@ func (v *View) runOnce(ctx context.Context, ticket *ticket, s statement, atLeast
 		return &HeldError{err}
 	}
 	defer a.release(r)
-	liveRows, err := v.liveRowsFor(&s, scope)
+	live, err := v.liveRowsFor(&s, scope)
 	if err != nil {
 		return err
 	}
 	timeoutCtx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	q := request{Path: r.path, Unlink: r.linked, Text: s.text, First: s.first, Limits: v.o.Queries, Live: liveRows, Comments: s.wantsComments()}
+	q := request{Path: r.path, Unlink: r.linked, Text: s.text, First: s.first, Limits: v.o.Queries, Live: live, Comments: s.wantsComments()}
 	q.Limits.Disk = min(q.Limits.Disk, v.spareDisk()/int64(2*q.Limits.AtOnce)) // an equal share for each slot of the limiter
 	err = ticket.run(timeoutCtx, func(ctx context.Context) error { return run(ctx, ticket, q, r.sequence) })
 	crash, crashed := errors.AsType[*crashError](err)

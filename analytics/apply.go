@@ -73,7 +73,8 @@ type batch struct {
 	spaces map[string]*layout
 	// completeAt is the sequence from which the file is complete, with no missing and no extra rows.
 	completeAt uint64
-	// pending are the parts whose rows are not inserted yet. releases has one function per part, which releases its file.
+	// pending are the parts whose rows are not inserted yet. releases has one function per part, which releases its
+	// file.
 	pending  []pendingPart
 	releases []func()
 }
@@ -276,8 +277,8 @@ type componentRow struct {
 	Levels  [][]string `json:"levels"`
 }
 
-// insertComponents inserts all components of a round in one statement. A campaign that lists its scenarios has thousands, and
-// each statement would cost the transaction several hundred kilobytes.
+// insertComponents inserts all components of a round in one statement. A campaign that lists its scenarios has
+// thousands, and each statement would cost the transaction several hundred kilobytes.
 func (b *batch) insertComponents(ctx context.Context, r *loop.Round, space *loop.Space) error {
 	rows := make([]componentRow, len(r.Components))
 	for i := range r.Components {

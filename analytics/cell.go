@@ -20,19 +20,20 @@ import (
 
 // accessors returns an accessor per column of the batch, which yields a row's value as Answer.Rows describes.
 func (r *rows) accessors(b arrow.RecordBatch) []func(row int) any {
-	accessors := make([]func(int) any, b.NumCols())
+	columns := make([]func(int) any, b.NumCols())
 	for i, column := range b.Columns() {
 		of := columnAccessor(column)
 		if r.isJSON[i] {
 			getText := of
 			of = func(row int) any { return decodeJSON(getText(row)) }
 		}
-		accessors[i] = of
+		columns[i] = of
 	}
-	return accessors
+	return columns
 }
 
-// jsonEncoders returns an encoder per column of the batch, which appends a row's value as JSON. Common types take a fast path.
+// jsonEncoders returns an encoder per column of the batch, which appends a row's value as JSON. Common types take a
+// fast path.
 func (r *rows) jsonEncoders(b arrow.RecordBatch) []func(to []byte, row int) ([]byte, error) {
 	columns, getters := make([]func([]byte, int) ([]byte, error), b.NumCols()), r.accessors(b)
 	for i, column := range b.Columns() {
@@ -113,7 +114,8 @@ func decodeJSON(text any) any {
 	return value
 }
 
-// columnAccessor returns an accessor for an Arrow column. It yields the same values as jsonValue does for the driver's rows.
+// columnAccessor returns an accessor for an Arrow column. It yields the same values as jsonValue does for the driver's
+// rows.
 func columnAccessor(column arrow.Array) func(row int) any {
 	of := nonNullAccessor(column)
 	return func(row int) any {

@@ -288,11 +288,11 @@ func openSandboxed(ctx context.Context, path string, limits QueryLimits) (*sql.D
 		return nil, err
 	}
 	var mode string
-	var external, sandboxSettings bool
+	var external, locked bool
 	err = db.QueryRowContext(ctx, `SELECT current_setting('access_mode'), current_setting('enable_external_access')::BOOLEAN,
-		current_setting('lock_configuration')::BOOLEAN`).Scan(&mode, &external, &sandboxSettings)
-	if err == nil && (mode != "read_only" || external || !sandboxSettings) {
-		err = fmt.Errorf("the copy is not locked down: access mode %q, external access %v, configuration locked %v", mode, external, sandboxSettings)
+		current_setting('lock_configuration')::BOOLEAN`).Scan(&mode, &external, &locked)
+	if err == nil && (mode != "read_only" || external || !locked) {
+		err = fmt.Errorf("the copy is not locked down: access mode %q, external access %v, configuration locked %v", mode, external, locked)
 	}
 	if err != nil {
 		return nil, errors.Join(err, db.Close())
@@ -300,8 +300,8 @@ func openSandboxed(ctx context.Context, path string, limits QueryLimits) (*sql.D
 	return db, nil
 }
 
-// queryChild runs a query in a child process and waits for the result. Cancelling the context kills the process. The process
-// has always exited when it returns.
+// queryChild runs a query in a child process and waits for the result. Cancelling the context kills the process. The
+// process has always exited when it returns.
 func queryChild(ctx context.Context, q request) (Answer, error) {
 	text, err := json.Marshal(q)
 	if err != nil {

@@ -16,7 +16,8 @@ import (
 
 // This file builds the SQL that reads the outcomes of one learn_from entry. evidence.go runs it and collects the rows.
 
-// evidenceEntry is one learn_from entry of an evidence query: the models whose outcomes count, and the measure of failure.
+// evidenceEntry is one learn_from entry of an evidence query: the models whose outcomes count, and the measure of
+// failure.
 type evidenceEntry struct {
 	learned loop.Learned
 	models  []loop.EvidenceModel
@@ -138,11 +139,11 @@ func (x *evidenceEntry) ageSQL() string {
 		if first.Task != "" {
 			where += " AND _task = " + literal(first.Task)
 		}
-		ageSQL := "map_extract_value(MAP {" + strings.Join(versions, ", ") + "}, model_version)"
+		age := "map_extract_value(MAP {" + strings.Join(versions, ", ") + "}, model_version)"
 		if len(rest) > 0 || len(all) > 0 || first.EvalSet != "" || first.Task != "" { // otherwise all rows are of this model line
-			ageSQL = "CASE WHEN " + where + " THEN " + ageSQL + " END"
+			age = "CASE WHEN " + where + " THEN " + age + " END"
 		}
-		all = append(all, ageSQL)
+		all = append(all, age)
 	}
 	return "coalesce(" + strings.Join(all, ", ") + ")"
 }

@@ -161,8 +161,8 @@ func (r *evidenceReader) readOutcomes(ctx context.Context, from uint8, x *eviden
 	return err
 }
 
-// appenders returns an appender for each column of evidenceEntry.rowsQuery except the last four. It preallocates for all rows
-// unless DuckDB preaggregates them.
+// appenders returns an appender for each column of evidenceEntry.rowsQuery except the last four. It preallocates for
+// all rows unless DuckDB preaggregates them.
 func (r *evidenceReader) appenders(x *evidenceEntry, names *[]uint64) (all []func(arrow.Array) bool) {
 	w, existing, rows := &r.rows, len(r.rows.Kinds), x.rows
 	if x.preaggregate {
@@ -211,9 +211,9 @@ func columnAppender[T any, A arrow.Array](to *[]T, extra int, values func(A) []T
 	}
 }
 
-// readGenerationStats adds the generation statistics of the query's rounds, as of the snapshot: committed samples, attempts that gates
-// rejected, and indices that have only rejected attempts. All rounds before the one being decided are terminal, so
-// those indices were abandoned.
+// readGenerationStats adds the generation statistics of the query's rounds, as of the snapshot: committed samples,
+// attempts that gates rejected, and indices that have only rejected attempts. All rounds before the one being decided
+// are terminal, so those indices were abandoned.
 func (r *evidenceReader) readGenerationStats(ctx context.Context, q *loop.EvidenceQuery) error {
 	if q.Campaign == "" {
 		return nil
@@ -286,7 +286,8 @@ func packCodes(l *layout, space *loop.Space) packedCodes {
 	return p
 }
 
-// selectWords returns the select expressions of the words, each followed by a comma. name returns a factor's column name.
+// selectWords returns the select expressions of the words, each followed by a comma. name returns a factor's column
+// name.
 func (p *packedCodes) selectWords(name func(factor int) string) string {
 	var s strings.Builder
 	for word := range p.numWords {

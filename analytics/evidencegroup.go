@@ -20,8 +20,8 @@ import (
 // name. If some hash repeats, DuckDB lists the repeated groups in the order of their names, and a partitioned hash join
 // gives each row its group's position in that list.
 
-// groupNumbers returns the group number of each of the entry's rows, given the hashes of their group names, or nil if every
-// row is alone in its group. Among ten million names, the probability of a hash collision is 1 in 400,000.
+// groupNumbers returns the group number of each of the entry's rows, given the hashes of their group names, or nil if
+// every row is alone in its group. Among ten million names, the probability of a hash collision is 1 in 400,000.
 func (x *evidenceEntry) groupNumbers(ctx context.Context, r *evidenceReader, hashes []uint64) ([]uint32, error) {
 	rows := partitionHashes(hashes, r.executor)
 	if !rows.hasDuplicate(r.executor) {

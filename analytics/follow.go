@@ -46,8 +46,8 @@ type follower struct {
 	threads   *threads
 	// scope, if set, limits the file to some spaces.
 	scope *Scope
-	// beforePurge, if set, is called before the file follows a purge. The caller then replaces a tainted file; otherwise the
-	// follower rebuilds it at once.
+	// beforePurge, if set, is called before the file follows a purge. The caller then replaces a tainted file;
+	// otherwise the follower rebuilds it at once.
 	beforePurge func(context.Context) error
 	// The WAL is checkpointed when it has at least idleWALBytes and no change arrives for idleTime.
 	idleWALBytes int64
@@ -104,8 +104,8 @@ func (f *follower) behind() bool {
 	return f.store != nil && f.store.sequence < max(f.good, f.suspect)
 }
 
-// maxAttempts is how often a failing change is tried before the view is rebuilt, unless the error is fatal. A missing part
-// may have been merged and deleted since its change was read; the next attempt finds its replacement.
+// maxAttempts is how often a failing change is tried before the view is rebuilt, unless the error is fatal. A missing
+// part may have been merged and deleted since its change was read; the next attempt finds its replacement.
 const maxAttempts = 3
 
 // errPurged is the reason for a new file after a purge (C35).

@@ -42,9 +42,9 @@ const (
 // Codes for a row without a level of a factor: the scenario lacks the factor, or its level was not reported.
 const gapAbsent, gapUnreported = 65534, 65535
 
-// gapsDDL returns the statement that creates the view gaps. A row of samples, outcomes or observations counts for each of
-// its levels and each pair of them. A level is encoded as 16 bits for the factor and 16 for the level. The denominators
-// of the shares follow from these counts as in [loop.PresenceAmong].
+// gapsDDL returns the statement that creates the view gaps. A row of samples, outcomes or observations counts for each
+// of its levels and each pair of them. A level is encoded as 16 bits for the factor and 16 for the level. The
+// denominators of the shares follow from these counts as in [loop.PresenceAmong].
 func (l *layout) gapsDDL() string {
 	// A list needs at least one element, and the space may have no eligible factor.
 	columns, keys := []string{"NULL::BIGINT AS f0"}, []string{"f0"}
@@ -79,8 +79,8 @@ func (l *layout) gapsDDL() string {
 		judged = append(judged, ident(c.name)+" AS "+ident(c.source))
 	}
 	// denominator returns SQL for the total of a column over the slices of one factor or pair of factors. Rows with an
-	// unreported level count in proportion to the reported rows that have the factor. In the SQL, lacks means absent, and
-	// hides means unreported.
+	// unreported level count in proportion to the reported rows that have the factor. In the SQL, lacks means absent,
+	// and hides means unreported.
 	denominator := func(column string) string {
 		sum := func(where string) string {
 			return fmt.Sprintf("coalesce(sum(%s) FILTER (WHERE %s) OVER f, 0)", column, where)

@@ -69,8 +69,8 @@ func (c *column) valueColumn() string {
 	return c.base + valueSuffix
 }
 
-// withVersion returns the layout after adding a version: that version's factors and levels in its order, then those of earlier
-// versions only. Derived labels come from that version alone, since they store no data.
+// withVersion returns the layout after adding a version: that version's factors and levels in its order, then those of
+// earlier versions only. Derived labels come from that version alone, since they store no data.
 func (l *layout) withVersion(s *loop.Space) *layout {
 	next := &layout{space: l.space, schema: l.schema, versions: maps.Clone(l.versions), current: s}
 	if next.versions == nil {
@@ -266,8 +266,8 @@ func (l *layout) sameShape(m *layout) bool {
 	}) && slices.Equal(l.metrics, m.metrics) && slices.Equal(l.derived, m.derived) && maps.Equal(l.builtinNames, m.builtinNames)
 }
 
-// levelSQL returns SQL for a factor's level as one version of the space defines it. If versions have different bins, the
-// level is recomputed from the row's value, not taken from the stored bin.
+// levelSQL returns SQL for a factor's level as one version of the space defines it. If versions have different bins,
+// the level is recomputed from the row's value, not taken from the stored bin.
 func (l *layout) levelSQL(f *loop.Factor) string {
 	c := l.storageColumn(f.Name)
 	label := ident(c.levelColumn())
@@ -351,8 +351,8 @@ func (l *layout) addDerivedLabels(n names) {
 	}
 }
 
-// maxLabelBytes limits the total SQL of a space's labels, in bytes. An ordinary space needs a few kilobytes; a malicious
-// one must not keep the view from opening.
+// maxLabelBytes limits the total SQL of a space's labels, in bytes. An ordinary space needs a few kilobytes; a
+// malicious one must not keep the view from opening.
 const maxLabelBytes = 16 << 20
 
 // labelSize estimates the length of a label's expression, in bytes.
@@ -393,8 +393,8 @@ func (l *layout) labelSQL(d *loop.Derived) string {
 		firstMatch.String(), otherwise, list(levels, otherwise), upTo, list(mayMatch, "true"), upTo)
 }
 
-// inSetSQL returns SQL that tests whether a factor has one of a set's levels. It is NULL if the level is unknown or not in
-// the current version. It uses a bitmap lookup, because a comparison with names takes time in proportion to their
+// inSetSQL returns SQL that tests whether a factor has one of a set's levels. It is NULL if the level is unknown or not
+// in the current version. It uses a bitmap lookup, because a comparison with names takes time in proportion to their
 // number, which may be thousands.
 func (l *layout) inSetSQL(set loop.LevelSet) string {
 	f := &l.current.Factors[set.Factor]
@@ -404,9 +404,9 @@ func (l *layout) inSetSQL(set loop.LevelSet) string {
 		bits[level] = '1' // the column lists the current version's levels first
 	}
 	code := "enum_code(" + ident(c.levelColumn()) + ")"
-	inSetSQL := fmt.Sprintf("get_bit('%s'::BIT, %s) = 1", bits, code)
+	condition := fmt.Sprintf("get_bit('%s'::BIT, %s) = 1", bits, code)
 	if n := len(f.Levels); n < len(c.levels) {
-		return fmt.Sprintf("CASE WHEN %s NOT BETWEEN %d AND %d THEN %s END", code, n, len(c.levels)-1, inSetSQL)
+		return fmt.Sprintf("CASE WHEN %s NOT BETWEEN %d AND %d THEN %s END", code, n, len(c.levels)-1, condition)
 	}
-	return inSetSQL
+	return condition
 }

@@ -19,10 +19,10 @@ var errPreempted = errors.New("preempted by a shorter query")
 
 // queryLimiter is admission control for queries: short queries never wait for slow ones to finish.
 //
-// It has 2×concurrency slots. Up to concurrency queries run unprotected. Queries that turn out to be slow are protected,
-// oldest first and up to concurrency of them, and run to completion. Any other slow query keeps its slot only until a
-// potentially shorter query waits for it. It is then preempted and restarted later, which is safe because queries are
-// read-only.
+// It has 2×concurrency slots. Up to concurrency queries run unprotected. Queries that turn out to be slow are
+// protected, oldest first and up to concurrency of them, and run to completion. Any other slow query keeps its slot
+// only until a potentially shorter query waits for it. It is then preempted and restarted later, which is safe because
+// queries are read-only.
 //
 // A query that has begun to send rows cannot be restarted, so it must be protected first. Such queries may
 // take all slots but one.
@@ -109,8 +109,8 @@ func (k *ticket) runTime(now time.Time) time.Duration {
 	return max(k.longestRun, now.Sub(k.startedAt))
 }
 
-// preemptThreshold returns how long another query must have run before this one may preempt it. It grows with each run, so that
-// two slow queries preempt each other only a few times.
+// preemptThreshold returns how long another query must have run before this one may preempt it. It grows with each run,
+// so that two slow queries preempt each other only a few times.
 func (k *ticket) preemptThreshold() time.Duration { return max(slowAfter, 4*k.longestRun) }
 
 func (k *ticket) grant(protected bool) {

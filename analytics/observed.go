@@ -133,8 +133,8 @@ func (b *batch) insertTargets(ctx context.Context, s *loop.Space) error {
 	return b.exec(ctx, "INSERT INTO targets VALUES "+strings.Join(rows, ", "))
 }
 
-// insertRequested stores how many samples of each level a round requests. It stores nothing if constraints couple too many
-// factors to compute that.
+// insertRequested stores how many samples of each level a round requests. It stores nothing if constraints couple too
+// many factors to compute that.
 func (b *batch) insertRequested(ctx context.Context, r *loop.Round, s *loop.Space) error {
 	levels := s.EachLevel()
 	sampler, err := loop.NewSampler(s, r)

@@ -17,7 +17,8 @@ import (
 //	light < cast_to_type('day', light)
 //
 // The cast changes nothing for operands of any other type. There is no SQL parser: tokenize splits the query,
-// stringComparisons finds each string literal that is compared with an operand, and rewriteLevelComparisons adds the casts.
+// stringComparisons finds each string literal that is compared with an operand, and rewriteLevelComparisons adds the
+// casts.
 
 // sqlToken is a non-blank token and its byte range in the query.
 type sqlToken struct {

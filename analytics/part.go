@@ -61,8 +61,8 @@ func (b *batch) addPart(ctx context.Context, c *loop.Change, part *loop.Part, fi
 	return nil
 }
 
-// readFooter reads the footer of a Parquet file, and returns its columns (as in pendingPart) and row count. DuckDB could
-// read it too, but more slowly, and its error does not distinguish a missing file from a damaged one.
+// readFooter reads the footer of a Parquet file, and returns its columns (as in pendingPart) and row count. DuckDB
+// could read it too, but more slowly, and its error does not distinguish a missing file from a damaged one.
 func readFooter(path string) (columns map[string]string, rows int64, err error) {
 	// The library panics on an unknown logical type, which corruption can cause.
 	defer func() {
@@ -151,8 +151,8 @@ func partsRow(c *loop.Change, part *loop.Part, first uint64) string {
 		literal(part.Space), literal(o.Key), literal(o.Digest.String()), o.Rows, c.At, first)
 }
 
-// describeParts describes parts for an error message. After a failure changes are applied one at a time, so the next error
-// identifies the faulty part.
+// describeParts describes parts for an error message. After a failure changes are applied one at a time, so the next
+// error identifies the faulty part.
 func describeParts(parts []pendingPart) string {
 	name := "part " + parts[0].part.Object.Key
 	if n := len(parts) - 1; n > 0 {

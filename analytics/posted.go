@@ -70,8 +70,8 @@ const (
 	whereSet     = whereVersion + " AND coalesce(_task, '') = ? AND coalesce(eval_set, '') = ?"
 )
 
-// postedSet holds the counts of one set. distinct is the number of outcomes after deduplication. usesOtherKeys is set if
-// rows use key columns other than example, so that an example may have several outcomes.
+// postedSet holds the counts of one set. distinct is the number of outcomes after deduplication. usesOtherKeys is set
+// if rows use key columns other than example, so that an example may have several outcomes.
 type postedSet struct {
 	loop.PostedSet
 	distinct      int64
@@ -130,8 +130,8 @@ func (l *layout) keySQL(render func(column string) string) string {
 	return strings.Join(columns, ", ")
 }
 
-// voidDuplicates adds to voids the rows of a set that a later duplicate supersedes. It partitions by MD5 digests, because a
-// window over ten million long names would not fit in memory.
+// voidDuplicates adds to voids the rows of a set that a later duplicate supersedes. It partitions by MD5 digests,
+// because a window over ten million long names would not fit in memory.
 func (l *layout) voidDuplicates(ctx context.Context, conn *sql.Conn, line, version string, set *postedSet, voids map[uint64]*loop.Void) error {
 	key := l.keySQL(func(column string) string { return "md5_number(" + ident(column) + ")" })
 	return voidSuperseded(ctx, conn, " FROM "+l.table("outcomes")+" WHERE "+whereSet, key, []any{line, version, set.Task, set.EvalSet}, voids)

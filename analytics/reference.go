@@ -47,11 +47,11 @@ func (t *sqlTable) createSQL() string {
 	if t.constraint != "" {
 		columns = append(columns, t.constraint)
 	}
-	createSQL := "CREATE TABLE "
+	prefix := "CREATE TABLE "
 	if t.temporary {
-		createSQL = "CREATE TEMP TABLE "
+		prefix = "CREATE TEMP TABLE "
 	}
-	return createSQL + t.name + "(" + strings.Join(columns, ", ") + ")"
+	return prefix + t.name + "(" + strings.Join(columns, ", ") + ")"
 }
 
 // changeTime is the source of a column that holds the time of the change that added the row.

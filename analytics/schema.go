@@ -13,8 +13,8 @@ import (
 	"hone/loop"
 )
 
-// formatRevision is part of a file's format. Increment it when the same tables must be filled differently. Changes to the
-// statements that create tables and views change the format automatically.
+// formatRevision is part of a file's format. Increment it when the same tables must be filled differently. Changes to
+// the statements that create tables and views change the format automatically.
 const formatRevision = 11
 
 // format is a fingerprint of the tables and views; a file with another format is rebuilt. It excludes SQL comments,
@@ -67,8 +67,8 @@ const (
 	atColumn       = loop.AtColumn
 )
 
-// tableColumns returns the columns of the table for one kind of part, by their names in this space: first the space's own
-// columns, then the built-in ones.
+// tableColumns returns the columns of the table for one kind of part, by their names in this space: first the space's
+// own columns, then the built-in ones.
 func (l *layout) tableColumns(kind loop.PartKind) []sqlColumn {
 	var columns []sqlColumn
 	for i := range l.columns {
@@ -206,9 +206,9 @@ func (l *layout) lineageDDL() string {
 	return "CREATE VIEW " + l.table("lineage") + " AS " + l.lineageFrom(l.table("samples"))
 }
 
-// lineageMacroDDL returns the statement that creates the macro lineage_of(digest), which yields one sample's rows of lineage.
-// If the digest comes from a subquery, DuckDB filters the view only after joining all samples with all outcomes. The
-// macro finds the sample first, by its digest prefix.
+// lineageMacroDDL returns the statement that creates the macro lineage_of(digest), which yields one sample's rows of
+// lineage. If the digest comes from a subquery, DuckDB filters the view only after joining all samples with all
+// outcomes. The macro finds the sample first, by its digest prefix.
 func (l *layout) lineageMacroDDL() string {
 	return "CREATE MACRO " + l.table("lineage_of") + "(_wanted) AS TABLE WITH _one AS MATERIALIZED (SELECT _wanted::VARCHAR AS digest), " +
 		"_found AS MATERIALIZED (SELECT s.* FROM " + l.table("samples") + " s JOIN _one ON s._digest = TRY_CAST('0x' || _one.digest[8:23] AS UBIGINT) AND s.digest = _one.digest) " +

@@ -147,7 +147,8 @@ func (l *layout) postedScores(ctx context.Context, conn *sql.Conn, line, version
 	if posted.Scores += distinct; err != nil || rows == digests {
 		return err
 	}
-	// Rows whose examples are distinct places (r1-c2-i3) belong to distinct samples with equal bytes, and are not rescored.
+	// Rows whose examples are distinct places (r1-c2-i3) belong to distinct samples with equal bytes, and are not
+	// rescored.
 	err = conn.QueryRowContext(ctx, fmt.Sprintf(`SELECT count(*) FROM (SELECT _digest%s GROUP BY _digest HAVING min(%[2]s) < max(%[2]s)
 	AND count(DISTINCT example) FILTER (regexp_full_match(example, 'r\d+-c\d+-i\d+')) < count(*))`, from, ident(l.builtinName("score"))), args...).Scan(&rescored)
 	if posted.Rescored += rescored; err != nil || rows == distinct {

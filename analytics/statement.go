@@ -120,9 +120,9 @@ func (s *statement) asSubquery() string {
 	return fmt.Sprintf("SELECT * FROM (%s\n)", s.text)
 }
 
-// checkSingleStatement returns an error unless DuckDB parses text as one runnable statement; given several, the driver would run all
-// but the last while preparing. DuckDB expands a PIVOT without listed values into two statements, which is accepted if
-// the text has no semicolon. types are the column types, as far as they are known before execution.
+// checkSingleStatement returns an error unless DuckDB parses text as one runnable statement; given several, the driver
+// would run all but the last while preparing. DuckDB expands a PIVOT without listed values into two statements, which
+// is accepted if the text has no semicolon. types are the column types, as far as they are known before execution.
 func checkSingleStatement(conn *sql.Conn, text string) (types []duckdb.TypeInfo, err error) {
 	multiple := false
 	err = conn.Raw(func(c any) error {

@@ -43,7 +43,8 @@ type store struct {
 	bulk bool
 }
 
-// completeSequence returns the sequence up to which the file is complete, or 0 while it still lacks rows of compacted changes.
+// completeSequence returns the sequence up to which the file is complete, or 0 while it still lacks rows of compacted
+// changes.
 func (s *store) completeSequence() uint64 {
 	if s.sequence < s.completeAt {
 		return 0

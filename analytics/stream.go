@@ -198,8 +198,8 @@ func growPipe(pipe io.Reader) {
 	}
 }
 
-// serveStream runs in the child process. It writes an empty response followed by all rows or schemas, or else a response
-// with the error. It returns the exit status of the process: 1 if the output is incomplete.
+// serveStream runs in the child process. It writes an empty response followed by all rows or schemas, or else a
+// response with the error. It returns the exit status of the process: 1 if the output is incomplete.
 func (q *request) serveStream(out io.Writer) int {
 	w, headerSent := bufio.NewWriterSize(out, pipeBufferSize), false
 	debug.SetGCPercent(1000) // little memory stays live between batches, so collect rarely

@@ -50,8 +50,8 @@ func parallelExecutor(limit int) loop.Executor {
 	}
 }
 
-// hasLargeChange reports whether a change has enough rows to be applied with all threads. DuckDB parallelizes a part by row
-// groups of 122,880 rows, and an idle thread costs as much CPU as a busy one.
+// hasLargeChange reports whether a change has enough rows to be applied with all threads. DuckDB parallelizes a part by
+// row groups of 122,880 rows, and an idle thread costs as much CPU as a busy one.
 func hasLargeChange(changes []loop.Change) bool {
 	return slices.ContainsFunc(changes, func(c loop.Change) bool { return rowsOf(&c) >= 500_000 })
 }

@@ -122,8 +122,8 @@ type View struct {
 	tainted     bool // whether the file is tainted (see store), as of sequence
 	reads       sync.WaitGroup
 
-	// pageSize is the number of samples that Committed reads at a time. DuckDB materializes each result, and a version may
-	// have ten million samples.
+	// pageSize is the number of samples that Committed reads at a time. DuckDB materializes each result, and a version
+	// may have ten million samples.
 	pageSize int
 	// preaggregateRatio is the number of outcomes per scenario above which DuckDB preaggregates them for evidence.
 	preaggregateRatio float64
@@ -247,9 +247,10 @@ func (v *View) Run(ctx context.Context) (err error) {
 	return nil
 }
 
-// batchDelay returns the next batching delay. last is the previous delay; in the time since, n changes arrived, with the
-// given number of rows. An isolated change is applied soon. Under load, when each transaction slows down other work,
-// many changes share one. If a row group fills within seconds, a transaction gets at least a full group (see rowGroup).
+// batchDelay returns the next batching delay. last is the previous delay; in the time since, n changes arrived, with
+// the given number of rows. An isolated change is applied soon. Under load, when each transaction slows down other
+// work, many changes share one. If a row group fills within seconds, a transaction gets at least a full group (see
+// rowGroup).
 func (o *Options) batchDelay(last, since time.Duration, n uint64, rows int64) time.Duration {
 	maxDelay := 10 * o.Gather
 	fillTime := 1.25 * rowGroup / float64(max(rows, 1)) * float64(since) // would overflow a Duration after a long idle time

@@ -60,8 +60,8 @@ func decodeArrow(r io.Reader, b *builder) (err error) {
 	return nil
 }
 
-// translateError returns err if it wraps one of this package's errors, and otherwise a *malformedError with the library's
-// message.
+// translateError returns err if it wraps one of this package's errors, and otherwise a *malformedError with the
+// library's message.
 func (e *messageReader) translateError(err error) error {
 	if _, ok := errors.AsType[*malformedError](err); ok || errors.Is(err, errTooManyRows) || errors.Is(err, errTooLarge) || errors.Is(err, errBusy) || errors.Is(err, errMemoryLimit) {
 		return err
@@ -73,7 +73,7 @@ func (e *messageReader) translateError(err error) error {
 }
 
 // column maps an input column to the index of a row field, a factor or a metric. The other two indexes are -1.
-type resolve struct {
+type column struct {
 	name                  string
 	field, factor, metric int
 	// isIndex marks a pandas index column, which is ignored.
@@ -83,8 +83,8 @@ type resolve struct {
 // indexColumnPrefix is the prefix of the name that pandas gives an unnamed index.
 const indexColumnPrefix = "__index_level_"
 
-// columnBinder maps a table's columns to row fields, factors and metrics. It records a validation error for each unknown
-// column and each missing required one.
+// columnBinder maps a table's columns to row fields, factors and metrics. It records a validation error for each
+// unknown column and each missing required one.
 type columnBinder struct {
 	b                  *builder
 	seen               map[string]bool
@@ -97,10 +97,10 @@ func (t *columnBinder) addError(name string, format string, args ...any) {
 	t.invalid = true
 }
 
-// resolve resolves a column name; known is false if it matches nothing.
-func (t *columnBinder) resolve(name string) (c resolve, known bool) {
+// resolve looks up a column name; known is false if it matches nothing.
+func (t *columnBinder) resolve(name string) (c column, known bool) {
 	b := t.b
-	c = resolve{name: name, field: -1, factor: -1, metric: -1}
+	c = column{name: name, field: -1, factor: -1, metric: -1}
 	if f, ok := b.factors[name]; ok {
 		c.factor = f
 	} else if index, ok := b.metricSet.indexOf[name]; ok {
@@ -123,8 +123,8 @@ func (t *columnBinder) resolve(name string) (c resolve, known bool) {
 	return c, true
 }
 
-// checkRequired reports whether the columns are valid and include all required ones. booleans describes the values of the
-// correct column, for messages.
+// checkRequired reports whether the columns are valid and include all required ones. booleans describes the values of
+// the correct column, for messages.
 func (t *columnBinder) checkRequired(booleans string) bool {
 	b := t.b
 	switch {
@@ -148,10 +148,10 @@ func (t *columnBinder) checkRequired(booleans string) bool {
 	return !t.invalid
 }
 
-// bindSchema resolves the columns of a schema. If one is invalid or a required one is missing, it records validation errors
-// and returns nil.
-func bindSchema(schema *arrow.Schema, b *builder) []resolve {
-	columns := make([]resolve, schema.NumFields())
+// bindSchema resolves the columns of a schema. If one is invalid or a required one is missing, it records validation
+// errors and returns nil.
+func bindSchema(schema *arrow.Schema, b *builder) []column {
+	columns := make([]column, schema.NumFields())
 	t := columnBinder{b: b, seen: map[string]bool{}}
 	for i, field := range schema.Fields() {
 		if strings.HasPrefix(field.Name, indexColumnPrefix) {
@@ -174,7 +174,7 @@ func bindSchema(schema *arrow.Schema, b *builder) []resolve {
 }
 
 // typeMismatch returns "" if the column accepts the type, and otherwise describes the accepted types.
-func (c *resolve) typeMismatch(kind arrow.DataType, b *builder) (allowed string) {
+func (c *column) typeMismatch(kind arrow.DataType, b *builder) (allowed string) {
 	var fits bool
 	switch {
 	case c.factor >= 0 && b.space.Factors[c.factor].Kind == loop.Numeric:
@@ -208,18 +208,18 @@ func isNumber(t arrow.DataType) bool {
 }
 
 // readBatch reads the rows of a batch.
-func readBatch(batch arrow.RecordBatch, columns []resolve, b *builder) error {
-	cellReader := make([]cellReader, len(columns))
+func readBatch(batch arrow.RecordBatch, columns []column, b *builder) error {
+	readers := make([]cellReader, len(columns))
 	for i := range columns {
 		if columns[i].isIndex {
-			cellReader[i].null = func(int) bool { return true }
+			readers[i].null = func(int) bool { return true }
 			continue
 		}
 		a := batch.Column(i)
 		if int64(a.Len()) != batch.NumRows() {
 			return malformedf("column "+columns[i].name, "%d values in a batch of %d rows", a.Len(), batch.NumRows())
 		}
-		cellReader[i] = newCellReader(a)
+		readers[i] = newCellReader(a)
 	}
 	if err := b.preallocate(int(batch.NumRows())); err != nil {
 		return err
@@ -229,7 +229,7 @@ func readBatch(batch arrow.RecordBatch, columns []resolve, b *builder) error {
 			return err
 		}
 		for j := range columns {
-			if c := &cellReader[j]; !c.null(i) {
+			if c := &readers[j]; !c.null(i) {
 				b.setCell(&columns[j], c, i)
 			}
 		}
@@ -239,7 +239,7 @@ func readBatch(batch arrow.RecordBatch, columns []resolve, b *builder) error {
 }
 
 // setCell puts the value of column col in row i into the draft.
-func (b *builder) setCell(col *resolve, c *cellReader, i int) {
+func (b *builder) setCell(col *column, c *cellReader, i int) {
 	switch {
 	case col.factor >= 0 && c.text != nil:
 		b.setLevel(col.factor, c.text(i))
@@ -271,8 +271,8 @@ func (b *builder) setCell(col *resolve, c *cellReader, i int) {
 	}
 }
 
-// cloneString copies a string that aliases the batch's memory. A string too long for any column is not copied: its row is
-// rejected before the batch is released.
+// cloneString copies a string that aliases the batch's memory. A string too long for any column is not copied: its row
+// is rejected before the batch is released.
 func cloneString(text string) string {
 	if len(text) > loop.MaxURI {
 		return text

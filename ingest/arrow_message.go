@@ -30,8 +30,8 @@ type messageReader struct {
 	scratch scratch
 	// maxColumns is the maximum number of columns.
 	maxColumns int
-	// schema is the layout that each record batch must have. viewDictionaries holds the IDs of the dictionaries of string
-	// views.
+	// schema is the layout that each record batch must have. viewDictionaries holds the IDs of the dictionaries of
+	// string views.
 	schema           batchLayout
 	viewDictionaries map[int64]bool
 	// count is the number of messages read; ended is set at the end-of-stream marker.
@@ -91,7 +91,8 @@ func (e *messageReader) Message() (*ipc.Message, error) {
 	return e.last, nil
 }
 
-// readError turns an unexpected end of the stream into a *malformedError with the message, and returns other errors unchanged.
+// readError turns an unexpected end of the stream into a *malformedError with the message, and returns other errors
+// unchanged.
 func (e *messageReader) readError(err error, message string) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 		return e.malformed("%s", message)

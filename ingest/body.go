@@ -15,8 +15,8 @@ type body struct {
 	hash hash.Hash
 	// remaining is how many more bytes may be read.
 	remaining int64
-	// charged is the memory charged to the post so far, and expected an estimate of its total. admitted is set by the first
-	// successful charge. The limiter's mutex guards all three.
+	// charged is the memory charged to the post so far, and expected an estimate of its total. admitted is set by the
+	// first successful charge. The limiter's mutex guards all three.
 	charged, expected int64
 	admitted          bool
 	limiter           *memoryLimiter

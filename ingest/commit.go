@@ -19,7 +19,8 @@ type pendingPost struct {
 	// randomKey means that ingest generated the key, so only ingest's own retries can repeat it.
 	randomKey bool
 	result    chan commitResult // buffered, because the client may have disconnected
-	// release is called once, when the post's rows no longer need their memory. The client may have disconnected by then.
+	// release is called once, when the post's rows no longer need their memory. The client may have disconnected by
+	// then.
 	release func()
 	// requestCtx is the context of the post's request, for its values.
 	requestCtx context.Context
@@ -137,10 +138,10 @@ func (c *committer) drain(key laneKey, l *lane) {
 	}
 }
 
-// groupSpacing returns the minimum time from the start of a group with that many posts to the start of the next. Each group
-// costs about 10 ms of CPU regardless of its size: for its part, its log entry, loading it into the view, and merging
-// the part. At 1,000 single-row posts per second, back-to-back groups would saturate two cores. The pause scales with
-// the group, so that a lone sequential client is barely delayed.
+// groupSpacing returns the minimum time from the start of a group with that many posts to the start of the next. Each
+// group costs about 10 ms of CPU regardless of its size: for its part, its log entry, loading it into the view, and
+// merging the part. At 1,000 single-row posts per second, back-to-back groups would saturate two cores. The pause
+// scales with the group, so that a lone sequential client is barely delayed.
 func groupSpacing(posts int) time.Duration {
 	return min(time.Duration(posts)*2500*time.Microsecond, 25*time.Millisecond)
 }
@@ -165,8 +166,8 @@ func (c *committer) nextGroup(key laneKey, l *lane) []*pendingPost {
 	return group
 }
 
-// timeoutPerRow is added to a commit's timeout for each row. A busy single-core machine needs that long to write a row, and
-// would otherwise never commit a large post.
+// timeoutPerRow is added to a commit's timeout for each row. A busy single-core machine needs that long to write a row,
+// and would otherwise never commit a large post.
 const timeoutPerRow = 80 * time.Microsecond
 
 // commit writes a group as one part, appends it to the log, and responds to every post.

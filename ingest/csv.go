@@ -38,7 +38,7 @@ func decodeCSV(r io.Reader, b *builder) error {
 	names = slices.Clone(names)
 	names[0] = strings.TrimPrefix(names[0], "\ufeff")
 	t := columnBinder{b: b, seen: map[string]bool{}}
-	columns := make([]resolve, len(names))
+	columns := make([]column, len(names))
 	for i, name := range names {
 		columns[i], _ = t.resolve(name)
 	}
@@ -67,8 +67,8 @@ func decodeCSV(r io.Reader, b *builder) error {
 	}
 }
 
-// csvError turns a parse error into a *malformedError and returns other errors unchanged. line is the line after the last
-// row read.
+// csvError turns a parse error into a *malformedError and returns other errors unchanged. line is the line after the
+// last row read.
 func csvError(err error, line int) error {
 	if errors.Is(err, errLongRow) {
 		return longRowError(line)
@@ -80,7 +80,7 @@ func csvError(err error, line int) error {
 }
 
 // setCSVCell parses a cell of column c into the draft.
-func (b *builder) setCSVCell(c *resolve, text string) {
+func (b *builder) setCSVCell(c *column, text string) {
 	number, err := strconv.ParseFloat(text, 64)
 	isNumber := err == nil || errors.Is(err, strconv.ErrRange)
 	wanted := "a number"

@@ -36,8 +36,8 @@ func newDecompressor(r io.Reader, encoding string) *decompressor {
 	return &decompressor{r: r, encoding: encoding, open: open}
 }
 
-// decompressor decompresses a body. It opens the decompressor on the first Read, because the client may be waiting for 100
-// Continue.
+// decompressor decompresses a body. It opens the decompressor on the first Read, because the client may be waiting for
+// 100 Continue.
 type decompressor struct {
 	r        io.Reader
 	encoding string

@@ -42,8 +42,8 @@ type metricSet struct {
 	// all are the metrics of the space's tasks; all[start:end] are those of the post's task.
 	all        []loop.Metric
 	start, end int
-	// indexOf maps the name of each metric of the post's task to its index in all. otherTasks maps the name of every other
-	// metric to its task.
+	// indexOf maps the name of each metric of the post's task to its index in all. otherTasks maps the name of every
+	// other metric to its task.
 	indexOf    map[string]int
 	otherTasks map[string]string
 	names      []string // of the task's metrics
@@ -155,8 +155,8 @@ func (b *builder) deriveCorrect() {
 	raw.Truth = correct
 }
 
-// explainCorrect explains why the metrics make an outcome correct or not: it names the failing metric, or else the passing
-// ones.
+// explainCorrect explains why the metrics make an outcome correct or not: it names the failing metric, or else the
+// passing ones.
 func (s *metricSet) explainCorrect(failing int, metrics []float64) string {
 	if failing >= 0 {
 		m, side := &s.all[failing], "below"

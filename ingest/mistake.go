@@ -58,8 +58,8 @@ func (m *validationErrors) problem() *api.Problem {
 	return p
 }
 
-// addRow records an invalid row. Rows arrive in order: sample lookup makes a second pass, but only if the first found no
-// error.
+// addRow records an invalid row. Rows arrive in order: sample lookup makes a second pass, but only if the first found
+// no error.
 func (m *validationErrors) addRow(number int) {
 	if n := len(m.rows); n == 0 || m.rows[n-1] != number {
 		m.rows = append(m.rows, number)

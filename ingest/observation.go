@@ -188,7 +188,8 @@ func (b *builder) observedExamples(now time.Time) (all []loop.Outcome, problem *
 	return all, nil
 }
 
-// commitObservations commits the examples of an accepted post of outcomes as observations. The same body again is a duplicate.
+// commitObservations commits the examples of an accepted post of outcomes as observations. The same body again is a
+// duplicate.
 func (in *Ingest) commitObservations(ctx context.Context, space *loop.Space, b *builder, rows []loop.Outcome, evalSet string, body loop.Digest, release func()) error {
 	p := &pendingPost{rows: loop.PostRows{Post: loop.Post{Space: space.Name, Run: b.observer, Key: reservedKeyPrefix + "seen:" + evalSet + ":" + body.String(), Body: body}, Rows: rows}, result: make(chan commitResult, 1), release: release}
 	receipt, err := in.committer.submit(ctx, space, p)

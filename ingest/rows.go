@@ -16,7 +16,8 @@ import (
 )
 
 // This file validates rows, whatever their encoding. For each row a decoder calls builder.begin, fills the draft with
-// setters such as setLevel and setNumber, and calls builder.end, which validates the draft and appends it to the outcomes.
+// setters such as setLevel and setNumber, and calls builder.end, which validates the draft and appends it to the
+// outcomes.
 
 // The columns that this package treats specially.
 const (
@@ -87,8 +88,8 @@ type builder struct {
 	// hasCount is set once an observation has a count; firstUncounted is the first line without one.
 	hasCount       bool
 	firstUncounted int
-	// fields maps the name of each row field, other than factors and metrics, to its index in columns. The scenario object
-	// has index scenarioIndex, one past the last column.
+	// fields maps the name of each row field, other than factors and metrics, to its index in columns. The scenario
+	// object has index scenarioIndex, one past the last column.
 	fields        map[string]int
 	scenarioIndex int
 	factors       map[string]int
@@ -108,16 +109,17 @@ type builder struct {
 	ambiguous int
 	// averaged counts the samples that have several different scores.
 	averaged int
-	// factorSetAt, metricSetAt and fieldSetAt hold, for each factor, metric and field, the number of the last row that set
-	// it. They detect duplicate keys within a row.
+	// factorSetAt, metricSetAt and fieldSetAt hold, for each factor, metric and field, the number of the last row that
+	// set it. They detect duplicate keys within a row.
 	factorSetAt, metricSetAt, fieldSetAt []int
-	// lastStrings holds the previous string of each column, for reuse: rows of one group or example are usually adjacent.
+	// lastStrings holds the previous string of each column, for reuse: rows of one group or example are usually
+	// adjacent.
 	lastStrings []string
 	// slab is the backing array for the outcomes' codes. noValues is all NaN; all rows without a number share it.
 	slab     []loop.Code
 	noValues []float64
-	// charge reserves the memory that rows need beyond the body's bytes, and may fail. uncharged is the amount used but not
-	// yet reserved.
+	// charge reserves the memory that rows need beyond the body's bytes, and may fail. uncharged is the amount used but
+	// not yet reserved.
 	charge    func(bytes int64) error
 	uncharged int64
 	// maxBytes limits the decompressed size of an internally compressed body (Arrow, Parquet); 0 means maxBody.
@@ -451,8 +453,8 @@ func (b *builder) checkText(column, s string, maxBytes int) {
 	}
 }
 
-// inferAbsent marks a conditional factor as absent if its parent's level excludes it, and rejects a value for it. Parents
-// precede the factors that depend on them.
+// inferAbsent marks a conditional factor as absent if its parent's level excludes it, and rejects a value for it.
+// Parents precede the factors that depend on them.
 func (b *builder) inferAbsent() {
 	codes := b.draft.codes
 	for f := range codes {

@@ -108,8 +108,8 @@ func (in *Ingest) resolve(ctx context.Context, b *builder, evalSet string) error
 	return nil
 }
 
-// unresolvedPlaces lists the samples that rows identify by a position, where the digest alone is ambiguous or resolves to
-// another position.
+// unresolvedPlaces lists the samples that rows identify by a position, where the digest alone is ambiguous or resolves
+// to another position.
 func (b *builder) unresolvedPlaces(byDigest map[loop.Digest]loop.Resolved) (places []loop.PlacedSample) {
 	for i := range b.outcomes {
 		out := &b.outcomes[i]
