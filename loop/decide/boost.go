@@ -25,13 +25,13 @@ type mixturePart struct {
 	replay bool
 }
 
-// smoothing is the number of pseudo-rows at the overall rate that are added to a slice's failure rate.
-const smoothing = 8
+// sliceSmoothing is the number of pseudo-rows at the overall rate that are added to a slice's failure rate.
+const sliceSmoothing = 8
 
-// value computes a slice's acquisition value: v = risk · π(s)^(1-b) · max(0, rate - goal) · damping / cost.
+// valueSlice computes a slice's acquisition value: v = risk · π(s)^(1-b) · max(0, rate - goal) · damping / cost.
 // If the error falls as n^-a, the marginal gain of a sample is proportional to a·excess/n, so shares
 // proportional to v equalise that gain across slices.
-func (d *decision) value(c evidence.Cell, l *learningObjective) (mixturePart, error) {
+func (d *decision) valueSlice(c evidence.Cell, l *learningObjective) (mixturePart, error) {
 	prevalence, err := d.feasibility.Mass(d.round.Target, c.Slice)
 	if err != nil {
 		return mixturePart{}, err
@@ -41,30 +41,30 @@ func (d *decision) value(c evidence.Cell, l *learningObjective) (mixturePart, er
 		return mixturePart{}, err
 	}
 	reason := &space.Reason{
-		Support: c.N, Rate: (c.K + smoothing*l.overall) / (c.N + smoothing),
+		Support: c.N, Rate: (c.K + sliceSmoothing*l.overallRate) / (c.N + sliceSmoothing),
 		Z: c.Z, P: c.P, Q: c.Q, Prevalence: prevalence, Risk: d.risk(c.Slice), Damping: 1, Cost: d.cost(c.Slice),
 	}
-	now := l.count(c.Slice, nil)
+	current := l.count(c.Slice, nil)
 	quarantined := false
-	if m := findRemembered(&d.round.Memory, c.Slice); m != nil {
-		d.revive(m, &c, l)
+	if m := findMemoryEntry(&d.round.Memory, c.Slice); m != nil {
+		d.resetIfForgotten(m, &c, l)
 		reason.Damping, quarantined = m.Damping, m.Quarantined
-		reason.Since, reason.Progress = m.Round, statistics.Ratio(m.AnchorFailures, m.AnchorRows)-now.rate()
+		reason.Since, reason.Progress = m.Round, statistics.Ratio(m.AnchorFailures, m.AnchorRows)-current.rate()
 	}
-	reason.Lift = reason.Rate / l.overall
-	if l.goal > 0 {
-		reason.Lift = reason.Rate / l.goal
+	reason.Lift = reason.Rate / l.overallRate
+	if l.targetRate > 0 {
+		reason.Lift = reason.Rate / l.targetRate
 	}
-	fillReason(reason, &now, l)
-	b := mixturePart{cell: c, reason: reason, objective: l}
+	fillReason(reason, &current, l)
+	part := mixturePart{cell: c, reason: reason, objective: l}
 	// A slice is not boosted if it never occurs in deployment, cannot be drawn, or is banned.
 	if prevalence > 0 && drawable && !banned(d.protected.bans, c.Slice) {
-		b.undampedValue = reason.Risk * math.Pow(prevalence, 1-d.policy.Shares.Prevalence) * max(0, reason.Rate-l.goal) / reason.Cost
+		part.undampedValue = reason.Risk * math.Pow(prevalence, 1-d.policy.Shares.Prevalence) * max(0, reason.Rate-l.targetRate) / reason.Cost
 	}
 	if !quarantined {
-		reason.Value = b.undampedValue * reason.Damping
+		reason.Value = part.undampedValue * reason.Damping
 	}
-	return b, nil
+	return part, nil
 }
 
 // fillReason records the newest model version's results on a slice.
@@ -80,8 +80,8 @@ func fillReason(r *space.Reason, c *sliceEvidence, l *learningObjective) {
 	}
 }
 
-// count fills reason with the newest version's results on a slice, under the first learning objective.
-func (d *decision) count(reason *space.Reason, slice space.Slice) {
+// fillFromEvidence fills reason with the newest version's results on a slice, under the first learning objective.
+func (d *decision) fillFromEvidence(reason *space.Reason, slice space.Slice) {
 	l := d.objectives()[0]
 	c := l.count(slice, nil)
 	fillReason(reason, &c, l)
@@ -89,10 +89,10 @@ func (d *decision) count(reason *space.Reason, slice space.Slice) {
 
 // risk returns the greatest risk weight among the slices that contain slice, or 1 if there is none.
 func (d *decision) risk(slice space.Slice) float64 {
-	weight, named := 1.0, false
+	weight, found := 1.0, false
 	for _, r := range d.space.Risks {
-		if slice.Within(r.Slice) && (!named || r.Weight > weight) {
-			weight, named = r.Weight, true
+		if slice.Within(r.Slice) && (!found || r.Weight > weight) {
+			weight, found = r.Weight, true
 		}
 	}
 	return weight

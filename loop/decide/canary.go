@@ -52,38 +52,38 @@ func (a Arms) Decide(s *space.Space, previous *space.Round, e *evidence.Evidence
 }
 
 // DecideBy is like Decide, with an executor that may parallelise the search. The executor does not affect the round.
-func (a Arms) DecideBy(each evidence.Executor, s *space.Space, previous *space.Round, e *evidence.Evidence, b space.Budget, seed uint64) (space.Round, error) {
-	return a.DecideEncoded(each, s, previous, e, sample.Digest{}, b, seed)
+func (a Arms) DecideBy(executor evidence.Executor, s *space.Space, previous *space.Round, e *evidence.Evidence, b space.Budget, seed uint64) (space.Round, error) {
+	return a.DecideEncoded(executor, s, previous, e, sample.Digest{}, b, seed)
 }
 
 // DecideEncoded is like DecideBy, for a caller that has already encoded the evidence. digest is the SHA-256
 // of that encoding; passing it avoids encoding the evidence again.
-func (a Arms) DecideEncoded(each evidence.Executor, s *space.Space, previous *space.Round, e *evidence.Evidence, digest sample.Digest, b space.Budget, seed uint64) (space.Round, error) {
+func (a Arms) DecideEncoded(executor evidence.Executor, s *space.Space, previous *space.Round, e *evidence.Evidence, digest sample.Digest, b space.Budget, seed uint64) (space.Round, error) {
 	if a.Canary == nil || b.Train < 2 || len(b.Make) > 0 {
-		return decideSingleArm(each, s, a.Stable, previous, e, digest, b, seed)
+		return decideSingleArm(executor, s, a.Stable, previous, e, digest, b, seed)
 	}
 	if err := ValidateCanary(a.Share); err != nil {
 		return space.Round{}, err
 	}
 	stable, canary := b, b
-	canary.Train, canary.Evaluation = canaryPart(b.Train, a.Share), space.EvaluationPlan{}
+	canary.Train, canary.Evaluation = canarySamples(b.Train, a.Share), space.EvaluationPlan{}
 	stable.Train -= canary.Train
-	d, err := decideTraining(each, s, a.Stable, previous.Arm(false), a.Stable.evidenceFor(e), stable, seed)
+	d, err := decideTraining(executor, s, a.Stable, previous.Arm(false), a.Stable.evidenceFor(e), stable, seed)
 	if err != nil {
 		return space.Round{}, err
 	}
 	d.round.Evidence = roundDigest(e, digest)
-	begun := previous != nil && previous.Canary != nil && previous.Canary.PolicyVersion == a.Canary.Version
-	tried, err := decideTraining(each, s, a.Canary, previous.Arm(begun), a.Canary.evidenceFor(e), canary, seed)
+	continuing := previous != nil && previous.Canary != nil && previous.Canary.PolicyVersion == a.Canary.Version
+	canaryDecision, err := decideTraining(executor, s, a.Canary, previous.Arm(continuing), a.Canary.evidenceFor(e), canary, seed)
 	if err != nil {
-		if refused, ok := errors.AsType[*invalid.Error](err); ok {
-			told := *refused
-			told.Problem = "the canary: " + refused.Problem
-			return space.Round{}, &told
+		if invalidErr, ok := errors.AsType[*invalid.Error](err); ok {
+			prefixed := *invalidErr
+			prefixed.Problem = "the canary: " + invalidErr.Problem
+			return space.Round{}, &prefixed
 		}
 		return space.Round{}, err
 	}
-	if err := joinArms(d.round, tried.round, a.Share); err != nil {
+	if err := joinArms(d.round, canaryDecision.round, a.Share); err != nil {
 		return space.Round{}, err
 	}
 	if d.budget = b; b.Revision >= space.MainEffects {
@@ -115,16 +115,16 @@ func (p *Policy) evidenceFor(e *evidence.Evidence) *evidence.Evidence {
 	if e == nil || p.Value.Cost && p.Value.Time || !slices.ContainsFunc(e.Made, timed) {
 		return e
 	}
-	own := *e
-	own.Made = slices.Clone(e.Made)
-	for i := range own.Made {
-		own.Made[i].Millis = 0
+	untimed := *e
+	untimed.Made = slices.Clone(e.Made)
+	for i := range untimed.Made {
+		untimed.Made[i].Millis = 0
 	}
-	return &own
+	return &untimed
 }
 
-// canaryPart returns the canary's number of n samples: its share rounded down, but at least 1 if n >= 2.
-func canaryPart(n uint64, share uint32) uint64 {
+// canarySamples returns the canary's number of n samples: its share rounded down, but at least 1 if n >= 2.
+func canarySamples(n uint64, share uint32) uint64 {
 	if n < 2 {
 		return 0
 	}
@@ -134,12 +134,12 @@ func canaryPart(n uint64, share uint32) uint64 {
 // joinArms appends the training components of the canary's round to r, and rescales each arm's shares to sum to
 // its fraction of all samples.
 func joinArms(r *space.Round, canary *space.Round, share uint32) error {
-	tried, all := canary.Quota(sample.Train), canary.Quota(sample.Train)+r.Quota(sample.Train)
-	part := tried * space.Whole / all // tried is at most half of all, so below 2^31
+	canaryQuota, totalQuota := canary.Quota(sample.Train), canary.Quota(sample.Train)+r.Quota(sample.Train)
+	canaryShare := canaryQuota * space.Whole / totalQuota // canaryQuota is at most half of totalQuota, so below 2^31
 	for _, arm := range []struct {
 		components []space.Component
 		share      uint64
-	}{{r.Components, space.Whole - part}, {canary.Components, part}} {
+	}{{r.Components, space.Whole - canaryShare}, {canary.Components, canaryShare}} {
 		if uint64(len(arm.components)) > arm.share {
 			return invalid.Errorf("canary", "%d components are too many for a share of %d/2^32", len(arm.components), arm.share).
 				WithRemedy("a greater share, or a quota_by of fewer levels")

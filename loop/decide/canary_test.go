@@ -162,7 +162,7 @@ func checkArms(t rapid.TB, s *space.Space, a Arms, previous, r *space.Round, e *
 			t.Fatalf("the canary has evaluation samples of source %s", c.Source)
 		}
 	}
-	if shares != space.Whole || quota != b.Train || mixture != b.Evaluation.Mixture || tried != canaryPart(mixture, a.Share) || twins[0].Quota(sample.Train) != b.Train-n || twins[1].Quota(sample.Train) != n {
+	if shares != space.Whole || quota != b.Train || mixture != b.Evaluation.Mixture || tried != canarySamples(mixture, a.Share) || twins[0].Quota(sample.Train) != b.Train-n || twins[1].Quota(sample.Train) != n {
 		t.Fatalf("shares %d, quotas %d and %d of %+v: %s", shares, quota, mixture, b, text)
 	}
 	if r.Canary.KL != twins[1].KL || r.Canary.Step != twins[1].Step || r.KL != twins[0].KL || !slices.Equal(r.Canary.Notes, twins[1].Notes) {
@@ -363,7 +363,7 @@ func TestCanaryPart(t *testing.T) {
 		share uint32
 		want  uint64
 	}{{0, MostCanary, 0}, {1, MostCanary, 0}, {2, LeastCanary, 1}, {3, MostCanary, 1}, {100, evidence.MicroUnits / 10, 10}, {999, evidence.MicroUnits / 10, 99}, {sample.MaxQuota - 1, MostCanary, (sample.MaxQuota - 1) / 2}} {
-		if got := canaryPart(x.n, x.share); got != x.want {
+		if got := canarySamples(x.n, x.share); got != x.want {
 			t.Errorf("%d of %d: %d, want %d", x.share, x.n, got, x.want)
 		}
 	}

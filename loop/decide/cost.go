@@ -21,24 +21,24 @@ func (d *decision) cost(slice space.Slice) float64 {
 	if !d.policy.Value.Cost {
 		return 1
 	}
-	var base, own *evidence.Made
+	var base, ofSlice *evidence.Made
 	for i := range d.evidence.Made {
 		switch m := &d.evidence.Made[i]; {
 		case len(m.Slice) == 0:
 			base = m
 		case m.Slice.Equal(slice):
-			own = m
+			ofSlice = m
 		}
 	}
-	if base == nil || own == nil {
+	if base == nil || ofSlice == nil {
 		return 1
 	}
-	relative := math.Log(meanAttempts(own) / meanAttempts(base))
-	if own.Accepted > 0 && base.Accepted > 0 && own.Millis > 0 && base.Millis > 0 {
-		relative += math.Log(MeanMillis(own) / MeanMillis(base))
+	logRatio := math.Log(meanAttempts(ofSlice) / meanAttempts(base))
+	if ofSlice.Accepted > 0 && base.Accepted > 0 && ofSlice.Millis > 0 && base.Millis > 0 {
+		logRatio += math.Log(MeanMillis(ofSlice) / MeanMillis(base))
 	}
-	n := float64(own.Accepted + own.Rejected)
-	return min(maxRelativeCost, max(1./maxRelativeCost, math.Exp(relative*n/(n+costSamples))))
+	n := float64(ofSlice.Accepted + ofSlice.Rejected)
+	return min(maxRelativeCost, max(1./maxRelativeCost, math.Exp(logRatio*n/(n+costSamples))))
 }
 
 // meanAttempts returns the mean number of attempts per accepted sample. Add-one smoothing keeps it finite if no

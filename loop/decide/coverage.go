@@ -49,58 +49,58 @@ func (c *Coverage) validate() error {
 	return nil
 }
 
-// cover adds a coverage part to a mixture: samples for the level combinations that do not have enough yet.
+// addCoverage adds a coverage part to a mixture: samples for the level combinations that do not have enough yet.
 //
 // Its share comes out of what pins and protected slices leave. All parts except the pins shrink
 // proportionally, and protected slices are then topped up. The trust region does not apply, because coverage
 // is a guarantee, not an estimate of where the model fails.
-func (d *decision) cover(mixture []mixturePart) ([]mixturePart, error) {
+func (d *decision) addCoverage(mixture []mixturePart) ([]mixturePart, error) {
 	settings := &d.policy.Coverage
 	d.round.Memory.Covered = nil
 	if settings.Order == 0 {
 		return mixture, nil
 	}
-	pinned, lacking := d.protected.claimed()
-	limit := min(maxCoverRows, int(settings.Share*max(0, 1-pinned-lacking)*float64(d.budget.Train)))
+	pinned, protectedDeficit := d.protected.reservedShares()
+	limit := min(maxCoverRows, int(settings.Share*max(0, 1-pinned-protectedDeficit)*float64(d.budget.Train)))
 	c, err := newCombinationCounts(d.space, settings.Order, settings.Factors)
 	if err != nil {
 		return nil, err
 	}
-	if err := c.recall(d.previous, d.space); err != nil {
+	if err := c.loadPrevious(d.previous, d.space); err != nil {
 		return nil, err
 	}
-	d.round.Memory.Covered = c.covered() // even if the round is too small for a coverage part
+	d.round.Memory.Covered = c.pack() // even if the round is too small for a coverage part
 	if n := c.ban(d.protected.bans, settings.Samples); n > 0 {
 		d.note("%d combinations of %d levels lie inside what is banned: they are not completed.", n, settings.Order)
 	}
-	lacked := c.lacking(settings.Samples)
-	rows, err := c.rows(d.feasibility, d.round.Base, settings.Samples, limit, d.space.Factor(d.budget.QuotaBy))
+	uncoveredBefore := c.numUncovered(settings.Samples)
+	rows, err := c.coveringArray(d.feasibility, d.round.Base, settings.Samples, limit, d.space.Factor(d.budget.QuotaBy))
 	if err != nil || len(rows) == 0 {
 		return mixture, err
 	}
-	still := c.lacking(settings.Samples)
+	uncoveredAfter := c.numUncovered(settings.Samples)
 	share := float64(len(rows)) / float64(d.budget.Train)
 	part := mixturePart{over: space.OverBase, rows: rows, share: share, reason: &space.Reason{P: 1, Q: 1, Risk: 1, Damping: 1}}
 	part.reason.Sentence = fmt.Sprintf("%d samples complete combinations of %d levels: %d of %d had fewer than %d samples, and at most %d will have.",
-		len(rows), settings.Order, lacked, len(c.count), settings.Samples, still)
-	out := d.protected.join(d, slices.Clone(mixture))
+		len(rows), settings.Order, uncoveredBefore, len(c.count), settings.Samples, uncoveredAfter)
+	out := d.protected.addMissingParts(d, slices.Clone(mixture))
 	for i := range out {
-		if i == 0 || !d.protected.fixed(&out[i]) {
+		if i == 0 || !d.protected.hasFixedShare(&out[i]) {
 			out[i].share *= 1 - share/(1-pinned)
 		}
 	}
-	return d.protected.settle(append(out, part)), nil
+	return d.protected.enforceInPlace(append(out, part)), nil
 }
 
-// recall loads the counts stored in the previous round, and adds that round's own training samples.
-func (c *combinationCounts) recall(previous *space.Round, s *space.Space) error {
+// loadPrevious loads the counts stored in the previous round, and adds that round's own training samples.
+func (c *combinationCounts) loadPrevious(previous *space.Round, s *space.Space) error {
 	if previous == nil || previous.SpaceVersion != s.Version {
 		return nil
 	}
-	if was := previous.Memory.Covered; was != nil && was.Order == c.order && slices.Equal(was.Factors, c.factors) && len(was.Counts) == (len(c.count)+1)/2 {
+	if stored := previous.Memory.Covered; stored != nil && stored.Order == c.order && slices.Equal(stored.Factors, c.factors) && len(stored.Counts) == (len(c.count)+1)/2 {
 		for i := range c.count {
-			if c.count[i] = was.Counts[i/2] >> 4; i%2 == 1 {
-				c.count[i] = was.Counts[i/2] & 15
+			if c.count[i] = stored.Counts[i/2] >> 4; i%2 == 1 {
+				c.count[i] = stored.Counts[i/2] & 15
 			}
 			if c.count[i] == uncoverable { // the base may have changed since
 				c.count[i] = 0
@@ -111,7 +111,7 @@ func (c *combinationCounts) recall(previous *space.Round, s *space.Space) error 
 	if err != nil {
 		return err
 	}
-	left := uint64(maxCoverSamples)
+	remaining := uint64(maxCoverSamples)
 	// Count the coverage samples first, because a large round is only partly counted.
 	parts := slices.Clone(previous.Components)
 	slices.SortStableFunc(parts, func(a, b space.Component) int { return min(1, len(b.Cover)) - min(1, len(a.Cover)) })
@@ -120,20 +120,20 @@ func (c *combinationCounts) recall(previous *space.Round, s *space.Space) error 
 		if k.Domain != sample.Train {
 			continue
 		}
-		for index := range min(k.Quota, left) {
+		for index := range min(k.Quota, remaining) {
 			x, err := sampler.Scenario(sample.Train, k.Number, index)
 			if err != nil {
 				return err
 			}
 			c.add(x.Codes)
 		}
-		left -= min(k.Quota, left)
+		remaining -= min(k.Quota, remaining)
 	}
 	return nil
 }
 
-// covered packs the counts for the round's memory, four bits each.
-func (c *combinationCounts) covered() *space.Covered {
+// pack packs the counts for the round's memory, four bits each.
+func (c *combinationCounts) pack() *space.Covered {
 	out := &space.Covered{Order: c.order, Factors: slices.Clone(c.factors), Counts: make([]byte, (len(c.count)+1)/2)}
 	for i, n := range c.count {
 		if i%2 == 0 {
@@ -144,10 +144,10 @@ func (c *combinationCounts) covered() *space.Covered {
 	return out
 }
 
-// coverBy splits a coverage component by the levels of a factor, which each of its rows must fix.
-func coverBy(c *space.Component, factor, levels int) []space.Component {
+// splitCoverage splits a coverage component by the levels of a factor, which each of its rows must fix.
+func splitCoverage(c *space.Component, factor, levels int) []space.Component {
 	var out []space.Component
-	left, rows := c.Share, uint64(len(c.Cover))
+	remaining, rows := c.Share, uint64(len(c.Cover))
 	for l := range levels {
 		part := *c
 		part.Cover = slices.DeleteFunc(slices.Clone(c.Cover), func(row space.Slice) bool { return row.Level(factor) != l })
@@ -155,11 +155,11 @@ func coverBy(c *space.Component, factor, levels int) []space.Component {
 			continue
 		}
 		part.By = &space.Predicate{Factor: factor, Level: l}
-		part.Share = left / rows * part.Quota // the last part gets the remainder
+		part.Share = remaining / rows * part.Quota // the last part gets the remainder
 		if rows -= part.Quota; rows == 0 {
-			part.Share = left
+			part.Share = remaining
 		}
-		left -= part.Share
+		remaining -= part.Share
 		out = append(out, part)
 	}
 	return out

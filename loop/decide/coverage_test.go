@@ -94,7 +94,7 @@ func TestCoverageOfRounds(t *testing.T) {
 			t.Errorf("quota by %q: nothing was asked for from round %d on", by, covered)
 		}
 		// Only the combinations that foliage forbids, below and above, may lack samples.
-		if lacking := counts.lacking(5); lacking > 6 {
+		if lacking := counts.numUncovered(5); lacking > 6 {
 			t.Errorf("quota by %q: %d combinations lack samples after %d rounds", by, lacking, covered)
 		}
 	}
@@ -110,7 +110,7 @@ func TestCoverageDensity(t *testing.T) {
 			t.Fatal(err)
 		}
 		base := space.BaseMarginals(s, .3)
-		rows, err := c.rows(space.NewFeasibility(s), base, 2, 6, -1)
+		rows, err := c.coveringArray(space.NewFeasibility(s), base, 2, 6, -1)
 		if err != nil {
 			t.Fatal(err)
 		}

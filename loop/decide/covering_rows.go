@@ -21,10 +21,10 @@ type combinationCounts struct {
 	order int
 	// factors lists the factors to combine, in ascending order.
 	factors []int
-	// sets lists the combinations of factors in order, and first holds the index of each one's first cell.
-	sets  []space.Slice
-	first []int
-	count []uint8
+	// sets lists the combinations of factors in order, and firstCell holds the index of each set's first cell in count.
+	sets      []space.Slice
+	firstCell []int
+	count     []uint8
 	// bans lists the slices in which no row may lie.
 	bans []space.Slice
 }
@@ -57,7 +57,7 @@ func newCombinationCounts(s *space.Space, order int, names []string) (*combinati
 	var walk func(from int) bool
 	walk = func(from int) bool {
 		if len(set) == order {
-			c.sets, c.first = append(c.sets, slices.Clone(set)), append(c.first, cells)
+			c.sets, c.firstCell = append(c.sets, slices.Clone(set)), append(c.firstCell, cells)
 			size := 1
 			for _, p := range set {
 				size *= len(s.Factors[p.Factor].Levels) // at most MaxLevels³
@@ -85,24 +85,24 @@ func newCombinationCounts(s *space.Space, order int, names []string) (*combinati
 // cell returns the index of the combination that codes have on a set of factors, or -1 if one of the factors
 // has no level.
 func (c *combinationCounts) cell(set int, codes []space.Code) int {
-	at := 0
+	index := 0
 	for _, p := range c.sets[set] {
 		code := codes[p.Factor]
 		if !code.IsLevel() {
 			return -1
 		}
-		at = at*len(c.space.Factors[p.Factor].Levels) + int(code)
+		index = index*len(c.space.Factors[p.Factor].Levels) + int(code)
 	}
-	return c.first[set] + at
+	return c.firstCell[set] + index
 }
 
 // slice returns the combination of levels that a cell counts.
 func (c *combinationCounts) slice(set, cell int) space.Slice {
-	slice, at := slices.Clone(c.sets[set]), cell-c.first[set]
+	slice, index := slices.Clone(c.sets[set]), cell-c.firstCell[set]
 	for i := len(slice) - 1; i >= 0; i-- {
 		levels := len(c.space.Factors[slice[i].Factor].Levels)
-		slice[i].Level = at % levels
-		at /= levels
+		slice[i].Level = index % levels
+		index /= levels
 	}
 	return slice
 }
@@ -110,13 +110,13 @@ func (c *combinationCounts) slice(set, cell int) space.Slice {
 // add counts a sample; some of its codes may be unknown.
 func (c *combinationCounts) add(codes []space.Code) {
 	for set := range c.sets {
-		if at := c.cell(set, codes); at >= 0 && c.count[at] < maxCoverCount {
-			c.count[at]++
+		if index := c.cell(set, codes); index >= 0 && c.count[index] < maxCoverCount {
+			c.count[index]++
 		}
 	}
 }
 
-// rows builds a covering array: at most limit slices that cover the combinations with fewer than least
+// coveringArray builds a covering array: at most limit slices that cover the combinations with fewer than minSamples
 // samples. One sample is made of each slice.
 //
 // Rows are built greedily, as in PICT (Czerwonka 2006). A row starts from the first combination with the
@@ -124,14 +124,14 @@ func (c *combinationCounts) add(codes []space.Code) {
 // that would cover nothing more stay free and are drawn from the base.
 //
 // Each row is counted as a sample. Combinations that the constraints or the base exclude are detected along
-// the way and not tried again. Unless by is -1, every row fixes a level of factor by.
-func (c *combinationCounts) rows(x *space.Feasibility, base []space.Marginal, least, limit, by int) ([]space.Slice, error) {
-	w := coveringRow{combinationCounts: c, x: x, base: base, least: uint8(least), by: by, codes: make([]space.Code, len(c.space.Factors)), constrained: x.ConstrainedFactors()}
+// the way and not tried again. Unless quotaFactor is -1, every row fixes a level of that factor.
+func (c *combinationCounts) coveringArray(feasibility *space.Feasibility, base []space.Marginal, minSamples, limit, quotaFactor int) ([]space.Slice, error) {
+	w := rowBuilder{combinationCounts: c, feasibility: feasibility, base: base, minSamples: uint8(minSamples), quotaFactor: quotaFactor, codes: make([]space.Code, len(c.space.Factors)), constrained: feasibility.ConstrainedFactors()}
 	var rows []space.Slice
-	for depth := range w.least {
+	for count := range w.minSamples {
 		for set := range c.sets {
-			for cell := c.first[set]; cell < c.end(set) && len(rows) < limit; cell++ {
-				if c.count[cell] != depth {
+			for cell := c.firstCell[set]; cell < c.end(set) && len(rows) < limit; cell++ {
+				if c.count[cell] != count {
 					continue
 				}
 				row, err := w.row(c.slice(set, cell))
@@ -151,17 +151,17 @@ func (c *combinationCounts) rows(x *space.Feasibility, base []space.Marginal, le
 }
 
 // ban excludes from coverage all combinations inside the banned slices. It returns how many of them had fewer
-// than least samples.
-func (c *combinationCounts) ban(bans []space.Slice, least int) (n int) {
+// than minSamples samples.
+func (c *combinationCounts) ban(bans []space.Slice, minSamples int) (n int) {
 	if c.bans = bans; len(bans) == 0 {
 		return 0
 	}
 	for set := range c.sets {
-		for cell := c.first[set]; cell < c.end(set); cell++ {
+		for cell := c.firstCell[set]; cell < c.end(set); cell++ {
 			if !banned(bans, c.slice(set, cell)) {
 				continue
 			}
-			if c.count[cell] < uint8(least) {
+			if c.count[cell] < uint8(minSamples) {
 				n++
 			}
 			c.count[cell] = uncoverable
@@ -172,24 +172,24 @@ func (c *combinationCounts) ban(bans []space.Slice, least int) (n int) {
 
 // end is the position after the last cell of a set.
 func (c *combinationCounts) end(set int) int {
-	if set+1 < len(c.first) {
-		return c.first[set+1]
+	if set+1 < len(c.firstCell) {
+		return c.firstCell[set+1]
 	}
 	return len(c.count)
 }
 
-// lacking returns the number of coverable combinations with fewer than least samples.
-func (c *combinationCounts) lacking(least int) int {
-	return lists.Count(c.count, func(count uint8) bool { return count < uint8(least) })
+// numUncovered returns the number of coverable combinations with fewer than minSamples samples.
+func (c *combinationCounts) numUncovered(minSamples int) int {
+	return lists.Count(c.count, func(count uint8) bool { return count < uint8(minSamples) })
 }
 
-// coveringRow builds the rows of a covering array, one at a time.
-type coveringRow struct {
+// rowBuilder builds the rows of a covering array, one at a time.
+type rowBuilder struct {
 	*combinationCounts
-	x     *space.Feasibility
-	base  []space.Marginal
-	least uint8
-	by    int
+	feasibility *space.Feasibility
+	base        []space.Marginal
+	minSamples  uint8
+	quotaFactor int
 	// codes are those of the current row, Unknown for factors that are free.
 	codes []space.Code
 	// constrained marks the factors that occur in a constraint, a condition or a conditional distribution.
@@ -197,13 +197,13 @@ type coveringRow struct {
 }
 
 // row extends a combination to a row. It returns nil if the combination cannot be drawn, either at all or
-// with any level of factor by.
-func (w *coveringRow) row(cell space.Slice) (space.Slice, error) {
+// with any level of quotaFactor.
+func (w *rowBuilder) row(cell space.Slice) (space.Slice, error) {
 	row := cell
 	for f := range w.codes {
 		w.codes[f] = space.Unknown
 	}
-	if ok, err := w.x.Drawable(w.base, row); err != nil || !ok {
+	if ok, err := w.feasibility.Drawable(w.base, row); err != nil || !ok {
 		return nil, err
 	}
 	for _, p := range row {
@@ -218,9 +218,9 @@ func (w *coveringRow) row(cell space.Slice) (space.Slice, error) {
 			return nil, err
 		}
 	}
-	if w.by >= 0 && w.codes[w.by] == space.Unknown {
+	if w.quotaFactor >= 0 && w.codes[w.quotaFactor] == space.Unknown {
 		// No level of this factor adds coverage, so take the most probable feasible one.
-		if row, err := w.addBestLevel(row, w.by, w.masses(w.by)); err != nil || w.codes[w.by] != space.Unknown {
+		if row, err := w.addBestLevel(row, w.quotaFactor, w.masses(w.quotaFactor)); err != nil || w.codes[w.quotaFactor] != space.Unknown {
 			return row, err
 		}
 		return nil, nil
@@ -230,30 +230,30 @@ func (w *coveringRow) row(cell space.Slice) (space.Slice, error) {
 
 // addBestLevel adds to a row the level of factor f with the largest positive gain that can be drawn together
 // with the row's other levels. If there is none, it returns the row unchanged.
-func (w *coveringRow) addBestLevel(row space.Slice, f int, gains []uint64) (space.Slice, error) {
+func (w *rowBuilder) addBestLevel(row space.Slice, f int, gains []uint64) (space.Slice, error) {
 	for {
 		best := slices.Index(gains, slices.Max(gains))
 		if gains[best] == 0 {
 			return row, nil
 		}
-		wider := row.With(space.Predicate{Factor: f, Level: best})
-		ok := !banned(w.bans, wider)
+		extended := row.With(space.Predicate{Factor: f, Level: best})
+		ok := !banned(w.bans, extended)
 		if ok && w.constrained[f] {
 			var err error
-			if ok, err = w.x.Drawable(w.base, wider); err != nil {
+			if ok, err = w.feasibility.Drawable(w.base, extended); err != nil {
 				return nil, err
 			}
 		}
 		if ok {
 			w.codes[f] = space.Code(best)
-			return wider, nil
+			return extended, nil
 		}
 		gains[best] = 0
 	}
 }
 
 // masses returns the mass of each of a factor's levels in the base.
-func (w *coveringRow) masses(factor int) []uint64 {
+func (w *rowBuilder) masses(factor int) []uint64 {
 	masses := make([]uint64, len(w.space.Factors[factor].Levels))
 	for l := range masses {
 		for r := 0; r < len(w.base[factor]); r += len(masses) {
@@ -264,7 +264,7 @@ func (w *coveringRow) masses(factor int) []uint64 {
 }
 
 // gains returns, for each level of a factor, the total deficit of the combinations that the row would cover with it.
-func (w *coveringRow) gains(factor int) []uint64 {
+func (w *rowBuilder) gains(factor int) []uint64 {
 	gains := w.masses(factor)
 	for l, mass := range gains {
 		gains[l] = 0
@@ -278,12 +278,12 @@ func (w *coveringRow) gains(factor int) []uint64 {
 		}
 		for l := range gains {
 			w.codes[factor] = space.Code(l)
-			at := w.cell(set, w.codes)
-			if at < 0 {
+			index := w.cell(set, w.codes)
+			if index < 0 {
 				break // another factor of the set is free
 			}
-			if w.count[at] < w.least && gains[l] < neverDrawn {
-				gains[l] += uint64(w.least - w.count[at])
+			if w.count[index] < w.minSamples && gains[l] < neverDrawn {
+				gains[l] += uint64(w.minSamples - w.count[index])
 			}
 		}
 	}

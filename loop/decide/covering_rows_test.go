@@ -25,7 +25,7 @@ func TestCoverage(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		rows, err := c.rows(x, base, least, 1<<20, -1)
+		rows, err := c.coveringArray(x, base, least, 1<<20, -1)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -47,7 +47,7 @@ func TestCoverage(t *testing.T) {
 			}
 		}
 		for set := range c.sets {
-			for cell := c.first[set]; cell < len(c.count) && (set+1 == len(c.first) || cell < c.first[set+1]); cell++ {
+			for cell := c.firstCell[set]; cell < len(c.count) && (set+1 == len(c.firstCell) || cell < c.firstCell[set+1]); cell++ {
 				slice := c.slice(set, cell)
 				ok, err := x.Drawable(base, slice)
 				if err != nil {
@@ -59,10 +59,10 @@ func TestCoverage(t *testing.T) {
 				}
 			}
 		}
-		if c.lacking(least) != 0 {
-			t.Fatalf("%d cells are said to lack samples", c.lacking(least))
+		if c.numUncovered(least) != 0 {
+			t.Fatalf("%d cells are said to lack samples", c.numUncovered(least))
 		}
-		if more, err := c.rows(x, base, least, 1<<20, -1); err != nil || len(more) > 0 {
+		if more, err := c.coveringArray(x, base, least, 1<<20, -1); err != nil || len(more) > 0 {
 			t.Fatalf("%d rows more, though all is covered: %v", len(more), err)
 		}
 	})
@@ -88,14 +88,14 @@ func TestCoverageKnowsWhatIsThere(t *testing.T) {
 		}
 		c.add(x.Codes)
 	}
-	lacking := c.lacking(5)
-	rows, err := c.rows(space.NewFeasibility(s), r.Base, 5, 75, -1)
+	lacking := c.numUncovered(5)
+	rows, err := c.coveringArray(space.NewFeasibility(s), r.Base, 5, 75, -1)
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Logf("400 samples leave %d of %d pairs with fewer than 5; %d rows more leave %d", lacking, len(c.count), len(rows), c.lacking(5))
-	if lacking < 20 || len(rows) == 0 || len(rows) >= lacking*2 || c.lacking(5) != 0 {
-		t.Errorf("%d cells lacked something; after %d rows %d do", lacking, len(rows), c.lacking(5))
+	t.Logf("400 samples leave %d of %d pairs with fewer than 5; %d rows more leave %d", lacking, len(c.count), len(rows), c.numUncovered(5))
+	if lacking < 20 || len(rows) == 0 || len(rows) >= lacking*2 || c.numUncovered(5) != 0 {
+		t.Errorf("%d cells lacked something; after %d rows %d do", lacking, len(rows), c.numUncovered(5))
 	}
 }
 
@@ -113,7 +113,7 @@ func TestCoverageIsSmall(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	rows, err := c.rows(space.NewFeasibility(s), space.BaseMarginals(s, 1), 1, 1<<20, -1)
+	rows, err := c.coveringArray(space.NewFeasibility(s), space.BaseMarginals(s, 1), 1, 1<<20, -1)
 	if err != nil {
 		t.Fatal(err)
 	}

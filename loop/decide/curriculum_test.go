@@ -15,15 +15,15 @@ import (
 )
 
 // scripted is a strategy that wants what a test says.
-type scripted struct{ wanted *wanted }
+type scripted struct{ wanted *proposal }
 
-func (scripted) floor(p *Policy) float64          { return p.Floor }
-func (s scripted) want(*decision) (wanted, error) { return *s.wanted, nil }
+func (scripted) floor(p *Policy) float64               { return p.Floor }
+func (s scripted) propose(*decision) (proposal, error) { return *s.wanted, nil }
 
 // script makes a policy of what the returned mixture says. Its strategy is one of all that
 // other tests draw from, so who uses it does not run beside them.
-func script(t interface{ Cleanup(func()) }, p *Policy) *wanted {
-	w := &wanted{}
+func script(t interface{ Cleanup(func()) }, p *Policy) *proposal {
+	w := &proposal{}
 	p.Strategy = "scripted"
 	strategies[p.Strategy] = scripted{w}
 	t.Cleanup(func() { delete(strategies, p.Strategy) })
@@ -50,7 +50,7 @@ func TestCurriculumKeepsThePromises(t *testing.T) {
 		p.Shares.Boosted = .5
 		var previous *space.Round
 		for number := 1; number <= 4; number++ {
-			*w = wanted{curriculum: rapid.SampledFrom([]float64{0, .2, .5, 1}).Draw(t, "curriculum")}
+			*w = proposal{curriculum: rapid.SampledFrom([]float64{0, .2, .5, 1}).Draw(t, "curriculum")}
 			for f := range s.Factors {
 				w.tilt = append(w.tilt, nil)
 				if rapid.Bool().Draw(t, "tilt") {

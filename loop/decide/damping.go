@@ -12,8 +12,12 @@ import (
 	"hone/loop/space"
 )
 
-// findRemembered returns the memory's entry for a slice, or nil.
-func findRemembered(m *space.Memory, slice space.Slice) *space.Remembered {
+// This file implements damping (see [Damping]). The round's memory has an entry for each slice that has been boosted,
+// with its anchor: its failure rate when it was first boosted. A slice that does not improve on its anchor has its
+// share halved at each check, and is finally quarantined.
+
+// findMemoryEntry returns the memory's entry for a slice, or nil.
+func findMemoryEntry(m *space.Memory, slice space.Slice) *space.Remembered {
 	return lists.Find(m.Slices, func(r *space.Remembered) bool { return r.Slice.Equal(slice) })
 }
 
@@ -45,7 +49,7 @@ func (d *decision) checkProgress(objectives []*learningObjective) {
 		if now.effective < settings.Rows {
 			continue
 		}
-		d.damp(r, l, d.verdict(r, l, &now))
+		d.damp(r, l, d.compareWithAnchor(r, l, &now))
 	}
 }
 
@@ -53,9 +57,9 @@ func (d *decision) checkProgress(objectives []*learningObjective) {
 // the list; other objectives are not comparable. Memories from older releases omit the evaluation set from
 // the name, and then match the first objective with the rest of the name.
 func objectiveOf(r *space.Remembered, objectives []*learningObjective) *learningObjective {
-	for _, called := range []func(*learningObjective) string{(*learningObjective).name, (*learningObjective).plainName} {
+	for _, nameOf := range []func(*learningObjective) string{(*learningObjective).name, (*learningObjective).plainName} {
 		for _, l := range objectives {
-			if r.Of == "" || called(l) == r.Of {
+			if r.Of == "" || nameOf(l) == r.Of {
 				return l
 			}
 		}
@@ -71,35 +75,35 @@ type progressVerdict struct {
 	transfers bool
 }
 
-// verdict compares a slice with its anchor, using only real rows if there are enough both now and in the
+// compareWithAnchor compares a slice with its anchor, using only real rows if there are enough both now and in the
 // anchor. When real rows first become sufficient, it stores them in the anchor for later comparisons.
-func (d *decision) verdict(r *space.Remembered, l *learningObjective, now *sliceEvidence) progressVerdict {
+func (d *decision) compareWithAnchor(r *space.Remembered, l *learningObjective, now *sliceEvidence) progressVerdict {
 	settings := d.policy.Damping
-	compare := func(n, k, worth, failed float64) progressVerdict {
-		before, now := k/n, failed/worth
-		deviation := math.Sqrt(before*(1-before)/n + now*(1-now)/worth)
-		least := min(settings.Progress, before/2) // caps the requirement for slices that rarely fail
-		return progressVerdict{before, now, before-now > settings.Errors*deviation && before-now > least, true}
+	compare := func(n, k, effectiveRows, failed float64) progressVerdict {
+		before, now := k/n, failed/effectiveRows
+		standardError := math.Sqrt(before*(1-before)/n + now*(1-now)/effectiveRows)
+		minDrop := min(settings.Progress, before/2) // caps the requirement for slices that rarely fail
+		return progressVerdict{before, now, before-now > settings.Errors*standardError && before-now > minDrop, true}
 	}
-	origin := func(o evidence.Origin) func(int) bool {
+	hasOrigin := func(o evidence.Origin) func(int) bool {
 		return func(line int) bool { return l.evidence.Origin[line] == o }
 	}
-	all := compare(r.AnchorRows, r.AnchorFailures, now.effective, now.failed)
-	real := l.count(r.Slice, origin(evidence.Real))
+	overall := compare(r.AnchorRows, r.AnchorFailures, now.effective, now.failed)
+	real := l.count(r.Slice, hasOrigin(evidence.Real))
 	if real.effective < settings.Rows {
-		return all
+		return overall
 	}
 	if r.RealRows < settings.Rows {
 		r.RealRows, r.RealFailures = real.n, real.k
-		return all
+		return overall
 	}
-	judged := compare(r.RealRows, r.RealFailures, real.effective, real.failed)
-	if n := r.AnchorRows - r.RealRows; !judged.progress && n >= settings.Rows {
-		if made := l.count(r.Slice, origin(evidence.Synthetic)); made.effective >= settings.Rows {
-			judged.transfers = !compare(n, min(n, max(0, r.AnchorFailures-r.RealFailures)), made.effective, made.failed).progress
+	onReal := compare(r.RealRows, r.RealFailures, real.effective, real.failed)
+	if n := r.AnchorRows - r.RealRows; !onReal.progress && n >= settings.Rows {
+		if synthetic := l.count(r.Slice, hasOrigin(evidence.Synthetic)); synthetic.effective >= settings.Rows {
+			onReal.transfers = !compare(n, min(n, max(0, r.AnchorFailures-r.RealFailures)), synthetic.effective, synthetic.failed).progress
 		}
 	}
-	return judged
+	return onReal
 }
 
 // damp halves the share of a slice without progress, and doubles that of one with
@@ -112,19 +116,19 @@ func (d *decision) damp(r *space.Remembered, l *learningObjective, v progressVer
 		return
 	}
 	r.Damping = max(settings.Least, r.Damping/2)
-	what := fmt.Sprintf("%s %s when first boosted in round %d and %s in round %d, after %d samples of its own",
-		d.space.Describe(r.Slice), l.failed(v.before), r.Round, display.Percent(v.now), d.budget.Number, r.Samples)
+	finding := fmt.Sprintf("%s %s when first boosted in round %d and %s in round %d, after %d samples of its own",
+		d.space.Describe(r.Slice), l.failedText(v.before), r.Round, display.Percent(v.now), d.budget.Number, r.Samples)
 	if !v.transfers {
-		what = fmt.Sprintf("%s is fixed in synthetic and unchanged in real rows, which %s in round %d and %s in round %d, after %d samples of its own: what is made does not transfer",
-			d.space.Describe(r.Slice), l.failed(v.before), r.Round, display.Percent(v.now), d.budget.Number, r.Samples)
+		finding = fmt.Sprintf("%s is fixed in synthetic and unchanged in real rows, which %s in round %d and %s in round %d, after %d samples of its own: what is made does not transfer",
+			d.space.Describe(r.Slice), l.failedText(v.before), r.Round, display.Percent(v.now), d.budget.Number, r.Samples)
 	}
-	r.Sentence = fmt.Sprintf("%s: its share is damped to %s.", what, display.Percent(r.Damping))
+	r.Sentence = fmt.Sprintf("%s: its share is damped to %s.", finding, display.Percent(r.Damping))
 	if r.Damping <= settings.Quarantine {
 		r.Quarantined = true
 		if settings.Reopen > 0 {
 			r.Until = d.budget.Number + settings.Reopen
 		}
-		r.Sentence = what + ": it is quarantined. Check its labels and how it is made; more of it does not help."
+		r.Sentence = finding + ": it is quarantined. Check its labels and how it is made; more of it does not help."
 	}
 }
 
@@ -139,31 +143,31 @@ func (d *decision) improvingInside(slice space.Slice) (out []space.Slice) {
 	return out
 }
 
-// revive resets a slice's memory if it had improved, got no samples of its own in the previous round, and
+// resetIfForgotten resets a slice's memory if it had improved, got no samples of its own in the previous round, and
 // fails again, which means that the model has forgotten it.
-func (d *decision) revive(m *space.Remembered, c *evidence.Cell, l *learningObjective) {
+func (d *decision) resetIfForgotten(m *space.Remembered, c *evidence.Cell, l *learningObjective) {
 	if !m.Improved || m.Quarantined || d.previous == nil {
 		return
 	}
 	if slices.ContainsFunc(d.previous.Components, func(p space.Component) bool { return p.Domain == sample.Train && p.Slice.Equal(c.Slice) }) {
 		return
 	}
-	*m = anchored(c, l, d.budget.Number)
+	*m = newMemoryEntry(c, l, d.budget.Number)
 	m.Of = l.memoryName(d.objectives())
 	d.note("%s had been fixed and fails again: it is boosted as if it were new.", d.space.Describe(c.Slice))
 }
 
-// remember records that a slice got samples in this round.
-func (d *decision) remember(b *mixturePart, samples uint64) {
+// recordSamples records that a slice got samples in this round.
+func (d *decision) recordSamples(b *mixturePart, samples uint64) {
 	m := &d.round.Memory
-	if r := findRemembered(m, b.cell.Slice); r != nil {
+	if r := findMemoryEntry(m, b.cell.Slice); r != nil {
 		r.Samples += samples
 		return
 	}
 	if b.cell.N == 0 || b.objective == nil {
 		return // a protected slice that was never found failing
 	}
-	r := anchored(&b.cell, b.objective, d.budget.Number)
+	r := newMemoryEntry(&b.cell, b.objective, d.budget.Number)
 	r.Samples, r.Of = samples, b.objective.memoryName(d.objectives())
 	m.Slices = append(m.Slices, r)
 	slices.SortFunc(m.Slices, func(a, b space.Remembered) int { return space.CompareSlices(a.Slice, b.Slice) })
@@ -176,38 +180,38 @@ const maxIdleRounds = 20
 // others. It evicts slices that have been idle for longer than the evidence window and the quarantine period;
 // if such a slice fails again, it is treated as new.
 func (d *decision) finishMemory() {
-	made := func(slice space.Slice) bool {
+	hasSamples := func(slice space.Slice) bool {
 		return slices.ContainsFunc(d.round.Components, func(c space.Component) bool { return c.Quota > 0 && c.Slice.Equal(slice) })
 	}
-	most := max(maxIdleRounds, d.policy.Window, d.policy.Damping.Reopen)
+	maxIdle := max(maxIdleRounds, d.policy.Window, d.policy.Damping.Reopen)
 	var kept []space.Remembered
 	for _, r := range d.round.Memory.Slices {
-		if before := d.remembered(r.Slice); r.Sentence != "" && (r.Quarantined || before == nil || before.Sentence != r.Sentence) {
+		if before := d.previousEntry(r.Slice); r.Sentence != "" && (r.Quarantined || before == nil || before.Sentence != r.Sentence) {
 			d.note("%s", r.Sentence)
 		}
 		switch {
-		case made(r.Slice):
+		case hasSamples(r.Slice):
 			r.Idle = 0
 		case d.budget.Train > 0:
 			r.Idle++
 		}
-		if r.Quarantined || r.Idle <= most {
+		if r.Quarantined || r.Idle <= maxIdle {
 			kept = append(kept, r)
 		}
 	}
 	d.round.Memory.Slices = kept
 }
 
-// remembered returns the previous round's entry for a slice, or nil.
-func (d *decision) remembered(slice space.Slice) *space.Remembered {
+// previousEntry returns the previous round's entry for a slice, or nil.
+func (d *decision) previousEntry(slice space.Slice) *space.Remembered {
 	if d.previous == nil {
 		return nil
 	}
-	return findRemembered(&d.previous.Memory, slice)
+	return findMemoryEntry(&d.previous.Memory, slice)
 }
 
-// anchored returns a new memory entry whose anchor is the objective's current evidence.
-func anchored(c *evidence.Cell, l *learningObjective, round int) space.Remembered {
+// newMemoryEntry returns a new memory entry whose anchor is the objective's current evidence.
+func newMemoryEntry(c *evidence.Cell, l *learningObjective, round int) space.Remembered {
 	r := space.Remembered{Slice: c.Slice, Round: round, AnchorRows: c.N, AnchorFailures: c.K, Damping: 1}
 	real := l.count(c.Slice, func(line int) bool { return l.evidence.Origin[line] == evidence.Real })
 	r.RealRows, r.RealFailures = real.n, real.k
@@ -228,7 +232,7 @@ func cloneMemory(m *space.Memory) space.Memory {
 	return space.Memory{Slices: slices.Clone(m.Slices), Tilted: m.Tilted}
 }
 
-// forgetSlices drops the slices that the space no longer has.
-func forgetSlices(m *space.Memory, s *space.Space) {
+// dropInvalidSlices drops the slices that the space no longer has.
+func dropInvalidSlices(m *space.Memory, s *space.Space) {
 	m.Slices = slices.DeleteFunc(m.Slices, func(r space.Remembered) bool { return s.ValidateSlice("", r.Slice) != nil })
 }

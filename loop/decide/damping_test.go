@@ -40,7 +40,7 @@ func playDamping(t *testing.T, rounds int, rate func(round int) float64) (last s
 func TestSlowLearnerIsNotQuarantined(t *testing.T) {
 	t.Parallel()
 	last, shares := playDamping(t, 10, func(round int) float64 { return .85 - .07*float64(round-2) })
-	if m := findRemembered(&last.Memory, looptest.Slice(t, looptest.Shapes(), "light", "glare", "scale", "near")); m == nil || m.Quarantined || m.Round != 2 {
+	if m := findMemoryEntry(&last.Memory, looptest.Slice(t, looptest.Shapes(), "light", "glare", "scale", "near")); m == nil || m.Quarantined || m.Round != 2 {
 		t.Errorf("memory %+v", m)
 	}
 	for i, share := range shares[1:6] {
@@ -58,7 +58,7 @@ func TestHopelessSliceIsQuarantined(t *testing.T) {
 	s := looptest.Shapes()
 	last, shares := playDamping(t, 8, func(int) float64 { return .8 })
 	slice := looptest.Slice(t, s, "light", "glare", "scale", "near")
-	m := findRemembered(&last.Memory, slice)
+	m := findMemoryEntry(&last.Memory, slice)
 	if m == nil || !m.Quarantined || m.Damping > .25 {
 		t.Fatalf("memory %+v", m)
 	}
@@ -87,11 +87,11 @@ func TestQuarantineEnds(t *testing.T) {
 	s := looptest.Shapes()
 	slice := looptest.Slice(t, s, "light", "glare", "scale", "near")
 	hopeless, shares := playDamping(t, 11, func(int) float64 { return .8 })
-	if m := findRemembered(&hopeless.Memory, slice); m == nil || !m.Quarantined || shares[8] < .02 || shares[8] > .045 || shares[10] > .0076 {
+	if m := findMemoryEntry(&hopeless.Memory, slice); m == nil || !m.Quarantined || shares[8] < .02 || shares[8] > .045 || shares[10] > .0076 {
 		t.Errorf("memory %+v, shares %v", m, shares)
 	}
 	mended, shares := playDamping(t, 11, func(round int) float64 { return map[bool]float64{true: .8, false: .3}[round < 9] })
-	if m := findRemembered(&mended.Memory, slice); m == nil || m.Quarantined || !m.Improved || m.Damping < .5 || shares[10] <= shares[8] {
+	if m := findMemoryEntry(&mended.Memory, slice); m == nil || m.Quarantined || !m.Improved || m.Damping < .5 || shares[10] <= shares[8] {
 		t.Errorf("memory %+v, shares %v", m, shares)
 	}
 	if text := strings.Join(mended.Notes, "\n"); strings.Contains(text, "quarantine") {
@@ -106,7 +106,7 @@ func TestForgottenSliceComesBack(t *testing.T) {
 	slice := looptest.Slice(t, s, "light", "glare", "scale", "near")
 	rates := []float64{0, 0, .8, .3, .04, .04, .04, .7}
 	last, shares := playDamping(t, 7, func(round int) float64 { return rates[round] })
-	m := findRemembered(&last.Memory, slice)
+	m := findMemoryEntry(&last.Memory, slice)
 	if m == nil || m.Round != 7 || m.Damping != 1 || m.AnchorFailures/m.AnchorRows < .3 || shares[5] != 0 || shares[6] < .05 {
 		t.Errorf("memory %+v, shares %v", m, shares)
 	}
@@ -270,11 +270,11 @@ func TestIdleSlicesAreForgotten(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		m := findRemembered(&r.Memory, glare)
+		m := findMemoryEntry(&r.Memory, glare)
 		if kept := number-1 <= maxIdleRounds; (m != nil) != kept || kept && (m.Idle != number-1 || m.Damping != .5) {
 			t.Fatalf("round %d remembers %+v", number, m)
 		}
-		if findRemembered(&r.Memory, low) == nil {
+		if findMemoryEntry(&r.Memory, low) == nil {
 			t.Fatalf("round %d has forgotten what is in quarantine", number)
 		}
 		// A measure in force is noted in every round, and an action only once.
@@ -282,7 +282,7 @@ func TestIdleSlicesAreForgotten(t *testing.T) {
 			t.Errorf("round %d notes %q", number, text)
 		}
 		evaluated, err := Decide(s, p, &r, nil, space.Budget{Campaign: "c", Number: number + 1, Evaluation: space.EvaluationPlan{Target: 10}}, 1)
-		if again := findRemembered(&evaluated.Memory, glare); err != nil || m != nil && again.Idle != m.Idle {
+		if again := findMemoryEntry(&evaluated.Memory, glare); err != nil || m != nil && again.Idle != m.Idle {
 			t.Errorf("a round without training samples counts: %+v (%v)", again, err)
 		}
 		previous = &r

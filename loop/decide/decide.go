@@ -24,11 +24,11 @@ func Decide(s *space.Space, p *Policy, previous *space.Round, e *evidence.Eviden
 }
 
 // decideSingleArm decides a round without a canary. digest is the evidence's digest, or zero if not yet computed.
-func decideSingleArm(each evidence.Executor, s *space.Space, p *Policy, previous *space.Round, e *evidence.Evidence, digest sample.Digest, b space.Budget, seed uint64) (space.Round, error) {
+func decideSingleArm(executor evidence.Executor, s *space.Space, p *Policy, previous *space.Round, e *evidence.Evidence, digest sample.Digest, b space.Budget, seed uint64) (space.Round, error) {
 	if len(b.Make) > 0 {
 		return decideMake(s, b, seed)
 	}
-	d, err := decideTraining(each, s, p, previous.Arm(false), e, b, seed)
+	d, err := decideTraining(executor, s, p, previous.Arm(false), e, b, seed)
 	if err != nil {
 		return space.Round{}, err
 	}
@@ -38,18 +38,18 @@ func decideSingleArm(each evidence.Executor, s *space.Space, p *Policy, previous
 
 // roundDigest returns the digest that a round records for its evidence. known is that digest if the caller
 // already has it, or zero.
-func roundDigest(e *evidence.Evidence, known sample.Digest) sample.Digest {
+func roundDigest(e *evidence.Evidence, precomputed sample.Digest) sample.Digest {
 	if e == nil || e.Empty() {
 		return sample.Digest{}
 	}
-	if known == (sample.Digest{}) {
+	if precomputed == (sample.Digest{}) {
 		return e.Digest()
 	}
-	return known
+	return precomputed
 }
 
 // decideTraining decides a round's training components. The caller adds the evaluation components with complete.
-func decideTraining(each evidence.Executor, s *space.Space, p *Policy, previous *space.Round, e *evidence.Evidence, b space.Budget, seed uint64) (*decision, error) {
+func decideTraining(executor evidence.Executor, s *space.Space, p *Policy, previous *space.Round, e *evidence.Evidence, b space.Budget, seed uint64) (*decision, error) {
 	s, p = space.SpelledAs(s, b.Revision), p.Amended(b)
 	if err := p.Validate(); err != nil {
 		return nil, err
@@ -63,8 +63,8 @@ func decideTraining(each evidence.Executor, s *space.Space, p *Policy, previous 
 	if err := space.ValidateBudget(&b, s); err != nil {
 		return nil, err
 	}
-	free := s
-	s = space.Holding(free, b.Hold)
+	unheld := s
+	s = space.Holding(unheld, b.Hold)
 	r := space.Round{
 		Campaign: b.Campaign, Number: b.Number, Seed: seed,
 		SpaceVersion: s.Version, PolicyVersion: p.Version, Strategy: p.Strategy,
@@ -74,11 +74,11 @@ func decideTraining(each evidence.Executor, s *space.Space, p *Policy, previous 
 	}
 	if previous != nil {
 		r.Memory = cloneMemory(&previous.Memory)
-		forgetSlices(&r.Memory, s)
+		dropInvalidSlices(&r.Memory, s)
 	}
-	d := &decision{each: each, space: s, free: free, policy: p, previous: previous, evidence: evidence.Reachable(e, s), budget: b, round: &r,
+	d := &decision{executor: executor, space: s, unheld: unheld, policy: p, previous: previous, evidence: evidence.Reachable(e, s), budget: b, round: &r,
 		feasibility: space.NewFeasibility(s)}
-	return d, d.train()
+	return d, d.decideMixture()
 }
 
 // decideMake decides a round that makes exactly the samples listed in its budget.
@@ -94,7 +94,7 @@ func decideMake(s *space.Space, b space.Budget, seed uint64) (space.Round, error
 	r := space.Round{Campaign: b.Campaign, Number: b.Number, Seed: seed, SpaceVersion: s.Version, Strategy: StrategyMake,
 		Base: target, Target: target, Step: 1}
 	d := decision{space: s, budget: b, round: &r, feasibility: space.NewFeasibility(s)}
-	if err := d.make(); err != nil {
+	if err := d.addRequestedComponents(); err != nil {
 		return space.Round{}, err
 	}
 	return r, nil
@@ -102,7 +102,7 @@ func decideMake(s *space.Space, b space.Budget, seed uint64) (space.Round, error
 
 // decision holds the state of one call of Decide.
 type decision struct {
-	each     evidence.Executor
+	executor evidence.Executor
 	space    *space.Space
 	policy   *Policy
 	previous *space.Round
@@ -110,8 +110,8 @@ type decision struct {
 	budget   space.Budget
 	round    *space.Round
 
-	// free is the space without the budget's hold.
-	free *space.Space
+	// unheld is the space before Budget.Hold has fixed the levels of some factors.
+	unheld *space.Space
 
 	feasibility *space.Feasibility
 	// base is the round's base with its tilt, if it has one.
@@ -122,41 +122,42 @@ type decision struct {
 	cachedObjectives []*learningObjective
 }
 
-// train decides the training components.
-func (d *decision) train() error {
-	accepted, err := d.feasibility.Acceptance(d.round.Base)
+// decideMixture decides the training components. The strategy proposes a mixture, step limits the move towards it,
+// coverage and replay parts are added, and the shares become quotas.
+func (d *decision) decideMixture() error {
+	acceptance, err := d.feasibility.Acceptance(d.round.Base)
 	if err != nil {
 		return err
 	}
-	if accepted < space.MinAcceptance && d.budget.Train > 0 {
-		return invalid.Errorf("floor", "the constraints leave %.2g of the base; at least %g is needed", accepted, space.MinAcceptance).
+	if acceptance < space.MinAcceptance && d.budget.Train > 0 {
+		return invalid.Errorf("floor", "the constraints leave %.2g of the base; at least %g is needed", acceptance, space.MinAcceptance).
 			WithRemedy("a lower floor, so that the base gives forbidden scenarios a smaller share; strategy uniform uses the highest floor")
 	}
 	if d.base, err = d.feasibility.Distribution(d.round.Base, nil); err != nil {
 		return err
 	}
-	if d.protected, err = d.protection(); err != nil {
+	if d.protected, err = d.newProtection(); err != nil {
 		return err
 	}
-	var want wanted
+	var desired proposal
 	if d.budget.Train > 0 {
-		if want, err = strategies[d.policy.Strategy].want(d); err != nil {
+		if desired, err = strategies[d.policy.Strategy].propose(d); err != nil {
 			return err
 		}
 	}
-	mixture, err := d.step(want)
+	mixture, err := d.step(desired)
 	if err != nil {
 		return err
 	}
-	if mixture, err = d.cover(mixture); err != nil {
+	if mixture, err = d.addCoverage(mixture); err != nil {
 		return err
 	}
 	if mixture, err = d.replayFailures(mixture); err != nil {
 		return err
 	}
-	d.round.Notes = append(d.round.Notes, d.protected.note(mixture, shares(mixture))...)
-	d.write(mixture)
-	if err := d.split(); err != nil {
+	d.round.Notes = append(d.round.Notes, d.protected.notes(mixture, shares(mixture))...)
+	d.addTrainingComponents(mixture)
+	if err := d.splitByQuotaFactor(); err != nil {
 		return err
 	}
 	d.finishMemory()
@@ -167,10 +168,10 @@ func (d *decision) train() error {
 func (d *decision) complete() (space.Round, error) {
 	if hold := d.budget.Hold; len(hold) > 0 {
 		// Evaluation samples and importance weights refer to the whole target.
-		d.space, d.round.Target = d.free, space.TargetMarginals(d.free)
+		d.space, d.round.Target = d.unheld, space.TargetMarginals(d.unheld)
 		d.note("The campaign holds %s in all training samples.", d.space.Describe(hold))
 	}
-	d.evaluation()
+	d.addEvaluationComponents()
 	sampler, err := space.NewSampler(d.space, d.round) // rejects components that cannot be drawn
 	if err != nil {
 		return space.Round{}, err

@@ -246,7 +246,7 @@ func checkRound(t rapid.TB, s *space.Space, p *Policy, previous, r *space.Round,
 				base += c.Share
 			} else {
 				into := boosts
-				if c.Reason != nil && explainHeld(c.Reason) {
+				if c.Reason != nil && isProtectedOrPinned(c.Reason) {
 					into = sheltered
 				}
 				into[s.Describe(c.Slice)] += c.Share

@@ -9,33 +9,36 @@ import (
 	"hone/loop/space"
 )
 
-// trustPoints is the number of scenarios drawn per mixture part to estimate the KL divergence of two
+// This file estimates the KL divergence between mixtures, for the trust region (trust_region.go). newDivergence chooses
+// weighted points once, and mixtureDivergence.divergence then evaluates any mixture of the same parts at those points.
+
+// pointsPerPart is the number of scenarios drawn per mixture part to estimate the KL divergence of two
 // mixtures. The estimate is then within .01 nats and 2 % of the exact value, the tolerance of the trust
 // region in I9.
 //
 // If constraints reject draws, the redrawn points are no longer evenly spread and the estimate degrades. In
 // that case all scenarios are enumerated with their exact probabilities, provided that they do not outnumber
 // the points.
-const trustPoints = 4096
+const pointsPerPart = 4096
 
 // mixtureDivergence computes KL(m || from) for any mixture m of a fixed list of parts. It uses the same
 // points for every m: either all scenarios, or evenly spread draws from every part.
 type mixtureDivergence struct {
 	decision *decision
 	parts    []mixturePart
-	points   []trustPoint
+	points   []samplePoint
 	codes    [][]space.Code // one per point
-	// known maps a key to the index of its point. key is a scratch buffer for building keys.
-	known map[string]int
-	key   []byte
+	// indexOf maps a key to the index of its point. key is a scratch buffer for building keys.
+	indexOf map[string]int
+	key     []byte
 }
 
-// trustPoint represents all scenarios at which each part has the same density relative to the base.
-type trustPoint struct {
-	// drawn is the combined density of all draws, relative to the base. mass is the base probability that the
+// samplePoint represents all scenarios at which each part has the same density relative to the base.
+type samplePoint struct {
+	// proposalDensity is the combined density of all draws, relative to the base. mass is the base probability that the
 	// point represents.
-	drawn, mass float64
-	base        space.Density
+	proposalDensity, mass float64
+	base                  space.Density
 	// within lists the parts that contain the point, and relative their densities relative to the base. The
 	// curriculum part is excluded, because its marginals are blended.
 	within   []int
@@ -44,18 +47,18 @@ type trustPoint struct {
 	from float64
 }
 
-// compare chooses the points at which mixtures of the parts are compared. It draws points from every part,
+// newDivergence chooses the points at which mixtures of the parts are compared. It draws points from every part,
 // including the curricula of both mixtures, and weights each by the inverse of the combined density of all
 // parts, so that no single part's draws dominate (multiple importance sampling with the balance heuristic:
 // Veach 1997).
-func (d *decision) compare(parts []mixturePart, from, to mixture) (*mixtureDivergence, error) {
+func (d *decision) newDivergence(parts []mixturePart, from, to mixture) (*mixtureDivergence, error) {
 	k := &mixtureDivergence{decision: d, parts: parts}
 	// The two curricula replace the curriculum part. Without a curriculum, scenarios in the same slices are
 	// equivalent.
-	var drawn []space.ComponentSampler
+	var samplers []space.ComponentSampler
 	add := func(over space.Over, slice space.Slice, curriculum []space.Marginal) error {
-		p, err := d.trialDraw(len(drawn), over, slice, curriculum)
-		drawn = append(drawn, p)
+		p, err := d.newPointSampler(len(samplers), over, slice, curriculum)
+		samplers = append(samplers, p)
 		return err
 	}
 	for i := range parts {
@@ -66,7 +69,7 @@ func (d *decision) compare(parts []mixturePart, from, to mixture) (*mixtureDiver
 			return nil, err
 		}
 	}
-	plain := len(drawn)
+	numSlices := len(samplers)
 	for _, m := range []mixture{from, to} {
 		if m.curriculum != nil {
 			if err := add(space.OverCurriculum, nil, m.curriculum); err != nil {
@@ -74,149 +77,149 @@ func (d *decision) compare(parts []mixturePart, from, to mixture) (*mixtureDiver
 			}
 		}
 	}
-	k.known = make(map[string]int)
-	if k.count(drawn, plain) {
-		k.fill(drawn[:plain], drawn[plain:], from)
+	k.indexOf = make(map[string]int)
+	if k.enumerate(samplers, numSlices) {
+		k.computeDensities(samplers[:numSlices], samplers[numSlices:], from)
 		return k, nil
 	}
-	if err := k.draw(drawn, plain); err != nil {
+	if err := k.draw(samplers, numSlices); err != nil {
 		return nil, err
 	}
-	k.fill(drawn[:plain], drawn[plain:], from)
+	k.computeDensities(samplers[:numSlices], samplers[numSlices:], from)
 	for i := range k.points {
-		k.points[i].mass /= k.points[i].drawn * trustPoints
+		k.points[i].mass /= k.points[i].proposalDensity * pointsPerPart
 	}
 	return k, nil
 }
 
-// count enumerates every scenario of the base, whose support includes that of all parts. It does so only if
+// enumerate enumerates every scenario of the base, whose support includes that of all parts. It does so only if
 // constraints reject draws and the scenarios do not outnumber the draws, and reports whether it did.
-func (k *mixtureDivergence) count(drawn []space.ComponentSampler, plain int) bool {
-	if !slices.ContainsFunc(drawn, func(p space.ComponentSampler) bool { return p.Acceptance < 1-acceptanceTolerance }) {
+func (k *mixtureDivergence) enumerate(samplers []space.ComponentSampler, numSlices int) bool {
+	if !slices.ContainsFunc(samplers, func(p space.ComponentSampler) bool { return p.Acceptance < 1-acceptanceTolerance }) {
 		return false
 	}
-	all := drawn[0].Enumerate(len(drawn) * trustPoints)
-	for x, base := range drawn[0].Densities(all) {
+	scenarios := samplers[0].Enumerate(len(samplers) * pointsPerPart)
+	for x, base := range samplers[0].Densities(scenarios) {
 		if base.Scaled > 0 {
-			k.point(drawn, plain, all[x]).mass += base.Float64()
+			k.point(samplers, numSlices, scenarios[x]).mass += base.Float64()
 		}
 	}
-	return all != nil
+	return scenarios != nil
 }
 
 // acceptanceTolerance is the rounding error allowed in an acceptance rate of 1.
 const acceptanceTolerance = 1e-9
 
 // draw samples points from each part. The caller must still divide their masses by the combined density.
-func (k *mixtureDivergence) draw(drawn []space.ComponentSampler, plain int) error {
-	for i := range drawn {
-		for x := range uint32(trustPoints) {
-			scenario, err := space.DrawScenario(k.decision.space, &drawn[i], x)
+func (k *mixtureDivergence) draw(samplers []space.ComponentSampler, numSlices int) error {
+	for i := range samplers {
+		for x := range uint32(pointsPerPart) {
+			scenario, err := space.DrawScenario(k.decision.space, &samplers[i], x)
 			if err != nil {
 				return err
 			}
-			k.point(drawn, plain, scenario.Codes).mass++
+			k.point(samplers, numSlices, scenario.Codes).mass++
 		}
 	}
 	return nil
 }
 
-// point returns the point that a scenario belongs to. The first plain parts are slices, whose density
-// relative to the base is constant where it is positive. The remaining parts are curricula, whose relative
+// point returns the point that a scenario belongs to. The first numSlices samplers are those of slices, whose density
+// relative to the base is constant where it is positive. The remaining ones are those of curricula, whose relative
 // density differs for every scenario.
-func (k *mixtureDivergence) point(drawn []space.ComponentSampler, plain int, codes []space.Code) *trustPoint {
+func (k *mixtureDivergence) point(samplers []space.ComponentSampler, numSlices int, codes []space.Code) *samplePoint {
 	k.key = k.key[:0]
-	for j := range drawn[:plain] {
+	for j := range samplers[:numSlices] {
 		match := byte(0)
-		if drawn[j].Fixed.Matches(codes) {
+		if samplers[j].Fixed.Matches(codes) {
 			match = 1
 		}
 		k.key = append(k.key, match)
 	}
-	if len(drawn) > plain {
+	if len(samplers) > numSlices {
 		for _, code := range codes {
 			k.key = append(k.key, byte(code), byte(code>>8))
 		}
 	}
-	at, ok := k.known[string(k.key)]
+	at, ok := k.indexOf[string(k.key)]
 	if !ok {
 		at = len(k.points)
-		k.known[string(k.key)] = at
-		k.points, k.codes = append(k.points, trustPoint{}), append(k.codes, codes)
+		k.indexOf[string(k.key)] = at
+		k.points, k.codes = append(k.points, samplePoint{}), append(k.codes, codes)
 	}
 	return &k.points[at]
 }
 
-// trialDraw prepares a part for drawing points. Sticky factors are disabled, because points that share a
+// newPointSampler prepares a part for drawing points. Sticky factors are disabled, because points that share a
 // value would reduce the effective sample size.
-func (d *decision) trialDraw(number int, over space.Over, slice space.Slice, curriculum []space.Marginal) (space.ComponentSampler, error) {
+func (d *decision) newPointSampler(number int, over space.Over, slice space.Slice, curriculum []space.Marginal) (space.ComponentSampler, error) {
 	r := space.Round{Number: d.budget.Number, Seed: d.round.Seed, Base: d.round.Base, Target: d.round.Target, Curriculum: curriculum}
-	var tilted *space.Distribution
+	var curriculumDensities *space.Distribution
 	if over == space.OverBase && d.round.Tilt != nil {
-		tilted = d.base
+		curriculumDensities = d.base
 	}
-	p, err := space.NewComponentSampler(d.feasibility, &r, &space.Component{Domain: sample.Train, Number: number, Over: over, Slice: slice}, tilted)
+	p, err := space.NewComponentSampler(d.feasibility, &r, &space.Component{Domain: sample.Train, Number: number, Over: over, Slice: slice}, curriculumDensities)
 	p.Sticky = nil
 	return p, err
 }
 
-// fill computes the densities of the parts at the points. The first of the curricula
+// computeDensities computes the densities of the parts at the points. The first of the curricula
 // belongs to the mixture from, if that has one.
-func (k *mixtureDivergence) fill(plain, curricula []space.ComponentSampler, from mixture) {
-	for x, base := range plain[0].Densities(k.codes) {
+func (k *mixtureDivergence) computeDensities(sliceSamplers, curricula []space.ComponentSampler, from mixture) {
+	for x, base := range sliceSamplers[0].Densities(k.codes) {
 		k.points[x].base = base
 	}
-	tilted := lists.Map(curricula, func(c space.ComponentSampler) []space.Density { return c.Densities(k.codes) })
+	curriculumDensities := lists.Map(curricula, func(c space.ComponentSampler) []space.Density { return c.Densities(k.codes) })
 	for i := range k.parts {
 		if k.parts[i].over == space.OverCurriculum {
 			for x := range k.points {
 				if p := &k.points[x]; from.curriculum != nil {
-					p.from += tilted[0][x].Scale(from.shares[i]).Div(p.base)
+					p.from += curriculumDensities[0][x].Scale(from.shares[i]).Div(p.base)
 				}
 			}
 			continue
 		}
-		for x, d := range plain[0].Densities(k.codes) {
+		for x, d := range sliceSamplers[0].Densities(k.codes) {
 			if d.Scaled == 0 {
 				continue
 			}
 			p, relative := &k.points[x], d.Div(k.points[x].base)
 			p.within, p.relative = append(p.within, i), append(p.relative, relative)
-			p.drawn += relative
+			p.proposalDensity += relative
 			p.from += from.shares[i] * relative
 		}
-		plain = plain[1:]
+		sliceSamplers = sliceSamplers[1:]
 	}
-	for j := range tilted {
+	for j := range curriculumDensities {
 		for x := range k.points {
-			k.points[x].drawn += tilted[j][x].Div(k.points[x].base)
+			k.points[x].proposalDensity += curriculumDensities[j][x].Div(k.points[x].base)
 		}
 	}
 }
 
-// of returns KL(m || from) in nats, or +Inf if m has a curriculum that cannot be drawn.
-func (k *mixtureDivergence) of(m mixture) (float64, error) {
+// divergence returns KL(m || from) in nats, or +Inf if m has a curriculum that cannot be drawn.
+func (k *mixtureDivergence) divergence(m mixture) (float64, error) {
 	var curriculum space.ComponentSampler
 	share := 0.0
 	for i := range k.parts {
 		if k.parts[i].over != space.OverCurriculum || m.shares[i] == 0 {
 			continue
 		}
-		accepted, err := k.decision.feasibility.Acceptance(m.curriculum)
+		acceptance, err := k.decision.feasibility.Acceptance(m.curriculum)
 		if err != nil {
 			return 0, err
 		}
-		if accepted < space.MinAcceptance {
+		if acceptance < space.MinAcceptance {
 			return math.Inf(1), nil
 		}
-		if curriculum, err = k.decision.trialDraw(0, space.OverCurriculum, nil, m.curriculum); err != nil {
+		if curriculum, err = k.decision.newPointSampler(0, space.OverCurriculum, nil, m.curriculum); err != nil {
 			return 0, err
 		}
 		share = m.shares[i]
 	}
-	var tilted []space.Density
+	var curriculumDensities []space.Density
 	if share > 0 {
-		tilted = curriculum.Densities(k.codes)
+		curriculumDensities = curriculum.Densities(k.codes)
 	}
 	kl := 0.0
 	for x := range k.points {
@@ -226,7 +229,7 @@ func (k *mixtureDivergence) of(m mixture) (float64, error) {
 			q += m.shares[i] * p.relative[at]
 		}
 		if share > 0 {
-			q += tilted[x].Scale(share).Div(p.base)
+			q += curriculumDensities[x].Scale(share).Div(p.base)
 		}
 		// Both mixtures have mass 1, so adding p.from - q leaves the total unchanged. It makes every term
 		// non-negative, and small where the mixtures are similar.

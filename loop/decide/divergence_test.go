@@ -39,7 +39,7 @@ func TestDivergenceUnderConstraintsIsExact(t *testing.T) {
 			if to.curriculum == nil {
 				parts, to.shares, from.shares = parts[:2], to.shares[:2], from.shares[:2]
 			}
-			k, err := d.compare(parts, from, to)
+			k, err := d.newDivergence(parts, from, to)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -52,7 +52,7 @@ func TestDivergenceUnderConstraintsIsExact(t *testing.T) {
 				}
 			}
 			want := divergence(t, s, &next, &previous)
-			if got, err := k.of(to); err != nil || math.Abs(got-want) > 1e-8 {
+			if got, err := k.divergence(to); err != nil || math.Abs(got-want) > 1e-8 {
 				t.Errorf("%s, seed %d: divergence %v (%v), by enumeration %v", name, seed, got, err, want)
 			}
 		}

@@ -23,28 +23,28 @@ func explain(s *space.Space, c *space.Component) string {
 		return fmt.Sprintf("%s is in quarantine until round %d; a trickle of %d samples shows by then whether it has become learnable.",
 			s.Describe(c.Slice), r.Until, c.Quota)
 	case r.Value == 0:
-		once := "among the failing slices"
+		formerly := "among the failing slices"
 		if r.Asked {
-			once = "protected or pinned"
+			formerly = "protected or pinned"
 		}
 		return fmt.Sprintf("%s is no longer %s; its share is being handed back and is %s now (%d samples).",
-			s.Describe(c.Slice), once, display.Percent(share), c.Quota)
+			s.Describe(c.Slice), formerly, display.Percent(share), c.Quota)
 	}
-	worth := ""
+	effectiveText := ""
 	if r.Effective < .95*float64(r.Rows) {
-		worth = fmt.Sprintf(", worth %.0f of deployment", r.Effective)
+		effectiveText = fmt.Sprintf(", worth %.0f of deployment", r.Effective)
 	}
 	// Lift refers to the smoothed Rate. The sentence quotes the measured rate, so rescale the lift to match.
 	lift := r.Lift * r.Measured / r.Rate
 	sentence := fmt.Sprintf("%s fails %s of the time (%d of %d rows%s, 95%% interval %s to %s), %.1f times the rate in deployment.",
-		s.Describe(c.Slice), display.Percent(r.Measured), r.Failures, r.Rows, worth, display.Percent(r.Lower), display.Percent(r.Upper), lift)
+		s.Describe(c.Slice), display.Percent(r.Measured), r.Failures, r.Rows, effectiveText, display.Percent(r.Lower), display.Percent(r.Upper), lift)
 	switch {
 	case r.Graded != nil && r.Rows == 0:
 		sentence = fmt.Sprintf("%s had a mean severity of %s in versions before the newest, which has no rows of it: %.1f times that in deployment; %s.",
 			s.Describe(c.Slice), display.Percent(r.Rate), r.Lift, r.Graded)
 	case r.Graded != nil:
 		sentence = fmt.Sprintf("%s has a mean severity of %s (%d rows%s, 95%% interval %s to %s), %.1f times that in deployment; %s.",
-			s.Describe(c.Slice), display.Percent(r.Measured), r.Rows, worth, display.Percent(r.Lower), display.Percent(r.Upper), lift, r.Graded)
+			s.Describe(c.Slice), display.Percent(r.Measured), r.Rows, effectiveText, display.Percent(r.Lower), display.Percent(r.Upper), lift, r.Graded)
 		if r.Failures > 0 {
 			sentence += fmt.Sprintf(" %d of the rows were posted as failures.", r.Failures)
 		}
@@ -104,11 +104,11 @@ func explainPin(s *space.Space, slice space.Slice, pin *space.Override) string {
 
 // explainProtection tells the user that a slice is protected, and why.
 func explainProtection(s *space.Space, slice space.Slice, share float64) string {
-	why := ""
+	reason := ""
 	for _, p := range s.Protected {
 		if p.Slice.Equal(slice) && p.Reason != "" {
-			why = " (" + p.Reason + ")"
+			reason = " (" + p.Reason + ")"
 		}
 	}
-	return fmt.Sprintf("%s is protected%s: whatever the evidence says, no mixture has less than %s of it.", s.Describe(slice), why, display.Percent(share))
+	return fmt.Sprintf("%s is protected%s: whatever the evidence says, no mixture has less than %s of it.", s.Describe(slice), reason, display.Percent(share))
 }

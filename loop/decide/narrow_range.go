@@ -29,8 +29,8 @@ type SpaceEdit struct {
 // The standard errors by which an end level must exceed its neighbour: over all strata, or within a single one. The
 // second is higher, because each stratum is another test.
 const (
-	pooledErrors  = 3
-	stratumErrors = 4
+	pooledMinZ  = 3
+	stratumMinZ = 4
 )
 
 // NarrowRanges lists the numeric factors whose range looks too narrow in a round of the space: an end level has a
@@ -40,14 +40,14 @@ func NarrowRanges(s *space.Space, r *space.Round) (out []NarrowRange) {
 	if r.Tilt == nil {
 		return nil
 	}
-	x := space.NewFeasibility(s)
-	tilted, err := x.Distribution(r.Base, r.Tilt)
+	feasibility := space.NewFeasibility(s)
+	tilted, err := feasibility.Distribution(r.Base, r.Tilt)
 	if err != nil {
 		return nil
 	}
-	plain := *r.Tilt
-	plain.Factors = nil
-	untilted, err := x.Distribution(r.Base, &plain)
+	withoutOdds := *r.Tilt
+	withoutOdds.Factors = nil
+	untilted, err := feasibility.Distribution(r.Base, &withoutOdds)
 	if err != nil {
 		return nil
 	}
@@ -57,9 +57,9 @@ func NarrowRanges(s *space.Space, r *space.Round) (out []NarrowRange) {
 		if f.Kind != space.Numeric || f.Scale == space.Circular || len(f.Levels) < 2 {
 			continue
 		}
-		e := &levelEffects{TiltedFactor: t, space: s, round: r, feasibility: x, untilted: untilted, tilted: tilted, counts: map[int][]float64{}}
+		e := &levelEffects{TiltedFactor: t, space: s, round: r, feasibility: feasibility, untilted: untilted, tilted: tilted, counts: map[int][]float64{}}
 		for stratum := range max(1, len(tilted.Shares)) {
-			if !capped(e.row(stratum), target[t.Factor]) {
+			if !maybeCapped(e.odds(stratum), target[t.Factor]) {
 				e.strata = append(e.strata, stratum)
 			}
 		}
@@ -70,9 +70,9 @@ func NarrowRanges(s *space.Space, r *space.Round) (out []NarrowRange) {
 	return out
 }
 
-// capped reports whether capBannedOdds may have lowered one of the odds, which then equals their mean. Such odds do not
-// show the effects of the levels.
-func capped(odds, shares []float64) bool {
+// maybeCapped reports whether capBannedOdds may have lowered one of the odds, which then equals their mean. Such odds
+// do not show the effects of the levels.
+func maybeCapped(odds, shares []float64) bool {
 	mean := dot(shares, odds)
 	return slices.ContainsFunc(odds, func(x float64) bool { return math.Abs(x-mean) < 2e-4 })
 }
@@ -87,11 +87,11 @@ type levelEffects struct {
 	untilted, tilted *space.Distribution
 	// strata are those whose odds show the effects.
 	strata []int
-	// counts caches the results of scored.
+	// counts caches the results of scoredSamples.
 	counts map[int][]float64
 }
 
-func (e *levelEffects) row(stratum int) []float64 { return e.Odds[min(stratum, len(e.Odds)-1)] }
+func (e *levelEffects) odds(stratum int) []float64 { return e.Odds[min(stratum, len(e.Odds)-1)] }
 
 // advise tests both ends of the range.
 func (e *levelEffects) advise() (NarrowRange, bool) {
@@ -122,12 +122,12 @@ func (e *levelEffects) advise() (NarrowRange, bool) {
 
 // favoured reports whether the scores favour an end level. If they do so only in some strata, where names them.
 func (e *levelEffects) favoured(end, neighbour int) (where string, ok bool) {
-	if e.peaks(end, neighbour, e.strata, pooledErrors) {
+	if e.peaksAtEnd(end, neighbour, e.strata, pooledMinZ) {
 		return "", true
 	}
 	var names []string
 	for _, stratum := range e.strata {
-		if len(e.Odds) > 1 && e.peaks(end, neighbour, []int{stratum}, stratumErrors) {
+		if len(e.Odds) > 1 && e.peaksAtEnd(end, neighbour, []int{stratum}, stratumMinZ) {
 			names = append(names, e.space.Factors[e.tilted.By].Levels[stratum].Name)
 		}
 	}
@@ -137,15 +137,15 @@ func (e *levelEffects) favoured(end, neighbour int) (where string, ok bool) {
 	return fmt.Sprintf(", for %s=%s", e.space.Factors[e.tilted.By].Name, display.List(len(names), func(i int) string { return names[i] })), true
 }
 
-// peaks reports whether, over the given strata, an end level exceeds its neighbour by that many standard errors, no
+// peaksAtEnd reports whether, over the given strata, an end level exceeds its neighbour by minZ standard errors, no
 // interior level exceeds the end level, and the other end does not do so significantly.
-func (e *levelEffects) peaks(end, neighbour int, strata []int, errors float64) bool {
-	exceeds := func(a, b int, errors float64) bool {
+func (e *levelEffects) peaksAtEnd(end, neighbour int, strata []int, minZ float64) bool {
+	exceeds := func(a, b int, minZ float64) bool {
 		// Counting scores under the constraints is costly, so look at the odds first.
-		return slices.ContainsFunc(strata, func(s int) bool { return e.row(s)[a] > e.row(s)[b] }) && e.difference(a, b, strata) > errors
+		return slices.ContainsFunc(strata, func(s int) bool { return e.odds(s)[a] > e.odds(s)[b] }) && e.difference(a, b, strata) > minZ
 	}
 	last := len(e.Odds[0]) - 1
-	if !exceeds(end, neighbour, errors) || exceeds(last-end, end, pooledErrors) {
+	if !exceeds(end, neighbour, minZ) || exceeds(last-end, end, pooledMinZ) {
 		return false
 	}
 	for l := 1; l < last; l++ {
@@ -161,9 +161,9 @@ func (e *levelEffects) peaks(end, neighbour int, strata []int, errors float64) b
 func (e *levelEffects) difference(a, b int, strata []int) float64 {
 	var sum, weights float64
 	for _, s := range strata {
-		if m, n := e.scored(a)[s], e.scored(b)[s]; m > 0 && n > 0 {
+		if m, n := e.scoredSamples(a)[s], e.scoredSamples(b)[s]; m > 0 && n > 0 {
 			weight := m * n / (m + n)
-			sum, weights = sum+weight*math.Log(e.row(s)[a]/e.row(s)[b]), weights+weight
+			sum, weights = sum+weight*math.Log(e.odds(s)[a]/e.odds(s)[b]), weights+weight
 		}
 	}
 	if weights == 0 {
@@ -174,10 +174,10 @@ func (e *levelEffects) difference(a, b int, strata []int) float64 {
 	return sum / tiltScale(explained) / math.Sqrt(weights*max(.01, 1-explained))
 }
 
-// scored estimates the number of independently scored samples of a level in each stratum, and errs on the low side. Of
-// the earlier rounds, the first was not tilted; the others are assumed to have had the lower of the level's untilted
-// and tilted share. Several models score the same samples, and a sticky factor is drawn once for many samples.
-func (e *levelEffects) scored(level int) []float64 {
+// scoredSamples estimates the number of independently scored samples of a level in each stratum, and errs on the low
+// side. Of the earlier rounds, the first was not tilted; the others are assumed to have had the lower of the level's
+// untilted and tilted share. Several models score the same samples, and a sticky factor is drawn once for many samples.
+func (e *levelEffects) scoredSamples(level int) []float64 {
 	if counts, ok := e.counts[level]; ok {
 		return counts
 	}
@@ -210,9 +210,9 @@ func widerRange(f *space.Factor) (low, high float64) {
 	low, high = math.Round((2*from-to)*unit)/unit, math.Round((2*to-from)*unit)/unit
 	switch {
 	case f.Scale == space.Log:
-		low, high = significant(from*from/to), significant(to*to/from)
+		low, high = roundSignificant(from*from/to), roundSignificant(to*to/from)
 	case from >= 0:
-		low = max(low, significant(from/4))
+		low = max(low, roundSignificant(from/4))
 	case to == 0:
 		high = 0
 	}
@@ -231,8 +231,8 @@ func widerRange(f *space.Factor) (low, high float64) {
 	return low, high
 }
 
-// significant rounds to three significant digits.
-func significant(x float64) float64 {
+// roundSignificant rounds to three significant digits.
+func roundSignificant(x float64) float64 {
 	x, _ = strconv.ParseFloat(display.Number(x), 64) // a formatted number always parses
 	return x
 }

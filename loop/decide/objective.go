@@ -16,20 +16,20 @@ import (
 // together with its lines of evidence and the rates computed from them.
 type learningObjective struct {
 	learned space.Learned
-	// shared is set if another objective has the same task, metric and model line.
-	shared bool
+	// ambiguousName is set if another objective has the same task, metric and model line.
+	ambiguousName bool
 	// evidence holds the rows drawn from the target and from mixtures. probes holds the rows drawn from
 	// suspected slices, which are informative about those slices only.
 	evidence, probes *evidence.Evidence
 	strata           []uint16
 	discount         []float64
-	// newest is the row count of the newest model version.
-	newest int64
+	// newestRows is the row count of the newest model version.
+	newestRows int64
 	// correlation is the intraclass correlation of errors within groups.
 	correlation float64
-	// overall is the failure rate over all versions, with older ones discounted. goal is the same rate over
+	// overallRate is the failure rate over all versions, with older ones discounted. targetRate is the same rate over
 	// the rows drawn from the target only. loss is the newest version's mean metric value.
-	overall, goal, loss float64
+	overallRate, targetRate, loss float64
 }
 
 // objectives splits the evidence by learning objective. The result is cached.
@@ -49,22 +49,22 @@ func (d *decision) objectives() []*learningObjective {
 		l.strata, l.discount = evidence.Strata(l.evidence, d.policy.Memory, d.policy.Window)
 		for i := range l.evidence.Len() {
 			if l.evidence.Age[i] == 0 {
-				l.newest += l.evidence.Rows[i]
+				l.newestRows += l.evidence.Rows[i]
 			}
 		}
 		l.correlation = evidence.IntraclassCorrelation(l.evidence)
 		all := l.count(nil, nil)
 		if all.n > 0 {
-			l.overall = all.k / all.n
+			l.overallRate = all.k / all.n
 		}
-		l.goal = l.overall
+		l.targetRate = l.overallRate
 		if target := l.count(nil, func(i int) bool { return l.evidence.Source[i] == space.SourceTarget }); target.n > 0 {
-			l.goal = target.k / target.n
+			l.targetRate = target.k / target.n
 		}
 		l.loss = all.loss
 		for _, other := range objectives[:from] {
 			if other.plainName() == l.plainName() {
-				other.shared, l.shared = true, true
+				other.ambiguousName, l.ambiguousName = true, true
 			}
 		}
 		objectives[from] = l
@@ -86,16 +86,17 @@ type sliceEvidence struct {
 // rate is the newest version's failure rate in deployment.
 func (c *sliceEvidence) rate() float64 { return statistics.Ratio(c.failed, c.effective) }
 
-// count counts the lines in a slice for which wanted returns true; nil means all.
-func (l *learningObjective) count(slice space.Slice, wanted func(line int) bool) sliceEvidence {
+// count sums the evidence of the lines in a slice for which include returns true; a nil include means all.
+func (l *learningObjective) count(slice space.Slice, include func(line int) bool) sliceEvidence {
 	e := l.evidence
 	var c sliceEvidence
 	sums, newest, losses := make([]evidence.Stratum, len(l.discount)), make([]evidence.Stratum, len(l.discount)), make([]evidence.Stratum, len(l.discount))
-	var members *evidence.GroupValues[float64]
-	mates := 0.0
+	var groupSizes *evidence.GroupValues[float64]
+	// The sum of the squared group sizes, divided by the rows, is the mean size of a row's group.
+	sumSquaredSizes := 0.0
 	for i := range e.Len() {
 		discount := l.discount[l.strata[i]]
-		if discount == 0 && e.Age[i] > 0 || !evidence.MatchesLine(e, slice, i) || wanted != nil && !wanted(i) {
+		if discount == 0 && e.Age[i] > 0 || !evidence.MatchesLine(e, slice, i) || include != nil && !include(i) {
 			continue
 		}
 		weight, fails, squares := evidence.LineSums(e, i)
@@ -110,33 +111,33 @@ func (l *learningObjective) count(slice space.Slice, wanted func(line int) bool)
 		c.failures += e.Failures[i]
 		if group := e.Group[i]; group == 0 {
 			c.groups += e.Rows[i]
-			mates += rows
+			sumSquaredSizes += rows
 		} else {
-			if members == nil {
-				members = evidence.NewGroupValues[float64](e.Group)
+			if groupSizes == nil {
+				groupSizes = evidence.NewGroupValues[float64](e.Group)
 			}
-			of := members.At(group)
-			had := *of
-			if had == 0 {
+			size := groupSizes.At(group)
+			previous := *size
+			if previous == 0 {
 				c.groups++
 			}
-			*of = had + rows
-			mates += (had+rows)*(had+rows) - had*had
+			*size = previous + rows
+			sumSquaredSizes += (previous+rows)*(previous+rows) - previous*previous
 		}
 	}
 	c.n, c.k = evidence.PoolStrata(sums, l.discount)
-	even := slices.Repeat([]float64{1}, len(l.discount))
-	c.effective, c.failed = evidence.PoolStrata(newest, even)
+	undiscounted := slices.Repeat([]float64{1}, len(l.discount))
+	c.effective, c.failed = evidence.PoolStrata(newest, undiscounted)
 	if c.effective > 0 {
-		// A mean loss may be negative, so it cannot use pool, which assumes failure counts.
+		// A mean loss may be negative, so it cannot use PoolStrata, which assumes failure counts.
 		for i := range losses {
 			if s := &losses[i]; s.Squares > 0 {
 				c.loss += s.Weight / s.Squares * s.Fails / c.effective
 			}
 		}
-		design := evidence.DesignEffect(mates/float64(c.rows), l.correlation)
-		c.effective, c.failed = c.effective/design, c.failed/design
-		c.n, c.k = c.n/design, c.k/design
+		designEffect := evidence.DesignEffect(sumSquaredSizes/float64(c.rows), l.correlation)
+		c.effective, c.failed = c.effective/designEffect, c.failed/designEffect
+		c.n, c.k = c.n/designEffect, c.k/designEffect
 	}
 	return c
 }
@@ -144,12 +145,13 @@ func (l *learningObjective) count(slice space.Slice, wanted func(line int) bool)
 // name returns the objective's display name: its task, metric and model line, plus its evaluation set if that
 // is needed to distinguish it from another objective.
 func (l *learningObjective) name() string {
-	if l.shared && l.learned.EvalSet != "" {
+	if l.ambiguousName && l.learned.EvalSet != "" {
 		return l.plainName() + " on " + l.learned.EvalSet
 	}
 	return l.plainName()
 }
 
+// plainName is name without the evaluation set.
 func (l *learningObjective) plainName() string {
 	join := func(separator string, parts ...string) string {
 		return strings.Join(lists.Filter(parts, func(part string) bool { return part != "" }), separator)
@@ -157,24 +159,24 @@ func (l *learningObjective) plainName() string {
 	return join(" of ", join(" by ", l.learned.Task, l.learned.Metric), l.learned.ModelLine)
 }
 
-// fails formats a rate as a verb phrase: a failure frequency or, for graded metrics, a mean severity.
-func (l *learningObjective) fails(rate float64) string {
+// failsText formats a rate as a verb phrase: a failure frequency or, for graded metrics, a mean severity.
+func (l *learningObjective) failsText(rate float64) string {
 	if l.learned.Graded() {
 		return "has a mean severity of " + display.Percent(rate)
 	}
 	return "fails " + display.Percent(rate) + " of the time"
 }
 
-// failed is fails in the past tense.
-func (l *learningObjective) failed(rate float64) string {
+// failedText is failsText in the past tense.
+func (l *learningObjective) failedText(rate float64) string {
 	if l.learned.Graded() {
 		return "had a mean severity of " + display.Percent(rate)
 	}
 	return "failed " + display.Percent(rate)
 }
 
-// rows formats the number of rows that a rate was measured on.
-func (l *learningObjective) rows(c *sliceEvidence) string {
+// rowsText formats the number of rows that a rate was measured on.
+func (l *learningObjective) rowsText(c *sliceEvidence) string {
 	if l.learned.Graded() {
 		return fmt.Sprintf("%d rows", c.rows)
 	}

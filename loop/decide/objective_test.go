@@ -52,7 +52,7 @@ func TestSeveralLinesAreCombined(t *testing.T) {
 				t.Fatalf("%s is not boosted", s.Describe(slice))
 			}
 			values[importance] = append(values[importance], c.Reason.Value)
-			m := findRemembered(&r.Memory, slice)
+			m := findMemoryEntry(&r.Memory, slice)
 			if m == nil || m.Of == "" {
 				t.Errorf("memory %+v", m)
 			}
@@ -215,7 +215,7 @@ func TestObjectivesOfTwoEvalSets(t *testing.T) {
 		if c := boostOf(&r, slice); c == nil || strings.Join(c.Reason.LearnedFrom, ",") != name {
 			t.Errorf("%s: %+v", name, c)
 		}
-		if m := findRemembered(&r.Memory, slice); m == nil || m.Of != name {
+		if m := findMemoryEntry(&r.Memory, slice); m == nil || m.Of != name {
 			t.Errorf("%s: %+v", name, m)
 		}
 	}

@@ -18,8 +18,8 @@ type pinnedSlice struct {
 	prevalence float64
 }
 
-// overrides resolves the policy's pins and bans against the space, and adds notes for expired ones.
-func (d *decision) overrides() (pins []pinnedSlice, bans []space.Slice, err error) {
+// resolveOverrides resolves the policy's pins and bans against the space, and adds notes for expired ones.
+func (d *decision) resolveOverrides() (pins []pinnedSlice, bans []space.Slice, err error) {
 	for i := range d.policy.Pins {
 		pin, field := &d.policy.Pins[i], invalid.Index("pins", i)
 		slice, err := pin.Resolve(d.space, field)
@@ -66,7 +66,7 @@ func (d *decision) overrides() (pins []pinnedSlice, bans []space.Slice, err erro
 
 // checkOverrides rejects pins and bans that contradict each other or the space's protected slices.
 func (d *decision) checkOverrides(pins []pinnedSlice, bans []space.Slice) error {
-	total, lacking := 0.0, 0.0
+	total, protectedDeficit := 0.0, 0.0
 	for i, pin := range pins {
 		total += pin.Share
 		// validateOverrides compared names, which do not show whether one run of levels
@@ -83,21 +83,21 @@ func (d *decision) checkOverrides(pins []pinnedSlice, bans []space.Slice) error 
 			return invalid.Errorf("bans", "%s is banned, but the space protects it", d.space.Describe(p.Slice)).
 				WithRemedy("remove the ban, or protected[%d] from the space", i)
 		}
-		inside, own := 0.0, false
+		inside, pinnedItself := 0.0, false
 		for _, pin := range pins {
 			if c := (evidence.Cell{Slice: pin.slice}); c.Within(p.Slice) {
 				inside += pin.Share
-				own = own || pin.slice.Equal(p.Slice)
+				pinnedItself = pinnedItself || pin.slice.Equal(p.Slice)
 			}
 		}
-		if own && inside < p.Share-1e-9 {
+		if pinnedItself && inside < p.Share-1e-9 {
 			return invalid.Errorf("pins", "%s is pinned at %s, but the space protects %s of it", d.space.Describe(p.Slice), display.Percent(inside), display.Percent(p.Share)).
 				WithRemedy("pin at least as much as is protected")
 		}
-		lacking += max(0, p.Share-inside)
+		protectedDeficit += max(0, p.Share-inside)
 	}
-	if lacking > 0 && total+lacking > space.MaxProtectedShare+1e-9 {
-		return invalid.Errorf("pins", "the pins and the slices that the space protects claim %.4g of the mixture; at most %g is allowed", total+lacking, space.MaxProtectedShare).
+	if protectedDeficit > 0 && total+protectedDeficit > space.MaxProtectedShare+1e-9 {
+		return invalid.Errorf("pins", "the pins and the slices that the space protects claim %.4g of the mixture; at most %g is allowed", total+protectedDeficit, space.MaxProtectedShare).
 			WithRemedy("lower the pinned or protected shares, so that part of the mixture can follow the evidence")
 	}
 	return nil
@@ -116,32 +116,32 @@ func (g *protection) applyOverrides(parts []mixturePart, shares []float64) []flo
 	if len(g.pins) == 0 && len(g.bans) == 0 {
 		return shares
 	}
-	held := slices.Clone(shares)
-	lack, others := 0.0, 0.0
+	adjusted := slices.Clone(shares)
+	deficit, unpinned := 0.0, 0.0
 	for i := 1; i < len(parts); i++ {
 		switch pin := g.pin(parts[i].cell.Slice); {
 		case pin != nil:
-			lack += pin.Share - held[i]
-			held[i] = pin.Share
+			deficit += pin.Share - adjusted[i]
+			adjusted[i] = pin.Share
 		case banned(g.bans, parts[i].cell.Slice):
-			lack -= held[i]
-			held[i] = 0
+			deficit -= adjusted[i]
+			adjusted[i] = 0
 		default:
-			others += held[i]
+			unpinned += adjusted[i]
 		}
 	}
-	fromBase := min(lack, max(0, held[0]-g.minBase))
-	held[0] -= fromBase
-	if lack -= fromBase; lack <= 0 {
-		return held
+	fromBase := min(deficit, max(0, adjusted[0]-g.minBase))
+	adjusted[0] -= fromBase
+	if deficit -= fromBase; deficit <= 0 {
+		return adjusted
 	}
-	kept := max(0, 1-lack/others)
+	scale := max(0, 1-deficit/unpinned)
 	for i := 1; i < len(parts); i++ {
 		if g.pin(parts[i].cell.Slice) == nil {
-			held[i] *= kept
+			adjusted[i] *= scale
 		}
 	}
-	return held
+	return adjusted
 }
 
 // pin returns the pin of exactly this slice, or nil.

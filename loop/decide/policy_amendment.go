@@ -17,14 +17,14 @@ func (p *Policy) Amended(b space.Budget) *Policy {
 	amended := *p
 	amended.Pins, amended.Bans = slices.Clone(b.Pins), slices.Clone(b.Bans)
 	for _, pin := range p.Pins {
-		named := slices.ContainsFunc(b.Pins, func(o space.Override) bool { return maps.Equal(o.Slice, pin.Slice) })
-		if !named && !slices.ContainsFunc(b.Bans, func(o space.Override) bool { return space.OverrideWithin(&pin, &o) }) {
+		replaced := slices.ContainsFunc(b.Pins, func(o space.Override) bool { return maps.Equal(o.Slice, pin.Slice) })
+		if !replaced && !slices.ContainsFunc(b.Bans, func(o space.Override) bool { return space.OverrideWithin(&pin, &o) }) {
 			amended.Pins = append(amended.Pins, pin)
 		}
 	}
 	for _, ban := range p.Bans {
-		named := slices.ContainsFunc(b.Bans, func(o space.Override) bool { return maps.Equal(o.Slice, ban.Slice) })
-		if !named && !slices.ContainsFunc(b.Pins, func(o space.Override) bool { return space.OverrideWithin(&o, &ban) }) {
+		replaced := slices.ContainsFunc(b.Bans, func(o space.Override) bool { return maps.Equal(o.Slice, ban.Slice) })
+		if !replaced && !slices.ContainsFunc(b.Pins, func(o space.Override) bool { return space.OverrideWithin(&o, &ban) }) {
 			amended.Bans = append(amended.Bans, ban)
 		}
 	}

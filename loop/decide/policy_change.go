@@ -36,7 +36,7 @@ func (p *Policy) Changes(other *Policy) []PolicyChange {
 	return policyChanges(nil, "", reflect.ValueOf(*p), reflect.ValueOf(*other))
 }
 
-var overrideList = reflect.TypeFor[[]space.Override]()
+var overrideListType = reflect.TypeFor[[]space.Override]()
 
 func policyChanges(out []PolicyChange, path string, a, b reflect.Value) []PolicyChange {
 	for i := range a.NumField() {
@@ -48,7 +48,7 @@ func policyChanges(out []PolicyChange, path string, a, b reflect.Value) []Policy
 		case key == "version" || reflect.DeepEqual(x.Interface(), y.Interface()):
 		case x.Kind() == reflect.Struct:
 			out = policyChanges(out, key, x, y)
-		case x.Type() == overrideList:
+		case x.Type() == overrideListType:
 			out = overrideChanges(out, key, x.Interface().([]space.Override), y.Interface().([]space.Override))
 		default:
 			out = append(out, PolicyChange{Key: key, From: settingText(x), To: settingText(y)})
@@ -61,7 +61,7 @@ func policyChanges(out []PolicyChange, path string, a, b reflect.Value) []Policy
 func overrideChanges(out []PolicyChange, list string, a, b []space.Override) []PolicyChange {
 	for i := range a {
 		c := PolicyChange{Key: list + "[" + a[i].Words() + "]", From: a[i].Settings()}
-		if j := overrideOf(b, a[i].Slice); j >= 0 {
+		if j := findOverride(b, a[i].Slice); j >= 0 {
 			c.To = b[j].Settings()
 		}
 		if c.From != c.To {
@@ -69,7 +69,7 @@ func overrideChanges(out []PolicyChange, list string, a, b []space.Override) []P
 		}
 	}
 	for j := range b {
-		if overrideOf(a, b[j].Slice) < 0 {
+		if findOverride(a, b[j].Slice) < 0 {
 			out = append(out, PolicyChange{Key: list + "[" + b[j].Words() + "]", To: b[j].Settings()})
 		}
 	}
@@ -90,6 +90,6 @@ func settingText(v reflect.Value) string {
 	return fmt.Sprint(v.Interface())
 }
 
-func overrideOf(all []space.Override, slice map[string]string) int {
-	return slices.IndexFunc(all, func(o space.Override) bool { return maps.Equal(o.Slice, slice) })
+func findOverride(overrides []space.Override, slice map[string]string) int {
+	return slices.IndexFunc(overrides, func(o space.Override) bool { return maps.Equal(o.Slice, slice) })
 }

@@ -22,7 +22,7 @@ func (p *Policy) validateOverrides() error {
 		if ban.Share != 0 {
 			return invalid.Errorf(field+".share", "a ban has no share").WithRemedy("remove it, or list the slice under pins")
 		}
-		if j := overrideOf(p.Bans[:i], ban.Slice); j >= 0 {
+		if j := findOverride(p.Bans[:i], ban.Slice); j >= 0 {
 			return invalid.Errorf(field+".slice", "the slice is already banned by bans[%d]", j).WithRemedy("keep one of the two")
 		}
 	}
@@ -43,7 +43,7 @@ func (p *Policy) validateOverrides() error {
 			return invalid.Errorf(field+".share", "with shares.base %v the pins claim %.4g of the mixture", p.Shares.Base, total).
 				WithRemedy("pin less, or lower shares.base")
 		}
-		if j := overrideOf(p.Pins[:i], pin.Slice); j >= 0 {
+		if j := findOverride(p.Pins[:i], pin.Slice); j >= 0 {
 			return invalid.Errorf(field+".slice", "the slice is already pinned by pins[%d]", j).WithRemedy("keep one of the two")
 		}
 		if j := slices.IndexFunc(p.Bans, func(ban space.Override) bool { return space.OverrideWithin(pin, &ban) }); j >= 0 {
@@ -53,5 +53,5 @@ func (p *Policy) validateOverrides() error {
 	return nil
 }
 
-// explainHeld reports whether the component is protected or pinned, and so must not be dropped for being small.
-func explainHeld(r *space.Reason) bool { return r != nil && (r.Protected > 0 || r.Pin != nil) }
+// isProtectedOrPinned reports whether the component is protected or pinned, and so must not be dropped for being small.
+func isProtectedOrPinned(r *space.Reason) bool { return r != nil && (r.Protected > 0 || r.Pin != nil) }

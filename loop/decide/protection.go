@@ -29,12 +29,12 @@ type protection struct {
 	order []int
 }
 
-// protection builds this round's constraints. It also fits the tilt, which must obey the bans and which
+// newProtection builds this round's constraints. It also fits the tilt, which must obey the bans and which
 // determines the mass of each protected slice in the base.
-func (d *decision) protection() (protection, error) {
+func (d *decision) newProtection() (protection, error) {
 	g := protection{space: d.space, slices: d.space.Protected, minBase: d.policy.Shares.Base}
 	var err error
-	if g.pins, g.bans, err = d.overrides(); err != nil {
+	if g.pins, g.bans, err = d.resolveOverrides(); err != nil {
 		return protection{}, err
 	}
 	if d.budget.Train == 0 {
@@ -44,7 +44,7 @@ func (d *decision) protection() (protection, error) {
 	for _, p := range g.slices {
 		needed = append(needed, p.Slice)
 	}
-	if err := d.tilt(g.bans, needed); err != nil {
+	if err := d.setTilt(g.bans, needed); err != nil {
 		return protection{}, err
 	}
 	for i, p := range g.slices {
@@ -72,30 +72,30 @@ func (d *decision) protection() (protection, error) {
 	return g, nil
 }
 
-// join adds a zero-share part for each protected or pinned slice that has none, and records the protection or
-// pin in each one's reason.
-func (g *protection) join(d *decision, parts []mixturePart) []mixturePart {
+// addMissingParts adds a zero-share part for each protected or pinned slice that has none, and records the protection
+// or pin in each one's reason.
+func (g *protection) addMissingParts(d *decision, parts []mixturePart) []mixturePart {
 	for i, p := range g.slices {
 		var reason *space.Reason
-		parts, reason = d.joinOne(parts, p.Slice, g.target[i])
+		parts, reason = d.ensurePart(parts, p.Slice, g.target[i])
 		reason.Protected = p.Share
 	}
 	for _, p := range g.pins {
 		var reason *space.Reason
-		parts, reason = d.joinOne(parts, p.slice, p.prevalence)
+		parts, reason = d.ensurePart(parts, p.slice, p.prevalence)
 		reason.Pin = p.Override
 	}
 	return parts
 }
 
-// joinOne returns the reason of a slice's part, adding the part if it is missing.
-func (d *decision) joinOne(parts []mixturePart, slice space.Slice, prevalence float64) ([]mixturePart, *space.Reason) {
+// ensurePart returns the reason of a slice's part, adding the part if it is missing.
+func (d *decision) ensurePart(parts []mixturePart, slice space.Slice, prevalence float64) ([]mixturePart, *space.Reason) {
 	if at := findPart(parts, slice); at >= 0 {
 		return parts, parts[at].reason
 	}
 	// The slice was not tested, so P and Q are 1.
 	reason := &space.Reason{P: 1, Q: 1, Prevalence: prevalence, Risk: d.risk(slice), Damping: 1, Asked: true}
-	d.count(reason, slice)
+	d.fillFromEvidence(reason, slice)
 	reason.Support, reason.Rate = float64(reason.Rows), statistics.Ratio(reason.Failures, reason.Rows)
 	if d.round.FailureRate > 0 {
 		reason.Lift = reason.Rate / d.round.FailureRate
@@ -120,8 +120,8 @@ func (g *protection) shareOf(i int, parts []mixturePart, shares []float64) float
 	return total
 }
 
-// met reports whether a mixture has enough of every protected slice.
-func (g *protection) met(parts []mixturePart, shares []float64) bool {
+// satisfied reports whether a mixture has enough of every protected slice.
+func (g *protection) satisfied(parts []mixturePart, shares []float64) bool {
 	for i, p := range g.slices {
 		if g.shareOf(i, parts, shares) < p.Share {
 			return false
@@ -130,82 +130,84 @@ func (g *protection) met(parts []mixturePart, shares []float64) bool {
 	return true
 }
 
-// raise applies pins and bans, then tops up protected slices to their minimum shares. All parts except pins
+// enforce applies pins and bans, then tops up protected slices to their minimum shares. All parts except pins
 // and coverage shrink proportionally to make room, so a policy's shares are fractions of the remainder.
 //
 // The mixtures that satisfy these constraints form a convex set, so a step between two of them stays feasible.
-func (g *protection) raise(parts []mixturePart, shares []float64) []float64 {
+func (g *protection) enforce(parts []mixturePart, shares []float64) []float64 {
 	shares = g.applyOverrides(parts, shares)
-	if g.met(parts, shares) {
+	if g.satisfied(parts, shares) {
 		return shares
 	}
-	pinned, _ := g.claimed()
+	pinned, _ := g.reservedShares()
 	free := 1 - pinned // the total share that can shrink
 	for i := range parts {
 		if len(parts[i].rows) > 0 {
 			free -= shares[i]
 		}
 	}
-	had, fixed := make([]float64, len(g.slices)), make([]float64, len(g.slices))
-	most := 0.0
+	unpinnedShare, pinnedShare := make([]float64, len(g.slices)), make([]float64, len(g.slices))
+	maxDeficit := 0.0
 	for i, p := range g.slices {
-		fixed[i] = g.pinnedIn(p.Slice)
-		had[i] = g.shareOf(i, parts, shares) - fixed[i]
-		if p.Share > fixed[i] {
-			most += max(p.Share-fixed[i], space.MinShare)
+		pinnedShare[i] = g.pinnedIn(p.Slice)
+		unpinnedShare[i] = g.shareOf(i, parts, shares) - pinnedShare[i]
+		if p.Share > pinnedShare[i] {
+			maxDeficit += max(p.Share-pinnedShare[i], space.MinShare)
 		}
 	}
-	// lacks returns the total share that protected slices need in their own components if the other parts
-	// give up taken.
-	own := make([]float64, len(g.slices))
-	lacks := func(taken float64) float64 {
+	// totalDeficit fills topUp with the share that each protected slice needs in its own component if the other parts
+	// give up the share taken, and returns the sum.
+	topUp := make([]float64, len(g.slices))
+	totalDeficit := func(taken float64) float64 {
 		sum := 0.0
 		for at, i := range g.order {
-			lack := g.slices[i].Share - fixed[i] - (1-taken/free)*had[i]
+			deficit := g.slices[i].Share - pinnedShare[i] - (1-taken/free)*unpinnedShare[i]
 			for _, j := range g.order[:at] {
 				if inside := (&evidence.Cell{Slice: g.slices[j].Slice}); inside.Within(g.slices[i].Slice) {
-					lack -= own[j]
+					deficit -= topUp[j]
 				}
 			}
-			if own[i] = 0; lack > 0 && g.pin(g.slices[i].Slice) == nil {
-				own[i] = max(lack, space.MinShare)
+			if topUp[i] = 0; deficit > 0 && g.pin(g.slices[i].Slice) == nil {
+				topUp[i] = max(deficit, space.MinShare)
 			}
-			sum += own[i]
+			sum += topUp[i]
 		}
 		return sum
 	}
-	// The need never exceeds the sum of the protected shares. Bisection ends on the side where enough is taken.
-	low, high := 0.0, most
+	// Shrinking the other parts also lowers their contribution to protected slices, so bisection finds the share to
+	// take. The deficit never exceeds the sum of the protected shares. Bisection ends on the side where enough is
+	// taken.
+	low, high := 0.0, maxDeficit
 	for range 60 {
-		if middle := (low + high) / 2; lacks(middle) <= middle {
+		if middle := (low + high) / 2; totalDeficit(middle) <= middle {
 			high = middle
 		} else {
 			low = middle
 		}
 	}
-	taken := lacks(high)
-	raised := make([]float64, len(shares))
+	taken := totalDeficit(high)
+	adjusted := make([]float64, len(shares))
 	for i := range shares {
-		if raised[i] = shares[i]; i == 0 || !g.fixed(&parts[i]) {
-			raised[i] *= 1 - taken/free
+		if adjusted[i] = shares[i]; i == 0 || !g.hasFixedShare(&parts[i]) {
+			adjusted[i] *= 1 - taken/free
 		}
 	}
 	for i, p := range g.slices {
-		raised[findPart(parts, p.Slice)] += own[i]
+		adjusted[findPart(parts, p.Slice)] += topUp[i]
 	}
-	return raised
+	return adjusted
 }
 
-// settle raises the shares of the parts in place, and removes those that have none.
-func (g *protection) settle(parts []mixturePart) []mixturePart {
-	for i, share := range g.raise(parts, shares(parts)) {
+// enforceInPlace applies enforce to the parts' own shares, and removes the parts that are left with none.
+func (g *protection) enforceInPlace(parts []mixturePart) []mixturePart {
+	for i, share := range g.enforce(parts, shares(parts)) {
 		parts[i].share = share
 	}
 	return slices.DeleteFunc(parts, func(b mixturePart) bool { return b.share == 0 })
 }
 
-// claimed returns the total share of the pins, and the most that protected slices may need in addition.
-func (g *protection) claimed() (pinned, lacking float64) {
+// reservedShares returns the total share of the pins, and the most that protected slices may need in addition.
+func (g *protection) reservedShares() (pinned, protectedDeficit float64) {
 	return lists.SumOf(g.pins, func(p pinnedSlice) float64 { return p.Share }),
 		lists.SumOf(g.slices, func(p space.Protected) float64 { return max(0, p.Share-g.pinnedIn(p.Slice)) })
 }
@@ -220,14 +222,14 @@ func (g *protection) pinnedIn(slice space.Slice) (total float64) {
 	return total
 }
 
-// fixed reports whether a part keeps its share regardless of the rest of the mixture, as pinned slices and
+// hasFixedShare reports whether a part keeps its share regardless of the rest of the mixture, as pinned slices and
 // coverage parts do.
-func (g *protection) fixed(part *mixturePart) bool {
+func (g *protection) hasFixedShare(part *mixturePart) bool {
 	return len(part.rows) > 0 || g.pin(part.cell.Slice) != nil
 }
 
-// note returns a note for each protected slice that needs no component of its own.
-func (g *protection) note(parts []mixturePart, shares []float64) []string {
+// notes returns a note for each protected slice that needs no component of its own.
+func (g *protection) notes(parts []mixturePart, shares []float64) []string {
 	var notes []string
 	for i, p := range g.slices {
 		if findPart(parts, p.Slice) < 0 {

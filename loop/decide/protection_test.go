@@ -152,7 +152,7 @@ func TestProtectionHoldsAtOnce(t *testing.T) {
 				t.Errorf("round %d: %+v", number, own)
 			}
 		}
-		if findRemembered(&r.Memory, hand) != nil {
+		if findMemoryEntry(&r.Memory, hand) != nil {
 			t.Errorf("round %d: damping remembers what never failed", number)
 		}
 		previous = &r

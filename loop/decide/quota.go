@@ -10,16 +10,16 @@ import (
 	"hone/loop/space"
 )
 
-// write turns a mixture into training components, with shares in 1/2^32 and quotas that
+// addTrainingComponents turns a mixture into training components, with shares in 1/2^32 and quotas that
 // sum to the budget exactly.
-func (d *decision) write(mixture []mixturePart) {
+func (d *decision) addTrainingComponents(mixture []mixturePart) {
 	if d.budget.Train == 0 {
 		return
 	}
 	shares := space.Quantise(shares(mixture))
-	for i, b := range mixture {
+	for i, part := range mixture {
 		d.round.Components = append(d.round.Components, space.Component{
-			Domain: sample.Train, Number: i, Over: b.over, Slice: b.cell.Slice, Cover: b.rows, Replay: b.replay, Share: space.LevelMass(shares, i), Reason: b.reason,
+			Domain: sample.Train, Number: i, Over: part.over, Slice: part.cell.Slice, Cover: part.rows, Replay: part.replay, Share: space.LevelMass(shares, i), Reason: part.reason,
 		})
 	}
 	d.allocateTraining(d.round.Components)
@@ -28,7 +28,7 @@ func (d *decision) write(mixture []mixturePart) {
 		if len(c.Slice) == 0 {
 			continue
 		}
-		d.remember(&mixture[i], c.Quota)
+		d.recordSamples(&mixture[i], c.Quota)
 		if c.Reason != nil {
 			c.Reason.Sentence = explain(d.space, c)
 		}
@@ -59,25 +59,25 @@ func (d *decision) allocate(components []space.Component, n uint64) {
 		rest  uint64
 	}
 	rest := make([]remainder, len(components))
-	left := n
+	unassigned := n
 	for i := range components {
-		product := components[i].Share * n // no overflow: both are below 2^32, or exactly that once
+		product := components[i].Share * n // no overflow: both factors are below 2^32, except that one of them may equal it
 		if components[i].Share == space.Whole {
 			components[i].Quota, rest[i] = n, remainder{i, 0}
 		} else {
 			components[i].Quota, rest[i] = product/total, remainder{i, product % total}
 		}
-		left -= components[i].Quota
+		unassigned -= components[i].Quota
 	}
 	slices.SortStableFunc(rest, func(a, b remainder) int { return cmp.Compare(b.rest, a.rest) })
-	for i := range left {
+	for i := range unassigned {
 		components[rest[i].Index].Quota++
 	}
 }
 
-// split divides every training component by the levels of QuotaBy, so that the counts of
+// splitByQuotaFactor divides every training component by the levels of QuotaBy, so that the counts of
 // each level are exact too (C6).
-func (d *decision) split() error {
+func (d *decision) splitByQuotaFactor() error {
 	if d.budget.QuotaBy == "" {
 		return nil
 	}
@@ -85,7 +85,7 @@ func (d *decision) split() error {
 	var out []space.Component
 	for _, c := range d.round.Components {
 		if len(c.Cover) > 0 {
-			parts := coverBy(&c, factor, len(d.space.Factors[factor].Levels))
+			parts := splitCoverage(&c, factor, len(d.space.Factors[factor].Levels))
 			if c.Replay {
 				d.allocate(parts, c.Quota)
 			}
@@ -143,29 +143,29 @@ func (d *decision) levelMasses(c *space.Component, factor int) ([]float64, error
 		if inside == nil {
 			continue
 		}
-		accepted, err := d.feasibility.Acceptance(inside)
+		acceptance, err := d.feasibility.Acceptance(inside)
 		if err != nil {
 			return nil, err
 		}
-		if accepted >= space.MinAcceptance {
-			weights[l] = mass * accepted
+		if acceptance >= space.MinAcceptance {
+			weights[l] = mass * acceptance
 			continue
 		}
 		// The constraints reject almost all draws at this level. A boost or the curriculum can drop it, but
 		// the base must cover the target's support, and a request must deliver what was asked for.
-		if accepted > 0 && (len(c.Slice) == 0 && c.Over != space.OverCurriculum || len(d.budget.Make) > 0) {
+		if acceptance > 0 && (len(c.Slice) == 0 && c.Over != space.OverCurriculum || len(d.budget.Make) > 0) {
 			return nil, invalid.Errorf("quota_by", "the constraints leave %.2g of %s; at least %g is needed for a quota of its own",
-				accepted, d.space.Describe(c.Slice.With(space.Predicate{Factor: factor, Level: l})), space.MinAcceptance).
+				acceptance, d.space.Describe(c.Slice.With(space.Predicate{Factor: factor, Level: l})), space.MinAcceptance).
 				WithRemedy("split by another factor, or forbid the level altogether")
 		}
 	}
 	return weights, nil
 }
 
-// evaluation appends the evaluation components: samples of the target, then a component
+// addEvaluationComponents appends the evaluation components: samples of the target, then a component
 // for each training component so that together they evaluate the mixture, then probes
 // and pinned sets.
-func (d *decision) evaluation() {
+func (d *decision) addEvaluationComponents() {
 	plan := d.budget.Evaluation
 	training := len(d.round.Components)
 	add := func(c space.Component) {
@@ -186,7 +186,7 @@ func (d *decision) evaluation() {
 		stable, canary := parts, uint64(0)
 		if k := d.round.Canary; k != nil {
 			at := slices.IndexFunc(parts, func(c space.Component) bool { return c.Canary })
-			canary = canaryPart(plan.Mixture, k.Share)
+			canary = canarySamples(plan.Mixture, k.Share)
 			d.allocate(parts[at:], canary)
 			stable = parts[:at]
 		}

@@ -40,10 +40,10 @@ func (d *decision) replayFailures(mixture []mixturePart) ([]mixturePart, error) 
 	if count < minReplayFailures {
 		return mixture, nil
 	}
-	pinned, lacking := d.protected.claimed()
-	free := d.policy.Shares.Boosted * (1 - pinned - lacking)
+	pinned, protectedDeficit := d.protected.reservedShares()
+	free := d.policy.Shares.Boosted * (1 - pinned - protectedDeficit)
 	for i := 1; i < len(mixture); i++ {
-		if !d.protected.fixed(&mixture[i]) {
+		if !d.protected.hasFixedShare(&mixture[i]) {
 			free -= mixture[i].share
 		}
 	}
@@ -62,27 +62,27 @@ func (d *decision) replayFailures(mixture []mixturePart) ([]mixturePart, error) 
 	out[0].share -= share
 	// The coverage part must stay last: see allocateTraining.
 	coverage := out[len(out)-min(1, len(out[len(out)-1].rows)):]
-	out = slices.Concat(d.protected.join(d, slices.Clip(out[:len(out)-len(coverage)])), []mixturePart{part}, coverage)
-	return d.protected.settle(out), nil
+	out = slices.Concat(d.protected.addMissingParts(d, slices.Clip(out[:len(out)-len(coverage)])), []mixturePart{part}, coverage)
+	return d.protected.enforceInPlace(out), nil
 }
 
 // replayable lists and counts the failures that have at least one known level. It excludes those in slices
 // that the round already handles: boosted, pinned, banned, damped, or not reproduced by the generator.
 func (d *decision) replayable(mixture []mixturePart) (failures []failure, count float64) {
-	ruled := slices.Clone(d.protected.bans)
+	handled := slices.Clone(d.protected.bans)
 	for i := range mixture {
 		if slice := mixture[i].cell.Slice; len(slice) > 0 {
-			ruled = append(ruled, slice)
+			handled = append(handled, slice)
 		}
 	}
 	for _, m := range d.round.Memory.Slices {
 		if m.Damping < 1 {
-			ruled = append(ruled, m.Slice)
+			handled = append(handled, m.Slice)
 		}
 	}
 	for _, t := range d.round.Twins {
 		if t.Verdict == space.TwinNotReproduced {
-			ruled = append(ruled, t.Slice)
+			handled = append(handled, t.Slice)
 		}
 	}
 	for _, l := range d.objectives() {
@@ -90,7 +90,7 @@ func (d *decision) replayable(mixture []mixturePart) (failures []failure, count 
 		for i := range e.Len() {
 			if e.Age[i] > 0 || e.Origin[i] != evidence.Real || evidence.SeveritySum(e, i) == 0 ||
 				!slices.ContainsFunc(e.Codes, func(column []space.Code) bool { return column[i].IsLevel() }) ||
-				slices.ContainsFunc(ruled, func(slice space.Slice) bool { return evidence.MatchesLine(e, slice, i) }) {
+				slices.ContainsFunc(handled, func(slice space.Slice) bool { return evidence.MatchesLine(e, slice, i) }) {
 				continue
 			}
 			_, weight, _ := evidence.LineSums(e, i)
@@ -105,13 +105,13 @@ func (d *decision) replayable(mixture []mixturePart) (failures []failure, count 
 func (d *decision) replayRows(failures []failure, n int) (rows []space.Slice, err error) {
 	total := lists.SumOf(failures, func(f failure) float64 { return f.weight })
 	key := sample.HashInts("hone/replay/1", d.round.Seed, uint64(d.budget.Number))
-	offset, next, passed := float64(key>>32)/space.Whole, 0, failures[0].weight
+	offset, next, cumulative := float64(key>>32)/space.Whole, 0, failures[0].weight
 	for i := range n {
-		for passed < (float64(i)+offset)*total/float64(n) && next < len(failures)-1 {
+		for cumulative < (float64(i)+offset)*total/float64(n) && next < len(failures)-1 {
 			next++
-			passed += failures[next].weight
+			cumulative += failures[next].weight
 		}
-		row := d.near(failures[next], sample.Mix64(key+uint64(i)))
+		row := d.sliceNear(failures[next], sample.Mix64(key+uint64(i)))
 		if space.ValidatePredicates(d.space, "", row) != nil || banned(d.protected.bans, row) {
 			continue
 		}
@@ -126,13 +126,13 @@ func (d *decision) replayRows(failures []failure, n int) (rows []space.Slice, er
 	return rows, nil
 }
 
-// near returns a slice around a failure: a random subset of its known levels. The quota_by factor always gets
+// sliceNear returns a slice around a failure: a random subset of its known levels. The quota_by factor always gets
 // a level, drawn from the base if the failure has none.
-func (d *decision) near(f failure, random uint64) space.Slice {
-	by := d.space.Factor(d.budget.QuotaBy)
+func (d *decision) sliceNear(f failure, random uint64) space.Slice {
+	quotaFactor := d.space.Factor(d.budget.QuotaBy)
 	var row space.Slice
 	for factor, column := range f.evidence.Codes {
-		if code := column[f.line]; code.IsLevel() && factor != by {
+		if code := column[f.line]; code.IsLevel() && factor != quotaFactor {
 			row = append(row, space.Predicate{Factor: factor, Level: int(code)})
 		}
 	}
@@ -141,12 +141,12 @@ func (d *decision) near(f failure, random uint64) space.Slice {
 		at := int(random % uint64(len(row)))
 		row = slices.Delete(row, at, at+1)
 	}
-	if by < 0 {
+	if quotaFactor < 0 {
 		return row
 	}
-	level := int(f.evidence.Codes[by][f.line])
+	level := int(f.evidence.Codes[quotaFactor][f.line])
 	if !space.Code(level).IsLevel() {
-		level, _ = space.InverseCDF(space.Quantise(space.NodeShares(d.space, d.round.Base, by)), uint32(sample.Mix64(random)>>32))
+		level, _ = space.InverseCDF(space.Quantise(space.NodeShares(d.space, d.round.Base, quotaFactor)), uint32(sample.Mix64(random)>>32))
 	}
-	return row.With(space.Predicate{Factor: by, Level: level})
+	return row.With(space.Predicate{Factor: quotaFactor, Level: level})
 }

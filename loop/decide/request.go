@@ -11,13 +11,13 @@ import (
 // because there is nothing to decide.
 const StrategyMake = "make"
 
-// make decides the single round of a campaign that lists what to make: one component per request, over the
-// target, with exactly the requested number of samples.
+// addRequestedComponents decides the single round of a campaign that lists what to make: one component per request,
+// over the target, with exactly the requested number of samples.
 //
 // Each share is the request's fraction of all samples, so a sample's importance weight π(x)/q(x) is relative
 // to all requests together, including overlaps. Its mean over all samples is the fraction of deployment that
 // the requests cover.
-func (d *decision) make() error {
+func (d *decision) addRequestedComponents() error {
 	requests := d.budget.Make
 	shares := space.Quantise(lists.Map(requests, func(r space.Request) float64 { return float64(r.Count) }))
 	for i, r := range requests {
@@ -38,10 +38,10 @@ func (d *decision) make() error {
 			}
 		}
 	}
-	if err := d.split(); err != nil {
+	if err := d.splitByQuotaFactor(); err != nil {
 		return err
 	}
-	d.evaluation()
+	d.addEvaluationComponents()
 	_, err := space.NewSampler(d.space, d.round)
 	return err
 }

@@ -29,34 +29,34 @@ func (d *decision) scheduleFraction() float64 {
 	}
 }
 
-// scheduled scales boosts by scheduleFraction, and adds the policy's curriculum over the rest of the mixture.
-func (d *decision) scheduled(objectives []*learningObjective, boosts []mixturePart) wanted {
-	settings, part := &d.policy.Curriculum, d.scheduleFraction()
-	want := wanted{}
+// applySchedule scales boosts by scheduleFraction, and adds the policy's curriculum over the rest of the mixture.
+func (d *decision) applySchedule(objectives []*learningObjective, boosts []mixturePart) proposal {
+	settings, fraction := &d.policy.Curriculum, d.scheduleFraction()
+	desired := proposal{}
 	rest := 1.0
 	for _, b := range boosts {
-		b.share *= part
+		b.share *= fraction
 		if b.share >= d.policy.Shares.Smallest {
-			want.boosts = append(want.boosts, b)
+			desired.boosts = append(desired.boosts, b)
 			rest -= b.share
 		}
 	}
-	if part < 1 {
-		d.note("The schedule %q has come to %s of what the evidence asks for.", settings.Schedule, display.Percent(part))
+	if fraction < 1 {
+		d.note("The schedule %q has come to %s of what the evidence asks for.", settings.Schedule, display.Percent(fraction))
 	}
-	if want.curriculum = settings.Share * part * rest; want.curriculum == 0 {
-		return want
+	if desired.curriculum = settings.Share * fraction * rest; desired.curriculum == 0 {
+		return desired
 	}
-	want.tilt = space.PerLevel[float64](d.space)
+	desired.tilt = space.PerLevel[float64](d.space)
 	importance := lists.SumOf(objectives, func(l *learningObjective) float64 { return l.learned.Importance })
 	for _, l := range objectives {
 		for f, levels := range l.tilt(d.space, settings.Schedule == ScheduleProgress) {
-			for level, times := range levels {
-				want.tilt[f][level] += times * l.learned.Importance / importance
+			for level, multiplier := range levels {
+				desired.tilt[f][level] += multiplier * l.learned.Importance / importance
 			}
 		}
 	}
-	return want
+	return desired
 }
 
 // tilt returns a multiplier on the base for each level of each factor. It is proportional to the level's
@@ -65,17 +65,17 @@ func (d *decision) scheduled(objectives []*learningObjective, boosts []mixturePa
 // with levelSmoothing pseudo-rows at the mean rate.
 func (l *learningObjective) tilt(s *space.Space, progress bool) [][]float64 {
 	e := l.evidence
-	newest, before, compared := make([]float64, len(l.discount)), make([]float64, len(l.discount)), false
+	newest, before, hasPrevious := make([]float64, len(l.discount)), make([]float64, len(l.discount)), false
 	for i := range e.Len() {
 		switch e.Age[i] {
 		case 0:
 			newest[l.strata[i]] = 1
 		case 1:
-			before[l.strata[i]], compared = 1, true
+			before[l.strata[i]], hasPrevious = 1, true
 		}
 	}
 	tilt := neutralTilt(s)
-	if progress && !compared {
+	if progress && !hasPrevious {
 		return tilt // no previous version to compare with
 	}
 	for f := range tilt {
@@ -87,15 +87,15 @@ func (l *learningObjective) tilt(s *space.Space, progress bool) [][]float64 {
 				sums[int(code)*len(l.discount)+int(l.strata[i])].Add(weight, fails, squares)
 			}
 		}
-		shrunk := func(level int, discount []float64, mean float64) float64 {
+		smoothedRate := func(level int, discount []float64, mean float64) float64 {
 			n, k := evidence.PoolStrata(sums[level*len(l.discount):(level+1)*len(l.discount)], discount)
 			return (k + levelSmoothing*mean) / (n + levelSmoothing)
 		}
-		value, mean := make([]float64, levels), l.overall
+		value, mean := make([]float64, levels), l.overallRate
 		for level := range value {
-			value[level] = shrunk(level, l.discount, l.overall)
+			value[level] = smoothedRate(level, l.discount, l.overallRate)
 			if progress {
-				value[level] = math.Abs(shrunk(level, newest, l.overall) - shrunk(level, before, l.overall))
+				value[level] = math.Abs(smoothedRate(level, newest, l.overallRate) - smoothedRate(level, before, l.overallRate))
 			}
 		}
 		if progress {

@@ -23,13 +23,15 @@ type rankedScores struct {
 	informative []bool
 }
 
-func rankScores(s *space.Space, all []evidence.SampleScores, by int) *rankedScores {
+// rankScores ranks the scores within each model version and each level of factor by, or within each version if by is
+// -1.
+func rankScores(s *space.Space, versions []evidence.SampleScores, by int) *rankedScores {
 	r := &rankedScores{by: by, codes: make([][]space.Code, len(s.Factors)), informative: make([]bool, 1)}
 	if by >= 0 {
 		r.informative = make([]bool, space.NumLevels(s, by))
 	}
-	for i := range all {
-		scores, blocks := &all[i], make([][]int, len(r.informative))
+	for i := range versions {
+		scores, blocks := &versions[i], make([][]int, len(r.informative))
 		for row := range scores.Values {
 			if by < 0 {
 				blocks[0] = append(blocks[0], row)
@@ -72,8 +74,8 @@ func (r *rankedScores) term(s *space.Space, f, within, stride int) statistics.Te
 	return t
 }
 
-// shuffles is the number of permutations in the test: pure noise passes in 1 round out of 100.
-const shuffles = 99
+// numShuffles is the number of permutations in the test: pure noise passes in 1 round out of 100.
+const numShuffles = 99
 
 // significant runs the permutation test. It reports whether the terms predict the ranks better than they
 // predict every shuffle. Ranks are shuffled within their blocks.
@@ -82,7 +84,7 @@ func (r *rankedScores) significant(terms []statistics.Term, seed uint64) bool {
 		return lists.SumOf(terms, func(t statistics.Term) float64 { return t.Predictive(ranks) })
 	}
 	observed, shuffled := predictive(r.ranks), slices.Clone(r.ranks)
-	for range shuffles {
+	for range numShuffles {
 		start := 0
 		for _, end := range r.ends {
 			for i := start + 1; i < end; i++ {
@@ -99,17 +101,17 @@ func (r *rankedScores) significant(terms []statistics.Term, seed uint64) bool {
 	return true
 }
 
-// stratifier chooses the stratifying factor of a campaign without quota_by; -1 if there
+// chooseStratifier chooses the stratifying factor of a campaign without quota_by; -1 if there
 // is none. It is the factor that has no effect of its own but changes the effects of the
 // others most clearly, as the class does when scores were ranked within classes. r must
 // have a single stratum.
-func (r *rankedScores) stratifier(s *space.Space, tiltable []int) int {
+func (r *rankedScores) chooseStratifier(s *space.Space, tiltable []int) int {
 	const (
-		mostWork   = 20_000_000 // rows times pairs of factors
-		ownEffect  = .01        // variance of the ranks, above which a factor is tilted itself
-		leastScore = 4          // standard errors
+		maxWork       = 20_000_000 // rows times pairs of factors
+		maxMainEffect = .01        // variance of the ranks, above which a factor is tilted itself
+		minZ          = 4          // standard errors
 	)
-	stride := 1 + len(r.ranks)*len(tiltable)*len(tiltable)/mostWork
+	stride := 1 + len(r.ranks)*len(tiltable)*len(tiltable)/maxWork
 	var ranks []float64
 	for row := 0; row < len(r.ranks); row += stride {
 		ranks = append(ranks, r.ranks[row])
@@ -119,7 +121,7 @@ func (r *rankedScores) stratifier(s *space.Space, tiltable []int) int {
 	for _, f := range tiltable {
 		t := r.term(s, f, -1, stride)
 		between, _, _ := t.Variances(ranks)
-		candidate[f] = between < ownEffect && space.ValidateQuotaBy(s, s.Factors[f].Name) == nil
+		candidate[f] = between < maxMainEffect && space.ValidateQuotaBy(s, s.Factors[f].Name) == nil
 		means := t.Means(ranks)
 		residuals[f] = slices.Clone(ranks)
 		for i, cell := range t.Cell {
@@ -128,7 +130,7 @@ func (r *rankedScores) stratifier(s *space.Space, tiltable []int) int {
 			}
 		}
 	}
-	best, most := -1, 0.0
+	best, bestTotal := -1, 0.0
 	for _, by := range tiltable {
 		total := 0.0
 		for _, f := range tiltable {
@@ -136,12 +138,12 @@ func (r *rankedScores) stratifier(s *space.Space, tiltable []int) int {
 				continue
 			}
 			t := r.term(s, f, by, stride)
-			if between, standardError, _ := t.Variances(residuals[f]); between > leastScore*standardError {
+			if between, standardError, _ := t.Variances(residuals[f]); between > minZ*standardError {
 				total += between
 			}
 		}
-		if total > most {
-			best, most = by, total
+		if total > bestTotal {
+			best, bestTotal = by, total
 		}
 	}
 	return best

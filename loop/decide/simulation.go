@@ -57,34 +57,34 @@ func NewSimulation(s *space.Space) *Simulation {
 // first round in each list is the one to compare. Any others were decided from the evidence's
 // cross-validation views. Add returns an *Error if a round does not fit the simulation's space.
 func (m *Simulation) Add(outcomes *OffPolicy, made []evidence.Made, candidate, current []*space.Round) error {
-	mixtures, err := m.samplers(candidate)
+	candidateSamplers, err := m.samplers(candidate)
 	if err != nil {
 		return err
 	}
-	others, err := m.samplers(current)
+	currentSamplers, err := m.samplers(current)
 	if err != nil {
 		return err
 	}
-	one, other := mixtures[0], others[0]
-	mine, err := m.profiler.draw(one)
+	candidateSampler, currentSampler := candidateSamplers[0], currentSamplers[0]
+	candidateDraws, err := m.profiler.draw(candidateSampler)
 	if err != nil {
 		return err
 	}
-	theirs, err := m.profiler.draw(other)
+	currentDraws, err := m.profiler.draw(currentSampler)
 	if err != nil {
 		return err
 	}
-	both := componentSlices(one, other)
+	allSlices := componentSlices(candidateSampler, currentSampler)
 	r := SimulatedRound{Number: candidate[0].Number, Step: candidate[0].Step,
-		Candidate: m.profiler.profile(one, mine, both, made), Current: m.profiler.profile(other, theirs, both, made)}
-	r.KL, r.Beyond = relativeEntropy(mine, one, other)
-	m.profiler.count(mine, m.candidate)
-	m.profiler.count(theirs, m.current)
+		Candidate: m.profiler.profile(candidateSampler, candidateDraws, allSlices, made), Current: m.profiler.profile(currentSampler, currentDraws, allSlices, made)}
+	r.KL, r.Beyond = relativeEntropy(candidateDraws, candidateSampler, currentSampler)
+	m.profiler.addPairs(candidateDraws, m.candidate)
+	m.profiler.addPairs(currentDraws, m.current)
 	if outcomes != nil {
 		for from := range outcomes.pools {
 			y := SimulatedYield{From: from, Rows: outcomes.pools[from].rows}
-			if y.Candidate, y.Refused = outcomes.Yield(from, one, mixtures[1:]...); y.Refused == nil {
-				if y.Current, err = outcomes.Yield(from, other, others[1:]...); err == nil {
+			if y.Candidate, y.Refused = outcomes.Yield(from, candidateSampler, candidateSamplers[1:]...); y.Refused == nil {
+				if y.Current, err = outcomes.Yield(from, currentSampler, currentSamplers[1:]...); err == nil {
 					above := y.Candidate.Above(y.Current)
 					y.Above = &above
 				}
@@ -159,15 +159,15 @@ func (m *Simulation) Pairs() (candidate, current Pairs, ok bool, err error) {
 
 // Total sums the profiles of all rounds: samples, seconds, effective sizes and per-slice quotas. Shares are
 // relative to all samples.
-func (m *Simulation) Total(of func(*SimulatedRound) *Profile) Profile {
+func (m *Simulation) Total(profileOf func(*SimulatedRound) *Profile) Profile {
 	var out Profile
 	for i := range m.Rounds {
-		p := of(&m.Rounds[i])
+		p := profileOf(&m.Rounds[i])
 		out.Samples += p.Samples
 		out.Seconds += p.Seconds
 		out.Base += p.Base * float64(p.Samples)
 		out.Effective += p.Effective
-		out.Levels, out.Spent = sums(out.Levels, p.Levels), sums(out.Spent, p.Spent)
+		out.Levels, out.Spent = addTable(out.Levels, p.Levels), addTable(out.Spent, p.Spent)
 		for _, s := range p.Slices {
 			at := slices.IndexFunc(out.Slices, func(t ProfileSlice) bool { return t.Slice.Equal(s.Slice) })
 			if at < 0 {
@@ -186,20 +186,20 @@ func (m *Simulation) Total(of func(*SimulatedRound) *Profile) Profile {
 	return out
 }
 
-// sums adds the second table to the first, which may be nil, by factor and level, and returns the result.
-func sums(to, of [][]float64) [][]float64 {
-	if to == nil {
-		to = make([][]float64, len(of))
+// addTable adds the second table to the first, which may be nil, by factor and level, and returns the result.
+func addTable(dst, src [][]float64) [][]float64 {
+	if dst == nil {
+		dst = make([][]float64, len(src))
 	}
-	for f := range of {
-		if to[f] == nil {
-			to[f] = make([]float64, len(of[f]))
+	for f := range src {
+		if dst[f] == nil {
+			dst[f] = make([]float64, len(src[f]))
 		}
-		for l, n := range of[f] {
-			to[f][l] += n
+		for l, n := range src[f] {
+			dst[f][l] += n
 		}
 	}
-	return to
+	return dst
 }
 
 // asPrevious prepares r to serve as the previous round of a decision made from e. If r was itself decided
@@ -208,12 +208,12 @@ func asPrevious(r *space.Round, e *evidence.Evidence) *space.Round {
 	if e == nil || e.Len() == 0 || r.Evidence != e.Digest() {
 		return r
 	}
-	held := *r
-	held.Memory = cloneMemory(&r.Memory)
-	for i := range held.Memory.Slices {
-		held.Memory.Slices[i].Judged = held.Memory.Slices[i].Samples
+	adjusted := *r
+	adjusted.Memory = cloneMemory(&r.Memory)
+	for i := range adjusted.Memory.Slices {
+		adjusted.Memory.Slices[i].Judged = adjusted.Memory.Slices[i].Samples
 	}
-	return &held
+	return &adjusted
 }
 
 // Unpredicted returns caveats that list what the simulation cannot predict, for future rounds or, if replay

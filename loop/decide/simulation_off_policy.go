@@ -37,6 +37,7 @@ type yieldPool struct {
 	groups int
 }
 
+// yieldLine is the part of a line of evidence that falls into one fold.
 type yieldLine struct {
 	codes   []space.Code
 	n, k    float64       // rows, and failures among them
@@ -79,12 +80,12 @@ func NewOffPolicy(s *space.Space, e *evidence.Evidence, past []*space.Sampler) (
 		return nil, err
 	}
 	o := &OffPolicy{Folds: evidence.NumFolds(e), pools: make([]yieldPool, max(1, len(e.Learned)))}
-	drawn := make([]linesBySource, len(o.pools))
+	sources := make([]linesBySource, len(o.pools))
 	for i := range e.Len() {
 		if e.Age[i] != 0 {
 			continue
 		}
-		p, d, codes := &o.pools[e.From[i]], &drawn[e.From[i]], lineCodes(e, i)
+		p, d, codes := &o.pools[e.From[i]], &sources[e.From[i]], lineCodes(e, i)
 		switch {
 		case slices.Contains(codes, space.Unknown):
 			p.rows.Unknown += e.Rows[i]
@@ -99,7 +100,7 @@ func NewOffPolicy(s *space.Space, e *evidence.Evidence, past []*space.Sampler) (
 		}
 	}
 	for i := range o.pools {
-		o.pools[i].fill(e, &drawn[i], o.Folds, target, past)
+		o.pools[i].fill(e, &sources[i], o.Folds, target, past)
 	}
 	return o, nil
 }
@@ -111,7 +112,7 @@ type linesBySource struct{ target, rounds []int }
 func (p *yieldPool) fill(e *evidence.Evidence, d *linesBySource, folds int, target *space.Sampler, past []*space.Sampler) {
 	lines, counts := slices.Clone(d.target), make([]float64, len(past))
 	total := lists.SumOf(d.target, func(i int) float64 { return float64(e.Rows[i]) })
-	targets := total
+	targetRows := total
 	for at, round := range sourceRounds(e, d.rounds, past) {
 		i := d.rounds[at]
 		if round < 0 {
@@ -123,9 +124,9 @@ func (p *yieldPool) fill(e *evidence.Evidence, d *linesBySource, folds int, targ
 		total += float64(e.Rows[i])
 	}
 	groups := make(map[uint32]int)
-	for _, i := range p.thin(e, lines) {
+	for _, i := range p.subsample(e, lines) {
 		line := yieldLine{codes: lineCodes(e, i), n: float64(e.Rows[i]), k: float64(e.Failures[i]), group: -1}
-		line.density = space.TargetSampler(target).Density(line.codes).Scale(targets / total)
+		line.density = space.TargetSampler(target).Density(line.codes).Scale(targetRows / total)
 		for r, n := range counts {
 			if n > 0 {
 				line.density = line.density.Add(space.MixtureDensity(past[r], line.codes).Scale(n / total))
@@ -152,10 +153,10 @@ func (p *yieldPool) fill(e *evidence.Evidence, d *linesBySource, folds int, targ
 // sourceRounds returns the round that each line was drawn from, or -1: a round whose π/q matches the line's
 // importance weight. If several rounds match, it takes the one that matches the most rows.
 func sourceRounds(e *evidence.Evidence, lines []int, past []*space.Sampler) []int {
-	fits := make([][]bool, len(lines))
+	matches := make([][]bool, len(lines))
 	rows := make([]int64, len(past))
 	for at, i := range lines {
-		fits[at] = make([]bool, len(past))
+		matches[at] = make([]bool, len(past))
 		codes := lineCodes(e, i)
 		for r, round := range past {
 			q := space.MixtureDensity(round, codes)
@@ -164,39 +165,39 @@ func sourceRounds(e *evidence.Evidence, lines []int, past []*space.Sampler) []in
 			}
 			// The weight was rounded to a whole number of at least 1.
 			weight := space.TargetSampler(round).Density(codes).Div(q) * evidence.MicroUnits
-			if fits[at][r] = math.Abs(max(1, weight)-float64(e.Weight[i])) <= 1+1e-9*weight; fits[at][r] {
+			if matches[at][r] = math.Abs(max(1, weight)-float64(e.Weight[i])) <= 1+1e-9*weight; matches[at][r] {
 				rows[r] += e.Rows[i]
 			}
 		}
 	}
-	placed := make([]int, len(lines))
+	sources := make([]int, len(lines))
 	for at := range lines {
-		placed[at] = -1
+		sources[at] = -1
 		for r := range past {
-			if fits[at][r] && (placed[at] < 0 || rows[r] >= rows[placed[at]]) {
-				placed[at] = r
+			if matches[at][r] && (sources[at] < 0 || rows[r] >= rows[sources[at]]) {
+				sources[at] = r
 			}
 		}
 	}
-	return placed
+	return sources
 }
 
-// thin subsamples the lines to about maxPoolLines, keeping or dropping whole groups.
-func (p *yieldPool) thin(e *evidence.Evidence, lines []int) []int {
+// subsample subsamples the lines to about maxPoolLines, keeping or dropping whole groups.
+func (p *yieldPool) subsample(e *evidence.Evidence, lines []int) []int {
 	if len(lines) <= maxPoolLines {
 		return lines
 	}
 	limit := uint64(float64(maxPoolLines) / float64(len(lines)) * space.Whole)
 	return slices.DeleteFunc(lines, func(i int) bool {
-		name := uint64(i)
+		key := uint64(i)
 		if g := e.Group[i]; g != 0 {
-			name = space.Whole + uint64(g)
+			key = space.Whole + uint64(g)
 		}
-		out := sample.Mix64(name)>>32 >= limit
-		if out {
+		drop := sample.Mix64(key)>>32 >= limit
+		if drop {
 			p.rows.Thinned += e.Rows[i]
 		}
-		return out
+		return drop
 	})
 }
 

@@ -38,10 +38,10 @@ type ProfileSlice struct {
 
 // profiler draws the samples of a space's rounds.
 type profiler struct {
-	space *space.Space
-	x     *space.Feasibility
-	// draws limits the scenarios drawn per round. A larger round is subsampled.
-	draws uint64
+	space       *space.Space
+	feasibility *space.Feasibility
+	// maxDraws limits the scenarios drawn per round. A larger round is subsampled.
+	maxDraws uint64
 	// pairs[f][g] is the index of the first level pair of factors f and g. It is nil if there are too many
 	// pairs to count.
 	pairs [][]int
@@ -59,7 +59,7 @@ const (
 
 func newProfiler(s *space.Space) *profiler {
 	n := len(s.Factors)
-	p := &profiler{space: s, x: space.NewFeasibility(s), draws: uint64(min(maxProfileDraws, max(1024, maxPairDraws/(n*n))))}
+	p := &profiler{space: s, feasibility: space.NewFeasibility(s), maxDraws: uint64(min(maxProfileDraws, max(1024, maxPairDraws/(n*n))))}
 	p.pairs = make([][]int, n)
 	for f := range n {
 		p.pairs[f] = make([]int, n)
@@ -74,11 +74,11 @@ func newProfiler(s *space.Space) *profiler {
 	return p
 }
 
-// drawnSample is a scenario drawn from one part of a round. The field of is the number of samples that it represents.
+// drawnSample is a scenario drawn from one part of a round. weight is the number of samples that it represents.
 type drawnSample struct {
-	codes []space.Code
-	of    float64
-	part  int
+	codes  []space.Code
+	weight float64
+	part   int
 }
 
 // draw draws a round's training samples or, if there are many, a weighted subsample.
@@ -88,8 +88,8 @@ func (p *profiler) draw(sampler *space.Sampler) ([]drawnSample, error) {
 	for _, i := range space.TrainingIndices(sampler) {
 		c := space.ComponentSamplers(sampler)[i].Component
 		n := c.Quota
-		if total > p.draws {
-			n = min(n, max(64, uint64(float64(p.draws)*float64(c.Quota)/float64(total))))
+		if total > p.maxDraws {
+			n = min(n, max(64, uint64(float64(p.maxDraws)*float64(c.Quota)/float64(total))))
 		}
 		for index := range n {
 			x, err := sampler.Scenario(sample.Train, c.Number, index)
@@ -102,25 +102,25 @@ func (p *profiler) draw(sampler *space.Sampler) ([]drawnSample, error) {
 	return out, nil
 }
 
-// profile describes a round from drawn samples. named are the slices to report.
-func (p *profiler) profile(sampler *space.Sampler, samples []drawnSample, named []space.Slice, made []evidence.Made) Profile {
+// profile describes a round from drawn samples. reported lists the slices to include.
+func (p *profiler) profile(sampler *space.Sampler, samples []drawnSample, reported []space.Slice, made []evidence.Made) Profile {
 	out := Profile{Samples: space.RoundOf(sampler).Quota(sample.Train), Levels: space.PerLevel[float64](p.space), Spent: space.PerLevel[float64](p.space)}
-	for _, slice := range named {
+	for _, slice := range reported {
 		out.Slices = append(out.Slices, ProfileSlice{Slice: slice})
 	}
-	price, priced := sampleTimes(made)
+	millisOf, timed := sampleTimes(made)
 	seconds := make([]float64, len(space.ComponentSamplers(sampler))) // seconds of one sample, by part
 	for _, i := range space.TrainingIndices(sampler) {
 		c := space.ComponentSamplers(sampler)[i].Component
-		if priced {
-			seconds[i] = price(c.Slice) / 1000
+		if timed {
+			seconds[i] = millisOf(c.Slice) / 1000
 			out.Seconds += float64(c.Quota) * seconds[i]
 		}
 		if len(c.Slice) == 0 {
 			out.Base += float64(c.Share) / space.Whole
 			continue
 		}
-		at := slices.IndexFunc(named, c.Slice.Equal)
+		at := slices.IndexFunc(reported, c.Slice.Equal)
 		out.Slices[at].Share += float64(c.Share) / space.Whole
 		out.Slices[at].Quota += c.Quota
 		out.Slices[at].Seconds += float64(c.Quota) * seconds[i]
@@ -128,17 +128,17 @@ func (p *profiler) profile(sampler *space.Sampler, samples []drawnSample, named 
 	weights, squares := 0.0, 0.0
 	for _, d := range samples {
 		w := space.TargetSampler(sampler).Density(d.codes).Div(space.MixtureDensity(sampler, d.codes))
-		weights += d.of * w
-		squares += d.of * w * w
+		weights += d.weight * w
+		squares += d.weight * w * w
 		for f, code := range d.codes {
 			if code.IsLevel() {
-				out.Levels[f][code] += d.of
-				out.Spent[f][code] += d.of * seconds[d.part]
+				out.Levels[f][code] += d.weight
+				out.Spent[f][code] += d.weight * seconds[d.part]
 			}
 		}
 		for i := range out.Slices {
 			if out.Slices[i].Slice.Matches(d.codes) {
-				out.Slices[i].Samples += d.of
+				out.Slices[i].Samples += d.weight
 			}
 		}
 	}
@@ -149,13 +149,13 @@ func (p *profiler) profile(sampler *space.Sampler, samples []drawnSample, named 
 // sampleTimes returns a function that gives a component's mean time per accepted sample in milliseconds,
 // including attempts that gates rejected. The function uses past samples of the same slice if there are any,
 // otherwise those of the base, otherwise all.
-func sampleTimes(made []evidence.Made) (price func(space.Slice) float64, known bool) {
+func sampleTimes(made []evidence.Made) (millisOf func(space.Slice) float64, known bool) {
 	total, accepted, base := Spent(made), 0.0, 0.0
-	each := func(i int) float64 { return statistics.Ratio(Spent(made[i:i+1]), float64(made[i].Accepted)) }
+	meanMillis := func(i int) float64 { return statistics.Ratio(Spent(made[i:i+1]), float64(made[i].Accepted)) }
 	for i := range made {
 		accepted += float64(made[i].Accepted)
 		if len(made[i].Slice) == 0 {
-			base = each(i)
+			base = meanMillis(i)
 		}
 	}
 	if base == 0 {
@@ -164,24 +164,24 @@ func sampleTimes(made []evidence.Made) (price func(space.Slice) float64, known b
 	return func(slice space.Slice) float64 {
 		for i := range made {
 			if made[i].Accepted > 0 && made[i].Slice.Equal(slice) {
-				return each(i)
+				return meanMillis(i)
 			}
 		}
 		return base
 	}, total > 0
 }
 
-// relativeEntropy estimates KL(one || other) in nats from samples drawn from one. Samples outside the support
-// of other would make it infinite, so their fraction is returned separately as beyond.
-func relativeEntropy(samples []drawnSample, one, other *space.Sampler) (kl, beyond float64) {
+// relativeEntropy estimates KL(sampler || reference) in nats from samples drawn from sampler. Samples outside the
+// support of reference would make it infinite, so their fraction is returned separately as beyond.
+func relativeEntropy(samples []drawnSample, sampler, reference *space.Sampler) (kl, beyond float64) {
 	n := 0.0
 	for _, d := range samples {
-		p, q := space.MixtureDensity(one, d.codes), space.MixtureDensity(other, d.codes)
-		if n += d.of; q.Scaled == 0 {
-			beyond += d.of
+		p, q := space.MixtureDensity(sampler, d.codes), space.MixtureDensity(reference, d.codes)
+		if n += d.weight; q.Scaled == 0 {
+			beyond += d.weight
 			continue
 		}
-		kl += d.of * math.Log(max(math.SmallestNonzeroFloat64, p.Div(q)))
+		kl += d.weight * math.Log(max(math.SmallestNonzeroFloat64, p.Div(q)))
 	}
 	return max(0, statistics.Ratio(kl, n)), statistics.Ratio(beyond, n)
 }
@@ -209,19 +209,19 @@ type Pairs struct {
 // minPairSamples is the number of samples that cover a pair: enough for a reviewer to notice a problem with it.
 const minPairSamples = 5
 
-// count adds samples to the counts of their pairs.
-func (p *profiler) count(samples []drawnSample, pairs []float64) {
+// addPairs adds samples to the counts of their pairs.
+func (p *profiler) addPairs(samples []drawnSample, pairs []float64) {
 	if p.pairs == nil {
 		return
 	}
 	for _, d := range samples {
-		for f, one := range d.codes {
-			if !one.IsLevel() {
+		for f, levelF := range d.codes {
+			if !levelF.IsLevel() {
 				continue
 			}
-			for g, other := range d.codes[:f] {
-				if other.IsLevel() {
-					pairs[p.pairs[f][g]+int(one)*len(p.space.Factors[g].Levels)+int(other)] += d.of
+			for g, levelG := range d.codes[:f] {
+				if levelG.IsLevel() {
+					pairs[p.pairs[f][g]+int(levelF)*len(p.space.Factors[g].Levels)+int(levelG)] += d.weight
 				}
 			}
 		}
@@ -230,30 +230,30 @@ func (p *profiler) count(samples []drawnSample, pairs []float64) {
 
 // possible marks the pairs that can occur: those that were seen, and those with positive mass under the
 // constraints when all levels are equally likely.
-func (p *profiler) possible(seen ...[]float64) ([]bool, error) {
+func (p *profiler) possible(counts ...[]float64) ([]bool, error) {
 	possible := make([]bool, p.cells)
 	uniform, checks := space.BaseMarginals(p.space, 1), 0
 	occurs := func(slice space.Slice) (bool, error) {
-		together := space.ValidatePredicates(p.space, "", slice) == nil
-		if checks++; !together || checks > maxPairChecks {
-			return together, nil
+		valid := space.ValidatePredicates(p.space, "", slice) == nil
+		if checks++; !valid || checks > maxPairChecks {
+			return valid, nil
 		}
-		mass, err := p.x.Mass(uniform, slice)
+		mass, err := p.feasibility.Mass(uniform, slice)
 		return mass > 0, err
 	}
 	for f := range p.pairs {
 		for g := range f {
-			for one := range p.space.Factors[f].Levels {
-				for other := range p.space.Factors[g].Levels {
-					at := p.pairs[f][g] + one*len(p.space.Factors[g].Levels) + other
-					for _, pairs := range seen {
+			for levelF := range p.space.Factors[f].Levels {
+				for levelG := range p.space.Factors[g].Levels {
+					at := p.pairs[f][g] + levelF*len(p.space.Factors[g].Levels) + levelG
+					for _, pairs := range counts {
 						possible[at] = possible[at] || pairs[at] > 0
 					}
 					if possible[at] {
 						continue
 					}
 					var err error
-					if possible[at], err = occurs(space.Slice{{Factor: g, Level: other}, {Factor: f, Level: one}}); err != nil {
+					if possible[at], err = occurs(space.Slice{{Factor: g, Level: levelG}, {Factor: f, Level: levelF}}); err != nil {
 						return nil, err
 					}
 				}
@@ -265,8 +265,8 @@ func (p *profiler) possible(seen ...[]float64) ([]bool, error) {
 
 func countPairs(possible []bool, pairs []float64) Pairs {
 	var out Pairs
-	for at, can := range possible {
-		if !can {
+	for at, isPossible := range possible {
+		if !isPossible {
 			continue
 		}
 		out.Possible++

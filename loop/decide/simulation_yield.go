@@ -29,11 +29,11 @@ type Yield struct {
 
 	space *space.Space
 	pool  *yieldPool
-	// sum is Rate before that correction.
-	sum float64
-	// fail and pass hold, per line, the influence of a failed and of a passed row on Rate; group holds the
-	// influence of each group.
-	fail, pass, group []float64
+	// uncorrected is Rate before that correction.
+	uncorrected float64
+	// failInfluence and passInfluence hold, per line, the influence of a failed and of a passed row on Rate;
+	// groupInfluence holds the influence of each group.
+	failInfluence, passInfluence, groupInfluence []float64
 }
 
 // SliceYield is the yield of one part of a mixture: the components of a slice, or the
@@ -55,27 +55,27 @@ type SliceYield struct {
 }
 
 // Yield estimates the failure rate of a training mixture's samples for the objective Learned[from]. If the
-// mixture was decided from the same rows, without holds the mixtures decided with each fold held out. Yield
+// mixture was decided from the same rows, heldOut has the mixtures decided with each fold held out. Yield
 // returns an *Error if the rows are insufficient for a reliable interval.
 //
 // Each slice of the mixture has its own self-normalised estimate, Σwe/Σw with w = q_k/p, and the total is
 // their sum weighted by share. This stratification removes the noise in how much weight falls into each
 // slice. The variance is a jackknife estimate over rows and groups, and combine computes the interval.
-func (o *OffPolicy) Yield(from int, mixture *space.Sampler, without ...*space.Sampler) (*Yield, error) {
+func (o *OffPolicy) Yield(from int, mixture *space.Sampler, heldOut ...*space.Sampler) (*Yield, error) {
 	p := &o.pools[from]
 	y := p.estimate(slices.Repeat([]*space.Sampler{mixture}, o.Folds))
 	y.space = space.Of(mixture)
 	if err := y.checkEvidence(); err != nil {
 		return nil, err
 	}
-	if o.Folds > 1 && len(without) == o.Folds {
-		y.correct(without)
+	if o.Folds > 1 && len(heldOut) == o.Folds {
+		y.estimateOptimism(heldOut)
 	}
-	y.Rate = y.combine(&Yield{}, y.sum-y.Optimism)
+	y.Rate = y.combine(&Yield{}, y.uncorrected-y.Optimism)
 	// The true rate of the unobserved share could be anywhere from 0 to 1.
-	seen := y.seen()
-	y.Rate.Lower, y.Rate.Expected = max(0, y.Rate.Lower), min(1, max(0, y.Rate.Expected)/seen)
-	y.Rate.Upper = min(1, y.Rate.Upper+1-seen)
+	coveredShare := y.coveredShare()
+	y.Rate.Lower, y.Rate.Expected = max(0, y.Rate.Lower), min(1, max(0, y.Rate.Expected)/coveredShare)
+	y.Rate.Upper = min(1, y.Rate.Upper+1-coveredShare)
 	return y, nil
 }
 
@@ -84,8 +84,8 @@ func (o *OffPolicy) Yield(from int, mixture *space.Sampler, without ...*space.Sa
 func (p *yieldPool) estimate(mixtures []*space.Sampler) *Yield {
 	y := &Yield{pool: p}
 	parts := yieldParts(mixtures, p.groups)
-	all := yieldPart{share: 1, groups: make([]float64, p.groups)}
-	heaviest := 0.0
+	total := yieldPart{share: 1, groups: make([]float64, p.groups)}
+	maxWeight := 0.0
 	for i := range p.lines {
 		l, w := &p.lines[i], 0.0
 		if mixtures[l.fold] == nil {
@@ -93,78 +93,78 @@ func (p *yieldPool) estimate(mixtures []*space.Sampler) *Yield {
 		}
 		for s := range parts {
 			k := &parts[s]
-			part := k.weigh(l)
+			part := k.rowWeight(l)
 			k.add(l, part)
 			w += k.share * part
 		}
-		all.add(l, w)
+		total.add(l, w)
 		if l.group < 0 {
-			heaviest = max(heaviest, w)
+			maxWeight = max(maxWeight, w)
 		}
 	}
 	for s := range parts {
-		parts[s].close()
+		parts[s].addGroupSquares()
 	}
-	all.close()
-	for _, w := range all.groups {
-		heaviest = max(heaviest, w)
+	total.addGroupSquares()
+	for _, w := range total.groups {
+		maxWeight = max(maxWeight, w)
 	}
-	y.Effective, y.Largest = all.effective(), statistics.Ratio(heaviest, all.weight)
-	y.influences(parts)
+	y.Effective, y.Largest = total.effective(), statistics.Ratio(maxWeight, total.weight)
+	y.computeInfluences(parts)
 	for i := range parts {
 		k := &parts[i]
 		out := SliceYield{Slice: k.slice, Over: k.over, Cover: k.cover, Replay: k.replay, Share: k.share, Effective: k.effective(), variance: k.variance}
 		if k.weight > 0 {
 			out.rate = evidence.IntervalFromVariance(k.rate(), k.variance, out.Effective)
-			y.sum += k.share * k.rate()
+			y.uncorrected += k.share * k.rate()
 		}
 		if out.Effective >= minEffectiveSliceRows {
-			own := out.rate
-			out.Rate = &own
+			rate := out.rate
+			out.Rate = &rate
 		}
 		y.Slices = append(y.Slices, out)
 	}
 	return y
 }
 
-// correct estimates the optimism from choosing slices and evaluating them on the same rows. For the mixtures
+// estimateOptimism estimates the optimism from choosing slices and evaluating them on the same rows. For the mixtures
 // decided with a fold held out, it is their yield on the rows that chose them minus their yield on the
 // held-out fold (the cross-validation estimate of optimism: Efron 1983). It is 0 if the choice does not
 // depend on individual rows.
-func (y *Yield) correct(without []*space.Sampler) {
-	fresh := y.pool.estimate(without)
-	y.Optimism -= fresh.sum
-	y.addInfluences(fresh, 1)
-	each := 1 / float64(len(without))
-	for f, mixture := range without {
-		others := slices.Repeat([]*space.Sampler{mixture}, len(without))
+func (y *Yield) estimateOptimism(heldOut []*space.Sampler) {
+	onHeldOutFold := y.pool.estimate(heldOut)
+	y.Optimism -= onHeldOutFold.uncorrected
+	y.addInfluences(onHeldOutFold, 1)
+	foldWeight := 1 / float64(len(heldOut))
+	for f, mixture := range heldOut {
+		others := slices.Repeat([]*space.Sampler{mixture}, len(heldOut))
 		others[f] = nil
-		chosen := y.pool.estimate(others)
-		y.Optimism += each * chosen.sum
-		y.addInfluences(chosen, -each)
+		onOtherFolds := y.pool.estimate(others)
+		y.Optimism += foldWeight * onOtherFolds.uncorrected
+		y.addInfluences(onOtherFolds, -foldWeight)
 	}
 }
 
-// addInfluences adds the influences of another yield, multiplied by so.
-func (y *Yield) addInfluences(other *Yield, so float64) {
-	for i := range y.fail {
-		y.fail[i] += so * other.fail[i]
-		y.pass[i] += so * other.pass[i]
+// addInfluences adds the influences of another yield, multiplied by scale.
+func (y *Yield) addInfluences(other *Yield, scale float64) {
+	for i := range y.failInfluence {
+		y.failInfluence[i] += scale * other.failInfluence[i]
+		y.passInfluence[i] += scale * other.passInfluence[i]
 	}
-	for g := range y.group {
-		y.group[g] += so * other.group[g]
+	for g := range y.groupInfluence {
+		y.groupInfluence[g] += scale * other.groupInfluence[g]
 	}
 }
 
-// seen returns the share of the mixture for which there are any rows.
-func (y *Yield) seen() float64 {
-	seen := 0.0
+// coveredShare returns the share of the mixture for which there are any rows.
+func (y *Yield) coveredShare() float64 {
+	coveredShare := 0.0
 	for i := range y.Slices {
 		if y.Slices[i].Effective > 0 {
-			seen += y.Slices[i].Share
+			coveredShare += y.Slices[i].Share
 		}
 	}
-	return min(1, seen)
+	return min(1, coveredShare)
 }
 
 const (
@@ -182,40 +182,40 @@ const (
 func (y *Yield) checkEvidence() error {
 	const field = "evidence"
 	rows := y.pool.rows
-	more := fmt.Sprintf("evaluate the newest model on more samples of the target and of the mixture: at least %d with a known level for every factor", minEffectiveRows)
+	remedy := fmt.Sprintf("evaluate the newest model on more samples of the target and of the mixture: at least %d with a known level for every factor", minEffectiveRows)
 	if rows.Used < minEffectiveRows {
-		return invalid.Errorf(field, "only %d of %d rows of the newest model can be used", rows.Used, rows.Total()).WithRemedy("%s", more)
+		return invalid.Errorf(field, "only %d of %d rows of the newest model can be used", rows.Used, rows.Total()).WithRemedy("%s", remedy)
 	}
 	worst := slices.MinFunc(y.Slices, func(a, b SliceYield) int { return cmp.Compare(a.Effective, b.Effective) })
-	which := "the mixture"
+	worstName := "the mixture"
 	if len(worst.Slice) > 0 {
-		which = y.space.Describe(worst.Slice)
+		worstName = y.space.Describe(worst.Slice)
 	}
-	switch unseen := 1 - y.seen(); {
+	switch unseen := 1 - y.coveredShare(); {
 	case unseen > maxUnseenShare:
-		return invalid.Errorf(field, "no rows cover %s of the mixture, for example %s", display.Percent(unseen), which).WithRemedy("%s", more)
+		return invalid.Errorf(field, "no rows cover %s of the mixture, for example %s", display.Percent(unseen), worstName).WithRemedy("%s", remedy)
 	case y.Effective < minEffectiveRows:
 		return invalid.Errorf(field, "the effective sample size is %.0f of %d rows; at least %d is needed", y.Effective, rows.Used, minEffectiveRows).
-			WithRemedy("evaluate the newest model on more samples, especially of %s", which)
+			WithRemedy("evaluate the newest model on more samples, especially of %s", worstName)
 	case y.Largest > maxWeightShare:
 		return invalid.Errorf(field, "one row or group has %s of all the weight, more than %s", display.Percent(y.Largest), display.Percent(maxWeightShare)).
-			WithRemedy("evaluate the newest model on more samples, especially of %s", which)
+			WithRemedy("evaluate the newest model on more samples, especially of %s", worstName)
 	}
 	return nil
 }
 
-// influences computes the influence of every row and group on the rates.
-func (y *Yield) influences(parts []yieldPart) {
+// computeInfluences computes the influence of every row and group on the rates.
+func (y *Yield) computeInfluences(parts []yieldPart) {
 	lines := y.pool.lines
-	y.fail, y.pass, y.group = make([]float64, len(lines)), make([]float64, len(lines)), make([]float64, y.pool.groups)
+	y.failInfluence, y.passInfluence, y.groupInfluence = make([]float64, len(lines)), make([]float64, len(lines)), make([]float64, y.pool.groups)
 	for i := range lines {
 		l := &lines[i]
 		for s := range parts {
 			k := &parts[s]
-			if k.parts[l.fold] == nil {
+			if k.samplers[l.fold] == nil {
 				continue
 			}
-			w := k.weigh(l)
+			w := k.rowWeight(l)
 			if w == 0 {
 				continue
 			}
@@ -225,14 +225,14 @@ func (y *Yield) influences(parts []yieldPart) {
 				continue
 			}
 			k.variance += l.k*fail*fail + (l.n-l.k)*pass*pass
-			y.fail[i] += k.share * fail
-			y.pass[i] += k.share * pass
+			y.failInfluence[i] += k.share * fail
+			y.passInfluence[i] += k.share * pass
 		}
 	}
 	for s := range parts {
-		for g, pull := range parts[s].groupInfluence {
-			parts[s].variance += pull * pull
-			y.group[g] += parts[s].share * pull
+		for g, influence := range parts[s].groupInfluence {
+			parts[s].variance += influence * influence
+			y.groupInfluence[g] += parts[s].share * influence
 		}
 	}
 }
@@ -263,27 +263,27 @@ func (y *Yield) combine(other *Yield, expected float64) evidence.Interval {
 	for i := range y.Slices {
 		k := &y.Slices[i]
 		share := k.Share
-		if same := other.slice(k); same != nil {
-			share -= same.Share
+		if match := other.matchingSlice(k); match != nil {
+			share -= match.Share
 		}
 		add(k, share)
 	}
 	for i := range other.Slices {
-		if k := &other.Slices[i]; y.slice(k) == nil {
+		if k := &other.Slices[i]; y.matchingSlice(k) == nil {
 			add(k, -k.Share)
 		}
 	}
-	z, taken := statistics.StudentQuantile(math.Inf(1)), (y.Optimism-other.Optimism)/2
-	together := z * z * (y.variance(other) + taken*taken - ownVariance)
+	z, halfOptimism := statistics.StudentQuantile(math.Inf(1)), (y.Optimism-other.Optimism)/2
+	covarianceTerm := z * z * (y.variance(other) + halfOptimism*halfOptimism - ownVariance)
 	return evidence.Interval{
-		Lower:    max(-1, expected-math.Sqrt(max(0, down+together))),
+		Lower:    max(-1, expected-math.Sqrt(max(0, down+covarianceTerm))),
 		Expected: expected,
-		Upper:    min(1, expected+math.Sqrt(max(0, up+together))),
+		Upper:    min(1, expected+math.Sqrt(max(0, up+covarianceTerm))),
 	}
 }
 
-// slice returns the part of y that corresponds to k, or nil.
-func (y *Yield) slice(k *SliceYield) *SliceYield {
+// matchingSlice returns the part of y that corresponds to k, or nil.
+func (y *Yield) matchingSlice(k *SliceYield) *SliceYield {
 	return lists.Find(y.Slices, func(s *SliceYield) bool {
 		return s.Over == k.Over && s.Cover == k.Cover && s.Replay == k.Replay && s.Slice.Equal(k.Slice)
 	})
@@ -292,19 +292,19 @@ func (y *Yield) slice(k *SliceYield) *SliceYield {
 // variance returns the variance of y's rate minus other's, from the same rows. other may be an empty Yield.
 func (y *Yield) variance(other *Yield) float64 {
 	sum := 0.0
-	less := func(of []float64, i int) float64 {
-		if of == nil {
+	valueAt := func(values []float64, i int) float64 {
+		if values == nil {
 			return 0
 		}
-		return of[i]
+		return values[i]
 	}
-	for i := range y.fail {
+	for i := range y.failInfluence {
 		l := &y.pool.lines[i]
-		fail, pass := y.fail[i]-less(other.fail, i), y.pass[i]-less(other.pass, i)
+		fail, pass := y.failInfluence[i]-valueAt(other.failInfluence, i), y.passInfluence[i]-valueAt(other.passInfluence, i)
 		sum += l.k*fail*fail + (l.n-l.k)*pass*pass
 	}
-	for i := range y.group {
-		g := y.group[i] - less(other.group, i)
+	for i := range y.groupInfluence {
+		g := y.groupInfluence[i] - valueAt(other.groupInfluence, i)
 		sum += g * g
 	}
 	return sum

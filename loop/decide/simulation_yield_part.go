@@ -15,7 +15,7 @@ type yieldPart struct {
 	// cover marks the coverage part, and replay the part that replays failures.
 	cover, replay bool
 	share         float64
-	parts         [][]*space.ComponentSampler // by fold
+	samplers      [][]*space.ComponentSampler // by fold
 
 	weight, failed, squares float64   // Σw, Σw of failures, Σw² over rows and groups
 	groups                  []float64 // Σw by group
@@ -42,21 +42,21 @@ func yieldParts(mixtures []*space.Sampler, groups int) []yieldPart {
 			})
 			if at < 0 {
 				at = len(out)
-				out = append(out, yieldPart{slice: c.Slice, over: c.Over, cover: cover, replay: c.Replay, parts: make([][]*space.ComponentSampler, len(mixtures)),
+				out = append(out, yieldPart{slice: c.Slice, over: c.Over, cover: cover, replay: c.Replay, samplers: make([][]*space.ComponentSampler, len(mixtures)),
 					groups: make([]float64, groups), groupInfluence: make([]float64, groups)})
 			}
 			out[at].share += float64(c.Share) / space.Whole / n
-			out[at].parts[fold] = append(out[at].parts[fold], p)
+			out[at].samplers[fold] = append(out[at].samplers[fold], p)
 		}
 	}
 	return out
 }
 
-// weigh is the weight q_k/p of a row of the line. It is 0 if the mixture of its fold
+// rowWeight is the weight q_k/p of a row of the line. It is 0 if the mixture of its fold
 // lacks the slice.
-func (k *yieldPart) weigh(l *yieldLine) float64 {
+func (k *yieldPart) rowWeight(l *yieldLine) float64 {
 	q, share := space.Density{}, 0.0
-	for _, p := range k.parts[l.fold] {
+	for _, p := range k.samplers[l.fold] {
 		share += float64(p.Component.Share) / space.Whole
 		q = q.Add(p.Density(l.codes).Scale(float64(p.Component.Share) / space.Whole))
 	}
@@ -82,15 +82,15 @@ func (k *yieldPart) add(l *yieldLine, w float64) {
 // influence returns the jackknife estimate of how much a row with weight w and residual e changes the rate,
 // using the weight that remains without the row or its group.
 func (k *yieldPart) influence(l *yieldLine, w, e float64) float64 {
-	without := w
+	removed := w
 	if l.group >= 0 {
-		without = k.groups[l.group]
+		removed = k.groups[l.group]
 	}
-	return statistics.Ratio(w*e, max(k.weight-without, k.weight/2))
+	return statistics.Ratio(w*e, max(k.weight-removed, k.weight/2))
 }
 
-// close adds the squared weights of the groups.
-func (k *yieldPart) close() {
+// addGroupSquares adds the squared weights of the groups.
+func (k *yieldPart) addGroupSquares() {
 	for _, w := range k.groups {
 		k.squares += w * w
 	}

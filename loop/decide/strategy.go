@@ -12,14 +12,14 @@ import (
 type strategy interface {
 	// floor returns how far the base is blended from the target towards uniform, from 0 to 1.
 	floor(p *Policy) float64
-	// want returns the mixture that the round's training samples should be drawn from. It must be
+	// propose returns the mixture that the round's training samples should be drawn from. It must be
 	// deterministic, and keep any state in d.round.Memory.
-	want(d *decision) (wanted, error)
+	propose(d *decision) (proposal, error)
 }
 
-// wanted is the mixture that a strategy asks for. The base gets the share left by the curriculum and the
+// proposal is the mixture that a strategy asks for. The base gets the share left by the curriculum and the
 // boosts, and at least Policy.Shares.Base.
-type wanted struct {
+type proposal struct {
 	// curriculum is the share of a component over the tilted base. tilt multiplies the
 	// mass of each level, by factor and level; nil means 1.
 	curriculum float64

@@ -32,24 +32,24 @@ func (s *weightedRate) add(d *deploymentEvidence, line int) {
 	s.squares += float64(w * d.importance[line])
 }
 
-// rows returns Kish's effective sample size.
-func (s *weightedRate) rows() float64 { return statistics.Ratio(s.weight*s.weight, s.squares) }
+// effectiveRows returns Kish's effective sample size.
+func (s *weightedRate) effectiveRows() float64 { return statistics.Ratio(s.weight*s.weight, s.squares) }
 
-// shrunk returns the failure rate after adding the given number of pseudo-rows at the prior rate.
-func (s *weightedRate) shrunk(prior, rows float64) float64 {
+// smoothed returns the failure rate after adding the given number of pseudo-rows at the prior rate.
+func (s *weightedRate) smoothed(prior, priorRows float64) float64 {
 	if s.weight == 0 {
 		return prior
 	}
-	n := s.rows()
-	return (n*s.failures/s.weight + rows*prior) / (n + rows)
+	n := s.effectiveRows()
+	return (n*s.failures/s.weight + priorRows*prior) / (n + priorRows)
 }
 
-// deployed reweights the evidence to the deployment distribution. It returns nil if the newest model version
-// has fewer rows than the policy's minimum, and adds a note unless it has none.
-func (d *decision) deployed() *deploymentEvidence {
+// reweightToDeployment reweights the evidence to the deployment distribution. It returns nil if the newest model
+// version has fewer rows than the policy's minimum, and adds a note unless it has none.
+func (d *decision) reweightToDeployment() *deploymentEvidence {
 	e := d.evidence
 	out := &deploymentEvidence{evidence: e, weight: make([]float64, e.Len()), importance: make([]float64, e.Len())}
-	var all weightedRate
+	var total weightedRate
 	newest, raw, failed := int64(0), 0.0, 0.0
 	for i := range out.weight {
 		if e.Age[i] == 0 {
@@ -66,13 +66,13 @@ func (d *decision) deployed() *deploymentEvidence {
 		}
 		out.importance[i] = float64(w * float64(e.Weight[i]) / evidence.MicroUnits)
 		out.weight[i] = out.importance[i] * float64(e.Rows[i])
-		all.add(out, i)
+		total.add(out, i)
 	}
 	if raw > 0 {
 		d.round.FailureRate = failed / raw
 	}
-	if all.weight > 0 {
-		out.rate = all.failures / all.weight
+	if total.weight > 0 {
+		out.rate = total.failures / total.weight
 	}
 	switch {
 	case newest == 0:
@@ -102,17 +102,18 @@ func neutralTilt(s *space.Space) [][]float64 {
 	return lists.Map(s.Factors, func(f space.Factor) []float64 { return space.Ones(len(f.Levels)) })
 }
 
-// scores returns the scores that the strategy stored in the previous round, for slices that the space still
+// previousScores returns the scores that the strategy stored in the previous round, for slices that the space still
 // has. It returns nil if a different strategy decided that round.
-func (d *decision) scores() []space.Scored {
+func (d *decision) previousScores() []space.Scored {
 	if d.previous == nil || d.previous.Strategy != d.policy.Strategy {
 		return nil
 	}
 	return lists.Filter(d.previous.Memory.Scores, func(s space.Scored) bool { return space.ValidatePredicates(d.space, "", s.Slice) == nil })
 }
 
-// rememberLevels adds the positive values, by factor and level, to the round's memory, and reports whether there are any.
-func (d *decision) rememberLevels(values [][]float64) bool {
+// storeLevelScores adds the positive values, by factor and level, to the round's memory, and reports whether there are
+// any.
+func (d *decision) storeLevelScores(values [][]float64) bool {
 	before := len(d.round.Memory.Scores)
 	for f := range values {
 		for l, value := range values[f] {
@@ -126,11 +127,11 @@ func (d *decision) rememberLevels(values [][]float64) bool {
 
 // mostTilted names the level that a tilt raises most.
 func (d *decision) mostTilted(tilt [][]float64) string {
-	best, times := space.Slice(nil), 1.0
+	best, maxTilt := space.Slice(nil), 1.0
 	for f := range tilt {
 		for l, t := range tilt[f] {
-			if t > times && space.LevelMass(space.MarginalRow(d.round.Base[f], 0, len(tilt[f])), l) > 0 {
-				best, times = space.Slice{{Factor: f, Level: l}}, t
+			if t > maxTilt && space.LevelMass(space.MarginalRow(d.round.Base[f], 0, len(tilt[f])), l) > 0 {
+				best, maxTilt = space.Slice{{Factor: f, Level: l}}, t
 			}
 		}
 	}

@@ -25,24 +25,24 @@ const (
 
 func (doremiStrategy) floor(p *Policy) float64 { return p.Floor }
 
-func (doremiStrategy) want(d *decision) (wanted, error) {
+func (doremiStrategy) propose(d *decision) (proposal, error) {
 	sums := space.PerLevel[float64](d.space)
-	for _, s := range d.scores() {
+	for _, s := range d.previousScores() {
 		if len(s.Slice) == 1 {
 			sums[s.Slice[0].Factor][s.Slice[0].Level] = s.Value
 		}
 	}
 	// Without new evidence no step is taken, but the accumulated sums still apply.
-	if e := d.deployed(); e != nil {
+	if e := d.reweightToDeployment(); e != nil {
 		for f, levels := range e.levels(d.space) {
 			for l := range levels {
-				excess := max(0, levels[l].shrunk(e.rate, levelSmoothing)-e.rate)
+				excess := max(0, levels[l].smoothed(e.rate, levelSmoothing)-e.rate)
 				sums[f][l] = min(doremiMaxSum, sums[f][l]+doremiRate*excess)
 			}
 		}
 	}
-	if !d.rememberLevels(sums) {
-		return wanted{}, nil
+	if !d.storeLevelScores(sums) {
+		return proposal{}, nil
 	}
 	tilt, base := neutralTilt(d.space), d.space.Shares(d.round.Base)
 	for f := range sums {
@@ -60,5 +60,5 @@ func (doremiStrategy) want(d *decision) (wanted, error) {
 		}
 	}
 	d.note("Levels that fail more than the rest are drawn more often from round to round (exponentiated gradient): %s.", d.mostTilted(tilt))
-	return wanted{curriculum: 1, tilt: tilt}, nil
+	return proposal{curriculum: 1, tilt: tilt}, nil
 }

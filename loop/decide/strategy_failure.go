@@ -15,17 +15,17 @@ const (
 
 func (failureStrategy) floor(p *Policy) float64 { return p.Floor }
 
-func (failureStrategy) want(d *decision) (wanted, error) {
-	e := d.deployed()
+func (failureStrategy) propose(d *decision) (proposal, error) {
+	e := d.reweightToDeployment()
 	if e == nil || e.rate == 0 {
-		return wanted{}, nil
+		return proposal{}, nil
 	}
 	tilt := neutralTilt(d.space)
 	for f, levels := range e.levels(d.space) {
 		for l := range levels {
-			tilt[f][l] = min(max(minLevelTilt, levels[l].shrunk(e.rate, levelSmoothing)/e.rate), maxLevelTilt)
+			tilt[f][l] = min(max(minLevelTilt, levels[l].smoothed(e.rate, levelSmoothing)/e.rate), maxLevelTilt)
 		}
 	}
 	d.note("Levels are drawn as often as they fail, %g to %g times as often as in the base: %s.", minLevelTilt, float64(maxLevelTilt), d.mostTilted(tilt))
-	return wanted{curriculum: 1, tilt: tilt}, nil
+	return proposal{curriculum: 1, tilt: tilt}, nil
 }

@@ -15,11 +15,11 @@ type honeStrategy struct{}
 
 func (honeStrategy) floor(p *Policy) float64 { return p.Floor }
 
-func (honeStrategy) want(d *decision) (wanted, error) {
+func (honeStrategy) propose(d *decision) (proposal, error) {
 	objectives := d.objectives()
 	searched := d.searchable(objectives)
 	if len(searched) == 0 {
-		return wanted{}, nil
+		return proposal{}, nil
 	}
 	for _, k := range d.evidence.Known(d.space) {
 		if k.Differs {
@@ -29,9 +29,9 @@ func (honeStrategy) want(d *decision) (wanted, error) {
 	d.checkProgress(searched)
 	boosts, err := d.boosts(searched)
 	if err != nil {
-		return wanted{}, err
+		return proposal{}, err
 	}
-	return d.scheduled(searched, boosts), nil
+	return d.applySchedule(searched, boosts), nil
 }
 
 // searchable lists the objectives that have the policy's minimum number of rows. It also sets the round's
@@ -42,21 +42,21 @@ func (d *decision) searchable(objectives []*learningObjective) []*learningObject
 	for _, l := range objectives {
 		if l.evidence.Len() > 0 {
 			total += l.learned.Importance
-			d.round.FailureRate += l.learned.Importance * l.overall
+			d.round.FailureRate += l.learned.Importance * l.overallRate
 		}
-		if l.newest >= int64(d.policy.MinimumRows) {
+		if l.newestRows >= int64(d.policy.MinimumRows) {
 			out = append(out, l)
 			continue
 		}
-		if l.newest > 0 && len(objectives) == 1 && d.round.Tilt != nil {
+		if l.newestRows > 0 && len(objectives) == 1 && d.round.Tilt != nil {
 			d.note("The newest model has %d rows of evidence, fewer than the policy's minimum of %d: no slices were searched. The tilt has no such minimum.",
-				l.newest, d.policy.MinimumRows)
-		} else if l.newest > 0 && len(objectives) == 1 {
+				l.newestRows, d.policy.MinimumRows)
+		} else if l.newestRows > 0 && len(objectives) == 1 {
 			d.note("The newest model has %d rows of evidence, fewer than the policy's minimum of %d: nothing was searched, and the round moves towards the base.",
-				l.newest, d.policy.MinimumRows)
+				l.newestRows, d.policy.MinimumRows)
 		} else if len(objectives) > 1 {
 			d.note("Of %s the newest model has %d rows of evidence, fewer than the policy's minimum of %d: it was not searched.",
-				l.name(), l.newest, d.policy.MinimumRows)
+				l.name(), l.newestRows, d.policy.MinimumRows)
 		}
 	}
 	if total > 0 {
@@ -72,11 +72,11 @@ func (d *decision) searchable(objectives []*learningObjective) []*learningObject
 func (d *decision) boosts(objectives []*learningObjective) ([]mixturePart, error) {
 	goal, importance := 0.0, 0.0
 	for _, l := range objectives {
-		goal += l.learned.Importance * l.goal
+		goal += l.learned.Importance * l.targetRate
 		importance += l.learned.Importance
 	}
 	goal /= importance
-	boosts, err := d.merged(objectives, importance)
+	boosts, err := d.searchObjectives(objectives, importance)
 	if err != nil {
 		return nil, err
 	}
@@ -92,8 +92,8 @@ func (d *decision) boosts(objectives []*learningObjective) ([]mixturePart, error
 	kept := boosts[:0]
 	for _, b := range boosts {
 		b.share = share(b.reason.Value, total)
-		if most := d.policy.Shares.Cap * b.reason.Damping; b.share > most {
-			b.share, b.reason.Capped = most, true
+		if maxShare := d.policy.Shares.Cap * b.reason.Damping; b.share > maxShare {
+			b.share, b.reason.Capped = maxShare, true
 		}
 		if b.share >= d.policy.Shares.Smallest {
 			kept = append(kept, b)
@@ -102,42 +102,42 @@ func (d *decision) boosts(objectives []*learningObjective) ([]mixturePart, error
 				d.space.Describe(b.cell.Slice), display.Percent(b.share), display.Percent(d.policy.Shares.Smallest))
 		}
 	}
-	trickles, err := d.trickles(objectives, func(worth float64) float64 { return share(worth, total+worth) })
+	trickles, err := d.trickleParts(objectives, func(value float64) float64 { return share(value, total+value) })
 	kept = append(kept, trickles...)
-	all := lists.Sum(shares(kept))
+	totalShare := lists.Sum(shares(kept))
 	for i := range kept {
-		kept[i].share *= min(1, d.policy.Shares.Boosted/max(all, space.MinShare))
+		kept[i].share *= min(1, d.policy.Shares.Boosted/max(totalShare, space.MinShare))
 	}
 	return kept, err
 }
 
-// merged searches each objective separately and merges equal slices. A slice's value is the mean of its
+// searchObjectives searches each objective separately and merges equal slices. A slice's value is the mean of its
 // values, weighted by the objectives' importance, and its reason comes from the objective that contributes
 // most. Slices with zero value are omitted.
-func (d *decision) merged(objectives []*learningObjective, importance float64) ([]mixturePart, error) {
+func (d *decision) searchObjectives(objectives []*learningObjective, importance float64) ([]mixturePart, error) {
 	var boosts []mixturePart
-	var most []float64 // per boost, the largest contribution of a single objective
+	var topContribution []float64 // per boost, the largest contribution of a single objective
 	var suspected []suspect
 	for _, l := range objectives {
-		t := evidence.CountSlices(d.space, d.policy.Search, evidence.NewWeightedLines(l.evidence, d.policy.Memory, d.policy.Window), d.each)
+		t := evidence.CountSlices(d.space, d.policy.Search, evidence.NewWeightedLines(l.evidence, d.policy.Memory, d.policy.Window), d.executor)
 		if t.Settings.Order < d.policy.Search.Order {
 			d.note("Slices of up to %d predicates were searched for, not the policy's %d: there are too many factors and rows for more.",
 				t.Settings.Order, d.policy.Search.Order)
 		}
-		found := d.failing(t)
-		for _, c := range d.confirmed(l) {
+		found := d.findFailing(t)
+		for _, c := range d.confirmProbed(l) {
 			if !slices.ContainsFunc(found, func(f evidence.Cell) bool { return c.Within(f.Slice) }) {
 				found = append(found, c)
 				t.Remove(c.Slice)
 			}
 		}
-		suspected = append(suspected, suspects(t, l, found)...)
+		suspected = append(suspected, findSuspects(t, l, found)...)
 		found, err := d.twinTest(l, found)
 		if err != nil {
 			return nil, err
 		}
 		for _, c := range found {
-			b, err := d.value(c, l)
+			b, err := d.valueSlice(c, l)
 			if err != nil {
 				return nil, err
 			}
@@ -152,22 +152,22 @@ func (d *decision) merged(objectives []*learningObjective, importance float64) (
 			}
 			at := findPart(boosts, c.Slice)
 			if at < 0 {
-				boosts, most = append(boosts, b), append(most, part)
+				boosts, topContribution = append(boosts, b), append(topContribution, part)
 				continue
 			}
-			had := boosts[at].reason
-			value, from := had.Value+part, append(slices.Clone(had.LearnedFrom), l.name())
-			if part > most[at] {
-				boosts[at], most[at] = b, part
+			existing := boosts[at].reason
+			value, from := existing.Value+part, append(slices.Clone(existing.LearnedFrom), l.name())
+			if part > topContribution[at] {
+				boosts[at], topContribution[at] = b, part
 			}
 			boosts[at].reason.Value, boosts[at].reason.LearnedFrom = value, from
 		}
 	}
-	return boosts, d.probe(suspected)
+	return boosts, d.chooseProbes(suspected)
 }
 
-// failing finds the failing slices outside of quarantined ones.
-func (d *decision) failing(t *evidence.SliceCounts) []evidence.Cell {
+// findFailing finds the failing slices outside of quarantined ones.
+func (d *decision) findFailing(t *evidence.SliceCounts) []evidence.Cell {
 	for _, m := range d.round.Memory.Slices {
 		if m.Quarantined {
 			t.Remove(m.Slice, d.improvingInside(m.Slice)...)
@@ -189,18 +189,18 @@ func (d *decision) noteUnboosted(b *mixturePart, l *learningObjective) {
 	slice := d.space.Describe(b.cell.Slice)
 	switch r := b.reason; {
 	case r.Prevalence == 0:
-		d.note("%s %s, but deployment never shows it: it is not boosted.", slice, l.fails(r.Measured))
+		d.note("%s %s, but deployment never shows it: it is not boosted.", slice, l.failsText(r.Measured))
 	case banned(d.protected.bans, b.cell.Slice): // the ban has a note of its own
-	case b.undampedValue == 0 && r.Rate > l.goal:
-		d.note("%s %s, but the constraints or the base all but forbid to draw it: it is not boosted.", slice, l.fails(r.Measured))
+	case b.undampedValue == 0 && r.Rate > l.targetRate:
+		d.note("%s %s, but the constraints or the base all but forbid to draw it: it is not boosted.", slice, l.failsText(r.Measured))
 	case b.undampedValue == 0:
 		d.note("%s fails more than what is left of the evidence, but no more than deployment as a whole: it is not boosted.", slice)
 	}
 }
 
-// trickles allots a few exploration samples to each slice in a temporary quarantine, so that evidence of
+// trickleParts allots a few exploration samples to each slice in a temporary quarantine, so that evidence of
 // whether it has become learnable is available when the quarantine ends.
-func (d *decision) trickles(objectives []*learningObjective, share func(worth float64) float64) ([]mixturePart, error) {
+func (d *decision) trickleParts(objectives []*learningObjective, share func(value float64) float64) ([]mixturePart, error) {
 	var out []mixturePart
 	for i := range d.round.Memory.Slices {
 		m := &d.round.Memory.Slices[i]
@@ -213,7 +213,7 @@ func (d *decision) trickles(objectives []*learningObjective, share func(worth fl
 		}
 		now := l.count(m.Slice, nil)
 		c := evidence.Cell{Slice: m.Slice, N: now.n, K: now.k, P: 1, Q: 1}
-		b, err := d.value(c, l)
+		b, err := d.valueSlice(c, l)
 		if err != nil {
 			return nil, err
 		}

@@ -32,54 +32,54 @@ func (learnabilityStrategy) floor(p *Policy) float64 { return p.Floor }
 
 // pair is a slice of two predicates that can be replayed.
 type pair struct {
-	slice space.Slice
-	seen  weightedRate
-	rate  float64
-	score float64
-	last  int // the round in which it was last drawn; 0 for never
-	share float64
+	slice     space.Slice
+	observed  weightedRate
+	rate      float64
+	score     float64
+	lastRound int // the round in which it was last drawn; 0 for never
+	share     float64
 }
 
-func (learnabilityStrategy) want(d *decision) (wanted, error) {
-	scores := d.scores()
+func (learnabilityStrategy) propose(d *decision) (proposal, error) {
+	scores := d.previousScores()
 	d.round.Memory.Scores = scores
-	e := d.deployed()
+	e := d.reweightToDeployment()
 	if e == nil {
-		return wanted{}, nil
+		return proposal{}, nil
 	}
 	pairs := e.pairs(d.space, d.policy.Search.MinimumSupport)
 	for i := range pairs {
 		p := &pairs[i]
-		p.rate = p.seen.shrunk(e.rate, pairSupport)
+		p.rate = p.observed.smoothed(e.rate, pairSupport)
 		p.score = p.rate * (1 - p.rate)
 	}
 	slices.SortStableFunc(pairs, func(a, b pair) int { return cmp.Compare(b.score, a.score) })
 	pairs = slices.DeleteFunc(pairs, func(p pair) bool { return p.score <= 0 })
 	if len(pairs) == 0 {
-		return wanted{}, nil
+		return proposal{}, nil
 	}
-	stale := 0.0
+	totalStaleness := 0.0
 	for i := range pairs {
 		at, known := slices.BinarySearchFunc(scores, pairs[i].slice, func(s space.Scored, slice space.Slice) int { return space.CompareSlices(s.Slice, slice) })
 		if known {
-			pairs[i].last = scores[at].Round
-			stale += float64(d.budget.Number - pairs[i].last)
+			pairs[i].lastRound = scores[at].Round
+			totalStaleness += float64(d.budget.Number - pairs[i].lastRound)
 		}
 	}
 	for i := range pairs {
 		p := &pairs[i]
 		p.share = (1 - staleness) / float64(i+1)
-		if p.last > 0 && stale > 0 {
-			p.share += staleness * harmonic(len(pairs)) * float64(d.budget.Number-p.last) / stale
+		if p.lastRound > 0 && totalStaleness > 0 {
+			p.share += staleness * harmonic(len(pairs)) * float64(d.budget.Number-p.lastRound) / totalStaleness
 		}
 	}
 	slices.SortStableFunc(pairs, func(a, b pair) int { return cmp.Compare(b.share, a.share) })
 	boosts, err := d.replayPairs(pairs, e.rate)
 	if err != nil {
-		return wanted{}, err
+		return proposal{}, err
 	}
-	d.rememberDrawn(boosts)
-	return wanted{boosts: boosts}, nil
+	d.recordDrawn(boosts)
+	return proposal{boosts: boosts}, nil
 }
 
 // harmonic is the sum of 1/rank over n ranks.
@@ -111,11 +111,11 @@ func (d *decision) replayPairs(pairs []pair, rate float64) ([]mixturePart, error
 		if prevalence <= 0 || !drawable || banned(d.protected.bans, p.slice) {
 			continue
 		}
-		reason := &space.Reason{Support: p.seen.rows(), Rate: p.rate, Lift: 1, P: 1, Q: 1, Prevalence: prevalence, Risk: 1, Damping: 1, Value: p.score}
+		reason := &space.Reason{Support: p.observed.effectiveRows(), Rate: p.rate, Lift: 1, P: 1, Q: 1, Prevalence: prevalence, Risk: 1, Damping: 1, Value: p.score}
 		if rate > 0 {
 			reason.Lift = p.rate / rate
 		}
-		d.count(reason, p.slice)
+		d.fillFromEvidence(reason, p.slice)
 		boosts = append(boosts, mixturePart{cell: evidence.Cell{Slice: p.slice}, share: p.share, reason: reason})
 		total += p.share
 	}
@@ -132,8 +132,8 @@ func (d *decision) replayPairs(pairs []pair, rate float64) ([]mixturePart, error
 	return kept, nil
 }
 
-// rememberDrawn records the pairs drawn in this round. If the memory is full, it evicts the least recently drawn.
-func (d *decision) rememberDrawn(boosts []mixturePart) {
+// recordDrawn records the pairs drawn in this round. If the memory is full, it evicts the least recently drawn.
+func (d *decision) recordDrawn(boosts []mixturePart) {
 	scores := d.round.Memory.Scores
 	for _, b := range boosts {
 		at, known := slices.BinarySearchFunc(scores, b.cell.Slice, func(s space.Scored, slice space.Slice) int { return space.CompareSlices(s.Slice, slice) })
@@ -151,9 +151,9 @@ func (d *decision) rememberDrawn(boosts []mixturePart) {
 	d.round.Memory.Scores = scores
 }
 
-// densePairs is the maximum number of level pairs counted in a dense table. Larger tables are counted by
+// maxDensePairs is the maximum number of level pairs counted in a dense table. Larger tables are counted by
 // sorting the lines.
-const densePairs = 1 << 18
+const maxDensePairs = 1 << 18
 
 // pairs lists every pair of levels with the minimum support, in slice order.
 func (d *deploymentEvidence) pairs(s *space.Space, support float64) []pair {
@@ -161,9 +161,9 @@ func (d *deploymentEvidence) pairs(s *space.Space, support float64) []pair {
 	for f := range s.Factors {
 		for g := f + 1; g < len(s.Factors); g++ {
 			columns := len(s.Factors[g].Levels)
-			d.count(d.evidence.Codes[f], d.evidence.Codes[g], len(s.Factors[f].Levels), columns, func(at int, seen weightedRate) {
-				if seen.rows() >= support {
-					out = append(out, pair{slice: space.Slice{{Factor: f, Level: at / columns}, {Factor: g, Level: at % columns}}, seen: seen})
+			d.forEachPair(d.evidence.Codes[f], d.evidence.Codes[g], len(s.Factors[f].Levels), columns, func(at int, observed weightedRate) {
+				if observed.effectiveRows() >= support {
+					out = append(out, pair{slice: space.Slice{{Factor: f, Level: at / columns}, {Factor: g, Level: at % columns}}, observed: observed})
 				}
 			})
 		}
@@ -171,16 +171,16 @@ func (d *deploymentEvidence) pairs(s *space.Space, support float64) []pair {
 	return out
 }
 
-// count calls emit for every pair of two columns' levels that occurs, with its position
+// forEachPair calls emit for every pair of two columns' levels that occurs, with its position
 // in a table of all pairs.
-func (d *deploymentEvidence) count(first, second []space.Code, rows, columns int, emit func(at int, s weightedRate)) {
-	place := func(line int) int { return int(first[line])*columns + int(second[line]) }
-	counts := func(line int) bool { return first[line].IsLevel() && second[line].IsLevel() && d.weight[line] > 0 }
-	if rows*columns <= densePairs {
+func (d *deploymentEvidence) forEachPair(first, second []space.Code, rows, columns int, emit func(at int, s weightedRate)) {
+	cellOf := func(line int) int { return int(first[line])*columns + int(second[line]) }
+	included := func(line int) bool { return first[line].IsLevel() && second[line].IsLevel() && d.weight[line] > 0 }
+	if rows*columns <= maxDensePairs {
 		table := make([]weightedRate, rows*columns)
 		for i := range first {
-			if counts(i) {
-				table[place(i)].add(d, i)
+			if included(i) {
+				table[cellOf(i)].add(d, i)
 			}
 		}
 		for at := range table {
@@ -192,16 +192,16 @@ func (d *deploymentEvidence) count(first, second []space.Code, rows, columns int
 	}
 	var lines []int
 	for i := range first {
-		if counts(i) {
+		if included(i) {
 			lines = append(lines, i)
 		}
 	}
-	slices.SortStableFunc(lines, func(a, b int) int { return cmp.Compare(place(a), place(b)) })
+	slices.SortStableFunc(lines, func(a, b int) int { return cmp.Compare(cellOf(a), cellOf(b)) })
 	var sum weightedRate
 	for i, line := range lines {
 		sum.add(d, line)
-		if i+1 == len(lines) || place(lines[i+1]) != place(line) {
-			emit(place(line), sum)
+		if i+1 == len(lines) || cellOf(lines[i+1]) != cellOf(line) {
+			emit(cellOf(line), sum)
 			sum = weightedRate{}
 		}
 	}

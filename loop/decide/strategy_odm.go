@@ -20,10 +20,10 @@ const odmBatch = 256
 
 func (odmStrategy) floor(p *Policy) float64 { return p.Floor }
 
-func (odmStrategy) want(d *decision) (wanted, error) {
+func (odmStrategy) propose(d *decision) (proposal, error) {
 	rewards := space.PerLevel[float64](d.space)
 	turns := 0.0
-	for _, s := range d.scores() {
+	for _, s := range d.previousScores() {
 		switch len(s.Slice) {
 		case 0: // the entry for the empty slice stores the turn count
 			turns = s.Value
@@ -32,21 +32,21 @@ func (odmStrategy) want(d *decision) (wanted, error) {
 		}
 	}
 	// The rewards were earned under these probabilities, before this round's turns.
-	was := odmArms(rewards, turns)
-	if e := d.deployed(); e != nil {
+	previous := odmProbabilities(rewards, turns)
+	if e := d.reweightToDeployment(); e != nil {
 		for f, levels := range e.levels(d.space) {
 			for l := range levels {
-				rate := levels[l].shrunk(e.rate, levelSmoothing)
-				rewards[f][l] = d.policy.Memory*rewards[f][l] + (1-d.policy.Memory)*rate/was[f][l]
+				rate := levels[l].smoothed(e.rate, levelSmoothing)
+				rewards[f][l] = d.policy.Memory*rewards[f][l] + (1-d.policy.Memory)*rate/previous[f][l]
 			}
 		}
 	}
 	turns += float64(d.budget.Train) / odmBatch
 	d.round.Memory.Scores = append(d.round.Memory.Scores, space.Scored{Value: turns, Round: d.budget.Number})
-	if !d.rememberLevels(rewards) {
-		return wanted{}, nil
+	if !d.storeLevelScores(rewards) {
+		return proposal{}, nil
 	}
-	tilt, base := odmArms(rewards, turns), d.space.Shares(d.round.Base)
+	tilt, base := odmProbabilities(rewards, turns), d.space.Shares(d.round.Base)
 	for f := range tilt {
 		for l := range tilt[f] {
 			if share := base[f][l]; share > 0 {
@@ -55,20 +55,20 @@ func (odmStrategy) want(d *decision) (wanted, error) {
 		}
 	}
 	d.note("Levels are drawn as a bandit plays them that is paid for failures: %s.", d.mostTilted(tilt))
-	return wanted{curriculum: 1, tilt: tilt}, nil
+	return proposal{curriculum: 1, tilt: tilt}, nil
 }
 
-// odmArms returns the probability of every level after a number of turns.
-func odmArms(rewards [][]float64, turns float64) [][]float64 {
+// odmProbabilities returns the probability of every level after a number of turns.
+func odmProbabilities(rewards [][]float64, turns float64) [][]float64 {
 	arms := make([][]float64, len(rewards))
 	for f := range rewards {
 		k := float64(len(rewards[f]))
-		explore := func(turn float64) float64 {
+		epsilon := func(turn float64) float64 {
 			return min(1/k, math.Sqrt(math.Log(k)/(k*max(1, turn))))
 		}
-		now, before := explore(turns), explore(turns-1)
-		most := max(0, slices.Max(rewards[f]))
-		arms[f] = lists.Map(rewards[f], func(r float64) float64 { return math.Exp(before * (r - most)) })
+		now, before := epsilon(turns), epsilon(turns-1)
+		maxReward := max(0, slices.Max(rewards[f]))
+		arms[f] = lists.Map(rewards[f], func(r float64) float64 { return math.Exp(before * (r - maxReward)) })
 		total := lists.Sum(arms[f])
 		for l := range arms[f] {
 			arms[f][l] = (1-k*now)*arms[f][l]/total + now

@@ -11,21 +11,21 @@ type stratifiedStrategy struct{}
 
 func (stratifiedStrategy) floor(*Policy) float64 { return 0 }
 
-func (stratifiedStrategy) want(d *decision) (wanted, error) {
+func (stratifiedStrategy) propose(d *decision) (proposal, error) {
 	tilt := make([][]float64, len(d.space.Factors))
 	for f := range tilt {
 		levels := len(d.space.Factors[f].Levels)
 		for r := range len(d.round.Base[f]) / levels {
 			row := space.MarginalRow(d.round.Base[f], r, levels)
 			for l := range levels {
-				times := 0.0
+				multiplier := 0.0
 				if share := space.LevelShare(row, l); share > 0 {
-					times = 1 / share
+					multiplier = 1 / share
 				}
-				tilt[f] = append(tilt[f], times)
+				tilt[f] = append(tilt[f], multiplier)
 			}
 		}
 	}
 	d.note("Half of the round is drawn as in deployment, and half with all levels that occur there equally often.")
-	return wanted{curriculum: .5, tilt: tilt}, nil
+	return proposal{curriculum: .5, tilt: tilt}, nil
 }

@@ -5,4 +5,4 @@ type targetStrategy struct{}
 
 func (targetStrategy) floor(*Policy) float64 { return 0 }
 
-func (targetStrategy) want(*decision) (wanted, error) { return wanted{}, nil }
+func (targetStrategy) propose(*decision) (proposal, error) { return proposal{}, nil }

@@ -210,7 +210,7 @@ func TestPairs(t *testing.T) {
 		e := drawEvidence(t, s, 60)
 		d := decision{space: s, policy: policy(), evidence: e, round: &space.Round{}}
 		d.policy.MinimumRows = 1
-		shown := d.deployed()
+		shown := d.reweightToDeployment()
 		if shown == nil {
 			return
 		}
@@ -229,16 +229,16 @@ func TestPairs(t *testing.T) {
 			t.Fatalf("%d pairs, want %d", len(got), len(want))
 		}
 		for _, p := range got {
-			if !looptest.Near(p.seen.weight, want[s.Describe(p.slice)]) {
-				t.Fatalf("%s: %v, want %v", s.Describe(p.slice), p.seen.weight, want[s.Describe(p.slice)])
+			if !looptest.Near(p.observed.weight, want[s.Describe(p.slice)]) {
+				t.Fatalf("%s: %v, want %v", s.Describe(p.slice), p.observed.weight, want[s.Describe(p.slice)])
 			}
 		}
 		for f := range s.Factors {
 			for g := f + 1; g < len(s.Factors); g++ {
 				columns := len(s.Factors[g].Levels)
 				var dense, sorted []int
-				shown.count(e.Codes[f], e.Codes[g], len(s.Factors[f].Levels), columns, func(at int, _ weightedRate) { dense = append(dense, at) })
-				shown.count(e.Codes[f], e.Codes[g], densePairs, columns, func(at int, _ weightedRate) { sorted = append(sorted, at) })
+				shown.forEachPair(e.Codes[f], e.Codes[g], len(s.Factors[f].Levels), columns, func(at int, _ weightedRate) { dense = append(dense, at) })
+				shown.forEachPair(e.Codes[f], e.Codes[g], maxDensePairs, columns, func(at int, _ weightedRate) { sorted = append(sorted, at) })
 				if !slices.Equal(dense, sorted) {
 					t.Fatalf("a table has %v, sorted keys %v", dense, sorted)
 				}
@@ -299,12 +299,12 @@ func TestODM(t *testing.T) {
 		t.Errorf("the twelfth round has %v of what pays, the first %v", last[low], first[low])
 	}
 	for turns, want := range map[float64]float64{1: .25, 5: .25, 100: math.Sqrt(math.Log(4) / 400)} {
-		arms := odmArms([][]float64{{0, 0, 0, 1e9}}, turns)[0]
+		arms := odmProbabilities([][]float64{{0, 0, 0, 1e9}}, turns)[0]
 		if !looptest.Near(arms[0], want) || !looptest.Near(arms[0]+arms[1]+arms[2]+arms[3], 1) {
 			t.Errorf("after %v turns the arms are %v, want at least %v each", turns, arms, want)
 		}
 	}
-	if arms := odmArms([][]float64{{5}}, 3); arms[0][0] != 1 {
+	if arms := odmProbabilities([][]float64{{5}}, 3); arms[0][0] != 1 {
 		t.Errorf("one level is drawn %v of the time", arms[0][0])
 	}
 }

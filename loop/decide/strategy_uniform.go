@@ -5,4 +5,4 @@ type uniformStrategy struct{}
 
 func (uniformStrategy) floor(*Policy) float64 { return 1 }
 
-func (uniformStrategy) want(*decision) (wanted, error) { return wanted{}, nil }
+func (uniformStrategy) propose(*decision) (proposal, error) { return proposal{}, nil }

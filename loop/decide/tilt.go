@@ -14,6 +14,10 @@ import (
 	"hone/loop/statistics"
 )
 
+// This file fits a round's tilt: odds that multiply the shares of levels in the base, so that levels whose samples
+// scored high are drawn more often. fitTilt regresses the ranks of the sample scores on the factors, provided that they
+// pass a permutation test (scores.go), and exponentiate turns the fitted effects into odds.
+
 const (
 	// tiltStrength is the standard deviation of the log odds over the scenarios of the
 	// base.
@@ -27,9 +31,9 @@ const (
 	minLogOdds = .05
 )
 
-// tilt fits the round's tilt to the sample scores in the evidence, or notes why there is
+// setTilt fits the round's tilt to the sample scores in the evidence, or notes why there is
 // none. needed are the slices that must stay drawable.
-func (d *decision) tilt(bans, needed []space.Slice) error {
+func (d *decision) setTilt(bans, needed []space.Slice) error {
 	if len(d.evidence.Scores) == 0 {
 		return nil
 	}
@@ -38,7 +42,7 @@ func (d *decision) tilt(bans, needed []space.Slice) error {
 		return nil
 	}
 	d.noteScores()
-	if d.harmful() {
+	if d.scoresAreHarmful() {
 		return nil
 	}
 	t := d.fitTilt(bans)
@@ -85,11 +89,11 @@ func (d *decision) noteScores() {
 	}
 }
 
-// harmful reports whether the model has become significantly worse on real examples
+// scoresAreHarmful reports whether the model has become significantly worse on real examples
 // since rounds were tilted. The permutation test cannot tell useful scores from harmful
 // ones, such as scores with the wrong sign; only real outcomes can.
-func (d *decision) harmful() bool {
-	const errors = 2
+func (d *decision) scoresAreHarmful() bool {
+	const minZ = 2
 	verified := false
 	for _, l := range d.objectives() {
 		e := l.evidence
@@ -99,20 +103,20 @@ func (d *decision) harmful() bool {
 		now := version(0)
 		verified = verified || now.n > 0
 		for age := 1; age < d.policy.Window && now.n > 0 && d.round.Memory.Tilted; age++ {
-			then := version(age)
-			if then.n == 0 {
+			earlier := version(age)
+			if earlier.n == 0 {
 				continue
 			}
-			was, is := then.k/then.n, now.k/now.n
-			rows := then.n / math.Pow(d.policy.Memory, float64(age)) // without the discount
-			if is-was > errors*math.Sqrt(was*(1-was)/rows+is*(1-is)/now.n) {
+			earlierRate, newestRate := earlier.k/earlier.n, now.k/now.n
+			rows := earlier.n / math.Pow(d.policy.Memory, float64(age)) // without the discount
+			if newestRate-earlierRate > minZ*math.Sqrt(earlierRate*(1-earlierRate)/rows+newestRate*(1-newestRate)/now.n) {
 				d.note("Nothing is tilted: on real examples an earlier model %s, and the newest, trained on tilted rounds, %s. "+
-					"The scores may be harmful: check that higher means more useful (hone.check_scores).", l.failed(was), l.fails(is))
+					"The scores may be harmful: check that higher means more useful (hone.check_scores).", l.failedText(earlierRate), l.failsText(newestRate))
 				return true
 			}
-			if age == 1 && is >= was && d.previous.Tilt != nil {
+			if age == 1 && newestRate >= earlierRate && d.previous.Tilt != nil {
 				d.note("The last tilted round did not help on real examples: the model %s before it, and %s now. "+
-					"Check that higher scores mean more useful (hone.check_scores).", l.failed(was), l.fails(is))
+					"Check that higher scores mean more useful (hone.check_scores).", l.failedText(earlierRate), l.failsText(newestRate))
 			}
 		}
 	}
@@ -131,7 +135,7 @@ func (d *decision) fitTilt(bans []space.Slice) *space.Tilt {
 	tiltable := lists.Filter(lists.Indices(len(s.Factors)), func(f int) bool { return s.Factors[f].Pin == nil && space.NumLevels(s, f) > 1 })
 	r := rankScores(s, d.evidence.Scores, s.Factor(d.budget.QuotaBy))
 	if r.by < 0 {
-		if by := r.stratifier(s, tiltable); by >= 0 {
+		if by := r.chooseStratifier(s, tiltable); by >= 0 {
 			r = rankScores(s, d.evidence.Scores, by)
 		}
 	}
@@ -150,11 +154,11 @@ func (d *decision) fitTilt(bans []space.Slice) *space.Tilt {
 	terms, interactions := d.terms(r, tiltable)
 	if !r.significant(terms, sample.HashInts("hone/shuffles/1", d.round.Seed, uint64(d.budget.Number))) {
 		d.note("Nothing is tilted: the factors predict the %d sample scores no better than they predict shuffled scores (permutation test, %d shuffles).",
-			len(r.ranks), shuffles)
+			len(r.ranks), numShuffles)
 		return nil
 	}
 	effects, explained := statistics.Effects(terms, r.ranks)
-	t := &space.Tilt{Floor: d.policy.Floor, Scores: len(r.ranks), Explained: rounded(explained)}
+	t := &space.Tilt{Floor: d.policy.Floor, Scores: len(r.ranks), Explained: round4(explained)}
 	if r.by >= 0 {
 		t.By = &r.by
 	}
@@ -170,7 +174,7 @@ func (d *decision) fitTilt(bans []space.Slice) *space.Tilt {
 				}
 			}
 		}
-		factor.Ranks = lists.Map(terms[i].Means(r.ranks), func(mean float64) float64 { return rounded(statistics.Percentile(mean)) })
+		factor.Ranks = lists.Map(terms[i].Means(r.ranks), func(mean float64) float64 { return round4(statistics.Percentile(mean)) })
 		t.Factors = append(t.Factors, factor)
 	}
 	if d.exponentiate(t, bans); len(t.Factors) == 0 {
@@ -186,14 +190,14 @@ func (d *decision) fitTilt(bans []space.Slice) *space.Tilt {
 // and for a sticky factor without quota_by, because samples that share its value may lie in different strata.
 func (d *decision) terms(r *rankedScores, factors []int) (terms []statistics.Term, interactions []int) {
 	terms = lists.Map(factors, func(f int) statistics.Term { return r.term(d.space, f, -1, 1) })
-	room := space.MaxTables
+	cellsLeft := space.MaxTables
 	for _, f := range factors {
 		cells := space.NumLevels(d.space, f) * len(r.informative)
-		if r.by < 0 || cells > room || space.Stickiness(d.space, f) > 1 && d.budget.QuotaBy == "" {
+		if r.by < 0 || cells > cellsLeft || space.Stickiness(d.space, f) > 1 && d.budget.QuotaBy == "" {
 			interactions = append(interactions, -1)
 			continue
 		}
-		room, interactions = room-cells, append(interactions, len(terms))
+		cellsLeft, interactions = cellsLeft-cells, append(interactions, len(terms))
 		terms = append(terms, r.term(d.space, f, r.by, 1))
 	}
 	return terms, interactions
@@ -214,7 +218,7 @@ func (d *decision) exponentiate(t *space.Tilt, bans []space.Slice) {
 	scale := tiltScale(variance)
 	target := d.space.Shares(d.round.Target)
 	t.Factors = slices.DeleteFunc(t.Factors, func(f space.TiltedFactor) bool {
-		moves := false
+		hasEffect := false
 		for stratum, row := range f.Odds {
 			for l := range row {
 				row[l] = math.Exp(max(-maxLogOdds, min(maxLogOdds, scale*row[l])))
@@ -227,11 +231,11 @@ func (d *decision) exponentiate(t *space.Tilt, bans []space.Slice) {
 				})
 			})
 			for l := range row {
-				row[l] = rounded(row[l])
+				row[l] = round4(row[l])
 			}
-			moves = moves || math.Log(slices.Max(row)/slices.Min(row)) > 2*minLogOdds
+			hasEffect = hasEffect || math.Log(slices.Max(row)/slices.Min(row)) > 2*minLogOdds
 		}
-		return !moves
+		return !hasEffect
 	})
 }
 
@@ -239,20 +243,20 @@ func (d *decision) exponentiate(t *space.Tilt, bans []space.Slice) {
 func tiltScale(variance float64) float64 { return tiltStrength / max(fullEffect, math.Sqrt(variance)) }
 
 // capBannedOdds lowers the odds of the levels named in a ban, so that the tilt does not raise their shares.
-func capBannedOdds(odds, shares []float64, named func(level int) bool) {
-	var held []int
+func capBannedOdds(odds, shares []float64, isBanned func(level int) bool) {
+	var bannedLevels []int
 	sum, mass := 0.0, 0.0
 	for l := range odds {
-		if named(l) {
-			held = append(held, l)
+		if isBanned(l) {
+			bannedLevels = append(bannedLevels, l)
 		} else {
 			sum, mass = sum+shares[l]*odds[l], mass+shares[l]
 		}
 	}
 	// A level keeps its share if its odds are the mean odds. Levels below that mean lower
 	// it, so they are added to it in ascending order.
-	slices.SortStableFunc(held, func(a, b int) int { return cmp.Compare(odds[a], odds[b]) })
-	for _, l := range held {
+	slices.SortStableFunc(bannedLevels, func(a, b int) int { return cmp.Compare(odds[a], odds[b]) })
+	for _, l := range bannedLevels {
 		if mass > 0 {
 			odds[l] = min(odds[l], sum/mass)
 		}
@@ -262,15 +266,15 @@ func capBannedOdds(odds, shares []float64, named func(level int) bool) {
 
 // noteStrata adds a note that lists the strata without informative scores.
 func (d *decision) noteStrata(r *rankedScores) {
-	var silent []string
+	var uninformative []string
 	for stratum, informative := range r.informative {
 		if !informative {
-			silent = append(silent, d.space.Factors[r.by].Levels[stratum].Name)
+			uninformative = append(uninformative, d.space.Factors[r.by].Levels[stratum].Name)
 		}
 	}
-	if len(silent) > 0 {
+	if len(uninformative) > 0 {
 		d.note("For %s=%s the scores are missing or all equal, as for a class without real examples: these levels get the tilt that the others have in common.",
-			d.space.Factors[r.by].Name, display.List(len(silent), func(i int) string { return silent[i] }))
+			d.space.Factors[r.by].Name, display.List(len(uninformative), func(i int) string { return uninformative[i] }))
 	}
 }
 
@@ -281,5 +285,5 @@ func dot(a, b []float64) (sum float64) {
 	return sum
 }
 
-// rounded keeps four decimals, so that a stored round stays small and readable.
-func rounded(x float64) float64 { return math.Round(x*1e4) / 1e4 }
+// round4 keeps four decimals, so that a stored round stays small and readable.
+func round4(x float64) float64 { return math.Round(x*1e4) / 1e4 }

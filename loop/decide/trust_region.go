@@ -16,31 +16,31 @@ type mixture struct {
 	curriculum []space.Marginal
 }
 
-// step moves from the previous mixture towards the wanted one as far as the trust region
-// allows: new = (1-λ)·previous + λ·wanted, with the greatest λ for which KL(new ||
-// previous) stays within it. The first part of the result is the base.
-func (d *decision) step(want wanted) ([]mixturePart, error) {
-	parts, curriculum, err := d.wanted(want)
+// step moves from the previous mixture towards the proposed one as far as the trust region allows:
+// new = (1-λ)·previous + λ·proposed, with the greatest λ for which KL(new || previous) stays within it. The first part
+// of the result is the base.
+func (d *decision) step(desired proposal) ([]mixturePart, error) {
+	parts, curriculum, err := d.proposalParts(desired)
 	if err != nil {
 		return nil, err
 	}
 	protected := &d.protected
-	parts = protected.join(d, parts)
+	parts = protected.addMissingParts(d, parts)
 	to, from := mixture{shares(parts), curriculum}, mixture{shares: []float64{0}}
 	if d.previous != nil && d.previous.Quota(sample.Train) > 0 && len(d.previous.Base) == space.NumNodes(d.space) {
 		if parts, from, to, err = d.union(parts, curriculum); err != nil {
 			return nil, err
 		}
 	}
-	to.shares = protected.raise(parts, to.shares)
+	to.shares = protected.enforce(parts, to.shares)
 	if len(parts) > 1 && from.shares[0] > 0 {
 		// New pins, bans and protections take effect immediately, as changes to the base do.
-		from.shares = protected.raise(parts, from.shares)
+		from.shares = protected.enforce(parts, from.shares)
 		if to, err = d.approach(parts, from, to, protected); err != nil {
 			return nil, err
 		}
 	}
-	to.shares = protected.raise(parts, dropTinyShares(to.shares))
+	to.shares = protected.enforce(parts, dropTinyShares(to.shares))
 	kept := parts[:0:0]
 	for i := range parts {
 		if parts[i].share = to.shares[i]; parts[i].share > 0 {
@@ -53,22 +53,21 @@ func (d *decision) step(want wanted) ([]mixturePart, error) {
 	return kept, nil
 }
 
-// wanted lists the parts of a wanted mixture with their shares, and the marginals of its
-// curriculum.
-func (d *decision) wanted(want wanted) (parts []mixturePart, curriculum []space.Marginal, err error) {
-	total := lists.Sum(shares(want.boosts))
+// proposalParts lists the parts of a proposal with their shares, and the marginals of its curriculum.
+func (d *decision) proposalParts(desired proposal) (parts []mixturePart, curriculum []space.Marginal, err error) {
+	total := lists.Sum(shares(desired.boosts))
 	// A policy's shares sum to at most 1, so boosts fit up to rounding error. The curriculum gets what the
 	// base and the boosts leave.
-	room := 1 - d.policy.Shares.Base
-	share := min(want.curriculum, room-total)
+	available := 1 - d.policy.Shares.Base
+	share := min(desired.curriculum, available-total)
 	if share >= d.policy.Shares.Smallest {
-		curriculum = space.ApplyTilt(d.space, d.round.Base, want.tilt)
-		accepted, err := d.feasibility.Acceptance(curriculum)
+		curriculum = space.ApplyTilt(d.space, d.round.Base, desired.tilt)
+		acceptance, err := d.feasibility.Acceptance(curriculum)
 		if err != nil {
 			return nil, nil, err
 		}
-		if accepted < space.MinAcceptance {
-			d.round.Notes = append(d.round.Notes, fmt.Sprintf("The constraints leave %.2g of the curriculum, too little to draw from: its share stays with the base.", accepted))
+		if acceptance < space.MinAcceptance {
+			d.round.Notes = append(d.round.Notes, fmt.Sprintf("The constraints leave %.2g of the curriculum, too little to draw from: its share stays with the base.", acceptance))
 			curriculum = nil
 		}
 	}
@@ -76,7 +75,7 @@ func (d *decision) wanted(want wanted) (parts []mixturePart, curriculum []space.
 	if curriculum != nil {
 		parts = append(parts, mixturePart{over: space.OverCurriculum, share: share})
 	}
-	for _, b := range want.boosts {
+	for _, b := range desired.boosts {
 		b.over = space.OverBase
 		parts = append(parts, b)
 	}
@@ -109,7 +108,7 @@ func shares(parts []mixturePart) []float64 {
 // allow λ = limit/KL; bisection finds a λ several times larger. Blending a curriculum's marginals is not
 // linear, but bisection only returns a λ that it verified to be within the region.
 func (d *decision) approach(parts []mixturePart, from, to mixture, protected *protection) (mixture, error) {
-	kl, err := d.compare(parts, from, to)
+	estimator, err := d.newDivergence(parts, from, to)
 	if err != nil {
 		return mixture{}, err
 	}
@@ -117,28 +116,28 @@ func (d *decision) approach(parts []mixturePart, from, to mixture, protected *pr
 	blend := func(lambda float64) mixture {
 		m := mixture{shares: make([]float64, len(parts)), curriculum: to.curriculum}
 		for i := range m.shares {
-			was, is := (1-lambda)*from.shares[i], lambda*to.shares[i]
-			m.shares[i] = was + is
-			if parts[i].over == space.OverCurriculum && was > 0 {
-				m.curriculum = space.Interpolate(d.space, from.curriculum, to.curriculum, is/(was+is))
+			fromShare, toShare := (1-lambda)*from.shares[i], lambda*to.shares[i]
+			m.shares[i] = fromShare + toShare
+			if parts[i].over == space.OverCurriculum && fromShare > 0 {
+				m.curriculum = space.Interpolate(d.space, from.curriculum, to.curriculum, toShare/(fromShare+toShare))
 			}
 		}
 		return m
 	}
 	lambda := 1.0
-	furthest, err := kl.of(to)
+	fullStepKL, err := estimator.divergence(to)
 	if err != nil {
 		return mixture{}, err
 	}
-	if furthest > limit {
+	if fullStepKL > limit {
 		low, high := 0.0, 1.0
 		for range 40 {
 			middle := (low + high) / 2
-			reached, err := kl.of(blend(middle))
+			stepKL, err := estimator.divergence(blend(middle))
 			if err != nil {
 				return mixture{}, err
 			}
-			if reached <= limit {
+			if stepKL <= limit {
 				low = middle
 			} else {
 				high = middle
@@ -147,7 +146,7 @@ func (d *decision) approach(parts []mixturePart, from, to mixture, protected *pr
 		lambda = low
 	}
 	out := blend(lambda)
-	reached, err := kl.of(out)
+	stepKL, err := estimator.divergence(out)
 	if err != nil {
 		return mixture{}, err
 	}
@@ -155,27 +154,27 @@ func (d *decision) approach(parts []mixturePart, from, to mixture, protected *pr
 	// large or takes samples from a protected slice.
 	dropped := mixture{slices.Clone(out.shares), out.curriculum}
 	for i := 1; i < len(parts); i++ {
-		if dropped.shares[i] < d.policy.Shares.Smallest && (to.shares[i] == 0 || !explainHeld(parts[i].reason)) {
+		if dropped.shares[i] < d.policy.Shares.Smallest && (to.shares[i] == 0 || !isProtectedOrPinned(parts[i].reason)) {
 			dropped.shares[0] += dropped.shares[i]
 			dropped.shares[i] = 0
 		}
 	}
-	without, err := kl.of(dropped)
+	droppedKL, err := estimator.divergence(dropped)
 	if err != nil {
 		return mixture{}, err
 	}
-	if (lambda == 1 || without <= limit) && protected.met(parts, dropped.shares) {
-		out, reached = dropped, without
+	if (lambda == 1 || droppedKL <= limit) && protected.satisfied(parts, dropped.shares) {
+		out, stepKL = dropped, droppedKL
 	}
-	d.round.Step, d.round.KL = lambda, reached
+	d.round.Step, d.round.KL = lambda, stepKL
 	return out, nil
 }
 
-// union merges the parts of the previous and the wanted mixture, and returns their shares in each. Parts that
+// union merges the parts of the previous and the proposed mixture, and returns their shares in each. Parts that
 // quota_by split are recombined. Parts of the previous mixture that the space no longer has, or can no longer
 // draw, are omitted.
-func (d *decision) union(wanted []mixturePart, curriculum []space.Marginal) (parts []mixturePart, from, to mixture, err error) {
-	parts = slices.Clone(wanted)
+func (d *decision) union(proposed []mixturePart, curriculum []space.Marginal) (parts []mixturePart, from, to mixture, err error) {
+	parts = slices.Clone(proposed)
 	to = mixture{shares(parts), curriculum}
 	from = mixture{shares: make([]float64, len(parts))}
 	for i := range d.previous.Components {
@@ -189,11 +188,11 @@ func (d *decision) union(wanted []mixturePart, curriculum []space.Marginal) (par
 		at := slices.IndexFunc(parts, func(b mixturePart) bool { return b.over == c.Over && b.cell.Slice.Equal(c.Slice) })
 		if c.Over == space.OverCurriculum && from.curriculum == nil {
 			before := space.ApplyTilt(d.space, d.round.Base, space.RecoverTilt(d.space, d.previous.Base, d.previous.Curriculum))
-			accepted, err := d.feasibility.Acceptance(before)
+			acceptance, err := d.feasibility.Acceptance(before)
 			if err != nil {
 				return nil, mixture{}, mixture{}, err
 			}
-			if accepted < space.MinAcceptance {
+			if acceptance < space.MinAcceptance {
 				continue
 			}
 			if from.curriculum = before; to.curriculum == nil {

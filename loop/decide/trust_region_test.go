@@ -87,7 +87,7 @@ func TestDivergenceEqualsAnEnumeration(t *testing.T) {
 		"other curriculum": {tilting, mixture{[]float64{.3, 0, .1, 0, .6}, dark}, mixture{[]float64{.3, 0, .1, 0, .6}, light}},
 		"no curriculum":    {tilting, mixture{[]float64{.3, .1, .1, .2, .3}, dark}, mixture{shares: []float64{.6, .3, .1, 0, 0}}},
 	} {
-		kl, err := d.compare(test.parts, test.from, test.to)
+		kl, err := d.newDivergence(test.parts, test.from, test.to)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -103,10 +103,10 @@ func TestDivergenceEqualsAnEnumeration(t *testing.T) {
 			return &r
 		}
 		want := divergence(t, s, round(test.to), round(test.from))
-		if got, err := kl.of(test.to); err != nil || math.Abs(got-want) > .015*want {
+		if got, err := kl.divergence(test.to); err != nil || math.Abs(got-want) > .015*want {
 			t.Errorf("%s: divergence %v (%v), by enumeration %v", name, got, err, want)
 		}
-		if got, err := kl.of(test.from); err != nil || got > 1e-9 {
+		if got, err := kl.divergence(test.from); err != nil || got > 1e-9 {
 			t.Errorf("%s: divergence %v of a mixture from itself (%v)", name, got, err)
 		}
 	}
@@ -126,11 +126,11 @@ func TestStepIsCertified(t *testing.T) {
 	from, to := mixture{shares: []float64{.8, .15, .05, 0}}, mixture{shares: []float64{.4, .05, .25, .3}}
 	r := &space.Round{Number: 1, Seed: 3, Base: space.BaseMarginals(s, .2), Target: space.TargetMarginals(s), Components: []space.Component{{}}}
 	d := decision{space: s, policy: p, round: r, feasibility: space.NewFeasibility(s)}
-	k, err := d.compare(parts, from, to)
+	k, err := d.newDivergence(parts, from, to)
 	if err != nil {
 		t.Fatal(err)
 	}
-	all, err := k.of(to)
+	all, err := k.divergence(to)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -140,7 +140,7 @@ func TestStepIsCertified(t *testing.T) {
 		for i := range parts {
 			certified.shares[i] = (1-part)*from.shares[i] + part*to.shares[i]
 		}
-		if kl, err := k.of(certified); err != nil || kl > p.Shares.TrustRegion {
+		if kl, err := k.divergence(certified); err != nil || kl > p.Shares.TrustRegion {
 			t.Errorf("the certified step of %v diverges by %v of %v (%v)", part, kl, p.Shares.TrustRegion, err)
 		}
 		if _, err := d.approach(parts, from, to, &protection{}); err != nil {

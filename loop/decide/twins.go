@@ -8,10 +8,9 @@ import (
 	"hone/loop/space"
 )
 
-// twinTest checks for a sim-to-real gap. It compares each slice that fails on real examples with the
-// synthetic samples of that slice, and returns the slices worth boosting: more samples cannot fix a failure
-// that the generator does not reproduce. Slices with too few synthetic rows are probed, and boosted
-// meanwhile.
+// twinTest checks for a sim-to-real gap. It compares each slice that fails on real examples with its twin, the
+// synthetic samples of the same slice, and returns the slices worth boosting: more samples cannot fix a failure
+// that the generator does not reproduce. Slices with too few synthetic rows are probed, and boosted meanwhile.
 //
 // found holds the failing slices among all rows. Synthetic rows can mask a slice that fails on real rows, so
 // the real rows are also searched separately.
@@ -23,7 +22,7 @@ func (d *decision) twinTest(l *learningObjective, found []evidence.Cell) ([]evid
 	}
 	candidates := slices.Clone(found)
 	if slices.Contains(e.Origin, evidence.Synthetic) {
-		for _, c := range d.failing(evidence.CountSlices(d.space, d.policy.Search, evidence.NewWeightedLines(evidence.Filter(e, isReal), d.policy.Memory, d.policy.Window), d.each)) {
+		for _, c := range d.findFailing(evidence.CountSlices(d.space, d.policy.Search, evidence.NewWeightedLines(evidence.Filter(e, isReal), d.policy.Memory, d.policy.Window), d.executor)) {
 			if !slices.ContainsFunc(candidates, func(f evidence.Cell) bool { return c.Within(f.Slice) }) {
 				candidates = append(candidates, c)
 			}
@@ -49,7 +48,7 @@ func (d *decision) twinTest(l *learningObjective, found []evidence.Cell) ([]evid
 		d.round.Twins = append(d.round.Twins, twin)
 		if twin.Verdict == space.TwinNotReproduced {
 			d.note("%s %s on real examples and %s on synthetic samples: the generator does not reproduce this failure, so the slice is not boosted.",
-				d.space.Describe(c.Slice), l.fails(twin.RealRate), l.fails(twin.SyntheticRate))
+				d.space.Describe(c.Slice), l.failsText(twin.RealRate), l.failsText(twin.SyntheticRate))
 		} else if i < len(found) || twin.Verdict == space.TwinReproduced {
 			kept = append(kept, c)
 		}
@@ -69,9 +68,9 @@ func (d *decision) pairTwins(l, probes *learningObjective, slice space.Slice) (t
 		if onReal.n == 0 {
 			continue
 		}
-		if drawn, probed := count(l, evidence.Synthetic), count(probes, evidence.Synthetic); drawn.n+probed.n > 0 {
+		if regular, probed := count(l, evidence.Synthetic), count(probes, evidence.Synthetic); regular.n+probed.n > 0 {
 			realRows, realFailures = realRows+onReal.n, realFailures+onReal.k
-			rows, failures = rows+drawn.n+probed.n, failures+drawn.k+probed.k
+			rows, failures = rows+regular.n+probed.n, failures+regular.k+probed.k
 		}
 	}
 	if rows == 0 {
@@ -84,11 +83,11 @@ func (d *decision) pairTwins(l, probes *learningObjective, slice space.Slice) (t
 // does not reproduce the failure if synthetic samples fail at most half as often, and
 // significantly less.
 func (d *decision) compareTwins(realRows, realFailures, rows, failures float64) space.Twin {
-	t := space.Twin{RealRows: rounded(realRows), RealRate: rounded(realFailures / realRows), SyntheticRows: rounded(rows), Verdict: space.TwinUntested}
+	t := space.Twin{RealRows: round4(realRows), RealRate: round4(realFailures / realRows), SyntheticRows: round4(rows), Verdict: space.TwinUntested}
 	if rows == 0 {
 		return t
 	}
-	t.SyntheticRate = rounded(failures / rows)
+	t.SyntheticRate = round4(failures / rows)
 	pooled := (realFailures + failures) / (realRows + rows)
 	switch {
 	case rows < d.policy.Damping.Rows:
@@ -114,7 +113,7 @@ func (d *decision) probeTwins(l *learningObjective) error {
 		probed := &d.round.Memory.Probed
 		switch {
 		case !drawable || banned(d.protected.bans, t.Slice) || slices.ContainsFunc(*probed, func(p space.Probed) bool { return p.Slice.Equal(t.Slice) }):
-		case len(*probed) < d.probeSlices():
+		case len(*probed) < d.numProbeSlices():
 			*probed = append(*probed, space.Probed{Slice: t.Slice, Of: t.Of, Twin: true})
 		case t.Verdict == space.TwinUntested:
 			untested++
