@@ -104,11 +104,11 @@ func DecodeEvidence(b []byte) (Evidence, error) {
 	}
 	d := evidenceDecoder{rest: b[len(evidenceMagic):]}
 	var e Evidence
-	d.learned(&e)
-	d.made(&e)
-	d.lines(&e)
-	d.scores(&e)
-	if d.bad || len(d.rest) > 0 {
+	d.readLearned(&e)
+	d.readMade(&e)
+	d.readLines(&e)
+	d.readScores(&e)
+	if d.failed || len(d.rest) > 0 {
 		return Evidence{}, invalid.Errorf("evidence", "the evidence object is truncated or corrupt")
 	}
 	return e, nil
@@ -116,22 +116,22 @@ func DecodeEvidence(b []byte) (Evidence, error) {
 
 // evidenceDecoder decodes with a sticky error: after the first failure, every read returns zero.
 type evidenceDecoder struct {
-	rest []byte
-	bad  bool
+	rest   []byte
+	failed bool
 }
 
 // count reads a number of items, at most limit, whose minimum size is least bytes. It fails if too few bytes
 // remain, so that a corrupt count cannot cause a large allocation.
-func (d *evidenceDecoder) count(limit, least uint64) uint64 {
+func (d *evidenceDecoder) count(limit, minBytes uint64) uint64 {
 	n := d.uvarint(limit)
-	if d.bad || uint64(len(d.rest)) < n*least {
-		d.bad = true
+	if d.failed || uint64(len(d.rest)) < n*minBytes {
+		d.failed = true
 		return 0
 	}
 	return n
 }
 
-func (d *evidenceDecoder) learned(e *Evidence) {
+func (d *evidenceDecoder) readLearned(e *Evidence) {
 	for range d.count(MaxLearned, 30) {
 		var l space.Learned
 		for _, text := range []*string{&l.ModelLine, &l.EvalSet, &l.Task, &l.Metric, &l.Unit} {
@@ -145,7 +145,7 @@ func (d *evidenceDecoder) learned(e *Evidence) {
 	}
 }
 
-func (d *evidenceDecoder) made(e *Evidence) {
+func (d *evidenceDecoder) readMade(e *Evidence) {
 	for range d.count(maxMade, 5) {
 		var m Made
 		for range d.count(space.MaxFactors, 2) {
@@ -159,11 +159,11 @@ func (d *evidenceDecoder) made(e *Evidence) {
 	}
 }
 
-func (d *evidenceDecoder) lines(e *Evidence) {
+func (d *evidenceDecoder) readLines(e *Evidence) {
 	factors := d.uvarint(space.MaxFactors)
 	lines := d.count(math.MaxInt32, factors+9)
 	graded := d.byte(1) == 1
-	if d.bad {
+	if d.failed {
 		return
 	}
 	e.Codes = make([][]space.Code, factors)
@@ -200,8 +200,8 @@ func (d *evidenceDecoder) lines(e *Evidence) {
 
 func (d *evidenceDecoder) uvarint(limit uint64) uint64 {
 	v, n := binary.Uvarint(d.rest)
-	if d.bad || n <= 0 || v > limit || n > 1 && d.rest[n-1] == 0 {
-		d.bad = true
+	if d.failed || n <= 0 || v > limit || n > 1 && d.rest[n-1] == 0 {
+		d.failed = true
 		return 0
 	}
 	d.rest = d.rest[n:]
@@ -210,8 +210,8 @@ func (d *evidenceDecoder) uvarint(limit uint64) uint64 {
 
 func (d *evidenceDecoder) varint() int64 {
 	v, n := binary.Varint(d.rest)
-	if d.bad || n <= 0 || n > 1 && d.rest[n-1] == 0 {
-		d.bad = true
+	if d.failed || n <= 0 || n > 1 && d.rest[n-1] == 0 {
+		d.failed = true
 		return 0
 	}
 	d.rest = d.rest[n:]
@@ -219,8 +219,8 @@ func (d *evidenceDecoder) varint() int64 {
 }
 
 func (d *evidenceDecoder) byte(limit byte) byte {
-	if d.bad || len(d.rest) == 0 || d.rest[0] > limit {
-		d.bad = true
+	if d.failed || len(d.rest) == 0 || d.rest[0] > limit {
+		d.failed = true
 		return 0
 	}
 	v := d.rest[0]
@@ -229,8 +229,8 @@ func (d *evidenceDecoder) byte(limit byte) byte {
 }
 
 func (d *evidenceDecoder) float() float64 {
-	if d.bad || len(d.rest) < 8 {
-		d.bad = true
+	if d.failed || len(d.rest) < 8 {
+		d.failed = true
 		return 0
 	}
 	v := math.Float64frombits(binary.BigEndian.Uint64(d.rest))

@@ -53,13 +53,14 @@ func (e *Evidence) Views() []*Evidence {
 	views := []*Evidence{e}
 	if n := NumFolds(e); n > 1 {
 		for fold := range n {
-			views = append(views, e.without(fold))
+			views = append(views, e.withoutFold(fold))
 		}
 	}
 	return views
 }
 
-func (e *Evidence) without(fold int) *Evidence {
+// withoutFold returns a copy of the evidence without the newest model's rows in one fold.
+func (e *Evidence) withoutFold(fold int) *Evidence {
 	out := &Evidence{Learned: e.Learned, Made: e.Made, Scores: e.Scores}
 	if e.Graded() {
 		out.Severity, out.Squares = []int64{}, []int64{}
@@ -68,18 +69,19 @@ func (e *Evidence) without(fold int) *Evidence {
 	for i := range e.Len() {
 		l := LineAt(e, i)
 		if l.Age == 0 && n > 1 {
-			lost := SplitFolds(e, i, n)[fold]
-			if l.Rows == lost.Rows {
+			heldOut := SplitFolds(e, i, n)[fold]
+			if l.Rows == heldOut.Rows {
 				continue
 			}
 			// A line's loss and severity sums are divided evenly among its rows.
-			left := l.Rows - lost.Rows
-			l.Loss, l.Severity, l.Squares = portion(l.Loss, left, l.Rows), portion(l.Severity, left, l.Rows), portion(l.Squares, left, l.Rows)
-			l.Rows, l.Failures = left, l.Failures-lost.Failures
+			remaining := l.Rows - heldOut.Rows
+			l.Loss, l.Severity, l.Squares = portion(l.Loss, remaining, l.Rows), portion(l.Severity, remaining, l.Rows), portion(l.Squares, remaining, l.Rows)
+			l.Rows, l.Failures = remaining, l.Failures-heldOut.Failures
 		}
 		out.Append(l)
 	}
 	return out
 }
 
-func portion(of, part, all int64) int64 { return int64(float64(of) / float64(all) * float64(part)) }
+// portion returns the part k/n of sum.
+func portion(sum, k, n int64) int64 { return int64(float64(sum) / float64(n) * float64(k)) }

@@ -17,12 +17,12 @@ type Cost struct {
 	PerThousand float64
 }
 
-// rare is the largest share of deployment at which a slice counts as rare.
-const rare = .1
+// maxRareShare is the largest share of deployment at which a slice counts as rare.
+const maxRareShare = .1
 
 // Costs returns the cost of failures for one objective, in each of the given slices and overall. deployment
 // holds the slices' shares of deployment.
-func (e *Evidence) Costs(s *space.Space, from uint8, some []space.Slice, deployment []float64) (each []Cost, all Cost) {
+func (e *Evidence) Costs(s *space.Space, from uint8, selected []space.Slice, deployment []float64) (costs []Cost, overall Cost) {
 	cost := func(slice space.Slice, share float64) Cost {
 		failures, risks := 0.0, 0.0
 		for i := range e.Len() {
@@ -40,17 +40,17 @@ func (e *Evidence) Costs(s *space.Space, from uint8, some []space.Slice, deploym
 		c.PerThousand = 1000 * c.Deployment * c.Rate * c.Risk
 		return c
 	}
-	for i, slice := range some {
-		each = append(each, cost(slice, deployment[i]))
+	for i, slice := range selected {
+		costs = append(costs, cost(slice, deployment[i]))
 	}
-	return each, cost(nil, 1)
+	return costs, cost(nil, 1)
 }
 
 // Costly returns the rare slices that cost more than 1.5 times their proportional share of the overall cost,
 // costliest first.
-func Costly(each []Cost, all *Cost) []Cost {
-	out := slices.DeleteFunc(slices.Clone(each), func(c Cost) bool {
-		return c.Deployment > rare || c.PerThousand <= 1.5*c.Deployment*all.PerThousand
+func Costly(costs []Cost, overall *Cost) []Cost {
+	out := slices.DeleteFunc(slices.Clone(costs), func(c Cost) bool {
+		return c.Deployment > maxRareShare || c.PerThousand <= 1.5*c.Deployment*overall.PerThousand
 	})
 	slices.SortStableFunc(out, func(a, b Cost) int { return cmp.Compare(b.PerThousand, a.PerThousand) })
 	return out
@@ -58,17 +58,17 @@ func Costly(each []Cost, all *Cost) []Cost {
 
 // riskOf returns the largest weight among the risks whose predicates all hold, or 1 if there is none.
 func riskOf(s *space.Space, holds func(space.Predicate) bool) float64 {
-	weight, named := 1.0, false
+	weight, found := 1.0, false
 	for _, r := range s.Risks {
-		if (!named || r.Weight > weight) && !slices.ContainsFunc(r.Slice, func(p space.Predicate) bool { return !holds(p) }) {
-			weight, named = r.Weight, true
+		if (!found || r.Weight > weight) && !slices.ContainsFunc(r.Slice, func(p space.Predicate) bool { return !holds(p) }) {
+			weight, found = r.Weight, true
 		}
 	}
 	return weight
 }
 
-// gapRows is the approximate maximum number of rows that Breaking searches.
-const gapRows = 200_000
+// maxSearchedRows is the approximate maximum number of rows that Breaking searches.
+const maxSearchedRows = 200_000
 
 // Breaking runs slice discovery (Rows.Survey) on the newest model version's outcomes for one objective, to
 // find the slices that fail more than the rest. Large evidence is subsampled. Probes are excluded, because
@@ -81,28 +81,28 @@ func (e *Evidence) Breaking(s *space.Space, from uint8) (Survey, error) {
 			lines, total = append(lines, i), total+e.Rows[i]
 		}
 	}
-	every := uint32(total/gapRows + 1)
+	stride := uint32(total/maxSearchedRows + 1)
 	rows := Rows{Space: s, Codes: make([][]space.Code, len(e.Codes))}
 	groups := make(map[uint32]uint32)
-	group := func(of uint32) uint32 {
-		n, ok := groups[of]
-		if !ok || of == 0 {
+	denseGroup := func(id uint32) uint32 {
+		n, ok := groups[id]
+		if !ok || id == 0 {
 			n = uint32(len(groups))
-			if of == 0 {
-				of = 1<<31 + n // an ungrouped row is its own group
+			if id == 0 {
+				id = 1<<31 + n // an ungrouped row is its own group
 			}
-			groups[of] = n
+			groups[id] = n
 		}
 		return n
 	}
-	single, grouped := uint32(0), false
+	rowCount, grouped := uint32(0), false
 	for _, i := range lines {
-		if e.Group[i] != 0 && e.Group[i]%every != 0 {
+		if e.Group[i] != 0 && e.Group[i]%stride != 0 {
 			continue // subsample whole groups, to preserve their correlation
 		}
 		failures := e.Failures[i]
 		for range e.Rows[i] {
-			if single++; e.Group[i] == 0 && single%every != 0 {
+			if rowCount++; e.Group[i] == 0 && rowCount%stride != 0 {
 				failures--
 				continue
 			}
@@ -114,7 +114,7 @@ func (e *Evidence) Breaking(s *space.Space, from uint8) (Survey, error) {
 				failed = 1
 			}
 			failures--
-			rows.Error, rows.Group = append(rows.Error, failed), append(rows.Group, group(e.Group[i]))
+			rows.Error, rows.Group = append(rows.Error, failed), append(rows.Group, denseGroup(e.Group[i]))
 			grouped = grouped || e.Group[i] != 0
 			for f := range rows.Codes {
 				rows.Codes[f] = append(rows.Codes[f], e.Codes[f][i])

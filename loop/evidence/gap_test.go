@@ -96,7 +96,7 @@ func TestBreakingAndCostly(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if survey.Rows > gapRows || len(survey.Findings) != 1 || sp.Describe(survey.Findings[0].Slice) != "light=low ∧ ground=metal" {
+	if survey.Rows > maxSearchedRows || len(survey.Findings) != 1 || sp.Describe(survey.Findings[0].Slice) != "light=low ∧ ground=metal" {
 		t.Fatalf("%d rows, %+v", survey.Rows, survey.Findings)
 	}
 	if rate := survey.Findings[0].Rate; rate < .45 || rate > .55 {

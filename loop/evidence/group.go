@@ -7,45 +7,45 @@ import "slices"
 func IntraclassCorrelation(e *Evidence) float64 {
 	type sum struct{ rows, fails, squares float64 }
 	var groups []sum
-	var at *GroupValues[int] // 1-based index into groups
-	var all sum
-	within, between, mates := 0.0, 0.0, 0.0
+	var indexOf *GroupValues[int] // 1-based index into groups
+	var total sum
+	within, between, meanRowGroupSize := 0.0, 0.0, 0.0
 	for i := range e.Len() {
 		if e.Age[i] > 0 || e.Group[i] == 0 {
 			continue
 		}
-		if at == nil {
-			at = NewGroupValues[int](e.Group)
+		if indexOf == nil {
+			indexOf = NewGroupValues[int](e.Group)
 		}
-		of := at.At(e.Group[i])
-		if *of == 0 {
+		index := indexOf.At(e.Group[i])
+		if *index == 0 {
 			groups = append(groups, sum{})
-			*of = len(groups)
+			*index = len(groups)
 		}
-		g := *of - 1
+		g := *index - 1
 		groups[g].rows += float64(e.Rows[i])
 		groups[g].fails += SeveritySum(e, i)
-		groups[g].squares += e.squared(i)
-		all.rows += float64(e.Rows[i])
-		all.fails += SeveritySum(e, i)
+		groups[g].squares += e.squaredSeveritySum(i)
+		total.rows += float64(e.Rows[i])
+		total.fails += SeveritySum(e, i)
 	}
 	n := float64(len(groups))
-	if n < 3 || all.rows <= n {
+	if n < 3 || total.rows <= n {
 		return 0
 	}
-	mean := all.fails / all.rows
+	mean := total.fails / total.rows
 	for _, g := range groups {
 		rate := g.fails / g.rows
 		between += g.rows * (rate - mean) * (rate - mean)
 		within += max(0, g.squares-g.fails*rate)
-		mates += g.rows * g.rows / all.rows
+		meanRowGroupSize += g.rows * g.rows / total.rows
 	}
 	between /= n - 1
-	within /= all.rows - n
+	within /= total.rows - n
 	if between <= within {
 		return 0
 	}
-	size := (all.rows - mates) / (n - 1)
+	size := (total.rows - meanRowGroupSize) / (n - 1)
 	return (between - within) / (between + (size-1)*within)
 }
 
@@ -59,15 +59,15 @@ type GroupValues[T any] struct {
 
 // NewGroupValues returns a zero value for each of the given group IDs.
 func NewGroupValues[T any](groups []uint32) *GroupValues[T] {
-	if dense := byNumber[T](groups); dense != nil {
+	if dense := denseByGroup[T](groups); dense != nil {
 		return &GroupValues[T]{dense: dense}
 	}
 	return &GroupValues[T]{sparse: make(map[uint32]*T)}
 }
 
-// byNumber allocates a slice indexed by group ID. It returns nil if the largest ID far exceeds the number of
+// denseByGroup allocates a slice indexed by group ID. It returns nil if the largest ID far exceeds the number of
 // lines.
-func byNumber[T any](groups []uint32) []T {
+func denseByGroup[T any](groups []uint32) []T {
 	if greatest := int(slices.Max(groups)); greatest <= 4*len(groups) {
 		return make([]T, greatest+1)
 	}

@@ -13,8 +13,8 @@ import (
 type evidenceKeys struct {
 	words [][]uint64
 	// fields locates each column: from, age, source, origin, weight and group, then the factors' codes.
-	fields []keyField
-	free   int // the unused bits of the last word
+	fields   []keyField
+	freeBits int // the unused bits of the last word
 	// sources and origins are sorted dictionaries of the values that occur. levels[f] is factor f's number of
 	// levels; the next two numbers encode Absent and Unknown.
 	sources []space.Source
@@ -31,13 +31,15 @@ type keyField struct {
 // keyColumns is the number of fields that precede the factors' fields.
 const keyColumns = 6
 
+// keys builds the sort keys of all lines. Evidence.Sort sorts them (radix_sort.go), and unpack writes them back to the
+// columns.
 func (e *Evidence) keys() evidenceKeys {
-	k := evidenceKeys{words: [][]uint64{make([]uint64, e.Len())}, free: 64,
+	k := evidenceKeys{words: [][]uint64{make([]uint64, e.Len())}, freeBits: 64,
 		sources: distinct(e.Source), origins: distinct(e.Origin), levels: make([]uint64, len(e.Codes))}
 	pack(&k, e.From, func(from uint8) uint64 { return uint64(from) })
 	pack(&k, e.Age, func(age uint8) uint64 { return uint64(age) })
-	pack(&k, e.Source, numbered(k.sources))
-	pack(&k, e.Origin, numbered(k.origins))
+	pack(&k, e.Source, indexIn(k.sources))
+	pack(&k, e.Origin, indexIn(k.origins))
 	pack(&k, e.Weight, func(weight int64) uint64 { return uint64(weight) })
 	pack(&k, e.Group, func(group uint32) uint64 { return uint64(group) })
 	for f, codes := range e.Codes {
@@ -46,8 +48,8 @@ func (e *Evidence) keys() evidenceKeys {
 	return k
 }
 
-// numbered returns a function that maps a value to its index in values, which should be short.
-func numbered[T comparable](values []T) func(T) uint64 {
+// indexIn returns a function that maps a value to its index in values, which should be short.
+func indexIn[T comparable](values []T) func(T) uint64 {
 	last := 0
 	return func(v T) uint64 {
 		if v != values[last] {
@@ -69,11 +71,11 @@ func (k *evidenceKeys) packCodes(codes []space.Code) (levels uint64) {
 		}
 	}
 	levels = uint64(greatest) + 1
-	most := levels - 1
+	maxNumber := levels - 1
 	if special != 0 {
-		most = levels + uint64(special-space.Absent)
+		maxNumber = levels + uint64(special-space.Absent)
 	}
-	word, shift := k.field(most, len(codes))
+	word, shift := k.addField(maxNumber, len(codes))
 	for i, code := range codes {
 		v := uint64(code)
 		if code >= space.Absent {
@@ -91,7 +93,7 @@ func pack[T any](k *evidenceKeys, column []T, number func(T) uint64) {
 	for _, v := range column {
 		greatest = max(greatest, number(v))
 	}
-	word, shift := k.field(greatest, len(column))
+	word, shift := k.addField(greatest, len(column))
 	if greatest == 0 {
 		return
 	}
@@ -100,39 +102,39 @@ func pack[T any](k *evidenceKeys, column []T, number func(T) uint64) {
 	}
 }
 
-// field allocates bits in the keys for a column of numbers up to greatest.
-func (k *evidenceKeys) field(greatest uint64, lines int) (word []uint64, shift int) {
+// addField allocates bits in the keys for a column of numbers up to greatest.
+func (k *evidenceKeys) addField(greatest uint64, lines int) (word []uint64, shift int) {
 	n := bits.Len64(greatest)
-	if n > k.free {
-		k.words, k.free = append(k.words, make([]uint64, lines)), 64
+	if n > k.freeBits {
+		k.words, k.freeBits = append(k.words, make([]uint64, lines)), 64
 	}
-	k.free -= n
-	k.fields = append(k.fields, keyField{word: len(k.words) - 1, shift: k.free, mask: 1<<n - 1})
-	return k.words[len(k.words)-1], k.free
+	k.freeBits -= n
+	k.fields = append(k.fields, keyField{word: len(k.words) - 1, shift: k.freeBits, mask: 1<<n - 1})
+	return k.words[len(k.words)-1], k.freeBits
 }
 
 // unpack decodes the keys of the given lines into e's columns.
-func (k *evidenceKeys) unpack(e *Evidence, lines []keyedLine, each Executor) {
+func (k *evidenceKeys) unpack(e *Evidence, lines []keyedLine, executor Executor) {
 	n := len(lines)
-	e.From, e.Age, e.Source, e.Origin = columnOf(e.From, n), columnOf(e.Age, n), columnOf(e.Source, n), columnOf(e.Origin, n)
-	e.Weight, e.Group = columnOf(e.Weight, n), columnOf(e.Group, n)
+	e.From, e.Age, e.Source, e.Origin = resizeColumn(e.From, n), resizeColumn(e.Age, n), resizeColumn(e.Source, n), resizeColumn(e.Origin, n)
+	e.Weight, e.Group = resizeColumn(e.Weight, n), resizeColumn(e.Group, n)
 	for f := range e.Codes {
-		e.Codes[f] = columnOf(e.Codes[f], n)
+		e.Codes[f] = resizeColumn(e.Codes[f], n)
 	}
-	inParts(n, each, func(from, to int) {
+	forEachChunk(n, executor, func(from, to int) {
 		var keys [1 << 11]uint64 // one key word per line, for a block that fits the L1 cache
 		for ; from < to; from += len(keys) {
-			part := lines[from:min(to, from+len(keys))]
+			block := lines[from:min(to, from+len(keys))]
 			for word := range k.words {
-				k.word(keys[:len(part)], word, part)
-				k.unpackWord(e, word, keys[:len(part)], from)
+				k.word(keys[:len(block)], word, block)
+				k.unpackWord(e, word, keys[:len(block)], from)
 			}
 		}
 	})
 }
 
-// columnOf returns a column with the given number of lines, reusing column's storage if it is large enough.
-func columnOf[T any](column []T, lines int) []T {
+// resizeColumn returns a column with the given number of lines, reusing column's storage if it is large enough.
+func resizeColumn[T any](column []T, lines int) []T {
 	if cap(column) >= lines {
 		return column[:lines]
 	}

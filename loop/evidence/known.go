@@ -46,40 +46,40 @@ const (
 // Zeger 1986): it sums over independent rows and over groups, so a clip for which a factor was not measured
 // counts once.
 func (e *Evidence) Known(s *space.Space) []Known {
-	var all []Known
+	var results []Known
 	compared := 0
 	for from := range max(1, len(e.Learned)) {
-		lines := e.newest(uint8(from))
+		lines := e.newestLines(uint8(from))
 		if len(lines) == 0 {
 			continue
 		}
 		var complete *Known // shared result for all factors whose value is always known
 		for f := range s.Factors {
 			k := Known{From: uint8(from), Factor: f, P: 1}
-			always := !slices.Contains(e.Codes[f], space.Unknown)
-			if always && complete != nil {
+			alwaysKnown := !slices.Contains(e.Codes[f], space.Unknown)
+			if alwaysKnown && complete != nil {
 				k = *complete
 				k.Factor = f
 			} else if e.compareKnown(lines, &k) {
 				compared++
 			}
-			if always {
+			if alwaysKnown {
 				complete = &k
 			}
-			all = append(all, k)
+			results = append(results, k)
 		}
 	}
-	for i := range all {
-		k := &all[i]
+	for i := range results {
+		k := &results[i]
 		if k.Differs = k.P*float64(max(1, compared)) < knownSignificance; k.Differs {
 			k.Sentence = e.knownSentence(s, k)
 		}
 	}
-	return all
+	return results
 }
 
-// newest lists the lines of the newest version that has any, ordered by group.
-func (e *Evidence) newest(from uint8) []int {
+// newestLines lists the lines of the newest version that has any, ordered by group.
+func (e *Evidence) newestLines(from uint8) []int {
 	age := math.MaxInt
 	for i := range e.Len() {
 		if e.From[i] == from {
@@ -107,7 +107,7 @@ type knownPart struct {
 // there was too little to compare.
 func (e *Evidence) compareKnown(lines []int, k *Known) bool {
 	var parts [2]knownPart
-	last := [2]uint32{}
+	lastGroup := [2]uint32{}
 	side := func(i int) int {
 		if e.Codes[k.Factor][i] == space.Unknown {
 			return 0
@@ -122,8 +122,8 @@ func (e *Evidence) compareKnown(lines []int, k *Known) bool {
 		switch group := e.Group[i]; {
 		case group == 0:
 			p.units += e.Rows[i]
-		case group != last[side(i)]:
-			last[side(i)] = group
+		case group != lastGroup[side(i)]:
+			lastGroup[side(i)] = group
 			p.units++
 		}
 	}
@@ -141,16 +141,16 @@ func (e *Evidence) compareKnown(lines []int, k *Known) bool {
 	rate := (unknown.fails + known.fails) / (unknown.weight + known.weight)
 	variance, sum := 0.0, 0.0
 	for n, i := range lines {
-		per := float64(e.Weight[i]) / MicroUnits / known.weight
+		coefficient := float64(e.Weight[i]) / MicroUnits / known.weight
 		if side(i) == 0 {
-			per = -float64(e.Weight[i]) / MicroUnits / unknown.weight
+			coefficient = -float64(e.Weight[i]) / MicroUnits / unknown.weight
 		}
 		rows := float64(e.Rows[i])
 		if e.Group[i] == 0 {
-			variance += per * per * max(0, e.squared(i)-2*rate*SeveritySum(e, i)+rows*rate*rate)
+			variance += coefficient * coefficient * max(0, e.squaredSeveritySum(i)-2*rate*SeveritySum(e, i)+rows*rate*rate)
 			continue
 		}
-		if sum += per * (SeveritySum(e, i) - rows*rate); n == len(lines)-1 || e.Group[lines[n+1]] != e.Group[i] {
+		if sum += coefficient * (SeveritySum(e, i) - rows*rate); n == len(lines)-1 || e.Group[lines[n+1]] != e.Group[i] {
 			variance += sum * sum
 			sum = 0
 		}
@@ -169,8 +169,8 @@ func SeveritySum(e *Evidence, line int) float64 {
 	return float64(e.Failures[line])
 }
 
-// squared returns the sum of the squares of a line's severities.
-func (e *Evidence) squared(line int) float64 {
+// squaredSeveritySum returns the sum of the squares of a line's severities.
+func (e *Evidence) squaredSeveritySum(line int) float64 {
 	if e.Graded() {
 		return float64(e.Squares[line]) / MicroUnits
 	}

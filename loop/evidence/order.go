@@ -20,12 +20,12 @@ func (e *Evidence) Sort() {
 
 // sortInto sorts and merges the keyed lines and writes them into e. On entry, e's count columns must be in the
 // same order as the keys.
-func (k *evidenceKeys) sortInto(e *Evidence, each Executor) {
-	lines := k.order(each)
-	starts := k.starts(lines, each)
+func (k *evidenceKeys) sortInto(e *Evidence, executor Executor) {
+	lines := k.sortedLines(executor)
+	starts := k.starts(lines, executor)
 	for _, column := range []*[]int64{&e.Rows, &e.Failures, &e.Loss, &e.Severity, &e.Squares} {
 		if *column != nil {
-			*column = sum(*column, lines, starts, each)
+			*column = mergeColumn(*column, lines, starts, executor)
 		}
 	}
 	if starts != nil {
@@ -34,22 +34,22 @@ func (k *evidenceKeys) sortInto(e *Evidence, each Executor) {
 		}
 		lines = lines[:len(starts)]
 	}
-	k.unpack(e, lines, each)
+	k.unpack(e, lines, executor)
 }
 
 // starts returns the first index of each run of equal keys in the sorted lines. It returns nil if there are
 // no duplicates, as is usual with millions of lines.
-func (k *evidenceKeys) starts(lines []keyedLine, each Executor) []uint32 {
-	var twice atomic.Bool
-	inParts(len(lines), each, func(from, to int) {
+func (k *evidenceKeys) starts(lines []keyedLine, executor Executor) []uint32 {
+	var hasDuplicate atomic.Bool
+	forEachChunk(len(lines), executor, func(from, to int) {
 		for i := max(1, from); i < to; i++ {
 			if k.compare(&lines[i-1], &lines[i]) == 0 {
-				twice.Store(true)
+				hasDuplicate.Store(true)
 				return
 			}
 		}
 	})
-	if !twice.Load() {
+	if !hasDuplicate.Load() {
 		return nil
 	}
 	starts := make([]uint32, 1, len(lines))
@@ -64,22 +64,22 @@ func (k *evidenceKeys) starts(lines []keyedLine, each Executor) []uint32 {
 // linesPerTask is the number of lines per parallel task.
 const linesPerTask = 1 << 16
 
-// inParts splits the lines into ranges of linesPerTask and runs do on each range through the executor.
-func inParts(lines int, each Executor, do func(from, to int)) {
-	each.run((lines+linesPerTask-1)/linesPerTask, func(part int) {
-		do(part*linesPerTask, min(lines, (part+1)*linesPerTask))
+// forEachChunk splits the lines into ranges of linesPerTask and runs do on each range through the executor.
+func forEachChunk(lines int, executor Executor, do func(from, to int)) {
+	executor.run((lines+linesPerTask-1)/linesPerTask, func(chunk int) {
+		do(chunk*linesPerTask, min(lines, (chunk+1)*linesPerTask))
 	})
 }
 
-// sum reorders a count column and adds up the values of merged lines. If no lines are merged and the column
+// mergeColumn reorders a count column and adds up the values of merged lines. If no lines are merged and the column
 // is constant, as Rows often is, it is returned without copying.
-func sum(column []int64, lines []keyedLine, starts []uint32, each Executor) []int64 {
+func mergeColumn(column []int64, lines []keyedLine, starts []uint32, executor Executor) []int64 {
 	if starts == nil {
 		if !slices.ContainsFunc(column, func(v int64) bool { return v != column[0] }) {
 			return column
 		}
 		out := make([]int64, len(lines))
-		inParts(len(out), each, func(from, to int) {
+		forEachChunk(len(out), executor, func(from, to int) {
 			for i, l := range lines[from:to] {
 				out[from+i] = column[l.line]
 			}
@@ -87,22 +87,22 @@ func sum(column []int64, lines []keyedLine, starts []uint32, each Executor) []in
 		return out
 	}
 	out := make([]int64, len(starts))
-	inParts(len(out), each, func(from, to int) {
+	forEachChunk(len(out), executor, func(from, to int) {
 		for i := from; i < to; i++ {
 			end := len(lines)
 			if i+1 < len(starts) {
 				end = int(starts[i+1])
 			}
 			for _, l := range lines[starts[i]:end] {
-				out[i] = plus(out[i], column[l.line])
+				out[i] = saturatingAdd(out[i], column[l.line])
 			}
 		}
 	})
 	return out
 }
 
-// plus is saturating addition.
-func plus(a, b int64) int64 {
+// saturatingAdd returns a+b, clamped to the range of int64.
+func saturatingAdd(a, b int64) int64 {
 	switch sum := a + b; {
 	case a > 0 && b > 0 && sum < 0:
 		return math.MaxInt64
@@ -122,10 +122,10 @@ func Gather[T any](column []T, lines []int) []T {
 	return out
 }
 
-// Filter returns the lines for which wanted returns true: a copy, or e itself if that is all of them.
-func Filter(e *Evidence, wanted func(i int) bool) *Evidence {
-	first := 0 // the first unwanted line; usually there is none, which saves the copy
-	for first < e.Len() && wanted(first) {
+// Filter returns the lines for which keep returns true: a copy, or e itself if that is all of them.
+func Filter(e *Evidence, keep func(i int) bool) *Evidence {
+	first := 0 // the first line to drop; usually there is none, which saves the copy
+	for first < e.Len() && keep(first) {
 		first++
 	}
 	if first == e.Len() {
@@ -133,7 +133,7 @@ func Filter(e *Evidence, wanted func(i int) bool) *Evidence {
 	}
 	var lines []int
 	for i := range e.Len() {
-		if i < first || i > first && wanted(i) {
+		if i < first || i > first && keep(i) {
 			lines = append(lines, i)
 		}
 	}

@@ -49,36 +49,36 @@ func (k *evidenceKeys) strictlySorted() bool {
 	return true
 }
 
-// order returns the lines in the order of their keys.
-func (k *evidenceKeys) order(each Executor) []keyedLine {
+// sortedLines returns the lines in the order of their keys.
+func (k *evidenceKeys) sortedLines(executor Executor) []keyedLine {
 	n := len(k.words[0])
 	lines := make([]keyedLine, n)
 	if n == 0 {
 		return lines
 	}
 	var first, second atomic.Uint64 // masks of the key bits that vary between lines
-	inParts(n, each, func(from, to int) {
-		one, differ := k.keyed(0), keyedLine{}
+	forEachChunk(n, executor, func(from, to int) {
+		reference, varying := k.keyed(0), keyedLine{}
 		for i := from; i < to; i++ {
 			l := k.keyed(i)
-			differ.first |= l.first ^ one.first
-			differ.second |= l.second ^ one.second
+			varying.first |= l.first ^ reference.first
+			varying.second |= l.second ^ reference.second
 		}
-		first.Or(differ.first)
-		second.Or(differ.second)
+		first.Or(varying.first)
+		second.Or(varying.second)
 	})
 	s := lineSorter{keys: k, digits: append(digits(first.Load(), false), digits(second.Load(), true)...)}
 	if len(s.digits) == 0 { // all lines agree in the first two words
 		s.digits = []keyDigit{{}}
 	}
-	ends, spare := s.partition(lines, each), make([]keyedLine, n)
-	each.run(len(ends), func(i int) {
+	ends, scratch := s.partition(lines, executor), make([]keyedLine, n)
+	executor.run(len(ends), func(i int) {
 		from := uint32(0)
 		if i > 0 {
 			from = ends[i-1]
 		}
 		if to := ends[i]; to > from {
-			s.sort(sortWork{lines: lines[from:to], spare: spare[from:to], depth: 1, home: true})
+			s.sort(bucket{lines: lines[from:to], scratch: scratch[from:to], depth: 1, inPlace: true})
 		}
 	})
 	return lines
@@ -86,29 +86,29 @@ func (k *evidenceKeys) order(each Executor) []keyedLine {
 
 // partition is the parallel first radix pass: it distributes the lines into buckets by their first digit and
 // returns the end offset of each bucket.
-func (s *lineSorter) partition(lines []keyedLine, each Executor) (ends [256]uint32) {
+func (s *lineSorter) partition(lines []keyedLine, executor Executor) (ends [256]uint32) {
 	n, digit := len(lines), s.digits[0]
-	parts := min(16, n/linesPerTask+1) // scattered concurrently, each to its own offsets
-	places := make([][256]uint32, parts)
-	each.run(parts, func(part int) {
-		counts := &places[part]
-		for i := n * part / parts; i < n*(part+1)/parts; i++ {
+	chunks := min(16, n/linesPerTask+1) // scattered concurrently, each to its own offsets
+	offsets := make([][256]uint32, chunks)
+	executor.run(chunks, func(chunk int) {
+		counts := &offsets[chunk]
+		for i := n * chunk / chunks; i < n*(chunk+1)/chunks; i++ {
 			l := s.keys.keyed(i)
-			counts[digit.of(&l)]++
+			counts[digit.valueOf(&l)]++
 		}
 	})
-	place := uint32(0)
+	offset := uint32(0)
 	for d := range ends {
-		for part := range places {
-			place, places[part][d] = place+places[part][d], place
+		for chunk := range offsets {
+			offset, offsets[chunk][d] = offset+offsets[chunk][d], offset
 		}
-		ends[d] = place
+		ends[d] = offset
 	}
-	each.run(parts, func(part int) {
-		next := &places[part]
-		for i := n * part / parts; i < n*(part+1)/parts; i++ {
+	executor.run(chunks, func(chunk int) {
+		next := &offsets[chunk]
+		for i := n * chunk / chunks; i < n*(chunk+1)/chunks; i++ {
 			l := s.keys.keyed(i)
-			at := digit.of(&l)
+			at := digit.valueOf(&l)
 			lines[next[at]] = l
 			next[at]++
 		}
@@ -122,19 +122,19 @@ type keyDigit struct {
 	shift  int
 }
 
-func (d keyDigit) of(l *keyedLine) uint8 {
+func (d keyDigit) valueOf(l *keyedLine) uint8 {
 	if d.second {
 		return uint8(l.second >> d.shift)
 	}
 	return uint8(l.first >> d.shift)
 }
 
-// digits returns the digits that cover the set bits of differ, most significant first.
-func digits(differ uint64, second bool) (all []keyDigit) {
-	for differ != 0 {
-		shift := max(0, bits.Len64(differ)-8)
+// digits returns the digits that cover the set bits of varying, most significant first.
+func digits(varying uint64, second bool) (all []keyDigit) {
+	for varying != 0 {
+		shift := max(0, bits.Len64(varying)-8)
 		all = append(all, keyDigit{second, shift})
-		differ &= 1<<shift - 1
+		varying &= 1<<shift - 1
 	}
 	return all
 }
@@ -146,18 +146,18 @@ type lineSorter struct {
 	digits []keyDigit
 }
 
-// sortWork is a bucket of lines that agree in the digits before depth. The sorted result must end up in lines
-// if home is set, and otherwise in spare.
-type sortWork struct {
-	lines, spare []keyedLine
-	depth        int
-	home         bool
+// bucket is a range of lines that agree in the digits before depth. The sorted result must end up in lines if inPlace
+// is set, and otherwise in scratch.
+type bucket struct {
+	lines, scratch []keyedLine
+	depth          int
+	inPlace        bool
 }
 
 // maxInsertionSort is the largest bucket that is sorted by insertion sort.
 const maxInsertionSort = 32
 
-func (s *lineSorter) sort(w sortWork) {
+func (s *lineSorter) sort(w bucket) {
 	switch {
 	case w.depth == len(s.digits) && len(s.keys.words) < 3: // all keys are equal
 	case len(w.lines) <= maxInsertionSort:
@@ -174,36 +174,36 @@ func (s *lineSorter) sort(w sortWork) {
 	default:
 		slices.SortStableFunc(w.lines, func(a, b keyedLine) int { return s.keys.compare(&a, &b) })
 	}
-	if !w.home {
-		copy(w.spare, w.lines)
+	if !w.inPlace {
+		copy(w.scratch, w.lines)
 	}
 }
 
-// divide distributes w.lines into w.spare by their next digit and calls each for every non-empty bucket.
-func (s *lineSorter) divide(w sortWork, each func(sortWork)) {
-	digit, places := s.digits[w.depth], [256]uint32{}
+// divide distributes w.lines into w.scratch by their next digit and calls sortBucket for every non-empty bucket.
+func (s *lineSorter) divide(w bucket, sortBucket func(bucket)) {
+	digit, offsets := s.digits[w.depth], [256]uint32{}
 	for i := range w.lines {
-		places[digit.of(&w.lines[i])]++
+		offsets[digit.valueOf(&w.lines[i])]++
 	}
 	w.depth++
-	if places[digit.of(&w.lines[0])] == uint32(len(w.lines)) {
-		each(w)
+	if offsets[digit.valueOf(&w.lines[0])] == uint32(len(w.lines)) {
+		sortBucket(w)
 		return
 	}
-	place := uint32(0)
-	for d, lines := range places {
-		places[d] = place
-		place += lines
+	offset := uint32(0)
+	for d, lines := range offsets {
+		offsets[d] = offset
+		offset += lines
 	}
 	for i := range w.lines {
-		at := &places[digit.of(&w.lines[i])]
-		w.spare[*at] = w.lines[i]
+		at := &offsets[digit.valueOf(&w.lines[i])]
+		w.scratch[*at] = w.lines[i]
 		*at++
 	}
 	from := uint32(0)
-	for _, to := range places { // places now holds each bucket's end offset
+	for _, to := range offsets { // offsets now holds each bucket's end
 		if to > from {
-			each(sortWork{lines: w.spare[from:to], spare: w.lines[from:to], depth: w.depth, home: !w.home})
+			sortBucket(bucket{lines: w.scratch[from:to], scratch: w.lines[from:to], depth: w.depth, inPlace: !w.inPlace})
 		}
 		from = to
 	}

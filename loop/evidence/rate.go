@@ -41,8 +41,8 @@ func (g Grouped) Rate() Interval {
 func (g Grouped) PairedDifference() Interval {
 	mean := g.K / g.N
 	squares := max(0, g.KK-2*mean*g.NK+mean*mean*g.NN) * g.Groups / (g.Groups - 1)
-	half := 1.959963984540054 * math.Sqrt(squares+g.NN/g.N) / g.N
-	return Interval{Lower: max(-1, mean-half), Expected: mean, Upper: min(1, mean+half)}
+	halfWidth := 1.959963984540054 * math.Sqrt(squares+g.NN/g.N) / g.N
+	return Interval{Lower: max(-1, mean-halfWidth), Expected: mean, Upper: min(1, mean+halfWidth)}
 }
 
 // Above returns the confidence interval of i minus other, two rates from independent samples (Newcombe 1998).
@@ -92,38 +92,38 @@ type Proportion struct {
 // and age the version; the empty slice matches all rows. Rows of a group count as one row, which is
 // conservative. Probes are excluded, because they were drawn where failures are suspected.
 func (e *Evidence) InDeployment(slice space.Slice, from, age uint8) Proportion {
-	type name struct {
+	type stratumKey struct {
 		source space.Source
 		origin Origin
 	}
 	type cluster struct {
-		name
+		stratumKey
 		group uint32
 	}
-	strata, sizes := make(map[name]*Stratum), make(map[cluster]float64)
+	strata, sizes := make(map[stratumKey]*Stratum), make(map[cluster]float64)
 	for i := range e.Len() {
 		if e.From[i] != from || e.Age[i] != age || e.Source[i] == space.SourceProbe || !MatchesLine(e, slice, i) {
 			continue
 		}
-		is := name{e.Source[i], e.Origin[i]}
-		if strata[is] == nil {
-			strata[is] = new(Stratum)
+		key := stratumKey{e.Source[i], e.Origin[i]}
+		if strata[key] == nil {
+			strata[key] = new(Stratum)
 		}
 		weight, fails, squares := LineSums(e, i)
 		if e.Group[i] != 0 {
 			// This adds (m+w)² - m², where m is the group's weight so far. Lines are in canonical order and
 			// the map is never iterated, so the sum is deterministic.
-			c := cluster{is, e.Group[i]}
+			c := cluster{key, e.Group[i]}
 			squares = weight * (2*sizes[c] + weight)
 			sizes[c] += weight
 		}
-		strata[is].Add(weight, fails, squares)
+		strata[key].Add(weight, fails, squares)
 	}
 	var n, k float64
-	for _, is := range slices.SortedFunc(maps.Keys(strata), func(a, b name) int {
+	for _, key := range slices.SortedFunc(maps.Keys(strata), func(a, b stratumKey) int {
 		return cmp.Or(cmp.Compare(a.source, b.source), cmp.Compare(a.origin, b.origin))
 	}) { // sorted, so that the sum is bit-identical on every run
-		rows, fails := strata[is].worth(1)
+		rows, fails := strata[key].effectiveCounts(1)
 		n += rows
 		k += fails
 	}

@@ -31,14 +31,14 @@ type CodePlace struct{ Word, Shift, Bits int }
 // PlaceCodes computes the bit layout for factors with numbers[f] distinct codes each. Earlier factors take
 // the higher bits, so that words sort in the same order as their codes.
 func PlaceCodes(numbers []int) (places []CodePlace, words int) {
-	free := 0
+	freeBits := 0
 	for _, n := range numbers {
-		need := bits.Len(uint(n - 1))
-		if need > free {
-			words, free = words+1, 64
+		width := bits.Len(uint(n - 1))
+		if width > freeBits {
+			words, freeBits = words+1, 64
 		}
-		free -= need
-		places = append(places, CodePlace{Word: words - 1, Shift: free, Bits: need})
+		freeBits -= width
+		places = append(places, CodePlace{Word: words - 1, Shift: freeBits, Bits: width})
 	}
 	return places, words
 }
@@ -54,7 +54,7 @@ var kindFields = [...]keyField{{shift: 51, mask: 1<<8 - 1}, {shift: 43, mask: 1<
 
 // Evidence aggregates the rows for a space in which factor f has levels[f] levels. It reuses the rows' memory
 // and leaves r empty.
-func (r *EvidenceRows) Evidence(levels []int, each Executor) Evidence {
+func (r *EvidenceRows) Evidence(levels []int, executor Executor) Evidence {
 	n := len(r.Kinds)
 	r.Rows = slices.Grow(r.Rows, n-len(r.Rows))
 	for len(r.Rows) < n {
@@ -66,7 +66,7 @@ func (r *EvidenceRows) Evidence(levels []int, each Executor) Evidence {
 	if len(r.Group) == 0 {
 		k.words, k.fields = [][]uint64{r.Kinds}, append(kindFields[:], keyField{})
 	} else { // repack the kinds tightly, so that kind and group can share a word
-		k.words, k.free = [][]uint64{make([]uint64, n)}, 64
+		k.words, k.freeBits = [][]uint64{make([]uint64, n)}, 64
 		for _, f := range kindFields {
 			pack(&k, r.Kinds, func(kind uint64) uint64 { return kind >> f.shift & f.mask })
 		}
@@ -78,6 +78,6 @@ func (r *EvidenceRows) Evidence(levels []int, each Executor) Evidence {
 	}
 	k.words = slices.Concat(k.words, r.Codes)
 	*r = EvidenceRows{}
-	k.sortInto(&e, each)
+	k.sortInto(&e, executor)
 	return e
 }

@@ -105,12 +105,12 @@ func (e *Evidence) appendScores(b []byte) []byte {
 	return b
 }
 
-func (d *evidenceDecoder) scores(e *Evidence) {
+func (d *evidenceDecoder) readScores(e *Evidence) {
 	if len(d.rest) == 0 {
 		return
 	}
 	models := d.count(MaxLearned, 7)
-	d.bad = d.bad || models == 0
+	d.failed = d.failed || models == 0
 	for range models {
 		var s SampleScores
 		n := d.count(math.MaxInt32, 1)

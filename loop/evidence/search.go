@@ -18,18 +18,18 @@ type Cell struct {
 	rows, N, K, skew float64
 	// Effective is the effective sample size after also allowing for groups. design is the design effect: the
 	// variance of K relative to that of N independent failures, estimated over all groups before the cell is
-	// tested. effect is the design effect as re-estimated by the test.
-	Effective, design, effect float64
+	// tested. adjustedDesign is the design effect as re-estimated by the test.
+	Effective, design, adjustedDesign float64
 	// groupSize is the number of the cell's rows in a row's group, itself included, averaged over rows.
 	groupSize float64
 	Z         float64
 	// P is the one-sided p-value. Q is the q-value: the smallest false discovery rate at which the cell is
 	// significant (Benjamini-Hochberg).
 	P, Q float64
-	// table and place locate the cell's counts. For a slice with runs of levels, runs and place do.
+	// table and index locate the cell's counts. For a slice with runs of levels, runs and index do.
 	table *cellTable
 	runs  *runTable
-	place int
+	index int
 
 	// expected and variance are the posterior mean and variance of the slice's failure rate under prior. They
 	// are set only on cells that Cover returns.
@@ -47,13 +47,13 @@ func (c *Cell) Excess(rate float64) float64 { return c.K - c.N*rate }
 // It never tests a slice against wider or narrower ones. That would cost more in statistical power than
 // redundant findings cost in samples, and removing rows eliminates the redundancy anyway.
 //
-// If shrinks is set, cover ranks cells after empirical Bayes shrinkage of their rates. That favours wider
+// If t.shrinks is set, Cover ranks cells after empirical Bayes shrinkage of their rates. That favours wider
 // slices, which replicate on new rows, as surveys require. Decisions use the raw z-score, because it finds
 // small slices that fail badly, and samples of those help a model most.
 //
-// If first is not nil, cover calls it once with the overall failure rate and the number of testable cells of
+// If onFirstPass is not nil, Cover calls it once with the overall failure rate and the number of testable cells of
 // each order.
-func (t *SliceCounts) Cover(fit DescentRule, first func(rate float64, tested []int)) (found []Cell) {
+func (t *SliceCounts) Cover(rule DescentRule, onFirstPass func(rate float64, tested []int)) (found []Cell) {
 	var prior *statistics.Prior
 	for len(found) < t.Settings.Slices {
 		rate, _ := t.Rate()
@@ -61,9 +61,9 @@ func (t *SliceCounts) Cover(fit DescentRule, first func(rate float64, tested []i
 			break
 		}
 		significant, tested := t.Significant(rate, len(found))
-		if first != nil {
-			first(rate, tested)
-			first = nil
+		if onFirstPass != nil {
+			onFirstPass(rate, tested)
+			onFirstPass = nil
 		}
 		if len(significant) == 0 {
 			break
@@ -75,14 +75,14 @@ func (t *SliceCounts) Cover(fit DescentRule, first func(rate float64, tested []i
 		if t.Widens && t.grouped {
 			best = widen(best, significant, rate, t.Settings.Descent)
 		}
-		best = t.growRuns(descend(preferSingleLevels(best, significant), significant, rate, t.Settings.Descent, fit), rate)
+		best = t.growRuns(descend(preferSingleLevels(best, significant), significant, rate, t.Settings.Descent, rule), rate)
 		if prior != nil {
-			best = t.deepen(best, significant, rate, fit)
+			best = t.deepen(best, significant, rate, rule)
 		}
 		best = t.preferRemembered(best, t.Remembered, rate)
 		if prior != nil {
 			best.prior = prior
-			best.expected, best.variance = prior.Expect(best.K/best.effect, best.N/best.effect)
+			best.expected, best.variance = prior.Expect(best.K/best.adjustedDesign, best.N/best.adjustedDesign)
 		}
 		found = append(found, best)
 		t.Remove(best.Slice)
@@ -96,12 +96,12 @@ func (t *SliceCounts) Cover(fit DescentRule, first func(rate float64, tested []i
 // Grouped rows need this step. A predicate on a factor that varies within groups, such as the model that
 // answered a question, keeps one row per group. That cell has no design effect, so it may score above the
 // main effect, which would then be reported once for each model.
-func widen(c Cell, significant []Cell, rate, part float64) Cell {
+func widen(c Cell, significant []Cell, rate, fraction float64) Cell {
 	widest := c
 	for i := range significant {
 		parent := &significant[i]
 		if len(parent.Slice) < len(c.Slice) && c.Within(parent.Slice) && keepsRuns(c.Slice, parent.Slice) &&
-			c.Excess(rate) < part*parent.Excess(rate) && parent.Excess(rate) > widest.Excess(rate) {
+			c.Excess(rate) < fraction*parent.Excess(rate) && parent.Excess(rate) > widest.Excess(rate) {
 			widest = *parent
 		}
 	}
@@ -118,14 +118,14 @@ type DescentRule func(parent, child *Cell, rate float64) bool
 
 // descend repeatedly moves from a cell to the significant narrower cell with the greatest excess, as long as
 // that cell keeps the given fraction of the excess. Ties go to the first cell; cells without runs come first.
-func descend(c Cell, significant []Cell, rate, part float64, fit DescentRule) Cell {
+func descend(c Cell, significant []Cell, rate, fraction float64, rule DescentRule) Cell {
 	for {
-		least := part * c.Excess(rate)
+		minExcess := fraction * c.Excess(rate)
 		next := -1
 		for i := range significant {
 			child := &significant[i]
 			if len(child.Slice) <= len(c.Slice) || !child.Within(c.Slice) || !narrows(child.Slice, c.Slice) ||
-				child.Excess(rate) < least || fit != nil && !fit(&c, child, rate) {
+				child.Excess(rate) < minExcess || rule != nil && !rule(&c, child, rate) {
 				continue
 			}
 			if next < 0 || child.Excess(rate) > significant[next].Excess(rate) {
@@ -148,29 +148,29 @@ func (c *Cell) Within(slice space.Slice) bool { return c.Slice.Within(slice) }
 //
 // The slices already found count as discoveries, because the false discovery rate applies to the whole list
 // of findings, which grows as the search continues. Ignoring them would lose power.
-func (t *SliceCounts) Significant(rate float64, already int) (out []Cell, tested []int) {
+func (t *SliceCounts) Significant(rate float64, numFound int) (out []Cell, tested []int) {
 	var hits []promisingCell
 	var withRuns []Cell
 	tests, runTests := 0, 0
-	least := make([]float64, t.Settings.Order)
-	for order := range least {
-		found, able, rows := t.testable(order+1, rate)
-		runs, ableRuns := t.testableRuns(order+1, rate)
-		hits, withRuns, tested = append(hits, found...), append(withRuns, runs...), append(tested, able+ableRuns)
-		tests, runTests, least[order] = tests+able, runTests+ableRuns, rows
+	minRows := make([]float64, t.Settings.Order)
+	for order := range minRows {
+		found, numTests, rows := t.testable(order+1, rate)
+		runs, numRunTests := t.testableRuns(order+1, rate)
+		hits, withRuns, tested = append(hits, found...), append(withRuns, runs...), append(tested, numTests+numRunTests)
+		tests, runTests, minRows[order] = tests+numTests, runTests+numRunTests, rows
 	}
 	var candidates []Cell
-	for _, h := range t.promising(hits, tests, already+len(withRuns)) {
+	for _, h := range t.pruneHits(hits, tests, numFound+len(withRuns)) {
 		c := t.cell(h.table, h.cell)
 		t.test(&c, rate)
-		if c.Z >= t.Settings.MinimumZ && c.N/c.design >= least[h.table.order-1] {
+		if c.Z >= t.Settings.MinimumZ && c.N/c.design >= minRows[h.table.order-1] {
 			candidates = append(candidates, c)
 		}
 	}
 	if runTests == 0 {
-		candidates = benjaminiHochberg(candidates, tests, already)
+		candidates = benjaminiHochberg(candidates, tests, numFound)
 	} else {
-		candidates = weightedBenjaminiHochberg(candidates, withRuns, tests, runTests, already)
+		candidates = weightedBenjaminiHochberg(candidates, withRuns, tests, runTests, numFound)
 	}
 	for _, c := range candidates {
 		if c.Q <= t.Settings.FalseDiscovery {
@@ -189,16 +189,16 @@ type promisingCell struct {
 	z     float64
 }
 
-// promising drops cells that cannot affect the set of significant cells, so that few need an exact p-value.
+// pruneHits drops cells that cannot affect the set of significant cells, so that few need an exact p-value.
 //
 // Among T tests, a cell with p-value p is significant only if p <= FDR·(r+a)/T, where r cells have a p-value
 // of at most p and a slices were already found. Cells with larger p-values play no part. A binomial tail is
 // never below the normal tail at the same z-score, so r is at most the number of cells that reach the z-score
 // of p.
-func (t *SliceCounts) promising(hits []promisingCell, tests, already int) []promisingCell {
+func (t *SliceCounts) pruneHits(hits []promisingCell, tests, numFound int) []promisingCell {
 	for t.unweighted() && !t.graded {
 		// The factor 2 is a generous margin for rounding error.
-		p := 2 * t.Settings.FalseDiscovery * float64(len(hits)+already) / float64(max(tests, 1))
+		p := 2 * t.Settings.FalseDiscovery * float64(len(hits)+numFound) / float64(max(tests, 1))
 		if p >= .5 {
 			break
 		}
@@ -211,17 +211,17 @@ func (t *SliceCounts) promising(hits []promisingCell, tests, already int) []prom
 }
 
 // testable returns the promising cells of an order and the number of cells with enough rows to reach
-// significance. least is the number of rows required.
-func (t *SliceCounts) testable(order int, rate float64) (hits []promisingCell, tests int, least float64) {
+// significance. minRows is the number of rows required.
+func (t *SliceCounts) testable(order int, rate float64) (hits []promisingCell, tests int, minRows float64) {
 	hits, counts := t.scan(order, rate)
 	// The p-value of n rows is at least rate^n. If even that misses the strictest threshold, the cell is
 	// neither tested nor counted as a test.
-	least = math.Log(t.Settings.FalseDiscovery/float64(max(lists.Sum(counts), 1))) / math.Log(rate)
-	if least > t.Settings.MinimumSupport/t.dispersion {
+	minRows = math.Log(t.Settings.FalseDiscovery/float64(max(lists.Sum(counts), 1))) / math.Log(rate)
+	if minRows > t.Settings.MinimumSupport/t.dispersion {
 		tables := t.count(order)
-		t.each.run(len(tables), func(i int) { counts[i] = t.countLarge(tables[i], least) })
+		t.executor.run(len(tables), func(i int) { counts[i] = t.countLarge(tables[i], minRows) })
 	}
-	return hits, lists.Sum(counts), least
+	return hits, lists.Sum(counts), minRows
 }
 
 // TestCells tests the cells of an order. It returns those that reach the minimum z-score, and the number that
@@ -241,16 +241,17 @@ func (t *SliceCounts) TestCells(order int, rate float64) (found []Cell, supporte
 func (t *SliceCounts) scan(order int, rate float64) (hits []promisingCell, supported []int) {
 	tables := t.count(order)
 	found, supported := make([][]promisingCell, len(tables)), make([]int, len(tables))
-	look := func(i int) { found[i], supported[i] = t.hits(tables[i], rate) }
+	scanTable := func(i int) { found[i], supported[i] = t.promisingCells(tables[i], rate) }
 	if t.unweighted() {
 		s := t.newScoreFilter(rate)
-		look = func(i int) { found[i], supported[i] = s.hits(tables[i]) }
+		scanTable = func(i int) { found[i], supported[i] = s.hits(tables[i]) }
 	}
-	t.each.run(len(tables), look)
+	t.executor.run(len(tables), scanTable)
 	return slices.Concat(found...), supported
 }
 
-func (t *SliceCounts) hits(table *cellTable, rate float64) (hits []promisingCell, supported int) {
+// promisingCells returns the cells of a table that reach the minimum z-score, and the number with the minimum support.
+func (t *SliceCounts) promisingCells(table *cellTable, rate float64) (hits []promisingCell, supported int) {
 	for i := range table.keys {
 		if c := t.cell(table, i); c.Effective >= t.Settings.MinimumSupport {
 			supported++
@@ -262,18 +263,18 @@ func (t *SliceCounts) hits(table *cellTable, rate float64) (hits []promisingCell
 	return hits, supported
 }
 
-// countLarge counts the cells of a table that have the minimum support and an effective size of least or more.
-func (t *SliceCounts) countLarge(table *cellTable, least float64) (n int) {
+// countLarge counts the cells of a table that have the minimum support and an effective size of minRows or more.
+func (t *SliceCounts) countLarge(table *cellTable, minRows float64) (n int) {
 	if t.unweighted() {
 		for i := range table.keys {
-			if rows := float64(table.sums[table.place(i)] >> rowShift); rows >= t.Settings.MinimumSupport && rows/t.dispersion >= least {
+			if rows := float64(table.sums[table.position(i)] >> rowShift); rows >= t.Settings.MinimumSupport && rows/t.dispersion >= minRows {
 				n++
 			}
 		}
 		return n
 	}
 	for i := range table.keys {
-		if c := t.cell(table, i); c.Effective >= t.Settings.MinimumSupport && c.N/c.design >= least {
+		if c := t.cell(table, i); c.Effective >= t.Settings.MinimumSupport && c.N/c.design >= minRows {
 			n++
 		}
 	}
@@ -285,13 +286,13 @@ func (t *SliceCounts) countLarge(table *cellTable, least float64) (n int) {
 //
 // Tests that produced no candidate are left out of the ranking, which is conservative: it can only make
 // q-values larger.
-func benjaminiHochberg(candidates []Cell, tests, already int) []Cell {
+func benjaminiHochberg(candidates []Cell, tests, numFound int) []Cell {
 	order := lists.Indices(len(candidates))
 	slices.SortStableFunc(order, func(a, b int) int { return cmp.Compare(candidates[a].P, candidates[b].P) })
 	q := 1.0
 	for rank := len(order); rank >= 1; rank-- {
 		c := &candidates[order[rank-1]]
-		q = min(q, c.P*float64(tests)/float64(rank+already))
+		q = min(q, c.P*float64(tests)/float64(rank+numFound))
 		c.Q = q
 	}
 	return candidates

@@ -7,140 +7,143 @@ import (
 	"hone/loop/space"
 )
 
+// This file converts the search's input to the form that counting reads: integer lanes and dictionary-encoded places,
+// in columns. See the package's terms for line, lane and place.
+
 // lineBatch holds lines in the columnar form used for counting, sorted by stratum.
 type lineBatch struct {
 	lines *WeightedLines
 	// order maps each position in the batch to an index into lines. It is nil if the order is the same.
 	order []uint32
 	// lanes holds the values that each line adds to a cell's sums; they are zeroed when the line is removed.
-	// A packed stratum uses only the first lane. spread holds the squared errors of graded lines.
-	lanes  [][]uint64
-	spread []uint64
-	group  []uint32
-	// runs are the ranges of lines that share a stratum. Strata with a discount factor of 0 are omitted.
-	runs []lineRange
+	// A packed stratum uses only the first lane. squaredErrors holds the squared errors of graded lines.
+	lanes         [][]uint64
+	squaredErrors []uint64
+	group         []uint32
+	// ranges are the ranges of lines that share a stratum. Strata with a discount factor of 0 are omitted.
+	ranges []lineRange
 	// places has a column per factor. A place is the 1-based index of the line's level among the factor's
 	// frequent levels, or 0 for any other code.
 	places [][]uint16
-	// tuples has a combined column for each tuple of several factors; joined lists the tuples.
-	tuples [][]uint16
-	joined [][]int
+	// tuples has a combined column for each tuple of several factors (see cube); tupleFactors lists the tuples.
+	tuples       [][]uint16
+	tupleFactors [][]int
 }
 
 // lineRange is the half-open range [from, to) of lines in one stratum.
 type lineRange struct{ stratum, from, to int }
 
-func (p *lineBatch) len() int { return len(p.lanes[0]) }
+func (batch *lineBatch) len() int { return len(batch.lanes[0]) }
 
 // column returns the codes of a factor in batch order.
-func (p *lineBatch) column(factor int) []space.Code {
-	codes := p.lines.codes[factor]
-	if p.order == nil {
+func (batch *lineBatch) column(factor int) []space.Code {
+	codes := batch.lines.codes[factor]
+	if batch.order == nil {
 		return codes
 	}
-	out := make([]space.Code, p.len())
-	for i, line := range p.order {
+	out := make([]space.Code, batch.len())
+	for i, line := range batch.order {
 		out[i] = codes[line]
 	}
 	return out
 }
 
-// at maps position i in the batch to an index into p.lines.
-func (p *lineBatch) at(i int) int {
-	if p.order == nil {
+// inputIndex maps position i in the batch to an index into batch.lines.
+func (batch *lineBatch) inputIndex(i int) int {
+	if batch.order == nil {
 		return i
 	}
-	return int(p.order[i])
+	return int(batch.order[i])
 }
 
-// batch sorts lines by stratum and converts their counts to lanes.
-func (t *SliceCounts) batch(l *WeightedLines) *lineBatch {
-	p := &lineBatch{lines: l}
+// newBatch sorts lines by stratum and converts their counts to lanes.
+func (t *SliceCounts) newBatch(l *WeightedLines) *lineBatch {
+	batch := &lineBatch{lines: l}
 	n := len(l.errors)
 	if !slices.IsSorted(l.stratum) {
-		p.order = make([]uint32, n)
-		for i := range p.order {
-			p.order[i] = uint32(i)
+		batch.order = make([]uint32, n)
+		for i := range batch.order {
+			batch.order[i] = uint32(i)
 		}
-		slices.SortStableFunc(p.order, func(a, b uint32) int {
-			return l.of(int(a)) - l.of(int(b))
+		slices.SortStableFunc(batch.order, func(a, b uint32) int {
+			return l.stratumOf(int(a)) - l.stratumOf(int(b))
 		})
 	}
-	if p.group = l.group; l.group != nil && p.order != nil {
-		p.group = make([]uint32, n)
-		for at, line := range p.order {
-			p.group[at] = l.group[line]
+	if batch.group = l.group; l.group != nil && batch.order != nil {
+		batch.group = make([]uint32, n)
+		for at, line := range batch.order {
+			batch.group[at] = l.group[line]
 		}
 	}
-	p.lanes = make([][]uint64, 1, laneCount)
-	for _, layer := range t.strata {
-		if !layer.packed {
-			p.lanes = p.lanes[:laneCount]
+	batch.lanes = make([][]uint64, 1, laneCount)
+	for _, layout := range t.strata {
+		if !layout.packed {
+			batch.lanes = batch.lanes[:laneCount]
 		}
 	}
-	for i := range p.lanes {
-		p.lanes[i] = make([]uint64, n)
+	for i := range batch.lanes {
+		batch.lanes[i] = make([]uint64, n)
 	}
 	if t.graded {
-		p.spread = make([]uint64, n)
+		batch.squaredErrors = make([]uint64, n)
 	}
 	for at := range n {
-		i := p.at(at)
-		s := l.of(i)
+		i := batch.inputIndex(at)
+		s := l.stratumOf(i)
 		if t.strata[s].discount <= 0 {
 			continue
 		}
-		if r := len(p.runs); r == 0 || p.runs[r-1].stratum != s {
-			p.runs = append(p.runs, lineRange{stratum: s, from: at})
+		if r := len(batch.ranges); r == 0 || batch.ranges[r-1].stratum != s {
+			batch.ranges = append(batch.ranges, lineRange{stratum: s, from: at})
 		}
-		p.runs[len(p.runs)-1].to = at + 1
-		if rows, w := l.line(i); rows > 0 {
-			p.set(t, at, &t.strata[s], rows, w, l.errors[i])
+		batch.ranges[len(batch.ranges)-1].to = at + 1
+		if rows, w := l.rowsAndWeight(i); rows > 0 {
+			batch.setLanes(t, at, &t.strata[s], rows, w, l.errors[i])
 			if t.graded {
-				p.spread[at] = p.spreadOf(t, i, s, w)
+				batch.squaredErrors[at] = batch.squaredErrorsOf(t, i, s, w)
 			}
 		}
 	}
-	return p
+	return batch
 }
 
-// spreadOf returns the sum of a line's squared errors in fixed-point units.
-func (p *lineBatch) spreadOf(t *SliceCounts, line, stratum int, weight float64) uint64 {
-	return uint64(math.Round(p.lines.squares[line] * t.strata[stratum].unitOfErrors(t, weight)))
+// squaredErrorsOf returns the sum of a line's squared errors in fixed-point units.
+func (batch *lineBatch) squaredErrorsOf(t *SliceCounts, line, stratum int, weight float64) uint64 {
+	return uint64(math.Round(batch.lines.squares[line] * t.strata[stratum].unitOfErrors(t, weight)))
 }
 
 // unitOfErrors returns the amount that an error of 1 adds to a lane, for a row with the given weight.
-func (layer *stratumLanes) unitOfErrors(t *SliceCounts, weight float64) float64 {
-	if layer.packed {
+func (layout *stratumLanes) unitOfErrors(t *SliceCounts, weight float64) float64 {
+	if layout.packed {
 		return t.unit
 	}
-	return layer.unit * weight
+	return layout.unit * weight
 }
 
-// set writes the lanes of a line.
-func (p *lineBatch) set(t *SliceCounts, at int, layer *stratumLanes, rows, weight, errors float64) {
-	units := layer.unitOfErrors(t, weight)
-	if layer.packed {
-		p.lanes[0][at] = uint64(rows)<<rowShift | uint64(math.Round(errors*units))
+// setLanes writes the lanes of a line.
+func (batch *lineBatch) setLanes(t *SliceCounts, at int, layout *stratumLanes, rows, weight, errors float64) {
+	units := layout.unitOfErrors(t, weight)
+	if layout.packed {
+		batch.lanes[0][at] = uint64(rows)<<rowShift | uint64(math.Round(errors*units))
 		return
 	}
-	p.lanes[laneRows][at] = uint64(rows)
-	p.lanes[laneWeight][at] = max(1, uint64(math.Round(rows*units)))
-	p.lanes[laneErrors][at] = uint64(math.Round(errors * units))
-	p.lanes[laneSquare][at] = max(1, uint64(math.Round(rows*weight*weight*layer.unit2)))
+	batch.lanes[laneRows][at] = uint64(rows)
+	batch.lanes[laneWeight][at] = max(1, uint64(math.Round(rows*units)))
+	batch.lanes[laneErrors][at] = uint64(math.Round(errors * units))
+	batch.lanes[laneSquare][at] = max(1, uint64(math.Round(rows*weight*weight*layout.squareUnit)))
 }
 
 // lanesOf returns the lanes that a stratum uses.
-func (t *SliceCounts) lanesOf(p *lineBatch, stratum int) [][]uint64 {
+func (t *SliceCounts) lanesOf(batch *lineBatch, stratum int) [][]uint64 {
 	if t.strata[stratum].packed {
-		return p.lanes[:1]
+		return batch.lanes[:1]
 	}
-	return p.lanes
+	return batch.lanes
 }
 
 // rowsOf returns the number of remaining rows in the batch's i-th line.
-func (t *SliceCounts) rowsOf(p *lineBatch, i int) uint64 {
-	return p.lanes[laneRows][i] >> t.rowCountShift(p.lines.of(p.at(i)))
+func (t *SliceCounts) rowsOf(batch *lineBatch, i int) uint64 {
+	return batch.lanes[laneRows][i] >> t.rowCountShift(batch.lines.stratumOf(batch.inputIndex(i)))
 }
 
 // rowCountShift returns the bit offset of the row count in a stratum's first lane.
@@ -152,35 +155,35 @@ func (t *SliceCounts) rowCountShift(stratum int) int {
 }
 
 // gather copies the given lines into a new batch, for memory locality when they are used repeatedly.
-func (t *SliceCounts) gather(p *lineBatch, these []uint32) *lineBatch {
-	q := &lineBatch{lines: p.lines, lanes: make([][]uint64, len(p.lanes)), places: make([][]uint16, len(p.places))}
-	for lane := range p.lanes {
-		q.lanes[lane] = make([]uint64, len(these))
+func (t *SliceCounts) gather(batch *lineBatch, lines []uint32) *lineBatch {
+	q := &lineBatch{lines: batch.lines, lanes: make([][]uint64, len(batch.lanes)), places: make([][]uint16, len(batch.places))}
+	for lane := range batch.lanes {
+		q.lanes[lane] = make([]uint64, len(lines))
 	}
-	q.copyLanes(p, these)
-	t.each.run(len(p.places), func(f int) {
-		if p.places[f] != nil {
-			q.places[f] = make([]uint16, len(these))
-			for i, line := range these {
-				q.places[f][i] = p.places[f][line]
+	q.copyLanes(batch, lines)
+	t.executor.run(len(batch.places), func(f int) {
+		if batch.places[f] != nil {
+			q.places[f] = make([]uint16, len(lines))
+			for i, line := range lines {
+				q.places[f][i] = batch.places[f][line]
 			}
 		}
 	})
-	for i, line := range these {
-		s := p.lines.of(p.at(int(line)))
-		if r := len(q.runs); r == 0 || q.runs[r-1].stratum != s {
-			q.runs = append(q.runs, lineRange{stratum: s, from: i})
+	for i, line := range lines {
+		s := batch.lines.stratumOf(batch.inputIndex(int(line)))
+		if r := len(q.ranges); r == 0 || q.ranges[r-1].stratum != s {
+			q.ranges = append(q.ranges, lineRange{stratum: s, from: i})
 		}
-		q.runs[len(q.runs)-1].to = i + 1
+		q.ranges[len(q.ranges)-1].to = i + 1
 	}
 	return q
 }
 
 // copyLanes copies the current lane values of the given lines from another batch.
-func (p *lineBatch) copyLanes(from *lineBatch, these []uint32) {
+func (batch *lineBatch) copyLanes(from *lineBatch, lines []uint32) {
 	for lane, values := range from.lanes {
-		for i, line := range these {
-			p.lanes[lane][i] = values[line]
+		for i, line := range lines {
+			batch.lanes[lane][i] = values[line]
 		}
 	}
 }
@@ -188,16 +191,16 @@ func (p *lineBatch) copyLanes(from *lineBatch, these []uint32) {
 // scanChunkLines is the number of lines that one executor task scans.
 const scanChunkLines = 1 << 18
 
-// inside lists the lines of a batch that lie in a slice.
-func (p *lineBatch) inside(slice space.Slice, each Executor) []uint32 {
-	found := make([][]uint32, (p.len()+scanChunkLines-1)/scanChunkLines)
-	each.run(len(found), func(chunk int) {
-		from, to := chunk*scanChunkLines, min(p.len(), (chunk+1)*scanChunkLines)
-		if p.order == nil && len(slice) > 0 {
-			found[chunk] = inside(p.lines.codes, slice, from, to)
+// linesInSlice lists the lines of a batch that lie in a slice.
+func (batch *lineBatch) linesInSlice(slice space.Slice, executor Executor) []uint32 {
+	found := make([][]uint32, (batch.len()+scanChunkLines-1)/scanChunkLines)
+	executor.run(len(found), func(chunk int) {
+		from, to := chunk*scanChunkLines, min(batch.len(), (chunk+1)*scanChunkLines)
+		if batch.order == nil && len(slice) > 0 {
+			found[chunk] = linesInSlice(batch.lines.codes, slice, from, to)
 		} else {
 			for i := from; i < to; i++ {
-				if within(p.lines.codes, slice, p.at(i)) {
+				if lineInSlice(batch.lines.codes, slice, batch.inputIndex(i)) {
 					found[chunk] = append(found[chunk], uint32(i))
 				}
 			}
@@ -206,27 +209,27 @@ func (p *lineBatch) inside(slice space.Slice, each Executor) []uint32 {
 	return slices.Concat(found...)
 }
 
-// within reports whether a line lies in a slice.
-func within(codes [][]space.Code, slice space.Slice, line int) bool {
-	for _, p := range slice {
-		if !p.Holds(codes[p.Factor][line]) {
+// lineInSlice reports whether a line lies in a slice.
+func lineInSlice(codes [][]space.Code, slice space.Slice, line int) bool {
+	for _, batch := range slice {
+		if !batch.Holds(codes[batch.Factor][line]) {
 			return false
 		}
 	}
 	return true
 }
 
-// inside lists the lines in [from, to) that lie in a slice, filtering one column at a time.
-func inside(codes [][]space.Code, slice space.Slice, from, to int) []uint32 {
-	var in []uint32
+// linesInSlice lists the lines in [from, to) that lie in a slice, filtering one column at a time.
+func linesInSlice(codes [][]space.Code, slice space.Slice, from, to int) []uint32 {
+	var matching []uint32
 	for i, code := range codes[slice[0].Factor][from:to] {
 		if slice[0].Holds(code) {
-			in = append(in, uint32(from+i))
+			matching = append(matching, uint32(from+i))
 		}
 	}
-	for _, p := range slice[1:] {
-		column := codes[p.Factor]
-		in = slices.DeleteFunc(in, func(i uint32) bool { return !p.Holds(column[i]) })
+	for _, batch := range slice[1:] {
+		column := codes[batch.Factor]
+		matching = slices.DeleteFunc(matching, func(i uint32) bool { return !batch.Holds(column[i]) })
 	}
-	return in
+	return matching
 }

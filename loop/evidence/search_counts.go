@@ -22,7 +22,7 @@ import (
 type SliceCounts struct {
 	Settings Search
 	space    *space.Space
-	each     Executor
+	executor Executor
 	strata   []stratumLanes
 	// lanes is the number of sums per cell.
 	lanes int
@@ -33,17 +33,18 @@ type SliceCounts struct {
 	// batches holds the counted lines: the initial batch, and one for each call of add.
 	batches []*lineBatch
 	// linesByGroup lists the lines sorted by group, if they have groups. groupTerms is at most one batch,
-	// from which cubes compute group sizes: see makeGroupTerms. mixed is set if some group contains several
+	// from which cubes compute group sizes: see makeGroupTerms. mixedGroups is set if some group contains several
 	// scenarios.
 	linesByGroup []uint32
 	groupTerms   []*lineBatch
-	mixed        bool
+	mixedGroups  bool
 	// sparse is set if most lines are a single row without an error. corrections holds copies of the other
 	// lines, with their difference from such a row.
 	sparse      bool
 	corrections []*lineBatch
-	// total holds the sum of each lane over the remaining rows, and spread the sum of squared errors per stratum.
-	total, spread []uint64
+	// total holds the sum of each lane over the remaining rows, and squaredErrors their sum of squared errors per
+	// stratum.
+	total, squaredErrors []uint64
 	// levels lists, per factor, the levels frequent enough to be counted. unknown is set for a factor if some
 	// line has no level of it.
 	levels  [][]int
@@ -68,8 +69,8 @@ type SliceCounts struct {
 	restorable                   bool
 	cachedLines, nextCachedLines []*sliceLines
 
-	// The rate method computes these over the remaining rows: their number, the variance of an error relative
-	// to the Bernoulli variance at the same rate, and the variance between and within groups.
+	// Rate computes these over the remaining rows: their number, the variance of an error relative to the Bernoulli
+	// variance at the same rate, and the variance between and within groups.
 	rows, dispersion float64
 	clusters         groupVariance
 }
@@ -80,8 +81,8 @@ type stratumLanes struct {
 	lane     int
 	packed   bool
 	discount float64
-	// unit and unit2 are the fixed-point scales of weights and squared weights.
-	unit, unit2 float64
+	// unit and squareUnit are the fixed-point scales of weights and squared weights.
+	unit, squareUnit float64
 }
 
 // The lanes of a stratum whose rows differ in weight.
@@ -109,8 +110,8 @@ const (
 
 // CountSlices prepares the lines for counting; tables are counted lazily. It lowers the order in the settings
 // if searching that order would take too long.
-func CountSlices(space *space.Space, settings Search, l *WeightedLines, each Executor) *SliceCounts {
-	t := &SliceCounts{Settings: settings, space: space, each: each, dispersion: 1, unit: 1,
+func CountSlices(space *space.Space, settings Search, l *WeightedLines, executor Executor) *SliceCounts {
+	t := &SliceCounts{Settings: settings, space: space, executor: executor, dispersion: 1, unit: 1,
 		graded: l.squares != nil, grouped: l.group != nil}
 	if t.graded {
 		t.unit = lossUnits
@@ -119,34 +120,34 @@ func CountSlices(space *space.Space, settings Search, l *WeightedLines, each Exe
 	if discounts == nil {
 		discounts = []float64{1}
 	}
-	type extent struct{ rows, weight, square, one float64 }
+	type extent struct{ rows, weight, square, firstWeight float64 }
 	extents := make([]extent, len(discounts))
 	for s, d := range discounts {
 		t.strata = append(t.strata, stratumLanes{discount: d, packed: true})
-		extents[s].one = math.NaN()
+		extents[s].firstWeight = math.NaN()
 	}
 	for i := range l.errors {
-		if rows, w := l.line(i); rows > 0 {
-			s := l.of(i)
+		if rows, w := l.rowsAndWeight(i); rows > 0 {
+			s := l.stratumOf(i)
 			e := &extents[s]
-			if math.IsNaN(e.one) {
-				e.one = w
+			if math.IsNaN(e.firstWeight) {
+				e.firstWeight = w
 			}
-			t.strata[s].packed = t.strata[s].packed && w == e.one
+			t.strata[s].packed = t.strata[s].packed && w == e.firstWeight
 			e.rows, e.weight, e.square = e.rows+rows, e.weight+rows*w, e.square+rows*w*w
 		}
 	}
 	for s := range t.strata {
-		layer := &t.strata[s]
-		layer.packed = layer.packed && extents[s].rows <= maxSurveyRows
-		layer.lane, layer.unit, layer.unit2 = t.lanes, unitOf(extents[s].weight), unitOf(extents[s].square)
-		if t.lanes++; !layer.packed {
+		layout := &t.strata[s]
+		layout.packed = layout.packed && extents[s].rows <= maxSurveyRows
+		layout.lane, layout.unit, layout.squareUnit = t.lanes, fixedPointScale(extents[s].weight), fixedPointScale(extents[s].square)
+		if t.lanes++; !layout.packed {
 			t.lanes += laneCount - 1
 		}
 	}
-	t.total, t.spread = make([]uint64, t.lanes), make([]uint64, len(t.strata))
-	t.batches = []*lineBatch{t.batch(l)}
-	t.sum(t.batches[0])
+	t.total, t.squaredErrors = make([]uint64, t.lanes), make([]uint64, len(t.strata))
+	t.batches = []*lineBatch{t.newBatch(l)}
+	t.addToTotals(t.batches[0])
 	if t.grouped {
 		t.linesByGroup = t.batches[0].byGroup()
 	}
@@ -156,121 +157,121 @@ func CountSlices(space *space.Space, settings Search, l *WeightedLines, each Exe
 	return t
 }
 
-// unitOf returns the largest power-of-two scale at which sum stays below 2^62.
-func unitOf(sum float64) float64 {
+// fixedPointScale returns the largest power-of-two scale at which sum stays below 2^62.
+func fixedPointScale(sum float64) float64 {
 	_, exponent := math.Frexp(sum)
 	return math.Ldexp(1, min(62-exponent, 1000))
 }
 
-// sum adds a batch to the totals.
-func (t *SliceCounts) sum(p *lineBatch) {
-	for _, r := range p.runs {
-		for lane, values := range t.lanesOf(p, r.stratum) {
+// addToTotals adds a batch to the totals.
+func (t *SliceCounts) addToTotals(batch *lineBatch) {
+	for _, r := range batch.ranges {
+		for lane, values := range t.lanesOf(batch, r.stratum) {
 			for _, v := range values[r.from:r.to] {
 				t.total[t.strata[r.stratum].lane+lane] += v
 			}
 		}
 		if t.graded {
-			for _, v := range p.spread[r.from:r.to] {
-				t.spread[r.stratum] += v
+			for _, v := range batch.squaredErrors[r.from:r.to] {
+				t.squaredErrors[r.stratum] += v
 			}
 		}
 	}
 }
 
-// read decodes a stratum's row count and weighted sums from the lanes of a cell, or from the totals.
-func (t *SliceCounts) read(lanes []uint64, s int) (rows float64, sums Stratum) {
-	layer := &t.strata[s]
-	v := lanes[layer.lane]
-	if layer.packed {
+// decodeStratum decodes a stratum's row count and weighted sums from the lanes of a cell, or from the totals.
+func (t *SliceCounts) decodeStratum(lanes []uint64, s int) (rows float64, sums Stratum) {
+	layout := &t.strata[s]
+	v := lanes[layout.lane]
+	if layout.packed {
 		n := float64(v >> rowShift)
 		return n, Stratum{n, float64(v&(1<<rowShift-1)) / t.unit, n}
 	}
-	return float64(v), Stratum{float64(lanes[layer.lane+laneWeight]) / layer.unit,
-		float64(lanes[layer.lane+laneErrors]) / layer.unit, float64(lanes[layer.lane+laneSquare]) / layer.unit2}
+	return float64(v), Stratum{float64(lanes[layout.lane+laneWeight]) / layout.unit,
+		float64(lanes[layout.lane+laneErrors]) / layout.unit, float64(lanes[layout.lane+laneSquare]) / layout.squareUnit}
 }
 
 // Rate returns the failure rate and the effective sample size of the remaining rows. It also updates the
 // variance estimates, which tests use until the next call.
-func (t *SliceCounts) Rate() (rate, worth float64) {
+func (t *SliceCounts) Rate() (rate, effectiveRows float64) {
 	errors, squares := 0.0, 0.0
 	// scale converts a weight of 1 to effective rows, per stratum.
 	scale := make([]float64, len(t.strata))
 	t.rows = 0
 	for s := range t.strata {
-		rows, sums := t.read(t.total, s)
+		rows, sums := t.decodeStratum(t.total, s)
 		if rows == 0 {
 			continue
 		}
-		n, k := sums.worth(t.strata[s].discount)
-		t.rows, worth, errors = t.rows+rows, worth+n, errors+k
+		n, k := sums.effectiveCounts(t.strata[s].discount)
+		t.rows, effectiveRows, errors = t.rows+rows, effectiveRows+n, errors+k
 		scale[s] = n / sums.Weight
-		squares += scale[s] * float64(t.spread[s]) / t.strata[s].unitOfErrors(t, 1)
+		squares += scale[s] * float64(t.squaredErrors[s]) / t.strata[s].unitOfErrors(t, 1)
 	}
-	if worth == 0 {
+	if effectiveRows == 0 {
 		return 0, 0
 	}
-	rate = errors / worth
+	rate = errors / effectiveRows
 	if rate <= 0 || rate >= 1 {
-		return rate, worth
+		return rate, effectiveRows
 	}
 	if t.graded {
-		t.dispersion = max(0, squares/worth-rate*rate) / (rate * (1 - rate))
+		t.dispersion = max(0, squares/effectiveRows-rate*rate) / (rate * (1 - rate))
 	}
 	if t.grouped {
-		t.clusters = t.cluster(rate, scale)
+		t.clusters = t.groupANOVA(rate, scale)
 	}
-	return rate, worth
+	return rate, effectiveRows
 }
 
 // cell returns the i-th cell of a table, with its slice unset.
 func (t *SliceCounts) cell(table *cellTable, i int) Cell {
-	mates := 1.0
+	groupSize := 1.0
 	if t.grouped {
-		mates = float64(table.groupSize[i])
+		groupSize = float64(table.groupSize[i])
 	}
-	at := table.place(i) * t.lanes
-	c := t.cellFromSums(table.sums[at:at+t.lanes], mates)
-	c.table, c.place = table, i
+	at := table.position(i) * t.lanes
+	c := t.cellFromSums(table.sums[at:at+t.lanes], groupSize)
+	c.table, c.index = table, i
 	return c
 }
 
-// cellFromSums builds a cell from its lanes and its mean group size, mates.
-func (t *SliceCounts) cellFromSums(lanes []uint64, mates float64) Cell {
-	c := Cell{groupSize: mates, P: 1}
-	even := 0.0
+// cellFromSums builds a cell from its lanes and its mean group size.
+func (t *SliceCounts) cellFromSums(lanes []uint64, groupSize float64) Cell {
+	c := Cell{groupSize: groupSize, P: 1}
+	discountedRows := 0.0
 	for s := range t.strata {
-		if rows, sums := t.read(lanes, s); rows > 0 {
-			n, k := sums.worth(t.strata[s].discount)
+		if rows, sums := t.decodeStratum(lanes, s); rows > 0 {
+			n, k := sums.effectiveCounts(t.strata[s].discount)
 			c.rows, c.N, c.K = c.rows+rows, c.N+n, c.K+k
-			even += t.strata[s].discount * rows
+			discountedRows += t.strata[s].discount * rows
 		}
 	}
 	if c.N == 0 {
 		return c
 	}
-	c.K, c.skew = min(c.K, c.N), even/c.N
+	c.K, c.skew = min(c.K, c.N), discountedRows/c.N
 	correlation := 0.0
 	if t.grouped {
 		correlation = t.clusters.correlation(0, 0)
 	}
 	design := DesignEffect(c.groupSize, correlation)
 	c.Effective, c.design = c.N/design, design*t.dispersion
-	c.effect = c.design
+	c.adjustedDesign = c.design
 	return c
 }
 
 // Slice returns the slice that a cell counts.
 func (t *SliceCounts) Slice(c *Cell) space.Slice {
 	if c.runs != nil {
-		return c.runs.slice(c.place)
+		return c.runs.slice(c.index)
 	}
 	slice := make(space.Slice, c.table.order)
-	for at, place := c.table, c.place; at != t.root; at = at.prefix {
+	for at, index := c.table, c.index; at != t.root; at = at.prefix {
 		width := uint32(len(t.levels[at.factor]) + 1)
-		key := at.keys[place]
+		key := at.keys[index]
 		slice[at.order-1] = space.Predicate{Factor: at.factor, Level: t.levels[at.factor][key%width-1]}
-		place = int(key/width) - 1
+		index = int(key/width) - 1
 	}
 	return slice
 }
@@ -293,7 +294,7 @@ func (t *SliceCounts) score(c *Cell, rate float64) bool {
 	if t.grouped && !t.adjustEffect(c, rate) {
 		return false
 	}
-	c.Z = c.Excess(rate) / math.Sqrt(c.N*c.effect*rate*(1-rate))
+	c.Z = c.Excess(rate) / math.Sqrt(c.N*c.adjustedDesign*rate*(1-rate))
 	return true
 }
 
@@ -304,8 +305,8 @@ func (t *SliceCounts) score(c *Cell, rate float64) bool {
 // the tail of a beta distribution with the same mean and variance, which is twice as skewed. For weighted
 // failures it interpolates between the two: the more the weights differ, the more skewed the sum.
 func (t *SliceCounts) tail(c *Cell, rate float64) float64 {
-	worth := c.N / c.effect
-	p := statistics.BinomialTail(c.K/c.effect, worth, rate)
+	effectiveRows := c.N / c.adjustedDesign
+	p := statistics.BinomialTail(c.K/c.adjustedDesign, effectiveRows, rate)
 	skewed := min(1, c.skew-1)
 	if t.graded || t.grouped {
 		skewed = 1
@@ -313,9 +314,9 @@ func (t *SliceCounts) tail(c *Cell, rate float64) float64 {
 	if skewed <= 1e-9 {
 		return p
 	}
-	if worth <= 1 {
+	if effectiveRows <= 1 {
 		return 1
 	}
-	beta := max(p, mathext.RegIncBeta((1-rate)*(worth-1), rate*(worth-1), max(0, 1-c.K/c.N)))
+	beta := max(p, mathext.RegIncBeta((1-rate)*(effectiveRows-1), rate*(effectiveRows-1), max(0, 1-c.K/c.N)))
 	return p * math.Pow(beta/max(p, 1e-300), skewed)
 }

@@ -7,6 +7,8 @@ import (
 	"hone/loop/statistics"
 )
 
+// This file adds rows to tables that are already counted, so that a repeated survey (CountedRows) need not recount.
+
 // add counts more lines into the existing tables, exactly. It returns false if the lines have weights, groups
 // or graded errors, or if they change the set of cells; the caller must then recount all lines.
 func (t *SliceCounts) add(l *WeightedLines) bool {
@@ -14,18 +16,18 @@ func (t *SliceCounts) add(l *WeightedLines) bool {
 		len(t.tables) < t.Settings.Order || t.rowsLeft()+float64(len(l.errors)) > maxSurveyRows {
 		return false
 	}
-	p := t.batch(l)
+	batch := t.newBatch(l)
 	factors := 0
-	p.places = make([][]uint16, len(t.levels))
+	batch.places = make([][]uint16, len(t.levels))
 	for f, levels := range t.levels {
-		place := t.placesByLevel(f)
-		p.places[f] = make([]uint16, p.len())
+		placeOf := t.placesByLevel(f)
+		batch.places[f] = make([]uint16, batch.len())
 		for i, code := range l.codes[f] {
-			if int(code) >= len(place) || t.space.Factors[f].Pin != nil {
+			if int(code) >= len(placeOf) || t.space.Factors[f].Pin != nil {
 				t.unknown[f], t.hasOther[f] = true, true
 				continue
 			}
-			if p.places[f][i] = place[code]; place[code] == 0 {
+			if batch.places[f][i] = placeOf[code]; placeOf[code] == 0 {
 				return false // this level may now be frequent enough to be counted
 			}
 		}
@@ -42,17 +44,17 @@ func (t *SliceCounts) add(l *WeightedLines) bool {
 	for _, tables := range t.tables[:t.Settings.Order-1] {
 		wantExistingTables(tables)
 	}
-	if !t.eachWantedTable(p, func(o *cellTable, ranks []uint32) bool { return t.extend(o, p, ranks) }) {
+	if !t.eachWantedTable(batch, func(table *cellTable, ranks []uint32) bool { return t.extend(table, batch, ranks) }) {
 		return false
 	}
-	for _, m := range t.cachedLines {
-		if m.compact != nil {
-			m.compact.joined = nil // hasOther may have changed, which increases a factor's extent
+	for _, cached := range t.cachedLines {
+		if cached.compact != nil {
+			cached.compact.tupleFactors = nil // hasOther may have changed, which increases a factor's extent
 		}
 	}
-	t.batches = append(t.batches, p)
-	t.sum(p)
-	t.runs.extend(p)
+	t.batches = append(t.batches, batch)
+	t.addToTotals(batch)
+	t.runs.extend(batch)
 	return true
 }
 
@@ -73,11 +75,11 @@ func wantExistingTables(prefixes []*cellTable) {
 
 // eachWantedTable calls f with every counted table that is marked as wanted, and with the ranks of the
 // batch's lines in that table's prefix. It proceeds order by order, and stops when f returns false.
-func (t *SliceCounts) eachWantedTable(p *lineBatch, f func(o *cellTable, ranks []uint32) bool) bool {
+func (t *SliceCounts) eachWantedTable(batch *lineBatch, f func(table *cellTable, ranks []uint32) bool) bool {
 	prefixes := []*cellTable{t.root}
 	for _, tables := range t.tables {
 		ok := make([]bool, (len(prefixes)+prefixesPerTask-1)/prefixesPerTask)
-		t.each.run(len(ok), func(i int) {
+		t.executor.run(len(ok), func(i int) {
 			var ranks []uint32
 			ok[i] = true
 			for _, prefix := range prefixes[i*prefixesPerTask : min(len(prefixes), (i+1)*prefixesPerTask)] {
@@ -85,11 +87,11 @@ func (t *SliceCounts) eachWantedTable(p *lineBatch, f func(o *cellTable, ranks [
 					continue
 				}
 				if ranks == nil {
-					ranks = make([]uint32, p.len())
+					ranks = make([]uint32, batch.len())
 				}
-				t.ranks(ranks, prefix, p, 0)
-				for factor, o := range prefix.next {
-					ok[i] = ok[i] && (!prefix.wanted[factor] || f(o, ranks))
+				t.ranks(ranks, prefix, batch, 0)
+				for factor, table := range prefix.next {
+					ok[i] = ok[i] && (!prefix.wanted[factor] || f(table, ranks))
 				}
 			}
 		})
@@ -103,24 +105,24 @@ func (t *SliceCounts) eachWantedTable(p *lineBatch, f func(o *cellTable, ranks [
 
 // extend adds a batch to a table. It returns false if a line falls into a cell that the table lacks, or makes
 // a cell redundant with a wider one.
-func (t *SliceCounts) extend(o *cellTable, p *lineBatch, ranks []uint32) bool {
-	if o.dropped {
+func (t *SliceCounts) extend(table *cellTable, batch *lineBatch, ranks []uint32) bool {
+	if table.dropped {
 		return false // a dropped cell may no longer be redundant
 	}
-	width, places, values := uint32(t.width(o.factor)), p.places[o.factor], p.lanes[0]
+	width, places, values := uint32(t.width(table.factor)), batch.places[table.factor], batch.lanes[0]
 	for i, rank := range ranks {
 		at := rank*width + uint32(places[i])
-		if !o.direct {
+		if !table.direct {
 			if rank == 0 || places[i] == 0 {
 				continue
 			}
-			cell := o.rank(at)
+			cell := table.rank(at)
 			if cell == 0 {
 				return false
 			}
 			at = cell - 1
 		}
-		if o.sums[at] += values[i]; o.sums[at]>>rowShift >= uint64(o.limit[at]) {
+		if table.sums[at] += values[i]; table.sums[at]>>rowShift >= uint64(table.limit[at]) {
 			return false
 		}
 	}

@@ -56,7 +56,7 @@ func (t *SliceCounts) linesIn(slice space.Slice) (all []*sliceLines) {
 			all = append(all, t.cachedLines[cached])
 			continue
 		}
-		found := &sliceLines{slice: slice, batch: batch, lines: batch.inside(slice, t.each)}
+		found := &sliceLines{slice: slice, batch: batch, lines: batch.linesInSlice(slice, t.executor)}
 		if t.root != nil {
 			found.compact = t.gather(batch, found.lines)
 		}
@@ -70,7 +70,7 @@ func (t *SliceCounts) excluding(found *sliceLines, excluded []space.Slice) *slic
 	batch := found.batch
 	rest := &sliceLines{slice: found.slice, batch: batch}
 	for _, line := range found.lines {
-		if !slices.ContainsFunc(excluded, func(s space.Slice) bool { return within(batch.lines.codes, s, batch.at(int(line))) }) {
+		if !slices.ContainsFunc(excluded, func(s space.Slice) bool { return lineInSlice(batch.lines.codes, s, batch.inputIndex(int(line))) }) {
 			rest.lines = append(rest.lines, line)
 		}
 	}
@@ -89,14 +89,14 @@ func (t *SliceCounts) zeroLines(batch *lineBatch, lines []uint32) removedLines {
 			continue // the line has no rows, or was removed earlier
 		}
 		removed.lines = append(removed.lines, line)
-		stratum := batch.lines.of(batch.at(int(line)))
+		stratum := batch.lines.stratumOf(batch.inputIndex(int(line)))
 		for lane, values := range t.lanesOf(batch, stratum) {
 			t.total[t.strata[stratum].lane+lane] -= values[line]
 			values[line] = 0
 		}
 		if t.graded {
-			t.spread[stratum] -= batch.spread[line]
-			batch.spread[line] = 0
+			t.squaredErrors[stratum] -= batch.squaredErrors[line]
+			batch.squaredErrors[line] = 0
 		}
 	}
 	return removed
@@ -117,8 +117,8 @@ func (t *SliceCounts) subtractFromTables(batch *lineBatch) {
 	for _, tables := range t.tables {
 		wantExistingTables(prefixes)
 		if batch.len() >= minCubeRemovalLines*len(t.levels) {
-			cubes := t.cubes(prefixes, []*lineBatch{batch})
-			t.each.run(len(cubes), func(i int) { t.subtractCube(batch, &cubes[i]) })
+			cubes := t.planCubes(prefixes, []*lineBatch{batch})
+			t.executor.run(len(cubes), func(i int) { t.subtractCube(batch, &cubes[i]) })
 		}
 		prefixes = tables
 	}
@@ -139,7 +139,7 @@ func (t *SliceCounts) subtractFromTables(batch *lineBatch) {
 // from which the cell's key follows (see cellTable.keys). A direct table is indexed by key; any other needs a lookup.
 func (t *SliceCounts) subtractLineByLine(table *cellTable, batch *lineBatch, ranks []uint32) {
 	width, places := uint32(t.width(table.factor)), batch.places[table.factor]
-	for _, run := range batch.runs {
+	for _, run := range batch.ranges {
 		from, to := run.from, run.to
 		for lane, values := range t.lanesOf(batch, run.stratum) {
 			offset := t.strata[run.stratum].lane + lane // of this lane within a cell
@@ -168,7 +168,7 @@ func subtractFromCells(sums []uint64, lanes int, ranks []uint32, width uint32, p
 // it sums the lines in byKey, a zeroed array with an entry for every possible key, and subtracts these sums.
 func (t *SliceCounts) subtractSummed(table *cellTable, batch *lineBatch, ranks []uint32, byKey []uint64) {
 	width, places := uint32(t.width(table.factor)), batch.places[table.factor]
-	for _, run := range batch.runs {
+	for _, run := range batch.ranges {
 		from, to := run.from, run.to
 		for lane, values := range t.lanesOf(batch, run.stratum) {
 			addToCells(byKey, ranks[from:to], width, places[from:to], values[from:to])
@@ -210,15 +210,15 @@ func (t *SliceCounts) restore() {
 
 // restoreLine undoes zeroLines for one line: it recomputes the line's lanes and adds them to the totals.
 func (t *SliceCounts) restoreLine(batch *lineBatch, line int) {
-	input := batch.at(line) // the line's index in batch.lines
-	stratum := batch.lines.of(input)
-	rows, weight := batch.lines.line(input)
-	batch.set(t, line, &t.strata[stratum], rows, weight, batch.lines.errors[input])
+	input := batch.inputIndex(line) // the line's index in batch.lines
+	stratum := batch.lines.stratumOf(input)
+	rows, weight := batch.lines.rowsAndWeight(input)
+	batch.setLanes(t, line, &t.strata[stratum], rows, weight, batch.lines.errors[input])
 	for lane, values := range t.lanesOf(batch, stratum) {
 		t.total[t.strata[stratum].lane+lane] += values[line]
 	}
 	if t.graded {
-		batch.spread[line] = batch.spreadOf(t, input, stratum, weight)
-		t.spread[stratum] += batch.spread[line]
+		batch.squaredErrors[line] = batch.squaredErrorsOf(t, input, stratum, weight)
+		t.squaredErrors[stratum] += batch.squaredErrors[line]
 	}
 }

@@ -6,6 +6,10 @@ import (
 	"hone/loop/statistics"
 )
 
+// This file counts the tables order by order, as Apriori does: countNext derives the tables of k+1 factors from those
+// of k factors. It counts as many as possible in cubes (search_cube.go), and the rest line by line
+// (search_raw_table.go). See the package's terms for line, rank, table and prefix.
+
 // Limits on a search's time (lines times factor sets) and memory (cells in all tables).
 const (
 	maxWork      = 2e10
@@ -16,7 +20,7 @@ const (
 
 // searchable reports whether the tables of the given order fit within the limits.
 func (t *SliceCounts) searchable(order int) bool {
-	factors, n, most := 0, float64(t.batches[0].len()), t.rowsLeft()/max(1, t.Settings.MinimumSupport)
+	factors, n, maxCells := 0, float64(t.batches[0].len()), t.rowsLeft()/max(1, t.Settings.MinimumSupport)
 	// elementary[k] is the sum, over all sets of k factors, of the product of their level counts.
 	elementary, widest := make([]float64, order+1), 0.0
 	elementary[0] = 1
@@ -25,20 +29,20 @@ func (t *SliceCounts) searchable(order int) bool {
 			continue
 		}
 		factors++
-		levels := min(float64(len(t.space.Factors[f].Levels)), most) + 1
+		levels := min(float64(len(t.space.Factors[f].Levels)), maxCells) + 1
 		widest = max(widest, levels)
 		for k := order; k > 0; k-- {
 			elementary[k] += elementary[k-1] * levels
 		}
 	}
-	// No table has more than most cells with the minimum support.
-	return statistics.Choose(factors, order)*(n+setWork) <= maxWork && min(n, most)*widest < 1<<32 && min(elementary[order], statistics.Choose(factors, order)*most) <= maxKeptCells
+	// No table has more than maxCells cells with the minimum support.
+	return statistics.Choose(factors, order)*(n+setWork) <= maxWork && min(n, maxCells)*widest < 1<<32 && min(elementary[order], statistics.Choose(factors, order)*maxCells) <= maxKeptCells
 }
 
 // rowsLeft returns the number of rows that have not been removed.
 func (t *SliceCounts) rowsLeft() (rows float64) {
 	for s := range t.strata {
-		n, _ := t.read(t.total, s)
+		n, _ := t.decodeStratum(t.total, s)
 		rows += n
 	}
 	return rows
@@ -86,13 +90,13 @@ func (t *SliceCounts) countNext() {
 	if n := len(t.tables); n > 0 {
 		prefixes = t.tables[n-1]
 	}
-	t.want(prefixes)
+	t.markWanted(prefixes)
 	batches := slices.Concat(t.batches, t.corrections, t.groupTerms)
 	if !t.grouped || t.groupTerms != nil && len(t.removed) == 0 {
-		cubes := t.cubes(prefixes, batches)
-		t.each.run(len(cubes), func(i int) { t.tabulateCube(&cubes[i]) })
+		cubes := t.planCubes(prefixes, batches)
+		t.executor.run(len(cubes), func(i int) { t.tabulateCube(&cubes[i]) })
 	}
-	t.each.run(len(prefixes), func(i int) { t.countWanted(prefixes[i]) })
+	t.executor.run(len(prefixes), func(i int) { t.countWanted(prefixes[i]) })
 	var tables []*cellTable
 	for _, p := range prefixes {
 		p.wanted = nil
@@ -104,13 +108,13 @@ func (t *SliceCounts) countNext() {
 	}
 	if t.tables = append(t.tables, tables); len(t.tables) == t.Settings.Order {
 		for _, p := range batches {
-			p.tuples, p.joined = nil, nil // frees 200 MB at ten million lines
+			p.tuples, p.tupleFactors = nil, nil // frees 200 MB at ten million lines
 		}
 	}
 }
 
-// want marks, for each prefix, the factors for which a child table must be counted.
-func (t *SliceCounts) want(prefixes []*cellTable) {
+// markWanted marks, for each prefix, the factors for which a child table must be counted.
+func (t *SliceCounts) markWanted(prefixes []*cellTable) {
 	for _, p := range prefixes {
 		p.next, p.wanted = make([]*cellTable, len(t.levels)), make([]bool, len(t.levels))
 		for f := p.factor + 1; f < len(t.levels); f++ {
@@ -129,7 +133,7 @@ func (t *SliceCounts) countWanted(prefix *cellTable) {
 		}
 		n := (len(prefix.keys) + 1) * (len(t.levels[f]) + 1)
 		if !t.dense(n) {
-			prefix.next[f] = t.buildTable(prefix, f, t.sort(prefix, f))
+			prefix.next[f] = t.buildTable(prefix, f, t.tabulateBySorting(prefix, f))
 			continue
 		}
 		if len(chunk) > 0 && cells+n > chunkCells {
@@ -147,50 +151,50 @@ func (t *SliceCounts) countWanted(prefix *cellTable) {
 // slice over all the factors has the minimum support (Apriori pruning).
 func (t *SliceCounts) subsetsHaveCells(prefix *cellTable, factor int) bool {
 	for skip := prefix; skip != t.root; skip = skip.prefix {
-		if of := t.without(prefix, skip); of.next == nil || of.next[factor] == nil {
+		if subset := t.tableWithout(prefix, skip); subset.next == nil || subset.next[factor] == nil {
 			return false
 		}
 	}
 	return true
 }
 
-// without returns the table over the prefix's factors except the one that skip adds. That table exists
+// tableWithout returns the table over the prefix's factors except the one that skip adds. That table exists
 // whenever the prefix has cells.
-func (t *SliceCounts) without(prefix, skip *cellTable) *cellTable {
+func (t *SliceCounts) tableWithout(prefix, skip *cellTable) *cellTable {
 	if prefix == skip {
 		return prefix.prefix
 	}
-	return t.without(prefix.prefix, skip).next[prefix.factor]
+	return t.tableWithout(prefix.prefix, skip).next[prefix.factor]
 }
 
 // splitCorrections finds the lines that are not a single row without an error. If they are few, tables count
 // every line as such a row, which needs half the memory, and then apply corrections for those few.
 func (t *SliceCounts) splitCorrections() {
-	p, all := t.batches[0], 0
-	var odd []uint32
-	for _, r := range p.runs {
-		all += r.to - r.from
+	batch, numLines := t.batches[0], 0
+	var exceptions []uint32
+	for _, r := range batch.ranges {
+		numLines += r.to - r.from
 	}
-	for _, r := range p.runs {
-		for i, v := range p.lanes[0][r.from:r.to] {
+	for _, r := range batch.ranges {
+		for i, v := range batch.lanes[0][r.from:r.to] {
 			if v == 1<<rowShift {
 				continue
 			}
-			if odd = append(odd, uint32(r.from+i)); len(odd) >= all/4 {
+			if exceptions = append(exceptions, uint32(r.from+i)); len(exceptions) >= numLines/4 {
 				return
 			}
 		}
 	}
-	q := t.gather(p, odd)
-	for i := range q.lanes[0] {
-		q.lanes[0][i] -= 1 << rowShift
+	corrections := t.gather(batch, exceptions)
+	for i := range corrections.lanes[0] {
+		corrections.lanes[0][i] -= 1 << rowShift
 	}
-	t.sparse, t.corrections = true, []*lineBatch{q}
+	t.sparse, t.corrections = true, []*lineBatch{corrections}
 }
 
 // ranks writes to out the rank of each line's cell in prefix, starting at line from of the batch. A rank is
 // the cell's 1-based position in its table; 0 means no cell.
-func (t *SliceCounts) ranks(out []uint32, prefix *cellTable, p *lineBatch, from int) {
+func (t *SliceCounts) ranks(out []uint32, prefix *cellTable, batch *lineBatch, from int) {
 	switch prefix.order {
 	case 0:
 		for i := range out {
@@ -198,12 +202,12 @@ func (t *SliceCounts) ranks(out []uint32, prefix *cellTable, p *lineBatch, from 
 		}
 	case 1:
 		// Every frequent level is a cell, so the place of a level is its rank.
-		for i, place := range p.places[prefix.factor][from : from+len(out)] {
+		for i, place := range batch.places[prefix.factor][from : from+len(out)] {
 			out[i] = uint32(place)
 		}
 	default:
-		t.ranks(out, prefix.prefix, p, from)
-		width, places := uint32(len(t.levels[prefix.factor])+1), p.places[prefix.factor][from:from+len(out)]
+		t.ranks(out, prefix.prefix, batch, from)
+		width, places := uint32(len(t.levels[prefix.factor])+1), batch.places[prefix.factor][from:from+len(out)]
 		for i, place := range places {
 			if prefix.ranks != nil {
 				out[i] = prefix.ranks[out[i]*width+uint32(place)]

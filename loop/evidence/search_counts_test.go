@@ -357,7 +357,7 @@ func (n *naive) cover() (found []Cell) {
 					design += tester.clusters.correlation(0, 0) * max(0, c.groupSize-1)
 				}
 				c.Effective, c.design = c.N/design, design*tester.dispersion
-				c.effect = c.design
+				c.adjustedDesign = c.design
 				if s.rows > 0 && c.Effective >= n.settings.MinimumSupport {
 					supported = append(supported, &c)
 				}
@@ -416,7 +416,7 @@ func (n *naive) cover() (found []Cell) {
 		if n.shrinks {
 			prior = n.expect(tester, rate, len(found), prior)
 			score := func(c *Cell) float64 {
-				mean, variance := prior.Expect(c.K/c.effect, c.N/c.effect)
+				mean, variance := prior.Expect(c.K/c.adjustedDesign, c.N/c.adjustedDesign)
 				return (mean - rate) / math.Sqrt(variance)
 			}
 			best = slices.MinFunc(significant, func(a, b Cell) int {

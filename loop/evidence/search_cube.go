@@ -6,6 +6,9 @@ import (
 	"hone/loop/statistics"
 )
 
+// This file plans cubes and maps lines to their cells; search_cube_tables.go sums the lines and derives the tables. See
+// the package's terms for line, place, table and prefix.
+
 // A cube counts lines over more factors than a single table has. Tables are then derived as its marginals, so
 // one addition per line serves several tables.
 type cube struct {
@@ -32,13 +35,13 @@ const (
 	cubeBlock = 1 << 12
 )
 
-// cubes plans the cubes that count the batches into the wanted tables. Each cube starts from a table that no
+// planCubes plans the cubes that count the batches into the wanted tables. Each cube starts from a table that no
 // cube covers yet, and greedily adds the factors that cover the most other tables, up to the size limit. The
 // tables that it covers are no longer marked as wanted. A cube for a single table saves nothing, and is
 // skipped unless rows have groups.
-func (t *SliceCounts) cubes(prefixes []*cellTable, batches []*lineBatch) (out []cube) {
-	room := min(maxCube, batches[0].len()/cubeLines/max(1, t.lanes))
-	tuples := t.tuples(room)
+func (t *SliceCounts) planCubes(prefixes []*cellTable, batches []*lineBatch) (out []cube) {
+	maxCells := min(maxCube, batches[0].len()/cubeLines/max(1, t.lanes))
+	tuples := t.tuples(maxCells)
 	var factors [][]int // singleton sets
 	for f := range t.levels {
 		if len(t.levels[f]) > 0 {
@@ -52,17 +55,17 @@ func (t *SliceCounts) cubes(prefixes []*cellTable, batches []*lineBatch) (out []
 			}
 			order := prefix.order + 1
 			c := cube{cells: t.extent(f), factors: []int{f}, tuples: tuples}
-			for at := prefix; at != t.root && c.cells <= room; at = at.prefix {
+			for at := prefix; at != t.root && c.cells <= maxCells; at = at.prefix {
 				c.factors = append(c.factors, at.factor)
 				c.cells *= t.extent(at.factor)
 			}
-			if c.cells > room {
+			if c.cells > maxCells {
 				continue
 			}
 			slices.Sort(c.factors)
-			for t.grow(&c, tuples, room, order) || t.grow(&c, factors, room, order) {
+			for t.growCube(&c, tuples, maxCells, order) || t.growCube(&c, factors, maxCells, order) {
 			}
-			if t.margins(c.factors, nil, order, func(m wantedTable) { c.tables = append(c.tables, m) }); len(c.tables) == 1 && !t.grouped {
+			if t.visitMarginals(c.factors, nil, order, func(m wantedTable) { c.tables = append(c.tables, m) }); len(c.tables) == 1 && !t.grouped {
 				continue
 			}
 			for _, m := range c.tables {
@@ -72,17 +75,17 @@ func (t *SliceCounts) cubes(prefixes []*cellTable, batches []*lineBatch) (out []
 		}
 	}
 	if len(out) > 0 {
-		for _, p := range batches {
-			t.join(p, tuples)
+		for _, batch := range batches {
+			t.buildTupleColumns(batch, tuples)
 		}
 	}
 	return out
 }
 
-// grow extends a cube by the factor set that covers the most uncounted tables of an order. It returns false
+// growCube extends a cube by the factor set that covers the most uncounted tables of an order. It returns false
 // if no set both fits and covers a new table.
-func (t *SliceCounts) grow(c *cube, sets [][]int, room, order int) bool {
-	best, most := *c, 0
+func (t *SliceCounts) growCube(c *cube, sets [][]int, maxCells, order int) bool {
+	best, bestGain := *c, 0
 	for _, set := range sets {
 		cells := c.cells
 		for _, f := range set {
@@ -90,7 +93,7 @@ func (t *SliceCounts) grow(c *cube, sets [][]int, room, order int) bool {
 				cells *= t.extent(f)
 			}
 		}
-		if cells > room {
+		if cells > maxCells {
 			continue
 		}
 		factors := union(c.factors, set)
@@ -98,15 +101,15 @@ func (t *SliceCounts) grow(c *cube, sets [][]int, room, order int) bool {
 			continue
 		}
 		n := 0
-		if t.margins(factors, set, order, func(wantedTable) { n++ }); n > most {
-			best.cells, best.factors, most = cells, factors, n
+		if t.visitMarginals(factors, set, order, func(wantedTable) { n++ }); n > bestGain {
+			best.cells, best.factors, bestGain = cells, factors, n
 		}
 		if float64(n) == statistics.Choose(len(factors), order)-statistics.Choose(len(c.factors), order) {
 			break // this set gains all it can; in a wide space, trying the others would cost more than counting
 		}
 	}
 	*c = best
-	return most > 0
+	return bestGain > 0
 }
 
 // union returns the sorted union of two factor lists.
@@ -116,32 +119,32 @@ func union(a, b []int) []int {
 	return slices.Compact(all)
 }
 
-// margins visits the wanted tables of an order whose factors are a subset of factors. If more is not empty, a
-// table must also include a factor in more.
-func (t *SliceCounts) margins(factors, more []int, order int, visit func(wantedTable)) {
-	var walk func(prefix *cellTable, factors []int, met bool)
-	walk = func(prefix *cellTable, factors []int, met bool) {
+// visitMarginals visits the wanted tables of an order whose factors are a subset of factors. If required is not empty,
+// a table must also include one of its factors.
+func (t *SliceCounts) visitMarginals(factors, required []int, order int, visit func(wantedTable)) {
+	var walk func(prefix *cellTable, factors []int, hasRequired bool)
+	walk = func(prefix *cellTable, factors []int, hasRequired bool) {
 		for i, f := range factors {
 			last := prefix.order == order-1
-			switch met := met || slices.Contains(more, f); {
-			case last && met && prefix.wanted[f]:
+			switch hasRequired := hasRequired || slices.Contains(required, f); {
+			case last && hasRequired && prefix.wanted[f]:
 				visit(wantedTable{prefix, f})
 			case !last && prefix.next[f] != nil:
-				walk(prefix.next[f], factors[i+1:], met)
+				walk(prefix.next[f], factors[i+1:], hasRequired)
 			}
-			if !met && len(more) > 0 && f >= more[len(more)-1] {
+			if !hasRequired && len(required) > 0 && f >= required[len(required)-1] {
 				return
 			}
 		}
 	}
-	walk(t.root, factors, len(more) == 0)
+	walk(t.root, factors, len(required) == 0)
 }
 
 // width returns the number of places of a factor: one per frequent level, and one for all other codes.
 func (t *SliceCounts) width(factor int) int { return len(t.levels[factor]) + 1 }
 
-// first returns the lowest place of a factor in use: 0 if some line has no frequent level, otherwise 1.
-func (t *SliceCounts) first(factor int) uint32 {
+// firstPlace returns the lowest place of a factor in use: 0 if some line has no frequent level, otherwise 1.
+func (t *SliceCounts) firstPlace(factor int) uint32 {
 	if t.hasOther[factor] {
 		return 0
 	}
@@ -149,17 +152,17 @@ func (t *SliceCounts) first(factor int) uint32 {
 }
 
 // extent returns the size of a factor's dimension in a cube.
-func (t *SliceCounts) extent(factor int) int { return t.width(factor) - int(t.first(factor)) }
+func (t *SliceCounts) extent(factor int) int { return t.width(factor) - int(t.firstPlace(factor)) }
 
 // tuples partitions the factors into sets of adjacent factors that a cube reads as one column. The sets are
-// sized so that four multi-factor tuples fit in a cube of room cells.
-func (t *SliceCounts) tuples(room int) (tuples [][]int) {
-	cells := room + 1 // of the last tuple
+// sized so that four multi-factor tuples fit in a cube of maxCells cells.
+func (t *SliceCounts) tuples(maxCells int) (tuples [][]int) {
+	cells := maxCells + 1 // of the last tuple
 	for f := range t.levels {
 		if len(t.levels[f]) == 0 {
 			continue
 		}
-		if cells *= t.extent(f); cells > room || cells*cells > room/cells/cells {
+		if cells *= t.extent(f); cells > maxCells || cells*cells > maxCells/cells/cells {
 			tuples, cells = append(tuples, nil), t.extent(f)
 		}
 		last := len(tuples) - 1
@@ -168,24 +171,24 @@ func (t *SliceCounts) tuples(room int) (tuples [][]int) {
 	return tuples
 }
 
-// join gives a batch one column for each multi-factor tuple, holding the combined cube coordinate.
-func (t *SliceCounts) join(p *lineBatch, tuples [][]int) {
-	if slices.EqualFunc(p.joined, tuples, slices.Equal) {
+// buildTupleColumns gives a batch one column for each multi-factor tuple, holding the combined cube coordinate.
+func (t *SliceCounts) buildTupleColumns(batch *lineBatch, tuples [][]int) {
+	if slices.EqualFunc(batch.tupleFactors, tuples, slices.Equal) {
 		return
 	}
-	p.joined, p.tuples = tuples, make([][]uint16, len(tuples))
-	t.each.run(len(tuples), func(i int) {
+	batch.tupleFactors, batch.tuples = tuples, make([][]uint16, len(tuples))
+	t.executor.run(len(tuples), func(i int) {
 		if len(tuples[i]) < 2 {
 			return
 		}
-		column := make([]uint16, p.len())
+		column := make([]uint16, batch.len())
 		for _, f := range tuples[i] {
-			extent, first := uint16(t.extent(f)), uint16(t.first(f))
-			for i, place := range p.places[f] {
+			extent, first := uint16(t.extent(f)), uint16(t.firstPlace(f))
+			for i, place := range batch.places[f] {
 				column[i] = column[i]*extent + place - first
 			}
 		}
-		p.tuples[i] = column
+		batch.tuples[i] = column
 	})
 }
 
@@ -196,36 +199,36 @@ type cubeColumn struct {
 }
 
 // columns returns a cube's columns, and the offset to subtract from the cell index computed from them.
-func (t *SliceCounts) columns(p *lineBatch, c *cube) (columns []cubeColumn, first uint32) {
+func (t *SliceCounts) columns(batch *lineBatch, c *cube) (columns []cubeColumn, offset uint32) {
 	for i := 0; i < len(c.factors); i++ {
 		f := c.factors[i]
 		extent := uint32(t.extent(f))
-		column, less := cubeColumn{p.places[f], extent}, t.first(f)
-		for at, all := range c.tuples {
-			if n := len(all); n > 1 && all[0] == f && i+n <= len(c.factors) && slices.Equal(all, c.factors[i:i+n]) {
-				column.places, less = p.tuples[at], 0
-				for _, f := range all[1:] {
+		column, bias := cubeColumn{batch.places[f], extent}, t.firstPlace(f)
+		for at, tuple := range c.tuples {
+			if n := len(tuple); n > 1 && tuple[0] == f && i+n <= len(c.factors) && slices.Equal(tuple, c.factors[i:i+n]) {
+				column.places, bias = batch.tuples[at], 0
+				for _, f := range tuple[1:] {
 					column.extent *= uint32(t.extent(f))
 				}
 				i += n - 1
 				break
 			}
 		}
-		columns, first = append(columns, column), first*column.extent+less
+		columns, offset = append(columns, column), offset*column.extent+bias
 	}
-	return columns, first
+	return columns, offset
 }
 
-// cells calls f with ranges of the batches' lines and their cells in a cube.
-func (t *SliceCounts) cells(batches []*lineBatch, c *cube, f func(p *lineBatch, r lineRange, cells []uint32)) {
+// forEachBlock calls f with ranges of the batches' lines and their cells in a cube.
+func (t *SliceCounts) forEachBlock(batches []*lineBatch, c *cube, f func(batch *lineBatch, r lineRange, cells []uint32)) {
 	cells := make([]uint32, cubeBlock)
-	for _, p := range batches {
-		columns, first := t.columns(p, c)
-		for _, r := range p.runs {
+	for _, batch := range batches {
+		columns, offset := t.columns(batch, c)
+		for _, r := range batch.ranges {
 			for from := r.from; from < r.to; from += cubeBlock {
 				to := min(r.to, from+cubeBlock)
-				locate(cells[:to-from], columns, from, first)
-				f(p, lineRange{r.stratum, from, to}, cells[:to-from])
+				locate(cells[:to-from], columns, from, offset)
+				f(batch, lineRange{r.stratum, from, to}, cells[:to-from])
 			}
 		}
 	}
@@ -233,43 +236,43 @@ func (t *SliceCounts) cells(batches []*lineBatch, c *cube, f func(p *lineBatch, 
 
 // locate computes the cube cell of each line, starting at line from. It dominates the time of a large search,
 // so it is unrolled to read up to four columns at a time.
-func locate(cells []uint32, columns []cubeColumn, from int, first uint32) {
+func locate(cells []uint32, columns []cubeColumn, from int, offset uint32) {
 	n := len(cells)
 	column := func(i int) ([]uint16, uint32) { return columns[i].places[from:][:n], columns[i].extent }
 	switch a, _ := column(0); len(columns) {
 	case 1:
 		for i := range cells {
-			cells[i] = uint32(a[i]) - first
+			cells[i] = uint32(a[i]) - offset
 		}
 	case 2:
 		b, eb := column(1)
 		for i := range cells {
-			cells[i] = uint32(a[i])*eb + uint32(b[i]) - first
+			cells[i] = uint32(a[i])*eb + uint32(b[i]) - offset
 		}
 	case 3:
 		b, eb := column(1)
 		c, ec := column(2)
 		for i := range cells {
-			cells[i] = (uint32(a[i])*eb+uint32(b[i]))*ec + uint32(c[i]) - first
+			cells[i] = (uint32(a[i])*eb+uint32(b[i]))*ec + uint32(c[i]) - offset
 		}
 	default:
 		b, eb := column(1)
 		c, ec := column(2)
 		d, ed := column(3)
-		less := first
+		bias := offset
 		if len(columns) > 4 {
-			less = 0
+			bias = 0
 		}
 		for i := range cells {
-			cells[i] = ((uint32(a[i])*eb+uint32(b[i]))*ec+uint32(c[i]))*ed + uint32(d[i]) - less
+			cells[i] = ((uint32(a[i])*eb+uint32(b[i]))*ec+uint32(c[i]))*ed + uint32(d[i]) - bias
 		}
 		for at := 4; at < len(columns); at++ {
 			if at == len(columns)-1 {
-				less = first
+				bias = offset
 			}
-			more, extent := column(at)
-			for i, place := range more {
-				cells[i] = cells[i]*extent + uint32(place) - less
+			required, extent := column(at)
+			for i, place := range required {
+				cells[i] = cells[i]*extent + uint32(place) - bias
 			}
 		}
 	}

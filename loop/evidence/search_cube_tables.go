@@ -11,7 +11,7 @@ func (t *SliceCounts) tabulateCube(c *cube) {
 	var sums [][]uint64
 	if t.sparse && len(t.removed) == 0 {
 		rows := make([]uint32, c.cells*t.lanes)
-		t.cells(t.batches, c, func(_ *lineBatch, r lineRange, cells []uint32) {
+		t.forEachBlock(t.batches, c, func(_ *lineBatch, r lineRange, cells []uint32) {
 			rows := rows[t.strata[r.stratum].lane*c.cells:][:c.cells]
 			for _, cell := range cells {
 				rows[cell]++
@@ -29,26 +29,26 @@ func (t *SliceCounts) tabulateCube(c *cube) {
 		t.sumCells(sums, t.batches, c)
 	}
 	if t.grouped { // an extra lane for group sizes
-		scenes := make([]uint64, c.cells)
-		t.cells(t.groupTerms, c, func(p *lineBatch, r lineRange, cells []uint32) { addTo(scenes, cells, p.lanes[0][r.from:r.to]) })
-		sums = append(sums, scenes)
+		groupTerms := make([]uint64, c.cells)
+		t.forEachBlock(t.groupTerms, c, func(p *lineBatch, r lineRange, cells []uint32) { addTo(groupTerms, cells, p.lanes[0][r.from:r.to]) })
+		sums = append(sums, groupTerms)
 	}
 	t.readCube(c, sums, func(w wantedTable, sums [][]uint64) {
-		one := rawTable{cube: true, sums: sums[:t.lanes]}
+		raw := rawTable{cube: true, sums: sums[:t.lanes]}
 		if t.grouped {
-			one.groupTerms = sums[t.lanes]
+			raw.groupTerms = sums[t.lanes]
 		}
-		if t.groupCountUncertain(&one) {
+		if t.groupCountUncertain(&raw) {
 			w.prefix.wanted[w.factor] = true // fall back to counting line by line
 			return
 		}
-		w.prefix.next[w.factor] = t.buildTable(w.prefix, w.factor, one)
+		w.prefix.next[w.factor] = t.buildTable(w.prefix, w.factor, raw)
 	})
 }
 
 // sumCells adds the lines' lane values to the cells of a cube.
 func (t *SliceCounts) sumCells(sums [][]uint64, batches []*lineBatch, c *cube) {
-	t.cells(batches, c, func(p *lineBatch, r lineRange, cells []uint32) {
+	t.forEachBlock(batches, c, func(p *lineBatch, r lineRange, cells []uint32) {
 		for lane, values := range t.lanesOf(p, r.stratum) {
 			addTo(sums[t.strata[r.stratum].lane+lane], cells, values[r.from:r.to])
 		}
@@ -63,29 +63,29 @@ func (t *SliceCounts) readCube(c *cube, sums [][]uint64, f func(w wantedTable, s
 			f(tables[0], sums) // no two tables have the same factors
 			return
 		}
-		has, lacks := partitionTables(tables, func(w wantedTable) bool { return w.has(factors[at]) })
-		if len(has) > 0 {
-			read(factors, sums, has, at+1)
+		with, without := partitionTables(tables, func(w wantedTable) bool { return w.has(factors[at]) })
+		if len(with) > 0 {
+			read(factors, sums, with, at+1)
 		}
-		if len(lacks) > 0 {
-			fewer := lists.Map(sums, func(lane []uint64) []uint64 { return t.fold(lane, factors, at) })
-			read(slices.Delete(slices.Clone(factors), at, at+1), fewer, lacks, at)
+		if len(without) > 0 {
+			marginal := lists.Map(sums, func(lane []uint64) []uint64 { return t.sumOut(lane, factors, at) })
+			read(slices.Delete(slices.Clone(factors), at, at+1), marginal, without, at)
 		}
 	}
 	read(c.factors, sums, c.tables, 0)
 }
 
 // subtractCube removes lines from the tables of a cube.
-func (t *SliceCounts) subtractCube(q *lineBatch, c *cube) {
+func (t *SliceCounts) subtractCube(batch *lineBatch, c *cube) {
 	sums := t.newSums(c.cells)
-	t.sumCells(sums, []*lineBatch{q}, c)
+	t.sumCells(sums, []*lineBatch{batch}, c)
 	t.readCube(c, sums, func(w wantedTable, sums [][]uint64) {
-		o := w.prefix.next[w.factor]
+		table := w.prefix.next[w.factor]
 		if t.restorable {
-			o.save()
+			table.save()
 		}
-		for i := range o.keys {
-			from, to := t.coordinate(o, i), o.sums[o.place(i)*t.lanes:]
+		for i := range table.keys {
+			from, to := t.coordinate(table, i), table.sums[table.position(i)*t.lanes:]
 			for lane := range sums {
 				to[lane] -= sums[lane][from]
 			}
@@ -102,21 +102,21 @@ func addTo(sums []uint64, cells []uint32, values []uint64) {
 }
 
 // partitionTables splits tables into those that satisfy has and the others.
-func partitionTables(tables []wantedTable, has func(wantedTable) bool) (those, others []wantedTable) {
+func partitionTables(tables []wantedTable, has func(wantedTable) bool) (matching, others []wantedTable) {
 	for _, w := range tables {
 		if has(w) {
-			those = append(those, w)
+			matching = append(matching, w)
 		} else {
 			others = append(others, w)
 		}
 	}
-	return those, others
+	return matching, others
 }
 
-// fold marginalises sums over the factor at index without.
-func (t *SliceCounts) fold(sums []uint64, factors []int, without int) []uint64 {
-	extent, inner := t.extent(factors[without]), 1
-	for _, f := range factors[without+1:] {
+// sumOut marginalises sums over factors[axis].
+func (t *SliceCounts) sumOut(sums []uint64, factors []int, axis int) []uint64 {
+	extent, inner := t.extent(factors[axis]), 1
+	for _, f := range factors[axis+1:] {
 		inner *= t.extent(f)
 	}
 	out := make([]uint64, len(sums)/extent)

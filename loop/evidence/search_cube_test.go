@@ -51,12 +51,12 @@ func TestCubesEqualTheirTwin(t *testing.T) {
 					var sums Stratum
 					rows := 0.0
 					for line := range n {
-						if many, w := l.line(line); within(l.codes, slice, line) {
+						if many, w := l.rowsAndWeight(line); lineInSlice(l.codes, slice, line) {
 							rows += many
 							sums.Add(many*w, l.errors[line]*w, many*w*w)
 						}
 					}
-					if worth, fails := sums.worth(1); c.rows != rows || !looptest.Near(c.N, worth) || !looptest.Near(c.K, fails) {
+					if worth, fails := sums.effectiveCounts(1); c.rows != rows || !looptest.Near(c.N, worth) || !looptest.Near(c.K, fails) {
 						t.Fatalf("%v has %v rows worth %v, of which %v fail, want %v, %v and %v", slice, c.rows, c.N, c.K, rows, worth, fails)
 					}
 				}
@@ -65,14 +65,14 @@ func TestCubesEqualTheirTwin(t *testing.T) {
 		again := CountSlices(s, settings, l, nil)
 		again.indexLevels()
 		prefixes := []*cellTable{again.root}
-		again.want(prefixes)
+		again.markWanted(prefixes)
 		wanted := 0
 		for _, yes := range again.root.wanted {
 			if yes {
 				wanted++
 			}
 		}
-		for _, c := range again.cubes(prefixes, again.batches) {
+		for _, c := range again.planCubes(prefixes, again.batches) {
 			read, _ := again.columns(again.batches[0], &c)
 			columns[min(5, len(read))]++
 			tuples += len(c.factors) - len(read)
@@ -109,7 +109,7 @@ func TestManyLevelsGetNoCube(t *testing.T) {
 		for f := max(0, test.factors-2); f < test.factors; f++ {
 			prefix.wanted[f] = true
 		}
-		if got := c.cubes([]*cellTable{prefix}, []*lineBatch{lines}); len(got) > 0 {
+		if got := c.planCubes([]*cellTable{prefix}, []*lineBatch{lines}); len(got) > 0 {
 			t.Errorf("%d factors of %d levels: %+v", test.factors, test.levels, got)
 		}
 	}

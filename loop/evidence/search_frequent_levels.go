@@ -19,7 +19,7 @@ func (t *SliceCounts) indexLevels() {
 	for _, batch := range t.batches {
 		batch.places = make([][]uint16, factors)
 	}
-	t.each.run(factors, func(factor int) {
+	t.executor.run(factors, func(factor int) {
 		if t.space.Factors[factor].Pin != nil {
 			return // every generated sample has the pinned level, so slicing on it is uninformative
 		}
@@ -53,7 +53,7 @@ func (t *SliceCounts) rowsByLevel(factor int) []uint64 {
 	rows := make([]uint64, len(t.space.Factors[factor].Levels))
 	for _, batch := range t.batches {
 		codes := batch.column(factor)
-		for _, run := range batch.runs {
+		for _, run := range batch.ranges {
 			shift := t.rowCountShift(run.stratum)
 			for i, lane := range batch.lanes[laneRows][run.from:run.to] {
 				if code := codes[run.from+i]; int(code) < len(rows) {
@@ -69,17 +69,17 @@ func (t *SliceCounts) rowsByLevel(factor int) []uint64 {
 // group by group, and stops as soon as every candidate has qualified, which is usually after a few groups.
 func (t *SliceCounts) levelsInEnoughGroups(factor int, candidates []int) []int {
 	batch, levels := t.batches[0], len(t.space.Factors[factor].Levels) // grouped rows are always in one batch
-	codes, seen, pending := batch.column(factor), make([]groupSpread, levels), make([]bool, levels)
+	codes, spreads, pending := batch.column(factor), make([]groupSpread, levels), make([]bool, levels)
 	for _, level := range candidates {
 		pending[level] = true
 	}
-	for i, left := 0, len(candidates); i < len(t.linesByGroup) && left > 0; i++ {
+	for i, numPending := 0, len(candidates); i < len(t.linesByGroup) && numPending > 0; i++ {
 		line := int(t.linesByGroup[i])
 		if code := codes[line]; int(code) < levels && pending[code] {
-			t.addGroupRows(&seen[code], batch, line)
-			if seen[code].groups >= minSliceGroups {
+			t.addGroupRows(&spreads[code], batch, line)
+			if spreads[code].groups >= minSliceGroups {
 				pending[code] = false
-				left--
+				numPending--
 			}
 		}
 	}

@@ -8,6 +8,10 @@ import (
 	"hone/loop/space"
 )
 
+// This file corrects the tests for correlated rows, such as the frames of one clip. A slice's effective sample size is
+// divided by the design effect 1+(m-1)ρ. groupANOVA and groupVariance.correlation estimate the intraclass correlation
+// ρ. groupSpread, or makeGroupTerms for cubes, gives each cell's mean group size m.
+
 // groupVariance decomposes the variance of errors between and within groups. Weights are scaled so that their
 // sum equals the sum of their squares, which gives equally weighted rows a weight of 1.
 type groupVariance struct {
@@ -19,50 +23,50 @@ type groupVariance struct {
 	between, within, scale float64
 }
 
-// cluster computes the variance of errors between and within groups. scale converts a weight of 1 to
+// groupANOVA computes the variance of errors between and within groups. scale converts a weight of 1 to
 // effective rows, per stratum. A row without a group forms its own group.
-func (t *SliceCounts) cluster(rate float64, scale []float64) groupVariance {
+func (t *SliceCounts) groupANOVA(rate float64, scale []float64) groupVariance {
 	c := groupVariance{}
-	var all Stratum
+	var overall Stratum
 	total, weights := 0.0, 0.0
-	p := t.batches[0]
-	lanes, spread := make([]uint64, t.lanes), make([]uint64, len(t.strata))
-	for i := 0; i < p.len(); {
+	batch := t.batches[0]
+	lanes, squaredErrors := make([]uint64, t.lanes), make([]uint64, len(t.strata))
+	for i := 0; i < batch.len(); {
 		clear(lanes)
-		clear(spread)
-		group := p.group[t.linesByGroup[i]]
-		for ; i < p.len() && p.group[t.linesByGroup[i]] == group; i++ {
+		clear(squaredErrors)
+		group := batch.group[t.linesByGroup[i]]
+		for ; i < batch.len() && batch.group[t.linesByGroup[i]] == group; i++ {
 			line := t.linesByGroup[i]
-			s := p.lines.of(p.at(int(line)))
-			for lane, values := range t.lanesOf(p, s) {
+			s := batch.lines.stratumOf(batch.inputIndex(int(line)))
+			for lane, values := range t.lanesOf(batch, s) {
 				lanes[t.strata[s].lane+lane] += values[line]
 			}
 			if t.graded {
-				spread[s] += p.spread[line]
+				squaredErrors[s] += batch.squaredErrors[line]
 			}
 		}
 		var g Stratum
-		rows, varies := 0.0, 0.0
+		rows, sumOfSquares := 0.0, 0.0
 		for s := range t.strata {
-			n, sums := t.read(lanes, s)
+			n, sums := t.decodeStratum(lanes, s)
 			squares := sums.Fails
 			if t.graded {
-				squares = float64(spread[s]) / t.strata[s].unitOfErrors(t, 1)
+				squares = float64(squaredErrors[s]) / t.strata[s].unitOfErrors(t, 1)
 			}
 			rows += n
-			varies += scale[s] * (squares - 2*rate*sums.Fails + rate*rate*sums.Weight)
+			sumOfSquares += scale[s] * (squares - 2*rate*sums.Fails + rate*rate*sums.Weight)
 			g.Add(scale[s]*sums.Weight, scale[s]*sums.Fails, scale[s]*scale[s]*sums.Squares)
 		}
 		if rows == 0 {
 			continue
 		}
-		all.Add(g.Weight, g.Fails, g.Squares)
-		total += varies
+		overall.Add(g.Weight, g.Fails, g.Squares)
+		total += sumOfSquares
 		if group == 0 {
 			c.groups += g.Weight
 			c.groupSize += rows
 			weights += g.Squares
-			c.between += varies
+			c.between += sumOfSquares
 			continue
 		}
 		d := g.Fails - g.Weight*rate
@@ -71,10 +75,10 @@ func (t *SliceCounts) cluster(rate float64, scale []float64) groupVariance {
 		weights += g.Weight * g.Weight
 		c.between += d * d / g.Weight
 	}
-	c.scale = all.Weight / all.Squares
-	c.rows, c.groups, c.groupSize = all.Weight*c.scale, c.groups*c.scale, c.groupSize/t.rows
+	c.scale = overall.Weight / overall.Squares
+	c.rows, c.groups, c.groupSize = overall.Weight*c.scale, c.groups*c.scale, c.groupSize/t.rows
 	c.within, c.between = (total-c.between)*c.scale, c.between*c.scale
-	c.size = (c.rows - weights/all.Squares) / (c.groups - 1)
+	c.size = (c.rows - weights/overall.Squares) / (c.groups - 1)
 	return c
 }
 
@@ -84,17 +88,17 @@ func (c *groupVariance) correlation(between, within float64) float64 {
 	if c.groups < 3 || c.rows <= c.groups {
 		return 1 // too few groups to estimate it: assume the worst case
 	}
-	means := max(0, c.between-between) / (c.groups - 2)
-	rest := max(0, c.within-within) / (c.rows - c.groups)
-	if means <= rest {
+	meanSquareBetween := max(0, c.between-between) / (c.groups - 2)
+	meanSquareWithin := max(0, c.within-within) / (c.rows - c.groups)
+	if meanSquareBetween <= meanSquareWithin {
 		return 0
 	}
-	return (means - rest) / (means + (c.size-1)*rest)
+	return (meanSquareBetween - meanSquareWithin) / (meanSquareBetween + (c.size-1)*meanSquareWithin)
 }
 
 // DesignEffect returns the factor by which intraclass correlation inflates the variance of a mean, for groups
-// of mates rows (Kish 1965).
-func DesignEffect(mates, correlation float64) float64 { return 1 + max(0, mates-1)*correlation }
+// of groupSize rows (Kish 1965).
+func DesignEffect(groupSize, correlation float64) float64 { return 1 + max(0, groupSize-1)*correlation }
 
 // adjustEffect re-estimates a cell's design effect, taking the cell's own failure rate as true: a failing
 // slice made of whole groups is no evidence that groups differ in other ways. It returns false if too little
@@ -108,16 +112,16 @@ func (t *SliceCounts) adjustEffect(c *Cell, rate float64) bool {
 	shift := (c.K/c.N - rate) / (1 - share)
 	// The cell's rate explains some variance. All of that is between groups if the cell consists of whole
 	// groups, and none if every group is represented in the cell proportionally.
-	explained, part := shift*shift*c.N*g.scale*(1-share), min(1, max(0, c.groupSize/g.groupSize-share)/(1-share))
-	c.effect = DesignEffect(c.groupSize, g.correlation(explained*part, explained*(1-part))) * t.dispersion
+	explained, betweenShare := shift*shift*c.N*g.scale*(1-share), min(1, max(0, c.groupSize/g.groupSize-share)/(1-share))
+	c.adjustedDesign = DesignEffect(c.groupSize, g.correlation(explained*betweenShare, explained*(1-betweenShare))) * t.dispersion
 	return true
 }
 
 // groupSpread accumulates the distribution of a cell's rows over groups.
 type groupSpread struct {
-	// last is the most recent group; the field here counts its rows so far.
-	last, groups uint32
-	here         uint64
+	// lastGroup is the most recent group, and lastGroupRows counts its rows so far.
+	lastGroup, groups uint32
+	lastGroupRows     uint64
 	// squares is the sum of the squared group sizes.
 	squares float64
 }
@@ -129,58 +133,58 @@ func (m *groupSpread) add(group uint32, rows uint64) {
 		m.squares += float64(rows)
 		return
 	}
-	if m.last != group {
-		m.last, m.here = group, 0
+	if m.lastGroup != group {
+		m.lastGroup, m.lastGroupRows = group, 0
 		m.groups++
 	}
 	// Add (m+n)² - m², so that no final step is needed when a group ends.
-	m.squares += float64(2*m.here+rows) * float64(rows)
-	m.here += rows
+	m.squares += float64(2*m.lastGroupRows+rows) * float64(rows)
+	m.lastGroupRows += rows
 }
 
 // addGroupRows adds a line's remaining rows to m.
-func (t *SliceCounts) addGroupRows(m *groupSpread, p *lineBatch, line int) {
-	if rows := t.rowsOf(p, line); rows > 0 {
-		m.add(p.group[line], rows)
+func (t *SliceCounts) addGroupRows(m *groupSpread, batch *lineBatch, line int) {
+	if rows := t.rowsOf(batch, line); rows > 0 {
+		m.add(batch.group[line], rows)
 	}
 }
 
 // byGroup returns the lines of a batch sorted by group.
-func (p *lineBatch) byGroup() []uint32 {
-	lines, places := make([]uint32, p.len()), byNumber[uint32](p.group)
-	if places == nil {
+func (batch *lineBatch) byGroup() []uint32 {
+	lines, offsets := make([]uint32, batch.len()), denseByGroup[uint32](batch.group)
+	if offsets == nil {
 		for i := range lines {
 			lines[i] = uint32(i)
 		}
-		slices.SortStableFunc(lines, func(a, b uint32) int { return cmp.Compare(p.group[a], p.group[b]) })
+		slices.SortStableFunc(lines, func(a, b uint32) int { return cmp.Compare(batch.group[a], batch.group[b]) })
 		return lines
 	}
-	for _, g := range p.group {
-		places[g]++
+	for _, g := range batch.group {
+		offsets[g]++
 	}
-	place := uint32(0)
-	for g, n := range places {
-		places[g], place = place, place+n
+	offset := uint32(0)
+	for g, n := range offsets {
+		offsets[g], offset = offset, offset+n
 	}
-	for i, g := range p.group {
-		lines[places[g]] = uint32(i)
-		places[g]++
+	for i, g := range batch.group {
+		lines[offsets[g]] = uint32(i)
+		offsets[g]++
 	}
 	return lines
 }
 
-// spreadRows counts the group sizes in each cell of the tables that add one of factors to a prefix.
-func (t *SliceCounts) spreadRows(prefix *cellTable, factors []int, counts []rawTable) {
-	p := t.batches[0]
-	ranks, keys := make([]uint32, p.len()), make([]uint32, p.len())
-	t.ranks(ranks, prefix, p, 0)
+// countGroupSizes counts the group sizes in each cell of the tables that add one of factors to a prefix.
+func (t *SliceCounts) countGroupSizes(prefix *cellTable, factors []int, counts []rawTable) {
+	batch := t.batches[0]
+	ranks, keys := make([]uint32, batch.len()), make([]uint32, batch.len())
+	t.ranks(ranks, prefix, batch, 0)
 	for j, f := range factors {
-		width, places := uint32(t.width(f)), p.places[f]
+		width, places := uint32(t.width(f)), batch.places[f]
 		for i, rank := range ranks {
 			keys[i] = rank*width + uint32(places[i])
 		}
 		for _, line := range t.linesByGroup {
-			t.addGroupRows(&counts[j].spreads[keys[line]], p, int(line))
+			t.addGroupRows(&counts[j].spreads[keys[line]], batch, int(line))
 		}
 	}
 }
@@ -205,42 +209,42 @@ type groupScenario struct {
 //
 // It builds no lines if there would be too many, or if their sums could overflow.
 func (t *SliceCounts) makeGroupTerms() {
-	p, codes := t.batches[0], t.scenarios()
-	var shown [][2]uint32 // a scenario's line twice, or the lines of a pair
+	batch, codes := t.batches[0], t.packScenarios()
+	var linePairs [][2]uint32 // a scenario's line twice, or the lines of a pair
 	var values []uint64
 	groups, squares, pairs := uint64(0), uint64(0), 0
-	note := func(a, b uint32, group, square uint64) {
-		shown, values = append(shown, [2]uint32{a, b}), append(values, group<<rowShift|square)
+	addTerm := func(a, b uint32, group, square uint64) {
+		linePairs, values = append(linePairs, [2]uint32{a, b}), append(values, group<<rowShift|square)
 		groups, squares = groups+group, squares+square
 	}
-	var of []groupScenario
+	var scenarios []groupScenario
 	for from, to := 0, 0; from < len(t.linesByGroup); from = to {
-		group := p.group[t.linesByGroup[from]]
-		of = of[:0]
-		for to = from; to < len(t.linesByGroup) && p.group[t.linesByGroup[to]] == group; to++ {
+		group := batch.group[t.linesByGroup[from]]
+		scenarios = scenarios[:0]
+		for to = from; to < len(t.linesByGroup) && batch.group[t.linesByGroup[to]] == group; to++ {
 			line := t.linesByGroup[to]
-			rows := t.rowsOf(p, int(line))
+			rows := t.rowsOf(batch, int(line))
 			if rows == 0 {
 				continue
 			}
 			if group == 0 { // each row is its own group
-				note(line, line, rows, rows)
+				addTerm(line, line, rows, rows)
 				continue
 			}
-			at := slices.IndexFunc(of, func(s groupScenario) bool {
+			at := slices.IndexFunc(scenarios, func(s groupScenario) bool {
 				return !slices.ContainsFunc(codes, func(word []uint64) bool { return word[s.line] != word[line] })
 			})
 			if at < 0 {
-				at, of = len(of), append(of, groupScenario{line: line})
+				at, scenarios = len(scenarios), append(scenarios, groupScenario{line: line})
 			}
-			if of[at].rows += rows; len(of) > maxGroupScenarios || of[at].rows >= 1<<20 {
+			if scenarios[at].rows += rows; len(scenarios) > maxGroupScenarios || scenarios[at].rows >= 1<<20 {
 				return
 			}
 		}
-		for i, a := range of {
-			note(a.line, a.line, 1, a.rows*a.rows)
-			for _, b := range of[:i] {
-				note(a.line, b.line, 0, 2*a.rows*b.rows)
+		for i, a := range scenarios {
+			addTerm(a.line, a.line, 1, a.rows*a.rows)
+			for _, b := range scenarios[:i] {
+				addTerm(a.line, b.line, 0, 2*a.rows*b.rows)
 				pairs++
 			}
 		}
@@ -248,22 +252,22 @@ func (t *SliceCounts) makeGroupTerms() {
 			return
 		}
 	}
-	t.groupTerms = []*lineBatch{{lanes: [][]uint64{values}, places: t.shared(p, shown), runs: []lineRange{{to: len(values)}}}}
-	t.mixed = pairs > 0
+	t.groupTerms = []*lineBatch{{lanes: [][]uint64{values}, places: t.sharedPlaces(batch, linePairs), ranges: []lineRange{{to: len(values)}}}}
+	t.mixedGroups = pairs > 0
 }
 
-// shared returns, per factor, the place that each pair of lines has in common, or 0 where they differ.
-func (t *SliceCounts) shared(p *lineBatch, pairs [][2]uint32) [][]uint16 {
-	places := make([][]uint16, len(p.places))
-	t.each.run(len(places), func(f int) {
-		of := p.places[f]
-		if of == nil {
+// sharedPlaces returns, per factor, the place that each pair of lines has in common, or 0 where they differ.
+func (t *SliceCounts) sharedPlaces(batch *lineBatch, pairs [][2]uint32) [][]uint16 {
+	places := make([][]uint16, len(batch.places))
+	t.executor.run(len(places), func(f int) {
+		column := batch.places[f]
+		if column == nil {
 			return
 		}
 		places[f] = make([]uint16, len(pairs))
 		for i, pair := range pairs {
-			if of[pair[0]] == of[pair[1]] {
-				places[f][i] = of[pair[0]]
+			if column[pair[0]] == column[pair[1]] {
+				places[f][i] = column[pair[0]]
 			} else {
 				t.hasOther[f] = true
 			}
@@ -272,19 +276,19 @@ func (t *SliceCounts) shared(p *lineBatch, pairs [][2]uint32) [][]uint16 {
 	return places
 }
 
-// scenarios packs the codes of each line into as few words as possible.
-func (t *SliceCounts) scenarios() [][]uint64 {
-	p, numbers := t.batches[0], lists.Map(t.space.Factors, func(f space.Factor) int { return len(f.Levels) + 2 })
+// packScenarios packs the codes of each line into as few words as possible.
+func (t *SliceCounts) packScenarios() [][]uint64 {
+	batch, numbers := t.batches[0], lists.Map(t.space.Factors, func(f space.Factor) int { return len(f.Levels) + 2 })
 	places, count := PlaceCodes(numbers)
 	words := make([][]uint64, count)
-	t.each.run(count, func(word int) {
-		words[word] = make([]uint64, p.len())
+	t.executor.run(count, func(word int) {
+		words[word] = make([]uint64, batch.len())
 		for f, at := range places {
 			if at.Word != word {
 				continue
 			}
 			levels := space.Code(len(t.space.Factors[f].Levels))
-			for i, code := range p.column(f) {
+			for i, code := range batch.column(f) {
 				if !code.IsLevel() {
 					code = levels + code - space.Absent
 				}
@@ -298,12 +302,12 @@ func (t *SliceCounts) scenarios() [][]uint64 {
 // groupCountUncertain reports whether some cell of a table may have too few groups although its groupTerms
 // suggest enough. n rows span at least n²/s groups, where s is the sum of the squared group sizes.
 func (t *SliceCounts) groupCountUncertain(c *rawTable) bool {
-	if !t.mixed {
+	if !t.mixedGroups {
 		return false
 	}
 	for i := range c.groupTerms {
 		rows := t.rowsIn(c, i)
-		if scenes, squares := c.spread(i); rows >= t.minRows() && scenes >= minSliceGroups && float64(rows)*float64(rows) < minSliceGroups*squares {
+		if groups, squares := c.spread(i); rows >= t.minRows() && groups >= minSliceGroups && float64(rows)*float64(rows) < minSliceGroups*squares {
 			return true
 		}
 	}

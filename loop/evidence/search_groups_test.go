@@ -56,7 +56,7 @@ func TestGroupsInCubesEqualTheirTwin(t *testing.T) {
 					t.Fatalf("%d: table %d of %d factors has\n%v %v %v, want\n%v %v %v", seed, i, order, o.keys, o.sums, o.groupSize, w.keys, w.sums, w.groupSize)
 				}
 				for at, mates := range o.groupSize {
-					if c := tally.cell(o, at); tally.mixed && float64(mates)*minSliceGroups > c.rows {
+					if c := tally.cell(o, at); tally.mixedGroups && float64(mates)*minSliceGroups > c.rows {
 						unsure++
 					}
 				}
@@ -79,7 +79,7 @@ func TestGroupsInCubesEqualTheirTwin(t *testing.T) {
 		if tally.groupTerms == nil {
 			t.Fatalf("%d: the cubes have no scenes", seed)
 		}
-		if tally.mixed {
+		if tally.mixedGroups {
 			several++
 		} else {
 			same++

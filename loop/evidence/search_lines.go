@@ -50,8 +50,8 @@ func NewWeightedLines(e *Evidence, memory float64, window int) *WeightedLines {
 	return l
 }
 
-// line returns the number of rows in line i and the weight of each.
-func (l *WeightedLines) line(i int) (rows, weight float64) {
+// rowsAndWeight returns the number of rows in line i and the weight of each.
+func (l *WeightedLines) rowsAndWeight(i int) (rows, weight float64) {
 	rows, weight = 1, 1
 	if l.rows != nil {
 		rows = float64(l.rows[i])
@@ -62,8 +62,8 @@ func (l *WeightedLines) line(i int) (rows, weight float64) {
 	return rows, weight
 }
 
-// of returns the stratum of line i.
-func (l *WeightedLines) of(i int) int {
+// stratumOf returns the stratum of line i.
+func (l *WeightedLines) stratumOf(i int) int {
 	if l.stratum == nil {
 		return 0
 	}

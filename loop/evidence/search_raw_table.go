@@ -7,6 +7,9 @@ import (
 	"hone/internal/lists"
 )
 
+// This file counts a table line by line, where no cube covers it: in a dense array (tabulate) or, if that would be too
+// large, by sorting the lines (tabulateBySorting). buildTable then prunes the result.
+
 // rawTable holds a table's counts before its cells are pruned. If keys is nil, it is dense and indexed by key.
 type rawTable struct {
 	// cube is set if cells are indexed by cube coordinate instead of by key.
@@ -39,15 +42,15 @@ func (t *SliceCounts) newSums(cells int) [][]uint64 {
 	return lists.Tabulate(t.lanes, func(int) []uint64 { return make([]uint64, cells) })
 }
 
-// blocks calls f for each range of at most countBlockLines lines, with the lines' ranks in prefix.
-func (t *SliceCounts) blocks(batches []*lineBatch, prefix *cellTable, f func(p *lineBatch, r lineRange, ranks []uint32)) {
+// forEachRankBlock calls f for each range of at most countBlockLines lines, with the lines' ranks in prefix.
+func (t *SliceCounts) forEachRankBlock(batches []*lineBatch, prefix *cellTable, f func(batch *lineBatch, r lineRange, ranks []uint32)) {
 	ranks := make([]uint32, countBlockLines)
-	for _, p := range batches {
-		for _, r := range p.runs {
+	for _, batch := range batches {
+		for _, r := range batch.ranges {
 			for from := r.from; from < r.to; from += countBlockLines {
 				to := min(r.to, from+countBlockLines)
-				t.ranks(ranks[:to-from], prefix, p, from)
-				f(p, lineRange{r.stratum, from, to}, ranks[:to-from])
+				t.ranks(ranks[:to-from], prefix, batch, from)
+				f(batch, lineRange{r.stratum, from, to}, ranks[:to-from])
 			}
 		}
 	}
@@ -57,12 +60,12 @@ func (t *SliceCounts) blocks(batches []*lineBatch, prefix *cellTable, f func(p *
 func (t *SliceCounts) tabulate(prefix *cellTable, factors []int) {
 	counts := lists.Map(factors, func(f int) rawTable { return t.newRaw((len(prefix.keys) + 1) * (len(t.levels[f]) + 1)) })
 	if t.sparse && t.lanes == 1 && len(t.removed) == 0 {
-		t.tabulatePlain(prefix, factors, counts)
+		t.tabulateSparse(prefix, factors, counts)
 	} else {
 		t.tabulateLanes(prefix, factors, counts)
 	}
 	if t.grouped {
-		t.spreadRows(prefix, factors, counts)
+		t.countGroupSizes(prefix, factors, counts)
 	}
 	for j, f := range factors {
 		prefix.next[f] = t.buildTable(prefix, f, counts[j])
@@ -70,23 +73,23 @@ func (t *SliceCounts) tabulate(prefix *cellTable, factors []int) {
 }
 
 func (t *SliceCounts) tabulateLanes(prefix *cellTable, factors []int, counts []rawTable) {
-	t.blocks(t.batches, prefix, func(p *lineBatch, r lineRange, ranks []uint32) {
+	t.forEachRankBlock(t.batches, prefix, func(batch *lineBatch, r lineRange, ranks []uint32) {
 		first := t.strata[r.stratum].lane
 		for j, f := range factors {
-			width, places := uint32(len(t.levels[f])+1), p.places[f][r.from:r.to]
-			for lane, values := range t.lanesOf(p, r.stratum) {
+			width, places := uint32(len(t.levels[f])+1), batch.places[f][r.from:r.to]
+			for lane, values := range t.lanesOf(batch, r.stratum) {
 				addToCells(counts[j].sums[first+lane], ranks, width, places, values[r.from:r.to])
 			}
 		}
 	})
 }
 
-// tabulatePlain is the fast path of tabulate for when t.sparse is set.
-func (t *SliceCounts) tabulatePlain(prefix *cellTable, factors []int, counts []rawTable) {
+// tabulateSparse is the fast path of tabulate for when t.sparse is set.
+func (t *SliceCounts) tabulateSparse(prefix *cellTable, factors []int, counts []rawTable) {
 	rows := lists.Map(counts, func(c rawTable) []uint32 { return make([]uint32, len(c.sums[0])) })
-	t.blocks(t.batches, prefix, func(p *lineBatch, r lineRange, ranks []uint32) {
+	t.forEachRankBlock(t.batches, prefix, func(batch *lineBatch, r lineRange, ranks []uint32) {
 		for j, f := range factors {
-			incrementCells(rows[j], ranks, uint32(len(t.levels[f])+1), p.places[f][r.from:r.to])
+			incrementCells(rows[j], ranks, uint32(len(t.levels[f])+1), batch.places[f][r.from:r.to])
 		}
 	})
 	for j := range rows {
@@ -94,9 +97,9 @@ func (t *SliceCounts) tabulatePlain(prefix *cellTable, factors []int, counts []r
 			counts[j].sums[0][key] = uint64(n) << rowShift
 		}
 	}
-	t.blocks(t.corrections, prefix, func(p *lineBatch, r lineRange, ranks []uint32) {
+	t.forEachRankBlock(t.corrections, prefix, func(batch *lineBatch, r lineRange, ranks []uint32) {
 		for j, f := range factors {
-			addToCells(counts[j].sums[0], ranks, uint32(len(t.levels[f])+1), p.places[f][r.from:r.to], p.lanes[0][r.from:r.to])
+			addToCells(counts[j].sums[0], ranks, uint32(len(t.levels[f])+1), batch.places[f][r.from:r.to], batch.lanes[0][r.from:r.to])
 		}
 	})
 }
@@ -109,8 +112,8 @@ func incrementCells(rows, ranks []uint32, width uint32, places []uint16) {
 	}
 }
 
-// sort counts a table with far more cells than lines, by sorting the lines.
-func (t *SliceCounts) sort(prefix *cellTable, factor int) rawTable {
+// tabulateBySorting counts a table with far more cells than lines, by sorting the lines.
+func (t *SliceCounts) tabulateBySorting(prefix *cellTable, factor int) rawTable {
 	width := uint32(len(t.levels[factor]) + 1)
 	type entry struct {
 		key     uint32
@@ -119,10 +122,10 @@ func (t *SliceCounts) sort(prefix *cellTable, factor int) rawTable {
 		batch   *lineBatch
 	}
 	var entries []entry
-	t.blocks(t.batches, prefix, func(p *lineBatch, r lineRange, ranks []uint32) {
-		for i, place := range p.places[factor][r.from:r.to] {
-			if ranks[i] > 0 && place > 0 && p.lanes[0][r.from+i] > 0 {
-				entries = append(entries, entry{ranks[i]*width + uint32(place), uint32(r.from + i), r.stratum, p})
+	t.forEachRankBlock(t.batches, prefix, func(batch *lineBatch, r lineRange, ranks []uint32) {
+		for i, place := range batch.places[factor][r.from:r.to] {
+			if ranks[i] > 0 && place > 0 && batch.lanes[0][r.from+i] > 0 {
+				entries = append(entries, entry{ranks[i]*width + uint32(place), uint32(r.from + i), r.stratum, batch})
 			}
 		}
 	})

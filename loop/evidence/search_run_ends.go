@@ -8,6 +8,9 @@ import (
 	"hone/loop/space"
 )
 
+// This file has the steps of Cover that concern runs of adjacent levels: their share of the false discovery rate, and
+// the choice of where a run ends.
+
 // weightedBenjaminiHochberg sets the q-values of slices with and without runs, giving each family its own
 // share of the false discovery rate. It scales p-values as if each family made up that share of all tests.
 func weightedBenjaminiHochberg(levels, withRuns []Cell, tests, runTests, already int) []Cell {
@@ -41,7 +44,7 @@ func (t *SliceCounts) growRuns(c Cell, rate float64) Cell {
 	if t.Settings.Runs < 2 || c.runs != nil || t.runs.has(c.Slice) {
 		return c
 	}
-	looked := 2 * lists.Count(c.Slice, func(p space.Predicate) bool { return space.AllowsRuns(&t.space.Factors[p.Factor]) })
+	numEnds := 2 * lists.Count(c.Slice, func(p space.Predicate) bool { return space.AllowsRuns(&t.space.Factors[p.Factor]) })
 	for grown := true; grown; {
 		grown = false
 		for _, p := range c.Slice {
@@ -54,11 +57,11 @@ func (t *SliceCounts) growRuns(c Cell, rate float64) Cell {
 				if next < 0 || next >= len(f.Levels) || p.Run+2 > min(t.Settings.Runs, len(f.Levels)-1) {
 					continue
 				}
-				beside := t.CountSlice(c.Slice.With(space.Predicate{Factor: p.Factor, Level: next}))
-				if beside.N == 0 {
+				neighbour := t.CountSlice(c.Slice.With(space.Predicate{Factor: p.Factor, Level: next}))
+				if neighbour.N == 0 {
 					continue
 				}
-				if t.test(&beside, rate); beside.P > .05/float64(looked) {
+				if t.test(&neighbour, rate); neighbour.P > .05/float64(numEnds) {
 					continue
 				}
 				wider := t.CountSlice(c.Slice.With(space.Predicate{Factor: p.Factor, Level: min(p.Level, next), Run: p.Run + 1}))
@@ -130,13 +133,13 @@ func (t *SliceCounts) preferRemembered(c Cell, remembered []space.Slice, rate fl
 		if sharedLevels(c.Slice, slice) < .5 {
 			continue
 		}
-		known := t.CountSlice(slice)
-		if known.N == 0 {
+		previous := t.CountSlice(slice)
+		if previous.N == 0 {
 			continue
 		}
-		if t.test(&known, rate); known.closeTo(&c) && (known.Z > best.Z || best.Slice.Equal(c.Slice)) {
-			known.Q = c.Q
-			best = known
+		if t.test(&previous, rate); previous.closeTo(&c) && (previous.Z > best.Z || best.Slice.Equal(c.Slice)) {
+			previous.Q = c.Q
+			best = previous
 		}
 	}
 	return best
@@ -147,46 +150,46 @@ func sharedLevels(s space.Slice, t space.Slice) float64 {
 	if !space.Overlaps(s, t) {
 		return 0
 	}
-	one, other, both := 1.0, 1.0, 1.0
+	sizeS, sizeT, intersection := 1.0, 1.0, 1.0
 	for _, p := range s {
 		q := t.Of(p.Factor)
-		one, other = one*float64(p.Run+1), other*float64(q.Run+1)
-		both *= float64(min(p.Last(), q.Last()) - max(p.Level, q.Level) + 1)
+		sizeS, sizeT = sizeS*float64(p.Run+1), sizeT*float64(q.Run+1)
+		intersection *= float64(min(p.Last(), q.Last()) - max(p.Level, q.Level) + 1)
 	}
-	return both / (one + other - both)
+	return intersection / (sizeS + sizeT - intersection)
 }
 
 // has reports whether slices on the same factors as slice are counted with runs.
 func (x *runCounts) has(slice space.Slice) bool {
-	return x != nil && slices.ContainsFunc(x.tables, func(o *runTable) bool {
-		return len(o.factors) == len(slice) && !slices.ContainsFunc(slice, func(p space.Predicate) bool { return !slices.Contains(o.factors, p.Factor) })
+	return x != nil && slices.ContainsFunc(x.tables, func(table *runTable) bool {
+		return len(table.factors) == len(slice) && !slices.ContainsFunc(slice, func(p space.Predicate) bool { return !slices.Contains(table.factors, p.Factor) })
 	})
 }
 
 // CountSlice builds the cell of a slice by scanning all remaining lines.
 func (t *SliceCounts) CountSlice(slice space.Slice) Cell {
-	lanes, mates, rows := make([]uint64, t.lanes), groupSpread{}, uint64(0)
-	for _, p := range t.batches {
-		lines := p.inside(slice, t.each)
+	lanes, spread, rows := make([]uint64, t.lanes), groupSpread{}, uint64(0)
+	for _, batch := range t.batches {
+		lines := batch.linesInSlice(slice, t.executor)
 		if t.grouped {
-			slices.SortStableFunc(lines, func(a, b uint32) int { return cmp.Compare(p.group[a], p.group[b]) })
+			slices.SortStableFunc(lines, func(a, b uint32) int { return cmp.Compare(batch.group[a], batch.group[b]) })
 		}
 		for _, i := range lines {
-			s := p.lines.of(p.at(int(i)))
-			for lane, values := range t.lanesOf(p, s) {
+			s := batch.lines.stratumOf(batch.inputIndex(int(i)))
+			for lane, values := range t.lanesOf(batch, s) {
 				lanes[t.strata[s].lane+lane] += values[i]
 			}
-			rows += t.rowsOf(p, int(i))
+			rows += t.rowsOf(batch, int(i))
 			if t.grouped {
-				t.addGroupRows(&mates, p, int(i))
+				t.addGroupRows(&spread, batch, int(i))
 			}
 		}
 	}
-	m := 1.0
+	groupSize := 1.0
 	if t.grouped && rows > 0 {
-		m = mates.squares / float64(rows)
+		groupSize = spread.squares / float64(rows)
 	}
-	c := t.cellFromSums(lanes, m)
+	c := t.cellFromSums(lanes, groupSize)
 	c.Slice = slice
 	return c
 }

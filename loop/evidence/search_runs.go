@@ -8,6 +8,10 @@ import (
 	"hone/loop/space"
 )
 
+// This file counts and tests slices with runs: ranges of adjacent levels of an ordered factor. Each factor or pair of
+// factors has a two-dimensional table of sums by level. A slice is a rectangle (box) in that table, and a summed-area
+// table gives its sums in constant time. search_run_ends.go adjusts the ends of the runs that were found.
+
 // Limits on the search over runs of levels. If there would be more than maxBoxes slices, or counting them
 // would take more than maxRunWork additions, the maximum run length is reduced. A factor with more than
 // MaxPairedLevels levels gets runs only on its own, not in pairs of factors.
@@ -32,9 +36,9 @@ type runCounts struct {
 // runTable holds the counts of one or two factors by level, and the slices with runs (boxes) to be tested.
 type runTable struct {
 	factors []int
-	// longest is the maximum run length. width and height are the numbers of places of the first and the
+	// maxRun is the maximum run length. width and height are the numbers of places of the first and the
 	// second factor: place 0 for codes that are not levels, then one per level.
-	longest       int
+	maxRun        int
 	width, height int
 	// sums is indexed by lane and place. saved is a snapshot from before rows were removed, if they will be restored.
 	sums, saved [][]uint64
@@ -48,97 +52,97 @@ type box struct {
 }
 
 // boxesOf returns the number of a factor's levels and runs, and the most that can contain a given row.
-func boxesOf(f *space.Factor, longest int) (boxes, holding float64) {
+func boxesOf(f *space.Factor, maxRun int) (boxes, containing float64) {
 	levels := len(f.Levels)
-	boxes, holding = float64(levels), 1
-	for n := 2; space.AllowsRuns(f) && n <= min(longest, levels-1); n++ {
-		boxes, holding = boxes+float64(levels-n+1), holding+float64(n)
+	boxes, containing = float64(levels), 1
+	for n := 2; space.AllowsRuns(f) && n <= min(maxRun, levels-1); n++ {
+		boxes, containing = boxes+float64(levels-n+1), containing+float64(n)
 	}
-	return boxes, holding
+	return boxes, containing
 }
 
 // countRuns counts the remaining lines into run tables.
 func (t *SliceCounts) countRuns() *runCounts {
 	x := &runCounts{counter: t}
 	var sets [2][][]int
-	free := func(f int) bool { return t.space.Factors[f].Pin == nil }
+	unpinned := func(f int) bool { return t.space.Factors[f].Pin == nil }
 	for f := range t.space.Factors {
-		if !free(f) {
+		if !unpinned(f) {
 			continue
 		}
 		if space.AllowsRuns(&t.space.Factors[f]) {
 			sets[0] = append(sets[0], []int{f})
 		}
 		for g := range f {
-			one, other := &t.space.Factors[g], &t.space.Factors[f]
-			if free(g) && (space.AllowsRuns(one) || space.AllowsRuns(other)) && max(len(one.Levels), len(other.Levels)) <= MaxPairedLevels {
+			first, second := &t.space.Factors[g], &t.space.Factors[f]
+			if unpinned(g) && (space.AllowsRuns(first) || space.AllowsRuns(second)) && max(len(first.Levels), len(second.Levels)) <= MaxPairedLevels {
 				sets[1] = append(sets[1], []int{g, f})
 			}
 		}
 	}
 	for order := range min(2, t.Settings.Order) {
-		longest := t.Settings.Runs
-		for longest > 1 && !t.countable(sets[order], longest) {
-			longest--
+		maxRun := t.Settings.Runs
+		for maxRun > 1 && !t.countable(sets[order], maxRun) {
+			maxRun--
 		}
-		for i := 0; i < len(sets[order]) && longest > 1; i++ {
-			x.tables = append(x.tables, t.newRunTable(sets[order][i], longest))
+		for i := 0; i < len(sets[order]) && maxRun > 1; i++ {
+			x.tables = append(x.tables, t.newRunTable(sets[order][i], maxRun))
 		}
 	}
-	for _, p := range t.batches {
-		x.add(p, nil, false)
+	for _, batch := range t.batches {
+		x.add(batch, nil, false)
 	}
-	t.each.run(len(x.tables), func(i int) { t.listBoxes(x.tables[i]) })
+	t.executor.run(len(x.tables), func(i int) { t.listBoxes(x.tables[i]) })
 	return x
 }
 
 // countable reports whether the boxes of the given factor sets fit within the limits.
-func (t *SliceCounts) countable(sets [][]int, longest int) bool {
-	all, work := 0.0, 0.0
+func (t *SliceCounts) countable(sets [][]int, maxRun int) bool {
+	totalBoxes, work := 0.0, 0.0
 	for _, set := range sets {
-		boxes, holding := 1.0, 1.0
+		boxes, containing := 1.0, 1.0
 		for _, f := range set {
-			b, h := boxesOf(&t.space.Factors[f], longest)
-			boxes, holding = boxes*b, holding*h
+			b, h := boxesOf(&t.space.Factors[f], maxRun)
+			boxes, containing = boxes*b, containing*h
 		}
 		if !t.grouped {
-			holding = 1
+			containing = 1
 		}
-		all, work = all+boxes, work+holding*float64(t.batches[0].len())
+		totalBoxes, work = totalBoxes+boxes, work+containing*float64(t.batches[0].len())
 	}
-	return all <= maxBoxes && work <= maxRunWork
+	return totalBoxes <= maxBoxes && work <= maxRunWork
 }
 
-func (t *SliceCounts) newRunTable(factors []int, longest int) *runTable {
-	o := &runTable{factors: factors, longest: longest, width: len(t.space.Factors[factors[0]].Levels) + 1, height: 2, sums: make([][]uint64, t.lanes)}
+func (t *SliceCounts) newRunTable(factors []int, maxRun int) *runTable {
+	table := &runTable{factors: factors, maxRun: maxRun, width: len(t.space.Factors[factors[0]].Levels) + 1, height: 2, sums: make([][]uint64, t.lanes)}
 	if len(factors) > 1 {
-		o.height = len(t.space.Factors[factors[1]].Levels) + 1
+		table.height = len(t.space.Factors[factors[1]].Levels) + 1
 	}
-	for lane := range o.sums {
-		o.sums[lane] = make([]uint64, o.width*o.height)
+	for lane := range table.sums {
+		table.sums[lane] = make([]uint64, table.width*table.height)
 	}
-	return o
+	return table
 }
 
 // place returns a line's level plus 1, or 0 if its code is not a level.
-func (p *lineBatch) place(factor, line int) uint16 {
-	code := p.lines.codes[factor][p.at(line)]
+func (batch *lineBatch) place(factor, line int) uint16 {
+	code := batch.lines.codes[factor][batch.inputIndex(line)]
 	if !code.IsLevel() {
 		return 0
 	}
 	return uint16(code) + 1
 }
 
-// add adds the given lines of a batch to every table, or subtracts them if away is set. nil means all lines.
-func (x *runCounts) add(p *lineBatch, these []uint32, away bool) {
+// add adds the selected lines of a batch to every table, or subtracts them. A nil selection means all lines.
+func (x *runCounts) add(batch *lineBatch, selected []uint32, subtract bool) {
 	// Tables with the same first factor share its column.
 	var starts []int
-	for i, o := range x.tables {
-		if i == 0 || o.factors[0] != x.tables[i-1].factors[0] || len(o.factors) != len(x.tables[i-1].factors) {
+	for i, table := range x.tables {
+		if i == 0 || table.factors[0] != x.tables[i-1].factors[0] || len(table.factors) != len(x.tables[i-1].factors) {
 			starts = append(starts, i)
 		}
 	}
-	x.counter.each.run(len(starts), func(i int) {
+	x.counter.executor.run(len(starts), func(i int) {
 		tables := x.tables[starts[i]:]
 		if i+1 < len(starts) {
 			tables = x.tables[starts[i]:starts[i+1]]
@@ -147,44 +151,44 @@ func (x *runCounts) add(p *lineBatch, these []uint32, away bool) {
 		for lane := range values {
 			values[lane] = make([]uint64, countBlockLines)
 		}
-		x.counter.walk(p, these, func(stratum int, lines []uint32) {
-			lanes := x.counter.lanesOf(p, stratum)
+		x.counter.forEachChunk(batch, selected, func(stratum int, lines []uint32) {
+			lanes := x.counter.lanesOf(batch, stratum)
 			for j, line := range lines {
-				ranks[j] = uint32(p.place(tables[0].factors[0], int(line)))
+				ranks[j] = uint32(batch.place(tables[0].factors[0], int(line)))
 				for lane := range lanes {
-					if values[lane][j] = lanes[lane][line]; away {
+					if values[lane][j] = lanes[lane][line]; subtract {
 						values[lane][j] = -values[lane][j]
 					}
 				}
 			}
-			for _, o := range tables {
+			for _, table := range tables {
 				for j, line := range lines {
 					places[j] = 1
-					if len(o.factors) > 1 {
-						places[j] = p.place(o.factors[1], int(line))
+					if len(table.factors) > 1 {
+						places[j] = batch.place(table.factors[1], int(line))
 					}
 				}
 				for lane := range lanes {
-					addToCells(o.sums[x.counter.strata[stratum].lane+lane], ranks[:len(lines)], uint32(o.height), places, values[lane])
+					addToCells(table.sums[x.counter.strata[stratum].lane+lane], ranks[:len(lines)], uint32(table.height), places, values[lane])
 				}
 			}
 		})
 	})
 }
 
-// walk calls f with the lines of a batch in order, in chunks of at most countBlockLines from one stratum.
-func (t *SliceCounts) walk(p *lineBatch, these []uint32, f func(stratum int, lines []uint32)) {
-	if these != nil {
-		for from, to := 0, 0; from < len(these); from = to {
-			s := p.lines.of(p.at(int(these[from])))
-			for to = from; to < min(len(these), from+countBlockLines) && p.lines.of(p.at(int(these[to]))) == s; to++ {
+// forEachChunk calls f with the lines of a batch in order, in chunks of at most countBlockLines from one stratum.
+func (t *SliceCounts) forEachChunk(batch *lineBatch, selected []uint32, f func(stratum int, lines []uint32)) {
+	if selected != nil {
+		for from, to := 0, 0; from < len(selected); from = to {
+			s := batch.lines.stratumOf(batch.inputIndex(int(selected[from])))
+			for to = from; to < min(len(selected), from+countBlockLines) && batch.lines.stratumOf(batch.inputIndex(int(selected[to]))) == s; to++ {
 			}
-			f(s, these[from:to])
+			f(s, selected[from:to])
 		}
 		return
 	}
 	lines := make([]uint32, countBlockLines)
-	for _, r := range p.runs {
+	for _, r := range batch.ranges {
 		for from := r.from; from < r.to; from += countBlockLines {
 			n := min(countBlockLines, r.to-from)
 			for i := range n {
@@ -195,19 +199,19 @@ func (t *SliceCounts) walk(p *lineBatch, these []uint32, f func(stratum int, lin
 	}
 }
 
-// runsOf calls f with the first and last place of every level and run of the i-th factor, in slice order.
-func (t *SliceCounts) runsOf(o *runTable, i int, f func(first, last int)) {
-	if i == len(o.factors) {
+// forEachRun calls f with the first and last place of every level and run of the i-th factor, in slice order.
+func (t *SliceCounts) forEachRun(table *runTable, i int, f func(first, last int)) {
+	if i == len(table.factors) {
 		f(1, 1)
 		return
 	}
-	factor := &t.space.Factors[o.factors[i]]
-	levels, longest := len(factor.Levels), 1
+	factor := &t.space.Factors[table.factors[i]]
+	levels, maxRun := len(factor.Levels), 1
 	if space.AllowsRuns(factor) {
-		longest = min(o.longest, levels-1)
+		maxRun = min(table.maxRun, levels-1)
 	}
 	for first := 1; first <= levels; first++ {
-		for last := first; last <= min(levels, first+longest-1); last++ {
+		for last := first; last <= min(levels, first+maxRun-1); last++ {
 			f(first, last)
 		}
 	}
@@ -215,105 +219,105 @@ func (t *SliceCounts) runsOf(o *runTable, i int, f func(first, last int)) {
 
 // listBoxes lists the boxes of a table that have the minimum support and are not redundant with a wider or a
 // shorter box. Both filters use row counts only, not failures, so they do not bias the tests.
-func (t *SliceCounts) listBoxes(o *runTable) {
-	rows := make([]uint64, o.width*o.height)
+func (t *SliceCounts) listBoxes(table *runTable) {
+	rows := make([]uint64, table.width*table.height)
 	for s := range t.strata {
-		for i, v := range o.sums[t.strata[s].lane] {
+		for i, v := range table.sums[t.strata[s].lane] {
 			if t.strata[s].packed {
 				v >>= rowShift
 			}
 			rows[i] += v
 		}
 	}
-	// before is a summed-area table of rows, including the places of codes that are not levels.
-	before := make([]uint64, (o.width+1)*(o.height+1))
-	for a := range o.width {
-		for b := range o.height {
-			before[(a+1)*(o.height+1)+b+1] = rows[a*o.height+b] + before[a*(o.height+1)+b+1] + before[(a+1)*(o.height+1)+b] - before[a*(o.height+1)+b]
+	// summedArea is a summed-area table of rows, including the places of codes that are not levels.
+	summedArea := make([]uint64, (table.width+1)*(table.height+1))
+	for a := range table.width {
+		for b := range table.height {
+			summedArea[(a+1)*(table.height+1)+b+1] = rows[a*table.height+b] + summedArea[a*(table.height+1)+b+1] + summedArea[(a+1)*(table.height+1)+b] - summedArea[a*(table.height+1)+b]
 		}
 	}
-	in := func(a0, a1, b0, b1 int) uint64 {
-		at := func(a, b int) uint64 { return before[a*(o.height+1)+b] }
+	rowsIn := func(a0, a1, b0, b1 int) uint64 {
+		at := func(a, b int) uint64 { return summedArea[a*(table.height+1)+b] }
 		return at(a1+1, b1+1) - at(a0, b1+1) - at(a1+1, b0) + at(a0, b0)
 	}
-	width, height := o.width-1, o.height-1
-	t.runsOf(o, 0, func(a0, a1 int) {
-		t.runsOf(o, 1, func(b0, b1 int) {
-			n := in(a0, a1, b0, b1)
+	width, height := table.width-1, table.height-1
+	t.forEachRun(table, 0, func(a0, a1 int) {
+		t.forEachRun(table, 1, func(b0, b1 int) {
+			n := rowsIn(a0, a1, b0, b1)
 			if a0 == a1 && b0 == b1 || n < t.minRows() {
 				return
 			}
-			wider := []uint64{in(1, width, 1, height)}
-			if len(o.factors) > 1 {
-				wider = []uint64{in(a0, a1, 0, height), in(0, width, b0, b1)}
+			wider := []uint64{rowsIn(1, width, 1, height)}
+			if len(table.factors) > 1 {
+				wider = []uint64{rowsIn(a0, a1, 0, height), rowsIn(0, width, b0, b1)}
 			}
 			for _, w := range wider {
 				if redundant(n, w) {
 					return
 				}
 			}
-			if a0 < a1 && (redundant(n-in(a0, a0, b0, b1), n) || redundant(n-in(a1, a1, b0, b1), n)) ||
-				b0 < b1 && (redundant(n-in(a0, a1, b0, b0), n) || redundant(n-in(a0, a1, b1, b1), n)) {
+			if a0 < a1 && (redundant(n-rowsIn(a0, a0, b0, b1), n) || redundant(n-rowsIn(a1, a1, b0, b1), n)) ||
+				b0 < b1 && (redundant(n-rowsIn(a0, a1, b0, b0), n) || redundant(n-rowsIn(a0, a1, b1, b1), n)) {
 				return
 			}
-			o.boxes = append(o.boxes, box{first: [2]uint16{uint16(a0), uint16(b0)}, last: [2]uint16{uint16(a1), uint16(b1)}, groupSize: 1})
+			table.boxes = append(table.boxes, box{first: [2]uint16{uint16(a0), uint16(b0)}, last: [2]uint16{uint16(a1), uint16(b1)}, groupSize: 1})
 		})
 	})
 	if t.grouped {
-		t.countBoxGroups(o)
+		t.countBoxGroups(table)
 	}
 }
 
 // countBoxGroups computes each box's mean group size, and drops boxes with too few groups.
-func (t *SliceCounts) countBoxGroups(o *runTable) {
-	// holding lists, for each place, the boxes that contain it.
-	holding := make([][]uint32, o.width*o.height)
-	for i, b := range o.boxes {
+func (t *SliceCounts) countBoxGroups(table *runTable) {
+	// containing lists, for each place, the boxes that contain it.
+	containing := make([][]uint32, table.width*table.height)
+	for i, b := range table.boxes {
 		for x := b.first[0]; x <= b.last[0]; x++ {
 			for y := b.first[1]; y <= b.last[1]; y++ {
-				at := int(x)*o.height + int(y)
-				holding[at] = append(holding[at], uint32(i))
+				at := int(x)*table.height + int(y)
+				containing[at] = append(containing[at], uint32(i))
 			}
 		}
 	}
-	spreads := make([]groupSpread, len(o.boxes))
-	p := t.batches[0]
+	spreads := make([]groupSpread, len(table.boxes))
+	batch := t.batches[0]
 	for _, line := range t.linesByGroup {
-		at := int(p.place(o.factors[0], int(line)))*o.height + 1
-		if len(o.factors) > 1 {
-			at += int(p.place(o.factors[1], int(line))) - 1
+		at := int(batch.place(table.factors[0], int(line)))*table.height + 1
+		if len(table.factors) > 1 {
+			at += int(batch.place(table.factors[1], int(line))) - 1
 		}
-		for _, i := range holding[at] {
-			t.addGroupRows(&spreads[i], p, int(line))
+		for _, i := range containing[at] {
+			t.addGroupRows(&spreads[i], batch, int(line))
 		}
 	}
-	kept := o.boxes[:0]
-	lanes, prefix := make([]uint64, t.lanes), t.prefixSums(o)
-	for i, b := range o.boxes {
+	kept := table.boxes[:0]
+	lanes, prefix := make([]uint64, t.lanes), t.prefixSums(table)
+	for i, b := range table.boxes {
 		if spreads[i].groups >= minSliceGroups {
-			o.read(prefix, &b, lanes)
+			table.read(prefix, &b, lanes)
 			rows := 0.0
 			for s := range t.strata {
-				n, _ := t.read(lanes, s)
+				n, _ := t.decodeStratum(lanes, s)
 				rows += n
 			}
 			b.groupSize = float32(spreads[i].squares / rows)
 			kept = append(kept, b)
 		}
 	}
-	o.boxes = kept
+	table.boxes = kept
 }
 
 // prefixSums returns a summed-area table over the levels, for each lane.
-func (t *SliceCounts) prefixSums(o *runTable) [][]uint64 {
+func (t *SliceCounts) prefixSums(table *runTable) [][]uint64 {
 	prefix := make([][]uint64, t.lanes)
-	for lane, sums := range o.sums {
+	for lane, sums := range table.sums {
 		prefix[lane] = make([]uint64, len(sums))
-		for a := 1; a < o.width; a++ {
+		for a := 1; a < table.width; a++ {
 			row := uint64(0)
-			for b := 1; b < o.height; b++ {
-				row += sums[a*o.height+b]
-				prefix[lane][a*o.height+b] = row + prefix[lane][(a-1)*o.height+b]
+			for b := 1; b < table.height; b++ {
+				row += sums[a*table.height+b]
+				prefix[lane][a*table.height+b] = row + prefix[lane][(a-1)*table.height+b]
 			}
 		}
 	}
@@ -321,8 +325,8 @@ func (t *SliceCounts) prefixSums(o *runTable) [][]uint64 {
 }
 
 // read sums the lanes of a box.
-func (o *runTable) read(prefix [][]uint64, b *box, lanes []uint64) {
-	high, low := int(b.last[0])*o.height, int(b.first[0]-1)*o.height
+func (table *runTable) read(prefix [][]uint64, b *box, lanes []uint64) {
+	high, low := int(b.last[0])*table.height, int(b.first[0]-1)*table.height
 	right, left := int(b.last[1]), int(b.first[1])-1
 	for lane, sums := range prefix {
 		lanes[lane] = sums[high+right] - sums[low+right] - sums[high+left] + sums[low+left]
@@ -330,18 +334,18 @@ func (o *runTable) read(prefix [][]uint64, b *box, lanes []uint64) {
 }
 
 // testBoxes tests the boxes of a table. It returns those that reach the minimum z-score, and the number that
-// have the minimum support and an effective size of least or more.
-func (o *runTable) testBoxes(t *SliceCounts, rate, least float64) (found []Cell, supported int) {
-	prefix, lanes := t.prefixSums(o), make([]uint64, t.lanes)
-	for i := range o.boxes {
-		o.read(prefix, &o.boxes[i], lanes)
-		c := t.cellFromSums(lanes, float64(o.boxes[i].groupSize))
-		if !(c.Effective >= t.Settings.MinimumSupport) || c.N/c.design < least {
+// have the minimum support and an effective size of minRows or more.
+func (table *runTable) testBoxes(t *SliceCounts, rate, minRows float64) (found []Cell, supported int) {
+	prefix, lanes := t.prefixSums(table), make([]uint64, t.lanes)
+	for i := range table.boxes {
+		table.read(prefix, &table.boxes[i], lanes)
+		c := t.cellFromSums(lanes, float64(table.boxes[i].groupSize))
+		if !(c.Effective >= t.Settings.MinimumSupport) || c.N/c.design < minRows {
 			continue
 		}
 		supported++
 		if t.test(&c, rate); c.Z >= t.Settings.MinimumZ {
-			c.runs, c.place = o, i
+			c.runs, c.index = table, i
 			found = append(found, c)
 		}
 	}
@@ -349,10 +353,10 @@ func (o *runTable) testBoxes(t *SliceCounts, rate, least float64) (found []Cell,
 }
 
 // slice returns the slice that box i counts.
-func (o *runTable) slice(i int) space.Slice {
+func (table *runTable) slice(i int) space.Slice {
 	var slice space.Slice
-	for j, f := range o.factors {
-		first, last := int(o.boxes[i].first[j]), int(o.boxes[i].last[j])
+	for j, f := range table.factors {
+		first, last := int(table.boxes[i].first[j]), int(table.boxes[i].last[j])
 		slice = append(slice, space.Predicate{Factor: f, Level: first - 1, Run: last - first})
 	}
 	return slice
@@ -361,39 +365,39 @@ func (o *runTable) slice(i int) space.Slice {
 // testableRuns is like testable, for slices with runs.
 func (t *SliceCounts) testableRuns(order int, rate float64) (found []Cell, tests int) {
 	found, tests = t.TestRuns(order, rate, 0)
-	least := math.Log(runFDRShare*t.Settings.FalseDiscovery/float64(max(tests, 1))) / math.Log(rate)
-	if least > t.Settings.MinimumSupport/t.dispersion {
-		return t.TestRuns(order, rate, least)
+	minRows := math.Log(runFDRShare*t.Settings.FalseDiscovery/float64(max(tests, 1))) / math.Log(rate)
+	if minRows > t.Settings.MinimumSupport/t.dispersion {
+		return t.TestRuns(order, rate, minRows)
 	}
 	return found, tests
 }
 
 // TestRuns is like TestCells, for slices with runs.
-func (t *SliceCounts) TestRuns(order int, rate, least float64) (found []Cell, supported int) {
+func (t *SliceCounts) TestRuns(order int, rate, minRows float64) (found []Cell, supported int) {
 	if t.Settings.Runs < 2 {
 		return nil, 0
 	}
 	if t.runs == nil {
 		t.runs = t.countRuns()
 	}
-	tables := slices.DeleteFunc(slices.Clone(t.runs.tables), func(o *runTable) bool { return len(o.factors) != order })
-	looked, counts := make([][]Cell, len(tables)), make([]int, len(tables))
-	t.each.run(len(tables), func(i int) { looked[i], counts[i] = tables[i].testBoxes(t, rate, least) })
-	return slices.Concat(looked...), lists.Sum(counts)
+	tables := slices.DeleteFunc(slices.Clone(t.runs.tables), func(table *runTable) bool { return len(table.factors) != order })
+	cells, counts := make([][]Cell, len(tables)), make([]int, len(tables))
+	t.executor.run(len(tables), func(i int) { cells[i], counts[i] = tables[i].testBoxes(t, rate, minRows) })
+	return slices.Concat(cells...), lists.Sum(counts)
 }
 
 // remove subtracts the given lines of a batch.
-func (x *runCounts) remove(p *lineBatch, gone []uint32) {
+func (x *runCounts) remove(batch *lineBatch, lines []uint32) {
 	if x == nil {
 		return
 	}
-	for _, o := range x.tables {
-		if x.counter.restorable && o.saved == nil {
-			o.saved = lists.Map(o.sums, slices.Clone)
+	for _, table := range x.tables {
+		if x.counter.restorable && table.saved == nil {
+			table.saved = lists.Map(table.sums, slices.Clone)
 		}
 	}
-	if len(gone) > 0 {
-		x.add(p, gone, true)
+	if len(lines) > 0 {
+		x.add(batch, lines, true)
 	}
 }
 
@@ -402,20 +406,20 @@ func (x *runCounts) restore() {
 	if x == nil {
 		return
 	}
-	for _, o := range x.tables {
-		if o.saved != nil {
-			o.sums, o.saved = o.saved, nil
+	for _, table := range x.tables {
+		if table.saved != nil {
+			table.sums, table.saved = table.saved, nil
 		}
 	}
 }
 
 // extend counts the lines of another batch.
-func (x *runCounts) extend(p *lineBatch) {
+func (x *runCounts) extend(batch *lineBatch) {
 	if x == nil {
 		return
 	}
-	x.add(p, nil, false)
-	x.counter.each.run(len(x.tables), func(i int) {
+	x.add(batch, nil, false)
+	x.counter.executor.run(len(x.tables), func(i int) {
 		x.tables[i].boxes = nil
 		x.counter.listBoxes(x.tables[i])
 	})

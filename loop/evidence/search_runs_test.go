@@ -269,7 +269,7 @@ func TestRunsAreBounded(t *testing.T) {
 	boxes, longest := map[int]int{}, map[int]int{}
 	for _, o := range runs.tables {
 		boxes[len(o.factors)] += len(o.boxes)
-		longest[len(o.factors)] = o.longest
+		longest[len(o.factors)] = o.maxRun
 		if len(o.factors) == 2 && o.factors[0] == 0 {
 			t.Errorf("%v is a pair of a factor of %d levels", o.factors, space.MaxLevels)
 		}

@@ -37,7 +37,7 @@ func (t *SliceCounts) unweighted() bool {
 
 // hits returns the promising cells of a table and the number of cells with the minimum support.
 func (s *scoreFilter) hits(table *cellTable) (hits []promisingCell, supported int) {
-	sums, fewest, support, direct := table.sums, s.minErrors, s.support, table.direct
+	sums, minErrors, support, direct := table.sums, s.minErrors, s.support, table.direct
 	for i, key := range table.keys {
 		at := i
 		if direct {
@@ -48,7 +48,7 @@ func (s *scoreFilter) hits(table *cellTable) (hits []promisingCell, supported in
 			continue
 		}
 		supported++
-		if rows < uint64(len(fewest)) && errors < fewest[rows] {
+		if rows < uint64(len(minErrors)) && errors < minErrors[rows] {
 			continue
 		}
 		n := float64(rows)

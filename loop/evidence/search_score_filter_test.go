@@ -75,7 +75,7 @@ func TestPromisingHitsSuffice(t *testing.T) {
 			found, _, _ := tally.testable(order, all)
 			every = append(every, found...)
 		}
-		left += len(every) - len(tally.promising(slices.Clone(every), tests, already))
+		left += len(every) - len(tally.pruneHits(slices.Clone(every), tests, already))
 		significant += len(got)
 	}
 	if left == 0 || significant == 0 {

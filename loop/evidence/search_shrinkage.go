@@ -8,6 +8,8 @@ import (
 	"hone/loop/statistics"
 )
 
+// This file fits the prior for empirical Bayes shrinkage to a histogram of all counted cells, and ranks cells by it.
+
 // fittedCells is the approximate maximum number of cells that a prior is fitted to. Larger sets are
 // subsampled at a fixed stride.
 const fittedCells = 1 << 15
@@ -27,35 +29,35 @@ func logBucket(x float64) int {
 func (t *SliceCounts) binCells() []statistics.Cells {
 	cells := 0
 	for order := range t.Settings.Order {
-		for _, o := range t.count(order + 1) {
-			cells += len(o.keys)
+		for _, table := range t.count(order + 1) {
+			cells += len(table.keys)
 		}
 	}
 	step := 1 + cells/fittedCells
-	widest := logBucket(t.rows) + 1
-	all := make([]statistics.Cells, widest*widest)
+	numBuckets := logBucket(t.rows) + 1
+	bins := make([]statistics.Cells, numBuckets*numBuckets)
 	at := 0
 	for order := range t.Settings.Order {
-		for _, o := range t.count(order + 1) {
-			for ; at < len(o.keys); at += step {
-				c := t.cell(o, at)
+		for _, table := range t.count(order + 1) {
+			for ; at < len(table.keys); at += step {
+				c := t.cell(table, at)
 				if c.Effective < t.Settings.MinimumSupport {
 					continue
 				}
 				n, k := c.N/c.design, c.K/c.design
-				a := &all[min(widest-1, logBucket(n))*widest+min(widest-1, logBucket(k))]
-				a.Count, a.N, a.K = a.Count+float64(step), a.N+n*float64(step), a.K+k*float64(step)
+				bin := &bins[min(numBuckets-1, logBucket(n))*numBuckets+min(numBuckets-1, logBucket(k))]
+				bin.Count, bin.N, bin.K = bin.Count+float64(step), bin.N+n*float64(step), bin.K+k*float64(step)
 			}
-			at -= len(o.keys)
+			at -= len(table.keys)
 		}
 	}
-	some := all[:0]
-	for _, a := range all {
-		if a.Count > 0 {
-			some = append(some, statistics.Cells{Count: a.Count, N: a.N / a.Count, K: a.K / a.Count})
+	nonEmpty := bins[:0]
+	for _, bin := range bins {
+		if bin.Count > 0 {
+			nonEmpty = append(nonEmpty, statistics.Cells{Count: bin.Count, N: bin.N / bin.Count, K: bin.K / bin.Count})
 		}
 	}
-	return some
+	return nonEmpty
 }
 
 // fitPrior fits the prior of failure rates to the remaining rows.
@@ -69,15 +71,15 @@ func (t *SliceCounts) best(significant []Cell, prior *statistics.Prior) Cell {
 	score := func(c *Cell) float64 { return c.Z }
 	if prior != nil {
 		score = func(c *Cell) float64 {
-			mean, variance := prior.Expect(c.K/c.effect, c.N/c.effect)
+			mean, variance := prior.Expect(c.K/c.adjustedDesign, c.N/c.adjustedDesign)
 			return (mean - prior.Rate) / math.Sqrt(variance)
 		}
 	}
-	best, most := -1, 0.
+	best, bestScore := -1, 0.
 	for i := range significant {
 		c := &significant[i]
-		if s := score(c); best < 0 || s > most || s == most && space.CompareSlices(c.Slice, significant[best].Slice) < 0 {
-			best, most = i, s
+		if s := score(c); best < 0 || s > bestScore || s == bestScore && space.CompareSlices(c.Slice, significant[best].Slice) < 0 {
+			best, bestScore = i, s
 		}
 	}
 	return significant[best]

@@ -23,20 +23,20 @@ func (s *Stratum) Add(weight, fails, squares float64) {
 	s.Squares += squares
 }
 
-// worth returns the stratum's discounted effective sample size n and failure count k. Before the discount, n
+// effectiveCounts returns the stratum's discounted effective sample size n and failure count k. Before the discount, n
 // is (Σw)²/Σw² (Kish 1965), which is the number of rows if all weights are equal.
-func (s *Stratum) worth(discount float64) (n, k float64) {
+func (s *Stratum) effectiveCounts(discount float64) (n, k float64) {
 	if s.Squares <= 0 {
 		return 0, 0
 	}
-	each := discount * (s.Weight / s.Squares)
-	return each * s.Weight, each * s.Fails
+	scale := discount * (s.Weight / s.Squares)
+	return scale * s.Weight, scale * s.Fails
 }
 
 // PoolStrata sums the strata's effective sample sizes n and failure counts k.
 func PoolStrata(strata []Stratum, discount []float64) (n, k float64) {
 	for i := range strata {
-		rows, fails := strata[i].worth(discount[i])
+		rows, fails := strata[i].effectiveCounts(discount[i])
 		n += rows
 		k += fails
 	}
@@ -44,37 +44,37 @@ func PoolStrata(strata []Stratum, discount []float64) (n, k float64) {
 }
 
 // Strata returns each line's stratum index, and each stratum's discount: memory^age, or 0 outside the window.
-func Strata(e *Evidence, memory float64, window int) (of []uint16, discount []float64) {
-	type name struct {
+func Strata(e *Evidence, memory float64, window int) (stratumOf []uint16, discount []float64) {
+	type stratumKey struct {
 		age    uint8
 		source space.Source
 		origin Origin
 	}
-	var names []name
-	of = make([]uint16, e.Len())
-	for i := range of {
-		is := name{e.Age[i], e.Source[i], e.Origin[i]}
-		if int(is.age) >= window {
-			is = name{age: math.MaxUint8} // lines outside the window have no weight, so they share a stratum
+	var keys []stratumKey
+	stratumOf = make([]uint16, e.Len())
+	for i := range stratumOf {
+		key := stratumKey{e.Age[i], e.Source[i], e.Origin[i]}
+		if int(key.age) >= window {
+			key = stratumKey{age: math.MaxUint8} // lines outside the window have no weight, so they share a stratum
 		}
 		at := -1
-		for j := range names {
-			if names[j] == is {
+		for j := range keys {
+			if keys[j] == key {
 				at = j
 			}
 		}
 		if at < 0 {
-			at = len(names)
-			names = append(names, is)
-			worth := 0.0
-			if int(is.age) < window {
-				worth = math.Pow(memory, float64(is.age))
+			at = len(keys)
+			keys = append(keys, key)
+			factor := 0.0
+			if int(key.age) < window {
+				factor = math.Pow(memory, float64(key.age))
 			}
-			discount = append(discount, worth)
+			discount = append(discount, factor)
 		}
-		of[i] = uint16(at)
+		stratumOf[i] = uint16(at)
 	}
-	return of, discount
+	return stratumOf, discount
 }
 
 // LineSums returns a line's contribution to its stratum's sums. A graded row counts by its severity.

@@ -58,7 +58,7 @@ type Survey struct {
 	// More is the number of additional rows that would halve the shares in Detectable.
 	More int
 
-	highest uint32 // the highest group number
+	maxGroup uint32 // the highest group number
 }
 
 // Detectable is the smallest slice that a survey finds with 80 % probability if the
@@ -81,16 +81,16 @@ func (r *Rows) Survey(search Search) (Survey, error) {
 	if err != nil {
 		return Survey{}, err
 	}
-	return c.find(), nil
+	return c.builder(), nil
 }
 
-// counted prepares the rows for counting. It scales losses to 0..1 and numbers groups
+// newSliceCounts prepares the rows for counting. It scales losses to 0..1 and numbers groups
 // from 1.
-func (r *Rows) counted(s *Survey, search Search) *SliceCounts {
+func (r *Rows) newSliceCounts(s *Survey, search Search) *SliceCounts {
 	l := &WeightedLines{codes: r.Codes, errors: r.Error}
 	if s.Loss {
 		if s.Cap = 1; !r.bounded {
-			l.errors, s.Cap = capped(r.Error)
+			l.errors, s.Cap = clipLosses(r.Error)
 		}
 		l.squares = lists.Map(l.errors, func(e float64) float64 { return e * e })
 	}
@@ -110,9 +110,9 @@ func restFailsLess(parent, child *Cell, rate float64) bool {
 	return k-n*rate < n/parent.N*parent.Excess(rate)/2
 }
 
-// capped clips losses at the 99th percentile of the positive ones and scales them to 0..1, so that a few
+// clipLosses clips losses at the 99th percentile of the positive ones and scales them to 0..1, so that a few
 // outliers neither create a slice nor mask all others.
-func capped(losses []float64) (parts []float64, limit float64) {
+func clipLosses(losses []float64) (scaled []float64, limit float64) {
 	positive := lists.Filter(losses, func(l float64) bool { return l > 0 })
 	slices.Sort(positive)
 	limit = positive[(len(positive)-1)*99/100]

@@ -70,18 +70,18 @@ func (r *Rows) Compare(baseline []float64, search Search) (Comparison, error) {
 		}
 		net[i] += sign - .5
 	}
-	up, down := 0.0, 0.0
+	worse, better := 0.0, 0.0
 	for _, n := range net {
 		if n > 0 {
-			up++
+			worse++
 		} else if n < 0 {
-			down++
+			better++
 		}
 	}
-	c := Comparison{Paired: r.paired(baseline, nil), Survey: survey, P: min(1, 2*statistics.BinomialTail(max(up, down), up+down, .5))}
+	c := Comparison{Paired: r.paired(baseline, nil), Survey: survey, P: min(1, 2*statistics.BinomialTail(max(worse, better), worse+better, .5))}
 	for _, f := range slices.Concat(survey.Findings, survey.Uncertain) {
-		p, worth := r.paired(baseline, f.Slice), f.Effective/float64(f.Rows)
-		q := statistics.BinomialTail(worth*float64(p.Worse), worth*float64(p.Worse+p.Better), .5) * float64(lists.Sum(survey.Tested)) / float64(len(c.Regressions)+1)
+		p, effectiveShare := r.paired(baseline, f.Slice), f.Effective/float64(f.Rows)
+		q := statistics.BinomialTail(effectiveShare*float64(p.Worse), effectiveShare*float64(p.Worse+p.Better), .5) * float64(lists.Sum(survey.Tested)) / float64(len(c.Regressions)+1)
 		if p.Worse > p.Better && q <= search.FalseDiscovery {
 			c.Regressions = append(c.Regressions, Regression{Slice: f.Slice, Paired: p, Effective: f.Effective, Q: max(q, f.Q)})
 		}
@@ -91,7 +91,7 @@ func (r *Rows) Compare(baseline []float64, search Search) (Comparison, error) {
 
 func (r *Rows) paired(baseline []float64, slice space.Slice) (p Paired) {
 	for i, e := range r.Error {
-		if !within(r.Codes, slice, i) {
+		if !lineInSlice(r.Codes, slice, i) {
 			continue
 		}
 		p.Rows++

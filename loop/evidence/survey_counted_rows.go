@@ -12,7 +12,7 @@ import (
 type CountedRows struct {
 	search  Search
 	rows    *Rows
-	more    []*Rows // rows added to the counts but not yet merged into rows
+	added   []*Rows // rows added to the counts but not yet merged into rows
 	counter *SliceCounts
 	survey  Survey // the fields that are known before the search
 	total   float64
@@ -24,49 +24,49 @@ func (r *Rows) Count(search Search) (*CountedRows, error) {
 	if err := search.Validate(); err != nil {
 		return nil, err
 	}
-	own := *r
-	own.Codes, own.Error, own.Group = slices.Clone(r.Codes), slices.Clip(r.Error), slices.Clip(r.Group)
-	for f := range own.Codes {
-		own.Codes[f] = slices.Clip(own.Codes[f])
+	clone := *r
+	clone.Codes, clone.Error, clone.Group = slices.Clone(r.Codes), slices.Clip(r.Error), slices.Clip(r.Group)
+	for f := range clone.Codes {
+		clone.Codes[f] = slices.Clip(clone.Codes[f])
 	}
-	c := &CountedRows{search: search, rows: &own}
+	c := &CountedRows{search: search, rows: &clone}
 	if err := c.check(r); err != nil {
 		return nil, err
 	}
 	if len(r.Error) > 0 {
-		c.counter = own.counted(&c.survey, search)
+		c.counter = clone.newSliceCounts(&c.survey, search)
 	}
 	return c, nil
 }
 
 // Add counts more rows of the same space. It is fast if errors are binary, rows have no groups, and no rare
 // level becomes frequent. Otherwise it recounts all rows.
-func (c *CountedRows) Add(more *Rows) error {
-	if len(more.Codes) != len(c.rows.Codes) || (more.Group == nil) != (c.rows.Group == nil) && c.survey.Rows > 0 {
-		return invalid.Errorf("rows", "%d factors; added rows must have %d like the earlier rows, and groups only if those have groups", len(more.Codes), len(c.rows.Codes))
+func (c *CountedRows) Add(added *Rows) error {
+	if len(added.Codes) != len(c.rows.Codes) || (added.Group == nil) != (c.rows.Group == nil) && c.survey.Rows > 0 {
+		return invalid.Errorf("rows", "%d factors; added rows must have %d like the earlier rows, and groups only if those have groups", len(added.Codes), len(c.rows.Codes))
 	}
 	loss := c.survey.Loss
-	if err := c.check(more); err != nil {
+	if err := c.check(added); err != nil {
 		return err
 	}
-	c.more = append(c.more, more)
-	if c.counter == nil || loss || c.survey.Loss || !c.counter.add(&WeightedLines{codes: more.Codes, errors: more.Error, group: more.Group}) {
-		c.join()
-		c.counter = c.rows.counted(&c.survey, c.search)
+	c.added = append(c.added, added)
+	if c.counter == nil || loss || c.survey.Loss || !c.counter.add(&WeightedLines{codes: added.Codes, errors: added.Error, group: added.Group}) {
+		c.mergeAdded()
+		c.counter = c.rows.newSliceCounts(&c.survey, c.search)
 	}
 	return nil
 }
 
-// join merges the added rows into c.rows.
-func (c *CountedRows) join() {
+// mergeAdded merges the added rows into c.rows.
+func (c *CountedRows) mergeAdded() {
 	r := c.rows
-	for _, more := range c.more {
-		r.Error, r.Group = append(r.Error, more.Error...), append(r.Group, more.Group...)
+	for _, added := range c.added {
+		r.Error, r.Group = append(r.Error, added.Error...), append(r.Group, added.Group...)
 		for f := range r.Codes {
-			r.Codes[f] = append(r.Codes[f], more.Codes[f]...)
+			r.Codes[f] = append(r.Codes[f], added.Codes[f]...)
 		}
 	}
-	c.more = nil
+	c.added = nil
 }
 
 // check validates new rows and updates the survey's totals.
@@ -75,7 +75,7 @@ func (c *CountedRows) check(r *Rows) error {
 	if rows > maxSurveyRows {
 		return invalid.Errorf("rows", "%d rows; at most %d are searched", rows, maxSurveyRows).WithRemedy("take a sample of them")
 	}
-	total, loss, highest := c.total, c.survey.Loss, c.survey.highest
+	total, loss, maxGroup := c.total, c.survey.Loss, c.survey.maxGroup
 	for _, e := range r.Error {
 		if !(e >= 0) || math.IsInf(e, 0) {
 			return invalid.Errorf("error", "%v is not a valid error value", e).WithRemedy("0 or 1, or a finite loss of 0 or more")
@@ -87,10 +87,10 @@ func (c *CountedRows) check(r *Rows) error {
 		if int(group) >= rows {
 			return invalid.Errorf(invalid.Index("group", i), "number %d of %d rows", group, rows).WithRemedy("number the groups from 0")
 		}
-		highest = max(highest, group)
+		maxGroup = max(maxGroup, group)
 	}
 	c.total = total
-	c.survey.Rows, c.survey.Loss, c.survey.highest, c.survey.Order = rows, loss, highest, c.search.Order
+	c.survey.Rows, c.survey.Loss, c.survey.maxGroup, c.survey.Order = rows, loss, maxGroup, c.search.Order
 	if rows > 0 {
 		c.survey.Rate = total / float64(rows)
 	}
@@ -102,11 +102,11 @@ func (c *CountedRows) Survey() Survey {
 	if c.counter != nil {
 		c.counter.restorable = true
 	}
-	return c.find()
+	return c.builder()
 }
 
-// find surveys all rows. It may be called again only if the counts are restorable.
-func (c *CountedRows) find() Survey {
+// builder surveys all rows. It may be called again only if the counts are restorable.
+func (c *CountedRows) builder() Survey {
 	s, t := c.survey, c.counter
 	if s.Rows == 0 {
 		return s
@@ -119,9 +119,9 @@ func (c *CountedRows) find() Survey {
 			}
 		}
 	}
-	find := findingBuilder{CountedRows: c, survey: &s}
+	builder := findingBuilder{CountedRows: c, survey: &s}
 	cells := t.Cover(restFailsLess, func(rate float64, tested []int) {
-		find.rate, s.Tested = rate, tested
+		builder.rate, s.Tested = rate, tested
 		t.fillDetectable(&s, rate)
 	})
 	t.Rate() // updates the correlation for the remaining rows
@@ -130,7 +130,7 @@ func (c *CountedRows) find() Survey {
 		t.restore()
 	}
 	for i := range cells {
-		f := find.finding(&cells[i])
+		f := builder.finding(&cells[i])
 		switch {
 		case f.Lift <= 1:
 		case f.Again < minReplication:

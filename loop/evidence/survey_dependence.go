@@ -57,17 +57,17 @@ func (r *Rows) Tree(draft *Draft) (tree []*Dependence, order []int) {
 			if len(r.Space.Factors[a].Levels)*len(r.Space.Factors[b].Levels) > maxTable {
 				continue
 			}
-			if t := r.edge(a, b, stride, weights); t.p*statistics.Choose(factors, 2) <= dependenceAlpha && t.information >= minInformation {
-				edges = append(edges, t)
+			if e := r.edge(a, b, stride, weights); e.p*statistics.Choose(factors, 2) <= dependenceAlpha && e.information >= minInformation {
+				edges = append(edges, e)
 			}
 		}
 	}
 	slices.SortStableFunc(edges, func(a, b factorEdge) int { return -cmp.Compare(a.information, b.information) })
 	chosen := r.spanningForest(edges, draft.When)
-	order = draft.arrange(chosen)
-	for f, t := range chosen {
-		if t != nil {
-			tree[f] = r.dependence(f, t, draft.When[f])
+	order = draft.topologicalOrder(chosen)
+	for f, e := range chosen {
+		if e != nil {
+			tree[f] = r.dependence(f, e, draft.When[f])
 		}
 	}
 	return tree, order
@@ -82,7 +82,7 @@ type factorEdge struct {
 }
 
 // other returns the end of the edge that is not f.
-func (t *factorEdge) other(f int) int { return t.a + t.b - f }
+func (e *factorEdge) other(f int) int { return e.a + e.b - f }
 
 // groupWeights returns a row weight for each group, such that its rows sum to one, or nil if there are no groups.
 func (r *Rows) groupWeights() []float64 {
@@ -104,9 +104,9 @@ func (r *Rows) groupWeights() []float64 {
 
 // edge measures the dependence between two factors on every stride-th row.
 func (r *Rows) edge(a, b, stride int, weights []float64) factorEdge {
-	t := factorEdge{a: a, b: b, p: 1}
+	e := factorEdge{a: a, b: b, p: 1}
 	height, width := len(r.Space.Factors[a].Levels), len(r.Space.Factors[b].Levels)
-	counts, down, across, n := make([]float64, height*width), make([]float64, height), make([]float64, width), 0.0
+	counts, rowTotals, columnTotals, n := make([]float64, height*width), make([]float64, height), make([]float64, width), 0.0
 	for i := 0; i < len(r.Codes[a]); i += stride {
 		x, y := r.Codes[a][i], r.Codes[b][i]
 		if !x.IsLevel() || !y.IsLevel() {
@@ -116,35 +116,35 @@ func (r *Rows) edge(a, b, stride int, weights []float64) factorEdge {
 		if weights != nil {
 			w = weights[r.Group[i]]
 		}
-		t.counted++
+		e.counted++
 		counts[int(x)*width+int(y)] += w
-		down[x] += w
-		across[y] += w
+		rowTotals[x] += w
+		columnTotals[y] += w
 		n += w
 	}
 	likelihood := 0.0
 	for x := range height {
 		for y := range width {
 			if c := counts[x*width+y]; c > 0 {
-				likelihood += c * math.Log(c*n/(down[x]*across[y]))
+				likelihood += c * math.Log(c*n/(rowTotals[x]*columnTotals[y]))
 			}
 		}
 	}
-	rows, inverseRows := levelsOf(down, n)
-	columns, inverseColumns := levelsOf(across, n)
-	freedom := (rows - 1) * (columns - 1)
-	if freedom <= 0 || n < 2 {
-		return t
+	rows, inverseRows := occurringLevels(rowTotals, n)
+	columns, inverseColumns := occurringLevels(columnTotals, n)
+	degreesOfFreedom := (rows - 1) * (columns - 1)
+	if degreesOfFreedom <= 0 || n < 2 {
+		return e
 	}
 	// Williams's correction (1976) keeps the test valid for small counts.
-	correction := 1 + (inverseRows-1)*(inverseColumns-1)/(6*n*freedom)
-	t.information = max(0, likelihood-freedom/2) / n
-	t.p = mathext.GammaIncRegComp(freedom/2, max(0, likelihood)/correction)
-	return t
+	correction := 1 + (inverseRows-1)*(inverseColumns-1)/(6*n*degreesOfFreedom)
+	e.information = max(0, likelihood-degreesOfFreedom/2) / n
+	e.p = mathext.GammaIncRegComp(degreesOfFreedom/2, max(0, likelihood)/correction)
+	return e
 }
 
-// levelsOf returns the number of levels that occur, and the sum of n/count over them.
-func levelsOf(counts []float64, n float64) (levels, inverse float64) {
+// occurringLevels returns the number of levels that occur, and the sum of n/count over them.
+func occurringLevels(counts []float64, n float64) (levels, inverse float64) {
 	for _, c := range counts {
 		if c > 0 {
 			levels++
@@ -158,13 +158,13 @@ func levelsOf(counts []float64, n float64) (levels, inverse float64) {
 // each tree rooted at its first factor. A conditional factor gets its strongest edge to a factor that is
 // present wherever it is. Edges that would exceed a space's limit on tables are dropped, the weakest first.
 func (r *Rows) spanningForest(edges []factorEdge, when []*space.LevelSet) []*factorEdge {
-	room := space.MaxTables
-	take := func(t *factorEdge) bool {
-		size := len(r.Space.Factors[t.a].Levels) * len(r.Space.Factors[t.b].Levels)
-		if size > room {
+	cellsLeft := space.MaxTables
+	reserve := func(e *factorEdge) bool {
+		size := len(r.Space.Factors[e.a].Levels) * len(r.Space.Factors[e.b].Levels)
+		if size > cellsLeft {
 			return false
 		}
-		room -= size
+		cellsLeft -= size
 		return true
 	}
 	chosen, forest := make([]*factorEdge, len(when)), make([][]*factorEdge, len(when))
@@ -176,32 +176,32 @@ func (r *Rows) spanningForest(edges []factorEdge, when []*space.LevelSet) []*fac
 		return f
 	}
 	for i := range edges {
-		t := &edges[i]
+		e := &edges[i]
 		switch {
-		case when[t.a] == nil && when[t.b] == nil:
-			if a, b := find(t.a), find(t.b); a != b && take(t) {
+		case when[e.a] == nil && when[e.b] == nil:
+			if a, b := find(e.a), find(e.b); a != b && reserve(e) {
 				root[max(a, b)] = min(a, b)
-				forest[t.a], forest[t.b] = append(forest[t.a], t), append(forest[t.b], t)
+				forest[e.a], forest[e.b] = append(forest[e.a], e), append(forest[e.b], e)
 			}
-		case when[t.a] == nil:
-			if chosen[t.b] == nil && take(t) {
-				chosen[t.b] = t
+		case when[e.a] == nil:
+			if chosen[e.b] == nil && reserve(e) {
+				chosen[e.b] = e
 			}
-		case when[t.b] == nil:
-			if chosen[t.a] == nil && take(t) {
-				chosen[t.a] = t
+		case when[e.b] == nil:
+			if chosen[e.a] == nil && reserve(e) {
+				chosen[e.a] = e
 			}
 		default: // of two factors with the same condition, the later depends on the earlier
-			if chosen[t.b] == nil && implies(when[t.b], when[t.a]) && take(t) {
-				chosen[t.b] = t
+			if chosen[e.b] == nil && implies(when[e.b], when[e.a]) && reserve(e) {
+				chosen[e.b] = e
 			}
 		}
 	}
 	var descend func(f int)
 	descend = func(f int) {
-		for _, t := range forest[f] {
-			if child := t.other(f); chosen[f] != t {
-				chosen[child] = t
+		for _, e := range forest[f] {
+			if child := e.other(f); chosen[f] != e {
+				chosen[child] = e
 				descend(child)
 			}
 		}
@@ -222,9 +222,9 @@ func implies(a, b *space.LevelSet) bool {
 	return !slices.ContainsFunc(a.Levels, func(l int) bool { return !b.Contains(l) })
 }
 
-// arrange keeps the factors in their order, except that each comes after the one it
-// depends on.
-func (d *Draft) arrange(chosen []*factorEdge) []int {
+// topologicalOrder keeps the factors in their order, except that each comes after its parent and after the factor
+// that its condition names.
+func (d *Draft) topologicalOrder(chosen []*factorEdge) []int {
 	order, placed := make([]int, 0, len(chosen)), make([]bool, len(chosen))
 	for len(order) < len(chosen) {
 		for f := range chosen {
@@ -241,33 +241,33 @@ func (d *Draft) arrange(chosen []*factorEdge) []int {
 
 // dependence estimates the conditional distribution of factor f given its parent. Parent levels with few rows
 // are shrunk towards the marginal distribution.
-func (r *Rows) dependence(f int, t *factorEdge, when *space.LevelSet) *Dependence {
-	on := t.other(f)
-	d := &Dependence{On: on, Information: t.information, Counted: t.counted}
+func (r *Rows) dependence(f int, e *factorEdge, when *space.LevelSet) *Dependence {
+	parent := e.other(f)
+	d := &Dependence{On: parent, Information: e.information, Counted: e.counted}
 	width := len(r.Space.Factors[f].Levels)
-	counts, totals, all := make([][]float64, len(r.Space.Factors[on].Levels)), make([]float64, len(r.Space.Factors[on].Levels)), make([]float64, width)
+	counts, totals, marginal := make([][]float64, len(r.Space.Factors[parent].Levels)), make([]float64, len(r.Space.Factors[parent].Levels)), make([]float64, width)
 	for l := range counts {
 		counts[l] = make([]float64, width)
 	}
-	for i, x := range r.Codes[on] {
+	for i, x := range r.Codes[parent] {
 		if y := r.Codes[f][i]; x.IsLevel() && y.IsLevel() {
 			counts[x][y]++
 			totals[x]++
-			all[y]++
+			marginal[y]++
 		}
 	}
-	n := lists.Sum(all)
-	for l := range all {
-		all[l] /= n
+	n := lists.Sum(marginal)
+	for l := range marginal {
+		marginal[l] /= n
 	}
-	prior := priorStrength(counts, totals, all)
+	prior := priorStrength(counts, totals, marginal)
 	for l := range counts {
-		if when != nil && when.Factor == on && !when.Contains(l) {
+		if when != nil && when.Factor == parent && !when.Contains(l) {
 			d.Rows = append(d.Rows, nil)
 			continue
 		}
 		for y := range counts[l] {
-			counts[l][y] += prior * all[y]
+			counts[l][y] += prior * marginal[y]
 		}
 		d.Rows = append(d.Rows, millionths(counts[l]))
 	}
@@ -276,19 +276,19 @@ func (r *Rows) dependence(f int, t *factorEdge, when *space.LevelSet) *Dependenc
 
 // priorStrength chooses the shrinkage strength: the number of pseudo-rows from the marginal distribution to
 // add at each parent level. It maximises the leave-one-out likelihood.
-func priorStrength(counts [][]float64, totals, all []float64) float64 {
-	best, most := 1.0, math.Inf(-1)
+func priorStrength(counts [][]float64, totals, marginal []float64) float64 {
+	best, bestLikelihood := 1.0, math.Inf(-1)
 	for prior := 1.0; prior <= 1<<16; prior *= 2 {
 		likelihood := 0.0
 		for l := range counts {
 			for y, c := range counts[l] {
 				if c > 0 {
-					likelihood += c * math.Log((c-1+prior*all[y])/(totals[l]-1+prior))
+					likelihood += c * math.Log((c-1+prior*marginal[y])/(totals[l]-1+prior))
 				}
 			}
 		}
-		if likelihood > most {
-			best, most = prior, likelihood
+		if likelihood > bestLikelihood {
+			best, bestLikelihood = prior, likelihood
 		}
 	}
 	return best

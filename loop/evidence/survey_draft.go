@@ -103,18 +103,18 @@ func (r *Rows) condition(factor int, unknown []float64) *space.LevelSet {
 		if parent == factor || unknown[parent] > 0 || levels >= fewest {
 			continue
 		}
-		with, without := make([]bool, levels), make([]bool, levels)
+		present, absent := make([]bool, levels), make([]bool, levels)
 		for i, code := range r.Codes[parent] {
 			if r.Codes[factor][i].IsLevel() {
-				with[code] = true
+				present[code] = true
 			} else {
-				without[code] = true
+				absent[code] = true
 			}
 		}
 		set, exact := &space.LevelSet{Factor: parent}, true
 		for l := range levels {
-			exact = exact && !(with[l] && without[l])
-			if with[l] {
+			exact = exact && !(present[l] && absent[l])
+			if present[l] {
 				set.Levels = append(set.Levels, l)
 			}
 		}
@@ -128,27 +128,27 @@ func (r *Rows) condition(factor int, unknown []float64) *space.LevelSet {
 // addPair adds the association and the gaps of factors a and b to the draft.
 func (d *Draft) addPair(r *Rows, a, b, stride int) {
 	height, width := len(r.Space.Factors[a].Levels), len(r.Space.Factors[b].Levels)
-	counts, down, across, n := make([]float64, height*width), make([]float64, height), make([]float64, width), 0.0
+	counts, rowTotals, columnTotals, n := make([]float64, height*width), make([]float64, height), make([]float64, width), 0.0
 	for i := 0; i < len(r.Codes[a]); i += stride {
 		x, y := r.Codes[a][i], r.Codes[b][i]
 		if x.IsLevel() && y.IsLevel() {
 			counts[int(x)*width+int(y)]++
-			down[x]++
-			across[y]++
+			rowTotals[x]++
+			columnTotals[y]++
 			n++
 		}
 	}
 	occupied := func(c float64) float64 { return math.Min(1, c) }
-	squares, rows, columns := 0.0, lists.SumOf(down, occupied), lists.SumOf(across, occupied)
+	chiSquare, rows, columns := 0.0, lists.SumOf(rowTotals, occupied), lists.SumOf(columnTotals, occupied)
 	for x := range height {
 		for y := range width {
-			expected := down[x] * across[y] / max(n, 1)
+			expected := rowTotals[x] * columnTotals[y] / max(n, 1)
 			if expected == 0 {
 				continue
 			}
-			seen := counts[x*width+y]
-			squares += (seen - expected) * (seen - expected) / expected
-			if seen == 0 && expected*float64(stride) >= minGapRows {
+			observed := counts[x*width+y]
+			chiSquare += (observed - expected) * (observed - expected) / expected
+			if observed == 0 && expected*float64(stride) >= minGapRows {
 				d.Gaps = append(d.Gaps, Gap{space.Slice{{Factor: a, Level: x}, {Factor: b, Level: y}}, expected * float64(stride)})
 			}
 		}
@@ -157,12 +157,12 @@ func (d *Draft) addPair(r *Rows, a, b, stride int) {
 		return
 	}
 	// Bias-corrected as in Bergsma (2013).
-	phi := max(0, squares/n-(rows-1)*(columns-1)/(n-1))
-	least := min(rows-(rows-1)*(rows-1)/(n-1), columns-(columns-1)*(columns-1)/(n-1)) - 1
-	if least <= 0 {
+	phi := max(0, chiSquare/n-(rows-1)*(columns-1)/(n-1))
+	minDimension := min(rows-(rows-1)*(rows-1)/(n-1), columns-(columns-1)*(columns-1)/(n-1)) - 1
+	if minDimension <= 0 {
 		return
 	}
-	if v := math.Sqrt(phi / least); v >= minAssociation {
+	if v := math.Sqrt(phi / minDimension); v >= minAssociation {
 		d.Associations = append(d.Associations, Association{a, b, min(1, v)})
 	}
 }
@@ -192,15 +192,15 @@ func millionths(counts []float64) []float64 {
 		part  float64
 	}
 	sum := lists.Sum(counts)
-	left, rest, parts := whole, make([]remainder, len(counts)), make([]float64, len(counts))
+	unassigned, rest, parts := whole, make([]remainder, len(counts)), make([]float64, len(counts))
 	for l, n := range counts {
 		exact := n / sum * whole
 		parts[l] = math.Floor(exact)
-		left -= int(parts[l])
+		unassigned -= int(parts[l])
 		rest[l] = remainder{l, exact - parts[l]}
 	}
 	slices.SortStableFunc(rest, func(a, b remainder) int { return -cmp.Compare(a.part, b.part) })
-	for _, r := range rest[:min(max(left, 0), len(rest))] {
+	for _, r := range rest[:min(max(unassigned, 0), len(rest))] {
 		parts[r.level]++
 	}
 	for l := range parts {

@@ -46,72 +46,72 @@ type findingBuilder struct {
 	survey *Survey
 	// rate is the overall failure rate or, for losses, the mean as a fraction of the cap.
 	rate float64
-	// before holds the cells converted so far, and above those of them that became findings.
-	before, above []*Cell
+	// earlierCells holds the cells converted so far, and earlierFindings those of them that became findings.
+	earlierCells, earlierFindings []*Cell
 }
 
 // findingRows counts the rows in a slice and those that are known to lie outside.
 type findingRows struct {
-	rows, known, beyond        int
-	failures, squares, outside float64
-	// taken splits the slice's rows by the earlier cell that removed them from the search. The last entry
+	rows, known, outsideRows           int
+	failures, squares, outsideFailures float64
+	// byRemover splits the slice's rows by the earlier cell that removed them from the search. The last entry
 	// holds the remaining rows, on which the slice was found.
-	taken []statistics.Cells
-	// in counts the slice's rows in each earlier finding, and repeated those in any.
-	in       []int
-	repeated int
+	byRemover []statistics.Cells
+	// inFinding counts the slice's rows in each earlier finding, and repeated those in any.
+	inFinding []int
+	repeated  int
 }
 
-func (f *findingBuilder) counts() findingRows {
-	return findingRows{taken: make([]statistics.Cells, len(f.before)+1), in: make([]int, len(f.above))}
+func (f *findingBuilder) newCounts() findingRows {
+	return findingRows{byRemover: make([]statistics.Cells, len(f.earlierCells)+1), inFinding: make([]int, len(f.earlierFindings))}
 }
 
 func (n *findingRows) add(m *findingRows) {
-	n.rows, n.known, n.beyond, n.repeated = n.rows+m.rows, n.known+m.known, n.beyond+m.beyond, n.repeated+m.repeated
-	n.failures, n.squares, n.outside = n.failures+m.failures, n.squares+m.squares, n.outside+m.outside
-	for i := range n.taken {
-		n.taken[i].N, n.taken[i].K = n.taken[i].N+m.taken[i].N, n.taken[i].K+m.taken[i].K
+	n.rows, n.known, n.outsideRows, n.repeated = n.rows+m.rows, n.known+m.known, n.outsideRows+m.outsideRows, n.repeated+m.repeated
+	n.failures, n.squares, n.outsideFailures = n.failures+m.failures, n.squares+m.squares, n.outsideFailures+m.outsideFailures
+	for i := range n.byRemover {
+		n.byRemover[i].N, n.byRemover[i].K = n.byRemover[i].N+m.byRemover[i].N, n.byRemover[i].K+m.byRemover[i].K
 	}
-	for i := range n.in {
-		n.in[i] += m.in[i]
+	for i := range n.inFinding {
+		n.inFinding[i] += m.inFinding[i]
 	}
 }
 
-// inside counts a row of the slice.
-func (f *findingBuilder) inside(n *findingRows, r *Rows, row int, mates []float64) {
+// addRow counts a row of the slice.
+func (f *findingBuilder) addRow(n *findingRows, r *Rows, row int, groupSizes []float64) {
 	e := r.Error[row]
 	n.rows++
 	n.failures += e
 	n.squares += e * e
 	if r.Group != nil {
-		mates[r.Group[row]]++
+		groupSizes[r.Group[row]]++
 	}
-	holds := func(c *Cell) bool { return within(r.Codes, c.Slice, row) }
-	by := slices.IndexFunc(f.before, holds)
-	if by < 0 {
-		by = len(f.before)
+	holds := func(c *Cell) bool { return lineInSlice(r.Codes, c.Slice, row) }
+	remover := slices.IndexFunc(f.earlierCells, holds)
+	if remover < 0 {
+		remover = len(f.earlierCells)
 	} else {
-		some := false
-		for i, c := range f.above {
+		inAny := false
+		for i, c := range f.earlierFindings {
 			if holds(c) {
-				n.in[i]++
-				some = true
+				n.inFinding[i]++
+				inAny = true
 			}
 		}
-		if some {
+		if inAny {
 			n.repeated++
 		}
 	}
 	if f.survey.Loss {
 		e = min(1, e/f.survey.Cap)
 	}
-	n.taken[by].N++
-	n.taken[by].K += e
+	n.byRemover[remover].N++
+	n.byRemover[remover].K += e
 }
 
 // scan counts a range of rows.
-func (f *findingBuilder) scan(r *Rows, slice space.Slice, from, to int, mates []float64) findingRows {
-	n := f.counts()
+func (f *findingBuilder) scan(r *Rows, slice space.Slice, from, to int, groupSizes []float64) findingRows {
+	n := f.newCounts()
 	for i := from; i < to; i++ {
 		in, known, out := true, true, false
 		for _, p := range slice {
@@ -120,10 +120,10 @@ func (f *findingBuilder) scan(r *Rows, slice space.Slice, from, to int, mates []
 			in, known, out = in && holds, known && code.IsLevel(), out || !holds && code != space.Unknown
 		}
 		if in {
-			f.inside(&n, r, i, mates)
+			f.addRow(&n, r, i, groupSizes)
 		} else if out {
-			n.beyond++
-			n.outside += r.Error[i]
+			n.outsideRows++
+			n.outsideFailures += r.Error[i]
 		}
 		if known {
 			n.known++
@@ -134,26 +134,26 @@ func (f *findingBuilder) scan(r *Rows, slice space.Slice, from, to int, mates []
 
 // count counts a slice over all rows, including those removed with earlier slices, so that the numbers match
 // a direct count of the table.
-func (f *findingBuilder) count(slice space.Slice, mates []float64) findingRows {
-	n, tables := f.counts(), append([]*Rows{f.rows}, f.more...)
+func (f *findingBuilder) count(slice space.Slice, groupSizes []float64) findingRows {
+	n, tables := f.newCounts(), append([]*Rows{f.rows}, f.added...)
 	if !f.survey.Loss && f.counter.fullyKnown(slice) {
 		// All levels are known and errors are binary, so the counts outside follow by subtraction.
 		for b, m := range f.counter.linesIn(slice) {
 			for _, line := range m.lines {
-				f.inside(&n, tables[b], m.batch.at(int(line)), mates)
+				f.addRow(&n, tables[b], m.batch.inputIndex(int(line)), groupSizes)
 			}
 		}
-		n.outside, n.beyond, n.known = f.total-n.failures, f.survey.Rows-n.rows, f.survey.Rows
+		n.outsideFailures, n.outsideRows, n.known = f.total-n.failures, f.survey.Rows-n.rows, f.survey.Rows
 		return n
 	}
-	each := f.rows.Each
+	executor := f.rows.Each
 	if f.rows.Group != nil {
-		each = nil // run sequentially: the chunks share mates
+		executor = nil // run sequentially: the chunks share groupSizes
 	}
 	for _, rows := range tables {
 		chunks := make([]findingRows, (len(rows.Error)+scanChunkLines-1)/scanChunkLines)
-		each.run(len(chunks), func(i int) {
-			chunks[i] = f.scan(rows, slice, i*scanChunkLines, min(len(rows.Error), (i+1)*scanChunkLines), mates)
+		executor.run(len(chunks), func(i int) {
+			chunks[i] = f.scan(rows, slice, i*scanChunkLines, min(len(rows.Error), (i+1)*scanChunkLines), groupSizes)
 		})
 		for i := range chunks {
 			n.add(&chunks[i])
@@ -163,40 +163,40 @@ func (f *findingBuilder) count(slice space.Slice, mates []float64) findingRows {
 }
 
 // finding converts a cell into a Finding.
-func (f *findingBuilder) finding(of *Cell) Finding {
+func (f *findingBuilder) finding(cell *Cell) Finding {
 	s := f.survey
-	mates := make([]float64, s.highest+1)
-	n := f.count(of.Slice, mates)
+	groupSizes := make([]float64, s.maxGroup+1)
+	n := f.count(cell.Slice, groupSizes)
 	rows := float64(n.rows)
-	out := Finding{Slice: of.Slice, Q: of.Q, Rows: n.rows, Effective: rows, Failures: n.failures, Rate: n.failures / rows,
+	out := Finding{Slice: cell.Slice, Q: cell.Q, Rows: n.rows, Effective: rows, Failures: n.failures, Rate: n.failures / rows,
 		Known: float64(n.known) / float64(s.Rows), Repeated: float64(n.repeated) / rows}
 	if f.rows.Group != nil {
-		together := 0.0
-		for _, m := range mates {
-			together += m * m
+		sumSquares := 0.0
+		for _, m := range groupSizes {
+			sumSquares += m * m
 		}
-		out.Effective = rows / DesignEffect(together/rows, s.Correlation)
+		out.Effective = rows / DesignEffect(sumSquares/rows, s.Correlation)
 	}
-	mean, deviation, counted := f.expect(of, &n, rows/out.Effective)
+	mean, deviation, observed := f.posterior(cell, &n, rows/out.Effective)
 	if s.Loss {
 		// The search saw only clipped losses. Shrink the unclipped mean by the same factor as the clipped mean.
-		within := z975 * math.Sqrt(max(0, n.squares/rows-out.Rate*out.Rate)/out.Effective)
-		out.Expected = out.Rate * mean / counted
-		out.Lower, out.Upper = max(0, out.Expected-within), out.Expected+within
+		halfWidth := z975 * math.Sqrt(max(0, n.squares/rows-out.Rate*out.Rate)/out.Effective)
+		out.Expected = out.Rate * mean / observed
+		out.Lower, out.Upper = max(0, out.Expected-halfWidth), out.Expected+halfWidth
 	} else {
 		out.Expected = mean
 		out.Lower, out.Upper = statistics.Beta(mean, deviation*deviation)
 	}
-	half := .5
+	halfFailure := .5
 	if s.Loss {
-		half *= s.Cap
+		halfFailure *= s.Cap
 	}
-	out.Elsewhere = n.outside / max(1, float64(n.beyond))
-	out.Lift = out.Expected / (max(n.outside, half) / max(1, float64(n.beyond)))
+	out.Elsewhere = n.outsideFailures / max(1, float64(n.outsideRows))
+	out.Lift = out.Expected / (max(n.outsideFailures, halfFailure) / max(1, float64(n.outsideRows)))
 	out.Sentence = f.sentence(&out, &n)
-	f.before = append(f.before, of)
+	f.earlierCells = append(f.earlierCells, cell)
 	if out.Again = f.replicationProbability(mean, deviation, out.Effective); out.Lift > 1 && out.Again >= minReplication {
-		f.above = append(f.above, of)
+		f.earlierFindings = append(f.earlierFindings, cell)
 	}
 	return out
 }
@@ -212,70 +212,70 @@ const (
 )
 
 // replicationProbability computes Finding.Again.
-func (f *findingBuilder) replicationProbability(mean, deviation, worth float64) float64 {
-	varies := func(rate float64) float64 { return rate * (1 - rate) * f.counter.dispersion }
-	chance := math.Sqrt(varies(f.rate) * max(0, 1/worth-1/float64(f.survey.Rows)))
-	score := (mean - f.rate - z95*chance) / math.Sqrt(deviation*deviation+varies(mean)/worth)
+func (f *findingBuilder) replicationProbability(mean, deviation, effectiveRows float64) float64 {
+	variance := func(rate float64) float64 { return rate * (1 - rate) * f.counter.dispersion }
+	nullError := math.Sqrt(variance(f.rate) * max(0, 1/effectiveRows-1/float64(f.survey.Rows)))
+	score := (mean - f.rate - z95*nullError) / math.Sqrt(deviation*deviation+variance(mean)/effectiveRows)
 	return math.Erfc(-score/math.Sqrt2) / 2
 }
 
-// expect returns the posterior mean and standard deviation of the slice's rate, and its observed mean.
+// posterior returns the posterior mean and standard deviation of the slice's rate, and its observed mean.
 //
 // For rows that were removed with an earlier slice, the prior is centred on that slice's rate. That rate is
-// itself uncertain, so expect averages over one standard deviation below and above it.
-func (f *findingBuilder) expect(of *Cell, n *findingRows, design float64) (mean, deviation, counted float64) {
+// itself uncertain, so the result is averaged over one standard deviation below and above it.
+func (f *findingBuilder) posterior(cell *Cell, n *findingRows, design float64) (mean, deviation, observed float64) {
 	// The remaining rows may all have the same loss, and so zero variance.
 	design *= max(f.counter.dispersion, 1e-6)
 	variance := 0.0
-	for i, part := range n.taken {
+	for i, part := range n.byRemover {
 		if part.N == 0 {
 			continue
 		}
-		m, v := of.expected, of.variance
-		if i < len(f.before) {
-			by := f.before[i]
-			low, around := by.prior.ExpectAround(by.expected-math.Sqrt(by.variance), part.K/design, part.N/design)
-			high, beside := by.prior.ExpectAround(by.expected+math.Sqrt(by.variance), part.K/design, part.N/design)
-			m, v = (low+high)/2, (around+beside)/2+(high-low)*(high-low)/4
+		m, v := cell.expected, cell.variance
+		if i < len(f.earlierCells) {
+			remover := f.earlierCells[i]
+			low, lowVariance := remover.prior.ExpectAround(remover.expected-math.Sqrt(remover.variance), part.K/design, part.N/design)
+			high, highVariance := remover.prior.ExpectAround(remover.expected+math.Sqrt(remover.variance), part.K/design, part.N/design)
+			m, v = (low+high)/2, (lowVariance+highVariance)/2+(high-low)*(high-low)/4
 		}
 		share := part.N / float64(n.rows)
-		mean, variance, counted = mean+share*m, variance+share*share*v, counted+part.K/float64(n.rows)
+		mean, variance, observed = mean+share*m, variance+share*share*v, observed+part.K/float64(n.rows)
 	}
-	return mean, intervalInflation * math.Sqrt(variance), counted
+	return mean, intervalInflation * math.Sqrt(variance), observed
 }
 
 // sentence describes a finding for the user.
-func (f *findingBuilder) sentence(of *Finding, n *findingRows) string {
+func (f *findingBuilder) sentence(finding *Finding, n *findingRows) string {
 	var b strings.Builder
 	number := display.Percent
 	if f.survey.Loss {
 		number = display.Number
-		fmt.Fprintf(&b, "%s has a mean loss of %s in %d rows. On new data, expect %s to %s in this slice", f.rows.Space.Describe(of.Slice),
-			display.Number(of.Rate), of.Rows, display.Number(of.Lower), display.Number(of.Upper))
+		fmt.Fprintf(&b, "%s has a mean loss of %s in %d rows. On new data, expect %s to %s in this slice", f.rows.Space.Describe(finding.Slice),
+			display.Number(finding.Rate), finding.Rows, display.Number(finding.Lower), display.Number(finding.Upper))
 	} else {
-		fmt.Fprintf(&b, "%s fails in %.0f of %d rows (%s). On new data, expect %s to %s of this slice to fail", f.rows.Space.Describe(of.Slice),
-			of.Failures, of.Rows, display.Percent(of.Rate), display.Percent(of.Lower), display.Percent(of.Upper))
+		fmt.Fprintf(&b, "%s fails in %.0f of %d rows (%s). On new data, expect %s to %s of this slice to fail", f.rows.Space.Describe(finding.Slice),
+			finding.Failures, finding.Rows, display.Percent(finding.Rate), display.Percent(finding.Lower), display.Percent(finding.Upper))
 	}
 	switch {
-	case n.outside == 0:
+	case n.outsideFailures == 0:
 		b.WriteString("; elsewhere there is none.")
-	case of.Lift < 10:
-		fmt.Fprintf(&b, ", about %.1f times the %s elsewhere.", of.Lift, number(of.Elsewhere))
+	case finding.Lift < 10:
+		fmt.Fprintf(&b, ", about %.1f times the %s elsewhere.", finding.Lift, number(finding.Elsewhere))
 	default:
-		fmt.Fprintf(&b, ", about %.0f times the %s elsewhere.", of.Lift, number(of.Elsewhere))
+		fmt.Fprintf(&b, ", about %.0f times the %s elsewhere.", finding.Lift, number(finding.Elsewhere))
 	}
-	if of.Repeated > .5 {
+	if finding.Repeated > .5 {
 		where := "the findings above"
-		if most := slices.Index(n.in, slices.Max(n.in)); float64(n.in[most]) >= .9*float64(n.repeated) {
-			where = fmt.Sprintf("finding %d", f.rows.Listed+most+1)
+		if largest := slices.Index(n.inFinding, slices.Max(n.inFinding)); float64(n.inFinding[largest]) >= .9*float64(n.repeated) {
+			where = fmt.Sprintf("finding %d", f.rows.Listed+largest+1)
 		}
-		fmt.Fprintf(&b, " %s of these rows are in %s.", display.Percent(of.Repeated), where)
+		fmt.Fprintf(&b, " %s of these rows are in %s.", display.Percent(finding.Repeated), where)
 	}
-	if of.Effective < .95*float64(of.Rows) {
-		fmt.Fprintf(&b, " Its %d rows are worth %.0f independent ones.", of.Rows, of.Effective)
+	if finding.Effective < .95*float64(finding.Rows) {
+		fmt.Fprintf(&b, " Its %d rows are worth %.0f independent ones.", finding.Rows, finding.Effective)
 	}
-	if of.Known < .995 { // not worth mentioning if it rounds to 100 %
-		fmt.Fprintf(&b, " Its factors have values in %s of the table's rows.", display.Percent(of.Known))
+	if finding.Known < .995 { // not worth mentioning if it rounds to 100 %
+		fmt.Fprintf(&b, " Its factors have values in %s of the table's rows.", display.Percent(finding.Known))
 	}
 	return b.String()
 }

@@ -16,17 +16,17 @@ func (t *SliceCounts) fillDetectable(s *Survey, rate float64) {
 	effect, threshold := t.typicalEffect(), t.Settings.FalseDiscovery/float64(max(1, lists.Sum(s.Tested)))
 	// With twice the rows, a slice of half the share has the same row count, but there are twice as many
 	// slices to test.
-	now, then := 0.0, 0.0
+	rowsNow, rowsIfDoubled := 0.0, 0.0
 	for _, lift := range []float64{4, 2, 1.5, 1.2, 1.1} {
 		if lift*rate > .95 || len(s.Detectable) == 2 {
 			continue
 		}
 		n := minDetectableRows(rate, lift, threshold, effect)
-		now, then = n, minDetectableRows(rate, lift, threshold/2, effect)
+		rowsNow, rowsIfDoubled = n, minDetectableRows(rate, lift, threshold/2, effect)
 		s.Detectable = append(s.Detectable, Detectable{Lift: lift, Rows: int(math.Ceil(n)), Share: n / float64(s.Rows)})
 	}
-	if now > 0 {
-		s.More = int(math.Ceil(float64(s.Rows) * (2*then/now - 1)))
+	if rowsNow > 0 {
+		s.More = int(math.Ceil(float64(s.Rows) * (2*rowsIfDoubled/rowsNow - 1)))
 	}
 }
 
@@ -51,7 +51,7 @@ func (t *SliceCounts) typicalEffect() float64 {
 // minDetectableRows returns the fewest rows with which a slice that fails at lift·rate reaches the threshold
 // with the required power. Both tails fall as rows are added, so bisection finds it.
 func minDetectableRows(rate, lift, threshold, effect float64) float64 {
-	shows := func(n float64) bool {
+	detectable := func(n float64) bool {
 		n /= effect
 		// high converges to the critical value: the fewest failures that are significant.
 		low, high := n*rate, n
@@ -69,7 +69,7 @@ func minDetectableRows(rate, lift, threshold, effect float64) float64 {
 		return statistics.BinomialTail(high, n, lift*rate) >= power
 	}
 	low, high := 0.0, 1.0
-	for !shows(high) {
+	for !detectable(high) {
 		if high > 1e12 {
 			return high
 		}
@@ -77,7 +77,7 @@ func minDetectableRows(rate, lift, threshold, effect float64) float64 {
 	}
 	for range 50 {
 		middle := (low + high) / 2
-		if shows(middle) {
+		if detectable(middle) {
 			high = middle
 		} else {
 			low = middle

@@ -71,7 +71,7 @@ func (r *Rows) Best(o Objective) ([]ScoredSlice, error) {
 	}
 	b := newBoundedSearch(r, o)
 	b.greedy()
-	b.descend(b.single, 1)
+	b.descend(b.singles, 1)
 	return b.best, nil
 }
 
@@ -82,13 +82,13 @@ type boundedSearch struct {
 	Objective
 	// The total number of rows, and their mean error.
 	rows, mean float64
-	// errors holds the positive errors in descending order. Rows are sorted the same way, so the first words
+	// errors holds the positive errors in descending order. Rows are sorted the same way, so the first errorWords words
 	// of a column's bit set cover all its errors. binary is set if all these errors are 1.
-	errors []float64
-	words  int
-	binary bool
-	single []conjunct
-	best   []ScoredSlice
+	errors     []float64
+	errorWords int
+	binary     bool
+	singles    []conjunct
+	best       []ScoredSlice
 	// free is a free list of bit sets.
 	free [][]uint64
 }
@@ -97,9 +97,8 @@ type boundedSearch struct {
 type conjunct struct {
 	slice space.Slice
 	set   []uint64
-	// rows and errors are sums over the conjunction's rows, and worst is their greatest
-	// error.
-	rows, errors, worst float64
+	// rows and errors are sums over the conjunction's rows, and maxError is their greatest error.
+	rows, errors, maxError float64
 }
 
 func newBoundedSearch(r *Rows, o Objective) *boundedSearch {
@@ -114,7 +113,7 @@ func newBoundedSearch(r *Rows, o Objective) *boundedSearch {
 		}
 	}
 	b.mean /= b.rows
-	b.words = (len(b.errors) + 63) / 64
+	b.errorWords = (len(b.errors) + 63) / 64
 	for f, codes := range r.Codes {
 		sets := make([][]uint64, len(r.Space.Factors[f].Levels))
 		for at, i := range order {
@@ -131,9 +130,9 @@ func newBoundedSearch(r *Rows, o Objective) *boundedSearch {
 			}
 			c := conjunct{slice: space.Slice{{Factor: f, Level: l}}, set: set}
 			b.sum(&c)
-			c.rows = c.rows + float64(popCount(set[b.words:]))
-			if b.offer(&c); c.rows >= float64(b.Support) && b.bound(c.rows, c.errors, c.worst) > 0 {
-				b.single = append(b.single, c)
+			c.rows = c.rows + float64(popCount(set[b.errorWords:]))
+			if b.addIfTop(&c); c.rows >= float64(b.Support) && b.bound(c.rows, c.errors, c.maxError) > 0 {
+				b.singles = append(b.singles, c)
 			}
 		}
 	}
@@ -147,23 +146,23 @@ func popCount(set []uint64) (n int) {
 	return n
 }
 
-// sum sets c.errors and c.worst. It sets c.rows to the count in the first b.words words only.
+// sum sets c.errors and c.maxError. It sets c.rows to the count in the first b.errorWords words only.
 func (b *boundedSearch) sum(c *conjunct) {
-	c.rows = float64(popCount(c.set[:b.words]))
+	c.rows = float64(popCount(c.set[:b.errorWords]))
 	if b.binary {
 		// The last of the words may have rows without an error.
 		c.errors = c.rows
 		if rest := len(b.errors) % 64; rest > 0 {
-			c.errors -= float64(bits.OnesCount64(c.set[b.words-1] >> rest))
+			c.errors -= float64(bits.OnesCount64(c.set[b.errorWords-1] >> rest))
 		}
-		c.worst = min(1, c.errors)
+		c.maxError = min(1, c.errors)
 		return
 	}
-	c.errors, c.worst = 0, 0
-	for w, word := range c.set[:b.words] {
+	c.errors, c.maxError = 0, 0
+	for w, word := range c.set[:b.errorWords] {
 		for ; word != 0; word &= word - 1 {
 			if at := w*64 + bits.TrailingZeros64(word); at < len(b.errors) {
-				c.worst = max(c.worst, b.errors[at])
+				c.maxError = max(c.maxError, b.errors[at])
 				c.errors += b.errors[at]
 			}
 		}
@@ -174,38 +173,38 @@ func (b *boundedSearch) score(rows, errors float64) float64 {
 	return b.Alpha*(errors/rows/b.mean-1) - (1-b.Alpha)*(b.rows/rows-1)
 }
 
-// bound returns an upper bound on the score of any slice inside one with the given rows, errors and worst
-// error. A subset of s rows has errors of at most min(s·worst, errors), whose score peaks at one of three
+// bound returns an upper bound on the score of any slice inside one with the given rows, errors and greatest
+// error. A subset of s rows has errors of at most min(s·maxError, errors), whose score peaks at one of three
 // values of s.
-func (b *boundedSearch) bound(rows, errors, worst float64) float64 {
-	least := float64(b.Support)
-	if rows < least || errors == 0 {
+func (b *boundedSearch) bound(rows, errors, maxError float64) float64 {
+	minRows := float64(b.Support)
+	if rows < minRows || errors == 0 {
 		return math.Inf(-1)
 	}
-	most := math.Inf(-1)
-	for _, s := range [3]float64{least, min(rows, max(least, errors/worst)), rows} {
-		most = max(most, b.score(s, min(s*worst, errors)))
+	best := math.Inf(-1)
+	for _, s := range [3]float64{minRows, min(rows, max(minRows, errors/maxError)), rows} {
+		best = max(best, b.score(s, min(s*maxError, errors)))
 	}
-	return most
+	return best
 }
 
-// least is the score that a slice must reach to be among the best, less a margin for
+// threshold is the score that a slice must reach to be among the best, less a margin for
 // rounding.
-func (b *boundedSearch) least() float64 {
+func (b *boundedSearch) threshold() float64 {
 	if len(b.best) < b.Top {
 		return 0
 	}
-	least := b.best[len(b.best)-1].Score
-	return least - 1e-12*max(1, least)
+	threshold := b.best[len(b.best)-1].Score
+	return threshold - 1e-12*max(1, threshold)
 }
 
-// offer inserts a slice into the top list if it qualifies.
-func (b *boundedSearch) offer(c *conjunct) {
+// addIfTop inserts a slice into the top list if it qualifies.
+func (b *boundedSearch) addIfTop(c *conjunct) {
 	if c.rows < float64(b.Support) {
 		return
 	}
 	score := b.score(c.rows, c.errors)
-	if !(score > 0) || score < b.least() {
+	if !(score > 0) || score < b.threshold() {
 		return
 	}
 	s := ScoredSlice{Slice: c.slice, Rows: int(c.rows), Errors: c.errors, Score: score}
@@ -222,31 +221,31 @@ func (b *boundedSearch) offer(c *conjunct) {
 
 // join intersects two conjuncts that differ only in their last predicate. It returns false if no slice inside
 // the result can be among the best.
-func (b *boundedSearch) join(x, y *conjunct) (out conjunct, may bool) {
-	out.rows, out.errors, out.worst = min(x.rows, y.rows), min(x.errors, y.errors), min(x.worst, y.worst)
-	least := b.least()
-	if b.bound(out.rows, out.errors, out.worst) < least {
+func (b *boundedSearch) join(x, y *conjunct) (out conjunct, promising bool) {
+	out.rows, out.errors, out.maxError = min(x.rows, y.rows), min(x.errors, y.errors), min(x.maxError, y.maxError)
+	threshold := b.threshold()
+	if b.bound(out.rows, out.errors, out.maxError) < threshold {
 		return out, false
 	}
-	wide := out.rows
-	out.set = b.take()
-	for i, word := range x.set[:b.words] {
+	maxRows := out.rows
+	out.set = b.allocSet()
+	for i, word := range x.set[:b.errorWords] {
 		out.set[i] = word & y.set[i]
 	}
 	b.sum(&out)
-	if b.bound(wide, out.errors, out.worst) < least {
+	if b.bound(maxRows, out.errors, out.maxError) < threshold {
 		b.free = append(b.free, out.set)
 		return out, false
 	}
-	rest, with, to := x.set[b.words:], y.set[b.words:], out.set[b.words:]
+	rest, otherRest, to := x.set[b.errorWords:], y.set[b.errorWords:], out.set[b.errorWords:]
 	n := 0
 	for i, word := range rest {
-		word &= with[i]
+		word &= otherRest[i]
 		to[i] = word
 		n += bits.OnesCount64(word)
 	}
 	out.rows += float64(n)
-	if b.bound(out.rows, out.errors, out.worst) < least {
+	if b.bound(out.rows, out.errors, out.maxError) < threshold {
 		b.free = append(b.free, out.set)
 		return out, false
 	}
@@ -254,7 +253,7 @@ func (b *boundedSearch) join(x, y *conjunct) (out conjunct, may bool) {
 	return out, true
 }
 
-func (b *boundedSearch) take() []uint64 {
+func (b *boundedSearch) allocSet() []uint64 {
 	if n := len(b.free); n > 0 {
 		set := b.free[n-1]
 		b.free = b.free[:n-1]
@@ -266,31 +265,31 @@ func (b *boundedSearch) take() []uint64 {
 // greedy seeds the top list with good slices so that the bounds prune more. It starts from each of the best
 // columns and repeatedly adds the best predicate.
 func (b *boundedSearch) greedy() {
-	start := slices.Clone(b.single)
+	start := slices.Clone(b.singles)
 	slices.SortStableFunc(start, func(x, y conjunct) int {
 		return -cmp.Compare(b.score(x.rows, x.errors), b.score(y.rows, y.errors))
 	})
-	for _, at := range start[:min(len(start), 8)] {
+	for _, current := range start[:min(len(start), 8)] {
 		for depth := 1; depth < b.Depth; depth++ {
 			var next conjunct
-			for i := range b.single {
-				p := b.single[i].slice[0]
-				if at.slice.Level(p.Factor) >= 0 {
+			for i := range b.singles {
+				p := b.singles[i].slice[0]
+				if current.slice.Level(p.Factor) >= 0 {
 					continue
 				}
-				c, may := b.join(&at, &b.single[i])
-				if !may {
+				c, promising := b.join(&current, &b.singles[i])
+				if !promising {
 					continue
 				}
-				c.slice = at.slice.With(p)
-				if b.offer(&c); next.slice == nil || b.score(c.rows, c.errors) > b.score(next.rows, next.errors) {
+				c.slice = current.slice.With(p)
+				if b.addIfTop(&c); next.slice == nil || b.score(c.rows, c.errors) > b.score(next.rows, next.errors) {
 					next = c
 				}
 			}
 			if next.slice == nil {
 				break
 			}
-			at = next
+			current = next
 		}
 	}
 }
@@ -302,22 +301,22 @@ func (b *boundedSearch) descend(columns []conjunct, depth int) {
 	}
 	for i := range columns {
 		x := &columns[i]
-		if b.bound(x.rows, x.errors, x.worst) < b.least() {
+		if b.bound(x.rows, x.errors, x.maxError) < b.threshold() {
 			continue
 		}
-		var inside []conjunct
+		var children []conjunct
 		for j := i + 1; j < len(columns); j++ {
 			y := &columns[j]
 			if y.slice[depth-1].Factor == x.slice[depth-1].Factor {
 				continue
 			}
-			if c, may := b.join(x, y); may {
-				b.offer(&c)
-				inside = append(inside, c)
+			if c, promising := b.join(x, y); promising {
+				b.addIfTop(&c)
+				children = append(children, c)
 			}
 		}
-		b.descend(inside, depth+1)
-		for _, c := range inside {
+		b.descend(children, depth+1)
+		for _, c := range children {
 			b.free = append(b.free, c.set)
 		}
 	}

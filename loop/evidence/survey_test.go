@@ -273,7 +273,7 @@ func TestWhatIsExpectedHolds(t *testing.T) {
 				for _, f := range s.Findings {
 					truth, n := 0.0, 0.0
 					for i, p := range more.Error {
-						if within(more.Codes, f.Slice, i) {
+						if lineInSlice(more.Codes, f.Slice, i) {
 							truth, n = truth+p, n+1
 						}
 					}
@@ -401,9 +401,9 @@ func TestUncertainSlicesAreListedApart(t *testing.T) {
 func TestExpectationWithoutVariance(t *testing.T) {
 	prior := statistics.FitPrior([]statistics.Cells{{Count: 9, N: 4, K: 1}}, .3, 0, nil)
 	first := &Cell{prior: prior, expected: .4, variance: .01}
-	f := findingBuilder{CountedRows: &CountedRows{counter: &SliceCounts{}}, before: []*Cell{first}}
-	n := findingRows{rows: 6, taken: []statistics.Cells{{N: 4, K: 2}, {N: 2, K: 1}}}
-	if mean, deviation, _ := f.expect(first, &n, 1); !(mean > 0 && mean < 1 && deviation > 0) {
+	f := findingBuilder{CountedRows: &CountedRows{counter: &SliceCounts{}}, earlierCells: []*Cell{first}}
+	n := findingRows{rows: 6, byRemover: []statistics.Cells{{N: 4, K: 2}, {N: 2, K: 1}}}
+	if mean, deviation, _ := f.posterior(first, &n, 1); !(mean > 0 && mean < 1 && deviation > 0) {
 		t.Errorf("expect %v ± %v", mean, deviation)
 	}
 }

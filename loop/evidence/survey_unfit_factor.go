@@ -43,9 +43,9 @@ func (r *Rows) Screen() (unfit map[int]string, leaks []Leak) {
 func ScreenFactors(r *Rows) (unfit map[int]string, redundant map[int]bool, leaks []Leak) {
 	unfit, redundant = make(map[int]string), make(map[int]bool)
 	for f := range r.Codes {
-		if part := r.explained(f); part > leakThreshold {
-			leaks = append(leaks, Leak{[]int{f}, part})
-			unfit[f] = fmt.Sprintf("it alone explains %.0f%% of the error, as an outcome does and a condition does not", 100*part)
+		if share := r.explained(f); share > leakThreshold {
+			leaks = append(leaks, Leak{[]int{f}, share})
+			unfit[f] = fmt.Sprintf("it alone explains %.0f%% of the error, as an outcome does and a condition does not", 100*share)
 		}
 	}
 	for f := range r.Codes {
@@ -69,7 +69,7 @@ func (r *Rows) Without(factors map[int]string) *Rows {
 	space.Factors = nil
 	kept := &Rows{Space: &space, Error: r.Error, Group: r.Group}
 	for f := range r.Codes {
-		if _, gone := factors[f]; !gone {
+		if _, excluded := factors[f]; !excluded {
 			space.Factors = append(space.Factors, r.Space.Factors[f])
 			kept.Codes = append(kept.Codes, r.Codes[f])
 		}
@@ -79,27 +79,27 @@ func (r *Rows) Without(factors map[int]string) *Rows {
 
 // Where returns a copy of the rows for which keep is set. Groups are renumbered.
 func (r *Rows) Where(keep []bool) *Rows {
-	some := &Rows{Space: r.Space, Each: r.Each, Error: kept(r.Error, keep), Group: kept(r.Group, keep), Codes: make([][]space.Code, len(r.Codes))}
+	subset := &Rows{Space: r.Space, Each: r.Each, Error: selectValues(r.Error, keep), Group: selectValues(r.Group, keep), Codes: make([][]space.Code, len(r.Codes))}
 	for f, codes := range r.Codes {
-		some.Codes[f] = kept(codes, keep)
+		subset.Codes[f] = selectValues(codes, keep)
 	}
 	numbers := make(map[uint32]uint32)
-	for i, group := range some.Group {
+	for i, group := range subset.Group {
 		if _, ok := numbers[group]; !ok {
 			numbers[group] = uint32(len(numbers))
 		}
-		some.Group[i] = numbers[group]
+		subset.Group[i] = numbers[group]
 	}
-	return some
+	return subset
 }
 
-func kept[T any](values []T, keep []bool) (some []T) {
+func selectValues[T any](values []T, keep []bool) (selected []T) {
 	for i, v := range values {
 		if keep[i] {
-			some = append(some, v)
+			selected = append(selected, v)
 		}
 	}
-	return some
+	return selected
 }
 
 // explained returns the adjusted R² of the errors on a factor's levels.
@@ -122,50 +122,50 @@ func (r *Rows) explained(factor int) float64 {
 		return 0
 	}
 	between := -total * total / rows
-	seen := 0.0
+	occurring := 0.0
 	for l := range n {
 		if n[l] > 0 {
 			between += sum[l] * sum[l] / n[l]
-			seen++
+			occurring++
 		}
 	}
-	return 1 - (1-between/variance)*(rows-1)/(rows-seen)
+	return 1 - (1-between/variance)*(rows-1)/(rows-occurring)
 }
 
 // duplicates reports whether factor a and column b of the same rows determine each other. Levels must match
 // one to one, except for one row or 1 % of the rows that have either level. Rows with neither level are
 // ignored, so that rare levels that never co-occur are not mistaken for duplicates.
-func (r *Rows) duplicates(a int, of *Rows, b int) bool {
+func (r *Rows) duplicates(a int, otherRows *Rows, b int) bool {
 	levels := len(r.Space.Factors[a].Levels)
-	if levels != len(of.Space.Factors[b].Levels) || levels > 1000 {
+	if levels != len(otherRows.Space.Factors[b].Levels) || levels > 1000 {
 		return false
 	}
-	table, down, across := make([]int, levels*levels), make([]int, levels), make([]int, levels)
+	table, rowTotals, columnTotals := make([]int, levels*levels), make([]int, levels), make([]int, levels)
 	rows := 0
 	for i, code := range r.Codes[a] {
-		other := of.Codes[b][i]
+		other := otherRows.Codes[b][i]
 		if code.IsLevel() != other.IsLevel() {
 			return false
 		}
 		if code.IsLevel() {
 			table[int(code)*levels+int(other)]++
-			down[code]++
-			across[other]++
+			rowTotals[code]++
+			columnTotals[other]++
 			rows++
 		}
 	}
-	met := make([]bool, levels)
+	matched := make([]bool, levels)
 	for l := range levels {
-		if down[l] == 0 {
+		if rowTotals[l] == 0 {
 			continue
 		}
 		row := table[l*levels : (l+1)*levels]
 		m := slices.Index(row, slices.Max(row))
-		either := down[l] + across[m] - row[m]
-		if met[m] || row[m] == 0 || either-row[m] > max(1, either/100) {
+		either := rowTotals[l] + columnTotals[m] - row[m]
+		if matched[m] || row[m] == 0 || either-row[m] > max(1, either/100) {
 			return false
 		}
-		met[m] = true
+		matched[m] = true
 	}
 	return rows > 0
 }
@@ -181,18 +181,18 @@ const (
 
 // jointLeaks finds pairs and triples of factors that leak the outcome only together, and adds them to unfit.
 func (r *Rows) jointLeaks(unfit map[int]string) (leaks []Leak) {
-	some, all := r.screeningRows()
-	if some == nil {
+	subsample, all := r.screeningRows()
+	if subsample == nil {
 		return nil
 	}
-	told := func(set ...int) bool {
+	isLeak := func(set ...int) bool {
 		return !slices.ContainsFunc(set, func(f int) bool { return unfit[f] != "" }) &&
-			r.explainedJointly(some, set) > leakThreshold && r.explainedJointly(all, set) > leakThreshold
+			r.explainedJointly(subsample, set) > leakThreshold && r.explainedJointly(all, set) > leakThreshold
 	}
 	factors := len(r.Codes)
 	for f := range factors {
 		for g := f + 1; g < factors && statistics.Choose(factors, 2)*screenRows <= maxScreenWork; g++ {
-			if told(f, g) {
+			if isLeak(f, g) {
 				leaks = append(leaks, r.markLeak(all, []int{f, g}, unfit)...)
 			}
 		}
@@ -201,7 +201,7 @@ func (r *Rows) jointLeaks(unfit map[int]string) (leaks []Leak) {
 		for g := f + 1; g < factors && statistics.Choose(factors, 3)*screenRows <= maxScreenWork; g++ {
 			for h := g + 1; h < factors; h++ {
 				// If two of the three predict failures, that pair was already reported or is a failing slice.
-				if told(f, g, h) && r.explainedJointly(all, []int{f, g}) <= leakThreshold && r.explainedJointly(all, []int{f, h}) <= leakThreshold && r.explainedJointly(all, []int{g, h}) <= leakThreshold {
+				if isLeak(f, g, h) && r.explainedJointly(all, []int{f, g}) <= leakThreshold && r.explainedJointly(all, []int{f, h}) <= leakThreshold && r.explainedJointly(all, []int{g, h}) <= leakThreshold {
 					leaks = append(leaks, r.markLeak(all, []int{f, g, h}, unfit)...)
 				}
 			}
@@ -213,7 +213,7 @@ func (r *Rows) jointLeaks(unfit map[int]string) (leaks []Leak) {
 // screeningRows returns a subsample for screening, half of it failing rows if there are enough, and the full
 // list of rows. Both have at most one row per group, because a group's rows may fail together for other
 // reasons. It returns nil if too few rows fail or too few pass.
-func (r *Rows) screeningRows() (some, all []int) {
+func (r *Rows) screeningRows() (subsample, all []int) {
 	seen := make(map[uint32]bool)
 	var failing, others []int
 	mean := lists.SumOf(r.Error, func(e float64) float64 { return e / float64(len(r.Error)) })
@@ -237,10 +237,10 @@ func (r *Rows) screeningRows() (some, all []int) {
 	for _, rows := range [][]int{failing, others} {
 		step := 1 + 2*len(rows)/screenRows
 		for i := 0; i < len(rows); i += step {
-			some = append(some, rows[i])
+			subsample = append(subsample, rows[i])
 		}
 	}
-	return some, all
+	return subsample, all
 }
 
 // combination sums the errors of rows that have the same levels of some factors.
@@ -284,15 +284,15 @@ func (r *Rows) explainedJointly(rows, set []int) float64 {
 	if variance <= 1e-12*all.squares {
 		return 0
 	}
-	rest := 0.0
+	residual := 0.0
 	for _, c := range cells {
 		if c.n == 1 {
-			rest += (c.sum - mean) * (c.sum - mean)
+			residual += (c.sum - mean) * (c.sum - mean)
 		} else if c.n > 1 {
-			rest += c.n * max(0, c.n*c.squares-c.sum*c.sum) / (c.n - 1) / (c.n - 1)
+			residual += c.n * max(0, c.n*c.squares-c.sum*c.sum) / (c.n - 1) / (c.n - 1)
 		}
 	}
-	return 1 - rest/variance
+	return 1 - residual/variance
 }
 
 // markLeak takes a set of factors that predicts failures, and marks those to exclude as unfit.
@@ -310,7 +310,7 @@ func (r *Rows) markLeak(rows, set []int, unfit map[int]string) []Leak {
 	}
 	mean /= n
 	var common []int // per factor, the level that all failing combinations share, or -1
-	label, right := len(set) == 2, 0
+	isLabelPair, passing := len(set) == 2, 0
 	sums := lists.Map(factors, func(f *space.Factor) []combination { return make([]combination, len(f.Levels)) })
 	for at, c := range cells {
 		if c.n == 0 {
@@ -323,9 +323,9 @@ func (r *Rows) markLeak(rows, set []int, unfit map[int]string) []Leak {
 			sum.n, sum.sum = sum.n+c.n, sum.sum+c.sum
 		}
 		fails := c.sum/c.n > mean
-		label = label && fails == (factors[0].Levels[levels[0]].Name != factors[1].Levels[levels[1]].Name)
+		isLabelPair = isLabelPair && fails == (factors[0].Levels[levels[0]].Name != factors[1].Levels[levels[1]].Name)
 		if !fails {
-			right++
+			passing++
 			continue
 		}
 		if common == nil {
@@ -337,20 +337,20 @@ func (r *Rows) markLeak(rows, set []int, unfit map[int]string) []Leak {
 			}
 		}
 	}
-	label = label && right > 1 // excludes two flags that are both unset on every passing row
-	if !label && slices.ContainsFunc(common, func(l int) bool { return l >= 0 }) {
+	isLabelPair = isLabelPair && passing > 1 // excludes two flags that are both unset on every passing row
+	if !isLabelPair && slices.ContainsFunc(common, func(l int) bool { return l >= 0 }) {
 		return nil
 	}
 	// Exclude the prediction and keep the label. If no factor is named like a prediction, exclude the last one.
-	goes := len(set) - 1
+	prediction := len(set) - 1
 	for i, f := range factors {
 		if strings.Contains(strings.ToLower(f.Name), "pred") {
-			goes = i
+			prediction = i
 		}
 	}
 	for i, f := range set {
-		always := slices.ContainsFunc(sums[i], func(l combination) bool { return l.n > 1 && l.sum/l.n > leakThreshold })
-		if i != goes && (label || !always) {
+		alwaysFails := slices.ContainsFunc(sums[i], func(l combination) bool { return l.n > 1 && l.sum/l.n > leakThreshold })
+		if i != prediction && (isLabelPair || !alwaysFails) {
 			continue
 		}
 		var others []string
@@ -361,7 +361,7 @@ func (r *Rows) markLeak(rows, set []int, unfit map[int]string) []Leak {
 		}
 		unfit[f] = fmt.Sprintf("with %s it explains %.0f%% of the error, as an outcome does and a condition does not", display.Join(others), 100*r.explainedJointly(rows, set))
 	}
-	if label {
+	if isLabelPair {
 		return nil
 	}
 	return []Leak{{set, r.explainedJointly(rows, set)}}
