@@ -21,19 +21,19 @@ func Of(d *spec.Fleet, seed uint64) *Fleet {
 	}
 	for i := range d.Generators {
 		g := &d.Generators[i]
-		each := make(map[string]time.Duration, len(g.Seconds))
+		perSample := make(map[string]time.Duration, len(g.Seconds))
 		for kind, seconds := range g.Seconds {
-			each[kind] = max(time.Microsecond, fromSeconds(seconds))
+			perSample[kind] = max(time.Microsecond, fromSeconds(seconds))
 		}
-		f.Generators = append(f.Generators, Generator{Name: g.Name, Each: each, Loading: fromSeconds(g.Loading), Memory: g.Memory})
+		f.Generators = append(f.Generators, Generator{Name: g.Name, Each: perSample, Loading: fromSeconds(g.Loading), Memory: g.Memory})
 	}
 	for i := range d.Campaigns {
 		c := &d.Campaigns[i]
-		made := Campaign{Name: c.Name, Generator: c.Generator, Quotas: []uint64{c.Samples}, UnitSize: c.UnitSize, Priority: int(c.Priority), From: c.Starts}
+		campaign := Campaign{Name: c.Name, Generator: c.Generator, Quotas: []uint64{c.Samples}, UnitSize: c.UnitSize, Priority: int(c.Priority), From: c.Starts}
 		if c.Deadline > 0 {
-			made.Deadline = c.Starts + c.Deadline
+			campaign.Deadline = c.Starts + c.Deadline
 		}
-		f.Campaigns = append(f.Campaigns, made)
+		f.Campaigns = append(f.Campaigns, campaign)
 	}
 	return f
 }
@@ -79,9 +79,9 @@ type PoolAnswer struct {
 func Ask(name string, d *spec.Fleet, seed uint64, stopped func() error) (Answer, error) {
 	f := Of(d, seed)
 	f.Stopped = stopped
-	least, err := Bound(f)
-	if err == nil && least > Limit {
-		err = fmt.Errorf("the work needs about %.0f days or more, but at most %.0f are simulated: use more cards, or fewer samples", least.Hours()/24, Limit.Hours()/24)
+	lowerBound, err := Bound(f)
+	if err == nil && lowerBound > Limit {
+		err = fmt.Errorf("the work needs about %.0f days or more, but at most %.0f are simulated: use more cards, or fewer samples", lowerBound.Hours()/24, Limit.Hours()/24)
 	}
 	if err != nil {
 		return Answer{}, err
@@ -101,8 +101,8 @@ func Ask(name string, d *spec.Fleet, seed uint64, stopped func() error) (Answer,
 	for i, steps := range t.Timeline.Pools {
 		p := PoolAnswer{Name: d.Pools[i].Name, Count: d.Pools[i].Count, There: make([]float64, len(steps)), Loading: make([]float64, len(steps)), Making: make([]float64, len(steps))}
 		for j := range steps {
-			cards := func(of time.Duration) float64 { return of.Seconds() / a.Step }
-			p.There[j], p.Loading[j], p.Making[j] = cards(steps[j].There), cards(steps[j].Loading), cards(steps[j].Making)
+			meanGPUs := func(gpuTime time.Duration) float64 { return gpuTime.Seconds() / a.Step }
+			p.There[j], p.Loading[j], p.Making[j] = meanGPUs(steps[j].There), meanGPUs(steps[j].Loading), meanGPUs(steps[j].Making)
 		}
 		a.Pools = append(a.Pools, p)
 	}

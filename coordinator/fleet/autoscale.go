@@ -11,7 +11,7 @@ import (
 
 // autoscaler is a scheduler that recommends a machine count for each pool.
 type autoscaler interface {
-	Rental(pools []schedule.Pool, patience time.Duration, now time.Time) *schedule.Rental
+	Rental(pools []schedule.Pool, horizon time.Duration, now time.Time) *schedule.Rental
 }
 
 const (
@@ -28,9 +28,9 @@ const Patience = time.Hour
 
 // autoscale resizes the rented pools to the scheduler's recommendation, and schedules its own next run.
 func (p *simulator) autoscale() {
-	rents := func(of Pool) bool { return of.Rented }
-	from, ok := p.schedule.(autoscaler)
-	if !ok || !slices.ContainsFunc(p.fleet.Pools, rents) {
+	isRented := func(pool Pool) bool { return pool.Rented }
+	scaler, ok := p.schedule.(autoscaler)
+	if !ok || !slices.ContainsFunc(p.fleet.Pools, isRented) {
 		return
 	}
 	pools := make([]schedule.Pool, len(p.fleet.Pools))
@@ -41,24 +41,24 @@ func (p *simulator) autoscale() {
 		}
 	}
 	for i := range pools {
-		of := &p.fleet.Pools[i]
-		pools[i] = schedule.Pool{Type: of.Type, Most: len(provisioned[i]), There: len(provisioned[i]), Slots: 1}
-		if of.Rented { // fixed pools cost the same whether busy or idle
-			pools[i].Pool, pools[i].Most = loop.Pool{Price: of.Price, Preemptions: of.Preempted}, of.Count
+		pool := &p.fleet.Pools[i]
+		pools[i] = schedule.Pool{Type: pool.Type, Most: len(provisioned[i]), There: len(provisioned[i]), Slots: 1}
+		if pool.Rented { // fixed pools cost the same whether busy or idle
+			pools[i].Pool, pools[i].Most = loop.Pool{Price: pool.Price, Preemptions: pool.Preempted}, pool.Count
 		}
 	}
-	p.wanted = append(p.wanted, from.Rental(pools, Patience, p.now).Solve())
-	p.wanted = p.wanted[max(0, len(p.wanted)-scaleDownWindow):]
+	p.recommendations = append(p.recommendations, scaler.Rental(pools, Patience, p.now).Solve())
+	p.recommendations = p.recommendations[max(0, len(p.recommendations)-scaleDownWindow):]
 	for i := range pools {
 		if !p.fleet.Pools[i].Rented {
 			continue
 		}
-		least := 0
-		for _, wanted := range p.wanted {
-			least = max(least, wanted[i])
+		recentMax := 0
+		for _, counts := range p.recommendations {
+			recentMax = max(recentMax, counts[i])
 		}
-		p.scaleUp(i, p.wanted[len(p.wanted)-1][i]-len(provisioned[i]))
-		p.scaleDown(provisioned[i], len(provisioned[i])-least)
+		p.scaleUp(i, p.recommendations[len(p.recommendations)-1][i]-len(provisioned[i]))
+		p.scaleDown(provisioned[i], len(provisioned[i])-recentMax)
 	}
 	p.after(autoscaleInterval, p.autoscale)
 }
@@ -74,9 +74,9 @@ func (p *simulator) scaleUp(pool, count int) {
 		}
 		count--
 		w.provisioned, w.incarnation = true, w.incarnation+1
-		life := w.incarnation
+		incarnation := w.incarnation
 		p.after(provisioningTime, func() {
-			if w.incarnation == life {
+			if w.incarnation == incarnation {
 				p.tally.Cost += w.pool.Price * provisioningTime.Hours()
 				p.join(w)
 				p.requestLeases(w)

@@ -9,19 +9,19 @@ import (
 type clock struct {
 	now    time.Time
 	events eventHeap
-	order  uint64
+	seq    uint64
 }
 
 type event struct {
-	at    time.Time
-	order uint64 // breaks ties: events run in the order in which they were scheduled
-	do    func()
+	at  time.Time
+	seq uint64 // breaks ties: events run in the order in which they were scheduled
+	do  func()
 }
 
 // after schedules do to run after d.
 func (c *clock) after(d time.Duration, do func()) {
-	c.order++
-	heap.Push(&c.events, &event{c.now.Add(d), c.order, do})
+	c.seq++
+	heap.Push(&c.events, &event{c.now.Add(d), c.seq, do})
 }
 
 type eventHeap []*event
@@ -29,7 +29,7 @@ type eventHeap []*event
 func (h eventHeap) Len() int { return len(h) }
 func (h eventHeap) Less(i, j int) bool {
 	if h[i].at.Equal(h[j].at) {
-		return h[i].order < h[j].order
+		return h[i].seq < h[j].seq
 	}
 	return h[i].at.Before(h[j].at)
 }

@@ -65,9 +65,7 @@ type Campaign struct {
 }
 
 // Samples returns the campaign's total quota.
-func (c *Campaign) Samples() uint64 {
-	return lists.Sum(c.Quotas)
-}
+func (c *Campaign) Samples() uint64 { return lists.Sum(c.Quotas) }
 
 // Gates models the capacity of the gates.
 type Gates struct {

@@ -10,10 +10,10 @@ import (
 
 // reportHealth reports a unit's result to the health tracker, as the leader does before a commit. It returns whether
 // the worker is held (cordoned), in which case none of the unit's samples count.
-func (p *simulator) reportHealth(w *worker, u loop.Unit, generator string, samples, rejected int, took time.Duration) (held bool) {
+func (p *simulator) reportHealth(w *worker, u loop.Unit, generator string, samples, rejected int, elapsed time.Duration) (held bool) {
 	if samples > 0 {
 		at := schedule.PlaceOf(u)
-		p.applyHealthChanges(p.machines.Made(health.Work{Worker: w.Name, Generator: generator, Type: w.Type, Samples: samples, Rejected: rejected, Each: took / time.Duration(u.Count),
+		p.applyHealthChanges(p.healthTracker.Made(health.Work{Worker: w.Name, Generator: generator, Type: w.Type, Samples: samples, Rejected: rejected, Each: elapsed / time.Duration(u.Count),
 			Class: health.Class{Campaign: at.Campaign, Round: at.Round, Domain: at.Domain, Component: at.Component, Again: u.Attempt > 0}}, p.now))
 		p.watch(w, generator)
 	}
@@ -23,7 +23,7 @@ func (p *simulator) reportHealth(w *worker, u loop.Unit, generator string, sampl
 // watch tells the scheduler to keep a worker's units small until the worker has a good record with the generator.
 func (p *simulator) watch(w *worker, generator string) {
 	if watcher, ok := p.schedule.(watcher); ok {
-		watcher.Watch(w.Name, generator, p.machines.Watched(w.Name, generator))
+		watcher.Watch(w.Name, generator, p.healthTracker.Watched(w.Name, generator))
 	}
 }
 
@@ -34,7 +34,7 @@ func (p *simulator) applyHealthChanges(changes []health.Change) {
 		if w == nil { // the change is about many workers failing at once
 			continue
 		}
-		was := w.standings[c.Generator]
+		previous := w.standings[c.Generator]
 		if w.standings == nil {
 			w.standings = make(map[string]health.Standing)
 		}
@@ -45,7 +45,7 @@ func (p *simulator) applyHealthChanges(changes []health.Change) {
 		p.schedule.Bar(c.Worker, c.Generator, c.Standing == health.Held)
 		p.accountUptime(w)
 		w.held = c.Standing == health.Held
-		if w.held && was != health.Held {
+		if w.held && previous != health.Held {
 			if w.broken(p.now) {
 				p.tally.HeldBroken++
 			} else {
@@ -56,17 +56,17 @@ func (p *simulator) applyHealthChanges(changes []health.Change) {
 	}
 }
 
-// limitSuspect caps room, the number of units that a worker may request, so that a suspect worker has only a few units
+// limitSuspect caps free, the number of units that a worker may request, so that a suspect worker has only a few units
 // in flight.
-func (p *simulator) limitSuspect(w *worker, room int) int {
+func (p *simulator) limitSuspect(w *worker, free int) int {
 	for generator, standing := range w.standings {
-		if standing.Units() > 0 && p.machines.Worse(w.Name, generator) {
-			out := len(w.queue) + w.atGates
+		if standing.Units() > 0 && p.healthTracker.Worse(w.Name, generator) {
+			inFlight := len(w.queue) + w.atGates
 			if w.running != nil {
-				out++
+				inFlight++
 			}
-			room = min(room, max(0, standing.Units()-out))
+			free = min(free, max(0, standing.Units()-inFlight))
 		}
 	}
-	return room
+	return free
 }

@@ -11,7 +11,7 @@ import (
 
 // ledger stands in for the cluster's replicated state: it tracks which samples are committed.
 type ledger struct {
-	places map[schedule.Place]*component
+	components map[schedule.Place]*component
 }
 
 // component tracks the committed samples of a round's component, and the attempt numbers of its rejected samples.
@@ -29,19 +29,19 @@ type component struct {
 // progress tracks a running campaign.
 type progress struct {
 	*Campaign
-	left  uint64
-	ended time.Time
+	remaining uint64
+	ended     time.Time
 }
 
 // open registers a component.
-func (l *ledger) open(at schedule.Place, of *progress, quota uint64) *component {
-	l.places[at] = &component{at: at, campaign: of, quota: quota, committed: make([]uint64, (quota+63)/64), retried: make([]uint64, (quota+63)/64), attempts: make(map[uint64]int)}
-	return l.places[at]
+func (l *ledger) open(at schedule.Place, campaign *progress, quota uint64) *component {
+	l.components[at] = &component{at: at, campaign: campaign, quota: quota, committed: make([]uint64, (quota+63)/64), retried: make([]uint64, (quota+63)/64), attempts: make(map[uint64]int)}
+	return l.components[at]
 }
 
-// fresh counts the samples of a unit that a commit would accept now.
-func (p *component) fresh(u loop.Unit) (n int) {
-	p.runs(u, func(from, to uint64) { n += int(to - from) })
+// countPending counts the samples of a unit that a commit would accept now.
+func (p *component) countPending(u loop.Unit) (n int) {
+	p.forEachPendingRange(u, func(from, to uint64) { n += int(to - from) })
 	return n
 }
 
@@ -56,12 +56,12 @@ func (p *component) commit(from, to uint64) {
 		p.committed[word] |= mask
 		i += n
 	}
-	p.campaign.left -= p.count - before
+	p.campaign.remaining -= p.count - before
 }
 
-// runs calls do for each contiguous range of the unit's samples that are uncommitted and whose current attempt is the
-// unit's.
-func (p *component) runs(u loop.Unit, do func(from, to uint64)) {
+// forEachPendingRange calls do for each contiguous range of the unit's samples that are uncommitted and whose current
+// attempt is the unit's.
+func (p *component) forEachPendingRange(u loop.Unit, do func(from, to uint64)) {
 	end := u.First + uint64(u.Count)
 	start := u.First
 	for i := u.First; i < end; i++ {
@@ -91,7 +91,7 @@ func (p *component) reject(index uint64) int {
 
 // check returns an error if a component's committed samples differ from its quota.
 func (l *ledger) check() error {
-	for at, p := range l.places {
+	for at, p := range l.components {
 		if p.count != p.quota {
 			return fmt.Errorf("component %d of campaign %s has %d samples instead of %d", at.Component, at.Campaign, p.count, p.quota)
 		}

@@ -32,20 +32,20 @@ func (p *simulator) reserve() {
 			slots += w.Slots
 		}
 	}
-	rounds := uint64(max(8, 4*slots))
-	p.reservations.components = slices.DeleteFunc(p.reservations.components, func(of *component) bool {
-		c := of.campaign
-		block := uint64(c.UnitSize) * rounds
+	unitsPerBlock := uint64(max(8, 4*slots))
+	p.reservations.components = slices.DeleteFunc(p.reservations.components, func(comp *component) bool {
+		c := comp.campaign
+		block := uint64(c.UnitSize) * unitsPerBlock
 		if p.reservations.inFlightCounter == nil {
-			block = of.quota
-		} else if _, waits := p.reservations.InFlight(of.at); waits >= block/2 && !p.reservations.starved[c.Generator] {
+			block = comp.quota
+		} else if _, pending := p.reservations.InFlight(comp.at); pending >= block/2 && !p.reservations.starved[c.Generator] {
 			return false
 		}
-		n := min(block, of.quota-of.reserved)
-		p.schedule.Offer(schedule.Run{Place: of.at, First: of.reserved, Count: n, Generator: c.Generator, UnitSize: c.UnitSize}, p.now)
-		of.reserved += n
+		n := min(block, comp.quota-comp.reserved)
+		p.schedule.Offer(schedule.Run{Place: comp.at, First: comp.reserved, Count: n, Generator: c.Generator, UnitSize: c.UnitSize}, p.now)
+		comp.reserved += n
 		offered = true
-		return of.reserved == of.quota
+		return comp.reserved == comp.quota
 	})
 	clear(p.reservations.starved)
 	if offered {
@@ -53,22 +53,22 @@ func (p *simulator) reserve() {
 	}
 }
 
-// served records the leases that a worker got for its free slots, and schedules reserve if work is running low.
-func (p *simulator) served(w *worker, room int, leases []loop.Lease) {
+// noteLeases records the leases that a worker got for its free slots, and schedules reserve if work is running low.
+func (p *simulator) noteLeases(w *worker, free int, leases []loop.Lease) {
 	if len(p.reservations.components) == 0 {
 		return
 	}
-	low := len(leases) < room
+	low := len(leases) < free
 	if low {
 		for _, g := range w.Generators {
 			p.reservations.starved[g.Name] = true
 		}
 	}
 	for i := 0; i < len(leases) && !low; i++ {
-		of := p.ledger.places[schedule.PlaceOf(leases[i].Unit)]
-		if of.reserved < of.quota {
-			_, waits := p.reservations.InFlight(of.at)
-			low = waits < uint64(of.campaign.UnitSize*max(8, 4*len(p.workers)))/2
+		comp := p.ledger.components[schedule.PlaceOf(leases[i].Unit)]
+		if comp.reserved < comp.quota {
+			_, pending := p.reservations.InFlight(comp.at)
+			low = pending < uint64(comp.campaign.UnitSize*max(8, 4*len(p.workers)))/2
 		}
 	}
 	if low && !p.reservations.scheduled {

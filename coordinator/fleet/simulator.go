@@ -57,6 +57,7 @@ const Limit = 90 * 24 * time.Hour
 // Start is the virtual time at which every simulation starts.
 var Start = time.Date(2026, 1, 5, 0, 0, 0, 0, time.UTC)
 
+// simulator is the state of one simulation. It plays the part of the leader, and calls the scheduler as events occur.
 type simulator struct {
 	clock
 	fleet             *Fleet
@@ -69,20 +70,20 @@ type simulator struct {
 	ledger            ledger
 	campaigns         []*progress
 	unfinished        int
-	machines          *health.Machines
+	healthTracker     *health.Machines
 	reservations      reservations
 	gates             gates
 	tally             Tally
-	// wanted has the autoscaler's last few recommendations, each with a machine count per pool.
-	wanted [][]int
+	// recommendations has the autoscaler's last few recommendations, each with a machine count per pool.
+	recommendations [][]int
 }
 
 // Play simulates the fleet under scheduler s and returns the statistics. It fails if a campaign never finishes, or
 // finishes without exactly the requested samples.
 func Play(f *Fleet, s Schedule) (Tally, error) {
 	p := &simulator{clock: clock{now: Start}, fleet: f, schedule: s, generators: make(map[string]*Generator), byName: make(map[string]*worker),
-		machines: health.New(health.Options{}), tally: Tally{Timeline: newTimeline(len(f.Pools))},
-		ledger: ledger{places: make(map[schedule.Place]*component)}, unfinished: len(f.Campaigns)}
+		healthTracker: health.New(health.Options{}), tally: Tally{Timeline: newTimeline(len(f.Pools))},
+		ledger: ledger{components: make(map[schedule.Place]*component)}, unfinished: len(f.Campaigns)}
 	for i := range f.Generators {
 		p.generators[f.Generators[i].Name] = &f.Generators[i]
 	}
@@ -91,15 +92,15 @@ func Play(f *Fleet, s Schedule) (Tally, error) {
 	p.reservations.inFlightCounter, _ = s.(inFlightCounter)
 	p.createWorkers()
 	for i := range f.Campaigns {
-		c := &progress{Campaign: &f.Campaigns[i], left: f.Campaigns[i].Samples()}
+		c := &progress{Campaign: &f.Campaigns[i], remaining: f.Campaigns[i].Samples()}
 		if p.generators[c.Generator] == nil {
 			return Tally{}, fmt.Errorf("campaign %s: there is no generator %q", c.Name, c.Generator)
 		}
 		p.campaigns = append(p.campaigns, c)
 		if c.From == 0 {
-			p.open(c)
+			p.startCampaign(c)
 		} else {
-			p.after(c.From, func() { p.open(c) })
+			p.after(c.From, func() { p.startCampaign(c) })
 		}
 	}
 	p.plan()
@@ -115,9 +116,9 @@ func Play(f *Fleet, s Schedule) (Tally, error) {
 
 // run processes events until all campaigns have finished.
 func (p *simulator) run() error {
-	still := 0
-	for turn := 0; p.unfinished > 0; turn++ {
-		if turn%1000 == 0 && p.fleet.Stopped != nil {
+	timerFirings := 0
+	for iteration := 0; p.unfinished > 0; iteration++ {
+		if iteration%1000 == 0 && p.fleet.Stopped != nil {
 			if err := p.fleet.Stopped(); err != nil {
 				return err
 			}
@@ -127,21 +128,21 @@ func (p *simulator) run() error {
 		}
 		next := p.events[0].at
 		due, ok := p.schedule.Due()
-		if trial := p.machines.Due(); !trial.IsZero() && (!ok || trial.Before(due)) {
-			due, ok = trial, true
+		if healthDue := p.healthTracker.Due(); !healthDue.IsZero() && (!ok || healthDue.Before(due)) {
+			due, ok = healthDue, true
 		}
 		if ok && !due.After(next) {
-			if still++; still > 1e6 {
+			if timerFirings++; timerFirings > 1e6 {
 				return fmt.Errorf("the scheduler makes no progress: its timer keeps firing at %s", due.Sub(Start))
 			}
 			p.now = later(p.now, due)
 			p.schedule.Expire(p.now)
 			p.plan()
-			p.applyHealthChanges(p.machines.Tick(p.now))
+			p.applyHealthChanges(p.healthTracker.Tick(p.now))
 			p.scheduleDispatch()
 			continue
 		}
-		still = 0
+		timerFirings = 0
 		if next.Sub(Start) > Limit {
 			return fmt.Errorf("%d campaigns have not ended after %.0f days", p.unfinished, Limit.Hours()/24)
 		}
@@ -159,8 +160,8 @@ func later(a, b time.Time) time.Time {
 	return b
 }
 
-// open starts a campaign.
-func (p *simulator) open(c *progress) {
+// startCampaign starts a campaign.
+func (p *simulator) startCampaign(c *progress) {
 	p.updateTerms(c)
 	for i, quota := range c.Quotas {
 		at := schedule.Place{Campaign: c.Name, Round: 1, Component: i}
@@ -171,7 +172,7 @@ func (p *simulator) open(c *progress) {
 
 // updateTerms gives the scheduler a campaign's priority, deadline and remaining samples.
 func (p *simulator) updateTerms(c *progress) {
-	t := schedule.Terms{Priority: c.Priority, Left: c.left}
+	t := schedule.Terms{Priority: c.Priority, Left: c.remaining}
 	if c.Deadline > 0 {
 		t.Deadline = Start.Add(c.Deadline)
 	}
@@ -183,11 +184,11 @@ func (p *simulator) requestLeases(w *worker) {
 	if !w.provisioned {
 		return
 	}
-	if room := p.limitSuspect(w, p.freeSlots(w)); room > 0 {
-		leases := p.schedule.Next(w.Name, room, p.now)
-		p.served(w, room, leases)
+	if free := p.limitSuspect(w, p.freeSlots(w)); free > 0 {
+		leases := p.schedule.Next(w.Name, free, p.now)
+		p.noteLeases(w, free, leases)
 		w.queue = append(w.queue, leases...)
-		p.begin(w)
+		p.startNextUnit(w)
 	}
 	if p.freeSlots(w) > 0 && !w.idle {
 		w.idle = true
@@ -226,45 +227,45 @@ func (p *simulator) scheduleDispatch() {
 }
 
 // deliver submits a finished unit to the gates, and commits or rejects its samples when the verdict is due.
-func (p *simulator) deliver(w *worker, l loop.Lease, loading, took time.Duration) {
+func (p *simulator) deliver(w *worker, l loop.Lease, loading, elapsed time.Duration) {
 	u := l.Unit
 	p.tally.Units++
-	comp := p.ledger.places[schedule.PlaceOf(u)]
-	if comp.fresh(u) == 0 {
-		p.tally.Cards.Duplicated += took
+	comp := p.ledger.components[schedule.PlaceOf(u)]
+	if comp.countPending(u) == 0 {
+		p.tally.Cards.Duplicated += elapsed
 		p.schedule.Settled(u, w.Name, p.now)
 		p.scheduleDispatch()
 		return
 	}
 	p.schedule.Loaded(l.Generator, loading.Milliseconds())
-	p.schedule.Staged(u, w.Name, took.Milliseconds(), p.now)
-	judged := p.gates.enqueue(p.now, u.Count)
-	p.tally.Gates = max(p.tally.Gates, judged)
+	p.schedule.Staged(u, w.Name, elapsed.Milliseconds(), p.now)
+	verdictDelay := p.gates.enqueue(p.now, u.Count)
+	p.tally.Gates = max(p.tally.Gates, verdictDelay)
 	w.atGates++
 	badRate := 0.0
 	if w.broken(p.now) {
 		badRate = p.fleet.Odds.BadFraction
 	}
-	p.after(judged, func() {
+	p.after(verdictDelay, func() {
 		w.atGates--
-		fresh := comp.fresh(u)
-		p.tally.Cards.Duplicated += took * time.Duration(u.Count-fresh) / time.Duration(u.Count)
+		pending := comp.countPending(u)
+		p.tally.Cards.Duplicated += elapsed * time.Duration(u.Count-pending) / time.Duration(u.Count)
 		rejected := p.gates.reject(comp, u, badRate)
 		if badRate > 0 {
 			p.tally.BadSamples += len(rejected)
 		}
-		if p.reportHealth(w, u, l.Generator, fresh, len(rejected), took) {
+		if p.reportHealth(w, u, l.Generator, pending, len(rejected), elapsed) {
 			rejected = append(rejected, p.gates.reject(comp, u, 1)...)
 		}
-		comp.runs(u, comp.commit)
+		comp.forEachPendingRange(u, comp.commit)
 		p.schedule.Done(u, p.now)
 		for _, run := range rejected {
 			run.Avoid = w.Name
 			p.schedule.Offer(run, p.now)
 		}
-		if fresh > 0 {
+		if pending > 0 {
 			p.updateTerms(comp.campaign)
-			if comp.campaign.left == 0 {
+			if comp.campaign.remaining == 0 {
 				comp.campaign.ended = p.now
 				p.unfinished--
 			}
@@ -292,15 +293,15 @@ func (p *simulator) finalTally() Tally {
 // gates simulates the gates as a FIFO queue in which each unit uses all cores.
 type gates struct {
 	Gates
-	free       time.Time // when the queue will be empty
-	rng        *rand.Rand
-	rejectRate float64
-	next       int // samples that pass before the next rejection
+	drainedAt      time.Time // when the queue will be empty
+	rng            *rand.Rand
+	rejectRate     float64
+	untilRejection int // samples that pass before the next rejection
 }
 
 func newGates(f *Fleet) gates {
 	g := gates{Gates: f.Gates, rng: rand.New(rand.NewPCG(f.Seed, math.MaxUint64)), rejectRate: f.Odds.Rejected}
-	g.next = g.gap()
+	g.untilRejection = g.gap()
 	return g
 }
 
@@ -317,37 +318,37 @@ func (g *gates) enqueue(now time.Time, samples int) time.Duration {
 	if g.Cores == 0 {
 		return g.Each
 	}
-	g.free = later(g.free, now).Add(g.Each * time.Duration(samples) / time.Duration(g.Cores))
-	return g.free.Sub(now)
+	g.drainedAt = later(g.drainedAt, now).Add(g.Each * time.Duration(samples) / time.Duration(g.Cores))
+	return g.drainedAt.Sub(now)
 }
 
 // reject randomly rejects samples of a unit and returns the runs to retry. If badRate is positive, it replaces the
 // normal rejection rate.
-func (g *gates) reject(of *component, u loop.Unit, badRate float64) (again []schedule.Run) {
-	send := func(at uint64) {
-		again = append(again, schedule.Run{Place: schedule.PlaceOf(u), Attempt: u.Attempt + 1, First: at, Count: 1, Generator: of.campaign.Generator, UnitSize: of.campaign.UnitSize})
+func (g *gates) reject(comp *component, u loop.Unit, badRate float64) (retries []schedule.Run) {
+	retry := func(index uint64) {
+		retries = append(retries, schedule.Run{Place: schedule.PlaceOf(u), Attempt: u.Attempt + 1, First: index, Count: 1, Generator: comp.campaign.Generator, UnitSize: comp.campaign.UnitSize})
 	}
-	of.runs(u, func(from, to uint64) {
-		for at := from; badRate > 0 && at < to; at++ {
+	comp.forEachPendingRange(u, func(from, to uint64) {
+		for index := from; badRate > 0 && index < to; index++ {
 			if g.rng.Float64() < badRate {
-				send(at)
+				retry(index)
 			}
 		}
 		if badRate > 0 {
 			return
 		}
-		for at := from; ; at++ {
-			if left := to - at; uint64(g.next) >= left {
-				g.next -= int(left)
+		for index := from; ; index++ {
+			if left := to - index; uint64(g.untilRejection) >= left {
+				g.untilRejection -= int(left)
 				return
 			}
-			at += uint64(g.next)
-			g.next = g.gap()
-			send(at)
+			index += uint64(g.untilRejection)
+			g.untilRejection = g.gap()
+			retry(index)
 		}
 	})
-	for i := range again {
-		of.reject(again[i].First)
+	for i := range retries {
+		comp.reject(retries[i].First)
 	}
-	return again
+	return retries
 }

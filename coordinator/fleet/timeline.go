@@ -17,7 +17,7 @@ func newTimeline(pools int) Timeline {
 }
 
 // add distributes the interval [from, to) of a worker's activity over the steps that it overlaps.
-func (t *Timeline) add(pool int, from, to time.Duration, what func(u *Use) *time.Duration) {
+func (t *Timeline) add(pool int, from, to time.Duration, field func(u *Use) *time.Duration) {
 	for to > maxSteps*t.Step {
 		t.halve()
 	}
@@ -27,7 +27,7 @@ func (t *Timeline) add(pool int, from, to time.Duration, what func(u *Use) *time
 			t.Pools[pool] = append(t.Pools[pool], Use{})
 		}
 		until := min(to, time.Duration(i+1)*t.Step)
-		*what(&t.Pools[pool][i]) += until - from
+		*field(&t.Pools[pool][i]) += until - from
 		from = until
 	}
 }

@@ -27,14 +27,14 @@ type worker struct {
 	// provisioned is set while the worker is running or starting. A released worker finishes its current unit and
 	// leaves.
 	provisioned bool
-	// breaks is the time at which the worker starts to produce bad samples; zero means never.
-	breaks time.Time
+	// breaksAt is the time at which the worker starts to produce bad samples; zero means never.
+	breaksAt time.Time
 	// standings has the worker's health status for each generator for which it is not sound. A held worker gets no
 	// work.
-	standings map[string]health.Standing
-	held      bool
-	atGates   int       // units waiting for a verdict
-	since     time.Time // start of the uptime that is not yet accounted for
+	standings      map[string]health.Standing
+	held           bool
+	atGates        int       // units waiting for a verdict
+	accountedUntil time.Time // start of the uptime that is not yet accounted for
 
 	loaded        []string // loaded models, least recently used first
 	queue         []loop.Lease
@@ -53,18 +53,18 @@ type runningUnit struct {
 func (p *simulator) createWorkers() {
 	for i := range p.fleet.Pools {
 		pool := &p.fleet.Pools[i]
-		var can []loop.Generator
+		var supported []loop.Generator
 		for j := range p.fleet.Generators {
 			if g := &p.fleet.Generators[j]; g.Each[pool.Type] > 0 && g.Memory <= pool.Memory {
-				can = append(can, loop.Generator{Name: g.Name, Version: "1"})
+				supported = append(supported, loop.Generator{Name: g.Name, Version: "1"})
 			}
 		}
 		for n := range pool.Count {
 			number := uint64(len(p.workers))
 			w := &worker{pool: pool, poolIndex: i, faultRNG: rand.New(rand.NewPCG(p.fleet.Seed, 2*number)), durationRNG: rand.New(rand.NewPCG(p.fleet.Seed, 2*number+1))}
-			w.Worker = loop.Worker{Name: fmt.Sprintf("%s-%d-%d", pool.Type, i, n), Slots: 1, Type: pool.Type, Generators: can}
+			w.Worker = loop.Worker{Name: fmt.Sprintf("%s-%d-%d", pool.Type, i, n), Slots: 1, Type: pool.Type, Generators: supported}
 			w.Memory, w.Needs = int64(pool.Memory*1024), make(map[string]loop.Need)
-			for _, g := range can {
+			for _, g := range supported {
 				need := int64(p.generators[g.Name].Memory * 1024)
 				if pool.Models == 1 {
 					need = w.Memory
@@ -73,7 +73,7 @@ func (p *simulator) createWorkers() {
 			}
 			w.slowdown = math.Exp(p.fleet.Odds.Worker * w.durationRNG.NormFloat64())
 			if odds := &p.fleet.Odds; odds.Broken > 0 && w.faultRNG.Float64() < odds.Broken {
-				w.breaks = Start.Add(odds.Breaks)
+				w.breaksAt = Start.Add(odds.Breaks)
 			}
 			if p.fleet.Experienced {
 				p.seedThroughput(w)
@@ -90,26 +90,26 @@ func (p *simulator) createWorkers() {
 // seedThroughput gives a worker the timings of a few earlier units for each of its generators.
 func (p *simulator) seedThroughput(w *worker) {
 	const units, size = 5, 50
-	for _, can := range w.Generators {
-		g := p.generators[can.Name]
-		took := units * (size + g.Overhead) * float64(g.Each[w.Type]) * w.slowdown
-		w.Paces.Add(g.Name, nil, units*size, time.Duration(took).Milliseconds(), g.Loading.Milliseconds())
+	for _, gen := range w.Generators {
+		g := p.generators[gen.Name]
+		elapsed := units * (size + g.Overhead) * float64(g.Each[w.Type]) * w.slowdown
+		w.Paces.Add(g.Name, nil, units*size, time.Duration(elapsed).Milliseconds(), g.Loading.Milliseconds())
 	}
 }
 
 // join brings a worker online with no models loaded, and schedules its next preemption.
 func (p *simulator) join(w *worker) {
 	w.incarnation++
-	w.online, w.since = true, p.now
+	w.online, w.accountedUntil = true, p.now
 	p.schedule.Join(w.Worker, p.now)
 	for _, g := range w.Generators {
 		p.watch(w, g.Name)
 		p.schedule.Bar(w.Name, g.Name, w.standings[g.Name] == health.Held) // rejoining does not lift a hold
 	}
 	if w.pool.Preempted > 0 {
-		life := w.incarnation
+		incarnation := w.incarnation
 		p.after(time.Duration(w.faultRNG.ExpFloat64()/w.pool.Preempted*float64(time.Hour)), func() {
-			if w.incarnation == life {
+			if w.incarnation == incarnation {
 				p.preempt(w)
 			}
 		})
@@ -124,14 +124,14 @@ func (p *simulator) preempt(w *worker) {
 	}
 	w.online, w.incarnation = false, w.incarnation+1
 	w.loaded, w.queue, w.running = nil, nil, nil
-	life := w.incarnation
-	away := time.Duration(w.faultRNG.ExpFloat64() * float64(w.pool.Away))
-	p.after(min(away, reconnectGrace), func() {
+	incarnation := w.incarnation
+	downtime := time.Duration(w.faultRNG.ExpFloat64() * float64(w.pool.Away))
+	p.after(min(downtime, reconnectGrace), func() {
 		p.schedule.Leave(w.Name, p.now)
 		p.scheduleDispatch()
 	})
-	p.after(max(away, reconnectGrace), func() {
-		if w.incarnation == life {
+	p.after(max(downtime, reconnectGrace), func() {
+		if w.incarnation == incarnation {
 			p.join(w)
 			p.requestLeases(w)
 		}
@@ -144,35 +144,35 @@ const reconnectGrace = 2 * time.Second
 // accountUptime adds the worker's uptime and cost since the last call to the statistics.
 func (p *simulator) accountUptime(w *worker) {
 	if w.online {
-		there := p.now.Sub(w.since)
-		p.tally.Cards.There += there
-		p.tally.Cost += w.pool.Price * there.Hours()
-		p.tally.Timeline.add(w.poolIndex, w.since.Sub(Start), p.now.Sub(Start), func(u *Use) *time.Duration { return &u.There })
+		uptime := p.now.Sub(w.accountedUntil)
+		p.tally.Cards.There += uptime
+		p.tally.Cost += w.pool.Price * uptime.Hours()
+		p.tally.Timeline.add(w.poolIndex, w.accountedUntil.Sub(Start), p.now.Sub(Start), func(u *Use) *time.Duration { return &u.There })
 		if w.held {
-			p.tally.Cards.Held += there
-			p.tally.Timeline.add(w.poolIndex, w.since.Sub(Start), p.now.Sub(Start), func(u *Use) *time.Duration { return &u.Held })
+			p.tally.Cards.Held += uptime
+			p.tally.Timeline.add(w.poolIndex, w.accountedUntil.Sub(Start), p.now.Sub(Start), func(u *Use) *time.Duration { return &u.Held })
 		}
-		w.since = p.now
+		w.accountedUntil = p.now
 	}
 }
 
 // broken reports whether the worker produces bad samples at time now.
-func (w *worker) broken(now time.Time) bool { return !w.breaks.IsZero() && !w.breaks.After(now) }
+func (w *worker) broken(now time.Time) bool { return !w.breaksAt.IsZero() && !w.breaksAt.After(now) }
 
 // accountUnit adds the running unit's loading and generation time to the statistics, and returns the generation time.
-func (p *simulator) accountUnit(w *worker) (took time.Duration) {
-	m := w.running
-	loaded := m.began
+func (p *simulator) accountUnit(w *worker) (elapsed time.Duration) {
+	unit := w.running
+	loaded := unit.began
 	if loaded.After(p.now) {
 		loaded = p.now
 	}
-	loading, took := loaded.Sub(m.loadStart), p.now.Sub(loaded)
+	loading, elapsed := loaded.Sub(unit.loadStart), p.now.Sub(loaded)
 	p.tally.Cards.Loading += loading
-	p.tally.Cards.Making += took
-	line := &p.tally.Timeline
-	line.add(w.poolIndex, m.loadStart.Sub(Start), loaded.Sub(Start), func(u *Use) *time.Duration { return &u.Loading })
-	line.add(w.poolIndex, loaded.Sub(Start), p.now.Sub(Start), func(u *Use) *time.Duration { return &u.Making })
-	return took
+	p.tally.Cards.Making += elapsed
+	timeline := &p.tally.Timeline
+	timeline.add(w.poolIndex, unit.loadStart.Sub(Start), loaded.Sub(Start), func(u *Use) *time.Duration { return &u.Loading })
+	timeline.add(w.poolIndex, loaded.Sub(Start), p.now.Sub(Start), func(u *Use) *time.Duration { return &u.Making })
+	return elapsed
 }
 
 // freeSlots returns the number of additional units that a worker can accept.
@@ -191,39 +191,39 @@ func (p *simulator) freeSlots(w *worker) int {
 // time. An earlier request would only keep the unit from workers that could start it sooner.
 const prefetchLead = 2 * time.Second
 
-// begin starts the worker's next queued unit, unless one is already running.
-func (p *simulator) begin(w *worker) {
+// startNextUnit starts the worker's next queued unit, unless one is already running.
+func (p *simulator) startNextUnit(w *worker) {
 	if w.running != nil || len(w.queue) == 0 {
 		return
 	}
-	m := &runningUnit{Lease: w.queue[0], loadStart: p.now}
+	unit := &runningUnit{Lease: w.queue[0], loadStart: p.now}
 	w.queue = slices.Delete(w.queue, 0, 1)
-	w.running = m
-	g := p.generators[m.Generator]
+	w.running = unit
+	g := p.generators[unit.Generator]
 	loading := p.load(w, g)
-	m.began = p.now.Add(loading)
+	unit.began = p.now.Add(loading)
 	odds := &p.fleet.Odds
-	expected := float64(g.Each[w.Type]) * (float64(m.Unit.Count) + g.Overhead) * w.slowdown
-	took := expected * math.Exp(odds.Unit*w.durationRNG.NormFloat64())
+	expected := float64(g.Each[w.Type]) * (float64(unit.Unit.Count) + g.Overhead) * w.slowdown
+	elapsed := expected * math.Exp(odds.Unit*w.durationRNG.NormFloat64())
 	if w.durationRNG.Float64() < odds.Straggler {
-		took *= 2 + 4*w.durationRNG.Float64()
+		elapsed *= 2 + 4*w.durationRNG.Float64()
 	}
 	hangs := w.durationRNG.Float64() < odds.Hang
 	if hangs {
-		took = 5*expected + float64(time.Minute)
+		elapsed = 5*expected + float64(time.Minute)
 	}
-	life := w.incarnation
+	incarnation := w.incarnation
 	if w.finishingSoon = false; p.fleet.Ahead > 0 {
 		p.after(max(0, loading+time.Duration(expected)-prefetchLead), func() {
-			if w.incarnation == life && w.running == m {
+			if w.incarnation == incarnation && w.running == unit {
 				w.finishingSoon = true
 				p.requestLeases(w)
 			}
 		})
 	}
-	p.after(loading+time.Duration(took), func() {
-		if w.incarnation == life {
-			p.end(w, hangs)
+	p.after(loading+time.Duration(elapsed), func() {
+		if w.incarnation == incarnation {
+			p.finishUnit(w, hangs)
 		}
 	})
 }
@@ -247,21 +247,21 @@ func (p *simulator) load(w *worker, g *Generator) time.Duration {
 	return g.Loading
 }
 
-// end delivers the worker's running unit, or reports it as failed, and continues with the next one.
-func (p *simulator) end(w *worker, failed bool) {
-	m := w.running
-	took := p.accountUnit(w)
+// finishUnit delivers the worker's running unit, or reports it as failed, and continues with the next one.
+func (p *simulator) finishUnit(w *worker, failed bool) {
+	unit := w.running
+	elapsed := p.accountUnit(w)
 	w.running = nil
 	if w.provisioned {
-		p.begin(w)
+		p.startNextUnit(w)
 	}
 	if failed {
-		p.tally.Cards.Lost += took
-		p.schedule.Failed(m.Unit, w.Name, p.now)
-		p.applyHealthChanges(p.machines.Failed(w.Name, m.Generator, p.now))
+		p.tally.Cards.Lost += elapsed
+		p.schedule.Failed(unit.Unit, w.Name, p.now)
+		p.applyHealthChanges(p.healthTracker.Failed(w.Name, unit.Generator, p.now))
 		p.scheduleDispatch()
 	} else {
-		p.deliver(w, m.Lease, m.began.Sub(m.loadStart), took)
+		p.deliver(w, unit.Lease, unit.began.Sub(unit.loadStart), elapsed)
 	}
 	if !w.provisioned {
 		p.leave(w)
