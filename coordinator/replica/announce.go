@@ -20,35 +20,35 @@ type Others interface {
 	Join(ctx context.Context, url string, j api.Join) error
 }
 
-type overHTTP struct{}
+type httpOthers struct{}
 
-// askTimeout bounds a request to another node.
-const askTimeout = 2 * time.Second
+// peerRequestTimeout bounds a request to another node.
+const peerRequestTimeout = 2 * time.Second
 
-func (overHTTP) client(url string) *api.Client {
+func (httpOthers) client(url string) *api.Client {
 	c := api.New(url)
 	c.Patience = 0
 	return c
 }
 
-func (h overHTTP) Node(ctx context.Context, url string) (api.Node, error) {
+func (h httpOthers) Node(ctx context.Context, url string) (api.Node, error) {
 	return h.client(url).Node(ctx)
 }
 
-func (h overHTTP) Join(ctx context.Context, url string, j api.Join) error {
+func (h httpOthers) Join(ctx context.Context, url string, j api.Join) error {
 	_, err := h.client(url).Join(ctx, j)
 	return err
 }
 
-// ask returns the status of the node at url, and waits for it no longer than askTimeout.
-func (n *Node) ask(ctx context.Context, url string) (api.Node, error) {
-	ctx, done := context.WithTimeout(ctx, askTimeout)
-	defer done()
+// fetchStatus returns the status of the node at url, and waits for it no longer than peerRequestTimeout.
+func (n *Node) fetchStatus(ctx context.Context, url string) (api.Node, error) {
+	ctx, cancel := context.WithTimeout(ctx, peerRequestTimeout)
+	defer cancel()
 	return n.o.Outside.Others.Node(ctx, url)
 }
 
-// announceEvery is how often a node checks that its registration is up to date.
-const announceEvery = time.Second
+// announceInterval is how often a node checks that its registration is up to date.
+const announceInterval = time.Second
 
 // leaderSilenceLimit is how long a node goes without contact from a leader before it checks whether it was removed.
 const leaderSilenceLimit = 5 * time.Second
@@ -56,7 +56,7 @@ const leaderSilenceLimit = 5 * time.Second
 // announce keeps this node's registration up to date: its addresses and supported encoding version. An unregistered
 // node joins the cluster this way.
 func (n *Node) announce(ctx context.Context) error {
-	tick := time.NewTicker(announceEvery)
+	tick := time.NewTicker(announceInterval)
 	defer tick.Stop()
 	lastLogged := ""
 	for {
@@ -78,7 +78,7 @@ func (n *Node) announce(ctx context.Context) error {
 // Otherwise raft would vote and acknowledge entries in place of an earlier node of the same name, whose votes and
 // acknowledgements were lost with its disk.
 func (n *Node) awaitAdmission(ctx context.Context) error {
-	tick := time.NewTicker(announceEvery)
+	tick := time.NewTicker(announceInterval)
 	defer tick.Stop()
 	if len(n.o.Join) == 0 {
 		return loop.Conflict("join", "node %s joins cluster %s, and has heard nothing of it yet: start it with --join", n.o.Name, n.Cluster())
@@ -105,13 +105,13 @@ func (n *Node) awaitAdmission(ctx context.Context) error {
 // register sends this node's metadata to the leader, unless it is already registered. If member is set, nodes of other
 // clusters in --join are skipped instead of causing a conflict.
 func (n *Node) register(ctx context.Context, member bool) error {
-	about := n.about()
-	var known state.Node
+	self := n.metadata()
+	var stored state.Node
 	var urls []string
 	n.View(func(s *state.State) {
-		known, _ = s.Node(about.Name)
+		stored, _ = s.Node(self.Name)
 		for _, other := range s.Nodes() {
-			if other.Name != about.Name && other.URL != "" {
+			if other.Name != self.Name && other.URL != "" {
 				urls = append(urls, other.URL)
 			}
 		}
@@ -119,12 +119,12 @@ func (n *Node) register(ctx context.Context, member bool) error {
 	if n.Leading() {
 		// A new leader registers itself before it starts serving. If nodes have swapped addresses, another node's
 		// concurrent admission may then overwrite the leader's address in the configuration.
-		if known.Name == "" || n.addressInConfiguration(about.Address) {
+		if stored.Name == "" || n.addressInConfiguration(self.Address) {
 			return nil
 		}
-		return n.Admit(ctx, n.Cluster(), about)
+		return n.Admit(ctx, n.Cluster(), self)
 	}
-	if known == about && time.Since(n.raft.LastContact()) < leaderSilenceLimit && n.addressInConfiguration(about.Address) {
+	if stored == self && time.Since(n.raft.LastContact()) < leaderSilenceLimit && n.addressInConfiguration(self.Address) {
 		return nil
 	}
 	if !n.o.clustered() {
@@ -139,19 +139,19 @@ func (n *Node) register(ctx context.Context, member bool) error {
 		if slices.Contains(urls[:i], url) {
 			continue
 		}
-		ask, done := context.WithTimeout(ctx, askTimeout)
-		err := n.o.Outside.Others.Join(ask, url, api.Join{Cluster: n.Cluster(), Node: api.Node{Name: about.Name, Instance: about.Instance,
-			URL: about.URL, Address: about.Address, Version: about.Version, Build: about.Build}})
-		done()
-		refusal, _ := errors.AsType[*loop.Error](err)
-		foreign := member && refusal != nil && refusal.Field == "cluster"
-		if err == nil || errors.Is(err, loop.ErrConflict) && !foreign {
+		reqCtx, cancel := context.WithTimeout(ctx, peerRequestTimeout)
+		err := n.o.Outside.Others.Join(reqCtx, url, api.Join{Cluster: n.Cluster(), Node: api.Node{Name: self.Name, Instance: self.Instance,
+			URL: self.URL, Address: self.Address, Version: self.Version, Build: self.Build}})
+		cancel()
+		rejection, _ := errors.AsType[*loop.Error](err)
+		otherCluster := member && rejection != nil && rejection.Field == "cluster"
+		if err == nil || errors.Is(err, loop.ErrConflict) && !otherCluster {
 			return err
 		}
 		problems = append(problems, fmt.Sprintf("%s: %v", url, err))
 	}
 	n.discoverPeers(ctx, urls)
-	if len(problems) == 0 || known == about {
+	if len(problems) == 0 || stored == self {
 		return nil // no node to ask, or this node is already registered
 	}
 	return errors.New(strings.Join(problems, "; "))
@@ -171,9 +171,9 @@ func (n *Node) addressInConfiguration(address string) bool {
 // the addresses in raft's configuration are unreachable, and only a leader could update them.
 func (n *Node) discoverPeers(ctx context.Context, urls []string) {
 	for _, url := range urls {
-		said, err := n.ask(ctx, url)
-		if err == nil && said.Cluster == n.Cluster() && said.Name != n.o.Name && said.Address != "" {
-			n.seen.Store(said.Name, discoveredAddress{said.Address, time.Now()})
+		status, err := n.fetchStatus(ctx, url)
+		if err == nil && status.Cluster == n.Cluster() && status.Name != n.o.Name && status.Address != "" {
+			n.discovered.Store(status.Name, discoveredAddress{status.Address, time.Now()})
 		}
 	}
 }

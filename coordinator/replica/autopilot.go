@@ -23,14 +23,14 @@ type pilot struct {
 	n *Node
 
 	mu sync.Mutex
-	// term ends with this node's leadership.
-	term context.Context
+	// termCtx ends with this node's leadership.
+	termCtx context.Context
 	// report is autopilot's latest state; nil unless this node is the leader.
 	report *autopilot.State
 	// lastContact is when each node last responded in this term.
 	lastContact map[raft.ServerID]contact
-	// said is the status that each node last reported.
-	said map[raft.ServerID]api.Node
+	// statuses has the status that each node last reported.
+	statuses map[raft.ServerID]api.Node
 }
 
 // contact is when an instance of a node last responded. A replacement instance starts with a fresh timer.
@@ -41,8 +41,8 @@ type contact struct {
 
 // Health check settings.
 const (
-	pilotEvery  = time.Second
-	stableAfter = 10 * time.Second
+	healthCheckInterval = time.Second
+	stableAfter         = 10 * time.Second
 	// A healthy node has heard from the leader within maxContact, and is at most maxTrailing log entries behind.
 	maxContact  = 5 * time.Second
 	maxTrailing = 4096
@@ -58,12 +58,12 @@ func (p *pilot) start(ctx context.Context) (stop func()) {
 		return func() {}
 	}
 	p.mu.Lock()
-	p.term = ctx
-	p.lastContact, p.said = map[raft.ServerID]contact{}, map[raft.ServerID]api.Node{}
+	p.termCtx = ctx
+	p.lastContact, p.statuses = map[raft.ServerID]contact{}, map[raft.ServerID]api.Node{}
 	p.mu.Unlock()
 	logger := hclog.New(&hclog.LoggerOptions{Name: "raft", Level: hclog.Warn, Output: newRaftLog(p.n.o.Logger), DisableTime: true})
 	a := autopilot.New(p.n.raft, p, autopilot.WithLogger(logger),
-		autopilot.WithUpdateInterval(pilotEvery), autopilot.WithReconcileInterval(2*pilotEvery), autopilot.WithPromoter(promoter{autopilot.DefaultPromoter()}))
+		autopilot.WithUpdateInterval(healthCheckInterval), autopilot.WithReconcileInterval(2*healthCheckInterval), autopilot.WithPromoter(promoter{autopilot.DefaultPromoter()}))
 	// The first health check queries all nodes, and must not delay the term.
 	started := make(chan struct{})
 	go func() { defer close(started); a.Start(ctx) }()
@@ -89,19 +89,19 @@ func (p *pilot) healthy(name string) bool {
 	return s != nil && s.Health.Healthy
 }
 
-// watching reports whether this leader has completed a health check.
-func (p *pilot) watching() bool {
+// hasReport reports whether this leader has completed a health check.
+func (p *pilot) hasReport() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.report != nil
 }
 
-// heard returns a node's last reported status and when it last responded.
-func (p *pilot) heard(name string) (api.Node, time.Time, bool) {
+// lastStatus returns a node's last reported status and when it last responded.
+func (p *pilot) lastStatus(name string) (api.Node, time.Time, bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	said, ok := p.said[raft.ServerID(name)]
-	return said, p.lastContact[raft.ServerID(name)].at, ok
+	status, ok := p.statuses[raft.ServerID(name)]
+	return status, p.lastContact[raft.ServerID(name)].at, ok
 }
 
 // AutopilotConfig returns the health thresholds.
@@ -126,35 +126,35 @@ func (p *pilot) KnownServers() map[raft.ServerID]*autopilot.Server {
 	known, instances := make(map[raft.ServerID]*autopilot.Server), make(map[raft.ServerID]string)
 	p.n.View(func(s *state.State) {
 		for _, member := range servers {
-			about, _ := s.Node(string(member.ID))
-			instances[member.ID] = about.Instance
+			node, _ := s.Node(string(member.ID))
+			instances[member.ID] = node.Instance
 			known[member.ID] = &autopilot.Server{ID: member.ID, Name: string(member.ID), Address: member.Address,
-				Version: about.Build, RaftVersion: 3, IsLeader: string(member.ID) == p.n.o.Name, NodeType: autopilot.NodeVoter}
+				Version: node.Build, RaftVersion: 3, IsLeader: string(member.ID) == p.n.o.Name, NodeType: autopilot.NodeVoter}
 		}
 	})
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	now := time.Now()
-	for id, one := range known {
+	for id, server := range known {
 		last, ok := p.lastContact[id]
-		if is := instances[id]; !ok || is != "" && is != last.instance {
-			last = contact{is, now} // its timer starts with the term, or when it joins
+		if instance := instances[id]; !ok || instance != "" && instance != last.instance {
+			last = contact{instance, now} // its timer starts with the term, or when it joins
 			p.lastContact[id] = last
 		}
-		switch silent := now.Sub(last.at); {
-		case p.n.o.DeadAfter > 0 && silent >= p.n.o.DeadAfter:
-			one.NodeStatus = autopilot.NodeFailed
-		case silent >= maxContact:
-			one.NodeStatus = autopilot.NodeUnknown // unhealthy, but not removed
+		switch silence := now.Sub(last.at); {
+		case p.n.o.DeadAfter > 0 && silence >= p.n.o.DeadAfter:
+			server.NodeStatus = autopilot.NodeFailed
+		case silence >= maxContact:
+			server.NodeStatus = autopilot.NodeUnknown // unhealthy, but not removed
 		default:
-			one.NodeStatus = autopilot.NodeAlive
+			server.NodeStatus = autopilot.NodeAlive
 		}
 	}
 	return known
 }
 
-// FetchServerStats asks every node for its replication progress. Autopilot ends ctx after half of pilotEvery, so the
-// requests outlive it, and the next call reports the responses of slower nodes.
+// FetchServerStats asks every node for its replication progress. Autopilot ends ctx after half of healthCheckInterval,
+// so the requests outlive it, and the next call reports the responses of slower nodes.
 func (p *pilot) FetchServerStats(ctx context.Context, servers map[raft.ServerID]*autopilot.Server) map[raft.ServerID]*autopilot.ServerStats {
 	known := make(map[raft.ServerID]state.Node, len(servers))
 	p.n.View(func(s *state.State) {
@@ -163,30 +163,30 @@ func (p *pilot) FetchServerStats(ctx context.Context, servers map[raft.ServerID]
 		}
 	})
 	p.mu.Lock()
-	term := p.term
+	termCtx := p.termCtx
 	p.mu.Unlock()
-	var asking sync.WaitGroup
+	var wg sync.WaitGroup
 	for id := range servers {
-		asking.Go(func() {
-			said, err := p.n.Self(), error(nil)
+		wg.Go(func() {
+			status, err := p.n.Self(), error(nil)
 			if string(id) != p.n.o.Name {
 				// Ignore a replacement instance that has not been admitted yet.
-				if said, err = p.n.ask(term, known[id].URL); err != nil || said.Cluster != p.n.Cluster() || said.Name != string(id) || said.Instance != known[id].Instance {
+				if status, err = p.n.fetchStatus(termCtx, known[id].URL); err != nil || status.Cluster != p.n.Cluster() || status.Name != string(id) || status.Instance != known[id].Instance {
 					return
 				}
 			}
 			p.mu.Lock()
-			p.lastContact[id], p.said[id] = contact{said.Instance, time.Now()}, said
+			p.lastContact[id], p.statuses[id] = contact{status.Instance, time.Now()}, status
 			p.mu.Unlock()
 		})
 	}
-	ctx, answered := context.WithCancel(ctx)
-	go func() { defer answered(); asking.Wait() }()
+	ctx, cancel := context.WithCancel(ctx)
+	go func() { defer cancel(); wg.Wait() }()
 	<-ctx.Done()
 	stats := make(map[raft.ServerID]*autopilot.ServerStats)
 	for id := range servers {
-		if said, _, ok := p.heard(string(id)); ok && said.Instance == known[id].Instance {
-			stats[id] = statsOf(said)
+		if status, _, ok := p.lastStatus(string(id)); ok && status.Instance == known[id].Instance {
+			stats[id] = statsOf(status)
 		}
 	}
 	return stats
@@ -215,16 +215,16 @@ func (k promoter) CalculatePromotionsAndDemotions(c *autopilot.Config, s *autopi
 }
 
 func (promoter) FilterFailedServerRemovals(_ *autopilot.Config, _ *autopilot.State, f *autopilot.FailedServers) *autopilot.FailedServers {
-	silent := func(s *autopilot.Server) bool { return s.NodeStatus != autopilot.NodeFailed }
-	return &autopilot.FailedServers{FailedVoters: slices.DeleteFunc(f.FailedVoters, silent), FailedNonVoters: slices.DeleteFunc(f.FailedNonVoters, silent)}
+	notFailed := func(s *autopilot.Server) bool { return s.NodeStatus != autopilot.NodeFailed }
+	return &autopilot.FailedServers{FailedVoters: slices.DeleteFunc(f.FailedVoters, notFailed), FailedNonVoters: slices.DeleteFunc(f.FailedNonVoters, notFailed)}
 }
 
 // RemoveFailedServer removes a node that has been unreachable for longer than DeadAfter.
 func (p *pilot) RemoveFailedServer(s *autopilot.Server) {
 	p.n.o.Logger.Warn("removing a node that has been unreachable for too long", "node", s.Name, "after", p.n.o.DeadAfter)
 	go func() {
-		ctx, done := context.WithTimeout(context.Background(), p.n.o.ProposeTimeout)
-		defer done()
+		ctx, cancel := context.WithTimeout(context.Background(), p.n.o.ProposeTimeout)
+		defer cancel()
 		if err := p.n.Remove(ctx, s.Name, ""); err != nil && !errors.Is(err, context.Canceled) {
 			p.n.o.Logger.Warn("cannot remove the node; will retry", "node", s.Name, "error", err)
 		}

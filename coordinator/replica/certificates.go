@@ -22,15 +22,15 @@ type Certificates struct {
 	// nodes reach this one.
 	Authority, Certificate, Key string
 
-	mu   sync.Mutex
-	read [3]stamp
-	now  *tls.Config
+	mu     sync.Mutex
+	stamps [3]fileStamp
+	cached *tls.Config
 }
 
-// stamp is a file's modification time and size, used to detect changes.
-type stamp struct {
-	at   time.Time
-	size int64
+// fileStamp is a file's modification time and size, used to detect changes.
+type fileStamp struct {
+	modTime time.Time
+	size    int64
 }
 
 // config returns the TLS configuration for the current files. If they cannot be loaded, for example halfway through a
@@ -38,28 +38,28 @@ type stamp struct {
 func (c *Certificates) config() (*tls.Config, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	var found [3]stamp
+	var stamps [3]fileStamp
 	for i, path := range []string{c.Authority, c.Certificate, c.Key} {
-		about, err := os.Stat(path)
+		info, err := os.Stat(path)
 		if err != nil {
-			return c.kept(err)
+			return c.cachedOr(err)
 		}
-		found[i] = stamp{about.ModTime(), about.Size()}
+		stamps[i] = fileStamp{info.ModTime(), info.Size()}
 	}
-	if c.now != nil && found == c.read {
-		return c.now, nil
+	if c.cached != nil && stamps == c.stamps {
+		return c.cached, nil
 	}
-	fresh, err := c.load()
+	loaded, err := c.load()
 	if err != nil {
-		return c.kept(err)
+		return c.cachedOr(err)
 	}
-	c.now, c.read = fresh, found
-	return fresh, nil
+	c.cached, c.stamps = loaded, stamps
+	return loaded, nil
 }
 
-func (c *Certificates) kept(err error) (*tls.Config, error) {
-	if c.now != nil {
-		return c.now, nil
+func (c *Certificates) cachedOr(err error) (*tls.Config, error) {
+	if c.cached != nil {
+		return c.cached, nil
 	}
 	return nil, fmt.Errorf("certificates: %w", err)
 }
@@ -69,19 +69,19 @@ func (c *Certificates) load() (*tls.Config, error) {
 	if err != nil {
 		return nil, err
 	}
-	authority := x509.NewCertPool()
-	if !authority.AppendCertsFromPEM(pem) {
+	caPool := x509.NewCertPool()
+	if !caPool.AppendCertsFromPEM(pem) {
 		return nil, errors.New(c.Authority + " has no certificate in PEM")
 	}
-	own, err := tls.LoadX509KeyPair(c.Certificate, c.Key)
+	cert, err := tls.LoadX509KeyPair(c.Certificate, c.Key)
 	if err != nil {
 		return nil, fmt.Errorf("%s and %s: %w", c.Certificate, c.Key, err)
 	}
 	return &tls.Config{
 		MinVersion:   tls.VersionTLS13,
-		Certificates: []tls.Certificate{own},
-		RootCAs:      authority,
-		ClientCAs:    authority,
+		Certificates: []tls.Certificate{cert},
+		RootCAs:      caPool,
+		ClientCAs:    caPool,
 		ClientAuth:   tls.RequireAndVerifyClientCert,
 	}, nil
 }

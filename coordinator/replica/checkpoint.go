@@ -34,7 +34,7 @@ func newCheckpoint(index uint64, s *state.State) *checkpoint {
 // checkpoint returns the latest checkpoint, or nil if there is none or its digest is not ready.
 func (m *machine) checkpoint() *api.Checkpoint {
 	m.mu.RLock()
-	p := m.point
+	p := m.lastCheckpoint
 	m.mu.RUnlock()
 	if p == nil || !wait.Closed(p.done) {
 		return nil
@@ -49,23 +49,23 @@ func (n *Node) Compare(ctx context.Context) (api.Verification, error) {
 		return api.Verification{}, err
 	}
 	n.machine.mu.RLock()
-	own := n.machine.point
+	local := n.machine.lastCheckpoint
 	n.machine.mu.RUnlock()
-	if own == nil {
+	if local == nil {
 		return api.Verification{}, fmt.Errorf("verify: a snapshot was restored meanwhile: %w", loop.ErrUnavailable)
 	}
-	if !wait.For(ctx, own.done) {
+	if !wait.For(ctx, local.done) {
 		return api.Verification{}, context.Cause(ctx)
 	}
-	out := api.Verification{Index: own.index, Sequence: own.sequence, Digest: own.digest.String()}
+	out := api.Verification{Index: local.index, Sequence: local.sequence, Digest: local.digest.String()}
 	nodes := n.nodes()
 	out.Nodes = make([]api.NodeDigest, len(nodes))
-	var asking sync.WaitGroup
-	for i, who := range nodes {
-		out.Nodes[i].Name = who.Name
-		asking.Go(func() { n.compareWith(ctx, who, own, &out.Nodes[i]) })
+	var wg sync.WaitGroup
+	for i, node := range nodes {
+		out.Nodes[i].Name = node.Name
+		wg.Go(func() { n.compareWith(ctx, node, local, &out.Nodes[i]) })
 	}
-	asking.Wait()
+	wg.Wait()
 	out.Equal = !slices.ContainsFunc(out.Nodes, func(d api.NodeDigest) bool { return d.Digest != "" && d.Digest != out.Digest })
 	return out, nil
 }
@@ -73,32 +73,32 @@ func (n *Node) Compare(ctx context.Context) (api.Verification, error) {
 // compareTimeout is how long a node may take to reach a checkpoint.
 const compareTimeout = 10 * time.Second
 
-func (n *Node) compareWith(ctx context.Context, who state.Node, own *checkpoint, out *api.NodeDigest) {
-	if who.Name == n.o.Name {
-		out.Digest = own.digest.String()
+func (n *Node) compareWith(ctx context.Context, node state.Node, local *checkpoint, out *api.NodeDigest) {
+	if node.Name == n.o.Name {
+		out.Digest = local.digest.String()
 		return
 	}
-	ctx, done := context.WithTimeout(ctx, compareTimeout)
-	defer done()
-	again := time.NewTicker(100 * time.Millisecond)
-	defer again.Stop()
+	ctx, cancel := context.WithTimeout(ctx, compareTimeout)
+	defer cancel()
+	ticker := time.NewTicker(100 * time.Millisecond)
+	defer ticker.Stop()
 	for {
-		said, err := n.o.Outside.Others.Node(ctx, who.URL)
+		status, err := n.o.Outside.Others.Node(ctx, node.URL)
 		switch {
 		case err != nil:
 			out.Problem = err.Error()
-		case said.Applied >= own.index && said.Checkpoint == nil:
+		case status.Applied >= local.index && status.Checkpoint == nil:
 			out.Problem = "its digest is not ready, or it has restarted: try again"
-		case said.Checkpoint == nil || said.Checkpoint.Index < own.index:
-			out.Problem = fmt.Sprintf("it is at entry %d, %d behind", said.Applied, own.index-min(own.index, said.Applied))
-		case said.Checkpoint.Index > own.index:
+		case status.Checkpoint == nil || status.Checkpoint.Index < local.index:
+			out.Problem = fmt.Sprintf("it is at entry %d, %d behind", status.Applied, local.index-min(local.index, status.Applied))
+		case status.Checkpoint.Index > local.index:
 			out.Problem = "a concurrent comparison replaced the checkpoint: try again"
 			return
 		default:
-			out.Digest, out.Problem = said.Checkpoint.Digest, ""
+			out.Digest, out.Problem = status.Checkpoint.Digest, ""
 			return
 		}
-		if !wait.For(ctx, again.C) {
+		if !wait.For(ctx, ticker.C) {
 			return
 		}
 	}

@@ -27,47 +27,48 @@ type clock struct {
 	wall func() time.Time
 
 	mu sync.Mutex
-	// at is the last entry's time in Unix microseconds, or 0 if there is none; seen is when this node applied it.
-	at   int64
-	seen time.Time
+	// entryTime is the last entry's time in Unix microseconds, or 0 if there is none; appliedAt is when this node
+	// applied that entry.
+	entryTime int64
+	appliedAt time.Time
 	// live is false if the entry was replayed at startup, in which case it may be arbitrarily old.
 	live bool
-	// boot is the machine's uptime, including suspension, as sampled at time awake.
-	awake time.Time
-	boot  time.Duration
+	// uptime is the machine's uptime, including suspension, at time sampledAt.
+	sampledAt time.Time
+	uptime    time.Duration
 }
 
 func newClock(wall func() time.Time) *clock {
-	c := &clock{wall: wall, awake: time.Now()}
-	c.boot, _ = sinceBoot()
+	c := &clock{wall: wall, sampledAt: time.Now()}
+	c.uptime, _ = sinceBoot()
 	return c
 }
 
-// note records the time of an applied entry.
-func (c *clock) note(at int64, live bool) {
+// observe records the time of an applied entry.
+func (c *clock) observe(entryTime int64, live bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.at, c.seen, c.live = at, time.Now(), live
+	c.entryTime, c.appliedAt, c.live = entryTime, time.Now(), live
 }
 
 // confirm accepts the wall clock as correct.
-func (c *clock) confirm() { c.note(c.wall().UnixMicro(), true) }
+func (c *clock) confirm() { c.observe(c.wall().UnixMicro(), true) }
 
 // read returns the current time, or an error if clock skew forbids proposals.
 func (c *clock) read() (time.Time, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	now := c.wall()
-	if c.at == 0 {
+	if c.entryTime == 0 {
 		return now, nil
 	}
-	expected := time.UnixMicro(c.at).Add(time.Since(c.seen))
+	expected := time.UnixMicro(c.entryTime).Add(time.Since(c.appliedAt))
 	ahead := now.Round(0).Sub(expected)
 	if ahead > clockTolerance {
 		// The monotonic clock stops while the machine is suspended.
-		slept := c.slept()
-		c.seen = c.seen.Add(-min(slept, ahead))
-		ahead -= min(slept, ahead)
+		suspended := c.suspendedTime()
+		c.appliedAt = c.appliedAt.Add(-min(suspended, ahead))
+		ahead -= min(suspended, ahead)
 	}
 	if ahead >= -clockTolerance && (ahead <= clockTolerance || !c.live) {
 		return now, nil
@@ -79,17 +80,17 @@ func (c *clock) read() (time.Time, error) {
 	}, loop.ErrUnavailable)
 }
 
-// slept returns how long the machine was suspended since the last call. If that is unknown it returns the maximum
-// duration, so that a laptop keeps working after it wakes up.
-func (c *clock) slept() time.Duration {
-	boot, err := sinceBoot()
+// suspendedTime returns how long the machine was suspended since the last call. If that is unknown it returns the
+// maximum duration, so that a laptop keeps working after it wakes up.
+func (c *clock) suspendedTime() time.Duration {
+	uptime, err := sinceBoot()
 	if err != nil {
 		return math.MaxInt64
 	}
 	now := time.Now()
-	slept := boot - c.boot - now.Sub(c.awake)
-	c.awake, c.boot = now, boot
-	return max(0, slept)
+	suspended := uptime - c.uptime - now.Sub(c.sampledAt)
+	c.sampledAt, c.uptime = now, uptime
+	return max(0, suspended)
 }
 
 // sinceBoot returns the machine's uptime, including suspension.
@@ -106,10 +107,10 @@ func sinceBoot() (time.Duration, error) {
 // ConfirmClock declares this node's clock correct despite the log: its next proposal sets the log's time (C24).
 func (n *Node) ConfirmClock() { n.clock.confirm() }
 
-// keepTime transfers leadership to a voter whose clock agrees with the log if this leader's clock is skewed, because a
-// skewed leader rejects all writes (C24). If no voter's clock agrees, as after an entry with a wrong time, this node
-// stays leader until its clock is confirmed, so that leadership does not flap.
-func (n *Node) keepTime(ctx context.Context) error {
+// transferOnClockSkew transfers leadership to a voter whose clock agrees with the log if this leader's clock is skewed,
+// because a skewed leader rejects all writes (C24). If no voter's clock agrees, as after an entry with a wrong time,
+// this node stays leader until its clock is confirmed, so that leadership does not flap.
+func (n *Node) transferOnClockSkew(ctx context.Context) error {
 	if !n.o.clustered() {
 		return nil
 	}
@@ -137,13 +138,13 @@ func (n *Node) voterWithGoodClock(ctx context.Context) string {
 		return ""
 	}
 	for _, s := range servers {
-		about, _ := n.registered(string(s.ID))
-		if s.Suffrage != raft.Voter || about.URL == "" || about.Name == n.o.Name {
+		node, _ := n.registered(string(s.ID))
+		if s.Suffrage != raft.Voter || node.URL == "" || node.Name == n.o.Name {
 			continue
 		}
-		said, err := n.ask(ctx, about.URL)
-		if err == nil && said.Leader == n.o.Name && said.Cluster == n.Cluster() && !said.ClockOff {
-			return about.Name
+		status, err := n.fetchStatus(ctx, node.URL)
+		if err == nil && status.Leader == n.o.Name && status.Cluster == n.Cluster() && !status.ClockOff {
+			return node.Name
 		}
 	}
 	return ""

@@ -106,9 +106,9 @@ func TestClockOfMachineThatSlept(t *testing.T) {
 	}
 	now := time.Now()
 	c := newClock(func() time.Time { return now })
-	c.note(now.UnixMicro(), true)
+	c.observe(now.UnixMicro(), true)
 	now = now.Add(8 * time.Hour)
-	c.boot -= 8 * time.Hour
+	c.uptime -= 8 * time.Hour
 	for range 2 {
 		if _, err := c.read(); err != nil {
 			t.Error(err)

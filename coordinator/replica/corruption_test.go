@@ -114,7 +114,7 @@ func readNode(dir string) (r nodeFiles, err error) {
 			m.Apply(&e)
 		}
 	}
-	if err := m.failed(); err != nil {
+	if err := m.fatalError(); err != nil {
 		return r, err
 	}
 	if r.term, err = l.GetUint64([]byte("CurrentTerm")); err != nil {

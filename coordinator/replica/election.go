@@ -18,9 +18,9 @@ const (
 	leaderLease = 500 * time.Millisecond
 	// silencePoll is how often a follower checks a silent leader, and repeats a refused pre-vote.
 	silencePoll = 10 * time.Millisecond
-	// preVoteFor is how long a candidate repeats refused pre-votes. It ends before raft's own heartbeat timeout, on
+	// preVoteWindow is how long a candidate repeats refused pre-votes. It ends before raft's own heartbeat timeout, on
 	// which nodes of earlier releases start their elections.
-	preVoteFor = 250 * time.Millisecond
+	preVoteWindow = 250 * time.Millisecond
 	// rankDelay, plus two round trips, separates the elections of two candidates: it is the time that the first needs
 	// to store its vote and request the others'. maxRankDelay bounds the sum, well below the election timeout.
 	rankDelay, maxRankDelay = 75 * time.Millisecond, 400 * time.Millisecond
@@ -43,7 +43,7 @@ func (n *Node) detectSilence(ctx context.Context) error {
 	if !n.o.clustered() {
 		return nil
 	}
-	usual := n.raft.ReloadableConfig().HeartbeatTimeout
+	defaultTimeout := n.raft.ReloadableConfig().HeartbeatTimeout
 	for {
 		_, leader := n.raft.LeaderWithID()
 		var silence time.Duration
@@ -53,12 +53,12 @@ func (n *Node) detectSilence(ctx context.Context) error {
 		// If raft still names the leader long after its lease, this node is the slow one: it is writing to its disk, or
 		// installing a snapshot.
 		if silent := silence >= suspectAfter && silence < 2*leaderLease; n.leaderSilent.Swap(silent) != silent {
-			n.notifyMoved()
+			n.notifyLeaderChanged()
 		}
-		timeout := usual
+		timeout := defaultTimeout
 		if silence >= leaderLease {
 			timeout = leaderLease
-			n.lost.Store(&lostLeader{leader, time.Now()})
+			n.lostLeader.Store(&lostLeader{leader, time.Now()})
 		}
 		if config := n.raft.ReloadableConfig(); config.HeartbeatTimeout != timeout {
 			config.HeartbeatTimeout = timeout
@@ -82,15 +82,15 @@ type electionTransport struct {
 
 // RequestPreVote repeats a refused pre-vote, because a peer refuses until it has noticed the silence too. Once the peer
 // grants it, a candidate waits for those of lower rank, so that they do not split the vote.
-func (t electionTransport) RequestPreVote(id raft.ServerID, to raft.ServerAddress, ask *raft.RequestPreVoteRequest, answer *raft.RequestPreVoteResponse) error {
-	lost := t.n.lost.Load()
+func (t electionTransport) RequestPreVote(id raft.ServerID, to raft.ServerAddress, req *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
+	lost := t.n.lostLeader.Load()
 	for {
-		sent := time.Now()
-		err := t.Transport.RequestPreVote(id, to, ask, answer)
-		if err != nil || lost == nil || sent.Sub(lost.at) > preVoteFor || t.n.raft.State() != raft.Candidate {
+		sentAt := time.Now()
+		err := t.Transport.RequestPreVote(id, to, req, resp)
+		if err != nil || lost == nil || sentAt.Sub(lost.at) > preVoteWindow || t.n.raft.State() != raft.Candidate {
 			return err
 		}
-		if !answer.Granted {
+		if !resp.Granted {
 			time.Sleep(silencePoll)
 			continue
 		}
@@ -98,10 +98,10 @@ func (t electionTransport) RequestPreVote(id raft.ServerID, to raft.ServerAddres
 		if rank == 0 {
 			return nil
 		}
-		time.Sleep(min(time.Duration(rank)*(rankDelay+2*time.Since(sent)), maxRankDelay))
+		time.Sleep(min(time.Duration(rank)*(rankDelay+2*time.Since(sentAt)), maxRankDelay))
 		// The peer may have a leader by now. If it is still storing its own vote, it responds only afterwards, and the
 		// pause lets its request for this node's vote arrive first.
-		err = t.Transport.RequestPreVote(id, to, ask, answer)
+		err = t.Transport.RequestPreVote(id, to, req, resp)
 		time.Sleep(silencePoll)
 		return err
 	}

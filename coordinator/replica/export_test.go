@@ -12,6 +12,6 @@ var (
 )
 
 // Damage is the error of a node whose files have gone bad.
-type Damage = damage
+type Damage = corruptionError
 
 func (n *Node) Raft() *raft.Raft { return n.raft }

@@ -23,41 +23,41 @@ type machine struct {
 	applied atomic.Uint64
 	// replayed is the last index in the log at startup.
 	replayed uint64
-	// broken is the fatal error, if any. Once it is set, no entry is applied.
-	broken error
+	// fatalErr is the fatal error, if any. Once it is set, no entry is applied.
+	fatalErr error
 	// changed is closed and replaced after every applied entry.
 	changed chan struct{}
-	// watches are notified of every applied entry.
-	watches map[*watching]bool
-	// point is the latest checkpoint.
-	point *checkpoint
+	// watchers are notified of every applied entry.
+	watchers map[*watcher]bool
+	// lastCheckpoint is the latest checkpoint.
+	lastCheckpoint *checkpoint
 	// stop is called with the fatal error.
 	stop func(error)
 }
 
 func newMachine(clusterID string, version int, clock *clock, stop func(error)) *machine {
 	return &machine{state: state.New(clusterID), version: version, clock: clock,
-		changed: make(chan struct{}), watches: make(map[*watching]bool), stop: stop}
+		changed: make(chan struct{}), watchers: make(map[*watcher]bool), stop: stop}
 }
 
 // Apply returns the entry's events, one per command. After an entry fails it applies no more: a state that lacks an
 // entry has diverged, and must not be served or snapshotted.
-func (m *machine) Apply(log *raft.Log) (answer any) {
+func (m *machine) Apply(log *raft.Log) (result any) {
 	fault.Point("apply-entry")
 	fault.Record("applied", log.Index, log.Data)
 	entry, err := state.DecodeEntryUpTo(log.Data, m.version)
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.broken != nil {
-		return m.broken
+	if m.fatalErr != nil {
+		return m.fatalErr
 	}
 	if err != nil {
 		return m.fail(fmt.Errorf("apply entry %d: %w", log.Index, err))
 	}
 	defer func() {
 		// state panics only on a broken invariant, which the other nodes would hit too. Stop rather than diverge.
-		if broken := recover(); broken != nil {
-			answer = m.fail(fmt.Errorf("apply entry %d: %v", log.Index, broken))
+		if panicked := recover(); panicked != nil {
+			result = m.fail(fmt.Errorf("apply entry %d: %v", log.Index, panicked))
 		}
 	}()
 	entry.Index = log.Index
@@ -67,49 +67,49 @@ func (m *machine) Apply(log *raft.Log) (answer any) {
 	for i := range entry.Commands {
 		// Skip checkpoints replayed at startup: no caller is waiting for them, and each reads the whole state.
 		if entry.Commands[i].Checkpoint != nil && log.Index > m.replayed {
-			m.point = newCheckpoint(log.Index, m.state)
+			m.lastCheckpoint = newCheckpoint(log.Index, m.state)
 		}
 	}
-	if inForce := m.state.Version(); inForce > m.version {
-		return m.fail(fmt.Errorf("apply entry %d: %w", log.Index, &state.VersionError{What: "cluster", Got: inForce, Known: m.version}))
+	if activeVersion := m.state.Version(); activeVersion > m.version {
+		return m.fail(fmt.Errorf("apply entry %d: %w", log.Index, &state.VersionError{What: "cluster", Got: activeVersion, Known: m.version}))
 	}
-	m.clock.note(entry.At, log.Index > m.replayed)
+	m.clock.observe(entry.At, log.Index > m.replayed)
 	close(m.changed)
 	m.changed = make(chan struct{})
-	for w := range m.watches {
+	for w := range m.watchers {
 		w.applied(&entry, events)
 	}
 	return events
 }
 
 func (m *machine) fail(err error) error {
-	m.broken = err
+	m.fatalErr = err
 	m.stop(err)
 	return err
 }
 
-// failed returns the fatal error, or nil.
-func (m *machine) failed() error {
+// fatalError returns the fatal error, or nil.
+func (m *machine) fatalError() error {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
-	return m.broken
+	return m.fatalErr
 }
 
-type watching struct {
+type watcher struct {
 	applied func(*state.Entry, []state.Event)
 }
 
 // Watch calls applied with each subsequently applied entry and its events, until end is called. applied runs under the
 // state's write lock: it must be quick, and must not read the state or wait for a reader.
 func (n *Node) Watch(applied func(*state.Entry, []state.Event)) (end func()) {
-	m, w := n.machine, &watching{applied}
+	m, w := n.machine, &watcher{applied}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.watches[w] = true
+	m.watchers[w] = true
 	return func() {
 		m.mu.Lock()
 		defer m.mu.Unlock()
-		delete(m.watches, w)
+		delete(m.watchers, w)
 	}
 }
 
@@ -117,8 +117,8 @@ func (n *Node) Watch(applied func(*state.Entry, []state.Event)) (end func()) {
 func (m *machine) Snapshot() (raft.FSMSnapshot, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.broken != nil {
-		return nil, m.broken
+	if m.fatalErr != nil {
+		return nil, m.fatalErr
 	}
 	return snapshot{m.state.Snapshot()}, nil
 }
@@ -131,8 +131,8 @@ func (m *machine) Restore(r io.ReadCloser) error {
 	restored, err := state.RestoreUpTo(r, m.version)
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.broken != nil {
-		return m.broken
+	if m.fatalErr != nil {
+		return m.fatalErr
 	}
 	if err == nil && restored.Cluster() != m.state.Cluster() {
 		err = fmt.Errorf("the snapshot is from cluster %s, but this node belongs to cluster %s: "+
@@ -142,7 +142,7 @@ func (m *machine) Restore(r io.ReadCloser) error {
 		return m.fail(fmt.Errorf("restore snapshot: %w", err))
 	}
 	m.state = restored
-	m.clock.note(restored.Time(), false)
+	m.clock.observe(restored.Time(), false)
 	close(m.changed)
 	m.changed = make(chan struct{})
 	return nil

@@ -13,14 +13,14 @@ import (
 // fsync, so after a power loss it may be too low but never too high. Writes alternate between two slots, so that one
 // survives a torn write.
 type highWaterMark struct {
-	mu    sync.Mutex
-	file  *os.File
-	last  uint64
-	turns int64
+	mu     sync.Mutex
+	file   *os.File
+	last   uint64
+	writes int64
 }
 
-// A slot is an index and its checksum.
-const slot = 8 + 4
+// slotSize is the size of a slot: a log index and its checksum.
+const slotSize = 8 + 4
 
 func openHighWaterMark(path string) (_ *highWaterMark, err error) {
 	file, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR, 0o644)
@@ -32,33 +32,33 @@ func openHighWaterMark(path string) (_ *highWaterMark, err error) {
 			_ = file.Close() // nothing was written to it
 		}
 	}()
-	var slots [2 * slot]byte
+	var slots [2 * slotSize]byte
 	n, err := file.ReadAt(slots[:], 0)
 	if err != nil && !errors.Is(err, io.EOF) {
 		return nil, err
 	}
 	r := &highWaterMark{file: file}
 	// After a power loss, the file may have its size but only zeros.
-	whole := slots == [2 * slot]byte{}
+	valid := slots == [2 * slotSize]byte{}
 	for i := range int64(2) {
-		s := slots[i*slot : (i+1)*slot]
-		if n < int(i+1)*slot {
+		s := slots[i*slotSize : (i+1)*slotSize]
+		if n < int(i+1)*slotSize {
 			continue
 		}
-		if [slot]byte(s) == [slot]byte{} { // never written, or lost in a power failure
-			whole = true
+		if [slotSize]byte(s) == [slotSize]byte{} { // never written, or lost in a power failure
+			valid = true
 			continue
 		}
 		if binary.BigEndian.Uint32(s[8:]) != crc32.Checksum(s[:8], castagnoli) {
 			continue
 		}
 		if index := binary.BigEndian.Uint64(s); index > r.last {
-			r.last, r.turns = index, i+1
+			r.last, r.writes = index, i+1
 		}
-		whole = true
+		valid = true
 	}
-	if !whole {
-		return nil, damaged(path, errors.New("both of its slots are corrupt"))
+	if !valid {
+		return nil, corrupt(path, errors.New("both of its slots are corrupt"))
 	}
 	return r, nil
 }
@@ -92,13 +92,13 @@ func (r *highWaterMark) lower(to uint64) error {
 }
 
 func (r *highWaterMark) write(index uint64) error {
-	var s [slot]byte
+	var s [slotSize]byte
 	binary.BigEndian.PutUint64(s[:], index)
 	binary.BigEndian.PutUint32(s[8:], crc32.Checksum(s[:8], castagnoli))
-	if _, err := r.file.WriteAt(s[:], r.turns%2*slot); err != nil {
+	if _, err := r.file.WriteAt(s[:], r.writes%2*slotSize); err != nil {
 		return err
 	}
-	r.turns++
+	r.writes++
 	r.last = index
 	return nil
 }

@@ -62,15 +62,15 @@ func instance(dir, name string) (string, error) {
 
 // pinName stores a name in a new file, or rejects a name that differs from the stored one.
 func pinName(path, name string) error {
-	known, err := os.ReadFile(path)
+	content, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return replaceFile(path, []byte(name+"\n"))
 	}
 	if err != nil {
 		return err
 	}
-	if was := strings.TrimSpace(string(known)); was != name {
-		return loop.Conflict("node", "%s belongs to node %s, not %s: pass --node %s, or choose another --data", filepath.Dir(path), was, name, was)
+	if stored := strings.TrimSpace(string(content)); stored != name {
+		return loop.Conflict("node", "%s belongs to node %s, not %s: pass --node %s, or choose another --data", filepath.Dir(path), stored, name, stored)
 	}
 	return nil
 }
@@ -84,11 +84,11 @@ func loadOrCreateID(path string) (string, error) {
 	if !errors.Is(err, fs.ErrNotExist) {
 		return "", err
 	}
-	fresh := random(16)
-	return fresh, replaceFile(path, []byte(fresh+"\n"))
+	newID := randomHex(16)
+	return newID, replaceFile(path, []byte(newID+"\n"))
 }
 
-func random(bytes int) string {
+func randomHex(bytes int) string {
 	b := make([]byte, bytes)
 	rand.Read(b) // never fails
 	return hex.EncodeToString(b)
@@ -97,7 +97,7 @@ func random(bytes int) string {
 // successorID returns a new ID for a cluster restored from a snapshot of another. It differs from the IDs of the
 // original and of other restored clusters, but shares their prefix, so that a lake that has changed owner still matches
 // older snapshots.
-func successorID(cluster string) string { return originalID(cluster) + "." + random(8) }
+func successorID(cluster string) string { return originalID(cluster) + "." + randomHex(8) }
 
 func originalID(cluster string) string {
 	first, _, _ := strings.Cut(cluster, ".")

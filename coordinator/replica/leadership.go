@@ -26,7 +26,7 @@ func (n *Node) leadershipLoop(ctx context.Context, lead func(context.Context) er
 			}
 			continue
 		}
-		number := n.raft.CurrentTerm()
+		term := n.raft.CurrentTerm()
 		// Apply all entries of earlier terms before acting as leader.
 		if err := n.Barrier(); err != nil {
 			n.o.Logger.Warn("cannot lead yet", "error", err)
@@ -35,11 +35,11 @@ func (n *Node) leadershipLoop(ctx context.Context, lead func(context.Context) er
 			}
 			continue
 		}
-		if err := n.machine.failed(); err != nil {
+		if err := n.machine.fatalError(); err != nil {
 			return err
 		}
 		// Register the leader's URL before clients are redirected to it.
-		if err := n.Admit(ctx, n.Cluster(), n.about()); err != nil {
+		if err := n.Admit(ctx, n.Cluster(), n.metadata()); err != nil {
 			if errors.Is(err, loop.ErrConflict) {
 				return fmt.Errorf("lead: %w", err)
 			}
@@ -49,38 +49,40 @@ func (n *Node) leadershipLoop(ctx context.Context, lead func(context.Context) er
 			}
 			continue
 		}
-		if err := n.term(ctx, number, lead); err != nil {
+		if err := n.runTerm(ctx, term, lead); err != nil {
 			return err
 		}
 	}
 }
 
-func (n *Node) leads(number uint64) bool {
-	return n.raft.State() == raft.Leader && n.raft.CurrentTerm() == number
+func (n *Node) isLeaderIn(term uint64) bool {
+	return n.raft.State() == raft.Leader && n.raft.CurrentTerm() == term
 }
 
-func (n *Node) term(ctx context.Context, number uint64, lead func(context.Context) error) error {
-	term, end := context.WithCancelCause(ctx)
+// runTerm runs lead, autopilot and the encoding upgrade for one term. It returns nil if the term ends with a loss of
+// leadership.
+func (n *Node) runTerm(ctx context.Context, term uint64, lead func(context.Context) error) error {
+	termCtx, cancel := context.WithCancelCause(ctx)
 	var upgrading sync.WaitGroup
 	defer upgrading.Wait()
-	defer end(nil)
-	n.serving.Store(number)
+	defer cancel(nil)
+	n.serving.Store(term)
 	defer n.serving.Store(0)
-	upgrading.Go(func() { n.upgrade(term) })
+	upgrading.Go(func() { n.upgrade(termCtx) })
 	done := make(chan error, 1)
-	go func() { done <- lead(term) }()
-	defer n.pilot.start(term)()
+	go func() { done <- lead(termCtx) }()
+	defer n.pilot.start(termCtx)()
 	for {
 		select {
 		case <-n.raft.LeaderCh():
-			if !n.leads(number) {
-				end(ErrLostLeadership)
+			if !n.isLeaderIn(term) {
+				cancel(ErrLostLeadership)
 			}
 		case err := <-done:
 			if ctx.Err() != nil {
 				return context.Cause(ctx)
 			}
-			if term.Err() != nil {
+			if termCtx.Err() != nil {
 				return nil
 			}
 			if err == nil {

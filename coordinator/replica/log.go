@@ -37,23 +37,23 @@ type nodeLog struct {
 	meta      *logMeta
 	mark      *highWaterMark
 	snapshots *snapshotStore
-	// stale is called when raft's view of the log no longer matches the disk, and the node must be restarted.
-	stale func(error)
-	// writing, if set, is called before entries are written.
-	writing func()
-	// served is set once raft is running on the log.
-	served atomic.Bool
-	// cut is set between a truncation of the tail and the next successful append. Until then raft's last index is
-	// stale.
-	cut atomic.Bool
+	// requireRestart is called when raft's view of the log no longer matches the disk, and the node must be restarted.
+	requireRestart func(error)
+	// beforeWrite, if set, is called before entries are written.
+	beforeWrite func()
+	// raftRunning is set once raft is running on the log.
+	raftRunning atomic.Bool
+	// tailTruncated is set between a truncation of the tail and the next successful append. Until then raft's last
+	// index is stale.
+	tailTruncated atomic.Bool
 }
 
 // openLog opens the log in an existing directory and verifies all of it.
-func openLog(path string, snapshots *snapshotStore, stale func(error), logger hclog.Logger) (_ *nodeLog, err error) {
+func openLog(path string, snapshots *snapshotStore, requireRestart func(error), logger hclog.Logger) (_ *nodeLog, err error) {
 	if err := checkNotLost(path); err != nil {
 		return nil, err
 	}
-	l := &nodeLog{path: path, meta: &logMeta{}, snapshots: snapshots, stale: stale}
+	l := &nodeLog{path: path, meta: &logMeta{}, snapshots: snapshots, requireRestart: requireRestart}
 	if l.mark, err = openHighWaterMark(filepath.Join(path, "reached")); err != nil {
 		return nil, err
 	}
@@ -63,38 +63,38 @@ func openLog(path string, snapshots *snapshotStore, stale func(error), logger hc
 		}
 	}()
 	if l.WAL, err = wal.Open(path, wal.WithMetaStore(recoveringMetaStore{l.meta, l.checkEnd}), wal.WithLogger(logger), wal.WithSegmentSize(int(fault.Number("segment-bytes", uint64(wal.DefaultSegmentSize))))); err != nil {
-		if errors.As(err, new(*damage)) {
+		if errors.As(err, new(*corruptionError)) {
 			return nil, err
 		}
-		return nil, damaged(path, err)
+		return nil, corrupt(path, err)
 	}
 	defer func() {
 		if err != nil {
 			err = errors.Join(err, l.WAL.Close())
 		}
 	}()
-	if err := l.check(); err != nil {
+	if err := l.verify(); err != nil {
 		return nil, err
 	}
-	snapshots.first = l.FirstIndex
+	snapshots.firstLogIndex = l.FirstIndex
 	return l, l.dropObsolete()
 }
 
-// damaged returns an error that describes a corrupt file or directory and how to recover.
-func damaged(path string, err error) error { return &damage{path, err} }
+// corrupt returns an error that describes a corrupt file or directory and how to recover.
+func corrupt(path string, err error) error { return &corruptionError{path, err} }
 
-type damage struct {
-	path string
-	what error
+type corruptionError struct {
+	path  string
+	cause error
 }
 
-func (d *damage) Error() string {
+func (d *corruptionError) Error() string {
 	return fmt.Sprintf("%s is damaged: %v; nothing was changed: if other nodes hold the log, remove this node from the cluster, "+
 		"empty the folder raft in its --data and start it with --join; on a single node, put the folder back as it was when the node stopped, "+
-		"or restore a snapshot (hone cluster restore)", d.path, d.what)
+		"or restore a snapshot (hone cluster restore)", d.path, d.cause)
 }
 
-func (d *damage) Unwrap() error { return d.what }
+func (d *corruptionError) Unwrap() error { return d.cause }
 
 // bounds returns the indices of the first and the last entry.
 func (l *nodeLog) bounds() (first, last uint64, err error) {
@@ -104,18 +104,18 @@ func (l *nodeLog) bounds() (first, last uint64, err error) {
 	return first, last, err
 }
 
-// check verifies the whole log, which must follow the newest snapshot without a gap and reach the high-water mark.
-func (l *nodeLog) check() error {
+// verify verifies the whole log, which must follow the newest snapshot without a gap and reach the high-water mark.
+func (l *nodeLog) verify() error {
 	first, last, err := l.bounds()
 	if err != nil {
 		return err
 	}
-	if err := l.meta.imported(last); err != nil {
+	if err := l.meta.finishMigration(last); err != nil {
 		return err
 	}
 	snapshot, _ := l.snapshots.newest()
 	if first > snapshot+1 {
-		return damaged(l.path, fmt.Errorf("it begins with entry %d, and the newest snapshot ends with entry %d", first, snapshot))
+		return corrupt(l.path, fmt.Errorf("it begins with entry %d, and the newest snapshot ends with entry %d", first, snapshot))
 	}
 	if err := l.checkEnd(last); err != nil {
 		return err
@@ -127,13 +127,13 @@ func (l *nodeLog) check() error {
 			return err
 		}
 		if entry.Term < term {
-			return damaged(l.path, fmt.Errorf("entry %d has term %d, but an earlier entry has term %d", i, entry.Term, term))
+			return corrupt(l.path, fmt.Errorf("entry %d has term %d, but an earlier entry has term %d", i, entry.Term, term))
 		}
 		term = entry.Term
 	}
 	// An outdated metadata file would make the node forget its vote.
 	if current, err := l.GetUint64([]byte("CurrentTerm")); err != nil || current < term {
-		return damaged(filepath.Join(l.path, "meta"), errors.Join(err, fmt.Errorf("it has term %d, but the log has term %d", current, term)))
+		return corrupt(filepath.Join(l.path, "meta"), errors.Join(err, fmt.Errorf("it has term %d, but the log has term %d", current, term)))
 	}
 	return nil
 }
@@ -142,7 +142,7 @@ func (l *nodeLog) check() error {
 func (l *nodeLog) checkEnd(last uint64) error {
 	snapshot, _ := l.snapshots.newest()
 	if mark := l.mark.index(); max(last, snapshot) < mark {
-		return damaged(l.path, fmt.Errorf("it ends with entry %d, and entries up to %d were once on this disk", max(last, snapshot), mark))
+		return corrupt(l.path, fmt.Errorf("it ends with entry %d, and entries up to %d were once on this disk", max(last, snapshot), mark))
 	}
 	return nil
 }
@@ -151,24 +151,24 @@ func (l *nodeLog) checkEnd(last uint64) error {
 // IDs from separate files, which might not match the log.
 func (l *nodeLog) checkOwner(cluster, instance string) error {
 	key, owner := []byte("Owner"), cluster+" "+instance
-	known, err := l.meta.GetStable(key)
+	stored, err := l.meta.GetStable(key)
 	if err != nil {
 		return err
 	}
-	if known == nil {
+	if stored == nil {
 		if err := l.meta.SetStable(key, []byte(owner)); err != nil {
 			return err
 		}
-	} else if string(known) != owner {
-		return damaged(filepath.Dir(l.path), fmt.Errorf("its log belongs to (cluster, instance) %s, but its identity files say %s", known, owner))
+	} else if string(stored) != owner {
+		return corrupt(filepath.Dir(l.path), fmt.Errorf("its log belongs to (cluster, instance) %s, but its identity files say %s", stored, owner))
 	}
-	begun := begunFile(l.path)
-	of, err := os.ReadFile(begun)
+	marker := createdMarkerPath(l.path)
+	content, err := os.ReadFile(marker)
 	if errors.Is(err, fs.ErrNotExist) {
-		return replaceFile(begun, []byte(owner+"\n"))
+		return replaceFile(marker, []byte(owner+"\n"))
 	}
-	if err == nil && string(of) != owner+"\n" {
-		err = damaged(begun, fmt.Errorf("the log belongs to (cluster, instance) %s", owner))
+	if err == nil && string(content) != owner+"\n" {
+		err = corrupt(marker, fmt.Errorf("the log belongs to (cluster, instance) %s", owner))
 	}
 	return err
 }
@@ -184,21 +184,21 @@ func (l *nodeLog) resetPartialBootstrap() error {
 	return l.SetUint64([]byte("CurrentTerm"), 0)
 }
 
-// begunFile returns the path of the marker that a log was created. It is outside the log's directory, so that it
-// survives the loss of the log.
-func begunFile(path string) string { return filepath.Join(filepath.Dir(path), "begun") }
+// createdMarkerPath returns the path of the file that records that a log was created. It is outside the log's
+// directory, so that it survives the loss of the log.
+func createdMarkerPath(path string) string { return filepath.Join(filepath.Dir(path), "begun") }
 
 // checkNotLost rejects a log that was created and is now missing, even if a snapshot remains. Otherwise the founding
 // node would bootstrap a second cluster with the same ID, and any node would forget its acknowledgements and its vote.
 func checkNotLost(path string) error {
-	if _, err := os.Stat(begunFile(path)); errors.Is(err, fs.ErrNotExist) {
+	if _, err := os.Stat(createdMarkerPath(path)); errors.Is(err, fs.ErrNotExist) {
 		return nil
 	} else if err != nil {
 		return err
 	}
 	_, err := os.Stat(filepath.Join(path, "meta"))
 	if errors.Is(err, fs.ErrNotExist) {
-		return damaged(path, errors.New("the log was created, but its file meta is missing"))
+		return corrupt(path, errors.New("the log was created, but its file meta is missing"))
 	}
 	return err
 }
@@ -217,31 +217,31 @@ func (l *nodeLog) dropObsolete() error {
 func (l *nodeLog) GetLog(index uint64, entry *raft.Log) (err error) {
 	defer func() {
 		// raft-wal's decoder trusts the lengths that it reads.
-		if broken := recover(); broken != nil {
-			err = damaged(l.path, fmt.Errorf("entry %d: %v", index, broken))
+		if panicked := recover(); panicked != nil {
+			err = corrupt(l.path, fmt.Errorf("entry %d: %v", index, panicked))
 		}
 	}()
-	l.snapshots.fresh.Store(false)
+	l.snapshots.justOpened.Store(false)
 	if err := l.WAL.GetLog(index, entry); errors.Is(err, raft.ErrLogNotFound) || errors.Is(err, wal.ErrClosed) {
 		// The entry is a snapshot's last: the leader needs its term to find where the logs diverge. Index 1 is
 		// excluded, because the leader would send that entry instead of the snapshot.
-		if term, ok := l.snapshots.covers(index); ok && index > 1 && errors.Is(err, raft.ErrLogNotFound) {
+		if term, ok := l.snapshots.termAt(index); ok && index > 1 && errors.Is(err, raft.ErrLogNotFound) {
 			*entry = raft.Log{Index: index, Term: term, Type: raft.LogNoop}
 			return nil
 		}
 		return err // unwrapped: raft compares it
 	} else if err != nil {
-		return damaged(l.path, fmt.Errorf("entry %d: %w", index, err))
+		return corrupt(l.path, fmt.Errorf("entry %d: %w", index, err))
 	}
 	if entry.Index != index {
-		return damaged(l.path, fmt.Errorf("expected entry %d, found entry %d", index, entry.Index))
+		return corrupt(l.path, fmt.Errorf("expected entry %d, found entry %d", index, entry.Index))
 	}
-	if len(entry.Extensions) == 0 && index <= l.meta.unsummed() {
+	if len(entry.Extensions) == 0 && index <= l.meta.lastWithoutChecksum() {
 		return nil
 	}
 	end := len(entry.Extensions) - 4
 	if end < 0 {
-		return damaged(l.path, fmt.Errorf("entry %d has no checksum", index))
+		return corrupt(l.path, fmt.Errorf("entry %d has no checksum", index))
 	}
 	sum := binary.BigEndian.Uint32(entry.Extensions[end:])
 	entry.Extensions = entry.Extensions[:end]
@@ -249,7 +249,7 @@ func (l *nodeLog) GetLog(index uint64, entry *raft.Log) (err error) {
 		entry.Extensions = nil
 	}
 	if checksum(entry) != sum {
-		return damaged(l.path, fmt.Errorf("entry %d does not match its checksum", index))
+		return corrupt(l.path, fmt.Errorf("entry %d does not match its checksum", index))
 	}
 	return nil
 }
@@ -275,34 +275,34 @@ func (l *nodeLog) StoreLogs(entries []*raft.Log) error {
 	if len(entries) == 0 {
 		return nil
 	}
-	if l.writing != nil {
-		l.writing()
+	if l.beforeWrite != nil {
+		l.beforeWrite()
 	}
 	last, err := l.LastIndex()
 	if err == nil && last > 0 && entries[0].Index != last+1 {
-		l.stale(errGap)
+		l.requireRestart(errGap)
 		return errGap
 	}
 	copies := make([]raft.Log, len(entries))
-	summed := make([]*raft.Log, len(entries))
+	checksummed := make([]*raft.Log, len(entries))
 	for i, e := range entries {
 		copies[i] = *e
 		ext := make([]byte, len(e.Extensions), len(e.Extensions)+4)
 		copy(ext, e.Extensions)
 		copies[i].Extensions = binary.BigEndian.AppendUint32(ext, checksum(e))
-		summed[i] = &copies[i]
+		checksummed[i] = &copies[i]
 	}
-	if err := l.WAL.StoreLogs(summed); err != nil {
+	if err := l.WAL.StoreLogs(checksummed); err != nil {
 		switch {
 		case errors.Is(err, wal.ErrSealed):
-			l.stale(errFull)
-		case last == 0 || l.cut.Load() || slices.ContainsFunc(entries, func(e *raft.Log) bool { return e.Type == raft.LogConfiguration }):
+			l.requireRestart(errFull)
+		case last == 0 || l.tailTruncated.Load() || slices.ContainsFunc(entries, func(e *raft.Log) bool { return e.Type == raft.LogConfiguration }):
 			// raft-wal has left a half-created segment, or raft would continue with entries that are not on disk.
-			l.stale(errGap)
+			l.requireRestart(errGap)
 		}
 		return err
 	}
-	l.cut.Store(false)
+	l.tailTruncated.Store(false)
 	// The mark is allowed to lag. Returning an error here would leave the entries in the log while raft considers them
 	// lost, and all later appends would fail.
 	_ = l.mark.advance(entries[len(entries)-1].Index)
@@ -324,8 +324,8 @@ func (l *nodeLog) DeleteRange(from, to uint64) error {
 	conflict := false
 	// Detect a snapshot installation: raft has just opened the snapshot and read no entry since. Before an ordinary
 	// truncation of conflicting entries, it reads one.
-	if of := l.snapshots.opened.Load(); of != nil && l.snapshots.fresh.Load() && from <= first && to >= last {
-		index, term := of.Index, of.Term
+	if snapshot := l.snapshots.opened.Load(); snapshot != nil && l.snapshots.justOpened.Load() && from <= first && to >= last {
+		index, term := snapshot.Index, snapshot.Term
 		if index < first {
 			return nil // the whole log follows the snapshot
 		}
@@ -347,15 +347,15 @@ func (l *nodeLog) DeleteRange(from, to uint64) error {
 	}
 	if err := l.WAL.DeleteRange(from, to); err != nil {
 		if to >= last {
-			l.stale(errGap) // a retry would hit the half-created segment
+			l.requireRestart(errGap) // a retry would hit the half-created segment
 		}
 		return err
 	}
 	if to >= last && from > first {
-		l.cut.Store(true)
+		l.tailTruncated.Store(true)
 	}
 	if conflict {
-		l.stale(errConflict)
+		l.requireRestart(errConflict)
 	}
 	return nil
 }
@@ -363,12 +363,12 @@ func (l *nodeLog) DeleteRange(from, to uint64) error {
 // SetUint64 stores raft's current term or the term of its vote. raft panics if that fails, as on a full disk, so
 // SetUint64 instead exits raft's main goroutine and stops the node cleanly.
 func (l *nodeLog) SetUint64(key []byte, value uint64) error {
-	if known, err := l.WAL.GetUint64(key); err == nil && known == value {
+	if stored, err := l.WAL.GetUint64(key); err == nil && stored == value {
 		return nil
 	}
 	err := l.WAL.SetUint64(key, value)
-	if err != nil && l.served.Load() {
-		l.stale(fmt.Errorf("the node cannot persist its term, perhaps because the disk is full: free some space and start it again: %w", err))
+	if err != nil && l.raftRunning.Load() {
+		l.requireRestart(fmt.Errorf("the node cannot persist its term, perhaps because the disk is full: free some space and start it again: %w", err))
 		runtime.Goexit()
 	}
 	return err

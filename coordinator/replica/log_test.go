@@ -71,8 +71,8 @@ func TestLogOfAnOlderVersion(t *testing.T) {
 				t.Errorf("entry %d: %+v, %v", i, e, err)
 			}
 		}
-		if l.meta.unsummed() != 10 {
-			t.Errorf("entries without checksum up to %d, want 10", l.meta.unsummed())
+		if l.meta.lastWithoutChecksum() != 10 {
+			t.Errorf("entries without checksum up to %d, want 10", l.meta.lastWithoutChecksum())
 		}
 		if err := l.StoreLogs(entries(last+1, last+5)); err != nil {
 			t.Fatal(err)
@@ -108,7 +108,7 @@ func TestLogWithAnOldMeta(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	var bad *damage
+	var bad *corruptionError
 	if _, err := openDir(dir); !errors.As(err, &bad) || !strings.Contains(err.Error(), "it has term 0, but the log has term 6") {
 		t.Errorf("got %v", err)
 	}
@@ -146,7 +146,7 @@ func TestWriteFailsHalfway(t *testing.T) {
 	}
 	defer l.WAL.Close()
 	var why error
-	l.stale = func(err error) { why = err }
+	l.requireRestart = func(err error) { why = err }
 	if err := errors.Join(l.StoreLogs(entries(1, 3)), l.mark.Close()); err != nil {
 		t.Fatal(err)
 	}
@@ -168,7 +168,7 @@ func TestWriteFailsAfterCut(t *testing.T) {
 	}
 	defer l.Close()
 	var why error
-	l.stale = func(err error) { why = err }
+	l.requireRestart = func(err error) { why = err }
 	if err := errors.Join(l.StoreLogs(entries(1, 5)), l.DeleteRange(4, 5), l.StoreLogs(entries(4, 4)), l.DeleteRange(1, 1)); err != nil || why != nil {
 		t.Fatalf("%v; the node stops for %v", err, why)
 	}
@@ -326,7 +326,7 @@ func TestReachedTorn(t *testing.T) {
 	}
 	// Its size may be on disk before any of it.
 	path := filepath.Join(dir, "zeros")
-	if err := os.WriteFile(path, make([]byte, 2*slot), 0o644); err != nil {
+	if err := os.WriteFile(path, make([]byte, 2*slotSize), 0o644); err != nil {
 		t.Fatal(err)
 	}
 	write(path, 3)
@@ -409,7 +409,7 @@ func TestFullDiskBetweenSegments(t *testing.T) {
 		t.Fatal(err)
 	}
 	var why error
-	l := &nodeLog{path: path, meta: &logMeta{}, stale: func(err error) { why = err }}
+	l := &nodeLog{path: path, meta: &logMeta{}, requireRestart: func(err error) { why = err }}
 	var err error
 	if l.mark, err = openHighWaterMark(filepath.Join(path, "reached")); err != nil {
 		t.Fatal(err)

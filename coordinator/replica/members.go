@@ -26,8 +26,8 @@ func (n *Node) Members() (api.Cluster, error) {
 	for _, s := range servers {
 		name := string(s.ID)
 		m := api.Member{Name: name, Role: "voter", Address: string(s.Address), ContactMillis: -1}
-		if about, ok := lists.First(nodes, func(known state.Node) bool { return known.Name == name }); ok {
-			m.Instance, m.URL, m.Address, m.Version, m.Build = about.Instance, about.URL, about.Address, about.Version, about.Build
+		if node, ok := lists.First(nodes, func(other state.Node) bool { return other.Name == name }); ok {
+			m.Instance, m.URL, m.Address, m.Version, m.Build = node.Instance, node.URL, node.Address, node.Version, node.Build
 		} else {
 			m.Role = "forgotten"
 		}
@@ -37,8 +37,8 @@ func (n *Node) Members() (api.Cluster, error) {
 		case s.Suffrage != raft.Voter:
 			m.Role = "joining"
 		}
-		if said, last, ok := n.pilot.heard(name); ok {
-			m.LastIndex, m.ContactMillis = said.LastIndex, said.ContactMillis
+		if status, last, ok := n.pilot.lastStatus(name); ok {
+			m.LastIndex, m.ContactMillis = status.LastIndex, status.ContactMillis
 			m.SilentMillis = time.Since(last).Milliseconds()
 		}
 		m.Healthy = n.pilot.healthy(name)
@@ -54,7 +54,7 @@ func (n *Node) Members() (api.Cluster, error) {
 		}
 		out.Members = append(out.Members, m)
 	}
-	if n.pilot.watching() {
+	if n.pilot.hasReport() {
 		out.Tolerate = max(0, healthy-(voters/2+1))
 	}
 	slices.SortFunc(out.Members, func(a, b api.Member) int { return cmp.Compare(a.Name, b.Name) })

@@ -17,8 +17,8 @@ import (
 	"hone/loop"
 )
 
-// about returns this node's metadata for registration.
-func (n *Node) about() state.Node {
+// metadata returns this node's metadata for registration.
+func (n *Node) metadata() state.Node {
 	return state.Node{Name: n.o.Name, Instance: n.instance, URL: n.o.URL, Address: n.address(),
 		Version: n.o.MaxVersion, Build: n.o.Build}
 }
@@ -53,91 +53,91 @@ func memberOf(servers []raft.Server, name string) (raft.Server, bool) {
 
 // Admit registers a node's metadata, and adds a new node as a non-voter, which is promoted once it is stable. It works
 // only on the leader, and is idempotent.
-func (n *Node) Admit(ctx context.Context, cluster string, who state.Node) error {
-	if own := n.Cluster(); cluster != own {
-		return loop.Conflict("cluster", "node %s belongs to cluster %s, but this is cluster %s: name nodes of its own cluster in --join, or start it with an empty --data to join this one", who.Name, cluster, own)
+func (n *Node) Admit(ctx context.Context, cluster string, node state.Node) error {
+	if ownCluster := n.Cluster(); cluster != ownCluster {
+		return loop.Conflict("cluster", "node %s belongs to cluster %s, but this is cluster %s: name nodes of its own cluster in --join, or start it with an empty --data to join this one", node.Name, cluster, ownCluster)
 	}
-	if (who.Address == "" || who.URL == "") && who.Name != n.o.Name {
-		return &loop.Error{Field: "address", Problem: "node " + who.Name + " has no client URL or no peer address"}
+	if (node.Address == "" || node.URL == "") && node.Name != n.o.Name {
+		return &loop.Error{Field: "address", Problem: "node " + node.Name + " has no client URL or no peer address"}
 	}
-	if n.address() == "" && who.Name != n.o.Name {
+	if n.address() == "" && node.Name != n.o.Name {
 		return loop.Conflict("peer-listen", "node %s has no peer listener: start it again with --peer-listen HOST:PORT", n.o.Name)
 	}
 	servers, err := n.configuration()
 	if err != nil {
 		return err
 	}
-	known, _ := n.registered(who.Name)
-	if known != who && who.Name != n.o.Name {
-		if err := n.checkReachable(ctx, &who); err != nil {
+	stored, _ := n.registered(node.Name)
+	if stored != node && node.Name != n.o.Name {
+		if err := n.checkReachable(ctx, &node); err != nil {
 			return err
 		}
 	}
-	member, ok := memberOf(servers, who.Name)
-	if ok && known == (state.Node{}) && who.Name != n.o.Name {
+	member, ok := memberOf(servers, node.Name)
+	if ok && stored == (state.Node{}) && node.Name != n.o.Name {
 		// A node of this name was deregistered, but its removal from raft did not finish. Its replacement has an empty
 		// log, and must not inherit its vote.
-		if err := n.awaitChange("remove "+who.Name, n.raft.RemoveServer(member.ID, 0, n.o.ProposeTimeout)); err != nil {
+		if err := n.awaitChange("remove "+node.Name, n.raft.RemoveServer(member.ID, 0, n.o.ProposeTimeout)); err != nil {
 			return err
 		}
 		ok = false
 	}
-	if known != who {
-		if err := n.takeOverAddress(ctx, &who); err != nil {
+	if stored != node {
+		if err := n.takeOverAddress(ctx, &node); err != nil {
 			return err
 		}
-		if _, err := n.Propose(ctx, state.Command{RegisterNode: &state.RegisterNode{Node: who}}); err != nil {
+		if _, err := n.Propose(ctx, state.Command{RegisterNode: &state.RegisterNode{Node: node}}); err != nil {
 			return err
 		}
 	}
-	if ok && (who.Address == "" || who.Address == string(member.Address)) {
+	if ok && (node.Address == "" || node.Address == string(member.Address)) {
 		return nil
 	}
 	// The membership may have changed in the meantime.
 	if servers, err = n.configuration(); err != nil {
 		return err
 	}
-	if err := n.freeAddress(servers, who.Address, len(servers)); err != nil {
+	if err := n.freeAddress(servers, node.Address, len(servers)); err != nil {
 		return err
 	}
-	n.o.Logger.Info("adding a node or updating its address", "node", who.Name, "address", who.Address)
+	n.o.Logger.Info("adding a node or updating its address", "node", node.Name, "address", node.Address)
 	// For an existing member this only updates the address, which restarted nodes rely on until a leader is elected.
-	return n.awaitChange("add "+who.Name, n.raft.AddNonvoter(raft.ServerID(who.Name), raft.ServerAddress(who.Address), 0, n.o.ProposeTimeout))
+	return n.awaitChange("add "+node.Name, n.raft.AddNonvoter(raft.ServerID(node.Name), raft.ServerAddress(node.Address), 0, n.o.ProposeTimeout))
 }
 
 // checkReachable rejects a node that does not respond at its advertised URL. Often the URL is a loopback address and
 // leads to this node. A leader that replicated to itself would depose itself, and one that mistook its own health for a
 // peer's would promote a voter that never votes.
-func (n *Node) checkReachable(ctx context.Context, who *state.Node) error {
-	said, err := n.ask(ctx, who.URL)
+func (n *Node) checkReachable(ctx context.Context, node *state.Node) error {
+	status, err := n.fetchStatus(ctx, node.URL)
 	switch {
 	case err != nil:
-		return fmt.Errorf("node %s advertises %s, but %s cannot reach it there: start it with a --listen or --advertise HOST that the other nodes can reach (%s): %w", who.Name, who.URL, n.o.Name, err.Error(), loop.ErrUnavailable)
-	case said.Name != who.Name || said.Instance != who.Instance:
-		return loop.Conflict("advertise", "node %s advertises %s, but that URL leads to node %s when called from %s: start it with a --listen or --advertise HOST that the other nodes can reach", who.Name, who.URL, said.Name, n.o.Name)
+		return fmt.Errorf("node %s advertises %s, but %s cannot reach it there: start it with a --listen or --advertise HOST that the other nodes can reach (%s): %w", node.Name, node.URL, n.o.Name, err.Error(), loop.ErrUnavailable)
+	case status.Name != node.Name || status.Instance != node.Instance:
+		return loop.Conflict("advertise", "node %s advertises %s, but that URL leads to node %s when called from %s: start it with a --listen or --advertise HOST that the other nodes can reach", node.Name, node.URL, status.Name, n.o.Name)
 	}
 	return nil
 }
 
-// takeOverAddress clears the registered address of any other node that used who's address before, as happens with
-// containers, unless that node confirms that it is still there. The state does not allow two nodes at one address.
-func (n *Node) takeOverAddress(ctx context.Context, who *state.Node) error {
-	if who.Address == "" {
+// takeOverAddress clears the registered address of any other node that used this node's address before, as happens with
+// containers, unless the other node confirms that it is still there. The state does not allow two nodes at one address.
+func (n *Node) takeOverAddress(ctx context.Context, node *state.Node) error {
+	if node.Address == "" {
 		return nil
 	}
 	for _, other := range n.nodes() {
-		if other.Name == who.Name || other.Address != who.Address {
+		if other.Name == node.Name || other.Address != node.Address {
 			continue
 		}
-		said, err := n.ask(ctx, other.URL)
-		if err == nil && said.Name == other.Name && said.Instance == other.Instance && said.Address == other.Address {
+		status, err := n.fetchStatus(ctx, other.URL)
+		if err == nil && status.Name == other.Name && status.Instance == other.Instance && status.Address == other.Address {
 			return nil // the state machine will report the conflict
 		}
-		if _, at, _ := n.pilot.heard(other.Name); err != nil && who.Name != n.o.Name && (!n.pilot.watching() || time.Since(at) < stableAfter) {
-			return fmt.Errorf("node %s recently used %s, which %s now advertises: give the latter its own --peer-listen or --advertise, or wait: %w", other.Name, other.Address, who.Name, loop.ErrUnavailable)
+		if _, at, _ := n.pilot.lastStatus(other.Name); err != nil && node.Name != n.o.Name && (!n.pilot.hasReport() || time.Since(at) < stableAfter) {
+			return fmt.Errorf("node %s recently used %s, which %s now advertises: give the latter its own --peer-listen or --advertise, or wait: %w", other.Name, other.Address, node.Name, loop.ErrUnavailable)
 		}
-		n.o.Logger.Warn("address reassigned to another node; the previous owner will re-register when it restarts", "node", who.Name, "address", who.Address, "was", other.Name)
-		if now, _ := n.registered(other.Name); now != other {
+		n.o.Logger.Warn("address reassigned to another node; the previous owner will re-register when it restarts", "node", node.Name, "address", node.Address, "was", other.Name)
+		if current, _ := n.registered(other.Name); current != other {
 			return fmt.Errorf("node %s has just changed: %w", other.Name, loop.ErrUnavailable)
 		}
 		other.Address = ""
@@ -154,18 +154,18 @@ func (n *Node) takeOverAddress(ctx context.Context, who *state.Node) error {
 // known address gets its name as a placeholder.
 func (n *Node) freeAddress(servers []raft.Server, address string, depth int) error {
 	for _, s := range servers {
-		now, known := n.registered(string(s.ID))
-		if string(s.Address) != address || now.Address == address || !known { // do not re-add a node that is being removed
+		current, known := n.registered(string(s.ID))
+		if string(s.Address) != address || current.Address == address || !known { // do not re-add a node that is being removed
 			continue
 		}
-		now.Address = cmp.Or(now.Address, string(s.ID))
+		current.Address = cmp.Or(current.Address, string(s.ID))
 		if depth > 0 {
-			if err := n.freeAddress(servers, now.Address, depth-1); err != nil {
+			if err := n.freeAddress(servers, current.Address, depth-1); err != nil {
 				return err
 			}
 		}
 		// For an existing member this only updates the address.
-		if err := n.awaitChange("move "+now.Name, n.raft.AddNonvoter(s.ID, raft.ServerAddress(now.Address), 0, n.o.ProposeTimeout)); err != nil {
+		if err := n.awaitChange("move "+current.Name, n.raft.AddNonvoter(s.ID, raft.ServerAddress(current.Address), 0, n.o.ProposeTimeout)); err != nil {
 			return err
 		}
 	}
@@ -173,9 +173,9 @@ func (n *Node) freeAddress(servers []raft.Server, address string, depth int) err
 }
 
 // awaitChange waits for a raft configuration change or leadership transfer.
-func (n *Node) awaitChange(what string, f raft.Future) error {
+func (n *Node) awaitChange(operation string, f raft.Future) error {
 	if err := n.wait(f); err != nil {
-		return fmt.Errorf("%s: %w: %w", what, err, loop.ErrUnavailable)
+		return fmt.Errorf("%s: %w: %w", operation, err, loop.ErrUnavailable)
 	}
 	return nil
 }
@@ -195,13 +195,13 @@ func (n *Node) Promote(ctx context.Context, name string) error {
 		return nil
 	}
 	if err := n.checkPromotable(ctx, name); err != nil {
-		return loop.Conflict("node", "%s cannot vote yet: %v; it will be promoted automatically %s", name, err, whenVoting(servers))
+		return loop.Conflict("node", "%s cannot vote yet: %v; it will be promoted automatically %s", name, err, describePromotion(servers))
 	}
 	return n.awaitChange("add "+name, n.raft.AddVoter(member.ID, member.Address, 0, n.o.ProposeTimeout))
 }
 
-// whenVoting describes, for error messages, when non-voters will be promoted.
-func whenVoting(servers []raft.Server) string {
+// describePromotion describes, for error messages, when non-voters will be promoted.
+func describePromotion(servers []raft.Server) string {
 	if len(servers) == 2 {
 		return "when a third node has joined"
 	}
@@ -210,15 +210,15 @@ func whenVoting(servers []raft.Server) string {
 
 // checkPromotable returns an error if a node is unreachable, is another instance, or lags too far behind to vote.
 func (n *Node) checkPromotable(ctx context.Context, name string) error {
-	about, _ := n.registered(name)
-	said, err := n.ask(ctx, about.URL)
+	node, _ := n.registered(name)
+	status, err := n.fetchStatus(ctx, node.URL)
 	switch {
 	case err != nil:
-		return fmt.Errorf("it does not answer at %s: %w", about.URL, err)
-	case said.Cluster != n.Cluster() || said.Name != name || said.Instance != about.Instance:
-		return fmt.Errorf("at %s, instance %s of node %s of cluster %s answers", about.URL, said.Instance, said.Name, said.Cluster)
-	case said.LastIndex+maxTrailing < n.raft.LastIndex():
-		return fmt.Errorf("it has %d of %d entries of the log", said.LastIndex, n.raft.LastIndex())
+		return fmt.Errorf("it does not answer at %s: %w", node.URL, err)
+	case status.Cluster != n.Cluster() || status.Name != name || status.Instance != node.Instance:
+		return fmt.Errorf("at %s, instance %s of node %s of cluster %s answers", node.URL, status.Instance, status.Name, status.Cluster)
+	case status.LastIndex+maxTrailing < n.raft.LastIndex():
+		return fmt.Errorf("it has %d of %d entries of the log", status.LastIndex, n.raft.LastIndex())
 	}
 	return nil
 }
@@ -227,18 +227,18 @@ func (n *Node) checkPromotable(ctx context.Context, name string) error {
 // remaining healthy voters would not be a quorum. A leader that is asked to remove itself transfers leadership, and
 // leaves the removal to the next leader. If instance is set and another instance now has the name, Remove does nothing.
 func (n *Node) Remove(ctx context.Context, name, instance string) error {
-	n.removing.Lock()
-	defer n.removing.Unlock()
+	n.removeMu.Lock()
+	defer n.removeMu.Unlock()
 	servers, err := n.configuration()
 	if err != nil {
 		return err
 	}
-	known, registered := n.registered(name)
+	stored, registered := n.registered(name)
 	member, ok := memberOf(servers, name)
 	if !ok && !registered {
 		return loop.NotFound("node", "no node is called %q", name)
 	}
-	if instance != "" && registered && known.Instance != instance {
+	if instance != "" && registered && stored.Instance != instance {
 		return nil
 	}
 	if ok && member.Suffrage == raft.Voter {
@@ -253,7 +253,7 @@ func (n *Node) Remove(ctx context.Context, name, instance string) error {
 		return fmt.Errorf("remove %s: it was the leader and has transferred leadership: %w", name, loop.ErrUnavailable)
 	}
 	if registered {
-		forget := state.Command{ForgetNode: &state.ForgetNode{Name: name, Instance: known.Instance}}
+		forget := state.Command{ForgetNode: &state.ForgetNode{Name: name, Instance: stored.Instance}}
 		if _, err := n.Propose(ctx, forget); err != nil {
 			return err
 		}
@@ -267,25 +267,25 @@ func (n *Node) Remove(ctx context.Context, name, instance string) error {
 
 // checkQuorumWithout rejects the removal of a voter if the remaining healthy voters would not be a quorum.
 func (n *Node) checkQuorumWithout(servers []raft.Server, name string) error {
-	if n.o.clustered() && !n.pilot.watching() {
+	if n.o.clustered() && !n.pilot.hasReport() {
 		return fmt.Errorf("remove %s: the health of the other nodes is not known yet: %w", name, loop.ErrUnavailable)
 	}
-	left, healthy := 0, 0
+	remaining, healthy := 0, 0
 	for _, s := range servers {
 		if s.Suffrage == raft.Voter && string(s.ID) != name {
-			left++
+			remaining++
 			if string(s.ID) == n.o.Name || n.pilot.healthy(string(s.ID)) {
 				healthy++
 			}
 		}
 	}
 	switch {
-	case left == 0 && len(servers) > 1:
-		return loop.Conflict("node", "%s is the only node that votes: another does %s, or by hone cluster add", name, whenVoting(servers))
-	case left == 0:
+	case remaining == 0 && len(servers) > 1:
+		return loop.Conflict("node", "%s is the only node that votes: another does %s, or by hone cluster add", name, describePromotion(servers))
+	case remaining == 0:
 		return loop.Conflict("node", "%s is the cluster's last node: add another node first", name)
-	case healthy <= left/2:
-		return loop.Conflict("node", "without %s only %d of %d voters would be healthy, which is not a quorum: bring the others back, or remove them first", name, healthy, left)
+	case healthy <= remaining/2:
+		return loop.Conflict("node", "without %s only %d of %d voters would be healthy, which is not a quorum: bring the others back, or remove them first", name, healthy, remaining)
 	}
 	return nil
 }
@@ -307,7 +307,7 @@ func (n *Node) Transfer(to string) error {
 	case !ok:
 		return loop.NotFound("to", "no node is called %q", to)
 	case member.Suffrage != raft.Voter:
-		return loop.Conflict("to", "%s does not vote yet, and so cannot lead: it does %s, or by hone cluster add %s", to, whenVoting(servers), to)
+		return loop.Conflict("to", "%s does not vote yet, and so cannot lead: it does %s, or by hone cluster add %s", to, describePromotion(servers), to)
 	case to == n.o.Name:
 		return nil
 	}
@@ -328,9 +328,9 @@ func (n *Node) Leader() (leader state.Node, ok bool) {
 
 // Self returns this node's own status.
 func (n *Node) Self() api.Node {
-	about := n.about()
-	out := api.Node{Name: about.Name, Instance: about.Instance, Cluster: n.Cluster(), URL: about.URL,
-		Address: about.Address, Role: "starting", Version: about.Version, Build: about.Build, ContactMillis: -1}
+	self := n.metadata()
+	out := api.Node{Name: self.Name, Instance: self.Instance, Cluster: n.Cluster(), URL: self.URL,
+		Address: self.Address, Role: "starting", Version: self.Version, Build: self.Build, ContactMillis: -1}
 	n.View(func(s *state.State) { out.Sequence = s.Sequence() })
 	out.Checkpoint = n.machine.checkpoint()
 	_, skew := n.clock.read()

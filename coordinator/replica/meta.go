@@ -25,9 +25,9 @@ import (
 // replaced atomically. raft-wal's default store is a bbolt database, whose pages have no checksums; one left by an
 // older release is migrated on first open.
 type logMeta struct {
-	mu   sync.Mutex
-	path string
-	now  metaFile
+	mu      sync.Mutex
+	path    string
+	current metaFile
 }
 
 type metaFile struct {
@@ -45,34 +45,34 @@ func (m *logMeta) Load(dir string) (types.PersistentState, error) {
 	m.path = filepath.Join(dir, "meta")
 	content, err := os.ReadFile(m.path)
 	if errors.Is(err, fs.ErrNotExist) {
-		return m.now.Log, m.first(dir)
+		return m.current.Log, m.initialise(dir)
 	}
 	if err != nil {
-		return m.now.Log, err
+		return m.current.Log, err
 	}
 	body, sum, ok := bytes.Cut(content, []byte("\n"))
 	if digest := sha256.Sum256(body); !ok || string(sum) != hex.EncodeToString(digest[:])+"\n" {
-		return m.now.Log, damaged(m.path, errors.New("its checksum does not match"))
+		return m.current.Log, corrupt(m.path, errors.New("its checksum does not match"))
 	}
-	if err := json.Unmarshal(body, &m.now); err != nil {
-		return m.now.Log, damaged(m.path, err)
+	if err := json.Unmarshal(body, &m.current); err != nil {
+		return m.current.Log, corrupt(m.path, err)
 	}
-	return m.now.Log, nil
+	return m.current.Log, nil
 }
 
 // boltPlaceholder takes the place of the bbolt file, so that an older release fails to open the log. Without it, that
 // release would consider the log empty and delete its segments.
 const boltPlaceholder = "what this log is stands in the file meta\n"
 
-// first initialises the metadata of a new log, or migrates that of an older release.
-func (m *logMeta) first(dir string) error {
-	m.now.Stable = make(map[string][]byte)
+// initialise creates the metadata of a new log, or migrates that of an older release.
+func (m *logMeta) initialise(dir string) error {
+	m.current.Stable = make(map[string][]byte)
 	old := filepath.Join(dir, metadb.FileName)
 	content, err := os.ReadFile(old)
 	if errors.Is(err, fs.ErrNotExist) || string(content) == boltPlaceholder {
 		// raft-wal would delete segments that the metadata does not list.
 		if segments, err := filepath.Glob(filepath.Join(dir, "*.wal")); err != nil || len(segments) > 0 {
-			return errors.Join(err, damaged(m.path, fmt.Errorf("the metadata file is missing, but %d Raft log segments exist", len(segments))))
+			return errors.Join(err, corrupt(m.path, fmt.Errorf("the metadata file is missing, but %d Raft log segments exist", len(segments))))
 		}
 		return replaceFile(old, []byte(boltPlaceholder))
 	}
@@ -81,7 +81,7 @@ func (m *logMeta) first(dir string) error {
 	}
 	bolt := new(metadb.BoltMetaDB)
 	defer bolt.Close()
-	if m.now.Log, err = bolt.Load(dir); err != nil {
+	if m.current.Log, err = bolt.Load(dir); err != nil {
 		return err
 	}
 	// These are all the keys that raft stores.
@@ -91,39 +91,39 @@ func (m *logMeta) first(dir string) error {
 			return err
 		}
 		if value != nil {
-			m.now.Stable[key] = value
+			m.current.Stable[key] = value
 		}
 	}
-	m.now.Unsummed = math.MaxUint64
-	if err := m.write(m.now); err != nil {
+	m.current.Unsummed = math.MaxUint64
+	if err := m.write(m.current); err != nil {
 		return err
 	}
 	return replaceFile(old, []byte(boltPlaceholder))
 }
 
-// imported records the last index of a log migrated from an older release.
-func (m *logMeta) imported(last uint64) error {
+// finishMigration records the last index of a log migrated from an older release.
+func (m *logMeta) finishMigration(last uint64) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.now.Unsummed != math.MaxUint64 {
+	if m.current.Unsummed != math.MaxUint64 {
 		return nil
 	}
-	next := m.now
+	next := m.current
 	next.Unsummed = last
 	return m.write(next)
 }
 
-func (m *logMeta) unsummed() uint64 {
+func (m *logMeta) lastWithoutChecksum() uint64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.now.Unsummed
+	return m.current.Unsummed
 }
 
 // CommitState stores the list of segments.
 func (m *logMeta) CommitState(log types.PersistentState) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	next := m.now
+	next := m.current
 	next.Log = log
 	return m.write(next)
 }
@@ -132,15 +132,15 @@ func (m *logMeta) CommitState(log types.PersistentState) error {
 func (m *logMeta) GetStable(key []byte) ([]byte, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return bytes.Clone(m.now.Stable[string(key)]), nil
+	return bytes.Clone(m.current.Stable[string(key)]), nil
 }
 
 // SetStable writes a value to raft's stable store.
 func (m *logMeta) SetStable(key, value []byte) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	next := m.now
-	next.Stable = maps.Clone(m.now.Stable)
+	next := m.current
+	next.Stable = maps.Clone(m.current.Stable)
 	if next.Stable == nil {
 		next.Stable = make(map[string][]byte)
 	}
@@ -163,7 +163,7 @@ func (m *logMeta) write(next metaFile) error {
 	if err := replaceFile(m.path, fmt.Appendf(body, "\n%x\n", digest)); err != nil {
 		return err
 	}
-	m.now = next
+	m.current = next
 	return nil
 }
 

@@ -88,30 +88,30 @@ type Node struct {
 	lock    *os.File
 	// instance distinguishes this node from others with the same name. joined is set if it joined a cluster rather than
 	// bootstrapping one, and fresh if it had no log or snapshot when New was called.
-	instance  string
-	joined    bool
-	fresh     bool
-	seen      sync.Map // node name → discoveredAddress
-	addresses sync.Map // node name → its registered peer address, as last read from the state
-	pilot     *pilot
-	proposals chan proposal
+	instance   string
+	joined     bool
+	fresh      bool
+	discovered sync.Map // node name → discoveredAddress
+	addresses  sync.Map // node name → its registered peer address, as last read from the state
+	pilot      *pilot
+	proposals  chan proposal
 	// serving is the Raft term in which this node is the leader and has applied all earlier entries, or 0.
 	serving atomic.Uint64
-	// moved is signalled when the leader changes, is lost, goes silent or is heard again.
-	moved chan struct{}
-	// leaderSilent and lost are the findings of detectSilence.
+	// leaderChanged is signalled when the leader changes, is lost, goes silent or is heard again.
+	leaderChanged chan struct{}
+	// leaderSilent and lostLeader are set by detectSilence.
 	leaderSilent atomic.Bool
-	lost         atomic.Pointer[lostLeader]
+	lostLeader   atomic.Pointer[lostLeader]
 	// verifications numbers the calls of Verify. confirmed maps each peer's raft.ServerID to the latest call that it has
 	// confirmed.
 	verifications atomic.Uint64
 	confirmed     sync.Map
-	// removing serialises removals, because each checks that the remaining voters have a quorum.
-	removing sync.Mutex
+	// removeMu serialises removals, because each checks that the remaining voters have a quorum.
+	removeMu sync.Mutex
 	// inFlight counts the proposed entries whose futures have not resolved.
 	inFlight atomic.Int64
-	// broken receives the fatal error that stops the node.
-	broken chan error
+	// fatal receives the fatal error that stops the node.
+	fatal chan error
 	// started is closed once raft is running, and stopped once Run has returned.
 	started, stopped chan struct{}
 }
@@ -128,13 +128,13 @@ func New(o Options) (*Node, error) {
 		o.Outside.Now = func() time.Time { return fault.Time(time.Now()) }
 	}
 	if o.Outside.Others == nil {
-		o.Outside.Others = overHTTP{}
+		o.Outside.Others = httpOthers{}
 	}
 	if !loop.ValidName(o.Name) {
 		return nil, &loop.Error{Field: "node", Problem: fmt.Sprintf("%q is not a node's name", o.Name),
 			Remedy: "a letter, then up to 62 letters, digits, '_', '.' or '-'"}
 	}
-	n := &Node{o: o, clock: newClock(o.Outside.Now), proposals: make(chan proposal), moved: make(chan struct{}, 1), broken: make(chan error, 1), started: make(chan struct{}), stopped: make(chan struct{})}
+	n := &Node{o: o, clock: newClock(o.Outside.Now), proposals: make(chan proposal), leaderChanged: make(chan struct{}, 1), fatal: make(chan error, 1), started: make(chan struct{}), stopped: make(chan struct{})}
 	err := os.MkdirAll(filepath.Join(o.Dir, "log"), 0o755)
 	if err == nil {
 		err = errors.Join(fsync.Dir(o.Dir), fsync.Dir(filepath.Dir(o.Dir)))
@@ -150,16 +150,16 @@ func New(o Options) (*Node, error) {
 		return nil, err
 	}
 	n.joined = joined
-	log, err := os.ReadDir(filepath.Join(o.Dir, "log"))
+	logFiles, err := os.ReadDir(filepath.Join(o.Dir, "log"))
 	if err != nil {
 		return nil, fmt.Errorf("open node: %w", err)
 	}
-	saved, err := os.ReadDir(filepath.Join(o.Dir, "snapshots")) // a restored node has only a snapshot
+	snapshots, err := os.ReadDir(filepath.Join(o.Dir, "snapshots")) // a restored node has only a snapshot
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("open node: %w", err)
 	}
-	_, err = os.Stat(begunFile(filepath.Join(o.Dir, "log"))) // the marker survives a lost log
-	n.fresh = len(log)+len(saved) == 0 && errors.Is(err, fs.ErrNotExist)
+	_, err = os.Stat(createdMarkerPath(filepath.Join(o.Dir, "log"))) // the marker survives a lost log
+	n.fresh = len(logFiles)+len(snapshots) == 0 && errors.Is(err, fs.ErrNotExist)
 	n.pilot = newPilot(n)
 	n.machine = newMachine(id, o.MaxVersion, n.clock, n.stop)
 	return n, nil
@@ -168,7 +168,7 @@ func New(o Options) (*Node, error) {
 // stop makes Run return err. The first error wins.
 func (n *Node) stop(err error) {
 	select {
-	case n.broken <- err:
+	case n.fatal <- err:
 	default:
 	}
 }
@@ -203,11 +203,11 @@ func (n *Node) start(ctx context.Context) (err error) {
 			err = errors.Join(err, n.log.Close())
 		}
 	}()
-	n.log.writing = n.o.Outside.Writing
+	n.log.beforeWrite = n.o.Outside.Writing
 	if err := n.log.checkOwner(n.Cluster(), n.instance); err != nil {
 		return fmt.Errorf("open node: %w", err)
 	}
-	if err := snapshots.sweep(); err != nil {
+	if err := snapshots.removePartial(); err != nil {
 		return fmt.Errorf("open node: %w", err)
 	}
 	if !n.joined {
@@ -224,31 +224,31 @@ func (n *Node) start(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	wire, err := n.wire(logger)
+	transport, err := n.newTransport(logger)
 	if err != nil {
 		return err
 	}
 	config := n.config(logger)
 	if !exists && !n.joined {
-		voters := raft.Configuration{Servers: []raft.Server{{ID: config.LocalID, Address: wire.LocalAddr()}}}
-		if err := raft.BootstrapCluster(config, n.log, n.log, snapshots, wire, voters); err != nil {
+		voters := raft.Configuration{Servers: []raft.Server{{ID: config.LocalID, Address: transport.LocalAddr()}}}
+		if err := raft.BootstrapCluster(config, n.log, n.log, snapshots, transport, voters); err != nil {
 			return fmt.Errorf("bootstrap: %w", err)
 		}
 	}
 	if n.machine.replayed, err = n.log.LastIndex(); err != nil {
 		return fmt.Errorf("open log: %w", err)
 	}
-	n.raft, err = raft.NewRaft(config, n.machine, n.log, n.log, snapshots, electionTransport{confirmingTransport{wire, n}, n})
+	n.raft, err = raft.NewRaft(config, n.machine, n.log, n.log, snapshots, electionTransport{confirmingTransport{transport, n}, n})
 	if err != nil {
-		if broken := n.machine.failed(); broken != nil {
-			return broken // raft's own error says only that no snapshot could be restored
+		if fatalErr := n.machine.fatalError(); fatalErr != nil {
+			return fatalErr // raft's own error says only that no snapshot could be restored
 		}
 		return fmt.Errorf("start raft: %w", err)
 	}
-	n.log.served.Store(true)
+	n.log.raftRunning.Store(true)
 	n.raft.RegisterObserver(raft.NewObserver(nil, false, func(o *raft.Observation) bool {
 		if _, ok := o.Data.(raft.LeaderObservation); ok {
-			n.notifyMoved()
+			n.notifyLeaderChanged()
 		}
 		return false
 	}))
@@ -297,26 +297,26 @@ func (n *Node) Run(ctx context.Context, lead func(ctx context.Context) error) (e
 		return err
 	}
 	close(n.started)
-	n.notifyMoved()
+	n.notifyLeaderChanged()
 	defer func() { err = errors.Join(err, n.shutdown()) }()
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error {
 		select {
-		case err := <-n.broken:
+		case err := <-n.fatal:
 			return err
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}
 	})
-	group.Go(func() error { return n.propose(ctx) })
+	group.Go(func() error { return n.batchProposals(ctx) })
 	group.Go(func() error { return n.leadershipLoop(ctx, lead) })
 	group.Go(func() error { return n.announce(ctx) })
 	group.Go(func() error { return n.watchdog(ctx) })
-	group.Go(func() error { return n.keepTime(ctx) })
+	group.Go(func() error { return n.transferOnClockSkew(ctx) })
 	group.Go(func() error { return n.detectSilence(ctx) })
 	err = group.Wait()
-	if broken := n.machine.failed(); broken != nil {
-		return broken
+	if fatalErr := n.machine.fatalError(); fatalErr != nil {
+		return fatalErr
 	}
 	if errors.Is(err, context.Canceled) {
 		return nil
@@ -410,11 +410,11 @@ func (n *Node) Changes(ctx context.Context, after uint64, max int) ([]loop.Chang
 
 // Moved returns a channel that is signalled when this node sees the leader change or disappear, and when
 // [Node.LeaderSilent] changes. It supports a single reader.
-func (n *Node) Moved() <-chan struct{} { return n.moved }
+func (n *Node) Moved() <-chan struct{} { return n.leaderChanged }
 
-func (n *Node) notifyMoved() {
+func (n *Node) notifyLeaderChanged() {
 	select {
-	case n.moved <- struct{}{}:
+	case n.leaderChanged <- struct{}{}:
 	default: // already signalled
 	}
 }

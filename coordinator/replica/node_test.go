@@ -333,7 +333,7 @@ func TestLeadership(t *testing.T) {
 			t.Fatalf("a term ended with %v though nothing was lost", <-causes)
 		}
 		// A gain that was acted on already is no loss.
-		if !n.leads(n.raft.CurrentTerm()) || n.leads(n.raft.CurrentTerm()+1) {
+		if !n.isLeaderIn(n.raft.CurrentTerm()) || n.isLeaderIn(n.raft.CurrentTerm()+1) {
 			t.Error("the node does not know which term it leads")
 		}
 		cancel()

@@ -50,14 +50,14 @@ type orderedTransport struct{ Transport }
 
 func (orderedTransport) SetHeartbeatHandler(func(raft.RPC)) {}
 
-// wire creates the node's transport.
-func (n *Node) wire(logger hclog.Logger) (Transport, error) {
+// newTransport creates the node's transport.
+func (n *Node) newTransport(logger hclog.Logger) (Transport, error) {
 	if n.o.Outside.Transport != nil {
 		return orderedTransport{n.o.Outside.Transport}, nil
 	}
 	if n.o.Peers == nil {
-		_, alone := raft.NewInmemTransport(raft.ServerAddress(n.o.Name))
-		return orderedTransport{alone}, nil
+		_, inmem := raft.NewInmemTransport(raft.ServerAddress(n.o.Name))
+		return orderedTransport{inmem}, nil
 	}
 	s, err := newStream(n.o.Peers, handshake{n.Cluster(), n.o.Name})
 	if err != nil {
@@ -90,19 +90,19 @@ type namedTransport struct {
 	n *Node
 }
 
-func (t namedTransport) at(id raft.ServerID, joined raft.ServerAddress) raft.ServerAddress {
+func (t namedTransport) resolve(id raft.ServerID, configured raft.ServerAddress) raft.ServerAddress {
 	// A heartbeat must not wait for the state's lock: an entry that is slow to apply would cause an election.
 	if m := t.n.machine; m.mu.TryRLock() {
-		known, _ := m.state.Node(string(id))
+		registered, _ := m.state.Node(string(id))
 		m.mu.RUnlock()
-		t.n.addresses.Store(id, known.Address)
+		t.n.addresses.Store(id, registered.Address)
 	}
-	address := string(joined)
-	if known, ok := t.n.addresses.Load(id); ok && known != "" {
-		address = known.(string)
+	address := string(configured)
+	if registered, ok := t.n.addresses.Load(id); ok && registered != "" {
+		address = registered.(string)
 	}
-	if seen, ok := t.n.seen.Load(string(id)); ok && time.Since(seen.(discoveredAddress).at) < discoveryTTL {
-		address = seen.(discoveredAddress).address
+	if found, ok := t.n.discovered.Load(string(id)); ok && time.Since(found.(discoveredAddress).at) < discoveryTTL {
+		address = found.(discoveredAddress).address
 	}
 	return raft.ServerAddress(string(id) + "@" + address)
 }
@@ -112,27 +112,27 @@ func (t namedTransport) at(id raft.ServerID, joined raft.ServerAddress) raft.Ser
 func (t namedTransport) EncodePeer(id raft.ServerID, _ raft.ServerAddress) []byte { return []byte(id) }
 
 func (t namedTransport) AppendEntriesPipeline(id raft.ServerID, to raft.ServerAddress) (raft.AppendPipeline, error) {
-	return t.Transport.AppendEntriesPipeline(id, t.at(id, to))
+	return t.Transport.AppendEntriesPipeline(id, t.resolve(id, to))
 }
 
-func (t namedTransport) AppendEntries(id raft.ServerID, to raft.ServerAddress, ask *raft.AppendEntriesRequest, answer *raft.AppendEntriesResponse) error {
-	return t.Transport.AppendEntries(id, t.at(id, to), ask, answer)
+func (t namedTransport) AppendEntries(id raft.ServerID, to raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	return t.Transport.AppendEntries(id, t.resolve(id, to), req, resp)
 }
 
-func (t namedTransport) RequestVote(id raft.ServerID, to raft.ServerAddress, ask *raft.RequestVoteRequest, answer *raft.RequestVoteResponse) error {
-	return t.Transport.RequestVote(id, t.at(id, to), ask, answer)
+func (t namedTransport) RequestVote(id raft.ServerID, to raft.ServerAddress, req *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
+	return t.Transport.RequestVote(id, t.resolve(id, to), req, resp)
 }
 
-func (t namedTransport) RequestPreVote(id raft.ServerID, to raft.ServerAddress, ask *raft.RequestPreVoteRequest, answer *raft.RequestPreVoteResponse) error {
-	return t.Transport.RequestPreVote(id, t.at(id, to), ask, answer)
+func (t namedTransport) RequestPreVote(id raft.ServerID, to raft.ServerAddress, req *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
+	return t.Transport.RequestPreVote(id, t.resolve(id, to), req, resp)
 }
 
-func (t namedTransport) InstallSnapshot(id raft.ServerID, to raft.ServerAddress, ask *raft.InstallSnapshotRequest, answer *raft.InstallSnapshotResponse, state io.Reader) error {
-	return t.Transport.InstallSnapshot(id, t.at(id, to), ask, answer, state)
+func (t namedTransport) InstallSnapshot(id raft.ServerID, to raft.ServerAddress, req *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, state io.Reader) error {
+	return t.Transport.InstallSnapshot(id, t.resolve(id, to), req, resp, state)
 }
 
-func (t namedTransport) TimeoutNow(id raft.ServerID, to raft.ServerAddress, ask *raft.TimeoutNowRequest, answer *raft.TimeoutNowResponse) error {
-	return t.Transport.TimeoutNow(id, t.at(id, to), ask, answer)
+func (t namedTransport) TimeoutNow(id raft.ServerID, to raft.ServerAddress, req *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse) error {
+	return t.Transport.TimeoutNow(id, t.resolve(id, to), req, resp)
 }
 
 // stream is the raft.StreamLayer: TCP, with TLS if there are certificates. The dialer first sends a handshake that
@@ -144,12 +144,12 @@ type stream struct {
 	certificates *Certificates
 	connect      func(ctx context.Context, address string) (net.Conn, error)
 	advertised   net.Addr
-	own          *net.TCPAddr // the listening address
+	listenAddr   *net.TCPAddr // the listening address
 }
 
 func newStream(p *Peers, self handshake) (*stream, error) {
 	s := &stream{Listener: p.Listener, self: self, certificates: p.Certificates, connect: p.Dial, advertised: p.Listener.Addr()}
-	s.own, _ = p.Listener.Addr().(*net.TCPAddr)
+	s.listenAddr, _ = p.Listener.Addr().(*net.TCPAddr)
 	if p.Address != "" {
 		s.advertised = address(p.Address)
 	}
@@ -176,7 +176,7 @@ type handshake struct{ cluster, node string }
 // loop.ValidName guarantees that the name fits.
 const nameBytes = 64
 
-func (g handshake) wire() (out [sha256.Size + nameBytes]byte) {
+func (g handshake) encode() (out [sha256.Size + nameBytes]byte) {
 	cluster := sha256.Sum256([]byte("hone/peer/2 " + g.cluster))
 	copy(out[:], cluster[:])
 	copy(out[sha256.Size:], g.node)
@@ -189,11 +189,11 @@ func (s *stream) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	under := conn
-	if secured, ok := conn.(*tls.Conn); ok {
-		under = secured.NetConn()
+	raw := conn
+	if tlsConn, ok := conn.(*tls.Conn); ok {
+		raw = tlsConn.NetConn()
 	}
-	if tcp, ok := under.(*net.TCPConn); ok {
+	if tcp, ok := raw.(*net.TCPConn); ok {
 		// raft reads a snapshot in its main loop, and would block for minutes on a leader that has lost power.
 		_ = tcp.SetKeepAliveConfig(net.KeepAliveConfig{Enable: true, Idle: 2 * time.Second, Interval: time.Second, Count: 3})
 	}
@@ -203,21 +203,21 @@ func (s *stream) Accept() (net.Conn, error) {
 // handshakeConn verifies the handshake on the first Read, so that a slow peer does not block Accept.
 type handshakeConn struct {
 	net.Conn
-	self handshake
-	done bool
+	self     handshake
+	verified bool
 }
 
 func (c *handshakeConn) Read(p []byte) (int, error) {
-	if !c.done {
-		got, want := handshake{}.wire(), c.self.wire()
-		const method = 4 // enough bytes to recognise an HTTP method
-		if _, err := io.ReadFull(c.Conn, got[:method]); err != nil {
+	if !c.verified {
+		got, want := handshake{}.encode(), c.self.encode()
+		const methodLen = 4 // enough bytes to recognise an HTTP method
+		if _, err := io.ReadFull(c.Conn, got[:methodLen]); err != nil {
 			return 0, err
 		}
-		if slices.Contains([]string{"GET ", "HEAD", "POST", "PUT ", "DELE"}, string(got[:method])) {
-			return 0, c.misdirected()
+		if slices.Contains([]string{"GET ", "HEAD", "POST", "PUT ", "DELE"}, string(got[:methodLen])) {
+			return 0, c.rejectHTTP()
 		}
-		if _, err := io.ReadFull(c.Conn, got[method:]); err != nil {
+		if _, err := io.ReadFull(c.Conn, got[methodLen:]); err != nil {
 			return 0, err
 		}
 		switch {
@@ -226,13 +226,13 @@ func (c *handshakeConn) Read(p []byte) (int, error) {
 		case got != want:
 			return 0, fmt.Errorf("%s expected node %s at this address, but this is %s", c.RemoteAddr(), bytes.TrimRight(got[sha256.Size:], "\x00"), c.self.node)
 		}
-		c.done = true
+		c.verified = true
 	}
 	return c.Conn.Read(p)
 }
 
-// misdirected sends an error response to an HTTP client, which would otherwise wait forever.
-func (c *handshakeConn) misdirected() error {
+// rejectHTTP sends an error response to an HTTP client, which would otherwise wait forever.
+func (c *handshakeConn) rejectHTTP() error {
 	const problem = "this is the peer port; clients and --join must use the --listen address"
 	body, err := json.Marshal(api.NewProblem(http.StatusMisdirectedRequest, problem))
 	if err != nil {
@@ -256,8 +256,8 @@ func (s *stream) Dial(to raft.ServerAddress, timeout time.Duration) (net.Conn, e
 	}
 	err = conn.SetWriteDeadline(time.Now().Add(timeout))
 	if err == nil {
-		wire := handshake{s.self.cluster, name}.wire()
-		_, err = conn.Write(wire[:])
+		encoded := handshake{s.self.cluster, name}.encode()
+		_, err = conn.Write(encoded[:])
 	}
 	if err == nil {
 		err = conn.SetWriteDeadline(time.Time{})
@@ -272,7 +272,7 @@ func (s *stream) Dial(to raft.ServerAddress, timeout time.Duration) (net.Conn, e
 func (s *stream) isSelf(conn net.Conn) bool {
 	from, ok1 := conn.LocalAddr().(*net.TCPAddr)
 	to, ok2 := conn.RemoteAddr().(*net.TCPAddr)
-	return ok1 && ok2 && s.own != nil && to.Port == s.own.Port && to.IP.Equal(from.IP) && (s.own.IP.IsUnspecified() || s.own.IP.Equal(to.IP))
+	return ok1 && ok2 && s.listenAddr != nil && to.Port == s.listenAddr.Port && to.IP.Equal(from.IP) && (s.listenAddr.IP.IsUnspecified() || s.listenAddr.IP.Equal(to.IP))
 }
 
 func (s *stream) dial(to string, timeout time.Duration) (net.Conn, error) {

@@ -299,7 +299,7 @@ func TestPeersAreAddressedDuringApply(t *testing.T) {
 	n.machine.mu.Lock()
 	defer n.machine.mu.Unlock()
 	at := make(chan raft.ServerAddress, 1)
-	go func() { at <- namedTransport{n: n}.at("n2", "host:1") }()
+	go func() { at <- namedTransport{n: n}.resolve("n2", "host:1") }()
 	select {
 	case got := <-at:
 		if got != "n2@host:1" {

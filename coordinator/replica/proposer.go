@@ -16,15 +16,15 @@ import (
 	"hone/loop"
 )
 
-// proposal is a command that is waiting to be committed. answer has a buffer of one.
+// proposal is a command that is waiting to be committed. reply has a buffer of one.
 type proposal struct {
 	command state.Command
 	// weight estimates the number of state transitions in the command.
 	weight int
-	answer chan answer
+	reply  chan result
 }
 
-type answer struct {
+type result struct {
 	event state.Event
 	err   error
 }
@@ -44,21 +44,22 @@ const (
 // Propose commits a command and returns its event. A rejection is an error that wraps a *loop.Error. Any other error
 // means that the outcome is unknown, and wraps loop.ErrUnavailable (C10).
 func (n *Node) Propose(ctx context.Context, c state.Command) (state.Event, error) {
-	if err := n.admit(&c); err != nil {
+	if err := n.checkVersion(&c); err != nil {
 		return nil, err
 	}
 	n.attribute(ctx, &c)
-	if event := n.check(&c); event != nil {
-		return result(event)
+	if event := n.precheck(&c); event != nil {
+		return eventOrError(event)
 	}
 	if n.o.Outside.Carry != nil {
-		return n.o.Outside.Carry(func() (state.Event, error) { return n.put(ctx, c) })
+		return n.o.Outside.Carry(func() (state.Event, error) { return n.submit(ctx, c) })
 	}
-	return n.put(ctx, c)
+	return n.submit(ctx, c)
 }
 
-func (n *Node) put(ctx context.Context, c state.Command) (state.Event, error) {
-	p := proposal{command: c, weight: weigh(&c), answer: make(chan answer, 1)}
+// submit hands a command to batchProposals, and waits for its result.
+func (n *Node) submit(ctx context.Context, c state.Command) (state.Event, error) {
+	p := proposal{command: c, weight: weightOf(&c), reply: make(chan result, 1)}
 	select {
 	case n.proposals <- p:
 	case <-n.stopped:
@@ -67,11 +68,11 @@ func (n *Node) put(ctx context.Context, c state.Command) (state.Event, error) {
 		return nil, fmt.Errorf("propose: %w: %w", context.Cause(ctx), loop.ErrUnavailable)
 	}
 	select {
-	case a := <-p.answer:
+	case a := <-p.reply:
 		if a.err != nil {
 			return nil, a.err
 		}
-		return result(a.event)
+		return eventOrError(a.event)
 	case <-n.stopped:
 		return nil, fmt.Errorf("propose: %w: %w", loop.ErrStopped, loop.ErrUnavailable)
 	case <-ctx.Done():
@@ -79,16 +80,16 @@ func (n *Node) put(ctx context.Context, c state.Command) (state.Event, error) {
 	}
 }
 
-// check returns the refusal of a client's command, which then stays out of the log (C33), or nil. The request has waited
-// for the leader to be current, so the refusal is linearisable.
-func (n *Node) check(c *state.Command) (event state.Event) {
+// precheck returns the rejection of a client's command, which then stays out of the log (C33), or nil. The request has
+// waited for the leader to be current, so the rejection is linearisable.
+func (n *Node) precheck(c *state.Command) (event state.Event) {
 	if (c.By != nil || c.Append != nil) && n.Leading() {
 		n.View(func(s *state.State) { event = s.Check(c, n.o.Outside.Now().UnixMicro()) })
 	}
 	return event
 }
 
-func result(event state.Event) (state.Event, error) {
+func eventOrError(event state.Event) (state.Event, error) {
 	if refused, ok := event.(state.Refused); ok {
 		return nil, Refusal(refused)
 	}
@@ -153,7 +154,7 @@ func (n *Node) Epoch() (epoch uint64) {
 	return epoch
 }
 
-func weigh(c *state.Command) int {
+func weightOf(c *state.Command) int {
 	w := 1
 	if c.Deduplicate != nil {
 		w += len(c.Deduplicate.Samples)
@@ -169,34 +170,34 @@ func weigh(c *state.Command) int {
 	return w
 }
 
-// propose batches commands into log entries (group commit). It never delays a command to fill a batch: the commands
-// that arrive while entries are in flight form the next one. When ctx ends it accepts no more, and returns once the
-// entries in flight have resolved.
-func (n *Node) propose(ctx context.Context) error {
+// batchProposals batches commands into log entries (group commit). It never delays a command to fill a batch: the
+// commands that arrive while entries are in flight form the next one. When ctx ends it accepts no more, and returns
+// once the entries in flight have resolved.
+func (n *Node) batchProposals(ctx context.Context) error {
 	slots := make(chan struct{}, maxEntries)
 	var inFlight sync.WaitGroup
 	defer inFlight.Wait()
 	for {
-		var group []proposal
+		var batch []proposal
 		select {
 		case p := <-n.proposals:
-			group = append(group, p)
+			batch = append(batch, p)
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}
-		weight := group[0].weight
+		weight := batch[0].weight
 		// Keep batching until a slot is free.
-		for held := false; !held; {
-			more := n.proposals
-			if len(group) >= maxEntryCommands || weight >= maxEntryWeight {
-				more = nil
+		for acquired := false; !acquired; {
+			incoming := n.proposals
+			if len(batch) >= maxEntryCommands || weight >= maxEntryWeight {
+				incoming = nil
 			}
 			select {
-			case p := <-more:
-				group = append(group, p)
+			case p := <-incoming:
+				batch = append(batch, p)
 				weight += p.weight
 			case slots <- struct{}{}:
-				held = true
+				acquired = true
 			case <-ctx.Done():
 				return context.Cause(ctx)
 			}
@@ -204,19 +205,19 @@ func (n *Node) propose(ctx context.Context) error {
 		<-slots
 		now, err := n.clock.read()
 		if err != nil {
-			for _, p := range group {
-				p.answer <- answer{err: err}
+			for _, p := range batch {
+				p.reply <- result{err: err}
 			}
 			continue
 		}
-		for _, e := range pack(group, now) {
+		for _, e := range encodeEntries(batch, now) {
 			if !wait.Send(ctx, slots, struct{}{}) {
 				return context.Cause(ctx)
 			}
 			fault.Point("propose-entry")
 			future := n.raft.Apply(e.encoded, n.o.ProposeTimeout)
 			inFlight.Go(func() {
-				n.answer(e.group, future)
+				n.deliverResults(e.batch, future)
 				<-slots
 			})
 		}
@@ -225,33 +226,33 @@ func (n *Node) propose(ctx context.Context) error {
 
 // entry is an encoded log entry and the proposals in it.
 type entry struct {
-	group   []proposal
+	batch   []proposal
 	encoded []byte
 }
 
-// pack encodes a batch, usually as one entry. It splits the batch if it is too large, or if a command does not survive
-// encoding and decoding. Only that command is rejected; in the log it would stop every node permanently.
-func pack(group []proposal, now time.Time) []entry {
-	encoded, err := encode(group, now)
-	if err == nil && (len(encoded) <= maxEntryBytes || len(group) == 1 && len(encoded) <= maxCommandBytes) {
-		return []entry{{group, encoded}}
+// encodeEntries encodes a batch, usually as one entry. It splits the batch if it is too large, or if a command does not
+// survive encoding and decoding. Only that command is rejected; in the log it would stop every node permanently.
+func encodeEntries(batch []proposal, now time.Time) []entry {
+	encoded, err := encode(batch, now)
+	if err == nil && (len(encoded) <= maxEntryBytes || len(batch) == 1 && len(encoded) <= maxCommandBytes) {
+		return []entry{{batch, encoded}}
 	}
-	if len(group) > 1 {
-		half := len(group) / 2
-		return append(pack(group[:half], now), pack(group[half:], now)...)
+	if len(batch) > 1 {
+		half := len(batch) / 2
+		return append(encodeEntries(batch[:half], now), encodeEntries(batch[half:], now)...)
 	}
 	if err == nil {
 		err = &loop.Error{Problem: fmt.Sprintf("the command has %d bytes; at most %d are allowed", len(encoded), maxCommandBytes)}
 	} else {
 		err = &loop.Error{Problem: "the command cannot be replicated: " + err.Error()}
 	}
-	group[0].answer <- answer{err: fmt.Errorf("propose: %w", err)}
+	batch[0].reply <- result{err: fmt.Errorf("propose: %w", err)}
 	return nil
 }
 
-func encode(group []proposal, now time.Time) ([]byte, error) {
+func encode(batch []proposal, now time.Time) ([]byte, error) {
 	e := state.Entry{At: now.UnixMicro()}
-	for _, p := range group {
+	for _, p := range batch {
 		e.Commands = append(e.Commands, p.command)
 	}
 	encoded, err := e.Encode()
@@ -265,16 +266,16 @@ func encode(group []proposal, now time.Time) ([]byte, error) {
 	return encoded, err
 }
 
-// answer delivers an entry's events to its proposers once it is applied. It keeps waiting after the node's context
-// ends, so that earlier proposals get their real results.
-func (n *Node) answer(group []proposal, future raft.ApplyFuture) {
+// deliverResults delivers an entry's events to its proposers once it is applied. It keeps waiting after the node's
+// context ends, so that earlier proposals get their real results.
+func (n *Node) deliverResults(batch []proposal, future raft.ApplyFuture) {
 	fail := func(err error) {
 		err = fmt.Errorf("propose: %w: %w", err, loop.ErrUnavailable)
 		if fault.Planted("report a timed-out proposal as failed") {
 			err = &loop.Error{Problem: "the proposal failed"}
 		}
-		for _, p := range group {
-			p.answer <- answer{err: err}
+		for _, p := range batch {
+			p.reply <- result{err: err}
 		}
 	}
 	if err := n.wait(n.trackInFlight(future)); err != nil {
@@ -284,8 +285,8 @@ func (n *Node) answer(group []proposal, future raft.ApplyFuture) {
 	fault.Point("propose-answer")
 	switch events := future.Response().(type) {
 	case []state.Event:
-		for i, p := range group {
-			p.answer <- answer{event: events[i]}
+		for i, p := range batch {
+			p.reply <- result{event: events[i]}
 		}
 	case error:
 		fail(events)

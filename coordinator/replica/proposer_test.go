@@ -47,7 +47,7 @@ func TestPack(t *testing.T) {
 	}
 	propose := func(commands ...state.Command) (group []proposal) {
 		for i := range commands {
-			group = append(group, proposal{command: commands[i], answer: make(chan answer, 1)})
+			group = append(group, proposal{command: commands[i], reply: make(chan result, 1)})
 		}
 		return group
 	}
@@ -69,14 +69,14 @@ func TestPack(t *testing.T) {
 		{"not a number", propose(infinite, policy(2)), []int{1}, []int{0}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			entries := pack(c.group, time.UnixMicro(17))
+			entries := encodeEntries(c.group, time.UnixMicro(17))
 			var sizes []int
 			for _, e := range entries {
 				decoded, err := state.DecodeEntry(e.encoded)
-				if err != nil || len(decoded.Commands) != len(e.group) || decoded.At != 17 {
-					t.Errorf("an entry of %d reads as %+v, %v", len(e.group), decoded, err)
+				if err != nil || len(decoded.Commands) != len(e.batch) || decoded.At != 17 {
+					t.Errorf("an entry of %d reads as %+v, %v", len(e.batch), decoded, err)
 				}
-				sizes = append(sizes, len(e.group))
+				sizes = append(sizes, len(e.batch))
 			}
 			if fmt.Sprint(sizes) != fmt.Sprint(c.entries) {
 				t.Errorf("entries of %v commands, want %v", sizes, c.entries)
@@ -87,7 +87,7 @@ func TestPack(t *testing.T) {
 					refused = refused || r == i
 				}
 				select {
-				case a := <-p.answer:
+				case a := <-p.reply:
 					if _, ok := errors.AsType[*loop.Error](a.err); !refused || !ok || errors.Is(a.err, loop.ErrUnavailable) {
 						t.Errorf("command %d was answered %+v", i, a)
 					}

@@ -20,7 +20,7 @@ func (n *Node) Verify() error {
 	if !wait.Closed(n.started) {
 		return fmt.Errorf("the node has not started: %w", loop.ErrUnavailable)
 	}
-	call, began := n.verifications.Add(1), time.Now()
+	call, start := n.verifications.Add(1), time.Now()
 	for pause := time.Duration(0); ; pause += time.Millisecond {
 		if err := n.wait(n.raft.VerifyLeader()); err != nil {
 			return fmt.Errorf("%w: %w", err, loop.ErrUnavailable)
@@ -28,7 +28,7 @@ func (n *Node) Verify() error {
 		if n.confirmedByQuorum(call) {
 			break
 		}
-		if time.Since(began) > n.o.ProposeTimeout {
+		if time.Since(start) > n.o.ProposeTimeout {
 			return fmt.Errorf("no quorum has confirmed this leader within %v: %w", n.o.ProposeTimeout, loop.ErrUnavailable)
 		}
 		time.Sleep(pause)
@@ -62,17 +62,18 @@ type confirmingTransport struct {
 	n *Node
 }
 
-func (t confirmingTransport) AppendEntries(id raft.ServerID, to raft.ServerAddress, ask *raft.AppendEntriesRequest, answer *raft.AppendEntriesResponse) error {
+func (t confirmingTransport) AppendEntries(id raft.ServerID, to raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	call := t.n.verifications.Load()
-	err := t.Transport.AppendEntries(id, to, ask, answer)
-	if err == nil && answer.Success {
+	err := t.Transport.AppendEntries(id, to, req, resp)
+	if err == nil && resp.Success {
 		t.n.confirmed.Store(id, call)
 	}
 	return err
 }
 
-// catchUpWithin is how long a follower may take to learn of the leader's latest commit, and still count for the quorum.
-const catchUpWithin = time.Second
+// catchUpTimeout is how long a follower may take to learn of the leader's latest commit, and still count for the
+// quorum.
+const catchUpTimeout = time.Second
 
 // CheckReady returns why this follower does not count for the quorum, or nil if it does: it votes, and the leader
 // replicates to it. The second node of a cluster is ready without a vote, which it gets only when a third has joined.
@@ -82,14 +83,14 @@ func (n *Node) CheckReady(ctx context.Context, leader *state.Node) error {
 		return err
 	}
 	if self, ok := memberOf(servers, n.o.Name); !ok || self.Suffrage != raft.Voter && len(servers) > 2 {
-		return fmt.Errorf("node %s does not vote yet: it does %s, or by hone cluster add %s", n.o.Name, whenVoting(servers), n.o.Name)
+		return fmt.Errorf("node %s does not vote yet: it does %s, or by hone cluster add %s", n.o.Name, describePromotion(servers), n.o.Name)
 	}
 	// After a follower's absence the leader resumes heartbeats at once, but replication up to ten seconds later. Only
 	// replication carries the commit index, which is 0 after a restart. That test remains if the leader does not respond.
-	said, _ := n.ask(ctx, leader.URL)
-	want := max(said.Applied, 1)
-	ctx, done := context.WithTimeout(ctx, catchUpWithin)
-	defer done()
+	status, _ := n.fetchStatus(ctx, leader.URL)
+	want := max(status.Applied, 1)
+	ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
+	defer cancel()
 	for n.raft.CommitIndex() < want {
 		if !wait.Sleep(ctx, silencePoll) {
 			return fmt.Errorf("node %s is catching up: it knows %d of the leader's %d committed log entries", n.o.Name, n.raft.CommitIndex(), want)

@@ -64,7 +64,7 @@ type Restored struct {
 // current owner is known to be running, if the lake belongs to an unrelated cluster or lacks objects that the snapshot
 // references, or if dir is not empty.
 func RestoreSnapshot(ctx context.Context, dir, name string, r io.Reader, lake Lake) (Restored, error) {
-	return restoreSnapshot(ctx, dir, name, r, lake, overHTTP{})
+	return restoreSnapshot(ctx, dir, name, r, lake, httpOthers{})
 }
 
 func restoreSnapshot(ctx context.Context, dir, name string, r io.Reader, lake Lake, others Others) (_ Restored, err error) {
@@ -77,7 +77,7 @@ func restoreSnapshot(ctx context.Context, dir, name string, r io.Reader, lake La
 	} else if err != nil {
 		return Restored{}, UnusableSnapshot{fmt.Errorf("restore: %w", err)}
 	}
-	if there, err := os.ReadDir(dir); err == nil && len(there) > 0 {
+	if entries, err := os.ReadDir(dir); err == nil && len(entries) > 0 {
 		return Restored{}, loop.Conflict("data", "there is a node in %s already: start it, or choose an empty --data", dir)
 	} else if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return Restored{}, err
@@ -87,7 +87,7 @@ func restoreSnapshot(ctx context.Context, dir, name string, r io.Reader, lake La
 		return Restored{}, fmt.Errorf("restore: %w", err)
 	}
 	if originalID(owner) != originalID(s.Cluster()) {
-		return Restored{}, loop.Conflict("lake", "the snapshot is from cluster %s, but the lake %s: pass the snapshot's lake as --lake", s.Cluster(), whose(owner))
+		return Restored{}, loop.Conflict("lake", "the snapshot is from cluster %s, but the lake %s: pass the snapshot's lake as --lake", s.Cluster(), describeOwner(owner))
 	}
 	if err := checkStopped(ctx, s.Nodes(), owner, others); err != nil {
 		return Restored{}, err
@@ -99,7 +99,7 @@ func restoreSnapshot(ctx context.Context, dir, name string, r io.Reader, lake La
 	// previously restored clusters.
 	s.Refound(successorID(s.Cluster()), uint64(time.Now().Unix()))
 	// Build the directory under a temporary name, so that it appears atomically.
-	whole := dir
+	finalDir := dir
 	dir += ".restoring"
 	if err := errors.Join(os.RemoveAll(dir), os.MkdirAll(dir, 0o755)); err != nil {
 		return Restored{}, err
@@ -109,9 +109,9 @@ func restoreSnapshot(ctx context.Context, dir, name string, r io.Reader, lake La
 	if err != nil {
 		return Restored{}, fmt.Errorf("restore: %w", err)
 	}
-	_, alone := raft.NewInmemTransport(raft.ServerAddress(name))
+	_, transport := raft.NewInmemTransport(raft.ServerAddress(name))
 	voters := raft.Configuration{Servers: []raft.Server{{ID: raft.ServerID(name), Address: raft.ServerAddress(name)}}}
-	sink, err := snapshots.Create(raft.SnapshotVersionMax, 1, 1, voters, 1, alone)
+	sink, err := snapshots.Create(raft.SnapshotVersionMax, 1, 1, voters, 1, transport)
 	if err != nil {
 		return Restored{}, fmt.Errorf("restore: %w", err)
 	}
@@ -131,10 +131,10 @@ func restoreSnapshot(ctx context.Context, dir, name string, r io.Reader, lake La
 	if err := lake.Pass(ctx, s.Cluster()); err != nil {
 		return Restored{}, fmt.Errorf("restore: %w", err)
 	}
-	if err := os.Rename(dir, whole); err != nil {
+	if err := os.Rename(dir, finalDir); err != nil {
 		return Restored{}, fmt.Errorf("restore: %w", err)
 	}
-	if err := fsync.Dir(filepath.Dir(whole)); err != nil {
+	if err := fsync.Dir(filepath.Dir(finalDir)); err != nil {
 		return Restored{}, fmt.Errorf("restore: %w", err)
 	}
 	now := time.Now().UnixMicro()
@@ -144,15 +144,15 @@ func restoreSnapshot(ctx context.Context, dir, name string, r io.Reader, lake La
 // checkLakeComplete rejects a state that references objects missing from the lake. An old snapshot may reference parts
 // that have since been compacted and garbage-collected.
 func checkLakeComplete(ctx context.Context, s *state.State, lake Lake) error {
-	lacks := make(map[string]map[string]bool) // keys by kind
+	missing := make(map[string]map[string]bool) // keys by kind
 	for key := range s.Referenced() {
 		kind, _, _ := strings.Cut(key, "/")
-		if lacks[kind] == nil {
-			lacks[kind] = make(map[string]bool)
+		if missing[kind] == nil {
+			missing[kind] = make(map[string]bool)
 		}
-		lacks[kind][key] = true
+		missing[kind][key] = true
 	}
-	for kind, keys := range lacks {
+	for kind, keys := range missing {
 		for object, err := range lake.Objects(ctx, kind, s.Epoch()) {
 			if err != nil {
 				return fmt.Errorf("restore: %w", err)
@@ -167,7 +167,7 @@ func checkLakeComplete(ctx context.Context, s *state.State, lake Lake) error {
 	return nil
 }
 
-func whose(owner string) string {
+func describeOwner(owner string) string {
 	if owner == "" {
 		return "has no owner"
 	}
@@ -177,25 +177,25 @@ func whose(owner string) string {
 // checkStopped rejects the restore if a node of the lake's owner is running, because it may be writing or deleting
 // objects. An unreachable node may be running too; it finds out from the lake's owner ID.
 func checkStopped(ctx context.Context, nodes []state.Node, owner string, others Others) error {
-	said, failed := make([]api.Node, len(nodes)), make([]error, len(nodes))
-	var asked sync.WaitGroup
-	for i, who := range nodes {
-		asked.Go(func() {
-			ctx, done := context.WithTimeout(ctx, askTimeout)
-			defer done()
-			said[i], failed[i] = others.Node(ctx, who.URL)
+	statuses, errs := make([]api.Node, len(nodes)), make([]error, len(nodes))
+	var wg sync.WaitGroup
+	for i, node := range nodes {
+		wg.Go(func() {
+			ctx, cancel := context.WithTimeout(ctx, peerRequestTimeout)
+			defer cancel()
+			statuses[i], errs[i] = others.Node(ctx, node.URL)
 		})
 	}
-	asked.Wait()
-	for i, about := range said {
+	wg.Wait()
+	for i, status := range statuses {
 		// A node of a secure cluster tells a client without a token nothing, so any such server counts as running.
-		_, untrusted := errors.AsType[*api.TrustError](failed[i])
-		refusal, responded := errors.AsType[*api.Problem](failed[i])
+		_, untrusted := errors.AsType[*api.TrustError](errs[i])
+		problem, responded := errors.AsType[*api.Problem](errs[i])
 		switch {
-		case untrusted, responded && refusal.Status == http.StatusUnauthorized:
+		case untrusted, responded && problem.Status == http.StatusUnauthorized:
 			return loop.Conflict("node", "a secure server still responds at %s, the address of node %s: if cluster %s is still running, start new nodes with --join instead; otherwise stop that server first", nodes[i].URL, nodes[i].Name, owner)
-		case failed[i] != nil, about.Cluster != owner:
-		case about.Leader != "":
+		case errs[i] != nil, status.Cluster != owner:
+		case status.Leader != "":
 			return loop.Conflict("node", "cluster %s is still running, according to its node %s at %s: start new nodes with --join %[3]s, or stop it first", owner, nodes[i].Name, nodes[i].URL)
 		default:
 			return loop.Conflict("node", "node %s of cluster %s still runs at %s, though without a leader: its state may be newer, so stop it, save its state (hone cluster snapshot --data DIR --to FILE, with its --data), and restore that file", nodes[i].Name, owner, nodes[i].URL)
@@ -223,14 +223,14 @@ func SaveState(dir string, to io.Writer) (term, index uint64, err error) {
 	}
 	m := newMachine(cluster, state.LatestVersion, newClock(time.Now), func(error) {})
 	if len(all) > 0 {
-		about, r, err := snapshots.Open(all[0].ID)
+		meta, r, err := snapshots.Open(all[0].ID)
 		if err != nil {
 			return 0, 0, err
 		}
 		if err := m.Restore(r); err != nil {
 			return 0, 0, err
 		}
-		term, index = about.Term, about.Index
+		term, index = meta.Term, meta.Index
 	}
 	if err := ReadLog(dir, func(entry *raft.Log) error {
 		// Entries of an earlier term, which the snapshot overruled, may still follow it.
@@ -239,7 +239,7 @@ func SaveState(dir string, to io.Writer) (term, index uint64, err error) {
 				m.Apply(entry)
 			}
 		}
-		return m.failed()
+		return m.fatalError()
 	}); err != nil {
 		return 0, 0, err
 	}
@@ -253,8 +253,8 @@ func SaveState(dir string, to io.Writer) (term, index uint64, err error) {
 func (n *Node) Snapshot() (*state.Frozen, error) {
 	n.machine.mu.Lock()
 	defer n.machine.mu.Unlock()
-	if n.machine.broken != nil {
-		return nil, n.machine.broken
+	if n.machine.fatalErr != nil {
+		return nil, n.machine.fatalErr
 	}
 	return n.machine.state.Snapshot(), nil
 }

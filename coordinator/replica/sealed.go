@@ -35,32 +35,32 @@ func (m recoveringMetaStore) Load(dir string) (types.PersistentState, error) {
 		return s, nil
 	}
 	files := segment.NewFiler(dir, walfs.New())
-	sealed, err := files.RecoverTail(*last)
+	tail, err := files.RecoverTail(*last)
 	if errors.Is(err, fs.ErrNotExist) {
 		return s, nil // raft-wal creates it when it opens the log
 	}
 	if err != nil {
 		return s, fmt.Errorf("last segment of the log: %w", err)
 	}
-	defer sealed.Close()
-	end := sealed.LastIndex()
-	if before := len(s.Segments) - 2; end == 0 && before >= 0 {
-		end = s.Segments[before].MaxIndex
+	defer tail.Close()
+	end := tail.LastIndex()
+	if previous := len(s.Segments) - 2; end == 0 && previous >= 0 {
+		end = s.Segments[previous].MaxIndex
 	}
 	if err := m.checkEnd(end); err != nil {
 		return s, err
 	}
-	if is, _, err := sealed.Sealed(); err != nil || !is {
+	if isSealed, _, err := tail.Sealed(); err != nil || !isSealed {
 		return s, err
 	}
-	fresh := *last
-	fresh.ID, fresh.CreateTime = s.NextSegmentID, time.Now()
-	fresh.BaseIndex = fresh.MinIndex // entries covered by a snapshot may have been removed
-	fresh.SizeLimit *= 2             // or the copy would be full too
-	if err := copySegment(files, sealed, fresh); err != nil {
+	replacement := *last
+	replacement.ID, replacement.CreateTime = s.NextSegmentID, time.Now()
+	replacement.BaseIndex = replacement.MinIndex // entries covered by a snapshot may have been removed
+	replacement.SizeLimit *= 2                   // or the copy would be full too
+	if err := copySegment(files, tail, replacement); err != nil {
 		return s, fmt.Errorf("last segment of the log: %w", err)
 	}
-	*last = fresh
+	*last = replacement
 	s.NextSegmentID++
 	// The copy is durable. raft-wal deletes the replaced segment when it opens the log.
 	return s, m.CommitState(s)

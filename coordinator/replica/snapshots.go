@@ -32,11 +32,11 @@ type snapshotStore struct {
 	mu          sync.Mutex
 	index, term uint64
 
-	// opened is the most recently opened snapshot; fresh is set until the next log entry is read.
-	opened atomic.Pointer[raft.SnapshotMeta]
-	fresh  atomic.Bool
-	// first returns the log's first index, or 0 if the log is empty.
-	first func() (uint64, error)
+	// opened is the most recently opened snapshot; justOpened is set until the next log entry is read.
+	opened     atomic.Pointer[raft.SnapshotMeta]
+	justOpened atomic.Bool
+	// firstLogIndex returns the log's first index, or 0 if the log is empty.
+	firstLogIndex func() (uint64, error)
 }
 
 // openSnapshots opens and verifies a node's snapshots.
@@ -61,8 +61,8 @@ func openSnapshots(dir string, retain int, logger hclog.Logger) (*snapshotStore,
 	return s, state.Close()
 }
 
-// sweep removes partial snapshots left by a crash.
-func (s *snapshotStore) sweep() error {
+// removePartial removes partial snapshots left by a crash.
+func (s *snapshotStore) removePartial() error {
 	unfinished, err := filepath.Glob(filepath.Join(s.path, "*.tmp"))
 	for _, path := range unfinished {
 		err = errors.Join(err, os.RemoveAll(path))
@@ -77,13 +77,13 @@ func (s *snapshotStore) newest() (index, term uint64) {
 	return s.index, s.term
 }
 
-// covers reports whether a snapshot ends at index, and returns that entry's term.
-func (s *snapshotStore) covers(index uint64) (term uint64, ok bool) {
+// termAt returns the term of the entry at index, if a snapshot ends with that entry.
+func (s *snapshotStore) termAt(index uint64) (term uint64, ok bool) {
 	if newest, term := s.newest(); index == newest {
 		return term, true
 	}
-	if of := s.opened.Load(); of != nil && index == of.Index {
-		return of.Term, true
+	if opened := s.opened.Load(); opened != nil && index == opened.Index {
+		return opened.Term, true
 	}
 	return 0, false
 }
@@ -102,7 +102,7 @@ func (s *snapshotStore) List() ([]*raft.SnapshotMeta, error) {
 	}
 	slices.SortFunc(ids, newestFirst)
 	for i, id := range ids {
-		err := s.check(id)
+		err := s.verifyMeta(id)
 		if i > 0 && errors.Is(err, fs.ErrNotExist) {
 			// The node was killed while raft was deleting this old snapshot.
 			if err = os.RemoveAll(filepath.Join(s.path, id)); err == nil {
@@ -124,17 +124,17 @@ func newestFirst(a, b string) int {
 	return slices.Compare(y[:], x[:])
 }
 
-// check verifies a snapshot's metadata against its checksum or, if it has none, against the snapshot's ID.
-func (s *snapshotStore) check(id string) error {
+// verifyMeta verifies a snapshot's metadata against its checksum or, if it has none, against the snapshot's ID.
+func (s *snapshotStore) verifyMeta(id string) error {
 	path := filepath.Join(s.path, id, "meta.json")
 	content, err := os.ReadFile(path)
 	if err != nil {
-		return damaged(path, err)
+		return corrupt(path, err)
 	}
 	sum, err := os.ReadFile(filepath.Join(s.path, id, "sum"))
 	if err == nil {
 		if digest := sha256.Sum256(content); string(sum) != hex.EncodeToString(digest[:])+"\n" {
-			return damaged(path, errors.New("it does not match the checksum in the file sum beside it"))
+			return corrupt(path, errors.New("it does not match the checksum in the file sum beside it"))
 		}
 		return nil
 	}
@@ -143,25 +143,25 @@ func (s *snapshotStore) check(id string) error {
 	}
 	var meta raft.SnapshotMeta
 	if err := json.Unmarshal(content, &meta); err != nil {
-		return damaged(path, err)
+		return corrupt(path, err)
 	}
 	if meta.ID != id || !strings.HasPrefix(id, fmt.Sprintf("%d-%d-", meta.Term, meta.Index)) {
-		return damaged(path, fmt.Errorf("it describes snapshot %s of entry %d, term %d", meta.ID, meta.Index, meta.Term))
+		return corrupt(path, fmt.Errorf("it describes snapshot %s of entry %d, term %d", meta.ID, meta.Index, meta.Term))
 	}
 	return nil
 }
 
 // Open verifies and opens a snapshot.
 func (s *snapshotStore) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
-	if err := s.check(id); err != nil {
+	if err := s.verifyMeta(id); err != nil {
 		return nil, nil, err
 	}
 	meta, state, err := s.FileSnapshotStore.Open(id)
 	if err != nil {
-		return nil, nil, damaged(filepath.Join(s.path, id, "state.bin"), err)
+		return nil, nil, corrupt(filepath.Join(s.path, id, "state.bin"), err)
 	}
 	s.opened.Store(meta)
-	s.fresh.Store(true)
+	s.justOpened.Store(true)
 	return meta, state, nil
 }
 
@@ -169,7 +169,7 @@ func (s *snapshotStore) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, erro
 // suspended node can receive after it has got a newer one. raft would install it and miss the entries in between.
 func (s *snapshotStore) Create(version raft.SnapshotVersion, index, term uint64, c raft.Configuration, ci uint64, t raft.Transport) (raft.SnapshotSink, error) {
 	if newest, _ := s.newest(); index < newest {
-		first, err := s.first()
+		first, err := s.firstLogIndex()
 		if err != nil {
 			return nil, err
 		}
@@ -185,18 +185,18 @@ func (s *snapshotStore) Create(version raft.SnapshotVersion, index, term uint64,
 	if err := fsync.Dir(filepath.Join(s.path, sink.ID()+".tmp")); err != nil {
 		return nil, errors.Join(err, sink.Cancel())
 	}
-	return &summedSink{sink, s, index, term}, nil
+	return &checksumSink{sink, s, index, term}, nil
 }
 
-// summedSink writes the checksum of a snapshot's metadata once that file is complete. A checksum that is missing after
-// a crash in between is tolerated.
-type summedSink struct {
+// checksumSink writes the checksum of a snapshot's metadata once that file is complete. A checksum that is missing
+// after a crash in between is tolerated.
+type checksumSink struct {
 	raft.SnapshotSink
 	store       *snapshotStore
 	index, term uint64
 }
 
-func (k *summedSink) Close() error {
+func (k *checksumSink) Close() error {
 	if err := k.SnapshotSink.Close(); err != nil {
 		return err
 	}

@@ -15,14 +15,14 @@ import (
 func (n *Node) upgrade(ctx context.Context) {
 	for {
 		changed := n.Changed()
-		inForce, understood, err := n.versions()
-		if inForce >= n.o.MaxVersion {
+		active, supported, err := n.versions()
+		if active >= n.o.MaxVersion {
 			return
 		}
-		if err == nil && understood > inForce {
-			_, err = n.Propose(ctx, state.Command{RaiseVersion: &state.RaiseVersion{To: understood}})
+		if err == nil && supported > active {
+			_, err = n.Propose(ctx, state.Command{RaiseVersion: &state.RaiseVersion{To: supported}})
 			if err == nil {
-				n.o.Logger.Info("encoding version raised", "version", understood)
+				n.o.Logger.Info("encoding version raised", "version", supported)
 				continue
 			}
 		}
@@ -41,28 +41,28 @@ func (n *Node) upgrade(ctx context.Context) {
 
 // versions returns the active encoding version and the latest that every member supports. An unregistered member is
 // assumed to support only the first version.
-func (n *Node) versions() (inForce, understood int, err error) {
+func (n *Node) versions() (active, supported int, err error) {
 	configuration := n.raft.GetConfiguration()
 	if err := n.wait(configuration); err != nil {
 		return 0, 0, fmt.Errorf("read the members: %w", err)
 	}
-	understood = n.o.MaxVersion
+	supported = n.o.MaxVersion
 	n.View(func(s *state.State) {
-		inForce = s.Version()
+		active = s.Version()
 		for _, member := range configuration.Configuration().Servers {
 			registered, ok := s.Node(string(member.ID))
 			if !ok {
 				registered.Version = state.FirstVersion
 			}
-			understood = min(understood, registered.Version)
+			supported = min(supported, registered.Version)
 		}
 	})
-	return inForce, understood, nil
+	return active, supported, nil
 }
 
-// admit rejects a command that needs a later encoding version than the active one (C25). In the log it would stop the
-// nodes that do not support that version.
-func (n *Node) admit(c *state.Command) error {
+// checkVersion rejects a command that needs a later encoding version than the active one (C25). In the log it would
+// stop the nodes that do not support that version.
+func (n *Node) checkVersion(c *state.Command) error {
 	if c.Needs() == state.FirstVersion || fault.Planted("write a version that is not in force") {
 		return nil
 	}

@@ -11,12 +11,12 @@ import (
 // node if that fails too. It counts ticks rather than elapsed time, so that a suspended process or machine is not
 // mistaken for a hung disk.
 func (n *Node) watchdog(ctx context.Context) error {
-	every := n.o.HangAfter / 5
-	tick := time.NewTicker(every)
+	interval := n.o.HangAfter / 5
+	tick := time.NewTicker(interval)
 	defer tick.Stop()
-	var index uint64          // the progress last observed
+	var lastProgress uint64   // the progress last observed
 	var stalled time.Duration // time without progress
-	tried := false
+	transferTried := false
 	for {
 		select {
 		case <-tick.C:
@@ -25,17 +25,17 @@ func (n *Node) watchdog(ctx context.Context) error {
 		}
 		// raft's applied index includes entries that are only queued for the FSM. Count the FSM's own index too, so
 		// that a restarted node with a long backlog does not look stalled.
-		now := n.raft.AppliedIndex() + n.machine.applied.Load()
-		if now != index || n.inFlight.Load() == 0 || !n.Leading() {
-			index, stalled, tried = now, 0, false
+		progress := n.raft.AppliedIndex() + n.machine.applied.Load()
+		if progress != lastProgress || n.inFlight.Load() == 0 || !n.Leading() {
+			lastProgress, stalled, transferTried = progress, 0, false
 			continue
 		}
-		stalled += every
+		stalled += interval
 		switch {
 		case stalled >= 2*n.o.HangAfter && n.o.clustered():
 			return fmt.Errorf("the log has stalled for %v, and leadership transfer failed: the disk hangs", stalled)
-		case stalled >= n.o.HangAfter && !tried && n.o.clustered():
-			tried = true
+		case stalled >= n.o.HangAfter && !transferTried && n.o.clustered():
+			transferTried = true
 			n.o.Logger.Error("the log has stalled: transferring leadership", "for", stalled)
 			n.raft.LeadershipTransfer() // the next tick observes the outcome
 		}

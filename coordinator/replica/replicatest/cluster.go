@@ -112,8 +112,8 @@ func (c *Cluster) Open(name string) (*Member, error) {
 	if err != nil {
 		return nil, err
 	}
-	ctx, end := context.WithCancel(context.Background())
-	m := &Member{Node: n, End: end, Done: make(chan error, 1)}
+	ctx, cancel := context.WithCancel(context.Background())
+	m := &Member{Node: n, End: cancel, Done: make(chan error, 1)}
 	c.Members[name] = m
 	c.Network.Serve(name, n)
 	run := func(ctx context.Context) error {
@@ -162,11 +162,11 @@ func (c *Cluster) Leader() *Member {
 // Pass advances the bubble's fake clock.
 func Pass(d time.Duration) { time.Sleep(d) }
 
-// Await polls until is returns true, for up to a minute of fake time.
-func (c *Cluster) Await(what string, is func() bool) {
+// Await polls until condition returns true, for up to a minute of fake time.
+func (c *Cluster) Await(what string, condition func() bool) {
 	c.T.Helper()
 	for range 60_000 / 50 {
-		if is() {
+		if condition() {
 			return
 		}
 		time.Sleep(50 * time.Millisecond)

@@ -28,12 +28,12 @@ func newNetwork() *Network {
 
 // join gives a node a new transport, replacing any previous one.
 func (w *Network) join(name string) replica.Transport {
-	_, own := raft.NewInmemTransportWithTimeout(raft.ServerAddress(name), time.Second)
+	_, transport := raft.NewInmemTransportWithTimeout(raft.ServerAddress(name), time.Second)
 	w.mu.Lock()
-	w.transports[name] = own
+	w.transports[name] = transport
 	w.mu.Unlock()
 	w.route()
-	return own
+	return transport
 }
 
 // Serve sets the node that serves API requests for a name; nil makes the name unreachable.
@@ -62,14 +62,14 @@ func (w *Network) route() {
 
 // Part partitions the named nodes from the rest.
 func (w *Network) Part(side ...string) {
-	on := map[string]bool{}
+	inSide := map[string]bool{}
 	for _, name := range side {
-		on[name] = true
+		inSide[name] = true
 	}
 	w.mu.Lock()
 	for from := range w.transports {
 		for to := range w.transports {
-			if on[from] != on[to] {
+			if inSide[from] != inSide[to] {
 				w.cut[[2]string{from, to}] = true
 			}
 		}
