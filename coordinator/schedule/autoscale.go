@@ -23,116 +23,117 @@ type Pool struct {
 type Rental struct {
 	pools []Pool
 	// ends are the interval ends, in milliseconds from now.
-	ends []float64
-	work []rented
-	// can lists, per generator with work, the pools that can run it. Each such generator gets at least one machine, so
-	// that its rate is measured.
-	can [][]bool
+	ends    []float64
+	demands []demand
+	// eligible lists, per generator with work, the pools that can run it. Each such generator gets at least one
+	// machine, so that its rate is measured.
+	eligible [][]bool
 }
 
-// rented is one generator's demand.
-type rented struct {
-	// each is the time per sample by pool, in slot milliseconds; 0 if the generator cannot run there.
-	each []float64
-	// tried marks the pools for which a rate is known.
-	tried []bool
+// demand is one generator's work, and its speed in each pool.
+type demand struct {
+	// perSample is the time per sample by pool, in slot milliseconds; 0 if the generator cannot run there.
+	perSample []float64
+	// measured marks the pools for which a rate is known.
+	measured []bool
 	// due is the cumulative number of samples due by the end of each interval, and steady the number if every campaign
 	// progresses at a constant rate until it is due.
 	due, steady []float64
 }
 
 const (
-	// starting is a machine's billed startup time, in milliseconds.
-	starting = 3 * 60e3
-	// evenly is the price premium that is accepted for steady progress over deferring work.
-	evenly = 0.05
-	// optimism divides the estimated cost of an untried type. If the type then pays off, one machine explores it.
-	optimism = 3
+	// startupMillis is a machine's billed startup time, in milliseconds.
+	startupMillis = 3 * 60e3
+	// steadyPremium is the price premium that is accepted for steady progress over deferring work.
+	steadyPremium = 0.05
+	// explorationDiscount divides the estimated cost of an untried type. If the type then pays off, one machine
+	// explores it.
+	explorationDiscount = 3
 	// roundingSlack is the fraction of a machine that is rounded down rather than up.
 	roundingSlack = 0.1
 )
 
 // Rental returns the autoscaling problem for the pending and in-flight work. Work without a deadline is due within
-// patience.
-func (s *Schedule) Rental(pools []Pool, patience time.Duration, now time.Time) *Rental {
+// horizon.
+func (s *Schedule) Rental(pools []Pool, horizon time.Duration, now time.Time) *Rental {
 	s.advance(now)
 	r := &Rental{pools: slices.Clone(pools)}
-	type wish struct {
+	type request struct {
 		generator   string
 		samples, at float64
 	}
-	var wishes []wish
-	for _, campaign := range slices.Sorted(maps.Keys(s.claims)) {
-		c := s.claims[campaign]
-		left := float64(c.waiting + c.flying)
-		if c.agreed {
-			left = float64(c.terms.Left)
+	var requests []request
+	for _, campaign := range slices.Sorted(maps.Keys(s.campaigns)) {
+		c := s.campaigns[campaign]
+		remaining := float64(c.pending + c.inFlight)
+		if c.hasTerms {
+			remaining = float64(c.terms.Left)
 		}
-		if left <= 0 || c.by == nil || c.suspended() {
+		if remaining <= 0 || c.gen == nil || c.suspended() {
 			continue
 		}
-		if _, ok := s.rates.mean(c.by.name); !ok {
-			r.can = append(r.can, s.can(c.by.name, pools))
+		if _, ok := s.rates.mean(c.gen.name); !ok {
+			r.eligible = append(r.eligible, s.eligiblePools(c.gen.name, pools))
 			continue
 		}
-		at := float64(patience.Milliseconds())
+		at := float64(horizon.Milliseconds())
 		if !c.terms.Deadline.IsZero() { // leave time for the later rounds
 			until := float64(c.terms.Deadline.Sub(s.now).Milliseconds())
-			at = s.early(until*left/(left+float64(c.terms.Later)), rentedEarly)
+			at = s.withMargin(until*remaining/(remaining+float64(c.terms.Later)), autoscaleMargin)
 		}
-		wishes = append(wishes, wish{c.by.name, left * s.rates.heavier(c), math.Max(at, shortest)})
+		requests = append(requests, request{c.gen.name, remaining * s.rates.relativeCost(c), math.Max(at, minIntervalMillis)})
 	}
-	slices.SortStableFunc(wishes, func(a, b wish) int { return cmp.Compare(a.at, b.at) })
-	dues := make([]due, len(wishes))
-	for i := range wishes {
-		dues[i].at = wishes[i].at
+	slices.SortStableFunc(requests, func(a, b request) int { return cmp.Compare(a.at, b.at) })
+	dues := make([]due, len(requests))
+	for i := range requests {
+		dues[i].at = requests[i].at
 	}
 	r.ends = starts(dues)
-	each, of := s.rates.expected(), make(map[string]int)
-	for _, w := range wishes {
-		i, known := of[w.generator]
+	perSample, demandIndex := s.rates.predictor(), make(map[string]int)
+	for _, w := range requests {
+		i, known := demandIndex[w.generator]
 		if !known {
-			i = len(r.work)
-			of[w.generator] = i
-			r.can = append(r.can, s.can(w.generator, pools))
-			r.work = append(r.work, s.rented(w.generator, pools, r.can[len(r.can)-1], each, len(r.ends)))
+			i = len(r.demands)
+			demandIndex[w.generator] = i
+			r.eligible = append(r.eligible, s.eligiblePools(w.generator, pools))
+			r.demands = append(r.demands, s.demand(w.generator, pools, r.eligible[len(r.eligible)-1], perSample, len(r.ends)))
 		}
 		for k, end := range r.ends {
 			if k == len(r.ends)-1 || r.ends[k+1] > w.at { // the interval may end slightly before w.at
-				r.work[i].due[k] += w.samples
+				r.demands[i].due[k] += w.samples
 			}
-			r.work[i].steady[k] += w.samples * math.Min(1, end/w.at)
+			r.demands[i].steady[k] += w.samples * math.Min(1, end/w.at)
 		}
 	}
 	return r
 }
 
-// can reports which pools can run a generator: a worker of the pool's type has it, or none has joined yet.
-func (s *Schedule) can(generator string, pools []Pool) []bool {
-	can := make([]bool, len(pools))
+// eligiblePools reports which pools can run a generator: a worker of the pool's type has it, or none has joined yet.
+func (s *Schedule) eligiblePools(generator string, pools []Pool) []bool {
+	eligible := make([]bool, len(pools))
 	for i := range pools {
-		of := s.assignments[pools[i].Type][generator]
-		can[i] = pools[i].Most > 0 && (of != nil && of.makers > 0 || !s.has(pools[i].Type))
+		assigned := s.assignments[pools[i].Type][generator]
+		eligible[i] = pools[i].Most > 0 && (assigned != nil && assigned.eligible > 0 || !s.hasWorkerOfType(pools[i].Type))
 	}
-	return can
+	return eligible
 }
 
-// rented returns a generator's entry with its rates filled in and no demand yet.
-func (s *Schedule) rented(generator string, pools []Pool, can []bool, each func(kind, generator string) float64, intervals int) rented {
-	w := rented{each: make([]float64, len(pools)), tried: make([]bool, len(pools)), due: make([]float64, intervals), steady: make([]float64, intervals)}
+// demand returns a generator's entry with its rates filled in and no samples due yet.
+func (s *Schedule) demand(generator string, pools []Pool, eligible []bool, perSample func(hwType, generator string) float64, intervals int) demand {
+	w := demand{perSample: make([]float64, len(pools)), measured: make([]bool, len(pools)), due: make([]float64, intervals), steady: make([]float64, intervals)}
 	for i := range pools {
-		if _, w.tried[i] = s.rates.perSample(pools[i].Type, generator); can[i] {
+		if _, w.measured[i] = s.rates.perSample(pools[i].Type, generator); eligible[i] {
 			// A preemption loses half a unit on average, and the replacement must start and load the model.
-			lost := starting + s.rates.loading(generator) + float64(s.o.UnitTime.Milliseconds())/2
-			w.each[i] = each(pools[i].Type, generator) * (1 + pools[i].Preemptions*lost/float64(time.Hour.Milliseconds()))
+			lostMillis := startupMillis + s.rates.loadMillis(generator) + float64(s.o.UnitTime.Milliseconds())/2
+			w.perSample[i] = perSample(pools[i].Type, generator) * (1 + pools[i].Preemptions*lostMillis/float64(time.Hour.Milliseconds()))
 		}
 	}
 	return w
 }
 
-// has reports whether a worker of a type has joined.
-func (s *Schedule) has(kind string) bool {
-	return slices.ContainsFunc(s.joined, func(w *worker) bool { return w.kind == kind })
+// hasWorkerOfType reports whether a worker of a type has joined.
+func (s *Schedule) hasWorkerOfType(hwType string) bool {
+	return slices.ContainsFunc(s.joined, func(w *worker) bool { return w.hwType == hwType })
 }
 
 // Solve returns the desired number of machines per pool. It solves
@@ -144,21 +145,22 @@ func (s *Schedule) has(kind string) bool {
 // An added machine also pays for its startup time, which favours keeping the running ones.
 func (r *Rental) Solve() (machines []int) {
 	machines = make([]int, len(r.pools))
-	if len(r.work) > 0 {
+	if len(r.demands) > 0 {
 		r.solve(machines)
 	}
-	for _, can := range r.can {
-		r.one(can, machines)
+	for _, eligible := range r.eligible {
+		r.ensureOne(eligible, machines)
 	}
 	return machines
 }
 
-// one ensures that at least one machine comes from a pool in can, preferring running machines, then the lowest price.
-func (r *Rental) one(can []bool, machines []int) {
+// ensureOne ensures that at least one machine comes from an eligible pool, preferring running machines, then the lowest
+// price.
+func (r *Rental) ensureOne(eligible []bool, machines []int) {
 	best := -1
 	for i := range r.pools {
 		switch p := &r.pools[i]; {
-		case !can[i]:
+		case !eligible[i]:
 		case machines[i] > 0:
 			return
 		case best < 0 || p.There > 0 && r.pools[best].There == 0 || (p.There > 0) == (r.pools[best].There > 0) && p.Price < r.pools[best].Price:
@@ -170,20 +172,20 @@ func (r *Rental) one(can []bool, machines []int) {
 	}
 }
 
-// time returns a pool's maximum number of slots.
-func (r *Rental) time(pool int) float64 {
+// maxSlots returns a pool's maximum number of slots.
+func (r *Rental) maxSlots(pool int) float64 {
 	return float64(r.pools[pool].Most * max(r.pools[pool].Slots, 1))
 }
 
 // prices returns the price per slot of each pool. A small offset makes faster pools win among free or equally priced
 // ones.
 func (r *Rental) prices() []float64 {
-	prices, most := make([]float64, len(r.pools)), 0.0
+	prices, maxPrice := make([]float64, len(r.pools)), 0.0
 	for p := range r.pools {
-		most = math.Max(most, r.pools[p].Price)
+		maxPrice = math.Max(maxPrice, r.pools[p].Price)
 	}
 	for p := range prices {
-		prices[p] = (r.pools[p].Price + math.Max(most, 1)*1e-3) / float64(max(r.pools[p].Slots, 1))
+		prices[p] = (r.pools[p].Price + math.Max(maxPrice, 1)*1e-3) / float64(max(r.pools[p].Slots, 1))
 	}
 	return prices
 }

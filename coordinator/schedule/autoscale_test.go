@@ -10,8 +10,8 @@ import (
 
 // Of machines that can be had, those are wanted by which all is done in time at the least cost.
 func TestAutoscaling(t *testing.T) {
-	pool := func(kind string, most int, price float64) Pool {
-		return Pool{Pool: loop.Pool{Name: kind, Price: price}, Type: kind, Most: most, Slots: 1}
+	pool := func(hwType string, most int, price float64) Pool {
+		return Pool{Pool: loop.Pool{Name: hwType, Price: price}, Type: hwType, Most: most, Slots: 1}
 	}
 	spot := func(p Pool, preemptions float64) Pool {
 		p.Preemptions = preemptions

@@ -5,17 +5,17 @@ import (
 	"slices"
 )
 
-// backlog is the pending work of one generator, with one lane per campaign, ordered by [claim.before].
+// backlog is the pending work of one generator, with one lane per campaign, ordered by [campaignState.before].
 type backlog struct {
-	lanes heapOf[*lane]
-	of    map[string]*lane // by campaign
+	lanes      heapOf[*lane]
+	byCampaign map[string]*lane
 }
 
 func (b *backlog) lane(campaign string) *lane {
 	if b == nil {
 		return nil
 	}
-	return b.of[campaign]
+	return b.byCampaign[campaign]
 }
 
 // count returns the number of campaigns with pending work.
@@ -26,43 +26,43 @@ func (b *backlog) count() int {
 	return len(b.lanes)
 }
 
-// first returns the queue of g's backlog that serves w, and the unit size; nil if there is none. The first lane serves
-// nearly every worker; the others fall through to the next lane.
-func (s *Schedule) first(g *generator, w *worker) (first *queue, size uint64) {
+// pickFromBacklog returns the queue of g's backlog that serves w, and the unit size; nil if there is none. The first
+// lane serves nearly every worker; the others fall through to the next lane.
+func (s *Schedule) pickFromBacklog(g *generator, w *worker) (best *queue, size uint64) {
 	for i, l := range g.backlog.lanes {
-		if first != nil && !l.claim.before(first.track.claim) {
+		if best != nil && !l.campaign.before(best.track.campaign) {
 			continue
 		}
-		if q, n := s.from(l, w); n > 0 {
-			if first, size = q, n; i == 0 {
+		if q, n := s.pickFromLane(l, w); n > 0 {
+			if best, size = q, n; i == 0 {
 				break
 			}
 		}
 	}
-	return first, size
+	return best, size
 }
 
-// from returns the queue of l that serves w, and the unit size: 0 if the work is better left to other workers.
+// pickFromLane returns the queue of l that serves w, and the unit size: 0 if the work is better left to other workers.
 // Avoidance is ignored if w is the generator's only worker.
-func (s *Schedule) from(l *lane, w *worker) (*queue, uint64) {
-	q := l.best(w.name, l.of.makers == 1)
-	if q == nil || !w.has(q.track) || s.backsOff(w, l.claim) {
+func (s *Schedule) pickFromLane(l *lane, w *worker) (*queue, uint64) {
+	q := l.best(w.name, l.gen.eligible == 1)
+	if q == nil || !w.supports(q.track) || s.inBackoff(w, l.campaign) {
 		return nil, 0
 	}
-	return q, s.piece(w, q, s.size(w, q.track))
+	return q, s.tailUnitSize(w, q, s.size(w, q.track))
 }
 
 // precedes orders lanes by the scheduling order of their campaigns.
-func (b *lane) precedes(other *lane) bool { return b.claim.before(other.claim) }
-func (b *lane) moved(to int)              { b.at = to }
+func (b *lane) precedes(other *lane) bool { return b.campaign.before(other.campaign) }
+func (b *lane) setIndex(to int)           { b.heapIndex = to }
 
 // reorder repositions a campaign's lane after its sort key has changed.
-func (s *Schedule) reorder(c *claim) {
-	if c.by == nil {
+func (s *Schedule) reorder(c *campaignState) {
+	if c.gen == nil {
 		return
 	}
-	if l := c.by.backlog.lane(c.campaign); l != nil {
-		heap.Fix(&c.by.backlog.lanes, l.at)
+	if l := c.gen.backlog.lane(c.name); l != nil {
+		heap.Fix(&c.gen.backlog.lanes, l.heapIndex)
 		s.unplanned.remove(l)
 		s.unplanned.add(l)
 	}
@@ -72,9 +72,9 @@ func (s *Schedule) reorder(c *claim) {
 type unplanned []*lane
 
 func (a *unplanned) add(l *lane) {
-	if !l.claim.planned {
+	if !l.campaign.planned {
 		i, _ := slices.BinarySearchFunc(*a, l, func(a, b *lane) int {
-			if a.claim.before(b.claim) {
+			if a.campaign.before(b.campaign) {
 				return -1
 			}
 			return 1

@@ -7,8 +7,8 @@ import "time"
 type backoff struct {
 	failures int
 	until    time.Time
-	// declined is the end of the delay after the worker returned a unit untried.
-	declined time.Time
+	// declinedUntil is the end of the delay after the worker returned a unit untried.
+	declinedUntil time.Time
 }
 
 const (
@@ -18,42 +18,42 @@ const (
 	failingShare = 5
 )
 
-// backOff records that w has failed a lease, and extends its backoff.
-func (s *Schedule) backOff(w *worker, l *lease) {
-	c := l.track.claim
+// recordFailure records that w has failed a lease, and extends its backoff.
+func (s *Schedule) recordFailure(w *worker, l *lease) {
+	c := l.track.campaign
 	if w.backoffs == nil {
 		w.backoffs = make(map[string]backoff)
 	}
-	b := w.backoffs[c.campaign]
+	b := w.backoffs[c.name]
 	if b.failures++; b.failures > freeFailures {
 		delay := min(s.o.MaxDelay, s.o.MinDelay<<min(b.failures-freeFailures-1, 20))
-		if !l.begun.IsZero() {
-			delay = max(delay, min((failingShare-1)*s.now.Sub(l.begun), s.o.FirstLease))
+		if !l.startedAt.IsZero() {
+			delay = max(delay, min((failingShare-1)*s.now.Sub(l.startedAt), s.o.FirstLease))
 		}
 		b.until = s.now.Add(delay)
 	}
-	w.backoffs[c.campaign] = b
+	w.backoffs[c.name] = b
 }
 
 // decline records that w has returned a lease untried. A worker with recent failures does so while its generator is in
 // backoff, and leasing it the same unit again at once would block all its other work.
 func (s *Schedule) decline(w *worker, l *lease) {
 	if w != nil && len(w.backoffs) > 0 {
-		b := w.backoffs[l.track.claim.campaign]
-		b.declined = s.now.Add(s.o.MinDelay)
-		w.backoffs[l.track.claim.campaign] = b
+		b := w.backoffs[l.track.campaign.name]
+		b.declinedUntil = s.now.Add(s.o.MinDelay)
+		w.backoffs[l.track.campaign.name] = b
 	}
 }
 
-// backsOff reports whether w is in backoff for a campaign. The last few samples are exempt: their retry delays
+// inBackoff reports whether w is in backoff for a campaign. The last few samples are exempt: their retry delays
 // suffice, and a poison sample should be found quickly.
-func (s *Schedule) backsOff(w *worker, c *claim) bool {
+func (s *Schedule) inBackoff(w *worker, c *campaignState) bool {
 	if len(w.backoffs) == 0 {
 		return false
 	}
-	b := w.backoffs[c.campaign]
-	until := b.declined
-	if c.waiting > fewLeft && b.until.After(until) {
+	b := w.backoffs[c.name]
+	until := b.declinedUntil
+	if c.pending > fewRemaining && b.until.After(until) {
 		until = b.until
 	}
 	if !until.After(s.now) {
@@ -68,7 +68,7 @@ func (s *Schedule) Forgive(campaign string) {
 	for _, w := range s.joined {
 		delete(w.backoffs, campaign)
 	}
-	s.asked = false
+	s.allPolled = false
 }
 
 // wakeAt schedules a poll of the waiting workers no later than at.

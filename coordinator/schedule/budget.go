@@ -10,24 +10,24 @@ import (
 // timeBudget is a campaign's budget of generator time, in milliseconds. Each lease reserves its maximum expected cost
 // while it is in flight (C14).
 type timeBudget struct {
-	// left is the unspent budget, including reservations. It applies only if bounded is set.
+	// unspent is the remaining budget, including reservations. It applies only if bounded is set.
 	bounded bool
-	left    int64
+	unspent int64
 	// reserved is the sum of the leases' reservations.
 	reserved int64
-	// empty suspends leasing until leases cost less than they reserved or the budget is raised.
-	empty bool
+	// spent suspends leasing until leases cost less than they reserved or the budget is raised.
+	spent bool
 }
 
-// spare is the ratio of a lease's reservation to its expected cost, since unit durations vary.
-const spare = 2
+// reservationFactor is the ratio of a lease's reservation to its expected cost, since unit durations vary.
+const reservationFactor = 2
 
 // Afford sets a campaign's unspent budget in milliseconds of generator time. Leasing stops once the reservations reach
 // it. So a campaign overspends by at most its last lease plus the amount by which its staged deliveries exceeded their
 // reservations.
 func (s *Schedule) Afford(campaign string, millis int64) {
 	p := s.timeBudget(campaign)
-	p.bounded, p.left = true, millis
+	p.bounded, p.unspent = true, millis
 	s.checkBudget(campaign, p)
 }
 
@@ -41,7 +41,7 @@ func (s *Schedule) Reserved(campaign string) int64 {
 
 // ReservedBy returns the milliseconds reserved for a worker's unit; 0 if the worker does not hold it.
 func (s *Schedule) ReservedBy(u loop.Unit, worker string) int64 {
-	return lists.SumOf(s.with(u, worker), func(l *lease) int64 { return l.reserve })
+	return lists.SumOf(s.leasesOf(u, worker), func(l *lease) int64 { return l.reservation })
 }
 
 func (s *Schedule) timeBudget(campaign string) *timeBudget {
@@ -49,7 +49,7 @@ func (s *Schedule) timeBudget(campaign string) *timeBudget {
 	if p == nil {
 		p = new(timeBudget)
 		s.timeBudgets[campaign] = p
-		if c := s.claims[campaign]; c != nil {
+		if c := s.campaigns[campaign]; c != nil {
 			c.timeBudget = p
 		}
 	}
@@ -57,24 +57,24 @@ func (s *Schedule) timeBudget(campaign string) *timeBudget {
 }
 
 // reserve adds millis, which may be negative, to a campaign's reservations.
-func (s *Schedule) reserve(c *claim, millis int64) {
+func (s *Schedule) reserve(c *campaignState, millis int64) {
 	p := c.timeBudget
 	if p == nil {
-		p = s.timeBudget(c.campaign)
+		p = s.timeBudget(c.name)
 	}
 	p.reserved += millis
 	if p.reserved == 0 && !p.bounded {
-		delete(s.timeBudgets, c.campaign)
+		delete(s.timeBudgets, c.name)
 		c.timeBudget = nil
 		return
 	}
-	s.checkBudget(c.campaign, p)
+	s.checkBudget(c.name, p)
 }
 
 // checkBudget suspends or resumes leasing according to the budget.
 func (s *Schedule) checkBudget(campaign string, p *timeBudget) {
-	if empty := p.bounded && p.reserved >= p.left; empty != p.empty {
-		p.empty = empty
+	if exhausted := p.bounded && p.reserved >= p.unspent; exhausted != p.spent {
+		p.spent = exhausted
 		s.placeAll(campaign)
 	}
 }
@@ -82,21 +82,21 @@ func (s *Schedule) checkBudget(campaign string, p *timeBudget) {
 // Rests reports whether leasing is suspended for a campaign, because it is held or throttled, or its budget is exhausted.
 func (s *Schedule) Rests(campaign string) bool {
 	p := s.timeBudgets[campaign]
-	return s.held[campaign] != 0 || p != nil && p.empty
+	return s.holds[campaign] != 0 || p != nil && p.spent
 }
 
-// suspended is Rests for a claim.
-func (c *claim) suspended() bool { return c.held || c.timeBudget != nil && c.timeBudget.empty }
+// suspended is [Schedule.Rests] for this campaign.
+func (c *campaignState) suspended() bool { return c.held || c.timeBudget != nil && c.timeBudget.spent }
 
 // reservationFor returns the milliseconds to reserve for a unit: twice its expected time, on the slowest hardware type
 // if the worker's type has no estimate. Without any estimate it returns FirstLease.
 func (s *Schedule) reservationFor(w *worker, t *track, count uint64) int64 {
-	each, ok := s.each(w, t.making)
+	perSample, ok := s.perSample(w, t.rateKey)
 	if !ok {
-		each, ok = s.rates.slowest(t.making)
+		perSample, ok = s.rates.slowest(t.rateKey)
 	}
 	if !ok {
 		return s.o.FirstLease.Milliseconds()
 	}
-	return int64(math.Ceil(spare * each * float64(count)))
+	return int64(math.Ceil(reservationFactor * perSample * float64(count)))
 }

@@ -25,53 +25,53 @@ type Makers struct {
 // Makers returns the capacity of every generator that has an eligible worker.
 func (s *Schedule) Makers() map[string]Makers {
 	makers := make(map[string]Makers)
-	team := make(map[string]string)
-	first := func(g string) string {
-		for team[g] != "" && team[g] != g {
-			g = team[g]
+	parent := make(map[string]string)
+	root := func(g string) string {
+		for parent[g] != "" && parent[g] != g {
+			g = parent[g]
 		}
 		return g
 	}
 	for _, w := range s.joined {
-		with := ""
+		previous := ""
 		for _, g := range w.generators {
-			by := s.generators[g]
-			if !w.can.has(by) {
+			gen := s.generators[g]
+			if !w.eligible.has(gen) {
 				continue
 			}
 			m := makers[g]
 			m.Slots += w.slots
-			each, ok := s.each(w, g)
+			perSample, ok := s.perSample(w, g)
 			if !ok {
-				each, ok = s.rates.mean(g)
+				perSample, ok = s.rates.mean(g)
 			}
 			if ok {
-				m.Rate += 1000 * float64(w.slots) / each
+				m.Rate += 1000 * float64(w.slots) / perSample
 			}
-			if w.warm[by] == 0 {
+			if w.warm[gen] == 0 {
 				m.New += float64(w.slots)
 			}
-			if !slices.ContainsFunc(w.leases, func(l *lease) bool { return l.track.by == by }) {
-				m.Loading += float64(w.slots) * s.loading(w, by) / 1000
+			if !slices.ContainsFunc(w.leases, func(l *lease) bool { return l.track.gen == gen }) {
+				m.Loading += float64(w.slots) * s.loadMillis(w, gen) / 1000
 			}
 			makers[g] = m
-			if a, b := first(g), first(with); with != "" && a != b {
-				team[max(a, b)] = min(a, b)
+			if a, b := root(g), root(previous); previous != "" && a != b {
+				parent[max(a, b)] = min(a, b)
 			}
-			with = g
+			previous = g
 		}
 	}
-	of := make(map[string]int)
+	teamSlots := make(map[string]int)
 	for _, w := range s.joined {
 		for _, g := range w.generators {
 			if !w.barred[g] {
-				of[first(g)] += w.slots
+				teamSlots[root(g)] += w.slots
 				break
 			}
 		}
 	}
 	for g, m := range makers {
-		m.Team, m.Of, m.Loading, m.New = first(g), of[first(g)], m.Loading/float64(m.Slots), m.New/float64(m.Slots)
+		m.Team, m.Of, m.Loading, m.New = root(g), teamSlots[root(g)], m.Loading/float64(m.Slots), m.New/float64(m.Slots)
 		makers[g] = m
 	}
 	return makers
@@ -80,21 +80,21 @@ func (s *Schedule) Makers() map[string]Makers {
 // Turn returns a campaign's remaining virtual time. Among non-urgent campaigns of equal priority, the lowest value is
 // served first. An unknown campaign is treated as if it requested the given number of samples now.
 func (s *Schedule) Turn(campaign, generator string, samples uint64) float64 {
-	if c := s.claims[campaign]; c != nil {
-		return c.finish - s.fairShare.given
+	if c := s.campaigns[campaign]; c != nil {
+		return c.finish - s.fairShare.virtualTime
 	}
-	each, _ := s.rates.mean(generator)
-	return float64(samples) * cmp.Or(each, unknownEach)
+	perSample, _ := s.rates.mean(generator)
+	return float64(samples) * cmp.Or(perSample, defaultPerSample)
 }
 
 // Flying counts a campaign's samples that are leased or staged.
 func (s *Schedule) Flying(campaign string) uint64 {
-	if c := s.claims[campaign]; c != nil {
-		return c.flying
+	if c := s.campaigns[campaign]; c != nil {
+		return c.inFlight
 	}
 	return 0
 }
 
 // Leisure returns a deadline's slack in seconds: the time until it becomes urgent. work is the number of seconds that
 // the whole team needs for everything due by the deadline, and left the number of seconds until the deadline.
-func Leisure(work, left float64) float64 { return left - work/relaxed }
+func Leisure(work, left float64) float64 { return left - work/urgencyThreshold }

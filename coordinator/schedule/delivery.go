@@ -13,21 +13,21 @@ import (
 func (s *Schedule) Staged(u loop.Unit, name string, millis int64, now time.Time) {
 	s.advance(now)
 	t := s.track(PlaceOf(u), u.Attempt)
-	if w := s.workers[name]; w != nil && t.by != nil {
+	if w := s.workers[name]; w != nil && t.gen != nil {
 		s.learn(w, t, u.Count, millis)
 		if w.warm == nil {
 			w.warm = make(map[*generator]int)
 		}
-		if n := w.warm[t.by]; n < w.slots {
-			w.warm[t.by] = n + 1
+		if n := w.warm[t.gen]; n < w.slots {
+			w.warm[t.gen] = n + 1
 		}
 		delete(w.backoffs, u.Campaign)
-		t.by.made++
-		t.by.poisoned = nil
+		t.gen.delivered++
+		t.gen.poisoned = nil
 	}
 	l := s.lease()
-	l.unit, l.track, l.name, l.deadline = u, t, name, s.now.Add(s.o.StagedLease)
-	for _, old := range s.with(u, name) {
+	l.unit, l.track, l.workerName, l.deadline = u, t, name, s.now.Add(s.o.StagedLease)
+	for _, old := range s.leasesOf(u, name) {
 		l.fails = max(l.fails, old.fails)
 		s.release(old)
 	}
@@ -35,26 +35,26 @@ func (s *Schedule) Staged(u loop.Unit, name string, millis int64, now time.Time)
 		s.release(old)
 	}
 	// The state machine handles a stale delivery; later attempts are left untouched here.
-	current := func(i uint64) uint64 { return ^s.later(t, i) | t.known(i) }
+	current := func(i uint64) uint64 { return ^s.knownAtOrAfter(t, i) | t.knownWord(i) }
 	claimed := false
 	eachRun(u.First, l.end(), current, func(from, to uint64) {
-		t.markInFlight(from, to, l.granted)
+		t.markInFlight(from, to, l.seq)
 		claimed = true
 	})
 	if claimed {
 		s.staged[u] = l
-		s.deadline.add(l)
+		s.deadlines.add(l)
 	} else {
-		s.spare = append(s.spare, l)
+		s.freeLeases = append(s.freeLeases, l)
 	}
-	s.sweep(t.place)
+	s.pruneTracks(t.place)
 }
 
 // Done records that a delivery of the unit has been applied, whatever its verdicts. The caller then offers the indices
 // that are still open in state.
 func (s *Schedule) Done(u loop.Unit, now time.Time) {
 	s.advance(now)
-	for _, t := range s.places[PlaceOf(u)] {
+	for _, t := range s.tracks[PlaceOf(u)] {
 		if t.attempt <= u.Attempt {
 			t.clear(u.First, u.First+uint64(u.Count))
 		}
@@ -62,13 +62,13 @@ func (s *Schedule) Done(u loop.Unit, now time.Time) {
 	if l := s.staged[u]; l != nil {
 		s.release(l)
 	}
-	s.sweep(PlaceOf(u))
+	s.pruneTracks(PlaceOf(u))
 }
 
 // Settled records that a worker has delivered a unit with no open indices left.
 func (s *Schedule) Settled(u loop.Unit, name string, now time.Time) {
 	s.Done(u, now)
-	for _, l := range s.with(u, name) {
+	for _, l := range s.leasesOf(u, name) {
 		s.release(l)
 	}
 }
@@ -82,32 +82,32 @@ const minSplit = 8
 // may be too large for its timeout or contain a poison sample. A unit that the worker does not hold is unaffected.
 func (s *Schedule) Failed(u loop.Unit, name string, now time.Time) {
 	s.advance(now)
-	of := s.with(u, name)
-	if len(of) > 0 && of[0].worker != nil {
-		s.backOff(of[0].worker, of[0])
+	leases := s.leasesOf(u, name)
+	if len(leases) > 0 && leases[0].worker != nil {
+		s.recordFailure(leases[0].worker, leases[0])
 	}
-	for _, l := range of {
+	for _, l := range leases {
 		s.release(l)
 		s.endBisection(l)
 		delay := s.o.MaxDelay
 		if l.fails < 20 {
 			delay = min(delay, s.o.MinDelay<<l.fails)
 		}
-		s.back(l, func(sp span) {
+		s.takeBack(l, func(sp span) {
 			l.track.paused.add(sp.from, sp.to)
-			for _, piece := range s.pieces(l, sp) {
-				s.wait(timer{at: s.now.Add(delay), pause: true, track: l.track, span: piece, avoid: name})
+			for _, piece := range s.retrySpans(l, sp) {
+				s.addTimer(timer{at: s.now.Add(delay), endsPause: true, track: l.track, span: piece, avoid: name})
 			}
 		})
 	}
-	if w := s.workers[name]; w != nil && len(of) > 0 {
-		s.cool(w, of[0].track.by)
+	if w := s.workers[name]; w != nil && len(leases) > 0 {
+		s.allowReload(w, leases[0].track.gen)
 	}
-	s.sweep(PlaceOf(u))
+	s.pruneTracks(PlaceOf(u))
 }
 
-// pieces returns the spans in which a span of a failed lease is retried.
-func (s *Schedule) pieces(l *lease, sp span) []span {
+// retrySpans returns the spans in which a span of a failed lease is retried.
+func (s *Schedule) retrySpans(l *lease, sp span) []span {
 	sp.fails = l.fails + 1
 	if l.fails == 0 || sp.to-sp.from <= minSplit && (sp.to-sp.from == 1 || !s.shouldBisect(l)) {
 		return []span{sp}
@@ -122,44 +122,44 @@ func (s *Schedule) pieces(l *lease, sp span) []span {
 // and unsplit, afterwards at the back like a failed unit, because the unit may be crashing its workers. It reports
 // whether any index was left.
 func (s *Schedule) requeueUnfinished(l *lease, avoid string) bool {
-	return s.back(l, func(sp span) {
+	return s.takeBack(l, func(sp span) {
 		l.track.pending.add(sp.from, sp.to)
-		for _, piece := range s.pieces(l, sp) {
-			s.queue(l.track, piece, avoid, l.fails == 0)
+		for _, piece := range s.retrySpans(l, sp) {
+			s.enqueue(l.track, piece, avoid, l.fails == 0)
 		}
 	})
 }
 
-// with returns the leases under which a worker holds a unit. An announced unit may be split over several leases.
-func (s *Schedule) with(u loop.Unit, name string) (of []*lease) {
-	if l := s.staged[u]; l != nil && l.name == name {
-		of = append(of, l)
+// leasesOf returns the leases under which a worker holds a unit. An announced unit may be split over several leases.
+func (s *Schedule) leasesOf(u loop.Unit, name string) (leases []*lease) {
+	if l := s.staged[u]; l != nil && l.workerName == name {
+		leases = append(leases, l)
 	}
 	if w := s.workers[name]; w != nil {
-		of = w.within(&u, of)
+		leases = w.appendWithin(&u, leases)
 	}
-	return of
+	return leases
 }
 
 // Unmade records that a worker has returned the unit because it is stopping or its generator is in backoff. The unit
 // is requeued at once.
 func (s *Schedule) Unmade(u loop.Unit, name string, now time.Time) {
 	s.advance(now)
-	for _, l := range s.with(u, name) {
+	for _, l := range s.leasesOf(u, name) {
 		s.decline(s.workers[name], l)
 		s.release(l)
 		s.reopen(l, "")
 	}
-	s.sweep(PlaceOf(u))
+	s.pruneTracks(PlaceOf(u))
 }
 
-// cool gives a worker time to reload a generator, and extends each of its current leases of that generator once.
-func (s *Schedule) cool(w *worker, g *generator) {
+// allowReload gives a worker time to reload a generator, and extends each of its leases of that generator once.
+func (s *Schedule) allowReload(w *worker, g *generator) {
 	delete(w.warm, g)
 	for _, l := range w.leases {
-		if until := s.now.Add(s.o.FirstLease); l.track.by == g && !l.cooled && l.deadline.Before(until) {
-			l.cooled = true
-			s.deadline.move(l, until)
+		if until := s.now.Add(s.o.FirstLease); l.track.gen == g && !l.extended && l.deadline.Before(until) {
+			l.extended = true
+			s.deadlines.move(l, until)
 		}
 	}
 }
@@ -170,15 +170,15 @@ func (s *Schedule) cool(w *worker, g *generator) {
 func (s *Schedule) Keeps(u loop.Unit, name string, now time.Time) bool {
 	s.advance(now)
 	staged, w := s.staged[u], s.workers[name]
-	if staged == nil || w == nil || staged.name != name {
+	if staged == nil || w == nil || staged.workerName != name {
 		return false
 	}
 	l := *staged // copy: the next grant may reuse the released struct
 	s.release(staged)
-	eachRun(u.First, l.end(), func(i uint64) uint64 { return l.track.inFlightBy(i, l.granted) }, func(from, to uint64) {
+	eachRun(u.First, l.end(), func(i uint64) uint64 { return l.track.leasedWord(i, l.seq) }, func(from, to uint64) {
 		kept := s.grant(w, l.track, from, to, l.fails)
-		s.reserve(l.track.claim, -kept.reserve)
-		kept.reserve, kept.kept = 0, true
+		s.reserve(l.track.campaign, -kept.reservation)
+		kept.reservation, kept.redelivering = 0, true
 	})
 	return true
 }
@@ -194,7 +194,7 @@ func (s *Schedule) Brings(name string, now time.Time) {
 	w.uploadingUntil = s.now.Add(s.o.MinLease)
 	for _, l := range w.leases {
 		if until := w.uploadingUntil; l.deadline.Before(until) {
-			s.deadline.move(l, until)
+			s.deadlines.move(l, until)
 		}
 	}
 }
@@ -205,7 +205,7 @@ func (s *Schedule) Again(u loop.Unit, now time.Time) {
 	if l := s.staged[u]; l != nil {
 		s.release(l)
 		s.reopen(l, "")
-		s.sweep(l.track.place)
+		s.pruneTracks(l.track.place)
 	}
 }
 
@@ -213,18 +213,18 @@ func (s *Schedule) Again(u loop.Unit, now time.Time) {
 // requeued under the same unit names and seeds, or in halves after repeated expiry.
 func (s *Schedule) Expire(now time.Time) []Grant {
 	s.advance(now)
-	var over []Grant
-	for len(s.deadline) > 0 && !s.deadline[0].deadline.After(s.now) {
-		l := s.deadline[0].lease
+	var expired []Grant
+	for len(s.deadlines) > 0 && !s.deadlines[0].deadline.After(s.now) {
+		l := s.deadlines[0].lease
 		s.release(l)
-		open := s.reopen
+		requeue := s.reopen
 		if l.worker != nil {
-			open = s.requeueUnfinished
+			requeue = s.requeueUnfinished
 		}
-		if open(l, l.name) || l.worker != nil {
-			over = append(over, Grant{Lease: loop.Lease{Unit: l.unit, Generator: l.track.by.named()}, Worker: l.name})
+		if requeue(l, l.workerName) || l.worker != nil {
+			expired = append(expired, Grant{Lease: loop.Lease{Unit: l.unit, Generator: l.track.gen.nameOrEmpty()}, Worker: l.workerName})
 		}
-		s.sweep(l.track.place)
+		s.pruneTracks(l.track.place)
 	}
-	return over
+	return expired
 }

@@ -6,16 +6,16 @@ import "hone/loop"
 // decision needs, to avoid lookups by name.
 type generator struct {
 	name   string
-	number int // its bit in worker.can
-	// makers counts the workers that are eligible for its units.
-	makers int
+	number int // its bit in a generatorSet
+	// eligible counts the workers that may be leased its units.
+	eligible int
 	// assignments has an entry for each hardware type that has the generator.
 	assignments []*assignment
 	// backlog is its pending work; nil if there is none.
 	backlog *backlog
-	// made counts the delivered units; poisoned holds the samples given up since the last delivery.
-	made     uint64
-	poisoned *poisoned
+	// delivered counts the delivered units; poisoned holds the samples given up since the last delivery.
+	delivered uint64
+	poisoned  *poisoned
 	// bisecting is the small unit that is being searched for a poison sample; zero if there is none.
 	bisecting loop.Unit
 }
@@ -33,30 +33,30 @@ func (s *Schedule) generator(name string) *generator {
 	return g
 }
 
-// named returns the generator's name, or "" for nil.
-func (g *generator) named() string {
+// nameOrEmpty returns the generator's name, or "" for nil.
+func (g *generator) nameOrEmpty() string {
 	if g == nil {
 		return ""
 	}
 	return g.name
 }
 
-// set is a bit set of generators, indexed by number.
-type set []uint64
+// generatorSet is a bit set of generators, indexed by number.
+type generatorSet []uint64
 
-func (s set) has(g *generator) bool {
-	at := g.number >> 6
-	return at < len(s) && s[at]>>(g.number&63)&1 != 0
+func (s generatorSet) has(g *generator) bool {
+	word := g.number >> 6
+	return word < len(s) && s[word]>>(g.number&63)&1 != 0
 }
 
-func (s *set) put(g *generator, in bool) {
-	at := g.number >> 6
-	for in && at >= len(*s) {
+func (s *generatorSet) put(g *generator, member bool) {
+	word := g.number >> 6
+	for member && word >= len(*s) {
 		*s = append(*s, 0)
 	}
-	if at < len(*s) {
-		if (*s)[at] &^= 1 << (g.number & 63); in {
-			(*s)[at] |= 1 << (g.number & 63)
+	if word < len(*s) {
+		if (*s)[word] &^= 1 << (g.number & 63); member {
+			(*s)[word] |= 1 << (g.number & 63)
 		}
 	}
 }

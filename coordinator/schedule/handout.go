@@ -14,20 +14,20 @@ import (
 // are in flight elsewhere. The caller omits units that state knows to be settled.
 func (s *Schedule) Join(w loop.Worker, now time.Time) {
 	s.Leave(w.Name, now)
-	joined := &worker{name: w.Name, kind: w.Type, slots: max(w.Slots, 1), needs: w.Needs, memory: w.Memory, settings: w.Settings, settingsFor: w.SettingsFor, versions: w.Generators, tilts: w.Tilts, assets: w.Assets, usage: w.Usage, pace: 1, at: len(s.joined)}
+	joined := &worker{name: w.Name, hwType: w.Type, slots: max(w.Slots, 1), needs: w.Needs, memory: w.Memory, settings: w.Settings, supportsRules: w.SettingsFor, versions: w.Generators, supportsTilts: w.Tilts, fetchesAssets: w.Assets, reportsUsage: w.Usage, slowdown: 1, joinedIndex: len(s.joined)}
 	joined.assignments = s.assignments[w.Type]
 	if joined.assignments == nil {
 		joined.assignments = make(map[string]*assignment)
 		s.assignments[w.Type] = joined.assignments
-		i, _ := slices.BinarySearch(s.kinds, w.Type)
-		s.kinds = slices.Insert(s.kinds, i, w.Type)
+		i, _ := slices.BinarySearch(s.hwTypes, w.Type)
+		s.hwTypes = slices.Insert(s.hwTypes, i, w.Type)
 	}
 	for i := range w.Generators {
-		if g := s.generator(w.Generators[i].Name); !joined.can.has(g) {
+		if g := s.generator(w.Generators[i].Name); !joined.eligible.has(g) {
 			joined.generators = append(joined.generators, g.name)
-			joined.can.put(g, true)
-			g.makers++
-			joined.assignment(g).makers++
+			joined.eligible.put(g, true)
+			g.eligible++
+			joined.assignment(g).eligible++
 		}
 	}
 	slices.Sort(joined.generators)
@@ -38,11 +38,11 @@ func (s *Schedule) Join(w loop.Worker, now time.Time) {
 	s.replan()
 	for _, u := range w.Holds {
 		t := s.track(PlaceOf(u), u.Attempt)
-		free := func(i uint64) uint64 { return ^(s.later(t, i) &^ t.waiting(i)) }
+		free := func(i uint64) uint64 { return ^(s.knownAtOrAfter(t, i) &^ t.waitingWord(i)) }
 		eachRun(u.First, u.First+uint64(u.Count), free, func(from, to uint64) {
 			s.grant(joined, t, from, to, 0)
 		})
-		s.sweep(t.place)
+		s.pruneTracks(t.place)
 	}
 }
 
@@ -57,34 +57,34 @@ func (s *Schedule) Leave(name string, now time.Time) {
 	// Each lease is pushed to the front of its track, so the oldest is pushed last. A busy worker has one prefetched
 	// lease that it has not started.
 	leases := slices.SortedFunc(slices.Values(w.leases), func(a, b *lease) int {
-		return cmp.Compare(b.granted, a.granted)
+		return cmp.Compare(b.seq, a.seq)
 	})
 	for i, l := range leases {
 		s.release(l)
-		open := s.reopen
+		requeue := s.reopen
 		if i > 0 || len(leases) <= w.slots {
-			open = s.requeueUnfinished
+			requeue = s.requeueUnfinished
 		}
 		if !fault.Planted("forget what a worker held that left") {
-			open(l, "")
+			requeue(l, "")
 		}
-		s.sweep(l.track.place)
+		s.pruneTracks(l.track.place)
 	}
 	for _, name := range w.generators {
-		if g := s.generators[name]; w.can.has(g) {
-			g.makers--
-			w.assignment(g).makers--
+		if g := s.generators[name]; w.eligible.has(g) {
+			g.eligible--
+			w.assignment(g).eligible--
 		}
 	}
-	w.disengage()
+	w.unloadAll()
 	delete(s.workers, name)
 	s.slots -= w.slots
 	last := s.joined[len(s.joined)-1]
-	s.joined[w.at], last.at = last, w.at
+	s.joined[w.joinedIndex], last.joinedIndex = last, w.joinedIndex
 	s.joined = s.joined[:len(s.joined)-1]
 	s.replan()
-	s.fleetView.makers = nil // the view refers to released leases
-	s.asked = false
+	s.fleetView.speeds = nil // the view refers to released leases
+	s.allPolled = false
 }
 
 // Bar stops or resumes leasing a generator's units to a joined worker. Its current leases are unaffected.
@@ -93,7 +93,7 @@ func (s *Schedule) Bar(name, generator string, barred bool) {
 	if w == nil || w.barred[generator] == barred || !slices.Contains(w.generators, generator) {
 		return
 	}
-	s.asked = false
+	s.allPolled = false
 	g, count := s.generators[generator], 1
 	if barred {
 		count = -1
@@ -104,11 +104,11 @@ func (s *Schedule) Bar(name, generator string, barred bool) {
 	} else {
 		delete(w.barred, generator)
 	}
-	w.can.put(g, !barred)
-	g.makers += count
-	w.assignment(g).makers += count
-	if w.on != nil && w.on.of == g {
-		w.stays = !barred
+	w.eligible.put(g, !barred)
+	g.eligible += count
+	w.assignment(g).eligible += count
+	if w.current != nil && w.current.gen == g {
+		w.currentEligible = !barred
 	}
 }
 
@@ -131,48 +131,48 @@ func (s *Schedule) Next(name string, free int, now time.Time) []loop.Lease {
 	if w == nil {
 		return nil
 	}
-	if s.now.Sub(s.reviewed) >= reviewEvery {
+	if s.now.Sub(s.reviewedAt) >= reviewInterval {
 		s.review()
 	}
 	if len(w.reported) > 0 {
-		s.compare(w)
+		s.estimateSlowdown(w)
 	}
-	leases := s.handout(free)
+	leases := s.leaseBuffer(free)
 	for len(leases) < free {
 		q, size := s.best(w)
 		if l := s.maybeSpeculate(w, q); l != nil {
-			leases = append(leases, loop.Lease{Unit: l.unit, Generator: l.track.by.name})
+			leases = append(leases, loop.Lease{Unit: l.unit, Generator: l.track.gen.name})
 			continue
 		}
 		if q == nil {
 			break
 		}
 		t := q.track
-		if s.ending && !s.o.Unhurried {
+		if s.inTail && !s.o.Unhurried {
 			size = s.shrinkUnit(w, t, size)
 		}
 		from, to, fails, ok := q.take(size)
-		s.order++
-		q.served = s.order
-		s.place(q)
+		s.seq++
+		q.served = s.seq
+		s.reposition(q)
 		if ok {
 			l := s.grant(w, t, from, to, fails)
-			leases = append(leases, loop.Lease{Unit: l.unit, Generator: t.by.name})
-			s.ending = s.ending || t.claim.waiting == 0
+			leases = append(leases, loop.Lease{Unit: l.unit, Generator: t.gen.name})
+			s.inTail = s.inTail || t.campaign.pending == 0
 		}
 	}
-	s.out = s.out[:len(s.out)+min(len(leases), cap(s.out)-len(s.out))]
+	s.leaseBuf = s.leaseBuf[:len(s.leaseBuf)+min(len(leases), cap(s.leaseBuf)-len(s.leaseBuf))]
 	return leases
 }
 
-// handout returns an empty slice for leases, cut from a shared buffer to save allocations.
-func (s *Schedule) handout(most int) []loop.Lease {
-	const many = 64
-	if most = min(most, many); cap(s.out)-len(s.out) < most {
-		s.out = make([]loop.Lease, 0, many)
+// leaseBuffer returns an empty slice for leases, cut from a shared buffer to save allocations.
+func (s *Schedule) leaseBuffer(count int) []loop.Lease {
+	const bufferSize = 64
+	if count = min(count, bufferSize); cap(s.leaseBuf)-len(s.leaseBuf) < count {
+		s.leaseBuf = make([]loop.Lease, 0, bufferSize)
 	}
-	used := len(s.out)
-	return s.out[used : used : used+max(most, 0)]
+	used := len(s.leaseBuf)
+	return s.leaseBuf[used : used : used+max(count, 0)]
 }
 
 // best returns the queue that serves w and the maximum unit size: the plan's choice, unless an unplanned campaign
@@ -180,11 +180,11 @@ func (s *Schedule) handout(most int) []loop.Lease {
 func (s *Schedule) best(w *worker) (best *queue, size uint64) {
 	best, size = s.fromPlan(w)
 	for _, l := range s.unplanned {
-		if best != nil && !l.claim.before(best.track.claim) {
+		if best != nil && !l.campaign.before(best.track.campaign) {
 			break
 		}
-		if w.can.has(l.of) {
-			if q, n := s.from(l, w); n > 0 {
+		if w.eligible.has(l.gen) {
+			if q, n := s.pickFromLane(l, w); n > 0 {
 				return q, n
 			}
 		}
@@ -199,22 +199,22 @@ func (s *Schedule) Watch(name, generator string, closely bool) {
 	}
 }
 
-// untried divides the unit size while a plan waits for the first timings.
-const untried = 4
+// untriedDivisor divides the unit size while a plan waits for the first timings.
+const untriedDivisor = 4
 
 // size returns the unit size for a worker and track. If the generator works in batches and a batch fits the campaign's
 // unit size, the result is a whole number of batches, because a partial batch takes just as long.
 func (s *Schedule) size(w *worker, t *track) uint64 {
-	size := t.size
-	if m, ok := s.each(w, t.making); ok {
-		size = min(t.size, max(1, uint64(float64(s.o.UnitTime.Milliseconds())/m)))
-	} else if t.claim.planned {
-		size = max(1, size/untried)
+	size := t.unitSize
+	if perSample, ok := s.perSample(w, t.rateKey); ok {
+		size = min(t.unitSize, max(1, uint64(float64(s.o.UnitTime.Milliseconds())/perSample)))
+	} else if t.campaign.planned {
+		size = max(1, size/untriedDivisor)
 	}
-	if w.watched.has(t.by) {
+	if w.watched.has(t.gen) {
 		size = min(size, max(size/8, 4))
 	}
-	if batch := w.least(t.by); batch > 1 && batch <= t.size {
+	if batch := w.minUnitSize(t.gen); batch > 1 && batch <= t.unitSize {
 		size = max(batch, size-size%batch)
 	}
 	return size
@@ -222,17 +222,17 @@ func (s *Schedule) size(w *worker, t *track) uint64 {
 
 // grant leases a range of indices, which must not be in flight, to a worker.
 func (s *Schedule) grant(w *worker, t *track, from, to uint64, fails int) *lease {
-	term := s.o.FirstLease
-	if m, ok := s.each(w, t.making); ok {
+	duration := s.o.FirstLease
+	if perSample, ok := s.perSample(w, t.rateKey); ok {
 		// The worker finishes its earlier leases first.
 		turns := 1 + len(w.leases)/w.slots
 		count := to - from
-		if t.by != nil {
-			count = max(count, w.least(t.by)) // a partial batch takes as long as a whole one
+		if t.gen != nil {
+			count = max(count, w.minUnitSize(t.gen)) // a partial batch takes as long as a whole one
 		}
-		term = time.Duration(s.o.LeaseFactor * m * float64(count) * float64(turns) * float64(time.Millisecond))
-		if w.warm[t.by] < w.slots {
-			term += s.o.FirstLease
+		duration = time.Duration(s.o.LeaseFactor * perSample * float64(count) * float64(turns) * float64(time.Millisecond))
+		if w.warm[t.gen] < w.slots {
+			duration += s.o.FirstLease
 		}
 	}
 	u := t.unit(from, to)
@@ -241,73 +241,73 @@ func (s *Schedule) grant(w *worker, t *track, from, to uint64, fails int) *lease
 			s.release(old) // it was settled elsewhere, or it would still be in flight
 		}
 	}
-	for _, old := range w.within(&u, nil) {
+	for _, old := range w.appendWithin(&u, nil) {
 		if old.unit == u {
 			s.release(old) // likewise, or other workers ran it speculatively meanwhile
 			break
 		}
 	}
 	l := s.lease()
-	l.unit, l.track, l.name, l.worker, l.fails = u, t, w.name, w, fails
-	l.deadline, l.reserve = s.now.Add(max(term, s.o.MinLease)), s.reservationFor(w, t, to-from)
-	if t.by != nil {
-		l.made = t.by.made
+	l.unit, l.track, l.workerName, l.worker, l.fails = u, t, w.name, w, fails
+	l.deadline, l.reservation = s.now.Add(max(duration, s.o.MinLease)), s.reservationFor(w, t, to-from)
+	if t.gen != nil {
+		l.deliveredAtGrant = t.gen.delivered
 	}
-	w.hold(l, s.now)
-	w.engage(t.by)
-	t.claim.left = time.Time{}
-	t.markInFlight(from, to, l.granted)
-	s.deadline.add(l)
-	s.reserve(t.claim, l.reserve)
+	w.addLease(l, s.now)
+	w.switchTo(t.gen)
+	t.campaign.deferredAt = time.Time{}
+	t.markInFlight(from, to, l.seq)
+	s.deadlines.add(l)
+	s.reserve(t.campaign, l.reservation)
 	return l
 }
 
 // lease returns a zeroed lease. It may reuse a released one, so released leases must not be read after the next grant.
 func (s *Schedule) lease() (l *lease) {
-	if last := len(s.spare) - 1; last >= 0 {
-		l, s.spare = s.spare[last], s.spare[:last]
+	if last := len(s.freeLeases) - 1; last >= 0 {
+		l, s.freeLeases = s.freeLeases[last], s.freeLeases[:last]
 		*l = lease{}
 	} else {
 		l = new(lease)
 	}
-	s.order++
-	l.granted = s.order
+	s.seq++
+	l.seq = s.seq
 	return l
 }
 
 // release removes a lease without changing the state of its indices.
 func (s *Schedule) release(l *lease) {
-	heap.Remove(&s.deadline, l.at)
-	s.spare = append(s.spare, l)
+	heap.Remove(&s.deadlines, l.heapIndex)
+	s.freeLeases = append(s.freeLeases, l)
 	w := l.worker
 	if w == nil {
 		delete(s.staged, l.unit)
 		return
 	}
-	s.reserve(l.track.claim, -l.reserve)
-	w.drop(l, s.now)
+	s.reserve(l.track.campaign, -l.reservation)
+	w.removeLease(l, s.now)
 }
 
 // reopen requeues the rest of a released lease at the front of its track, and reports whether any index was left.
 func (s *Schedule) reopen(l *lease, avoid string) bool {
-	return s.back(l, func(sp span) {
+	return s.takeBack(l, func(sp span) {
 		sp.fails = l.fails
 		l.track.pending.add(sp.from, sp.to)
-		s.queue(l.track, sp, avoid, true)
+		s.enqueue(l.track, sp, avoid, true)
 	})
 }
 
-// back clears the indices that are still in flight under a lease, and calls put for each of their spans. Indices of a
-// place that has not been offered are dropped instead: the offer will restore them.
-func (s *Schedule) back(l *lease, put func(span)) (any bool) {
+// takeBack clears the indices that are still in flight under a lease, and calls put for each of their spans. Indices of
+// a place that has not been offered are dropped instead: the offer will restore them.
+func (s *Schedule) takeBack(l *lease, put func(span)) (found bool) {
 	t := l.track
-	inFlightBy := func(i uint64) uint64 { return t.inFlightBy(i, l.granted) }
+	inFlightBy := func(i uint64) uint64 { return t.leasedWord(i, l.seq) }
 	eachRun(l.unit.First, l.end(), inFlightBy, func(from, to uint64) {
-		any = true
+		found = true
 		t.clear(from, to)
-		if t.by != nil {
-			put(span{from: from, to: to, unit: true})
+		if t.gen != nil {
+			put(span{from: from, to: to, wasUnit: true})
 		}
 	})
-	return any
+	return found
 }

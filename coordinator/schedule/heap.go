@@ -4,8 +4,8 @@ package schedule
 type heapItem[T any] interface {
 	// precedes reports whether the item leaves the heap before other.
 	precedes(other T) bool
-	// moved tells the item its index in the heap, or -1 once it has left.
-	moved(to int)
+	// setIndex tells the item its index in the heap, or -1 once it has left.
+	setIndex(to int)
 }
 
 // heapOf implements heap.Interface.
@@ -15,13 +15,13 @@ func (h heapOf[T]) Len() int           { return len(h) }
 func (h heapOf[T]) Less(i, j int) bool { return h[i].precedes(h[j]) }
 func (h heapOf[T]) Swap(i, j int) {
 	h[i], h[j] = h[j], h[i]
-	h[i].moved(i)
-	h[j].moved(j)
+	h[i].setIndex(i)
+	h[j].setIndex(j)
 }
 
 func (h *heapOf[T]) Push(x any) {
 	item := x.(T)
-	item.moved(len(*h))
+	item.setIndex(len(*h))
 	*h = append(*h, item)
 }
 
@@ -30,6 +30,6 @@ func (h *heapOf[T]) Pop() any {
 	item := (*h)[last]
 	clear((*h)[last:])
 	*h = (*h)[:last]
-	item.moved(-1)
+	item.setIndex(-1)
 	return item
 }

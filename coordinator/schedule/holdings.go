@@ -8,109 +8,110 @@ import (
 	"hone/loop"
 )
 
-// holdings are the leases of one worker. A worker may have thousands, so per-unit operations never scan them all.
-type holdings struct {
+// leaseSet holds the leases of one worker. A worker may have thousands, so per-unit operations never scan them all.
+type leaseSet struct {
 	leases []*lease // in any order
-	// making counts the started leases. The others form a list from first to last, in grant order.
-	making      int
+	// running counts the started leases. The others form a list from first to last, in grant order.
+	running     int
 	first, last *lease
-	// byStart indexes the leases by startOf, chained through lease.alike. It is nil until there are indexFrom leases.
+	// byStart indexes the leases by startKey, chained through lease.nextSameKey. It is nil until there are
+	// minLeasesForIndex leases.
 	byStart map[uint64]*lease
 }
 
-// indexFrom is the number of leases at which a map becomes faster than a scan.
-const indexFrom = 16
+// minLeasesForIndex is the number of leases at which a map becomes faster than a scan.
+const minLeasesForIndex = 16
 
-// startOf hashes a unit's start position within its campaign.
-func startOf(u *loop.Unit, first uint64) uint64 {
+// startKey hashes a unit's start position within its campaign.
+func startKey(u *loop.Unit, first uint64) uint64 {
 	return first ^ uint64(u.Component)<<40 ^ uint64(u.Round)<<52
 }
 
-// hold appends the most recently granted lease.
-func (w *worker) hold(l *lease, now time.Time) {
+// addLease appends the most recently granted lease.
+func (w *worker) addLease(l *lease, now time.Time) {
 	l.slot = len(w.leases)
 	w.leases = append(w.leases, l)
-	if l.before = w.last; w.last == nil {
+	if l.prev = w.last; w.last == nil {
 		w.first = l
 	} else {
-		w.last.after = l
+		w.last.next = l
 	}
 	w.last = l
 	switch {
 	case w.byStart != nil:
 		w.index(l)
-	case len(w.leases) >= indexFrom:
+	case len(w.leases) >= minLeasesForIndex:
 		w.byStart = make(map[uint64]*lease)
 		for _, l := range w.leases {
 			w.index(l)
 		}
 	}
-	w.begin(now)
+	w.startNext(now)
 }
 
-func (h *holdings) index(l *lease) {
-	key := startOf(&l.unit, l.unit.First)
-	l.alike, h.byStart[key] = h.byStart[key], l
+func (h *leaseSet) index(l *lease) {
+	key := startKey(&l.unit, l.unit.First)
+	l.nextSameKey, h.byStart[key] = h.byStart[key], l
 }
 
-// drop removes a lease.
-func (w *worker) drop(l *lease, now time.Time) {
+// removeLease removes a lease.
+func (w *worker) removeLease(l *lease, now time.Time) {
 	last := w.leases[len(w.leases)-1]
 	w.leases[l.slot], last.slot = last, l.slot
 	w.leases = w.leases[:len(w.leases)-1]
-	if l.begun.IsZero() {
-		w.unlist(l)
+	if l.startedAt.IsZero() {
+		w.unlink(l)
 	} else {
-		w.making--
+		w.running--
 	}
 	if w.byStart != nil {
-		key := startOf(&l.unit, l.unit.First)
+		key := startKey(&l.unit, l.unit.First)
 		switch chain := w.byStart[key]; {
 		case chain != l:
-			for chain.alike != l {
-				chain = chain.alike
+			for chain.nextSameKey != l {
+				chain = chain.nextSameKey
 			}
-			chain.alike = l.alike
-		case l.alike == nil:
+			chain.nextSameKey = l.nextSameKey
+		case l.nextSameKey == nil:
 			delete(w.byStart, key)
 		default:
-			w.byStart[key] = l.alike
+			w.byStart[key] = l.nextSameKey
 		}
 	}
-	w.begin(now)
+	w.startNext(now)
 }
 
-// unlist removes a lease from the list of unstarted leases.
-func (h *holdings) unlist(l *lease) {
-	if l.before == nil {
-		h.first = l.after
+// unlink removes a lease from the list of unstarted leases.
+func (h *leaseSet) unlink(l *lease) {
+	if l.prev == nil {
+		h.first = l.next
 	} else {
-		l.before.after = l.after
+		l.prev.next = l.next
 	}
-	if l.after == nil {
-		h.last = l.before
+	if l.next == nil {
+		h.last = l.prev
 	} else {
-		l.after.before = l.before
+		l.next.prev = l.prev
 	}
-	l.before, l.after = nil, nil
+	l.prev, l.next = nil, nil
 }
 
-// begin marks the worker's next lease as started if the worker has a free slot.
-func (w *worker) begin(now time.Time) {
-	if next := w.first; next != nil && w.making < w.slots && !now.IsZero() {
-		w.unlist(next)
-		next.begun = now
-		w.making++
+// startNext marks the worker's next lease as started if the worker has a free slot.
+func (w *worker) startNext(now time.Time) {
+	if next := w.first; next != nil && w.running < w.slots && !now.IsZero() {
+		w.unlink(next)
+		next.startedAt = now
+		w.running++
 	}
 }
 
-// within appends the leases that lie within a unit, in the order in which they were granted.
-func (h *holdings) within(u *loop.Unit, found []*lease) []*lease {
-	end, before := u.First+uint64(u.Count), len(found)
+// appendWithin appends the leases that lie within a unit, in the order in which they were granted.
+func (h *leaseSet) appendWithin(u *loop.Unit, found []*lease) []*lease {
+	end, oldLen := u.First+uint64(u.Count), len(found)
 	inside := func(l *lease) bool {
-		own := &l.unit
-		return own.First >= u.First && l.end() <= end && own.Attempt == u.Attempt && own.Component == u.Component &&
-			own.Round == u.Round && own.Domain == u.Domain && own.Campaign == u.Campaign
+		unit := &l.unit
+		return unit.First >= u.First && l.end() <= end && unit.Attempt == u.Attempt && unit.Component == u.Component &&
+			unit.Round == u.Round && unit.Domain == u.Domain && unit.Campaign == u.Campaign
 	}
 	if h.byStart == nil || len(h.leases) < 4*u.Count {
 		for _, l := range h.leases {
@@ -120,15 +121,15 @@ func (h *holdings) within(u *loop.Unit, found []*lease) []*lease {
 		}
 	} else {
 		for i := u.First; i < end; i++ {
-			for l := h.byStart[startOf(u, i)]; l != nil; l = l.alike {
+			for l := h.byStart[startKey(u, i)]; l != nil; l = l.nextSameKey {
 				if l.unit.First == i && inside(l) {
 					found = append(found, l)
 				}
 			}
 		}
 	}
-	if len(found) > max(1, before) {
-		slices.SortFunc(found, func(a, b *lease) int { return cmp.Compare(a.granted, b.granted) })
+	if len(found) > max(1, oldLen) {
+		slices.SortFunc(found, func(a, b *lease) int { return cmp.Compare(a.seq, b.seq) })
 	}
 	return found
 }

@@ -2,25 +2,26 @@ package schedule
 
 import "math/bits"
 
-// indices is a sparse bit set of indices below 2^32, stored in pages of 4096 bits. The zero value is empty.
-type indices struct {
+// indexSet is a sparse bit set of indices below 2^32, stored in pages of 4096 bits. The zero value is empty.
+type indexSet struct {
 	pages map[uint64]*page
 	// recent caches the last even and the last odd page: leasing moves on to the next page while deliveries for the
 	// previous one still arrive.
 	recent [2]recent
 	n      uint64
-	// sum, if not nil, is a member count shared by several sets.
-	sum *uint64
+	// sharedCount, if not nil, is a member count shared by several sets.
+	sharedCount *uint64
 	// spare is an emptied page, kept for reuse.
 	spare *page
 }
 
-// recent caches a page lookup. at is the page number plus 1; p is nil if the page does not exist.
+// recent caches a page lookup. number is the page number plus 1; p is nil if the page does not exist.
 type recent struct {
-	at uint64
-	p  *page
+	number uint64
+	p      *page
 }
 
+// page holds the membership bits of 4096 consecutive indices; n counts the members.
 type page struct {
 	words [64]uint64
 	n     int
@@ -31,21 +32,21 @@ type page struct {
 }
 
 // page returns the page with the given number; nil if it has no members.
-func (s *indices) page(at uint64) *page {
-	if r := &s.recent[at&1]; r.at == at+1 {
+func (s *indexSet) page(number uint64) *page {
+	if r := &s.recent[number&1]; r.number == number+1 {
 		return r.p
 	}
-	return s.find(at)
+	return s.find(number)
 }
 
-func (s *indices) find(at uint64) *page {
-	p := s.pages[at]
-	s.recent[at&1] = recent{at + 1, p}
+func (s *indexSet) find(number uint64) *page {
+	p := s.pages[number]
+	s.recent[number&1] = recent{number + 1, p}
 	return p
 }
 
 // word returns the membership bits of the 64 indices starting at 64*i.
-func (s *indices) word(i uint64) uint64 {
+func (s *indexSet) word(i uint64) uint64 {
 	p := s.page(i >> 6)
 	if p == nil {
 		return 0
@@ -53,7 +54,7 @@ func (s *indices) word(i uint64) uint64 {
 	return p.words[i&63]
 }
 
-func (s *indices) set(i, word uint64) {
+func (s *indexSet) set(i, word uint64) {
 	p := s.page(i >> 6)
 	if p == nil {
 		if word == 0 {
@@ -71,8 +72,8 @@ func (s *indices) set(i, word uint64) {
 	p.words[i&63] = word
 	p.n += d
 	s.n += uint64(d) // wraps to a subtraction
-	if s.sum != nil {
-		*s.sum += uint64(d)
+	if s.sharedCount != nil {
+		*s.sharedCount += uint64(d)
 	}
 	if p.n == 0 {
 		delete(s.pages, i>>6)
@@ -81,26 +82,26 @@ func (s *indices) set(i, word uint64) {
 }
 
 // add inserts the range [first, end); remove deletes it.
-func (s *indices) add(first, end uint64) {
+func (s *indexSet) add(first, end uint64) {
 	for i := first >> 6; i<<6 < end; i++ {
-		s.set(i, s.word(i)|within(i, first, end))
+		s.set(i, s.word(i)|rangeMask(i, first, end))
 	}
 }
 
-func (s *indices) remove(first, end uint64) {
+func (s *indexSet) remove(first, end uint64) {
 	if s.n == 0 {
 		return
 	}
 	for i := first >> 6; i<<6 < end; i++ {
-		if w, mask := s.word(i), within(i, first, end); w&mask != 0 {
+		if w, mask := s.word(i), rangeMask(i, first, end); w&mask != 0 {
 			s.set(i, w&^mask)
 		}
 	}
 }
 
-// next finds the first run of members within [first, end), of at most limit
+// nextRun finds the first run of members within [first, end), of at most limit
 // indices; ok is false if there is no member.
-func (s *indices) next(first, end, limit uint64) (from, to uint64, ok bool) {
+func (s *indexSet) nextRun(first, end, limit uint64) (from, to uint64, ok bool) {
 	for i := first; i < end; {
 		p := s.page(i >> 12)
 		if p == nil {
@@ -129,8 +130,8 @@ func (s *indices) next(first, end, limit uint64) (from, to uint64, ok bool) {
 	return 0, 0, false
 }
 
-// within returns the mask of the range [first, end) in word i, which must overlap the range.
-func within(i, first, end uint64) uint64 {
+// rangeMask returns the mask of the range [first, end) in word i, which must overlap the range.
+func rangeMask(i, first, end uint64) uint64 {
 	mask := ^uint64(0)
 	if i<<6 < first {
 		mask <<= first & 63
@@ -141,44 +142,44 @@ func within(i, first, end uint64) uint64 {
 	return mask
 }
 
-// eachRun calls f for every maximal run of indices in [first, end) whose bits are set in the words returned by of. f
-// may modify the underlying sets within the run that it is given.
-func eachRun(first, end uint64, of func(i uint64) uint64, f func(from, to uint64)) {
-	from, open := uint64(0), false
+// eachRun calls f for every maximal run of indices in [first, end) whose bits are set in the bit set that word reads.
+// f may modify the underlying sets within the run that it is given.
+func eachRun(first, end uint64, word func(i uint64) uint64, f func(from, to uint64)) {
+	from, inRun := uint64(0), false
 	for i := first >> 6; i<<6 < end; i++ {
-		w := of(i) & within(i, first, end)
+		w := word(i) & rangeMask(i, first, end)
 		for b := uint64(0); b < 64; {
-			if open {
+			if inRun {
 				ones := uint64(bits.TrailingZeros64(^(w >> b)))
 				if b += ones; b >= 64 {
 					break
 				}
 				f(from, i<<6+b)
-				open = false
+				inRun = false
 			}
 			if w>>b == 0 {
 				break
 			}
 			b += uint64(bits.TrailingZeros64(w >> b))
-			from, open = i<<6+b, true
+			from, inRun = i<<6+b, true
 		}
 	}
-	if open {
+	if inRun {
 		f(from, end)
 	}
 }
 
-// own records lease as the owner of the members in [first, end).
-func (s *indices) own(first, end, lease uint64) {
+// setOwner records lease as the owner of the members in [first, end).
+func (s *indexSet) setOwner(first, end, lease uint64) {
 	for first < end {
 		p := s.page(first >> 12)
 		if p.owners == nil {
 			p.owners = new([1 << 12]uint32)
 		}
 		stop := min(end, (first>>12+1)<<12)
-		of := p.owners[first&(1<<12-1):][:stop-first]
-		for i := range of {
-			of[i] = uint32(lease)
+		owners := p.owners[first&(1<<12-1):][:stop-first]
+		for i := range owners {
+			owners[i] = uint32(lease)
 		}
 		first = stop
 	}

@@ -10,7 +10,7 @@ import (
 // borders.
 func TestIndicesAgainstMap(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		var s indices
+		var s indexSet
 		twin := make(map[uint64]bool)
 		base := rapid.SampledFrom([]uint64{0, 4000, 1<<32 - 600}).Draw(t, "base")
 		at := rapid.Uint64Range(0, 600)
@@ -39,7 +39,7 @@ func TestIndicesAgainstMap(t *testing.T) {
 			a, b = at.Draw(t, "from"), at.Draw(t, "to")
 			first, end = base+min(a, b), base+max(a, b)
 			limit := rapid.Uint64Range(1, 200).Draw(t, "limit")
-			from, to, ok := s.next(first, end, limit)
+			from, to, ok := s.nextRun(first, end, limit)
 			wantFrom := first
 			for wantFrom < end && !twin[wantFrom] {
 				wantFrom++

@@ -8,17 +8,18 @@ import (
 // groups form a heap ordered by their first queue. So the best queue for a worker is in the root group or, if the root
 // avoids that worker, in one of its two children.
 type lane struct {
-	claim  *claim
-	of     *generator
-	groups heapOf[*group]
-	by     map[string]*group
-	at     int // index in its backlog; -1 if absent
+	campaign  *campaignState
+	gen       *generator
+	groups    heapOf[*group]
+	byAvoided map[string]*group
+	heapIndex int // index in its backlog; -1 if absent
 }
 
+// group holds the queues of a lane that avoid the same worker.
 type group struct {
-	avoid  string
-	queues heapOf[*queue]
-	at     int
+	avoid     string
+	queues    heapOf[*queue]
+	heapIndex int
 }
 
 // best returns the queue that serves a worker, or nil. If alone is set, the worker is the only one and avoidance is
@@ -45,24 +46,24 @@ func (b *lane) best(worker string, alone bool) *queue {
 func (b *lane) add(q *queue) {
 	g := q.group
 	if g == nil {
-		g = b.by[q.avoid]
+		g = b.byAvoided[q.avoid]
 	}
 	if g == nil {
-		if b.by == nil {
-			b.by = make(map[string]*group)
+		if b.byAvoided == nil {
+			b.byAvoided = make(map[string]*group)
 		}
-		g = &group{avoid: q.avoid, at: -1}
-		b.by[q.avoid] = g
+		g = &group{avoid: q.avoid, heapIndex: -1}
+		b.byAvoided[q.avoid] = g
 	}
-	if q.lane, q.group = b, g; q.at < 0 {
+	if q.lane, q.group = b, g; q.heapIndex < 0 {
 		heap.Push(&g.queues, q)
 	} else {
-		heap.Fix(&g.queues, q.at)
+		heap.Fix(&g.queues, q.heapIndex)
 	}
-	if g.at < 0 {
+	if g.heapIndex < 0 {
 		heap.Push(&b.groups, g)
 	} else {
-		heap.Fix(&b.groups, g.at)
+		heap.Fix(&b.groups, g.heapIndex)
 	}
 }
 
@@ -70,54 +71,54 @@ func (b *lane) add(q *queue) {
 func (b *lane) remove(q *queue) {
 	g := q.group
 	q.lane, q.group = nil, nil
-	heap.Remove(&g.queues, q.at)
+	heap.Remove(&g.queues, q.heapIndex)
 	if len(g.queues) > 0 {
-		heap.Fix(&b.groups, g.at)
+		heap.Fix(&b.groups, g.heapIndex)
 		return
 	}
 	// heap.Remove would compare the empty group, which has no first queue. So swap it to the end by hand and fix the
 	// position of its replacement.
-	at, last := g.at, len(b.groups)-1
-	b.groups.Swap(at, last)
+	heapIndex, last := g.heapIndex, len(b.groups)-1
+	b.groups.Swap(heapIndex, last)
 	b.groups.Pop()
-	if at < last {
-		heap.Fix(&b.groups, at)
+	if heapIndex < last {
+		heap.Fix(&b.groups, heapIndex)
 	}
-	delete(b.by, q.avoid)
+	delete(b.byAvoided, q.avoid)
 }
 
 func (g *group) precedes(other *group) bool { return g.queues[0].before(other.queues[0]) }
-func (g *group) moved(to int)               { g.at = to }
+func (g *group) setIndex(to int)            { g.heapIndex = to }
 
 func (q *queue) precedes(other *queue) bool { return q.before(other) }
-func (q *queue) moved(to int)               { q.at = to }
+func (q *queue) setIndex(to int)            { q.heapIndex = to }
 
-// queue enqueues a span of pending indices at the front or the back of its track.
-func (s *Schedule) queue(t *track, sp span, avoid string, first bool) {
-	if t.by == nil {
+// enqueue adds a span of pending indices at the front or the back of its track.
+func (s *Schedule) enqueue(t *track, sp span, avoid string, atFront bool) {
+	if t.gen == nil {
 		return
 	}
 	q := t.queues[avoid]
 	if q == nil {
-		q = &queue{track: t, avoid: avoid, at: -1}
+		q = &queue{track: t, avoid: avoid, heapIndex: -1}
 		if t.queues == nil {
 			t.queues = make(map[string]*queue)
 		}
 		t.queues[avoid] = q
 	}
-	if first || !q.spans.extend(sp) {
-		q.spans.push(sp, first)
+	if atFront || !q.spans.extend(sp) {
+		q.spans.push(sp, atFront)
 	}
-	s.place(q)
+	s.reposition(q)
 	if avoid != "" {
-		s.wait(timer{at: s.now.Add(s.o.AvoidFor), track: t, span: sp})
+		s.addTimer(timer{at: s.now.Add(s.o.AvoidFor), track: t, span: sp})
 	}
 }
 
-// place positions a queue in its lane, or removes it if it is empty or its campaign is held or out of budget.
-func (s *Schedule) place(q *queue) {
+// reposition positions a queue in its lane, or removes it if it is empty or its campaign is held or out of budget.
+func (s *Schedule) reposition(q *queue) {
 	t := q.track
-	if q.spans.n == 0 || t.claim.suspended() {
+	if q.spans.n == 0 || t.campaign.suspended() {
 		if s.unqueue(q); q.spans.n == 0 {
 			delete(t.queues, q.avoid)
 		}
@@ -128,20 +129,20 @@ func (s *Schedule) place(q *queue) {
 		l = s.lane(t)
 	}
 	l.add(q)
-	s.asked = false
+	s.allPolled = false
 }
 
 // lane returns the lane for a track's queues, creating it if needed.
 func (s *Schedule) lane(t *track) *lane {
-	b := t.by.backlog
+	b := t.gen.backlog
 	if b == nil {
-		b = &backlog{of: make(map[string]*lane)}
-		t.by.backlog, s.backlogs[t.by.name], s.drained = b, b, drained{}
+		b = &backlog{byCampaign: make(map[string]*lane)}
+		t.gen.backlog, s.backlogs[t.gen.name], s.drainCache = b, b, drainOrderCache{}
 	}
-	l := b.of[t.place.Campaign]
+	l := b.byCampaign[t.place.Campaign]
 	if l == nil {
-		l = &lane{claim: t.claim, of: t.by, at: -1}
-		b.of[t.place.Campaign] = l
+		l = &lane{campaign: t.campaign, gen: t.gen, heapIndex: -1}
+		b.byCampaign[t.place.Campaign] = l
 		heap.Push(&b.lanes, l)
 		s.unplanned.add(l)
 		s.replan()
@@ -158,12 +159,12 @@ func (s *Schedule) unqueue(q *queue) {
 	if l.remove(q); len(l.groups) > 0 {
 		return
 	}
-	b := l.of.backlog
-	heap.Remove(&b.lanes, l.at)
+	b := l.gen.backlog
+	heap.Remove(&b.lanes, l.heapIndex)
 	s.unplanned.remove(l)
-	if delete(b.of, l.claim.campaign); len(b.lanes) == 0 {
-		l.of.backlog = nil
-		delete(s.backlogs, l.of.name)
+	if delete(b.byCampaign, l.campaign.name); len(b.lanes) == 0 {
+		l.gen.backlog = nil
+		delete(s.backlogs, l.gen.name)
 		s.replan()
 	}
 }

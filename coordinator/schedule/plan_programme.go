@@ -20,15 +20,15 @@ import (
 // Work on cold slots also pays the load time, and work on warm slots is limited by the number of slots that had the
 // generator loaded before. While no rate is known, every type tries every generator.
 func (p *Problem) Solve() Plan {
-	if !slices.ContainsFunc(p.models, func(m model) bool { return slices.Contains(m.tried, true) }) {
+	if !slices.ContainsFunc(p.models, func(m model) bool { return slices.Contains(m.measured, true) }) {
 		return p.spread()
 	}
-	lp := planProgramme{Problem: p, last: len(p.ends), horizon: p.horizon(), follows: len(p.models)*len(p.kinds) <= followed}
+	lp := planProgramme{Problem: p, last: len(p.ends), horizon: p.horizon(), tracksLoads: len(p.models)*len(p.hwTypes) <= maxTrackedPairs}
 	begin := 0.0
 	for _, end := range p.ends {
 		lp.lengths, begin = append(lp.lengths, end-begin), end
 	}
-	lp.lengths = append(lp.lengths, math.Max(lp.horizon-begin, shortest))
+	lp.lengths = append(lp.lengths, math.Max(lp.horizon-begin, minIntervalMillis))
 	lp.addObjective()
 	lp.addWorkTimes()
 	lp.requireDueWork()
@@ -46,71 +46,71 @@ type planProgramme struct {
 	horizon float64
 	// lengths are the interval lengths; the last is an estimate, and the program solves for it.
 	lengths []float64
-	// follows means that loaded models are also tracked in later intervals.
-	follows bool
+	// tracksLoads means that loaded models are also tracked in later intervals.
+	tracksLoads bool
 	// The variables: fractions done per interval, the last interval's length, and work times.
-	parts  []struct{ hard, soft int }
-	length int
-	works  []workTime
+	fractions  []struct{ hard, soft int }
+	lastLength int
+	workTimes  []workTime
 }
 
 // workTime is the variable for the time, in slot horizons, that a hardware type spends on a model in an interval.
 type workTime struct {
-	kind, model, interval, variable int
-	warm                            bool
+	hwType, model, interval, variable int
+	warm                              bool
 }
 
-// loads returns the relative overhead on slots that must load model m first, in interval k.
-func (p *planProgramme) loads(m, k int) float64 {
-	return p.models[m].loading / math.Min(p.lengths[k], payback)
+// loadOverhead returns the relative overhead on slots that must load model m first, in interval k.
+func (p *planProgramme) loadOverhead(m, k int) float64 {
+	return p.models[m].loading / math.Min(p.lengths[k], paybackMillis)
 }
 
 // addObjective adds the fractions of the due work that are done, and the length of the last interval.
 func (p *planProgramme) addObjective() {
-	p.parts = make([]struct{ hard, soft int }, p.last+1)
-	for k := range p.parts {
-		weights := [2]float64{hard * float64(p.last+1-k), soft * float64(p.last+1-k)}
+	p.fractions = make([]struct{ hard, soft int }, p.last+1)
+	for k := range p.fractions {
+		weights := [2]float64{hardWeight * float64(p.last+1-k), softWeight * float64(p.last+1-k)}
 		if k == p.last {
 			weights = [2]float64{1e4, 1e4} // all work must finish eventually
 		}
-		if slices.ContainsFunc(p.models, func(m model) bool { return m.hard[k] > 0 }) {
-			p.parts[k].hard = p.AddVariable(weights[0], 1)
+		if slices.ContainsFunc(p.models, func(m model) bool { return m.hardDue[k] > 0 }) {
+			p.fractions[k].hard = p.AddVariable(weights[0], 1)
 		}
-		if slices.ContainsFunc(p.models, func(m model) bool { return m.due[k] > m.hard[k] }) {
-			p.parts[k].soft = p.AddVariable(weights[1], 1)
+		if slices.ContainsFunc(p.models, func(m model) bool { return m.due[k] > m.hardDue[k] }) {
+			p.fractions[k].soft = p.AddVariable(weights[1], 1)
 		}
 	}
-	p.length = p.AddVariable(-1, math.Inf(1))
+	p.lastLength = p.AddVariable(-1, math.Inf(1))
 }
 
 // addWorkTimes adds a variable for the warm slots and one for the cold slots of each type, model and interval.
 func (p *planProgramme) addWorkTimes() {
-	for t := range p.kinds {
+	for t := range p.hwTypes {
 		for m := range p.models {
-			of := &p.models[m]
-			if of.each[t] <= 0 {
+			mod := &p.models[m]
+			if mod.perSample[t] <= 0 {
 				continue
 			}
 			for k := range p.last + 1 {
-				if k > 0 && of.due[p.last] <= of.due[k-1] {
+				if k > 0 && mod.due[p.last] <= mod.due[k-1] {
 					break // all its work is due earlier
 				}
-				if k > 0 || of.warm[t] > 0 {
+				if k > 0 || mod.warm[t] > 0 {
 					gain := 0.0
 					switch { // among equally good plans, prefer the least change
 					case p.last == 0:
-						gain = settled / p.total()
+						gain = makespanStayReward / p.totalSlots()
 					case k == 0:
-						gain = steady / p.total()
+						gain = stayReward / p.totalSlots()
 					}
-					p.works = append(p.works, workTime{t, m, k, p.AddVariable(gain, math.Inf(1)), true})
+					p.workTimes = append(p.workTimes, workTime{t, m, k, p.AddVariable(gain, math.Inf(1)), true})
 				}
-				most := math.Inf(1)
-				if k == 0 && !of.tried[t] && slices.Contains(of.tried, true) {
-					most = math.Max(1, tries*p.slots[t]) * p.lengths[0] / p.horizon
+				upperBound := math.Inf(1)
+				if k == 0 && !mod.measured[t] && slices.Contains(mod.measured, true) {
+					upperBound = math.Max(1, explorationShare*p.slots[t]) * p.lengths[0] / p.horizon
 				}
-				if k == 0 || p.follows {
-					p.works = append(p.works, workTime{t, m, k, p.AddVariable(0, most), false})
+				if k == 0 || p.tracksLoads {
+					p.workTimes = append(p.workTimes, workTime{t, m, k, p.AddVariable(0, upperBound), false})
 				}
 			}
 		}
@@ -120,21 +120,21 @@ func (p *planProgramme) addWorkTimes() {
 // requireDueWork bounds each fraction by the work on each model up to its interval.
 func (p *planProgramme) requireDueWork() {
 	for m := range p.models {
-		of := &p.models[m]
+		mod := &p.models[m]
 		for k := range p.last + 1 {
-			if of.due[k] <= 0 || k < p.last && k > 0 && of.due[k] == of.due[k-1] {
+			if mod.due[k] <= 0 || k < p.last && k > 0 && mod.due[k] == mod.due[k-1] {
 				continue
 			}
 			r := p.AddRow(0)
-			if of.hard[k] > 0 {
-				r[p.parts[k].hard] = of.hard[k] / of.due[k]
+			if mod.hardDue[k] > 0 {
+				r[p.fractions[k].hard] = mod.hardDue[k] / mod.due[k]
 			}
-			if of.due[k] > of.hard[k] {
-				r[p.parts[k].soft] = 1 - of.hard[k]/of.due[k]
+			if mod.due[k] > mod.hardDue[k] {
+				r[p.fractions[k].soft] = 1 - mod.hardDue[k]/mod.due[k]
 			}
-			for _, w := range p.works {
+			for _, w := range p.workTimes {
 				if w.model == m && w.interval <= k {
-					r[w.variable] = -p.horizon / of.each[w.kind] / of.due[k]
+					r[w.variable] = -p.horizon / mod.perSample[w.hwType] / mod.due[k]
 				}
 			}
 		}
@@ -143,20 +143,20 @@ func (p *planProgramme) requireDueWork() {
 
 // limitSlots bounds the work and load times of each type by its slots.
 func (p *planProgramme) limitSlots() {
-	for t := range p.kinds {
+	for t := range p.hwTypes {
 		for k := range p.last + 1 {
 			var r []float64
 			if k < p.last {
 				r = p.AddRow(p.slots[t] * p.lengths[k] / p.horizon)
 			} else {
 				r = p.AddRow(0)
-				r[p.length] = -p.slots[t]
+				r[p.lastLength] = -p.slots[t]
 			}
-			for _, w := range p.works {
-				if w.kind == t && w.interval == k {
+			for _, w := range p.workTimes {
+				if w.hwType == t && w.interval == k {
 					r[w.variable] = 1
 					if !w.warm {
-						r[w.variable] += p.loads(w.model, k)
+						r[w.variable] += p.loadOverhead(w.model, k)
 					}
 				}
 			}
@@ -166,49 +166,49 @@ func (p *planProgramme) limitSlots() {
 
 // limitWarmSlots bounds the work on warm slots by the slots that had the model loaded before.
 func (p *planProgramme) limitWarmSlots() {
-	for _, w := range p.works {
-		if !w.warm || w.interval > 0 && !p.follows {
+	for _, w := range p.workTimes {
+		if !w.warm || w.interval > 0 && !p.tracksLoads {
 			continue
 		}
-		switch warm := p.models[w.model].warm[w.kind]; {
+		switch warm := p.models[w.model].warm[w.hwType]; {
 		case w.interval > 0: // bounded by the slots that ran it in the previous interval
 			r := p.AddRow(0)
 			r[w.variable] = p.horizon / p.lengths[w.interval]
-			for _, before := range p.works {
-				if before.kind == w.kind && before.model == w.model && before.interval == w.interval-1 {
-					r[before.variable] = -p.horizon / p.lengths[before.interval]
+			for _, previous := range p.workTimes {
+				if previous.hwType == w.hwType && previous.model == w.model && previous.interval == w.interval-1 {
+					r[previous.variable] = -p.horizon / p.lengths[previous.interval]
 				}
 			}
 		case p.last > 0:
 			p.Most[w.variable] = warm * p.lengths[0] / p.horizon
 		default:
 			r := p.AddRow(0)
-			r[w.variable], r[p.length] = 1, -warm
+			r[w.variable], r[p.lastLength] = 1, -warm
 		}
 	}
 }
 
 // plan converts the first interval of the solution x to numbers of slots.
 func (p *planProgramme) plan(x []float64) Plan {
-	first := p.lengths[0]
+	firstLength := p.lengths[0]
 	if p.last == 0 {
-		first = x[p.length] * p.horizon
+		firstLength = x[p.lastLength] * p.horizon
 	}
-	plan := Plan{slots: make(map[string]map[string]float64), claims: p.claims}
-	for _, w := range p.works {
-		if w.interval > 0 || x[w.variable] < 1e-6 || first <= 0 {
+	plan := Plan{slots: make(map[string]map[string]float64), campaigns: p.campaigns}
+	for _, w := range p.workTimes {
+		if w.interval > 0 || x[w.variable] < 1e-6 || firstLength <= 0 {
 			continue
 		}
-		by := plan.slots[p.kinds[w.kind]]
-		if by == nil {
-			by = make(map[string]float64)
-			plan.slots[p.kinds[w.kind]] = by
+		byGenerator := plan.slots[p.hwTypes[w.hwType]]
+		if byGenerator == nil {
+			byGenerator = make(map[string]float64)
+			plan.slots[p.hwTypes[w.hwType]] = byGenerator
 		}
-		slots := x[w.variable] * p.horizon / first
+		slots := x[w.variable] * p.horizon / firstLength
 		if !w.warm {
-			slots *= 1 + p.loads(w.model, 0)
+			slots *= 1 + p.loadOverhead(w.model, 0)
 		}
-		by[p.models[w.model].generator] += slots
+		byGenerator[p.models[w.model].generator] += slots
 	}
 	return plan
 }

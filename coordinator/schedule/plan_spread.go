@@ -7,21 +7,21 @@ import "hone/internal/lists"
 // other types compensate (iterative proportional fitting).
 func (p *Problem) spread() Plan {
 	due := lists.SumOf(p.models, func(m model) float64 { return m.due[0] })
-	slots := make([][]float64, len(p.kinds))
-	for t := range p.kinds {
+	slots := make([][]float64, len(p.hwTypes))
+	for t := range p.hwTypes {
 		slots[t] = make([]float64, len(p.models))
 		for m := range p.models {
-			if p.models[m].each[t] > 0 {
+			if p.models[m].perSample[t] > 0 {
 				slots[t][m] = p.models[m].due[0]
 			}
 		}
 	}
 	for range 20 {
 		for m := range p.models {
-			sum := lists.SumOf(slots, func(ofKind []float64) float64 { return ofKind[m] })
+			sum := lists.SumOf(slots, func(ofType []float64) float64 { return ofType[m] })
 			for t := range slots {
 				if sum > 0 {
-					slots[t][m] *= p.total() * p.models[m].due[0] / due / sum
+					slots[t][m] *= p.totalSlots() * p.models[m].due[0] / due / sum
 				}
 			}
 		}
@@ -34,12 +34,12 @@ func (p *Problem) spread() Plan {
 			}
 		}
 	}
-	plan := Plan{slots: make(map[string]map[string]float64), claims: p.claims}
-	for t, kind := range p.kinds {
-		plan.slots[kind] = make(map[string]float64)
+	plan := Plan{slots: make(map[string]map[string]float64), campaigns: p.campaigns}
+	for t, hwType := range p.hwTypes {
+		plan.slots[hwType] = make(map[string]float64)
 		for m := range p.models {
 			if slots[t][m] > 0 {
-				plan.slots[kind][p.models[m].generator] = slots[t][m]
+				plan.slots[hwType][p.models[m].generator] = slots[t][m]
 			}
 		}
 	}

@@ -50,7 +50,7 @@ func TestPlanSuitsHardware(t *testing.T) {
 			want := []string{"uneven", "even"}[i%2]
 			for _, l := range s.Next(name, 1, at(float64(turn))) {
 				if l.Generator != want {
-					t.Errorf("%s (%s) is leased %s", name, s.workers[name].kind, l.Generator)
+					t.Errorf("%s (%s) is leased %s", name, s.workers[name].hwType, l.Generator)
 				}
 			}
 		}
@@ -70,7 +70,7 @@ func TestPlanKeepsDeadlines(t *testing.T) {
 	plan(t, s, start)
 	most := 0
 	for _, assignments := range s.assignments {
-		most += assignments["g"].wants
+		most += assignments["g"].target
 	}
 	if most < 17 {
 		t.Errorf("%d of 20 workers are to make what is due soon", most)
@@ -89,8 +89,8 @@ func TestPlanIsSteady(t *testing.T) {
 		s.Offer(r, start)
 		s.Loaded(g, 90_000)
 		each["H100"][g], each["L40S"][g] = 1000, 2000+100*int64(i)
-		for kind := range each {
-			s.rates.observe(kind, g, 1, each[kind][g], 1)
+		for hwType := range each {
+			s.rates.observe(hwType, g, 1, each[hwType][g], 1)
 		}
 	}
 	plan(t, s, start)
@@ -98,17 +98,17 @@ func TestPlanIsSteady(t *testing.T) {
 	for turn := range 20 {
 		for i, name := range names {
 			w := s.workers[name]
-			on := w.on
+			on := w.current
 			for _, l := range s.Next(name, 1, now) {
-				if on != nil && l.Generator != on.of.name {
+				if on != nil && l.Generator != on.gen.name {
 					moves++
 				}
-				took := each[w.kind][l.Generator] * int64(l.Unit.Count) * int64(90+(7*turn+3*i)%21) / 100 // more or less
+				took := each[w.hwType][l.Generator] * int64(l.Unit.Count) * int64(90+(7*turn+3*i)%21) / 100 // more or less
 				s.Staged(l.Unit, name, took, now)
 				s.Done(l.Unit, now)
 			}
 		}
-		now = now.Add(replanEvery)
+		now = now.Add(replanInterval)
 		plan(t, s, now)
 	}
 	if moves > len(names)/4 {
@@ -129,8 +129,8 @@ func TestPlanLeavesOutWhatIsSmall(t *testing.T) {
 	small := run("small", 1, 0, 50)
 	small.Generator = "i"
 	s.Offer(small, at(1))
-	plan(t, s, start.Add(replanAfter))
-	if l := s.Next(names[0], 1, start.Add(replanAfter)); len(l) != 1 || l[0].Unit.Campaign != "small" {
+	plan(t, s, start.Add(minReplanInterval))
+	if l := s.Next(names[0], 1, start.Add(minReplanInterval)); len(l) != 1 || l[0].Unit.Campaign != "small" {
 		t.Errorf("the first who asks is leased %v", l)
 	}
 }
@@ -175,8 +175,8 @@ func TestPlanTriesEverything(t *testing.T) {
 	makes := make(map[string]int)
 	for _, name := range names {
 		for _, l := range s.Next(name, 1, start) {
-			makes[s.workers[name].kind+" "+l.Generator]++
-			if l.Unit.Count > 50/untried {
+			makes[s.workers[name].hwType+" "+l.Generator]++
+			if l.Unit.Count > 50/untriedDivisor {
 				t.Errorf("%s is to make %d samples before anything is known of its type", name, l.Unit.Count)
 			}
 		}
@@ -189,9 +189,9 @@ func TestPlanTriesEverything(t *testing.T) {
 	if p := s.Problem(at(150)); p != nil {
 		t.Error("a plan is made by guesses")
 	}
-	for kind, each := range map[string]int64{"H100": 500, "L40S": 900} {
-		s.rates.observe(kind, "g", 1, each, 1)
-		s.rates.observe(kind, "h", 1, each, 1)
+	for hwType, each := range map[string]int64{"H100": 500, "L40S": 900} {
+		s.rates.observe(hwType, "g", 1, each, 1)
+		s.rates.observe(hwType, "h", 1, each, 1)
 	}
 	if p := s.Problem(at(170)); p == nil {
 		t.Error("no plan is made by what is known")
@@ -205,8 +205,8 @@ func TestRemnantsAreMade(t *testing.T) {
 	names := crowd(s, 20, "g", "h", "rare")
 	for _, generator := range []string{"g", "h", "rare"} {
 		s.Loaded(generator, 90_000)
-		for _, kind := range []string{"H100", "L40S"} {
-			s.rates.observe(kind, generator, 1, 1000, 1)
+		for _, hwType := range []string{"H100", "L40S"} {
+			s.rates.observe(hwType, generator, 1, 1000, 1)
 		}
 		r := run("of "+generator, 1, 0, map[string]uint64{"g": 200_000, "h": 200_000, "rare": 12}[generator])
 		r.Generator = generator
@@ -233,8 +233,8 @@ func TestLateAmongThoseOfItsGenerator(t *testing.T) {
 		r := run(campaign, 1, 0, samples)
 		r.Generator = map[string]string{"due": "g", "other": "g", "large": "h"}[campaign]
 		s.Loaded(r.Generator, 90_000)
-		for _, kind := range []string{"H100", "L40S"} {
-			s.rates.observe(kind, r.Generator, 1, 1000, 1)
+		for _, hwType := range []string{"H100", "L40S"} {
+			s.rates.observe(hwType, r.Generator, 1, 1000, 1)
 		}
 		s.Offer(r, start)
 		terms := Terms{Left: samples}

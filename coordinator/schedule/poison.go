@@ -6,16 +6,16 @@ import (
 	"hone/loop"
 )
 
-// index identifies a sample across attempts.
-type index struct {
+// sampleID identifies a sample across attempts.
+type sampleID struct {
 	place Place
-	at    uint64
+	index uint64
 }
 
 // poisoned is the set of samples given up as poison samples since a point in time.
 type poisoned struct {
 	since   time.Time
-	samples map[index]bool
+	samples map[sampleID]bool
 }
 
 const (
@@ -26,8 +26,8 @@ const (
 	// are not the cause. The limit also resets after Options.PoisonResetAfter, because at the end of a campaign only poison
 	// samples remain and no delivery comes.
 	maxPoison = 3
-	// fewLeft is the remaining work below which small pieces do not crowd out other units.
-	fewLeft = 64
+	// fewRemaining is the remaining work below which small pieces do not crowd out other units.
+	fewRemaining = 64
 )
 
 // IsPoison reports whether a failing unit is a poison sample: a single sample that has exhausted its retries although
@@ -37,23 +37,23 @@ func (s *Schedule) IsPoison(u loop.Unit, name string) bool {
 		return false
 	}
 	var l *lease
-	for _, with := range s.with(u, name) {
-		if with.track.inFlightBy(u.First>>6, with.granted)>>(u.First&63)&1 != 0 { // not running elsewhere
-			l = with
+	for _, candidate := range s.leasesOf(u, name) {
+		if candidate.track.leasedWord(u.First>>6, candidate.seq)>>(u.First&63)&1 != 0 { // not running elsewhere
+			l = candidate
 		}
 	}
 	if l == nil || l.fails+1 < poisonFails {
 		return false
 	}
-	given, this := l.track.by.poisoned, index{l.track.place, u.First}
-	if given == nil || s.now.Sub(given.since) >= s.o.PoisonResetAfter {
-		given = &poisoned{since: s.now, samples: make(map[index]bool)}
-		l.track.by.poisoned = given
+	set, sample := l.track.gen.poisoned, sampleID{l.track.place, u.First}
+	if set == nil || s.now.Sub(set.since) >= s.o.PoisonResetAfter {
+		set = &poisoned{since: s.now, samples: make(map[sampleID]bool)}
+		l.track.gen.poisoned = set
 	}
-	if !given.samples[this] && len(given.samples) >= maxPoison {
+	if !set.samples[sample] && len(set.samples) >= maxPoison {
 		return false
 	}
-	given.samples[this] = true
+	set.samples[sample] = true
 	return true
 }
 
@@ -61,12 +61,12 @@ func (s *Schedule) IsPoison(u loop.Unit, name string) bool {
 // succeeded since it was leased, or few are left. Only one unit per generator is bisected at a time, so that the
 // pieces do not crowd out healthy work.
 func (s *Schedule) shouldBisect(l *lease) bool {
-	g := l.track.by
-	if f := g.bisecting; f.Count > 0 && s.waits(f) {
+	g := l.track.gen
+	if f := g.bisecting; f.Count > 0 && s.isUnfinished(f) {
 		return PlaceOf(f) == l.track.place && l.unit.First >= f.First && l.end() <= f.First+uint64(f.Count)
 	}
 	g.bisecting = loop.Unit{}
-	if g.made > l.made || s.nearlyDone(g) {
+	if g.delivered > l.deliveredAtGrant || s.nearlyDone(g) {
 		g.bisecting = l.unit
 		return true
 	}
@@ -75,29 +75,29 @@ func (s *Schedule) shouldBisect(l *lease) bool {
 
 // endBisection allows the next bisection once the poison sample is isolated, even if the caller does not give it up.
 func (s *Schedule) endBisection(l *lease) {
-	if l.unit.Count == 1 && l.fails+1 >= poisonFails && l.track.by != nil {
-		l.track.by.bisecting = loop.Unit{}
+	if l.unit.Count == 1 && l.fails+1 >= poisonFails && l.track.gen != nil {
+		l.track.gen.bisecting = loop.Unit{}
 	}
 }
 
-// waits reports whether any index of a unit is unfinished, at any attempt.
-func (s *Schedule) waits(u loop.Unit) (is bool) {
-	for _, t := range s.places[PlaceOf(u)] {
-		eachRun(u.First, u.First+uint64(u.Count), t.known, func(_, _ uint64) { is = true })
+// isUnfinished reports whether any index of a unit is unfinished, at any attempt.
+func (s *Schedule) isUnfinished(u loop.Unit) (found bool) {
+	for _, t := range s.tracks[PlaceOf(u)] {
+		eachRun(u.First, u.First+uint64(u.Count), t.knownWord, func(_, _ uint64) { found = true })
 	}
-	return is
+	return found
 }
 
-// nearlyDone reports whether at most fewLeft samples remain for a generator.
+// nearlyDone reports whether at most fewRemaining samples remain for a generator.
 func (s *Schedule) nearlyDone(g *generator) bool {
-	left := uint64(0)
-	for _, tracks := range s.places { // a sum does not depend on the order
+	remaining := uint64(0)
+	for _, tracks := range s.tracks { // a sum does not depend on the order
 		for _, t := range tracks {
-			if t.by == g {
-				left += t.pending.n + t.paused.n + t.flying.n
+			if t.gen == g {
+				remaining += t.pending.n + t.paused.n + t.inFlight.n
 			}
 		}
-		if left > fewLeft {
+		if remaining > fewRemaining {
 			return false
 		}
 	}

@@ -45,8 +45,8 @@ func TestWorkersRemember(t *testing.T) {
 			t.Errorf("%s is leased %+v, want about %d samples", names[i], leases, most)
 		}
 	}
-	if s.rates.loading("g") != 90_000 {
-		t.Errorf("g loads in %v ms", s.rates.loading("g"))
+	if s.rates.loadMillis("g") != 90_000 {
+		t.Errorf("g loads in %v ms", s.rates.loadMillis("g"))
 	}
 }
 
@@ -63,7 +63,7 @@ func TestWrongMemories(t *testing.T) {
 			makeUnits(t, s, w, 3, 1000, start)
 		}
 		for _, w := range names {
-			if each, ok := s.each(s.workers[w], "g"); !ok || math.Abs(math.Log(each/1000)) > math.Log(1.5) {
+			if each, ok := s.perSample(s.workers[w], "g"); !ok || math.Abs(math.Log(each/1000)) > math.Log(1.5) {
 				t.Errorf("%s: %s is taken to need %.0f ms, want about 1000", name, w, each)
 			}
 		}
@@ -76,7 +76,7 @@ func TestSenselessMemories(t *testing.T) {
 	w := maker("w", "H100", "g")
 	w.Paces = loop.Paces{{Generator: "g"}, {Generator: "g", Samples: 1, Millis: -5}, {Generator: "gone", Samples: 1, Millis: 5}}
 	s.Join(w, start)
-	if len(s.rates.of) > 0 {
-		t.Errorf("learned %v", s.rates.of)
+	if len(s.rates.byGenerator) > 0 {
+		t.Errorf("learned %v", s.rates.byGenerator)
 	}
 }

@@ -237,7 +237,7 @@ func TestAgainstTwin(t *testing.T) {
 			"next": func(t *rapid.T) { next(names.Draw(t, "name"), rapid.IntRange(1, 4).Draw(t, "free")) },
 			"staged": func(t *rapid.T) {
 				u, ok := unit()
-				if !ok || len(s.places[PlaceOf(u)]) == 0 {
+				if !ok || len(s.tracks[PlaceOf(u)]) == 0 {
 					return // of a place that is not known: see TestHolds
 				}
 				name := names.Draw(t, "name")
@@ -395,54 +395,54 @@ func TestAgainstTwin(t *testing.T) {
 var generatorOf = map[string]string{"c": "g", "d": "h"}
 
 func fourSlots(name string) loop.Worker {
-	kind := "A100"
+	hwType := "A100"
 	if name == "a" || name == "x" {
-		kind = "H100"
+		hwType = "H100"
 	}
-	w := maker(name, kind, "g", "h")
+	w := maker(name, hwType, "g", "h")
 	w.Slots = 4
 	return w
 }
 
 // consistent checks the schedule's internal bookkeeping.
 func consistent(s *Schedule) error {
-	for i, d := range s.deadline {
-		if l := d.lease; l.at != i || !l.deadline.Equal(d.deadline) {
-			return fmt.Errorf("lease %s is at %d and says %d", l.unit.ID(), i, l.at)
+	for i, d := range s.deadlines {
+		if l := d.lease; l.heapIndex != i || !l.deadline.Equal(d.deadline) {
+			return fmt.Errorf("lease %s is at %d and says %d", l.unit.ID(), i, l.heapIndex)
 		}
 	}
 	for name, w := range s.workers {
 		for i, l := range w.leases {
-			if l.slot != i || l.worker != w || s.deadline[l.at].lease != l {
+			if l.slot != i || l.worker != w || s.deadlines[l.heapIndex].lease != l {
 				return fmt.Errorf("%s's lease %d, %s, is out of order", name, i, l.unit.ID())
 			}
 		}
 	}
 	for u, l := range s.staged {
-		if l.unit != u || l.worker != nil || s.deadline[l.at].lease != l {
+		if l.unit != u || l.worker != nil || s.deadlines[l.heapIndex].lease != l {
 			return fmt.Errorf("lease %s has no deadline", u.ID())
 		}
 	}
-	waiting := make(map[*claim]uint64)
-	for _, tracks := range s.places {
+	waiting := make(map[*campaignState]uint64)
+	for _, tracks := range s.tracks {
 		for _, t := range tracks {
-			waiting[t.claim] += t.pending.n
+			waiting[t.campaign] += t.pending.n
 		}
 	}
-	for _, c := range s.claims {
-		if c.suspended() != s.Rests(c.campaign) {
-			return fmt.Errorf("%s rests: %v", c.campaign, c.suspended())
+	for _, c := range s.campaigns {
+		if c.suspended() != s.Rests(c.name) {
+			return fmt.Errorf("%s rests: %v", c.name, c.suspended())
 		}
-		if c.waiting != waiting[c] {
-			return fmt.Errorf("%d samples of %s wait, not %d", waiting[c], c.campaign, c.waiting)
+		if c.pending != waiting[c] {
+			return fmt.Errorf("%d samples of %s wait, not %d", waiting[c], c.name, c.pending)
 		}
 	}
 	reserved := make(map[string]int64)
-	for _, d := range s.deadline {
-		reserved[d.lease.unit.Campaign] += d.lease.reserve
+	for _, d := range s.deadlines {
+		reserved[d.lease.unit.Campaign] += d.lease.reservation
 	}
 	for c, p := range s.timeBudgets {
-		if p.reserved != reserved[c] || p.empty != (p.bounded && p.reserved >= p.left) {
+		if p.reserved != reserved[c] || p.spent != (p.bounded && p.reserved >= p.unspent) {
 			return fmt.Errorf("campaign %s: %+v, but %d are reserved", c, *p, reserved[c])
 		}
 		delete(reserved, c)
@@ -457,19 +457,19 @@ func consistent(s *Schedule) error {
 	}
 	for g, b := range s.backlogs {
 		for i, l := range b.lanes {
-			if l.at != i || len(l.groups) == 0 || b.of[l.claim.campaign] != l || s.claims[l.claim.campaign] != l.claim {
-				return fmt.Errorf("backlog %s: lane %d (%s) is out of order", g, i, l.claim.campaign)
+			if l.heapIndex != i || len(l.groups) == 0 || b.byCampaign[l.campaign.name] != l || s.campaigns[l.campaign.name] != l.campaign {
+				return fmt.Errorf("backlog %s: lane %d (%s) is out of order", g, i, l.campaign.name)
 			}
-			if above := b.lanes[max(0, (i-1)/2)]; i > 0 && l.claim.before(above.claim) {
-				return fmt.Errorf("backlog %s: %s comes before %s", g, l.claim.campaign, above.claim.campaign)
+			if above := b.lanes[max(0, (i-1)/2)]; i > 0 && l.campaign.before(above.campaign) {
+				return fmt.Errorf("backlog %s: %s comes before %s", g, l.campaign.name, above.campaign.name)
 			}
 			for j, group := range l.groups {
-				if group.at != j || len(group.queues) == 0 || l.by[group.avoid] != group {
-					return fmt.Errorf("lane %s: group %d (%q) is out of order", l.claim.campaign, j, group.avoid)
+				if group.heapIndex != j || len(group.queues) == 0 || l.byAvoided[group.avoid] != group {
+					return fmt.Errorf("lane %s: group %d (%q) is out of order", l.campaign.name, j, group.avoid)
 				}
 				for k, q := range group.queues {
-					if q.at != k || q.spans.n == 0 || q.avoid != group.avoid || q.lane != l || q.group != group {
-						return fmt.Errorf("lane %s, group %q: queue %d is out of order", l.claim.campaign, group.avoid, k)
+					if q.heapIndex != k || q.spans.n == 0 || q.avoid != group.avoid || q.lane != l || q.group != group {
+						return fmt.Errorf("lane %s, group %q: queue %d is out of order", l.campaign.name, group.avoid, k)
 					}
 				}
 			}
@@ -478,7 +478,7 @@ func consistent(s *Schedule) error {
 	unplanned := 0
 	for _, b := range s.backlogs {
 		for _, l := range b.lanes {
-			if !l.claim.planned {
+			if !l.campaign.planned {
 				unplanned++
 			}
 		}
@@ -487,43 +487,43 @@ func consistent(s *Schedule) error {
 		return fmt.Errorf("%d lanes are in no plan, and %d are listed as such", unplanned, len(s.unplanned))
 	}
 	for i, l := range s.unplanned {
-		if l.claim.planned || i > 0 && l.claim.before(s.unplanned[i-1].claim) {
-			return fmt.Errorf("%s is out of order among what is in no plan", l.claim.campaign)
+		if l.campaign.planned || i > 0 && l.campaign.before(s.unplanned[i-1].campaign) {
+			return fmt.Errorf("%s is out of order among what is in no plan", l.campaign.name)
 		}
 	}
 	assignments := make(map[string]map[string]*assignment)
 	for _, w := range s.workers {
-		by := assignments[w.kind]
+		by := assignments[w.hwType]
 		if by == nil {
 			by = make(map[string]*assignment)
-			assignments[w.kind] = by
+			assignments[w.hwType] = by
 		}
 		for _, g := range w.generators {
 			if by[g] == nil {
 				by[g] = new(assignment)
 			}
-			by[g].makers++
-			if w.on == w.assignments[g] {
-				by[g].has += w.slots
+			by[g].eligible++
+			if w.current == w.assignments[g] {
+				by[g].active += w.slots
 			}
 			if slices.Contains(w.loaded, w.assignments[g]) {
 				by[g].warm += w.slots
 			}
 		}
 	}
-	for kind, by := range assignments {
+	for hwType, by := range assignments {
 		for g, want := range by {
-			if got := *s.assignments[kind][g]; got.makers != want.makers || got.has != want.has || got.warm != want.warm {
-				return fmt.Errorf("%s on %s: %+v, want %+v", g, kind, got, *want)
+			if got := *s.assignments[hwType][g]; got.eligible != want.eligible || got.active != want.active || got.warm != want.warm {
+				return fmt.Errorf("%s on %s: %+v, want %+v", g, hwType, got, *want)
 			}
 		}
 	}
-	for i, c := range s.fairShare.open {
-		if c.at != i || c.finish <= s.fairShare.given || s.claims[c.campaign] != c {
-			return fmt.Errorf("the claim of %s is out of order", c.campaign)
+	for i, c := range s.fairShare.unfinished {
+		if c.heapIndex != i || c.finish <= s.fairShare.virtualTime || s.campaigns[c.name] != c {
+			return fmt.Errorf("the claim of %s is out of order", c.name)
 		}
 	}
-	for p, tracks := range s.places {
+	for p, tracks := range s.tracks {
 		for _, t := range tracks {
 			if t.empty() {
 				return fmt.Errorf("an empty track of %+v is kept", p)

@@ -77,40 +77,40 @@ type Grant struct {
 // Schedule is the leader's soft state: which worker holds which open indices. It is not safe for concurrent use. Its
 // clock is monotonic: an earlier now is treated as the latest time seen.
 type Schedule struct {
-	o         Options
-	now       time.Time
-	places    map[Place][]*track // by attempt, ascending
-	claims    map[string]*claim  // by campaign
-	fairShare fairShare
-	reviewed  time.Time
+	o          Options
+	now        time.Time
+	tracks     map[Place][]*track        // by attempt, ascending
+	campaigns  map[string]*campaignState // by campaign
+	fairShare  fairShare
+	reviewedAt time.Time
 	// generators holds every generator ever named, and backlogs the non-empty backlogs, both by generator name.
 	generators  map[string]*generator
 	backlogs    map[string]*backlog
 	unplanned   unplanned
 	assignments map[string]map[string]*assignment // by hardware type, then generator
-	kinds       []string                          // their hardware types, sorted
+	hwTypes     []string                          // their hardware types, sorted
 	targets     map[string][]*assignment          // with planned slots, by type, sorted by generator
-	drained     drained
+	drainCache  drainOrderCache
 	planning    planning
-	held        map[string]holds       // campaigns for which leasing is suspended
+	holds       map[string]suspension  // campaigns for which leasing is suspended
 	timeBudgets map[string]*timeBudget // of campaigns with leases or a bounded budget
 	workers     map[string]*worker
 	joined      []*worker // the same workers, in a deterministic order
 	slots       int       // total over all workers
 	staged      map[loop.Unit]*lease
-	spare       []*lease     // released leases, for reuse
-	out         []loop.Lease // buffer for the results of Next
-	deadline    leaseHeap
+	freeLeases  []*lease     // released leases, for reuse
+	leaseBuf    []loop.Lease // buffer for the results of Next
+	deadlines   leaseHeap
 	timers      heapOf[timer]
 	fleetView   fleetView
-	// ending means that some campaign was in its tail, with all samples leased, at or since the last review.
-	ending bool
-	// wakeup is when waiting workers are polled even without new work, to check for stragglers. behind means that this
-	// time has passed, and asked that all workers have been polled since the last change.
-	wakeup        time.Time
-	behind, asked bool
-	order         uint64 // counts grants, servings and timers, to break ties
-	rates         rates
+	// inTail means that some campaign was in its tail, with all samples leased, at or since the last review.
+	inTail bool
+	// wakeup is when waiting workers are polled even without new work, to check for stragglers. wakeupDue means that
+	// this time has passed, and allPolled that all workers have been polled since the last change.
+	wakeup               time.Time
+	wakeupDue, allPolled bool
+	seq                  uint64 // counts grants, servings and timers, to break ties
+	rates                rates
 }
 
 // New returns an empty schedule. A new leader starts with an empty one.
@@ -127,16 +127,16 @@ func New(o Options) *Schedule {
 	o.PoisonResetAfter = cmp.Or(o.PoisonResetAfter, 10*time.Minute)
 	return &Schedule{
 		o:           o,
-		places:      make(map[Place][]*track),
-		claims:      make(map[string]*claim),
+		tracks:      make(map[Place][]*track),
+		campaigns:   make(map[string]*campaignState),
 		generators:  make(map[string]*generator),
 		backlogs:    make(map[string]*backlog),
 		assignments: make(map[string]map[string]*assignment),
-		held:        make(map[string]holds),
+		holds:       make(map[string]suspension),
 		timeBudgets: make(map[string]*timeBudget),
 		workers:     make(map[string]*worker),
 		staged:      make(map[loop.Unit]*lease),
-		rates:       rates{learning: o.Learning},
+		rates:       rates{learningRate: o.Learning},
 	}
 }
 
@@ -149,37 +149,37 @@ func (s *Schedule) Offer(r Run, now time.Time) {
 		return
 	}
 	t := s.track(r.Place, r.Attempt)
-	by, with := s.generator(r.Generator), making(r.Generator, r.Rules.Overall(r.Settings))
-	t.claim.by, t.claim.making, t.claim.settings = by, with, r.Settings
-	if t.claim.rules = r.Rules; len(r.Rules) > 0 {
-		with = making(r.Generator, r.Own)
+	gen, key := s.generator(r.Generator), rateKey(r.Generator, r.Rules.Overall(r.Settings))
+	t.campaign.gen, t.campaign.rateKey, t.campaign.settings = gen, key, r.Settings
+	if t.campaign.rules = r.Rules; len(r.Rules) > 0 {
+		key = rateKey(r.Generator, r.Own)
 	}
 	end := r.First + r.Count
-	for _, old := range s.places[r.Place] {
-		old.by, old.making, old.tilted, old.assets, old.size = by, with, r.Tilted, r.Assets, uint64(min(max(r.UnitSize, 1), loop.MaxUnit))
+	for _, old := range s.tracks[r.Place] {
+		old.gen, old.rateKey, old.tilted, old.assets, old.unitSize = gen, key, r.Tilted, r.Assets, uint64(min(max(r.UnitSize, 1), loop.MaxUnit))
 		old.version, old.usage = r.Version, r.Usage
 		if old.attempt < r.Attempt {
 			old.clear(r.First, end)
 		}
 	}
-	fresh := func(i uint64) uint64 { return ^s.later(t, i) }
+	fresh := func(i uint64) uint64 { return ^s.knownAtOrAfter(t, i) }
 	if fault.Planted("lease what is in flight") {
-		fresh = func(i uint64) uint64 { return ^t.waiting(i) }
+		fresh = func(i uint64) uint64 { return ^t.waitingWord(i) }
 	}
 	eachRun(r.First, end, fresh, func(from, to uint64) {
 		t.pending.add(from, to)
-		s.queue(t, span{from: from, to: to}, r.Avoid, false)
-		s.offered(t.claim, to-from)
+		s.enqueue(t, span{from: from, to: to}, r.Avoid, false)
+		s.addOffered(t.campaign, to-from)
 	})
-	s.sweep(r.Place)
+	s.pruneTracks(r.Place)
 }
 
-// later returns word i of the indices that are known at the track's attempt or a later one.
-func (s *Schedule) later(t *track, i uint64) uint64 {
+// knownAtOrAfter returns word i of the indices that are known at the track's attempt or a later one.
+func (s *Schedule) knownAtOrAfter(t *track, i uint64) uint64 {
 	var w uint64
-	for _, other := range s.places[t.place] {
+	for _, other := range s.tracks[t.place] {
 		if other.attempt >= t.attempt {
-			w |= other.known(i)
+			w |= other.knownWord(i)
 		}
 	}
 	return w
@@ -188,71 +188,71 @@ func (s *Schedule) later(t *track, i uint64) uint64 {
 // Due returns the time of the next timed event, such as a lease expiry or the end of a delay. The caller then calls
 // Expire, and Next for the waiting workers. ok is false if no event is scheduled.
 func (s *Schedule) Due() (at time.Time, ok bool) {
-	if len(s.deadline) > 0 {
-		at, ok = s.deadline[0].deadline, true
+	if len(s.deadlines) > 0 {
+		at, ok = s.deadlines[0].deadline, true
 	}
 	if len(s.timers) > 0 && (!ok || s.timers[0].at.Before(at)) {
 		at, ok = s.timers[0].at, true
 	}
-	for _, also := range []time.Time{s.wakeup, s.planning.next} {
-		if !also.IsZero() && (!ok || also.Before(at)) {
-			at, ok = also, true
+	for _, event := range []time.Time{s.wakeup, s.planning.next} {
+		if !event.IsZero() && (!ok || event.Before(at)) {
+			at, ok = event, true
 		}
 	}
 	return at, ok
 }
 
 // Ready reports whether a waiting worker might get a lease now.
-func (s *Schedule) Ready() bool { return !s.asked && (len(s.backlogs) > 0 || s.behind) }
+func (s *Schedule) Ready() bool { return !s.allPolled && (len(s.backlogs) > 0 || s.wakeupDue) }
 
 // Asked records that Next was called for all waiting workers. Polling them again is pointless until something changes
 // or time passes.
-func (s *Schedule) Asked() { s.asked, s.behind = true, false }
+func (s *Schedule) Asked() { s.allPolled, s.wakeupDue = true, false }
 
 // Unasked records that a waiting worker was skipped, so there may still be work for it.
-func (s *Schedule) Unasked() { s.asked = false }
+func (s *Schedule) Unasked() { s.allPolled = false }
 
 // InFlight counts the place's indices that are leased or staged, and those that
 // wait to be leased (I3).
 func (s *Schedule) InFlight(p Place) (inFlight, pending uint64) {
-	for _, t := range s.places[p] {
-		inFlight += t.flying.n
+	for _, t := range s.tracks[p] {
+		inFlight += t.inFlight.n
 		pending += t.pending.n + t.paused.n
 	}
 	return inFlight, pending
 }
 
-// holds is a set of independent reasons to suspend leasing for a campaign.
-type holds uint8
+// suspension is a set of independent reasons to suspend leasing for a campaign.
+type suspension uint8
 
 const (
-	byHold holds = 1 << iota
+	byHold suspension = 1 << iota
 	byThrottle
 )
 
 // Hold suspends leasing for a campaign until Release. Current leases continue, and requeued units wait.
-func (s *Schedule) Hold(campaign string) { s.setHolds(campaign, s.held[campaign]|byHold) }
+func (s *Schedule) Hold(campaign string) { s.setHolds(campaign, s.holds[campaign]|byHold) }
 
 // Release ends a Hold.
-func (s *Schedule) Release(campaign string) { s.setHolds(campaign, s.held[campaign]&^byHold) }
+func (s *Schedule) Release(campaign string) { s.setHolds(campaign, s.holds[campaign]&^byHold) }
 
 // Throttle starts or ends a suspension like that of Hold, but independent of it.
 func (s *Schedule) Throttle(campaign string, on bool) {
 	if on {
-		s.setHolds(campaign, s.held[campaign]|byThrottle)
+		s.setHolds(campaign, s.holds[campaign]|byThrottle)
 	} else {
-		s.setHolds(campaign, s.held[campaign]&^byThrottle)
+		s.setHolds(campaign, s.holds[campaign]&^byThrottle)
 	}
 }
 
-func (s *Schedule) setHolds(campaign string, to holds) {
-	if s.held[campaign] == to {
+func (s *Schedule) setHolds(campaign string, to suspension) {
+	if s.holds[campaign] == to {
 		return
 	}
-	if s.held[campaign] = to; to == 0 {
-		delete(s.held, campaign)
+	if s.holds[campaign] = to; to == 0 {
+		delete(s.holds, campaign)
 	}
-	if c := s.claims[campaign]; c != nil {
+	if c := s.campaigns[campaign]; c != nil {
 		c.held = to != 0
 	}
 	s.placeAll(campaign)
@@ -261,13 +261,13 @@ func (s *Schedule) setHolds(campaign string, to holds) {
 // placeAll repositions every queue of a campaign. Map order does not matter: the best queue depends only on the
 // queues' contents.
 func (s *Schedule) placeAll(campaign string) {
-	for p, tracks := range s.places {
+	for p, tracks := range s.tracks {
 		if p.Campaign != campaign {
 			continue
 		}
 		for _, t := range tracks {
 			for _, q := range t.queues {
-				s.place(q)
+				s.reposition(q)
 			}
 		}
 	}
@@ -275,49 +275,49 @@ func (s *Schedule) placeAll(campaign string) {
 
 // Drop removes a campaign and its leases. Late deliveries are harmless.
 func (s *Schedule) Drop(campaign string) {
-	var over []*lease
-	for _, d := range s.deadline {
+	var leases []*lease
+	for _, d := range s.deadlines {
 		if d.lease.unit.Campaign == campaign {
-			over = append(over, d.lease)
+			leases = append(leases, d.lease)
 		}
 	}
-	for _, l := range over {
+	for _, l := range leases {
 		s.release(l)
 	}
-	for p, tracks := range s.places {
+	for p, tracks := range s.tracks {
 		if p.Campaign == campaign {
 			for _, t := range tracks {
 				s.discard(t)
 			}
-			delete(s.places, p)
+			delete(s.tracks, p)
 		}
 	}
-	if c := s.claims[campaign]; c != nil && c.at >= 0 {
-		heap.Remove(&s.fairShare.open, c.at)
+	if c := s.campaigns[campaign]; c != nil && c.heapIndex >= 0 {
+		heap.Remove(&s.fairShare.unfinished, c.heapIndex)
 	}
-	delete(s.claims, campaign)
+	delete(s.campaigns, campaign)
 	delete(s.timeBudgets, campaign)
 }
 
 // track returns the track of an attempt at a place, creating it if needed.
 func (s *Schedule) track(p Place, attempt int) *track {
-	tracks := s.places[p]
+	tracks := s.tracks[p]
 	i, ok := slices.BinarySearchFunc(tracks, attempt, func(t *track, a int) int { return t.attempt - a })
 	if ok {
 		return tracks[i]
 	}
-	t := &track{place: p, attempt: attempt, claim: s.claim(p.Campaign)}
-	t.pending.sum, t.flying.sum = &t.claim.waiting, &t.claim.flying
+	t := &track{place: p, attempt: attempt, campaign: s.campaignState(p.Campaign)}
+	t.pending.sharedCount, t.inFlight.sharedCount = &t.campaign.pending, &t.campaign.inFlight
 	if len(tracks) > 0 {
-		t.by, t.making, t.size = tracks[0].by, tracks[0].making, tracks[0].size
+		t.gen, t.rateKey, t.unitSize = tracks[0].gen, tracks[0].rateKey, tracks[0].unitSize
 	}
-	s.places[p] = slices.Insert(tracks, i, t)
+	s.tracks[p] = slices.Insert(tracks, i, t)
 	return t
 }
 
-// sweep deletes a place's empty tracks.
-func (s *Schedule) sweep(p Place) {
-	tracks := s.places[p]
+// pruneTracks deletes a place's empty tracks.
+func (s *Schedule) pruneTracks(p Place) {
+	tracks := s.tracks[p]
 	if !slices.ContainsFunc(tracks, (*track).empty) {
 		return
 	}
@@ -329,17 +329,17 @@ func (s *Schedule) sweep(p Place) {
 		return true
 	})
 	if len(kept) == 0 {
-		delete(s.places, p)
+		delete(s.tracks, p)
 		return
 	}
-	s.places[p] = kept
+	s.tracks[p] = kept
 }
 
 // discard empties a track and removes it from the backlog. Leases and timers may still point to the empty track.
 func (s *Schedule) discard(t *track) {
-	t.claim.waiting -= t.pending.n
-	t.claim.flying -= t.flying.n
-	t.pending, t.paused, t.flying = indices{sum: t.pending.sum}, indices{}, indices{sum: t.flying.sum}
+	t.campaign.pending -= t.pending.n
+	t.campaign.inFlight -= t.inFlight.n
+	t.pending, t.paused, t.inFlight = indexSet{sharedCount: t.pending.sharedCount}, indexSet{}, indexSet{sharedCount: t.inFlight.sharedCount}
 	for _, q := range t.queues {
 		s.unqueue(q)
 	}

@@ -14,8 +14,8 @@ var start = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 
 func at(seconds float64) time.Time { return start.Add(time.Duration(seconds * float64(time.Second))) }
 
-func maker(name, kind string, generators ...string) loop.Worker {
-	w := loop.Worker{Name: name, Type: kind, Slots: 1}
+func maker(name, hwType string, generators ...string) loop.Worker {
+	w := loop.Worker{Name: name, Type: hwType, Slots: 1}
 	for _, g := range generators {
 		w.Generators = append(w.Generators, loop.Generator{Name: g, Version: "1"})
 	}
@@ -650,7 +650,7 @@ func TestWatchedWorkersHaveSmallUnits(t *testing.T) {
 
 // deadlineOf is when the lease of a unit ends.
 func deadlineOf(s *Schedule, u loop.Unit) time.Time {
-	for _, d := range s.deadline {
+	for _, d := range s.deadlines {
 		if d.lease.unit == u {
 			return d.deadline
 		}

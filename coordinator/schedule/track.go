@@ -26,24 +26,24 @@ func (p Place) Compare(q Place) int {
 		int(p.Domain)-int(q.Domain), p.Component-q.Component)
 }
 
-// track is one attempt at one place.
+// track holds the unfinished sample indices of one attempt at one place, and what a worker needs to generate them.
 type track struct {
-	place   Place
-	attempt int
-	claim   *claim // the campaign's
-	// by is the generator. It is nil until the place is offered: a worker may announce a unit of a round that this
+	place    Place
+	attempt  int
+	campaign *campaignState // the campaign's
+	// gen is the generator. It is nil until the place is offered: a worker may announce a unit of a round that this
 	// leader has not processed yet.
-	by     *generator
-	making string // key of its rate estimates
+	gen     *generator
+	rateKey string // key of its rate estimates
 	// version is the generator version that the campaign pins; empty for any.
-	version string
-	tilted  bool // requires a worker that supports tilts
-	assets  bool // requires a worker that fetches assets
-	usage   bool // requires a worker that reports usage
-	size    uint64
-	// pending, paused and flying are disjoint. Every pending index lies in a span
-	// of some queue, every paused one in a timer's, every flying one in a lease.
-	pending, paused, flying indices
+	version  string
+	tilted   bool // requires a worker that supports tilts
+	assets   bool // requires a worker that fetches assets
+	usage    bool // requires a worker that reports usage
+	unitSize uint64
+	// pending, paused (waiting out a retry delay) and inFlight are disjoint. Every pending index lies in a span of some
+	// queue, every paused one in a timer's span, and every index in flight in a lease.
+	pending, paused, inFlight indexSet
 	// queues is keyed by the worker to avoid; most tracks have only the key "".
 	queues map[string]*queue
 }
@@ -53,23 +53,23 @@ func (t *track) unit(from, to uint64) loop.Unit {
 		Component: t.place.Component, Attempt: t.attempt, First: from, Count: int(to - from)}
 }
 
-// known returns word i of the indices that need not be offered again.
-func (t *track) known(i uint64) uint64 { return t.waiting(i) | t.flying.word(i) }
+// knownWord returns word i of the indices that need not be offered again.
+func (t *track) knownWord(i uint64) uint64 { return t.waitingWord(i) | t.inFlight.word(i) }
 
-// waiting returns word i of the pending or paused indices.
-func (t *track) waiting(i uint64) uint64 { return t.pending.word(i) | t.paused.word(i) }
+// waitingWord returns word i of the pending or paused indices.
+func (t *track) waitingWord(i uint64) uint64 { return t.pending.word(i) | t.paused.word(i) }
 
 // markInFlight puts a range in flight under a lease.
 func (t *track) markInFlight(from, to, lease uint64) {
 	t.pending.remove(from, to)
 	t.paused.remove(from, to)
-	t.flying.add(from, to)
-	t.flying.own(from, to, lease)
+	t.inFlight.add(from, to)
+	t.inFlight.setOwner(from, to, lease)
 }
 
-// inFlightBy returns word i of the indices that are in flight under the lease.
-func (t *track) inFlightBy(i, lease uint64) (w uint64) {
-	p := t.flying.page(i >> 6)
+// leasedWord returns word i of the indices that are in flight under the lease.
+func (t *track) leasedWord(i, lease uint64) (w uint64) {
+	p := t.inFlight.page(i >> 6)
 	if p == nil {
 		return 0
 	}
@@ -81,20 +81,20 @@ func (t *track) inFlightBy(i, lease uint64) (w uint64) {
 	return w
 }
 
-func (t *track) empty() bool { return t.pending.n+t.paused.n+t.flying.n == 0 }
+func (t *track) empty() bool { return t.pending.n+t.paused.n+t.inFlight.n == 0 }
 
 func (t *track) clear(from, to uint64) {
 	t.pending.remove(from, to)
 	t.paused.remove(from, to)
-	t.flying.remove(from, to)
+	t.inFlight.remove(from, to)
 }
 
 // span is a range in which to look for pending indices. It is only a hint, and the track's sets are authoritative:
 // spans may overlap, and a span without pending indices is skipped.
 type span struct {
 	from, to uint64
-	// unit says that the span was a unit once and keeps its bounds.
-	unit bool
+	// wasUnit means that the span is a requeued unit, and keeps its bounds.
+	wasUnit bool
 	// fails counts the unit's consecutive failures.
 	fails int
 }
@@ -105,10 +105,10 @@ type queue struct {
 	avoid string
 	spans deque
 	// served is the sequence number of the queue's last grant, for round-robin between components.
-	served uint64
-	lane   *lane // nil if it is in no lane
-	group  *group
-	at     int // index in its group's heap; -1 if absent
+	served    uint64
+	lane      *lane // nil if it is in no lane
+	group     *group
+	heapIndex int // index in its group's heap; -1 if absent
 }
 
 // take cuts a unit of at most size indices from the queue; a requeued unit keeps its size. It does not modify the
@@ -117,10 +117,10 @@ func (q *queue) take(size uint64) (from, to uint64, fails int, ok bool) {
 	for q.spans.n > 0 {
 		s := q.spans.front()
 		limit := size
-		if s.unit {
+		if s.wasUnit {
 			limit = loop.MaxUnit
 		}
-		from, to, ok := q.track.pending.next(s.from, s.to, limit)
+		from, to, ok := q.track.pending.nextRun(s.from, s.to, limit)
 		if !ok {
 			q.spans.pop()
 			continue
@@ -173,14 +173,14 @@ func (d *deque) extend(s span) bool {
 		return false
 	}
 	last := &d.ring[(d.head+d.n-1)%len(d.ring)]
-	if last.to != s.from || last.unit || s.unit || last.fails != s.fails {
+	if last.to != s.from || last.wasUnit || s.wasUnit || last.fails != s.fails {
 		return false
 	}
 	last.to = s.to
 	return true
 }
 
-func (d *deque) push(s span, first bool) {
+func (d *deque) push(s span, atFront bool) {
 	if d.n == len(d.ring) {
 		ring := make([]span, max(4, 2*d.n))
 		for i := range d.n {
@@ -188,11 +188,11 @@ func (d *deque) push(s span, first bool) {
 		}
 		d.ring, d.head = ring, 0
 	}
-	at := d.head + d.n
-	if first {
+	heapIndex := d.head + d.n
+	if atFront {
 		d.head = (d.head - 1 + len(d.ring)) % len(d.ring)
-		at = d.head
+		heapIndex = d.head
 	}
-	d.ring[at%len(d.ring)] = s
+	d.ring[heapIndex%len(d.ring)] = s
 	d.n++
 }

@@ -18,8 +18,8 @@ type Programme struct {
 }
 
 // AddVariable adds a variable with its gain and upper bound, and returns its index. Add all variables before any row.
-func (p *Programme) AddVariable(gain, most float64) int {
-	p.Gain, p.Most = append(p.Gain, gain), append(p.Most, most)
+func (p *Programme) AddVariable(gain, upperBound float64) int {
+	p.Gain, p.Most = append(p.Gain, gain), append(p.Most, upperBound)
 	return len(p.Gain) - 1
 }
 
@@ -31,14 +31,14 @@ func (p *Programme) AddRow(limit float64) []float64 {
 }
 
 const (
-	// tiny is the tolerance below which a coefficient counts as 0.
-	tiny = 1e-9
+	// epsilon is the tolerance below which a coefficient counts as 0.
+	epsilon = 1e-9
 	// perturbation makes the limits differ slightly, to prevent cycling at degenerate vertices.
 	perturbation = 1e-8
 )
 
 // Solve runs at most steps iterations. It returns a feasible x and whether x is optimal.
-func (p *Programme) Solve(steps int) (x []float64, best bool) {
+func (p *Programme) Solve(steps int) (x []float64, optimal bool) {
 	t := newTableau(p)
 	for range steps {
 		enter := t.entering()
@@ -58,8 +58,8 @@ type tableau struct {
 	columns, rows []int       // the variable of each
 	a             [][]float64 // by row; the last row is the objective
 	limit         []float64
-	most          []float64 // upper bounds, by variable
-	turned        []bool    // by variable: it is complemented (upper bound minus value)
+	upperBound    []float64 // upper bounds, by variable
+	complemented  []bool    // by variable: it is complemented (upper bound minus value)
 	nonzero       []nonzero // of the last pivot row
 }
 
@@ -72,7 +72,7 @@ type nonzero struct {
 func newTableau(p *Programme) *tableau {
 	n, m := len(p.Gain), len(p.Rows)
 	t := &tableau{columns: make([]int, n), rows: make([]int, m), a: make([][]float64, m+1), limit: make([]float64, m+1),
-		most: make([]float64, n+m), turned: make([]bool, n+m)}
+		upperBound: make([]float64, n+m), complemented: make([]bool, n+m)}
 	all := make([]float64, (m+1)*n)
 	for i := range t.a {
 		t.a[i], all = all[:n:n], all[n:]
@@ -82,11 +82,11 @@ func newTableau(p *Programme) *tableau {
 		largest = math.Max(largest, limit)
 	}
 	for j := range n {
-		t.columns[j], t.most[j] = j, p.Most[j]
+		t.columns[j], t.upperBound[j] = j, p.Most[j]
 		t.a[m][j] = -p.Gain[j]
 	}
 	for i := range m {
-		t.rows[i], t.most[n+i] = n+i, math.Inf(1)
+		t.rows[i], t.upperBound[n+i] = n+i, math.Inf(1)
 		t.limit[i] = p.Limits[i] + perturbation*math.Max(largest, 1)*float64(i+1)/float64(m)
 		copy(t.a[i], p.Rows[i])
 	}
@@ -95,73 +95,73 @@ func newTableau(p *Programme) *tableau {
 
 // entering returns the column with the greatest gain (Dantzig's rule); -1 if no column improves the objective.
 func (t *tableau) entering() int {
-	at, most := -1, tiny
+	column, maxGain := -1, epsilon
 	for j, g := range t.a[len(t.rows)] {
-		if -g > most && t.most[t.columns[j]] > 0 {
-			at, most = j, -g
+		if -g > maxGain && t.upperBound[t.columns[j]] > 0 {
+			column, maxGain = j, -g
 		}
 	}
-	return at
+	return column
 }
 
 // step increases the entering variable as far as is feasible. It returns false if the variable is unbounded.
 func (t *tableau) step(enter int) bool {
-	far, leave, atMost := t.most[t.columns[enter]], -1, false
+	distance, leave, leavesAtBound := t.upperBound[t.columns[enter]], -1, false
 	for i, row := range t.a[:len(t.rows)] {
 		switch c := row[enter]; {
-		case c > tiny:
-			if d := t.limit[i] / c; d < far {
-				far, leave, atMost = d, i, false
+		case c > epsilon:
+			if d := t.limit[i] / c; d < distance {
+				distance, leave, leavesAtBound = d, i, false
 			}
-		case c < -tiny:
-			if d := (t.most[t.rows[i]] - t.limit[i]) / -c; d < far {
-				far, leave, atMost = d, i, true
+		case c < -epsilon:
+			if d := (t.upperBound[t.rows[i]] - t.limit[i]) / -c; d < distance {
+				distance, leave, leavesAtBound = d, i, true
 			}
 		}
 	}
-	if math.IsInf(far, 1) {
+	if math.IsInf(distance, 1) {
 		return false
 	}
 	if leave < 0 {
-		t.turnColumn(enter)
+		t.complementColumn(enter)
 		return true
 	}
-	if atMost {
-		t.turnRow(leave)
+	if leavesAtBound {
+		t.complementRow(leave)
 	}
 	t.pivot(leave, enter)
 	return true
 }
 
-// turnColumn complements a column's variable: it substitutes the distance from the upper bound.
-func (t *tableau) turnColumn(j int) {
+// complementColumn complements a column's variable: it substitutes the distance from the upper bound.
+func (t *tableau) complementColumn(j int) {
 	v := t.columns[j]
 	for i, row := range t.a {
-		t.limit[i] -= row[j] * t.most[v]
+		t.limit[i] -= row[j] * t.upperBound[v]
 		row[j] = -row[j]
 	}
-	t.turned[v] = !t.turned[v]
+	t.complemented[v] = !t.complemented[v]
 }
 
-// turnRow does the same for a row.
-func (t *tableau) turnRow(i int) {
+// complementRow complements a row's variable.
+func (t *tableau) complementRow(i int) {
 	v := t.rows[i]
-	t.limit[i] = t.most[v] - t.limit[i]
+	t.limit[i] = t.upperBound[v] - t.limit[i]
 	for j := range t.a[i] {
 		t.a[i][j] = -t.a[i][j]
 	}
-	t.turned[v] = !t.turned[v]
+	t.complemented[v] = !t.complemented[v]
 }
 
 // pivot exchanges the variables of a row and a column.
 func (t *tableau) pivot(r, c int) {
 	row := t.a[r]
-	by := 1 / row[c]
+	scale := 1 / row[c]
 	for j := range row {
-		row[j] *= by
+		row[j] *= scale
 	}
-	row[c] = by
-	t.limit[r] *= by
+	row[c] = scale
+	t.limit[r] *= scale
 	t.nonzero = t.nonzero[:0] // at first most coefficients are 0
 	for j, v := range row {
 		if v != 0 {
@@ -178,8 +178,8 @@ func (t *tableau) pivot(r, c int) {
 		if dense {
 			floats.AddScaled(other, -f, row)
 		} else {
-			for _, at := range t.nonzero {
-				other[at.column] -= f * at.value
+			for _, entry := range t.nonzero {
+				other[entry.column] -= f * entry.value
 			}
 		}
 		t.limit[i] -= f * t.limit[r]
@@ -198,8 +198,8 @@ func (t *tableau) solution() []float64 {
 		}
 	}
 	for v := range x {
-		if t.turned[v] {
-			x[v] = t.most[v] - x[v]
+		if t.complemented[v] {
+			x[v] = t.upperBound[v] - x[v]
 		}
 	}
 	return x
