@@ -45,11 +45,11 @@ func (Alignment) Parameters() []loop.GateParameter {
 
 // Configure validates the parameters.
 func (Alignment) Configure(space *loop.Space, parameters json.RawMessage) (Plan, error) {
-	var given map[string]any
-	if err := json.Unmarshal(parameters, &given); err != nil {
+	var values map[string]any
+	if err := json.Unmarshal(parameters, &values); err != nil {
 		return Plan{}, err
 	}
-	class, err := classParameter(space, given)
+	class, err := classParameter(space, values)
 	if err != nil {
 		return Plan{}, err
 	}
@@ -62,11 +62,11 @@ func (Alignment) Configure(space *loop.Space, parameters json.RawMessage) (Plan,
 	plan.Fit = func(ctx context.Context, data *Data) (Scorer, error) {
 		references, err := classReferences(ctx, data, class)
 		return func(_ context.Context, s *Sample) (Scored, error) {
-			picture, err := s.mainImage()
+			img, err := s.mainImage()
 			if err != nil {
 				return Scored{Reject: err.Error()}, nil //nolint:nilerr // a broken image is a verdict, not a failure of the gate
 			}
-			distance, ratio := references.Score(classOf(s, class), neighbours.Normalised(picture))
+			distance, ratio := references.Score(classOf(s, class), neighbours.Normalised(img))
 			return Scored{Values: []float64{distance, ratio}[:checks], Review: math.IsNaN(distance)}, nil
 		}, err
 	}
@@ -88,7 +88,7 @@ func classReferences(ctx context.Context, data *Data, class int) (*neighbours.Cl
 		digest loop.Digest
 		vector []float32
 	}
-	limit, kept, problem := maxPerClass, map[int][]reference{}, "none has a class"
+	limit, byClass, problem := maxPerClass, map[int][]reference{}, "none has a class"
 	if class >= 0 {
 		limit = min(maxPerClass, max(minPerClass, maxNeighbours/len(data.Space.Factors[class].Levels)))
 	}
@@ -97,24 +97,24 @@ func classReferences(ctx context.Context, data *Data, class int) (*neighbours.Cl
 			return nil, err
 		}
 		label := classOf(s, class)
-		at, _ := slices.BinarySearchFunc(kept[label], s.Digest, func(r reference, d loop.Digest) int { return bytes.Compare(r.digest[:], d[:]) })
+		at, _ := slices.BinarySearchFunc(byClass[label], s.Digest, func(r reference, d loop.Digest) int { return bytes.Compare(r.digest[:], d[:]) })
 		if at == limit || class >= 0 && s.Scenario.Codes[class] == loop.Unknown {
 			continue
 		}
-		picture, err := s.mainImage()
+		img, err := s.mainImage()
 		if err != nil {
 			problem = err.Error()
 			continue
 		}
-		of := slices.Insert(kept[label], at, reference{s.Digest, neighbours.Normalised(picture)})
-		kept[label] = of[:min(len(of), limit)]
+		references := slices.Insert(byClass[label], at, reference{s.Digest, neighbours.Normalised(img)})
+		byClass[label] = references[:min(len(references), limit)]
 	}
-	if len(kept) == 0 {
+	if len(byClass) == 0 {
 		return nil, fmt.Errorf("%s has too few usable samples to compare with: %s", data.Setup.References["reference"], problem)
 	}
 	classes := new(neighbours.Classes)
-	for _, label := range slices.Sorted(maps.Keys(kept)) {
-		for _, r := range kept[label] {
+	for _, label := range slices.Sorted(maps.Keys(byClass)) {
+		for _, r := range byClass[label] {
 			classes.Add(label, r.vector)
 		}
 	}

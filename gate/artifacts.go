@@ -55,21 +55,21 @@ func (Artifacts) Parameters() []loop.GateParameter {
 
 // Configure validates the parameters.
 func (Artifacts) Configure(_ *loop.Space, parameters json.RawMessage) (Plan, error) {
-	var given struct {
+	var params struct {
 		Checks []any    `json:"checks"`
 		Bits   *float64 `json:"bits"`
 	}
-	if err := json.Unmarshal(parameters, &given); err != nil {
+	if err := json.Unmarshal(parameters, &params); err != nil {
 		return Plan{}, err
 	}
 	bits := 0
-	if given.Bits != nil {
-		if *given.Bits < 8 || *given.Bits > 16 {
-			return Plan{}, &loop.Error{Field: "bits", Problem: fmt.Sprintf("%g is not between 8 and 16", *given.Bits), Remedy: "write 12 for 16-bit images with values up to 4095"}
+	if params.Bits != nil {
+		if *params.Bits < 8 || *params.Bits > 16 {
+			return Plan{}, &loop.Error{Field: "bits", Problem: fmt.Sprintf("%g is not between 8 and 16", *params.Bits), Remedy: "write 12 for 16-bit images with values up to 4095"}
 		}
-		bits = int(*given.Bits)
+		bits = int(*params.Bits)
 	}
-	checks, err := chosenArtifactChecks(given.Checks)
+	checks, err := chosenArtifactChecks(params.Checks)
 	if err != nil {
 		return Plan{}, err
 	}
@@ -88,14 +88,14 @@ func (Artifacts) Configure(_ *loop.Space, parameters json.RawMessage) (Plan, err
 }
 
 // chosenArtifactChecks resolves the parameter checks, which is nil if it is not given.
-func chosenArtifactChecks(given []any) (checks []artifactCheck, err error) {
+func chosenArtifactChecks(requested []any) (checks []artifactCheck, err error) {
 	var names []string
 	for _, check := range artifactChecks {
-		if names = append(names, check.Name); slices.Contains(given, any(check.Name)) || given == nil && !check.optIn {
+		if names = append(names, check.Name); slices.Contains(requested, any(check.Name)) || requested == nil && !check.optIn {
 			checks = append(checks, check)
 		}
 	}
-	for i, item := range given {
+	for i, item := range requested {
 		if name, _ := item.(string); !slices.Contains(names, name) {
 			return nil, &loop.Error{Field: fmt.Sprintf("checks[%d]", i), Problem: "there is no check " + jsonText(item), Remedy: spec.Suggest(name, names)}
 		}

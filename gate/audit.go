@@ -84,16 +84,16 @@ func (a *auditor) load(ctx context.Context, s *Stage) (*targets, error) {
 
 // record decodes a sample within the stage's limits. It returns nil if the sample has no image, or a flat one.
 func (s *Stage) record(ctx context.Context, sample *Sample, side int) (*neighbours.Record, error) {
-	held := &resources{stage: s}
-	defer held.release()
-	if err := held.acquire(ctx, sample); err != nil {
+	res := &resources{stage: s}
+	defer res.release()
+	if err := res.acquire(ctx, sample); err != nil {
 		return nil, err
 	}
-	picture, err := sample.mainImage()
+	img, err := sample.mainImage()
 	if err != nil {
 		return nil, nil //nolint:nilerr,nilnil // it passed before the gate was added, and reveals nothing to this attack
 	}
-	return neighbours.NewRecord(picture, side), nil
+	return neighbours.NewRecord(img, side), nil
 }
 
 // NewAudit starts a membership-inference audit without samples. It returns nil if none of the named gates has one, and
@@ -109,7 +109,7 @@ func (s *Stage) NewAudit(ctx context.Context, space *loop.Space, names []string,
 		return nil, err
 	}
 	c := &all[slices.Index(names, Privacy{}.Name())]
-	l := s.find(space, c, true)
+	l := s.findLoad(space, c, true)
 	if err := l.wait(ctx, 0); err != nil {
 		return nil, err
 	}
@@ -150,10 +150,10 @@ func (a *audit) Limit() uint64 {
 
 func (a *audit) Add(ctx context.Context, samples iter.Seq2[[]byte, error]) error {
 	var mu sync.Mutex
-	group, searching := errgroup.WithContext(ctx)
+	group, groupCtx := errgroup.WithContext(ctx)
 	group.SetLimit(max(1, cap(a.stage.workerSlots)/2)) // the other half is left to the gates
 	for b, err := range samples {
-		if err != nil || searching.Err() != nil {
+		if err != nil || groupCtx.Err() != nil {
 			group.Go(func() error { return err })
 			break
 		}
@@ -163,22 +163,22 @@ func (a *audit) Add(ctx context.Context, samples iter.Seq2[[]byte, error]) error
 			if err != nil {
 				return err
 			}
-			r, err := a.stage.record(searching, &Sample{Members: members}, a.side)
+			r, err := a.stage.record(groupCtx, &Sample{Members: members}, a.side)
 			if r == nil {
 				return err
 			}
 			matches := a.attacked.Search(r)
 			mu.Lock()
 			defer mu.Unlock()
-			a.note(matches)
+			a.recordMatches(matches)
 			return nil
 		})
 	}
 	return cmp.Or(group.Wait(), ctx.Err())
 }
 
-// note updates the targets that are near one sample. There are always several.
-func (a *audit) note(matches []neighbours.Match) {
+// recordMatches updates the targets that are near one sample. There are always several.
+func (a *audit) recordMatches(matches []neighbours.Match) {
 	for i, m := range matches {
 		r, spacing := &a.records[m.Position], a.attacked.spacings[m.Position]
 		if r.Ratio = min(r.Ratio, m.Distance/spacing); i == 0 {

@@ -20,8 +20,8 @@ type Batched interface {
 	JudgeBatch(ctx context.Context, samples []*Sample) ([]loop.Verdict, error)
 }
 
-// batchOf returns how many samples a gate judges in one slot.
-func batchOf(g Gate) int {
+// batchSize returns how many samples a gate judges in one slot.
+func batchSize(g Gate) int {
 	if b, ok := g.(Batched); ok {
 		return min(max(1, b.Batch()), loop.MaxUnit)
 	}
@@ -33,9 +33,9 @@ const maxSuspects = 4096
 
 // batchable is a waiting sample that may share a call.
 type batchable struct {
-	judging *judging
-	gate    Batched
-	sample  *Sample
+	judge  *deliveryJudge
+	gate   Batched
+	sample *Sample
 	// alone excludes the sample from batches.
 	alone bool
 	// taken reports that another waiter has put the sample into its batch. That waiter sets verdict, or leaves it nil
@@ -46,19 +46,19 @@ type batchable struct {
 
 // callBatched judges a sample in a batch. The sample that is granted a slot takes waiting samples along, so a slot never
 // idles to fill a batch. If a batch fails, its samples are retried alone: only a sample's own failure fails its delivery.
-func (t *judging) callBatched(ctx context.Context, slots *slots, g Batched, s *Sample) (ok bool, reason string, scores []loop.Score, err error) {
-	own := &batchable{judging: t, gate: g, sample: s, alone: slots.suspects(s.Digest)}
+func (t *deliveryJudge) callBatched(ctx context.Context, slots *slots, g Batched, s *Sample) (ok bool, reason string, scores []loop.Score, err error) {
+	self := &batchable{judge: t, gate: g, sample: s, alone: slots.isSuspect(s.Digest)}
 	for {
-		own.taken = false
-		if err := slots.wait(ctx, &waiter{rank: t.rank, batchable: own}); err != nil {
+		self.taken = false
+		if err := slots.wait(ctx, &waiter{rank: t.rank, batchable: self}); err != nil {
 			return false, "", nil, err
 		}
-		if !own.taken {
-			if err := t.runBatch(ctx, slots, own); err != nil {
+		if !self.taken {
+			if err := t.runBatch(ctx, slots, self); err != nil {
 				return false, "", nil, err
 			}
 		}
-		if v := own.verdict; v != nil {
+		if v := self.verdict; v != nil {
 			return v.Accepted, v.Reason, v.Scores, nil
 		}
 		if err := ctx.Err(); err != nil {
@@ -67,28 +67,29 @@ func (t *judging) callBatched(ctx context.Context, slots *slots, g Batched, s *S
 	}
 }
 
-// runBatch uses a granted slot for own and its companions, and releases it. It fails only if own failed alone.
-func (t *judging) runBatch(ctx context.Context, slots *slots, own *batchable) error {
-	others := slots.gather(own)
-	members, samples := []*batchable{own}, []*Sample{own.sample}
-	for _, w := range others {
+// runBatch uses a granted slot for self and the waiters that join it, and releases the slot. It fails only if self was
+// alone in the batch and failed.
+func (t *deliveryJudge) runBatch(ctx context.Context, slots *slots, self *batchable) error {
+	companions := slots.dequeueBatch(self)
+	members, samples := []*batchable{self}, []*Sample{self.sample}
+	for _, w := range companions {
 		members, samples = append(members, w.batchable), append(samples, w.sample)
 	}
-	began := time.Now()
-	verdicts, err := safeJudgeBatch(ctx, own.gate, samples)
-	each := time.Since(began) / time.Duration(len(samples))
+	start := time.Now()
+	verdicts, err := safeJudgeBatch(ctx, self.gate, samples)
+	perSample := time.Since(start) / time.Duration(len(samples))
 	failed := err != nil && ctx.Err() == nil
 	for i, m := range members {
 		if m.alone = m.alone || failed; err == nil {
 			m.verdict = &verdicts[i]
-			t.stage.latencies.observe(own.gate.Name(), t.definition.Generator, slots.size, each)
+			t.stage.latencies.observe(self.gate.Name(), t.definition.Generator, slots.size, perSample)
 		}
 	}
 	slots.finish(samples, failed)
-	for _, w := range others {
+	for _, w := range companions {
 		close(w.ready)
 	}
-	if len(others) > 0 {
+	if len(companions) > 0 {
 		return nil
 	}
 	return err
@@ -103,37 +104,37 @@ func safeJudgeBatch(ctx context.Context, g Batched, samples []*Sample) (verdicts
 	return verdicts, err
 }
 
-// gather dequeues the waiters that join own's batch, in rank order. A batch gets at most an even share of the gate's
-// samples, so that the other slots have work too.
-func (s *slots) gather(own *batchable) (others []*waiter) {
+// dequeueBatch dequeues the waiters that join self's batch, in rank order. A batch gets at most an even share of the
+// gate's samples, so that the other slots have work too.
+func (s *slots) dequeueBatch(self *batchable) (companions []*waiter) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	size := min(s.batch, (s.judging+len(s.waiting)+s.size)/s.size)
-	if !own.alone && size > 1 {
-		indices := map[uint64]bool{own.sample.Name.Index: true}
+	size := min(s.batch, (s.inBatches+len(s.waiting)+s.size)/s.size)
+	if !self.alone && size > 1 {
+		indices := map[uint64]bool{self.sample.Name.Index: true}
 		s.waiting = slices.DeleteFunc(s.waiting, func(w *waiter) bool {
-			if len(indices) == size || w.batchable == nil || w.alone || indices[w.sample.Name.Index] || !own.sameCall(w.batchable) {
+			if len(indices) == size || w.batchable == nil || w.alone || indices[w.sample.Name.Index] || !self.sameCall(w.batchable) {
 				return false
 			}
-			w.taken, indices[w.sample.Name.Index], others = true, true, append(others, w)
+			w.taken, indices[w.sample.Name.Index], companions = true, true, append(companions, w)
 			return true
 		})
 	}
-	s.judging += 1 + len(others)
-	return others
+	s.inBatches += 1 + len(companions)
+	return companions
 }
 
 // sameCall reports whether two samples are of one campaign and for the same configured gate.
 func (a *batchable) sameCall(b *batchable) bool {
-	return a.judging == b.judging ||
-		a.judging.delivery.Unit.Campaign == b.judging.delivery.Unit.Campaign && reflect.ValueOf(a.gate).Comparable() && a.gate == b.gate
+	return a.judge == b.judge ||
+		a.judge.delivery.Unit.Campaign == b.judge.delivery.Unit.Campaign && reflect.ValueOf(a.gate).Comparable() && a.gate == b.gate
 }
 
 // finish releases a batch's slot. It remembers a sample that failed alone, whose redeliveries would otherwise fail
 // further batches.
 func (s *slots) finish(samples []*Sample, failed bool) {
 	s.mu.Lock()
-	s.judging -= len(samples)
+	s.inBatches -= len(samples)
 	if failed && len(samples) == 1 {
 		if s.suspect == nil || len(s.suspect) == maxSuspects {
 			s.suspect = make(map[loop.Digest]bool)
@@ -144,7 +145,8 @@ func (s *slots) finish(samples []*Sample, failed bool) {
 	s.release()
 }
 
-func (s *slots) suspects(digest loop.Digest) bool {
+// isSuspect reports whether the gate has failed on this sample before, so that it must be judged alone.
+func (s *slots) isSuspect(digest loop.Digest) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.suspect[digest]

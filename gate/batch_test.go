@@ -185,7 +185,7 @@ func TestCancelledDeliveryInABatch(t *testing.T) {
 					synctest.Wait()
 				}
 				running.Wait()
-				if slots := stage.slots["batcher"]; len(g.calls[1]) != 12 || slots.used != 0 || slots.judging != 0 {
+				if slots := stage.slots["batcher"]; len(g.calls[1]) != 12 || slots.used != 0 || slots.inBatches != 0 {
 					t.Errorf("the calls are %v; %d slots are in use", g.calls, slots.used)
 				}
 			})

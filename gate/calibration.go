@@ -27,19 +27,19 @@ func referencesNeeded(alpha float64) int { return int(math.Ceil((1-roundingSlack
 // roundingSlack keeps a product such as 3000 × (0.001 / 3) from being rounded down to 0.
 const roundingSlack = 1e-9
 
-// stratumOf names a stratum, as in "class=7,light=low". It is empty if by is.
-func stratumOf(space *loop.Space, by []int, level func(factor int) string) string {
-	return strings.Join(lists.Map(by, func(f int) string { return space.Factors[f].Name + "=" + level(f) }), ",")
+// stratumOf names a stratum, as in "class=7,light=low". It is empty if there are no factors.
+func stratumOf(space *loop.Space, factors []int, level func(factor int) string) string {
+	return strings.Join(lists.Map(factors, func(f int) string { return space.Factors[f].Name + "=" + level(f) }), ",")
 }
 
-func (c *configured) stratum(s *Sample) string {
-	return stratumOf(s.Space, c.by, func(f int) string { return s.Space.Text(f, s.Scenario.Codes[f]) })
+func (c *configuredGate) stratum(s *Sample) string {
+	return stratumOf(s.Space, c.strata, func(f int) string { return s.Space.Text(f, s.Scenario.Codes[f]) })
 }
 
 // strataScores holds scores by stratum and check.
 type strataScores map[string][][]float64
 
-func (t strataScores) of(stratum string, check int) []float64 {
+func (t strataScores) get(stratum string, check int) []float64 {
 	if t[stratum] == nil {
 		return nil
 	}
@@ -58,7 +58,7 @@ func (t strataScores) add(stratum string, values []float64) {
 }
 
 // score calls a scorer and verifies its result.
-func (c *configured) score(ctx context.Context, scorer Scorer, s *Sample) (scored Scored, err error) {
+func (c *configuredGate) score(ctx context.Context, scorer Scorer, s *Sample) (scored Scored, err error) {
 	defer recoverAs(&err)
 	scored, err = scorer(ctx, s)
 	if err == nil && scored.Reject == "" && (len(scored.Values) != len(c.plan.Checks) || slices.ContainsFunc(scored.Values, func(x float64) bool { return math.IsInf(x, 0) })) {
@@ -69,9 +69,9 @@ func (c *configured) score(ctx context.Context, scorer Scorer, s *Sample) (score
 
 // scoreReference scores the calibration part of the reference. It retains only scores, and shares the stage's bound on
 // decoded images.
-func (s *Stage) scoreReference(ctx context.Context, c *configured, data *Data, scorer Scorer) (strataScores, error) {
+func (s *Stage) scoreReference(ctx context.Context, c *configuredGate, data *Data, scorer Scorer) (strataScores, error) {
 	var mu sync.Mutex
-	scores, seen, skipped, reason := strataScores{}, 0, 0, ""
+	scores, total, skipped, reason := strataScores{}, 0, 0, ""
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(cap(s.workerSlots))
 	slots := s.slots[c.gate.Name()]
@@ -83,12 +83,12 @@ func (s *Stage) scoreReference(ctx context.Context, c *configured, data *Data, s
 			group.Go(func() error { return cmp.Or(err, ctx.Err()) })
 			break
 		}
-		seen++
+		total++
 		group.Go(func() error {
-			held := &resources{stage: s}
-			defer held.release()
+			res := &resources{stage: s}
+			defer res.release()
 			if slots == nil { // a slow gate program must not hold the slots of the built-in gates
-				if err := held.acquire(ctx, sample); err != nil {
+				if err := res.acquire(ctx, sample); err != nil {
 					return err
 				}
 			}
@@ -109,7 +109,7 @@ func (s *Stage) scoreReference(ctx context.Context, c *configured, data *Data, s
 	if err := group.Wait(); err != nil {
 		return nil, err
 	}
-	if seen > 0 && skipped == seen {
+	if total > 0 && skipped == total {
 		return nil, fmt.Errorf("none of the samples of %s can be scored: %s", c.setup.References[c.plan.CalibrateOn], reason)
 	}
 	for _, checks := range scores {
@@ -123,7 +123,7 @@ func (s *Stage) scoreReference(ctx context.Context, c *configured, data *Data, s
 // reviewedScores collects, in the order of the verdicts, the scores of accepted samples that the gate could not judge,
 // and of those that it rejected. A sample that passed its thresholds is left out, because such samples are below them
 // by selection, and would lower them.
-func (c *configured) reviewedScores(space *loop.Space, reviewed []loop.Reviewed) (unjudged, appealed strataScores) {
+func (c *configuredGate) reviewedScores(space *loop.Space, reviewed []loop.Reviewed) (unjudged, appealed strataScores) {
 	unjudged, appealed = strataScores{}, strataScores{}
 	name, label := c.gate.Name(), c.label()
 	for _, r := range reviewed {
@@ -141,7 +141,7 @@ func (c *configured) reviewedScores(space *loop.Space, reviewed []loop.Reviewed)
 		if r.RejectedBy == name {
 			scores = appealed
 		}
-		scores.add(stratumOf(space, c.by, func(f int) string { return r.Levels[space.Factors[f].Name] }), values)
+		scores.add(stratumOf(space, c.strata, func(f int) string { return r.Levels[space.Factors[f].Name] }), values)
 	}
 	return unjudged, appealed
 }
@@ -159,7 +159,7 @@ type Threshold struct {
 
 // Calibrated is a calibrated gate with its thresholds (C30).
 type Calibrated struct {
-	*configured
+	*configuredGate
 	scorer Scorer
 	// reference is sorted. reviewed and appealed are the results of reviewedScores.
 	reference, reviewed, appealed strataScores
@@ -184,8 +184,8 @@ func (c *Calibrated) Stratum(s *Sample) string { return c.stratum(s) }
 
 // Thresholds returns a stratum's thresholds, in the order of the checks. The slice must not be modified.
 func (c *Calibrated) Thresholds(stratum string) []Threshold {
-	if known, ok := c.thresholds.Load(stratum); ok {
-		return known.([]Threshold)
+	if cached, ok := c.thresholds.Load(stratum); ok {
+		return cached.([]Threshold)
 	}
 	all := make([]Threshold, len(c.plan.Checks))
 	for i, check := range c.plan.Checks {
@@ -197,7 +197,7 @@ func (c *Calibrated) Thresholds(stratum string) []Threshold {
 		if check.Flag != "" {
 			alpha = FlagRate
 		}
-		all[i] = calibrate(alpha, c.reference.of(stratum, i), c.reviewed.of(stratum, i), c.appealed.of(stratum, i))
+		all[i] = calibrate(alpha, c.reference.get(stratum, i), c.reviewed.get(stratum, i), c.appealed.get(stratum, i))
 		if all[i].Set && check.Floor != nil {
 			all[i].Value = max(all[i].Value, *check.Floor)
 		}
@@ -215,8 +215,8 @@ func (c *Calibrated) Thresholds(stratum string) []Threshold {
 // if they are above it. They can then only raise it, which keeps the bound on false rejections.
 func calibrate(alpha float64, reference, reviewed, appealed []float64) Threshold {
 	t, scores := Threshold{Needed: referencesNeeded(alpha)}, reference
-	if lacking := min(t.Needed-len(reference), len(reviewed)); lacking > 0 {
-		scores = slices.Concat(reference, reviewed[:lacking])
+	if shortfall := min(t.Needed-len(reference), len(reviewed)); shortfall > 0 {
+		scores = slices.Concat(reference, reviewed[:shortfall])
 		slices.Sort(scores)
 	}
 	t.References = len(scores)

@@ -27,7 +27,7 @@ func (s *Stage) Declarations() map[string]Declaration {
 	for name, g := range s.gates {
 		_, version, _ := strings.Cut(versionsOf([]Gate{g}), "@")
 		d := Declaration{Version: version, Members: members[name], Parameters: parameters[name]}
-		if batch := batchOf(g); batch > 1 {
+		if batch := batchSize(g); batch > 1 {
 			d.Batch = batch
 		}
 		all[name] = d
@@ -41,23 +41,23 @@ func (s *Stage) Including(declared map[string]Declaration) *Stage {
 	gates := slices.Collect(maps.Values(s.gates))
 	for name, d := range declared {
 		if s.gates[name] == nil {
-			gates = append(gates, remote{name: name, declared: d})
+			gates = append(gates, remoteGate{name: name, declared: d})
 		}
 	}
 	return New(Options{Gates: gates, References: s.references})
 }
 
-// remote stands for a gate of another machine.
-type remote struct {
+// remoteGate is a stub for a gate that runs on another machine.
+type remoteGate struct {
 	Unconfigured
 	name     string
 	declared Declaration
 }
 
-func (g remote) Name() string                     { return g.name }
-func (g remote) Members() []string                { return g.declared.Members }
-func (g remote) Parameters() []loop.GateParameter { return g.declared.Parameters }
+func (g remoteGate) Name() string                     { return g.name }
+func (g remoteGate) Members() []string                { return g.declared.Members }
+func (g remoteGate) Parameters() []loop.GateParameter { return g.declared.Parameters }
 
-func (g remote) Configure(*loop.Space, json.RawMessage) (Plan, error) {
+func (g remoteGate) Configure(*loop.Space, json.RawMessage) (Plan, error) {
 	return Plan{Load: func(context.Context, *Data) (Gate, error) { return nil, errors.New("it runs on gate machines") }}, nil
 }

@@ -118,7 +118,7 @@ func (s *Sample) Fingerprint() []byte { return s.fingerprint }
 // fingerprint digests all compared members. It hashes one image or, without an image, the texts; near duplicates must
 // agree exactly in the other members.
 func (g *fingerprinter) fingerprint(s *Sample) (f fingerprint.Fingerprint, err error) {
-	members, err := g.compared(s)
+	members, err := g.comparedMembers(s)
 	if err != nil {
 		return f, err
 	}
@@ -162,8 +162,8 @@ func (g *fingerprinter) fingerprint(s *Sample) (f fingerprint.Fingerprint, err e
 	return f, nil
 }
 
-// compared returns the members that are compared: those named, else the model's input, else all.
-func (g *fingerprinter) compared(s *Sample) ([]loop.Member, error) {
+// comparedMembers returns the members that are compared: those named, else the model's input, else all.
+func (g *fingerprinter) comparedMembers(s *Sample) ([]loop.Member, error) {
 	var members []loop.Member
 	for _, ext := range g.members {
 		b, ok := s.Member(ext)

@@ -57,24 +57,24 @@ type Sample struct {
 	decoded map[string]decodedImage
 	// fingerprint is set by the gate duplicates, and stored in the sample's row.
 	fingerprint []byte
-	// judging is the sample's delivery; nil for a sample of a reference.
-	judging *judging
+	// judge belongs to the sample's delivery; nil for a sample of a reference.
+	judge *deliveryJudge
 }
 
 // Use charges the sample's campaign with a gate's usage of an outside service, whatever the verdict. The usage must be
 // valid.
 func (s *Sample) Use(gate string, used loop.Usage) {
-	t := s.judging
-	if t == nil {
+	judge := s.judge
+	if judge == nil {
 		return
 	}
 	named := make(loop.Usage, len(used))
 	for name, amount := range used {
 		named[gate+"."+name] = amount
 	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.usage = t.usage.Plus(named)
+	judge.mu.Lock()
+	defer judge.mu.Unlock()
+	judge.usage = judge.usage.Plus(named)
 }
 
 // Member returns the bytes of the member with that extension.

@@ -43,13 +43,13 @@ func (s *Stage) unpack(ctx context.Context, j *loop.Judged) ([][]byte, error) {
 		return nil, err
 	}
 	defer in.Close()
-	t := &judging{stage: s, delivery: d}
-	samples, at := make([][]byte, len(d.Samples)), int64(0)
+	t := &deliveryJudge{stage: s, delivery: d}
+	samples, offset := make([][]byte, len(d.Samples)), int64(0)
 	for i, staged := range d.Samples {
-		if staged.Offset != at || at+staged.Length > size {
+		if staged.Offset != offset || offset+staged.Length > size {
 			return nil, &loop.Error{Field: fmt.Sprintf("samples[%d]", i), Problem: fmt.Sprintf("bytes %d+%d of a bundle of %d", staged.Offset, staged.Length, size)}
 		}
-		at += staged.Length
+		offset += staged.Length
 		samples[i] = make([]byte, staged.Length)
 		if _, err := io.ReadFull(in, samples[i]); err != nil {
 			return nil, fmt.Errorf("read the bundle: %w", err)
@@ -60,8 +60,8 @@ func (s *Stage) unpack(ctx context.Context, j *loop.Judged) ([][]byte, error) {
 		}
 		j.Samples = append(j.Samples, loop.SampleRow{Campaign: d.Unit.Campaign, Name: d.Unit.Name(i), Digest: digest, Content: loop.ContentDigest(members), Weight: 1})
 	}
-	if at != size {
-		return nil, &loop.Error{Field: "samples", Problem: fmt.Sprintf("the bundle has %d bytes, its samples %d", size, at)}
+	if offset != size {
+		return nil, &loop.Error{Field: "samples", Problem: fmt.Sprintf("the bundle has %d bytes, its samples %d", size, offset)}
 	}
 	return samples, nil
 }

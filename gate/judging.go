@@ -20,8 +20,8 @@ import (
 	"hone/loop"
 )
 
-// judging is the state for judging one delivery.
-type judging struct {
+// deliveryJudge is the state for judging one delivery.
+type deliveryJudge struct {
 	stage      *Stage
 	delivery   *loop.Delivery
 	definition *loop.Definition
@@ -32,16 +32,16 @@ type judging struct {
 	// slots is the total slot count of its slotted gates, and rank is its position in their queues.
 	slots int
 	rank  rank
-	// whole is the delivery's context, which does not end when one of its samples fails.
-	whole context.Context
+	// deliveryCtx is the delivery's context, which does not end when one of its samples fails.
+	deliveryCtx context.Context
 
 	mu sync.Mutex
 	// usage is what the gates have reported so far.
 	usage loop.Usage
 }
 
-// used returns the gates' usage.
-func (t *judging) used() loop.Usage {
+// totalUsage returns the gates' usage.
+func (t *deliveryJudge) totalUsage() loop.Usage {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.usage
@@ -60,41 +60,41 @@ var errAbandoned = errors.New("abandoned")
 
 // run reads the bundle sequentially and judges its samples in parallel. If any sample fails, run returns the error
 // with the lowest index.
-func (t *judging) run(ctx context.Context) ([]result, error) {
+func (t *deliveryJudge) run(ctx context.Context) ([]result, error) {
 	d := t.delivery
-	bundle, size, err := t.bundle(ctx)
+	bundle, size, err := t.openBundle(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer bundle.Close()
 	in := bufio.NewReaderSize(bundle, int(min(size, 32<<10))) // saves a system call per small sample
 	if last := d.Samples[len(d.Samples)-1]; last.Offset+last.Length > size {
-		return nil, t.unreadable(&loop.Error{Field: fmt.Sprintf("samples[%d]", len(d.Samples)-1),
+		return nil, t.classifyReadError(&loop.Error{Field: fmt.Sprintf("samples[%d]", len(d.Samples)-1),
 			Problem: fmt.Sprintf("bytes %d+%d of a bundle of %d", last.Offset, last.Length, size), Remedy: "stage the whole bundle before it is delivered"})
 	}
 
-	t.whole = ctx
+	t.deliveryCtx = ctx
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	results := make([]result, len(d.Samples))
-	// The goroutine that has taken the next index from turn waits for a worker slot and reads, so a delivery has one place
-	// in the queue for slots.
-	turn, at := make(chan int, 1), int64(0)
-	turn <- 0
+	// nextIndex is a token that lets one goroutine at a time wait for a worker slot and read its sample. So the bundle
+	// is read in order, and a delivery has one place in the queue for slots.
+	nextIndex, offset := make(chan int, 1), int64(0)
+	nextIndex <- 0
 	// step judges the next sample, and reports whether there was one.
 	step := func() bool {
-		i := <-turn
+		i := <-nextIndex
 		if i == len(results) || ctx.Err() != nil || !wait.Send(ctx, t.stage.workerSlots, struct{}{}) {
-			turn <- i
+			nextIndex <- i
 			return false
 		}
-		held := &resources{stage: t.stage, hasSlot: true}
-		defer held.release()
-		b, err := readStaged(in, at, d.Samples[i])
-		at = d.Samples[i].Offset + d.Samples[i].Length
-		turn <- i + 1
-		if results[i].err = t.unreadable(err); err == nil {
-			results[i] = t.judge(ctx, held, i, b)
+		res := &resources{stage: t.stage, hasSlot: true}
+		defer res.release()
+		b, err := readStaged(in, offset, d.Samples[i])
+		offset = d.Samples[i].Offset + d.Samples[i].Length
+		nextIndex <- i + 1
+		if results[i].err = t.classifyReadError(err); err == nil {
+			results[i] = t.judgeSample(ctx, res, i, b)
 		}
 		if results[i].err != nil {
 			cancel()
@@ -124,8 +124,8 @@ func (t *judging) run(ctx context.Context) ([]result, error) {
 	return results, ctx.Err()
 }
 
-// bundle opens the delivered bytes and returns their size.
-func (t *judging) bundle(ctx context.Context) (io.ReadCloser, int64, error) {
+// openBundle opens the delivered bytes and returns their size.
+func (t *deliveryJudge) openBundle(ctx context.Context) (io.ReadCloser, int64, error) {
 	d := t.delivery
 	if d.Bytes != nil {
 		return io.NopCloser(bytes.NewReader(d.Bytes)), int64(len(d.Bytes)), nil
@@ -134,34 +134,36 @@ func (t *judging) bundle(ctx context.Context) (io.ReadCloser, int64, error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, 0, fmt.Errorf("%w: %w", loop.ErrStagingGone, err)
 	}
-	return in, size, t.unreadable(err)
+	return in, size, t.classifyReadError(err)
 }
 
-// unreadable classifies a failure to read or verify the bundle. No server has seen the bytes of a direct upload, so
-// the store or the network may be at fault: the bytes count as lost, and the worker sends them through the leader (C9).
-func (t *judging) unreadable(err error) error {
+// classifyReadError classifies a failure to read or verify the bundle. No server has seen the bytes of a direct upload,
+// so the store or the network may be at fault: the bytes count as lost, and the worker resends them through the leader
+// (C9).
+func (t *deliveryJudge) classifyReadError(err error) error {
 	if err == nil || !t.delivery.Direct {
 		return err
 	}
 	return fmt.Errorf("%w: %s", loop.ErrStagingGone, err.Error())
 }
 
-func (t *judging) judge(ctx context.Context, held *resources, i int, b []byte) result {
+// judgeSample verifies sample i, whose staged bytes are b, and runs the gates on it.
+func (t *deliveryJudge) judgeSample(ctx context.Context, res *resources, i int, b []byte) result {
 	r, err := t.expand(i, b)
 	if err != nil {
 		return result{err: err}
 	}
 	if failure := t.delivery.Samples[i].Error; failure != "" {
-		r.verdict = loop.Verdict{Index: r.row.Name.Index, Reason: tidy("the generator failed: " + failure)}
+		r.verdict = loop.Verdict{Index: r.row.Name.Index, Reason: cleanReason("the generator failed: " + failure)}
 		return r
 	}
 	members, digest, err := t.read(i, b)
 	if err != nil {
-		return result{err: t.unreadable(err)}
+		return result{err: t.classifyReadError(err)}
 	}
 	r.row.Digest, r.row.Gates = digest, t.versions
-	s := &Sample{Space: &t.definition.Space, Name: r.row.Name, Scenario: r.row.Scenario, Members: members, Digest: digest, judging: t}
-	if r.verdict, err = t.pass(ctx, held, s); err != nil {
+	s := &Sample{Space: &t.definition.Space, Name: r.row.Name, Scenario: r.row.Scenario, Members: members, Digest: digest, judge: t}
+	if r.verdict, err = t.runGates(ctx, res, s); err != nil {
 		return result{err: err}
 	}
 	r.row.Scores, r.row.Fingerprint = r.verdict.Scores, s.fingerprint
@@ -172,7 +174,7 @@ func (t *judging) judge(ctx context.Context, held *resources, i int, b []byte) r
 }
 
 // expand derives from the sample's name all fields that the worker must not influence.
-func (t *judging) expand(i int, b []byte) (result, error) {
+func (t *deliveryJudge) expand(i int, b []byte) (result, error) {
 	d := t.delivery
 	name := d.Unit.Name(i)
 	scenario, err := t.sampler.Scenario(name.Domain, name.Component, name.Index)
@@ -191,11 +193,11 @@ func (t *judging) expand(i int, b []byte) (result, error) {
 
 // read parses the sample's bytes and verifies the name and digest that the worker claimed. A mismatch rejects the
 // whole delivery (C16).
-func (t *judging) read(i int, b []byte) ([]loop.Member, loop.Digest, error) {
+func (t *deliveryJudge) read(i int, b []byte) ([]loop.Member, loop.Digest, error) {
 	field := fmt.Sprintf("samples[%d]", i)
 	key, members, digest, err := loop.ReadSample(b, loop.MaxSampleBytes)
-	if refusal := (*loop.Error)(nil); errors.As(err, &refusal) {
-		return nil, digest, &loop.Error{Field: field, Problem: refusal.Problem, Remedy: refusal.Remedy}
+	if invalid := (*loop.Error)(nil); errors.As(err, &invalid) {
+		return nil, digest, &loop.Error{Field: field, Problem: invalid.Problem, Remedy: invalid.Remedy}
 	} else if err != nil {
 		return nil, digest, err
 	}
@@ -208,14 +210,14 @@ func (t *judging) read(i int, b []byte) ([]loop.Member, loop.Digest, error) {
 	return members, digest, nil
 }
 
-// pass runs the gates in the campaign's order, and stops at the first rejection.
-func (t *judging) pass(ctx context.Context, held *resources, s *Sample) (loop.Verdict, error) {
+// runGates runs the gates in the campaign's order, and stops at the first rejection.
+func (t *deliveryJudge) runGates(ctx context.Context, res *resources, s *Sample) (loop.Verdict, error) {
 	v := loop.Verdict{Index: s.Name.Index, Accepted: true}
 	for _, g := range t.gates {
 		if err := ctx.Err(); err != nil {
 			return v, errAbandoned
 		}
-		ok, reason, scores, err := t.call(ctx, held, g, s)
+		ok, reason, scores, err := t.callGate(ctx, res, g, s)
 		if err != nil {
 			if ctx.Err() != nil {
 				return v, errAbandoned
@@ -228,7 +230,7 @@ func (t *judging) pass(ctx context.Context, held *resources, s *Sample) (loop.Ve
 			v.Scores = append(v.Scores, score)
 		}
 		if !ok {
-			v.Accepted, v.Gate, v.Reason = false, g.Name(), tidy(reason)
+			v.Accepted, v.Gate, v.Reason = false, g.Name(), cleanReason(reason)
 			break
 		}
 	}
@@ -258,10 +260,10 @@ func (l *resources) acquire(ctx context.Context, s *Sample) error {
 	if l.memory > 0 {
 		return nil
 	}
-	weight := min(s.weight(), maxImageBytes)
-	err := l.stage.imageMemory.Acquire(ctx, weight)
+	size := min(s.decodedSize(), maxImageBytes)
+	err := l.stage.imageMemory.Acquire(ctx, size)
 	if err == nil {
-		l.memory = weight
+		l.memory = size
 		l.unpark()
 	}
 	return err
@@ -278,10 +280,10 @@ func (l *resources) release() {
 	l.unpark()
 }
 
-// call acquires capacity and runs a gate. A sample releases its resources while it waits for a slotted gate.
-func (t *judging) call(ctx context.Context, held *resources, g Gate, s *Sample) (ok bool, reason string, scores []loop.Score, err error) {
+// callGate acquires capacity and runs a gate. A sample releases its resources while it waits for a slotted gate.
+func (t *deliveryJudge) callGate(ctx context.Context, res *resources, g Gate, s *Sample) (ok bool, reason string, scores []loop.Score, err error) {
 	if slots := t.stage.slots[g.Name()]; slots != nil {
-		held.park(s, t.decodesAfter(g))
+		res.park(s, t.decodesAfter(g))
 		if batched, ok := g.(Batched); ok && slots.batch > 1 {
 			return t.callBatched(ctx, slots, batched, s)
 		}
@@ -290,14 +292,14 @@ func (t *judging) call(ctx context.Context, held *resources, g Gate, s *Sample) 
 		}
 		defer slots.release()
 		if g, ok := g.(interface{ Concurrency() int }); ok && g.Concurrency() > 0 {
-			ctx = t.whole // a call to a paid service is not abandoned before it has reported its usage
+			ctx = t.deliveryCtx // a call to a paid service is not abandoned before it has reported its usage
 		}
-	} else if err := held.acquire(ctx, s); err != nil {
+	} else if err := res.acquire(ctx, s); err != nil {
 		return false, "", nil, err
 	}
-	began := time.Now()
+	start := time.Now()
 	if ok, reason, scores, err = safeJudge(ctx, g, s); err == nil {
-		t.stage.latencies.observe(g.Name(), t.definition.Generator, t.stage.width(g.Name()), time.Since(began))
+		t.stage.latencies.observe(g.Name(), t.definition.Generator, t.stage.concurrency(g.Name()), time.Since(start))
 	}
 	return ok, reason, scores, err
 }
@@ -319,7 +321,7 @@ func recoverAs(err *error) {
 // maxReason bounds a reason in bytes, because reasons are stored in state and in tables.
 const maxReason = 256
 
-func tidy(reason string) string {
+func cleanReason(reason string) string {
 	reason = cmp.Or(reason, "no reason given")
 	return strings.ToValidUTF8(reason[:min(len(reason), maxReason)], "")
 }

@@ -36,22 +36,22 @@ func (Labels) Parameters() []loop.GateParameter {
 
 // Configure validates the parameters.
 func (Labels) Configure(_ *loop.Space, parameters json.RawMessage) (Plan, error) {
-	var given struct {
+	var params struct {
 		Geometry  *string  `json:"geometry"`
 		Tolerance *float64 `json:"tolerance"`
 	}
-	if err := json.Unmarshal(parameters, &given); err != nil {
+	if err := json.Unmarshal(parameters, &params); err != nil {
 		return Plan{}, err
 	}
 	var g labelGeometry
-	if given.Geometry != nil {
-		if *given.Geometry != "modal" && *given.Geometry != "amodal" {
-			return Plan{}, &loop.Error{Field: "geometry", Problem: fmt.Sprintf("%q is neither modal nor amodal", *given.Geometry),
+	if params.Geometry != nil {
+		if *params.Geometry != "modal" && *params.Geometry != "amodal" {
+			return Plan{}, &loop.Error{Field: "geometry", Problem: fmt.Sprintf("%q is neither modal nor amodal", *params.Geometry),
 				Remedy: "write modal if a box encloses the visible part of its object, amodal if it includes occluded parts"}
 		}
-		g.geometry = &annotation.Geometry{Amodal: *given.Geometry == "amodal", Tolerance: defaultTolerance}
+		g.geometry = &annotation.Geometry{Amodal: *params.Geometry == "amodal", Tolerance: defaultTolerance}
 	}
-	switch tolerance := given.Tolerance; {
+	switch tolerance := params.Tolerance; {
 	case tolerance == nil:
 	case g.geometry == nil:
 		return Plan{}, &loop.Error{Field: "tolerance", Problem: "it has no effect without geometry", Remedy: "add geometry: modal or geometry: amodal"}
@@ -75,8 +75,8 @@ func (labelGeometry) Name() string { return Labels{}.Name() }
 
 func (g labelGeometry) Judge(_ context.Context, s *Sample) (bool, string, []loop.Score, error) {
 	err := annotation.Validator{Decode: s.Picture, Geometry: g.geometry}.Check(s.Members)
-	if refused, ok := errors.AsType[*loop.Error](err); ok {
-		return false, refused.Field + ": " + refused.Problem, nil, nil
+	if invalid, ok := errors.AsType[*loop.Error](err); ok {
+		return false, invalid.Field + ": " + invalid.Problem, nil, nil
 	}
 	return err == nil, "", nil, err
 }

@@ -104,17 +104,17 @@ func (s *Stage) Likeness(ctx context.Context, space *loop.Space, gating *loop.Ga
 		return nil, err
 	}
 	var all []*[]float32
-	group, reading := errgroup.WithContext(ctx)
+	group, groupCtx := errgroup.WithContext(ctx)
 	group.SetLimit(max(1, cap(s.workerSlots)/2)) // the other half is left to the gates
 	for b, err := range samples {
-		if err != nil || reading.Err() != nil {
+		if err != nil || groupCtx.Err() != nil {
 			group.Go(func() error { return err })
 			break
 		}
 		appearance := new([]float32)
 		all = append(all, appearance)
 		group.Go(func() (err error) {
-			*appearance, err = s.appearance(reading, b)
+			*appearance, err = s.appearance(groupCtx, b)
 			return err
 		})
 	}
@@ -143,9 +143,9 @@ func (s *Stage) appearance(ctx context.Context, stored []byte) ([]float32, error
 	if err != nil {
 		return nil, err
 	}
-	sample, held := &Sample{Members: members}, &resources{stage: s}
-	defer held.release()
-	if err := held.acquire(ctx, sample); err != nil {
+	sample, res := &Sample{Members: members}, &resources{stage: s}
+	defer res.release()
+	if err := res.acquire(ctx, sample); err != nil {
 		return nil, err
 	}
 	img, err := uprightImage(sample)

@@ -16,32 +16,33 @@ import (
 	"hone/loop"
 )
 
-// loads caches configured gates by setup. Each is loaded by its own goroutine, which outlives the call that started it.
-type loads struct {
+// loadCache caches configured gates by setup. Each is loaded by its own goroutine, which outlives the call that started
+// it.
+type loadCache struct {
 	ctx    context.Context
 	cancel context.CancelFunc
 	active sync.WaitGroup
 
 	mu    sync.Mutex
-	known map[string]*load
+	byKey map[string]*load
 }
 
 // load is one gate with one setup. Its results are valid once done is closed.
 type load struct {
-	done  chan struct{}
-	began time.Time
-	setup loop.GateSetup
-	used  time.Time // guarded by loads.mu
-	// earlier is the error of the attempt that this one repeats. It stays in force until this one succeeds, so that
-	// retries do not reset the campaign's circuit breaker.
-	earlier error
+	done      chan struct{}
+	startedAt time.Time
+	setup     loop.GateSetup
+	lastUsed  time.Time // guarded by loadCache.mu
+	// previousErr is the error of the failed attempt that this load retries. It is reported until this load succeeds,
+	// so that retries do not reset the campaign's circuit breaker.
+	previousErr error
 
 	gate      Gate
 	scorer    Scorer
 	reference strataScores
 	auditor   *auditor
 	err       error
-	ended     time.Time
+	endedAt   time.Time
 
 	// last is the latest calibration. A batch of deliveries shares one Gating, and so one calibration.
 	last atomic.Pointer[Calibrated]
@@ -57,32 +58,32 @@ const (
 
 func (l *load) finished() bool { return wait.Closed(l.done) }
 
-// find returns the load of a configured gate. If there is none, it starts one if start is set, and otherwise returns
-// nil.
-func (s *Stage) find(space *loop.Space, c *configured, start bool) *load {
+// findLoad returns the load of a configured gate. If there is none, it starts one if start is set, and otherwise
+// returns nil.
+func (s *Stage) findLoad(space *loop.Space, c *configuredGate, start bool) *load {
 	key := fmt.Sprintf("%s\n%s@%d\n%s", c.label(), space.Name, space.Version, c.setup.Key())
 	s.loads.mu.Lock()
 	defer s.loads.mu.Unlock()
 	now := time.Now()
-	if l := s.loads.known[key]; !start {
+	if l := s.loads.byKey[key]; !start {
 		return l
-	} else if l != nil && !(l.finished() && l.err != nil && now.Sub(l.ended) > loadRetry) {
-		l.used = now
+	} else if l != nil && !(l.finished() && l.err != nil && now.Sub(l.endedAt) > loadRetry) {
+		l.lastUsed = now
 		return l
 	}
-	l := &load{done: make(chan struct{}), began: now, setup: c.setup, used: now}
-	if failed := s.loads.known[key]; failed != nil {
-		l.earlier = errors.New(failed.err.Error())
+	l := &load{done: make(chan struct{}), startedAt: now, setup: c.setup, lastUsed: now}
+	if failed := s.loads.byKey[key]; failed != nil {
+		l.previousErr = errors.New(failed.err.Error())
 	}
-	for key, l := range s.loads.known {
-		if l.finished() && now.Sub(l.used) > loadIdle {
-			delete(s.loads.known, key)
+	for key, l := range s.loads.byKey {
+		if l.finished() && now.Sub(l.lastUsed) > loadIdle {
+			delete(s.loads.byKey, key)
 		}
 	}
-	s.loads.known[key] = l
+	s.loads.byKey[key] = l
 	s.loads.active.Go(func() {
 		defer close(l.done)
-		defer func() { l.ended = time.Now() }()
+		defer func() { l.endedAt = time.Now() }()
 		defer recoverAs(&l.err)
 		data := &Data{Space: space, Setup: c.setup, references: s.references, plan: c.plan}
 		if c.plan.Load != nil {
@@ -95,19 +96,19 @@ func (s *Stage) find(space *loop.Space, c *configured, start bool) *load {
 	return l
 }
 
-func (c *configured) needsReference() bool { return len(c.explicit) < len(c.plan.Checks) }
+func (c *configuredGate) needsReference() bool { return len(c.explicit) < len(c.plan.Checks) }
 
 // Forget drops what the gates have loaded from a dataset version, NAME@VERSION, that was deleted or lost samples (C35).
 // A gate that is used again loads the remaining samples. A gate that keeps copies itself has such a method too.
 func (s *Stage) Forget(dataset string) (err error) {
 	for _, g := range s.gates {
-		if own, ok := g.(interface{ Forget(dataset string) error }); ok {
-			err = errors.Join(err, own.Forget(dataset))
+		if forgetter, ok := g.(interface{ Forget(dataset string) error }); ok {
+			err = errors.Join(err, forgetter.Forget(dataset))
 		}
 	}
 	s.loads.mu.Lock()
 	defer s.loads.mu.Unlock()
-	maps.DeleteFunc(s.loads.known, func(_ string, l *load) bool {
+	maps.DeleteFunc(s.loads.byKey, func(_ string, l *load) bool {
 		return slices.ContainsFunc(slices.Collect(maps.Values(l.setup.References)), func(r loop.Reference) bool { return r.String() == dataset })
 	})
 	return err
@@ -142,7 +143,7 @@ func (s *Stage) load(ctx context.Context, space *loop.Space, names []string, gat
 	started, labels := make([]*load, len(all)), make([]string, len(all))
 	for i := range all {
 		if labels[i] = all[i].label(); all[i].plan != nil {
-			started[i] = s.find(space, &all[i], true)
+			started[i] = s.findLoad(space, &all[i], true)
 		}
 	}
 	alpha := shareOfBudget(all, gating)
@@ -167,13 +168,13 @@ func (l *load) wait(ctx context.Context, timeout time.Duration) error {
 	}
 	var expired <-chan time.Time
 	if timeout > 0 {
-		expired = time.After(timeout - time.Since(l.began))
+		expired = time.After(timeout - time.Since(l.startedAt))
 	}
 	select {
 	case <-l.done:
 		return nil
 	case <-expired:
-		return cmp.Or(l.earlier, loop.ErrGateLoading)
+		return cmp.Or(l.previousErr, loop.ErrGateLoading)
 	case <-ctx.Done():
 		return ctx.Err()
 	}
@@ -181,7 +182,7 @@ func (l *load) wait(ctx context.Context, timeout time.Duration) error {
 
 // result returns the gate of a finished load. Its error is plain text, so that it is not mistaken for an invalid
 // delivery, unless it is about tilt_by: that error pauses the campaign.
-func (l *load) result(space *loop.Space, c *configured, gating *loop.Gating, alpha float64) (Gate, error) {
+func (l *load) result(space *loop.Space, c *configuredGate, gating *loop.Gating, alpha float64) (Gate, error) {
 	if invalid, ok := errors.AsType[*loop.Error](l.err); ok && invalid.Field == "tilt_by" {
 		return nil, invalid
 	} else if l.err != nil {
@@ -193,7 +194,7 @@ func (l *load) result(space *loop.Space, c *configured, gating *loop.Gating, alp
 	if g := l.last.Load(); g != nil && g.gating == gating && g.alpha == alpha {
 		return g, nil
 	}
-	g := &Calibrated{configured: c, scorer: l.scorer, reference: l.reference, gating: gating, alpha: alpha}
+	g := &Calibrated{configuredGate: c, scorer: l.scorer, reference: l.reference, gating: gating, alpha: alpha}
 	if gating != nil {
 		g.reviewed, g.appealed = c.reviewedScores(space, gating.Reviewed)
 	}

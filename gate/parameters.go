@@ -15,47 +15,47 @@ import (
 	"hone/spec"
 )
 
-// configured is a gate with a campaign's validated parameters.
-type configured struct {
+// configuredGate is a gate with a campaign's validated parameters.
+type configuredGate struct {
 	gate  Gate
 	setup loop.GateSetup
 	// plan is nil if the gate is not configurable.
 	plan *Plan
-	// by lists the factors of the strata, and explicit the thresholds that need no calibration, by check.
-	by       []int
+	// strata lists the factors that form the strata, and explicit the thresholds that need no calibration, by check.
+	strata   []int
 	explicit map[string]float64
 }
 
 // configure validates the setups of the named gates. Its errors are *loop.Error with a field of the campaign document.
-func (s *Stage) configure(space *loop.Space, names []string, gating *loop.Gating) ([]configured, error) {
-	gates, err := s.pick(names)
+func (s *Stage) configure(space *loop.Space, names []string, gating *loop.Gating) ([]configuredGate, error) {
+	gates, err := s.lookupGates(names)
 	if err != nil {
 		return nil, err
 	}
-	all := make([]configured, len(gates))
+	all := make([]configuredGate, len(gates))
 	for i, g := range gates {
 		c := &all[i]
 		if c.gate = g; gating != nil {
 			c.setup = gating.Setups[names[i]]
 		}
 		if err := c.validate(space); err != nil {
-			return nil, inGate(i, names[i], err)
+			return nil, gateFieldError(i, names[i], err)
 		}
 	}
 	return all, nil
 }
 
-// inGate makes the field of an error relative to the campaign document.
-func inGate(i int, name string, err error) *loop.Error {
-	refused := loop.Error{Problem: err.Error()}
+// gateFieldError makes the field of an error relative to the campaign document.
+func gateFieldError(i int, name string, err error) *loop.Error {
+	invalid := loop.Error{Problem: err.Error()}
 	if e, ok := errors.AsType[*loop.Error](err); ok {
-		refused = *e
+		invalid = *e
 	}
-	refused.Field = strings.TrimSuffix(fmt.Sprintf("gates[%d].%s.%s", i, name, refused.Field), ".")
-	return &refused
+	invalid.Field = strings.TrimSuffix(fmt.Sprintf("gates[%d].%s.%s", i, name, invalid.Field), ".")
+	return &invalid
 }
 
-func (c *configured) validate(space *loop.Space) error {
+func (c *configuredGate) validate(space *loop.Space) error {
 	g, ok := c.gate.(Configurable)
 	if !ok {
 		if len(c.setup.Parameters) > 0 {
@@ -72,7 +72,7 @@ func (c *configured) validate(space *loop.Space) error {
 		return err
 	}
 	plan, err := g.Configure(space, parameters)
-	if _, refused := errors.AsType[*loop.Error](err); refused {
+	if _, invalid := errors.AsType[*loop.Error](err); invalid {
 		return err
 	} else if err != nil { // Configure does no I/O, so the parameters are at fault
 		return &loop.Error{Problem: err.Error()}
@@ -84,7 +84,7 @@ func (c *configured) validate(space *loop.Space) error {
 		return nil
 	}
 	plan.CalibrateOn = cmp.Or(plan.CalibrateOn, "reference")
-	if c.by, err = strataFactors(space, values, plan.Private); err != nil {
+	if c.strata, err = strataFactors(space, values, plan.Private); err != nil {
 		return err
 	}
 	_, hasReference := values[plan.CalibrateOn]
@@ -101,11 +101,11 @@ func checkDeclared(gate string, declared []loop.GateParameter, values map[string
 				Remedy: cmp.Or(spec.Suggest(name, names), "it has no parameters; write only its name")}
 		}
 		if ok, want := hasType(values[name], declared[i].Type); !ok {
-			refused := &loop.Error{Field: name, Problem: fmt.Sprintf("%s is not %s", jsonText(values[name]), want)}
+			invalid := &loop.Error{Field: name, Problem: fmt.Sprintf("%s is not %s", jsonText(values[name]), want)}
 			if _, isText := values[name].(string); isText && declared[i].Type == loop.ParameterList {
-				refused.Remedy = "write [" + jsonText(values[name]) + "]"
+				invalid.Remedy = "write [" + jsonText(values[name]) + "]"
 			}
-			return refused
+			return invalid
 		}
 	}
 	for _, p := range declared {
@@ -166,7 +166,7 @@ func namedFactor(space *loop.Space, field string, value any) (int, error) {
 }
 
 // strataFactors resolves the parameter by.
-func strataFactors(space *loop.Space, values map[string]any, private bool) (by []int, err error) {
+func strataFactors(space *loop.Space, values map[string]any, private bool) (factors []int, err error) {
 	class, err := classParameter(space, values)
 	if err != nil {
 		return nil, err
@@ -182,23 +182,23 @@ func strataFactors(space *loop.Space, values map[string]any, private bool) (by [
 }
 
 // namedFactors resolves a parameter that lists factors.
-func namedFactors(space *loop.Space, parameter string, list []any) (by []int, err error) {
+func namedFactors(space *loop.Space, parameter string, list []any) (factors []int, err error) {
 	for i, item := range list {
 		field := fmt.Sprintf("%s[%d]", parameter, i)
 		f, err := namedFactor(space, field, item)
 		if err != nil {
 			return nil, err
 		}
-		if slices.Contains(by, f) {
+		if slices.Contains(factors, f) {
 			return nil, &loop.Error{Field: field, Problem: fmt.Sprintf("factor %q is named twice", item), Remedy: "remove one"}
 		}
-		by = append(by, f)
+		factors = append(factors, f)
 	}
-	return by, nil
+	return factors, nil
 }
 
 // readThresholds resolves the parameter thresholds, and the checks' defaults.
-func (c *configured) readThresholds(value any, hasReference bool) error {
+func (c *configuredGate) readThresholds(value any, hasReference bool) error {
 	c.explicit = map[string]float64{}
 	names := make([]string, len(c.plan.Checks))
 	for i, check := range c.plan.Checks {
@@ -220,8 +220,8 @@ func (c *configured) readThresholds(value any, hasReference bool) error {
 	return nil
 }
 
-// budgeted counts the checks that share the campaign's false-rejection budget.
-func (c *configured) budgeted() (n int) {
+// budgetedChecks counts the checks that share the campaign's false-rejection budget.
+func (c *configuredGate) budgetedChecks() (n int) {
 	if c.plan == nil {
 		return 0
 	}
@@ -234,7 +234,7 @@ func (c *configured) budgeted() (n int) {
 }
 
 // label is the gate as lineage records it: NAME@VERSION, followed by +ID if it has parameters.
-func (c *configured) label() string {
+func (c *configuredGate) label() string {
 	label := versionsOf([]Gate{c.gate})
 	if id := c.setup.ID(); id != "" {
 		label += "+" + id

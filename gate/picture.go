@@ -70,9 +70,10 @@ func (s *Sample) decode(ext string) (image.Image, error) {
 // derivedBytes is the memory per pixel of the main image that is reserved for the planes that gates derive from it.
 const derivedBytes = 4
 
-// weight returns the peak memory of the sample's decoded images while it is judged: the cached ones plus one other.
-func (s *Sample) weight() int64 {
-	var kept, other int64
+// decodedSize returns the peak memory of the sample's decoded images while it is judged: the cached ones plus one
+// other.
+func (s *Sample) decodedSize() int64 {
+	var cached, other int64
 	main, _ := annotation.MainImage(s.Members)
 	for _, m := range s.Members {
 		if !isImage(m) && !fastpng.HasSignature(m.Bytes) {
@@ -82,14 +83,14 @@ func (s *Sample) weight() int64 {
 		switch {
 		case err != nil || file.Problem != nil: // never decoded
 		case m.Ext == main.Ext:
-			kept += file.Memory() + derivedBytes*int64(file.Width)*int64(file.Height)
+			cached += file.Memory() + derivedBytes*int64(file.Width)*int64(file.Height)
 		case m.Ext == maskMember:
-			kept += file.Memory()
+			cached += file.Memory()
 		default:
 			other = max(other, file.Memory())
 		}
 	}
-	return kept + other
+	return cached + other
 }
 
 // maxParkedBytes bounds the decoded images that samples keep while they wait for a slotted gate. It is separate from
@@ -116,7 +117,7 @@ func (l *resources) unpark() {
 }
 
 // decodesAfter reports whether a gate that runs in this process follows g.
-func (t *judging) decodesAfter(g Gate) bool {
+func (t *deliveryJudge) decodesAfter(g Gate) bool {
 	at := slices.IndexFunc(t.gates, func(other Gate) bool { return other.Name() == g.Name() })
 	return slices.ContainsFunc(t.gates[at+1:], func(later Gate) bool { return t.stage.slots[later.Name()] == nil })
 }

@@ -85,8 +85,8 @@ func (p privacyParameters) checkReferences(references map[string]loop.Reference)
 	case p.MaxTPR == nil:
 		return nil
 	}
-	members, others := int(min(protected.Samples, maxAttacked)), int(min(holdout.Samples, maxAttacked))
-	smallest := membership.SmallestBound(members, others)
+	members, nonMembers := int(min(protected.Samples, maxAttacked)), int(min(holdout.Samples, maxAttacked))
+	smallest := membership.SmallestBound(members, nonMembers)
 	if smallest <= *p.MaxTPR {
 		return nil
 	}
@@ -95,13 +95,13 @@ func (p privacyParameters) checkReferences(references map[string]loop.Reference)
 		remedy = "remove max_tpr"
 	}
 	for n := 100; n <= maxAttacked; n += 100 {
-		if membership.SmallestBound(max(members, n), max(others, n)) <= *p.MaxTPR {
+		if membership.SmallestBound(max(members, n), max(nonMembers, n)) <= *p.MaxTPR {
 			remedy += fmt.Sprintf(", or use at least %d records in each dataset", n)
 			break
 		}
 	}
 	return &loop.Error{Field: "max_tpr", Remedy: remedy,
-		Problem: fmt.Sprintf("an audit of %d protected and %d holdout records cannot show a rate of at most %g, even if nothing leaks", members, others, *p.MaxTPR)}
+		Problem: fmt.Sprintf("an audit of %d protected and %d holdout records cannot show a rate of at most %g, even if nothing leaks", members, nonMembers, *p.MaxTPR)}
 }
 
 // fit reads the protected records. Its errors name no record.
@@ -111,15 +111,15 @@ func (p privacyParameters) fit(ctx context.Context, data *Data) (Scorer, error) 
 		if err != nil {
 			return nil, err
 		}
-		picture, err := s.mainImage()
+		img, err := s.mainImage()
 		if err != nil {
 			unreadable, problem = unreadable+1, err.Error()
 			continue
 		}
 		if side == 0 {
-			side = neighbours.RecordSide(picture)
+			side = neighbours.RecordSide(img)
 		}
-		if r := neighbours.NewRecord(picture, side); r != nil {
+		if r := neighbours.NewRecord(img, side); r != nil {
 			records.Add(r)
 		}
 	}
@@ -131,11 +131,11 @@ func (p privacyParameters) fit(ctx context.Context, data *Data) (Scorer, error) 
 	}
 	data.auditor = &auditor{parameters: p, data: data, protected: records, side: side}
 	return func(_ context.Context, s *Sample) (Scored, error) {
-		picture, err := s.mainImage()
+		img, err := s.mainImage()
 		if err != nil {
 			return Scored{Reject: err.Error()}, nil //nolint:nilerr // a broken image is a verdict, not a failure of the gate
 		}
-		r := neighbours.NewRecord(picture, side)
+		r := neighbours.NewRecord(img, side)
 		if r == nil { // a flat image reveals nothing
 			return Scored{Values: []float64{math.NaN()}}, nil
 		}

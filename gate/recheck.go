@@ -20,27 +20,27 @@ type Excerpt struct {
 
 // Recheck judges selected samples for a second opinion (C29), and returns their verdicts in order. It writes no packs.
 func (s *Stage) Recheck(ctx context.Context, lookup Lookup, excerpts []Excerpt) ([]loop.Verdict, error) {
-	var samples []*judging
+	var samples []*deliveryJudge
 	for i := range excerpts {
 		singles, err := s.excerpt(ctx, &excerpts[i])
 		if err != nil {
 			return nil, fmt.Errorf("gate: recheck %s: %w", excerpts[i].Delivery.Unit.ID(), err)
 		}
 		for j := range singles {
-			judging, err := s.prepare(ctx, lookup, &singles[j])
+			judge, err := s.prepare(ctx, lookup, &singles[j])
 			if err != nil {
 				return nil, fmt.Errorf("gate: recheck %s: %w", singles[j].Unit.ID(), err)
 			}
-			samples = append(samples, judging)
+			samples = append(samples, judge)
 		}
 	}
 	verdicts := make([]loop.Verdict, len(samples))
 	group, ctx := errgroup.WithContext(ctx)
-	for i, judging := range samples {
+	for i, judge := range samples {
 		group.Go(func() error {
-			results, err := judging.run(ctx)
+			results, err := judge.run(ctx)
 			if err != nil {
-				return fmt.Errorf("gate: recheck %s: %w", judging.delivery.Unit.ID(), err)
+				return fmt.Errorf("gate: recheck %s: %w", judge.delivery.Unit.ID(), err)
 			}
 			verdicts[i] = results[0].verdict
 			return nil
@@ -57,27 +57,27 @@ func (s *Stage) excerpt(ctx context.Context, e *Excerpt) ([]loop.Delivery, error
 	if err := e.Delivery.Validate(); err != nil {
 		return nil, err
 	}
-	in, _, err := (&judging{stage: s, delivery: &e.Delivery}).bundle(ctx)
+	in, _, err := (&deliveryJudge{stage: s, delivery: &e.Delivery}).openBundle(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer in.Close()
-	singles, at := make([]loop.Delivery, len(e.Offsets)), int64(0)
+	singles, position := make([]loop.Delivery, len(e.Offsets)), int64(0)
 	for i, offset := range e.Offsets {
 		if offset < 0 || offset >= len(e.Delivery.Samples) || i > 0 && offset <= e.Offsets[i-1] {
 			return nil, fmt.Errorf("offset %d is out of order or beyond the unit", offset)
 		}
 		staged := e.Delivery.Samples[offset]
-		if seeker, ok := in.(io.Seeker); ok && staged.Length > 0 && staged.Offset-at > seekAbove {
-			if at, err = seeker.Seek(staged.Offset, io.SeekStart); err != nil {
+		if seeker, ok := in.(io.Seeker); ok && staged.Length > 0 && staged.Offset-position > seekAbove {
+			if position, err = seeker.Seek(staged.Offset, io.SeekStart); err != nil {
 				return nil, err
 			}
 		}
 		single := e.Delivery
-		if single.Bytes, err = readStaged(in, at, staged); err != nil {
+		if single.Bytes, err = readStaged(in, position, staged); err != nil {
 			return nil, err
 		}
-		at, staged.Offset = staged.Offset+staged.Length, 0
+		position, staged.Offset = staged.Offset+staged.Length, 0
 		single.Unit.First, single.Unit.Count, single.Samples = staged.Index, 1, []loop.Staged{staged}
 		singles[i] = single
 	}
@@ -92,7 +92,7 @@ func (s *Stage) Verify(definition *loop.Definition, gates []string, j *loop.Judg
 	if len(j.Verdicts) != len(d.Samples) || len(j.Samples)+len(j.Rejected) != len(d.Samples) {
 		return fmt.Errorf("%d verdicts and %d rows for the %d samples of %s", len(j.Verdicts), len(j.Samples)+len(j.Rejected), len(d.Samples), d.Unit.ID())
 	}
-	t := &judging{stage: s, delivery: d, definition: definition}
+	t := &deliveryJudge{stage: s, delivery: d, definition: definition}
 	if definition != nil {
 		var err error
 		if t.sampler, err = s.samplers.get(definition); err != nil {
@@ -127,7 +127,7 @@ func (s *Stage) Verify(definition *loop.Definition, gates []string, j *loop.Judg
 	return nil
 }
 
-func (t *judging) verifyRow(i int, row *loop.SampleRow) error {
+func (t *deliveryJudge) verifyRow(i int, row *loop.SampleRow) error {
 	if want := t.delivery.Samples[i].Digest; row.Digest != want {
 		return fmt.Errorf("its row has digest %s, not %s", row.Digest, want)
 	}
@@ -136,7 +136,7 @@ func (t *judging) verifyRow(i int, row *loop.SampleRow) error {
 
 // verifyIdentity compares the fields of a row that follow from the sample's name. Only accepted rows have a seed and a
 // weight.
-func (t *judging) verifyIdentity(i int, row *loop.SampleRow, accepted bool) error {
+func (t *deliveryJudge) verifyIdentity(i int, row *loop.SampleRow, accepted bool) error {
 	d := t.delivery
 	if row.Campaign != d.Unit.Campaign || row.Name != d.Unit.Name(i) || row.Worker != d.Worker {
 		return fmt.Errorf("its row is that of %s/%s from %s", row.Campaign, row.Name.Key(), row.Worker)

@@ -89,7 +89,7 @@ func (s ServerReferences) stream(ctx context.Context, r loop.Reference, space *l
 // scenarioDecoder returns a function that codes the rows' scenarios in space. The rows may use an older or newer
 // version of the space, so it follows renamed factors and levels in both directions.
 func (s ServerReferences) scenarioDecoder(ctx context.Context, header *api.RowsHeader, space *loop.Space) (func(map[string]any) loop.Scenario, error) {
-	theirs := space
+	rowSpace := space
 	if name, version, _ := SplitDataset(header.Space); name != space.Name || version != space.Version {
 		definition, err := s.Client.ShowSpace(ctx, name, version)
 		if err != nil {
@@ -99,29 +99,29 @@ func (s ServerReferences) scenarioDecoder(ctx context.Context, header *api.RowsH
 		if err != nil {
 			return nil, fmt.Errorf("space %s: %w", header.Space, err)
 		}
-		theirs = &parsed
+		rowSpace = &parsed
 	}
 	columns, levels := make([]string, len(space.Factors)), make([]map[string]string, len(space.Factors))
-	for f, mine := range space.Factors {
-		i := theirs.Factor(mine.Name)
+	for f, factor := range space.Factors {
+		i := rowSpace.Factor(factor.Name)
 		if i < 0 {
-			i = slices.IndexFunc(theirs.Factors, func(t loop.Factor) bool { return t.Name == mine.Was || t.Was == mine.Name })
+			i = slices.IndexFunc(rowSpace.Factors, func(t loop.Factor) bool { return t.Name == factor.Was || t.Was == factor.Name })
 		}
 		if i < 0 {
 			continue
 		}
-		columns[f], levels[f] = theirs.Factors[i].Name, map[string]string{}
-		for _, l := range theirs.Factors[i].Levels {
+		columns[f], levels[f] = rowSpace.Factors[i].Name, map[string]string{}
+		for _, l := range rowSpace.Factors[i].Levels {
 			if l.Was != "" {
 				levels[f][l.Name] = l.Was
 			}
 		}
-		for _, l := range mine.Levels {
+		for _, l := range factor.Levels {
 			if l.Was != "" {
 				levels[f][l.Was] = l.Name
 			}
 		}
-		for _, l := range mine.Levels {
+		for _, l := range factor.Levels {
 			levels[f][l.Name] = l.Name
 		}
 	}
@@ -163,14 +163,14 @@ func (s *Stage) Pin(ctx context.Context, space *loop.Space, names []string, setu
 		if s.gates[name] == nil {
 			continue
 		}
-		c := &configured{gate: s.gates[name], setup: loop.GateSetup{Parameters: setups[name].Parameters}}
+		c := &configuredGate{gate: s.gates[name], setup: loop.GateSetup{Parameters: setups[name].Parameters}}
 		err := c.validate(space)
 		if err == nil && len(c.setup.Parameters) > 0 {
 			err = s.pin(ctx, space, c, resolve)
 			pinned[name] = c.setup
 		}
-		if refused, ok := errors.AsType[*loop.Error](err); ok {
-			return nil, inGate(i, name, refused)
+		if invalid, ok := errors.AsType[*loop.Error](err); ok {
+			return nil, gateFieldError(i, name, invalid)
 		} else if err != nil {
 			return nil, fmt.Errorf("gate %s: %w", name, err)
 		}
@@ -178,7 +178,7 @@ func (s *Stage) Pin(ctx context.Context, space *loop.Space, names []string, setu
 	return pinned, nil
 }
 
-func (s *Stage) pin(ctx context.Context, space *loop.Space, c *configured, resolve func(string, int) (loop.Reference, error)) (err error) {
+func (s *Stage) pin(ctx context.Context, space *loop.Space, c *configuredGate, resolve func(string, int) (loop.Reference, error)) (err error) {
 	var values map[string]any
 	if err := json.Unmarshal(c.setup.Parameters, &values); err != nil {
 		return err
@@ -200,8 +200,8 @@ func (s *Stage) pin(ctx context.Context, space *loop.Space, c *configured, resol
 		if err == nil {
 			err = s.probe(ctx, space, c, p.Name, r)
 		}
-		if refused, ok := errors.AsType[*loop.Error](err); ok {
-			return &loop.Error{Field: p.Name, Problem: refused.Problem, Remedy: refused.Remedy}
+		if invalid, ok := errors.AsType[*loop.Error](err); ok {
+			return &loop.Error{Field: p.Name, Problem: invalid.Problem, Remedy: invalid.Remedy}
 		} else if err != nil {
 			return err
 		}
@@ -224,19 +224,19 @@ const probeSamples = 2000
 
 // probe reads a reference until it has seen every file that the gate needs, and a level of every factor of its strata.
 // That is usually the first sample.
-func (s *Stage) probe(ctx context.Context, space *loop.Space, c *configured, parameter string, r loop.Reference) error {
+func (s *Stage) probe(ctx context.Context, space *loop.Space, c *configuredGate, parameter string, r loop.Reference) error {
 	if s.references == nil {
 		return errors.New("this stage cannot read datasets")
 	}
-	var members, has []string
+	var members, lastMembers []string
 	if needs, ok := c.gate.(interface{ Members() []string }); ok {
 		members = slices.Clone(needs.Members())
 	}
 	var factors []int
 	if c.plan.Fit != nil && parameter == c.plan.CalibrateOn {
-		factors = slices.Clone(c.by)
+		factors = slices.Clone(c.strata)
 	}
-	seen := 0
+	count := 0
 	for sample, err := range s.references.Samples(ctx, r, space, func(loop.Digest) bool { return true }) {
 		if err != nil {
 			return err
@@ -244,20 +244,20 @@ func (s *Stage) probe(ctx context.Context, space *loop.Space, c *configured, par
 		_, hasImage := annotation.MainImage(sample.Members)
 		members = slices.DeleteFunc(members, func(ext string) bool { _, ok := sample.Member(ext); return ok || ext == anyImage && hasImage })
 		factors = slices.DeleteFunc(factors, func(f int) bool { return sample.Scenario.Codes[f] != loop.Unknown })
-		has = lists.Map(sample.Members, func(m loop.Member) string { return m.Ext })
-		if seen++; len(members)+len(factors) == 0 || seen == probeSamples {
+		lastMembers = lists.Map(sample.Members, func(m loop.Member) string { return m.Ext })
+		if count++; len(members)+len(factors) == 0 || count == probeSamples {
 			break
 		}
 	}
 	none := "no sample of " + r.String()
-	if seen == probeSamples {
-		none = fmt.Sprintf("none of the first %d samples of %s", seen, r)
+	if count == probeSamples {
+		none = fmt.Sprintf("none of the first %d samples of %s", count, r)
 	}
 	switch {
-	case seen == 0:
+	case count == 0:
 		return &loop.Error{Problem: r.String() + " has no samples", Remedy: "name another dataset"}
 	case len(members) > 0:
-		return &loop.Error{Problem: fmt.Sprintf("%s has %s, which the gate reads; the last has %s", none, members[0], strings.Join(has, ", ")),
+		return &loop.Error{Problem: fmt.Sprintf("%s has %s, which the gate reads; the last has %s", none, members[0], strings.Join(lastMembers, ", ")),
 			Remedy: "import the dataset again with --as MEMBER=" + strings.Replace(members[0], anyImage, imageMember, 1)}
 	case len(factors) > 0:
 		return &loop.Error{Problem: fmt.Sprintf("%s has a value for factor %q, by which the gate is calibrated", none, space.Factors[factors[0]].Name),

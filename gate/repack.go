@@ -18,7 +18,7 @@ func (s *Stage) Repack(ctx context.Context, epoch uint64, before []loop.Judged) 
 	for i := range judged {
 		j := &judged[i]
 		j.Samples, j.Packs = slices.Clone(j.Samples), nil
-		if accepted, err := (&judging{stage: s, delivery: &j.Delivery}).reread(ctx, j.Verdicts); err != nil {
+		if accepted, err := (&deliveryJudge{stage: s, delivery: &j.Delivery}).reread(ctx, j.Verdicts); err != nil {
 			fail(j, err)
 		} else {
 			packer.add(ctx, i, accepted)
@@ -32,33 +32,33 @@ func (s *Stage) Repack(ctx context.Context, epoch uint64, before []loop.Judged) 
 }
 
 // reread returns the bytes of the accepted samples.
-func (t *judging) reread(ctx context.Context, verdicts []loop.Verdict) (accepted [][]byte, err error) {
-	in, _, err := t.bundle(ctx)
+func (t *deliveryJudge) reread(ctx context.Context, verdicts []loop.Verdict) (accepted [][]byte, err error) {
+	in, _, err := t.openBundle(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer in.Close()
-	at := int64(0)
+	position := int64(0)
 	for i, staged := range t.delivery.Samples {
 		if !verdicts[i].Accepted {
 			continue
 		}
-		b, err := readStaged(in, at, staged)
+		b, err := readStaged(in, position, staged)
 		if err == nil {
 			_, _, err = t.read(i, b)
 		}
 		if err != nil {
-			return nil, t.unreadable(err)
+			return nil, t.classifyReadError(err)
 		}
-		accepted, at = append(accepted, b), staged.Offset+staged.Length
+		accepted, position = append(accepted, b), staged.Offset+staged.Length
 	}
 	return accepted, nil
 }
 
-// readStaged reads a sample from a bundle whose read position is at.
-func readStaged(in io.Reader, at int64, staged loop.Staged) ([]byte, error) {
+// readStaged reads a sample from a bundle, of which position bytes have been read.
+func readStaged(in io.Reader, position int64, staged loop.Staged) ([]byte, error) {
 	b := make([]byte, staged.Length)
-	_, err := io.CopyN(io.Discard, in, staged.Offset-at)
+	_, err := io.CopyN(io.Discard, in, staged.Offset-position)
 	if err == nil {
 		_, err = io.ReadFull(in, b)
 	}

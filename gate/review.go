@@ -13,7 +13,7 @@ const privacyGate = "privacy"
 
 // reviewable reports whether a sample that this gate rejected may be kept for review. It must have passed every
 // private gate: otherwise it may be a copy of a protected record (C32).
-func (t *judging) reviewable(rejectedBy string) bool {
+func (t *deliveryJudge) reviewable(rejectedBy string) bool {
 	at := slices.IndexFunc(t.gates, func(g Gate) bool { return g.Name() == rejectedBy })
 	return at >= 0 && t.definition.Gating != nil && t.definition.Gating.KeepBytes > 0 && !slices.ContainsFunc(t.gates[at:], func(g Gate) bool {
 		private, ok := g.(interface{ Private() bool })
@@ -23,7 +23,7 @@ func (t *judging) reviewable(rejectedBy string) bool {
 
 // keepRejected writes the first sample that each gate rejected in a delivery into a pack of their own, which no
 // dataset version refers to, and adds their digests and addresses to their rows.
-func (t *judging) keepRejected(ctx context.Context, epoch uint64, j *loop.Judged, results []result) error {
+func (t *deliveryJudge) keepRejected(ctx context.Context, epoch uint64, j *loop.Judged, results []result) error {
 	var rows []*loop.VerdictRow
 	var pack []byte
 	next := 0
@@ -69,27 +69,27 @@ func (s *Stage) Strata(space *loop.Space, names []string, gating *loop.Gating) m
 		if c.plan == nil || c.plan.Fit == nil || c.plan.Private {
 			continue
 		}
-		g := &Calibrated{configured: c, alpha: alpha}
-		needed := missing(g.Thresholds(""))
+		g := &Calibrated{configuredGate: c, alpha: alpha}
+		needed := missingScores(g.Thresholds(""))
 		if gating != nil {
 			g.reviewed, g.appealed = c.reviewedScores(space, gating.Reviewed)
 		}
-		if l := s.find(space, c, false); l != nil && l.finished() {
+		if l := s.findLoad(space, c, false); l != nil && l.finished() {
 			g.reference = l.reference
 		}
-		of := loop.GateStrata{Label: c.label(), Needed: needed, Missing: func(levels map[string]string) int {
-			return missing(g.Thresholds(stratumOf(space, c.by, func(f int) string { return levels[space.Factors[f].Name] })))
+		entry := loop.GateStrata{Label: c.label(), Needed: needed, Missing: func(levels map[string]string) int {
+			return missingScores(g.Thresholds(stratumOf(space, c.strata, func(f int) string { return levels[space.Factors[f].Name] })))
 		}}
-		for _, f := range c.by {
-			of.By = append(of.By, space.Factors[f].Name)
+		for _, f := range c.strata {
+			entry.By = append(entry.By, space.Factors[f].Name)
 		}
-		strata[names[i]] = of
+		strata[names[i]] = entry
 	}
 	return strata
 }
 
-// missing returns how many more scores would set all thresholds.
-func missing(thresholds []Threshold) (n int) {
+// missingScores returns how many more scores would set all thresholds.
+func missingScores(thresholds []Threshold) (n int) {
 	for _, t := range thresholds {
 		if !t.Set {
 			n = max(n, t.Needed-t.References)

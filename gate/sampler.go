@@ -6,11 +6,11 @@ import (
 	"hone/loop"
 )
 
-// samplers caches the samplers of recent rounds, because creating one computes the acceptance rate of every component.
-// Only a round's quotas can change, and a sampler ignores them, so the round's identity suffices as the key.
-type samplers struct {
+// samplerCache caches the samplers of recent rounds, because creating one computes the acceptance rate of every
+// component. Only a round's quotas can change, and a sampler ignores them, so the round's identity suffices as the key.
+type samplerCache struct {
 	mu    sync.Mutex
-	known map[samplerKey]*loop.Sampler
+	byKey map[samplerKey]*loop.Sampler
 }
 
 type samplerKey struct {
@@ -23,20 +23,20 @@ type samplerKey struct {
 // maxSamplers is far above the number of rounds that are open at a time.
 const maxSamplers = 64
 
-func (s *samplers) get(d *loop.Definition) (*loop.Sampler, error) {
+func (s *samplerCache) get(d *loop.Definition) (*loop.Sampler, error) {
 	key := samplerKey{d.Campaign, d.Round.Number, d.Round.Seed, d.Round.SpaceVersion}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if sampler := s.known[key]; sampler != nil {
+	if sampler := s.byKey[key]; sampler != nil {
 		return sampler, nil
 	}
 	sampler, err := loop.NewSampler(&d.Space, &d.Round)
 	if err != nil {
 		return nil, err
 	}
-	if s.known == nil || len(s.known) == maxSamplers {
-		s.known = map[samplerKey]*loop.Sampler{}
+	if s.byKey == nil || len(s.byKey) == maxSamplers {
+		s.byKey = map[samplerKey]*loop.Sampler{}
 	}
-	s.known[key] = sampler
+	s.byKey[key] = sampler
 	return sampler, nil
 }

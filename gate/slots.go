@@ -34,9 +34,9 @@ type slots struct {
 	mu      sync.Mutex
 	used    int
 	waiting []*waiter // sorted, next waiter first
-	// judging counts the samples in running batches. suspect holds the samples on which the gate has failed.
-	judging int
-	suspect map[loop.Digest]bool
+	// inBatches counts the samples in running batches. suspect holds the samples on which the gate has failed.
+	inBatches int
+	suspect   map[loop.Digest]bool
 }
 
 type waiter struct {
@@ -93,8 +93,8 @@ func (s *slots) release() {
 
 // latencies are moving averages of how long gates take for a sample, without the wait for a slot.
 type latencies struct {
-	mu sync.Mutex
-	of map[[2]string]*latency // by gate and generator
+	mu     sync.Mutex
+	byGate map[[2]string]*latency // by gate and generator
 }
 
 type latency struct {
@@ -102,20 +102,20 @@ type latency struct {
 	calls int
 }
 
-func (l *latencies) observe(gate, generator string, slots int, took time.Duration) {
+func (l *latencies) observe(gate, generator string, slots int, elapsed time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	m := l.of[[2]string{gate, generator}]
+	m := l.byGate[[2]string{gate, generator}]
 	if m == nil {
 		m = new(latency)
-		l.of[[2]string{gate, generator}] = m
+		l.byGate[[2]string{gate, generator}] = m
 	}
 	m.calls++
 	n := m.calls
 	if n > slots { // the first call of each slot includes the start of its process
 		n -= slots
 	}
-	m.mean += (float64(took) - m.mean) / float64(min(n, 128+4*slots))
+	m.mean += (float64(elapsed) - m.mean) / float64(min(n, 128+4*slots))
 }
 
 // Slots returns how many samples each [Slotted] gate judges at a time, by name: its slots times its batch size.
@@ -132,14 +132,14 @@ func (s *Stage) Slots() map[string]int {
 func (s *Stage) Interval(gate, generator string) time.Duration {
 	s.latencies.mu.Lock()
 	defer s.latencies.mu.Unlock()
-	if m := s.latencies.of[[2]string{gate, generator}]; m != nil {
-		return time.Duration(m.mean / float64(s.width(gate)))
+	if m := s.latencies.byGate[[2]string{gate, generator}]; m != nil {
+		return time.Duration(m.mean / float64(s.concurrency(gate)))
 	}
 	return 0
 }
 
-// width is how many calls of a gate run at a time.
-func (s *Stage) width(gate string) int {
+// concurrency is how many calls of a gate run at a time.
+func (s *Stage) concurrency(gate string) int {
 	if slots := s.slots[gate]; slots != nil {
 		return slots.size
 	}

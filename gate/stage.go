@@ -65,12 +65,12 @@ type Stage struct {
 	imageMemory  *semaphore.Weighted // bytes of decoded images
 	parkedMemory *semaphore.Weighted // the same, of samples that wait for a slotted gate
 	packBytes    int64
-	samplers     samplers
+	samplers     samplerCache
 	slots        map[string]*slots // of the slotted gates
 	latencies    latencies
 	arrivals     atomic.Uint64
 	references   References
-	loads        loads
+	loads        loadCache
 	loadWait     time.Duration
 }
 
@@ -83,13 +83,13 @@ func New(o Options) *Stage {
 	o.PackBytes = cmp.Or(o.PackBytes, DefaultPackBytes)
 	s := &Stage{lake: o.Lake, gates: map[string]Gate{}, workerSlots: make(chan struct{}, o.Workers), imageMemory: semaphore.NewWeighted(maxImageBytes), packBytes: o.PackBytes}
 	s.parkedMemory = semaphore.NewWeighted(maxParkedBytes)
-	s.slots, s.latencies.of = map[string]*slots{}, map[[2]string]*latency{}
-	s.references, s.loadWait, s.loads.known = o.References, o.LoadWait, map[string]*load{}
+	s.slots, s.latencies.byGate = map[string]*slots{}, map[[2]string]*latency{}
+	s.references, s.loadWait, s.loads.byKey = o.References, o.LoadWait, map[string]*load{}
 	s.loads.ctx, s.loads.cancel = context.WithCancel(context.Background())
 	for _, g := range o.Gates {
 		s.gates[g.Name()] = g
 		if slotted, ok := g.(Slotted); ok {
-			s.slots[g.Name()] = &slots{size: max(1, slotted.Slots()), batch: batchOf(g)}
+			s.slots[g.Name()] = &slots{size: max(1, slotted.Slots()), batch: batchSize(g)}
 		}
 	}
 	return s
@@ -97,7 +97,7 @@ func New(o Options) *Stage {
 
 // CheckGates returns an error if names contains a duplicate or an unknown gate.
 func (s *Stage) CheckGates(names []string) error {
-	_, err := s.pick(names)
+	_, err := s.lookupGates(names)
 	return err
 }
 
@@ -114,7 +114,7 @@ func (s *Stage) Members() map[string][]string {
 	return all
 }
 
-func (s *Stage) pick(names []string) ([]Gate, error) {
+func (s *Stage) lookupGates(names []string) ([]Gate, error) {
 	gates := make([]Gate, len(names))
 	for i, name := range names {
 		g, ok := s.gates[name]
@@ -138,47 +138,49 @@ func (s *Stage) pick(names []string) ([]Gate, error) {
 func (s *Stage) Judge(ctx context.Context, lookup Lookup, epoch uint64, deliveries []loop.Delivery) ([]loop.Judged, error) {
 	judged := make([]loop.Judged, len(deliveries))
 	packer := &packer{lake: s.lake, epoch: epoch, limit: s.packBytes, judged: judged, open: map[group]*pack{}}
-	// Judge just enough deliveries concurrently to fill their gates' slots, and pack them in order.
-	var running []func()
-	samples := 0
-	settle := func(limit int) {
-		for ; len(running) > 0 && samples >= limit; running = running[1:] {
-			running[0]()
+	// Judge just enough deliveries concurrently to fill their gates' slots, and pack them in order. finishers has a
+	// function for each started delivery, which waits for it and packs it. finishOldest calls them until fewer than
+	// limit samples are in flight.
+	var finishers []func()
+	inFlight := 0
+	finishOldest := func(limit int) {
+		for ; len(finishers) > 0 && inFlight >= limit; finishers = finishers[1:] {
+			finishers[0]()
 		}
 	}
 	for i := 0; i < len(deliveries) && ctx.Err() == nil; i++ {
 		j := &judged[i]
 		j.Delivery = deliveries[i]
-		judging, err := s.prepare(ctx, lookup, &j.Delivery)
+		judge, err := s.prepare(ctx, lookup, &j.Delivery)
 		if err != nil {
 			fail(j, err)
 			continue
 		}
 		var results []result
 		var done sync.WaitGroup
-		if run := func() { results, err = judging.run(ctx) }; judging.slots == 0 {
+		if run := func() { results, err = judge.run(ctx) }; judge.slots == 0 {
 			run()
 		} else {
 			done.Go(run)
 		}
-		samples += deliveries[i].Unit.Count
-		running = append(running, func() {
+		inFlight += deliveries[i].Unit.Count
+		finishers = append(finishers, func() {
 			done.Wait()
-			j.Usage = judging.used()
-			if samples -= deliveries[i].Unit.Count; err != nil {
+			j.Usage = judge.totalUsage()
+			if inFlight -= deliveries[i].Unit.Count; err != nil {
 				fail(j, err)
 				return
 			}
-			accepted := record(j, results)
-			if err := judging.keepRejected(ctx, epoch, j, results); err != nil {
+			accepted := recordResults(j, results)
+			if err := judge.keepRejected(ctx, epoch, j, results); err != nil {
 				fail(j, err)
 				return
 			}
 			packer.add(ctx, i, accepted)
 		})
-		settle(2 * judging.slots)
+		finishOldest(2 * judge.slots)
 	}
-	settle(0)
+	finishOldest(0)
 	packer.flush(ctx)
 	if err := ctx.Err(); err != nil {
 		return nil, fmt.Errorf("gate: judge: %w", err)
@@ -192,7 +194,7 @@ func fail(j *loop.Judged, err error) {
 }
 
 // prepare checks a delivery against its round.
-func (s *Stage) prepare(ctx context.Context, lookup Lookup, d *loop.Delivery) (*judging, error) {
+func (s *Stage) prepare(ctx context.Context, lookup Lookup, d *loop.Delivery) (*deliveryJudge, error) {
 	if err := d.Validate(); err != nil {
 		return nil, err
 	}
@@ -217,19 +219,19 @@ func (s *Stage) prepare(ctx context.Context, lookup Lookup, d *loop.Delivery) (*
 	if definition.Round.Find(d.Unit.Domain, d.Unit.Component) == nil {
 		return nil, &loop.Error{Field: "unit.component", Problem: fmt.Sprintf("round %d has no %s component %d", d.Unit.Round, d.Unit.Domain, d.Unit.Component)}
 	}
-	judging := &judging{stage: s, delivery: d, definition: definition, sampler: sampler, gates: loaded.Gates, versions: loaded.Versions,
+	judge := &deliveryJudge{stage: s, delivery: d, definition: definition, sampler: sampler, gates: loaded.Gates, versions: loaded.Versions,
 		rank: rank{d.Priority, s.arrivals.Add(1)}}
 	for _, name := range names {
 		if slots := s.slots[name]; slots != nil {
-			judging.slots += slots.size * slots.batch
+			judge.slots += slots.size * slots.batch
 		}
 	}
-	return judging, nil
+	return judge, nil
 }
 
-// record fills in everything but addresses and packs, and returns the bytes of the accepted
+// recordResults fills in everything but addresses and packs, and returns the bytes of the accepted
 // samples, parallel to Samples.
-func record(j *loop.Judged, results []result) (accepted [][]byte) {
+func recordResults(j *loop.Judged, results []result) (accepted [][]byte) {
 	j.Verdicts, j.Samples = slices.Grow(j.Verdicts, len(results)), slices.Grow(j.Samples, len(results))
 	for i := range results {
 		r := &results[i]

@@ -36,9 +36,9 @@ func (s *Stage) Status(space *loop.Space, names []string, gating *loop.Gating, s
 			continue
 		}
 		status := api.GateStatus{Gate: names[i], State: api.GateUnloaded}
-		if l := s.find(space, c, start); l != nil && !l.finished() {
-			if status.State = api.GateLoading; l.earlier != nil {
-				status.State, status.Problem = api.GateFailed, l.earlier.Error()
+		if l := s.findLoad(space, c, start); l != nil && !l.finished() {
+			if status.State = api.GateLoading; l.previousErr != nil {
+				status.State, status.Problem = api.GateFailed, l.previousErr.Error()
 			}
 		} else if l != nil {
 			status.State = api.GateReady
@@ -54,10 +54,10 @@ func (s *Stage) Status(space *loop.Space, names []string, gating *loop.Gating, s
 }
 
 // shareOfBudget divides the campaign's false-rejection budget equally among its calibrated checks.
-func shareOfBudget(all []configured, gating *loop.Gating) float64 {
+func shareOfBudget(all []configuredGate, gating *loop.Gating) float64 {
 	checks, budget := 0, 0.0
 	for i := range all {
-		checks += all[i].budgeted()
+		checks += all[i].budgetedChecks()
 	}
 	if gating != nil {
 		budget = gating.FalseRejections
@@ -73,8 +73,8 @@ const (
 
 // coverage counts the gate's strata, and lists those that lack a threshold.
 func (c *Calibrated) coverage(space *loop.Space, status *api.GateStatus) {
-	levels, total := make([][]string, len(c.by)), 1.0
-	for i, f := range c.by {
+	levels, total := make([][]string, len(c.strata)), 1.0
+	for i, f := range c.strata {
 		levels[i] = drawnLevels(&space.Factors[f])
 		total *= float64(len(levels[i]))
 	}
@@ -83,9 +83,9 @@ func (c *Calibrated) coverage(space *loop.Space, status *api.GateStatus) {
 		status.Calibrated = status.Strata
 		return
 	}
-	seen := 0
+	examined := 0
 	for combination := range product(levels) {
-		u := api.Uncalibrated{Stratum: stratumOf(space, c.by, func(f int) string { return combination[slices.Index(c.by, f)] })}
+		u := api.Uncalibrated{Stratum: stratumOf(space, c.strata, func(f int) string { return combination[slices.Index(c.strata, f)] })}
 		for i, t := range c.Thresholds(u.Stratum) {
 			if t.Set {
 				continue
@@ -99,7 +99,7 @@ func (c *Calibrated) coverage(space *loop.Space, status *api.GateStatus) {
 		} else if len(status.Uncalibrated) < maxUncalibrated {
 			status.Uncalibrated = append(status.Uncalibrated, u)
 		}
-		if seen++; seen == maxStrata {
+		if examined++; examined == maxStrata {
 			return
 		}
 	}

@@ -16,10 +16,10 @@ const (
 	// The server reads at most firstAllowance staged bytes for routine audits, plus allowanceShare of those that
 	// machines judge, and saves up at most maxAllowance.
 	firstAllowance, allowanceShare, maxAllowance = 2 << 20, 0.0025, 256 << 20
-	// serverAuditTime is how long a routine audit on the server should take; leastServerAudit samples are allowed anyway.
-	serverAuditTime, leastServerAudit = time.Second, 4
-	// minRecheckPatience is the least time allowed for a second opinion.
-	minRecheckPatience = 5 * time.Second
+	// serverAuditTime is how long a routine audit on the server should take; minServerAudit samples are allowed anyway.
+	serverAuditTime, minServerAudit = time.Second, 4
+	// minRecheckTimeout is the least time allowed for a second opinion.
+	minRecheckTimeout = 5 * time.Second
 	// recheckPriority is above every campaign's, because a batch waits for its audit.
 	recheckPriority = 100
 )
@@ -27,28 +27,28 @@ const (
 // errUndecided marks the error of a batch whose judges disagree.
 var errUndecided = errors.New("the verdicts are disputed")
 
-// auditor runs the audit of one batch.
-type auditor struct {
+// batchAudit runs the audit of one batch.
+type batchAudit struct {
 	pool *Pool
 	ctx  context.Context
 	job  *job
-	// judges has the machines by name, and places the delivery and offset of each sample.
-	judges map[string]*session
-	places [][2]int
-	// spent counts the staged bytes that the server has read.
-	spent int64
+	// judges has the machines by name, and positions the delivery and offset of each sample.
+	judges    map[string]*session
+	positions [][2]int
+	// serverBytes counts the staged bytes that the server has read.
+	serverBytes int64
 }
 
 // audit has other judges check a machine's result, and holds the machines that are wrong. An error means that the
 // result must be discarded.
 func (p *Pool) audit(ctx context.Context, s *session, j *job, judged []loop.Judged) error {
-	a := &auditor{pool: p, ctx: ctx, job: j, judges: map[string]*session{s.Name: s}}
-	b := &audit.Batch{Machine: s.Name, Server: len(p.lacking(j.gates)) == 0}
+	a := &batchAudit{pool: p, ctx: ctx, job: j, judges: map[string]*session{s.Name: s}}
+	b := &audit.Batch{Machine: s.Name, Server: len(p.missingOnServer(j.gates)) == 0}
 	var staged int64
 	for i := range judged {
 		for offset, v := range judged[i].Verdicts {
-			b.Verdicts, a.places = append(b.Verdicts, v), append(a.places, [2]int{i, offset})
-			staged += a.stagedBytes(len(a.places) - 1)
+			b.Verdicts, a.positions = append(b.Verdicts, v), append(a.positions, [2]int{i, offset})
+			staged += a.stagedBytes(len(a.positions) - 1)
 		}
 	}
 	if len(b.Verdicts) == 0 {
@@ -57,8 +57,8 @@ func (p *Pool) audit(ctx context.Context, s *session, j *job, judged []loop.Judg
 	p.mu.Lock()
 	p.allowance = min(p.allowance+allowanceShare*float64(staged), maxAllowance)
 	for _, peer := range p.eligible(j.gates) {
-		same := !slices.ContainsFunc(j.gates, func(name string) bool { return peer.Gates[name].Version != s.Gates[name].Version })
-		if peer.Name != s.Name && same && !time.Now().Before(peer.avoided) {
+		sameVersions := !slices.ContainsFunc(j.gates, func(name string) bool { return peer.Gates[name].Version != s.Gates[name].Version })
+		if peer.Name != s.Name && sameVersions && !time.Now().Before(peer.avoidUntil) {
 			b.Peers, a.judges[peer.Name] = append(b.Peers, peer.Name), peer
 		}
 	}
@@ -69,15 +69,15 @@ func (p *Pool) audit(ctx context.Context, s *session, j *job, judged []loop.Judg
 	p.mu.Unlock()
 	slices.Sort(b.Peers)
 
-	o := p.auditor.Audit(b, a.ask, time.Now())
+	o := p.auditor.Audit(b, a.recheckAll, time.Now())
 
 	p.mu.Lock()
 	p.auditing = p.auditing && !onServer
-	p.allowance = max(0, p.allowance-float64(a.spent))
+	p.allowance = max(0, p.allowance-float64(a.serverBytes))
 	p.checked, p.disputes = p.checked+uint64(o.Checked), p.disputes+uint64(o.Disputes)
-	warn := o.Unstable != "" && time.Since(p.warned) >= time.Minute
+	warn := o.Unstable != "" && time.Since(p.lastWarning) >= time.Minute
 	if warn {
-		p.warned = time.Now()
+		p.lastWarning = time.Now()
 	}
 	p.mu.Unlock()
 	if warn {
@@ -94,18 +94,18 @@ func (p *Pool) audit(ctx context.Context, s *session, j *job, judged []loop.Judg
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if s.standing == held {
+	if s.status == statusHeld {
 		return fmt.Errorf("it is held: %s", s.reason)
 	}
 	return nil
 }
 
-// held is the standing of a machine whose results do not count.
-const held = "held"
+// statusHeld is the status of a held (cordoned) machine, whose results do not count.
+const statusHeld = "held"
 
 // serverLimit returns how many samples of the given mean staged size the server may check. The caller holds the lock.
 func (p *Pool) serverLimit(j *job, size float64) int {
-	limit := leastServerAudit
+	limit := minServerAudit
 	if interval := p.serverInterval(j.gates, j.generator()); interval > 0 {
 		limit = max(limit, int(serverAuditTime/interval))
 	}
@@ -113,44 +113,44 @@ func (p *Pool) serverLimit(j *job, size float64) int {
 }
 
 // stagedBytes returns the size of a sample, or 0 if its bytes came with the delivery.
-func (a *auditor) stagedBytes(sample int) int64 {
-	p := &a.job.parcels[a.places[sample][0]]
+func (a *batchAudit) stagedBytes(sample int) int64 {
+	p := &a.job.deliveries[a.positions[sample][0]]
 	if p.Bytes != nil {
 		return 0
 	}
-	return p.Delivery.Samples[a.places[sample][1]].Length
+	return p.Delivery.Samples[a.positions[sample][1]].Length
 }
 
-// ask implements audit.Ask.
-func (a *auditor) ask(questions []audit.Question) [][]loop.Verdict {
-	answers := make([][]loop.Verdict, len(questions))
+// recheckAll implements audit.Ask.
+func (a *batchAudit) recheckAll(questions []audit.Question) [][]loop.Verdict {
+	verdictLists := make([][]loop.Verdict, len(questions))
 	var running sync.WaitGroup
 	for i, q := range questions {
 		j, last := *a.job, -1
-		j.recheck, j.parcels = true, nil
+		j.recheck, j.deliveries = true, nil
 		for _, sample := range q.Samples {
-			delivery, offset := a.places[sample][0], a.places[sample][1]
+			delivery, offset := a.positions[sample][0], a.positions[sample][1]
 			if delivery != last {
-				j.parcels, last = append(j.parcels, a.job.parcels[delivery]), delivery
+				j.deliveries, last = append(j.deliveries, a.job.deliveries[delivery]), delivery
 			}
-			p := &j.parcels[len(j.parcels)-1]
+			p := &j.deliveries[len(j.deliveries)-1]
 			p.Offsets, p.Priority = append(p.Offsets, offset), recheckPriority
 			if q.Judge == audit.Server {
-				a.spent += a.stagedBytes(sample)
+				a.serverBytes += a.stagedBytes(sample)
 			}
 		}
 		running.Go(func() {
 			s := a.judges[q.Judge]
 			verdicts, err := a.pool.recheck(a.ctx, s, &j)
 			if err == nil {
-				answers[i] = verdicts
+				verdictLists[i] = verdicts
 			} else if a.ctx.Err() == nil {
 				a.pool.avoid(s, fmt.Errorf("second opinion: %w", err))
 			}
 		})
 	}
 	running.Wait()
-	return answers
+	return verdictLists
 }
 
 // recheck returns the verdicts of a machine, or of the server if s is nil.
@@ -160,22 +160,22 @@ func (p *Pool) recheck(ctx context.Context, s *session, j *job) ([]loop.Verdict,
 		return out.verdicts, err
 	}
 	p.mu.Lock()
-	patience := p.assign(s, j)
+	timeout := p.assign(s, j)
 	// A second opinion skips the machine's queue, and another batch waits for it. Only loading may take long.
 	if key := keyOf(j.gates, j.generator()); p.costs[key] != nil && (s.warm[key] || s.failures > 0) {
-		patience = max(minRecheckPatience, 8*p.costs[key].each*time.Duration(1+j.samples()/s.Slots))
+		timeout = max(minRecheckTimeout, 8*p.costs[key].perSample*time.Duration(1+j.samples()/s.Slots))
 	}
 	p.mu.Unlock()
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	r, _, err := p.call(ctx, s, j)
 	if err != nil {
 		return nil, err
 	}
 	var indices []uint64
-	for i := range j.parcels {
-		for _, offset := range j.parcels[i].Offsets {
-			indices = append(indices, j.parcels[i].Delivery.Samples[offset].Index)
+	for i := range j.deliveries {
+		for _, offset := range j.deliveries[i].Offsets {
+			indices = append(indices, j.deliveries[i].Delivery.Samples[offset].Index)
 		}
 	}
 	if !slices.EqualFunc(r.Verdicts, indices, func(v loop.Verdict, index uint64) bool { return v.Index == index }) {
@@ -187,24 +187,24 @@ func (p *Pool) recheck(ctx context.Context, s *session, j *job) ([]loop.Verdict,
 // hold stops using a machine at once, and returns when the hold is durable or the term has ended.
 func (p *Pool) hold(s *session, f audit.Finding) {
 	p.mu.Lock()
-	news := s.standing != held
-	s.standing, s.reason = held, f.Reason
-	p.holding[s.Name]++
+	newlyHeld := s.status != statusHeld
+	s.status, s.reason = statusHeld, f.Reason
+	p.pendingHolds[s.Name]++
 	p.mu.Unlock()
 	p.auditor.Forget(s.Name)
 	p.o.Leader.GatesChanged()
 	err := p.o.Leader.HoldGateMachine(s.Name, f.Gate, f.Reason, f.Since)
 	p.mu.Lock()
-	if p.holding[s.Name]--; p.holding[s.Name] == 0 {
-		delete(p.holding, s.Name)
+	if p.pendingHolds[s.Name]--; p.pendingHolds[s.Name] == 0 {
+		delete(p.pendingHolds, s.Name)
 	}
-	p.holds++
+	p.finishedHolds++
 	p.mu.Unlock()
 	if err != nil {
 		p.o.Logger.Error("cannot record the hold of a gate machine; the next leader audits it as a new one", "machine", s.Name, "why", f.Reason, "error", err)
-	} else if news {
+	} else if newlyHeld {
 		p.o.Logger.Warn("gate machine held: the samples that it passed are withdrawn", "machine", s.Name, "why", f.Reason,
 			"since", f.Since.UTC().Format(time.RFC3339), "remedy", "repair it, then: hone worker release "+s.Name)
-		s.notifyStanding(held, f.Reason)
+		s.notifyStatus(statusHeld, f.Reason)
 	}
 }

@@ -11,19 +11,19 @@ import (
 	"hone/loop"
 )
 
-// known returns the gates of the server, and those that machines have declared since it started.
-func (p *Pool) known() map[string]gate.Declaration {
+// knownGates returns the gates of the server, and those that machines have declared since it started.
+func (p *Pool) knownGates() map[string]gate.Declaration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	all := maps.Clone(p.declared)
-	maps.Copy(all, p.own)
+	maps.Copy(all, p.serverGates)
 	return all
 }
 
 // Members lists the gates of the server and of the machines, each with the members that it requires.
 func (p *Pool) Members() map[string][]string {
 	all := map[string][]string{}
-	for name, g := range p.known() {
+	for name, g := range p.knownGates() {
 		all[name] = g.Members
 	}
 	return all
@@ -32,7 +32,7 @@ func (p *Pool) Members() map[string][]string {
 // CheckGates returns an error for a duplicate or an unknown gate. A gate is known if the server has it, a machine has
 // declared it, or an existing campaign names it. So a pool may scale to zero.
 func (p *Pool) CheckGates(names []string) error {
-	known := slices.AppendSeq(p.o.Leader.UsedGates(), maps.Keys(p.known()))
+	known := slices.AppendSeq(p.o.Leader.UsedGates(), maps.Keys(p.knownGates()))
 	slices.Sort(known)
 	for i, name := range names {
 		field := fmt.Sprintf("gates[%d]", i)
@@ -51,7 +51,7 @@ func (p *Pool) CheckGates(names []string) error {
 func (p *Pool) Pin(ctx context.Context, space *loop.Space, names []string, setups loop.GateSetups,
 	resolve func(dataset string, version int) (loop.Reference, error),
 ) (loop.GateSetups, error) {
-	known := p.known()
+	known := p.knownGates()
 	for i, name := range names {
 		if _, declared := known[name]; !declared && len(setups[name].Parameters) > 0 {
 			return nil, &loop.Error{Field: fmt.Sprintf("gates[%d].%s", i, name), Remedy: "start a gate machine that has it, and try again",

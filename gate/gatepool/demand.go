@@ -39,10 +39,10 @@ func keyOf(gates []string, generator string) costKey {
 // cost is what samples of one generator with one list of gates take on machines, including reading and packing.
 type cost struct {
 	gates []string
-	// each is the moving average of a sample's slot time, over batches warm batches. Without any, it is
-	// that of a batch that included loading.
-	each    time.Duration
-	batches int
+	// perSample is the moving average of a sample's slot time, and batches counts the warm batches behind it. Until
+	// there is one, perSample comes from a batch that included loading.
+	perSample time.Duration
+	batches   int
 	// busy is the moving average of the slots in use, as of at.
 	busy float64
 	at   time.Time
@@ -64,9 +64,9 @@ func (c *cost) busyAt(now time.Time) float64 {
 	return c.busy * math.Exp(-now.Sub(c.at).Seconds()/busyWindow.Seconds())
 }
 
-// account records a machine's result, whose samples took the given slot time each. warm says that the machine had
+// account records a machine's result, and the slot time that it took per sample. warm means that the machine had
 // finished a batch of the same kind before it got this one, so that the time includes no loading.
-func (p *Pool) account(s *session, j *job, judged []loop.Judged, each time.Duration, warm bool) {
+func (p *Pool) account(s *session, j *job, judged []loop.Judged, perSample time.Duration, warm bool) {
 	samples, rejected := 0, 0
 	for i := range judged {
 		samples, rejected = samples+len(judged[i].Verdicts), rejected+len(judged[i].Rejected)
@@ -80,14 +80,14 @@ func (p *Pool) account(s *session, j *job, judged []loop.Judged, each time.Durat
 	key, now := keyOf(j.gates, j.generator()), time.Now()
 	c := p.costs[key]
 	if c == nil {
-		c = &cost{gates: j.gates, each: each}
+		c = &cost{gates: j.gates, perSample: perSample}
 		p.costs[key] = c
 	}
 	if s.warm[key] = true; warm {
 		c.batches++
-		c.each += (each - c.each) / time.Duration(min(c.batches, 16))
+		c.perSample += (perSample - c.perSample) / time.Duration(min(c.batches, 16))
 	}
-	c.busy, c.at = c.busyAt(now)+float64(samples)*each.Seconds()/busyWindow.Seconds(), now
+	c.busy, c.at = c.busyAt(now)+float64(samples)*perSample.Seconds()/busyWindow.Seconds(), now
 }
 
 // serverInterval is the inverse of the throughput of the server's own gates; 0 if it is not known.
@@ -98,9 +98,9 @@ func (p *Pool) serverInterval(gates []string, generator string) (sum time.Durati
 	return sum
 }
 
-// wanted returns the slots that keep up with the workers and drain the queues, in total and by gate. The caller holds
-// the lock.
-func (p *Pool) wanted(queues []loop.GateQueue, now time.Time) (total float64, byGate map[string]float64) {
+// wantedSlots returns the slots that keep up with the workers and drain the queues, in total and by gate. The caller
+// holds the lock.
+func (p *Pool) wantedSlots(queues []loop.GateQueue, now time.Time) (total float64, byGate map[string]float64) {
 	byGate = map[string]float64{}
 	add := func(gates []string, slots float64) {
 		total += slots
@@ -114,15 +114,15 @@ func (p *Pool) wanted(queues []loop.GateQueue, now time.Time) (total float64, by
 		}
 	}
 	for _, q := range queues {
-		var each time.Duration
-		if known := p.costs[keyOf(q.Gates, q.Generator)]; known != nil && known.batches > 0 {
-			each = known.each
+		var perSample time.Duration
+		if cost := p.costs[keyOf(q.Gates, q.Generator)]; cost != nil && cost.batches > 0 {
+			perSample = cost.perSample
 		}
 		switch onServer := p.serverInterval(q.Gates, q.Generator); {
 		case len(p.eligible(q.Gates)) > 0:
-			add(q.Gates, float64(q.Samples)*each.Seconds()/drainTime.Seconds())
-		case len(p.lacking(q.Gates)) > 0, time.Duration(q.Samples)*onServer >= serverBacklog:
-			add(q.Gates, max(1, float64(q.Samples)*max(each, onServer).Seconds()/drainTime.Seconds()))
+			add(q.Gates, float64(q.Samples)*perSample.Seconds()/drainTime.Seconds())
+		case len(p.missingOnServer(q.Gates)) > 0, time.Duration(q.Samples)*onServer >= serverBacklog:
+			add(q.Gates, max(1, float64(q.Samples)*max(perSample, onServer).Seconds()/drainTime.Seconds()))
 		}
 	}
 	return total, byGate
@@ -130,11 +130,11 @@ func (p *Pool) wanted(queues []loop.GateQueue, now time.Time) (total float64, by
 
 // Describe lists the gates and the machines, and the slots that the running campaigns want.
 func (p *Pool) Describe(queues []loop.GateQueue) api.GateList {
-	known := p.known()
+	known := p.knownGates()
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	now := time.Now()
-	total, wanted := p.wanted(queues, now)
+	total, wanted := p.wantedSlots(queues, now)
 	out := api.GateList{Gates: []api.Gate{}, Pool: api.GatePool{Machines: []api.GateMachine{}, Wanted: int(math.Ceil(total)), Checked: p.checked, Disputes: p.disputes}}
 	for _, q := range queues {
 		out.Pool.Queued += q.Samples
@@ -145,8 +145,8 @@ func (p *Pool) Describe(queues []loop.GateQueue) api.GateList {
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(known)) {
-		_, own := p.own[name]
-		g := api.Gate{Name: name, Members: known[name].Members, Parameters: known[name].Parameters, Server: own, Wanted: int(math.Ceil(wanted[name]))}
+		_, onServer := p.serverGates[name]
+		g := api.Gate{Name: name, Members: known[name].Members, Parameters: known[name].Parameters, Server: onServer, Wanted: int(math.Ceil(wanted[name]))}
 		for _, s := range p.eligible([]string{name}) {
 			g.Machines, g.Slots = g.Machines+1, g.Slots+s.Slots
 		}
@@ -154,21 +154,21 @@ func (p *Pool) Describe(queues []loop.GateQueue) api.GateList {
 	}
 	for _, name := range slices.Sorted(maps.Keys(p.sessions)) {
 		s := p.sessions[name]
-		m := api.GateMachine{Name: name, Build: s.Build, Since: s.since.UTC().Format(time.RFC3339), Slots: s.Slots, Busy: min(s.Slots, s.load.samples),
-			Gates: map[string]string{}, Judged: s.judged, Rejected: s.rejected, Standing: s.standing, Why: s.reason}
+		m := api.GateMachine{Name: name, Build: s.Build, Since: s.connectedAt.UTC().Format(time.RFC3339), Slots: s.Slots, Busy: min(s.Slots, s.load.samples),
+			Gates: map[string]string{}, Judged: s.judged, Rejected: s.rejected, Standing: s.status, Why: s.reason}
 		for name, g := range s.Gates {
 			m.Gates[name] = g.Version
 		}
 		switch {
-		case s.standing != "":
+		case s.status != "":
 		case s.draining:
 			m.Standing = "draining"
-		case now.Before(s.avoided):
-			m.Standing, m.Why = "failing", s.trouble
+		case now.Before(s.avoidUntil):
+			m.Standing, m.Why = "failing", s.lastError
 		default:
 			m.Why = p.mismatch(s)
 		}
-		if s.standing == "" && !s.draining {
+		if s.status == "" && !s.draining {
 			out.Pool.Slots, out.Pool.Busy = out.Pool.Slots+m.Slots, out.Pool.Busy+m.Busy
 		}
 		out.Pool.Machines = append(out.Pool.Machines, m)

@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	// maxLosses is how many judges may fail a whole batch. The batch itself may be what crashes them.
-	maxLosses = 4
+	// maxJudgeFailures is how many judges may fail a whole batch. The batch itself may be what crashes them.
+	maxJudgeFailures = 4
 	// avoidFor is how long other machines are preferred to one that failed. It doubles with each consecutive failure,
 	// up to maxDoublings times.
 	avoidFor, maxDoublings = 10 * time.Second, 6
@@ -44,7 +44,7 @@ func (p *Pool) Judge(ctx context.Context, lookup func(string, int) (*loop.Defini
 		if j.definition(d.Unit.Round) == nil {
 			j.rounds = append(j.rounds, definition)
 		}
-		j.parcels, positions[d.Unit.Campaign] = append(j.parcels, parcelOf(d)), append(positions[d.Unit.Campaign], i)
+		j.deliveries, positions[d.Unit.Campaign] = append(j.deliveries, toWire(d)), append(positions[d.Unit.Campaign], i)
 	}
 	if len(local) == len(deliveries) {
 		return p.Stage.Judge(ctx, lookup, epoch, deliveries)
@@ -79,10 +79,10 @@ func (p *Pool) Repack(ctx context.Context, epoch uint64, before []loop.Judged) (
 	}
 	var running sync.WaitGroup
 	for i, part := range parts {
-		j := &job{epoch: epoch, repack: true, parcels: make([]parcel, len(part))}
+		j := &job{epoch: epoch, repack: true, deliveries: make([]wireDelivery, len(part))}
 		for k := range part {
-			j.parcels[k] = parcelOf(&part[k].Delivery)
-			j.parcels[k].Judged = new(resultOf(&part[k]))
+			j.deliveries[k] = toWire(&part[k].Delivery)
+			j.deliveries[k].Judged = new(resultOf(&part[k]))
 		}
 		running.Go(func() { parts[i] = p.run(ctx, j) })
 	}
@@ -95,8 +95,8 @@ func (p *Pool) Repack(ctx context.Context, epoch uint64, before []loop.Judged) (
 
 // attempts tracks which judges have had a job. A nil session is the server.
 type attempts struct {
-	tried  []*session
-	losses int
+	tried    []*session
+	failures int
 }
 
 // run returns one result per delivery of a job. Deliveries with an error go to a second judge, whose result is final.
@@ -104,7 +104,7 @@ func (p *Pool) run(ctx context.Context, j *job) []loop.Judged {
 	var a attempts
 	first := p.race(ctx, j, &a, false)
 	if first.err != nil {
-		return lists.Map(j.parcels, func(sent parcel) loop.Judged { return loop.Judged{Delivery: sent.delivery(), Err: first.err} })
+		return lists.Map(j.deliveries, func(d wireDelivery) loop.Judged { return loop.Judged{Delivery: d.delivery(), Err: first.err} })
 	}
 	var failed []int
 	for i := range first.judged {
@@ -112,18 +112,18 @@ func (p *Pool) run(ctx context.Context, j *job) []loop.Judged {
 			failed = append(failed, i)
 		}
 	}
-	if len(failed) == 0 || first.by == nil {
+	if len(failed) == 0 || first.judge == nil {
 		return first.judged
 	}
 	if errors.Is(first.judged[failed[0]].Err, loop.ErrGateLoading) {
 		a.tried = append(a.tried, nil) // that is no reason to pass the bytes through the server
 	}
-	second := p.race(ctx, j.part(failed), &a, true)
+	second := p.race(ctx, j.subset(failed), &a, true)
 	if second.err != nil {
 		return first.judged
 	}
 	if i := slices.IndexFunc(second.judged, func(j loop.Judged) bool { return j.Err == nil }); i >= 0 {
-		p.avoid(first.by, first.judged[failed[i]].Err)
+		p.avoid(first.judge, first.judged[failed[i]].Err)
 	}
 	for i, at := range failed {
 		second.judged[i].Usage = second.judged[i].Usage.Plus(first.judged[at].Usage)
@@ -132,9 +132,9 @@ func (p *Pool) run(ctx context.Context, j *job) []loop.Judged {
 	return first.judged
 }
 
-// attempt is the result of a job on one judge.
+// attempt is the result of a job on one judge: a machine, or the server if judge is nil.
 type attempt struct {
-	by     *session
+	judge  *session
 	judged []loop.Judged
 	err    error
 }
@@ -145,17 +145,17 @@ var errNoJudge = errors.New("no other judge has the gates")
 // race returns the first valid result of a job. It starts another judge when one fails or takes too long. The server
 // is the last resort, and only while the campaign has machines: otherwise the caller's queue for the server applies
 // its own limits.
-func (p *Pool) race(ctx context.Context, j *job, a *attempts, second bool) attempt {
+func (p *Pool) race(ctx context.Context, j *job, a *attempts, secondOpinion bool) attempt {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	results := make(chan attempt)
 	var running []*session
-	last := errNoJudge
+	lastErr := errNoJudge
 	for {
-		if len(running) == 0 && !second && !j.repack && p.Capacity(j.gates, "").Machines == 0 {
+		if len(running) == 0 && !secondOpinion && !j.repack && p.Capacity(j.gates, "").Machines == 0 {
 			return attempt{err: loop.ErrRerouted}
 		}
-		s, patience, ok := p.choose(j, a)
+		s, timeout, ok := p.choose(j, a)
 		if ok {
 			running = append(running, s)
 			// A cancelled attempt may outlive the race, but only until its judge notices.
@@ -164,15 +164,15 @@ func (p *Pool) race(ctx context.Context, j *job, a *attempts, second bool) attem
 				wait.Send(ctx, results, attempt{s, judged, err})
 			}()
 		} else if len(running) == 0 {
-			return attempt{err: last}
+			return attempt{err: lastErr}
 		}
 		select {
 		case r := <-results:
-			at := slices.Index(running, r.by)
+			at := slices.Index(running, r.judge)
 			if r.err == nil {
-				if r.by != nil && !slices.ContainsFunc(r.judged, func(j loop.Judged) bool { return j.Err != nil }) {
+				if r.judge != nil && !slices.ContainsFunc(r.judged, func(j loop.Judged) bool { return j.Err != nil }) {
 					p.mu.Lock()
-					r.by.failures, r.by.avoided = 0, time.Time{}
+					r.judge.failures, r.judge.avoidUntil = 0, time.Time{}
 					p.mu.Unlock()
 				}
 				for _, slow := range running[:at] {
@@ -185,10 +185,10 @@ func (p *Pool) race(ctx context.Context, j *job, a *attempts, second bool) attem
 			if errors.Is(r.err, errUndecided) {
 				return r
 			}
-			running, last = slices.Delete(running, at, at+1), r.err
-			a.losses++
-			p.avoid(r.by, r.err)
-		case <-time.After(patience):
+			running, lastErr = slices.Delete(running, at, at+1), r.err
+			a.failures++
+			p.avoid(r.judge, r.err)
+		case <-time.After(timeout):
 		case <-ctx.Done():
 			return attempt{err: ctx.Err()}
 		}
@@ -196,8 +196,8 @@ func (p *Pool) race(ctx context.Context, j *job, a *attempts, second bool) attem
 }
 
 // choose picks the next judge for a job and adds the job to its load. It also returns how long to wait for it.
-func (p *Pool) choose(j *job, a *attempts) (best *session, patience time.Duration, ok bool) {
-	if a.losses >= maxLosses {
+func (p *Pool) choose(j *job, a *attempts) (best *session, timeout time.Duration, ok bool) {
+	if a.failures >= maxJudgeFailures {
 		return nil, p.o.Patience, false
 	}
 	p.mu.Lock()
@@ -205,7 +205,7 @@ func (p *Pool) choose(j *job, a *attempts) (best *session, patience time.Duratio
 	now, n := time.Now(), j.samples()
 	rank := func(s *session) float64 {
 		busy := (float64(s.load.samples) + float64(n)/2) / float64(s.Slots)
-		if now.Before(s.avoided) {
+		if now.Before(s.avoidUntil) {
 			return busy + 1e9
 		}
 		return busy
@@ -215,7 +215,7 @@ func (p *Pool) choose(j *job, a *attempts) (best *session, patience time.Duratio
 			best = s
 		}
 	}
-	if best == nil && (slices.Contains(a.tried, nil) || len(p.lacking(j.gates)) > 0) {
+	if best == nil && (slices.Contains(a.tried, nil) || len(p.missingOnServer(j.gates)) > 0) {
 		return nil, p.o.Patience, false
 	}
 	if a.tried = append(a.tried, best); best == nil {
@@ -229,29 +229,29 @@ func (p *Pool) choose(j *job, a *attempts) (best *session, patience time.Duratio
 func (p *Pool) assign(s *session, j *job) time.Duration {
 	s.load.advance(time.Now(), s.Slots)
 	s.load.samples += j.samples()
-	if known := p.costs[keyOf(j.gates, j.generator())]; known != nil {
-		return max(p.o.Patience, 4*known.each*time.Duration(1+s.load.samples/s.Slots))
+	if cost := p.costs[keyOf(j.gates, j.generator())]; cost != nil {
+		return max(p.o.Patience, 4*cost.perSample*time.Duration(1+s.load.samples/s.Slots))
 	}
 	return p.o.Patience
 }
 
 // avoid makes other machines preferred to one that failed.
-func (p *Pool) avoid(s *session, why error) {
+func (p *Pool) avoid(s *session, cause error) {
 	if s == nil {
 		return
 	}
 	p.mu.Lock()
 	now := time.Now()
-	first := !now.Before(s.avoided)
-	if s.trouble = why.Error(); first {
-		s.avoided = now.Add(avoidFor << min(s.failures, maxDoublings))
-		if !errors.Is(why, loop.ErrGateLoading) {
+	first := !now.Before(s.avoidUntil)
+	if s.lastError = cause.Error(); first {
+		s.avoidUntil = now.Add(avoidFor << min(s.failures, maxDoublings))
+		if !errors.Is(cause, loop.ErrGateLoading) {
 			s.failures++
 		}
 	}
 	p.mu.Unlock()
-	if first && !errors.Is(why, loop.ErrGateLoading) {
-		p.o.Logger.Warn("a gate machine failed; its batch goes to another judge", "machine", s.Name, "error", why)
+	if first && !errors.Is(cause, loop.ErrGateLoading) {
+		p.o.Logger.Warn("a gate machine failed; its batch goes to another judge", "machine", s.Name, "error", cause)
 	}
 }
 
@@ -274,13 +274,13 @@ func (p *Pool) attempt(ctx context.Context, s *session, j *job) ([]loop.Judged, 
 	p.mu.Lock()
 	warm := s.warm[keyOf(j.gates, j.generator())]
 	p.mu.Unlock()
-	r, each, err := p.call(ctx, s, j)
+	r, perSample, err := p.call(ctx, s, j)
 	var judged []loop.Judged
 	if err == nil {
 		judged, err = p.verify(ctx, s, j, r)
 	}
 	if err == nil && !j.repack {
-		p.account(s, j, judged, each, warm)
+		p.account(s, j, judged, perSample, warm)
 		err = p.audit(ctx, s, j, judged)
 	}
 	switch {

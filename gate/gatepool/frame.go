@@ -21,9 +21,9 @@ const (
 	Subprotocol = "hone.gates.v1"
 	// maxFrame bounds a frame: a definition, and a batch of inline bundles.
 	maxFrame = 512 << 20
-	// heartbeatEvery is the interval of heartbeats, and silenceLimit how long a peer may be silent or not read. The
+	// heartbeatInterval is the interval of heartbeats, and silenceLimit how long a peer may be silent or not read. The
 	// limit is short, because other machines' batches may wait for a silent machine's second opinion.
-	heartbeatEvery, silenceLimit = time.Second, 5 * time.Second
+	heartbeatInterval, silenceLimit = time.Second, 5 * time.Second
 )
 
 // frame is one message. At most one field is set; an empty frame is a heartbeat.
@@ -60,13 +60,13 @@ type request struct {
 	Gates []string
 	// Rounds are the definitions of the deliveries' rounds, as JSON.
 	Rounds     [][]byte
-	Deliveries []parcel
+	Deliveries []wireDelivery
 	Recheck    bool
 	Repack     bool
 }
 
-// parcel is a delivery with the fields that its own encoding omits.
-type parcel struct {
+// wireDelivery is a delivery with the fields that its own encoding omits.
+type wireDelivery struct {
 	Delivery loop.Delivery
 	Bytes    []byte
 	Priority int
@@ -75,11 +75,11 @@ type parcel struct {
 	Judged  *result
 }
 
-func parcelOf(d *loop.Delivery) parcel {
-	return parcel{Delivery: *d, Bytes: d.Bytes, Priority: d.Priority}
+func toWire(d *loop.Delivery) wireDelivery {
+	return wireDelivery{Delivery: *d, Bytes: d.Bytes, Priority: d.Priority}
 }
 
-func (p *parcel) delivery() loop.Delivery {
+func (p *wireDelivery) delivery() loop.Delivery {
 	d := p.Delivery
 	d.Bytes, d.Priority = p.Bytes, p.Priority
 	return d
@@ -137,15 +137,15 @@ func (r *result) judged(d *loop.Delivery, machine string) loop.Judged {
 	return j
 }
 
-// decoding accepts invalid UTF-8, which a program's error message may contain.
-var decoding, _ = cbor.DecOptions{UTF8: cbor.UTF8DecodeInvalid}.DecMode() // the options are constant and valid
+// decMode accepts invalid UTF-8, which a program's error message may contain.
+var decMode, _ = cbor.DecOptions{UTF8: cbor.UTF8DecodeInvalid}.DecMode() // the options are constant and valid
 
 // socket sends and receives frames. Any goroutine may send, and one may receive.
 type socket struct {
 	conn *websocket.Conn
-	// heard, if set, is called whenever bytes arrive.
-	heard   func()
-	sending sync.Mutex
+	// onRead, if set, is called whenever bytes arrive.
+	onRead func()
+	sendMu sync.Mutex
 }
 
 // send writes a frame. If that fails, it closes the connection, which ends receive.
@@ -154,8 +154,8 @@ func (s *socket) send(f *frame) error {
 	if err != nil {
 		return fmt.Errorf("encode a frame: %w", err)
 	}
-	s.sending.Lock()
-	defer s.sending.Unlock()
+	s.sendMu.Lock()
+	defer s.sendMu.Unlock()
 	w, err := s.conn.NextWriter(websocket.BinaryMessage)
 	// The deadline applies to each chunk, so that a large frame may take long on a slow link.
 	for ; err == nil && len(b) > 0; b = b[min(len(b), writeChunk):] {
@@ -185,12 +185,12 @@ func (s *socket) receive() (*frame, error) {
 		if err != nil {
 			return nil, err
 		}
-		b, err := io.ReadAll(progress{r, s})
+		b, err := io.ReadAll(progressReader{r, s})
 		if err != nil {
 			return nil, err
 		}
 		var f frame
-		if err := decoding.Unmarshal(b, &f); err != nil {
+		if err := decMode.Unmarshal(b, &f); err != nil {
 			return nil, fmt.Errorf("decode a frame: %w", err)
 		}
 		if f != (frame{}) {
@@ -199,15 +199,15 @@ func (s *socket) receive() (*frame, error) {
 	}
 }
 
-// progress extends the read deadline while a frame arrives.
-type progress struct {
+// progressReader extends the read deadline while a frame arrives.
+type progressReader struct {
 	r io.Reader
 	s *socket
 }
 
-func (p progress) Read(b []byte) (int, error) {
-	if p.s.heard != nil {
-		p.s.heard()
+func (p progressReader) Read(b []byte) (int, error) {
+	if p.s.onRead != nil {
+		p.s.onRead()
 	}
 	if err := p.s.conn.SetReadDeadline(time.Now().Add(silenceLimit)); err != nil {
 		return 0, err
@@ -215,14 +215,14 @@ func (p progress) Read(b []byte) (int, error) {
 	return p.r.Read(b)
 }
 
-// beat sends heartbeats, and calls each before every one, until done is closed or the connection fails.
-func (s *socket) beat(done <-chan struct{}, each func()) {
-	ticker := time.NewTicker(heartbeatEvery)
+// sendHeartbeats calls onTick and sends a heartbeat at every interval, until done is closed or the connection fails.
+func (s *socket) sendHeartbeats(done <-chan struct{}, onTick func()) {
+	ticker := time.NewTicker(heartbeatInterval)
 	defer ticker.Stop()
 	for {
 		select {
 		case <-ticker.C:
-			if each(); s.send(&frame{}) != nil {
+			if onTick(); s.send(&frame{}) != nil {
 				return
 			}
 		case <-done:

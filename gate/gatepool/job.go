@@ -16,7 +16,7 @@ type job struct {
 	gates           []string
 	rounds          []*loop.Definition
 	recheck, repack bool
-	parcels         []parcel
+	deliveries      []wireDelivery
 }
 
 // output is the result of a job: the verdicts of a recheck, or else one result per delivery.
@@ -48,8 +48,8 @@ func (j *job) generator() string {
 
 // samples counts the samples to judge or repack.
 func (j *job) samples() (n int) {
-	for i := range j.parcels {
-		if p := &j.parcels[i]; j.recheck {
+	for i := range j.deliveries {
+		if p := &j.deliveries[i]; j.recheck {
 			n += len(p.Offsets)
 		} else {
 			n += p.Delivery.Unit.Count
@@ -58,15 +58,15 @@ func (j *job) samples() (n int) {
 	return n
 }
 
-// part returns the job for some of the deliveries.
-func (j *job) part(positions []int) *job {
-	part := *j
-	part.parcels = lists.Map(positions, func(at int) parcel { return j.parcels[at] })
-	return &part
+// subset returns the job for some of the deliveries.
+func (j *job) subset(positions []int) *job {
+	subset := *j
+	subset.deliveries = lists.Map(positions, func(at int) wireDelivery { return j.deliveries[at] })
+	return &subset
 }
 
 func (j *job) request() (*request, error) {
-	q := &request{Epoch: j.epoch, Gates: j.gates, Deliveries: j.parcels, Recheck: j.recheck, Repack: j.repack}
+	q := &request{Epoch: j.epoch, Gates: j.gates, Deliveries: j.deliveries, Recheck: j.recheck, Repack: j.repack}
 	for _, d := range j.rounds {
 		text, err := json.Marshal(d)
 		if err != nil {
@@ -79,21 +79,21 @@ func (j *job) request() (*request, error) {
 
 // runOn runs the job in this process.
 func (j *job) runOn(ctx context.Context, stage *gate.Stage) (out output, err error) {
-	deliveries := lists.Map(j.parcels, func(p parcel) loop.Delivery { return p.delivery() })
+	deliveries := lists.Map(j.deliveries, func(p wireDelivery) loop.Delivery { return p.delivery() })
 	switch {
 	case j.recheck:
 		excerpts := make([]gate.Excerpt, len(deliveries))
 		for i := range deliveries {
-			excerpts[i] = gate.Excerpt{Delivery: deliveries[i], Offsets: j.parcels[i].Offsets}
+			excerpts[i] = gate.Excerpt{Delivery: deliveries[i], Offsets: j.deliveries[i].Offsets}
 		}
 		out.verdicts, err = stage.Recheck(ctx, j.lookup, excerpts)
 	case j.repack:
 		before := make([]loop.Judged, len(deliveries))
 		for i := range deliveries {
-			if j.parcels[i].Judged == nil {
+			if j.deliveries[i].Judged == nil {
 				return out, fmt.Errorf("there is no result to repack for %s", deliveries[i].Unit.ID())
 			}
-			before[i] = j.parcels[i].Judged.judged(&deliveries[i], "")
+			before[i] = j.deliveries[i].Judged.judged(&deliveries[i], "")
 		}
 		out.judged, err = stage.Repack(ctx, j.epoch, before)
 	default:

@@ -62,24 +62,24 @@ const (
 	minBackoff, maxBackoff = 50 * time.Millisecond, time.Second
 	// leaderSilence is how long the leader may be silent before the other nodes are asked who leads.
 	leaderSilence = 1200 * time.Millisecond
-	// confirmEvery is how often a connected machine checks that the cluster still owns the lake.
-	confirmEvery = 5 * time.Second
+	// confirmInterval is how often a connected machine checks that the cluster still owns the lake.
+	confirmInterval = 5 * time.Second
 )
 
-// foreignLake is the error that stops a machine.
-type foreignLake struct{ error }
+// foreignLakeError means that the machine's lake does not belong to the cluster. It stops the machine.
+type foreignLakeError struct{ error }
 
-func (e foreignLake) Unwrap() error { return e.error }
+func (e foreignLakeError) Unwrap() error { return e.error }
 
 // Run serves the leader, whichever node that is, until ctx ends. It then finishes its batches within the grace period
 // and returns nil. It returns an error only if the lake is not the cluster's, or the token is rejected.
 func (m *Machine) Run(ctx context.Context) error {
-	var warned time.Time
-	pause := wait.Backoff{Min: minBackoff, Max: maxBackoff}
+	var lastWarning time.Time
+	backoff := wait.Backoff{Min: minBackoff, Max: maxBackoff}
 	for {
-		began := time.Now()
+		start := time.Now()
 		err := m.connect(ctx)
-		if foreign, ok := errors.AsType[foreignLake](err); ok {
+		if foreign, ok := errors.AsType[foreignLakeError](err); ok {
 			return foreign.error
 		}
 		if errors.Is(err, leadersocket.ErrRejected) {
@@ -88,15 +88,15 @@ func (m *Machine) Run(ctx context.Context) error {
 		if ctx.Err() != nil {
 			return nil //nolint:nilerr // cancellation is the normal way to stop
 		}
-		if time.Since(began) > maxBackoff {
-			pause.Reset()
+		if time.Since(start) > maxBackoff {
+			backoff.Reset()
 		}
 		level := slog.LevelInfo
-		if time.Since(warned) >= time.Minute {
-			level, warned = slog.LevelWarn, time.Now()
+		if time.Since(lastWarning) >= time.Minute {
+			level, lastWarning = slog.LevelWarn, time.Now()
 		}
 		m.o.Logger.Log(ctx, level, "not connected; trying again", "server", m.o.Client.Servers.String(), "error", err)
-		if !pause.Wait(ctx) {
+		if !backoff.Wait(ctx) {
 			return nil
 		}
 	}
@@ -104,26 +104,26 @@ func (m *Machine) Run(ctx context.Context) error {
 
 // connect serves one connection, and returns why it ended.
 func (m *Machine) connect(stop context.Context) (err error) {
-	ctx, end := context.WithCancelCause(context.WithoutCancel(stop))
-	defer end(nil)
-	abortable := context.AfterFunc(stop, func() { end(nil) }) // there is nothing to finish before the hello
-	defer abortable()
+	ctx, cancel := context.WithCancelCause(context.WithoutCancel(stop))
+	defer cancel(nil)
+	disarmAbort := context.AfterFunc(stop, func() { cancel(nil) }) // there is nothing to finish before the hello
+	defer disarmAbort()
 	dialer := leadersocket.Dialer{Client: m.o.Client, Transport: m.o.Transport, Path: Path, Subprotocol: Subprotocol, Silence: leaderSilence}
 	opened, err := dialer.Dial(ctx)
 	if err != nil {
 		return err
 	}
-	s := &socket{conn: opened.Conn, heard: opened.Watch.Heard}
+	s := &socket{conn: opened.Conn, onRead: opened.Watch.Heard}
 	var running sync.WaitGroup
 	defer func() {
-		end(err)
+		cancel(err)
 		opened.Release()
 		s.close()
 		running.Wait()
 		err = context.Cause(ctx)
 	}()
 	context.AfterFunc(opened.Over, s.close)
-	running.Go(func() { s.beat(ctx.Done(), func() {}) })
+	running.Go(func() { s.sendHeartbeats(ctx.Done(), func() {}) })
 	first, err := s.receive()
 	if err != nil {
 		return err
@@ -131,27 +131,27 @@ func (m *Machine) connect(stop context.Context) (err error) {
 	if err := m.confirm(ctx, first.Cluster); err != nil {
 		return err
 	}
-	if err := s.send(&frame{Hello: &m.hello}); err != nil || !abortable() {
+	if err := s.send(&frame{Hello: &m.hello}); err != nil || !disarmAbort() {
 		return err
 	}
 	if m.o.Connected != nil {
 		m.o.Connected(opened.Server)
 	}
-	running.Go(func() { end(m.watch(ctx, stop, s, first.Cluster)) })
+	running.Go(func() { cancel(m.watch(ctx, stop, s, first.Cluster)) })
 	return m.listen(ctx, s, &running)
 }
 
 func (m *Machine) confirm(ctx context.Context, cluster string) error {
 	err := m.o.Confirm(ctx, cluster)
 	if _, final := errors.AsType[*loop.Error](err); final && !errors.Is(err, loop.ErrUnavailable) {
-		return foreignLake{err}
+		return foreignLakeError{err}
 	}
 	return err
 }
 
 // watch drains the connection when stop ends, and returns when the connection must close.
 func (m *Machine) watch(ctx, stop context.Context, s *socket, cluster string) error {
-	ticker := time.NewTicker(confirmEvery)
+	ticker := time.NewTicker(confirmInterval)
 	defer ticker.Stop()
 	for {
 		select {
@@ -216,7 +216,7 @@ func (m *Machine) serve(ctx context.Context, q *request) (r response, err error)
 			return r, fmt.Errorf("decode a definition: %w", err)
 		}
 	}
-	j := &job{epoch: q.Epoch, gates: q.Gates, rounds: rounds, recheck: q.Recheck, repack: q.Repack, parcels: q.Deliveries}
+	j := &job{epoch: q.Epoch, gates: q.Gates, rounds: rounds, recheck: q.Recheck, repack: q.Repack, deliveries: q.Deliveries}
 	out, err := j.runOn(ctx, m.o.Stage)
 	r.Verdicts = out.verdicts
 	for i := range out.judged {

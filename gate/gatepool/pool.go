@@ -58,34 +58,34 @@ type Options struct {
 // Slots and Interval, are those of the stage. It is safe for concurrent use, and has goroutines only during calls.
 type Pool struct {
 	*gate.Stage
-	o       Options
-	own     map[string]gate.Declaration
-	auditor *audit.Auditor
+	o           Options
+	serverGates map[string]gate.Declaration
+	auditor     *audit.Auditor
 	// serverJobs bounds the batches that the server takes over from machines.
 	serverJobs chan struct{}
 
 	mu       sync.Mutex
 	sessions map[string]*session
 	// declared has the gates that any machine has declared since the server started.
-	declared map[string]gate.Declaration
-	requests uint64
-	// holding counts the holds of each machine that are not durable yet, and holds all that have ended.
-	holding map[string]int
-	holds   int
-	costs   map[costKey]*cost
+	declared      map[string]gate.Declaration
+	lastRequestID uint64
+	// pendingHolds counts the holds of each machine that are not durable yet, and finishedHolds all that have ended.
+	pendingHolds  map[string]int
+	finishedHolds int
+	costs         map[costKey]*cost
 	// allowance is how many staged bytes the server may read for routine audits, and auditing says that it is doing so.
 	allowance         float64
 	auditing          bool
 	checked, disputes uint64
-	warned            time.Time
+	lastWarning       time.Time
 }
 
 // New returns a pool without machines.
 func New(o Options) *Pool {
 	o.Patience = cmp.Or(o.Patience, 30*time.Second)
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
-	return &Pool{Stage: o.Stage, o: o, own: o.Stage.Declarations(), auditor: audit.New(rand.Uint64()), serverJobs: make(chan struct{}, 2),
-		sessions: map[string]*session{}, declared: map[string]gate.Declaration{}, holding: map[string]int{}, costs: map[costKey]*cost{}, allowance: firstAllowance}
+	return &Pool{Stage: o.Stage, o: o, serverGates: o.Stage.Declarations(), auditor: audit.New(rand.Uint64()), serverJobs: make(chan struct{}, 2),
+		sessions: map[string]*session{}, declared: map[string]gate.Declaration{}, pendingHolds: map[string]int{}, costs: map[costKey]*cost{}, allowance: firstAllowance}
 }
 
 // maxDeclared bounds the remembered gates.
@@ -104,7 +104,7 @@ func (p *Pool) declare(gates map[string]gate.Declaration) {
 func (p *Pool) serves(s *session, gates []string) bool {
 	for _, name := range gates {
 		g, has := s.Gates[name]
-		if own, both := p.own[name]; !has || both && own.Version != g.Version {
+		if onServer, serverHas := p.serverGates[name]; !has || serverHas && onServer.Version != g.Version {
 			return false
 		}
 	}
@@ -116,16 +116,16 @@ func (p *Pool) mismatch(s *session) string {
 	var all []string
 	for _, name := range slices.Sorted(maps.Keys(s.Gates)) {
 		if !p.serves(s, []string{name}) {
-			all = append(all, fmt.Sprintf("it has %s@%s, but the server has %[1]s@%[3]s", name, s.Gates[name].Version, p.own[name].Version))
+			all = append(all, fmt.Sprintf("it has %s@%s, but the server has %[1]s@%[3]s", name, s.Gates[name].Version, p.serverGates[name].Version))
 		}
 	}
 	return strings.Join(all, "; ")
 }
 
-// lacking returns the gates that the server does not have.
-func (p *Pool) lacking(gates []string) []string {
+// missingOnServer returns the gates that the server does not have.
+func (p *Pool) missingOnServer(gates []string) []string {
 	return lists.Filter(gates, func(name string) bool {
-		_, has := p.own[name]
+		_, has := p.serverGates[name]
 		return !has
 	})
 }
@@ -134,7 +134,7 @@ func (p *Pool) lacking(gates []string) []string {
 // lock.
 func (p *Pool) eligible(gates []string) (all []*session) {
 	for _, s := range p.sessions {
-		if s.standing == "" && !s.draining && p.serves(s, gates) {
+		if s.status == "" && !s.draining && p.serves(s, gates) {
 			all = append(all, s)
 		}
 	}
@@ -156,12 +156,12 @@ func (p *Pool) Capacity(gates []string, generator string) (c loop.GateCapacity) 
 		}
 		c.Machines, c.Slots, slots = c.Machines+1, c.Slots+s.Slots*batch, slots+s.Slots
 	}
-	if known := p.costs[keyOf(gates, generator)]; known != nil && c.Slots > 0 {
-		c.Interval = known.each / time.Duration(slots)
+	if cost := p.costs[keyOf(gates, generator)]; cost != nil && c.Slots > 0 {
+		c.Interval = cost.perSample / time.Duration(slots)
 	}
-	if lacking := p.lacking(gates); c.Machines == 0 && len(lacking) > 0 {
+	if missing := p.missingOnServer(gates); c.Machines == 0 && len(missing) > 0 {
 		c.Missing = fmt.Sprintf("the server has no gate %q, and no active gate machine has all of %s (run hone gate work --gate-cmd %[1]s=CMD, or see hone gate list)",
-			lacking[0], strings.Join(gates, ", "))
+			missing[0], strings.Join(gates, ", "))
 	}
 	return c
 }

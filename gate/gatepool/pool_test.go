@@ -299,19 +299,19 @@ func TestWantedSlots(t *testing.T) {
 	w, text := newWorld(t, 0), []string{"text"}
 	w.start("m1", 4, &textGate{})
 	now := time.Now()
-	w.costs[keyOf(text, "g")] = &cost{gates: text, each: 200 * time.Millisecond, batches: 1, busy: 4, at: now}
+	w.costs[keyOf(text, "g")] = &cost{gates: text, perSample: 200 * time.Millisecond, batches: 1, busy: 4, at: now}
 	for _, c := range []struct {
 		queued int
 		after  time.Duration
 		want   float64
 	}{{0, 0, 5}, {750, 0, 15}, {0, 5 * time.Minute, 0}} {
-		if got, byGate := w.wanted([]loop.GateQueue{{Gates: text, Generator: "g", Samples: c.queued}}, now.Add(c.after)); got != c.want || byGate["text"] != got {
+		if got, byGate := w.wantedSlots([]loop.GateQueue{{Gates: text, Generator: "g", Samples: c.queued}}, now.Add(c.after)); got != c.want || byGate["text"] != got {
 			t.Errorf("%+v: %v", c, got)
 		}
 	}
 	// A first batch that waited a minute for its gate to load does not inflate the demand of the queue.
 	w.account(w.sessions["m1"], &job{gates: text}, []loop.Judged{{Verdicts: make([]loop.Verdict, 1)}}, time.Minute, false)
-	if got, _ := w.wanted([]loop.GateQueue{{Gates: text, Samples: 750}}, now.Add(10*time.Minute)); got != 0 {
+	if got, _ := w.wantedSlots([]loop.GateQueue{{Gates: text, Samples: 750}}, now.Add(10*time.Minute)); got != 0 {
 		t.Errorf("%v slots are wanted", got)
 	}
 }

@@ -14,22 +14,22 @@ import (
 	"hone/loop"
 )
 
-// session is the connection of a machine, as the pool sees it. The pool's lock guards the fields below since.
+// session is the connection of a machine, as the pool sees it. The pool's lock guards the fields below connectedAt.
 type session struct {
 	hello
 	socket *socket
 	// closed is closed when the connection has ended.
-	closed chan struct{}
-	since  time.Time
+	closed      chan struct{}
+	connectedAt time.Time
 
-	// standing is empty if the machine may get batches, and reason explains it otherwise.
-	standing, reason string
-	draining         bool
-	// avoided is the time until which other machines are preferred, and trouble the cause. failures counts such periods
-	// since its last result.
-	avoided  time.Time
-	failures int
-	trouble  string
+	// status is empty if the machine may get batches, and reason explains it otherwise.
+	status, reason string
+	draining       bool
+	// avoidUntil is the time until which other machines are preferred, and lastError the cause. failures counts such
+	// periods since its last result.
+	avoidUntil time.Time
+	failures   int
+	lastError  string
 	// pending has the channel for the response to each request in flight.
 	pending map[uint64]chan *response
 	// batches counts the batches from their request until the end of their audit.
@@ -60,16 +60,16 @@ func (p *Pool) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if err != nil {
 		return // Upgrade has responded
 	}
-	s := &session{socket: &socket{conn: conn}, closed: make(chan struct{}), since: time.Now(), pending: map[uint64]chan *response{}, warm: map[costKey]bool{}}
-	var beating sync.WaitGroup
-	defer beating.Wait()
+	s := &session{socket: &socket{conn: conn}, closed: make(chan struct{}), connectedAt: time.Now(), pending: map[uint64]chan *response{}, warm: map[costKey]bool{}}
+	var heartbeats sync.WaitGroup
+	defer heartbeats.Wait()
 	defer close(s.closed)
 	defer s.socket.close()
 	defer context.AfterFunc(term, s.socket.close)()
 	if s.socket.send(&frame{Cluster: p.o.Cluster}) != nil {
 		return
 	}
-	beating.Go(func() { s.socket.beat(s.closed, func() { p.refresh(s) }) })
+	heartbeats.Go(func() { s.socket.sendHeartbeats(s.closed, func() { p.refresh(s) }) })
 	f, err := s.socket.receive()
 	if err != nil || f.Hello == nil {
 		return
@@ -93,7 +93,7 @@ func (p *Pool) join(request context.Context, s *session, h *hello) error {
 			return err
 		}
 	}
-	standing, reason := p.o.Leader.GateMachineStanding(h.Name, h.Process)
+	status, reason := p.o.Leader.GateMachineStanding(h.Name, h.Process)
 	p.mu.Lock()
 	if old := p.sessions[h.Name]; old != nil && old.Process != h.Process {
 		p.mu.Unlock()
@@ -101,7 +101,7 @@ func (p *Pool) join(request context.Context, s *session, h *hello) error {
 	} else if old != nil {
 		old.socket.close()
 	}
-	s.hello, s.standing, s.reason = *h, standing, reason
+	s.hello, s.status, s.reason = *h, status, reason
 	p.sessions[h.Name] = s
 	p.declare(h.Gates)
 	p.mu.Unlock()
@@ -110,8 +110,8 @@ func (p *Pool) join(request context.Context, s *session, h *hello) error {
 		p.o.Logger.Warn("a gate machine has another version of a gate than the server", "machine", h.Name, "why", mismatch)
 		s.notify("this machine judges no campaign with these gates: " + mismatch)
 	}
-	if standing != "" {
-		s.notifyStanding(standing, reason)
+	if status != "" {
+		s.notifyStatus(status, reason)
 	}
 	p.o.Leader.GatesChanged()
 	return nil
@@ -121,8 +121,8 @@ func (s *session) notify(text string) {
 	_ = s.socket.send(&frame{Notice: text}) // a failure closes the connection
 }
 
-func (s *session) notifyStanding(standing, reason string) {
-	s.notify(fmt.Sprintf("this machine is %s and gets no batches (%s); to end that: hone worker release %s", standing, reason, s.Name))
+func (s *session) notifyStatus(status, reason string) {
+	s.notify(fmt.Sprintf("this machine is %s and gets no batches (%s); to end that: hone worker release %s", status, reason, s.Name))
 }
 
 func (p *Pool) leave(s *session, cause error) {
@@ -164,24 +164,24 @@ func (s *session) closeIfDrained() {
 	}
 }
 
-// refresh rereads a machine's standing, which operators and other leaders may have changed.
+// refresh rereads a machine's status, which operators and other leaders may have changed.
 func (p *Pool) refresh(s *session) {
 	p.mu.Lock()
-	name, process, before := s.Name, s.Process, p.holds
+	name, process, holdsBefore := s.Name, s.Process, p.finishedHolds
 	p.mu.Unlock()
 	if name == "" { // before its hello
 		return
 	}
-	standing, reason := p.o.Leader.GateMachineStanding(name, process)
+	status, reason := p.o.Leader.GateMachineStanding(name, process)
 	p.mu.Lock()
-	changed := standing != s.standing && before == p.holds && p.holding[name] == 0
+	changed := status != s.status && holdsBefore == p.finishedHolds && p.pendingHolds[name] == 0
 	if changed {
-		s.standing, s.reason = standing, reason
+		s.status, s.reason = status, reason
 	}
 	p.mu.Unlock()
 	if changed {
-		if standing != "" {
-			s.notifyStanding(standing, reason)
+		if status != "" {
+			s.notifyStatus(status, reason)
 		}
 		p.o.Leader.GatesChanged()
 	}
@@ -190,17 +190,17 @@ func (p *Pool) refresh(s *session) {
 // call sends a job to a machine whose load already includes it, and waits for the response. It returns the slot time
 // that each sample took.
 func (p *Pool) call(ctx context.Context, s *session, j *job) (r *response, cost time.Duration, err error) {
-	answered := make(chan *response, 1)
+	responses := make(chan *response, 1)
 	p.mu.Lock()
-	p.requests++
-	id, began := p.requests, s.load.advance(time.Now(), s.Slots)
-	s.pending[id] = answered
+	p.lastRequestID++
+	id, servedBefore := p.lastRequestID, s.load.advance(time.Now(), s.Slots)
+	s.pending[id] = responses
 	p.mu.Unlock()
 	defer func() {
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		delete(s.pending, id)
-		cost = s.load.advance(time.Now(), s.Slots) - began
+		cost = s.load.advance(time.Now(), s.Slots) - servedBefore
 		s.load.samples -= j.samples()
 		s.closeIfDrained()
 	}()
@@ -213,10 +213,10 @@ func (p *Pool) call(ctx context.Context, s *session, j *job) (r *response, cost 
 		return nil, 0, fmt.Errorf("%w: %w", errDisconnected, err)
 	}
 	select {
-	case r = <-answered:
+	case r = <-responses:
 	case <-s.closed:
 		select {
-		case r = <-answered: // it responded first
+		case r = <-responses: // it responded first
 		default:
 			return nil, 0, errDisconnected
 		}

@@ -25,13 +25,13 @@ func (l MachineLake) OpenStaged(ctx context.Context, worker, unitID, name string
 	if !errors.Is(err, fs.ErrNotExist) {
 		return in, size, err
 	}
-	in, size, remote := l.Leader.OpenStaged(ctx, worker, unitID, name)
+	in, size, downloadErr := l.Leader.OpenStaged(ctx, worker, unitID, name)
 	switch {
-	case remote == nil:
+	case downloadErr == nil:
 		return in, size, nil
-	case errors.Is(remote, loop.ErrNotFound):
+	case errors.Is(downloadErr, loop.ErrNotFound):
 		return nil, 0, err
 	default: // as text, so that it cannot blame the worker
-		return nil, 0, fmt.Errorf("download a staged file from the leader: %s", remote.Error())
+		return nil, 0, fmt.Errorf("download a staged file from the leader: %s", downloadErr.Error())
 	}
 }

@@ -13,12 +13,12 @@ import (
 // verify decodes a machine's response, and rejects it unless it is a result for exactly the job's samples, with packs
 // of the job's epoch that are in the leader's lake (C29). It names the machine in the rows.
 func (p *Pool) verify(ctx context.Context, s *session, j *job, r *response) ([]loop.Judged, error) {
-	if len(r.Results) != len(j.parcels) {
-		return nil, fmt.Errorf("invalid response: %d results for %d deliveries", len(r.Results), len(j.parcels))
+	if len(r.Results) != len(j.deliveries) {
+		return nil, fmt.Errorf("invalid response: %d results for %d deliveries", len(r.Results), len(j.deliveries))
 	}
-	judged, packs := make([]loop.Judged, len(j.parcels)), map[loop.Object]bool{}
+	judged, packs := make([]loop.Judged, len(j.deliveries)), map[loop.Object]bool{}
 	for i := range judged {
-		sent := &j.parcels[i]
+		sent := &j.deliveries[i]
 		judged[i] = r.Results[i].judged(new(sent.delivery()), s.Name)
 		result := &judged[i]
 		if result.Err != nil || fault.Planted("commit what a gate machine answers") {

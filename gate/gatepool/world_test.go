@@ -90,7 +90,7 @@ func (w *world) GateMachineStanding(name, _ string) (standing, reason string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if reason, is := w.held[name]; is {
-		return held, reason
+		return statusHeld, reason
 	}
 	return "", ""
 }

@@ -16,17 +16,19 @@ import (
 const Server = ""
 
 const (
-	// share is the probability that a batch is judged twice in full.
-	share = 0.01
-	// probation is the last batch of a new machine that is checked in part; leastChecked is the smallest such part.
-	probation, leastChecked = 64, 8
-	// overdue is how many samples a machine may judge without a rejection by a gate before it is shown a known fault.
-	overdue = 1000
+	// fullAuditRate is the probability that a batch is judged twice in full.
+	fullAuditRate = 0.01
+	// probationBatches is the last batch of a new machine that is checked in part; minChecked is the smallest such
+	// part.
+	probationBatches, minChecked = 64, 8
+	// canaryInterval is how many samples a machine may judge without a rejection by a gate before it is shown a known
+	// fault.
+	canaryInterval = 1000
 	// maxShown bounds the machines that are shown one known fault.
 	maxShown = 16
-	// proofs is how many consecutive agreed rejections show that a gate worked at the time of the first. One is not
-	// enough, because only some of a machine's processes may be broken.
-	proofs = 8
+	// rejectionsForProof is how many consecutive agreed rejections show that a gate worked at the time of the first.
+	// One is not enough, because only some of a machine's processes may be broken.
+	rejectionsForProof = 8
 	// Lookback is the longest period whose samples are withdrawn when a machine is held.
 	Lookback = 24 * time.Hour
 )
@@ -74,14 +76,14 @@ type Outcome struct {
 type Auditor struct {
 	mu       sync.Mutex
 	random   *rand.Rand
-	machines map[string]*record
-	asks     int
+	machines map[string]*machineRecord
+	seq      int
 }
 
-type record struct {
+type machineRecord struct {
 	batches, samples int
-	// asked orders machines by when they last gave a second opinion.
-	asked int
+	// lastAsked orders machines by when they last gave a second opinion.
+	lastAsked int
 	// disputed means that the machine was party to an undecided dispute, so all its batches are checked.
 	disputed bool
 	gates    map[string]*gateRecord
@@ -89,14 +91,15 @@ type record struct {
 
 // gateRecord holds a machine's rejections by one gate that another judge agreed with.
 type gateRecord struct {
-	// samples is the machine's count of samples at the last one, and times are those of the last few, oldest first.
+	// samples is the machine's sample count at its last such rejection, and times are those of the last few, oldest
+	// first.
 	samples int
 	times   []time.Time
 }
 
 // New returns an auditor that draws batches from the seed.
 func New(seed uint64) *Auditor {
-	return &Auditor{random: rand.New(rand.NewPCG(seed, 0x6175646974)), machines: map[string]*record{}}
+	return &Auditor{random: rand.New(rand.NewPCG(seed, 0x6175646974)), machines: map[string]*machineRecord{}}
 }
 
 // Forget discards what is known about a machine, which is then treated as new.
@@ -106,10 +109,10 @@ func (a *Auditor) Forget(machine string) {
 	delete(a.machines, machine)
 }
 
-func (a *Auditor) record(machine string) *record {
+func (a *Auditor) machineRecord(machine string) *machineRecord {
 	r := a.machines[machine]
 	if r == nil {
-		r = &record{gates: map[string]*gateRecord{}}
+		r = &machineRecord{gates: map[string]*gateRecord{}}
 		a.machines[machine] = r
 	}
 	return r
@@ -154,7 +157,7 @@ func (o *Outcome) blames(machine string) bool {
 func (a *Auditor) plan(b *Batch) []Question {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	r := a.record(b.Machine)
+	r := a.machineRecord(b.Machine)
 	r.batches++
 	r.samples += len(b.Verdicts)
 	var rejected, accepted []int
@@ -168,10 +171,10 @@ func (a *Auditor) plan(b *Batch) []Question {
 	}
 	n := 0
 	switch {
-	case r.disputed || a.random.Float64() < share:
+	case r.disputed || a.random.Float64() < fullAuditRate:
 		n = len(accepted)
-	case r.batches <= probation && r.batches&(r.batches-1) == 0:
-		n = min(len(accepted), max(leastChecked, len(accepted)/4))
+	case r.batches <= probationBatches && r.batches&(r.batches-1) == 0:
+		n = min(len(accepted), max(minChecked, len(accepted)/4))
 	}
 	if n > 0 {
 		a.random.Shuffle(len(accepted), func(i, j int) { accepted[i], accepted[j] = accepted[j], accepted[i] })
@@ -189,24 +192,24 @@ func (a *Auditor) plan(b *Batch) []Question {
 		return []Question{{Server, samples}}
 	}
 	peers := slices.Clone(b.Peers)
-	slices.SortStableFunc(peers, func(p, q string) int { return cmp.Compare(a.record(p).asked, a.record(q).asked) })
+	slices.SortStableFunc(peers, func(p, q string) int { return cmp.Compare(a.machineRecord(p).lastAsked, a.machineRecord(q).lastAsked) })
 	questions := []Question{{peers[0], samples}}
 	for _, peer := range peers[1:] {
-		if shown := a.record(peer).overdue(faults); len(shown) > 0 && len(questions) < maxShown {
+		if shown := a.machineRecord(peer).overdueFaults(faults); len(shown) > 0 && len(questions) < maxShown {
 			questions = append(questions, Question{peer, shown})
 		}
 	}
 	for _, q := range questions {
-		a.asks++
-		a.record(q.Judge).asked = a.asks
+		a.seq++
+		a.machineRecord(q.Judge).lastAsked = a.seq
 	}
 	return questions
 }
 
-// overdue returns the known faults of the gates with which the machine has not rejected a sample recently.
-func (r *record) overdue(faults map[string]int) (samples []int) {
+// overdueFaults returns the known faults of the gates with which the machine has not rejected a sample recently.
+func (r *machineRecord) overdueFaults(faults map[string]int) (samples []int) {
 	for _, gate := range slices.Sorted(maps.Keys(faults)) {
-		if g := r.gates[gate]; g == nil || r.samples-g.samples >= overdue {
+		if g := r.gates[gate]; g == nil || r.samples-g.samples >= canaryInterval {
 			samples = append(samples, faults[gate])
 		}
 	}
@@ -222,7 +225,7 @@ func (a *Auditor) compare(b *Batch, q Question, second []loop.Verdict, now time.
 		v, w := &b.Verdicts[at], &second[i]
 		d.otherAccepts = d.otherAccepts || w.Accepted
 		switch {
-		case v.Accepted != w.Accepted && !rounding(v, w) && len(d.samples) < maxDisputed:
+		case v.Accepted != w.Accepted && !isRoundingError(v, w) && len(d.samples) < maxDisputed:
 			d.samples, d.second = append(d.samples, at), append(d.second, *w)
 		case !v.Accepted && v.Gate == w.Gate:
 			agreed[v.Gate] = true
@@ -235,22 +238,22 @@ func (a *Auditor) compare(b *Batch, q Question, second []loop.Verdict, now time.
 	defer a.mu.Unlock()
 	for gate := range agreed {
 		for _, judge := range [...]string{b.Machine, q.Judge} {
-			r := a.record(judge)
+			r := a.machineRecord(judge)
 			g := cmp.Or(r.gates[gate], new(gateRecord))
-			g.samples, g.times = r.samples, append(g.times[max(0, len(g.times)+1-proofs):], now)
+			g.samples, g.times = r.samples, append(g.times[max(0, len(g.times)+1-rejectionsForProof):], now)
 			r.gates[gate], r.disputed = g, false
 		}
 	}
 	return nil
 }
 
-// since returns when a machine's gate was last known to work.
-func (a *Auditor) since(machine, gate string, now time.Time) time.Time {
+// lastKnownGood returns when a machine's gate was last known to work.
+func (a *Auditor) lastKnownGood(machine, gate string, now time.Time) time.Time {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	since := now.Add(-Lookback)
-	if g := a.record(machine).gates[gate]; g != nil && len(g.times) == proofs && g.times[0].After(since) {
+	earliest := now.Add(-Lookback)
+	if g := a.machineRecord(machine).gates[gate]; g != nil && len(g.times) == rejectionsForProof && g.times[0].After(earliest) {
 		return g.times[0]
 	}
-	return since
+	return earliest
 }

@@ -144,13 +144,13 @@ func TestLenientMachineIsCaughtWhenFaultsAreRare(t *testing.T) {
 
 func TestWithdrawnPeriod(t *testing.T) {
 	a, c := New(1), cluster{"a": sound, "b": sound, "c": sound}
-	if since := a.since("a", "g", start); !since.Equal(start.Add(-Lookback)) {
+	if since := a.lastKnownGood("a", "g", start); !since.Equal(start.Add(-Lookback)) {
 		t.Errorf("a machine that never rejected a sample is suspect since %v", since)
 	}
 	for i := range 20 {
 		c.audit(a, "a", []bool{true}, start.Add(time.Duration(i)*time.Minute))
 	}
-	if since := a.since("a", "g", start.Add(time.Hour)); !since.Equal(start.Add((20 - proofs) * time.Minute)) {
+	if since := a.lastKnownGood("a", "g", start.Add(time.Hour)); !since.Equal(start.Add((20 - rejectionsForProof) * time.Minute)) {
 		t.Errorf("a machine with 20 agreed rejections is suspect since %v", since)
 	}
 }

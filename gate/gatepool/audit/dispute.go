@@ -31,9 +31,9 @@ type dispute struct {
 	otherAccepts bool
 }
 
-// rounding reports whether two different verdicts are explained by floating-point error at a threshold: the scores of
-// the rejecting gate are close, but not identical.
-func rounding(v, w *loop.Verdict) (differ bool) {
+// isRoundingError reports whether two different verdicts are explained by floating-point error at a threshold: the
+// scores of the rejecting gate are close, but not identical.
+func isRoundingError(v, w *loop.Verdict) (differ bool) {
 	if v.Accepted {
 		v, w = w, v
 	}
@@ -68,7 +68,7 @@ func (a *Auditor) settle(d *dispute, ask Ask, now time.Time, o *Outcome) {
 			rejection = second
 		}
 		if judge, ok := contradicts(questions[:2*repeats], answers, i, first.Accepted); ok {
-			o.Unstable = fmt.Sprintf("gate %s gave different verdicts on the sample with index %d on %s", rejection.Gate, first.Index, title(judge))
+			o.Unstable = fmt.Sprintf("gate %s gave different verdicts on the sample with index %d on %s", rejection.Gate, first.Index, displayName(judge))
 			continue
 		}
 		// A positive margin supports the batch's machine.
@@ -86,7 +86,7 @@ func (a *Auditor) settle(d *dispute, ask Ask, now time.Time, o *Outcome) {
 			o.Undecided = fmt.Sprintf("gate machines %s and %s disagree on gate %s, and no third judge decides (start a third machine with the gate, or hold the faulty one)",
 				b.Machine, d.other, rejection.Gate)
 			a.mu.Lock()
-			a.record(b.Machine).disputed, a.record(d.other).disputed = true, true
+			a.machineRecord(b.Machine).disputed, a.machineRecord(d.other).disputed = true, true
 			a.mu.Unlock()
 			return
 		}
@@ -95,11 +95,11 @@ func (a *Auditor) settle(d *dispute, ask Ask, now time.Time, o *Outcome) {
 			wrong, right, accepted = right, wrong, !accepted
 		}
 		// Every token sees the reason of a hold, and the gate's own reason may quote a private sample (C39).
-		reason := fmt.Sprintf("its gate %s rejected a sample that %s accepted", rejection.Gate, title(right))
+		reason := fmt.Sprintf("its gate %s rejected a sample that %s accepted", rejection.Gate, displayName(right))
 		if accepted {
-			reason = fmt.Sprintf("its gate %s accepted a sample that %s rejected", rejection.Gate, title(right))
+			reason = fmt.Sprintf("its gate %s accepted a sample that %s rejected", rejection.Gate, displayName(right))
 		}
-		o.Wrong = append(o.Wrong, Finding{Machine: wrong, Gate: rejection.Gate, Reason: reason, Since: a.since(wrong, rejection.Gate, now)})
+		o.Wrong = append(o.Wrong, Finding{Machine: wrong, Gate: rejection.Gate, Reason: reason, Since: a.lastKnownGood(wrong, rejection.Gate, now)})
 		return
 	}
 }
@@ -158,4 +158,4 @@ func (d *dispute) breakTie(firstAccepted bool) int {
 	}
 }
 
-func title(judge string) string { return cmp.Or(judge, "the server") }
+func displayName(judge string) string { return cmp.Or(judge, "the server") }
