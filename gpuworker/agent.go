@@ -93,7 +93,7 @@ type Agent struct {
 	// process distinguishes this run of the agent from the next.
 	process string
 	spool   *spool
-	assets  assetSupply
+	assets  assetProvider
 	tasks   chan task
 	// uploads is a semaphore that limits concurrent bundle uploads.
 	uploads chan struct{}
@@ -102,38 +102,38 @@ type Agent struct {
 	breaker     uploadBreaker
 	// wg tracks all goroutines that Run starts.
 	wg sync.WaitGroup
-	// stop is done when the agent is asked to stop, life when Run abandons its remaining work. fail cancels life
-	// with an error that Run returns.
-	stop, life context.Context
-	fail       context.CancelCauseFunc
-	// overdue is done when Grace has expired.
-	overdue context.Context
+	// stopCtx is done when the agent is asked to stop, and runCtx when Run abandons its remaining work. fail cancels
+	// runCtx with an error that Run returns.
+	stopCtx, runCtx context.Context
+	fail            context.CancelCauseFunc
+	// graceCtx is done when Grace has expired.
+	graceCtx context.Context
 
 	mu sync.Mutex
 	// link is the current connection, once its hello is sent; otherwise nil.
 	link *link
-	// busy holds the units that are queued or being made; held holds the finished units that await a verdict.
-	busy map[loop.Unit]*job
-	held map[loop.Unit]*held
+	// busy holds the units that are queued or being made, and spooled the finished units that await a verdict.
+	busy    map[loop.Unit]*job
+	spooled map[loop.Unit]*spooledUnit
 	// cooldowns holds the failure backoff of each generator, by name.
 	cooldowns map[string]*cooldown
-	// paces holds the recent throughput of each generator, and lasted the duration of the last unit. asks is the
-	// timer that prefetches the next unit.
-	paces     loop.Paces
-	lasted    time.Duration
-	asks      *time.Timer
-	draining  bool
-	abandoned int
+	// paces holds the recent throughput of each generator, and lastUnitTime the duration of the last unit.
+	// prefetchTimer requests the next unit shortly before a running one ends.
+	paces         loop.Paces
+	lastUnitTime  time.Duration
+	prefetchTimer *time.Timer
+	draining      bool
+	abandoned     int
 	// meters holds what this process has spent on each campaign.
 	meters map[meterKey]meter
-	// cards is the latest GPU telemetry.
-	cards []loop.Card
-	// toldWaiting is when the hub was last told that a generator is rate limited.
-	toldWaiting time.Time
+	// gpus is the latest GPU telemetry.
+	gpus []loop.Card
+	// lastRateLimitReport is when the hub was last told that a generator is rate limited.
+	lastRateLimitReport time.Time
 	// uploading counts the bundles that are being staged or queued for staging.
 	uploading int
-	// news is closed, and replaced, whenever a field above changes.
-	news chan struct{}
+	// changes is closed, and replaced, whenever a field above changes.
+	changes chan struct{}
 }
 
 // maxUploads is how many bundles a worker stages concurrently. More would share the same bandwidth, and all
@@ -188,20 +188,20 @@ func NewAgent(o AgentOptions) (*Agent, error) {
 		tasks:       make(chan task, 2*o.Slots+64),
 		uploads:     make(chan struct{}, maxUploads),
 		busy:        make(map[loop.Unit]*job),
-		held:        make(map[loop.Unit]*held),
+		spooled:     make(map[loop.Unit]*spooledUnit),
 		cooldowns:   make(map[string]*cooldown),
 		meters:      make(map[meterKey]meter),
-		news:        make(chan struct{}),
+		changes:     make(chan struct{}),
 	}
-	patient := *client
-	patient.Patience = time.Minute
-	a.assets.client = &patient
+	retrying := *client
+	retrying.Patience = time.Minute
+	a.assets.client = &retrying
 	for _, g := range o.Generators {
 		if name := g.Describe().Name; a.generators[name] != nil {
 			return nil, &loop.Error{Field: "generators", Problem: fmt.Sprintf("generator %q is there twice", name)}
 		}
 		a.generators[g.Describe().Name] = g
-		a.cooldowns[g.Describe().Name] = &cooldown{pause: wait.Backoff{Min: o.MinBackoff, Max: o.MaxBackoff}}
+		a.cooldowns[g.Describe().Name] = &cooldown{backoff: wait.Backoff{Min: o.MinBackoff, Max: o.MaxBackoff}}
 	}
 	// Fail early on a hello that the hub would reject.
 	if _, err := a.hello(strings.Repeat("0", 16)).Parse(); err != nil {
@@ -214,28 +214,28 @@ func NewAgent(o AgentOptions) (*Agent, error) {
 func (a *Agent) hello(instance string) *wire.Hello {
 	h := &wire.Hello{Name: a.o.Name, Instance: instance, Slots: a.o.Slots, Type: a.o.Type, Process: a.process, Memory: a.o.Memory, SettingsFor: true, Tilts: true, Assets: true, Usage: true, Metered: true}
 	if a.o.Pool != (loop.Pool{}) {
-		of := wire.Pool(a.o.Pool)
-		h.Pool = &of
+		pool := wire.Pool(a.o.Pool)
+		h.Pool = &pool
 	}
 	for _, g := range a.o.Generators {
 		d := g.Describe()
-		sent := wire.GeneratorOf(d)
-		if declares, ok := g.(interface{ Need() loop.Need }); ok {
-			need := declares.Need()
-			sent.Batch, sent.Memory = need.Batch, need.Memory
+		entry := wire.GeneratorOf(d)
+		if declarer, ok := g.(interface{ Need() loop.Need }); ok {
+			need := declarer.Need()
+			entry.Batch, entry.Memory = need.Batch, need.Memory
 		}
-		if declares, ok := g.(interface{ Settings() loop.Choices }); ok {
-			sent.Settings = declares.Settings()
+		if declarer, ok := g.(interface{ Settings() loop.Choices }); ok {
+			entry.Settings = declarer.Settings()
 		}
-		h.Generators = append(h.Generators, sent)
-		if declares, ok := g.(interface{ Outputs() []string }); ok && len(declares.Outputs()) > 0 {
+		h.Generators = append(h.Generators, entry)
+		if declarer, ok := g.(interface{ Outputs() []string }); ok && len(declarer.Outputs()) > 0 {
 			if h.Outputs == nil {
 				h.Outputs = make(map[string][]string)
 			}
-			h.Outputs[d.Name] = declares.Outputs()
+			h.Outputs[d.Name] = declarer.Outputs()
 		}
 	}
-	for u := range a.held {
+	for u := range a.spooled {
 		h.Holds = append(h.Holds, u.ID())
 	}
 	for u := range a.busy {
@@ -264,82 +264,82 @@ func (a *Agent) Run(ctx context.Context) error {
 	}
 	defer spool.close()
 	a.spool = spool
-	kept, err := spool.load(a.o.Name, a.o.Logger)
+	leftover, err := spool.load(a.o.Name, a.o.Logger)
 	if err != nil {
 		return fmt.Errorf("gpuworker: %s: %w", a.o.Dir, err)
 	}
-	a.paces = spool.paces(a.o.Logger)
-	defer func() { spool.remember(a.paces, a.o.Logger) }()
-	a.life, a.fail = context.WithCancelCause(context.WithoutCancel(ctx))
-	stop, stopped := context.WithCancel(ctx)
-	defer stopped()
-	defer context.AfterFunc(a.life, stopped)()
-	a.stop = stop
-	overdue, over := context.WithCancel(context.WithoutCancel(ctx))
-	defer over()
-	a.overdue = overdue
-	for _, h := range kept {
-		a.held[h.delivery.Unit] = h
+	a.paces = spool.loadPaces(a.o.Logger)
+	defer func() { spool.savePaces(a.paces, a.o.Logger) }()
+	a.runCtx, a.fail = context.WithCancelCause(context.WithoutCancel(ctx))
+	stopCtx, cancelStop := context.WithCancel(ctx)
+	defer cancelStop()
+	defer context.AfterFunc(a.runCtx, cancelStop)()
+	a.stopCtx = stopCtx
+	graceCtx, endGrace := context.WithCancel(context.WithoutCancel(ctx))
+	defer endGrace()
+	a.graceCtx = graceCtx
+	for _, h := range leftover {
+		a.spooled[h.delivery.Unit] = h
 		a.wg.Go(func() { a.deliver(h) })
 	}
-	if len(kept) > 0 {
-		a.o.Logger.Info("redelivering spooled units from an earlier run", "units", len(kept))
+	if len(leftover) > 0 {
+		a.o.Logger.Info("redelivering spooled units from an earlier run", "units", len(leftover))
 	}
 	for range a.o.Slots {
-		a.wg.Go(a.slot)
+		a.wg.Go(a.runSlot)
 	}
 	a.wg.Go(a.stayConnected)
 	if a.o.Cards != nil {
-		a.wg.Go(a.watchCards)
+		a.wg.Go(a.watchGPUs)
 	}
 
 	select {
 	case <-ctx.Done():
-		defer time.AfterFunc(a.o.Grace, over).Stop()
+		defer time.AfterFunc(a.o.Grace, endGrace).Stop()
 		a.drain()
-	case <-a.life.Done():
+	case <-a.runCtx.Done():
 	}
-	a.fail(errDone) // no effect if life already has a cause
+	a.fail(errDone) // no effect if runCtx already has a cause
 	a.wg.Wait()
-	if cause := context.Cause(a.life); !errors.Is(cause, errDone) {
+	if cause := context.Cause(a.runCtx); !errors.Is(cause, errDone) {
 		return fmt.Errorf("gpuworker: %w", cause)
 	}
 	return nil
 }
 
-// changed wakes the goroutines that wait on news. The caller holds the lock.
-func (a *Agent) changed() {
-	close(a.news)
-	a.news = make(chan struct{})
+// broadcast wakes the goroutines that wait on changes. The caller holds the lock.
+func (a *Agent) broadcast() {
+	close(a.changes)
+	a.changes = make(chan struct{})
 }
 
-// ask sends the hub credits for capacity that it does not know of yet. The caller holds the lock.
-func (a *Agent) ask() { a.askBy((*socket).post) }
+// sendCredits sends the hub credits for capacity that it does not know of yet. The caller holds the lock.
+func (a *Agent) sendCredits() { a.sendCreditsWith((*socket).post) }
 
-// askBy is like ask, but queues the frame with say.
-func (a *Agent) askBy(say func(*socket, wire.Frame)) {
+// sendCreditsWith is like sendCredits, but queues the frame with post.
+func (a *Agent) sendCreditsWith(post func(*socket, wire.Frame)) {
 	l := a.link
-	if l == nil || !l.welcome || a.draining {
+	if l == nil || !l.welcomed || a.draining {
 		return
 	}
-	if n := a.room() - l.credit; n > 0 {
+	if n := a.freeCapacity() - l.credit; n > 0 {
 		l.credit += n
-		say(l.socket, wire.Frame{Credit: &wire.Credit{Free: n}})
+		post(l.socket, wire.Frame{Credit: &wire.Credit{Free: n}})
 	}
 }
 
-// giveBack reports a unit that cannot be made or delivered, and forgets it. Without a connection no report is
+// reportFailed reports a unit that cannot be made or delivered, and forgets it. Without a connection no report is
 // needed, because the next hello will not list the unit.
-func (a *Agent) giveBack(u loop.Unit, problem error) {
+func (a *Agent) reportFailed(u loop.Unit, problem error) {
 	a.o.Logger.Warn("a unit has failed", "unit", u.ID(), "problem", problem)
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	used := a.usageOf(u)
 	delete(a.busy, u)
-	delete(a.held, u)
+	delete(a.spooled, u)
 	if a.link != nil {
 		a.link.socket.post(wire.Frame{Failed: &wire.Answer{Unit: u.ID(), Problem: cmp.Or(wire.Clip(problem.Error()), "it does not say why"), Usage: used}})
 	}
-	a.changed()
-	a.ask()
+	a.broadcast()
+	a.sendCredits()
 }

@@ -202,13 +202,13 @@ func TestLeaseBeforeAgain(t *testing.T) {
 	}
 	defer a.spool.close()
 	u := units(1, 5)[0]
-	h := newHeld(loop.Delivery{Unit: u}, filepath.Join(a.o.Dir, heldDir, u.ID()), 0)
-	a.held[u] = h
+	h := newSpooled(loop.Delivery{Unit: u}, filepath.Join(a.o.Dir, heldDir, u.ID()), 0)
+	a.spooled[u] = h
 	if err := a.accept(task{unit: u, generator: echo{}}); err != nil || len(a.tasks) != 0 {
 		t.Fatalf("%v, %d tasks; a unit that is held is not made", err, len(a.tasks))
 	}
-	a.settle(h, true)
-	if len(a.tasks) != 1 || a.busy[u] == nil || a.held[u] != nil {
+	a.finishDelivery(h, true)
+	if len(a.tasks) != 1 || a.busy[u] == nil || a.spooled[u] != nil {
 		t.Fatal("the unit was not made again")
 	}
 }
@@ -455,8 +455,8 @@ func TestSmallBundles(t *testing.T) {
 	}
 	s.hub.mu.Lock()
 	defer s.hub.mu.Unlock()
-	if s.hub.bytes != 0 {
-		t.Errorf("%d bytes are counted as judged for ever", s.hub.bytes)
+	if s.hub.inlineBytes != 0 {
+		t.Errorf("%d bytes are counted as judged for ever", s.hub.inlineBytes)
 	}
 }
 

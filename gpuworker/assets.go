@@ -17,21 +17,21 @@ import (
 // DefaultAssetCache is the default of AgentOptions.AssetCache.
 const DefaultAssetCache = 20 << 30
 
-// keptLists is how many spaces' lists of assets a worker keeps in memory.
-const keptLists = 4
+// maxCachedLists is how many spaces' lists of assets a worker keeps in memory.
+const maxCachedLists = 4
 
-// withdrawalsTimeout bounds the wait for news of withdrawn assets, so that a unit can begin during a failover.
+// withdrawalsTimeout bounds the request for newly withdrawn assets, so that a unit can begin during a failover.
 const withdrawalsTimeout = 2 * time.Second
 
-// assetSupply provides the assets of units (C37).
-type assetSupply struct {
+// assetProvider provides the assets of units (C37).
+type assetProvider struct {
 	// client retries, so that a failover does not fail a unit.
 	client *api.Client
 
 	mu    sync.Mutex
 	cache *assetcache.Cache // opened at the first use
 	lists []assetList       // most recently fetched last
-	// withdrawn holds the assets of the first withdrawals of a cluster.
+	// withdrawn holds the withdrawn assets known so far. withdrawals counts the withdrawals fetched from cluster.
 	withdrawn   map[loop.Digest]bool
 	withdrawals int
 	cluster     string
@@ -48,8 +48,8 @@ type drawnSamples struct {
 	assets  [][]loop.ListedAsset
 }
 
-// draw determines the assets of a unit's samples. It calls skip for each sample with a withdrawn asset.
-func (a *Agent) draw(ctx context.Context, t task, w *Work, skip func(index uint64, cause error) error) (out drawnSamples, err error) {
+// drawAssets determines the assets of a unit's samples. It calls skip for each sample with a withdrawn asset.
+func (a *Agent) drawAssets(ctx context.Context, t task, w *Work, skip func(index uint64, cause error) error) (out drawnSamples, err error) {
 	s := &a.assets
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -82,7 +82,7 @@ func (a *Agent) draw(ctx context.Context, t task, w *Work, skip func(index uint6
 }
 
 // list returns the list of assets of a space. The caller holds the lock.
-func (s *assetSupply) list(ctx context.Context, space *loop.Space) (assetcache.List, error) {
+func (s *assetProvider) list(ctx context.Context, space *loop.Space) (assetcache.List, error) {
 	if i := slices.IndexFunc(s.lists, func(l assetList) bool { return l.digest == space.Assets.Digest }); i >= 0 {
 		return s.lists[i].List, nil
 	}
@@ -91,27 +91,27 @@ func (s *assetSupply) list(ctx context.Context, space *loop.Space) (assetcache.L
 		return nil, fmt.Errorf("fetch the list of assets: %w", err)
 	}
 	list := assetcache.ParseList(lines.Bytes())
-	s.lists = append(slices.Delete(s.lists, 0, max(0, len(s.lists)+1-keptLists)), assetList{space.Assets.Digest, list})
+	s.lists = append(slices.Delete(s.lists, 0, max(0, len(s.lists)+1-maxCachedLists)), assetList{space.Assets.Digest, list})
 	return list, nil
 }
 
 // refresh fetches new withdrawals, and removes withdrawn assets from the cache (C35). The caller holds the lock.
-func (s *assetSupply) refresh(ctx context.Context, cluster string) error {
+func (s *assetProvider) refresh(ctx context.Context, cluster string) error {
 	if s.withdrawn == nil || s.cluster != cluster {
 		s.withdrawn, s.withdrawals, s.cluster = map[loop.Digest]bool{}, 0, cluster
 	}
 	ctx, cancel := context.WithTimeout(ctx, withdrawalsTimeout)
 	defer cancel()
-	news, err := s.client.AssetWithdrawals(ctx, s.withdrawals)
+	update, err := s.client.AssetWithdrawals(ctx, s.withdrawals)
 	if err != nil {
 		return err
 	}
-	for _, w := range news.Withdrawals {
+	for _, w := range update.Withdrawals {
 		for _, digest := range w.Digests {
 			s.withdrawn[digest] = true
 		}
 	}
-	if s.withdrawals += len(news.Withdrawals); s.withdrawals == 0 {
+	if s.withdrawals += len(update.Withdrawals); s.withdrawals == 0 {
 		return nil
 	}
 	return s.cache.Drop(s.withdrawn) // each time, because another unit may have been using them
@@ -119,22 +119,22 @@ func (s *assetSupply) refresh(ctx context.Context, cluster string) error {
 
 // makeWithAssets has the generator make the parts of a unit whose samples contain assets. It splits the parts further,
 // so that the assets of each fit in the cache.
-func (a *Agent) makeWithAssets(ctx context.Context, t task, parts []Work, d *draft, spent *unitTimer, emit func(index uint64, members []loop.Member) error) error {
+func (a *Agent) makeWithAssets(ctx context.Context, t task, parts []Work, d *draft, timer *unitTimer, emit func(index uint64, members []loop.Member) error) error {
 	var fitting []Work
 	var assets [][][]loop.ListedAsset // by part and sample
 	for _, part := range parts {
-		left, err := a.draw(ctx, t, &part, func(index uint64, cause error) error { return d.fail(index, cause, true) })
+		rest, err := a.drawAssets(ctx, t, &part, func(index uint64, cause error) error { return d.fail(index, cause, true) })
 		if err != nil {
 			return err
 		}
-		for len(left.samples) > 0 {
-			n, err := a.assets.cache.Fit(left.assets)
+		for len(rest.samples) > 0 {
+			n, err := a.assets.cache.Fit(rest.assets)
 			if err != nil {
 				return err
 			}
-			part.Samples = left.samples[:n:n]
-			fitting, assets = append(fitting, part), append(assets, left.assets[:n])
-			left = drawnSamples{left.samples[n:], left.assets[n:]}
+			part.Samples = rest.samples[:n:n]
+			fitting, assets = append(fitting, part), append(assets, rest.assets[:n])
+			rest = drawnSamples{rest.samples[n:], rest.assets[n:]}
 		}
 	}
 	return makeParts(ctx, t.generator, fitting, func(i int) (func(), error) {
@@ -143,5 +143,5 @@ func (a *Agent) makeWithAssets(ctx context.Context, t task, parts []Work, d *dra
 			fitting[i].Samples[k].Assets = local[k]
 		}
 		return release, err
-	}, spent, emit)
+	}, timer, emit)
 }

@@ -7,28 +7,28 @@ import (
 	"hone/internal/wait"
 )
 
-// watchCards periodically reads GPU telemetry and sends it to the leader.
-func (a *Agent) watchCards() {
+// watchGPUs periodically reads GPU telemetry and sends it to the leader.
+func (a *Agent) watchGPUs() {
 	tick := time.NewTicker(a.o.CardsEvery)
 	defer tick.Stop()
 	for {
-		cards := a.o.Cards(a.life)
+		gpus := a.o.Cards(a.runCtx)
 		a.mu.Lock()
-		a.cards = cards
+		a.gpus = gpus
 		if a.link != nil {
-			a.link.tellCards()
+			a.link.sendGPUs()
 		}
 		a.mu.Unlock()
-		if !wait.For(a.life, tick.C) {
+		if !wait.For(a.runCtx, tick.C) {
 			return
 		}
 	}
 }
 
-// tellCards sends the latest reading, if there is one and the hub wants it. The caller holds
+// sendGPUs sends the latest reading, if there is one and the hub wants it. The caller holds
 // the agent's lock.
-func (l *link) tellCards() {
-	if l.welcome && l.cards && len(l.agent.cards) > 0 {
-		l.socket.post(wire.Frame{Cards: l.agent.cards})
+func (l *link) sendGPUs() {
+	if l.welcomed && l.wantsGPUs && len(l.agent.gpus) > 0 {
+		l.socket.post(wire.Frame{Cards: l.agent.gpus})
 	}
 }

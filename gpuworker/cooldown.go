@@ -12,45 +12,45 @@ import (
 // work from healthy workers. Meanwhile the worker's slots and credits go to its other generators. The agent's
 // lock guards it.
 type cooldown struct {
-	// pause grows until a unit succeeds.
-	pause wait.Backoff
-	// until is the end of the backoff; down is the time until which the generator has no process.
-	until, down time.Time
+	// backoff grows until a unit succeeds.
+	backoff wait.Backoff
+	// until is the end of the backoff; downUntil is the time until which the generator has no process.
+	until, downUntil time.Time
 	// parked counts the generator's units that wait for the backoff to end.
 	parked int
 }
 
-// fails returns a unit that could not be made, and starts its generator's backoff.
-func (a *Agent) fails(u loop.Unit, g Generator, err error) {
-	if a.life.Err() != nil {
+// failUnit returns a unit that could not be made, and starts its generator's backoff.
+func (a *Agent) failUnit(u loop.Unit, g Generator, err error) {
+	if a.runCtx.Err() != nil {
 		return
 	}
-	var down time.Time
-	if restarts, ok := g.(interface{ DownUntil() time.Time }); ok {
-		down = restarts.DownUntil()
+	var downUntil time.Time
+	if restarter, ok := g.(interface{ DownUntil() time.Time }); ok {
+		downUntil = restarter.DownUntil()
 	}
 	a.mu.Lock()
-	if errors.Is(err, errLeft) {
-		a.leave(u)
+	if errors.Is(err, errUnitReturned) {
+		a.returnUnit(u)
 		a.mu.Unlock()
 		return
 	}
 	r := a.cooldowns[g.Describe().Name]
 	if now := time.Now(); now.After(r.until) { // units that fail together count once
-		r.until = now.Add(r.pause.Next())
+		r.until = now.Add(r.backoff.Next())
 	}
-	if r.down = down; down.After(r.until) {
-		r.until = down
+	if r.downUntil = downUntil; downUntil.After(r.until) {
+		r.until = downUntil
 	}
 	a.mu.Unlock()
-	a.giveBack(u, err)
+	a.reportFailed(u, err)
 }
 
-// down reports whether a unit's generator has accepted it but has no process to make it. The caller holds the
+// isDown reports whether a unit's generator has accepted it but has no process to make it. The caller holds the
 // lock.
-func (a *Agent) down(j *job) bool {
+func (a *Agent) isDown(j *job) bool {
 	r := a.cooldowns[j.generator]
-	return r != nil && j.draft != nil && time.Now().Before(r.down)
+	return r != nil && j.draft != nil && time.Now().Before(r.downUntil)
 }
 
 // postpone reports whether a unit's generator is in backoff, and if so schedules the unit for later. Up to one
@@ -59,19 +59,19 @@ func (a *Agent) down(j *job) bool {
 func (a *Agent) postpone(t task) bool {
 	j := a.busy[t.unit]
 	r := a.cooldowns[j.generator]
-	left := time.Until(r.until)
-	if left <= 0 {
+	delay := time.Until(r.until)
+	if delay <= 0 {
 		return false
 	}
 	if r.parked < a.o.Slots {
 		r.parked++
 		j.phase = postponed
-		a.ask()
+		a.sendCredits()
 	} else {
-		left = min(left, a.o.MinBackoff)
+		delay = min(delay, a.o.MinBackoff)
 	}
 	a.wg.Go(func() {
-		wait.Sleep(a.stop, left)
+		wait.Sleep(a.stopCtx, delay)
 		a.mu.Lock()
 		defer a.mu.Unlock()
 		if j.phase == postponed {
@@ -79,11 +79,11 @@ func (a *Agent) postpone(t task) bool {
 			j.phase = waiting
 		}
 		switch {
-		case a.stop.Err() != nil:
-			a.leave(t.unit)
+		case a.stopCtx.Err() != nil:
+			a.returnUnit(t.unit)
 		case r.parked == a.o.Slots && time.Now().Before(r.until):
-			a.leave(t.unit)
-			a.ask()
+			a.returnUnit(t.unit)
+			a.sendCredits()
 		default:
 			a.start(t)
 		}

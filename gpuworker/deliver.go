@@ -14,173 +14,173 @@ import (
 	"hone/loop"
 )
 
-// kind is the type of a response to a delivery.
-type kind int
+// replyKind is the type of a response to a delivery.
+type replyKind int
 
 const (
-	staged kind = iota
-	committed
-	again
-	refused
-	later
+	replyStaged replyKind = iota
+	replyCommitted
+	replyAgain
+	replyRefused
+	replyLater
 )
 
 // reply is one response to a delivery.
 type reply struct {
 	link     *link
-	kind     kind
+	kind     replyKind
 	problem  string
 	standing *wire.Standing
 }
 
-// held is a finished unit in the spool directory that awaits its verdict.
-type held struct {
+// spooledUnit is a finished unit in the spool directory that awaits its verdict.
+type spooledUnit struct {
 	delivery loop.Delivery
 	dir      string
 	size     int64
-	answers  chan reply
+	replies  chan reply
 	// queued reports that the bundle is being staged or queued for staging. The agent's lock guards it.
 	queued bool
-	// next is a new lease of the same unit, kept in case this delivery is lost. The agent's lock guards it.
-	next *task
-	// uploaded is when the direct upload of the bundle began; zero if it is staged otherwise. lost reports that the
+	// nextLease is a new lease of the same unit, kept in case this delivery is lost. The agent's lock guards it.
+	nextLease *task
+	// uploadStart is when the direct upload of the bundle began; zero if it is staged otherwise. lost reports that the
 	// gates did not find the staged bundle, which from then on goes through the leader.
-	uploaded time.Time
-	lost     bool
+	uploadStart time.Time
+	lost        bool
 }
 
 // deliver stages and delivers a unit, retrying across connections until it has a final response (C9). A bundle
 // staged through an earlier leader is staged again, because that leader may have kept it on its own disk.
-func (a *Agent) deliver(h *held) {
+func (a *Agent) deliver(h *spooledUnit) {
 	u := h.delivery.Unit
 	log := a.o.Logger.With("unit", u.ID())
-	pause := wait.Backoff{Min: a.o.MinBackoff, Max: a.o.MaxBackoff}
+	backoff := wait.Backoff{Min: a.o.MinBackoff, Max: a.o.MaxBackoff}
 	rows, err := wire.EncodeRows(h.delivery.Samples)
 	if err != nil {
-		a.forget(h)
-		a.giveBack(u, err)
+		a.unspool(h)
+		a.reportFailed(u, err)
 		return
 	}
 	finished := wire.Made{Unit: u.ID(), Millis: h.delivery.Millis, Loading: h.delivery.Loading, Usage: h.delivery.Usage, Meter: h.delivery.Meter, Errors: wire.SampleErrors(h.delivery.Samples)}
-	var at *link // the connection over which the bundle was staged
+	var stagedOver *link // the connection over which the bundle was staged
 	for {
-		l := a.await()
+		l := a.awaitLink()
 		if l == nil {
 			return
 		}
 		if from := h.delivery.Cluster; from != "" && l.cluster != "" && from != l.cluster {
-			a.forget(h)
-			a.giveBack(u, fmt.Errorf("it was made for cluster %s, and %s is of cluster %s", from, l.server, l.cluster))
+			a.unspool(h)
+			a.reportFailed(u, fmt.Errorf("it was made for cluster %s, and %s is of cluster %s", from, l.server, l.cluster))
 			return
 		}
-		if len(finished.Errors) > 0 && !l.errors {
+		if len(finished.Errors) > 0 && !l.acceptsErrors {
 			first := finished.Errors[0]
-			a.forget(h)
-			a.giveBack(u, fmt.Errorf("sample %d: %s (the server is too old to take the rest of the unit)", first.Index, first.Error))
+			a.unspool(h)
+			a.reportFailed(u, fmt.Errorf("sample %d: %s (the server is too old to take the rest of the unit)", first.Index, first.Error))
 			return
 		}
-		fresh := l != at && (h.uploaded.IsZero() || !l.direct)
-		if fresh {
-			h.uploaded = time.Time{}
+		needsStaging := l != stagedOver && (h.uploadStart.IsZero() || !l.direct)
+		if needsStaging {
+			h.uploadStart = time.Time{}
 			finished.Bundle, err = a.upload(l, h)
-			finished.Direct = !h.uploaded.IsZero()
+			finished.Direct = !h.uploadStart.IsZero()
 		}
 		if err != nil {
 			switch {
-			case a.life.Err() != nil:
+			case a.runCtx.Err() != nil:
 				return
 			case l.socket.ctx.Err() != nil:
 				continue // stage it with the next leader
 			case isRefusal(err):
-				a.forget(h)
-				a.giveBack(u, fmt.Errorf("stage: %w", err))
+				a.unspool(h)
+				a.reportFailed(u, fmt.Errorf("stage: %w", err))
 				return
 			}
 			log.Warn("staging failed; retrying", "error", err)
-			if !a.backOff(&pause) {
+			if !a.backOff(&backoff) {
 				return
 			}
 			continue
 		}
-		at = l
-		if l.socket.send(a.life, wire.Frame{Delivery: &wire.Delivery{Worker: a.o.Name, Generator: wire.GeneratorOf(h.delivery.Generator), Rows: rows, Made: []wire.Made{finished}}}) != nil {
+		stagedOver = l
+		if l.socket.send(a.runCtx, wire.Frame{Delivery: &wire.Delivery{Worker: a.o.Name, Generator: wire.GeneratorOf(h.delivery.Generator), Rows: rows, Made: []wire.Made{finished}}}) != nil {
 			continue
 		}
-		r, ok := a.reply(l, h)
+		r, ok := a.awaitReply(l, h)
 		if !ok {
 			continue
 		}
 		switch r.kind {
-		case committed:
+		case replyCommitted:
 			log.Debug("committed", "standing", r.standing)
 			faults.Record("verdict", 0, []byte(u.ID()))
 			if r.standing != nil && r.standing.Fresh > 0 {
-				a.breaker.reset(h.uploaded)
+				a.breaker.reset(h.uploadStart)
 			}
-			a.settle(h, false)
+			a.finishDelivery(h, false)
 			return
-		case again:
+		case replyAgain:
 			if finished.Direct {
-				a.directFailed(h.uploaded, errors.New("the gates could not read an uploaded bundle; the server's log has the cause"))
+				a.directFailed(h.uploadStart, errors.New("the gates could not read an uploaded bundle; the server's log has the cause"))
 			}
-			if !fresh || finished.Direct {
-				at, h.uploaded, h.lost = nil, time.Time{}, true // stage the bytes again
+			if !needsStaging || finished.Direct {
+				stagedOver, h.uploadStart, h.lost = nil, time.Time{}, true // stage the bytes again
 				continue
 			}
 			log.Info("the server lost the staged bytes; dropping the unit")
-			a.settle(h, true)
+			a.finishDelivery(h, true)
 			return
-		case refused:
+		case replyRefused:
 			log.Error("the delivery was refused", "problem", r.problem)
-			a.settle(h, true)
+			a.finishDelivery(h, true)
 			return
-		case staged, later:
+		case replyStaged, replyLater:
 			log.Debug("delivering again", "problem", r.problem)
-			if !a.backOff(&pause) {
+			if !a.backOff(&backoff) {
 				return
 			}
 		}
 	}
 }
 
-// reply waits for the final response to a delivery over a link. ok is false if the link or the agent stops
+// awaitReply waits for the final response to a delivery over a link. ok is false if the link or the agent stops
 // first.
-func (a *Agent) reply(l *link, h *held) (r reply, ok bool) {
+func (a *Agent) awaitReply(l *link, h *spooledUnit) (r reply, ok bool) {
 	for {
 		select {
-		case r = <-h.answers:
+		case r = <-h.replies:
 		case <-l.socket.ctx.Done():
 			// A response that was read before the link closed still counts.
 			select {
-			case r = <-h.answers:
+			case r = <-h.replies:
 			default:
 				return reply{}, false
 			}
-		case <-a.life.Done():
+		case <-a.runCtx.Done():
 			return reply{}, false
 		}
 		// A "later" from an earlier link does not apply to this delivery; a verdict is valid from any link.
-		if r.kind == staged || r.kind == later && r.link != l {
+		if r.kind == replyStaged || r.kind == replyLater && r.link != l {
 			continue
 		}
 		return r, true
 	}
 }
 
-// await returns the link once the hub has welcomed it, or nil when the agent stops.
-func (a *Agent) await() *link {
+// awaitLink returns the link once the hub has welcomed it, or nil when the agent stops.
+func (a *Agent) awaitLink() *link {
 	for {
 		a.mu.Lock()
-		l, news := a.link, a.news
-		ready := l != nil && l.welcome && l.socket.ctx.Err() == nil
+		l, changes := a.link, a.changes
+		ready := l != nil && l.welcomed && l.socket.ctx.Err() == nil
 		a.mu.Unlock()
-		if a.life.Err() != nil {
+		if a.runCtx.Err() != nil {
 			return nil
 		}
 		if ready {
 			return l
 		}
-		if !wait.For(a.life, news) {
+		if !wait.For(a.runCtx, changes) {
 			return nil
 		}
 	}
@@ -188,7 +188,7 @@ func (a *Agent) await() *link {
 
 // upload stages a unit's bundle, and is cancelled if the link closes. A small bundle is returned instead, to be
 // sent inline with the delivery.
-func (a *Agent) upload(l *link, h *held) (bundle []byte, err error) {
+func (a *Agent) upload(l *link, h *spooledUnit) (bundle []byte, err error) {
 	f, err := h.open()
 	if errors.Is(err, fs.ErrNotExist) {
 		// The bundle is missing from the worker's own disk, so a retry cannot help.
@@ -198,18 +198,18 @@ func (a *Agent) upload(l *link, h *held) (bundle []byte, err error) {
 		return nil, fmt.Errorf("open: %w", err) // too many open files, or an unavailable disk
 	}
 	defer f.Close()
-	if h.size <= int64(l.small) {
+	if h.size <= int64(l.maxInline) {
 		bundle = make([]byte, h.size)
 		if _, err := io.ReadFull(f, bundle); err != nil {
 			return nil, &loop.Error{Field: "bundle", Problem: err.Error()}
 		}
 		return bundle, nil
 	}
-	ctx, cancel := context.WithCancel(a.life)
+	ctx, cancel := context.WithCancel(a.runCtx)
 	defer cancel()
 	defer context.AfterFunc(l.socket.ctx, cancel)()
-	a.queue(h, true)
-	defer a.queue(h, false)
+	a.setUploading(h, true)
+	defer a.setUploading(h, false)
 	if !wait.Send(ctx, a.uploads, struct{}{}) {
 		return nil, fmt.Errorf("stage: %w", ctx.Err())
 	}
@@ -223,47 +223,47 @@ func (a *Agent) upload(l *link, h *held) (bundle []byte, err error) {
 	return nil, nil
 }
 
-// queue adds a bundle to the count of pending uploads, or removes it.
-func (a *Agent) queue(h *held, waits bool) {
+// setUploading adds a bundle to the count of pending uploads, or removes it.
+func (a *Agent) setUploading(h *spooledUnit, queued bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if h.queued == waits {
+	if h.queued == queued {
 		return
 	}
-	h.queued = waits
-	if waits {
+	h.queued = queued
+	if queued {
 		a.uploading++
 	} else {
 		a.uploading--
 	}
-	a.changed()
-	a.ask()
+	a.broadcast()
+	a.sendCredits()
 }
 
-// settle forgets a unit that has had its final response. If the unit is still open and has been leased again,
+// finishDelivery forgets a unit that has had its final response. If the unit is still open and has been leased again,
 // it is made again. If it was committed, a new lease is stale and is ignored.
-func (a *Agent) settle(h *held, open bool) {
-	a.forget(h)
+func (a *Agent) finishDelivery(h *spooledUnit, open bool) {
+	a.unspool(h)
 	a.mu.Lock()
-	delete(a.held, h.delivery.Unit)
-	next := h.next
+	delete(a.spooled, h.delivery.Unit)
+	nextLease := h.nextLease
 	// A lease of an earlier connection was not announced over this one: the hub may have
 	// given it to another worker.
-	lives := next != nil && next.link == a.link
-	a.changed()
-	a.ask()
+	leaseValid := nextLease != nil && nextLease.link == a.link
+	a.broadcast()
+	a.sendCredits()
 	a.mu.Unlock()
-	if open && lives {
-		if err := a.accept(*next); err != nil {
-			a.giveBack(h.delivery.Unit, err)
+	if open && leaseValid {
+		if err := a.accept(*nextLease); err != nil {
+			a.reportFailed(h.delivery.Unit, err)
 		}
 	}
 }
 
-// forget removes a unit from the spool. If that fails, the unit is redelivered after the next start, which is
+// unspool removes a unit from the spool. If that fails, the unit is redelivered after the next start, which is
 // harmless.
-func (a *Agent) forget(h *held) {
-	a.queue(h, false)
+func (a *Agent) unspool(h *spooledUnit) {
+	a.setUploading(h, false)
 	if err := a.spool.remove(h); err != nil {
 		a.o.Logger.Warn("a unit's files were not removed", "unit", h.delivery.Unit.ID(), "error", err)
 	}
@@ -271,10 +271,10 @@ func (a *Agent) forget(h *held) {
 
 // backOff waits before a delivery is retried, at most a second while the agent is stopping. It reports false if
 // the agent has stopped.
-func (a *Agent) backOff(pause *wait.Backoff) bool {
-	if a.stop.Err() != nil {
-		pause.Max = min(pause.Max, time.Second)
-		return pause.Wait(a.life)
+func (a *Agent) backOff(backoff *wait.Backoff) bool {
+	if a.stopCtx.Err() != nil {
+		backoff.Max = min(backoff.Max, time.Second)
+		return backoff.Wait(a.runCtx)
 	}
-	return pause.Wait(a.stop) || a.life.Err() == nil
+	return backoff.Wait(a.stopCtx) || a.runCtx.Err() == nil
 }

@@ -394,7 +394,7 @@ func serve(t *testing.T, d *desk, addr string, change func(*HubOptions)) *server
 func awaitRunning(h *Hub) {
 	for {
 		h.mu.Lock()
-		running := h.feed != nil
+		running := h.leasing != nil
 		h.mu.Unlock()
 		if running {
 			return

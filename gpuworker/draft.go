@@ -13,32 +13,32 @@ import (
 	"hone/loop"
 )
 
-// maxAhead limits the bytes buffered for samples emitted out of order: the bundle stores samples in index
+// maxReorderBytes limits the bytes buffered for samples emitted out of order: the bundle stores samples in index
 // order.
-const maxAhead = 256 << 20
+const maxReorderBytes = 256 << 20
 
 // draft is a bundle under construction. emit may be called from any goroutine.
 type draft struct {
 	unit loop.Unit
 	dir  string
 
-	mu    sync.Mutex
-	file  io.WriteCloser
-	rows  []loop.Staged
-	ahead map[uint64]early
-	bytes int64 // of ahead
-	size  int64
+	mu              sync.Mutex
+	file            io.WriteCloser
+	rows            []loop.Staged
+	outOfOrder      map[uint64]pendingSample
+	outOfOrderBytes int64 // total size of outOfOrder
+	size            int64
 	// failed is how many of the samples the generator could not make.
 	failed int
-	// latest is when the latest sample was emitted.
-	latest time.Time
+	// lastEmit is when the latest sample was emitted.
+	lastEmit time.Time
 	// err is the first error, and is final.
 	err    error
 	closed bool
 }
 
-// early is a sample that was emitted out of order.
-type early struct {
+// pendingSample is an emitted sample that is not in the bundle yet.
+type pendingSample struct {
 	bytes  []byte
 	digest loop.Digest
 	// failure is the sample's error, if it has no bytes.
@@ -46,7 +46,7 @@ type early struct {
 }
 
 func newDraft(u loop.Unit, dir string, file io.WriteCloser) *draft {
-	return &draft{unit: u, dir: dir, file: file, ahead: make(map[uint64]early)}
+	return &draft{unit: u, dir: dir, file: file, outOfOrder: make(map[uint64]pendingSample)}
 }
 
 // emit adds one sample.
@@ -54,15 +54,15 @@ func (d *draft) emit(index uint64, members []loop.Member) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.err == nil {
-		d.err = d.take(index, members, "")
-		d.latest = time.Now()
+		d.err = d.add(index, members, "")
+		d.lastEmit = time.Now()
 	}
 	return d.err
 }
 
 // fail adds a sample that could not be made. If all samples fail, the unit fails, unless the generator is known
 // to work.
-func (d *draft) fail(index uint64, cause error, works bool) error {
+func (d *draft) fail(index uint64, cause error, generatorWorks bool) error {
 	failure := strings.ToValidUTF8(cause.Error(), "?")
 	if len(failure) > loop.MaxSampleError {
 		failure = strings.ToValidUTF8(failure[:loop.MaxSampleError], "")
@@ -70,16 +70,16 @@ func (d *draft) fail(index uint64, cause error, works bool) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.err == nil {
-		d.err = d.take(index, nil, cmp.Or(failure, noReason))
-		d.latest = time.Now()
+		d.err = d.add(index, nil, cmp.Or(failure, noReason))
+		d.lastEmit = time.Now()
 	}
-	if d.failed++; d.err == nil && d.failed == d.unit.Count && !works {
+	if d.failed++; d.err == nil && d.failed == d.unit.Count && !generatorWorks {
 		d.err = fmt.Errorf("sample %d: %w", index, cause)
 	}
 	return d.err
 }
 
-func (d *draft) take(index uint64, members []loop.Member, failure string) (err error) {
+func (d *draft) add(index uint64, members []loop.Member, failure string) (err error) {
 	if d.closed {
 		return errors.New("emitted after Make had returned")
 	}
@@ -87,10 +87,10 @@ func (d *draft) take(index uint64, members []loop.Member, failure string) (err e
 		return fmt.Errorf("emitted index %d; the unit has %d to %d", index, d.unit.First, d.unit.First+uint64(d.unit.Count)-1)
 	}
 	next := d.unit.First + uint64(len(d.rows))
-	if _, twice := d.ahead[index]; twice || index < next {
+	if _, twice := d.outOfOrder[index]; twice || index < next {
 		return fmt.Errorf("emitted index %d twice", index)
 	}
-	e := early{failure: failure}
+	e := pendingSample{failure: failure}
 	if failure == "" {
 		name := d.unit.Name(int(index - d.unit.First))
 		if e.bytes, e.digest, err = loop.AppendSample(nil, name.Key(), members); err != nil {
@@ -98,10 +98,10 @@ func (d *draft) take(index uint64, members []loop.Member, failure string) (err e
 		}
 	}
 	if index > next {
-		if d.bytes += int64(len(e.bytes)); d.bytes > maxAhead {
-			return fmt.Errorf("more than %d bytes were emitted before index %d", maxAhead, next)
+		if d.outOfOrderBytes += int64(len(e.bytes)); d.outOfOrderBytes > maxReorderBytes {
+			return fmt.Errorf("more than %d bytes were emitted before index %d", maxReorderBytes, next)
 		}
-		d.ahead[index] = e
+		d.outOfOrder[index] = e
 		return nil
 	}
 	for {
@@ -112,19 +112,19 @@ func (d *draft) take(index uint64, members []loop.Member, failure string) (err e
 		d.size += int64(len(e.bytes))
 		index++
 		var ok bool
-		if e, ok = d.ahead[index]; !ok {
+		if e, ok = d.outOfOrder[index]; !ok {
 			return nil
 		}
-		delete(d.ahead, index)
-		d.bytes -= int64(len(e.bytes))
+		delete(d.outOfOrder, index)
+		d.outOfOrderBytes -= int64(len(e.bytes))
 	}
 }
 
 // emitted returns the number of samples so far, and the time of the latest.
-func (d *draft) emitted() (samples int, latest time.Time) {
+func (d *draft) emitted() (samples int, lastEmit time.Time) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return len(d.rows) + len(d.ahead), d.latest
+	return len(d.rows) + len(d.outOfOrder), d.lastEmit
 }
 
 // close rejects all further samples; emit returns cause from now on.
@@ -141,7 +141,7 @@ func (d *draft) complete() error {
 	defer d.mu.Unlock()
 	d.closed = true
 	if d.err == nil && len(d.rows) != d.unit.Count {
-		d.err = fmt.Errorf("emitted %d of %d samples", len(d.rows)+len(d.ahead), d.unit.Count)
+		d.err = fmt.Errorf("emitted %d of %d samples", len(d.rows)+len(d.outOfOrder), d.unit.Count)
 	}
 	return d.err
 }

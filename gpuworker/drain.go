@@ -11,31 +11,30 @@ import (
 // anyway. If Grace is short, a fifth of it is reserved for this.
 const deliverGrace = 10 * time.Second
 
-// remaining estimates a lower bound on the time that a running unit still needs, from its progress so far or
-// the pace of the previous unit; 0 if neither is known. Generators may emit samples one by one or all at the
-// end.
-func (j *job) remaining(samples int, pace time.Duration) time.Duration {
-	began := j.spent.since()
-	if made, latest := j.draft.emitted(); made > 0 {
-		if own := latest.Sub(began) / time.Duration(made); pace == 0 || own < pace {
-			pace = own
+// remaining estimates a lower bound on the time that a running unit still needs, from its progress so far or the
+// previous unit's time per sample; 0 if neither is known. Generators may emit samples one by one or all at the end.
+func (j *job) remaining(samples int, perSample time.Duration) time.Duration {
+	start := j.timer.startTime()
+	if emitted, latest := j.draft.emitted(); emitted > 0 {
+		if measured := latest.Sub(start) / time.Duration(emitted); perSample == 0 || measured < perSample {
+			perSample = measured
 		}
 	}
-	return max(0, pace*time.Duration(samples)-time.Since(began))
+	return max(0, perSample*time.Duration(samples)-time.Since(start))
 }
 
-// giveUp cancels the units that have not begun or would not finish within left, so that other workers can start
-// them at once. The caller holds the lock.
-func (a *Agent) giveUp(left time.Duration) {
+// cancelLateUnits cancels the units that have not begun or would not finish within timeLeft, so that other workers can
+// start them at once. The caller holds the lock.
+func (a *Agent) cancelLateUnits(timeLeft time.Duration) {
 	for u, j := range a.busy {
 		switch {
-		case j.leave == nil || j.phase == spooling:
+		case j.cancel == nil || j.phase == spooling:
 		case j.phase == waiting:
-			j.leave(errLeft)
+			j.cancel(errUnitReturned)
 		default:
-			if lacks := j.remaining(u.Count, a.paces.Latest(j.generator)); left <= 0 || lacks > left {
-				a.o.Logger.Info("returning a unit that would not finish in time", "unit", u.ID(), "left", left, "needs", lacks)
-				j.leave(errLeft)
+			if needed := j.remaining(u.Count, a.paces.Latest(j.generator)); timeLeft <= 0 || needed > timeLeft {
+				a.o.Logger.Info("returning a unit that would not finish in time", "unit", u.ID(), "left", timeLeft, "needs", needed)
+				j.cancel(errUnitReturned)
 			}
 		}
 	}
@@ -48,53 +47,53 @@ func (a *Agent) drain() {
 	if a.link != nil {
 		a.link.socket.post(wire.Frame{Drain: new(struct{})})
 	}
-	for waits := true; waits; {
+	for more := true; more; {
 		select {
 		case t := <-a.tasks:
-			a.leave(t.unit)
+			a.returnUnit(t.unit)
 		default:
-			waits = false
+			more = false
 		}
 	}
-	making, waiting := len(a.busy), len(a.held)
+	making, waiting := len(a.busy), len(a.spooled)
 	a.mu.Unlock()
 	a.o.Logger.Info("draining", "making", making, "waiting", waiting)
-	end := time.Now().Add(a.o.Grace)
-	grace, look := time.NewTimer(a.o.Grace), time.NewTicker(time.Second)
+	deadline := time.Now().Add(a.o.Grace)
+	grace, ticker := time.NewTimer(a.o.Grace), time.NewTicker(time.Second)
 	defer grace.Stop()
-	defer look.Stop()
-	for patient := true; ; {
+	defer ticker.Stop()
+	for awaitingUploads := true; ; {
 		a.mu.Lock()
-		a.giveUp(time.Until(end) - min(a.o.Grace/5, deliverGrace))
-		made, done, news := len(a.busy)+a.uploading == 0, len(a.busy)+len(a.held) == 0, a.news
+		a.cancelLateUnits(time.Until(deadline) - min(a.o.Grace/5, deliverGrace))
+		uploaded, done, changes := len(a.busy)+a.uploading == 0, len(a.busy)+len(a.spooled) == 0, a.changes
 		a.mu.Unlock()
 		if done {
 			return
 		}
-		if made && patient {
-			patient = false
-			grace.Reset(min(time.Until(end), deliverGrace))
+		if uploaded && awaitingUploads {
+			awaitingUploads = false
+			grace.Reset(min(time.Until(deadline), deliverGrace))
 		}
 		select {
-		case <-news:
-		case <-look.C:
+		case <-changes:
+		case <-ticker.C:
 		case <-grace.C:
 			a.o.Logger.Warn("not everything was delivered in time; it is kept, and delivered at the next start")
 			return
-		case <-a.life.Done():
+		case <-a.runCtx.Done():
 			return
 		}
 	}
 }
 
-// leave returns a unit that was not begun or will not be finished. Without a connection, the hub leases it
+// returnUnit returns a unit that was not begun or will not be finished. Without a connection, the hub leases it
 // again on its own. The caller holds the lock.
-func (a *Agent) leave(u loop.Unit) {
+func (a *Agent) returnUnit(u loop.Unit) {
 	begun := a.busy[u] != nil && a.busy[u].phase == making
 	used := a.usageOf(u)
 	delete(a.busy, u)
 	if a.link != nil {
 		a.link.socket.post(wire.Frame{Failed: &wire.Answer{Unit: u.ID(), Begun: begun, Usage: used}})
 	}
-	a.changed()
+	a.broadcast()
 }

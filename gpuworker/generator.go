@@ -51,27 +51,27 @@ type Work struct {
 	// with a withdrawn asset are left out.
 	Samples []Sample
 
-	begun func(loading time.Duration)
-	taken func()
-	took  func(time.Duration)
-	fail  func(index uint64, cause error) error
-	use   func(loop.Usage)
-	wait  func(reason string)
+	onBegin func(loading time.Duration)
+	onTake  func()
+	onTook  func(time.Duration)
+	onFail  func(index uint64, cause error) error
+	onUse   func(loop.Usage)
+	onWait  func(reason string)
 }
 
 // Use adds to the unit's usage of an outside service, such as tokens. It counts even if the unit fails. The usage must
 // be valid.
 func (w *Work) Use(used loop.Usage) {
-	if w.use != nil {
-		w.use(used)
+	if w.onUse != nil {
+		w.onUse(used)
 	}
 }
 
 // Wait reports that the generator waits for an outside service that limits its rate. That restarts the unit's timeout
 // and renews its lease. A generator repeats the call every ten seconds or sooner while it waits.
 func (w *Work) Wait(reason string) {
-	if w.wait != nil {
-		w.wait(reason)
+	if w.onWait != nil {
+		w.onWait(reason)
 	}
 }
 
@@ -82,10 +82,10 @@ func (w *Work) Fail(index uint64, cause error) error {
 	if cause == nil {
 		cause = errors.New(noReason)
 	}
-	if w.fail == nil {
+	if w.onFail == nil {
 		return cause
 	}
-	return w.fail(index, cause)
+	return w.onFail(index, cause)
 }
 
 // noReason replaces an empty error message.
@@ -94,24 +94,24 @@ const noReason = "no reason given"
 // Took reports the working time for the unit, if that differs from the time since it began: an engine may batch
 // samples of several units together.
 func (w *Work) Took(worked time.Duration) {
-	if w.took != nil {
-		w.took(worked)
+	if w.onTook != nil {
+		w.onTook(worked)
 	}
 }
 
 // Take reports that the unit is no longer queued, so the worker may request another. An [Ahead] generator calls
 // it once.
 func (w *Work) Take() {
-	if w.taken != nil {
-		w.taken()
+	if w.onTake != nil {
+		w.onTake()
 	}
 }
 
 // Begin restarts the unit's clock. A generator calls it after loading something or waiting for a load, so that
 // this time is not charged to the unit. loading is the load time to report, and charge, separately.
 func (w *Work) Begin(loading time.Duration) {
-	if w.begun != nil {
-		w.begun(loading)
+	if w.onBegin != nil {
+		w.onBegin(loading)
 	}
 }
 

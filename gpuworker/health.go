@@ -12,20 +12,20 @@ const maxStreak = 8
 //
 // The zero value describes a generator that has made nothing yet, and is not known to work.
 type generatorHealth struct {
-	// left is how many more consecutive failures are tolerated.
-	left atomic.Int64
+	// failuresLeft is how many more consecutive failures are tolerated.
+	failuresLeft atomic.Int64
 }
 
-func (r *generatorHealth) made() { r.left.Store(maxStreak) }
+func (r *generatorHealth) sampleMade() { r.failuresLeft.Store(maxStreak) }
 
-// broke notes that a whole unit has failed.
-func (r *generatorHealth) broke() { r.left.Store(0) }
+// unitFailed records that a whole unit has failed.
+func (r *generatorHealth) unitFailed() { r.failuresLeft.Store(0) }
 
-// failed notes that a sample has failed, and reports whether the generator still seems to work.
+// sampleFailed records that a sample has failed, and reports whether the generator still seems to work.
 // Retries say nothing about that: they are the samples most likely to fail.
-func (r *generatorHealth) failed(retry bool) (works bool) {
+func (r *generatorHealth) sampleFailed(retry bool) (works bool) {
 	if retry {
-		return r.left.Load() > 0
+		return r.failuresLeft.Load() > 0
 	}
-	return r.left.Add(-1) > 0
+	return r.failuresLeft.Add(-1) > 0
 }

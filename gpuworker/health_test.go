@@ -108,9 +108,9 @@ func TestFailedSampleBeforeAnOldHub(t *testing.T) {
 		o.Generators = []Generator{flaky{fails: func(i uint64) error { return map[uint64]error{3: errors.New("cut off")}[i] }}}
 	})
 	d.wait(t, "the worker", func() bool { return d.joined == 1 })
-	l := w.agent.await()
+	l := w.agent.awaitLink()
 	w.agent.mu.Lock()
-	l.errors = false
+	l.acceptsErrors = false
 	w.agent.mu.Unlock()
 	d.mu.Lock()
 	d.pending = units(2, 5)

@@ -67,14 +67,14 @@ type Hub struct {
 	upgrader      websocket.Upgrader
 	goroutinePool *goroutinePool
 
-	mu       sync.Mutex
-	feed     context.Context // done when leasing stops; nil unless running
-	open     map[*session]bool
-	judging  int
-	bytes    int                 // of the inline bundles being judged
-	sessions map[string]*session // by worker
-	// defined caches the latest encoded definitions.
-	defined map[roundKey][][]byte
+	mu          sync.Mutex
+	leasing     context.Context // done when leasing stops; nil unless running
+	open        map[*session]bool
+	judging     int
+	inlineBytes int                 // of the bundles being judged
+	sessions    map[string]*session // by worker
+	// definitions caches the latest encoded definitions.
+	definitions map[roundKey][][]byte
 	// terms is the set of active leadership terms in which a session was admitted.
 	terms map[context.Context]bool
 	// idle is closed when the hub is stopping and nothing is being judged, and
@@ -93,7 +93,7 @@ func NewHub(o HubOptions) *Hub {
 		open:          make(map[*session]bool),
 		sessions:      make(map[string]*session),
 		goroutinePool: newGoroutinePool(),
-		defined:       make(map[roundKey][][]byte),
+		definitions:   make(map[roundKey][][]byte),
 		terms:         make(map[context.Context]bool),
 		upgrader: websocket.Upgrader{
 			HandshakeTimeout: 10 * time.Second,
@@ -111,17 +111,17 @@ func timingOf(heartbeat, ping, pong, write time.Duration) timing {
 // Run admits workers until ctx is done. It then stops leasing, sends bye, waits at most Grace for deliveries
 // being judged, and returns when all connections are closed. It must be called only once.
 func (h *Hub) Run(ctx context.Context) error {
-	feed, endFeed := context.WithCancelCause(context.WithoutCancel(ctx))
-	defer close(h.goroutinePool.over)
+	leasing, stopLeasing := context.WithCancelCause(context.WithoutCancel(ctx))
+	defer close(h.goroutinePool.done)
 	h.mu.Lock()
-	h.feed = feed
+	h.leasing = leasing
 	h.idle, h.empty = make(chan struct{}), make(chan struct{})
 	h.mu.Unlock()
 
 	<-ctx.Done()
-	endFeed(ErrStopping)
+	stopLeasing(ErrStopping)
 	h.mu.Lock()
-	// The last delivery or connection may have ended since feed was cancelled.
+	// The last delivery or connection may have ended since leasing was cancelled.
 	if h.judging == 0 {
 		closeOnce(h.idle)
 	}
@@ -156,31 +156,31 @@ func (h *Hub) Run(ctx context.Context) error {
 func (h *Hub) hasCapacity() bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.feed != nil && h.feed.Err() == nil && len(h.open) < h.o.MaxWorkers
+	return h.leasing != nil && h.leasing.Err() == nil && len(h.open) < h.o.MaxWorkers
 }
 
-// enter registers a connection, if the hub still has capacity.
-func (h *Hub) enter(s *session) bool {
+// register adds a connection, if the hub still has capacity.
+func (h *Hub) register(s *session) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.feed.Err() != nil || len(h.open) >= h.o.MaxWorkers {
+	if h.leasing.Err() != nil || len(h.open) >= h.o.MaxWorkers {
 		return false
 	}
 	h.open[s] = true
 	return true
 }
 
-func (h *Hub) leave(s *session) {
+func (h *Hub) unregister(s *session) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if delete(h.open, s); len(h.open) == 0 && h.feed.Err() != nil {
+	if delete(h.open, s); len(h.open) == 0 && h.leasing.Err() != nil {
 		closeOnce(h.empty)
 	}
 }
 
-// until arranges for a session, and all others admitted in the same leadership term, to close when the term
+// bindToTerm arranges for a session, and all others admitted in the same leadership term, to close when the term
 // ends.
-func (h *Hub) until(s *session, term context.Context) {
+func (h *Hub) bindToTerm(s *session, term context.Context) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	s.term = term
@@ -202,30 +202,30 @@ func (h *Hub) until(s *session, term context.Context) {
 	})
 }
 
-// maxBytes limits the total size of inline bundles held in memory while they are judged.
-const maxBytes = 256 << 20
+// maxInlineBytes limits the total size of inline bundles held in memory while they are judged.
+const maxInlineBytes = 256 << 20
 
 // stopping reports whether the hub has stopped leasing.
-func (h *Hub) stopping() bool { return h.feed.Err() != nil }
+func (h *Hub) stopping() bool { return h.leasing.Err() != nil }
 
-// judge is admission control for deliveries: it counts one as in flight, or reports false if the hub is
-// stopping or maxBytes would be exceeded.
-func (h *Hub) judge(bytes int) bool {
+// beginDelivery is admission control for deliveries: it counts one as in flight, or reports false if the hub is
+// stopping or maxInlineBytes would be exceeded.
+func (h *Hub) beginDelivery(inlineBytes int) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.feed.Err() != nil || h.bytes+bytes > maxBytes {
+	if h.leasing.Err() != nil || h.inlineBytes+inlineBytes > maxInlineBytes {
 		return false
 	}
 	h.judging++
-	h.bytes += bytes
+	h.inlineBytes += inlineBytes
 	return true
 }
 
-func (h *Hub) judged(bytes int) {
+func (h *Hub) endDelivery(inlineBytes int) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.bytes -= bytes
-	if h.judging--; h.judging == 0 && h.feed.Err() != nil {
+	h.inlineBytes -= inlineBytes
+	if h.judging--; h.judging == 0 && h.leasing.Err() != nil {
 		closeOnce(h.idle)
 	}
 }
@@ -238,10 +238,10 @@ func closeOnce(c chan struct{}) {
 	}
 }
 
-// admit makes s the only session of its worker. An existing session of the same instance is a dead connection
-// that has not been noticed yet: admit closes it, and s inherits its dispatcher state. A different instance
+// claimName makes s the only session of its worker. An existing session of the same instance is a dead connection
+// that has not been noticed yet: claimName closes it, and s inherits its dispatcher state. A different instance
 // with the same name is rejected.
-func (h *Hub) admit(ctx context.Context, s *session) error {
+func (h *Hub) claimName(ctx context.Context, s *session) error {
 	for {
 		h.mu.Lock()
 		old := h.sessions[s.worker.Name]
@@ -255,16 +255,16 @@ func (h *Hub) admit(ctx context.Context, s *session) error {
 			return errors.New("another worker of that name is connected; give each worker a name and a directory of its own")
 		}
 		old.socket.end(errReplaced)
-		if !wait.For(ctx, old.left) {
+		if !wait.For(ctx, old.done) {
 			return context.Cause(ctx)
 		}
-		if s.inherits = ""; errors.Is(context.Cause(old.socket.ctx), errReplaced) {
-			s.inherits = old.id
+		if s.inheritedID = ""; errors.Is(context.Cause(old.socket.ctx), errReplaced) {
+			s.inheritedID = old.id
 		}
 	}
 }
 
-func (h *Hub) dismiss(s *session) {
+func (h *Hub) releaseName(s *session) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.sessions[s.worker.Name] == s {
@@ -294,7 +294,7 @@ func (h *Hub) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		hub:    h,
 		remote: r.RemoteAddr,
 		socket: newSocket(conn, timingOf(cmp.Or(h.o.BeatEvery, defaultHeartbeat), h.o.PingEvery, h.o.PongWithin, h.o.WriteWithin), h.goroutinePool.do),
-		left:   make(chan struct{}),
+		done:   make(chan struct{}),
 	}
 	s.open(r.Context())
 }

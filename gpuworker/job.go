@@ -12,11 +12,10 @@ import (
 type job struct {
 	phase     phase
 	generator string
-	// The remaining fields are set once the generator has the unit. leave cancels the unit, whether or not it has
-	// begun.
-	leave context.CancelCauseFunc
-	draft *draft
-	spent *unitTimer
+	// The remaining fields are set once the generator has the unit. cancel works whether or not the unit has begun.
+	cancel context.CancelCauseFunc
+	draft  *draft
+	timer  *unitTimer
 	// usage is what the generator has reported for the unit.
 	usage loop.Usage
 }
@@ -30,15 +29,15 @@ const (
 	spooling // finished, and being written to the spool
 )
 
-// errLeft cancels a unit that would not finish before the worker must exit.
-var errLeft = errors.New("the worker stops")
+// errUnitReturned cancels a unit that would not finish before the worker must exit.
+var errUnitReturned = errors.New("the worker stops")
 
 // start hands a unit to its generator, or queues it for a slot. The caller holds the lock.
 func (a *Agent) start(t task) {
 	if a.postpone(t) {
 		return
 	}
-	if _, ahead := t.generator.(Ahead); ahead {
+	if _, pipelined := t.generator.(Ahead); pipelined {
 		a.wg.Go(func() { a.serve(t) })
 	} else {
 		a.tasks <- t // never blocks: the buffer can hold all busy units
@@ -51,7 +50,7 @@ func (a *Agent) begin(t task) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.draining {
-		a.leave(t.unit)
+		a.returnUnit(t.unit)
 		return false
 	}
 	if a.postpone(t) {
@@ -61,26 +60,26 @@ func (a *Agent) begin(t task) bool {
 	return true
 }
 
-// taken records that a program has accepted a unit.
-func (a *Agent) taken(u loop.Unit) {
+// markTaken records that a program has accepted a unit.
+func (a *Agent) markTaken(u loop.Unit) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if j := a.busy[u]; j != nil && j.phase == waiting {
 		j.phase = making
-		a.ask()
+		a.sendCredits()
 	}
 }
 
-// attempt records that the generator has the unit, and how to cancel it.
-func (a *Agent) attempt(t task, d *draft, spent *unitTimer, leave context.CancelCauseFunc) {
+// trackAttempt records that the generator has the unit, and how to cancel it.
+func (a *Agent) trackAttempt(t task, d *draft, timer *unitTimer, cancel context.CancelCauseFunc) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	j := a.busy[t.unit]
-	j.leave, j.draft, j.spent = leave, d, spent
+	j.cancel, j.draft, j.timer = cancel, d, timer
 	if a.draining && j.phase == waiting {
-		leave(errLeft)
+		cancel(errUnitReturned)
 	}
-	a.ask()
+	a.sendCredits()
 }
 
 // prefetchLead is how long before the end of a unit the next one is requested. An earlier request would not
@@ -88,49 +87,49 @@ func (a *Agent) attempt(t task, d *draft, spent *unitTimer, leave context.Cancel
 // have arrived.
 const prefetchLead = 2 * time.Second
 
-// ahead returns how many units to prefetch beyond the slots: one if a running unit is about to finish or its
+// prefetchCount returns how many units to prefetch beyond the slots: one if a running unit is about to finish or its
 // remaining time is unknown, otherwise none. The caller holds the lock.
-func (a *Agent) ahead() int {
-	next, makes := a.lasted, false
+func (a *Agent) prefetchCount() int {
+	soonestEnd, running := a.lastUnitTime, false
 	for u, j := range a.busy {
-		if j.phase == making && j.draft != nil && !a.down(j) {
+		if j.phase == making && j.draft != nil && !a.isDown(j) {
 			if g, ok := a.generators[j.generator].(interface{ Concurrency() int }); ok && g.Concurrency() > 0 {
 				return 1 // it has room for the next unit long before this one ends
 			}
-			lacks := j.remaining(u.Count, a.paces.Latest(j.generator))
-			if !makes || lacks < next {
-				next, makes = lacks, true
+			needed := j.remaining(u.Count, a.paces.Latest(j.generator))
+			if !running || needed < soonestEnd {
+				soonestEnd, running = needed, true
 			}
 		}
 	}
 	switch {
-	case next <= prefetchLead:
+	case soonestEnd <= prefetchLead:
 		return 1
-	case !makes: // assume that the next unit takes as long as the last
-	case a.asks == nil:
-		a.asks = time.AfterFunc(next-prefetchLead, func() {
+	case !running: // assume that the next unit takes as long as the last
+	case a.prefetchTimer == nil:
+		a.prefetchTimer = time.AfterFunc(soonestEnd-prefetchLead, func() {
 			a.mu.Lock()
 			defer a.mu.Unlock()
-			a.ask()
+			a.sendCredits()
 		})
 	default:
-		a.asks.Reset(next - prefetchLead)
+		a.prefetchTimer.Reset(soonestEnd - prefetchLead)
 	}
 	return 0
 }
 
-// room returns how many more units the worker can accept: one per free slot, plus the prefetch. Units that a
+// freeCapacity returns how many more units the worker can accept: one per free slot, plus the prefetch. Units that a
 // program has pipelined beyond the slots do not count, nor do those waiting for a failed generator, up to the
 // limit at which accept rejects a lease. The caller holds the lock.
-func (a *Agent) room() int {
-	var in [spooling + 1]int
+func (a *Agent) freeCapacity() int {
+	var count [spooling + 1]int
 	for _, j := range a.busy {
-		if j.phase == spooling || !a.down(j) {
-			in[j.phase]++
+		if j.phase == spooling || !a.isDown(j) {
+			count[j.phase]++
 		}
 	}
-	if in[spooling]+a.uploading >= maxUploads+a.o.Slots || in[spooling]+len(a.held) >= a.o.MaxHeld {
+	if count[spooling]+a.uploading >= maxUploads+a.o.Slots || count[spooling]+len(a.spooled) >= a.o.MaxHeld {
 		return 0 // backpressure: the disk or the server is slower than the generators
 	}
-	return min(a.o.Slots+a.ahead()-in[waiting]-min(in[making], a.o.Slots), cap(a.tasks)-len(a.busy))
+	return min(a.o.Slots+a.prefetchCount()-count[waiting]-min(count[making], a.o.Slots), cap(a.tasks)-len(a.busy))
 }

@@ -72,13 +72,13 @@ func TestNextUnitIsAskedForInTime(t *testing.T) {
 	}{{50, 10 * time.Second, 0}, {50, 49 * time.Second, 1}, {50, time.Hour, 1}, {1, 0, 1}} {
 		u := loop.Unit{Campaign: "c", Round: 1, Count: c.samples}
 		a := &Agent{tasks: make(chan task, 8), o: AgentOptions{Slots: 1, MaxHeld: 64}, busy: map[loop.Unit]*job{
-			u: {phase: making, generator: "g", draft: newDraft(u, "", nil), spent: &unitTimer{began: time.Now().Add(-c.since)}}}}
+			u: {phase: making, generator: "g", draft: newDraft(u, "", nil), timer: &unitTimer{began: time.Now().Add(-c.since)}}}}
 		a.paces.Add("g", nil, 50, 50*each.Milliseconds(), 0)
-		if got := a.room(); got != c.room {
+		if got := a.freeCapacity(); got != c.room {
 			t.Errorf("%v after the beginning of %d samples there is room for %d more units, want %d", c.since, c.samples, got, c.room)
 		}
-		if a.asks != nil {
-			a.asks.Stop()
+		if a.prefetchTimer != nil {
+			a.prefetchTimer.Stop()
 		}
 	}
 }
@@ -88,7 +88,7 @@ func TestNextUnitIsAskedForInTime(t *testing.T) {
 func TestCreditsStayWithinTheQueue(t *testing.T) {
 	a := &Agent{o: AgentOptions{Slots: 2, MaxHeld: 72}, tasks: make(chan task, 10), busy: map[loop.Unit]*job{}}
 	for _, u := range units(100, 1) {
-		if a.room() > 0 {
+		if a.freeCapacity() > 0 {
 			a.busy[u] = &job{phase: making}
 		}
 	}

@@ -9,58 +9,58 @@ import (
 	"hone/loop"
 )
 
-// lease forwards leases to the worker, sending each round's definition before its first lease.
-func (s *session) lease(leased []loop.Lease) {
+// sendLeases forwards leases to the worker, sending each round's definition before its first lease.
+func (s *session) sendLeases(leases []loop.Lease) {
 	if s.socket.ctx.Err() != nil {
 		return // the dispatcher will learn that the session has ended
 	}
 	s.mu.Lock()
-	s.free = max(0, s.free-len(leased))
-	for _, l := range leased {
-		s.lend(l.Unit)
+	s.credits = max(0, s.credits-len(leases))
+	for _, l := range leases {
+		s.addLease(l.Unit)
 	}
 	s.mu.Unlock()
-	s.feeding.Lock()
-	defer s.feeding.Unlock()
-	batch := make([]wire.Lease, 0, len(leased))
+	s.leaseMu.Lock()
+	defer s.leaseMu.Unlock()
+	batch := make([]wire.Lease, 0, len(leases))
 	flush := func() {
 		if len(batch) > 0 {
 			s.socket.post(wire.Frame{Lease: &wire.Leases{Leases: batch}})
 			batch = batch[:0]
 		}
 	}
-	for _, l := range leased {
+	for _, l := range leases {
 		key := roundKey{l.Unit.Campaign, l.Unit.Round}
-		if _, ok := s.told.get(key); !ok {
+		if _, ok := s.sentRounds.get(key); !ok {
 			// A new definition may evict an old one, on the worker as on the hub, so send pending leases first.
 			flush()
-			definition, err := s.hub.define(key)
+			definition, err := s.hub.definitionFrames(key)
 			if err != nil {
 				s.socket.post(wire.Frame{Error: wire.FaultOf(err, false)})
 				s.socket.end(fmt.Errorf("lease: %w", err))
 				return
 			}
-			for _, piece := range definition {
-				s.socket.postEncoded(piece)
+			for _, chunk := range definition {
+				s.socket.postEncoded(chunk)
 			}
-			s.told.put(key, struct{}{})
+			s.sentRounds.put(key, struct{}{})
 		}
 		batch = append(batch, wire.Lease{Unit: l.Unit.ID(), Generator: l.Generator})
 	}
 	flush()
 }
 
-// maxDefined is how many encoded definitions the hub caches: each is sent to every worker of its round.
-const maxDefined = 4
+// maxCachedDefinitions is how many encoded definitions the hub caches: each is sent to every worker of its round.
+const maxCachedDefinitions = 4
 
-// define returns a round's definition as frames. It is chunked so that a large one does not delay responses and
-// pings.
-func (h *Hub) define(key roundKey) ([][]byte, error) {
+// definitionFrames returns a round's definition as frames. It is chunked so that a large one does not delay responses
+// and pings.
+func (h *Hub) definitionFrames(key roundKey) ([][]byte, error) {
 	h.mu.Lock()
-	defined, ok := h.defined[key]
+	frames, ok := h.definitions[key]
 	h.mu.Unlock()
 	if ok {
-		return defined, nil
+		return frames, nil
 	}
 	d, err := h.o.Dispatcher.Definition(context.Background(), key.campaign, key.round)
 	if err != nil {
@@ -71,16 +71,16 @@ func (h *Hub) define(key roundKey) ([][]byte, error) {
 		return nil, fmt.Errorf("definition of %s round %d: %w", key.campaign, key.round, err)
 	}
 	for last := false; !last; {
-		piece := b[:min(len(b), wire.MaxChunk)]
-		b = b[len(piece):]
+		chunk := b[:min(len(b), wire.MaxChunk)]
+		b = b[len(chunk):]
 		last = len(b) == 0
-		defined = append(defined, wire.Encode(wire.Frame{Definition: &wire.Definition{Campaign: key.campaign, Round: key.round, JSON: piece, Last: last}}))
+		frames = append(frames, wire.Encode(wire.Frame{Definition: &wire.Definition{Campaign: key.campaign, Round: key.round, JSON: chunk, Last: last}}))
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if len(h.defined) >= maxDefined {
-		clear(h.defined)
+	if len(h.definitions) >= maxCachedDefinitions {
+		clear(h.definitions)
 	}
-	h.defined[key] = defined
-	return defined, nil
+	h.definitions[key] = frames
+	return frames, nil
 }

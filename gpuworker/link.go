@@ -24,19 +24,19 @@ type link struct {
 	agent  *Agent
 	server string
 	socket *socket
-	// The agent's lock guards welcome and credit, the number of units requested but not yet leased.
-	welcome bool
-	credit  int
-	// small is the maximum size in bytes of an inline bundle.
-	small int
+	// The agent's lock guards welcomed and credit, the number of units requested but not yet leased.
+	welcomed bool
+	credit   int
+	// maxInline is the maximum size in bytes of an inline bundle.
+	maxInline int
 	// cluster is the ID of the hub's cluster.
 	cluster string
-	// cards reports that the hub wants GPU telemetry.
-	cards bool
-	// errors reports that the hub accepts deliveries with failed samples.
-	errors bool
-	// waiting reports that the hub wants to know of generators that are rate limited.
-	waiting bool
+	// wantsGPUs reports that the hub wants GPU telemetry.
+	wantsGPUs bool
+	// acceptsErrors reports that the hub accepts deliveries with failed samples.
+	acceptsErrors bool
+	// wantsRateLimits reports that the hub wants to know of generators that are rate limited.
+	wantsRateLimits bool
 	// metered reports that the hub charges by the agent's meters.
 	metered bool
 	// direct reports that bundles may be uploaded directly into the lake. targets holds, by unit ID, the channel of
@@ -44,9 +44,9 @@ type link struct {
 	direct  bool
 	targets sync.Map
 
-	known recent[*expander]
-	parts []byte   // chunks of the definition being received
-	of    roundKey // the round that parts belongs to
+	expanders   roundCache[*expander]
+	chunks      []byte   // chunks of the definition being received
+	chunksRound roundKey // the round that chunks belongs to
 }
 
 // expander turns the units of a round into work.
@@ -55,8 +55,8 @@ type expander struct {
 	once       sync.Once
 	sampler    *loop.Sampler
 	err        error
-	// record tracks the round's recent sample failures on this worker.
-	record generatorHealth
+	// health tracks the round's recent sample failures on this worker.
+	health generatorHealth
 }
 
 func (e *expander) work(u loop.Unit) (Work, error) {
@@ -76,8 +76,8 @@ func (e *expander) work(u loop.Unit) (Work, error) {
 	return w, nil
 }
 
-// warnAgain is the interval between warnings that no server is reachable.
-const warnAgain = time.Minute
+// warnInterval is the interval between warnings that no server is reachable.
+const warnInterval = time.Minute
 
 // maxReconnect caps the reconnect backoff. A new leader waits only two seconds for the previous leader's
 // workers to announce their units (C2).
@@ -85,10 +85,10 @@ const maxReconnect = time.Second
 
 // stayConnected reconnects until the agent stops.
 func (a *Agent) stayConnected() {
-	pause := wait.Backoff{Min: a.o.MinBackoff, Max: min(a.o.MaxBackoff, maxReconnect)}
-	var warned time.Time // rate-limits warnings by time, since each attempt may fail differently
+	backoff := wait.Backoff{Min: a.o.MinBackoff, Max: min(a.o.MaxBackoff, maxReconnect)}
+	var lastWarning time.Time // rate-limits warnings by time, since each attempt may fail differently
 	for {
-		began := time.Now()
+		start := time.Now()
 		err := a.connect()
 		if f, ok := errors.AsType[*wire.Fault](err); ok && f.Final {
 			a.fail(fmt.Errorf("%s refuses this worker: %w", a.client.Servers,
@@ -98,19 +98,19 @@ func (a *Agent) stayConnected() {
 		if errors.Is(err, leadersocket.ErrRejected) {
 			a.fail(err)
 		}
-		if a.life.Err() != nil {
+		if a.runCtx.Err() != nil {
 			return
 		}
-		if time.Since(began) > maxReconnect || errors.Is(err, leadersocket.ErrMoved) {
-			pause.Reset() // the connection was healthy, or the new leader is known
-			warned = time.Time{}
+		if time.Since(start) > maxReconnect || errors.Is(err, leadersocket.ErrMoved) {
+			backoff.Reset() // the connection was healthy, or the new leader is known
+			lastWarning = time.Time{}
 		}
 		level := slog.LevelInfo
-		if time.Since(warned) >= warnAgain {
-			level, warned = slog.LevelWarn, time.Now()
+		if time.Since(lastWarning) >= warnInterval {
+			level, lastWarning = slog.LevelWarn, time.Now()
 		}
-		a.o.Logger.Log(a.life, level, "not connected; trying again", "server", a.client.Servers.String(), "error", err)
-		if !pause.Wait(a.life) {
+		a.o.Logger.Log(a.runCtx, level, "not connected; trying again", "server", a.client.Servers.String(), "error", err)
+		if !backoff.Wait(a.runCtx) {
 			return
 		}
 	}
@@ -120,15 +120,15 @@ func (a *Agent) stayConnected() {
 func (a *Agent) connect() error {
 	dialer := leadersocket.Dialer{Client: a.client, Transport: a.o.Transport, Path: "/v1/workers", Subprotocol: Subprotocol, Silence: a.o.Silence,
 		Wrap: func(conn net.Conn) net.Conn { return &stream{Conn: conn} }}
-	o, err := dialer.Dial(a.life)
+	o, err := dialer.Dial(a.runCtx)
 	if err != nil {
 		return fmt.Errorf("connect: %w", err)
 	}
 	defer o.Release()
 	l := &link{agent: a, server: o.Server, socket: newSocket(o.Conn, timingOf(0, a.o.PingEvery, a.o.PongWithin, a.o.WriteWithin), func(write func()) { go write() })}
-	l.socket.heard = o.Watch.Heard
+	l.socket.onRead = o.Watch.Heard
 	// A server that ignores the close handshake must not prolong shutdown beyond Grace.
-	defer context.AfterFunc(a.overdue, func() { _ = o.Conn.Close() })()
+	defer context.AfterFunc(a.graceCtx, func() { _ = o.Conn.Close() })()
 	defer func() { <-l.socket.closed }()
 	defer context.AfterFunc(o.Over, func() { l.socket.end(context.Cause(o.Over)) })()
 
@@ -142,7 +142,7 @@ func (a *Agent) connect() error {
 	l.socket.end(err)
 	a.mu.Lock()
 	a.link = nil
-	a.changed()
+	a.broadcast()
 	a.mu.Unlock()
 	a.client.Servers.Failed(l.server)
 	if _, ok := errors.AsType[*wire.Fault](err); ok {
@@ -159,23 +159,23 @@ func (l *link) listen() error {
 		}
 		switch {
 		case f.Welcome != nil:
-			l.welcomed(f.Welcome)
+			l.handleWelcome(f.Welcome)
 		case f.Definition != nil:
-			err = l.define(f.Definition)
+			err = l.handleDefinition(f.Definition)
 		case f.Lease != nil:
-			err = l.leased(f.Lease.Leases)
+			err = l.handleLeases(f.Lease.Leases)
 		case f.Staged != nil:
-			err = l.answer(f.Staged, staged)
+			err = l.handleReplies(f.Staged, replyStaged)
 		case f.Committed != nil:
-			err = l.answer(f.Committed, committed)
+			err = l.handleReplies(f.Committed, replyCommitted)
 		case f.Again != nil:
-			err = l.answer(f.Again, again)
+			err = l.handleReplies(f.Again, replyAgain)
 		case f.Refused != nil:
-			err = l.answer(f.Refused, refused)
+			err = l.handleReplies(f.Refused, replyRefused)
 		case f.Later != nil:
-			err = l.answer(f.Later, later)
+			err = l.handleReplies(f.Later, replyLater)
 		case f.Target != nil:
-			l.target(f.Target)
+			l.handleTarget(f.Target)
 		case f.Bye != nil:
 			l.agent.o.Logger.Info("the server is stopping")
 		case f.Error != nil:
@@ -189,60 +189,60 @@ func (l *link) listen() error {
 	}
 }
 
-func (l *link) welcomed(g *wire.Greeting) {
+func (l *link) handleWelcome(g *wire.Greeting) {
 	a := l.agent
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	l.welcome, l.small, l.cluster, l.cards, l.errors = true, g.Small, g.Cluster, g.Cards, g.Errors
-	l.direct, l.waiting, l.metered = g.Direct && !a.customStage, g.Waiting, g.Metered
-	a.tellMeters()
-	l.tellCards()
-	a.o.Logger.Info("connected", "server", l.server, "holds", len(a.held)+len(a.busy))
+	l.welcomed, l.maxInline, l.cluster, l.wantsGPUs, l.acceptsErrors = true, g.Small, g.Cluster, g.Cards, g.Errors
+	l.direct, l.wantsRateLimits, l.metered = g.Direct && !a.customStage, g.Waiting, g.Metered
+	a.sendMeters()
+	l.sendGPUs()
+	a.o.Logger.Info("connected", "server", l.server, "holds", len(a.spooled)+len(a.busy))
 	if a.draining {
 		l.socket.post(wire.Frame{Drain: new(struct{})})
 	}
-	a.changed()
-	a.ask()
+	a.broadcast()
+	a.sendCredits()
 }
 
-func (l *link) define(d *wire.Definition) error {
+func (l *link) handleDefinition(d *wire.Definition) error {
 	key := roundKey{d.Campaign, d.Round}
-	if len(l.parts) > 0 && key != l.of {
+	if len(l.chunks) > 0 && key != l.chunksRound {
 		return &loop.Error{Field: "definition", Problem: "pieces of two definitions are mixed"}
 	}
-	l.of = key
-	if l.parts = append(l.parts, d.JSON...); len(l.parts) > maxDefinition {
+	l.chunksRound = key
+	if l.chunks = append(l.chunks, d.JSON...); len(l.chunks) > maxDefinition {
 		return &loop.Error{Field: "definition", Problem: fmt.Sprintf("more than %d bytes", maxDefinition)}
 	}
 	if !d.Last {
 		return nil
 	}
 	e := new(expander)
-	if err := json.Unmarshal(l.parts, &e.definition); err != nil {
+	if err := json.Unmarshal(l.chunks, &e.definition); err != nil {
 		return fmt.Errorf("definition of %s round %d: %w", key.campaign, key.round, err)
 	}
-	l.parts = nil
+	l.chunks = nil
 	if e.definition.Campaign != key.campaign || e.definition.Round.Number != key.round {
 		return &loop.Error{Field: "definition", Problem: fmt.Sprintf("round %d of %q came as round %d of %q",
 			e.definition.Round.Number, wire.Clip(e.definition.Campaign), key.round, wire.Clip(key.campaign))}
 	}
-	l.known.put(key, e)
+	l.expanders.put(key, e)
 	return nil
 }
 
-// leased handles incoming leases.
-func (l *link) leased(leases []wire.Lease) error {
+// handleLeases accepts incoming leases, and reports those that the worker cannot take as failed.
+func (l *link) handleLeases(leases []wire.Lease) error {
 	a := l.agent
-	for _, sent := range leases {
-		u, err := loop.ParseUnit(sent.Unit)
+	for _, item := range leases {
+		u, err := loop.ParseUnit(item.Unit)
 		if err != nil {
 			return fmt.Errorf("lease: %w", err)
 		}
 		t := task{unit: u, link: l, cluster: l.cluster}
 		var problem error
-		if t.generator = a.generators[sent.Generator]; t.generator == nil {
-			problem = fmt.Errorf("this worker has no generator %q", wire.Clip(sent.Generator))
-		} else if t.expander, _ = l.known.get(roundKey{u.Campaign, u.Round}); t.expander == nil {
+		if t.generator = a.generators[item.Generator]; t.generator == nil {
+			problem = fmt.Errorf("this worker has no generator %q", wire.Clip(item.Generator))
+		} else if t.expander, _ = l.expanders.get(roundKey{u.Campaign, u.Round}); t.expander == nil {
 			problem = errors.New("the round has not been defined")
 		}
 		a.mu.Lock()
@@ -252,20 +252,20 @@ func (l *link) leased(leases []wire.Lease) error {
 			problem = a.accept(t)
 		}
 		if problem != nil {
-			a.giveBack(u, problem)
+			a.reportFailed(u, problem)
 		}
 	}
 	a.mu.Lock()
-	a.ask()
+	a.sendCredits()
 	a.mu.Unlock()
 	return nil
 }
 
-// within reports whether u equals of or is a part of it: a unit whose lease has ended may be leased again in
+// within reports whether u equals outer or is a part of it: a unit whose lease has ended may be leased again in
 // halves.
-func within(u, of loop.Unit) bool {
-	return u.First >= of.First && u.First+uint64(u.Count) <= of.First+uint64(of.Count) &&
-		u.Campaign == of.Campaign && u.Round == of.Round && u.Domain == of.Domain && u.Component == of.Component && u.Attempt == of.Attempt
+func within(u, outer loop.Unit) bool {
+	return u.First >= outer.First && u.First+uint64(u.Count) <= outer.First+uint64(outer.Count) &&
+		u.Campaign == outer.Campaign && u.Round == outer.Round && u.Domain == outer.Domain && u.Component == outer.Component && u.Attempt == outer.Attempt
 }
 
 // accept queues a task. A unit that is in progress or finished is not made twice, since its delivery will
@@ -279,14 +279,14 @@ func (a *Agent) accept(t task) error {
 			return nil
 		}
 	}
-	for u, h := range a.held {
+	for u, h := range a.spooled {
 		if within(t.unit, u) {
-			h.next = &t
+			h.nextLease = &t
 			return nil
 		}
 	}
 	if a.draining {
-		a.leave(t.unit) // the lease was already in flight
+		a.returnUnit(t.unit) // the lease was already in flight
 		return nil
 	}
 	if len(a.busy) >= cap(a.tasks) {
@@ -297,21 +297,21 @@ func (a *Agent) accept(t task) error {
 	return nil
 }
 
-// answer routes responses to the goroutines that deliver their units.
-func (l *link) answer(answers []wire.Answer, k kind) error {
-	for _, sent := range answers {
-		u, err := loop.ParseUnit(sent.Unit)
+// handleReplies routes responses to the goroutines that deliver their units.
+func (l *link) handleReplies(answers []wire.Answer, k replyKind) error {
+	for _, item := range answers {
+		u, err := loop.ParseUnit(item.Unit)
 		if err != nil {
 			return err
 		}
 		l.agent.mu.Lock()
-		h := l.agent.held[u]
+		h := l.agent.spooled[u]
 		l.agent.mu.Unlock()
 		if h == nil {
 			continue // answered before, on a connection that was lost
 		}
 		select {
-		case h.answers <- reply{link: l, kind: k, problem: sent.Problem, standing: sent.Standing}:
+		case h.replies <- reply{link: l, kind: k, problem: item.Problem, standing: item.Standing}:
 		default:
 			return &loop.Error{Field: "unit", Problem: fmt.Sprintf("more answers about %s than it was delivered for", u.ID())}
 		}

@@ -27,11 +27,11 @@ const (
 	maxAbandoned = 8
 )
 
-// slot makes queued units one at a time.
-func (a *Agent) slot() {
+// runSlot makes queued units one at a time.
+func (a *Agent) runSlot() {
 	for {
 		select {
-		case <-a.life.Done():
+		case <-a.runCtx.Done():
 			return
 		case t := <-a.tasks:
 			if a.begin(t) {
@@ -44,87 +44,87 @@ func (a *Agent) slot() {
 // serve makes a unit, and returns when the next one may begin. Spooling and delivery run in the background, so
 // that no generator waits for the disk or the server.
 func (a *Agent) serve(t task) {
-	spent := &unitTimer{began: time.Now()}
-	d, err := a.make(t, spent)
+	timer := &unitTimer{began: time.Now()}
+	d, err := a.makeUnit(t, timer)
 	if err != nil {
 		a.mu.Lock()
-		a.meter(t)
-		a.tellMeters()
+		a.addToMeter(t)
+		a.sendMeters()
 		a.mu.Unlock()
-		t.expander.record.broke()
-		a.fails(t.unit, t.generator, err)
+		t.expander.health.unitFailed()
+		a.failUnit(t.unit, t.generator, err)
 		return
 	}
-	took, loading := spent.end()
+	elapsed, loading := timer.end()
 	a.mu.Lock()
-	a.busy[t.unit].phase, a.lasted = spooling, took
-	a.paces.Add(t.generator.Describe().Name, t.expander.paceSettings(t.unit), t.unit.Count, took.Milliseconds(), loading.Milliseconds())
-	a.cooldowns[t.generator.Describe().Name].pause.Reset()
+	a.busy[t.unit].phase, a.lastUnitTime = spooling, elapsed
+	a.paces.Add(t.generator.Describe().Name, t.expander.paceSettings(t.unit), t.unit.Count, elapsed.Milliseconds(), loading.Milliseconds())
+	a.cooldowns[t.generator.Describe().Name].backoff.Reset()
 	used := a.usageOf(t.unit)
-	reading := a.meter(t)
+	reading := a.addToMeter(t)
 	a.mu.Unlock()
 	delivery := loop.Delivery{Worker: a.o.Name, Unit: t.unit, Generator: t.generator.Describe(), Cluster: t.cluster,
-		Millis: took.Milliseconds(), Loading: loading.Milliseconds(), Usage: used, Meter: reading}
-	a.wg.Go(func() { a.keep(d, delivery) })
+		Millis: elapsed.Milliseconds(), Loading: loading.Milliseconds(), Usage: used, Meter: reading}
+	a.wg.Go(func() { a.spoolAndDeliver(d, delivery) })
 }
 
-// make has the generator make a unit.
-func (a *Agent) make(t task, spent *unitTimer) (*draft, error) {
+// makeUnit has the generator make a unit.
+func (a *Agent) makeUnit(t task, timer *unitTimer) (*draft, error) {
 	d, err := a.spool.draft(t.unit)
 	if err != nil {
 		return nil, err
 	}
-	if err := a.generate(t, d, spent); err != nil {
+	if err := a.generate(t, d, timer); err != nil {
 		d.discard()
 		return nil, err
 	}
 	return d, nil
 }
 
-// keep writes a finished unit to the spool, and delivers it.
-func (a *Agent) keep(d *draft, delivery loop.Delivery) {
+// spoolAndDeliver writes a finished unit to the spool, and delivers it.
+func (a *Agent) spoolAndDeliver(d *draft, delivery loop.Delivery) {
 	h, err := a.spool.put(d, delivery)
 	d.discard()
 	if err != nil {
-		a.fails(d.unit, a.generators[delivery.Generator.Name], err)
+		a.failUnit(d.unit, a.generators[delivery.Generator.Name], err)
 		return
 	}
 	a.mu.Lock()
 	delete(a.busy, d.unit)
-	a.held[d.unit] = h
-	a.changed()
+	a.spooled[d.unit] = h
+	a.broadcast()
 	switch {
 	case a.link == nil:
-	case h.size <= int64(a.link.small):
-		a.askBy((*socket).postLazily) // the delivery follows at once
+	case h.size <= int64(a.link.maxInline):
+		a.sendCreditsWith((*socket).postLazily) // the delivery follows at once
 	default:
 		h.queued = true
 		a.uploading++
-		a.ask()
+		a.sendCredits()
 	}
 	a.mu.Unlock()
 	a.deliver(h)
 }
 
 // generate runs the generator, and handles its errors, panics and hangs.
-func (a *Agent) generate(t task, d *draft, spent *unitTimer) error {
-	ctx, cancel := context.WithCancelCause(a.life)
+func (a *Agent) generate(t task, d *draft, timer *unitTimer) error {
+	ctx, cancel := context.WithCancelCause(a.runCtx)
 	defer cancel(nil)
-	spent.limit(a.o.UnitTimeout, func() { cancel(fmt.Errorf("the generator took more than %v", a.o.UnitTimeout)) })
-	defer spent.end()
-	if _, ahead := t.generator.(Ahead); ahead {
-		spent.suspend()
+	timer.setTimeout(a.o.UnitTimeout, func() { cancel(fmt.Errorf("the generator took more than %v", a.o.UnitTimeout)) })
+	defer timer.end()
+	if _, pipelined := t.generator.(Ahead); pipelined {
+		timer.suspend()
 	}
-	a.attempt(t, d, spent, cancel)
+	a.trackAttempt(t, d, timer, cancel)
 	done := make(chan error, 1)
-	go func() { done <- a.guarded(ctx, t, d, spent) }()
+	go func() { done <- a.callGenerator(ctx, t, d, timer) }()
 	select {
 	case err := <-done:
 		switch {
 		case err == nil:
 			return d.complete()
-		case errors.Is(context.Cause(ctx), errLeft):
-			return errLeft
+		case errors.Is(context.Cause(ctx), errUnitReturned):
+			return errUnitReturned
 		}
 		return err
 	case <-ctx.Done():
@@ -156,25 +156,25 @@ func (a *Agent) abandon(done chan error) {
 
 // unitTimer measures a unit's working time and load time, and enforces its timeout.
 type unitTimer struct {
-	mu      sync.Mutex // an abandoned generator may still call in
-	began   time.Time
-	took    time.Duration
-	told    time.Duration
-	loading time.Duration
-	most    time.Duration
-	timer   *time.Timer
+	mu       sync.Mutex // an abandoned generator may still call in
+	began    time.Time
+	elapsed  time.Duration
+	reported time.Duration
+	loading  time.Duration
+	timeout  time.Duration
+	timer    *time.Timer
 }
 
-// tell records the working time that the generator reports. Zero is a valid report too.
-func (s *unitTimer) tell(worked time.Duration) {
+// report records the working time that the generator reports. Zero is a valid report too.
+func (s *unitTimer) report(worked time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.told = max(1, worked)
+	s.reported = max(1, worked)
 }
 
-// limit sets the timeout, and the function to call when it expires.
-func (s *unitTimer) limit(most time.Duration, over func()) {
-	s.most, s.timer = most, time.AfterFunc(most, over)
+// setTimeout sets the timeout, and the function to call when it expires.
+func (s *unitTimer) setTimeout(timeout time.Duration, onTimeout func()) {
+	s.timeout, s.timer = timeout, time.AfterFunc(timeout, onTimeout)
 }
 
 // suspend stops the timeout while the unit is queued; begin restarts it.
@@ -185,8 +185,8 @@ func (s *unitTimer) begin(loading time.Duration) {
 	defer s.mu.Unlock()
 	s.began = time.Now()
 	s.loading += max(0, loading)
-	if s.took == 0 {
-		s.timer.Reset(s.most)
+	if s.elapsed == 0 {
+		s.timer.Reset(s.timeout)
 	}
 }
 
@@ -194,33 +194,34 @@ func (s *unitTimer) begin(loading time.Duration) {
 func (s *unitTimer) renew() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.took == 0 {
-		s.timer.Reset(s.most)
+	if s.elapsed == 0 {
+		s.timer.Reset(s.timeout)
 	}
 }
 
-// since returns when the unit began.
-func (s *unitTimer) since() time.Time {
+// startTime returns when the unit began.
+func (s *unitTimer) startTime() time.Time {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.began
 }
 
 // end stops the timer on its first call, and returns the unit's working time and load time.
-func (s *unitTimer) end() (took, loading time.Duration) {
+func (s *unitTimer) end() (elapsed, loading time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.took == 0 {
-		s.took = max(1, time.Since(s.began))
-		if s.told > 0 {
-			s.took = s.told
+	if s.elapsed == 0 {
+		s.elapsed = max(1, time.Since(s.began))
+		if s.reported > 0 {
+			s.elapsed = s.reported
 		}
 		s.timer.Stop()
 	}
-	return s.took, s.loading
+	return s.elapsed, s.loading
 }
 
-func (a *Agent) guarded(ctx context.Context, t task, d *draft, spent *unitTimer) (err error) {
+// callGenerator expands a unit, connects the callbacks of its [Work] and calls the generator. A panic becomes an error.
+func (a *Agent) callGenerator(ctx context.Context, t task, d *draft, timer *unitTimer) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			err = fmt.Errorf("the generator panicked: %v\n%s", p, debug.Stack())
@@ -230,23 +231,23 @@ func (a *Agent) guarded(ctx context.Context, t task, d *draft, spent *unitTimer)
 	if err != nil {
 		return err
 	}
-	w.begun = spent.begin
-	w.took = spent.tell
-	w.taken = func() { a.taken(t.unit) }
-	w.use = func(used loop.Usage) { a.used(t.unit, spent, used) }
-	w.wait = func(reason string) { spent.renew(); a.rateLimited(t.unit, reason) }
-	record := &t.expander.record
-	w.fail = func(index uint64, cause error) error { return d.fail(index, cause, record.failed(t.unit.Attempt > 0)) }
+	w.onBegin = timer.begin
+	w.onTook = timer.report
+	w.onTake = func() { a.markTaken(t.unit) }
+	w.onUse = func(used loop.Usage) { a.addUsage(t.unit, timer, used) }
+	w.onWait = func(reason string) { timer.renew(); a.reportRateLimited(t.unit, reason) }
+	h := &t.expander.health
+	w.onFail = func(index uint64, err error) error { return d.fail(index, err, h.sampleFailed(t.unit.Attempt > 0)) }
 	emit := func(index uint64, members []loop.Member) error {
-		record.made()
+		h.sampleMade()
 		return d.emit(index, members)
 	}
 	rules := t.expander.definition.SettingsFor
 	if w.Space.Assets != nil {
-		return a.makeWithAssets(ctx, t, bySettings(&w, rules), d, spent, emit)
+		return a.makeWithAssets(ctx, t, bySettings(&w, rules), d, timer, emit)
 	}
 	if len(rules) > 0 {
-		return makeParts(ctx, t.generator, bySettings(&w, rules), nil, spent, emit)
+		return makeParts(ctx, t.generator, bySettings(&w, rules), nil, timer, emit)
 	}
 	return t.generator.Make(ctx, w, emit)
 }

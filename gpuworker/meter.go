@@ -19,21 +19,22 @@ type meterKey struct{ cluster, campaign string }
 const (
 	// maxUnitTime caps the time of a unit, and that of loading: a generator may report any time.
 	maxUnitTime = 7 * 24 * time.Hour
-	// resendFor is how long a reading is repeated after it has risen: longer than a cluster is expected to lack a leader.
-	resendFor = time.Hour
+	// resendWindow is how long a reading is repeated after it has risen: longer than a cluster is expected to lack a
+	// leader.
+	resendWindow = time.Hour
 )
 
-// meter adds a unit that has ended, finished or not, to its campaign's meter (C14). It returns the reading, or nil if
-// the hub that leased the unit charges it. The caller holds the lock.
-func (a *Agent) meter(t task) *loop.Meter {
+// addToMeter adds a unit that has ended, finished or not, to its campaign's meter (C14). It returns the reading, or nil
+// if the hub that leased the unit charges it. The caller holds the lock.
+func (a *Agent) addToMeter(t task) *loop.Meter {
 	j, key := a.busy[t.unit], meterKey{t.cluster, t.unit.Campaign}
-	if j == nil || j.spent == nil || !t.link.metered {
+	if j == nil || j.timer == nil || !t.link.metered {
 		return nil
 	}
 	m := a.meters[key]
 	if j.phase != waiting { // otherwise no program has taken the unit
-		took, loading := j.spent.end()
-		m.Millis += min(took, maxUnitTime).Milliseconds() + min(loading, maxUnitTime).Milliseconds()
+		elapsed, loading := j.timer.end()
+		m.Millis += min(elapsed, maxUnitTime).Milliseconds() + min(loading, maxUnitTime).Milliseconds()
 		m.Loading += min(loading, maxUnitTime).Milliseconds()
 	}
 	m.Process, m.Campaign, m.at = a.process, key.campaign, time.Now()
@@ -42,12 +43,12 @@ func (a *Agent) meter(t task) *loop.Meter {
 	return &m.Meter
 }
 
-// tellMeters sends the recent readings: after a failure, and on a new connection, because the last leader may have died
+// sendMeters sends the recent readings: after a failure, and on a new connection, because the last leader may have died
 // before it replicated them. The caller holds the lock.
-func (a *Agent) tellMeters() {
+func (a *Agent) sendMeters() {
 	var recent []loop.Meter
 	for key, m := range a.meters {
-		if l := a.link; l != nil && l.metered && l.cluster == key.cluster && time.Since(m.at) < resendFor && len(recent) < wire.MaxHolds {
+		if l := a.link; l != nil && l.metered && l.cluster == key.cluster && time.Since(m.at) < resendWindow && len(recent) < wire.MaxHolds {
 			recent = append(recent, m.Meter)
 		}
 	}
@@ -59,8 +60,8 @@ func (a *Agent) tellMeters() {
 // meterReader is a [Receiver] that charges by workers' meters. Its method does not block.
 type meterReader interface{ Metered(reading *loop.Meter) }
 
-// meters handles the readings of the connected process.
-func (s *session) meters(readings []loop.Meter) error {
+// handleMeters passes the readings of the connected process to the receiver.
+func (s *session) handleMeters(readings []loop.Meter) error {
 	reader, ok := s.hub.o.Receiver.(meterReader)
 	for _, r := range readings {
 		r.Process = s.worker.Process

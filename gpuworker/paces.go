@@ -14,13 +14,13 @@ import (
 
 const pacesFile = "paces.json"
 
-// paces loads the throughput that the directory's previous agent measured. It is only an optimisation:
+// loadPaces loads the throughput that the directory's previous agent measured. It is only an optimisation:
 // unreadable values are measured again.
-func (s *spool) paces(log *slog.Logger) loop.Paces {
-	var known loop.Paces
+func (s *spool) loadPaces(log *slog.Logger) loop.Paces {
+	var paces loop.Paces
 	b, err := os.ReadFile(filepath.Join(s.dir, pacesFile))
 	if err == nil {
-		err = json.Unmarshal(b, &known)
+		err = json.Unmarshal(b, &paces)
 	}
 	if err != nil {
 		if !errors.Is(err, fs.ErrNotExist) {
@@ -28,16 +28,16 @@ func (s *spool) paces(log *slog.Logger) loop.Paces {
 		}
 		return nil
 	}
-	known = slices.DeleteFunc(known, func(p loop.Pace) bool { return p.Validate() != nil })
-	return known[max(0, len(known)-loop.MaxPaces):]
+	paces = slices.DeleteFunc(paces, func(p loop.Pace) bool { return p.Validate() != nil })
+	return paces[max(0, len(paces)-loop.MaxPaces):]
 }
 
-// remember saves the measured throughput for the next agent.
-func (s *spool) remember(known loop.Paces, log *slog.Logger) {
-	if len(known) == 0 {
+// savePaces saves the measured throughput for the next agent.
+func (s *spool) savePaces(paces loop.Paces, log *slog.Logger) {
+	if len(paces) == 0 {
 		return
 	}
-	b, err := json.Marshal(known)
+	b, err := json.Marshal(paces)
 	if err == nil {
 		err = os.WriteFile(filepath.Join(s.dir, pacesFile), b, 0o600)
 	}

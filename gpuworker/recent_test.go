@@ -11,8 +11,8 @@ import (
 // own memory never leases a round that the worker has forgotten.
 func TestBothEndsRememberTheSame(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		var hub recent[struct{}]
-		var agent recent[int]
+		var hub roundCache[struct{}]
+		var agent roundCache[int]
 		var order []roundKey
 		for range rapid.IntRange(1, 300).Draw(t, "leases") {
 			key := roundKey{rapid.SampledFrom([]string{"c", "d"}).Draw(t, "campaign"), rapid.IntRange(1, 100).Draw(t, "round")}
@@ -24,8 +24,8 @@ func TestBothEndsRememberTheSame(t *testing.T) {
 			if got, ok := agent.get(key); !ok || got != key.round {
 				t.Fatalf("the worker does not know %v", key)
 			}
-			last := order[max(0, len(order)-maxRecent):]
-			if len(hub.known) != len(last) || !slices.Equal(hub.order, last) || !slices.Equal(agent.order, last) {
+			last := order[max(0, len(order)-maxCachedRounds):]
+			if len(hub.values) != len(last) || !slices.Equal(hub.order, last) || !slices.Equal(agent.order, last) {
 				t.Fatalf("known %v, want %v", hub.order, last)
 			}
 		}

@@ -26,33 +26,33 @@ type session struct {
 	worker   loop.Worker
 	id       string          // assigned by the dispatcher
 	term     context.Context // the term of admission; guarded by the hub's lock
-	// left is closed when the connection has ended and the dispatcher has been told, or will learn it from the
-	// next Join. inherits is the ID of the replaced dispatcher session, which has yet to end.
-	left     chan struct{}
-	inherits string
+	// done is closed when the connection has ended and the dispatcher has been told, or will learn it from the next
+	// Join. inheritedID is the ID of the replaced dispatcher session, which has yet to end.
+	done        chan struct{}
+	inheritedID string
 
-	// feeding serialises the sending of leases; told holds the rounds whose definitions were sent.
-	feeding sync.Mutex
-	told    recent[struct{}]
+	// leaseMu serialises the sending of leases; sentRounds holds the rounds whose definitions were sent.
+	leaseMu    sync.Mutex
+	sentRounds roundCache[struct{}]
 
 	mu      sync.Mutex
-	free    int // unused credits
+	credits int // unused credits
 	judging int
 	// authorising counts the unanswered requests for upload targets.
 	authorising int
-	// mine counts each unit's unanswered leases on this connection, including its announcement in the hello; nil
+	// leases counts each unit's unanswered leases on this connection, including its announcement in the hello; nil
 	// if there are none.
-	mine map[loop.Unit]int
+	leases map[loop.Unit]int
 }
 
 // open admits or rejects the worker, and returns. One goroutine then reads from an admitted connection.
 func (s *session) open(request context.Context) {
-	if !s.hub.enter(s) {
+	if !s.hub.register(s) {
 		s.socket.post(wire.Frame{Error: &wire.Fault{Problem: "no room for a worker now"}})
 		s.socket.end(ErrStopping)
 		return
 	}
-	if err := s.greet(request); err != nil {
+	if err := s.handshake(request); err != nil {
 		final := isRefusal(err)
 		s.log().Warn("refused a worker", "error", err)
 		s.socket.post(wire.Frame{Error: wire.FaultOf(err, final)})
@@ -79,16 +79,16 @@ func (s *session) leave(err error) {
 	if !errors.Is(cause, errReplaced) {
 		s.hub.o.Dispatcher.Leave(s.id, cause)
 	}
-	s.hub.dismiss(s)
+	s.hub.releaseName(s)
 	s.log().Info("worker gone", "cause", cause) // log first: nothing waits for a closed session
 	s.close()
 }
 
 // close waits until the connection is closed and released. Only deliveries being judged outlive it.
 func (s *session) close() {
-	close(s.left)
+	close(s.done)
 	<-s.socket.closed
-	s.hub.leave(s)
+	s.hub.unregister(s)
 }
 
 // isRefusal reports whether err is a permanent rejection of what the peer sent. An unknown outcome (C10) never
@@ -98,8 +98,8 @@ func isRefusal(err error) bool {
 	return refusal && !errors.Is(err, loop.ErrUnavailable)
 }
 
-// greet reads the hello and has the dispatcher admit the worker.
-func (s *session) greet(request context.Context) error {
+// handshake reads the hello and has the dispatcher admit the worker.
+func (s *session) handshake(request context.Context) error {
 	f, err := s.socket.read(wire.MaxHello)
 	if err != nil {
 		return err
@@ -116,24 +116,24 @@ func (s *session) greet(request context.Context) error {
 		}
 	}
 	s.instance = f.Hello.Instance
-	if err := s.hub.admit(s.hub.feed, s); err != nil {
+	if err := s.hub.claimName(s.hub.leasing, s); err != nil {
 		return err
 	}
 	var term context.Context
-	if s.id, term, err = s.hub.o.Dispatcher.Join(s.hub.feed, s.worker, s.lease); err != nil {
-		if s.inherits != "" {
-			s.hub.o.Dispatcher.Leave(s.inherits, errReplaced)
+	if s.id, term, err = s.hub.o.Dispatcher.Join(s.hub.leasing, s.worker, s.sendLeases); err != nil {
+		if s.inheritedID != "" {
+			s.hub.o.Dispatcher.Leave(s.inheritedID, errReplaced)
 		}
-		s.hub.dismiss(s)
+		s.hub.releaseName(s)
 		return fmt.Errorf("join: %w", err)
 	}
 	for _, u := range s.worker.Holds {
-		s.lend(u)
+		s.addLease(u)
 	}
-	s.hub.until(s, term)
-	_, listens := s.hub.o.Dispatcher.(CardWatcher)
+	s.hub.bindToTerm(s, term)
+	_, wantsGPUs := s.hub.o.Dispatcher.(CardWatcher)
 	_, metered := s.hub.o.Receiver.(meterReader)
-	s.socket.post(wire.Frame{Welcome: &wire.Greeting{Small: s.hub.o.Small, Cluster: s.hub.o.Cluster, Cards: listens, Errors: true, Waiting: true, Metered: metered, Direct: s.hub.o.Uploads != nil}})
+	s.socket.post(wire.Frame{Welcome: &wire.Greeting{Small: s.hub.o.Small, Cluster: s.hub.o.Cluster, Cards: wantsGPUs, Errors: true, Waiting: true, Metered: metered, Direct: s.hub.o.Uploads != nil}})
 	return nil
 }
 
@@ -142,7 +142,7 @@ func (s *session) listen() {
 	for {
 		err := s.socket.await()
 		if err == nil {
-			err = s.next()
+			err = s.handleNext()
 		}
 		if err != nil {
 			s.leave(err)
@@ -159,17 +159,17 @@ func (s *session) listen() {
 func (s *session) isIdle() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return len(s.mine) == 0 && s.judging == 0
+	return len(s.leases) == 0 && s.judging == 0
 }
 
-// next handles the next frame, and writes any immediate responses from this goroutine.
-func (s *session) next() error {
+// handleNext handles the next frame, and writes any immediate responses from this goroutine.
+func (s *session) handleNext() error {
 	f, err := s.socket.read(wire.MaxFrame)
 	if err != nil {
 		return err
 	}
-	mine := s.socket.claim()
-	if err = s.handle(&f); mine {
+	isWriter := s.socket.claimWriter()
+	if err = s.handle(&f); isWriter {
 		s.socket.write()
 	}
 	return err
@@ -178,55 +178,55 @@ func (s *session) next() error {
 func (s *session) handle(f *wire.Frame) error {
 	switch {
 	case f.Credit != nil:
-		return s.credit(f.Credit.Free)
+		return s.handleCredit(f.Credit.Free)
 	case f.Delivery != nil:
-		return s.deliver(f.Delivery)
+		return s.handleDelivery(f.Delivery)
 	case f.Upload != nil:
-		return s.upload(f.Upload)
+		return s.handleUpload(f.Upload)
 	case f.Failed != nil:
-		return s.failed(f.Failed)
+		return s.handleFailed(f.Failed)
 	case f.Waiting != nil:
-		return s.waiting(f.Waiting)
+		return s.handleRateLimited(f.Waiting)
 	case f.Meters != nil:
-		return s.meters(f.Meters)
+		return s.handleMeters(f.Meters)
 	case f.Cards != nil:
-		return s.cards(f.Cards)
+		return s.handleGPUs(f.Cards)
 	case f.Drain != nil:
-		return s.ask(0)
+		return s.forwardCredits(0)
 	}
 	return &loop.Error{Problem: "a frame that a worker does not send, or not now"}
 }
 
-func (s *session) cards(cards []loop.Card) error {
-	if len(cards) > wire.MaxCards {
-		return &loop.Error{Field: "cards", Problem: fmt.Sprintf("%d cards; at most %d are allowed", len(cards), wire.MaxCards)}
+func (s *session) handleGPUs(gpus []loop.Card) error {
+	if len(gpus) > wire.MaxCards {
+		return &loop.Error{Field: "cards", Problem: fmt.Sprintf("%d cards; at most %d are allowed", len(gpus), wire.MaxCards)}
 	}
-	for i := range cards {
-		for _, text := range []*string{&cards[i].ID, &cards[i].Name, &cards[i].Slowed, &cards[i].Fault} {
+	for i := range gpus {
+		for _, text := range []*string{&gpus[i].ID, &gpus[i].Name, &gpus[i].Slowed, &gpus[i].Fault} {
 			*text = wire.Clip(*text)
 		}
 	}
 	if watcher, ok := s.hub.o.Dispatcher.(CardWatcher); ok {
-		watcher.Cards(s.id, cards)
+		watcher.Cards(s.id, gpus)
 	}
 	return nil
 }
 
-func (s *session) credit(n int) error {
+func (s *session) handleCredit(n int) error {
 	s.mu.Lock()
 	// A worker may ask ahead of its slots, but not without bound.
-	if most := 2*s.worker.Slots + 16; n < 1 || s.free+n > most {
+	if limit := 2*s.worker.Slots + 16; n < 1 || s.credits+n > limit {
 		defer s.mu.Unlock()
-		return &loop.Error{Field: "credit", Problem: fmt.Sprintf("%d more units beside %d", n, s.free),
-			Remedy: fmt.Sprintf("1 or more, and at most %d together", most)}
+		return &loop.Error{Field: "credit", Problem: fmt.Sprintf("%d more units beside %d", n, s.credits),
+			Remedy: fmt.Sprintf("1 or more, and at most %d together", limit)}
 	}
-	s.free += n
+	s.credits += n
 	s.mu.Unlock()
-	return s.ask(n)
+	return s.forwardCredits(n)
 }
 
-// ask forwards credits to the dispatcher; 0 means that the worker accepts no more units.
-func (s *session) ask(n int) error {
+// forwardCredits forwards credits to the dispatcher; 0 means that the worker accepts no more units.
+func (s *session) forwardCredits(n int) error {
 	if s.hub.stopping() {
 		return nil // Run has already revoked all credits
 	}
@@ -236,23 +236,23 @@ func (s *session) ask(n int) error {
 	return nil
 }
 
-// deliver submits a delivery for asynchronous judging. Its units need not be leased to this worker: Apply
+// handleDelivery submits a delivery for asynchronous judging. Its units need not be leased to this worker: Apply
 // judges by name (I5).
-func (s *session) deliver(sent *wire.Delivery) error {
-	if sent.Worker != s.worker.Name {
-		return &loop.Error{Field: "delivery.worker", Problem: fmt.Sprintf("a delivery of %q from %q", wire.Clip(sent.Worker), s.worker.Name),
+func (s *session) handleDelivery(delivery *wire.Delivery) error {
+	if delivery.Worker != s.worker.Name {
+		return &loop.Error{Field: "delivery.worker", Problem: fmt.Sprintf("a delivery of %q from %q", wire.Clip(delivery.Worker), s.worker.Name),
 			Remedy: "a worker delivers what lies in its own staging area"}
 	}
 	bytes := 0
-	for i := range sent.Made {
-		n := len(sent.Made[i].Bundle)
-		if most := s.hub.o.Small; n > most {
-			return &loop.Error{Field: "delivery.bundle", Problem: fmt.Sprintf("%d bytes; at most %d come in a delivery", n, most),
+	for i := range delivery.Made {
+		n := len(delivery.Made[i].Bundle)
+		if limit := s.hub.o.Small; n > limit {
+			return &loop.Error{Field: "delivery.bundle", Problem: fmt.Sprintf("%d bytes; at most %d come in a delivery", n, limit),
 				Remedy: "stage larger bundles"}
 		}
 		bytes += n
 	}
-	deliveries, err := sent.Parse()
+	deliveries, err := delivery.Parse()
 	if err != nil {
 		return err
 	}
@@ -266,29 +266,29 @@ func (s *session) deliver(sent *wire.Delivery) error {
 		s.judging += len(deliveries)
 	}
 	s.mu.Unlock()
-	if full || !s.hub.judge(bytes) {
+	if full || !s.hub.beginDelivery(bytes) {
 		if !full {
 			s.mu.Lock()
 			s.judging -= len(deliveries)
 			s.mu.Unlock()
 		}
-		later := lists.Map(sent.Made, func(m wire.Made) wire.Answer { return wire.Answer{Unit: m.Unit, Problem: "not now"} })
+		later := lists.Map(delivery.Made, func(m wire.Made) wire.Answer { return wire.Answer{Unit: m.Unit, Problem: "not now"} })
 		s.socket.post(wire.Frame{Later: later})
 		return nil
 	}
-	s.hub.o.Receiver.Deliver(s.id, deliveries, func() { s.staged(deliveries) }, func(answers []loop.Answer) {
-		s.judged(deliveries, answers)
+	s.hub.o.Receiver.Deliver(s.id, deliveries, func() { s.sendStaged(deliveries) }, func(answers []loop.Answer) {
+		s.sendFinal(deliveries, answers)
 		s.mu.Lock()
 		s.judging -= len(deliveries)
 		s.mu.Unlock()
-		s.hub.judged(bytes)
+		s.hub.endDelivery(bytes)
 	})
 	return nil
 }
 
-// staged sends the first response to deliveries (C9). It is not urgent: a bundle staged over HTTP was durable
+// sendStaged sends the first response to deliveries (C9). It is not urgent: a bundle staged over HTTP was durable
 // when that request returned, and an inline bundle is small.
-func (s *session) staged(deliveries []loop.Delivery) {
+func (s *session) sendStaged(deliveries []loop.Delivery) {
 	all := make([]wire.Answer, len(deliveries))
 	for i := range deliveries {
 		all[i].Unit = deliveries[i].Unit.ID()
@@ -296,31 +296,31 @@ func (s *session) staged(deliveries []loop.Delivery) {
 	s.socket.postLazily(wire.Frame{Staged: all})
 }
 
-// judged sends the final response to deliveries (C9).
-func (s *session) judged(deliveries []loop.Delivery, answers []loop.Answer) {
+// sendFinal sends the final response to deliveries (C9).
+func (s *session) sendFinal(deliveries []loop.Delivery, answers []loop.Answer) {
 	var committed, again, refused, later []wire.Answer
-	for i, said := range answers {
-		u, st := deliveries[i].Unit, said.Standing
+	for i, result := range answers {
+		u, st := deliveries[i].Unit, result.Standing
 		a := wire.Answer{Unit: u.ID()}
-		if said.Err != nil {
-			a.Problem = wire.Clip(said.Err.Error())
+		if result.Err != nil {
+			a.Problem = wire.Clip(result.Err.Error())
 		}
 		switch {
-		case said.Err == nil && st.Again:
+		case result.Err == nil && st.Again:
 			again = append(again, a)
-		case said.Err == nil:
+		case result.Err == nil:
 			a.Standing = &wire.Standing{Fresh: st.Fresh, Duplicate: st.Duplicate, Stale: st.Stale, Closed: st.Closed, Rejected: st.Rejected}
 			committed = append(committed, a)
-		case isRefusal(said.Err):
+		case isRefusal(result.Err):
 			refused = append(refused, a)
-			s.log().Warn("refused a delivery", "unit", u.ID(), "error", said.Err)
+			s.log().Warn("refused a delivery", "unit", u.ID(), "error", result.Err)
 		default:
 			later = append(later, a)
-			s.log().Debug("a delivery's outcome is unknown", "unit", u.ID(), "error", said.Err)
+			s.log().Debug("a delivery's outcome is unknown", "unit", u.ID(), "error", result.Err)
 			continue
 		}
 		s.mu.Lock()
-		s.answered(u)
+		s.removeLease(u)
 		s.mu.Unlock()
 	}
 	for _, f := range [...]wire.Frame{{Committed: committed}, {Again: again}, {Refused: refused}, {Later: later}} {
@@ -330,29 +330,29 @@ func (s *session) judged(deliveries []loop.Delivery, answers []loop.Answer) {
 	}
 }
 
-// lend records a lease of a unit. The caller holds the lock, or has exclusive access to the session.
-func (s *session) lend(u loop.Unit) {
-	if s.mine == nil {
-		s.mine = make(map[loop.Unit]int)
+// addLease records a lease of a unit. The caller holds the lock, or has exclusive access to the session.
+func (s *session) addLease(u loop.Unit) {
+	if s.leases == nil {
+		s.leases = make(map[loop.Unit]int)
 	}
-	s.mine[u]++
+	s.leases[u]++
 }
 
-// answered removes one lease of a unit and reports whether there was one. The caller holds the lock.
-func (s *session) answered(u loop.Unit) bool {
-	n := s.mine[u]
+// removeLease removes one lease of a unit and reports whether there was one. The caller holds the lock.
+func (s *session) removeLease(u loop.Unit) bool {
+	n := s.leases[u]
 	if n <= 1 {
-		if delete(s.mine, u); len(s.mine) == 0 {
-			s.mine = nil
+		if delete(s.leases, u); len(s.leases) == 0 {
+			s.leases = nil
 		}
 	} else {
-		s.mine[u] = n - 1
+		s.leases[u] = n - 1
 	}
 	return n > 0
 }
 
-// waiting handles a report that a unit's generator is rate limited.
-func (s *session) waiting(a *wire.Answer) error {
+// handleRateLimited handles a report that a unit's generator is rate limited.
+func (s *session) handleRateLimited(a *wire.Answer) error {
 	u, err := loop.ParseUnit(a.Unit)
 	if keeper, ok := s.hub.o.Receiver.(UsageKeeper); ok && err == nil {
 		keeper.RateLimited(s.id, u, wire.Clip(a.Problem))
@@ -360,16 +360,16 @@ func (s *session) waiting(a *wire.Answer) error {
 	return err
 }
 
-// failed handles a returned unit. A worker may return only its own units.
-func (s *session) failed(a *wire.Answer) error {
+// handleFailed handles a returned unit. A worker may return only its own units.
+func (s *session) handleFailed(a *wire.Answer) error {
 	u, err := loop.ParseUnit(a.Unit)
 	if err != nil {
 		return err
 	}
 	s.mu.Lock()
-	mine := s.answered(u)
+	owned := s.removeLease(u)
 	s.mu.Unlock()
-	if !mine {
+	if !owned {
 		return &loop.Error{Field: "failed.unit", Problem: fmt.Sprintf("unit %s is not with this worker", u.ID())}
 	}
 	problem := wire.Clip(a.Problem)
@@ -385,7 +385,7 @@ func (s *session) failed(a *wire.Answer) error {
 	if keeper, ok := s.hub.o.Receiver.(Timekeeper); ok && a.Begun && problem == "" {
 		keeper.Unfinished(s.id, u)
 	}
-	if err := s.hub.o.Receiver.Fail(s.hub.feed, s.id, u, problem); err != nil {
+	if err := s.hub.o.Receiver.Fail(s.hub.leasing, s.id, u, problem); err != nil {
 		return fmt.Errorf("fail %s: %w", u.ID(), err)
 	}
 	return nil

@@ -33,17 +33,17 @@ func bySettings(w *Work, rules loop.SettingsRules) (parts []Work) {
 // makeParts has the generator make the parts of a unit in turn, so that it never sees mixed settings. The unit is
 // charged the sum of their working times, without the waits between them. acquire, unless nil, provides the assets of
 // each part.
-func makeParts(ctx context.Context, g Generator, parts []Work, acquire func(i int) (release func(), err error), spent *unitTimer, emit func(index uint64, members []loop.Member) error) error {
+func makeParts(ctx context.Context, g Generator, parts []Work, acquire func(i int) (release func(), err error), timer *unitTimer, emit func(index uint64, members []loop.Member) error) error {
 	var worked time.Duration
 	for i, part := range parts {
 		var began atomic.Pointer[time.Time]
-		var told atomic.Int64
+		var reported atomic.Int64
 		began.Store(new(time.Now()))
-		part.begun = func(loading time.Duration) { began.Store(new(time.Now())); spent.begin(loading) }
-		part.took = func(took time.Duration) { told.Store(int64(max(1, took))) }
-		if _, ahead := g.(Ahead); ahead && i > 0 {
-			part.taken = nil
-			spent.suspend() // it may wait behind the next unit
+		part.onBegin = func(loading time.Duration) { began.Store(new(time.Now())); timer.begin(loading) }
+		part.onTook = func(elapsed time.Duration) { reported.Store(int64(max(1, elapsed))) }
+		if _, pipelined := g.(Ahead); pipelined && i > 0 {
+			part.onTake = nil
+			timer.suspend() // it may wait behind the next unit
 		}
 		err := func() error {
 			if acquire != nil {
@@ -52,7 +52,7 @@ func makeParts(ctx context.Context, g Generator, parts []Work, acquire func(i in
 					return err
 				}
 				defer release()
-				if _, ahead := g.(Ahead); !ahead { // a generator that pipelines units has not waited
+				if _, pipelined := g.(Ahead); !pipelined { // a generator that pipelines units has not waited
 					part.Begin(time.Since(*began.Load()))
 				}
 			}
@@ -61,8 +61,8 @@ func makeParts(ctx context.Context, g Generator, parts []Work, acquire func(i in
 		if err != nil {
 			return err
 		}
-		worked += cmp.Or(time.Duration(told.Load()), time.Since(*began.Load()))
+		worked += cmp.Or(time.Duration(reported.Load()), time.Since(*began.Load()))
 	}
-	spent.tell(worked)
+	timer.report(worked)
 	return nil
 }

@@ -29,11 +29,11 @@ const (
 	// linger is how long the last frame has to reach a peer that is still writing: closing a TCP connection with
 	// unread bytes resets it, which may discard the frame.
 	linger = time.Second
-	// maxQueued limits the frames in the write queue; more are allowed while they total at most maxWaiting bytes.
+	// maxQueued limits the frames in the write queue; more are allowed while they total at most maxQueuedBytes bytes.
 	// A worker that delivers thousands of small units gets as many responses at once, faster than a busy machine
 	// writes them.
-	maxQueued  = 1024
-	maxWaiting = 1 << 20
+	maxQueued      = 1024
+	maxQueuedBytes = 1 << 20
 )
 
 var errSlow = errors.New("the peer reads too slowly")
@@ -43,70 +43,70 @@ var errSlow = errors.New("the peer reads too slowly")
 type socket struct {
 	conn   *websocket.Conn
 	stream *stream // underlies conn; nil if writes are not coalesced
-	pace   timing
-	// do runs a function on another goroutine.
-	do     func(func())
+	timing timing
+	// spawn runs a function on another goroutine.
+	spawn  func(func())
 	ctx    context.Context
 	cancel context.CancelCauseFunc
-	// heard, if set, is called for every frame or heartbeat from the peer.
-	heard func()
+	// onRead, if set, is called for every frame or heartbeat from the peer.
+	onRead func()
 	// closed is closed once the connection is closed and the writer has exited.
 	closed chan struct{}
 
-	mu    sync.Mutex
-	queue [][]byte // pending frames; usually empty, so not preallocated
-	waits int      // their bytes
-	// pressing means that queued frames are written now. Otherwise they wait to be batched with later ones.
-	pressing bool
-	// room receives a token when a frame is dequeued.
-	room    chan struct{}
-	writing bool // a writer goroutine is running
+	mu          sync.Mutex
+	queue       [][]byte // pending frames; usually empty, so not preallocated
+	queuedBytes int      // total size of queue
+	// urgent means that queued frames are written now. Otherwise they wait to be batched with later ones.
+	urgent bool
+	// dequeued receives a token when a frame is dequeued.
+	dequeued chan struct{}
+	writing  bool // a writer goroutine is running
 	// Pending control frames: a ping, a heartbeat, and a pong with its payload.
 	ping, heartbeat, pong bool
-	echo                  []byte
+	pongPayload           []byte
 	timer                 *time.Timer
 	ticks                 int
 }
 
-func newSocket(conn *websocket.Conn, p timing, do func(func())) *socket {
-	s := &socket{conn: conn, pace: p, do: do, room: make(chan struct{}, 1), closed: make(chan struct{})}
+func newSocket(conn *websocket.Conn, p timing, spawn func(func())) *socket {
+	s := &socket{conn: conn, timing: p, spawn: spawn, dequeued: make(chan struct{}, 1), closed: make(chan struct{})}
 	if s.stream, _ = conn.NetConn().(*stream); s.stream != nil { // otherwise TLS through a proxy is in between
-		s.stream.gathers = true
+		s.stream.coalesce = true
 	}
 	s.ctx, s.cancel = context.WithCancelCause(context.Background())
-	_ = s.alive()
+	_ = s.extendDeadline()
 	conn.SetReadLimit(2 * wire.MaxFrame) // read enforces a lower limit, with a clear error
-	conn.SetPongHandler(func(string) error { return s.alive() })
+	conn.SetPongHandler(func(string) error { return s.extendDeadline() })
 	conn.SetPingHandler(func(text string) error {
 		s.mu.Lock()
-		s.pong, s.echo = true, []byte(text)
+		s.pong, s.pongPayload = true, []byte(text)
 		s.wake()
 		s.mu.Unlock()
-		return s.alive()
+		return s.extendDeadline()
 	})
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.timer = time.AfterFunc(s.every(), s.tick)
+	s.timer = time.AfterFunc(s.tickInterval(), s.tick)
 	return s
 }
 
-// every returns the interval at which the socket checks whether a ping or a heartbeat is due.
-func (s *socket) every() time.Duration {
-	if s.pace.heartbeat > 0 {
-		return min(s.pace.heartbeat, s.pace.pingEvery)
+// tickInterval returns the interval at which the socket checks whether a ping or a heartbeat is due.
+func (s *socket) tickInterval() time.Duration {
+	if s.timing.heartbeat > 0 {
+		return min(s.timing.heartbeat, s.timing.pingEvery)
 	}
-	return s.pace.pingEvery
+	return s.timing.pingEvery
 }
 
-// alive extends the read deadline after hearing from the peer.
-func (s *socket) alive() error {
+// extendDeadline extends the read deadline after hearing from the peer.
+func (s *socket) extendDeadline() error {
 	if s.ctx.Err() != nil {
 		return context.Cause(s.ctx) // closeGracefully has set the last deadline
 	}
-	if s.heard != nil {
-		s.heard()
+	if s.onRead != nil {
+		s.onRead()
 	}
-	return s.conn.SetReadDeadline(time.Now().Add(s.pace.pongWithin))
+	return s.conn.SetReadDeadline(time.Now().Add(s.timing.pongWithin))
 }
 
 // end shuts the socket down; the first cause wins. Queued frames are still written.
@@ -121,18 +121,18 @@ func (s *socket) end(cause error) {
 func (s *socket) wake() {
 	if !s.writing {
 		s.writing = true
-		s.do(s.write)
+		s.spawn(s.write)
 	}
 }
 
-// claim makes the caller the writer, which must then call write soon. It reports false if another goroutine is
+// claimWriter makes the caller the writer, which must then call write soon. It reports false if another goroutine is
 // writing.
-func (s *socket) claim() bool {
+func (s *socket) claimWriter() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	mine := !s.writing
+	isWriter := !s.writing
 	s.writing = true
-	return mine
+	return isWriter
 }
 
 // tick writes a ping or a heartbeat when one is due.
@@ -143,14 +143,14 @@ func (s *socket) tick() {
 		return
 	}
 	s.ticks++
-	s.ping = s.ping || s.ticks%max(1, int(s.pace.pingEvery/s.every())) == 0
-	s.heartbeat = s.pace.heartbeat > 0
-	s.pressing = true
-	s.timer.Reset(s.every())
-	mine := (s.ping || s.heartbeat) && !s.writing
-	s.writing = s.writing || mine
+	s.ping = s.ping || s.ticks%max(1, int(s.timing.pingEvery/s.tickInterval())) == 0
+	s.heartbeat = s.timing.heartbeat > 0
+	s.urgent = true
+	s.timer.Reset(s.tickInterval())
+	isWriter := (s.ping || s.heartbeat) && !s.writing
+	s.writing = s.writing || isWriter
 	s.mu.Unlock()
-	if mine {
+	if isWriter {
 		s.write()
 	}
 }
@@ -172,13 +172,13 @@ func (s *socket) write() {
 			return
 		}
 		var b []byte
-		ping, heartbeat, pong, echo := s.ping, s.heartbeat, s.pong, s.echo
-		s.ping, s.heartbeat, s.pong, s.echo = false, false, false, nil
+		ping, heartbeat, pong, pongPayload := s.ping, s.heartbeat, s.pong, s.pongPayload
+		s.ping, s.heartbeat, s.pong, s.pongPayload = false, false, false, nil
 		if !ping && !heartbeat && !pong {
-			if s.pressing {
-				b = s.take()
+			if s.urgent {
+				b = s.dequeue()
 			}
-			if b == nil && !s.stream.gathered() {
+			if b == nil && !s.stream.hasBuffered() {
 				s.writing = false
 				s.mu.Unlock()
 				return
@@ -188,21 +188,21 @@ func (s *socket) write() {
 		var err error
 		switch {
 		case b != nil:
-			err = s.put(b)
+			err = s.writeFrame(b)
 		case !ping && !heartbeat && !pong:
 			err = s.stream.flush()
 		case heartbeat:
 			// Bypass the library, which would allocate for each heartbeat. This goroutine is the only writer.
 			raw := s.conn.NetConn()
-			if err = raw.SetWriteDeadline(time.Now().Add(s.pace.writeWithin)); err == nil {
+			if err = raw.SetWriteDeadline(time.Now().Add(s.timing.writeWithin)); err == nil {
 				_, err = raw.Write(heartbeatFrame)
 			}
 		}
 		if err == nil && pong {
-			err = s.conn.WriteControl(websocket.PongMessage, echo, time.Now().Add(s.pace.writeWithin))
+			err = s.conn.WriteControl(websocket.PongMessage, pongPayload, time.Now().Add(s.timing.writeWithin))
 		}
 		if err == nil && ping {
-			err = s.conn.WriteControl(websocket.PingMessage, nil, time.Now().Add(s.pace.writeWithin))
+			err = s.conn.WriteControl(websocket.PingMessage, nil, time.Now().Add(s.timing.writeWithin))
 		}
 		if err != nil {
 			s.cancel(fmt.Errorf("write: %w", err))
@@ -210,44 +210,44 @@ func (s *socket) write() {
 	}
 }
 
-// take dequeues the next frame, or returns nil. The caller holds the lock.
-func (s *socket) take() []byte {
+// dequeue removes and returns the next frame, or returns nil. The caller holds the lock.
+func (s *socket) dequeue() []byte {
 	if len(s.queue) == 0 {
-		s.pressing = false
+		s.urgent = false
 		return nil
 	}
 	b := s.queue[0]
 	s.queue[0] = nil
-	s.waits -= len(b)
+	s.queuedBytes -= len(b)
 	if s.queue = s.queue[1:]; len(s.queue) == 0 {
 		s.queue = nil
 	}
 	select {
-	case s.room <- struct{}{}:
+	case s.dequeued <- struct{}{}:
 	default:
 	}
 	return b
 }
 
-// offer queues a frame unless the queue is full. A non-urgent frame waits to be batched, until the queue is a
+// enqueue queues a frame unless the queue is full. A non-urgent frame waits to be batched, until the queue is a
 // quarter full.
-func (s *socket) offer(b []byte, urgent bool) bool {
+func (s *socket) enqueue(b []byte, urgent bool) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if len(s.queue) >= maxQueued && s.waits+len(b) > maxWaiting {
+	if len(s.queue) >= maxQueued && s.queuedBytes+len(b) > maxQueuedBytes {
 		return false
 	}
 	s.queue = append(s.queue, b)
-	s.waits += len(b)
+	s.queuedBytes += len(b)
 	if urgent || len(s.queue) >= maxQueued/4 {
-		s.pressing = true
+		s.urgent = true
 		s.wake()
 	}
 	return true
 }
 
-func (s *socket) put(b []byte) error {
-	if err := s.conn.SetWriteDeadline(time.Now().Add(s.pace.writeWithin)); err != nil {
+func (s *socket) writeFrame(b []byte) error {
+	if err := s.conn.SetWriteDeadline(time.Now().Add(s.timing.writeWithin)); err != nil {
 		return err
 	}
 	return s.conn.WriteMessage(websocket.BinaryMessage, b)
@@ -259,15 +259,15 @@ func (s *socket) closeGracefully() {
 	if cause := context.Cause(s.ctx); errors.Is(cause, errSlow) || errors.Is(cause, leadersocket.ErrMoved) {
 		return // the peer is not reading
 	}
-	s.pace.writeWithin = min(s.pace.writeWithin, linger)
+	s.timing.writeWithin = min(s.timing.writeWithin, linger)
 	for {
 		s.mu.Lock()
-		b := s.take()
+		b := s.dequeue()
 		s.mu.Unlock()
 		if b == nil {
 			break
 		}
-		if s.put(b) != nil {
+		if s.writeFrame(b) != nil {
 			return
 		}
 	}
@@ -297,11 +297,11 @@ func (s *socket) send(ctx context.Context, f wire.Frame) error {
 		if s.ctx.Err() != nil {
 			return context.Cause(s.ctx)
 		}
-		if s.offer(b, true) {
+		if s.enqueue(b, true) {
 			return nil
 		}
 		select {
-		case <-s.room:
+		case <-s.dequeued:
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		case <-s.ctx.Done():
@@ -317,14 +317,14 @@ func (s *socket) post(f wire.Frame) {
 }
 
 func (s *socket) postEncoded(b []byte) {
-	if s.ctx.Err() == nil && !s.offer(b, true) {
+	if s.ctx.Err() == nil && !s.enqueue(b, true) {
 		s.end(errSlow)
 	}
 }
 
 // postLazily queues a frame that is sent with the next urgent frame, heartbeat or ping.
 func (s *socket) postLazily(f wire.Frame) {
-	if s.ctx.Err() == nil && !s.offer(wire.Encode(f), false) {
+	if s.ctx.Err() == nil && !s.enqueue(wire.Encode(f), false) {
 		s.end(errSlow)
 	}
 }
@@ -333,14 +333,14 @@ func (s *socket) postLazily(f wire.Frame) {
 func (s *socket) await() error {
 	for {
 		err := s.stream.await()
-		if err == nil && !s.stream.pong() {
+		if err == nil && !s.stream.skipPong() {
 			return nil
 		}
 		if err == nil {
-			err = s.alive()
+			err = s.extendDeadline()
 		}
 		if err != nil {
-			return s.ended(err)
+			return s.readError(err)
 		}
 	}
 }
@@ -349,7 +349,7 @@ func (s *socket) await() error {
 func (s *socket) read(limit int64) (wire.Frame, error) {
 	kind, r, err := s.conn.NextReader()
 	if err != nil {
-		return wire.Frame{}, s.ended(err)
+		return wire.Frame{}, s.readError(err)
 	}
 	if kind != websocket.BinaryMessage {
 		return wire.Frame{}, &loop.Error{Problem: "a text frame", Remedy: "frames are binary"}
@@ -362,13 +362,13 @@ func (s *socket) read(limit int64) (wire.Frame, error) {
 		}
 	}()
 	if _, err := b.ReadFrom(io.LimitReader(r, limit+1)); err != nil {
-		return wire.Frame{}, s.ended(err)
+		return wire.Frame{}, s.readError(err)
 	}
 	if int64(b.Len()) > limit {
 		return wire.Frame{}, &loop.Error{Problem: fmt.Sprintf("a frame of more than %d bytes", limit)}
 	}
-	if err := s.alive(); err != nil {
-		return wire.Frame{}, s.ended(err)
+	if err := s.extendDeadline(); err != nil {
+		return wire.Frame{}, s.readError(err)
 	}
 	return wire.Decode(b.Bytes())
 }
@@ -376,8 +376,8 @@ func (s *socket) read(limit int64) (wire.Frame, error) {
 // readBuffers pools the buffers that frames are read into; decoding copies what it keeps.
 var readBuffers = sync.Pool{New: func() any { return new(bytes.Buffer) }}
 
-// ended returns why reading stopped, preferring the socket's own cause.
-func (s *socket) ended(err error) error {
+// readError returns why reading stopped, preferring the socket's own cause.
+func (s *socket) readError(err error) error {
 	if s.ctx.Err() != nil {
 		return context.Cause(s.ctx)
 	}

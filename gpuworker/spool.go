@@ -52,7 +52,7 @@ func openSpool(dir string) (*spool, error) {
 		return nil, err
 	}
 	s := &spool{dir: dir, lock: lock}
-	if err := errors.Join(s.clear(), s.identify()); err != nil {
+	if err := errors.Join(s.clear(), s.loadInstanceID()); err != nil {
 		return nil, errors.Join(err, lock.Close())
 	}
 	return s, nil
@@ -66,11 +66,11 @@ func lockDir(dir string) (*os.File, error) {
 		return nil, fmt.Errorf("open: %w", err)
 	}
 	if err := filelock.TryLock(lock); err != nil {
-		why := "the file system does not support locks, choose another directory"
+		reason := "the file system does not support locks, choose another directory"
 		if errors.Is(err, filelock.ErrLocked) {
-			why = "another worker uses this directory"
+			reason = "another worker uses this directory"
 		}
-		return nil, errors.Join(fmt.Errorf("%s: %w", why, err), lock.Close())
+		return nil, errors.Join(fmt.Errorf("%s: %w", reason, err), lock.Close())
 	}
 	return lock, nil
 }
@@ -100,8 +100,8 @@ func (s *spool) clear() error {
 	return nil
 }
 
-// identify reads the directory's secret, or makes one.
-func (s *spool) identify() error {
+// loadInstanceID reads the directory's secret, or creates one.
+func (s *spool) loadInstanceID() error {
 	path := filepath.Join(s.dir, "instance")
 	b, err := os.ReadFile(path)
 	if err == nil && len(b) == 32 {
@@ -119,14 +119,14 @@ func (s *spool) identify() error {
 
 // load returns the spooled units. A unit with damaged files is removed; it is then never announced, so its
 // indices are leased again.
-func (s *spool) load(worker string, log *slog.Logger) ([]*held, error) {
+func (s *spool) load(worker string, log *slog.Logger) ([]*spooledUnit, error) {
 	entries, err := os.ReadDir(filepath.Join(s.dir, heldDir))
 	if err != nil {
 		return nil, fmt.Errorf("load: %w", err)
 	}
-	var units []*held
+	var units []*spooledUnit
 	for _, e := range entries {
-		h, err := readHeld(filepath.Join(s.dir, heldDir, e.Name()), worker)
+		h, err := readSpooled(filepath.Join(s.dir, heldDir, e.Name()), worker)
 		if failed := (*fs.PathError)(nil); errors.As(err, &failed) && !errors.Is(err, fs.ErrNotExist) {
 			log.Warn("a unit on disk cannot be read; the next start tries again", "unit", e.Name(), "error", err)
 			continue
@@ -143,7 +143,7 @@ func (s *spool) load(worker string, log *slog.Logger) ([]*held, error) {
 	return units, nil
 }
 
-func readHeld(dir, worker string) (*held, error) {
+func readSpooled(dir, worker string) (*spooledUnit, error) {
 	u, err := loop.ParseUnit(filepath.Base(dir))
 	if err != nil {
 		return nil, err
@@ -179,14 +179,14 @@ func readHeld(dir, worker string) (*held, error) {
 	if last := d.Samples[len(d.Samples)-1]; info.Size() < last.Offset+last.Length {
 		return nil, fmt.Errorf("the bundle has %d bytes; its samples end at %d", info.Size(), last.Offset+last.Length)
 	}
-	return newHeld(d, dir, info.Size()), nil
+	return newSpooled(d, dir, info.Size()), nil
 }
 
-func newHeld(d loop.Delivery, dir string, size int64) *held {
-	return &held{delivery: d, dir: dir, size: size, answers: make(chan reply, 16)}
+func newSpooled(d loop.Delivery, dir string, size int64) *spooledUnit {
+	return &spooledUnit{delivery: d, dir: dir, size: size, replies: make(chan reply, 16)}
 }
 
-func (h *held) open() (*os.File, error) { return os.Open(filepath.Join(h.dir, loop.Bundle)) }
+func (h *spooledUnit) open() (*os.File, error) { return os.Open(filepath.Join(h.dir, loop.Bundle)) }
 
 // draft begins a unit.
 func (s *spool) draft(u loop.Unit) (*draft, error) {
@@ -205,7 +205,7 @@ func (s *spool) draft(u loop.Unit) (*draft, error) {
 }
 
 // put completes the delivery with the draft's rows and makes it durable.
-func (s *spool) put(d *draft, delivery loop.Delivery) (*held, error) {
+func (s *spool) put(d *draft, delivery loop.Delivery) (*spooledUnit, error) {
 	rows, size, err := d.finish()
 	if err != nil {
 		return nil, fmt.Errorf("keep: %w", err)
@@ -229,20 +229,20 @@ func (s *spool) put(d *draft, delivery loop.Delivery) (*held, error) {
 	if err := fsync.Dir(filepath.Dir(dir)); err != nil {
 		return nil, fmt.Errorf("keep: %w", err)
 	}
-	return newHeld(delivery, dir, size), nil
+	return newSpooled(delivery, dir, size), nil
 }
 
 // remove deletes a unit from the spool. A crash may bring it back, in which case it is redelivered and judged a
 // duplicate.
-func (s *spool) remove(h *held) error {
-	gone := filepath.Join(s.dir, makingDir, h.delivery.Unit.ID()+".gone")
-	if err := os.RemoveAll(gone); err != nil {
+func (s *spool) remove(h *spooledUnit) error {
+	trash := filepath.Join(s.dir, makingDir, h.delivery.Unit.ID()+".gone")
+	if err := os.RemoveAll(trash); err != nil {
 		return fmt.Errorf("remove: %w", err)
 	}
-	if err := os.Rename(h.dir, gone); err != nil {
+	if err := os.Rename(h.dir, trash); err != nil {
 		return fmt.Errorf("remove: %w", err)
 	}
-	if err := os.RemoveAll(gone); err != nil {
+	if err := os.RemoveAll(trash); err != nil {
 		return fmt.Errorf("remove: %w", err)
 	}
 	return nil

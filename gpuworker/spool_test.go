@@ -27,7 +27,7 @@ func openTestSpool(t *testing.T, dir string) *spool {
 	return s
 }
 
-func loadTest(t *testing.T, s *spool) []*held {
+func loadTest(t *testing.T, s *spool) []*spooledUnit {
 	t.Helper()
 	units, err := s.load("w1", slog.New(slog.DiscardHandler))
 	if err != nil {
@@ -37,7 +37,7 @@ func loadTest(t *testing.T, s *spool) []*held {
 }
 
 // make puts a unit in a spool.
-func putTest(t *testing.T, s *spool, u loop.Unit) *held {
+func putTest(t *testing.T, s *spool, u loop.Unit) *spooledUnit {
 	t.Helper()
 	d, err := s.draft(u)
 	if err != nil {
@@ -64,7 +64,7 @@ func TestSpoolOutlivesItsAgent(t *testing.T) {
 	dir := t.TempDir()
 	s := openTestSpool(t, dir)
 	all := units(3, 4)
-	var kept []*held
+	var kept []*spooledUnit
 	for _, u := range all {
 		kept = append(kept, putTest(t, s, u))
 	}

@@ -17,11 +17,11 @@ type stream struct {
 	// reader is the buffered reader on top of the stream, or nil if unknown.
 	reader *bufio.Reader
 
-	// gathers enables coalescing: writes accumulate in out, which is backed by draft, until flush.
-	gathers  bool
-	writes   sync.Mutex // guards what follows
+	// coalesce makes writes accumulate in out, which is backed by buf, until flush.
+	coalesce bool
+	writeMu  sync.Mutex // guards what follows
 	out      []byte
-	draft    *buffer
+	buf      *buffer
 	deadline time.Time
 }
 
@@ -40,9 +40,9 @@ func (s *stream) await() error {
 	return err
 }
 
-// pong consumes a pong between two frames, and reports whether there was one. The library would consume it too,
+// skipPong consumes a pong between two frames, and reports whether there was one. The library would consume it too,
 // but then wait for the next frame on a larger stack.
-func (s *stream) pong() bool {
+func (s *stream) skipPong() bool {
 	if s == nil || s.reader == nil {
 		return false
 	}
@@ -65,22 +65,22 @@ const (
 )
 
 func (s *stream) Write(p []byte) (int, error) {
-	if !s.gathers {
+	if !s.coalesce {
 		return s.Conn.Write(p)
 	}
-	s.writes.Lock()
-	defer s.writes.Unlock()
+	s.writeMu.Lock()
+	defer s.writeMu.Unlock()
 	if len(s.out)+len(p) > len(buffer{}) {
-		if err := s.drain(); err != nil {
+		if err := s.flushLocked(); err != nil {
 			return 0, err
 		}
 		if len(p) > len(buffer{}) {
 			return s.write(p)
 		}
 	}
-	if s.draft == nil {
-		s.draft = buffers.Get().(*buffer)
-		s.out = s.draft[:0]
+	if s.buf == nil {
+		s.buf = buffers.Get().(*buffer)
+		s.out = s.buf[:0]
 	}
 	s.out = append(s.out, p...)
 	return len(p), nil
@@ -88,23 +88,23 @@ func (s *stream) Write(p []byte) (int, error) {
 
 // SetWriteDeadline sets the deadline for subsequent writes, which applies when they are flushed.
 func (s *stream) SetWriteDeadline(t time.Time) error {
-	if !s.gathers {
+	if !s.coalesce {
 		return s.Conn.SetWriteDeadline(t)
 	}
-	s.writes.Lock()
-	defer s.writes.Unlock()
+	s.writeMu.Lock()
+	defer s.writeMu.Unlock()
 	s.deadline = t
 	return nil
 }
 
-// gathered reports whether there is something to flush.
-func (s *stream) gathered() bool {
+// hasBuffered reports whether there is something to flush.
+func (s *stream) hasBuffered() bool {
 	if s == nil {
 		return false
 	}
-	s.writes.Lock()
-	defer s.writes.Unlock()
-	return s.draft != nil
+	s.writeMu.Lock()
+	defer s.writeMu.Unlock()
+	return s.buf != nil
 }
 
 // flush writes the buffered data.
@@ -112,19 +112,19 @@ func (s *stream) flush() error {
 	if s == nil {
 		return nil
 	}
-	s.writes.Lock()
-	defer s.writes.Unlock()
-	return s.drain()
+	s.writeMu.Lock()
+	defer s.writeMu.Unlock()
+	return s.flushLocked()
 }
 
-// drain is flush for a caller that holds the lock.
-func (s *stream) drain() error {
-	if s.draft == nil {
+// flushLocked is flush for a caller that holds the lock.
+func (s *stream) flushLocked() error {
+	if s.buf == nil {
 		return nil
 	}
 	_, err := s.write(s.out)
-	buffers.Put(s.draft)
-	s.out, s.draft = nil, nil
+	buffers.Put(s.buf)
+	s.out, s.buf = nil, nil
 	return err
 }
 

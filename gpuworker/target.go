@@ -19,9 +19,9 @@ type Uploads interface {
 // maxAuthorising limits a worker's concurrent requests for upload targets.
 const maxAuthorising = 2 * maxUploads
 
-// upload responds to a request for an upload target. A worker gets one only in its own staging area, and for a unit
-// that it has leased or announced (C16).
-func (s *session) upload(request *wire.Upload) error {
+// handleUpload responds to a request for an upload target. A worker gets one only in its own staging area, and for a
+// unit that it has leased or announced (C16).
+func (s *session) handleUpload(request *wire.Upload) error {
 	uploads := s.hub.o.Uploads
 	if uploads == nil {
 		return &loop.Error{Field: "upload", Problem: "this server did not offer direct uploads"}
@@ -38,7 +38,7 @@ func (s *session) upload(request *wire.Upload) error {
 	defer s.mu.Unlock()
 	response := &wire.Target{Unit: request.Unit}
 	switch {
-	case s.mine[u] == 0:
+	case s.leases[u] == 0:
 		response.Problem = fmt.Sprintf("unit %s is not with this worker", u.ID())
 	case s.authorising >= maxAuthorising:
 		response.Problem = "earlier requests are still waiting for the lake"

@@ -26,7 +26,7 @@ import (
 
 const (
 	// uploadHeartbeat is how often a worker tells the leader that a direct upload makes progress, and uploadStall how
-	// long an upload may make none.
+	// long an upload may go without progress.
 	uploadHeartbeat = 10 * time.Second
 	uploadStall     = 3 * uploadHeartbeat
 	// firstRetry and longestRetry bound the exponential backoff of direct uploads after a failure.
@@ -41,20 +41,20 @@ var errNotShared = errors.New("the lake's directory is not mounted here; pass --
 // uploadBreaker is the circuit breaker of direct uploads. After a failure, bundles go through the leader, except for
 // one probe per backoff period. Only a verdict closes the breaker: a store may accept uploads and lose them.
 type uploadBreaker struct {
-	mu     sync.Mutex
-	pause  time.Duration // 0 while closed
-	failed time.Time     // the last failure that counted
-	probe  time.Time     // when the next probe may start
+	mu          sync.Mutex
+	backoff     time.Duration // 0 while closed
+	lastFailure time.Time     // the last failure that counted
+	nextProbe   time.Time     // when the next probe may start
 }
 
 // allows reports whether an upload that begins now may be direct.
 func (b *uploadBreaker) allows(now time.Time) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.pause > 0 && now.Before(b.probe) {
+	if b.backoff > 0 && now.Before(b.nextProbe) {
 		return false
 	}
-	b.probe = now.Add(b.pause)
+	b.nextProbe = now.Add(b.backoff)
 	return true
 }
 
@@ -63,26 +63,26 @@ func (b *uploadBreaker) allows(now time.Time) bool {
 func (b *uploadBreaker) trip(began, now time.Time) time.Duration {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if !began.After(b.failed) {
+	if !began.After(b.lastFailure) {
 		return 0
 	}
-	b.pause = min(max(2*b.pause, firstRetry), longestRetry)
-	b.failed, b.probe = now, now.Add(b.pause)
-	return b.pause
+	b.backoff = min(max(2*b.backoff, firstRetry), longestRetry)
+	b.lastFailure, b.nextProbe = now, now.Add(b.backoff)
+	return b.backoff
 }
 
 // reset records that the gates have read an upload.
 func (b *uploadBreaker) reset(began time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if began.After(b.failed) {
-		b.pause = 0
+	if began.After(b.lastFailure) {
+		b.backoff = 0
 	}
 }
 
 // tryDirect uploads a bundle into the lake, if the hub offers that and it has not failed lately. If it reports false,
 // the caller stages through the leader (C19).
-func (a *Agent) tryDirect(ctx context.Context, l *link, h *held, bundle io.ReaderAt) bool {
+func (a *Agent) tryDirect(ctx context.Context, l *link, h *spooledUnit, bundle io.ReaderAt) bool {
 	began := time.Now()
 	if !l.direct || h.lost || !a.breaker.allows(began) {
 		return false
@@ -93,7 +93,7 @@ func (a *Agent) tryDirect(ctx context.Context, l *link, h *held, bundle io.Reade
 		}
 		return false
 	}
-	h.uploaded = began
+	h.uploadStart = began
 	return true
 }
 
@@ -102,14 +102,14 @@ func (a *Agent) directFailed(began time.Time, err error) {
 	if errors.Is(err, errNotShared) && a.o.Lake == "" {
 		level = slog.LevelInfo
 	}
-	if pause := a.breaker.trip(began, time.Now()); pause > 0 {
-		a.o.Logger.Log(a.life, level, "cannot upload to the lake directly; uploading through the leader", "retry_in", pause, "error", err)
+	if backoff := a.breaker.trip(began, time.Now()); backoff > 0 {
+		a.o.Logger.Log(a.runCtx, level, "cannot upload to the lake directly; uploading through the leader", "retry_in", backoff, "error", err)
 	}
 }
 
 // uploadDirectly requests a target and transfers the bundle. The transfer has its own goroutine, because a write to an
 // unreachable network file system cannot be cancelled.
-func (a *Agent) uploadDirectly(ctx context.Context, l *link, h *held, bundle io.ReaderAt) error {
+func (a *Agent) uploadDirectly(ctx context.Context, l *link, h *spooledUnit, bundle io.ReaderAt) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	unit := h.delivery.Unit
@@ -149,8 +149,8 @@ func (l *link) expectTarget(u loop.Unit) chan *wire.Target {
 	return targets
 }
 
-// target passes a response to the upload that waits for it, if any.
-func (l *link) target(t *wire.Target) {
+// handleTarget passes a response to the upload that waits for it, if any.
+func (l *link) handleTarget(t *wire.Target) {
 	if waiting, ok := l.targets.LoadAndDelete(t.Unit); ok {
 		waiting.(chan *wire.Target) <- t
 	}

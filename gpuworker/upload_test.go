@@ -240,7 +240,7 @@ func TestTargetOnlyForOwnUnits(t *testing.T) {
 	s := serve(t, d, "127.0.0.1:0", func(o *HubOptions) { o.Uploads = uploads })
 	w := work(t, s.url(), nil)
 	d.wait(t, "the commit", func() bool { return len(d.committed) == 5 })
-	err := w.agent.uploadDirectly(t.Context(), w.agent.await(), newHeld(loop.Delivery{Unit: all[1]}, "", 1), strings.NewReader("x"))
+	err := w.agent.uploadDirectly(t.Context(), w.agent.awaitLink(), newSpooled(loop.Delivery{Unit: all[1]}, "", 1), strings.NewReader("x"))
 	if err == nil || !strings.Contains(err.Error(), "not with this worker") || uploads.asked.Load() != 1 {
 		t.Errorf("%d targets, %v", uploads.asked.Load(), err)
 	}
@@ -264,10 +264,10 @@ func TestStalledUploadIsAbandoned(t *testing.T) {
 		l := &link{socket: &socket{ctx: closed}}
 		go func() {
 			synctest.Wait()
-			l.target(&wire.Target{Unit: u.ID(), Dir: target.Dir, Draft: target.Draft})
+			l.handleTarget(&wire.Target{Unit: u.ID(), Dir: target.Dir, Draft: target.Draft})
 		}()
 		began := time.Now()
-		err = (&Agent{o: AgentOptions{Name: "w1"}}).uploadDirectly(t.Context(), l, newHeld(loop.Delivery{Unit: u}, "", 10), bundle)
+		err = (&Agent{o: AgentOptions{Name: "w1"}}).uploadDirectly(t.Context(), l, newSpooled(loop.Delivery{Unit: u}, "", 10), bundle)
 		if err == nil || time.Since(began) != uploadStall+uploadHeartbeat {
 			t.Errorf("after %s: %v", time.Since(began), err)
 		}

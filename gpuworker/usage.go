@@ -7,11 +7,11 @@ import (
 	"hone/loop"
 )
 
-// used adds to a unit's usage. spent identifies the attempt, because an abandoned generator may still call in.
-func (a *Agent) used(u loop.Unit, spent *unitTimer, used loop.Usage) {
+// addUsage adds to a unit's usage. timer identifies the attempt, because an abandoned generator may still call in.
+func (a *Agent) addUsage(u loop.Unit, timer *unitTimer, used loop.Usage) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if j := a.busy[u]; j != nil && j.spent == spent && used.Validate() == nil {
+	if j := a.busy[u]; j != nil && j.timer == timer && used.Validate() == nil {
 		j.usage = j.usage.Plus(used)
 	}
 }
@@ -24,15 +24,15 @@ func (a *Agent) usageOf(u loop.Unit) loop.Usage {
 	return nil
 }
 
-// tellWaitingEvery limits the reports to the hub. One renews all leases of the worker.
-const tellWaitingEvery = time.Second
+// rateLimitReportInterval limits the reports to the hub. One report renews all leases of the worker.
+const rateLimitReportInterval = time.Second
 
-// rateLimited tells the hub that a unit's generator waits for an outside service.
-func (a *Agent) rateLimited(u loop.Unit, reason string) {
+// reportRateLimited tells the hub that a unit's generator waits for an outside service.
+func (a *Agent) reportRateLimited(u loop.Unit, reason string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if l := a.link; l != nil && l.waiting && time.Since(a.toldWaiting) >= tellWaitingEvery {
-		a.toldWaiting = time.Now()
+	if l := a.link; l != nil && l.wantsRateLimits && time.Since(a.lastRateLimitReport) >= rateLimitReportInterval {
+		a.lastRateLimitReport = time.Now()
 		l.socket.post(wire.Frame{Waiting: &wire.Answer{Unit: u.ID(), Problem: wire.Clip(reason)}})
 	}
 }

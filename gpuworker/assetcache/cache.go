@@ -40,18 +40,18 @@ type Cache struct {
 
 // entry is an asset that is on disk, or has room reserved.
 type entry struct {
-	key   string
-	size  int64
-	users int
-	place *list.Element // in idle
-	// turn is held while the asset is fetched or verified. It guards the remaining fields while there are users.
-	turn     chan struct{}
+	key     string
+	size    int64
+	users   int
+	element *list.Element // in idle
+	// lock is held while the asset is fetched or verified. It guards the remaining fields while there are users.
+	lock     chan struct{}
 	name     string // of the directory; empty until it exists
 	verified bool
 }
 
-// fetches is the number of assets that one Acquire downloads at a time.
-const fetches = 4
+// maxParallelFetches is the number of assets that one Acquire downloads at a time.
+const maxParallelFetches = 4
 
 // Open opens or creates a cache. It lowers the budget to what the disk can hold.
 func Open(dir string, budget int64, fetch Fetch) (*Cache, error) {
@@ -77,7 +77,7 @@ func Open(dir string, budget int64, fetch Fetch) (*Cache, error) {
 			continue
 		}
 		e := c.add(key, size)
-		e.name, e.place = d.Name(), c.idle.PushBack(e)
+		e.name, e.element = d.Name(), c.idle.PushBack(e)
 	}
 	var disk syscall.Statfs_t
 	if syscall.Statfs(dir, &disk) == nil {
@@ -88,7 +88,7 @@ func Open(dir string, budget int64, fetch Fetch) (*Cache, error) {
 }
 
 func (c *Cache) add(key string, size int64) *entry {
-	e := &entry{key: key, size: size, turn: make(chan struct{}, 1)}
+	e := &entry{key: key, size: size, lock: make(chan struct{}, 1)}
 	c.entries[key] = e
 	c.used += size
 	return e
@@ -129,12 +129,12 @@ func (c *Cache) Acquire(ctx context.Context, samples [][]loop.ListedAsset) (loca
 			wanted[keyOf(&assets[k].Asset)] = &assets[k].Asset
 		}
 	}
-	held, err := c.pin(ctx, wanted)
-	release = sync.OnceFunc(func() { c.unpin(held) })
+	pinned, err := c.pin(ctx, wanted)
+	release = sync.OnceFunc(func() { c.unpin(pinned) })
 	if err == nil {
 		group, ctx := errgroup.WithContext(ctx)
-		group.SetLimit(fetches)
-		for key, e := range held {
+		group.SetLimit(maxParallelFetches)
+		for key, e := range pinned {
 			group.Go(func() error { return c.load(ctx, e, wanted[key]) })
 		}
 		err = group.Wait()
@@ -151,7 +151,7 @@ func (c *Cache) Acquire(ctx context.Context, samples [][]loop.ListedAsset) (loca
 				a.Attributes = map[string]string{}
 			}
 			local[i][a.Factor] = loop.LocalAsset{Name: a.Name, Digest: a.Digest, Attributes: a.Attributes,
-				Path: filepath.Join(c.dir, held[keyOf(&a.Asset)].name, filepath.FromSlash(a.File))}
+				Path: filepath.Join(c.dir, pinned[keyOf(&a.Asset)].name, filepath.FromSlash(a.File))}
 		}
 	}
 	return local, release, nil
@@ -162,13 +162,13 @@ func (c *Cache) pin(ctx context.Context, wanted map[string]*loop.Asset) (map[str
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for {
-		more := int64(0)
+		needed := int64(0)
 		for key, a := range wanted {
 			if e := c.entries[key]; e == nil || e.users == 0 {
-				more += sizeOf(a)
+				needed += sizeOf(a)
 			}
 		}
-		if c.pinned+more <= c.budget {
+		if c.pinned+needed <= c.budget {
 			break
 		}
 		released := c.released
@@ -179,32 +179,32 @@ func (c *Cache) pin(ctx context.Context, wanted map[string]*loop.Asset) (map[str
 			return nil, context.Cause(ctx)
 		}
 	}
-	held := make(map[string]*entry, len(wanted))
+	pinned := make(map[string]*entry, len(wanted))
 	for key, a := range wanted {
 		e := c.entries[key]
 		if e == nil {
 			e = c.add(key, 0)
 		}
 		if e.users++; e.users == 1 {
-			if e.place != nil {
-				c.idle.Remove(e.place)
+			if e.element != nil {
+				c.idle.Remove(e.element)
 			}
 			c.used += sizeOf(a) - e.size
-			e.size, e.place = sizeOf(a), nil
+			e.size, e.element = sizeOf(a), nil
 			c.pinned += e.size
 		}
-		held[key] = e
+		pinned[key] = e
 	}
-	return held, c.evict()
+	return pinned, c.evict()
 }
 
-func (c *Cache) unpin(held map[string]*entry) {
+func (c *Cache) unpin(pinned map[string]*entry) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for _, e := range held {
+	for _, e := range pinned {
 		if e.users--; e.users == 0 {
 			c.pinned -= e.size
-			e.place = c.idle.PushBack(e)
+			e.element = c.idle.PushBack(e)
 		}
 	}
 	close(c.released)
@@ -223,7 +223,7 @@ func (c *Cache) evict() error {
 
 // remove removes an idle asset. The caller holds the lock.
 func (c *Cache) remove(e *entry) error {
-	c.idle.Remove(e.place)
+	c.idle.Remove(e.element)
 	delete(c.entries, e.key)
 	if c.used -= e.size; e.name == "" {
 		return nil
@@ -246,10 +246,10 @@ func (c *Cache) Drop(digests map[loop.Digest]bool) (err error) {
 
 // load makes sure that a pinned asset is on disk and intact.
 func (c *Cache) load(ctx context.Context, e *entry, a *loop.Asset) (err error) {
-	if !wait.Send(ctx, e.turn, struct{}{}) {
+	if !wait.Send(ctx, e.lock, struct{}{}) {
 		return context.Cause(ctx)
 	}
-	defer func() { <-e.turn }()
+	defer func() { <-e.lock }()
 	if e.verified {
 		return nil
 	}

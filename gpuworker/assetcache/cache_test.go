@@ -26,7 +26,7 @@ type server struct {
 const assetBytes = 100_000
 
 // budget is the room for n assets of assetBytes.
-func budget(n int64) int64 { return n * (assetBytes + 2*block) }
+func budget(n int64) int64 { return n * (assetBytes + 2*blockSize) }
 
 func (s *server) add(content string, files int) loop.ListedAsset {
 	a := loop.Asset{Name: "a", Digest: sha256.Sum256([]byte(content)), Bytes: int64(len(content)), File: "a.txt", Files: files}
@@ -75,7 +75,7 @@ func (s *server) use(t *testing.T, c *Cache, letters string) string {
 			t.Errorf("asset %c: %.10q, %v", letters[i], b, err)
 		}
 	}
-	if used, err := diskUse(c.dir); err == nil && used > c.budget+block {
+	if used, err := diskUse(c.dir); err == nil && used > c.budget+blockSize {
 		t.Errorf("%d bytes on disk, with a budget of %d", used, c.budget)
 	}
 	return local[0]["item"].Path

@@ -14,8 +14,8 @@ import (
 	"hone/loop"
 )
 
-// block is the room that a file or directory takes beyond its bytes, at most.
-const block = 4096
+// blockSize is the disk space that a file or directory takes beyond its bytes, at most.
+const blockSize = 4096
 
 // keyOf names an asset's directory. The same content may have been imported under several file names.
 func keyOf(a *loop.Asset) string {
@@ -23,8 +23,8 @@ func keyOf(a *loop.Asset) string {
 	return fmt.Sprintf("%x-%x", a.Digest[:], file[:4])
 }
 
-// sizeOf is an upper estimate of an asset's room on disk.
-func sizeOf(a *loop.Asset) int64 { return a.Bytes + int64(a.Files+1)*block }
+// sizeOf is an upper estimate of an asset's disk usage.
+func sizeOf(a *loop.Asset) int64 { return a.Bytes + int64(a.Files+1)*blockSize }
 
 // download fetches an asset into a temporary directory, renames that, and returns its name.
 func (c *Cache) download(ctx context.Context, key string, a *loop.Asset) (name string, err error) {
@@ -44,8 +44,8 @@ func (c *Cache) download(ctx context.Context, key string, a *loop.Asset) (name s
 		_, err = io.Copy(io.Discard, content) // the digest is checked at the end
 	}
 	content.CloseWithError(err)
-	if failed := <-fetched; failed != nil {
-		err = failed
+	if fetchErr := <-fetched; fetchErr != nil {
+		err = fetchErr
 	}
 	if err != nil {
 		return "", err
@@ -65,7 +65,7 @@ func unpack(dir string, a *loop.Asset, content io.Reader) error {
 	if a.Files == 1 {
 		return writeFile(dir, a.File, content)
 	}
-	archive, files, room := tar.NewReader(content), 0, a.Bytes
+	archive, files, remaining := tar.NewReader(content), 0, a.Bytes
 	for {
 		h, err := archive.Next()
 		if errors.Is(err, io.EOF) {
@@ -75,7 +75,7 @@ func unpack(dir string, a *loop.Asset, content io.Reader) error {
 		if err != nil {
 			return err
 		}
-		if files, room = files+1, room-h.Size; h.Typeflag != tar.TypeReg || files > a.Files || room < 0 {
+		if files, remaining = files+1, remaining-h.Size; h.Typeflag != tar.TypeReg || files > a.Files || remaining < 0 {
 			return fmt.Errorf("its entry %q is not a plain file, or exceeds the declared size", h.Name)
 		}
 		if err := writeFile(dir, h.Name, archive); err != nil {
@@ -119,10 +119,10 @@ func hashFiles(dir string) (string, error) {
 	return fmt.Sprintf("%x", sum.Sum(nil)[:8]), err
 }
 
-// diskUse estimates the room that a directory takes, like sizeOf.
+// diskUse estimates a directory's disk usage, like sizeOf.
 func diskUse(dir string) (size int64, err error) {
 	err = filepath.WalkDir(dir, func(_ string, d fs.DirEntry, err error) error {
-		if size += block; err != nil || d.IsDir() {
+		if size += blockSize; err != nil || d.IsDir() {
 			return err
 		}
 		info, err := d.Info()

@@ -12,17 +12,17 @@ import (
 	"hone/internal/lists"
 )
 
-// tree is a JSON object from amd-smi, whose nesting differs between versions.
-type tree map[string]any
+// jsonObject is a JSON object from amd-smi, whose nesting differs between versions.
+type jsonObject map[string]any
 
 // runAMD returns amd-smi's entry for each GPU. Depending on its version, the output has warnings
 // before the JSON, or a separate document for the CPUs.
-func runAMD(ctx context.Context, arguments ...string) ([]tree, error) {
+func runAMD(ctx context.Context, arguments ...string) ([]jsonObject, error) {
 	out, err := runTool(ctx, "amd-smi", append(arguments, "--json")...)
 	if err != nil {
 		return nil, err
 	}
-	var gpus []tree
+	var gpus []jsonObject
 	for rest := out; rest != ""; {
 		var document any
 		decoder := json.NewDecoder(strings.NewReader(rest))
@@ -41,7 +41,7 @@ func runAMD(ctx context.Context, arguments ...string) ([]tree, error) {
 var errNoEntries = errors.New("no GPU in its output")
 
 // gpuEntries finds the entries in a document: a list, a list under "gpu_data", or a single one.
-func gpuEntries(document any) (gpus []tree) {
+func gpuEntries(document any) (gpus []jsonObject) {
 	switch v := document.(type) {
 	case []any:
 		for _, entry := range v {
@@ -49,7 +49,7 @@ func gpuEntries(document any) (gpus []tree) {
 		}
 	case map[string]any:
 		if _, ok := v["gpu"]; ok {
-			return []tree{v}
+			return []jsonObject{v}
 		}
 		return gpuEntries(v["gpu_data"])
 	}
@@ -57,14 +57,14 @@ func gpuEntries(document any) (gpus []tree) {
 }
 
 // at returns the value at a path, unwrapping a {value, unit} object.
-func (t tree) at(path ...string) string {
+func (t jsonObject) at(path ...string) string {
 	var value any = map[string]any(t)
 	for _, name := range append(path, "value") {
-		within, ok := value.(map[string]any)
+		object, ok := value.(map[string]any)
 		if !ok {
 			break
 		}
-		if value, ok = within[name]; !ok {
+		if value, ok = object[name]; !ok {
 			return ""
 		}
 	}
@@ -72,8 +72,8 @@ func (t tree) at(path ...string) string {
 }
 
 // entryOf is the entry of the GPU with amd-smi's number index, or nil.
-func entryOf(entries []tree, index int) tree {
-	entry, _ := lists.First(entries, func(t tree) bool { return number[int](t.at("gpu")) == index })
+func entryOf(entries []jsonObject, index int) jsonObject {
+	entry, _ := lists.First(entries, func(t jsonObject) bool { return parseNumber[int](t.at("gpu")) == index })
 	return entry
 }
 
@@ -86,7 +86,7 @@ type amdGPU struct {
 // listAMD lists all GPUs in the runtime's order: by their KFD nodes, not by amd-smi's numbers.
 func listAMD(ctx context.Context) ([]amdGPU, error) {
 	listed, err := runAMD(ctx, "list", "-e")
-	if err != nil && !hangs(err) {
+	if err != nil && !isTimeout(err) {
 		listed, err = runAMD(ctx, "list") // older versions have no -e
 	}
 	uuids := make(map[string]int)
@@ -94,13 +94,13 @@ func listAMD(ctx context.Context) ([]amdGPU, error) {
 		uuids[entry.at("uuid")]++
 	}
 	// A GPU without a node, which the runtime does not see, must not shift the others' numbers.
-	key := func(t tree, name string) uint { return uint(number[int](t.at(name))) } //nolint:gosec // -1 sorts last
-	slices.SortStableFunc(listed, func(a, b tree) int {
+	key := func(t jsonObject, name string) uint { return uint(parseNumber[int](t.at(name))) } //nolint:gosec // -1 sorts last
+	slices.SortStableFunc(listed, func(a, b jsonObject) int {
 		return cmp.Or(cmp.Compare(key(a, "node_id"), key(b, "node_id")), cmp.Compare(key(a, "hip_id"), key(b, "hip_id")))
 	})
 	var gpus []amdGPU
 	for _, entry := range listed {
-		c := Card{Index: number[int](entry.at("gpu")), ID: entry.at("uuid"), Bus: entry.at("bdf"), Memory: -1, Maker: AMD}
+		c := Card{Index: parseNumber[int](entry.at("gpu")), ID: entry.at("uuid"), Bus: entry.at("bdf"), Memory: -1, Maker: AMD}
 		// Partitions may share a UUID, and it is made from a serial number that some GPUs lack.
 		if c.ID == "" || c.ID == "N/A" || uuids[c.ID] > 1 || strings.HasSuffix(c.ID, "-000000000000") {
 			c.ID = syntheticID(c.Bus, c.Index)
@@ -120,7 +120,7 @@ func findAMD(ctx context.Context) ([]Card, error) {
 	cards := make([]Card, len(gpus))
 	for i, g := range gpus {
 		s := entryOf(static, g.Index)
-		g.Name, g.Memory, g.Driver = cmp.Or(s.at("asic", "market_name"), "AMD GPU"), number[int64](s.at("vram", "size")), s.at("driver", "version")
+		g.Name, g.Memory, g.Driver = cmp.Or(s.at("asic", "market_name"), "AMD GPU"), parseNumber[int64](s.at("vram", "size")), s.at("driver", "version")
 		cards[i] = g.Card
 	}
 	slices.SortFunc(cards, func(a, b Card) int { return a.Index - b.Index })
@@ -146,12 +146,12 @@ func readAMD(ctx context.Context, cards []Card) ([]Reading, error) {
 			i = slices.IndexFunc(listed, func(g amdGPU) bool { return g.Bus == c.Bus })
 		}
 		if i < 0 {
-			r := unknown(c.ID)
+			r := emptyReading(c.ID)
 			r.Fault = "amd-smi no longer lists this GPU"
 			out = append(out, r)
 		} else if m := entryOf(metrics, listed[i].Index); m != nil {
-			out = append(out, Reading{ID: c.ID, Busy: number[int](m.at("usage", "gfx_activity")), Used: number[int64](m.at("mem_usage", "used_vram")),
-				Celsius: number[int](m.at("temperature", "hotspot")), Watts: number[int](m.at("power", "socket_power")), Errors: number[int64](m.at("ecc", "total_uncorrectable_count"))})
+			out = append(out, Reading{ID: c.ID, Busy: parseNumber[int](m.at("usage", "gfx_activity")), Used: parseNumber[int64](m.at("mem_usage", "used_vram")),
+				Celsius: parseNumber[int](m.at("temperature", "hotspot")), Watts: parseNumber[int](m.at("power", "socket_power")), Errors: parseNumber[int64](m.at("ecc", "total_uncorrectable_count"))})
 		}
 	}
 	return out, err

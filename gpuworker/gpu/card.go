@@ -100,18 +100,18 @@ func busAddress(text string) string {
 
 // Choose selects GPUs by the value of --gpus: "all", or a comma-separated list of indexes and IDs. An ID may be
 // abbreviated to a unique prefix.
-func Choose(cards []Card, which string) ([]Card, error) {
-	refuse := func(problem, remedy string) ([]Card, error) {
+func Choose(cards []Card, selection string) ([]Card, error) {
+	reject := func(problem, remedy string) ([]Card, error) {
 		return nil, &loop.Error{Field: "--gpus", Problem: problem, Remedy: remedy}
 	}
 	if len(cards) == 0 {
-		return refuse("found no GPU: "+whyNone(), "without --gpus a worker runs on the CPU")
+		return reject("found no GPU: "+explainNoGPUs(), "without --gpus a worker runs on the CPU")
 	}
-	if which == "all" {
+	if selection == "all" {
 		return cards, nil
 	}
 	var chosen []Card
-	for word := range strings.SplitSeq(which, ",") {
+	for word := range strings.SplitSeq(selection, ",") {
 		word = strings.TrimSpace(word)
 		found := slices.DeleteFunc(slices.Clone(cards), func(c Card) bool {
 			number, err := strconv.Atoi(word)
@@ -123,14 +123,14 @@ func Choose(cards []Card, which string) ([]Card, error) {
 			}
 		}
 		if len(found) == 0 {
-			return refuse(fmt.Sprintf("there is no GPU %q", word), "all, or some of "+list(cards))
+			return reject(fmt.Sprintf("there is no GPU %q", word), "all, or some of "+describeCards(cards))
 		}
 		if len(found) > 1 && found[0].Index != found[len(found)-1].Index {
-			return refuse(fmt.Sprintf("%d GPUs have IDs that begin with %q", len(found), word), "give a longer prefix")
+			return reject(fmt.Sprintf("%d GPUs have IDs that begin with %q", len(found), word), "give a longer prefix")
 		}
 		for _, c := range found {
 			if slices.ContainsFunc(chosen, func(other Card) bool { return other.ID == c.ID }) {
-				return refuse(fmt.Sprintf("GPU %q is named twice", word), "name it once; --per-gpu 2 runs two processes on each")
+				return reject(fmt.Sprintf("GPU %q is named twice", word), "name it once; --per-gpu 2 runs two processes on each")
 			}
 			chosen = append(chosen, c)
 		}
@@ -138,8 +138,8 @@ func Choose(cards []Card, which string) ([]Card, error) {
 	return chosen, nil
 }
 
-// whyNone explains an empty result of [Find].
-func whyNone() string {
+// explainNoGPUs explains an empty result of [Find].
+func explainNoGPUs() string {
 	tools := slices.DeleteFunc([]string{"nvidia-smi", "amd-smi"}, func(tool string) bool {
 		_, err := exec.LookPath(tool)
 		return err != nil
@@ -156,6 +156,6 @@ func whyNone() string {
 	return why
 }
 
-func list(cards []Card) string {
+func describeCards(cards []Card) string {
 	return strings.Join(lists.Map(cards, func(c Card) string { return fmt.Sprintf("%d (%s, %s)", c.Index, c.Name, c.ID) }), ", ")
 }

@@ -34,9 +34,9 @@ func faults() map[string]string {
 	}
 	defer syscall.Close(log)
 	found := make(map[string]string)
-	const most = 1 << 16 // records: more than any kernel keeps
+	const maxRecords = 1 << 16 // records: more than any kernel keeps
 	record := make([]byte, 16<<10)
-	for range most {
+	for range maxRecords {
 		n, err := syscall.Read(log, record)
 		if errors.Is(err, syscall.EPIPE) || errors.Is(err, syscall.EINTR) { // the record was overwritten, or the read interrupted
 			continue

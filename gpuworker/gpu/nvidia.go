@@ -25,14 +25,14 @@ func selector(c *Card) string {
 	return "--id=" + strconv.Itoa(c.Index)
 }
 
-// wholeGPUs keeps one element of cards for each physical GPU.
-func wholeGPUs(cards []Card) (whole []Card) {
+// physicalGPUs keeps one element of cards for each physical GPU.
+func physicalGPUs(cards []Card) (physical []Card) {
 	for _, c := range cards {
-		if !slices.ContainsFunc(whole, func(other Card) bool { return other.Of == c.Of }) {
-			whole = append(whole, c)
+		if !slices.ContainsFunc(physical, func(other Card) bool { return other.Of == c.Of }) {
+			physical = append(physical, c)
 		}
 	}
-	return whole
+	return physical
 }
 
 // unknownField is what nvidia-smi prints when asked for a field that is newer than its driver.
@@ -42,27 +42,27 @@ const unknownField = "not a valid field"
 // of cards, and returns the outputs of those that answer.
 func runNVIDIA(ctx context.Context, cards []Card, arguments ...string) (string, error) {
 	out, err := runTool(ctx, "nvidia-smi", arguments...)
-	if err == nil || hangs(err) || len(cards) == 0 || strings.Contains(err.Error(), unknownField) {
+	if err == nil || isTimeout(err) || len(cards) == 0 || strings.Contains(err.Error(), unknownField) {
 		return out, err
 	}
 	var outputs strings.Builder
-	var first error
-	for _, c := range wholeGPUs(cards) {
+	var firstErr error
+	for _, c := range physicalGPUs(cards) {
 		out, err := runTool(ctx, "nvidia-smi", append([]string{selector(&c)}, arguments...)...)
-		if hangs(err) {
+		if isTimeout(err) {
 			return outputs.String(), err
 		}
 		if err == nil {
 			outputs.WriteString(out)
 		}
-		first = cmp.Or(first, err)
+		firstErr = cmp.Or(firstErr, err)
 	}
-	return outputs.String(), first
+	return outputs.String(), firstErr
 }
 
-// query runs nvidia-smi --query-WHAT and returns one row of fields per GPU or other listed item.
-func query(ctx context.Context, cards []Card, what string, fields ...string) ([][]string, error) {
-	out, err := runNVIDIA(ctx, cards, "--query-"+what+"="+strings.Join(fields, ","), "--format=csv,noheader,nounits")
+// query runs nvidia-smi --query-SUBJECT and returns one row of fields per GPU or other listed item.
+func query(ctx context.Context, cards []Card, subject string, fields ...string) ([][]string, error) {
+	out, err := runNVIDIA(ctx, cards, "--query-"+subject+"="+strings.Join(fields, ","), "--format=csv,noheader,nounits")
 	var rows [][]string
 	for line := range strings.Lines(out) {
 		row := strings.Split(strings.TrimSpace(line), ", ")
@@ -100,10 +100,10 @@ func parseList(out string) (gpus []Card, instances map[string][]Card, lost []str
 	instances = make(map[string][]Card)
 	for line := range strings.Lines(out) {
 		if m := gpuLine.FindStringSubmatch(line); m != nil {
-			gpus = append(gpus, newNVIDIA(number[int](m[1]), m[3], m[2], ""))
+			gpus = append(gpus, newNVIDIA(parseNumber[int](m[1]), m[3], m[2], ""))
 		} else if m := instanceLine.FindStringSubmatch(line); m != nil && len(gpus) > 0 {
-			of := gpus[len(gpus)-1].ID
-			instances[of] = append(instances[of], Card{ID: m[3], Name: " MIG " + m[1], ordinal: number[int](m[2])})
+			parentID := gpus[len(gpus)-1].ID
+			instances[parentID] = append(instances[parentID], Card{ID: m[3], Name: " MIG " + m[1], ordinal: parseNumber[int](m[2])})
 		} else if unusable.MatchString(line) && busAddress(line) != "" {
 			lost = append(lost, oneLine(line))
 		}
@@ -114,18 +114,18 @@ func parseList(out string) (gpus []Card, instances map[string][]Card, lost []str
 // listNVIDIA lists the physical GPUs, including those that do not answer, and their MIG instances.
 func listNVIDIA(ctx context.Context) ([]Card, map[string][]Card, error) {
 	out, err := runTool(ctx, "nvidia-smi", "-L")
-	if hangs(err) {
+	if isTimeout(err) {
 		return nil, nil, err
 	}
 	listed, instances, lost := parseList(out)
 	rows, err := query(ctx, listed, "gpu", "index", "uuid", "name", "memory.total", "driver_version", "pci.bus_id")
-	if hangs(err) || len(rows)+len(listed)+len(lost) == 0 {
+	if isTimeout(err) || len(rows)+len(listed)+len(lost) == 0 {
 		return nil, nil, err
 	}
 	var gpus []Card
 	for _, row := range rows {
-		c := newNVIDIA(number[int](row[0]), row[1], row[2], row[5])
-		c.Memory, c.Driver, c.Fault = number[int64](row[3]), row[4], unusable.FindString(strings.Join(row, "\n"))
+		c := newNVIDIA(parseNumber[int](row[0]), row[1], row[2], row[5])
+		c.Memory, c.Driver, c.Fault = parseNumber[int64](row[3]), row[4], unusable.FindString(strings.Join(row, "\n"))
 		gpus = append(gpus, c)
 	}
 	has := func(index int) bool { return slices.ContainsFunc(gpus, func(c Card) bool { return c.Index == index }) }
@@ -151,9 +151,9 @@ func findNVIDIA(ctx context.Context) ([]Card, error) {
 	if len(gpus) == 0 {
 		return nil, err
 	}
-	answering := slices.DeleteFunc(slices.Clone(gpus), func(c Card) bool { return c.Fault != "" })
-	readings, readErr := readNVIDIA(ctx, answering)
-	details, reportErr := queryReport(ctx, answering)
+	responsive := slices.DeleteFunc(slices.Clone(gpus), func(c Card) bool { return c.Fault != "" })
+	readings, readErr := readNVIDIA(ctx, responsive)
+	details, reportErr := queryReport(ctx, responsive)
 	var cards []Card
 	for _, c := range gpus {
 		if i := slices.IndexFunc(readings, func(r Reading) bool { return r.ID == c.ID }); i >= 0 {
@@ -169,7 +169,7 @@ func findNVIDIA(ctx context.Context) ([]Card, error) {
 		if len(instances[c.ID]) > 0 {
 			continue
 		}
-		if reserved := number[int64](detail.Memory.Reserved); reserved > 0 && reserved < c.Memory {
+		if reserved := parseNumber[int64](detail.Memory.Reserved); reserved > 0 && reserved < c.Memory {
 			c.Memory -= reserved
 		}
 		if detail.MIG == "Enabled" {
@@ -180,12 +180,12 @@ func findNVIDIA(ctx context.Context) ([]Card, error) {
 	return cards, cmp.Or(readErr, reportErr)
 }
 
-// slowed lists the throttle reasons that indicate a problem, as bits of the driver's mask. The other bits mean that the
-// GPU is idle or its clocks were set manually. The first match wins: the power brake (0x80) also sets the general bit
-// for a hardware slowdown (0x8).
-var slowed = []struct {
-	bits uint64
-	why  string
+// throttleReasons lists the throttle reasons that indicate a problem, as bits of the driver's mask. The other bits mean
+// that the GPU is idle or its clocks were set manually. The first match wins: the power brake (0x80) also sets the
+// general bit for a hardware slowdown (0x8).
+var throttleReasons = []struct {
+	bits   uint64
+	reason string
 }{{0x80, "its power supply"}, {0x8 | 0x40, "heat or power, by the hardware"}, {0x20, "heat"}, {0x4, loop.AtPowerLimit}}
 
 // recoveryActions are the values of gpu_recovery_action with which a GPU must get no new process.
@@ -202,17 +202,17 @@ func readNVIDIA(ctx context.Context, cards []Card) ([]Reading, error) {
 		fields[len(fields)-1] = "clocks_throttle_reasons.active" // drivers before 535
 		rows, err = query(ctx, cards, "gpu", fields...)
 	}
-	if hangs(err) {
+	if isTimeout(err) {
 		return nil, err
 	}
 	actions, _ := query(ctx, cards, "gpu", "uuid", "gpu_recovery_action") // older drivers reject the field
 	var out []Reading
-	for _, c := range wholeGPUs(cards) {
+	for _, c := range physicalGPUs(cards) {
 		row := rowOf(rows, &c)
 		if row == nil {
-			r := unknown(c.Of)
-			output, failed := runTool(ctx, "nvidia-smi", selector(&c), "--query-gpu=uuid", "--format=csv,noheader")
-			if exit, ok := errors.AsType[*toolError](failed); ok {
+			r := emptyReading(c.Of)
+			output, runErr := runTool(ctx, "nvidia-smi", selector(&c), "--query-gpu=uuid", "--format=csv,noheader")
+			if exit, ok := errors.AsType[*toolError](runErr); ok {
 				output = exit.output
 			}
 			if r.Fault = oneLine(unusable.FindString(output)); r.Fault != "" {
@@ -220,15 +220,15 @@ func readNVIDIA(ctx context.Context, cards []Card) ([]Reading, error) {
 			}
 			continue
 		}
-		r := Reading{ID: c.Of, Busy: number[int](row[1]), Used: number[int64](row[2]), Celsius: number[int](row[3]), Watts: number[int](row[4]), Errors: number[int64](row[5]),
+		r := Reading{ID: c.Of, Busy: parseNumber[int](row[1]), Used: parseNumber[int64](row[2]), Celsius: parseNumber[int](row[3]), Watts: parseNumber[int](row[4]), Errors: parseNumber[int64](row[5]),
 			Fault: unusable.FindString(strings.Join(row, "\n"))}
 		if action := rowOf(actions, &c); r.Fault == "" && action != nil && slices.Contains(recoveryActions, action[1]) {
 			r.Fault = fmt.Sprintf("the driver asks for the recovery action %q", action[1])
 		}
 		if bits, err := strconv.ParseUint(strings.TrimPrefix(row[6], "0x"), 16, 64); err == nil {
-			for _, s := range slowed {
+			for _, s := range throttleReasons {
 				if bits&s.bits != 0 && r.Slowed == "" {
-					r.Slowed = s.why
+					r.Slowed = s.reason
 				}
 			}
 		}

@@ -14,14 +14,14 @@ type Process struct {
 // container, current drivers list the container's processes by their IDs there, and old ones by
 // their IDs on the host.
 func Processes(ctx context.Context, cards []Card) ([]Process, error) {
-	cards = madeBy(NVIDIA, cards)
+	cards = filterByVendor(NVIDIA, cards)
 	details, err := queryReport(ctx, cards)
-	if len(cards) == 0 || hangs(err) {
+	if len(cards) == 0 || isTimeout(err) {
 		return nil, err
 	}
 	var out []Process
-	add := func(pid, memory, of string) {
-		if p := (Process{PID: number[int](pid), Memory: number[int64](memory), Of: of}); p.PID > 0 && p.Memory > 0 {
+	add := func(pid, memory, gpuID string) {
+		if p := (Process{PID: parseNumber[int](pid), Memory: parseNumber[int64](memory), Of: gpuID}); p.PID > 0 && p.Memory > 0 {
 			out = append(out, p)
 		}
 	}

@@ -26,27 +26,27 @@ type Reading struct {
 	Fault string
 }
 
-// unknown is a reading without values.
-func unknown(id string) Reading {
+// emptyReading is a reading without values.
+func emptyReading(id string) Reading {
 	return Reading{ID: id, Busy: -1, Used: -1, Celsius: -1, Watts: -1, Errors: -1}
 }
 
 // Read samples the GPUs' telemetry. A GPU that does not respond is omitted, or has only its Fault if that is known; the
 // error gives the cause.
 func Read(ctx context.Context, cards []Card) ([]Reading, error) {
-	nvidia, nvidiaErr := readNVIDIA(ctx, madeBy(NVIDIA, cards))
-	amd, amdErr := readAMD(ctx, madeBy(AMD, cards))
-	whole, xids := append(nvidia, amd...), faults()
+	nvidia, nvidiaErr := readNVIDIA(ctx, filterByVendor(NVIDIA, cards))
+	amd, amdErr := readAMD(ctx, filterByVendor(AMD, cards))
+	physical, xids := append(nvidia, amd...), faults()
 	var instances report
-	if !hangs(nvidiaErr) && slices.ContainsFunc(cards, func(c Card) bool { return c.ID != c.Of }) {
-		instances, _ = queryReport(ctx, madeBy(NVIDIA, cards)) // without it, their memory use is unknown
+	if !isTimeout(nvidiaErr) && slices.ContainsFunc(cards, func(c Card) bool { return c.ID != c.Of }) {
+		instances, _ = queryReport(ctx, filterByVendor(NVIDIA, cards)) // without it, their memory use is unknown
 	}
 	var out []Reading
 	for _, c := range cards {
-		r := unknown(c.ID)
-		i := slices.IndexFunc(whole, func(r Reading) bool { return r.ID == c.Of })
+		r := emptyReading(c.ID)
+		i := slices.IndexFunc(physical, func(r Reading) bool { return r.ID == c.Of })
 		if i >= 0 {
-			r = whole[i]
+			r = physical[i]
 			r.ID = c.ID
 		}
 		if c.ID != c.Of {
@@ -62,7 +62,7 @@ func Read(ctx context.Context, cards []Card) ([]Reading, error) {
 	return out, errors.Join(nvidiaErr, amdErr)
 }
 
-func madeBy(maker Maker, cards []Card) []Card {
+func filterByVendor(maker Maker, cards []Card) []Card {
 	return slices.DeleteFunc(slices.Clone(cards), func(c Card) bool { return c.Maker != maker })
 }
 
@@ -77,7 +77,7 @@ func Gone(ctx context.Context, c *Card) error {
 	switch {
 	case len(readings) > 0 && readings[0].Fault != "":
 		return errors.New(readings[0].Fault)
-	case len(readings) == 0 && c.Maker == NVIDIA && !hangs(err):
+	case len(readings) == 0 && c.Maker == NVIDIA && !isTimeout(err):
 		return err
 	}
 	return nil

@@ -71,14 +71,14 @@ func parseReport(out string) report {
 
 // instance is the MIG instance with a number of nvidia-smi -L.
 func (g gpuReport) instance(index int) (instanceReport, bool) {
-	return lists.First(g.Instances, func(in instanceReport) bool { return number[int](in.Index) == index })
+	return lists.First(g.Instances, func(in instanceReport) bool { return parseNumber[int](in.Index) == index })
 }
 
 // instanceMemory is a MIG instance's size and use in MiB, or -1. Compute instances that share the
 // memory of one GPU instance get equal parts of it, and the use of each is unknown.
 func (g gpuReport) instanceMemory(index int) (size, used int64) {
 	in, _ := g.instance(index)
-	size, used = number[int64](in.Memory.Total), number[int64](in.Memory.Used)
+	size, used = parseNumber[int64](in.Memory.Total), parseNumber[int64](in.Memory.Used)
 	sharing := int64(lists.Count(g.Instances, func(other instanceReport) bool { return other.GPUInstance == in.GPUInstance }))
 	if size > 0 && sharing > 1 {
 		return size / sharing, -1

@@ -50,16 +50,16 @@ type toolError struct {
 func (e *toolError) Error() string { return fmt.Sprintf("%s: %v: %.300s", e.program, e.err, e.output) }
 func (e *toolError) Unwrap() error { return e.err }
 
-// hangs reports whether err is a tool's timeout. Running the tool again would only wait again.
-func hangs(err error) bool {
+// isTimeout reports whether err is a tool's timeout. Running the tool again would only wait again.
+func isTimeout(err error) bool {
 	_, exited := errors.AsType[*toolError](err)
 	return err != nil && !exited
 }
 
 func oneLine(text string) string { return strings.Join(strings.Fields(text), " ") }
 
-// number parses a reported value without its decimals and unit. It is -1 for "[N/A]" and the like.
-func number[T int | int64](text string) T {
+// parseNumber parses a reported value without its decimals and unit. It is -1 for "[N/A]" and the like.
+func parseNumber[T int | int64](text string) T {
 	text, _, _ = strings.Cut(strings.TrimSpace(text), " ")
 	f, err := strconv.ParseFloat(text, 64)
 	if err != nil || !(f >= 0 && f < 1e15) {

@@ -17,17 +17,17 @@ const Version = 2
 
 // Limits on input. The frame size is enforced while reading, not afterwards.
 const (
-	MaxFrame   = 8 << 20
-	MaxHello   = 1 << 20   // before a worker is admitted
-	MaxChunk   = 256 << 10 // of a definition: a slow link has ten seconds to send it
-	MaxSmall   = 1 << 20   // of an inline bundle
-	MaxHolds   = 4096
-	MaxSlots   = 1024
-	maxText    = 4 << 10 // of a problem
-	maxLeases  = 4096    // in one frame
-	maxKinds   = 256     // generators of a worker
-	maxVersion = 128     // bytes of a generator's version
-	MaxCards   = 256     // of a worker
+	MaxFrame      = 8 << 20
+	MaxHello      = 1 << 20   // before a worker is admitted
+	MaxChunk      = 256 << 10 // of a definition: a slow link has ten seconds to send it
+	MaxSmall      = 1 << 20   // of an inline bundle
+	MaxHolds      = 4096
+	MaxSlots      = 1024
+	maxText       = 4 << 10 // of a problem
+	maxLeases     = 4096    // in one frame
+	maxGenerators = 256     // generators of a worker
+	maxVersion    = 128     // bytes of a generator's version
+	MaxCards      = 256     // of a worker
 )
 
 // Frame is one binary message. Units are identified by ID, as their staging areas are. Exactly one field
@@ -252,8 +252,8 @@ func (f *Fault) Error() string {
 // FaultOf converts an error for the peer: either a validation error that the peer must fix, or a local failure.
 func FaultOf(err error, final bool) *Fault {
 	f := &Fault{Final: final, Problem: Clip(err.Error())}
-	if refusal, ok := errors.AsType[*loop.Error](err); ok {
-		f.Field, f.Problem, f.Remedy = Clip(refusal.Field), Clip(refusal.Problem), Clip(refusal.Remedy)
+	if invalid, ok := errors.AsType[*loop.Error](err); ok {
+		f.Field, f.Problem, f.Remedy = Clip(invalid.Field), Clip(invalid.Problem), Clip(invalid.Remedy)
 	}
 	return f
 }
@@ -265,8 +265,8 @@ func Clip(s string) string {
 }
 
 var (
-	encoding = must(cbor.EncOptions{}.EncMode())
-	decoding = must(cbor.DecOptions{
+	encMode = must(cbor.EncOptions{}.EncMode())
+	decMode = must(cbor.DecOptions{
 		DupMapKey:        cbor.DupMapKeyEnforcedAPF,
 		IndefLength:      cbor.IndefLengthForbidden,
 		TagsMd:           cbor.TagsForbidden,
@@ -287,18 +287,18 @@ func must[T any](v T, err error) T {
 func Encode(f Frame) []byte {
 	f.Version = Version
 	// Nothing in a frame can fail to encode.
-	return must(encoding.Marshal(f))
+	return must(encMode.Marshal(f))
 }
 
 // Decode parses one frame, and rejects it unless it has this version and exactly one type. It does not validate
 // the contents.
 func Decode(b []byte) (Frame, error) {
 	var f Frame
-	if err := decoding.Unmarshal(b, &f); err != nil { // perhaps a frame of another version
+	if err := decMode.Unmarshal(b, &f); err != nil { // perhaps a frame of another version
 		var other struct {
 			Version int `cbor:"0,keyasint"`
 		}
-		if decoding.Unmarshal(b, &other) != nil || other.Version == 0 || other.Version == Version {
+		if decMode.Unmarshal(b, &other) != nil || other.Version == 0 || other.Version == Version {
 			return Frame{}, &loop.Error{Problem: fmt.Sprintf("not a frame: %v", err)}
 		}
 		f.Version = other.Version
@@ -307,11 +307,11 @@ func Decode(b []byte) (Frame, error) {
 		return Frame{}, &loop.Error{Field: "version", Problem: fmt.Sprintf("frame of version %d", f.Version),
 			Remedy: fmt.Sprintf("this end speaks version %d: use equal builds", Version)}
 	}
-	sent := []bool{f.Hello != nil, f.Credit != nil, f.Delivery != nil, f.Failed != nil, f.Drain != nil,
+	present := []bool{f.Hello != nil, f.Credit != nil, f.Delivery != nil, f.Failed != nil, f.Drain != nil,
 		f.Welcome != nil, f.Definition != nil, f.Lease != nil, f.Staged != nil, f.Committed != nil,
 		f.Cards != nil, f.Again != nil, f.Refused != nil, f.Later != nil, f.Bye != nil, f.Error != nil,
 		f.Upload != nil, f.Target != nil, f.Waiting != nil, f.Meters != nil}
-	if kinds := lists.Count(sent, func(set bool) bool { return set }); kinds != 1 {
+	if kinds := lists.Count(present, func(set bool) bool { return set }); kinds != 1 {
 		return Frame{}, &loop.Error{Problem: fmt.Sprintf("a frame of %d known kinds; it has exactly one", kinds)}
 	}
 	return f, nil

@@ -40,8 +40,8 @@ func (h *Hello) Parse() (loop.Worker, error) {
 		return w, &loop.Error{Field: "slots", Problem: fmt.Sprintf("%d slots; 1 to %d are allowed", h.Slots, MaxSlots)}
 	case len(h.Type) > 64:
 		return w, &loop.Error{Field: "type", Problem: fmt.Sprintf("%d bytes; at most 64 are allowed", len(h.Type))}
-	case len(h.Generators) < 1 || len(h.Generators) > maxKinds:
-		return w, &loop.Error{Field: "generators", Problem: fmt.Sprintf("%d generators; 1 to %d are allowed", len(h.Generators), maxKinds)}
+	case len(h.Generators) < 1 || len(h.Generators) > maxGenerators:
+		return w, &loop.Error{Field: "generators", Problem: fmt.Sprintf("%d generators; 1 to %d are allowed", len(h.Generators), maxGenerators)}
 	case len(h.Paces) > loop.MaxPaces:
 		return w, &loop.Error{Field: "paces", Problem: fmt.Sprintf("%d of them; at most %d are allowed", len(h.Paces), loop.MaxPaces)}
 	case len(h.Holds) > MaxHolds:
@@ -54,8 +54,8 @@ func (h *Hello) Parse() (loop.Worker, error) {
 		}
 	}
 	seen := make(map[string]bool)
-	for _, sent := range h.Generators {
-		g, err := sent.Parse()
+	for _, item := range h.Generators {
+		g, err := item.Parse()
 		if err != nil {
 			return w, err
 		}
@@ -64,7 +64,7 @@ func (h *Hello) Parse() (loop.Worker, error) {
 		}
 		seen[g.Name] = true
 		w.Generators = append(w.Generators, g)
-		if need := (loop.Need{Batch: sent.Batch, Memory: sent.Memory}); need != (loop.Need{}) {
+		if need := (loop.Need{Batch: item.Batch, Memory: item.Memory}); need != (loop.Need{}) {
 			if err := need.Validate(); err != nil {
 				return w, fmt.Errorf("generator %s: %w", g.Name, err)
 			}
@@ -73,14 +73,14 @@ func (h *Hello) Parse() (loop.Worker, error) {
 			}
 			w.Needs[g.Name] = need
 		}
-		if len(sent.Settings) > 0 {
-			if err := sent.Settings.Validate(); err != nil {
+		if len(item.Settings) > 0 {
+			if err := item.Settings.Validate(); err != nil {
 				return w, fmt.Errorf("generator %s: %w", g.Name, err)
 			}
 			if w.Settings == nil {
 				w.Settings = make(map[string]loop.Choices)
 			}
-			w.Settings[g.Name] = sent.Settings
+			w.Settings[g.Name] = item.Settings
 		}
 		if outputs := h.Outputs[g.Name]; len(outputs) > 0 {
 			if len(outputs) > loop.MaxMembers {
@@ -103,8 +103,8 @@ func (h *Hello) Parse() (loop.Worker, error) {
 			return w, err
 		}
 	}
-	for _, sent := range h.Holds {
-		u, err := loop.ParseUnit(sent)
+	for _, item := range h.Holds {
+		u, err := loop.ParseUnit(item)
 		if err != nil {
 			return w, err
 		}

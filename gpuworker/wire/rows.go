@@ -87,7 +87,7 @@ func readRows(b []byte, count int) (samples []loop.Staged, err error) {
 	if problem := inspect(b); problem != "" {
 		return nil, bad("%s", problem)
 	}
-	r, err := ipc.NewReader(bytes.NewReader(b), ipc.WithAllocator(&limitedAllocator{left: maxRowMemory}),
+	r, err := ipc.NewReader(bytes.NewReader(b), ipc.WithAllocator(&limitedAllocator{remaining: maxRowMemory}),
 		ipc.WithMetadataSizeLimit(maxRowBytes), ipc.WithBodySizeLimit(maxRowBytes))
 	if err != nil {
 		return nil, bad("not readable: %v", err)
@@ -123,21 +123,21 @@ func readRows(b []byte, count int) (samples []loop.Staged, err error) {
 }
 
 // limitedAllocator panics once its allocation budget is exceeded.
-type limitedAllocator struct{ left int }
+type limitedAllocator struct{ remaining int }
 
-func (a *limitedAllocator) take(n int) {
-	if a.left -= n; n < 0 || a.left < 0 {
+func (a *limitedAllocator) charge(n int) {
+	if a.remaining -= n; n < 0 || a.remaining < 0 {
 		panic("more memory than rows need")
 	}
 }
 
 func (a *limitedAllocator) Allocate(size int) []byte {
-	a.take(size)
+	a.charge(size)
 	return memory.DefaultAllocator.Allocate(size)
 }
 
 func (a *limitedAllocator) Reallocate(size int, b []byte) []byte {
-	a.take(size)
+	a.charge(size)
 	return memory.DefaultAllocator.Reallocate(size, b)
 }
 
