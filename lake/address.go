@@ -28,6 +28,7 @@ type packLine struct {
 	Pack string `json:"pack"`
 }
 
+// addressWriter writes the rows of an address object. packs has the number of each pack named so far.
 type addressWriter struct {
 	out   io.Writer
 	packs map[string]int
@@ -87,9 +88,9 @@ func checkAddress(a loop.Address) error {
 // error is yielded last.
 func (l *Lake) Addresses(ctx context.Context, key string) iter.Seq2[loop.Address, error] {
 	return func(yield func(loop.Address, error) bool) {
-		open := chain{ctx: ctx, lake: l, verify: true}
-		defer open.close()
-		rows, next, err := open.addresses(key)
+		files := chain{ctx: ctx, lake: l, verify: true}
+		defer files.close()
+		rows, next, err := files.addresses(key)
 		for ; err == nil && rows > 0; rows-- {
 			var a loop.Address
 			if a, err = next(); err == nil && !yield(a, nil) {
@@ -102,11 +103,12 @@ func (l *Lake) Addresses(ctx context.Context, key string) iter.Seq2[loop.Address
 	}
 }
 
+// addressReader parses the rows of an address object. It rejects a line unless encoding it again gives the same bytes.
 type addressReader struct {
-	in    *bufio.Reader
-	packs []string
-	known map[string]bool
-	again []byte
+	in        *bufio.Reader
+	packs     []string
+	known     map[string]bool
+	canonical []byte
 }
 
 // parseNumbers parses [pack,offset,length]. There are millions of such lines, and encoding/json is ten times slower.
@@ -132,7 +134,7 @@ func (d *addressReader) next() (loop.Address, error) {
 	if err != nil {
 		return loop.Address{}, err
 	}
-	entered := false
+	newPack := false
 	if line[0] == '{' {
 		var p packLine
 		if err := json.Unmarshal(line, &p); err != nil {
@@ -141,10 +143,10 @@ func (d *addressReader) next() (loop.Address, error) {
 		if err := checkPack(p.Pack); err != nil {
 			return loop.Address{}, err
 		}
-		if d.again = appendPack(d.again[:0], p.Pack); d.known[p.Pack] || string(d.again) != string(line) {
+		if d.canonical = appendPack(d.canonical[:0], p.Pack); d.known[p.Pack] || string(d.canonical) != string(line) {
 			return loop.Address{}, errNotCanonical
 		}
-		d.packs, d.known[p.Pack], entered = append(d.packs, p.Pack), true, true
+		d.packs, d.known[p.Pack], newPack = append(d.packs, p.Pack), true, true
 		if line, err = readLine(d.in); err != nil {
 			return loop.Address{}, err
 		}
@@ -154,14 +156,14 @@ func (d *addressReader) next() (loop.Address, error) {
 		return loop.Address{}, &loop.Error{Field: "line", Problem: err.Error()}
 	}
 	pack, a := numbers[0], loop.Address{Offset: numbers[1], Length: numbers[2]}
-	if pack < 0 || pack >= int64(len(d.packs)) || entered && pack != int64(len(d.packs)-1) {
+	if pack < 0 || pack >= int64(len(d.packs)) || newPack && pack != int64(len(d.packs)-1) {
 		return loop.Address{}, &loop.Error{Field: "pack", Problem: fmt.Sprintf("pack %d is not declared yet, or is not the pack just declared", pack)}
 	}
 	if err := checkAddress(a); err != nil {
 		return loop.Address{}, err
 	}
 	a.Key = d.packs[pack]
-	if d.again = appendAddress(d.again[:0], int(pack), a); string(d.again) != string(line) {
+	if d.canonical = appendAddress(d.canonical[:0], int(pack), a); string(d.canonical) != string(line) {
 		return loop.Address{}, errNotCanonical
 	}
 	return a, nil

@@ -28,13 +28,13 @@ type bucket struct {
 	lake   *Lake
 	cache  *cache
 	client *minio.Client
-	// parts is the client for multipart uploads. The other client would add a CRC32C to the MD5 of each part, and R2
-	// rejects two checksums.
-	parts    *minio.Client
-	endpoint string
-	name     string
-	prefix   string // empty, or ends in a slash
-	google   bool   // Google Cloud Storage accepts only MD5 checksums
+	// multipartClient is the client for multipart uploads. The other client would add a CRC32C to the MD5 of each part,
+	// and R2 rejects two checksums.
+	multipartClient *minio.Client
+	endpoint        string
+	name            string
+	prefix          string // empty, or ends in a slash
+	google          bool   // Google Cloud Storage accepts only MD5 checksums
 }
 
 const (
@@ -54,25 +54,25 @@ var (
 	idleTimeout = time.Minute
 )
 
-func openBucket(l *Lake, at string, copyLimit int64) (*bucket, error) {
-	rest, ok := strings.CutPrefix(at, "s3://")
+func openBucket(l *Lake, bucketURL string, cacheLimit int64) (*bucket, error) {
+	rest, ok := strings.CutPrefix(bucketURL, "s3://")
 	name, prefix, _ := strings.Cut(strings.TrimRight(rest, "/"), "/")
 	problem := s3utils.CheckValidBucketName(name)
 	if !ok || prefix != "" && !fs.ValidPath(prefix) || strings.ContainsAny(prefix, "?#") {
 		problem = errors.New("the prefix must be a slash-separated path")
 	}
 	if problem != nil {
-		return nil, &loop.Error{Field: "lake", Problem: fmt.Sprintf("%q is not s3://BUCKET or s3://BUCKET/PREFIX: %v", at, problem),
+		return nil, &loop.Error{Field: "lake", Problem: fmt.Sprintf("%q is not s3://BUCKET or s3://BUCKET/PREFIX: %v", bucketURL, problem),
 			Remedy: "set the endpoint with AWS_ENDPOINT_URL and the region with AWS_REGION"}
 	}
 	if prefix != "" {
 		prefix += "/"
 	}
-	as, err := loadAWSSettings(context.Background())
+	settings, err := loadAWSSettings(context.Background())
 	if err != nil {
 		return nil, err
 	}
-	custom, region := as.endpoint, as.region
+	custom, region := settings.endpoint, settings.region
 	if custom != "" {
 		region = cmp.Or(region, "us-east-1") // the default of S3-compatible stores
 	}
@@ -86,8 +86,8 @@ func openBucket(l *Lake, at string, copyLimit int64) (*bucket, error) {
 	if err != nil {
 		return nil, err
 	}
-	if as.rootCAs != nil && transport.TLSClientConfig != nil {
-		transport.TLSClientConfig.RootCAs = as.rootCAs
+	if settings.rootCAs != nil && transport.TLSClientConfig != nil {
+		transport.TLSClientConfig.RootCAs = settings.rootCAs
 	}
 	dial, limit := transport.DialContext, idleTimeout
 	transport.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
@@ -97,9 +97,9 @@ func openBucket(l *Lake, at string, copyLimit int64) (*bucket, error) {
 		}
 		return idleTimeoutConn{conn, limit}, nil
 	}
-	options := minio.Options{Creds: as.credentials, Secure: endpoint.Scheme == "https", Region: region,
-		BucketLookup: bucketLookup(as.addressing, endpoint, name), Transport: transport}
-	if b.parts, err = minio.New(endpoint.Host, &options); err != nil {
+	options := minio.Options{Creds: settings.credentials, Secure: endpoint.Scheme == "https", Region: region,
+		BucketLookup: bucketLookup(settings.addressing, endpoint, name), Transport: transport}
+	if b.multipartClient, err = minio.New(endpoint.Host, &options); err != nil {
 		return nil, err
 	}
 	options.TrailingHeaders = true
@@ -108,9 +108,9 @@ func openBucket(l *Lake, at string, copyLimit int64) (*bucket, error) {
 	}
 	dualStack, _ := strconv.ParseBool(os.Getenv("AWS_USE_DUALSTACK_ENDPOINT")) // dual-stack hosts may not resolve in private networks
 	b.client.SetS3EnableDualstack(dualStack)
-	b.parts.SetS3EnableDualstack(dualStack)
+	b.multipartClient.SetS3EnableDualstack(dualStack)
 	b.google = s3utils.IsGoogleEndpoint(*endpoint)
-	if b.cache, err = newCache(l, copyLimit); err == nil {
+	if b.cache, err = newCache(l, cacheLimit); err == nil {
 		l.disk = evictingDisk{l.disk, b.cache}
 	}
 	return b, err
@@ -127,14 +127,14 @@ func (b *bucket) put(ctx context.Context, draft string, key Key, size int64) err
 	if err := b.upload(ctx, key.String(), f, size, key.Digest, map[string]string{}); err != nil {
 		return err
 	}
-	h := b.cache.pin(key.String())
-	defer b.cache.unpin(h)
-	done, err := h.wait(ctx)
+	entry := b.cache.pin(key.String())
+	defer b.cache.unpin(entry)
+	done, err := entry.lock(ctx)
 	if err == nil {
 		defer done()
 	}
 	// Keep a valid cached copy: it must not change under its readers.
-	if err != nil || b.cache.good(ctx, h) || b.cache.place(h, draft, key, size) != nil {
+	if err != nil || b.cache.isValid(ctx, entry) || b.cache.install(entry, draft, key, size) != nil {
 		_ = b.lake.disk.remove(draft)
 	}
 	return nil
@@ -143,7 +143,7 @@ func (b *bucket) put(ctx context.Context, draft string, key Key, size int64) err
 // upload stores a file. The store verifies a single-request upload against its digest, and each part of a multipart
 // upload against its MD5.
 func (b *bucket) upload(ctx context.Context, name string, f *os.File, size int64, digest loop.Digest, metadata map[string]string) error {
-	client, options := b.parts, minio.PutObjectOptions{PartSize: uint64(min(maxSinglePut, multipartSize)), SendContentMd5: true, UserMetadata: metadata}
+	client, options := b.multipartClient, minio.PutObjectOptions{PartSize: uint64(min(maxSinglePut, multipartSize)), SendContentMd5: true, UserMetadata: metadata}
 	if size <= maxSinglePut {
 		if !b.google {
 			metadata["x-amz-checksum-sha256"] = base64.StdEncoding.EncodeToString(digest[:])
@@ -155,26 +155,26 @@ func (b *bucket) upload(ctx context.Context, name string, f *os.File, size int64
 }
 
 func (b *bucket) hold(ctx context.Context, key string) (done func(), err error) {
-	h := b.cache.pin(key)
-	if err := b.ensureCached(ctx, h); err != nil {
-		b.cache.unpin(h)
+	entry := b.cache.pin(key)
+	if err := b.ensureCached(ctx, entry); err != nil {
+		b.cache.unpin(entry)
 		return nil, err
 	}
-	return func() { b.cache.unpin(h) }, nil
+	return func() { b.cache.unpin(entry) }, nil
 }
 
 // ensureCached downloads the object unless the cache has a valid copy.
-func (b *bucket) ensureCached(ctx context.Context, h *cacheEntry) error {
-	done, err := h.wait(ctx)
+func (b *bucket) ensureCached(ctx context.Context, entry *cacheEntry) error {
+	done, err := entry.lock(ctx)
 	if err != nil {
 		return err
 	}
 	defer done()
-	if b.cache.good(ctx, h) {
+	if b.cache.isValid(ctx, entry) {
 		return nil
 	}
 	for range fetchAttempts {
-		if err = b.fetch(ctx, h); err == nil || errors.Is(err, fs.ErrNotExist) {
+		if err = b.fetch(ctx, entry); err == nil || errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
 		if ctx.Err() != nil {
@@ -185,8 +185,8 @@ func (b *bucket) ensureCached(ctx context.Context, h *cacheEntry) error {
 }
 
 // fetch downloads an object and caches it if its digest matches its key.
-func (b *bucket) fetch(ctx context.Context, h *cacheEntry) error {
-	in, err := b.open(ctx, h.key, minio.GetObjectOptions{})
+func (b *bucket) fetch(ctx context.Context, entry *cacheEntry) error {
+	in, err := b.open(ctx, entry.key, minio.GetObjectOptions{})
 	if err != nil {
 		return err
 	}
@@ -195,7 +195,7 @@ func (b *bucket) fetch(ctx context.Context, h *cacheEntry) error {
 	if err != nil {
 		return cacheError(err)
 	}
-	key, _ := ParseKey(h.key)
+	key, _ := ParseKey(entry.key)
 	if _, err = io.Copy(d, in); err != nil {
 		d.discard()
 		return cacheError(err)
@@ -205,7 +205,7 @@ func (b *bucket) fetch(ctx context.Context, h *cacheEntry) error {
 		return ErrCorrupt
 	}
 	if err = d.finish(); err == nil {
-		err = b.cache.place(h, d.path, key, d.size)
+		err = b.cache.install(entry, d.path, key, d.size)
 	}
 	if err != nil {
 		_ = b.lake.disk.remove(d.path)
@@ -221,9 +221,9 @@ func cacheError(err error) error { return fmt.Errorf("%w: copy: %s", loop.ErrUna
 // read caches the whole object when ranges of it are read repeatedly, as in an export. An occasional read uses a range
 // request, so that viewing one sample does not wait for a whole pack.
 func (b *bucket) read(ctx context.Context, key string, offset, length int64) ([]byte, error) {
-	part := minio.GetObjectOptions{}
-	if length > 0 && part.SetRange(offset, offset+length-1) == nil && b.cache.useRangeRequest(key) {
-		if in, err := b.open(ctx, key, part); err == nil {
+	options := minio.GetObjectOptions{}
+	if length > 0 && options.SetRange(offset, offset+length-1) == nil && b.cache.useRangeRequest(key) {
+		if in, err := b.open(ctx, key, options); err == nil {
 			defer in.Close()
 			bytes := make([]byte, length)
 			if _, err := io.ReadFull(in, bytes); err == nil {
@@ -242,17 +242,17 @@ func (b *bucket) read(ctx context.Context, key string, offset, length int64) ([]
 
 // versioned reports whether bucket versioning is enabled. It returns false if the query fails or is not permitted.
 func (b *bucket) versioned(ctx context.Context) bool {
-	of, err := b.client.GetBucketVersioning(ctx, b.name)
-	return err == nil && of.Enabled()
+	versioning, err := b.client.GetBucketVersioning(ctx, b.name)
+	return err == nil && versioning.Enabled()
 }
 
-func (b *bucket) invalidate(key string) { b.cache.forget(key) }
+func (b *bucket) invalidate(key string) { b.cache.evictIfUnused(key) }
 
-func (b *bucket) walk(ctx context.Context, folder string, each func(path string, file stored) bool) error {
+func (b *bucket) walk(ctx context.Context, folder string, visit func(path string, file fileInfo) bool) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel() // stops the listing on an early return
 	for o := range b.client.ListObjectsIter(ctx, b.name, minio.ListObjectsOptions{Prefix: b.prefix + folder + "/", Recursive: true}) {
-		if o.Err != nil || !each(strings.TrimPrefix(o.Key, b.prefix), stored{o.Size, o.LastModified}) {
+		if o.Err != nil || !visit(strings.TrimPrefix(o.Key, b.prefix), fileInfo{o.Size, o.LastModified}) {
 			return b.mapError(o.Err)
 		}
 	}
@@ -261,7 +261,7 @@ func (b *bucket) walk(ctx context.Context, folder string, each func(path string,
 
 // remove does not touch the caches of other processes; LRU eviction clears those eventually.
 func (b *bucket) remove(ctx context.Context, key string) error {
-	b.cache.forget(key)
+	b.cache.evictIfUnused(key)
 	return ignoring(b.mapError(b.client.RemoveObject(ctx, b.name, b.prefix+key, minio.RemoveObjectOptions{})), fs.ErrNotExist)
 }
 
@@ -277,36 +277,36 @@ func (b *bucket) open(ctx context.Context, key string, options minio.GetObjectOp
 // permanently missing object. A non-retryable error gets a remedy but is still loop.ErrUnavailable, because an operator
 // may fix its cause.
 func (b *bucket) mapError(err error) error {
-	answer, _ := errors.AsType[minio.ErrorResponse](err)
+	response, _ := errors.AsType[minio.ErrorResponse](err)
 	switch {
 	case err == nil:
 		return nil
-	case answer.Code == minio.NoSuchKey:
+	case response.Code == minio.NoSuchKey:
 		return fmt.Errorf("%w: %w", fs.ErrNotExist, err)
-	case permanent(answer):
-		return fmt.Errorf("%w: %w", loop.ErrUnavailable, b.permanentError(answer))
+	case isPermanent(response):
+		return fmt.Errorf("%w: %w", loop.ErrUnavailable, b.permanentError(response))
 	default:
 		return fmt.Errorf("%w: %w", loop.ErrUnavailable, err)
 	}
 }
 
-// permanent reports whether retrying the request would give the same error response.
-func permanent(answer minio.ErrorResponse) bool {
-	switch answer.StatusCode {
+// isPermanent reports whether retrying the request would give the same error response.
+func isPermanent(response minio.ErrorResponse) bool {
+	switch response.StatusCode {
 	case http.StatusRequestTimeout, http.StatusConflict, http.StatusPreconditionFailed, http.StatusTooManyRequests:
 		return false
 	}
-	return answer.StatusCode >= 300 && answer.StatusCode < 500
+	return response.StatusCode >= 300 && response.StatusCode < 500
 }
 
 // permanentError describes a non-retryable response and suggests a remedy.
-func (b *bucket) permanentError(answer minio.ErrorResponse) *loop.Error {
-	refusal := &loop.Error{Field: "lake", Problem: fmt.Sprintf("bucket %q at %s: %s", b.name, b.endpoint, strings.TrimSuffix(answer.Error(), "."))}
-	refusal.Remedy = "check AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION and the clock; the credentials must allow listing, reading, writing and deleting objects"
-	if answer.Code == minio.NoSuchBucket {
-		refusal.Remedy = "create the bucket or name another, and check AWS_ENDPOINT_URL and AWS_REGION"
+func (b *bucket) permanentError(response minio.ErrorResponse) *loop.Error {
+	problem := &loop.Error{Field: "lake", Problem: fmt.Sprintf("bucket %q at %s: %s", b.name, b.endpoint, strings.TrimSuffix(response.Error(), "."))}
+	problem.Remedy = "check AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION and the clock; the credentials must allow listing, reading, writing and deleting objects"
+	if response.Code == minio.NoSuchBucket {
+		problem.Remedy = "create the bucket or name another, and check AWS_ENDPOINT_URL and AWS_REGION"
 	}
-	return refusal
+	return problem
 }
 
 // idleTimeoutConn fails when no byte has been transferred in either direction for idleTimeout. If the peer vanishes

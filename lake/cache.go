@@ -19,40 +19,40 @@ type cache struct {
 
 	mu    sync.Mutex
 	bytes int64
-	// full is the configured limit. limit is lower for a while after diskFullAt.
-	full       int64
-	diskFullAt time.Time
-	known      map[string]*cacheEntry
-	recent     linked.List // of *cacheEntry, most recently used first
-	// sampled holds the keys of the uncached objects that most recently had a range read.
-	sampled [16]string
-	next    int
+	// limit is normally configuredLimit, but lower for a while after diskFullAt.
+	configuredLimit int64
+	diskFullAt      time.Time
+	entries         map[string]*cacheEntry
+	lru             linked.List // of *cacheEntry, most recently used first
+	// recentRangeReads is a ring buffer of the keys of uncached objects that had a range read; rangeReads counts them.
+	recentRangeReads [16]string
+	rangeReads       int
 }
 
 // cacheEntry is an object that is cached or about to be.
 type cacheEntry struct {
-	key  string
-	at   *linked.Element
-	size int64 // of the cached file; 0 if there is none
+	key     string
+	element *linked.Element
+	size    int64 // of the cached file; 0 if there is none
 	// users is the reference count. An entry in use is never evicted.
 	users int
-	// turn is a lock, held while the file is downloaded or verified.
-	turn chan struct{}
+	// sem is a lock, held while the file is downloaded or verified.
+	sem chan struct{}
 	// verified is set once this process has written the file or checked its digest.
 	verified bool
-	// doomed entries are evicted as soon as they are unused.
-	doomed bool
+	// evictWhenUnused is set by clear.
+	evictWhenUnused bool
 }
 
 // newCache indexes the files that an earlier process cached. They were synced before being renamed, but the disk may
 // have corrupted them since, so each is verified before its first use. Access times are unknown, so the oldest files
 // are evicted first.
 func newCache(l *Lake, limit int64) (*cache, error) {
-	c := &cache{lake: l, limit: limit, full: limit, known: map[string]*cacheEntry{}}
-	found := map[string]stored{}
+	c := &cache{lake: l, limit: limit, configuredLimit: limit, entries: map[string]*cacheEntry{}}
+	found := map[string]fileInfo{}
 	for _, kind := range kinds {
-		err := directory{l}.walk(context.Background(), kind.folder, func(path string, file stored) bool {
-			if _, foreign := ParseKey(path); foreign == nil {
+		err := directory{l}.walk(context.Background(), kind.folder, func(path string, file fileInfo) bool {
+			if _, err := ParseKey(path); err == nil {
 				found[path] = file
 			}
 			return true
@@ -61,10 +61,10 @@ func newCache(l *Lake, limit int64) (*cache, error) {
 			return nil, err
 		}
 	}
-	for _, key := range slices.SortedFunc(maps.Keys(found), func(a, b string) int { return found[a].at.Compare(found[b].at) }) {
-		h := c.pin(key)
-		c.sized(h, found[key].bytes)
-		c.unpin(h)
+	for _, key := range slices.SortedFunc(maps.Keys(found), func(a, b string) int { return found[a].modTime.Compare(found[b].modTime) }) {
+		entry := c.pin(key)
+		c.setSize(entry, found[key].bytes)
+		c.unpin(entry)
 	}
 	return c, nil
 }
@@ -73,21 +73,21 @@ func newCache(l *Lake, limit int64) (*cache, error) {
 func (c *cache) pin(key string) *cacheEntry {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	h := c.known[key]
-	if h == nil {
-		h = &cacheEntry{key: key, turn: make(chan struct{}, 1)}
-		c.known[key], h.at = h, c.recent.PushFront(h)
+	entry := c.entries[key]
+	if entry == nil {
+		entry = &cacheEntry{key: key, sem: make(chan struct{}, 1)}
+		c.entries[key], entry.element = entry, c.lru.PushFront(entry)
 	}
-	c.recent.MoveToFront(h.at)
-	h.users++
-	return h
+	c.lru.MoveToFront(entry.element)
+	entry.users++
+	return entry
 }
 
-func (c *cache) unpin(h *cacheEntry) {
+func (c *cache) unpin(entry *cacheEntry) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if h.users--; h.users == 0 && (h.size == 0 || h.doomed) {
-		c.drop(h)
+	if entry.users--; entry.users == 0 && (entry.size == 0 || entry.evictWhenUnused) {
+		c.drop(entry)
 	}
 	c.shrink()
 }
@@ -98,11 +98,11 @@ const diskFullBackoff = 5 * time.Minute
 // shrink evicts entries until the cache is within its limit. The caller holds mu.
 func (c *cache) shrink() {
 	if time.Since(c.diskFullAt) > diskFullBackoff {
-		c.limit = c.full
+		c.limit = c.configuredLimit
 	}
-	for at := c.recent.Back(); at != nil && c.bytes > c.limit; {
-		oldest := at.Value.(*cacheEntry)
-		at = at.Prev()
+	for element := c.lru.Back(); element != nil && c.bytes > c.limit; {
+		oldest := element.Value.(*cacheEntry)
+		element = element.Prev()
 		if oldest.users == 0 {
 			c.drop(oldest)
 		}
@@ -146,33 +146,33 @@ func (y evictingDisk) create(path string) (file, error) {
 
 type evictingFile struct {
 	file
-	on evictingDisk
+	disk evictingDisk
 }
 
 func (f evictingFile) Write(p []byte) (int, error) {
 	n, err := f.file.Write(p)
-	return n, f.on.checkFull(err)
+	return n, f.disk.checkFull(err)
 }
 
-func (f evictingFile) Sync() error { return f.on.checkFull(f.file.Sync()) }
+func (f evictingFile) Sync() error { return f.disk.checkFull(f.file.Sync()) }
 
 // drop evicts an unused entry. The caller holds mu. A file that cannot be removed wastes space until the next start
 // indexes it.
-func (c *cache) drop(h *cacheEntry) {
-	if h.size > 0 {
-		_ = c.lake.disk.remove(h.key)
+func (c *cache) drop(entry *cacheEntry) {
+	if entry.size > 0 {
+		_ = c.lake.disk.remove(entry.key)
 	}
-	c.bytes -= h.size
-	delete(c.known, h.key)
-	c.recent.Remove(h.at)
+	c.bytes -= entry.size
+	delete(c.entries, entry.key)
+	c.lru.Remove(entry.element)
 }
 
-// forget evicts an entry unless it is in use.
-func (c *cache) forget(key string) {
+// evictIfUnused evicts an entry unless it is in use.
+func (c *cache) evictIfUnused(key string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if h := c.known[key]; h != nil && h.users == 0 {
-		c.drop(h)
+	if entry := c.entries[key]; entry != nil && entry.users == 0 {
+		c.drop(entry)
 	}
 }
 
@@ -180,58 +180,58 @@ func (c *cache) forget(key string) {
 func (c *cache) clear() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for _, h := range c.known {
-		if h.doomed = true; h.users == 0 {
-			c.drop(h)
+	for _, entry := range c.entries {
+		if entry.evictWhenUnused = true; entry.users == 0 {
+			c.drop(entry)
 		}
 	}
 }
 
-func (c *cache) sized(h *cacheEntry, size int64) {
+func (c *cache) setSize(entry *cacheEntry, size int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.bytes += size - h.size
-	h.size = size
+	c.bytes += size - entry.size
+	entry.size = size
 	c.shrink()
 }
 
-// wait acquires the entry's lock; done releases it.
-func (h *cacheEntry) wait(ctx context.Context) (done func(), err error) {
+// lock acquires the entry's lock, or fails when ctx ends.
+func (entry *cacheEntry) lock(ctx context.Context) (unlock func(), err error) {
 	select {
-	case h.turn <- struct{}{}:
-		return func() { <-h.turn }, nil
+	case entry.sem <- struct{}{}:
+		return func() { <-entry.sem }, nil
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
 }
 
-// place renames a finished draft into the cache. The caller holds the entry's lock. The rename need not survive a power
-// loss, and missing directories are recreated.
-func (c *cache) place(h *cacheEntry, draft string, key Key, size int64) error {
+// install renames a finished draft into the cache. The caller holds the entry's lock. The rename need not survive a
+// power loss, and missing directories are recreated.
+func (c *cache) install(entry *cacheEntry, draft string, key Key, size int64) error {
 	err := c.lake.root.MkdirAll(key.folder(), 0o755)
 	if err == nil {
-		err = c.lake.disk.rename(draft, h.key)
+		err = c.lake.disk.rename(draft, entry.key)
 	}
 	if err == nil {
-		c.sized(h, size)
-		h.verified = true
+		c.setSize(entry, size)
+		entry.verified = true
 	}
 	return err
 }
 
-// good reports whether the cached file exists and matches its key. The caller holds the entry's lock.
-func (c *cache) good(ctx context.Context, h *cacheEntry) bool {
-	f, size, err := c.lake.regular(h.key)
+// isValid reports whether the cached file exists and matches its key. The caller holds the entry's lock.
+func (c *cache) isValid(ctx context.Context, entry *cacheEntry) bool {
+	f, size, err := c.lake.openRegular(entry.key)
 	if err != nil {
 		return false // never cached, or deleted externally
 	}
 	defer f.Close()
-	if !h.verified || size != h.size {
-		if h.verified = compare(ctx, f, h.key) == nil; h.verified {
-			c.sized(h, size)
+	if !entry.verified || size != entry.size {
+		if entry.verified = checkDigest(ctx, f, entry.key) == nil; entry.verified {
+			c.setSize(entry, size)
 		}
 	}
-	return h.verified
+	return entry.verified
 }
 
 // useRangeRequest reports whether a range should be read directly rather than by caching the whole object: the object
@@ -239,10 +239,10 @@ func (c *cache) good(ctx context.Context, h *cacheEntry) bool {
 func (c *cache) useRangeRequest(key string) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.known[key] != nil || slices.Contains(c.sampled[:], key) {
+	if c.entries[key] != nil || slices.Contains(c.recentRangeReads[:], key) {
 		return false
 	}
-	c.sampled[c.next%len(c.sampled)] = key
-	c.next++
+	c.recentRangeReads[c.rangeReads%len(c.recentRangeReads)] = key
+	c.rangeReads++
 	return true
 }

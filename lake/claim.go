@@ -68,7 +68,7 @@ func (l *Lake) checkOwner(cluster, owner string, err error) error {
 		err = loop.Conflict("lake", "it is the lake of cluster %q, not of %s: use another lake; or join that cluster with --join and an empty --data; or, if that cluster is gone, restore it from a snapshot: hone cluster restore", owner, cluster)
 	}
 	if err != nil {
-		return fmt.Errorf("lake: %s: %w", l.at, err)
+		return fmt.Errorf("lake: %s: %w", l.location, err)
 	}
 	return nil
 }
@@ -78,8 +78,8 @@ func (l *Lake) Owner(ctx context.Context) (string, error) { return l.store.owner
 
 // Pass transfers the lake to a cluster that was restored from a snapshot of the previous owner.
 func (l *Lake) Pass(ctx context.Context, cluster string) error {
-	if err := l.store.pass(ctx, cluster); err != nil {
-		return fmt.Errorf("lake: transfer %s: %w", l.at, err)
+	if err := l.store.setOwner(ctx, cluster); err != nil {
+		return fmt.Errorf("lake: transfer %s: %w", l.location, err)
 	}
 	return nil
 }
@@ -91,14 +91,14 @@ const ownerCheckInterval = 5 * time.Second
 // owner may still be running, partitioned from the operator who presumed it lost. It must stop using the lake, because
 // the new owner garbage-collects objects that it does not know (C18).
 func (l *Lake) Keep(ctx context.Context, cluster string) error {
-	again, drafts := time.NewTicker(ownerCheckInterval), time.NewTicker(staleDraft/2)
-	defer again.Stop()
-	defer drafts.Stop()
+	ownerCheck, draftSweep := time.NewTicker(ownerCheckInterval), time.NewTicker(staleDraftAge/2)
+	defer ownerCheck.Stop()
+	defer draftSweep.Stop()
 	for {
 		select {
-		case <-drafts.C:
+		case <-draftSweep.C:
 			_ = l.sweepDrafts() // left by killed processes; failures are retried on the next tick
-		case <-again.C:
+		case <-ownerCheck.C:
 			if err := l.Confirm(ctx, cluster); errors.Is(err, loop.ErrConflict) {
 				return err // other errors come from the store, and surface in other calls too
 			}
@@ -137,11 +137,11 @@ func (l directory) claim(_ context.Context, cluster string) error {
 	})
 }
 
-func (l directory) pass(_ context.Context, cluster string) error {
+func (l directory) setOwner(_ context.Context, cluster string) error {
 	return l.writeViaDraft(cluster, func(draft string) error { return l.disk.rename(draft, claimPath) })
 }
 
-func (l directory) writeViaDraft(cluster string, enter func(draft string) error) error {
+func (l directory) writeViaDraft(cluster string, install func(draft string) error) error {
 	draft := l.draftPath()
 	f, err := l.disk.create(draft)
 	if err != nil {
@@ -151,12 +151,12 @@ func (l directory) writeViaDraft(cluster string, enter func(draft string) error)
 	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
 		return errors.Join(err, l.disk.remove(draft))
 	}
-	return errors.Join(enter(draft), l.dirs.sync("."))
+	return errors.Join(install(draft), l.dirs.sync("."))
 }
 
-// ignoring returns nil if err matches which, and err otherwise.
-func ignoring(err, which error) error {
-	if errors.Is(err, which) {
+// ignoring returns nil if err matches target, and err otherwise.
+func ignoring(err, target error) error {
+	if errors.Is(err, target) {
 		return nil
 	}
 	return err
@@ -185,19 +185,19 @@ func (b *bucket) owner(ctx context.Context) (string, error) {
 // writes, the last of two concurrent claims wins. The loser finds out because each cluster reads the claim back,
 // immediately and then every few seconds.
 func (b *bucket) claim(ctx context.Context, cluster string) error {
-	once := minio.PutObjectOptions{}
-	once.SetMatchETagExcept("*")
-	err := b.write(ctx, cluster, once)
-	switch answer, _ := errors.AsType[minio.ErrorResponse](err); answer.StatusCode {
+	ifAbsent := minio.PutObjectOptions{}
+	ifAbsent.SetMatchETagExcept("*")
+	err := b.write(ctx, cluster, ifAbsent)
+	switch response, _ := errors.AsType[minio.ErrorResponse](err); response.StatusCode {
 	case http.StatusPreconditionFailed, http.StatusConflict:
 		return nil // another cluster claimed it first
 	case http.StatusNotImplemented:
-		return b.pass(ctx, cluster)
+		return b.setOwner(ctx, cluster)
 	}
 	return b.explain(ctx, err)
 }
 
-func (b *bucket) pass(ctx context.Context, cluster string) error {
+func (b *bucket) setOwner(ctx context.Context, cluster string) error {
 	return b.explain(ctx, b.write(ctx, cluster, minio.PutObjectOptions{}))
 }
 
@@ -211,16 +211,16 @@ func (b *bucket) explain(ctx context.Context, err error) error {
 	if err == nil || ctx.Err() != nil {
 		return err
 	}
-	if said, ok := errors.AsType[*loop.Error](err); ok {
-		return said
+	if problem, ok := errors.AsType[*loop.Error](err); ok {
+		return problem
 	}
-	answer, answered := errors.AsType[minio.ErrorResponse](err)
+	response, responded := errors.AsType[minio.ErrorResponse](err)
 	switch {
-	case !answered:
+	case !responded:
 		return &loop.Error{Field: "AWS_ENDPOINT_URL", Problem: fmt.Sprintf("%s does not answer: %v", b.endpoint, err),
 			Remedy: "set it to the server that hosts the bucket, and check that the server is running"}
-	case permanent(answer):
-		return b.permanentError(answer)
+	case isPermanent(response):
+		return b.permanentError(response)
 	}
 	return err
 }

@@ -125,13 +125,13 @@ func TestPass(t *testing.T) {
 	}
 }
 
-type linkless struct{ rooted }
+type linkless struct{ rootDisk }
 
 func (linkless) link(string, string) error { return syscall.EPERM } // as vfat and some network file systems
 
 // A lake may lie where files have one name only.
 func TestClaimWithoutLinks(t *testing.T) {
-	l, err := open(Options{Dir: t.TempDir()}, func(root *os.Root) disk { return linkless{rooted{root}} })
+	l, err := open(Options{Dir: t.TempDir()}, func(root *os.Root) disk { return linkless{rootDisk{root}} })
 	if err != nil {
 		t.Fatal(err)
 	}

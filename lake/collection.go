@@ -22,9 +22,9 @@ func (l *Lake) Objects(ctx context.Context, folder string, last uint64) iter.Seq
 			yield(loop.Object{}, &loop.Error{Field: "kind", Problem: fmt.Sprintf("there are no objects of kind %q", folder)})
 			return
 		}
-		err := l.walk(ctx, folder, func(path string, file stored) bool {
-			k, foreign := ParseKey(path)
-			return foreign != nil || k.Epoch > last || yield(loop.Object{Key: path, Digest: k.Digest, Bytes: file.bytes}, nil)
+		err := l.walk(ctx, folder, func(path string, file fileInfo) bool {
+			k, err := ParseKey(path)
+			return err != nil || k.Epoch > last || yield(loop.Object{Key: path, Digest: k.Digest, Bytes: file.bytes}, nil)
 		})
 		if err != nil {
 			yield(loop.Object{}, err)
@@ -32,15 +32,15 @@ func (l *Lake) Objects(ctx context.Context, folder string, last uint64) iter.Seq
 	}
 }
 
-// stored describes a file of the directory or the bucket.
-type stored struct {
-	bytes int64
-	at    time.Time
+// fileInfo describes a file of the directory or the bucket.
+type fileInfo struct {
+	bytes   int64
+	modTime time.Time
 }
 
-// walk calls each for the files below a top-level folder of the directory or bucket, until it returns false.
-func (l *Lake) walk(ctx context.Context, folder string, each func(path string, file stored) bool) error {
-	if err := l.store.walk(ctx, folder, each); err != nil {
+// walk calls visit for each file below a top-level folder of the directory or bucket, until visit returns false.
+func (l *Lake) walk(ctx context.Context, folder string, visit func(path string, file fileInfo) bool) error {
+	if err := l.store.walk(ctx, folder, visit); err != nil {
 		return fmt.Errorf("lake: list %s: %w", folder, err)
 	}
 	return ctx.Err()
@@ -62,7 +62,8 @@ func (l *Lake) Delete(ctx context.Context, key string) error {
 func (l *Lake) Versioned(ctx context.Context) bool { return l.store.versioned(ctx) }
 
 // Packs returns the distinct keys of the packs referenced by an address object or by a part of samples, including its
-// void rows. For a delta it also returns the keys of its bases. It verifies the object's digest first, so that corruption cannot hide a reference.
+// void rows. For a delta it also returns the keys of its bases. It verifies the object's digest first, so that
+// corruption cannot hide a reference.
 func (l *Lake) Packs(ctx context.Context, key string) (packs []string, err error) {
 	defer func() {
 		if err != nil {
@@ -76,7 +77,7 @@ func (l *Lake) Packs(ctx context.Context, key string) (packs []string, err error
 		}
 	}
 	seen := map[string]bool{}
-	err = l.listed(ctx, key, func(_ uint32, _ string, a loop.Address) {
+	err = l.forEachAddress(ctx, key, func(_ uint32, _ string, a loop.Address) {
 		if !seen[a.Key] {
 			a.Key = strings.Clone(a.Key)
 			seen[a.Key], packs = true, append(packs, a.Key)
@@ -85,9 +86,10 @@ func (l *Lake) Packs(ctx context.Context, key string) (packs []string, err error
 	return packs, err
 }
 
-// listed calls each for every row of a part of samples, or of an address object, whose rows have no campaign. A manifest's
-// delta has no such rows. The strings are valid only during the call, because the next batch reuses their memory.
-func (l *Lake) listed(ctx context.Context, key string, each func(row uint32, campaign string, a loop.Address)) error {
+// forEachAddress calls visit for every row of a part of samples, or of an address object, whose rows have no campaign.
+// A manifest's delta has no such rows. The strings are valid only during the call, because the next batch reuses their
+// memory.
+func (l *Lake) forEachAddress(ctx context.Context, key string, visit func(row uint32, campaign string, a loop.Address)) error {
 	switch k, _ := ParseKey(key); k.Kind {
 	case ManifestDelta:
 		return nil
@@ -96,7 +98,7 @@ func (l *Lake) listed(ctx context.Context, key string, each func(row uint32, cam
 			if err != nil {
 				return err
 			}
-			each(0, "", a)
+			visit(0, "", a)
 		}
 		return nil
 	default: // a part
@@ -106,8 +108,8 @@ func (l *Lake) listed(ctx context.Context, key string, each func(row uint32, cam
 		return err
 	}
 	defer reader.ParquetReader().Close()
-	at := reader.ParquetReader().MetaData().Schema.ColumnIndexByName
-	columns := []int{at("campaign"), at("pack"), at("offset"), at("length")}
+	columnIndex := reader.ParquetReader().MetaData().Schema.ColumnIndexByName
+	columns := []int{columnIndex("campaign"), columnIndex("pack"), columnIndex("offset"), columnIndex("length")}
 	if slices.Contains(columns, -1) {
 		return &loop.Error{Field: "key", Problem: "it is not a part of samples"}
 	}
@@ -124,7 +126,7 @@ func (l *Lake) listed(ctx context.Context, key string, each func(row uint32, cam
 		campaigns, packs := batch.Column(0).(*array.String), batch.Column(1).(*array.String)
 		offsets, lengths := batch.Column(2).(*array.Int64), batch.Column(3).(*array.Int64)
 		for i := range packs.Len() {
-			each(row, campaigns.Value(i), loop.Address{Key: packs.Value(i), Offset: offsets.Value(i), Length: lengths.Value(i)})
+			visit(row, campaigns.Value(i), loop.Address{Key: packs.Value(i), Offset: offsets.Value(i), Length: lengths.Value(i)})
 			row++
 		}
 	}

@@ -28,36 +28,37 @@ type awsSettings struct {
 }
 
 func loadAWSSettings(ctx context.Context) (awsSettings, error) {
-	all, err := config.LoadDefaultConfig(ctx, config.WithCredentialsCacheOptions(func(o *aws.CredentialsCacheOptions) {
+	cfg, err := config.LoadDefaultConfig(ctx, config.WithCredentialsCacheOptions(func(o *aws.CredentialsCacheOptions) {
 		o.ExpiryWindow = 5 * time.Minute
 	}))
 	if err != nil {
 		return awsSettings{}, &loop.Error{Field: "lake", Problem: fmt.Sprintf("cannot load the AWS configuration: %v", err),
 			Remedy: "check AWS_PROFILE, AWS_CA_BUNDLE and ~/.aws/config"}
 	}
-	f := awsSettings{region: all.Region, endpoint: s3Endpoint(ctx, &all), credentials: credentials.New(signer{all.Credentials})}
-	if f.addressing, err = addressingStyle(&all); err != nil {
+	settings := awsSettings{region: cfg.Region, endpoint: s3Endpoint(ctx, &cfg), credentials: credentials.New(awsProvider{cfg.Credentials})}
+	if settings.addressing, err = addressingStyle(&cfg); err != nil {
 		return awsSettings{}, err
 	}
-	if client, ok := all.HTTPClient.(interface{ GetTransport() *http.Transport }); ok && client.GetTransport().TLSClientConfig != nil {
-		f.rootCAs = client.GetTransport().TLSClientConfig.RootCAs // from AWS_CA_BUNDLE
+	if client, ok := cfg.HTTPClient.(interface{ GetTransport() *http.Transport }); ok && client.GetTransport().TLSClientConfig != nil {
+		settings.rootCAs = client.GetTransport().TLSClientConfig.RootCAs // from AWS_CA_BUNDLE
 	}
-	return f, nil
+	return settings, nil
 }
 
-// signer adapts the AWS SDK's credentials provider, which caches and refreshes credentials, to the minio client.
-type signer struct{ from aws.CredentialsProvider }
+// awsProvider adapts the AWS SDK's credentials provider, which caches and refreshes credentials, to the minio
+// client.
+type awsProvider struct{ provider aws.CredentialsProvider }
 
 // IsExpired always returns true, so that the client asks the provider before each request.
-func (s signer) IsExpired() bool { return true }
+func (s awsProvider) IsExpired() bool { return true }
 
-// Retrieve is [signer.RetrieveWithCredContext].
-func (s signer) Retrieve() (credentials.Value, error) { return s.RetrieveWithCredContext(nil) }
+// Retrieve is [awsProvider.RetrieveWithCredContext].
+func (s awsProvider) Retrieve() (credentials.Value, error) { return s.RetrieveWithCredContext(nil) }
 
-func (s signer) RetrieveWithCredContext(*credentials.CredContext) (credentials.Value, error) {
+func (s awsProvider) RetrieveWithCredContext(*credentials.CredContext) (credentials.Value, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), credentialsTimeout)
 	defer cancel()
-	v, err := s.from.Retrieve(ctx)
+	v, err := s.provider.Retrieve(ctx)
 	if err != nil {
 		return credentials.Value{}, err
 	}

@@ -43,11 +43,11 @@ type Copied = struct{ Row, From, Count int64 }
 // the key of its delta, and the digest and size of the full manifest, for which the copied rows are hashed but not
 // parsed. If a base is missing or damaged, WriteDelta stores nothing, and stored is false.
 func (l *Lake) WriteDelta(ctx context.Context, epoch uint64, baseManifest, baseAddresses, name string, rows int64, copies []Copied, samples iter.Seq2[loop.ManifestRow, loop.Address]) (manifest, addresses loop.Object, stored bool, err error) {
-	open := chain{ctx: ctx, lake: l, verify: true}
-	defer open.close()
-	_, base, err := open.manifest(baseManifest)
+	files := chain{ctx: ctx, lake: l, verify: true}
+	defer files.close()
+	_, base, err := files.manifest(baseManifest)
 	if err == nil {
-		_, _, err = open.addresses(baseAddresses)
+		_, _, err = files.addresses(baseAddresses)
 	}
 	if errors.Is(err, ErrCorrupt) || errors.Is(err, fs.ErrNotExist) {
 		return manifest, addresses, false, nil
@@ -55,20 +55,20 @@ func (l *Lake) WriteDelta(ctx context.Context, epoch uint64, baseManifest, baseA
 		return manifest, addresses, false, fmt.Errorf("lake: write manifest %s: %w", name, err)
 	}
 	sum := &draft{ctx: ctx, sum: sha256.New(), out: bufio.NewWriter(io.Discard)} // only hashed and counted
-	manifest, addresses, err = l.putManifest(ctx, epoch, name, rows, ManifestDelta, AddressDelta, func(lines, places io.Writer) error {
-		w := &deltaWriter{lines: lines, places: places, full: bufio.NewWriterSize(sum, 1<<16), base: base, copies: copies}
-		err := errors.Join(writeHeader(lines, deltaHeader{DeltaFormat, name, rows, baseManifest}), writeHeader(places, deltaHeader{DeltaFormat, "", rows, baseAddresses}),
+	manifest, addresses, err = l.putManifest(ctx, epoch, name, rows, ManifestDelta, AddressDelta, func(lines, addressOut io.Writer) error {
+		w := &deltaWriter{lines: lines, addressOut: addressOut, full: bufio.NewWriterSize(sum, 1<<16), base: base, copies: copies}
+		err := errors.Join(writeHeader(lines, deltaHeader{DeltaFormat, name, rows, baseManifest}), writeHeader(addressOut, deltaHeader{DeltaFormat, "", rows, baseAddresses}),
 			writeHeader(w.full, ManifestHeader{ManifestFormat, name, rows}), w.copy())
 		if err != nil {
 			return err
 		}
-		own, fresh := &addressWriter{out: places, packs: map[string]int{}}, rows
+		addrWriter, newRows := &addressWriter{out: addressOut, packs: map[string]int{}}, rows
 		for _, run := range copies {
-			fresh -= run.Count
+			newRows -= run.Count
 		}
-		err = writeRows(io.MultiWriter(lines, w.full), fresh, samples, func(a loop.Address) error {
+		err = writeRows(io.MultiWriter(lines, w.full), newRows, samples, func(a loop.Address) error {
 			w.written++
-			return errors.Join(own.write(a), w.copy())
+			return errors.Join(addrWriter.write(a), w.copy())
 		})
 		if err == nil && w.written != rows {
 			err = &loop.Error{Field: "copies", Problem: fmt.Sprintf("only %d of %d rows are in order", w.written, rows)}
@@ -84,7 +84,7 @@ func (l *Lake) WriteDelta(ctx context.Context, epoch uint64, baseManifest, baseA
 
 // deltaWriter writes the copies of a manifest's delta and of its addresses.
 type deltaWriter struct {
-	lines, places io.Writer
+	lines, addressOut io.Writer
 	// full receives the full manifest.
 	full   *bufio.Writer
 	base   cursor[[]byte]
@@ -97,7 +97,7 @@ type deltaWriter struct {
 func (w *deltaWriter) copy() error {
 	for ; len(w.copies) > 0 && w.copies[0].Row == w.written && w.copies[0].From >= w.read; w.copies = w.copies[1:] {
 		run := w.copies[0]
-		if _, err := fmt.Fprintf(io.MultiWriter(w.lines, w.places), copyFormat, run.From, run.Count); err != nil {
+		if _, err := fmt.Fprintf(io.MultiWriter(w.lines, w.addressOut), copyFormat, run.From, run.Count); err != nil {
 			return err
 		}
 		for w.written += run.Count; w.read < run.From+run.Count; w.read++ {
@@ -130,20 +130,20 @@ func limited[T any](rows int64, next cursor[T]) cursor[T] {
 	}
 }
 
-// patched returns the rows of a delta. own reads one row from in that is not a copy.
-func patched[T any](in *bufio.Reader, own, base cursor[T]) cursor[T] {
-	var read, left int64 // rows of the base: read so far, and still to be copied
+// patched returns the rows of a delta. literal reads one row from in that is not a copy.
+func patched[T any](in *bufio.Reader, literal, base cursor[T]) cursor[T] {
+	var read, toCopy int64 // rows of the base: read so far, and still to be copied
 	return func() (row T, err error) {
-		if left == 0 {
+		if toCopy == 0 {
 			if start, _ := in.Peek(len(copyPrefix)); string(start) != copyPrefix {
-				return own()
+				return literal()
 			}
 			line, err := readLine(in)
 			if err != nil {
 				return row, err
 			}
 			var first int64
-			if _, err := fmt.Sscanf(string(line), copyFormat, &first, &left); err != nil || first < read || left < 1 {
+			if _, err := fmt.Sscanf(string(line), copyFormat, &first, &toCopy); err != nil || first < read || toCopy < 1 {
 				return row, errNotCanonical
 			}
 			for ; read < first; read++ {
@@ -152,7 +152,7 @@ func patched[T any](in *bufio.Reader, own, base cursor[T]) cursor[T] {
 				}
 			}
 		}
-		read, left = read+1, left-1
+		read, toCopy = read+1, toCopy-1
 		return base()
 	}
 }
@@ -175,9 +175,9 @@ func (c *chain) open(key string) (in *bufio.Reader, delta *deltaHeader, err erro
 	}
 	var f *os.File
 	if c.verify {
-		f, err = c.lake.verified(c.ctx, key)
+		f, err = c.lake.openVerified(c.ctx, key)
 	} else {
-		f, _, err = c.lake.object(c.ctx, key)
+		f, _, err = c.lake.openFile(c.ctx, key)
 	}
 	if err != nil {
 		return nil, nil, err
@@ -206,13 +206,13 @@ func (c *chain) manifest(key string) (header ManifestHeader, _ cursor[[]byte], _
 	if err != nil {
 		return header, nil, err
 	}
-	own := func() ([]byte, error) { return readLine(in) }
+	literal := func() ([]byte, error) { return readLine(in) }
 	if delta == nil {
 		err := readHeader(in, &header)
-		return header, limited(header.Rows, own), err
+		return header, limited(header.Rows, literal), err
 	}
 	_, base, err := c.manifest(delta.Base)
-	return ManifestHeader{ManifestFormat, delta.Name, delta.Rows}, limited(delta.Rows, patched(in, own, base)), err
+	return ManifestHeader{ManifestFormat, delta.Name, delta.Rows}, limited(delta.Rows, patched(in, literal, base)), err
 }
 
 // addresses opens an address object or its delta.
@@ -221,14 +221,14 @@ func (c *chain) addresses(key string) (rows int64, _ cursor[loop.Address], _ err
 	if err != nil {
 		return 0, nil, err
 	}
-	own := (&addressReader{in: in, known: map[string]bool{}}).next
+	literal := (&addressReader{in: in, known: map[string]bool{}}).next
 	if delta == nil {
 		var header addressHeader
 		err := readHeader(in, &header)
-		return header.Rows, limited(header.Rows, own), err
+		return header.Rows, limited(header.Rows, literal), err
 	}
 	_, base, err := c.addresses(delta.Base)
-	return delta.Rows, limited(delta.Rows, patched(in, own, base)), err
+	return delta.Rows, limited(delta.Rows, patched(in, literal, base)), err
 }
 
 func isDelta(key string) bool {
@@ -238,10 +238,10 @@ func isDelta(key string) bool {
 
 // bases returns the keys of the objects that a delta depends on.
 func (l *Lake) bases(ctx context.Context, key string) (keys []string, err error) {
-	open := chain{ctx: ctx, lake: l, verify: true}
-	defer open.close()
+	files := chain{ctx: ctx, lake: l, verify: true}
+	defer files.close()
 	for isDelta(key) {
-		_, delta, err := open.open(key)
+		_, delta, err := files.open(key)
 		if err != nil {
 			return nil, err
 		}
@@ -252,15 +252,15 @@ func (l *Lake) bases(ctx context.Context, key string) (keys []string, err error)
 
 // expand returns the full manifest that a delta stands for. Closing it ends the goroutine that writes it.
 func (l *Lake) expand(ctx context.Context, key string) (io.ReadCloser, error) {
-	open := chain{ctx: ctx, lake: l}
-	header, lines, err := open.manifest(key)
+	files := chain{ctx: ctx, lake: l}
+	header, lines, err := files.manifest(key)
 	if err != nil {
-		open.close()
+		files.close()
 		return nil, err
 	}
 	r, w := io.Pipe()
 	go func() {
-		defer open.close()
+		defer files.close()
 		out := bufio.NewWriterSize(w, 1<<16)
 		err := writeHeader(out, header)
 		for line := []byte(nil); err == nil; {

@@ -140,7 +140,7 @@ func TestRowsOfDeltas(t *testing.T) {
 // unsynced opens a lake that does not wait for the disk.
 func unsynced(t *testing.T) *Lake {
 	t.Helper()
-	l, err := open(Options{Dir: t.TempDir()}, func(root *os.Root) disk { return unsyncedDisk{rooted{root}} })
+	l, err := open(Options{Dir: t.TempDir()}, func(root *os.Root) disk { return unsyncedDisk{rootDisk{root}} })
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,11 +9,11 @@ import (
 // dictBuilder dictionary-encodes a low-cardinality string column, such as the levels of a factor. Each distinct string
 // is stored once, and each row holds its index.
 type dictBuilder struct {
-	numbers map[string]int32
-	texts   []string
-	// rows holds the index of each row's string. known marks the non-null rows; nil means all.
+	indexOf map[string]int32
+	values  []string
+	// rows holds the index of each row's string. valid marks the non-null rows; nil means all.
 	rows  []int32
-	known []bool
+	valid []bool
 	// last is the index of the latest string, which adjacent rows often share.
 	last int32
 	// levels maps a factor's level code to its string's index plus one; 0 means not seen yet.
@@ -21,41 +21,41 @@ type dictBuilder struct {
 }
 
 func newDictBuilder() *dictBuilder {
-	return &dictBuilder{numbers: map[string]int32{}}
+	return &dictBuilder{indexOf: map[string]int32{}}
 }
 
 // add appends a row and reports whether its string is new.
-func (w *dictBuilder) add(text string) (fresh bool) {
-	if len(w.texts) == 0 || w.texts[w.last] != text {
-		n, known := w.numbers[text]
+func (w *dictBuilder) add(text string) (isNew bool) {
+	if len(w.values) == 0 || w.values[w.last] != text {
+		n, known := w.indexOf[text]
 		if !known {
-			n = int32(len(w.texts))
-			w.numbers[text], w.texts = n, append(w.texts, text)
+			n = int32(len(w.values))
+			w.indexOf[text], w.values = n, append(w.values, text)
 		}
-		w.last, fresh = n, !known
+		w.last, isNew = n, !known
 	}
 	w.row(w.last)
-	return fresh
+	return isNew
 }
 
 // row appends a row with the string at index n.
 func (w *dictBuilder) row(n int32) {
 	w.rows = append(w.rows, n)
-	if w.known != nil {
-		w.known = append(w.known, true)
+	if w.valid != nil {
+		w.valid = append(w.valid, true)
 	}
 }
 
 // null appends a null row.
 func (w *dictBuilder) null() {
-	for len(w.known) < len(w.rows) {
-		w.known = append(w.known, true)
+	for len(w.valid) < len(w.rows) {
+		w.valid = append(w.valid, true)
 	}
-	w.rows, w.known = append(w.rows, 0), append(w.known, false)
+	w.rows, w.valid = append(w.rows, 0), append(w.valid, false)
 }
 
 // level appends a row for a factor's level code. The string is looked up only once per code.
-func (w *dictBuilder) level(code int, text string) (fresh bool) {
+func (w *dictBuilder) level(code int, text string) (isNew bool) {
 	if code >= len(w.levels) {
 		w.levels = append(w.levels, make([]int32, code+1-len(w.levels))...)
 	}
@@ -64,9 +64,9 @@ func (w *dictBuilder) level(code int, text string) (fresh bool) {
 		w.row(w.last)
 		return false
 	}
-	fresh = w.add(text)
+	isNew = w.add(text)
 	w.levels[code] = w.last + 1
-	return fresh
+	return isNew
 }
 
 // A column is passed to the encoder as a dictionary array only if it has at most maxDictSize distinct strings, because
@@ -79,30 +79,30 @@ const (
 
 // array returns the buffered rows and resets the builder.
 func (w *dictBuilder) array() arrow.Array {
-	numbers := array.NewInt32Builder(memory.DefaultAllocator)
-	defer numbers.Release()
-	numbers.AppendValues(w.rows, w.known)
-	rows := numbers.NewInt32Array()
+	indices := array.NewInt32Builder(memory.DefaultAllocator)
+	defer indices.Release()
+	indices.AppendValues(w.rows, w.valid)
+	rows := indices.NewInt32Array()
 	defer rows.Release()
-	texts := array.NewStringBuilder(memory.DefaultAllocator)
-	defer texts.Release()
-	few := rows.Len() >= minDictRows && len(w.texts) > 0 && len(w.texts) <= maxDictSize
-	if few {
-		texts.AppendValues(w.texts, nil)
+	values := array.NewStringBuilder(memory.DefaultAllocator)
+	defer values.Release()
+	useDictionary := rows.Len() >= minDictRows && len(w.values) > 0 && len(w.values) <= maxDictSize
+	if useDictionary {
+		values.AppendValues(w.values, nil)
 	} else {
 		for i := range rows.Len() {
 			if rows.IsNull(i) {
-				texts.AppendNull()
+				values.AppendNull()
 			} else {
-				texts.Append(w.texts[rows.Value(i)])
+				values.Append(w.values[rows.Value(i)])
 			}
 		}
 	}
-	clear(w.numbers)
+	clear(w.indexOf)
 	clear(w.levels)
-	w.texts, w.last, w.rows, w.known = w.texts[:0], 0, w.rows[:0], nil
-	all := texts.NewArray()
-	if !few {
+	w.values, w.last, w.rows, w.valid = w.values[:0], 0, w.rows[:0], nil
+	all := values.NewArray()
+	if !useDictionary {
 		return all
 	}
 	defer all.Release()

@@ -31,19 +31,19 @@ type file interface {
 	Sync() error
 }
 
-// rooted is the real disk. Its os.Root rejects any path or symbolic link that escapes the lake's directory.
-type rooted struct{ root *os.Root }
+// rootDisk is the real disk. Its os.Root rejects any path or symbolic link that escapes the lake's directory.
+type rootDisk struct{ root *os.Root }
 
-func (d rooted) create(path string) (file, error) {
+func (d rootDisk) create(path string) (file, error) {
 	return d.root.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
 }
-func (d rooted) rename(from, to string) error { return d.root.Rename(from, to) }
-func (d rooted) link(from, to string) error   { return d.root.Link(from, to) }
-func (d rooted) mkdir(path string) error      { return d.root.Mkdir(path, 0o755) }
-func (d rooted) remove(path string) error     { return d.root.Remove(path) }
-func (d rooted) removeAll(path string) error  { return d.root.RemoveAll(path) }
+func (d rootDisk) rename(from, to string) error { return d.root.Rename(from, to) }
+func (d rootDisk) link(from, to string) error   { return d.root.Link(from, to) }
+func (d rootDisk) mkdir(path string) error      { return d.root.Mkdir(path, 0o755) }
+func (d rootDisk) remove(path string) error     { return d.root.Remove(path) }
+func (d rootDisk) removeAll(path string) error  { return d.root.RemoveAll(path) }
 
-func (d rooted) syncDir(path string) error {
+func (d rootDisk) syncDir(path string) error {
 	f, err := d.root.Open(path)
 	if err != nil {
 		return err
@@ -58,14 +58,14 @@ type directories struct {
 	disk disk
 
 	mu sync.Mutex
-	// ready holds the directories that this process knows to be durable, along with their ancestors. It holds only
+	// durable holds the directories that this process knows to be durable, along with their ancestors. It holds only
 	// directories that are never removed.
-	ready map[string]bool
-	turns map[string]*turn
+	durable    map[string]bool
+	syncStates map[string]*syncState
 }
 
-// turn serialises the syncs of one directory.
-type turn struct {
+// syncState serialises the syncs of one directory.
+type syncState struct {
 	users   int
 	running sync.Mutex
 	next    *syncBatch
@@ -80,45 +80,45 @@ type syncBatch struct {
 // sync makes durable all entries that were added to the directory before the call.
 func (d *directories) sync(path string) error {
 	d.mu.Lock()
-	t := d.turns[path]
+	t := d.syncStates[path]
 	if t == nil {
-		t = &turn{}
-		d.turns[path] = t
+		t = &syncState{}
+		d.syncStates[path] = t
 	}
 	t.users++
-	w, leads := t.next, t.next == nil
-	if leads {
-		w = &syncBatch{done: make(chan struct{})}
-		t.next = w
+	batch, runsSync := t.next, t.next == nil
+	if runsSync {
+		batch = &syncBatch{done: make(chan struct{})}
+		t.next = batch
 	}
 	d.mu.Unlock()
 
-	if leads {
+	if runsSync {
 		t.running.Lock()
 		d.mu.Lock()
 		t.next = nil // a later caller may have renamed its file after the sync below began
 		d.mu.Unlock()
-		w.err = d.disk.syncDir(path)
+		batch.err = d.disk.syncDir(path)
 		t.running.Unlock()
-		close(w.done)
+		close(batch.done)
 	}
-	<-w.done
+	<-batch.done
 
 	d.mu.Lock()
 	if t.users--; t.users == 0 {
-		delete(d.turns, path)
+		delete(d.syncStates, path)
 	}
 	d.mu.Unlock()
-	return w.err
+	return batch.err
 }
 
 // ensure durably creates the directory and its ancestors. An existing directory is synced too, once per process: its
 // creator may have been killed before syncing it.
 func (d *directories) ensure(path string) error {
 	d.mu.Lock()
-	ready := d.ready[path]
+	durable := d.durable[path]
 	d.mu.Unlock()
-	if ready {
+	if durable {
 		return nil
 	}
 	parent := filepath.Dir(path)
@@ -131,7 +131,7 @@ func (d *directories) ensure(path string) error {
 		return err
 	}
 	d.mu.Lock()
-	d.ready[path] = true
+	d.durable[path] = true
 	d.mu.Unlock()
 	return nil
 }

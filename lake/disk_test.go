@@ -19,7 +19,7 @@ import (
 // call that fails. The model: bytes are durable once their file is synced; a
 // name is durable once its directory is synced.
 type brittle struct {
-	rooted
+	rootDisk
 	mu sync.Mutex
 	// calls counts; failAt is the number of the call that fails, from 1.
 	calls, failAt int
@@ -48,7 +48,7 @@ func (d *brittle) create(path string) (file, error) {
 	if err := d.call("create"); err != nil {
 		return nil, err
 	}
-	f, err := d.rooted.create(path)
+	f, err := d.rootDisk.create(path)
 	return &brittleFile{file: f, disk: d, path: path}, err
 }
 
@@ -63,14 +63,14 @@ func (d *brittle) rename(from, to string) error {
 	d.synced[to] = d.synced[from]
 	d.volatile[to] = true
 	d.mu.Unlock()
-	return d.rooted.rename(from, to)
+	return d.rootDisk.rename(from, to)
 }
 
 func (d *brittle) mkdir(path string) error {
 	if err := d.call("mkdir"); err != nil {
 		return err
 	}
-	err := d.rooted.mkdir(path)
+	err := d.rootDisk.mkdir(path)
 	if err == nil {
 		d.mu.Lock()
 		d.volatile[path] = true
@@ -93,12 +93,12 @@ func (d *brittle) syncDir(path string) error {
 		}
 	}
 	d.mu.Unlock()
-	return d.rooted.syncDir(path)
+	return d.rootDisk.syncDir(path)
 }
 
 func (d *brittle) remove(path string) error {
 	// Not made to fail: what a remove leaves is never under a final name.
-	return d.rooted.remove(path)
+	return d.rootDisk.remove(path)
 }
 
 // lost says what a power loss would take of an object or staged file now.
@@ -148,7 +148,7 @@ func (f *brittleFile) Sync() error {
 func openBrittle(t *testing.T, failAt int, forget string) (*Lake, *brittle) {
 	t.Helper()
 	d := &brittle{synced: map[string]bool{}, volatile: map[string]bool{}, forget: forget}
-	l, err := open(Options{Dir: t.TempDir()}, func(root *os.Root) disk { d.rooted = rooted{root}; return d })
+	l, err := open(Options{Dir: t.TempDir()}, func(root *os.Root) disk { d.rootDisk = rootDisk{root}; return d })
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -283,7 +283,7 @@ func TestFailingWriterPutsNothing(t *testing.T) {
 
 // held is a disk whose directory syncs wait to be let go.
 type held struct {
-	rooted
+	rootDisk
 	let   chan struct{}
 	calls atomic.Int32
 }
@@ -298,7 +298,7 @@ func (d *held) syncDir(string) error {
 // been named too late for the one under way.
 func TestDirectorySyncsCoalesce(t *testing.T) {
 	d := &held{let: make(chan struct{})}
-	dirs := &directories{disk: d, ready: map[string]bool{}, turns: map[string]*turn{}}
+	dirs := &directories{disk: d, durable: map[string]bool{}, syncStates: map[string]*syncState{}}
 	var writers sync.WaitGroup
 	start := func(n int) {
 		for range n {
@@ -316,7 +316,7 @@ func TestDirectorySyncsCoalesce(t *testing.T) {
 	start(20)
 	for waiting := 0; waiting != 21; runtime.Gosched() {
 		dirs.mu.Lock()
-		waiting = dirs.turns["packs/1/ab"].users
+		waiting = dirs.syncStates["packs/1/ab"].users
 		dirs.mu.Unlock()
 	}
 	d.let <- struct{}{}
@@ -325,7 +325,7 @@ func TestDirectorySyncsCoalesce(t *testing.T) {
 	if n := d.calls.Load(); n != 2 {
 		t.Errorf("%d syncs for 21 writers", n)
 	}
-	if len(dirs.turns) != 0 {
-		t.Errorf("%d turns are left", len(dirs.turns))
+	if len(dirs.syncStates) != 0 {
+		t.Errorf("%d turns are left", len(dirs.syncStates))
 	}
 }

@@ -66,7 +66,7 @@ func (d *draft) finish() error {
 // commit stores the draft under its final key.
 func (d *draft) commit(kind Kind, epoch uint64, rows int64) (loop.Object, error) {
 	key := Key{Kind: kind, Epoch: epoch, Digest: loop.Digest(d.sum.Sum(nil))}
-	if err := d.name(key); err != nil {
+	if err := d.store(key); err != nil {
 		_ = d.lake.disk.remove(d.path)
 		return loop.Object{}, err
 	}
@@ -74,7 +74,7 @@ func (d *draft) commit(kind Kind, epoch uint64, rows int64) (loop.Object, error)
 	return loop.Object{Key: key.String(), Digest: key.Digest, Bytes: d.size, Rows: rows}, nil
 }
 
-func (d *draft) name(key Key) error {
+func (d *draft) store(key Key) error {
 	if err := d.finish(); err != nil {
 		return err
 	}

@@ -19,19 +19,19 @@ import (
 
 // s3Endpoint returns the configured endpoint of S3, "" for AWS itself. As in AWS's SDKs, the
 // environment comes before the profile, and in each the setting for S3 before the general one.
-func s3Endpoint(ctx context.Context, all *aws.Config) string {
-	if ignore, _, _ := config.GetIgnoreConfiguredEndpoints(ctx, all.ConfigSources); ignore {
+func s3Endpoint(ctx context.Context, cfg *aws.Config) string {
+	if ignore, _, _ := config.GetIgnoreConfiguredEndpoints(ctx, cfg.ConfigSources); ignore {
 		return ""
 	}
-	env, profile := source[config.EnvConfig](all), source[config.SharedConfig](all)
+	env, profile := configSource[config.EnvConfig](cfg), configSource[config.SharedConfig](cfg)
 	envS3, _, _ := env.GetServiceBaseEndpoint(ctx, "S3")
 	profileS3, _, _ := profile.GetServiceBaseEndpoint(ctx, "S3")
 	return cmp.Or(envS3, env.BaseEndpoint, profileS3, profile.BaseEndpoint)
 }
 
-// source returns the source of a configuration that has type T, or an empty one.
-func source[T any](all *aws.Config) (found T) {
-	for _, s := range all.ConfigSources {
+// configSource returns the source of a configuration that has type T, or an empty one.
+func configSource[T any](cfg *aws.Config) (found T) {
+	for _, s := range cfg.ConfigSources {
 		if found, ok := s.(T); ok {
 			return found
 		}
@@ -43,10 +43,10 @@ func source[T any](all *aws.Config) (found T) {
 const addressingVariable = "AWS_S3_ADDRESSING_STYLE"
 
 // addressingStyle returns "virtual", "path", or "" where the endpoint decides.
-func addressingStyle(all *aws.Config) (string, error) {
+func addressingStyle(cfg *aws.Config) (string, error) {
 	field, style := addressingVariable, os.Getenv(addressingVariable)
 	if style == "" {
-		field, style = "s3.addressing_style", profileAddressingStyle(source[config.EnvConfig](all))
+		field, style = "s3.addressing_style", profileAddressingStyle(configSource[config.EnvConfig](cfg))
 	}
 	switch style {
 	case "", "auto":

@@ -23,23 +23,23 @@ const tarBlock = 512
 // Erase stores a copy of a pack without some of its samples or assets (C35). Each is replaced by a file of zeros, named
 // erased-OFFSET.zeros, of the same size, so that the copy is a valid tar and the other samples keep their offsets.
 func (l *Lake) Erase(ctx context.Context, epoch uint64, pack string, samples []loop.Address) (loop.Object, error) {
-	from, err := l.verified(ctx, pack)
+	from, err := l.openVerified(ctx, pack)
 	if err != nil {
 		return loop.Object{}, fmt.Errorf("lake: erase from %s: %w", pack, err)
 	}
 	defer from.Close()
 	samples = slices.SortedFunc(slices.Values(samples), func(a, b loop.Address) int { return cmp.Compare(a.Offset, b.Offset) })
 	return l.Put(ctx, Pack, epoch, 0, func(to io.Writer) error {
-		at := int64(0)
+		position := int64(0)
 		for _, s := range samples {
 			if s.Length < tarBlock || s.Offset%tarBlock != 0 || s.Length%tarBlock != 0 {
 				return fmt.Errorf("bytes %d+%d of %s are not a sample", s.Offset, s.Length, pack)
 			}
-			overlap := max(0, at-s.Offset) // an erased sample may be unused too
+			overlap := max(0, position-s.Offset) // an erased sample may be unused too
 			if s.Offset, s.Length = s.Offset+overlap, s.Length-overlap; s.Length <= 0 {
 				continue
 			}
-			if _, err := io.CopyN(to, from, s.Offset-at); err != nil {
+			if _, err := io.CopyN(to, from, s.Offset-position); err != nil {
 				return err
 			}
 			if _, err := io.CopyN(io.Discard, from, s.Length); err != nil {
@@ -52,7 +52,7 @@ func (l *Lake) Erase(ctx context.Context, epoch uint64, pack string, samples []l
 			if _, err := io.CopyN(entry, zeros{}, s.Length-tarBlock); err != nil {
 				return err
 			}
-			at = s.Offset + s.Length
+			position = s.Offset + s.Length
 		}
 		_, err := io.Copy(to, from)
 		return err
@@ -69,16 +69,16 @@ func (zeros) Read(p []byte) (int, error) {
 
 // Forward sets the function that returns the current key of a pack that Erase may have replaced. ReadRange follows it,
 // and Merge writes it into the rows of samples. Call Forward before the lake is used concurrently.
-func (l *Lake) Forward(current func(key string) string) { l.forwarded = current }
+func (l *Lake) Forward(current func(key string) string) { l.currentKey = current }
 
 // forwardPacks returns a column of pack keys with each replaced by the current one.
-func forwardPacks(keys *array.String, forwarded func(string) string) arrow.Array {
+func forwardPacks(keys *array.String, currentKey func(string) string) arrow.Array {
 	b := array.NewStringBuilder(memory.DefaultAllocator)
 	defer b.Release()
 	var last, current string
 	for i := range keys.Len() {
 		if key := keys.Value(i); key != last {
-			last, current = key, forwarded(key)
+			last, current = key, currentKey(key)
 		}
 		b.Append(current)
 	}

@@ -24,8 +24,8 @@ const digestKey = "Sha256"
 
 // OpenFiles opens a bucket, s3://BUCKET or s3://BUCKET/PREFIX, without sending a request. It needs exclusive use of
 // dir.
-func OpenFiles(dir, at string) (*Files, error) {
-	l, err := Open(Options{Dir: dir, Bucket: at})
+func OpenFiles(dir, bucketURL string) (*Files, error) {
+	l, err := Open(Options{Dir: dir, Bucket: bucketURL})
 	if err != nil {
 		return nil, err
 	}
@@ -78,7 +78,7 @@ func (f *Files) Remove(ctx context.Context, name string) error {
 
 // Any returns the name of some file in or below a folder, or "" if there is none.
 func (f *Files) Any(ctx context.Context, folder string) (name string, _ error) {
-	err := f.bucket.walk(ctx, folder, func(path string, _ stored) bool {
+	err := f.bucket.walk(ctx, folder, func(path string, _ fileInfo) bool {
 		name = f.bucket.prefix + path
 		return false
 	})

@@ -38,34 +38,34 @@ var ErrCorrupt = errors.New("corrupt object")
 // Lake is a lake in a directory or in a bucket. It is safe for concurrent use, also by
 // several processes on one directory or bucket.
 type Lake struct {
-	// at is the directory or bucket URL of the objects, for messages.
-	at    string
-	store store
-	dir   string
-	limit int64
-	root  *os.Root
-	disk  disk
+	// location is the directory or bucket URL of the objects, for messages.
+	location   string
+	store      store
+	dir        string
+	stageLimit int64
+	root       *os.Root
+	disk       disk
 	// resolved is dir without symbolic links.
 	resolved string
 	dirs     *directories
 	// drafts numbers this process's drafts; session distinguishes them from those of other processes.
 	drafts  atomic.Uint64
 	session string
-	// forwarded returns the current key of a pack: see Forward.
-	forwarded func(key string) string
+	// currentKey returns the current key of a pack: see Forward.
+	currentKey func(key string) string
 }
 
-// staleDraft is the age at which a draft is presumed left by a dead process. It only has to exceed the time needed to
-// write any object.
-const staleDraft = 24 * time.Hour
+// staleDraftAge is the age at which a draft is presumed left by a dead process. It only has to exceed the time needed
+// to write any object.
+const staleDraftAge = 24 * time.Hour
 
 // Open opens or creates the lake in a directory, and removes drafts left by dead processes. Close releases it. Open
 // sends no request to a bucket; Claim sends the first.
 func Open(o Options) (*Lake, error) {
-	return open(o, func(root *os.Root) disk { return rooted{root} })
+	return open(o, func(root *os.Root) disk { return rootDisk{root} })
 }
 
-func open(o Options, on func(*os.Root) disk) (_ *Lake, err error) {
+func open(o Options, newDisk func(*os.Root) disk) (_ *Lake, err error) {
 	defer func() {
 		if err != nil {
 			err = fmt.Errorf("lake: open %s: %w", cmp.Or(o.Bucket, o.Dir), err)
@@ -92,9 +92,9 @@ func open(o Options, on func(*os.Root) disk) (_ *Lake, err error) {
 	if err != nil {
 		return nil, err
 	}
-	l := &Lake{dir: dir, resolved: resolved, limit: o.StageLimit, root: root, disk: on(root), forwarded: func(key string) string { return key }}
-	l.at, l.store = dir, directory{l}
-	l.dirs = &directories{disk: l.disk, ready: map[string]bool{}, turns: map[string]*turn{}}
+	l := &Lake{dir: dir, resolved: resolved, stageLimit: o.StageLimit, root: root, disk: newDisk(root), currentKey: func(key string) string { return key }}
+	l.location, l.store = dir, directory{l}
+	l.dirs = &directories{disk: l.disk, durable: map[string]bool{}, syncStates: map[string]*syncState{}}
 	l.session = strconv.FormatInt(int64(os.Getpid()), 36) + "-" + strconv.FormatInt(time.Now().UnixNano(), 36)
 	for _, path := range []string{"tmp", "staging"} {
 		if err := l.dirs.ensure(path); err != nil {
@@ -103,7 +103,7 @@ func open(o Options, on func(*os.Root) disk) (_ *Lake, err error) {
 	}
 	err = l.sweepDrafts()
 	if err == nil && o.Bucket != "" {
-		l.at = o.Bucket
+		l.location = o.Bucket
 		l.store, err = openBucket(l, o.Bucket, cmp.Or(o.CopyLimit, DefaultCopyLimit))
 	}
 	if err != nil {
@@ -143,7 +143,7 @@ func (l *Lake) sweepDrafts() error {
 	}
 	for _, d := range drafts {
 		info, err := d.Info()
-		if err != nil || time.Since(info.ModTime()) < staleDraft {
+		if err != nil || time.Since(info.ModTime()) < staleDraftAge {
 			continue // already removed, or possibly still being written
 		}
 		if err := l.disk.remove("tmp/" + d.Name()); err != nil && !errors.Is(err, fs.ErrNotExist) {

@@ -303,7 +303,7 @@ func TestOpenSweepsStaleDrafts(t *testing.T) {
 	if err := os.Mkdir(filepath.Join(dir, "tmp"), 0o755); err != nil {
 		t.Fatal(err)
 	}
-	for name, age := range map[string]time.Duration{"old": 2 * staleDraft, "young": time.Minute} {
+	for name, age := range map[string]time.Duration{"old": 2 * staleDraftAge, "young": time.Minute} {
 		path := filepath.Join(dir, "tmp", name)
 		if err := os.WriteFile(path, nil, 0o644); err != nil {
 			t.Fatal(err)

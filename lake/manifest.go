@@ -43,8 +43,8 @@ const maxLine = 1 << 12
 // component, index), and number exactly rows (I2), so a sequence cut short by a failing source stores nothing. Rows are
 // streamed, and nothing is stored unless all of them could be written.
 func (l *Lake) WriteManifest(ctx context.Context, epoch uint64, name string, rows int64, samples iter.Seq2[loop.ManifestRow, loop.Address]) (manifest, addresses loop.Object, err error) {
-	return l.putManifest(ctx, epoch, name, rows, Manifest, Addresses, func(lines, places io.Writer) error {
-		addresses, err := newAddressWriter(places, rows)
+	return l.putManifest(ctx, epoch, name, rows, Manifest, Addresses, func(lines, addressOut io.Writer) error {
+		addresses, err := newAddressWriter(addressOut, rows)
 		if err := errors.Join(err, writeHeader(lines, ManifestHeader{ManifestFormat, name, rows})); err != nil {
 			return err
 		}
@@ -53,7 +53,7 @@ func (l *Lake) WriteManifest(ctx context.Context, epoch uint64, name string, row
 }
 
 // putManifest stores the two objects that write writes, as the given kinds.
-func (l *Lake) putManifest(ctx context.Context, epoch uint64, name string, rows int64, linesKind, placesKind Kind, write func(lines, places io.Writer) error) (manifest, addresses loop.Object, err error) {
+func (l *Lake) putManifest(ctx context.Context, epoch uint64, name string, rows int64, linesKind, addressKind Kind, write func(lines, addressOut io.Writer) error) (manifest, addresses loop.Object, err error) {
 	fail := func(err error) (loop.Object, loop.Object, error) {
 		return loop.Object{}, loop.Object{}, fmt.Errorf("lake: write manifest %s: %w", name, err)
 	}
@@ -64,18 +64,18 @@ func (l *Lake) putManifest(ctx context.Context, epoch uint64, name string, rows 
 	if err != nil {
 		return fail(err)
 	}
-	places, err := l.draft(ctx)
+	addressOut, err := l.draft(ctx)
 	if err != nil {
 		lines.discard()
 		return fail(err)
 	}
-	if err := write(lines, places); err != nil {
+	if err := write(lines, addressOut); err != nil {
 		lines.discard()
-		places.discard()
+		addressOut.discard()
 		return fail(err)
 	}
 	// Store the addresses first, so that any manifest that exists is usable.
-	if addresses, err = places.commit(placesKind, epoch, rows); err != nil {
+	if addresses, err = addressOut.commit(addressKind, epoch, rows); err != nil {
 		lines.discard()
 		return fail(err)
 	}
@@ -85,8 +85,8 @@ func (l *Lake) putManifest(ctx context.Context, epoch uint64, name string, rows 
 	return manifest, addresses, nil
 }
 
-// writeRows validates the samples, writes their lines, and calls each with the address of every one.
-func writeRows(manifest io.Writer, rows int64, samples iter.Seq2[loop.ManifestRow, loop.Address], each func(loop.Address) error) error {
+// writeRows validates the samples, writes their lines, and passes each sample's address to onAddress.
+func writeRows(manifest io.Writer, rows int64, samples iter.Seq2[loop.ManifestRow, loop.Address], onAddress func(loop.Address) error) error {
 	var line []byte
 	var last loop.ManifestRow
 	n := int64(0)
@@ -98,7 +98,7 @@ func writeRows(manifest io.Writer, rows int64, samples iter.Seq2[loop.ManifestRo
 		if _, err := manifest.Write(line); err != nil {
 			return err
 		}
-		if err := each(address); err != nil {
+		if err := onAddress(address); err != nil {
 			return fmt.Errorf("row %d: %w", n, err)
 		}
 		n++
@@ -212,8 +212,8 @@ func readHeader(in *bufio.Reader, header any) error {
 	if err := json.Unmarshal(line, header); err != nil {
 		return &loop.Error{Field: "header", Problem: err.Error()}
 	}
-	again, err := json.Marshal(header)
-	if err != nil || string(again)+"\n" != string(line) {
+	canonical, err := json.Marshal(header)
+	if err != nil || string(canonical)+"\n" != string(line) {
 		return errNotCanonical
 	}
 	return nil

@@ -32,7 +32,7 @@ func (l *Lake) Merge(ctx context.Context, epoch uint64, parts []loop.Added) (obj
 	return object, taken, nil
 }
 
-func (l *Lake) merge(ctx context.Context, epoch uint64, parts []loop.Added) (object loop.Object, taken int, err error) {
+func (l *Lake) merge(ctx context.Context, epoch uint64, parts []loop.Added) (object loop.Object, count int, err error) {
 	var fields []field
 	rows := int64(0)
 	// Keep the first readers open for the second pass: opening a small part takes as long as reading it.
@@ -47,7 +47,7 @@ func (l *Lake) merge(ctx context.Context, epoch uint64, parts []loop.Added) (obj
 		if err != nil {
 			return object, 0, partError(&parts[i], err)
 		}
-		own, err := fieldsOf(reader)
+		partFields, err := fieldsOf(reader)
 		if len(opened) < maxOpenParts {
 			opened = append(opened, reader)
 		} else {
@@ -56,27 +56,27 @@ func (l *Lake) merge(ctx context.Context, epoch uint64, parts []loop.Added) (obj
 		if err != nil {
 			return object, 0, partError(&parts[i], err)
 		}
-		both, ok := unionFields(fields, own)
+		union, ok := unionFields(fields, partFields)
 		if !ok {
 			break
 		}
-		fields, taken = both, taken+1
+		fields, count = union, count+1
 		rows += parts[i].Part.Object.Rows - int64(len(parts[i].Part.Void))
 	}
-	if taken < min(2, len(parts)) || rows == 0 {
-		return object, taken, nil
+	if count < min(2, len(parts)) || rows == 0 {
+		return object, count, nil
 	}
 	fields = append(fields, field{name: loop.SequenceColumn, kind: arrow.PrimitiveTypes.Uint64}, int64s(loop.AtColumn))
-	m := &mergeWriter{schema: schemaOf(fields), forwarded: l.forwarded}
+	m := &mergeWriter{schema: schemaOf(fields), currentKey: l.currentKey}
 	object, err = l.Put(ctx, Part, epoch, rows, func(w io.Writer) error {
 		if m.out, err = newPartWriter(w, m.schema, fields); err != nil {
 			return err
 		}
-		for i := range parts[:taken] {
+		for i := range parts[:count] {
 			if i < len(opened) {
 				err = m.add(ctx, opened[i], &parts[i])
 			} else {
-				err = m.open(ctx, l, &parts[i])
+				err = m.openAndAdd(ctx, l, &parts[i])
 			}
 			if err != nil {
 				return partError(&parts[i], err)
@@ -87,7 +87,7 @@ func (l *Lake) merge(ctx context.Context, epoch uint64, parts []loop.Added) (obj
 		}
 		return m.out.Close()
 	})
-	return object, taken, err
+	return object, count, err
 }
 
 // maxOpenParts is how many parts a merge keeps open.
@@ -118,33 +118,33 @@ func fieldsOf(reader *pqarrow.FileReader) ([]field, error) {
 		if err != nil {
 			return nil, err
 		}
-		bounded, err := column.StatsSet()
+		hasStats, err := column.StatsSet()
 		if err != nil {
 			return nil, err
 		}
-		fields = append(fields, field{name: f.Name, kind: f.Type, nullable: f.Nullable, plain: !column.HasDictionaryPage(), noStats: !bounded})
+		fields = append(fields, field{name: f.Name, kind: f.Type, nullable: f.Nullable, plain: !column.HasDictionaryPage(), noStats: !hasStats})
 	}
 	return fields, nil
 }
 
 // unionFields returns the union of two parts' columns; ok is false if the schemas are incompatible.
-func unionFields(a, b []field) (both []field, ok bool) {
+func unionFields(a, b []field) (union []field, ok bool) {
 	if a == nil {
 		return b, true
 	}
 	if namesConflict(a, b) || namesConflict(b, a) {
 		return nil, false
 	}
-	both = slices.Clone(a)
+	union = slices.Clone(a)
 	for _, f := range b {
 		i := slices.IndexFunc(a, func(g field) bool { return g.name == f.name })
 		switch {
 		case i < 0 && !f.nullable, i >= 0 && !arrow.TypeEqual(a[i].kind, f.kind):
 			return nil, false
 		case i < 0:
-			both = append(both, f)
+			union = append(union, f)
 		default:
-			both[i].nullable = a[i].nullable || f.nullable
+			union[i].nullable = a[i].nullable || f.nullable
 		}
 	}
 	for _, f := range a {
@@ -152,17 +152,17 @@ func unionFields(a, b []field) (both []field, ok bool) {
 			return nil, false
 		}
 	}
-	return both, true
+	return union, true
 }
 
 // namesConflict reports whether a and b use names ambiguously: two names differ only in case, which DuckDB treats as
 // one column, or a name is a numeric factor in a (it has a level column) and a metric in b (it has none).
 func namesConflict(a, b []field) bool {
-	in := func(of []field, name string) bool {
-		return slices.ContainsFunc(of, func(f field) bool { return f.name == name })
+	hasField := func(fields []field, name string) bool {
+		return slices.ContainsFunc(fields, func(f field) bool { return f.name == name })
 	}
 	return slices.ContainsFunc(a, func(f field) bool {
-		if number, ok := strings.CutSuffix(f.name, LevelSuffix); ok && in(a, number) && in(b, number) && !in(b, f.name) {
+		if number, ok := strings.CutSuffix(f.name, LevelSuffix); ok && hasField(a, number) && hasField(b, number) && !hasField(b, f.name) {
 			return true
 		}
 		return slices.ContainsFunc(b, func(g field) bool { return g.name != f.name && strings.EqualFold(g.name, f.name) })
@@ -174,12 +174,12 @@ type mergeWriter struct {
 	schema *arrow.Schema
 	out    *pqarrow.FileWriter
 	rows   int64
-	// forwarded returns the current key of a pack.
-	forwarded func(string) string
+	// currentKey returns the current key of a pack.
+	currentKey func(string) string
 }
 
-// open opens a part and adds its rows.
-func (m *mergeWriter) open(ctx context.Context, l *Lake, part *loop.Added) error {
+// openAndAdd opens a part and adds its rows.
+func (m *mergeWriter) openAndAdd(ctx context.Context, l *Lake, part *loop.Added) error {
 	reader, err := l.openPart(ctx, part.Part.Object.Key)
 	if err != nil {
 		return err
@@ -204,8 +204,8 @@ func (m *mergeWriter) add(ctx context.Context, reader *pqarrow.FileReader, part 
 			return err
 		}
 		n := batch.NumRows()
-		own, _ := slices.BinarySearchFunc(void, first+n, func(row uint32, end int64) int { return cmp.Compare(int64(row), end) })
-		live, err := withoutRows(ctx, batch, first, void[:own])
+		voidCount, _ := slices.BinarySearchFunc(void, first+n, func(row uint32, end int64) int { return cmp.Compare(int64(row), end) })
+		live, err := withoutRows(ctx, batch, first, void[:voidCount])
 		if err != nil {
 			return err
 		}
@@ -213,7 +213,7 @@ func (m *mergeWriter) add(ctx context.Context, reader *pqarrow.FileReader, part 
 		if live.Release(); err != nil {
 			return err
 		}
-		void = void[own:]
+		void = void[voidCount:]
 		first += n
 	}
 }
@@ -238,19 +238,19 @@ func withoutRows(ctx context.Context, batch arrow.RecordBatch, first int64, void
 }
 
 // write writes the rows of a batch.
-func (m *mergeWriter) write(run arrow.RecordBatch, part *loop.Added) error {
-	n := int(run.NumRows())
+func (m *mergeWriter) write(batch arrow.RecordBatch, part *loop.Added) error {
+	n := int(batch.NumRows())
 	if n == 0 {
 		return nil
 	}
 	columns := make([]arrow.Array, m.schema.NumFields())
 	for i, f := range m.schema.Fields() {
-		at := run.Schema().FieldIndices(f.Name)
+		at := batch.Schema().FieldIndices(f.Name)
 		switch {
 		case len(at) > 0 && f.Name == "pack" && part.Part.Kind == loop.SampleParts:
-			columns[i] = forwardPacks(run.Column(at[0]).(*array.String), m.forwarded)
+			columns[i] = forwardPacks(batch.Column(at[0]).(*array.String), m.currentKey)
 		case len(at) > 0:
-			columns[i] = run.Column(at[0])
+			columns[i] = batch.Column(at[0])
 			columns[i].Retain()
 		case f.Name == loop.SequenceColumn:
 			columns[i] = repeated(f.Type, part.Reference, n)

@@ -42,14 +42,14 @@ func (l *Lake) OpenObject(ctx context.Context, key string) (io.ReadCloser, int64
 		}
 		return manifest, -1, nil
 	}
-	f, size, err := l.object(ctx, key)
+	f, size, err := l.openFile(ctx, key)
 	if err != nil {
 		return nil, 0, fmt.Errorf("lake: open object: %w", err)
 	}
 	return f, size, nil
 }
 
-func (l *Lake) object(ctx context.Context, key string) (*os.File, int64, error) {
+func (l *Lake) openFile(ctx context.Context, key string) (*os.File, int64, error) {
 	if _, err := ParseKey(key); err != nil {
 		return nil, 0, err
 	}
@@ -58,16 +58,16 @@ func (l *Lake) object(ctx context.Context, key string) (*os.File, int64, error) 
 		return nil, 0, err
 	}
 	defer done() // an open file remains readable after eviction
-	return l.regular(key)
+	return l.openRegular(key)
 }
 
-// regular opens a regular file. It rejects anything else, such as a link or a pipe that would block.
-func (l *Lake) regular(path string) (*os.File, int64, error) {
-	named, err := l.root.Lstat(path)
+// openRegular opens a regular file. It rejects anything else, such as a link or a pipe that would block.
+func (l *Lake) openRegular(path string) (*os.File, int64, error) {
+	checked, err := l.root.Lstat(path)
 	if err != nil {
 		return nil, 0, err
 	}
-	if !named.Mode().IsRegular() {
+	if !checked.Mode().IsRegular() {
 		return nil, 0, fmt.Errorf("%s is not a plain file", path)
 	}
 	f, err := l.root.Open(path)
@@ -75,7 +75,7 @@ func (l *Lake) regular(path string) (*os.File, int64, error) {
 		return nil, 0, err
 	}
 	opened, err := f.Stat()
-	if err == nil && !os.SameFile(named, opened) {
+	if err == nil && !os.SameFile(checked, opened) {
 		err = fmt.Errorf("%s was replaced between being checked and being opened", path)
 	}
 	if err != nil {
@@ -91,20 +91,20 @@ func (l *Lake) ReadRange(ctx context.Context, key string, offset, length int64) 
 	if _, err := ParseKey(key); err != nil {
 		return nil, fmt.Errorf("lake: read range: %w", err)
 	}
-	b, err := l.store.read(ctx, l.forwarded(key), offset, length)
+	b, err := l.store.read(ctx, l.currentKey(key), offset, length)
 	if err != nil {
 		return nil, fmt.Errorf("lake: read range of %s: %w", key, err)
 	}
 	return b, nil
 }
 
-// verified checks an object's digest against its key and returns the file, positioned at the start.
-func (l *Lake) verified(ctx context.Context, key string) (*os.File, error) {
-	f, _, err := l.object(ctx, key)
+// openVerified checks an object's digest against its key and returns the file, positioned at the start.
+func (l *Lake) openVerified(ctx context.Context, key string) (*os.File, error) {
+	f, _, err := l.openFile(ctx, key)
 	if err != nil {
 		return nil, err
 	}
-	if err = compare(ctx, f, key); errors.Is(err, ErrCorrupt) {
+	if err = checkDigest(ctx, f, key); errors.Is(err, ErrCorrupt) {
 		err = l.corrupt(key)
 	}
 	if err == nil {
@@ -117,8 +117,8 @@ func (l *Lake) verified(ctx context.Context, key string) (*os.File, error) {
 	return f, nil
 }
 
-// compare reads r to the end and returns ErrCorrupt if its digest does not match key.
-func compare(ctx context.Context, r io.Reader, key string) error {
+// checkDigest reads r to the end and returns ErrCorrupt if its digest does not match key.
+func checkDigest(ctx context.Context, r io.Reader, key string) error {
 	sum := sha256.New()
 	if _, err := io.Copy(sum, &contextReader{ctx, r}); err != nil {
 		return err

@@ -13,7 +13,7 @@ import (
 // openPart verifies a part's digest and opens it. Rows are read in batches, because a part may not fit in memory. The
 // caller closes the reader's ParquetReader.
 func (l *Lake) openPart(ctx context.Context, key string) (_ *pqarrow.FileReader, err error) {
-	f, err := l.verified(ctx, key)
+	f, err := l.openVerified(ctx, key)
 	if err != nil {
 		return nil, err
 	}

@@ -17,8 +17,9 @@ import (
 	"hone/loop"
 )
 
-// rowGroup is the number of rows per Parquet row group. It matches DuckDB's, so that a scan can be split among threads.
-const rowGroup = 122_880
+// rowGroupSize is the number of rows per Parquet row group. It matches DuckDB's, so that a scan can be split among
+// threads.
+const rowGroupSize = 122_880
 
 // LevelSuffix ends the name of the column that holds the level of a numeric
 // factor, beside the column of its concrete value.
@@ -36,8 +37,8 @@ type field struct {
 	noStats bool
 }
 
-// repeats reports whether the column is dictionary-encoded.
-func (f *field) repeats() bool { return f.kind.ID() == arrow.STRING && !f.plain }
+// usesDictionary reports whether the column is dictionary-encoded.
+func (f *field) usesDictionary() bool { return f.kind.ID() == arrow.STRING && !f.plain }
 
 func text(name string) field    { return field{name: name, kind: arrow.BinaryTypes.String} }
 func digest(name string) field  { return field{name: name, kind: arrow.BinaryTypes.String, plain: true} }
@@ -91,7 +92,7 @@ type columns struct {
 func newColumns(fields []field) *columns {
 	c := &columns{fields: fields, dicts: make([]*dictBuilder, len(fields)), builders: make([]array.Builder, len(fields))}
 	for i := range fields {
-		if fields[i].repeats() {
+		if fields[i].usesDictionary() {
 			c.dicts[i] = newDictBuilder()
 		} else {
 			c.builders[i] = array.NewBuilder(memory.DefaultAllocator, fields[i].kind)
@@ -100,7 +101,7 @@ func newColumns(fields []field) *columns {
 	return c
 }
 
-func (c *columns) take() array.Builder {
+func (c *columns) nextBuilder() array.Builder {
 	b := c.builders[c.next]
 	c.next++
 	return b
@@ -110,11 +111,11 @@ func (c *columns) take() array.Builder {
 // programs.
 func (c *columns) text(s string) {
 	if w := c.dicts[c.next]; w == nil {
-		c.check(s)
-		c.take().(*array.StringBuilder).Append(s)
+		c.checkUTF8(s)
+		c.nextBuilder().(*array.StringBuilder).Append(s)
 	} else {
 		if w.add(s) {
-			c.check(s)
+			c.checkUTF8(s)
 		}
 		c.next++
 	}
@@ -123,29 +124,29 @@ func (c *columns) text(s string) {
 // level writes the name of a factor's level.
 func (c *columns) level(code int, s string) {
 	if c.dicts[c.next].level(code, s) {
-		c.check(s)
+		c.checkUTF8(s)
 	}
 	c.next++
 }
 
-func (c *columns) check(s string) {
+func (c *columns) checkUTF8(s string) {
 	if !utf8.ValidString(s) && c.err == nil {
 		c.err = &loop.Error{Field: c.fields[c.next].name, Problem: fmt.Sprintf("%q is not UTF-8", s)}
 	}
 }
 
-func (c *columns) int32(n int)      { c.take().(*array.Int32Builder).Append(int32(n)) }
-func (c *columns) int64(n int64)    { c.take().(*array.Int64Builder).Append(n) }
-func (c *columns) uint64(n uint64)  { c.take().(*array.Uint64Builder).Append(n) }
-func (c *columns) double(x float64) { c.take().(*array.Float64Builder).Append(x) }
-func (c *columns) bool(b bool)      { c.take().(*array.BooleanBuilder).Append(b) }
+func (c *columns) int32(n int)      { c.nextBuilder().(*array.Int32Builder).Append(int32(n)) }
+func (c *columns) int64(n int64)    { c.nextBuilder().(*array.Int64Builder).Append(n) }
+func (c *columns) uint64(n uint64)  { c.nextBuilder().(*array.Uint64Builder).Append(n) }
+func (c *columns) double(x float64) { c.nextBuilder().(*array.Float64Builder).Append(x) }
+func (c *columns) bool(b bool)      { c.nextBuilder().(*array.BooleanBuilder).Append(b) }
 
 func (c *columns) bytesOrNull(b []byte) {
 	if len(b) == 0 {
 		c.null()
 		return
 	}
-	c.take().(*array.BinaryBuilder).Append(b)
+	c.nextBuilder().(*array.BinaryBuilder).Append(b)
 }
 
 func (c *columns) null() {
@@ -154,7 +155,7 @@ func (c *columns) null() {
 		c.next++
 		return
 	}
-	c.take().AppendNull()
+	c.nextBuilder().AppendNull()
 }
 
 // write flushes the buffered rows as one row group.
@@ -209,16 +210,16 @@ func (c *columns) factors(space *loop.Space, codes []loop.Code, value func(facto
 
 // metrics writes one column per metric of the space, with null for NaN. values is empty if the space declared no
 // metrics when the row was read.
-func (c *columns) metrics(of []loop.Metric, values []float64) error {
-	if len(values) != 0 && len(values) != len(of) {
-		return &loop.Error{Field: "metrics", Problem: fmt.Sprintf("%d values for %d metrics", len(values), len(of))}
+func (c *columns) metrics(declared []loop.Metric, values []float64) error {
+	if len(values) != 0 && len(values) != len(declared) {
+		return &loop.Error{Field: "metrics", Problem: fmt.Sprintf("%d values for %d metrics", len(values), len(declared))}
 	}
-	for m := range of {
+	for m := range declared {
 		switch {
 		case len(values) == 0 || math.IsNaN(values[m]):
 			c.null()
 		case math.IsInf(values[m], 0):
-			return &loop.Error{Field: of[m].Name, Problem: fmt.Sprintf("%v is not a finite number", values[m])}
+			return &loop.Error{Field: declared[m].Name, Problem: fmt.Sprintf("%v is not a finite number", values[m])}
 		default:
 			c.double(values[m])
 		}
@@ -239,8 +240,8 @@ func (l *Lake) writePart(ctx context.Context, epoch uint64, fields []field, rows
 			return err
 		}
 		c := newColumns(fields)
-		for first := 0; first < rows; first += rowGroup {
-			last := min(first+rowGroup, rows)
+		for first := 0; first < rows; first += rowGroupSize {
+			last := min(first+rowGroupSize, rows)
 			for _, b := range c.builders {
 				if b != nil {
 					b.Reserve(last - first)
@@ -273,24 +274,24 @@ func newPartWriter(w io.Writer, schema *arrow.Schema, fields []field) (*pqarrow.
 		parquet.WithCompression(compress.Codecs.Zstd),
 		parquet.WithCompressionLevel(1), // most bytes are digests, in which a higher level finds nothing
 		parquet.WithDictionaryDefault(false),
-		parquet.WithMaxRowGroupLength(rowGroup),
+		parquet.WithMaxRowGroupLength(rowGroupSize),
 		parquet.WithVersion(parquet.V2_6),
 		parquet.WithDataPageVersion(parquet.DataPageV1),
 		parquet.WithCreatedBy("hone"),
 	}
 	for _, f := range fields {
-		if f.repeats() {
+		if f.usesDictionary() {
 			options = append(options, parquet.WithDictionaryFor(f.name, true))
 		}
 		if f.noStats {
 			options = append(options, parquet.WithStatsFor(f.name, false))
 		}
 	}
-	return pqarrow.NewFileWriter(schema, unclosed{w}, parquet.NewWriterProperties(options...), pqarrow.DefaultWriterProps())
+	return pqarrow.NewFileWriter(schema, noCloseWriter{w}, parquet.NewWriterProperties(options...), pqarrow.DefaultWriterProps())
 }
 
-// unclosed prevents the encoder from closing the underlying writer.
-type unclosed struct{ io.Writer }
+// noCloseWriter prevents the encoder from closing the underlying writer.
+type noCloseWriter struct{ io.Writer }
 
 // checkName rejects an invalid sample name, so that no part holds a row that cannot be read back.
 func checkName(n loop.Name) error {

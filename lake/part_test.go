@@ -108,7 +108,7 @@ func TestSamplesRoundTrip(t *testing.T) {
 func TestPartOrderOverRowGroups(t *testing.T) {
 	l, ctx := openLake(t), context.Background()
 	space := &loop.Space{Name: "s", Factors: []loop.Factor{{Name: "f", Kind: loop.Categorical, Levels: []loop.Level{{Name: "a"}, {Name: "b"}}}}}
-	rows := make([]loop.VerdictRow, rowGroup+1000)
+	rows := make([]loop.VerdictRow, rowGroupSize+1000)
 	for i := range rows {
 		rows[i] = loop.VerdictRow{Campaign: "c", Name: loop.Name{Round: 1, Index: uint64(i)}, Gate: "blank", Reason: fmt.Sprint("reason ", i%3), Millis: float64(i % 3),
 			Scenario: loop.Scenario{Codes: []loop.Code{loop.Code(i % 2)}, Fractions: []uint32{0}}}

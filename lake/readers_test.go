@@ -375,7 +375,7 @@ var errTrailing error = &loop.Error{Field: "rows", Problem: "more rows than the 
 
 // Read reads a whole object into memory and compares its digest with its key.
 func (l *Lake) Read(ctx context.Context, key string) ([]byte, error) {
-	f, err := l.verified(ctx, key)
+	f, err := l.openVerified(ctx, key)
 	if err != nil {
 		return nil, err
 	}
@@ -385,7 +385,7 @@ func (l *Lake) Read(ctx context.Context, key string) ([]byte, error) {
 
 // Verify reads a whole object and compares its digest with its key.
 func (l *Lake) Verify(ctx context.Context, key string) error {
-	f, err := l.verified(ctx, key)
+	f, err := l.openVerified(ctx, key)
 	if err != nil {
 		return fmt.Errorf("lake: verify %s: %w", key, err)
 	}

@@ -207,11 +207,11 @@ const judgeColumn = "_judge"
 
 // writeJudged is writePart for rows that may have a judge.
 func (l *Lake) writeJudged(ctx context.Context, epoch uint64, fields []field, rows int, judge func(int) string, row func(int, *columns) error) (loop.Object, error) {
-	pooled := false
+	hasJudge := false
 	for i := range rows {
-		pooled = pooled || judge(i) != ""
+		hasJudge = hasJudge || judge(i) != ""
 	}
-	if !pooled {
+	if !hasJudge {
 		return l.writePart(ctx, epoch, fields, rows, row)
 	}
 	return l.writePart(ctx, epoch, append(fields, orNull(text(judgeColumn))), rows, func(i int, c *columns) error {

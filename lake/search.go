@@ -18,28 +18,28 @@ import (
 // manifest's order, and the manifest must have them all. Rows are found by binary search, so the cost depends on their
 // number, and hardly on the manifest's size. Rows does not verify the objects' digests.
 func (l *Lake) Rows(ctx context.Context, key string, names []loop.Name) ([]loop.ManifestRow, error) {
-	open := chain{ctx: ctx, lake: l}
-	defer open.close()
+	files := chain{ctx: ctx, lake: l}
+	defer files.close()
 	s := search{ctx: ctx, names: names, rows: make([]loop.ManifestRow, len(names)), in: bufio.NewReaderSize(nil, maxLine)}
 	missing := make([]int, len(names))
 	for i := range missing {
 		missing[i] = i
 	}
 	// A row that a delta lacks is a copy from its base.
-	for at := key; len(missing) > 0; {
-		if at == "" {
+	for current := key; len(missing) > 0; {
+		if current == "" {
 			return nil, fmt.Errorf("lake: %s lacks sample %s: %w", key, names[missing[0]].Key(), ErrCorrupt)
 		}
-		_, delta, err := open.open(at)
+		_, delta, err := files.open(current)
 		if err == nil {
-			err = s.inFile(open.files[len(open.files)-1], missing)
+			err = s.inFile(files.files[len(files.files)-1], missing)
 		}
 		if err != nil {
-			return nil, fmt.Errorf("lake: search %s: %w", at, err)
+			return nil, fmt.Errorf("lake: search %s: %w", current, err)
 		}
 		missing = slices.DeleteFunc(missing, func(i int) bool { return !s.rows[i].Digest.IsZero() })
-		if at = ""; delta != nil {
-			at = delta.Base
+		if current = ""; delta != nil {
+			current = delta.Base
 		}
 	}
 	return s.rows, nil
@@ -92,9 +92,9 @@ func (s *search) between(low, high int64, wanted []int) error {
 	return err
 }
 
-// scan calls each, until it returns false, with the rows whose lines begin after the offset low, and not after high. It
-// skips the header, which begins at 0, and copies.
-func (s *search) scan(low, high int64, each func(row loop.ManifestRow, offset int64) bool) error {
+// scan calls visit, until it returns false, with the rows whose lines begin after the offset low, and not after high.
+// It skips the header, which begins at 0, and copies.
+func (s *search) scan(low, high int64, visit func(row loop.ManifestRow, offset int64) bool) error {
 	s.in.Reset(io.NewSectionReader(s.file, low, math.MaxInt64-low))
 	for offset := low; offset <= high; {
 		line, err := readLine(s.in)
@@ -104,7 +104,7 @@ func (s *search) scan(low, high int64, each func(row loop.ManifestRow, offset in
 			return err
 		}
 		if offset > low && !bytes.HasPrefix(line, []byte(copyPrefix)) {
-			if row, err := parseManifestRow(line); err != nil || !each(row, offset) {
+			if row, err := parseManifestRow(line); err != nil || !visit(row, offset) {
 				return err
 			}
 		}

@@ -60,7 +60,7 @@ func (l *Lake) PutSnapshot(ctx context.Context, at time.Time, write func(io.Writ
 
 // Snapshots returns the times of the stored snapshots, newest first.
 func (l *Lake) Snapshots(ctx context.Context) (times []time.Time, err error) {
-	err = l.walk(ctx, snapshotFolder, func(path string, _ stored) bool {
+	err = l.walk(ctx, snapshotFolder, func(path string, _ fileInfo) bool {
 		if at, err := time.Parse(snapshotLayout, strings.TrimPrefix(path, snapshotFolder+"/")); err == nil {
 			times = append(times, at)
 		}

@@ -66,18 +66,18 @@ func (l *Lake) stage(ctx context.Context, parent, unit, path string, r io.Reader
 	if err != nil {
 		return 0, err
 	}
-	if _, err := io.Copy(d, io.LimitReader(r, l.limit+1)); err != nil {
+	if _, err := io.Copy(d, io.LimitReader(r, l.stageLimit+1)); err != nil {
 		d.discard()
 		return 0, err
 	}
-	if d.size > l.limit {
+	if d.size > l.stageLimit {
 		d.discard()
-		return 0, &loop.Error{Field: "body", Problem: fmt.Sprintf("more than %d bytes", l.limit),
+		return 0, &loop.Error{Field: "body", Problem: fmt.Sprintf("more than %d bytes", l.stageLimit),
 			Remedy: "make smaller units, or raise the limit of staged files"}
 	}
 	err = d.finish()
 	if err == nil {
-		err = l.nameStaged(parent, unit, d.path, path)
+		err = l.renameStaged(parent, unit, d.path, path)
 	}
 	if err != nil {
 		_ = l.disk.remove(d.path)
@@ -86,7 +86,7 @@ func (l *Lake) stage(ctx context.Context, parent, unit, path string, r io.Reader
 	return d.size, nil
 }
 
-func (l *Lake) nameStaged(parent, unit, draft, path string) error {
+func (l *Lake) renameStaged(parent, unit, draft, path string) error {
 	err := l.dirs.ensure(parent)
 	if err != nil {
 		return err
@@ -117,7 +117,7 @@ func (l *Lake) OpenStaged(ctx context.Context, worker, unitID, name string) (io.
 		return nil, 0, err
 	}
 	var f io.ReadCloser
-	f, size, err := l.regular(path)
+	f, size, err := l.openRegular(path)
 	if b, ok := l.store.(*bucket); ok && errors.Is(err, fs.ErrNotExist) && name == loop.Bundle && worker != api.ImportWorker {
 		f, size, err = b.openUploaded(ctx, path)
 	}

@@ -25,16 +25,16 @@ type store interface {
 	// invalidate reports that the object's local file does not match its key.
 	invalidate(key string)
 	// walk is like [Lake.walk]. It skips files that are deleted meanwhile, and a missing folder is empty.
-	walk(ctx context.Context, folder string, each func(path string, file stored) bool) error
+	walk(ctx context.Context, folder string, visit func(path string, file fileInfo) bool) error
 	// remove removes an object; removing a missing object succeeds.
 	remove(ctx context.Context, key string) error
 	// versioned reports whether removed objects keep using storage until they are expired externally.
 	versioned(ctx context.Context) bool
 	// owner returns the ID of the owning cluster, or "" if there is none. claim sets the owner unless there already is
-	// one; pass sets it unconditionally.
+	// one; setOwner sets it unconditionally.
 	owner(ctx context.Context) (string, error)
 	claim(ctx context.Context, cluster string) error
-	pass(ctx context.Context, cluster string) error
+	setOwner(ctx context.Context, cluster string) error
 }
 
 // directory is a store that keeps all objects in the lake's directory.
@@ -67,7 +67,7 @@ func (l directory) read(ctx context.Context, key string, offset, length int64) (
 	if b := readDirect(l.resolved+"/"+key, offset, length); b != nil {
 		return b, ctx.Err()
 	}
-	f, size, err := l.regular(key)
+	f, size, err := l.openRegular(key)
 	if err != nil {
 		return nil, err
 	}
@@ -89,13 +89,13 @@ func (l directory) invalidate(string) {}
 
 func (l directory) versioned(context.Context) bool { return false }
 
-func (l directory) walk(ctx context.Context, folder string, each func(path string, file stored) bool) error {
+func (l directory) walk(ctx context.Context, folder string, visit func(path string, file fileInfo) bool) error {
 	return fs.WalkDir(l.root.FS(), folder, func(path string, file fs.DirEntry, err error) error {
 		if err != nil || !file.Type().IsRegular() {
 			return errors.Join(ignoring(err, fs.ErrNotExist), ctx.Err())
 		}
 		info, err := file.Info()
-		if err == nil && !each(path, stored{info.Size(), info.ModTime()}) {
+		if err == nil && !visit(path, fileInfo{info.Size(), info.ModTime()}) {
 			return fs.SkipAll
 		}
 		return ignoring(err, fs.ErrNotExist)

@@ -20,11 +20,11 @@ const tablesPath = "tables.sql"
 // WriteTables rewrites tables.sql as of a sequence, with one view per space and kind of part.
 func (l *Lake) WriteTables(ctx context.Context, sequence uint64, parts []loop.Added) error {
 	b, inBucket := l.store.(*bucket)
-	at, where := "", "in this folder: duckdb -init "+tablesPath
+	prefix, usage := "", "in this folder: duckdb -init "+tablesPath
 	if inBucket {
-		at, where = "s3://"+b.name+"/"+b.prefix, "with credentials for the bucket: CREATE SECRET (TYPE s3, PROVIDER credential_chain)"
+		prefix, usage = "s3://"+b.name+"/"+b.prefix, "with credentials for the bucket: CREATE SECRET (TYPE s3, PROVIDER credential_chain)"
 	}
-	text := fmt.Sprintf("-- The tables of this lake for DuckDB, as of change %d. A server writes the file anew within ten seconds of the next.\n-- Run it %s\n%s", sequence, where, tables(at, parts))
+	text := fmt.Sprintf("-- The tables of this lake for DuckDB, as of change %d. A server writes the file anew within ten seconds of the next.\n-- Run it %s\n%s", sequence, usage, tables(prefix, parts))
 	var err error
 	if inBucket {
 		_, err = b.client.PutObject(ctx, b.name, b.prefix+tablesPath, strings.NewReader(text), int64(len(text)), minio.PutObjectOptions{ContentType: "application/sql"})
@@ -39,8 +39,8 @@ func (l *Lake) WriteTables(ctx context.Context, sequence uint64, parts []loop.Ad
 	return nil
 }
 
-// tables returns the view definitions for parts stored below the prefix at.
-func tables(at string, parts []loop.Added) string {
+// tables returns the view definitions for parts stored below a prefix.
+func tables(prefix string, parts []loop.Added) string {
 	byTable := map[string][]loop.Part{}
 	for i := range parts {
 		p := parts[i].Part
@@ -51,11 +51,11 @@ func tables(at string, parts []loop.Added) string {
 	for _, table := range slices.Sorted(maps.Keys(byTable)) {
 		t := &byTable[table][0]
 		fmt.Fprintf(&s, "\nCREATE SCHEMA IF NOT EXISTS %s;\nCREATE OR REPLACE VIEW %s.%s AS", api.SQLName(t.Space), api.SQLName(t.Space), api.SQLName(string(t.Kind)))
-		for i, once := range splitDuplicates(byTable[table]) {
+		for i, distinct := range splitDuplicates(byTable[table]) {
 			if i > 0 {
 				s.WriteString("\nUNION ALL BY NAME")
 			}
-			s.WriteString(read(at, t.Kind, once))
+			s.WriteString(selectParts(prefix, t.Kind, distinct))
 		}
 		s.WriteString(";\n")
 	}
@@ -65,10 +65,10 @@ func tables(at string, parts []loop.Added) string {
 // splitDuplicates splits parts into lists in which no object occurs twice. One object may be added repeatedly, with
 // different live rows (C20).
 func splitDuplicates(parts []loop.Part) (lists [][]loop.Part) {
-	times := map[string]int{}
+	occurrences := map[string]int{}
 	for i := range parts {
-		n := times[parts[i].Object.Key]
-		times[parts[i].Object.Key]++
+		n := occurrences[parts[i].Object.Key]
+		occurrences[parts[i].Object.Key]++
 		if n == len(lists) {
 			lists = append(lists, nil)
 		}
@@ -84,16 +84,17 @@ var columnAliases = map[loop.PartKind]string{
 	loop.OutcomeParts: fmt.Sprintf(" REPLACE (loss / %d AS loss)", int64(loop.MicroUnits)),
 }
 
-func read(at string, kind loop.PartKind, parts []loop.Part) string {
+// selectParts returns a SELECT of the rows of the parts, without their void rows.
+func selectParts(prefix string, kind loop.PartKind, parts []loop.Part) string {
 	var files, void strings.Builder
 	for i := range parts {
 		p := &parts[i]
 		if i > 0 {
 			files.WriteString(",")
 		}
-		fmt.Fprintf(&files, "\n\t%s", api.SQLText(at+p.Object.Key))
+		fmt.Fprintf(&files, "\n\t%s", api.SQLText(prefix+p.Object.Key))
 		if len(p.Void) > 0 {
-			fmt.Fprintf(&void, "\n\tAND NOT (filename = %s AND file_row_number IN (%s))", api.SQLText(at+p.Object.Key), strings.Trim(strings.Join(strings.Fields(fmt.Sprint(p.Void)), ", "), "[]"))
+			fmt.Fprintf(&void, "\n\tAND NOT (filename = %s AND file_row_number IN (%s))", api.SQLText(prefix+p.Object.Key), strings.Trim(strings.Join(strings.Fields(fmt.Sprint(p.Void)), ", "), "[]"))
 		}
 	}
 	return fmt.Sprintf("\nSELECT * EXCLUDE (filename, file_row_number)%s FROM read_parquet([%s],\n\tunion_by_name = true, filename = true, file_row_number = true) WHERE true%s", columnAliases[kind], files.String(), void.String())

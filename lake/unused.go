@@ -21,11 +21,11 @@ func (l *Lake) Unused(ctx context.Context, lists []loop.Part, last uint64, whole
 	// used holds the tar blocks in use, by current key.
 	used, campaigns := map[string]*roaring.Bitmap{}, map[string]string{}
 	for _, list := range lists {
-		var named, pack string
-		err := l.listed(ctx, list.Object.Key, func(row uint32, campaign string, a loop.Address) {
-			if a.Key != named {
-				named = strings.Clone(a.Key)
-				if pack = l.forwarded(named); used[pack] == nil {
+		var lastKey, pack string
+		err := l.forEachAddress(ctx, list.Object.Key, func(row uint32, campaign string, a loop.Address) {
+			if a.Key != lastKey {
+				lastKey = strings.Clone(a.Key)
+				if pack = l.currentKey(lastKey); used[pack] == nil {
 					used[pack] = roaring.New()
 				}
 			}
@@ -49,6 +49,7 @@ func (l *Lake) Unused(ctx context.Context, lists []loop.Part, last uint64, whole
 		if campaign == "" || blocks.IsEmpty() && !whole {
 			continue
 		}
+		// Each gap between blocks in use is an unused range, unless it holds only the placeholder that Erase wrote.
 		blocks.Add(uint32(pack.Bytes/tarBlock - 2)) // two empty blocks end a tar
 		next := int64(0)
 		for block := range roaring.Values(blocks) {

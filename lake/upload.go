@@ -17,9 +17,9 @@ import (
 	"hone/loop"
 )
 
-// presignedFor is the validity of a presigned URL. S3 checks it when a request begins, so it does not limit the
+// presignExpiry is the validity of a presigned URL. S3 checks it when a request begins, so it does not limit the
 // duration of an upload. Temporary credentials are refreshed this long before they expire, so they outlast the URL.
-const presignedFor = 5 * time.Minute
+const presignExpiry = 5 * time.Minute
 
 // UploadTarget authorises a worker to upload a unit's bundle of the given size directly into the lake (C19). For a
 // bucket it sends no request to the store.
@@ -28,8 +28,8 @@ func (l *Lake) UploadTarget(ctx context.Context, worker, unitID string, size int
 	if err != nil {
 		return target, err
 	}
-	if size < 1 || size > l.limit {
-		return target, &loop.Error{Field: "size", Problem: fmt.Sprintf("%d bytes; 1 to %d are allowed", size, l.limit), Remedy: "make smaller units"}
+	if size < 1 || size > l.stageLimit {
+		return target, &loop.Error{Field: "size", Problem: fmt.Sprintf("%d bytes; 1 to %d are allowed", size, l.stageLimit), Remedy: "make smaller units"}
 	}
 	if b, ok := l.store.(*bucket); ok {
 		target.URL, err = b.presign(ctx, path, size)
@@ -61,7 +61,7 @@ func (l *Lake) createDraft(parent, unit, name string) error {
 
 // presign returns a URL for one PUT. The signature covers the key and the Content-Length header.
 func (b *bucket) presign(ctx context.Context, key string, size int64) (string, error) {
-	u, err := b.client.PresignHeader(ctx, http.MethodPut, b.name, b.prefix+key, presignedFor, nil,
+	u, err := b.client.PresignHeader(ctx, http.MethodPut, b.name, b.prefix+key, presignExpiry, nil,
 		http.Header{"Content-Length": {strconv.FormatInt(size, 10)}})
 	if err != nil {
 		return "", b.mapError(err)
@@ -76,7 +76,7 @@ func (l *Lake) Uploaded(ctx context.Context) (map[string][]loop.Unit, error) {
 		return nil, nil
 	}
 	units := make(map[string][]loop.Unit)
-	return units, l.walk(ctx, "staging", func(path string, _ stored) bool {
+	return units, l.walk(ctx, "staging", func(path string, _ fileInfo) bool {
 		// Skip foreign objects.
 		if parts := strings.Split(path, "/"); len(parts) == 4 && loop.ValidName(parts[1]) && parts[3] == loop.Bundle {
 			if u, err := loop.ParseUnit(parts[2]); err == nil {

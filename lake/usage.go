@@ -11,7 +11,7 @@ func (l *Lake) Usage(ctx context.Context) ([]api.DiskUse, error) {
 	var usage []api.DiskUse
 	for _, folder := range []string{"packs", "parts", "manifests", "evidence", snapshotFolder, "staging"} {
 		use := api.DiskUse{Kind: folder}
-		err := l.walk(ctx, folder, func(_ string, file stored) bool {
+		err := l.walk(ctx, folder, func(_ string, file fileInfo) bool {
 			use.Files, use.Bytes = use.Files+1, use.Bytes+file.bytes
 			return true
 		})
