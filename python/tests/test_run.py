@@ -314,14 +314,14 @@ def test_threads_that_log_for_several_sets() -> None:
         for i in range(50):
             run.log({"example": f"{eval_set}/{i}", "correct": True}, eval_set=eval_set)
 
-    cut = run._cut
+    cut = run._enqueue_batch
     batches = []
 
     def spy(where: tuple[str, str], *, bounded: bool = True) -> None:
-        batches.append(run._open[where])
+        batches.append(run._open_batches[where])
         cut(where, bounded=bounded)
 
-    run._cut = spy  # type: ignore[method-assign]
+    run._enqueue_batch = spy  # type: ignore[method-assign]
     threads = [threading.Thread(target=log, args=(name,)) for name in ("a@1", "b@1", "c@1")]
     for thread in threads:
         thread.start()
@@ -341,7 +341,7 @@ def test_tasks_by_turns(server: Server) -> None:
         run.log(row(i, scenario={"light": "lo" if i == 41 else "low"}), eval_set=f"set{i % 2}@1")
     with pytest.raises(hone.HoneError) as refusal:
         run.close()
-    assert run._bodies.total() == 7  # six batches, and one again without the row
+    assert run._body_counts.total() == 7  # six batches, and one again without the row
     assert (run.posted, run.refused) == (59, 1)
     assert refusal.value.field == "row 42 of the run, column light"
 

@@ -216,9 +216,9 @@ class Slow(threading.Condition):
         end = self.now + timeout
         while not predicate() and self.answers and self.now + 40 <= end:
             self.answers, self.now = self.answers - 1, self.now + 40
-            seen = self.run._answers
+            seen = self.run._replies
             self.turns.release()
-            assert super().wait_for(lambda: self.run._answers > seen, 60)  # noqa: B023
+            assert super().wait_for(lambda: self.run._replies > seen, 60)  # noqa: B023
         return predicate()
 
 

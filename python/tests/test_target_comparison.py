@@ -11,7 +11,7 @@ import numpy as np
 import pytest
 
 import hone
-from hone.target_comparison import _chance_outside
+from hone.target_comparison import _p_value_outside
 
 
 def test_a_narrow_range_is_named_first_even_if_the_means_agree() -> None:
@@ -40,7 +40,7 @@ def test_equal_distributions_are_rarely_reported(made: int, real: int) -> None:
 def test_the_chance_is_that_of_all_orders() -> None:
     outside = [made[0] + 8 - made[-1] for made in itertools.combinations(range(9), 4)]
     for least in range(6):
-        assert _chance_outside(least, 5, 4) == pytest.approx(np.mean(np.array(outside) >= least))
+        assert _p_value_outside(least, 5, 4) == pytest.approx(np.mean(np.array(outside) >= least))
 
 
 def test_boxes_of_a_class_that_one_side_lacks() -> None:

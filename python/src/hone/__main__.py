@@ -11,20 +11,20 @@ from pathlib import Path
 
 def program() -> Path | None:
     """The path of the binary installed with this package. pip records it, except for installs with --target."""
-    places = [Path(__file__).parent.parent / "bin" / "hone"]
+    paths = [Path(__file__).parent.parent / "bin" / "hone"]
     with suppress(metadata.PackageNotFoundError):  # hone init makes a copy that is not installed
-        places += [Path(str(file.locate())) for file in metadata.files("hone-loop") or [] if file.name == "hone"]
-    return next((place.resolve() for place in places if os.access(place, os.X_OK)), None)
+        paths += [Path(str(file.locate())) for file in metadata.files("hone-loop") or [] if file.name == "hone"]
+    return next((path.resolve() for path in paths if os.access(path, os.X_OK)), None)
 
 
 def main() -> None:
-    found = program()
-    if found is None:
+    binary = program()
+    if binary is None:
         sys.exit(
             "python -m hone: only the Python package is installed, without the hone binary.\n"
             "Install both from a clone of Hone, which builds it with Go: pip install ."
         )
-    os.execv(found, [str(found), *sys.argv[1:]])
+    os.execv(binary, [str(binary), *sys.argv[1:]])
 
 
 if __name__ == "__main__":

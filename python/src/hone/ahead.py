@@ -30,18 +30,18 @@ def ahead(source: Generator[T, None, None], *, items: int, size: Callable[[T], i
 
 
 class _Reader(Generic[T]):
-    def __init__(self, source: Generator[T, None, None], items: int, size: Callable[[T], int], most: int) -> None:
-        self._source, self._items, self._size, self._most = source, items, size, most
+    def __init__(self, source: Generator[T, None, None], items: int, size: Callable[[T], int], max_bytes: int) -> None:
+        self._source, self._max_items, self._size_of, self._max_bytes = source, items, size, max_bytes
         self._pid = os.getpid()
         self._changed = threading.Condition()
-        self._ready: deque[tuple[T, int] | BaseException | None] = deque()  # an item and its size; None marks the end
+        self._buffer: deque[tuple[T, int] | BaseException | None] = deque()  # an item and its size; None marks the end
         self._bytes = 0
         self._stopped = False
 
     def run(self) -> None:
         try:
             for value in self._source:
-                if not self._put((value, self._size(value))):
+                if not self._put((value, self._size_of(value))):
                     return
             self._put(None)
         except BaseException as error:
@@ -58,8 +58,8 @@ class _Reader(Generic[T]):
         if os.getpid() != self._pid:  # after a fork there is no reader thread
             raise HoneError("this iteration was started in another process: start a new iteration in this one")
         with self._changed:
-            self._changed.wait_for(lambda: self._ready)
-            item = self._ready.popleft()
+            self._changed.wait_for(lambda: self._buffer)
+            item = self._buffer.popleft()
             if isinstance(item, tuple):
                 self._bytes -= item[1]
             self._changed.notify_all()
@@ -71,12 +71,12 @@ class _Reader(Generic[T]):
         """Queues an item, blocking while the buffer is full. Returns whether the consumer still wants more."""
         size = item[1] if isinstance(item, tuple) else 0
         with self._changed:
-            while not self._stopped and self._ready and self._full(size):
+            while not self._stopped and self._buffer and self._is_full(size):
                 self._changed.wait()
-            self._ready.append(item)
+            self._buffer.append(item)
             self._bytes += size
             self._changed.notify_all()
             return not self._stopped
 
-    def _full(self, more: int) -> bool:
-        return len(self._ready) >= self._items or self._bytes + more > self._most
+    def _is_full(self, extra_bytes: int) -> bool:
+        return len(self._buffer) >= self._max_items or self._bytes + extra_bytes > self._max_bytes

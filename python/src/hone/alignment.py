@@ -45,10 +45,10 @@ def alignment(view: View, cache: Path) -> Gate:
     @functools.lru_cache(maxsize=8)
     def classes(reference: Reference, factor: str) -> dict[object, Array]:
         cache.mkdir(parents=True, exist_ok=True)
-        pictures = _pictures(reference, factor)
-        rows = Folder(str(cache)).seen([view], [one for each in pictures.values() for one in each], lambda _: None)
-        ends = np.cumsum([len(each) for each in pictures.values()])
-        return dict(zip(pictures, np.split(_unit(rows[view.name]), ends[:-1])))
+        pictures = _reference_images(reference, factor)
+        rows = Folder(str(cache)).seen([view], [p for group in pictures.values() for p in group], lambda _: None)
+        ends = np.cumsum([len(group) for group in pictures.values()])
+        return dict(zip(pictures, np.split(_normalise(rows[view.name]), ends[:-1])))
 
     parameters = {"reference": Reference, "class": ""}
 
@@ -61,14 +61,14 @@ def alignment(view: View, cache: Path) -> Gate:
             picture = decoded(content, name)
         except HoneError as error:
             return Verdict(False, str(error))
-        vector = _unit(view.look([picture]))[0]
+        vector = _normalise(view.look([picture]))[0]
         distances = {label: _distance(rows, vector) for label, rows in references.items()}
-        own = distances.pop(_class_of(factor, candidate.scenario, candidate.levels), None)
-        if own is None:  # without scores, Hone marks the sample for review
+        own_distance = distances.pop(_class_of(factor, candidate.scenario, candidate.levels), None)
+        if own_distance is None:  # without scores, Hone marks the sample for review
             return Verdict(True)
-        scores = {"distance": own}
+        scores = {"distance": own_distance}
         if distances:
-            scores["label_ratio"] = max(own, 1e-3) / max(min(distances.values()), 1e-3)
+            scores["label_ratio"] = max(own_distance, 1e-3) / max(min(distances.values()), 1e-3)
         return Verdict(True, scores=scores)
 
     return judge
@@ -80,28 +80,28 @@ def _class_of(factor: str, scenario: Mapping[str, Any], levels: Mapping[str, str
     return levels.get(name, scenario.get(name, ""))
 
 
-def _pictures(reference: Reference, factor: str) -> dict[object, list[Picture]]:
+def _reference_images(reference: Reference, factor: str) -> dict[object, list[Picture]]:
     """The images of each class that has enough of them. Those with the lowest digests are a random subset."""
-    found: dict[object, list[Picture]] = {}
+    by_label: dict[object, list[Picture]] = {}
     with open(reference.directory / "samples.ndjson", "rb") as lines:
         for line in lines:
             sample = json.loads(line)
             label = _class_of(factor, sample.get("scenario") or {}, sample.get("levels") or {})
             name, _ = picture_of(dict.fromkeys(sample["files"], b""))
             path = reference.directory / sample["files"][name]
-            found.setdefault(label, []).append(Picture(name, path, hashlib.sha256(path.read_bytes()).hexdigest()))
-    found.pop(None, None)
+            by_label.setdefault(label, []).append(Picture(name, path, hashlib.sha256(path.read_bytes()).hexdigest()))
+    by_label.pop(None, None)
     usable = {
-        label: sorted(each, key=lambda picture: picture.digest)[:PER_CLASS]
-        for label, each in found.items()
-        if len(each) >= NEAREST
+        label: sorted(group, key=lambda picture: picture.digest)[:PER_CLASS]
+        for label, group in by_label.items()
+        if len(group) >= NEAREST
     }
     if not usable:
         raise HoneError(f"{reference.dataset} has too few images of each class to compare with: use a larger dataset")
     return usable
 
 
-def _unit(rows: Array) -> Array:
+def _normalise(rows: Array) -> Array:
     scaled: Array = rows / np.maximum(np.linalg.norm(rows, axis=1, keepdims=True), 1e-12)
     return scaled
 

@@ -28,15 +28,15 @@ class Answer(list[dict[str, Any]]):
 
     def __init__(self, rows: Iterable[dict[str, Any]], ask: Ask) -> None:
         super().__init__(rows)
-        self._ask = ask
+        self._rerun = ask
 
     def __reduce_ex__(self, protocol: object) -> Any:
         return list, (list(self),)  # copies and pickles are plain lists
 
     def arrow(self) -> Any:
         """A ``pyarrow.Table`` of all rows."""
-        pyarrow, ipc = _library("pyarrow"), _library("pyarrow.ipc")
-        with self._ask(ARROW) as body:
+        pyarrow, ipc = _import_optional("pyarrow"), _import_optional("pyarrow.ipc")
+        with self._rerun(ARROW) as body:
             try:
                 return ipc.open_stream(body).read_all()
             except (http.client.HTTPException, OSError, pyarrow.ArrowInvalid) as error:
@@ -44,20 +44,20 @@ class Answer(list[dict[str, Any]]):
 
     def to_pandas(self) -> Any:
         """A ``pandas.DataFrame`` of all rows; levels are categories, in the order of the space."""
-        pyarrow, table = _library("pyarrow"), self.arrow()
-        _library("pandas")
-        for at, field in enumerate(table.schema):
+        pyarrow, table = _import_optional("pyarrow"), self.arrow()
+        _import_optional("pandas")
+        for index, field in enumerate(table.schema):
             if pyarrow.types.is_decimal(field.type) and field.type.scale == 0:  # such as the result of sum(1)
                 try:
-                    table = table.set_column(at, field.name, table.column(at).cast("int64"))
+                    table = table.set_column(index, field.name, table.column(index).cast("int64"))
                 except pyarrow.ArrowInvalid:  # it has more than 64 bits
                     continue
         return table.to_pandas()
 
     def to_polars(self) -> Any:
         """A ``polars.DataFrame`` of all rows."""
-        polars = _library("polars")
-        with self._ask(ARROW) as body:
+        polars = _import_optional("polars")
+        with self._rerun(ARROW) as body:
             try:
                 table = polars.read_ipc_stream(io.BytesIO(body.read()))
             except (http.client.HTTPException, OSError) as error:
@@ -78,7 +78,7 @@ class LongAnswer(Answer):
         return other + self
 
     def _fetch(self) -> None:
-        with self._ask(NDJSON) as body:
+        with self._rerun(NDJSON) as body:
             try:
                 rows = [loads(line) for line in body]
             except (http.client.HTTPException, OSError, ValueError) as error:
@@ -88,11 +88,11 @@ class LongAnswer(Answer):
 
 
 def _after_fetching(name: str) -> Callable[..., Any]:
-    def look(self: LongAnswer, *args: Any, **named: Any) -> Any:
+    def wrapper(self: LongAnswer, *args: Any, **kwargs: Any) -> Any:
         self._fetch()
-        return getattr(self, name)(*args, **named)
+        return getattr(self, name)(*args, **kwargs)
 
-    return look
+    return wrapper
 
 
 # Wrap every list method that reads or changes rows. Of the methods that object has too, only these involve rows.
@@ -101,7 +101,7 @@ for _name in (set(dir(list)) - set(dir(object)) - {"__class_getitem__"}) | _ROW_
     setattr(LongAnswer, _name, _after_fetching(_name))
 
 
-def _library(name: str) -> Any:
+def _import_optional(name: str) -> Any:
     try:
         return import_module(name)
     except ModuleNotFoundError:

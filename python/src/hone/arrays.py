@@ -30,7 +30,7 @@ def array(value: Any) -> NDArray[Any]:
         value = value.to_dense() if hasattr(value, "to_dense") else value
         return np.asarray(value.float() if value.is_floating_point() else value)  # numpy has no bfloat16
     if isinstance(value, (list, tuple)) and value and hasattr(value[0], "detach"):
-        value = [array(one) for one in value]
+        value = [array(item) for item in value]
     return np.asarray(value.toarray() if hasattr(value, "toarray") else value)
 
 
@@ -42,7 +42,7 @@ class Matrix:
         self.name = name
         self._pool = pool or np.mean
         if pool and isinstance(value, (list, tuple)) and value and hasattr(value[0], "shape"):
-            value = [_pooled_example(name, array(one), pool) for one in value]
+            value = [_pooled_example(name, array(item), pool) for item in value]
         try:
             self._value = _indexable(value)
         except ValueError:
@@ -144,6 +144,6 @@ def by_class(labels: Indices, count: int) -> list[Indices]:
 
 def percentiles(values: Floats) -> Floats:
     """Ranks between 0 and 1, with mean 0.5; ties share their mean rank."""
-    _, at, counts = np.unique(values, return_inverse=True, return_counts=True)
-    ranks: Floats = ((np.cumsum(counts) - counts / 2) / max(1, len(values)))[at]
+    _, inverse, counts = np.unique(values, return_inverse=True, return_counts=True)
+    ranks: Floats = ((np.cumsum(counts) - counts / 2) / max(1, len(values)))[inverse]
     return ranks

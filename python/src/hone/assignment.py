@@ -22,11 +22,11 @@ RARE = 5  # added to each class's total uncertainty, so that one stray detection
 
 def box_overlaps(detections: Objects, objects: Objects) -> Floats:
     """The intersection over the union; for a crowd, over the detection's area."""
-    ours, theirs = detections.boxes[:, None], objects.boxes[None]
-    sides = np.minimum(ours[..., 2:], theirs[..., 2:]) - np.maximum(ours[..., :2], theirs[..., :2])
-    shared = sides.clip(0).prod(axis=2)
-    whole = detections.areas[:, None] + np.where(objects.crowd, 0, objects.areas - shared)
-    overlaps: Floats = shared / np.where(whole > 0, whole, 1)
+    detected, actual = detections.boxes[:, None], objects.boxes[None]
+    sides = np.minimum(detected[..., 2:], actual[..., 2:]) - np.maximum(detected[..., :2], actual[..., :2])
+    intersection = sides.clip(0).prod(axis=2)
+    union = detections.areas[:, None] + np.where(objects.crowd, 0, objects.areas - intersection)
+    overlaps: Floats = intersection / np.where(union > 0, union, 1)
     return overlaps
 
 
@@ -39,13 +39,13 @@ def keypoint_overlaps(sigmas: Any, count: int) -> Overlaps:
 
     def overlaps(detections: Objects, objects: Objects) -> Floats:
         result = np.zeros((len(detections.labels), len(objects.labels)))
-        for at, (points, box, area) in enumerate(zip(objects.points, objects.boxes, objects.areas)):
+        for index, (points, box, area) in enumerate(zip(objects.points, objects.boxes, objects.areas)):
             counted = ~np.isnan(points[:, 0])
             if not counted.any():  # COCO measures the distance to the box, extended by its size on every side
                 points = detections.points.clip(2 * box[:2] - box[2:], 2 * box[2:] - box[:2])  # noqa: PLW2901
                 counted = ~counted
             errors = ((detections.points - points) ** 2).sum(axis=2) / (8 * tolerances**2 * (area + np.spacing(1)))
-            result[:, at] = np.exp(-errors[:, counted]).mean(axis=1)
+            result[:, index] = np.exp(-errors[:, counted]).mean(axis=1)
         return np.nan_to_num(result)  # an object with neither keypoints nor a box matches nothing
 
     return overlaps
@@ -64,19 +64,19 @@ def outcomes(
     """The outcome rows of all labelled images."""
     rows: list[dict[str, Any]] = []
     least = min(least, 1 - 1e-10)  # rounding must not keep equal boxes apart
-    for example, scenario, found, true in zip(images.examples, images.scenarios, detections or (), objects):
-        if true is None:
+    for example, scenario, detected, truth in zip(images.examples, images.scenarios, detections or (), objects):
+        if truth is None:
             continue
-        overlap = np.where(found.labels[:, None] == true.labels, overlaps(found, true), 0)
-        counted = np.flatnonzero(~true.ignored)
-        false: list[int] = []
-        if found.single and len(counted) == 1:
+        overlap = np.where(detected.labels[:, None] == truth.labels, overlaps(detected, truth), 0)
+        counted = np.flatnonzero(~truth.ignored)
+        false_positives: list[int] = []
+        if detected.single and len(counted) == 1:
             matched = overlap[0]
         else:
-            matched, false = _assign(overlap, _order(found, threshold), true, least)
+            matched, false_positives = _assign(overlap, _rank_detections(detected, threshold), truth, least)
         # The name of a true object does not depend on the model, so that the outcomes of two models can be paired.
-        results = [(f"true:{classes[true.labels[at]]}:{at}", float(matched[at])) for at in counted]
-        results += [(f"false:{classes[found.labels[at]]}:{at}", 0.0) for at in sorted(false)]
+        results = [(f"true:{classes[truth.labels[index]]}:{index}", float(matched[index])) for index in counted]
+        results += [(f"false:{classes[detected.labels[index]]}:{index}", 0.0) for index in sorted(false_positives)]
         image = {"sample" if isinstance(example, Sample) else "example": example}
         if scenario is not None:
             image["scenario"] = scenario
@@ -89,22 +89,22 @@ def outcomes(
 
 def uncertainty(detections: list[Objects] | None, threshold: float) -> Floats | None:
     """For each image, a class-balanced sum: a score adds most at the threshold, and nothing at 0 and 1."""
-    if detections is None or all(found.scores is None for found in detections):
+    if detections is None or all(detected.scores is None for detected in detections):
         return None
-    if any(found.scores is None and len(found.labels) and not found.single for found in detections):
+    if any(detected.scores is None and len(detected.labels) and not detected.single for detected in detections):
         return None  # only images without detections have scores
-    sums = np.zeros((len(detections), 1 + max(int(found.labels.max(initial=0)) for found in detections)))
-    for at, found in enumerate(detections):
-        if found.scores is not None:
-            labels = np.broadcast_to(found.labels, found.scores.shape)  # a single object has a score per keypoint
-            np.add.at(sums[at], labels, np.interp(found.scores, (0, threshold, 1), (0, 1, 0)))
+    sums = np.zeros((len(detections), 1 + max(int(detected.labels.max(initial=0)) for detected in detections)))
+    for index, detected in enumerate(detections):
+        if detected.scores is not None:
+            labels = np.broadcast_to(detected.labels, detected.scores.shape)  # a single object has a score per keypoint
+            np.add.at(sums[index], labels, np.interp(detected.scores, (0, threshold, 1), (0, 1, 0)))
     # mAP weights classes equally, so a label of a rare class is worth more.
     balanced: Floats = sums @ (1 / (sums.sum(axis=0) + RARE))
     balanced *= sums.sum() / (balanced.sum() or 1)
     return balanced
 
 
-def _order(detections: Objects, threshold: float) -> Indices:
+def _rank_detections(detections: Objects, threshold: float) -> Indices:
     """The detections that count, by descending score; equal scores keep their order."""
     if detections.scores is None or detections.single:
         return np.arange(len(detections.labels))
@@ -113,16 +113,16 @@ def _order(detections: Objects, threshold: float) -> Indices:
     return order[detections.scores[order].astype(np.float32) >= np.float32(threshold)]
 
 
-def _assign(overlap: Floats, order: Indices, objects: Objects, least: float) -> tuple[Floats, list[int]]:
+def _assign(overlap: Floats, order: Indices, objects: Objects, min_overlap: float) -> tuple[Floats, list[int]]:
     """The overlap of each true object with its detection, 0 without one, and the detections without an object."""
-    matched, false = np.zeros(len(objects.labels)), []
+    matched, false_positives = np.zeros(len(objects.labels)), []
     for detection in order:
-        candidates = (overlap[detection] >= least) & ((matched == 0) | objects.crowd)
+        candidates = (overlap[detection] >= min_overlap) & ((matched == 0) | objects.crowd)
         if (candidates & ~objects.ignored).any():
             candidates &= ~objects.ignored
         if candidates.any():
             best = np.flatnonzero(candidates & (overlap[detection] == overlap[detection, candidates].max()))[-1]
             matched[best] = overlap[detection, best]
         else:
-            false.append(int(detection))
-    return matched, false
+            false_positives.append(int(detection))
+    return matched, false_positives

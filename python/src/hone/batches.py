@@ -68,18 +68,18 @@ class _Batches:
 
     def __iter__(self) -> Iterator[list[int]]:
         self.epoch += 1
-        chance = random.Random(f"{self.seed}/{self.epoch}")
-        samples = _shuffled(range(self.synthetic), chance)
-        examples = _shuffled(range(self.synthetic, self.synthetic + self.real), chance)
+        rng = random.Random(f"{self.seed}/{self.epoch}")
+        samples = _shuffled(range(self.synthetic), rng)
+        examples = _shuffled(range(self.synthetic, self.synthetic + self.real), rng)
         for step in range(self.steps):
             # Rounding the running total keeps the share exact, even with batches of one.
             real = round(self.share * self.size * (step + 1)) - round(self.share * self.size * step)
             yield [*islice(samples, self.size - real), *islice(examples, real)]
 
 
-def _shuffled(positions: range, chance: random.Random) -> Iterator[int]:
+def _shuffled(positions: range, rng: random.Random) -> Iterator[int]:
     """Repeats the positions without end, in a new order each time."""
     order = array("q", positions)
     while order:
-        chance.shuffle(order)
+        rng.shuffle(order)
         yield from order

@@ -33,7 +33,7 @@ def blaming(what: str, fn: Callable[[Any], Any], kind: type[Blamed] = Blamed) ->
     except Blamed:
         raise
     except Exception as error:
-        raise kind(what, _summary(error) + _where(error, fn)) from error
+        raise kind(what, _summary(error) + _source_location(error, fn)) from error
 
 
 def explained(error: BaseException) -> dict[str, Any]:
@@ -46,16 +46,16 @@ def explained(error: BaseException) -> dict[str, Any]:
 
 def explained_sample(index: int, error: BaseException) -> dict[str, Any]:
     """The message for a failed sample. Its error omits the index, so that equal errors are counted together."""
-    said = explained(error)["error"]
-    reason = error.reason if isinstance(error, Blamed) else said
+    message = explained(error)["error"]
+    reason = error.reason if isinstance(error, Blamed) else message
     return {"type": "sample", "index": index, "error": reason[:2000].encode(errors="replace").decode()}
 
 
-def _where(error: BaseException, fn: Callable[[Any], Any]) -> str:
+def _source_location(error: BaseException, fn: Callable[[Any], Any]) -> str:
     """The innermost traceback line in the function's own file."""
     code = getattr(inspect.unwrap(fn), "__code__", None)
-    own = [f for f in traceback.extract_tb(error.__traceback__) if code and f.filename == code.co_filename]
-    return f" ({Path(own[-1].filename).name}, line {own[-1].lineno})" if own else ""
+    frames = [f for f in traceback.extract_tb(error.__traceback__) if code and f.filename == code.co_filename]
+    return f" ({Path(frames[-1].filename).name}, line {frames[-1].lineno})" if frames else ""
 
 
 def _summary(error: BaseException) -> str:

@@ -46,50 +46,50 @@ def read_samples(stream: Stream) -> Iterator[tuple[str, dict[str, bytes]]]:
     The members of a sample are adjacent, sorted by name, and share the prefix before the first dot. Raises Torn if the
     stream is truncated, and HoneError if it is not such a tar.
     """
-    key, last = "", ""
+    key, last_member = "", ""
     members = Known[bytes]()
-    while (header := _exactly(stream, BLOCK)) != bytes(BLOCK):
-        name, size = _header(header)
-        before, _, member = name.partition(".")
+    while (header := _read_exactly(stream, BLOCK)) != bytes(BLOCK):
+        name, size = _parse_header(header)
+        prefix, _, member = name.partition(".")
         # Adjacent samples from two campaigns may have equal keys.
-        if members and (before != key or member <= last):
+        if members and (prefix != key or member <= last_member):
             yield key, members
             members = Known()
         if len(members) == MAX_MEMBERS:
             raise HoneError(f"samples: {key} has more than {MAX_MEMBERS} members")
-        content = _exactly(stream, size)
-        _exactly(stream, -size % BLOCK)
-        key, last, members[member] = before, member, content
+        content = _read_exactly(stream, size)
+        _read_exactly(stream, -size % BLOCK)
+        key, last_member, members[member] = prefix, member, content
     if members:
         yield key, members
 
 
-def _header(block: bytes) -> tuple[str, int]:
+def _parse_header(block: bytes) -> tuple[str, int]:
     """The name and size of a member. Accepts little more of the tar format than what Hone writes."""
     raw_name, raw_size, kind = block[:100].rstrip(b"\0"), block[124:135], block[156:157]
-    total = sum(block) - sum(block[148:156]) + 8 * ord(" ")
+    checksum = sum(block) - sum(block[148:156]) + 8 * ord(" ")
     try:
-        name, size, stated = raw_name.decode("ascii"), int(raw_size, 8), int(block[148:154], 8)
+        name, size, stored_checksum = raw_name.decode("ascii"), int(raw_size, 8), int(block[148:154], 8)
     except ValueError:
-        name, size, stated = "", -1, -1
+        name, size, stored_checksum = "", -1, -1
     key, dot, member = name.partition(".")
-    if stated != total or kind not in b"0" or not key or not dot or not MEMBER_NAME.match(member):
+    if stored_checksum != checksum or kind not in b"0" or not key or not dot or not MEMBER_NAME.match(member):
         raise HoneError(f"samples: {raw_name!r} is not a member of a sample")
     if not 0 <= size <= MAX_MEMBER:
         raise HoneError(f"samples: {name} has {size} bytes; at most {MAX_MEMBER} are allowed")
     return name, size
 
 
-def _exactly(stream: Stream, size: int) -> bytes:
+def _read_exactly(stream: Stream, size: int) -> bytes:
     """Reads exactly ``size`` bytes, across short reads."""
-    chunks, left = [], size
-    while left:
+    chunks, remaining = [], size
+    while remaining:
         try:
-            chunk = stream.read(left)
+            chunk = stream.read(remaining)
         except Exception as error:  # http.client raises many types
             raise Torn(str(error) or type(error).__name__) from error
         if not chunk:
-            raise Torn(f"the response was truncated: {left} of {size} bytes are missing")
+            raise Torn(f"the response was truncated: {remaining} of {size} bytes are missing")
         chunks.append(chunk)
-        left -= len(chunk)
+        remaining -= len(chunk)
     return b"".join(chunks)

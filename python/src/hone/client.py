@@ -203,13 +203,13 @@ class Client:
         table = self.post("/v1/sql", body)
         body["at_least"] = table["sequence"]
 
-        def ask(kind: str) -> contextlib.AbstractContextManager[IO[bytes]]:
+        def fetch(kind: str) -> contextlib.AbstractContextManager[IO[bytes]]:
             headers = {"Content-Type": "application/json", "Accept": kind}
             return self.stream("POST", "/v1/sql", body=json.dumps(body).encode(), headers=headers)
 
         if table.get("truncated"):
-            return LongAnswer([], ask)
-        return Answer((dict(zip(table["columns"], row)) for row in table["rows"]), ask)
+            return LongAnswer([], fetch)
+        return Answer((dict(zip(table["columns"], row)) for row in table["rows"]), fetch)
 
     def observe(
         self,
@@ -238,13 +238,13 @@ class Client:
             frame: Any = rows
             rows = frame.to_dicts() if hasattr(frame, "to_dicts") else frame.to_dict("records")
         body = b"\n".join(encode(row) for row in rows) + b"\n"
-        query = {"space": space, "source": source, "from": _when(start), "until": _when(end), "weight": f"{weight:g}"}
+        query = {"space": space, "source": source, "from": _iso(start), "until": _iso(end), "weight": f"{weight:g}"}
         headers = {"Content-Type": "application/x-ndjson"}
         if key or not (start or end):
             headers["Idempotency-Key"] = key or uuid.uuid4().hex
         query = {name: value for name, value in query.items() if value}
-        with self.stream("POST", "/v1/observations", query=query, body=body, headers=headers) as answer:
-            accepted: int = json.loads(answer.read())["accepted"]
+        with self.stream("POST", "/v1/observations", query=query, body=body, headers=headers) as response:
+            accepted: int = json.loads(response.read())["accepted"]
             return accepted
 
     def operate(self, what: Mapping[str, Any], *, progress: Progress | None = None) -> dict[str, Any]:
@@ -283,8 +283,8 @@ class Client:
         """
         line, _, version = model.partition("@")
         path = f"/v1/models/{quote(line, safe='')}/{quote(version, safe='')}/trained-on"
-        said: list[str] = self.post(path, {"datasets": named(on)}, patience=patience)["datasets"]
-        return said
+        recorded: list[str] = self.post(path, {"datasets": named(on)}, patience=patience)["datasets"]
+        return recorded
 
     def impact(self, a: str, b: str, *, line: str = "", eval_set: str = "") -> dict[str, Any]:
         """Compares the models trained on two dataset versions, slice by slice, with confidence intervals.
@@ -314,9 +314,9 @@ class Client:
         >>> client.wait_for_round("parts-first", 1).dataset                     # doctest: +SKIP
         'parts-first@1'
         """
-        round = self._round(campaign, number, timeout)
+        round = self._await_round(campaign, number, timeout)
         if round is None:
-            raise HoneError(f"round {number} of campaign {campaign} will never be published: {self._end(campaign)}")
+            raise HoneError(f"round {number} of campaign {campaign} will never be published: {self._state(campaign)}")
         return round
 
     def rounds(self, campaign: str | None = None, *, start: int = 1) -> Iterator[Round]:
@@ -335,14 +335,14 @@ class Client:
         if not name:
             raise HoneError("no campaign is named: start this job with hone run, or pass a campaign to rounds()")
         number = start
-        while (round := self._round(name, number, None)) is not None:
+        while (round := self._await_round(name, number, None)) is not None:
             yield round
             if campaign is None and here().of == 1:
                 self._require_seal(round)
             number += 1
 
     def _require_seal(self, round: Round) -> None:
-        """Raises unless the campaign's model line has a sealed version for the round, or the campaign goes on."""
+        """Raises if the campaign still waits for the round's sealed model version after SEAL_GRACE seconds."""
         deadline = time.monotonic() + SEAL_GRACE
         while True:
             models = self.get("/v1/models")["models"] or []
@@ -357,35 +357,35 @@ class Client:
                 )
             time.sleep(0.25)
 
-    def _round(self, campaign: str, number: int, timeout: float | None) -> Round | None:
+    def _await_round(self, campaign: str, number: int, timeout: float | None) -> Round | None:
         """The published round, or None if it will never be published."""
         if number < 1:
             raise HoneError(f"invalid round {number}: rounds are numbered from 1")
         path = f"/v1/campaigns/{quote(campaign, safe='')}/rounds/{number}"
         deadline = None if timeout is None else time.monotonic() + timeout
-        wait, ended = 0.0, False  # a campaign that has ended is not waited for
+        wait, ended = 0.0, False  # the first poll returns at once, in case the campaign has ended
 
-        def ask(path: str, query: dict[str, str] | None = None) -> Any:
+        def fetch(path: str, query: dict[str, str] | None = None) -> Any:
             while True:  # a server that has responded before may be down for a long time
-                left = LASTING if deadline is None else max(0.0, deadline - time.monotonic())
+                remaining = LASTING if deadline is None else max(0.0, deadline - time.monotonic())
                 try:
-                    return self._json("GET", path, query, None, min(self.patience, left))
+                    return self._json("GET", path, query, None, min(self.patience, remaining))
                 except Unavailable:
-                    over = deadline is not None and time.monotonic() + MAX_PAUSE >= deadline
-                    if self._patience is not None or not self._has_responded or over:
+                    expired = deadline is not None and time.monotonic() + MAX_PAUSE >= deadline
+                    if self._patience is not None or not self._has_responded or expired:
                         raise
 
         while True:
             try:
-                answer = ask(path, {"wait": f"{int(wait * 1000)}ms"})
-                if answer["state"] == "published":
-                    return Round(campaign, number, answer.get("dataset", ""), answer.get("eval_dataset", ""))
+                response = fetch(path, {"wait": f"{int(wait * 1000)}ms"})
+                if response["state"] == "published":
+                    return Round(campaign, number, response.get("dataset", ""), response.get("eval_dataset", ""))
             except HoneError as error:
                 if error.status != 404:
                     raise
             if ended:
                 return None
-            state = ask(f"/v1/campaigns/{quote(campaign, safe='')}")  # a 404 here propagates to the caller
+            state = fetch(f"/v1/campaigns/{quote(campaign, safe='')}")  # a 404 here propagates to the caller
             done = state["state"] in ("done", "done_short") and state["round"] < number
             closed = state["state"] == "closed"
             settled = not any(c["pending"] + c["in_flight"] for c in (state, state.get("evaluation") or state))
@@ -402,7 +402,7 @@ class Client:
                 )
             wait = LONG_POLL / 2 if deadline is None else min(LONG_POLL / 2, max(0.0, deadline - time.monotonic()))
 
-    def _end(self, campaign: str) -> str:
+    def _state(self, campaign: str) -> str:
         state = self.campaign(campaign)
         return f"it is {state['state']} in round {state['round']} of {state['rounds']}"
 
@@ -428,9 +428,9 @@ class Client:
         headers = {"Content-Type": "application/json"} if body is not None else {}
 
         def attempt() -> Any:
-            with self.stream(method, path, query=query, body=body, headers=headers, patience=0) as answer:
+            with self.stream(method, path, query=query, body=body, headers=headers, patience=0) as response:
                 try:
-                    return json.loads(answer.read())
+                    return json.loads(response.read())
                 except (http.client.HTTPException, OSError) as error:
                     raise Unavailable(f"{method} {path}: the response was truncated: {error}") from None
                 except (ValueError, RecursionError) as error:
@@ -456,24 +456,24 @@ class Client:
         >>> with client.stream("GET", "/v1/datasets/parts/1/manifest") as body:  # doctest: +SKIP
         ...     header = body.readline()
         """
-        request = Request(method, _target(path, query), body, headers or {})
-        reached = patiently(lambda: self._try_servers(request), self.patience if patience is None else patience)
+        request = Request(method, _request_target(path, query), body, headers or {})
+        reply = patiently(lambda: self._try_servers(request), self.patience if patience is None else patience)
         try:
-            yield reached[1]
+            yield reply[1]
         finally:
-            hang_up(reached)
+            hang_up(reply)
 
     def _try_servers(self, request: Request) -> Reached:
         """Tries each server at most once, following redirects, until one responds."""
-        troubles: dict[str, Unavailable] = {}
+        failures: dict[str, Unavailable] = {}
         for first in self._servers.turn():
             server, hops = first, 0
-            while server and server not in troubles:
+            while server and server not in failures:
                 try:
                     credentials, trust = self._servers.credentials(server), self._servers.trust(server)
-                    reached = send(server, request, credentials, self._other_leader, timeout=2 * LONG_POLL, trust=trust)
+                    reply = send(server, request, credentials, self._other_leader, timeout=2 * LONG_POLL, trust=trust)
                 except Unavailable as error:
-                    troubles[server] = error
+                    failures[server] = error
                     self._servers.failed(server)
                     server = error.server if isinstance(error, Elsewhere) and hops < MAX_HOPS else ""
                     hops += 1
@@ -483,35 +483,35 @@ class Client:
                 else:
                     self._servers.answered(server)
                     self._has_responded = True
-                    return reached
-        if all(isinstance(trouble, Untrusted) for trouble in troubles.values()):  # a retry would not help
-            raise HoneError(next(iter(troubles.values())).detail)
+                    return reply
+        if all(isinstance(failure, Untrusted) for failure in failures.values()):  # a retry would not help
+            raise HoneError(next(iter(failures.values())).detail)
         hint = "(hone serve starts one; HONE_SERVER names another)"
-        status = max(error.status for error in troubles.values())
-        if len(troubles) == 1:
-            ((only, trouble),) = troubles.items()
-            raise trouble if status else Unavailable(f"no server answers at {only}: {trouble.detail} {hint}")
-        each = "; ".join(f"{asked}: {trouble.detail}" for asked, trouble in troubles.items())
-        raise Unavailable(f"no server is available: {each}" + ("" if status else " " + hint), status=status)
+        status = max(error.status for error in failures.values())
+        if len(failures) == 1:
+            ((only, failure),) = failures.items()
+            raise failure if status else Unavailable(f"no server answers at {only}: {failure.detail} {hint}")
+        details = "; ".join(f"{url}: {failure.detail}" for url, failure in failures.items())
+        raise Unavailable(f"no server is available: {details}" + ("" if status else " " + hint), status=status)
 
     def _other_leader(self, server: str) -> str:
         """Asks another node who leads while ``server`` is silent. Returns the leader if it is another server, or ""."""
         others = [other for other in self._servers.turn() if other != server]
         if not others:
             return ""
-        leader = self._who_leads(jitter.choice(others), LOOK_TIMEOUT)
+        leader = self._query_leader(jitter.choice(others), LOOK_TIMEOUT)
         # The leader may be this server under another name; if it is merely busy, it responds quickly.
-        if leader in ("", server) or self._who_leads(server, SELF_TIMEOUT) == server:
+        if leader in ("", server) or self._query_leader(server, SELF_TIMEOUT) == server:
             return ""
         return leader
 
-    def _who_leads(self, server: str, timeout: float) -> str:
+    def _query_leader(self, server: str, timeout: float) -> str:
         """The leader according to ``server``, possibly itself; "" if it does not respond in time."""
         try:
             credentials, trust = self._servers.credentials(server), self._servers.trust(server)
             hang_up(send(server, WHO_LEADS, credentials, timeout=timeout, trust=trust))
-        except Elsewhere as other:
-            return other.server
+        except Elsewhere as redirect:
+            return redirect.server
         except HoneError:
             return ""
         return server
@@ -520,12 +520,12 @@ class Client:
 WHO_LEADS = Request("HEAD", STATUS, None, {})  # a follower redirects to the leader
 
 
-def _when(moment: date | None) -> str:
+def _iso(moment: date | None) -> str:
     """An ISO date, or an ISO datetime with its time zone, which defaults to the local one."""
     if isinstance(moment, datetime):
         return moment.astimezone().isoformat()
     return moment.isoformat() if moment else ""
 
 
-def _target(path: str, query: dict[str, str] | None) -> str:
+def _request_target(path: str, query: dict[str, str] | None) -> str:
     return path + ("?" + urlencode(query) if query else "")

@@ -33,7 +33,7 @@ def collate(samples: Sequence[Sample]) -> dict[str, Any]:
     batch: dict[str, Any] = {}
     for name in sorted({name for sample in samples for name in sample.members}):
         files = [sample.members.get(name) for sample in samples]
-        batch[name] = _merged([None if file is None else _decoded(name, file) for file in files])
+        batch[name] = _merge([None if file is None else _decode(name, file) for file in files])
     numpy = importlib.import_module("numpy")
     batch["importance_weight"] = _tensor(numpy.array([sample.importance_weight for sample in samples], "float32"))
     batch["digest"] = [sample.digest for sample in samples]
@@ -43,23 +43,23 @@ def collate(samples: Sequence[Sample]) -> dict[str, Any]:
 def introduce(kind: type) -> None:
     """Registers :func:`collate` as PyTorch's default collation for ``kind``, if PyTorch is imported."""
     torch = sys.modules.get("torch.utils.data._utils.collate")
-    known = getattr(torch, "default_collate_fn_map", {})
-    known.setdefault(kind, _collate_fn)
+    registry = getattr(torch, "default_collate_fn_map", {})
+    registry.setdefault(kind, _collate_fn)
 
 
 def _collate_fn(samples: Sequence[Sample], **_: object) -> dict[str, Any]:
     return collate(samples)
 
 
-def _decoded(name: str, file: bytes) -> Any:
-    ending = name.rpartition(".")[2]
-    if ending == "json":
+def _decode(name: str, file: bytes) -> Any:
+    extension = name.rpartition(".")[2]
+    if extension == "json":
         return json.loads(file)
-    if ending == "txt":
+    if extension == "txt":
         return file.decode()
-    if ending == "npy":
+    if extension == "npy":
         return importlib.import_module("numpy").load(io.BytesIO(file))
-    if ending not in PICTURES:
+    if extension not in PICTURES:
         return file
     try:
         image = importlib.import_module("PIL.Image").open(io.BytesIO(file))
@@ -69,11 +69,11 @@ def _decoded(name: str, file: bytes) -> Any:
     return pixels[None] if pixels.ndim == 2 else pixels.transpose(2, 0, 1)
 
 
-def _merged(values: list[Any]) -> Any:
+def _merge(values: list[Any]) -> Any:
     """Merges a batch of values: stacks arrays, makes an array of numbers, and recurses into mappings of equal keys."""
     first = values[0]
     if isinstance(first, Mapping) and all(isinstance(v, Mapping) and v.keys() == first.keys() for v in values):
-        return {key: _merged([value[key] for value in values]) for key in first}
+        return {key: _merge([value[key] for value in values]) for key in first}
     if hasattr(first, "shape") and all(hasattr(v, "shape") and v.shape == first.shape for v in values):
         return _tensor(importlib.import_module("numpy").stack(values))
     if all(isinstance(value, (int, float)) for value in values):

@@ -49,10 +49,10 @@ class Concurrent:
     """
 
     def __init__(self, fn: Callable[[Any], Any], concurrency: int, say: Say) -> None:
-        self._fn, self._concurrency, self._say = fn, concurrency, say
-        self._calls = asyncio.Semaphore(concurrency)
+        self._fn, self._concurrency, self._send = fn, concurrency, say
+        self._slots = asyncio.Semaphore(concurrency)
         self._requests: set[Request] = set()
-        self._shared = time.monotonic()  # until when the time has been shared out
+        self._accounted_until = time.monotonic()  # the working time up to here is apportioned to requests
 
     def run(self, questions: Questions, read: Callable[[bytes], Request | None]) -> None:
         """Handles requests until the input has ended and all are answered. ``read`` answers other lines itself."""
@@ -70,50 +70,50 @@ class Concurrent:
 
         Thread(target=listen, daemon=True).start()
         reporter = asyncio.create_task(self._report_waiting())
-        serving: set[asyncio.Task[None]] = set()
+        in_flight: set[asyncio.Task[None]] = set()
         while (line := await lines.get()) is not None:
             if request := read(line):
                 task = asyncio.create_task(self._serve(request))
-                serving.add(task)
-                task.add_done_callback(serving.discard)
-        if serving:
-            await asyncio.wait(serving)
+                in_flight.add(task)
+                task.add_done_callback(in_flight.discard)
+        if in_flight:
+            await asyncio.wait(in_flight)
         reporter.cancel()
 
     async def _serve(self, request: Request) -> None:
-        self._share_time()
+        self._apportion_time()
         request.unanswered = request.queued = len(request.samples)
         self._requests.add(request)
-        tasks = [asyncio.create_task(self._answer(request, sample)) for sample in request.samples]
+        tasks = [asyncio.create_task(self._handle_sample(request, sample)) for sample in request.samples]
         try:
             await asyncio.gather(*tasks)
-            last: dict[str, Any] = {"type": "done", "samples": len(tasks)}
+            final: dict[str, Any] = {"type": "done", "samples": len(tasks)}
             if request.timed:
-                last["millis"] = round(1000 * request.worked)
+                final["millis"] = round(1000 * request.worked)
         except Exception as error:
-            last = explained(error)
+            final = explained(error)
         finally:
             for task in tasks:
                 task.cancel()
             await asyncio.gather(*tasks, return_exceptions=True)
-            self._share_time()
+            self._apportion_time()
             self._requests.remove(request)
-        self._say({**last, "id": request.id})
+        self._send({**final, "id": request.id})
 
-    async def _answer(self, request: Request, sample: Any) -> None:
-        async with self._calls:
+    async def _handle_sample(self, request: Request, sample: Any) -> None:
+        async with self._slots:
             request.queued -= 1
             request.backoffs.append(backoff := Backoff())
             try:
-                result = await self._call_patiently(sample, backoff)
+                result = await self._call_with_retry(sample, backoff)
             finally:
                 request.backoffs.remove(backoff)
         response = await asyncio.to_thread(request.respond, sample, result)  # encoding an image would block the loop
-        self._share_time()
+        self._apportion_time()
         request.unanswered -= 1
-        self._say({**response, "id": request.id})
+        self._send({**response, "id": request.id})
 
-    async def _call_patiently(self, sample: Any, backoff: Backoff) -> Any:
+    async def _call_with_retry(self, sample: Any, backoff: Backoff) -> Any:
         """The function's result, or its error if that is not a rate limit."""
         while True:
             try:
@@ -134,12 +134,12 @@ class Concurrent:
             raise result
         return result
 
-    def _share_time(self) -> None:
+    def _apportion_time(self) -> None:
         """Divides the time since the last call among the unanswered samples, so that requests' times add up."""
         now, samples = time.monotonic(), sum(request.unanswered for request in self._requests)
         for request in self._requests if samples else ():
-            request.worked += (now - self._shared) * request.unanswered / samples
-        self._shared = now
+            request.worked += (now - self._accounted_until) * request.unanswered / samples
+        self._accounted_until = now
 
     async def _report_waiting(self) -> None:
         """Keeps requests from timing out while they, or the calls that they are queued behind, are rate limited."""

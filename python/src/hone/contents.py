@@ -55,25 +55,25 @@ def writer(name: str, value: object) -> Callable[[], bytes]:
         return functools.partial(bytes, bytes(value))
     if isinstance(value, io.BytesIO):
         return functools.partial(bytes, value.getvalue())
-    ending = name.rpartition(".")[2]
-    if ending in PICTURES or ending == "npy":
+    extension = name.rpartition(".")[2]
+    if extension in PICTURES or extension == "npy":
         pixels = _copy_pixels(name, value)
         if pixels is not None:
-            return functools.partial(_saved if ending == "npy" else _encode_pixels, name, ending, pixels)
-    if ending in PICTURES and hasattr(value, "save"):
+            return functools.partial(_encode_npy if extension == "npy" else _encode_pixels, name, extension, pixels)
+    if extension in PICTURES and hasattr(value, "save"):
         _check_depth(name, str(getattr(value, "mode", "")).startswith(("I", "F")))
-        return functools.partial(_encoded, value.copy() if hasattr(value, "copy") else value, ending)
+        return functools.partial(_encode_image, value.copy() if hasattr(value, "copy") else value, extension)
     array = _array(value)
-    if ending == "npz" and (array is not None or isinstance(value, Mapping)):
-        return functools.partial(bytes, _zipped(value, array))
-    if ending in BINARY:
+    if extension == "npz" and (array is not None or isinstance(value, Mapping)):
+        return functools.partial(bytes, _encode_npz(value, array))
+    if extension in BINARY:
         raise TypeError(f"{name} is {kind(value)}; pass the file's content as bytes")
     if isinstance(value, str):
         return functools.partial(bytes, value.encode())
-    if array is not None and ending != "json":
+    if array is not None and extension != "json":
         raise TypeError(f"{name} is {kind(value)}; pass the file's content as a string")
     try:
-        text = json.dumps(_keyed(value), allow_nan=False, separators=(",", ":"), default=_listed)
+        text = json.dumps(_with_plain_keys(value), allow_nan=False, separators=(",", ":"), default=_array_to_list)
     except ValueError as error:
         raise ValueError(f"{name} has a number that JSON cannot represent, such as NaN: write None there") from error
     except TypeError as error:
@@ -83,9 +83,9 @@ def writer(name: str, value: object) -> Callable[[], bytes]:
 
 def rows(name: str, column: Any, count: int) -> list[Any]:
     """Splits a batch's values for one file name into one per sample. A GPU tensor is copied in a single transfer."""
-    ending = name.rpartition(".")[2]
+    extension = name.rpartition(".")[2]
     if not isinstance(column, (str, bytes, Mapping)) and hasattr(column, "__len__") and len(column) == count:
-        pixels = _copy_pixels(name, column) if ending in PICTURES or ending == "npy" else None
+        pixels = _copy_pixels(name, column) if extension in PICTURES or extension == "npy" else None
         if pixels is None:
             return list(column)
         return [Pixels(row, planes_first=pixels.planes_first) for row in pixels.array]
@@ -110,15 +110,15 @@ def _copy_pixels(name: str, value: Any) -> Pixels | None:
     if not _is_tensor(value):
         array = _array(value)
         return None if array is None else Pixels(array.copy("K"), planes_first=False)
-    away = getattr(getattr(value, "device", None), "type", "cpu") != "cpu"
-    if away and not name.endswith(".npy") and name != MASK and value.is_floating_point():
+    on_device = getattr(getattr(value, "device", None), "type", "cpu") != "cpu"
+    if on_device and not name.endswith(".npy") and name != MASK and value.is_floating_point():
         # Convert on the device, so that only a quarter of the bytes is transferred.
         low, high = (float(bound) for bound in value.detach().aminmax())
-        _check_fractions(name, low, high)
+        _check_float_range(name, low, high)
         _warn_of_rounding(name)
         value = value.detach().float().mul(255).add(0.5).byte()
     array = _array(value)
-    return Pixels(array if away else array.copy("K"), planes_first=True)
+    return Pixels(array if on_device else array.copy("K"), planes_first=True)
 
 
 def _is_tensor(value: object) -> bool:
@@ -135,19 +135,19 @@ def _array(value: Any) -> Any:
     return value if hasattr(value, "tobytes") and hasattr(value, "astype") and hasattr(value, "ndim") else None
 
 
-def _listed(value: object) -> object:
+def _array_to_list(value: object) -> object:
     array = _array(value)
     if array is None:
         raise TypeError(f"{kind(value)} is not JSON")
     return array.tolist()
 
 
-def _keyed(value: object) -> object:
+def _with_plain_keys(value: object) -> object:
     """The value with numpy scalars in its keys converted to Python scalars."""
     if isinstance(value, Mapping):
-        return {single(key): _keyed(inner) for key, inner in value.items()}
+        return {single(key): _with_plain_keys(inner) for key, inner in value.items()}
     if isinstance(value, (list, tuple)):
-        return [_keyed(inner) for inner in value]
+        return [_with_plain_keys(inner) for inner in value]
     return value
 
 
@@ -158,13 +158,13 @@ def _numpy() -> Any:
     return numpy
 
 
-def _saved(_name: str, _ending: str, pixels: Pixels) -> bytes:
+def _encode_npy(_name: str, _ending: str, pixels: Pixels) -> bytes:
     file = io.BytesIO()
     _numpy().save(file, pixels.array, allow_pickle=False)
     return file.getvalue()
 
 
-def _zipped(value: object, array: Any) -> bytes:
+def _encode_npz(value: object, array: Any) -> bytes:
     file = io.BytesIO()
     if isinstance(value, Mapping):
         _numpy().savez(file, **{str(name): _array(inner) for name, inner in value.items()})
@@ -173,24 +173,24 @@ def _zipped(value: object, array: Any) -> bytes:
     return file.getvalue()
 
 
-def _encode_pixels(name: str, ending: str, pixels: Pixels) -> bytes:
-    array = _pixels(name, pixels.array, planes_first=pixels.planes_first)
-    if ending == "png":
-        return _png(array)
+def _encode_pixels(name: str, extension: str, pixels: Pixels) -> bytes:
+    array = _normalise_pixels(name, pixels.array, planes_first=pixels.planes_first)
+    if extension == "png":
+        return _encode_png(array)
     _check_depth(name, array.dtype.itemsize > 1)
     try:
-        return _encoded(importlib.import_module("PIL.Image").fromarray(array), ending)
+        return _encode_image(importlib.import_module("PIL.Image").fromarray(array), extension)
     except ImportError:
         raise TypeError(f"{name} is an array, and this format needs PIL, which is not installed: use a png") from None
 
 
-def _encoded(picture: Any, ending: str) -> bytes:
+def _encode_image(image: Any, extension: str) -> bytes:
     file = io.BytesIO()
-    picture.save(file, PICTURES[ending])
+    image.save(file, PICTURES[extension])
     return file.getvalue()
 
 
-def _pixels(name: str, array: Any, planes_first: bool) -> Any:
+def _normalise_pixels(name: str, array: Any, planes_first: bool) -> Any:
     """Height x width, or height x width x 3 or 4, of 8 or 16 bits.
 
     Tensors are channels-first, as in torch, and arrays channels-last, unless the shape allows only the other layout.
@@ -203,18 +203,18 @@ def _pixels(name: str, array: Any, planes_first: bool) -> Any:
         if array.shape[2] == 1:
             array = array[:, :, 0]
     if (array.ndim != 2 and (array.ndim != 3 or array.shape[2] not in (3, 4))) or not array.size:
-        several = "; for a batch, pass one image per sample, as in images[i]" if array.ndim == 4 else ""
+        batch_hint = "; for a batch, pass one image per sample, as in images[i]" if array.ndim == 4 else ""
         raise TypeError(
-            f"{name} has the shape {array.shape}: an image is height x width, with 1, 3 or 4 channels{several}"
+            f"{name} has the shape {array.shape}: an image is height x width, with 1, 3 or 4 channels{batch_hint}"
         )
     if name == MASK:
-        return _mask(array)
+        return _mask_pixels(array)
     if array.dtype.kind == "b":
         return array.astype("uint8") * 255
     if array.dtype.kind == "f":
         if array.dtype.itemsize == 2:
             array = array.astype("float32")  # half precision has too few steps
-        _check_fractions(name, float(array.min()), float(array.max()))
+        _check_float_range(name, float(array.min()), float(array.max()))
         _warn_of_rounding(name)
         return (array * 255 + 0.5).astype("uint8")
     if array.dtype.itemsize > 1 and array.dtype.kind in "iu" and array.min() >= 0 and array.max() <= 255:
@@ -226,7 +226,7 @@ def _pixels(name: str, array: Any, planes_first: bool) -> Any:
     return array
 
 
-def _mask(array: Any) -> Any:
+def _mask_pixels(array: Any) -> Any:
     """The object numbers unchanged, in the smallest type that holds them."""
     low, high = array.min(), array.max()
     if not (low >= 0 and high <= 65535) or (array.dtype.kind == "f" and (array % 1).any()):
@@ -237,8 +237,8 @@ def _mask(array: Any) -> Any:
     return array.astype("uint8" if high <= 255 and array.dtype != "uint16" else "uint16")
 
 
-def _check_depth(name: str, deep: bool) -> None:
-    if deep and name.rpartition(".")[2] in ("jpg", "jpeg", "webp"):
+def _check_depth(name: str, over_8_bits: bool) -> None:
+    if over_8_bits and name.rpartition(".")[2] in ("jpg", "jpeg", "webp"):
         raise TypeError(f"{name} has more than 8 bits per channel, too many for its format: use a png or a tiff")
 
 
@@ -251,7 +251,7 @@ def _warn_of_rounding(name: str) -> None:
     )
 
 
-def _check_fractions(name: str, low: float, high: float) -> None:
+def _check_float_range(name: str, low: float, high: float) -> None:
     if math.isnan(low) or math.isnan(high):
         raise ValueError(f"{name} has pixels that are NaN: the model failed, possibly because of half precision")
     if low < -TOLERANCE or high > 1 + TOLERANCE:
@@ -261,7 +261,7 @@ def _check_fractions(name: str, low: float, high: float) -> None:
         )
 
 
-def _png(array: Any) -> bytes:
+def _encode_png(array: Any) -> bytes:
     """Equal pixels give equal bytes with the same zlib."""
     height, width = array.shape[:2]
     colour = {2: 0, 3: {3: 2, 4: 6}.get(array.shape[-1], 0)}[array.ndim]

@@ -79,38 +79,38 @@ class Dataset:
         if version:
             if not version.isdecimal():
                 raise HoneError(f"{version!r} is not a dataset's version: write NAME@NUMBER, or NAME for the latest")
-            found = client.get(f"{path}/{version}")
+            info = client.get(f"{path}/{version}")
         else:
             versions = client.get(path)["datasets"]
             if not versions:
                 raise HoneError(f"dataset {name} has no version yet", status=404)
-            found = versions[-1]
-        self.name: str = found["name"]
+            info = versions[-1]
+        self.name: str = info["name"]
         """Without the version."""
-        self.version: int = found["version"]
-        self.campaign: str = found["campaign"]
+        self.version: int = info["version"]
+        self.campaign: str = info["campaign"]
         """The campaign that made the samples; ``""`` if they were imported, or mixed."""
-        self.advisory: str = found.get("advisory", "")
+        self.advisory: str = info.get("advisory", "")
         """Any advisory issued since the version was published, which is also logged; ``""`` if there is none."""
         if self.advisory:
             log.warning("dataset %s@%d: %s", self.name, self.version, self.advisory)
-        self.rows: Rows = _manifest(client, f"{path}/{self.version}/manifest", found["manifest_sha256"])
+        self.rows: Rows = _manifest(client, f"{path}/{self.version}/manifest", info["manifest_sha256"])
         """The manifest: a row per sample, in the order of iteration."""
-        erased = {row for erasure in found.get("erased", {}).get("erasures", ()) for row in erasure["rows"]}
+        erased = {row for erasure in info.get("erased", {}).get("erasures", ()) for row in erasure["rows"]}
         self.erased: int = len(erased)
         """The number of samples whose bytes were erased. They are left out, and :attr:`advisory` says why."""
         samples = len(self.rows)
         if erased:
             self.rows = self.rows.picked(row for row in range(samples) if row not in erased)
         self._client = client
-        self._shown = _ScenarioCache(client, f"{path}/{self.version}/rows", found["manifest_sha256"], not self.campaign)
+        self._shown = _ScenarioCache(client, f"{path}/{self.version}/rows", info["manifest_sha256"], not self.campaign)
         self._shown.spool.expect(samples)  # now, so that processes that start later share the file
-        self._trains = found["split"] != "evaluation"
+        self._trains = info["split"] != "evaluation"
         if self._trains:
-            lessons.opened(f"{self.name}@{self.version}", self._shown, real=found.get("origin") == "real")
+            lessons.opened(f"{self.name}@{self.version}", self._shown, real=info.get("origin") == "real")
 
     def __getstate__(self) -> dict[str, Any]:
-        self._note_read()  # by the process that it is sent to
+        self._note_read()  # the process that receives the pickle may read the samples
         return self.__dict__
 
     def __len__(self) -> int:
@@ -122,12 +122,12 @@ class Dataset:
     def __getitem__(self, at: slice) -> Dataset: ...
     def __getitem__(self, at: SupportsIndex | slice) -> Sample | Dataset:
         """Fetches one sample, or returns a lazy slice of the dataset."""
-        return self._with(self.rows[at]) if isinstance(at, slice) else self.__getitems__([at])[0]
+        return self._with_rows(self.rows[at]) if isinstance(at, slice) else self.__getitems__([at])[0]
 
     def __getitems__(self, places: Sequence[SupportsIndex]) -> list[Sample]:
         """Several samples in one request, as PyTorch's DataLoader asks for each of its batches."""
         introduce(Sample)
-        return list(self._with(self.rows.picked([operator.index(place) for place in places]))._fetch())
+        return list(self._with_rows(self.rows.picked([operator.index(place) for place in places]))._fetch())
 
     def __repr__(self) -> str:
         return f"<hone.Dataset {self.name}@{self.version}, {len(self)} samples>"
@@ -149,7 +149,7 @@ class Dataset:
         >>> for epoch in range(3):                                              # doctest: +SKIP
         ...     for sample in data.shuffle(epoch): ...
         """
-        return self._with(self.rows.shuffled(seed))
+        return self._with_rows(self.rows.shuffled(seed))
 
     def since(self, previous: Dataset | None) -> Dataset:
         """The samples that ``previous`` lacks, in their order, without fetching any; all of them for None.
@@ -174,7 +174,7 @@ class Dataset:
             self,
             previous,
         )
-        return self._with(self.rows.without(previous.rows))
+        return self._with_rows(self.rows.without(previous.rows))
 
     def shard(self, number: int, of: int, *, even: bool = False) -> Dataset:
         """One of ``of`` disjoint shards, for one rank of a distributed job or one loader process.
@@ -186,7 +186,7 @@ class Dataset:
         """
         if not 0 <= number < of:
             raise ValueError(f"there is no shard {number} of {of}: they are numbered from 0")
-        return self._with(self.rows[number : len(self.rows) - len(self.rows) % of if even else None : of])
+        return self._with_rows(self.rows[number : len(self.rows) - len(self.rows) % of if even else None : of])
 
     def batches(
         self, size: int, *, collate: Callable[[Sequence[Sample]], Any] = collate, drop_last: bool = False
@@ -213,7 +213,7 @@ class Dataset:
 
         return ahead(collated(), items=BATCHES, size=lambda _: 0, most=AHEAD)
 
-    def _with(self, rows: Rows) -> Dataset:
+    def _with_rows(self, rows: Rows) -> Dataset:
         other = object.__new__(Dataset)
         other.__dict__.update(self.__dict__, rows=rows)
         return other
@@ -232,20 +232,20 @@ class Dataset:
             self._shown.load()  # load the example names now, not in the middle of training
         for start in range(0, len(self.rows), BATCH):
             rows = self.rows[start : start + BATCH]
-            done, spent, waits = 0, 0.0, pauses()
+            done, spent, backoff = 0, 0.0, pauses()
             while done < len(rows):
                 try:
-                    for sample in self._batch(rows[done:]):
-                        done, spent, waits = done + 1, 0.0, pauses()
+                    for sample in self._fetch_batch(rows[done:]):
+                        done, spent, backoff = done + 1, 0.0, pauses()
                         yield sample
                 except Unavailable as error:
-                    pause = next(waits)
+                    pause = next(backoff)
                     if spent + pause > self._client.patience:
                         raise Unavailable(f"samples of {self.name}@{self.version}: {error}") from error
                     spent += pause
                     time.sleep(pause)
 
-    def _batch(self, wanted: Rows) -> Iterator[Sample]:
+    def _fetch_batch(self, wanted: Rows) -> Iterator[Sample]:
         rows, numbers = list(wanted), wanted.numbers()
         body = json.dumps({"dataset": f"{self.name}@{self.version}", "rows": numbers}).encode()
         headers = {"Content-Type": "application/json"}
@@ -267,20 +267,20 @@ class Dataset:
 class _ChunkReader(io.RawIOBase):
     """Reads a response as its chunks arrive. Buffering it halves the cost, and keeps data received before a failure."""
 
-    def __init__(self, answer: Any) -> None:
-        self._answer = answer
+    def __init__(self, response: Any) -> None:
+        self._response = response
 
     def readable(self) -> bool:
         return True
 
     def readinto(self, buffer: Any) -> int:
-        portion: bytes = self._answer.read1(len(buffer))
-        buffer[: len(portion)] = portion
-        return len(portion)
+        chunk: bytes = self._response.read1(len(buffer))
+        buffer[: len(chunk)] = chunk
+        return len(chunk)
 
 
-def _buffered(answer: IO[bytes]) -> IO[bytes]:
-    return io.BufferedReader(_ChunkReader(answer), BUFFER)
+def _buffered(response: IO[bytes]) -> IO[bytes]:
+    return io.BufferedReader(_ChunkReader(response), BUFFER)
 
 
 def _size(sample: Sample) -> int:
@@ -330,17 +330,17 @@ class _ScenarioCache:
                 raise Torn("the response was truncated before its first row")
             if header["manifest_sha256"] != self._digest:
                 raise HoneError(f"GET {self._path}: this is another version than the one that was opened")
-            promised = header["samples"]
-            self.spool.expect(promised)
-            end = 1 + promised * SPAN.size
-            while chunk := list(islice(source, min(CHUNK, promised - count))):
-                if not self.imported:  # all that is needed follows the manifest's fields and the provenance
+            expected = header["samples"]
+            self.spool.expect(expected)
+            end = 1 + expected * SPAN.size
+            while chunk := list(islice(source, min(CHUNK, expected - count))):
+                if not self.imported:  # drop the manifest's fields and the provenance, which precede the scenario
                     chunk = [b"{" + line[max(1, line.find(b'"scenario":{')) :] for line in chunk]
                 starts = list(accumulate(map(len, chunk), initial=end))
                 self.spool.write(1 + count * SPAN.size, b"".join(map(SPAN.pack, starts, starts[1:])))
                 end, count = self.spool.write(end, b"".join(chunk)), count + len(chunk)
-        if count < promised:
-            raise Torn(f"the response was truncated after {count} of {promised} rows")
+        if count < expected:
+            raise Torn(f"the response was truncated after {count} of {expected} rows")
         self.spool.write(0, b"\1")
 
 

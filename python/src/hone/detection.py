@@ -79,8 +79,8 @@ def match_boxes(
 
     _check_thresholds("iou", iou, threshold)
     images = Images(predicted, true, sizes, examples, scenarios)
-    names, numbers = class_names(classes)
-    detections, objects = read_boxes(images, numbers)
+    names, class_numbers = class_names(classes)
+    detections, objects = read_boxes(images, class_numbers)
     rows = outcomes(images, detections, objects, names, overlaps=box_overlaps, least=iou, threshold=threshold)
     return Matches(rows, *box_targets(objects, images.sizes, names), uncertainty(detections, threshold))
 
@@ -130,15 +130,15 @@ def match_keypoints(
 
     _check_thresholds("oks", oks, threshold)
     images = Images(predicted, true, sizes, examples, scenarios)
-    names, numbers = (["object"], None) if classes is None else class_names(classes)
-    detections, objects, points = read_keypoints(images, numbers, keypoints)
+    names, class_numbers = (["object"], None) if classes is None else class_names(classes)
+    detections, objects, points = read_keypoints(images, class_numbers, keypoints)
     overlaps = keypoint_overlaps(sigmas, len(points))
     rows = outcomes(images, detections, objects, names, overlaps=overlaps, least=oks, threshold=threshold)
     return Matches(rows, *keypoint_targets(objects, images.sizes, names, points), uncertainty(detections, threshold))
 
 
-def _check_thresholds(name: str, least: float, threshold: float) -> None:
-    if not 0 < least <= 1:
-        raise ValueError(f"{name}={least}: pass a number above 0 and at most 1, such as 0.5")
+def _check_thresholds(name: str, min_overlap: float, threshold: float) -> None:
+    if not 0 < min_overlap <= 1:
+        raise ValueError(f"{name}={min_overlap}: pass a number above 0 and at most 1, such as 0.5")
     if not 0 <= threshold <= 1:
         raise ValueError(f"threshold={threshold}: pass the lowest score that counts as a detection, from 0 to 1")

@@ -113,7 +113,7 @@ class Unavailable(HoneError):
 
 def problem(status: int, content_type: str, body: bytes, headers: Mapping[str, str] | None = None) -> HoneError:
     """The exception for an error response: a problem document (RFC 9457), or any other body."""
-    named = {name.lower(): value for name, value in (headers or {}).items()}
+    by_name = {name.lower(): value for name, value in (headers or {}).items()}
     detail, mistakes, rows = "", [], []
     if "json" in content_type:
         try:
@@ -122,16 +122,16 @@ def problem(status: int, content_type: str, body: bytes, headers: Mapping[str, s
             document = None
         if isinstance(document, dict):
             detail = _text(document.get("detail")) or _text(document.get("title"))
-            listed = document.get("errors")
-            mistakes = [_mistake(m) for m in listed if isinstance(m, dict)] if isinstance(listed, list) else []
-            wrong = document.get("rows")
-            rows = [row for row in wrong if isinstance(row, int)] if isinstance(wrong, list) else []
+            errors = document.get("errors")
+            mistakes = [_mistake(m) for m in errors if isinstance(m, dict)] if isinstance(errors, list) else []
+            invalid_rows = document.get("rows")
+            rows = [row for row in invalid_rows if isinstance(row, int)] if isinstance(invalid_rows, list) else []
     if not detail:
-        detail = _foreign(status, printable(body.decode("utf-8", "replace")).strip(), named.get("location", ""))
+        detail = _non_hone(status, printable(body.decode("utf-8", "replace")).strip(), by_name.get("location", ""))
     if status not in (429, 502, 503, 504):
         return HoneError(detail, status=status, mistakes=mistakes, rows=rows)
     error = Unavailable(detail, status=status, mistakes=mistakes, rows=rows)
-    error.retry_after = _retry_after(named.get("retry-after", ""))
+    error.retry_after = _retry_after(by_name.get("retry-after", ""))
     return error
 
 
@@ -145,18 +145,18 @@ _REMEDIES = {
 }
 
 
-def _foreign(status: int, text: str, location: str) -> str:
+def _non_hone(status: int, text: str, location: str) -> str:
     """Describes a response that does not come from Hone, with a remedy."""
-    said = (text[:200] + "..." if len(text) > 200 else text) or f"HTTP status {status}"
+    summary = (text[:200] + "..." if len(text) > 200 else text) or f"HTTP status {status}"
     if text.startswith("<"):
         headings = re.findall(r"(?is)<(?:title|h1)[^>]*>(.*?)</(?:title|h1)>", text)
-        found = next(filter(None, (" ".join(html.unescape(one).split()) for one in headings)), "without a title")
-        said = f"got a web page instead of a Hone response: {found[:200]!r}"
+        title = next(filter(None, (" ".join(html.unescape(h).split()) for h in headings)), "without a title")
+        summary = f"got a web page instead of a Hone response: {title[:200]!r}"
     remedy = _REMEDIES.get(status, "")
     if status in (301, 302, 303):
         login = "if it is a login page, set HONE_TOKEN"
         remedy = f"redirected to {hidden(location)}; if that is the server, use that URL; {login}"
-    return f"{said} ({remedy})" if remedy else said
+    return f"{summary} ({remedy})" if remedy else summary
 
 
 def hidden(text: str) -> str:
@@ -180,8 +180,8 @@ def _retry_after(header: str) -> float:
 
 
 def _mistake(document: dict[str, Any]) -> Mistake:
-    wrong, remedy = _cut_remedy(_text(document.get("message")))
-    return Mistake(_text(document.get("location")), wrong, remedy)
+    description, remedy = _cut_remedy(_text(document.get("message")))
+    return Mistake(_text(document.get("location")), description, remedy)
 
 
 def _cut_remedy(message: str) -> tuple[str, str]:

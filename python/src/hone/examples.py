@@ -87,9 +87,9 @@ class Examples:
 
     def residuals(self, rows: Indices) -> Floats:
         """onehot(label) - probabilities: the negative gradient of the cross entropy by the logits."""
-        r, own = -self.predicted(rows), (np.arange(len(rows)), self.labels[rows])
-        r[own] = 0
-        r[own] = -r.sum(axis=1)  # 1 - p would round to 0 for a confident model
+        r, label_cells = -self.predicted(rows), (np.arange(len(rows)), self.labels[rows])
+        r[label_cells] = 0
+        r[label_cells] = -r.sum(axis=1)  # 1 - p would round to 0 for a confident model
         return r
 
 

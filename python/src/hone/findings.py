@@ -95,18 +95,18 @@ class Findings(Sequence[Finding]):
             from matplotlib import pyplot
 
             _, ax = pyplot.subplots(figsize=(8, 1.4 + 0.45 * len(self)), layout="constrained")
-        places = range(len(self))
+        positions = range(len(self))
         paired = any(f.kind == "regression" for f in self)
         colours = ["C1" if f.kind in ("possible_leakage", "unknown_error") else "C0" for f in self]
-        ax.barh(places, [f.rate for f in self], height=0.6, color=colours)
-        known = [(i, f) for i, f in enumerate(self) if f.kind != "regression"]
-        if known:
-            bounds = [f.lower for _, f in known], [f.upper for _, f in known]
-            ax.hlines([i for i, _ in known], *bounds, color="black", label="expected on new data (95 %)")
-        ax.plot([f.elsewhere for f in self], places, "D", color="C3", label="baseline" if paired else "elsewhere")
+        ax.barh(positions, [f.rate for f in self], height=0.6, color=colours)
+        with_interval = [(i, f) for i, f in enumerate(self) if f.kind != "regression"]
+        if with_interval:
+            bounds = [f.lower for _, f in with_interval], [f.upper for _, f in with_interval]
+            ax.hlines([i for i, _ in with_interval], *bounds, color="black", label="expected on new data (95 %)")
+        ax.plot([f.elsewhere for f in self], positions, "D", color="C3", label="baseline" if paired else "elsewhere")
         suffix = {"possible_leakage": ", possible leakage", "unknown_error": ", share without an outcome"}
         labels = [f"{f.name}\n({f.n:,} rows{suffix.get(f.kind, '')})" for f in self]
-        ax.set_yticks(places, [label.replace("$", r"\$") for label in labels])
+        ax.set_yticks(positions, [label.replace("$", r"\$") for label in labels])
         ax.set_ylim(max(len(self), 1) - 0.5, -0.5)
         ax.set_xlabel("failure rate or mean loss")
         ax.legend(loc="lower left", bbox_to_anchor=(0, 1), ncols=2, frameon=False)
@@ -147,39 +147,39 @@ def slices(
         flags: dict[str, object] = {"error": error, "group": group, "where": where}
         flags |= {"order": order, "top": top, "fdr": fdr}
         if compare is not None:
-            flags["compare"] = compare if isinstance(compare, str) else _saved(compare, Path(folder, "baseline"))
+            flags["compare"] = compare if isinstance(compare, str) else _save_table(compare, Path(folder, "baseline"))
         for flag, names in (("example", example), ("factors", factors), ("ignore", ignore)):
             flags[flag] = (names if isinstance(names, str) else ",".join(names)) or None
-        command = [_program(), "slices", "--output=json"]
+        command = [_find_binary(), "slices", "--output=json"]
         command += [f"--{flag}={value}" for flag, value in flags.items() if value is not None]
         command += [f"--column={name}={kind}" for name, kind in (columns or {}).items()]
-        command.append(_saved(table, Path(folder, "table")))
-        done = subprocess.run(command, capture_output=True, encoding="utf-8", errors="replace", check=False)
-    notes = done.stderr.replace(folder + os.sep, "").splitlines()
-    if done.returncode:
+        command.append(_save_table(table, Path(folder, "table")))
+        result = subprocess.run(command, capture_output=True, encoding="utf-8", errors="replace", check=False)
+    notes = result.stderr.replace(folder + os.sep, "").splitlines()
+    if result.returncode:
         raise HoneError("\n".join(notes).removeprefix("hone: "))
-    return Findings(map(_finding, json.loads(done.stdout)), notes)
+    return Findings(map(_finding, json.loads(result.stdout)), notes)
 
 
-def _finding(found: dict[str, Any]) -> Finding:
-    if "sql" not in found:
+def _finding(document: dict[str, Any]) -> Finding:
+    if "sql" not in document:
         raise HoneError("the hone binary is older than this package: install both from the same release")
-    found["examples"] = [example["values"] for example in found["examples"]]
-    if "baseline" in found:
-        found["elsewhere"] = found["baseline"]["rate"]
-    return Finding(**{field.name: found[field.name] for field in fields(Finding)})
+    document["examples"] = [example["values"] for example in document["examples"]]
+    if "baseline" in document:
+        document["elsewhere"] = document["baseline"]["rate"]
+    return Finding(**{field.name: document[field.name] for field in fields(Finding)})
 
 
-def _program() -> str:
+def _find_binary() -> str:
     from .__main__ import program
 
-    found = program() or shutil.which("hone")
-    if found is None:
+    binary = program() or shutil.which("hone")
+    if binary is None:
         raise HoneError("hone.slices needs the hone binary: install it with the package, or put it on PATH")
-    return str(found)
+    return str(binary)
 
 
-def _saved(table: Any, path: Path) -> str:
+def _save_table(table: Any, path: Path) -> str:
     """The path of a file that holds the table."""
     if isinstance(table, (str, os.PathLike)):
         return os.path.abspath(table)
@@ -187,8 +187,8 @@ def _saved(table: Any, path: Path) -> str:
         table.write_parquet(path)
         return str(path)
     if hasattr(table, "reset_index"):  # pandas
-        named = any(name is not None and name not in table.columns for name in table.index.names)
-        table = table.reset_index(drop=not named and table.index.dtype.kind in "iu")
+        has_named_index = any(name is not None and name not in table.columns for name in table.index.names)
+        table = table.reset_index(drop=not has_named_index and table.index.dtype.kind in "iu")
         table.columns = [".".join(filter(None, map(str, c))) if isinstance(c, tuple) else str(c) for c in table.columns]
         try:
             table.to_parquet(path, index=False)
@@ -200,16 +200,16 @@ def _saved(table: Any, path: Path) -> str:
     elif isinstance(table, Mapping):  # lists by column
         table = [dict(zip(table, row)) for row in zip(*table.values())]
     # Write a list, so that a single row is not mistaken for a document that contains a table.
-    path.write_text(json.dumps([_value(row) for row in table], ensure_ascii=False), encoding="utf-8")
+    path.write_text(json.dumps([_json_value(row) for row in table], ensure_ascii=False), encoding="utf-8")
     return str(path)
 
 
-def _value(value: Any) -> object:
+def _json_value(value: Any) -> object:
     """Converts a value to JSON types. A value that JSON cannot represent, such as an image, becomes None."""
     if isinstance(value, Mapping):
-        return {str(name): _value(inner) for name, inner in value.items()}
+        return {str(name): _json_value(inner) for name, inner in value.items()}
     if isinstance(value, (list, tuple, set)) or getattr(value, "ndim", 0) == 1:
-        return [_value(inner) for inner in value]
+        return [_json_value(inner) for inner in value]
     if isinstance(value, os.PathLike):
         return str(value)
     try:

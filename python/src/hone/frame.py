@@ -22,24 +22,24 @@ def lines(
 ) -> Iterator[list[bytes]]:
     """The rows as NDJSON, in chunks of ``size``. Raises :class:`HoneError` for a missing column."""
     factors = dict(scenario) if isinstance(scenario, Mapping) else {name: name for name in scenario}
-    there = [str(name) for name in frame.columns]
+    available = [str(name) for name in frame.columns]
     wanted = {"example": example} if example is not None else {}
     wanted.update(
-        (name, name) for name in (*OWN, *metrics) if name in metrics or (name in there and name not in factors)
+        (name, name) for name in (*OWN, *metrics) if name in metrics or (name in available and name not in factors)
     )
     for column in (*wanted.values(), *factors.values()):
-        if column not in there:
-            raise HoneError(f"the table has no column {column!r}: it has {', '.join(there[:20])}")
+        if column not in available:
+            raise HoneError(f"the table has no column {column!r}: it has {', '.join(available[:20])}")
     if not wanted.keys() & {"example", "sample"}:
         raise HoneError("specify the column that identifies the examples: example='...'")
-    named = dict(zip(there, frame.columns))
-    columns = [_column(frame[named[column]], CONVERT.get(name, plain)) for name, column in wanted.items()]
-    columns += [_column(frame[named[column]], plain) for column in factors.values()]
+    labels = dict(zip(available, frame.columns))
+    columns = [_column(frame[labels[column]], CONVERT.get(name, plain)) for name, column in wanted.items()]
+    columns += [_column(frame[labels[column]], plain) for column in factors.values()]
     own = ",".join(f"{_quoted(name)}:%s" for name in wanted)
     inner = ",".join(f"{_quoted(factor)}:%s" for factor in factors)
     rows = map(("{" + own + (',"scenario":{' + inner + "}" if factors else "") + "}").__mod__, zip(*columns))
-    while some := list(islice(rows, size)):
-        yield "\n".join(some).encode().split(b"\n")
+    while chunk := list(islice(rows, size)):
+        yield "\n".join(chunk).encode().split(b"\n")
 
 
 def _quoted(name: str) -> str:
@@ -55,16 +55,16 @@ def _column(column: Any, convert: Callable[[object], object]) -> Iterator[str]:
         return ("null" if value is None or not isfinite(value) else repr(value) for value in values)
     if kinds <= {int} and convert is not yes_or_no:
         return map(('"%d"' if convert is text else "%d").__mod__, values)
-    known: dict[tuple[type, Any], str] = {}  # most columns have few different values
+    cache: dict[tuple[type, Any], str] = {}  # most columns have few different values
 
-    def say(value: Any) -> str:
+    def encode_value(value: Any) -> str:
         if type(value) is str:
             return encode_basestring(value)
-        found = known.get((type(value), value))
-        if found is None:
-            found = json.dumps(convert(value), ensure_ascii=False, allow_nan=False)
-            if len(known) < 10_000:
-                known[type(value), value] = found
-        return found
+        encoded = cache.get((type(value), value))
+        if encoded is None:
+            encoded = json.dumps(convert(value), ensure_ascii=False, allow_nan=False)
+            if len(cache) < 10_000:
+                cache[type(value), value] = encoded
+        return encoded
 
-    return map(say, values)
+    return map(encode_value, values)

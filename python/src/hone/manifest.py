@@ -26,7 +26,7 @@ RECORD = struct.Struct("<IIQI32sdB")  # the fields of a Row, with the digest's b
 CHUNK = 1000  # rows that are decoded, read or written together
 PARTS = 8  # passes of a comparison by digest; each holds that share of the digests in memory
 
-_name = itemgetter("round", "component", "index", "attempt")
+_sample_name = itemgetter("round", "component", "index", "attempt")
 
 
 @dataclass(frozen=True, slots=True)
@@ -73,15 +73,15 @@ class Rows(Sequence[Row]):
             if len(digest) != 32 or not row["digest"].startswith(DIGEST):
                 raise ValueError(f"{row['digest']!r} is not a digest")
             split = self._splits.setdefault(row["split"], len(self._splits))
-            records.append(RECORD.pack(*_name(row), digest, row["importance_weight"], split))
+            records.append(RECORD.pack(*_sample_name(row), digest, row["importance_weight"], split))
         self._spool.append(b"".join(records))
         self._order = self._numbers = range(len(self._order) + len(rows))
 
     def _records(self) -> Iterator[tuple[Any, ...]]:
         order, size = self._order, RECORD.size
         step = CHUNK if isinstance(order, range) and order.step == 1 else 1
-        for at in range(0, len(order), step):
-            yield from RECORD.iter_unpack(self._spool.read(order[at] * size, min(step, len(order) - at) * size))
+        for index in range(0, len(order), step):
+            yield from RECORD.iter_unpack(self._spool.read(order[index] * size, min(step, len(order) - index) * size))
 
     def __iter__(self) -> Iterator[Row]:
         splits = list(self._splits)
@@ -97,8 +97,8 @@ class Rows(Sequence[Row]):
     def __getitem__(self, at: slice) -> Rows: ...
     def __getitem__(self, at: int | slice) -> Row | Rows:
         if isinstance(at, slice):
-            return self._ordered(self._order[at])
-        return next(iter(self._ordered([self._order[at]])))
+            return self._with_order(self._order[at])
+        return next(iter(self._with_order([self._order[at]])))
 
     def __eq__(self, other: object) -> bool:
         return isinstance(other, Rows) and len(self) == len(other) and all(map(Row.__eq__, self, other))
@@ -136,27 +136,27 @@ class Rows(Sequence[Row]):
 
     def picked(self, places: Iterable[int]) -> Rows:
         """The rows at these positions, in the given order."""
-        return self._ordered(array("I", map(self._order.__getitem__, places)))
+        return self._with_order(array("I", map(self._order.__getitem__, places)))
 
     def without(self, others: Rows) -> Rows:
         """The rows that remain if each of ``others`` removes the first row with its digest."""
         kept = bytearray(len(self))
         for part in range(PARTS):
-            left = Counter(record[4] for record in others._records() if record[4][0] % PARTS == part)
-            for place, record in enumerate(self._records()):
+            unmatched = Counter(record[4] for record in others._records() if record[4][0] % PARTS == part)
+            for position, record in enumerate(self._records()):
                 if record[4][0] % PARTS == part:
-                    kept[place] = left[record[4]] == 0
-                    if not kept[place]:
-                        left[record[4]] -= 1
+                    kept[position] = unmatched[record[4]] == 0
+                    if not kept[position]:
+                        unmatched[record[4]] -= 1
         return self.picked(compress(range(len(self)), kept))
 
     def shuffled(self, seed: int) -> Rows:
         """The same rows in an order determined by the seed."""
         order: MutableSequence[int] = array("I", self._order)
         random.Random(seed).shuffle(order)
-        return self._ordered(order)
+        return self._with_order(order)
 
-    def _ordered(self, order: Sequence[int]) -> Rows:
+    def _with_order(self, order: Sequence[int]) -> Rows:
         other = object.__new__(Rows)
         other.__dict__.update(self.__dict__, _order=order)
         return other
@@ -173,22 +173,22 @@ def lines(body: IO[bytes]) -> Iterator[bytes]:
 
 def read_manifest(body: IO[bytes]) -> tuple[str, Rows]:
     """The digest of a manifest's bytes, and its rows. Raises Torn if it is truncated."""
-    hashed, rows, promised, source = hashlib.sha256(), Rows(), -1, lines(body)
-    while chunk := list(islice(source, 1 if promised < 0 else CHUNK)):
-        hashed.update(b"".join(chunk))
+    hasher, rows, expected, source = hashlib.sha256(), Rows(), -1, lines(body)
+    while chunk := list(islice(source, 1 if expected < 0 else CHUNK)):
+        hasher.update(b"".join(chunk))
         try:
             documents = json.loads(b"[%s]" % b",".join(chunk))  # one call is three times faster than one per line
             if len(documents) != len(chunk):
                 raise ValueError("a line must have one JSON object")
-            if promised >= 0:
+            if expected >= 0:
                 rows._extend(documents)
             elif documents[0]["hone"] != "manifest/1":
                 raise ValueError(f"{documents[0]['hone']!r} is not a format that this package reads")
             else:
-                rows._spool.expect(promised := int(documents[0]["rows"]))
+                rows._spool.expect(expected := int(documents[0]["rows"]))
         except (ValueError, TypeError, KeyError, RecursionError, struct.error) as error:
-            where = "line 1" if promised < 0 else f"one of lines {len(rows) + 2} to {len(rows) + 1 + len(chunk)}"
+            where = "line 1" if expected < 0 else f"one of lines {len(rows) + 2} to {len(rows) + 1 + len(chunk)}"
             raise HoneError(f"{where} is not a valid manifest line: {error}") from error
-    if len(rows) < promised or promised < 0:
-        raise Torn(f"the response was truncated after {len(rows)} of {max(promised, 0)} rows")
-    return "sha256:" + hashed.hexdigest(), rows
+    if len(rows) < expected or expected < 0:
+        raise Torn(f"the response was truncated after {len(rows)} of {max(expected, 0)} rows")
+    return "sha256:" + hasher.hexdigest(), rows

@@ -25,12 +25,12 @@ class Kernel:
         floor = FLOOR * spread.mean() or 1
         if not same_unit:
             floor = np.where(np.ptp(self._rows, axis=0), np.minimum(floor, self._rows.std(axis=0)), 1)
-        self._spread = spread + floor
-        self._points = (self._rows - self._centre) / self._spread
+        self._std = spread + floor
+        self._points = (self._rows - self._centre) / self._std
         self._norms = np.square(self._points).sum(axis=1)
-        between = self._distances(made[:: 1 + len(made) // 500])[:, : len(made)]
-        apart = between[between > 1e-3]  # duplicates must not make the bandwidth 0
-        self._scale = BANDWIDTH * float(np.median(apart)) if len(apart) else 1
+        distances = self._distances(made[:: 1 + len(made) // 500])[:, : len(made)]
+        nonzero = distances[distances > 1e-3]  # duplicates must not make the bandwidth 0
+        self._scale = BANDWIDTH * float(np.median(nonzero)) if len(nonzero) else 1
 
     def __call__(self, rows: Floats) -> Floats:
         """A row of similarities for each given row."""
@@ -49,7 +49,7 @@ class Kernel:
         return self(self._rows)
 
     def _distances(self, rows: Floats) -> Floats:
-        x = (rows - self._centre) / self._spread
+        x = (rows - self._centre) / self._std
         squared: Floats = x @ self._points.T
         squared *= -2
         squared += self._norms
@@ -68,18 +68,18 @@ def witness(
     Far from the real examples, the first term vanishes, and the second would favour every edge of the samples, also the
     farthest one. The value is then the logarithm of the first term.
     """
-    made, count = read(rows[fitted]), len(fitted)
-    kernel, own = Kernel(made, real, same_unit=same_unit), np.isin(np.arange(len(rows)), fitted)
-    probe = kernel(made[:: 1 + count // 500])
-    apart = probe[:, count:].mean() < OVERLAP * (probe[:, :count].sum(axis=1).mean() - 1) / max(count - 1, 1)
+    synthetic, count = read(rows[fitted]), len(fitted)
+    kernel, is_fitted = Kernel(synthetic, real, same_unit=same_unit), np.isin(np.arange(len(rows)), fitted)
+    probe = kernel(synthetic[:: 1 + count // 500])
+    disjoint = probe[:, count:].mean() < OVERLAP * (probe[:, :count].sum(axis=1).mean() - 1) / max(count - 1, 1)
     values, step = np.empty(len(rows)), max(1, CHUNK // max(count + len(real), real.shape[1]))
-    for at in (slice(start, start + step) for start in range(0, len(rows), step)):
-        if apart:
-            logs = kernel.log(read(rows[at]))[:, count:]
+    for chunk in (slice(start, start + step) for start in range(0, len(rows), step)):
+        if disjoint:
+            logs = kernel.log(read(rows[chunk]))[:, count:]
             nearest = logs.max(axis=1)
-            values[at] = nearest + np.log(np.exp(np.maximum(logs - nearest[:, None], -60)).sum(axis=1))
+            values[chunk] = nearest + np.log(np.exp(np.maximum(logs - nearest[:, None], -60)).sum(axis=1))
         else:
-            similar = kernel(read(rows[at]))
-            others = (similar[:, :count].sum(axis=1) - own[at]) / np.maximum(count - own[at], 1)
-            values[at] = similar[:, count:].mean(axis=1) - others
+            similar = kernel(read(rows[chunk]))
+            others = (similar[:, :count].sum(axis=1) - is_fitted[chunk]) / np.maximum(count - is_fitted[chunk], 1)
+            values[chunk] = similar[:, count:].mean(axis=1) - others
     return values.round(6)  # equal samples tie, whatever the rounding errors

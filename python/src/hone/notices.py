@@ -37,14 +37,14 @@ def sending(say: Say) -> Iterator[None]:
 
 def report_usage(request: str, amounts: Mapping[str, object]) -> None:
     """Validates amounts, and sends them if they belong to a request."""
-    whole = {name: _amount(name, amount) for name, amount in amounts.items()}
-    if len(whole) > MAX_NAMES:
-        raise ValueError(f"usage has {len(whole)} names; at most {MAX_NAMES} are allowed")
-    if not request or not whole or not supported("usage"):
+    validated = {name: _amount(name, amount) for name, amount in amounts.items()}
+    if len(validated) > MAX_NAMES:
+        raise ValueError(f"usage has {len(validated)} names; at most {MAX_NAMES} are allowed")
+    if not request or not validated or not supported("usage"):
         return
     if not _senders:
         raise HoneError("usage can be reported only in the process that called hone.serve, or a fork of it")
-    _senders[-1]({"type": "usage", "id": request, "amounts": whole})
+    _senders[-1]({"type": "usage", "id": request, "amounts": validated})
 
 
 def report_waiting(request: str, reason: str) -> None:
@@ -57,9 +57,9 @@ def _amount(name: str, amount: Any) -> int:
     if not NAME.match(name):
         raise ValueError(f"{name!r} is not a name of usage: a letter, then letters, digits or '_', as in input_tokens")
     try:
-        whole = operator.index(amount)
+        integer = operator.index(amount)
     except TypeError:
-        whole = -1
-    if not 0 <= whole <= MAX_AMOUNT:
+        integer = -1
+    if not 0 <= integer <= MAX_AMOUNT:
         raise ValueError(f"the usage {name} is {amount!r}; report a whole number of 0 or more")
-    return whole
+    return integer

@@ -85,11 +85,11 @@ def read_boxes(images: Images, numbers: dict[Any, int]) -> tuple[list[Objects] |
     def read(entry: Any, size: Floats, is_true: bool) -> Objects:
         fields = _fields(entry, "boxes", "box")
         boxes = _boxes(fields["boxes"])
-        if is_true and (wrong := (boxes[:, 2:] == boxes[:, :2]).any(axis=1)).any():
-            raise ValueError(f"box {wrong.argmax()} has no area: omit it")
-        if is_true and (wrong := ((boxes[:, :2] < -MARGIN * size) | (boxes[:, 2:] > (1 + MARGIN) * size)).any(1)).any():
+        if is_true and (bad := (boxes[:, 2:] == boxes[:, :2]).any(axis=1)).any():
+            raise ValueError(f"box {bad.argmax()} has no area: omit it")
+        if is_true and (bad := ((boxes[:, :2] < -MARGIN * size) | (boxes[:, 2:] > (1 + MARGIN) * size)).any(1)).any():
             raise ValueError(
-                f"box {wrong.argmax()} has the corners {boxes[wrong.argmax()].tolist()}, outside the image of "
+                f"box {bad.argmax()} has the corners {boxes[bad.argmax()].tolist()}, outside the image of "
                 f'{size[0]:g} x {size[1]:g}: check that sizes is (width, height) and that a "box" is x, y, width, '
                 "height, or clip the box"
             )
@@ -113,7 +113,7 @@ def read_keypoints(
     names = _keypoint_names(keypoints, [fields["keypoints"] for fields in entries])
     if numbers is None:
         for side in (true, predicted or []):
-            labels = {label for fields in side if fields for label in _listed(fields.get("labels", ()))} - {None}
+            labels = {label for fields in side if fields for label in _to_list(fields.get("labels", ()))} - {None}
             if len(labels) > 1:
                 raise ValueError(f"the objects have the classes {sorted(labels, key=str)}: name them in classes=")
 
@@ -137,8 +137,8 @@ def read_keypoints(
             found.areas = _column(fields, "area", len(xy))
         elif "boxes" not in fields:
             found.areas = np.where((high > low).any(axis=1), ((high - low) ** 2).sum(axis=1) / 2, size.prod())
-        if is_true and (wrong := (found.areas <= 0) & ~found.ignored).any():
-            raise ValueError(f"object {wrong.argmax()} has no area: correct its area or box, or omit them")
+        if is_true and (bad := (found.areas <= 0) & ~found.ignored).any():
+            raise ValueError(f"object {bad.argmax()} has no area: correct its area or box, or omit them")
         if fields.get("single") and not is_true:
             found.single = True
             if not np.isin(third, (0, 1, 2)).all():  # these would be visibility flags
@@ -171,22 +171,22 @@ def _entries(name: str, value: Any, count: int | None = None) -> list[Any]:
 def _each(name: str, entries: list[Any], read: Callable[[int, Any], T]) -> list[T]:
     """Reads each image's entry, and names the entry in an error."""
     results = []
-    for at, entry in enumerate(entries):
+    for i, entry in enumerate(entries):
         try:
-            results.append(read(at, entry))
+            results.append(read(i, entry))
         except (ValueError, TypeError) as error:
-            raise ValueError(f"{name}[{at}]: {error}") from None
+            raise ValueError(f"{name}[{i}]: {error}") from None
     return results
 
 
 def _read(
     images: Images, predicted: list[Any] | None, true: list[Any], read: Callable[[Any, Floats, bool], Any]
 ) -> tuple[list[Objects] | None, list[Objects | None]]:
-    objects = _each("true", true, lambda at, entry: None if entry is None else read(entry, images.sizes[at], True))
+    objects = _each("true", true, lambda i, entry: None if entry is None else read(entry, images.sizes[i], True))
     if predicted is None:
         return None, objects
-    detections: list[Objects] = _each("predicted", predicted, lambda at, entry: read(entry, images.sizes[at], False))
-    scored = {found.scores is not None: at for at, found in enumerate(detections) if len(found.labels)}
+    detections: list[Objects] = _each("predicted", predicted, lambda i, entry: read(entry, images.sizes[i], False))
+    scored = {found.scores is not None: i for i, found in enumerate(detections) if len(found.labels)}
     if len(scored) > 1 and not detections[scored[False]].single:
         raise ValueError(f"predicted[{scored[False]}] has no scores, but predicted[{scored[True]}] has")
     return detections, objects
@@ -202,15 +202,15 @@ def _fields(entry: Any, plural: str, singular: str) -> Fields:
         if entry and entry.get(plural) is None:
             raise ValueError(f'it has the keys {list(entry)}: pass a dict with "{plural}", or a list of objects')
         return {plural: [], **{key: value for key, value in entry.items() if value is not None}}
-    if isinstance(entry, (list, tuple)) and all(isinstance(one, Mapping) for one in entry):
-        if not all(singular in one for one in entry):
+    if isinstance(entry, (list, tuple)) and all(isinstance(obj, Mapping) for obj in entry):
+        if not all(singular in obj for obj in entry):
             raise ValueError(f'an object has no "{singular}"')
-        fields: Fields = {plural: [one[singular] for one in entry]}
+        fields: Fields = {plural: [obj[singular] for obj in entry]}
         for key, name in PLURALS.items():
-            if any(key in one for one in entry):
-                fields[name] = [plain(one.get(key, 0 if key in ("iscrowd", "ignore") else None)) for one in entry]
-        if any("box" in one for one in entry):
-            boxes = _floats("the boxes", [one.get("box") for one in entry])
+            if any(key in obj for obj in entry):
+                fields[name] = [plain(obj.get(key, 0 if key in ("iscrowd", "ignore") else None)) for obj in entry]
+        if any("box" in obj for obj in entry):
+            boxes = _floats("the boxes", [obj.get("box") for obj in entry])
             if boxes.shape != (len(entry), 4) or (boxes[:, 2:] < 0).any():
                 raise ValueError('a "box" must be x, y, width, height, with a positive width and height')
             fields["boxes"] = np.hstack([boxes[:, :2], boxes[:, :2] + boxes[:, 2:]])
@@ -225,14 +225,14 @@ def _fields(entry: Any, plural: str, singular: str) -> Fields:
 
 def _floats(name: str, value: Any) -> Floats:
     try:
-        if isinstance(value, (list, tuple)) and any(hasattr(one, "detach") for one in value):
-            value = [array(one) for one in value]
+        if isinstance(value, (list, tuple)) and any(hasattr(obj, "detach") for obj in value):
+            value = [array(obj) for obj in value]
         return array(value).astype(np.float64)
     except (ValueError, TypeError):
         raise ValueError(f"{name} are not numbers in rows of equal length") from None
 
 
-def _listed(values: Any) -> list[Any]:
+def _to_list(values: Any) -> list[Any]:
     return [plain(value) for value in (values if isinstance(values, (list, tuple)) else array(values).ravel().tolist())]
 
 
@@ -255,11 +255,11 @@ def _boxes(value: Any) -> Floats:
         return np.empty((0, 4))
     if boxes.ndim != 2 or boxes.shape[1] != 4:
         raise ValueError(f'"boxes" has the shape {boxes.shape}: pass a row of x1, y1, x2, y2 for each box')
-    if (wrong := ~np.isfinite(boxes).all(axis=1)).any():
-        raise ValueError(f"box {wrong.argmax()} has NaN or infinity")
-    if (wrong := (boxes[:, 2:] < boxes[:, :2]).any(axis=1)).any():
+    if (bad := ~np.isfinite(boxes).all(axis=1)).any():
+        raise ValueError(f"box {bad.argmax()} has NaN or infinity")
+    if (bad := (boxes[:, 2:] < boxes[:, :2]).any(axis=1)).any():
         raise ValueError(
-            f'box {wrong.argmax()}, {boxes[wrong.argmax()].tolist()}, ends before it starts: "boxes" are x1, y1, x2, '
+            f'box {bad.argmax()}, {boxes[bad.argmax()].tolist()}, ends before it starts: "boxes" are x1, y1, x2, '
             "y2, not x, y, width, height"
         )
     return boxes
@@ -269,7 +269,7 @@ def _objects(fields: Fields, boxes: Floats, points: Floats, numbers: dict[Any, i
     count = len(boxes)
     labels = np.zeros(count, np.intp)
     if numbers is not None and ("labels" in fields or any(numbers.values())):
-        given = _listed(fields.get("labels", ()))
+        given = _to_list(fields.get("labels", ()))
         if len(given) != count:
             raise ValueError(f"it has {len(given)} labels for {count} objects: give each object its class")
         if unknown := [label for label in given if label not in numbers]:
@@ -287,8 +287,8 @@ def _objects(fields: Fields, boxes: Floats, points: Floats, numbers: dict[Any, i
     return Objects(labels, boxes, scores, crowd, crowd | ignore, points, (boxes[:, 2:] - boxes[:, :2]).prod(axis=1))
 
 
-def _by_name(objects: Any) -> bool:
-    return isinstance(objects, list) and bool(objects) and all(isinstance(one, Mapping) for one in objects)
+def _has_named_points(objects: Any) -> bool:
+    return isinstance(objects, list) and bool(objects) and all(isinstance(obj, Mapping) for obj in objects)
 
 
 def _keypoint_names(given: Iterable[str] | None, entries: list[Any]) -> list[str]:
@@ -297,7 +297,7 @@ def _keypoint_names(given: Iterable[str] | None, entries: list[Any]) -> list[str
         if not names or len(set(names)) < len(names):
             raise ValueError(f"keypoints={given!r}: pass a list that names each keypoint once")
         return names
-    orders = list(dict.fromkeys(tuple(one) for objects in entries if _by_name(objects) for one in objects))
+    orders = list(dict.fromkeys(tuple(obj) for objects in entries if _has_named_points(objects) for obj in objects))
     if len(orders) > 1:
         raise ValueError(f"objects have the keypoints {orders[0]} and {orders[1]}: list all names in keypoints=")
     if orders:
@@ -310,11 +310,11 @@ def _keypoint_names(given: Iterable[str] | None, entries: list[Any]) -> list[str
 
 def _points(objects: Any, names: list[str]) -> Floats:
     """An array (objects, keypoints, 2 or 3)."""
-    if _by_name(objects):
-        if unknown := [name for one in objects for name in one if name not in names]:
+    if _has_named_points(objects):
+        if unknown := [name for obj in objects for name in obj if name not in names]:
             raise ValueError(f"the keypoint {unknown[0]!r} is not one of {names}: add it to keypoints=")
         absent = (np.nan, np.nan, 0)
-        objects = [[absent if one.get(name) is None else (*one[name], 2)[:3] for name in names] for one in objects]
+        objects = [[absent if obj.get(name) is None else (*obj[name], 2)[:3] for name in names] for obj in objects]
     points = _floats("the keypoints", objects)
     if not points.size:
         return np.empty((0, len(names), 2))

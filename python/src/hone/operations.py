@@ -29,28 +29,28 @@ class Asker(Protocol):
 def operate(client: Asker, what: Mapping[str, Any], progress: Progress | None) -> dict[str, Any] | Unavailable:
     """The result of an operation. Unavailable is returned, not raised, once the client's retry budget is spent."""
     try:
-        now = _follow(client, what, progress)
+        status = _follow(client, what, progress)
     except Unavailable as error:
         return error
     except KeyboardInterrupt:
         log.warning("the operation continues on the server: `hone operation list` shows its progress")
         raise
-    if failed := now.get("problem"):
-        raise problem(failed["status"], "application/problem+json", json.dumps(failed).encode())
+    if failure := status.get("problem"):
+        raise problem(failure["status"], "application/problem+json", json.dumps(failure).encode())
     result: dict[str, Any]
-    (result,) = now["result"].values()
+    (result,) = status["result"].values()
     return result
 
 
-def _follow(client: Asker, what: Mapping[str, Any], progress: Progress | None) -> dict[str, Any]:
+def _follow(client: Asker, spec: Mapping[str, Any], progress: Progress | None) -> dict[str, Any]:
     while True:
-        now: dict[str, Any] = client.post(f"{ROUTE}?wait={WAIT}", what)
+        status: dict[str, Any] = client.post(f"{ROUTE}?wait={WAIT}", spec)
         try:
-            while now["state"] == "running":
+            while status["state"] == "running":
                 if progress:
-                    progress(now)
-                now = client.get(f"{ROUTE}/{now['id']}", {"wait": WAIT})
-            return now
+                    progress(status)
+                status = client.get(f"{ROUTE}/{status['id']}", {"wait": WAIT})
+            return status
         except HoneError as error:
             if error.status != 404:
                 raise

@@ -38,29 +38,29 @@ def pauses(first: float = 0.1, most: float = MAX_PAUSE) -> Iterator[float]:
 
 def pause_after(error: HoneError, pause: float) -> float:
     """The delay after an error: capped if a server responded, as an election ends soon, but at least Retry-After."""
-    asked = error.retry_after if isinstance(error, Unavailable) else 0.0
-    return max(min(pause, MAX_ELECTION) if error.status else pause, asked * jitter.uniform(1.0, 1.125))
+    retry_after = error.retry_after if isinstance(error, Unavailable) else 0.0
+    return max(min(pause, MAX_ELECTION) if error.status else pause, retry_after * jitter.uniform(1.0, 1.125))
 
 
 def patiently(attempt: Callable[[], T], patience: float) -> T:
     """Calls ``attempt``, and retries on Unavailable for up to ``patience`` seconds after the first failure."""
     spent = 0.0
-    first, told = True, False
+    first, warned = True, False
     for pause in pauses():
-        began = time.monotonic()
+        started = time.monotonic()
         try:
             return attempt()
         except Unavailable as error:
-            held = time.monotonic() - began
-            if not first and held <= MAX_HOLD:
-                spent += held
+            elapsed = time.monotonic() - started
+            if not first and elapsed <= MAX_HOLD:
+                spent += elapsed
             wait = pause_after(error, pause)
             if spent + wait > patience:
                 raise
             spent += wait
-            if spent > TELL_AFTER and not told:
+            if spent > TELL_AFTER and not warned:
                 log.warning("%s; retrying for %.0f s", error, patience - spent + wait)
-                told = True
+                warned = True
         first = False
         time.sleep(wait)
     raise AssertionError("the backoff sequence is infinite")

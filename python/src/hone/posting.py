@@ -67,15 +67,15 @@ class Posting:
         self._client, self._ranks, self._observer = client, ranks, observer
         self._changed = threading.Condition(threading.RLock())
         self._queue: deque[Batch] = deque()
-        self._waiting = 0  # rows in the queue
-        self._answers = 0  # posts that the server has acknowledged or rejected
-        self._bodies: Counter[str] = Counter()  # how often batches of the same content were posted, by its digest
-        self._process = uuid.uuid4().hex
+        self._queued_rows = 0  # rows in the queue
+        self._replies = 0  # posts that the server has acknowledged or rejected
+        self._body_counts: Counter[str] = Counter()  # the number of posted batches, by content digest
+        self._process_id = uuid.uuid4().hex
         self._closed = self._sealed_before = False
         self._warned: set[str] = set()
-        self._refusals = 0
-        self._first_refusal: HoneError | None = None
-        self._last: HoneError | None = None
+        self._rejections = 0
+        self._first_rejection: HoneError | None = None
+        self._last: HoneError | None = None  # the error of the last attempt to post, if it will be retried
 
     def _post_all(self) -> None:
         while True:
@@ -84,42 +84,42 @@ class Posting:
                 if self._closed:
                     return
                 batch = self._queue[0]
-            waiting = [batch]
-            while waiting:
-                part = waiting.pop()
-                refusal = self._post(part)
-                if refusal is _UNDONE:
+            pending = [batch]
+            while pending:
+                part = pending.pop()
+                rejection = self._post(part)
+                if rejection is _CLOSED:
                     return
-                if refusal and part.spooled:
+                if rejection and part.spooled:
                     part = replace(part, rows=part.body().splitlines(), spooled=[])
                 with self._changed:
-                    if refusal is None and part.scores:
+                    if rejection is None and part.scores:
                         self.posted_scores += len(part.places)
-                    elif refusal is None:
+                    elif rejection is None:
                         self.posted += len(part.places)
-                    elif refusal.status == TOO_LARGE and len(part.rows) > 1:
+                    elif rejection.status == TOO_LARGE and len(part.rows) > 1:
                         half = len(part.rows) // 2
-                        waiting += [part.cut(half, None), part.cut(0, half)]
-                    elif (left := self._drop_invalid_rows(part, refusal)).rows:
-                        waiting.append(left)
-                    if not waiting:
+                        pending += [part.cut(half, None), part.cut(0, half)]
+                    elif (remainder := self._drop_invalid_rows(part, rejection)).rows:
+                        pending.append(remainder)
+                    if not pending:
                         self._queue.popleft()
-                        self._waiting -= 0 if batch.scores else len(batch.rows)  # or scores would displace outcomes
-                    self._answers += 1
+                        self._queued_rows -= 0 if batch.scores else len(batch.rows)  # scores do not count
+                    self._replies += 1
                     self._changed.notify_all()
 
     def _wait(self, done: Callable[[], bool], timeout: float, *, idle: bool = True) -> bool:
-        """Waits for ``done``, with the lock held. If ``idle``, each answer of the server restarts the timeout."""
-        seen = self._answers
-        while self._changed.wait_for(lambda: done() or (idle and seen != self._answers), timeout) and not done():  # noqa: B023
-            seen = self._answers
+        """Waits for ``done``, with the lock held. If ``idle``, each response of the server restarts the timeout."""
+        seen = self._replies
+        while self._changed.wait_for(lambda: done() or (idle and seen != self._replies), timeout) and not done():  # noqa: B023
+            seen = self._replies
         return done()
 
     def _drop_invalid_rows(self, batch: Batch, error: HoneError) -> Batch:
         """The rejected batch without its invalid rows; empty if the error names no rows."""
-        wrong = set(error.rows) & set(range(1, len(batch.rows) + 1))
-        self._refuse(len(wrong) or len(batch.rows), _with_run_positions(error, batch), scores=batch.scores)
-        kept = [i for i in range(len(batch.rows)) if wrong and i + 1 not in wrong]
+        invalid = set(error.rows) & set(range(1, len(batch.rows) + 1))
+        self._record_rejection(len(invalid) or len(batch.rows), _with_run_positions(error, batch), scores=batch.scores)
+        kept = [i for i in range(len(batch.rows)) if invalid and i + 1 not in invalid]
         return replace(batch, places=[batch.places[i] for i in kept], rows=[batch.rows[i] for i in kept])
 
     def _post(self, batch: Batch) -> HoneError | None:
@@ -129,11 +129,11 @@ class Posting:
         path = "/v1/scores" if batch.scores else "/v1/outcomes"
         query = {name: value for name, value in query.items() if value}
         body = batch.body()
-        headers = {"Content-Type": "application/x-ndjson", "Idempotency-Key": self._key(batch, body)}
+        headers = {"Content-Type": "application/x-ndjson", "Idempotency-Key": self._idempotency_key(batch, body)}
         for pause in pauses():
             try:
-                with self._client.stream("POST", path, query=query, body=body, headers=headers, patience=0) as answer:
-                    self._read(answer, "scores" if batch.scores else "outcomes")
+                with self._client.stream("POST", path, query=query, body=body, headers=headers, patience=0) as response:
+                    self._read_warnings(response, "scores" if batch.scores else "outcomes")
                 self._last = None
                 return None
             except HoneError as error:
@@ -145,22 +145,22 @@ class Posting:
                 return HoneError(f"a batch was not posted: {type(error).__name__}: {error}")
             with self._changed:
                 if self._changed.wait_for(lambda: self._closed, wait):
-                    return _UNDONE
+                    return _CLOSED
         raise AssertionError("the backoff sequence is infinite")
 
-    def _read(self, answer: IO[bytes], what: str) -> None:
+    def _read_warnings(self, response: IO[bytes], row_kind: str) -> None:
         """Reads the warnings in a response. The status alone acknowledges the rows, since the body may be lost."""
         try:
-            posted = dict(json.loads(answer.read(1 << 16)))
+            posted = dict(json.loads(response.read(1 << 16)))
         except (OSError, http.client.HTTPException, ValueError, TypeError):
             return
         self._sealed_before = self._sealed_before or bool(posted.get("sealed"))
         for line in str(posted.get("warning", "")).splitlines():
-            if (kind := re.sub(r"^[\d of]+", "", line)) not in self._warned:  # once, whatever the counts
+            if (kind := re.sub(r"^[\d of]+", "", line)) not in self._warned:  # log each kind once, ignoring its counts
                 self._warned.add(kind)
-                log.warning("%s of %s: %s", what, self.model, line)
+                log.warning("%s of %s: %s", row_kind, self.model, line)
 
-    def _key(self, batch: Batch, body: bytes) -> str:
+    def _idempotency_key(self, batch: Batch, body: bytes) -> str:
         """The idempotency key: unique to this process, except in a named run, where equal rows get equal keys.
 
         A new evaluation must count even if its rows equal those of an earlier process, because another process may have
@@ -169,28 +169,28 @@ class Posting:
         content = ""
         if self.name:
             content = hashlib.sha256(f"{batch.task}\n{batch.eval_set}\n".encode() + body).hexdigest()[:32]
-        self._bodies[content] += 1
-        who = f"rank-{self._ranks.number}-{content}" if self.name else self._process
-        return f"{who}-{self._bodies[content]}"
+        self._body_counts[content] += 1
+        prefix = f"rank-{self._ranks.number}-{content}" if self.name else self._process_id
+        return f"{prefix}-{self._body_counts[content]}"
 
-    def _refuse(self, rows: int, error: HoneError, *, scores: bool = False) -> None:
+    def _record_rejection(self, rows: int, error: HoneError, *, scores: bool = False) -> None:
         self.refused += rows
-        self._refusals += 1
-        self._first_refusal = self._first_refusal or error
-        if self._refusals <= WARNINGS:
-            what = "scores" if scores else "outcomes"
-            log.warning("%d %s of %s were rejected: %s", rows, what, self.model, error.detail)
-        if self._refusals == WARNINGS:
+        self._rejections += 1
+        self._first_rejection = self._first_rejection or error
+        if self._rejections <= WARNINGS:
+            row_kind = "scores" if scores else "outcomes"
+            log.warning("%d %s of %s were rejected: %s", rows, row_kind, self.model, error.detail)
+        if self._rejections == WARNINGS:
             log.warning("further rejected outcomes of %s are counted but not logged", self.model)
 
 
-_UNDONE = HoneError("the run was closed")
+_CLOSED = HoneError("the run was closed")
 
 
 def _with_run_positions(error: HoneError, batch: Batch) -> HoneError:
     """The batch's error, with each mistake renumbered to its row in the run and quoting that row."""
 
-    def place(mistake: Mistake) -> Mistake:
+    def renumber(mistake: Mistake) -> Mistake:
         row, comma, column = mistake.field.partition(",")
         word, _, number = row.partition(" ")
         if word != "row" or not number.isdecimal() or not 1 <= int(number) <= len(batch.rows):
@@ -200,7 +200,7 @@ def _with_run_positions(error: HoneError, batch: Batch) -> HoneError:
         where = f"{'score' if batch.scores else 'row'} {batch.first + batch.places[int(number) - 1] + 1} of the run"
         return replace(mistake, field=f"{where}{comma}{column}", problem=f"{mistake.problem} in {shown}")
 
-    mistakes = [place(mistake) for mistake in error.mistakes]
+    mistakes = [renumber(mistake) for mistake in error.mistakes]
     detail = error.detail
     if error.rows and mistakes:
         more = len(error.rows) - 1

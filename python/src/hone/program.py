@@ -31,6 +31,11 @@ from .units import Units, members_of, write
 
 __all__ = ["Candidate", "Check", "Draft", "Gate", "Generator", "Reference", "Verdict", "gate", "generator", "serve"]
 
+# Hone starts the user's script as a child process. It writes one JSON request per line to standard input: "describe",
+# and then "unit" for a generator or "judge" for a gate. The program responds with one line per sample, followed by
+# "done" or "failed". The decorators wrap the user's function in a Generator or a Gate, and serve() runs its request
+# loop. Generators batch and write files through units.py; with concurrency, both kinds use concurrency.py instead.
+
 PROTOCOL = 1
 MAX_CONCURRENCY = 4096
 Say = Callable[[dict[str, Any]], None]
@@ -122,7 +127,7 @@ class Reference:
     def __iter__(self) -> Iterator[Candidate]:
         with open(self.directory / "samples.ndjson", "rb") as lines:
             for line in lines:
-                yield _candidate(_read(line), self.directory, {})
+                yield _candidate(_parse_request(line), self.directory, {})
 
 
 @dataclass(frozen=True)
@@ -163,49 +168,49 @@ class _Program:
         """What the program answers to ``describe``."""
         functools.update_wrapper(cast("Callable[[Any], Any]", self), fn)
 
-    def _described(self) -> dict[str, Any]:
+    def _description_response(self) -> dict[str, Any]:
         """The response to ``describe``, adapted to the version of Hone that started the program."""
         return self.description
 
-    def _handle_requests(self, questions: Questions, say: Say) -> None:
+    def _handle_requests(self, requests: Questions, send: Say) -> None:
         """Handles requests in order, until the input ends."""
         raise NotImplementedError
 
-    def _concurrent_request(self, question: dict[str, Any]) -> Request:
+    def _concurrent_request(self, request: dict[str, Any]) -> Request:
         """A work request, as a concurrent program handles it."""
         raise NotImplementedError
 
     def _is_concurrent(self) -> bool:
         return self._concurrency > 0 and notices.supported("concurrency")
 
-    def _serve(self, questions: Questions, say: Say) -> None:
+    def _serve(self, requests: Questions, send: Say) -> None:
         def read(line: bytes) -> Request | None:
-            question: dict[str, Any] = {}
+            request: dict[str, Any] = {}
             try:
-                question = _read(line)
-                if question.get("type") == self.asked:
-                    return self._concurrent_request(question)
-                self._describe(question, say)
+                request = _parse_request(line)
+                if request.get("type") == self.asked:
+                    return self._concurrent_request(request)
+                self._describe(request, send)
             except Exception as error:
-                say({**explained(error), "id": str(question.get("id", ""))})
+                send({**explained(error), "id": str(request.get("id", ""))})
             return None
 
         try:
-            with notices.sending(say):
+            with notices.sending(send):
                 if self._is_concurrent():
-                    Concurrent(self._fn, self._concurrency, say).run(questions, read)
+                    Concurrent(self._fn, self._concurrency, send).run(requests, read)
                 else:
-                    self._handle_requests(questions, say)
+                    self._handle_requests(requests, send)
         finally:
             self._waiter.close()
 
-    def _describe(self, question: dict[str, Any], say: Say) -> None:
-        kind = question.get("type")
+    def _describe(self, request: dict[str, Any], send: Say) -> None:
+        kind = request.get("type")
         if kind != "describe":
             raise HoneError(f"{kind!r} is not a request that a {type(self).__name__.lower()} supports")
-        if question.get("protocol") != PROTOCOL:
-            raise HoneError(f"protocol {question.get('protocol')} was requested; this package supports {PROTOCOL}")
-        say({**self._described(), **({"concurrency": self._concurrency} if self._is_concurrent() else {})})
+        if request.get("protocol") != PROTOCOL:
+            raise HoneError(f"protocol {request.get('protocol')} was requested; this package supports {PROTOCOL}")
+        send({**self._description_response(), **({"concurrency": self._concurrency} if self._is_concurrent() else {})})
 
 
 class Generator(_Program):
@@ -229,30 +234,30 @@ class Generator(_Program):
         self._choices = {name: [] if isinstance(values, str) else list(values) for name, values in settings.items()}
         self._defaults = {name: values if isinstance(values, str) else values[0] for name, values in settings.items()}
 
-    def _described(self) -> dict[str, Any]:
-        if not _eager():
+    def _description_response(self) -> dict[str, Any]:
+        if not _pipelined():
             return self.description
-        more = {"batch": self._batch, "memory": self._memory, "settings": self._choices}
-        return {**self.description, **{name: value for name, value in more.items() if value}}
+        optional = {"batch": self._batch, "memory": self._memory, "settings": self._choices}
+        return {**self.description, **{name: value for name, value in optional.items() if value}}
 
     def __call__(self, draft: Any) -> Any:
         return self._fn(draft)
 
-    def _handle_requests(self, questions: Questions, say: Say) -> None:
+    def _handle_requests(self, requests: Questions, send: Say) -> None:
         partial = "HONE_SAMPLE_ERRORS" in os.environ
-        units = Units(self._fn, self._samples, self._batch, say, eager=_eager(), partial=partial)
+        units = Units(self._fn, self._generate, self._batch, send, eager=_pipelined(), partial=partial)
         try:
             while True:
-                while not units or questions.ready():
-                    line = questions.line()
+                while not units or requests.ready():
+                    line = requests.line()
                     if line is None:
                         break
                     try:
-                        question = _read(line)
-                        if question.get("type") == self.asked:
-                            units.add(question["dir"], self._drafts(question))
+                        request = _parse_request(line)
+                        if request.get("type") == self.asked:
+                            units.add(request["dir"], self._drafts(request))
                         else:
-                            self._describe(question, say)
+                            self._describe(request, send)
                     except Exception as error:
                         units.refuse(error)
                 if not units:
@@ -263,34 +268,32 @@ class Generator(_Program):
 
     def _drafts(self, unit: dict[str, Any]) -> list[Draft]:
         settings = {**self._defaults, **(unit.get("settings") or {})}
-        return [_draft(asked, unit, settings) for asked in unit["samples"]]
+        return [_draft(sample, unit, settings) for sample in unit["samples"]]
 
-    def _concurrent_request(self, question: dict[str, Any]) -> Request:
-        directory, partial = Path(question["dir"]), "HONE_SAMPLE_ERRORS" in os.environ
+    def _concurrent_request(self, request: dict[str, Any]) -> Request:
+        directory, partial = Path(request["dir"]), "HONE_SAMPLE_ERRORS" in os.environ
 
         def respond(draft: Draft, result: Any) -> dict[str, Any]:
             members = members_of(self._fn, draft.index, self._checked(draft, result))
             return write(self._fn, directory, draft.index, members, partial=partial)
 
-        return Request(question["id"], self._drafts(question), respond, timed=True)
+        return Request(request["id"], self._drafts(request), respond, timed=True)
 
-    def _samples(self, drafts: list[Draft]) -> list[Mapping[str, Any] | Blamed]:
-        """Like ``_attempt``, and retries the drafts that are rate limited."""
+    def _generate(self, drafts: list[Draft]) -> list[Mapping[str, Any] | Blamed]:
+        """Like ``_attempt``, but retries the drafts that are rate limited."""
         samples: dict[int, Mapping[str, Any] | Blamed] = {}
-        backoff, left = Backoff(), list(range(len(drafts)))
+        backoff, todo = Backoff(), list(range(len(drafts)))
         while True:
             try:
-                samples.update(
-                    zip(left, self._attempt([replace(drafts[at]) if samples else drafts[at] for at in left]))
-                )
+                samples.update(zip(todo, self._attempt([replace(drafts[i]) if samples else drafts[i] for i in todo])))
             except Blamed as error:
-                if len(left) == len(drafts) and requested_delay(error) is None:
+                if len(todo) == len(drafts) and requested_delay(error) is None:
                     raise
-                samples.update(dict.fromkeys(left, error))
-            left = [at for at in left if requested_delay(samples[at]) is not None]
-            if not left:
-                return [samples[at] for at in range(len(drafts))]
-            backoff.sleep(cast("Blamed", samples[left[0]]), (draft._request for draft in drafts))
+                samples.update(dict.fromkeys(todo, error))
+            todo = [i for i in todo if requested_delay(samples[i]) is not None]
+            if not todo:
+                return [samples[i] for i in range(len(drafts))]
+            backoff.sleep(cast("Blamed", samples[todo[0]]), (draft._request for draft in drafts))
 
     def _attempt(self, drafts: list[Draft]) -> list[Mapping[str, Any] | Blamed]:
         """Calls the function on drafts, and returns a sample or an error for each."""
@@ -298,12 +301,12 @@ class Generator(_Program):
         if not self._batch:
             with blaming(f"sample {drafts[0].index}", self._fn):
                 return [checked(self._waiter.one(self(drafts[0])), outputs)]
-        what = f"samples {drafts[0].index} to {drafts[-1].index}"
-        with blaming(what, self._fn):
+        subject = f"samples {drafts[0].index} to {drafts[-1].index}"
+        with blaming(subject, self._fn):
             returned = self._waiter.one(self(drafts))
             if isinstance(returned, Iterator):  # a lazy iterator does its work only now
                 returned = list(returned)
-        with blaming(what, self._fn, Misshapen):
+        with blaming(subject, self._fn, Misshapen):
             results = self._waiter.each(each(returned, [draft.index for draft in drafts], outputs))
         return [self._checked(draft, result) for draft, result in zip(drafts, results)]
 
@@ -332,52 +335,52 @@ class Gate(_Program):
         super().__init__(fn, description, concurrency)
         self._defaults, self._batch = dict(defaults or {}), batch
 
-    def _described(self) -> dict[str, Any]:
-        return {**self.description, "batch": self._batch} if self._batch and _eager() else self.description
+    def _description_response(self) -> dict[str, Any]:
+        return {**self.description, "batch": self._batch} if self._batch and _pipelined() else self.description
 
     def __call__(self, candidate: Any) -> Any:
-        return self._fn([self._complete(one) for one in candidate] if self._batch else self._complete(candidate))
+        return self._fn([self._defaulted(c) for c in candidate] if self._batch else self._defaulted(candidate))
 
-    def _complete(self, candidate: Candidate) -> Candidate:
+    def _defaulted(self, candidate: Candidate) -> Candidate:
         """The candidate with the defaults of the parameters that it lacks."""
         if not self._defaults:
             return candidate
         return replace(candidate, parameters={**self._defaults, **candidate.parameters})
 
-    def _handle_requests(self, questions: Questions, say: Say) -> None:
-        while (line := questions.line()) is not None:
+    def _handle_requests(self, requests: Questions, send: Say) -> None:
+        while (line := requests.line()) is not None:
             try:
-                question = _read(line)
-                if question.get("type") == self.asked:
-                    self._judge(question, say)
+                request = _parse_request(line)
+                if request.get("type") == self.asked:
+                    self._judge_unit(request, send)
                 else:
-                    self._describe(question, say)
+                    self._describe(request, send)
             except BrokenPipeError:
                 raise
             except Exception as error:
-                say(explained(error))
+                send(explained(error))
 
     def _candidates(self, unit: dict[str, Any]) -> list[Candidate]:
         parameters = {**self._defaults, **(unit.get("parameters") or {})}
         for name, reference in (unit.get("references") or {}).items():
             parameters[name] = Reference(reference["dataset"], Path(reference["dir"]))
-        return [_candidate(asked, Path(unit["dir"]), parameters, unit.get("id", "")) for asked in unit["samples"]]
+        return [_candidate(sample, Path(unit["dir"]), parameters, unit.get("id", "")) for sample in unit["samples"]]
 
-    def _concurrent_request(self, question: dict[str, Any]) -> Request:
-        return Request(question["id"], self._candidates(question), self._response)
+    def _concurrent_request(self, request: dict[str, Any]) -> Request:
+        return Request(request["id"], self._candidates(request), self._response)
 
-    def _judge(self, unit: dict[str, Any], say: Say) -> None:
+    def _judge_unit(self, unit: dict[str, Any], send: Say) -> None:
         candidates = self._candidates(unit)
-        for some in [candidates] if self._batch else [[candidate] for candidate in candidates]:
-            for candidate, answer in zip(some, self._answers_patiently(some)):
-                say(self._response(candidate, answer))
-        say({"type": "done", "samples": len(candidates)})
+        for batch in [candidates] if self._batch else [[candidate] for candidate in candidates]:
+            for candidate, result in zip(batch, self._call_with_retry(batch)):
+                send(self._response(candidate, result))
+        send({"type": "done", "samples": len(candidates)})
 
-    def _response(self, candidate: Candidate, answer: object) -> dict[str, Any]:
-        if isinstance(answer, Blamed):
-            raise answer
+    def _response(self, candidate: Candidate, result: object) -> dict[str, Any]:
+        if isinstance(result, Blamed):
+            raise result
         with blaming(f"sample {candidate.index}", self._fn):
-            verdict = self._verdict(answer)
+            verdict = self._verdict(result)
         response = {"type": "verdict", "index": candidate.index, "accepted": verdict.accepted}
         if verdict.reason:
             response["reason"] = verdict.reason
@@ -385,47 +388,47 @@ class Gate(_Program):
             response["scores"] = verdict.scores
         return response
 
-    def _answers_patiently(self, candidates: list[Candidate]) -> list[Any]:
-        """Like ``_answers``, and retries while the function is rate limited."""
+    def _call_with_retry(self, candidates: list[Candidate]) -> list[Any]:
+        """Like ``_call``, but retries while the function is rate limited."""
         backoff = Backoff()
         while True:
             try:
-                return self._answers(candidates)
+                return self._call(candidates)
             except Blamed as error:
                 if requested_delay(error) is None:
                     raise
                 backoff.sleep(error, (candidate._request for candidate in candidates))
 
-    def _answers(self, candidates: list[Candidate]) -> list[Any]:
-        """Calls the function on a batch or a single candidate, and returns its answer for each candidate."""
-        what = f"a batch of {len(candidates)} samples" if len(candidates) > 1 else f"sample {candidates[0].index}"
-        with blaming(what, self._fn):
+    def _call(self, candidates: list[Candidate]) -> list[Any]:
+        """Calls the function on a batch or a single candidate, and returns its result for each candidate."""
+        subject = f"a batch of {len(candidates)} samples" if len(candidates) > 1 else f"sample {candidates[0].index}"
+        with blaming(subject, self._fn):
             if not self._batch:
                 return [self._waiter.one(self(candidates[0]))]
             returned = self._waiter.one(self(candidates))
             if isinstance(returned, (str, bytes, Mapping, Set)) or not isinstance(returned, Iterable):
                 raise TypeError(f"the gate returned {kind(returned)}; return a list with an answer for each candidate")
-            answers = list(returned)
-            if len(answers) != len(candidates):
-                raise ValueError(f"{len(answers)} answers for {len(candidates)} candidates; return one for each")
-        return answers
+            results = list(returned)
+            if len(results) != len(candidates):
+                raise ValueError(f"{len(results)} answers for {len(candidates)} candidates; return one for each")
+        return results
 
-    def _verdict(self, answer: object) -> Verdict:
-        answer = single(answer)
-        if isinstance(answer, bool):
-            answer = Verdict(answer)
-        elif isinstance(answer, str):
-            answer = Verdict(False, answer)
-        elif not isinstance(answer, Verdict):
-            raise TypeError(f"the gate returned {kind(answer)}; return True, a reason, or a hone.Verdict")
+    def _verdict(self, result: object) -> Verdict:
+        result = single(result)
+        if isinstance(result, bool):
+            result = Verdict(result)
+        elif isinstance(result, str):
+            result = Verdict(False, result)
+        elif not isinstance(result, Verdict):
+            raise TypeError(f"the gate returned {kind(result)}; return True, a reason, or a hone.Verdict")
         scores = {}
-        for name, value in answer.scores.items():
+        for name, value in result.scores.items():
             if name not in self.description["scores"]:
                 raise ValueError(f"the score {name!r} is not declared: add it to @hone.gate(scores=[...])")
             scores[name] = float(value)
             if not math.isfinite(scores[name]):
                 raise ValueError(f"the score {name} is {scores[name]}; scores are finite numbers")
-        accepted, reason = bool(answer.accepted), answer.reason
+        accepted, reason = bool(result.accepted), result.reason
         if not accepted and not reason:
             reason = f"rejected by {getattr(self, '__name__', 'the gate')}"
         return Verdict(accepted, reason, scores)
@@ -586,7 +589,7 @@ def gate(
     if fit_share:
         description["fit_share"] = fit_share
     if parameters:
-        description["parameters"] = [_declared(name, value) for name, value in parameters.items()]
+        description["parameters"] = [_parameter_declaration(name, value) for name, value in parameters.items()]
     defaults = {name: value for name, value in (parameters or {}).items() if not isinstance(value, type)}
     return lambda fn: Gate(fn, description, defaults, batch, concurrency)
 
@@ -602,22 +605,22 @@ _PARAMETER_TYPES: dict[type, str] = {
 }
 
 
-def _declared(name: str, value: object) -> dict[str, Any]:
+def _parameter_declaration(name: str, value: object) -> dict[str, Any]:
     """The declaration of a parameter, given its default or its type."""
-    of = value if isinstance(value, type) else type(value)
-    if of not in _PARAMETER_TYPES:
+    value_type = value if isinstance(value, type) else type(value)
+    if value_type not in _PARAMETER_TYPES:
         types = ", ".join(t.__name__ for t in _PARAMETER_TYPES)
         raise ValueError(f"parameters[{name!r}] is {value!r}: give a default, or one of the types {types}")
-    return {"name": name, "type": _PARAMETER_TYPES[of], "required": isinstance(value, type)}
+    return {"name": name, "type": _PARAMETER_TYPES[value_type], "required": isinstance(value, type)}
 
 
-def _candidate(asked: dict[str, Any], directory: Path, parameters: Mapping[str, Any], request: str = "") -> Candidate:
+def _candidate(sample: dict[str, Any], directory: Path, parameters: Mapping[str, Any], request: str = "") -> Candidate:
     return Candidate(
-        index=asked["index"],
-        scenario=Known(asked.get("scenario") or {}),
-        levels=asked.get("levels") or {},
-        labels=asked.get("labels") or {},
-        members=_Files(directory, asked.get("files") or {}),
+        index=sample["index"],
+        scenario=Known(sample.get("scenario") or {}),
+        levels=sample.get("levels") or {},
+        labels=sample.get("labels") or {},
+        members=_Files(directory, sample.get("files") or {}),
         parameters=parameters,
         _request=request,
     )
@@ -636,40 +639,40 @@ def serve(program: Generator | Gate) -> None:
     if not isinstance(program, (Generator, Gate)):
         raise TypeError(f"hone.serve takes a function decorated by @hone.generator or @hone.gate, not {kind(program)}")
     try:
-        with _standard_streams() as (questions, answers):
-            speaking = Lock()
+        with _standard_streams() as (requests, responses):
+            write_lock = Lock()
 
-            def say(message: dict[str, Any]) -> None:
+            def send(message: dict[str, Any]) -> None:
                 text = json.dumps(message, ensure_ascii=False, allow_nan=False, separators=(",", ":"))
-                with speaking:
-                    answers.write(text.encode() + b"\n")
-                    answers.flush()
+                with write_lock:
+                    responses.write(text.encode() + b"\n")
+                    responses.flush()
 
-            program._serve(Questions(questions, answers.fileno()), say)
+            program._serve(Questions(requests, responses.fileno()), send)
     except BrokenPipeError:
         pass  # Hone has exited, so responses have no reader
 
 
-def _eager() -> bool:
+def _pipelined() -> bool:
     """Whether Hone sets HONE_SLOT. Such versions also accept declared needs and pipelining; older ones do not."""
     return "HONE_SLOT" in os.environ
 
 
-def _read(line: bytes) -> dict[str, Any]:
-    question = json.loads(line.decode())
-    return question if isinstance(question, dict) else {}
+def _parse_request(line: bytes) -> dict[str, Any]:
+    request = json.loads(line.decode())
+    return request if isinstance(request, dict) else {}
 
 
-def _draft(asked: dict[str, Any], unit: dict[str, Any], settings: Mapping[str, str]) -> Draft:
+def _draft(sample: dict[str, Any], unit: dict[str, Any], settings: Mapping[str, str]) -> Draft:
     return Draft(
-        index=asked["index"],
-        seed=int(asked["seed"]),
-        scenario=Known(asked.get("scenario") or {}),
-        levels=asked.get("levels") or {},
-        labels=asked.get("labels") or {},
+        index=sample["index"],
+        seed=int(sample["seed"]),
+        scenario=Known(sample.get("scenario") or {}),
+        levels=sample.get("levels") or {},
+        labels=sample.get("labels") or {},
         campaign=unit.get("campaign", ""),
         settings=settings,
-        assets=assets_of(asked),
+        assets=assets_of(sample),
         _request=unit.get("id", ""),
     )
 
@@ -677,17 +680,17 @@ def _draft(asked: dict[str, Any], unit: dict[str, Any], settings: Mapping[str, s
 @contextmanager
 def _standard_streams() -> Iterator[tuple[int, IO[bytes]]]:
     """Reserves the standard streams for the protocol. Other code meanwhile reads /dev/null and prints to stderr."""
-    # Unlike those at 0 and 1, these are not passed on to child processes.
+    # Unlike file descriptors 0 and 1, the duplicates are not inherited by child processes.
     inherited_in, inherited_out, stdin, stdout = os.dup(0), os.dup(1), sys.stdin, sys.stdout
-    nothing = os.open(os.devnull, os.O_RDONLY)
-    os.dup2(nothing, 0)
-    os.close(nothing)
+    devnull = os.open(os.devnull, os.O_RDONLY)
+    os.dup2(devnull, 0)
+    os.close(devnull)
     os.dup2(2, 1)
     stdout.flush()  # after the redirect, so that output buffered during import goes to stderr too
     sys.stdin, sys.stdout = open(os.devnull), sys.stderr  # noqa: SIM115
-    with open(inherited_out, "wb") as answers:
+    with open(inherited_out, "wb") as responses:
         try:
-            yield inherited_in, answers
+            yield inherited_in, responses
         finally:
             os.dup2(inherited_in, 0)
             os.close(inherited_in)

@@ -16,35 +16,35 @@ class Questions:
     """
 
     def __init__(self, pipe: int, answers: int) -> None:
-        self._pipe, self._lines, self._rest, self._ended = pipe, deque[bytes](), b"", False
+        self._pipe, self._lines, self._partial_line, self._eof = pipe, deque[bytes](), b"", False
         self._poll = select.poll()
         self._poll.register(pipe, select.POLLIN)
         self._poll.register(answers, 0)  # reports only hang-ups and errors
 
     def ready(self) -> bool:
         """Whether a line, or the end of input, is available without blocking."""
-        while not (self._lines or self._ended) and self._read(wait=False):
+        while not (self._lines or self._eof) and self._read(wait=False):
             pass
-        return bool(self._lines) or self._ended
+        return bool(self._lines) or self._eof
 
     def line(self) -> bytes | None:
         """Blocks for the next line; None at the end of input."""
-        while not (self._lines or self._ended):
+        while not (self._lines or self._eof):
             self._read(wait=True)
         return self._lines.popleft() if self._lines else None
 
     def _read(self, *, wait: bool) -> bool:
         """Reads the available input; False if there is none."""
-        news = [pipe for pipe, _ in self._poll.poll(None if wait else 0)]
-        if not news:
+        ready = [pipe for pipe, _ in self._poll.poll(None if wait else 0)]
+        if not ready:
             return False
-        piece = os.read(self._pipe, 1 << 20) if self._pipe in news else b""
-        self._ended = not piece
-        if piece and b"\n" not in piece:
-            self._rest += piece
+        chunk = os.read(self._pipe, 1 << 20) if self._pipe in ready else b""
+        self._eof = not chunk
+        if chunk and b"\n" not in chunk:
+            self._partial_line += chunk
             return True
-        *lines, self._rest = (self._rest + piece).split(b"\n")
+        *lines, self._partial_line = (self._partial_line + chunk).split(b"\n")
         self._lines.extend(lines)
-        if self._ended and self._rest:
-            self._lines.append(self._rest)
+        if self._eof and self._partial_line:
+            self._lines.append(self._partial_line)
         return True

@@ -57,10 +57,10 @@ def here(environment: Mapping[str, str] | None = None) -> Ranks:
     if environment is None:
         environment = os.environ
         # If Lightning or torch.multiprocessing started the processes, only torch.distributed knows the rank.
-        if known := group():
-            return Ranks(*known, _job(environment, known[1]), _started())
-    said = [(environment.get(number, ""), environment.get(of, "")) for number, of in LAUNCHERS]
-    for rank, ranks in [*said, (environment.get("SLURM_PROCID", ""), _step_tasks(environment))]:
+        if torch_rank := group():
+            return Ranks(*torch_rank, _job(environment, torch_rank[1]), _started())
+    candidates = [(environment.get(number, ""), environment.get(of, "")) for number, of in LAUNCHERS]
+    for rank, ranks in [*candidates, (environment.get("SLURM_PROCID", ""), _step_tasks(environment))]:
         if rank.isdecimal() and ranks.isdecimal() and int(rank) < int(ranks):
             return Ranks(int(rank), int(ranks), _job(environment, int(ranks)) if int(ranks) > 1 else "")
     return Ranks(0, 1)
@@ -98,12 +98,12 @@ def _started() -> float | None:
 
 def process(rank: int | None, ranks: int | None) -> Ranks:
     """This process's rank from the given arguments, with defaults from :func:`here`."""
-    found = here()
+    detected = here()
     if ranks is None and rank is None:
-        return found
+        return detected
     if ranks is None:
-        ranks = found.of
-    number = (found.number if found.of == ranks else 0) if rank is None else rank
+        ranks = detected.of
+    number = (detected.number if detected.of == ranks else 0) if rank is None else rank
     if not 0 <= number < ranks:
         raise ValueError(f"there is no rank {number} of {ranks}: ranks are numbered from 0")
-    return replace(found, number=number) if found.of == ranks else Ranks(number, ranks, found.job)
+    return replace(detected, number=number) if detected.of == ranks else Ranks(number, ranks, detected.job)

@@ -90,7 +90,7 @@ class Backoff:
 
     def __init__(self) -> None:
         self._since: float | None = None
-        self._bound = FIRST_DELAY
+        self._max_delay = FIRST_DELAY
         self.reason = ""
         """The latest rate limit's message."""
 
@@ -100,12 +100,12 @@ class Backoff:
             raise StillLimited("API quota exhausted", error.reason) from error.__cause__  # the server knows these words
         now = time.monotonic()
         self._since, self.reason = now if self._since is None else self._since, error.reason
-        left = self._since + PATIENCE - now
-        if left <= 0:
+        remaining = self._since + PATIENCE - now
+        if remaining <= 0:
             raise StillLimited(f"rate limited for {PATIENCE / 60:g} minutes", error.reason) from error.__cause__
-        jittered = self._bound * random.SystemRandom().uniform(0.5, 1)  # leaves the function's own generator alone
-        self._bound = min(2 * self._bound, LONGEST_DELAY)
-        return min(left, max(jittered, requested_delay(error) or 0))
+        jittered = self._max_delay * random.SystemRandom().uniform(0.5, 1)  # leaves the function's own generator alone
+        self._max_delay = min(2 * self._max_delay, LONGEST_DELAY)
+        return min(remaining, max(jittered, requested_delay(error) or 0))
 
     def lasts(self) -> bool:
         """Whether the rate limit has lasted long enough to be reported."""
@@ -114,10 +114,10 @@ class Backoff:
     def sleep(self, error: Blamed, requests: Iterable[str]) -> None:
         """Blocks for the next delay, and keeps the requests from timing out."""
         until, requests = time.monotonic() + self.delay(error), set(requests)
-        while (left := until - time.monotonic()) > 0:
+        while (remaining := until - time.monotonic()) > 0:
             for request in requests if self.lasts() else ():
                 report_waiting(request, self.reason)
-            time.sleep(min(left, REPORT_EVERY))
+            time.sleep(min(remaining, REPORT_EVERY))
 
 
 RateLimited.__module__ = "hone"

@@ -19,7 +19,7 @@ from .sample import Sample
 
 __all__ = ["MEMBERS", "Outcome", "encode", "is_frame", "plain", "text", "yes_or_no"]
 
-_say = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":")).encode
+_to_json = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":")).encode
 MISSING = ("NAType", "NaTType")  # pandas' own
 
 
@@ -80,10 +80,10 @@ def plain(value: object) -> object:
     item = getattr(value, "item", None)  # scalars of numpy and torch, and arrays and tensors of one element
     if not callable(item):
         raise TypeError(f"a row cannot contain a value of type {type(value).__name__}: use a str, number or bool")
-    single = item()
-    if hasattr(single, "item"):
+    scalar = item()
+    if hasattr(scalar, "item"):
         raise TypeError(f"a row cannot contain a value of type {type(value).__name__}")
-    return plain(single)
+    return plain(scalar)
 
 
 def text(value: object) -> object:
@@ -109,10 +109,10 @@ def _scenario(value: object) -> object:
         if not callable(getattr(value, "items", None)):
             raise TypeError(f"a scenario is a dict of factors and their values, not of type {type(value).__name__}")
         value = dict(value.items())  # type: ignore[attr-defined]
-    return _converted(value, {})
+    return _convert_fields(value, {})
 
 
-def _converted(members: Mapping[Any, Any], convert: Mapping[str, Callable[[object], object]]) -> dict[str, object]:
+def _convert_fields(members: Mapping[Any, Any], convert: Mapping[str, Callable[[object], object]]) -> dict[str, object]:
     """Converts all fields to JSON types. A value that cannot be converted raises an error that names its column."""
     line = {}
     try:
@@ -144,8 +144,8 @@ def encode(row: object) -> bytes:
     sample = row.get("sample")
     if isinstance(sample, Sample):
         row = {"example": sample.example, **row, "sample": sample.digest}
-    line = _converted(row, CONVERT)
+    line = _convert_fields(row, CONVERT)
     try:
-        return _say(line).encode()
+        return _to_json(line).encode()
     except ValueError as error:  # half a surrogate pair
         raise HoneError(f"it is not text: {error}") from None

@@ -130,15 +130,15 @@ class Run(Posting):
         self._scored_data: list[str] = []
         self._spool = Spool()  # the lines of scores
         self._recorded = self._failed = False
-        self._size, self._queue_limit, self._block = batch, queue, block
-        self._open: dict[tuple[str, str], Batch] = {}  # by task and evaluation set, the oldest first
+        self._batch_size, self._queue_limit, self._block_timeout = batch, queue, block
+        self._open_batches: dict[tuple[str, str], Batch] = {}  # by task and evaluation set, the oldest first
         self._thread: threading.Thread | None = None
         self._sealed = self._warned_of_drop = self._warned_of_fork = False
         self._pid = os.getpid()
-        self._given, self._in_group = (rank, ranks), False
+        self._explicit_ranks, self._in_group = (rank, ranks), False
         alone = rank is None and ranks is None and self._ranks.of == 1
         self._siblings = Siblings.join(self._client.server, model) if alone else None
-        self._find_group()
+        self._detect_process_group()
 
     def log(
         self,
@@ -154,17 +154,17 @@ class Run(Posting):
         ...           "correct": False, "loss": 1.2, "origin": "real", "uri": "s3://field/3/a17.png"}],
         ...         eval_set="field@3")                                         # doctest: +SKIP
         """
-        where = (self._task if task is None else task, self._eval_set if eval_set is None else eval_set)
-        self._find_group()
+        key = (self._task if task is None else task, self._eval_set if eval_set is None else eval_set)
+        self._detect_process_group()
         if is_frame(rows):
-            wrong = HoneError("a table is logged by log_frame(table, example='...', scenario=['...'])")
-            self._reject_rows(len(rows), wrong)  # type: ignore[arg-type]
+            problem = HoneError("a table is logged by log_frame(table, example='...', scenario=['...'])")
+            self._reject_rows(len(rows), problem)  # type: ignore[arg-type]
             return
         for row in (rows,) if isinstance(rows, Mapping) or hasattr(rows, "to_dict") else rows:
             if os.getpid() == self._pid:
-                self._add(row, *where)
+                self._add(row, *key)
             else:
-                self._forked()
+                self._drop_after_fork()
 
     def log_frame(
         self,
@@ -186,18 +186,18 @@ class Run(Posting):
         >>> run.log_frame(frame, example="image_id", scenario=["light", "distance"])  # doctest: +SKIP
         """
         if os.getpid() != self._pid:
-            self._forked()
+            self._drop_after_fork()
             return
-        where = (self._task if task is None else task, self._eval_set if eval_set is None else eval_set)
-        self._find_group()
+        key = (self._task if task is None else task, self._eval_set if eval_set is None else eval_set)
+        self._detect_process_group()
         try:
             for rows in lines(frame, example, scenario, metrics, FRAME):
                 with self._changed:
-                    if not self._start(len(rows)):
+                    if not self._ensure_started(len(rows)):
                         continue
-                    self._queue.append(Batch(list(range(self.rows, self.rows + len(rows))), rows, *where))
+                    self._queue.append(Batch(list(range(self.rows, self.rows + len(rows))), rows, *key))
                     self.rows += len(rows)
-                    self._waiting += len(rows)
+                    self._queued_rows += len(rows)
                     self._changed.notify_all()
         except Exception as error:  # includes errors from the table's own conversions
             self._reject_rows(max(1, len(frame) if hasattr(frame, "__len__") else 1), error)
@@ -217,16 +217,16 @@ class Run(Posting):
         >>> run.log_scores(data, hone.usefulness(embeddings, real_embeddings=real))  # doctest: +SKIP
         """
         if os.getpid() != self._pid:
-            self._forked()
+            self._drop_after_fork()
             return
-        self._find_group()
+        self._detect_process_group()
         try:
             batches, missing, constant = self._spool_scores(samples, scores)
         except Exception as error:  # includes errors from the scores' own conversions
             detail = error.detail if isinstance(error, HoneError) else f"{type(error).__name__}: {error}"
             with self._changed:
                 self.scores += 1
-                self._refuse(1, HoneError(f"log_scores: {detail}"), scores=True)
+                self._record_rejection(1, HoneError(f"log_scores: {detail}"), scores=True)
             return
         self._scored_data += versions_of(samples)
         count = sum(len(batch.places) for batch in batches)
@@ -235,9 +235,9 @@ class Run(Posting):
         with self._changed:
             first, self.scores = self.scores, self.scores + count + len(missing)
             if missing:
-                wrong = HoneError(f"score {first + missing[0] + 1} of the run is NaN, infinite or None")
-                self._refuse(len(missing), wrong, scores=True)
-            if batches and self._start(0):
+                problem = HoneError(f"score {first + missing[0] + 1} of the run is NaN, infinite or None")
+                self._record_rejection(len(missing), problem, scores=True)
+            if batches and self._ensure_started(0):
                 self._queue.extend(replace(batch, first=first) for batch in batches)
                 self._changed.notify_all()
 
@@ -246,15 +246,15 @@ class Run(Posting):
         batches: list[Batch] = []
         missing, distinct, spool, count = array("Q"), set[object](), self._spool, 0
         for rows, values in score_chunks(samples, scores):
-            missing.extend(at for at, value in enumerate(values, count) if value is None)
+            missing.extend(index for index, value in enumerate(values, count) if value is None)
             if len(distinct) < 2:
                 distinct |= set(values) - {None}
-            if places := [at for at, value in enumerate(values, count) if value is not None]:
-                if not batches or len(batches[-1].places) + len(places) > SCORES:
+            if positions := [index for index, value in enumerate(values, count) if value is not None]:
+                if not batches or len(batches[-1].places) + len(positions) > SCORES:
                     batches.append(Batch(array("Q"), [], "", "", scores=True))
-                text = b"".join(score_line(rows[at - count], values[at - count]) + b"\n" for at in places)
+                text = b"".join(score_line(rows[index - count], values[index - count]) + b"\n" for index in positions)
                 spool.expect(self.scores + count)
-                batches[-1].places.extend(places)
+                batches[-1].places.extend(positions)
                 batches[-1].spooled.append(partial(spool.read, *spool.append(text)))
             count += len(rows)
         return batches, missing, len(distinct) == 1
@@ -270,11 +270,11 @@ class Run(Posting):
         if os.getpid() != self._pid:
             return
         with self._changed:
-            while self._open:
-                self._cut(next(iter(self._open)), bounded=False)
+            while self._open_batches:
+                self._enqueue_batch(next(iter(self._open_batches)), bounded=False)
             if not self._wait(lambda: not self._queue, timeout, idle=not self._failed):
                 raise Unavailable(
-                    f"{self._waiting} of {self.rows} rows"
+                    f"{self._queued_rows} of {self.rows} rows"
                     + (f" and {self.scores - self.posted_scores} scores" if self.scores else "")
                     + f" of {self.model} were not delivered in {timeout:g} s"
                     + (f": {self._last.detail}" if self._last else "")
@@ -294,7 +294,7 @@ class Run(Posting):
             if self._siblings:
                 self._siblings.leave()
         self._record_training_data(AT_EXIT)
-        self._judge()
+        self._raise_if_incomplete()
 
     def seal(self, rows: int | None = None, *, timeout: float = 60.0) -> None:
         """Flushes, and declares the outcomes of the model version complete, with their number.
@@ -309,7 +309,7 @@ class Run(Posting):
         if os.getpid() != self._pid or self._sealed:
             return
         patience = max(AT_EXIT, timeout)
-        self._find_group()
+        self._detect_process_group()
         siblings, self._siblings = self._siblings, None
         try:
             if not self._closed:
@@ -318,7 +318,7 @@ class Run(Posting):
                 finally:
                     self._stop()
             if rows is None:
-                self._judge()
+                self._raise_if_incomplete()
         except HoneError:
             if siblings:
                 siblings.leave()
@@ -335,10 +335,10 @@ class Run(Posting):
             if rows is None and ranks.of > 1:
                 body.update(rank=ranks.number, ranks=ranks.of, job=ranks.job)
             started = ranks.started if "ranks" in body else None
-            answer = self._declare(body, started, patience)
+            response = self._post_seal(body, started, patience)
         self._sealed = True
         if shares:
-            self._warn_about_seal(answer)
+            self._warn_about_seal(response)
 
     def _record_training_data(self, patience: float) -> None:
         """Records what the model was trained on. A failure is logged, and does not prevent sealing."""
@@ -351,17 +351,17 @@ class Run(Posting):
         except HoneError as error:
             log.warning("could not record that %s was trained on %s: %s", self.model, ", ".join(data), error)
 
-    def _declare(self, body: dict[str, Any], started: float | None, patience: float) -> dict[str, Any]:
+    def _post_seal(self, body: dict[str, Any], started: float | None, patience: float) -> dict[str, Any]:
         line, _, version = self.model.partition("@")
         path = f"/v1/models/{quote(line, safe='')}/{quote(version, safe='')}/seal"
         times = {"started_ms": int(started * 1000), "finished_ms": int(time.time() * 1000)} if started else {}
         try:
-            answer: dict[str, Any] = self._client.post(path, body | times, patience=patience)
+            response: dict[str, Any] = self._client.post(path, body | times, patience=patience)
         except HoneError as error:
             if not any(mistake.field.endswith(tuple(times)) for mistake in error.mistakes):
                 raise
-            answer = self._client.post(path, body, patience=patience)  # older servers reject the time fields
-        return answer
+            response = self._client.post(path, body, patience=patience)  # older servers reject the time fields
+        return response
 
     def _warn_about_seal(self, sealed: dict[str, Any]) -> None:
         """Warns about sealing results that the user may not have intended."""
@@ -394,8 +394,8 @@ class Run(Posting):
             self._failed = True  # an interrupted job must not wait for a long queue
             try:
                 self.close(AT_EXIT)
-            except HoneError as mistake:
-                log.warning("%s", mistake)
+            except HoneError as close_error:
+                log.warning("%s", close_error)
         elif not self._closed:
             self.seal()
 
@@ -403,9 +403,9 @@ class Run(Posting):
         name = f" {self.name}" if self.name else ""
         return f"<hone.Run{name} of {self.model}: {self.posted} of {self.rows} rows posted>"
 
-    # Internals that run on the training thread.
+    # Internals that run on the training thread. The posting thread is in the base class, Posting.
 
-    def _find_group(self) -> None:
+    def _detect_process_group(self) -> None:
         """Takes the rank from torch.distributed as soon as it is initialized.
 
         Lightning starts the other ranks inside ``trainer.test``, after the run was made, and a job may destroy its
@@ -415,7 +415,7 @@ class Run(Posting):
             return
         with self._changed, suppress(ValueError):  # an explicit rank may be outside the group
             self._in_group = True
-            self._ranks = process(*self._given)
+            self._ranks = process(*self._explicit_ranks)
             if self._siblings and self._ranks.of > 1:
                 self._siblings.leave()
                 self._siblings = None
@@ -428,20 +428,20 @@ class Run(Posting):
             return
         with self._changed:
             # While this thread waits for queue space, another may open a batch or close the run.
-            while not self._closed and (task, eval_set) not in self._open and len(self._open) >= OPEN:
-                self._cut(next(iter(self._open)))
-            if not self._start(1):
+            while not self._closed and (task, eval_set) not in self._open_batches and len(self._open_batches) >= OPEN:
+                self._enqueue_batch(next(iter(self._open_batches)))
+            if not self._ensure_started(1):
                 return
-            batch = self._open.get((task, eval_set))
+            batch = self._open_batches.get((task, eval_set))
             if batch is None:
-                batch = self._open[task, eval_set] = Batch([], [], task, eval_set)
+                batch = self._open_batches[task, eval_set] = Batch([], [], task, eval_set)
             batch.rows.append(line)
             batch.places.append(self.rows)
             self.rows += 1
-            if len(batch.rows) >= self._size:
-                self._cut((task, eval_set))
+            if len(batch.rows) >= self._batch_size:
+                self._enqueue_batch((task, eval_set))
 
-    def _start(self, rows: int) -> bool:
+    def _ensure_started(self, rows: int) -> bool:
         """Starts the posting thread on the first rows. Drops the rows and returns False if the run is closed."""
         if self._closed:
             self.rows += rows
@@ -460,26 +460,26 @@ class Run(Posting):
         with self._changed:
             first = self.rows + 1
             self.rows += rows
-            place = f"row {first} of the run" if rows == 1 else f"rows {first} to {self.rows} of the run"
-            mistakes = [replace(m, field=f"{place}, column {m.field}") for m in error.mistakes]
-            mistakes = mistakes or [Mistake(place, error.detail)]
-            self._refuse(rows, HoneError(str(mistakes[0]), mistakes=mistakes))
+            location = f"row {first} of the run" if rows == 1 else f"rows {first} to {self.rows} of the run"
+            mistakes = [replace(m, field=f"{location}, column {m.field}") for m in error.mistakes]
+            mistakes = mistakes or [Mistake(location, error.detail)]
+            self._record_rejection(rows, HoneError(str(mistakes[0]), mistakes=mistakes))
 
-    def _cut(self, where: tuple[str, str], *, bounded: bool = True) -> None:
+    def _enqueue_batch(self, key: tuple[str, str], *, bounded: bool = True) -> None:
         """Queues an open batch. If ``bounded``, waits for queue space, and drops the batch on timeout."""
-        batch = self._open.pop(where)
+        batch = self._open_batches.pop(key)
 
         def full() -> bool:
-            return bounded and self._waiting + len(batch.rows) > self._queue_limit
+            return bounded and self._queued_rows + len(batch.rows) > self._queue_limit
 
         if not self.dropped:
-            self._wait(lambda: not full(), self._block)
+            self._wait(lambda: not full(), self._block_timeout)
         if self._closed or full():
             self.dropped += len(batch.rows)
             self._warn_drop(self._last.detail if self._last else f"the server is slower than {self._queue_limit} rows")
             return
         self._queue.append(batch)
-        self._waiting += len(batch.rows)
+        self._queued_rows += len(batch.rows)
         self._changed.notify_all()
 
     def _warn_drop(self, why: str) -> None:
@@ -489,15 +489,15 @@ class Run(Posting):
                 "outcomes of %s are dropped: %s; training continues, but the version cannot be sealed", self.model, why
             )
 
-    def _forked(self) -> None:
+    def _drop_after_fork(self) -> None:
         self.dropped += 1
         if not self._warned_of_fork:
             self._warned_of_fork = True
             log.warning("outcomes of %s are dropped: the run is another process's; create one in each", self.model)
 
-    def _judge(self) -> None:
+    def _raise_if_incomplete(self) -> None:
         """Raises if any row or score was rejected or not posted."""
-        if first := self._first_refusal:
+        if first := self._first_rejection:
             counted = str(self.posted) if self._ranks.of == 1 else "N, as many as all ranks have posted"
             rest = f"; the other {self.posted} count: seal(rows={counted}) seals the version with them alone"
             if self.scores:

@@ -22,13 +22,13 @@ def score_chunks(samples: Scored, scores: Any) -> Iterator[tuple[list[Row | str]
     """The samples and their scores as JSON scalars, CHUNK at a time. Raises once it finds that their numbers differ."""
     if hasattr(scores, "tolist"):  # in chunks: element by element is slow, and a list takes 32 bytes per score
         array = getattr(scores, "iloc", scores)  # pandas slices by position only there
-        scores = chain.from_iterable(array[at : at + CHUNK].tolist() for at in range(0, len(scores), CHUNK))
-    listed, given, count = iter(samples.rows if isinstance(samples, Dataset) else samples), iter(scores), 0
+        scores = chain.from_iterable(array[index : index + CHUNK].tolist() for index in range(0, len(scores), CHUNK))
+    sample_iter, given, count = iter(samples.rows if isinstance(samples, Dataset) else samples), iter(scores), 0
     while True:
-        rows = [sample.row if isinstance(sample, Sample) else sample for sample in islice(listed, CHUNK)]
+        rows = [sample.row if isinstance(sample, Sample) else sample for sample in islice(sample_iter, CHUNK)]
         values = [plain(v[0] if isinstance(v, list) and len(v) == 1 else v) for v in islice(given, CHUNK)]  # a column
         if len(rows) != len(values):
-            have, want = (count + sum(1 for _ in chain(*rest)) for rest in ((values, given), (rows, listed)))
+            have, want = (count + sum(1 for _ in chain(*rest)) for rest in ((values, given), (rows, sample_iter)))
             raise HoneError(f"{have} scores for {want} samples: pass one score for each sample, in order")
         if not rows:
             return
@@ -43,7 +43,7 @@ def score_lines(samples: Scored, scores: Any) -> tuple[list[bytes], list[int], b
     """
     pairs = [pair for chunk in score_chunks(samples, scores) for pair in zip(*chunk)]
     lines = [score_line(row, value) for row, value in pairs if value is not None]
-    missing = [at for at, (_, value) in enumerate(pairs) if value is None]
+    missing = [index for index, (_, value) in enumerate(pairs) if value is None]
     return lines, missing, len(lines) > 1 and len({value for _, value in pairs} - {None}) == 1
 
 

@@ -60,9 +60,9 @@ def usefulness(  # noqa: PLR0917 - three arrays for each side
         raise ValueError("real_embeddings is required, as in hone.usefulness(embeddings, real_embeddings=...)")
     if subsample < 2:
         raise ValueError(f"subsample={subsample}: at least 2 examples are needed")
-    made, real = Examples("", embeddings, probabilities), Examples("real_", real_embeddings, real_probabilities)
-    both = read_targets(targets, made.rows, real_targets, real.rows)
-    return score(made, real, labels, real_labels, subsample, targets=both)
+    synthetic, real = Examples("", embeddings, probabilities), Examples("real_", real_embeddings, real_probabilities)
+    target_pair = read_targets(targets, synthetic.rows, real_targets, real.rows)
+    return score(synthetic, real, labels, real_labels, subsample, targets=target_pair)
 
 
 def sample_weights(  # noqa: PLR0917 - the arguments of usefulness
@@ -96,8 +96,8 @@ def sample_weights(  # noqa: PLR0917 - the arguments of usefulness
 
     if labels is None or real_embeddings is None:
         raise ValueError("labels and real_embeddings are required: sample_weights serves only classification")
-    made, real = Examples("", embeddings, probabilities), Examples("real_", real_embeddings, real_probabilities)
-    return weigh(made, real, len(number_classes(made, real, labels, real_labels)))
+    synthetic, real = Examples("", embeddings, probabilities), Examples("real_", real_embeddings, real_probabilities)
+    return weigh(synthetic, real, len(number_classes(synthetic, real, labels, real_labels)))
 
 
 @dataclass(frozen=True)
@@ -145,16 +145,16 @@ def check_scores(
     values = array(scores).astype(float).ravel()
     if len(values) != len(levels) or not np.isfinite(values).all():
         raise ValueError(f"pass one finite score for each of the {len(levels)} samples")
-    known: dict[Any, int] = {}
-    numbers = classes("labels", np.zeros(len(values)) if labels is None else labels, len(values), known)
-    groups = by_class(numbers, len(known))
+    class_numbers: dict[Any, int] = {}
+    numbers = classes("labels", np.zeros(len(values)) if labels is None else labels, len(values), class_numbers)
+    groups = by_class(numbers, len(class_numbers))
     ranks, predicted = np.zeros(len(values)), np.zeros(len(values))
     for rows in groups:
         ranks[rows] = percentiles(values[rows]) - 0.5
     for factor in sorted({name for sample in levels for name in sample}):
         level = np.unique([str(sample.get(factor)) for sample in levels], return_inverse=True)[1]
         residuals = ranks.copy()
-        for cell in (level, np.unique(level * len(known) + numbers, return_inverse=True)[1]):
+        for cell in (level, np.unique(level * len(class_numbers) + numbers, return_inverse=True)[1]):
             effects = (np.bincount(cell, residuals) / (np.bincount(cell) + 10))[cell]  # ridge regression
             predicted += effects
             residuals -= effects

@@ -33,100 +33,100 @@ def score(
     )
     weight = 2 * (len(labelled) / real.rows) ** 0.5
     guess_classes(made, real, len(names))
-    scores, alone, gaps = np.full(made.rows, 0.5), [], []
-    for name, own, others in zip(names, by_class(made.labels, len(names)), by_class(real.labels, len(names))):
-        if len(own) and not len(others):
-            alone.append(str(name))
-        elif len(own):
-            fitted = np.sort(random.permutation(len(own))[:subsample])
-            examples = real.embeddings(np.sort(random.permutation(others)[:subsample]))
-            ranks = percentiles(witness(made.embeddings, own, fitted, examples))
+    scores, no_real, gaps = np.full(made.rows, 0.5), [], []
+    for name, rows, reals in zip(names, by_class(made.labels, len(names)), by_class(real.labels, len(names))):
+        if len(rows) and not len(reals):
+            no_real.append(str(name))
+        elif len(rows):
+            fitted = np.sort(random.permutation(len(rows))[:subsample])
+            examples = real.embeddings(np.sort(random.permutation(reals)[:subsample]))
+            ranks = percentiles(witness(made.embeddings, rows, fitted, examples))
             if targets:  # likeness would favour crowded images, and miss the size of objects
-                matched, target_gap = _match_targets(targets, own, others, subsample, random)
+                matched, target_gap = _match_targets(targets, rows, reals, subsample, random)
                 ranks += matched
-                gap = max(target_gap, _kernel_gap(made.embeddings(own[fitted]), examples))
+                gap = max(target_gap, _kernel_gap(made.embeddings(rows[fitted]), examples))
             else:
-                likeness, gap = _likeness(made, own, fitted, unit(examples))
+                likeness, gap = _likeness(made, rows, fitted, unit(examples))
                 ranks += percentiles(likeness)
-            gaps += [gap] if len(others) > 1 else []
+            gaps += [gap] if len(reals) > 1 else []
             if influence is not None:
-                ranks += weight * percentiles(influence[own])
-            scores[own] = percentiles(ranks)
-    # Both tests, as one class with a gap must not drown among many without.
+                ranks += weight * percentiles(influence[rows])
+            scores[rows] = percentiles(ranks)
+    # Test both the sum and the maximum, so that many classes without a gap cannot hide one class with a gap.
     if real.rows >= ENOUGH and gaps and sum(gaps) < GAP * len(gaps) ** 0.5 and max(gaps) < 3 * GAP:
         log.warning("the training samples are distributed like the real examples, so all score 0.5: a tilt would harm")
         return np.full(made.rows, 0.5)
-    if alone:
+    if no_real:
         log.warning(
             "%d of %d classes have no real example, so all their samples score 0.5: %s",
-            len(alone),
+            len(no_real),
             len(names),
-            ", ".join(alone[:10]) + (" ..." if len(alone) > 10 else ""),
+            ", ".join(no_real[:10]) + (" ..." if len(no_real) > 10 else ""),
         )
     return scores
 
 
-def _influence(made: Examples, real: Examples, labelled: Indices) -> Floats:
+def _influence(synth: Examples, real: Examples, labelled: Indices) -> Floats:
     """How much a step on each sample lowers the real loss, through the last layer: h' (C + damping)^-1 G r / |r|.
 
     C has the second moments of the samples' embeddings and G is the gradient of the real loss. Only the direction of
     the residual r counts: its size says how well the sample was memorized, not how useful more like it would be.
     """
 
-    def extended(examples: Examples, rows: Indices) -> Floats:
+    def with_bias(examples: Examples, rows: Indices) -> Floats:
         return np.pad(examples.embeddings(rows), ((0, 0), (0, 1)), constant_values=1)  # the bias
 
-    everything = np.arange(made.rows)
-    moments: Any = sum((h.T @ h).astype(np.float64) for h in (extended(made, r) for r in made.chunks(everything)))
-    gradient: Any = sum(extended(real, rows).T @ real.residuals(rows) for rows in real.chunks(labelled))
+    every = np.arange(synth.rows)
+    moments: Any = sum((h.T @ h).astype(np.float64) for h in (with_bias(synth, r) for r in synth.chunks(every)))
+    gradient: Any = sum(with_bias(real, rows).T @ real.residuals(rows) for rows in real.chunks(labelled))
     moments[np.diag_indices_from(moments)] += DAMPING * np.trace(moments) / len(moments)
-    step = np.linalg.solve(moments / made.rows, gradient).astype(np.float32)
-    influence = np.empty(made.rows)
-    for rows in made.chunks(everything):
-        r = made.residuals(rows)
-        influence[rows] = (extended(made, rows) @ step * r).sum(axis=1) / np.maximum(np.abs(r).sum(axis=1), 1e-30)
+    step = np.linalg.solve(moments / synth.rows, gradient).astype(np.float32)
+    influence = np.empty(synth.rows)
+    for rows in synth.chunks(every):
+        r = synth.residuals(rows)
+        influence[rows] = (with_bias(synth, rows) @ step * r).sum(axis=1) / np.maximum(np.abs(r).sum(axis=1), 1e-30)
     return influence
 
 
 def _match_targets(
-    targets: Targets, own: Indices, others: Indices, subsample: int, random: np.random.Generator
+    targets: Targets, rows: Indices, reals: Indices, subsample: int, random: np.random.Generator
 ) -> tuple[Floats, float]:
     """Ranks the samples by the witness function of their targets, 0.5 if unlabelled. Also returns the targets' gap."""
-    ranks, known, others = np.full(len(own), 0.5), targets.made_known[own], others[targets.real_known[others]]
-    if known.sum() < 2 or not len(others):
+    ranks, known, reals = np.full(len(rows), 0.5), targets.made_known[rows], reals[targets.real_known[reals]]
+    if known.sum() < 2 or not len(reals):
         return ranks, 0
     fitted = np.sort(random.permutation(known.sum())[:subsample])
-    real = targets.real[np.sort(random.permutation(others)[:subsample])]
-    ranks[known] = percentiles(witness(targets.made.__getitem__, own[known], fitted, real, same_unit=False))
-    return ranks, _kernel_gap(targets.made[own[known][fitted]], real, same_unit=False)
+    real = targets.real[np.sort(random.permutation(reals)[:subsample])]
+    ranks[known] = percentiles(witness(targets.made.__getitem__, rows[known], fitted, real, same_unit=False))
+    return ranks, _kernel_gap(targets.made[rows[known][fitted]], real, same_unit=False)
 
 
-def _likeness(made: Examples, own: Indices, fitted: Indices, real: Floats) -> tuple[Floats, float]:
+def _likeness(synth: Examples, rows: Indices, fitted: Indices, real: Floats) -> tuple[Floats, float]:
     """How real each sample of a class looks to a kernel ridge regression of real (+1) against synthetic (-1).
 
-    The regression is fitted to the directions ``real`` and to the positions ``fitted`` in ``own``, which get their
+    The regression is fitted to the directions ``real`` and to the positions ``fitted`` in ``rows``, which get their
     leave-one-out prediction. Also returns the class's domain gap.
     """
-    x = np.concatenate([made.directions(own[fitted]), real])
+    x = np.concatenate([synth.directions(rows[fitted]), real])
     distances = np.maximum(1 - (x @ x.T).astype(np.float64), 0)
     bandwidth = max(float(distances.mean()), 1e-6)
     gram = np.exp(distances / -bandwidth)
     inverse = np.linalg.inv(gram + RIDGE * np.eye(len(x)))
     sides = np.where(np.arange(len(x)) < len(fitted), -1.0, 1.0)
     weights = inverse @ sides
-    likeness = np.empty(len(own))
+    likeness = np.empty(len(rows))
     likeness[fitted] = (sides - weights / np.diag(inverse))[: len(fitted)]
-    for at in made.chunks(np.setdiff1d(np.arange(len(own)), fitted), len(x)):
-        kernel = made.directions(own[at]) @ x.T
+    for chunk in synth.chunks(np.setdiff1d(np.arange(len(rows)), fitted), len(x)):
+        kernel = synth.directions(rows[chunk]) @ x.T
         kernel -= 1
         kernel /= bandwidth
-        likeness[at] = np.exp(kernel, out=kernel) @ weights.astype(np.float32)
+        likeness[chunk] = np.exp(kernel, out=kernel) @ weights.astype(np.float32)
     return likeness.round(6), _gap(gram, sides)  # equal samples tie, whatever the rounding errors
 
 
-def _kernel_gap(made: Floats, real: Floats, *, same_unit: bool = True) -> float:
-    gram = Kernel(made, real, same_unit=same_unit).gram()
-    return _gap(gram.astype(np.float64), np.repeat([-1.0, 1.0], [len(made), len(real)]))
+def _kernel_gap(synth: Floats, real: Floats, *, same_unit: bool = True) -> float:
+    gram = Kernel(synth, real, same_unit=same_unit).gram()
+    return _gap(gram.astype(np.float64), np.repeat([-1.0, 1.0], [len(synth), len(real)]))
 
 
 def _gap(gram: Floats, sides: Floats) -> float:

@@ -40,11 +40,11 @@ def select(embeddings: Any, probabilities: Any, n: Any, labelled: Any, uncertain
     if (n := operator.index(n)) > len(unlabelled):
         raise ValueError(f"n={n}, but only {len(unlabelled)} of the {pool.rows} examples are unlabelled")
     weights, centre = _weights(pool, uncertainty, unlabelled), pool.centre()
-    # A label of a detection task teaches in proportion to the uncertain objects in its own image.
-    own = np.ones(pool.rows) if uncertainty is None else weights.copy()
+    # In detection, the value of a label is proportional to the uncertain objects in the labelled image itself.
+    scale = np.ones(pool.rows) if uncertainty is None else weights.copy()
     distinct = _merge_duplicates(pool, known, weights)
     count = min(n, len(distinct))
-    chosen = _choose(pool, centre, distinct, known, count, weights=weights, own=own) if count else []
+    chosen = _choose(pool, centre, distinct, known, count, weights=weights, scale=scale) if count else []
     if count < n:
         log.warning(
             "%d of the %d chosen examples have the same embedding as a labelled or chosen one: ask for fewer, or use "
@@ -57,13 +57,14 @@ def select(embeddings: Any, probabilities: Any, n: Any, labelled: Any, uncertain
 
 
 def _choose(
-    pool: Examples, centre: Floats, rows: Indices, known: Indices, n: int, *, weights: Floats, own: Floats
+    pool: Examples, centre: Floats, rows: Indices, known: Indices, n: int, *, weights: Floats, scale: Floats
 ) -> list[int]:
-    """The ``n`` of the rows with the highest gains."""
+    """The ``n`` rows with the highest marginal gains, by greedy selection within each block of candidates."""
     random = np.random.default_rng(len(known))
     candidates = _sample(rows, weights, max(BLOCK, CANDIDATES * n), random)
     some = np.sort(random.choice(pool.rows, min(pool.rows, 1000), replace=False))
-    # In few dimensions the angle alone tells too little. A constant coordinate turns the length into an angle too.
+    # In few dimensions the angle alone carries too little information. An extra constant coordinate makes the angle
+    # depend on the length too.
     lift = float(np.sqrt(np.square(pool.embeddings(some) - centre).sum(axis=1).mean())) if pool.width < NARROW else 0
 
     def directions(rows: Indices) -> Floats:
@@ -72,18 +73,18 @@ def _choose(
         x = unit(np.pad(x, ((0, 0), (0, 1)), constant_values=lift) if lift else x)
         return unit(np.hstack([x, np.sqrt(pool.predicted(rows))])) if pool.probabilities else x
 
-    spread = directions(some).mean(axis=0)
-    bandwidth = BANDWIDTH / (2 if pool.probabilities else 1) * max(1 - float(spread @ spread), 1e-3)
+    mean_direction = directions(some).mean(axis=0)
+    bandwidth = BANDWIDTH / (2 if pool.probabilities else 1) * max(1 - float(mean_direction @ mean_direction), 1e-3)
     best: list[tuple[float, int, int]] = []  # a heap of the highest gains so far
-    for block, near in _blocks(pool, directions, candidates, known, random):
+    for block, region_labelled in _blocks(pool, directions, candidates, known, random):
         x = directions(block)
         nearest = np.full(len(block), -np.inf, np.float32)
-        for part in pool.chunks(near, len(block)):
+        for part in pool.chunks(region_labelled, len(block)):
             nearest = np.maximum(nearest, (x @ directions(part).T).max(axis=1))
         kernel, covered = _kernel(x @ x.T, bandwidth), _kernel(nearest, bandwidth)
-        gains = _greedy(kernel, covered, weights[block].astype(np.float32), own[block])
-        for place, (gain, at) in enumerate(gains):
-            entry = (gain, -place, int(block[at]))
+        gains = _greedy(kernel, covered, weights[block].astype(np.float32), scale[block])
+        for rank, (gain, index) in enumerate(gains):
+            entry = (gain, -rank, int(block[index]))
             if len(best) < n:
                 heapq.heappush(best, entry)
             elif heapq.heappushpop(best, entry) is entry:
@@ -100,8 +101,8 @@ def _labelled_rows(labelled: Any, rows: int) -> Indices:
     values = array(labelled)
     if values.dtype == bool and values.shape == (rows,):
         return np.flatnonzero(values)
-    whole = values.dtype.kind in "iu" or (values.dtype.kind == "f" and (values == values.round()).all())
-    if values.size and (values.ndim != 1 or not whole):
+    is_integer = values.dtype.kind in "iu" or (values.dtype.kind == "f" and (values == values.round()).all())
+    if values.size and (values.ndim != 1 or not is_integer):
         raise ValueError(f"labelled must be a list of row numbers, or a boolean for each of the {rows} examples")
     if len(outside := values[(values < 0) | (values >= rows)]):
         raise ValueError(
@@ -122,9 +123,9 @@ def _weights(pool: Examples, uncertainty: Any, unlabelled: Indices) -> Floats:
         if weights.shape not in ((pool.rows,), (pool.rows, 1)):
             raise ValueError(f"uncertainty has the shape {weights.shape}: pass a number for each of {pool.rows} rows")
         weights = weights.ravel()
-        if (wrong := ~(np.isfinite(weights) & (weights >= 0))).any():
-            at = wrong.argmax()
-            raise ValueError(f"uncertainty[{at}] is {weights[at]}: pass finite numbers from 0, which means certain")
+        if (invalid := ~(np.isfinite(weights) & (weights >= 0))).any():
+            i = invalid.argmax()
+            raise ValueError(f"uncertainty[{i}] is {weights[i]}: pass finite numbers from 0, which means certain")
     if pool.probabilities:
         predicted = np.empty(pool.rows, np.intp)
         for rows in pool.chunks(np.arange(pool.rows)):
@@ -180,8 +181,8 @@ def _blocks(
         if count <= BLOCK:
             yield rows[region[:count]], rows[region[count:]]
             continue
-        along = sketch[region] @ np.linalg.eigh(np.cov(sketch[region[: count : 1 + count // BLOCK]].T))[1][:, -1]
-        low = along < np.median(along[:count])
+        projected = sketch[region] @ np.linalg.eigh(np.cov(sketch[region[: count : 1 + count // BLOCK]].T))[1][:, -1]
+        low = projected < np.median(projected[:count])
         if not low[:count].any():  # most candidates have the same direction
             low = np.arange(len(region)) % 2 == 0
         regions += [region[low], region[~low]]
@@ -195,18 +196,18 @@ def _kernel(cosines: Floats, bandwidth: float) -> Floats:
     return cosines
 
 
-def _greedy(kernel: Floats, covered: Floats, weights: Floats, own: Floats) -> Iterator[tuple[float, int]]:
-    """Yields the gain and position of each candidate, by lazy greedy selection. ``own`` multiplies the gains."""
+def _greedy(kernel: Floats, covered: Floats, weights: Floats, scale: Floats) -> Iterator[tuple[float, int]]:
+    """Yields the gain and position of each candidate, by lazy greedy selection. ``scale`` multiplies the gains."""
 
-    def gains(at: Indices) -> Floats:
-        found: Floats = np.maximum(kernel[at] - covered, 0) @ weights * own[at]
+    def gains(index: Indices) -> Floats:
+        found: Floats = np.maximum(kernel[index] - covered, 0) @ weights * scale[index]
         return found
 
     np.fill_diagonal(kernel, 1)  # also for an example at the centre, which has no direction
-    everything = np.arange(len(kernel))
-    bounds = np.concatenate([gains(at) for at in np.array_split(everything, 1 + len(kernel) // REFRESHED)])
+    all_rows = np.arange(len(kernel))
+    bounds = np.concatenate([gains(index) for index in np.array_split(all_rows, 1 + len(kernel) // REFRESHED)])
     fresh = np.ones(len(kernel), bool)
-    for _ in everything:
+    for _ in all_rows:
         while not fresh[best := int(bounds.argmax())]:
             stale = np.argsort(np.where(fresh, 1, -bounds), kind="stable")[:REFRESHED]
             stale = stale[~fresh[stale]]

@@ -72,18 +72,18 @@ def send(
     if credentials:
         headers["Authorization"] = credentials
     try:
-        line = connection.sock  # the connection drops this reference once it has the response
-        line.settimeout(STALLED)
-        answer = _send_request(connection, url.path, request, headers)
-        if answer is None:
-            _await(connection, server, elsewhere, timeout)
-            line.settimeout(timeout)  # with TLS, a readable socket does not mean that the response has begun
-            answer = connection.getresponse()
-            line.settimeout(STALLED)
-        page = (answer.getheader("Content-Type") or "").startswith("text/html")  # the API never returns HTML
-        if answer.status // 100 == 2 and not page:
-            return connection, answer
-        text = answer.read(1 << 20)
+        sock = connection.sock  # the connection drops this reference once it has the response
+        sock.settimeout(STALLED)
+        response = _send_request(connection, url.path, request, headers)
+        if response is None:
+            _wait_for_response(connection, server, elsewhere, timeout)
+            sock.settimeout(timeout)  # with TLS, a readable socket does not mean that the response has begun
+            response = connection.getresponse()
+            sock.settimeout(STALLED)
+        is_html = (response.getheader("Content-Type") or "").startswith("text/html")  # the API never returns HTML
+        if response.status // 100 == 2 and not is_html:
+            return connection, response
+        text = response.read(1 << 20)
     except Elsewhere:
         connection.close()
         raise
@@ -91,19 +91,19 @@ def send(
         connection.close()
         raise Unavailable(str(error) or type(error).__name__) from None
     connection.close()
-    if answer.status in (307, 308):
-        leader = redirected(server, request.target, answer.getheader("Location") or "")
+    if response.status in (307, 308):
+        leader = redirected(server, request.target, response.getheader("Location") or "")
         raise Elsewhere(f"it names {leader} as the leader", leader)
-    refusal = problem(answer.status, answer.getheader("Content-Type") or "", text, dict(answer.getheaders()))
-    if answer.status // 100 == 2:
-        raise HoneError(f"{server}: {refusal.detail} (check the server's URL and any proxy in front of it)")
-    raise refusal
+    failure = problem(response.status, response.getheader("Content-Type") or "", text, dict(response.getheaders()))
+    if response.status // 100 == 2:
+        raise HoneError(f"{server}: {failure.detail} (check the server's URL and any proxy in front of it)")
+    raise failure
 
 
 def hang_up(reached: Reached) -> None:
     """Closes the response and its connection."""
-    for one in reversed(reached):
-        one.close()
+    for resource in reversed(reached):
+        resource.close()
 
 
 def _connect(url: SplitResult, trust: Trust, timeout: float) -> http.client.HTTPConnection:
@@ -127,24 +127,24 @@ def _send_request(
             return None
         large = {"Content-Length": str(len(request.body)), "Expect": "100-continue"}
         connection.request(request.method, path + request.target, None, {**headers, **large})
-        if answer := _early_response(connection, request.method):
-            return answer
+        if response := _early_response(connection, request.method):
+            return response
         connection.send(request.body)
     return None
 
 
-def _await(
-    connection: http.client.HTTPConnection, server: str, elsewhere: Callable[[str], str] | None, timeout: float
+def _wait_for_response(
+    connection: http.client.HTTPConnection, server: str, find_leader: Callable[[str], str] | None, timeout: float
 ) -> None:
     """Waits until a response is readable."""
     end = time.monotonic() + timeout
-    wait = SILENCE if elsewhere else timeout
+    wait = SILENCE if find_leader else timeout
     with selectors.DefaultSelector() as selector:
         selector.register(connection.sock, selectors.EVENT_READ)
         while not selector.select(min(wait, end - time.monotonic())):
             if time.monotonic() >= end:
                 raise TimeoutError(f"no response within {timeout:g} s")
-            if elsewhere and (leader := elsewhere(server)):
+            if find_leader and (leader := find_leader(server)):
                 raise Elsewhere(f"no response, and {leader} is now the leader", leader)
             wait = LOOKS * jitter.uniform(0.5, 1.0)
 
@@ -164,9 +164,9 @@ def _early_response(connection: http.client.HTTPConnection, method: str) -> http
         while rest.readline().strip():
             pass
         return None
-    answer = http.client.HTTPResponse(cast(socket.socket, _ReplayedResponse(line, rest)), method=method)
-    answer.begin()
-    return answer
+    response = http.client.HTTPResponse(cast(socket.socket, _ReplayedResponse(line, rest)), method=method)
+    response.begin()
+    return response
 
 
 class _ReplayedResponse(io.RawIOBase):
@@ -184,9 +184,9 @@ class _ReplayedResponse(io.RawIOBase):
     def readinto(self, buffer: WriteableBuffer) -> int | None:
         if not self._line:
             return self._rest.readinto(buffer)
-        with memoryview(buffer) as room:
-            size = min(len(room), len(self._line))
-            room[:size], self._line = self._line[:size], self._line[size:]
+        with memoryview(buffer) as view:
+            size = min(len(view), len(self._line))
+            view[:size], self._line = self._line[:size], self._line[size:]
         return size
 
     def close(self) -> None:

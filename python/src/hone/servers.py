@@ -34,8 +34,8 @@ class Servers:
         issued = parse(token)
         self._token = issued or Token((), ())
         self._credentials: dict[str, str] = {}
-        for one in filter(None, map(str.strip, given.split(",") if given.strip() else self._token.servers)):
-            server, user = _url(one, hidden(given) if "@" in given else one, "https" if issued else "http")
+        for entry in filter(None, map(str.strip, given.split(",") if given.strip() else self._token.servers)):
+            server, user = _url(entry, hidden(given) if "@" in given else entry, "https" if issued else "http")
             if issued and server not in issued.servers and not _is_private(server):
                 raise HoneError(
                     f"{server} would receive the token unencrypted "
@@ -79,16 +79,16 @@ class Servers:
             at = order.index(server)
             self._order = order[at:] + order[:at]
         else:
-            learnt = [known for known in order if known not in self._given]
-            gone = learnt[-1] if len(learnt) == MAX_LEARNT else ""
-            self._order = (server, *(known for known in order if known != gone))
+            discovered = [other for other in order if other not in self._given]
+            evicted = discovered[-1] if len(discovered) == MAX_LEARNT else ""
+            self._order = (server, *(other for other in order if other != evicted))
         self.leader = server
 
     def failed(self, server: str) -> None:
         """Records that a server is down or not the leader. The next is tried first; a discovered one is forgotten."""
         order = self._order
         if server not in self._given:
-            self._order = tuple(known for known in order if known != server)
+            self._order = tuple(other for other in order if other != server)
         elif order[0] == server:
             self._order = order[1:] + order[:1]
         if self.leader == server:
@@ -118,7 +118,7 @@ def redirected(server: str, target: str, location: str) -> str:
 
 
 def _is_private(server: str) -> bool:
-    """Whether nobody on the network can read what is sent to a server."""
+    """Whether traffic to a server is safe from eavesdropping: it uses TLS or loopback."""
     url = urlsplit(server)
     try:
         return (

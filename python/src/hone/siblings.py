@@ -56,17 +56,17 @@ class Siblings:
 
         time.sleep(max(0.0, self._since + SHOW - time.monotonic()))
         folder = Path(self._file.name).parent
-        with (folder / "one-at-a-time").open("w", encoding="utf-8") as turn:
-            fcntl.flock(turn, fcntl.LOCK_EX)
+        with (folder / "one-at-a-time").open("w", encoding="utf-8") as lock_file:
+            fcntl.flock(lock_file, fcntl.LOCK_EX)
             self._file.write(str(rows))
             self._file.close()  # releases the lock
-            runs, done = list(folder.glob("[0-9]*")), []
+            runs, counts = list(folder.glob("[0-9]*")), []
             for run in runs:
                 with run.open(encoding="utf-8") as file:
                     try:
                         fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
                     except OSError:
                         return []
-                    done.append(file.read())
+                    counts.append(file.read())
             shutil.rmtree(folder, ignore_errors=True)
-        return [int(rows) for rows in done if rows]  # a run that died or left has no count
+        return [int(rows) for rows in counts if rows]  # a run that died or left has no count

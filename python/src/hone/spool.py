@@ -29,7 +29,7 @@ class Spool:
         self._memory, self._file, self._lock = bytearray(data), -1, threading.RLock()
         self._end = len(data)
         if inherited:
-            self._own(inherited.detach())
+            self._adopt_file(inherited.detach())
 
     def __reduce__(self) -> tuple[type[Spool], tuple[Any, ...]]:
         return Spool, (b"", reduction.DupFd(self._file)) if self.inheritable() else (self.read(0, self._end),)
@@ -46,7 +46,7 @@ class Spool:
                     file.write(self._memory)
                     file.flush()
                     file.seek(0)  # lockf locks from here
-                    self._own(os.dup(file.fileno()))
+                    self._adopt_file(os.dup(file.fileno()))
 
     def read(self, at: int, size: int) -> bytes:
         """Up to ``size`` bytes, which must be less than 2 GiB."""
@@ -78,13 +78,13 @@ class Spool:
     @contextlib.contextmanager
     def locked(self) -> Iterator[None]:
         """Excludes other threads, and the processes that share the file."""
-        with self._lock, contextlib.ExitStack() as held:
+        with self._lock, contextlib.ExitStack() as stack:
             if self._file >= 0:
                 with contextlib.suppress(OSError):  # without file locks, each process writes the same bytes
                     os.lockf(self._file, os.F_LOCK, 0)
-                    held.callback(os.lockf, self._file, os.F_ULOCK, 0)
+                    stack.callback(os.lockf, self._file, os.F_ULOCK, 0)
             yield
 
-    def _own(self, file: int) -> None:
+    def _adopt_file(self, file: int) -> None:
         self._file = file
         weakref.finalize(self, os.close, file).atexit = False  # a run posts its last scores at exit

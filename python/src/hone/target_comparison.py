@@ -29,7 +29,7 @@ class TargetComparison:
     """The columns or classes whose real values the generator does not cover."""
 
     def __str__(self) -> str:
-        def spread(values: Any) -> str:
+        def format_range(values: Any) -> str:
             if isinstance(values, float):
                 return f"{100 * values:.1f} %"
             return "none" if math.isnan(values[0]) else "{1:.3g} ({0:.3g} to {2:.3g})".format(*values)
@@ -38,7 +38,7 @@ class TargetComparison:
         for row in self.table[:SHOWN]:
             difference = "" if math.isnan(row["difference"]) else f"{row['difference']:+.2f}"
             outside = f"{100 * row['outside']:.0f} %"
-            lines.append([row["name"], spread(row["generated"]), spread(row["real"]), difference, outside])
+            lines.append([row["name"], format_range(row["generated"]), format_range(row["real"]), difference, outside])
         widths = [max(map(len, cells)) for cells in zip(*lines)]
         text = ["  ".join([line[0].ljust(widths[0]), *map(str.rjust, line[1:], widths[1:])]) for line in lines]
         if len(self.table) > SHOWN:
@@ -79,15 +79,15 @@ def compare_targets(targets: Any, real_targets: Any, names: Iterable[Any] | None
     if all(side.ndim == 1 for side in sides):
         labels = [[plain(label) for label in side.tolist()] for side in sides]
         if not any(isinstance(label, float) and not label.is_integer() for side in labels for label in side):
-            return _ordered(_classes(labels, given))
-    return _ordered(_columns([side[:, None] if side.ndim == 1 else side for side in sides], given))
+            return _sorted_comparison(_compare_classes(labels, given))
+    return _sorted_comparison(_compare_columns([side[:, None] if side.ndim == 1 else side for side in sides], given))
 
 
 def _has_text(values: Any) -> bool:
     return isinstance(values, (list, tuple)) and any(isinstance(value, str) for value in values)
 
 
-def _ordered(rows: list[tuple[bool, dict[str, Any]]]) -> TargetComparison:
+def _sorted_comparison(rows: list[tuple[bool, dict[str, Any]]]) -> TargetComparison:
     def order(row: tuple[bool, dict[str, Any]]) -> tuple[bool, float]:
         difference = row[1]["difference"]
         return not row[0], 0 if math.isnan(difference) else -abs(difference)
@@ -96,7 +96,7 @@ def _ordered(rows: list[tuple[bool, dict[str, Any]]]) -> TargetComparison:
     return TargetComparison([row for _, row in rows], [row["name"] for uncovered, row in rows if uncovered])
 
 
-def _classes(sides: list[list[Any]], names: list[str] | None) -> list[tuple[bool, dict[str, Any]]]:
+def _compare_classes(sides: list[list[Any]], names: list[str] | None) -> list[tuple[bool, dict[str, Any]]]:
     def name(label: Any) -> str:
         if isinstance(label, str) or names is None:
             return label if isinstance(label, str) else str(int(label))
@@ -110,16 +110,16 @@ def _classes(sides: list[list[Any]], names: list[str] | None) -> list[tuple[bool
     _check_labelled(map(len, sides))
     if names is None and len({isinstance(label, str) for side in sides for label in side}) > 1:
         raise ValueError("some labels are names and some are numbers: pass the numbers' names as names=")
-    made, real = (Counter(map(name, side)) for side in sides)
+    generated, real = (Counter(map(name, side)) for side in sides)
     rows = []
-    for label in sorted({*made, *real}):
-        p, q = made[label] / made.total(), real[label] / real.total()
+    for label in sorted({*generated, *real}):
+        p, q = generated[label] / generated.total(), real[label] / real.total()
         row = {"name": label, "generated": p, "real": q, "difference": _standardised(p - q, p - p * p, q - q * q)}
         rows.append((not p, {**row, "outside": 0.0 if p else q}))
     return rows
 
 
-def _columns(sides: list[Any], names: list[str] | None) -> list[tuple[bool, dict[str, Any]]]:
+def _compare_columns(sides: list[Any], names: list[str] | None) -> list[tuple[bool, dict[str, Any]]]:
     import numpy as np
 
     from .object_targets import drop_filled_sizes
@@ -140,23 +140,23 @@ def _columns(sides: list[Any], names: list[str] | None) -> list[tuple[bool, dict
     for side in sides:
         drop_filled_sizes(side, names)
     rows = []
-    for at, name in enumerate(names):
-        made, real = (side[~np.isnan(side[:, at]), at] for side in sides)
-        spreads = [tuple(np.quantile(v, (0, 0.5, 1)).tolist()) if len(v) else (math.nan,) * 3 for v in (made, real)]
-        low, _, high = spreads[0]
+    for index, name in enumerate(names):
+        generated, real = (side[~np.isnan(side[:, index]), index] for side in sides)
+        ranges = [tuple(np.quantile(v, (0, 0.5, 1)).tolist()) if len(v) else (math.nan,) * 3 for v in (generated, real)]
+        low, _, high = ranges[0]
         rounding = 1e-6 * max(abs(low), abs(high))  # one side may have been in single precision
         outside = len(real) - int(((real >= low - rounding) & (real <= high + rounding)).sum())
         difference = math.nan
-        if len(made) and len(real):
-            gap = float(made.mean() - real.mean())
-            difference = _standardised(gap if abs(gap) > rounding else 0, made.var(), real.var())
+        if len(generated) and len(real):
+            gap = float(generated.mean() - real.mean())
+            difference = _standardised(gap if abs(gap) > rounding else 0, generated.var(), real.var())
         share = outside / max(1, len(real))
         uncovered = outside > 0 and (
-            not len(made)
+            not len(generated)
             or low == high
-            or (share >= OUTSIDE and _chance_outside(outside, len(real), len(made)) < ALPHA / width)
+            or (share >= OUTSIDE and _p_value_outside(outside, len(real), len(generated)) < ALPHA / width)
         )
-        row = {"name": name, "generated": spreads[0], "real": spreads[1], "difference": difference, "outside": share}
+        row = {"name": name, "generated": ranges[0], "real": ranges[1], "difference": difference, "outside": share}
         rows.append((uncovered, row))
     return rows
 
@@ -172,7 +172,7 @@ def _standardised(difference: float, variance: float, other: float) -> float:
     return difference / deviation if deviation else math.copysign(math.inf, difference) if difference else 0.0
 
 
-def _chance_outside(outside: int, real: int, made: int) -> float:
+def _p_value_outside(outside: int, real: int, made: int) -> float:
     """The chance that this many real values or more are outside the generated range, if the distributions are equal.
 
     All orders of the values are then equally likely, so the count has a beta-binomial distribution.

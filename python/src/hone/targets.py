@@ -42,7 +42,7 @@ def read_targets(targets: Any, rows: int, real_targets: Any, real_rows: int) -> 
     if not shared.any():
         log.warning("no column has values in both targets and real_targets, so only the embeddings are matched")
     made, real = made[:, shared], real[:, shared]
-    return Targets(*_filled(made), *_filled(real))
+    return Targets(*_impute_means(made), *_impute_means(real))
 
 
 def _matrix(name: str, value: Any, rows: int) -> Floats:
@@ -67,6 +67,6 @@ def _matrix(name: str, value: Any, rows: int) -> Floats:
     return targets
 
 
-def _filled(targets: Floats) -> tuple[Floats, NDArray[np.bool_]]:
+def _impute_means(targets: Floats) -> tuple[Floats, NDArray[np.bool_]]:
     missing = np.isnan(targets)
     return np.where(missing, np.nanmean(targets, axis=0), targets), ~np.asarray(missing.all(axis=1))

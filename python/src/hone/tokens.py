@@ -39,7 +39,7 @@ def parse(text: str) -> Token | None:
         if zlib.crc32(raw[:-4]).to_bytes(4, "big") == raw[-4:]:
             count = 34 + raw[33]  # after the flags, the secret and the ID
             end = count + 1 + 32 * raw[count]
-            pins = tuple(raw[at : at + 32] for at in range(count + 1, end, 32))
+            pins = tuple(raw[offset : offset + 32] for offset in range(count + 1, end, 32))
             return Token(tuple(filter(None, raw[end:-4].decode().split(","))), pins)
     raise HoneError("the token is truncated or mistyped (copy the whole line that hone token create printed)")
 
@@ -66,8 +66,8 @@ def from_login(servers: str) -> str:
     folder = os.environ.get("XDG_CONFIG_HOME") or os.path.expanduser("~/.config")
     with contextlib.suppress(OSError, HoneError), open(f"{folder}/hone/token", encoding="latin-1") as file:
         token = parse(text := file.read().strip())
-        given = [one.rstrip("/") for one in servers.replace(",", " ").split()]
-        if token and all(one in token.servers or f"https://{one}" in token.servers for one in given):
+        given = [server.rstrip("/") for server in servers.replace(",", " ").split()]
+        if token and all(server in token.servers or f"https://{server}" in token.servers for server in given):
             return text
     return ""
 
@@ -113,17 +113,17 @@ def connect(url: SplitResult, trust: Trust, timeout: float) -> http.client.HTTPC
 
 def _contexts(url: SplitResult, trust: Trust, timeout: float) -> Iterator[ssl.SSLContext]:
     """The contexts to try, cheapest first."""
-    if known := _verified.get((url.netloc, trust)):
-        yield known
+    if cached := _verified.get((url.netloc, trust)):
+        yield cached
     if trust.public:
         yield ssl.create_default_context()
-    if trust.pins and (authorities := [der for der in _offered(url, timeout) if _pin(der) in trust.pins]):
-        context = _for_nodes()
-        context.load_verify_locations(cadata=b"".join(authorities))
+    if trust.pins and (cas := [der for der in _offered_cas(url, timeout) if _pin(der) in trust.pins]):
+        context = _node_context()
+        context.load_verify_locations(cadata=b"".join(cas))
         yield context
 
 
-def _for_nodes() -> ssl.SSLContext:
+def _node_context() -> ssl.SSLContext:
     """A context that ignores host names: a cluster's CA certifies only its nodes, so any address may lead to one."""
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.check_hostname = False
@@ -131,17 +131,17 @@ def _for_nodes() -> ssl.SSLContext:
     return context
 
 
-def _offered(url: SplitResult, timeout: float) -> list[bytes]:
+def _offered_cas(url: SplitResult, timeout: float) -> list[bytes]:
     """The CA certificates that a server claims, as DER. The request is unverified, and so carries no credentials."""
-    context = _for_nodes()
+    context = _node_context()
     context.verify_mode = ssl.CERT_NONE
     connection = http.client.HTTPSConnection(url.hostname or "", url.port, timeout=timeout, context=context)
     with contextlib.closing(connection):
         connection.request("GET", url.path + "/ca.pem")
-        answer = connection.getresponse()
-        text = answer.read(1 << 16)
-    if isinstance(refusal := problem(answer.status, "", b"", {}), Unavailable):
-        raise refusal
+        response = connection.getresponse()
+        text = response.read(1 << 16)
+    if isinstance(failure := problem(response.status, "", b"", {}), Unavailable):
+        raise failure
     try:
         return [base64.b64decode(block) for block in re.findall(rb"-BEGIN CERTIFICATE-+([^-]*)", text)]
     except binascii.Error:
@@ -155,21 +155,21 @@ def _pin(certificate: bytes) -> bytes:
     """
     try:
         start, end = _element(certificate, 0, 0x30)
-        at, _ = _element(certificate, start, 0x30)
+        offset, _ = _element(certificate, start, 0x30)
         for tag in (0xA0, 0x02, 0x30, 0x30, 0x30, 0x30):  # version, serial number, algorithm, issuer, validity, subject
-            _, at = _element(certificate, at, tag)
-        key = certificate[at : _element(certificate, at, 0x30)[1]]
+            _, offset = _element(certificate, offset, tag)
+        key = certificate[offset : _element(certificate, offset, 0x30)[1]]
     except (ValueError, IndexError):
         return b""
     return hashlib.sha256(key).digest() if end == len(certificate) else b""
 
 
-def _element(der: bytes, at: int, tag: int) -> tuple[int, int]:
-    """Where the contents of the element at ``at`` start and end."""
-    if der[at] != tag or der[at + 1] == 0x80:  # 0x80 is an indefinite length
+def _element(der: bytes, offset: int, tag: int) -> tuple[int, int]:
+    """Where the contents of the element at ``offset`` start and end."""
+    if der[offset] != tag or der[offset + 1] == 0x80:  # 0x80 is an indefinite length
         raise ValueError("not the expected DER element")
-    start, length = at + 2, der[at + 1]
+    start, length = offset + 2, der[offset + 1]
     if length > 0x80:
         start += length - 0x80
-        length = int.from_bytes(der[at + 2 : start], "big")
+        length = int.from_bytes(der[offset + 2 : start], "big")
     return start, start + length

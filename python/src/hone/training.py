@@ -30,7 +30,7 @@ def named(data: TrainedOn) -> list[str]:
         return [data]
     if isinstance(data, Version):
         return [f"{data.name}@{data.version}"]
-    return [name for one in data for name in named(one)]
+    return [name for item in data for name in named(item)]
 
 
 class Lessons:
@@ -49,7 +49,7 @@ class Lessons:
         self._opened: dict[str, None] = {}
         self._open: weakref.WeakKeyDictionary[object, str] = weakref.WeakKeyDictionary()
         self._real: set[str] = set()
-        self._disputed: list[str] = []  # what was last read, if the model that followed did not account for all of it
+        self._disputed: list[str] = []  # the versions last read, if the next model was not assigned all of them
         self._last: tuple[str, list[str]] = ("", [])
 
     def opened(self, name: str, held: object, *, real: bool = False) -> None:
@@ -64,12 +64,12 @@ class Lessons:
 
     def forked(self) -> None:
         """Records that a child process can read the versions that were opened since the last run."""
-        held = set(self._open.values())
-        self._read.update(dict.fromkeys(name for name in list(self._opened) if name in held))
+        open_names = set(self._open.values())
+        self._read.update(dict.fromkeys(name for name in list(self._opened) if name in open_names))
 
     def held_by(self, holders: Iterable[object]) -> list[str]:
         """The open versions that these objects hold."""
-        return [self._open[held] for held in dict.fromkeys(holders) if held is not None and held in self._open]
+        return [self._open[holder] for holder in dict.fromkeys(holders) if holder is not None and holder in self._open]
 
     def of(self, model: str, judged_on: str, scored: Iterable[str] = (), said: list[str] | None = None) -> list[str]:
         """A model version's training data: ``said``, or else a guess. Later reads are attributed to the next model."""
@@ -78,19 +78,19 @@ class Lessons:
             return [name for name in dict.fromkeys(names) if judged_on not in (name, name.partition("@")[0])]
 
         read, fresh = bool(self._read), trainable(self._read or self._opened)
-        again, before = self._last[0] == model, self._last[1]
+        repeat, before = self._last[0] == model, self._last[1]
         if said is not None:
             found = said
         else:
             candidates = fresh
-            if again:
+            if repeat:
                 candidates = trainable([*before, *fresh])
             elif not (self._read or self._opened):
                 candidates = trainable(sorted({*self._open.values(), *self._disputed}))
             found = self._choose(
-                model, candidates, trainable(_latest(scored)), before if again else [], certain=read or again
+                model, candidates, trainable(_latest(scored)), before if repeat else [], certain=read or repeat
             )
-            if found and not again and self._last[0].partition("@")[0] == model.partition("@")[0]:
+            if found and not repeat and self._last[0].partition("@")[0] == model.partition("@")[0]:
                 self._warn_of_omission(model, found, before)
         if fresh:
             self._disputed = [] if set(fresh) <= set(found) else fresh
@@ -105,10 +105,10 @@ class Lessons:
         synthetic = [name for name in candidates if name not in real]
         if scored_synthetic := [name for name in scored if name not in self._real]:
             synthetic = scored_synthetic
-        unclear = len(synthetic) > 1 and not scored_synthetic
-        unclear |= len({name.partition("@")[0] for name in real}) < len(real)
-        unclear |= not certain and bool(real) and len(real) + len(synthetic) > 1
-        if not unclear:
+        ambiguous = len(synthetic) > 1 and not scored_synthetic
+        ambiguous |= len({name.partition("@")[0] for name in real}) < len(real)
+        ambiguous |= not certain and bool(real) and len(real) + len(synthetic) > 1
+        if not ambiguous:
             return list(dict.fromkeys([*recorded, *synthetic, *real, *scored]))
         found = list(dict.fromkeys([*recorded, *scored]))
         if not set(candidates) <= set(found):

@@ -127,41 +127,41 @@ class Units:
         eager: bool,
         partial: bool = False,
     ) -> None:
-        self._fn, self._make, self._batch, self._say, self._eager = fn, make, max(1, batch), say, eager
+        self._fn, self._make, self._batch, self._send, self._eager = fn, make, max(1, batch), say, eager
         self._partial = partial
         self._units = deque[Unit]()
-        self._asked = 0  # samples requested but not yet received
-        self._pace = 0.0  # seconds for a sample
-        self._gone = False  # the response pipe has no reader
+        self._requested = 0  # samples requested but not yet received
+        self._latency = 0.0  # seconds per sample, measured on the last batch
+        self._pipe_closed = False  # the response pipe has no reader
         self._writers = ThreadPoolExecutor(WRITERS)
-        self._answers = SimpleQueue[_Response | None]()
+        self._responses = SimpleQueue[_Response | None]()
         self._unwritten, self._written = 0, Condition()  # samples made but not written; signals a decrease
         self._responder = Thread(target=self._send_responses)
-        self._switches = sys.getswitchinterval()
+        self._saved_switch_interval = sys.getswitchinterval()
         sys.setswitchinterval(SWITCH)
         self._responder.start()
 
     def __bool__(self) -> bool:
         """Whether there is something to make."""
-        return not self._gone and any(unit.drafts for unit in self._units)
+        return not self._pipe_closed and any(unit.drafts for unit in self._units)
 
     def close(self) -> None:
         """Waits until all responses are sent."""
-        self._answers.put(None)
+        self._responses.put(None)
         self._responder.join()
         self._writers.shutdown()
-        sys.setswitchinterval(self._switches)
+        sys.setswitchinterval(self._saved_switch_interval)
 
     def add(self, directory: str, drafts: list[Any]) -> None:
         """Queues a unit."""
-        self._asked = max(0, self._asked - len(drafts))
+        self._requested = max(0, self._requested - len(drafts))
         self._units.append(Unit(Path(directory), len(drafts), deque(drafts), len(drafts)))
-        self._end()
+        self._finish_units()
 
     def refuse(self, error: Exception) -> None:
         """Queues a failure response to an invalid request, keeping the response order."""
         self._units.append(Unit(Path(), 0, deque(), 0, error=error))
-        self._end()
+        self._finish_units()
 
     def go_on(self) -> None:
         """Makes the next batch of samples."""
@@ -175,36 +175,36 @@ class Units:
             while unit.drafts and len(batch) < self._batch:
                 batch.append((unit, unit.drafts.popleft()))
         if not batch:
-            self._end()
+            self._finish_units()
             return
         if self._eager:
-            self._ask_for_more()
+            self._request_more()
         with self._written:  # backpressure: write one batch while making the next; more would only use memory
             self._written.wait_for(lambda: self._unwritten <= self._batch + 2 * WRITERS)
-        began = time.monotonic()
-        made: dict[Unit, Samples] = {}
-        self._call(batch, made)
-        self._pace = (time.monotonic() - began) / len(batch)
-        for unit, some in groupby(batch, lambda entry: entry[0]):
-            count = len(list(some))
-            unit.worked += count * self._pace
+        started = time.monotonic()
+        results: dict[Unit, Samples] = {}
+        self._call(batch, results)
+        self._latency = (time.monotonic() - started) / len(batch)
+        for unit, entries in groupby(batch, lambda entry: entry[0]):
+            count = len(list(entries))
+            unit.worked += count * self._latency
             unit.left = max(0, unit.left - count)
-            if samples := made.get(unit):
+            if samples := results.get(unit):
                 with self._written:
                     self._unwritten += len(samples)
-                self._answers.put(_Response(unit, self._writers.submit(self._submit_writes, unit, samples)))
-            self._end()
+                self._responses.put(_Response(unit, self._writers.submit(self._submit_writes, unit, samples)))
+            self._finish_units()
 
-    def _ask_for_more(self) -> None:
+    def _request_more(self) -> None:
         left = sum(len(unit.drafts) for unit in self._units)
-        wanted = max(self._batch, min(MOST_AHEAD, math.ceil(AHEAD / self._pace)) if self._pace else 1)
-        if left + self._asked < wanted:
-            more = wanted - left - self._asked
-            self._asked += more
-            self._say({"type": "more", "samples": more})
+        wanted = max(self._batch, min(MOST_AHEAD, math.ceil(AHEAD / self._latency)) if self._latency else 1)
+        if left + self._requested < wanted:
+            more = wanted - left - self._requested
+            self._requested += more
+            self._send({"type": "more", "samples": more})
 
-    def _call(self, batch: list[tuple[Unit, Any]], made: dict[Unit, Samples]) -> None:
-        """Makes a batch, and adds the results to ``made``."""
+    def _call(self, batch: list[tuple[Unit, Any]], results: dict[Unit, Samples]) -> None:
+        """Makes a batch, and adds the results to ``results``."""
         try:
             samples = self._make([draft for _, draft in batch])
         except StillLimited as error:
@@ -213,7 +213,7 @@ class Units:
             return
         except Exception as error:
             if len(batch) > 1 or isinstance(error, Misshapen):
-                self._split(batch, made, error)
+                self._retry_in_parts(batch, results, error)
                 return
             samples = [error]
         for (unit, draft), sample in zip(batch, samples):
@@ -228,12 +228,12 @@ class Units:
                     continue
             else:
                 unit.works = True
-            made.setdefault(unit, []).append((draft.index, members))
+            results.setdefault(unit, []).append((draft.index, members))
         for unit, _ in batch:
             if not unit.works and HOPELESS <= len(unit.failures) < unit.samples:
                 unit.fail(unit.failures[-1])
 
-    def _split(self, batch: list[tuple[Unit, Any]], made: dict[Unit, Samples], error: Exception) -> None:
+    def _retry_in_parts(self, batch: list[tuple[Unit, Any]], results: dict[Unit, Samples], error: Exception) -> None:
         """Isolates the cause of a batch's exception by retrying each sample, or else each unit, separately."""
         # Do not retry per sample after running out of memory: every batch would silently degrade to single samples.
         if self._partial and not isinstance(error, Misshapen) and not OUT_OF_MEMORY.search(str(error)):
@@ -242,47 +242,47 @@ class Units:
             )
             parts = [[entry] for entry in batch]
         else:
-            parts = [list(some) for _, some in groupby(batch, lambda entry: entry[0])]
+            parts = [list(entries) for _, entries in groupby(batch, lambda entry: entry[0])]
         if len(parts) == 1:
             batch[0][0].fail(error)
             return
         for part in parts:
             if not part[0][0].error:
-                self._call(part, made)
+                self._call(part, results)
 
     def _submit_writes(self, unit: Unit, samples: Samples) -> list[Future[dict[str, Any]]]:
         """Submits the samples to the writer pool. Runs in that pool, so that the function need not wait for it."""
         submit = self._writers.submit
         return [submit(write, self._fn, unit.directory, *sample, partial=self._partial) for sample in samples]
 
-    def _end(self) -> None:
+    def _finish_units(self) -> None:
         """Queues the final response of each finished unit."""
         while self._units and not self._units[0].left:
             unit = self._units.popleft()
             done: dict[str, Any] = {"type": "done", "samples": unit.samples}
             if self._eager:
                 done["millis"] = round(1000 * unit.worked)
-            self._answers.put(_Response(unit, unit.error or done))
+            self._responses.put(_Response(unit, unit.error or done))
 
     def _send_responses(self) -> None:
         """Sends the responses in order, until the program ends."""
-        while made := self._answers.get():
-            if not isinstance(made.answer, Future):
-                self._answer(made.unit, made.answer)
+        while queued := self._responses.get():
+            if not isinstance(queued.answer, Future):
+                self._send_response(queued.unit, queued.answer)
                 continue
-            for written in made.answer.result():
-                self._answer(made.unit, written.exception() or written.result())
+            for written in queued.answer.result():
+                self._send_response(queued.unit, written.exception() or written.result())
                 with self._written:
                     self._unwritten -= 1
                     self._written.notify()
 
-    def _answer(self, unit: Unit, answer: dict[str, Any] | BaseException) -> None:
+    def _send_response(self, unit: Unit, response: dict[str, Any] | BaseException) -> None:
         if unit.over:
             return
-        if isinstance(answer, BaseException):
-            answer = explained(answer)
-        unit.over = answer["type"] != "sample"
+        if isinstance(response, BaseException):
+            response = explained(response)
+        unit.over = response["type"] != "sample"
         try:
-            self._say(answer)
+            self._send(response)
         except BrokenPipeError:
-            self._gone = True
+            self._pipe_closed = True

@@ -23,9 +23,9 @@ def check_version(model: str) -> None:
         return
     line, _, version = model.rpartition("@")
     line, version = (re.sub(r"[^A-Za-z0-9_.-]+", "-", part) for part in (line, version))
-    meant = f"{line.lstrip('0123456789_.-')[:63]}@{version}"
+    suggestion = f"{line.lstrip('0123456789_.-')[:63]}@{version}"
     problem = f"{model!r} is not a model version: write LINE@VERSION, as in detector@7"
     remedy = "a line is a letter, then up to 62 letters, digits, '_', '.' or '-'; a version may begin with any of them"
-    if VERSION.fullmatch(meant):
-        remedy = f"for example {meant}"
+    if VERSION.fullmatch(suggestion):
+        remedy = f"for example {suggestion}"
     raise HoneError(f"model: {problem} ({remedy})", mistakes=[Mistake("model", problem, remedy)])

@@ -37,13 +37,13 @@ def weigh(made: Examples, real: Examples, count: int) -> Floats:
     for block in np.array_split(random.permutation(made.rows), max(1, made.rows // max(BLOCK, PER_CLASS * count))):
         rows = random.permutation(real.rows)
         rows = rows[np.argsort(~labelled[rows], kind="stable")[:REAL]]  # the labelled ones first
-        own, other = (made.embeddings(block), made.labels[block]), (real.embeddings(rows), real.labels[rows])
-        groups = [group for group in by_class(own[1], count) if len(group)]
-        found = _fit(_matching(*own, *other, count), weights[block], groups, other[1], MATCHING)
+        synth, actual = (made.embeddings(block), made.labels[block]), (real.embeddings(rows), real.labels[rows])
+        groups = [group for group in by_class(synth[1], count) if len(group)]
+        fitted = _fit(_matching(*synth, *actual, count), weights[block], groups, actual[1], MATCHING)
         if (known := int(labelled[rows].sum())) >= 2:
-            influence = _influence(*own, other[0][:known], other[1][:known], count)
-            found = _fit(influence, found, groups, other[1][:known], INFLUENCE)
-        weights[block] = found
+            influence = _influence(*synth, actual[0][:known], actual[1][:known], count)
+            fitted = _fit(influence, fitted, groups, actual[1][:known], INFLUENCE)
+        weights[block] = fitted
     if np.allclose(weights, 1):
         log.warning("no weights bring the samples closer to held-out real examples, so all weights are 1")
     return weights
@@ -52,7 +52,11 @@ def weigh(made: Examples, real: Examples, count: int) -> Floats:
 def _fit(
     evaluate: Evaluate, start: Floats, groups: list[Indices], labels: Indices, schedule: tuple[int, float]
 ) -> Floats:
-    """Each half of the real examples fits weights; returns their mean at the step with the lowest held-out loss."""
+    """Fits weights by exponentiated updates, with two-fold early stopping.
+
+    Each half of the real examples fits weights, which the other half evaluates. Returns the mean of the two sets of
+    weights at the step with the lowest total held-out loss.
+    """
     steps, rate = schedule
 
     def path(fitted: Indices, held_out: Indices) -> Iterator[tuple[float, Floats]]:
@@ -71,36 +75,36 @@ def _fit(
     return (first + second) / 2
 
 
-def _matching(made: Floats, labels: Indices, real: Floats, real_labels: Indices, count: int) -> Evaluate:
+def _matching(synthetic: Floats, labels: Indices, real: Floats, real_labels: Indices, count: int) -> Evaluate:
     """The loss is the squared maximum mean discrepancy within classes, and a sample's value its witness function."""
     classes = [
-        (own, others, Kernel(made[own], real[others])(made[own]))
-        for own, others in zip(by_class(labels, count), by_class(real_labels, count))
-        if len(own) > 1 and len(others) > 1
+        (sample_rows, real_rows, Kernel(synthetic[sample_rows], real[real_rows])(synthetic[sample_rows]))
+        for sample_rows, real_rows in zip(by_class(labels, count), by_class(real_labels, count))
+        if len(sample_rows) > 1 and len(real_rows) > 1
     ]
 
     def evaluate(weights: Floats, fitted: Indices, held_out: Indices) -> tuple[Floats, float]:
-        values, loss = np.zeros(len(made)), 0.0
-        for own, others, kernel in classes:
-            w = weights[own] / len(own)
-            among = kernel[:, : len(own)] @ w
+        values, loss = np.zeros(len(synthetic)), 0.0
+        for sample_rows, real_rows, kernel in classes:
+            w = weights[sample_rows] / len(sample_rows)
+            to_samples = kernel[:, : len(sample_rows)] @ w
             to_fitted, to_held_out = (
-                kernel[:, len(own) :][:, np.isin(others, half)].mean(axis=1) for half in (fitted, held_out)
+                kernel[:, len(sample_rows) :][:, np.isin(real_rows, half)].mean(axis=1) for half in (fitted, held_out)
             )
-            values[own] = to_fitted - (among - w) / (1 - w)
-            loss += len(others) * float(w @ (among - 2 * to_held_out))
+            values[sample_rows] = to_fitted - (to_samples - w) / (1 - w)
+            loss += len(real_rows) * float(w @ (to_samples - 2 * to_held_out))
         return values, loss
 
     return evaluate
 
 
-def _influence(made: Floats, labels: Indices, real: Floats, real_labels: Indices, count: int) -> Evaluate:
+def _influence(synthetic: Floats, labels: Indices, real: Floats, real_labels: Indices, count: int) -> Evaluate:
     """The loss is the log loss of a weighted ridge regression, and a sample's value its influence on that loss."""
-    random, centre = np.random.default_rng(0), made.mean(axis=0)
-    bandwidth = max(float(np.sqrt(made.var(axis=0).sum())), 1e-30)
-    frequencies = random.standard_normal((made.shape[1], FEATURES), np.float32) / bandwidth
+    random, centre = np.random.default_rng(0), synthetic.mean(axis=0)
+    bandwidth = max(float(np.sqrt(synthetic.var(axis=0).sum())), 1e-30)
+    frequencies = random.standard_normal((synthetic.shape[1], FEATURES), np.float32) / bandwidth
     phases = 2 * np.pi * random.random(FEATURES, np.float32)
-    x, real_x = (np.cos((side - centre) @ frequencies + phases) * (2 / FEATURES) ** 0.5 for side in (made, real))
+    x, real_x = (np.cos((side - centre) @ frequencies + phases) * (2 / FEATURES) ** 0.5 for side in (synthetic, real))
     y, real_y = (np.equal.outer(side, np.arange(count)).astype(np.float32) for side in (labels, real_labels))
 
     def evaluate(weights: Floats, fitted: Indices, held_out: Indices) -> tuple[Floats, float]:

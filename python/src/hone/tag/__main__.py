@@ -19,13 +19,13 @@ def main() -> None:
         sys.exit(f"hone: hone tag needs the Python package {error.name}, which is not installed: {INSTALL}")
     functions: dict[str, Callable[..., Any]] = {"learn": learn, "check": check, "apply": apply}
     try:
-        answer = functions[sys.argv[1]](**json.loads(sys.argv[2]))
+        result = functions[sys.argv[1]](**json.loads(sys.argv[2]))
     except HoneError as error:
         print(f"hone: {error}", file=sys.stderr)
         sys.exit(6 if isinstance(error, Unavailable) else {404: 3, 409: 4}.get(error.status, 1))
     except (KeyboardInterrupt, EOFError):
         sys.exit(130)
-    json.dump(answer, sys.stdout)
+    json.dump(result, sys.stdout)
 
 
 if __name__ == "__main__":

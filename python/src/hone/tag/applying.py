@@ -47,37 +47,37 @@ def apply(
     table = find(pictures, column)
     distinct = table.distinct
     answers = folder.answers()
-    fair = checked(distinct, answers)
-    if fair < LEAST:
+    count = checked(distinct, answers)
+    if count < LEAST:
         raise HoneError(
-            f"{fair} of these {len(distinct)} images are checked, but shares need {LEAST}, ideally 50: taggers can be "
+            f"{count} of these {len(distinct)} images are checked, but shares need {LEAST}, ideally 50: taggers can be "
             f"confidently wrong on real images. To label some by hand: hone tag check {shlex.quote(pictures)}"
         )
-    every, distinct = len(distinct), distinct if tags else distinct[: max(ENOUGH, fair)]
+    total, distinct = len(distinct), distinct if tags else distinct[: max(ENOUGH, count)]
     with Progress("pictures seen", len(distinct)) as progress:
-        seen = folder.seen(views(learnt.encoders), distinct, progress.at)
+        features = folder.seen(views(learnt.encoders), distinct, progress.at)
 
     judged: dict[str, Judged] = {}
-    told, left = [], []
+    reports, skipped = [], []
     for name, factor in learnt.factors.items():
-        said = [answers[picture.digest].get(name) or UNCLEAR for picture in distinct[:fair]]
-        clear = fair - said.count(UNCLEAR)
+        labels = [answers[picture.digest].get(name) or UNCLEAR for picture in distinct[:count]]
+        clear = count - labels.count(UNCLEAR)
         if clear < LEAST:
-            left.append({"factor": name, "checked": clear, "unclear": fair - clear})
+            skipped.append({"factor": name, "checked": clear, "unclear": count - clear})
             continue
-        own = judge(factor, seen, np.arange(fair), said, np.random.default_rng(0))
-        judged[name] = own
-        told.append(_told(name, own, clear, len(distinct)))
+        estimate = judge(factor, features, np.arange(count), labels, np.random.default_rng(0))
+        judged[name] = estimate
+        reports.append(_factor_report(name, estimate, clear, len(distinct)))
     if tags:
         _write_tags(tags, table, distinct, judged, _excluded(learnt.factors))
     if observations:
-        _write_counts(observations, judged, min(things or every, every))
+        _write_counts(observations, judged, min(things or total, total))
     return {
-        "pictures": every,
+        "pictures": total,
         "seen": len(distinct),
-        "checked": fair,
-        "factors": told,
-        "unclear": left,
+        "checked": count,
+        "factors": reports,
+        "unclear": skipped,
         "tags": tags,
         "observations": observations,
         "space": learnt.space,
@@ -86,21 +86,22 @@ def apply(
 
 def checked(distinct: Sequence[Picture], answers: Answers) -> int:
     """The length of the checked prefix of the images. Checked images after a gap would not be a random sample."""
-    return next((place for place, picture in enumerate(distinct) if picture.digest not in answers), len(distinct))
+    return next((index for index, picture in enumerate(distinct) if picture.digest not in answers), len(distinct))
 
 
-def _told(name: str, own: Judged, checked: int, pictures: int) -> dict[str, Any]:
+def _factor_report(name: str, e: Judged, checked: int, pictures: int) -> dict[str, Any]:
+    """One factor's entry in the result of :func:`apply`."""
     levels = [
         {"level": level, "share": round(float(share), 4), "low": round(float(low), 4), "high": round(float(high), 4)}
-        for level, share, low, high in zip(own.levels, own.shares.share, own.shares.low, own.shares.high)
+        for level, share, low, high in zip(e.levels, e.shares.share, e.shares.low, e.shares.high)
     ]
-    tagged = sum(map(bool, own.tags))
+    tagged = sum(map(bool, e.tags))
     return {
         "factor": name,
         "levels": levels,
         "checked": checked,
-        "right": own.right,
-        "view": own.view,
+        "right": e.right,
+        "view": e.view,
         "tagged": round(tagged / pictures, 4) if tagged > checked else 0.0,
     }
 
@@ -112,9 +113,9 @@ def _excluded(factors: Mapping[str, Factor]) -> dict[tuple[str, str], list[str]]
         if ABSENT not in factor.levels:
             continue
         absent = factor.truth == factor.levels.index(ABSENT)
-        for other, governs in factors.items():
-            for number, level in enumerate(governs.levels):
-                if other != name and absent[governs.truth == number].all():
+        for other, parent in factors.items():
+            for number, level in enumerate(parent.levels):
+                if other != name and absent[parent.truth == number].all():
                     found.setdefault((other, level), []).append(name)
     return found
 
@@ -126,25 +127,25 @@ def _write_tags(
     judged: Mapping[str, Judged],
     excluded: Mapping[tuple[str, str], Sequence[str]],
 ) -> None:
-    places = {picture.digest: place for place, picture in enumerate(distinct)}
+    places = {picture.digest: index for index, picture in enumerate(distinct)}
     with Path(path).open("w", newline="", encoding="utf-8") as file:
         writer = csv.DictWriter(file, list(dict.fromkeys([*table.columns, *judged])), lineterminator="\n")
         writer.writeheader()
         for row, picture in zip(table.rows, table.pictures):
-            place = places[picture.digest]
-            given = {name: own.tags[place] for name, own in judged.items()}
-            without = [name for said in given.items() for name in excluded.get(said, ())]
-            given = {name: "" if tag in (ABSENT, NONE) or name in without else tag for name, tag in given.items()}
-            writer.writerow({**row, **given})
+            index = places[picture.digest]
+            tags = {name: estimate.tags[index] for name, estimate in judged.items()}
+            absent = [name for pair in tags.items() for name in excluded.get(pair, ())]
+            tags = {name: "" if tag in (ABSENT, NONE) or name in absent else tag for name, tag in tags.items()}
+            writer.writerow({**row, **tags})
 
 
-def _write_counts(path: str, judged: Mapping[str, Judged], things: int) -> None:
+def _write_counts(path: str, judged: Mapping[str, Judged], max_count: int) -> None:
     """Writes a row per factor and level. A factor's counts sum to the effective sample size of its shares."""
     with Path(path).open("w", newline="", encoding="utf-8") as file:
         writer = csv.DictWriter(file, [*judged, "count"], restval="", lineterminator="\n")
         writer.writeheader()
-        for name, own in judged.items():
-            worth = min(float(things), own.shares.worth)
-            for level, share in zip(own.levels, own.shares.share):
-                if level not in (ABSENT, UNCLEAR) and round(share * worth):
-                    writer.writerow({name: level, "count": round(share * worth)})
+        for name, estimate in judged.items():
+            effective_size = min(float(max_count), estimate.shares.worth)
+            for level, share in zip(estimate.levels, estimate.shares.share):
+                if level not in (ABSENT, UNCLEAR) and round(share * effective_size):
+                    writer.writerow({name: level, "count": round(share * effective_size)})

@@ -22,14 +22,14 @@ def threshold(surety: Array, checked: Array, right: Array) -> float:
     El-Yaniv 2017). ``surety`` is the confidence on all images, ``checked`` that on the checked ones, and ``right``
     marks the checked images that the tagger got right.
     """
-    passed = 2.0
+    best = 2.0
     for tenths in range(2, 11):
-        least = float(np.quantile(surety, 1 - tenths / 10))
-        inside = checked >= least
-        seen, wrong = int(inside.sum()), int((inside & (right == 0)).sum())
-        bound = beta.ppf(0.9, wrong + 1, seen - wrong) if seen > wrong else 1.0
+        cutoff = float(np.quantile(surety, 1 - tenths / 10))
+        accepted = checked >= cutoff
+        count, wrong = int(accepted.sum()), int((accepted & (right == 0)).sum())
+        bound = beta.ppf(0.9, wrong + 1, count - wrong) if count > wrong else 1.0
         if bound <= MOST_WRONG:
-            passed = least
-        elif seen >= ENOUGH:
+            best = cutoff
+        elif count >= ENOUGH:
             break
-    return passed
+    return best

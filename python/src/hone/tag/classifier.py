@@ -36,61 +36,61 @@ class Classifier:
 
     def chances(self, seen: Array) -> Array:
         """Probabilities, with one row per image and one column per level; each row sums to 1."""
-        chances: Array = np.exp(log_softmax(self._scores(seen), axis=1))
+        chances: Array = np.exp(log_softmax(self._logits(seen), axis=1))
         return chances
 
-    def _scores(self, seen: Array) -> Array:
-        return ((seen - self.mean) / self.spread) @ self.weights + self.bias
+    def _logits(self, features: Array) -> Array:
+        return ((features - self.mean) / self.spread) @ self.weights + self.bias
 
 
 def fit(seen: Array, levels: Levels, count: int, penalty: float, counts: Array | None = None) -> Classifier:
     """Fits a regularized logistic regression; ``counts`` are sample weights."""
     mean, spread = seen.mean(axis=0), seen.std(axis=0)
     spread = np.where(spread > 1e-9, spread, 1.0)
-    seen, wide = (seen - mean) / spread, seen.shape[1]
+    seen, width = (seen - mean) / spread, seen.shape[1]
     counts = np.ones(len(levels)) if counts is None else counts
-    share = counts / counts.sum()
+    sample_weights = counts / counts.sum()
 
-    def loss(flat: Array) -> tuple[float, Array]:
-        weights, bias = flat[: wide * count].reshape(wide, count), flat[wide * count :]
+    def loss(theta: Array) -> tuple[float, Array]:
+        weights, bias = theta[: width * count].reshape(width, count), theta[width * count :]
         logs = log_softmax(seen @ weights + bias, axis=1)
-        off = np.exp(logs)
-        off[np.arange(len(levels)), levels] -= 1
-        off *= share[:, None]
-        value = -(share * logs[np.arange(len(levels)), levels]).sum() + penalty / 2 * (weights**2).sum()
-        return value, np.concatenate([(seen.T @ off + penalty * weights).ravel(), off.sum(axis=0)])
+        delta = np.exp(logs)
+        delta[np.arange(len(levels)), levels] -= 1
+        delta *= sample_weights[:, None]
+        value = -(sample_weights * logs[np.arange(len(levels)), levels]).sum() + penalty / 2 * (weights**2).sum()
+        return value, np.concatenate([(seen.T @ delta + penalty * weights).ravel(), delta.sum(axis=0)])
 
-    found = minimize(loss, np.zeros(wide * count + count), jac=True, method="L-BFGS-B", options={"maxiter": 200}).x
-    return Classifier(mean, spread, found[: wide * count].reshape(wide, count), found[wide * count :])
+    solution = minimize(loss, np.zeros(width * count + count), jac=True, method="L-BFGS-B", options={"maxiter": 200}).x
+    return Classifier(mean, spread, solution[: width * count].reshape(width, count), solution[width * count :])
 
 
 def train(seen: Array, levels: Levels, count: int, random: np.random.Generator) -> tuple[Classifier, float]:
     """The regression with the lowest held-out loss, calibrated on the held-out samples, and its accuracy on them."""
     order = random.permutation(len(levels))
-    held, rest = np.split(order, [int(len(order) * HELD_BACK)])
-    tried = [fit(seen[rest], levels[rest], count, penalty) for penalty in PENALTIES]
-    calibrated = [_calibrated(one, seen[held], levels[held]) for one in tried]
-    best = min(calibrated, key=lambda one: _loss(one, seen[held], levels[held]))
-    return best, float((best.chances(seen[held]).argmax(axis=1) == levels[held]).mean())
+    held_out, rest = np.split(order, [int(len(order) * HELD_BACK)])
+    candidates = [fit(seen[rest], levels[rest], count, penalty) for penalty in PENALTIES]
+    calibrated = [_calibrate(model, seen[held_out], levels[held_out]) for model in candidates]
+    best = min(calibrated, key=lambda model: _loss(model, seen[held_out], levels[held_out]))
+    return best, float((best.chances(seen[held_out]).argmax(axis=1) == levels[held_out]).mean())
 
 
-def _loss(one: Classifier, seen: Array, levels: Levels) -> float:
-    return -float(np.log(one.chances(seen)[np.arange(len(levels)), levels] + 1e-12).mean())
+def _loss(model: Classifier, features: Array, levels: Levels) -> float:
+    return -float(np.log(model.chances(features)[np.arange(len(levels)), levels] + 1e-12).mean())
 
 
-def _calibrated(one: Classifier, seen: Array, levels: Levels) -> Classifier:
+def _calibrate(model: Classifier, features: Array, levels: Levels) -> Classifier:
     """The classifier with a temperature and a bias per level fitted to held-out samples."""
-    scores, at = one._scores(seen), np.arange(len(levels))
+    scores, rows = model._logits(features), np.arange(len(levels))
 
-    def loss(flat: Array) -> tuple[float, Array]:
-        logs = log_softmax(scores * np.exp(flat[0]) + flat[1:], axis=1)
-        off = np.exp(logs)
-        off[at, levels] -= 1
-        off /= len(at)
+    def loss(theta: Array) -> tuple[float, Array]:
+        logs = log_softmax(scores * np.exp(theta[0]) + theta[1:], axis=1)
+        delta = np.exp(logs)
+        delta[rows, levels] -= 1
+        delta /= len(rows)
         # A small L2 penalty: the bias of a level without held-out samples would be unconstrained.
-        value = -logs[at, levels].mean() + 1e-3 * (flat**2).sum()
-        return value, np.concatenate([[(off * scores).sum() * np.exp(flat[0])], off.sum(axis=0)]) + 2e-3 * flat
+        value = -logs[rows, levels].mean() + 1e-3 * (theta**2).sum()
+        return value, np.concatenate([[(delta * scores).sum() * np.exp(theta[0])], delta.sum(axis=0)]) + 2e-3 * theta
 
-    found = minimize(loss, np.zeros(scores.shape[1] + 1), jac=True, method="L-BFGS-B").x
-    warmth = np.exp(found[0])
-    return Classifier(one.mean, one.spread, one.weights * warmth, one.bias * warmth + found[1:])
+    best = minimize(loss, np.zeros(scores.shape[1] + 1), jac=True, method="L-BFGS-B").x
+    scale = np.exp(best[0])
+    return Classifier(model.mean, model.spread, model.weights * scale, model.bias * scale + best[1:])

@@ -43,7 +43,7 @@ class Encoder:
         self._model: Any = getattr(model, "vision_model", model).float().eval()
         # Weights that the checkpoint lacks are random, and differ between `learn` and `apply`.
         used = {id(weights) for weights in self._model.parameters()}
-        missing = [key for key, each in model.named_parameters() if key in loaded["missing_keys"] and id(each) in used]
+        missing = [key for key, p in model.named_parameters() if key in loaded["missing_keys"] and id(p) in used]
         self._pooled = not any("pooler" in key for key in missing)
         if needed := [key for key in missing if "pooler" not in key and "mask_token" not in key]:
             raise HoneError(f"the encoder {name} cannot be used: its checkpoint has no weights for {needed[0]}")
@@ -52,14 +52,14 @@ class Encoder:
         self._model.to(self._device)
         norm = settings.get("data_config", settings)  # timm keeps its own names
         self._mean = np.array(norm.get("image_mean") or norm.get("mean") or [0.5] * 3)
-        self._spread = np.array(norm.get("image_std") or norm.get("std") or [0.5] * 3)
+        self._std = np.array(norm.get("image_std") or norm.get("std") or [0.5] * 3)
         self._size = (PIXELS, PIXELS)
-        self._probe(_own_size(self._model.config, norm))
+        self._choose_input_size(_native_size(self._model.config, norm))
 
-    def _probe(self, own: tuple[int, int]) -> None:
-        """Settles on an input size that the model accepts, and checks that its output is repeatable."""
+    def _choose_input_size(self, native_size: tuple[int, int]) -> None:
+        """Picks an input size that the model accepts, and checks that its output is repeatable."""
         image = Image.radial_gradient("L").convert("RGB")
-        for size in (self._size, own):
+        for size in (self._size, native_size):
             self._size = size
             try:
                 first, second = self.look([image]), self.look([image])
@@ -73,19 +73,19 @@ class Encoder:
 
     def look(self, pictures: Sequence[Image.Image]) -> Array:
         """The embedding of each whole image."""
-        small = [np.asarray(picture.resize(self._size, Image.Resampling.BICUBIC)) / 255 for picture in pictures]
-        planes = ((np.stack(small) - self._mean) / self._spread).transpose(0, 3, 1, 2)
+        resized = [np.asarray(picture.resize(self._size, Image.Resampling.BICUBIC)) / 255 for picture in pictures]
+        planes = ((np.stack(resized) - self._mean) / self._std).transpose(0, 3, 1, 2)
         with self._torch.inference_mode():
             tensor = self._torch.tensor(planes, dtype=self._torch.float32, device=self._device)
-            made = self._model(pixel_values=tensor)
-            pooled = made.get("pooler_output") if self._pooled else None
+            output = self._model(pixel_values=tensor)
+            pooled = output.get("pooler_output") if self._pooled else None
             if pooled is None:
-                pooled = made.last_hidden_state[:, 0]
+                pooled = output.last_hidden_state[:, 0]
             vectors: Array = pooled.flatten(1).double().cpu().numpy()
             return vectors
 
 
-def _own_size(config: Any, settings: dict[str, Any]) -> tuple[int, int]:
+def _native_size(config: Any, settings: dict[str, Any]) -> tuple[int, int]:
     """The width and height of the images that a model was trained on."""
     size = settings.get("input_size") or getattr(config, "image_size", None) or 224  # timm's begins with the channels
     return (size, size) if isinstance(size, int) else (size[-1], size[-2])

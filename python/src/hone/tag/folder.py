@@ -61,9 +61,9 @@ class Folder:
             arrays[f"{name}/truth"] = factor.truth
             for view, tagger in factor.taggers.items():
                 arrays |= {f"{name}/{view}/{part}": value for part, value in vars(tagger).items()}
-        for view, seen in next(iter(learnt.factors.values())).samples.items():
-            arrays[f"samples/{view}"] = seen.astype(np.float32)
-        about = {
+        for view, values in next(iter(learnt.factors.values())).samples.items():
+            arrays[f"samples/{view}"] = values.astype(np.float32)
+        meta = {
             "format": FORMAT,
             "dataset": learnt.dataset,
             "space": learnt.space,
@@ -72,13 +72,13 @@ class Folder:
         }
         self.place.mkdir(parents=True, exist_ok=True)
         _replace(self.place / "learnt.npz", lambda file: np.savez_compressed(file, **arrays))  # type: ignore[arg-type]
-        _replace(self.place / "tagger.json", lambda file: file.write(json.dumps(about, indent=1).encode()))
+        _replace(self.place / "tagger.json", lambda file: file.write(json.dumps(meta, indent=1).encode()))
 
     def read(self) -> Learnt:
         """Loads the trained taggers."""
         try:
-            about = json.loads((self.place / "tagger.json").read_bytes())
-            if about["format"] != FORMAT:
+            meta = json.loads((self.place / "tagger.json").read_bytes())
+            if meta["format"] != FORMAT:
                 raise HoneError(f"{self.place} was written by another version of Hone: learn again")
             with np.load(self.place / "learnt.npz") as arrays:
                 kept = {name: arrays[name] for name in arrays.files}
@@ -90,31 +90,31 @@ class Folder:
             name.removeprefix("samples/"): kept[name].astype(np.float64) for name in kept if name.startswith("samples/")
         }
         factors = {}
-        for name, levels in about["factors"].items():
+        for name, levels in meta["factors"].items():
             taggers = {
                 view: Classifier(*(kept[f"{name}/{view}/{part}"] for part in ("mean", "spread", "weights", "bias")))
                 for view in samples
             }
             factors[name] = Factor(levels, kept[f"{name}/truth"], samples, taggers)
-        return Learnt(about["dataset"], about["space"], about["encoders"], factors)
+        return Learnt(meta["dataset"], meta["space"], meta["encoders"], factors)
 
     def answers(self) -> Answers:
         """The human labels so far. If a factor was asked again, the last answer wins."""
-        said: Answers = {}
+        labels: Answers = {}
         try:
             lines = (self.place / "checks.ndjson").read_bytes().splitlines()
         except FileNotFoundError:
-            return said
+            return labels
         for number, line in enumerate(lines, 1):
             try:
                 row = json.loads(line)
-                said.setdefault(row["picture"], {}).update(row["levels"])
+                labels.setdefault(row["picture"], {}).update(row["levels"])
             except (ValueError, KeyError, TypeError):
                 if number < len(lines):  # a power loss may have truncated the last line
                     raise HoneError(
                         f"{self.place / 'checks.ndjson'}, line {number} is not a valid answer: fix or delete it"
                     ) from None
-        return said
+        return labels
 
     def say(self, picture: Picture, levels: Mapping[str, str]) -> None:
         """Appends an answer and syncs it to disk."""
@@ -140,25 +140,26 @@ class Folder:
         self, views: Sequence[View], pictures: Sequence[Picture], progress: Callable[[int], None]
     ) -> dict[str, Array]:
         """The features by view, with a row per image. They are cached on disk, since encoders are slow."""
-        return {view.name: self._seen(view, pictures, progress) for view in views}
+        return {view.name: self._cached_features(view, pictures, progress) for view in views}
 
-    def _seen(self, view: View, pictures: Sequence[Picture], progress: Callable[[int], None]) -> Array:
+    def _cached_features(self, view: View, pictures: Sequence[Picture], progress: Callable[[int], None]) -> Array:
+        """The features of one view. Computes those that the cache lacks, and saves them every KEEP seconds."""
         file = self.place / f"seen-{FORMAT}" / (view.name.replace("/", "--") + ".npz")
-        known: dict[str, Array] = {}
+        cache: dict[str, Array] = {}
         if file.exists():
-            with np.load(file) as before:
-                known = dict(zip(before["digests"].tolist(), before["rows"]))
-        new = [picture for picture in pictures if picture.digest not in known]
-        kept = time.monotonic()
+            with np.load(file) as saved:
+                cache = dict(zip(saved["digests"].tolist(), saved["rows"]))
+        new = [picture for picture in pictures if picture.digest not in cache]
+        saved_at = time.monotonic()
         for number, (picture, row) in enumerate(zip(new, features(view, read(new))), 1):
-            known[picture.digest] = row.astype(np.float32)
+            cache[picture.digest] = row.astype(np.float32)
             progress(number)
-            if number == len(new) or time.monotonic() - kept > KEEP:
+            if number == len(new) or time.monotonic() - saved_at > KEEP:
                 file.parent.mkdir(exist_ok=True)
-                digests, rows = np.array(list(known)), np.stack(list(known.values()))
+                digests, rows = np.array(list(cache)), np.stack(list(cache.values()))
                 _replace(file, lambda to, digests=digests, rows=rows: np.savez(to, digests=digests, rows=rows))  # type: ignore[misc]
-                kept = time.monotonic()
-        return np.stack([known[picture.digest] for picture in pictures]).astype(np.float64)
+                saved_at = time.monotonic()
+        return np.stack([cache[picture.digest] for picture in pictures]).astype(np.float64)
 
 
 def _replace(path: Path, write: Callable[[IO[bytes]], object]) -> None:

@@ -74,69 +74,69 @@ def judge(
     levels = [*factor.levels, *(other for other in (NONE, UNCLEAR) if other in answers)]
     truth = np.array([levels.index(answer) for answer in answers])
     clear = np.array([answer != UNCLEAR for answer in answers])
-    told, said = checked[clear], truth[clear]
-    chances = {view: tagger.chances(seen[view]) for view, tagger in factor.taggers.items()}
-    view = _best(chances, told, said)
-    own = chances[view]
-    right = int((own.argmax(axis=1)[told] == said).sum())
-    strata, likely = own.argmax(axis=1), moved(own, factor.trained)
+    clear_rows, clear_labels = checked[clear], truth[clear]
+    by_view = {view: tagger.chances(seen[view]) for view, tagger in factor.taggers.items()}
+    view = _best_view(by_view, clear_rows, clear_labels)
+    probs = by_view[view]
+    right = int((probs.argmax(axis=1)[clear_rows] == clear_labels).sum())
+    strata, adjusted = probs.argmax(axis=1), moved(probs, factor.trained)
 
-    given, tags = _sure(own, told, said)
-    if given.mean() < FEW:
-        second = _with_checked(factor, view, seen[view], told, said)
-        again, more = _sure(second, told, said)
-        if again.mean() > given.mean():
-            given, tags = again, more
-        if (second.argmax(axis=1)[told] == said).sum() > right + BETTER:
-            strata, likely = second.argmax(axis=1), second
+    confident, tags = _confident_tags(probs, clear_rows, clear_labels)
+    if confident.mean() < FEW:
+        retrained = _retrain_with_checked(factor, view, seen[view], clear_rows, clear_labels)
+        confident_after, tags_after = _confident_tags(retrained, clear_rows, clear_labels)
+        if confident_after.mean() > confident.mean():
+            confident, tags = confident_after, tags_after
+        if (retrained.argmax(axis=1)[clear_rows] == clear_labels).sum() > right + BETTER:
+            strata, adjusted = retrained.argmax(axis=1), retrained
 
-    weighed = np.zeros((len(own), len(levels)))
-    weighed[:, : own.shape[1]] = likely
-    shares = by_strata(strata, weighed, checked, truth, random)
-    named = [levels[level] if sure else "" for level, sure in zip(tags, given)]
-    for place, answer in zip(checked, answers):
-        named[place] = "" if answer == UNCLEAR else answer
-    return Judged(view, right, levels, shares, named)
+    padded = np.zeros((len(probs), len(levels)))
+    padded[:, : probs.shape[1]] = adjusted
+    shares = by_strata(strata, padded, checked, truth, random)
+    labels = [levels[level] if is_confident else "" for level, is_confident in zip(tags, confident)]
+    for index, answer in zip(checked, answers):
+        labels[index] = "" if answer == UNCLEAR else answer
+    return Judged(view, right, levels, shares, labels)
 
 
-def _best(chances: Mapping[str, Array], checked: Levels, truth: Levels) -> str:
+def _best_view(by_view: Mapping[str, Array], checked: Levels, truth: Levels) -> str:
     """The view whose tagger is most accurate, with ties broken by log-likelihood."""
 
-    def merit(view: str) -> tuple[int, float]:
-        own = chances[view][checked]
-        known = truth < own.shape[1]
-        said = np.log(own[known, truth[known]] + 1e-3).sum()
-        return int((own.argmax(axis=1) == truth).sum()), float(said)
+    def score(view: str) -> tuple[int, float]:
+        probs = by_view[view][checked]
+        known = truth < probs.shape[1]
+        log_likelihood = np.log(probs[known, truth[known]] + 1e-3).sum()
+        return int((probs.argmax(axis=1) == truth).sum()), float(log_likelihood)
 
-    return max(chances, key=merit)
+    return max(by_view, key=score)
 
 
-def _sure(chances: Array, checked: Levels, truth: Levels) -> tuple[Array, Levels]:
+def _confident_tags(probs: Array, checked: Levels, truth: Levels) -> tuple[Array, Levels]:
     """A mask of the images that are confident enough to tag, and the predicted levels."""
-    surety, tags = chances.max(axis=1), chances.argmax(axis=1)
-    least = threshold(surety, surety[checked], tags[checked] == truth)
-    return (surety >= least).astype(np.float64), tags
+    confidence, tags = probs.max(axis=1), probs.argmax(axis=1)
+    cutoff = threshold(confidence, confidence[checked], tags[checked] == truth)
+    return (confidence >= cutoff).astype(np.float64), tags
 
 
-def _with_checked(factor: Factor, view: str, seen: Array, checked: Levels, truth: Levels) -> Array:
+def _retrain_with_checked(factor: Factor, view: str, features: Array, checked: Levels, truth: Levels) -> Array:
     """Probabilities after retraining with the checked images, whose own predictions are cross-validated."""
     known = truth < len(factor.levels)
     checked, truth = checked[known], truth[known]
-    own = factor.truth >= 0
-    samples = factor.samples[view][own]
+    usable = factor.truth >= 0
+    samples = factor.samples[view][usable]
 
-    def trained(with_: Levels) -> Classifier:
-        counts = np.concatenate([np.ones(len(samples)), np.full(len(with_), WEIGHT)])
-        rows = np.concatenate([samples, seen[checked[with_]]])
-        return fit(rows, np.concatenate([factor.truth[own], truth[with_]]), len(factor.levels), 0.5, counts)
+    def retrain(included: Levels) -> Classifier:
+        counts = np.concatenate([np.ones(len(samples)), np.full(len(included), WEIGHT)])
+        rows = np.concatenate([samples, features[checked[included]]])
+        return fit(rows, np.concatenate([factor.truth[usable], truth[included]]), len(factor.levels), 0.5, counts)
 
-    every = np.arange(len(checked))
-    chances = trained(every).chances(seen)
+    all_rows = np.arange(len(checked))
+    probs = retrain(all_rows).chances(features)
     for fold in range(FOLDS):
-        out = every % FOLDS == fold
-        if out.any():
-            chances[checked[out]] = trained(every[~out]).chances(seen[checked[out]])
-    return chances
+        held_out = all_rows % FOLDS == fold
+        if held_out.any():
+            probs[checked[held_out]] = retrain(all_rows[~held_out]).chances(features[checked[held_out]])
+    return probs
 
 
 def doubted(factor: Factor, seen: Mapping[str, Array], answers: Sequence[str], most: int) -> list[int]:
@@ -147,11 +147,11 @@ def doubted(factor: Factor, seen: Mapping[str, Array], answers: Sequence[str], m
     """
     levels = [*factor.levels, NONE]
     truth = np.array([levels.index(answer) for answer in answers])
-    every = np.arange(len(truth))
-    chances = {view: tagger.chances(seen[view]) for view, tagger in factor.taggers.items()}
-    own = chances[_best(chances, every, truth)]
-    told = np.where(truth < own.shape[1], own[every, np.minimum(truth, own.shape[1] - 1)], 0.0)
-    odd = own.argmax(axis=1) != truth
-    if odd.mean() > DOUBTFUL:
+    all_rows = np.arange(len(truth))
+    by_view = {view: tagger.chances(seen[view]) for view, tagger in factor.taggers.items()}
+    probs = by_view[_best_view(by_view, all_rows, truth)]
+    chance = np.where(truth < probs.shape[1], probs[all_rows, np.minimum(truth, probs.shape[1] - 1)], 0.0)
+    wrong = probs.argmax(axis=1) != truth
+    if wrong.mean() > DOUBTFUL:
         return []
-    return [int(place) for place in np.argsort(told / own.max(axis=1)) if odd[place]][:most]
+    return [int(i) for i in np.argsort(chance / probs.max(axis=1)) if wrong[i]][:most]

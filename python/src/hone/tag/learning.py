@@ -51,14 +51,14 @@ def learn(
     views_ = views(encoders)  # before the download: a name may be wrong
     data = data.shuffle(0)[:samples]
     pictures: list[Image.Image] = []
-    shown: list[dict[str, str]] = []
+    sample_levels: list[dict[str, str]] = []
     with Progress("samples read", len(data)) as progress:
         for sample in data:
             pictures.append(decoded(picture_of(sample.members, member)[1], sample.key))
-            shown.append(_levels(sample))
+            sample_levels.append(_levels(sample))
             progress.at(len(pictures))
     about = Learnt(f"{data.name}@{data.version}", space, list(encoders), {})
-    return learn_from(pictures, shown, about, views_, Folder(tagger), wanted=factors)
+    return learn_from(pictures, sample_levels, about, views_, Folder(tagger), wanted=factors)
 
 
 def learn_from(
@@ -72,37 +72,37 @@ def learn_from(
 ) -> dict[str, Any]:
     """Trains taggers on images whose factor levels are known."""
     known = dict.fromkeys(name for levels in shown for name in levels)
-    if strange := [name for name in wanted if name not in known]:
-        raise HoneError(f"{about.dataset} has no factor {', '.join(strange)}: it has {', '.join(known)}")
+    if unknown := [name for name in wanted if name not in known]:
+        raise HoneError(f"{about.dataset} has no factor {', '.join(unknown)}: it has {', '.join(known)}")
     samples = {}
     for view in views_:
         with Progress(f"samples seen by {view.name}", len(pictures)) as progress:
             samples[view.name] = np.stack(list(progress.each(features(view, pictures))))
     learnt: dict[str, Factor] = {}
-    answer = []
+    reports = []
     for name in wanted or known:
-        says = [levels.get(name, ABSENT) for levels in shown]
-        levels = [level for level in sorted(set(says), key=_in_order) if says.count(level) >= LEAST_OF_LEVEL]
+        labels = [levels.get(name, ABSENT) for levels in shown]
+        levels = [level for level in sorted(set(labels), key=_level_sort_key) if labels.count(level) >= LEAST_OF_LEVEL]
         if len(levels) < 2:
             print(f"{name} is skipped: all samples have the same level", file=sys.stderr)
             continue
-        truth = np.array([levels.index(level) if level in levels else -1 for level in says])
+        truth = np.array([levels.index(level) if level in levels else -1 for level in labels])
         rows = truth >= 0
         taggers: dict[str, Classifier] = {}
-        right: dict[str, float] = {}
-        for seer, seen in samples.items():
-            taggers[seer], right[seer] = train(seen[rows], truth[rows], len(levels), np.random.default_rng(0))
+        accuracy: dict[str, float] = {}
+        for key, matrix in samples.items():
+            taggers[key], accuracy[key] = train(matrix[rows], truth[rows], len(levels), np.random.default_rng(0))
         learnt[name] = Factor(levels, truth, samples, taggers)
-        best = max(right, key=lambda name: right[name])
-        answer.append({"factor": name, "levels": levels, "view": best, "right": round(right[best], 4)})
+        best = max(accuracy, key=lambda name: accuracy[name])
+        reports.append({"factor": name, "levels": levels, "view": best, "right": round(accuracy[best], 4)})
         for level in range(len(levels)):
-            like = np.flatnonzero(truth == level)[:EXAMPLES]
-            for number, place in enumerate(like):
-                folder.keep_example(name, level, number, _thumbnail(pictures[place]))
+            example_rows = np.flatnonzero(truth == level)[:EXAMPLES]
+            for number, index in enumerate(example_rows):
+                folder.keep_example(name, level, number, _thumbnail(pictures[index]))
     if not learnt:
         raise HoneError(f"{about.dataset} has no factor that varies: there is nothing to learn")
     folder.write(replace(about, factors=learnt))
-    return {"tagger": str(folder.place), "dataset": about.dataset, "samples": len(pictures), "factors": answer}
+    return {"tagger": str(folder.place), "dataset": about.dataset, "samples": len(pictures), "factors": reports}
 
 
 def _levels(sample: Sample) -> dict[str, str]:
@@ -110,7 +110,7 @@ def _levels(sample: Sample) -> dict[str, str]:
     return {name: sample.levels.get(name, str(value)) for name, value in sample.scenario.items()}
 
 
-def _in_order(level: str) -> tuple[float, str]:
+def _level_sort_key(level: str) -> tuple[float, str]:
     """Bins by their lower edge, then names."""
     edge = level[1:].partition(",")[0] if level.startswith("[") else level
     try:

@@ -36,14 +36,14 @@ def server(questions: Questions, port: int = 0) -> ThreadingHTTPServer:
     class Handler(BaseHTTPRequestHandler):
         def do_GET(self) -> None:
             if self.path == "/":
-                self._answer(Path(__file__).with_name("page.html").read_bytes(), "text/html; charset=utf-8")
+                self._respond(Path(__file__).with_name("page.html").read_bytes(), "text/html; charset=utf-8")
             elif self.path == "/questions":
-                self._json(_state(questions))
+                self._respond_json(_state(questions))
             elif match := re.fullmatch(r"/picture/(\d+)", self.path):
-                self._answer(_png(questions.asked[int(match[1])].picture.path), "image/png")
+                self._respond(_png(questions.asked[int(match[1])].picture.path), "image/png")
             elif match := re.fullmatch(r"/example/([^/]+)/(\d+)/(\d+)", self.path):
                 examples = questions.folder.examples(match[1], int(match[2]))
-                self._answer(examples[int(match[3])].read_bytes(), "image/png")
+                self._respond(examples[int(match[3])].read_bytes(), "image/png")
             else:
                 self.send_error(HTTPStatus.NOT_FOUND)
 
@@ -54,12 +54,12 @@ def server(questions: Questions, port: int = 0) -> ThreadingHTTPServer:
             body = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
             if self.path == "/answer":
                 questions.say(body["question"], body["levels"])
-                self._json({})
+                self._respond_json({})
             elif self.path == "/again":
                 questions.look_again()
-                self._json(_state(questions))
+                self._respond_json(_state(questions))
             elif self.path == "/done":
-                self._json({})
+                self._respond_json({})
                 page.shutdown()
             else:
                 self.send_error(HTTPStatus.NOT_FOUND)
@@ -80,10 +80,10 @@ def server(questions: Questions, port: int = 0) -> ThreadingHTTPServer:
                 if not isinstance(error, ConnectionError):
                     self.send_error(HTTPStatus.BAD_REQUEST, explain=str(error))
 
-        def _json(self, value: Any) -> None:
-            self._answer(json.dumps(value).encode(), "application/json")
+        def _respond_json(self, value: Any) -> None:
+            self._respond(json.dumps(value).encode(), "application/json")
 
-        def _answer(self, body: bytes, kind: str) -> None:
+        def _respond(self, body: bytes, kind: str) -> None:
             self.send_response(HTTPStatus.OK)
             self.send_header("Content-Type", kind)
             self.send_header("Content-Length", str(len(body)))
@@ -118,6 +118,6 @@ def _state(questions: Questions) -> dict[str, Any]:
 
 def _png(path: Path) -> bytes:
     """Converts an image to PNG for the browser, with the orientation and brightness that taggers see."""
-    made = io.BytesIO()
-    decoded(path.read_bytes(), str(path), SHOWN).save(made, "PNG", compress_level=1)
-    return made.getvalue()
+    png = io.BytesIO()
+    decoded(path.read_bytes(), str(path), SHOWN).save(png, "PNG", compress_level=1)
+    return png.getvalue()

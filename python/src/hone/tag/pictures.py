@@ -58,7 +58,7 @@ class Table:
 
         This order is random but reproducible: any prefix is a random sample, even after the folder has grown.
         """
-        return [once for _, once in sorted({picture.digest: picture for picture in self.pictures}.items())]
+        return [unique for _, unique in sorted({picture.digest: picture for picture in self.pictures}.items())]
 
 
 def find(place: str, column: str = "") -> Table:
@@ -90,12 +90,12 @@ def _table(path: Path, column: str) -> Table:
             rows = [{name: row[name] or "" for name in columns} for row in reader]
     except (UnicodeDecodeError, csv.Error) as error:
         raise HoneError(f"{path} is neither a folder of images nor a CSV table: {error}") from None
-    named = column or next((name for name in COLUMNS if name in columns), "")
-    if named not in columns:
+    path_column = column or next((name for name in COLUMNS if name in columns), "")
+    if path_column not in columns:
         raise HoneError(
             f"{path}: no column of image paths was found among {', '.join(columns) or 'none'}: pass --column NAME"
         )
-    return Table(columns, rows, [_picture(row[named], path.parent / row[named]) for row in rows])
+    return Table(columns, rows, [_picture(row[path_column], path.parent / row[path_column]) for row in rows])
 
 
 def _picture(name: str, path: Path) -> Picture:
@@ -112,23 +112,23 @@ def decoded(content: bytes, name: str, side: int = SIDE) -> Image.Image:
             image.draft("RGB", (2 * side, 2 * side))  # decodes a JPEG at reduced size
             image.load()
             upright = ImageOps.exif_transpose(image) or image
-            small = (_in_bytes(upright) if upright.mode[0] in "IF" else upright).convert("RGB")
+            small = (_to_8_bit(upright) if upright.mode[0] in "IF" else upright).convert("RGB")
             small.thumbnail((side, side))
             return small
     except (UnidentifiedImageError, OSError, ValueError, Image.DecompressionBombError) as error:
-        phones = Path(name).suffix.lower() in PHONES and not HEIC
-        why = "HEIF images need another package: pip install pillow-heif" if phones else error
+        needs_heif = Path(name).suffix.lower() in PHONES and not HEIC
+        why = "HEIF images need another package: pip install pillow-heif" if needs_heif else error
         raise HoneError(f"{name} is not a readable image: {why}") from None
 
 
-def _in_bytes(image: Image.Image) -> Image.Image:
+def _to_8_bit(image: Image.Image) -> Image.Image:
     """Scales a deep image, which Pillow would clip, to 8 bits. Brightness is preserved, since it may be a factor."""
     values = np.asarray(image, dtype=np.float64)
-    most = values.max()
-    if values.min() >= 0 and 1 < most <= DEPTHS[-1]:
-        darkest, brightest = 0.0, next(depth for depth in DEPTHS if most <= depth)
+    maximum = values.max()
+    if values.min() >= 0 and 1 < maximum <= DEPTHS[-1]:
+        darkest, brightest = 0.0, next(depth for depth in DEPTHS if maximum <= depth)
     else:  # not camera intensities, but for example depths or temperatures
-        darkest, brightest = values.min(), most
+        darkest, brightest = values.min(), maximum
     return Image.fromarray(((values - darkest) * (255 / max(1e-9, brightest - darkest))).astype(np.uint8))
 
 

@@ -19,21 +19,21 @@ class Progress:
     """Shows ``600 of 2000 samples read`` while active, if standard error is a terminal."""
 
     def __init__(self, what: str, total: int) -> None:
-        self._what, self._total = what, total
-        self._began = self._told = time.monotonic()
+        self._label, self._total = what, total
+        self._started = self._last_update = time.monotonic()
         self._shown = False
 
     def at(self, number: int) -> None:
         """Reports that ``number`` items are done."""
         now = time.monotonic()
-        if sys.stderr.isatty() and now - self._began > LATE and now - self._told > EVERY:
-            self._told, self._shown = now, True
-            print(f"\r{number} of {self._total} {self._what}", end="", file=sys.stderr, flush=True)
+        if sys.stderr.isatty() and now - self._started > LATE and now - self._last_update > EVERY:
+            self._last_update, self._shown = now, True
+            print(f"\r{number} of {self._total} {self._label}", end="", file=sys.stderr, flush=True)
 
     def each(self, things: Iterable[T]) -> Iterator[T]:
         """Yields the items, reporting progress after each."""
-        for number, thing in enumerate(things, 1):
-            yield thing
+        for number, item in enumerate(things, 1):
+            yield item
             self.at(number)
 
     def __enter__(self) -> Progress:

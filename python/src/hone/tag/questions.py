@@ -34,13 +34,13 @@ class Questions:
     def __init__(self, folder: Folder, learnt: Learnt, pictures: Sequence[Picture]) -> None:
         self.folder, self.learnt = folder, learnt
         self.asked = [Question(picture, tuple(learnt.factors)) for picture in pictures]
-        said = folder.answers()
-        self.answers = [self._said(question, said.get(question.picture.digest, {})) for question in self.asked]
+        saved = folder.answers()
+        self.answers = [self._answers_to(question, saved.get(question.picture.digest, {})) for question in self.asked]
         # Compute the features in the background while the person answers, since encoders are slow.
         self._seen = ThreadPoolExecutor(1).submit(lambda: folder.seen(views(learnt.encoders), pictures, lambda _: None))
 
     @staticmethod
-    def _said(question: Question, levels: dict[str, str]) -> dict[str, str]:
+    def _answers_to(question: Question, levels: dict[str, str]) -> dict[str, str]:
         return {factor: levels[factor] for factor in question.factors if factor in levels}
 
     def done(self, number: int) -> bool:
@@ -66,15 +66,15 @@ class Questions:
         The person sees neither their earlier answer nor the tagger's prediction.
         """
         first = [(question.picture, answer) for question, answer in zip(self.asked, self.answers) if not question.again]
-        seen = self._seen.result()
-        odd: dict[int, list[str]] = {}
+        features = self._seen.result()
+        suspect: dict[int, list[str]] = {}
         for name, factor in self.learnt.factors.items():
-            told = [place for place, (_, answer) in enumerate(first) if answer.get(name)]
-            if len(told) < LEAST:
+            answered = [i for i, (_, answer) in enumerate(first) if answer.get(name)]
+            if len(answered) < LEAST:
                 continue
-            rows = {view: numbers[told] for view, numbers in seen.items()}
-            for place in doubted(factor, rows, [first[at][1][name] for at in told], int(np.ceil(AGAIN * len(told)))):
-                odd.setdefault(told[place], []).append(name)
-        self.asked += [Question(first[place][0], tuple(names), again=True) for place, names in sorted(odd.items())]
-        self.answers += [{} for _ in odd]
-        return len(odd)
+            rows = {view: numbers[answered] for view, numbers in features.items()}
+            for i in doubted(factor, rows, [first[j][1][name] for j in answered], int(np.ceil(AGAIN * len(answered)))):
+                suspect.setdefault(answered[i], []).append(name)
+        self.asked += [Question(first[i][0], tuple(names), again=True) for i, names in sorted(suspect.items())]
+        self.answers += [{} for _ in suspect]
+        return len(suspect)

@@ -37,21 +37,21 @@ class Shares:
     @property
     def worth(self) -> float:
         """The effective sample size: the number of exact observations that would give the same variance."""
-        spread = ((self.high - self.low) / (2 * 1.645)) ** 2
-        return float((self.share * (1 - self.share)).sum() / max(spread.sum(), 1e-12))
+        variance = ((self.high - self.low) / (2 * 1.645)) ** 2
+        return float((self.share * (1 - self.share)).sum() / max(variance.sum(), 1e-12))
 
 
 def moved(chances: Array, trained: Array, rounds: int = 200) -> Array:
     """Adjusts the probabilities by EM from the training shares to the level shares of these images."""
     shares = trained.copy()
-    weighed = chances
+    adjusted = chances
     for _ in range(rounds):
-        weighed = chances * (shares / np.maximum(trained, 1e-9))
-        weighed /= np.maximum(weighed.sum(axis=1, keepdims=True), 1e-300)
-        before, shares = shares, weighed.mean(axis=0)
-        if np.abs(shares - before).max() < 1e-6:
+        adjusted = chances * (shares / np.maximum(trained, 1e-9))
+        adjusted /= np.maximum(adjusted.sum(axis=1, keepdims=True), 1e-300)
+        previous, shares = shares, adjusted.mean(axis=0)
+        if np.abs(shares - previous).max() < 1e-6:
             break
-    return weighed
+    return adjusted
 
 
 def by_strata(strata: Levels, weighed: Array, checked: Levels, levels: Levels, random: np.random.Generator) -> Shares:
@@ -60,16 +60,16 @@ def by_strata(strata: Levels, weighed: Array, checked: Levels, levels: Levels, r
     ``strata`` assigns each image to a stratum, and ``weighed`` has its probabilities, with a column per level.
     """
     count = weighed.shape[1]
-    sizes, middle, drawn = [], [], []
+    sizes, means, stratum_draws = [], [], []
     for stratum in np.unique(strata):
         members = strata == stratum
-        seen = np.bincount(levels[members[checked]], minlength=count)
-        belief = PRIOR * (TRUST * weighed[members].mean(axis=0) + (1 - TRUST) / count) + seen
+        counts = np.bincount(levels[members[checked]], minlength=count)
+        posterior = PRIOR * (TRUST * weighed[members].mean(axis=0) + (1 - TRUST) / count) + counts
         sizes.append(members.sum())
-        middle.append(belief / belief.sum())
-        drawn.append(random.dirichlet(HEED * belief, DRAWS))
-    parts = random.dirichlet(sizes, DRAWS)
-    draws = np.einsum("ds,sdl->dl", parts, np.stack(drawn))
+        means.append(posterior / posterior.sum())
+        stratum_draws.append(random.dirichlet(HEED * posterior, DRAWS))
+    stratum_weights = random.dirichlet(sizes, DRAWS)
+    draws = np.einsum("ds,sdl->dl", stratum_weights, np.stack(stratum_draws))
     low, high = np.quantile(draws, [0.05, 0.95], axis=0)
-    share = np.average(middle, axis=0, weights=sizes)
+    share = np.average(means, axis=0, weights=sizes)
     return Shares(share, np.minimum(low, share), np.maximum(high, share))

@@ -21,33 +21,33 @@ COLUMNS = 64
 
 def ask(questions: Questions) -> None:
     """Asks all unanswered questions. After Ctrl-C or Ctrl-D, the next session resumes there."""
-    number, looked = 0, False
+    number, rechecked = 0, False
     while True:
         while number < len(questions.asked):
             if not questions.done(number):
                 _ask(questions, number)
             number += 1
-        if looked or not questions.look_again():
+        if rechecked or not questions.look_again():
             return
-        looked = True
+        rechecked = True
 
 
 def _ask(questions: Questions, number: int) -> None:
     question = questions.asked[number]
-    wide, _ = os.get_terminal_size(sys.stderr.fileno()) if sys.stderr.isatty() else (80, 24)
+    width, _ = os.get_terminal_size(sys.stderr.fileno()) if sys.stderr.isatty() else (80, 24)
     title = "Once more, please" if question.again else f"Image {number + 1} of {len(questions.asked)}"
     tell(f"\n{title}: {question.picture.path}\n")
-    for line in drawn(question.picture.path, min(COLUMNS, wide)):
+    for line in drawn(question.picture.path, min(COLUMNS, width)):
         tell(line)
     for factor in question.factors:
         if factor in questions.answers[number]:
             continue
         choices = questions.choices(factor)
-        tell("  ".join([f"{place} {choice}" for place, choice in enumerate(choices, 1)] + ["? cannot tell"]))
+        tell("  ".join([f"{index} {choice}" for index, choice in enumerate(choices, 1)] + ["? cannot tell"]))
         while True:
-            said = input(f"{factor}: ").strip()
-            level = choices[int(said) - 1] if said.isdecimal() and 0 < int(said) <= len(choices) else said
-            if said and (level == "?" or level in choices):
+            reply = input(f"{factor}: ").strip()
+            level = choices[int(reply) - 1] if reply.isdecimal() and 0 < int(reply) <= len(choices) else reply
+            if reply and (level == "?" or level in choices):
                 break
             tell(f"a number from 1 to {len(choices)}, the level itself, or ?")
         questions.say(number, {factor: "" if level == "?" else level})
@@ -61,9 +61,9 @@ def tell(text: str) -> None:
 def drawn(path: Path, wide: int) -> Iterator[str]:
     """Renders the image as lines of half blocks."""
     picture = decoded(path.read_bytes(), str(path))
-    high = max(2, round(wide * picture.height / picture.width / 2) * 2)
+    height = max(2, round(wide * picture.height / picture.width / 2) * 2)
     kind = Image.Resampling.BOX if picture.width > wide else Image.Resampling.NEAREST
-    pixels = np.asarray(picture.resize((wide, high), kind)).reshape(high // 2, 2, wide, 3)
+    pixels = np.asarray(picture.resize((wide, height), kind)).reshape(height // 2, 2, wide, 3)
     for upper, lower in pixels:
         yield "".join(_block(a, b) for a, b in zip(upper.tolist(), lower.tolist())) + "\x1b[0m"
 

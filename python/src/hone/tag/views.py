@@ -35,11 +35,11 @@ class Pixels:
     def look(self, pictures: Sequence[Image.Image]) -> Array:
         """Intensities from 0 to 1."""
         return np.stack(
-            [np.concatenate([_small(picture.convert("L"), 16), _small(picture, 4)]) for picture in pictures]
+            [np.concatenate([_downsample(picture.convert("L"), 16), _downsample(picture, 4)]) for picture in pictures]
         )
 
 
-def _small(picture: Image.Image, size: int) -> Array:
+def _downsample(picture: Image.Image, size: int) -> Array:
     return np.asarray(picture.resize((size, size), Image.Resampling.BOX), dtype=np.float64).ravel() / 255
 
 
@@ -50,22 +50,22 @@ class Statistics:
 
     def look(self, pictures: Sequence[Image.Image]) -> Array:
         """About twenty features per image."""
-        return np.stack([self._of(picture) for picture in pictures])
+        return np.stack([self._statistics(picture) for picture in pictures])
 
-    def _of(self, picture: Image.Image) -> Array:
+    def _statistics(self, picture: Image.Image) -> Array:
         colour = np.asarray(picture, dtype=np.float64) / 255
         gray = colour.mean(axis=2)
-        high, wide = gray.shape
-        middle = gray[high // 4 : high - high // 4, wide // 4 : wide - wide // 4]
+        height, width = gray.shape
+        middle = gray[height // 4 : height - height // 4, width // 4 : width - width // 4]
         border = np.concatenate([gray[0], gray[-1], gray[:, 0], gray[:, -1]])
         # Mean differences at distances of 1, 2, 4 and 8 pixels: blur reduces those at short distances.
-        steps = [
+        differences = [
             np.abs(gray[step:] - gray[:-step]).mean() + np.abs(gray[:, step:] - gray[:, :-step]).mean()
             for step in (1, 2, 4, 8)
             if step < min(gray.shape)
         ]
-        changes = np.log(np.array([*steps, *steps[-1:] * (4 - len(steps))]) + 1e-3)
-        bends = np.abs(gray[2:] - 2 * gray[1:-1] + gray[:-2]).mean() if high > 2 else 0.0
+        log_differences = np.log(np.array([*differences, *differences[-1:] * (4 - len(differences))]) + 1e-3)
+        curvature = np.abs(gray[2:] - 2 * gray[1:-1] + gray[:-2]).mean() if height > 2 else 0.0
         return np.array(
             [
                 *np.quantile(gray, [0, 0.05, 0.25, 0.5, 0.75, 0.95, 1]),
@@ -76,9 +76,9 @@ class Statistics:
                 middle.mean() - border.mean(),
                 border.mean(),
                 border.std(),
-                *changes,
-                *np.diff(changes),
-                np.log(bends + 1e-3) - changes[0],
+                *log_differences,
+                *np.diff(log_differences),
+                np.log(curvature + 1e-3) - log_differences[0],
             ]
         )
 
