@@ -133,7 +133,7 @@ func NewApp(stdin io.Reader, stdout, stderr io.Writer) *cli.App {
 		Name:  "hone",
 		Usage: "generate the synthetic data that a model needs next (active learning)",
 		Description: "Start with `hone init DIR` and `hone run DIR`.\nOther commands find the server through --server or HONE_SERVER.\n" +
-			"For help on a command, run: hone help COMMAND\n\n" +
+			"[CAMPAIGN] may be omitted if the server has only one. For help on a command, run: hone help COMMAND\n\n" +
 			"Results go to stdout, in the format set by --output; progress and notes go to stderr.\n" +
 			"Exit codes: 0 success, 1 failure, 2 usage error, 3 not found, 4 conflict,\n" +
 			"6 server unavailable, 130 interrupted.",

@@ -22,7 +22,7 @@ func ReportCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "report",
 		Usage:     "write an HTML report on a campaign",
-		ArgsUsage: "CAMPAIGN",
+		ArgsUsage: "[CAMPAIGN]",
 		Description: `Writes one self-contained file for sharing or printing. It covers accuracy by round and slice, how
 the budget was spent and why, damped and seemingly unlearnable slices, coverage, gates, alignment
 with real data, cost, the forecast for more samples, and the newest samples of boosted slices.
@@ -42,7 +42,7 @@ Examples:
 			&cli.StringFlag{Name: "o", Usage: "short for --output `FORMAT`"},
 			&cli.StringFlag{Name: "output", Usage: "the output `FORMAT`: table, json or yaml", Value: cmdutil.OutputTable},
 		},
-		Action: cmdutil.OneArg("CAMPAIGN", func(c *cli.Context, campaign string) error {
+		Action: cmdutil.OnCampaign(func(c *cli.Context, campaign string) error {
 			if err := resolveShortFlag(c); err != nil {
 				return err
 			}

@@ -63,14 +63,14 @@ func rankCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "rank",
 		Usage:     "find the single assets that break a campaign's model, and those that help it",
-		ArgsUsage: "CAMPAIGN",
+		ArgsUsage: "[CAMPAIGN]",
 		Description: `Lists the assets whose samples fail more often than the campaign's others, and those whose training
 samples score higher. Every asset is tested, and about one in twenty listed assets is due to chance.
 
 Example:
    hone asset rank picks`,
 		Flags: []cli.Flag{&cli.UintFlag{Name: "top", Value: 20, Usage: "show at most `N` assets in each list"}},
-		Action: cmdutil.OneArg("CAMPAIGN", func(c *cli.Context, campaign string) error {
+		Action: cmdutil.OnCampaign(func(c *cli.Context, campaign string) error {
 			ranking, err := rank(c, cmdutil.NewClient(c), campaign)
 			if err != nil {
 				return err

@@ -41,10 +41,10 @@ func CampaignCommand() *cli.Command {
 			{
 				Name:      "show",
 				Usage:     "show a campaign and its sample counts",
-				ArgsUsage: "NAME",
+				ArgsUsage: "[CAMPAIGN]",
 				Description: "At all times, requested = committed + abandoned + in flight + pending.\n\n" +
 					"Example:\n   hone campaign show loop --output json",
-				Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) error {
+				Action: cmdutil.OnCampaign(func(c *cli.Context, name string) error {
 					campaign, err := cmdutil.NewClient(c).Campaign(c.Context, name)
 					if err != nil {
 						return err

@@ -20,7 +20,7 @@ func campaignForecastCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "forecast",
 		Usage:     "forecast the gain from more samples or money, by slice",
-		ArgsUsage: "NAME",
+		ArgsUsage: "[CAMPAIGN]",
 		Flags: []cli.Flag{
 			&cli.Uint64Flag{Name: "samples", Usage: "forecast the effect of `N` more training samples", DefaultText: "1000"},
 			&cli.Float64Flag{Name: "money", Usage: "forecast the effect of spending `X` more; the campaign must have a price", DefaultText: "the cost of the samples"},
@@ -36,7 +36,7 @@ campaign document.
 Examples:
    hone campaign forecast loop
    hone campaign forecast loop --money 100`,
-		Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) error {
+		Action: cmdutil.OnCampaign(func(c *cli.Context, name string) error {
 			horizon := api.Ahead{Samples: c.Uint64("samples"), Money: c.Float64("money")}
 			switch {
 			case c.IsSet("samples") && c.IsSet("money"):

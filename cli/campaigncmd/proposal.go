@@ -27,10 +27,10 @@ func proposalCommands() []*cli.Command {
 		{
 			Name:      "proposals",
 			Usage:     "list a campaign's proposals with their author and status",
-			ArgsUsage: "CAMPAIGN",
+			ArgsUsage: "[CAMPAIGN]",
 			Description: "Applies to campaigns with `decide: propose`.\n\n" +
 				"Example:\n   hone round proposals loop",
-			Action: cmdutil.OneArg("CAMPAIGN", func(c *cli.Context, campaign string) error {
+			Action: cmdutil.OnCampaign(func(c *cli.Context, campaign string) error {
 				list, err := cmdutil.NewClient(c).Proposals(c.Context, campaign)
 				return cmdutil.ShowResult(c, api.ProposalList{Proposals: list}, err, writeProposals)
 			}),
@@ -38,13 +38,13 @@ func proposalCommands() []*cli.Command {
 		{
 			Name:      "propose",
 			Usage:     "request a new proposal for the next round",
-			ArgsUsage: "CAMPAIGN",
+			ArgsUsage: "[CAMPAIGN]",
 			Description: "Decides the round again, without earlier amendments, and replaces any pending proposal. After a\n" +
 				"rejection, a campaign proposes again automatically only when it has new evidence or a different\n" +
 				"policy.\n\n" +
 				"Example:\n   hone round propose loop --reason \"the labels are fixed\"",
 			Flags: cmdutil.AuditFlags(),
-			Action: cmdutil.OneArg("CAMPAIGN", func(c *cli.Context, campaign string) error {
+			Action: cmdutil.OnCampaign(func(c *cli.Context, campaign string) error {
 				p, err := cmdutil.NewClient(c).ProposeRound(c.Context, campaign, cmdutil.AuditInfo(c))
 				return cmdutil.ShowResult(c, p, err, writeProposal)
 			}),
@@ -95,7 +95,7 @@ func rulingCommand(verb, summary, details, exampleReason string, send func(*api.
 	return &cli.Command{
 		Name:        verb,
 		Usage:       summary,
-		ArgsUsage:   "CAMPAIGN [N]",
+		ArgsUsage:   "[CAMPAIGN [N]]",
 		Description: fmt.Sprintf("N defaults to the round that waits for approval.\n%s\n\nExample:\n   hone round %s loop --reason %q", details, verb, exampleReason),
 		Flags:       append(cmdutil.AuditFlags(), digestFlag()),
 		Action: func(c *cli.Context) error {
@@ -113,7 +113,7 @@ func amendCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "amend",
 		Usage:     "pin or ban a slice in a proposed round",
-		ArgsUsage: "CAMPAIGN [N]",
+		ArgsUsage: "[CAMPAIGN [N]]",
 		Description: "Decides the round again from the same evidence, with the change applied to this round only, and\n" +
 			"creates a new proposal to review and approve. Earlier amendments are kept. To affect all future\n" +
 			"rounds, change the policy. N defaults to the round that waits for approval.\n\n" +

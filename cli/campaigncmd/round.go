@@ -23,9 +23,9 @@ func RoundCommand() *cli.Command {
 			{
 				Name:        "list",
 				Usage:       "list a campaign's rounds",
-				ArgsUsage:   "CAMPAIGN",
+				ArgsUsage:   "[CAMPAIGN]",
 				Description: "Example:\n   hone round list loop",
-				Action: cmdutil.OneArg("CAMPAIGN", func(c *cli.Context, campaign string) error {
+				Action: cmdutil.OnCampaign(func(c *cli.Context, campaign string) error {
 					rounds, err := cmdutil.NewClient(c).Rounds(c.Context, campaign)
 					return cmdutil.ShowList(c, rounds, err, writeRounds)
 				}),
@@ -33,7 +33,7 @@ func RoundCommand() *cli.Command {
 			{
 				Name:      "show",
 				Usage:     "show a round's mixture and progress",
-				ArgsUsage: "CAMPAIGN [N]",
+				ArgsUsage: "[CAMPAIGN [N]]",
 				Description: "Rounds are numbered from 1. N defaults to the latest round.\n\n" +
 					"Example:\n   hone round show loop 3",
 				Action: func(c *cli.Context) error {
@@ -44,7 +44,7 @@ func RoundCommand() *cli.Command {
 			{
 				Name:      "explain",
 				Usage:     "explain why a round has its mixture",
-				ArgsUsage: "CAMPAIGN [N]",
+				ArgsUsage: "[CAMPAIGN [N]]",
 				Description: "Shows the reason and the evidence for every boosted slice. N defaults to the latest round.\n\n" +
 					"Example:\n   hone round explain loop 3",
 				Action: func(c *cli.Context) error {
@@ -64,8 +64,8 @@ func RoundCommand() *cli.Command {
 // roundArguments parses the arguments CAMPAIGN [N]. Without N, n is 0.
 func roundArguments(c *cli.Context) (campaign string, n int, err error) {
 	if c.NArg() < 2 {
-		_, err = cmdutil.Arguments(c, "CAMPAIGN")
-		return c.Args().First(), 0, err
+		campaign, err = cmdutil.CampaignArgument(c)
+		return campaign, 0, err
 	}
 	args, err := cmdutil.Arguments(c, "CAMPAIGN", "N")
 	if err != nil {

@@ -57,7 +57,7 @@ Examples:
    hone import photos/ --space shapes --name real-eval
    hone import labels.parquet --root photos --id image_id --space shapes --name real-eval`,
 		Flags: append([]cli.Flag{
-			&cli.StringFlag{Name: "space", Usage: "the space's `NAME`; its latest version is used"},
+			&cli.StringFlag{Name: "space", Usage: "the space's `NAME`; its latest version is used", DefaultText: "the only space"},
 			&cli.StringFlag{Name: "name", Usage: "the dataset's `NAME`"},
 			&cli.StringFlag{Name: "split", Value: loop.Evaluation.String(), Usage: "the `SPLIT`: evaluation (to post outcomes for) or train"},
 			&cli.StringFlag{Name: "origin", Value: string(loop.Real), Usage: "`ORIGIN`: real or synthetic"},
@@ -70,7 +70,7 @@ Examples:
 			&cli.StringSliceFlag{Name: "members", Usage: "treat only these `WORDS` as member names in a folder: with seg, x.seg.png is the member seg.png of x; '' for none", DefaultText: "inferred from the folder"},
 		}, tableinput.ReadingFlags()...),
 		Action: cmdutil.OneArg("PATH", func(c *cli.Context, path string) error {
-			if err := cmdutil.RequireFlags(c, "space", "name"); err != nil {
+			if err := cmdutil.RequireSpace(c, "name"); err != nil {
 				return err
 			}
 			request := api.Import{Space: c.String("space"), Split: c.String("split"), Origin: c.String("origin"), Protected: c.Bool("protected")}

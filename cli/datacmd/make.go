@@ -71,7 +71,7 @@ Examples:
    hone make --space shapes --like ./real-photos --quota-by shape -n 10000 --generator shapes --to ./data
    hone make --space shapes --scenarios wanted.csv --generator shapes --gates blank,format --to ./wanted --format parquet`,
 		Flags: append([]cli.Flag{
-			&cli.StringFlag{Name: "space", Usage: "the space's `NAME`; its latest version is used"},
+			&cli.StringFlag{Name: "space", Usage: "the space's `NAME`; its latest version is used", DefaultText: "the only space"},
 			&cli.StringFlag{Name: "where", Usage: "draw from this `SLICE`, such as 'light=low & glove=yes', with any number of conditions (default: the whole space)"},
 			&cli.Int64Flag{Name: "samples", Aliases: []string{"n"}, Usage: "generate `N` samples", DefaultText: "the counts in --scenarios"},
 			&cli.StringFlag{Name: "scenarios", Usage: "generate the scenarios listed in `FILE`, or - for stdin"},
@@ -92,7 +92,7 @@ Examples:
 			&cli.BoolFlag{Name: "yes", Aliases: []string{"y"}, Usage: "skip the confirmation prompt, which is shown only on a terminal"},
 		}, append(exportFlags(), tableinput.ReadingFlags()...)...),
 		Action: cmdutil.NoArgs(func(c *cli.Context) error {
-			if err := cmdutil.RequireFlags(c, "space", "generator"); err != nil {
+			if err := cmdutil.RequireSpace(c, "generator"); err != nil {
 				return err
 			}
 			var options export.Options

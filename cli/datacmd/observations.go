@@ -23,7 +23,7 @@ func ObservationsCommand() *cli.Command {
 			Usage:     "post observations from a table",
 			ArgsUsage: "FILE|-",
 			Flags: slices.Concat([]cli.Flag{
-				&cli.StringFlag{Name: "space", Usage: "the `SPACE` whose factors the rows name"},
+				&cli.StringFlag{Name: "space", Usage: "the `SPACE` whose factors the rows name", DefaultText: "the only space"},
 				&cli.StringFlag{Name: "source", Usage: "the `NAME` of the source, such as a camera", DefaultText: "deployment"},
 				&cli.StringFlag{Name: "from", Usage: "the start of the observation window: a `DAY`, or a time with its zone", DefaultText: "same as --until"},
 				&cli.StringFlag{Name: "until", Usage: "the end of the observation window; a `DAY` is inclusive", DefaultText: "now"},
@@ -43,7 +43,7 @@ func ObservationsCommand() *cli.Command {
 }
 
 func pushObservations(c *cli.Context, path string) error {
-	if err := cmdutil.RequireFlags(c, "space"); err != nil {
+	if err := cmdutil.RequireSpace(c); err != nil {
 		return err
 	}
 	if err := checkFormat(c); err != nil {

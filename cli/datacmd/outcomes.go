@@ -21,7 +21,7 @@ func OutcomesCommand() *cli.Command {
 			Usage:     "post outcomes or sample scores from a table",
 			ArgsUsage: "FILE|-",
 			Flags: slices.Concat([]cli.Flag{
-				&cli.StringFlag{Name: "space", Usage: "the `SPACE` whose factors the rows name"},
+				&cli.StringFlag{Name: "space", Usage: "the `SPACE` whose factors the rows name", DefaultText: "the only space"},
 				&cli.StringFlag{Name: "model", Usage: "the model version, `LINE@VERSION`"},
 				&cli.StringFlag{Name: "task", Usage: "the model's `TASK`; required if the space declares several"},
 				&cli.StringFlag{Name: "eval-set", Usage: "the evaluation set that the rows come from, `NAME[@VERSION]`"},
@@ -50,7 +50,7 @@ func OutcomesCommand() *cli.Command {
 			Usage:     "show a model version's failure rates and missing values, by factor",
 			ArgsUsage: "LINE@VERSION",
 			Flags: []cli.Flag{
-				&cli.StringFlag{Name: "space", Usage: "the `SPACE` of the outcomes"},
+				&cli.StringFlag{Name: "space", Usage: "the `SPACE` of the outcomes", DefaultText: "the only space"},
 				&cli.StringFlag{Name: "task", Usage: "only outcomes of the `TASK`"},
 				&cli.StringFlag{Name: "eval-set", Usage: "only outcomes of `NAME[@VERSION]`"},
 			},

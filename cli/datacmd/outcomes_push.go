@@ -19,7 +19,7 @@ import (
 )
 
 func pushOutcomes(c *cli.Context, path string) error {
-	if err := cmdutil.RequireFlags(c, "space", "model"); err != nil {
+	if err := cmdutil.RequireSpace(c, "model"); err != nil {
 		return err
 	}
 	line, version, err := cmdutil.ParseModelVersion(c.String("model"))

@@ -18,7 +18,7 @@ func showOutcomes(c *cli.Context, model string) error {
 	if err != nil {
 		return err
 	}
-	if err := cmdutil.RequireFlags(c, "space"); err != nil {
+	if err := cmdutil.RequireSpace(c); err != nil {
 		return err
 	}
 	summary, err := cmdutil.NewClient(c).OutcomeSummary(c.Context, line, version, c.String("space"), c.String("task"), c.String("eval-set"))

@@ -15,6 +15,7 @@ import (
 	"hone/api"
 	honecli "hone/cli"
 	"hone/cli/cmdutil"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -32,17 +33,63 @@ func allCommands() map[string]*cli.Command {
 	return all
 }
 
-// Neither the help nor the manual shows an alias or a hidden command.
+// isAlias reports whether a command is another name for one in a different group, which the library cannot express.
+func isAlias(c *cli.Command) bool { return strings.HasPrefix(c.Usage, "alias of ") }
+
+// The help lists an alias after the commands, and shows the documented command's help for it.
+func TestAliasesInTheHelp(t *testing.T) {
+	for line, want := range map[string]string{
+		"--help":              "Aliases: observe alias of observations",
+		"lake --help":         "collect alias of gc",
+		"lake collect --help": "NAME: hone lake gc",
+	} {
+		if _, stdout, stderr := hone(t, "", strings.Fields(line)...); !strings.Contains(strings.Join(strings.Fields(stdout), " "), want) {
+			t.Errorf("hone %s does not say %q:\n%s%s", line, want, stdout, stderr)
+		}
+	}
+}
+
+// A campaign or a space may be omitted if the server has exactly one, except where the command stops or deletes it.
+func TestOnlyCampaignAndSpace(t *testing.T) {
+	for _, names := range [][]string{{}, {"a"}, {"a", "b"}} {
+		s := newService(t)
+		s.answer("/", api.NewProblem(http.StatusNotFound, "the request was wrong"))
+		s.answer("GET /v1/campaigns", api.CampaignList{Campaigns: lists.Map(names, func(n string) api.CampaignSummary { return api.CampaignSummary{Name: n} })})
+		s.answer("GET /v1/spaces", api.SpaceList{Spaces: lists.Map(names, func(n string) api.Defined { return api.Defined{Name: n} })})
+		for _, route := range []string{"GET /v1/campaigns/a", "GET /v1/campaigns/a/", "GET /v1/spaces/a"} {
+			s.answer(route, api.NewProblem(http.StatusConflict, "the request was about a"))
+		}
+		for _, line := range []string{"campaign show", "campaign forecast", "round list", "round explain", "round approve", "gaps", "make --generator g -n 5"} {
+			want, text := cmdutil.ExitUsage, "needs"
+			switch len(names) {
+			case 1:
+				want, text = cmdutil.ExitConflict, "about a"
+			case 2:
+				text = "there are 2"
+			}
+			if code, _, stderr := hone(t, "", strings.Fields(line+" --server "+s.URL)...); code != want || !strings.Contains(stderr, text) {
+				t.Errorf("hone %s with %q: exit code %d, %q; want %d and %q", line, names, code, stderr, want, text)
+			}
+		}
+		for _, line := range []string{"campaign pause", "campaign delete", "outcomes erase --where x"} {
+			if code, _, stderr := hone(t, "", strings.Fields(line+" --server "+s.URL)...); code != cmdutil.ExitUsage || !strings.Contains(stderr, " needs ") {
+				t.Errorf("hone %s with %q: exit code %d, %q; want a usage error", line, names, code, stderr)
+			}
+		}
+	}
+}
+
+// No description of a command and no page of the manual uses an alias.
 func TestOneDocumentedName(t *testing.T) {
 	texts, aliases := map[string]string{}, []string{}
 	for path, c := range allCommands() {
-		if c.Hidden {
+		if isAlias(c) {
 			aliases = append(aliases, "hone "+path)
 			continue
 		}
-		_, texts["the help of "+path], _ = hone(t, "", strings.Fields(path+" --help")...)
+		texts["the help of "+path] = c.Usage + "\n" + c.Description + "\n"
 		for _, alias := range c.Aliases {
-			aliases = append(aliases, "hone "+strings.TrimSuffix(path, c.Name)+alias, c.Name+", "+alias)
+			aliases = append(aliases, "hone "+strings.TrimSuffix(path, c.Name)+alias)
 		}
 		for _, f := range c.Flags {
 			for _, alias := range f.Names()[1:] {

@@ -51,7 +51,6 @@ func TestHelpIsGrouped(t *testing.T) {
 
 func cliPage() string {
 	app := honecli.NewApp(nil, io.Discard, io.Discard)
-	honecli.HideAliases(app.Commands)
 	var b strings.Builder
 	b.WriteString("<!-- Generated from the commands' help: go test -tags duckdb_arrow ./tests/integration -run TestCLIPage -update -->\n\n" +
 		"# CLI reference\n\n" +
@@ -78,7 +77,7 @@ func cliPage() string {
 }
 
 func writeCommandReference(b *strings.Builder, heading, parent string, c *cli.Command) {
-	if c.Hidden {
+	if c.Hidden || isAlias(c) {
 		return
 	}
 	path := parent + " " + c.Name
