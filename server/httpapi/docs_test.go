@@ -63,6 +63,16 @@ func TestDocs(t *testing.T) {
 		if css.Code != 200 || !strings.HasPrefix(css.Header().Get("Content-Type"), "text/css") || regexp.MustCompile(`@import|url\(|//`).MatchString(css.Body.String()) {
 			t.Errorf("the style: %d %v", css.Code, css.Header())
 		}
+		// The examples use the scheme that the caller used, also through a proxy.
+		proxied := httptest.NewRequestWithContext(t.Context(), "GET", "http://hone.test/docs", nil)
+		proxied.Header.Set("X-Forwarded-Proto", "https")
+		for _, r := range []*http.Request{httptest.NewRequestWithContext(t.Context(), "GET", "https://hone.test/docs", nil), proxied} {
+			secure := httptest.NewRecorder()
+			w.Mux.ServeHTTP(secure, r)
+			if body := secure.Body.String(); !strings.Contains(body, "https://hone.test/") || strings.Contains(body, "http://hone.test") {
+				t.Errorf("the examples at %s do not use HTTPS", r.URL)
+			}
+		}
 		// The caller's name for this server is shown as text, not as markup.
 		hostile := httptest.NewRequestWithContext(t.Context(), "GET", "/docs", nil)
 		hostile.Host = "<script>alert(1)</script>"

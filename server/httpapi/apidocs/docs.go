@@ -44,6 +44,9 @@ func Register(mux *http.ServeMux, to huma.API) {
 	page := func(w http.ResponseWriter, r *http.Request) {
 		var page bytes.Buffer
 		d := docs{api: to.OpenAPI(), server: "http://" + r.Host}
+		if r.TLS != nil || r.Header.Get("X-Forwarded-Proto") == "https" {
+			d.server = "https://" + r.Host
+		}
 		if err := docsTemplate.Execute(&page, d.page()); err != nil {
 			route.WriteProblem(w, api.NewProblem(http.StatusInternalServerError, "cannot render the page: "+err.Error()))
 			return
