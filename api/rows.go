@@ -184,7 +184,10 @@ func (c *Client) openRows(ctx context.Context, name string, version int, from in
 // maxRow bounds a row, in bytes: a space may have 256 factors.
 const maxRow = 1 << 20
 
-func (s *rowStream) next() (row Row, err error) { return row, s.decode(&row) }
+func (s *rowStream) next() (row Row, err error) {
+	err = s.decode(&row)
+	return row, err
+}
 
 func (s *rowStream) decode(to any) error {
 	line, err := s.lines.ReadSlice('\n')

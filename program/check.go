@@ -248,9 +248,9 @@ func (x *checker) makeUnit(m Maker, u Unit) (digests, bool) {
 		if err != nil {
 			return &ProtocolViolation{Rule: RuleFiles, Expected: "members with names", Got: err.Error()}
 		}
-		out[index] = digest
 		mu.Lock()
 		defer mu.Unlock()
+		out[index] = digest
 		hasAnnotations := slices.ContainsFunc(members, func(m loop.Member) bool { return annotation.KindOf(m.Ext) != "" })
 		if hasAnnotations && x.labelled < checkSamples && x.labelErr == nil {
 			x.labelled++

@@ -69,7 +69,7 @@ func widen(doc []byte, factor string, low, high float64) ([]loop.SpaceEdit, []by
 	slices.SortFunc(w.changes, func(a, b textEdit) int { return cmp.Compare(a.from, b.from) })
 	var edits []loop.SpaceEdit
 	for i, c := range w.changes {
-		if c.to < c.from || i > 0 && c.from < w.changes[i-1].to { // YAML aliases share nodes
+		if c.to < c.from || i > 0 && c.from < w.changes[i-1].to { // overlapping edits would corrupt the document
 			return nil, nil
 		}
 		edits = append(edits, loop.SpaceEdit{Line: e.line(c.from) + 1, Text: c.text})

@@ -52,7 +52,7 @@ func parseYAML(doc []byte) (*node, error) {
 // tokenPosition returns a node at a token's position.
 func tokenPosition(t *token.Token) *node {
 	if t == nil || t.Position == nil {
-		return documentStart
+		return new(*documentStart) // a copy, because callers fill the node in
 	}
 	return &node{line: t.Position.Line, column: t.Position.Column}
 }

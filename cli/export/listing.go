@@ -109,7 +109,8 @@ func (l *listing) row(number int64) (row api.Row, err error) {
 	if _, err := l.file.file.ReadAt(line, l.offsets[number]); err != nil {
 		return row, err
 	}
-	return row, gojson.Unmarshal(line, &row)
+	err = gojson.Unmarshal(line, &row)
+	return row, err
 }
 
 func (l *listing) discard() { l.file.discard() }

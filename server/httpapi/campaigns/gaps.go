@@ -70,7 +70,8 @@ func (c *routes) findGaps(ctx context.Context, in *gapsRequest) (out api.Gaps, e
 	if err := g.addUnderrepresented(ctx, &out, unboosted); err != nil {
 		return out, err
 	}
-	return out, g.addFailing(ctx, &out, &evidence)
+	err = g.addFailing(ctx, &out, &evidence)
+	return out, err
 }
 
 // unboostedPart returns the fraction of a campaign's training samples that are not in boosted components.
