@@ -37,7 +37,6 @@ type messageReader struct {
 	// count is the number of messages read; ended is set at the end-of-stream marker.
 	count int
 	ended bool
-	last  *ipc.Message
 }
 
 // Retain does nothing: memory managed by Go needs no reference counting.
@@ -87,8 +86,7 @@ func (e *messageReader) Message() (*ipc.Message, error) {
 	if int64(len(content)) < size {
 		return nil, e.malformed("the stream is truncated: %d of %d bytes", len(content), size)
 	}
-	e.last = ipc.NewMessage(memory.NewBufferBytes(meta), memory.NewBufferBytes(content))
-	return e.last, nil
+	return ipc.NewMessage(memory.NewBufferBytes(meta), memory.NewBufferBytes(content)), nil
 }
 
 // readError turns an unexpected end of the stream into a *malformedError with the message, and returns other errors
@@ -106,7 +104,6 @@ type batchLayout struct{ nodes, buffers, views int }
 
 // Column types as numbered in Schema.fbs, grouped by their number of buffers. Views also have variadic buffers.
 var (
-	noBuffers    = []byte{1}
 	twoBuffers   = []byte{2, 3, 6, 7}
 	threeBuffers = []byte{utf8Type, largeUTF8Type}
 )
@@ -117,7 +114,8 @@ const (
 	utf8ViewType  = 24
 )
 
-// add counts a column. Types that outcomes never use add no buffers: they are rejected before any batch is read.
+// add counts a column. The null type has no buffers. Types that outcomes never use add none either: they are rejected
+// before any batch is read.
 func (n *batchLayout) add(kind byte, dictionary bool) {
 	n.nodes++
 	switch {
@@ -128,7 +126,6 @@ func (n *batchLayout) add(kind byte, dictionary bool) {
 	case kind == utf8ViewType:
 		n.buffers += 2
 		n.views++
-	case slices.Contains(noBuffers, kind):
 	}
 }
 

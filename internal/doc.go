@@ -10,6 +10,7 @@
 //   - [hone/internal/fault], [hone/internal/fault/faulttest]: fault injection, and the tests that must catch each bug
 //   - [hone/internal/filelock]: exclusive locks on files and directories
 //   - [hone/internal/flatbuffer]: reading the metadata of Arrow messages, to validate it
+//   - [hone/internal/fsync]: making changes to a directory durable
 //   - [hone/internal/humanize]: formatting of numbers and external text
 //   - [hone/internal/imagefile]: decoding image files: formats, limits and EXIF orientation
 //   - [hone/internal/leadersocket]: opening a WebSocket to the leader, for workers and gate machines

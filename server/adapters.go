@@ -16,19 +16,10 @@ import (
 	"hone/coordinator"
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
-	"hone/gate"
 	"hone/lake"
 	"hone/loop"
 	"hone/server/httpapi/route"
 )
-
-// GateStage adapts the gate stage to the coordinator.
-type GateStage struct{ *gate.Stage }
-
-// Judge runs the gates on the deliveries.
-func (g GateStage) Judge(ctx context.Context, lookup func(string, int) (*loop.Definition, []string, error), epoch uint64, deliveries []loop.Delivery) ([]loop.Judged, error) {
-	return g.Stage.Judge(ctx, lookup, epoch, deliveries)
-}
 
 // outcomeParts writes ingest's parts under the open epoch.
 type outcomeParts struct {

@@ -47,7 +47,7 @@ func RunHTTP(ctx context.Context, listener net.Listener, routes http.Handler, re
 		defer cancelGrace()
 		unused.close()
 		if err := server.Shutdown(grace); err != nil {
-			return errors.Join(server.Close())
+			return server.Close()
 		}
 		return nil
 	})

@@ -132,9 +132,7 @@ func Figure(x float64) string {
 		return strconv.FormatFloat(x, 'f', 1, 64)
 	case size >= 1.1:
 		return strconv.FormatFloat(x, 'f', 2, 64)
-	case size >= 1: // for a ratio near 1, the excess over 1 matters
-		return strconv.FormatFloat(x, 'f', 3, 64)
-	case size >= .1:
+	case size >= .1: // for a ratio near 1, the excess over 1 matters
 		return strconv.FormatFloat(x, 'f', 3, 64)
 	default:
 		return strconv.FormatFloat(x, 'g', 2, 64)

@@ -30,7 +30,7 @@ var scenarios = []scenario{
 	{name: "s2-experienced", description: "as s2, with workers that report their past throughput for all generators", fleet: experienced,
 		goals: map[string]float64{"makespan-over-bound": 1.05, "missed-deadlines": 0, "loading": .02, "lost-work": .001}},
 	{name: "s3", description: "as s1, but machines are preempted, and from the second hour on 5 % of them produce 30 % bad samples", fleet: badMachines,
-		goals: map[string]float64{"makespan-over-available": 1.015, "spoilt-samples": 600, "sound-workers-held": 0, "lost-work": .001}},
+		goals: map[string]float64{"makespan-over-available": 1.015, "bad-samples": 600, "sound-workers-held": 0, "lost-work": .001}},
 	{name: "s4", description: "47 million frames by 6 generators on 10,000 workers, a quarter of them preempted once in 20 hours, with one deadline that takes 90 % of the fleet", fleet: frames, large: true,
 		goals: map[string]float64{"makespan-over-bound": 1.055, "lost-work": .001}},
 	{name: "s4-experienced", description: "as s4, with workers that report their past throughput", fleet: experiencedFrames, large: true,

@@ -258,7 +258,7 @@ func (s *scenario) measures(scheduler string, runs []simulationResult, seeds []u
 	}
 	if runs[0].available > 0 {
 		addMean("makespan-over-available", "", func(p *simulationResult) float64 { return p.available })
-		addMean("spoilt-samples", "", func(p *simulationResult) float64 { return float64(p.BadSamples) })
+		addMean("bad-samples", "", func(p *simulationResult) float64 { return float64(p.BadSamples) })
 		addMean("sound-workers-held", "", func(p *simulationResult) float64 { return float64(p.HeldSound) })
 		addMean("bad-workers-held", "", func(p *simulationResult) float64 { return float64(p.HeldBroken) })
 	} else if runs[0].slowdown > 0 {

@@ -89,7 +89,7 @@ func rank(c *cli.Context, client *api.Client, name string) (*Ranking, error) {
 	if err != nil {
 		return nil, err
 	}
-	spaceName, version, err := cmdutil.ParseVersioned(campaign.Space)
+	spaceName, version, err := usage.ParseVersioned(campaign.Space)
 	if err != nil {
 		return nil, err
 	}

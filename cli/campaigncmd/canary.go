@@ -12,6 +12,7 @@ import (
 	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/internal/humanize"
+	"hone/internal/usage"
 )
 
 func canaryFlag() cli.Flag {
@@ -43,7 +44,7 @@ func policyCanaryCommand() *cli.Command {
 			"Examples:\n   hone policy canary careful\n   hone policy canary careful@5 --campaign loop",
 		Flags: []cli.Flag{&cli.StringFlag{Name: "campaign", Usage: "show only this `CAMPAIGN`", DefaultText: "all"}},
 		Action: cmdutil.OneArg("NAME", func(c *cli.Context, versioned string) error {
-			name, version, err := cmdutil.ParseVersioned(versioned)
+			name, version, err := usage.ParseVersioned(versioned)
 			if err != nil {
 				return err
 			}

@@ -118,7 +118,7 @@ func adoptCommand() *cli.Command {
 			"Example:\n   hone campaign policy loop careful@4 --reason \"more exploration\"",
 		Flags: cmdutil.AuditFlags(),
 		Action: cmdutil.TwoArgs("NAME", "POLICY", func(c *cli.Context, name, versioned string) error {
-			policy, version, err := cmdutil.ParseVersioned(versioned)
+			policy, version, err := usage.ParseVersioned(versioned)
 			if err != nil {
 				return err
 			}

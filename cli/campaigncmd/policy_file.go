@@ -14,6 +14,7 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/internal/usage"
 	"hone/loop"
 	"hone/spec"
 )
@@ -33,7 +34,7 @@ func readPolicy(c *cli.Context, path string) (policyDocument, error) {
 
 // storedPolicy fetches NAME[@VERSION].
 func storedPolicy(c *cli.Context, versioned string) (policyDocument, error) {
-	name, version, err := cmdutil.ParseVersioned(versioned)
+	name, version, err := usage.ParseVersioned(versioned)
 	if err != nil {
 		return policyDocument{}, err
 	}

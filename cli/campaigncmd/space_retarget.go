@@ -68,7 +68,7 @@ func adoptSpaceCommand() *cli.Command {
 			"Example:\n   hone campaign space loop shapes@4 --reason \"the night shift began\"",
 		Flags: cmdutil.AuditFlags(),
 		Action: cmdutil.TwoArgs("NAME", "SPACE", func(c *cli.Context, campaign, versioned string) error {
-			space, version, err := cmdutil.ParseVersioned(versioned)
+			space, version, err := usage.ParseVersioned(versioned)
 			if err != nil {
 				return err
 			}

@@ -8,6 +8,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/api"
+	"hone/internal/usage"
 )
 
 // Spaces and policies share their put, show and list commands. The parameter kind is "space" or "policy".
@@ -52,7 +53,7 @@ func ShowCommand(kind string) *cli.Command {
 		ArgsUsage:   "NAME[@VERSION]",
 		Description: fmt.Sprintf("VERSION defaults to the latest.\n\nExample:\n   hone %[1]s show shapes > %[1]s.yaml", kind),
 		Action: OneArg("NAME", func(c *cli.Context, versioned string) error {
-			name, version, err := ParseVersioned(versioned)
+			name, version, err := usage.ParseVersioned(versioned)
 			if err != nil {
 				return err
 			}

@@ -13,6 +13,7 @@ import (
 	"hone/cli/deletecmd"
 	"hone/internal/humanize"
 	"hone/internal/lists"
+	"hone/internal/usage"
 )
 
 // DatasetCommand returns `hone dataset`.
@@ -95,7 +96,7 @@ func namedDataset(c *cli.Context) (api.Dataset, error) {
 	if err != nil {
 		return api.Dataset{}, err
 	}
-	name, version, err := cmdutil.ParseVersioned(args[0])
+	name, version, err := usage.ParseVersioned(args[0])
 	if err != nil {
 		return api.Dataset{}, err
 	}

@@ -11,6 +11,7 @@ import (
 	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/internal/humanize"
+	"hone/internal/usage"
 	"hone/loop"
 )
 
@@ -38,10 +39,10 @@ func twoVersions(c *cli.Context) (name string, version int, second string, err e
 	if err != nil {
 		return "", 0, "", err
 	}
-	if name, version, err = cmdutil.ParseVersioned(args[0]); err != nil {
+	if name, version, err = usage.ParseVersioned(args[0]); err != nil {
 		return "", 0, "", err
 	}
-	if _, _, err := cmdutil.ParseVersioned(args[1]); err != nil {
+	if _, _, err := usage.ParseVersioned(args[1]); err != nil {
 		return "", 0, "", err
 	}
 	if version == 0 {

@@ -21,7 +21,7 @@ func retireDatasetCommand() *cli.Command {
 		Description: "The data stays available, but readers such as hone.dataset in Python get a warning.\n\n" +
 			"Example:\n   hone dataset retire loop@3 --reason \"half of the labels are mirrored\"",
 		Action: cmdutil.OneArg("NAME@VERSION", func(c *cli.Context, versioned string) error {
-			name, version, err := cmdutil.ParseVersioned(versioned)
+			name, version, err := usage.ParseVersioned(versioned)
 			if err != nil {
 				return err
 			}

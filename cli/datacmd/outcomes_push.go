@@ -43,7 +43,7 @@ func pushOutcomes(c *cli.Context, path string) error {
 	}
 	trainedOn := c.StringSlice("trained-on")
 	for i, text := range trainedOn { // before the upload, so that a wrong name fails fast
-		name, number, parseErr := cmdutil.ParseVersioned(text)
+		name, number, parseErr := usage.ParseVersioned(text)
 		d, err := client.Dataset(c.Context, name, number)
 		if err := cmp.Or(parseErr, err); err != nil {
 			return err

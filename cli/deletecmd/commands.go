@@ -24,7 +24,7 @@ func DatasetCommand() *cli.Command {
 			"stay. hone lake gc then frees the bytes.\n\n" +
 			"Example:\n   hone dataset delete field@2 --reason \"the licence has ended\"",
 		Action: cmdutil.OneArg("NAME[@VERSION]", func(c *cli.Context, versioned string) error {
-			name, version, err := cmdutil.ParseVersioned(versioned)
+			name, version, err := usage.ParseVersioned(versioned)
 			if err != nil {
 				return err
 			}
@@ -128,10 +128,9 @@ func UnsealCommand() *cli.Command {
 				return err
 			}
 			d, err := cmdutil.NewClient(c).UnsealModel(c.Context, line, version, api.Delete{Steer: cmdutil.AuditInfo(c)})
-			if err != nil {
-				return err
-			}
-			return cmdutil.Show(c, d, func(w io.Writer) { cmdutil.Paragraph(w, "", "Model version "+d.Name+" is no longer sealed.") })
+			return cmdutil.ShowResult(c, d, err, func(w io.Writer, d *api.Deletion) {
+				cmdutil.Paragraph(w, "", "Model version "+d.Name+" is no longer sealed.")
+			})
 		}),
 	}
 }
@@ -146,10 +145,7 @@ func ListCommand() *cli.Command {
 			"Example:\n   hone lake deletions",
 		Action: cmdutil.NoArgs(func(c *cli.Context) error {
 			deletions, err := cmdutil.NewClient(c).Deletions(c.Context)
-			if err != nil {
-				return err
-			}
-			return cmdutil.Show(c, cmdutil.OrEmpty(deletions), func(w io.Writer) {
+			return cmdutil.ShowList(c, deletions, err, func(w io.Writer, deletions []api.Deletion) {
 				cmdutil.WriteList(w, []string{"NUMBER", "TIME", "KIND", "NAME", "SAMPLES", "ROWS", "PURGED", "AUTHOR", "REASON"}, deletions, func(d api.Deletion) []string {
 					purged := map[bool]string{false: "no", true: "yes"}[d.Purged]
 					if d.Purged && d.InSnapshots {

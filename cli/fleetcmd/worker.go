@@ -43,10 +43,7 @@ automatic decision. hone work starts a worker.`,
 				Description: "Example:\n   hone worker show gpu-7",
 				Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) error {
 					shown, err := findWorker(c.Context, cmdutil.NewClient(c), name)
-					if err != nil {
-						return err
-					}
-					return cmdutil.Show(c, shown, func(w io.Writer) {
+					return cmdutil.ShowResult(c, shown, err, func(w io.Writer, shown *shownWorker) {
 						if len(shown.Generators) > 0 {
 							writeWorkers(w, []api.Worker{shown.Worker})
 							if shown.Idle != "" {
@@ -57,7 +54,7 @@ automatic decision. hone work starts a worker.`,
 						}
 						writePool(w, shown.Pool)
 						writeGPUs(w, shown.Cards)
-						writeHolds(w, shown)
+						writeHolds(w, *shown)
 					})
 				}),
 			},

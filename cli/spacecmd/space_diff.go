@@ -7,6 +7,7 @@ import (
 
 	"hone/cli/cmdutil"
 	"hone/cli/spacediff"
+	"hone/internal/usage"
 	"hone/loop"
 )
 
@@ -22,7 +23,7 @@ func spaceDiffCommand() *cli.Command {
 		Action: cmdutil.TwoArgs("A", "B", func(c *cli.Context, a, b string) error {
 			var spaces [2]*loop.Space
 			for i, arg := range []string{a, b} {
-				name, version, err := cmdutil.ParseVersioned(arg)
+				name, version, err := usage.ParseVersioned(arg)
 				if err != nil {
 					return err
 				}

@@ -57,7 +57,7 @@ func showDrift(c *cli.Context) (drift api.Drift, err error) {
 	if err != nil {
 		return drift, err
 	}
-	name, version, err := cmdutil.ParseVersioned(args[0])
+	name, version, err := usage.ParseVersioned(args[0])
 	if err != nil {
 		return drift, err
 	}

@@ -36,8 +36,6 @@ type value struct {
 	// sql is the expression for the typed value, NULL if it is missing. text is the expression for the original text,
 	// with missing-value markers removed.
 	sql, text string
-	// unit is the unit that was stripped from the numbers.
-	unit string
 	// zeroOne is set if all numbers are 0 or 1, classIDs if they are class IDs, and quantity if the user declared them
 	// numeric.
 	zeroOne, classIDs, quantity bool
@@ -296,7 +294,7 @@ func (f *TableFile) setKindAndSQL(ctx context.Context, col *columnScan, c *FileC
 	if err != nil {
 		return err
 	}
-	c.Kind, c.sql, c.Decided, c.unit = best.kind, best.sql, best.note, best.unit
+	c.Kind, c.sql, c.Decided = best.kind, best.sql, best.note
 	return nil
 }
 

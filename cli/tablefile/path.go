@@ -113,10 +113,8 @@ func uncompressedName(name string) string {
 // decompressor reads a file's decompressed contents and tracks progress.
 type decompressor struct {
 	io.Reader
-	file  *os.File
-	close func()
-	// compressed is whether the file is compressed.
-	compressed bool
+	file       *os.File
+	close      func()
 	read       int64 // bytes read before decompression
 	onProgress func(read int64)
 }
@@ -140,13 +138,13 @@ func openDecompressed(path string, onProgress func(read int64)) (u *decompressor
 		if err != nil {
 			return nil, errors.Join(&loop.Error{Field: path, Problem: "the gzip data is corrupt: " + err.Error()}, u.file.Close())
 		}
-		u.Reader, u.compressed = z, true
+		u.Reader = z
 	case bytes.HasPrefix(head, []byte{0x28, 0xb5, 0x2f, 0xfd}):
 		z, err := zstd.NewReader(u.Reader, zstd.WithDecoderConcurrency(1))
 		if err != nil {
 			return nil, errors.Join(&loop.Error{Field: path, Problem: "the Zstandard data is corrupt: " + err.Error()}, u.file.Close())
 		}
-		u.Reader, u.compressed, u.close = z, true, z.Close
+		u.Reader, u.close = z, z.Close
 	}
 	return u, nil
 }

@@ -20,9 +20,9 @@ type cleanText struct {
 	raw []byte
 	err error
 	// windows1252 is set if some input was invalid UTF-8 and was decoded as Windows-1252, which includes the printable
-	// part of Latin-1. utf16 is set if the input is UTF-16.
-	windows1252, utf16 bool
-	afterCR            bool // whether the last byte was a carriage return
+	// part of Latin-1.
+	windows1252 bool
+	afterCR     bool // whether the last byte was a carriage return
 }
 
 // newCleanText detects the encoding from the first bytes.
@@ -31,7 +31,6 @@ func newCleanText(r io.Reader) *cleanText {
 	head, _ := in.Peek(1 << 10) // a later read returns the error again
 	t := &cleanText{in: in, raw: make([]byte, 64<<10)}
 	if order, ok := detectUTF16(head); ok {
-		t.utf16 = true
 		t.in = bufio.NewReaderSize(unicode.UTF16(order, unicode.UseBOM).NewDecoder().Reader(in), 64<<10)
 		head, _ = t.in.Peek(3)
 	}

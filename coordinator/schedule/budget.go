@@ -31,14 +31,6 @@ func (s *Schedule) Afford(campaign string, millis int64) {
 	s.checkBudget(campaign, p)
 }
 
-// Reserved returns the milliseconds reserved by a campaign's leases.
-func (s *Schedule) Reserved(campaign string) int64 {
-	if p := s.timeBudgets[campaign]; p != nil {
-		return p.reserved
-	}
-	return 0
-}
-
 // ReservedBy returns the milliseconds reserved for a worker's unit; 0 if the worker does not hold it.
 func (s *Schedule) ReservedBy(u loop.Unit, worker string) int64 {
 	return lists.SumOf(s.leasesOf(u, worker), func(l *lease) int64 { return l.reservation })

@@ -61,3 +61,11 @@ func TestAfford(t *testing.T) {
 		t.Errorf("%d ms are reserved by what is held, %d in all", got, s.Reserved("c"))
 	}
 }
+
+// Reserved returns the milliseconds reserved by a campaign's leases.
+func (s *Schedule) Reserved(campaign string) int64 {
+	if p := s.timeBudgets[campaign]; p != nil {
+		return p.reserved
+	}
+	return 0
+}

@@ -2,6 +2,7 @@ package state
 
 import (
 	"cmp"
+
 	"hone/loop"
 )
 
@@ -186,14 +187,7 @@ const MaxAmendments = 1000
 // checkExtension rejects totals that are below what is already decided, or that the remaining rounds cannot meet.
 func (c *campaign) checkExtension(e *ExtendCampaign) *Refused {
 	opened := len(c.rounds)
-	var decided uint64
-	for _, r := range c.rounds {
-		for _, k := range r.components {
-			if k.domain == loop.Train {
-				decided += k.quota
-			}
-		}
-	}
+	decided := c.decidedSamples()
 	next := *c.spec
 	next.Samples, next.Rounds = e.Samples, e.Rounds
 	if r := checkCampaign(&next); r != nil {

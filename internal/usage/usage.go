@@ -1,5 +1,6 @@
 // Package usage defines the error for an invalid command line. The server and the worker validate some flags
 // themselves, and the commands exit with code 2 for this error wherever it comes from.
+// It also parses NAME@VERSION.
 package usage
 
 import (

@@ -62,11 +62,9 @@ func Contrast(k, n, otherK, otherN float64) Interval {
 	if n <= 0 || otherN <= 0 {
 		return Interval{Expected: 0, Lower: -1, Upper: 1}
 	}
-	p, q := k/n, otherK/otherN
 	l, u := statistics.Wilson(k, n)
 	otherL, otherU := statistics.Wilson(otherK, otherN)
-	return Interval{Expected: p - q,
-		Lower: max(-1, p-q-math.Hypot(p-l, otherU-q)), Upper: min(1, p-q+math.Hypot(u-p, q-otherL))}
+	return Interval{l, k / n, u}.Above(Interval{otherL, otherK / otherN, otherU})
 }
 
 // IntervalFromVariance returns the 95 % confidence interval of a rate with known variance.

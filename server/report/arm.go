@@ -3,10 +3,9 @@ package report
 import (
 	"context"
 	"fmt"
-	"strconv"
-	"strings"
 
 	"hone/api"
+	"hone/internal/usage"
 	"hone/loop"
 	"hone/spec"
 )
@@ -28,7 +27,7 @@ func openArm(ctx context.Context, client *api.Client, name string) (*arm, error)
 		return nil, err
 	}
 	a := &arm{Campaign: campaign}
-	spaceName, version, err := splitVersion(campaign.Space)
+	spaceName, version, err := usage.ParseVersioned(campaign.Space)
 	if err != nil {
 		return nil, fmt.Errorf("campaign %s: %w", name, err)
 	}
@@ -52,18 +51,6 @@ func openArm(ctx context.Context, client *api.Client, name string) (*arm, error)
 		return nil, err
 	}
 	return a, nil
-}
-
-// splitVersion parses the server's NAME@VERSION notation.
-func splitVersion(s string) (name string, version int, err error) {
-	name, text, ok := strings.Cut(s, "@")
-	if !ok {
-		return name, 0, nil // the latest
-	}
-	if version, err = strconv.Atoi(text); err != nil || version < 1 || name == "" {
-		return "", 0, fmt.Errorf("space %q is not NAME@VERSION", s)
-	}
-	return name, version, nil
 }
 
 // table returns the qualified SQL name of a table in the campaign's space.

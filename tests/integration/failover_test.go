@@ -60,7 +60,7 @@ func (h *house) lead() {
 	if err != nil {
 		h.t.Fatal(err)
 	}
-	judges := server.GateStage{Stage: gate.New(gate.Options{Lake: h.store})}
+	judges := gateStage{Stage: gate.New(gate.Options{Lake: h.store})}
 	coord := coordinator.New(coordinator.Options{Node: node, Gates: judges, Schedule: schedule.Options{Unhurried: true},
 		Parts: parts{h.store}, Staging: h.store, Collection: h.store, View: blank{node: node}, Logger: log})
 	hub := gpuworker.NewHub(gpuworker.HubOptions{Dispatcher: coord, Receiver: coord, Logger: log, Grace: time.Millisecond})
@@ -303,4 +303,12 @@ func (h *house) judge(lost, led time.Time) {
 	if len(makers) != 20 || again == 0 || !over {
 		h.t.Errorf("%d units, of which %d were made again; some were being made all the while: %v", len(makers), again, over)
 	}
+}
+
+// gateStage adapts the gate stage to the coordinator.
+type gateStage struct{ *gate.Stage }
+
+// Judge runs the gates on the deliveries.
+func (g gateStage) Judge(ctx context.Context, lookup func(string, int) (*loop.Definition, []string, error), epoch uint64, deliveries []loop.Delivery) ([]loop.Judged, error) {
+	return g.Stage.Judge(ctx, lookup, epoch, deliveries)
 }

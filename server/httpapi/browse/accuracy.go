@@ -135,5 +135,5 @@ func controls(s *state.State, subject *loop.Campaign) (names []string, defaultCo
 func (k *campaign) exams(ctx context.Context) ([]string, error) {
 	table, err := k.Query(ctx, fmt.Sprintf(`SELECT split_part(eval_set, '@', 1) FROM %s.examined WHERE campaign = %s AND entry = 0 AND eval_set <> '' GROUP BY 1 ORDER BY count(*) DESC, 1 LIMIT %d`,
 		api.SQLName(k.Schema), api.SQLText(k.Campaign.Name), maxChoices), k.Sequence)
-	return lists.Map(table.Rows, func(row []any) string { return cellText(row[0]) }), err
+	return lists.Map(table.Rows, func(row []any) string { return route.CellText(row[0]) }), err
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strconv"
 	"time"
 
 	"hone/api"
@@ -77,8 +76,8 @@ func ratesOf(factor *loop.Factor, rows [][]any) api.Rates {
 	if len(rows) == 0 {
 		return out
 	}
-	first := cellInt(rows[0][0])
-	out.Step, out.Rejected = cellInt(rows[0][1]), make([]int64, cellInt(rows[len(rows)-1][0])-first+1)
+	first := route.CellInt(rows[0][0])
+	out.Step, out.Rejected = route.CellInt(rows[0][1]), make([]int64, route.CellInt(rows[len(rows)-1][0])-first+1)
 	out.Start = route.ToSecond(time.Unix(first*out.Step, 0))
 	for _, row := range rows {
 		counts := out.Rejected
@@ -89,24 +88,11 @@ func ratesOf(factor *loop.Factor, rows [][]any) api.Rates {
 			}
 			counts = out.Series[index].Samples
 		}
-		counts[cellInt(row[0])-first] += cellInt(row[3])
+		counts[route.CellInt(row[0])-first] += route.CellInt(row[3])
 	}
 	// As unsigned numbers, the -1 of a name that is not a level sorts last.
 	slices.SortFunc(out.Series, func(a, b api.RateSeries) int {
 		return cmp.Or(cmp.Compare(uint(factor.Level(a.Level)), uint(factor.Level(b.Level))), cmp.Compare(a.Level, b.Level))
 	})
 	return out
-}
-
-// cellText and cellInt read a cell of a query's result. NULL is "" or 0.
-func cellText(cell any) string {
-	if cell == nil {
-		return ""
-	}
-	return fmt.Sprint(cell)
-}
-
-func cellInt(cell any) int64 {
-	n, _ := strconv.ParseInt(cellText(cell), 10, 64)
-	return n
 }

@@ -76,10 +76,7 @@ func (c *routes) find(s *state.State, name string) (*campaign, error) {
 	k.outcomes = resultcache.Revision{Inputs: fmt.Sprint(found.SpaceVersion, found.Round), Sequence: k.Sequence}
 	if learnFrom := found.Campaign.LearnFrom; len(learnFrom) > 0 {
 		line, _ := s.ModelLine(learnFrom[0].ModelLine)
-		var rows uint64
-		for _, version := range slices.Concat(line.Sealed, line.Open) {
-			rows += version.Rows
-		}
+		rows := lists.SumOf(slices.Concat(line.Sealed, line.Open), func(v state.ModelVersion) uint64 { return v.Rows })
 		k.outcomes.Inputs += fmt.Sprint(" ", len(line.Sealed), rows)
 	}
 	return k, nil

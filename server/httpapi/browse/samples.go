@@ -49,14 +49,14 @@ ORDER BY 1 DESC, 2 DESC, 3 DESC, 4 DESC, 5 DESC LIMIT %[5]d`, listOrder, levels,
 		out := api.SampleList{Samples: []api.ListedSample{}, Sequence: k.Sequence}
 		for i, row := range table.Rows {
 			if i == in.Limit {
-				out.Next = cellText(table.Rows[i-1][0]) + "." + out.Samples[i-1].Sample
+				out.Next = route.CellText(table.Rows[i-1][0]) + "." + out.Samples[i-1].Sample
 				break
 			}
 			sample, err := listedSample(k.Space, row)
 			if err != nil {
 				return out, err
 			}
-			out.Samples, out.Matching = append(out.Samples, sample), cellInt(row[8])
+			out.Samples, out.Matching = append(out.Samples, sample), route.CellInt(row[8])
 		}
 		return out, nil
 	})
@@ -75,16 +75,16 @@ func afterCursor(cursor string) (string, error) {
 
 // listedSample converts a row of the list's query.
 func listedSample(space *loop.Space, row []any) (out api.ListedSample, err error) {
-	name := loop.Name{Domain: loop.Evaluation, Round: int(cellInt(row[1])), Component: int(cellInt(row[3])), Index: uint64(cellInt(row[4])), Attempt: int(cellInt(row[5]))}
+	name := loop.Name{Domain: loop.Evaluation, Round: int(route.CellInt(row[1])), Component: int(route.CellInt(row[3])), Index: uint64(route.CellInt(row[4])), Attempt: int(route.CellInt(row[5]))}
 	if row[2] == true {
 		name.Domain = loop.Train
 	}
-	out = api.ListedSample{Sample: name.Key(), Round: name.Round, Split: name.Domain.String(), Levels: map[string]string{}, Worker: cellText(row[7]), Committed: route.RFC3339(cellInt(row[0]))}
+	out = api.ListedSample{Sample: name.Key(), Round: name.Round, Split: name.Domain.String(), Levels: map[string]string{}, Worker: route.CellText(row[7]), Committed: route.RFC3339(route.CellInt(row[0]))}
 	for f, level := range row[9:] {
 		if level != nil {
-			out.Levels[space.Factors[f].Name] = cellText(level)
+			out.Levels[space.Factors[f].Name] = route.CellText(level)
 		}
 	}
-	out.Digest, err = loop.ParseDigest(cellText(row[6]))
+	out.Digest, err = loop.ParseDigest(route.CellText(row[6]))
 	return out, err
 }

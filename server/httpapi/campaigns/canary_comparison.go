@@ -206,7 +206,7 @@ func (c *routes) queryByComponent(ctx context.Context, query string, sequence ui
 					return nil, err
 				}
 			}
-			out[[2]int64{cellInt(row[0]), cellInt(row[1])}] = numbers
+			out[[2]int64{route.CellInt(row[0]), route.CellInt(row[1])}] = numbers
 		}
 		more = table.Truncated && len(table.Rows) > 0
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"hone/api"
@@ -67,9 +66,9 @@ func (c *learningCurves) loadOutcomes(ctx context.Context, queries route.Queries
 			return fmt.Errorf("a row of %d columns", len(row))
 		}
 		// The columns are the curve's index, the version, and the numbers of rows, groups and failures.
-		if sliceIndex, versionIndex := cellInt(row[0]), slices.Index(c.sealed[c.modelLine], fmt.Sprint(row[1])); versionIndex >= 0 {
+		if sliceIndex, versionIndex := route.CellInt(row[0]), slices.Index(c.sealed[c.modelLine], fmt.Sprint(row[1])); versionIndex >= 0 {
 			point := &c.points[sliceIndex][versionIndex]
-			point.Rows, point.Groups, point.Failures = cellInt(row[2]), cellInt(row[3]), cellInt(row[4])
+			point.Rows, point.Groups, point.Failures = route.CellInt(row[2]), route.CellInt(row[3]), route.CellInt(row[4])
 		}
 	}
 	if !slices.ContainsFunc(c.points[0], func(point api.ForecastPoint) bool { return point.Rows > 0 }) {
@@ -90,12 +89,12 @@ func (c *learningCurves) loadSampleCounts(ctx context.Context, queries route.Que
 			return fmt.Errorf("a row of %d columns", len(row))
 		}
 		// The columns are the slice's index, the version, its new samples, and those of them in the latest round.
-		sliceIndex := cellInt(row[0])
-		c.latestRoundSamples[sliceIndex] += cellInt(row[3])
+		sliceIndex := route.CellInt(row[0])
+		c.latestRoundSamples[sliceIndex] += route.CellInt(row[3])
 		// The version is NULL for samples that no version has trained on yet.
 		if version, ok := row[1].(string); ok {
 			if versionIndex := slices.Index(c.sealed[c.modelLine], version); versionIndex >= 0 {
-				c.points[sliceIndex][versionIndex].Samples = uint64(cellInt(row[2]))
+				c.points[sliceIndex][versionIndex].Samples = uint64(route.CellInt(row[2]))
 			}
 		}
 	}
@@ -136,10 +135,4 @@ func (c *learningCurves) forecast(i int) api.SliceForecast {
 		out.Now, out.Then, out.Gain, out.Best = &extrapolation.Now, &extrapolation.Then, &extrapolation.Gain, &extrapolation.Best
 	}
 	return out
-}
-
-// cellInt reads an integer from a cell of a query's result. NULL is 0.
-func cellInt(cell any) int64 {
-	n, _ := strconv.ParseInt(fmt.Sprint(cell), 10, 64)
-	return n
 }

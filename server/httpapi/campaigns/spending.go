@@ -12,6 +12,7 @@ import (
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
 	"hone/loop"
+	"hone/server/httpapi/route"
 )
 
 // spending is a campaign's cost so far, in time and money.
@@ -53,8 +54,8 @@ func (c *routes) readSpending(ctx context.Context, name string) (*spending, erro
 	var evidence loop.Evidence
 	byGenerator := map[string]int64{}
 	for _, row := range table.Rows {
-		evidence.AddMade(loop.Made{Slice: sliceByComponent[[2]int64{cellInt(row[0]), cellInt(row[1])}], Accepted: cellInt(row[3]), Rejected: cellInt(row[4]), Millis: cellInt(row[5])})
-		byGenerator[fmt.Sprint(row[2])] += cellInt(row[3])
+		evidence.AddMade(loop.Made{Slice: sliceByComponent[[2]int64{route.CellInt(row[0]), route.CellInt(row[1])}], Accepted: route.CellInt(row[3]), Rejected: route.CellInt(row[4]), Millis: route.CellInt(row[5])})
+		byGenerator[fmt.Sprint(row[2])] += route.CellInt(row[3])
 	}
 	for i := range evidence.Made {
 		evidence.Made[i].Millis = (evidence.Made[i].Millis + 500) / 1000 // the tallies have microseconds

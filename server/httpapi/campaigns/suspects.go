@@ -182,7 +182,7 @@ SELECT eval_set, f.example, f.sample, uri, loss, coalesce(made, ''), object, tot
 		if loss, err := strconv.ParseFloat(fmt.Sprint(row[4]), 64); err == nil { // NULL means no loss was posted
 			f.Loss = &loss
 		}
-		out, total = append(out, f), cellInt(row[7])
+		out, total = append(out, f), route.CellInt(row[7])
 	}
 	return out, total, nil
 }

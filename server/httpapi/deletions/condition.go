@@ -12,6 +12,7 @@ import (
 	"hone/api"
 	"hone/coordinator/state"
 	"hone/loop"
+	"hone/server/httpapi/route"
 )
 
 // lostColumns matches the columns whose values are gone with the row of a withdrawn sample.
@@ -64,7 +65,7 @@ func (s *traceSearch) match(ctx context.Context, from string, strict bool) error
 	rows, err := s.query(ctx, s.request.Space, loop.SampleParts, fmt.Sprintf("SELECT DISTINCT digest, _match FROM (SELECT digest, %%[2]s::BOOLEAN AS _match FROM %s samples) WHERE digest IS NOT NULL AND coalesce(_match, %t)",
 		strings.ReplaceAll(from, "%", "%%"), strict), s.request.Where)
 	for _, row := range rows {
-		digest, err := loop.ParseDigest(cellText(row[0]))
+		digest, err := loop.ParseDigest(route.CellText(row[0]))
 		if err != nil {
 			return err
 		}
@@ -118,7 +119,7 @@ func (s *traceSearch) matchWithdrawn(ctx context.Context, attempts string, all [
 			list, err = json.Marshal(chunk)
 		}
 		if err == nil {
-			err = s.match(ctx, fmt.Sprintf("(SELECT unnest(r) FROM (SELECT unnest(from_json(%s, %s)) AS r))", api.SQLText(string(list)), api.SQLText(cellText(types.Rows[0][0]))), lostColumns.MatchString(s.request.Where))
+			err = s.match(ctx, fmt.Sprintf("(SELECT unnest(r) FROM (SELECT unnest(from_json(%s, %s)) AS r))", api.SQLText(string(list)), api.SQLText(route.CellText(types.Rows[0][0]))), lostColumns.MatchString(s.request.Where))
 		}
 	}
 	return err

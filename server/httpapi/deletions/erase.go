@@ -13,6 +13,7 @@ import (
 	"hone/api"
 	"hone/coordinator/state"
 	"hone/loop"
+	"hone/server/httpapi/route"
 )
 
 type eraseRequest struct {
@@ -217,11 +218,11 @@ func (s *traceSearch) addTableTraces(ctx context.Context, space string) error {
 			return err
 		}
 		for _, row := range rows {
-			digest, err := loop.ParseDigest(cellText(row[0]))
+			digest, err := loop.ParseDigest(route.CellText(row[0]))
 			if err != nil {
 				return err
 			}
-			a := loop.Address{Key: cellText(row[1]), Offset: int64(cellUint(row[2])), Length: int64(cellUint(row[3]))}
+			a := loop.Address{Key: route.CellText(row[1]), Offset: int64(cellUint(row[2])), Length: int64(cellUint(row[3]))}
 			if table == loop.SampleParts {
 				s.add(digest, a)
 				continue
@@ -244,7 +245,7 @@ func (s *traceSearch) addTableTraces(ctx context.Context, space string) error {
 	}
 	quoting, err := s.query(ctx, space, loop.VerdictParts, "SELECT DISTINCT campaign FROM %s WHERE %s ORDER BY ALL", rejected)
 	for _, row := range quoting {
-		command.Quoting = append(command.Quoting, cellText(row[0]))
+		command.Quoting = append(command.Quoting, route.CellText(row[0]))
 	}
 	if len(quoting) > 0 && err == nil {
 		err = s.addRows(ctx, command, space, loop.VerdictParts, rejected)

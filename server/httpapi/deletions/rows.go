@@ -13,6 +13,7 @@ import (
 	"hone/coordinator/operations"
 	"hone/coordinator/state"
 	"hone/loop"
+	"hone/server/httpapi/route"
 )
 
 // query runs a query on the current rows of one of a space's tables. format has a verb for the table, and one for the
@@ -77,7 +78,7 @@ func (c *routes) addRows(ctx context.Context, command *state.Delete, space strin
 			SELECT _reference, %s, (_row // %d)::BIGINT AS _word, bit_or(1::BIGINT << (_row & %d)::BIGINT) AS _bits
 			FROM (FROM %%s WHERE %%s) WHERE _reference BETWEEN %d AND %d GROUP BY ALL) GROUP BY ALL ORDER BY 1, 2, 3`, model, wordRows, wordRows-1, first, last), where)
 		for _, row := range found {
-			command.Rows = append(command.Rows, state.DeletedRows{Reference: cellUint(row[0]), Model: state.ModelName{Line: cellText(row[1]), Version: cellText(row[2])}, Rows: rowsOf(row[3])})
+			command.Rows = append(command.Rows, state.DeletedRows{Reference: cellUint(row[0]), Model: state.ModelName{Line: route.CellText(row[1]), Version: route.CellText(row[2])}, Rows: rowsOf(row[3])})
 		}
 	}
 	return err
@@ -97,14 +98,9 @@ func rowsOf(cell any) state.Indices {
 	return state.IndicesOf(rows...)
 }
 
-// cellUint and cellText decode the cells of a query's result.
+// cellUint and route.CellText decode the cells of a query's result.
 func cellUint(cell any) uint64 {
 	digits, _ := cell.(json.Number)
 	n, _ := strconv.ParseUint(string(digits), 10, 64)
 	return n
-}
-
-func cellText(cell any) string {
-	s, _ := cell.(string)
-	return s
 }

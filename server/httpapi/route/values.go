@@ -74,3 +74,17 @@ var BuiltInPolicies = map[string]string{
 	"hone":    "# Built in: follows sample scores and failures. Every key has its default.\nname: hone\n",
 	"uniform": "# Built in: samples all levels equally, whatever the evidence.\nname: uniform\nstrategy: uniform\n",
 }
+
+// CellText returns a cell of a query's result as text. NULL is "".
+func CellText(cell any) string {
+	if cell == nil {
+		return ""
+	}
+	return fmt.Sprint(cell)
+}
+
+// CellInt returns a cell of a query's result as an integer. Any other value is 0.
+func CellInt(cell any) int64 {
+	n, _ := strconv.ParseInt(CellText(cell), 10, 64)
+	return n
+}
