@@ -29,7 +29,7 @@ type auditInputs struct {
 	lastRevoke  uint64
 }
 
-func auditInputsOf(c *state.Campaign) auditInputs { return auditInputs{c.Gatings, c.LastRevoke} }
+func auditInputsOf(c *state.Campaign) auditInputs { return auditInputs{c.GateChanges, c.LastRevoke} }
 
 // auditProgress is an audit that has read all samples of the rounds first to last. A training version includes the
 // earlier ones, so its audit continues the previous one.
@@ -170,7 +170,7 @@ func (c *conductor) withhold(ctx context.Context, version string, a *auditResult
 		remedy = "The rejected copies leave gaps that reveal the records: start a new campaign with a lower false_rejections or fewer samples"
 	}
 	reason := fmt.Sprintf("%s is not published, because its membership audit exceeds the bound: %s. %s; or raise max_tpr of gate privacy", version, a.Describe(a.samples), remedy)
-	command := state.SteerCampaign{Campaign: c.name, To: state.Paused, Author: state.Hone, Reason: reason, Version: campaign.Steered.Version(), Withhold: true}
+	command := state.SteerCampaign{Campaign: c.name, To: state.Paused, Author: state.SystemAuthor, Reason: reason, Version: campaign.Steered.Version(), Withhold: true}
 	if _, err := c.t.c.node.Propose(ctx, state.Command{SteerCampaign: &command}); err != nil {
 		return fmt.Errorf("withhold %s: %w", version, err)
 	}

@@ -41,7 +41,7 @@ type Collection interface {
 var objectKinds = [...]string{"parts", "manifests", "evidence", "packs"}
 
 // Collect garbage-collects the lake. Progress is reported without a total, since the number of objects is unknown.
-func (c *Coordinator) Collect(ctx context.Context, options api.Collect, progress operations.At) (api.Collected, error) {
+func (c *Coordinator) Collect(ctx context.Context, options api.Collect, progress operations.ProgressFunc) (api.Collected, error) {
 	t, err := c.currentTerm()
 	if err != nil {
 		return api.Collected{}, err
@@ -52,7 +52,7 @@ func (c *Coordinator) Collect(ctx context.Context, options api.Collect, progress
 // collect deletes the keys of closed epochs that are unreferenced at one sequence after the epoch was closed (C18).
 // Such a key is garbage for ever, since Apply rejects any later command that names it. So collection needs no
 // coordination and no lock, and a deletion that is late, repeated or made by a deposed leader is harmless.
-func (t *term) collect(ctx context.Context, options api.Collect, progress operations.At) (out api.Collected, err error) {
+func (t *term) collect(ctx context.Context, options api.Collect, progress operations.ProgressFunc) (out api.Collected, err error) {
 	dryRun := options.DryRun
 	defer t.c.options.Maintained()
 	out.DryRun, out.Epoch, out.Versioned = dryRun, t.c.node.Epoch(), t.c.options.Collection.Versioned(ctx)
@@ -68,7 +68,7 @@ func (t *term) collect(ctx context.Context, options api.Collect, progress operat
 		return out, fmt.Errorf("collect: %w", err)
 	}
 	if !dryRun {
-		event, err := t.c.node.ProposeAnew(ctx, func(s *state.State) (state.Command, error) {
+		event, err := t.c.node.ProposeWithRetry(ctx, func(s *state.State) (state.Command, error) {
 			return state.Command{RaiseEpoch: &state.RaiseEpoch{Closes: s.Epoch()}}, nil
 		})
 		if err != nil {

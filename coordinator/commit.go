@@ -131,7 +131,9 @@ func (t *term) commitBatch(ctx context.Context, batch []*delivery) {
 		}
 		batch = packed
 		commit, err := t.buildCommit(ctx, epoch, batch)
-		t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) { l.Complete(s, &commit, unwrapAll(batch), now) })
+		t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) {
+			l.CompleteCommit(s, &commit, unwrapAll(batch), now)
+		})
 		readings = commit.Meters
 		return state.Command{Commit: &commit}, err
 	}
@@ -176,7 +178,7 @@ func unwrapAll(batch []*delivery) []*leader.Delivery {
 func (t *term) gatesChangedSince(d *delivery) (changed bool) {
 	t.c.node.View(func(s *state.State) {
 		_, changes := s.Gates(d.Unit.Campaign)
-		changed = changes != d.Gatings
+		changed = changes != d.GateChanges
 	})
 	return changed
 }
@@ -244,7 +246,7 @@ func (t *term) buildCommit(ctx context.Context, epoch uint64, batch []*delivery)
 	}
 	fault.Point("commit-judged")
 	t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) {
-		l.Weigh(s, unwrapAll(batch), now)
+		l.RecordVerdicts(s, unwrapAll(batch), now)
 		l.LimitKept(s, unwrapAll(batch))
 	})
 	b := leader.BatchOf(unwrapAll(batch))

@@ -27,7 +27,7 @@ func (t *term) runConductors(ctx context.Context) error {
 	notify := func(name string) {
 		c := conductors[name]
 		if c == nil {
-			c = &conductor{t: t, name: name, planner: t.leader.Conduct(name), changed: make(chan struct{}, 1), audits: map[loop.Domain]*auditProgress{}}
+			c = &conductor{t: t, name: name, planner: t.leader.NewReconciler(name), changed: make(chan struct{}, 1), audits: map[loop.Domain]*auditProgress{}}
 			conductors[name] = c
 			group.Go(func() error { return c.run(ctx) })
 		}
@@ -64,7 +64,7 @@ func (t *term) runConductors(ctx context.Context) error {
 type conductor struct {
 	t       *term
 	name    string
-	planner *leader.Conductor
+	planner *leader.Reconciler
 	// changed is signalled when the campaign or a model has changed.
 	changed chan struct{}
 	// audits holds the latest audit of each split in this term.
@@ -94,12 +94,12 @@ func (c *conductor) run(ctx context.Context) error {
 		changed := c.changed
 		switch {
 		case err != nil:
-			c.t.withLeader(func(l *leader.Leader, _ *state.State, now time.Time) { l.Stuck(c.name, err, now) })
+			c.t.withLeader(func(l *leader.Leader, _ *state.State, now time.Time) { l.StepFailed(c.name, err, now) })
 			timer, changed = time.After(backoff), nil
 			backoff = min(2*backoff, maxRetryAfter)
 		default:
 			backoff = retryAfter
-			c.t.withLeader(func(l *leader.Leader, _ *state.State, _ time.Time) { l.Unstuck(c.name) })
+			c.t.withLeader(func(l *leader.Leader, _ *state.State, _ time.Time) { l.StepSucceeded(c.name) })
 			switch action {
 			case leader.Wait:
 				if c.ended && c.duplicates.Len() > 0 {
@@ -135,7 +135,7 @@ func (c *conductor) advance(ctx context.Context) (leader.Action, error) {
 	computeStep := func(models *leader.Models) {
 		c.t.withLeader(func(l *leader.Leader, s *state.State, current time.Time) {
 			step = c.planner.Next(s, models, current)
-			l.Stepping(c.name, step.Action, current)
+			l.StepStarted(c.name, step.Action, current)
 		})
 	}
 	computeStep(nil)
@@ -147,10 +147,10 @@ func (c *conductor) advance(ctx context.Context) (leader.Action, error) {
 		computeStep(&models)
 	}
 	switch step.Action {
-	case leader.Weigh:
-		return step.Action, c.checkStopping(ctx, step.Weighing)
+	case leader.CheckStop:
+		return step.Action, c.checkStopping(ctx, step.StopCheck)
 	case leader.Deduplicate:
-		return step.Action, c.deduplicate(ctx, step.Pass)
+		return step.Action, c.deduplicate(ctx, step.DedupPass)
 	case leader.Publish:
 		if found, err := c.revokeLate(ctx, &step.Campaign); found || err != nil {
 			return step.Action, err
@@ -182,12 +182,12 @@ func (c *conductor) advance(ctx context.Context) (leader.Action, error) {
 }
 
 // checkStopping resizes a campaign if a stopping condition holds or its budget covers a different number of samples.
-func (c *conductor) checkStopping(ctx context.Context, w *leader.Weighing) error {
+func (c *conductor) checkStopping(ctx context.Context, w *leader.StopCheck) error {
 	evidence, _, err := c.t.c.options.View.Evidence(ctx, w.Query)
 	if err != nil {
 		return fmt.Errorf("read the evidence for the stopping conditions of %s: %w", c.name, err)
 	}
-	extend := w.Hold(&evidence)
+	extend := w.Evaluate(&evidence)
 	if extend == nil {
 		return nil
 	}
@@ -265,11 +265,11 @@ func (t *term) decide(ctx context.Context, campaign *state.Campaign, previous *s
 			})
 		}
 	}
-	round, err := d.Arms.DecideEncoded(operations.Together(max(1, runtime.GOMAXPROCS(0)/2)), d.Space, d.Last, evidence, digest, d.Budget, campaign.Campaign.Seed)
+	round, err := d.Arms.DecideEncoded(operations.ParallelFor(max(1, runtime.GOMAXPROCS(0)/2)), d.Space, d.Last, evidence, digest, d.Budget, campaign.Campaign.Seed)
 	if err := cmp.Or(upload.Wait(), err); err != nil {
 		return nil, err
 	}
-	d.Settle(round)
+	d.SetRound(round)
 	return d.Open, nil
 }
 

@@ -220,7 +220,7 @@ func (c *Coordinator) currentTerm() (*term, error) {
 }
 
 // Operations returns the current term's long-running operations. Its error wraps loop.ErrUnavailable.
-func (c *Coordinator) Operations() (*operations.Book, error) {
+func (c *Coordinator) Operations() (*operations.Registry, error) {
 	t, err := c.currentTerm()
 	if err != nil {
 		return nil, err

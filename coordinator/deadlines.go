@@ -24,7 +24,7 @@ func (c *Coordinator) Promises() (all []loop.Promise) {
 			if campaign.Deadline > 0 {
 				p.Deadline = timeOrNil(time.UnixMicro(campaign.Deadline))
 			}
-			if completion.Deadline != leader.Unknown {
+			if completion.Deadline != leader.DeadlineUnknown {
 				p.Keeps = completion.Deadline.String()
 			}
 			all = append(all, p)

@@ -234,7 +234,7 @@ func (t *term) partition(deliveries []*delivery) (open, settled []*delivery) {
 	t.c.node.View(func(s *state.State) {
 		deletions, _ := s.Deletions()
 		for _, d := range deliveries {
-			if _, known := s.Round(d.Unit.Campaign, d.Unit.Round); known && s.JudgeUnit(d.Unit).Fresh > 0 {
+			if _, known := s.Round(d.Unit.Campaign, d.Unit.Round); known && s.ClassifyUnit(d.Unit).Fresh > 0 {
 				open, d.deletionsSeen = append(open, d), len(deletions)
 			} else {
 				settled = append(settled, d)
@@ -277,7 +277,7 @@ func (t *term) respondSettled(deliveries []*delivery) {
 func (t *term) unitStatus(u loop.Unit) (known bool, standing loop.Standing) {
 	t.c.node.View(func(s *state.State) {
 		if _, known = s.Round(u.Campaign, u.Round); known {
-			standing = s.JudgeUnit(u)
+			standing = s.ClassifyUnit(u)
 		}
 	})
 	return known, standing

@@ -54,7 +54,7 @@ func (c *Coordinator) Ask(id string, free int) error {
 		return err
 	}
 	t.mu.Lock()
-	handout, ok := t.leader.Ask(id, free, time.Now())
+	handout, ok := t.leader.RequestUnits(id, free, time.Now())
 	send := t.senders[handout.Worker]
 	t.unlock()
 	if !ok {
@@ -75,7 +75,7 @@ func (t *term) dispatch(ctx context.Context) error {
 			return context.Cause(ctx)
 		}
 		t.mu.Lock()
-		handouts := t.leader.Hand(time.Now())
+		handouts := t.leader.Dispatch(time.Now())
 		senders := make([]func([]loop.Lease), len(handouts))
 		for i := range handouts {
 			senders[i] = t.senders[handouts[i].Worker]
@@ -130,7 +130,7 @@ func (g *gateLookup) lookup(campaign string, round int) (*loop.Definition, []str
 		g.t.withLeader(func(l *leader.Leader, s *state.State, _ time.Time) {
 			gates.gates, gates.changes = s.Gates(campaign)
 			gates.setup = s.Gating(campaign)
-			if keepBytes := l.KeepRoom(s, campaign); keepBytes > 0 && len(gates.gates) > 0 {
+			if keepBytes := l.KeepAllowance(s, campaign); keepBytes > 0 && len(gates.gates) > 0 {
 				gates.setup = cmp.Or(gates.setup, &loop.Gating{})
 				gates.setup.KeepBytes = keepBytes
 			}
@@ -168,14 +168,14 @@ func (c *Coordinator) Unfinished(session string, unit loop.Unit) {
 // Used records the usage of a unit that a worker returns through Fail.
 func (c *Coordinator) Used(_ string, unit loop.Unit, used loop.Usage) {
 	if t, err := c.currentTerm(); err == nil {
-		t.withLeader(func(l *leader.Leader, s *state.State, _ time.Time) { l.Used(s, unit.Campaign, used) })
+		t.withLeader(func(l *leader.Leader, s *state.State, _ time.Time) { l.RecordUsage(s, unit.Campaign, used) })
 	}
 }
 
 // Metered records a reading of a worker's meter.
 func (c *Coordinator) Metered(reading *loop.Meter) {
 	if t, err := c.currentTerm(); err == nil {
-		t.withLeader(func(l *leader.Leader, s *state.State, _ time.Time) { l.Metered(s, reading) })
+		t.withLeader(func(l *leader.Leader, s *state.State, _ time.Time) { l.RecordMeter(s, reading) })
 	}
 }
 

@@ -85,7 +85,7 @@ func TestUnmakeableUnits(t *testing.T) {
 
 // A waiting worker is served when a pause ends, even if another worker asked just before.
 func TestPauseEnds(t *testing.T) {
-	inWorld(t, coordinator.Options{Schedule: schedule.Options{Unhurried: true}}, func(t *testing.T, w *world) {
+	inWorld(t, coordinator.Options{Schedule: schedule.Options{NoSpeculation: true}}, func(t *testing.T, w *world) {
 		w.Campaign(coordinatortest.OneRound)
 		ann, bob := w.Join("ann"), w.Join("bob")
 		u := w.Next(ann, 1)[0]
@@ -101,9 +101,9 @@ func TestPauseEnds(t *testing.T) {
 		}
 		w.Settle()
 		w.Coord.View(func(_ *state.State, l *coordinator.Leadership) {
-			due, _ := l.Leader().Due()
+			due, _ := l.Leader().NextTick()
 			w.Idle(time.Until(due))
-			if out, _ := l.Leader().Ask(ann, 1, time.Now()); len(out.Leases) > 0 {
+			if out, _ := l.Leader().RequestUnits(ann, 1, time.Now()); len(out.Leases) > 0 {
 				t.Errorf("ann was leased %v", out.Leases)
 			}
 		})

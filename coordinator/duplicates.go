@@ -16,10 +16,10 @@ import (
 
 // deduplicate performs one pass over a campaign's unchecked samples, and records its result (C28). It runs in the
 // campaign's own goroutine and holds no lock, so it does not delay other campaigns.
-func (c *conductor) deduplicate(ctx context.Context, pass *leader.Pass) error {
+func (c *conductor) deduplicate(ctx context.Context, pass *leader.DedupPass) error {
 	began, d := time.Now(), &c.duplicates
 	rebuild := d.Begin(pass, func(name loop.Name) (withdrawn bool) {
-		c.t.c.node.View(func(s *state.State) { withdrawn = s.Judge(c.name, name) != state.JudgedDuplicate })
+		c.t.c.node.View(func(s *state.State) { withdrawn = s.Classify(c.name, name) != state.JudgedDuplicate })
 		return withdrawn
 	})
 	if rebuild {
@@ -75,7 +75,7 @@ func (c *conductor) rejectDuplicates(ctx context.Context, space string, command 
 		node.View(func(s *state.State) {
 			campaign, _ := s.Campaign(c.name)
 			sequence, command.LastRevoke = s.Sequence(), campaign.LastRevoke
-			duplicates = slices.DeleteFunc(duplicates, func(d leader.Duplicate) bool { return s.Judge(c.name, d.Name) != state.JudgedDuplicate })
+			duplicates = slices.DeleteFunc(duplicates, func(d leader.Duplicate) bool { return s.Classify(c.name, d.Name) != state.JudgedDuplicate })
 		})
 		event, err := node.ProposePut(ctx, func(epoch uint64) (state.Command, error) {
 			attempt := *command

@@ -28,7 +28,7 @@ func (t *term) followTarget(ctx context.Context, campaign *state.Campaign) (bool
 	}
 	version := latest.Space.Version
 	_, err := t.c.node.Propose(ctx, state.Command{AdoptSpace: &state.AdoptSpace{Campaign: c.Name, Version: campaign.Version, SpaceVersion: version,
-		Author: state.Hone, Reason: "follow_target: the target has moved"}})
+		Author: state.SystemAuthor, Reason: "follow_target: the target has moved"}})
 	if errors.Is(err, replica.ErrStale) {
 		return true, nil // the campaign changed concurrently: read it again
 	}

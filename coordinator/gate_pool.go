@@ -43,7 +43,7 @@ func (c *Coordinator) GateMachineStanding(name, process string) (standing, reaso
 	c.node.View(func(s *state.State) {
 		if h, held := s.GateHold(name); held {
 			standing, reason = state.WorkerHeld.String(), h.Reason
-		} else if w := s.SteeredWorker(name); w.Bars(process) {
+		} else if w := s.SteeredWorker(name); w.Blocks(process) {
 			standing, reason = w.To.String(), "by a user"
 			if w.Reason != "" {
 				reason += ": " + w.Reason

@@ -28,7 +28,7 @@ const (
 
 // Import atomically creates a dataset version from staged samples. It is idempotent: packs are content-addressed, and
 // one log entry commits everything. It returns the version, and whether this request created it.
-func (c *Coordinator) Import(ctx context.Context, name string, body *api.Import, progress operations.At) (out state.DatasetVersion, created bool, err error) {
+func (c *Coordinator) Import(ctx context.Context, name string, body *api.Import, progress operations.ProgressFunc) (out state.DatasetVersion, created bool, err error) {
 	t, err := c.currentTerm()
 	if err != nil {
 		return out, false, err
@@ -98,7 +98,7 @@ type importJob struct {
 	domain      loop.Domain
 	body        *api.Import
 	space       *loop.Space
-	progress    operations.At
+	progress    operations.ProgressFunc
 	unitMissing bool // a unit is not staged as the request describes it
 
 	fieldErrors    []api.Mistake

@@ -172,9 +172,9 @@ func (t *term) runGates(ctx context.Context, epoch uint64, batch []*delivery) (j
 	}
 	for i, d := range batch {
 		if used := results[i].Usage; len(used) > 0 {
-			t.withLeader(func(l *leader.Leader, s *state.State, _ time.Time) { l.Used(s, d.Unit.Campaign, used) })
+			t.withLeader(func(l *leader.Leader, s *state.State, _ time.Time) { l.RecordUsage(s, d.Unit.Campaign, used) })
 		}
-		d.Gatings = lookup.byCampaign[d.Unit.Campaign].changes
+		d.GateChanges = lookup.byCampaign[d.Unit.Campaign].changes
 		if d.Judged, d.Epoch = results[i], epoch; d.Judged.Err != nil {
 			t.respondUnjudged(d, d.Judged.Err)
 			continue
@@ -189,7 +189,7 @@ func (t *term) respondUnjudged(d *delivery, err error) {
 	rejection, isRejection := errors.AsType[*loop.Error](err)
 	switch {
 	case errors.Is(err, loop.ErrRerouted):
-		t.withLeader(func(l *leader.Leader, _ *state.State, _ time.Time) { l.Inconclusive(d.Unit.Campaign) })
+		t.withLeader(func(l *leader.Leader, _ *state.State, _ time.Time) { l.ProbeInconclusive(d.Unit.Campaign) })
 		t.route([]*delivery{d})
 	case errors.Is(err, loop.ErrStagingGone):
 		if d.Direct {
@@ -202,7 +202,7 @@ func (t *term) respondUnjudged(d *delivery, err error) {
 		t.retryLater(d, false, err)
 	case isRejection && !errors.Is(err, loop.ErrNotFound) && !errors.Is(err, loop.ErrConflict) && !errors.Is(err, loop.ErrUnavailable):
 		t.c.log.Warn("delivery refused", "worker", d.Worker, "unit", d.Unit.ID(), "error", err)
-		t.withLeader(func(l *leader.Leader, _ *state.State, _ time.Time) { l.Inconclusive(d.Unit.Campaign) })
+		t.withLeader(func(l *leader.Leader, _ *state.State, _ time.Time) { l.ProbeInconclusive(d.Unit.Campaign) })
 		t.reject(d, rejection)
 	default:
 		// Not-found and unavailable errors are failures of the stage, not invalid data from the worker.
@@ -214,13 +214,15 @@ func (t *term) respondUnjudged(d *delivery, err error) {
 // respondStagingGone responds to a delivery whose bytes are no longer staged.
 func (t *term) respondStagingGone(d *delivery) {
 	var status loop.Standing
-	t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) { status = l.Gone(s, &d.Delivery, now) })
+	t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) { status = l.DeliveryLost(s, &d.Delivery, now) })
 	d.respond(loop.Answer{Standing: status})
 }
 
 // reject rejects a delivery as a whole. Its unit is retried on another worker.
 func (t *term) reject(d *delivery, err *loop.Error) {
-	t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) { l.Refused(s, &d.Delivery, err.Error(), now) })
+	t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) {
+		l.DeliveryRejected(s, &d.Delivery, err.Error(), now)
+	})
 	t.sweep(t.ctx, d) // before the unit can be staged again
 	d.respond(loop.Answer{Err: err})
 }
@@ -228,7 +230,9 @@ func (t *term) reject(d *delivery, err *loop.Error) {
 // respondUnknown responds that the result of a delivery is unknown (C10).
 func (t *term) respondUnknown(d *delivery, err error) {
 	exhausted := false
-	t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) { exhausted = l.Unknown(s, &d.Delivery, err, now) })
+	t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) {
+		exhausted = l.ResultUnknown(s, &d.Delivery, err, now)
+	})
 	t.retryLater(d, exhausted, err)
 }
 
@@ -243,11 +247,11 @@ func (t *term) applyBreaker(batch []*delivery) (rest []*delivery) {
 	var blocked []blockedDelivery
 	t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) {
 		for _, d := range batch {
-			if l.Tries(d.Unit.Campaign, now) {
+			if l.BreakerAllows(d.Unit.Campaign, now) {
 				rest = append(rest, d)
 				continue
 			}
-			exhausted, cause := l.Spared(s, &d.Delivery, now)
+			exhausted, cause := l.ShortCircuited(s, &d.Delivery, now)
 			blocked = append(blocked, blockedDelivery{d, exhausted, cause})
 		}
 	})

@@ -285,7 +285,7 @@ func TestGateThatLoads(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		for range 50 { // longer than Patience.Keep
+		for range 50 { // longer than Timeouts.KeepTimeout
 			w.Pass(20 * time.Second)
 			if _, err := w.Redeliver(s, "ann", held[0]); !errors.Is(err, loop.ErrUnavailable) {
 				t.Fatal(err)
@@ -309,7 +309,7 @@ func TestGateThatLoads(t *testing.T) {
 // A unit that is never judged does not stay with its worker for ever: another may bring
 // what can be. And who closes the campaign does not wait for it.
 func TestUnitThatIsNeverJudged(t *testing.T) {
-	inWorld(t, coordinator.Options{Schedule: schedule.Options{Unhurried: true}}, func(t *testing.T, w *world) {
+	inWorld(t, coordinator.Options{Schedule: schedule.Options{NoSpeculation: true}}, func(t *testing.T, w *world) {
 		w.Campaign("name: c\nseed: 7\nsamples: 200\nlearn_from: [{model_line: net}]\n")
 		ann, bob := w.Join("ann"), w.Join("bob")
 		u := w.Next(ann, 1)[0]
@@ -330,7 +330,7 @@ func TestUnitThatIsNeverJudged(t *testing.T) {
 		for {
 			_, err := w.Redeliver(ann, "ann", u)
 			if refused, ok := errors.AsType[*loop.Error](err); ok && !errors.Is(err, loop.ErrUnavailable) {
-				if took := time.Since(kept); took < patience.Keep || took > patience.Keep+time.Minute {
+				if took := time.Since(kept); took < patience.KeepTimeout || took > patience.KeepTimeout+time.Minute {
 					t.Errorf("after %v: %v", took, refused)
 				}
 				break
@@ -431,7 +431,7 @@ func TestLongOutage(t *testing.T) {
 					delete(held, u)
 				}
 			}
-			if time.Since(over) > patience.Between+time.Minute {
+			if time.Since(over) > patience.ProbeInterval+time.Minute {
 				t.Fatalf("%d units are still kept", len(held))
 			}
 		}
@@ -442,7 +442,7 @@ func TestLongOutage(t *testing.T) {
 
 // While the lake rejects writes, a worker keeps its finished units, and no other worker regenerates them.
 func TestNothingCanBeStaged(t *testing.T) {
-	inWorld(t, coordinator.Options{Schedule: schedule.Options{FirstLease: time.Minute, MinLease: time.Minute, Unhurried: true}}, func(t *testing.T, w *world) {
+	inWorld(t, coordinator.Options{Schedule: schedule.Options{FirstLease: time.Minute, MinLease: time.Minute, NoSpeculation: true}}, func(t *testing.T, w *world) {
 		w.Campaign(coordinatortest.OneRound)
 		ann, bob := w.Join("ann"), w.Join("bob")
 		u := w.Next(ann, 1)[0]
@@ -605,4 +605,4 @@ func TestGatesJudgeWhatIsUrgentFirst(t *testing.T) {
 }
 
 // patience is how long a leader waits until it tries again what could not be judged.
-var patience = leader.Patience{}.OrDefault()
+var patience = leader.Timeouts{}.OrDefault()

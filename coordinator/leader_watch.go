@@ -47,7 +47,7 @@ func (c *Coordinator) watchLeader(ctx context.Context) {
 			changed = nil
 		}
 		select {
-		case <-c.node.Moved():
+		case <-c.node.LeaderChanged():
 		case <-changed:
 		case <-ctx.Done():
 			return

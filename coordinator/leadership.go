@@ -72,7 +72,7 @@ func (l *Leadership) Delivered() leader.Delivered {
 // Completion returns a campaign's ETA, or whether a finished campaign met its deadline. The ETA is the zero value on a
 // follower, while it is unknown, and while the campaign is stalled.
 func (l *Leadership) Completion(s *state.State, campaign *state.Campaign) leader.Completion {
-	c, ended := leader.Ended(s, campaign.Campaign.Name)
+	c, ended := leader.FinalCompletion(s, campaign.Campaign.Name)
 	if !ended && l != nil {
 		c = l.l.Completion(s, campaign.Campaign.Name, time.Now())
 	}
@@ -87,7 +87,7 @@ func (l *Leadership) Possible(s *state.State, campaign *loop.Campaign, deadline 
 	if l == nil {
 		return time.Time{}
 	}
-	_, possible := l.l.Admit(s, campaign, deadline, time.Now())
+	_, possible := l.l.AdmitDeadline(s, campaign, deadline, time.Now())
 	return possible
 }
 
@@ -127,9 +127,9 @@ func (l *Leadership) Throughput(campaign string) float64 {
 }
 
 // Rental returns the autoscaling problem for some pools, and fills in their current sizes; nil on a follower.
-func (l *Leadership) Rental(pools []schedule.Pool, maxWait time.Duration) *schedule.Rental {
+func (l *Leadership) Rental(pools []schedule.Pool, maxWait time.Duration) *schedule.AutoscaleProblem {
 	if l == nil {
 		return nil
 	}
-	return l.l.Rental(pools, maxWait, time.Now())
+	return l.l.AutoscaleProblem(pools, maxWait, time.Now())
 }

@@ -80,7 +80,7 @@ func (t *term) runEvery(ctx context.Context, name string, interval time.Duration
 func (t *term) collectPeriodically(ctx context.Context) error {
 	return t.runEvery(ctx, collectJob, t.c.options.Maintenance.CollectEvery, false, func(ctx context.Context) error {
 		var cause error // the operation's own error has no cause, because clients read it
-		_, err := t.operations.Begin(api.Operation{ID: "scheduled-gc", Kind: "collect"}, operations.Audience{}, func(ctx context.Context, progress operations.At) (api.OperationResult, error) {
+		_, err := t.operations.Start(api.Operation{ID: "scheduled-gc", Kind: "collect"}, operations.Audience{}, func(ctx context.Context, progress operations.ProgressFunc) (api.OperationResult, error) {
 			var out api.Collected
 			out, cause = t.collect(ctx, api.Collect{}, progress)
 			return api.OperationResult{Collected: &out}, cause

@@ -13,7 +13,7 @@ import (
 
 // writeManifest writes the manifest and the addresses of the samples that the command selects. It reads from the view
 // only the samples that an earlier version lacks (C26). space is the campaign's.
-func (t *term) writeManifest(ctx context.Context, snapshot *state.Frozen, epoch uint64, space string, command *state.Publish, progress operations.At) (err error) {
+func (t *term) writeManifest(ctx context.Context, snapshot *state.Snapshot, epoch uint64, space string, command *state.Publish, progress operations.ProgressFunc) (err error) {
 	rows := int64(state.Count(command.Selection))
 	r := &selectionReader{t: t, ctx: ctx, space: space, command: command, progress: progress}
 	base, baseVersion := snapshot.DeltaBase(command)
@@ -43,7 +43,7 @@ type selectionReader struct {
 	space     string
 	command   *state.Publish
 	selection []state.Selected
-	progress  operations.At
+	progress  operations.ProgressFunc
 	// packs, if not nil, holds the packs that were added to the command.
 	packs map[string]bool
 	// err is why samples ended early.

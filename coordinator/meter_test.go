@@ -247,7 +247,7 @@ func TestMetersForgetWhoIsGone(t *testing.T) {
 				t.Fatal(err)
 			}
 			w.Coord.View(func(_ *state.State, l *coordinator.Leadership) {
-				if n := l.Leader().Remembers(); n != 1+i { // the meter of this connection, and what each before left with
+				if n := l.Leader().RetainedEntries(); n != 1+i { // the meter of this connection, and what each before left with
 					t.Errorf("%d things are remembered, though the worker has failed or delivered all", n)
 				}
 			})
@@ -264,7 +264,7 @@ func TestMetersForgetWhoIsGone(t *testing.T) {
 		w.Coord.Leave(s, nil)
 		w.Pass(time.Minute)
 		w.Coord.View(func(_ *state.State, l *coordinator.Leadership) {
-			if n := l.Leader().Remembers(); n != 0 {
+			if n := l.Leader().RetainedEntries(); n != 0 {
 				t.Errorf("%d things are remembered of workers that are gone, and units that are settled", n)
 			}
 		})

@@ -46,14 +46,14 @@ func (c *Coordinator) Models(ctx context.Context, name string) (leader.Models, e
 	if c.options.Judges == nil || len(sealed) == 0 {
 		return leader.Models{}, nil
 	}
-	if models := c.KnownModels(name); models.Known && maps.Equal(models.Looked, count) && models.Deletions == len(deletions) {
+	if models := c.KnownModels(name); models.Known && maps.Equal(models.SealedCounts, count) && models.Deletions == len(deletions) {
 		return models, nil
 	}
 	judged, err := c.options.Judges.Judged(ctx, campaign, sealed, atLeast)
 	if err != nil {
 		return leader.Models{}, err
 	}
-	models := leader.Models{Known: true, EvalSets: make(map[string][]string, len(judged)), Looked: count, Deletions: len(deletions)}
+	models := leader.Models{Known: true, EvalSets: make(map[string][]string, len(judged)), SealedCounts: count, Deletions: len(deletions)}
 	for _, j := range judged {
 		models.EvalSets[j.ModelLine+"@"+j.Version] = j.EvalSets
 	}

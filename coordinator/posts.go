@@ -34,7 +34,7 @@ func (c *Coordinator) Append(ctx context.Context, posts []loop.PostRows, object 
 	for i, a := range event.(state.Appended).Posts {
 		receipts[i] = loop.Receipt{Sequence: a.Sequence, Accepted: int64(a.Accepted), DuplicateOf: a.DuplicateOf}
 		if a.Refused != nil {
-			receipts[i].Err = replica.Refusal(*a.Refused)
+			receipts[i].Err = replica.RejectionError(*a.Refused)
 			if err := c.acceptIfDuplicate(ctx, &posts[i], &receipts[i]); err != nil {
 				return nil, err
 			}

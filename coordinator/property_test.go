@@ -104,7 +104,7 @@ func (f *fleet) hold() {
 	f.Check(mode)
 	f.Node.View(func(s *state.State) {
 		for _, u := range f.acknowledged {
-			if standing := s.JudgeUnit(u); standing.Fresh > 0 {
+			if standing := s.ClassifyUnit(u); standing.Fresh > 0 {
 				f.T.Errorf("%s was acknowledged, and stands %+v (I1)", u.ID(), standing)
 			}
 		}

@@ -131,7 +131,7 @@ func (t *term) erasePacks(ctx context.Context, includeUnused bool, lastEpoch uin
 		}
 	}
 	var erasing map[string][]loop.Address
-	t.c.node.View(func(s *state.State) { erasing = s.Erasing() })
+	t.c.node.View(func(s *state.State) { erasing = s.PendingErasures() })
 	for pack, samples := range erasing {
 		ranges[pack] = append(ranges[pack], samples...)
 	}

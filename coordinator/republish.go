@@ -25,7 +25,7 @@ type Subset struct {
 
 // PublishSubset publishes the subset's samples that are still committed and not revoked. It returns the new version,
 // or the latest one if that is identical, and the number of revoked samples in the slice.
-func (c *Coordinator) PublishSubset(ctx context.Context, subset Subset, progress operations.At) (v state.DatasetVersion, created bool, revoked int64, err error) {
+func (c *Coordinator) PublishSubset(ctx context.Context, subset Subset, progress operations.ProgressFunc) (v state.DatasetVersion, created bool, revoked int64, err error) {
 	t, err := c.currentTerm()
 	if err != nil {
 		return v, false, 0, err
@@ -51,7 +51,7 @@ func (c *Coordinator) PublishSubset(ctx context.Context, subset Subset, progress
 type republication struct {
 	Subset
 	t        *term
-	progress operations.At
+	progress operations.ProgressFunc
 	// sequence, latest and epoch are the values that the last attempt read.
 	sequence uint64
 	latest   int
@@ -73,7 +73,7 @@ func (t *term) checkDatasetName(name string) (err error) {
 		return &loop.Error{Field: "name", Problem: fmt.Sprintf("%q is not a name", name), Remedy: "a letter, then up to 62 letters, digits, '_', '.' or '-'"}
 	}
 	t.c.node.View(func(s *state.State) {
-		if campaign := s.Publisher(name); campaign != "" {
+		if campaign := s.CampaignPublishing(name); campaign != "" {
 			err = loop.Conflict("name", "%q is reserved for the rounds of campaign %q; choose another name", name, campaign)
 		}
 	})

@@ -34,28 +34,28 @@ func (c *Coordinator) Steered(campaign string) {
 		return
 	}
 	// The user may have fixed the cause of the rejections.
-	t.withLeader(func(l *leader.Leader, _ *state.State, _ time.Time) { l.Pardon(campaign) })
+	t.withLeader(func(l *leader.Leader, _ *state.State, _ time.Time) { l.ClearSuspects(campaign) })
 	t.rescan(campaign, false)
 }
 
 // SteeredWorker tells the leader that an operator has made a decision about a worker.
 func (c *Coordinator) SteeredWorker(worker string) {
 	if t, err := c.currentTerm(); err == nil {
-		t.withLeader(func(l *leader.Leader, s *state.State, _ time.Time) { l.Heed(s, worker) })
+		t.withLeader(func(l *leader.Leader, s *state.State, _ time.Time) { l.ApplyWorkerState(s, worker) })
 	}
 }
 
 // Cards passes a worker's GPU telemetry to the leader.
 func (c *Coordinator) Cards(session string, cards []loop.Card) {
 	if t, err := c.currentTerm(); err == nil {
-		t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) { l.Cards(s, session, cards, now) })
+		t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) { l.RecordGPUs(s, session, cards, now) })
 	}
 }
 
 // Brings tells the leader that a worker is uploading a unit, which may take long.
 func (c *Coordinator) Brings(worker string) {
 	if t, err := c.currentTerm(); err == nil {
-		t.withLeader(func(l *leader.Leader, _ *state.State, now time.Time) { l.Brings(worker, now) })
+		t.withLeader(func(l *leader.Leader, _ *state.State, now time.Time) { l.Uploading(worker, now) })
 	}
 }
 
@@ -63,7 +63,7 @@ func (c *Coordinator) Brings(worker string) {
 // unit and sends them again.
 func (c *Coordinator) Unstaged(worker string, unit loop.Unit, cause error) {
 	if t, err := c.currentTerm(); err == nil {
-		t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) { l.Unstaged(s, worker, unit, cause, now) })
+		t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) { l.StagingFailed(s, worker, unit, cause, now) })
 	}
 }
 
@@ -76,7 +76,7 @@ func (c *Coordinator) Misfit(campaign *loop.Campaign) error {
 	}
 	t.mu.Lock()
 	defer t.unlock()
-	if err := t.leader.Misfit(campaign); err != nil {
+	if err := t.leader.Incompatibility(campaign); err != nil {
 		return err
 	}
 	return nil
@@ -84,10 +84,10 @@ func (c *Coordinator) Misfit(campaign *loop.Campaign) error {
 
 // Admit reports whether a campaign can meet a deadline, and the earliest deadline that it can meet. The result is
 // unknown on a follower.
-func (c *Coordinator) Admit(campaign *loop.Campaign, deadline time.Time) (keeps leader.Keeping, possible time.Time) {
+func (c *Coordinator) Admit(campaign *loop.Campaign, deadline time.Time) (keeps leader.DeadlineStatus, possible time.Time) {
 	if t, err := c.currentTerm(); err == nil {
 		t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) {
-			keeps, possible = l.Admit(s, campaign, deadline, now)
+			keeps, possible = l.AdmitDeadline(s, campaign, deadline, now)
 		})
 	}
 	return keeps, possible

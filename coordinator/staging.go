@@ -105,7 +105,7 @@ func (t *term) sweepLeftovers(ctx context.Context, w *loop.Worker) {
 	t.c.node.View(func(s *state.State) {
 		staged = slices.DeleteFunc(staged, func(u loop.Unit) bool {
 			_, known := s.Round(u.Campaign, u.Round)
-			return !known || slices.Contains(w.Holds, u) || s.JudgeUnit(u).Fresh > 0
+			return !known || slices.Contains(w.Holds, u) || s.ClassifyUnit(u).Fresh > 0
 		})
 	})
 	for _, u := range staged {

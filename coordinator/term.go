@@ -40,7 +40,7 @@ type term struct {
 	// plans holds the newest unsolved planning problem.
 	plans chan *schedule.Problem
 	// operations are the term's long-running operations.
-	operations *operations.Book
+	operations *operations.Registry
 	// publishing maps each campaign that is publishing a round to a channel that is closed afterwards.
 	publishing sync.Map
 	// jobFailed maps each scheduled job to whether its last run failed.
@@ -82,7 +82,7 @@ func newTerm(ctx context.Context, c *Coordinator) *term {
 }
 
 func (t *term) run() error {
-	defer t.operations.End()
+	defer t.operations.Shutdown()
 	group, ctx := errgroup.WithContext(t.ctx)
 	group.Go(func() error { return t.feedLeader(ctx) })
 	group.Go(func() error { return t.dispatch(ctx) })
@@ -124,19 +124,19 @@ func (t *term) withLeader(do func(l *leader.Leader, s *state.State, now time.Tim
 
 // unlock releases mu and triggers the actions that the leader wants.
 func (t *term) unlock() {
-	wants := t.leader.Wants()
-	if due, pending := t.leader.Due(); pending && (t.nextTick.IsZero() || due.Before(t.nextTick)) {
+	wants := t.leader.TakeActions()
+	if due, pending := t.leader.NextTick(); pending && (t.nextTick.IsZero() || due.Before(t.nextTick)) {
 		t.nextTick = due
 		signal(t.timerChanged)
 	}
 	t.mu.Unlock()
-	if wants.Hand {
+	if wants.Dispatch {
 		signal(t.workAvailable)
 	}
 	if wants.Reserve {
 		signal(t.reserveNeeded)
 	}
-	if wants.Hold {
+	if wants.ReplicateHolds {
 		signal(t.holdsChanged)
 	}
 	if wants.Plan != nil {
@@ -149,7 +149,7 @@ func (t *term) unlock() {
 		default: // a newer one got there first
 		}
 	}
-	for _, n := range wants.Notes {
+	for _, n := range wants.LogLines {
 		t.c.log.Warn(n.Text, n.Attributes...)
 	}
 }
@@ -167,12 +167,12 @@ func (t *term) tick(ctx context.Context) error {
 		}
 		t.mu.Lock()
 		now := time.Now()
-		// Check t.nextTick rather than Leader.Due: another call may already have fired a timer that waiting workers
+		// Check t.nextTick rather than Leader.NextTick: another call may already have fired a timer that waiting workers
 		// still depend on.
 		if !t.nextTick.IsZero() && !t.nextTick.After(now) {
 			t.c.node.View(func(s *state.State) { t.leader.Tick(s, now) })
 		}
-		due, pending := t.leader.Due()
+		due, pending := t.leader.NextTick()
 		if t.nextTick = due; !pending {
 			t.nextTick = time.Time{}
 		}
@@ -216,7 +216,7 @@ func (t *term) feedLeader(ctx context.Context) error {
 
 // rescan makes the leader rescan a campaign. reopened means that settled indices have become open again.
 func (t *term) rescan(name string, reopened bool) {
-	t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) { l.Survey(s, name, reopened, now) })
+	t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) { l.Rescan(s, name, reopened, now) })
 }
 
 // replicateHolds replicates changes to worker holds.
@@ -224,7 +224,7 @@ func (t *term) replicateHolds(ctx context.Context) error {
 	for {
 		var retry <-chan time.Time
 		var holds []*state.HoldWorker
-		t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) { holds = l.Holds(s, now) })
+		t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) { holds = l.HoldCommands(s, now) })
 		for _, h := range holds {
 			if _, err := t.c.node.Propose(ctx, state.Command{HoldWorker: h}); err != nil && ctx.Err() == nil {
 				t.c.log.Warn("cannot replicate a worker hold; retrying", "worker", h.Worker, "error", err)
@@ -247,7 +247,7 @@ func (t *term) solvePlans(ctx context.Context) error {
 		case p := <-t.plans:
 			plan := p.Solve()
 			t.mu.Lock()
-			t.leader.Adopt(plan, time.Now())
+			t.leader.ApplyPlan(plan, time.Now())
 			t.unlock()
 		case <-ctx.Done():
 			return context.Cause(ctx)
@@ -272,7 +272,7 @@ func (t *term) reportMeters(ctx context.Context) error {
 		var readings []state.Meter
 		var pauses, overBudget []*state.SteerCampaign
 		t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) {
-			readings, pauses = l.Report(s, now), l.Pauses(s, now)
+			readings, pauses = l.PendingMeters(s, now), l.PauseCommands(s, now)
 			overBudget = l.OverBudget(s, now)
 		})
 		for _, pause := range overBudget {

@@ -115,7 +115,7 @@ func TestAbandonedIsDoneShort(t *testing.T) {
 // A worker that leaves, fails a unit or hangs gives its units back (I3), and one
 // that has nothing to do hears of them.
 func TestUnitsComeBack(t *testing.T) {
-	o := coordinator.Options{Schedule: schedule.Options{FirstLease: time.Minute, MinLease: time.Minute, Unhurried: true}}
+	o := coordinator.Options{Schedule: schedule.Options{FirstLease: time.Minute, MinLease: time.Minute, NoSpeculation: true}}
 	inWorld(t, o, func(t *testing.T, w *world) {
 		w.Campaign(coordinatortest.OneRound)
 		ann, bob := w.Join("ann"), w.Join("bob")
@@ -178,7 +178,7 @@ func TestLoneLeaseExpires(t *testing.T) {
 
 // The longest-waiting worker gets a lease first, and no worker gets more than it requested.
 func TestWhoWaits(t *testing.T) {
-	inWorld(t, coordinator.Options{Schedule: schedule.Options{Unhurried: true}}, func(t *testing.T, w *world) {
+	inWorld(t, coordinator.Options{Schedule: schedule.Options{NoSpeculation: true}}, func(t *testing.T, w *world) {
 		ann, bob, eve := w.Join("ann"), w.Join("bob"), w.Join("eve")
 		for _, s := range []string{bob, eve, ann} {
 			if err := w.Coord.Ask(s, 2); err != nil {
@@ -198,7 +198,7 @@ func TestWhoWaits(t *testing.T) {
 
 // A worker that connects again has one session: the old one ends.
 func TestRejoin(t *testing.T) {
-	inWorld(t, coordinator.Options{Schedule: schedule.Options{Unhurried: true}}, func(t *testing.T, w *world) {
+	inWorld(t, coordinator.Options{Schedule: schedule.Options{NoSpeculation: true}}, func(t *testing.T, w *world) {
 		w.Campaign(coordinatortest.OneRound)
 		old := w.Join("ann")
 		units := w.Next(old, 3)
@@ -240,7 +240,7 @@ func TestJoinRefused(t *testing.T) {
 // After a restart, indices below the inherited reservation wait one reconnect window for workers that may hold them;
 // those above do not (C2).
 func TestRestartWithinReconnectWindow(t *testing.T) {
-	inWorld(t, coordinator.Options{ReconnectWindow: 10 * time.Second, Schedule: schedule.Options{Unhurried: true}}, func(t *testing.T, w *world) {
+	inWorld(t, coordinator.Options{ReconnectWindow: 10 * time.Second, Schedule: schedule.Options{NoSpeculation: true}}, func(t *testing.T, w *world) {
 		w.Campaign("name: c\nseed: 7\nsamples: 1000\n")
 		ann, bob := w.Join("ann"), w.Join("bob")
 		annHas, bobHas := w.Next(ann, 3), w.Next(bob, 2)
@@ -357,7 +357,7 @@ func TestGivenBackBeforeOffered(t *testing.T) {
 		}
 		w.Gates.Set(func(g *coordinatortest.Gates) { g.Broken = nil })
 		w.Check(coordinatortest.Exact)
-		w.Pass(patience.FirstPause + coordinator.ReportEvery) // nothing of the campaign is leased while nothing can be judged
+		w.Pass(patience.MinBackoff + coordinator.ReportEvery) // nothing of the campaign is leased while nothing can be judged
 		w.Work(w.Join("bob"), "bob")
 		w.Check(coordinatortest.Exact)
 		w.Ends("c", "done", api.Counts{Requested: 100, Committed: 100})
@@ -440,7 +440,7 @@ func (phantom) Join(context.Context, string, api.Join) error { return errors.Err
 func TestLostTerm(t *testing.T) {
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
 		_, w.Outside.Transport = raft.NewInmemTransport("n1")
-		w.Outside.Others = phantom{w.Node.Cluster()}
+		w.Outside.PeerAPI = phantom{w.Node.Cluster()}
 		w.Restart()
 		w.Campaign(coordinatortest.OneRound)
 		s := w.Join("ann")

@@ -75,7 +75,7 @@ func (c *Coordinator) InFlight(space string) (n int64) {
 func (t *term) isErased(d *delivery) (erased bool) {
 	t.c.node.View(func(s *state.State) {
 		all, _ := s.Deletions()
-		erased = len(all) > d.deletionsSeen && s.JudgeUnit(d.Unit).Fresh == 0
+		erased = len(all) > d.deletionsSeen && s.ClassifyUnit(d.Unit).Fresh == 0
 	})
 	return erased
 }

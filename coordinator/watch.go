@@ -34,7 +34,7 @@ func (w *watch) take() leader.Touched {
 func (w *watch) record(e *state.Entry, events []state.Event) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.touched.Note(e, events)
+	w.touched.Record(e, events)
 	if w.touched.Any() {
 		signal(w.wake)
 	}

@@ -20,7 +20,7 @@ type Manifests interface {
 // WithdrawnRows returns the numbers and the contents of the rows that were withdrawn after a version was published.
 func WithdrawnRows(ctx context.Context, manifests Manifests, v *state.DatasetVersion) (numbers []uint64, _ []loop.ManifestRow, _ error) {
 	var names []loop.Name
-	for number, name := range v.Advised() {
+	for number, name := range v.RevokedRows() {
 		numbers, names = append(numbers, number), append(names, name)
 	}
 	if len(names) == 0 {

@@ -90,7 +90,7 @@ func (f *firstToken) create(ctx context.Context) error {
 	command := state.CreateTokens{First: true, Tokens: []state.Token{
 		{ID: token.ID, Name: "operator", Role: string(api.RoleOperator), Hash: token.Hash(), ReadOnlyHash: token.ReadOnly().Hash()}}}
 	authoredCtx := replica.WithRequest(ctx, func() state.Request {
-		return state.Request{Author: state.Hone, Operation: "create-tokens", Kind: "token", Name: "operator"}
+		return state.Request{Author: state.SystemAuthor, Operation: "create-tokens", Kind: "token", Name: "operator"}
 	})
 	for written, warned := false, false; ; {
 		var hasTokens, hasOurToken bool

@@ -172,13 +172,13 @@ func (p *process) runNode(ctx context.Context, o *Options, gates []gate.Gate) (e
 	node, err := replica.New(replica.Options{
 		Dir: RaftDir(o.Dir), Name: o.Peers.Node, Cluster: cluster, Join: urls(o.Peers.Join), Peers: peers,
 		URL: p.url, Build: buildinfo.Version(), DeadAfter: o.Peers.DeadAfter, Logger: o.Logger,
-		Outside: replica.Outside{Others: p.secure.others()},
+		Hooks: replica.Hooks{PeerAPI: p.secure.others()},
 	})
 	if err != nil {
 		return err
 	}
 	defer func() {
-		if errors.Is(err, loop.ErrConflict) && node.Unborn() {
+		if errors.Is(err, loop.ErrConflict) && node.NeverJoined() {
 			// Remove Raft data created by a start with a missing flag; it would make the corrected command fail
 			// too.
 			err = errors.Join(err, os.RemoveAll(RaftDir(o.Dir)))
@@ -186,7 +186,7 @@ func (p *process) runNode(ctx context.Context, o *Options, gates []gate.Gate) (e
 	}()
 	forwardPacks(store, node)
 	checkOwner := store.Confirm
-	if node.Founds() {
+	if node.Bootstrapping() {
 		checkOwner = store.Claim
 	}
 	if err := checkOwner(ctx, node.Cluster()); err != nil {

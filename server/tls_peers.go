@@ -38,14 +38,14 @@ func (s *nodeTLS) securePeers(p *replica.Peers) {
 }
 
 // others returns the client of the other nodes' APIs; nil selects the replica's default.
-func (s *nodeTLS) others() replica.Others {
+func (s *nodeTLS) others() replica.PeerAPI {
 	if s == nil {
 		return nil
 	}
 	return &otherNodes{tls: s}
 }
 
-// otherNodes implements [replica.Others] for a secure cluster.
+// otherNodes implements [replica.PeerAPI] for a secure cluster.
 type otherNodes struct {
 	tls *nodeTLS
 	// clients maps a URL to its client for status requests, which are frequent enough to keep the connection.

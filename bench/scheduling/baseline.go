@@ -49,11 +49,11 @@ func newBaseline(f *fleet.Fleet, durationError float64, choose func(r *baselineS
 	}
 	for i := range f.Generators {
 		g := f.Generators[i]
-		each := make(map[string]time.Duration, len(g.Each))
-		for _, kind := range slices.Sorted(maps.Keys(g.Each)) {
-			each[kind] = time.Duration(float64(g.Each[kind]) * math.Exp(durationError*r.random.NormFloat64()))
+		each := make(map[string]time.Duration, len(g.PerSample))
+		for _, kind := range slices.Sorted(maps.Keys(g.PerSample)) {
+			each[kind] = time.Duration(float64(g.PerSample[kind]) * math.Exp(durationError*r.random.NormFloat64()))
 		}
-		g.Each = each
+		g.PerSample = each
 		r.generators[g.Name] = &g
 	}
 	return r
@@ -77,7 +77,7 @@ func (r *baselineScheduler) eligible(w *baselineWorker) func(yield func(*campaig
 func fifo(r *baselineScheduler, w *baselineWorker) (best *campaignQueue) {
 	total := uint64(0)
 	for l := range r.eligible(w) {
-		if best != nil && l.From > best.From {
+		if best != nil && l.Arrival > best.Arrival {
 			break
 		}
 		if total += l.left; r.random.Uint64N(total) < l.left {
@@ -91,7 +91,7 @@ func fifo(r *baselineScheduler, w *baselineWorker) (best *campaignQueue) {
 func earliestFinish(r *baselineScheduler, w *baselineWorker) (best *campaignQueue) {
 	shortest := time.Duration(0)
 	for l := range r.eligible(w) {
-		duration := l.generator.Each[w.Type] * time.Duration(l.UnitSize)
+		duration := l.generator.PerSample[w.Type] * time.Duration(l.UnitSize)
 		if w.loaded != l.Generator {
 			duration += l.generator.Loading
 		}
@@ -104,7 +104,7 @@ func earliestFinish(r *baselineScheduler, w *baselineWorker) (best *campaignQueu
 
 // earliestDeadline picks the earliest deadline. Ties go to the loaded model, then to the most remaining work.
 func earliestDeadline(r *baselineScheduler, w *baselineWorker) (best *campaignQueue) {
-	due := func(l *campaignQueue) time.Duration { return cmp.Or(l.Deadline, fleet.Limit) }
+	due := func(l *campaignQueue) time.Duration { return cmp.Or(l.Deadline, fleet.MaxDuration) }
 	for l := range r.eligible(w) {
 		if best == nil || cmp.Or(cmp.Compare(due(l), due(best)), trueFirst(l.Generator == w.loaded, best.Generator == w.loaded), cmp.Compare(best.left, l.left)) < 0 {
 			best = l
@@ -128,9 +128,9 @@ func (r *baselineScheduler) Join(w loop.Worker, _ time.Time) {
 	r.workers[w.Name] = &baselineWorker{Worker: w}
 }
 
-func (r *baselineScheduler) Bar(name, _ string, barred bool) { r.workers[name].barred = barred }
+func (r *baselineScheduler) SetBlocked(name, _ string, barred bool) { r.workers[name].barred = barred }
 
-func (*baselineScheduler) Agree(string, schedule.Terms, time.Time) {}
+func (*baselineScheduler) SetTerms(string, schedule.Terms, time.Time) {}
 
 func (r *baselineScheduler) Leave(name string, _ time.Time) {
 	for _, l := range r.workers[name].leases {
@@ -191,7 +191,7 @@ func (r *baselineScheduler) drop(u loop.Unit, name string) {
 
 func (r *baselineScheduler) Settled(u loop.Unit, name string, _ time.Time) { r.drop(u, name) }
 
-func (*baselineScheduler) Asked() {}
+func (*baselineScheduler) MarkPolled() {}
 
 func (*baselineScheduler) Loaded(string, int64) {}
 
@@ -204,4 +204,4 @@ func (r *baselineScheduler) Failed(u loop.Unit, name string, _ time.Time) {
 
 func (*baselineScheduler) Expire(time.Time) []schedule.Grant { return nil }
 
-func (*baselineScheduler) Due() (at time.Time, ok bool) { return at, false }
+func (*baselineScheduler) NextEvent() (at time.Time, ok bool) { return at, false }

@@ -63,11 +63,11 @@ func newWorkload(workers, generators, campaigns int) (*schedule.Schedule, []loop
 			at := schedule.Place{Campaign: fmt.Sprintf("campaign-%03d-%d", g, c), Round: 1}
 			// Some campaigns are so small that workers must switch to other generators.
 			samples := uint64(unitSize*workers*unitsPerWorker/generators/campaigns*2*(g+1)/generators) + 1
-			terms := schedule.Terms{Left: samples}
+			terms := schedule.Terms{Remaining: samples}
 			if campaigns > 1 { // the deadlines need nearly all workers
 				terms.Deadline = fleet.Start.Add(unitsPerWorker * time.Minute * time.Duration(c+1) / time.Duration(campaigns))
 			}
-			s.Agree(at.Campaign, terms, fleet.Start)
+			s.SetTerms(at.Campaign, terms, fleet.Start)
 			s.Offer(schedule.Run{Place: at, Count: samples, Generator: generatorList[g].Name, UnitSize: unitSize}, fleet.Start)
 		}
 	}
@@ -90,7 +90,7 @@ func timePlans(s *schedule.Schedule, times int) (durations []time.Duration) {
 func timeLeases(count, generators int) (same, changed, whole []time.Duration) {
 	s, workers := newWorkload(count, generators, 1)
 	now := fleet.Start
-	s.Adopt(s.Problem(now).Solve(), now)
+	s.ApplyPlan(s.Problem(now).Solve(), now)
 	current := make([]loop.Lease, len(workers))
 	for i := range workers {
 		if leases := s.Next(workers[i].Name, 1, now); len(leases) > 0 {

@@ -51,8 +51,8 @@ const (
 )
 
 // healthyOdds holds the fault rates of a healthy fleet.
-var healthyOdds = func() fleet.Odds {
-	odds := fleet.Usual
+var healthyOdds = func() fleet.Noise {
+	odds := fleet.DefaultNoise
 	odds.Rejected = 7e-5
 	return odds
 }()
@@ -62,7 +62,7 @@ func pools(h100, a100, l40s int, preempted float64) []fleet.Pool {
 	return []fleet.Pool{
 		{Type: "H100", Count: h100, Memory: 80, Models: 1, Price: 2.99},
 		{Type: "A100", Count: a100, Memory: 80, Models: 1, Price: 1.79},
-		{Type: "L40S", Count: l40s, Memory: 42, Models: 1, Price: .55, Preempted: preempted, Away: 10 * time.Minute},
+		{Type: "L40S", Count: l40s, Memory: 42, Models: 1, Price: .55, PreemptionRate: preempted, Downtime: 10 * time.Minute},
 	}
 }
 
@@ -83,8 +83,8 @@ func evenly(samples uint64, parts int) []uint64 {
 }
 
 func oneGenerator(seed uint64) (*fleet.Fleet, error) {
-	return &fleet.Fleet{Seed: seed, Odds: healthyOdds, Gates: fleet.Gates{Each: 3 * time.Second}, Pools: pools(160, 160, 80, 0),
-		Generators: []fleet.Generator{{Name: "diffusion", Each: perSample(38, 52, 84), Overhead: overhead, Loading: loading, Memory: 40}},
+	return &fleet.Fleet{Seed: seed, Noise: healthyOdds, Gates: fleet.Gates{PerSample: 3 * time.Second}, Pools: pools(160, 160, 80, 0),
+		Generators: []fleet.Generator{{Name: "diffusion", PerSample: perSample(38, 52, 84), Overhead: overhead, Loading: loading, Memory: 40}},
 		Campaigns:  []fleet.Campaign{{Name: "images", Generator: "diffusion", Quotas: evenly(10_000_000, 40), UnitSize: unitSize}},
 	}, nil
 }
@@ -96,7 +96,7 @@ func similarGenerators(seed uint64, count int) []fleet.Generator {
 	for i := range out {
 		base := 22 + 20*random.Float64()
 		out[i] = fleet.Generator{Name: fmt.Sprintf("model-%02d", i+1), Overhead: overhead, Loading: loading, Memory: 30 + 16*random.Float64(),
-			Each: perSample(base, base*1.37*math.Exp(.15*random.NormFloat64()), base*2.21*math.Exp(.25*random.NormFloat64()))}
+			PerSample: perSample(base, base*1.37*math.Exp(.15*random.NormFloat64()), base*2.21*math.Exp(.25*random.NormFloat64()))}
 	}
 	return out
 }
@@ -104,7 +104,7 @@ func similarGenerators(seed uint64, count int) []fleet.Generator {
 func badMachines(seed uint64) (*fleet.Fleet, error) {
 	f, err := oneGenerator(seed)
 	f.Pools = pools(160, 160, 80, .05)
-	f.Odds.Broken, f.Odds.BadFraction, f.Odds.Breaks = .05, .3, time.Hour
+	f.Noise.Broken, f.Noise.BadFraction, f.Noise.Breaks = .05, .3, time.Hour
 	return f, err
 }
 
@@ -112,7 +112,7 @@ func manyGenerators(seed uint64) (*fleet.Fleet, error) { return withDeadlines(se
 
 func experienced(seed uint64) (*fleet.Fleet, error) {
 	f, err := manyGenerators(seed)
-	f.Experienced = true
+	f.WarmStart = true
 	return f, err
 }
 
@@ -120,13 +120,13 @@ func tighter(seed uint64) (*fleet.Fleet, error) { return withDeadlines(seed, .92
 
 // withDeadlines returns a fleet with three deadlines that need the given fraction of its capacity.
 func withDeadlines(seed uint64, utilisation float64) (*fleet.Fleet, error) {
-	f := &fleet.Fleet{Seed: seed, Odds: healthyOdds, Gates: fleet.Gates{Each: 3 * time.Second}, Pools: pools(350, 400, 250, 0), Generators: similarGenerators(seed, 20)}
+	f := &fleet.Fleet{Seed: seed, Noise: healthyOdds, Gates: fleet.Gates{PerSample: 3 * time.Second}, Pools: pools(350, 400, 250, 0), Generators: similarGenerators(seed, 20)}
 	// Each job requests samples from every generator and has one deadline. The deadlines are proportional to the lower
 	// bounds for the first job, the first two, and all three.
 	const samples = 13_000_000
 	for job, share := range []float64{.2, .3, .5} {
 		addCampaigns(f, fmt.Sprintf("job-%d", job+1), share*samples, 10)
-		lowerBound, err := fleet.Bound(f)
+		lowerBound, err := fleet.MakespanBound(f)
 		if err != nil {
 			return nil, err
 		}
@@ -160,9 +160,9 @@ func scaleDeadlines(f *fleet.Fleet, utilisation float64) error {
 }
 
 func frames(seed uint64) (*fleet.Fleet, error) {
-	f := &fleet.Fleet{Seed: seed, Odds: healthyOdds, Gates: fleet.Gates{Each: 3 * time.Second}, Pools: pools(3000, 4500, 2500, .05), Generators: similarGenerators(seed, 6)}
+	f := &fleet.Fleet{Seed: seed, Noise: healthyOdds, Gates: fleet.Gates{PerSample: 3 * time.Second}, Pools: pools(3000, 4500, 2500, .05), Generators: similarGenerators(seed, 6)}
 	addCampaigns(f, "frames", 47_000_000, 40)
-	lowerBound, err := fleet.Bound(f)
+	lowerBound, err := fleet.MakespanBound(f)
 	for i := range f.Campaigns { // one request: without a common deadline the campaigns would get fair shares and finish at different times
 		f.Campaigns[i].Deadline = lowerBound * 10 / 9
 	}
@@ -171,12 +171,12 @@ func frames(seed uint64) (*fleet.Fleet, error) {
 
 func experiencedFrames(seed uint64) (*fleet.Fleet, error) {
 	f, err := frames(seed)
-	f.Experienced = true
+	f.WarmStart = true
 	return f, err
 }
 
 func pairs(seed uint64) (*fleet.Fleet, error) {
-	f := &fleet.Fleet{Seed: seed, Odds: healthyOdds, Gates: fleet.Gates{Each: 3 * time.Second}, Pools: pools(160, 160, 80, 0), Generators: similarGenerators(seed, 24)}
+	f := &fleet.Fleet{Seed: seed, Noise: healthyOdds, Gates: fleet.Gates{PerSample: 3 * time.Second}, Pools: pools(160, 160, 80, 0), Generators: similarGenerators(seed, 24)}
 	for i := range f.Pools {
 		f.Pools[i].Models = 0 // as many as fit
 	}
@@ -189,7 +189,7 @@ func pairs(seed uint64) (*fleet.Fleet, error) {
 
 func slowGates(seed uint64) (*fleet.Fleet, error) {
 	f, err := oneGenerator(seed)
-	f.Gates = fleet.Gates{Each: 200 * time.Millisecond, Cores: 32}
+	f.Gates = fleet.Gates{PerSample: 200 * time.Millisecond, Cores: 32}
 	f.Campaigns[0].Quotas = evenly(2_000_000, 40)
 	return f, err
 }
@@ -198,12 +198,12 @@ func slowGates(seed uint64) (*fleet.Fleet, error) {
 // duration on an idle fleet.
 func week(seed uint64) (*fleet.Fleet, error) {
 	const days, perHour, utilisation = 7, 2, .7
-	f := &fleet.Fleet{Seed: seed, Odds: healthyOdds, Gates: fleet.Gates{Each: 3 * time.Second}, Pools: pools(40, 40, 20, .05), Generators: similarGenerators(seed, 12)}
+	f := &fleet.Fleet{Seed: seed, Noise: healthyOdds, Gates: fleet.Gates{PerSample: 3 * time.Second}, Pools: pools(40, 40, 20, .05), Generators: similarGenerators(seed, 12)}
 	random := rand.New(rand.NewPCG(seed, 4))
 	total := time.Duration(0)
 	for at := time.Duration(0); at < days*24*time.Hour; at += time.Duration(random.ExpFloat64() * float64(time.Hour) / perHour) {
 		i := min(random.IntN(12), random.IntN(12))
-		c := fleet.Campaign{Name: fmt.Sprintf("campaign-%03d", len(f.Campaigns)+1), Generator: f.Generators[i].Name, UnitSize: unitSize, From: at,
+		c := fleet.Campaign{Name: fmt.Sprintf("campaign-%03d", len(f.Campaigns)+1), Generator: f.Generators[i].Name, UnitSize: unitSize, Arrival: at,
 			Quotas: evenly(uint64(100_000*math.Exp(random.NormFloat64())), 5)}
 		duration, err := soloDuration(f, &c)
 		if err != nil {
@@ -221,7 +221,7 @@ func week(seed uint64) (*fleet.Fleet, error) {
 			if err != nil {
 				return nil, err
 			}
-			c.Deadline = c.From + 10*time.Minute + time.Duration((3+5*random.Float64())*float64(duration))
+			c.Deadline = c.Arrival + 10*time.Minute + time.Duration((3+5*random.Float64())*float64(duration))
 		}
 	}
 	return f, nil
@@ -229,7 +229,7 @@ func week(seed uint64) (*fleet.Fleet, error) {
 
 // soloDuration returns the lower bound on a campaign's duration if it has the whole fleet.
 func soloDuration(f *fleet.Fleet, c *fleet.Campaign) (time.Duration, error) {
-	return fleet.Bound(&fleet.Fleet{Pools: f.Pools, Generators: f.Generators, Campaigns: []fleet.Campaign{*c}})
+	return fleet.MakespanBound(&fleet.Fleet{Pools: f.Pools, Generators: f.Generators, Campaigns: []fleet.Campaign{*c}})
 }
 
 // shrink keeps a twentieth of the workers, and a five-hundredth of the samples of at most 60 campaigns.

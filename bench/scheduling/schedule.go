@@ -158,7 +158,7 @@ func (s *scenario) simulate(ctx context.Context, schedulers []string, seed uint6
 		shrink(f)
 	}
 	f.Stopped = ctx.Err
-	lowerBound, err := fleet.Bound(f)
+	lowerBound, err := fleet.MakespanBound(f)
 	if err != nil {
 		return nil, err
 	}
@@ -167,23 +167,23 @@ func (s *scenario) simulate(ctx context.Context, schedulers []string, seed uint6
 		if !slices.Contains(schedulers, c.name) {
 			continue
 		}
-		f.Ahead = 0
+		f.Prefetch = 0
 		if c.name == "hone" {
-			f.Ahead = 1 // Hone's workers prefetch one unit
+			f.Prefetch = 1 // Hone's workers prefetch one unit
 		}
 		began := time.Now()
-		tally, err := fleet.Play(f, c.build(f, s.durationError))
+		tally, err := fleet.Simulate(f, c.build(f, s.durationError))
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", c.name, err)
 		}
 		fmt.Fprintf(os.Stderr, "%s, seed %d, %s: %s, simulated in %s\n", s.name, seed, c.name, tally.End.Round(time.Second), time.Since(began).Round(10*time.Millisecond))
-		run := simulationResult{Tally: tally, lowerBound: lowerBound}
-		if slices.ContainsFunc(f.Campaigns, func(c fleet.Campaign) bool { return c.From > 0 }) {
+		run := simulationResult{Stats: tally, lowerBound: lowerBound}
+		if slices.ContainsFunc(f.Campaigns, func(c fleet.Campaign) bool { return c.Arrival > 0 }) {
 			if run.slowdown, err = meanSlowdown(f, &tally); err != nil {
 				return nil, err
 			}
 		}
-		if f.Odds.Broken > 0 {
+		if f.Noise.Broken > 0 {
 			run.available = capacityOverDemand(f, &tally)
 		}
 		runs[c.name] = run
@@ -193,7 +193,7 @@ func (s *scenario) simulate(ctx context.Context, schedulers []string, seed uint6
 
 // simulationResult is the result of a simulation and the lower bound on its makespan.
 type simulationResult struct {
-	fleet.Tally
+	fleet.Stats
 	lowerBound time.Duration
 	// slowdown is the mean slowdown of campaigns relative to running alone, or 0 if all start together.
 	slowdown float64
@@ -203,20 +203,20 @@ type simulationResult struct {
 }
 
 // capacityOverDemand computes available for a fleet with one campaign.
-func capacityOverDemand(f *fleet.Fleet, t *fleet.Tally) float64 {
+func capacityOverDemand(f *fleet.Fleet, t *fleet.Stats) float64 {
 	units := 0.0
 	g := &f.Generators[0]
 	samplesPerUnit := g.Overhead + float64(f.Campaigns[0].UnitSize)
 	for i, steps := range t.Timeline.Pools {
 		for _, u := range steps {
-			units += float64(u.There-u.Held) / float64(g.Each[f.Pools[i].Type]) / samplesPerUnit
+			units += float64(u.Online-u.Held) / float64(g.PerSample[f.Pools[i].Type]) / samplesPerUnit
 		}
 	}
 	return units * float64(f.Campaigns[0].UnitSize) / float64(f.Campaigns[0].Samples())
 }
 
 // meanSlowdown returns the mean slowdown of campaigns relative to running alone.
-func meanSlowdown(f *fleet.Fleet, t *fleet.Tally) (float64, error) {
+func meanSlowdown(f *fleet.Fleet, t *fleet.Stats) (float64, error) {
 	sum := 0.0
 	for i := range t.Campaigns {
 		c := &t.Campaigns[i]
@@ -224,7 +224,7 @@ func meanSlowdown(f *fleet.Fleet, t *fleet.Tally) (float64, error) {
 		if err != nil {
 			return 0, err
 		}
-		sum += (c.At - c.From).Seconds() / lowerBound.Seconds()
+		sum += (c.At - c.Arrival).Seconds() / lowerBound.Seconds()
 	}
 	return sum / float64(len(t.Campaigns)), nil
 }
@@ -235,8 +235,8 @@ func (p *simulationResult) missed() (missed, total int, worst float64) {
 	deadlines := make(map[time.Duration]bool)
 	for i := range p.Campaigns {
 		if c := &p.Campaigns[i]; c.Deadline > 0 {
-			deadlines[c.Deadline] = deadlines[c.Deadline] || c.Late() > 0
-			worst = max(worst, (c.At-c.From).Seconds()/(c.Deadline-c.From).Seconds())
+			deadlines[c.Deadline] = deadlines[c.Deadline] || c.Lateness() > 0
+			worst = max(worst, (c.At-c.Arrival).Seconds()/(c.Deadline-c.Arrival).Seconds())
 		}
 	}
 	for _, late := range deadlines {
@@ -259,7 +259,7 @@ func (s *scenario) measures(scheduler string, runs []simulationResult, seeds []u
 	if runs[0].available > 0 {
 		addMean("makespan-over-available", "", func(p *simulationResult) float64 { return p.available })
 		addMean("bad-samples", "", func(p *simulationResult) float64 { return float64(p.BadSamples) })
-		addMean("sound-workers-held", "", func(p *simulationResult) float64 { return float64(p.HeldSound) })
+		addMean("sound-workers-held", "", func(p *simulationResult) float64 { return float64(p.HeldHealthy) })
 		addMean("bad-workers-held", "", func(p *simulationResult) float64 { return float64(p.HeldBroken) })
 	} else if runs[0].slowdown > 0 {
 		addMean("time-over-alone", "", func(p *simulationResult) float64 { return p.slowdown })
@@ -275,9 +275,9 @@ func (s *scenario) measures(scheduler string, runs []simulationResult, seeds []u
 		out = append(out, s.measure(scheduler, "missed-deadlines", fmt.Sprintf("of %d", deadlines), float64(missed), seeds),
 			s.measure(scheduler, "worst-end-over-deadline", "", worst, seeds))
 	}
-	addMean("loading", "of time", func(p *simulationResult) float64 { return timeShare(p.Cards.Loading, p.Cards.There) })
-	addMean("lost-work", "of time", func(p *simulationResult) float64 { return timeShare(p.Cards.Lost, p.Cards.There) })
-	addMean("made-twice", "of time", func(p *simulationResult) float64 { return timeShare(p.Cards.Duplicated, p.Cards.There) })
+	addMean("loading", "of time", func(p *simulationResult) float64 { return timeShare(p.GPUTime.Loading, p.GPUTime.Online) })
+	addMean("lost-work", "of time", func(p *simulationResult) float64 { return timeShare(p.GPUTime.Lost, p.GPUTime.Online) })
+	addMean("made-twice", "of time", func(p *simulationResult) float64 { return timeShare(p.GPUTime.Duplicated, p.GPUTime.Online) })
 	addMean("cost", "USD", func(p *simulationResult) float64 { return p.Cost })
 	return out
 }

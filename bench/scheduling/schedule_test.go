@@ -20,14 +20,14 @@ func TestContestants(t *testing.T) {
 		t.Fatal(err)
 	}
 	f.Pools = pools(6, 6, 3, .5)
-	f.Odds.Straggler, f.Odds.Breaks, f.Odds.Broken = .02, time.Minute, .2
+	f.Noise.Straggler, f.Noise.Breaks, f.Noise.Broken = .02, time.Minute, .2
 	f.Campaigns[0].Quotas = evenly(20_000, 3)
-	least, err := fleet.Bound(f)
+	least, err := fleet.MakespanBound(f)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, c := range contestants {
-		if tally, err := fleet.Play(f, c.build(f, .15)); err != nil || tally.End < least {
+		if tally, err := fleet.Simulate(f, c.build(f, .15)); err != nil || tally.End < least {
 			t.Errorf("%s: %v after %v; the least is %v", c.name, err, tally.End, least)
 		}
 	}

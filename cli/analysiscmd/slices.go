@@ -77,7 +77,7 @@ func searchTable(c *cli.Context, path string, search loop.Search) (err error) {
 	if err != nil {
 		return tableinput.FlagError(err)
 	}
-	coded.Each = operations.Together(runtime.GOMAXPROCS(0))
+	coded.Each = operations.ParallelFor(runtime.GOMAXPROCS(0))
 	table := &findings.Table{Rows: &coded.Rows, All: coded.All, Describe: coded.Describe, Condition: coded.Condition,
 		Asked: func(column string) bool { return flagListsColumn(c, "factors", column) }}
 	if len(coded.Codes) == 0 {

@@ -118,7 +118,7 @@ func parseFleetChange(value string) (spec.FleetChange, error) {
 }
 
 // simulateFleets simulates the fleet as given and with each change.
-func simulateFleets(c *cli.Context, f *spec.Fleet) (results []fleet.Answer, err error) {
+func simulateFleets(c *cli.Context, f *spec.Fleet) (results []fleet.Result, err error) {
 	fleets, names := []spec.Fleet{*f}, []string{"as it is"}
 	for i := range f.WhatIf {
 		changed, err := f.With(&f.WhatIf[i])
@@ -129,7 +129,7 @@ func simulateFleets(c *cli.Context, f *spec.Fleet) (results []fleet.Answer, err 
 	}
 	err = cmdutil.WithElapsed(c, "simulating", func(ctx context.Context) error {
 		for i := range fleets {
-			a, err := fleet.Ask(names[i], &fleets[i], c.Uint64("seed"), ctx.Err)
+			a, err := fleet.SimulateSpec(names[i], &fleets[i], c.Uint64("seed"), ctx.Err)
 			if err != nil {
 				return fmt.Errorf("%s: %w", names[i], err)
 			}
@@ -143,7 +143,7 @@ func simulateFleets(c *cli.Context, f *spec.Fleet) (results []fleet.Answer, err 
 // chartCells is the width of the utilisation chart, in characters.
 const chartCells = 60
 
-func writeFleets(w io.Writer, results []fleet.Answer) {
+func writeFleets(w io.Writer, results []fleet.Result) {
 	header, longest := []string{""}, 0.0
 	summary := [][]string{{"all campaigns end after"}, {"deadlines missed"}, {"cost"}, {"longest wait for gates"}, {"GPUs generating"}, {"GPUs loading models"}, {"GPUs idle"}}
 	for i := range results {
@@ -152,10 +152,10 @@ func writeFleets(w io.Writer, results []fleet.Answer) {
 		available, loading, generating := 0.0, 0.0, 0.0
 		for j := range a.Pools {
 			p := &a.Pools[j]
-			available, loading, generating = available+lists.Sum(p.There), loading+lists.Sum(p.Loading), generating+lists.Sum(p.Making)
+			available, loading, generating = available+lists.Sum(p.Online), loading+lists.Sum(p.Loading), generating+lists.Sum(p.Generating)
 		}
 		missed := ""
-		if withDeadline := lists.Count(a.Campaigns, func(c fleet.CampaignAnswer) bool { return c.Deadline > 0 }); withDeadline > 0 {
+		if withDeadline := lists.Count(a.Campaigns, func(c fleet.CampaignResult) bool { return c.Deadline > 0 }); withDeadline > 0 {
 			missed = fmt.Sprintf("%d of %d", a.Missed, withDeadline)
 		}
 		cost := ""
@@ -187,7 +187,7 @@ func writeFleets(w io.Writer, results []fleet.Answer) {
 }
 
 // writeCompletionTimes prints each campaign's completion time, campaigns with a deadline first.
-func writeCompletionTimes(w io.Writer, results []fleet.Answer) {
+func writeCompletionTimes(w io.Writer, results []fleet.Result) {
 	const maxShown = 20
 	campaigns := results[0].Campaigns
 	var order, undated []int // campaigns with a deadline come first
@@ -227,13 +227,13 @@ func writeCompletionTimes(w io.Writer, results []fleet.Answer) {
 }
 
 // sparkline draws a sparkline of a pool's busy GPUs, with one character per cell seconds.
-func sparkline(p *fleet.PoolAnswer, step, cell float64) string {
+func sparkline(p *fleet.PoolResult, step, cell float64) string {
 	levels := []rune(" ▁▂▃▄▅▆▇█")
 	var b strings.Builder
 	for i := range chartCells {
 		from, to, busy := float64(i)*cell, float64(i+1)*cell, 0.0
-		for j := int(from / step); j < len(p.Making) && float64(j)*step < to; j++ {
-			busy += p.Making[j] * (min(to, float64(j+1)*step) - max(from, float64(j)*step)) / cell
+		for j := int(from / step); j < len(p.Generating) && float64(j)*step < to; j++ {
+			busy += p.Generating[j] * (min(to, float64(j+1)*step) - max(from, float64(j)*step)) / cell
 		}
 		level := int(busy / float64(p.Count) * 8.5)
 		if level == 0 && busy > 0 {

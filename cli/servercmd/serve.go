@@ -210,7 +210,7 @@ func peerOptions(c *cli.Context) (server.PeerOptions, error) {
 			return o, usage.Errorf("--peer-ca, --peer-cert and --peer-key go together: nodes authenticate each other with certificates from one CA")
 		}
 		o.Clustered = true
-		o.Certificates = &replica.Certificates{Authority: caFile, Certificate: certificate, Key: key}
+		o.Certificates = &replica.Certificates{CA: caFile, Certificate: certificate, Key: key}
 	}
 	return o, nil
 }

@@ -19,7 +19,7 @@ func ApplyPrice(s *state.State, c *loop.Campaign) {
 			floor = loop.Price{GPUHour: b.GPUHour, Currency: b.Currency}
 		}
 	}
-	if existing, ok := s.Asked(c.Name); ok && (c.Price.GPUHour < floor.GPUHour || !c.Price.Known()) {
+	if existing, ok := s.CampaignSpec(c.Name); ok && (c.Price.GPUHour < floor.GPUHour || !c.Price.Known()) {
 		floor = existing.Price
 	}
 	if !c.Price.Known() {
@@ -28,18 +28,18 @@ func ApplyPrice(s *state.State, c *loop.Campaign) {
 	c.Price.GPUHour = max(c.Price.GPUHour, floor.GPUHour)
 }
 
-// Create returns an error if a new campaign would exceed a budget (C36). A campaign that exists is admitted: the request
-// is a retry.
-func (b *Book) Create(c *loop.Campaign) error {
+// CheckCreate returns an error if a new campaign would exceed a budget (C36). A campaign that exists is admitted: the
+// request is a retry.
+func (b *Ledger) CheckCreate(c *loop.Campaign) error {
 	if b.find(c.Name) != nil {
 		return nil
 	}
 	return cmp.Or(b.checkPrice(c), b.admit(c, 0, b.reservation(&state.Campaign{Campaign: c})))
 }
 
-// Extend returns an error if an extension would exceed a budget. An extension that needs no more money is always
+// CheckExtend returns an error if an extension would exceed a budget. An extension that needs no more money is always
 // admitted, and a paused campaign is checked when it is resumed.
-func (b *Book) Extend(e *state.ExtendCampaign) error {
+func (b *Ledger) CheckExtend(e *state.ExtendCampaign) error {
 	c := b.find(e.Campaign)
 	if c == nil || c.State == state.Closed {
 		return nil
@@ -60,8 +60,8 @@ func (b *Book) Extend(e *state.ExtendCampaign) error {
 	return b.admit(&spec, reserved, needed)
 }
 
-// Resume returns an error if a paused campaign would exceed a budget.
-func (b *Book) Resume(name string) error {
+// CheckResume returns an error if a paused campaign would exceed a budget.
+func (b *Ledger) CheckResume(name string) error {
 	c := b.find(name)
 	if c == nil || c.State != state.Paused || c.Round == c.Campaign.Rounds && c.Total.Pending == 0 {
 		return nil
@@ -69,7 +69,7 @@ func (b *Book) Resume(name string) error {
 	return b.admit(c.Campaign, 0, b.reservation(c))
 }
 
-func (b *Book) find(name string) *state.Campaign {
+func (b *Ledger) find(name string) *state.Campaign {
 	i, ok := slices.BinarySearchFunc(b.campaigns, name, func(c state.Campaign, name string) int { return cmp.Compare(c.Campaign.Name, name) })
 	if !ok {
 		return nil
@@ -78,7 +78,7 @@ func (b *Book) find(name string) *state.Campaign {
 }
 
 // checkPrice refuses a campaign whose cost a budget could not count.
-func (b *Book) checkPrice(c *loop.Campaign) error {
+func (b *Ledger) checkPrice(c *loop.Campaign) error {
 	for i := range b.Statuses {
 		switch s := &b.Statuses[i]; {
 		case !s.covers(c.Owner) || s.appliesTo(c):
@@ -95,7 +95,7 @@ func (b *Book) checkPrice(c *loop.Campaign) error {
 
 // admit returns an error unless each of a campaign's budgets can cover the needed amount, in place of the amount that
 // the campaign has already reserved.
-func (b *Book) admit(c *loop.Campaign, reserved, needed uint64) error {
+func (b *Ledger) admit(c *loop.Campaign, reserved, needed uint64) error {
 	for i := range b.Statuses {
 		s := &b.Statuses[i]
 		if reservedByOthers := s.Reserved - min(s.Reserved, reserved); s.appliesTo(c) && !s.fits(reservedByOthers, needed) {
@@ -120,10 +120,10 @@ func (b *Status) shortfall(reservedByOthers, needed uint64) string {
 	return fmt.Sprintf("%s (limit %s, spent %s, reserved by other campaigns %s)", message, b.Amount(b.Micros), b.Amount(b.Spent), b.Amount(reservedByOthers))
 }
 
-// Pauses returns commands that pause the running campaigns that do not fit their budgets (C36). Money goes to campaigns
-// of higher priority first, and then to older ones. A finished campaign that replaces samples gave up its reservation,
-// so it comes last.
-func (b *Book) Pauses() (pauses []*state.SteerCampaign) {
+// PauseCommands returns commands that pause the running campaigns that do not fit their budgets (C36). Money goes to
+// campaigns of higher priority first, and then to older ones. A finished campaign that replaces samples gave up its
+// reservation, so it comes last.
+func (b *Ledger) PauseCommands() (pauses []*state.SteerCampaign) {
 	var running []*state.Campaign
 	for i := range b.campaigns {
 		if b.campaigns[i].State == state.Running {
@@ -144,7 +144,7 @@ func (b *Book) Pauses() (pauses []*state.SteerCampaign) {
 			}
 		}
 		if reason != "" {
-			pauses = append(pauses, &state.SteerCampaign{Campaign: c.Campaign.Name, To: state.Paused, Author: state.Hone, Version: c.Steered.Version(), Reason: reason})
+			pauses = append(pauses, &state.SteerCampaign{Campaign: c.Campaign.Name, To: state.Paused, Author: state.SystemAuthor, Version: c.Steered.Version(), Reason: reason})
 			continue
 		}
 		for i := range b.Statuses {

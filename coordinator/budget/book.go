@@ -51,8 +51,8 @@ func (b *Status) acceptsCurrency(currency string) bool {
 	return currency == "" || strings.EqualFold(currency, b.Currency)
 }
 
-// Book is all budgets at one moment, with the campaigns that draw on them.
-type Book struct {
+// Ledger is all budgets at one moment, with the campaigns that draw on them.
+type Ledger struct {
 	// Statuses are sorted by owner, so the installation's budget comes first.
 	Statuses []Status
 
@@ -72,12 +72,12 @@ type costHistory struct {
 
 // Read computes the budgets from the state. queued returns the number of a campaign's samples that are charged but not
 // yet committed.
-func Read(s *state.State, now time.Time, queued func(campaign string) uint64) *Book {
+func Read(s *state.State, now time.Time, queued func(campaign string) uint64) *Ledger {
 	budgets := s.Budgets()
 	if len(budgets) == 0 {
-		return &Book{queued: queued}
+		return &Ledger{queued: queued}
 	}
-	b := &Book{campaigns: s.Campaigns(), queued: queued, finished: map[string]int{}, history: map[string]costHistory{}}
+	b := &Ledger{campaigns: s.Campaigns(), queued: queued, finished: map[string]int{}, history: map[string]costHistory{}}
 	for i := range b.campaigns {
 		c := &b.campaigns[i]
 		if _, ok := s.Dataset(c.Campaign.Name, c.Campaign.Rounds); ok {
@@ -145,12 +145,12 @@ func historyKey(c *loop.Campaign) string {
 }
 
 // paid counts the samples that a campaign has paid for, without rejected attempts.
-func (b *Book) paid(c *state.Campaign) uint64 { return c.Total.Committed + b.queued(c.Campaign.Name) }
+func (b *Ledger) paid(c *state.Campaign) uint64 { return c.Total.Committed + b.queued(c.Campaign.Name) }
 
 // reservation returns what a campaign is expected to spend from now on: the rest of its own limit if it has one, and
 // otherwise its remaining samples at its own cost per sample, or at that of other campaigns with its generator and
 // settings. It is 0 if the cost is unknown.
-func (b *Book) reservation(c *state.Campaign) uint64 {
+func (b *Ledger) reservation(c *state.Campaign) uint64 {
 	spec, paid := c.Campaign, b.paid(c)
 	if spec.Money > 0 {
 		limit := toMicros(spec.Money)

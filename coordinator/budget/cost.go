@@ -15,10 +15,10 @@ type Work struct {
 	Attempts, Millis uint64
 }
 
-// Divide splits what a campaign spent among slices and causes. The rows sum to spent exactly (C36). Metered time that
-// neither loading nor work explains is attributed to restCause. If the work took longer than was metered, as when a
-// unit is charged in one month and committed in the next, it is scaled down.
-func Divide(spent state.Spent, work []Work, restCause string) []api.CostRow {
+// Apportion splits what a campaign spent among slices and causes. The rows sum to spent exactly (C36). Metered time
+// that neither loading nor work explains is attributed to restCause. If the work took longer than was metered, as when
+// a unit is charged in one month and committed in the next, it is scaled down.
+func Apportion(spent state.Spent, work []Work, restCause string) []api.CostRow {
 	loading := min(spent.Loading, spent.Millis)
 	rows, weights, explained := make([]api.CostRow, len(work)), make([]uint64, len(work)), uint64(0)
 	for i, w := range work {

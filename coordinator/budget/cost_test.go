@@ -13,7 +13,7 @@ import (
 )
 
 func TestDivide(t *testing.T) {
-	got := Divide(state.Spent{Millis: 1000, Micros: 2080, Loading: 100, UsageMicros: 80},
+	got := Apportion(state.Spent{Millis: 1000, Micros: 2080, Loading: 100, UsageMicros: 80},
 		[]Work{{"everything", api.CauseTraining, 5, 500}, {"light=low", api.CauseRejected, 3, 300}}, api.CauseLost)
 	want := []api.CostRow{{Slice: "everything", Cause: api.CauseTraining, Millis: 500, Cost: 1000}, {Slice: "light=low", Cause: api.CauseRejected, Millis: 300, Cost: 600},
 		{Cause: api.CauseLoading, Millis: 100, Cost: 200}, {Cause: api.CauseLost, Millis: 100, Cost: 200},
@@ -35,7 +35,7 @@ func TestEveryGroupingSumsToTheTotalC36(t *testing.T) {
 			for i, millis := range rapid.SliceOfN(rapid.Uint64Range(0, state.MaxMillis), 0, 6).Draw(t, "work") {
 				work = append(work, Work{fmt.Sprint(i / 2), []string{api.CauseTraining, api.CauseRejected}[i%2], 1 + millis%7, millis})
 			}
-			for _, r := range Divide(spent, work, api.CauseLost) {
+			for _, r := range Apportion(spent, work, api.CauseLost) {
 				r.Owner, r.Campaign = fmt.Sprint(campaign%2), fmt.Sprint(campaign)
 				rows = append(rows, r)
 			}
@@ -59,7 +59,7 @@ func TestPeriodsAndForecasts(t *testing.T) {
 	start := time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)
 	now, january := time.Date(2027, 3, 11, 0, 0, 0, 0, time.UTC), state.MonthOf(start.UnixMicro())
 	charge := func(month state.Month, owner, currency string, amount uint64) state.Charge {
-		return state.Charge{Charged: state.Charged{Month: month, Owner: owner, Currency: currency, Created: start.UnixMicro()}, Spent: state.Spent{Micros: amount * 1e6}}
+		return state.Charge{ChargeKey: state.ChargeKey{Month: month, Owner: owner, Currency: currency, Created: start.UnixMicro()}, Spent: state.Spent{Micros: amount * 1e6}}
 	}
 	charges := []state.Charge{charge(january-1, "ann", "USD", 7), charge(january, "ann", "USD", 31_000), charge(january+1, "ann", "usd", 28_000), charge(january+2, "ann", "", 10_000),
 		charge(january+2, "ann", "EUR", 5), charge(january+2, "bob", "USD", 38)}

@@ -11,13 +11,13 @@ import (
 // meanReplacementTime is the mean time until a preempted GPU is replaced.
 const meanReplacementTime = 10 * time.Minute
 
-// Of converts a fleet specification into a Fleet.
-func Of(d *spec.Fleet, seed uint64) *Fleet {
-	f := &Fleet{Seed: seed, Odds: Usual, Ahead: 1, Gates: Gates{Each: fromSeconds(d.Gates.Seconds), Cores: d.Gates.Cores}}
-	f.Odds.Rejected = d.Gates.Rejects
+// FromSpec converts a fleet specification into a Fleet.
+func FromSpec(d *spec.Fleet, seed uint64) *Fleet {
+	f := &Fleet{Seed: seed, Noise: DefaultNoise, Prefetch: 1, Gates: Gates{PerSample: fromSeconds(d.Gates.Seconds), Cores: d.Gates.Cores}}
+	f.Noise.Rejected = d.Gates.Rejects
 	for i := range d.Pools {
 		p := &d.Pools[i]
-		f.Pools = append(f.Pools, Pool{Type: p.Type, Count: p.Count, Memory: p.Memory, Rented: p.Rented, Price: p.Price, Preempted: p.Preemptions, Away: meanReplacementTime})
+		f.Pools = append(f.Pools, Pool{Type: p.Type, Count: p.Count, Memory: p.Memory, Autoscaled: p.Rented, Price: p.Price, PreemptionRate: p.Preemptions, Downtime: meanReplacementTime})
 	}
 	for i := range d.Generators {
 		g := &d.Generators[i]
@@ -25,11 +25,11 @@ func Of(d *spec.Fleet, seed uint64) *Fleet {
 		for kind, seconds := range g.Seconds {
 			perSample[kind] = max(time.Microsecond, fromSeconds(seconds))
 		}
-		f.Generators = append(f.Generators, Generator{Name: g.Name, Each: perSample, Loading: fromSeconds(g.Loading), Memory: g.Memory})
+		f.Generators = append(f.Generators, Generator{Name: g.Name, PerSample: perSample, Loading: fromSeconds(g.Loading), Memory: g.Memory})
 	}
 	for i := range d.Campaigns {
 		c := &d.Campaigns[i]
-		campaign := Campaign{Name: c.Name, Generator: c.Generator, Quotas: []uint64{c.Samples}, UnitSize: c.UnitSize, Priority: int(c.Priority), From: c.Starts}
+		campaign := Campaign{Name: c.Name, Generator: c.Generator, Quotas: []uint64{c.Samples}, UnitSize: c.UnitSize, Priority: int(c.Priority), Arrival: c.Starts}
 		if c.Deadline > 0 {
 			campaign.Deadline = c.Starts + c.Deadline
 		}
@@ -40,8 +40,8 @@ func Of(d *spec.Fleet, seed uint64) *Fleet {
 
 func fromSeconds(seconds float64) time.Duration { return time.Duration(seconds * float64(time.Second)) }
 
-// Answer is the result of simulating a fleet specification.
-type Answer struct {
+// Result is the result of simulating a fleet specification.
+type Result struct {
 	Name string `json:"name"`
 	// Seconds is the makespan: the time until all campaigns have finished.
 	Seconds float64 `json:"seconds"`
@@ -49,14 +49,14 @@ type Answer struct {
 	Missed  int     `json:"missed_deadlines"`
 	// Gates is the longest time from a unit's delivery to its verdict.
 	Gates     float64          `json:"gates_seconds"`
-	Campaigns []CampaignAnswer `json:"campaigns"`
+	Campaigns []CampaignResult `json:"campaigns"`
 	// Step is the number of seconds that each entry of a pool's time series covers.
 	Step  float64      `json:"step_seconds"`
-	Pools []PoolAnswer `json:"pools"`
+	Pools []PoolResult `json:"pools"`
 }
 
-// CampaignAnswer is a campaign's start, end and deadline, in seconds since the start of the simulation.
-type CampaignAnswer struct {
+// CampaignResult is a campaign's start, end and deadline, in seconds since the start of the simulation.
+type CampaignResult struct {
 	Name     string  `json:"name"`
 	Starts   float64 `json:"starts_seconds"`
 	Ends     float64 `json:"ends_seconds"`
@@ -64,45 +64,45 @@ type CampaignAnswer struct {
 	Late     bool    `json:"late"`
 }
 
-// PoolAnswer has a pool's time series: the mean number of GPUs that were online, loading models and generating samples
+// PoolResult has a pool's time series: the mean number of GPUs that were online, loading models and generating samples
 // in each step.
-type PoolAnswer struct {
-	Name    string    `json:"name"`
-	Count   int       `json:"count"`
-	There   []float64 `json:"there"`
-	Loading []float64 `json:"loading"`
-	Making  []float64 `json:"making"`
+type PoolResult struct {
+	Name       string    `json:"name"`
+	Count      int       `json:"count"`
+	Online     []float64 `json:"there"`
+	Loading    []float64 `json:"loading"`
+	Generating []float64 `json:"making"`
 }
 
-// Ask simulates a fleet specification with the leader's real scheduler. It polls stopped and aborts with the first
-// error that stopped returns.
-func Ask(name string, d *spec.Fleet, seed uint64, stopped func() error) (Answer, error) {
-	f := Of(d, seed)
+// SimulateSpec simulates a fleet specification with the leader's real scheduler. It polls stopped and aborts with the
+// first error that stopped returns.
+func SimulateSpec(name string, d *spec.Fleet, seed uint64, stopped func() error) (Result, error) {
+	f := FromSpec(d, seed)
 	f.Stopped = stopped
-	lowerBound, err := Bound(f)
-	if err == nil && lowerBound > Limit {
-		err = fmt.Errorf("the work needs about %.0f days or more, but at most %.0f are simulated: use more cards, or fewer samples", lowerBound.Hours()/24, Limit.Hours()/24)
+	lowerBound, err := MakespanBound(f)
+	if err == nil && lowerBound > MaxDuration {
+		err = fmt.Errorf("the work needs about %.0f days or more, but at most %.0f are simulated: use more cards, or fewer samples", lowerBound.Hours()/24, MaxDuration.Hours()/24)
 	}
 	if err != nil {
-		return Answer{}, err
+		return Result{}, err
 	}
-	t, err := Play(f, schedule.New(schedule.Options{}))
+	t, err := Simulate(f, schedule.New(schedule.Options{}))
 	if err != nil {
-		return Answer{}, err
+		return Result{}, err
 	}
-	a := Answer{Name: name, Seconds: t.End.Seconds(), Cost: t.Cost, Gates: t.Gates.Seconds(), Step: t.Timeline.Step.Seconds()}
+	a := Result{Name: name, Seconds: t.End.Seconds(), Cost: t.Cost, Gates: t.Gates.Seconds(), Step: t.Timeline.Step.Seconds()}
 	for i := range t.Campaigns {
 		c := &t.Campaigns[i]
-		if c.Late() > 0 {
+		if c.Lateness() > 0 {
 			a.Missed++
 		}
-		a.Campaigns = append(a.Campaigns, CampaignAnswer{Name: c.Name, Starts: c.From.Seconds(), Ends: c.At.Seconds(), Deadline: c.Deadline.Seconds(), Late: c.Late() > 0})
+		a.Campaigns = append(a.Campaigns, CampaignResult{Name: c.Name, Starts: c.Arrival.Seconds(), Ends: c.At.Seconds(), Deadline: c.Deadline.Seconds(), Late: c.Lateness() > 0})
 	}
 	for i, steps := range t.Timeline.Pools {
-		p := PoolAnswer{Name: d.Pools[i].Name, Count: d.Pools[i].Count, There: make([]float64, len(steps)), Loading: make([]float64, len(steps)), Making: make([]float64, len(steps))}
+		p := PoolResult{Name: d.Pools[i].Name, Count: d.Pools[i].Count, Online: make([]float64, len(steps)), Loading: make([]float64, len(steps)), Generating: make([]float64, len(steps))}
 		for j := range steps {
 			meanGPUs := func(gpuTime time.Duration) float64 { return gpuTime.Seconds() / a.Step }
-			p.There[j], p.Loading[j], p.Making[j] = meanGPUs(steps[j].There), meanGPUs(steps[j].Loading), meanGPUs(steps[j].Making)
+			p.Online[j], p.Loading[j], p.Generating[j] = meanGPUs(steps[j].Online), meanGPUs(steps[j].Loading), meanGPUs(steps[j].Generating)
 		}
 		a.Pools = append(a.Pools, p)
 	}

@@ -21,7 +21,7 @@ campaigns:
   - {name: small, generator: g, samples: 400, starts: 30m, deadline: 10m}
 `
 
-func ask(t *testing.T, more map[string]int) Answer {
+func ask(t *testing.T, more map[string]int) Result {
 	t.Helper()
 	f, err := spec.ParseFleet([]byte(described))
 	if err != nil {
@@ -31,7 +31,7 @@ func ask(t *testing.T, more map[string]int) Answer {
 	if err != nil {
 		t.Fatal(err)
 	}
-	a, err := Ask("", &changed, 1, nil)
+	a, err := SimulateSpec("", &changed, 1, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -62,7 +62,7 @@ func TestPriceOfZero(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	a, err := Ask("", &free, 1, nil)
+	a, err := SimulateSpec("", &free, 1, nil)
 	if err != nil || a.Cost != 0 || a.Seconds < 5000 {
 		t.Errorf("%v after %v s, %v", a.Cost, a.Seconds, err)
 	}
@@ -74,21 +74,21 @@ func TestPriceOfZero(t *testing.T) {
 // The GPU time of the timeline's steps adds up to the total.
 func TestTimeline(t *testing.T) {
 	f := troubled(3)
-	got, err := Play(f, own())
+	got, err := Simulate(f, own())
 	if err != nil {
 		t.Fatal(err)
 	}
-	var all Use
+	var all Utilisation
 	steps := 0
 	for _, pool := range got.Timeline.Pools {
 		steps = max(steps, len(pool))
 		for _, u := range pool {
-			all.There += u.There
+			all.Online += u.Online
 			all.Loading += u.Loading
-			all.Making += u.Making
+			all.Generating += u.Generating
 		}
 	}
-	if c := got.Cards; all.There != c.There || all.Loading != c.Loading || all.Making != c.Making {
+	if c := got.GPUTime; all.Online != c.Online || all.Loading != c.Loading || all.Generating != c.Generating {
 		t.Errorf("step by step %+v, in all %+v", all, c)
 	}
 	if want := int(math.Ceil(got.End.Seconds() / got.Timeline.Step.Seconds())); steps != want || steps > maxSteps {
@@ -99,7 +99,7 @@ func TestTimeline(t *testing.T) {
 func TestPlayStops(t *testing.T) {
 	f := troubled(1)
 	f.Stopped = func() error { return context.Canceled }
-	if _, err := Play(f, own()); !errors.Is(err, context.Canceled) {
+	if _, err := Simulate(f, own()); !errors.Is(err, context.Canceled) {
 		t.Errorf("stopped with %v", err)
 	}
 }

@@ -11,7 +11,7 @@ import (
 
 // autoscaler is a scheduler that recommends a machine count for each pool.
 type autoscaler interface {
-	Rental(pools []schedule.Pool, horizon time.Duration, now time.Time) *schedule.Rental
+	AutoscaleProblem(pools []schedule.Pool, horizon time.Duration, now time.Time) *schedule.AutoscaleProblem
 }
 
 const (
@@ -23,12 +23,12 @@ const (
 	scaleDownWindow = 5
 )
 
-// Patience is the time that autoscaling allows for work without a deadline.
-const Patience = time.Hour
+// DefaultHorizon is the time that autoscaling allows for work without a deadline.
+const DefaultHorizon = time.Hour
 
 // autoscale resizes the rented pools to the scheduler's recommendation, and schedules its own next run.
 func (p *simulator) autoscale() {
-	isRented := func(pool Pool) bool { return pool.Rented }
+	isRented := func(pool Pool) bool { return pool.Autoscaled }
 	scaler, ok := p.schedule.(autoscaler)
 	if !ok || !slices.ContainsFunc(p.fleet.Pools, isRented) {
 		return
@@ -42,15 +42,15 @@ func (p *simulator) autoscale() {
 	}
 	for i := range pools {
 		pool := &p.fleet.Pools[i]
-		pools[i] = schedule.Pool{Type: pool.Type, Most: len(provisioned[i]), There: len(provisioned[i]), Slots: 1}
-		if pool.Rented { // fixed pools cost the same whether busy or idle
-			pools[i].Pool, pools[i].Most = loop.Pool{Price: pool.Price, Preemptions: pool.Preempted}, pool.Count
+		pools[i] = schedule.Pool{Type: pool.Type, Max: len(provisioned[i]), Current: len(provisioned[i]), Slots: 1}
+		if pool.Autoscaled { // fixed pools cost the same whether busy or idle
+			pools[i].Pool, pools[i].Max = loop.Pool{Price: pool.Price, Preemptions: pool.PreemptionRate}, pool.Count
 		}
 	}
-	p.recommendations = append(p.recommendations, scaler.Rental(pools, Patience, p.now).Solve())
+	p.recommendations = append(p.recommendations, scaler.AutoscaleProblem(pools, DefaultHorizon, p.now).Solve())
 	p.recommendations = p.recommendations[max(0, len(p.recommendations)-scaleDownWindow):]
 	for i := range pools {
-		if !p.fleet.Pools[i].Rented {
+		if !p.fleet.Pools[i].Autoscaled {
 			continue
 		}
 		recentMax := 0

@@ -21,12 +21,12 @@ campaigns:
 // Machines that come and go with the work cost far less than those that are always there, and
 // deadlines are kept all the same. What is cheapest for its work is found out: here spot machines.
 func TestAutoscaledMachines(t *testing.T) {
-	play := func(document string) Answer {
+	play := func(document string) Result {
 		f, err := spec.ParseFleet([]byte(document))
 		if err != nil {
 			t.Fatal(err)
 		}
-		a, err := Ask("", &f, 1, nil)
+		a, err := SimulateSpec("", &f, 1, nil)
 		if err != nil || a.Missed > 0 {
 			t.Fatalf("%d deadlines missed, %v", a.Missed, err)
 		}
@@ -38,7 +38,7 @@ func TestAutoscaledMachines(t *testing.T) {
 	}
 	most := map[string]float64{}
 	for _, p := range rented.Pools {
-		most[p.Name] = sum(p.Making)
+		most[p.Name] = sum(p.Generating)
 	}
 	if most["spot"] < 2*most["l40s"] || most["l40s"] < 10*most["h100"] {
 		t.Errorf("card hours by pool: %v", most)

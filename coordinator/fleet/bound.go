@@ -15,15 +15,15 @@ import (
 	"hone/internal/lists"
 )
 
-// Bound returns a lower bound on the makespan under any scheduler. It is the optimum of a linear programme in which
-// work is infinitely divisible, models need no loading, nothing fails and all campaigns start at once, or the time that
-// the gates need, if that is longer.
-func Bound(f *Fleet) (time.Duration, error) {
+// MakespanBound returns a lower bound on the makespan under any scheduler. It is the optimum of a linear programme in
+// which work is infinitely divisible, models need no loading, nothing fails and all campaigns start at once, or the
+// time that the gates need, if that is longer.
+func MakespanBound(f *Fleet) (time.Duration, error) {
 	load, err := Load(f, func(*Campaign) time.Duration { return time.Hour })
 	bound := time.Duration(load * float64(time.Hour))
 	if f.Gates.Cores > 0 {
 		samples := lists.SumOf(f.Campaigns, func(c Campaign) uint64 { return c.Samples() })
-		bound = max(bound, f.Gates.Each*time.Duration(samples)/time.Duration(f.Gates.Cores))
+		bound = max(bound, f.Gates.PerSample*time.Duration(samples)/time.Duration(f.Gates.Cores))
 	}
 	return bound, err
 }
@@ -73,7 +73,7 @@ func Load(f *Fleet, deadline func(*Campaign) time.Duration) (float64, error) {
 	for t, hardware := range types {
 		for k := range deadlines {
 			for d, dem := range demands {
-				if dem.end >= deadlines[k] && dem.generator.Each[hardware] > 0 && dem.generator.Memory <= memory[hardware] {
+				if dem.end >= deadlines[k] && dem.generator.PerSample[hardware] > 0 && dem.generator.Memory <= memory[hardware] {
 					variables = append(variables, variable{len(demands) + t*len(deadlines) + k, d})
 				}
 			}
@@ -92,7 +92,7 @@ func Load(f *Fleet, deadline func(*Campaign) time.Duration) (float64, error) {
 			length -= deadlines[k-1]
 		}
 		dem := demands[u.demand]
-		perSample := float64(dem.generator.Each[hardware]) * (1 + dem.generator.Overhead/float64(dem.unitSize))
+		perSample := float64(dem.generator.PerSample[hardware]) * (1 + dem.generator.Overhead/float64(dem.unitSize))
 		a.Set(u.demand, 1+i, -float64(length)*workerCount[hardware]/perSample/samples[dem])
 		a.Set(u.row, 1+i, 1)
 		b[u.row] = 1

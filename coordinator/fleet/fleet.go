@@ -13,11 +13,11 @@ type Fleet struct {
 	Generators []Generator
 	Campaigns  []Campaign
 	Gates      Gates
-	Odds       Odds
-	// Experienced makes workers join with throughput measurements for every generator, as if they had run it before.
-	Experienced bool
-	// Ahead is the number of units that a worker prefetches shortly before its current unit ends.
-	Ahead int
+	Noise      Noise
+	// WarmStart makes workers join with throughput measurements for every generator, as if they had run it before.
+	WarmStart bool
+	// Prefetch is the number of units that a worker prefetches shortly before its current unit ends.
+	Prefetch int
 	// Stopped, if not nil, is polled periodically. An error from it aborts the simulation.
 	Stopped func() error
 }
@@ -27,23 +27,24 @@ type Pool struct {
 	// Type names the hardware. Pools of the same type may differ only in price and preemption.
 	Type  string
 	Count int
-	// Rented makes the pool autoscale between zero and Count workers.
-	Rented bool
+	// Autoscaled makes the pool autoscale between zero and Count workers.
+	Autoscaled bool
 	// Memory is the GPU memory in GB. As many models stay loaded as fit, but at most Models unless that is 0.
 	Memory float64
 	Models int
 	// Price is the hourly cost of an online worker.
 	Price float64
-	// Preempted is a worker's preemption rate per hour, and Away its mean downtime. It returns with no models loaded.
-	Preempted float64
-	Away      time.Duration
+	// PreemptionRate is a worker's preemption rate per hour, and Downtime its mean downtime. It returns with no models
+	// loaded.
+	PreemptionRate float64
+	Downtime       time.Duration
 }
 
 // Generator models a generator's speed and memory use.
 type Generator struct {
 	Name string
-	// Each is the time per sample on each hardware type. Types that are not listed cannot run the generator.
-	Each map[string]time.Duration
+	// PerSample is the time per sample on each hardware type. Types that are not listed cannot run the generator.
+	PerSample map[string]time.Duration
 	// Overhead is the fixed cost of a unit, in multiples of the time per sample.
 	Overhead float64
 	// Loading is the time to load the generator's model, and Memory the model's size in GB.
@@ -60,8 +61,8 @@ type Campaign struct {
 	UnitSize int
 	// Priority orders campaigns strictly: higher runs first. 0 is normal.
 	Priority int
-	// From is the arrival time and Deadline the deadline (0 for none), both relative to the start of the simulation.
-	From, Deadline time.Duration
+	// Arrival is the arrival time and Deadline the deadline (0 for none), both relative to the start of the simulation.
+	Arrival, Deadline time.Duration
 }
 
 // Samples returns the campaign's total quota.
@@ -69,13 +70,13 @@ func (c *Campaign) Samples() uint64 { return lists.Sum(c.Quotas) }
 
 // Gates models the capacity of the gates.
 type Gates struct {
-	// Each is the time to check a sample on one core. Cores is the number of cores; 0 means unlimited.
-	Each  time.Duration
-	Cores int
+	// PerSample is the time to check a sample on one core. Cores is the number of cores; 0 means unlimited.
+	PerSample time.Duration
+	Cores     int
 }
 
-// Odds configures random variation and faults. The zero value has neither.
-type Odds struct {
+// Noise configures random variation and faults. The zero value has neither.
+type Noise struct {
 	// Worker and Unit are the standard deviations of the log duration, between workers and between units.
 	Worker, Unit float64
 	// Straggler is the fraction of units that take 2 to 6 times as long. Hang is the fraction that never finish; the
@@ -89,5 +90,5 @@ type Odds struct {
 	Breaks              time.Duration
 }
 
-// Usual is the normal variation of a healthy fleet.
-var Usual = Odds{Worker: .03, Unit: .06, Straggler: .002, Hang: 2e-5}
+// DefaultNoise is the normal variation of a healthy fleet.
+var DefaultNoise = Noise{Worker: .03, Unit: .06, Straggler: .002, Hang: 2e-5}

@@ -13,8 +13,8 @@ import (
 func (p *simulator) reportHealth(w *worker, u loop.Unit, generator string, samples, rejected int, elapsed time.Duration) (held bool) {
 	if samples > 0 {
 		at := schedule.PlaceOf(u)
-		p.applyHealthChanges(p.healthTracker.Made(health.Work{Worker: w.Name, Generator: generator, Type: w.Type, Samples: samples, Rejected: rejected, Each: elapsed / time.Duration(u.Count),
-			Class: health.Class{Campaign: at.Campaign, Round: at.Round, Domain: at.Domain, Component: at.Component, Again: u.Attempt > 0}}, p.now))
+		p.applyHealthChanges(p.healthTracker.Observe(health.Work{Worker: w.Name, Generator: generator, Type: w.Type, Samples: samples, Rejected: rejected, PerSample: elapsed / time.Duration(u.Count),
+			Class: health.Class{Campaign: at.Campaign, Round: at.Round, Domain: at.Domain, Component: at.Component, Retry: u.Attempt > 0}}, p.now))
 		p.watch(w, generator)
 	}
 	return w.standings[generator] == health.Held
@@ -23,7 +23,7 @@ func (p *simulator) reportHealth(w *worker, u loop.Unit, generator string, sampl
 // watch tells the scheduler to keep a worker's units small until the worker has a good record with the generator.
 func (p *simulator) watch(w *worker, generator string) {
 	if watcher, ok := p.schedule.(watcher); ok {
-		watcher.Watch(w.Name, generator, p.healthTracker.Watched(w.Name, generator))
+		watcher.SetSmallUnits(w.Name, generator, p.healthTracker.NeedsSmallUnits(w.Name, generator))
 	}
 }
 
@@ -36,20 +36,20 @@ func (p *simulator) applyHealthChanges(changes []health.Change) {
 		}
 		previous := w.standings[c.Generator]
 		if w.standings == nil {
-			w.standings = make(map[string]health.Standing)
+			w.standings = make(map[string]health.Status)
 		}
-		w.standings[c.Generator] = c.Standing
-		if c.Standing == health.Sound {
+		w.standings[c.Generator] = c.Status
+		if c.Status == health.Healthy {
 			delete(w.standings, c.Generator)
 		}
-		p.schedule.Bar(c.Worker, c.Generator, c.Standing == health.Held)
+		p.schedule.SetBlocked(c.Worker, c.Generator, c.Status == health.Held)
 		p.accountUptime(w)
-		w.held = c.Standing == health.Held
+		w.held = c.Status == health.Held
 		if w.held && previous != health.Held {
 			if w.broken(p.now) {
 				p.tally.HeldBroken++
 			} else {
-				p.tally.HeldSound++
+				p.tally.HeldHealthy++
 			}
 		}
 		p.scheduleDispatch()
@@ -60,12 +60,12 @@ func (p *simulator) applyHealthChanges(changes []health.Change) {
 // in flight.
 func (p *simulator) limitSuspect(w *worker, free int) int {
 	for generator, standing := range w.standings {
-		if standing.Units() > 0 && p.healthTracker.Worse(w.Name, generator) {
+		if standing.MaxUnits() > 0 && p.healthTracker.WorseThanPeers(w.Name, generator) {
 			inFlight := len(w.queue) + w.atGates
 			if w.running != nil {
 				inFlight++
 			}
-			free = min(free, max(0, standing.Units()-inFlight))
+			free = min(free, max(0, standing.MaxUnits()-inFlight))
 		}
 	}
 	return free

@@ -17,43 +17,43 @@ import (
 type Schedule interface {
 	Join(w loop.Worker, now time.Time)
 	Leave(name string, now time.Time)
-	Agree(campaign string, t schedule.Terms, now time.Time)
+	SetTerms(campaign string, t schedule.Terms, now time.Time)
 	Offer(r schedule.Run, now time.Time)
 	Next(name string, free int, now time.Time) []loop.Lease
 	Ready() bool
-	Asked()
+	MarkPolled()
 	Loaded(generator string, millis int64)
 	Staged(u loop.Unit, name string, millis int64, now time.Time)
 	Settled(u loop.Unit, name string, now time.Time)
 	Done(u loop.Unit, now time.Time)
 	Failed(u loop.Unit, name string, now time.Time)
 	Expire(now time.Time) []schedule.Grant
-	Due() (at time.Time, ok bool)
-	Bar(name, generator string, barred bool)
+	NextEvent() (at time.Time, ok bool)
+	SetBlocked(name, generator string, barred bool)
 }
 
 // planner is a scheduler that plans assignments ahead.
 type planner interface {
 	Problem(now time.Time) *schedule.Problem
-	Adopt(p schedule.Plan, now time.Time)
+	ApplyPlan(p schedule.Plan, now time.Time)
 }
 
 // watcher is a scheduler that gives small units to closely watched workers.
 type watcher interface {
-	Watch(name, generator string, closely bool)
+	SetSmallUnits(name, generator string, small bool)
 }
 
 // plan solves the scheduler's planning problem, if it has one.
 func (p *simulator) plan() {
 	if planner, ok := p.schedule.(planner); ok {
 		if problem := planner.Problem(p.now); problem != nil {
-			planner.Adopt(problem.Solve(), p.now)
+			planner.ApplyPlan(problem.Solve(), p.now)
 		}
 	}
 }
 
-// Limit is the maximum simulated time. A campaign that is unfinished by then is assumed never to finish.
-const Limit = 90 * 24 * time.Hour
+// MaxDuration is the maximum simulated time. A campaign that is unfinished by then is assumed never to finish.
+const MaxDuration = 90 * 24 * time.Hour
 
 // Start is the virtual time at which every simulation starts.
 var Start = time.Date(2026, 1, 5, 0, 0, 0, 0, time.UTC)
@@ -71,19 +71,19 @@ type simulator struct {
 	ledger            ledger
 	campaigns         []*progress
 	unfinished        int
-	healthTracker     *health.Machines
+	healthTracker     *health.Tracker
 	reservations      reservations
 	gates             gates
-	tally             Tally
+	tally             Stats
 	// recommendations has the autoscaler's last few recommendations, each with a machine count per pool.
 	recommendations [][]int
 }
 
-// Play simulates the fleet under scheduler s and returns the statistics. It fails if a campaign never finishes, or
+// Simulate simulates the fleet under scheduler s and returns the statistics. It fails if a campaign never finishes, or
 // finishes without exactly the requested samples.
-func Play(f *Fleet, s Schedule) (Tally, error) {
+func Simulate(f *Fleet, s Schedule) (Stats, error) {
 	p := &simulator{clock: clock{now: Start}, fleet: f, schedule: s, generators: make(map[string]*Generator), byName: make(map[string]*worker),
-		healthTracker: health.New(health.Options{}), tally: Tally{Timeline: newTimeline(len(f.Pools))},
+		healthTracker: health.New(health.Options{}), tally: Stats{Timeline: newTimeline(len(f.Pools))},
 		ledger: ledger{components: make(map[schedule.Place]*component)}, unfinished: len(f.Campaigns)}
 	for i := range f.Generators {
 		p.generators[f.Generators[i].Name] = &f.Generators[i]
@@ -95,13 +95,13 @@ func Play(f *Fleet, s Schedule) (Tally, error) {
 	for i := range f.Campaigns {
 		c := &progress{Campaign: &f.Campaigns[i], remaining: f.Campaigns[i].Samples()}
 		if p.generators[c.Generator] == nil {
-			return Tally{}, fmt.Errorf("campaign %s: there is no generator %q", c.Name, c.Generator)
+			return Stats{}, fmt.Errorf("campaign %s: there is no generator %q", c.Name, c.Generator)
 		}
 		p.campaigns = append(p.campaigns, c)
-		if c.From == 0 {
+		if c.Arrival == 0 {
 			p.startCampaign(c)
 		} else {
-			p.after(c.From, func() { p.startCampaign(c) })
+			p.after(c.Arrival, func() { p.startCampaign(c) })
 		}
 	}
 	p.plan()
@@ -110,7 +110,7 @@ func Play(f *Fleet, s Schedule) (Tally, error) {
 	}
 	p.autoscale()
 	if err := p.run(); err != nil {
-		return Tally{}, err
+		return Stats{}, err
 	}
 	return p.finalTally(), p.ledger.check()
 }
@@ -128,8 +128,8 @@ func (p *simulator) run() error {
 			return errors.New("the simulation stalled with samples remaining")
 		}
 		next := p.events[0].at
-		due, ok := p.schedule.Due()
-		if healthDue := p.healthTracker.Due(); !healthDue.IsZero() && (!ok || healthDue.Before(due)) {
+		due, ok := p.schedule.NextEvent()
+		if healthDue := p.healthTracker.NextTick(); !healthDue.IsZero() && (!ok || healthDue.Before(due)) {
 			due, ok = healthDue, true
 		}
 		if ok && !due.After(next) {
@@ -144,8 +144,8 @@ func (p *simulator) run() error {
 			continue
 		}
 		timerFirings = 0
-		if next.Sub(Start) > Limit {
-			return fmt.Errorf("%d campaigns have not ended after %.0f days", p.unfinished, Limit.Hours()/24)
+		if next.Sub(Start) > MaxDuration {
+			return fmt.Errorf("%d campaigns have not ended after %.0f days", p.unfinished, MaxDuration.Hours()/24)
 		}
 		e := p.events.next()
 		p.now = e.at
@@ -168,11 +168,11 @@ func (p *simulator) startCampaign(c *progress) {
 
 // updateTerms gives the scheduler a campaign's priority, deadline and remaining samples.
 func (p *simulator) updateTerms(c *progress) {
-	t := schedule.Terms{Priority: c.Priority, Left: c.remaining}
+	t := schedule.Terms{Priority: c.Priority, Remaining: c.remaining}
 	if c.Deadline > 0 {
 		t.Deadline = Start.Add(c.Deadline)
 	}
-	p.schedule.Agree(c.Name, t, p.now)
+	p.schedule.SetTerms(c.Name, t, p.now)
 }
 
 // requestLeases requests leases for a worker's free slots. A worker that gets fewer joins the idle list.
@@ -217,7 +217,7 @@ func (p *simulator) scheduleDispatch() {
 			}
 		}
 		if !limited {
-			p.schedule.Asked()
+			p.schedule.MarkPolled()
 		}
 	})
 }
@@ -228,7 +228,7 @@ func (p *simulator) deliver(w *worker, l loop.Lease, loading, elapsed time.Durat
 	p.tally.Units++
 	comp := p.ledger.components[schedule.PlaceOf(u)]
 	if comp.countPending(u) == 0 {
-		p.tally.Cards.Duplicated += elapsed
+		p.tally.GPUTime.Duplicated += elapsed
 		p.schedule.Settled(u, w.Name, p.now)
 		p.scheduleDispatch()
 		return
@@ -240,12 +240,12 @@ func (p *simulator) deliver(w *worker, l loop.Lease, loading, elapsed time.Durat
 	w.atGates++
 	badRate := 0.0
 	if w.broken(p.now) {
-		badRate = p.fleet.Odds.BadFraction
+		badRate = p.fleet.Noise.BadFraction
 	}
 	p.after(verdictDelay, func() {
 		w.atGates--
 		pending := comp.countPending(u)
-		p.tally.Cards.Duplicated += elapsed * time.Duration(u.Count-pending) / time.Duration(u.Count)
+		p.tally.GPUTime.Duplicated += elapsed * time.Duration(u.Count-pending) / time.Duration(u.Count)
 		rejected := p.gates.reject(comp, u, badRate)
 		if badRate > 0 {
 			p.tally.BadSamples += len(rejected)
@@ -271,7 +271,7 @@ func (p *simulator) deliver(w *worker, l loop.Lease, loading, elapsed time.Durat
 }
 
 // finalTally closes the accounts of all workers and returns the statistics.
-func (p *simulator) finalTally() Tally {
+func (p *simulator) finalTally() Stats {
 	for _, w := range p.workers {
 		p.accountUptime(w)
 		if w.running != nil {
@@ -281,7 +281,7 @@ func (p *simulator) finalTally() Tally {
 	t := p.tally
 	t.End = p.now.Sub(Start)
 	for _, c := range p.campaigns {
-		t.Campaigns = append(t.Campaigns, Ended{c.Campaign, c.ended.Sub(Start)})
+		t.Campaigns = append(t.Campaigns, FinishedCampaign{c.Campaign, c.ended.Sub(Start)})
 	}
 	return t
 }
@@ -296,7 +296,7 @@ type gates struct {
 }
 
 func newGates(f *Fleet) gates {
-	g := gates{Gates: f.Gates, rng: rand.New(rand.NewPCG(f.Seed, math.MaxUint64)), rejectRate: f.Odds.Rejected}
+	g := gates{Gates: f.Gates, rng: rand.New(rand.NewPCG(f.Seed, math.MaxUint64)), rejectRate: f.Noise.Rejected}
 	g.untilRejection = g.gap()
 	return g
 }
@@ -312,9 +312,9 @@ func (g *gates) gap() int {
 // enqueue queues a unit and returns the time until its verdict.
 func (g *gates) enqueue(now time.Time, samples int) time.Duration {
 	if g.Cores == 0 {
-		return g.Each
+		return g.PerSample
 	}
-	g.drainedAt = later(g.drainedAt, now).Add(g.Each * time.Duration(samples) / time.Duration(g.Cores))
+	g.drainedAt = later(g.drainedAt, now).Add(g.PerSample * time.Duration(samples) / time.Duration(g.Cores))
 	return g.drainedAt.Sub(now)
 }
 

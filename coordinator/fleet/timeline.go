@@ -6,25 +6,25 @@ import "time"
 type Timeline struct {
 	Step time.Duration
 	// Pools has a series for each of the fleet's pools, in the same order. Trailing steps without activity are omitted.
-	Pools [][]Use
+	Pools [][]Utilisation
 }
 
 // maxSteps is the maximum length of a series. Beyond it, adjacent steps are merged in pairs.
 const maxSteps = 240
 
 func newTimeline(pools int) Timeline {
-	return Timeline{Step: time.Second, Pools: make([][]Use, pools)}
+	return Timeline{Step: time.Second, Pools: make([][]Utilisation, pools)}
 }
 
 // add distributes the interval [from, to) of a worker's activity over the steps that it overlaps.
-func (t *Timeline) add(pool int, from, to time.Duration, field func(u *Use) *time.Duration) {
+func (t *Timeline) add(pool int, from, to time.Duration, field func(u *Utilisation) *time.Duration) {
 	for to > maxSteps*t.Step {
 		t.halve()
 	}
 	for from < to {
 		i := int(from / t.Step)
 		for len(t.Pools[pool]) <= i {
-			t.Pools[pool] = append(t.Pools[pool], Use{})
+			t.Pools[pool] = append(t.Pools[pool], Utilisation{})
 		}
 		until := min(to, time.Duration(i+1)*t.Step)
 		*field(&t.Pools[pool][i]) += until - from
@@ -46,10 +46,10 @@ func (t *Timeline) halve() {
 	}
 }
 
-func (u *Use) add(v Use) {
-	u.There += v.There
+func (u *Utilisation) add(v Utilisation) {
+	u.Online += v.Online
 	u.Loading += v.Loading
-	u.Making += v.Making
+	u.Generating += v.Generating
 	u.Lost += v.Lost
 	u.Duplicated += v.Duplicated
 	u.Held += v.Held

@@ -31,7 +31,7 @@ type worker struct {
 	breaksAt time.Time
 	// standings has the worker's health status for each generator for which it is not sound. A held worker gets no
 	// work.
-	standings      map[string]health.Standing
+	standings      map[string]health.Status
 	held           bool
 	atGates        int       // units waiting for a verdict
 	accountedUntil time.Time // start of the uptime that is not yet accounted for
@@ -55,7 +55,7 @@ func (p *simulator) createWorkers() {
 		pool := &p.fleet.Pools[i]
 		var supported []loop.Generator
 		for j := range p.fleet.Generators {
-			if g := &p.fleet.Generators[j]; g.Each[pool.Type] > 0 && g.Memory <= pool.Memory {
+			if g := &p.fleet.Generators[j]; g.PerSample[pool.Type] > 0 && g.Memory <= pool.Memory {
 				supported = append(supported, loop.Generator{Name: g.Name, Version: "1"})
 			}
 		}
@@ -71,16 +71,16 @@ func (p *simulator) createWorkers() {
 				}
 				w.Needs[g.Name] = loop.Need{Memory: need}
 			}
-			w.slowdown = math.Exp(p.fleet.Odds.Worker * w.durationRNG.NormFloat64())
-			if odds := &p.fleet.Odds; odds.Broken > 0 && w.faultRNG.Float64() < odds.Broken {
+			w.slowdown = math.Exp(p.fleet.Noise.Worker * w.durationRNG.NormFloat64())
+			if odds := &p.fleet.Noise; odds.Broken > 0 && w.faultRNG.Float64() < odds.Broken {
 				w.breaksAt = Start.Add(odds.Breaks)
 			}
-			if p.fleet.Experienced {
+			if p.fleet.WarmStart {
 				p.seedThroughput(w)
 			}
 			p.workers = append(p.workers, w)
 			p.byName[w.Name] = w
-			if w.provisioned = !pool.Rented; w.provisioned {
+			if w.provisioned = !pool.Autoscaled; w.provisioned {
 				p.join(w)
 			}
 		}
@@ -92,7 +92,7 @@ func (p *simulator) seedThroughput(w *worker) {
 	const units, size = 5, 50
 	for _, gen := range w.Generators {
 		g := p.generators[gen.Name]
-		elapsed := units * (size + g.Overhead) * float64(g.Each[w.Type]) * w.slowdown
+		elapsed := units * (size + g.Overhead) * float64(g.PerSample[w.Type]) * w.slowdown
 		w.Paces.Add(g.Name, nil, units*size, time.Duration(elapsed).Milliseconds(), g.Loading.Milliseconds())
 	}
 }
@@ -104,11 +104,11 @@ func (p *simulator) join(w *worker) {
 	p.schedule.Join(w.Worker, p.now)
 	for _, g := range w.Generators {
 		p.watch(w, g.Name)
-		p.schedule.Bar(w.Name, g.Name, w.standings[g.Name] == health.Held) // rejoining does not lift a hold
+		p.schedule.SetBlocked(w.Name, g.Name, w.standings[g.Name] == health.Held) // rejoining does not lift a hold
 	}
-	if w.pool.Preempted > 0 {
+	if w.pool.PreemptionRate > 0 {
 		incarnation := w.incarnation
-		p.after(time.Duration(w.faultRNG.ExpFloat64()/w.pool.Preempted*float64(time.Hour)), func() {
+		p.after(time.Duration(w.faultRNG.ExpFloat64()/w.pool.PreemptionRate*float64(time.Hour)), func() {
 			if w.incarnation == incarnation {
 				p.preempt(w)
 			}
@@ -120,12 +120,12 @@ func (p *simulator) join(w *worker) {
 func (p *simulator) preempt(w *worker) {
 	p.accountUptime(w)
 	if w.running != nil {
-		p.tally.Cards.Lost += p.accountUnit(w)
+		p.tally.GPUTime.Lost += p.accountUnit(w)
 	}
 	w.online, w.incarnation = false, w.incarnation+1
 	w.loaded, w.queue, w.running = nil, nil, nil
 	incarnation := w.incarnation
-	downtime := time.Duration(w.faultRNG.ExpFloat64() * float64(w.pool.Away))
+	downtime := time.Duration(w.faultRNG.ExpFloat64() * float64(w.pool.Downtime))
 	p.after(min(downtime, reconnectGrace), func() {
 		p.schedule.Leave(w.Name, p.now)
 		p.scheduleDispatch()
@@ -145,12 +145,12 @@ const reconnectGrace = 2 * time.Second
 func (p *simulator) accountUptime(w *worker) {
 	if w.online {
 		uptime := p.now.Sub(w.accountedUntil)
-		p.tally.Cards.There += uptime
+		p.tally.GPUTime.Online += uptime
 		p.tally.Cost += w.pool.Price * uptime.Hours()
-		p.tally.Timeline.add(w.poolIndex, w.accountedUntil.Sub(Start), p.now.Sub(Start), func(u *Use) *time.Duration { return &u.There })
+		p.tally.Timeline.add(w.poolIndex, w.accountedUntil.Sub(Start), p.now.Sub(Start), func(u *Utilisation) *time.Duration { return &u.Online })
 		if w.held {
-			p.tally.Cards.Held += uptime
-			p.tally.Timeline.add(w.poolIndex, w.accountedUntil.Sub(Start), p.now.Sub(Start), func(u *Use) *time.Duration { return &u.Held })
+			p.tally.GPUTime.Held += uptime
+			p.tally.Timeline.add(w.poolIndex, w.accountedUntil.Sub(Start), p.now.Sub(Start), func(u *Utilisation) *time.Duration { return &u.Held })
 		}
 		w.accountedUntil = p.now
 	}
@@ -167,11 +167,11 @@ func (p *simulator) accountUnit(w *worker) (elapsed time.Duration) {
 		loaded = p.now
 	}
 	loading, elapsed := loaded.Sub(unit.loadStart), p.now.Sub(loaded)
-	p.tally.Cards.Loading += loading
-	p.tally.Cards.Making += elapsed
+	p.tally.GPUTime.Loading += loading
+	p.tally.GPUTime.Generating += elapsed
 	timeline := &p.tally.Timeline
-	timeline.add(w.poolIndex, unit.loadStart.Sub(Start), loaded.Sub(Start), func(u *Use) *time.Duration { return &u.Loading })
-	timeline.add(w.poolIndex, loaded.Sub(Start), p.now.Sub(Start), func(u *Use) *time.Duration { return &u.Making })
+	timeline.add(w.poolIndex, unit.loadStart.Sub(Start), loaded.Sub(Start), func(u *Utilisation) *time.Duration { return &u.Loading })
+	timeline.add(w.poolIndex, loaded.Sub(Start), p.now.Sub(Start), func(u *Utilisation) *time.Duration { return &u.Generating })
 	return elapsed
 }
 
@@ -182,7 +182,7 @@ func (p *simulator) freeSlots(w *worker) int {
 		n--
 	}
 	if w.finishingSoon {
-		n += p.fleet.Ahead
+		n += p.fleet.Prefetch
 	}
 	return n
 }
@@ -202,8 +202,8 @@ func (p *simulator) startNextUnit(w *worker) {
 	g := p.generators[unit.Generator]
 	loading := p.load(w, g)
 	unit.began = p.now.Add(loading)
-	odds := &p.fleet.Odds
-	expected := float64(g.Each[w.Type]) * (float64(unit.Unit.Count) + g.Overhead) * w.slowdown
+	odds := &p.fleet.Noise
+	expected := float64(g.PerSample[w.Type]) * (float64(unit.Unit.Count) + g.Overhead) * w.slowdown
 	elapsed := expected * math.Exp(odds.Unit*w.durationRNG.NormFloat64())
 	if w.durationRNG.Float64() < odds.Straggler {
 		elapsed *= 2 + 4*w.durationRNG.Float64()
@@ -213,7 +213,7 @@ func (p *simulator) startNextUnit(w *worker) {
 		elapsed = 5*expected + float64(time.Minute)
 	}
 	incarnation := w.incarnation
-	if w.finishingSoon = false; p.fleet.Ahead > 0 {
+	if w.finishingSoon = false; p.fleet.Prefetch > 0 {
 		p.after(max(0, loading+time.Duration(expected)-prefetchLead), func() {
 			if w.incarnation == incarnation && w.running == unit {
 				w.finishingSoon = true
@@ -256,7 +256,7 @@ func (p *simulator) finishUnit(w *worker, failed bool) {
 		p.startNextUnit(w)
 	}
 	if failed {
-		p.tally.Cards.Lost += elapsed
+		p.tally.GPUTime.Lost += elapsed
 		p.schedule.Failed(unit.Unit, w.Name, p.now)
 		p.applyHealthChanges(p.healthTracker.Failed(w.Name, unit.Generator, p.now))
 		p.scheduleDispatch()

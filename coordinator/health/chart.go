@@ -33,7 +33,7 @@ type observation struct {
 // chart is the CUSUM state of one worker and generator.
 type chart struct {
 	worker       string
-	status       Standing
+	status       Status
 	statusReason string
 	scores       [len(faultRates)]float64
 	// lastClean is when all scores were last 0.
@@ -131,7 +131,7 @@ func (c *chart) allRejected() bool {
 
 // hold cordons the worker, with exponential backoff.
 func (c *chart) hold(now time.Time, o *Options) {
-	c.backoff = min(max(2*c.backoff, o.Pause), o.LongestPause)
+	c.backoff = min(max(2*c.backoff, o.MinHold), o.MaxHold)
 	c.status, c.statusReason, c.since, c.until = Held, c.reason(), now, now.Add(c.backoff)
 }
 
@@ -144,7 +144,7 @@ func (c *chart) reason() string {
 }
 
 func (c *chart) change(generator string) Change {
-	change := Change{Worker: c.worker, Generator: generator, Standing: c.status, Why: c.statusReason, Since: c.lastClean, At: c.since}
+	change := Change{Worker: c.worker, Generator: generator, Status: c.status, Reason: c.statusReason, Since: c.lastClean, At: c.since}
 	if c.status == Held {
 		change.Until = c.until
 	}

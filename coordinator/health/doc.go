@@ -3,7 +3,7 @@
 //
 // A machine with an unmounted disk fails in milliseconds, while healthy ones take seconds per unit. Work goes to the
 // first worker that asks, so that machine would use up the attempts of every sample. The leader reports each unit's
-// result to [Machines], which decides how much work each worker may get.
+// result to [Tracker], which decides how much work each worker may get.
 //
 // # The test
 //
@@ -20,9 +20,9 @@
 //
 // # Consequences
 //
-// A new or slightly suspect worker is [Machines.Watched]: it gets small units, so that verdicts arrive sooner. A
-// [Doubted] (suspect) worker that seems worse than its peers gets two units at a time. A [Held] (cordoned) worker gets
-// none until its backoff ends, and is then on probation ([Trial]) for a few units. If many workers seem faulty at
+// A new or slightly suspect worker is [Tracker.NeedsSmallUnits]: it gets small units, so that verdicts arrive sooner. A
+// [Suspect] (suspect) worker that seems worse than its peers gets two units at a time. A [Held] (cordoned) worker gets
+// none until its backoff ends, and is then on probation ([Probation]) for a few units. If many workers seem faulty at
 // once, the cause is a change in the generator, a gate or the scenarios, and no worker is held for it. A worker
 // without peers is never held.
 //

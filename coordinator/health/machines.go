@@ -11,37 +11,37 @@ import (
 	"hone/loop"
 )
 
-// Standing is a worker's health status.
-type Standing int
+// Status is a worker's health status.
+type Status int
 
 // The standings, from the best to the worst.
 const (
-	Sound   Standing = iota
-	Trial            // on probation after a hold
-	Doubted          // suspect
+	Healthy   Status = iota
+	Probation        // on probation after a hold
+	Suspect          // suspect
 	Held             // cordoned: it gets no work of this generator
 )
 
-func (s Standing) String() string {
+func (s Status) String() string {
 	return [...]string{"sound", "on trial", "doubted", "held"}[s]
 }
 
-// Units returns how many units a worker with this status may have at a time; -1 means unlimited. A suspect worker gets
-// small units, and generates the next while the last is judged.
-func (s Standing) Units() int { return [...]int{-1, 1, 2, 0}[s] }
+// MaxUnits returns how many units a worker with this status may have at a time; -1 means unlimited. A suspect worker
+// gets small units, and generates the next while the last is judged.
+func (s Status) MaxUnits() int { return [...]int{-1, 1, 2, 0}[s] }
 
 // Options tune the test; the zero value is the default.
 type Options struct {
-	// Doubt and Hold are the CUSUM thresholds at which a worker becomes suspect and is held. A healthy worker reaches
-	// a threshold h with probability at most exp(-h) per unit. The logarithm of the number of workers is added to Hold
-	// (a Bonferroni correction), so that false alarms do not grow with the fleet. Defaults 8 and 17: at 2,000 units
-	// per worker and day, that is one false alarm per fleet in 10,000 days.
-	Doubt, Hold float64
-	// Watch is the threshold at which a worker gets small units. Default 2.
-	Watch float64
-	// Pause is how long a worker is held before its first probation. It doubles with each failed probation, up to
-	// LongestPause. Defaults 15 min and 4 h.
-	Pause, LongestPause time.Duration
+	// SuspectThreshold and HoldThreshold are the CUSUM thresholds at which a worker becomes suspect and is held. A
+	// healthy worker reaches a threshold h with probability at most exp(-h) per unit. The logarithm of the number of
+	// workers is added to HoldThreshold (a Bonferroni correction), so that false alarms do not grow with the fleet.
+	// Defaults 8 and 17: at 2,000 units per worker and day, that is one false alarm per fleet in 10,000 days.
+	SuspectThreshold, HoldThreshold float64
+	// WatchThreshold is the threshold at which a worker gets small units. Default 2.
+	WatchThreshold float64
+	// MinHold is how long a worker is held before its first probation. It doubles with each failed probation, up to
+	// MaxHold. Defaults 15 min and 4 h.
+	MinHold, MaxHold time.Duration
 	// Window rate-limits holds: within it, at most a third of a generator's workers, or one, are held. Default 10 min.
 	Window time.Duration
 }
@@ -53,7 +53,7 @@ type Class struct {
 	Round     int
 	Domain    loop.Domain
 	Component int
-	Again     bool
+	Retry     bool
 	// Sticky encodes the levels of the sticky factors, which many consecutive samples share.
 	Sticky string
 }
@@ -65,24 +65,24 @@ type Work struct {
 	Type              string
 	Class             Class
 	Samples, Rejected int
-	// Each is the time per sample; 0 if unknown.
-	Each time.Duration
+	// PerSample is the time per sample; 0 if unknown.
+	PerSample time.Duration
 }
 
 // Change is a worker's new status and its reason. With an empty Worker it reports a fleet-wide failure, for which no
 // worker is blamed.
 type Change struct {
 	Worker, Generator string
-	Standing          Standing
-	Why               string
+	Status            Status
+	Reason            string
 	// Since is when the worker's chart was last at 0.
 	Since time.Time
 	// At is when it got this status, and Until when a held worker starts probation.
 	At, Until time.Time
 }
 
-// Machines tracks the health of a leader's workers. It is not safe for concurrent use.
-type Machines struct {
+// Tracker tracks the health of a leader's workers. It is not safe for concurrent use.
+type Tracker struct {
 	o     Options
 	pools map[string]*pool // by generator
 	// held maps the charts of held workers to their generators.
@@ -91,27 +91,27 @@ type Machines struct {
 	throttled map[string]bool
 }
 
-// New returns an empty Machines.
-func New(o Options) *Machines {
-	o.Doubt, o.Hold, o.Watch = cmp.Or(o.Doubt, 8), cmp.Or(o.Hold, 17), cmp.Or(o.Watch, 2)
-	o.Pause, o.LongestPause = cmp.Or(o.Pause, 15*time.Minute), cmp.Or(o.LongestPause, 4*time.Hour)
+// New returns an empty Tracker.
+func New(o Options) *Tracker {
+	o.SuspectThreshold, o.HoldThreshold, o.WatchThreshold = cmp.Or(o.SuspectThreshold, 8), cmp.Or(o.HoldThreshold, 17), cmp.Or(o.WatchThreshold, 2)
+	o.MinHold, o.MaxHold = cmp.Or(o.MinHold, 15*time.Minute), cmp.Or(o.MaxHold, 4*time.Hour)
 	o.Window = cmp.Or(o.Window, 10*time.Minute)
-	return &Machines{o: o, pools: make(map[string]*pool), held: make(map[*chart]string), throttled: make(map[string]bool)}
+	return &Tracker{o: o, pools: make(map[string]*pool), held: make(map[*chart]string), throttled: make(map[string]bool)}
 }
 
-// Made records a judged unit and returns the resulting status changes. These may concern other workers, whose earlier
-// units now have a peer to be compared with.
-func (m *Machines) Made(w Work, now time.Time) []Change {
-	return m.observe(w.Worker, w.Generator, timing{w.Type, w.Each}, now, observation{class: w.Class, samples: w.Samples, rejected: w.Rejected}, observation{samples: 1})
+// Observe records a judged unit and returns the resulting status changes. These may concern other workers, whose
+// earlier units now have a peer to be compared with.
+func (m *Tracker) Observe(w Work, now time.Time) []Change {
+	return m.observe(w.Worker, w.Generator, timing{w.Type, w.PerSample}, now, observation{class: w.Class, samples: w.Samples, rejected: w.Rejected}, observation{samples: 1})
 }
 
 // Failed records that a worker could not generate a unit.
-func (m *Machines) Failed(worker, generator string, now time.Time) []Change {
+func (m *Tracker) Failed(worker, generator string, now time.Time) []Change {
 	return m.observe(worker, generator, timing{}, now, observation{samples: 1, rejected: 1})
 }
 
 // observe charts observations. An observation without a class is of a whole unit: 1 rejected of 1 is a failure.
-func (m *Machines) observe(worker, generator string, timing timing, now time.Time, units ...observation) (changes []Change) {
+func (m *Tracker) observe(worker, generator string, timing timing, now time.Time, units ...observation) (changes []Change) {
 	p, c := m.chartOf(worker, generator, now)
 	p.recordTiming(c, timing)
 	for _, u := range units {
@@ -154,7 +154,7 @@ func (m *Machines) observe(worker, generator string, timing timing, now time.Tim
 }
 
 // chartOf returns the pool and the chart of a worker and generator, creating them if needed.
-func (m *Machines) chartOf(worker, generator string, now time.Time) (*pool, *chart) {
+func (m *Tracker) chartOf(worker, generator string, now time.Time) (*pool, *chart) {
 	p := m.pools[generator]
 	if p == nil {
 		p = &pool{classes: make(map[Class]*counts), charts: make(map[string]*chart), uncompared: make(map[*chart]bool), timingsByType: make(map[string]*timingTotals)}
@@ -170,34 +170,34 @@ func (m *Machines) chartOf(worker, generator string, now time.Time) (*pool, *cha
 
 // updateStatus advances a worker's chart and updates its status. It returns false if holding the worker would exceed
 // the rate limit, which indicates a fleet-wide cause.
-func (m *Machines) updateStatus(p *pool, c *chart, generator string, now time.Time) bool {
+func (m *Tracker) updateStatus(p *pool, c *chart, generator string, now time.Time) bool {
 	samples := c.step(p, now)
-	score, holdThreshold := m.score(p, c), m.o.Hold+math.Log(float64(len(p.charts)))
+	score, holdThreshold := m.score(p, c), m.o.HoldThreshold+math.Log(float64(len(p.charts)))
 	switch {
 	case c.status == Held: // units leased before the hold add no information
-	case score >= holdThreshold, c.status == Trial && score >= holdThreshold/2:
+	case score >= holdThreshold, c.status == Probation && score >= holdThreshold/2:
 		if !p.allowHold(now, m.o.Window) {
 			return false
 		}
 		c.hold(now, &m.o)
-	case c.status == Trial:
+	case c.status == Probation:
 		if c.probationProgress += samples; c.probationProgress >= probationSamples && score == 0 {
-			c.status, c.statusReason, c.backoff = Sound, "", 0
+			c.status, c.statusReason, c.backoff = Healthy, "", 0
 		}
-	case score >= m.o.Doubt:
-		c.status, c.statusReason = Doubted, c.reason()
+	case score >= m.o.SuspectThreshold:
+		c.status, c.statusReason = Suspect, c.reason()
 	case c.allRejected():
-		c.status, c.statusReason = Doubted, "generator "+generator+" has made no accepted sample on it; the cause may be the generator, since no other worker has delivered yet"
+		c.status, c.statusReason = Suspect, "generator "+generator+" has made no accepted sample on it; the cause may be the generator, since no other worker has delivered yet"
 	case p.implausiblyFast(c):
-		c.status, c.statusReason = Doubted, fmt.Sprintf("it generates samples more than %d times as fast as other workers of its type: check that they are valid", suspectSpeedup)
+		c.status, c.statusReason = Suspect, fmt.Sprintf("it generates samples more than %d times as fast as other workers of its type: check that they are valid", suspectSpeedup)
 	default:
-		c.status, c.statusReason = Sound, ""
+		c.status, c.statusReason = Healthy, ""
 	}
 	return true
 }
 
 // score returns the worker's highest CUSUM score, plus the penalty for other suspicious signs.
-func (m *Machines) score(p *pool, c *chart) float64 {
+func (m *Tracker) score(p *pool, c *chart) float64 {
 	score := c.maxScore()
 	if score > 0 && (p.implausiblyFast(c) || m.throttled[c.worker]) {
 		score += suspicionPenalty
@@ -205,51 +205,51 @@ func (m *Machines) score(p *pool, c *chart) float64 {
 	return score
 }
 
-// Strain sets whether a worker's hardware is throttled, for example by heat. That makes it slightly more suspect, but
-// never suffices by itself.
-func (m *Machines) Strain(worker string, throttled bool) {
+// SetThrottled sets whether a worker's hardware is throttled, for example by heat. That makes it slightly more suspect,
+// but never suffices by itself.
+func (m *Tracker) SetThrottled(worker string, throttled bool) {
 	if delete(m.throttled, worker); throttled {
 		m.throttled[worker] = true
 	}
 }
 
-// Worse reports whether a worker has compared badly with its peers and has not recovered. Its rejections then say
-// nothing about the samples.
-func (m *Machines) Worse(worker, generator string) bool {
+// WorseThanPeers reports whether a worker has compared badly with its peers and has not recovered. Its rejections then
+// say nothing about the samples.
+func (m *Tracker) WorseThanPeers(worker, generator string) bool {
 	p := m.pools[generator]
 	if p == nil || p.charts[worker] == nil {
 		return false
 	}
 	c := p.charts[worker]
-	return c.status == Held || c.status == Trial || c.status == Doubted && m.score(p, c) >= m.o.Doubt
+	return c.status == Held || c.status == Probation || c.status == Suspect && m.score(p, c) >= m.o.SuspectThreshold
 }
 
-// Watched reports whether a worker should get small units, so that it is assessed sooner: it is suspect, or its peers
-// have had units judged and it has not.
-func (m *Machines) Watched(worker, generator string) bool {
+// NeedsSmallUnits reports whether a worker should get small units, so that it is assessed sooner: it is suspect, or its
+// peers have had units judged and it has not.
+func (m *Tracker) NeedsSmallUnits(worker, generator string) bool {
 	p := m.pools[generator]
 	if p == nil || p.charts[worker] == nil {
 		return p != nil && len(p.charts) > 0
 	}
 	c := p.charts[worker]
-	return c.status != Sound || m.score(p, c) >= m.o.Watch
+	return c.status != Healthy || m.score(p, c) >= m.o.WatchThreshold
 }
 
-// Early reports whether all of a worker's samples were rejected before any peer has delivered. The cause may then be
-// either the worker or the samples.
-func (m *Machines) Early(worker, generator string) bool {
+// RejectedBeforePeers reports whether all of a worker's samples were rejected before any peer has delivered. The cause
+// may then be either the worker or the samples.
+func (m *Tracker) RejectedBeforePeers(worker, generator string) bool {
 	p := m.pools[generator]
 	return p != nil && p.charts[worker] != nil && p.charts[worker].allRejected()
 }
 
-// Standing returns a worker's status and its reason.
-func (m *Machines) Standing(worker, generator string) (Standing, string) {
+// Status returns a worker's status and its reason.
+func (m *Tracker) Status(worker, generator string) (Status, string) {
 	latest := m.Latest(worker, generator)
-	return latest.Standing, latest.Why
+	return latest.Status, latest.Reason
 }
 
 // Latest returns a worker's last status change; the zero value for an unknown worker.
-func (m *Machines) Latest(worker, generator string) Change {
+func (m *Tracker) Latest(worker, generator string) Change {
 	if p := m.pools[generator]; p != nil && p.charts[worker] != nil {
 		return p.charts[worker].change(generator)
 	}
@@ -258,13 +258,13 @@ func (m *Machines) Latest(worker, generator string) Change {
 
 // Hold describes a held worker.
 type Hold struct {
-	Worker, Generator, Why string
-	// Clean is when its chart was last at 0. It is held from At to Until.
-	Clean, At, Until time.Time
+	Worker, Generator, Reason string
+	// LastHealthy is when its chart was last at 0. It is held from At to Until.
+	LastHealthy, At, Until time.Time
 }
 
 // Holds returns the held workers.
-func (m *Machines) Holds() (holds []Hold) {
+func (m *Tracker) Holds() (holds []Hold) {
 	for c, generator := range m.held {
 		holds = append(holds, Hold{c.worker, generator, c.statusReason, c.lastClean, c.since, c.until})
 	}
@@ -274,15 +274,15 @@ func (m *Machines) Holds() (holds []Hold) {
 	return holds
 }
 
-// Recall restores a hold of the previous leader.
-func (m *Machines) Recall(h Hold) {
-	_, c := m.chartOf(h.Worker, h.Generator, h.Clean)
-	c.status, c.statusReason, c.lastClean, c.since, c.until, c.backoff = Held, h.Why, h.Clean, h.At, h.Until, h.Until.Sub(h.At)
+// RestoreHold restores a hold of the previous leader.
+func (m *Tracker) RestoreHold(h Hold) {
+	_, c := m.chartOf(h.Worker, h.Generator, h.LastHealthy)
+	c.status, c.statusReason, c.lastClean, c.since, c.until, c.backoff = Held, h.Reason, h.LastHealthy, h.At, h.Until, h.Until.Sub(h.At)
 	m.held[c] = h.Generator
 }
 
-// Due returns when the next hold ends and [Machines.Tick] must be called; zero if no worker is held.
-func (m *Machines) Due() (at time.Time) {
+// NextTick returns when the next hold ends and [Tracker.Tick] must be called; zero if no worker is held.
+func (m *Tracker) NextTick() (at time.Time) {
 	for c := range m.held {
 		if at.IsZero() || c.until.Before(at) {
 			at = c.until
@@ -292,35 +292,35 @@ func (m *Machines) Due() (at time.Time) {
 }
 
 // Tick starts probation for the workers whose hold has ended.
-func (m *Machines) Tick(now time.Time) (changes []Change) {
+func (m *Tracker) Tick(now time.Time) (changes []Change) {
 	for c, generator := range m.held {
 		if !c.until.After(now) {
 			delete(m.held, c)
-			c.status, c.since, c.scores, c.probationProgress = Trial, now, [len(faultRates)]float64{}, 0
+			c.status, c.since, c.scores, c.probationProgress = Probation, now, [len(faultRates)]float64{}, 0
 			changes = append(changes, c.change(generator))
 		}
 	}
 	return sortChanges(changes)
 }
 
-// Left drops the charts of a departed worker, except unhealthy ones: the worker may return.
-func (m *Machines) Left(worker string) {
+// Leave drops the charts of a departed worker, except unhealthy ones: the worker may return.
+func (m *Tracker) Leave(worker string) {
 	delete(m.throttled, worker)
 	for _, p := range m.pools {
-		if c := p.charts[worker]; c != nil && c.status == Sound {
+		if c := p.charts[worker]; c != nil && c.status == Healthy {
 			p.drop(c)
 		}
 	}
 }
 
 // Release resets a worker to healthy, at a user's request.
-func (m *Machines) Release(worker string) (changes []Change) {
+func (m *Tracker) Release(worker string) (changes []Change) {
 	for generator, p := range m.pools {
 		if c := p.charts[worker]; c != nil {
 			p.drop(c)
 			delete(m.held, c)
-			if c.status != Sound {
-				c.status, c.statusReason = Sound, ""
+			if c.status != Healthy {
+				c.status, c.statusReason = Healthy, ""
 				changes = append(changes, c.change(generator))
 			}
 		}
@@ -329,7 +329,7 @@ func (m *Machines) Release(worker string) (changes []Change) {
 }
 
 // Forget drops the statistics of a campaign's components.
-func (m *Machines) Forget(campaign string) {
+func (m *Tracker) Forget(campaign string) {
 	for _, p := range m.pools {
 		for class := range p.classes {
 			if class.Campaign == campaign {

@@ -44,19 +44,19 @@ func (f *fleet) unit(worker, size int, now time.Duration) (rejected int) {
 }
 
 // play has each worker deliver a unit in turn, and returns all changes.
-func (f *fleet) play(m *Machines, units int) (changes []Change, after []int) {
+func (f *fleet) play(m *Tracker, units int) (changes []Change, after []int) {
 	for n := range units {
 		now := time.Duration(n) * f.each * time.Duration(f.size)
 		for w := range f.workers {
 			name := fmt.Sprint("w", w)
-			if s, _ := m.Standing(name, "g"); s == Held {
+			if s, _ := m.Status(name, "g"); s == Held {
 				continue
 			}
 			size := f.size
-			if m.Watched(name, "g") {
+			if m.NeedsSmallUnits(name, "g") {
 				size = max(1, size/8)
 			}
-			for _, c := range m.Made(Work{Worker: name, Generator: "g", Class: Class{Campaign: "c", Component: n / 50 % 7}, Samples: size, Rejected: f.unit(w, size, now), Each: f.each}, start.Add(now)) {
+			for _, c := range m.Observe(Work{Worker: name, Generator: "g", Class: Class{Campaign: "c", Component: n / 50 % 7}, Samples: size, Rejected: f.unit(w, size, now), PerSample: f.each}, start.Add(now)) {
 				changes, after = append(changes, c), append(after, n)
 			}
 		}
@@ -81,10 +81,10 @@ func TestSoundMachinesAreNotHeld(t *testing.T) {
 		changes, _ := f.play(New(Options{}), units)
 		held, doubted := 0, 0
 		for _, c := range changes {
-			switch c.Standing {
+			switch c.Status {
 			case Held:
 				held++
-			case Doubted:
+			case Suspect:
 				doubted++
 			}
 		}
@@ -114,7 +114,7 @@ func TestFewSamplesHoldNoWorker(t *testing.T) {
 			}
 			for made, n := 0, 0; made < 600; n++ {
 				name, component, size := fmt.Sprint("w", random.IntN(workers)), n%len(rates), 50
-				if m.Watched(name, "g") {
+				if m.NeedsSmallUnits(name, "g") {
 					size = 6
 				}
 				rejected := 0
@@ -124,8 +124,8 @@ func TestFewSamplesHoldNoWorker(t *testing.T) {
 					}
 				}
 				made, now = made+size, now+time.Second
-				for _, c := range m.Made(Work{Worker: name, Generator: "g", Class: Class{Campaign: "c", Round: round, Component: component}, Samples: size, Rejected: rejected}, start.Add(now)) {
-					if c.Standing == Held {
+				for _, c := range m.Observe(Work{Worker: name, Generator: "g", Class: Class{Campaign: "c", Round: round, Component: component}, Samples: size, Rejected: rejected}, start.Add(now)) {
+					if c.Status == Held {
 						held++
 					}
 				}
@@ -182,7 +182,7 @@ func TestBadMachinesAreHeld(t *testing.T) {
 			var ends []time.Duration
 			found := time.Duration(0)
 			cut := func(w int) unit {
-				if m.Watched(fmt.Sprint("w", w), "g") {
+				if m.NeedsSmallUnits(fmt.Sprint("w", w), "g") {
 					return unit{samples: small}
 				}
 				return unit{samples: whole}
@@ -227,19 +227,19 @@ func TestBadMachinesAreHeld(t *testing.T) {
 					if failed {
 						changes = m.Failed(name, "g", start.Add(now+verdict))
 					} else {
-						changes = m.Made(Work{Worker: name, Generator: "g", Class: Class{Campaign: "c"}, Samples: of.samples, Rejected: rejected}, start.Add(now+verdict))
+						changes = m.Observe(Work{Worker: name, Generator: "g", Class: Class{Campaign: "c"}, Samples: of.samples, Rejected: rejected}, start.Add(now+verdict))
 					}
 					for _, c := range changes {
-						if c.Standing == Held && c.Worker != fmt.Sprint("w", bad) {
+						if c.Status == Held && c.Worker != fmt.Sprint("w", bad) {
 							t.Fatalf("held %+v", c)
-						} else if c.Standing == Held {
+						} else if c.Status == Held {
 							found = now + verdict
 						}
 					}
 				})
 				making[w], next[w] = next[w], cut(w)
 				making[w].end = now + time.Duration(making[w].samples)*pace
-				if s, _ := m.Standing(name, "g"); s == Doubted && pace < each { // it has two units at a time
+				if s, _ := m.Status(name, "g"); s == Suspect && pace < each { // it has two units at a time
 					making[w].end = now + verdict/2
 				}
 				if w == bad && now < since && making[w].end > since && kind.each < each { // what it is making breaks off
@@ -260,8 +260,8 @@ func TestBadMachinesAreHeld(t *testing.T) {
 }
 
 // made is a worker's unit of 8 samples.
-func made(m *Machines, worker string, component, rejected int, after time.Duration) []Change {
-	return m.Made(Work{Worker: worker, Generator: "g", Class: Class{Campaign: "c", Component: component}, Samples: 8, Rejected: rejected, Each: time.Second}, start.Add(after))
+func made(m *Tracker, worker string, component, rejected int, after time.Duration) []Change {
+	return m.Observe(Work{Worker: worker, Generator: "g", Class: Class{Campaign: "c", Component: component}, Samples: 8, Rejected: rejected, PerSample: time.Second}, start.Add(after))
 }
 
 // Samples that are hard for all workers do not count against the worker that gets them first.
@@ -278,7 +278,7 @@ func TestHardSamplesHoldNoWorker(t *testing.T) {
 				component = 1 + n/40
 			}
 			for _, c := range made(m, fmt.Sprint("w", w), component, rejected, time.Duration(n)*time.Second) {
-				if c.Standing == Held {
+				if c.Status == Held {
 					t.Fatalf("unit %d: %+v", n, c)
 				}
 			}
@@ -291,22 +291,22 @@ func TestHardSamplesHoldNoWorker(t *testing.T) {
 func TestFirstToFailWaitsForTheOthers(t *testing.T) {
 	m := New(Options{})
 	changes := made(m, "blank", 0, 8, 10*time.Millisecond)
-	if len(changes) != 1 || changes[0].Standing != Doubted {
+	if len(changes) != 1 || changes[0].Status != Suspect {
 		t.Fatalf("%+v", changes)
 	}
 	for n := range 4 {
 		made(m, "blank", 0, 8, time.Duration(20+n)*time.Millisecond)
 	}
-	if s, why := m.Standing("blank", "g"); s != Doubted {
+	if s, why := m.Status("blank", "g"); s != Suspect {
 		t.Fatalf("before the others delivered: %v, %s", s, why)
 	}
 	for n := range 4 {
 		made(m, "good", 0, 0, time.Duration(8+n)*time.Second)
 	}
-	if s, why := m.Standing("blank", "g"); s != Held || why != "40 of its last 40 samples were rejected, a far higher rate than other workers'" {
+	if s, why := m.Status("blank", "g"); s != Held || why != "40 of its last 40 samples were rejected, a far higher rate than other workers'" {
 		t.Errorf("%v, %s", s, why)
 	}
-	if s, _ := m.Standing("good", "g"); s != Sound {
+	if s, _ := m.Status("good", "g"); s != Healthy {
 		t.Errorf("the good one is %v", s)
 	}
 }
@@ -318,11 +318,11 @@ func TestLoneWorkersAreNotHeld(t *testing.T) {
 		made(m, "only", 0, 8, time.Duration(n)*time.Second)
 		m.Failed("only", "g", start.Add(time.Duration(n)*time.Second))
 	}
-	if s, _ := m.Standing("only", "g"); s != Doubted {
+	if s, _ := m.Status("only", "g"); s != Suspect {
 		t.Errorf("%v", s)
 	}
 	made(m, "only", 0, 0, 300*time.Second)
-	if s, _ := m.Standing("only", "g"); s != Sound {
+	if s, _ := m.Status("only", "g"); s != Healthy {
 		t.Errorf("after a good unit: %v", s)
 	}
 }
@@ -349,7 +349,7 @@ func TestWhatBreaksForAllIsNoMachine(t *testing.T) {
 		t.Errorf("said %d times", blamed)
 	}
 	for w := range 12 {
-		if s, why := m.Standing(fmt.Sprint("w", w), "g"); s != Sound {
+		if s, why := m.Status(fmt.Sprint("w", w), "g"); s != Healthy {
 			t.Errorf("worker %d is %v: %s", w, s, why)
 		}
 	}
@@ -368,17 +368,17 @@ func TestTrials(t *testing.T) {
 			}
 			made(m, "bad", 0, rejected, at)
 		}
-		for standing := Sound; standing != Held; standing, _ = m.Standing("bad", "g") {
+		for standing := Healthy; standing != Held; standing, _ = m.Status("bad", "g") {
 			work(8)
 		}
-		if due := m.Due(); !due.Equal(start.Add(at + 15*time.Minute)) {
+		if due := m.NextTick(); !due.Equal(start.Add(at + 15*time.Minute)) {
 			t.Fatalf("held at %v until %v", at, due)
 		}
-		if changes := m.Tick(m.Due().Add(-1)); len(changes) > 0 {
+		if changes := m.Tick(m.NextTick().Add(-1)); len(changes) > 0 {
 			t.Fatalf("too early: %+v", changes)
 		}
 		at += 15 * time.Minute
-		if changes := m.Tick(start.Add(at)); len(changes) != 1 || changes[0].Standing != Trial || changes[0].Standing.Units() != 1 {
+		if changes := m.Tick(start.Add(at)); len(changes) != 1 || changes[0].Status != Probation || changes[0].Status.MaxUnits() != 1 {
 			t.Fatalf("%+v", changes)
 		}
 		for range 3 {
@@ -388,9 +388,9 @@ func TestTrials(t *testing.T) {
 				work(8)
 			}
 		}
-		s, _ := m.Standing("bad", "g")
-		if mended && s != Sound || !mended && (s != Held || m.Due().Sub(start.Add(at)) < 29*time.Minute) {
-			t.Errorf("mended %v: %v, due %v after", mended, s, m.Due().Sub(start.Add(at)))
+		s, _ := m.Status("bad", "g")
+		if mended && s != Healthy || !mended && (s != Held || m.NextTick().Sub(start.Add(at)) < 29*time.Minute) {
+			t.Errorf("mended %v: %v, due %v after", mended, s, m.NextTick().Sub(start.Add(at)))
 		}
 	}
 }
@@ -403,8 +403,8 @@ func TestFailuresAreCharted(t *testing.T) {
 	}
 	for n := range 20 {
 		for _, c := range m.Failed("dead", "g", start.Add(time.Duration(30+n)*time.Second)) {
-			if c.Standing == Held {
-				if n > 12 || c.Why != "it fails on units that other workers complete" {
+			if c.Status == Held {
+				if n > 12 || c.Reason != "it fails on units that other workers complete" {
 					t.Errorf("after %d failures: %+v", n+1, c)
 				}
 				return
@@ -421,11 +421,11 @@ func TestRelease(t *testing.T) {
 		made(m, "good", 0, 0, time.Duration(n)*time.Second)
 		made(m, "bad", 0, 8, time.Duration(n)*time.Second)
 	}
-	if s, _ := m.Standing("bad", "g"); s != Held {
+	if s, _ := m.Status("bad", "g"); s != Held {
 		t.Fatalf("%v", s)
 	}
-	if changes := m.Release("bad"); len(changes) != 1 || changes[0].Standing != Sound || !m.Due().IsZero() {
-		t.Errorf("%+v, due %v", changes, m.Due())
+	if changes := m.Release("bad"); len(changes) != 1 || changes[0].Status != Healthy || !m.NextTick().IsZero() {
+		t.Errorf("%+v, due %v", changes, m.NextTick())
 	}
 }
 
@@ -434,7 +434,7 @@ func TestRelease(t *testing.T) {
 func TestSpeedIsPointedOut(t *testing.T) {
 	m := New(Options{})
 	made := func(worker, kind string, each time.Duration) {
-		m.Made(Work{Worker: worker, Type: kind, Generator: "g", Class: Class{Campaign: "c"}, Samples: 8, Each: each}, start)
+		m.Observe(Work{Worker: worker, Type: kind, Generator: "g", Class: Class{Campaign: "c"}, Samples: 8, PerSample: each}, start)
 	}
 	for range 5 {
 		made("a", "L4", 5*time.Second)
@@ -442,8 +442,8 @@ func TestSpeedIsPointedOut(t *testing.T) {
 		made("hasty", "L4", 5*time.Millisecond)
 		made("new", "H900", 5*time.Millisecond)
 	}
-	for worker, want := range map[string]Standing{"a": Sound, "b": Sound, "hasty": Doubted, "new": Sound} {
-		if s, why := m.Standing(worker, "g"); s != want || m.Worse(worker, "g") {
+	for worker, want := range map[string]Status{"a": Healthy, "b": Healthy, "hasty": Suspect, "new": Healthy} {
+		if s, why := m.Status(worker, "g"); s != want || m.WorseThanPeers(worker, "g") {
 			t.Errorf("%s is %v: %s", worker, s, why)
 		}
 	}
@@ -453,11 +453,11 @@ func TestSpeedIsPointedOut(t *testing.T) {
 func TestHeatAloneIsNoReason(t *testing.T) {
 	held := func(hot bool, rejected int) (after int) {
 		m := New(Options{})
-		m.Strain("w", hot)
+		m.SetThrottled("w", hot)
 		for n := range 60 {
 			made(m, "good", 0, 0, time.Duration(n)*time.Second)
 			made(m, "w", 0, rejected, time.Duration(n)*time.Second)
-			if s, _ := m.Standing("w", "g"); s == Held {
+			if s, _ := m.Status("w", "g"); s == Held {
 				return n
 			}
 		}
@@ -491,7 +491,7 @@ func TestStickyLevels(t *testing.T) {
 				} else if levels[w]%2 == 1 && (c.levels == 2 || levels[w]%10 == 1) {
 					rejected = 16
 				}
-				m.Made(Work{Worker: fmt.Sprint("w", w), Generator: "g", Class: Class{Campaign: "c", Sticky: fmt.Sprint(levels[w])}, Samples: 20, Rejected: rejected}, start)
+				m.Observe(Work{Worker: fmt.Sprint("w", w), Generator: "g", Class: Class{Campaign: "c", Sticky: fmt.Sprint(levels[w])}, Samples: 20, Rejected: rejected}, start)
 			}
 		}
 		if holds := m.Holds(); len(holds) > 0 != c.held || c.held && (len(holds) > 1 || holds[0].Worker != "w0") {

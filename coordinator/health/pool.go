@@ -112,15 +112,15 @@ func subtract(a, b counts) counts {
 // reset discards the pool's statistics after a fleet-wide change in the generator, a gate or the scenarios. Suspect
 // and recently held workers become healthy again.
 func (p *pool) reset(generator string, now time.Time, window time.Duration) []Change {
-	changes := []Change{{Generator: generator, Why: "many workers are failing at the same time: check the generator, the gates and the scenarios, not the machines", Since: now}}
+	changes := []Change{{Generator: generator, Reason: "many workers are failing at the same time: check the generator, the gates and the scenarios, not the machines", Since: now}}
 	p.overall, p.holdTimes = [2]counts{}, nil
 	clear(p.classes)
 	clear(p.uncompared)
 	for _, c := range p.charts {
 		clear(c.ownRates)
 		c.scores, c.uncompared, c.lastClean, c.samples, c.rejected = [len(faultRates)]float64{}, nil, now, 0, 0
-		if recentlyHeld := c.status == Held && now.Sub(c.since) < window; recentlyHeld || c.status == Doubted {
-			c.status, c.statusReason, c.backoff = Sound, "", 0
+		if recentlyHeld := c.status == Held && now.Sub(c.since) < window; recentlyHeld || c.status == Suspect {
+			c.status, c.statusReason, c.backoff = Healthy, "", 0
 			changes = append(changes, c.change(generator))
 		}
 	}

@@ -8,9 +8,9 @@ import (
 	"hone/coordinator/schedule"
 )
 
-// Rental returns the autoscaling problem for some pools, and fills in their current sizes. Workers outside the pools
-// count as free, fixed capacity.
-func (l *Leader) Rental(pools []schedule.Pool, maxWait time.Duration, now time.Time) *schedule.Rental {
+// AutoscaleProblem returns the autoscaling problem for some pools, and fills in their current sizes. Workers outside
+// the pools count as free, fixed capacity.
+func (l *Leader) AutoscaleProblem(pools []schedule.Pool, maxWait time.Duration, now time.Time) *schedule.AutoscaleProblem {
 	poolIndex := make(map[string]int, len(pools))
 	for i := range pools {
 		poolIndex[pools[i].Name] = i
@@ -20,15 +20,15 @@ func (l *Leader) Rental(pools []schedule.Pool, maxWait time.Duration, now time.T
 		w := &s.worker
 		if i, ok := poolIndex[w.Pool.Name]; ok && w.Pool.Name != "" {
 			p := &pools[i]
-			p.There++
-			p.Most, p.Slots, p.Type = max(p.Most, p.There), w.Slots, w.Type // observed values override configured ones
+			p.Current++
+			p.Max, p.Slots, p.Type = max(p.Max, p.Current), w.Slots, w.Type // observed values override configured ones
 		} else {
 			unpooledSlots[w.Type] += w.Slots
 		}
 	}
 	all := pools
 	for _, hardwareType := range slices.Sorted(maps.Keys(unpooledSlots)) {
-		all = append(all, schedule.Pool{Type: hardwareType, Most: unpooledSlots[hardwareType], There: unpooledSlots[hardwareType], Slots: 1})
+		all = append(all, schedule.Pool{Type: hardwareType, Max: unpooledSlots[hardwareType], Current: unpooledSlots[hardwareType], Slots: 1})
 	}
-	return l.schedule.Rental(all, maxWait, now)
+	return l.schedule.AutoscaleProblem(all, maxWait, now)
 }

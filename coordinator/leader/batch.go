@@ -11,7 +11,7 @@ import (
 
 // Batch is the commit command and the rows for a batch of judged deliveries.
 type Batch struct {
-	// Commit is the command, without the parts that hold the rows and without the readings of [Leader.Complete].
+	// Commit is the command, without the parts that hold the rows and without the readings of [Leader.CompleteCommit].
 	Commit state.Commit
 	// Samples are the rows of accepted samples, and Verdicts those of rejected ones.
 	Samples  []loop.SampleRow
@@ -26,7 +26,7 @@ func BatchOf(deliveries []*Delivery) (b Batch) {
 	}
 	b.Samples = slices.Grow(b.Samples, rows)
 	for _, d := range deliveries {
-		delivered := state.Delivered{Worker: d.Worker, Unit: d.Unit, Gates: d.Gatings,
+		delivered := state.Delivered{Worker: d.Worker, Unit: d.Unit, Gates: d.GateChanges,
 			FirstRow: uint32(len(b.Samples)), FirstVerdict: uint32(len(b.Verdicts))}
 		for i, v := range d.Judged.Verdicts {
 			if v.Accepted {
@@ -50,9 +50,9 @@ func BatchOf(deliveries []*Delivery) (b Batch) {
 	return b
 }
 
-// Complete adds to a commit the meter readings of its deliveries' workers, and the campaigns that it is too early
+// CompleteCommit adds to a commit the meter readings of its deliveries' workers, and the campaigns that it is too early
 // to halt. It marks deliveries from workers whose rejection rate is far above that of other workers.
-func (l *Leader) Complete(s *state.State, c *state.Commit, deliveries []*Delivery, now time.Time) {
+func (l *Leader) CompleteCommit(s *state.State, c *state.Commit, deliveries []*Delivery, now time.Time) {
 	meterKeys := make(map[meterKey]bool, len(deliveries))
 	for _, d := range deliveries {
 		if meterKeys[meterKey{l.options.Run, d.Unit.Campaign}] = true; d.Meter != nil {
@@ -60,7 +60,7 @@ func (l *Leader) Complete(s *state.State, c *state.Commit, deliveries []*Deliver
 		}
 	}
 	for i, d := range deliveries {
-		c.Deliveries[i].Doubted = s.Version() >= state.Halting && !d.poison && len(d.Judged.Rejected) > 0 && l.health.Worse(d.Worker, l.generatorOf(d.Unit.Campaign))
+		c.Deliveries[i].Doubted = s.Version() >= state.Halting && !d.poison && len(d.Judged.Rejected) > 0 && l.health.WorseThanPeers(d.Worker, l.generatorOf(d.Unit.Campaign))
 		// A reason may quote its sample, and cannot be erased from the log (C35).
 		if len(d.Judged.Rejected) > 0 && !s.NeedsReasons(d.Unit, len(d.Judged.Samples) > 0) {
 			for r := range c.Deliveries[i].Rejected {

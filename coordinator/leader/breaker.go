@@ -10,25 +10,25 @@ import (
 	"hone/loop"
 )
 
-// Patience holds the timeouts and backoff for deliveries that cannot be judged and for failing generators. The zero
+// Timeouts holds the timeouts and backoff for deliveries that cannot be judged and for failing generators. The zero
 // value selects the defaults.
-type Patience struct {
-	// FirstPause and LongestPause bound the exponential backoff for which a campaign's circuit breaker stays open.
+type Timeouts struct {
+	// MinBackoff and MaxBackoff bound the exponential backoff for which a campaign's circuit breaker stays open.
 	// Defaults 30 s and 1 h.
-	FirstPause, LongestPause time.Duration
-	// Between is the minimum time from the result of one probe delivery to the next probe. Default 1 min.
-	Between time.Duration
-	// Keep is how long a worker keeps a unit that cannot be judged while others can. The unit is then regenerated,
+	MinBackoff, MaxBackoff time.Duration
+	// ProbeInterval is the minimum time from the result of one probe delivery to the next probe. Default 1 min.
+	ProbeInterval time.Duration
+	// KeepTimeout is how long a worker keeps a unit that cannot be judged while others can. The unit is then regenerated,
 	// since its bytes may be the cause. Default 15 min.
-	Keep time.Duration
-	// Failing is how long a generator may fail every unit before its campaign is paused. Default 10 min.
-	Failing time.Duration
+	KeepTimeout time.Duration
+	// FailureTimeout is how long a generator may fail every unit before its campaign is paused. Default 10 min.
+	FailureTimeout time.Duration
 }
 
 // OrDefault returns p with its zero fields set to the defaults.
-func (p Patience) OrDefault() Patience {
-	return Patience{FirstPause: cmp.Or(p.FirstPause, 30*time.Second), LongestPause: cmp.Or(p.LongestPause, time.Hour),
-		Between: cmp.Or(p.Between, time.Minute), Keep: cmp.Or(p.Keep, 15*time.Minute), Failing: cmp.Or(p.Failing, 10*time.Minute)}
+func (p Timeouts) OrDefault() Timeouts {
+	return Timeouts{MinBackoff: cmp.Or(p.MinBackoff, 30*time.Second), MaxBackoff: cmp.Or(p.MaxBackoff, time.Hour),
+		ProbeInterval: cmp.Or(p.ProbeInterval, time.Minute), KeepTimeout: cmp.Or(p.KeepTimeout, 15*time.Minute), FailureTimeout: cmp.Or(p.FailureTimeout, 10*time.Minute)}
 }
 
 // breaker is a circuit breaker for a campaign whose samples cannot be judged, because a gate fails or the lake is
@@ -66,29 +66,29 @@ func (l *Leader) recordUnjudged(s *state.State, sess *session, u loop.Unit, caus
 		b.consecutiveFailures++
 	}
 	if b.consecutiveFailures >= tripThreshold && b.openUntil.IsZero() && !fault.Planted("go on making what cannot be judged") {
-		b.trip(now, &l.options.Patience)
+		b.trip(now, &l.options.Timeouts)
 		l.updateLeasing(s, campaign)
 	}
-	return b.recordKept(sess, u, now, &l.options.Patience)
+	return b.recordKept(sess, u, now, &l.options.Timeouts)
 }
 
 // trip opens the breaker, for twice as long as the last time.
-func (b *breaker) trip(now time.Time, p *Patience) {
-	b.backoff = min(max(2*b.backoff, p.FirstPause), p.LongestPause)
+func (b *breaker) trip(now time.Time, p *Timeouts) {
+	b.backoff = min(max(2*b.backoff, p.MinBackoff), p.MaxBackoff)
 	b.openUntil = now.Add(b.backoff)
-	if earliestProbe := now.Add(min(b.backoff, p.Between)); b.nextProbe.Before(earliestProbe) {
+	if earliestProbe := now.Add(min(b.backoff, p.ProbeInterval)); b.nextProbe.Before(earliestProbe) {
 		b.nextProbe = earliestProbe
 	}
 }
 
 // recordKept records that a worker keeps a unit for redelivery, or reports that it should give the unit up.
-func (b *breaker) recordKept(sess *session, u loop.Unit, now time.Time, p *Patience) (exhausted bool) {
+func (b *breaker) recordKept(sess *session, u loop.Unit, now time.Time, p *Timeouts) (exhausted bool) {
 	if sess == nil {
 		return false
 	}
 	if since, known := sess.kept[u]; known {
 		// While no other unit can be judged either, the worker is not the cause.
-		return now.Sub(since) >= p.Keep && b.consecutiveFailures < tripThreshold-1
+		return now.Sub(since) >= p.KeepTimeout && b.consecutiveFailures < tripThreshold-1
 	}
 	if len(sess.kept) >= MaxKept(sess.worker.Slots) {
 		// While the gates are being probed, wait for the result.
@@ -101,10 +101,11 @@ func (b *breaker) recordKept(sess *session, u loop.Unit, now time.Time, p *Patie
 	return false
 }
 
-// Unstaged records that a unit's bytes could not be staged, and why. Its worker keeps the unit and uploads it again.
-func (l *Leader) Unstaged(s *state.State, worker string, u loop.Unit, cause error, now time.Time) {
+// StagingFailed records that a unit's bytes could not be staged, and why. Its worker keeps the unit and uploads it
+// again.
+func (l *Leader) StagingFailed(s *state.State, worker string, u loop.Unit, cause error, now time.Time) {
 	if sess := l.workers[worker]; sess != nil {
-		l.schedule.Brings(worker, now)
+		l.schedule.Uploading(worker, now)
 		l.recordUnjudged(s, sess, u, cause, now)
 	}
 }
@@ -121,15 +122,16 @@ func (l *Leader) resetBreaker(s *state.State, campaign string) {
 
 // probeFailed records that the gates could not judge a probe. A hanging gate blocks other deliveries, so probes may
 // take at most a fifth of the time.
-func (b *breaker) probeFailed(now time.Time, p *Patience) {
+func (b *breaker) probeFailed(now time.Time, p *Timeouts) {
 	if !b.probeStarted.IsZero() {
-		b.probeStarted, b.nextProbe = time.Time{}, now.Add(max(p.Between, 4*now.Sub(b.probeStarted)))
+		b.probeStarted, b.nextProbe = time.Time{}, now.Add(max(p.ProbeInterval, 4*now.Sub(b.probeStarted)))
 	}
 }
 
-// Tries reports whether a campaign's delivery may go to the gates now. Once the breaker has tripped, only occasional
-// probes may. For the other deliveries the caller calls Spared, so that they do not block other campaigns.
-func (l *Leader) Tries(campaign string, now time.Time) bool {
+// BreakerAllows reports whether a campaign's delivery may go to the gates now. Once the breaker has tripped, only
+// occasional probes may. For the other deliveries the caller calls ShortCircuited, so that they do not block other
+// campaigns.
+func (l *Leader) BreakerAllows(campaign string, now time.Time) bool {
 	b := l.breakers[campaign]
 	return b == nil || b.backoff == 0 || b.startProbe(now)
 }
@@ -144,12 +146,12 @@ func (b *breaker) startProbe(now time.Time) bool {
 	return true
 }
 
-// Spared records that the breaker kept a delivery from the gates, and returns the gates' last error. Otherwise it is
-// like Unknown.
-func (l *Leader) Spared(s *state.State, d *Delivery, now time.Time) (exhausted bool, cause error) {
+// ShortCircuited records that the breaker kept a delivery from the gates, and returns the gates' last error. Otherwise
+// it is like ResultUnknown.
+func (l *Leader) ShortCircuited(s *state.State, d *Delivery, now time.Time) (exhausted bool, cause error) {
 	l.dequeue(s, d)
 	cause = errors.New(l.failures[d.Unit.Campaign].problem)
-	if b := l.breakers[d.Unit.Campaign]; b != nil && b.recordKept(l.sessions[d.Session], d.Unit, now, &l.options.Patience) {
+	if b := l.breakers[d.Unit.Campaign]; b != nil && b.recordKept(l.sessions[d.Session], d.Unit, now, &l.options.Timeouts) {
 		return true, cause
 	}
 	l.requeue(s, d.Unit, d.Worker, now)
@@ -164,13 +166,13 @@ func (l *Leader) GateLoading(s *state.State, d *Delivery, cause error, now time.
 	l.endJudging(d)
 	l.dequeue(s, d)
 	l.failures[campaign] = failure{d.Unit, cause.Error()}
-	l.breakers[campaign] = &breaker{openUntil: now.Add(l.options.Patience.FirstPause)}
+	l.breakers[campaign] = &breaker{openUntil: now.Add(l.options.Timeouts.MinBackoff)}
 	l.updateLeasing(s, campaign)
 	l.requeue(s, d.Unit, d.Worker, now)
 }
 
-// Inconclusive records that a probe did not show whether the gates work, so another may be sent at once.
-func (l *Leader) Inconclusive(campaign string) {
+// ProbeInconclusive records that a probe did not show whether the gates work, so another may be sent at once.
+func (l *Leader) ProbeInconclusive(campaign string) {
 	if b := l.breakers[campaign]; b != nil {
 		b.probeStarted, b.nextProbe = time.Time{}, time.Time{}
 	}

@@ -10,7 +10,7 @@ import (
 func TestBreakerSparesTheGates(t *testing.T) {
 	for _, hangs := range []time.Duration{time.Millisecond, time.Second, time.Minute, 10 * time.Minute} {
 		var b breaker
-		p := Patience{}.OrDefault()
+		p := Timeouts{}.OrDefault()
 		now := time.Unix(0, 0)
 		b.trip(now, &p)
 		var busy time.Duration

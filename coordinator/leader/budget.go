@@ -11,7 +11,7 @@ import (
 // (C36). The leader calls it before it offers reopened indices, whichever command reopened them, and at the start of its
 // term. The caller also calls it every few seconds, and replicates the commands.
 func (l *Leader) OverBudget(s *state.State, now time.Time) []*state.SteerCampaign {
-	pauses, before := budget.Read(s, now, l.Queued).Pauses(), l.overBudget
+	pauses, before := budget.Read(s, now, l.Queued).PauseCommands(), l.overBudget
 	l.overBudget = nil
 	for _, pause := range pauses {
 		l.overBudget = append(l.overBudget, pause.Campaign)

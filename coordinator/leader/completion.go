@@ -17,48 +17,50 @@ type Completion struct {
 	// Expected is the estimate, and Earliest and Latest bound its 90% prediction interval. All are zero if unknown.
 	// Training time between rounds is not included.
 	Expected, Earliest, Latest time.Time
-	Limit                      Limit
+	Bottleneck                 Bottleneck
 	// Deadline is whether the deadline will be met.
-	Deadline Keeping
+	Deadline DeadlineStatus
 }
 
-// Limit is a campaign's bottleneck.
-type Limit int
+// Bottleneck is a campaign's bottleneck.
+type Bottleneck int
 
 // The limits.
 const (
-	NoLimit Limit = iota
+	NoBottleneck Bottleneck = iota
 	// ByWorkers: more workers would finish it sooner.
 	ByWorkers
-	// ByNobody: no worker has its generator.
-	ByNobody
+	// ByNoWorkers: no worker has its generator.
+	ByNoWorkers
 	// ByMemory: most of the workers that have its generator have too little memory for it.
 	ByMemory
-	// ByOthers: higher-priority or smaller campaigns are served first.
-	ByOthers
+	// ByOtherCampaigns: higher-priority or smaller campaigns are served first.
+	ByOtherCampaigns
 	// ByDeadlines: campaigns with urgent deadlines are served first.
 	ByDeadlines
-	// ByMoney: the remaining budget does not cover the remaining work.
-	ByMoney
+	// ByBudget: the remaining budget does not cover the remaining work.
+	ByBudget
 	// ByGates: a gate is slower than the workers, or more units await judging than are being generated.
 	ByGates
 	// ByLoading: loading the generator takes a large part of the time.
 	ByLoading
 )
 
-// Keeping says whether a deadline will be met.
-type Keeping int
+// DeadlineStatus says whether a deadline will be met.
+type DeadlineStatus int
 
-// Assuming that the campaign is served before all work that can wait, its deadline is Kept if it is after the latest
-// estimated end, AtRisk if it is between the expected and the latest end, and otherwise Missed.
+// Assuming that the campaign is served before all work that can wait, its deadline is DeadlineMet if it is after the
+// latest estimated end, DeadlineAtRisk if it is between the expected and the latest end, and otherwise DeadlineMissed.
 const (
-	Unknown Keeping = iota
-	Kept
-	AtRisk
-	Missed
+	DeadlineUnknown DeadlineStatus = iota
+	DeadlineMet
+	DeadlineAtRisk
+	DeadlineMissed
 )
 
-func (k Keeping) String() string { return [...]string{"unknown", "kept", "at risk", "missed"}[k] }
+func (k DeadlineStatus) String() string {
+	return [...]string{"unknown", "kept", "at risk", "missed"}[k]
+}
 
 // outlookTTL is how long an outlook is cached.
 const outlookTTL = time.Second
@@ -66,7 +68,7 @@ const outlookTTL = time.Second
 // outlook is the completion forecast for all campaigns.
 type outlook struct {
 	at        time.Time
-	capacity  map[string]schedule.Makers
+	capacity  map[string]schedule.Capacity
 	demands   []demand
 	forecasts []forecast
 	// urgentForecasts are the forecasts if all deadlines are treated as urgent from now on.
@@ -84,10 +86,10 @@ func (l *Leader) currentOutlook(s *state.State, now time.Time) *outlook {
 	if l.outlook != nil && now.Sub(l.outlook.at).Abs() < outlookTTL {
 		return l.outlook
 	}
-	o := &outlook{at: now, capacity: l.schedule.Makers(), demandsOf: make(map[string][]int), gateBacklog: make(map[string]int), lowMemorySlots: make(map[string]int)}
+	o := &outlook{at: now, capacity: l.schedule.Capacities(), demandsOf: make(map[string][]int), gateBacklog: make(map[string]int), lowMemorySlots: make(map[string]int)}
 	for _, name := range slices.Sorted(maps.Keys(l.campaignInfos)) {
 		info := l.campaignInfos[name]
-		if steered, _ := s.Steered(name); steered.To == state.Paused || steered.To == state.Closed || info.terms.Left+info.terms.Later == 0 {
+		if steered, _ := s.Steered(name); steered.To == state.Paused || steered.To == state.Closed || info.terms.Remaining+info.terms.Future == 0 {
 			continue
 		}
 		for _, d := range l.demands(s, o, info.campaign, info.terms) {
@@ -131,7 +133,7 @@ func (l *Leader) demands(s *state.State, o *outlook, c *loop.Campaign, terms sch
 			attempts = min(1+float64(current.Total.Rejected)/float64(current.Total.Committed), 10)
 		}
 	}
-	all := append([]demand{d}, l.gateDemands(&d, c, gates, terms.Left+terms.Later)...)
+	all := append([]demand{d}, l.gateDemands(&d, c, gates, terms.Remaining+terms.Future)...)
 	for i := range all {
 		all[i].duration *= attempts
 	}
@@ -147,7 +149,7 @@ func (o *outlook) bottleneck(name string, forecasts []forecast) (i int, ok bool)
 }
 
 // deadlineStatus says whether a campaign will meet its deadline.
-func (o *outlook) deadlineStatus(name string) (worst Keeping) {
+func (o *outlook) deadlineStatus(name string) (worst DeadlineStatus) {
 	for _, i := range o.demandsOf[name] {
 		worst = max(worst, o.urgentForecasts[i].deadlineStatus(&o.demands[i]))
 	}
@@ -156,15 +158,15 @@ func (o *outlook) deadlineStatus(name string) (worst Keeping) {
 
 // demand returns a campaign's demand on workers; ok is false while its throughput is unknown.
 func (l *Leader) demand(o *outlook, c *loop.Campaign, terms schedule.Terms) (d demand, ok bool) {
-	capacity, samples := o.capacity[c.Generator], terms.Left+terms.Later
+	capacity, samples := o.capacity[c.Generator], terms.Remaining+terms.Future
 	if capacity.Rate == 0 {
 		return d, false
 	}
-	rate := capacity.Rate / l.schedule.Slower(c.Generator, c.SettingsFor.Overall(c.Settings))
+	rate := capacity.Rate / l.schedule.Slowdown(c.Generator, c.SettingsFor.Overall(c.Settings))
 	secondsPerSample := float64(capacity.Slots) / rate
-	waiting := samples - min(samples, l.schedule.Flying(c.Name))
-	d = demand{campaign: c.Name, resource: capacity.Team, share: float64(capacity.Slots) / float64(capacity.Of), unmeasured: capacity.New, planned: l.schedule.Planned(c.Name).Sub(o.at).Seconds(), priority: terms.Priority, due: math.Inf(1),
-		duration: min(float64(waiting)/rate*(1+earlyBias*capacity.New), maxForecast), loadTime: capacity.Loading, unitTime: secondsPerSample * float64(min(samples, uint64(c.UnitSize))), rank: l.schedule.Turn(c.Name, c.Generator, samples)}
+	waiting := samples - min(samples, l.schedule.SamplesInFlight(c.Name))
+	d = demand{campaign: c.Name, resource: capacity.Group, share: float64(capacity.Slots) / float64(capacity.GroupSlots), unmeasured: capacity.ColdShare, planned: l.schedule.PlannedFinish(c.Name).Sub(o.at).Seconds(), priority: terms.Priority, due: math.Inf(1),
+		duration: min(float64(waiting)/rate*(1+earlyBias*capacity.ColdShare), maxForecast), loadTime: capacity.Loading, unitTime: secondsPerSample * float64(min(samples, uint64(c.UnitSize))), rank: l.schedule.VirtualTime(c.Name, c.Generator, samples)}
 	if !terms.Deadline.IsZero() {
 		d.due = terms.Deadline.Sub(o.at).Seconds()
 	}
@@ -175,22 +177,22 @@ func (l *Leader) demand(o *outlook, c *loop.Campaign, terms schedule.Terms) (d d
 func (l *Leader) Completion(s *state.State, name string, now time.Time) Completion {
 	o := l.currentOutlook(s, now)
 	info := l.campaignInfos[name]
-	if info == nil || info.terms.Left+info.terms.Later == 0 {
+	if info == nil || info.terms.Remaining+info.terms.Future == 0 {
 		return Completion{}
 	}
 	i, ok := o.bottleneck(name, o.forecasts)
 	if !ok {
 		if steered, _ := s.Steered(name); steered.To != state.Paused && steered.To != state.Closed && o.capacity[info.campaign.Generator].Slots == 0 {
 			if o.lowMemorySlots[info.campaign.Generator] > 0 {
-				return Completion{Limit: ByMemory}
+				return Completion{Bottleneck: ByMemory}
 			}
-			return Completion{Limit: ByNobody}
+			return Completion{Bottleneck: ByNoWorkers}
 		}
 		return Completion{}
 	}
 	c := o.completion(&o.demands[i], &o.forecasts[i])
 	c.Deadline = o.deadlineStatus(name)
-	c.Limit = l.limit(s, o, name, c.Limit)
+	c.Bottleneck = l.limit(s, o, name, c.Bottleneck)
 	return c
 }
 
@@ -199,28 +201,28 @@ func (o *outlook) completion(d *demand, f *forecast) Completion {
 		return o.at.Add(time.Duration(min(after, maxForecast) * float64(time.Second)))
 	}
 	earliest, latest := f.interval(d)
-	c := Completion{Expected: timeAfter(f.at), Earliest: timeAfter(earliest), Latest: timeAfter(latest), Limit: ByWorkers}
+	c := Completion{Expected: timeAfter(f.at), Earliest: timeAfter(earliest), Latest: timeAfter(latest), Bottleneck: ByWorkers}
 	switch {
 	case d.gate:
-		c.Limit = ByGates
+		c.Bottleneck = ByGates
 	case f.waitTime <= d.duration:
 	case f.urgentWait > f.waitTime/2:
-		c.Limit = ByDeadlines
+		c.Bottleneck = ByDeadlines
 	default:
-		c.Limit = ByOthers
+		c.Bottleneck = ByOtherCampaigns
 	}
 	return c
 }
 
 // limit returns a campaign's bottleneck: the forecast's, unless a cause that the forecast ignores dominates.
-func (l *Leader) limit(s *state.State, o *outlook, name string, expected Limit) Limit {
-	spec, _ := s.Asked(name)
+func (l *Leader) limit(s *state.State, o *outlook, name string, expected Bottleneck) Bottleneck {
+	spec, _ := s.CampaignSpec(name)
 	spent, _ := s.Spent(name)
 	capacity := o.capacity[spec.Generator]
 	neededMillis := o.demands[o.demandsOf[name][0]].duration * float64(capacity.Slots) * 1000
 	switch {
 	case spec.Money > 0 && spec.Price.Known() && neededMillis > l.affordableMillis(spec, spent):
-		return ByMoney
+		return ByBudget
 	case o.lowMemorySlots[spec.Generator] > capacity.Slots:
 		return ByMemory
 	case o.gateBacklog[name] > 0, expected == ByGates:
@@ -231,13 +233,13 @@ func (l *Leader) limit(s *state.State, o *outlook, name string, expected Limit) 
 	return expected
 }
 
-// Admit is admission control for deadlines. It reports whether an existing or new campaign can meet a deadline, and
-// the earliest deadline that it can meet without making another campaign miss its own. The result is Unknown while the
-// throughput is unknown.
-func (l *Leader) Admit(s *state.State, c *loop.Campaign, deadline time.Time, now time.Time) (status Keeping, possible time.Time) {
+// AdmitDeadline is admission control for deadlines. It reports whether an existing or new campaign can meet a deadline,
+// and the earliest deadline that it can meet without making another campaign miss its own. The result is
+// DeadlineUnknown while the throughput is unknown.
+func (l *Leader) AdmitDeadline(s *state.State, c *loop.Campaign, deadline time.Time, now time.Time) (status DeadlineStatus, possible time.Time) {
 	others, own := l.splitDemands(s, c, deadline, now)
 	if len(own) == 0 {
-		return Unknown, time.Time{}
+		return DeadlineUnknown, time.Time{}
 	}
 	status, after := admit(append(own, others...), 0)
 	return status, now.Add(time.Duration(min(after, maxForecast) * float64(time.Second)))
@@ -246,8 +248,8 @@ func (l *Leader) Admit(s *state.State, c *loop.Campaign, deadline time.Time, now
 // splitDemands returns the demands of all other campaigns, and those of c with the given deadline.
 func (l *Leader) splitDemands(s *state.State, c *loop.Campaign, deadline, now time.Time) (others, own []demand) {
 	o := l.currentOutlook(s, now)
-	terms := schedule.Terms{Left: c.Samples + uint64(c.Rounds)*c.Evaluation.Samples()}
-	if info := l.campaignInfos[c.Name]; info != nil && info.terms.Left+info.terms.Later > 0 {
+	terms := schedule.Terms{Remaining: c.Samples + uint64(c.Rounds)*c.Evaluation.Samples()}
+	if info := l.campaignInfos[c.Name]; info != nil && info.terms.Remaining+info.terms.Future > 0 {
 		terms = info.terms
 	}
 	terms.Priority, terms.Deadline = int(c.Priority), deadline
@@ -275,9 +277,9 @@ func (l *Leader) Endangers(s *state.State, c *state.Campaign, now time.Time) (na
 	return names
 }
 
-// Ended returns the completion of a finished campaign with a deadline: when its last round was published, and whether
-// that was in time. It depends only on state, so any node can compute it at any time.
-func Ended(s *state.State, name string) (ended Completion, ok bool) {
+// FinalCompletion returns the completion of a finished campaign with a deadline: when its last round was published, and
+// whether that was in time. It depends only on state, so any node can compute it at any time.
+func FinalCompletion(s *state.State, name string) (ended Completion, ok bool) {
 	if _, deadline := s.Terms(name); deadline == 0 {
 		return ended, false
 	}
@@ -292,8 +294,8 @@ func Ended(s *state.State, name string) (ended Completion, ok bool) {
 		return ended, false
 	}
 	when := time.UnixMicro(at)
-	if ended = (Completion{Expected: when, Earliest: when, Latest: when, Deadline: Kept}); at > c.Deadline {
-		ended.Deadline = Missed
+	if ended = (Completion{Expected: when, Earliest: when, Latest: when, Deadline: DeadlineMet}); at > c.Deadline {
+		ended.Deadline = DeadlineMissed
 	}
 	return ended, true
 }
@@ -302,9 +304,9 @@ func Ended(s *state.State, name string) (ended Completion, ok bool) {
 // they are safe again.
 func (l *Leader) logDeadlines(s *state.State, now time.Time) {
 	hasDeadline := func(info *campaignInfo) bool {
-		return !info.terms.Deadline.IsZero() && info.terms.Left+info.terms.Later > 0
+		return !info.terms.Deadline.IsZero() && info.terms.Remaining+info.terms.Future > 0
 	}
-	maps.DeleteFunc(l.loggedDeadlines, func(name string, _ Keeping) bool { return !hasDeadline(l.campaignInfos[name]) })
+	maps.DeleteFunc(l.loggedDeadlines, func(name string, _ DeadlineStatus) bool { return !hasDeadline(l.campaignInfos[name]) })
 	var o *outlook
 	for _, name := range slices.Sorted(maps.Keys(l.campaignInfos)) {
 		if !hasDeadline(l.campaignInfos[name]) {
@@ -321,13 +323,13 @@ func (l *Leader) logDeadlines(s *state.State, now time.Time) {
 		status := o.deadlineStatus(name)
 		_, latest := f.interval(d)
 		switch logged := l.loggedDeadlines[name]; {
-		case status > max(logged, Kept):
+		case status > max(logged, DeadlineMet):
 			if l.loggedDeadlines == nil {
-				l.loggedDeadlines = make(map[string]Keeping)
+				l.loggedDeadlines = make(map[string]DeadlineStatus)
 			}
 			l.loggedDeadlines[name] = status
 			l.logLine("a deadline is "+status.String(), "campaign", name, "deadline", l.campaignInfos[name].terms.Deadline.UTC(), "expected", o.completion(d, f).Expected.UTC())
-		case logged > Kept && latest < safeFraction*d.due:
+		case logged > DeadlineMet && latest < safeFraction*d.due:
 			delete(l.loggedDeadlines, name)
 			l.logLine("a deadline is safe again", "campaign", name)
 		}

@@ -8,9 +8,9 @@ import (
 	"hone/loop"
 )
 
-// Conductor decides the successive steps of one campaign. [Conductor.Next] uses the Leader, so calls must be
+// Reconciler decides the successive steps of one campaign. [Reconciler.Next] uses the Leader, so calls must be
 // serialised with the Leader's methods.
-type Conductor struct {
+type Reconciler struct {
 	l    *Leader
 	name string
 	// round is the latest round that was seen.
@@ -23,8 +23,8 @@ type Conductor struct {
 	settledSince time.Time
 }
 
-// Conduct returns a Conductor for a campaign.
-func (l *Leader) Conduct(campaign string) *Conductor { return &Conductor{l: l, name: campaign} }
+// NewReconciler returns a Reconciler for a campaign.
+func (l *Leader) NewReconciler(campaign string) *Reconciler { return &Reconciler{l: l, name: campaign} }
 
 // Action is the kind of a campaign's next step.
 type Action int
@@ -37,8 +37,8 @@ const (
 	WaitBriefly
 	// FindModels: look up which model versions count, and call Next again with them.
 	FindModels
-	// Weigh: read the evidence for Step.Weighing, and check the campaign's stopping conditions against it.
-	Weigh
+	// CheckStop: read the evidence for Step.StopCheck, and check the campaign's stopping conditions against it.
+	CheckStop
 	// Publish: make a dataset version of Step.Domain: the latest round's, or the revision of Step.Revises.
 	Publish
 	// Open: decide the next round, and open it.
@@ -47,7 +47,7 @@ const (
 	Propose
 	// GiveUp: propose Step.GiveUp, which ends the campaign.
 	GiveUp
-	// Deduplicate: perform Step.Pass with the campaign's [Deduplicator] (C28).
+	// Deduplicate: perform Step.DedupPass with the campaign's [Deduplicator] (C28).
 	Deduplicate
 )
 
@@ -59,11 +59,11 @@ type Step struct {
 	Round  *state.Round
 	Domain loop.Domain
 	// Revises is the version to publish again with replacements; 0 for none.
-	Revises  int
-	GiveUp   *state.GiveUp
-	Weighing *Weighing
-	Proposal Proposal
-	Pass     *Pass
+	Revises   int
+	GiveUp    *state.GiveUp
+	StopCheck *StopCheck
+	Proposal  Proposal
+	DedupPass *DedupPass
 }
 
 // Proposal holds the metadata of a proposed round.
@@ -76,7 +76,7 @@ type Proposal struct {
 }
 
 // Next returns the campaign's next step. models is nil on the first call; see FindModels.
-func (c *Conductor) Next(s *state.State, models *Models, now time.Time) Step {
+func (c *Reconciler) Next(s *state.State, models *Models, now time.Time) Step {
 	for _, more := s.Round(c.name, c.round+1); more; _, more = s.Round(c.name, c.round+1) {
 		c.round, c.settledSince = c.round+1, time.Time{}
 	}
@@ -101,7 +101,7 @@ func (c *Conductor) Next(s *state.State, models *Models, now time.Time) Step {
 	}
 	switch {
 	case dedup.Partial != 0:
-		step.Action, step.Pass = Deduplicate, passOf(s, &campaign)
+		step.Action, step.DedupPass = Deduplicate, passOf(s, &campaign)
 		return step
 	case campaign.State == state.Closed && campaign.Total.Pending > 0:
 		return c.giveUp(s, &step, &state.GiveUp{Campaign: c.name}, now)
@@ -133,13 +133,13 @@ func (c *Conductor) Next(s *state.State, models *Models, now time.Time) Step {
 	case pending && now.Sub(c.settledSince) < ReplacementGrace:
 		step.Action = WaitBriefly
 	case dedup.Due():
-		step.Action, step.Pass = Deduplicate, passOf(s, &campaign)
+		step.Action, step.DedupPass = Deduplicate, passOf(s, &campaign)
 	case steered.Withheld: // until a user resumes or closes the campaign (C31)
 	case len(unpublished) > 0:
 		// Publish the training set last, so that a model trained on it is newer than all of the round's versions.
 		step.Action, step.Domain = Publish, unpublished[len(unpublished)-1]
 	default:
-		if v, ok := s.Unrevised(c.name); ok {
+		if v, ok := s.NextToRevise(c.name); ok {
 			step.Action, step.Domain, step.Revises = Publish, v.Selection[0].Domain, v.Version
 		}
 	}
@@ -151,7 +151,7 @@ func (c *Conductor) Next(s *state.State, models *Models, now time.Time) Step {
 const ReplacementGrace = 30 * time.Second
 
 // proceed returns the step towards the round that follows a published round, or a step that waits.
-func (c *Conductor) proceed(s *state.State, step Step, models *Models, now time.Time) Step {
+func (c *Reconciler) proceed(s *state.State, step Step, models *Models, now time.Time) Step {
 	campaign, round := step.Campaign, *step.Round
 	// A finished campaign resumes if it is extended.
 	if campaign.State != state.Running || campaign.Round >= campaign.Campaign.Rounds {
@@ -164,8 +164,8 @@ func (c *Conductor) proceed(s *state.State, step Step, models *Models, now time.
 	if awaitsModel(s, c.name, &round) && len(Unsealed(s, &campaign, &round, models)) > 0 {
 		return step
 	}
-	if step.Weighing = c.stoppingCheck(s, &campaign, models, now); step.Weighing != nil {
-		step.Action = Weigh
+	if step.StopCheck = c.stoppingCheck(s, &campaign, models, now); step.StopCheck != nil {
+		step.Action = CheckStop
 		return step
 	}
 	if AwaitedSignOff(s, &campaign) != "" { // C32
@@ -176,7 +176,7 @@ func (c *Conductor) proceed(s *state.State, step Step, models *Models, now time.
 
 // giveUp ends a campaign that is closed or out of budget, once nothing is in flight and disconnected workers have had
 // time to return with their units.
-func (c *Conductor) giveUp(s *state.State, step *Step, command *state.GiveUp, now time.Time) Step {
+func (c *Reconciler) giveUp(s *state.State, step *Step, command *state.GiveUp, now time.Time) Step {
 	if c.endingSince.IsZero() {
 		c.endingSince = now
 	}
@@ -190,7 +190,7 @@ func (c *Conductor) giveUp(s *state.State, step *Step, command *state.GiveUp, no
 // decide returns the step that opens the next round or proposes it for approval (C8). A pending proposal is replaced
 // when its inputs change, and keeps the user's amendments. A rejected one is replaced only when there is new evidence,
 // when the campaign or its policy has changed, or on request.
-func (c *Conductor) decide(s *state.State, step *Step, models *Models) Step {
+func (c *Reconciler) decide(s *state.State, step *Step, models *Models) Step {
 	if step.Campaign.Campaign.Decide != loop.DecidePropose {
 		step.Action = Open
 		return *step
@@ -204,7 +204,7 @@ func (c *Conductor) decide(s *state.State, step *Step, models *Models) Step {
 		return *step
 	}
 	step.Action = Propose
-	step.Proposal = Proposal{Serial: len(s.Proposals(c.name)) + 1, Author: state.Hone, Reason: changed}
+	step.Proposal = Proposal{Serial: len(s.Proposals(c.name)) + 1, Author: state.SystemAuthor, Reason: changed}
 	if exists && last.Ruling == nil && last.Open.Budget != nil {
 		step.Proposal.Pins, step.Proposal.Bans = last.Open.Budget.Pins, last.Open.Budget.Bans
 	}

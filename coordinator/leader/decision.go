@@ -33,7 +33,7 @@ func Decide(s *state.State, campaign *state.Campaign, previous *state.Round, mod
 	d := &Decision{Space: space.Space, Arms: ArmsOf(s, campaign), Budget: Budget(c, campaign.Round+1, campaign.Domains[loop.Train].Quota), unitSize: c.UnitSize}
 	d.Budget.Day, d.Budget.Revision = Day(now), s.Revision()
 	d.signOffs = signOffs(s, campaign)
-	d.Query = EvidenceQuery(s, campaign, Widest(d.Arms.Stable, d.Arms.Canary), models)
+	d.Query = EvidenceQuery(s, campaign, CoveringPolicy(d.Arms.Stable, d.Arms.Canary), models)
 	d.Query.Scores = true
 	d.Open = &state.OpenRound{Previous: campaign.Round, CampaignVersion: campaign.Version,
 		SpaceVersion: campaign.SpaceVersion, PolicyVersion: campaign.PolicyVersion, Canary: campaign.Canary, Models: d.Query.Models}
@@ -58,8 +58,8 @@ func (d *Decision) Read(sequence uint64) error {
 	return nil
 }
 
-// Settle completes the command with the round that was decided.
-func (d *Decision) Settle(round loop.Round) {
+// SetRound completes the command with the round that was decided.
+func (d *Decision) SetRound(round loop.Round) {
 	d.Open.Round, d.Open.Budget = round, &d.Budget
 	d.Open.FirstReserve = FirstReserve(&round, d.unitSize)
 }

@@ -16,8 +16,8 @@ type Delivery struct {
 	// Judged is the gates' result, and Epoch the lake epoch under which they wrote its packs.
 	Judged loop.Judged
 	Epoch  uint64
-	// Gatings is the number of changes to the campaign's gates at the time that the delivery was checked.
-	Gatings int
+	// GateChanges is the number of changes to the campaign's gates at the time that the delivery was checked.
+	GateChanges int
 	// keptKey is the pack of rejected samples that LimitKept has counted.
 	keptKey string
 	// observed means that its verdicts were counted in the worker's health, and poison that its generator cannot
@@ -58,7 +58,7 @@ func (l *Leader) dequeue(s *state.State, d *Delivery) {
 
 // Settled records that no index of a delivery is open any more, so it can skip the gates.
 func (l *Leader) Settled(s *state.State, d *Delivery, status loop.Standing, now time.Time) {
-	l.Metered(s, d.Meter) // wasted work is still charged
+	l.RecordMeter(s, d.Meter) // wasted work is still charged
 	if sess := l.sessions[d.Session]; sess != nil {
 		if _, wasLeased := sess.leased[d.Unit]; wasLeased {
 			l.chargeDelivery(s, d)
@@ -68,7 +68,7 @@ func (l *Leader) Settled(s *state.State, d *Delivery, status loop.Standing, now 
 	l.schedule.Settled(d.Unit, d.Worker, now)
 	l.dropRedeliveryState(d)
 	l.offerUnit(s, d.Unit, status, "", now)
-	l.wants.Hand = true
+	l.wants.Dispatch = true
 }
 
 // Committed records the result of committing a delivery. Its rejected samples are offered to other workers.
@@ -92,42 +92,43 @@ func (l *Leader) Committed(s *state.State, d *Delivery, status loop.Standing, no
 		l.updateLeasing(s, d.Unit.Campaign) // another commit of the same entry may have halted it
 		l.offerUnit(s, d.Unit, status, d.Worker, now)
 	}
-	l.wants.Hand = true
+	l.wants.Dispatch = true
 }
 
-// Refused records that a delivery was rejected as a whole, and why. Its unit is retried on another worker.
-func (l *Leader) Refused(s *state.State, d *Delivery, cause string, now time.Time) {
+// DeliveryRejected records that a delivery was rejected as a whole, and why. Its unit is retried on another worker.
+func (l *Leader) DeliveryRejected(s *state.State, d *Delivery, cause string, now time.Time) {
 	l.dequeue(s, d)
 	l.dropRedeliveryState(d)
 	l.recordFailure(d.Unit, cause, now)
 	l.schedule.Failed(d.Unit, d.Worker, now)
-	l.wants.Hand = true
+	l.wants.Dispatch = true
 }
 
-// Gone records that a delivery's staged bytes are missing, and returns the response for its worker: the unit's status
-// if an earlier delivery settled it and the bytes were then deleted, or otherwise Again (C9).
-func (l *Leader) Gone(s *state.State, d *Delivery, now time.Time) loop.Standing {
+// DeliveryLost records that a delivery's staged bytes are missing, and returns the response for its worker: the unit's
+// status if an earlier delivery settled it and the bytes were then deleted, or otherwise Again (C9).
+func (l *Leader) DeliveryLost(s *state.State, d *Delivery, now time.Time) loop.Standing {
 	if sess := l.sessions[d.Session]; sess != nil {
 		delete(sess.kept, d.Unit) // keep the charge: the worker may redeliver the same unit
 	}
 	l.endJudging(d)
 	l.dequeue(s, d)
-	l.Inconclusive(d.Unit.Campaign)
+	l.ProbeInconclusive(d.Unit.Campaign)
 	l.requeue(s, d.Unit, "", now)
-	status := s.JudgeUnit(d.Unit)
+	status := s.ClassifyUnit(d.Unit)
 	if status.Fresh > 0 && !fault.Planted("answer committed instead of again") {
 		return loop.Standing{Again: true}
 	}
 	return status
 }
 
-// Unknown records that the result of a delivery is unknown, and why (C10). Its worker keeps it and redelivers it. If
-// exhausted is true, the worker has retried for too long or keeps too many units, and the caller rejects the delivery.
-func (l *Leader) Unknown(s *state.State, d *Delivery, cause error, now time.Time) (exhausted bool) {
+// ResultUnknown records that the result of a delivery is unknown, and why (C10). Its worker keeps it and redelivers it.
+// If exhausted is true, the worker has retried for too long or keeps too many units, and the caller rejects the
+// delivery.
+func (l *Leader) ResultUnknown(s *state.State, d *Delivery, cause error, now time.Time) (exhausted bool) {
 	l.endJudging(d)
 	l.dequeue(s, d)
 	if b := l.breakers[d.Unit.Campaign]; b != nil {
-		b.probeFailed(now, &l.options.Patience)
+		b.probeFailed(now, &l.options.Timeouts)
 	}
 	if l.recordUnjudged(s, l.sessions[d.Session], d.Unit, cause, now) {
 		return true
@@ -158,16 +159,16 @@ func (l *Leader) dropRedeliveryState(d *Delivery) {
 // keeps the unit for redelivery, the unit stays leased to it, to avoid paying for duplicate work. A closed campaign
 // does not wait for redelivery.
 func (l *Leader) requeue(s *state.State, u loop.Unit, keeper string, now time.Time) {
-	status := s.JudgeUnit(u)
+	status := s.ClassifyUnit(u)
 	steered, _ := s.Steered(u.Campaign)
-	if keeper != "" && status.Fresh == u.Count && steered.To != state.Closed && !fault.Planted("lease to others what a worker keeps") && l.schedule.Keeps(u, keeper, now) {
+	if keeper != "" && status.Fresh == u.Count && steered.To != state.Closed && !fault.Planted("lease to others what a worker keeps") && l.schedule.AwaitRedelivery(u, keeper, now) {
 		return
 	}
 	if status.Fresh == u.Count {
-		l.schedule.Again(u, now)
+		l.schedule.Requeue(u, now)
 	} else {
 		l.schedule.Done(u, now)
 	}
 	l.offerUnit(s, u, status, "", now)
-	l.wants.Hand = true
+	l.wants.Dispatch = true
 }

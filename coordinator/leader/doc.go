@@ -15,9 +15,9 @@
 //	Conduct, Next ───▶ a campaign's next step: open, propose, deduplicate, publish, check stopping conditions, give up, wait
 //	Stalled ─────────▶ why a campaign makes no progress
 //
-// After each call the caller performs the actions in [Leader.Wants], and it calls [Leader.Tick] at the time given by
-// [Leader.Due]. Functions that take a state but no leader ([Published], [Unsealed], [EvidenceQuery]) depend only on
-// the state, so any node can call them.
+// After each call the caller performs the actions in [Leader.TakeActions], and it calls [Leader.Tick] at the time given
+// by [Leader.NextTick]. Functions that take a state but no leader ([Published], [Unsealed], [EvidenceQuery]) depend
+// only on the state, so any node can call them.
 //
 // # Failures
 //
@@ -26,8 +26,8 @@
 //
 // A disconnected worker keeps its leases for Options.ReconnectWindow, as do all workers after a failover. If a
 // delivery cannot be judged, its worker keeps it and redelivers it. After several consecutive such failures, a circuit
-// breaker suspends leasing for the campaign ([Patience]). A long queue at a slow gate suspends leasing too
-// (backpressure, see [GateLoad]). A campaign whose generator fails every unit is paused ([Leader.Pauses]).
+// breaker suspends leasing for the campaign ([Timeouts]). A long queue at a slow gate suspends leasing too
+// (backpressure, see [GateLoad]). A campaign whose generator fails every unit is paused ([Leader.PauseCommands]).
 //
 // # Rules guarded here
 //

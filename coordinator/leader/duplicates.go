@@ -8,8 +8,8 @@ import (
 	"hone/loop"
 )
 
-// Pass describes one pass over a campaign's unchecked samples (C28).
-type Pass struct {
+// DedupPass describes one pass over a campaign's unchecked samples (C28).
+type DedupPass struct {
 	// Kept selects the samples that earlier passes kept, and Unchecked those that this pass checks.
 	Kept, Unchecked loop.FingerprintQuery
 
@@ -24,10 +24,10 @@ type split struct {
 }
 
 // passOf returns a campaign's next pass: the one that a previous leader recorded in part, or else a new one.
-func passOf(s *state.State, campaign *state.Campaign) *Pass {
+func passOf(s *state.State, campaign *state.Campaign) *DedupPass {
 	name := campaign.Campaign.Name
 	dedup := s.Deduplication(name)
-	p := &Pass{lastRevoke: campaign.LastRevoke, committed: map[split]uint64{}}
+	p := &DedupPass{lastRevoke: campaign.LastRevoke, committed: map[split]uint64{}}
 	p.Kept = loop.FingerprintQuery{Space: campaign.Campaign.Space, Campaign: name, Through: dedup.Checked, AtLeast: s.Sequence()}
 	p.Unchecked = p.Kept
 	if p.Unchecked.After, p.Unchecked.Through = dedup.Checked, dedup.Committed; dedup.Partial != 0 {
@@ -60,7 +60,7 @@ type Deduplicator struct {
 	// olderTexts counts the texts that version 1 of the gate hashed.
 	olderTexts int
 
-	pass  *Pass
+	pass  *DedupPass
 	stats PassStats
 	// found lists the duplicates that are not yet recorded, and bySplit counts all duplicates of the pass.
 	found   []match
@@ -96,9 +96,9 @@ func (d *Duplicate) Reason() string {
 	return fmt.Sprintf("a near duplicate of %s: %d of %d bits differ", d.Kept.Key(), d.Distance, fingerprint.HashBits)
 }
 
-// Begin starts a pass. It reports whether the index must be rebuilt from Pass.Kept, as in a new term. withdrawn reports
-// whether a sample is no longer committed; such a sample matches nothing.
-func (d *Deduplicator) Begin(p *Pass, withdrawn func(loop.Name) bool) (rebuild bool) {
+// Begin starts a pass. It reports whether the index must be rebuilt from DedupPass.Kept, as in a new term. withdrawn
+// reports whether a sample is no longer committed; such a sample matches nothing.
+func (d *Deduplicator) Begin(p *DedupPass, withdrawn func(loop.Name) bool) (rebuild bool) {
 	if !d.complete || d.checked != p.Kept.Through {
 		*d = Deduplicator{positions: map[loop.Name]uint64{}}
 		rebuild = p.Kept.Through > 0

@@ -19,7 +19,7 @@ func TestPassCountsOlderTexts(t *testing.T) {
 		want          int
 	}{{older, fingerprint.TextTone, 1}, {older, older, 0}, {fingerprint.TextTone, fingerprint.TextTone, 0}, {image, fingerprint.TextTone, 0}} {
 		var d Deduplicator
-		d.Begin(&Pass{}, func(loop.Name) bool { return false })
+		d.Begin(&DedupPass{}, func(loop.Name) bool { return false })
 		if err := d.Keep(sample(1, c.kept)); err != nil {
 			t.Fatal(err)
 		}

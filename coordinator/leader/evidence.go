@@ -19,8 +19,8 @@ func ArmsOf(s *state.State, campaign *state.Campaign) (arms loop.Arms) {
 	return arms
 }
 
-// Widest returns a policy whose evidence covers the needs of both p and other, which may be nil.
-func Widest(p, other *loop.Policy) *loop.Policy {
+// CoveringPolicy returns a policy whose evidence covers the needs of both p and other, which may be nil.
+func CoveringPolicy(p, other *loop.Policy) *loop.Policy {
 	if other == nil {
 		return p
 	}
@@ -61,7 +61,7 @@ func EvidenceQuery(s *state.State, campaign *state.Campaign, policy *loop.Policy
 		for age := 0; age < len(sealed) && age < policy.Window && age <= math.MaxUint8; age++ {
 			version := sealed[len(sealed)-1-age]
 			q.AtLeast = max(q.AtLeast, version.Sequence)
-			for _, set := range models.On(&l, version.Version) {
+			for _, set := range models.EvalSetsFor(&l, version.Version) {
 				q.Models = append(q.Models, loop.EvidenceModel{ModelLine: l.ModelLine, Version: version.Version,
 					Age: uint8(age), EvalSet: set, Task: l.Task, From: uint8(from), Metric: l.Metric})
 			}

@@ -39,7 +39,8 @@ func (l *Leader) extendFailureStreak(sess *session, campaign string, now time.Ti
 // pays. It is part of the program protocol, and is text so that workers and gate machines of any release pass it on.
 const quotaMarker = "API quota exhausted"
 
-// recordExhausted reports whether a problem is an exhausted quota, and if so marks the campaign for [Leader.Pauses].
+// recordExhausted reports whether a problem is an exhausted quota, and if so marks the campaign for
+// [Leader.PauseCommands].
 func (l *Leader) recordExhausted(campaign, problem string) bool {
 	_, detail, found := strings.Cut(problem, quotaMarker)
 	if info := l.campaignInfos[campaign]; found && info != nil {
@@ -49,11 +50,12 @@ func (l *Leader) recordExhausted(campaign, problem string) bool {
 	return found
 }
 
-// Pauses returns commands that pause each campaign whose generator or gate has exhausted a quota or whose tilt_by is
-// invalid, and each whose generator has failed every unit for Patience.Failing, or for a fifth of that if the campaign
-// has no sample yet. Failures do not pause a campaign while a worker that has not failed is generating one of its
-// units, nor for its last few samples if others have succeeded: those are abandoned individually (C4).
-func (l *Leader) Pauses(s *state.State, now time.Time) (pauses []*state.SteerCampaign) {
+// PauseCommands returns commands that pause each campaign whose generator or gate has exhausted a quota or whose
+// tilt_by is invalid, and each whose generator has failed every unit for Timeouts.FailureTimeout, or for a fifth of
+// that if the campaign has no sample yet. Failures do not pause a campaign while a worker that has not failed is
+// generating one of its units, nor for its last few samples if others have succeeded: those are abandoned individually
+// (C4).
+func (l *Leader) PauseCommands(s *state.State, now time.Time) (pauses []*state.SteerCampaign) {
 	for _, name := range slices.Sorted(maps.Keys(l.campaignInfos)) {
 		info := l.campaignInfos[name]
 		streak, reason := info.failureStreak, info.pauseReason
@@ -64,23 +66,23 @@ func (l *Leader) Pauses(s *state.State, now time.Time) (pauses []*state.SteerCam
 		steered, _ := s.Steered(name)
 		if steered.To == state.Paused || steered.To == state.Closed || len(info.open) == 0 && (reason == "" || l.steps[name].lastError == "") {
 			info.failureStreak = nil
-			l.schedule.Forgive(name)
+			l.schedule.ResetBackoff(name)
 			continue
 		}
 		if reason != "" {
-			pauses = append(pauses, &state.SteerCampaign{Campaign: name, To: state.Paused, Author: state.Hone, Version: steered.Version(), Reason: reason})
+			pauses = append(pauses, &state.SteerCampaign{Campaign: name, To: state.Paused, Author: state.SystemAuthor, Version: steered.Version(), Reason: reason})
 			continue
 		}
-		timeout := l.options.Patience.Failing
-		if !s.Accepted(name) {
+		timeout := l.options.Timeouts.FailureTimeout
+		if !s.AnyAccepted(name) {
 			timeout /= 5
-		} else if info.terms.Left <= maxPoisonTail {
+		} else if info.terms.Remaining <= maxPoisonTail {
 			continue
 		}
 		if streak.units < minFailures || now.Sub(streak.since) < timeout || l.newWorkerIsTrying(name, streak) {
 			continue
 		}
-		pauses = append(pauses, &state.SteerCampaign{Campaign: name, To: state.Paused, Author: state.Hone, Version: steered.Version(),
+		pauses = append(pauses, &state.SteerCampaign{Campaign: name, To: state.Paused, Author: state.SystemAuthor, Version: steered.Version(),
 			Reason: fmt.Sprintf("generator %s failed all of the last %d units, in %s: %s", info.campaign.Generator, streak.units, now.Sub(streak.since).Round(time.Second), summarise(l.failures[name].problem))})
 	}
 	return pauses

@@ -26,10 +26,10 @@ func (l *Leader) Fail(s *state.State, id string, u loop.Unit, problem string, no
 	if sess == nil {
 		return nil, false
 	}
-	l.wants.Hand = true
+	l.wants.Dispatch = true
 	if problem == "" || l.recordExhausted(u.Campaign, problem) { // neither the unit nor the worker is at fault
 		delete(sess.leased, u)
-		l.schedule.Unmade(u, sess.worker.Name, now)
+		l.schedule.Returned(u, sess.worker.Name, now)
 		return nil, true
 	}
 	l.logLine("unit failed", "worker", sess.worker.Name, "unit", u.ID(), "problem", problem)
@@ -51,7 +51,7 @@ func (l *Leader) Fail(s *state.State, id string, u loop.Unit, problem string, no
 // crashing, while it produces others. Like a sample rejected by a gate, it gets a limited number of attempts, each
 // with a fresh seed, and is then abandoned with the generator's error as the reason (C4).
 func (l *Leader) rejectPoison(s *state.State, sess *session, u loop.Unit, problem string) *Delivery {
-	if !s.Judged(u.Campaign) || !l.schedule.IsPoison(u, sess.worker.Name) || fault.Planted("try for ever what nobody can make") {
+	if !s.AnyJudged(u.Campaign) || !l.schedule.IsPoison(u, sess.worker.Name) || fault.Planted("try for ever what nobody can make") {
 		return nil
 	}
 	definition, ok := s.Definition(u.Campaign, u.Round)
@@ -73,7 +73,7 @@ func (l *Leader) rejectPoison(s *state.State, sess *session, u loop.Unit, proble
 	}
 	reason := fmt.Sprintf("%s fails at index %d: %s", generator.Name, name.Index, summarise(problem))
 	d := &Delivery{Delivery: loop.Delivery{Worker: sess.worker.Name, Unit: u, Generator: generator}, Session: sess.id, Epoch: s.Epoch(), poison: true}
-	_, d.Gatings = s.Gates(u.Campaign)
+	_, d.GateChanges = s.Gates(u.Campaign)
 	d.Judged = loop.Judged{Delivery: d.Delivery, Verdicts: []loop.Verdict{{Index: name.Index, Reason: reason}},
 		Rejected: []loop.VerdictRow{{Campaign: u.Campaign, Name: name, Worker: sess.worker.Name, Generator: generator.Name + "@" + generator.Version, Reason: reason, Scenario: scenario}}}
 	l.logLine("sample rejected: its generator keeps failing on it", "unit", u.ID(), "worker", sess.worker.Name, "problem", problem)

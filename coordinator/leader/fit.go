@@ -11,10 +11,10 @@ import (
 	"hone/loop"
 )
 
-// Misfit explains why, going by the connected workers' declarations, a campaign's generator cannot serve it: no worker
-// supports its settings, no GPU has enough memory, or a gate would reject every sample. It returns nil if no such
-// problem is known.
-func (l *Leader) Misfit(spec *loop.Campaign) *loop.Error {
+// Incompatibility explains why, going by the connected workers' declarations, a campaign's generator cannot serve it:
+// no worker supports its settings, no GPU has enough memory, or a gate would reject every sample. It returns nil if no
+// such problem is known.
+func (l *Leader) Incompatibility(spec *loop.Campaign) *loop.Error {
 	if err := l.checkSettings(spec); err != nil {
 		return err
 	}
@@ -88,15 +88,15 @@ func (l *Leader) checkOutputs(generator string, gates []string) *loop.Error {
 	return nil
 }
 
-// checkFit is Misfit for an existing campaign and the currently free memory. An error suspends leasing.
+// checkFit is Incompatibility for an existing campaign and the currently free memory. An error suspends leasing.
 func (l *Leader) checkFit(s *state.State, name string) *loop.Error {
-	spec, ok := s.Asked(name)
+	spec, ok := s.CampaignSpec(name)
 	if !ok {
 		return nil
 	}
 	err := l.checkFreeMemory(spec.Generator)
 	if err == nil {
-		err = l.Misfit(spec)
+		err = l.Incompatibility(spec)
 	}
 	text := ""
 	if err != nil {
@@ -141,7 +141,7 @@ func (l *Leader) countOutputs(s *state.State, w *loop.Worker, delta int) {
 func (l *Leader) Halted(s *state.State, campaigns []state.Halted) {
 	for _, h := range campaigns {
 		l.updateLeasing(s, h.Campaign)
-		l.Pardon(h.Campaign) // it is not a worker's fault
+		l.ClearSuspects(h.Campaign) // it is not a worker's fault
 		l.logLine("campaign paused: no sample passes its gates", "campaign", h.Campaign, "why", h.Reason, "remedy",
 			fmt.Sprintf("fix the generator and restart its workers, or change the gates (hone campaign gates %s --gates NAME,...); then run hone campaign resume %[1]s, which resets the attempts of all samples", h.Campaign))
 	}

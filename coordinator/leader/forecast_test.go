@@ -31,7 +31,7 @@ func TestForecast(t *testing.T) {
 		for i := range f.Generators {
 			a.loading[f.Generators[i].Name] = f.Generators[i].Loading
 		}
-		tally, err := fleet.Play(f, a)
+		tally, err := fleet.Simulate(f, a)
 		if err != nil {
 			t.Fatalf("seed %d: %v", seed, err)
 		}
@@ -65,20 +65,20 @@ func TestForecast(t *testing.T) {
 // anyFleet is a fleet with campaigns that all come at once.
 func anyFleet(seed uint64) *fleet.Fleet {
 	luck := rand.New(rand.NewPCG(seed, 1))
-	f := &fleet.Fleet{Seed: seed, Ahead: 1, Gates: fleet.Gates{Each: time.Second},
-		Odds: fleet.Odds{Worker: .05, Unit: .1, Straggler: .002, Hang: 2e-5, Rejected: .01 * luck.Float64()}}
+	f := &fleet.Fleet{Seed: seed, Prefetch: 1, Gates: fleet.Gates{PerSample: time.Second},
+		Noise: fleet.Noise{Worker: .05, Unit: .1, Straggler: .002, Hang: 2e-5, Rejected: .01 * luck.Float64()}}
 	for i := range 1 + luck.IntN(3) {
 		pool := fleet.Pool{Type: fmt.Sprint("type-", i), Count: 1 + luck.IntN(40), Memory: 80}
 		if luck.IntN(3) == 0 {
-			pool.Preempted, pool.Away = .2, 5*time.Minute
+			pool.PreemptionRate, pool.Downtime = .2, 5*time.Minute
 		}
 		f.Pools = append(f.Pools, pool)
 	}
 	for i := range 1 + luck.IntN(3) {
-		g := fleet.Generator{Name: fmt.Sprint("generator-", i), Each: make(map[string]time.Duration), Overhead: 1, Loading: time.Duration(luck.IntN(60)) * time.Second, Memory: 20}
+		g := fleet.Generator{Name: fmt.Sprint("generator-", i), PerSample: make(map[string]time.Duration), Overhead: 1, Loading: time.Duration(luck.IntN(60)) * time.Second, Memory: 20}
 		each := (.05 + luck.Float64()) * float64(time.Second)
 		for j := range f.Pools {
-			g.Each[f.Pools[j].Type] = time.Duration((1 + luck.Float64()) * each)
+			g.PerSample[f.Pools[j].Type] = time.Duration((1 + luck.Float64()) * each)
 		}
 		f.Generators = append(f.Generators, g)
 	}
@@ -110,9 +110,9 @@ type told struct {
 	Completion
 }
 
-func (a *asker) Agree(campaign string, t schedule.Terms, now time.Time) {
+func (a *asker) SetTerms(campaign string, t schedule.Terms, now time.Time) {
 	a.terms[campaign] = t
-	a.Schedule.Agree(campaign, t, now)
+	a.Schedule.SetTerms(campaign, t, now)
 }
 
 func (a *asker) Offer(r schedule.Run, now time.Time) {
@@ -130,9 +130,9 @@ func (a *asker) Staged(u loop.Unit, name string, millis int64, now time.Time) {
 func (a *asker) Next(name string, free int, now time.Time) []loop.Lease {
 	if now.After(a.next) {
 		a.next = now.Add(time.Duration(a.luck.ExpFloat64() * float64(5*time.Minute)))
-		l, o := &Leader{schedule: a.Schedule}, &outlook{at: now, capacity: a.Makers()}
+		l, o := &Leader{schedule: a.Schedule}, &outlook{at: now, capacity: a.Capacities()}
 		for _, campaign := range slices.Sorted(maps.Keys(a.of)) {
-			if d, ok := l.demand(o, a.of[campaign], a.terms[campaign]); ok && a.terms[campaign].Left > 0 {
+			if d, ok := l.demand(o, a.of[campaign], a.terms[campaign]); ok && a.terms[campaign].Remaining > 0 {
 				o.demands = append(o.demands, d)
 			}
 		}

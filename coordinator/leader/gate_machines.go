@@ -14,7 +14,7 @@ import (
 // GatesChanged updates the gates' required members, and reconsiders backpressure, leasing and ETAs, after gate machines
 // have joined or left.
 func (l *Leader) GatesChanged(s *state.State, members map[string][]string) {
-	l.options.Members, l.outlook, l.wants.Hand = members, nil, true
+	l.options.Members, l.outlook, l.wants.Dispatch = members, nil, true
 	for _, name := range slices.Sorted(maps.Keys(l.campaignInfos)) {
 		if info := l.campaignInfos[name]; len(info.open) > 0 {
 			l.throttle(s, info)
@@ -80,7 +80,7 @@ func GateHolds(s *state.State) []state.Hold {
 
 // WithdrawPassed returns the command, of an encoding version, that withdraws samples that a held gate machine passed.
 func WithdrawPassed(h state.Hold, rows []loop.KeptSample, version int) *state.Revoke {
-	c := &state.Revoke{Author: state.Hone, Reason: "gate machine " + h.Worker + " is held: " + h.Reason, Revise: true}
+	c := &state.Revoke{Author: state.SystemAuthor, Reason: "gate machine " + h.Worker + " is held: " + h.Reason, Revise: true}
 	for i := range rows {
 		c.Samples = append(c.Samples, state.NewRevokedSample(&rows[i], version))
 	}

@@ -127,7 +127,7 @@ func (l *Leader) throttle(s *state.State, info *campaignInfo) {
 	if slow != info.slow || full != info.throttled {
 		info.slow, info.throttled = slow, full
 		l.updateLeasing(s, campaign)
-		l.wants.Hand = true
+		l.wants.Dispatch = true
 	}
 }
 

@@ -15,10 +15,10 @@ const (
 	gpuReadingInterval = time.Minute
 )
 
-// Cards records the GPU telemetry of a session. Uncorrected memory errors and driver faults count as failures of the
-// worker, because they may corrupt samples in ways that no gate detects. A worker whose GPU is throttled by heat or a
-// weak power supply is watched more closely. Memory used by other programs is unavailable to its generators.
-func (l *Leader) Cards(s *state.State, id string, cards []loop.Card, now time.Time) {
+// RecordGPUs records the GPU telemetry of a session. Uncorrected memory errors and driver faults count as failures of
+// the worker, because they may corrupt samples in ways that no gate detects. A worker whose GPU is throttled by heat or
+// a weak power supply is watched more closely. Memory used by other programs is unavailable to its generators.
+func (l *Leader) RecordGPUs(s *state.State, id string, cards []loop.Card, now time.Time) {
 	sess := l.sessions[id]
 	if sess == nil {
 		return
@@ -49,7 +49,7 @@ func (l *Leader) Cards(s *state.State, id string, cards []loop.Card, now time.Ti
 			l.applyHealthChanges(l.health.Failed(sess.worker.Name, g.Name, now))
 		}
 	}
-	l.health.Strain(sess.worker.Name, throttled)
+	l.health.SetThrottled(sess.worker.Name, throttled)
 	if changed || now.Sub(sess.lastReading) >= gpuReadingInterval {
 		sess.lastReading = now
 		l.storeReadings(sess.worker.Name, cards, now)
@@ -62,7 +62,7 @@ func (l *Leader) Cards(s *state.State, id string, cards []loop.Card, now time.Ti
 	if sess.freeMemory() != before {
 		l.updateBars(sess)
 		l.recheckCampaigns(s, &sess.worker)
-		l.wants.Hand = true
+		l.wants.Dispatch = true
 	}
 }
 

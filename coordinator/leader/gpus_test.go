@@ -17,14 +17,14 @@ func TestFaultOfInstancesCountsOnce(t *testing.T) {
 		l, s, now := New(Options{}), state.New("cluster"), time.Unix(0, 0)
 		l.Join(s, "s", loop.Worker{Name: "ann", Slots: 7, Generators: []loop.Generator{{Name: "g", Version: "1"}}}, now)
 		for range 50 {
-			l.health.Made(health.Work{Worker: "ben", Generator: "g", Samples: 10}, now)
+			l.health.Observe(health.Work{Worker: "ben", Generator: "g", Samples: 10}, now)
 		}
 		for fault := range most { // the first was there before the worker started
 			cards := make([]loop.Card, instances)
 			for i := range cards {
 				cards[i] = loop.Card{ID: fmt.Sprint("MIG-", i), Fault: fmt.Sprint("Xid 94, ", fault, "h")}
 			}
-			if l.Cards(s, "s", cards, now); l.health.Worse("ann", "g") {
+			if l.RecordGPUs(s, "s", cards, now); l.health.WorseThanPeers("ann", "g") {
 				return fault
 			}
 		}

@@ -27,8 +27,8 @@ type Options struct {
 	StagingLimit int64
 	// Health tunes the detection of faulty workers.
 	Health health.Options
-	// Patience tunes the circuit breaker and the pausing of failing campaigns.
-	Patience Patience
+	// Timeouts tunes the circuit breaker and the pausing of failing campaigns.
+	Timeouts Timeouts
 }
 
 // Leader is a node's soft state for one term of leadership. It is not safe for concurrent use. Correctness does not
@@ -82,7 +82,7 @@ type Leader struct {
 	unfitReasons map[string]string
 
 	// health distinguishes faulty workers from hard samples.
-	health *health.Machines
+	health *health.Tracker
 	// gpuReadings is a ring buffer that starts at index oldestReading.
 	gpuReadings   []loop.Reading
 	oldestReading int
@@ -92,9 +92,9 @@ type Leader struct {
 	// outlook is the cached forecast; nil if invalidated.
 	outlook *outlook
 	// loggedDeadlines is the last logged status of each endangered deadline.
-	loggedDeadlines map[string]Keeping
+	loggedDeadlines map[string]DeadlineStatus
 
-	wants Wants
+	wants PendingActions
 }
 
 // failure is a unit that could not be made, and why.
@@ -107,7 +107,7 @@ type failure struct {
 func New(o Options) *Leader {
 	o.ReconnectWindow = cmp.Or(o.ReconnectWindow, 2*time.Second)
 	o.StagingLimit = cmp.Or(o.StagingLimit, DefaultStagingLimit)
-	o.Patience = o.Patience.OrDefault()
+	o.Timeouts = o.Timeouts.OrDefault()
 	return &Leader{
 		options: o, schedule: schedule.New(o.Schedule),
 		sessions: make(map[string]*session), workers: make(map[string]*session), gpuUsers: make(map[string]*session), reconnectBy: make(map[string]time.Time),
@@ -118,44 +118,44 @@ func New(o Options) *Leader {
 	}
 }
 
-// Wants are the actions that the caller should perform as soon as possible.
-type Wants struct {
-	// Hand: a waiting worker may get a lease now; see [Leader.Hand].
-	Hand bool
+// PendingActions are the actions that the caller should perform as soon as possible.
+type PendingActions struct {
+	// Dispatch: a waiting worker may get a lease now; see [Leader.Dispatch].
+	Dispatch bool
 	// Reserve: more may have to be reserved; see [Leader.Extensions].
 	Reserve bool
-	// Hold: changes to worker holds must be replicated; see [Leader.Holds].
-	Hold bool
-	// Plan, if not nil, is a problem to solve, which takes some milliseconds, and to pass to [Leader.Adopt].
+	// ReplicateHolds: changes to worker holds must be replicated; see [Leader.HoldCommands].
+	ReplicateHolds bool
+	// Plan, if not nil, is a problem to solve, which takes some milliseconds, and to pass to [Leader.ApplyPlan].
 	Plan *schedule.Problem
-	// Notes are lines to log.
-	Notes []Note
+	// LogLines are lines to log.
+	LogLines []LogLine
 }
 
-// Note is a structured log line.
-type Note struct {
+// LogLine is a structured log line.
+type LogLine struct {
 	Text string
 	// Attributes are alternating keys and values.
 	Attributes []any
 }
 
-// Wants returns and clears the pending actions. The caller calls it after each other method, or after a series.
-func (l *Leader) Wants() Wants {
+// TakeActions returns and clears the pending actions. The caller calls it after each other method, or after a series.
+func (l *Leader) TakeActions() PendingActions {
 	for campaign := range l.stagingFull { // any event that ends a lease may have freed space
 		l.limitStaging(campaign)
 	}
 	w := l.wants
-	l.wants = Wants{}
+	l.wants = PendingActions{}
 	return w
 }
 
 func (l *Leader) logLine(text string, attributes ...any) {
-	l.wants.Notes = append(l.wants.Notes, Note{text, attributes})
+	l.wants.LogLines = append(l.wants.LogLines, LogLine{text, attributes})
 }
 
-// Due returns when [Leader.Tick] must be called next; ok is false if no timer is pending.
-func (l *Leader) Due() (due time.Time, ok bool) {
-	due, ok = l.schedule.Due()
+// NextTick returns when [Leader.Tick] must be called next; ok is false if no timer is pending.
+func (l *Leader) NextTick() (due time.Time, ok bool) {
+	due, ok = l.schedule.NextEvent()
 	consider := func(at time.Time) {
 		if !ok || at.Before(due) {
 			due, ok = at, true
@@ -167,7 +167,7 @@ func (l *Leader) Due() (due time.Time, ok bool) {
 	if len(l.disconnected) > 0 {
 		consider(l.disconnected[0].until)
 	}
-	if probation := l.health.Due(); !probation.IsZero() {
+	if probation := l.health.NextTick(); !probation.IsZero() {
 		consider(probation)
 	}
 	return due, ok
@@ -200,12 +200,12 @@ func (l *Leader) Tick(s *state.State, now time.Time) []schedule.Grant {
 	if p := l.schedule.Problem(now); p != nil {
 		l.wants.Plan = p
 	}
-	l.wants.Hand = true
+	l.wants.Dispatch = true
 	return expired
 }
 
-// Adopt puts a plan into effect.
-func (l *Leader) Adopt(p schedule.Plan, now time.Time) {
-	l.schedule.Adopt(p, now)
-	l.wants.Hand = true
+// ApplyPlan puts a plan into effect.
+func (l *Leader) ApplyPlan(p schedule.Plan, now time.Time) {
+	l.schedule.ApplyPlan(p, now)
+	l.wants.Dispatch = true
 }

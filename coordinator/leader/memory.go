@@ -66,7 +66,7 @@ func (l *Leader) checkFreeMemory(generator string) *loop.Error {
 // updateBars bars a worker from the generators for which it has too little memory or is held.
 func (l *Leader) updateBars(sess *session) {
 	for _, g := range sess.worker.Generators {
-		status, _ := l.health.Standing(sess.worker.Name, g.Name)
-		l.schedule.Bar(sess.worker.Name, g.Name, status == health.Held || sess.lacksMemory(g.Name))
+		status, _ := l.health.Status(sess.worker.Name, g.Name)
+		l.schedule.SetBlocked(sess.worker.Name, g.Name, status == health.Held || sess.lacksMemory(g.Name))
 	}
 }

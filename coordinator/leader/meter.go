@@ -57,8 +57,8 @@ func (l *Leader) meter(s *state.State, key meterKey) *meter {
 	return l.meters.byKey[key]
 }
 
-// Metered raises a worker's meter to a reading, which may be nil, repeated or out of date.
-func (l *Leader) Metered(s *state.State, r *loop.Meter) {
+// RecordMeter raises a worker's meter to a reading, which may be nil, repeated or out of date.
+func (l *Leader) RecordMeter(s *state.State, r *loop.Meter) {
 	if r == nil || fault.Planted("charge each delivery in every term") {
 		return
 	}
@@ -70,7 +70,7 @@ func (l *Leader) Metered(s *state.State, r *loop.Meter) {
 
 // addTime advances a meter by millis, of which loading were spent loading.
 func (l *Leader) addTime(s *state.State, key meterKey, millis, loading int64) {
-	if _, ok := s.Asked(key.campaign); ok && millis > 0 {
+	if _, ok := s.CampaignSpec(key.campaign); ok && millis > 0 {
 		m := &l.meter(s, key).current
 		millis = min(millis, state.MaxMillis-int64(m.Millis))
 		m.Millis += uint64(millis)
@@ -83,14 +83,14 @@ func (l *Leader) addTime(s *state.State, key meterKey, millis, loading int64) {
 // chargeDelivery meters a delivery. One without a reading is charged once in each term that receives it.
 func (l *Leader) chargeDelivery(s *state.State, d *Delivery) {
 	if d.Meter != nil && !fault.Planted("charge each delivery in every term") {
-		l.Metered(s, d.Meter)
+		l.RecordMeter(s, d.Meter)
 		return
 	}
 	key := workerUnit{d.Worker, d.Unit}
 	l.charge(s, key, d.Millis, d.Loading)
 	if millis, seen := l.meters.usageCharged[key]; len(d.Usage) > 0 && (!seen || millis != d.Millis) {
 		l.meters.usageCharged[key] = d.Millis
-		l.Used(s, d.Unit.Campaign, d.Usage)
+		l.RecordUsage(s, d.Unit.Campaign, d.Usage)
 	}
 }
 
@@ -127,13 +127,13 @@ func (l *Leader) chargeTime(s *state.State, sess *session, u loop.Unit, now time
 // maxReadings bounds the readings of an entry.
 const maxReadings = 4096
 
-// Report returns the readings that no commit has carried: those of failed units and wasted work. It also half-opens
-// circuit breakers ([Patience]) and logs endangered deadlines. The caller calls it every few seconds, replicates the
-// readings, and then calls Accounted.
-func (l *Leader) Report(s *state.State, now time.Time) []state.Meter {
+// PendingMeters returns the readings that no commit has carried: those of failed units and wasted work. It also
+// half-opens circuit breakers ([Timeouts]) and logs endangered deadlines. The caller calls it every few seconds,
+// replicates the readings, and then calls Accounted.
+func (l *Leader) PendingMeters(s *state.State, now time.Time) []state.Meter {
 	readings := l.readings(s, maps.Keys(l.meters.byKey))
-	maps.DeleteFunc(l.meters.charged, func(key workerUnit, _ int64) bool { return s.JudgeUnit(key.unit).Fresh == 0 })
-	maps.DeleteFunc(l.meters.usageCharged, func(key workerUnit, _ int64) bool { return s.JudgeUnit(key.unit).Fresh == 0 })
+	maps.DeleteFunc(l.meters.charged, func(key workerUnit, _ int64) bool { return s.ClassifyUnit(key.unit).Fresh == 0 })
+	maps.DeleteFunc(l.meters.usageCharged, func(key workerUnit, _ int64) bool { return s.ClassifyUnit(key.unit).Fresh == 0 })
 	for _, info := range l.campaignInfos { // the gates' throughput may have become known
 		l.throttle(s, info)
 		l.resetIdleTimer(s, info, now)
@@ -157,7 +157,7 @@ func (l *Leader) readings(s *state.State, keys iter.Seq[meterKey]) (out []state.
 		if m == nil {
 			continue
 		}
-		spec, ok := s.Asked(key.campaign)
+		spec, ok := s.CampaignSpec(key.campaign)
 		if !ok || !m.current.Exceeds(m.replicated) {
 			delete(l.meters.byKey, key) // state has it
 			continue
@@ -195,13 +195,13 @@ func (l *Leader) Accounted(s *state.State, readings []state.Meter) {
 // updateAllowance passes a campaign's remaining budget to the schedule: its money less both the replicated and the
 // unreported spending.
 func (l *Leader) updateAllowance(s *state.State, name string) {
-	spec, ok := s.Asked(name)
+	spec, ok := s.CampaignSpec(name)
 	if !ok || spec.Money == 0 || !spec.Price.Known() || fault.Planted("lease on credit") {
 		return
 	}
 	spent, _ := s.Spent(name)
 	remaining := l.affordableMillis(spec, spent)
-	l.wakeIfResumed(name, func() { l.schedule.Afford(name, int64(max(-1, min(remaining, math.MaxInt64/2)))) })
+	l.wakeIfResumed(name, func() { l.schedule.SetBudget(name, int64(max(-1, min(remaining, math.MaxInt64/2)))) })
 	l.meters.exhausted[name] = remaining < 1
 }
 

@@ -16,8 +16,8 @@ type Models struct {
 	// EvalSets are the evaluation sets that count, by LINE@VERSION. A version without an
 	// entry does not count.
 	EvalSets map[string][]string
-	// Looked is the number of sealed versions of each line at the time of the lookup.
-	Looked map[string]int
+	// SealedCounts is the number of sealed versions of each line at the time of the lookup.
+	SealedCounts map[string]int
 	// Deletions is the number of deletions at the time of the lookup.
 	Deletions int
 }
@@ -34,8 +34,8 @@ func (m *Models) Sealed(s *state.State, line string) []state.ModelVersion {
 	})
 }
 
-// On returns the evaluation sets whose outcomes count for an entry of learn_from; an empty name means any set.
-func (m *Models) On(from *loop.LearnFrom, version string) []string {
+// EvalSetsFor returns the evaluation sets whose outcomes count for an entry of learn_from; an empty name means any set.
+func (m *Models) EvalSetsFor(from *loop.LearnFrom, version string) []string {
 	sets := m.EvalSets[from.ModelLine+"@"+version]
 	switch {
 	case from.EvalSet != "" || sets == nil:
@@ -46,12 +46,12 @@ func (m *Models) On(from *loop.LearnFrom, version string) []string {
 	return sets
 }
 
-// Others returns a hint for a user waiting for a model if the newest version of a line belongs to another campaign,
-// and otherwise "".
-func (m *Models) Others(s *state.State, lines []string) string {
+// OtherCampaignHint returns a hint for a user waiting for a model if the newest version of a line belongs to another
+// campaign, and otherwise "".
+func (m *Models) OtherCampaignHint(s *state.State, lines []string) string {
 	for _, name := range lines {
 		all, _ := s.ModelLine(name)
-		if n := len(all.Sealed); m.Known && n > 0 && n == m.Looked[name] {
+		if n := len(all.Sealed); m.Known && n > 0 && n == m.SealedCounts[name] {
 			newest := name + "@" + all.Sealed[n-1].Version
 			if _, counts := m.EvalSets[newest]; !counts {
 				return "; " + newest + " is another campaign's, by the evaluation set that it was evaluated on, or by its name"

@@ -14,50 +14,50 @@ import (
 type Obstacles struct {
 	// InFlight counts its leased or staged samples, by domain.
 	InFlight [3]uint64
-	// Unfit says why no worker can serve it, and Unjudged why its circuit breaker is open. Each is empty if it does
-	// not apply.
-	Unfit, Unjudged string
-	// Ungated says which gate neither the server nor a gate machine has.
-	Ungated string
-	// Trouble says why its last step failed, and is empty once one has succeeded.
-	Trouble string
+	// Incompatible says why no worker can serve it, and BreakerOpen why its circuit breaker is open. Each is empty if
+	// it does not apply.
+	Incompatible, BreakerOpen string
+	// MissingGate says which gate neither the server nor a gate machine has.
+	MissingGate string
+	// StepError says why its last step failed, and is empty once one has succeeded.
+	StepError string
 	// RateLimit says why its generator waits for an outside service.
 	RateLimit string
 	// Staging is its use of staging space.
 	Staging Staging
-	// Spent: its budget is exhausted.
-	Spent bool
+	// BudgetExhausted: its budget is exhausted.
+	BudgetExhausted bool
 	// Failed is its last failed unit, and Problem the cause.
 	Failed  loop.Unit
 	Problem string
-	// Maker: an eligible worker with its generator is connected.
-	Maker bool
+	// HasWorker: an eligible worker with its generator is connected.
+	HasWorker bool
 }
 
 // Obstacles returns a campaign's obstacles.
 func (l *Leader) Obstacles(s *state.State, campaign *loop.Campaign) Obstacles {
 	name := campaign.Name
 	f := l.failures[name]
-	o := Obstacles{InFlight: l.InFlight(s, name), Unfit: l.unfitReasons[name], Trouble: l.steps[name].lastError, Spent: l.meters.exhausted[name],
-		Failed: f.unit, Problem: f.problem, Maker: l.hasWorkerFor(campaign.Generator), Ungated: l.missingGate(s, name)}
+	o := Obstacles{InFlight: l.InFlight(s, name), Incompatible: l.unfitReasons[name], StepError: l.steps[name].lastError, BudgetExhausted: l.meters.exhausted[name],
+		Failed: f.unit, Problem: f.problem, HasWorker: l.hasWorkerFor(campaign.Generator), MissingGate: l.missingGate(s, name)}
 	o.Staging = l.Staging(name)
 	if info := l.campaignInfos[name]; info != nil {
 		o.RateLimit = info.rateLimit.reason
 	}
 	if l.breakerOpen(name) {
-		o.Unjudged = f.problem
+		o.BreakerOpen = f.problem
 	}
-	if o.Unfit == "" && o.Maker && l.outdated(s, campaign, func(w *loop.Worker) bool { return w.Tilts }, func(p *place) bool { return p.tilted }) {
-		o.Unfit = "its round is tilted by sample scores, and all workers that have its generator run a release that cannot draw tilts (upgrade them)"
+	if o.Incompatible == "" && o.HasWorker && l.outdated(s, campaign, func(w *loop.Worker) bool { return w.Tilts }, func(p *place) bool { return p.tilted }) {
+		o.Incompatible = "its round is tilted by sample scores, and all workers that have its generator run a release that cannot draw tilts (upgrade them)"
 	}
-	if o.Unfit == "" && o.Maker && l.outdated(s, campaign, func(w *loop.Worker) bool { return w.Assets }, func(p *place) bool { return p.assets }) {
-		o.Unfit = "its samples contain assets, and all workers that have its generator run a release that cannot fetch them (upgrade them)"
+	if o.Incompatible == "" && o.HasWorker && l.outdated(s, campaign, func(w *loop.Worker) bool { return w.Assets }, func(p *place) bool { return p.assets }) {
+		o.Incompatible = "its samples contain assets, and all workers that have its generator run a release that cannot fetch them (upgrade them)"
 	}
-	if o.Unfit == "" && o.Maker && l.outdated(s, campaign, func(w *loop.Worker) bool { return w.Usage }, func(p *place) bool { return p.usage }) {
-		o.Unfit = "it prices usage, and all workers that have its generator run a release that cannot report it (upgrade them)"
+	if o.Incompatible == "" && o.HasWorker && l.outdated(s, campaign, func(w *loop.Worker) bool { return w.Usage }, func(p *place) bool { return p.usage }) {
+		o.Incompatible = "it prices usage, and all workers that have its generator run a release that cannot report it (upgrade them)"
 	}
-	if others := l.otherVersions(campaign); o.Unfit == "" && len(others) > 0 {
-		o.Unfit = fmt.Sprintf("it pins generator %s, and the connected workers have version %s", campaign.PinnedGenerator(), strings.Join(others, ", "))
+	if others := l.otherVersions(campaign); o.Incompatible == "" && len(others) > 0 {
+		o.Incompatible = fmt.Sprintf("it pins generator %s, and the connected workers have version %s", campaign.PinnedGenerator(), strings.Join(others, ", "))
 	}
 	return o
 }
@@ -155,8 +155,9 @@ func (l *Leader) Supplies(visit func(schedule.Place, Supply)) {
 	}
 }
 
-// Remembers counts the entries kept for departed workers and possible redeliveries. The count must not grow over time.
-func (l *Leader) Remembers() (n int) {
+// RetainedEntries counts the entries kept for departed workers and possible redeliveries. The count must not grow over
+// time.
+func (l *Leader) RetainedEntries() (n int) {
 	n = len(l.meters.byKey) + len(l.meters.charged) + len(l.meters.usageCharged)
 	for _, s := range l.sessions {
 		n += len(s.kept)

@@ -75,17 +75,17 @@ func (d *demand) drainTime() float64 {
 
 // deadlineStatus says whether a demand meets its deadline. The forecast must treat all deadlines as urgent, because the
 // scheduler serves other work first only while there is slack.
-func (f *forecast) deadlineStatus(d *demand) Keeping {
+func (f *forecast) deadlineStatus(d *demand) DeadlineStatus {
 	latest := d.latest(f.at)
 	switch {
 	case math.IsInf(d.due, 1):
-		return Unknown
+		return DeadlineUnknown
 	case latest <= d.due:
-		return Kept
+		return DeadlineMet
 	case f.at <= d.due:
-		return AtRisk
+		return DeadlineAtRisk
 	}
-	return Missed
+	return DeadlineMissed
 }
 
 // simulate predicts how the scheduler serves demands, assuming no new work and a constant fleet. With allUrgent, all
@@ -190,7 +190,7 @@ func (s *simulation) markUrgent(withDeadline []int, now float64) (newlyUrgent []
 	work, last := 0.0, 0
 	for k, i := range withDeadline {
 		work += s.remaining[i] * s.demands[i].share
-		if slack := schedule.Leisure(work, s.demands[i].due-now); slack <= epsilon {
+		if slack := schedule.Slack(work, s.demands[i].due-now); slack <= epsilon {
 			last = k + 1
 		} else if !s.urgent[i] {
 			next = min(next, slack)
@@ -224,8 +224,8 @@ func (s *simulation) order(i, j int) int {
 }
 
 // deadlineStatuses says of each campaign whether all of its demands are met by its deadline.
-func deadlineStatuses(demands []demand) map[string]Keeping {
-	all := make(map[string]Keeping)
+func deadlineStatuses(demands []demand) map[string]DeadlineStatus {
+	all := make(map[string]DeadlineStatus)
 	for i, f := range simulate(demands, true) {
 		d := &demands[i]
 		all[d.campaign] = max(all[d.campaign], f.deadlineStatus(d))
@@ -236,7 +236,7 @@ func deadlineStatuses(demands []demand) map[string]Keeping {
 // admit reports whether the campaign of demands[target] meets its deadline, and finds the earliest deadline that it
 // can meet, to within 1%, by bisection. A deadline also counts as missed if it makes another campaign miss a deadline
 // that it would otherwise meet.
-func admit(demands []demand, target int) (status Keeping, earliest float64) {
+func admit(demands []demand, target int) (status DeadlineStatus, earliest float64) {
 	demands = slices.Clone(demands)
 	name, wanted := demands[target].campaign, demands[target].due
 	setDeadline := func(due float64) {
@@ -253,28 +253,28 @@ func admit(demands []demand, target int) (status Keeping, earliest float64) {
 			high = max(high, demands[i].latest(f.at))
 		}
 	}
-	try := func(due float64) Keeping {
+	try := func(due float64) DeadlineStatus {
 		setDeadline(due)
 		statuses := deadlineStatuses(demands)
 		for other, status := range statuses {
-			if other != name && status == Missed && baseline[other] != Missed {
-				return Missed
+			if other != name && status == DeadlineMissed && baseline[other] != DeadlineMissed {
+				return DeadlineMissed
 			}
 		}
 		return statuses[name]
 	}
-	if status = try(wanted); status == Kept {
+	if status = try(wanted); status == DeadlineMet {
 		return status, wanted
 	}
 	for range 8 { // this deadline may make other campaigns miss theirs
-		if try(high) == Kept {
+		if try(high) == DeadlineMet {
 			break
 		}
 		high *= 2
 	}
 	low := 0.0
 	for high-low > high/100 {
-		if middle := (low + high) / 2; try(middle) == Kept {
+		if middle := (low + high) / 2; try(middle) == DeadlineMet {
 			high = middle
 		} else {
 			low = middle

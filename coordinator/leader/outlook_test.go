@@ -22,26 +22,26 @@ func TestForesee(t *testing.T) {
 		priority int
 		due      float64
 		ends     float64
-		limit    Limit
-		keeps    Keeping
+		limit    Bottleneck
+		keeps    DeadlineStatus
 		possible float64
 	}{
 		{name: "alone", ends: 1, limit: ByWorkers},
 		{name: "beside what other workers make", others: []other{{team: "b", takes: 5}}, ends: 1, limit: ByWorkers},
 		{name: "behind what is smaller", others: []other{{takes: .5}, {takes: 5}}, ends: 1.5, limit: ByWorkers},
-		{name: "behind what is more urgent", others: []other{{priority: 1, takes: 5}}, ends: 6, limit: ByOthers},
+		{name: "behind what is more urgent", others: []other{{priority: 1, takes: 5}}, ends: 6, limit: ByOtherCampaigns},
 		{name: "before what is less urgent", others: []other{{takes: .5}}, priority: 1, ends: 1, limit: ByWorkers},
 		{name: "behind a deadline that presses", others: []other{{takes: 4, due: 5}}, ends: 5, limit: ByDeadlines},
 		{name: "before a deadline that can wait", others: []other{{takes: 4, due: 50}}, ends: 1, limit: ByWorkers},
 		{name: "until a deadline presses", others: []other{{takes: 4, due: 4/.75 + .5}}, ends: 5, limit: ByDeadlines},
 		{name: "beside those who can make nothing else", others: []other{{priority: 1, share: .5, takes: 1}}, ends: 1.5, limit: ByWorkers},
-		{name: "with time enough", due: 1.4, ends: 1, limit: ByWorkers, keeps: Kept, possible: 1.4},
-		{name: "with hardly time enough", due: 1.05, ends: 1, limit: ByWorkers, keeps: AtRisk, possible: 1 + lateMargin},
-		{name: "too late", due: .5, ends: 1, limit: ByWorkers, keeps: Missed, possible: 1 + lateMargin},
-		{name: "long ago", due: -100, ends: 1, limit: ByWorkers, keeps: Missed, possible: 1 + lateMargin},
-		{name: "before others because of its deadline", others: []other{{takes: .5}}, due: 1.32, ends: 1, limit: ByWorkers, keeps: Kept, possible: 1.32},
-		{name: "behind a higher priority", others: []other{{priority: 1, takes: 8}}, due: 2, ends: 9, limit: ByOthers, keeps: Missed, possible: 9 * (1 + lateMargin)},
-		{name: "where another would miss its own", others: []other{{takes: 2, due: 2.3}}, due: 1.4, ends: 1, limit: ByWorkers, keeps: Missed, possible: 3 * (1 + lateMargin)},
+		{name: "with time enough", due: 1.4, ends: 1, limit: ByWorkers, keeps: DeadlineMet, possible: 1.4},
+		{name: "with hardly time enough", due: 1.05, ends: 1, limit: ByWorkers, keeps: DeadlineAtRisk, possible: 1 + lateMargin},
+		{name: "too late", due: .5, ends: 1, limit: ByWorkers, keeps: DeadlineMissed, possible: 1 + lateMargin},
+		{name: "long ago", due: -100, ends: 1, limit: ByWorkers, keeps: DeadlineMissed, possible: 1 + lateMargin},
+		{name: "before others because of its deadline", others: []other{{takes: .5}}, due: 1.32, ends: 1, limit: ByWorkers, keeps: DeadlineMet, possible: 1.32},
+		{name: "behind a higher priority", others: []other{{priority: 1, takes: 8}}, due: 2, ends: 9, limit: ByOtherCampaigns, keeps: DeadlineMissed, possible: 9 * (1 + lateMargin)},
+		{name: "where another would miss its own", others: []other{{takes: 2, due: 2.3}}, due: 1.4, ends: 1, limit: ByWorkers, keeps: DeadlineMissed, possible: 3 * (1 + lateMargin)},
 	} {
 		const hour = 3600.
 		whole := func(share float64) float64 {
@@ -61,7 +61,7 @@ func TestForesee(t *testing.T) {
 			demands = append(demands, demand{campaign: "other", resource: e.team, share: whole(e.share), priority: e.priority, duration: e.takes * hour, rank: e.takes * hour, due: due(e.due)})
 		}
 		f := simulate(demands, false)[0]
-		limit := (&outlook{}).completion(&demands[0], &f).Limit
+		limit := (&outlook{}).completion(&demands[0], &f).Bottleneck
 		if math.Abs(f.at/hour-test.ends) > .01 || limit != test.limit {
 			t.Errorf("%s: ends after %.2f hours, limit %d; want %.2f and %d", test.name, f.at/hour, limit, test.ends, test.limit)
 		}
@@ -74,7 +74,7 @@ func TestForesee(t *testing.T) {
 		}
 		// The deadline that is reported as possible is admitted.
 		if demands[0].due = possible; true {
-			if again, _ := admit(demands, 0); again != Kept {
+			if again, _ := admit(demands, 0); again != DeadlineMet {
 				t.Errorf("%s: %.2f hours are said to be possible, but keeps %d", test.name, possible/hour, again)
 			}
 		}
@@ -88,11 +88,11 @@ func TestBothWantEverything(t *testing.T) {
 		{campaign: "a", share: 1, duration: 3600, rank: 1, due: 1.4 * 3600},
 		{campaign: "b", share: 1, duration: 3600, rank: 1, due: 1.4 * 3600},
 	}
-	if keeps, _ := admit(demands[:1], 0); keeps != Kept {
+	if keeps, _ := admit(demands[:1], 0); keeps != DeadlineMet {
 		t.Errorf("alone the first keeps %d", keeps)
 	}
 	keeps, possible := admit(demands, 1)
-	if keeps != Missed || possible < 2*3600 || possible > 3*3600 {
+	if keeps != DeadlineMissed || possible < 2*3600 || possible > 3*3600 {
 		t.Errorf("the second keeps %d, possible after %.2f hours", keeps, possible/3600)
 	}
 }

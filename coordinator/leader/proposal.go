@@ -16,11 +16,11 @@ func Proposed(s *state.State, campaign *state.Campaign, models *Models) (last st
 	}
 	arms := ArmsOf(s, campaign)
 	switch {
-	case last.CampaignVersion < campaign.Decisive:
+	case last.CampaignVersion < campaign.DecisionVersion:
 		changed = "the campaign was extended, or follows another policy"
 	case last.Canary != campaign.Canary:
 		changed = "a canary of its policy began or ended"
-	case !sameModels(last.Models, EvidenceQuery(s, campaign, Widest(arms.Stable, arms.Canary), models).Models):
+	case !sameModels(last.Models, EvidenceQuery(s, campaign, CoveringPolicy(arms.Stable, arms.Canary), models).Models):
 		changed = "there is new evidence"
 	case invalid != nil:
 		changed = "the one before could not open any more: " + invalid.Problem

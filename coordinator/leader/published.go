@@ -51,23 +51,23 @@ func Unpublished(s *state.State, campaign string, round *state.Round) (unpublish
 // Settled reports whether a campaign's rounds lack no samples but the replacements of those that reviewers have rejected,
 // which do not delay the next round (C32).
 func Settled(s *state.State, campaign *state.Campaign) bool {
-	return campaign.Total.Pending == 0 || campaign.Total.Pending == s.Replacing(campaign.Campaign.Name, 1, campaign.Round)
+	return campaign.Total.Pending == 0 || campaign.Total.Pending == s.PendingReplacements(campaign.Campaign.Name, 1, campaign.Round)
 }
 
 // settled is Settled for one round. It is cheap while the round is being generated.
 func settled(s *state.State, campaign string, round *state.Round) bool {
 	n, pending := round.Decided.Round.Number, round.Total.Pending
-	return round.Terminal || pending <= uint64(len(s.Reviews(campaign))) && pending == s.Replacing(campaign, n, n)
+	return round.Terminal || pending <= uint64(len(s.Reviews(campaign))) && pending == s.PendingReplacements(campaign, n, n)
 }
 
 // Published reports whether a round is settled and all its dataset versions exist.
 func Published(s *state.State, campaign string, round *state.Round) bool {
-	return (round.Terminal || settled(s, campaign, round) && awaitsModel(s, campaign, round)) && !Barren(s, campaign, round) && len(Unpublished(s, campaign, round)) == 0
+	return (round.Terminal || settled(s, campaign, round) && awaitsModel(s, campaign, round)) && !EndedEmpty(s, campaign, round) && len(Unpublished(s, campaign, round)) == 0
 }
 
-// Barren reports whether a round will never have its dataset versions: it ended without samples, because its campaign
-// was closed or out of budget, or its campaign was closed while it withheld a version (C31).
-func Barren(s *state.State, campaign string, round *state.Round) bool {
+// EndedEmpty reports whether a round will never have its dataset versions: it ended without samples, because its
+// campaign was closed or out of budget, or its campaign was closed while it withheld a version (C31).
+func EndedEmpty(s *state.State, campaign string, round *state.Round) bool {
 	if steered, _ := s.Steered(campaign); steered.To == state.Closed && steered.Withheld {
 		return slices.ContainsFunc(DatasetsOf(campaign), func(set Dataset) bool {
 			_, exists := s.Dataset(set.Name, round.Decided.Round.Number)

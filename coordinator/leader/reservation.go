@@ -41,7 +41,7 @@ func (l *Leader) nextReservation(key schedule.Place) uint64 {
 		return 0
 	}
 	block := uint64(p.unitSize * max(8, 4*l.slots*maxFullBlocks/max(maxFullBlocks, len(l.places))))
-	if _, pending := l.schedule.InFlight(key); pending >= block/2 && (!l.starvedGenerators[p.generator] || l.schedule.Rests(key.Campaign)) {
+	if _, pending := l.schedule.InFlight(key); pending >= block/2 && (!l.starvedGenerators[p.generator] || l.schedule.Suspended(key.Campaign)) {
 		return 0
 	}
 	if p.reserved+block > p.quota && fault.Planted("reserve whole blocks only") {

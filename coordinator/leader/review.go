@@ -113,7 +113,7 @@ func (n *NewSlice) fillQueue(s *state.State, campaign string, components []*loop
 				if n.Reviewed++; review.Verdict == loop.ReviewAccept {
 					n.Accepted++
 				}
-			case s.Judge(campaign, place) == state.JudgedClosed:
+			case s.Classify(campaign, place) == state.JudgedClosed:
 				skipped++
 			default:
 				n.Unreviewed = append(n.Unreviewed, place)
@@ -211,7 +211,7 @@ const failedSignOff = "failed sign-off"
 
 // IsSignOffBan reports whether a ban is the result of a failed sign-off, rather than a user's.
 func IsSignOffBan(ban loop.Override) bool {
-	return ban.Author == state.Hone && strings.HasPrefix(ban.Reason, failedSignOff)
+	return ban.Author == state.SystemAuthor && strings.HasPrefix(ban.Reason, failedSignOff)
 }
 
 // Override sets the round's own pins and bans: a user's, and a ban for each slice that failed its sign-off and that
@@ -234,7 +234,7 @@ func (d *Decision) Override(pins, bans []loop.Override) {
 			continue
 		}
 		banned = append(banned, n.Slice)
-		d.Budget.Bans = append(d.Budget.Bans, loop.Override{Slice: d.Space.Names(n.Slice), Author: state.Hone,
+		d.Budget.Bans = append(d.Budget.Bans, loop.Override{Slice: d.Space.Names(n.Slice), Author: state.SystemAuthor,
 			Reason: fmt.Sprintf("%s: %d of %d samples of round %d accepted", failedSignOff, n.Accepted, n.Reviewed, n.Round)})
 	}
 }
@@ -273,8 +273,8 @@ func (l *Leader) LimitKept(s *state.State, deliveries []*Delivery) {
 	}
 }
 
-// KeepRoom returns how many bytes of rejected samples the gates may keep of one of the campaign's deliveries.
-func (l *Leader) KeepRoom(s *state.State, campaign string) int64 {
+// KeepAllowance returns how many bytes of rejected samples the gates may keep of one of the campaign's deliveries.
+func (l *Leader) KeepAllowance(s *state.State, campaign string) int64 {
 	kept, limit := s.KeptRejections(campaign)
 	if counted, ok := l.keptRejections[campaign]; ok {
 		kept = counted

@@ -31,9 +31,9 @@ func ProgressOf(campaign *state.Campaign, day int) loop.Progress {
 		Samples: campaign.Domains[loop.Train].Committed, Evaluation: campaign.Domains[loop.Evaluation].Committed}
 }
 
-// Spend sets a campaign's spending to the greater of its accepted samples' cost and its meters. Only meters include
-// wasted work, and only evidence includes work from before meters existed.
-func Spend(progress *loop.Progress, spec *loop.Campaign, made []loop.Made, spent state.Spent) {
+// SetSpending sets a campaign's spending to the greater of its accepted samples' cost and its meters. Only meters
+// include wasted work, and only evidence includes work from before meters existed.
+func SetSpending(progress *loop.Progress, spec *loop.Campaign, made []loop.Made, spent state.Spent) {
 	progress.Spend(spec, made)
 	progress.Millis = max(progress.Millis, float64(spent.Millis))
 	progress.Money = max(progress.Money, float64(spent.Micros)/1e6)

@@ -52,8 +52,8 @@ type absence struct {
 	until  time.Time
 }
 
-// Handout is a set of new leases for a worker.
-type Handout struct {
+// Assignment is a set of new leases for a worker.
+type Assignment struct {
 	Worker string
 	Leases []loop.Lease
 }
@@ -61,7 +61,7 @@ type Handout struct {
 // Join registers a session, replacing the worker's previous one. The units that the worker announces are leased to it,
 // except those settled in state: the worker learns of these when it delivers them.
 func (l *Leader) Join(s *state.State, id string, w loop.Worker, now time.Time) {
-	w.Holds = slices.DeleteFunc(slices.Clone(w.Holds), func(u loop.Unit) bool { return s.JudgeUnit(u).Fresh == 0 })
+	w.Holds = slices.DeleteFunc(slices.Clone(w.Holds), func(u loop.Unit) bool { return s.ClassifyUnit(u).Fresh == 0 })
 	l.countOutputs(s, &w, 1) // before ending the old session, which declared the same outputs
 	if old := l.workers[w.Name]; old != nil {
 		l.endSession(s, old, now)
@@ -74,7 +74,7 @@ func (l *Leader) Join(s *state.State, id string, w loop.Worker, now time.Time) {
 	l.schedule.Join(w, now)
 	l.restoreStatus(joined)
 	joined.steered = s.SteeredWorker(w.Name)
-	l.wants.Hand = true
+	l.wants.Dispatch = true
 }
 
 // Leave ends a session and returns its worker's name; ok is false if it had already ended. The worker's units are
@@ -85,12 +85,12 @@ func (l *Leader) Leave(s *state.State, id string, now time.Time) (worker string,
 		return "", false
 	}
 	l.endSession(s, sess, now)
-	if l.schedule.Makes(sess.worker.Name) {
+	if l.schedule.HasUndelivered(sess.worker.Name) {
 		entry := absence{sess.worker.Name, now.Add(l.options.ReconnectWindow)}
 		l.disconnected, l.reconnectBy[entry.worker] = append(l.disconnected, entry), entry.until
 	} else {
 		l.schedule.Leave(sess.worker.Name, now)
-		l.wants.Hand = true
+		l.wants.Dispatch = true
 	}
 	return sess.worker.Name, true
 }
@@ -103,7 +103,7 @@ func (l *Leader) endSession(s *state.State, sess *session, now time.Time) {
 	for _, u := range units[:min(len(units), sess.worker.Slots)] {
 		l.chargeTime(s, sess, u, now)
 	}
-	l.health.Left(sess.worker.Name)
+	l.health.Leave(sess.worker.Name)
 	delete(l.sessions, sess.id)
 	delete(l.workers, sess.worker.Name)
 	l.releaseGPUs(sess, nil)
@@ -112,12 +112,12 @@ func (l *Leader) endSession(s *state.State, sess *session, now time.Time) {
 	l.recheckCampaigns(s, &sess.worker)
 }
 
-// Ask records a worker's request for free more units; 0 cancels its outstanding requests. It returns the leases
-// granted immediately; ok is false if the session has ended.
-func (l *Leader) Ask(id string, free int, now time.Time) (out Handout, ok bool) {
+// RequestUnits records a worker's request for free more units; 0 cancels its outstanding requests. It returns the
+// leases granted immediately; ok is false if the session has ended.
+func (l *Leader) RequestUnits(id string, free int, now time.Time) (out Assignment, ok bool) {
 	sess := l.sessions[id]
 	if sess == nil {
-		return Handout{}, false
+		return Assignment{}, false
 	}
 	out.Worker = sess.worker.Name
 	if sess.requested += free; free == 0 {
@@ -134,11 +134,11 @@ func (l *Leader) Ask(id string, free int, now time.Time) (out Handout, ok bool) 
 // grantLeases grants a session the leases available now, and adds it to the idle list if it has capacity left.
 func (l *Leader) grantLeases(sess *session, now time.Time) []loop.Lease {
 	limit := l.leaseLimit(sess)
-	if l.schedule.Plans(now) {
+	if l.schedule.PlanPending(now) {
 		limit = 0
 	}
 	if limit < sess.requested { // this limit can change without the schedule's knowledge
-		l.schedule.Unasked()
+		l.schedule.MarkSkipped()
 	}
 	leases := l.schedule.Next(sess.worker.Name, limit, now)
 	sess.requested -= len(leases)
@@ -151,7 +151,7 @@ func (l *Leader) grantLeases(sess *session, now time.Time) []loop.Lease {
 	var at schedule.Place
 	for _, lease := range leases {
 		sess.leased[lease.Unit] = now
-		if straggler := l.Overtakes(lease.Unit, sess.worker.Name); straggler != "" {
+		if straggler := l.Straggler(lease.Unit, sess.worker.Name); straggler != "" {
 			l.logLine("speculative execution: a straggler's unit was leased to a second worker", "unit", lease.Unit.ID(), "worker", sess.worker.Name, "late", straggler)
 		}
 		delete(l.meters.charged, workerUnit{sess.worker.Name, lease.Unit}) // regenerating it is charged anew
@@ -164,7 +164,7 @@ func (l *Leader) grantLeases(sess *session, now time.Time) []loop.Lease {
 	l.wants.Reserve = l.wants.Reserve || needsReserve
 	if sess.requested > 0 && !sess.idle {
 		sess.idle = true
-		// Hand does not prune the idle list while there is nothing to lease, so drop ended sessions here.
+		// Dispatch does not prune the idle list while there is nothing to lease, so drop ended sessions here.
 		if len(l.idle) > 2*len(l.sessions) {
 			l.idle = slices.DeleteFunc(l.idle, func(s *session) bool { return l.sessions[s.id] != s })
 		}
@@ -173,12 +173,12 @@ func (l *Leader) grantLeases(sess *session, now time.Time) []loop.Lease {
 	return leases
 }
 
-// Hand leases the available work to the waiting workers.
-func (l *Leader) Hand(now time.Time) (out []Handout) {
+// Dispatch leases the available work to the waiting workers.
+func (l *Leader) Dispatch(now time.Time) (out []Assignment) {
 	waiting, limited := l.idle, false
 	l.idle = nil
 	for i, sess := range waiting {
-		if !l.schedule.Ready() || l.schedule.Plans(now) {
+		if !l.schedule.Ready() || l.schedule.PlanPending(now) {
 			l.idle = append(l.idle, waiting[i:]...)
 			return out
 		}
@@ -187,40 +187,40 @@ func (l *Leader) Hand(now time.Time) (out []Handout) {
 		}
 		limited = limited || l.leaseLimit(sess) < sess.requested
 		if leases := l.grantLeases(sess, now); len(leases) > 0 {
-			out = append(out, Handout{sess.worker.Name, leases})
+			out = append(out, Assignment{sess.worker.Name, leases})
 		}
 	}
 	if !limited {
-		l.schedule.Asked()
+		l.schedule.MarkPolled()
 	}
 	return out
 }
 
-// Overtakes returns the straggler whose unit the worker is executing speculatively, or "" for a normal lease.
-func (l *Leader) Overtakes(u loop.Unit, worker string) string {
-	return l.schedule.Overtakes(u, worker)
+// Straggler returns the straggler whose unit the worker is executing speculatively, or "" for a normal lease.
+func (l *Leader) Straggler(u loop.Unit, worker string) string {
+	return l.schedule.Straggler(u, worker)
 }
 
-// Brings records that a worker is uploading finished work, which extends its leases.
-func (l *Leader) Brings(worker string, now time.Time) { l.schedule.Brings(worker, now) }
+// Uploading records that a worker is uploading finished work, which extends its leases.
+func (l *Leader) Uploading(worker string, now time.Time) { l.schedule.Uploading(worker, now) }
 
 // Worker is the status of a connected worker.
 type Worker struct {
 	loop.Worker
 	Since time.Time
-	// Making is the number of its leased units, some of which may be finished.
-	Making int
+	// LeasedUnits is the number of its leased units, some of which may be finished.
+	LeasedUnits int
 	// Committed and Rejected count the samples of its deliveries, and Loading the
 	// milliseconds that its generators took to load.
 	Committed, Rejected uint64
 	Loading             int64
-	// Cards are its GPUs, if any, and Lacks the generators for which it has too little memory.
-	Cards []loop.Card
-	Lacks []string
-	// Standing is its worst health status over all generators, empty if it is healthy, and Why the evidence for it.
-	// StandsSince is when it got that status, and Until when an automatically held worker is put on probation.
-	Standing, Why      string
-	StandsSince, Until time.Time
+	// GPUs are its GPUs, if any, and LacksMemoryFor the generators for which it has too little memory.
+	GPUs           []loop.Card
+	LacksMemoryFor []string
+	// Health is its worst health status over all generators, empty if it is healthy, and HealthReason the evidence for it.
+	// HealthSince is when it got that status, and Until when an automatically held worker is put on probation.
+	Health, HealthReason string
+	HealthSince, Until   time.Time
 
 	throughput throughput
 }
@@ -262,26 +262,26 @@ func (l *Leader) LoadedGenerators(worker string) []loop.Generator {
 }
 
 func (s *session) describe(w *Worker) {
-	*w = Worker{Worker: s.worker, Since: s.since, Making: len(s.leased), Committed: s.committed, Rejected: s.rejected, Loading: s.loading, Cards: s.gpus,
+	*w = Worker{Worker: s.worker, Since: s.since, LeasedUnits: len(s.leased), Committed: s.committed, Rejected: s.rejected, Loading: s.loading, GPUs: s.gpus,
 		throughput: s.throughput}
 	for _, g := range s.worker.Generators {
 		if s.lacksMemory(g.Name) {
-			w.Lacks = append(w.Lacks, g.Name)
+			w.LacksMemoryFor = append(w.LacksMemoryFor, g.Name)
 		}
 	}
-	worst := health.Sound
+	worst := health.Healthy
 	for _, d := range s.suspicions {
-		if d.Standing > worst {
-			worst = d.Standing
-			w.Standing, w.Why, w.StandsSince, w.Until = d.Standing.String(), d.Why, d.At, d.Until
-			if d.Why != "" && s.lastRejection != "" {
-				w.Why += ", " + s.lastRejection
+		if d.Status > worst {
+			worst = d.Status
+			w.Health, w.HealthReason, w.HealthSince, w.Until = d.Status.String(), d.Reason, d.At, d.Until
+			if d.Reason != "" && s.lastRejection != "" {
+				w.HealthReason += ", " + s.lastRejection
 			}
 		}
 	}
-	if steered := &s.steered; steered.Bars(s.worker.Process) {
-		w.Standing, w.Why = steered.To.String(), strings.Trim(steered.Author+": "+steered.Reason, ": ")
-		w.StandsSince, w.Until = time.UnixMicro(steered.At), time.Time{}
+	if steered := &s.steered; steered.Blocks(s.worker.Process) {
+		w.Health, w.HealthReason = steered.To.String(), strings.Trim(steered.Author+": "+steered.Reason, ": ")
+		w.HealthSince, w.Until = time.UnixMicro(steered.At), time.Time{}
 	}
 }
 
@@ -291,7 +291,7 @@ func (l *Leader) hasWorkerFor(generator string) bool {
 		return false
 	}
 	for _, s := range l.sessions {
-		if !s.steered.Bars(s.worker.Process) && l.schedule.Serves(s.worker.Name, generator) && slices.ContainsFunc(s.worker.Generators, func(g loop.Generator) bool { return g.Name == generator }) {
+		if !s.steered.Blocks(s.worker.Process) && l.schedule.Eligible(s.worker.Name, generator) && slices.ContainsFunc(s.worker.Generators, func(g loop.Generator) bool { return g.Name == generator }) {
 			return true
 		}
 	}

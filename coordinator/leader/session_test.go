@@ -16,7 +16,7 @@ func TestWhoWaitsMayLeave(t *testing.T) {
 	for i := range 50 {
 		id := fmt.Sprint(i)
 		l.Join(s, id, loop.Worker{Name: "ann", Slots: 1}, now)
-		if _, ok := l.Ask(id, 1, now); !ok {
+		if _, ok := l.RequestUnits(id, 1, now); !ok {
 			t.Fatal("the session has ended")
 		}
 		l.Leave(s, id, now)
@@ -32,18 +32,18 @@ func TestWhoIsNewGoesOnOnceItIsJudged(t *testing.T) {
 	l, s, now := New(Options{}), state.New("cluster"), time.Unix(0, 0)
 	l.Join(s, "s", loop.Worker{Name: "ann", Slots: 1, Generators: []loop.Generator{{Name: "g", Version: "1"}}}, now)
 	l.schedule.Offer(schedule.Run{Place: schedule.Place{Campaign: "c", Round: 1}, Count: 40, Generator: "g", UnitSize: 10}, now)
-	first, _ := l.Ask("s", 1, now)
+	first, _ := l.RequestUnits("s", 1, now)
 	if len(first.Leases) != 1 {
 		t.Fatalf("it begins with %v", first.Leases)
 	}
-	l.Hand(now)
+	l.Dispatch(now)
 	d := &Delivery{Delivery: loop.Delivery{Worker: "ann", Unit: first.Leases[0].Unit}, Session: "s"}
 	l.Staged(s, d, now)
-	if more, _ := l.Ask("s", 1, now); len(more.Leases) > 0 {
+	if more, _ := l.RequestUnits("s", 1, now); len(more.Leases) > 0 {
 		t.Errorf("%v is leased to one that nobody has judged", more.Leases)
 	}
 	l.Committed(s, d, loop.Standing{Fresh: 10}, now)
-	if out := l.Hand(now); len(out) != 1 || len(out[0].Leases) != 1 {
+	if out := l.Dispatch(now); len(out) != 1 || len(out[0].Leases) != 1 {
 		t.Errorf("once it is judged it gets %v", out)
 	}
 }
@@ -57,7 +57,7 @@ func TestWhoIsNewHasFewUnits(t *testing.T) {
 	l.Join(s, "t", loop.Worker{Name: "bob", Slots: 1}, now)
 	leased := 0
 	for range 10 {
-		out, _ := l.Ask("s", 1, now)
+		out, _ := l.RequestUnits("s", 1, now)
 		leased += len(out.Leases)
 	}
 	if leased != 2 {

@@ -56,7 +56,7 @@ func (l *Leader) countStaged(info *campaignInfo, d *Delivery) {
 func (l *Leader) Staging(campaign string) Staging {
 	out := Staging{Limit: l.options.StagingLimit}
 	if info := l.campaignInfos[campaign]; info != nil {
-		leased := max(0, int64(l.schedule.Flying(campaign))-int64(info.queued))
+		leased := max(0, int64(l.schedule.SamplesInFlight(campaign))-int64(info.queued))
 		out.Staged, out.Leased = info.staging.bytes, int64(float64(leased)*info.staging.mean)
 	}
 	return out
@@ -87,13 +87,13 @@ func (l *Leader) CanWait(batch []*Delivery) bool {
 	for _, d := range batch {
 		j, from := &d.Judged, l.sessions[d.Session]
 		pooled := len(j.Samples) > 0 && j.Samples[0].Judge != ""
-		if !d.Direct || !pooled && d.Unit.Count < LargeUnit || from == nil || !from.hasVerdict || len(from.suspicions) > 0 || l.schedule.Rests(d.Unit.Campaign) {
+		if !d.Direct || !pooled && d.Unit.Count < LargeUnit || from == nil || !from.hasVerdict || len(from.suspicions) > 0 || l.schedule.Suspended(d.Unit.Campaign) {
 			return false
 		}
 		samples[d.Unit.Campaign] += uint64(d.Unit.Count)
 	}
 	for campaign, n := range samples {
-		if l.schedule.Flying(campaign) <= n {
+		if l.schedule.SamplesInFlight(campaign) <= n {
 			return false
 		}
 	}

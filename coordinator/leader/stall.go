@@ -46,19 +46,19 @@ type progress struct {
 }
 
 // stepNames completes the sentence "it has been ... for an hour".
-var stepNames = map[Action]string{FindModels: "looking up its models", Weigh: "checking its stopping conditions", Publish: "publishing a version",
+var stepNames = map[Action]string{FindModels: "looking up its models", CheckStop: "checking its stopping conditions", Publish: "publishing a version",
 	Open: "opening a round", Propose: "proposing a round", GiveUp: "ending", Deduplicate: "checking for duplicates"}
 
-// Stepping records that a campaign begins a step.
-func (l *Leader) Stepping(campaign string, action Action, now time.Time) {
+// StepStarted records that a campaign begins a step.
+func (l *Leader) StepStarted(campaign string, action Action, now time.Time) {
 	step := l.steps[campaign]
 	step.action, step.began = action, now
 	l.steps[campaign] = step
 }
 
-// Stuck records why a campaign's last step failed. No retry fixes an invalid tilt_by, so [Leader.Pauses] pauses that
-// campaign.
-func (l *Leader) Stuck(campaign string, cause error, now time.Time) {
+// StepFailed records why a campaign's last step failed. No retry fixes an invalid tilt_by, so [Leader.PauseCommands]
+// pauses that campaign.
+func (l *Leader) StepFailed(campaign string, cause error, now time.Time) {
 	last := l.steps[campaign]
 	if last.lastError != cause.Error() {
 		l.logLine("cannot advance campaign; retrying", "campaign", campaign, "error", cause)
@@ -69,8 +69,8 @@ func (l *Leader) Stuck(campaign string, cause error, now time.Time) {
 	}
 }
 
-// Unstuck records that a campaign's last step succeeded.
-func (l *Leader) Unstuck(campaign string) { delete(l.steps, campaign) }
+// StepSucceeded records that a campaign's last step succeeded.
+func (l *Leader) StepSucceeded(campaign string) { delete(l.steps, campaign) }
 
 // recordFailure records that a unit could not be generated, judged or stored.
 func (l *Leader) recordFailure(u loop.Unit, problem string, now time.Time) {
@@ -118,11 +118,11 @@ func (l *Leader) Stalled(s *state.State, c *state.Campaign, now time.Time) strin
 	}
 	obstacles := l.Obstacles(s, c.Campaign)
 	switch {
-	case obstacles.Ungated != "" || obstacles.Unfit != "":
-		return cmp.Or(obstacles.Ungated, obstacles.Unfit)
-	case obstacles.Unjudged != "":
-		return "its gates cannot run: " + obstacles.Unjudged
-	case !obstacles.Maker:
+	case obstacles.MissingGate != "" || obstacles.Incompatible != "":
+		return cmp.Or(obstacles.MissingGate, obstacles.Incompatible)
+	case obstacles.BreakerOpen != "":
+		return "its gates cannot run: " + obstacles.BreakerOpen
+	case !obstacles.HasWorker:
 		return "no connected worker has generator " + c.Campaign.Generator
 	}
 	p, unit, limit := info.progress, info.unitTime, firstCommitTimeout

@@ -8,14 +8,14 @@ import (
 	"hone/loop"
 )
 
-// Weighing checks a campaign's stopping conditions (Campaign.Until) and budget (Campaign.Afford) against its results,
+// StopCheck checks a campaign's stopping conditions (Campaign.Until) and budget (Campaign.Afford) against its results,
 // before its next round is decided.
-type Weighing struct {
+type StopCheck struct {
 	// Query selects the evidence.
 	Query loop.EvidenceQuery
 
-	conductor *Conductor
-	key       string // identifies the inputs: see Conductor.lastCheckKey
+	conductor *Reconciler
+	key       string // identifies the inputs: see Reconciler.lastCheckKey
 	campaign  state.Campaign
 	space     *loop.Space
 	progress  loop.Progress
@@ -37,19 +37,19 @@ func versionsNeeded(c *loop.Campaign) int {
 
 // stoppingCheck returns the check to run before a campaign's next round, or nil. A check that changed nothing is not
 // repeated until its inputs change, for example by a newly sealed version or a new day.
-func (c *Conductor) stoppingCheck(s *state.State, campaign *state.Campaign, models *Models, now time.Time) *Weighing {
+func (c *Reconciler) stoppingCheck(s *state.State, campaign *state.Campaign, models *Models, now time.Time) *StopCheck {
 	spec := campaign.Campaign
 	if len(spec.Until) == 0 && spec.Money == 0 {
 		return nil
 	}
-	w := &Weighing{conductor: c, campaign: *campaign, progress: ProgressOf(campaign, Day(now))}
+	w := &StopCheck{conductor: c, campaign: *campaign, progress: ProgressOf(campaign, Day(now))}
 	if v, ok := s.Space(spec.Space, campaign.SpaceVersion); ok {
 		w.space = v.Space
 	}
 	w.Query = EvidenceQuery(s, campaign, &loop.Policy{Window: versionsNeeded(spec)}, models)
 	amended := int64(0)
 	for i := range campaign.Amendments {
-		if a := &campaign.Amendments[i]; a.Asks() {
+		if a := &campaign.Amendments[i]; a.Resizes() {
 			amended = a.At
 		}
 	}
@@ -69,16 +69,16 @@ func (c *Conductor) stoppingCheck(s *state.State, campaign *state.Campaign, mode
 	return w
 }
 
-// Hold evaluates the conditions against the evidence. It returns a command that resizes the campaign, or nil if the
+// Evaluate evaluates the conditions against the evidence. It returns a command that resizes the campaign, or nil if the
 // campaign continues unchanged.
 //
 // A campaign is stopped by shrinking it to the samples already decided, so it ends with exact quotas; its last
 // amendment records why. If its budget covers more than was estimated, it grows again. A user who extends a stopped
 // campaign gets one more round, and the conditions are checked again when the model trained on it is sealed. No round
 // exceeds the budget.
-func (w *Weighing) Hold(evidence *loop.Evidence) *state.ExtendCampaign {
+func (w *StopCheck) Evaluate(evidence *loop.Evidence) *state.ExtendCampaign {
 	spec := w.campaign.Campaign
-	Spend(&w.progress, spec, evidence.Made, w.campaign.Spent)
+	SetSpending(&w.progress, spec, evidence.Made, w.campaign.Spent)
 	for from := range w.progress.Lines {
 		line := &w.progress.Lines[from]
 		for i := range line.Versions {
@@ -103,7 +103,7 @@ func (w *Weighing) Hold(evidence *loop.Evidence) *state.ExtendCampaign {
 		w.conductor.lastCheckKey = w.key
 		return nil
 	}
-	return &state.ExtendCampaign{Campaign: spec.Name, Version: w.campaign.Version, Samples: samples, Rounds: rounds, Author: state.Hone, Reason: reason}
+	return &state.ExtendCampaign{Campaign: spec.Name, Version: w.campaign.Version, Samples: samples, Rounds: rounds, Author: state.SystemAuthor, Reason: reason}
 }
 
 // lineProgress returns the campaign's number of training samples at the time each of a line's newest versions was

@@ -72,9 +72,9 @@ func (l *Leader) Begin(s *state.State, now time.Time) {
 	l.OverBudget(s, now)
 }
 
-// Survey rescans a campaign that a log entry has changed, and offers its newly reserved indices to the schedule.
+// Rescan rescans a campaign that a log entry has changed, and offers its newly reserved indices to the schedule.
 // reopened means that settled indices have become open again.
-func (l *Leader) Survey(s *state.State, name string, reopened bool, now time.Time) {
+func (l *Leader) Rescan(s *state.State, name string, reopened bool, now time.Time) {
 	info := l.campaignInfos[name]
 	if info == nil {
 		c, ok := s.Campaign(name)
@@ -100,7 +100,7 @@ func (l *Leader) Survey(s *state.State, name string, reopened bool, now time.Tim
 		}
 	}
 	if l.scan(s, name, false, now) {
-		l.wants.Hand = true
+		l.wants.Dispatch = true
 	}
 }
 
@@ -147,14 +147,14 @@ func (l *Leader) scan(s *state.State, name string, inherit bool, now time.Time) 
 // updateTerms passes a campaign's terms and remaining work to the schedule.
 func (l *Leader) updateTerms(s *state.State, info *campaignInfo, remaining uint64, now time.Time) {
 	priority, deadline := s.Terms(info.campaign.Name)
-	terms := schedule.Terms{Priority: int(priority), Left: remaining}
+	terms := schedule.Terms{Priority: int(priority), Remaining: remaining}
 	if deadline > 0 {
 		terms.Deadline = time.UnixMicro(deadline)
 	}
-	if spec, ok := s.Asked(info.campaign.Name); ok {
-		terms.Later = uint64(max(0, spec.Rounds-info.rounds)) * spec.Evaluation.Samples()
+	if spec, ok := s.CampaignSpec(info.campaign.Name); ok {
+		terms.Future = uint64(max(0, spec.Rounds-info.rounds)) * spec.Evaluation.Samples()
 		if spec.Samples > info.decided {
-			terms.Later += spec.Samples - info.decided
+			terms.Future += spec.Samples - info.decided
 		}
 	}
 	if terms != info.terms {
@@ -162,7 +162,7 @@ func (l *Leader) updateTerms(s *state.State, info *campaignInfo, remaining uint6
 			l.outlook = nil
 		}
 		info.terms = terms
-		l.schedule.Agree(info.campaign.Name, terms, now)
+		l.schedule.SetTerms(info.campaign.Name, terms, now)
 	}
 }
 
@@ -199,18 +199,18 @@ func (l *Leader) updateLeasing(s *state.State, name string) {
 	}
 	if steered, _ := s.Steered(name); steered.To == state.Paused || steered.To == state.Closed || slices.Contains(l.overBudget, name) ||
 		l.breakerOpen(name) || l.throttled(name) || l.missingGate(s, name) != "" || l.checkFit(s, name) != nil {
-		l.schedule.Hold(name)
+		l.schedule.Suspend(name)
 	} else {
-		l.wakeIfResumed(name, func() { l.schedule.Release(name) })
+		l.wakeIfResumed(name, func() { l.schedule.Resume(name) })
 	}
 	l.updateAllowance(s, name)
 }
 
-// wakeIfResumed calls do, and requests a call of Hand if that resumes leasing for the campaign.
+// wakeIfResumed calls do, and requests a call of Dispatch if that resumes leasing for the campaign.
 func (l *Leader) wakeIfResumed(campaign string, do func()) {
-	wasSuspended := l.schedule.Rests(campaign)
-	if do(); wasSuspended && !l.schedule.Rests(campaign) {
-		l.wants.Hand = true
+	wasSuspended := l.schedule.Suspended(campaign)
+	if do(); wasSuspended && !l.schedule.Suspended(campaign) {
+		l.wants.Dispatch = true
 	}
 }
 

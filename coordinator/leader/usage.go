@@ -8,15 +8,15 @@ import (
 	"hone/loop"
 )
 
-// Used meters usage that is reported once: that of the gates, or of a failed unit of a worker without meters.
-func (l *Leader) Used(s *state.State, campaign string, used loop.Usage) {
+// RecordUsage meters usage that is reported once: that of the gates, or of a failed unit of a worker without meters.
+func (l *Leader) RecordUsage(s *state.State, campaign string, used loop.Usage) {
 	l.addUsage(s, meterKey{l.options.Run, campaign}, used)
 	l.updateAllowance(s, campaign)
 }
 
 // addUsage advances a meter's usage.
 func (l *Leader) addUsage(s *state.State, key meterKey, used loop.Usage) {
-	spec, ok := s.Asked(key.campaign)
+	spec, ok := s.CampaignSpec(key.campaign)
 	if !ok || len(used) == 0 || s.Version() < state.Usage {
 		return
 	}
@@ -59,6 +59,6 @@ func (l *Leader) RateLimited(session string, u loop.Unit, reason string, now tim
 	if sess == nil || info == nil {
 		return
 	}
-	l.schedule.Brings(sess.worker.Name, now)
+	l.schedule.Uploading(sess.worker.Name, now)
 	info.rateLimit = rateLimit{summarise(reason), now.Add(rateLimitTTL)}
 }

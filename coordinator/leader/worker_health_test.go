@@ -15,13 +15,13 @@ import (
 func TestMemoryErrorsAreCounted(t *testing.T) {
 	l, now := New(Options{}), time.Unix(0, 0)
 	l.Join(state.New("cluster"), "s", loop.Worker{Name: "ann", Slots: 1, Generators: []loop.Generator{{Name: "g", Version: "1"}}}, now)
-	l.Wants()
+	l.TakeActions()
 	for _, c := range []struct {
 		errors int64
 		told   bool
 	}{{2, false}, {2, false}, {-1, false}, {2, false}, {3, true}, {3, false}} {
-		l.Cards(state.New("cluster"), "s", []loop.Card{{ID: "GPU-a", Errors: c.errors}}, now)
-		told := slices.ContainsFunc(l.Wants().Notes, func(n Note) bool { return n.Text == "GPU has uncorrected memory errors" })
+		l.RecordGPUs(state.New("cluster"), "s", []loop.Card{{ID: "GPU-a", Errors: c.errors}}, now)
+		told := slices.ContainsFunc(l.TakeActions().LogLines, func(n LogLine) bool { return n.Text == "GPU has uncorrected memory errors" })
 		if told != c.told {
 			t.Errorf("%d errors: told %v", c.errors, told)
 		}
@@ -34,14 +34,14 @@ func TestGPUFaultsAreCounted(t *testing.T) {
 	for _, name := range []string{"ann", "ben"} {
 		l.Join(state.New("cluster"), name, loop.Worker{Name: name, Slots: 1, Generators: []loop.Generator{{Name: "g", Version: "1"}}}, now)
 	}
-	l.Wants()
+	l.TakeActions()
 	for i, c := range []struct{ worker, fault, note string }{
 		{"ann", "Xid 63, 1h", ""}, {"ann", "Xid 79, 2h", "GPU has a fault"}, {"ann", "Xid 79, 2h", ""}, {"ann", "Xid 79, 3h", "GPU has a fault"},
 		{"ben", "", "two workers share a GPU: stop one of them, or give each its own GPUs with --gpus"}, {"ben", "", ""},
 	} {
-		l.Cards(state.New("cluster"), c.worker, []loop.Card{{ID: "GPU-a", Fault: c.fault}}, now)
+		l.RecordGPUs(state.New("cluster"), c.worker, []loop.Card{{ID: "GPU-a", Fault: c.fault}}, now)
 		told := ""
-		for _, n := range l.Wants().Notes {
+		for _, n := range l.TakeActions().LogLines {
 			told += n.Text
 		}
 		if told != c.note {
@@ -59,14 +59,14 @@ func TestReadingsAreFew(t *testing.T) {
 		if i == 31 {
 			slowed = "heat"
 		}
-		l.Cards(state.New("cluster"), "s", []loop.Card{{ID: "GPU-a", Slowed: slowed}}, now.Add(time.Duration(i)*10*time.Second))
+		l.RecordGPUs(state.New("cluster"), "s", []loop.Card{{ID: "GPU-a", Slowed: slowed}}, now.Add(time.Duration(i)*10*time.Second))
 	}
 	if got := l.Readings(); len(got) < 11 || len(got) > 13 || !slices.IsSortedFunc(got, func(a, b loop.Reading) int { return a.At.Compare(b.At) }) {
 		t.Errorf("%d readings of ten minutes", len(got))
 	}
 	cards := make([]loop.Card, 100)
 	for i := range 2 * maxGPUReadings / len(cards) {
-		l.Cards(state.New("cluster"), "s", cards, now.Add(time.Duration(i+10)*time.Minute))
+		l.RecordGPUs(state.New("cluster"), "s", cards, now.Add(time.Duration(i+10)*time.Minute))
 	}
 	if got := l.Readings(); len(got) != maxGPUReadings || !slices.IsSortedFunc(got, func(a, b loop.Reading) int { return a.At.Compare(b.At) }) {
 		t.Errorf("%d readings in all", len(got))
@@ -96,18 +96,18 @@ func TestHoldsOutliveTheLeader(t *testing.T) {
 		if early {
 			l.Join(s, "s", ann, now)
 		}
-		if holds := l.Holds(s, now); len(holds) > 0 {
+		if holds := l.HoldCommands(s, now); len(holds) > 0 {
 			t.Fatalf("before it has looked: %+v", holds)
 		}
 		l.Begin(s, now)
 		if !early {
 			l.Join(s, "s", ann, now)
 		}
-		if w := l.Workers()[0]; w.Standing != "held" || w.Why != "its disk is gone" || len(l.Holds(s, now)) > 0 {
-			t.Errorf("early %v: %+v, to be noted: %+v", early, w, l.Holds(s, now))
+		if w := l.Workers()[0]; w.Health != "held" || w.HealthReason != "its disk is gone" || len(l.HoldCommands(s, now)) > 0 {
+			t.Errorf("early %v: %+v, to be noted: %+v", early, w, l.HoldCommands(s, now))
 		}
 		l.Tick(s, time.UnixMicro(5000))
-		if w := l.Workers()[0]; w.Standing != "on trial" || len(l.Holds(s, time.UnixMicro(5000))) > 0 {
+		if w := l.Workers()[0]; w.Health != "on trial" || len(l.HoldCommands(s, time.UnixMicro(5000))) > 0 {
 			t.Errorf("early %v: after its pause %+v", early, w)
 		}
 	}
@@ -129,7 +129,7 @@ func TestNothingCountsFromAHeldWorker(t *testing.T) {
 			Packs: []loop.Object{{Key: "pack"}}}}
 	}
 	ann, ben := delivery("ann"), delivery("ben")
-	l.Weigh(s, []*Delivery{ann, ben}, now)
+	l.RecordVerdicts(s, []*Delivery{ann, ben}, now)
 	b := BatchOf([]*Delivery{ann, ben})
 	if len(b.Samples) != 2 || len(b.Verdicts) != 4 || len(b.Commit.Deliveries[0].Rejected) != 3 || b.Commit.Deliveries[0].Accepted.Count() != 0 || b.Commit.Deliveries[1].Accepted.Count() != 2 {
 		t.Fatalf("%+v", b)
@@ -139,7 +139,7 @@ func TestNothingCountsFromAHeldWorker(t *testing.T) {
 			t.Errorf("row %d: %+v", i, row)
 		}
 	}
-	if l.Complete(s, &b.Commit, []*Delivery{ann, ben}, now); !b.Commit.Deliveries[0].Doubted || b.Commit.Deliveries[1].Doubted {
+	if l.CompleteCommit(s, &b.Commit, []*Delivery{ann, ben}, now); !b.Commit.Deliveries[0].Doubted || b.Commit.Deliveries[1].Doubted {
 		t.Errorf("the samples of a held worker cost an attempt: %+v", b.Commit.Deliveries)
 	}
 }
@@ -155,12 +155,12 @@ func TestImpossibleSpeedIsPointedOut(t *testing.T) {
 		for name, took := range millis {
 			d := &Delivery{Delivery: loop.Delivery{Worker: name, Unit: loop.Unit{Campaign: "c", Round: 1, First: uint64(8 * n), Count: 8}, Millis: took}, Session: name}
 			d.Judged.Verdicts = make([]loop.Verdict, 8)
-			l.Weigh(s, []*Delivery{d}, now)
+			l.RecordVerdicts(s, []*Delivery{d}, now)
 		}
 	}
 	for _, w := range l.Workers() {
-		if (w.Name == "eve") != strings.Contains(w.Why, "more than 20 times as fast") {
-			t.Errorf("%s is %q: %s", w.Name, w.Standing, w.Why)
+		if (w.Name == "eve") != strings.Contains(w.HealthReason, "more than 20 times as fast") {
+			t.Errorf("%s is %q: %s", w.Name, w.Health, w.HealthReason)
 		}
 	}
 }

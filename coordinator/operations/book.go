@@ -10,20 +10,20 @@ import (
 	"hone/api"
 )
 
-// maxEnded is the number of finished operations that a Book keeps.
+// maxEnded is the number of finished operations that a Registry keeps.
 const maxEnded = 100
 
-// At reports progress: done out of a total, which is 0 while unknown.
-type At func(done, total int64)
+// ProgressFunc reports progress: done out of a total, which is 0 while unknown.
+type ProgressFunc func(done, total int64)
 
 // Work is the function that an operation runs.
-type Work func(ctx context.Context, progress At) (api.OperationResult, error)
+type Work func(ctx context.Context, progress ProgressFunc) (api.OperationResult, error)
 
 // errTermEnded is the error of an operation that was interrupted by the end of the leader's term.
 var errTermEnded = api.NewProblem(http.StatusServiceUnavailable, "this node lost leadership before the operation finished: retry the request")
 
-// Book is the registry of one term's operations, oldest first.
-type Book struct {
+// Registry is the registry of one term's operations, oldest first.
+type Registry struct {
 	ctx     context.Context
 	cancel  context.CancelFunc
 	running sync.WaitGroup
@@ -32,9 +32,9 @@ type Book struct {
 	all []*Operation
 }
 
-// New returns an empty Book. Its operations are cancelled when ctx ends or End is called.
-func New(ctx context.Context) *Book {
-	b := &Book{}
+// New returns an empty Registry. Its operations are cancelled when ctx ends or Shutdown is called.
+func New(ctx context.Context) *Registry {
+	b := &Registry{}
 	b.ctx, b.cancel = context.WithCancel(ctx)
 	return b
 }
@@ -59,8 +59,8 @@ type Operation struct {
 	status api.Operation
 }
 
-// Begin returns the running operation with the same ID, or else starts a new one.
-func (b *Book) Begin(status api.Operation, audience Audience, work Work) *Operation {
+// Start returns the running operation with the same ID, or else starts a new one.
+func (b *Registry) Start(status api.Operation, audience Audience, work Work) *Operation {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	existing := slices.IndexFunc(b.all, func(o *Operation) bool { return o.status.ID == status.ID })
@@ -95,16 +95,16 @@ func (b *Book) Begin(status api.Operation, audience Audience, work Work) *Operat
 	return o
 }
 
-// End cancels all operations and waits for them to return.
-func (b *Book) End() {
+// Shutdown cancels all operations and waits for them to return.
+func (b *Registry) Shutdown() {
 	b.cancel()
 	b.mu.Lock()
-	b.mu.Unlock() //nolint:staticcheck // barrier: every later Begin sees the cancellation
+	b.mu.Unlock() //nolint:staticcheck // barrier: every later Start sees the cancellation
 	b.running.Wait()
 }
 
 // All returns the operations, oldest first.
-func (b *Book) All() []*Operation {
+func (b *Registry) All() []*Operation {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return slices.Clone(b.all)
@@ -148,8 +148,8 @@ func (o *Operation) ended() bool {
 	}
 }
 
-// Now returns the operation's current status.
-func (o *Operation) Now() api.Operation {
+// Status returns the operation's current status.
+func (o *Operation) Status() api.Operation {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.status

@@ -5,8 +5,8 @@ import (
 	"sync/atomic"
 )
 
-// Together returns a parallel for loop: it calls do for each part, on at most limit goroutines, and waits for them.
-func Together(limit int) func(parts int, do func(part int)) {
+// ParallelFor returns a parallel for loop: it calls do for each part, on at most limit goroutines, and waits for them.
+func ParallelFor(limit int) func(parts int, do func(part int)) {
 	return func(parts int, do func(part int)) {
 		var next atomic.Int64
 		var running sync.WaitGroup

@@ -9,7 +9,7 @@ func TestTogether(t *testing.T) {
 	for _, parts := range []int{0, 1, 3, 100} {
 		done := make([]atomic.Int32, parts)
 		var running, most atomic.Int32
-		Together(4)(parts, func(part int) {
+		ParallelFor(4)(parts, func(part int) {
 			if n := running.Add(1); n > most.Load() {
 				most.Store(n)
 			}

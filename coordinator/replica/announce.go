@@ -14,8 +14,8 @@ import (
 	"hone/loop"
 )
 
-// Others is a client of the other nodes' HTTP APIs, addressed by URL. It fetches their status and sends join requests.
-type Others interface {
+// PeerAPI is a client of the other nodes' HTTP APIs, addressed by URL. It fetches their status and sends join requests.
+type PeerAPI interface {
 	Node(ctx context.Context, url string) (api.Node, error)
 	Join(ctx context.Context, url string, j api.Join) error
 }
@@ -44,7 +44,7 @@ func (h httpOthers) Join(ctx context.Context, url string, j api.Join) error {
 func (n *Node) fetchStatus(ctx context.Context, url string) (api.Node, error) {
 	ctx, cancel := context.WithTimeout(ctx, peerRequestTimeout)
 	defer cancel()
-	return n.o.Outside.Others.Node(ctx, url)
+	return n.o.Hooks.PeerAPI.Node(ctx, url)
 }
 
 // announceInterval is how often a node checks that its registration is up to date.
@@ -140,7 +140,7 @@ func (n *Node) register(ctx context.Context, member bool) error {
 			continue
 		}
 		reqCtx, cancel := context.WithTimeout(ctx, peerRequestTimeout)
-		err := n.o.Outside.Others.Join(reqCtx, url, api.Join{Cluster: n.Cluster(), Node: api.Node{Name: self.Name, Instance: self.Instance,
+		err := n.o.Hooks.PeerAPI.Join(reqCtx, url, api.Join{Cluster: n.Cluster(), Node: api.Node{Name: self.Name, Instance: self.Instance,
 			URL: self.URL, Address: self.Address, Version: self.Version, Build: self.Build}})
 		cancel()
 		rejection, _ := errors.AsType[*loop.Error](err)

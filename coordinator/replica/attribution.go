@@ -26,14 +26,14 @@ func WithRequests(ctx context.Context, requests []context.Context) context.Conte
 	return context.WithValue(ctx, batchKey{}, requests)
 }
 
-// Audits reports whether a context has a request, and all nodes can read the audit log (C25).
-func (n *Node) Audits(ctx context.Context) bool {
+// ShouldAudit reports whether a context has a request, and all nodes can read the audit log (C25).
+func (n *Node) ShouldAudit(ctx context.Context) bool {
 	return ctx.Value(requestKey{}) != nil && n.EncodingVersion() >= state.Authenticating
 }
 
 // attribute adds the context's request to a command. A checkpoint changes nothing.
 func (n *Node) attribute(ctx context.Context, c *state.Command) {
-	if c.Checkpoint == nil && n.Audits(ctx) {
+	if c.Checkpoint == nil && n.ShouldAudit(ctx) {
 		c.Attribute(ctx.Value(requestKey{}).(func() state.Request)())
 	}
 	requests, _ := ctx.Value(batchKey{}).([]context.Context)

@@ -18,9 +18,9 @@ import (
 // The CA must therefore sign only for this cluster's nodes. There is no revocation: if a key is compromised, replace
 // the CA.
 type Certificates struct {
-	// Authority (the CA), Certificate and Key are paths of PEM files. The certificate must name the host at which other
+	// CA (the CA), Certificate and Key are paths of PEM files. The certificate must name the host at which other
 	// nodes reach this one.
-	Authority, Certificate, Key string
+	CA, Certificate, Key string
 
 	mu     sync.Mutex
 	stamps [3]fileStamp
@@ -39,7 +39,7 @@ func (c *Certificates) config() (*tls.Config, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	var stamps [3]fileStamp
-	for i, path := range []string{c.Authority, c.Certificate, c.Key} {
+	for i, path := range []string{c.CA, c.Certificate, c.Key} {
 		info, err := os.Stat(path)
 		if err != nil {
 			return c.cachedOr(err)
@@ -65,13 +65,13 @@ func (c *Certificates) cachedOr(err error) (*tls.Config, error) {
 }
 
 func (c *Certificates) load() (*tls.Config, error) {
-	pem, err := os.ReadFile(c.Authority)
+	pem, err := os.ReadFile(c.CA)
 	if err != nil {
 		return nil, err
 	}
 	caPool := x509.NewCertPool()
 	if !caPool.AppendCertsFromPEM(pem) {
-		return nil, errors.New(c.Authority + " has no certificate in PEM")
+		return nil, errors.New(c.CA + " has no certificate in PEM")
 	}
 	cert, err := tls.LoadX509KeyPair(c.Certificate, c.Key)
 	if err != nil {

@@ -42,9 +42,9 @@ func (m *machine) checkpoint() *api.Checkpoint {
 	return &api.Checkpoint{Index: p.index, Sequence: p.sequence, Digest: p.digest.String()}
 }
 
-// Compare is a consistency check: every node computes its state digest at the same log index, and the digests are
-// compared (I6). A node that does not respond in time is reported with a reason and not compared.
-func (n *Node) Compare(ctx context.Context) (api.Verification, error) {
+// CheckConsistency is a consistency check: every node computes its state digest at the same log index, and the digests
+// are compared (I6). A node that does not respond in time is reported with a reason and not compared.
+func (n *Node) CheckConsistency(ctx context.Context) (api.Verification, error) {
 	if _, err := n.Propose(ctx, state.Command{Checkpoint: &state.Checkpoint{}}); err != nil {
 		return api.Verification{}, err
 	}
@@ -83,7 +83,7 @@ func (n *Node) compareWith(ctx context.Context, node state.Node, local *checkpoi
 	ticker := time.NewTicker(100 * time.Millisecond)
 	defer ticker.Stop()
 	for {
-		status, err := n.o.Outside.Others.Node(ctx, node.URL)
+		status, err := n.o.Hooks.PeerAPI.Node(ctx, node.URL)
 		switch {
 		case err != nil:
 			out.Problem = err.Error()

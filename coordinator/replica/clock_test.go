@@ -17,7 +17,7 @@ func TestClock(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		var offset atomic.Int64 // what the operator's clock is ahead of the true one
-		options := Options{Dir: dir, Outside: Outside{Now: func() time.Time { return time.Now().Add(time.Duration(offset.Load())) }}}
+		options := Options{Dir: dir, Hooks: Hooks{Now: func() time.Time { return time.Now().Add(time.Duration(offset.Load())) }}}
 		set := func(d time.Duration) { offset.Store(int64(d)) }
 		next := 0
 		proposes := func(n *running, step string) {

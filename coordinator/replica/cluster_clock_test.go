@@ -19,9 +19,9 @@ func TestClockOfNewLeader(t *testing.T) {
 	replicatest.InBubble(t, t.TempDir(), func(t *testing.T, c *replicatest.Cluster) {
 		c.Options = func(o *replica.Options) {
 			if o.Name == "n3" {
-				o.Outside.Now = func() time.Time { return time.Now().Add(time.Hour) }
+				o.Hooks.Now = func() time.Time { return time.Now().Add(time.Hour) }
 			}
-			o.Outside.Others = unsure{o.Outside.Others} // or it would not lead for long
+			o.Hooks.PeerAPI = unsure{o.Hooks.PeerAPI} // or it would not lead for long
 		}
 		c.Grow(3)
 		for i := range 3 {
@@ -36,7 +36,7 @@ func TestClockOfNewLeader(t *testing.T) {
 			return c.Members[name]
 		}
 		for _, name := range []string{"n3", "n2"} {
-			replicatest.Pass(time.Minute)
+			replicatest.AdvanceClock(time.Minute)
 			m := to(name)
 			before := m.Digest()
 			if _, err := m.Propose(t.Context(), replicatest.Policy(9)); !errors.Is(err, loop.ErrUnavailable) || !errors.As(err, new(*loop.Error)) {
@@ -53,15 +53,15 @@ func TestClockOfNewLeader(t *testing.T) {
 		// It uses the last entry's time, so that the other nodes need no confirmation.
 		to("n1")
 		c.Put(10)
-		c.Equal()
+		c.AwaitConverged()
 	})
 }
 
 // unsure are nodes that all doubt their clocks.
-type unsure struct{ replica.Others }
+type unsure struct{ replica.PeerAPI }
 
 func (u unsure) Node(ctx context.Context, url string) (api.Node, error) {
-	n, err := u.Others.Node(ctx, url)
+	n, err := u.PeerAPI.Node(ctx, url)
 	n.ClockOff = true
 	return n, err
 }
@@ -74,7 +74,7 @@ func TestClockCostsLeadership(t *testing.T) {
 		c.Options = func(o *replica.Options) {
 			offset := new(atomic.Int64)
 			ahead[o.Name] = offset
-			o.Outside.Now = func() time.Time { return time.Now().Add(time.Duration(offset.Load())) }
+			o.Hooks.Now = func() time.Time { return time.Now().Add(time.Duration(offset.Load())) }
 		}
 		c.Grow(3)
 		c.Put(0)
@@ -82,7 +82,7 @@ func TestClockCostsLeadership(t *testing.T) {
 		ahead[wrong].Store(int64(time.Hour))
 		next := c.AwaitLeader(wrong)
 		c.Put(1)
-		replicatest.Pass(time.Minute)
+		replicatest.AdvanceClock(time.Minute)
 		if now := c.Leader(); now != next {
 			t.Errorf("%s handed over to %s, and %v leads", wrong, next.Name(), now)
 		}
@@ -90,7 +90,7 @@ func TestClockCostsLeadership(t *testing.T) {
 			offset.Store(int64(-time.Hour))
 		}
 		term := next.Raft().CurrentTerm()
-		replicatest.Pass(time.Minute)
+		replicatest.AdvanceClock(time.Minute)
 		if now := c.Leader(); now != next || next.Raft().CurrentTerm() != term {
 			t.Errorf("nobody's clock is right, and leadership went on to %v", now)
 		}

@@ -25,7 +25,7 @@ func TestDamagedNodeJoinsAgain(t *testing.T) {
 					c.Put(i)
 				}
 				bad := c.Follower()
-				c.Equal()
+				c.AwaitConverged()
 				// Not before the follower has applied who belongs to the cluster.
 				c.Await("a snapshot", func() bool { return bad.Raft().Snapshot().Error() == nil })
 				c.Stop(bad.Name())
@@ -53,7 +53,7 @@ func TestDamagedNodeJoinsAgain(t *testing.T) {
 				}
 				c.Start(bad.Name())
 				c.Await("all to vote", func() bool { return c.Voters() == 3 })
-				c.Equal()
+				c.AwaitConverged()
 			})
 		})
 	}
@@ -66,7 +66,7 @@ func TestTornBatchIsFetchedAgain(t *testing.T) {
 		for i := range 5 {
 			c.Put(i)
 		}
-		c.Equal()
+		c.AwaitConverged()
 		torn := c.Follower()
 		last := torn.Raft().LastIndex()
 		c.Stop(torn.Name())
@@ -90,7 +90,7 @@ func TestTornBatchIsFetchedAgain(t *testing.T) {
 		}
 		c.Put(5)
 		c.Start(torn.Name())
-		c.Equal()
+		c.AwaitConverged()
 	})
 }
 
@@ -99,9 +99,9 @@ func TestTornBatchIsFetchedAgain(t *testing.T) {
 func TestNodeWithAConflict(t *testing.T) {
 	replicatest.InCluster(t, 3, func(t *testing.T, c *replicatest.Cluster) {
 		c.Put(0)
-		c.Equal()
+		c.AwaitConverged()
 		old := c.Leader()
-		c.Network.Part(old.Name())
+		c.Network.Partition(old.Name())
 		for range 30 {
 			old.Raft().Barrier(0) // entries that are never replicated
 		}
@@ -126,6 +126,6 @@ func TestNodeWithAConflict(t *testing.T) {
 		}
 		c.Start(old.Name())
 		c.Put(2)
-		c.Equal()
+		c.AwaitConverged()
 	})
 }

@@ -21,7 +21,7 @@ func TestClusterOutlivesItsLeaders(t *testing.T) {
 		for i := range 10 {
 			c.Put(i)
 		}
-		c.Equal()
+		c.AwaitConverged()
 		first := c.Leader()
 		c.Stop(first.Name())
 		second := c.AwaitLeader(first.Name())
@@ -34,7 +34,7 @@ func TestClusterOutlivesItsLeaders(t *testing.T) {
 		for name := range c.Members {
 			c.Start(name)
 		}
-		c.Equal()
+		c.AwaitConverged()
 		c.AwaitLeader("").View(func(s *state.State) {
 			if n := len(s.Policies()); n != 11 {
 				t.Errorf("%d policies, want 11", n)
@@ -49,7 +49,7 @@ func TestClusterPartition(t *testing.T) {
 	replicatest.InCluster(t, 3, func(t *testing.T, c *replicatest.Cluster) {
 		c.Put(0)
 		old := c.Leader()
-		c.Network.Part(old.Name())
+		c.Network.Partition(old.Name())
 		// Unknown: it may or may not happen.
 		if _, err := old.Propose(t.Context(), replicatest.Policy(100)); !errors.Is(err, loop.ErrUnavailable) {
 			t.Errorf("a leader without followers answered %v", err)
@@ -61,7 +61,7 @@ func TestClusterPartition(t *testing.T) {
 		c.Put(1)
 		c.Network.Heal()
 		c.Put(2)
-		c.Equal()
+		c.AwaitConverged()
 	})
 }
 
@@ -70,18 +70,18 @@ func TestClusterPartition(t *testing.T) {
 func TestComparisonsAreNotRepeated(t *testing.T) {
 	replicatest.InCluster(t, 3, func(t *testing.T, c *replicatest.Cluster) {
 		c.Put(1)
-		c.Equal()
+		c.AwaitConverged()
 		name := c.Follower().Name()
 		c.Stop(name)
 		again := c.Start(name)
 		c.Await(name+" to catch up", func() bool {
 			return again.Self().Applied >= c.Leader().Self().Applied
 		})
-		replicatest.Pass(time.Second) // for a digest to be computed
+		replicatest.AdvanceClock(time.Second) // for a digest to be computed
 		if p := again.Self().Checkpoint; p != nil {
 			t.Errorf("%s has a digest of entry %d", name, p.Index)
 		}
-		c.Equal()
+		c.AwaitConverged()
 	})
 }
 
@@ -107,7 +107,7 @@ func TestClusterOneWay(t *testing.T) {
 				c.Put(1)
 				c.Network.Heal()
 				c.Put(2)
-				c.Equal()
+				c.AwaitConverged()
 			})
 		})
 	}
@@ -130,7 +130,7 @@ func TestClusterTransfer(t *testing.T) {
 			t.Error(err)
 		}
 		c.AwaitLeader(to.Name())
-		c.Equal()
+		c.AwaitConverged()
 	})
 }
 
@@ -202,7 +202,7 @@ func TestClusterInstallsSnapshots(t *testing.T) {
 		}
 		c.Put(20)
 		c.Start(away.Name())
-		c.Equal()
+		c.AwaitConverged()
 	})
 }
 
@@ -222,6 +222,6 @@ func TestClusterNames(t *testing.T) {
 			t.Errorf("one of three was started alone: %v", err)
 		}
 		c.Start("n2")
-		c.Equal()
+		c.AwaitConverged()
 	})
 }

@@ -38,7 +38,7 @@ func TestRollingUpgrade(t *testing.T) {
 						answered = append(answered, n)
 					}
 				}
-				replicatest.Pass(50 * time.Millisecond)
+				replicatest.AdvanceClock(50 * time.Millisecond)
 			}
 		})
 		versions := func() (all []int) {
@@ -73,7 +73,7 @@ func TestRollingUpgrade(t *testing.T) {
 				leader.View(func(s *state.State) { known, _ := s.Node(name); ok = known.Version == 2 })
 				return ok && m.Raft().AppliedIndex() >= leader.Raft().AppliedIndex()-1
 			})
-			replicatest.Pass(5 * time.Second) // for who would raise too early
+			replicatest.AdvanceClock(5 * time.Second) // for who would raise too early
 			// A command that needs the later version is rejected, with the nodes that it waits for.
 			_, err := c.Leader().Propose(ctx, state.Command{Account: &state.Account{Meters: []state.Meter{{Connection: "x", Campaign: "c", Millis: 1}}}})
 			for other, version := range understands {
@@ -84,10 +84,10 @@ func TestRollingUpgrade(t *testing.T) {
 			}
 		}
 		c.Await("version 2", func() bool { return slices.Equal(versions(), []int{2, 2, 2}) })
-		replicatest.Pass(time.Second)
+		replicatest.AdvanceClock(time.Second)
 		end()
 		load.Wait()
-		c.Equal()
+		c.AwaitConverged()
 		c.Leader().View(func(s *state.State) {
 			for _, n := range answered {
 				if _, ok := s.Policy(replicatest.Policy(n).PutPolicy.Policy.Name, 0); !ok {
@@ -108,6 +108,6 @@ func TestRollingUpgrade(t *testing.T) {
 		old.Done <- nil
 		c.Put(1_000_000)
 		restart(back, 2)
-		c.Equal()
+		c.AwaitConverged()
 	})
 }

@@ -33,7 +33,7 @@ type lostLeader struct {
 }
 
 // LeaderSilent reports whether this follower has missed the leader's heartbeats, so that an election may be about to
-// begin. [Node.Moved] is signalled when that changes.
+// begin. [Node.LeaderChanged] is signalled when that changes.
 func (n *Node) LeaderSilent() bool { return n.leaderSilent.Load() }
 
 // detectSilence is the follower's failure detector. raft checks for a lost leader only every one to two heartbeat

@@ -26,9 +26,9 @@ func (l *latency) set(request, response time.Duration) {
 }
 
 func (l *latency) carry(rpc func() error) error {
-	replicatest.Pass(time.Duration(l.request.Load()))
+	replicatest.AdvanceClock(time.Duration(l.request.Load()))
 	err := rpc()
-	replicatest.Pass(time.Duration(l.response.Load()))
+	replicatest.AdvanceClock(time.Duration(l.response.Load()))
 	return err
 }
 
@@ -57,7 +57,7 @@ func withLatency(t *testing.T, size int, test func(t *testing.T, c *replicatest.
 	t.Helper()
 	replicatest.InBubble(t, t.TempDir(), func(t *testing.T, c *replicatest.Cluster) {
 		l := new(latency)
-		c.Options = func(o *replica.Options) { o.Outside.Transport = delayed{o.Outside.Transport, l} }
+		c.Options = func(o *replica.Options) { o.Hooks.Transport = delayed{o.Hooks.Transport, l} }
 		c.Grow(size)
 		test(t, c, l)
 	})
@@ -88,23 +88,23 @@ func TestFailoverTakesOneElection(t *testing.T) {
 					old := c.AwaitLeader("")
 					term, survivors := old.Self().Term, others(c, old)
 					if x.behind > 0 {
-						c.Network.Part(survivors[:x.behind]...)
+						c.Network.Partition(survivors[:x.behind]...)
 						if _, err := old.Propose(t.Context(), replicatest.Policy(i)); err != nil {
 							t.Fatal(err)
 						}
 						c.Network.Heal()
 					}
-					c.Network.Part(old.Name())
+					c.Network.Partition(old.Name())
 					lost := time.Now()
 					for !slices.ContainsFunc(survivors, func(name string) bool { return c.Members[name].Leading() }) && time.Since(lost) < 5*time.Second {
-						replicatest.Pass(5 * time.Millisecond)
+						replicatest.AdvanceClock(5 * time.Millisecond)
 					}
 					took := time.Since(lost)
 					if elections := c.AwaitLeader(old.Name()).Self().Term - term; took > x.within || elections != 1 {
 						t.Errorf("%d elections in %v, want one within %v", elections, took, x.within)
 					}
 					c.Network.Heal()
-					replicatest.Pass(3 * time.Second)
+					replicatest.AdvanceClock(3 * time.Second)
 				}
 			})
 		})
@@ -118,12 +118,12 @@ func TestNoNeedlessElections(t *testing.T) {
 		term := leader.Self().Term
 		for _, follower := range others(c, leader) {
 			c.Network.Sever(leader.Name(), follower) // its pre-votes still arrive
-			replicatest.Pass(3 * time.Second)
+			replicatest.AdvanceClock(3 * time.Second)
 			c.Network.Heal()
-			replicatest.Pass(3 * time.Second)
+			replicatest.AdvanceClock(3 * time.Second)
 		}
 		l.set(150*time.Millisecond, 150*time.Millisecond)
-		replicatest.Pass(30 * time.Second)
+		replicatest.AdvanceClock(30 * time.Second)
 		l.set(0, 0)
 		if now := c.AwaitLeader("").Self().Term; now != term {
 			t.Errorf("the term went from %d to %d", term, now)
@@ -137,7 +137,7 @@ func TestVerifyNeedsFreshVotes(t *testing.T) {
 		replicatest.InCluster(t, 3, func(t *testing.T, c *replicatest.Cluster) {
 			leader, joining := c.Leader(), c.Start("n4")
 			c.Await("n4 to follow", func() bool { return joining.Self().Applied > 0 })
-			c.Network.Part(leader.Name(), "n4")
+			c.Network.Partition(leader.Name(), "n4")
 			if leader.Verify() == nil {
 				t.Error("a leader without voters was confirmed")
 			}
@@ -147,8 +147,8 @@ func TestVerifyNeedsFreshVotes(t *testing.T) {
 		withLatency(t, 3, func(t *testing.T, c *replicatest.Cluster, l *latency) {
 			leader := c.Leader()
 			l.set(0, 300*time.Millisecond)
-			replicatest.Pass(200 * time.Millisecond) // the followers have accepted a heartbeat
-			c.Network.Part(leader.Name())
+			replicatest.AdvanceClock(200 * time.Millisecond) // the followers have accepted a heartbeat
+			c.Network.Partition(leader.Name())
 			if leader.Verify() == nil {
 				t.Error("a leader that was cut off before the call was confirmed")
 			}
@@ -175,16 +175,16 @@ func TestReadyFollowerCountsForTheQuorum(t *testing.T) {
 
 		// With a snapshot, a restarted node knows the leader's URL before the leader replicates to it.
 		c.Put(0)
-		c.Equal()
+		c.AwaitConverged()
 		if err := c.Members["n2"].Raft().Snapshot().Error(); err != nil {
 			t.Fatal(err)
 		}
 		c.Stop("n2")
-		c.Network.Part("n2")
-		replicatest.Pass(24 * time.Second) // raft's backoff reaches ten seconds
+		c.Network.Partition("n2")
+		replicatest.AdvanceClock(24 * time.Second) // raft's backoff reaches ten seconds
 		c.Network.Heal()
 		awaitReady(c.Start("n2"))
-		c.Network.Part("n3")
+		c.Network.Partition("n3")
 		began := time.Now()
 		if c.Put(1); time.Since(began) > 200*time.Millisecond {
 			t.Errorf("a write with n1 and n2 took %v", time.Since(began))
@@ -193,18 +193,18 @@ func TestReadyFollowerCountsForTheQuorum(t *testing.T) {
 }
 
 // slowStatus makes the other nodes take longer than autopilot waits to report their status.
-type slowStatus struct{ replica.Others }
+type slowStatus struct{ replica.PeerAPI }
 
 func (s slowStatus) Node(ctx context.Context, url string) (api.Node, error) {
 	if !wait.Sleep(ctx, 1200*time.Millisecond) {
 		return api.Node{}, ctx.Err()
 	}
-	return s.Others.Node(ctx, url)
+	return s.PeerAPI.Node(ctx, url)
 }
 
 func TestSlowNodesArePromoted(t *testing.T) {
 	replicatest.InBubble(t, t.TempDir(), func(t *testing.T, c *replicatest.Cluster) {
-		c.Options = func(o *replica.Options) { o.Outside.Others = slowStatus{o.Outside.Others} }
+		c.Options = func(o *replica.Options) { o.Hooks.PeerAPI = slowStatus{o.Hooks.PeerAPI} }
 		c.Grow(3)
 	})
 }

@@ -148,7 +148,7 @@ func (m *machine) Restore(r io.ReadCloser) error {
 	return nil
 }
 
-type snapshot struct{ frozen *state.Frozen }
+type snapshot struct{ frozen *state.Snapshot }
 
 func (s snapshot) Persist(sink raft.SnapshotSink) error {
 	fault.Point("snapshot-begun")

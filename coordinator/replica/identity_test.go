@@ -32,10 +32,10 @@ func TestLostLogIsRefused(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if m.Unborn() || m.Founds() {
+			if m.NeverJoined() || m.Bootstrapping() {
 				t.Errorf("%s passes for one that never ran, whose directory can go", name)
 			}
-			replicatest.Pass(10 * time.Second)
+			replicatest.AdvanceClock(10 * time.Second)
 			if m.Leading() {
 				t.Errorf("%s leads a second cluster %s", name, m.Cluster())
 			}
@@ -73,7 +73,7 @@ func TestEmptyNodeDoesNotVote(t *testing.T) {
 		c.Options = func(o *replica.Options) { o.Cluster = id }
 		c.Start("n3")
 		c.Start("n2")
-		replicatest.Pass(time.Minute)
+		replicatest.AdvanceClock(time.Minute)
 		if leader := c.Leader(); leader != nil {
 			t.Errorf("%s leads at sequence %d, without what was acknowledged", leader.Name(), leader.Sequence())
 		}
@@ -181,7 +181,7 @@ func TestRestoreSnapshotFoundsAnotherCluster(t *testing.T) {
 		old := c.Leader().Cluster()
 		lake := &lakeOf{old}
 		restore := func(name string, lake replica.Lake) (string, error) {
-			about, err := replica.RestoreFrom(t.Context(), filepath.Join(c.Dir, name), "n1", bytes.NewReader(file.Bytes()), lake, c.Network.Others("nobody"))
+			about, err := replica.RestoreFrom(t.Context(), filepath.Join(c.Dir, name), "n1", bytes.NewReader(file.Bytes()), lake, c.Network.PeerAPI("nobody"))
 			return about.Cluster, err
 		}
 		lost := c.Follower().Name()
@@ -191,7 +191,7 @@ func TestRestoreSnapshotFoundsAnotherCluster(t *testing.T) {
 		}
 		leader := c.Leader().Name()
 		c.Stop(leader)
-		replicatest.Pass(time.Minute)
+		replicatest.AdvanceClock(time.Minute)
 		if _, err := restore("running", lake); !errors.Is(err, loop.ErrConflict) || !strings.Contains(err.Error(), "still runs") {
 			t.Errorf("the lake was taken from a node that may write there: %v", err)
 		}
@@ -219,7 +219,7 @@ func TestRestoreSnapshotFoundsAnotherCluster(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if n.Founds() {
+			if n.Bootstrapping() {
 				t.Error("it takes any lake that is nobody's")
 			}
 			ctx, end := context.WithCancel(t.Context())

@@ -63,7 +63,7 @@ func TestAllNodesMove(t *testing.T) {
 				t.Fatal(err)
 			}
 			o := Options{Dir: filepath.Join(dir, fmt.Sprintf("n%d", i+1)), Name: fmt.Sprintf("n%d", i+1), URL: fmt.Sprintf("http://n%d", i+1), Peers: &Peers{Listener: l}, Join: join}
-			if o.Outside.Others = d; i > 0 {
+			if o.Hooks.PeerAPI = d; i > 0 {
 				o.Cluster = cluster
 			}
 			node, err := New(o)
@@ -118,7 +118,7 @@ func TestAllNodesMove(t *testing.T) {
 		await("a leader that all can be reached by", func() bool {
 			for _, n := range nodes {
 				if n.Leading() && n.Verify() == nil {
-					v, err := n.Compare(t.Context())
+					v, err := n.CheckConsistency(t.Context())
 					if err != nil || !v.Equal || len(v.Nodes) != 3 || slices.ContainsFunc(v.Nodes, func(d api.NodeDigest) bool { return d.Digest == "" }) {
 						return false
 					}

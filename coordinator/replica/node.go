@@ -57,26 +57,26 @@ type Options struct {
 	// Logger receives the node's log; default discards it.
 	Logger *slog.Logger
 
-	// Outside is for tests, except that a secure node sets Others.
-	Outside Outside
+	// Hooks are for tests, except that a secure node sets PeerAPI.
+	Hooks Hooks
 }
 
-// Outside holds the dependencies that tests can replace. A nil field selects the real implementation.
-type Outside struct {
+// Hooks holds the dependencies that tests can replace. A nil field selects the real implementation.
+type Hooks struct {
 	// Transport replaces Peers.
 	Transport Transport
-	// Others are the other nodes' HTTP APIs.
-	Others Others
+	// PeerAPI are the other nodes' HTTP APIs.
+	PeerAPI PeerAPI
 	// Now is the wall clock.
 	Now func() time.Time
-	// Writing is called before entries are written to the log, to simulate a hung disk.
-	Writing func()
-	// Carry wraps each proposal, to simulate the loss of a command or its result.
-	Carry func(propose func() (state.Event, error)) (state.Event, error)
+	// BeforeWrite is called before entries are written to the log, to simulate a hung disk.
+	BeforeWrite func()
+	// WrapProposal wraps each proposal, to simulate the loss of a command or its result.
+	WrapProposal func(propose func() (state.Event, error)) (state.Event, error)
 }
 
 // clustered reports whether the node can have peers.
-func (o *Options) clustered() bool { return o.Peers != nil || o.Outside.Transport != nil }
+func (o *Options) clustered() bool { return o.Peers != nil || o.Hooks.Transport != nil }
 
 // Node is one Raft replica: it owns the log and the state, and accepts proposals.
 type Node struct {
@@ -124,17 +124,17 @@ func New(o Options) (*Node, error) {
 	o.HangAfter = cmp.Or(o.HangAfter, 5*time.Second)
 	o.MaxVersion = cmp.Or(o.MaxVersion, state.LatestVersion)
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
-	if o.Outside.Now == nil {
-		o.Outside.Now = func() time.Time { return fault.Time(time.Now()) }
+	if o.Hooks.Now == nil {
+		o.Hooks.Now = func() time.Time { return fault.Time(time.Now()) }
 	}
-	if o.Outside.Others == nil {
-		o.Outside.Others = httpOthers{}
+	if o.Hooks.PeerAPI == nil {
+		o.Hooks.PeerAPI = httpOthers{}
 	}
 	if !loop.ValidName(o.Name) {
 		return nil, &loop.Error{Field: "node", Problem: fmt.Sprintf("%q is not a node's name", o.Name),
 			Remedy: "a letter, then up to 62 letters, digits, '_', '.' or '-'"}
 	}
-	n := &Node{o: o, clock: newClock(o.Outside.Now), proposals: make(chan proposal), leaderChanged: make(chan struct{}, 1), fatal: make(chan error, 1), started: make(chan struct{}), stopped: make(chan struct{})}
+	n := &Node{o: o, clock: newClock(o.Hooks.Now), proposals: make(chan proposal), leaderChanged: make(chan struct{}, 1), fatal: make(chan error, 1), started: make(chan struct{}), stopped: make(chan struct{})}
 	err := os.MkdirAll(filepath.Join(o.Dir, "log"), 0o755)
 	if err == nil {
 		err = errors.Join(fsync.Dir(o.Dir), fsync.Dir(filepath.Dir(o.Dir)))
@@ -203,7 +203,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 			err = errors.Join(err, n.log.Close())
 		}
 	}()
-	n.log.beforeWrite = n.o.Outside.Writing
+	n.log.beforeWrite = n.o.Hooks.BeforeWrite
 	if err := n.log.checkOwner(n.Cluster(), n.instance); err != nil {
 		return fmt.Errorf("open node: %w", err)
 	}
@@ -350,11 +350,11 @@ func (n *Node) shutdown() error {
 // Name returns the node's name.
 func (n *Node) Name() string { return n.o.Name }
 
-// Founds reports whether the node is bootstrapping a new, empty cluster.
-func (n *Node) Founds() bool { return n.fresh && !n.joined }
+// Bootstrapping reports whether the node is bootstrapping a new, empty cluster.
+func (n *Node) Bootstrapping() bool { return n.fresh && !n.joined }
 
-// Unborn reports whether the node has never been a cluster member: its directory holds only its intended identity.
-func (n *Node) Unborn() bool { return !wait.Closed(n.started) && n.fresh }
+// NeverJoined reports whether the node has never been a cluster member: its directory holds only its intended identity.
+func (n *Node) NeverJoined() bool { return !wait.Closed(n.started) && n.fresh }
 
 // Cluster returns the ID of the node's cluster.
 func (n *Node) Cluster() (id string) {
@@ -408,9 +408,9 @@ func (n *Node) Changes(ctx context.Context, after uint64, max int) ([]loop.Chang
 	}
 }
 
-// Moved returns a channel that is signalled when this node sees the leader change or disappear, and when
+// LeaderChanged returns a channel that is signalled when this node sees the leader change or disappear, and when
 // [Node.LeaderSilent] changes. It supports a single reader.
-func (n *Node) Moved() <-chan struct{} { return n.leaderChanged }
+func (n *Node) LeaderChanged() <-chan struct{} { return n.leaderChanged }
 
 func (n *Node) notifyLeaderChanged() {
 	select {

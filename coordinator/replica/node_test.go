@@ -151,7 +151,7 @@ func TestNodeRestart(t *testing.T) {
 // test uses real time, because readers of the state wait for a lock meanwhile, which would stop a bubble's clock.
 func TestLongReplay(t *testing.T) {
 	o := Options{Dir: t.TempDir(), Name: "n1"}
-	_, o.Outside.Transport = raft.NewInmemTransport("n1")
+	_, o.Hooks.Transport = raft.NewInmemTransport("n1")
 	n := runWith(t, o).leading()
 	for i := range 100 {
 		n.put(i)
@@ -494,7 +494,7 @@ func pause(d time.Duration) { time.Sleep(d) }
 func TestTermThatCannotBeNoted(t *testing.T) {
 	dir := t.TempDir()
 	_, transport := raft.NewInmemTransport("n1")
-	n := runWith(t, Options{Dir: dir, Outside: Outside{Transport: transport}}).leading()
+	n := runWith(t, Options{Dir: dir, Hooks: Hooks{Transport: transport}}).leading()
 	if err := os.RemoveAll(filepath.Join(dir, "log")); err != nil {
 		t.Fatal(err)
 	}

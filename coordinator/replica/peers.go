@@ -52,8 +52,8 @@ func (orderedTransport) SetHeartbeatHandler(func(raft.RPC)) {}
 
 // newTransport creates the node's transport.
 func (n *Node) newTransport(logger hclog.Logger) (Transport, error) {
-	if n.o.Outside.Transport != nil {
-		return orderedTransport{n.o.Outside.Transport}, nil
+	if n.o.Hooks.Transport != nil {
+		return orderedTransport{n.o.Hooks.Transport}, nil
 	}
 	if n.o.Peers == nil {
 		_, inmem := raft.NewInmemTransport(raft.ServerAddress(n.o.Name))
@@ -71,8 +71,8 @@ func (n *Node) newTransport(logger hclog.Logger) (Transport, error) {
 // address returns this node's peer address, or "" if it has none.
 func (n *Node) address() string {
 	switch {
-	case n.o.Outside.Transport != nil:
-		return string(n.o.Outside.Transport.LocalAddr())
+	case n.o.Hooks.Transport != nil:
+		return string(n.o.Hooks.Transport.LocalAddr())
 	case n.o.Peers == nil:
 		return ""
 	case n.o.Peers.Address != "":

@@ -58,7 +58,7 @@ func (a *authority) newKey() *ecdsa.PrivateKey {
 // another.
 func (a *authority) write(dir string, ip net.IP) *Certificates {
 	a.t.Helper()
-	c := &Certificates{Authority: filepath.Join(dir, "ca.pem"), Certificate: filepath.Join(dir, "node.pem"), Key: filepath.Join(dir, "node.key")}
+	c := &Certificates{CA: filepath.Join(dir, "ca.pem"), Certificate: filepath.Join(dir, "node.pem"), Key: filepath.Join(dir, "node.key")}
 	a.signed++
 	key := a.newKey()
 	template := &x509.Certificate{SerialNumber: big.NewInt(100 + a.signed), Subject: pkix.Name{CommonName: "node"}, IPAddresses: []net.IP{ip},
@@ -75,7 +75,7 @@ func (a *authority) write(dir string, ip net.IP) *Certificates {
 	for _, x := range []struct {
 		path, kind string
 		bytes      []byte
-	}{{c.Authority, "CERTIFICATE", a.certificate.Raw}, {c.Certificate, "CERTIFICATE", der}, {c.Key, "PRIVATE KEY", private}} {
+	}{{c.CA, "CERTIFICATE", a.certificate.Raw}, {c.Certificate, "CERTIFICATE", der}, {c.Key, "PRIVATE KEY", private}} {
 		if err := os.WriteFile(x.path, pem.EncodeToMemory(&pem.Block{Type: x.kind, Bytes: x.bytes}), 0o600); err != nil {
 			a.t.Fatal(err)
 		}
@@ -271,9 +271,9 @@ func TestCertificatesRefused(t *testing.T) {
 	a := newAuthority(t)
 	for name, spoil := range map[string]func(*Certificates){
 		"missing":       func(c *Certificates) { c.Key += "x" },
-		"no authority":  func(c *Certificates) { c.Authority = c.Key },
+		"no authority":  func(c *Certificates) { c.CA = c.Key },
 		"not a key":     func(c *Certificates) { c.Key = c.Certificate },
-		"not a keypair": func(c *Certificates) { c.Certificate = c.Authority },
+		"not a keypair": func(c *Certificates) { c.Certificate = c.CA },
 	} {
 		c := a.write(t.TempDir(), net.IPv4(127, 0, 0, 1))
 		spoil(c)

@@ -51,8 +51,8 @@ func (n *Node) Propose(ctx context.Context, c state.Command) (state.Event, error
 	if event := n.precheck(&c); event != nil {
 		return eventOrError(event)
 	}
-	if n.o.Outside.Carry != nil {
-		return n.o.Outside.Carry(func() (state.Event, error) { return n.submit(ctx, c) })
+	if n.o.Hooks.WrapProposal != nil {
+		return n.o.Hooks.WrapProposal(func() (state.Event, error) { return n.submit(ctx, c) })
 	}
 	return n.submit(ctx, c)
 }
@@ -84,14 +84,14 @@ func (n *Node) submit(ctx context.Context, c state.Command) (state.Event, error)
 // waited for the leader to be current, so the rejection is linearisable.
 func (n *Node) precheck(c *state.Command) (event state.Event) {
 	if (c.By != nil || c.Append != nil) && n.Leading() {
-		n.View(func(s *state.State) { event = s.Check(c, n.o.Outside.Now().UnixMicro()) })
+		n.View(func(s *state.State) { event = s.Check(c, n.o.Hooks.Now().UnixMicro()) })
 	}
 	return event
 }
 
 func eventOrError(event state.Event) (state.Event, error) {
 	if refused, ok := event.(state.Refused); ok {
-		return nil, Refusal(refused)
+		return nil, RejectionError(refused)
 	}
 	return event, nil
 }
@@ -99,8 +99,8 @@ func eventOrError(event state.Event) (state.Event, error) {
 // ErrStale reports that a command was computed from state that has since changed.
 var ErrStale = errors.New("stale")
 
-// Refusal converts a state.Refused to an error that wraps the sentinel for its reason.
-func Refusal(r state.Refused) error {
+// RejectionError converts a state.Refused to an error that wraps the sentinel for its reason.
+func RejectionError(r state.Refused) error {
 	switch r.Reason {
 	case state.NotFound:
 		return fmt.Errorf("%w: %w", loop.ErrNotFound, r.Err)
@@ -115,10 +115,10 @@ func Refusal(r state.Refused) error {
 	}
 }
 
-// ProposeAnew is an optimistic retry loop for requests that name no version: it builds a command from the current
+// ProposeWithRetry is an optimistic retry loop for requests that name no version: it builds a command from the current
 // state, proposes it, and rebuilds it if it is rejected as stale, which has no effect. A command that reaches the log
 // after the caller has given up stays rejected.
-func (n *Node) ProposeAnew(ctx context.Context, command func(*state.State) (state.Command, error)) (event state.Event, err error) {
+func (n *Node) ProposeWithRetry(ctx context.Context, command func(*state.State) (state.Command, error)) (event state.Event, err error) {
 	for {
 		var next state.Command
 		n.View(func(s *state.State) { next, err = command(s) })

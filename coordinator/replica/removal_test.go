@@ -25,14 +25,14 @@ func TestSilentNodes(t *testing.T) {
 		c.Grow(5)
 		down := c.Follower().Name()
 		c.Stop(down)
-		replicatest.Pass(4 * time.Minute)
+		replicatest.AdvanceClock(4 * time.Minute)
 		if n := c.Voters(); n != 5 {
 			t.Errorf("%d of 5 vote", n)
 		}
 		c.Start(down)
-		c.Equal()
+		c.AwaitConverged()
 		c.Stop(down)
-		replicatest.Pass(6 * time.Minute)
+		replicatest.AdvanceClock(6 * time.Minute)
 		if n := c.Voters(); n != 4 {
 			t.Errorf("%d vote, and one of 5 was silent for too long", n)
 		}
@@ -74,11 +74,11 @@ func TestPlaceOfTheDead(t *testing.T) {
 		c.Leader().View(func(s *state.State) { was, _ = s.Node(down) })
 		c.Stop(down)
 		c.Await("the loss to be noticed", func() bool { return !c.Healthy(down) })
-		replicatest.Pass(5 * time.Minute)
+		replicatest.AdvanceClock(5 * time.Minute)
 		c.Await("it to be removed", func() bool { return c.Voters() == 4 })
 		c.Options = func(o *replica.Options) { o.DeadAfter, o.Dir = 5*time.Minute, t.TempDir() }
 		c.Start(down)
-		replicatest.Pass(10 * time.Second)
+		replicatest.AdvanceClock(10 * time.Second)
 		if err := c.Leader().Remove(t.Context(), down, was.Instance); err != nil {
 			t.Error(err)
 		}
@@ -110,17 +110,17 @@ func TestJoinFromTheWrongPlace(t *testing.T) {
 func TestTwoNodes(t *testing.T) {
 	replicatest.InCluster(t, 1, func(t *testing.T, c *replicatest.Cluster) {
 		c.Start("n2")
-		replicatest.Pass(time.Minute)
+		replicatest.AdvanceClock(time.Minute)
 		if n := c.Voters(); n != 1 {
 			t.Errorf("%d of two vote", n)
 		}
 		c.Stop("n2")
-		replicatest.Pass(time.Minute)
+		replicatest.AdvanceClock(time.Minute)
 		c.Put(1)
 		c.Start("n2")
 		c.Start("n3")
 		c.Await("all three to vote", func() bool { return c.Voters() == 3 })
-		c.Equal()
+		c.AwaitConverged()
 	})
 }
 
@@ -145,7 +145,7 @@ func TestFormerAddress(t *testing.T) {
 			}
 		}
 		o := replica.Options{Dir: t.TempDir(), Name: "n6", URL: "http://n6", Cluster: leader.Cluster()}
-		_, o.Outside.Transport = raft.NewInmemTransport(raft.ServerAddress(follower))
+		_, o.Hooks.Transport = raft.NewInmemTransport(raft.ServerAddress(follower))
 		next, err := replica.New(o)
 		if err != nil {
 			t.Fatal(err)
@@ -167,7 +167,7 @@ func TestAddressOfWhoIsBackSoon(t *testing.T) {
 	replicatest.InCluster(t, 3, func(t *testing.T, c *replicatest.Cluster) {
 		leader, down := c.Leader(), c.Follower().Name()
 		o := replica.Options{Dir: t.TempDir(), Name: "n6", URL: "http://n6", Cluster: leader.Cluster()}
-		_, o.Outside.Transport = raft.NewInmemTransport(raft.ServerAddress(down))
+		_, o.Hooks.Transport = raft.NewInmemTransport(raft.ServerAddress(down))
 		next, err := replica.New(o)
 		if err != nil {
 			t.Fatal(err)
@@ -179,7 +179,7 @@ func TestAddressOfWhoIsBackSoon(t *testing.T) {
 		if err := leader.Admit(t.Context(), leader.Cluster(), who); !errors.Is(err, loop.ErrUnavailable) || !strings.Contains(err.Error(), "recently used") {
 			t.Errorf("at once: %v", err)
 		}
-		replicatest.Pass(time.Minute)
+		replicatest.AdvanceClock(time.Minute)
 		_ = leader.Admit(t.Context(), leader.Cluster(), who) // raft calls the other one so for good
 		leader.View(func(s *state.State) {
 			if was, ok := s.Node(down); !ok || was.Address != "" {
@@ -196,7 +196,7 @@ func TestJoinNamesAnotherCluster(t *testing.T) {
 		c.Stop(back)
 		c.Options = func(o *replica.Options) {
 			o.Join, o.Build = append([]string{"http://foreign"}, o.Join...), "newer"
-			o.Outside.Others = foreign{o.Outside.Others}
+			o.Hooks.PeerAPI = foreign{o.Hooks.PeerAPI}
 		}
 		c.Start(back)
 		c.Await("it to be known as it is", func() (is bool) {
@@ -209,13 +209,13 @@ func TestJoinNamesAnotherCluster(t *testing.T) {
 	})
 }
 
-type foreign struct{ replica.Others }
+type foreign struct{ replica.PeerAPI }
 
 func (f foreign) Join(ctx context.Context, url string, j api.Join) error {
 	if url == "http://foreign" {
 		return loop.Conflict("cluster", "node %s belongs to another cluster", j.Node.Name)
 	}
-	return f.Others.Join(ctx, url, j)
+	return f.PeerAPI.Join(ctx, url, j)
 }
 
 // A node that is not there gets no vote: with it, who was alone would never decide

@@ -67,7 +67,7 @@ func RestoreSnapshot(ctx context.Context, dir, name string, r io.Reader, lake La
 	return restoreSnapshot(ctx, dir, name, r, lake, httpOthers{})
 }
 
-func restoreSnapshot(ctx context.Context, dir, name string, r io.Reader, lake Lake, others Others) (_ Restored, err error) {
+func restoreSnapshot(ctx context.Context, dir, name string, r io.Reader, lake Lake, others PeerAPI) (_ Restored, err error) {
 	if !loop.ValidName(name) {
 		return Restored{}, &loop.Error{Field: "node", Problem: fmt.Sprintf("%q is not a node's name", name)}
 	}
@@ -97,7 +97,7 @@ func restoreSnapshot(ctx context.Context, dir, name string, r io.Reader, lake La
 	}
 	// Garbage collection runs less than once a second, so Unix time exceeds every earlier epoch, including those of
 	// previously restored clusters.
-	s.Refound(successorID(s.Cluster()), uint64(time.Now().Unix()))
+	s.ResetCluster(successorID(s.Cluster()), uint64(time.Now().Unix()))
 	// Build the directory under a temporary name, so that it appears atomically.
 	finalDir := dir
 	dir += ".restoring"
@@ -176,7 +176,7 @@ func describeOwner(owner string) string {
 
 // checkStopped rejects the restore if a node of the lake's owner is running, because it may be writing or deleting
 // objects. An unreachable node may be running too; it finds out from the lake's owner ID.
-func checkStopped(ctx context.Context, nodes []state.Node, owner string, others Others) error {
+func checkStopped(ctx context.Context, nodes []state.Node, owner string, others PeerAPI) error {
 	statuses, errs := make([]api.Node, len(nodes)), make([]error, len(nodes))
 	var wg sync.WaitGroup
 	for i, node := range nodes {
@@ -250,7 +250,7 @@ func SaveState(dir string, to io.Writer) (term, index uint64, err error) {
 }
 
 // Snapshot returns a copy-on-write snapshot of the state. Encoding it does not block Apply.
-func (n *Node) Snapshot() (*state.Frozen, error) {
+func (n *Node) Snapshot() (*state.Snapshot, error) {
 	n.machine.mu.Lock()
 	defer n.machine.mu.Unlock()
 	if n.machine.fatalErr != nil {

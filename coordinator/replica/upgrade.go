@@ -63,7 +63,7 @@ func (n *Node) versions() (active, supported int, err error) {
 // checkVersion rejects a command that needs a later encoding version than the active one (C25). In the log it would
 // stop the nodes that do not support that version.
 func (n *Node) checkVersion(c *state.Command) error {
-	if c.Needs() == state.FirstVersion || fault.Planted("write a version that is not in force") {
+	if c.RequiredVersion() == state.FirstVersion || fault.Planted("write a version that is not in force") {
 		return nil
 	}
 	var refused *state.Refused
@@ -74,7 +74,7 @@ func (n *Node) checkVersion(c *state.Command) error {
 	case refused.Reason == state.Stale: // the version is about to be raised
 		return fmt.Errorf("propose: %w: %w", refused.Err, loop.ErrUnavailable)
 	}
-	return Refusal(*refused)
+	return RejectionError(*refused)
 }
 
 // EncodingVersion returns the active encoding version (C25). Commands that need a later one must not be proposed.

@@ -19,7 +19,7 @@ func TestHangingDisk(t *testing.T) {
 		hang := make(chan struct{})
 		c.Options = func(o *replica.Options) {
 			name := o.Name
-			o.Outside.Writing = func() {
+			o.Hooks.BeforeWrite = func() {
 				if bad := hangs.Load(); bad != nil && *bad == name {
 					<-hang
 				}
@@ -48,16 +48,16 @@ func TestHangingDisk(t *testing.T) {
 			t.Error("what never was written was acknowledged")
 		}
 		// A process would have ended, and with it what raft still sends.
-		c.Network.Part(leader.Name())
+		c.Network.Partition(leader.Name())
 		c.Network.Serve(leader.Name(), nil)
 		c.AwaitLeader(leader.Name())
 		c.Put(2)
 		hangs.Store(nil)
 		close(hang)
 		c.Await("the old process to end", func() bool { return leader.Raft().Stats()["state"] == "Shutdown" })
-		replicatest.Pass(time.Minute) // and to let go of its files
+		replicatest.AdvanceClock(time.Minute) // and to let go of its files
 		c.Network.Heal()
 		c.Start(leader.Name())
-		c.Equal()
+		c.AwaitConverged()
 	})
 }

@@ -14,13 +14,13 @@ import (
 type Pool struct {
 	loop.Pool
 	Type string
-	// Most is the maximum number of machines, There the current number of workers, and Slots the slots per worker.
-	Most, There, Slots int
+	// Max is the maximum number of machines, Current the current number of workers, and Slots the slots per worker.
+	Max, Current, Slots int
 }
 
-// Rental is the autoscaling problem: which machines finish all work on time at the lowest cost. It shares no memory
-// with the schedule, so it can be solved concurrently.
-type Rental struct {
+// AutoscaleProblem is the autoscaling problem: which machines finish all work on time at the lowest cost. It shares no
+// memory with the schedule, so it can be solved concurrently.
+type AutoscaleProblem struct {
 	pools []Pool
 	// ends are the interval ends, in milliseconds from now.
 	ends    []float64
@@ -53,11 +53,11 @@ const (
 	roundingSlack = 0.1
 )
 
-// Rental returns the autoscaling problem for the pending and in-flight work. Work without a deadline is due within
-// horizon.
-func (s *Schedule) Rental(pools []Pool, horizon time.Duration, now time.Time) *Rental {
+// AutoscaleProblem returns the autoscaling problem for the pending and in-flight work. Work without a deadline is due
+// within horizon.
+func (s *Schedule) AutoscaleProblem(pools []Pool, horizon time.Duration, now time.Time) *AutoscaleProblem {
 	s.advance(now)
-	r := &Rental{pools: slices.Clone(pools)}
+	r := &AutoscaleProblem{pools: slices.Clone(pools)}
 	type request struct {
 		generator   string
 		samples, at float64
@@ -67,7 +67,7 @@ func (s *Schedule) Rental(pools []Pool, horizon time.Duration, now time.Time) *R
 		c := s.campaigns[campaign]
 		remaining := float64(c.pending + c.inFlight)
 		if c.hasTerms {
-			remaining = float64(c.terms.Left)
+			remaining = float64(c.terms.Remaining)
 		}
 		if remaining <= 0 || c.gen == nil || c.suspended() {
 			continue
@@ -79,7 +79,7 @@ func (s *Schedule) Rental(pools []Pool, horizon time.Duration, now time.Time) *R
 		at := float64(horizon.Milliseconds())
 		if !c.terms.Deadline.IsZero() { // leave time for the later rounds
 			until := float64(c.terms.Deadline.Sub(s.now).Milliseconds())
-			at = s.withMargin(until*remaining/(remaining+float64(c.terms.Later)), autoscaleMargin)
+			at = s.withMargin(until*remaining/(remaining+float64(c.terms.Future)), autoscaleMargin)
 		}
 		requests = append(requests, request{c.gen.name, remaining * s.rates.relativeCost(c), math.Max(at, minIntervalMillis)})
 	}
@@ -113,7 +113,7 @@ func (s *Schedule) eligiblePools(generator string, pools []Pool) []bool {
 	eligible := make([]bool, len(pools))
 	for i := range pools {
 		assigned := s.assignments[pools[i].Type][generator]
-		eligible[i] = pools[i].Most > 0 && (assigned != nil && assigned.eligible > 0 || !s.hasWorkerOfType(pools[i].Type))
+		eligible[i] = pools[i].Max > 0 && (assigned != nil && assigned.eligible > 0 || !s.hasWorkerOfType(pools[i].Type))
 	}
 	return eligible
 }
@@ -143,7 +143,7 @@ func (s *Schedule) hasWorkerOfType(hwType string) bool {
 //	    Σ work in pool p and interval k ≤ its machines · length of k
 //
 // An added machine also pays for its startup time, which favours keeping the running ones.
-func (r *Rental) Solve() (machines []int) {
+func (r *AutoscaleProblem) Solve() (machines []int) {
 	machines = make([]int, len(r.pools))
 	if len(r.demands) > 0 {
 		r.solve(machines)
@@ -156,14 +156,14 @@ func (r *Rental) Solve() (machines []int) {
 
 // ensureOne ensures that at least one machine comes from an eligible pool, preferring running machines, then the lowest
 // price.
-func (r *Rental) ensureOne(eligible []bool, machines []int) {
+func (r *AutoscaleProblem) ensureOne(eligible []bool, machines []int) {
 	best := -1
 	for i := range r.pools {
 		switch p := &r.pools[i]; {
 		case !eligible[i]:
 		case machines[i] > 0:
 			return
-		case best < 0 || p.There > 0 && r.pools[best].There == 0 || (p.There > 0) == (r.pools[best].There > 0) && p.Price < r.pools[best].Price:
+		case best < 0 || p.Current > 0 && r.pools[best].Current == 0 || (p.Current > 0) == (r.pools[best].Current > 0) && p.Price < r.pools[best].Price:
 			best = i
 		}
 	}
@@ -173,13 +173,13 @@ func (r *Rental) ensureOne(eligible []bool, machines []int) {
 }
 
 // maxSlots returns a pool's maximum number of slots.
-func (r *Rental) maxSlots(pool int) float64 {
-	return float64(r.pools[pool].Most * max(r.pools[pool].Slots, 1))
+func (r *AutoscaleProblem) maxSlots(pool int) float64 {
+	return float64(r.pools[pool].Max * max(r.pools[pool].Slots, 1))
 }
 
 // prices returns the price per slot of each pool. A small offset makes faster pools win among free or equally priced
 // ones.
-func (r *Rental) prices() []float64 {
+func (r *AutoscaleProblem) prices() []float64 {
 	prices, maxPrice := make([]float64, len(r.pools)), 0.0
 	for p := range r.pools {
 		maxPrice = math.Max(maxPrice, r.pools[p].Price)

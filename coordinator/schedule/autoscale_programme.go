@@ -8,8 +8,8 @@ import (
 )
 
 // solve sets the size of each pool so that the work finishes on time at the lowest cost.
-func (r *Rental) solve(machines []int) {
-	lp := rentalProgramme{Rental: r, price: r.prices()}
+func (r *AutoscaleProblem) solve(machines []int) {
+	lp := rentalProgramme{AutoscaleProblem: r, price: r.prices()}
 	for m := range r.demands {
 		least, _ := lp.cost(&r.demands[m], r.demands[m].due[len(r.ends)-1])
 		lp.leastCost += least
@@ -24,17 +24,17 @@ func (r *Rental) solve(machines []int) {
 	sizes := make([]float64, len(r.pools))
 	for _, u := range lp.uses {
 		if u.interval == 0 {
-			sizes[u.pool] += x[u.variable] * float64(r.pools[u.pool].Most)
+			sizes[u.pool] += x[u.variable] * float64(r.pools[u.pool].Max)
 		}
 	}
 	for p := range sizes {
-		machines[p] = min(max(0, int(math.Ceil(sizes[p]-roundingSlack))), r.pools[p].Most)
+		machines[p] = min(max(0, int(math.Ceil(sizes[p]-roundingSlack))), r.pools[p].Max)
 	}
 }
 
-// rentalProgramme is the linear program of a [Rental].
+// rentalProgramme is the linear program of a [AutoscaleProblem].
 type rentalProgramme struct {
-	*Rental
+	*AutoscaleProblem
 	simplex.Programme
 	price   []float64 // by pool
 	lengths []float64 // by interval
@@ -91,7 +91,7 @@ func (r *rentalProgramme) addVariables() {
 				}
 				cost, upperBound := r.price[p]*r.maxSlots(p)*r.lengths[k], 1.0
 				if !w.measured[p] && slices.Contains(w.measured, true) {
-					cost, upperBound = cost/explorationDiscount, 1/float64(r.pools[p].Most)
+					cost, upperBound = cost/explorationDiscount, 1/float64(r.pools[p].Max)
 				}
 				r.uses = append(r.uses, poolUse{p, m, k, r.add(-cost, upperBound)})
 			}
@@ -121,13 +121,13 @@ func (r *rentalProgramme) requireDueWork() {
 // limitMachines bounds the use of each pool by its size, and by the machines that ran before or are started.
 func (r *rentalProgramme) limitMachines() {
 	for p := range r.pools {
-		if r.pools[p].Most == 0 {
+		if r.pools[p].Max == 0 {
 			continue
 		}
 		for k := range r.ends {
 			running := 0.0 // running machines pay no startup cost
 			if k == 0 {
-				running = math.Min(1, float64(r.pools[p].There)/float64(r.pools[p].Most))
+				running = math.Min(1, float64(r.pools[p].Current)/float64(r.pools[p].Max))
 			}
 			provisioned, busy := r.AddRow(running), r.AddRow(1)
 			provisioned[r.started[p][k]] = -1

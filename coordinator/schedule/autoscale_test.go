@@ -11,14 +11,14 @@ import (
 // Of machines that can be had, those are wanted by which all is done in time at the least cost.
 func TestAutoscaling(t *testing.T) {
 	pool := func(hwType string, most int, price float64) Pool {
-		return Pool{Pool: loop.Pool{Name: hwType, Price: price}, Type: hwType, Most: most, Slots: 1}
+		return Pool{Pool: loop.Pool{Name: hwType, Price: price}, Type: hwType, Max: most, Slots: 1}
 	}
 	spot := func(p Pool, preemptions float64) Pool {
 		p.Preemptions = preemptions
 		return p
 	}
 	there := func(p Pool, count int) Pool {
-		p.There = count
+		p.Current = count
 		return p
 	}
 	// A sample takes 1 s on an H100 and 2 s on an L40S; an hour's work is 3600 samples.
@@ -49,13 +49,13 @@ func TestAutoscaling(t *testing.T) {
 			r := run("c", 1, 0, c.samples)
 			r.Generator = "g"
 			s.Offer(r, start)
-			terms := Terms{Left: c.samples}
+			terms := Terms{Remaining: c.samples}
 			if c.deadline > 0 {
 				terms.Deadline = start.Add(c.deadline)
 			}
-			s.Agree("c", terms, start)
+			s.SetTerms("c", terms, start)
 		}
-		if got := s.Rental(c.pools, time.Hour, start).Solve(); !slices.Equal(got, c.want) {
+		if got := s.AutoscaleProblem(c.pools, time.Hour, start).Solve(); !slices.Equal(got, c.want) {
 			t.Errorf("%s: %v machines, want %v", name, got, c.want)
 		}
 	}
@@ -67,8 +67,8 @@ func TestAutoscalingWithUnknownThroughput(t *testing.T) {
 	r := run("c", 1, 0, 1e6)
 	r.Generator = "g"
 	s.Offer(r, start)
-	pools := []Pool{{Pool: loop.Pool{Price: 3}, Type: "H100", Most: 9}, {Pool: loop.Pool{Price: 1}, Type: "L40S", Most: 9}, {Type: "T4"}}
-	if got := s.Rental(pools, time.Hour, start).Solve(); !slices.Equal(got, []int{0, 1, 0}) {
+	pools := []Pool{{Pool: loop.Pool{Price: 3}, Type: "H100", Max: 9}, {Pool: loop.Pool{Price: 1}, Type: "L40S", Max: 9}, {Type: "T4"}}
+	if got := s.AutoscaleProblem(pools, time.Hour, start).Solve(); !slices.Equal(got, []int{0, 1, 0}) {
 		t.Errorf("%v machines", got)
 	}
 }
@@ -86,10 +86,10 @@ func TestAutoscalingIsEven(t *testing.T) {
 			r := run(campaign, 1, 0, uint64(36_000*hours))
 			r.Generator = "g"
 			s.Offer(r, start)
-			s.Agree(campaign, Terms{Left: r.Count, Deadline: start.Add(hours * time.Hour)}, start)
+			s.SetTerms(campaign, Terms{Remaining: r.Count, Deadline: start.Add(hours * time.Hour)}, start)
 		}
-		pools := []Pool{{Pool: loop.Pool{Price: 3}, Type: "H100", Most: 50}, {Pool: loop.Pool{Price: 1}, Type: "H100", Most: c.cheap}}
-		if got := s.Rental(pools, time.Hour, start).Solve(); !slices.Equal(got, c.want) {
+		pools := []Pool{{Pool: loop.Pool{Price: 3}, Type: "H100", Max: 50}, {Pool: loop.Pool{Price: 1}, Type: "H100", Max: c.cheap}}
+		if got := s.AutoscaleProblem(pools, time.Hour, start).Solve(); !slices.Equal(got, c.want) {
 			t.Errorf("with %d cheap machines %v, want %v", c.cheap, got, c.want)
 		}
 	}

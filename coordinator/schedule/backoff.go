@@ -63,8 +63,8 @@ func (s *Schedule) inBackoff(w *worker, c *campaignState) bool {
 	return true
 }
 
-// Forgive clears every worker's backoff for a campaign.
-func (s *Schedule) Forgive(campaign string) {
+// ResetBackoff clears every worker's backoff for a campaign.
+func (s *Schedule) ResetBackoff(campaign string) {
 	for _, w := range s.joined {
 		delete(w.backoffs, campaign)
 	}

@@ -22,10 +22,10 @@ type timeBudget struct {
 // reservationFactor is the ratio of a lease's reservation to its expected cost, since unit durations vary.
 const reservationFactor = 2
 
-// Afford sets a campaign's unspent budget in milliseconds of generator time. Leasing stops once the reservations reach
-// it. So a campaign overspends by at most its last lease plus the amount by which its staged deliveries exceeded their
-// reservations.
-func (s *Schedule) Afford(campaign string, millis int64) {
+// SetBudget sets a campaign's unspent budget in milliseconds of generator time. Leasing stops once the reservations
+// reach it. So a campaign overspends by at most its last lease plus the amount by which its staged deliveries exceeded
+// their reservations.
+func (s *Schedule) SetBudget(campaign string, millis int64) {
 	p := s.timeBudget(campaign)
 	p.bounded, p.unspent = true, millis
 	s.checkBudget(campaign, p)
@@ -71,13 +71,14 @@ func (s *Schedule) checkBudget(campaign string, p *timeBudget) {
 	}
 }
 
-// Rests reports whether leasing is suspended for a campaign, because it is held or throttled, or its budget is exhausted.
-func (s *Schedule) Rests(campaign string) bool {
+// Suspended reports whether leasing is suspended for a campaign, because it is held or throttled, or its budget is
+// exhausted.
+func (s *Schedule) Suspended(campaign string) bool {
 	p := s.timeBudgets[campaign]
 	return s.holds[campaign] != 0 || p != nil && p.spent
 }
 
-// suspended is [Schedule.Rests] for this campaign.
+// suspended is [Schedule.Suspended] for this campaign.
 func (c *campaignState) suspended() bool { return c.held || c.timeBudget != nil && c.timeBudget.spent }
 
 // reservationFor returns the milliseconds to reserve for a unit: twice its expected time, on the slowest hardware type

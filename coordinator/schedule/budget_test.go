@@ -13,7 +13,7 @@ func TestAfford(t *testing.T) {
 	s.Join(maker("a", "H100", "g"), at(0))
 	s.Join(maker("b", "A10", "g"), at(0))
 	s.Offer(Run{Place: Place{Campaign: "c", Round: 1}, Count: 1000, Generator: "g", UnitSize: 10}, at(0))
-	s.Afford("c", 10_000)
+	s.SetBudget("c", 10_000)
 	leased := func(name string, free, want int) []loop.Lease {
 		t.Helper()
 		leases := s.Next(name, free, at(1))
@@ -25,7 +25,7 @@ func TestAfford(t *testing.T) {
 	first := leased("a", 5, 1) // it may take as long as a first lease
 	leased("b", 5, 0)
 	s.Staged(first[0].Unit, "a", 1000, at(1))
-	s.Afford("c", 9_000) // it took the rest
+	s.SetBudget("c", 9_000) // it took the rest
 	if s.Reserved("c") != 0 {
 		t.Errorf("%d ms are reserved for what is staged", s.Reserved("c"))
 	}
@@ -40,12 +40,12 @@ func TestAfford(t *testing.T) {
 	leased("b", 9, 1) // of hardware of which nothing is known, but of others
 	s.Leave("a", at(2))
 	leased("b", 9, 4)
-	s.Afford("c", 0)
+	s.SetBudget("c", 0)
 	leased("b", 9, 0)
 	s.Leave("b", at(3))
 	s.Join(maker("b", "A10", "g"), at(3))
 	leased("b", 9, 0)
-	s.Afford("c", 1)
+	s.SetBudget("c", 1)
 	leased("b", 9, 1)
 	s.Drop("c")
 	if s.Reserved("c") != 0 {
@@ -55,7 +55,7 @@ func TestAfford(t *testing.T) {
 	held := loop.Unit{Campaign: "c", Round: 1, First: 0, Count: 10}
 	back := maker("a", "H100", "g")
 	back.Holds = []loop.Unit{held}
-	s.Afford("c", 0)
+	s.SetBudget("c", 0)
 	s.Join(back, at(4))
 	if got := s.ReservedBy(held, "a"); got == 0 || got != s.Reserved("c") || s.ReservedBy(held, "b") != 0 {
 		t.Errorf("%d ms are reserved by what is held, %d in all", got, s.Reserved("c"))

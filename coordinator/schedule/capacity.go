@@ -5,26 +5,26 @@ import (
 	"slices"
 )
 
-// Makers describes the capacity and throughput available to a generator.
-type Makers struct {
+// Capacity describes the capacity and throughput available to a generator.
+type Capacity struct {
 	// Slots is the total number of slots of the eligible workers.
 	Slots int
 	// Rate is their throughput in samples per second if they run nothing else; 0 if unknown.
 	Rate float64
 	// Loading is the estimated mean load time per slot, in seconds. Workers that have started count as 0.
 	Loading float64
-	// New is the fraction of slots whose workers have not delivered a unit yet: they must load it, and their speed is
-	// unknown.
-	New float64
-	// Team identifies the group of generators that share these workers by its first name, and Of is the number of
+	// ColdShare is the fraction of slots whose workers have not delivered a unit yet: they must load it, and their
+	// speed is unknown.
+	ColdShare float64
+	// Group identifies the group of generators that share these workers by its first name, and GroupSlots is the number of
 	// slots that serve any generator of the group.
-	Team string
-	Of   int
+	Group      string
+	GroupSlots int
 }
 
-// Makers returns the capacity of every generator that has an eligible worker.
-func (s *Schedule) Makers() map[string]Makers {
-	makers := make(map[string]Makers)
+// Capacities returns the capacity of every generator that has an eligible worker.
+func (s *Schedule) Capacities() map[string]Capacity {
+	makers := make(map[string]Capacity)
 	parent := make(map[string]string)
 	root := func(g string) string {
 		for parent[g] != "" && parent[g] != g {
@@ -49,7 +49,7 @@ func (s *Schedule) Makers() map[string]Makers {
 				m.Rate += 1000 * float64(w.slots) / perSample
 			}
 			if w.warm[gen] == 0 {
-				m.New += float64(w.slots)
+				m.ColdShare += float64(w.slots)
 			}
 			if !slices.ContainsFunc(w.leases, func(l *lease) bool { return l.track.gen == gen }) {
 				m.Loading += float64(w.slots) * s.loadMillis(w, gen) / 1000
@@ -71,15 +71,15 @@ func (s *Schedule) Makers() map[string]Makers {
 		}
 	}
 	for g, m := range makers {
-		m.Team, m.Of, m.Loading, m.New = root(g), teamSlots[root(g)], m.Loading/float64(m.Slots), m.New/float64(m.Slots)
+		m.Group, m.GroupSlots, m.Loading, m.ColdShare = root(g), teamSlots[root(g)], m.Loading/float64(m.Slots), m.ColdShare/float64(m.Slots)
 		makers[g] = m
 	}
 	return makers
 }
 
-// Turn returns a campaign's remaining virtual time. Among non-urgent campaigns of equal priority, the lowest value is
-// served first. An unknown campaign is treated as if it requested the given number of samples now.
-func (s *Schedule) Turn(campaign, generator string, samples uint64) float64 {
+// VirtualTime returns a campaign's remaining virtual time. Among non-urgent campaigns of equal priority, the lowest
+// value is served first. An unknown campaign is treated as if it requested the given number of samples now.
+func (s *Schedule) VirtualTime(campaign, generator string, samples uint64) float64 {
 	if c := s.campaigns[campaign]; c != nil {
 		return c.finish - s.fairShare.virtualTime
 	}
@@ -87,14 +87,14 @@ func (s *Schedule) Turn(campaign, generator string, samples uint64) float64 {
 	return float64(samples) * cmp.Or(perSample, defaultPerSample)
 }
 
-// Flying counts a campaign's samples that are leased or staged.
-func (s *Schedule) Flying(campaign string) uint64 {
+// SamplesInFlight counts a campaign's samples that are leased or staged.
+func (s *Schedule) SamplesInFlight(campaign string) uint64 {
 	if c := s.campaigns[campaign]; c != nil {
 		return c.inFlight
 	}
 	return 0
 }
 
-// Leisure returns a deadline's slack in seconds: the time until it becomes urgent. work is the number of seconds that
+// Slack returns a deadline's slack in seconds: the time until it becomes urgent. work is the number of seconds that
 // the whole team needs for everything due by the deadline, and left the number of seconds until the deadline.
-func Leisure(work, left float64) float64 { return left - work/urgencyThreshold }
+func Slack(work, left float64) float64 { return left - work/urgencyThreshold }

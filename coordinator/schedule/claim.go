@@ -15,8 +15,8 @@ type Terms struct {
 	Priority int
 	// Deadline is when the campaign is due; zero if it has no deadline.
 	Deadline time.Time
-	// Left is the number of samples remaining in open rounds, and Later the number that future rounds will request.
-	Left, Later uint64
+	// Remaining is the number of samples remaining in open rounds, and Future the number that future rounds will request.
+	Remaining, Future uint64
 }
 
 // campaignState is a campaign's scheduling state. At equal priority, the campaign that would finish first under equal
@@ -32,7 +32,7 @@ type campaignState struct {
 	// held suspends leasing, as does an exhausted budget.
 	held       bool
 	timeBudget *timeBudget
-	// hasTerms means that Agree has reported the remaining work. Otherwise the offered samples are counted.
+	// hasTerms means that SetTerms has reported the remaining work. Otherwise the offered samples are counted.
 	hasTerms bool
 	// arrival is the virtual time (see fairShare) at which its work arrived, and size that work in samples.
 	arrival float64
@@ -117,15 +117,15 @@ func (s *Schedule) campaignState(name string) *campaignState {
 	return c
 }
 
-// Agree sets a campaign's terms. The caller calls it again whenever the terms or the remaining work change.
-func (s *Schedule) Agree(campaign string, t Terms, now time.Time) {
+// SetTerms sets a campaign's terms. The caller calls it again whenever the terms or the remaining work change.
+func (s *Schedule) SetTerms(campaign string, t Terms, now time.Time) {
 	s.advance(now)
 	c := s.campaignState(campaign)
 	switch {
-	case !c.hasTerms || c.terms.Left == 0:
-		c.arrival, c.size = s.fairShare.virtualTime, t.Left
-	case t.Left > c.terms.Left:
-		c.size += t.Left - c.terms.Left
+	case !c.hasTerms || c.terms.Remaining == 0:
+		c.arrival, c.size = s.fairShare.virtualTime, t.Remaining
+	case t.Remaining > c.terms.Remaining:
+		c.size += t.Remaining - c.terms.Remaining
 	}
 	changed := !c.hasTerms || c.terms.Priority != t.Priority || !c.terms.Deadline.Equal(t.Deadline)
 	c.hasTerms, c.terms = true, t
@@ -137,7 +137,7 @@ func (s *Schedule) Agree(campaign string, t Terms, now time.Time) {
 	}
 }
 
-// addOffered adds offered samples to the size of a campaign for which Agree was never called.
+// addOffered adds offered samples to the size of a campaign for which SetTerms was never called.
 func (s *Schedule) addOffered(c *campaignState, count uint64) {
 	if !c.hasTerms {
 		c.size += count
@@ -194,7 +194,7 @@ func (s *Schedule) review() {
 func (s *Schedule) markUrgent() {
 	var withDeadline []*campaignState
 	for _, c := range s.campaigns {
-		if !c.terms.Deadline.IsZero() && c.terms.Left+c.terms.Later > 0 {
+		if !c.terms.Deadline.IsZero() && c.terms.Remaining+c.terms.Future > 0 {
 			withDeadline = append(withDeadline, c)
 		} else if c.urgent {
 			c.urgent = false
@@ -209,7 +209,7 @@ func (s *Schedule) markUrgent() {
 	lastUrgent := -1                          // index of the last urgent campaign
 	urgentEndByGen := make(map[*generator]int)
 	for i, c := range withDeadline {
-		needed := float64(c.terms.Left+c.terms.Later) * cmp.Or(c.perSample, defaultPerSample)
+		needed := float64(c.terms.Remaining+c.terms.Future) * cmp.Or(c.perSample, defaultPerSample)
 		available := urgencyThreshold * float64(c.terms.Deadline.Sub(s.now).Milliseconds())
 		if work += needed; work > float64(s.slots)*available {
 			lastUrgent = i

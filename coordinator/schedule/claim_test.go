@@ -56,7 +56,7 @@ func TestNoneLaterThanByEqualShares(t *testing.T) {
 			for i := range n {
 				if !come[i] && arrives[i] <= now {
 					come[i] = true
-					s.Agree(name(i), Terms{Left: uint64(left[i])}, at(float64(arrives[i])))
+					s.SetTerms(name(i), Terms{Remaining: uint64(left[i])}, at(float64(arrives[i])))
 					r := run(name(i), 1, 0, uint64(left[i]))
 					r.UnitSize = unit
 					s.Offer(r, at(float64(now)))
@@ -72,7 +72,7 @@ func TestNoneLaterThanByEqualShares(t *testing.T) {
 			s.Done(u, at(float64(now)))
 			i := int(u.Campaign[0] - 'a')
 			left[i] -= u.Count
-			s.Agree(u.Campaign, Terms{Left: uint64(left[i])}, at(float64(now)))
+			s.SetTerms(u.Campaign, Terms{Remaining: uint64(left[i])}, at(float64(now)))
 			if left[i] == 0 {
 				open--
 				// A second's play is rounded, and a campaign may come while a unit is made.
@@ -89,11 +89,11 @@ func TestPriority(t *testing.T) {
 	s := New(Options{})
 	s.Join(maker("a", "H100", "g"), at(0))
 	for i, campaign := range []string{"low", "normal", "high"} {
-		s.Agree(campaign, Terms{Priority: i - 1, Left: uint64(50 + 50*i)}, at(0))
+		s.SetTerms(campaign, Terms{Priority: i - 1, Remaining: uint64(50 + 50*i)}, at(0))
 		s.Offer(run(campaign, 1, 0, uint64(50+50*i)), at(0))
 	}
 	wantIDs(t, s.Next("a", 4, at(0)), "high.1-t0-0-0-50", "high.1-t0-0-50-50", "high.1-t0-0-100-50", "normal.1-t0-0-0-50")
-	s.Agree("low", Terms{Priority: 2, Left: 50}, at(0)) // a user changes the priority
+	s.SetTerms("low", Terms{Priority: 2, Remaining: 50}, at(0)) // a user changes the priority
 	wantIDs(t, s.Next("a", 2, at(0)), "low.1-t0-0-0-50", "normal.1-t0-0-50-50")
 }
 
@@ -104,10 +104,10 @@ func TestDeadline(t *testing.T) {
 		s := New(Options{})
 		s.rates.observe("H100", "g", 1, 1000, 1)
 		s.Join(maker("a", "H100", "g"), at(0))
-		for campaign, terms := range map[string]Terms{"small": {Left: 50},
-			"first": {Left: 1000, Deadline: start.Add(first)}, "second": {Left: 500, Deadline: start.Add(second)}} {
-			s.Agree(campaign, terms, at(0))
-			s.Offer(run(campaign, 1, 0, terms.Left), at(0))
+		for campaign, terms := range map[string]Terms{"small": {Remaining: 50},
+			"first": {Remaining: 1000, Deadline: start.Add(first)}, "second": {Remaining: 500, Deadline: start.Add(second)}} {
+			s.SetTerms(campaign, terms, at(0))
+			s.Offer(run(campaign, 1, 0, terms.Remaining), at(0))
 		}
 		s.review()
 		return s

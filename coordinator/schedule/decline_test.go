@@ -11,7 +11,7 @@ func TestDeclinedUnitIsNotLeasedAgainAtOnce(t *testing.T) {
 		s.Offer(run("failing", 1, uint64(2*i), 1), at(0))
 	}
 	s.Failed(s.Next("w", 1, at(0))[0].Unit, "w", at(0))
-	s.Unmade(s.Next("w", 1, at(0))[0].Unit, "w", at(0))
+	s.Returned(s.Next("w", 1, at(0))[0].Unit, "w", at(0))
 	s.Offer(run("sound", 1, 0, 1), at(0))
 	wantIDs(t, s.Next("w", 2, at(0)), "sound.1-t0-0-0-1")
 	if got := s.Next("w", 1, at(2)); len(got) != 1 {

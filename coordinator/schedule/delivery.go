@@ -7,7 +7,7 @@ import (
 )
 
 // Staged records that a worker has delivered a unit and that its bytes are safely queued. From now on the unit is not
-// requeued when the worker leaves, but only by Again or Failed, or after StagedLease. millis, measured by the worker,
+// requeued when the worker leaves, but only by Requeue or Failed, or after StagedLease. millis, measured by the worker,
 // updates the rate estimate. The unit's reservation is released: the caller deducts the actual cost from the budget.
 // Staged may be repeated for the same unit.
 func (s *Schedule) Staged(u loop.Unit, name string, millis int64, now time.Time) {
@@ -141,9 +141,9 @@ func (s *Schedule) leasesOf(u loop.Unit, name string) (leases []*lease) {
 	return leases
 }
 
-// Unmade records that a worker has returned the unit because it is stopping or its generator is in backoff. The unit
+// Returned records that a worker has returned the unit because it is stopping or its generator is in backoff. The unit
 // is requeued at once.
-func (s *Schedule) Unmade(u loop.Unit, name string, now time.Time) {
+func (s *Schedule) Returned(u loop.Unit, name string, now time.Time) {
 	s.advance(now)
 	for _, l := range s.leasesOf(u, name) {
 		s.decline(s.workers[name], l)
@@ -164,10 +164,10 @@ func (s *Schedule) allowReload(w *worker, g *generator) {
 	}
 }
 
-// Keeps records that the worker that staged a unit will redeliver it, because the result of the first delivery is
-// unknown. The unit is leased to the worker again, without a new reservation. If the worker has left, Keeps does
-// nothing and returns false.
-func (s *Schedule) Keeps(u loop.Unit, name string, now time.Time) bool {
+// AwaitRedelivery records that the worker that staged a unit will redeliver it, because the result of the first
+// delivery is unknown. The unit is leased to the worker again, without a new reservation. If the worker has left,
+// AwaitRedelivery does nothing and returns false.
+func (s *Schedule) AwaitRedelivery(u loop.Unit, name string, now time.Time) bool {
 	s.advance(now)
 	staged, w := s.staged[u], s.workers[name]
 	if staged == nil || w == nil || staged.workerName != name {
@@ -183,9 +183,9 @@ func (s *Schedule) Keeps(u loop.Unit, name string, now time.Time) bool {
 	return true
 }
 
-// Brings records that a worker is uploading finished work, or is blocked from doing so. For a while its leases neither
-// expire nor are executed speculatively, since more finished units may be queued on the same connection.
-func (s *Schedule) Brings(name string, now time.Time) {
+// Uploading records that a worker is uploading finished work, or is blocked from doing so. For a while its leases
+// neither expire nor are executed speculatively, since more finished units may be queued on the same connection.
+func (s *Schedule) Uploading(name string, now time.Time) {
 	s.advance(now)
 	w := s.workers[name]
 	if w == nil {
@@ -199,8 +199,8 @@ func (s *Schedule) Brings(name string, now time.Time) {
 	}
 }
 
-// Again records that the bytes of a delivered unit are lost. The unit is requeued at once.
-func (s *Schedule) Again(u loop.Unit, now time.Time) {
+// Requeue records that the bytes of a delivered unit are lost. The unit is requeued at once.
+func (s *Schedule) Requeue(u loop.Unit, now time.Time) {
 	s.advance(now)
 	if l := s.staged[u]; l != nil {
 		s.release(l)

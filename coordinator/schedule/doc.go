@@ -13,7 +13,7 @@
 //	            ├─ after a pause: Failed ─┴──────────┤
 //	            └─ Again, Expire ────────────────────┘
 //
-// Units that a worker already has (Join, Keeps) are leased without Next.
+// Units that a worker already has (Join, AwaitRedelivery) are leased without Next.
 //
 // Units are not stored: they are cut from the pending indices when a worker asks, so no queued unit can go stale. Only
 // a requeued unit keeps its bounds, so that it is retried under the same name and with the same seeds. The schedule is
@@ -57,7 +57,8 @@
 // A worker that fails consecutive units of a campaign enters exponential backoff for that campaign and serves other
 // campaigns meanwhile.
 //
-// For autoscaling, a [Rental] computes the number of machines per pool that meets all deadlines at the lowest cost.
+// For autoscaling, a [AutoscaleProblem] computes the number of machines per pool that meets all deadlines at the lowest
+// cost.
 //
 // # Failures
 //
@@ -69,6 +70,6 @@
 // C14 (budget is reserved), I3 (in flight and pending, per component), C2 (only offered indices, which are below the
 // reservation, are leased), C4 (a rejected attempt goes to another worker), C9 (units that a worker announces are in
 // flight with it; again). No index is leased twice at the same time, except after Expire or Leave, or for speculative
-// execution ([Schedule.Overtakes]). If a waiting unit fits an idle worker, some worker starts it within AvoidFor, or
+// execution ([Schedule.Straggler]). If a waiting unit fits an idle worker, some worker starts it within AvoidFor, or
 // within MaxDelay if the unit has failed.
 package schedule

@@ -87,8 +87,8 @@ func (s *Schedule) Leave(name string, now time.Time) {
 	s.allPolled = false
 }
 
-// Bar stops or resumes leasing a generator's units to a joined worker. Its current leases are unaffected.
-func (s *Schedule) Bar(name, generator string, barred bool) {
+// SetBlocked stops or resumes leasing a generator's units to a joined worker. Its current leases are unaffected.
+func (s *Schedule) SetBlocked(name, generator string, barred bool) {
 	w := s.workers[name]
 	if w == nil || w.barred[generator] == barred || !slices.Contains(w.generators, generator) {
 		return
@@ -112,14 +112,14 @@ func (s *Schedule) Bar(name, generator string, barred bool) {
 	}
 }
 
-// Serves reports whether a worker that has joined may be leased units of a generator.
-func (s *Schedule) Serves(name, generator string) bool {
+// Eligible reports whether a worker that has joined may be leased units of a generator.
+func (s *Schedule) Eligible(name, generator string) bool {
 	w := s.workers[name]
 	return w != nil && !w.barred[generator]
 }
 
-// Makes reports whether a worker has a unit that it has yet to deliver or redeliver.
-func (s *Schedule) Makes(name string) bool {
+// HasUndelivered reports whether a worker has a unit that it has yet to deliver or redeliver.
+func (s *Schedule) HasUndelivered(name string) bool {
 	w := s.workers[name]
 	return w != nil && len(w.leases) > 0
 }
@@ -148,7 +148,7 @@ func (s *Schedule) Next(name string, free int, now time.Time) []loop.Lease {
 			break
 		}
 		t := q.track
-		if s.inTail && !s.o.Unhurried {
+		if s.inTail && !s.o.NoSpeculation {
 			size = s.shrinkUnit(w, t, size)
 		}
 		from, to, fails, ok := q.take(size)
@@ -192,8 +192,8 @@ func (s *Schedule) best(w *worker) (best *queue, size uint64) {
 	return best, size
 }
 
-// Watch sets whether a worker gets small units of a generator, so that its health is assessed sooner.
-func (s *Schedule) Watch(name, generator string, closely bool) {
+// SetSmallUnits sets whether a worker gets small units of a generator, so that its health is assessed sooner.
+func (s *Schedule) SetSmallUnits(name, generator string, closely bool) {
 	if w, g := s.workers[name], s.generators[generator]; w != nil && g != nil {
 		w.watched.put(g, closely)
 	}

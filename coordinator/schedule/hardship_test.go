@@ -35,7 +35,7 @@ func TestPoolShrinksToZero(t *testing.T) {
 	}
 	now := at(2)
 	for turns := 0; ; turns++ {
-		due, ok := s.Due()
+		due, ok := s.NextEvent()
 		if !ok {
 			break
 		}
@@ -99,7 +99,7 @@ func TestClockJumps(t *testing.T) {
 		t.Errorf("%d units are not leased again", len(held))
 	}
 	s.Problem(ahead)
-	if due, ok := s.Due(); ok && due.Before(ahead) {
+	if due, ok := s.NextEvent(); ok && due.Before(ahead) {
 		t.Errorf("due at %v", due)
 	}
 }
@@ -112,14 +112,14 @@ func TestThousandSmallCampaigns(t *testing.T) {
 		r := run(fmt.Sprintf("c%03d", i), 1, 0, 50)
 		r.Generator = []string{"g", "h"}[i%2]
 		s.Offer(r, start)
-		s.Agree(r.Campaign, Terms{Left: 50}, start)
+		s.SetTerms(r.Campaign, Terms{Remaining: 50}, start)
 	}
 	left, loads := 50_000, 0
 	on := make(map[string]string)
 	for turn := 0; left > 0; turn++ {
 		now := at(float64(20 * turn))
 		if p := s.Problem(now); p != nil {
-			s.Adopt(p.Solve(), now)
+			s.ApplyPlan(p.Solve(), now)
 		}
 		for _, name := range names {
 			for _, l := range s.Next(name, 1, now) {
@@ -129,7 +129,7 @@ func TestThousandSmallCampaigns(t *testing.T) {
 				}
 				s.Staged(l.Unit, name, int64(l.Unit.Count)*400, now)
 				s.Done(l.Unit, now)
-				s.Agree(l.Unit.Campaign, Terms{}, now)
+				s.SetTerms(l.Unit.Campaign, Terms{}, now)
 				left -= l.Unit.Count
 			}
 		}

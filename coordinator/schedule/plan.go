@@ -130,7 +130,7 @@ func later(a, b time.Time) time.Time {
 }
 
 // Problem returns the planning problem; nil if no plan is due or there is no choice to make. The caller solves it and
-// calls [Schedule.Adopt].
+// calls [Schedule.ApplyPlan].
 func (s *Schedule) Problem(now time.Time) *Problem {
 	s.advance(now)
 	if s.planning.next.IsZero() || s.planning.next.After(s.now) {
@@ -220,15 +220,15 @@ func (s *Schedule) isMeasuring(models []model) bool {
 	return false
 }
 
-// Plans reports whether a first plan is imminent. A worker that gets a lease before then may have to switch models
-// right afterwards.
-func (s *Schedule) Plans(now time.Time) bool {
+// PlanPending reports whether a first plan is imminent. A worker that gets a lease before then may have to switch
+// models right afterwards.
+func (s *Schedule) PlanPending(now time.Time) bool {
 	due := s.planning.solving || !s.planning.next.IsZero() && !s.planning.next.After(now)
 	return due && !s.planning.active && len(s.backlogs) > 1 && s.slots >= 2*len(s.backlogs)
 }
 
-// Planned returns a campaign's planned finish time; zero if the plan does not cover it.
-func (s *Schedule) Planned(campaign string) time.Time {
+// PlannedFinish returns a campaign's planned finish time; zero if the plan does not cover it.
+func (s *Schedule) PlannedFinish(campaign string) time.Time {
 	if c := s.campaigns[campaign]; c != nil && c.planned {
 		return c.plannedFinish
 	}
@@ -247,8 +247,8 @@ func (s *Schedule) planCanHelp(models []model) bool {
 	})
 }
 
-// Adopt puts a plan into effect.
-func (s *Schedule) Adopt(p Plan, now time.Time) {
+// ApplyPlan puts a plan into effect.
+func (s *Schedule) ApplyPlan(p Plan, now time.Time) {
 	s.advance(now)
 	s.dropPlan()
 	s.planning.active, s.planning.solving, s.allPolled = true, false, false
@@ -341,7 +341,7 @@ func (s *Schedule) dues() []due {
 	for _, c := range s.campaigns {
 		remaining := float64(c.pending)
 		if c.hasTerms {
-			remaining = math.Max(remaining, float64(c.terms.Left)-float64(c.inFlight))
+			remaining = math.Max(remaining, float64(c.terms.Remaining)-float64(c.inFlight))
 		}
 		if remaining <= 0 || c.gen == nil || c.suspended() {
 			continue

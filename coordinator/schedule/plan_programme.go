@@ -180,7 +180,7 @@ func (p *planProgramme) limitWarmSlots() {
 				}
 			}
 		case p.last > 0:
-			p.Most[w.variable] = warm * p.lengths[0] / p.horizon
+			p.Upper[w.variable] = warm * p.lengths[0] / p.horizon
 		default:
 			r := p.AddRow(0)
 			r[w.variable], r[p.lastLength] = 1, -warm

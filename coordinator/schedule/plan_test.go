@@ -28,7 +28,7 @@ func plan(t *testing.T, s *Schedule, now time.Time) {
 	if p == nil {
 		t.Fatal("there is nothing to plan")
 	}
-	s.Adopt(p.Solve(), now)
+	s.ApplyPlan(p.Solve(), now)
 }
 
 // Each worker gets what its hardware is comparatively good at, and stays with the model that it has
@@ -65,7 +65,7 @@ func TestPlanKeepsDeadlines(t *testing.T) {
 		r := run(campaign, 1, 0, 16_000) // 80 % of what all make until the first is due
 		r.Generator = map[string]string{"soon": "g", "later": "h"}[campaign]
 		s.Offer(r, start)
-		s.Agree(campaign, Terms{Left: r.Count, Deadline: at(due)}, start)
+		s.SetTerms(campaign, Terms{Remaining: r.Count, Deadline: at(due)}, start)
 	}
 	plan(t, s, start)
 	most := 0
@@ -141,21 +141,21 @@ func TestFirstPlanIsAwaited(t *testing.T) {
 	s := New(Options{})
 	crowd(s, 20, "g", "h")
 	for _, g := range []string{"g", "h"} {
-		if s.Plans(start) {
+		if s.PlanPending(start) {
 			t.Error("a plan is awaited while there is one generator to choose")
 		}
 		r := run("of "+g, 1, 0, 20_000)
 		r.Generator = g
 		s.Offer(r, start)
 	}
-	if !s.Plans(start) {
+	if !s.PlanPending(start) {
 		t.Error("nobody waits for the first plan")
 	}
 	p := s.Problem(start)
-	if !s.Plans(start) {
+	if !s.PlanPending(start) {
 		t.Error("nobody waits while it is made")
 	}
-	if s.Adopt(p.Solve(), start); s.Plans(at(1000)) {
+	if s.ApplyPlan(p.Solve(), start); s.PlanPending(at(1000)) {
 		t.Error("a later plan is awaited, too")
 	}
 }
@@ -169,7 +169,7 @@ func TestPlanTriesEverything(t *testing.T) {
 		r := run("of "+generator, 1, 0, samples)
 		r.Generator = generator
 		s.Offer(r, start)
-		s.Agree(r.Campaign, Terms{Left: samples, Deadline: at(3000)}, start)
+		s.SetTerms(r.Campaign, Terms{Remaining: samples, Deadline: at(3000)}, start)
 	}
 	plan(t, s, start)
 	makes := make(map[string]int)
@@ -211,7 +211,7 @@ func TestRemnantsAreMade(t *testing.T) {
 		r := run("of "+generator, 1, 0, map[string]uint64{"g": 200_000, "h": 200_000, "rare": 12}[generator])
 		r.Generator = generator
 		s.Offer(r, start)
-		s.Agree(r.Campaign, Terms{Left: r.Count, Deadline: at(30_000)}, start)
+		s.SetTerms(r.Campaign, Terms{Remaining: r.Count, Deadline: at(30_000)}, start)
 	}
 	plan(t, s, start)
 	for _, name := range names {
@@ -237,11 +237,11 @@ func TestLateAmongThoseOfItsGenerator(t *testing.T) {
 			s.rates.observe(hwType, r.Generator, 1, 1000, 1)
 		}
 		s.Offer(r, start)
-		terms := Terms{Left: samples}
+		terms := Terms{Remaining: samples}
 		if campaign == "due" {
 			terms.Deadline = at(2000)
 		}
-		s.Agree(campaign, terms, start)
+		s.SetTerms(campaign, terms, start)
 	}
 	plan(t, s, start)
 	first := func(now time.Time) (campaign string) {

@@ -98,7 +98,7 @@ func (s *Schedule) learn(w *worker, t *track, count int, millis int64) {
 	if typical, ok := s.rates.perSample(w.hwType, t.rateKey); ok {
 		// The first unit counts half: it may have been slow for another reason.
 		w.slowdownUnits++
-		weight := s.rates.weight(t.rateKey, count) * math.Max(s.o.Learning, 1/float64(w.slowdownUnits+1))
+		weight := s.rates.weight(t.rateKey, count) * math.Max(s.o.Smoothing, 1/float64(w.slowdownUnits+1))
 		w.slowdown += weight * (math.Max(0.1, measured/typical) - w.slowdown)
 	}
 	workers := 0
@@ -184,8 +184,8 @@ func rateKey(generator string, settings loop.Settings) string {
 	return generator + " " + settings.String()
 }
 
-// Slower returns a generator's time per sample with these settings relative to its average; 1 if unknown.
-func (s *Schedule) Slower(generator string, settings loop.Settings) float64 {
+// Slowdown returns a generator's time per sample with these settings relative to its average; 1 if unknown.
+func (s *Schedule) Slowdown(generator string, settings loop.Settings) float64 {
 	all, _ := s.rates.mean(generator)
 	if withSettings, ok := s.rates.mean(rateKey(generator, settings)); ok && all > 0 {
 		return withSettings / all
@@ -211,7 +211,7 @@ func (s *Schedule) Loaded(generator string, millis int64) {
 		e.millis = measured
 	}
 	e.measurements++
-	e.millis += s.o.Learning * (measured - e.millis)
+	e.millis += s.o.Smoothing * (measured - e.millis)
 }
 
 // loadEstimate returns a generator's load time estimate, creating it if needed.

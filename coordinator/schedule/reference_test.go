@@ -132,7 +132,7 @@ func TestAgainstTwin(t *testing.T) {
 					t.Fatalf("%s was leased while its campaign is held", l.Unit.ID())
 				}
 				g := &grant{hold: hold{l.Unit, name}}
-				from := s.Overtakes(l.Unit, name)
+				from := s.Straggler(l.Unit, name)
 				g.overtakes = from != ""
 				w.each(l.Unit, func(p spot) {
 					at, ok := w.at[p]
@@ -268,7 +268,7 @@ func TestAgainstTwin(t *testing.T) {
 			"unmade": func(t *rapid.T) {
 				name := names.Draw(t, "name")
 				for _, g := range w.of(name) {
-					s.Unmade(g.unit, name, now)
+					s.Returned(g.unit, name, now)
 					w.back(g)
 				}
 			},
@@ -277,7 +277,7 @@ func TestAgainstTwin(t *testing.T) {
 				if !ok {
 					return
 				}
-				s.Again(u, now)
+				s.Requeue(u, now)
 				if g := w.leases[hold{unit: u}]; g != nil {
 					w.back(g)
 				}
@@ -290,7 +290,7 @@ func TestAgainstTwin(t *testing.T) {
 				name := names.Draw(t, "name")
 				staged := w.leases[hold{unit: u}]
 				keeps := staged != nil && staged.staged == name && w.joined[name]
-				if s.Keeps(u, name, now) != keeps {
+				if s.AwaitRedelivery(u, name, now) != keeps {
 					t.Fatalf("%s keeps %s: want %v", name, u.ID(), keeps)
 				}
 				if !keeps {
@@ -319,32 +319,32 @@ func TestAgainstTwin(t *testing.T) {
 			"hold": func(t *rapid.T) {
 				c := rapid.SampledFrom([]string{"c", "d"}).Draw(t, "campaign")
 				if held[c] = !held[c]; held[c] {
-					s.Hold(c)
+					s.Suspend(c)
 				} else {
-					s.Release(c)
+					s.Resume(c)
 				}
 			},
 			"afford": func(t *rapid.T) {
 				c := rapid.SampledFrom([]string{"c", "d"}).Draw(t, "campaign")
 				left[c] = rapid.Int64Range(-1, 400_000).Draw(t, "left")
-				s.Afford(c, left[c])
+				s.SetBudget(c, left[c])
 			},
 			"loaded": func(t *rapid.T) { s.Loaded("g", rapid.Int64Range(1, 90_000).Draw(t, "loading")) },
 			"agree": func(t *rapid.T) {
-				terms := Terms{Priority: rapid.IntRange(0, 1).Draw(t, "priority"), Left: rapid.Uint64Range(0, 5000).Draw(t, "left")}
+				terms := Terms{Priority: rapid.IntRange(0, 1).Draw(t, "priority"), Remaining: rapid.Uint64Range(0, 5000).Draw(t, "left")}
 				if rapid.Bool().Draw(t, "due") {
 					terms.Deadline = now.Add(time.Duration(rapid.IntRange(-100, 5000).Draw(t, "seconds")) * time.Second)
 				}
-				s.Agree(rapid.SampledFrom([]string{"c", "d"}).Draw(t, "campaign"), terms, now)
+				s.SetTerms(rapid.SampledFrom([]string{"c", "d"}).Draw(t, "campaign"), terms, now)
 			},
 			"plan": func(*rapid.T) {
 				for _, c := range []string{"c", "d"} { // enough for a plan to be worth it
 					offer(Run{Place: Place{Campaign: c, Round: 1}, First: 200, Count: 50, Generator: generatorOf[c], UnitSize: 20})
-					s.Agree(c, Terms{Left: 5000}, now)
+					s.SetTerms(c, Terms{Remaining: 5000}, now)
 				}
 				if p := s.Problem(now); p != nil {
 					planned++
-					s.Adopt(p.Solve(), now)
+					s.ApplyPlan(p.Solve(), now)
 				}
 			},
 			"time": func(t *rapid.T) {
@@ -354,12 +354,12 @@ func TestAgainstTwin(t *testing.T) {
 			"": func(*rapid.T) { check() },
 		})
 		for c := range held {
-			s.Release(c)
+			s.Resume(c)
 			delete(held, c)
 		}
 		for c := range left {
 			left[c] = math.MaxInt64
-			s.Afford(c, left[c])
+			s.SetBudget(c, left[c])
 		}
 		// Two idle workers make everything that is pending, once every pause and
 		// every avoidance is over; nothing is lost on the way.
@@ -430,7 +430,7 @@ func consistent(s *Schedule) error {
 		}
 	}
 	for _, c := range s.campaigns {
-		if c.suspended() != s.Rests(c.name) {
+		if c.suspended() != s.Suspended(c.name) {
 			return fmt.Errorf("%s rests: %v", c.name, c.suspended())
 		}
 		if c.pending != waiting[c] {

@@ -25,8 +25,8 @@ type Options struct {
 	// UnitTime is the target maximum duration of a unit: on slow hardware, units are smaller than the campaign's unit
 	// size. Default 55 s.
 	UnitTime time.Duration
-	// Learning is the smoothing factor of the rates' moving averages. Default 0.2.
-	Learning float64
+	// Smoothing is the smoothing factor of the rates' moving averages. Default 0.2.
+	Smoothing float64
 	// AvoidFor is how long a retried unit avoids its previous worker if others have the generator. Default 60 s.
 	AvoidFor time.Duration
 	// MinDelay and MaxDelay bound the exponential backoff before a failed unit is retried. Defaults 1 s and 60 s.
@@ -34,9 +34,9 @@ type Options struct {
 	// PoisonResetAfter is the period after which a few more failing samples may be given up while their generator delivers
 	// nothing. Default 10 min.
 	PoisonResetAfter time.Duration
-	// Unhurried disables smaller tail units and speculative execution. No work is duplicated, and a campaign ends when
+	// NoSpeculation disables smaller tail units and speculative execution. No work is duplicated, and a campaign ends when
 	// its slowest worker does.
-	Unhurried bool
+	NoSpeculation bool
 }
 
 // Run is a run of open indices of a place, below what state has reserved (C2),
@@ -120,7 +120,7 @@ func New(o Options) *Schedule {
 	o.FirstLease = cmp.Or(o.FirstLease, 5*time.Minute)
 	o.StagedLease = cmp.Or(o.StagedLease, 24*time.Hour)
 	o.UnitTime = cmp.Or(o.UnitTime, 55*time.Second)
-	o.Learning = cmp.Or(o.Learning, 0.2)
+	o.Smoothing = cmp.Or(o.Smoothing, 0.2)
 	o.AvoidFor = cmp.Or(o.AvoidFor, time.Minute)
 	o.MinDelay = cmp.Or(o.MinDelay, time.Second)
 	o.MaxDelay = cmp.Or(o.MaxDelay, time.Minute)
@@ -136,7 +136,7 @@ func New(o Options) *Schedule {
 		timeBudgets: make(map[string]*timeBudget),
 		workers:     make(map[string]*worker),
 		staged:      make(map[loop.Unit]*lease),
-		rates:       rates{learningRate: o.Learning},
+		rates:       rates{learningRate: o.Smoothing},
 	}
 }
 
@@ -185,9 +185,9 @@ func (s *Schedule) knownAtOrAfter(t *track, i uint64) uint64 {
 	return w
 }
 
-// Due returns the time of the next timed event, such as a lease expiry or the end of a delay. The caller then calls
-// Expire, and Next for the waiting workers. ok is false if no event is scheduled.
-func (s *Schedule) Due() (at time.Time, ok bool) {
+// NextEvent returns the time of the next timed event, such as a lease expiry or the end of a delay. The caller then
+// calls Expire, and Next for the waiting workers. ok is false if no event is scheduled.
+func (s *Schedule) NextEvent() (at time.Time, ok bool) {
 	if len(s.deadlines) > 0 {
 		at, ok = s.deadlines[0].deadline, true
 	}
@@ -205,12 +205,12 @@ func (s *Schedule) Due() (at time.Time, ok bool) {
 // Ready reports whether a waiting worker might get a lease now.
 func (s *Schedule) Ready() bool { return !s.allPolled && (len(s.backlogs) > 0 || s.wakeupDue) }
 
-// Asked records that Next was called for all waiting workers. Polling them again is pointless until something changes
-// or time passes.
-func (s *Schedule) Asked() { s.allPolled, s.wakeupDue = true, false }
+// MarkPolled records that Next was called for all waiting workers. Polling them again is pointless until something
+// changes or time passes.
+func (s *Schedule) MarkPolled() { s.allPolled, s.wakeupDue = true, false }
 
-// Unasked records that a waiting worker was skipped, so there may still be work for it.
-func (s *Schedule) Unasked() { s.allPolled = false }
+// MarkSkipped records that a waiting worker was skipped, so there may still be work for it.
+func (s *Schedule) MarkSkipped() { s.allPolled = false }
 
 // InFlight counts the place's indices that are leased or staged, and those that
 // wait to be leased (I3).
@@ -230,13 +230,13 @@ const (
 	byThrottle
 )
 
-// Hold suspends leasing for a campaign until Release. Current leases continue, and requeued units wait.
-func (s *Schedule) Hold(campaign string) { s.setHolds(campaign, s.holds[campaign]|byHold) }
+// Suspend stops leasing for a campaign until Resume. Current leases continue, and requeued units wait.
+func (s *Schedule) Suspend(campaign string) { s.setHolds(campaign, s.holds[campaign]|byHold) }
 
-// Release ends a Hold.
-func (s *Schedule) Release(campaign string) { s.setHolds(campaign, s.holds[campaign]&^byHold) }
+// Resume undoes Suspend.
+func (s *Schedule) Resume(campaign string) { s.setHolds(campaign, s.holds[campaign]&^byHold) }
 
-// Throttle starts or ends a suspension like that of Hold, but independent of it.
+// Throttle starts or ends a suspension like that of Suspend, but independent of it.
 func (s *Schedule) Throttle(campaign string, on bool) {
 	if on {
 		s.setHolds(campaign, s.holds[campaign]|byThrottle)

@@ -121,7 +121,7 @@ func TestSettingsHaveTheirOwnSpeed(t *testing.T) {
 // The components of a campaign whose settings differ by split have their own speeds. A worker of an earlier release would
 // ignore the rules (C25).
 func TestSettingsBySplitHaveTheirOwnSpeed(t *testing.T) {
-	s := New(Options{UnitTime: 50 * time.Second, Unhurried: true})
+	s := New(Options{UnitTime: 50 * time.Second, NoSpeculation: true})
 	for name, fidelities := range map[string][]string{"a": {"draft", "final"}, "old": {"draft", "final"}, "drafts": {"draft"}} {
 		w := maker(name, "H100", "g")
 		w.Settings, w.SettingsFor = map[string]loop.Choices{"g": {"fidelity": fidelities}}, name != "old"
@@ -206,7 +206,7 @@ func TestRejectedAttemptAvoidsItsWorker(t *testing.T) {
 		s.Join(maker("b", "H100", "g"), at(0))
 		retry(s)
 		wantIDs(t, s.Next("a", 9, at(59)))
-		if due, ok := s.Due(); !ok || !due.Equal(at(60)) {
+		if due, ok := s.NextEvent(); !ok || !due.Equal(at(60)) {
 			t.Fatalf("due %v, %v; want a minute", due, ok)
 		}
 		wantIDs(t, s.Next("a", 9, at(60)), "c.1-t0-1-3-1")
@@ -241,12 +241,12 @@ func TestLeaveAndExpireKeepUnits(t *testing.T) {
 	s.rates.observe("H100", "g", 1, 5000, 1)
 	wantIDs(t, s.Next("b", 3, at(1)), "c.1-t0-0-0-50", "c.1-t0-0-50-50", "c.1-t0-0-100-11")
 	s.Join(maker("a", "L40S", "g"), at(1))
-	due, _ := s.Due()
+	due, _ := s.NextEvent()
 	if got := s.Expire(due.Add(-time.Nanosecond)); len(got) != 0 {
 		t.Fatalf("expired %v before their time", got)
 	}
 	var back []string
-	for at, ok := s.Due(); ok && len(back) < 3; at, ok = s.Due() {
+	for at, ok := s.NextEvent(); ok && len(back) < 3; at, ok = s.NextEvent() {
 		for _, g := range s.Expire(at) {
 			back = append(back, g.Worker+" "+g.Lease.Unit.ID())
 		}
@@ -274,14 +274,14 @@ func TestLeaseTime(t *testing.T) {
 	s.Join(maker("a", "H100", "g"), at(0))
 	s.Offer(run("c", 1, 0, 1000), at(0))
 	s.Next("a", 1, at(0))
-	if due, _ := s.Due(); !due.Equal(at(300)) {
+	if due, _ := s.NextEvent(); !due.Equal(at(300)) {
 		t.Fatalf("nothing learned: due %v, want 5 min", due.Sub(start))
 	}
 	u := loop.Unit{Campaign: "c", Round: 1, First: 0, Count: 50}
 	s.Staged(u, "a", 40_000, at(40)) // 0.8 s a sample
 	s.Done(u, at(41))
 	s.Next("a", 1, at(100))
-	if due, _ := s.Due(); !due.Equal(at(100 + 5*40)) {
+	if due, _ := s.NextEvent(); !due.Equal(at(100 + 5*40)) {
 		t.Fatalf("learned 40 s a unit: due %v, want 300 s", due.Sub(start))
 	}
 	// A straggler moves the rate by no more than 2.5 times would.
@@ -417,13 +417,13 @@ func TestStaged(t *testing.T) {
 		s := set(t)
 		s.Done(u, at(3))
 		wantFlow(t, s, place, 0, 0)
-		if _, ok := s.Due(); ok {
+		if _, ok := s.NextEvent(); ok {
 			t.Fatal("something is still due")
 		}
 	})
 	t.Run("again", func(t *testing.T) {
 		s := set(t)
-		s.Again(u, at(3))
+		s.Requeue(u, at(3))
 		wantIDs(t, s.Next("b", 1, at(3)), u.ID())
 	})
 	t.Run("refused", func(t *testing.T) {
@@ -640,11 +640,11 @@ func TestWatchedWorkersHaveSmallUnits(t *testing.T) {
 	s.Join(engine, at(0))
 	s.Offer(run("c", 1, 0, 500), at(0))
 	for _, name := range []string{"a", "b"} {
-		s.Watch(name, "g", true)
+		s.SetSmallUnits(name, "g", true)
 	}
 	wantIDs(t, s.Next("a", 1, at(0)), "c.1-t0-0-0-6")
 	wantIDs(t, s.Next("b", 1, at(0)), "c.1-t0-0-6-10")
-	s.Watch("a", "g", false)
+	s.SetSmallUnits("a", "g", false)
 	wantIDs(t, s.Next("a", 1, at(0)), "c.1-t0-0-16-50")
 }
 

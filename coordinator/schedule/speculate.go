@@ -109,7 +109,7 @@ func (s *Schedule) speculateOn(w *worker, group *lagging, rival *campaignState) 
 // maybeSpeculate grants w a speculative lease if that is better than serving q, which is nil if there is no other
 // work. It also schedules the next poll of idle workers.
 func (s *Schedule) maybeSpeculate(w *worker, q *queue) *lease {
-	if s.o.Unhurried {
+	if s.o.NoSpeculation {
 		return nil
 	}
 	if q != nil {
@@ -150,8 +150,8 @@ const (
 	pollPerWorker   = 200 * time.Microsecond
 )
 
-// Overtakes returns the straggler whose unit the worker is executing speculatively, or "" for a normal lease.
-func (s *Schedule) Overtakes(u loop.Unit, worker string) string {
+// Straggler returns the straggler whose unit the worker is executing speculatively, or "" for a normal lease.
+func (s *Schedule) Straggler(u loop.Unit, worker string) string {
 	for _, l := range s.leasesOf(u, worker) {
 		return l.straggler
 	}

@@ -187,7 +187,7 @@ func (c *fleetView) rate(key string, perSample float64) float64 {
 func (s *Schedule) tailUnitSize(w *worker, q *queue, size uint64) uint64 {
 	t := q.track
 	pending, workers := t.campaign.pending, uint64(t.gen.eligible)
-	if s.o.Unhurried || workers <= 1 || uint64(t.gen.backlog.count()) >= crowdedRatio*workers || pending >= 2*size*workers || t.campaign.planned && pending >= 2*size*t.gen.plannedSlots() {
+	if s.o.NoSpeculation || workers <= 1 || uint64(t.gen.backlog.count()) >= crowdedRatio*workers || pending >= 2*size*workers || t.campaign.planned && pending >= 2*size*t.gen.plannedSlots() {
 		return size
 	}
 	perSample, ok := s.perSample(w, t.rateKey)

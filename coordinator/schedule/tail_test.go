@@ -35,10 +35,10 @@ func play(t *testing.T, s *Schedule, samples map[string]int, hands ...*hand) map
 				}
 			}
 		}
-		s.Asked()
+		s.MarkPolled()
 	}
 	for ask(); len(done) < len(samples); ask() {
-		due, ok := s.Due()
+		due, ok := s.NextEvent()
 		var next *hand
 		for _, h := range hands {
 			if len(h.units) > 0 && (next == nil || h.free.Before(next.free)) {
@@ -143,7 +143,7 @@ func TestAWorkerIsFreeSoon(t *testing.T) {
 	if l := s.Next("w0", 1, start); l[0].Unit.Count != 50 {
 		t.Fatalf("the first unit has %d samples", l[0].Unit.Count)
 	}
-	s.Agree("soon", Terms{Left: 1, Deadline: at(100)}, start)
+	s.SetTerms("soon", Terms{Remaining: 1, Deadline: at(100)}, start)
 	s.Offer(run("soon", 1, 0, 1), start)
 	for turn, want := range []string{"soon", "later"} {
 		l := s.Next("w1", 1, at(float64(turn)))

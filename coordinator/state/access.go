@@ -162,7 +162,7 @@ func checkToken(t *Token) *Refused {
 	case t.Subject == "" && !loop.ValidName(strings.Replace(t.Name, "@", ".", 1)), t.Subject != "" && !strings.HasPrefix(t.Name, PersonPrefix):
 		return refused(Invalid, "name", "%q is not a name for a token", t.Name).
 			remedy("use up to 63 letters, digits, '_', '.', '-' and one '@', starting with a letter")
-	case strings.EqualFold(t.Name, Hone):
+	case strings.EqualFold(t.Name, SystemAuthor):
 		return refused(Invalid, "name", "%q is the author of the server's own changes", t.Name).remedy("choose another name")
 	case slices.ContainsFunc(t.Owners, func(o string) bool { return o == "" || len(o) > maxAuthorLength }):
 		return refused(Invalid, "owners", "an owner must have 1 to %d bytes", maxAuthorLength)
@@ -206,7 +206,7 @@ func (s *State) assignOwner(c *AssignOwner) Event {
 	if a.Kind == "" || a.Name == "" || len(a.Name) > maxAuthorLength || len(a.Owner) > maxAuthorLength {
 		return *refused(Invalid, "name", "a %s's name must have 1 to %d bytes, and its owner at most as many", a.Kind, maxAuthorLength)
 	}
-	switch current := s.Assigned(a.Kind, a.Name); current {
+	switch current := s.AssignedOwner(a.Kind, a.Name); current {
 	case a.Owner:
 		return AccessChanged{Duplicate: true}
 	case c.Previous:
@@ -274,8 +274,8 @@ func (s *State) HasActiveToken(name string, now int64) bool {
 	return false
 }
 
-// Assigned returns the owner that a resource is assigned to, or "".
-func (s *State) Assigned(kind, name string) string {
+// AssignedOwner returns the owner that a resource is assigned to, or "".
+func (s *State) AssignedOwner(kind, name string) string {
 	return s.access.assignments[resource{kind, name}].Owner
 }
 
@@ -307,7 +307,7 @@ func (b *builder) addToken(t *Token) error {
 }
 
 func (b *builder) addAssignment(a *Assignment) error {
-	if a.Name == "" || a.Owner == "" || b.s.Assigned(a.Kind, a.Name) != "" {
+	if a.Name == "" || a.Owner == "" || b.s.AssignedOwner(a.Kind, a.Name) != "" {
 		return fmt.Errorf("%s %q has no owner, or two", a.Kind, a.Name)
 	}
 	b.s.access.assign(*a)

@@ -114,8 +114,8 @@ func (c *campaign) deadline() int64 { return c.spec.Deadline.By(c.createdAt) }
 // changesTerms reports whether the amendment changed only the priority or deadline.
 func (a *Amendment) changesTerms() bool { return a.Priority != nil || a.Deadline != nil }
 
-// Asks reports whether the amendment changed the size of the campaign's request.
-func (a *Amendment) Asks() bool {
+// Resizes reports whether the amendment changed the size of the campaign's request.
+func (a *Amendment) Resizes() bool {
 	return a.Policy == "" && a.SpaceVersion == 0 && !a.Gated && !a.changesTerms()
 }
 

@@ -27,7 +27,7 @@ func TestWithholdingC31(t *testing.T) {
 	if v, _ := restored(t, s).Dataset("c", 1); campaignOf(t, s).State != Done || v.Audit == nil || *v.Audit != *publish.Publish.Audit {
 		t.Errorf("%s, with the audit %+v", campaignOf(t, s).State, v.Audit)
 	}
-	if publish.Needs() != Auditing || withhold.Needs() != Auditing {
+	if publish.RequiredVersion() != Auditing || withhold.RequiredVersion() != Auditing {
 		t.Error("older nodes would get these commands (C25)")
 	}
 }

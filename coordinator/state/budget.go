@@ -25,7 +25,7 @@ type Budget struct {
 // SetBudget stores or replaces a budget, or removes it if Micros is 0. The command is idempotent. Result: Configured.
 type SetBudget struct {
 	Budget Budget `cbor:"1,keyasint"`
-	// Version is the [State.Configuration] that the proposer saw, so that a delayed command (C10) cannot undo a newer one.
+	// Version is the [State.ConfigVersion] that the proposer saw, so that a delayed command (C10) cannot undo a newer one.
 	Version int    `cbor:"2,keyasint,omitempty"`
 	Author  string `cbor:"3,keyasint,omitempty"`
 	Reason  string `cbor:"4,keyasint,omitempty"`
@@ -50,8 +50,8 @@ func (m Month) Start() time.Time {
 	return time.Date(int(m)/12, time.Month(m%12+1), 1, 0, 0, 0, 0, time.UTC)
 }
 
-// Charged identifies one campaign in one month. It stays in the ledger when the campaign is deleted.
-type Charged struct {
+// ChargeKey identifies one campaign in one month. It stays in the ledger when the campaign is deleted.
+type ChargeKey struct {
 	Month    Month  `cbor:"1,keyasint"`
 	Campaign string `cbor:"2,keyasint"`
 	// Created tells apart campaigns that had the same name, in Unix microseconds.
@@ -62,8 +62,8 @@ type Charged struct {
 
 // Charge is an entry of the ledger: what one campaign spent in one month.
 type Charge struct {
-	Charged `cbor:"1,keyasint"`
-	Spent   Spent `cbor:"2,keyasint"`
+	ChargeKey `cbor:"1,keyasint"`
+	Spent     Spent `cbor:"2,keyasint"`
 }
 
 // budgeting holds the budgets, the ledger and the webhooks. Its maps hold values, so a snapshot clones them shallowly.
@@ -71,12 +71,12 @@ type budgeting struct {
 	// version counts the changes of budgets and webhooks.
 	version  int
 	budgets  map[string]Budget
-	ledger   map[Charged]Spent
+	ledger   map[ChargeKey]Spent
 	webhooks map[string]Webhook
 }
 
 func newBudgeting() budgeting {
-	return budgeting{budgets: map[string]Budget{}, ledger: map[Charged]Spent{}, webhooks: map[string]Webhook{}}
+	return budgeting{budgets: map[string]Budget{}, ledger: map[ChargeKey]Spent{}, webhooks: map[string]Webhook{}}
 }
 
 func (b budgeting) clone() budgeting {
@@ -132,8 +132,8 @@ func (s *State) checkBudget(b *Budget) *Refused {
 	return nil
 }
 
-// Configuration returns the version that a SetBudget or PutWebhook must name in order not to be stale.
-func (s *State) Configuration() int { return s.budgeting.version }
+// ConfigVersion returns the version that a SetBudget or PutWebhook must name in order not to be stale.
+func (s *State) ConfigVersion() int { return s.budgeting.version }
 
 // Budgets returns all budgets, sorted by owner: that of the installation comes first.
 func (s *State) Budgets() []Budget {
@@ -145,7 +145,7 @@ func (s *State) charge(c *campaign, before Spent, month Month) {
 	if s.version < Budgeting || c.meters.spent == before {
 		return
 	}
-	key := Charged{Month: month, Campaign: c.spec.Name, Created: c.createdAt, Owner: c.spec.Owner, Currency: c.spec.Price.Currency}
+	key := ChargeKey{Month: month, Campaign: c.spec.Name, Created: c.createdAt, Owner: c.spec.Owner, Currency: c.spec.Price.Currency}
 	s.budgeting.ledger[key] = s.budgeting.ledger[key].Plus(c.meters.spent.minus(before))
 }
 
@@ -204,7 +204,7 @@ func (b *builder) addBudgeting(r *budgetingRecord) error {
 		restored.budgets[budget.Owner] = budget
 	}
 	for _, c := range r.Ledger {
-		restored.ledger[c.Charged] = c.Spent
+		restored.ledger[c.ChargeKey] = c.Spent
 	}
 	for _, w := range r.Webhooks {
 		restored.webhooks[w.Name] = w

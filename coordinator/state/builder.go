@@ -324,7 +324,7 @@ func (b *builder) addKeys(r *keysRecord) error {
 		return errors.New("the keys do not fit")
 	}
 	if len(g.positions) == 0 && len(r.Uses) >= keysPerRecord*packedKey {
-		g.positions = make(map[[keyBytes]byte]int, min(b.s.keys.size, RememberedKeys)) // a full record: expect more
+		g.positions = make(map[[keyBytes]byte]int, min(b.s.keys.size, KeysPerGeneration)) // a full record: expect more
 	}
 	for packed := range slices.Chunk(r.Uses, packedKey) {
 		u := keyUse{key: [keyBytes]byte(packed), body: [keyBytes]byte(packed[keyBytes:]), sequence: binary.BigEndian.Uint64(packed[2*keyBytes:])}

@@ -144,7 +144,7 @@ func (c *campaign) evaluationQuota() uint64 {
 func (c *campaign) userRequested() loop.Extent {
 	extent := loop.Extent{Samples: c.original.Samples, Rounds: c.original.Rounds}
 	for i := range c.amendments {
-		if a := &c.amendments[i]; a.Author != Hone && a.Asks() {
+		if a := &c.amendments[i]; a.Author != SystemAuthor && a.Resizes() {
 			extent = loop.Extent{Samples: a.Samples, Rounds: a.Rounds}
 		}
 	}
@@ -166,7 +166,7 @@ func (s *State) Campaign(name string) (Campaign, bool) {
 		return Campaign{}, false
 	}
 	view := Campaign{
-		Campaign: c.spec, Version: c.version(), Decisive: c.decisiveVersion(), Deadline: c.deadline(), Gatings: c.gateChanges, SpaceVersion: c.spaceVersion, PolicyVersion: c.policyVersion, Canary: s.canary(c),
+		Campaign: c.spec, Version: c.version(), DecisionVersion: c.decisiveVersion(), Deadline: c.deadline(), GateChanges: c.gateChanges, SpaceVersion: c.spaceVersion, PolicyVersion: c.policyVersion, Canary: s.canary(c),
 		Document: c.document, At: c.createdAt, Round: len(c.rounds), State: c.state(),
 		Steered: c.steered, Amendments: slices.Clone(c.amendments), Wanted: c.userRequested(), Requested: c.requested(), LastRevoke: c.lastRevoke, Usage: c.meters.usage, Spent: c.meters.spent,
 	}
@@ -190,8 +190,8 @@ func (s *State) Campaign(name string) (Campaign, bool) {
 	return view, true
 }
 
-// Asked returns the current definition of a campaign. It is shared and must not be modified.
-func (s *State) Asked(name string) (*loop.Campaign, bool) {
+// CampaignSpec returns the current definition of a campaign. It is shared and must not be modified.
+func (s *State) CampaignSpec(name string) (*loop.Campaign, bool) {
 	c := s.campaigns[name]
 	if c == nil {
 		return nil, false

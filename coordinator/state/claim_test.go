@@ -30,7 +30,7 @@ func TestAClaimTakesEffectOnlyWithItsCommandC33(t *testing.T) {
 	refusedAs(t, s, Conflict, seal("asr", "speech", 5)) // nothing was posted
 	answer[ModelSealed](t, s, seal("asr", "vision", 0))
 	refusedAs(t, s, Conflict, seal("asr", "speech", 0))
-	if owner := restored(t, s).Assigned("model", "asr"); owner != "vision" {
+	if owner := restored(t, s).AssignedOwner("model", "asr"); owner != "vision" {
 		t.Errorf("the line belongs to %q", owner)
 	}
 	// A request without an owner has used the name since the proposer looked.
@@ -50,7 +50,7 @@ func TestPostsOfOneBatchClaimSeparatelyC33(t *testing.T) {
 			t.Errorf("post %d: %+v", i, a)
 		}
 	}
-	if v, _ := s.Model("asr", "1"); v.Rows != 2 || s.Assigned("model", "asr") != "speech" || s.Assigned("model", "ocr") != "vision" {
+	if v, _ := s.Model("asr", "1"); v.Rows != 2 || s.AssignedOwner("model", "asr") != "speech" || s.AssignedOwner("model", "ocr") != "vision" {
 		t.Errorf("%d rows, and the owners %+v", v.Rows, s.Assignments())
 	}
 }
@@ -60,7 +60,7 @@ func TestACampaignClaimsTheNewNamesThatItLearnsFromC33(t *testing.T) {
 	refusedAs(t, s, Conflict, creation("c", "speech", loop.LearnFrom{ModelLine: "detector"}))
 	answer[CampaignCreated](t, s, creation("a", "vision", loop.LearnFrom{ModelLine: "detector", EvalSet: "field@2"}, loop.LearnFrom{ModelLine: "net", EvalSet: "a.eval"}))
 	answer[CampaignCreated](t, s, creation("b", "speech", loop.LearnFrom{ModelLine: "detector", EvalSet: "field"}))
-	if all := s.Assignments(); len(all) != 2 || s.Assigned("model", "detector") != "vision" || s.Assigned("dataset", "field") != "vision" {
+	if all := s.Assignments(); len(all) != 2 || s.AssignedOwner("model", "detector") != "vision" || s.AssignedOwner("dataset", "field") != "vision" {
 		t.Errorf("the owners are %+v; net is in use by campaign c", all)
 	}
 }
@@ -80,6 +80,6 @@ func TestACampaignReservesAllItsDatasetsNamesC33(t *testing.T) {
 	answer[CampaignCreated](t, s, creation("c.revised", "vision", loop.LearnFrom{ModelLine: "detector"}))
 	answer[VersionRaised](t, s, raise(Claiming))
 	if len(s.Assignments()) > 0 || s.checkOwner("c.revised", datasetOwner{campaign: "c.revised"}) != nil {
-		t.Errorf("the owners are %+v, and c.revised is reserved for %s", s.Assignments(), s.Publisher("c.revised"))
+		t.Errorf("the owners are %+v, and c.revised is reserved for %s", s.Assignments(), s.CampaignPublishing("c.revised"))
 	}
 }

@@ -452,7 +452,7 @@ type Publish struct {
 	Owner   string   `cbor:"11,keyasint,omitempty"`
 	Reason  string   `cbor:"12,keyasint,omitempty"`
 	// Revises is the version of the campaign's dataset that this one republishes with replacements for its withdrawn
-	// samples, or 0. See [State.Unrevised].
+	// samples, or 0. See [State.NextToRevise].
 	Revises int `cbor:"13,keyasint,omitempty"`
 	// Audit is the version's membership-inference audit, if its campaign has one (C31).
 	Audit *loop.Audit `cbor:"16,keyasint,omitempty"`

@@ -166,8 +166,8 @@ func (s *State) checkPart(field string, part *loop.Object, rows []rowRange) *Ref
 	return checkCoverage(field, rows, part.Rows)
 }
 
-// Judge returns how the named sample would be classified if it were committed now (I5).
-func (s *State) Judge(campaign string, name loop.Name) Judgement {
+// Classify returns how the named sample would be classified if it were committed now (I5).
+func (s *State) Classify(campaign string, name loop.Name) Judgement {
 	k := s.component(campaign, name.Round, name.Domain, name.Component)
 	if k == nil {
 		return JudgedClosed
@@ -175,12 +175,12 @@ func (s *State) Judge(campaign string, name loop.Name) Judgement {
 	return k.judge(name.Index, name.Attempt)
 }
 
-// JudgeUnit counts how the samples of a unit would be classified if they were committed now. A unit without a fresh
+// ClassifyUnit counts how the samples of a unit would be classified if they were committed now. A unit without a fresh
 // sample need not be generated or gated.
-func (s *State) JudgeUnit(u loop.Unit) loop.Standing {
+func (s *State) ClassifyUnit(u loop.Unit) loop.Standing {
 	var status loop.Standing
 	for i := range u.Count {
-		countJudgement(&status, s.Judge(u.Campaign, u.Name(i)))
+		countJudgement(&status, s.Classify(u.Campaign, u.Name(i)))
 	}
 	return status
 }

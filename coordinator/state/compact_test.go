@@ -330,7 +330,7 @@ func (y *yard) check(t *rapid.T) {
 	var counted []string
 	for i := range 6 {
 		for attempt := range 20 {
-			if n := sampleName(1, 0, i, attempt); y.s.Judge("c", n) == JudgedDuplicate {
+			if n := sampleName(1, 0, i, attempt); y.s.Classify("c", n) == JudgedDuplicate {
 				counted = append(counted, n.Key())
 			}
 		}

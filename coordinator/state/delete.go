@@ -224,7 +224,7 @@ func (s *State) CheckDelete(c *Delete) (d Deletion, r *Refused) {
 		}
 	case DeleteRejected:
 		if _, ok := s.Campaign(c.Name); !ok {
-			return d, s.NoCampaign(c.Name)
+			return d, s.CampaignNotFound(c.Name)
 		}
 		kept := s.campaigns[c.Name].review.keptTotal()
 		d.Samples, d.Bytes = uint64(kept.Samples), uint64(kept.Bytes)
@@ -358,7 +358,7 @@ func (s *State) checkErase(c *Delete, d *Deletion) *Refused {
 		if err := x.Unit.Validate(); err != nil {
 			return invalid(err)
 		}
-		if x.Open == 0 || s.JudgeUnit(x.Unit).Fresh != x.Open {
+		if x.Open == 0 || s.ClassifyUnit(x.Unit).Fresh != x.Open {
 			return refused(Stale, "unjudged", "samples of unit %s were judged meanwhile", x.Unit.ID())
 		}
 	}

@@ -17,7 +17,7 @@ func (s *State) checkDeleteDataset(c *Delete, d *Deletion) *Refused {
 		}
 	}
 	if len(targets) == 0 {
-		return s.NoDataset(c.Name, c.Version)
+		return s.DatasetNotFound(c.Name, c.Version)
 	}
 	if c.Version != 0 {
 		d.Name = DatasetName{c.Name, c.Version}.String()
@@ -56,7 +56,7 @@ func (s *State) checkDeleteCampaign(name string, d *Deletion) *Refused {
 	c := s.campaigns[name]
 	switch {
 	case c == nil || c.deleted:
-		return s.NoCampaign(name)
+		return s.CampaignNotFound(name)
 	case c.state() == Closed && !c.finished():
 		return refused(Conflict, "campaign", "campaign %q is closed, but workers may still deliver its samples", name).remedy("try again in a moment")
 	case !c.finished():

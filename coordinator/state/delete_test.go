@@ -56,7 +56,7 @@ func TestEraseUnjudgedC35(t *testing.T) {
 		answer[Deleted](t, s, erasure(attempt, 3))
 	}
 	for _, s := range []*State{restored(t, s), s} {
-		if got := s.JudgeUnit(unit("c", 1, 0, 0, 0, 4)); got != (loop.Standing{Duplicate: 1, Stale: 3}) {
+		if got := s.ClassifyUnit(unit("c", 1, 0, 0, 0, 4)); got != (loop.Standing{Duplicate: 1, Stale: 3}) {
 			t.Errorf("the erased unit is delivered again: %+v", got)
 		}
 		if k := s.component("c", 1, loop.Train, 0); k.open.count != 3 || k.attempt(1) != 3 || k.refunded.get(1) != 3 {
@@ -260,7 +260,7 @@ func TestRetentionAgainstModelC35(t *testing.T) {
 							r.Fatalf("row %d of version %d: %+v", row, n, got)
 						}
 					}
-					if len(s.Erasing()[v.pack]) != v.pending || s.Forwarded(v.original) != v.pack || s.References(v.original) != (len(v.erased) == 0) {
+					if len(s.PendingErasures()[v.pack]) != v.pending || s.Forwarded(v.original) != v.pack || s.References(v.original) != (len(v.erased) == 0) {
 						r.Fatalf("the pack of version %d is not %+v", n, v)
 					}
 					packs, live = append(packs, v.pack), live+rows-len(v.erased)
@@ -284,7 +284,7 @@ func TestBaseOfARevisionC26(t *testing.T) {
 	s.datasets["c"] = []*DatasetVersion{{Name: "c", Version: 1, Selection: upTo(1), Revised: 1}, {Name: "c", Version: 2, Selection: upTo(2)}}
 	s.datasets["c.revised"] = []*DatasetVersion{{Name: "c.revised", Version: 1, Selection: upTo(1), Base: BaseRevised, Manifest: loop.Object{Key: "delta"}}}
 	for revises, want := range map[int]DatasetName{1: {"c.revised", 1}, 2: {"c", 2}} {
-		base, number := (&Frozen{*s}).DeltaBase(&Publish{Name: "c.revised", Version: 2, Revises: revises})
+		base, number := (&Snapshot{*s}).DeltaBase(&Publish{Name: "c.revised", Version: 2, Revises: revises})
 		if got := (DatasetName{base.Name, base.Version}); got != want || (number == BaseRevised) != (want.Name == "c") {
 			t.Errorf("the revision of c@%d has the base %s (%d)", revises, got, number)
 		}
@@ -300,7 +300,7 @@ func TestDeltaBaseC26(t *testing.T) {
 	s.version = Deltas
 	depth, stored := map[int]int{}, 0
 	for n := 1; n <= 2000; n++ {
-		base, number := (&Frozen{*s}).DeltaBase(&Publish{Name: "c", Version: n})
+		base, number := (&Snapshot{*s}).DeltaBase(&Publish{Name: "c", Version: n})
 		if stored += n - base.Version; number != 0 {
 			depth[n] = depth[base.Version] + 1
 		}

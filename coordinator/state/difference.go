@@ -55,9 +55,9 @@ func (v *DatasetVersion) Difference(selection []Selected) (copies []Copied, fres
 	return copies, fresh
 }
 
-// Advised yields the row number and the manifest's name, without the attempt, of each sample that was revoked after the
-// version was published. It reads no manifest: the rows are in the order of the selections.
-func (v *DatasetVersion) Advised() iter.Seq2[uint64, loop.Name] {
+// RevokedRows yields the row number and the manifest's name, without the attempt, of each sample that was revoked after
+// the version was published. It reads no manifest: the rows are in the order of the selections.
+func (v *DatasetVersion) RevokedRows() iter.Seq2[uint64, loop.Name] {
 	sources := v.Sources
 	if len(sources) == 0 {
 		sources = []Mixed{{Source: Source{Selection: v.Selection}, Advisory: v.Advisory}}

@@ -54,7 +54,7 @@ func TestDifferenceRebuildsTheSelection(t *testing.T) {
 			own[row], inMixture[uint64(len(next))+row] = name, loop.Name{Round: 2, Index: row}
 		}
 		mixture := DatasetVersion{Sources: []Mixed{{Source: Source{Selection: withSelected(nil, next)}}, {Source{Selection: v.Selection}, v.Advisory}}}
-		if got, mixed := maps.Collect(v.Advised()), maps.Collect(mixture.Advised()); !maps.Equal(got, own) || !maps.Equal(mixed, inMixture) {
+		if got, mixed := maps.Collect(v.RevokedRows()), maps.Collect(mixture.RevokedRows()); !maps.Equal(got, own) || !maps.Equal(mixed, inMixture) {
 			t.Fatalf("the withdrawn rows are %v, and %v in a mixture; want %v and %v", got, mixed, own, inMixture)
 		}
 	})

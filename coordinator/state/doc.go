@@ -31,7 +31,7 @@
 // # Concurrency
 //
 // A State has a single writer, and reads must not run concurrently with Apply. Getters return copies or immutable
-// values, which stay valid. [State.Snapshot] is cheap and must not run concurrently with Apply; the [Frozen] that it
+// values, which stay valid. [State.Snapshot] is cheap and must not run concurrently with Apply; the [Snapshot] that it
 // returns may be encoded while Apply continues. Neither has to copy large structures: index sets are copy-on-write per
 // leaf, and the catalogue and the idempotency keys are append-only lists.
 //

@@ -218,11 +218,11 @@ type Halted struct{ Campaign, Reason string }
 // Appended is the result of Append.
 type Appended struct {
 	// Posts has one entry per post of the command.
-	Posts []PostAnswer
+	Posts []PostResult
 }
 
-// PostAnswer is the result of one post.
-type PostAnswer struct {
+// PostResult is the result of one post.
+type PostResult struct {
 	// Accepted is the number of rows counted: all of the post's, or 0.
 	Accepted uint64
 	// Sequence identifies the change that added the part, if rows were counted.

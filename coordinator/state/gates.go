@@ -75,15 +75,15 @@ func (s *State) GateSetups(campaign string) []loop.GateSetups {
 	return all
 }
 
-// Accepted reports whether a sample of a campaign has ever passed its gates.
-func (s *State) Accepted(campaign string) bool {
+// AnyAccepted reports whether a sample of a campaign has ever passed its gates.
+func (s *State) AnyAccepted(campaign string) bool {
 	c := s.campaigns[campaign]
 	return c != nil && c.accepted()
 }
 
-// Judged reports whether any sample of a campaign has a final result: it passed the gates, or was abandoned after its
-// last attempt.
-func (s *State) Judged(campaign string) bool {
+// AnyJudged reports whether any sample of a campaign has a final result: it passed the gates, or was abandoned after
+// its last attempt.
+func (s *State) AnyJudged(campaign string) bool {
 	c := s.campaigns[campaign]
 	return c != nil && (c.accepted() || slices.ContainsFunc(c.rounds, func(r *round) bool {
 		return slices.ContainsFunc(r.components, func(k *component) bool { return k.abandoned.count > 0 })

@@ -122,7 +122,7 @@ func (s *State) haltFailingCampaigns(commit *Commit) (halted []Halted) {
 
 // halt pauses a campaign because of its gates' rejections; c must be owned.
 func (s *State) halt(c *campaign, reason string) {
-	c.steered = Steered{To: Paused, At: s.logTime, Author: Hone, Reason: reason, Answers: c.steered.Answers + 1, Halt: true}
+	c.steered = Steered{To: Paused, At: s.logTime, Author: SystemAuthor, Reason: reason, Answers: c.steered.Answers + 1, Halt: true}
 }
 
 // accepted reports whether a sample of the campaign has ever passed its gates.

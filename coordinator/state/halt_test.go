@@ -66,11 +66,11 @@ func TestHalt(t *testing.T) {
 					t.Errorf("halted after %d attempts: %+v", attempts, halted)
 				}
 				for _, s := range []*State{s, restored(t, s)} {
-					if c := campaignOf(t, s); c.State != Paused || c.Total.Abandoned > 0 || !c.Steered.Halt || c.Steered.Author != Hone || c.Steered.Reason != halted.Reason {
+					if c := campaignOf(t, s); c.State != Paused || c.Total.Abandoned > 0 || !c.Steered.Halt || c.Steered.Author != SystemAuthor || c.Steered.Reason != halted.Reason {
 						t.Errorf("%s by %+v: %+v", c.State, c.Steered, c.Total)
 					}
 				}
-				if s.JudgeUnit(late).Fresh == late.Count {
+				if s.ClassifyUnit(late).Fresh == late.Count {
 					answer[Committed](t, s, rejectedUnit(late))
 				}
 				answer[CampaignSteered](t, s, steer(Running, "ann", "mended"))
@@ -149,11 +149,11 @@ func TestChangeGates(t *testing.T) {
 	for _, s := range []*State{s, restored(t, s)} {
 		refusedAs(t, s, Stale, before)
 		c := campaignOf(t, s)
-		if a := c.Amendments[0]; c.Gatings != 1 || c.Campaign.Gates[0] != "sharp" || a.Author != "ann" || a.Reason != "blurred ones came through" || !a.Gated || a.Samples != 8 {
+		if a := c.Amendments[0]; c.GateChanges != 1 || c.Campaign.Gates[0] != "sharp" || a.Author != "ann" || a.Reason != "blurred ones came through" || !a.Gated || a.Samples != 8 {
 			t.Errorf("%+v", c)
 		}
 		again := delivered(unit)
-		again.Commit.Deliveries[0].Gates = c.Gatings
+		again.Commit.Deliveries[0].Gates = c.GateChanges
 		answer[Committed](t, s, again)
 	}
 	none := *change.ChangeGates
@@ -161,7 +161,7 @@ func TestChangeGates(t *testing.T) {
 	refusedAs(t, s, Stale, Command{ChangeGates: &none}) // of a version that is gone
 	none.Version = 2
 	answer[GatesChanged](t, s, Command{ChangeGates: &none})
-	if c := campaignOf(t, restored(t, s)); len(c.Campaign.Gates) > 0 || c.Gatings != 2 {
+	if c := campaignOf(t, restored(t, s)); len(c.Campaign.Gates) > 0 || c.GateChanges != 2 {
 		t.Errorf("%+v", c.Campaign)
 	}
 	for _, gates := range [][]string{{"a b"}, {"sharp", "sharp"}} {

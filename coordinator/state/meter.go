@@ -179,17 +179,17 @@ func (s *State) endAtCostLimit(g *GiveUp) Event {
 	c = s.mutableCampaign(g.Campaign)
 	event := GivenUp{Name: g.Campaign, Indices: c.abandonOpen(g.Reason, true)}
 	if p := c.pendingProposal(); p != nil {
-		c.resolveProposal(ProposalVoid, s.logTime, Hone, g.Reason)
+		c.resolveProposal(ProposalVoid, s.logTime, SystemAuthor, g.Reason)
 	}
 	if decided := c.decidedSamples(); c.spec.Samples != decided || c.spec.Rounds != len(c.rounds) {
-		c.amend(Amendment{Samples: decided, Rounds: len(c.rounds), At: s.logTime, Author: Hone, Reason: g.Reason})
+		c.amend(Amendment{Samples: decided, Rounds: len(c.rounds), At: s.logTime, Author: SystemAuthor, Reason: g.Reason})
 	}
 	return event
 }
 
-// Hone is the author of automatic changes: the rounds that Hone proposes, and the amendments that end a campaign at its
-// cost limit or goal.
-const Hone = "hone"
+// SystemAuthor is the author of automatic changes: the rounds that Hone proposes, and the amendments that end a
+// campaign at its cost limit or goal.
+const SystemAuthor = "hone"
 
 // decidedSamples returns the sum of the training quotas of the campaign's rounds.
 func (c *campaign) decidedSamples() (samples uint64) {

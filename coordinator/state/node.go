@@ -88,9 +88,9 @@ func (s *State) forgetNode(c *ForgetNode) Event {
 	return NodeForgotten{Name: c.Name, Forgotten: true}
 }
 
-// Refound turns s into the state of a new cluster without nodes. The caller must pass a lake epoch later than any that
-// the old cluster may have closed since, because the old cluster may still delete garbage of those epochs (C18).
-func (s *State) Refound(cluster string, epoch uint64) {
+// ResetCluster turns s into the state of a new cluster without nodes. The caller must pass a lake epoch later than any
+// that the old cluster may have closed since, because the old cluster may still delete garbage of those epochs (C18).
+func (s *State) ResetCluster(cluster string, epoch uint64) {
 	s.cluster, s.nodes, s.removedInstances, s.epoch = cluster, map[string]Node{}, nil, max(s.epoch+1, epoch)
 }
 

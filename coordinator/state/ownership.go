@@ -28,7 +28,7 @@ func (s *State) checkClaim(c *AssignOwner) *Refused {
 		return nil
 	}
 	a := &c.Assignment
-	if current := s.Assigned(a.Kind, a.Name); current != a.Owner && (current != c.Previous || c.New && s.nameInUse(a.Kind, a.Name)) {
+	if current := s.AssignedOwner(a.Kind, a.Name); current != a.Owner && (current != c.Previous || c.New && s.nameInUse(a.Kind, a.Name)) {
 		return refused(Conflict, "name", "another request has taken %s %s in the meantime", a.Kind, a.Name).remedy("choose another name")
 	}
 	return nil
@@ -42,9 +42,9 @@ func (s *State) nameInUse(kind, name string) bool {
 	case "policy":
 		return len(s.policies[name]) > 0
 	case "model":
-		return s.models[name] != nil || s.Learner(name) != ""
+		return s.models[name] != nil || s.CampaignLearningFrom(name) != ""
 	}
-	return len(s.datasets[name]) > 0 || s.Publisher(name) != ""
+	return len(s.datasets[name]) > 0 || s.CampaignPublishing(name) != ""
 }
 
 // claimInputs assigns to a new campaign's owner the model lines and evaluation sets that it learns from, unless they are
@@ -60,8 +60,8 @@ func (s *State) claimInputs(c *loop.Campaign) {
 	}
 }
 
-// Learner returns the oldest campaign that learns from a model line, or "".
-func (s *State) Learner(line string) (first string) {
+// CampaignLearningFrom returns the oldest campaign that learns from a model line, or "".
+func (s *State) CampaignLearningFrom(line string) (first string) {
 	for name, c := range s.campaigns {
 		learns := !c.deleted && slices.ContainsFunc(c.spec.LearnFrom, func(l loop.LearnFrom) bool { return l.ModelLine == line })
 		if learns && (first == "" || cmp.Or(cmp.Compare(c.createdAt, s.campaigns[first].createdAt), cmp.Compare(name, first)) < 0) {
@@ -76,11 +76,12 @@ func campaignSets(name string) []string {
 	return []string{name, loop.EvaluationSet(name), RevisedSet(name), RevisedSet(loop.EvaluationSet(name))}
 }
 
-// Publisher returns the campaign for which a dataset's name is reserved, or "". A deleted campaign keeps its names.
-func (s *State) Publisher(set string) string { return s.publisher(set, true) }
+// CampaignPublishing returns the campaign for which a dataset's name is reserved, or "". A deleted campaign keeps its
+// names.
+func (s *State) CampaignPublishing(set string) string { return s.publisher(set, true) }
 
-// publisher is Publisher. Without revised it ignores the names of revised sets, as before encoding version Claiming. A
-// dataset or campaign that took such a name then keeps it.
+// publisher is CampaignPublishing. Without revised it ignores the names of revised sets, as before encoding version
+// Claiming. A dataset or campaign that took such a name then keeps it.
 func (s *State) publisher(set string, revised bool) string {
 	base, versions := strings.TrimSuffix(set, revisedSuffix), s.datasets[set]
 	for i, name := range [...]string{set, loop.EvaluatedCampaign(set), base, loop.EvaluatedCampaign(base)} {
@@ -126,7 +127,7 @@ func (s *State) PrivateTo(kind, name string) string {
 		}
 	case PolicyKind:
 		if v, ok := versionAt(s.policies[name], 0); ok {
-			owner := s.PrivateTo(BudgetKind, cmp.Or(v.Policy.Owner, s.Assigned(kind, name)))
+			owner := s.PrivateTo(BudgetKind, cmp.Or(v.Policy.Owner, s.AssignedOwner(kind, name)))
 			return s.unlessShared(owner, func(c *loop.Campaign) bool { return c.Policy == name })
 		}
 	case ModelKind:
@@ -146,7 +147,7 @@ func (s *State) modelPrivateTo(line string) string {
 	learns := func(c *loop.Campaign) bool {
 		return slices.ContainsFunc(c.LearnFrom, func(from loop.LearnFrom) bool { return from.ModelLine == line })
 	}
-	owner := s.Assigned(ModelKind, line)
+	owner := s.AssignedOwner(ModelKind, line)
 	if owner != "" {
 		return s.unlessShared(s.PrivateTo(BudgetKind, owner), learns)
 	}
@@ -205,7 +206,7 @@ func (s *State) VisibleTo(canSee func(owner string) bool) *State {
 	v.campaigns, v.datasets = withoutHidden(s.campaigns, CampaignKind, hidden), withoutHidden(s.datasets, DatasetKind, hidden)
 	v.policies, v.models = withoutHidden(s.policies, PolicyKind, hidden), withoutHidden(s.models, ModelKind, hidden)
 	v.budgeting.ledger = maps.Clone(s.budgeting.ledger)
-	maps.DeleteFunc(v.budgeting.ledger, func(charged Charged, _ Spent) bool { return hidden(CampaignKind, charged.Campaign) })
+	maps.DeleteFunc(v.budgeting.ledger, func(charged ChargeKey, _ Spent) bool { return hidden(CampaignKind, charged.Campaign) })
 	v.retention.deletions = slices.DeleteFunc(slices.Clone(s.retention.deletions), func(d Deletion) bool {
 		return slices.ContainsFunc(d.Private, hiddenSpace) || slices.ContainsFunc(d.Models, func(m ModelName) bool { return hidden(ModelKind, m.Line) }) ||
 			slices.ContainsFunc(s.spacesOf(&d), hiddenSpace)

@@ -70,7 +70,7 @@ func pauses(s *State, snapshots, entries int) (snapshot, after, during, quiet ti
 func BenchmarkSnapshot(b *testing.B) {
 	for _, shape := range []string{"run", "random"} {
 		b.Run(shape, func(b *testing.B) {
-			s := loaded(b, 100_000_000, RememberedKeys, 10_000, shape == "random")
+			s := loaded(b, 100_000_000, KeysPerGeneration, 10_000, shape == "random")
 			for b.Loop() {
 				snapshot, after, during, quiet := pauses(s, 9, 20)
 				b.ReportMetric(float64(snapshot.Microseconds()), "µs/snapshot")

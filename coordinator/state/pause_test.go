@@ -82,7 +82,7 @@ func TestSnapshotCopiesLittle(t *testing.T) {
 			e := busy(s, r, 20, 20)
 			var before, after runtime.MemStats
 			runtime.ReadMemStats(&before)
-			var frozen *Frozen
+			var frozen *Snapshot
 			if snapshot {
 				frozen = s.Snapshot()
 			}
@@ -105,7 +105,7 @@ func TestSnapshotCopiesLittle(t *testing.T) {
 func BenchmarkRestore(b *testing.B) {
 	for _, shape := range []string{"run", "random"} {
 		b.Run(shape, func(b *testing.B) {
-			s := loaded(b, 100_000_000, RememberedKeys, 10_000, shape == "random")
+			s := loaded(b, 100_000_000, KeysPerGeneration, 10_000, shape == "random")
 			var out bytes.Buffer
 			start := time.Now()
 			if err := s.Snapshot().Encode(&out); err != nil {

@@ -15,7 +15,7 @@ func (s *State) appendPart(c *Append) Event {
 		return *r
 	}
 	space := c.Posts[0].Post.Space
-	results := make([]PostAnswer, len(c.Posts))
+	results := make([]PostResult, len(c.Posts))
 	sequence := s.Sequence() + 1 // of the part's change, if one is added
 	fresh := false
 	var void []uint32
@@ -66,20 +66,20 @@ func (v *ModelVersion) count(scores bool) *uint64 {
 	return &v.Rows
 }
 
-func (s *State) judgePost(posted *Posted) PostAnswer {
+func (s *State) judgePost(posted *Posted) PostResult {
 	p := &posted.Post
 	if use, ok := s.keys.find(keyOf(p)); ok {
 		if use.body != [keyBytes]byte(p.Body[:keyBytes]) {
-			return PostAnswer{Refused: refused(Invalid, "Idempotency-Key",
+			return PostResult{Refused: refused(Invalid, "Idempotency-Key",
 				"the key %q was used for another body", p.Key).remedy("send every body under a key of its own")}
 		}
-		return PostAnswer{DuplicateOf: use.sequence}
+		return PostResult{DuplicateOf: use.sequence}
 	}
 	if v, ok := s.Model(p.ModelLine, p.Version); ok && v.Sealed {
-		return PostAnswer{Refused: refused(Conflict, "model",
+		return PostResult{Refused: refused(Conflict, "model",
 			"%s@%s is sealed", p.ModelLine, p.Version).remedy("post outcomes of another version")}
 	}
-	return PostAnswer{Refused: s.checkClaim(posted.Claim)}
+	return PostResult{Refused: s.checkClaim(posted.Claim)}
 }
 
 func (s *State) checkAppend(c *Append) *Refused {

@@ -32,7 +32,7 @@ func TestPrivateResourcesC39(t *testing.T) {
 		t.Errorf("without a private space: %v", private())
 	}
 	hide := spaceOf("lab", "vision", "private")
-	if answer[SpacePut](t, s, hide); fmt.Sprint(private()) != "[lab c photos plain net vision]" || hide.Needs() != Privacy {
+	if answer[SpacePut](t, s, hide); fmt.Sprint(private()) != "[lab c photos plain net vision]" || hide.RequiredVersion() != Privacy {
 		t.Errorf("private are %v", private())
 	}
 	refusedAs(t, s, Conflict, spaceOf("lab", "vision", ""))

@@ -18,7 +18,7 @@ import (
 type machine struct {
 	state, replica *State
 	twin           *twin
-	frozen         *Frozen
+	frozen         *Snapshot
 	// frozenDigest is what the frozen state's digest was when it was frozen.
 	frozenDigest loop.Digest
 	flight       []Command
@@ -193,7 +193,7 @@ func (m *machine) deliver(t *rapid.T) {
 	for range rapid.IntRange(1, 2).Draw(t, "deliveries") {
 		d := Delivered{Worker: "w", Unit: m.unit(t), FirstRow: accepted, FirstVerdict: rejected, Fingerprinted: m.fingerprints}
 		now, _ := m.state.Campaign(d.Unit.Campaign)
-		d.Gates, d.Doubted = now.Gatings, rapid.IntRange(0, 4).Draw(t, "doubted") == 0
+		d.Gates, d.Doubted = now.GateChanges, rapid.IntRange(0, 4).Draw(t, "doubted") == 0
 		for offset := range d.Unit.Count {
 			verdict := rapid.IntRange(0, 9).Draw(t, "verdict")
 			if m.strict && verdict < 9 {
@@ -592,7 +592,7 @@ func (m *machine) checkView(t *rapid.T) {
 				continue
 			}
 			name := m.names[r.key][row]
-			if m.state.Judge(name.campaign, name.name) != JudgedDuplicate {
+			if m.state.Classify(name.campaign, name.name) != JudgedDuplicate {
 				t.Fatalf("%v is visible but not committed (I7)", name)
 			}
 			if shown[name] {

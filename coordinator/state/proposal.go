@@ -148,7 +148,7 @@ func (s *State) ruleProposal(ruling *RuleProposal) Event {
 		event.Duplicate = true // the first author and reason are kept
 		return event
 	case p.Ruling != nil:
-		return Refused{Stale, p.Settled(ruling.Campaign)}
+		return Refused{Stale, p.ResolvedError(ruling.Campaign)}
 	}
 	if ruling.Approve {
 		// The cuts or the campaign version may have changed since (C3, C15). The round must then be decided and
@@ -162,8 +162,8 @@ func (s *State) ruleProposal(ruling *RuleProposal) Event {
 	return event
 }
 
-// Settled returns an error that explains how a proposal was resolved and what to do instead.
-func (p *Proposal) Settled(campaign string) *loop.Error {
+// ResolvedError returns an error that explains how a proposal was resolved and what to do instead.
+func (p *Proposal) ResolvedError(campaign string) *loop.Error {
 	by := ""
 	if p.Ruling.Author != "" {
 		by = " by " + p.Ruling.Author

@@ -109,7 +109,7 @@ func TestSettled(t *testing.T) {
 		ProposalVoid:     "round: this proposal of round 4 is void: the campaign was closed, or has no such round any more (see hone campaign show c)",
 	} {
 		p := Proposal{Number: 4, Ruling: &Ruling{To: to, Author: "ann"}}
-		if got := p.Settled("c").Error(); got != want {
+		if got := p.ResolvedError("c").Error(); got != want {
 			t.Errorf("%s: %q, want %q", to, got, want)
 		}
 	}

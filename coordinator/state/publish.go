@@ -113,7 +113,7 @@ func (s *State) checkPublish(c *Publish, latest int) *Refused {
 	for _, name := range campaigns {
 		campaign := s.campaigns[name]
 		if campaign == nil || campaign.deleted {
-			return s.NoCampaign(name)
+			return s.CampaignNotFound(name)
 		}
 		lastRevoke = max(lastRevoke, campaign.lastRevoke)
 	}
@@ -181,7 +181,7 @@ const deltaRadix = 32
 // 0 (C26). That is usually the previous version. Every 32nd version goes back 32, every 1,024th 1,024, and so on. So a
 // reader follows at most 31 deltas, and a row is stored once, for each base-32 digit of the version's number. A revision
 // uses the revised version, unless the usual base is a later revision of the same rounds.
-func (f *Frozen) DeltaBase(c *Publish) (base DatasetVersion, number int) {
+func (f *Snapshot) DeltaBase(c *Publish) (base DatasetVersion, number int) {
 	step := 1
 	for c.Version > 0 && c.Version%(step*deltaRadix) == 0 {
 		step *= deltaRadix
@@ -462,7 +462,7 @@ func (s *State) DatasetVersions(name string) []DatasetVersion {
 func (s *State) Datasets() []string { return slices.Sorted(maps.Keys(s.datasets)) }
 
 // Select returns the committed samples of one domain in a campaign's rounds first..last, in the form that Publish
-// takes. It copies the sets; [Frozen.Select] does not need to.
+// takes. It copies the sets; [Snapshot.Select] does not need to.
 func (s *State) Select(campaign string, domain loop.Domain, first, last int) []Selected {
 	selection := s.selected(campaign, domain, first, last)
 	for i := range selection {

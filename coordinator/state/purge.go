@@ -171,8 +171,8 @@ func (s *State) AssetDeletion(asset loop.Digest) *Deletion {
 	return nil
 }
 
-// Erasing returns, for each pack that must be rewritten, its erased samples. The slices must not be modified.
-func (s *State) Erasing() map[string][]loop.Address { return maps.Clone(s.retention.erasing) }
+// PendingErasures returns, for each pack that must be rewritten, its erased samples. The slices must not be modified.
+func (s *State) PendingErasures() map[string][]loop.Address { return maps.Clone(s.retention.erasing) }
 
 // Forwarded returns the key under which a pack's samples are stored now. Any other key is returned unchanged.
 func (s *State) Forwarded(key string) string {
@@ -219,7 +219,7 @@ func (s *State) LastVersion(name string) int {
 }
 
 // LastVersion is like [State.LastVersion].
-func (f *Frozen) LastVersion(name string) int { return f.state.LastVersion(name) }
+func (f *Snapshot) LastVersion(name string) int { return f.state.LastVersion(name) }
 
 // DeletionOf returns the deletion that removed a dataset version or, for version 0, any version of the dataset. It
 // returns nil if there is none.
@@ -232,8 +232,8 @@ func (s *State) DeletionOf(name string, version int) (found *Deletion) {
 	return found
 }
 
-// NoDataset returns the error for a dataset version that is missing or deleted.
-func (s *State) NoDataset(name string, version int) *Refused {
+// DatasetNotFound returns the error for a dataset version that is missing or deleted.
+func (s *State) DatasetNotFound(name string, version int) *Refused {
 	label := name
 	if version != 0 {
 		label = DatasetName{name, version}.String()
@@ -244,8 +244,8 @@ func (s *State) NoDataset(name string, version int) *Refused {
 	return refused(NotFound, "dataset", "there is no dataset %s", label)
 }
 
-// NoCampaign returns the error for a campaign that is missing or deleted.
-func (s *State) NoCampaign(name string) *Refused {
+// CampaignNotFound returns the error for a campaign that is missing or deleted.
+func (s *State) CampaignNotFound(name string) *Refused {
 	for i := range s.retention.deletions {
 		if d := &s.retention.deletions[i]; d.Kind == DeleteCampaign && d.Name == name {
 			return refused(NotFound, "campaign", "campaign %q was deleted%s", name, d.attribution())

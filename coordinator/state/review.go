@@ -93,9 +93,9 @@ func (s *State) Reviews(campaign string) []Review {
 	return nil
 }
 
-// Replacing counts the open indices of the rounds first to last whose samples reviewers have rejected (C32). It omits
-// those of an unpublished evaluation set, because no later version would have them.
-func (s *State) Replacing(campaign string, first, last int) uint64 {
+// PendingReplacements counts the open indices of the rounds first to last whose samples reviewers have rejected (C32).
+// It omits those of an unpublished evaluation set, because no later version would have them.
+func (s *State) PendingReplacements(campaign string, first, last int) uint64 {
 	open := map[loop.Name]bool{}
 	for _, r := range s.Reviews(campaign) {
 		name := r.Sample.Name
@@ -185,7 +185,7 @@ func (s *State) checkReviews(c *RecordReviews) (fresh []Review, r *Refused) {
 			continue
 		case previous != nil && (previous.Verdict != loop.ReviewAccept || !c.Overrule):
 			return nil, verdictConflict(field, previous)
-		case previous != nil && s.Judge(c.Campaign, x.Name) != JudgedDuplicate:
+		case previous != nil && s.Classify(c.Campaign, x.Name) != JudgedDuplicate:
 			x = previous.Sample // it may have been withdrawn since, and must still be removable from the calibration
 		default:
 			if r := s.checkReviewed(field, c.Campaign, &x); r != nil {
@@ -219,7 +219,7 @@ func (s *State) checkReviewed(field, campaign string, x *ReviewedSample) *Refuse
 	if encoded, err := encoding.Marshal(x); err != nil || len(encoded) > maxEvidenceBytes {
 		return refused(Invalid, field, "the scores of %s cannot be encoded in %d bytes", x.Name.Key(), maxEvidenceBytes)
 	}
-	switch committed := s.Judge(campaign, x.Name) == JudgedDuplicate; {
+	switch committed := s.Classify(campaign, x.Name) == JudgedDuplicate; {
 	case s.component(campaign, x.Name.Round, x.Name.Domain, x.Name.Component) == nil:
 		return refused(NotFound, field, "campaign %q has no sample %s", campaign, x.Name.Key())
 	case committed && x.RejectedBy != "":

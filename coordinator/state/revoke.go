@@ -85,7 +85,7 @@ func (s *State) checkRevoke(c *Revoke) (revocable []RevokedSample, rows map[uint
 		if k := s.component(x.Campaign, x.Name.Round, x.Name.Domain, x.Name.Component); k != nil && ignoreAttempt {
 			x.Name.Attempt = k.attempt(x.Name.Index)
 		}
-		if s.Judge(x.Campaign, x.Name) != JudgedDuplicate || seen[sample{x.Campaign, x.Name}] {
+		if s.Classify(x.Campaign, x.Name) != JudgedDuplicate || seen[sample{x.Campaign, x.Name}] {
 			continue
 		}
 		seen[sample{x.Campaign, x.Name}] = true
@@ -135,9 +135,9 @@ const revisedSuffix = ".revised"
 // samples (C13). It needs a separate name, because version N of a campaign's dataset is always round N.
 func RevisedSet(set string) string { return set + revisedSuffix }
 
-// Unrevised returns a version of a campaign's datasets that must be republished, because a replacement for one of its
-// withdrawn samples, or one that it lacks, is committed. It skips datasets whose revised name is too long or taken.
-func (s *State) Unrevised(campaign string) (DatasetVersion, bool) {
+// NextToRevise returns a version of a campaign's datasets that must be republished, because a replacement for one of
+// its withdrawn samples, or one that it lacks, is committed. It skips datasets whose revised name is too long or taken.
+func (s *State) NextToRevise(campaign string) (DatasetVersion, bool) {
 	if c := s.campaigns[campaign]; c == nil || c.lastRevoke == 0 {
 		return DatasetVersion{}, false
 	}

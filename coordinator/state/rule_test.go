@@ -230,14 +230,14 @@ func TestJudgement(t *testing.T) {
 		{loop.Name{Round: 1, Domain: loop.Probe}, JudgedClosed},
 		{loop.Name{Round: 1, Index: 1 << 32}, JudgedClosed},
 	} {
-		if got := s.Judge("c", test.name); got != test.want {
+		if got := s.Classify("c", test.name); got != test.want {
 			t.Errorf("%+v: %d, want %d", test.name, got, test.want)
 		}
 	}
-	if s.Judge("d", sampleName(1, 0, 0, 0)) != JudgedClosed {
+	if s.Classify("d", sampleName(1, 0, 0, 0)) != JudgedClosed {
 		t.Error("an unknown campaign is not closed")
 	}
-	if got, want := s.JudgeUnit(unit("c", 1, 0, 0, 0, 8)), (loop.Standing{Fresh: 3, Duplicate: 1, Stale: 1, Closed: 3}); got != want {
+	if got, want := s.ClassifyUnit(unit("c", 1, 0, 0, 0, 8)), (loop.Standing{Fresh: 3, Duplicate: 1, Stale: 1, Closed: 3}); got != want {
 		t.Errorf("%+v, want %+v", got, want)
 	}
 	runs := s.OpenRuns("c", 1, loop.Train, 0, 0, 2)
@@ -465,7 +465,7 @@ func TestPostsOfOneEntry(t *testing.T) {
 	c.Append.Part.Rows = 5
 	got := answer[Appended](t, s, c)
 	sequence := s.Sequence()
-	want := []PostAnswer{{Accepted: 2, Sequence: sequence}, {DuplicateOf: sequence}, {Accepted: 1, Sequence: sequence}}
+	want := []PostResult{{Accepted: 2, Sequence: sequence}, {DuplicateOf: sequence}, {Accepted: 1, Sequence: sequence}}
 	for i := range want {
 		if got.Posts[i] != want[i] {
 			t.Errorf("post %d: %+v, want %+v", i, got.Posts[i], want[i])

@@ -21,12 +21,12 @@ import (
 // checksum is the SHA-256 of everything before it, and doubles as the state's digest.
 const snapshotMagic = "hone state\n"
 
-// Frozen is an immutable view of the state at the time of Snapshot. It may be encoded concurrently with Apply.
-type Frozen struct{ state State }
+// Snapshot is an immutable view of the state at the time of Snapshot. It may be encoded concurrently with Apply.
+type Snapshot struct{ state State }
 
 // Snapshot freezes the state. It copies no bitmaps; they are copied on write (C23).
-func (s *State) Snapshot() *Frozen {
-	f := &Frozen{*s}
+func (s *State) Snapshot() *Snapshot {
+	f := &Snapshot{*s}
 	f.state.spaces = maps.Clone(s.spaces)
 	f.state.policies = maps.Clone(s.policies)
 	f.state.generators = maps.Clone(s.generators)
@@ -47,37 +47,37 @@ func (s *State) Snapshot() *Frozen {
 }
 
 // Sequence returns the sequence of the last change.
-func (f *Frozen) Sequence() uint64 { return f.state.Sequence() }
+func (f *Snapshot) Sequence() uint64 { return f.state.Sequence() }
 
 // Time is like [State.Time].
-func (f *Frozen) Time() int64 { return f.state.Time() }
+func (f *Snapshot) Time() int64 { return f.state.Time() }
 
 // Epoch is the lake's open epoch.
-func (f *Frozen) Epoch() uint64 { return f.state.epoch }
+func (f *Snapshot) Epoch() uint64 { return f.state.epoch }
 
 // Dataset is like [State.Dataset].
-func (f *Frozen) Dataset(name string, version int) (DatasetVersion, bool) {
+func (f *Snapshot) Dataset(name string, version int) (DatasetVersion, bool) {
 	return f.state.Dataset(name, version)
 }
 
 // Select is like [State.Select].
-func (f *Frozen) Select(campaign string, domain loop.Domain, first, last int) []Selected {
+func (f *Snapshot) Select(campaign string, domain loop.Domain, first, last int) []Selected {
 	return f.state.selected(campaign, domain, first, last)
 }
 
 // Digest returns the checksum of the state's snapshot, which is equal on all replicas at the same log index (I6). Like
 // any getter, it must not run concurrently with Apply.
-func (s *State) Digest() loop.Digest { return (&Frozen{*s}).Digest() }
+func (s *State) Digest() loop.Digest { return (&Snapshot{*s}).Digest() }
 
 // Digest is the snapshot's checksum.
-func (f *Frozen) Digest() loop.Digest {
+func (f *Snapshot) Digest() loop.Digest {
 	digest, err := f.encode(io.Discard)
 	invariant(err == nil, "the state cannot be encoded: %v", err)
 	return digest
 }
 
 // Encode writes the snapshot.
-func (f *Frozen) Encode(w io.Writer) error {
+func (f *Snapshot) Encode(w io.Writer) error {
 	digest, err := f.encode(w)
 	if err == nil {
 		_, err = w.Write(digest[:])
@@ -89,7 +89,7 @@ func (f *Frozen) Encode(w io.Writer) error {
 }
 
 // encode writes the snapshot without its checksum, and returns the checksum.
-func (f *Frozen) encode(w io.Writer) (loop.Digest, error) {
+func (f *Snapshot) encode(w io.Writer) (loop.Digest, error) {
 	hash := sha256.New()
 	out := bufio.NewWriterSize(io.MultiWriter(hash, w), 1<<16)
 	out.WriteString(snapshotMagic)

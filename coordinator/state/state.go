@@ -46,7 +46,7 @@ type State struct {
 	// holds lists the leader's automatic holds, oldest first. The slice is replaced, never modified.
 	holds []Hold
 
-	// generation is incremented by every snapshot. A value of an older generation may be shared with a Frozen, and is
+	// generation is incremented by every snapshot. A value of an older generation may be shared with a Snapshot, and is
 	// copied before it is modified.
 	generation uint64
 
@@ -68,12 +68,12 @@ type State struct {
 	partial bool
 }
 
-// RememberedKeys is the size of a generation of idempotency keys: a key is kept until at least that many newer keys
+// KeysPerGeneration is the size of a generation of idempotency keys: a key is kept until at least that many newer keys
 // have been added (C21).
-const RememberedKeys = 1 << 20
+const KeysPerGeneration = 1 << 20
 
 // New returns the empty state of a cluster.
-func New(clusterID string) *State { return newSized(clusterID, RememberedKeys) }
+func New(clusterID string) *State { return newSized(clusterID, KeysPerGeneration) }
 
 func newSized(clusterID string, keysPerGeneration int) *State {
 	return &State{
@@ -270,7 +270,7 @@ func (s *State) Check(c *Command, now int64) Event {
 	case Refused:
 		return e
 	case Appended:
-		if !slices.ContainsFunc(e.Posts, func(a PostAnswer) bool { return a.Refused == nil }) {
+		if !slices.ContainsFunc(e.Posts, func(a PostResult) bool { return a.Refused == nil }) {
 			return e
 		}
 	}

@@ -138,7 +138,7 @@ func TestAnOwnersOldestAssignmentMakesRoom(t *testing.T) {
 	for i := range maxAssignments + 1 {
 		assign(i+1, fmt.Sprint("pod", i), "cloud")
 	}
-	if s.Assigned("worker", "pod0") != "" || s.Assigned("worker", "pod1") != "cloud" || s.Assigned("worker", "other") != "lab" {
+	if s.AssignedOwner("worker", "pod0") != "" || s.AssignedOwner("worker", "pod1") != "cloud" || s.AssignedOwner("worker", "other") != "lab" {
 		t.Fatal("another assignment than the owner's oldest was removed")
 	}
 }

@@ -80,7 +80,7 @@ func (m *machine) configure(t *rapid.T) {
 		}
 	}
 	name, ids := rapid.SampledFrom([]string{"x", "y"}).Draw(t, "name"), rapid.SliceOfN(rapid.SampledFrom([]string{"p", "q", "r"}), 0, 2)
-	switch version := m.state.Configuration(); rapid.IntRange(0, 2).Draw(t, "kind") {
+	switch version := m.state.ConfigVersion(); rapid.IntRange(0, 2).Draw(t, "kind") {
 	case 0:
 		m.propose(Command{SetBudget: &SetBudget{Version: version, Budget: Budget{Owner: name, Micros: rapid.Uint64Range(0, 2).Draw(t, "limit"),
 			Currency: rapid.SampledFrom([]string{"USD", "EUR"}).Draw(t, "currency")}}})

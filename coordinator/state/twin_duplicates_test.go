@@ -23,7 +23,7 @@ func (w *twin) deduplicate(d *Deduplicate) (Event, bool) {
 	}
 	event := Deduplicated{Halted: d.Halt != "" && !c.halted && c.steered != Closed}
 	if event.Halted {
-		c.steered, c.by, c.halted = Paused, Hone, true
+		c.steered, c.by, c.halted = Paused, SystemAuthor, true
 		c.steering++
 	}
 	references := map[uint64]bool{}

@@ -70,7 +70,7 @@ func (w *twin) halts(commit *Commit) (halted []Halted) {
 			x.attempt++
 			x.abandoned, x.rejected, x.spared = false, false, x.attempt
 		}
-		c.tried, c.halted, c.steered, c.by = 0, true, Paused, Hone
+		c.tried, c.halted, c.steered, c.by = 0, true, Paused, SystemAuthor
 		c.steering++
 		halted = append(halted, Halted{Campaign: name})
 	}

@@ -455,7 +455,7 @@ func (w *twin) append(c *Append) Event {
 		part.kind = loop.ObservationParts
 	}
 	for _, p := range c.Posts {
-		var answer PostAnswer
+		var answer PostResult
 		identity := fmt.Sprintf("%q", []string{p.Post.Space, p.Post.ModelLine, p.Post.Version, p.Post.Run, p.Post.Key})
 		known := -1
 		// The current generation and the one before.

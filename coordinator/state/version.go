@@ -10,7 +10,7 @@ import (
 
 // The encoding versions of log entries and snapshots (C25). A cluster starts at version 1; version 2 adds cost
 // accounting and compaction. A field or command that older builds do not know requires a new version, which
-// [Command.Needs] must report.
+// [Command.RequiredVersion] must report.
 const (
 	FirstVersion = 1
 	// PacksInLake publishes dataset versions without listing their packs, of which a large version has a million.
@@ -101,9 +101,9 @@ func checkVersion(what string, version byte, known int) error {
 	return nil
 }
 
-// Needs returns the encoding version that the command requires. The leader proposes the command only once that version
-// is active.
-func (c *Command) Needs() int {
+// RequiredVersion returns the encoding version that the command requires. The leader proposes the command only once
+// that version is active.
+func (c *Command) RequiredVersion() int {
 	switch {
 	case c.Claim != nil, c.AssignOwner != nil && c.AssignOwner.New, c.Append != nil && slices.ContainsFunc(c.Append.Posts, func(p Posted) bool { return p.Claim != nil }):
 		return Claiming
@@ -212,7 +212,7 @@ func (m Meter) hasUsage() bool { return len(m.Usage) > 0 || m.UsageMicros != 0 }
 func (e *Entry) needs() int {
 	version := FirstVersion
 	for i := range e.Commands {
-		version = max(version, e.Commands[i].Needs())
+		version = max(version, e.Commands[i].RequiredVersion())
 	}
 	return version
 }
@@ -229,7 +229,7 @@ func (s *State) raiseVersion(c *RaiseVersion) Event {
 	if c.To > 255 {
 		return *refused(Invalid, "to", "version %d does not fit into the byte that says it", c.To)
 	}
-	if behind := s.Behind(c.To); len(behind) > 0 {
+	if behind := s.NodesBehind(c.To); len(behind) > 0 {
 		return *refused(Conflict, "to", "%s not encoding version %d", nodesUnderstand(behind), c.To).
 			remedy("upgrade them first, or remove them: hone cluster remove NODE")
 	}
@@ -240,19 +240,19 @@ func (s *State) raiseVersion(c *RaiseVersion) Event {
 	return VersionRaised{Version: s.version}
 }
 
-// Behind returns the nodes that do not support a version, sorted by name.
-func (s *State) Behind(version int) []Node {
+// NodesBehind returns the nodes that do not support a version, sorted by name.
+func (s *State) NodesBehind(version int) []Node {
 	return slices.DeleteFunc(s.Nodes(), func(n Node) bool { return n.Version >= version })
 }
 
 // CheckVersion rejects a command that needs a later version than the active one: with a Conflict that names the nodes
 // to upgrade, or as Stale if all are upgraded and only the RaiseVersion is outstanding.
 func (s *State) CheckVersion(c *Command) *Refused {
-	needs := c.Needs()
+	needs := c.RequiredVersion()
 	if needs <= s.version {
 		return nil
 	}
-	if behind := s.Behind(needs); len(behind) > 0 {
+	if behind := s.NodesBehind(needs); len(behind) > 0 {
 		return refused(Conflict, "", "this needs encoding version %d of the cluster, which has version %d: %s no later one", needs, s.version, nodesUnderstand(behind)).
 			remedy("upgrade these nodes; what all understand is put in force by itself")
 	}

@@ -42,7 +42,7 @@ func TestRaiseVersion(t *testing.T) {
 	}
 	answer[NodeRegistered](t, s, registered("n2", 2))
 	refusedAs(t, s, Conflict, raise(2))
-	if got := s.Behind(2); len(got) != 1 || got[0].Name != "n3" || s.Version() != 1 {
+	if got := s.NodesBehind(2); len(got) != 1 || got[0].Name != "n3" || s.Version() != 1 {
 		t.Errorf("%+v is behind version 2; version %d is in force", got, s.Version())
 	}
 	answer[NodeForgotten](t, s, Command{ForgetNode: &ForgetNode{"n3", "n3"}})
@@ -77,7 +77,7 @@ var update = flag.Bool("update", false, "write testdata/versions.txt anew")
 
 // C25: what an older build does not know needs a later version. testdata/versions.txt
 // has every field that an entry can hold and the version that it came in; a new
-// field is of the latest, and Command.Needs must say so of a command that has it.
+// field is of the latest, and Command.RequiredVersion must say so of a command that has it.
 func TestNewFieldsNeedTheirVersion(t *testing.T) {
 	const path = "testdata/versions.txt"
 	since := map[string]int{}
@@ -105,8 +105,8 @@ func TestNewFieldsNeedTheirVersion(t *testing.T) {
 		lines[fmt.Sprintln(version, name)] = true
 		var c Command
 		put(reflect.ValueOf(&c).Elem(), path)
-		if c.Needs() < version {
-			t.Errorf("%s came in version %d, but a command that has it needs only version %d", name, version, c.Needs())
+		if c.RequiredVersion() < version {
+			t.Errorf("%s came in version %d, but a command that has it needs only version %d", name, version, c.RequiredVersion())
 		}
 	})
 	for name, version := range since {

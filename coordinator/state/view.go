@@ -90,13 +90,13 @@ type Amendment struct {
 type Campaign struct {
 	Campaign *loop.Campaign
 	Version  int
-	// Decisive is the latest version that changed more than priority or deadline. A round decided for it or a later
+	// DecisionVersion is the latest version that changed more than priority or deadline. A round decided for it or a later
 	// version is valid for Version.
-	Decisive int
+	DecisionVersion int
 	// Deadline is in Unix microseconds; 0 means none.
 	Deadline int64
-	// Gatings counts the changes of the campaign's gates.
-	Gatings       int
+	// GateChanges counts the changes of the campaign's gates.
+	GateChanges   int
 	SpaceVersion  int
 	PolicyVersion int
 	// Canary is the policy version that runs as a canary, or 0.

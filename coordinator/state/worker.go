@@ -38,8 +38,8 @@ type SteeredWorker struct {
 	Version int `cbor:"7,keyasint"`
 }
 
-// Bars reports whether the given process of the worker must not receive leases.
-func (w *SteeredWorker) Bars(process string) bool {
+// Blocks reports whether the given process of the worker must not receive leases.
+func (w *SteeredWorker) Blocks(process string) bool {
 	return w.To == WorkerHeld || w.To == WorkerDraining && w.Process == process
 }
 

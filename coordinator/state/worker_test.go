@@ -83,16 +83,16 @@ func TestSteerWorker(t *testing.T) {
 		t.Errorf("%+v", got)
 	}
 	held := restored(t, s).SteeredWorker("gpu-7")
-	if !held.Bars("a") || held.Author != "ann" || held.Reason != "its fan is loud" || held.At == 0 {
+	if !held.Blocks("a") || held.Author != "ann" || held.Reason != "its fan is loud" || held.At == 0 {
 		t.Errorf("%+v", held)
 	}
 	refusedAs(t, s, Stale, steer(WorkerFree, "", 0)) // who proposed it has not seen that it is held
 	answer[WorkerSteered](t, s, steer(WorkerDraining, "a", 1))
-	if drains := s.SteeredWorker("gpu-7"); !drains.Bars("a") || drains.Bars("b") {
+	if drains := s.SteeredWorker("gpu-7"); !drains.Blocks("a") || drains.Blocks("b") {
 		t.Errorf("%+v", drains)
 	}
 	answer[WorkerSteered](t, s, steer(WorkerFree, "", 2))
-	if free := s.SteeredWorker("gpu-7"); free.Bars("a") || len(s.SteeredWorkers()) != 1 {
+	if free := s.SteeredWorker("gpu-7"); free.Blocks("a") || len(s.SteeredWorkers()) != 1 {
 		t.Errorf("%+v", free)
 	}
 	refusedAs(t, s, Invalid, steer(WorkerDraining, "", 3))

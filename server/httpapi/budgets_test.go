@@ -201,7 +201,7 @@ func TestTheBudgetsPriceIsAFloorC36(t *testing.T) {
 				w.Must("POST", "/v1/campaigns", strings.Replace(unpriced, "NAME", name, 1)+c.more)
 			}
 			w.Node.View(func(s *state.State) {
-				if asked, _ := s.Asked(name); asked.Price.GPUHour != c.want {
+				if asked, _ := s.CampaignSpec(name); asked.Price.GPUHour != c.want {
 					t.Errorf("%s: %+v, want %v", name, asked.Price, c.want)
 				}
 			})

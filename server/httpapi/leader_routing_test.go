@@ -82,10 +82,10 @@ func TestLeaderRouting(t *testing.T) {
 
 		waiting := make(chan string, 1)
 		go func() { waiting <- ask(t.Context(), leader, "GET", "/wait").Body.String() }()
-		replicatest.Pass(time.Second) // it has begun to wait
+		replicatest.AdvanceClock(time.Second) // it has begun to wait
 
 		// A partitioned node knows no leader, and reports that within the timeout. It still serves stale reads.
-		c.Network.Part(leader)
+		c.Network.Partition(leader)
 		if a := ask(t.Context(), leader, "GET", "/v1/spaces"); a.Code != 503 || a.Header().Get("Retry-After") == "" {
 			t.Errorf("a leader without followers: %d %s", a.Code, a.Body)
 		}
@@ -116,7 +116,7 @@ func TestLeaderRoutingDuringSilence(t *testing.T) {
 		leader, follower := c.Leader().Name(), c.Follower().Name()
 		afterSilence := func() (to string, took time.Duration) {
 			began := time.Now()
-			replicatest.Pass(220 * time.Millisecond)
+			replicatest.AdvanceClock(220 * time.Millisecond)
 			a := ask(t.Context(), follower, "POST", "/v1/spaces")
 			if a.Code == http.StatusOK {
 				return a.Body.String(), time.Since(began)
@@ -128,8 +128,8 @@ func TestLeaderRoutingDuringSilence(t *testing.T) {
 		if to, took := afterSilence(); to != leader || took < 250*time.Millisecond || took > time.Second {
 			t.Errorf("the leader %s was silent for 250 ms; the request went to %q after %v", leader, to, took)
 		}
-		replicatest.Pass(5 * time.Second)
-		c.Network.Part(leader)
+		replicatest.AdvanceClock(5 * time.Second)
+		c.Network.Partition(leader)
 		if to, took := afterSilence(); to != c.AwaitLeader(leader).Name() || took > 700*time.Millisecond {
 			t.Errorf("the leader %s was lost; the request went to %q after %v", leader, to, took)
 		}
@@ -143,7 +143,7 @@ func TestLeaderRoutingOnStoppingNode(t *testing.T) {
 		ask := fronts(c)
 		c.Grow(3)
 		alone := c.Leader().Name()
-		c.Network.Part(alone)
+		c.Network.Partition(alone)
 		c.AwaitLeader(alone)
 		stopped, stop := context.WithCancel(t.Context())
 		stop()
@@ -151,7 +151,7 @@ func TestLeaderRoutingOnStoppingNode(t *testing.T) {
 			ctx, stop := context.WithCancel(t.Context())
 			waiting := make(chan *httptest.ResponseRecorder, 1)
 			go func() { waiting <- ask(ctx, alone, method, "/v1/spaces") }()
-			replicatest.Pass(httpapi.SearchPatience / 2)
+			replicatest.AdvanceClock(httpapi.SearchPatience / 2)
 			stop()
 			if a := <-waiting; a.Code != 503 || a.Header().Get("Retry-After") == "" {
 				t.Errorf("%s: %d %s", method, a.Code, a.Body)
@@ -183,7 +183,7 @@ func TestDeposedLeaderSettlesNothing(t *testing.T) {
 		if err := deliver(); err == nil || errors.Is(err, loop.ErrUnavailable) {
 			t.Errorf("a unit of no round is answered %v", err)
 		}
-		c.Network.Part(old.Name())
+		c.Network.Partition(old.Name())
 		if err := deliver(); !errors.Is(err, loop.ErrUnavailable) {
 			t.Errorf("cut off, the leader answers %v", err)
 		}
@@ -206,7 +206,7 @@ func TestClockIsConfirmedBeforeATerm(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		for _, build := range []string{"1", "2"} {
-			n, err := replica.New(replica.Options{Dir: dir, Build: build, Outside: replica.Outside{Now: func() time.Time {
+			n, err := replica.New(replica.Options{Dir: dir, Build: build, Hooks: replica.Hooks{Now: func() time.Time {
 				if build == "1" {
 					return time.Now().Add(24 * time.Hour) // it was wrong, and has been set right
 				}
@@ -228,14 +228,14 @@ func TestClockIsConfirmedBeforeATerm(t *testing.T) {
 				})
 			}()
 			if build == "2" {
-				replicatest.Pass(time.Minute)
+				replicatest.AdvanceClock(time.Minute)
 				answer := httptest.NewRecorder()
 				front.ServeHTTP(answer, httptest.NewRequest(http.MethodPost, "/v1/cluster/clock", nil))
 				if answer.Code != http.StatusOK {
 					t.Errorf("confirm-clock: %d %s", answer.Code, answer.Body)
 				}
 			}
-			replicatest.Pass(10 * time.Second)
+			replicatest.AdvanceClock(10 * time.Second)
 			select {
 			case <-led:
 			default:

@@ -151,7 +151,7 @@ func opened(c *replicatest.Cluster) *open {
 	c.Options = func(options *replica.Options) {
 		name := options.Name
 		options.HangAfter = time.Minute
-		options.Outside.Writing = func() {
+		options.Hooks.BeforeWrite = func() {
 			if h := o.hung.Load(); h != nil && h.name == name {
 				<-h.over
 			}
@@ -321,7 +321,7 @@ func (o *open) live(seed uint64, seconds int) {
 				} else {
 					o.ask(client, fmt.Sprintf("n%d", 1+dice.IntN(3)), in) // like a client that does not know the leader yet
 				}
-				replicatest.Pass(time.Duration(5+dice.IntN(100)) * time.Millisecond)
+				replicatest.AdvanceClock(time.Duration(5+dice.IntN(100)) * time.Millisecond)
 			}
 		})
 	}
@@ -332,7 +332,7 @@ func (o *open) live(seed uint64, seconds int) {
 // trouble makes leaders come and go.
 func (o *open) trouble(dice *rand.Rand, end time.Time) {
 	for time.Now().Before(end) {
-		replicatest.Pass(time.Duration(500+dice.IntN(2000)) * time.Millisecond)
+		replicatest.AdvanceClock(time.Duration(500+dice.IntN(2000)) * time.Millisecond)
 		leader := o.Leader()
 		if leader == nil {
 			continue
@@ -342,7 +342,7 @@ func (o *open) trouble(dice *rand.Rand, end time.Time) {
 			_ = leader.Transfer("") // to any node; there may be none
 			continue
 		case 1:
-			o.Network.Part(leader.Name())
+			o.Network.Partition(leader.Name())
 		case 2:
 			for _, other := range []string{"n1", "n2", "n3"} {
 				if other != leader.Name() {
@@ -354,13 +354,13 @@ func (o *open) trouble(dice *rand.Rand, end time.Time) {
 			// on believing that it leads.
 			h := &hanging{leader.Name(), make(chan struct{})}
 			o.hung.Store(h)
-			replicatest.Pass(200 * time.Millisecond)
-			o.Network.Part(leader.Name())
-			replicatest.Pass(4 * time.Second)
+			replicatest.AdvanceClock(200 * time.Millisecond)
+			o.Network.Partition(leader.Name())
+			replicatest.AdvanceClock(4 * time.Second)
 			o.hung.Store(nil)
 			close(h.over)
 		}
-		replicatest.Pass(time.Duration(1000+dice.IntN(3000)) * time.Millisecond)
+		replicatest.AdvanceClock(time.Duration(1000+dice.IntN(3000)) * time.Millisecond)
 		o.Network.Heal()
 	}
 	o.Network.Heal()
@@ -413,7 +413,7 @@ func lived(t *testing.T, seed uint64, seconds int) (history []porcupine.Operatio
 		o := opened(c)
 		c.Grow(3)
 		o.live(seed, seconds)
-		c.Equal()
+		c.AwaitConverged()
 		history = o.history
 	})
 	return history

@@ -33,7 +33,7 @@ func TestProbes(t *testing.T) {
 			return coord.Run
 		}
 		var ahead atomic.Uint64
-		c.Options = func(o *replica.Options) { o.Outside.Others = longerLogs{o.Outside.Others, &ahead} }
+		c.Options = func(o *replica.Options) { o.Hooks.PeerAPI = longerLogs{o.Hooks.PeerAPI, &ahead} }
 		says := func(node string) string {
 			var codes []int
 			for _, path := range []string{"/healthz", "/readyz", "/readyz?leader", "/readyz?leader=true"} {
@@ -55,7 +55,7 @@ func TestProbes(t *testing.T) {
 		if got := says(follower); got != "[200 503 503 503]" {
 			t.Errorf("a follower that lacks a committed entry: %s", got)
 		}
-		go func() { replicatest.Pass(200 * time.Millisecond); c.Put(1) }()
+		go func() { replicatest.AdvanceClock(200 * time.Millisecond); c.Put(1) }()
 		if got := says(follower); got != "[200 200 503 503]" {
 			t.Errorf("a follower that trails a busy leader: %s", got)
 		}
@@ -69,7 +69,7 @@ func TestProbes(t *testing.T) {
 				}
 			}
 		}
-		c.Network.Part(leader)
+		c.Network.Partition(leader)
 		c.AwaitLeader(leader)
 		c.Await("the old leader to notice", func() bool { return says(leader) == "[200 503 503 503]" })
 	})
@@ -77,12 +77,12 @@ func TestProbes(t *testing.T) {
 
 // longerLogs makes the other nodes report more committed entries than they have.
 type longerLogs struct {
-	replica.Others
+	replica.PeerAPI
 	by *atomic.Uint64
 }
 
 func (l longerLogs) Node(ctx context.Context, url string) (api.Node, error) {
-	node, err := l.Others.Node(ctx, url)
+	node, err := l.PeerAPI.Node(ctx, url)
 	node.Applied += l.by.Load()
 	return node, err
 }

@@ -70,13 +70,13 @@ func TestRelay(t *testing.T) {
 		silent = leader
 		waiting := make(chan *httptest.ResponseRecorder, 1)
 		go func() { waiting <- ask(follower, "X-Forwarded-For", "a") }()
-		replicatest.Pass(time.Minute)
+		replicatest.AdvanceClock(time.Minute)
 		select {
 		case a := <-waiting:
 			t.Errorf("a leader that is slow is waited for, not %d %s", a.Code, a.Body)
 		default:
 		}
-		c.Network.Part(leader)
+		c.Network.Partition(leader)
 		c.AwaitLeader(leader)
 		if a := <-waiting; a.Code != 503 || a.Header().Get("Retry-After") == "" || !strings.Contains(a.Body.String(), "the leader has changed") {
 			t.Errorf("a leader that was cut off: %d %s", a.Code, a.Body)

@@ -22,7 +22,7 @@ func TestUncommittedIndicesAddUpToThePendingSamples(t *testing.T) {
 			for limit, most := range map[uint64]int{100: 102, 50_000: int(pending)} {
 				all, sum := s.Uncommitted("c", limit), 0.0
 				for _, u := range all {
-					if sum += u.Weight; u.Abandoned || u.Name.Index >= 30_000 || s.Judge("c", u.Name) == state.JudgedDuplicate {
+					if sum += u.Weight; u.Abandoned || u.Name.Index >= 30_000 || s.Classify("c", u.Name) == state.JudgedDuplicate {
 						t.Errorf("%+v is not pending", u)
 					}
 				}

@@ -36,7 +36,7 @@ type World struct {
 	Problems map[string]string
 
 	// Outside is the node's environment. Start sets its Carry hook to apply Lose.
-	Outside replica.Outside
+	Outside replica.Hooks
 	// Lose chooses the fault for each proposal; nil injects none.
 	Lose   func() Loss
 	losing sync.Mutex
@@ -72,8 +72,8 @@ func In(t *testing.T, o coordinator.Options, test func(t *testing.T, w *World)) 
 // Start starts a coordinator and waits until it is the leader and idle.
 func (w *World) Start() {
 	w.T.Helper()
-	w.Outside.Carry = w.carry
-	node, err := replica.New(replica.Options{Dir: w.Dir, Outside: w.Outside})
+	w.Outside.WrapProposal = w.carry
+	node, err := replica.New(replica.Options{Dir: w.Dir, Hooks: w.Outside})
 	if err != nil {
 		w.T.Fatal(err)
 	}

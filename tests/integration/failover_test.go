@@ -61,7 +61,7 @@ func (h *house) lead() {
 		h.t.Fatal(err)
 	}
 	judges := gateStage{Stage: gate.New(gate.Options{Lake: h.store})}
-	coord := coordinator.New(coordinator.Options{Node: node, Gates: judges, Schedule: schedule.Options{Unhurried: true},
+	coord := coordinator.New(coordinator.Options{Node: node, Gates: judges, Schedule: schedule.Options{NoSpeculation: true},
 		Parts: parts{h.store}, Staging: h.store, Collection: h.store, View: blank{node: node}, Logger: log})
 	hub := gpuworker.NewHub(gpuworker.HubOptions{Dispatcher: coord, Receiver: coord, Logger: log, Grace: time.Millisecond})
 	mux := http.NewServeMux()

@@ -28,7 +28,7 @@ func simulateFleet(t *testing.T, document string, more ...string) (code int, std
 // The variants from the file and from the command line are shown beside the unchanged fleet.
 func TestFleetSimulate(t *testing.T) {
 	code, text, problem := simulateFleet(t, smallFleet, "--more", "a=-1,b=3", "--output", "json")
-	var got []fleet.Answer
+	var got []fleet.Result
 	if err := json.Unmarshal([]byte(text), &got); code != cmdutil.ExitOK || err != nil || len(got) != 3 {
 		t.Fatalf("exit code %d, %v: %s%s", code, err, text, problem)
 	}

@@ -16,7 +16,7 @@ const everything = 1 << 30
 func (l *ledger) entered(e *state.Entry, events []state.Event) {
 	s := l.w.truth
 	for i := range e.Commands {
-		if needs := e.Commands[i].Needs(); needs > l.inForce {
+		if needs := e.Commands[i].RequiredVersion(); needs > l.inForce {
 			violation("C25: the log has an entry of version %d, but the cluster version is %d", needs, l.inForce)
 		}
 	}
@@ -37,7 +37,7 @@ func (l *ledger) entered(e *state.Entry, events []state.Event) {
 	l.counts()
 	l.w.checkCharges()
 	for _, x := range l.view.samples {
-		if j := s.Judge(x.row.sample.campaign, x.row.sample.name); j != state.JudgedDuplicate {
+		if j := s.Classify(x.row.sample.campaign, x.row.sample.name); j != state.JudgedDuplicate {
 			violation("I2: %s is visible, and is judged %d", x.row.sample, j)
 		}
 	}
@@ -111,7 +111,7 @@ func (l *ledger) answered(c *state.Command, event state.Event, then []state.Even
 	}
 }
 
-func (l *ledger) judgedPost(p *state.Posted, a state.PostAnswer) {
+func (l *ledger) judgedPost(p *state.Posted, a state.PostResult) {
 	id := (&post{post: p.Post}).id()
 	l.w.meet("a post is a duplicate", a.DuplicateOf > 0)
 	l.w.meet("a key is used for another body", a.Refused != nil)
@@ -250,7 +250,7 @@ func (l *ledger) open(s *state.State, at schedule.Place) (open uint64) {
 	for _, u := range s.OpenRuns(at.Campaign, at.Round, at.Domain, at.Component, 0, everything) {
 		for i := range u.Count {
 			x := sample{u.Campaign, u.Name(i)}
-			if j := s.Judge(x.campaign, x.name); j != state.JudgedFresh {
+			if j := s.Classify(x.campaign, x.name); j != state.JudgedFresh {
 				violation("C1: %s is to be leased, and is judged %d", x, j)
 			}
 			if s == l.w.truth {
@@ -292,7 +292,7 @@ func (l *ledger) givenUp(s *state.State, at schedule.Place, count uint64) {
 			last := sample{at.Campaign, loop.Name{Domain: at.Domain, Round: at.Round, Component: at.Component, Index: index}}
 			last.name.Attempt = l.attempts[last]
 			switch {
-			case s.Judge(last.campaign, last.name) != state.JudgedClosed:
+			case s.Classify(last.campaign, last.name) != state.JudgedClosed:
 				violation("C4: %s is abandoned, and is judged otherwise", last)
 			case a.Gate == "" && (campaign.State == state.Closed || l.ended[at.Campaign]):
 			case a.Gate == loop.DuplicatesGate && campaign.State == state.Closed && l.duplicates[last]:

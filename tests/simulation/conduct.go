@@ -15,7 +15,7 @@ import (
 type conductor struct {
 	t    *term
 	name string
-	next *leader.Conductor
+	next *leader.Reconciler
 	// busy is set while a step is running or scheduled; news is set if the campaign has changed since.
 	busy, news bool
 	duplicates leader.Deduplicator
@@ -29,7 +29,7 @@ func (t *term) conduct(name string) {
 		}
 	}
 	if c == nil {
-		c = &conductor{t: t, name: name, next: t.leader.Conduct(name)}
+		c = &conductor{t: t, name: name, next: t.leader.NewReconciler(name)}
 		t.conductors = append(t.conductors, c)
 	}
 	if c.busy {
@@ -74,10 +74,10 @@ func (c *conductor) advance() {
 		c.done(false, nil)
 	case leader.WaitBriefly:
 		t.after(window/2, "looks at a campaign that ends", c.advance)
-	case leader.Weigh:
-		t.after(t.w.between(0, linger), "reads what was made", func() { c.weigh(step.Weighing) })
+	case leader.CheckStop:
+		t.after(t.w.between(0, linger), "reads what was made", func() { c.weigh(step.StopCheck) })
 	case leader.Deduplicate:
-		c.deduplicate(step.Pass)
+		c.deduplicate(step.DedupPass)
 	case leader.Publish:
 		c.publish(&step.Campaign, step.Domain)
 	case leader.Open, leader.Propose:
@@ -88,7 +88,7 @@ func (c *conductor) advance() {
 }
 
 // weigh compares the campaign's budget with the cost of its samples so far.
-func (c *conductor) weigh(w *leader.Weighing) {
+func (c *conductor) weigh(w *leader.StopCheck) {
 	n := c.t.n
 	if n.view.sequence < w.Query.AtLeast {
 		c.done(false, errBehind)
@@ -101,7 +101,7 @@ func (c *conductor) weigh(w *leader.Weighing) {
 			made.Millis += each
 		}
 	}
-	extend := w.Hold(&loop.Evidence{Made: []loop.Made{made}})
+	extend := w.Evaluate(&loop.Evidence{Made: []loop.Made{made}})
 	if extend == nil {
 		c.done(true, nil)
 		return
@@ -203,7 +203,7 @@ func (t *term) decide(step *leader.Step, done func(state.Event, error)) {
 			done(nil, err)
 			return
 		}
-		d.Settle(w.round(step.Campaign.Campaign, d.Budget.Number, d.Budget.Train))
+		d.SetRound(w.round(step.Campaign.Campaign, d.Budget.Number, d.Budget.Train))
 		if w.happens(w.odds.behind) { // a faulty view returns evidence older than requested
 			d.Open.Sequence = uint64(w.random.Int64N(int64(d.Open.Sequence) + 1))
 		}

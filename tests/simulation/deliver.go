@@ -26,7 +26,7 @@ func (t *term) deliver(session string, made loop.Delivery, reply func(loop.Stand
 	s, u := t.n.state, made.Unit
 	t.session(session) // counts as a heartbeat
 	_, known := s.Round(u.Campaign, u.Round)
-	standing := s.JudgeUnit(u)
+	standing := s.ClassifyUnit(u)
 	d := &delivery{Delivery: leader.Delivery{Delivery: made, Session: session}, reply: reply}
 	switch {
 	case (!known || standing.Fresh == 0) && (t.w.leader != t.n || t.n.applied < len(t.w.log.entries)):
@@ -50,12 +50,12 @@ func (t *term) deliver(session string, made loop.Delivery, reply func(loop.Stand
 				d.Session = t.of(made.Worker).id
 				t.model.unjudged(d)
 			}
-			l.Unstaged(s, made.Worker, u, errDisk, now)
+			l.StagingFailed(s, made.Worker, u, errDisk, now)
 		})
 		reply(loop.Standing{}, errUnknown)
 	default:
 		t.ask(func(l *leader.Leader, s *state.State, now time.Time) {
-			l.Brings(made.Worker, now)
+			l.Uploading(made.Worker, now)
 			l.Staged(s, &d.Delivery, now)
 			t.model.staged(u, made.Worker)
 			if from := t.session(session); from != nil {
@@ -80,7 +80,7 @@ func (t *term) judge() {
 			t.w.meet("the bytes of a unit are gone", true)
 			var standing loop.Standing
 			t.ask(func(l *leader.Leader, s *state.State, now time.Time) {
-				standing = l.Gone(s, &d.Delivery, now)
+				standing = l.DeliveryLost(s, &d.Delivery, now)
 				t.model.forgotten(d)
 				t.model.over(d.Unit)
 			})
@@ -88,7 +88,7 @@ func (t *term) judge() {
 			continue
 		case staged.false:
 			t.w.meet("a delivery is refused", true)
-			t.ask(func(l *leader.Leader, _ *state.State, _ time.Time) { l.Inconclusive(d.Unit.Campaign) })
+			t.ask(func(l *leader.Leader, _ *state.State, _ time.Time) { l.ProbeInconclusive(d.Unit.Campaign) })
 			t.refuse(d)
 			continue
 		case t.spares(d):
@@ -97,7 +97,7 @@ func (t *term) judge() {
 			t.unknown(d, errHangs)
 			continue
 		}
-		_, d.Gatings = t.n.state.Gates(d.Unit.Campaign)
+		_, d.GateChanges = t.n.state.Gates(d.Unit.Campaign)
 		t.gate(d, staged.blank, func() { t.pack(d) })
 	}
 }
@@ -152,7 +152,7 @@ func (t *term) pass(d *delivery) {
 // refuse rejects a whole delivery.
 func (t *term) refuse(d *delivery) {
 	t.ask(func(l *leader.Leader, s *state.State, now time.Time) {
-		l.Refused(s, &d.Delivery, "it is not what it says", now)
+		l.DeliveryRejected(s, &d.Delivery, "it is not what it says", now)
 		t.model.forgotten(d)
 		t.model.over(d.Unit)
 	})
@@ -164,7 +164,7 @@ func (t *term) unknown(d *delivery, why error) {
 	hopeless := false
 	t.ask(func(l *leader.Leader, s *state.State, now time.Time) {
 		t.model.unjudged(d)
-		if hopeless = l.Unknown(s, &d.Delivery, why, now); !hopeless {
+		if hopeless = l.ResultUnknown(s, &d.Delivery, why, now); !hopeless {
 			t.model.kept(d.Unit, d.Worker)
 		}
 	})
@@ -175,11 +175,11 @@ func (t *term) unknown(d *delivery, why error) {
 func (t *term) spares(d *delivery) bool {
 	tries, hopeless := false, false
 	t.ask(func(l *leader.Leader, s *state.State, now time.Time) {
-		if tries = l.Tries(d.Unit.Campaign, now); tries {
+		if tries = l.BreakerAllows(d.Unit.Campaign, now); tries {
 			return
 		}
 		t.model.spared(d)
-		if hopeless, _ = l.Spared(s, &d.Delivery, now); !hopeless {
+		if hopeless, _ = l.ShortCircuited(s, &d.Delivery, now); !hopeless {
 			t.model.kept(d.Unit, d.Worker)
 		}
 	})
@@ -251,7 +251,7 @@ func (t *term) commit() {
 	for i, d := range deliveries {
 		known[i] = &d.Delivery
 	}
-	t.ask(func(l *leader.Leader, s *state.State, now time.Time) { l.Weigh(s, known, now) })
+	t.ask(func(l *leader.Leader, s *state.State, now time.Time) { l.RecordVerdicts(s, known, now) })
 	for _, d := range known {
 		for _, row := range d.Judged.Rejected {
 			if row.Gate == "" { // rejected by the leader, not by a gate
@@ -260,7 +260,7 @@ func (t *term) commit() {
 		}
 	}
 	batch := leader.BatchOf(known)
-	t.ask(func(l *leader.Leader, s *state.State, now time.Time) { l.Complete(s, &batch.Commit, known, now) })
+	t.ask(func(l *leader.Leader, s *state.State, now time.Time) { l.CompleteCommit(s, &batch.Commit, known, now) })
 	settle := func(event state.Event, err error) {
 		if t.n.term != t {
 			for _, d := range deliveries {

@@ -44,7 +44,7 @@ func (w *world) fingerprints(v *view, q loop.FingerprintQuery) []seen {
 }
 
 // deduplicate performs a pass (C28).
-func (c *conductor) deduplicate(pass *leader.Pass) {
+func (c *conductor) deduplicate(pass *leader.DedupPass) {
 	t := c.t
 	t.after(t.w.between(0, linger), "reads fingerprints", func() {
 		if t.n.view.sequence < pass.Unchecked.AtLeast || !t.n.view.whole() {
@@ -58,7 +58,7 @@ func (c *conductor) deduplicate(pass *leader.Pass) {
 				}
 			}
 		}
-		if c.duplicates.Begin(pass, func(name loop.Name) bool { return t.n.state.Judge(c.name, name) != state.JudgedDuplicate }) {
+		if c.duplicates.Begin(pass, func(name loop.Name) bool { return t.n.state.Classify(c.name, name) != state.JudgedDuplicate }) {
 			t.w.meet("an index of fingerprints is rebuilt", true)
 			each(pass.Kept, c.duplicates.Keep)
 		}

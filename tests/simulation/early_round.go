@@ -35,7 +35,7 @@ func earlyOpener(w *world) func(*client) {
 			}
 			w.after(w.between(0, 200*linger), &n.party, "decides an early round", func() {
 				d.Open.Sequence = max(d.Open.Sequence, n.view.sequence)
-				d.Settle(w.round(asked, campaign.Round+1, asked.NextSamples(campaign.Round+1, decided)))
+				d.SetRound(w.round(asked, campaign.Round+1, asked.NextSamples(campaign.Round+1, decided)))
 				n.put("evidence", content{text: fmt.Sprint("evidence at ", d.Open.Sequence)}, 1, func(o loop.Object, err error) {
 					if err != nil {
 						reply(nil, nil)

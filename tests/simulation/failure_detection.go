@@ -50,7 +50,7 @@ func (f *leaseModel) unjudged(d *delivery) {
 	}
 	known[this] = true
 	if f.row[c]++; f.row[c] == enough {
-		f.paused[c] = f.t.w.now + options.Patience.FirstPause
+		f.paused[c] = f.t.w.now + options.Timeouts.MinBackoff
 		f.t.w.meet("a campaign pauses because its gates fail", true)
 	}
 }
@@ -99,8 +99,8 @@ func (f *leaseModel) judged(d *delivery, standing loop.Standing) {
 		if k.Name != d.Worker {
 			continue
 		}
-		f.t.w.meet("a faulty worker is held", k.Standing == health.Held.String())
-		if row >= enoughBlank && k.Standing == "" && f.others(d.Unit, uint64(row)) {
+		f.t.w.meet("a faulty worker is held", k.Health == health.Held.String())
+		if row >= enoughBlank && k.Health == "" && f.others(d.Unit, uint64(row)) {
 			violation("%s is not suspected, although its last %d samples were rejected and other workers' samples pass", k.Name, row)
 		}
 	}

@@ -31,7 +31,7 @@ var errHangs = errors.New("a gate hangs")
 // hangs reports whether the gates are currently unavailable.
 func (w *world) hangs() bool {
 	if w.now >= w.hung && w.happens(w.odds.hang) {
-		w.hung = w.now + w.between(0, 40*options.Patience.FirstPause)
+		w.hung = w.now + w.between(0, 40*options.Timeouts.MinBackoff)
 	}
 	return w.odds != (odds{}) && w.now < w.hung
 }

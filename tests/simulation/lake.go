@@ -114,7 +114,7 @@ func (w *world) stage(worker string, u loop.Unit, s staging) {
 
 // sweep removes a staging area after its last verdict, and not before (C9).
 func (w *world) sweep(worker string, u loop.Unit) {
-	if standing := w.truth.JudgeUnit(u); standing.Fresh > 0 && w.lake.staged[stagingOf(worker, u)] == (staging{}) {
+	if standing := w.truth.ClassifyUnit(u); standing.Fresh > 0 && w.lake.staged[stagingOf(worker, u)] == (staging{}) {
 		violation("C9: the staging of %s is swept, but it stands %+v", u.ID(), standing)
 	}
 	delete(w.lake.staged, stagingOf(worker, u))

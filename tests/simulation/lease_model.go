@@ -60,7 +60,7 @@ func (f *leaseModel) leased(u loop.Unit, worker string) {
 		violation("%s is leased, although its campaign's gates are failing", u.ID())
 	}
 	f.paid(u)
-	late := f.t.leader.Overtakes(u, worker)
+	late := f.t.leader.Straggler(u, worker)
 	for i := range u.Count {
 		s := sample{u.Campaign, u.Name(i)}
 		other, ok := f.by[s]
@@ -80,7 +80,7 @@ func (f *leaseModel) leased(u loop.Unit, worker string) {
 
 // paid checks that a campaign whose money is spent leases nothing (C14).
 func (f *leaseModel) paid(u loop.Unit) {
-	asked, _ := f.t.n.state.Asked(u.Campaign)
+	asked, _ := f.t.n.state.CampaignSpec(u.Campaign)
 	if spent, _ := f.t.n.state.Spent(u.Campaign); asked.Money > 0 && float64(spent.Micros) >= 1e6*asked.Money {
 		violation("C14: %s is leased, and %d of %v are spent", u.ID(), spent.Micros, asked.Money)
 	}
@@ -100,7 +100,7 @@ func (f *leaseModel) joined(k *loop.Worker) {
 		}
 	}
 	for _, u := range k.Holds {
-		if f.t.n.state.JudgeUnit(u).Fresh == 0 {
+		if f.t.n.state.ClassifyUnit(u).Fresh == 0 {
 			continue // the worker will learn that the unit is settled
 		}
 		f.each(u, func(s sample) {
@@ -133,7 +133,7 @@ func (f *leaseModel) staged(u loop.Unit, worker string) {
 // campaign is not closed; otherwise the unit is released.
 func (f *leaseModel) kept(u loop.Unit, worker string) {
 	s := f.t.n.state
-	if steered, _ := s.Steered(u.Campaign); f.t.of(worker) == nil || steered.To == state.Closed || s.JudgeUnit(u).Fresh < u.Count {
+	if steered, _ := s.Steered(u.Campaign); f.t.of(worker) == nil || steered.To == state.Closed || s.ClassifyUnit(u).Fresh < u.Count {
 		f.over(u)
 		return
 	}

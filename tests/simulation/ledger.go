@@ -150,7 +150,7 @@ func (l *ledger) acknowledged(worker string, u loop.Unit, s loop.Standing) {
 func (l *ledger) stands(a *ack) {
 	for i := range a.unit.Count {
 		s := sample{a.unit.Campaign, a.unit.Name(i)}
-		if l.w.truth.Judge(s.campaign, s.name) == state.JudgedFresh {
+		if l.w.truth.Classify(s.campaign, s.name) == state.JudgedFresh {
 			violation("I1: %s was acknowledged to %s as %+v, and is open", s, a.worker, a.standing)
 		}
 		if s.name.Attempt > l.attempts[anyAttempt(s)] {
@@ -175,7 +175,7 @@ func (l *ledger) refused(k *worker, u loop.Unit) {
 // asked records a post, and posted checks its response (I1, C22).
 func (l *ledger) asked(p *post) { l.asks[p.id()] = p }
 
-func (l *ledger) posted(p *post, a state.PostAnswer) {
+func (l *ledger) posted(p *post, a state.PostResult) {
 	l.w.note("%s is answered %+v", p.id(), a)
 	if a.Refused != nil {
 		violation("C22: %s is refused: %v", p.id(), a.Refused)
@@ -190,7 +190,7 @@ func (l *ledger) posted(p *post, a state.PostAnswer) {
 }
 
 // misposted checks the response to a post that reuses another post's idempotency key.
-func (l *ledger) misposted(p *post, a state.PostAnswer) {
+func (l *ledger) misposted(p *post, a state.PostResult) {
 	if a.Refused == nil || l.view.posts[p.id()] > 0 {
 		violation("C22: %s is answered %+v, but another post has its key", p.id(), a)
 	}

@@ -124,7 +124,7 @@ func treasurer(w *world) func(*client) {
 		if n == nil || c.asks > 0 || n.state.Version() < state.Budgeting {
 			return
 		}
-		command := &state.SetBudget{Budget: state.Budget{Yearly: true, Currency: "EUR"}, Version: n.state.Configuration()}
+		command := &state.SetBudget{Budget: state.Budget{Yearly: true, Currency: "EUR"}, Version: n.state.ConfigVersion()}
 		switch set, calm := len(n.state.Budgets()) > 0, w.odds == (odds{}); {
 		case set && (calm || w.chance(0.3)):
 		case !set && !calm && left > 0:

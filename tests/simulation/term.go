@@ -23,8 +23,8 @@ const (
 	solving = 10 * time.Millisecond // time to solve a plan
 )
 
-var options = leader.Options{ReconnectWindow: window, Health: health.Options{Doubt: 2, Hold: 5, Pause: 10 * time.Second, LongestPause: 20 * time.Second, Window: 20 * time.Second},
-	Patience: leader.Patience{FirstPause: 2 * time.Second, LongestPause: 20 * time.Second, Between: time.Second, Keep: 30 * time.Second},
+var options = leader.Options{ReconnectWindow: window, Health: health.Options{SuspectThreshold: 2, HoldThreshold: 5, MinHold: 10 * time.Second, MaxHold: 20 * time.Second, Window: 20 * time.Second},
+	Timeouts: leader.Timeouts{MinBackoff: 2 * time.Second, MaxBackoff: 20 * time.Second, ProbeInterval: time.Second, KeepTimeout: 30 * time.Second},
 	Schedule: schedule.Options{MinLease: 20 * time.Second, FirstLease: 30 * time.Second, StagedLease: time.Minute,
 		AvoidFor: 5 * time.Second, MinDelay: time.Second / 2, MaxDelay: 5 * time.Second, PoisonResetAfter: 20 * time.Second}}
 
@@ -127,15 +127,15 @@ func (t *term) end() {
 // ask calls the leader and then executes the effects that it requests.
 func (t *term) ask(do func(l *leader.Leader, s *state.State, now time.Time)) {
 	do(t.leader, t.n.state, t.now())
-	for wants := t.leader.Wants(); ; wants = t.leader.Wants() {
-		for _, n := range wants.Notes {
+	for wants := t.leader.TakeActions(); ; wants = t.leader.TakeActions() {
+		for _, n := range wants.LogLines {
 			t.w.note("the leader notes: %s %v", n.Text, n.Attributes)
 		}
 		if wants.Reserve {
 			t.reserve()
 		}
-		if wants.Hold {
-			for _, h := range t.leader.Holds(t.n.state, t.now()) {
+		if wants.ReplicateHolds {
+			for _, h := range t.leader.HoldCommands(t.n.state, t.now()) {
 				t.n.propose(state.Command{HoldWorker: h}, func(event state.Event, _ error) {
 					_, ok := event.(state.WorkerHeldBack)
 					t.w.meet("a worker hold is committed", ok)
@@ -144,14 +144,14 @@ func (t *term) ask(do func(l *leader.Leader, s *state.State, now time.Time)) {
 		}
 		if wants.Plan != nil {
 			t.after(solving, "has solved a plan", func() {
-				t.ask(func(l *leader.Leader, _ *state.State, now time.Time) { l.Adopt(wants.Plan.Solve(), now) })
+				t.ask(func(l *leader.Leader, _ *state.State, now time.Time) { l.ApplyPlan(wants.Plan.Solve(), now) })
 				t.w.meet("workers are planned for", true)
 			})
 		}
-		if !wants.Hand {
+		if !wants.Dispatch {
 			break
 		}
-		for _, out := range t.leader.Hand(t.now()) {
+		for _, out := range t.leader.Dispatch(t.now()) {
 			t.hand(out)
 		}
 	}
@@ -159,7 +159,7 @@ func (t *term) ask(do func(l *leader.Leader, s *state.State, now time.Time)) {
 }
 
 // hand sends leases to a worker.
-func (t *term) hand(out leader.Handout) {
+func (t *term) hand(out leader.Assignment) {
 	for _, l := range out.Leases {
 		t.w.note("%s leases %s to %s", t.n.name, idOf(l.Unit), out.Worker)
 		t.model.leased(l.Unit, out.Worker)
@@ -177,7 +177,7 @@ func (t *term) hand(out leader.Handout) {
 
 // arm sets a timer for the leader's next deadline.
 func (t *term) arm() {
-	due, waits := t.leader.Due()
+	due, waits := t.leader.NextTick()
 	if !waits {
 		return
 	}
@@ -205,7 +205,7 @@ func (t *term) arm() {
 // watch notifies the leader of the campaigns that an entry changed.
 func (t *term) watch(e *state.Entry, events []state.Event) {
 	var touched leader.Touched
-	touched.Note(e, events)
+	touched.Record(e, events)
 	for i, event := range events {
 		if _, ok := event.(state.Deduplicated); ok {
 			for _, x := range e.Commands[i].Deduplicate.Samples {
@@ -229,7 +229,7 @@ func (t *term) watch(e *state.Entry, events []state.Event) {
 	for _, c := range t.w.campaigns {
 		reopened, is := touched.Campaigns[c.Name]
 		if is {
-			t.ask(func(l *leader.Leader, s *state.State, now time.Time) { l.Survey(s, c.Name, reopened, now) })
+			t.ask(func(l *leader.Leader, s *state.State, now time.Time) { l.Rescan(s, c.Name, reopened, now) })
 			if steered, _ := t.n.state.Steered(c.Name); steered.To == state.Closed {
 				t.model.closed(c.Name)
 			}
@@ -271,7 +271,7 @@ func (t *term) report() {
 	var readings []state.Meter
 	var pauses []*state.SteerCampaign
 	t.ask(func(l *leader.Leader, s *state.State, now time.Time) {
-		readings, pauses = l.Report(s, now), l.OverBudget(s, now)
+		readings, pauses = l.PendingMeters(s, now), l.OverBudget(s, now)
 	})
 	for _, pause := range pauses {
 		t.w.meet("a budget pauses a campaign", true)
@@ -302,7 +302,7 @@ func (t *term) join(k loop.Worker, lease func([]loop.Lease)) *session {
 // read passes on the readings of a worker's meters.
 func (t *term) read(readings []*loop.Meter) {
 	for _, r := range readings {
-		t.ask(func(l *leader.Leader, s *state.State, _ time.Time) { l.Metered(s, r) })
+		t.ask(func(l *leader.Leader, s *state.State, _ time.Time) { l.RecordMeter(s, r) })
 	}
 }
 

@@ -32,12 +32,12 @@ func (t *trainer) look(c *client) {
 		p := &post{rows: 1 + c.w.random.IntN(3), post: loop.Post{Space: "lab", ModelLine: line, Version: versionOf(latest.Version),
 			Key: fmt.Sprint("key-", i), Body: sha256.Sum256(fmt.Append(nil, "body of ", line, latest.Version, i))}}
 		c.w.ledger.asked(p)
-		c.post(p, func(a state.PostAnswer) {
+		c.post(p, func(a state.PostResult) {
 			c.w.ledger.posted(p, a)
 			if c.w.happens(c.w.odds.duplicate) {
 				other := *p // the same key for another body
 				other.post.Body[0]++
-				c.post(&other, func(a state.PostAnswer) { c.w.ledger.misposted(&other, a) })
+				c.post(&other, func(a state.PostResult) { c.w.ledger.misposted(&other, a) })
 			}
 			accepted += uint64(p.rows)
 			if left--; left > 0 {
@@ -64,7 +64,7 @@ func (p *post) id() string {
 	return fmt.Sprintf("%s %s %s %x", p.post.ModelLine, p.post.Version, p.post.Key, p.post.Body[:4])
 }
 
-func (c *client) post(p *post, done func(state.PostAnswer)) {
+func (c *client) post(p *post, done func(state.PostResult)) {
 	c.ask("a post", func(n *node, reply func(answer, error)) {
 		received := *p
 		received.reply = reply
@@ -72,7 +72,7 @@ func (c *client) post(p *post, done func(state.PostAnswer)) {
 		if len(n.posts) == 1 {
 			c.w.after(c.w.between(0, 2*linger), &n.party, "takes posts in", n.ingest)
 		}
-	}, func(a answer) { done(a.(state.PostAnswer)) })
+	}, func(a answer) { done(a.(state.PostResult)) })
 }
 
 // ingest writes the queued posts as one part, commits a reference to it, and responds (C17).

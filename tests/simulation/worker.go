@@ -177,9 +177,9 @@ func (k *worker) poll() {
 			return
 		}
 		n.term.ask(func(l *leader.Leader, _ *state.State, now time.Time) {
-			l.Ask(session, 0, now) // withdraw the earlier request
+			l.RequestUnits(session, 0, now) // withdraw the earlier request
 			if free > 0 {
-				out, _ := l.Ask(session, free, now)
+				out, _ := l.RequestUnits(session, free, now)
 				n.term.hand(out)
 			}
 		})

@@ -96,7 +96,7 @@ func (c *Cluster) Start(name string) *Member {
 // Open is like Start, but returns the error instead of failing the test.
 func (c *Cluster) Open(name string) (*Member, error) {
 	o := replica.Options{Dir: filepath.Join(c.Dir, name), Name: name, URL: "http://" + name,
-		Outside: replica.Outside{Transport: c.Network.join(name), Others: c.Network.Others(name)}}
+		Hooks: replica.Hooks{Transport: c.Network.join(name), PeerAPI: c.Network.PeerAPI(name)}}
 	for other := range c.Members {
 		if other != name {
 			o.Join = append(o.Join, "http://"+other)
@@ -159,8 +159,8 @@ func (c *Cluster) Leader() *Member {
 	return nil
 }
 
-// Pass advances the bubble's fake clock.
-func Pass(d time.Duration) { time.Sleep(d) }
+// AdvanceClock advances the bubble's fake clock.
+func AdvanceClock(d time.Duration) { time.Sleep(d) }
 
 // Await polls until condition returns true, for up to a minute of fake time.
 func (c *Cluster) Await(what string, condition func() bool) {
@@ -219,12 +219,12 @@ func (c *Cluster) Put(n int) {
 	})
 }
 
-// Equal waits until all nodes report the same state digest (I6).
-func (c *Cluster) Equal() {
+// AwaitConverged waits until all nodes report the same state digest (I6).
+func (c *Cluster) AwaitConverged() {
 	c.T.Helper()
 	leader := c.AwaitLeader("")
 	c.Await("all nodes to agree", func() bool {
-		v, err := leader.Compare(c.T.Context())
+		v, err := leader.CheckConsistency(c.T.Context())
 		if err != nil || !v.Equal {
 			return false
 		}

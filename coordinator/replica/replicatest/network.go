@@ -60,8 +60,8 @@ func (w *Network) route() {
 	}
 }
 
-// Part partitions the named nodes from the rest.
-func (w *Network) Part(side ...string) {
+// Partition partitions the named nodes from the rest.
+func (w *Network) Partition(side ...string) {
 	inSide := map[string]bool{}
 	for _, name := range side {
 		inSide[name] = true
@@ -94,10 +94,10 @@ func (w *Network) Heal() {
 	w.route()
 }
 
-// Others returns the API client of node from.
-func (w *Network) Others(from string) replica.Others { return apiClient{w, from} }
+// PeerAPI returns the API client of node from.
+func (w *Network) PeerAPI(from string) replica.PeerAPI { return apiClient{w, from} }
 
-// apiClient implements replica.Others for one node.
+// apiClient implements replica.PeerAPI for one node.
 type apiClient struct {
 	Network *Network
 	from    string

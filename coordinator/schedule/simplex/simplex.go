@@ -8,24 +8,24 @@ import (
 	"gonum.org/v1/gonum/floats"
 )
 
-// Programme is a linear program: maximise Gain·x subject to Rows·x <= Limits and 0 <= x <= Most. Limits must not be
-// negative.
+// Programme is a linear program: maximise Objective·x subject to Rows·x <= Limits and 0 <= x <= Upper. Limits must not
+// be negative.
 type Programme struct {
-	Gain   []float64
-	Most   []float64 // upper bounds; may be infinite
-	Rows   [][]float64
-	Limits []float64
+	Objective []float64
+	Upper     []float64 // upper bounds; may be infinite
+	Rows      [][]float64
+	Limits    []float64
 }
 
 // AddVariable adds a variable with its gain and upper bound, and returns its index. Add all variables before any row.
 func (p *Programme) AddVariable(gain, upperBound float64) int {
-	p.Gain, p.Most = append(p.Gain, gain), append(p.Most, upperBound)
-	return len(p.Gain) - 1
+	p.Objective, p.Upper = append(p.Objective, gain), append(p.Upper, upperBound)
+	return len(p.Objective) - 1
 }
 
 // AddRow adds a constraint, and returns its coefficients for the caller to set.
 func (p *Programme) AddRow(limit float64) []float64 {
-	row := make([]float64, len(p.Gain))
+	row := make([]float64, len(p.Objective))
 	p.Rows, p.Limits = append(p.Rows, row), append(p.Limits, limit)
 	return row
 }
@@ -70,7 +70,7 @@ type nonzero struct {
 }
 
 func newTableau(p *Programme) *tableau {
-	n, m := len(p.Gain), len(p.Rows)
+	n, m := len(p.Objective), len(p.Rows)
 	t := &tableau{columns: make([]int, n), rows: make([]int, m), a: make([][]float64, m+1), limit: make([]float64, m+1),
 		upperBound: make([]float64, n+m), complemented: make([]bool, n+m)}
 	all := make([]float64, (m+1)*n)
@@ -82,8 +82,8 @@ func newTableau(p *Programme) *tableau {
 		largest = math.Max(largest, limit)
 	}
 	for j := range n {
-		t.columns[j], t.upperBound[j] = j, p.Most[j]
-		t.a[m][j] = -p.Gain[j]
+		t.columns[j], t.upperBound[j] = j, p.Upper[j]
+		t.a[m][j] = -p.Objective[j]
 	}
 	for i := range m {
 		t.rows[i], t.upperBound[n+i] = n+i, math.Inf(1)

@@ -15,11 +15,11 @@ func TestSolve(t *testing.T) {
 		Programme
 		gain float64
 	}{
-		"two rows":      {Programme{Gain: []float64{3, 5}, Most: []float64{4, inf}, Rows: [][]float64{{0, 2}, {3, 2}}, Limits: []float64{12, 18}}, 36},
-		"only bounds":   {Programme{Gain: []float64{1, 1}, Most: []float64{1, 1}, Rows: [][]float64{{1, 1}}, Limits: []float64{5}}, 2},
-		"nothing gains": {Programme{Gain: []float64{-1, -1}, Most: []float64{1, 1}, Rows: [][]float64{{1, 1}}, Limits: []float64{5}}, 0},
+		"two rows":      {Programme{Objective: []float64{3, 5}, Upper: []float64{4, inf}, Rows: [][]float64{{0, 2}, {3, 2}}, Limits: []float64{12, 18}}, 36},
+		"only bounds":   {Programme{Objective: []float64{1, 1}, Upper: []float64{1, 1}, Rows: [][]float64{{1, 1}}, Limits: []float64{5}}, 2},
+		"nothing gains": {Programme{Objective: []float64{-1, -1}, Upper: []float64{1, 1}, Rows: [][]float64{{1, 1}}, Limits: []float64{5}}, 0},
 		// The method goes round in a circle here, unless something stops it (Beale, 1955).
-		"a circle": {Programme{Gain: []float64{.75, -150, .02, -6}, Most: []float64{inf, inf, inf, inf},
+		"a circle": {Programme{Objective: []float64{.75, -150, .02, -6}, Upper: []float64{inf, inf, inf, inf},
 			Rows: [][]float64{{.25, -60, -.04, 9}, {.5, -90, -.02, 3}, {0, 0, 1, 0}}, Limits: []float64{0, 0, 1}}, .05},
 	} {
 		x, best := c.Solve(100)
@@ -27,7 +27,7 @@ func TestSolve(t *testing.T) {
 			t.Errorf("%s: %v gains %v, want %v; is it the best: %v", name, x, got, c.gain, best)
 		}
 	}
-	endless := Programme{Gain: []float64{1}, Most: []float64{inf}, Rows: [][]float64{{-1}}, Limits: []float64{1}}
+	endless := Programme{Objective: []float64{1}, Upper: []float64{inf}, Rows: [][]float64{{-1}}, Limits: []float64{1}}
 	if x, best := endless.Solve(100); best {
 		t.Errorf("%v is the best where the gain has no bound", x)
 	}
@@ -35,7 +35,7 @@ func TestSolve(t *testing.T) {
 
 func gain(p *Programme, x []float64) (sum float64) {
 	for i := range x {
-		sum += p.Gain[i] * x[i]
+		sum += p.Objective[i] * x[i]
 	}
 	return sum
 }
@@ -48,7 +48,7 @@ func TestAgainstGonum(t *testing.T) {
 		n, m := 1+r.IntN(6), 1+r.IntN(6)
 		p := Programme{}
 		for range n {
-			p.Gain, p.Most = append(p.Gain, r.NormFloat64()), append(p.Most, 1+3*r.Float64())
+			p.Objective, p.Upper = append(p.Objective, r.NormFloat64()), append(p.Upper, 1+3*r.Float64())
 		}
 		for range m {
 			row := make([]float64, n)
@@ -65,7 +65,7 @@ func TestAgainstGonum(t *testing.T) {
 				b[i] = p.Limits[i]
 			} else {
 				a.Set(i, i-m, 1)
-				b[i], c[i-m] = p.Most[i-m], -p.Gain[i-m]
+				b[i], c[i-m] = p.Upper[i-m], -p.Objective[i-m]
 			}
 			basis[i] = n + i
 			a.Set(i, basis[i], 1)

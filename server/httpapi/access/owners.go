@@ -34,10 +34,10 @@ type ownership struct {
 func (o ownership) owner() string { return cmp.Or(o.declared, o.assigned, o.learnerOwner) }
 
 func ownershipOf(s *state.State, kind route.Kind, name string) ownership {
-	o := ownership{assigned: s.Assigned(kind, name)}
+	o := ownership{assigned: s.AssignedOwner(kind, name)}
 	switch kind {
 	case route.Campaign:
-		if c, ok := s.Asked(name); ok {
+		if c, ok := s.CampaignSpec(name); ok {
 			o.exists, o.declared = true, c.Owner
 		}
 	case route.Space:
@@ -51,11 +51,11 @@ func ownershipOf(s *state.State, kind route.Kind, name string) ownership {
 		}
 	case route.Model:
 		if _, o.exists = s.ModelLine(name); !o.exists && o.assigned == "" {
-			campaign := ownershipOf(s, route.Campaign, s.Learner(name))
+			campaign := ownershipOf(s, route.Campaign, s.CampaignLearningFrom(name))
 			o.exists, o.learnerOwner = campaign.exists, campaign.owner()
 		}
 	case route.Dataset:
-		campaign := s.Publisher(name)
+		campaign := s.CampaignPublishing(name)
 		latest, exists := s.Dataset(name, 0)
 		// Creating the campaign x must not take over a dataset x.eval that was imported earlier.
 		if publisher := ownershipOf(s, route.Campaign, campaign); publisher.exists && (!exists || latest.Campaign == campaign) {
@@ -169,7 +169,7 @@ func (r *request) bindWorkerName(ctx context.Context, worker string) error {
 		var holder string
 		var taken bool
 		r.guard.node.View(func(s *state.State) {
-			holder = s.Assigned(route.Worker, worker)
+			holder = s.AssignedOwner(route.Worker, worker)
 			taken = holder != "" && holder != r.caller.Name && s.HasActiveToken(holder, time.Now().UnixMicro())
 		})
 		switch {
@@ -226,7 +226,7 @@ func (c *routes) listOwners(ctx context.Context, _ *struct{}) (api.OwnershipList
 func (c *routes) setOwner(ctx context.Context, in *route.Body[api.Ownership]) (api.Ownership, error) {
 	body, r := in.Body, requestOf(ctx)
 	r.kind, r.name = body.Kind, body.Name
-	_, err := c.Node.ProposeAnew(ctx, func(s *state.State) (state.Command, error) {
+	_, err := c.Node.ProposeWithRetry(ctx, func(s *state.State) (state.Command, error) {
 		o := ownershipOf(s, body.Kind, body.Name)
 		switch {
 		case o.campaign != "":

@@ -123,7 +123,7 @@ func (c *Campaign) lateness(now time.Time) string {
 	case now.UnixMicro() > c.Deadline:
 		return "has missed"
 	}
-	return map[leader.Keeping]string{leader.AtRisk: "may miss", leader.Missed: "is expected to miss"}[c.Completion.Deadline]
+	return map[leader.DeadlineStatus]string{leader.DeadlineAtRisk: "may miss", leader.DeadlineMissed: "is expected to miss"}[c.Completion.Deadline]
 }
 
 func itemID(parts ...any) string {
@@ -136,7 +136,7 @@ func itemID(parts ...any) string {
 
 // authorAndReason formats the author of a decision, unless it is Hone, and its reason.
 func authorAndReason(author, reason string) (text string) {
-	if author != "" && author != state.Hone {
+	if author != "" && author != state.SystemAuthor {
 		text = " by " + author
 	}
 	if reason != "" {

@@ -79,8 +79,8 @@ func (c *routes) remove(ctx context.Context, in *route.Named) (api.WebhookList, 
 }
 
 func (c *routes) propose(ctx context.Context, endpoint state.Endpoint) error {
-	_, err := c.Node.ProposeAnew(ctx, func(s *state.State) (state.Command, error) {
-		return state.Command{PutWebhook: &state.PutWebhook{Endpoint: endpoint, Version: s.Configuration()}}, nil
+	_, err := c.Node.ProposeWithRetry(ctx, func(s *state.State) (state.Command, error) {
+		return state.Command{PutWebhook: &state.PutWebhook{Endpoint: endpoint, Version: s.ConfigVersion()}}, nil
 	})
 	return err
 }

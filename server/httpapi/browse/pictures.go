@@ -92,7 +92,7 @@ func (c *routes) locate(ctx context.Context, digest loop.Digest, campaign string
 	}
 	query := loop.ReviewQuery{Campaign: campaign, Rejected: true}
 	c.View(ctx, func(s *state.State) {
-		if requested, ok := s.Asked(campaign); ok {
+		if requested, ok := s.CampaignSpec(campaign); ok {
 			query.Space, query.AtLeast = requested.Space, s.Sequence()
 		}
 	})

@@ -56,7 +56,7 @@ func (c *routes) costs(ctx context.Context, in *api.CostQuery) (api.CostReport, 
 			return out, &loop.Error{Field: "by", Problem: fmt.Sprintf("%.40q is not a dimension", dimension), Remedy: "owner, campaign, slice or cause, separated by commas"}
 		}
 	}
-	var accounts map[state.Charged]account
+	var accounts map[state.ChargeKey]account
 	var sequence uint64
 	c.View(ctx, func(s *state.State) { accounts, sequence = accountsOf(s, months, in), s.Sequence() })
 	work := map[string][]budget.Work{}
@@ -75,9 +75,9 @@ func (c *routes) costs(ctx context.Context, in *api.CostQuery) (api.CostReport, 
 	}
 	var rows []api.CostRow
 	for key, a := range accounts {
-		divided := budget.Divide(a.spent, nil, api.CauseDeleted)
+		divided := budget.Apportion(a.spent, nil, api.CauseDeleted)
 		if a.space != "" {
-			divided = budget.Divide(a.spent, work[key.Campaign], api.CauseLost)
+			divided = budget.Apportion(a.spent, work[key.Campaign], api.CauseLost)
 		}
 		for _, r := range divided {
 			r.Owner, r.Campaign, r.Currency = key.Owner, key.Campaign, key.Currency
@@ -89,14 +89,14 @@ func (c *routes) costs(ctx context.Context, in *api.CostQuery) (api.CostReport, 
 }
 
 // accountsOf sums the ledger over a period, by campaign. Currencies are matched as budgets match them.
-func accountsOf(s *state.State, months period, q *api.CostQuery) map[state.Charged]account {
+func accountsOf(s *state.State, months period, q *api.CostQuery) map[state.ChargeKey]account {
 	currency := ""
 	if budgets := s.Budgets(); len(budgets) > 0 {
 		currency = budgets[0].Currency
 	}
-	accounts := map[state.Charged]account{}
+	accounts := map[state.ChargeKey]account{}
 	for _, charge := range s.Charges(months.first, months.last) {
-		key := charge.Charged
+		key := charge.ChargeKey
 		if q.Owner != "" && key.Owner != q.Owner || q.Campaign != "" && key.Campaign != q.Campaign {
 			continue
 		}

@@ -58,9 +58,9 @@ func (c *routes) remove(ctx context.Context, in *removeRequest) (api.BudgetList,
 }
 
 func (c *routes) propose(ctx context.Context, command state.SetBudget) (api.BudgetList, error) {
-	_, err := c.Node.ProposeAnew(ctx, func(s *state.State) (state.Command, error) {
+	_, err := c.Node.ProposeWithRetry(ctx, func(s *state.State) (state.Command, error) {
 		next := command
-		next.Version = s.Configuration()
+		next.Version = s.ConfigVersion()
 		return state.Command{SetBudget: &next}, nil
 	})
 	if err != nil {

@@ -29,7 +29,7 @@ func (c *routes) amendRound(ctx context.Context, in *roundRequest[api.Amend]) (a
 			return
 		}
 		if p.Ruling != nil {
-			err = fmt.Errorf("%w: %w", loop.ErrConflict, p.Settled(in.Name))
+			err = fmt.Errorf("%w: %w", loop.ErrConflict, p.ResolvedError(in.Name))
 			// A retry of the same amendment after a lost response (C10).
 			if all := s.Proposals(in.Name); p.Ruling.To == state.ProposalAmended && p.Serial < len(all) && all[p.Serial].Open != nil &&
 				p.Ruling.Author == in.Body.Author && p.Ruling.Reason == in.Body.Reason && startsWithOverrides(all[p.Serial].Open.Budget, pins, bans) {

@@ -127,7 +127,7 @@ func (c *routes) createCampaign(ctx context.Context, in *campaignDocument) (api.
 	}
 	command.Campaign = campaign
 	var event state.Event
-	err = c.withinBudgets(ctx, func(b *budget.Book) error { return b.Create(&command.Campaign) }, func() (err error) {
+	err = c.withinBudgets(ctx, func(b *budget.Ledger) error { return b.CheckCreate(&command.Campaign) }, func() (err error) {
 		event, err = c.Node.Propose(ctx, state.Command{CreateCampaign: &command})
 		// Store the policy only for a campaign that lacks nothing else. Rounds replay from it, as from any other.
 		if rejection, ok := errors.AsType[*loop.Error](err); ok && rejection.Field == "policy" && builtIn != nil {
@@ -150,7 +150,7 @@ func (c *routes) createCampaign(ctx context.Context, in *campaignDocument) (api.
 
 // withinBudgets makes a change if the budgets admit it. Such changes are serialised, so two cannot reserve the same
 // money (C36).
-func (c *routes) withinBudgets(ctx context.Context, admit func(*budget.Book) error, change func() error) (err error) {
+func (c *routes) withinBudgets(ctx context.Context, admit func(*budget.Ledger) error, change func() error) (err error) {
 	if !wait.Send(ctx, c.admitting, struct{}{}) {
 		return ctx.Err()
 	}
@@ -183,7 +183,7 @@ func (c *routes) checkLearnFrom(ctx context.Context, campaign *loop.Campaign) (e
 // campaignExists reports whether the campaign exists. A request to create it is then a retry, which skips the admission
 // checks.
 func (c *routes) campaignExists(name string) (exists bool) {
-	c.Node.View(func(s *state.State) { _, exists = s.Asked(name) })
+	c.Node.View(func(s *state.State) { _, exists = s.CampaignSpec(name) })
 	return exists
 }
 
@@ -221,7 +221,7 @@ func (c *routes) showCampaign(ctx context.Context, in *route.Named) (out api.Cam
 	c.Coordinator.View(func(s *state.State, l *coordinator.Leadership) {
 		campaign, ok := s.Campaign(in.Name)
 		if !ok {
-			err = *s.NoCampaign(in.Name)
+			err = *s.CampaignNotFound(in.Name)
 			return
 		}
 		out = api.Campaign{

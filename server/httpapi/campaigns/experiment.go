@@ -53,7 +53,7 @@ func (c *routes) showExperiment(ctx context.Context, in *experimentRequest) (api
 	source, entries := comparison.Source{Query: c.Queries.Query}, 0
 	c.View(ctx, func(s *state.State) {
 		describeArms(s, &e)
-		if control, ok := s.Asked(e.Arms[0].Campaign); ok {
+		if control, ok := s.CampaignSpec(e.Arms[0].Campaign); ok {
 			space, _ := s.Space(control.Space, 0)
 			source.Space, source.Sequence, entries = space.Space, s.Sequence(), len(control.LearnFrom)
 		}

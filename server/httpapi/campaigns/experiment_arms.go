@@ -70,7 +70,7 @@ func (c *routes) armCost(ctx context.Context, name string) (total, training api.
 		}
 	}
 	var trainingSpent state.Spent
-	for _, row := range budget.Divide(campaign.Spent, splits, api.CauseLost) {
+	for _, row := range budget.Apportion(campaign.Spent, splits, api.CauseLost) {
 		if row.Slice == loop.Train.String() {
 			trainingSpent = trainingSpent.Plus(state.Spent{Millis: row.Millis, Micros: uint64(row.Cost)})
 		}

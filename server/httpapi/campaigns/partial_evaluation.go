@@ -19,7 +19,7 @@ func describePartialEvaluation(s *state.State, c *loop.Campaign, known leader.Mo
 			continue
 		}
 		newest := sealed[len(sealed)-1].Version
-		for _, set := range known.On(&l, newest) {
+		for _, set := range known.EvalSetsFor(&l, newest) {
 			models = append(models, loop.EvidenceModel{ModelLine: l.ModelLine, Version: newest, EvalSet: set})
 		}
 	}

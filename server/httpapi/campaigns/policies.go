@@ -94,7 +94,7 @@ func (c *routes) putPolicy(ctx context.Context, in *putPolicyRequest) (api.Polic
 // another version is stored concurrently it calls change again, unless the request names an expected version.
 func (c *routes) newPolicy(ctx context.Context, name string, meta api.Because, change func(*state.State, *state.PolicyVersion) (*state.PutPolicy, error)) (api.PolicyPut, error) {
 	endedCanary := 0
-	event, err := c.Node.ProposeAnew(ctx, func(s *state.State) (state.Command, error) {
+	event, err := c.Node.ProposeWithRetry(ctx, func(s *state.State) (state.Command, error) {
 		var latest *state.PolicyVersion
 		version := 0
 		endedCanary = 0

@@ -178,7 +178,7 @@ func checkRoundDue(s *state.State, name string, models *leader.Models) (campaign
 
 // proposeRound recomputes the next round at a user's request, and proposes it.
 func (c *routes) proposeRound(ctx context.Context, in *campaignRequest[*api.Steer]) (api.Proposal, error) {
-	next := leader.Proposal{Author: state.Hone, Reason: "a user requested a new proposal"}
+	next := leader.Proposal{Author: state.SystemAuthor, Reason: "a user requested a new proposal"}
 	if in.Body != nil {
 		next.Author, next.Reason = cmp.Or(in.Body.Author, next.Author), cmp.Or(in.Body.Reason, next.Reason)
 	}

@@ -59,7 +59,7 @@ func (c *routes) showRound(ctx context.Context, in *showRoundRequest) (api.Round
 		c.View(ctx, func(s *state.State) {
 			round, ok := s.Round(in.Name, in.Number)
 			if ok {
-				ready = leader.Published(s, in.Name, &round) || leader.Barren(s, in.Name, &round)
+				ready = leader.Published(s, in.Name, &round) || leader.EndedEmpty(s, in.Name, &round)
 				space, _ = s.Space(round.Decided.Space, round.Decided.Round.SpaceVersion)
 			}
 			if ready || timedOut {

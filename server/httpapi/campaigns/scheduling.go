@@ -57,7 +57,7 @@ func (c *routes) setDeadline(ctx context.Context, in *campaignRequest[api.SetDea
 		var campaign *loop.Campaign // nil for an unknown campaign, which the state machine reports
 		var currentDeadline int64
 		c.View(ctx, func(s *state.State) {
-			campaign, _ = s.Asked(in.Name)
+			campaign, _ = s.CampaignSpec(in.Name)
 			_, currentDeadline = s.Terms(in.Name)
 		})
 		if err == nil && campaign != nil && deadline.At != currentDeadline {
@@ -91,7 +91,7 @@ func (c *routes) checkDeadline(campaign *loop.Campaign, deadline int64, force bo
 		return nil
 	}
 	prognosis, possible := c.Coordinator.Admit(campaign, due)
-	if prognosis != leader.Missed {
+	if prognosis != leader.DeadlineMissed {
 		return nil
 	}
 	return fmt.Errorf("%w: %w", loop.ErrConflict, &loop.Error{Field: "deadline",
@@ -109,7 +109,7 @@ func completion(c leader.Completion) *api.Completion {
 	}
 	return &api.Completion{
 		Expected: route.ToSecond(c.Expected), Earliest: route.ToSecond(c.Earliest), Latest: route.ToSecond(c.Latest),
-		Limit:    [...]string{"", api.LimitWorkers, api.LimitNoWorker, api.LimitMemory, api.LimitOthers, api.LimitDeadlines, api.LimitMoney, api.LimitGates, api.LimitLoading}[c.Limit],
+		Limit:    [...]string{"", api.LimitWorkers, api.LimitNoWorker, api.LimitMemory, api.LimitOthers, api.LimitDeadlines, api.LimitMoney, api.LimitGates, api.LimitLoading}[c.Bottleneck],
 		Deadline: [...]string{"", api.DeadlineKept, api.DeadlineAtRisk, api.DeadlineMissed}[c.Deadline],
 	}
 }

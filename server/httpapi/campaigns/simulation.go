@@ -101,7 +101,7 @@ func (c *routes) gather(ctx context.Context, in *campaignRequest[api.Simulate]) 
 		space, _ := s.Space(sim.campaign.Campaign.Space, sim.campaign.SpaceVersion)
 		policy, _ := s.Policy(sim.campaign.Campaign.Policy, sim.campaign.PolicyVersion)
 		sim.space, sim.current, sim.rounds = space.Space, policy.Policy, s.Rounds(in.Name)
-		sim.query = leader.EvidenceQuery(s, &sim.campaign, leader.Widest(policy.Policy, &candidate), &models)
+		sim.query = leader.EvidenceQuery(s, &sim.campaign, leader.CoveringPolicy(policy.Policy, &candidate), &models)
 	})
 	if err != nil {
 		return nil, err

@@ -67,7 +67,7 @@ func (c *routes) readSpending(ctx context.Context, name string) (*spending, erro
 	}
 	slices.SortStableFunc(p.generators, func(a, b api.MadeCount) int { return cmp.Compare(b.Samples, a.Samples) })
 	p.generationTimes, p.progress = evidence.Made, leader.ProgressOf(&p.campaign, leader.Day(time.Now()))
-	leader.Spend(&p.progress, p.campaign.Campaign, p.generationTimes, p.campaign.Spent)
+	leader.SetSpending(&p.progress, p.campaign.Campaign, p.generationTimes, p.campaign.Spent)
 	return p, nil
 }
 

@@ -45,7 +45,7 @@ func (c *routes) registerSteering(to huma.API) {
 				command.Author, command.Reason = in.Body.Author, in.Body.Reason
 			}
 			steer := func() error {
-				_, err := c.Node.ProposeAnew(ctx, func(s *state.State) (state.Command, error) {
+				_, err := c.Node.ProposeWithRetry(ctx, func(s *state.State) (state.Command, error) {
 					current, _ := s.Steered(in.Name)
 					next := command
 					next.Version = current.Version()
@@ -54,7 +54,7 @@ func (c *routes) registerSteering(to huma.API) {
 				return err
 			}
 			if r.to == state.Running {
-				return c.steered(ctx, in.Name, c.withinBudgets(ctx, func(b *budget.Book) error { return b.Resume(in.Name) }, steer))
+				return c.steered(ctx, in.Name, c.withinBudgets(ctx, func(b *budget.Ledger) error { return b.CheckResume(in.Name) }, steer))
 			}
 			return c.steered(ctx, in.Name, steer())
 		}))
@@ -92,9 +92,9 @@ func (c *routes) extendCampaign(ctx context.Context, in *extendRequest) (api.Cam
 	if c.View(ctx, func(s *state.State) { command, err = in.command(s) }); err != nil {
 		return api.Campaign{}, err
 	}
-	err = c.withinBudgets(ctx, func(b *budget.Book) error { return b.Extend(command.ExtendCampaign) }, func() (err error) {
+	err = c.withinBudgets(ctx, func(b *budget.Ledger) error { return b.CheckExtend(command.ExtendCampaign) }, func() (err error) {
 		if in.Body.Version == 0 {
-			_, err = c.Node.ProposeAnew(ctx, in.command)
+			_, err = c.Node.ProposeWithRetry(ctx, in.command)
 		} else {
 			_, err = c.Node.Propose(ctx, command)
 		}

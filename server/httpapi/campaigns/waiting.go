@@ -26,8 +26,8 @@ func waiting(s *state.State, campaign *state.Campaign, obstacles *leader.Obstacl
 		return "the units in flight, and then to be resumed"
 	case campaign.State == state.Paused:
 		return "a user to resume it"
-	case obstacles.Trouble != "":
-		return "another try, since this failed: " + obstacles.Trouble
+	case obstacles.StepError != "":
+		return "another try, since this failed: " + obstacles.StepError
 	case campaign.State == state.Closed && campaign.Total.Pending > 0:
 		return "the units in flight"
 	case campaign.State == state.Closed:
@@ -35,13 +35,13 @@ func waiting(s *state.State, campaign *state.Campaign, obstacles *leader.Obstacl
 			return fmt.Sprintf("round %d to be published", number)
 		}
 		return ""
-	case obstacles.Ungated != "" && campaign.Total.Pending > 0:
-		return "a gate machine: " + obstacles.Ungated
-	case obstacles.Unfit != "" && campaign.Total.Pending > 0:
-		return "a suitable worker: " + obstacles.Unfit
+	case obstacles.MissingGate != "" && campaign.Total.Pending > 0:
+		return "a gate machine: " + obstacles.MissingGate
+	case obstacles.Incompatible != "" && campaign.Total.Pending > 0:
+		return "a suitable worker: " + obstacles.Incompatible
 	case obstacles.RateLimit != "" && inFlight:
 		return "a service that limits the rate of its generator: " + obstacles.RateLimit
-	case obstacles.Spent && campaign.Total.Pending > 0:
+	case obstacles.BudgetExhausted && campaign.Total.Pending > 0:
 		return "the units in flight: its money is spent"
 	}
 	if campaign.Total.Pending == 0 {
@@ -53,17 +53,17 @@ func waiting(s *state.State, campaign *state.Campaign, obstacles *leader.Obstacl
 	switch {
 	case !ok:
 		return "its first round"
-	case campaign.Total.Pending > 0 && obstacles.Problem != "" && s.JudgeUnit(obstacles.Failed).Fresh > 0:
+	case campaign.Total.Pending > 0 && obstacles.Problem != "" && s.ClassifyUnit(obstacles.Failed).Fresh > 0:
 		return fmt.Sprintf("%s%s, since this failed: %s", api.WaitsForAnother, obstacles.Failed.ID(), obstacles.Problem)
 	case obstacles.Staging.Full() && campaign.Total.Pending > obstacles.InFlight[0]+obstacles.InFlight[1]+obstacles.InFlight[2]:
 		return "staging space: its samples in flight fill the server's --staging-limit of " + humanize.Size(obstacles.Staging.Limit)
-	case campaign.Total.Pending > 0 && (inFlight || obstacles.Maker):
+	case campaign.Total.Pending > 0 && (inFlight || obstacles.HasWorker):
 		return ""
 	case campaign.Total.Pending > 0:
 		return api.WaitsForWorker + campaign.Campaign.Generator
 	case s.Deduplication(name).Due():
 		return "the check for duplicates"
-	case !leader.Published(s, name, &round) && !leader.Barren(s, name, &round):
+	case !leader.Published(s, name, &round) && !leader.EndedEmpty(s, name, &round):
 		return fmt.Sprintf("round %d to be published", number)
 	case number >= campaign.Campaign.Rounds:
 		return ""
@@ -77,7 +77,7 @@ func waiting(s *state.State, campaign *state.Campaign, obstacles *leader.Obstacl
 		if signOff != "" {
 			signOff = "; and " + signOff
 		}
-		return fmt.Sprintf("a sealed version of model line %s, %s@%d", strings.Join(lines, " and one of "), relation, number) + models.Others(s, lines) + describeUnfinished(s, lines) + signOff
+		return fmt.Sprintf("a sealed version of model line %s, %s@%d", strings.Join(lines, " and one of "), relation, number) + models.OtherCampaignHint(s, lines) + describeUnfinished(s, lines) + signOff
 	}
 	return cmp.Or(signOff, "the evidence of round "+strconv.Itoa(number))
 }

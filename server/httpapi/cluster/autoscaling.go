@@ -42,9 +42,9 @@ func (c *routes) machines(_ context.Context, in *machinesRequest) (out api.Machi
 		if err != nil {
 			return out, err
 		}
-		pools[i] = schedule.Pool{Pool: p.Pool, Type: p.Type, Most: p.Count, Slots: 1}
+		pools[i] = schedule.Pool{Pool: p.Pool, Type: p.Type, Max: p.Count, Slots: 1}
 	}
-	var rental *schedule.Rental
+	var rental *schedule.AutoscaleProblem
 	c.Coordinator.View(func(_ *state.State, l *coordinator.Leadership) {
 		rental = l.Rental(pools, time.Duration(timeLimit.Within)*time.Microsecond)
 	})
@@ -55,7 +55,7 @@ func (c *routes) machines(_ context.Context, in *machinesRequest) (out api.Machi
 	out = api.Machines{Wanted: make(map[string]int), There: make(map[string]int)}
 	for i := range pools {
 		p := &pools[i]
-		out.Wanted[p.Name], out.There[p.Name] = wanted[i], p.There
+		out.Wanted[p.Name], out.There[p.Name] = wanted[i], p.Current
 		out.Cost += float64(wanted[i]) * p.Price
 	}
 	return out, nil

@@ -103,7 +103,7 @@ func (c *routes) transfer(ctx context.Context, in *transferRequest) (api.Cluster
 }
 
 func (c *routes) verify(ctx context.Context, _ *struct{}) (api.Verification, error) {
-	return c.Node.Compare(ctx)
+	return c.Node.CheckConsistency(ctx)
 }
 
 func (c *routes) confirmClock(ctx context.Context, _ *struct{}) (api.Cluster, error) {

@@ -59,9 +59,9 @@ var severities = map[string]int{"draining": severityDraining, "doubted": severit
 
 func keysOf(w *leader.Worker, now time.Time) workerKeys {
 	k := workerKeys{name: w.Name, rate: w.Throughput(now), rejected: float64(w.Rejected) / float64(max(1, w.Rejected+w.Committed))}
-	k.severity = max(int(10*k.rejected), severities[w.Standing])
-	for i := range w.Cards {
-		if k.maxCelsius = max(k.maxCelsius, w.Cards[i].Celsius); api.GPUProblem(&w.Cards[i]) != "" {
+	k.severity = max(int(10*k.rejected), severities[w.Health])
+	for i := range w.GPUs {
+		if k.maxCelsius = max(k.maxCelsius, w.GPUs[i].Celsius); api.GPUProblem(&w.GPUs[i]) != "" {
 			k.severity = max(k.severity, severityGPU)
 		}
 	}
@@ -81,11 +81,11 @@ func (c *routes) listWorkers(ctx context.Context, in *fleetQuery) (api.Fleet, er
 		var utilisation, reporting int
 		for w := range l.EachWorker() {
 			k, t := keysOf(w, now), &out.Totals
-			unhealthy, idle := k.severity >= severityDraining, w.Making == 0
+			unhealthy, idle := k.severity >= severityDraining, w.LeasedUnits == 0
 			t.Workers, t.Unhealthy, t.Idle, t.Rate = t.Workers+1, t.Unhealthy+oneIf(unhealthy), t.Idle+oneIf(idle), t.Rate+k.rate
-			t.Slots, t.Busy, t.GPUs = t.Slots+w.Slots, t.Busy+min(w.Making, w.Slots), t.GPUs+len(w.Cards)
-			for i := range w.Cards {
-				if busy := w.Cards[i].Busy; busy >= 0 {
+			t.Slots, t.Busy, t.GPUs = t.Slots+w.Slots, t.Busy+min(w.LeasedUnits, w.Slots), t.GPUs+len(w.GPUs)
+			for i := range w.GPUs {
+				if busy := w.GPUs[i].Busy; busy >= 0 {
 					utilisation, reporting = utilisation+busy, reporting+1
 				}
 			}

@@ -32,7 +32,7 @@ func idleReasons(ctx context.Context, s *state.State, l *coordinator.Leadership)
 			r.why = "is paused"
 		case stalled != "":
 			r.why = "is stalled: " + stalled
-		case obstacles.Spent:
+		case obstacles.BudgetExhausted:
 			r.why = "has spent its money"
 		case c.Total.Pending == 0:
 			r.why = "waits for its next round"
@@ -54,16 +54,16 @@ func lazyIdleReasons(ctx context.Context, s *state.State, l *coordinator.Leaders
 // explainIdle explains why a worker is underutilised. It returns "" if the worker is busy or is about to get work.
 func explainIdle(w *leader.Worker, reasons func() []idleReason) string {
 	switch {
-	case w.Making >= w.Slots:
+	case w.LeasedUnits >= w.Slots:
 		return ""
-	case w.Standing == state.WorkerHeld.String() || w.Standing == state.WorkerDraining.String():
-		return "it is " + w.Standing
+	case w.Health == state.WorkerHeld.String() || w.Health == state.WorkerDraining.String():
+		return "it is " + w.Health
 	}
 	var explanations, names []string
 	all := reasons()
 	for _, g := range w.Generators {
 		names = append(names, g.Name)
-		if slices.Contains(w.Lacks, g.Name) {
+		if slices.Contains(w.LacksMemoryFor, g.Name) {
 			explanations = append(explanations, fmt.Sprintf("it has too little memory for generator %s, which needs %d MiB", g.Name, w.Needs[g.Name].Memory))
 			continue
 		}

@@ -107,12 +107,12 @@ func (c *routes) connectedWorkers(ctx context.Context) []api.Worker {
 
 func describeWorker(worker *leader.Worker, reasons func() []idleReason) api.Worker {
 	w := api.Worker{Name: worker.Name, Type: worker.Type, Slots: worker.Slots,
-		Busy:      min(worker.Making, worker.Slots), // further units are queued on the worker
-		Committed: worker.Committed, Rejected: worker.Rejected, Loading: float64(worker.Loading) / 1000, Standing: worker.Standing, Why: worker.Why, Idle: explainIdle(worker, reasons), Cards: worker.Cards}
+		Busy:      min(worker.LeasedUnits, worker.Slots), // further units are queued on the worker
+		Committed: worker.Committed, Rejected: worker.Rejected, Loading: float64(worker.Loading) / 1000, Standing: worker.Health, Why: worker.HealthReason, Idle: explainIdle(worker, reasons), Cards: worker.GPUs}
 	if worker.Pool != (loop.Pool{}) {
 		w.Pool = &worker.Pool
 	}
-	w.Since, w.Until = route.ToSecond(worker.StandsSince), route.ToSecond(worker.Until)
+	w.Since, w.Until = route.ToSecond(worker.HealthSince), route.ToSecond(worker.Until)
 	if seconds := time.Since(worker.Since).Seconds(); seconds > 0 {
 		w.Rate = float64(worker.Committed) / seconds
 	}

@@ -59,7 +59,7 @@ func (c *routes) steerWorker(ctx context.Context, in *workerRequest, to state.Wo
 	if in.Body != nil {
 		command.Author, command.Reason = in.Body.Author, in.Body.Reason
 	}
-	_, err := c.Node.ProposeAnew(ctx, func(s *state.State) (state.Command, error) {
+	_, err := c.Node.ProposeWithRetry(ctx, func(s *state.State) (state.Command, error) {
 		next := command
 		next.Version = s.SteeredWorker(in.Name).Version
 		return state.Command{SteerWorker: &next}, nil

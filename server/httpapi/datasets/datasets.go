@@ -163,7 +163,7 @@ func (c *routes) publishDataset(ctx context.Context, in *publishBody) (api.Publi
 // publish publishes a subset of a version's samples under another name. This explicit request is the only way for
 // probe or evaluation samples to enter training data (C7). The new version contains the samples that are still
 // committed in the same attempt.
-func (c *routes) publish(ctx context.Context, request *api.Publish, from *state.DatasetVersion, progress operations.At) (api.Published, error) {
+func (c *routes) publish(ctx context.Context, request *api.Publish, from *state.DatasetVersion, progress operations.ProgressFunc) (api.Published, error) {
 	if len(from.Sources) > 0 {
 		return api.Published{}, &loop.Error{Field: "from", Problem: fmt.Sprintf("%s@%d is a mixture", from.Name, from.Version), Remedy: "publish a subset of one of its sources"}
 	}

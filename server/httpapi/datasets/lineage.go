@@ -83,7 +83,7 @@ func (c *routes) scoresOf(ctx context.Context, campaign string, digest loop.Dige
 			return // skip the query, which would dominate the request's latency
 		}
 		name := ""
-		if definition, ok := s.Asked(campaign); ok {
+		if definition, ok := s.CampaignSpec(campaign); ok {
 			name = definition.Space
 		} else if d, ok := s.Dataset(campaign, 0); ok && d.Import != nil {
 			name = d.Import.Space

@@ -30,7 +30,7 @@ type mixSource struct {
 
 // mix publishes samples of several versions as one version, at the requested shares. Samples keep their importance
 // weights: each weighted source matches the target distribution, and so does any mix of them.
-func (c *routes) mix(ctx context.Context, request *api.Publish, progress operations.At) (api.Published, error) {
+func (c *routes) mix(ctx context.Context, request *api.Publish, progress operations.ProgressFunc) (api.Published, error) {
 	if len(request.Where) > 0 {
 		return api.Published{}, &loop.Error{Field: "where", Problem: "a filter cannot be combined with several sources", Remedy: "publish the filtered subset first, then mix it"}
 	}

@@ -49,7 +49,7 @@ func (c *routes) showOperation(ctx context.Context, in *operationRequest) (api.O
 		return api.Operation{}, err
 	}
 	for _, o := range all {
-		if o.Now().ID == in.ID {
+		if o.Status().ID == in.ID {
 			return awaitOperation(ctx, o, in.Wait)
 		}
 	}
@@ -64,7 +64,7 @@ func (c *routes) listOperations(ctx context.Context, in *listOperationsRequest) 
 	all, err := c.visibleOperations(ctx)
 	out := api.OperationList{Operations: []api.Operation{}}
 	for _, o := range all {
-		if status := o.Now(); in.All || !o.Private { // clients of earlier releases would mistake a private operation for a garbage collection
+		if status := o.Status(); in.All || !o.Private { // clients of earlier releases would mistake a private operation for a garbage collection
 			status.Result.Deleted, status.Result.Withdrawn = nil, nil
 			out.Operations = append(out.Operations, status)
 		}
@@ -119,7 +119,7 @@ func awaitOperation(ctx context.Context, o *operations.Operation, wait string) (
 	waitCtx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	_, _ = o.Wait(waitCtx) // the status includes the result or error
-	return o.Now(), ctx.Err()
+	return o.Status(), ctx.Err()
 }
 
 // runOperation runs an operation, waits for it for as long as the client does, and returns its result.
@@ -171,7 +171,7 @@ func (c *routes) operationFor(requestCtx context.Context, spec *api.Operate) (de
 			if publish.From != "" {
 				return description, nil, &loop.Error{Field: "from", Problem: "from and sources are mutually exclusive", Remedy: "leave one of them out"}
 			}
-			return api.Operation{Kind: "publish", Dataset: publish.Name}, func(ctx context.Context, progress operations.At) (api.OperationResult, error) {
+			return api.Operation{Kind: "publish", Dataset: publish.Name}, func(ctx context.Context, progress operations.ProgressFunc) (api.OperationResult, error) {
 				published, err := c.mix(ctx, publish, progress)
 				return api.OperationResult{Published: &published}, err
 			}, nil
@@ -188,17 +188,17 @@ func (c *routes) operationFor(requestCtx context.Context, spec *api.Operate) (de
 			return description, nil, err
 		}
 		publish.From = fmt.Sprintf("%s@%d", from.Name, from.Version)
-		return api.Operation{Kind: "publish", Dataset: publish.Name}, func(ctx context.Context, progress operations.At) (api.OperationResult, error) {
+		return api.Operation{Kind: "publish", Dataset: publish.Name}, func(ctx context.Context, progress operations.ProgressFunc) (api.OperationResult, error) {
 			published, err := c.publish(ctx, publish, &from, progress)
 			return api.OperationResult{Published: &published}, err
 		}, nil
 	case publish == nil && imp != nil && collect == nil:
-		return api.Operation{Kind: "import", Dataset: imp.Name}, func(ctx context.Context, progress operations.At) (api.OperationResult, error) {
+		return api.Operation{Kind: "import", Dataset: imp.Name}, func(ctx context.Context, progress operations.ProgressFunc) (api.OperationResult, error) {
 			v, created, err := c.Coordinator.Import(ctx, imp.Name, &imp.Import, progress)
 			return api.OperationResult{Imported: &api.Imported{Dataset: datasetResponse(&v), Created: created}}, err
 		}, nil
 	case publish == nil && imp == nil && collect != nil:
-		return api.Operation{Kind: "collect"}, func(ctx context.Context, progress operations.At) (api.OperationResult, error) {
+		return api.Operation{Kind: "collect"}, func(ctx context.Context, progress operations.ProgressFunc) (api.OperationResult, error) {
 			collected, err := c.Coordinator.Collect(ctx, *collect, progress)
 			return api.OperationResult{Collected: &collected}, err
 		}, nil

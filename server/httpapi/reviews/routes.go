@@ -184,8 +184,8 @@ func (c *routes) file(ctx context.Context, in *filesRequest) (body []byte, media
 	}
 	query := loop.ReviewQuery{Campaign: in.Name, Places: []loop.Name{name}, Only: true}
 	c.View(ctx, func(s *state.State) {
-		if campaign, ok := s.Asked(in.Name); ok {
-			query.Space, query.AtLeast, query.Rejected = campaign.Space, s.Sequence(), s.Judge(in.Name, name) != state.JudgedDuplicate
+		if campaign, ok := s.CampaignSpec(in.Name); ok {
+			query.Space, query.AtLeast, query.Rejected = campaign.Space, s.Sequence(), s.Classify(in.Name, name) != state.JudgedDuplicate
 		}
 	})
 	if query.Space == "" {
@@ -280,7 +280,7 @@ func (c *routes) explainMissing(field, campaign string, name loop.Name) (err err
 		nextAttempt.Attempt++
 		switch {
 		case state.LatestReviews(s.Reviews(campaign))[name] != nil:
-		case s.Judge(campaign, nextAttempt) == state.JudgedFresh || s.Judge(campaign, nextAttempt) == state.JudgedDuplicate:
+		case s.Classify(campaign, nextAttempt) == state.JudgedFresh || s.Classify(campaign, nextAttempt) == state.JudgedDuplicate:
 			err = loop.Conflict(field, "%s was withdrawn, or rejected and not kept, and %s replaces it; nothing was recorded", name.Key(), nextAttempt.Key())
 		default:
 			err = sampleNotFound(field, campaign, name)

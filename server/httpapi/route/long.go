@@ -32,7 +32,7 @@ func (c *Server) Begin(requestCtx context.Context, description api.Operation, au
 	// Two owners must not join one operation, because it claims its dataset for one of them.
 	sum := sha256.Sum256(append(text, strings.Join(Caller(requestCtx).Owners, "\x00")...))
 	description.ID = hex.EncodeToString(sum[:8])
-	return registry.Begin(description, audience, func(ctx context.Context, progress operations.At) (api.OperationResult, error) {
+	return registry.Start(description, audience, func(ctx context.Context, progress operations.ProgressFunc) (api.OperationResult, error) {
 		ctx = WithRequestID(WithAccess(replica.WithRequestOf(ctx, requestCtx), AccessOf(requestCtx)), RequestID(requestCtx))
 		result, err := work(ctx, progress)
 		if err != nil {
@@ -81,7 +81,7 @@ func RegisterLong[I, O any](to huma.API, c *Server, o huma.Operation, field func
 			key = append(key, rand.Text())
 		}
 		running, err := c.Begin(ctx, api.Operation{Kind: "collect", Request: o.OperationID}, operations.Audience{Private: true, Caller: caller.Name}, key,
-			func(ctx context.Context, _ operations.At) (result api.OperationResult, _ error) {
+			func(ctx context.Context, _ operations.ProgressFunc) (result api.OperationResult, _ error) {
 				out, err := f(ctx, in)
 				*field(&result) = &out
 				return result, err
@@ -98,7 +98,7 @@ func RegisterLong[I, O any](to huma.API, c *Server, o huma.Operation, field func
 		case err == nil:
 			return **field(&result), nil
 		case waitCtx.Err() != nil && ctx.Err() == nil:
-			return out, &accepted{running.Now()}
+			return out, &accepted{running.Status()}
 		default:
 			return out, err
 		}

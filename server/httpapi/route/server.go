@@ -91,7 +91,7 @@ func (c *Server) DatasetVersion(ctx context.Context, name string, version int) (
 // NoDataset returns the error for a missing dataset version. That of a deleted one has the status 410, because clients
 // wait for a version that is not found. A dataset without versions is not found, since it may get new ones.
 func NoDataset(s *state.State, name string, version int) error {
-	missing := s.NoDataset(name, version)
+	missing := s.DatasetNotFound(name, version)
 	if version != 0 && s.DeletionOf(name, version) != nil {
 		return api.NewProblem(http.StatusGone, missing.Err.Problem)
 	}

@@ -80,7 +80,7 @@ func (c *routes) putSpace(ctx context.Context, in *route.Document) (api.Put, err
 	if err := frozen.Put(ctx, c.Server, c.Node.Epoch()); err != nil {
 		return api.Put{}, err
 	}
-	event, err := c.Node.ProposeAnew(ctx, func(s *state.State) (state.Command, error) {
+	event, err := c.Node.ProposeWithRetry(ctx, func(s *state.State) (state.Command, error) {
 		next := 1
 		if v, ok := s.Space(space.Name, 0); ok {
 			next += v.Space.Version
