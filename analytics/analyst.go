@@ -16,8 +16,8 @@ import (
 	"hone/loop"
 )
 
-// Answer is the result of an analyst's query.
-type Answer struct {
+// Result is the result of an analyst's query.
+type Result struct {
 	Columns []Column
 	// Rows have one value per column, as encoding/json decodes them with UseNumber: nil, bool, json.Number, string,
 	// []any and map[string]any. NaN and infinities are the strings "NaN", "Infinity" and "-Infinity"; an integer beyond
@@ -99,11 +99,11 @@ func (v *View) analyst(scope *Scope) *analyst {
 // Query runs one SQL query on a copy of the view that has applied atLeast and is at most QueryLimits.Lag
 // behind. It returns at most limit rows, capped by QueryLimits.Rows; 0 means that cap. Invalid SQL and exceeded
 // limits yield a *loop.Error.
-func (v *View) Query(ctx context.Context, query string, atLeast uint64, limit int) (Answer, error) {
+func (v *View) Query(ctx context.Context, query string, atLeast uint64, limit int) (Result, error) {
 	if limit <= 0 || limit > v.o.Queries.Rows {
 		limit = v.o.Queries.Rows
 	}
-	var answer Answer
+	var answer Result
 	err := v.withStatement(ctx, query, atLeast, func(ctx context.Context, s statement) (err error) {
 		answer, err = v.query(ctx, s, atLeast, limit)
 		return err
@@ -141,7 +141,7 @@ func (v *View) whenReached(ctx context.Context, atLeast uint64, do func(context.
 	return nil
 }
 
-func (v *View) query(ctx context.Context, s statement, atLeast uint64, limit int) (answer Answer, err error) {
+func (v *View) query(ctx context.Context, s statement, atLeast uint64, limit int) (answer Result, err error) {
 	err = v.runAdmitted(ctx, s, atLeast, v.o.Queries.Time, func(ctx context.Context, _ *ticket, q request, sequence uint64) error {
 		q.Limit = limit
 		answer, err = queryChild(ctx, q)
@@ -149,7 +149,7 @@ func (v *View) query(ctx context.Context, s statement, atLeast uint64, limit int
 		return err
 	})
 	if err != nil {
-		return Answer{}, err
+		return Result{}, err
 	}
 	return answer, nil
 }
@@ -189,7 +189,7 @@ func (v *View) runOnce(ctx context.Context, ticket *ticket, s statement, atLeast
 		v.mu.Unlock()
 	}
 	if err != nil {
-		return &HeldError{err}
+		return &StalledError{err}
 	}
 	defer a.release(r)
 	live, err := v.liveRowsFor(&s, scope)
@@ -199,7 +199,7 @@ func (v *View) runOnce(ctx context.Context, ticket *ticket, s statement, atLeast
 	timeoutCtx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	q := request{Path: r.path, Unlink: r.linked, Text: s.text, First: s.first, Limits: v.o.Queries, Live: live, Comments: s.wantsComments()}
-	q.Limits.Disk = min(q.Limits.Disk, v.spareDisk()/int64(2*q.Limits.AtOnce)) // an equal share for each slot of the limiter
+	q.Limits.Disk = min(q.Limits.Disk, v.spareDisk()/int64(2*q.Limits.Concurrency)) // an equal share for each slot of the limiter
 	err = ticket.run(timeoutCtx, func(ctx context.Context) error { return run(ctx, ticket, q, r.sequence) })
 	crash, crashed := errors.AsType[*crashError](err)
 	switch {
@@ -397,21 +397,22 @@ func (v *View) follow(ctx context.Context, f *follower, sequence uint64) (uint64
 		select {
 		case <-ctx.Done():
 			return 0, ctx.Err()
-		case <-time.After(v.o.Pause):
+		case <-time.After(v.o.Backoff):
 		}
 	}
 	return f.store.sequence, nil
 }
 
-// OwnQuery runs SQL that this program wrote on the view itself, so it needs no copy and no process. It has no sandbox,
-// and ignores the reader's [Scope]: the caller must have checked that the reader may see the result. The numbers in the
-// rows keep their Go types. One query runs at a time, because it shares the view's memory with decisions.
-func (v *View) OwnQuery(ctx context.Context, query string, atLeast uint64) (answer Answer, err error) {
+// TrustedQuery runs SQL that this program wrote on the view itself, so it needs no copy and no process. It has no
+// sandbox, and ignores the reader's [Scope]: the caller must have checked that the reader may see the result. The
+// numbers in the rows keep their Go types. One query runs at a time, because it shares the view's memory with
+// decisions.
+func (v *View) TrustedQuery(ctx context.Context, query string, atLeast uint64) (answer Result, err error) {
 	select {
 	case v.ownQueryLock <- struct{}{}:
 		defer func() { <-v.ownQueryLock }()
 	case <-ctx.Done():
-		return Answer{}, ctx.Err()
+		return Result{}, ctx.Err()
 	}
 	answer.Sequence, err = v.read(ctx, atLeast, func(ctx context.Context, conn *sql.Conn, _ map[string]*layout) error {
 		ctx, cancel := context.WithTimeout(ctx, v.o.Queries.Time)
@@ -425,7 +426,7 @@ func (v *View) OwnQuery(ctx context.Context, query string, atLeast uint64) (answ
 		})
 	})
 	if err != nil {
-		return Answer{}, fmt.Errorf("query: %w", err)
+		return Result{}, fmt.Errorf("query: %w", err)
 	}
 	return answer, nil
 }

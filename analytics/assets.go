@@ -195,9 +195,9 @@ func (v *View) AssetPage(ctx context.Context, q api.ListQuery, atLeast uint64) (
 	return page, nil
 }
 
-// Containing returns the first limit committed samples that contain any of the assets, and the number of all. An
+// SamplesContaining returns the first limit committed samples that contain any of the assets, and the number of all. An
 // empty campaign stands for all campaigns.
-func (v *View) Containing(ctx context.Context, assets []loop.Digest, campaign string, limit int, atLeast uint64) (samples []loop.KeptSample, total int64, err error) {
+func (v *View) SamplesContaining(ctx context.Context, assets []loop.Digest, campaign string, limit int, atLeast uint64) (samples []loop.KeptSample, total int64, err error) {
 	_, err = v.read(ctx, atLeast, func(ctx context.Context, conn *sql.Conn, spaces map[string]*layout) error {
 		samples, total = nil, 0
 		for _, l := range sortedLayouts(spaces) {

@@ -18,7 +18,7 @@ import (
 
 // This file converts the cells of Arrow batches, which a cursor returns, to Go values and to JSON.
 
-// accessors returns an accessor per column of the batch, which yields a row's value as Answer.Rows describes.
+// accessors returns an accessor per column of the batch, which yields a row's value as Result.Rows describes.
 func (r *rows) accessors(b arrow.RecordBatch) []func(row int) any {
 	columns := make([]func(int) any, b.NumCols())
 	for i, column := range b.Columns() {

@@ -220,7 +220,7 @@ func (q *request) readRows(ctx context.Context, conn *sql.Conn) (response, error
 }
 
 // rows runs text, a form of the statement. It calls onColumns with the columns, then onRow with every row, encoded as
-// Answer.Rows describes. A row is valid only during the call.
+// Result.Rows describes. A row is valid only during the call.
 func (s *statement) rows(ctx context.Context, conn *sql.Conn, text string, onColumns func([]Column) error, onRow func(row []any) error) error {
 	kinds, err := checkSingleStatement(conn, text)
 	if err != nil {
@@ -302,20 +302,20 @@ func openSandboxed(ctx context.Context, path string, limits QueryLimits) (*sql.D
 
 // queryChild runs a query in a child process and waits for the result. Cancelling the context kills the process. The
 // process has always exited when it returns.
-func queryChild(ctx context.Context, q request) (Answer, error) {
+func queryChild(ctx context.Context, q request) (Result, error) {
 	text, err := json.Marshal(q)
 	if err != nil {
-		return Answer{}, err
+		return Result{}, err
 	}
 	child, stdin, err := newChildCommand(ctx)
 	if err != nil {
-		return Answer{}, err
+		return Result{}, err
 	}
 	// The child limits the size of the rows; the rest of the response is small.
 	stdout, stderr := &cappedBuffer{limit: q.Limits.Bytes + 1<<20}, &cappedBuffer{limit: 4 << 10}
 	child.Stdout, child.Stderr = stdout, stderr
 	if err := child.Start(); err != nil {
-		return Answer{}, err
+		return Result{}, err
 	}
 	if _, err := stdin.Write(append(text, '\n')); err != nil && ctx.Err() == nil {
 		// The child exited before reading the request; its exit status has the cause.
@@ -323,22 +323,22 @@ func queryChild(ctx context.Context, q request) (Answer, error) {
 	}
 	err = child.Wait()
 	if ctx.Err() != nil {
-		return Answer{}, ctx.Err()
+		return Result{}, ctx.Err()
 	}
 	var r response
 	decoder := json.NewDecoder(&stdout.Buffer)
 	if decodeErr := decoder.Decode(&r); err != nil || decodeErr != nil || text == nil {
-		return Answer{}, &crashError{cause: errors.Join(err, decodeErr), stderr: stderr.String()}
+		return Result{}, &crashError{cause: errors.Join(err, decodeErr), stderr: stderr.String()}
 	}
 	if err := r.err(); err != nil {
-		return Answer{}, err
+		return Result{}, err
 	}
-	answer := Answer{Columns: r.Columns, Rows: make([][]any, len(r.Rows)), Truncated: r.Truncated}
+	answer := Result{Columns: r.Columns, Rows: make([][]any, len(r.Rows)), Truncated: r.Truncated}
 	for i, row := range r.Rows {
 		cells := json.NewDecoder(bytes.NewReader(row))
 		cells.UseNumber()
 		if err := cells.Decode(&answer.Rows[i]); err != nil {
-			return Answer{}, err
+			return Result{}, err
 		}
 	}
 	return answer, nil

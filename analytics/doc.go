@@ -23,7 +23,7 @@
 // single expression.
 //
 // A copy that is far behind is replaced by the view's own file, which is cheaper than
-// inserting the rows again. [View.OwnQuery] runs the server's own SQL without a copy. The
+// inserting the rows again. [View.TrustedQuery] runs the server's own SQL without a copy. The
 // table _tallies has the totals of each campaign, so that no one has to count its samples.
 //
 // A reader with a [Scope] has its own pair of copies, _copy0-HASH.duckdb and _copy1-HASH.duckdb,
@@ -35,7 +35,7 @@
 // A query's result includes the requested sequence, and by default lags the view by at
 // most a second. A long-running query keeps the copy that it started on while later
 // queries get a new one, so the number of copies on disk never exceeds the number of
-// queries plus two. [QueryLimits].AtOnce queries run concurrently, plus as many slow ones.
+// queries plus two. [QueryLimits].Concurrency queries run concurrently, plus as many slow ones.
 // Further slow queries are preempted when a new query waits, and retried later (see
 // queryLimiter). Evidence and the other internal reads bypass this admission control.
 //
@@ -73,7 +73,7 @@
 // view that has fallen behind the catalogue's retention continues, and serves reads
 // once it has applied the changes that replace the ones it missed. If a rebuild does
 // not help, the view stalls: it retries with exponential backoff and logs each failure.
-// Every read that needs newer rows then fails with a [HeldError], and [View.Failure] reports the cause.
+// Every read that needs newer rows then fails with a [StalledError], and [View.Failure] reports the cause.
 //
 // After a purge, the view replaces all its files, because they keep the bytes of deleted
 // rows (C35). It deletes the copies at once, and builds _next.duckdb in the background.

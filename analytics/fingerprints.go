@@ -113,9 +113,9 @@ func appendFingerprints(samples []loop.Fingerprinted, b arrow.RecordBatch) ([]lo
 	return samples, nil
 }
 
-// Named returns the rows of a campaign's committed samples by name, at sequence atLeast or later. Names that are not
-// committed are omitted.
-func (v *View) Named(ctx context.Context, space, campaign string, names []loop.Name, atLeast uint64) (map[loop.Name]loop.KeptSample, error) {
+// SamplesByName returns the rows of a campaign's committed samples by name, at sequence atLeast or later. Names that
+// are not committed are omitted.
+func (v *View) SamplesByName(ctx context.Context, space, campaign string, names []loop.Name, atLeast uint64) (map[loop.Name]loop.KeptSample, error) {
 	n := len(names)
 	rounds, splits, components, indices, attempts := make([]int64, n), make([]string, n), make([]int64, n), make([]uint64, n), make([]int64, n)
 	first, last := math.MaxInt32, 0

@@ -68,7 +68,7 @@ func TestFingerprintsC28(t *testing.T) {
 			}
 		}
 	}
-	rows, err := v.Named(t.Context(), s.Name, "c", []loop.Name{shuffled[0], shuffled[31]}, merged)
+	rows, err := v.SamplesByName(t.Context(), s.Name, "c", []loop.Name{shuffled[0], shuffled[31]}, merged)
 	if row := rows[shuffled[31]]; err != nil || len(rows) != 1 || row.Reference != merged || row.Row != 30 || row.Worker != "ann" || row.Millis != 2.5 {
 		t.Errorf("%+v, %v", rows, err)
 	}

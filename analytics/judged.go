@@ -163,9 +163,9 @@ FROM `+l.table(string(loop.OutcomeParts))+` WHERE _reference >= ?::UBIGINT GROUP
 ON CONFLICT DO UPDATE SET first_post = least(first_post, excluded.first_post)`, l.space, first)
 }
 
-// Judged returns the model versions that a campaign is judged by, among the sealed versions, which are listed by model
-// line. It waits until the view has applied atLeast. The campaign need not have a round yet.
-func (v *View) Judged(ctx context.Context, c *loop.Campaign, sealed map[string][]string, atLeast uint64) (judged []loop.JudgedModel, err error) {
+// JudgedModels returns the model versions that a campaign is judged by, among the sealed versions, which are listed by
+// model line. It waits until the view has applied atLeast. The campaign need not have a round yet.
+func (v *View) JudgedModels(ctx context.Context, c *loop.Campaign, sealed map[string][]string, atLeast uint64) (judged []loop.JudgedModel, err error) {
 	var sealedRows []string
 	for line, versions := range sealed {
 		for _, version := range versions {
@@ -201,8 +201,8 @@ func (v *View) Judged(ctx context.Context, c *loop.Campaign, sealed map[string][
 	return judged, nil
 }
 
-// judgedModelsQuery returns the query of [View.Judged], which has a row for each of the campaign's model versions. An
-// evaluation set is usable unless another campaign generated it.
+// judgedModelsQuery returns the query of [View.JudgedModels], which has a row for each of the campaign's model
+// versions. An evaluation set is usable unless another campaign generated it.
 //
 // The view campaign_models cannot answer this, so the query applies the same rule to two adjusted inputs. The campaign's
 // entries are its current ones, which no round may have stored yet. The evaluations are those of sealed versions only,

@@ -106,7 +106,7 @@ func TestJudgedVersions(t *testing.T) {
 		"rain":  "[{net 3 []} {net 5 [- rain.eval]} {net 6 []} {net rain.2 []} {net snow.1 []}]",
 		"snow":  "[{net 3 []} {net 6 []} {net snow.1 []}]",
 	} {
-		got, err := v.Judged(t.Context(), &loop.Campaign{Name: name, Space: "shapes", LearnFrom: []loop.LearnFrom{net}}, sealed, uint64(len(w.changes)))
+		got, err := v.JudgedModels(t.Context(), &loop.Campaign{Name: name, Space: "shapes", LearnFrom: []loop.LearnFrom{net}}, sealed, uint64(len(w.changes)))
 		if err != nil || fmt.Sprint(got) != want {
 			t.Errorf("%s is judged by %v, want %s; %v", name, got, want, err)
 		}

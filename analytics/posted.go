@@ -17,9 +17,9 @@ import (
 	"hone/loop"
 )
 
-// Posted counts the outcomes of a model version, at sequence atLeast or later, and finds duplicates: rows of the same
-// task and evaluation set that agree in the key columns of [loop.OutcomeColumns] and in the level of every factor.
-func (v *View) Posted(ctx context.Context, line, version string, atLeast uint64) (loop.Posted, error) {
+// CountPosted counts the outcomes of a model version, at sequence atLeast or later, and finds duplicates: rows of the
+// same task and evaluation set that agree in the key columns of [loop.OutcomeColumns] and in the level of every factor.
+func (v *View) CountPosted(ctx context.Context, line, version string, atLeast uint64) (loop.Posted, error) {
 	var posted loop.Posted
 	_, err := v.read(ctx, atLeast, func(ctx context.Context, conn *sql.Conn, spaces map[string]*layout) error {
 		posted = loop.Posted{}
@@ -159,9 +159,9 @@ func voidSuperseded(ctx context.Context, conn *sql.Conn, from, key string, args 
 		})
 }
 
-// Unposted counts the outcomes of a post that are not yet stored for its model version, task and evaluation set,
+// CountUnposted counts the outcomes of a post that are not yet stored for its model version, task and evaluation set,
 // comparing key columns. For a post of scores it counts the scores that are not yet stored.
-func (v *View) Unposted(ctx context.Context, post *loop.PostRows, atLeast uint64) (n int, err error) {
+func (v *View) CountUnposted(ctx context.Context, post *loop.PostRows, atLeast uint64) (n int, err error) {
 	p := &post.Post
 	_, err = v.readSpace(ctx, p.Space, atLeast, func(ctx context.Context, conn *sql.Conn, l *layout) error {
 		if post.Kind() == loop.ScoreParts {

@@ -42,7 +42,7 @@ func TestPostedFindsWhatWasPostedAgain(t *testing.T) {
 	v := w.run(t.TempDir())
 	posted := func() loop.Posted {
 		t.Helper()
-		got, err := v.Posted(t.Context(), "net", "1", uint64(len(w.changes)))
+		got, err := v.CountPosted(t.Context(), "net", "1", uint64(len(w.changes)))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -66,7 +66,7 @@ func TestPostedFindsWhatWasPostedAgain(t *testing.T) {
 
 	for want, examples := range [][]int{{1, 5, 5}, {1, 6}, {7, 6}} {
 		again := loop.PostRows{Post: post, Rows: rows(0, examples...)}
-		if n, err := v.Unposted(t.Context(), &again, 0); n != want || err != nil {
+		if n, err := v.CountUnposted(t.Context(), &again, 0); n != want || err != nil {
 			t.Errorf("%d of %v were not posted, want %d (%v)", n, examples, want, err)
 		}
 	}
@@ -98,7 +98,7 @@ func BenchmarkPosted(b *testing.B) {
 		b.Fatal(err)
 	}
 	for b.Loop() {
-		got, err := v.Posted(b.Context(), "m", "1", 0)
+		got, err := v.CountPosted(b.Context(), "m", "1", 0)
 		if err != nil || got.Sets[0].Examples != int64(*postedRows) {
 			b.Fatalf("%+v (%v)", got.Sets, err)
 		}

@@ -48,9 +48,9 @@ func scanRuns(ctx context.Context, conn *sql.Conn, query string, args []any) (ru
 	return runs, err
 }
 
-// Shared finds train/evaluation leakage. It calls each with the samples of a selection whose digest or content also
-// occurs in the other split of the space. It calls begin first, and again if the read is retried.
-func (v *View) Shared(ctx context.Context, s loop.Selection, begin func(), each func(loop.SharedSample)) error {
+// SharedSamples finds train/evaluation leakage. It calls each with the samples of a selection whose digest or content
+// also occurs in the other split of the space. It calls begin first, and again if the read is retried.
+func (v *View) SharedSamples(ctx context.Context, s loop.Selection, begin func(), each func(loop.SharedSample)) error {
 	_, err := v.readSpace(ctx, s.Space, s.AtLeast, func(ctx context.Context, conn *sql.Conn, l *layout) error {
 		from, args := selectionSQL(l, &s)
 		begin()

@@ -52,7 +52,7 @@ func TestSQLPage(t *testing.T) {
 }
 
 // shown is an answer as hone sql prints it: numbers stand on the right.
-func shown(answer *Answer) string {
+func shown(answer *Result) string {
 	lines := make([]string, len(answer.Rows)+1)
 	for c, column := range answer.Columns {
 		cells, width, side := []string{column.Name}, 0, "-"

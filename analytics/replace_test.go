@@ -124,7 +124,7 @@ func TestReplacedBeforeRead(t *testing.T) {
 	kept, merged := object(0), object(1)
 	w.addPart(loop.SampleParts, s.Name, kept)
 	first := w.addPart(loop.SampleParts, s.Name, object(2))
-	v := w.run(t.TempDir(), func(o *Options) { o.Pause = time.Second }).latest(w)
+	v := w.run(t.TempDir(), func(o *Options) { o.Backoff = time.Second }).latest(w)
 	w.lose(merged.Key, true)
 	second := w.addPart(loop.SampleParts, s.Name, merged)
 	w.until(merged.Key, 1)

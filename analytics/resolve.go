@@ -22,7 +22,7 @@ import (
 // Several samples may have the same bytes: campaigns with the same seed make identical images of scenarios that differ
 // only invisibly. Resolve then prefers a sample of the evaluation set's version, then one of its campaign, then the
 // first by name. Commit order is nondeterministic, so evidence must not depend on it (I4). If the chosen campaign made
-// the bytes several times, the result is marked ambiguous, and [View.Placed] distinguishes the samples.
+// the bytes several times, the result is marked ambiguous, and [View.ResolvePlaced] distinguishes the samples.
 //
 // Resolve reads the view at its current sequence. To be sure of a digest, Wait for the catalogue's sequence first.
 func (v *View) Resolve(ctx context.Context, space, evalSet string, digests []loop.Digest) (map[loop.Digest]loop.Resolved, error) {
@@ -86,8 +86,8 @@ func mergeAmbiguous(first loop.Resolved, other *loop.Resolved) loop.Resolved {
 	return first
 }
 
-// Placed looks up committed samples by digest and place, like Resolve.
-func (v *View) Placed(ctx context.Context, space, evalSet string, samples []loop.PlacedSample) (map[loop.PlacedSample]loop.Resolved, error) {
+// ResolvePlaced looks up committed samples by digest and place, like Resolve.
+func (v *View) ResolvePlaced(ctx context.Context, space, evalSet string, samples []loop.PlacedSample) (map[loop.PlacedSample]loop.Resolved, error) {
 	found := make(map[loop.PlacedSample]loop.Resolved, len(samples))
 	digests, places := make([]string, len(samples)), make([]string, len(samples))
 	first, last := math.MaxInt32, 0
@@ -109,8 +109,8 @@ func (v *View) Placed(ctx context.Context, space, evalSet string, samples []loop
 	return found, nil
 }
 
-// Examples looks up samples of an imported version by example name, like Resolve.
-func (v *View) Examples(ctx context.Context, space, set string, version int, examples []string) (map[string]loop.Resolved, error) {
+// ResolveExamples looks up samples of an imported version by example name, like Resolve.
+func (v *View) ResolveExamples(ctx context.Context, space, set string, version int, examples []string) (map[string]loop.Resolved, error) {
 	resolved := make(map[string]loop.Resolved, len(examples))
 	if len(examples) == 0 {
 		return resolved, nil

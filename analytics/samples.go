@@ -136,9 +136,9 @@ func eachCommitted(b arrow.RecordBatch, domain loop.Domain, each func(loop.Commi
 	return nil
 }
 
-// Imported returns up to limit samples of an imported version in index order, starting at from, and the space version
-// whose codes they use. It waits until the view has applied atLeast.
-func (v *View) Imported(ctx context.Context, space, set string, version int, from uint64, limit int, atLeast uint64) (current *loop.Space, samples []loop.ImportedSample, err error) {
+// ImportedSamples returns up to limit samples of an imported version in index order, starting at from, and the space
+// version whose codes they use. It waits until the view has applied atLeast.
+func (v *View) ImportedSamples(ctx context.Context, space, set string, version int, from uint64, limit int, atLeast uint64) (current *loop.Space, samples []loop.ImportedSample, err error) {
 	_, err = v.readSpace(ctx, space, atLeast, func(ctx context.Context, conn *sql.Conn, l *layout) error {
 		current, samples = l.current, nil
 		r := newResolver(l)
@@ -189,8 +189,8 @@ func (v *View) Locate(ctx context.Context, digests []loop.Digest) (map[loop.Dige
 	return located, nil
 }
 
-// Kept returns the rows of committed samples, in any space, at sequence atLeast or later.
-func (v *View) Kept(ctx context.Context, digests []loop.Digest, atLeast uint64) (samples []loop.KeptSample, err error) {
+// SamplesByDigest returns the rows of committed samples, in any space, at sequence atLeast or later.
+func (v *View) SamplesByDigest(ctx context.Context, digests []loop.Digest, atLeast uint64) (samples []loop.KeptSample, err error) {
 	_, err = v.read(ctx, atLeast, func(ctx context.Context, conn *sql.Conn, spaces map[string]*layout) error {
 		samples = nil
 		for _, l := range sortedLayouts(spaces) {

@@ -183,7 +183,7 @@ func TestResolve(t *testing.T) {
 	// The place tells them apart.
 	for _, row := range []loop.SampleRow{train, again} {
 		key := loop.PlacedSample{Digest: row.Digest, Place: placeOf(row)}
-		placed, err := v.Placed(t.Context(), "shapes", "", []loop.PlacedSample{key})
+		placed, err := v.ResolvePlaced(t.Context(), "shapes", "", []loop.PlacedSample{key})
 		if one := placed[key]; err != nil || one.Ambiguous || !reflect.DeepEqual(one.Scenario.Codes, row.Scenario.Codes) {
 			t.Errorf("%s: %+v, %v", key.Place, one, err)
 		}
@@ -225,7 +225,7 @@ func TestImported(t *testing.T) {
 	w.addPart(loop.SampleParts, s.Name, w.imported(s, trained))
 	v := w.run(t.TempDir()).latest(w)
 
-	got, err := v.Examples(t.Context(), "shapes", "photos", 1, []string{"b", "a", "none", "a"})
+	got, err := v.ResolveExamples(t.Context(), "shapes", "photos", 1, []string{"b", "a", "none", "a"})
 	if err != nil || len(got) != 2 {
 		t.Fatalf("%v, %v", got, err)
 	}
@@ -239,7 +239,7 @@ func TestImported(t *testing.T) {
 			t.Errorf("example %d has the value %v, want %v", i, r.Values[1], want)
 		}
 	}
-	if got, err := v.Examples(t.Context(), "shapes", "drawings", 1, []string{"x"}); err != nil || got["x"].Source != "" || got["x"].Origin != loop.Synthetic {
+	if got, err := v.ResolveExamples(t.Context(), "shapes", "drawings", 1, []string{"x"}); err != nil || got["x"].Source != "" || got["x"].Origin != loop.Synthetic {
 		t.Errorf("outcomes of what is trained on move nothing: %+v, %v", got, err)
 	}
 	for evalSet, want := range map[string]string{"": "", "photos@1": "a 0", "photos@2": "a 1", "photos": "", "field@1": ""} {
@@ -254,7 +254,7 @@ func TestImported(t *testing.T) {
 		}
 	}
 	for from, want := range map[uint64]string{0: "[0 a][1 b]", 1: "[1 b][2 c]", 2: "[2 c]", 3: ""} {
-		space, page, err := v.Imported(t.Context(), "shapes", "photos", 1, from, 2, 0)
+		space, page, err := v.ImportedSamples(t.Context(), "shapes", "photos", 1, from, 2, 0)
 		text := ""
 		for _, x := range page {
 			text += fmt.Sprint([]any{x.Index, x.Example})

@@ -35,7 +35,7 @@ func TestStalledViewFailsReads(t *testing.T) {
 		w, s := newWorld(t), shapes()
 		w.addSpace(s)
 		parts := hangingParts{w, make(chan struct{})}
-		v := w.run(t.TempDir(), func(o *Options) { o.Queries.Hold, o.Parts = time.Nanosecond, parts }).latest(w)
+		v := w.run(t.TempDir(), func(o *Options) { o.Queries.StallTimeout, o.Parts = time.Nanosecond, parts }).latest(w)
 		object := w.samples(s, sample("c", loop.Name{Round: 1}, 0, 0, 0, loop.Absent))
 		setAway := func(key string) {
 			w.mu.Lock()
@@ -51,7 +51,7 @@ func TestStalledViewFailsReads(t *testing.T) {
 			v.hungAfter = time.Millisecond
 		}
 		at := w.addPart(loop.SampleParts, s.Name, object)
-		_, err := v.Kept(t.Context(), []loop.Digest{{1}}, at)
+		_, err := v.SamplesByDigest(t.Context(), []loop.Digest{{1}}, at)
 		if p := api.ProblemFrom(err); p.Status != http.StatusServiceUnavailable || !strings.Contains(p.Detail, cause) || !strings.Contains(v.Failure(), cause) {
 			t.Errorf("%s: the read gets %d %v, and the view reports %q", cause, p.Status, p, v.Failure())
 		}
@@ -64,7 +64,7 @@ func TestStalledViewFailsReads(t *testing.T) {
 			advanced = v.advanced
 			v.mu.Unlock()
 		}
-		if _, err := v.Kept(t.Context(), []loop.Digest{{1}}, at); err != nil || v.Failure() != "" {
+		if _, err := v.SamplesByDigest(t.Context(), []loop.Digest{{1}}, at); err != nil || v.Failure() != "" {
 			t.Errorf("%s, after the repair: %v, and the view reports %q", cause, err, v.Failure())
 		}
 	}
@@ -77,10 +77,10 @@ func TestQueriesLeaveDiskSpace(t *testing.T) {
 	var free atomic.Int64
 	v := w.run(t.TempDir(), func(o *Options) {
 		o.Queries.Memory = 32 << 20
-		o.Space = func() (int64, int64) { return free.Load(), 1 << 40 }
+		o.DiskSpace = func() (int64, int64) { return free.Load(), 1 << 40 }
 	}).latest(w)
 	_, err := v.Query(t.Context(), "SELECT 1", 0, 0)
-	if _, held := errors.AsType[*HeldError](err); !held || !strings.Contains(v.Failure(), "SQL queries fail: the view's copy needs") {
+	if _, held := errors.AsType[*StalledError](err); !held || !strings.Contains(v.Failure(), "SQL queries fail: the view's copy needs") {
 		t.Errorf("on a full disk: %v, and the view reports %q", err, v.Failure())
 	}
 	const spills = "WITH t AS MATERIALIZED (SELECT hash(i) AS h FROM range(8000000) r(i)) SELECT bit_xor(h) FROM t" // 61 MiB

@@ -49,8 +49,8 @@ func (v *View) Records(ctx context.Context, query string, parameters []byte, atL
 	return v.stream(ctx, query, atLeast, func(q *request) { q.Format, q.Parameters, q.ForDrivers = api.Arrow, parameters, true }, w)
 }
 
-// Shapes returns the result and parameter schemas that queries have in Records, without running them.
-func (v *View) Shapes(ctx context.Context, queries []string, atLeast uint64) (columns, parameters []*arrow.Schema, err error) {
+// Schemas returns the result and parameter schemas that queries have in Records, without running them.
+func (v *View) Schemas(ctx context.Context, queries []string, atLeast uint64) (columns, parameters []*arrow.Schema, err error) {
 	for _, query := range queries {
 		if _, err := parseStatement(query); err != nil {
 			return nil, nil, err

@@ -121,7 +121,7 @@ func TestLevelsWithinLists(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
 	v := w.run(t.TempDir()).latest(w)
-	columns, _, err := v.Shapes(t.Context(), []string{"SELECT [e] AS l, [[e]] AS ll, {'a': e} AS s, map {e: 1} AS m, [1] AS n FROM (SELECT 'x'::ENUM('x', 'y') AS e)"}, 0)
+	columns, _, err := v.Schemas(t.Context(), []string{"SELECT [e] AS l, [[e]] AS ll, {'a': e} AS s, map {e: 1} AS m, [1] AS n FROM (SELECT 'x'::ENUM('x', 'y') AS e)"}, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -160,7 +160,7 @@ func TestParameters(t *testing.T) {
 	v := w.run(t.TempDir()).latest(w)
 	const query = "SELECT i, ?::VARCHAR AS name FROM range(5) r(i) WHERE i >= ? AND ? = 0.5"
 	untyped := arrow.NewSchema([]arrow.Field{{Name: "a", Type: arrow.Null, Nullable: true}}, nil)
-	columns, parameters, err := v.Shapes(t.Context(), []string{query, "FROM main.spaces", "SHOW TABLES"}, 0)
+	columns, parameters, err := v.Schemas(t.Context(), []string{query, "FROM main.spaces", "SHOW TABLES"}, 0)
 	if err != nil || len(columns) != 3 || len(parameters) != 3 {
 		t.Fatalf("%d, %d, %v", len(columns), len(parameters), err)
 	}
@@ -189,7 +189,7 @@ func TestParameters(t *testing.T) {
 	} else if r, err := ipc.NewReader(&answer); err != nil || !r.Next() || r.RecordBatch().NumRows() != 1 {
 		t.Errorf("NULL of no type: no row, %v", err)
 	}
-	if columns, _, err := v.Shapes(t.Context(), []string{"SELECT ?"}, 0); err != nil || columns[0].Field(0).Type.ID() != arrow.STRING {
+	if columns, _, err := v.Schemas(t.Context(), []string{"SELECT ?"}, 0); err != nil || columns[0].Field(0).Type.ID() != arrow.STRING {
 		t.Errorf("a column that is a parameter: %v, %v", columns, err)
 	}
 	for _, c := range []struct {

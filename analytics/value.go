@@ -15,7 +15,7 @@ import (
 	duckdb "github.com/duckdb/duckdb-go/v2"
 )
 
-// jsonValue converts a value from the DuckDB driver for encoding/json, as Answer.Rows describes. kind is nil if
+// jsonValue converts a value from the DuckDB driver for encoding/json, as Result.Rows describes. kind is nil if
 // the type is unknown.
 func jsonValue(value any, kind duckdb.TypeInfo) any {
 	switch x := value.(type) {

@@ -35,12 +35,12 @@ type Options struct {
 	Threads int
 	// Batch is the largest number of changes in a transaction; default 256.
 	Batch int
-	// Gather is the batching delay before a transaction, while no reader waits for changes: many changes cost little
+	// BatchDelay is the batching delay before a transaction, while no reader waits for changes: many changes cost little
 	// more than one. It doubles up to ten times this value while changes keep arriving, and grows to thirty times
 	// during bulk loads. Default 100 ms.
-	Gather time.Duration
-	// Pause is the initial backoff after a failure; it doubles up to 64 times this value. Default 250 ms.
-	Pause     time.Duration
+	BatchDelay time.Duration
+	// Backoff is the initial backoff after a failure; it doubles up to 64 times this value. Default 250 ms.
+	Backoff   time.Duration
 	Catalogue Catalogue
 	Parts     Parts
 	// Machines provides the SQL tables about workers. If nil, they are empty.
@@ -49,9 +49,9 @@ type Options struct {
 	Records Records
 	// Scope returns the scope of the reader that a context belongs to, or nil if it sees everything. It may be nil.
 	Scope func(context.Context) *Scope
-	// Space returns the free and total bytes of the disk of Dir, or zeros if they are unknown. It may be nil. Analysts'
-	// queries leave half of the free space to others, such as the Raft log.
-	Space func() (free, capacity int64)
+	// DiskSpace returns the free and total bytes of the disk of Dir, or zeros if they are unknown. It may be nil.
+	// Analysts' queries leave half of the free space to others, such as the Raft log.
+	DiskSpace func() (free, capacity int64)
 	// Logger defaults to discarding all output.
 	Logger *slog.Logger
 	// Queries limits the resources of analysts' queries.
@@ -63,7 +63,7 @@ type QueryLimits struct {
 	// Memory limits DuckDB's memory for one query, in bytes; default 200 MiB. On Linux the query's process cannot
 	// allocate more than twice this plus 512 MiB.
 	Memory int64
-	// Disk limits the spill files of a query's sorts and joins, in bytes; default 1 GiB. See also Options.Space.
+	// Disk limits the spill files of a query's sorts and joins, in bytes; default 1 GiB. See also Options.DiskSpace.
 	Disk int64
 	// Time is the timeout of one query; default 30 s.
 	Time time.Duration
@@ -71,14 +71,14 @@ type QueryLimits struct {
 	Rows int
 	// Bytes bounds the bytes of one answer as JSON; default 64 MiB.
 	Bytes int
-	// AtOnce is the number of concurrent queries. As many slow queries may run in addition; further slow queries are
+	// Concurrency is the number of concurrent queries. As many slow queries may run in addition; further slow queries are
 	// preempted by new ones. Default 2.
-	AtOnce int
+	Concurrency int
 	// Lag is the maximum staleness of a query's result relative to the view; default 1 s. A negative value allows none.
 	Lag time.Duration
-	// Hold is how long the view may fail, as when the disk is full, before reads stop waiting for it; default 5 s. See
-	// [HeldError].
-	Hold time.Duration
+	// StallTimeout is how long the view may fail, as when the disk is full, before reads stop waiting for it; default 5
+	// s. See [StalledError].
+	StallTimeout time.Duration
 }
 
 // ErrClosed is returned by a view that has stopped running. Its node is stopping, so clients should retry on another.
@@ -90,7 +90,7 @@ type View struct {
 	o        Options
 	follower *follower
 	queries  queryLimiter
-	// ownQueryLock is a semaphore that admits one OwnQuery at a time.
+	// ownQueryLock is a semaphore that admits one TrustedQuery at a time.
 	ownQueryLock chan struct{}
 	// rewrite is set while the file's replacement is built. Only Run's goroutine uses it.
 	rewrite *rewriteJob
@@ -142,8 +142,8 @@ func New(o Options) (*View, error) {
 	o.Memory = cmp.Or(o.Memory, 512<<20)
 	o.Threads = cmp.Or(o.Threads, min(4, runtime.NumCPU()))
 	o.Batch = cmp.Or(o.Batch, 256)
-	o.Gather = cmp.Or(o.Gather, 100*time.Millisecond)
-	o.Pause = cmp.Or(o.Pause, 250*time.Millisecond)
+	o.BatchDelay = cmp.Or(o.BatchDelay, 100*time.Millisecond)
+	o.Backoff = cmp.Or(o.Backoff, 250*time.Millisecond)
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
@@ -153,14 +153,14 @@ func New(o Options) (*View, error) {
 	q.Time = cmp.Or(q.Time, 30*time.Second)
 	q.Rows = cmp.Or(q.Rows, 10_000)
 	q.Bytes = cmp.Or(q.Bytes, 64<<20)
-	q.AtOnce = cmp.Or(q.AtOnce, 2)
+	q.Concurrency = cmp.Or(q.Concurrency, 2)
 	q.Lag = cmp.Or(q.Lag, time.Second)
-	q.Hold = cmp.Or(q.Hold, 5*time.Second)
+	q.StallTimeout = cmp.Or(q.StallTimeout, 5*time.Second)
 	v := &View{o: o, opened: make(chan struct{}), advanced: make(chan struct{}), interrupt: func() {}, pageSize: 1 << 19, preaggregateRatio: 4, hungAfter: time.Minute}
 	v.waiterAdded, v.ownQueryLock = make(chan struct{}, 1), make(chan struct{}, 1)
 	v.lifetime, v.stop = context.WithCancelCause(context.Background())
 	v.follower = v.newFollower("_view.duckdb", o.Memory, o.Threads)
-	v.queries.concurrency, v.analysts = q.AtOnce, map[string]*analyst{}
+	v.queries.concurrency, v.analysts = q.Concurrency, map[string]*analyst{}
 	v.follower.beforePurge = v.discardCopies
 	return v, nil
 }
@@ -217,7 +217,7 @@ func (v *View) Run(ctx context.Context) (err error) {
 	v.publish(v.follower.store.completeSequence(), nil)
 	close(v.opened)
 
-	backoff, delay, lastSequence, lastStart := v.o.Pause, time.Duration(0), uint64(0), time.Time{}
+	backoff, delay, lastSequence, lastStart := v.o.Backoff, time.Duration(0), uint64(0), time.Time{}
 	for ctx.Err() == nil {
 		before, now := v.Sequence(), time.Now()
 		if delay = v.o.batchDelay(delay, now.Sub(lastStart), before-lastSequence, v.follower.lastBatchRows); v.follower.behind() {
@@ -234,7 +234,7 @@ func (v *View) Run(ctx context.Context) (err error) {
 		}
 		v.publish(sequence, err)
 		if err == nil {
-			backoff = v.o.Pause
+			backoff = v.o.Backoff
 			continue
 		}
 		v.o.Logger.Error("the view cannot follow the catalogue", "at", sequence, "again_in", backoff, "error", err)
@@ -242,7 +242,7 @@ func (v *View) Run(ctx context.Context) (err error) {
 		case <-ctx.Done():
 		case <-time.After(backoff):
 		}
-		backoff = min(2*backoff, 64*v.o.Pause)
+		backoff = min(2*backoff, 64*v.o.Backoff)
 	}
 	return nil
 }
@@ -252,7 +252,7 @@ func (v *View) Run(ctx context.Context) (err error) {
 // work, many changes share one. If a row group fills within seconds, a transaction gets at least a full group (see
 // rowGroup).
 func (o *Options) batchDelay(last, since time.Duration, n uint64, rows int64) time.Duration {
-	maxDelay := 10 * o.Gather
+	maxDelay := 10 * o.BatchDelay
 	fillTime := 1.25 * rowGroup / float64(max(rows, 1)) * float64(since) // would overflow a Duration after a long idle time
 	switch {
 	case n >= uint64(o.Batch):
@@ -260,9 +260,9 @@ func (o *Options) batchDelay(last, since time.Duration, n uint64, rows int64) ti
 	case fillTime <= float64(3*maxDelay):
 		return max(time.Duration(fillTime)-max(since-last, 0), 0) // more changes arrive while these are applied
 	case since < 2*maxDelay:
-		return min(max(2*last, o.Gather), maxDelay)
+		return min(max(2*last, o.BatchDelay), maxDelay)
 	default:
-		return o.Gather
+		return o.BatchDelay
 	}
 }
 
@@ -362,7 +362,8 @@ func (v *View) highestSequence() uint64 {
 	return v.highest
 }
 
-// Wait blocks until the view has applied the sequence. Like every read, it returns a [HeldError] if the view is stalled.
+// Wait blocks until the view has applied the sequence. Like every read, it returns a [StalledError] if the view is
+// stalled.
 func (v *View) Wait(ctx context.Context, sequence uint64) error {
 	_, err := v.wait(ctx, sequence)
 	return err
@@ -381,7 +382,7 @@ func (v *View) wait(ctx context.Context, sequence uint64) (uint64, error) {
 	for {
 		v.mu.Lock()
 		at, want, advanced, closed := v.sequence, max(sequence, v.highest), v.advanced, v.closed
-		lastErr, timeout := v.lastErr, v.o.Queries.Hold-time.Since(v.failingSince)
+		lastErr, timeout := v.lastErr, v.o.Queries.StallTimeout-time.Since(v.failingSince)
 		v.mu.Unlock()
 		switch {
 		case closed:
@@ -391,7 +392,7 @@ func (v *View) wait(ctx context.Context, sequence uint64) (uint64, error) {
 		case lastErr == nil:
 			timeout = v.hungAfter
 		case timeout <= 0:
-			return 0, &HeldError{lastErr}
+			return 0, &StalledError{lastErr}
 		}
 		if !registered {
 			registered = true
@@ -417,14 +418,15 @@ func (v *View) wait(ctx context.Context, sequence uint64) (uint64, error) {
 	}
 }
 
-// HeldError means that a read cannot be served because the view is stalled: it has failed to follow the catalogue for
-// QueryLimits.Hold, or a reader has waited a minute for its next transaction. A view that only lags makes readers wait.
-type HeldError struct{ Reason error }
+// StalledError means that a read cannot be served because the view is stalled: it has failed to follow the catalogue
+// for QueryLimits.StallTimeout, or a reader has waited a minute for its next transaction. A view that only lags makes
+// readers wait.
+type StalledError struct{ Reason error }
 
-func (e *HeldError) Error() string { return "new rows cannot be read: " + e.Reason.Error() }
+func (e *StalledError) Error() string { return "new rows cannot be read: " + e.Reason.Error() }
 
 // Unwrap makes every route respond with the cause and status 503, so that a training job outlasts a short outage.
-func (e *HeldError) Unwrap() []error {
+func (e *StalledError) Unwrap() []error {
 	return []error{api.NewProblem(http.StatusServiceUnavailable, e.Error()), e.Reason}
 }
 
@@ -436,7 +438,7 @@ func (v *View) Failure() string {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	switch {
-	case v.lastErr != nil && time.Since(v.failingSince) >= v.o.Queries.Hold:
+	case v.lastErr != nil && time.Since(v.failingSince) >= v.o.Queries.StallTimeout:
 		return "the view cannot be updated: " + v.lastErr.Error()
 	case v.copyErr != nil && time.Since(v.copyFailedAt) < copyFailureTTL:
 		return "SQL queries fail: " + v.copyErr.Error()
@@ -446,8 +448,8 @@ func (v *View) Failure() string {
 
 // spareDisk returns how many bytes analysts' queries may add to the disk: half of its free space.
 func (v *View) spareDisk() int64 {
-	if v.o.Space != nil {
-		if free, capacity := v.o.Space(); capacity > 0 {
+	if v.o.DiskSpace != nil {
+		if free, capacity := v.o.DiskSpace(); capacity > 0 {
 			return free / 2
 		}
 	}

@@ -375,7 +375,7 @@ func TestPartsOfOtherLengths(t *testing.T) {
 	short.Rows, long.Rows = 2, 1
 	w.addPart(loop.SampleParts, s.Name, short)
 	w.addPart(loop.SampleParts, s.Name, long)
-	v := w.run(t.TempDir(), func(o *Options) { o.Gather = time.Hour })
+	v := w.run(t.TempDir(), func(o *Options) { o.BatchDelay = time.Hour })
 	ctx, giveUp := context.WithCancel(t.Context())
 	told := make(chan error, 1)
 	go func() { told <- v.Wait(ctx, 2) }()
@@ -392,7 +392,7 @@ func TestPartsOfOtherLengths(t *testing.T) {
 
 // Changes are batched for longer under load, unless a caller is waiting for them.
 func TestGather(t *testing.T) {
-	o := Options{Gather: 100 * time.Millisecond, Batch: 256}
+	o := Options{BatchDelay: 100 * time.Millisecond, Batch: 256}
 	long := time.Duration(0)
 	for i, step := range []struct {
 		since time.Duration // in milliseconds, as is want
@@ -412,7 +412,7 @@ func TestGather(t *testing.T) {
 
 	w := newWorld(t)
 	w.addSpace(shapes())
-	v := w.run(t.TempDir(), func(o *Options) { o.Gather = time.Hour }).latest(w)
+	v := w.run(t.TempDir(), func(o *Options) { o.BatchDelay = time.Hour }).latest(w)
 	for index := range uint64(3) {
 		w.addPart(loop.SampleParts, "shapes", w.samples(shapes(), sample("c", loop.Name{Round: 1, Index: index}, 0, 0, 0, loop.Absent)))
 		v.latest(w)

@@ -101,8 +101,8 @@ func coreNode(c *cli.Context) error {
 	mux.Handle("GET /v1/workers", hub)
 
 	group, ctx := errgroup.WithContext(c.Context)
-	server := &http.Server{Handler: httpapi.Front(coord, mux)}
-	group.Go(func() error { return coordinator.PaceGarbage(ctx) })
+	server := &http.Server{Handler: httpapi.RouteToLeader(coord, mux)}
+	group.Go(func() error { return coordinator.TuneGC(ctx) })
 	group.Go(func() error { return hub.Run(ctx) })
 	group.Go(func() error { return coord.Run(ctx) })
 	group.Go(func() error {
@@ -177,11 +177,11 @@ func (noView) Locate(context.Context, []loop.Digest) (map[loop.Digest]loop.Addre
 	return nil, errNoView
 }
 
-func (noView) Kept(context.Context, []loop.Digest, uint64) ([]loop.KeptSample, error) {
+func (noView) SamplesByDigest(context.Context, []loop.Digest, uint64) ([]loop.KeptSample, error) {
 	return nil, nil
 }
 
-func (noView) Imported(context.Context, string, string, int, uint64, int, uint64) (*loop.Space, []loop.ImportedSample, error) {
+func (noView) ImportedSamples(context.Context, string, string, int, uint64, int, uint64) (*loop.Space, []loop.ImportedSample, error) {
 	return nil, nil, errNoView
 }
 

@@ -14,9 +14,9 @@ import (
 
 // AssetSamples finds the samples of assets. Package analytics implements it.
 type AssetSamples interface {
-	// Containing returns the first limit committed samples that contain any of the assets, and their total number.
+	// SamplesContaining returns the first limit committed samples that contain any of the assets, and their total number.
 	// An empty campaign stands for all campaigns.
-	Containing(ctx context.Context, assets []loop.Digest, campaign string, limit int, atLeast uint64) ([]loop.KeptSample, int64, error)
+	SamplesContaining(ctx context.Context, assets []loop.Digest, campaign string, limit int, atLeast uint64) ([]loop.KeptSample, int64, error)
 }
 
 // maxRevokedPerCommand bounds the samples of one command.
@@ -26,7 +26,7 @@ const maxRevokedPerCommand = 4096
 // empty, of all (C37). It calls onRevoked with the samples of every command and its result.
 func (c *Coordinator) RevokeContaining(ctx context.Context, w *loop.AssetWithdrawal, campaign string, onRevoked func([]loop.KeptSample, state.Revoked)) error {
 	for staleRetries := 0; ; {
-		samples, _, err := c.options.Assets.Containing(ctx, w.Digests, campaign, maxRevokedPerCommand, c.node.Sequence())
+		samples, _, err := c.options.Assets.SamplesContaining(ctx, w.Digests, campaign, maxRevokedPerCommand, c.node.Sequence())
 		if err != nil || len(samples) == 0 {
 			return err
 		}
@@ -95,7 +95,7 @@ func (c *Coordinator) revokeRemaining(ctx context.Context, campaign string) (fou
 	if len(digests) == 0 {
 		return false, nil
 	}
-	if _, n, err := c.options.Assets.Containing(ctx, digests, campaign, 0, c.node.Sequence()); err != nil || n == 0 {
+	if _, n, err := c.options.Assets.SamplesContaining(ctx, digests, campaign, 0, c.node.Sequence()); err != nil || n == 0 {
 		return false, err
 	}
 	for _, w := range withdrawals {

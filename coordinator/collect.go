@@ -25,9 +25,9 @@ type Collection interface {
 	Delete(ctx context.Context, key string) error
 	// Erase stores a copy of a pack in which the given samples are overwritten.
 	Erase(ctx context.Context, epoch uint64, pack string, samples []loop.Address) (loop.Object, error)
-	// Unused returns, by campaign, the ranges of packs up to an epoch to which no live row of the parts in lists
+	// UnusedRanges returns, by campaign, the ranges of packs up to an epoch to which no live row of the parts in lists
 	// refers.
-	Unused(ctx context.Context, lists []loop.Part, lastEpoch uint64, whole bool) (map[string][]loop.Address, error)
+	UnusedRanges(ctx context.Context, lists []loop.Part, lastEpoch uint64, whole bool) (map[string][]loop.Address, error)
 	// Versioned reports whether deleted objects still use storage.
 	Versioned(ctx context.Context) bool
 	// StagingWorkers lists the workers that may have staged data.
@@ -40,8 +40,9 @@ type Collection interface {
 // never removes a pack while all objects that list it still exist.
 var objectKinds = [...]string{"parts", "manifests", "evidence", "packs"}
 
-// Collect garbage-collects the lake. Progress is reported without a total, since the number of objects is unknown.
-func (c *Coordinator) Collect(ctx context.Context, options api.Collect, progress operations.ProgressFunc) (api.Collected, error) {
+// CollectGarbage garbage-collects the lake. Progress is reported without a total, since the number of objects is
+// unknown.
+func (c *Coordinator) CollectGarbage(ctx context.Context, options api.Collect, progress operations.ProgressFunc) (api.Collected, error) {
 	t, err := c.currentTerm()
 	if err != nil {
 		return api.Collected{}, err
@@ -54,7 +55,7 @@ func (c *Coordinator) Collect(ctx context.Context, options api.Collect, progress
 // coordination and no lock, and a deletion that is late, repeated or made by a deposed leader is harmless.
 func (t *term) collect(ctx context.Context, options api.Collect, progress operations.ProgressFunc) (out api.Collected, err error) {
 	dryRun := options.DryRun
-	defer t.c.options.Maintained()
+	defer t.c.options.OnMaintenance()
 	out.DryRun, out.Epoch, out.Versioned = dryRun, t.c.node.Epoch(), t.c.options.Collection.Versioned(ctx)
 	lastEpoch := out.Epoch
 	// Read the deletions before the epoch closes, so that all objects with their data are of closed epochs.

@@ -50,7 +50,7 @@ func (w *world) missing() (gone []string) {
 
 func (w *world) collect() api.Collected {
 	w.T.Helper()
-	out, err := w.Coord.Collect(w.T.Context(), api.Collect{}, func(int64, int64) {})
+	out, err := w.Coord.CollectGarbage(w.T.Context(), api.Collect{}, func(int64, int64) {})
 	if err != nil {
 		w.T.Errorf("collect: %v", err)
 	}

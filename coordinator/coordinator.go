@@ -61,17 +61,17 @@ type View interface {
 	Committed(ctx context.Context, s loop.Selection, indices ...uint64) iter.Seq2[loop.CommittedSample, error]
 	// Fingerprints yields the fingerprints of committed samples, in the order that the query defines.
 	Fingerprints(ctx context.Context, q loop.FingerprintQuery) iter.Seq2[loop.Fingerprinted, error]
-	// Named finds the rows of a campaign's committed samples.
-	Named(ctx context.Context, space, campaign string, names []loop.Name, atLeast uint64) (map[loop.Name]loop.KeptSample, error)
+	// SamplesByName finds the rows of a campaign's committed samples.
+	SamplesByName(ctx context.Context, space, campaign string, names []loop.Name, atLeast uint64) (map[loop.Name]loop.KeptSample, error)
 }
 
 // Outcomes queries the outcomes posted for a model version. Both methods wait until the view has reached atLeast.
 // Package analytics implements it.
 type Outcomes interface {
-	// Posted counts the outcomes and finds duplicates.
-	Posted(ctx context.Context, line, version string, atLeast uint64) (loop.Posted, error)
-	// Unposted counts the outcomes of a post that are new to its version, task and evaluation set.
-	Unposted(ctx context.Context, post *loop.PostRows, atLeast uint64) (int, error)
+	// CountPosted counts the outcomes and finds duplicates.
+	CountPosted(ctx context.Context, line, version string, atLeast uint64) (loop.Posted, error)
+	// CountUnposted counts the outcomes of a post that are new to its version, task and evaluation set.
+	CountUnposted(ctx context.Context, post *loop.PostRows, atLeast uint64) (int, error)
 }
 
 // Options configure a coordinator.
@@ -89,8 +89,8 @@ type Options struct {
 	// Snapshots may be nil: then Maintenance takes no snapshots.
 	Snapshots   Snapshots
 	Maintenance Maintenance
-	// Maintained, if set, is called after garbage collection and after a snapshot.
-	Maintained func()
+	// OnMaintenance, if set, is called after garbage collection and after a snapshot.
+	OnMaintenance func()
 	// GateRows is required if Gates is [PooledGates].
 	GateRows GateRows
 	// Auditor may be nil: then no version is audited. Packs is required with it.
@@ -103,9 +103,9 @@ type Options struct {
 	Outcomes Outcomes
 	// Assets is needed only for spaces that draw assets.
 	Assets AssetSamples
-	// Judges may be nil: then a campaign is judged by all versions of its model lines.
-	Judges Judges
-	Logger *slog.Logger
+	// ModelFinder may be nil: then a campaign is judged by all versions of its model lines.
+	ModelFinder ModelFinder
+	Logger      *slog.Logger
 	// Build is the program's version, which is recorded in rounds.
 	Build string
 	// Schedule tunes the scheduler.
@@ -163,8 +163,8 @@ func New(o Options) *Coordinator {
 	if o.Linger == 0 {
 		o.Linger = 25 * time.Millisecond
 	}
-	if o.Maintained == nil {
-		o.Maintained = func() {}
+	if o.OnMaintenance == nil {
+		o.OnMaintenance = func() {}
 	}
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)

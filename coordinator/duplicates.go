@@ -103,7 +103,7 @@ func (c *conductor) locateRows(ctx context.Context, epoch uint64, space string, 
 	for i := range duplicates {
 		names[i] = duplicates[i].Name
 	}
-	rows, err := c.t.c.options.View.Named(ctx, space, c.name, names, c.t.c.node.Sequence())
+	rows, err := c.t.c.options.View.SamplesByName(ctx, space, c.name, names, c.t.c.node.Sequence())
 	if err != nil {
 		return err
 	}

@@ -38,8 +38,8 @@ func (c *Coordinator) AdmitGateMachine() (context.Context, error) {
 	return t.ctx, nil
 }
 
-// GateMachineStanding returns "held" or "draining", and the reason, if a gate machine must get no batches.
-func (c *Coordinator) GateMachineStanding(name, process string) (standing, reason string) {
+// GateMachineStatus returns "held" or "draining", and the reason, if a gate machine must get no batches.
+func (c *Coordinator) GateMachineStatus(name, process string) (standing, reason string) {
 	c.node.View(func(s *state.State) {
 		if h, held := s.GateHold(name); held {
 			standing, reason = state.WorkerHeld.String(), h.Reason

@@ -15,11 +15,11 @@ const (
 	maxGarbageBytes = 64 << 20
 )
 
-// PaceGarbage tunes Go's garbage collector to the allocation rate until ctx ends, unless GOGC is set. It is meant for
+// TuneGC tunes Go's garbage collector to the allocation rate until ctx ends, unless GOGC is set. It is meant for
 // a process that is mainly a coordinator. A busy one allocates quickly on a small live heap: by default the collector
 // would run several times a second, each time shrinking the stacks of thousands of worker goroutines, which grow again
 // with the next frame. An idle one would keep as much headroom as it has live heap.
-func PaceGarbage(ctx context.Context) error {
+func TuneGC(ctx context.Context) error {
 	if os.Getenv("GOGC") != "" {
 		<-ctx.Done()
 		return nil

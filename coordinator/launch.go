@@ -11,7 +11,7 @@ import (
 
 // finishRank records that a rank has posted all its outcomes. Calls are serialised: two ranks that both saw an earlier
 // launch would each start a new one, and the second would replace the first.
-func (c *Coordinator) finishRank(ctx context.Context, in *Sealing, version func() state.ModelVersion) error {
+func (c *Coordinator) finishRank(ctx context.Context, in *SealRequest, version func() state.ModelVersion) error {
 	select {
 	case c.finishRankSlot <- struct{}{}:
 		defer func() { <-c.finishRankSlot }()

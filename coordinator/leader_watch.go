@@ -6,20 +6,20 @@ import (
 	"hone/coordinator/state"
 )
 
-// Elsewhere returns the leader if it is another node and clients can be redirected to it.
-func (c *Coordinator) Elsewhere() (leader state.Node, ok bool) {
+// RemoteLeader returns the leader if it is another node and clients can be redirected to it.
+func (c *Coordinator) RemoteLeader() (leader state.Node, ok bool) {
 	leader, ok = c.node.Leader()
 	return leader, ok && leader.Name != c.node.Name() && leader.URL != ""
 }
 
-// Moved returns a channel that is closed when this node learns of a leader change.
-func (c *Coordinator) Moved() <-chan struct{} {
+// LeaderChanged returns a channel that is closed when this node learns of a leader change.
+func (c *Coordinator) LeaderChanged() <-chan struct{} {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.leaderChanged
 }
 
-// notifyLeaderChanged wakes the waiters on [Coordinator.Moved].
+// notifyLeaderChanged wakes the waiters on [Coordinator.LeaderChanged].
 func (c *Coordinator) notifyLeaderChanged() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -34,7 +34,7 @@ func (c *Coordinator) watchLeader(ctx context.Context) {
 	for {
 		// Raft learns the leader first; its URL is known only once it is in the state.
 		changed := c.node.Changed()
-		leader, ok := c.Elsewhere()
+		leader, ok := c.RemoteLeader()
 		switch {
 		case !ok || c.node.LeaderSilent():
 			knownURL = ""

@@ -82,8 +82,8 @@ func (l *Leadership) Completion(s *state.State, campaign *state.Campaign) leader
 	return c
 }
 
-// Possible returns the earliest deadline that a campaign with a deadline can meet; zero if unknown.
-func (l *Leadership) Possible(s *state.State, campaign *loop.Campaign, deadline time.Time) time.Time {
+// EarliestDeadline returns the earliest deadline that a campaign with a deadline can meet; zero if unknown.
+func (l *Leadership) EarliestDeadline(s *state.State, campaign *loop.Campaign, deadline time.Time) time.Time {
 	if l == nil {
 		return time.Time{}
 	}
@@ -126,8 +126,8 @@ func (l *Leadership) Throughput(campaign string) float64 {
 	return l.l.Throughput(campaign, time.Now())
 }
 
-// Rental returns the autoscaling problem for some pools, and fills in their current sizes; nil on a follower.
-func (l *Leadership) Rental(pools []schedule.Pool, maxWait time.Duration) *schedule.AutoscaleProblem {
+// AutoscaleProblem returns the autoscaling problem for some pools, and fills in their current sizes; nil on a follower.
+func (l *Leadership) AutoscaleProblem(pools []schedule.Pool, maxWait time.Duration) *schedule.AutoscaleProblem {
 	if l == nil {
 		return nil
 	}

@@ -104,7 +104,7 @@ func (t *term) snapshotPeriodically(ctx context.Context) error {
 func (t *term) snapshot(ctx context.Context, keep int) error {
 	t.c.snapshotMu.Lock()
 	defer t.c.snapshotMu.Unlock()
-	defer t.c.options.Maintained()
+	defer t.c.options.OnMaintenance()
 	snapshot, err := t.c.node.Snapshot()
 	if err != nil {
 		return err

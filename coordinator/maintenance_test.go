@@ -107,7 +107,7 @@ func TestSnapshotsKeepTheirObjects(t *testing.T) {
 			}
 			before := w.objects()
 			if replace {
-				if _, err := w.Coord.Collect(t.Context(), api.Collect{ReplaceSnapshots: true}, func(int64, int64) {}); err != nil || store.restorable(w) != 1 {
+				if _, err := w.Coord.CollectGarbage(t.Context(), api.Collect{ReplaceSnapshots: true}, func(int64, int64) {}); err != nil || store.restorable(w) != 1 {
 					t.Errorf("%d snapshots, %v", store.restorable(w), err)
 				}
 			} else {
@@ -132,11 +132,11 @@ func TestCorruptSnapshotStopsCollection(t *testing.T) {
 	inWorld(t, coordinator.Options{Snapshots: store}, func(t *testing.T, w *world) {
 		w.litter()
 		before := w.objects()
-		_, err := w.Coord.Collect(t.Context(), api.Collect{}, func(int64, int64) {})
+		_, err := w.Coord.CollectGarbage(t.Context(), api.Collect{}, func(int64, int64) {})
 		if err == nil || !strings.Contains(err.Error(), "--replace-snapshots") || w.objects() != before {
 			t.Errorf("%d objects of %d remain: %v", w.objects(), before, err)
 		}
-		if _, err := w.Coord.Collect(t.Context(), api.Collect{ReplaceSnapshots: true}, func(int64, int64) {}); err != nil || w.objects() != 0 {
+		if _, err := w.Coord.CollectGarbage(t.Context(), api.Collect{ReplaceSnapshots: true}, func(int64, int64) {}); err != nil || w.objects() != 0 {
 			t.Errorf("%d objects remain: %v", w.objects(), err)
 		}
 	})

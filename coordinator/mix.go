@@ -12,8 +12,8 @@ import (
 	"hone/loop"
 )
 
-// Placed is a sample of a mixture: its manifest row and its address in the lake.
-type Placed struct {
+// MixtureSample is a sample of a mixture: its manifest row and its address in the lake.
+type MixtureSample struct {
 	Row     loop.ManifestRow
 	Address loop.Address
 }
@@ -21,7 +21,7 @@ type Placed struct {
 // PublishMixture publishes samples of several versions as one version. The command selects the samples as of a
 // sequence, and samples yields them in the order of its sources. It returns the new version, or the latest one if that
 // is identical. If the command has become stale the error is loop.ErrConflict, and a new command may succeed.
-func (c *Coordinator) PublishMixture(ctx context.Context, command state.Publish, samples iter.Seq2[Placed, error], progress operations.ProgressFunc) (v state.DatasetVersion, created bool, err error) {
+func (c *Coordinator) PublishMixture(ctx context.Context, command state.Publish, samples iter.Seq2[MixtureSample, error], progress operations.ProgressFunc) (v state.DatasetVersion, created bool, err error) {
 	t, err := c.currentTerm()
 	if err != nil {
 		return v, false, err

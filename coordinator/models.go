@@ -9,11 +9,11 @@ import (
 	"hone/loop"
 )
 
-// Judges knows on which evaluation sets model versions were evaluated. Package analytics implements it.
-type Judges interface {
-	// Judged selects, from the sealed versions of a campaign's model lines, those that count for it. It waits until
+// ModelFinder knows on which evaluation sets model versions were evaluated. Package analytics implements it.
+type ModelFinder interface {
+	// JudgedModels selects, from the sealed versions of a campaign's model lines, those that count for it. It waits until
 	// the view has reached atLeast.
-	Judged(ctx context.Context, c *loop.Campaign, sealed map[string][]string, atLeast uint64) ([]loop.JudgedModel, error)
+	JudgedModels(ctx context.Context, c *loop.Campaign, sealed map[string][]string, atLeast uint64) ([]loop.JudgedModel, error)
 }
 
 // Models returns the model versions that count for a campaign. The result is cached until another version is sealed,
@@ -43,13 +43,13 @@ func (c *Coordinator) Models(ctx context.Context, name string) (leader.Models, e
 			campaign = view.Campaign
 		}
 	})
-	if c.options.Judges == nil || len(sealed) == 0 {
+	if c.options.ModelFinder == nil || len(sealed) == 0 {
 		return leader.Models{}, nil
 	}
 	if models := c.KnownModels(name); models.Known && maps.Equal(models.SealedCounts, count) && models.Deletions == len(deletions) {
 		return models, nil
 	}
-	judged, err := c.options.Judges.Judged(ctx, campaign, sealed, atLeast)
+	judged, err := c.options.ModelFinder.JudgedModels(ctx, campaign, sealed, atLeast)
 	if err != nil {
 		return leader.Models{}, err
 	}

@@ -15,7 +15,7 @@ import (
 // evaluated on another campaign's set, too.
 type byName struct{ asked int }
 
-func (b *byName) Judged(_ context.Context, c *loop.Campaign, sealed map[string][]string, _ uint64) (out []loop.JudgedModel, _ error) {
+func (b *byName) JudgedModels(_ context.Context, c *loop.Campaign, sealed map[string][]string, _ uint64) (out []loop.JudgedModel, _ error) {
 	b.asked++
 	for line, versions := range sealed {
 		for _, version := range versions {
@@ -35,7 +35,7 @@ func (b *byName) Judged(_ context.Context, c *loop.Campaign, sealed map[string][
 // sealed, is decided from the outcomes of its own, and ends by conditions on these (C8).
 func TestTwoCampaignsOfOneLine(t *testing.T) {
 	judges := &byName{}
-	inWorld(t, coordinator.Options{Judges: judges}, func(t *testing.T, w *world) {
+	inWorld(t, coordinator.Options{ModelFinder: judges}, func(t *testing.T, w *world) {
 		w.Campaign(strings.Replace(coordinatortest.ThreeRounds, ", task: detect, eval_set: c.eval", "", 1) + "until: [{plateau: {versions: 1}}]\n")
 		w.View.Set(func(v *coordinatortest.View) {
 			v.EvidenceOf = func(q loop.EvidenceQuery) (loop.Evidence, error) {

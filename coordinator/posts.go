@@ -23,7 +23,7 @@ func (c *Coordinator) Append(ctx context.Context, posts []loop.PostRows, object 
 		first += uint32(len(p.Rows))
 	}
 	event, err := c.node.Propose(ctx, state.Command{Append: &command})
-	if leader, ok := c.Elsewhere(); ok && errors.Is(err, loop.ErrUnavailable) {
+	if leader, ok := c.RemoteLeader(); ok && errors.Is(err, loop.ErrUnavailable) {
 		return nil, fmt.Errorf("ask node %s: %w: %w", leader.Name, loop.ErrNotLeader, err)
 	}
 	if err != nil {

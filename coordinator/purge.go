@@ -108,13 +108,13 @@ func (t *term) sweepCopies(ctx context.Context, idle time.Duration) error {
 	return errors.Join(err, sweepErr, importsErr)
 }
 
-// Unused returns, by campaign, where the lake holds samples that no row and no dataset version refers to: those that
-// were withdrawn before they were published, and second copies. whole includes the packs that have no other sample.
-// Once a pack's epoch is closed, nothing can refer to such a sample again (C18).
-func (c *Coordinator) Unused(ctx context.Context, lastEpoch uint64, whole bool) (map[string][]loop.Address, error) {
+// UnusedRanges returns, by campaign, where the lake holds samples that no row and no dataset version refers to: those
+// that were withdrawn before they were published, and second copies. whole includes the packs that have no other
+// sample. Once a pack's epoch is closed, nothing can refer to such a sample again (C18).
+func (c *Coordinator) UnusedRanges(ctx context.Context, lastEpoch uint64, whole bool) (map[string][]loop.Address, error) {
 	var lists []loop.Part
 	c.node.View(func(s *state.State) { lists = s.SampleLists() })
-	return c.options.Collection.Unused(ctx, lists, lastEpoch, whole)
+	return c.options.Collection.UnusedRanges(ctx, lists, lastEpoch, whole)
 }
 
 // erasePacks rewrites the packs that have erased samples or deleted assets. With includeUnused, it also removes all
@@ -122,7 +122,7 @@ func (c *Coordinator) Unused(ctx context.Context, lastEpoch uint64, whole bool) 
 func (t *term) erasePacks(ctx context.Context, includeUnused bool, lastEpoch uint64) error {
 	ranges := map[string][]loop.Address{}
 	if includeUnused {
-		found, err := t.c.Unused(ctx, lastEpoch, false)
+		found, err := t.c.UnusedRanges(ctx, lastEpoch, false)
 		if err != nil {
 			return err
 		}

@@ -16,9 +16,9 @@ type Subset struct {
 	Name  string
 	From  *state.DatasetVersion
 	Space string
-	// Slice is the filter in human-readable form, and Holds is its predicate; nil selects all samples.
-	Slice string
-	Holds func(loop.Name) (bool, error)
+	// Slice is the filter in human-readable form, and Contains is its predicate; nil selects all samples.
+	Slice    string
+	Contains func(loop.Name) (bool, error)
 	// Owner and Reason record who publishes the subset, and why.
 	Owner, Reason string
 }
@@ -118,8 +118,8 @@ func (p *republication) selection(from *state.DatasetVersion) (out []state.Selec
 		selected := &from.Selection[i]
 		var indices []uint64
 		for index := range selected.Indices.All() {
-			if p.Holds != nil {
-				matches, err := p.Holds(loop.Name{Domain: selected.Domain, Round: selected.Round, Component: selected.Component, Index: index})
+			if p.Contains != nil {
+				matches, err := p.Contains(loop.Name{Domain: selected.Domain, Round: selected.Round, Component: selected.Component, Index: index})
 				if err != nil {
 					return nil, 0, err
 				}

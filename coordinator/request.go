@@ -27,8 +27,8 @@ func (c *Coordinator) ProposeRound(ctx context.Context, campaign *state.Campaign
 	return t.propose(ctx, campaign, previous, p)
 }
 
-// Steered tells the leader that a user has steered a campaign. Later leases reflect the change.
-func (c *Coordinator) Steered(campaign string) {
+// CampaignSteered tells the leader that a user has steered a campaign. Later leases reflect the change.
+func (c *Coordinator) CampaignSteered(campaign string) {
 	t, err := c.currentTerm()
 	if err != nil {
 		return
@@ -38,8 +38,8 @@ func (c *Coordinator) Steered(campaign string) {
 	t.rescan(campaign, false)
 }
 
-// SteeredWorker tells the leader that an operator has made a decision about a worker.
-func (c *Coordinator) SteeredWorker(worker string) {
+// WorkerSteered tells the leader that an operator has made a decision about a worker.
+func (c *Coordinator) WorkerSteered(worker string) {
 	if t, err := c.currentTerm(); err == nil {
 		t.withLeader(func(l *leader.Leader, s *state.State, _ time.Time) { l.ApplyWorkerState(s, worker) })
 	}
@@ -67,9 +67,9 @@ func (c *Coordinator) Unstaged(worker string, unit loop.Unit, cause error) {
 	}
 }
 
-// Misfit explains why, going by the connected workers' declarations, a campaign's generator cannot serve it. It
-// returns nil if no such problem is known or this node is not the leader.
-func (c *Coordinator) Misfit(campaign *loop.Campaign) error {
+// Incompatibility explains why, going by the connected workers' declarations, a campaign's generator cannot serve it.
+// It returns nil if no such problem is known or this node is not the leader.
+func (c *Coordinator) Incompatibility(campaign *loop.Campaign) error {
 	t, err := c.currentTerm()
 	if err != nil {
 		return nil //nolint:nilerr // the subsequent proposal reports that the node is not the leader
@@ -82,9 +82,9 @@ func (c *Coordinator) Misfit(campaign *loop.Campaign) error {
 	return nil
 }
 
-// Admit reports whether a campaign can meet a deadline, and the earliest deadline that it can meet. The result is
-// unknown on a follower.
-func (c *Coordinator) Admit(campaign *loop.Campaign, deadline time.Time) (keeps leader.DeadlineStatus, possible time.Time) {
+// AdmitDeadline reports whether a campaign can meet a deadline, and the earliest deadline that it can meet. The result
+// is unknown on a follower.
+func (c *Coordinator) AdmitDeadline(campaign *loop.Campaign, deadline time.Time) (keeps leader.DeadlineStatus, possible time.Time) {
 	if t, err := c.currentTerm(); err == nil {
 		t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) {
 			keeps, possible = l.AdmitDeadline(s, campaign, deadline, now)

@@ -31,7 +31,7 @@ func TestKeptRejectionsSurviveCollectionC32(t *testing.T) {
 		w.Campaign("name: c\nsamples: 800\nrounds: 1\ngates: [blank]\n")
 		w.Work(w.Join("ann"), "ann")
 		w.Restart()
-		collected, err := w.Coord.Collect(t.Context(), api.Collect{}, func(int64, int64) {})
+		collected, err := w.Coord.CollectGarbage(t.Context(), api.Collect{}, func(int64, int64) {})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -57,7 +57,7 @@ func TestKeptRejectionsSurviveCollectionC32(t *testing.T) {
 func (w *world) reject(key string) {
 	w.T.Helper()
 	name, _ := loop.ParseKey(key)
-	rows, err := w.View.Named(w.T.Context(), "", "c", []loop.Name{name}, 0)
+	rows, err := w.View.SamplesByName(w.T.Context(), "", "c", []loop.Name{name}, 0)
 	if err != nil {
 		w.T.Fatal(err)
 	}

@@ -14,14 +14,14 @@ import (
 	"hone/loop"
 )
 
-// Sealing is a request to close a model version.
-type Sealing struct {
+// SealRequest is a request to close a model version.
+type SealRequest struct {
 	Line, Version string
 	api.Seal
 }
 
-// Sealed is the state of a model version after a request to seal it.
-type Sealed struct {
+// SealResult is the state of a model version after a request to seal it.
+type SealResult struct {
 	state.ModelVersion
 	// Warnings describe results that the user may not have intended. Only the request that seals the version has any.
 	Warnings []string
@@ -30,14 +30,14 @@ type Sealed struct {
 // Seal closes a model version if all its outcomes were posted. A restarted job may have posted some examples twice,
 // perhaps with different outcomes; then the last one counts (C22). The request states the number of rows. If that
 // equals the number of all posted rows, duplicates are kept.
-func (c *Coordinator) Seal(ctx context.Context, in *Sealing) (Sealed, error) {
+func (c *Coordinator) Seal(ctx context.Context, in *SealRequest) (SealResult, error) {
 	version := func() (v state.ModelVersion) {
 		c.node.View(func(s *state.State) { v, _ = s.Model(in.Line, in.Version) })
 		return v
 	}
 	distributed := in.Ranks > 1
 	if v := version(); v.Sealed && distributed {
-		return Sealed{ModelVersion: v}, nil // by another rank
+		return SealResult{ModelVersion: v}, nil // by another rank
 	}
 	sealed, err := c.trySeal(ctx, in, version)
 	for tries := 1; errors.Is(err, replica.ErrStale) && tries < 5 && ctx.Err() == nil; tries++ {
@@ -45,24 +45,24 @@ func (c *Coordinator) Seal(ctx context.Context, in *Sealing) (Sealed, error) {
 	}
 	if errors.Is(err, loop.ErrConflict) && distributed {
 		if v := version(); v.Sealed { // two ranks finished concurrently
-			return Sealed{ModelVersion: v}, nil
+			return SealResult{ModelVersion: v}, nil
 		}
 	}
 	return sealed, err
 }
 
-func (c *Coordinator) trySeal(ctx context.Context, in *Sealing, version func() state.ModelVersion) (Sealed, error) {
+func (c *Coordinator) trySeal(ctx context.Context, in *SealRequest, version func() state.ModelVersion) (SealResult, error) {
 	if in.Ranks > 1 {
 		if err := c.finishRank(ctx, in, version); err != nil {
-			return Sealed{}, err
+			return SealResult{}, err
 		}
 	}
 	v, rows := version(), uint64(in.Rows)
 	var posted loop.Posted
 	if c.options.Outcomes != nil && !v.Sealed {
 		var err error
-		if posted, err = c.options.Outcomes.Posted(ctx, in.Line, in.Version, c.node.Sequence()); err != nil {
-			return Sealed{}, fmt.Errorf("seal %s@%s: %w", in.Line, in.Version, err)
+		if posted, err = c.options.Outcomes.CountPosted(ctx, in.Line, in.Version, c.node.Sequence()); err != nil {
+			return SealResult{}, fmt.Errorf("seal %s@%s: %w", in.Line, in.Version, err)
 		}
 	}
 	sizes := c.evalSetSizes(posted.Sets)
@@ -70,19 +70,19 @@ func (c *Coordinator) trySeal(ctx context.Context, in *Sealing, version func() s
 	if in.Ranks > 1 {
 		var err error
 		if rows, err = rowsOfRanks(&v, v.Rows-repeated, maxObjects(posted.Sets), allPosted(&posted, sizes) && c.allScored(&v, posted.Scores)); err != nil || rows == ranksPending {
-			return Sealed{ModelVersion: v}, err
+			return SealResult{ModelVersion: v}, err
 		}
 	}
 	seal := &state.SealModel{Line: in.Line, Version: in.Version, Rows: rows}
 	dropRepeats := repeated > 0 && rows != v.Rows && rows == v.Rows-repeated
 	if dropRepeats {
 		if err := c.voidRows(ctx, in, posted.Repeated, false); err != nil {
-			return Sealed{}, err
+			return SealResult{}, err
 		}
 	}
 	if len(posted.RepeatedScores) > 0 {
 		if err := c.voidRows(ctx, in, posted.RepeatedScores, true); err != nil {
-			return Sealed{}, err
+			return SealResult{}, err
 		}
 	}
 	c.node.View(func(s *state.State) {
@@ -92,15 +92,15 @@ func (c *Coordinator) trySeal(ctx context.Context, in *Sealing, version func() s
 	})
 	event, err := c.node.Propose(ctx, state.Command{SealModel: seal})
 	if rejection, ok := errors.AsType[*loop.Error](err); ok && repeated > 0 && rejection.Field == "rows" {
-		return Sealed{}, loop.Conflict("rows", "%d rows, but %d were posted for %s@%s, of which %d are of examples that were posted again: "+
+		return SealResult{}, loop.Conflict("rows", "%d rows, but %d were posted for %s@%s, of which %d are of examples that were posted again: "+
 			"seal with %d to count each example once, as it was posted last, or with %d to count all",
 			rows, v.Rows, in.Line, in.Version, repeated, v.Rows-repeated, v.Rows)
 	}
 	if err != nil {
-		return Sealed{}, err
+		return SealResult{}, err
 	}
 	_ = event.(state.ModelSealed)
-	return Sealed{version(), c.sealWarnings(in.Line, &posted)}, nil
+	return SealResult{version(), c.sealWarnings(in.Line, &posted)}, nil
 }
 
 // sealWarnings warns of scores that were replaced, and of a version from which a campaign can learn nothing. Outcomes
@@ -136,7 +136,7 @@ func countRepeated(posted *loop.Posted) (n uint64) {
 }
 
 // voidRows removes superseded outcomes or scores from the counts and the views.
-func (c *Coordinator) voidRows(ctx context.Context, in *Sealing, rows []loop.Void, scores bool) error {
+func (c *Coordinator) voidRows(ctx context.Context, in *SealRequest, rows []loop.Void, scores bool) error {
 	command := &state.VoidOutcomes{Line: in.Line, Version: in.Version, Scores: scores}
 	for i := range rows {
 		indices := make([]uint64, len(rows[i].Rows))
@@ -247,7 +247,7 @@ func (c *Coordinator) acceptIfDuplicate(ctx context.Context, p *loop.PostRows, r
 	if !v.Sealed || !errors.Is(receipt.Err, loop.ErrConflict) || c.options.Outcomes == nil {
 		return nil
 	}
-	missing, err := c.options.Outcomes.Unposted(ctx, p, v.Sequence)
+	missing, err := c.options.Outcomes.CountUnposted(ctx, p, v.Sequence)
 	if err == nil && missing == 0 {
 		*receipt = loop.Receipt{DuplicateOf: v.Sequence, Sealed: true}
 	}

@@ -20,7 +20,7 @@ type outcomes struct {
 	merged bool
 }
 
-func (o *outcomes) Posted(context.Context, string, string, uint64) (loop.Posted, error) {
+func (o *outcomes) CountPosted(context.Context, string, string, uint64) (loop.Posted, error) {
 	if o.merged {
 		o.merged = false
 		return loop.Posted{Sets: o.posted.Sets, Repeated: []loop.Void{{Reference: 1, Rows: []uint32{0, 1, 2}}}}, nil
@@ -28,7 +28,7 @@ func (o *outcomes) Posted(context.Context, string, string, uint64) (loop.Posted,
 	return o.posted, nil
 }
 
-func (o *outcomes) Unposted(context.Context, *loop.PostRows, uint64) (int, error) {
+func (o *outcomes) CountUnposted(context.Context, *loop.PostRows, uint64) (int, error) {
 	return o.unposted, nil
 }
 

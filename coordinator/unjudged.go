@@ -12,10 +12,10 @@ import (
 	"hone/loop"
 )
 
-// Unjudged returns the units with open indices that contain wanted samples, and adds those samples to found (C35). It
-// searches the deliveries that await a response, and reads the bundles that are staged without a delivery, as after a
-// failover.
-func (c *Coordinator) Unjudged(ctx context.Context, wanted, found map[loop.Digest]bool) (units []state.UnjudgedUnit, _ error) {
+// UnjudgedUnits returns the units with open indices that contain wanted samples, and adds those samples to found (C35).
+// It searches the deliveries that await a response, and reads the bundles that are staged without a delivery, as after
+// a failover.
+func (c *Coordinator) UnjudgedUnits(ctx context.Context, wanted, found map[loop.Digest]bool) (units []state.UnjudgedUnit, _ error) {
 	t, err := c.currentTerm()
 	if err != nil || len(wanted) == 0 {
 		return nil, err

@@ -106,7 +106,7 @@ func (w *world) Resolve(_ context.Context, _, _ string, digests []loop.Digest) (
 	return both, nil
 }
 
-func (w *world) Examples(_ context.Context, _, evalSet string, examples []string) (map[string]loop.Resolved, bool, error) {
+func (w *world) ResolveExamples(_ context.Context, _, evalSet string, examples []string) (map[string]loop.Resolved, bool, error) {
 	if evalSet != importedSet {
 		return nil, false, nil
 	}
@@ -286,6 +286,6 @@ func sameValues(a, b []float64) bool {
 	return true
 }
 
-func (w *world) Placed(context.Context, string, string, []loop.PlacedSample) (map[loop.PlacedSample]loop.Resolved, error) {
+func (w *world) ResolvePlaced(context.Context, string, string, []loop.PlacedSample) (map[loop.PlacedSample]loop.Resolved, error) {
 	return map[loop.PlacedSample]loop.Resolved{}, nil
 }

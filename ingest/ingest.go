@@ -20,12 +20,12 @@ type Spaces interface {
 // prefers a training sample.
 type Samples interface {
 	Resolve(ctx context.Context, space, evalSet string, digests []loop.Digest) (map[loop.Digest]loop.Resolved, error)
-	// Placed looks up samples by digest and position in the eval set, which distinguishes samples with the same bytes.
-	// Samples that are not found are omitted.
-	Placed(ctx context.Context, space, evalSet string, samples []loop.PlacedSample) (map[loop.PlacedSample]loop.Resolved, error)
-	// Examples looks up samples of an imported eval set by example name. imported is false for any other eval set,
+	// ResolvePlaced looks up samples by digest and position in the eval set, which distinguishes samples with the same
+	// bytes. Samples that are not found are omitted.
+	ResolvePlaced(ctx context.Context, space, evalSet string, samples []loop.PlacedSample) (map[loop.PlacedSample]loop.Resolved, error)
+	// ResolveExamples looks up samples of an imported eval set by example name. imported is false for any other eval set,
 	// whose examples only the client knows.
-	Examples(ctx context.Context, space, evalSet string, examples []string) (known map[string]loop.Resolved, imported bool, err error)
+	ResolveExamples(ctx context.Context, space, evalSet string, examples []string) (known map[string]loop.Resolved, imported bool, err error)
 }
 
 // Parts writes outcome rows durably as one part, post after post.
@@ -59,20 +59,20 @@ type Options struct {
 	// MaxRows bounds the rows of one post: a row may need many times the memory of its line. Default 1,000,000.
 	MaxRows int
 	// MaxInFlight bounds the memory of all posts being read or committed, in bytes. Beyond it, all but the oldest post
-	// wait for up to Patience and then get 503. Default 512 MiB.
+	// wait for up to CommitTimeout and then get 503. Default 512 MiB.
 	MaxInFlight int64
 	// MaxMemory bounds the memory of one post, in bytes. Default 2 GiB.
 	MaxMemory int64
-	// MaxMistakes is how many validation errors a response lists. Default 20.
-	MaxMistakes int
+	// MaxErrors is how many validation errors a response lists. Default 20.
+	MaxErrors int
 
 	// Linger is how long a group waits for more posts before it is written. Default 5 ms. MaxGroup bounds the rows of a
 	// group, which always takes at least one post. Default 250,000.
 	Linger   time.Duration
 	MaxGroup int
-	// Patience is how long a commit is retried before its posts are told that the result is unknown. Large groups get
+	// CommitTimeout is how long a commit is retried before its posts are told that the result is unknown. Large groups get
 	// longer. Default 20 s.
-	Patience time.Duration
+	CommitTimeout time.Duration
 }
 
 // Ingest receives posts and commits them. It accepts none before Run is called.
@@ -89,19 +89,19 @@ func New(o Options) *Ingest {
 	o.MaxRows = cmp.Or(o.MaxRows, 1_000_000)
 	o.MaxInFlight = cmp.Or(o.MaxInFlight, 512<<20)
 	o.MaxMemory = cmp.Or(o.MaxMemory, 2<<30)
-	o.MaxMistakes = cmp.Or(o.MaxMistakes, 20)
+	o.MaxErrors = cmp.Or(o.MaxErrors, 20)
 	o.Linger = cmp.Or(o.Linger, 5*time.Millisecond)
 	o.MaxGroup = cmp.Or(o.MaxGroup, 250_000)
-	o.Patience = cmp.Or(o.Patience, 20*time.Second)
+	o.CommitTimeout = cmp.Or(o.CommitTimeout, 20*time.Second)
 	in := &Ingest{Options: o, limiter: newMemoryLimiter(&o)}
 	in.committer = committer{
 		parts: o.Parts, log: o.Log, logger: o.Logger, join: o.Join,
-		linger: o.Linger, timeout: o.Patience, maxGroup: o.MaxGroup,
+		linger: o.Linger, timeout: o.CommitTimeout, maxGroup: o.MaxGroup,
 		lanes: map[laneKey]*lane{},
 	}
 	return in
 }
 
-// Run commits posts until ctx is done. It then stops accepting posts, finishes the queued ones within Patience, and
-// returns nil.
+// Run commits posts until ctx is done. It then stops accepting posts, finishes the queued ones within CommitTimeout,
+// and returns nil.
 func (in *Ingest) Run(ctx context.Context) error { return in.committer.run(ctx) }

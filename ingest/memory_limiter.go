@@ -33,7 +33,7 @@ type memoryLimiter struct {
 }
 
 func newMemoryLimiter(o *Options) memoryLimiter {
-	return memoryLimiter{limit: o.MaxInFlight, perPost: o.MaxMemory, timeout: o.Patience, freed: make(chan struct{})}
+	return memoryLimiter{limit: o.MaxInFlight, perPost: o.MaxMemory, timeout: o.CommitTimeout, freed: make(chan struct{})}
 }
 
 // expansion is the typical ratio of the memory of decoded rows to their encoded size.

@@ -9,7 +9,7 @@ import (
 )
 
 func testMeter() *memoryLimiter {
-	m := newMemoryLimiter(&Options{MaxInFlight: 10 << 20, MaxMemory: 100 << 20, Patience: time.Minute})
+	m := newMemoryLimiter(&Options{MaxInFlight: 10 << 20, MaxMemory: 100 << 20, CommitTimeout: time.Minute})
 	return &m
 }
 

@@ -65,7 +65,7 @@ func (in *Ingest) handleObservations(c huma.Context) (*api.Posted, error) {
 		return nil, problem
 	}
 	posted, err := in.post(c, post, func(space *loop.Space) (*builder, *api.Problem) {
-		b := newBuilderOf(loop.ObservationColumns, space, nil, &validationErrors{limit: in.MaxMistakes}, in.MaxRows)
+		b := newBuilderOf(loop.ObservationColumns, space, nil, &validationErrors{limit: in.MaxErrors}, in.MaxRows)
 		b.observed, b.marginalCounts = observed, make([]int64, len(space.Factors))
 		return b, nil
 	})

@@ -80,7 +80,7 @@ func TestValuesAsLoopsHaveThem(t *testing.T) {
 
 // The client can then resend only the valid rows.
 func TestWrongRowsAreListed(t *testing.T) {
-	server, _ := serve(t, newWorld(), Options{MaxMistakes: 1})
+	server, _ := serve(t, newWorld(), Options{MaxErrors: 1})
 	good := `{"example":"e","correct":true}` + "\n"
 	wrong := `{"example":"e","correct":2,"scenario":{"light":"lo"}}` + "\n"
 	got := post(t, server, api.NDJSON, strings.NewReader(good+wrong+good+wrong+wrong))
@@ -174,7 +174,7 @@ func TestRefusedNDJSON(t *testing.T) {
 
 func TestAllOrNothing(t *testing.T) {
 	w := newWorld()
-	server, _ := serve(t, w, Options{MaxMistakes: 3})
+	server, _ := serve(t, w, Options{MaxErrors: 3})
 	var body strings.Builder
 	for i := range 50 {
 		light := "low"
@@ -335,7 +335,7 @@ func TestUnknown(t *testing.T) {
 	t.Run("for good", func(t *testing.T) {
 		w := newWorld()
 		w.before = func(int) error { return lost }
-		server, _ := serve(t, w, Options{Patience: 1})
+		server, _ := serve(t, w, Options{CommitTimeout: 1})
 		for key, want := range map[string]string{"k": "with the same Idempotency-Key", "": "had no Idempotency-Key"} {
 			overrides := []string{}
 			if key != "" {

@@ -162,7 +162,7 @@ func (in *Ingest) handleOutcomes(c huma.Context) (*api.Posted, error) {
 		if task != nil {
 			post.Task = task.Name
 		}
-		b := newBuilder(space, task, &validationErrors{limit: in.MaxMistakes}, in.MaxRows)
+		b := newBuilder(space, task, &validationErrors{limit: in.MaxErrors}, in.MaxRows)
 		b.observer = c.Query("observed_by")
 		return b, nil
 	})

@@ -34,7 +34,7 @@ func (in *Ingest) resolve(ctx context.Context, b *builder, evalSet string) error
 		}
 		// A score belongs to the bytes, whichever scenarios they were made from.
 		if places := b.unresolvedPlaces(byDigest); len(places) > 0 && !b.isScores {
-			if byPlace, err = in.Samples.Placed(ctx, b.space.Name, set, places); err != nil {
+			if byPlace, err = in.Samples.ResolvePlaced(ctx, b.space.Name, set, places); err != nil {
 				return err
 			}
 		}
@@ -49,7 +49,7 @@ func (in *Ingest) resolve(ctx context.Context, b *builder, evalSet string) error
 	}
 	if len(exampleNames) > 0 {
 		var err error
-		if examples, imported, err = in.Samples.Examples(ctx, b.space.Name, evalSet, exampleNames); err != nil {
+		if examples, imported, err = in.Samples.ResolveExamples(ctx, b.space.Name, evalSet, exampleNames); err != nil {
 			return err
 		}
 	}

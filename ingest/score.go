@@ -57,7 +57,7 @@ func (in *Ingest) handleScores(c huma.Context) (*api.Posted, error) {
 		return nil, problem
 	}
 	return in.post(c, post, func(space *loop.Space) (*builder, *api.Problem) {
-		return newScoreBuilder(space, &validationErrors{limit: in.MaxMistakes}, in.MaxRows), nil
+		return newScoreBuilder(space, &validationErrors{limit: in.MaxErrors}, in.MaxRows), nil
 	})
 }
 

@@ -41,7 +41,7 @@ func TestAllOfItInABucket(t *testing.T) {
 // opened is a node's view of a bucket.
 func opened(t *testing.T, bucket, dir string, limit int64) *Lake {
 	t.Helper()
-	l, err := Open(Options{Dir: dir, Bucket: bucket, CopyLimit: limit})
+	l, err := Open(Options{Dir: dir, Bucket: bucket, CacheLimit: limit})
 	if err != nil {
 		t.Fatal(err)
 	}

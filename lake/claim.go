@@ -39,9 +39,9 @@ func (l *Lake) Claim(ctx context.Context, cluster string) error {
 	return l.checkOwner(cluster, owner, err)
 }
 
-// Confirm returns an error unless the lake carries this cluster's ID. A lake without an ID is rejected too: it is
+// CheckOwner returns an error unless the lake carries this cluster's ID. A lake without an ID is rejected too: it is
 // probably an unmounted volume, and writes acknowledged there would be lost once the right one is mounted (I1).
-func (l *Lake) Confirm(ctx context.Context, cluster string) error {
+func (l *Lake) CheckOwner(ctx context.Context, cluster string) error {
 	owner, err := l.store.owner(ctx)
 	if err == nil && owner == "" {
 		err = cmp.Or(l.checkEmpty(ctx, cluster),
@@ -76,21 +76,21 @@ func (l *Lake) checkOwner(cluster, owner string, err error) error {
 // Owner returns the ID of the cluster that has claimed the lake, or "" if none has.
 func (l *Lake) Owner(ctx context.Context) (string, error) { return l.store.owner(ctx) }
 
-// Pass transfers the lake to a cluster that was restored from a snapshot of the previous owner.
-func (l *Lake) Pass(ctx context.Context, cluster string) error {
+// Transfer transfers the lake to a cluster that was restored from a snapshot of the previous owner.
+func (l *Lake) Transfer(ctx context.Context, cluster string) error {
 	if err := l.store.setOwner(ctx, cluster); err != nil {
 		return fmt.Errorf("lake: transfer %s: %w", l.location, err)
 	}
 	return nil
 }
 
-// ownerCheckInterval is how often Keep checks that the cluster still owns the lake.
+// ownerCheckInterval is how often WatchOwnership checks that the cluster still owns the lake.
 const ownerCheckInterval = 5 * time.Second
 
-// Keep blocks until ctx ends or the cluster no longer owns the lake, in which case it returns a conflict. A previous
-// owner may still be running, partitioned from the operator who presumed it lost. It must stop using the lake, because
-// the new owner garbage-collects objects that it does not know (C18).
-func (l *Lake) Keep(ctx context.Context, cluster string) error {
+// WatchOwnership blocks until ctx ends or the cluster no longer owns the lake, in which case it returns a conflict. A
+// previous owner may still be running, partitioned from the operator who presumed it lost. It must stop using the lake,
+// because the new owner garbage-collects objects that it does not know (C18).
+func (l *Lake) WatchOwnership(ctx context.Context, cluster string) error {
 	ownerCheck, draftSweep := time.NewTicker(ownerCheckInterval), time.NewTicker(staleDraftAge/2)
 	defer ownerCheck.Stop()
 	defer draftSweep.Stop()
@@ -99,7 +99,7 @@ func (l *Lake) Keep(ctx context.Context, cluster string) error {
 		case <-draftSweep.C:
 			_ = l.sweepDrafts() // left by killed processes; failures are retried on the next tick
 		case <-ownerCheck.C:
-			if err := l.Confirm(ctx, cluster); errors.Is(err, loop.ErrConflict) {
+			if err := l.CheckOwner(ctx, cluster); errors.Is(err, loop.ErrConflict) {
 				return err // other errors come from the store, and surface in other calls too
 			}
 		case <-ctx.Done():

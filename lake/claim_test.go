@@ -60,14 +60,14 @@ func TestDamagedClaim(t *testing.T) {
 // something is not mounted (I1).
 func TestConfirm(t *testing.T) {
 	l := openLake(t)
-	if err := l.Confirm(t.Context(), "one"); !errors.Is(err, loop.ErrConflict) || !strings.Contains(err.Error(), "mounted") {
+	if err := l.CheckOwner(t.Context(), "one"); !errors.Is(err, loop.ErrConflict) || !strings.Contains(err.Error(), "mounted") {
 		t.Errorf("nobody's lake: %v", err)
 	}
 	if owner, err := l.Owner(t.Context()); owner != "" || err != nil {
 		t.Errorf("it is that of %q now, %v", owner, err)
 	}
 	object := put(t, l, Pack, 1, []byte("a"))
-	if err := l.Confirm(t.Context(), "one"); !errors.Is(err, loop.ErrConflict) || !strings.Contains(err.Error(), object.Key) {
+	if err := l.CheckOwner(t.Context(), "one"); !errors.Is(err, loop.ErrConflict) || !strings.Contains(err.Error(), object.Key) {
 		t.Errorf("a lake that has lost its claim: %v", err)
 	}
 	if err := l.Claim(t.Context(), "one"); !errors.Is(err, loop.ErrConflict) || !strings.Contains(err.Error(), object.Key) {
@@ -76,10 +76,10 @@ func TestConfirm(t *testing.T) {
 	if err := l.Delete(t.Context(), object.Key); err != nil {
 		t.Fatal(err)
 	}
-	if err := errors.Join(l.Claim(t.Context(), "one"), l.Confirm(t.Context(), "one")); err != nil {
+	if err := errors.Join(l.Claim(t.Context(), "one"), l.CheckOwner(t.Context(), "one")); err != nil {
 		t.Error(err)
 	}
-	if err := l.Confirm(t.Context(), "two"); !errors.Is(err, loop.ErrConflict) {
+	if err := l.CheckOwner(t.Context(), "two"); !errors.Is(err, loop.ErrConflict) {
 		t.Errorf("another's lake: %v", err)
 	}
 }
@@ -97,12 +97,12 @@ func TestPass(t *testing.T) {
 		ctx, end := context.WithCancel(t.Context())
 		defer end()
 		old, heir := make(chan error, 1), make(chan error, 1)
-		go func() { old <- l.Keep(ctx, "old") }()
+		go func() { old <- l.WatchOwnership(ctx, "old") }()
 		time.Sleep(time.Minute)
-		if err := l.Pass(t.Context(), "heir"); err != nil {
+		if err := l.Transfer(t.Context(), "heir"); err != nil {
 			t.Fatal(err)
 		}
-		go func() { heir <- l.Keep(ctx, "heir") }()
+		go func() { heir <- l.WatchOwnership(ctx, "heir") }()
 		time.Sleep(time.Minute)
 		select {
 		case err := <-old:

@@ -67,9 +67,9 @@ func (zeros) Read(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// Forward sets the function that returns the current key of a pack that Erase may have replaced. ReadRange follows it,
-// and Merge writes it into the rows of samples. Call Forward before the lake is used concurrently.
-func (l *Lake) Forward(current func(key string) string) { l.currentKey = current }
+// SetForwarding sets the function that returns the current key of a pack that Erase may have replaced. ReadRange
+// follows it, and Merge writes it into the rows of samples. Call SetForwarding before the lake is used concurrently.
+func (l *Lake) SetForwarding(current func(key string) string) { l.currentKey = current }
 
 // forwardPacks returns a column of pack keys with each replaced by the current one.
 func forwardPacks(keys *array.String, currentKey func(string) string) arrow.Array {

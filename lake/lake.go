@@ -20,8 +20,8 @@ type Options struct {
 	// its cache, drafts and staging areas. Endpoint, region and credentials come from the standard AWS environment
 	// variables.
 	Bucket string
-	// CopyLimit bounds the local cache of a bucket's objects, in bytes. Default 16 GiB.
-	CopyLimit int64
+	// CacheLimit bounds the local cache of a bucket's objects, in bytes. Default 16 GiB.
+	CacheLimit int64
 	// StageLimit bounds one staged file, in bytes. Default 1 GiB.
 	StageLimit int64
 }
@@ -29,7 +29,7 @@ type Options struct {
 // The defaults of Options.
 const (
 	DefaultStageLimit = 1 << 30
-	DefaultCopyLimit  = 16 << 30
+	DefaultCacheLimit = 16 << 30
 )
 
 // ErrCorrupt means that an object's bytes do not match the digest in its key.
@@ -51,7 +51,7 @@ type Lake struct {
 	// drafts numbers this process's drafts; session distinguishes them from those of other processes.
 	drafts  atomic.Uint64
 	session string
-	// currentKey returns the current key of a pack: see Forward.
+	// currentKey returns the current key of a pack: see SetForwarding.
 	currentKey func(key string) string
 }
 
@@ -104,7 +104,7 @@ func open(o Options, newDisk func(*os.Root) disk) (_ *Lake, err error) {
 	err = l.sweepDrafts()
 	if err == nil && o.Bucket != "" {
 		l.location = o.Bucket
-		l.store, err = openBucket(l, o.Bucket, cmp.Or(o.CopyLimit, DefaultCopyLimit))
+		l.store, err = openBucket(l, o.Bucket, cmp.Or(o.CacheLimit, DefaultCacheLimit))
 	}
 	if err != nil {
 		return nil, errors.Join(err, root.Close())

@@ -40,10 +40,10 @@ func TestUnusedSamplesAreErasedC35(t *testing.T) {
 		t.Fatal(err)
 	}
 	lists := []loop.Part{{Object: part, Void: []uint32{1, 2}}, {Object: addresses}}
-	if unused, err := l.Unused(ctx, lists, 0, true); err != nil || len(unused) > 0 {
+	if unused, err := l.UnusedRanges(ctx, lists, 0, true); err != nil || len(unused) > 0 {
 		t.Errorf("a pack of the open epoch may get more rows, but has the unused samples %v: %v", unused, err)
 	}
-	unused, err := l.Unused(ctx, lists, 1, false)
+	unused, err := l.UnusedRanges(ctx, lists, 1, false)
 	if want := []loop.Address{rows[0].Address, rows[2].Address, rows[5].Address}; err != nil || !reflect.DeepEqual(unused["loop"], want) {
 		t.Fatalf("unused: %v, %v; want %v", unused, err, want)
 	}
@@ -51,14 +51,14 @@ func TestUnusedSamplesAreErasedC35(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	l.Forward(func(string) string { return rewritten.Key })
+	l.SetForwarding(func(string) string { return rewritten.Key })
 	for i, kind := range kinds {
 		b, err := l.ReadRange(ctx, key, rows[i].Address.Offset, rows[i].Address.Length)
 		if want := i == 1 || i == 3 || i == 4; err != nil || bytes.Contains(b, []byte("<"+kind+">")) != want {
 			t.Errorf("the sample %q must stay: %t; %v", kind, want, err)
 		}
 	}
-	if unused, err := l.Unused(ctx, lists, 2, true); err != nil || len(unused) > 0 {
+	if unused, err := l.UnusedRanges(ctx, lists, 2, true); err != nil || len(unused) > 0 {
 		t.Errorf("after the erasure, unused: %v, %v", unused, err)
 	}
 }

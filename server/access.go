@@ -42,7 +42,7 @@ type nameAuthoriser struct{}
 
 // Authorise returns a rejection as a *loop.Error, which workers and gate machines do not retry.
 func (nameAuthoriser) Authorise(ctx context.Context, name string) error {
-	err := route.AccessOf(ctx).Own(ctx, route.Worker, name, "")
+	err := route.AccessOf(ctx).RequireOwner(ctx, route.Worker, name, "")
 	if p, ok := errors.AsType[*api.Problem](err); ok && p.Status == http.StatusForbidden {
 		return &loop.Error{Problem: p.Detail}
 	}

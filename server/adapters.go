@@ -54,13 +54,13 @@ func (v currentView) Resolve(ctx context.Context, space, evalSet string, digests
 	return known, err
 }
 
-func (v currentView) Placed(ctx context.Context, space, evalSet string, samples []loop.PlacedSample) (map[loop.PlacedSample]loop.Resolved, error) {
+func (v currentView) ResolvePlaced(ctx context.Context, space, evalSet string, samples []loop.PlacedSample) (map[loop.PlacedSample]loop.Resolved, error) {
 	return coordinator.ResolvePlaces(v.node, space, evalSet, samples, func(set string, inSet []loop.PlacedSample) (map[loop.PlacedSample]loop.Resolved, error) {
-		return v.View.Placed(ctx, space, set, inSet)
+		return v.View.ResolvePlaced(ctx, space, set, inSet)
 	})
 }
 
-func (v currentView) Examples(ctx context.Context, space, evalSet string, examples []string) (map[string]loop.Resolved, bool, error) {
+func (v currentView) ResolveExamples(ctx context.Context, space, evalSet string, examples []string) (map[string]loop.Resolved, bool, error) {
 	set, version, err := coordinator.Imported(v.node, space, evalSet)
 	if set == "" || err != nil {
 		return nil, set != "", err
@@ -68,7 +68,7 @@ func (v currentView) Examples(ctx context.Context, space, evalSet string, exampl
 	if err := v.Wait(ctx, v.node.Sequence()); err != nil {
 		return nil, true, err
 	}
-	known, err := v.View.Examples(ctx, space, set, version, examples)
+	known, err := v.View.ResolveExamples(ctx, space, set, version, examples)
 	return known, true, err
 }
 
@@ -96,7 +96,7 @@ func (w *workerSource) scope(ctx context.Context) (scope *analytics.Scope) {
 		var spaces, owners []string
 		all := s.Spaces()
 		for _, v := range all {
-			if owner := s.PrivateTo(route.Space, v.Space.Name); route.AccessOf(ctx).Sees(owner) {
+			if owner := s.PrivateTo(route.Space, v.Space.Name); route.AccessOf(ctx).CanSee(owner) {
 				spaces, owners = append(spaces, v.Space.Name), append(owners, owner)
 			}
 		}
@@ -129,7 +129,7 @@ func (q flightQueries) Records(ctx context.Context, query string, parameters []b
 }
 
 func (q flightQueries) Shapes(ctx context.Context, queries []string) (columns, parameters []*arrow.Schema, err error) {
-	return q.view.Shapes(ctx, queries, q.minSequence())
+	return q.view.Schemas(ctx, queries, q.minSequence())
 }
 
 // queries adapts the view to the HTTP API. internal is set for SQL that the routes build, as opposed to a user's SQL.
@@ -139,14 +139,14 @@ type queries struct {
 }
 
 func (q queries) Query(ctx context.Context, query string, atLeast uint64) (api.Table, error) {
-	run := q.OwnQuery
+	run := q.TrustedQuery
 	if !q.internal {
-		run = func(ctx context.Context, query string, atLeast uint64) (analytics.Answer, error) {
+		run = func(ctx context.Context, query string, atLeast uint64) (analytics.Result, error) {
 			return q.View.Query(ctx, query, atLeast, 0)
 		}
 	}
 	answer, err := run(ctx, query, atLeast)
-	if heldErr, ok := errors.AsType[*analytics.HeldError](err); ok && ctx.Err() == nil {
+	if heldErr, ok := errors.AsType[*analytics.StalledError](err); ok && ctx.Err() == nil {
 		return api.Table{}, api.NewProblem(http.StatusInsufficientStorage, heldErr.Error()) // not retryable: a retry would wait in vain
 	}
 	if err != nil {

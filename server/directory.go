@@ -59,7 +59,7 @@ func OpenLake(location, dir string, copyLimit int64) (*lake.Lake, error) {
 	if strings.HasPrefix(location, "s3://") {
 		// The cache has its own directory, never that of an earlier local lake, because anything in it may be
 		// evicted.
-		return lake.Open(lake.Options{Dir: filepath.Join(dir, "lake-copies"), Bucket: location, CopyLimit: copyLimit})
+		return lake.Open(lake.Options{Dir: filepath.Join(dir, "lake-copies"), Bucket: location, CacheLimit: copyLimit})
 	}
 	return lake.Open(lake.Options{Dir: cmp.Or(location, filepath.Join(dir, "lake"))})
 }

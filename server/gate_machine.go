@@ -65,7 +65,7 @@ func RunGateMachine(ctx context.Context, o GateMachineOptions) (err error) {
 	defer stage.Close()
 	machine, err := gatepool.NewMachine(gatepool.MachineOptions{
 		Client: o.Client, Name: o.Name, Build: buildinfo.Version(), Slots: o.Programs.Processes, Stage: stage, Grace: o.Grace, Connected: o.Connected, Logger: o.Logger,
-		Confirm: func(ctx context.Context, cluster string) error {
+		CheckLake: func(ctx context.Context, cluster string) error {
 			owner, err := store.Owner(ctx)
 			switch {
 			case err != nil:

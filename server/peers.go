@@ -76,7 +76,7 @@ func (o *PeerOptions) advertised(listenAddr net.Addr) string {
 
 // hostCheck returns the Host and Origin check. It allows the listen host, the advertised host and the names from
 // --host.
-func (o *Options) hostCheck(listenAddr net.Addr) (*httpapi.Door, error) {
+func (o *Options) hostCheck(listenAddr net.Addr) (*httpapi.OriginGuard, error) {
 	names := slices.Clone(o.Hosts)
 	for _, address := range []string{o.Listen, o.Peers.advertised(listenAddr)} {
 		if host, _, err := net.SplitHostPort(address); err == nil && host != "" {
@@ -84,7 +84,7 @@ func (o *Options) hostCheck(listenAddr net.Addr) (*httpapi.Door, error) {
 		}
 	}
 	tcp, ok := listenAddr.(*net.TCPAddr)
-	return httpapi.NewDoor(ok && tcp.IP.IsLoopback(), names...)
+	return httpapi.NewOriginGuard(ok && tcp.IP.IsLoopback(), names...)
 }
 
 // RaftDir returns the directory of a server's Raft data.

@@ -19,7 +19,7 @@ import (
 
 // forwardPacks makes the lake read a pack's successor once an erasure has replaced it (C35).
 func forwardPacks(store *lake.Lake, node *replica.Node) {
-	store.Forward(func(key string) string {
+	store.SetForwarding(func(key string) string {
 		node.View(func(s *state.State) { key = s.Forwarded(key) })
 		return key
 	})

@@ -39,8 +39,8 @@ type Options struct {
 	Dir string
 	// Lake is the directory or bucket of the shared object store. It defaults to a subdirectory of Dir.
 	Lake string
-	// LakeCopies is the size limit, in bytes, of the cache of bucket objects in Dir.
-	LakeCopies int64
+	// LakeCache is the size limit, in bytes, of the cache of bucket objects in Dir.
+	LakeCache int64
 	// NoDirectUploads makes workers upload through the leader, even if they could reach the lake.
 	NoDirectUploads bool
 	// StagingLimit bounds the bytes of a campaign's staged and leased samples; 0 selects the default.
@@ -134,7 +134,7 @@ func Run(ctx context.Context, o Options) (err error) {
 // process has a server's listeners and addresses, which the steps of [Run] share.
 type process struct {
 	listener, flightListener net.Listener
-	hostCheck                *httpapi.Door
+	hostCheck                *httpapi.OriginGuard
 	secure                   *nodeTLS // nil without TLS
 	// stopStartingServer stops the temporary server that responds with "still starting": see serveStarting.
 	stopStartingServer func()
@@ -163,7 +163,7 @@ func (p *process) runNode(ctx context.Context, o *Options, gates []gate.Gate) (e
 			return err
 		}
 	}
-	store, err := OpenLake(o.Lake, o.Dir, o.LakeCopies)
+	store, err := OpenLake(o.Lake, o.Dir, o.LakeCache)
 	if err != nil {
 		return err
 	}
@@ -185,7 +185,7 @@ func (p *process) runNode(ctx context.Context, o *Options, gates []gate.Gate) (e
 		}
 	}()
 	forwardPacks(store, node)
-	checkOwner := store.Confirm
+	checkOwner := store.CheckOwner
 	if node.Bootstrapping() {
 		checkOwner = store.Claim
 	}
@@ -201,7 +201,7 @@ func (p *process) serve(ctx context.Context, o *Options, node *replica.Node, sto
 	memory.limitHeap()
 	workers := new(workerSource)
 	viewOptions := analytics.Options{Dir: filepath.Join(o.Dir, "analytics"), Cluster: node.Cluster(), Catalogue: node, Parts: store, Machines: workers, Records: workers, Scope: workers.scope, Logger: o.Logger}
-	viewOptions.Space = func() (int64, int64) { return freeSpace(o.Dir) }
+	viewOptions.DiskSpace = func() (int64, int64) { return freeSpace(o.Dir) }
 	memory.configureView(&viewOptions)
 	view, err := analytics.New(viewOptions)
 	if err != nil {
@@ -213,9 +213,9 @@ func (p *process) serve(ctx context.Context, o *Options, node *replica.Node, sto
 	pool := gatepool.New(gatepool.Options{Stage: stage, Lake: store, Leader: workers, Authorise: nameAuthoriser{}.Authorise, Cluster: node.Cluster(), Logger: o.Logger})
 	disk := &diskUsageCache{ctx: ctx, dir: o.Dir, lakeLocation: cmp.Or(o.Lake, filepath.Join(o.Dir, "lake")), lake: store, logger: o.Logger}
 	coord := coordinator.New(coordinator.Options{
-		Node: node, Gates: pool, GateRows: view, Parts: store, Staging: store, Uploads: store, StagingLimit: o.StagingLimit, Collection: store, Merger: store, View: current, Outcomes: view, Judges: view, Assets: view, Logger: o.Logger, Build: buildinfo.Version(),
+		Node: node, Gates: pool, GateRows: view, Parts: store, Staging: store, Uploads: store, StagingLimit: o.StagingLimit, Collection: store, Merger: store, View: current, Outcomes: view, ModelFinder: view, Assets: view, Logger: o.Logger, Build: buildinfo.Version(),
 		Auditor: stage, Comparer: stage, Packs: store,
-		Snapshots: store, Maintenance: o.Maintenance, Maintained: disk.Invalidate,
+		Snapshots: store, Maintenance: o.Maintenance, OnMaintenance: disk.Invalidate,
 	})
 	workers.Coordinator = coord
 	var uploads gpuworker.Uploads
@@ -229,19 +229,19 @@ func (p *process) serve(ctx context.Context, o *Options, node *replica.Node, sto
 
 	mux, requests := http.NewServeMux(), httpapi.NewRequestLog(o.Logger)
 	guard, operatorToken := newGuard(coord, p.secure, o.Dir, o.AuditLog, o.Logger), newFirstToken(p.secure, coord, o.Dir, p.url, o.Logger)
-	routes := httpapi.NewAPIWithin(mux, buildinfo.Version(), memory.bodyMemory(), guard.Authorise)
+	routes := httpapi.NewAPIWithBudget(mux, buildinfo.Version(), memory.bodyMemory(), guard.Authorise)
 	attentionItems := attention.NewSource(route.NewServer(route.Options{Coordinator: coord, Gates: pool, Samples: current, Problems: nodeProblems(view, disk), Logger: o.Logger}))
 	webhooks := webhook.New(webhook.Options{Leader: coord, Log: node, Items: attentionItems.List, Logger: o.Logger})
 	httpapi.Register(routes, httpapi.Options{
 		Webhooks:    webhooks,
-		Coordinator: coord, Gates: pool, Staging: store, Objects: store, Samples: current, Queries: queries{View: view}, OwnQueries: queries{View: view, internal: true}, Assets: assetStore{view, store},
+		Coordinator: coord, Gates: pool, Staging: store, Objects: store, Samples: current, Queries: queries{View: view}, TrustedQueries: queries{View: view, internal: true}, Assets: assetStore{view, store},
 		Logger: o.Logger, Version: buildinfo.Version(), Started: time.Now(), CA: p.secure.caFile(), Responses: requests.Responses, Refusals: guard.Refusals, Disk: disk.Usage, Problems: nodeProblems(view, disk),
 	})
 	guard.Register(routes)
 	intake.Register(routes)
 	RegisterWorkers(routes, hub)
 	RegisterGateMachines(routes, pool)
-	ui := web.New(web.Options{API: httpapi.FrontWithTLS(coord, p.secure.clientConfig(), mux), Logger: o.Logger})
+	ui := web.New(web.Options{API: httpapi.RouteToLeaderTLS(coord, p.secure.clientConfig(), mux), Logger: o.Logger})
 
 	p.stopStartingServer()
 	return runInOrder(ctx,
@@ -251,7 +251,7 @@ func (p *process) serve(ctx context.Context, o *Options, node *replica.Node, sto
 			return nil
 		},
 		func(ctx context.Context) error {
-			return RunHTTP(ctx, p.secure.httpListener(p.listener), requests.Wrap(httpapi.Drain(p.secure.guard(p.hostCheck.Guard(guard.Filter(ui))))), func() {
+			return RunHTTP(ctx, p.secure.httpListener(p.listener), requests.Wrap(httpapi.Drain(p.secure.guard(p.hostCheck.Wrap(guard.Filter(ui))))), func() {
 				p.reportReady(ctx, o, node, coord, operatorToken)
 			})
 		},
@@ -262,7 +262,7 @@ func (p *process) serve(ctx context.Context, o *Options, node *replica.Node, sto
 			}
 			return flight.Serve(ctx, p.secure.flightListener(p.flightListener), flight.Options{Queries: flightQueries{view, coord}, Admit: guard.AdmitReader, Catalog: analytics.Catalog, Version: buildinfo.Version(), Logger: o.Logger})
 		},
-		func(ctx context.Context) error { return store.Keep(ctx, node.Cluster()) },
+		func(ctx context.Context) error { return store.WatchOwnership(ctx, node.Cluster()) },
 		func(ctx context.Context) error { return maintainTablesSQL(ctx, coord, store, o.Logger) },
 		func(ctx context.Context) error {
 			return followDeletions(ctx, nodeDeletionPoll, localDeletions(node), stage, store, o.Logger)
@@ -271,7 +271,7 @@ func (p *process) serve(ctx context.Context, o *Options, node *replica.Node, sto
 		operatorToken.run,
 		guard.Run,
 		webhooks.Run,
-		coordinator.PaceGarbage,
+		coordinator.TuneGC,
 		intake.Run,
 		hub.Run,
 		coord.Run,

@@ -57,7 +57,7 @@ Examples:
 		Flags: append([]cli.Flag{
 			&cli.StringFlag{Name: "data", Value: "./hone-data", Usage: "store all data in `DIR`"},
 			&cli.StringFlag{Name: "lake", Usage: "store samples and rows in `DIR` or s3://BUCKET/PREFIX, shared by all nodes of a cluster", DefaultText: "lake in --data"},
-			&cli.Int64Flag{Name: "lake-cache", Aliases: []string{"lake-copies"}, Value: lake.DefaultCopyLimit >> 30, Usage: "cache up to `GIB` of the bucket's objects in --data"},
+			&cli.Int64Flag{Name: "lake-cache", Aliases: []string{"lake-copies"}, Value: lake.DefaultCacheLimit >> 30, Usage: "cache up to `GIB` of the bucket's objects in --data"},
 			&cli.StringFlag{Name: "audit-log", Usage: "on a secure server, append the audit log to `FILE`, as JSON lines", DefaultText: "audit.jsonl in --data"},
 			&cli.BoolFlag{Name: "no-direct-uploads", Usage: "make workers upload through the leader, even if they can reach the lake"},
 			&cli.Float64Flag{Name: "staging-limit", Value: leader.DefaultStagingLimit >> 30, Usage: "lease no units of a campaign while its staged and leased samples have `GIB` (backpressure)"},
@@ -113,7 +113,7 @@ func serve(c *cli.Context) error {
 		return usage.Errorf("--memory must be at least 1 GiB, not %v", c.Float64("memory"))
 	}
 	return server.Run(c.Context, server.Options{
-		Dir: c.String("data"), AuditLog: c.String("audit-log"), Lake: c.String("lake"), StagingLimit: int64(staging * (1 << 30)), NoDirectUploads: c.Bool("no-direct-uploads"), LakeCopies: c.Int64("lake-cache") << 30, Peers: peers, Listen: c.String("listen"), Flight: c.String("flight"), InsecureListen: c.Bool("insecure-listen"), Hosts: c.StringSlice("host"), Memory: memory,
+		Dir: c.String("data"), AuditLog: c.String("audit-log"), Lake: c.String("lake"), StagingLimit: int64(staging * (1 << 30)), NoDirectUploads: c.Bool("no-direct-uploads"), LakeCache: c.Int64("lake-cache") << 30, Peers: peers, Listen: c.String("listen"), Flight: c.String("flight"), InsecureListen: c.Bool("insecure-listen"), Hosts: c.StringSlice("host"), Memory: memory,
 		Maintenance: maintenance, DefaultCollection: !c.IsSet("gc-every"),
 		Logger: worker.Logger(c), Gates: c.StringSlice("gate-cmd"), Programs: program.Options{
 			Processes: c.Int("gate-slots"), StartTimeout: c.Duration("start-timeout"), UnitTimeout: c.Duration("gate-timeout"),

@@ -157,7 +157,7 @@ type lakeOf struct{ owner string }
 
 func (l *lakeOf) Owner(context.Context) (string, error) { return l.owner, nil }
 
-func (l *lakeOf) Pass(_ context.Context, cluster string) error {
+func (l *lakeOf) Transfer(_ context.Context, cluster string) error {
 	l.owner = cluster
 	return nil
 }

@@ -40,8 +40,8 @@ func inspect(s *state.State) api.Snapshot {
 type Lake interface {
 	// Owner returns the ID of the cluster that owns the lake, or "".
 	Owner(ctx context.Context) (string, error)
-	// Pass transfers the lake to another cluster.
-	Pass(ctx context.Context, cluster string) error
+	// Transfer transfers the lake to another cluster.
+	Transfer(ctx context.Context, cluster string) error
 	// Objects lists the objects of a kind that were put under an epoch up to last.
 	Objects(ctx context.Context, kind string, last uint64) iter.Seq2[loop.Object, error]
 }
@@ -128,7 +128,7 @@ func restoreSnapshot(ctx context.Context, dir, name string, r io.Reader, lake La
 		return Restored{}, fmt.Errorf("restore: %w", err)
 	}
 	// Transfer the lake first: a node directory without the lake could neither start nor be restored again.
-	if err := lake.Pass(ctx, s.Cluster()); err != nil {
+	if err := lake.Transfer(ctx, s.Cluster()); err != nil {
 		return Restored{}, fmt.Errorf("restore: %w", err)
 	}
 	if err := os.Rename(dir, finalDir); err != nil {

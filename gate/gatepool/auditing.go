@@ -121,8 +121,8 @@ func (a *batchAudit) stagedBytes(sample int) int64 {
 	return p.Delivery.Samples[a.positions[sample][1]].Length
 }
 
-// recheckAll implements audit.Ask.
-func (a *batchAudit) recheckAll(questions []audit.Question) [][]loop.Verdict {
+// recheckAll implements audit.JudgeFunc.
+func (a *batchAudit) recheckAll(questions []audit.Request) [][]loop.Verdict {
 	verdictLists := make([][]loop.Verdict, len(questions))
 	var running sync.WaitGroup
 	for i, q := range questions {

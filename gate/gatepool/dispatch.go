@@ -198,7 +198,7 @@ func (p *Pool) race(ctx context.Context, j *job, a *attempts, secondOpinion bool
 // choose picks the next judge for a job and adds the job to its load. It also returns how long to wait for it.
 func (p *Pool) choose(j *job, a *attempts) (best *session, timeout time.Duration, ok bool) {
 	if a.failures >= maxJudgeFailures {
-		return nil, p.o.Patience, false
+		return nil, p.o.HedgeDelay, false
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -216,10 +216,10 @@ func (p *Pool) choose(j *job, a *attempts) (best *session, timeout time.Duration
 		}
 	}
 	if best == nil && (slices.Contains(a.tried, nil) || len(p.missingOnServer(j.gates)) > 0) {
-		return nil, p.o.Patience, false
+		return nil, p.o.HedgeDelay, false
 	}
 	if a.tried = append(a.tried, best); best == nil {
-		return nil, p.o.Patience, true
+		return nil, p.o.HedgeDelay, true
 	}
 	best.batches++
 	return best, p.assign(best, j), true
@@ -230,9 +230,9 @@ func (p *Pool) assign(s *session, j *job) time.Duration {
 	s.load.advance(time.Now(), s.Slots)
 	s.load.samples += j.samples()
 	if cost := p.costs[keyOf(j.gates, j.generator())]; cost != nil {
-		return max(p.o.Patience, 4*cost.perSample*time.Duration(1+s.load.samples/s.Slots))
+		return max(p.o.HedgeDelay, 4*cost.perSample*time.Duration(1+s.load.samples/s.Slots))
 	}
-	return p.o.Patience
+	return p.o.HedgeDelay
 }
 
 // avoid makes other machines preferred to one that failed.

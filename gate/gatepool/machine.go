@@ -29,9 +29,9 @@ type MachineOptions struct {
 	// Slots is how many samples the stage judges at a time.
 	Slots int
 	Stage *gate.Stage
-	// Confirm checks that the stage's lake belongs to the cluster. A *loop.Error that is not loop.ErrUnavailable stops
+	// CheckLake checks that the stage's lake belongs to the cluster. A *loop.Error that is not loop.ErrUnavailable stops
 	// the machine.
-	Confirm func(ctx context.Context, cluster string) error
+	CheckLake func(ctx context.Context, cluster string) error
 	// Grace is how long the machine may take to finish its batches when it stops. Default 30 s.
 	Grace time.Duration
 	// Connected, if set, is called with the leader's URL after each hello.
@@ -142,7 +142,7 @@ func (m *Machine) connect(stop context.Context) (err error) {
 }
 
 func (m *Machine) confirm(ctx context.Context, cluster string) error {
-	err := m.o.Confirm(ctx, cluster)
+	err := m.o.CheckLake(ctx, cluster)
 	if _, final := errors.AsType[*loop.Error](err); final && !errors.Is(err, loop.ErrUnavailable) {
 		return foreignLakeError{err}
 	}

@@ -22,8 +22,8 @@ import (
 type Leader interface {
 	// AdmitGateMachine returns a context that ends with the term, or an error if this node accepts no machine now.
 	AdmitGateMachine() (term context.Context, err error)
-	// GateMachineStanding returns "held" or "draining", and the reason, if the machine must get no batches.
-	GateMachineStanding(name, process string) (standing, reason string)
+	// GateMachineStatus returns "held" or "draining", and the reason, if the machine must get no batches.
+	GateMachineStatus(name, process string) (standing, reason string)
 	// HoldGateMachine durably holds a machine, and has the samples that it passed since the given time withdrawn.
 	HoldGateMachine(name, gate, reason string, since time.Time) error
 	// GatesChanged reports that [Pool.Capacity] may have changed.
@@ -46,9 +46,9 @@ type Options struct {
 	Lake    Lake
 	Leader  Leader
 	Cluster string
-	// Patience is the least time for which a machine may work on a batch before a second judge gets it too. Default
+	// HedgeDelay is the least time for which a machine may work on a batch before a second judge gets it too. Default
 	// 30 s.
-	Patience time.Duration
+	HedgeDelay time.Duration
 	// Authorise, if set, returns an error unless the request with this context may use a machine's name (C33).
 	Authorise func(ctx context.Context, name string) error
 	Logger    *slog.Logger
@@ -82,7 +82,7 @@ type Pool struct {
 
 // New returns a pool without machines.
 func New(o Options) *Pool {
-	o.Patience = cmp.Or(o.Patience, 30*time.Second)
+	o.HedgeDelay = cmp.Or(o.HedgeDelay, 30*time.Second)
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	return &Pool{Stage: o.Stage, o: o, serverGates: o.Stage.Declarations(), auditor: audit.New(rand.Uint64()), serverJobs: make(chan struct{}, 2),
 		sessions: map[string]*session{}, declared: map[string]gate.Declaration{}, pendingHolds: map[string]int{}, costs: map[costKey]*cost{}, allowance: firstAllowance}

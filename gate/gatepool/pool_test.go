@@ -165,7 +165,7 @@ func TestCollectedPackIsNotBlamedOnTheMachine(t *testing.T) {
 func TestMachineWithAnotherClustersLake(t *testing.T) {
 	w := newWorld(t, 0)
 	m := w.newMachine("m1", 1, w.lake, &textGate{})
-	m.o.Confirm = func(_ context.Context, cluster string) error {
+	m.o.CheckLake = func(_ context.Context, cluster string) error {
 		return loop.Conflict("--lake", "not that of %s", cluster)
 	}
 	if err := m.Run(t.Context()); err == nil || !strings.Contains(err.Error(), "not that of c1") || len(w.Members()) > 0 {

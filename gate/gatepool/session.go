@@ -93,7 +93,7 @@ func (p *Pool) join(request context.Context, s *session, h *hello) error {
 			return err
 		}
 	}
-	status, reason := p.o.Leader.GateMachineStanding(h.Name, h.Process)
+	status, reason := p.o.Leader.GateMachineStatus(h.Name, h.Process)
 	p.mu.Lock()
 	if old := p.sessions[h.Name]; old != nil && old.Process != h.Process {
 		p.mu.Unlock()
@@ -172,7 +172,7 @@ func (p *Pool) refresh(s *session) {
 	if name == "" { // before its hello
 		return
 	}
-	status, reason := p.o.Leader.GateMachineStanding(name, process)
+	status, reason := p.o.Leader.GateMachineStatus(name, process)
 	p.mu.Lock()
 	changed := status != s.status && holdsBefore == p.finishedHolds && p.pendingHolds[name] == 0
 	if changed {

@@ -66,7 +66,7 @@ func newWorld(t *testing.T, patience time.Duration, own ...gate.Gate) *world {
 	t.Helper()
 	w := &world{t: t, lake: openLake(t), held: map[string]string{}}
 	w.changed = sync.NewCond(&w.mu)
-	w.Pool = New(Options{Stage: gate.New(gate.Options{Lake: w.lake, Gates: append([]gate.Gate{}, own...)}), Lake: w.lake, Leader: w, Cluster: "c1", Patience: patience})
+	w.Pool = New(Options{Stage: gate.New(gate.Options{Lake: w.lake, Gates: append([]gate.Gate{}, own...)}), Lake: w.lake, Leader: w, Cluster: "c1", HedgeDelay: patience})
 	w.server = httptest.NewServer(w.Pool)
 	t.Cleanup(w.server.Close)
 	return w
@@ -86,7 +86,7 @@ func (w *world) AdmitGateMachine() (context.Context, error) { return w.t.Context
 func (w *world) UsedGates() []string                        { return w.used }
 func (w *world) Epoch() uint64                              { return epoch + w.collections }
 
-func (w *world) GateMachineStanding(name, _ string) (standing, reason string) {
+func (w *world) GateMachineStatus(name, _ string) (standing, reason string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if reason, is := w.held[name]; is {
@@ -128,7 +128,7 @@ func (w *world) standing(name string) string {
 
 func (w *world) newMachine(name string, slots int, store gate.Lake, g gate.Gate) *Machine {
 	w.t.Helper()
-	m, err := NewMachine(MachineOptions{Client: api.New(w.server.URL), Name: name, Slots: slots, Confirm: func(context.Context, string) error { return nil },
+	m, err := NewMachine(MachineOptions{Client: api.New(w.server.URL), Name: name, Slots: slots, CheckLake: func(context.Context, string) error { return nil },
 		Stage: gate.New(gate.Options{Lake: store, Gates: []gate.Gate{g}, Workers: slots})})
 	if err != nil {
 		w.t.Fatal(err)

@@ -31,12 +31,12 @@ import (
 // /docs. Every error is a problem document (RFC 9457), including that for an unknown path. The memory budget for
 // request bodies is that of a server with 4 GiB.
 func NewAPI(mux *http.ServeMux, version string) huma.API {
-	return NewAPIWithin(mux, version, BodyMemory{Shared: 512 << 20, Single: 1 << 30})
+	return NewAPIWithBudget(mux, version, BodyMemory{Shared: 512 << 20, Single: 1 << 30})
 }
 
-// NewAPIWithin is like [NewAPI], with the given memory budget for the request bodies of all routes. The
+// NewAPIWithBudget is like [NewAPI], with the given memory budget for the request bodies of all routes. The
 // middleware in first runs before a body is read.
-func NewAPIWithin(mux *http.ServeMux, version string, memory BodyMemory, first ...func(huma.Context, func(huma.Context))) huma.API {
+func NewAPIWithBudget(mux *http.ServeMux, version string, memory BodyMemory, first ...func(huma.Context, func(huma.Context))) huma.API {
 	config := huma.DefaultConfig("Hone", version)
 	config.Info.Description = "Active learning for synthetic data: Hone decides which samples a model needs next, then generates, validates and versions them."
 	config.DocsPath = ""

@@ -19,16 +19,16 @@
 // The routes import the coordinator, which knows nothing about HTTP. There is no interface between them: it
 // would have about twenty methods and one implementation, and would only repeat the coordinator's method set.
 //
-// [Front] does leader routing, so that clients can contact any node: a follower redirects them to the leader. Before
-// the leader serves a read, it confirms its leadership with a quorum. Any node serves stale reads on request, and
-// labels them.
+// [RouteToLeader] does leader routing, so that clients can contact any node: a follower redirects them to the leader.
+// Before the leader serves a read, it confirms its leadership with a quorum. Any node serves stale reads on request,
+// and labels them.
 //
-// Package access has the middleware for tokens and roles, which server puts on both sides of Front.
+// Package access has the middleware for tokens and roles, which server puts on both sides of RouteToLeader.
 //
-// [Door] checks the Host and origin of every request first. A server may have no tokens, and a browser sends a simple
-// POST for any web page without a CORS preflight (CSRF). A page whose host name resolves to 127.0.0.1 could even
-// read the responses (DNS rebinding). So Door accepts only requests whose Host is one of this server's names or an
-// IP address, and rejects cross-origin requests.
+// [OriginGuard] checks the Host and origin of every request first. A server may have no tokens, and a browser sends a
+// simple POST for any web page without a CORS preflight (CSRF). A page whose host name resolves to 127.0.0.1 could even
+// read the responses (DNS rebinding). So OriginGuard accepts only requests whose Host is one of this server's names or
+// an IP address, and rejects cross-origin requests.
 //
 // # Limits
 //

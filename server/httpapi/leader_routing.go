@@ -29,17 +29,18 @@ const (
 	startTimeout  = 10 * time.Second
 )
 
-// Front is the middleware that routes requests to the leader. The leader verifies its leadership with a quorum
+// RouteToLeader is the middleware that routes requests to the leader. The leader verifies its leadership with a quorum
 // before each read and before it rejects a write. Reads are therefore linearizable, and no request is rejected on
 // the basis of stale state. Any other node redirects clients to the leader, or forwards the requests of those that
 // could not follow. Every node serves two kinds of request locally: those about the node itself, and reads with
 // ?consistency=stale, whose responses carry the sequence up to which they are current.
-func Front(c *coordinator.Coordinator, next http.Handler) http.Handler {
-	return FrontWithTLS(c, nil, next)
+func RouteToLeader(c *coordinator.Coordinator, next http.Handler) http.Handler {
+	return RouteToLeaderTLS(c, nil, next)
 }
 
-// FrontWithTLS is Front for a secure cluster: it forwards requests to the leader with this TLS configuration.
-func FrontWithTLS(c *coordinator.Coordinator, config *tls.Config, next http.Handler) http.Handler {
+// RouteToLeaderTLS is RouteToLeader for a secure cluster: it forwards requests to the leader with this TLS
+// configuration.
+func RouteToLeaderTLS(c *coordinator.Coordinator, config *tls.Config, next http.Handler) http.Handler {
 	f := &leaderRouter{coordinator: c, node: c.Node(), next: next, proxy: &leaderProxy{coordinator: c, name: c.Node().Name()}}
 	if config != nil {
 		f.proxy.secureTransport = relayTransport(config)
@@ -63,7 +64,7 @@ func (f *leaderRouter) serve(w http.ResponseWriter, r *http.Request) {
 	}
 	// Without a leader, an operator can still sign in to see what is wrong.
 	if r.URL.Path == "/v1/session" {
-		if _, ok := f.coordinator.Elsewhere(); !ok {
+		if _, ok := f.coordinator.RemoteLeader(); !ok {
 			f.next.ServeHTTP(w, r)
 			return
 		}
@@ -106,7 +107,7 @@ func (f *leaderRouter) serveOrForward(w http.ResponseWriter, r *http.Request) {
 	timeout := time.NewTimer(leaderTimeout)
 	defer timeout.Stop()
 	for {
-		leaderChanged := f.coordinator.Moved()
+		leaderChanged := f.coordinator.LeaderChanged()
 		if _, leads := f.coordinator.LeadsSince(); leads {
 			if !isRead(r) {
 				if r.Header.Get("Upgrade") == "" {
@@ -118,7 +119,7 @@ func (f *leaderRouter) serveOrForward(w http.ResponseWriter, r *http.Request) {
 			if f.serveRead(w, r) {
 				return
 			}
-		} else if leader, ok := f.coordinator.Elsewhere(); ok && !f.node.LeaderSilent() && r.Header.Get(relayedBy) == "" {
+		} else if leader, ok := f.coordinator.RemoteLeader(); ok && !f.node.LeaderSilent() && r.Header.Get(relayedBy) == "" {
 			if !followsRedirects(r) {
 				f.proxy.serve(w, r, leader)
 			} else {
@@ -190,7 +191,7 @@ func (w *verifyingWriter) WriteHeader(status int) {
 	}
 	w.discard = true
 	clear(w.Header())
-	if leader, ok := w.leaderRouter.coordinator.Elsewhere(); ok && followsRedirects(w.request) && w.request.Header.Get(relayedBy) == "" {
+	if leader, ok := w.leaderRouter.coordinator.RemoteLeader(); ok && followsRedirects(w.request) && w.request.Header.Get(relayedBy) == "" {
 		redirect(w.ResponseWriter, w.request, leader)
 	} else {
 		w.leaderRouter.writeNoLeader(w.ResponseWriter)

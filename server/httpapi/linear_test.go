@@ -164,7 +164,7 @@ func opened(c *replicatest.Cluster) *open {
 		mux := http.NewServeMux()
 		httpapi.Register(httpapi.NewAPI(mux, "test"), httpapi.Options{Coordinator: coord, Gates: gates, Staging: store, Objects: store, Samples: view, Queries: view, Version: "test", Started: time.Now()})
 		mux.HandleFunc("POST /posts/{key}/{body}", func(w http.ResponseWriter, r *http.Request) { post(w, r, coord, store) })
-		o.routes[n.Name()] = httpapi.Front(coord, mux)
+		o.routes[n.Name()] = httpapi.RouteToLeader(coord, mux)
 		return coord.Run
 	}
 	return o

@@ -12,20 +12,20 @@ import (
 	"hone/server/httpapi/route"
 )
 
-// Door protects against cross-site request forgery (CSRF) and DNS rebinding. The server may have no tokens, and
-// a browser sends requests on behalf of any web page. Door detects a foreign page by its origin or, if the page's
-// own host name resolves to this machine, by the Host header.
-type Door struct {
+// OriginGuard protects against cross-site request forgery (CSRF) and DNS rebinding. The server may have no tokens, and
+// a browser sends requests on behalf of any web page. OriginGuard detects a foreign page by its origin or, if the
+// page's own host name resolves to this machine, by the Host header.
+type OriginGuard struct {
 	hosts map[string]bool
 	// loopbackOnly is true if the server listens only on loopback.
 	loopbackOnly bool
 	origin       http.CrossOriginProtection
 }
 
-// NewDoor returns a Door that allows the given host names. Unless the server listens only on loopback, it also allows
-// every name without a dot: those belong to the local network, like Docker Compose service names.
-func NewDoor(loopbackOnly bool, hosts ...string) (*Door, error) {
-	d := &Door{hosts: map[string]bool{}, loopbackOnly: loopbackOnly}
+// NewOriginGuard returns an OriginGuard that allows the given host names. Unless the server listens only on loopback,
+// it also allows every name without a dot: those belong to the local network, like Docker Compose service names.
+func NewOriginGuard(loopbackOnly bool, hosts ...string) (*OriginGuard, error) {
+	d := &OriginGuard{hosts: map[string]bool{}, loopbackOnly: loopbackOnly}
 	for _, host := range hosts {
 		name, ok := hostName(host)
 		if !ok || strings.ContainsAny(host, "/@* ") {
@@ -36,8 +36,8 @@ func NewDoor(loopbackOnly bool, hosts ...string) (*Door, error) {
 	return d, nil
 }
 
-// Guard rejects requests that fail the Host or origin check, and passes the others to next.
-func (d *Door) Guard(next http.Handler) http.Handler {
+// Wrap rejects requests that fail the Host or origin check, and passes the others to next.
+func (d *OriginGuard) Wrap(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !d.allowsHost(r.Host) {
 			name, _ := hostName(r.Host)
@@ -67,7 +67,7 @@ func forOriginCheck(r *http.Request) *http.Request {
 
 // allowsHost reports whether a Host header is allowed. Every IP address is, because DNS rebinding needs a name. So is
 // an empty header, which old clients send.
-func (d *Door) allowsHost(host string) bool {
+func (d *OriginGuard) allowsHost(host string) bool {
 	if host == "" {
 		return true
 	}

@@ -12,7 +12,7 @@ import (
 )
 
 // enter sends a request through a door, and returns its answer; 204 is from behind it.
-func enter(t *testing.T, d *httpapi.Door, method, host string, header ...string) (status int, problem api.Problem) {
+func enter(t *testing.T, d *httpapi.OriginGuard, method, host string, header ...string) (status int, problem api.Problem) {
 	t.Helper()
 	r := httptest.NewRequest(method, "/v1/campaigns", strings.NewReader("name: miner"))
 	r.Host = host
@@ -20,7 +20,7 @@ func enter(t *testing.T, d *httpapi.Door, method, host string, header ...string)
 		r.Header.Set(header[i], header[i+1])
 	}
 	w := httptest.NewRecorder()
-	d.Guard(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNoContent) })).ServeHTTP(w, r)
+	d.Wrap(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNoContent) })).ServeHTTP(w, r)
 	if w.Code != http.StatusNoContent {
 		if err := json.Unmarshal(w.Body.Bytes(), &problem); err != nil {
 			t.Errorf("the refusal is no problem document: %v: %s", err, w.Body)
@@ -29,9 +29,9 @@ func enter(t *testing.T, d *httpapi.Door, method, host string, header ...string)
 	return w.Code, problem
 }
 
-func door(t *testing.T, local bool, hosts ...string) *httpapi.Door {
+func door(t *testing.T, local bool, hosts ...string) *httpapi.OriginGuard {
 	t.Helper()
-	d, err := httpapi.NewDoor(local, hosts...)
+	d, err := httpapi.NewOriginGuard(local, hosts...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -106,7 +106,7 @@ func TestCrossOriginRequestsAreRejected(t *testing.T) {
 
 func TestAllowedHostsAreNames(t *testing.T) {
 	for _, host := range []string{"", "http://hone.example", "*.example", "a b", "[", ":7070"} {
-		if _, err := httpapi.NewDoor(true, host); err == nil {
+		if _, err := httpapi.NewOriginGuard(true, host); err == nil {
 			t.Errorf("--host %q was taken", host)
 		}
 	}

@@ -29,7 +29,7 @@ func TestProbes(t *testing.T) {
 		c.Run = func(n *replica.Node) func(context.Context) error {
 			coord, mux := coordinator.New(coordinator.Options{Node: n}), http.NewServeMux()
 			httpapi.Register(httpapi.NewAPI(mux, "test"), httpapi.Options{Coordinator: coord, Queries: nothingSeen{}})
-			nodes[n.Name()] = httpapi.Front(coord, mux)
+			nodes[n.Name()] = httpapi.RouteToLeader(coord, mux)
 			return coord.Run
 		}
 		var ahead atomic.Uint64

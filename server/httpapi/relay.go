@@ -79,8 +79,8 @@ func (p *leaderProxy) serve(w http.ResponseWriter, r *http.Request, leader state
 	defer cancel(nil)
 	go func() {
 		for {
-			leaderChanged := p.coordinator.Moved()
-			current, elsewhere := p.coordinator.Elsewhere()
+			leaderChanged := p.coordinator.LeaderChanged()
+			current, elsewhere := p.coordinator.RemoteLeader()
 			if _, leads := p.coordinator.LeadsSince(); leads || elsewhere && current.URL != leader.URL {
 				cancel(errLeaderMoved)
 				return

@@ -398,7 +398,7 @@ func (l *Lake) Erase(context.Context, uint64, string, []loop.Address) (loop.Obje
 	return loop.Object{}, errors.ErrUnsupported
 }
 
-// Unused fails, like Erase.
-func (l *Lake) Unused(context.Context, []loop.Part, uint64, bool) (map[string][]loop.Address, error) {
+// UnusedRanges fails, like Erase.
+func (l *Lake) UnusedRanges(context.Context, []loop.Part, uint64, bool) (map[string][]loop.Address, error) {
 	return nil, errors.ErrUnsupported
 }

@@ -159,8 +159,8 @@ func (v *View) Locate(_ context.Context, digests []loop.Digest) (map[loop.Digest
 	return at, nil
 }
 
-// Kept finds the rows of committed samples.
-func (v *View) Kept(ctx context.Context, digests []loop.Digest, atLeast uint64) (kept []loop.KeptSample, err error) {
+// SamplesByDigest finds the rows of committed samples.
+func (v *View) SamplesByDigest(ctx context.Context, digests []loop.Digest, atLeast uint64) (kept []loop.KeptSample, err error) {
 	if err := v.await(ctx, atLeast); err != nil {
 		return nil, err
 	}
@@ -192,8 +192,8 @@ func (v *View) eachRow(visit func(r *loop.SampleRow, reference uint64, row uint3
 	}
 }
 
-// Named finds the rows of a campaign's committed samples.
-func (v *View) Named(ctx context.Context, _, campaign string, names []loop.Name, atLeast uint64) (map[loop.Name]loop.KeptSample, error) {
+// SamplesByName finds the rows of a campaign's committed samples.
+func (v *View) SamplesByName(ctx context.Context, _, campaign string, names []loop.Name, atLeast uint64) (map[loop.Name]loop.KeptSample, error) {
 	if err := v.await(ctx, atLeast); err != nil {
 		return nil, err
 	}
@@ -239,8 +239,8 @@ func (v *View) Fingerprints(ctx context.Context, q loop.FingerprintQuery) iter.S
 	}
 }
 
-// Imported reads the samples of an imported version.
-func (v *View) Imported(ctx context.Context, space, set string, version int, from uint64, limit int, atLeast uint64) (of *loop.Space, samples []loop.ImportedSample, err error) {
+// ImportedSamples reads the samples of an imported version.
+func (v *View) ImportedSamples(ctx context.Context, space, set string, version int, from uint64, limit int, atLeast uint64) (of *loop.Space, samples []loop.ImportedSample, err error) {
 	if err := v.await(ctx, atLeast); err != nil {
 		return nil, nil, err
 	}

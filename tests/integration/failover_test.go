@@ -70,7 +70,7 @@ func (h *house) lead() {
 		Queries: blank{node: node}, Logger: log, Version: "test", Started: time.Now()})
 	server.RegisterWorkers(routes, hub)
 	ctx, cancel := context.WithCancel(context.Background())
-	server := &http.Server{Handler: httpapi.Front(coord, mux)}
+	server := &http.Server{Handler: httpapi.RouteToLeader(coord, mux)}
 	var wg sync.WaitGroup
 	wg.Go(func() { _ = server.Serve(newExchange(h.calls)) })
 	for _, run := range []func(context.Context) error{hub.Run, coord.Run} {
@@ -205,10 +205,10 @@ func (blank) Committed(context.Context, loop.Selection, ...uint64) iter.Seq2[loo
 func (blank) Locate(context.Context, []loop.Digest) (map[loop.Digest]loop.Address, error) {
 	return nil, nil
 }
-func (blank) Kept(context.Context, []loop.Digest, uint64) ([]loop.KeptSample, error) {
+func (blank) SamplesByDigest(context.Context, []loop.Digest, uint64) ([]loop.KeptSample, error) {
 	return nil, nil
 }
-func (blank) Imported(context.Context, string, string, int, uint64, int, uint64) (*loop.Space, []loop.ImportedSample, error) {
+func (blank) ImportedSamples(context.Context, string, string, int, uint64, int, uint64) (*loop.Space, []loop.ImportedSample, error) {
 	return nil, nil, nil
 }
 func (b blank) Query(context.Context, string, uint64) (api.Table, error) { return api.Table{}, nil }

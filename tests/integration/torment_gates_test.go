@@ -90,7 +90,7 @@ func harshMachineMain(text string) (code int) {
 	store, err := lake.Open(lake.Options{Dir: lines[2]})
 	var machine *gatepool.Machine
 	if err == nil {
-		machine, err = gatepool.NewMachine(gatepool.MachineOptions{Client: api.New(lines[1]), Name: lines[0], Slots: 16, Confirm: store.Confirm,
+		machine, err = gatepool.NewMachine(gatepool.MachineOptions{Client: api.New(lines[1]), Name: lines[0], Slots: 16, CheckLake: store.CheckOwner,
 			Stage: gate.New(gate.Options{Lake: store, Gates: []gate.Gate{gate.Format{}, harshGate{}}})})
 	}
 	if err == nil {

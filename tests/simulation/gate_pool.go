@@ -155,7 +155,7 @@ func (t *term) audit(d *delivery, m *gateMachine, blank bool) audit.Outcome {
 	if b.Server {
 		b.ServerLimit = 4 * w.random.IntN(2)
 	}
-	o := t.auditor.Audit(b, func(questions []audit.Question) [][]loop.Verdict {
+	o := t.auditor.Audit(b, func(questions []audit.Request) [][]loop.Verdict {
 		answers := make([][]loop.Verdict, len(questions))
 		for i, q := range questions {
 			if judge := judges[q.Judge]; judge == nil || !w.dies(judge) {

@@ -44,14 +44,14 @@ type Batch struct {
 	ServerLimit int
 }
 
-// Question asks a judge for its verdicts on samples, given as ascending positions in [Batch.Verdicts].
-type Question struct {
+// Request asks a judge for its verdicts on samples, given as ascending positions in [Batch.Verdicts].
+type Request struct {
 	Judge   string
 	Samples []int
 }
 
-// Ask puts questions to judges, and returns one list of verdicts for each; nil if the judge did not answer.
-type Ask func([]Question) [][]loop.Verdict
+// JudgeFunc puts questions to judges, and returns one list of verdicts for each; nil if the judge did not answer.
+type JudgeFunc func([]Request) [][]loop.Verdict
 
 // Finding says that a machine gave a wrong verdict.
 type Finding struct {
@@ -119,7 +119,7 @@ func (a *Auditor) machineRecord(machine string) *machineRecord {
 }
 
 // Audit checks a batch before it is committed. It calls ask without holding a lock.
-func (a *Auditor) Audit(b *Batch, ask Ask, now time.Time) (o Outcome) {
+func (a *Auditor) Audit(b *Batch, ask JudgeFunc, now time.Time) (o Outcome) {
 	if fault.Planted("trust every gate machine") {
 		return o
 	}
@@ -154,7 +154,7 @@ func (o *Outcome) blames(machine string) bool {
 }
 
 // plan chooses the second opinions on a batch. The first question has the rejections and the random sample.
-func (a *Auditor) plan(b *Batch) []Question {
+func (a *Auditor) plan(b *Batch) []Request {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	r := a.machineRecord(b.Machine)
@@ -189,14 +189,14 @@ func (a *Auditor) plan(b *Batch) []Question {
 		return nil
 	}
 	if len(b.Peers) == 0 {
-		return []Question{{Server, samples}}
+		return []Request{{Server, samples}}
 	}
 	peers := slices.Clone(b.Peers)
 	slices.SortStableFunc(peers, func(p, q string) int { return cmp.Compare(a.machineRecord(p).lastAsked, a.machineRecord(q).lastAsked) })
-	questions := []Question{{peers[0], samples}}
+	questions := []Request{{peers[0], samples}}
 	for _, peer := range peers[1:] {
 		if shown := a.machineRecord(peer).overdueFaults(faults); len(shown) > 0 && len(questions) < maxShown {
-			questions = append(questions, Question{peer, shown})
+			questions = append(questions, Request{peer, shown})
 		}
 	}
 	for _, q := range questions {
@@ -218,7 +218,7 @@ func (r *machineRecord) overdueFaults(faults map[string]int) (samples []int) {
 }
 
 // compare records the rejections that a second opinion agrees with, and returns the dispute, if there is one.
-func (a *Auditor) compare(b *Batch, q Question, second []loop.Verdict, now time.Time) *dispute {
+func (a *Auditor) compare(b *Batch, q Request, second []loop.Verdict, now time.Time) *dispute {
 	d := &dispute{batch: b, other: q.Judge}
 	agreed := map[string]bool{}
 	for i, at := range q.Samples {

@@ -41,7 +41,7 @@ func (c cluster) audit(a *Auditor, machine string, faulty []bool, now time.Time)
 	for _, f := range faulty {
 		b.Verdicts = append(b.Verdicts, c[machine](f))
 	}
-	return a.Audit(b, func(questions []Question) [][]loop.Verdict {
+	return a.Audit(b, func(questions []Request) [][]loop.Verdict {
 		answers := make([][]loop.Verdict, len(questions))
 		for i, q := range questions {
 			for _, at := range q.Samples {

@@ -51,14 +51,14 @@ func isRoundingError(v, w *loop.Verdict) (differ bool) {
 }
 
 // settle decides a dispute and adds the result to the outcome.
-func (a *Auditor) settle(d *dispute, ask Ask, now time.Time, o *Outcome) {
+func (a *Auditor) settle(d *dispute, ask JudgeFunc, now time.Time, o *Outcome) {
 	b := d.batch
-	var questions []Question
+	var questions []Request
 	for range repeats {
-		questions = append(questions, Question{b.Machine, d.samples}, Question{d.other, d.samples})
+		questions = append(questions, Request{b.Machine, d.samples}, Request{d.other, d.samples})
 	}
 	for _, judge := range d.jury(o) {
-		questions = append(questions, Question{judge, d.samples})
+		questions = append(questions, Request{judge, d.samples})
 	}
 	answers := ask(questions)
 	for i, at := range d.samples {
@@ -121,7 +121,7 @@ func (d *dispute) jury(o *Outcome) []string {
 
 // contradicts returns a party whose repeated verdict on a sample differs from its first. The questions alternate
 // between the batch's machine, whose first verdict is given, and the other judge.
-func contradicts(questions []Question, answers [][]loop.Verdict, sample int, accepted bool) (judge string, ok bool) {
+func contradicts(questions []Request, answers [][]loop.Verdict, sample int, accepted bool) (judge string, ok bool) {
 	for q := range questions {
 		if answers[q] != nil && (answers[q][sample].Accepted == accepted) != (q%2 == 0) {
 			return questions[q].Judge, true

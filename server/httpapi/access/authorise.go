@@ -80,7 +80,7 @@ func (g *Guard) Authorise(c huma.Context, next func(huma.Context)) {
 	}
 	next(huma.WithContext(c, ctx))
 	if slices.Contains(postPaths, op.Path) && r.caller.Name != "" && c.Status() == http.StatusOK && g.posts.isFirst([3]string{r.caller.TokenID, r.operation, r.name}) {
-		route.Note(ctx, g.node, g.options.Logger)
+		route.RecordAudit(ctx, g.node, g.options.Logger)
 	}
 }
 

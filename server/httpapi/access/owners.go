@@ -96,21 +96,22 @@ func (r *request) checkURLOwners(ctx context.Context, c huma.Context) error {
 	// Observations move a space's target, also when they are posted as outcomes.
 	isObservations := op.Path == "/v1/observations"
 	if line, _, _ := strings.Cut(c.Query("model"), "@"); !isObservations {
-		if err := r.Own(ctx, route.Model, line, ""); err != nil || c.Query("observed_by") == "" {
+		if err := r.RequireOwner(ctx, route.Model, line, ""); err != nil || c.Query("observed_by") == "" {
 			return err
 		}
 	}
 	return r.checkOwner(ctx, route.Space, c.Query("space"), "", false)
 }
 
-func (r *request) Own(ctx context.Context, kind route.Kind, name, declared string) error {
+func (r *request) RequireOwner(ctx context.Context, kind route.Kind, name, declared string) error {
 	if kind == route.Worker {
 		return r.bindWorkerName(ctx, name)
 	}
 	return r.checkOwner(ctx, kind, name, declared, true)
 }
 
-// checkOwner implements Own. With claim, the command that creates the resource also assigns it to the caller's owner.
+// checkOwner implements RequireOwner. With claim, the command that creates the resource also assigns it to the caller's
+// owner.
 func (r *request) checkOwner(ctx context.Context, kind route.Kind, name, declared string, claim bool) error {
 	if r.kind == "" {
 		r.kind, r.name = kind, name

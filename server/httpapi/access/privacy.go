@@ -12,9 +12,9 @@ import (
 	"hone/server/httpapi/route"
 )
 
-// Sees is the one place that decides whether a caller may see what is private to an owner (C39). A token without
+// CanSee is the one place that decides whether a caller may see what is private to an owner (C39). A token without
 // owners may change every owner's resources, but sees no private ones.
-func (r *request) Sees(owner string) bool {
+func (r *request) CanSee(owner string) bool {
 	return owner == "" || r.logOnly || r.caller.Has(api.RoleOperator) || r.caller.runsGates && r.caller.sessionExpiry.IsZero() || r.onWorkerRoute || slices.Contains(r.caller.Owners, owner)
 }
 
@@ -61,7 +61,7 @@ func (r *request) checkURLVisibility(c huma.Context) error {
 func (r *request) checkVisible(kind route.Kind, name string) (private bool, err error) {
 	var owner string
 	r.guard.node.View(func(s *state.State) { owner = s.PrivateTo(kind, name) })
-	if r.Sees(owner) {
+	if r.CanSee(owner) {
 		return owner != "", nil
 	}
 	r.guard.refusals.add(refusal{reason: privateData, client: r.client, token: r.caller.Name, operation: r.operation})
@@ -74,7 +74,7 @@ func (r *request) auditSearch() {
 	var spaces []string
 	r.guard.node.View(func(s *state.State) {
 		for _, v := range s.Spaces() {
-			if owner := s.PrivateTo(route.Space, v.Space.Name); owner != "" && r.Sees(owner) {
+			if owner := s.PrivateTo(route.Space, v.Space.Name); owner != "" && r.CanSee(owner) {
 				spaces = append(spaces, v.Space.Name)
 			}
 		}

@@ -50,7 +50,7 @@ func (c *routes) withdraw(ctx context.Context, in *struct{ Body api.WithdrawAsse
 		}
 	}
 	if in.Body.DryRun || !w.Samples {
-		kept, total, err := c.Assets.Containing(ctx, w.Digests, "", maxNamed, c.Node.Sequence())
+		kept, total, err := c.Assets.SamplesContaining(ctx, w.Digests, "", maxNamed, c.Node.Sequence())
 		addNamed(kept)
 		out.Samples = total
 		return out, err

@@ -52,7 +52,7 @@ func authoriseCampaign(ctx context.Context, campaign *loop.Campaign, force bool)
 	if err := authoriseTerms(ctx, campaign.Priority, force); err != nil {
 		return err
 	}
-	return route.AccessOf(ctx).Own(ctx, route.Campaign, campaign.Name, campaign.Owner)
+	return route.AccessOf(ctx).RequireOwner(ctx, route.Campaign, campaign.Name, campaign.Owner)
 }
 
 // createCampaign creates a campaign that uses the latest versions of its space and policy.
@@ -243,7 +243,7 @@ func (c *routes) showCampaign(ctx context.Context, in *route.Named) (out api.Cam
 			out.Completion.Endangers = strings.Join(names, ",")
 		}
 		if e := out.Completion; e != nil && campaign.State != state.Done && (e.Deadline == api.DeadlineAtRisk || e.Deadline == api.DeadlineMissed) {
-			e.Possible = route.ToSecond(l.Possible(s, campaign.Campaign, time.UnixMicro(campaign.Deadline)))
+			e.Possible = route.ToSecond(l.EarliestDeadline(s, campaign.Campaign, time.UnixMicro(campaign.Deadline)))
 		}
 		if by := campaign.Steered; by.To != "" {
 			out.Steered = &api.Steered{To: string(by.To), At: route.RFC3339(by.At), Author: by.Author, Reason: by.Reason, Halt: by.Halt, Withheld: by.Withheld}

@@ -154,14 +154,14 @@ func (c *routes) forecast(ctx context.Context, in *forecastRequest) (api.Forecas
 					return api.Forecast{}, err
 				}
 			}
-			if err := curves.load(ctx, c.OwnQueries, schema); err != nil {
+			if err := curves.load(ctx, c.TrustedQueries, schema); err != nil {
 				return api.Forecast{}, fmt.Errorf("forecast of %s: %w", in.Name, err)
 			}
 		}
 		for i := range inputs.slices {
 			forecast := curves.forecast(i)
 			if forecast.Outlook == loop.Unlearnable {
-				if forecast.Examples, _, err = curves.failures(ctx, c.OwnQueries, schema, inputs.slices[i], forecastExamples); err != nil {
+				if forecast.Examples, _, err = curves.failures(ctx, c.TrustedQueries, schema, inputs.slices[i], forecastExamples); err != nil {
 					return api.Forecast{}, fmt.Errorf("forecast of %s: %w", in.Name, err)
 				}
 			}
@@ -192,7 +192,7 @@ func (inputs *forecastInputs) modelLines() []string {
 
 // schema returns the SQL schema that has the tables of the campaign's space.
 func (c *routes) schema(ctx context.Context, inputs *forecastInputs) (string, error) {
-	schema, err := api.Schema(ctx, c.OwnQueries.Query, inputs.space.Name, inputs.sequence)
+	schema, err := api.Schema(ctx, c.TrustedQueries.Query, inputs.space.Name, inputs.sequence)
 	if err != nil {
 		return "", fmt.Errorf("tables of %s: %w", inputs.campaign.Name, err)
 	}

@@ -64,7 +64,7 @@ func (c *routes) changeGates(ctx context.Context, in *campaignRequest[api.Change
 			return api.Campaign{}, err
 		}
 		command.Setups = next.GateSetups
-		if err := c.Coordinator.Misfit(&next); err != nil {
+		if err := c.Coordinator.Incompatibility(&next); err != nil {
 			return api.Campaign{}, err
 		}
 	}
@@ -80,5 +80,5 @@ func (c *routes) checkGeneratorFits(campaign *loop.Campaign) error {
 	if c.campaignExists(campaign.Name) {
 		return nil
 	}
-	return c.Coordinator.Misfit(campaign)
+	return c.Coordinator.Incompatibility(campaign)
 }

@@ -50,7 +50,7 @@ func (e *listEntry) group() (string, int) {
 	return api.CampaignEnded, 2
 }
 
-var campaignOrders = route.Orders[listEntry]{
+var campaignOrders = route.SortKeys[listEntry]{
 	"name":     route.By(func(e listEntry) string { return e.Campaign.Campaign.Name }),
 	"progress": route.By(func(e listEntry) float64 { return float64(e.committed) / math.Max(1, float64(e.requested)) }),
 	"rate":     route.By(func(e listEntry) float64 { return e.rate }),

@@ -82,7 +82,7 @@ func (c *routes) putPolicy(ctx context.Context, in *putPolicyRequest) (api.Polic
 	if err != nil {
 		return api.PolicyPut{}, err
 	}
-	if err := route.AccessOf(ctx).Own(ctx, route.Policy, policy.Name, policy.Owner); err != nil {
+	if err := route.AccessOf(ctx).RequireOwner(ctx, route.Policy, policy.Name, policy.Owner); err != nil {
 		return api.PolicyPut{}, err
 	}
 	return c.newPolicy(ctx, policy.Name, meta, func(*state.State, *state.PolicyVersion) (*state.PutPolicy, error) {

@@ -90,7 +90,7 @@ func (c *routes) checkDeadline(campaign *loop.Campaign, deadline int64, force bo
 	if force {
 		return nil
 	}
-	prognosis, possible := c.Coordinator.Admit(campaign, due)
+	prognosis, possible := c.Coordinator.AdmitDeadline(campaign, due)
 	if prognosis != leader.DeadlineMissed {
 		return nil
 	}

@@ -37,7 +37,7 @@ func (c *routes) readSpending(ctx context.Context, name string) (*spending, erro
 	if p.campaign.Total.Committed == 0 {
 		return p, nil
 	}
-	table, err := c.OwnQueries.Query(ctx, `SELECT if(split = 'train', round, 0), component, generator, sum(if(kind = 'samples', n, 0)), sum(if(kind = 'samples', 0, n)),
+	table, err := c.TrustedQueries.Query(ctx, `SELECT if(split = 'train', round, 0), component, generator, sum(if(kind = 'samples', n, 0)), sum(if(kind = 'samples', 0, n)),
 		sum(if(kind = 'samples', micros, 0)) FROM main._tallies WHERE campaign = `+api.SQLText(name)+` GROUP BY ALL HAVING sum(n) > 0`, sequence)
 	if err != nil {
 		return nil, fmt.Errorf("cost of campaign %s: %w", name, err)

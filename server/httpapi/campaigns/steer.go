@@ -80,7 +80,7 @@ func (c *routes) steered(ctx context.Context, name string, err error) (api.Campa
 	if err != nil {
 		return api.Campaign{}, route.StaleAsConflict(err)
 	}
-	c.Coordinator.Steered(name)
+	c.Coordinator.CampaignSteered(name)
 	return c.showCampaign(ctx, &route.Named{Name: name})
 }
 

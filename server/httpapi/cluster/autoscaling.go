@@ -46,7 +46,7 @@ func (c *routes) machines(_ context.Context, in *machinesRequest) (out api.Machi
 	}
 	var rental *schedule.AutoscaleProblem
 	c.Coordinator.View(func(_ *state.State, l *coordinator.Leadership) {
-		rental = l.Rental(pools, time.Duration(timeLimit.Within)*time.Microsecond)
+		rental = l.AutoscaleProblem(pools, time.Duration(timeLimit.Within)*time.Microsecond)
 	})
 	if rental == nil {
 		return out, fmt.Errorf("this node is no longer the leader: %w", loop.ErrUnavailable)

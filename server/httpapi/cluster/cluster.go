@@ -81,7 +81,7 @@ func (c *routes) promote(ctx context.Context, in *memberPath) (api.Cluster, erro
 	if err := c.Node.Promote(ctx, in.Name); err != nil {
 		return api.Cluster{}, err
 	}
-	route.Note(ctx, c.Node, c.Logger)
+	route.RecordAudit(ctx, c.Node, c.Logger)
 	return c.Node.Members()
 }
 
@@ -94,7 +94,7 @@ func (c *routes) remove(ctx context.Context, in *removeRequest) (api.Cluster, er
 
 func (c *routes) transfer(ctx context.Context, in *transferRequest) (api.Cluster, error) {
 	if from := in.From; from == "" || from == c.Node.Name() {
-		route.Note(ctx, c.Node, c.Logger) // afterwards this node cannot propose
+		route.RecordAudit(ctx, c.Node, c.Logger) // afterwards this node cannot propose
 		if err := c.Node.Transfer(in.Body.To); err != nil {
 			return api.Cluster{}, err
 		}
@@ -108,7 +108,7 @@ func (c *routes) verify(ctx context.Context, _ *struct{}) (api.Verification, err
 
 func (c *routes) confirmClock(ctx context.Context, _ *struct{}) (api.Cluster, error) {
 	c.Node.ConfirmClock()
-	route.Note(ctx, c.Node, c.Logger)
+	route.RecordAudit(ctx, c.Node, c.Logger)
 	return c.Node.Members()
 }
 

@@ -37,7 +37,7 @@ type workerKeys struct {
 	rate, rejected       float64
 }
 
-var workerOrders = route.Orders[workerKeys]{
+var workerOrders = route.SortKeys[workerKeys]{
 	"name":        route.By(func(k workerKeys) string { return k.name }),
 	"health":      route.By(func(k workerKeys) int { return -k.severity }),
 	"rate":        route.By(func(k workerKeys) float64 { return k.rate }),

@@ -48,7 +48,7 @@ func (c *routes) registerProbes(to huma.API) {
 
 func (c *routes) ready(ctx context.Context, in *readiness) (api.Node, error) {
 	_, leads := c.Coordinator.LeadsSince()
-	leader, otherLeads := c.Coordinator.Elsewhere()
+	leader, otherLeads := c.Coordinator.RemoteLeader()
 	if otherLeads && !in.leaderOnly { // a rolling restart must not stop the next node before this one can count towards the quorum
 		if err := c.Node.CheckReady(ctx, &leader); err != nil {
 			return api.Node{}, api.NewProblem(http.StatusServiceUnavailable, err.Error())

@@ -77,7 +77,7 @@ func (c *routes) downloadStaged(ctx context.Context, in *stagedFilePath) (*huma.
 }
 
 func (c *routes) showStaged(ctx context.Context, in *stagedFilePath) (out api.Staged, err error) {
-	if err := route.AccessOf(ctx).Own(ctx, route.Worker, in.Worker, ""); err != nil {
+	if err := route.AccessOf(ctx).RequireOwner(ctx, route.Worker, in.Worker, ""); err != nil {
 		return out, err
 	}
 	file, size, err := c.Staging.OpenStaged(ctx, in.Worker, in.Unit, in.Name)
@@ -96,7 +96,7 @@ func (c *routes) showStaged(ctx context.Context, in *stagedFilePath) (out api.St
 }
 
 func (c *routes) stage(ctx context.Context, in *stageRequest) (stagedBytes, error) {
-	if err := route.AccessOf(ctx).Own(ctx, route.Worker, in.Worker, ""); err != nil {
+	if err := route.AccessOf(ctx).RequireOwner(ctx, route.Worker, in.Worker, ""); err != nil {
 		return stagedBytes{}, err
 	}
 	unit, err := loop.ParseUnit(in.Unit)
@@ -106,7 +106,7 @@ func (c *routes) stage(ctx context.Context, in *stageRequest) (stagedBytes, erro
 	known := in.Worker == api.ImportWorker // its dataset does not exist yet
 	if !known {
 		c.Node.View(func(s *state.State) { _, known = s.Round(unit.Campaign, unit.Round) })
-	} else if err := route.AccessOf(ctx).Own(ctx, route.Dataset, unit.Campaign, ""); err != nil {
+	} else if err := route.AccessOf(ctx).RequireOwner(ctx, route.Dataset, unit.Campaign, ""); err != nil {
 		return stagedBytes{}, err
 	}
 	if !known { // 422, since workers retry after 404

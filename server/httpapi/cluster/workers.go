@@ -67,7 +67,7 @@ func (c *routes) steerWorker(ctx context.Context, in *workerRequest, to state.Wo
 	if err != nil {
 		return api.Worker{}, err
 	}
-	c.Coordinator.SteeredWorker(in.Name)
+	c.Coordinator.WorkerSteered(in.Name)
 	current, _ = c.worker(ctx, in.Name)
 	return current.Worker, nil
 }

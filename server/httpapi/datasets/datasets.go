@@ -181,7 +181,7 @@ func (c *routes) publish(ctx context.Context, request *api.Publish, from *state.
 	}
 	subset := coordinator.Subset{Name: request.Name, Owner: request.Owner, Reason: request.Reason, From: from, Space: x.space.Name, Slice: x.space.Describe(where)}
 	if len(where) > 0 {
-		subset.Holds = func(name loop.Name) (bool, error) {
+		subset.Contains = func(name loop.Name) (bool, error) {
 			scenario, err := x.scenario(name)
 			return err == nil && where.Matches(scenario.Codes), err
 		}

@@ -20,9 +20,9 @@ func (c *routes) why(ctx context.Context, in *digestPath) (out api.Why, err erro
 	if err != nil {
 		return out, err
 	}
-	kept, err := c.Samples.Kept(ctx, []loop.Digest{digest}, 0)
+	kept, err := c.Samples.SamplesByDigest(ctx, []loop.Digest{digest}, 0)
 	if err == nil && len(kept) == 0 { // it may have been committed just now
-		kept, err = c.Samples.Kept(ctx, []loop.Digest{digest}, c.Node.Sequence())
+		kept, err = c.Samples.SamplesByDigest(ctx, []loop.Digest{digest}, c.Node.Sequence())
 	}
 	if err != nil {
 		return out, err

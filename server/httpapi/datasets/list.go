@@ -17,7 +17,7 @@ func withListDescription(o huma.Operation) huma.Operation {
 	return o
 }
 
-var datasetOrders = route.Orders[*state.DatasetVersion]{
+var datasetOrders = route.SortKeys[*state.DatasetVersion]{
 	"name":      func(a, b *state.DatasetVersion) int { return cmp.Or(cmp.Compare(a.Name, b.Name), a.Version-b.Version) },
 	"samples":   route.By(func(d *state.DatasetVersion) uint64 { return d.Samples }),
 	"published": route.By(func(d *state.DatasetVersion) uint64 { return d.Sequence }),
@@ -65,7 +65,7 @@ func (c *routes) listVersions(ctx context.Context, in *versionsQuery) (api.Datas
 	out, err := c.list(ctx, in.ListQuery, func(s *state.State) []state.DatasetVersion {
 		versions := s.DatasetVersions(in.Name)
 		if len(versions) == 0 {
-			missing = route.NoDataset(s, in.Name, 0)
+			missing = route.DatasetNotFound(s, in.Name, 0)
 		}
 		return versions
 	})

@@ -205,8 +205,8 @@ func (x *mixSource) selection() (out []state.Selected) {
 }
 
 // mixedSamples yields the samples of a mixed version, under their names in that version.
-func (c *routes) mixedSamples(ctx context.Context, all []mixSource, sources []state.Source) iter.Seq2[coordinator.Placed, error] {
-	return func(yield func(coordinator.Placed, error) bool) {
+func (c *routes) mixedSamples(ctx context.Context, all []mixSource, sources []state.Source) iter.Seq2[coordinator.MixtureSample, error] {
+	return func(yield func(coordinator.MixtureSample, error) bool) {
 		for i := range all {
 			n := uint64(0)
 			for sample, err := range c.readPlaced(ctx, &all[i].from) {
@@ -235,18 +235,18 @@ func contains(selection []state.Selected, name loop.Name) bool {
 }
 
 // readPlaced yields the manifest rows of a version with the addresses of their samples.
-func (c *routes) readPlaced(ctx context.Context, d *state.DatasetVersion) iter.Seq2[coordinator.Placed, error] {
-	return func(yield func(coordinator.Placed, error) bool) {
+func (c *routes) readPlaced(ctx context.Context, d *state.DatasetVersion) iter.Seq2[coordinator.MixtureSample, error] {
+	return func(yield func(coordinator.MixtureSample, error) bool) {
 		manifest, _, err := c.Objects.OpenObject(ctx, d.Manifest.Key)
 		if err != nil {
-			yield(coordinator.Placed{}, fmt.Errorf("open manifest: %w", err))
+			yield(coordinator.MixtureSample{}, fmt.Errorf("open manifest: %w", err))
 			return
 		}
 		defer manifest.Close()
 		address, stop := iter.Pull2(c.Objects.Addresses(ctx, d.Addresses.Key))
 		defer stop()
 		for row, err := range api.DecodeManifest(manifest) {
-			var x coordinator.Placed
+			var x coordinator.MixtureSample
 			if err == nil {
 				x.Row = loop.ManifestRow{Digest: row.Digest, Weight: row.Weight, Split: row.Split}
 				x.Row.Name, err = nameOf(&row)

@@ -103,7 +103,7 @@ func (c *routes) spaceOf(ctx context.Context, spec *api.Operate) (space string, 
 			if v, ok := s.Dataset(name, 0); ok {
 				space = s.SpaceOf(&v)
 			} else if name != "" && s.Partial() {
-				err = route.NoDataset(s, name, 0)
+				err = route.DatasetNotFound(s, name, 0)
 			}
 		}
 	})
@@ -156,9 +156,9 @@ func authoriseOperation(ctx context.Context, spec *api.Operate) error {
 	access := route.AccessOf(ctx)
 	switch {
 	case spec.Publish != nil:
-		return access.Own(ctx, route.Dataset, spec.Publish.Name, spec.Publish.Owner)
+		return access.RequireOwner(ctx, route.Dataset, spec.Publish.Name, spec.Publish.Owner)
 	case spec.Import != nil:
-		return access.Own(ctx, route.Dataset, spec.Import.Name, "")
+		return access.RequireOwner(ctx, route.Dataset, spec.Import.Name, "")
 	}
 	return access.Require(api.RoleOperator, "collect garbage")
 }
@@ -199,7 +199,7 @@ func (c *routes) operationFor(requestCtx context.Context, spec *api.Operate) (de
 		}, nil
 	case publish == nil && imp == nil && collect != nil:
 		return api.Operation{Kind: "collect"}, func(ctx context.Context, progress operations.ProgressFunc) (api.OperationResult, error) {
-			collected, err := c.Coordinator.Collect(ctx, *collect, progress)
+			collected, err := c.Coordinator.CollectGarbage(ctx, *collect, progress)
 			return api.OperationResult{Collected: &collected}, err
 		}, nil
 	}

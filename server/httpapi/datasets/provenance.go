@@ -17,7 +17,7 @@ import (
 // is duplicated.
 type Provenances interface {
 	MadeRuns(ctx context.Context, s loop.Selection) ([]loop.MadeRun, error)
-	Shared(ctx context.Context, s loop.Selection, begin func(), each func(loop.SharedSample)) error
+	SharedSamples(ctx context.Context, s loop.Selection, begin func(), each func(loop.SharedSample)) error
 }
 
 // versionPart is a dataset version's samples from one campaign or imported dataset.
@@ -203,7 +203,7 @@ func (c *routes) provenance(ctx context.Context, in *provenanceRequest) (out api
 	for _, p := range c.partsOf(&d) {
 		inPart := make(map[string]int64)
 		p.rows.AtLeast = c.Node.Sequence()
-		err := view.Shared(ctx, p.rows, func() { clear(inPart) }, func(s loop.SharedSample) {
+		err := view.SharedSamples(ctx, p.rows, func() { clear(inPart) }, func(s loop.SharedSample) {
 			name := loop.Name{Domain: p.rows.Domain, Round: s.Place.Round, Component: s.Place.Component, Index: s.Place.Index}
 			if contains(p.selected, name) && (p.campaign == nil || !contains(p.advisory, name)) {
 				inPart[s.With]++

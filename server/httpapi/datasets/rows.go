@@ -162,7 +162,7 @@ const pageRows = 8192
 // loadPage reads the page of imported samples that begins at an index.
 func (x *expansion) loadPage(ctx context.Context, from uint64) error {
 	d := x.version
-	space, page, err := x.view.Imported(ctx, d.Import.Space, d.Name, d.Version, from, pageRows, d.Sequence)
+	space, page, err := x.view.ImportedSamples(ctx, d.Import.Space, d.Name, d.Version, from, pageRows, d.Sequence)
 	if err != nil {
 		return err
 	}

@@ -57,7 +57,7 @@ func (c *routes) addSamplesToRevoke(ctx context.Context, request *api.Withdraw, 
 	digests := request.Digests
 	var sequence uint64
 	c.View(ctx, func(s *state.State) { sequence = s.Sequence() })
-	kept, err := c.Samples.Kept(ctx, digests, sequence)
+	kept, err := c.Samples.SamplesByDigest(ctx, digests, sequence)
 	if err != nil {
 		return err
 	}
@@ -79,7 +79,7 @@ func (c *routes) addSamplesToRevoke(ctx context.Context, request *api.Withdraw, 
 			continue
 		}
 		// A campaign's dataset belongs to the campaign's owner.
-		if err := route.AccessOf(ctx).Own(ctx, route.Dataset, k.Campaign, ""); err != nil {
+		if err := route.AccessOf(ctx).RequireOwner(ctx, route.Dataset, k.Campaign, ""); err != nil {
 			return err
 		}
 		if k.Imported {

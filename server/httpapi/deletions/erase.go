@@ -99,7 +99,7 @@ func (s *traceSearch) addAllTraces(ctx context.Context) (err error) {
 		s.wanted[d] = true
 	}
 	// Search these first: a sample that is judged meanwhile is in the view, or makes the command stale.
-	if command.Unjudged, err = s.Coordinator.Unjudged(ctx, s.wanted, s.present); err != nil {
+	if command.Unjudged, err = s.Coordinator.UnjudgedUnits(ctx, s.wanted, s.present); err != nil {
 		return err
 	}
 	var spaces []state.SpaceVersion
@@ -114,7 +114,7 @@ func (s *traceSearch) addAllTraces(ctx context.Context) (err error) {
 	} else if len(s.digests) == 0 { // only rejections whose bytes were not kept
 		return nil
 	}
-	committed, err := s.Samples.Kept(ctx, s.digests, s.Node.Sequence())
+	committed, err := s.Samples.SamplesByDigest(ctx, s.digests, s.Node.Sequence())
 	if err != nil {
 		return err
 	}

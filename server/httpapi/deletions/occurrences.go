@@ -107,7 +107,7 @@ func (c *routes) locate(ctx context.Context, v *state.DatasetVersion, pending []
 
 // unusedSamples reads and hashes the samples in packs that nothing refers to.
 func (c *routes) unusedSamples(ctx context.Context) (found []occurrence, _ error) {
-	ranges, err := c.Coordinator.Unused(ctx, c.Node.Epoch(), true)
+	ranges, err := c.Coordinator.UnusedRanges(ctx, c.Node.Epoch(), true)
 	for campaign, all := range ranges {
 		for _, a := range all {
 			entries, err := c.Objects.ReadRange(ctx, a.Key, a.Offset, a.Length)

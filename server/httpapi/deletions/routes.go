@@ -79,7 +79,7 @@ func (c *routes) delete(ctx context.Context, request *api.Delete, kind state.Del
 	}
 	if !request.DryRun && kind != state.DeleteSeal && kind != state.DeleteRejected {
 		// Queries may lag the view. Once the view has the deletion, none shows the deleted rows. The deletion stands even if this fails.
-		_, _ = c.OwnQueries.Query(ctx, "SELECT 1", d.Sequence)
+		_, _ = c.TrustedQueries.Query(ctx, "SELECT 1", d.Sequence)
 	}
 	out := Describe(&d, 0)
 	if request.DryRun {

@@ -43,7 +43,7 @@ func (c *routes) schemaOf(ctx context.Context, space string, sequence uint64) (s
 	if c.Node.View(func(s *state.State) { _, exists = s.Space(space, 0) }); !exists {
 		return "", loop.NotFound("space", "there is no space %q", space)
 	}
-	return api.Schema(ctx, c.OwnQueries.Query, space, sequence)
+	return api.Schema(ctx, c.TrustedQueries.Query, space, sequence)
 }
 
 // checkCondition rejects a blank condition, rather than take it for all rows.

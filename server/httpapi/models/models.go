@@ -35,7 +35,7 @@ func (c *routes) registerModels(to huma.API) {
 }
 
 func (c *routes) sealModel(ctx context.Context, in *versionRequest[api.Seal]) (api.Model, error) {
-	v, err := c.Coordinator.Seal(ctx, &coordinator.Sealing{Line: in.Line, Version: in.Version, Seal: in.Body})
+	v, err := c.Coordinator.Seal(ctx, &coordinator.SealRequest{Line: in.Line, Version: in.Version, Seal: in.Body})
 	if err != nil {
 		return api.Model{}, err
 	}

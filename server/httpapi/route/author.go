@@ -39,9 +39,9 @@ func setAuthor(v reflect.Value, name string) {
 	}
 }
 
-// Note adds a request to the audit log, for a change that is not a command of its own. A failure is only logged, because
-// the change happens regardless.
-func Note(ctx context.Context, node *replica.Node, log *slog.Logger) {
+// RecordAudit adds a request to the audit log, for a change that is not a command of its own. A failure is only logged,
+// because the change happens regardless.
+func RecordAudit(ctx context.Context, node *replica.Node, log *slog.Logger) {
 	if !node.ShouldAudit(ctx) {
 		return
 	}

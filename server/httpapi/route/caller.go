@@ -29,12 +29,12 @@ type Access interface {
 	Caller() api.Caller
 	// Require returns an error unless the caller has the role. action completes the sentence "only the role R may".
 	Require(role api.Role, action string) error
-	// Own returns an error unless the caller may change the resource. If the resource does not exist yet, the
+	// RequireOwner returns an error unless the caller may change the resource. If the resource does not exist yet, the
 	// command that creates it makes it the caller's. declared is the owner that the request gives the resource, or "".
-	Own(ctx context.Context, kind Kind, name, declared string) error
-	// Sees reports whether the caller may see what is private to an owner (C39). Everybody sees the owner "". It takes
+	RequireOwner(ctx context.Context, kind Kind, name, declared string) error
+	// CanSee reports whether the caller may see what is private to an owner (C39). Everybody sees the owner "". It takes
 	// no lock.
-	Sees(owner string) bool
+	CanSee(owner string) bool
 	// ReadProtected returns an error unless the caller may read the records of a protected dataset (C31).
 	ReadProtected(dataset string) error
 	// Redeem uses up the caller's token if it is a one-time token, and returns an error if another holder has done
@@ -62,12 +62,12 @@ func Caller(ctx context.Context) api.Caller { return AccessOf(ctx).Caller() }
 
 // Visible returns the part of a state that the caller may see (C39).
 func Visible(ctx context.Context, s *state.State) *state.State {
-	return s.VisibleTo(AccessOf(ctx).Sees)
+	return s.VisibleTo(AccessOf(ctx).CanSee)
 }
 
 // Hidden reports whether a resource is private, and the caller may not see it.
 func Hidden(ctx context.Context, s *state.State, kind Kind, name string) bool {
-	return !AccessOf(ctx).Sees(s.PrivateTo(kind, name))
+	return !AccessOf(ctx).CanSee(s.PrivateTo(kind, name))
 }
 
 // Forbidden returns a problem with status 403.
@@ -77,9 +77,9 @@ func Forbidden(format string, args ...any) *api.Problem {
 
 type unrestricted struct{}
 
-func (unrestricted) Caller() api.Caller                              { return api.Caller{Role: api.RoleOperator} }
-func (unrestricted) Require(api.Role, string) error                  { return nil }
-func (unrestricted) Own(context.Context, Kind, string, string) error { return nil }
-func (unrestricted) Sees(string) bool                                { return true }
-func (unrestricted) ReadProtected(string) error                      { return nil }
-func (unrestricted) Redeem(context.Context, string) error            { return nil }
+func (unrestricted) Caller() api.Caller                                       { return api.Caller{Role: api.RoleOperator} }
+func (unrestricted) Require(api.Role, string) error                           { return nil }
+func (unrestricted) RequireOwner(context.Context, Kind, string, string) error { return nil }
+func (unrestricted) CanSee(string) bool                                       { return true }
+func (unrestricted) ReadProtected(string) error                               { return nil }
+func (unrestricted) Redeem(context.Context, string) error                     { return nil }

@@ -57,11 +57,11 @@ type Samples interface {
 	Evidence(ctx context.Context, q loop.EvidenceQuery) (loop.Evidence, uint64, error)
 	// Locate returns the addresses of committed samples. It omits unknown digests.
 	Locate(ctx context.Context, digests []loop.Digest) (map[loop.Digest]loop.Address, error)
-	// Kept returns the rows of committed samples, as of sequence atLeast or later.
-	Kept(ctx context.Context, digests []loop.Digest, atLeast uint64) ([]loop.KeptSample, error)
-	// Imported reads samples of an imported version, starting at an index, and the space that
+	// SamplesByDigest returns the rows of committed samples, as of sequence atLeast or later.
+	SamplesByDigest(ctx context.Context, digests []loop.Digest, atLeast uint64) ([]loop.KeptSample, error)
+	// ImportedSamples reads samples of an imported version, starting at an index, and the space that
 	// their level codes refer to.
-	Imported(ctx context.Context, space, set string, version int, from uint64, limit int, atLeast uint64) (*loop.Space, []loop.ImportedSample, error)
+	ImportedSamples(ctx context.Context, space, set string, version int, from uint64, limit int, atLeast uint64) (*loop.Space, []loop.ImportedSample, error)
 }
 
 // Assets stores and finds assets. The lake and the view implement it together.
@@ -72,8 +72,8 @@ type Assets interface {
 	Assets(ctx context.Context, digests []loop.Digest, atLeast uint64) ([]loop.StoredAsset, error)
 	// AssetPage returns a page of the catalogue.
 	AssetPage(ctx context.Context, q api.ListQuery, atLeast uint64) (api.AssetPage, error)
-	// Containing returns the first limit samples that contain any of the assets, and the number of all.
-	Containing(ctx context.Context, assets []loop.Digest, campaign string, limit int, atLeast uint64) ([]loop.KeptSample, int64, error)
+	// SamplesContaining returns the first limit samples that contain any of the assets, and the number of all.
+	SamplesContaining(ctx context.Context, assets []loop.Digest, campaign string, limit int, atLeast uint64) ([]loop.KeptSample, int64, error)
 	// Stream runs a user's query in a sandbox, and writes all rows.
 	Stream(ctx context.Context, query string, atLeast uint64, format string, to io.Writer) error
 }

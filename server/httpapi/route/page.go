@@ -12,8 +12,8 @@ import (
 	"hone/loop"
 )
 
-// Orders are the sort keys of a list, each with its ascending comparison. "name" must be one: it breaks ties.
-type Orders[T any] map[string]func(a, b T) int
+// SortKeys are the sort keys of a list, each with its ascending comparison. "name" must be one: it breaks ties.
+type SortKeys[T any] map[string]func(a, b T) int
 
 // By returns the comparison of a key.
 func By[T any, K cmp.Ordered](key func(T) K) func(a, b T) int {
@@ -34,7 +34,7 @@ type Page[T any] struct {
 }
 
 // NewPage returns the empty page for a query. defaultSort is the sort key if the query names none.
-func NewPage[T any](q api.ListQuery, defaultSort string, orders Orders[T]) (*Page[T], error) {
+func NewPage[T any](q api.ListQuery, defaultSort string, orders SortKeys[T]) (*Page[T], error) {
 	key, descending := strings.CutPrefix(cmp.Or(q.Sort, defaultSort), "-")
 	order, tie := orders[key], orders["name"]
 	if order == nil {

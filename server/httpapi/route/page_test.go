@@ -11,7 +11,7 @@ import (
 )
 
 func TestAPageIsAPartOfTheSortedList(t *testing.T) {
-	orders := Orders[int]{"name": cmp.Compare[int], "digit": By(func(n int) int { return n % 10 })}
+	orders := SortKeys[int]{"name": cmp.Compare[int], "digit": By(func(n int) int { return n % 10 })}
 	rapid.Check(t, func(t *rapid.T) {
 		all := rapid.SliceOfNDistinct(rapid.IntRange(0, 999), 0, 80, rapid.ID).Draw(t, "entries")
 		q := api.ListQuery{Sort: "-digit", Offset: rapid.IntRange(0, 20).Draw(t, "offset"), Limit: rapid.IntRange(0, 10).Draw(t, "limit")}

@@ -26,9 +26,9 @@ type Options struct {
 	Queries     Queries
 	Assets      Assets
 	Logger      *slog.Logger
-	// OwnQueries runs SQL that has no user's expression, without a sandbox and without hiding private spaces. The
+	// TrustedQueries runs SQL that has no user's expression, without a sandbox and without hiding private spaces. The
 	// default is Queries.
-	OwnQueries Queries
+	TrustedQueries Queries
 	// Responses returns the number of HTTP responses by status. It may be nil.
 	Responses func() map[int]uint64
 	// Refusals returns the number of refused requests by reason. It may be nil.
@@ -62,7 +62,7 @@ func NewServer(o Options) *Server {
 	if o.Problems == nil {
 		o.Problems = func() map[string]string { return nil }
 	}
-	o.OwnQueries = cmp.Or(o.OwnQueries, o.Queries)
+	o.TrustedQueries = cmp.Or(o.TrustedQueries, o.Queries)
 	return &Server{Options: o, Node: o.Coordinator.Node()}
 }
 
@@ -82,15 +82,15 @@ func (c *Server) DatasetVersion(ctx context.Context, name string, version int) (
 	c.Node.View(func(s *state.State) { // View would filter all resources, for every download
 		var ok bool
 		if d, ok = s.Dataset(name, version); !ok || Hidden(ctx, s, Dataset, name) {
-			d, err = state.DatasetVersion{}, NoDataset(Visible(ctx, s), name, version)
+			d, err = state.DatasetVersion{}, DatasetNotFound(Visible(ctx, s), name, version)
 		}
 	})
 	return d, err
 }
 
-// NoDataset returns the error for a missing dataset version. That of a deleted one has the status 410, because clients
-// wait for a version that is not found. A dataset without versions is not found, since it may get new ones.
-func NoDataset(s *state.State, name string, version int) error {
+// DatasetNotFound returns the error for a missing dataset version. That of a deleted one has the status 410, because
+// clients wait for a version that is not found. A dataset without versions is not found, since it may get new ones.
+func DatasetNotFound(s *state.State, name string, version int) error {
 	missing := s.DatasetNotFound(name, version)
 	if version != 0 && s.DeletionOf(name, version) != nil {
 		return api.NewProblem(http.StatusGone, missing.Err.Problem)

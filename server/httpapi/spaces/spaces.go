@@ -49,7 +49,7 @@ func (c *routes) registerClasses(ctx context.Context, in *spaceRequest[api.Class
 		if err := route.AccessOf(ctx).Require(api.RoleTrainer, "number new classes"); err != nil {
 			return out, err
 		}
-		if err := route.AccessOf(ctx).Own(ctx, route.Space, in.Name, ""); err != nil {
+		if err := route.AccessOf(ctx).RequireOwner(ctx, route.Space, in.Name, ""); err != nil {
 			return out, err
 		}
 		event, err := c.Node.Propose(ctx, state.Command{RegisterClasses: &state.RegisterClasses{Space: in.Name, Classes: in.Body.Classes}})
@@ -67,10 +67,10 @@ func (c *routes) putSpace(ctx context.Context, in *route.Document) (api.Put, err
 	if err != nil {
 		return api.Put{}, err
 	}
-	if err := route.AccessOf(ctx).Own(ctx, route.Space, space.Name, space.Owner); err != nil {
+	if err := route.AccessOf(ctx).RequireOwner(ctx, route.Space, space.Name, space.Owner); err != nil {
 		return api.Put{}, err
 	}
-	if space.Visibility == "private" && !route.AccessOf(ctx).Sees(space.Owner) {
+	if space.Visibility == "private" && !route.AccessOf(ctx).CanSee(space.Owner) {
 		return api.Put{}, route.Forbidden("only a token that was created with --owner %s, or an operator's, may make its space private", space.Owner)
 	}
 	frozen, err := assets.Freeze(ctx, c.Server, space, in.RawBody)
