@@ -117,7 +117,7 @@ func (w *worker) connect(ctx context.Context, server string, slots int) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", w.name, err)
 	}
-	w.maxInline, w.tcp.beforeRead = f.Welcome.Small, w.flush
+	w.maxInline, w.tcp.beforeRead = f.Welcome.MaxInline, w.flush
 	return nil
 }
 
@@ -247,7 +247,7 @@ func (w *worker) handleLeases(ctx context.Context, leases []wire.Lease) {
 // deliveryBatch is a batch of units in one delivery.
 type deliveryBatch struct {
 	worker  *worker
-	units   []wire.Made
+	units   []wire.FinishedUnit
 	samples []loop.Staged
 }
 
@@ -255,7 +255,7 @@ func (w *worker) delivery() *deliveryBatch { return &deliveryBatch{worker: w} }
 
 // add adds a unit, with its bundle unless that is staged.
 func (p *deliveryBatch) add(u string, samples []loop.Staged, bundle []byte) {
-	p.units = append(p.units, wire.Made{Unit: u, Millis: 1, Bundle: bundle})
+	p.units = append(p.units, wire.FinishedUnit{Unit: u, Millis: 1, Bundle: bundle})
 	p.samples = append(p.samples, samples...)
 }
 
@@ -271,7 +271,7 @@ func (p *deliveryBatch) send() {
 		return
 	}
 	b := wire.Encode(wire.Frame{Delivery: &wire.Delivery{Worker: w.name, Generator: wire.Generator{Name: benchGenerator.Name, Version: benchGenerator.Version},
-		Rows: rows, Made: p.units}})
+		Rows: rows, Units: p.units}})
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	now := time.Now()
@@ -287,7 +287,7 @@ func (p *deliveryBatch) send() {
 }
 
 // handleResponses counts responses and, in a closed loop, requests as many new units.
-func (w *worker) handleResponses(responses []wire.Answer, count *uint64) {
+func (w *worker) handleResponses(responses []wire.UnitStatus, count *uint64) {
 	now := time.Now()
 	w.mu.Lock()
 	defer w.mu.Unlock()

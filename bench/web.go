@@ -159,7 +159,7 @@ func (c *loadGenerator) reportGPUs() {
 			cards[i] = loop.Card{ID: fmt.Sprintf("GPU-%s-%d", w.name, i), Name: "H100", Memory: 81_559, Used: 60_000, Busy: 90 + i, Celsius: 70, Watts: 600}
 		}
 		w.mu.Lock()
-		_ = w.send(wire.Frame{Cards: cards}) // the reader reports connection errors
+		_ = w.send(wire.Frame{GPUs: cards}) // the reader reports connection errors
 		w.mu.Unlock()
 		w.flush()
 	}

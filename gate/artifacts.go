@@ -19,7 +19,7 @@ type Artifacts struct{ Unconfigured }
 // artifactCheck is a check and the function that scores it.
 type artifactCheck struct {
 	Check
-	score func(*artifacts.Picture) float64
+	score func(*artifacts.Image) float64
 	// optIn is true if the check runs only when the parameter checks names it.
 	optIn bool
 }
@@ -27,12 +27,12 @@ type artifactCheck struct {
 // artifactChecks lists the checks. Below its floor a score does not indicate the fault, however uniform the references
 // are. No check has a default threshold: valid renderings have flat colours, dithering and tiled textures.
 var artifactChecks = []artifactCheck{
-	{Check: Check{Name: "checkerboard", Problem: "the image has a checkerboard pattern", Floor: new(8.0)}, score: (*artifacts.Picture).Checkerboard},
-	{Check: Check{Name: "banding", Problem: "the image has banding", Floor: new(0.75)}, score: (*artifacts.Picture).Banding},
-	{Check: Check{Name: "repeats", Problem: "the image has a repeated patch", Floor: new(12.0)}, score: (*artifacts.Picture).Repeats, optIn: true},
+	{Check: Check{Name: "checkerboard", Problem: "the image has a checkerboard pattern", Floor: new(8.0)}, score: (*artifacts.Image).Checkerboard},
+	{Check: Check{Name: "banding", Problem: "the image has banding", Floor: new(0.75)}, score: (*artifacts.Image).Banding},
+	{Check: Check{Name: "repeats", Problem: "the image has a repeated patch", Floor: new(12.0)}, score: (*artifacts.Image).Repeats, optIn: true},
 	// Noise is last, because the first check that fails gives the reason, and a checkerboard raises this score, too. It
 	// has no floor: valid 16-bit images may have a small fraction of a level.
-	{Check: Check{Name: "noise", Problem: "the image is noisy"}, score: (*artifacts.Picture).Noise},
+	{Check: Check{Name: "noise", Problem: "the image is noisy"}, score: (*artifacts.Image).Noise},
 }
 
 // Name is "artifacts".

@@ -150,7 +150,7 @@ func NewAgent(o AgentOptions) (*Agent, error) {
 	o.Type = cmp.Or(o.Type, "cpu")
 	o.UnitTimeout = cmp.Or(o.UnitTimeout, 10*time.Minute)
 	o.Grace = cmp.Or(o.Grace, 10*time.Second)
-	o.MaxHeld = cmp.Or(o.MaxHeld, min(64+4*o.Slots, wire.MaxHolds/2))
+	o.MaxHeld = cmp.Or(o.MaxHeld, min(64+4*o.Slots, wire.MaxAnnounced/2))
 	o.MinBackoff = cmp.Or(o.MinBackoff, 100*time.Millisecond)
 	o.MaxBackoff = cmp.Or(o.MaxBackoff, 10*time.Second)
 	o.CardsEvery = cmp.Or(o.CardsEvery, 10*time.Second)
@@ -162,8 +162,8 @@ func NewAgent(o AgentOptions) (*Agent, error) {
 		return nil, client.Err()
 	case o.Dir == "":
 		return nil, &loop.Error{Field: "dir", Problem: "a worker needs a directory of its own"}
-	case o.MaxHeld < 1 || o.MaxHeld > wire.MaxHolds/2:
-		return nil, &loop.Error{Field: "max_held", Problem: fmt.Sprintf("%d units; 1 to %d are allowed", o.MaxHeld, wire.MaxHolds/2)}
+	case o.MaxHeld < 1 || o.MaxHeld > wire.MaxAnnounced/2:
+		return nil, &loop.Error{Field: "max_held", Problem: fmt.Sprintf("%d units; 1 to %d are allowed", o.MaxHeld, wire.MaxAnnounced/2)}
 	case o.MinBackoff < 0 || o.MaxBackoff < o.MinBackoff || o.UnitTimeout < 0 || o.Grace < 0 || o.Silence < 0:
 		return nil, &loop.Error{Field: "backoff", Problem: "a duration is negative, or the maximum backoff is less than the minimum"}
 	}
@@ -236,15 +236,15 @@ func (a *Agent) hello(instance string) *wire.Hello {
 		}
 	}
 	for u := range a.spooled {
-		h.Holds = append(h.Holds, u.ID())
+		h.Announced = append(h.Announced, u.ID())
 	}
 	for u := range a.busy {
-		h.Holds = append(h.Holds, u.ID())
+		h.Announced = append(h.Announced, u.ID())
 	}
-	h.Holds = h.Holds[:min(len(h.Holds), wire.MaxHolds)]
+	h.Announced = h.Announced[:min(len(h.Announced), wire.MaxAnnounced)]
 	for _, p := range a.paces {
 		if a.generators[p.Generator] != nil {
-			h.Paces = append(h.Paces, p)
+			h.Throughput = append(h.Throughput, p)
 		}
 	}
 	return h
@@ -338,7 +338,7 @@ func (a *Agent) reportFailed(u loop.Unit, problem error) {
 	delete(a.busy, u)
 	delete(a.spooled, u)
 	if a.link != nil {
-		a.link.socket.post(wire.Frame{Failed: &wire.Answer{Unit: u.ID(), Problem: cmp.Or(wire.Clip(problem.Error()), "it does not say why"), Usage: used}})
+		a.link.socket.post(wire.Frame{Failed: &wire.UnitStatus{Unit: u.ID(), Problem: cmp.Or(wire.Clip(problem.Error()), "it does not say why"), Usage: used}})
 	}
 	a.broadcast()
 	a.sendCredits()

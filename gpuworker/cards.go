@@ -29,6 +29,6 @@ func (a *Agent) watchGPUs() {
 // the agent's lock.
 func (l *link) sendGPUs() {
 	if l.welcomed && l.wantsGPUs && len(l.agent.gpus) > 0 {
-		l.socket.post(wire.Frame{Cards: l.agent.gpus})
+		l.socket.post(wire.Frame{GPUs: l.agent.gpus})
 	}
 }

@@ -30,7 +30,7 @@ type reply struct {
 	link     *link
 	kind     replyKind
 	problem  string
-	standing *wire.Standing
+	standing *wire.SampleCounts
 }
 
 // spooledUnit is a finished unit in the spool directory that awaits its verdict.
@@ -61,7 +61,7 @@ func (a *Agent) deliver(h *spooledUnit) {
 		a.reportFailed(u, err)
 		return
 	}
-	finished := wire.Made{Unit: u.ID(), Millis: h.delivery.Millis, Loading: h.delivery.Loading, Usage: h.delivery.Usage, Meter: h.delivery.Meter, Errors: wire.SampleErrors(h.delivery.Samples)}
+	finished := wire.FinishedUnit{Unit: u.ID(), Millis: h.delivery.Millis, Loading: h.delivery.Loading, Usage: h.delivery.Usage, Meter: h.delivery.Meter, Errors: wire.SampleErrors(h.delivery.Samples)}
 	var stagedOver *link // the connection over which the bundle was staged
 	for {
 		l := a.awaitLink()
@@ -103,7 +103,7 @@ func (a *Agent) deliver(h *spooledUnit) {
 			continue
 		}
 		stagedOver = l
-		if l.socket.send(a.runCtx, wire.Frame{Delivery: &wire.Delivery{Worker: a.o.Name, Generator: wire.GeneratorOf(h.delivery.Generator), Rows: rows, Made: []wire.Made{finished}}}) != nil {
+		if l.socket.send(a.runCtx, wire.Frame{Delivery: &wire.Delivery{Worker: a.o.Name, Generator: wire.GeneratorOf(h.delivery.Generator), Rows: rows, Units: []wire.FinishedUnit{finished}}}) != nil {
 			continue
 		}
 		r, ok := a.awaitReply(l, h)

@@ -93,7 +93,7 @@ func (a *Agent) returnUnit(u loop.Unit) {
 	used := a.usageOf(u)
 	delete(a.busy, u)
 	if a.link != nil {
-		a.link.socket.post(wire.Frame{Failed: &wire.Answer{Unit: u.ID(), Begun: begun, Usage: used}})
+		a.link.socket.post(wire.Frame{Failed: &wire.UnitStatus{Unit: u.ID(), Begun: begun, Usage: used}})
 	}
 	a.broadcast()
 }

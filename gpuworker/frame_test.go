@@ -13,18 +13,18 @@ import (
 // everyFrame is one frame of each kind.
 func everyFrame() []wire.Frame {
 	u := loop.Unit{Campaign: "night-shift.v2", Domain: loop.Evaluation, Round: 3, Component: 7, Attempt: 2, First: 1<<32 - 600, Count: 50}
-	a := func(problem string) []wire.Answer { return []wire.Answer{{Unit: u.ID(), Problem: problem}} }
+	a := func(problem string) []wire.UnitStatus { return []wire.UnitStatus{{Unit: u.ID(), Problem: problem}} }
 	yes := new(struct{})
 	return []wire.Frame{
-		helloOf("w1", u), {Welcome: &wire.Greeting{Small: 64 << 10}}, {Credit: &wire.Credit{Free: 3}},
+		helloOf("w1", u), {Welcome: &wire.Greeting{MaxInline: 64 << 10}}, {Credit: &wire.Credit{Free: 3}},
 		{Definition: &wire.Definition{Campaign: "c", Round: 3, JSON: []byte(`{"campaign":`), Last: true}},
 		{Lease: &wire.Leases{Leases: []wire.Lease{{Unit: u.ID(), Generator: "echo"}, {Unit: u.ID(), Generator: "shapes"}}}},
 		delivered("w1", u), {Staged: a("")},
-		{Committed: []wire.Answer{{Unit: u.ID(), Standing: &wire.Standing{Fresh: 1, Duplicate: 2, Stale: 3, Closed: 4, Rejected: 5}}, {Unit: u.ID()}}},
+		{Committed: []wire.UnitStatus{{Unit: u.ID(), Counts: &wire.SampleCounts{Fresh: 1, Duplicate: 2, Stale: 3, Closed: 4, Rejected: 5}}, {Unit: u.ID()}}},
 		{Again: a("")}, {Refused: a("no")}, {Later: a("not now")}, {Failed: &a("out of memory")[0]},
 		{Upload: &wire.Upload{Unit: u.ID(), Size: 1 << 30}}, {Target: &wire.Target{Unit: u.ID(), Dir: "/lake", Draft: ".upload-a"}},
 		{Waiting: &a("HTTP 429")[0]}, {Meters: []loop.Meter{{Process: "p", Campaign: "c", Millis: 9, Loading: 2, Usage: loop.Usage{"tokens": 5}}}},
-		{Drain: yes}, {Cards: []loop.Card{{ID: "GPU-a", Busy: 97, Used: -1}}}, {Bye: yes}, {Error: &wire.Fault{Final: true, Field: "name", Problem: "no", Remedy: "another"}},
+		{Drain: yes}, {GPUs: []loop.Card{{ID: "GPU-a", Busy: 97, Used: -1}}}, {Bye: yes}, {Error: &wire.Fault{Final: true, Field: "name", Problem: "no", Remedy: "another"}},
 	}
 }
 

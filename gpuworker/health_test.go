@@ -142,7 +142,7 @@ func TestErrorsOfADeliveryAreChecked(t *testing.T) {
 		{[]wire.SampleError{{Index: 10, Error: "why"}, {Index: 9, Error: "before the unit"}}, false},
 		{[]wire.SampleError{{Index: 10, Error: "why"}, {Index: 12, Error: "after the unit"}}, false},
 	} {
-		sent := wire.Delivery{Worker: "w", Generator: wire.Generator{Name: "g", Version: "1"}, Rows: rows, Made: []wire.Made{{Unit: u.ID(), Errors: c.errs}}}
+		sent := wire.Delivery{Worker: "w", Generator: wire.Generator{Name: "g", Version: "1"}, Rows: rows, Units: []wire.FinishedUnit{{Unit: u.ID(), Errors: c.errs}}}
 		if _, err := sent.Parse(); (err == nil) != c.ok {
 			t.Errorf("%v: %v", c.errs, err)
 		}

@@ -87,7 +87,7 @@ func NewHub(o HubOptions) *Hub {
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	o.MaxWorkers = cmp.Or(o.MaxWorkers, 20_000)
 	o.Grace = cmp.Or(o.Grace, 10*time.Second)
-	o.Small = min(o.Small, wire.MaxSmall)
+	o.Small = min(o.Small, wire.MaxInline)
 	return &Hub{
 		o:             o,
 		open:          make(map[*session]bool),

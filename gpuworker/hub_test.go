@@ -86,9 +86,9 @@ func (r *raw) wantRefusal(what string, final bool) {
 
 func helloOf(name string, holds ...loop.Unit) wire.Frame {
 	h := &wire.Hello{Name: name, Instance: "instance-of-worker-" + name, Slots: 2, Generators: []wire.Generator{{Name: "echo", Version: "1", Batch: 32, Memory: 9000}},
-		Paces: loop.Paces{{Generator: "echo", Settings: loop.Settings{"fidelity": "draft"}, Samples: 50, Millis: 1200, Loading: 9000}}}
+		Throughput: loop.Paces{{Generator: "echo", Settings: loop.Settings{"fidelity": "draft"}, Samples: 50, Millis: 1200, Loading: 9000}}}
 	for _, u := range holds {
-		h.Holds = append(h.Holds, u.ID())
+		h.Announced = append(h.Announced, u.ID())
 	}
 	return wire.Frame{Hello: h}
 }
@@ -100,7 +100,7 @@ func delivered(worker string, units ...loop.Unit) wire.Frame {
 	d := &wire.Delivery{Worker: worker, Generator: wire.Generator{Name: "echo", Version: "1"}}
 	var rows []loop.Staged
 	for _, u := range units {
-		d.Made = append(d.Made, wire.Made{Unit: u.ID(), Millis: 7})
+		d.Units = append(d.Units, wire.FinishedUnit{Unit: u.ID(), Millis: 7})
 		for i := range u.Count {
 			rows = append(rows, loop.Staged{Index: u.First + uint64(i), Offset: int64(i) * 1024, Length: 1024})
 		}
@@ -132,14 +132,14 @@ func TestBadWorkersAreToldAndCutOff(t *testing.T) {
 		"bad name":        {func(r *raw) { r.say(helloOf("../etc")) }, "is not a worker's name", true},
 		"bad hold":        {func(r *raw) { r.say(helloOf("bad", loop.Unit{Campaign: "c"})) }, "is not a unit", true},
 		"too many slots":  {func(r *raw) { f := helloOf("bad"); f.Hello.Slots = 10000; r.say(f) }, "10000 slots; 1 to 1024 are allowed", true},
-		"bad pace":        {func(r *raw) { f := helloOf("bad"); f.Hello.Paces[0].Millis = -1; r.say(f) }, "50 samples in -1 ms", true},
-		"too many paces":  {func(r *raw) { f := helloOf("bad"); f.Hello.Paces = make(loop.Paces, 65); r.say(f) }, "65 of them; at most 64", true},
+		"bad pace":        {func(r *raw) { f := helloOf("bad"); f.Hello.Throughput[0].Millis = -1; r.say(f) }, "50 samples in -1 ms", true},
+		"too many paces":  {func(r *raw) { f := helloOf("bad"); f.Hello.Throughput = make(loop.Paces, 65); r.say(f) }, "65 of them; at most 64", true},
 		"no slots":        {func(r *raw) { f := helloOf("bad"); f.Hello.Slots = 0; r.say(f) }, "0 slots", true},
 		"no generator":    {func(r *raw) { f := helloOf("bad"); f.Hello.Generators = nil; r.say(f) }, "0 generators", true},
 		"two hellos":      {func(r *raw) { r.say(helloOf("bad"), helloOf("bad")) }, "a frame that a worker does not send", false},
 		"a large bundle": {func(r *raw) {
 			f := delivered("bad", u[0])
-			f.Delivery.Made[0].Bundle = make([]byte, 1)
+			f.Delivery.Units[0].Bundle = make([]byte, 1)
 			r.say(helloOf("bad"), f)
 		}, "at most 0 come in a delivery", false},
 		"a hub's frame":      {func(r *raw) { r.say(helloOf("bad"), wire.Frame{Lease: &wire.Leases{}}) }, "a frame that a worker does not send", false},
@@ -148,21 +148,21 @@ func TestBadWorkersAreToldAndCutOff(t *testing.T) {
 		"endless credit":     {func(r *raw) { r.say(helloOf("bad"), wire.Frame{Credit: &wire.Credit{Free: 1 << 40}}) }, "at most 20 together", false},
 		"negative credit":    {func(r *raw) { r.say(helloOf("bad"), wire.Frame{Credit: &wire.Credit{Free: -1}}) }, "1 or more", false},
 		"another's area":     {func(r *raw) { r.say(helloOf("bad"), delivered("good", other)) }, `a delivery of "good" from "bad"`, false},
-		"another's lease":    {func(r *raw) { r.say(helloOf("bad"), wire.Frame{Failed: &wire.Answer{Unit: other.ID()}}) }, "is not with this worker", false},
-		"nothing made":       {func(r *raw) { f := delivered("bad", other); f.Delivery.Made = nil; r.say(helloOf("bad"), f) }, "0 units of 0 samples", false},
+		"another's lease":    {func(r *raw) { r.say(helloOf("bad"), wire.Frame{Failed: &wire.UnitStatus{Unit: other.ID()}}) }, "is not with this worker", false},
+		"nothing made":       {func(r *raw) { f := delivered("bad", other); f.Delivery.Units = nil; r.say(helloOf("bad"), f) }, "0 units of 0 samples", false},
 		"too much at a time": {func(r *raw) { r.say(helloOf("bad"), delivered("bad", units(171, 3)...)) }, "171 units of 513 samples", false},
 		"a unit that is none": {func(r *raw) {
 			f := delivered("bad", other)
-			f.Delivery.Made[0].Unit = "c.1-t0-0-0-0"
+			f.Delivery.Units[0].Unit = "c.1-t0-0-0-0"
 			r.say(helloOf("bad"), f)
 		}, "is not a unit", false},
 		"rows of another unit": {func(r *raw) {
 			f := delivered("bad", other)
-			f.Delivery.Made[0].Unit = u[13].ID()
+			f.Delivery.Units[0].Unit = u[13].ID()
 			r.say(helloOf("bad"), f)
 		}, "the unit's next index is", false},
 		"rows that are none":  {func(r *raw) { f := delivered("bad", other); f.Delivery.Rows = []byte("x"); r.say(helloOf("bad"), f) }, "rows: not readable", false},
-		"time that runs back": {func(r *raw) { f := delivered("bad", other); f.Delivery.Made[0].Millis = -1; r.say(helloOf("bad"), f) }, "is not a time", false},
+		"time that runs back": {func(r *raw) { f := delivered("bad", other); f.Delivery.Units[0].Millis = -1; r.say(helloOf("bad"), f) }, "is not a time", false},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -217,13 +217,13 @@ func TestDeliveryWithoutALease(t *testing.T) {
 	r.want("a welcome", welcome)
 	r.want("staged", func(f wire.Frame) bool { return f.Staged != nil && f.Staged[0].Unit == u.ID() })
 	f := r.want("committed", func(f wire.Frame) bool { return f.Committed != nil })
-	if *f.Committed[0].Standing != (wire.Standing{Fresh: 1, Rejected: 1}) {
-		t.Errorf("standing %+v", f.Committed[0].Standing)
+	if *f.Committed[0].Counts != (wire.SampleCounts{Fresh: 1, Rejected: 1}) {
+		t.Errorf("standing %+v", f.Committed[0].Counts)
 	}
 	r.say(delivered("w", u)) // and again
 	f = r.want("committed", func(f wire.Frame) bool { return f.Committed != nil })
-	if f.Committed[0].Standing.Duplicate != 1 {
-		t.Errorf("standing %+v", f.Committed[0].Standing)
+	if f.Committed[0].Counts.Duplicate != 1 {
+		t.Errorf("standing %+v", f.Committed[0].Counts)
 	}
 }
 
@@ -243,9 +243,9 @@ func TestDeliveryOfSeveral(t *testing.T) {
 	if f := r.want("staged", func(f wire.Frame) bool { return f.Staged != nil }); len(f.Staged) != 4 {
 		t.Errorf("staged: %+v", f.Staged)
 	}
-	for i, of := range []func(wire.Frame) []wire.Answer{
-		func(f wire.Frame) []wire.Answer { return f.Committed }, func(f wire.Frame) []wire.Answer { return f.Again },
-		func(f wire.Frame) []wire.Answer { return f.Refused }, func(f wire.Frame) []wire.Answer { return f.Later },
+	for i, of := range []func(wire.Frame) []wire.UnitStatus{
+		func(f wire.Frame) []wire.UnitStatus { return f.Committed }, func(f wire.Frame) []wire.UnitStatus { return f.Again },
+		func(f wire.Frame) []wire.UnitStatus { return f.Refused }, func(f wire.Frame) []wire.UnitStatus { return f.Later },
 	} {
 		if a := of(r.want("an answer", func(f wire.Frame) bool { return of(f) != nil })); len(a) != 1 || a[0].Unit != u[i].ID() {
 			t.Errorf("answer %d: %+v", i, a)

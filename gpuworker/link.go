@@ -101,7 +101,7 @@ func (a *Agent) stayConnected() {
 		if a.runCtx.Err() != nil {
 			return
 		}
-		if time.Since(start) > maxReconnect || errors.Is(err, leadersocket.ErrMoved) {
+		if time.Since(start) > maxReconnect || errors.Is(err, leadersocket.ErrLeaderChanged) {
 			backoff.Reset() // the connection was healthy, or the new leader is known
 			lastWarning = time.Time{}
 		}
@@ -118,7 +118,7 @@ func (a *Agent) stayConnected() {
 
 // connect runs one connection until it closes, and returns the cause.
 func (a *Agent) connect() error {
-	dialer := leadersocket.Dialer{Client: a.client, Transport: a.o.Transport, Path: "/v1/workers", Subprotocol: Subprotocol, Silence: a.o.Silence,
+	dialer := leadersocket.Dialer{Client: a.client, Transport: a.o.Transport, Path: "/v1/workers", Subprotocol: Subprotocol, SilenceTimeout: a.o.Silence,
 		Wrap: func(conn net.Conn) net.Conn { return &stream{Conn: conn} }}
 	o, err := dialer.Dial(a.runCtx)
 	if err != nil {
@@ -130,7 +130,7 @@ func (a *Agent) connect() error {
 	// A server that ignores the close handshake must not prolong shutdown beyond Grace.
 	defer context.AfterFunc(a.graceCtx, func() { _ = o.Conn.Close() })()
 	defer func() { <-l.socket.closed }()
-	defer context.AfterFunc(o.Over, func() { l.socket.end(context.Cause(o.Over)) })()
+	defer context.AfterFunc(o.Context, func() { l.socket.end(context.Cause(o.Context)) })()
 
 	// From here on, units are returned over this link: each is listed in its hello or leased over it.
 	a.mu.Lock()
@@ -193,7 +193,7 @@ func (l *link) handleWelcome(g *wire.Greeting) {
 	a := l.agent
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	l.welcomed, l.maxInline, l.cluster, l.wantsGPUs, l.acceptsErrors = true, g.Small, g.Cluster, g.Cards, g.Errors
+	l.welcomed, l.maxInline, l.cluster, l.wantsGPUs, l.acceptsErrors = true, g.MaxInline, g.Cluster, g.GPUs, g.Errors
 	l.direct, l.wantsRateLimits, l.metered = g.Direct && !a.customStage, g.Waiting, g.Metered
 	a.sendMeters()
 	l.sendGPUs()
@@ -298,7 +298,7 @@ func (a *Agent) accept(t task) error {
 }
 
 // handleReplies routes responses to the goroutines that deliver their units.
-func (l *link) handleReplies(answers []wire.Answer, k replyKind) error {
+func (l *link) handleReplies(answers []wire.UnitStatus, k replyKind) error {
 	for _, item := range answers {
 		u, err := loop.ParseUnit(item.Unit)
 		if err != nil {
@@ -311,7 +311,7 @@ func (l *link) handleReplies(answers []wire.Answer, k replyKind) error {
 			continue // answered before, on a connection that was lost
 		}
 		select {
-		case h.replies <- reply{link: l, kind: k, problem: item.Problem, standing: item.Standing}:
+		case h.replies <- reply{link: l, kind: k, problem: item.Problem, standing: item.Counts}:
 		default:
 			return &loop.Error{Field: "unit", Problem: fmt.Sprintf("more answers about %s than it was delivered for", u.ID())}
 		}

@@ -48,7 +48,7 @@ func (a *Agent) addToMeter(t task) *loop.Meter {
 func (a *Agent) sendMeters() {
 	var recent []loop.Meter
 	for key, m := range a.meters {
-		if l := a.link; l != nil && l.metered && l.cluster == key.cluster && time.Since(m.at) < resendWindow && len(recent) < wire.MaxHolds {
+		if l := a.link; l != nil && l.metered && l.cluster == key.cluster && time.Since(m.at) < resendWindow && len(recent) < wire.MaxAnnounced {
 			recent = append(recent, m.Meter)
 		}
 	}

@@ -133,7 +133,7 @@ func (s *session) handshake(request context.Context) error {
 	s.hub.bindToTerm(s, term)
 	_, wantsGPUs := s.hub.o.Dispatcher.(CardWatcher)
 	_, metered := s.hub.o.Receiver.(meterReader)
-	s.socket.post(wire.Frame{Welcome: &wire.Greeting{Small: s.hub.o.Small, Cluster: s.hub.o.Cluster, Cards: wantsGPUs, Errors: true, Waiting: true, Metered: metered, Direct: s.hub.o.Uploads != nil}})
+	s.socket.post(wire.Frame{Welcome: &wire.Greeting{MaxInline: s.hub.o.Small, Cluster: s.hub.o.Cluster, GPUs: wantsGPUs, Errors: true, Waiting: true, Metered: metered, Direct: s.hub.o.Uploads != nil}})
 	return nil
 }
 
@@ -189,8 +189,8 @@ func (s *session) handle(f *wire.Frame) error {
 		return s.handleRateLimited(f.Waiting)
 	case f.Meters != nil:
 		return s.handleMeters(f.Meters)
-	case f.Cards != nil:
-		return s.handleGPUs(f.Cards)
+	case f.GPUs != nil:
+		return s.handleGPUs(f.GPUs)
 	case f.Drain != nil:
 		return s.forwardCredits(0)
 	}
@@ -198,8 +198,8 @@ func (s *session) handle(f *wire.Frame) error {
 }
 
 func (s *session) handleGPUs(gpus []loop.Card) error {
-	if len(gpus) > wire.MaxCards {
-		return &loop.Error{Field: "cards", Problem: fmt.Sprintf("%d cards; at most %d are allowed", len(gpus), wire.MaxCards)}
+	if len(gpus) > wire.MaxGPUs {
+		return &loop.Error{Field: "cards", Problem: fmt.Sprintf("%d cards; at most %d are allowed", len(gpus), wire.MaxGPUs)}
 	}
 	for i := range gpus {
 		for _, text := range []*string{&gpus[i].ID, &gpus[i].Name, &gpus[i].Slowed, &gpus[i].Fault} {
@@ -244,8 +244,8 @@ func (s *session) handleDelivery(delivery *wire.Delivery) error {
 			Remedy: "a worker delivers what lies in its own staging area"}
 	}
 	bytes := 0
-	for i := range delivery.Made {
-		n := len(delivery.Made[i].Bundle)
+	for i := range delivery.Units {
+		n := len(delivery.Units[i].Bundle)
 		if limit := s.hub.o.Small; n > limit {
 			return &loop.Error{Field: "delivery.bundle", Problem: fmt.Sprintf("%d bytes; at most %d come in a delivery", n, limit),
 				Remedy: "stage larger bundles"}
@@ -272,7 +272,7 @@ func (s *session) handleDelivery(delivery *wire.Delivery) error {
 			s.judging -= len(deliveries)
 			s.mu.Unlock()
 		}
-		later := lists.Map(delivery.Made, func(m wire.Made) wire.Answer { return wire.Answer{Unit: m.Unit, Problem: "not now"} })
+		later := lists.Map(delivery.Units, func(m wire.FinishedUnit) wire.UnitStatus { return wire.UnitStatus{Unit: m.Unit, Problem: "not now"} })
 		s.socket.post(wire.Frame{Later: later})
 		return nil
 	}
@@ -289,7 +289,7 @@ func (s *session) handleDelivery(delivery *wire.Delivery) error {
 // sendStaged sends the first response to deliveries (C9). It is not urgent: a bundle staged over HTTP was durable
 // when that request returned, and an inline bundle is small.
 func (s *session) sendStaged(deliveries []loop.Delivery) {
-	all := make([]wire.Answer, len(deliveries))
+	all := make([]wire.UnitStatus, len(deliveries))
 	for i := range deliveries {
 		all[i].Unit = deliveries[i].Unit.ID()
 	}
@@ -298,10 +298,10 @@ func (s *session) sendStaged(deliveries []loop.Delivery) {
 
 // sendFinal sends the final response to deliveries (C9).
 func (s *session) sendFinal(deliveries []loop.Delivery, answers []loop.Answer) {
-	var committed, again, refused, later []wire.Answer
+	var committed, again, refused, later []wire.UnitStatus
 	for i, result := range answers {
 		u, st := deliveries[i].Unit, result.Standing
-		a := wire.Answer{Unit: u.ID()}
+		a := wire.UnitStatus{Unit: u.ID()}
 		if result.Err != nil {
 			a.Problem = wire.Clip(result.Err.Error())
 		}
@@ -309,7 +309,7 @@ func (s *session) sendFinal(deliveries []loop.Delivery, answers []loop.Answer) {
 		case result.Err == nil && st.Again:
 			again = append(again, a)
 		case result.Err == nil:
-			a.Standing = &wire.Standing{Fresh: st.Fresh, Duplicate: st.Duplicate, Stale: st.Stale, Closed: st.Closed, Rejected: st.Rejected}
+			a.Counts = &wire.SampleCounts{Fresh: st.Fresh, Duplicate: st.Duplicate, Stale: st.Stale, Closed: st.Closed, Rejected: st.Rejected}
 			committed = append(committed, a)
 		case isRefusal(result.Err):
 			refused = append(refused, a)
@@ -352,7 +352,7 @@ func (s *session) removeLease(u loop.Unit) bool {
 }
 
 // handleRateLimited handles a report that a unit's generator is rate limited.
-func (s *session) handleRateLimited(a *wire.Answer) error {
+func (s *session) handleRateLimited(a *wire.UnitStatus) error {
 	u, err := loop.ParseUnit(a.Unit)
 	if keeper, ok := s.hub.o.Receiver.(UsageKeeper); ok && err == nil {
 		keeper.RateLimited(s.id, u, wire.Clip(a.Problem))
@@ -361,7 +361,7 @@ func (s *session) handleRateLimited(a *wire.Answer) error {
 }
 
 // handleFailed handles a returned unit. A worker may return only its own units.
-func (s *session) handleFailed(a *wire.Answer) error {
+func (s *session) handleFailed(a *wire.UnitStatus) error {
 	u, err := loop.ParseUnit(a.Unit)
 	if err != nil {
 		return err

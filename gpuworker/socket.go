@@ -256,7 +256,7 @@ func (s *socket) writeFrame(b []byte) error {
 // closeGracefully writes the queued frames, if the peer still reads, and then discards input until the peer
 // closes too.
 func (s *socket) closeGracefully() {
-	if cause := context.Cause(s.ctx); errors.Is(cause, errSlow) || errors.Is(cause, leadersocket.ErrMoved) {
+	if cause := context.Cause(s.ctx); errors.Is(cause, errSlow) || errors.Is(cause, leadersocket.ErrLeaderChanged) {
 		return // the peer is not reading
 	}
 	s.timing.writeWithin = min(s.timing.writeWithin, linger)

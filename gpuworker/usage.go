@@ -33,6 +33,6 @@ func (a *Agent) reportRateLimited(u loop.Unit, reason string) {
 	defer a.mu.Unlock()
 	if l := a.link; l != nil && l.wantsRateLimits && time.Since(a.lastRateLimitReport) >= rateLimitReportInterval {
 		a.lastRateLimitReport = time.Now()
-		l.socket.post(wire.Frame{Waiting: &wire.Answer{Unit: u.ID(), Problem: wire.Clip(reason)}})
+		l.socket.post(wire.Frame{Waiting: &wire.UnitStatus{Unit: u.ID(), Problem: wire.Clip(reason)}})
 	}
 }

@@ -126,9 +126,9 @@ func TestBadBytes(t *testing.T) {
 		"text":                      piece{opcode: websocket.TextMessage, payload: []byte("{}")}.bytes(),
 		"no CBOR":                   piece{opcode: websocket.BinaryMessage, payload: []byte{0xff}}.bytes(),
 		"a lease from a worker":     binaryOf(wire.Frame{Lease: &wire.Leases{Leases: []wire.Lease{{Unit: units(1, 2)[0].ID(), Generator: "echo"}}}}),
-		"committed from a worker":   binaryOf(wire.Frame{Committed: []wire.Answer{{Unit: units(1, 2)[0].ID()}}}),
-		"staged from a worker":      binaryOf(wire.Frame{Staged: []wire.Answer{{Unit: units(1, 2)[0].ID()}}}),
-		"fails another's lease":     binaryOf(wire.Frame{Failed: &wire.Answer{Unit: units(60, 2)[50].ID()}}),
+		"committed from a worker":   binaryOf(wire.Frame{Committed: []wire.UnitStatus{{Unit: units(1, 2)[0].ID()}}}),
+		"staged from a worker":      binaryOf(wire.Frame{Staged: []wire.UnitStatus{{Unit: units(1, 2)[0].ID()}}}),
+		"fails another's lease":     binaryOf(wire.Frame{Failed: &wire.UnitStatus{Unit: units(60, 2)[50].ID()}}),
 		"another's staging area":    binaryOf(delivered("good", units(60, 2)[50])),
 		"hangs up within a frame":   binaryOf(wire.Frame{Credit: &wire.Credit{Free: 1}})[:4],
 		"hangs up within a message": pieces(wire.Frame{Credit: &wire.Credit{Free: 1}}, 2)[:8],
@@ -319,7 +319,7 @@ func script(t *testing.T, play func(say func(...wire.Frame), hear func() wire.Fr
 // unit once, delivers it once, and goes on.
 func TestReplayedAnswers(t *testing.T) {
 	u := units(3, 2)
-	of := func(i int) []wire.Answer { return []wire.Answer{{Unit: u[i].ID()}} }
+	of := func(i int) []wire.UnitStatus { return []wire.UnitStatus{{Unit: u[i].ID()}} }
 	all := func(i int) []wire.Frame {
 		return []wire.Frame{{Staged: of(i)}, {Committed: of(i)}, {Again: of(i)}, {Refused: of(i)}, {Later: of(i)}}
 	}
@@ -337,7 +337,7 @@ func TestReplayedAnswers(t *testing.T) {
 			return f
 		}
 		delivery := func(i int) {
-			await("a delivery", func(f wire.Frame) bool { return f.Delivery != nil && f.Delivery.Made[0].Unit == u[i].ID() })
+			await("a delivery", func(f wire.Frame) bool { return f.Delivery != nil && f.Delivery.Units[0].Unit == u[i].ID() })
 		}
 		await("a hello", func(f wire.Frame) bool { return f.Hello != nil })
 		say(all(0)...) // before it is even welcome
@@ -412,22 +412,22 @@ func TestAnothersUnit(t *testing.T) {
 	}
 	thief := dial(t, s)
 	thief.say(helloOf("thief"), delivered("thief", u[0]))
-	if f := thief.want("committed", func(f wire.Frame) bool { return f.Committed != nil }); f.Committed[0].Standing.Fresh != 2 {
-		t.Errorf("%+v", f.Committed[0].Standing)
+	if f := thief.want("committed", func(f wire.Frame) bool { return f.Committed != nil }); f.Committed[0].Counts.Fresh != 2 {
+		t.Errorf("%+v", f.Committed[0].Counts)
 	}
-	thief.say(wire.Frame{Failed: &wire.Answer{Unit: u[0].ID()}})
+	thief.say(wire.Frame{Failed: &wire.UnitStatus{Unit: u[0].ID()}})
 	thief.wantRefusal("is not with this worker", false)
 	owner.say(delivered("owner", u[0]), delivered("owner", u[1]))
-	stood := map[string]wire.Standing{} // they are judged side by side
+	stood := map[string]wire.SampleCounts{} // they are judged side by side
 	for range 2 {
 		f := owner.want("committed", func(f wire.Frame) bool { return f.Committed != nil })
-		stood[f.Committed[0].Unit] = *f.Committed[0].Standing
+		stood[f.Committed[0].Unit] = *f.Committed[0].Counts
 	}
-	if stood[u[0].ID()] != (wire.Standing{Duplicate: 2}) || stood[u[1].ID()] != (wire.Standing{Fresh: 2}) {
+	if stood[u[0].ID()] != (wire.SampleCounts{Duplicate: 2}) || stood[u[1].ID()] != (wire.SampleCounts{Fresh: 2}) {
 		t.Errorf("they stood %+v", stood)
 	}
 	// A unit that has had its final response can no longer be returned.
-	owner.say(wire.Frame{Failed: &wire.Answer{Unit: u[1].ID()}})
+	owner.say(wire.Frame{Failed: &wire.UnitStatus{Unit: u[1].ID()}})
 	owner.wantRefusal("is not with this worker", false)
 }
 

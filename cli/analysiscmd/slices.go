@@ -136,7 +136,7 @@ func errorExpression(c *cli.Context, t *tablefile.LoadedTable) (string, error) {
 	for _, name := range names {
 		if hint == "" && verdictName.MatchString(name) {
 			if expression, _, err := t.Wrong(c.Context, name); expression != "" && err == nil {
-				hint = "; try --error " + humanize.ShellWord(expression)
+				hint = "; try --error " + humanize.ShellQuote(expression)
 			}
 		}
 	}

@@ -162,7 +162,7 @@ func writeOtherComponents(w io.Writer, d *api.Decision) {
 	}
 	if evaluation > 0 {
 		counted := lists.Map(sources, func(source string) string { return humanize.Thousands(quotas[source]) + " " + source })
-		fmt.Fprintf(w, "For evaluation, never for training: %s.\n", humanize.Printable(strings.Join(humanize.Few(counted, 6), ", ")))
+		fmt.Fprintf(w, "For evaluation, never for training: %s.\n", humanize.Printable(strings.Join(humanize.Abbreviate(counted, 6), ", ")))
 	}
 }
 

@@ -122,7 +122,7 @@ func summariseChanges(first bool, changes []loop.PolicyChange) string {
 	case len(changes) == 0:
 		return "nothing"
 	}
-	return strings.Join(humanize.Few(lists.Map(changes, loop.PolicyChange.String), maxShown), "; ")
+	return strings.Join(humanize.Abbreviate(lists.Map(changes, loop.PolicyChange.String), maxShown), "; ")
 }
 
 func policyDiffCommand() *cli.Command {

@@ -237,5 +237,5 @@ func UnlistedText(unlisted map[string]int64) string {
 		return cmp.Or(cmp.Compare(unlisted[b], unlisted[a]), strings.Compare(a, b))
 	})
 	counted := lists.Map(values, func(v string) string { return fmt.Sprintf("%q %s×", v, humanize.Thousands(unlisted[v])) })
-	return strings.Join(humanize.Few(counted, maxUnlistedShown), ", ")
+	return strings.Join(humanize.Abbreviate(counted, maxUnlistedShown), ", ")
 }

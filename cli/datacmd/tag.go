@@ -150,7 +150,7 @@ func tagCheck(c *cli.Context, images string) error {
 	options := map[string]any{"pictures": images, "tagger": c.String("tagger"), "column": c.String("column"), "count": c.Int("count"), "terminal": c.Bool("terminal"), "port": c.Int("port")}
 	result, err := runTagger[checkedImages](c, "check", options)
 	return cmdutil.ShowResult(c, result, err, func(w io.Writer, result *checkedImages) {
-		fmt.Fprintf(w, "%d images are checked. To estimate shares for all images: hone tag apply %s\n", result.Checked, humanize.ShellWord(images))
+		fmt.Fprintf(w, "%d images are checked. To estimate shares for all images: hone tag apply %s\n", result.Checked, humanize.ShellQuote(images))
 	})
 }
 
@@ -187,7 +187,7 @@ func writeTagged(w io.Writer, a *taggedImages) {
 	}
 	cmdutil.WriteOptional(w, "Tags are in %s.\n", humanize.Printable(a.Tags))
 	if a.Observations != "" {
-		fmt.Fprintf(w, "To use this for drift detection and targets: hone observations push %s --space %s --source NAME\n", humanize.ShellWord(a.Observations), cmp.Or(a.Space, "SPACE"))
+		fmt.Fprintf(w, "To use this for drift detection and targets: hone observations push %s --space %s --source NAME\n", humanize.ShellQuote(a.Observations), cmp.Or(a.Space, "SPACE"))
 	}
 }
 

@@ -27,7 +27,7 @@ type classIndex struct {
 	segmented, crowds, empty int
 	// Counts of images that have an EXIF orientation, that have no labels, and that are GIFs.
 	rotated, unlabelled, gifs int
-	outside                   annotation.Outside
+	outside                   annotation.OutOfBounds
 }
 
 // indexClasses scans the export's images and registers their classes with the server. Class numbers belong to the
@@ -57,7 +57,7 @@ func (e *Export) indexClasses(ctx context.Context, clip bool) (*classIndex, erro
 			c.polygons = c.polygons && (o.Crowd || len(o.Points) == 0 && len(o.Polygons()) == 1)
 			c.segmented += boolToInt(o.Runs != nil || o.Segmentation != nil)
 			c.crowds += boolToInt(o.Crowd)
-			c.empty += boolToInt(!o.Seen())
+			c.empty += boolToInt(!o.HasArea())
 		}
 	}
 	if images > 0 && c.unlabelled == images {

@@ -108,7 +108,7 @@ func finishCOCO(ctx context.Context, e *Export) error {
 		n := int64(0)
 		return forEachImage(func(id int64, record *imageRecord) error {
 			for i := range record.Objects {
-				if !record.Objects[i].Seen() {
+				if !record.Objects[i].HasArea() {
 					continue
 				}
 				n++

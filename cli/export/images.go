@@ -39,7 +39,7 @@ type imageRecord struct {
 	// Rotated is set if the image has an EXIF orientation.
 	Rotated bool `json:"rotated,omitempty"`
 	// Outside counts the labels that were clipped to the image.
-	Outside annotation.Outside `json:"outside,omitzero"`
+	Outside annotation.OutOfBounds `json:"outside,omitzero"`
 }
 
 // clip restricts the objects to the image. It affects only labels that were imported from COCO or YOLO: all others were
@@ -78,14 +78,14 @@ func (p *imageWriter) write(group []entry, _ []string) error {
 			return fmt.Errorf("%s: %w; hone sample withdraw %s withdraws it, and hone dataset publish creates a version without it; the labels gate rejects such samples",
 				x.row.Key, err, x.row.Digest)
 		}
-		labelled := annotated != nil && slices.ContainsFunc(annotated.Declares, annotation.Kind.Locates)
+		labelled := annotated != nil && slices.ContainsFunc(annotated.Kinds, annotation.Kind.Locates)
 		if annotated == nil || !labelled && !imported { // YOLO has no label file for an image without objects
 			return fmt.Errorf("%s: %w", x.row.Key, p.e.unlabelledError())
 		}
 		_, ext, _ := strings.Cut(annotated.Name, ".")
 		line := imageRecord{File: x.row.Key + "." + ext, SHA256: sha256.Sum256(annotated.Content), Width: annotated.Width, Height: annotated.Height,
 			Sample: x.row.Digest, Weight: jsonFloat(x.row.Weight), Objects: annotated.Objects,
-			MadeBy: x.row.MadeBy, Example: x.row.Example, Unlabelled: !labelled, Rotated: annotated.Orientation != 1, Outside: annotated.Outside}
+			MadeBy: x.row.MadeBy, Example: x.row.Example, Unlabelled: !labelled, Rotated: annotated.Orientation != 1, Outside: annotated.OutOfBounds}
 		// Images are not synced individually: a rerun detects a file lost in a power failure by its digest.
 		if err := writeAtomic(filepath.Join(p.e.target.dir, imagesDir, line.File), annotated.Content); err != nil {
 			return err

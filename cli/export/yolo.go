@@ -45,7 +45,7 @@ func finishYOLO(ctx context.Context, e *Export) error {
 		p.clip()
 		var lines bytes.Buffer
 		for i := range p.Objects {
-			if o := &p.Objects[i]; o.Seen() && !o.Crowd {
+			if o := &p.Objects[i]; o.HasArea() && !o.Crowd {
 				fmt.Fprintf(&lines, "%d%s\n", index.number[o.Class], index.yoloCoordinates(o, points, float64(p.Width), float64(p.Height)))
 			}
 		}

@@ -154,7 +154,7 @@ func (s *Source) noteUnmatchedFactors(columns []string, space *loop.Space, o *Op
 	})
 	if len(unmatchedFactors) > 0 && len(unusedColumns) > 0 {
 		s.Notes = append(s.Notes, fmt.Sprintf("No column matches these factors: %s. These columns match no factor and go into label.json: %s. To map a column to a factor: --rename %s",
-			abbreviate(unmatchedFactors), abbreviate(unusedColumns), humanize.ShellWord(unusedColumns[0]+"="+unmatchedFactors[0])))
+			abbreviate(unmatchedFactors), abbreviate(unusedColumns), humanize.ShellQuote(unusedColumns[0]+"="+unmatchedFactors[0])))
 	}
 }
 

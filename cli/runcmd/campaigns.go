@@ -147,7 +147,7 @@ func (r *run) createCampaigns(ctx context.Context, name string, seed int) error 
 func (r *run) explainCreateError(err error) error {
 	err = fmt.Errorf("the server refused %s: %w", r.path(r.campaign.name), err)
 	if flags := r.gateFlags(); r.remote != "" && len(flags) > 0 {
-		return fmt.Errorf("%w\nWith --server, the server or a gate machine must run the project's gates, as with --gate-cmd %s", err, humanize.ShellWord(flags[0]))
+		return fmt.Errorf("%w\nWith --server, the server or a gate machine must run the project's gates, as with --gate-cmd %s", err, humanize.ShellQuote(flags[0]))
 	}
 	return err
 }

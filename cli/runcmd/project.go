@@ -166,7 +166,7 @@ func (p *project) withRemedy(err error) error {
 	}
 	packages := "PACKAGE"
 	if exists("requirements.txt") {
-		packages = "-r " + humanize.ShellWord(p.path("requirements.txt"))
+		packages = "-r " + humanize.ShellQuote(p.path("requirements.txt"))
 	}
 	return fmt.Errorf("%w\nA Python package is missing. Activate the environment that has it, or install it: %s -m pip install %s", err, python(), packages)
 }

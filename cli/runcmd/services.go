@@ -66,7 +66,7 @@ func prepareEnvironment(binary string) error {
 // python returns the interpreter that the default commands use.
 func python() string {
 	path, _ := exec.LookPath("python3")
-	return humanize.ShellWord(cmp.Or(path, "python3"))
+	return humanize.ShellQuote(cmp.Or(path, "python3"))
 }
 
 // background runs f until the returned function is called. If f ends before that, it ends the run.

@@ -75,7 +75,7 @@ Examples:
 func writeNextSteps(w io.Writer, out *initResult) {
 	fmt.Fprintf(w, "Wrote %d files; %s explains them. Next:\n\n", len(out.Files), filepath.Join(out.Dir, "README.md"))
 	if out.Dir != "." {
-		fmt.Fprintf(w, "   cd %s\n", humanize.ShellWord(out.Dir))
+		fmt.Fprintf(w, "   cd %s\n", humanize.ShellQuote(out.Dir))
 	}
 	if slices.Contains(out.Files, "requirements.txt") {
 		fmt.Fprintln(w, "   pip install -r requirements.txt")

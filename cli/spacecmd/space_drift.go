@@ -109,7 +109,7 @@ func retargetHint(c *cli.Context, space string) string {
 	}
 	for _, flag := range []string{"since", "source"} {
 		if value := c.String(flag); value != "" {
-			command += " --" + flag + " " + humanize.ShellWord(value)
+			command += " --" + flag + " " + humanize.ShellQuote(value)
 		}
 	}
 	return command

@@ -98,7 +98,7 @@ func foldSpellings(col *columnScan, sample []valueCount) candidate {
 	if spellings > 1 {
 		more = ", and likewise " + plural(spellings-1, "more spelling")
 	}
-	c.note = appendNote(c.note, fmt.Sprintf("%s%s (%s); --column %s=text keeps them apart", example, more, plural(int(rows), "row"), humanize.ShellWord(col.Name)))
+	c.note = appendNote(c.note, fmt.Sprintf("%s%s (%s); --column %s=text keeps them apart", example, more, plural(int(rows), "row"), humanize.ShellQuote(col.Name)))
 	return c
 }
 

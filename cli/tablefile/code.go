@@ -148,7 +148,7 @@ func (t *LoadedTable) Code(ctx context.Context, s Selection) (*Coded, error) {
 func (c *Coded) noteClasses() {
 	for _, f := range c.factors {
 		if fileColumn := c.table.File.Column(f.column.Name); fileColumn != nil && !fileColumn.classIDs && fileColumn.Kind == KindNumber && f.factor.Kind == loop.Categorical {
-			c.Notes = append(c.Notes, fmt.Sprintf("%s: its integers are treated as categories; --column %s=number gives them an order", fileColumn.Name, humanize.ShellWord(fileColumn.Name)))
+			c.Notes = append(c.Notes, fmt.Sprintf("%s: its integers are treated as categories; --column %s=number gives them an order", fileColumn.Name, humanize.ShellQuote(fileColumn.Name)))
 		}
 	}
 }

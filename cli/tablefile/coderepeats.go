@@ -86,10 +86,10 @@ func (c *Coded) groupByRepeats(ctx context.Context, profiles []profile, requeste
 		c.factors = slices.DeleteFunc(c.factors, func(f codedColumn) bool { return f.column.Name == best.column })
 		c.Left = append(slices.DeleteFunc(c.Left, func(l LeftOut) bool { return l.Column == best.column }), LeftOut{best.column, "the rows are grouped by it", true})
 		c.Notes = append(c.Notes, fmt.Sprintf("%s: %.0f values repeat in %d rows, and rows with the same value fail together, so they are grouped as by --group %s; --ignore %[4]s counts them as independent",
-			best.column, best.groups, c.table.Rows, humanize.ShellWord(best.column)))
+			best.column, best.groups, c.table.Rows, humanize.ShellQuote(best.column)))
 	case suspect.column != "":
 		c.Notes = append(c.Notes, fmt.Sprintf("Warning: rows with the same %s fail together (%.0f values). If it identifies an example, findings may be chance: add --group %s",
-			suspect.column, suspect.groups, humanize.ShellWord(suspect.column)))
+			suspect.column, suspect.groups, humanize.ShellQuote(suspect.column)))
 	}
 	return best.column, nil
 }

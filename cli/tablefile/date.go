@@ -129,7 +129,7 @@ func dateCandidates(rawSQL string, sample []valueCount, col *columnScan) []candi
 			first := map[string]string{"dmy": "day", "mdy": "month"}[order]
 			c.note = fmt.Sprintf("its dates begin with the %s (%q)", first, truncate(sample[0].text))
 			if d.maybeVersion {
-				c.note += fmt.Sprintf("; if they are not dates, use --column %s=text", humanize.ShellWord(col.Name))
+				c.note += fmt.Sprintf("; if they are not dates, use --column %s=text", humanize.ShellQuote(col.Name))
 			}
 		}
 		candidates = append(candidates, c)

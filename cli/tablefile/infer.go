@@ -40,7 +40,7 @@ const sampleSize = 2000
 func (f *TableFile) inferStringColumn(ctx context.Context, col *columnScan) (candidate, error) {
 	c, err := f.bestCandidate(ctx, col)
 	if word, rows := f.commonestMarker(col.Name); rows > 0 && c.kind == KindText && err == nil {
-		c.note = appendNote(c.note, fmt.Sprintf("%q (%s) is treated as a missing value; --keep %s makes it an ordinary value", word, plural(rows, "row"), humanize.ShellWord(word)))
+		c.note = appendNote(c.note, fmt.Sprintf("%q (%s) is treated as a missing value; --keep %s makes it an ordinary value", word, plural(rows, "row"), humanize.ShellQuote(word)))
 	}
 	return c, err
 }
@@ -99,7 +99,7 @@ func (f *TableFile) bestCandidate(ctx context.Context, col *columnScan) (candida
 		if col.integers < col.numbers { // 007.5 is a zero-padded number
 			return col.plainCandidate(), nil
 		}
-		asText.note = fmt.Sprintf("its numbers begin with zeros (%q), so they are read as text; --column %s=number reads them as numbers", firstZeroPadded(sample), humanize.ShellWord(col.Name))
+		asText.note = fmt.Sprintf("its numbers begin with zeros (%q), so they are read as text; --column %s=number reads them as numbers", firstZeroPadded(sample), humanize.ShellQuote(col.Name))
 		return asText, nil
 	}
 	// Some words mark a missing value only if the other values are not words.
@@ -134,13 +134,13 @@ func (f *TableFile) bestCandidate(ctx context.Context, col *columnScan) (candida
 		}
 	}
 	if len(matching) > 1 && matching[0].kind == KindDate && matching[1].kind == KindDate {
-		asText.note = fmt.Sprintf("%q may begin with the day or with the month, so its values are left as text; say --column %s=date:dmy or --column %[2]s=date:mdy", commonestValue(sample), humanize.ShellWord(col.Name))
+		asText.note = fmt.Sprintf("%q may begin with the day or with the month, so its values are left as text; say --column %s=date:dmy or --column %[2]s=date:mdy", commonestValue(sample), humanize.ShellQuote(col.Name))
 		return asText, nil
 	}
 	if len(matching) > 0 && !matching[0].optIn {
 		if matching[0].matched < col.nonNull {
 			matching[0].note = appendNote(matching[0].note, fmt.Sprintf("%s such as %q are treated as missing, because the others are %ss; --column %s=text keeps all values as text",
-				plural(int(placeholderRows), "value"), firstPlaceholder(sample, col.placeholders), matching[0].kind, humanize.ShellWord(col.Name)))
+				plural(int(placeholderRows), "value"), firstPlaceholder(sample, col.placeholders), matching[0].kind, humanize.ShellQuote(col.Name)))
 		}
 		return matching[0], nil
 	}
@@ -164,11 +164,11 @@ func (f *TableFile) bestCandidate(ctx context.Context, col *columnScan) (candida
 		// With so many distinct numbers the column is numeric, and the few other values are typos.
 		if typos := col.nonNull - runnerUp.matched; runnerUp.kind == KindNumber && typos*100 <= col.nonNull && col.distinct > 3*fewLevels {
 			runnerUp.note = fmt.Sprintf("%d of its %d values are numbers, and %s such as %q treated as missing; --column %s=text keeps all values as text",
-				runnerUp.matched, col.nonNull, plural(int(typos), "other"), truncate(example), humanize.ShellWord(col.Name))
+				runnerUp.matched, col.nonNull, plural(int(typos), "other"), truncate(example), humanize.ShellQuote(col.Name))
 			return runnerUp, nil
 		}
 		asText.note = fmt.Sprintf("%d of its %d values are %ss, but %q is not, so all are read as text; --column %s=%s treats the others as missing",
-			runnerUp.matched, col.nonNull, runnerUp.kind, truncate(example), humanize.ShellWord(col.Name), runnerUp.kind)
+			runnerUp.matched, col.nonNull, runnerUp.kind, truncate(example), humanize.ShellQuote(col.Name), runnerUp.kind)
 	}
 	return asText, nil
 }

@@ -240,10 +240,10 @@ func (f *TableFile) inferColumn(ctx context.Context, col *columnScan, c *FileCol
 	c.quantity = col.declaration.kind == "number"
 	c.classIDs = c.Kind == KindNumber && col.declaration.kind == "" && col.integers == col.nonNull && className.MatchString(col.Name)
 	if c.classIDs && col.distinct > fewLevels && col.distinct*3 < col.nonNull {
-		c.Decided = fmt.Sprintf("its numbers are treated as categories, not as quantities; --column %s=number bins them", humanize.ShellWord(col.Name))
+		c.Decided = fmt.Sprintf("its numbers are treated as categories, not as quantities; --column %s=number bins them", humanize.ShellQuote(col.Name))
 	}
 	if c.Kind == KindNumber && col.declaration.kind == "" && dateColumnName.MatchString(col.Name) && (inRange(col, 36526, 54788) || inRange(col, 946684800, 2524608000) || inRange(col, 946684800e3, 2524608000e3)) {
-		c.Decided = fmt.Sprintf("its numbers may be spreadsheet dates or Unix times; --column %s=date reads them as dates", humanize.ShellWord(col.Name))
+		c.Decided = fmt.Sprintf("its numbers may be spreadsheet dates or Unix times; --column %s=date reads them as dates", humanize.ShellQuote(col.Name))
 	}
 	return nil
 }

@@ -46,10 +46,10 @@ func ScenarioMembers(f *TableFile, space *loop.Space) ([]Member, error) {
 				known = append(known, space.Factors[i].Name)
 			}
 			return nil, &loop.Error{Field: f.Name, Problem: fmt.Sprintf("no factor of space %q is called %q", space.Name, c.Name),
-				Remedy: spec.Suggest(c.Name, known) + "; --column " + humanize.ShellWord(c.Name+"=ignore") + " leaves it out"}
+				Remedy: spec.Suggest(c.Name, known) + "; --column " + humanize.ShellQuote(c.Name+"=ignore") + " leaves it out"}
 		}
 		if slices.ContainsFunc(members, func(other Member) bool { return other.Name == m.Name }) {
-			return nil, &loop.Error{Field: f.Name, Problem: "two columns map to " + m.Name, Remedy: "leave one out: --column " + humanize.ShellWord(c.Name+"=ignore")}
+			return nil, &loop.Error{Field: f.Name, Problem: "two columns map to " + m.Name, Remedy: "leave one out: --column " + humanize.ShellQuote(c.Name+"=ignore")}
 		}
 		members = append(members, m)
 	}
@@ -69,7 +69,7 @@ func ExampleMembers(f *TableFile, space *loop.Space) ([]Member, error) {
 			m.setFactor(factor)
 		}
 		if strings.Contains(c.storedType, "BLOB") {
-			return nil, &loop.Error{Field: f.Name, Problem: fmt.Sprintf("column %q holds binary data, which must be given as files", c.Name), Remedy: "leave it out with --ignore " + humanize.ShellWord(c.Name)}
+			return nil, &loop.Error{Field: f.Name, Problem: fmt.Sprintf("column %q holds binary data, which must be given as files", c.Name), Remedy: "leave it out with --ignore " + humanize.ShellQuote(c.Name)}
 		}
 		members = append(members, m)
 	}

@@ -102,7 +102,7 @@ func (f *TableFile) plainNumberCandidate(ctx context.Context, col *columnScan) (
 	if err != nil {
 		return c, err
 	}
-	name := humanize.ShellWord(col.Name)
+	name := humanize.ShellQuote(col.Name)
 	if version := versionAmong(col.Name, sample); version != "" {
 		return candidate{kind: KindText, sql: col.raw,
 			note: fmt.Sprintf("values such as %q look like versions and are kept as text; --column %s=number reads them as numbers", version, name)}, nil
@@ -139,9 +139,9 @@ func (f *TableFile) pointAsThousands(ctx context.Context, col *columnScan) (c ca
 		return c, true, nil
 	}
 	if col.declaration.detail == "" {
-		c.note = fmt.Sprintf("%q is read as %s; if that is wrong, use --column %s=number:%s", example, readAs, humanize.ShellWord(col.Name), alternative)
+		c.note = fmt.Sprintf("%q is read as %s; if that is wrong, use --column %s=number:%s", example, readAs, humanize.ShellQuote(col.Name), alternative)
 		if alternative == "comma" {
-			c.note = fmt.Sprintf("the point in %q is read as a decimal point; if it separates thousands, say --column %s=number:comma", example, humanize.ShellWord(col.Name))
+			c.note = fmt.Sprintf("the point in %q is read as a decimal point; if it separates thousands, say --column %s=number:comma", example, humanize.ShellQuote(col.Name))
 		}
 	}
 	return c, true, nil

@@ -103,7 +103,7 @@ func numberCandidates(rawSQL string, sample []valueCount, col *columnScan, comma
 			joinNames(slices.DeleteFunc(units, func(unit string) bool { return unit == "" })))
 	case unknownUnit != "":
 		c.optIn = true
-		c.note = fmt.Sprintf("each value is a number followed by %q, and is read as text; --column %s=number reads the numbers", unknownUnit, humanize.ShellWord(col.Name))
+		c.note = fmt.Sprintf("each value is a number followed by %q, and is read as text; --column %s=number reads the numbers", unknownUnit, humanize.ShellQuote(col.Name))
 	case note != "":
 		c.note = note
 	case c.unit != "":
@@ -148,7 +148,7 @@ func (s *numberStyle) inferSeparators(bodies []string, comma bool, col *columnSc
 		// 7.000 km in a file with decimal commas.
 		s.comma, s.group = true, "."
 		if col.declaration.detail == "" {
-			note = fmt.Sprintf("%q is read as %s; if that is wrong, use --column %s=number:point", bodies[dotted], strings.ReplaceAll(bodies[dotted], ".", ""), humanize.ShellWord(col.Name))
+			note = fmt.Sprintf("%q is read as %s; if that is wrong, use --column %s=number:point", bodies[dotted], strings.ReplaceAll(bodies[dotted], ".", ""), humanize.ShellQuote(col.Name))
 		}
 		return note
 	case s.comma && thousands == best && col.declaration.detail != "comma":
@@ -163,7 +163,7 @@ func (s *numberStyle) inferSeparators(bodies []string, comma bool, col *columnSc
 			readAs, alternative = strings.ReplaceAll(first, ",", "."), "point"
 		}
 		if col.declaration.detail == "" {
-			note = fmt.Sprintf("%q is read as %s; if that is wrong, use --column %s=number:%s", first, readAs, humanize.ShellWord(col.Name), alternative)
+			note = fmt.Sprintf("%q is read as %s; if that is wrong, use --column %s=number:%s", first, readAs, humanize.ShellQuote(col.Name), alternative)
 		}
 		return note
 	case thousands > best:

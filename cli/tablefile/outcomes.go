@@ -270,7 +270,7 @@ func (o *OutcomeNames) unrecognisedError(f *TableFile, columns []*FileColumn, ha
 	if i < 0 || findByWords(unmapped[i].Words) != nil || label == nil || prediction == nil || label == prediction {
 		label, prediction = nil, nil
 	} else {
-		flags = append(flags, "--correct "+humanize.ShellWord(label.Name+"="+prediction.Name))
+		flags = append(flags, "--correct "+humanize.ShellQuote(label.Name+"="+prediction.Name))
 		unmapped = slices.Delete(unmapped, i, i+1)
 	}
 	for _, c := range columns {
@@ -287,11 +287,11 @@ func (o *OutcomeNames) unrecognisedError(f *TableFile, columns []*FileColumn, ha
 			rest = append(rest, c.Name)
 			continue
 		}
-		flags = append(flags, "--"+strings.ReplaceAll(unmapped[i].Name, "_", "-")+" "+humanize.ShellWord(c.Name))
+		flags = append(flags, "--"+strings.ReplaceAll(unmapped[i].Name, "_", "-")+" "+humanize.ShellQuote(c.Name))
 		unmapped = slices.Delete(unmapped, i, i+1)
 	}
 	if len(rest) > 0 {
-		flags = append(flags, "--ignore "+humanize.ShellWord(strings.Join(rest, ",")))
+		flags = append(flags, "--ignore "+humanize.ShellQuote(strings.Join(rest, ",")))
 	}
 	const maxShown = 12
 	more := ""
@@ -303,7 +303,7 @@ func (o *OutcomeNames) unrecognisedError(f *TableFile, columns []*FileColumn, ha
 		remedy = strings.Join(append([]string{"say what they are, or leave them out:"}, append(flags[:len(flags)-1], "--ignore '*'")...), " ")
 	}
 	if len(rest) > 0 && slices.ContainsFunc(o.Space.Factors, func(x loop.Factor) bool { return spec.Alike(x.Name, f.names()) < 0 }) {
-		remedy += "; if one is a factor: --rename " + humanize.ShellWord(rest[0]+"=FACTOR")
+		remedy += "; if one is a factor: --rename " + humanize.ShellQuote(rest[0]+"=FACTOR")
 	}
 	subject := fmt.Sprintf("no member of a row, factor of space %q or metric", o.Space.Name)
 	if o.Observed {
@@ -342,7 +342,7 @@ func (o *OutcomeNames) noteMisspelled(f *TableFile, ignored []string, members []
 	}
 	for _, column := range ignored {
 		if near := humanize.Nearest(column, unmapped); near != "" {
-			f.notes = append(f.notes, fmt.Sprintf("%s: the column is ignored, but resembles a factor (did you mean %q?); --rename %s uses it.", column, near, humanize.ShellWord(column+"=FACTOR")))
+			f.notes = append(f.notes, fmt.Sprintf("%s: the column is ignored, but resembles a factor (did you mean %q?); --rename %s uses it.", column, near, humanize.ShellQuote(column+"=FACTOR")))
 		}
 	}
 }

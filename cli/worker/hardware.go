@@ -27,10 +27,10 @@ func gpuFlags() []cli.Flag {
 type hardware struct {
 	kind  string
 	slots int
-	cards []gpu.Card
+	cards []gpu.Device
 	// faulty are the chosen GPUs that were unusable at the start. They have no slot, and are only
 	// reported.
-	faulty []gpu.Card
+	faulty []gpu.Device
 
 	mu sync.Mutex
 	// externalUse is the memory that processes outside the worker use on each GPU, in MiB.
@@ -93,11 +93,11 @@ func (h *hardware) selectGPUs(ctx context.Context, selection string, warnings io
 }
 
 // typeOf derives a worker type from the GPU model names, truncated to the length limit.
-func typeOf(cards []gpu.Card) string {
+func typeOf(cards []gpu.Device) string {
 	const maxLength = 64
 	var names []string
 	for _, card := range cards {
-		if name := strings.TrimPrefix(card.Name, string(card.Maker)+" "); !slices.Contains(names, name) {
+		if name := strings.TrimPrefix(card.Name, string(card.Vendor)+" "); !slices.Contains(names, name) {
 			names = append(names, name)
 		}
 	}
@@ -125,7 +125,7 @@ func (h *hardware) Gone(process int) error {
 	if len(h.cards) == 0 {
 		return nil
 	}
-	return gpu.Gone(context.Background(), &h.cards[process%len(h.cards)])
+	return gpu.CheckUsable(context.Background(), &h.cards[process%len(h.cards)])
 }
 
 // telemetryReader returns a function that reads GPU telemetry, or nil if there are no GPUs.
@@ -142,7 +142,7 @@ func (h *hardware) telemetryReader() func(context.Context) []loop.Card {
 			cards[i] = loop.Card{ID: c.ID, Name: c.Name, Memory: c.Memory, Others: h.externalUse[c.ID], Busy: -1, Used: -1, Celsius: -1, Watts: -1, Errors: -1}
 			for _, r := range readings {
 				if r.ID == c.ID {
-					cards[i].Busy, cards[i].Used, cards[i].Celsius, cards[i].Watts, cards[i].Slowed, cards[i].Errors, cards[i].Fault = r.Busy, r.Used, r.Celsius, r.Watts, r.Slowed, r.Errors, r.Fault
+					cards[i].Busy, cards[i].Used, cards[i].Celsius, cards[i].Watts, cards[i].Slowed, cards[i].Errors, cards[i].Fault = r.Utilisation, r.Used, r.Celsius, r.Watts, r.Throttled, r.Errors, r.Fault
 				}
 			}
 			if err != nil && cards[i].Celsius < 0 && cards[i].Busy < 0 && cards[i].Fault == "" {

@@ -71,7 +71,7 @@ func (h *hardware) poll(ctx context.Context) ([]gpu.Reading, []gpu.Process, erro
 		external := make(map[string]int64)
 		for _, p := range processes {
 			if isExternal(p.PID, os.Getpid()) {
-				external[p.Of] += p.Memory
+				external[p.DeviceID] += p.Memory
 			}
 		}
 		h.mu.Lock()
@@ -108,7 +108,7 @@ func isExternal(pid, worker int) bool {
 // there are none. The error says which GPUs could not be discovered, and why.
 func RoomToTry(ctx context.Context) (*program.Room, error) {
 	cards, err := gpu.Find(ctx)
-	cards = slices.DeleteFunc(cards, func(c gpu.Card) bool { return c.Fault != "" })
+	cards = slices.DeleteFunc(cards, func(c gpu.Device) bool { return c.Fault != "" })
 	if len(cards) == 0 {
 		return nil, err
 	}

@@ -28,7 +28,7 @@ esac
 		t.Fatal(err)
 	}
 	t.Setenv("PATH", folder+":/bin:/usr/bin")
-	h := &hardware{cards: []gpu.Card{{ID: "GPU-a", Of: "GPU-a", Memory: 80_000, Maker: gpu.NVIDIA}}}
+	h := &hardware{cards: []gpu.Device{{ID: "GPU-a", PhysicalID: "GPU-a", Memory: 80_000, Vendor: gpu.NVIDIA}}}
 	if sizes := h.Sizes(); !slices.Equal(sizes, []int64{80_000}) {
 		t.Errorf("before it has looked there are %v MiB", sizes)
 	}
@@ -72,7 +72,7 @@ func TestGeneratorLargerThanTheGPUs(t *testing.T) {
 		t.Fatal(err)
 	}
 	var said strings.Builder
-	(&hardware{cards: []gpu.Card{{Memory: 80_000}, {Memory: 40_000}}}).warnOfOversized(generators, &said)
+	(&hardware{cards: []gpu.Device{{Memory: 80_000}, {Memory: 40_000}}}).warnOfOversized(generators, &said)
 	if want := "generator large-80001 gets no work here: it needs 80001 MiB of GPU memory, and the largest GPU has 80000 MiB\n"; said.String() != want {
 		t.Errorf("it says %q", &said)
 	}

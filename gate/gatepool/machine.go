@@ -108,7 +108,7 @@ func (m *Machine) connect(stop context.Context) (err error) {
 	defer cancel(nil)
 	disarmAbort := context.AfterFunc(stop, func() { cancel(nil) }) // there is nothing to finish before the hello
 	defer disarmAbort()
-	dialer := leadersocket.Dialer{Client: m.o.Client, Transport: m.o.Transport, Path: Path, Subprotocol: Subprotocol, Silence: leaderSilence}
+	dialer := leadersocket.Dialer{Client: m.o.Client, Transport: m.o.Transport, Path: Path, Subprotocol: Subprotocol, SilenceTimeout: leaderSilence}
 	opened, err := dialer.Dial(ctx)
 	if err != nil {
 		return err
@@ -122,7 +122,7 @@ func (m *Machine) connect(stop context.Context) (err error) {
 		running.Wait()
 		err = context.Cause(ctx)
 	}()
-	context.AfterFunc(opened.Over, s.close)
+	context.AfterFunc(opened.Context, s.close)
 	running.Go(func() { s.sendHeartbeats(ctx.Done(), func() {}) })
 	first, err := s.receive()
 	if err != nil {

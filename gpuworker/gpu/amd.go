@@ -79,7 +79,7 @@ func entryOf(entries []jsonObject, index int) jsonObject {
 
 // amdGPU is a GPU with the UUID by which the runtime knows it, which is not amd-smi's.
 type amdGPU struct {
-	Card
+	Device
 	hipUUID string
 }
 
@@ -100,36 +100,36 @@ func listAMD(ctx context.Context) ([]amdGPU, error) {
 	})
 	var gpus []amdGPU
 	for _, entry := range listed {
-		c := Card{Index: parseNumber[int](entry.at("gpu")), ID: entry.at("uuid"), Bus: entry.at("bdf"), Memory: -1, Maker: AMD}
+		c := Device{Index: parseNumber[int](entry.at("gpu")), ID: entry.at("uuid"), Bus: entry.at("bdf"), Memory: -1, Vendor: AMD}
 		// Partitions may share a UUID, and it is made from a serial number that some GPUs lack.
 		if c.ID == "" || c.ID == "N/A" || uuids[c.ID] > 1 || strings.HasSuffix(c.ID, "-000000000000") {
 			c.ID = syntheticID(c.Bus, c.Index)
 		}
-		c.Of = c.ID
+		c.PhysicalID = c.ID
 		gpus = append(gpus, amdGPU{c, entry.at("hip_uuid")})
 	}
 	return gpus, err
 }
 
-func findAMD(ctx context.Context) ([]Card, error) {
+func findAMD(ctx context.Context) ([]Device, error) {
 	gpus, err := listAMD(ctx)
 	if gpus = visibleToHIP(gpus); len(gpus) == 0 {
 		return nil, err
 	}
 	static, err := runAMD(ctx, "static", "-g", "all")
-	cards := make([]Card, len(gpus))
+	cards := make([]Device, len(gpus))
 	for i, g := range gpus {
 		s := entryOf(static, g.Index)
 		g.Name, g.Memory, g.Driver = cmp.Or(s.at("asic", "market_name"), "AMD GPU"), parseNumber[int64](s.at("vram", "size")), s.at("driver", "version")
-		cards[i] = g.Card
+		cards[i] = g.Device
 	}
-	slices.SortFunc(cards, func(a, b Card) int { return a.Index - b.Index })
+	slices.SortFunc(cards, func(a, b Device) int { return a.Index - b.Index })
 	return cards, err
 }
 
-// readAMD reads the GPUs. It leaves Slowed empty: amd-smi's throttle_status does not tell heat from
+// readAMD reads the GPUs. It leaves Throttled empty: amd-smi's throttle_status does not tell heat from
 // the normal power limit, and on some models it is THROTTLED even when they idle.
-func readAMD(ctx context.Context, cards []Card) ([]Reading, error) {
+func readAMD(ctx context.Context, cards []Device) ([]Reading, error) {
 	if len(cards) == 0 {
 		return nil, nil
 	}
@@ -150,7 +150,7 @@ func readAMD(ctx context.Context, cards []Card) ([]Reading, error) {
 			r.Fault = "amd-smi no longer lists this GPU"
 			out = append(out, r)
 		} else if m := entryOf(metrics, listed[i].Index); m != nil {
-			out = append(out, Reading{ID: c.ID, Busy: parseNumber[int](m.at("usage", "gfx_activity")), Used: parseNumber[int64](m.at("mem_usage", "used_vram")),
+			out = append(out, Reading{ID: c.ID, Utilisation: parseNumber[int](m.at("usage", "gfx_activity")), Used: parseNumber[int64](m.at("mem_usage", "used_vram")),
 				Celsius: parseNumber[int](m.at("temperature", "hotspot")), Watts: parseNumber[int](m.at("power", "socket_power")), Errors: parseNumber[int64](m.at("ecc", "total_uncorrectable_count"))})
 		}
 	}

@@ -44,7 +44,7 @@ func TestOutputsOfAMD(t *testing.T) {
 			t.Fatalf("%s: %+v", layout, cards)
 		}
 		readings, err := Read(t.Context(), cards)
-		if want := []Reading{{ID: cards[0].ID, Busy: 88, Used: -1, Celsius: 60, Watts: 501}}; err != nil || !slices.Equal(readings, want) {
+		if want := []Reading{{ID: cards[0].ID, Utilisation: 88, Used: -1, Celsius: 60, Watts: 501}}; err != nil || !slices.Equal(readings, want) {
 			t.Errorf("%s: %+v, %v", layout, readings, err)
 		}
 	}
@@ -101,7 +101,7 @@ func TestIdentityOfAMD(t *testing.T) {
 		if err != nil || len(r) != 3 || r[0].Celsius != 60 || r[1].Fault == "" || r[2].Celsius != 62 {
 			t.Errorf("%s: %+v, %v", uuid, r, err)
 		}
-		if lost, good := Gone(t.Context(), &cards[1]), Gone(t.Context(), &cards[2]); lost == nil || good != nil {
+		if lost, good := CheckUsable(t.Context(), &cards[1]), CheckUsable(t.Context(), &cards[2]); lost == nil || good != nil {
 			t.Errorf("%s: gone: %v, and %v", uuid, lost, good)
 		}
 	}

@@ -16,22 +16,22 @@ import (
 	"hone/loop"
 )
 
-// Card is a GPU or a MIG instance of one.
-type Card struct {
+// Device is a GPU or a MIG instance of one.
+type Device struct {
 	// Index is the GPU's number on the machine, from 0. MIG instances have the index of their GPU.
 	Index int
 	// ID is its UUID or, if it has no unique one, its host name, bus address and number.
 	ID string
-	// Of is the ID of the physical GPU: the parent of a MIG instance, otherwise ID.
-	Of string
+	// PhysicalID is the ID of the physical GPU: the parent of a MIG instance, otherwise ID.
+	PhysicalID string
 	// Name is the model, such as "NVIDIA H100 80GB HBM3", and Memory the usable memory in MiB.
 	Name   string
 	Memory int64
 	Driver string
 	// Bus is the PCI address.
 	Bus string
-	// Maker is the vendor, which determines the tool used to query the GPU.
-	Maker Maker
+	// Vendor is the vendor, which determines the tool used to query the GPU.
+	Vendor Vendor
 	// Fault says why the GPU was unusable when it was discovered; empty if it works.
 	Fault string
 
@@ -39,20 +39,20 @@ type Card struct {
 	ordinal int
 }
 
-// Maker is a GPU vendor.
-type Maker string
+// Vendor is a GPU vendor.
+type Vendor string
 
 // The supported vendors.
 const (
-	NVIDIA Maker = "NVIDIA"
-	AMD    Maker = "AMD"
+	NVIDIA Vendor = "NVIDIA"
+	AMD    Vendor = "AMD"
 )
 
 // Environment makes a GPU the only one that CUDA or HIP shows to a process. EGL and Vulkan ignore
 // those variables, so it also has the GPU's number and PCI address, for a renderer to select it by.
-func (c *Card) Environment() []string {
+func (c *Device) Environment() []string {
 	var env []string
-	if c.Maker == AMD {
+	if c.Vendor == AMD {
 		// ROCR_VISIBLE_DEVICES is inherited, and the number counts within it. HIP reads
 		// CUDA_VISIBLE_DEVICES as an alias, and some frameworks require the two to agree.
 		env = []string{fmt.Sprint(hipVisible, "=", c.ordinal), fmt.Sprint(cudaVisible, "=", c.ordinal)}
@@ -71,7 +71,7 @@ func (c *Card) Environment() []string {
 // Find lists the GPUs that the scheduler's *_VISIBLE_DEVICES variables leave to this process,
 // NVIDIA's first. Those that cannot be used have a Fault. The error says what else went wrong, and
 // may come with GPUs: a failure of one vendor's tool does not hide the other vendor's GPUs.
-func Find(ctx context.Context) ([]Card, error) {
+func Find(ctx context.Context) ([]Device, error) {
 	nvidia, nvidiaErr := findNVIDIA(ctx)
 	nvidia, visibleErr := visibleToCUDA(nvidia)
 	amd, amdErr := findAMD(ctx)
@@ -100,8 +100,8 @@ func busAddress(text string) string {
 
 // Choose selects GPUs by the value of --gpus: "all", or a comma-separated list of indexes and IDs. An ID may be
 // abbreviated to a unique prefix.
-func Choose(cards []Card, selection string) ([]Card, error) {
-	reject := func(problem, remedy string) ([]Card, error) {
+func Choose(cards []Device, selection string) ([]Device, error) {
+	reject := func(problem, remedy string) ([]Device, error) {
 		return nil, &loop.Error{Field: "--gpus", Problem: problem, Remedy: remedy}
 	}
 	if len(cards) == 0 {
@@ -110,15 +110,15 @@ func Choose(cards []Card, selection string) ([]Card, error) {
 	if selection == "all" {
 		return cards, nil
 	}
-	var chosen []Card
+	var chosen []Device
 	for word := range strings.SplitSeq(selection, ",") {
 		word = strings.TrimSpace(word)
-		found := slices.DeleteFunc(slices.Clone(cards), func(c Card) bool {
+		found := slices.DeleteFunc(slices.Clone(cards), func(c Device) bool {
 			number, err := strconv.Atoi(word)
 			return (err != nil || c.Index != number) && (err == nil || word == "" || !strings.HasPrefix(strings.ToLower(c.ID), strings.ToLower(word)))
 		})
 		if len(found) == 0 && isUUID(word) { // the driver no longer reports the UUID of a lost GPU
-			if i := slices.IndexFunc(cards, func(c Card) bool { return c.Fault != "" && !isUUID(c.ID) && !slices.Contains(chosen, c) }); i >= 0 {
+			if i := slices.IndexFunc(cards, func(c Device) bool { return c.Fault != "" && !isUUID(c.ID) && !slices.Contains(chosen, c) }); i >= 0 {
 				found = cards[i : i+1]
 			}
 		}
@@ -129,7 +129,7 @@ func Choose(cards []Card, selection string) ([]Card, error) {
 			return reject(fmt.Sprintf("%d GPUs have IDs that begin with %q", len(found), word), "give a longer prefix")
 		}
 		for _, c := range found {
-			if slices.ContainsFunc(chosen, func(other Card) bool { return other.ID == c.ID }) {
+			if slices.ContainsFunc(chosen, func(other Device) bool { return other.ID == c.ID }) {
 				return reject(fmt.Sprintf("GPU %q is named twice", word), "name it once; --per-gpu 2 runs two processes on each")
 			}
 			chosen = append(chosen, c)
@@ -156,6 +156,6 @@ func explainNoGPUs() string {
 	return why
 }
 
-func describeCards(cards []Card) string {
-	return strings.Join(lists.Map(cards, func(c Card) string { return fmt.Sprintf("%d (%s, %s)", c.Index, c.Name, c.ID) }), ", ")
+func describeCards(cards []Device) string {
+	return strings.Join(lists.Map(cards, func(c Device) string { return fmt.Sprintf("%d (%s, %s)", c.Index, c.Name, c.ID) }), ", ")
 }

@@ -64,10 +64,10 @@ func TestNVIDIAGPUs(t *testing.T) {
 	if err != nil || len(readings) != 3 {
 		t.Fatalf("%v: %+v", err, readings)
 	}
-	if want := (Reading{ID: cards[0].ID, Busy: 97, Used: 70211, Celsius: 84, Watts: 688, Slowed: "heat or power, by the hardware", Errors: 2}); readings[0] != want {
+	if want := (Reading{ID: cards[0].ID, Utilisation: 97, Used: 70211, Celsius: 84, Watts: 688, Throttled: "heat or power, by the hardware", Errors: 2}); readings[0] != want {
 		t.Errorf("%+v, want %+v", readings[0], want)
 	}
-	if r := readings[1]; r.ID != cards[1].ID || r.Busy != -1 || r.Slowed != "" {
+	if r := readings[1]; r.ID != cards[1].ID || r.Utilisation != -1 || r.Throttled != "" {
 		t.Errorf("%+v", r)
 	}
 }
@@ -173,7 +173,7 @@ func TestFaults(t *testing.T) {
 	driver(t, "nvidia-smi", "echo 'Failed to initialize NVML: Unknown Error'; exit 255")
 	readings := read("(PCI:0000:3b:00): 79, pid='<unknown>', name=<unknown>, GPU has fallen off the bus.",
 		"(PCI:0000:3b:00): 154, GPU recovery action changed from 0x0 (None) to 0x2 (Node Reboot Required)")
-	if len(readings) != 2 || readings[0].ID != cards[1].ID || readings[0].Fault != "Xid 79, 15h46m12s after the machine's start: GPU has fallen off the bus." || readings[0].Busy != -1 {
+	if len(readings) != 2 || readings[0].ID != cards[1].ID || readings[0].Fault != "Xid 79, 15h46m12s after the machine's start: GPU has fallen off the bus." || readings[0].Utilisation != -1 {
 		t.Errorf("%+v", readings)
 	}
 	kernelLog = filepath.Join(t.TempDir(), "none")

@@ -9,7 +9,7 @@
 // # Failures
 //
 // A machine without these tools has no GPUs, which is not an error. If a tool fails, the error includes its output. A
-// tool that hangs is killed after [Patience], and the error says so. A value that a GPU does not report is -1.
+// tool that hangs is killed after [ToolTimeout], and the error says so. A value that a GPU does not report is -1.
 //
 // One bad GPU does not hide the others: when nvidia-smi fails as a whole, each GPU is queried by
 // itself. A GPU that is lost or needs a reset is still listed, with a fault.

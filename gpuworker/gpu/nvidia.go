@@ -18,17 +18,17 @@ import (
 func isUUID(id string) bool { return strings.HasPrefix(id, "GPU-") || strings.HasPrefix(id, "MIG-") }
 
 // selector is the argument that restricts nvidia-smi to the whole GPU of c.
-func selector(c *Card) string {
-	if isUUID(c.Of) {
-		return "--id=" + c.Of
+func selector(c *Device) string {
+	if isUUID(c.PhysicalID) {
+		return "--id=" + c.PhysicalID
 	}
 	return "--id=" + strconv.Itoa(c.Index)
 }
 
 // physicalGPUs keeps one element of cards for each physical GPU.
-func physicalGPUs(cards []Card) (physical []Card) {
+func physicalGPUs(cards []Device) (physical []Device) {
 	for _, c := range cards {
-		if !slices.ContainsFunc(physical, func(other Card) bool { return other.Of == c.Of }) {
+		if !slices.ContainsFunc(physical, func(other Device) bool { return other.PhysicalID == c.PhysicalID }) {
 			physical = append(physical, c)
 		}
 	}
@@ -40,7 +40,7 @@ const unknownField = "not a valid field"
 
 // runNVIDIA runs nvidia-smi for all GPUs. One lost GPU makes that fail, so it then runs it for each
 // of cards, and returns the outputs of those that answer.
-func runNVIDIA(ctx context.Context, cards []Card, arguments ...string) (string, error) {
+func runNVIDIA(ctx context.Context, cards []Device, arguments ...string) (string, error) {
 	out, err := runTool(ctx, "nvidia-smi", arguments...)
 	if err == nil || isTimeout(err) || len(cards) == 0 || strings.Contains(err.Error(), unknownField) {
 		return out, err
@@ -61,7 +61,7 @@ func runNVIDIA(ctx context.Context, cards []Card, arguments ...string) (string, 
 }
 
 // query runs nvidia-smi --query-SUBJECT and returns one row of fields per GPU or other listed item.
-func query(ctx context.Context, cards []Card, subject string, fields ...string) ([][]string, error) {
+func query(ctx context.Context, cards []Device, subject string, fields ...string) ([][]string, error) {
 	out, err := runNVIDIA(ctx, cards, "--query-"+subject+"="+strings.Join(fields, ","), "--format=csv,noheader,nounits")
 	var rows [][]string
 	for line := range strings.Lines(out) {
@@ -74,8 +74,8 @@ func query(ctx context.Context, cards []Card, subject string, fields ...string) 
 }
 
 // rowOf is the row that begins with the UUID of c's whole GPU, or nil.
-func rowOf(rows [][]string, c *Card) []string {
-	row, _ := lists.First(rows, func(row []string) bool { return row[0] == c.Of || !isUUID(row[0]) && !isUUID(c.Of) })
+func rowOf(rows [][]string, c *Device) []string {
+	row, _ := lists.First(rows, func(row []string) bool { return row[0] == c.PhysicalID || !isUUID(row[0]) && !isUUID(c.PhysicalID) })
 	return row
 }
 
@@ -88,22 +88,22 @@ var (
 	unusable = regexp.MustCompile(`Unable to determine the device handle.*|GPU is lost|GPU requires reset|No devices were found`)
 )
 
-func newNVIDIA(index int, uuid, name, bus string) Card {
+func newNVIDIA(index int, uuid, name, bus string) Device {
 	if !isUUID(uuid) {
 		uuid = syntheticID(bus, index)
 	}
-	return Card{Index: index, ID: uuid, Of: uuid, Name: name, Memory: -1, Bus: bus, Maker: NVIDIA}
+	return Device{Index: index, ID: uuid, PhysicalID: uuid, Name: name, Memory: -1, Bus: bus, Vendor: NVIDIA}
 }
 
 // parseList reads nvidia-smi -L: the GPUs, the MIG instances of each, and a line for each lost GPU.
-func parseList(out string) (gpus []Card, instances map[string][]Card, lost []string) {
-	instances = make(map[string][]Card)
+func parseList(out string) (gpus []Device, instances map[string][]Device, lost []string) {
+	instances = make(map[string][]Device)
 	for line := range strings.Lines(out) {
 		if m := gpuLine.FindStringSubmatch(line); m != nil {
 			gpus = append(gpus, newNVIDIA(parseNumber[int](m[1]), m[3], m[2], ""))
 		} else if m := instanceLine.FindStringSubmatch(line); m != nil && len(gpus) > 0 {
 			parentID := gpus[len(gpus)-1].ID
-			instances[parentID] = append(instances[parentID], Card{ID: m[3], Name: " MIG " + m[1], ordinal: parseNumber[int](m[2])})
+			instances[parentID] = append(instances[parentID], Device{ID: m[3], Name: " MIG " + m[1], ordinal: parseNumber[int](m[2])})
 		} else if unusable.MatchString(line) && busAddress(line) != "" {
 			lost = append(lost, oneLine(line))
 		}
@@ -112,7 +112,7 @@ func parseList(out string) (gpus []Card, instances map[string][]Card, lost []str
 }
 
 // listNVIDIA lists the physical GPUs, including those that do not answer, and their MIG instances.
-func listNVIDIA(ctx context.Context) ([]Card, map[string][]Card, error) {
+func listNVIDIA(ctx context.Context) ([]Device, map[string][]Device, error) {
 	out, err := runTool(ctx, "nvidia-smi", "-L")
 	if isTimeout(err) {
 		return nil, nil, err
@@ -122,13 +122,15 @@ func listNVIDIA(ctx context.Context) ([]Card, map[string][]Card, error) {
 	if isTimeout(err) || len(rows)+len(listed)+len(lost) == 0 {
 		return nil, nil, err
 	}
-	var gpus []Card
+	var gpus []Device
 	for _, row := range rows {
 		c := newNVIDIA(parseNumber[int](row[0]), row[1], row[2], row[5])
 		c.Memory, c.Driver, c.Fault = parseNumber[int64](row[3]), row[4], unusable.FindString(strings.Join(row, "\n"))
 		gpus = append(gpus, c)
 	}
-	has := func(index int) bool { return slices.ContainsFunc(gpus, func(c Card) bool { return c.Index == index }) }
+	has := func(index int) bool {
+		return slices.ContainsFunc(gpus, func(c Device) bool { return c.Index == index })
+	}
 	for _, c := range listed {
 		if !has(c.Index) {
 			c.Fault = cmp.Or(err, errors.New("nvidia-smi lists it, but reports nothing about it")).Error()
@@ -142,19 +144,19 @@ func listNVIDIA(ctx context.Context) ([]Card, map[string][]Card, error) {
 			gpus = append(gpus, c)
 		}
 	}
-	slices.SortFunc(gpus, func(a, b Card) int { return a.Index - b.Index })
+	slices.SortFunc(gpus, func(a, b Device) int { return a.Index - b.Index })
 	return gpus, instances, nil
 }
 
-func findNVIDIA(ctx context.Context) ([]Card, error) {
+func findNVIDIA(ctx context.Context) ([]Device, error) {
 	gpus, instances, err := listNVIDIA(ctx)
 	if len(gpus) == 0 {
 		return nil, err
 	}
-	responsive := slices.DeleteFunc(slices.Clone(gpus), func(c Card) bool { return c.Fault != "" })
+	responsive := slices.DeleteFunc(slices.Clone(gpus), func(c Device) bool { return c.Fault != "" })
 	readings, readErr := readNVIDIA(ctx, responsive)
 	details, reportErr := queryReport(ctx, responsive)
-	var cards []Card
+	var cards []Device
 	for _, c := range gpus {
 		if i := slices.IndexFunc(readings, func(r Reading) bool { return r.ID == c.ID }); i >= 0 {
 			c.Fault = readings[i].Fault
@@ -192,7 +194,7 @@ var throttleReasons = []struct {
 var recoveryActions = []string{"Reset", "Reboot", "Drain P2P", "Drain and Reset"}
 
 // readNVIDIA reads the physical GPUs of cards. Fault is set for those that are unusable now.
-func readNVIDIA(ctx context.Context, cards []Card) ([]Reading, error) {
+func readNVIDIA(ctx context.Context, cards []Device) ([]Reading, error) {
 	if len(cards) == 0 {
 		return nil, nil
 	}
@@ -210,7 +212,7 @@ func readNVIDIA(ctx context.Context, cards []Card) ([]Reading, error) {
 	for _, c := range physicalGPUs(cards) {
 		row := rowOf(rows, &c)
 		if row == nil {
-			r := emptyReading(c.Of)
+			r := emptyReading(c.PhysicalID)
 			output, runErr := runTool(ctx, "nvidia-smi", selector(&c), "--query-gpu=uuid", "--format=csv,noheader")
 			if exit, ok := errors.AsType[*toolError](runErr); ok {
 				output = exit.output
@@ -220,15 +222,15 @@ func readNVIDIA(ctx context.Context, cards []Card) ([]Reading, error) {
 			}
 			continue
 		}
-		r := Reading{ID: c.Of, Busy: parseNumber[int](row[1]), Used: parseNumber[int64](row[2]), Celsius: parseNumber[int](row[3]), Watts: parseNumber[int](row[4]), Errors: parseNumber[int64](row[5]),
+		r := Reading{ID: c.PhysicalID, Utilisation: parseNumber[int](row[1]), Used: parseNumber[int64](row[2]), Celsius: parseNumber[int](row[3]), Watts: parseNumber[int](row[4]), Errors: parseNumber[int64](row[5]),
 			Fault: unusable.FindString(strings.Join(row, "\n"))}
 		if action := rowOf(actions, &c); r.Fault == "" && action != nil && slices.Contains(recoveryActions, action[1]) {
 			r.Fault = fmt.Sprintf("the driver asks for the recovery action %q", action[1])
 		}
 		if bits, err := strconv.ParseUint(strings.TrimPrefix(row[6], "0x"), 16, 64); err == nil {
 			for _, s := range throttleReasons {
-				if bits&s.bits != 0 && r.Slowed == "" {
-					r.Slowed = s.reason
+				if bits&s.bits != 0 && r.Throttled == "" {
+					r.Throttled = s.reason
 				}
 			}
 		}

@@ -47,7 +47,7 @@ done
 exit $status
 `
 
-func find(t *testing.T) []Card {
+func find(t *testing.T) []Device {
 	t.Helper()
 	cards, err := Find(t.Context())
 	if err != nil {
@@ -79,11 +79,11 @@ func TestOneBadGPU(t *testing.T) {
 		if len(r) != 3 || r[0].Celsius != 40 || r[2].Celsius != 42 || r[0].Fault+r[2].Fault != "" || !says(r[1].Fault, fault) {
 			t.Errorf("%s: read %+v", state, r)
 		}
-		if bad, good := Gone(t.Context(), &before[1]), Gone(t.Context(), &before[2]); (bad == nil) != (fault == "") || good != nil {
+		if bad, good := CheckUsable(t.Context(), &before[1]), CheckUsable(t.Context(), &before[2]); (bad == nil) != (fault == "") || good != nil {
 			t.Errorf("%s: gone: %v, and %v", state, bad, good)
 		}
 		// These use only graphics, so --query-compute-apps would not list them.
-		if got, err := Processes(t.Context(), before); err != nil || !slices.Contains(got, Process{PID: 72, Of: "GPU-2", Memory: 349}) {
+		if got, err := Processes(t.Context(), before); err != nil || !slices.Contains(got, Process{PID: 72, DeviceID: "GPU-2", Memory: 349}) {
 			t.Errorf("%s: processes %+v, %v", state, got, err)
 		}
 	}
@@ -102,7 +102,7 @@ func TestDetailsOfNVIDIA(t *testing.T) {
 		t.Errorf("%d MiB, %q", c.Memory, c.Environment())
 	}
 	t.Setenv("STATE", "brake")
-	if r, err := Read(t.Context(), cards); err != nil || r[1].Slowed != "its power supply" {
+	if r, err := Read(t.Context(), cards); err != nil || r[1].Throttled != "its power supply" {
 		t.Errorf("%+v, %v", r, err)
 	}
 	t.Setenv("STATE", "mig")

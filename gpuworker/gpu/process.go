@@ -5,15 +5,15 @@ import "context"
 // Process is a process that uses GPU memory.
 type Process struct {
 	PID int
-	// Of is the ID of the GPU or MIG instance, and Memory the process's usage there, in MiB.
-	Of     string
-	Memory int64
+	// DeviceID is the ID of the GPU or MIG instance, and Memory the process's usage there, in MiB.
+	DeviceID string
+	Memory   int64
 }
 
 // Processes lists the compute and graphics processes on NVIDIA GPUs; AMD's are left out. In a
 // container, current drivers list the container's processes by their IDs there, and old ones by
 // their IDs on the host.
-func Processes(ctx context.Context, cards []Card) ([]Process, error) {
+func Processes(ctx context.Context, cards []Device) ([]Process, error) {
 	cards = filterByVendor(NVIDIA, cards)
 	details, err := queryReport(ctx, cards)
 	if len(cards) == 0 || isTimeout(err) {
@@ -21,7 +21,7 @@ func Processes(ctx context.Context, cards []Card) ([]Process, error) {
 	}
 	var out []Process
 	add := func(pid, memory, gpuID string) {
-		if p := (Process{PID: parseNumber[int](pid), Memory: parseNumber[int64](memory), Of: gpuID}); p.PID > 0 && p.Memory > 0 {
+		if p := (Process{PID: parseNumber[int](pid), Memory: parseNumber[int64](memory), DeviceID: gpuID}); p.PID > 0 && p.Memory > 0 {
 			out = append(out, p)
 		}
 	}
@@ -33,9 +33,9 @@ func Processes(ctx context.Context, cards []Card) ([]Process, error) {
 		return out, err
 	}
 	for _, c := range cards {
-		instance, ok := details[c.Of].instance(c.ordinal)
-		for _, p := range details[c.Of].Processes {
-			if c.ID == c.Of || ok && p.migIDs == instance.migIDs {
+		instance, ok := details[c.PhysicalID].instance(c.ordinal)
+		for _, p := range details[c.PhysicalID].Processes {
+			if c.ID == c.PhysicalID || ok && p.migIDs == instance.migIDs {
 				add(p.PID, p.Memory, c.ID)
 			}
 		}

@@ -11,14 +11,14 @@ import (
 // GPU, except for Used.
 type Reading struct {
 	ID string
-	// Busy is the GPU utilisation, in percent of time.
-	Busy int
+	// Utilisation is the GPU utilisation, in percent of time.
+	Utilisation int
 	// Used is the memory in use, in MiB.
 	Used int64
 	// Celsius and Watts are the temperature and the power draw.
 	Celsius, Watts int
-	// Slowed says why the GPU is throttled under load (heat or power); empty if it is not.
-	Slowed string
+	// Throttled says why the GPU is throttled under load (heat or power); empty if it is not.
+	Throttled string
 	// Errors counts uncorrected ECC errors since the driver was loaded.
 	Errors int64
 	// Fault says that the GPU is lost or needs a reset, and gives the last Xid error in the
@@ -28,29 +28,29 @@ type Reading struct {
 
 // emptyReading is a reading without values.
 func emptyReading(id string) Reading {
-	return Reading{ID: id, Busy: -1, Used: -1, Celsius: -1, Watts: -1, Errors: -1}
+	return Reading{ID: id, Utilisation: -1, Used: -1, Celsius: -1, Watts: -1, Errors: -1}
 }
 
 // Read samples the GPUs' telemetry. A GPU that does not respond is omitted, or has only its Fault if that is known; the
 // error gives the cause.
-func Read(ctx context.Context, cards []Card) ([]Reading, error) {
+func Read(ctx context.Context, cards []Device) ([]Reading, error) {
 	nvidia, nvidiaErr := readNVIDIA(ctx, filterByVendor(NVIDIA, cards))
 	amd, amdErr := readAMD(ctx, filterByVendor(AMD, cards))
 	physical, xids := append(nvidia, amd...), faults()
 	var instances report
-	if !isTimeout(nvidiaErr) && slices.ContainsFunc(cards, func(c Card) bool { return c.ID != c.Of }) {
+	if !isTimeout(nvidiaErr) && slices.ContainsFunc(cards, func(c Device) bool { return c.ID != c.PhysicalID }) {
 		instances, _ = queryReport(ctx, filterByVendor(NVIDIA, cards)) // without it, their memory use is unknown
 	}
 	var out []Reading
 	for _, c := range cards {
 		r := emptyReading(c.ID)
-		i := slices.IndexFunc(physical, func(r Reading) bool { return r.ID == c.Of })
+		i := slices.IndexFunc(physical, func(r Reading) bool { return r.ID == c.PhysicalID })
 		if i >= 0 {
 			r = physical[i]
 			r.ID = c.ID
 		}
-		if c.ID != c.Of {
-			_, r.Used = instances[c.Of].instanceMemory(c.ordinal)
+		if c.ID != c.PhysicalID {
+			_, r.Used = instances[c.PhysicalID].instanceMemory(c.ordinal)
 		}
 		if xid := xids[busAddress(c.Bus)]; xid != "" {
 			r.Fault = strings.TrimSuffix(xid+"; "+r.Fault, "; ")
@@ -62,22 +62,22 @@ func Read(ctx context.Context, cards []Card) ([]Reading, error) {
 	return out, errors.Join(nvidiaErr, amdErr)
 }
 
-func filterByVendor(maker Maker, cards []Card) []Card {
-	return slices.DeleteFunc(slices.Clone(cards), func(c Card) bool { return c.Maker != maker })
+func filterByVendor(maker Vendor, cards []Device) []Device {
+	return slices.DeleteFunc(slices.Clone(cards), func(c Device) bool { return c.Vendor != maker })
 }
 
-// Gone says why no new process can use a GPU: it is lost, or needs a reset. It returns nil if the
+// CheckUsable says why no new process can use a GPU: it is lost, or needs a reset. It returns nil if the
 // GPU works, and if that is unknown, since a driver that hangs may come back.
-func Gone(ctx context.Context, c *Card) error {
+func CheckUsable(ctx context.Context, c *Device) error {
 	read := readNVIDIA
-	if c.Maker == AMD {
+	if c.Vendor == AMD {
 		read = readAMD
 	}
-	readings, err := read(ctx, []Card{*c})
+	readings, err := read(ctx, []Device{*c})
 	switch {
 	case len(readings) > 0 && readings[0].Fault != "":
 		return errors.New(readings[0].Fault)
-	case len(readings) == 0 && c.Maker == NVIDIA && !isTimeout(err):
+	case len(readings) == 0 && c.Vendor == NVIDIA && !isTimeout(err):
 		return err
 	}
 	return nil

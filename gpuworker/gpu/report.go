@@ -42,7 +42,7 @@ type instanceReport struct {
 	Memory memoryReport `xml:"fb_memory_usage"`
 }
 
-func queryReport(ctx context.Context, cards []Card) (report, error) {
+func queryReport(ctx context.Context, cards []Device) (report, error) {
 	if len(cards) == 0 {
 		return nil, nil
 	}

@@ -13,8 +13,8 @@ import (
 	"hone/internal/child"
 )
 
-// Patience is the timeout for one run of a vendor's tool.
-const Patience = 20 * time.Second
+// ToolTimeout is the timeout for one run of a vendor's tool.
+const ToolTimeout = 20 * time.Second
 
 // runTool runs a vendor's tool and returns its standard output, also when it fails: nvidia-smi lists
 // the GPUs that work and then exits with an error. A tool that is not installed prints nothing.
@@ -23,7 +23,7 @@ func runTool(ctx context.Context, program string, arguments ...string) (string, 
 	if err != nil {
 		return "", nil //nolint:nilerr // a machine without the tool has no GPU of that vendor
 	}
-	ctx, cancel := context.WithTimeout(ctx, Patience)
+	ctx, cancel := context.WithTimeout(ctx, ToolTimeout)
 	defer cancel()
 	command := child.Command(ctx, path, arguments...)
 	command.WaitDelay = time.Second // it may hang in the kernel, where no signal reaches it

@@ -20,14 +20,14 @@ const (
 	MaxFrame      = 8 << 20
 	MaxHello      = 1 << 20   // before a worker is admitted
 	MaxChunk      = 256 << 10 // of a definition: a slow link has ten seconds to send it
-	MaxSmall      = 1 << 20   // of an inline bundle
-	MaxHolds      = 4096
+	MaxInline     = 1 << 20   // of an inline bundle
+	MaxAnnounced  = 4096
 	MaxSlots      = 1024
 	maxText       = 4 << 10 // of a problem
 	maxLeases     = 4096    // in one frame
 	maxGenerators = 256     // generators of a worker
 	maxVersion    = 128     // bytes of a generator's version
-	MaxCards      = 256     // of a worker
+	MaxGPUs       = 256     // of a worker
 )
 
 // Frame is one binary message. Units are identified by ID, as their staging areas are. Exactly one field
@@ -36,31 +36,31 @@ type Frame struct {
 	Version int `cbor:"0,keyasint"`
 
 	// From the worker:
-	Hello    *Hello    `cbor:"1,keyasint,omitempty"`
-	Credit   *Credit   `cbor:"3,keyasint,omitempty"`
-	Delivery *Delivery `cbor:"6,keyasint,omitempty"`
-	Failed   *Answer   `cbor:"12,keyasint,omitempty"`
-	Drain    *struct{} `cbor:"13,keyasint,omitempty"`
-	// Cards is GPU telemetry, sent only if the hub's greeting asks for it.
-	Cards []loop.Card `cbor:"16,keyasint,omitempty"`
+	Hello    *Hello      `cbor:"1,keyasint,omitempty"`
+	Credit   *Credit     `cbor:"3,keyasint,omitempty"`
+	Delivery *Delivery   `cbor:"6,keyasint,omitempty"`
+	Failed   *UnitStatus `cbor:"12,keyasint,omitempty"`
+	Drain    *struct{}   `cbor:"13,keyasint,omitempty"`
+	// GPUs is GPU telemetry, sent only if the hub's greeting asks for it.
+	GPUs []loop.Card `cbor:"16,keyasint,omitempty"`
 	// Upload is sent only if the hub's greeting offers direct uploads.
 	Upload *Upload `cbor:"17,keyasint,omitempty"`
 	// Waiting says why a unit's generator waits for an outside service. It is sent only if the hub's greeting allows it.
-	Waiting *Answer `cbor:"75,keyasint,omitempty"`
+	Waiting *UnitStatus `cbor:"75,keyasint,omitempty"`
 	// Meters are readings that no delivery carries. They are sent only if the hub's greeting allows it.
 	Meters []loop.Meter `cbor:"19,keyasint,omitempty"`
 
 	// From the hub:
-	Welcome    *Greeting   `cbor:"2,keyasint,omitempty"`
-	Definition *Definition `cbor:"4,keyasint,omitempty"`
-	Lease      *Leases     `cbor:"5,keyasint,omitempty"`
-	Staged     []Answer    `cbor:"7,keyasint,omitempty"`
-	Committed  []Answer    `cbor:"8,keyasint,omitempty"`
-	Again      []Answer    `cbor:"9,keyasint,omitempty"`
-	Refused    []Answer    `cbor:"10,keyasint,omitempty"`
-	Later      []Answer    `cbor:"11,keyasint,omitempty"`
-	Bye        *struct{}   `cbor:"14,keyasint,omitempty"`
-	Target     *Target     `cbor:"18,keyasint,omitempty"`
+	Welcome    *Greeting    `cbor:"2,keyasint,omitempty"`
+	Definition *Definition  `cbor:"4,keyasint,omitempty"`
+	Lease      *Leases      `cbor:"5,keyasint,omitempty"`
+	Staged     []UnitStatus `cbor:"7,keyasint,omitempty"`
+	Committed  []UnitStatus `cbor:"8,keyasint,omitempty"`
+	Again      []UnitStatus `cbor:"9,keyasint,omitempty"`
+	Refused    []UnitStatus `cbor:"10,keyasint,omitempty"`
+	Later      []UnitStatus `cbor:"11,keyasint,omitempty"`
+	Bye        *struct{}    `cbor:"14,keyasint,omitempty"`
+	Target     *Target      `cbor:"18,keyasint,omitempty"`
 	// Error is the last frame before the hub closes.
 	Error *Fault `cbor:"15,keyasint,omitempty"`
 }
@@ -74,7 +74,7 @@ type Hello struct {
 	Slots      int         `cbor:"3,keyasint"`
 	Type       string      `cbor:"4,keyasint,omitempty"`
 	Generators []Generator `cbor:"5,keyasint"`
-	Holds      []string    `cbor:"6,keyasint,omitempty"`
+	Announced  []string    `cbor:"6,keyasint,omitempty"`
 	// Outputs are the members that every sample of a generator has, by its name.
 	Outputs map[string][]string `cbor:"7,keyasint,omitempty"`
 	// Process changes each time the worker starts.
@@ -82,8 +82,8 @@ type Hello struct {
 	Pool    *Pool  `cbor:"9,keyasint,omitempty"`
 	// Memory is the memory of the worker's largest GPU, in MiB.
 	Memory int64 `cbor:"10,keyasint,omitempty"`
-	// Paces is the worker's past throughput.
-	Paces loop.Paces `cbor:"11,keyasint,omitempty"`
+	// Throughput is the worker's past throughput.
+	Throughput loop.Paces `cbor:"11,keyasint,omitempty"`
 	// SettingsFor says that the worker varies settings by split and slice. Older builds would ignore the rules.
 	SettingsFor bool `cbor:"85,keyasint,omitempty"`
 	// Tilts says that the worker draws tilted rounds. Older builds would ignore the tilt.
@@ -117,13 +117,13 @@ type Generator struct {
 
 // Greeting tells the worker that it has been admitted.
 type Greeting struct {
-	// Small is the maximum size in bytes of a bundle that is sent inline instead of staged; 0 means that every
+	// MaxInline is the maximum size in bytes of a bundle that is sent inline instead of staged; 0 means that every
 	// bundle is staged.
-	Small int `cbor:"1,keyasint,omitempty"`
+	MaxInline int `cbor:"1,keyasint,omitempty"`
 	// Cluster is the ID of the cluster that leases the units.
 	Cluster string `cbor:"2,keyasint,omitempty"`
-	// Cards asks the worker to send GPU telemetry.
-	Cards bool `cbor:"3,keyasint,omitempty"`
+	// GPUs asks the worker to send GPU telemetry.
+	GPUs bool `cbor:"3,keyasint,omitempty"`
 	// Errors: a delivery may have samples that failed. An older hub would close the connection.
 	Errors bool `cbor:"4,keyasint,omitempty"`
 	// Direct offers uploads directly into the lake. An older hub would close the connection on an Upload frame.
@@ -177,14 +177,14 @@ type Lease struct {
 // Delivery carries one or more finished units of one generator, with at most loop.MaxUnit samples in total.
 // Rows is an Arrow IPC stream with a row per sample.
 type Delivery struct {
-	Worker    string    `cbor:"1,keyasint"`
-	Generator Generator `cbor:"3,keyasint"`
-	Rows      []byte    `cbor:"5,keyasint"`
-	Made      []Made    `cbor:"7,keyasint"`
+	Worker    string         `cbor:"1,keyasint"`
+	Generator Generator      `cbor:"3,keyasint"`
+	Rows      []byte         `cbor:"5,keyasint"`
+	Units     []FinishedUnit `cbor:"7,keyasint"`
 }
 
-// Made is one unit of a delivery. Bundle is empty if the bundle was staged.
-type Made struct {
+// FinishedUnit is one unit of a delivery. Bundle is empty if the bundle was staged.
+type FinishedUnit struct {
 	Unit   string `cbor:"1,keyasint"`
 	Millis int64  `cbor:"2,keyasint"`
 	Bundle []byte `cbor:"3,keyasint,omitempty"`
@@ -216,19 +216,19 @@ func SampleErrors(samples []loop.Staged) (errs []SampleError) {
 	return errs
 }
 
-// Answer is a response, or a failure report, for one unit.
-type Answer struct {
-	Unit     string    `cbor:"1,keyasint"`
-	Problem  string    `cbor:"2,keyasint,omitempty"`
-	Standing *Standing `cbor:"3,keyasint,omitempty"`
+// UnitStatus is a response, or a failure report, for one unit.
+type UnitStatus struct {
+	Unit    string        `cbor:"1,keyasint"`
+	Problem string        `cbor:"2,keyasint,omitempty"`
+	Counts  *SampleCounts `cbor:"3,keyasint,omitempty"`
 	// Begun reports that a unit returned without a problem had been started.
 	Begun bool `cbor:"4,keyasint,omitempty"`
 	// Usage is what the generator reported for a unit that is returned.
 	Usage loop.Usage `cbor:"75,keyasint,omitempty"`
 }
 
-// Standing counts a committed unit's samples by status.
-type Standing struct {
+// SampleCounts counts a committed unit's samples by status.
+type SampleCounts struct {
 	Fresh     int `cbor:"1,keyasint,omitempty"`
 	Duplicate int `cbor:"2,keyasint,omitempty"`
 	Stale     int `cbor:"3,keyasint,omitempty"`
@@ -309,7 +309,7 @@ func Decode(b []byte) (Frame, error) {
 	}
 	present := []bool{f.Hello != nil, f.Credit != nil, f.Delivery != nil, f.Failed != nil, f.Drain != nil,
 		f.Welcome != nil, f.Definition != nil, f.Lease != nil, f.Staged != nil, f.Committed != nil,
-		f.Cards != nil, f.Again != nil, f.Refused != nil, f.Later != nil, f.Bye != nil, f.Error != nil,
+		f.GPUs != nil, f.Again != nil, f.Refused != nil, f.Later != nil, f.Bye != nil, f.Error != nil,
 		f.Upload != nil, f.Target != nil, f.Waiting != nil, f.Meters != nil}
 	if kinds := lists.Count(present, func(set bool) bool { return set }); kinds != 1 {
 		return Frame{}, &loop.Error{Problem: fmt.Sprintf("a frame of %d known kinds; it has exactly one", kinds)}

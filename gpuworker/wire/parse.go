@@ -42,10 +42,10 @@ func (h *Hello) Parse() (loop.Worker, error) {
 		return w, &loop.Error{Field: "type", Problem: fmt.Sprintf("%d bytes; at most 64 are allowed", len(h.Type))}
 	case len(h.Generators) < 1 || len(h.Generators) > maxGenerators:
 		return w, &loop.Error{Field: "generators", Problem: fmt.Sprintf("%d generators; 1 to %d are allowed", len(h.Generators), maxGenerators)}
-	case len(h.Paces) > loop.MaxPaces:
-		return w, &loop.Error{Field: "paces", Problem: fmt.Sprintf("%d of them; at most %d are allowed", len(h.Paces), loop.MaxPaces)}
-	case len(h.Holds) > MaxHolds:
-		return w, &loop.Error{Field: "holds", Problem: fmt.Sprintf("%d units; at most %d are allowed", len(h.Holds), MaxHolds)}
+	case len(h.Throughput) > loop.MaxPaces:
+		return w, &loop.Error{Field: "paces", Problem: fmt.Sprintf("%d of them; at most %d are allowed", len(h.Throughput), loop.MaxPaces)}
+	case len(h.Announced) > MaxAnnounced:
+		return w, &loop.Error{Field: "holds", Problem: fmt.Sprintf("%d units; at most %d are allowed", len(h.Announced), MaxAnnounced)}
 	}
 	if h.Pool != nil {
 		w.Pool = loop.Pool(*h.Pool)
@@ -97,13 +97,13 @@ func (h *Hello) Parse() (loop.Worker, error) {
 			w.Outputs[g.Name] = outputs
 		}
 	}
-	w.Paces = h.Paces
+	w.Paces = h.Throughput
 	for i := range w.Paces {
 		if err := w.Paces[i].Validate(); err != nil {
 			return w, err
 		}
 	}
-	for _, item := range h.Holds {
+	for _, item := range h.Announced {
 		u, err := loop.ParseUnit(item)
 		if err != nil {
 			return w, err
@@ -119,9 +119,9 @@ func (d *Delivery) Parse() ([]loop.Delivery, error) {
 	if err != nil {
 		return nil, err
 	}
-	out, count := make([]loop.Delivery, len(d.Made)), 0
-	for i := range d.Made {
-		m := &d.Made[i]
+	out, count := make([]loop.Delivery, len(d.Units)), 0
+	for i := range d.Units {
+		m := &d.Units[i]
 		u, err := loop.ParseUnit(m.Unit)
 		if err != nil {
 			return nil, err
@@ -148,7 +148,7 @@ func (d *Delivery) Parse() ([]loop.Delivery, error) {
 	for i := range out {
 		n := out[i].Unit.Count
 		out[i].Samples, samples = samples[:n:n], samples[n:]
-		for _, e := range d.Made[i].Errors {
+		for _, e := range d.Units[i].Errors {
 			at := e.Index - out[i].Unit.First
 			if at >= uint64(n) {
 				return nil, &loop.Error{Field: "errors", Problem: fmt.Sprintf("index %d is not of unit %s", e.Index, out[i].Unit.ID())}

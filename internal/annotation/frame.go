@@ -11,21 +11,21 @@ import (
 // roundingSlack is the distance in pixels by which rounding alone can put a label outside its image.
 const roundingSlack = 1
 
-// Outside counts labels that lay outside their image by more than rounding explains.
-type Outside struct {
+// OutOfBounds counts labels that lay outside their image by more than rounding explains.
+type OutOfBounds struct {
 	// Boxes were clipped, and Keypoints were made unlabelled.
 	Boxes     int `json:"boxes,omitempty"`
 	Keypoints int `json:"keypoints,omitempty"`
 }
 
 // Add adds other counts to these.
-func (n *Outside) Add(other Outside) {
+func (n *OutOfBounds) Add(other OutOfBounds) {
 	n.Boxes, n.Keypoints = n.Boxes+other.Boxes, n.Keypoints+other.Keypoints
 }
 
 // Clip restricts an object to an image of that size, as in COCO: the box is clipped, and a keypoint outside the image
-// becomes unlabelled. An object whose box lies wholly outside is no longer [Object.Seen], and is not counted.
-func (o *Object) Clip(width, height int) (outside Outside) {
+// becomes unlabelled. An object whose box lies wholly outside is no longer [Object.HasArea], and is not counted.
+func (o *Object) Clip(width, height int) (outside OutOfBounds) {
 	w, h := float64(width), float64(height)
 	for name, p := range o.Points {
 		switch {
@@ -40,8 +40,8 @@ func (o *Object) Clip(width, height int) (outside Outside) {
 	crosses := !o.Box.within(w, h)
 	o.Box.X, o.Box.Width = clipSpan(o.Box.X, o.Box.Width, w)
 	o.Box.Y, o.Box.Height = clipSpan(o.Box.Y, o.Box.Height, h)
-	if !o.Seen() {
-		return Outside{}
+	if !o.HasArea() {
+		return OutOfBounds{}
 	}
 	if crosses {
 		outside.Boxes++
@@ -77,7 +77,7 @@ func (p *Picture) requireInside(files map[Kind]loop.Member) error {
 				"give it in pixels, from the top left corner; "+remedy)
 		}
 		clipped := Object{Box: o.Box}
-		if clipped.Clip(p.Width, p.Height); !o.Box.within(w, h) || o.Seen() && !clipped.Seen() {
+		if clipped.Clip(p.Width, p.Height); !o.Box.within(w, h) || o.HasArea() && !clipped.HasArea() {
 			return outside(Boxes, "the box", "clip a box that crosses the border")
 		}
 		for _, name := range slices.Sorted(maps.Keys(o.Points)) {

@@ -66,7 +66,7 @@ type cocoObject struct {
 }
 
 // ReadImported is [Read] for imported samples. The image member may be named just png or jpg. The labels may be COCO
-// annotations in label.json or YOLO lines in the member txt; Declares then includes Boxes. Boxes that extend beyond the
+// annotations in label.json or YOLO lines in the member txt; Kinds then includes Boxes. Boxes that extend beyond the
 // image are kept, since real datasets have them.
 func ReadImported(members []loop.Member) (*Picture, error) {
 	indexOf := func(name string) int {
@@ -88,7 +88,7 @@ func ReadImported(members []loop.Member) (*Picture, error) {
 	if err != nil {
 		return nil, err
 	}
-	if p.Name = "image." + ext; slices.ContainsFunc(p.Declares, Kind.Locates) {
+	if p.Name = "image." + ext; slices.ContainsFunc(p.Kinds, Kind.Locates) {
 		return p, nil
 	}
 	var label importedLabel
@@ -105,7 +105,7 @@ func ReadImported(members []loop.Member) (*Picture, error) {
 	case label.YOLO == nil:
 		return p, nil
 	}
-	p.Declares = append(p.Declares, Boxes)
+	p.Kinds = append(p.Kinds, Boxes)
 	return p, err
 }
 

@@ -41,7 +41,7 @@ func (p *Picture) openMask(file loop.Member, decode func(loop.Member) (image.Ima
 	if size := plane.Bounds().Size(); size != image.Pt(p.Width, p.Height) {
 		return nil, fileError(file.Ext, fmt.Sprintf("it has %d x %d pixels, and %s %d x %d", size.X, size.Y, p.Name, p.Width, p.Height), "give both the same size")
 	}
-	mask := &instanceMask{name: file.Ext, plane: plane, greyScale: 1, objectsListed: slices.Contains(p.Declares, Boxes) || slices.Contains(p.Declares, Keypoints)}
+	mask := &instanceMask{name: file.Ext, plane: plane, greyScale: 1, objectsListed: slices.Contains(p.Kinds, Boxes) || slices.Contains(p.Kinds, Keypoints)}
 	const bitDepthOffset = 24
 	if _, grey := plane.(*image.Gray); grey && fastpng.HasSignature(file.Bytes) && file.Bytes[bitDepthOffset] < 8 {
 		mask.greyScale = 255 / (1<<file.Bytes[bitDepthOffset] - 1)

@@ -222,9 +222,9 @@ func readClass(name string, content []byte) (string, error) {
 	return class, nil
 }
 
-// Seen reports whether the object's box has a positive area. A listed object may have no mask pixels and fewer than two
-// keypoints.
-func (o *Object) Seen() bool { return o.Box.Width > 0 && o.Box.Height > 0 }
+// HasArea reports whether the object's box has a positive area. A listed object may have no mask pixels and fewer than
+// two keypoints.
+func (o *Object) HasArea() bool { return o.Box.Width > 0 && o.Box.Height > 0 }
 
 // deriveBox gives an object without a box the bounding box of its mask pixels, or else of its keypoints.
 func (o *Object) deriveBox(height int) {

@@ -17,10 +17,10 @@ type Picture struct {
 	// Class is the class of the whole image, or "" if the sample has no class file.
 	Class   string
 	Objects []Object
-	// Declares lists the kinds of the sample's files, sorted.
-	Declares []Kind
-	// Outside counts the labels that Read clipped.
-	Outside Outside
+	// Kinds lists the kinds of the sample's files, sorted.
+	Kinds []Kind
+	// OutOfBounds counts the labels that Read clipped.
+	OutOfBounds OutOfBounds
 }
 
 // Read parses and merges a sample's files, and clips its objects to the image. It returns nil for a sample without an image.
@@ -40,7 +40,7 @@ func Read(members []loop.Member) (*Picture, error) {
 	}
 	for i := range p.Objects {
 		p.Objects[i].deriveBox(p.Height)
-		p.Outside.Add(p.Objects[i].Clip(p.Width, p.Height))
+		p.OutOfBounds.Add(p.Objects[i].Clip(p.Width, p.Height))
 	}
 	return p, nil
 }
@@ -52,10 +52,10 @@ func readWithoutMask(members []loop.Member) (*Picture, map[Kind]loop.Member, err
 	for _, m := range members {
 		if kind := KindOf(m.Ext); kind != "" && files[kind].Ext == "" {
 			files[kind] = m
-			p.Declares = append(p.Declares, kind)
+			p.Kinds = append(p.Kinds, kind)
 		}
 	}
-	slices.Sort(p.Declares)
+	slices.Sort(p.Kinds)
 	imageFile, ok := files[Image]
 	if !ok {
 		return nil, nil, nil

@@ -36,8 +36,8 @@ func Optional[T comparable](format string, value T) string {
 	return fmt.Sprintf(format, value)
 }
 
-// Few returns the first limit items, followed by "and N more" if there are others.
-func Few(items []string, limit int) []string {
+// Abbreviate returns the first limit items, followed by "and N more" if there are others.
+func Abbreviate(items []string, limit int) []string {
 	if len(items) <= limit {
 		return items
 	}
@@ -129,8 +129,8 @@ func Printable(s string) string {
 	}, s)
 }
 
-// ShellWord returns Printable(s), quoted for a POSIX shell if necessary.
-func ShellWord(s string) string {
+// ShellQuote returns Printable(s), quoted for a POSIX shell if necessary.
+func ShellQuote(s string) string {
 	s = Printable(s)
 	plain := func(r rune) bool {
 		return r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("_-.,/=", r)

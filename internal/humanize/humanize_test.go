@@ -12,8 +12,8 @@ func TestWords(t *testing.T) {
 		{Plural(1.5, "day"), "days"},
 		{Optional(" by %s", "ann"), " by ann"},
 		{Optional(" in round %d", 0), ""},
-		{strings.Join(Few([]string{"a", "b"}, 2), ", "), "a, b"},
-		{strings.Join(Few([]string{"a", "b", "c"}, 1), ", "), "a, and 2 more"},
+		{strings.Join(Abbreviate([]string{"a", "b"}, 2), ", "), "a, b"},
+		{strings.Join(Abbreviate([]string{"a", "b", "c"}, 1), ", "), "a, and 2 more"},
 		{Clip("añb", 2), "a"},
 		{Clip("añb", 9), "añb"},
 		{UTC("2026-03-01T01:30:00.5+02:00"), "2026-02-28 23:30:00Z"},
@@ -73,7 +73,7 @@ func TestPrintable(t *testing.T) {
 
 func TestShellWord(t *testing.T) {
 	for word, want := range map[string]string{"a/b-1.csv": "a/b-1.csv", "field 1.csv": "'field 1.csv'", "it's": `'it'\''s'`, "": "''"} {
-		if got := ShellWord(word); got != want {
+		if got := ShellQuote(word); got != want {
 			t.Errorf("%q is typed as %s, want %s", word, got, want)
 		}
 	}

@@ -27,8 +27,8 @@ const (
 // errNotLeading wraps the response of a follower: it is reachable, and will soon know the leader.
 var errNotLeading = errors.New("it does not lead")
 
-// ErrMoved ends the wait for a silent server after the leadership has moved.
-var ErrMoved = errors.New("the server is silent, and another one leads")
+// ErrLeaderChanged ends the wait for a silent server after the leadership has moved.
+var ErrLeaderChanged = errors.New("the server is silent, and another one leads")
 
 // ErrRejected means that retrying cannot help: the cluster refuses the client's Hone token, or no server has a
 // certificate that the token trusts.
@@ -42,8 +42,8 @@ type Dialer struct {
 	Transport *http.Transport
 	// Path and Subprotocol identify the socket.
 	Path, Subprotocol string
-	// Silence is how long the leader may be silent before the other nodes are asked who leads.
-	Silence time.Duration
+	// SilenceTimeout is how long the leader may be silent before the other nodes are asked who leads.
+	SilenceTimeout time.Duration
 	// Wrap, if set, wraps the network connection.
 	Wrap func(net.Conn) net.Conn
 }
@@ -54,9 +54,9 @@ type Socket struct {
 	Server string
 	// Watch must be told of all activity from the server.
 	Watch *api.LeaderWatch
-	// Over is done when another node leads, or the context of Dial ends.
-	Over   context.Context
-	cancel context.CancelCauseFunc
+	// Context is done when another node leads, or the context of Dial ends.
+	Context context.Context
+	cancel  context.CancelCauseFunc
 }
 
 // Release stops watching the leader. The caller closes Conn.
@@ -131,13 +131,13 @@ func (d *Dialer) proxied(server string) bool {
 // dialOne opens a websocket to one server, or returns the server that it redirects to.
 func (d *Dialer) dialOne(ctx context.Context, server string) (_ *Socket, next string, err error) {
 	socket := &Socket{Server: server}
-	socket.Over, socket.cancel = context.WithCancelCause(ctx)
+	socket.Context, socket.cancel = context.WithCancelCause(ctx)
 	var leader string
-	socket.Watch = d.Client.Vigil(server, d.Silence, func(newLeader string) {
+	socket.Watch = d.Client.Vigil(server, d.SilenceTimeout, func(newLeader string) {
 		d.Client.Servers.Failed(server)
 		d.Client.Servers.Answered(newLeader) // as reported by the other nodes
 		leader = newLeader
-		socket.cancel(ErrMoved)
+		socket.cancel(ErrLeaderChanged)
 	})
 	defer func() {
 		if err != nil {
@@ -160,7 +160,7 @@ func (d *Dialer) dialOne(ctx context.Context, server string) (_ *Socket, next st
 			if err != nil {
 				return nil, err
 			}
-			stopClosing = context.AfterFunc(socket.Over, func() { _ = tcp.Close() })
+			stopClosing = context.AfterFunc(socket.Context, func() { _ = tcp.Close() })
 			conn := tcp
 			if config != nil {
 				config.ServerName, _, _ = net.SplitHostPort(address)
@@ -194,7 +194,7 @@ func (d *Dialer) dialOne(ctx context.Context, server string) (_ *Socket, next st
 		header.Set("Authorization", credentials)
 	}
 	var resp *http.Response
-	socket.Conn, resp, err = dialer.DialContext(socket.Over, "ws"+strings.TrimPrefix(server, "http")+d.Path, header)
+	socket.Conn, resp, err = dialer.DialContext(socket.Context, "ws"+strings.TrimPrefix(server, "http")+d.Path, header)
 	if resp != nil {
 		defer resp.Body.Close()
 	}
@@ -202,10 +202,10 @@ func (d *Dialer) dialOne(ctx context.Context, server string) (_ *Socket, next st
 	case err == nil && stopClosing():
 		socket.Watch.Heard()
 		return socket, "", nil
-	case errors.Is(context.Cause(socket.Over), ErrMoved):
-		return nil, leader, fmt.Errorf("%w: %s", ErrMoved, leader)
+	case errors.Is(context.Cause(socket.Context), ErrLeaderChanged):
+		return nil, leader, fmt.Errorf("%w: %s", ErrLeaderChanged, leader)
 	case err == nil:
-		return nil, "", context.Cause(socket.Over)
+		return nil, "", context.Cause(socket.Context)
 	case resp == nil:
 		return nil, "", err
 	}

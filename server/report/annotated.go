@@ -54,7 +54,7 @@ func annotated(img image.Image, name string, members []loop.Member) image.Image 
 		o := &p.Objects[i]
 		colour := classColour(o.Class)
 		tint(out, o.Runs, p.Height, scale, colour)
-		if slices.Contains(p.Declares, annotation.Boxes) {
+		if slices.Contains(p.Kinds, annotation.Boxes) {
 			drawOutline(out, image.Rect(at(o.Box.X), at(o.Box.Y), at(o.Box.X+o.Box.Width), at(o.Box.Y+o.Box.Height)), colour)
 		}
 		for _, point := range o.Points {

@@ -120,5 +120,5 @@ type emptyState struct{ Title, Text, Command string }
 
 // command returns a hone command line with its arguments quoted for a shell.
 func command(arguments ...string) string {
-	return strings.Join(append([]string{"hone"}, lists.Map(arguments, humanize.ShellWord)...), " ")
+	return strings.Join(append([]string{"hone"}, lists.Map(arguments, humanize.ShellQuote)...), " ")
 }

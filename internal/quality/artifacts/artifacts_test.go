@@ -96,7 +96,7 @@ func TestEachFaultRaisesItsScoreInEveryEncoding(t *testing.T) {
 	clean := newScene(1, 65, 63, 2)
 	for _, e := range encodings() {
 		for _, bits := range []int{e.bits, 0} {
-			of := func(s scene) *Picture { return New(e.image(s), bits) }
+			of := func(s scene) *Image { return New(e.image(s), bits) }
 			p, noisy := of(clean), of(newScene(1, 65, 63, 8)).Noise()
 			if noise := p.Noise(); noisy < 3.5*noise || bits == e.bits && (noise < 1.4 || noise > 2) {
 				t.Errorf("%s: noise %v for σ 2, and %v for σ 8", e.name, noise, noisy)

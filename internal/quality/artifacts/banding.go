@@ -2,7 +2,7 @@ package artifacts
 
 // Banding returns the share of unused levels between the 5th and the 95th percentile of a colour channel: 0.94 for an
 // image of 16 levels. Of three channels the lowest share counts. A channel that spans fewer than 8 levels is left out.
-func (p *Picture) Banding() float64 {
+func (p *Image) Banding() float64 {
 	score, scored := 1.0, false
 	for _, counts := range p.histograms {
 		step := p.step

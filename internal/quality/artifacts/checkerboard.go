@@ -8,7 +8,7 @@ const radius = 6
 // Checkerboard returns the height of the highest peak at the Nyquist frequency, which transposed convolutions cause: the
 // luma's Hann-windowed power at (½, ½), (½, 0) or (0, ½) cycles per pixel, over the mean power within 6 bins. White
 // noise scores about 2, and more than 30 in fewer than one of 10,000 images of 32 x 32 pixels or more.
-func (p *Picture) Checkerboard() float64 {
+func (p *Image) Checkerboard() float64 {
 	// With even sizes, the Nyquist frequency is a bin.
 	width, height := p.width&^1, p.height&^1
 	if width < 8 || height < 8 {
@@ -74,7 +74,7 @@ func basisAt(position, size int) (b basis) {
 // spectra returns the windowed Fourier transform around (x/2, y/2) cycles per pixel, indexed by x and y. It computes
 // only those bins. Shifting by half a cycle negates every other pixel, so the transforms of the even and the odd pixels
 // give both frequencies.
-func (p *Picture) spectra(width, height int) (spectra [2][2]spectrum) {
+func (p *Image) spectra(width, height int) (spectra [2][2]spectrum) {
 	// The basis of a very wide image is computed in chunks, to bound its memory.
 	const chunkSize = 2048
 	var phases [2][2]spectrum // by the parity of x and y

@@ -8,7 +8,7 @@ import (
 // Noise estimates the standard deviation of the luma's noise, in levels. It applies Immerkær's estimator, mean |L| ·
 // √(π/2) / 6, to blocks of 8 x 8 pixels and returns the 10th percentile, because edges and texture raise the estimate
 // only where they are, and noise raises it everywhere.
-func (p *Picture) Noise() float64 {
+func (p *Image) Noise() float64 {
 	blockWidth, blockHeight := min(8, p.width-2), min(8, p.height-2)
 	if blockWidth < 1 || blockHeight < 1 {
 		return 0
@@ -43,7 +43,7 @@ func (p *Picture) Noise() float64 {
 }
 
 // hasTransparent reports whether a rectangle has a wholly transparent pixel.
-func (p *Picture) hasTransparent(left, top, width, height int) bool {
+func (p *Image) hasTransparent(left, top, width, height int) bool {
 	for y := top; p.transparent != nil && y < top+height; y++ {
 		if slices.Contains(p.transparent[y*p.width+left:][:width], true) {
 			return true

@@ -8,8 +8,8 @@ import (
 	"math/bits"
 )
 
-// Picture holds what the scores need of an image.
-type Picture struct {
+// Image holds what the scores need of an image.
+type Image struct {
 	width, height int
 	// luma has 16 bits per pixel, in row-major order.
 	luma []uint16
@@ -26,9 +26,9 @@ type Picture struct {
 
 // New reads an image. significant is the number of low bits that a 16-bit image uses, such as 12 for values up to
 // 4,095; 0 means that it is not known. It is ignored for other images.
-func New(img image.Image, significant int) *Picture {
+func New(img image.Image, significant int) *Image {
 	b := img.Bounds()
-	p := &Picture{width: b.Dx(), height: b.Dy(), luma: make([]uint16, b.Dx()*b.Dy()), level: 257, step: 257}
+	p := &Image{width: b.Dx(), height: b.Dy(), luma: make([]uint16, b.Dx()*b.Dy()), level: 257, step: 257}
 	channels, values := 3, 1<<8
 	switch img.(type) {
 	case *image.Gray:
@@ -53,7 +53,7 @@ func New(img image.Image, significant int) *Picture {
 	return p
 }
 
-func (p *Picture) read(img image.Image) {
+func (p *Image) read(img image.Image) {
 	b := img.Bounds()
 	var palette [256]color.NRGBA
 	if img, ok := img.(*image.Paletted); ok {
@@ -105,7 +105,7 @@ func (p *Picture) read(img image.Image) {
 const redWeight, greenWeight, blueWeight = 19595, 38470, 7471
 
 // read8 reads a row of 8-bit RGBA pixels, whose first has the index at.
-func (p *Picture) read8(at int, row []byte, premultiplied bool) {
+func (p *Image) read8(at int, row []byte, premultiplied bool) {
 	luma := p.luma[at:][:p.width]
 	reds, greens, blues := (*[1 << 8]uint32)(p.histograms[0]), (*[1 << 8]uint32)(p.histograms[1]), (*[1 << 8]uint32)(p.histograms[2])
 	for x := range luma {
@@ -127,7 +127,7 @@ func (p *Picture) read8(at int, row []byte, premultiplied bool) {
 }
 
 // read16 is read8 for 16 bits.
-func (p *Picture) read16(at int, row []byte, premultiplied bool) {
+func (p *Image) read16(at int, row []byte, premultiplied bool) {
 	luma := p.luma[at:][:p.width]
 	for x := range luma {
 		c := binary.BigEndian.Uint64(row[8*x:])
@@ -147,7 +147,7 @@ func (p *Picture) read16(at int, row []byte, premultiplied bool) {
 	}
 }
 
-func (p *Picture) markTransparent(index int) {
+func (p *Image) markTransparent(index int) {
 	if p.transparent == nil {
 		p.transparent = make([]bool, len(p.luma))
 	}
@@ -190,7 +190,7 @@ func scaledFrom(values []int, white int) bool {
 
 // laplacian writes the first len(out) values of row y of L, the luma filtered by [1 -2 1] along both axes. L has two
 // rows and two columns fewer than the image. It is 0 wherever the luma is linear along one axis.
-func (p *Picture) laplacian(out []int32, y int) {
+func (p *Image) laplacian(out []int32, y int) {
 	above, row, below := p.luma[y*p.width:], p.luma[(y+1)*p.width:], p.luma[(y+2)*p.width:]
 	left := int32(above[0]) - 2*int32(row[0]) + int32(below[0])
 	middle := int32(above[1]) - 2*int32(row[1]) + int32(below[1])

@@ -6,7 +6,7 @@ import (
 )
 
 const (
-	// window is the side of a square of L, the filtered luma: see [Picture.laplacian]. The square's signs are its key.
+	// window is the side of a square of L, the filtered luma: see [Image.laplacian]. The square's signs are its key.
 	window = 6
 	// minDistance is the shortest offset that counts, along the longer axis.
 	minDistance = 8
@@ -20,7 +20,7 @@ const (
 // Repeats returns the number of 8 x 8 pixel windows that recur at one and the same offset: up to 81 for a copied patch
 // of 16 x 16 pixels. A window's key is the pattern of signs of L. Windows in which half of L is within 1.5 levels of 0
 // are skipped, so that flat areas do not match. Tiled textures and instanced objects score high, too.
-func (p *Picture) Repeats() float64 {
+func (p *Image) Repeats() float64 {
 	width := p.width - 2
 	if width < window || p.height-2 < window || len(p.luma) >= 1<<positionBits {
 		return 0
@@ -51,7 +51,7 @@ func (p *Picture) Repeats() float64 {
 }
 
 // windows returns an entry for each window that is not skipped.
-func (p *Picture) windows() []uint64 {
+func (p *Image) windows() []uint64 {
 	width, height := p.width-2, p.height-2
 	count := (width - window + 1) * (height - window + 1)
 	sparsity := uint64(1)<<bits.Len(uint((count-1)/maxWindows)) - 1
