@@ -69,18 +69,18 @@ type ScoredSlice struct {
 }
 
 // showScores prints the slices with the highest SliceLine scores.
-func showScores(c *cli.Context, coded *tablefile.Coded, table *findings.Table) error {
+func showScores(c *cli.Context, coded *tablefile.Encoded, table *findings.Table) error {
 	screened, leaks := table.Screen()
 	for _, leak := range leaks {
 		warning := findings.Warning(findings.Names(coded.Space, leak), leak)
 		fmt.Fprintln(c.App.ErrWriter, humanize.Printable(warning+" It is not ranked unless --factors names it."))
 	}
-	for _, l := range screened.Left {
-		coded.Left = append(coded.Left, tablefile.LeftOut(l))
+	for _, l := range screened.LeftOut {
+		coded.LeftOut = append(coded.LeftOut, tablefile.LeftOut(l))
 	}
 	rows := screened.Searched
 	if len(rows.Codes) == 0 {
-		return fmt.Errorf("no column is usable as a factor: %s", tableinput.LeftOut(coded.Left))
+		return fmt.Errorf("no column is usable as a factor: %s", tableinput.LeftOut(coded.LeftOut))
 	}
 	o := objective(c, len(rows.Error))
 	if c.IsSet("order") && o.Depth < 1 {
@@ -113,7 +113,7 @@ func showScores(c *cli.Context, coded *tablefile.Coded, table *findings.Table) e
 	note := func(format string, args ...any) {
 		fmt.Fprintln(c.App.ErrWriter, humanize.Printable(fmt.Sprintf(format, args...)))
 	}
-	note("%s, mean error %.4g; %s: %s.", cmdutil.Counted(len(rows.Error), "row"), mean, cmdutil.Counted(len(rows.Codes), "factor"), factorNames(rows.Space))
+	note("%s, mean error %.4g; %s: %s.", cmdutil.CountNoun(len(rows.Error), "row"), mean, cmdutil.CountNoun(len(rows.Codes), "factor"), factorNames(rows.Space))
 	leftOutNotes(coded, note)
 	note("SliceLine's score (alpha %v, support %d): a trade-off between a slice's error and its size. It is not a significance test: some slices may be due to chance, and they overlap.", o.Alpha, o.Support)
 	return nil

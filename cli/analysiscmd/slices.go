@@ -79,12 +79,12 @@ func searchTable(c *cli.Context, path string, search loop.Search) (err error) {
 	}
 	coded.Each = operations.ParallelFor(runtime.GOMAXPROCS(0))
 	table := &findings.Table{Rows: &coded.Rows, All: coded.All, Describe: coded.Describe, Condition: coded.Condition,
-		Asked: func(column string) bool { return flagListsColumn(c, "factors", column) }}
+		Requested: func(column string) bool { return flagListsColumn(c, "factors", column) }}
 	if len(coded.Codes) == 0 {
-		return fmt.Errorf("%s: no column is usable as a factor: %s", path, tableinput.LeftOut(coded.Left))
+		return fmt.Errorf("%s: no column is usable as a factor: %s", path, tableinput.LeftOut(coded.LeftOut))
 	}
 	tableinput.AnnounceStep(c.App.ErrWriter, len(coded.Error), "looking for slices")
-	var result findings.Answer
+	var result findings.Result
 	switch {
 	case c.String("objective") == objectiveSliceLine:
 		return showScores(c, coded, table)
@@ -100,7 +100,7 @@ func searchTable(c *cli.Context, path string, search loop.Search) (err error) {
 }
 
 // encodeTable encodes the table's columns as factors, after pairing its rows with the baseline if there is one.
-func encodeTable(c *cli.Context, t *tablefile.LoadedTable) (coded *tablefile.Coded, err error) {
+func encodeTable(c *cli.Context, t *tablefile.LoadedTable) (coded *tablefile.Encoded, err error) {
 	s := tableinput.Selection(c)
 	if s.Error, err = errorExpression(c, t); err != nil {
 		return nil, err
@@ -114,7 +114,7 @@ func encodeTable(c *cli.Context, t *tablefile.LoadedTable) (coded *tablefile.Cod
 	}
 	s.Search = c.String("objective") != objectiveSliceLine
 	s.AutoGroup = s.Search
-	return t.Code(c.Context, s)
+	return t.Encode(c.Context, s)
 }
 
 // errorExpression returns the --error expression, or else one derived from the table's column "correct".
@@ -125,7 +125,7 @@ func errorExpression(c *cli.Context, t *tablefile.LoadedTable) (string, error) {
 	names := lists.Map(t.Columns, func(c tablefile.Column) string { return c.Name })
 	hint := ""
 	if i := spec.Alike("correct", names); i >= 0 {
-		expression, invalid, err := t.Wrong(c.Context, names[i])
+		expression, invalid, err := t.FailureExpression(c.Context, names[i])
 		if expression != "" || err != nil {
 			return expression, err
 		}
@@ -135,12 +135,12 @@ func errorExpression(c *cli.Context, t *tablefile.LoadedTable) (string, error) {
 	}
 	for _, name := range names {
 		if hint == "" && verdictName.MatchString(name) {
-			if expression, _, err := t.Wrong(c.Context, name); expression != "" && err == nil {
+			if expression, _, err := t.FailureExpression(c.Context, name); expression != "" && err == nil {
 				hint = "; try --error " + humanize.ShellQuote(expression)
 			}
 		}
 	}
-	return "", usage.Errorf("%s needs --error, an expression over the columns %s%s", c.Command.HelpName, strings.Join(tablefile.Spelled(names), ", "), hint)
+	return "", usage.Errorf("%s needs --error, an expression over the columns %s%s", c.Command.HelpName, strings.Join(tablefile.QuoteNames(names), ", "), hint)
 }
 
 // verdictName matches the names that evaluation tools give to a column that says whether the model was right.

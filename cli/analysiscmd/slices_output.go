@@ -54,7 +54,7 @@ type baselineJSON struct {
 const examplesShown = 3
 
 // showSlices prints the findings, and the notes on stderr.
-func showSlices(c *cli.Context, coded *tablefile.Coded, a *findings.Answer, search loop.Search) error {
+func showSlices(c *cli.Context, coded *tablefile.Encoded, a *findings.Result, search loop.Search) error {
 	list := []sliceJSON{}
 	for _, f := range slices.Concat(a.Findings, a.Uncertain) {
 		examples, err := coded.Examples(c.Context, f.SQL, f.Kind == findings.Unknown, examplesShown)
@@ -67,8 +67,8 @@ func showSlices(c *cli.Context, coded *tablefile.Coded, a *findings.Answer, sear
 		}
 		list = append(list, s)
 	}
-	for _, l := range a.Left {
-		coded.Left = append(coded.Left, tablefile.LeftOut(l))
+	for _, l := range a.LeftOut {
+		coded.LeftOut = append(coded.LeftOut, tablefile.LeftOut(l))
 	}
 	if err := cmdutil.Show(c, list, func(w io.Writer) { writeSlices(w, coded, a, list) }); err != nil {
 		return err
@@ -81,7 +81,7 @@ func showSlices(c *cli.Context, coded *tablefile.Coded, a *findings.Answer, sear
 	return nil
 }
 
-func writeSlices(w io.Writer, coded *tablefile.Coded, a *findings.Answer, list []sliceJSON) {
+func writeSlices(w io.Writer, coded *tablefile.Encoded, a *findings.Result, list []sliceJSON) {
 	noFindings := "No slice fails significantly more often"
 	if a.Comparison != nil {
 		fmt.Fprintln(w, a.Overall())
@@ -116,8 +116,8 @@ func writeSlices(w io.Writer, coded *tablefile.Coded, a *findings.Answer, list [
 }
 
 // unsearched lists the columns that could hide a finding: those left out, and those unknown in most rows.
-func unsearched(coded *tablefile.Coded, rows *loop.Rows) (gaps []string) {
-	for _, l := range coded.Left {
+func unsearched(coded *tablefile.Encoded, rows *loop.Rows) (gaps []string) {
+	for _, l := range coded.LeftOut {
 		if !l.Redundant {
 			gaps = append(gaps, l.Column+" was left out: "+l.Reason)
 		}
@@ -132,7 +132,7 @@ func unsearched(coded *tablefile.Coded, rows *loop.Rows) (gaps []string) {
 
 // notes describes the searched and skipped columns, the false discovery control, and the search's statistical
 // power.
-func notes(c *tablefile.Coded, a *findings.Answer, search loop.Search) []string {
+func notes(c *tablefile.Encoded, a *findings.Result, search loop.Search) []string {
 	rows, s, notes := a.Searched, &a.Survey, slices.Clone(c.Notes)
 	add := func(format string, args ...any) { notes = append(notes, fmt.Sprintf(format, args...)) }
 	rate := fmt.Sprintf("%s of them failures", humanize.Percent(s.Rate))
@@ -140,9 +140,9 @@ func notes(c *tablefile.Coded, a *findings.Answer, search loop.Search) []string 
 		rate = fmt.Sprintf("mean loss %.3g", s.Rate)
 	}
 	if s.Groups > 0 {
-		rate += fmt.Sprintf(", in %s (correlation within a group %.2g)", cmdutil.Counted(s.Groups, "group"), s.Correlation)
+		rate += fmt.Sprintf(", in %s (correlation within a group %.2g)", cmdutil.CountNoun(s.Groups, "group"), s.Correlation)
 	}
-	add("%s, %s; %s.", cmdutil.Counted(s.Rows, "row"), rate, strings.TrimSuffix(cmdutil.Counted(len(rows.Codes), "factor")+": "+factorNames(rows.Space), ": "))
+	add("%s, %s; %s.", cmdutil.CountNoun(s.Rows, "row"), rate, strings.TrimSuffix(cmdutil.CountNoun(len(rows.Codes), "factor")+": "+factorNames(rows.Space), ": "))
 	leftOutNotes(c, add)
 	if s.Order < search.Order {
 		add("Searched up to %d conditions only: %d factors make too many triples for %d rows. Select the ones that matter with --factors.", s.Order, len(rows.Codes), s.Rows)
@@ -167,17 +167,17 @@ func notes(c *tablefile.Coded, a *findings.Answer, search loop.Search) []string 
 		}
 	}
 	if len(s.Detectable) > 0 {
-		add("About %s like these would halve those sizes.", cmdutil.Counted(s.More, "more row"))
+		add("About %s like these would halve those sizes.", cmdutil.CountNoun(s.More, "more row"))
 	}
 	return notes
 }
 
 // leftOutNotes reports the skipped rows and columns, with reasons.
-func leftOutNotes(c *tablefile.Coded, add func(format string, args ...any)) {
+func leftOutNotes(c *tablefile.Encoded, add func(format string, args ...any)) {
 	if c.Unknown > 0 {
 		add("%d more rows are left out: their error is unknown or not finite.", c.Unknown)
 	}
-	for _, l := range c.Left {
+	for _, l := range c.LeftOut {
 		add("Left out: %s: %s.", l.Column, l.Reason)
 	}
 }

@@ -164,7 +164,7 @@ func writeWithdrawn(w io.Writer, request *api.WithdrawAssets, out *api.AssetsWit
 	if omitted := out.Samples - int64(len(out.Named)); omitted > 0 {
 		fmt.Fprintf(w, "and %s more\n", humanize.Thousands(omitted))
 	}
-	assets, samples := cmdutil.Counted(len(request.Digests), "asset"), cmdutil.Counted(out.Samples, "sample")
+	assets, samples := cmdutil.CountNoun(len(request.Digests), "asset"), cmdutil.CountNoun(out.Samples, "sample")
 	switch {
 	case request.DryRun:
 		fmt.Fprintf(w, "%s in %s; nothing was withdrawn\n", assets, samples)

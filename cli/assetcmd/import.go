@@ -94,7 +94,7 @@ func importOptions(c *cli.Context) (*importer.Options, error) {
 		cacheDir = os.TempDir()
 	}
 	o.Downloader = &source.Downloader{Client: http.DefaultClient, Dir: filepath.Join(cacheDir, "hone", "downloads"),
-		MaxBytes: int64(c.Float64("max-size") * (1 << 30)), Timeout: c.Duration("timeout"), Stall: 30 * time.Second, Pause: time.Second}
+		MaxBytes: int64(c.Float64("max-size") * (1 << 30)), Timeout: c.Duration("timeout"), Stall: 30 * time.Second, Backoff: time.Second}
 	return o, license.CheckList("--allow-license", o.Allowed)
 }
 
@@ -128,12 +128,12 @@ func runImport(c *cli.Context, path string) error {
 	result, err := importer.Import(c.Context, items, o)
 	bar.Close()
 	if err != nil {
-		fmt.Fprintf(c.App.ErrWriter, "Stopped after importing %s; the same command continues.\n", cmdutil.Counted(result.Imported, "asset"))
+		fmt.Fprintf(c.App.ErrWriter, "Stopped after importing %s; the same command continues.\n", cmdutil.CountNoun(result.Imported, "asset"))
 		return err
 	}
 	unknown = slices.DeleteFunc(unknown, func(name string) bool { return result.Parts[name] })
 	if len(unknown) > 0 {
-		fmt.Fprintf(c.App.ErrWriter, "Skipped %s of unknown formats, such as %s; --kind imports them.\n", cmdutil.Counted(len(unknown), "file"), humanize.Printable(unknown[0]))
+		fmt.Fprintf(c.App.ErrWriter, "Skipped %s of unknown formats, such as %s; --kind imports them.\n", cmdutil.CountNoun(len(unknown), "file"), humanize.Printable(unknown[0]))
 	}
 	if err := cmdutil.Show(c, result, func(w io.Writer) { writeResult(w, &result, o.DryRun) }); err != nil {
 		return err
@@ -170,7 +170,7 @@ func findItems(c *cli.Context, path, scratch string) (items []source.Item, unkno
 // readTable returns an item for each row.
 func readTable(c *cli.Context, path, scratch string) (items []source.Item, err error) {
 	// Only an empty cell is missing: N/A must not become the default licence, and NA may be Namibia.
-	table, err := tablefile.OpenTableFile(c.Context, path, tablefile.Reading{Keep: tablefile.MissingWords[1:]})
+	table, err := tablefile.OpenTableFile(c.Context, path, tablefile.ReadOptions{Keep: tablefile.MissingMarkers[1:]})
 	if err != nil {
 		return nil, err
 	}
@@ -179,9 +179,9 @@ func readTable(c *cli.Context, path, scratch string) (items []source.Item, err e
 		return nil, &loop.Error{Field: path, Problem: "the table has no rows", Remedy: "add a row for each asset"}
 	}
 	var names []string
-	var members []tablefile.Member
+	var members []tablefile.OutputField
 	for _, column := range table.Columns {
-		names, members = append(names, column.Name), append(members, tablefile.Member{Name: column.Name, Column: column.Name, As: tablefile.AsWritten})
+		names, members = append(names, column.Name), append(members, tablefile.OutputField{Name: column.Name, Column: column.Name, As: tablefile.AsWritten})
 	}
 	if !source.HasFiles(names) {
 		return nil, &loop.Error{Field: path, Problem: "the table has no column path or url", Remedy: "its columns are " + humanize.Printable(strings.Join(names, ", "))}
@@ -206,7 +206,7 @@ func readTable(c *cli.Context, path, scratch string) (items []source.Item, err e
 				text = string(value)
 			}
 			// In these columns, a word such as N/A can only mean that there is no value.
-			if !slices.Contains([]string{"url", "sha256", "kind"}, strings.ToLower(name)) || !slices.Contains(tablefile.MissingWords, text) {
+			if !slices.Contains([]string{"url", "sha256", "kind"}, strings.ToLower(name)) || !slices.Contains(tablefile.MissingMarkers, text) {
 				row[name] = text
 			}
 		}
@@ -235,7 +235,7 @@ func writeResult(w io.Writer, r *importer.Result, dryRun bool) {
 	if dryRun {
 		verb = "would be imported"
 	}
-	fmt.Fprintf(w, "%s %s (%s)", cmdutil.Counted(r.Imported, "asset"), verb, humanize.Size(r.Bytes))
+	fmt.Fprintf(w, "%s %s (%s)", cmdutil.CountNoun(r.Imported, "asset"), verb, humanize.Size(r.Bytes))
 	if r.Replaced > 0 {
 		fmt.Fprintf(w, ", %s of them in place of earlier ones with their names", humanize.Thousands(r.Replaced))
 	}

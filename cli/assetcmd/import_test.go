@@ -28,7 +28,7 @@ func TestTablesKeepTheirValues(t *testing.T) {
 		items, err := readTable(&cli.Context{Context: t.Context()}, table, t.TempDir())
 		var got strings.Builder
 		for _, item := range items {
-			fmt.Fprintf(&got, "%s %s %q %v %v; ", item.Path, item.Told.Name, item.Told.License, item.Told.Attributes, item.Err)
+			fmt.Fprintf(&got, "%s %s %q %v %v; ", item.Path, item.Declared.Name, item.Declared.License, item.Declared.Attributes, item.Err)
 		}
 		if !strings.Contains(fmt.Sprint(got.String(), err), x.want) {
 			t.Errorf("%s: %s%v, want %s", x.name, &got, err, x.want)

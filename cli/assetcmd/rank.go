@@ -93,7 +93,7 @@ func rank(c *cli.Context, client *api.Client, name string) (*Ranking, error) {
 	if err != nil {
 		return nil, err
 	}
-	space, err := cmdutil.ShownSpace(c, client, spaceName, version)
+	space, err := cmdutil.FetchSpace(c, client, spaceName, version)
 	if err != nil {
 		return nil, err
 	}

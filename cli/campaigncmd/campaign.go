@@ -159,7 +159,7 @@ func writeCampaign(w io.Writer, c *api.Campaign) {
 		defer fmt.Fprintf(w, "\n%s more had been requested when the campaign was closed, and will not be generated.\n", humanize.Thousands(givenUp))
 	}
 	cmdutil.WriteTable(w, []string{"SAMPLES", "REQUESTED", "COMMITTED", "ABANDONED", "IN FLIGHT", "PENDING", "REJECTED", "REPLACED"}, rows)
-	fmt.Fprint(w, Endangered(c))
+	fmt.Fprint(w, DeadlineWarning(c))
 }
 
 // generatorTime formats a campaign's total generator time and the part spent loading.

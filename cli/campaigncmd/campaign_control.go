@@ -272,14 +272,14 @@ func createCampaign(c *cli.Context, text []byte) error {
 	if err != nil {
 		return nil //nolint:nilerr // the campaign was created; the rest is only a hint
 	}
-	if fmt.Fprint(c.App.ErrWriter, Endangered(&campaign)); c.String("output") == cmdutil.OutputTable {
+	if fmt.Fprint(c.App.ErrWriter, DeadlineWarning(&campaign)); c.String("output") == cmdutil.OutputTable {
 		writeNextSteps(c.App.ErrWriter, &campaign)
 	}
 	return nil
 }
 
-// WorkerOf returns the command line that starts a worker for a generator.
-func WorkerOf(generator string) string {
+// WorkerCommandLine returns the command line that starts a worker for a generator.
+func WorkerCommandLine(generator string) string {
 	if generator == shapes.GeneratorName {
 		return "hone work"
 	}
@@ -297,7 +297,7 @@ func writeNextSteps(w io.Writer, c *api.Campaign) {
 		fmt.Fprintln(w, "Its samples are being generated.")
 	}
 	if generator, ok := strings.CutPrefix(c.Waiting, api.WaitsForWorker); ok {
-		fmt.Fprintf(w, "Start one:     %s\n", WorkerOf(generator))
+		fmt.Fprintf(w, "Start one:     %s\n", WorkerCommandLine(generator))
 	}
 	if c.Rounds > 1 {
 		if c.Samples == 0 {

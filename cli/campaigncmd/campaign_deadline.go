@@ -14,8 +14,8 @@ import (
 	"hone/loop"
 )
 
-// WhenUsage describes the format of a deadline in a flag's help.
-const WhenUsage = "a date and time with its zone, such as 2030-12-31T18:00Z, or a duration from now, such as 2h or 3d"
+// DeadlineUsage describes the format of a deadline in a flag's help.
+const DeadlineUsage = "a date and time with its zone, such as 2030-12-31T18:00Z, or a duration from now, such as 2h or 3d"
 
 // ForceFlag returns the flag --force, which accepts a deadline that cannot be met.
 func ForceFlag() cli.Flag {
@@ -43,7 +43,7 @@ func deadlineCommand() *cli.Command {
 		Name:      "deadline",
 		Usage:     "set or remove a campaign's deadline",
 		ArgsUsage: "NAME WHEN|none",
-		Description: "WHEN is " + WhenUsage + ".\n" +
+		Description: "WHEN is " + DeadlineUsage + ".\n" +
 			"A deadline that cannot be met is rejected, and the error gives the earliest feasible one.\nA campaign that misses its deadline keeps running.\n\n" +
 			"Examples:\n   hone campaign deadline loop 3d\n   hone campaign deadline loop none",
 		Flags: append([]cli.Flag{ForceFlag()}, cmdutil.AuditFlags()...),
@@ -102,8 +102,8 @@ func formatETA(c *api.Completion) string {
 	return fmt.Sprintf("%s; 90%% interval %s to %s", cmdutil.UTC(c.Expected), cmdutil.UTC(c.Earliest), cmdutil.UTC(c.Latest))
 }
 
-// Endangered returns a warning if a campaign puts other campaigns' deadlines at risk, and "" otherwise.
-func Endangered(c *api.Campaign) string {
+// DeadlineWarning returns a warning if a campaign puts other campaigns' deadlines at risk, and "" otherwise.
+func DeadlineWarning(c *api.Campaign) string {
 	if c.Completion == nil || c.Completion.Endangers == "" {
 		return ""
 	}

@@ -115,7 +115,7 @@ func createExperiment(c *cli.Context, path string) error {
 	}
 	client := cmdutil.NewClient(c)
 	lookup := func(name string) (*loop.Space, error) {
-		return cmdutil.ShownSpace(c, client, name, 0)
+		return cmdutil.FetchSpace(c, client, name, 0)
 	}
 	base, err := spec.ParseCampaign(text, lookup)
 	if err != nil {
@@ -163,7 +163,7 @@ func createExperiment(c *cli.Context, path string) error {
 	}
 	return cmdutil.Show(c, created, func(w io.Writer) {
 		for i, put := range created {
-			fmt.Fprintf(w, "campaign %s %s: policy %s, %s samples in %s\n", put.Name, cmdutil.Change(&put), arms[i].Policy, humanize.Thousands(base.Samples), cmdutil.Counted(base.Rounds, "round"))
+			fmt.Fprintf(w, "campaign %s %s: policy %s, %s samples in %s\n", put.Name, cmdutil.Change(&put), arms[i].Policy, humanize.Thousands(base.Samples), cmdutil.CountNoun(base.Rounds, "round"))
 			for _, l := range base.LearnFrom {
 				fmt.Fprintf(w, "   train %s.%s on %s@ROUND, evaluate it on %s@ROUND\n", l.ModelLine, arms[i].Name, put.Name, loop.EvaluationSet(put.Name))
 			}

@@ -44,7 +44,7 @@ func replayCommand() *cli.Command {
 				return err
 			}
 			if mismatches := lists.Count(replays, func(r api.Replay) bool { return !r.Identical }); mismatches > 0 {
-				return fmt.Errorf("%s of %d did not replay identically", cmdutil.Counted(mismatches, "round"), len(replays))
+				return fmt.Errorf("%s of %d did not replay identically", cmdutil.CountNoun(mismatches, "round"), len(replays))
 			}
 			return nil
 		},

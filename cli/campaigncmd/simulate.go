@@ -102,9 +102,9 @@ func writeSimulatedTotal(w io.Writer, s *api.Simulation) {
 	round := yieldRound(s)
 	boosted := api.Move{From: 1 - total.Base.From, To: 1 - total.Base.To}
 	rows := [][]string{
-		{"samples", cmdutil.Whole(total.Samples.From), cmdutil.Whole(total.Samples.To), formatChange(total.Samples)},
+		{"samples", cmdutil.FormatRounded(total.Samples.From), cmdutil.FormatRounded(total.Samples.To), formatChange(total.Samples)},
 		{"of them for slices", humanize.Percent(boosted.From), humanize.Percent(boosted.To), cmdutil.Points(boosted.To - boosted.From)},
-		{"effective sample size for deployment", cmdutil.Whole(total.Effective.From), cmdutil.Whole(total.Effective.To), formatChange(total.Effective)},
+		{"effective sample size for deployment", cmdutil.FormatRounded(total.Effective.From), cmdutil.FormatRounded(total.Effective.To), formatChange(total.Effective)},
 	}
 	if total.Seconds != nil {
 		rows = append(rows, []string{"GPU time", humanize.Seconds(total.Seconds.From), humanize.Seconds(total.Seconds.To), formatRelativeChange(*total.Seconds)})
@@ -127,8 +127,8 @@ func writeSimulatedTotal(w io.Writer, s *api.Simulation) {
 		rows = append(rows, row)
 	}
 	if coverage := total.Coverage; coverage != nil {
-		rows = append(rows, []string{fmt.Sprintf("pairs of levels with 5 samples, of %s", humanize.Thousands(coverage.Possible)), cmdutil.Whole(coverage.Covered.From), cmdutil.Whole(coverage.Covered.To), formatChange(coverage.Covered)},
-			[]string{"pairs of levels with none", cmdutil.Whole(coverage.Never.From), cmdutil.Whole(coverage.Never.To), formatChange(coverage.Never)})
+		rows = append(rows, []string{fmt.Sprintf("pairs of levels with 5 samples, of %s", humanize.Thousands(coverage.Possible)), cmdutil.FormatRounded(coverage.Covered.From), cmdutil.FormatRounded(coverage.Covered.To), formatChange(coverage.Covered)},
+			[]string{"pairs of levels with none", cmdutil.FormatRounded(coverage.Never.From), cmdutil.FormatRounded(coverage.Never.To), formatChange(coverage.Never)})
 	}
 	currentHeader := s.Current
 	if s.Replay {
@@ -184,11 +184,11 @@ func writeSliceChanges(w io.Writer, s *api.Simulation) {
 	fmt.Fprint(w, "\nSamples by slice (FAILS: the newest model's failure rate, given at least 30 rows; ALL: including samples from other components):\n\n")
 	header := append([]string{"SLICE", "FAILS", "OWN", "WOULD BE", "CHANGE", "ALL", "WOULD BE"}, costHeader(s)...)
 	cmdutil.WriteList(w, header, list[:min(maxShown, len(list))], func(k api.SimulatedSlice) []string {
-		return append([]string{k.Name, failureRates[k.Name], cmdutil.Whole(k.Quota.From), cmdutil.Whole(k.Quota.To), formatChange(k.Quota), cmdutil.Whole(k.Samples.From), cmdutil.Whole(k.Samples.To)},
+		return append([]string{k.Name, failureRates[k.Name], cmdutil.FormatRounded(k.Quota.From), cmdutil.FormatRounded(k.Quota.To), formatChange(k.Quota), cmdutil.FormatRounded(k.Samples.From), cmdutil.FormatRounded(k.Samples.To)},
 			costCells(s, k.Seconds, k.Money)...)
 	})
 	if omitted := len(list) - maxShown; omitted > 0 {
-		fmt.Fprintf(w, "and %s (--output json has all)\n", cmdutil.Counted(omitted, "more slice"))
+		fmt.Fprintf(w, "and %s (--output json has all)\n", cmdutil.CountNoun(omitted, "more slice"))
 	}
 }
 
@@ -203,7 +203,7 @@ func writeLevelChanges(w io.Writer, s *api.Simulation) {
 	for _, l := range levels[:min(maxShown, len(levels))] {
 		// Skip changes below 1% of the samples.
 		if math.Abs(l.Samples.To-l.Samples.From) >= .01*s.Total.Samples.To {
-			rows = append(rows, append([]string{l.Factor + "=" + l.Level, cmdutil.Whole(l.Samples.From), cmdutil.Whole(l.Samples.To), formatChange(l.Samples)},
+			rows = append(rows, append([]string{l.Factor + "=" + l.Level, cmdutil.FormatRounded(l.Samples.From), cmdutil.FormatRounded(l.Samples.To), formatChange(l.Samples)},
 				costCells(s, l.Seconds, l.Money)...))
 		}
 	}
@@ -247,7 +247,7 @@ func writeYieldBasis(w io.Writer, y *api.SimulatedYield) {
 		return
 	}
 	text := fmt.Sprintf("The yield for %s is estimated from %s rows that it was evaluated on, with an effective sample size of %s for the mixture (95%% intervals)",
-		y.ModelLine, humanize.Thousands(y.Rows.Used), cmdutil.Whole(y.To.Effective))
+		y.ModelLine, humanize.Thousands(y.Rows.Used), cmdutil.FormatRounded(y.To.Effective))
 	if y.To.Optimism > .0005 {
 		text += fmt.Sprintf("; %.1f points are subtracted, because the slices were selected on the same rows", 100*y.To.Optimism)
 	}
@@ -275,9 +275,9 @@ func formatChange(m api.Move) string {
 		return "0"
 	}
 	if d > 0 {
-		return "+" + cmdutil.Whole(d)
+		return "+" + cmdutil.FormatRounded(d)
 	}
-	return cmdutil.Whole(d)
+	return cmdutil.FormatRounded(d)
 }
 
 // formatRelativeChange formats a relative change.

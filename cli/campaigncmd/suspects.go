@@ -53,7 +53,7 @@ func writeSuspects(w io.Writer, s *api.Suspects) {
 		writeSuspectSlice(w, &s.Slices[i])
 	}
 	if s.LeftOut > 0 {
-		fmt.Fprintf(w, "\nAnd %s more.\n", cmdutil.Counted(s.LeftOut, "slice"))
+		fmt.Fprintf(w, "\nAnd %s more.\n", cmdutil.CountNoun(s.LeftOut, "slice"))
 	}
 }
 
@@ -77,7 +77,7 @@ func writeSuspectSlice(w io.Writer, s *api.SuspectSlice) {
 		fmt.Fprintf(w, "   %s has no failures in this slice\n", humanize.Printable(s.Learned()))
 		return
 	}
-	fmt.Fprintf(w, "   %s of %s failed; review these:\n", cmdutil.Counted(s.Failures, "group"), humanize.Printable(s.Learned()))
+	fmt.Fprintf(w, "   %s of %s failed; review these:\n", cmdutil.CountNoun(s.Failures, "group"), humanize.Printable(s.Learned()))
 	rows := make([][]string, len(s.Examples))
 	for i, e := range s.Examples {
 		rows[i] = []string{e.EvalSet, failureName(&e), "", failureLocation(&e)}

@@ -61,8 +61,8 @@ func RetryingClient(c *cli.Context) *api.Client {
 	return client
 }
 
-// ShownSpace fetches a version of a space from the server; 0 is the latest.
-func ShownSpace(c *cli.Context, client *api.Client, name string, version int) (*loop.Space, error) {
+// FetchSpace fetches a version of a space from the server; 0 is the latest.
+func FetchSpace(c *cli.Context, client *api.Client, name string, version int) (*loop.Space, error) {
 	definition, err := client.ShowSpace(c.Context, name, version)
 	if err != nil {
 		return nil, err

@@ -54,8 +54,8 @@ func Share(x *float64) string {
 	return humanize.Percent(*x)
 }
 
-// Whole rounds x to an integer and formats it with thousands separators.
-func Whole(x float64) string { return humanize.Thousands(int64(math.Round(x))) }
+// FormatRounded rounds x to an integer and formats it with thousands separators.
+func FormatRounded(x float64) string { return humanize.Thousands(int64(math.Round(x))) }
 
 // Interval formats a rate and its interval as percentages.
 func Interval(expected, lower, upper float64) string {

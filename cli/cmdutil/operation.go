@@ -39,7 +39,7 @@ func (o *OperationProgress) update(op api.Operation) {
 			o.bar = NewProgressBar(o.c.App.ErrWriter, "samples done", op.Of)
 		}
 		o.bar.Set(op.Done)
-	case op.Done > 0 && time.Since(o.lastPrinted) >= PlainEvery:
+	case op.Done > 0 && time.Since(o.lastPrinted) >= PlainProgressInterval:
 		o.lastPrinted = time.Now()
 		unit := map[string]string{"": "objects scanned", "withdraw-assets": "samples withdrawn"}[op.Request]
 		fmt.Fprintln(o.c.App.ErrWriter, humanize.Thousands(op.Done), cmp.Or(unit, "queries done"))

@@ -139,8 +139,8 @@ func UTC(at string) string { return humanize.UTC(at) }
 // ClockLayout is the layout for a time of day in UTC.
 const ClockLayout = "15:04:05Z"
 
-// Counted formats a number with a noun whose plural ends in s.
-func Counted[T int | int64 | uint64](n T, singular string) string {
+// CountNoun formats a number with a noun whose plural ends in s.
+func CountNoun[T int | int64 | uint64](n T, singular string) string {
 	return Digits(n) + " " + humanize.Plural(n, singular)
 }
 

@@ -56,7 +56,7 @@ func (p *ProgressBar) Set(n int64) {
 		p.bar.SetCurrent(n)
 		return
 	}
-	if time.Since(p.lastPrinted) >= PlainEvery {
+	if time.Since(p.lastPrinted) >= PlainProgressInterval {
 		p.lastPrinted = time.Now()
 		fmt.Fprintf(p.out, "%s of %s %s\n", humanize.Thousands(p.current), humanize.Thousands(p.total), p.label)
 	}
@@ -116,8 +116,8 @@ func IsTerminal(w io.Writer) bool {
 	return err == nil && info.Mode()&os.ModeCharDevice != 0 && !os.SameFile(info, null) && os.Getenv("TERM") != "dumb"
 }
 
-// PlainEvery is the interval between progress lines when there is no terminal.
-const PlainEvery = 5 * time.Second
+// PlainProgressInterval is the interval between progress lines when there is no terminal.
+const PlainProgressInterval = 5 * time.Second
 
 // WithElapsed runs do, and shows the elapsed time on a terminal if do takes long.
 func WithElapsed(c *cli.Context, label string, do func(ctx context.Context) error) error {

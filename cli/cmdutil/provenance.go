@@ -38,8 +38,8 @@ func ProvenanceOf(c *cli.Context, d *api.Dataset, shared bool) (api.Provenance, 
 	return p, err
 }
 
-// CountedBy lists the values of one aspect of how samples were made, with their counts if there are several.
-func CountedBy(madeBy []api.MadeCount, aspect func(api.MadeBy) string) string {
+// ProvenanceCounts lists the values of one aspect of how samples were made, with their counts if there are several.
+func ProvenanceCounts(madeBy []api.MadeCount, aspect func(api.MadeBy) string) string {
 	var values []string
 	counts := make(map[string]int64)
 	for _, m := range madeBy {
@@ -50,7 +50,7 @@ func CountedBy(madeBy []api.MadeCount, aspect func(api.MadeBy) string) string {
 	}
 	for i, value := range values {
 		if len(values) > 1 {
-			values[i] = fmt.Sprintf("%s (%s)", cmp.Or(value, "none"), Counted(counts[value], "sample"))
+			values[i] = fmt.Sprintf("%s (%s)", cmp.Or(value, "none"), CountNoun(counts[value], "sample"))
 		}
 	}
 	return strings.Join(values, "; ")
@@ -63,7 +63,7 @@ func WarnOfVersions(w io.Writer, madeBy []api.MadeCount) {
 		name, version, hasVersion := strings.Cut(m.Generator, "@")
 		if firstVersion, seen := firstVersions[name]; seen && hasVersion && firstVersion != version {
 			Paragraph(w, "", fmt.Sprintf("Warning: several versions of generator %s produced these samples: %s. In a campaign, generator: %[1]s@VERSION pins one.",
-				name, CountedBy(madeBy, func(by api.MadeBy) string { return by.Generator })))
+				name, ProvenanceCounts(madeBy, func(by api.MadeBy) string { return by.Generator })))
 			return
 		} else if hasVersion {
 			firstVersions[name] = version
@@ -71,8 +71,8 @@ func WarnOfVersions(w io.Writer, madeBy []api.MadeCount) {
 	}
 }
 
-// WarnOfShared warns of samples that are in training and in evaluation.
-func WarnOfShared(w io.Writer, d *api.Dataset, shared []api.Source) {
+// WarnOfLeakage warns of samples that are in training and in evaluation.
+func WarnOfLeakage(w io.Writer, d *api.Dataset, shared []api.Source) {
 	otherSplit := "training"
 	if d.Split == loop.Train.String() {
 		otherSplit = "evaluation"

@@ -63,9 +63,9 @@ func DatasetCommand() *cli.Command {
 							"split", d.Split,
 							"campaign", d.Campaign,
 							"made of", formatSources(&d),
-							"generator", cmdutil.CountedBy(p.Made, func(by api.MadeBy) string { return by.Generator }),
-							"settings", cmdutil.CountedBy(p.Made, func(by api.MadeBy) string { return by.Settings }),
-							"gates", cmdutil.CountedBy(p.Made, func(by api.MadeBy) string { return by.Gates }),
+							"generator", cmdutil.ProvenanceCounts(p.Made, func(by api.MadeBy) string { return by.Generator }),
+							"settings", cmdutil.ProvenanceCounts(p.Made, func(by api.MadeBy) string { return by.Settings }),
+							"gates", cmdutil.ProvenanceCounts(p.Made, func(by api.MadeBy) string { return by.Gates }),
 						}, cmdutil.SetupFields(p.GateSetups), []string{
 							"owner", d.Owner,
 							"reason", d.Reason,

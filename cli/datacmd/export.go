@@ -115,10 +115,10 @@ func exportDataset(ctx context.Context, client *api.Client, d api.Dataset, o exp
 	defer e.Close()
 	bar := cmdutil.NewProgressBar(stderr, "samples exported", d.Samples-int64(len(d.Erased.Rows())))
 	defer bar.Close()
-	return e.Run(ctx, export.Progress{At: bar.Set, Note: bar.Note})
+	return e.Run(ctx, export.Progress{Exported: bar.Set, Note: bar.Note})
 }
 
 func writeExported(w io.Writer, e *export.Description) {
-	cmdutil.WriteFields(w, "dataset", e.Dataset, "directory", e.Dir, "described in", e.About, "format", e.Format, "samples", humanize.Thousands(e.Samples),
+	cmdutil.WriteFields(w, "dataset", e.Dataset, "directory", e.Dir, "described in", e.MetadataDir, "format", e.Format, "samples", humanize.Thousands(e.Samples),
 		"shards", cmdutil.Digits(len(e.Shards)), "sharded by", e.ShardBy, "size", humanize.Size(e.Bytes), "manifest", e.Manifest.String(), "advisory", e.Advisory)
 }

@@ -68,7 +68,7 @@ Examples:
 			&cli.StringFlag{Name: "id", Usage: "the `COLUMN` that names each example"},
 			&cli.StringSliceFlag{Name: "as", Usage: "rename a member, as in `png=image.png`, to match the samples that it will be mixed with"},
 			&cli.StringSliceFlag{Name: "members", Usage: "treat only these `WORDS` as member names in a folder: with seg, x.seg.png is the member seg.png of x; '' for none", DefaultText: "inferred from the folder"},
-		}, tableinput.ReadingFlags()...),
+		}, tableinput.ReadFlags()...),
 		Action: cmdutil.OneArg("PATH", func(c *cli.Context, path string) error {
 			if err := cmdutil.RequireSpace(c, "name"); err != nil {
 				return err
@@ -91,8 +91,8 @@ Examples:
 				renames[name] = newName
 			}
 			source, err := importing.Open(c.Context, path, job.Space, importing.Options{Root: c.String("root"), Path: c.String("path"), ID: c.String("id"),
-				Ignore: tableinput.Ignored(c), Members: memberWords(c), As: renames, Read: ExampleTable(c, job.Space)})
-			if optionErr, ok := errors.AsType[*importing.Misfit](err); ok {
+				Ignore: tableinput.Ignored(c), Members: memberWords(c), Rename: renames, Read: ExampleTable(c, job.Space)})
+			if optionErr, ok := errors.AsType[*importing.OptionError](err); ok {
 				return usage.Errorf("%v", optionErr)
 			}
 			if err != nil {
@@ -111,7 +111,7 @@ Examples:
 			out.Shared = p.Shared
 			return cmdutil.Show(c, out, func(w io.Writer) {
 				writeImported(w, out)
-				cmdutil.WarnOfShared(w, &out.Dataset, out.Shared)
+				cmdutil.WarnOfLeakage(w, &out.Dataset, out.Shared)
 			})
 		}),
 	}
@@ -140,7 +140,7 @@ func runImport(c *cli.Context, job *importing.Import, source *importing.Source, 
 			packing = true
 			fmt.Fprintf(c.App.ErrWriter, "Hashing and packing %s samples.\n", humanize.Thousands(samples))
 		},
-		Again: func(cause error) {
+		Retrying: func(cause error) {
 			fmt.Fprintf(c.App.ErrWriter, "The server is missing some samples, possibly after a leader change (%v): sending them again.\n", cause)
 		},
 	})
@@ -156,25 +156,25 @@ func runImport(c *cli.Context, job *importing.Import, source *importing.Source, 
 // ExampleTable reads a table of labelled examples, or standard input for "-".
 func ExampleTable(c *cli.Context, space *loop.Space) func(ctx context.Context, name, dir string) (*importing.ExampleTable, error) {
 	return func(ctx context.Context, name, dir string) (_ *importing.ExampleTable, err error) {
-		r, closeBar := tableinput.Reading(c)
+		r, closeBar := tableinput.ReadOptions(c)
 		defer closeBar()
-		r.Name, r.Ignore, r.Whole = "stdin", tableinput.Ignored(c), len(r.Rename) == 0
+		r.Name, r.Ignore, r.RawRows = "stdin", tableinput.Ignored(c), len(r.Rename) == 0
 		f, err := tableinput.OpenRows(ctx, name, c.App.Reader, dir, space, r)
 		if err != nil {
 			return nil, err
 		}
 		defer func() { err = errors.Join(err, f.Close()) }()
-		members, err := tablefile.ExampleMembers(f, space)
+		members, err := tablefile.ExampleFields(f, space)
 		if err != nil {
 			return nil, err
 		}
-		table := &importing.ExampleTable{Rows: filepath.Join(dir, "rows.ndjson"), Whole: tablefile.WholeRow, Place: f.Place, Notes: f.NotesOf(members)}
+		table := &importing.ExampleTable{Rows: filepath.Join(dir, "rows.ndjson"), RawColumn: tablefile.RawRowColumn, Position: f.Position, Notes: f.NotesOf(members)}
 		for _, column := range f.Columns {
 			factor := spec.FactorOf(space, column.Name)
 			switch {
-			case factor != nil && members[0].Name != tablefile.WholeRow:
+			case factor != nil && members[0].Name != tablefile.RawRowColumn:
 				table.Columns = append(table.Columns, factor.Name)
-			case column.Name != tablefile.WholeRow:
+			case column.Name != tablefile.RawRowColumn:
 				table.Columns = append(table.Columns, column.Name)
 			}
 		}

@@ -87,10 +87,10 @@ Examples:
 			&cli.IntFlag{Name: "unit-size", Usage: "generate `N` samples per unit of work", DefaultText: "50"},
 			&cli.Float64Flag{Name: "price-per-hour", Usage: "the price `X` of one slot per hour, for the cost estimate", DefaultText: "unknown"},
 			&cli.StringFlag{Name: "priority", Usage: "the scheduling priority: `low`, normal or high", DefaultText: "normal"},
-			&cli.StringFlag{Name: "deadline", Usage: "`WHEN` the campaign must finish: " + campaigncmd.WhenUsage},
+			&cli.StringFlag{Name: "deadline", Usage: "`WHEN` the campaign must finish: " + campaigncmd.DeadlineUsage},
 			campaigncmd.ForceFlag(),
 			&cli.BoolFlag{Name: "yes", Aliases: []string{"y"}, Usage: "skip the confirmation prompt, which is shown only on a terminal"},
-		}, append(exportFlags(), tableinput.ReadingFlags()...)...),
+		}, append(exportFlags(), tableinput.ReadFlags()...)...),
 		Action: cmdutil.NoArgs(func(c *cli.Context) error {
 			if err := cmdutil.RequireSpace(c, "generator"); err != nil {
 				return err
@@ -103,7 +103,7 @@ Examples:
 				}
 			}
 			m := &makeRun{client: cmdutil.NewClient(c), stderr: c.App.ErrWriter, start: time.Now()}
-			space, err := cmdutil.ShownSpace(c, m.client, c.String("space"), 0)
+			space, err := cmdutil.FetchSpace(c, m.client, c.String("space"), 0)
 			if err == nil && c.IsSet("like") {
 				m.real, err = findRealImages(c, space)
 			}
@@ -223,7 +223,7 @@ func (m *makeRun) run(c *cli.Context, options export.Options) error {
 		return err
 	}
 	if created, err := m.client.Campaign(c.Context, m.request.Campaign.Name); err == nil {
-		fmt.Fprint(m.stderr, campaigncmd.Endangered(&created))
+		fmt.Fprint(m.stderr, campaigncmd.DeadlineWarning(&created))
 	}
 	if err := m.follow(c.Context); err != nil {
 		return err
@@ -261,8 +261,8 @@ func (m *makeRun) follow(ctx context.Context) error {
 	name := m.request.Campaign.Name
 	bar := cmdutil.NewProgressBar(m.stderr, "samples made", int64(m.request.Campaign.Samples))
 	defer bar.Close()
-	f := request.Follower{Server: m.client, At: bar.Set, Note: func(text string) { bar.Note("%s", text) },
-		Worker: fmt.Sprintf("%s --server %s", campaigncmd.WorkerOf(m.request.Campaign.Generator), m.client.Servers)}
+	f := request.Follower{Server: m.client, Progress: bar.Set, Note: func(text string) { bar.Note("%s", text) },
+		Worker: fmt.Sprintf("%s --server %s", campaigncmd.WorkerCommandLine(m.request.Campaign.Generator), m.client.Servers)}
 	c, err := f.Follow(ctx, name)
 	switch {
 	case ctx.Err() != nil:

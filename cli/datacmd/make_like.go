@@ -41,7 +41,7 @@ func findRealImages(c *cli.Context, space *loop.Space) (realImages, error) {
 			return realImages{}, err
 		}
 		if n := len(images.Ignored); n > 0 {
-			fmt.Fprintf(c.App.ErrWriter, "Warning: only JPEG, PNG, WebP, TIFF and BMP files are used, and links to folders are not followed; ignoring %s: %s.\n", cmdutil.Counted(n, "file"), firstFew(images.Ignored))
+			fmt.Fprintf(c.App.ErrWriter, "Warning: only JPEG, PNG, WebP, TIFF and BMP files are used, and links to folders are not followed; ignoring %s: %s.\n", cmdutil.CountNoun(n, "file"), firstFew(images.Ignored))
 		}
 		return realImages{fmt.Sprintf("like-%.40s-%x", space.Name, images.Digest[:5]), images}, nil
 	case err != nil && !errors.Is(err, fs.ErrNotExist):
@@ -93,7 +93,7 @@ func (m *makeRun) importReal(c *cli.Context, exportDir string) error {
 	}
 	defer source.Close()
 	if n := len(images.Skipped); n > 0 {
-		m.notef("Warning: skipped %s that cannot be read: %s.", cmdutil.Counted(n, "image"), firstFew(images.Skipped))
+		m.notef("Warning: skipped %s that cannot be read: %s.", cmdutil.CountNoun(n, "image"), firstFew(images.Skipped))
 	}
 	client, progress := cmdutil.OperationClient(c)
 	job, err := importing.Begin(c.Context, client, m.real.dataset, api.Import{Space: m.request.Space.Name, Split: loop.Evaluation.String(), Origin: string(loop.Real)})

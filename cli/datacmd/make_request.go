@@ -126,7 +126,7 @@ func scenarioTable(c *cli.Context, path string, space *loop.Space) (samples []lo
 		return nil, err
 	}
 	defer os.RemoveAll(dir)
-	r, closeBar := tableinput.Reading(c)
+	r, closeBar := tableinput.ReadOptions(c)
 	defer closeBar()
 	r.Name = "stdin"
 	f, err := tableinput.OpenRows(c.Context, path, c.App.Reader, dir, space, r)
@@ -134,17 +134,17 @@ func scenarioTable(c *cli.Context, path string, space *loop.Space) (samples []lo
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
-	members, err := tablefile.ScenarioMembers(f, space)
+	members, err := tablefile.ScenarioFields(f, space)
 	if err != nil {
-		tableinput.PrintMemberNotes(c.App.ErrWriter, f, nil) // the notes may show that the wrong sheet was read
+		tableinput.PrintFieldNotes(c.App.ErrWriter, f, nil) // the notes may show that the wrong sheet was read
 		return nil, err
 	}
-	tableinput.PrintMemberNotes(c.App.ErrWriter, f, members)
+	tableinput.PrintFieldNotes(c.App.ErrWriter, f, members)
 	rows := filepath.Join(dir, "rows.ndjson")
 	if _, err := f.Write(c.Context, rows, members); err != nil {
 		return nil, err
 	}
-	table := request.ScenarioTable{Name: f.Name, Columns: map[string]string{}, Place: f.Place}
+	table := request.ScenarioTable{Name: f.Name, Columns: map[string]string{}, Position: f.Position}
 	for _, m := range members {
 		table.Columns[m.Name] = m.Column
 	}

@@ -112,7 +112,7 @@ func writeModels(w io.Writer, list []api.Model) {
 			state = "waits for " + m.WaitsFor
 		}
 		if m.Scores > 0 {
-			state += ", with " + cmdutil.Counted(m.Scores, "sample score")
+			state += ", with " + cmdutil.CountNoun(m.Scores, "sample score")
 		}
 		return []string{m.ModelLine + "@" + m.Version, cmdutil.Digits(m.Rows), m.TrainedOn, state}
 	})

@@ -52,7 +52,7 @@ func pushObservations(c *cli.Context, path string) error {
 	client := cmdutil.RetryingClient(c) // keep retrying rather than fail the post
 	o := api.ObservationsOptions{Space: c.String("space"), Source: c.String("source"), From: c.String("from"), Until: c.String("until"),
 		Weight: c.Float64("weight"), Key: c.String("key")}
-	space, err := cmdutil.ShownSpace(c, client, o.Space, 0)
+	space, err := cmdutil.FetchSpace(c, client, o.Space, 0)
 	if err != nil {
 		return err
 	}

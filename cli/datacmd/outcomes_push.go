@@ -37,7 +37,7 @@ func pushOutcomes(c *cli.Context, path string) error {
 	client := cmdutil.RetryingClient(c) // keep retrying rather than fail the post
 	o := api.OutcomesOptions{Space: c.String("space"), Model: c.String("model"), Task: c.String("task"), EvalSet: c.String("eval-set"),
 		Run: c.String("run"), Key: c.String("key"), ObservedBy: c.String("observed-by"), ContentType: api.NDJSON}
-	space, err := cmdutil.ShownSpace(c, client, o.Space, 0)
+	space, err := cmdutil.FetchSpace(c, client, o.Space, 0)
 	if err != nil {
 		return err
 	}
@@ -74,7 +74,7 @@ func pushFlags(columns []loop.OutcomeColumn) []cli.Flag {
 	return slices.Concat(tableinput.ColumnFlags(columns), []cli.Flag{
 		&cli.StringSliceFlag{Name: "ignore", Usage: "skip these `COLUMNS`, comma-separated; '*' skips all unrecognized columns"},
 		&cli.StringFlag{Name: "format", Usage: "the `FORMAT` of standard input, if it cannot be detected: " + strings.Join(tableinput.RowFormats, ", ")},
-	}, tableinput.ReadingFlags())
+	}, tableinput.ReadFlags())
 }
 
 func checkFormat(c *cli.Context) error {
@@ -98,6 +98,6 @@ func showPosted(c *cli.Context, posted api.Posted) error {
 			fmt.Fprintf(w, "duplicate: these rows were already accepted at sequence %d\n", posted.DuplicateOf)
 			return
 		}
-		fmt.Fprintf(w, "%s accepted at sequence %d\n", cmdutil.Counted(posted.Accepted, "row"), posted.Sequence)
+		fmt.Fprintf(w, "%s accepted at sequence %d\n", cmdutil.CountNoun(posted.Accepted, "row"), posted.Sequence)
 	})
 }

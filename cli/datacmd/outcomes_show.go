@@ -46,7 +46,7 @@ func writeOutcomes(w io.Writer, s *api.OutcomeSummary) {
 	for _, f := range s.Factors {
 		writeOutOfRange := func(side string, n int64, rate *float64) {
 			if n > 0 {
-				fmt.Fprintf(w, "%s is %s edge in %s, of which %s fail. They count as unknown until the edges are widened.\n", f.Factor, side, cmdutil.Counted(n, "row"), cmdutil.Share(rate))
+				fmt.Fprintf(w, "%s is %s edge in %s, of which %s fail. They count as unknown until the edges are widened.\n", f.Factor, side, cmdutil.CountNoun(n, "row"), cmdutil.Share(rate))
 			}
 		}
 		writeOutOfRange("below its first", f.Below, f.BelowRate)

@@ -58,7 +58,7 @@ func verifyCommand() *cli.Command {
 			v.Shared = p.Shared
 			if err := cmdutil.Show(c, v, func(w io.Writer) {
 				writeVerified(w, v)
-				cmdutil.WarnOfShared(w, &d, v.Shared)
+				cmdutil.WarnOfLeakage(w, &d, v.Shared)
 			}); err != nil {
 				return err
 			}
@@ -144,7 +144,7 @@ func writeVerified(w io.Writer, v *VerifyResult) {
 	}
 	erased := ""
 	if v.Erased > 0 {
-		erased = cmdutil.Counted(v.Erased, "sample") + "; hone dataset show says why"
+		erased = cmdutil.CountNoun(v.Erased, "sample") + "; hone dataset show says why"
 	}
 	cmdutil.WriteFields(w,
 		"dataset", fmt.Sprintf("%s@%d", v.Name, v.Version),

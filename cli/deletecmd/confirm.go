@@ -73,7 +73,7 @@ func writeDeletion(w io.Writer, d *api.Deletion) {
 		rows = humanize.Thousands(d.Rows)
 	}
 	if d.Evidence > 0 {
-		evidence = cmdutil.Counted(d.Evidence, "object") + "; their rounds can no longer be replayed"
+		evidence = cmdutil.CountNoun(d.Evidence, "object") + "; their rounds can no longer be replayed"
 	}
 	cmdutil.WriteFields(w, verb, subject, versions, abridged(d.Datasets), "samples", samples, "rows", rows, "of models", abridged(d.Models), "evidence", evidence)
 	if d.Unexamined != "" {

@@ -114,7 +114,7 @@ func (s *screen) samples(committed, requested uint64) {
 		s.sampleBar.SetCurrent(int64(committed))
 		return
 	}
-	if s.bars == nil && time.Since(s.lastPrinted) >= cmdutil.PlainEvery {
+	if s.bars == nil && time.Since(s.lastPrinted) >= cmdutil.PlainProgressInterval {
 		s.lastPrinted = time.Now()
 		fmt.Fprintf(s.out, "%s of %s samples generated\n", humanize.Thousands(committed), humanize.Thousands(requested))
 	}

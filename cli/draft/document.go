@@ -40,8 +40,8 @@ func (w *writer) write() {
 	w.line("#")
 	w.line("#   hone space check FILE")
 	w.line("#")
-	if w.FieldRows != nil {
-		w.line("# Each share is the level's frequency in the %d rows of %s, which represent deployment.", len(w.FieldRows.Error), w.Field)
+	if w.DeploymentRows != nil {
+		w.line("# Each share is the level's frequency in the %d rows of %s, which represent deployment.", len(w.DeploymentRows.Error), w.DeploymentFile)
 	} else {
 		w.line("# Each share is the level's frequency in the same rows. If these rows do not represent")
 		w.line("# deployment, pass a table that does with --field, or edit the shares.")
@@ -62,10 +62,10 @@ func (w *writer) write() {
 	}
 	w.constraints()
 	w.associations()
-	if len(w.Left) > 0 {
+	if len(w.LeftOut) > 0 {
 		w.line("")
 		w.line("# Columns that are not factors:")
-		for _, l := range w.Left {
+		for _, l := range w.LeftOut {
 			w.line("#   %s: %s", l.Column, l.Reason)
 		}
 	}
@@ -84,11 +84,11 @@ func (w *writer) factor(f int) {
 		w.line("  # given %s: mutual information %.2g nats in %d rows", w.names[dependence.On], dependence.Information, dependence.Counted)
 	}
 	shares := w.Rows.Shares(f)
-	if w.FieldRows != nil {
-		if field := w.FieldRows.Shares(f); field != nil {
+	if w.DeploymentRows != nil {
+		if field := w.DeploymentRows.Shares(f); field != nil {
 			shares = field
 		} else {
-			w.line("  # %s has no values for it: these are its shares in %s", w.Field, w.From)
+			w.line("  # %s has no values for it: these are its shares in %s", w.DeploymentFile, w.From)
 		}
 	}
 	w.line("  - name: %s", humanize.YAMLText(w.names[f]))

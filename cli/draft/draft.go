@@ -14,14 +14,14 @@ import (
 // Draft is a space inferred from a table of evaluations.
 type Draft struct {
 	Name string
-	// From and Field are the file names as the user gave them; Field may be empty.
-	From, Field string
-	// Rows are the evaluation rows. FieldRows are rows from deployment with the same coding, or nil if there is no such
-	// file.
-	Rows, FieldRows *loop.Rows
-	// Columns has the source column of each factor. Left lists the columns that did not become factors.
+	// From and DeploymentFile are the file names as the user gave them; DeploymentFile may be empty.
+	From, DeploymentFile string
+	// Rows are the evaluation rows. DeploymentRows are rows from deployment with the same coding, or nil if there is no
+	// such file.
+	Rows, DeploymentRows *loop.Rows
+	// Columns has the source column of each factor. LeftOut lists the columns that did not become factors.
 	Columns []string
-	Left    []LeftOut
+	LeftOut []LeftOut
 	// Warnings are written above the factors.
 	Warnings []string
 	// Dependence allows a factor's shares to be conditional on another factor.
@@ -127,7 +127,7 @@ func (d *Draft) Document() (string, error) {
 	}
 	w.order, w.tree = w.inferred.Order, make([]*loop.Dependence, len(d.Columns))
 	if d.Dependence {
-		w.tree, w.order = cmp.Or(d.FieldRows, d.Rows).Tree(&w.inferred)
+		w.tree, w.order = cmp.Or(d.DeploymentRows, d.Rows).Tree(&w.inferred)
 	}
 	w.write()
 	text := w.String()

@@ -106,7 +106,7 @@ constraints:
 	if err != nil {
 		t.Fatal(err)
 	}
-	warnings := strings.Join(Examine(&space, &census).Warnings, "\n")
+	warnings := strings.Join(ReviewSpace(&space, &census).Warnings, "\n")
 	for _, want := range []string{"light is never glare or dusk in deployment", "constraints[1] excludes no scenario that occurs in deployment", "the constraints accept only 5.00% of the draws"} {
 		if !strings.Contains(warnings, want) {
 			t.Errorf("%s\nlacks %s", warnings, want)

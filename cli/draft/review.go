@@ -50,8 +50,8 @@ type Level struct {
 	Share float64 `json:"share"`
 }
 
-// Examine reviews a space from its census. The warnings point out probable mistakes.
-func Examine(s *loop.Space, census *loop.Census) Review {
+// ReviewSpace reviews a space from its census. The warnings point out probable mistakes.
+func ReviewSpace(s *loop.Space, census *loop.Census) Review {
 	out := Review{Name: s.Name, Constraints: len(s.Constraints), Classes: len(s.Classes), Scenarios: census.Scenarios,
 		Acceptance: Acceptance{Target: census.Target, Uniform: census.Uniform}, Warnings: []string{}, Drawn: []map[string]any{}}
 	for f := range s.Factors {

@@ -11,11 +11,11 @@ import (
 // Description records the contents and lineage of a complete export. It is stored as dataset.json.
 type Description struct {
 	Head
-	Dir     string `json:"-"` // directory of the shards
-	About   string `json:"-"` // directory of the description and the manifest
-	Samples int64  `json:"samples"`
-	Bytes   int64  `json:"bytes"` // total size of the shards
-	Split   string `json:"split"`
+	Dir         string `json:"-"` // directory of the shards
+	MetadataDir string `json:"-"` // directory of the description and the manifest
+	Samples     int64  `json:"samples"`
+	Bytes       int64  `json:"bytes"` // total size of the shards
+	Split       string `json:"split"`
 	// Audit is the version's membership-inference audit, if it has one.
 	Audit *loop.Audit `json:"audit,omitempty"`
 	// Advisory is the version's advisory at the time of the export. It is not part of the manifest.

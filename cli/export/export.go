@@ -32,7 +32,7 @@ type Options struct {
 	// its own shard. An export can only be resumed with the limits and the order that it started with.
 	ShardSamples int
 	ShardBytes   int64
-	// Order is OrderShuffled (the default), seeded by OrderSeed, or OrderMade.
+	// Order is OrderShuffled (the default), seeded by OrderSeed, or OrderManifest.
 	Order     string
 	OrderSeed int64
 	// ShardBy names a factor or derived label. Each of its levels then gets its own shards.
@@ -63,8 +63,8 @@ func (o *Options) Validate() error {
 	if o.ShardBy != "" && formats[o.Format].finish != nil {
 		return &loop.Error{Problem: fmt.Sprintf("--shard-by needs --format webdataset, parquet or jsonl: %s has a file for each sample, not shards", o.Format)}
 	}
-	if o.Order != "" && o.Order != OrderShuffled && o.Order != OrderMade {
-		return &loop.Error{Problem: fmt.Sprintf("--order is %s or %s, not %q", OrderShuffled, OrderMade, o.Order)}
+	if o.Order != "" && o.Order != OrderShuffled && o.Order != OrderManifest {
+		return &loop.Error{Problem: fmt.Sprintf("--order is %s or %s, not %q", OrderShuffled, OrderManifest, o.Order)}
 	}
 	if o.ShardSamples < 0 || o.ShardBytes < 1<<20 || o.ShardBytes > math.MaxInt32<<20 {
 		return &loop.Error{Problem: "--shard-samples and --shard-size must be at least 1"}
@@ -74,15 +74,15 @@ func (o *Options) Validate() error {
 
 // Progress holds the callbacks through which Run reports progress. Either may be nil.
 type Progress struct {
-	// At receives the number of samples exported so far.
-	At func(samples int64)
+	// Exported receives the number of samples exported so far.
+	Exported func(samples int64)
 	// Note receives a one-sentence message for the user.
 	Note func(format string, args ...any)
 }
 
 func (p Progress) report(samples int64) {
-	if p.At != nil {
-		p.At(samples)
+	if p.Exported != nil {
+		p.Exported(samples)
 	}
 }
 
@@ -391,7 +391,7 @@ func (e *Export) describe(ctx context.Context) (*Description, error) {
 	if shards == nil {
 		shards = []Shard{}
 	}
-	return &Description{Head: e.target.head, Dir: e.o.Dir, About: e.metadataLocation(), Samples: samples, Bytes: bytes, Split: d.Split, Audit: d.Audit, Advisory: d.Advisory,
+	return &Description{Head: e.target.head, Dir: e.o.Dir, MetadataDir: e.metadataLocation(), Samples: samples, Bytes: bytes, Split: d.Split, Audit: d.Audit, Advisory: d.Advisory,
 		Space: e.header.Space, Factors: e.header.Factors, Labels: e.header.Labels, Levels: e.header.Levels, Shards: shards,
 		Lineage: lineage}, nil
 }

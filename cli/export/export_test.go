@@ -169,7 +169,7 @@ func TestExportRefusals(t *testing.T) {
 		"a stranger's dataset.json": {in(descriptionFile, "{}"), nil, "was not written by hone export"},
 		"a stranger's journal":      {in(journalFile, "nonsense\n"), nil, "is not an export journal"},
 		"another format":            {whole, func(o *Options) { o.Format = "parquet" }, "holds loop@2 as webdataset, shuffled by 0, with shards of up to 10 samples"},
-		"another order":             {whole, func(o *Options) { o.Order = OrderMade }, "use the same options"},
+		"another order":             {whole, func(o *Options) { o.Order = OrderManifest }, "use the same options"},
 		"other shards":              {whole, func(o *Options) { o.ShardSamples = 5 }, "use the same options"},
 		"another version":           {in(descriptionFile, `{"hone":"export/2","dataset":"loop@1","format":"webdataset"}`), nil, "holds loop@1"},
 		"another one that is begun": {in(journalFile, `{"hone":"export/2","dataset":"loop@1"}`+"\n"), nil, "holds loop@1"},

@@ -68,7 +68,7 @@ func tree(t *testing.T, dir string) map[string]string {
 func TestLabelledImagesGolden(t *testing.T) {
 	for _, format := range []string{"coco", "yolo"} {
 		s, dir := newAlbum(t, 2), t.TempDir()
-		if _, err := s.export(t, Options{Dir: dir, Format: format, Order: OrderMade, ShardBytes: 1 << 20}); err != nil {
+		if _, err := s.export(t, Options{Dir: dir, Format: format, Order: OrderManifest, ShardBytes: 1 << 20}); err != nil {
 			t.Fatal(err)
 		}
 		there, text := tree(t, dir), ""

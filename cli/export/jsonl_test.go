@@ -63,7 +63,7 @@ func chatServer(t *testing.T, text func(i int) string) *fakeServer {
 
 func TestJSONLines(t *testing.T) {
 	s, dir := chatServer(t, func(i int) string { return fmt.Sprint("line\n", i) }), newDir(t)
-	out, err := s.export(t, Options{Dir: dir, Format: "jsonl", Order: OrderMade, ShardSamples: 4, ShardBytes: 1 << 20})
+	out, err := s.export(t, Options{Dir: dir, Format: "jsonl", Order: OrderManifest, ShardSamples: 4, ShardBytes: 1 << 20})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -94,7 +94,7 @@ func TestJSONLines(t *testing.T) {
 func TestParquetHasTextAndJSON(t *testing.T) {
 	for last, want := range map[string]string{"5": "JSON String", "\xff": "JSON None"} {
 		s, dir := chatServer(t, func(i int) string { return []string{"0", "1", "2", "3", "4", last}[i] }), newDir(t)
-		out, err := s.export(t, Options{Dir: dir, Format: "parquet", Order: OrderMade, ShardSamples: 2, ShardBytes: 1 << 20})
+		out, err := s.export(t, Options{Dir: dir, Format: "parquet", Order: OrderManifest, ShardSamples: 2, ShardBytes: 1 << 20})
 		if err != nil || len(out.Shards) != 3 {
 			t.Fatal(out, err)
 		}

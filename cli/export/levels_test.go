@@ -92,7 +92,7 @@ func TestShardBy(t *testing.T) {
 func TestShardByBinsLabelsAndMistakes(t *testing.T) {
 	s := newFakeServer(t, 10, 0, 1)
 	for by, want := range map[string]map[string]int64{"distance": {"[0,5)": 8, "": 2}, "visible": {"no": 10}} {
-		d, err := s.export(t, Options{Format: "parquet", ShardBytes: 1 << 20, ShardBy: by, Order: OrderMade, Dir: newDir(t)})
+		d, err := s.export(t, Options{Format: "parquet", ShardBytes: 1 << 20, ShardBy: by, Order: OrderManifest, Dir: newDir(t)})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -11,8 +11,8 @@ import (
 const (
 	// OrderShuffled is a seeded shuffle, so that any shard, or part of one, is representative of the dataset.
 	OrderShuffled = "shuffled"
-	// OrderMade is manifest order: by round, component and index.
-	OrderMade = "made"
+	// OrderManifest is manifest order: by round, component and index.
+	OrderManifest = "made"
 )
 
 // Readers is the number of parallel readers among which the shards divide evenly at the default shard size.

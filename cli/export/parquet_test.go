@@ -44,7 +44,7 @@ type tableRow struct {
 func TestParquetIsATable(t *testing.T) {
 	s := newFakeServer(t, 40, 30, 100)
 	dir := t.TempDir()
-	out, err := s.export(t, Options{Dir: dir, Format: "parquet", Order: OrderMade, ShardSamples: 25, ShardBytes: 1 << 20})
+	out, err := s.export(t, Options{Dir: dir, Format: "parquet", Order: OrderManifest, ShardSamples: 25, ShardBytes: 1 << 20})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -132,7 +132,7 @@ func TestMembersThatComeLate(t *testing.T) {
 	}
 	s.list()
 	dir := t.TempDir()
-	out, err := s.export(t, Options{Dir: dir, Format: "parquet", Order: OrderMade, ShardSamples: groupSamples + 120, ShardBytes: 1 << 20})
+	out, err := s.export(t, Options{Dir: dir, Format: "parquet", Order: OrderManifest, ShardSamples: groupSamples + 120, ShardBytes: 1 << 20})
 	if err != nil {
 		t.Fatal(err)
 	}

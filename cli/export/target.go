@@ -184,7 +184,7 @@ func (t *target) readDescription() error {
 	}
 	t.done, t.shards = true, existing.Shards
 	if existing.Hone == olderFormat && existing.Dataset == t.head.Dataset && existing.Manifest == t.head.Manifest && existing.Format == t.head.Format && t.head.Erased == 0 {
-		existing.Dir, existing.About = t.displayName, t.metadataDir
+		existing.Dir, existing.MetadataDir = t.displayName, t.metadataDir
 		t.legacy = &existing
 		return nil
 	}

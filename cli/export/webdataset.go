@@ -29,7 +29,7 @@ func beginWebDataset(out io.Writer, e *Export) shardWriter {
 }
 
 func (w *webDataset) write(group []entry, _ []string) error {
-	if !w.begun && w.e.o.Order != OrderMade {
+	if !w.begun && w.e.o.Order != OrderManifest {
 		group = orderForProbe(&w.e.header, group)
 	}
 	w.begun = true

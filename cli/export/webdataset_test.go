@@ -21,7 +21,7 @@ var update = flag.Bool("update", false, "write the golden files anew")
 func TestWebDatasetGolden(t *testing.T) {
 	s := newFakeServer(t, 3, 2, 4)
 	dir := t.TempDir()
-	if _, err := s.export(t, Options{Dir: dir, Format: "webdataset", Order: OrderMade, ShardSamples: 2, ShardBytes: 1 << 20}); err != nil {
+	if _, err := s.export(t, Options{Dir: dir, Format: "webdataset", Order: OrderManifest, ShardSamples: 2, ShardBytes: 1 << 20}); err != nil {
 		t.Fatal(err)
 	}
 	var seen bytes.Buffer

@@ -10,7 +10,7 @@ import (
 )
 
 // Compare finds the slices in which the model is worse than a baseline. baseline has the baseline's error for each row.
-func Compare(t *Table, baseline []float64, search loop.Search) (Answer, error) {
+func Compare(t *Table, baseline []float64, search loop.Search) (Result, error) {
 	a, leaks := t.Screen()
 	// A column that explains the model's errors may be where it regressed, so it is searched.
 	warnings := make(map[string]string)
@@ -21,7 +21,7 @@ func Compare(t *Table, baseline []float64, search loop.Search) (Answer, error) {
 	}
 	if len(leaks) > 0 {
 		withLeaks := *t
-		withLeaks.Asked = func(column string) bool { return warnings[column] != "" || t.Asked(column) }
+		withLeaks.Requested = func(column string) bool { return warnings[column] != "" || t.Requested(column) }
 		a, _ = withLeaks.Screen()
 	}
 	c, err := a.Searched.Compare(baseline, search)
@@ -44,7 +44,7 @@ func Compare(t *Table, baseline []float64, search loop.Search) (Answer, error) {
 }
 
 // Overall returns a sentence that compares the model with the baseline over all rows.
-func (a *Answer) Overall() string {
+func (a *Result) Overall() string {
 	c, verdict := a.Comparison, "The difference is not significant"
 	switch {
 	case c.P > .05:

@@ -17,8 +17,8 @@ type Table struct {
 	Rows *loop.Rows
 	// All has every row, with error 1 where the real error is missing or not finite. It is nil if there is no such row.
 	All *loop.Rows
-	// Asked reports whether the user named a column as a factor. Such a column is never excluded.
-	Asked func(column string) bool
+	// Requested reports whether the user named a column as a factor. Such a column is never excluded.
+	Requested func(column string) bool
 	// Describe formats a slice as text, and Condition as SQL. The space may lack some of the table's factors.
 	Describe, Condition func(*loop.Space, loop.Slice) string
 }
@@ -49,15 +49,15 @@ type Finding struct {
 	Paired *loop.Paired
 }
 
-// Answer holds all findings for a table.
-type Answer struct {
+// Result holds all findings for a table.
+type Result struct {
 	// Findings are likely to replicate on new rows. Uncertain findings also pass the test, but may not replicate.
 	Findings, Uncertain []Finding
 	// Searched has the rows restricted to the searchable factors, and Survey is the result of searching them.
 	Searched *loop.Rows
 	Survey   loop.Survey
-	// Left lists the factors that were neither searched nor reported.
-	Left []LeftOut
+	// LeftOut lists the factors that were neither searched nor reported.
+	LeftOut []LeftOut
 	// Comparison is set by [Compare].
 	Comparison *loop.Comparison
 }
@@ -68,30 +68,30 @@ type LeftOut struct {
 	Redundant      bool
 }
 
-// Screen excludes the factors that are unfit for searching. It returns an Answer without findings, and the possible
+// Screen excludes the factors that are unfit for searching. It returns a Result without findings, and the possible
 // leaks that the search must report.
-func (t *Table) Screen() (Answer, []loop.Leak) {
+func (t *Table) Screen() (Result, []loop.Leak) {
 	unfit, redundant, leaks := evidence.ScreenFactors(t.Rows)
 	for f := range unfit {
-		if t.Asked(t.Rows.Space.Factors[f].Name) {
+		if t.Requested(t.Rows.Space.Factors[f].Name) {
 			delete(unfit, f)
 		}
 	}
 	leaks = slices.DeleteFunc(leaks, func(l loop.Leak) bool {
 		return !slices.ContainsFunc(l.Factors, func(f int) bool { return unfit[f] != "" })
 	})
-	a := Answer{Searched: t.Rows.Without(unfit)}
+	a := Result{Searched: t.Rows.Without(unfit)}
 	a.Searched.Each = t.Rows.Each
 	for f := range t.Rows.Codes {
 		if reason := unfit[f]; reason != "" {
-			a.Left = append(a.Left, LeftOut{t.Rows.Space.Factors[f].Name, reason, redundant[f]})
+			a.LeftOut = append(a.LeftOut, LeftOut{t.Rows.Space.Factors[f].Name, reason, redundant[f]})
 		}
 	}
 	return a, leaks
 }
 
 // Search finds the failing slices of a table.
-func Search(t *Table, search loop.Search) (Answer, error) {
+func Search(t *Table, search loop.Search) (Result, error) {
 	a, leaks := t.Screen()
 	outside, err := a.reportLeaks(t, leaks, search)
 	if err != nil {
@@ -122,7 +122,7 @@ func Search(t *Table, search loop.Search) (Answer, error) {
 
 // add runs slice discovery on rows and appends the slices that are not yet listed. edit, if not nil, adjusts each
 // first.
-func (a *Answer) add(t *Table, rows *loop.Rows, search loop.Search, kind Kind, edit func(*Finding)) (loop.Survey, error) {
+func (a *Result) add(t *Table, rows *loop.Rows, search loop.Search, kind Kind, edit func(*Finding)) (loop.Survey, error) {
 	rows.Listed = len(a.Findings)
 	survey, err := rows.Survey(search)
 	for i, found := range slices.Concat(survey.Findings, survey.Uncertain) {
@@ -151,7 +151,7 @@ func (t *Table) finding(space *loop.Space, f loop.Finding, kind Kind) Finding {
 const maxSlicesPerLeak = 3
 
 // reportLeaks adds the failing slices of each leak, and returns a mask of the rows outside all of them.
-func (a *Answer) reportLeaks(t *Table, leaks []loop.Leak, search loop.Search) (outside []bool, err error) {
+func (a *Result) reportLeaks(t *Table, leaks []loop.Leak, search loop.Search) (outside []bool, err error) {
 	if len(leaks) > 0 {
 		outside = slices.Repeat([]bool{true}, len(t.Rows.Error))
 	}
@@ -170,7 +170,7 @@ func (a *Answer) reportLeaks(t *Table, leaks []loop.Leak, search loop.Search) (o
 		warning := " " + Warning(names, leak)
 		_, err := a.add(t, rows, search, Leakage, func(f *Finding) {
 			f.Sentence += warning
-			a.Left = slices.DeleteFunc(a.Left, func(l LeftOut) bool { return slices.Contains(names, l.Column) })
+			a.LeftOut = slices.DeleteFunc(a.LeftOut, func(l LeftOut) bool { return slices.Contains(names, l.Column) })
 			for i := range outside {
 				outside[i] = outside[i] && slices.ContainsFunc(f.Slice, func(p loop.Predicate) bool { return !p.Holds(rows.Codes[p.Factor][i]) })
 			}
@@ -197,7 +197,7 @@ func Warning(names []string, leak loop.Leak) string {
 }
 
 // reportUnknown adds the slices in which errors are missing or not finite, such as a NaN loss.
-func (a *Answer) reportUnknown(t *Table, search loop.Search) error {
+func (a *Result) reportUnknown(t *Table, search loop.Search) error {
 	if t.All == nil || len(t.All.Codes) == 0 {
 		return nil
 	}

@@ -160,7 +160,7 @@ func writeFleets(w io.Writer, results []fleet.Result) {
 		}
 		cost := ""
 		if a.Cost > 0 {
-			if cost = cmdutil.Whole(a.Cost); a.Cost < 100 {
+			if cost = cmdutil.FormatRounded(a.Cost); a.Cost < 100 {
 				cost = fmt.Sprintf("%.2f", a.Cost)
 			}
 		}
@@ -222,7 +222,7 @@ func writeCompletionTimes(w io.Writer, results []fleet.Result) {
 	fmt.Fprint(w, "\nWhen campaigns end:\n\n")
 	cmdutil.WriteTable(w, header, rows)
 	if omitted := len(order) - maxShown; omitted > 0 {
-		fmt.Fprintf(w, "and %s (--output json has all)\n", cmdutil.Counted(omitted, "more campaign"))
+		fmt.Fprintf(w, "and %s (--output json has all)\n", cmdutil.CountNoun(omitted, "more campaign"))
 	}
 }
 

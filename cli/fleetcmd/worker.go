@@ -73,7 +73,7 @@ func steerWorkerCommand(verb, summary string, steer func(*api.Client, context.Co
 		Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) error {
 			updated, err := steer(cmdutil.NewClient(c), c.Context, name, cmdutil.AuditInfo(c))
 			return cmdutil.ShowResult(c, updated, err, func(w io.Writer, updated *api.Worker) {
-				fmt.Fprintf(w, "worker %s is %s; it generates %s\n", updated.Name, cmp.Or(updated.Standing, "free"), cmdutil.Counted(updated.Busy, "unit"))
+				fmt.Fprintf(w, "worker %s is %s; it generates %s\n", updated.Name, cmp.Or(updated.Standing, "free"), cmdutil.CountNoun(updated.Busy, "unit"))
 			})
 		}),
 	}

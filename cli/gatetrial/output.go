@@ -28,10 +28,10 @@ func (r *Report) Write(w io.Writer) {
 		}
 		if omitted := g.Reasons[min(len(g.Reasons), maxReasons):]; len(omitted) > 0 {
 			n := lists.SumOf(omitted, func(r Reason) int { return r.Samples })
-			reasons = append(reasons, []string{g.Gate, strconv.Itoa(n), cmdutil.Counted(len(omitted), "other reason"), ""})
+			reasons = append(reasons, []string{g.Gate, strconv.Itoa(n), cmdutil.CountNoun(len(omitted), "other reason"), ""})
 		}
 	}
-	fmt.Fprintf(w, "%d of %s rejected\n\n", r.Rejected, cmdutil.Counted(r.Samples, "sample"))
+	fmt.Fprintf(w, "%d of %s rejected\n\n", r.Rejected, cmdutil.CountNoun(r.Samples, "sample"))
 	cmdutil.WriteTable(w, []string{"GATE", "ACCEPTED", "REJECTED", "FOR REVIEW"}, gates)
 	for i := range r.Gates {
 		r.Gates[i].writeScores(w)
@@ -46,7 +46,7 @@ func (r *Report) Write(w io.Writer) {
 			side = "below"
 		}
 		fmt.Fprintf(w, "\nIf %s %s %g were rejected, gate %s would reject %s instead of %d.\n", c.Score, side, c.Threshold, c.Gate,
-			cmdutil.Counted(c.After, "sample"), c.Before)
+			cmdutil.CountNoun(c.After, "sample"), c.Before)
 		cmdutil.WriteFields(w, "newly rejected", formatExamples(c.Rejected), "newly accepted", formatExamples(c.Accepted))
 	}
 }
@@ -79,7 +79,7 @@ func (g *GateReport) writeScores(w io.Writer) {
 	fmt.Fprintln(w)
 	cmdutil.WriteTable(w, header, rows)
 	if omitted := len(g.Scores) - maxScores; omitted > 0 {
-		fmt.Fprintf(w, "and %s; -o json shows all\n", cmdutil.Counted(omitted, "more row"))
+		fmt.Fprintf(w, "and %s; -o json shows all\n", cmdutil.CountNoun(omitted, "more row"))
 	}
 	if needed > 0 {
 		fmt.Fprintf(w, "A threshold needs %s references in its stratum; without one, samples are marked for review.\n", humanize.Thousands(needed))

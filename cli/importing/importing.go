@@ -42,10 +42,10 @@ type Factor struct {
 // Progress holds the callbacks through which an import reports progress.
 type Progress struct {
 	// Read is called after each sample is read. Packing is called when all samples are uploaded and the server starts
-	// to hash and pack them. Again is called before a retry, when the server turns out to lack some of them.
-	Read    func(samples, total int64)
-	Packing func(samples int64)
-	Again   func(why error)
+	// to hash and pack them. Retrying is called before a retry, when the server turns out to lack some of them.
+	Read     func(samples, total int64)
+	Packing  func(samples int64)
+	Retrying func(why error)
 }
 
 // Import creates a dataset from a source. It makes two passes, so that all examples are validated before anything is
@@ -139,7 +139,7 @@ func (i *Import) Run(ctx context.Context, source *Source, p Progress) (*Result, 
 			return nil, err
 		}
 		if !uploaded {
-			p.Again(err)
+			p.Retrying(err)
 		}
 		uploaded = false
 	}

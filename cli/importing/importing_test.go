@@ -96,7 +96,7 @@ func surveyed(t *testing.T, layout map[string]string, name string, options Optio
 // readPlain reads a table whose values are texts (.csv), or are as JSON has them (.jsonl).
 // Real users' files are read by package tablefile.
 func readPlain(_ context.Context, name, dir string) (*ExampleTable, error) {
-	table := &ExampleTable{Rows: filepath.Join(dir, "rows"), Place: func(row int64) string { return fmt.Sprint("line ", row) }}
+	table := &ExampleTable{Rows: filepath.Join(dir, "rows"), Position: func(row int64) string { return fmt.Sprint("line ", row) }}
 	text, err := os.ReadFile(name)
 	if err != nil {
 		return nil, err
@@ -117,7 +117,7 @@ func readPlain(_ context.Context, name, dir string) (*ExampleTable, error) {
 			encoded, _ := json.Marshal(row)
 			text = append(append(text, encoded...), '\n')
 		}
-		table.Place = func(row int64) string { return fmt.Sprint("line ", row+1) }
+		table.Position = func(row int64) string { return fmt.Sprint("line ", row+1) }
 	}
 	for line := range bytes.Lines(text) {
 		row := map[string]any{}

@@ -78,17 +78,17 @@ type Options struct {
 	// Members lists the file name parts that identify a member of an example, such as seg in x.seg.png. If it is nil,
 	// package folder infers them.
 	Members []string
-	// As renames members, for example png to image.png.
-	As map[string]string
+	// Rename renames members, for example png to image.png.
+	Rename map[string]string
 	// Read converts a table into files under dir. It is injected because its implementation, in package tablefile,
 	// needs cgo.
 	Read func(ctx context.Context, name, dir string) (*ExampleTable, error)
 }
 
-// Misfit is the error for an option that does not apply to the source, such as a table option for a folder.
-type Misfit struct{ problem string }
+// OptionError is the error for an option that does not apply to the source, such as a table option for a folder.
+type OptionError struct{ problem string }
 
-func (m *Misfit) Error() string { return m.problem }
+func (m *OptionError) Error() string { return m.problem }
 
 // renameMembers wraps examples so that their members are renamed according to as.
 func renameMembers(examples iter.Seq2[*labelledExample, error], as map[string]string) iter.Seq2[*labelledExample, error] {
@@ -107,7 +107,7 @@ func renameMembers(examples iter.Seq2[*labelledExample, error], as map[string]st
 	}
 }
 
-func misfitf(format string, args ...any) error { return &Misfit{fmt.Sprintf(format, args...)} }
+func misfitf(format string, args ...any) error { return &OptionError{fmt.Sprintf(format, args...)} }
 
 // Source is a folder or table of labelled data.
 type Source struct {
@@ -190,8 +190,8 @@ func Open(ctx context.Context, name string, space *loop.Space, o Options) (_ *So
 	if err != nil {
 		return nil, err
 	}
-	if len(o.As) > 0 {
-		s.examples = renameMembers(s.examples, o.As)
+	if len(o.Rename) > 0 {
+		s.examples = renameMembers(s.examples, o.Rename)
 	}
 	return s, nil
 }

@@ -29,10 +29,10 @@ type ExampleTable struct {
 	Columns []string
 	// Rows is the path of an NDJSON file with an object for each row.
 	Rows string
-	// Whole names the column that holds each row's raw JSON, if the rows were read without parsing them.
-	Whole string
-	// Place returns the location of a 1-based row in the user's table, such as "line 7".
-	Place func(row int64) string
+	// RawColumn names the column that holds each row's raw JSON, if the rows were read without parsing them.
+	RawColumn string
+	// Position returns the location of a 1-based row in the user's table, such as "line 7".
+	Position func(row int64) string
 	// Notes tell the user about guesses that may be wrong.
 	Notes []string
 }
@@ -181,9 +181,9 @@ func (s *Source) readRecords(table *ExampleTable, yield func(record, error) bool
 		if len(bytes.TrimSpace(lines.Bytes())) == 0 {
 			continue
 		}
-		location := s.name + ", " + table.Place(int64(n))
+		location := s.name + ", " + table.Position(int64(n))
 		values, err := readRecord(lines.Bytes())
-		if raw, ok := values[table.Whole].(string); ok && err == nil {
+		if raw, ok := values[table.RawColumn].(string); ok && err == nil {
 			values, err = readRecord([]byte(raw))
 		}
 		if err != nil {

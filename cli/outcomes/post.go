@@ -32,8 +32,8 @@ type OutcomeTable struct {
 	// NDJSON holds the outcomes, and Rows is their number.
 	NDJSON *os.File
 	Rows   int64
-	// Place returns the location of a 1-based row in the user's table, such as "line 7".
-	Place func(row int64) string
+	// Position returns the location of a 1-based row in the user's table, such as "line 7".
+	Position func(row int64) string
 	// Columns maps outcome fields to table columns, where their names differ.
 	Columns map[string]string
 
@@ -168,7 +168,7 @@ func (t *OutcomeTable) locate(problem *api.Problem, body *io.SectionReader, rowO
 	for row := int64(1); len(rows) > 0; row++ {
 		line, err := lines.ReadBytes('\n')
 		for _, m := range rows[row] {
-			location := t.Place(rowOffset + row)
+			location := t.Position(rowOffset + row)
 			var r struct{ Example, Sample string }
 			if json.Unmarshal(line, &r) == nil && cmp.Or(r.Example, r.Sample) != "" {
 				location += fmt.Sprintf(" (%s)", cmp.Or(r.Example, r.Sample))

@@ -55,7 +55,7 @@ func TestPostInPieces(t *testing.T) {
 		}
 		defer f.Close()
 		o.Space, o.Model, o.ContentType = "s", "m@1", api.NDJSON
-		table := OutcomeTable{Name: "evals.csv", NDJSON: f, Rows: 10, Place: func(row int64) string { return fmt.Sprint("line ", row+1) },
+		table := OutcomeTable{Name: "evals.csv", NDJSON: f, Rows: 10, Position: func(row int64) string { return fmt.Sprint("line ", row+1) },
 			Columns: map[string]string{"correct": "image_ok"}, batchRows: rows, batchBytes: bytes}
 		var told []int64
 		posted, err := table.Post(t.Context(), api.New(server.URL), o, func(rows int64) { told = append(told, rows) })

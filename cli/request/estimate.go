@@ -20,8 +20,8 @@ import (
 type Estimate struct {
 	// Measured is the number of samples that the estimate is based on. If it is 0, there is no estimate.
 	Measured int64 `json:"measured_samples"`
-	// Others is set if the measured samples used other generator settings, because none used the requested ones.
-	Others bool `json:"other_settings,omitempty"`
+	// OtherSettings is set if the measured samples used other generator settings, because none used the requested ones.
+	OtherSettings bool `json:"other_settings,omitempty"`
 	// Rate is the throughput in accepted samples per second and slot. Rejected is the share of samples that the gates
 	// rejected.
 	Rate      float64 `json:"samples_per_second_per_slot,omitempty"`
@@ -67,7 +67,7 @@ func Measure(ctx context.Context, server Measurer, space, generator string, sett
 	n, millis, rejected, err := measureLatest(queryCtx, server, schema, condition+" AND campaign IN ("+sameSettingsQuery(settings)+")", status.Sequence)
 	if n == 0 { // also the case if the server is too old to record settings
 		n, millis, rejected, err = measureLatest(queryCtx, server, schema, condition, status.Sequence)
-		e.Others = n > 0
+		e.OtherSettings = n > 0
 	}
 	if err != nil {
 		e.Unknown = err.Error()
@@ -139,7 +139,7 @@ func (e *Estimate) Time(generator string) string {
 		return fmt.Sprintf("No time estimate: %s has not generated any samples yet.", generator)
 	}
 	qualifier := ""
-	if e.Others {
+	if e.OtherSettings {
 		qualifier = " with other settings"
 	}
 	rate := fmt.Sprintf("%s generated %s accepted samples per second and slot%s (%s measured, %s rejected)",

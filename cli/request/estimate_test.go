@@ -48,7 +48,7 @@ func (m *measured) SQL(_ context.Context, query string, _ uint64) (api.Table, er
 func TestEstimateMindsSettings(t *testing.T) {
 	for fidelity, others := range map[string]bool{"draft": false, "final": true} {
 		e, err := Measure(t.Context(), &measured{}, "lab", "g", loop.Settings{"fidelity": fidelity}, 7200, 0)
-		if err != nil || e.Rate != 2 || e.Others != others || strings.Contains(e.Time("g"), "other settings") != others {
+		if err != nil || e.Rate != 2 || e.OtherSettings != others || strings.Contains(e.Time("g"), "other settings") != others {
 			t.Errorf("%s: %+v, %v", fidelity, e, err)
 		}
 	}

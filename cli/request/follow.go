@@ -23,9 +23,9 @@ type Server interface {
 // Follower polls a running campaign and tells the user about anything that blocks it.
 type Follower struct {
 	Server Server
-	// At receives the number of committed samples, and Note messages for the user.
-	At   func(samples int64)
-	Note func(text string)
+	// Progress receives the number of committed samples, and Note messages for the user.
+	Progress func(samples int64)
+	Note     func(text string)
 	// Worker is the command that starts a worker with the campaign's generator.
 	Worker string
 
@@ -50,7 +50,7 @@ func (f *Follower) Follow(ctx context.Context, name string) (api.Campaign, error
 		if err != nil {
 			return c, err
 		}
-		f.At(int64(c.Committed))
+		f.Progress(int64(c.Committed))
 		if message := f.blocker(ctx, &c); message != reported && !f.alreadyReported(message) {
 			if reported = message; message != "" {
 				f.Note(message)

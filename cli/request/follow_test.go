@@ -53,7 +53,7 @@ func TestFollowTellsWhatKeepsACampaign(t *testing.T) {
 		s.states[7].Committed = 5
 		var notes []string
 		var samples int64
-		f := Follower{Server: s, Worker: "hone work", At: func(n int64) { samples = n }, Note: func(text string) { notes = append(notes, text) }}
+		f := Follower{Server: s, Worker: "hone work", Progress: func(n int64) { samples = n }, Note: func(text string) { notes = append(notes, text) }}
 		for i := range s.states {
 			s.states[i].Name = "c"
 		}
@@ -79,7 +79,7 @@ func TestFollowEnds(t *testing.T) {
 		"halted":               {State: api.CampaignPaused, Steered: &api.Steered{Halt: true}},
 		"paused by the server": {State: api.CampaignPaused, Steered: &api.Steered{Author: "hone"}},
 	} {
-		f := Follower{Server: &script{states: []api.Campaign{c}}, At: func(int64) {}, Note: func(text string) { t.Errorf("%s: told %s", name, text) }}
+		f := Follower{Server: &script{states: []api.Campaign{c}}, Progress: func(int64) {}, Note: func(text string) { t.Errorf("%s: told %s", name, text) }}
 		if got, err := f.Follow(t.Context(), "c"); err != nil || got.State != c.State {
 			t.Errorf("%s: %+v, %v", name, got, err)
 		}
@@ -93,7 +93,7 @@ func TestFollowGivesUpOnAStall(t *testing.T) {
 			stalled := api.Campaign{Name: "c", State: api.CampaignRunning, Halt: "its gates cannot run", Waiting: waiting}
 			s := &script{states: append(slices.Repeat([]api.Campaign{stalled}, int(2*maxStall/pollInterval)), api.Campaign{State: api.CampaignDone})}
 			notes := 0
-			f := Follower{Server: s, At: func(int64) {}, Note: func(string) { notes++ }}
+			f := Follower{Server: s, Progress: func(int64) {}, Note: func(string) { notes++ }}
 			_, err := f.Follow(t.Context(), "c")
 			if (err != nil) != givesUp || givesUp && !strings.Contains(err.Error(), stalled.Halt) || notes != 1 {
 				t.Errorf("waiting for %q: %v, after %d notes", waiting, err, notes)

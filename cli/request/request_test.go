@@ -49,7 +49,7 @@ func TestNameFollowsFromTheRequest(t *testing.T) {
 
 // A mistake in a table of scenarios is told by the user's own lines and columns.
 func TestScenariosOfATable(t *testing.T) {
-	table := ScenarioTable{Name: "wanted.csv", Columns: map[string]string{"light": "Licht", "count": "N"}, Place: func(row int64) string { return fmt.Sprint("line ", row+1) },
+	table := ScenarioTable{Name: "wanted.csv", Columns: map[string]string{"light": "Licht", "count": "N"}, Position: func(row int64) string { return fmt.Sprint("line ", row+1) },
 		Rows: []byte(`{"light":"low","count":7}` + "\n" + `{"light":null,"count":null}` + "\n" + `{"light":"high"}` + "\n")}
 	samples, note, err := table.Scenarios(lab(t))
 	if err != nil || len(samples) != 2 || samples[0].Count != 7 || samples[1].Count != 1 || note != "wanted.csv has no count in line 4, which asks for 1 sample (rows without a count: 1)." {

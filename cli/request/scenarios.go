@@ -43,8 +43,8 @@ type ScenarioTable struct {
 	// Rows holds the rows as NDJSON. Columns maps their fields to the table's columns.
 	Rows    []byte
 	Columns map[string]string
-	// Place returns the location of a 1-based row in the user's table, such as "line 7".
-	Place func(row int64) string
+	// Position returns the location of a 1-based row in the user's table, such as "line 7".
+	Position func(row int64) string
 }
 
 // Scenarios returns the samples that the table requests, and a note if the user may have forgotten a count. Empty rows
@@ -58,7 +58,7 @@ func (t *ScenarioTable) Scenarios(space *loop.Space) (samples []loop.Request, no
 		return nil, "", &loop.Error{Field: t.Name, Problem: "no samples are requested: all rows are empty"}
 	}
 	if t.Columns[countField] != "" && len(uncounted) > 0 {
-		note = fmt.Sprintf("%s has no count in %s, which asks for 1 sample (rows without a count: %d).", humanize.Printable(t.Name), t.Place(int64(uncounted[0])), len(uncounted))
+		note = fmt.Sprintf("%s has no count in %s, which asks for 1 sample (rows without a count: %d).", humanize.Printable(t.Name), t.Position(int64(uncounted[0])), len(uncounted))
 	}
 	samples, err = spec.ParseScenarios(list, space)
 	if problems, ok := errors.AsType[spec.Errors](err); ok {
@@ -106,7 +106,7 @@ func (t *ScenarioTable) locate(problems spec.Errors, rows []int) error {
 		_, field, _ := strings.Cut(invalid.Field, "].")
 		invalid.Field = t.Name
 		if m.Line <= len(rows) {
-			invalid.Field += ", " + t.Place(int64(rows[m.Line-1]))
+			invalid.Field += ", " + t.Position(int64(rows[m.Line-1]))
 		}
 		if column := t.Columns[field]; column != "" {
 			invalid.Field += ", column " + column

@@ -53,7 +53,7 @@ func download(c *cli.Context, client *api.Client, campaign string, items []api.R
 			sheet.Samples = append(sheet.Samples, contactOf(item, members))
 		}
 	}
-	sheet.Subtitle = cmdutil.Counted(saved, "sample")
+	sheet.Subtitle = cmdutil.CountNoun(saved, "sample")
 	if path != "" {
 		if err := writeSheet(path, &sheet); err != nil {
 			return err

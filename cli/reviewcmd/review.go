@@ -105,7 +105,7 @@ func recordVerdicts(c *cli.Context, campaign string, samples []string) error {
 	}
 	out, err := cmdutil.NewClient(c).RecordVerdicts(c.Context, campaign, v)
 	return cmdutil.ShowResult(c, out, err, func(w io.Writer, out *api.VerdictsRecorded) {
-		fmt.Fprintf(w, "Recorded %s for %s", v.Verdict, cmdutil.Counted(out.Recorded, "sample"))
+		fmt.Fprintf(w, "Recorded %s for %s", v.Verdict, cmdutil.CountNoun(out.Recorded, "sample"))
 		if out.Duplicates > 0 {
 			fmt.Fprintf(w, "; %d already had that verdict", out.Duplicates)
 		}
@@ -172,9 +172,9 @@ func writeQueue(w io.Writer, q *api.ReviewQueue) {
 			counts = append(counts, fmt.Sprintf("%s %d", name, n))
 		}
 	}
-	fmt.Fprintf(w, "%s to review%s, %d reviewed\n", cmdutil.Counted(q.Pending, "sample"), strings.TrimSuffix(" ("+strings.Join(counts, ", ")+")", " ()"), q.Reviewed)
+	fmt.Fprintf(w, "%s to review%s, %d reviewed\n", cmdutil.CountNoun(q.Pending, "sample"), strings.TrimSuffix(" ("+strings.Join(counts, ", ")+")", " ()"), q.Reviewed)
 	if n := q.Queues[api.QueueTilt]; n > 0 {
-		fmt.Fprintf(w, "--queue tilt has %s of tilted rounds\n", cmdutil.Counted(n, "further sample"))
+		fmt.Fprintf(w, "--queue tilt has %s of tilted rounds\n", cmdutil.CountNoun(n, "further sample"))
 	}
 	if len(q.Slices) > 0 {
 		fmt.Fprintln(w)

@@ -56,9 +56,9 @@ func writeCollected(w io.Writer, out *api.Collected) {
 		fmt.Fprintf(w, "staged: %s units that are settled (%s), %s that are open (kept)\n", cmdutil.Digits(s.Units), strings.ToLower(verb), cmdutil.Digits(s.Kept))
 	}
 	if out.Deletions > 0 && out.DryRun {
-		fmt.Fprintf(w, "%s to purge; the parts and packs that this rewrites are counted as kept\n", cmdutil.Counted(out.Deletions, "deletion"))
+		fmt.Fprintf(w, "%s to purge; the parts and packs that this rewrites are counted as kept\n", cmdutil.CountNoun(out.Deletions, "deletion"))
 	} else if out.Deletions > 0 {
-		fmt.Fprintf(w, "%s purged\n", cmdutil.Counted(out.Deletions, "deletion"))
+		fmt.Fprintf(w, "%s purged\n", cmdutil.CountNoun(out.Deletions, "deletion"))
 	}
 	if out.PinnedBytes > 0 {
 		fmt.Fprintf(w, "%s bytes are kept only for snapshots in the lake; --replace-snapshots frees them\n", cmdutil.Digits(out.PinnedBytes))

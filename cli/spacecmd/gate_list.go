@@ -56,7 +56,7 @@ func writeGates(w io.Writer, list *api.GateList) {
 func servedBy(g *api.Gate) string {
 	var providers []string
 	if g.Machines > 0 {
-		providers = append(providers, cmdutil.Counted(g.Machines, "machine"))
+		providers = append(providers, cmdutil.CountNoun(g.Machines, "machine"))
 	}
 	if g.Server {
 		providers = append(providers, "server")

@@ -63,7 +63,7 @@ func trialSpace(c *cli.Context, fallback *loop.Space) (*loop.Space, error) {
 	}
 	if name, version, parseErr := gate.SplitDataset(path); parseErr == nil && !strings.HasSuffix(path, ".yaml") && !strings.HasSuffix(path, ".json") {
 		if info, err := os.Stat(path); err != nil || info.IsDir() {
-			return cmdutil.ShownSpace(c, cmdutil.NewClient(c), name, version)
+			return cmdutil.FetchSpace(c, cmdutil.NewClient(c), name, version)
 		}
 	}
 	space, err := cmdutil.ParseFile(c, path, spec.ParseSpace)
@@ -110,7 +110,7 @@ func datasetSource(c *cli.Context, name string, version int) (*trialSource, erro
 	}
 	s := &trialSource{dataset: r, close: func() {}}
 	if name, version, err = gate.SplitDataset(header.Space); err == nil {
-		s.space, err = cmdutil.ShownSpace(c, client, name, version)
+		s.space, err = cmdutil.FetchSpace(c, client, name, version)
 	}
 	if err != nil {
 		return nil, err
@@ -136,7 +136,7 @@ func folderSource(c *cli.Context, path string) (*trialSource, error) {
 	if err != nil {
 		return nil, err
 	}
-	source, err := importing.Open(c.Context, path, space, importing.Options{As: map[string]string{"png": "image.png"}, Read: datacmd.ExampleTable(c, space)})
+	source, err := importing.Open(c.Context, path, space, importing.Options{Rename: map[string]string{"png": "image.png"}, Read: datacmd.ExampleTable(c, space)})
 	if err != nil {
 		return nil, err
 	}

@@ -57,7 +57,7 @@ Examples:
 					if o.Command, err = commandLine(c); err != nil {
 						return err
 					}
-					if o.Room, err = worker.RoomToTry(c.Context); err != nil {
+					if o.Room, err = worker.TrialRoom(c.Context); err != nil {
 						fmt.Fprintf(c.App.ErrWriter, "Not all memory can be measured: %v\n", err)
 					}
 					if findings, err = program.CheckGenerator(c.Context, o, space); err != nil {

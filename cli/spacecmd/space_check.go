@@ -48,7 +48,7 @@ func spaceCheckCommand() *cli.Command {
 			if err != nil {
 				return err
 			}
-			out := draft.Examine(&space, &census)
+			out := draft.ReviewSpace(&space, &census)
 			out.Drawn = lists.Map(drawn, func(scenario loop.Scenario) map[string]any { return scenarioFields(&space, scenario) })
 			return cmdutil.Show(c, out, func(w io.Writer) { writeCheck(w, &space, &out, drawn) })
 		}),

@@ -27,7 +27,7 @@ func spaceDiffCommand() *cli.Command {
 				if err != nil {
 					return err
 				}
-				if spaces[i], err = cmdutil.ShownSpace(c, cmdutil.NewClient(c), name, version); err != nil {
+				if spaces[i], err = cmdutil.FetchSpace(c, cmdutil.NewClient(c), name, version); err != nil {
 					return err
 				}
 			}

@@ -32,7 +32,7 @@ func spaceDriftCommand() *cli.Command {
 			&cli.BoolFlag{Name: "all", Usage: "also show factors that have not drifted"},
 		}, tableinput.ColumnFlags(loop.ObservationColumns), []cli.Flag{
 			&cli.StringSliceFlag{Name: "ignore", Usage: "skip these `COLUMNS` of the table, comma-separated; '*' skips all unrecognized columns"},
-		}, tableinput.ReadingFlags()),
+		}, tableinput.ReadFlags()),
 		Description: "A factor has drifted if its observed shares differ significantly from the target. If individual rows\n" +
 			"were posted, the command also tests the dependence between pairs of factors, and the slices that the\n" +
 			"space names or campaigns boost. The test is anytime-valid: however often you run it, the probability\n" +

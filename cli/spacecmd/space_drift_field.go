@@ -24,7 +24,7 @@ import (
 
 // fieldDrift computes the drift of a local table without posting it.
 func fieldDrift(c *cli.Context, name string, version int, path string) (drift api.Drift, err error) {
-	space, err := cmdutil.ShownSpace(c, cmdutil.NewClient(c), name, version)
+	space, err := cmdutil.FetchSpace(c, cmdutil.NewClient(c), name, version)
 	if err != nil {
 		return drift, err
 	}
@@ -107,14 +107,14 @@ func (c *fieldCounts) sightings(rows *outcomes.OutcomeTable) ([]loop.Sighting, e
 		}
 		var r observedRow
 		if err := json.Unmarshal(line, &r); err != nil {
-			return nil, &loop.Error{Field: rows.Place(row), Problem: err.Error()}
+			return nil, &loop.Error{Field: rows.Position(row), Problem: err.Error()}
 		}
 		n := *cmp.Or(r.Count, new(1.0))
 		if n < 0 {
-			return nil, &loop.Error{Field: rows.Place(row), Problem: fmt.Sprintf("%v is not a valid count", n)}
+			return nil, &loop.Error{Field: rows.Position(row), Problem: fmt.Sprintf("%v is not a valid count", n)}
 		}
 		if r.Factor != "" && space.Factor(r.Factor) < 0 {
-			return nil, &loop.Error{Field: rows.Place(row), Problem: fmt.Sprintf("%q is not a factor of space %q", r.Factor, space.Name)}
+			return nil, &loop.Error{Field: rows.Position(row), Problem: fmt.Sprintf("%q is not a factor of space %q", r.Factor, space.Name)}
 		}
 		values, combinations := valueCounts, c.combinations
 		if name := cmp.Or(r.Group, r.Example); name != "" {

@@ -79,7 +79,7 @@ func writeNew(path, text string) error {
 }
 
 func readDraft(c *cli.Context) (d *draft.Draft, err error) {
-	d = &draft.Draft{From: c.String("from"), Field: c.String("field"), Name: c.String("name"), Dependence: c.Bool("dependence")}
+	d = &draft.Draft{From: c.String("from"), DeploymentFile: c.String("field"), Name: c.String("name"), Dependence: c.Bool("dependence")}
 	d.Name = cmp.Or(d.Name, draft.NameOf(d.From))
 	if !loop.ValidName(d.Name) {
 		return nil, usage.Errorf("--name: %q is not a name: a letter, then up to 62 letters, digits, '_', '.' or '-'", d.Name)
@@ -89,16 +89,16 @@ func readDraft(c *cli.Context) (d *draft.Draft, err error) {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, t.Close()) }()
-	if d.Field != "" {
-		r, closeBar := tableinput.Reading(c)
-		f, err := t.Field(c.Context, d.Field, r)
+	if d.DeploymentFile != "" {
+		r, closeBar := tableinput.ReadOptions(c)
+		f, err := t.ReadDeployment(c.Context, d.DeploymentFile, r)
 		closeBar()
 		if err != nil {
 			return nil, tableinput.FlagError(err)
 		}
 		tableinput.PrintNotes(c.App.ErrWriter, f)
 	}
-	coded, err := t.Code(c.Context, tableinput.Selection(c))
+	coded, err := t.Encode(c.Context, tableinput.Selection(c))
 	if err != nil {
 		return nil, tableinput.FlagError(err)
 	}
@@ -116,7 +116,7 @@ func readDraft(c *cli.Context) (d *draft.Draft, err error) {
 			drop[f] = reason
 		}
 	}
-	excluded := coded.Left
+	excluded := coded.LeftOut
 	for f, column := range coded.Columns {
 		if drop[f] != "" {
 			excluded = append(excluded, tablefile.LeftOut{Column: column.Name, Reason: drop[f]})
@@ -124,14 +124,14 @@ func readDraft(c *cli.Context) (d *draft.Draft, err error) {
 			d.Columns = append(d.Columns, column.Name)
 		}
 	}
-	d.Left = lists.Map(excluded, func(l tablefile.LeftOut) draft.LeftOut { return draft.LeftOut{Column: l.Column, Reason: l.Reason} })
+	d.LeftOut = lists.Map(excluded, func(l tablefile.LeftOut) draft.LeftOut { return draft.LeftOut{Column: l.Column, Reason: l.Reason} })
 	d.Rows = coded.Without(drop)
-	if d.Field != "" {
-		field, err := t.CodeField(c.Context, coded)
+	if d.DeploymentFile != "" {
+		field, err := t.EncodeDeployment(c.Context, coded)
 		if err != nil {
 			return nil, tableinput.FlagError(err)
 		}
-		d.FieldRows = field.Without(drop)
+		d.DeploymentRows = field.Without(drop)
 	}
 	if len(d.Columns) == 0 {
 		return nil, fmt.Errorf("%s: no column is usable as a factor: %s", d.From, tableinput.LeftOut(excluded))

@@ -78,7 +78,7 @@ func Command() *cli.Command {
 				return humanize.WriteYAML(c.App.Writer, json.RawMessage(objects.Bytes()))
 			}
 			writeResult(c.App.Writer, &result)
-			fmt.Fprintf(c.App.ErrWriter, "%s, as of sequence %d\n", cmdutil.Counted(len(result.Rows), "row"), result.Sequence)
+			fmt.Fprintf(c.App.ErrWriter, "%s, as of sequence %d\n", cmdutil.CountNoun(len(result.Rows), "row"), result.Sequence)
 			return nil
 		},
 	}

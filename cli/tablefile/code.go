@@ -28,19 +28,19 @@ type Selection struct {
 	// Factors are the columns to use, Ignore the columns to skip. Empty Factors means all usable columns.
 	Factors, Ignore []string
 	// Search prepares the rows for slice discovery: a column whose missing values correlate with errors gets an
-	// indicator factor, and rows with an unknown error are kept in Coded.All.
+	// indicator factor, and rows with an unknown error are kept in Encoded.All.
 	Search bool
 	// AutoGroup groups the rows by an identifier that repeats, if Group is empty.
 	AutoGroup bool
 }
 
-// Coded holds the rows of a table with their values encoded as levels.
-type Coded struct {
+// Encoded holds the rows of a table with their values encoded as levels.
+type Encoded struct {
 	loop.Rows
 	// Columns are the source columns of the factors.
 	Columns []Column
-	// Left lists the columns that did not become factors, in table order, with reasons.
-	Left []LeftOut
+	// LeftOut lists the columns that did not become factors, in table order, with reasons.
+	LeftOut []LeftOut
 	// Unknown counts the rows that were dropped because their error is unknown.
 	Unknown int
 	// All are all rows, with the error 1 where the error is unknown or not finite, and 0
@@ -58,10 +58,10 @@ type Coded struct {
 	identifier string
 }
 
-// Code turns columns into factors and encodes the rows. An expression or column name that does not fit the table yields
-// an error that names the flag.
-func (t *LoadedTable) Code(ctx context.Context, s Selection) (*Coded, error) {
-	c := &Coded{table: t}
+// Encode turns columns into factors and encodes the rows. An expression or column name that does not fit the table
+// yields an error that names the flag.
+func (t *LoadedTable) Encode(ctx context.Context, s Selection) (*Encoded, error) {
+	c := &Encoded{table: t}
 	var e expression
 	var err error
 	if s.Error != "" {
@@ -99,12 +99,12 @@ func (t *LoadedTable) Code(ctx context.Context, s Selection) (*Coded, error) {
 		switch {
 		case len(s.Factors) > 0 && !listedIn(s.Factors), listedIn(s.Ignore), fileColumn != nil && fileColumn.list != "":
 		case listedIn(e.columns):
-			c.Left = append(c.Left, LeftOut{column.Name, "--error uses it", true})
+			c.LeftOut = append(c.LeftOut, LeftOut{column.Name, "--error uses it", true})
 			errorColumns = append(errorColumns, column)
 		case listedIn(t.compared):
-			c.Left = append(c.Left, LeftOut{column.Name, "--compare uses it", true})
+			c.LeftOut = append(c.LeftOut, LeftOut{column.Name, "--compare uses it", true})
 		case column.Name == s.Group:
-			c.Left = append(c.Left, LeftOut{column.Name, "--group uses it", true})
+			c.LeftOut = append(c.LeftOut, LeftOut{column.Name, "--group uses it", true})
 		default:
 			columns = append(columns, column)
 		}
@@ -121,7 +121,7 @@ func (t *LoadedTable) Code(ctx context.Context, s Selection) (*Coded, error) {
 	if err != nil {
 		return nil, err
 	}
-	c.factors, c.Left, c.errorSQL, profiles = factors, append(c.Left, leftOut...), e.text, profiles[:len(columns)]
+	c.factors, c.LeftOut, c.errorSQL, profiles = factors, append(c.LeftOut, leftOut...), e.text, profiles[:len(columns)]
 	if s.AutoGroup && s.Group == "" {
 		if s.Group, err = c.groupByRepeats(ctx, profiles, s.Factors); err != nil {
 			return nil, e.evalError(ctx, err)
@@ -145,7 +145,7 @@ func (t *LoadedTable) Code(ctx context.Context, s Selection) (*Coded, error) {
 }
 
 // noteClasses adds a note for each integer column that is treated as categorical although its name does not suggest it.
-func (c *Coded) noteClasses() {
+func (c *Encoded) noteClasses() {
 	for _, f := range c.factors {
 		if fileColumn := c.table.File.Column(f.column.Name); fileColumn != nil && !fileColumn.classIDs && fileColumn.Kind == KindNumber && f.factor.Kind == loop.Categorical {
 			c.Notes = append(c.Notes, fmt.Sprintf("%s: its integers are treated as categories; --column %s=number gives them an order", fileColumn.Name, humanize.ShellQuote(fileColumn.Name)))
@@ -154,7 +154,7 @@ func (c *Coded) noteClasses() {
 }
 
 // dropUnknown removes the rows whose error is not finite. If keep is set, it first saves all rows in All.
-func (c *Coded) dropUnknown(keep bool) {
+func (c *Encoded) dropUnknown(keep bool) {
 	known := make([]bool, len(c.Error))
 	for i, e := range c.Error {
 		if known[i] = !math.IsNaN(e) && !math.IsInf(e, 0); !known[i] {
@@ -180,7 +180,7 @@ func (c *Coded) dropUnknown(keep bool) {
 }
 
 // splitErrorColumns moves the columns that the error is computed from, which follow the factors, to c.Told.
-func (c *Coded) splitErrorColumns(factors int) {
+func (c *Encoded) splitErrorColumns(factors int) {
 	if factors < len(c.Columns) {
 		c.Told = &loop.Rows{Space: &loop.Space{Name: "told", Factors: slices.Clone(c.Space.Factors[factors:])}, Codes: slices.Clone(c.Codes[factors:]), Error: c.Error}
 	}
@@ -196,7 +196,7 @@ func (t *LoadedTable) column(flag, name string) (string, error) {
 	if column, err := resolveColumn(flag, name, known); err == nil {
 		return column, nil
 	}
-	return "", noColumnError("--"+flag, name, known, Spelled(known))
+	return "", noColumnError("--"+flag, name, known, QuoteNames(known))
 }
 
 // maxLoss is the largest allowed loss of a row. It keeps sums of squares from overflowing.
@@ -263,7 +263,7 @@ func (t *LoadedTable) factors(ctx context.Context, relation string, profiles []p
 }
 
 // readCodes loads the encoded rows into c. An unknown error is NaN.
-func (t *LoadedTable) readCodes(ctx context.Context, relation string, c *Coded, factors []codedColumn, e *expression, group string) error {
+func (t *LoadedTable) readCodes(ctx context.Context, relation string, c *Encoded, factors []codedColumn, e *expression, group string) error {
 	c.Space = &loop.Space{Name: "rows"}
 	c.Codes = make([][]loop.Code, len(factors))
 	columns := []string{cmp.Or(e.text, "0::DOUBLE"), "NULL::VARCHAR"}

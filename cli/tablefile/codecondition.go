@@ -58,7 +58,7 @@ func (p *profile) binCondition(edges []float64) func(loop.Predicate) string {
 }
 
 // renderPredicates calls render for each predicate of a slice and its factor. The space may lack some of c's factors.
-func (c *Coded) renderPredicates(space *loop.Space, slice loop.Slice, render func(*codedColumn, loop.Predicate) string) []string {
+func (c *Encoded) renderPredicates(space *loop.Space, slice loop.Slice, render func(*codedColumn, loop.Predicate) string) []string {
 	parts := make([]string, len(slice))
 	for i, p := range slice {
 		at := slices.IndexFunc(c.factors, func(f codedColumn) bool { return f.factor.Name == space.Factors[p.Factor].Name })
@@ -68,12 +68,12 @@ func (c *Coded) renderPredicates(space *loop.Space, slice loop.Slice, render fun
 }
 
 // Condition is the SQL that selects the rows of a slice, over the columns as they were read.
-func (c *Coded) Condition(space *loop.Space, slice loop.Slice) string {
+func (c *Encoded) Condition(space *loop.Space, slice loop.Slice) string {
 	return strings.Join(c.renderPredicates(space, slice, func(f *codedColumn, p loop.Predicate) string { return f.condition(p) }), " AND ")
 }
 
 // Describe is [loop.Space.Describe] with words for tags and missing values.
-func (c *Coded) Describe(space *loop.Space, slice loop.Slice) string {
+func (c *Encoded) Describe(space *loop.Space, slice loop.Slice) string {
 	return strings.Join(c.renderPredicates(space, slice, func(f *codedColumn, p loop.Predicate) string {
 		switch {
 		case f.yes == "":
@@ -96,7 +96,7 @@ type Example struct {
 // Examples returns up to n rows that meet a condition and fail, the greatest errors first. After
 // [LoadedTable.Pair] these are rows that got worse; with unknown, rows whose error is not known.
 // The table must still be open.
-func (c *Coded) Examples(ctx context.Context, condition string, unknown bool, n int) ([]Example, error) {
+func (c *Encoded) Examples(ctx context.Context, condition string, unknown bool, n int) ([]Example, error) {
 	t, excess := c.table, c.errorSQL
 	if t.paired {
 		excess += " - " + baselineColumn
@@ -140,7 +140,7 @@ func (c *Coded) Examples(ctx context.Context, condition string, unknown bool, n 
 		if id != nil {
 			e.Name = c.identifier + "=" + truncate(*id)
 		} else if at != nil {
-			e.Name = t.File.Place(*at + 1)
+			e.Name = t.File.Position(*at + 1)
 		}
 		examples = append(examples, e)
 	}

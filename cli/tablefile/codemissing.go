@@ -13,7 +13,7 @@ import (
 // addMissingIndicators adds the indicator factor "COLUMN is missing" for each column whose missing values correlate
 // with higher or unknown errors, with a z-score of 2 or more. The search then tests it like any other factor. Adding it
 // for every column with missing values would cost statistical power.
-func (c *Coded) addMissingIndicators(ctx context.Context, profiles []profile) error {
+func (c *Encoded) addMissingIndicators(ctx context.Context, profiles []profile) error {
 	t := c.table
 	errorSQL := "CASE WHEN isfinite(" + c.errorSQL + ") THEN " + c.errorSQL + " END"
 	if t.paired {

@@ -36,7 +36,7 @@ type groupStats struct {
 // measureGroups runs a one-way analysis of variance of the errors by a column. If the F ratio of the mean squares is
 // about three standard deviations above 1, it sets the design effect to 1 + (m - 1) × ICC, where m is the size-weighted
 // mean group size and ICC the intraclass correlation.
-func (c *Coded) measureGroups(ctx context.Context, p *profile) (r groupStats, err error) {
+func (c *Encoded) measureGroups(ctx context.Context, p *profile) (r groupStats, err error) {
 	var n, sumSquaredSizes, sum, sumSquares, groupSquares float64
 	err = c.table.conn.QueryRowContext(ctx, fmt.Sprintf("SELECT count(*), min(n), max(n), sum(n)::DOUBLE, sum(n * n)::DOUBLE, sum(s), sum(q), sum(s * s / n) FROM "+
 		"(SELECT count(*) AS n, sum(e) AS s, sum(e * e) AS q FROM (SELECT %s AS k, %s AS e FROM evals) WHERE k IS NOT NULL AND isfinite(e) GROUP BY k)", p.value, c.errorSQL)).
@@ -56,7 +56,7 @@ func (c *Coded) measureGroups(ctx context.Context, p *profile) (r groupStats, er
 // with one row per model or filter. Counting such rows as independent gives false findings. If the column is clearly an
 // identifier, it is returned as the column to group by. If it is searched as a factor, or its meaning is unclear, a
 // note suggests --group.
-func (c *Coded) groupByRepeats(ctx context.Context, profiles []profile, requested []string) (string, error) {
+func (c *Encoded) groupByRepeats(ctx context.Context, profiles []profile, requested []string) (string, error) {
 	const minEffect = 1.15
 	var best, suspect groupStats
 	for i := range profiles {
@@ -84,7 +84,7 @@ func (c *Coded) groupByRepeats(ctx context.Context, profiles []profile, requeste
 	switch {
 	case best.column != "":
 		c.factors = slices.DeleteFunc(c.factors, func(f codedColumn) bool { return f.column.Name == best.column })
-		c.Left = append(slices.DeleteFunc(c.Left, func(l LeftOut) bool { return l.Column == best.column }), LeftOut{best.column, "the rows are grouped by it", true})
+		c.LeftOut = append(slices.DeleteFunc(c.LeftOut, func(l LeftOut) bool { return l.Column == best.column }), LeftOut{best.column, "the rows are grouped by it", true})
 		c.Notes = append(c.Notes, fmt.Sprintf("%s: %.0f values repeat in %d rows, and rows with the same value fail together, so they are grouped as by --group %s; --ignore %[4]s counts them as independent",
 			best.column, best.groups, c.table.Rows, humanize.ShellQuote(best.column)))
 	case suspect.column != "":

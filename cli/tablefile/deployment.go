@@ -11,10 +11,10 @@ import (
 	"hone/loop"
 )
 
-// Field reads a second file, with rows from deployment. Code then chooses levels that suit the rows of both files. The
-// column options in r apply only to columns that this file has.
-func (t *LoadedTable) Field(ctx context.Context, path string, r Reading) (*TableFile, error) {
-	r.Some, r.noneIsLevel = true, true
+// ReadDeployment reads a second file, with rows from deployment. Encode then chooses levels that suit the rows of both
+// files. The column options in r apply only to columns that this file has.
+func (t *LoadedTable) ReadDeployment(ctx context.Context, path string, r ReadOptions) (*TableFile, error) {
+	r.AllowMissingColumns, r.noneIsLevel = true, true
 	f, err := t.store.read(ctx, "field_file", path, r)
 	if err != nil {
 		return nil, err
@@ -71,15 +71,15 @@ func (t *LoadedTable) alignField(ctx context.Context, f *TableFile) error {
 	return nil
 }
 
-// CodeField encodes the rows of the deployment file with the levels of c. A factor without a column in that file is
-// unknown in every row.
-func (t *LoadedTable) CodeField(ctx context.Context, c *Coded) (*Coded, error) {
+// EncodeDeployment encodes the rows of the deployment file with the levels of c. A factor without a column in that file
+// is unknown in every row.
+func (t *LoadedTable) EncodeDeployment(ctx context.Context, c *Encoded) (*Encoded, error) {
 	factors := slices.Clone(c.factors)
 	for i := range factors {
 		if !slices.ContainsFunc(t.deploymentColumns, func(name string) bool { return strings.EqualFold(name, factors[i].column.Name) }) {
 			factors[i].code = "NULL"
 		}
 	}
-	field := &Coded{}
+	field := &Encoded{}
 	return field, t.readCodes(ctx, "field", field, factors, &expression{}, "")
 }

@@ -2,14 +2,14 @@
 // private DuckDB instance. It needs no server.
 //
 // A [TableFile] is a parsed file with inferred column types, whose rows are converted to NDJSON for posting, importing
-// or generating. A [LoadedTable] is such a file loaded for analysis: [LoadedTable.Code] profiles its columns and encodes
-// them as factors for slice discovery.
+// or generating. A [LoadedTable] is such a file loaded for analysis: [LoadedTable.Encode] profiles its columns and
+// encodes them as factors for slice discovery.
 //
 // # Failures
 //
 // A file that cannot be interpreted yields a [loop.Error] with the problem and, where there is one, the option of
-// [Reading] that resolves it. Input files are never modified. Large tables spill to a temporary directory, which Close
-// removes.
+// [ReadOptions] that resolves it. Input files are never modified. Large tables spill to a temporary directory, which
+// Close removes.
 //
 // The package needs cgo and the build tag duckdb_arrow: see package duck.
 package tablefile

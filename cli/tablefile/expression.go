@@ -55,7 +55,7 @@ func (t *LoadedTable) expression(ctx context.Context, flag, text string) (expres
 	}
 	for _, ref := range refs {
 		if !slices.ContainsFunc(e.tableColumns, func(name string) bool { return strings.EqualFold(name, ref) }) {
-			unknown := noColumnError("--"+e.flag, ref, e.tableColumns, Spelled(e.tableColumns))
+			unknown := noColumnError("--"+e.flag, ref, e.tableColumns, QuoteNames(e.tableColumns))
 			unknown.Remedy += "; a string is written " + literal(ref)
 			return e, unknown
 		}
@@ -105,11 +105,11 @@ func (e *expression) evalError(ctx context.Context, err error) error {
 }
 
 func (e *expression) invalid(problem string) *loop.Error {
-	return &loop.Error{Field: "--" + e.flag, Problem: problem, Remedy: "the columns are " + joinNames(Spelled(e.tableColumns))}
+	return &loop.Error{Field: "--" + e.flag, Problem: problem, Remedy: "the columns are " + joinNames(QuoteNames(e.tableColumns))}
 }
 
-// Spelled returns column names as written in an expression, quoted where necessary.
-func Spelled(names []string) []string {
+// QuoteNames returns column names as written in an expression, quoted where necessary.
+func QuoteNames(names []string) []string {
 	return lists.Map(names, quoteIfNeeded)
 }
 

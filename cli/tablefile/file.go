@@ -16,9 +16,9 @@ import (
 	"hone/loop"
 )
 
-// Reading holds the user's options for reading a table, which supplement or override what is inferred from the file.
-// The zero value infers everything.
-type Reading struct {
+// ReadOptions holds the user's options for reading a table, which supplement or override what is inferred from the
+// file. The zero value infers everything.
+type ReadOptions struct {
 	// Name is the file's display name, for example if it is a copy of standard input. Empty means the path.
 	Name string
 	// Sheet names the sheet of a workbook, or the path of the rows in a JSON document, such
@@ -35,12 +35,12 @@ type Reading struct {
 	// Progress, if not nil, is called periodically with the bytes read and the file's size.
 	Progress func(read, size int64)
 
-	// Whole disables the flattening of nested objects, except for scenario, and adds each JSON row verbatim in
-	// the column [WholeRow].
-	Whole bool
+	// RawRows disables the flattening of nested objects, except for scenario, and adds each JSON row verbatim in
+	// the column [RawRowColumn].
+	RawRows bool
 
-	// Some allows the options to name columns that the file lacks.
-	Some bool
+	// AllowMissingColumns allows the options to name columns that the file lacks.
+	AllowMissingColumns bool
 
 	// noneIsLevel keeps None as a value in columns with few distinct words, such as None, Partial, Heavy. It is set when
 	// there is no space to define the levels.
@@ -50,7 +50,7 @@ type Reading struct {
 // TableFile is a user's table, written by any program: Parquet, CSV and similar formats, an Excel workbook, JSON,
 // NDJSON or Arrow IPC. All commands read tables through it, so they interpret a file in the same way.
 //
-//	f, err := tablefile.OpenTableFile(ctx, path, tablefile.Reading{Columns: c.StringSlice("column")})
+//	f, err := tablefile.OpenTableFile(ctx, path, tablefile.ReadOptions{Columns: c.StringSlice("column")})
 //	defer f.Close()
 //	for _, note := range f.Notes() { ... }           // for the user, on stderr
 //	rows, err := f.Write(ctx, "rows.ndjson", []analytics.Member{
@@ -60,7 +60,7 @@ type Reading struct {
 //	})
 //
 // The type of each column is inferred from all of its rows. The original text remains available, and the caller
-// chooses with [Member.As] whether to read a value as a category or a quantity. Memory use is bounded
+// chooses with [OutputField.As] whether to read a value as a category or a quantity. Memory use is bounded
 // regardless of the file's size.
 //
 // An invalid file or option yields a [loop.Error] whose field is Name or the flag.
@@ -70,8 +70,8 @@ type TableFile struct {
 	Rows int64
 	// Columns are the usable columns, in file order.
 	Columns []FileColumn
-	// Left lists the dropped columns with reasons: a generated row index, or columns that Reading ignores.
-	Left []LeftOut
+	// LeftOut lists the dropped columns with reasons: a generated row index, or columns that ReadOptions ignores.
+	LeftOut []LeftOut
 
 	store     *fileStore
 	ownsStore bool // whether Close closes the store
@@ -100,8 +100,8 @@ type TableFile struct {
 type FileColumn struct {
 	Name string
 	Kind Kind
-	// Decided describes a debatable inference and how to override it, in one sentence; empty if there is none.
-	Decided string
+	// InferenceNote describes a debatable inference and how to override it, in one sentence; empty if there is none.
+	InferenceNote string
 
 	storedType string // the column's type in the relation
 	// list is the SQL for the column's list of tags, if it is a list. For a derived tag column, tagOf names the list
@@ -113,7 +113,7 @@ type FileColumn struct {
 
 // OpenTableFile reads a file, or the files that match path as a glob if no file has that name. Several files are
 // combined by column name; a column that a file lacks is NULL in its rows. The caller must close the result.
-func OpenTableFile(ctx context.Context, path string, r Reading) (*TableFile, error) {
+func OpenTableFile(ctx context.Context, path string, r ReadOptions) (*TableFile, error) {
 	store, err := newFileStore(ctx, path)
 	if err != nil {
 		return nil, err
@@ -150,15 +150,15 @@ func (f *TableFile) Column(name string) *FileColumn {
 func (f *TableFile) Notes() []string {
 	notes := slices.Clone(f.notes)
 	for _, c := range f.Columns {
-		if c.Decided != "" {
-			notes = append(notes, c.Name+": "+c.Decided)
+		if c.InferenceNote != "" {
+			notes = append(notes, c.Name+": "+c.InferenceNote)
 		}
 	}
 	return notes
 }
 
 // read loads a file into the named relation and infers the types of its columns.
-func (s *fileStore) read(ctx context.Context, relation, path string, r Reading) (*TableFile, error) {
+func (s *fileStore) read(ctx context.Context, relation, path string, r ReadOptions) (*TableFile, error) {
 	f := &TableFile{Name: r.Name, store: s, relation: relation, missing: missingMarkers(r), markerCounts: make(map[string]map[string]int),
 		noneIsLevel: r.noneIsLevel && !slices.Contains(r.Keep, "None")}
 	f.Name = cmp.Or(f.Name, path)
@@ -182,7 +182,7 @@ func (s *fileStore) read(ctx context.Context, relation, path string, r Reading) 
 		f.lineNumbers = lineIndex{}
 	}
 	if _, err = s.conn.ExecContext(ctx, "CREATE VIEW "+relation+"_parts AS "+strings.Join(parts, " UNION ALL BY NAME ")); err == nil {
-		err = f.flatten(ctx, relation+"_parts", r.Whole)
+		err = f.flatten(ctx, relation+"_parts", r.RawRows)
 	}
 	if err == nil {
 		err = s.conn.QueryRowContext(ctx, "SELECT count(*) FROM "+relation).Scan(&f.Rows)

@@ -38,7 +38,7 @@ func BenchmarkReadTable(b *testing.B) {
 		}
 		b.Run(fmt.Sprintf("rows=%d/hone", rows), func(b *testing.B) {
 			for b.Loop() {
-				t, err := ReadTable(b.Context(), path, "", Reading{})
+				t, err := ReadTable(b.Context(), path, "", ReadOptions{})
 				if err != nil {
 					b.Fatal(err)
 				}

@@ -42,7 +42,7 @@ func newReader(t *testing.T) *reader {
 }
 
 // read reads a file of such a name and content.
-func (r *reader) read(name, content string, how Reading) (*TableFile, error) {
+func (r *reader) read(name, content string, how ReadOptions) (*TableFile, error) {
 	r.Helper()
 	r.n++
 	path := filepath.Join(r.dir, fmt.Sprint(r.n), name)
@@ -56,7 +56,7 @@ func (r *reader) read(name, content string, how Reading) (*TableFile, error) {
 }
 
 // rows are the rows as NDJSON.
-func (r *reader) rows(f *TableFile, members []Member) string {
+func (r *reader) rows(f *TableFile, members []OutputField) string {
 	r.Helper()
 	to := filepath.Join(r.dir, fmt.Sprintf("%d.ndjson", r.n))
 	if _, err := f.Write(r.Context(), to, members); err != nil {
@@ -160,7 +160,7 @@ func TestTableLayouts(t *testing.T) {
 		{"rows under a name", "a.json", `{"made":"today","rows":[` + strings.ReplaceAll(want, "\n", ",") + `]}`, ""},
 		{"a scenario within", "a.ndjson", `{"scenario":{"light":"day","wide":1.5},"correct":true}` + "\n" + `{"scenario":{"light":"low","wide":2},"correct":false}` + "\n" + `{"scenario":{"light":"day","wide":3.25},"correct":true}`, ""},
 	} {
-		f, err := r.read(c.file, c.text, Reading{})
+		f, err := r.read(c.file, c.text, ReadOptions{})
 		if err != nil {
 			t.Errorf("%s: %v", c.name, err)
 			continue
@@ -233,12 +233,12 @@ func TestColumnKinds(t *testing.T) {
 		if c.told != "" {
 			told = []string{"x=" + c.told}
 		}
-		f, err := r.read("a.txt", "row\tx\nr\t"+strings.ReplaceAll(c.values, "|", "\nr\t")+"\n", Reading{Columns: told})
+		f, err := r.read("a.txt", "row\tx\nr\t"+strings.ReplaceAll(c.values, "|", "\nr\t")+"\n", ReadOptions{Columns: told})
 		if err != nil {
 			t.Errorf("%s: %v", c.name, err)
 			continue
 		}
-		got := strings.ReplaceAll(strings.ReplaceAll(r.rows(f, []Member{{Name: "x", Column: "X"}}), `{"x":`, ""), "}", "")
+		got := strings.ReplaceAll(strings.ReplaceAll(r.rows(f, []OutputField{{Name: "x", Column: "X"}}), `{"x":`, ""), "}", "")
 		if f.Columns[1].Kind != c.kind || strings.ReplaceAll(got, "\n", "|") != c.want {
 			t.Errorf("%s: %s %s, want %s %s", c.name, f.Columns[1].Kind, strings.ReplaceAll(got, "\n", "|"), c.kind, c.want)
 		}
@@ -251,7 +251,7 @@ func TestColumnKinds(t *testing.T) {
 // Numbers that say what others mean by a date or by a class are named, too.
 func TestNumbersThatMeanOthers(t *testing.T) {
 	r := newReader(t)
-	f, err := r.read("a.csv", "recorded,class_id,speed\n45720,17,45720\n45721,3,45721\n", Reading{})
+	f, err := r.read("a.csv", "recorded,class_id,speed\n45720,17,45720\n45721,3,45721\n", ReadOptions{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -269,7 +269,7 @@ func TestSlipsAmongNumbers(t *testing.T) {
 		for i := range 200 {
 			fmt.Fprintf(&text, "%d,r\n", i%different)
 		}
-		f, err := r.read("a.csv", text.String(), Reading{})
+		f, err := r.read("a.csv", text.String(), ReadOptions{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -286,7 +286,7 @@ func TestJSONWithNaN(t *testing.T) {
 		"a.json":   `{"loss":[1.5,NaN,Infinity,2.25],"at":["NaN and \"I","N","I","x"]}`,
 		"a.ndjson": `{"loss":1.5,"at":"NaN and \"I"}` + "\n" + `{"loss":NaN,"at":"N"}` + "\n" + `{"loss":Infinity,"at":"I"}` + "\n" + `{"loss":2.25,"at":"x"}`,
 	} {
-		f, err := r.read(name, text, Reading{})
+		f, err := r.read(name, text, ReadOptions{})
 		if err != nil {
 			t.Errorf("%s: %v", name, err)
 			continue
@@ -303,29 +303,29 @@ func TestTableRefusals(t *testing.T) {
 	r := newReader(t)
 	for _, c := range []struct {
 		file, text string
-		how        Reading
+		how        ReadOptions
 		want       string
 	}{
-		{"a.csv", "", Reading{}, "the file is empty"},
-		{"a.csv", "light,correct\nday,1\nlow,1,2\nday,0\n", Reading{}, "line: 3 has 3 values, and the header names 2 columns"},
-		{"a.csv", "light,wide,correct\nday,1,1\nlow\nday,1,0\n", Reading{}, "line: 3 has 1 value"},
-		{"a.csv", "light,correct\nday,1\n\"low,1\nday,0\n", Reading{}, "line: 3"},
-		{"a.csv", "correct,light\n1,day\n1,\"low\nday\n", Reading{}, "line: 3 has an unterminated quote"},
-		{"a.csv", "day,1.5,true\nlow,2.5,false\n", Reading{}, "line 1 holds values"},
-		{"a.xls", "\xd0\xcf\x11\xe0\xa1\xb1", Reading{}, "save it as .xlsx"},
-		{"a.pkl", "\x80\x04\x95", Reading{}, "a Python pickle, which cannot be read as a table (write it as Parquet"},
-		{"a.csv", "<!DOCTYPE html><html>", Reading{}, "a web page"},
-		{"a.parquet", "PAR1 and no more", Reading{}, "cannot be read as Parquet"},
-		{"a.arrow", "ARROW1 and no more", Reading{}, "not an Arrow IPC file"},
-		{"a.ndjson", "{\"light\": 1}\n{\"Light\": 2}\n", Reading{}, "differ only in case"},
-		{"a.json", `[[1, 2], [3, 4]]`, Reading{}, "the rows are not JSON objects"},
-		{"a.ndjson", "{\"a\": 1}\n{\"a\": 2,\n", Reading{}, "cannot be read as JSON: Malformed JSON, at byte"},
-		{"a", "\x00\x01\x02", Reading{}, "neither text nor in a supported binary format"},
-		{"a.csv", "light,correct\nday,1\n", Reading{Columns: []string{"lihgt=text"}}, `--column: there is no column "lihgt" (did you mean "light"?`},
-		{"a.csv", "light,correct\nday,1\n", Reading{Columns: []string{"light=colour"}}, `"colour" is not a column kind (a kind is number`},
-		{"a.csv", "light,correct\nday,1\n", Reading{Columns: []string{"light"}}, "write NAME=KIND"},
-		{"a.csv", "light,correct\nday,1\n", Reading{Columns: []string{"light=number"}}, "no value of light reads as number"},
-		{"a.csv", "at,correct\n03/04/2025,1\n", Reading{Columns: []string{"at=date"}}, "say at=date:dmy or at=date:mdy"},
+		{"a.csv", "", ReadOptions{}, "the file is empty"},
+		{"a.csv", "light,correct\nday,1\nlow,1,2\nday,0\n", ReadOptions{}, "line: 3 has 3 values, and the header names 2 columns"},
+		{"a.csv", "light,wide,correct\nday,1,1\nlow\nday,1,0\n", ReadOptions{}, "line: 3 has 1 value"},
+		{"a.csv", "light,correct\nday,1\n\"low,1\nday,0\n", ReadOptions{}, "line: 3"},
+		{"a.csv", "correct,light\n1,day\n1,\"low\nday\n", ReadOptions{}, "line: 3 has an unterminated quote"},
+		{"a.csv", "day,1.5,true\nlow,2.5,false\n", ReadOptions{}, "line 1 holds values"},
+		{"a.xls", "\xd0\xcf\x11\xe0\xa1\xb1", ReadOptions{}, "save it as .xlsx"},
+		{"a.pkl", "\x80\x04\x95", ReadOptions{}, "a Python pickle, which cannot be read as a table (write it as Parquet"},
+		{"a.csv", "<!DOCTYPE html><html>", ReadOptions{}, "a web page"},
+		{"a.parquet", "PAR1 and no more", ReadOptions{}, "cannot be read as Parquet"},
+		{"a.arrow", "ARROW1 and no more", ReadOptions{}, "not an Arrow IPC file"},
+		{"a.ndjson", "{\"light\": 1}\n{\"Light\": 2}\n", ReadOptions{}, "differ only in case"},
+		{"a.json", `[[1, 2], [3, 4]]`, ReadOptions{}, "the rows are not JSON objects"},
+		{"a.ndjson", "{\"a\": 1}\n{\"a\": 2,\n", ReadOptions{}, "cannot be read as JSON: Malformed JSON, at byte"},
+		{"a", "\x00\x01\x02", ReadOptions{}, "neither text nor in a supported binary format"},
+		{"a.csv", "light,correct\nday,1\n", ReadOptions{Columns: []string{"lihgt=text"}}, `--column: there is no column "lihgt" (did you mean "light"?`},
+		{"a.csv", "light,correct\nday,1\n", ReadOptions{Columns: []string{"light=colour"}}, `"colour" is not a column kind (a kind is number`},
+		{"a.csv", "light,correct\nday,1\n", ReadOptions{Columns: []string{"light"}}, "write NAME=KIND"},
+		{"a.csv", "light,correct\nday,1\n", ReadOptions{Columns: []string{"light=number"}}, "no value of light reads as number"},
+		{"a.csv", "at,correct\n03/04/2025,1\n", ReadOptions{Columns: []string{"at=date"}}, "say at=date:dmy or at=date:mdy"},
 	} {
 		f, err := r.read(c.file, c.text, c.how)
 		if refusal, ok := errors.AsType[*loop.Error](err); !ok || !strings.Contains(refusal.Error(), c.want) || strings.Contains(refusal.Error(), "hone-rows") {
@@ -340,8 +340,8 @@ func TestTableRefusals(t *testing.T) {
 func TestIndexOfRows(t *testing.T) {
 	r := newReader(t)
 	for _, text := range []string{",light\n0,low\n1,day\n2,low\n", "light,__index_level_0__\nlow,1\nday,1\nlow,2\n"} {
-		f, err := r.read("a.csv", text, Reading{})
-		if err != nil || len(f.Columns) != 1 || f.Columns[0].Name != "light" || len(f.Left) != 1 {
+		f, err := r.read("a.csv", text, ReadOptions{})
+		if err != nil || len(f.Columns) != 1 || f.Columns[0].Name != "light" || len(f.LeftOut) != 1 {
 			t.Errorf("%q: %v, %+v", text, err, f)
 		}
 	}
@@ -349,17 +349,17 @@ func TestIndexOfRows(t *testing.T) {
 
 func TestMembers(t *testing.T) {
 	r := newReader(t)
-	f, err := r.read("a.csv", "image,moving,lens,at,wide,ok\n007,True,1.0,09:15,\"2,5\",yes\n008,False,2.0,10:59,\"3,25\",maybe\n009,,NA,,much,0\n", Reading{Columns: []string{"wide=number"}})
+	f, err := r.read("a.csv", "image,moving,lens,at,wide,ok\n007,True,1.0,09:15,\"2,5\",yes\n008,False,2.0,10:59,\"3,25\",maybe\n009,,NA,,much,0\n", ReadOptions{Columns: []string{"wide=number"}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	got := r.rows(f, []Member{
+	got := r.rows(f, []OutputField{
 		{Name: "example", Column: "image", As: AsText},
-		{Name: "correct", Column: "ok", As: AsTruth},
-		{In: "scenario", Name: "moving", Column: "moving", As: AsLevel, Levels: []string{"no", "yes"}},
-		{In: "scenario", Name: "lens", Column: "lens", As: AsLevel, Levels: []string{"1", "2"}},
-		{In: "scenario", Name: "at", Column: "at", As: AsLevel, Levels: []string{"09:00", "10:00"}},
-		{In: "scenario", Name: "wide", Column: "wide", As: AsNumber},
+		{Name: "correct", Column: "ok", As: AsBool},
+		{Parent: "scenario", Name: "moving", Column: "moving", As: AsLevel, Levels: []string{"no", "yes"}},
+		{Parent: "scenario", Name: "lens", Column: "lens", As: AsLevel, Levels: []string{"1", "2"}},
+		{Parent: "scenario", Name: "at", Column: "at", As: AsLevel, Levels: []string{"09:00", "10:00"}},
+		{Parent: "scenario", Name: "wide", Column: "wide", As: AsNumber},
 	})
 	want := `{"example":"007","correct":true,"scenario":{"moving":"yes","lens":"1","at":"09:00","wide":2.5}}
 {"example":"008","correct":"maybe","scenario":{"moving":"no","lens":"2","at":"10:00","wide":3.25}}
@@ -388,7 +388,7 @@ func TestTablePaths(t *testing.T) {
 		"m/*.csv":           `{"a":1,"b":"x","c":null}` + "\n" + `{"a":2,"b":null,"c":"z"}`,
 	} {
 		r.n++
-		f, err := r.store.read(t.Context(), fmt.Sprintf("t%d", r.n), filepath.Join(dir, path), Reading{})
+		f, err := r.store.read(t.Context(), fmt.Sprintf("t%d", r.n), filepath.Join(dir, path), ReadOptions{})
 		if err != nil {
 			t.Errorf("%s: %v", path, err)
 			continue
@@ -398,7 +398,7 @@ func TestTablePaths(t *testing.T) {
 		}
 	}
 	for _, path := range []string{"none.csv", "none*.csv"} {
-		if _, err := r.store.read(t.Context(), "none", filepath.Join(dir, path), Reading{}); !errors.Is(err, os.ErrNotExist) {
+		if _, err := r.store.read(t.Context(), "none", filepath.Join(dir, path), ReadOptions{}); !errors.Is(err, os.ErrNotExist) {
 			t.Errorf("%s: %v", path, err)
 		}
 	}
@@ -408,12 +408,12 @@ func TestTablePaths(t *testing.T) {
 func TestRename(t *testing.T) {
 	r := newReader(t)
 	text := "SNR (dB);light\n3,5;n/a\n4;low\n"
-	f, err := r.read("a.csv", text, Reading{Rename: []string{"SNR (dB)=snr", "Light=lamp"}})
+	f, err := r.read("a.csv", text, ReadOptions{Rename: []string{"SNR (dB)=snr", "Light=lamp"}})
 	if err != nil || !slices.Equal(f.names(), []string{"snr", "lamp"}) || f.Columns[0].Kind != KindNumber || len(f.markerCounts["lamp"]) != 1 {
 		t.Errorf("%v: %+v", err, f)
 	}
 	for pair, want := range map[string]string{"snr": "not OLD=NEW", "SNR (dB)=": "not OLD=NEW", "snr (db)=light": `there is a column "light" already`, "ligth=x": `did you mean "light"?`} {
-		if _, err := r.read("a.csv", text, Reading{Rename: []string{pair}}); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := r.read("a.csv", text, ReadOptions{Rename: []string{pair}}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q", pair, err, want)
 		}
 	}
@@ -421,7 +421,7 @@ func TestRename(t *testing.T) {
 
 func TestMissingTemporaryDirectoryIsAnError(t *testing.T) {
 	t.Setenv("TMPDIR", filepath.Join(t.TempDir(), "absent"))
-	if _, err := OpenTableFile(t.Context(), "rows.csv", Reading{}); !errors.Is(err, os.ErrNotExist) {
+	if _, err := OpenTableFile(t.Context(), "rows.csv", ReadOptions{}); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("got %v, want an error that the directory does not exist", err)
 	}
 }

@@ -22,8 +22,8 @@ import (
 
 // loadJSON loads a JSON array of objects, a sequence of objects, or a single object that contains a table, as pandas
 // and MLflow write it.
-func (f *TableFile) loadJSON(ctx context.Context, part, name string, in io.Reader, r Reading) error {
-	whole := r.Whole
+func (f *TableFile) loadJSON(ctx context.Context, part, name string, in io.Reader, r ReadOptions) error {
+	whole := r.RawRows
 	text := bufio.NewReaderSize(newCleanText(in), 64<<10)
 	start := byte(' ')
 	for strings.IndexByte(" \t\n", start) >= 0 {
@@ -71,8 +71,8 @@ func (f *TableFile) loadJSON(ctx context.Context, part, name string, in io.Reade
 	}).createTable(ctx, f.store.conn, part)
 }
 
-// WholeRow is the column that holds a row of JSON as it was written.
-const WholeRow = "_row"
+// RawRowColumn is the column that holds a row of JSON as it was written.
+const RawRowColumn = "_row"
 
 // nonFiniteFilter is a reader that replaces NaN and Infinity, which Python writes although they are invalid JSON, with
 // "". It preserves byte offsets.
@@ -145,7 +145,7 @@ func (f *TableFile) loadObjects(ctx context.Context, part, name string, in io.Re
 	f.tables, f.hasRawMarkers = append(f.tables, part), true
 	row := ""
 	if whole {
-		row = "json::VARCHAR AS " + ident(WholeRow) + ", "
+		row = "json::VARCHAR AS " + ident(RawRowColumn) + ", "
 	}
 	_, err = conn.ExecContext(ctx, "CREATE TABLE "+part+" AS SELECT "+row+"unnest(json_transform(json, "+literal(unknownType.ReplaceAllString(*structure, `$1"VARCHAR"`))+")) FROM "+objects)
 	return errors.Join(err, os.Remove(copied))

@@ -48,8 +48,8 @@ type declaration struct {
 	unit   string // the unit to convert numbers to
 }
 
-// MissingWords mark a missing value in any column. The first is the empty cell.
-var MissingWords = []string{"", "NA", "N/A", "n/a", "NaN", "nan", "NAN", "NULL", "null", "Null", "None", "nil", "<NA>", "<null>", "NaT", `\N`, "-", "--", "—", "?",
+// MissingMarkers mark a missing value in any column. The first is the empty cell.
+var MissingMarkers = []string{"", "NA", "N/A", "n/a", "NaN", "nan", "NAN", "NULL", "null", "Null", "None", "nil", "<NA>", "<null>", "NaT", `\N`, "-", "--", "—", "?",
 	"#N/A", "#N/A N/A", "#NA", "#NULL!", "#REF!", "#VALUE!", "#DIV/0!", "#NAME?", "#NUM!"}
 
 // numericPlaceholders, in lower case, also mark a missing value in columns of numbers, dates or times. They include
@@ -57,7 +57,7 @@ var MissingWords = []string{"", "NA", "N/A", "n/a", "NaN", "nan", "NAN", "NULL",
 var numericPlaceholders = []string{"na", "n.a.", "none", "missing", "unknown", "undefined", "not available", ".", "..", "*", "x", "–", "inf", "-inf", "+inf", "infinity", "-infinity", "∞", "err", "error"}
 
 // inferColumns infers the kind of each column.
-func (f *TableFile) inferColumns(ctx context.Context, r Reading) error {
+func (f *TableFile) inferColumns(ctx context.Context, r ReadOptions) error {
 	columns, err := describe(ctx, f.store.conn, f.relation)
 	if err != nil {
 		return err
@@ -70,7 +70,7 @@ func (f *TableFile) inferColumns(ctx context.Context, r Reading) error {
 	for _, c := range columns {
 		s := declared[c.Name]
 		if s.kind == "ignore" {
-			f.Left = append(f.Left, LeftOut{Column: c.Name, Reason: "it is ignored, as requested"})
+			f.LeftOut = append(f.LeftOut, LeftOut{Column: c.Name, Reason: "it is ignored, as requested"})
 			continue
 		}
 		col := columnScan{Column: c, declaration: s, raw: ident(c.Name)}
@@ -94,7 +94,7 @@ func (f *TableFile) inferColumns(ctx context.Context, r Reading) error {
 	for i := range scans {
 		col := &scans[i]
 		if reason := col.rowIndexReason(i, f.Rows); reason != "" {
-			f.Left = append(f.Left, LeftOut{Column: col.Name, Reason: reason})
+			f.LeftOut = append(f.LeftOut, LeftOut{Column: col.Name, Reason: reason})
 			continue
 		}
 		if col.nonNull == 0 && strings.HasPrefix(col.Name, "column ") { // an empty column that has no name
@@ -112,16 +112,16 @@ func (f *TableFile) inferColumns(ctx context.Context, r Reading) error {
 	if len(f.Columns) == 0 {
 		return &loop.Error{Field: f.Name, Problem: "the table has no usable column"}
 	}
-	return f.rename(r.Rename, r.Some)
+	return f.rename(r.Rename, r.AllowMissingColumns)
 }
 
 // declarations parses the user's declarations, keyed by the column names in the file.
-func (f *TableFile) declarations(columns []Column, r Reading) (map[string]declaration, error) {
+func (f *TableFile) declarations(columns []Column, r ReadOptions) (map[string]declaration, error) {
 	names := columnNames(columns)
 	declared := make(map[string]declaration)
 	for _, name := range r.Ignore {
 		name, err := resolveColumn("--ignore", name, names)
-		if err != nil && r.Some {
+		if err != nil && r.AllowMissingColumns {
 			continue
 		}
 		if err != nil {
@@ -135,7 +135,7 @@ func (f *TableFile) declarations(columns []Column, r Reading) (map[string]declar
 			return nil, &loop.Error{Field: "--column", Problem: fmt.Sprintf("%q has no '='", text), Remedy: "write NAME=KIND; a kind is " + ColumnKinds}
 		}
 		name, err := resolveColumn("--column", strings.TrimSpace(text[:at]), names)
-		if err != nil && r.Some {
+		if err != nil && r.AllowMissingColumns {
 			continue
 		}
 		if err != nil {
@@ -240,10 +240,10 @@ func (f *TableFile) inferColumn(ctx context.Context, col *columnScan, c *FileCol
 	c.quantity = col.declaration.kind == "number"
 	c.classIDs = c.Kind == KindNumber && col.declaration.kind == "" && col.integers == col.nonNull && className.MatchString(col.Name)
 	if c.classIDs && col.distinct > fewLevels && col.distinct*3 < col.nonNull {
-		c.Decided = fmt.Sprintf("its numbers are treated as categories, not as quantities; --column %s=number bins them", humanize.ShellQuote(col.Name))
+		c.InferenceNote = fmt.Sprintf("its numbers are treated as categories, not as quantities; --column %s=number bins them", humanize.ShellQuote(col.Name))
 	}
 	if c.Kind == KindNumber && col.declaration.kind == "" && dateColumnName.MatchString(col.Name) && (inRange(col, 36526, 54788) || inRange(col, 946684800, 2524608000) || inRange(col, 946684800e3, 2524608000e3)) {
-		c.Decided = fmt.Sprintf("its numbers may be spreadsheet dates or Unix times; --column %s=date reads them as dates", humanize.ShellQuote(col.Name))
+		c.InferenceNote = fmt.Sprintf("its numbers may be spreadsheet dates or Unix times; --column %s=date reads them as dates", humanize.ShellQuote(col.Name))
 	}
 	return nil
 }
@@ -294,14 +294,14 @@ func (f *TableFile) setKindAndSQL(ctx context.Context, col *columnScan, c *FileC
 	if err != nil {
 		return err
 	}
-	c.Kind, c.sql, c.Decided = best.kind, best.sql, best.note
+	c.Kind, c.sql, c.InferenceNote = best.kind, best.sql, best.note
 	return nil
 }
 
 // missingMarkers returns the set of missing-value markers for a file.
-func missingMarkers(r Reading) map[string]bool {
+func missingMarkers(r ReadOptions) map[string]bool {
 	words := make(map[string]bool)
-	for _, w := range MissingWords {
+	for _, w := range MissingMarkers {
 		words[w] = !slices.Contains(r.Keep, w)
 	}
 	words["None"] = words["None"] && !r.noneIsLevel

@@ -14,7 +14,7 @@ import (
 )
 
 // load creates a table or view for one file.
-func (f *TableFile) load(ctx context.Context, part, path, name string, r Reading) error {
+func (f *TableFile) load(ctx context.Context, part, path, name string, r ReadOptions) error {
 	info, err := os.Stat(path)
 	if err != nil {
 		return err

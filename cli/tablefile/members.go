@@ -14,22 +14,22 @@ import (
 )
 
 // setFactor sets m up to read the values of a factor.
-func (m *Member) setFactor(factor *loop.Factor) {
+func (m *OutputField) setFactor(factor *loop.Factor) {
 	if m.Name, m.As = factor.Name, AsNumber; factor.Kind != loop.Numeric {
 		m.As, m.Levels = AsLevel, spec.LevelNames(factor)
 	}
 }
 
-// ScenarioMembers maps the columns of a table of partial scenarios to output fields: a level per factor, and a count.
-func ScenarioMembers(f *TableFile, space *loop.Space) ([]Member, error) {
+// ScenarioFields maps the columns of a table of partial scenarios to output fields: a level per factor, and a count.
+func ScenarioFields(f *TableFile, space *loop.Space) ([]OutputField, error) {
 	const count = "count"
-	var members []Member
+	var members []OutputField
 	for _, c := range f.Columns {
 		name := c.Name
 		for _, prefix := range []string{scenarioMember + ".", "where."} {
 			name = strings.TrimPrefix(name, prefix)
 		}
-		m := Member{Name: name, Column: c.Name}
+		m := OutputField{Name: name, Column: c.Name}
 		if factor := spec.FactorOf(space, name); factor != nil {
 			if m.setFactor(factor); m.As == AsNumber {
 				m.As = AsText // the value names a bin or a range of bins
@@ -48,7 +48,7 @@ func ScenarioMembers(f *TableFile, space *loop.Space) ([]Member, error) {
 			return nil, &loop.Error{Field: f.Name, Problem: fmt.Sprintf("no factor of space %q is called %q", space.Name, c.Name),
 				Remedy: spec.Suggest(c.Name, known) + "; --column " + humanize.ShellQuote(c.Name+"=ignore") + " leaves it out"}
 		}
-		if slices.ContainsFunc(members, func(other Member) bool { return other.Name == m.Name }) {
+		if slices.ContainsFunc(members, func(other OutputField) bool { return other.Name == m.Name }) {
 			return nil, &loop.Error{Field: f.Name, Problem: "two columns map to " + m.Name, Remedy: "leave one out: --column " + humanize.ShellQuote(c.Name+"=ignore")}
 		}
 		members = append(members, m)
@@ -56,15 +56,15 @@ func ScenarioMembers(f *TableFile, space *loop.Space) ([]Member, error) {
 	return members, nil
 }
 
-// ExampleMembers maps the columns of a table of labelled examples to output fields: factors by name, and other columns
-// as written. If the table has the column [WholeRow], that is the only field.
-func ExampleMembers(f *TableFile, space *loop.Space) ([]Member, error) {
-	if f.Column(WholeRow) != nil {
-		return []Member{{Name: WholeRow, Column: WholeRow, As: AsText}}, nil
+// ExampleFields maps the columns of a table of labelled examples to output fields: factors by name, and other columns
+// as written. If the table has the column [RawRowColumn], that is the only field.
+func ExampleFields(f *TableFile, space *loop.Space) ([]OutputField, error) {
+	if f.Column(RawRowColumn) != nil {
+		return []OutputField{{Name: RawRowColumn, Column: RawRowColumn, As: AsText}}, nil
 	}
-	var members []Member
+	var members []OutputField
 	for _, c := range f.Columns {
-		m := Member{Name: c.Name, Column: c.Name, As: AsWritten}
+		m := OutputField{Name: c.Name, Column: c.Name, As: AsWritten}
 		if factor := spec.FactorOf(space, c.Name); factor != nil {
 			m.setFactor(factor)
 		}
@@ -77,13 +77,13 @@ func ExampleMembers(f *TableFile, space *loop.Space) ([]Member, error) {
 }
 
 // NotesOf returns the notes about the file, and about the columns that members read as more than raw text.
-func (f *TableFile) NotesOf(members []Member) []string {
+func (f *TableFile) NotesOf(members []OutputField) []string {
 	notes := slices.Clone(f.notes)
 	for _, c := range f.Columns {
-		if c.Decided != "" && slices.ContainsFunc(members, func(m Member) bool {
+		if c.InferenceNote != "" && slices.ContainsFunc(members, func(m OutputField) bool {
 			return m.Column == c.Name && m.As != AsText && (m.As != AsWritten || c.storedType != "VARCHAR")
 		}) {
-			notes = append(notes, c.Name+": "+c.Decided)
+			notes = append(notes, c.Name+": "+c.InferenceNote)
 		}
 	}
 	return notes

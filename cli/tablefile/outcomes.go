@@ -24,8 +24,8 @@ type OutcomeNames struct {
 	// that identify an example together ("clip,frame"), or, for correct, two that are equal if the model was right
 	// ("label=predicted").
 	Named map[string]string
-	// Rest ignores the columns that match no field of an outcome.
-	Rest bool
+	// IgnoreUnmatched ignores the columns that match no field of an outcome.
+	IgnoreUnmatched bool
 	// Observed means that the rows are observations, with the columns of [loop.ObservationColumns].
 	Observed bool
 	// Scored means that the rows are sample scores, with the columns of [loop.ScoreColumns]. Other columns of
@@ -69,31 +69,31 @@ func (o *OutcomeNames) knownNames() []string {
 	return names
 }
 
-// formOf returns the Form in which values are read for an outcome column.
-func formOf(c *loop.OutcomeColumn) Form {
+// formOf returns the Conversion in which values are read for an outcome column.
+func formOf(c *loop.OutcomeColumn) Conversion {
 	if c.Name == momentMember {
-		return AsMoment
+		return AsTimestamp
 	}
 	switch c.Type {
 	case loop.OutcomeText:
 		return AsText
 	case loop.OutcomeTruth:
-		return AsTruth
+		return AsBool
 	default:
 		return AsNumber
 	}
 }
 
 // mappedMember returns the member for an outcome column that the user mapped explicitly.
-func (o *OutcomeNames) mappedMember(f *TableFile, c *loop.OutcomeColumn) (Member, error) {
-	m, flag := Member{Name: c.Name, As: formOf(c)}, "--"+strings.ReplaceAll(c.Name, "_", "-")
+func (o *OutcomeNames) mappedMember(f *TableFile, c *loop.OutcomeColumn) (OutputField, error) {
+	m, flag := OutputField{Name: c.Name, As: formOf(c)}, "--"+strings.ReplaceAll(c.Name, "_", "-")
 	if o.Space.HasColumn(c.Name) && !o.Scored {
 		return m, &loop.Error{Field: flag, Problem: fmt.Sprintf("%q is a factor or metric of space %q, so it cannot also be a column of its outcomes", c.Name, o.Space.Name), Remedy: "leave the flag out"}
 	}
 	columns := []string{o.Named[c.Name]}
 	if f.Column(columns[0]) == nil {
-		if left, right, ok := strings.Cut(columns[0], "="); ok && m.As == AsTruth {
-			m.As, columns = AsSame, []string{left, right}
+		if left, right, ok := strings.Cut(columns[0], "="); ok && m.As == AsBool {
+			m.As, columns = AsEqual, []string{left, right}
 		} else if m.As == AsText {
 			columns = strings.FieldsFunc(columns[0], func(r rune) bool { return r == ',' })
 		}
@@ -116,10 +116,10 @@ func (o *OutcomeNames) mappedMember(f *TableFile, c *loop.OutcomeColumn) (Member
 	return m, nil
 }
 
-// Members maps a table's columns to the fields of an outcome. Unrecognised columns and missing required columns yield a
+// Fields maps a table's columns to the fields of an outcome. Unrecognised columns and missing required columns yield a
 // *loop.Error that names the flags to use.
-func (o *OutcomeNames) Members(f *TableFile) ([]Member, error) {
-	var members []Member
+func (o *OutcomeNames) Fields(f *TableFile) ([]OutputField, error) {
+	var members []OutputField
 	named := map[string]bool{} // table columns that the user mapped
 	all := o.columns()
 	for i := range all {
@@ -145,17 +145,17 @@ func (o *OutcomeNames) Members(f *TableFile) ([]Member, error) {
 		}
 		switch {
 		case !ok && c.Kind == KindOther && !named[c.Name]:
-			if !o.Rest && !o.Scored {
+			if !o.IgnoreUnmatched && !o.Scored {
 				f.notes = append(f.notes, fmt.Sprintf("%s: the column holds lists or objects and is left out.", c.Name))
 			}
-		case o.Scored && (!ok || m.In != ""):
-		case ok && m.In == "" && o.Named[m.Name] != "": // the user mapped another column to this field
+		case o.Scored && (!ok || m.Parent != ""):
+		case ok && m.Parent == "" && o.Named[m.Name] != "": // the user mapped another column to this field
 		case ok:
-			if i := slices.IndexFunc(members, func(other Member) bool { return other.Name == m.Name && other.In == m.In }); i >= 0 {
+			if i := slices.IndexFunc(members, func(other OutputField) bool { return other.Name == m.Name && other.Parent == m.Parent }); i >= 0 {
 				return nil, &loop.Error{Field: f.Name, Problem: fmt.Sprintf("columns %q and %q both map to %s", members[i].Column, m.Column, m.Name), Remedy: "leave one out with --ignore"}
 			}
 			members = append(members, m)
-		case !named[c.Name] && !o.Rest:
+		case !named[c.Name] && !o.IgnoreUnmatched:
 			unknown = append(unknown, c)
 		case !named[c.Name]:
 			ignored = append(ignored, c.Name)
@@ -163,7 +163,7 @@ func (o *OutcomeNames) Members(f *TableFile) ([]Member, error) {
 	}
 	o.noteMisspelled(f, ignored, members)
 	has := func(names ...string) bool {
-		return slices.ContainsFunc(members, func(m Member) bool { return m.In == "" && slices.Contains(names, m.Name) })
+		return slices.ContainsFunc(members, func(m OutputField) bool { return m.Parent == "" && slices.Contains(names, m.Name) })
 	}
 	verdictFields := []string{correctMember}
 	for _, m := range o.Metrics {
@@ -193,7 +193,7 @@ func (o *OutcomeNames) Members(f *TableFile) ([]Member, error) {
 		return members, nil
 	}
 	if o.Observed {
-		if !slices.ContainsFunc(members, func(m Member) bool { return m.In == scenarioMember }) && !has(factorMember) {
+		if !slices.ContainsFunc(members, func(m OutputField) bool { return m.Parent == scenarioMember }) && !has(factorMember) {
 			return nil, &loop.Error{Field: f.Name, Problem: fmt.Sprintf("no column is named after a factor of space %q", o.Space.Name),
 				Remedy: "rename the columns, or have columns factor, level and count; the columns are " + joinNames(f.names())}
 		}
@@ -203,7 +203,7 @@ func (o *OutcomeNames) Members(f *TableFile) ([]Member, error) {
 		return nil, &loop.Error{Field: f.Name, Problem: "no column says whether the model was right", Remedy: "name one that says yes or no with --correct, or two that are compared, as --correct label=predicted; the columns are " + joinNames(f.names())}
 	}
 	if !has(exampleMember, sampleMember) {
-		members = append([]Member{{Name: exampleMember, As: AsRow}}, members...)
+		members = append([]OutputField{{Name: exampleMember, As: AsRow}}, members...)
 	}
 	return members, nil
 }
@@ -213,11 +213,11 @@ func (f *TableFile) names() []string {
 }
 
 // matchByName matches a column to a field by its name.
-func (o *OutcomeNames) matchByName(c *FileColumn) (Member, bool) {
-	m := Member{Name: c.Name, Column: c.Name, As: AsNumber}
+func (o *OutcomeNames) matchByName(c *FileColumn) (OutputField, bool) {
+	m := OutputField{Name: c.Name, Column: c.Name, As: AsNumber}
 	name, inScenario := strings.CutPrefix(c.Name, scenarioMember+".")
 	if factor := spec.FactorOf(o.Space, name); factor != nil {
-		m.In = scenarioMember
+		m.Parent = scenarioMember
 		m.setFactor(factor)
 		return m, true
 	}
@@ -314,8 +314,8 @@ func (o *OutcomeNames) unrecognisedError(f *TableFile, columns []*FileColumn, ha
 
 // WriteOutcomes writes the rows as NDJSON, in the format in which outcomes or observations are posted, and
 // returns their members.
-func (f *TableFile) WriteOutcomes(ctx context.Context, path string, o OutcomeNames) ([]Member, error) {
-	members, err := o.Members(f)
+func (f *TableFile) WriteOutcomes(ctx context.Context, path string, o OutcomeNames) ([]OutputField, error) {
+	members, err := o.Fields(f)
 	if err != nil {
 		return nil, err
 	}
@@ -325,7 +325,7 @@ func (f *TableFile) WriteOutcomes(ctx context.Context, path string, o OutcomeNam
 	if o.Observed || o.Scored {
 		return members, nil
 	}
-	if slices.ContainsFunc(members, func(m Member) bool { return m.As == AsRow }) {
+	if slices.ContainsFunc(members, func(m OutputField) bool { return m.As == AsRow }) {
 		f.notes = append(f.notes, fmt.Sprintf("No column names the examples: they are called %s and so on; --example names one.", f.rowName(1)))
 		return members, nil
 	}
@@ -333,10 +333,10 @@ func (f *TableFile) WriteOutcomes(ctx context.Context, path string, o OutcomeNam
 }
 
 // noteMisspelled adds a note for each ignored column whose name resembles a factor that the table lacks.
-func (o *OutcomeNames) noteMisspelled(f *TableFile, ignored []string, members []Member) {
+func (o *OutcomeNames) noteMisspelled(f *TableFile, ignored []string, members []OutputField) {
 	var unmapped []string
 	for i := range o.Space.Factors {
-		if name := o.Space.Factors[i].Name; !slices.ContainsFunc(members, func(m Member) bool { return m.Name == name }) {
+		if name := o.Space.Factors[i].Name; !slices.ContainsFunc(members, func(m OutputField) bool { return m.Name == name }) {
 			unmapped = append(unmapped, name)
 		}
 	}
@@ -348,11 +348,11 @@ func (o *OutcomeNames) noteMisspelled(f *TableFile, ignored []string, members []
 }
 
 // noteRepeated adds a note if rows repeat the example of an earlier row.
-func (f *TableFile) noteRepeated(ctx context.Context, members []Member) error {
+func (f *TableFile) noteRepeated(ctx context.Context, members []OutputField) error {
 	var columns, keys []string
 	for _, m := range members {
 		key := slices.ContainsFunc(loop.OutcomeColumns, func(c loop.OutcomeColumn) bool { return c.Name == m.Name && c.Key })
-		if m.In != "" || !key && m.Name != sampleMember {
+		if m.Parent != "" || !key && m.Name != sampleMember {
 			continue
 		}
 		text, err := f.formSQL(ctx, f.Column(m.Column), m)

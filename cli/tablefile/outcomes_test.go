@@ -30,13 +30,13 @@ func road() *loop.Space {
 }
 
 // fileOf opens a table that a test writes.
-func fileOf(t *testing.T, name, text string, r Reading) (*TableFile, error) {
+func fileOf(t *testing.T, name, text string, r ReadOptions) (*TableFile, error) {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), name)
 	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	r.Some = true
+	r.AllowMissingColumns = true
 	f, err := OpenTableFile(t.Context(), path, r)
 	if err == nil {
 		t.Cleanup(func() { f.Close() })
@@ -67,7 +67,7 @@ func TestOutcomesOfTables(t *testing.T) {
 	compared := ours
 	compared.Named = map[string]string{"correct": "label = predicted"}
 	rest := ours
-	rest.Rest = true
+	rest.IgnoreUnmatched = true
 	for name, c := range map[string]struct {
 		file, text string
 		columns    OutcomeNames
@@ -107,11 +107,11 @@ func TestOutcomesOfTables(t *testing.T) {
 			`{"example":"b","scenario":{"light":"low","distance_m":1.0},"correct":true}`}, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			f, err := fileOf(t, c.file, c.text, Reading{Keep: []string{"None"}})
+			f, err := fileOf(t, c.file, c.text, ReadOptions{Keep: []string{"None"}})
 			if err != nil {
 				t.Fatal(err)
 			}
-			var members []Member
+			var members []OutputField
 			got, err := written(t, func(to string) (err error) {
 				members, err = f.WriteOutcomes(t.Context(), to, c.columns)
 				return err
@@ -144,11 +144,11 @@ func TestOutcomesRefuse(t *testing.T) {
 		"example,Light,light_,correct\na,low,low,1\n":            {ours, `columns "Light" and "light_" both map to light`},
 		"example,correct,a b,c\na,1,2,3\n":                       {ours, "--ignore 'a b,c'"},
 	} {
-		f, err := fileOf(t, "a.csv", text, Reading{})
+		f, err := fileOf(t, "a.csv", text, ReadOptions{})
 		if err != nil {
 			t.Fatal(err)
 		}
-		_, err = c.columns.Members(f)
+		_, err = c.columns.Fields(f)
 		if refusal, ok := errors.AsType[*loop.Error](err); !ok || !strings.Contains(refusal.Error(), c.want) {
 			t.Errorf("%q: %v\nwant %s", text, err, c.want)
 		}
@@ -158,7 +158,7 @@ func TestOutcomesRefuse(t *testing.T) {
 // A time of day is the hour that space init makes a level of, in every format.
 func TestHoursOfParquet(t *testing.T) {
 	space := &loop.Space{Name: "road", Factors: []loop.Factor{{Name: "at", Kind: loop.Ordinal, Levels: []loop.Level{{Name: "20:00", Target: 1}}}}}
-	f, err := OpenTableFile(t.Context(), write(t, "SELECT 'a' AS example, TIME '20:15:00' AS at, true AS correct", filepath.Join(t.TempDir(), "a.parquet")), Reading{})
+	f, err := OpenTableFile(t.Context(), write(t, "SELECT 'a' AS example, TIME '20:15:00' AS at, true AS correct", filepath.Join(t.TempDir(), "a.parquet")), ReadOptions{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -175,7 +175,7 @@ func TestHoursOfParquet(t *testing.T) {
 
 // A mistake names the user's file, and no copy of it.
 func TestBrokenJSON(t *testing.T) {
-	_, err := fileOf(t, "a.ndjson", "{\"example\":\"a\"}\n// a remark\n", Reading{})
+	_, err := fileOf(t, "a.ndjson", "{\"example\":\"a\"}\n// a remark\n", ReadOptions{})
 	if err == nil || !strings.Contains(err.Error(), "a.ndjson") || strings.Contains(err.Error(), "_part") {
 		t.Error(err)
 	}
@@ -183,12 +183,12 @@ func TestBrokenJSON(t *testing.T) {
 
 // A table of partial scenarios is read as requests.
 func TestScenariosOfTables(t *testing.T) {
-	f, err := fileOf(t, "a.csv", "Light;moving;distance m;Count\nlow;False;;40\n;;;\nDay;;near;3.0\n", Reading{})
+	f, err := fileOf(t, "a.csv", "Light;moving;distance m;Count\nlow;False;;40\n;;;\nDay;;near;3.0\n", ReadOptions{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	got, err := written(t, func(to string) error {
-		members, err := ScenarioMembers(f, road())
+		members, err := ScenarioFields(f, road())
 		if err == nil {
 			_, err = f.Write(t.Context(), to, members)
 		}
@@ -202,10 +202,10 @@ func TestScenariosOfTables(t *testing.T) {
 		"light,remarks,count\nlow,x,40\n":    "--column remarks=ignore leaves it out",
 		"light,count\nlow,40\nday,#DIV/0!\n": `column count: "#DIV/0!" is not a number of samples`,
 	} {
-		if f, err = fileOf(t, "a.csv", text, Reading{}); err != nil {
+		if f, err = fileOf(t, "a.csv", text, ReadOptions{}); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := ScenarioMembers(f, road()); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := ScenarioFields(f, road()); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v", text, err)
 		}
 	}
@@ -221,12 +221,12 @@ func TestExamplesOfTables(t *testing.T) {
 		"NDJSON": {"a.jsonl", `{"path":"1.png","boxes":[{"x":1,"y":2.50}],"n":null}` + "\n{\"path\":\"2.png\"}\n", []string{
 			`{"_row":"{\"path\":\"1.png\",\"boxes\":[{\"x\":1,\"y\":2.50}],\"n\":null}"}`, `{"_row":"{\"path\":\"2.png\"}"}`}},
 	} {
-		f, err := fileOf(t, c.file, c.text, Reading{Whole: true})
+		f, err := fileOf(t, c.file, c.text, ReadOptions{RawRows: true})
 		if err != nil {
 			t.Fatal(err)
 		}
 		got, err := written(t, func(to string) error {
-			members, err := ExampleMembers(f, road())
+			members, err := ExampleFields(f, road())
 			if err == nil {
 				_, err = f.Write(t.Context(), to, members)
 			}
@@ -241,14 +241,14 @@ func TestExamplesOfTables(t *testing.T) {
 
 // The reported position of a row is its position in the file.
 func TestPlacesOfRows(t *testing.T) {
-	f, err := fileOf(t, "a.csv", "March,,\n\nexample,correct,light\na,1,low\n\n\"b\nb\",0,low\nc,1,low\n", Reading{})
+	f, err := fileOf(t, "a.csv", "March,,\n\nexample,correct,light\na,1,low\n\n\"b\nb\",0,low\nc,1,low\n", ReadOptions{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := f.Place(1) + ", " + f.Place(2) + ", " + f.Place(3); got != "line 4, line 6, line 8" {
+	if got := f.Position(1) + ", " + f.Position(2) + ", " + f.Position(3); got != "line 4, line 6, line 8" {
 		t.Error(got)
 	}
-	if f, err = fileOf(t, "a.ndjson", `{"example":"a"}`, Reading{}); err != nil || f.Place(7) != "row 7" {
+	if f, err = fileOf(t, "a.ndjson", `{"example":"a"}`, ReadOptions{}); err != nil || f.Position(7) != "row 7" {
 		t.Error(err)
 	}
 }

@@ -24,9 +24,9 @@ func (p *lineIndex) add(line int) {
 	}
 }
 
-// Place describes the position of a row, counted from 1, for the user: "line 7" in a text file or
+// Position describes the position of a row, counted from 1, for the user: "line 7" in a text file or
 // sheet, otherwise "row 6".
-func (f *TableFile) Place(row int64) string {
+func (f *TableFile) Position(row int64) string {
 	after, found := slices.BinarySearchFunc(f.lineNumbers.runs, row, func(r lineRun, row int64) int { return int(r.row - row) })
 	if found {
 		after++

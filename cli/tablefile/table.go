@@ -25,7 +25,7 @@ type LoadedTable struct {
 	// Columns are those of the file, in its order.
 	Columns []Column
 	// deploymentColumns lists the columns shared with the deployment file, and pooled the columns of the union of both
-	// files. Both are nil unless Field was called.
+	// files. Both are nil unless ReadDeployment was called.
 	deploymentColumns []string
 	pooled            []Column
 	// paired is set if rows have a baseline's error; compared lists the columns that it came from.
@@ -37,7 +37,7 @@ type LoadedTable struct {
 
 // ReadTable reads a file with the user's options. If where is not empty, it keeps only the rows that satisfy that
 // expression. The caller must close the table.
-func ReadTable(ctx context.Context, path, where string, r Reading) (*LoadedTable, error) {
+func ReadTable(ctx context.Context, path, where string, r ReadOptions) (*LoadedTable, error) {
 	store, err := newFileStore(ctx, path)
 	if err != nil {
 		return nil, err
@@ -126,9 +126,9 @@ func cleanDuckError(err error) error {
 	return errors.New(strings.TrimSpace(message))
 }
 
-// Wrong is the expression for the rows in which a column says that the model failed: false,
+// FailureExpression is the expression for the rows in which a column says that the model failed: false,
 // no, 0, FAIL and the like. If the column has other values, it returns some of them instead.
-func (t *LoadedTable) Wrong(ctx context.Context, name string) (expression string, others []string, err error) {
+func (t *LoadedTable) FailureExpression(ctx context.Context, name string) (expression string, others []string, err error) {
 	c := t.File.Column(name)
 	i := slices.IndexFunc(t.Columns, func(c Column) bool { return c.Name == name })
 	if i < 0 || c == nil || familyOf(t.Columns[i].Type) == unsupportedFamily {

@@ -90,7 +90,7 @@ func writeIPC(t *testing.T, db *sql.DB, query, path string) {
 
 func openTable(t *testing.T, path, where string) *LoadedTable {
 	t.Helper()
-	table, err := ReadTable(t.Context(), path, where, Reading{})
+	table, err := ReadTable(t.Context(), path, where, ReadOptions{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -105,10 +105,10 @@ func openTable(t *testing.T, path, where string) *LoadedTable {
 // The same rows say the same in whatever format they come.
 func TestFormatsAgree(t *testing.T) {
 	dir := t.TempDir()
-	var first *Coded
+	var first *Encoded
 	for _, name := range []string{"a.parquet", "a.csv", "a.ndjson", "a.json", "a.arrow", "a.feather", "a.arrows", "a.csv.gz"} {
 		table := openTable(t, write(t, evalRows, filepath.Join(dir, name)), "")
-		c, err := table.Code(t.Context(), Selection{Error: "correct = false", Group: "clip", Ignore: []string{"loss"}})
+		c, err := table.Encode(t.Context(), Selection{Error: "correct = false", Group: "clip", Ignore: []string{"loss"}})
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
@@ -119,15 +119,15 @@ func TestFormatsAgree(t *testing.T) {
 		if !reflect.DeepEqual(c.Rows, first.Rows) {
 			t.Errorf("%s: %+v\nwant %+v", name, c.Space, first.Space)
 		}
-		if len(c.Left) != len(first.Left) {
-			t.Errorf("%s: left out %v, want %v", name, c.Left, first.Left)
+		if len(c.LeftOut) != len(first.LeftOut) {
+			t.Errorf("%s: left out %v, want %v", name, c.LeftOut, first.LeftOut)
 		}
 	}
 	names, reasons := "", ""
 	for _, f := range first.Space.Factors {
 		names += f.Name + " "
 	}
-	for _, l := range first.Left {
+	for _, l := range first.LeftOut {
 		reasons += l.Column + ": " + l.Reason + "\n"
 	}
 	if names != "light glove people distance weight wet taken " {
@@ -176,9 +176,9 @@ func TestMomentsAreLevels(t *testing.T) {
 	} {
 		path := write(t, "SELECT i % 3 = 0 AS bad, TIMESTAMP '2025-03-03' + (i // 4) * INTERVAL "+test.step+" AS at FROM range(80) t(i)",
 			filepath.Join(dir, strings.ReplaceAll(name, " ", "")+".parquet"))
-		c, err := openTable(t, path, "").Code(t.Context(), Selection{Error: "bad"})
+		c, err := openTable(t, path, "").Encode(t.Context(), Selection{Error: "bad"})
 		if err != nil || len(c.Space.Factors) != 1 {
-			t.Fatalf("%s: %v, left out: %+v", name, err, c.Left)
+			t.Fatalf("%s: %v, left out: %+v", name, err, c.LeftOut)
 		}
 		levels := c.Space.Factors[0].Levels
 		if got := levels[0].Name + ".." + levels[len(levels)-1].Name; got != test.first+".."+test.last {
@@ -203,12 +203,12 @@ func TestBins(t *testing.T) {
 		"infinite":  {"CASE WHEN i = 1 THEN 'inf'::DOUBLE WHEN i = 2 THEN 'nan'::DOUBLE ELSE i / 10.0 END", "0 10 25 40 50 60 75 90 100"},
 	} {
 		path := write(t, "SELECT i % 3 = 0 AS bad, "+test.value+" AS x FROM range(1000) t(i)", filepath.Join(dir, strings.ReplaceAll(name, " ", "")+".parquet"))
-		c, err := openTable(t, path, "").Code(t.Context(), Selection{Error: "bad"})
+		c, err := openTable(t, path, "").Encode(t.Context(), Selection{Error: "bad"})
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
 		if len(c.Space.Factors) != 1 {
-			t.Errorf("%s: %v", name, c.Left)
+			t.Errorf("%s: %v", name, c.LeftOut)
 			continue
 		}
 		levels := c.Space.Factors[0].Levels
@@ -248,7 +248,7 @@ func TestErrorExpressions(t *testing.T) {
 		"correct = false": 47, "not correct": 47, "correct::int": 553, "loss": 675, "LOSS > 1": 300, "loss -- in metres": 675, "light in ('low', ';')": 200,
 		"(select true)": 600, "glove = 'yes'": 257, "people": 1200, "loss::decimal(9,3)": 675,
 	} {
-		c, err := table.Code(t.Context(), Selection{Error: text})
+		c, err := table.Encode(t.Context(), Selection{Error: text})
 		if err != nil {
 			t.Errorf("%s: %v", text, err)
 			continue
@@ -270,14 +270,14 @@ func TestErrorExpressions(t *testing.T) {
 		if text == "" {
 			continue
 		}
-		_, err := table.Code(t.Context(), Selection{Error: text})
+		_, err := table.Encode(t.Context(), Selection{Error: text})
 		refusal, ok := errors.AsType[*loop.Error](err)
 		if !ok || refusal.Field != "--error" || !strings.Contains(refusal.Error(), want) {
 			t.Errorf("%s: %v", text, err)
 		}
 	}
 	for flag, s := range map[string]Selection{"--group": {Group: "clips"}, "--factors": {Factors: []string{"lihgt"}}, "--ignore": {Ignore: []string{"x"}}} {
-		_, err := table.Code(t.Context(), s)
+		_, err := table.Encode(t.Context(), s)
 		if refusal, ok := errors.AsType[*loop.Error](err); !ok || refusal.Field != flag {
 			t.Errorf("%s: %v", flag, err)
 		}
@@ -286,7 +286,7 @@ func TestErrorExpressions(t *testing.T) {
 	ended, end := context.WithCancel(t.Context())
 	end()
 	for _, text := range []string{"not correct", "loss"} {
-		if _, err := table.Code(ended, Selection{Error: text}); !errors.Is(err, context.Canceled) {
+		if _, err := table.Encode(ended, Selection{Error: text}); !errors.Is(err, context.Canceled) {
 			t.Errorf("%s, broken off: %v", text, err)
 		}
 	}
@@ -298,7 +298,7 @@ func TestErrorExpressions(t *testing.T) {
 // The columns that an error is made of are no factors, and neither is a copy of one.
 func TestCopiesOfTheErrorAreLeftOut(t *testing.T) {
 	path := write(t, "SELECT i % 2 AS light, (i * 7) % 11 AS score, (i * 7) % 11 + 100 AS points, i % 5 AS people FROM range(600) t(i)", filepath.Join(t.TempDir(), "a.parquet"))
-	c, err := openTable(t, path, "").Code(t.Context(), Selection{Error: "light = 0 and score >= 5"})
+	c, err := openTable(t, path, "").Encode(t.Context(), Selection{Error: "light = 0 and score >= 5"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -316,14 +316,14 @@ func TestFieldRows(t *testing.T) {
 	dir := t.TempDir()
 	table := openTable(t, write(t, evalRows, filepath.Join(dir, "a.parquet")), "")
 	field := write(t, "SELECT ['low', 'fog'][1 + i % 2] AS light, 1000 + i AS Distance FROM range(100) t(i)", filepath.Join(dir, "f.csv"))
-	if _, err := table.Field(t.Context(), field, Reading{}); err != nil {
+	if _, err := table.ReadDeployment(t.Context(), field, ReadOptions{}); err != nil {
 		t.Fatal(err)
 	}
-	c, err := table.Code(t.Context(), Selection{Factors: []string{"light", "distance", "glove"}})
+	c, err := table.Encode(t.Context(), Selection{Factors: []string{"light", "distance", "glove"}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	f, err := table.CodeField(t.Context(), c)
+	f, err := table.EncodeDeployment(t.Context(), c)
 	if err != nil || len(f.Error) != 100 || len(c.Error) != 600 {
 		t.Fatalf("%v: %d and %d rows", err, len(f.Error), len(c.Error))
 	}
@@ -345,10 +345,10 @@ func TestFieldSpellings(t *testing.T) {
 		}
 	}
 	table := openTable(t, filepath.Join(dir, "a.csv"), "")
-	if _, err := table.Field(t.Context(), filepath.Join(dir, "f.csv"), Reading{}); err != nil {
+	if _, err := table.ReadDeployment(t.Context(), filepath.Join(dir, "f.csv"), ReadOptions{}); err != nil {
 		t.Fatal(err)
 	}
-	c, err := table.Code(t.Context(), Selection{})
+	c, err := table.Encode(t.Context(), Selection{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -372,7 +372,7 @@ func FuzzExpression(f *testing.F) {
 	if err := os.WriteFile(path, []byte("correct,light\ntrue,low\nfalse,day\n"), 0o600); err != nil {
 		f.Fatal(err)
 	}
-	table, err := ReadTable(context.Background(), path, "", Reading{})
+	table, err := ReadTable(context.Background(), path, "", ReadOptions{})
 	if err != nil {
 		f.Fatal(err)
 	}
@@ -381,7 +381,7 @@ func FuzzExpression(f *testing.F) {
 		if len(text) > 200 {
 			return
 		}
-		_, _ = table.Code(t.Context(), Selection{Error: text})
+		_, _ = table.Encode(t.Context(), Selection{Error: text})
 		var rows int
 		if err := table.conn.QueryRowContext(t.Context(), "SELECT count(*) FROM evals").Scan(&rows); err != nil || rows != 2 {
 			t.Fatalf("%q: %v, %d rows", text, err, rows)

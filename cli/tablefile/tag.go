@@ -59,7 +59,7 @@ func (f *TableFile) findTags(ctx context.Context, col *columnScan, c *FileColumn
 	}
 	c.list, c.allTags = elements, tags
 	if len(tags) > maxTags {
-		c.Decided = appendNote(c.Decided, fmt.Sprintf("only its %d most frequent tags become columns", maxTags))
+		c.InferenceNote = appendNote(c.InferenceNote, fmt.Sprintf("only its %d most frequent tags become columns", maxTags))
 	}
 	for _, tag := range tags[:min(len(tags), maxTags)] {
 		f.addTag(c, tag)
@@ -83,7 +83,7 @@ func (f *TableFile) addTag(list *FileColumn, tag string) *FileColumn {
 
 // tagMembers reads the factors that are named after a list column and a tag, such as
 // tags_glare, from that list. A tag that no row has is false in all rows.
-func (f *TableFile) tagMembers(list *FileColumn, space *loop.Space) (members []Member) {
+func (f *TableFile) tagMembers(list *FileColumn, space *loop.Space) (members []OutputField) {
 	if list.list == "" {
 		return nil
 	}
@@ -95,7 +95,7 @@ func (f *TableFile) tagMembers(list *FileColumn, space *loop.Space) (members []M
 			tag, ok = list.allTags[at], true
 		}
 		if _, yesNo := spec.LevelOf("false", spec.LevelNames(factor)); ok && yesNo && spec.Alike(factor.Name, f.names()) < 0 {
-			m := Member{In: scenarioMember, Column: f.addTag(list, tag).Name}
+			m := OutputField{Parent: scenarioMember, Column: f.addTag(list, tag).Name}
 			m.setFactor(factor)
 			members = append(members, m)
 		}

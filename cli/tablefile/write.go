@@ -14,53 +14,53 @@ import (
 	"hone/spec"
 )
 
-// Member is a field of the JSON objects that [TableFile.Write] writes, one object per row.
-type Member struct {
-	// Name is the field's name. In names the nested object that holds it, such as scenario; empty means the top level.
-	Name, In string
+// OutputField is a field of the JSON objects that [TableFile.Write] writes, one object per row.
+type OutputField struct {
+	// Name is the field's name. Parent names the nested object that holds it, such as scenario; empty means the top level.
+	Name, Parent string
 	// Column is the source column. The values of the columns in Joined are appended, each after a slash.
 	Column string
 	Joined []string
-	As     Form
+	As     Conversion
 	// Levels are the names that AsLevel may give.
 	Levels []string
 }
 
-// Form is the way in which the caller wants a value converted. A missing value is null in every form.
-type Form int
+// Conversion is the way in which the caller wants a value converted. A missing value is null in every form.
+type Conversion int
 
 // The forms of a value.
 const (
 	// AsValue is a number or boolean if the column has that kind, and otherwise a string. Dates and times
 	// are ISO 8601 strings.
-	AsValue Form = iota
+	AsValue Conversion = iota
 	// AsText is the text as the file has it: 007 stays 007.
 	AsText
 	// AsNumber is the number, parsed in the column's notation. NaN is missing; any other value that is not a finite
 	// number stays a string, for the consumer to validate.
 	AsNumber
-	// AsTruth is a boolean, in any recognised spelling. Other values stay strings.
-	AsTruth
+	// AsBool is a boolean, in any recognised spelling. Other values stay strings.
+	AsBool
 	// AsLevel is the element of Levels that matches the value: exactly, ignoring case, as the same boolean (True, 1 and
 	// yes are equal), as the same number, or as the hour of a time. Other values stay strings.
 	AsLevel
 	// AsWritten is AsValue, except that a column stored as strings, as in CSV, stays a string.
 	AsWritten
-	// AsSame is whether the column equals the column in Joined, as for a label and a prediction.
-	AsSame
-	// AsMoment is a date or timestamp in ISO 8601, whatever its format in the file. Other values stay strings.
-	AsMoment
+	// AsEqual is whether the column equals the column in Joined, as for a label and a prediction.
+	AsEqual
+	// AsTimestamp is a date or timestamp in ISO 8601, whatever its format in the file. Other values stay strings.
+	AsTimestamp
 	// AsRow uses no column: it is the file name and the row number, such as evals.csv#17.
 	AsRow
 )
 
 // Write writes the rows in order as NDJSON to the file at path, and returns their number. If members is nil, it writes
 // every scalar column AsValue.
-func (f *TableFile) Write(ctx context.Context, path string, members []Member) (int64, error) {
+func (f *TableFile) Write(ctx context.Context, path string, members []OutputField) (int64, error) {
 	if members == nil {
 		for _, c := range f.Columns {
 			if c.Kind != KindOther {
-				members = append(members, Member{Name: c.Name, Column: c.Name})
+				members = append(members, OutputField{Name: c.Name, Column: c.Name})
 			}
 		}
 	}
@@ -79,14 +79,14 @@ func (f *TableFile) Write(ctx context.Context, path string, members []Member) (i
 		if err != nil {
 			return 0, f.userError(ctx, f.Name, err)
 		}
-		if m.In == "" {
+		if m.Parent == "" {
 			selects = append(selects, text+" AS "+ident(m.Name))
 			continue
 		}
-		if nested[m.In] == nil {
-			selects = append(selects, m.In)
+		if nested[m.Parent] == nil {
+			selects = append(selects, m.Parent)
 		}
-		nested[m.In] = append(nested[m.In], literal(m.Name), text)
+		nested[m.Parent] = append(nested[m.Parent], literal(m.Name), text)
 	}
 	for in, members := range nested {
 		selects[slices.Index(selects, in)] = "json_object(" + strings.Join(members, ", ") + ") AS " + ident(in)
@@ -111,7 +111,7 @@ func (f *TableFile) rowName(number int) string {
 }
 
 // formSQL returns SQL for a column's value in the member's form.
-func (f *TableFile) formSQL(ctx context.Context, c *FileColumn, m Member) (string, error) {
+func (f *TableFile) formSQL(ctx context.Context, c *FileColumn, m OutputField) (string, error) {
 	switch m.As {
 	case AsText:
 		text := c.text
@@ -127,19 +127,19 @@ func (f *TableFile) formSQL(ctx context.Context, c *FileColumn, m Member) (strin
 			number = "TRY_CAST(" + c.text + " AS DOUBLE)"
 		}
 		return fmt.Sprintf("CASE WHEN isfinite((%s)::DOUBLE) THEN to_json(%[1]s) WHEN NOT coalesce(isnan((%[1]s)::DOUBLE), false) THEN to_json(%s) END", number, c.text), nil
-	case AsTruth:
+	case AsBool:
 		if c.storedType == "BOOLEAN" {
 			return c.sql, nil
 		}
 		return fmt.Sprintf("coalesce(to_json(%s), to_json(%s))", verdictSQL(c.text), c.text), nil
 	case AsLevel:
 		return f.levelSQL(ctx, c, m.Levels)
-	case AsMoment:
+	case AsTimestamp:
 		if c.Kind == KindDate {
 			return "coalesce((" + c.sql + ")::VARCHAR, " + c.text + ")", nil
 		}
 		return c.text, nil
-	case AsSame:
+	case AsEqual:
 		other := f.Column(m.Joined[0])
 		if c.Kind == KindNumber && other.Kind == KindNumber {
 			return c.sql + " = " + other.sql, nil

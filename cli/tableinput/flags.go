@@ -11,9 +11,9 @@ import (
 	"hone/internal/humanize"
 )
 
-// ReadingFlags returns the flags that control how a table file is parsed. Every command that reads a table has
+// ReadFlags returns the flags that control how a table file is parsed. Every command that reads a table has
 // them.
-func ReadingFlags() []cli.Flag {
+func ReadFlags() []cli.Flag {
 	return []cli.Flag{
 		&cli.StringSliceFlag{Name: "column", Usage: "set a column's kind, as `NAME=KIND`: " + tablefile.ColumnKinds + "; repeatable"},
 		&cli.StringSliceFlag{Name: "rename", Usage: "rename a column, as `OLD=NEW`: 'SNR (dB)=snr' maps it to the factor snr; repeatable"},
@@ -25,11 +25,11 @@ func ReadingFlags() []cli.Flag {
 // Formats lists the supported table formats, for help texts.
 const Formats = "Parquet, CSV or similar, an Excel workbook, NDJSON, JSON or Arrow IPC"
 
-// Reading returns the table parsing options from the flags, and a function that closes the progress bar shown for
+// ReadOptions returns the table parsing options from the flags, and a function that closes the progress bar shown for
 // large files.
-func Reading(c *cli.Context) (r tablefile.Reading, close func()) {
+func ReadOptions(c *cli.Context) (r tablefile.ReadOptions, close func()) {
 	var bar *cmdutil.ProgressBar
-	return tablefile.Reading{Sheet: c.String("sheet"), Columns: c.StringSlice("column"), Rename: c.StringSlice("rename"), Keep: cmdutil.SplitList(c.String("keep")),
+	return tablefile.ReadOptions{Sheet: c.String("sheet"), Columns: c.StringSlice("column"), Rename: c.StringSlice("rename"), Keep: cmdutil.SplitList(c.String("keep")),
 			Progress: func(read, size int64) {
 				if bar == nil && size >= largeFileBytes {
 					bar = cmdutil.NewProgressBar(c.App.ErrWriter, "MB read", size>>20)

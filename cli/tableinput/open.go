@@ -22,7 +22,7 @@ func SelectionFlags() []cli.Flag {
 		&cli.StringFlag{Name: "where", Usage: "use only the rows that match this SQL `EXPRESSION`"},
 		&cli.StringFlag{Name: "factors", Usage: "use only these `COLUMNS`, comma-separated"},
 		&cli.StringFlag{Name: "ignore", Usage: "skip these `COLUMNS`, comma-separated"},
-	}, ReadingFlags()...)
+	}, ReadFlags()...)
 }
 
 // Selection returns the column selection from the flags.
@@ -48,7 +48,7 @@ func FlagError(err error) error {
 
 // Open opens a table, fails if it has no rows, and prints the reader's notes.
 func Open(c *cli.Context, path string) (*tablefile.LoadedTable, error) {
-	r, closeBar := Reading(c)
+	r, closeBar := ReadOptions(c)
 	t, err := tablefile.ReadTable(c.Context, path, c.String("where"), r)
 	closeBar()
 	if err != nil {

@@ -49,7 +49,7 @@ func Push(c *cli.Context, space *loop.Space, path string, kind loop.PartKind, po
 		return api.Posted{}, err
 	}
 	defer os.RemoveAll(dir)
-	r, closeBar := Reading(c)
+	r, closeBar := ReadOptions(c)
 	defer closeBar()
 	r.Name = "stdin"
 	if format := c.String("format"); format != "" {
@@ -62,7 +62,7 @@ func Push(c *cli.Context, space *loop.Space, path string, kind loop.PartKind, po
 	}
 	defer func() { err = errors.Join(err, table.Close()) }()
 	rows := filepath.Join(dir, "rows.ndjson")
-	columns := tablefile.OutcomeNames{Space: space, Named: map[string]string{}, Rest: slices.Contains(Ignored(c), ignoreRest),
+	columns := tablefile.OutcomeNames{Space: space, Named: map[string]string{}, IgnoreUnmatched: slices.Contains(Ignored(c), ignoreRest),
 		Observed: kind == loop.ObservationParts, Scored: kind == loop.ScoreParts}
 	if kind == loop.OutcomeParts {
 		columns.Metrics = taskMetrics(space, c.String("task"))
@@ -74,16 +74,16 @@ func Push(c *cli.Context, space *loop.Space, path string, kind loop.PartKind, po
 	}
 	members, err := table.WriteOutcomes(c.Context, rows, columns)
 	if err != nil {
-		PrintMemberNotes(c.App.ErrWriter, table, nil) // the notes may show that the wrong sheet was read
+		PrintFieldNotes(c.App.ErrWriter, table, nil) // the notes may show that the wrong sheet was read
 		return api.Posted{}, err
 	}
-	PrintMemberNotes(c.App.ErrWriter, table, members)
+	PrintFieldNotes(c.App.ErrWriter, table, members)
 	f, err := os.Open(rows)
 	if err != nil {
 		return api.Posted{}, err
 	}
 	defer f.Close()
-	posts := outcomes.OutcomeTable{Name: table.Name, NDJSON: f, Rows: table.Rows, Place: table.Place, Columns: map[string]string{}}
+	posts := outcomes.OutcomeTable{Name: table.Name, NDJSON: f, Rows: table.Rows, Position: table.Position, Columns: map[string]string{}}
 	for _, m := range members {
 		posts.Columns[m.Name] = strings.Join(append([]string{m.Column}, m.Joined...), ",")
 	}
@@ -94,13 +94,13 @@ func Push(c *cli.Context, space *loop.Space, path string, kind loop.PartKind, po
 
 // OpenRows opens a table of rows for a space. The path "-" means standard input, which is copied into dir and
 // named r.Name. Level names of the space are never treated as missing-value markers.
-func OpenRows(ctx context.Context, path string, stdin io.Reader, dir string, space *loop.Space, r tablefile.Reading) (*tablefile.TableFile, error) {
+func OpenRows(ctx context.Context, path string, stdin io.Reader, dir string, space *loop.Space, r tablefile.ReadOptions) (*tablefile.TableFile, error) {
 	for i := range space.Factors {
 		for _, l := range space.Factors[i].Levels {
 			r.Keep = append(r.Keep, l.Name)
 		}
 	}
-	r.Some = true
+	r.AllowMissingColumns = true
 	if path == "-" {
 		path = filepath.Join(dir, "stdin")
 		if err := save(path, stdin); err != nil {
@@ -113,8 +113,8 @@ func OpenRows(ctx context.Context, path string, stdin io.Reader, dir string, spa
 	return f, FlagError(err)
 }
 
-// PrintMemberNotes prints the reader's notes about a table that concern the given members.
-func PrintMemberNotes(w io.Writer, table *tablefile.TableFile, members []tablefile.Member) {
+// PrintFieldNotes prints the reader's notes about a table that concern the given members.
+func PrintFieldNotes(w io.Writer, table *tablefile.TableFile, members []tablefile.OutputField) {
 	cmdutil.WriteLines(w, table.NotesOf(members))
 }
 

@@ -104,9 +104,9 @@ func isExternal(pid, worker int) bool {
 	return true
 }
 
-// RoomToTry returns a Room that treats all of this machine's GPUs as one, for checking a program, or nil if
+// TrialRoom returns a Room that treats all of this machine's GPUs as one, for checking a program, or nil if
 // there are none. The error says which GPUs could not be discovered, and why.
-func RoomToTry(ctx context.Context) (*program.Room, error) {
+func TrialRoom(ctx context.Context) (*program.Room, error) {
 	cards, err := gpu.Find(ctx)
 	cards = slices.DeleteFunc(cards, func(c gpu.Device) bool { return c.Fault != "" })
 	if len(cards) == 0 {

@@ -71,12 +71,12 @@ func (c *candidate) read() (extent float64, err error) {
 	default:
 		report, err := inspect.Open(root.FS(), c.item.Path)
 		if report != nil { // the textures of a rejected model are not imported as assets either
-			c.references = report.Refers
+			c.references = report.References
 		}
 		if err != nil {
 			return 0, err
 		}
-		c.edits, c.files, c.thumbnail, c.fingerprint = report.Edits, append([]string{c.item.Path}, report.Refers...), report.Thumbnail, report.Fingerprint
+		c.edits, c.files, c.thumbnail, c.fingerprint = report.Edits, append([]string{c.item.Path}, report.References...), report.Thumbnail, report.Fingerprint
 		if a.Kind, a.Format = cmp.Or(a.Kind, report.Kind), report.Format; report.Kind == "model" {
 			extent = report.Extent
 		}
@@ -88,7 +88,7 @@ func (c *candidate) read() (extent float64, err error) {
 			a.Fingerprint = c.fingerprint.Encode()
 		}
 		if file, err := root.Open(c.item.Path); err == nil {
-			if err := errors.Join(source.Verify(file, c.item.Told.Digest), file.Close()); err != nil {
+			if err := errors.Join(source.Verify(file, c.item.Declared.Digest), file.Close()); err != nil {
 				return 0, err
 			}
 		}

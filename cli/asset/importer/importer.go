@@ -159,7 +159,7 @@ func (x *importer) importChunk(ctx context.Context, items []source.Item) error {
 		group.SetLimit(maxDownloads)
 	}
 	for i, item := range items {
-		if !item.Found || !x.result.Parts[item.Path] {
+		if !item.Discovered || !x.result.Parts[item.Path] {
 			group.Go(func() error { opened[i] = x.open(ctx, item); return ctx.Err() })
 		}
 	}
@@ -189,7 +189,7 @@ func (x *importer) importChunk(ctx context.Context, items []source.Item) error {
 
 // applyDefaults returns the item's declared metadata, completed from Options.Defaults.
 func (x *importer) applyDefaults(item *source.Item) loop.Asset {
-	declared, defaults := &item.Told, &x.o.Defaults
+	declared, defaults := &item.Declared, &x.o.Defaults
 	a := loop.Asset{Name: defaults.Name + declared.Name, Kind: cmp.Or(declared.Kind, defaults.Kind), Source: cmp.Or(declared.Source, defaults.Source),
 		License: cmp.Or(declared.License, defaults.License), Attribution: cmp.Or(declared.Attribution, defaults.Attribution),
 		Tags: slices.Compact(slices.Sorted(slices.Values(slices.Concat(declared.Tags, defaults.Tags)))), Attributes: map[string]string{}}
@@ -216,7 +216,7 @@ func (x *importer) open(ctx context.Context, item source.Item) *candidate {
 		// Skip the download if the catalogue already has the file. Without a checksum, the same URL is taken to mean the same
 		// file. A URL with a query never matches: the query may select the file, but is not stored.
 		old, ok := x.catalogue[a.Name]
-		if ok && (old.Digest == item.Told.Digest || item.Told.Digest.IsZero() && old.Source == item.URL) && metadataMatches(a, &old) {
+		if ok && (old.Digest == item.Declared.Digest || item.Declared.Digest.IsZero() && old.Source == item.URL) && metadataMatches(a, &old) {
 			c.asset = old
 			return c
 		}

@@ -79,7 +79,7 @@ func TestGatesAndRepetition(t *testing.T) {
 	listening := httptest.NewServer(s)
 	defer listening.Close()
 	for i := range items {
-		items[i].Told.License = "cc0-1.0"
+		items[i].Declared.License = "cc0-1.0"
 	}
 	for name, licence := range map[string]string{"far": "CC0-1.0", "unlicensed": "", "restricted": "CC-BY-NC-4.0"} {
 		items = append(items, source.Row("", 1, map[string]string{"name": name, "url": listening.URL + "/files/far.txt", "license": licence}))

@@ -19,8 +19,8 @@ import (
 // Report describes a file that opens.
 type Report struct {
 	Kind, Format string
-	// Refers lists the paths of the other files that it needs, in ascending order.
-	Refers []string
+	// References lists the paths of the other files that it needs, in ascending order.
+	References []string
 	// Edits has, by path and in ascending order, the changes after which every reference is a plain relative path.
 	Edits map[string][]Edit
 	// Attributes are its measurements.
@@ -107,9 +107,9 @@ func Open(fsys fs.FS, name string) (_ *Report, err error) {
 		}
 	}()
 	if err := known.open(f); err != nil {
-		return &Report{Refers: f.Refers}, fmt.Errorf("it does not open as %s: %w", f.Format, err)
+		return &Report{References: f.References}, fmt.Errorf("it does not open as %s: %w", f.Format, err)
 	}
-	slices.Sort(f.Refers)
+	slices.Sort(f.References)
 	if f.preview != nil {
 		f.Thumbnail, err = thumbnail(f.preview)
 		f.preview = nil

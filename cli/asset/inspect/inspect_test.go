@@ -66,7 +66,7 @@ func TestFormats(t *testing.T) {
 		r, err := Open(folder(name, x.content))
 		if err != nil {
 			t.Errorf("%s: %v", name, err)
-		} else if got := fmt.Sprintf("%s %v %v %t", r.Kind, r.Attributes, r.Refers, r.Thumbnail != nil); !strings.HasPrefix(got, x.want) {
+		} else if got := fmt.Sprintf("%s %v %v %t", r.Kind, r.Attributes, r.References, r.Thumbnail != nil); !strings.HasPrefix(got, x.want) {
 			t.Errorf("%s: %s, want %s", name, got, x.want)
 		}
 		if _, err := Open(folder(name, x.content[:len(x.content)*3/5])); err == nil && name != "a.md" && name != "a.OBJ" {

@@ -132,9 +132,9 @@ func (f *file) openLibraries(s *statement) error {
 		references = libraryName.FindAllString(written, -1)
 	}
 	for i, reference := range references {
-		known := len(f.Refers)
+		known := len(f.References)
 		name, plain := f.addReference(f.name, reference)
-		if references[i], edited = plain, edited || !isPlain(reference, plain); len(f.Refers) > known {
+		if references[i], edited = plain, edited || !isPlain(reference, plain); len(f.References) > known {
 			if err := f.openMaterials(name); err != nil {
 				return fmt.Errorf("%s: %w", name, err)
 			}

@@ -86,11 +86,11 @@ func (f *file) addReference(from, reference string) (name, plain string) {
 	switch {
 	case name == "":
 		f.referenceErr = cmp.Or(f.referenceErr, fmt.Errorf("%s refers to %.200q, which is missing or outside the imported folder: import a folder that contains both, or embed that file", from, reference))
-	case name == f.name || slices.Contains(f.Refers, name):
-	case len(f.Refers) == loop.MaxAssetFiles-1:
+	case name == f.name || slices.Contains(f.References, name):
+	case len(f.References) == loop.MaxAssetFiles-1:
 		f.referenceErr = fmt.Errorf("it refers to more than %d files", loop.MaxAssetFiles-1)
 	default:
-		f.Refers = append(f.Refers, name)
+		f.References = append(f.References, name)
 	}
 	plain, _ = filepath.Rel(path.Dir(from), name) // both are relative to the folder
 	return name, filepath.ToSlash(plain)

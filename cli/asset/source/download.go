@@ -30,8 +30,8 @@ type Downloader struct {
 	// MaxBytes and Timeout bound one file. Stall bounds the wait for its next bytes.
 	MaxBytes       int64
 	Timeout, Stall time.Duration
-	// Pause is the backoff after the first failed attempt.
-	Pause time.Duration
+	// Backoff is the backoff after the first failed attempt.
+	Backoff time.Duration
 	// Received, if set, is called with the number of bytes after each read.
 	Received func(bytes int64)
 }
@@ -61,7 +61,7 @@ func (d *Downloader) Fetch(ctx context.Context, item *Item) error {
 	if !loop.ValidAssetPath(item.Path) {
 		return errors.New("its URL names no file: add a column file, with a name such as chair.glb")
 	}
-	root := filepath.Join(d.Dir, fmt.Sprintf("%x", sha256.Sum256([]byte(item.URL+"\n"+item.Told.Name+"\n"+item.Told.Digest.String())))[:32])
+	root := filepath.Join(d.Dir, fmt.Sprintf("%x", sha256.Sum256([]byte(item.URL+"\n"+item.Declared.Name+"\n"+item.Declared.Digest.String())))[:32])
 	complete, partial := filepath.Join(root, item.Path), filepath.Join(root, ".partial")
 	if _, err := os.Stat(complete); err == nil {
 		item.Root = root
@@ -89,9 +89,9 @@ func (d *Downloader) Fetch(ctx context.Context, item *Item) error {
 		case failures == maxAttempts:
 			return err
 		}
-		wait.Sleep(limited, max(temporary.retryAfter, d.Pause<<(failures-1)))
+		wait.Sleep(limited, max(temporary.retryAfter, d.Backoff<<(failures-1)))
 	}
-	if err := verify(partial, item.Told.Digest); err != nil {
+	if err := verify(partial, item.Declared.Digest); err != nil {
 		return errors.Join(err, os.RemoveAll(root))
 	}
 	item.Root = root
@@ -140,7 +140,7 @@ func (d *Downloader) attempt(ctx context.Context, item *Item, partial string) (s
 	}
 	request.Header.Set("Accept-Encoding", "identity")   // ranges count the stored bytes
 	validator, _ := os.ReadFile(partial + "-validator") // empty if there is none
-	if info, err := os.Stat(partial); err == nil && info.Size() > 0 && (len(validator) > 0 || !item.Told.Digest.IsZero()) {
+	if info, err := os.Stat(partial); err == nil && info.Size() > 0 && (len(validator) > 0 || !item.Declared.Digest.IsZero()) {
 		size = info.Size()
 		if request.Header.Set("Range", fmt.Sprintf("bytes=%d-", size)); len(validator) > 0 {
 			request.Header.Set("If-Range", string(validator))

@@ -17,15 +17,15 @@ import (
 
 // Item is a possible asset, with the metadata that its source declares.
 type Item struct {
-	// Told is the declared metadata: the name, and perhaps the kind, tags, attributes, source, licence and attribution.
-	// Its Digest, unless zero, is the checksum of the file.
-	Told loop.Asset
+	// Declared is the declared metadata: the name, and perhaps the kind, tags, attributes, source, licence and
+	// attribution. Its Digest, unless zero, is the checksum of the file.
+	Declared loop.Asset
 	// Root is a directory, and Path the file or directory within it. For a download Root is empty, and Path is only
 	// the file's name.
 	Root, Path string
 	URL        string
-	// Found is set if the item comes from listing a folder, so that it may turn out to be a part of a model.
-	Found bool
+	// Discovered is set if the item comes from listing a folder, so that it may turn out to be a part of a model.
+	Discovered bool
 	// Err says why the item cannot be imported.
 	Err error
 }
@@ -50,15 +50,15 @@ func Folder(root string, fsys fs.FS, all bool) (items []Item, unknown []string, 
 			return nil
 		}
 		directories := strings.Split(name, "/")
-		items = append(items, Item{Told: loop.Asset{Name: stem(name), Tags: directories[:len(directories)-1]}, Root: root, Path: name, Found: true})
+		items = append(items, Item{Declared: loop.Asset{Name: stem(name), Tags: directories[:len(directories)-1]}, Root: root, Path: name, Discovered: true})
 		stems[inspect.Kind(name)+" "+stem(name)]++
 		stems[stem(name)]++
 		return nil
 	})
 	for i := range items {
 		// A model keeps its short name beside a texture or a preview.
-		if item := &items[i]; stems[item.Told.Name] > 1 && (inspect.Kind(item.Path) != "model" || stems["model "+item.Told.Name] > 1) {
-			item.Told.Name = item.Path
+		if item := &items[i]; stems[item.Declared.Name] > 1 && (inspect.Kind(item.Path) != "model" || stems["model "+item.Declared.Name] > 1) {
+			item.Declared.Name = item.Path
 		}
 	}
 	return items, unknown, err
@@ -82,7 +82,7 @@ func HasFiles(names []string) bool {
 // Row returns the item that a row of a table in dir describes. Columns without a meaning of their own are attributes.
 func Row(dir string, number int, row map[string]string) (item Item) {
 	fields := map[string]string{}
-	item.Told.Attributes = map[string]string{}
+	item.Declared.Attributes = map[string]string{}
 	for _, name := range slices.Sorted(maps.Keys(row)) {
 		switch meaning, value := columns[strings.ToLower(name)], strings.TrimSpace(row[name]); {
 		case value == "":
@@ -92,10 +92,10 @@ func Row(dir string, number int, row map[string]string) (item Item) {
 			fields["license"] = cmp.Or(fields["license"], value)
 			fallthrough
 		default:
-			item.Told.Attributes[name] = value
+			item.Declared.Attributes[name] = value
 		}
 	}
-	t := &item.Told
+	t := &item.Declared
 	fields["path"] = strings.ReplaceAll(fields["path"], `\`, "/")
 	t.Kind, t.Source, t.License, t.Attribution = fields["kind"], fields["source"], fields["license"], fields["attribution"]
 	for tag := range strings.FieldsFuncSeq(strings.Trim(fields["tags"], "[]"), func(r rune) bool { return r == ',' || r == ';' || r == '|' }) {

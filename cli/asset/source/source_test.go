@@ -28,7 +28,7 @@ func TestFolder(t *testing.T) {
 	items, unknown, err := Folder("root", files, false)
 	var got []string
 	for _, item := range items {
-		got = append(got, fmt.Sprint(item.Told.Name, item.Told.Tags))
+		got = append(got, fmt.Sprint(item.Declared.Name, item.Declared.Tags))
 	}
 	if want := []string{"a/b/chair[a b]", "a/b/chair.png[a b]", "sky[]"}; err != nil || !slices.Equal(got, want) || !slices.Equal(unknown, []string{"notes.xyz"}) {
 		t.Errorf("%v and %v, %v; want %v", got, unknown, err, want)
@@ -37,7 +37,7 @@ func TestFolder(t *testing.T) {
 
 func TestRow(t *testing.T) {
 	item := Row("dir", 1, map[string]string{"URL": "https://ann:secret@assets.example/x/chair.glb?key=secret", "Licence": "MIT", "tags": `["a","b c"]`, "material": "oak", "empty": ""})
-	if got, want := fmt.Sprint(item.Told.Name, item.Told.Tags, item.Told.License, item.Told.Attributes, item.Told.Source, item.Err), "chair[a b c]MITmap[material:oak]https://assets.example/x/chair.glb<nil>"; got != want {
+	if got, want := fmt.Sprint(item.Declared.Name, item.Declared.Tags, item.Declared.License, item.Declared.Attributes, item.Declared.Source, item.Err), "chair[a b c]MITmap[material:oak]https://assets.example/x/chair.glb<nil>"; got != want {
 		t.Errorf("%s, want %s", got, want)
 	}
 	for _, row := range []map[string]string{{"path": "../a.png"}, {"path": "/a.png"}, {"url": "file:///a.png"}, {"name": "a"}, {"path": "a.png", "sha256": "12"}} {
