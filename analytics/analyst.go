@@ -16,7 +16,7 @@ import (
 	"hone/loop"
 )
 
-// Result is the result of an analyst's query.
+// Result holds the rows of an analyst's query.
 type Result struct {
 	Columns []Column
 	// Rows have one value per column, as encoding/json decodes them with UseNumber: nil, bool, json.Number, string,
@@ -199,7 +199,7 @@ func (v *View) runOnce(ctx context.Context, ticket *ticket, s statement, atLeast
 	timeoutCtx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	q := request{Path: r.path, Unlink: r.linked, Text: s.text, First: s.first, Limits: v.o.Queries, Live: live, Comments: s.wantsComments()}
-	q.Limits.Disk = min(q.Limits.Disk, v.spareDisk()/int64(2*q.Limits.Concurrency)) // an equal share for each slot of the limiter
+	q.Limits.Disk = min(q.Limits.Disk, v.spareDisk()/int64(2*q.Limits.AtOnce)) // an equal share for each slot of the limiter
 	err = ticket.run(timeoutCtx, func(ctx context.Context) error { return run(ctx, ticket, q, r.sequence) })
 	crash, crashed := errors.AsType[*crashError](err)
 	switch {

@@ -253,7 +253,7 @@ func TestCopiesFollow(t *testing.T) {
 	w := newWorld(t)
 	s := shapes()
 	w.addSpace(s)
-	v := w.run(t.TempDir(), func(o *Options) { o.Queries.Concurrency = 4; o.Queries.Lag = time.Hour })
+	v := w.run(t.TempDir(), func(o *Options) { o.Queries.AtOnce = 4; o.Queries.Lag = time.Hour })
 	for i := range uint64(6) {
 		at := w.addPart(loop.SampleParts, s.Name, w.samples(s, sample("c", loop.Name{Round: 1, Index: i}, 0, 0, 0, loop.Absent)))
 		a, err := v.Query(t.Context(), "SELECT count(*) FROM shapes.samples", at, 0)
@@ -310,7 +310,7 @@ func TestHeldViewSaysWhy(t *testing.T) {
 	w := newWorld(t)
 	s := shapes()
 	w.addSpace(s)
-	v := w.run(t.TempDir(), func(o *Options) { o.Queries.StallTimeout = time.Nanosecond }).latest(w)
+	v := w.run(t.TempDir(), func(o *Options) { o.Queries.Hold = time.Nanosecond }).latest(w)
 	object := w.samples(s, sample("c", loop.Name{Round: 1}, 0, 0, 0, loop.Absent))
 	w.mu.Lock()
 	w.away = object.Key
@@ -329,7 +329,7 @@ func TestSlowQueriesKeepTheirCopy(t *testing.T) {
 	s := shapes()
 	w.addSpace(s)
 	dir := t.TempDir()
-	v := w.run(dir, func(o *Options) { o.Queries.Concurrency = 4 }).latest(w)
+	v := w.run(dir, func(o *Options) { o.Queries.AtOnce = 4 }).latest(w)
 	var slow []*replicaRef
 	for i := range uint64(6) {
 		at := w.addPart(loop.SampleParts, s.Name, w.samples(s, sample("c", loop.Name{Round: 1, Index: i}, 0, 0, 0, loop.Absent)))

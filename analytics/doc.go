@@ -35,7 +35,7 @@
 // A query's result includes the requested sequence, and by default lags the view by at
 // most a second. A long-running query keeps the copy that it started on while later
 // queries get a new one, so the number of copies on disk never exceeds the number of
-// queries plus two. [QueryLimits].Concurrency queries run concurrently, plus as many slow ones.
+// queries plus two. [QueryLimits].AtOnce queries run concurrently, plus as many slow ones.
 // Further slow queries are preempted when a new query waits, and retried later (see
 // queryLimiter). Evidence and the other internal reads bypass this admission control.
 //

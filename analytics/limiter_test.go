@@ -148,7 +148,7 @@ func (f writerFunc) Write(p []byte) (int, error) { return f(p) }
 func TestQueriesBesideSlowOnes(t *testing.T) {
 	w := newWorld(t)
 	w.addSpace(shapes())
-	v := w.run(t.TempDir(), func(o *Options) { o.Queries.Concurrency, o.Queries.Time = 1, time.Hour }).latest(w)
+	v := w.run(t.TempDir(), func(o *Options) { o.Queries.AtOnce, o.Queries.Time = 1, time.Hour }).latest(w)
 	ctx, stop := context.WithCancel(t.Context())
 	var slow sync.WaitGroup
 	defer slow.Wait()

@@ -35,7 +35,7 @@ func TestStalledViewFailsReads(t *testing.T) {
 		w, s := newWorld(t), shapes()
 		w.addSpace(s)
 		parts := hangingParts{w, make(chan struct{})}
-		v := w.run(t.TempDir(), func(o *Options) { o.Queries.StallTimeout, o.Parts = time.Nanosecond, parts }).latest(w)
+		v := w.run(t.TempDir(), func(o *Options) { o.Queries.Hold, o.Parts = time.Nanosecond, parts }).latest(w)
 		object := w.samples(s, sample("c", loop.Name{Round: 1}, 0, 0, 0, loop.Absent))
 		setAway := func(key string) {
 			w.mu.Lock()

@@ -71,14 +71,14 @@ type QueryLimits struct {
 	Rows int
 	// Bytes bounds the bytes of one answer as JSON; default 64 MiB.
 	Bytes int
-	// Concurrency is the number of concurrent queries. As many slow queries may run in addition; further slow queries are
+	// AtOnce is the number of concurrent queries. As many slow queries may run in addition; further slow queries are
 	// preempted by new ones. Default 2.
-	Concurrency int
+	AtOnce int
 	// Lag is the maximum staleness of a query's result relative to the view; default 1 s. A negative value allows none.
 	Lag time.Duration
-	// StallTimeout is how long the view may fail, as when the disk is full, before reads stop waiting for it; default 5
+	// Hold is how long the view may fail, as when the disk is full, before reads stop waiting for it; default 5
 	// s. See [StalledError].
-	StallTimeout time.Duration
+	Hold time.Duration
 }
 
 // ErrClosed is returned by a view that has stopped running. Its node is stopping, so clients should retry on another.
@@ -153,14 +153,14 @@ func New(o Options) (*View, error) {
 	q.Time = cmp.Or(q.Time, 30*time.Second)
 	q.Rows = cmp.Or(q.Rows, 10_000)
 	q.Bytes = cmp.Or(q.Bytes, 64<<20)
-	q.Concurrency = cmp.Or(q.Concurrency, 2)
+	q.AtOnce = cmp.Or(q.AtOnce, 2)
 	q.Lag = cmp.Or(q.Lag, time.Second)
-	q.StallTimeout = cmp.Or(q.StallTimeout, 5*time.Second)
+	q.Hold = cmp.Or(q.Hold, 5*time.Second)
 	v := &View{o: o, opened: make(chan struct{}), advanced: make(chan struct{}), interrupt: func() {}, pageSize: 1 << 19, preaggregateRatio: 4, hungAfter: time.Minute}
 	v.waiterAdded, v.ownQueryLock = make(chan struct{}, 1), make(chan struct{}, 1)
 	v.lifetime, v.stop = context.WithCancelCause(context.Background())
 	v.follower = v.newFollower("_view.duckdb", o.Memory, o.Threads)
-	v.queries.concurrency, v.analysts = q.Concurrency, map[string]*analyst{}
+	v.queries.concurrency, v.analysts = q.AtOnce, map[string]*analyst{}
 	v.follower.beforePurge = v.discardCopies
 	return v, nil
 }
@@ -382,7 +382,7 @@ func (v *View) wait(ctx context.Context, sequence uint64) (uint64, error) {
 	for {
 		v.mu.Lock()
 		at, want, advanced, closed := v.sequence, max(sequence, v.highest), v.advanced, v.closed
-		lastErr, timeout := v.lastErr, v.o.Queries.StallTimeout-time.Since(v.failingSince)
+		lastErr, timeout := v.lastErr, v.o.Queries.Hold-time.Since(v.failingSince)
 		v.mu.Unlock()
 		switch {
 		case closed:
@@ -419,7 +419,7 @@ func (v *View) wait(ctx context.Context, sequence uint64) (uint64, error) {
 }
 
 // StalledError means that a read cannot be served because the view is stalled: it has failed to follow the catalogue
-// for QueryLimits.StallTimeout, or a reader has waited a minute for its next transaction. A view that only lags makes
+// for QueryLimits.Hold, or a reader has waited a minute for its next transaction. A view that only lags makes
 // readers wait.
 type StalledError struct{ Reason error }
 
@@ -438,7 +438,7 @@ func (v *View) Failure() string {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	switch {
-	case v.lastErr != nil && time.Since(v.failingSince) >= v.o.Queries.StallTimeout:
+	case v.lastErr != nil && time.Since(v.failingSince) >= v.o.Queries.Hold:
 		return "the view cannot be updated: " + v.lastErr.Error()
 	case v.copyErr != nil && time.Since(v.copyFailedAt) < copyFailureTTL:
 		return "SQL queries fail: " + v.copyErr.Error()

@@ -383,7 +383,7 @@ type running struct {
 func (w *world) run(dir string, change ...func(*Options)) *running {
 	w.t.Helper()
 	o := Options{Dir: dir, Cluster: "test", Catalogue: w, Parts: w, Backoff: time.Millisecond, Threads: 2,
-		Logger: slog.New(slog.NewTextHandler(w.t.Output(), nil)), Queries: QueryLimits{Lag: -1, Time: 5 * time.Minute, StallTimeout: time.Hour}}
+		Logger: slog.New(slog.NewTextHandler(w.t.Output(), nil)), Queries: QueryLimits{Lag: -1, Time: 5 * time.Minute, Hold: time.Hour}}
 	for _, f := range change {
 		f(&o)
 	}

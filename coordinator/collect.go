@@ -40,7 +40,7 @@ type Collection interface {
 // never removes a pack while all objects that list it still exist.
 var objectKinds = [...]string{"parts", "manifests", "evidence", "packs"}
 
-// CollectGarbage garbage-collects the lake. Progress is reported without a total, since the number of objects is
+// CollectGarbage deletes the lake's garbage. Progress is reported without a total, since the number of objects is
 // unknown.
 func (c *Coordinator) CollectGarbage(ctx context.Context, options api.Collect, progress operations.ProgressFunc) (api.Collected, error) {
 	t, err := c.currentTerm()

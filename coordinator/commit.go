@@ -131,9 +131,7 @@ func (t *term) commitBatch(ctx context.Context, batch []*delivery) {
 		}
 		batch = packed
 		commit, err := t.buildCommit(ctx, epoch, batch)
-		t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) {
-			l.CompleteCommit(s, &commit, unwrapAll(batch), now)
-		})
+		t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) { l.FillCommit(s, &commit, unwrapAll(batch), now) })
 		readings = commit.Meters
 		return state.Command{Commit: &commit}, err
 	}

@@ -220,9 +220,7 @@ func (t *term) respondStagingGone(d *delivery) {
 
 // reject rejects a delivery as a whole. Its unit is retried on another worker.
 func (t *term) reject(d *delivery, err *loop.Error) {
-	t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) {
-		l.DeliveryRejected(s, &d.Delivery, err.Error(), now)
-	})
+	t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) { l.Rejected(s, &d.Delivery, err.Error(), now) })
 	t.sweep(t.ctx, d) // before the unit can be staged again
 	d.respond(loop.Answer{Err: err})
 }
@@ -230,9 +228,7 @@ func (t *term) reject(d *delivery, err *loop.Error) {
 // respondUnknown responds that the result of a delivery is unknown (C10).
 func (t *term) respondUnknown(d *delivery, err error) {
 	exhausted := false
-	t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) {
-		exhausted = l.ResultUnknown(s, &d.Delivery, err, now)
-	})
+	t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) { exhausted = l.InDoubt(s, &d.Delivery, err, now) })
 	t.retryLater(d, exhausted, err)
 }
 

@@ -84,7 +84,7 @@ func (c *Coordinator) Incompatibility(campaign *loop.Campaign) error {
 
 // AdmitDeadline reports whether a campaign can meet a deadline, and the earliest deadline that it can meet. The result
 // is unknown on a follower.
-func (c *Coordinator) AdmitDeadline(campaign *loop.Campaign, deadline time.Time) (keeps leader.DeadlineStatus, possible time.Time) {
+func (c *Coordinator) AdmitDeadline(campaign *loop.Campaign, deadline time.Time) (keeps leader.DeadlineState, possible time.Time) {
 	if t, err := c.currentTerm(); err == nil {
 		t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) {
 			keeps, possible = l.AdmitDeadline(s, campaign, deadline, now)

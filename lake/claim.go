@@ -76,7 +76,7 @@ func (l *Lake) checkOwner(cluster, owner string, err error) error {
 // Owner returns the ID of the cluster that has claimed the lake, or "" if none has.
 func (l *Lake) Owner(ctx context.Context) (string, error) { return l.store.owner(ctx) }
 
-// Transfer transfers the lake to a cluster that was restored from a snapshot of the previous owner.
+// Transfer reassigns the lake to a cluster that was restored from a snapshot of the previous owner.
 func (l *Lake) Transfer(ctx context.Context, cluster string) error {
 	if err := l.store.setOwner(ctx, cluster); err != nil {
 		return fmt.Errorf("lake: transfer %s: %w", l.location, err)

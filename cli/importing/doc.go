@@ -10,6 +10,6 @@
 // # Failures
 //
 // Invalid data causes a list of *loop.Error that name the file, line and column; nothing is uploaded in that case. An
-// option that does not apply to the source causes a [OptionError]. Neither symbolic links nor paths in a table can
+// option that does not apply to the source causes an [OptionError]. Neither symbolic links nor paths in a table can
 // escape the folder that the user named.
 package importing

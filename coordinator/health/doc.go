@@ -20,9 +20,9 @@
 //
 // # Consequences
 //
-// A new or slightly suspect worker is [Tracker.NeedsSmallUnits]: it gets small units, so that verdicts arrive sooner. A
-// [Suspect] (suspect) worker that seems worse than its peers gets two units at a time. A [Held] (cordoned) worker gets
-// none until its backoff ends, and is then on probation ([Probation]) for a few units. If many workers seem faulty at
+// A new or slightly suspect worker gets small units ([Tracker.NeedsSmallUnits]), so that verdicts arrive sooner. A
+// [Suspect] worker that seems worse than its peers gets two units at a time. A [Held] (cordoned) worker gets
+// none until its backoff ends, and is then on [Probation] for a few units. If many workers seem faulty at
 // once, the cause is a change in the generator, a gate or the scenarios, and no worker is held for it. A worker
 // without peers is never held.
 //

@@ -11,7 +11,7 @@ import (
 
 // Batch is the commit command and the rows for a batch of judged deliveries.
 type Batch struct {
-	// Commit is the command, without the parts that hold the rows and without the readings of [Leader.CompleteCommit].
+	// Commit is the command, without the parts that hold the rows and without the readings of [Leader.FillCommit].
 	Commit state.Commit
 	// Samples are the rows of accepted samples, and Verdicts those of rejected ones.
 	Samples  []loop.SampleRow
@@ -50,9 +50,9 @@ func BatchOf(deliveries []*Delivery) (b Batch) {
 	return b
 }
 
-// CompleteCommit adds to a commit the meter readings of its deliveries' workers, and the campaigns that it is too early
+// FillCommit adds to a commit the meter readings of its deliveries' workers, and the campaigns that it is too early
 // to halt. It marks deliveries from workers whose rejection rate is far above that of other workers.
-func (l *Leader) CompleteCommit(s *state.State, c *state.Commit, deliveries []*Delivery, now time.Time) {
+func (l *Leader) FillCommit(s *state.State, c *state.Commit, deliveries []*Delivery, now time.Time) {
 	meterKeys := make(map[meterKey]bool, len(deliveries))
 	for _, d := range deliveries {
 		if meterKeys[meterKey{l.options.Run, d.Unit.Campaign}] = true; d.Meter != nil {

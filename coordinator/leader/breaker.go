@@ -147,7 +147,7 @@ func (b *breaker) startProbe(now time.Time) bool {
 }
 
 // ShortCircuited records that the breaker kept a delivery from the gates, and returns the gates' last error. Otherwise
-// it is like ResultUnknown.
+// it is like InDoubt.
 func (l *Leader) ShortCircuited(s *state.State, d *Delivery, now time.Time) (exhausted bool, cause error) {
 	l.dequeue(s, d)
 	cause = errors.New(l.failures[d.Unit.Campaign].problem)

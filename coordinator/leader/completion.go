@@ -19,10 +19,10 @@ type Completion struct {
 	Expected, Earliest, Latest time.Time
 	Bottleneck                 Bottleneck
 	// Deadline is whether the deadline will be met.
-	Deadline DeadlineStatus
+	Deadline DeadlineState
 }
 
-// Bottleneck is a campaign's bottleneck.
+// Bottleneck is what limits a campaign's throughput.
 type Bottleneck int
 
 // The limits.
@@ -46,21 +46,19 @@ const (
 	ByLoading
 )
 
-// DeadlineStatus says whether a deadline will be met.
-type DeadlineStatus int
+// DeadlineState says whether a deadline will be met.
+type DeadlineState int
 
 // Assuming that the campaign is served before all work that can wait, its deadline is DeadlineMet if it is after the
 // latest estimated end, DeadlineAtRisk if it is between the expected and the latest end, and otherwise DeadlineMissed.
 const (
-	DeadlineUnknown DeadlineStatus = iota
+	DeadlineUnknown DeadlineState = iota
 	DeadlineMet
 	DeadlineAtRisk
 	DeadlineMissed
 )
 
-func (k DeadlineStatus) String() string {
-	return [...]string{"unknown", "kept", "at risk", "missed"}[k]
-}
+func (k DeadlineState) String() string { return [...]string{"unknown", "kept", "at risk", "missed"}[k] }
 
 // outlookTTL is how long an outlook is cached.
 const outlookTTL = time.Second
@@ -149,7 +147,7 @@ func (o *outlook) bottleneck(name string, forecasts []forecast) (i int, ok bool)
 }
 
 // deadlineStatus says whether a campaign will meet its deadline.
-func (o *outlook) deadlineStatus(name string) (worst DeadlineStatus) {
+func (o *outlook) deadlineStatus(name string) (worst DeadlineState) {
 	for _, i := range o.demandsOf[name] {
 		worst = max(worst, o.urgentForecasts[i].deadlineStatus(&o.demands[i]))
 	}
@@ -236,7 +234,7 @@ func (l *Leader) limit(s *state.State, o *outlook, name string, expected Bottlen
 // AdmitDeadline is admission control for deadlines. It reports whether an existing or new campaign can meet a deadline,
 // and the earliest deadline that it can meet without making another campaign miss its own. The result is
 // DeadlineUnknown while the throughput is unknown.
-func (l *Leader) AdmitDeadline(s *state.State, c *loop.Campaign, deadline time.Time, now time.Time) (status DeadlineStatus, possible time.Time) {
+func (l *Leader) AdmitDeadline(s *state.State, c *loop.Campaign, deadline time.Time, now time.Time) (status DeadlineState, possible time.Time) {
 	others, own := l.splitDemands(s, c, deadline, now)
 	if len(own) == 0 {
 		return DeadlineUnknown, time.Time{}
@@ -306,7 +304,7 @@ func (l *Leader) logDeadlines(s *state.State, now time.Time) {
 	hasDeadline := func(info *campaignInfo) bool {
 		return !info.terms.Deadline.IsZero() && info.terms.Remaining+info.terms.Future > 0
 	}
-	maps.DeleteFunc(l.loggedDeadlines, func(name string, _ DeadlineStatus) bool { return !hasDeadline(l.campaignInfos[name]) })
+	maps.DeleteFunc(l.loggedDeadlines, func(name string, _ DeadlineState) bool { return !hasDeadline(l.campaignInfos[name]) })
 	var o *outlook
 	for _, name := range slices.Sorted(maps.Keys(l.campaignInfos)) {
 		if !hasDeadline(l.campaignInfos[name]) {
@@ -325,7 +323,7 @@ func (l *Leader) logDeadlines(s *state.State, now time.Time) {
 		switch logged := l.loggedDeadlines[name]; {
 		case status > max(logged, DeadlineMet):
 			if l.loggedDeadlines == nil {
-				l.loggedDeadlines = make(map[string]DeadlineStatus)
+				l.loggedDeadlines = make(map[string]DeadlineState)
 			}
 			l.loggedDeadlines[name] = status
 			l.logLine("a deadline is "+status.String(), "campaign", name, "deadline", l.campaignInfos[name].terms.Deadline.UTC(), "expected", o.completion(d, f).Expected.UTC())

@@ -95,8 +95,8 @@ func (l *Leader) Committed(s *state.State, d *Delivery, status loop.Standing, no
 	l.wants.Dispatch = true
 }
 
-// DeliveryRejected records that a delivery was rejected as a whole, and why. Its unit is retried on another worker.
-func (l *Leader) DeliveryRejected(s *state.State, d *Delivery, cause string, now time.Time) {
+// Rejected records that a delivery was rejected as a whole, and why. Its unit is retried on another worker.
+func (l *Leader) Rejected(s *state.State, d *Delivery, cause string, now time.Time) {
 	l.dequeue(s, d)
 	l.dropRedeliveryState(d)
 	l.recordFailure(d.Unit, cause, now)
@@ -121,10 +121,10 @@ func (l *Leader) DeliveryLost(s *state.State, d *Delivery, now time.Time) loop.S
 	return status
 }
 
-// ResultUnknown records that the result of a delivery is unknown, and why (C10). Its worker keeps it and redelivers it.
+// InDoubt records that the result of a delivery is unknown, and why (C10). Its worker keeps it and redelivers it.
 // If exhausted is true, the worker has retried for too long or keeps too many units, and the caller rejects the
 // delivery.
-func (l *Leader) ResultUnknown(s *state.State, d *Delivery, cause error, now time.Time) (exhausted bool) {
+func (l *Leader) InDoubt(s *state.State, d *Delivery, cause error, now time.Time) (exhausted bool) {
 	l.endJudging(d)
 	l.dequeue(s, d)
 	if b := l.breakers[d.Unit.Campaign]; b != nil {

@@ -92,7 +92,7 @@ type Leader struct {
 	// outlook is the cached forecast; nil if invalidated.
 	outlook *outlook
 	// loggedDeadlines is the last logged status of each endangered deadline.
-	loggedDeadlines map[string]DeadlineStatus
+	loggedDeadlines map[string]DeadlineState
 
 	wants PendingActions
 }

@@ -75,7 +75,7 @@ func (d *demand) drainTime() float64 {
 
 // deadlineStatus says whether a demand meets its deadline. The forecast must treat all deadlines as urgent, because the
 // scheduler serves other work first only while there is slack.
-func (f *forecast) deadlineStatus(d *demand) DeadlineStatus {
+func (f *forecast) deadlineStatus(d *demand) DeadlineState {
 	latest := d.latest(f.at)
 	switch {
 	case math.IsInf(d.due, 1):
@@ -224,8 +224,8 @@ func (s *simulation) order(i, j int) int {
 }
 
 // deadlineStatuses says of each campaign whether all of its demands are met by its deadline.
-func deadlineStatuses(demands []demand) map[string]DeadlineStatus {
-	all := make(map[string]DeadlineStatus)
+func deadlineStatuses(demands []demand) map[string]DeadlineState {
+	all := make(map[string]DeadlineState)
 	for i, f := range simulate(demands, true) {
 		d := &demands[i]
 		all[d.campaign] = max(all[d.campaign], f.deadlineStatus(d))
@@ -236,7 +236,7 @@ func deadlineStatuses(demands []demand) map[string]DeadlineStatus {
 // admit reports whether the campaign of demands[target] meets its deadline, and finds the earliest deadline that it
 // can meet, to within 1%, by bisection. A deadline also counts as missed if it makes another campaign miss a deadline
 // that it would otherwise meet.
-func admit(demands []demand, target int) (status DeadlineStatus, earliest float64) {
+func admit(demands []demand, target int) (status DeadlineState, earliest float64) {
 	demands = slices.Clone(demands)
 	name, wanted := demands[target].campaign, demands[target].due
 	setDeadline := func(due float64) {
@@ -253,7 +253,7 @@ func admit(demands []demand, target int) (status DeadlineStatus, earliest float6
 			high = max(high, demands[i].latest(f.at))
 		}
 	}
-	try := func(due float64) DeadlineStatus {
+	try := func(due float64) DeadlineState {
 		setDeadline(due)
 		statuses := deadlineStatuses(demands)
 		for other, status := range statuses {

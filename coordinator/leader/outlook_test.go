@@ -23,7 +23,7 @@ func TestForesee(t *testing.T) {
 		due      float64
 		ends     float64
 		limit    Bottleneck
-		keeps    DeadlineStatus
+		keeps    DeadlineState
 		possible float64
 	}{
 		{name: "alone", ends: 1, limit: ByWorkers},

@@ -214,10 +214,10 @@ type Worker struct {
 	// milliseconds that its generators took to load.
 	Committed, Rejected uint64
 	Loading             int64
-	// GPUs are its GPUs, if any, and LacksMemoryFor the generators for which it has too little memory.
+	// GPUs may be empty. LacksMemoryFor lists the generators for which it has too little memory.
 	GPUs           []loop.Card
 	LacksMemoryFor []string
-	// Health is its worst health status over all generators, empty if it is healthy, and HealthReason the evidence for it.
+	// Health is its worst status over all generators, empty if it is healthy, and HealthReason the evidence for it.
 	// HealthSince is when it got that status, and Until when an automatically held worker is put on probation.
 	Health, HealthReason string
 	HealthSince, Until   time.Time

@@ -69,7 +69,7 @@ func (c *Reconciler) stoppingCheck(s *state.State, campaign *state.Campaign, mod
 	return w
 }
 
-// Evaluate evaluates the conditions against the evidence. It returns a command that resizes the campaign, or nil if the
+// Evaluate checks the conditions against the evidence. It returns a command that resizes the campaign, or nil if the
 // campaign continues unchanged.
 //
 // A campaign is stopped by shrinking it to the samples already decided, so it ends with exact quotas; its last

@@ -15,7 +15,7 @@ type Touched struct {
 // Any reports whether anything was touched.
 func (t *Touched) Any() bool { return t.All || len(t.Campaigns) > 0 }
 
-// Record records an entry's changes, given the event that Apply returned for each of its commands.
+// Record adds an entry's changes, given the event that Apply returned for each of its commands.
 func (t *Touched) Record(e *state.Entry, events []state.Event) {
 	for i := range e.Commands {
 		t.noteCommand(&e.Commands[i], events[i])

@@ -139,7 +139,7 @@ func TestNothingCountsFromAHeldWorker(t *testing.T) {
 			t.Errorf("row %d: %+v", i, row)
 		}
 	}
-	if l.CompleteCommit(s, &b.Commit, []*Delivery{ann, ben}, now); !b.Commit.Deliveries[0].Doubted || b.Commit.Deliveries[1].Doubted {
+	if l.FillCommit(s, &b.Commit, []*Delivery{ann, ben}, now); !b.Commit.Deliveries[0].Doubted || b.Commit.Deliveries[1].Doubted {
 		t.Errorf("the samples of a held worker cost an attempt: %+v", b.Commit.Deliveries)
 	}
 }

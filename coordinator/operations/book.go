@@ -22,7 +22,7 @@ type Work func(ctx context.Context, progress ProgressFunc) (api.OperationResult,
 // errTermEnded is the error of an operation that was interrupted by the end of the leader's term.
 var errTermEnded = api.NewProblem(http.StatusServiceUnavailable, "this node lost leadership before the operation finished: retry the request")
 
-// Registry is the registry of one term's operations, oldest first.
+// Registry holds one term's operations, oldest first.
 type Registry struct {
 	ctx     context.Context
 	cancel  context.CancelFunc

@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 )
 
-// ParallelFor returns a parallel for loop: it calls do for each part, on at most limit goroutines, and waits for them.
+// ParallelFor returns a loop that calls do for each part, on at most limit goroutines, and waits for them.
 func ParallelFor(limit int) func(parts int, do func(part int)) {
 	return func(parts int, do func(part int)) {
 		var next atomic.Int64

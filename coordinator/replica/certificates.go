@@ -18,7 +18,7 @@ import (
 // The CA must therefore sign only for this cluster's nodes. There is no revocation: if a key is compromised, replace
 // the CA.
 type Certificates struct {
-	// CA (the CA), Certificate and Key are paths of PEM files. The certificate must name the host at which other
+	// CA, Certificate and Key are paths of PEM files. The certificate must name the host at which other
 	// nodes reach this one.
 	CA, Certificate, Key string
 

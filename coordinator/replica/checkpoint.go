@@ -42,7 +42,7 @@ func (m *machine) checkpoint() *api.Checkpoint {
 	return &api.Checkpoint{Index: p.index, Sequence: p.sequence, Digest: p.digest.String()}
 }
 
-// CheckConsistency is a consistency check: every node computes its state digest at the same log index, and the digests
+// CheckConsistency compares the replicas: every node computes its state digest at the same log index, and the digests
 // are compared (I6). A node that does not respond in time is reported with a reason and not compared.
 func (n *Node) CheckConsistency(ctx context.Context) (api.Verification, error) {
 	if _, err := n.Propose(ctx, state.Command{Checkpoint: &state.Checkpoint{}}); err != nil {

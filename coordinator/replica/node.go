@@ -65,7 +65,7 @@ type Options struct {
 type Hooks struct {
 	// Transport replaces Peers.
 	Transport Transport
-	// PeerAPI are the other nodes' HTTP APIs.
+	// PeerAPI is the client of the other nodes' HTTP APIs.
 	PeerAPI PeerAPI
 	// Now is the wall clock.
 	Now func() time.Time

@@ -40,7 +40,7 @@ func inspect(s *state.State) api.Snapshot {
 type Lake interface {
 	// Owner returns the ID of the cluster that owns the lake, or "".
 	Owner(ctx context.Context) (string, error)
-	// Transfer transfers the lake to another cluster.
+	// Transfer reassigns the lake to another cluster.
 	Transfer(ctx context.Context, cluster string) error
 	// Objects lists the objects of a kind that were put under an epoch up to last.
 	Objects(ctx context.Context, kind string, last uint64) iter.Seq2[loop.Object, error]

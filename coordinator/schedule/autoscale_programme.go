@@ -32,7 +32,7 @@ func (r *AutoscaleProblem) solve(machines []int) {
 	}
 }
 
-// rentalProgramme is the linear program of a [AutoscaleProblem].
+// rentalProgramme is the linear program of an [AutoscaleProblem].
 type rentalProgramme struct {
 	*AutoscaleProblem
 	simplex.Programme

@@ -199,7 +199,7 @@ func (s *Schedule) Uploading(name string, now time.Time) {
 	}
 }
 
-// Requeue records that the bytes of a delivered unit are lost. The unit is requeued at once.
+// Requeue makes a delivered unit whose bytes are lost available again at once.
 func (s *Schedule) Requeue(u loop.Unit, now time.Time) {
 	s.advance(now)
 	if l := s.staged[u]; l != nil {

@@ -57,8 +57,8 @@
 // A worker that fails consecutive units of a campaign enters exponential backoff for that campaign and serves other
 // campaigns meanwhile.
 //
-// For autoscaling, a [AutoscaleProblem] computes the number of machines per pool that meets all deadlines at the lowest
-// cost.
+// For autoscaling, an [AutoscaleProblem] computes the number of machines per pool that meets all deadlines at the
+// lowest cost.
 //
 // # Failures
 //

@@ -21,7 +21,7 @@ import (
 // checksum is the SHA-256 of everything before it, and doubles as the state's digest.
 const snapshotMagic = "hone state\n"
 
-// Snapshot is an immutable view of the state at the time of Snapshot. It may be encoded concurrently with Apply.
+// Snapshot is an immutable view of the state, from [State.Snapshot]. It may be encoded concurrently with Apply.
 type Snapshot struct{ state State }
 
 // Snapshot freezes the state. It copies no bitmaps; they are copied on write (C23).

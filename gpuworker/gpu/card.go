@@ -30,7 +30,7 @@ type Device struct {
 	Driver string
 	// Bus is the PCI address.
 	Bus string
-	// Vendor is the vendor, which determines the tool used to query the GPU.
+	// Vendor determines the tool used to query the GPU.
 	Vendor Vendor
 	// Fault says why the GPU was unusable when it was discovered; empty if it works.
 	Fault string

@@ -128,9 +128,7 @@ func listNVIDIA(ctx context.Context) ([]Device, map[string][]Device, error) {
 		c.Memory, c.Driver, c.Fault = parseNumber[int64](row[3]), row[4], unusable.FindString(strings.Join(row, "\n"))
 		gpus = append(gpus, c)
 	}
-	has := func(index int) bool {
-		return slices.ContainsFunc(gpus, func(c Device) bool { return c.Index == index })
-	}
+	has := func(i int) bool { return slices.ContainsFunc(gpus, func(c Device) bool { return c.Index == i }) }
 	for _, c := range listed {
 		if !has(c.Index) {
 			c.Fault = cmp.Or(err, errors.New("nvidia-smi lists it, but reports nothing about it")).Error()

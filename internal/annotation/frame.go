@@ -24,7 +24,7 @@ func (n *OutOfBounds) Add(other OutOfBounds) {
 }
 
 // Clip restricts an object to an image of that size, as in COCO: the box is clipped, and a keypoint outside the image
-// becomes unlabelled. An object whose box lies wholly outside is no longer [Object.HasArea], and is not counted.
+// becomes unlabelled. An object whose box lies wholly outside then fails [Object.HasArea], and is not counted.
 func (o *Object) Clip(width, height int) (outside OutOfBounds) {
 	w, h := float64(width), float64(height)
 	for name, p := range o.Points {

@@ -26,7 +26,7 @@ func (w *world) newSlices() (all []leader.NewSlice) {
 // review records a verdict on the committed sample with this name.
 func (w *world) review(name loop.Name, verdict loop.ReviewVerdict) {
 	w.T.Helper()
-	kept, err := w.View.Kept(w.T.Context(), []loop.Digest{coordinatortest.SampleDigest("c", name)}, 0)
+	kept, err := w.View.SamplesByDigest(w.T.Context(), []loop.Digest{coordinatortest.SampleDigest("c", name)}, 0)
 	if err != nil || len(kept) != 1 {
 		w.T.Fatalf("%s: %v, %v", name.Key(), kept, err)
 	}

@@ -152,7 +152,7 @@ func (t *term) pass(d *delivery) {
 // refuse rejects a whole delivery.
 func (t *term) refuse(d *delivery) {
 	t.ask(func(l *leader.Leader, s *state.State, now time.Time) {
-		l.DeliveryRejected(s, &d.Delivery, "it is not what it says", now)
+		l.Rejected(s, &d.Delivery, "it is not what it says", now)
 		t.model.forgotten(d)
 		t.model.over(d.Unit)
 	})
@@ -164,7 +164,7 @@ func (t *term) unknown(d *delivery, why error) {
 	hopeless := false
 	t.ask(func(l *leader.Leader, s *state.State, now time.Time) {
 		t.model.unjudged(d)
-		if hopeless = l.ResultUnknown(s, &d.Delivery, why, now); !hopeless {
+		if hopeless = l.InDoubt(s, &d.Delivery, why, now); !hopeless {
 			t.model.kept(d.Unit, d.Worker)
 		}
 	})
@@ -260,7 +260,7 @@ func (t *term) commit() {
 		}
 	}
 	batch := leader.BatchOf(known)
-	t.ask(func(l *leader.Leader, s *state.State, now time.Time) { l.CompleteCommit(s, &batch.Commit, known, now) })
+	t.ask(func(l *leader.Leader, s *state.State, now time.Time) { l.FillCommit(s, &batch.Commit, known, now) })
 	settle := func(event state.Event, err error) {
 		if t.n.term != t {
 			for _, d := range deliveries {

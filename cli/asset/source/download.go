@@ -30,7 +30,7 @@ type Downloader struct {
 	// MaxBytes and Timeout bound one file. Stall bounds the wait for its next bytes.
 	MaxBytes       int64
 	Timeout, Stall time.Duration
-	// Backoff is the backoff after the first failed attempt.
+	// Backoff is the delay after the first failed attempt.
 	Backoff time.Duration
 	// Received, if set, is called with the number of bytes after each read.
 	Received func(bytes int64)

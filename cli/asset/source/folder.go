@@ -17,7 +17,7 @@ import (
 
 // Item is a possible asset, with the metadata that its source declares.
 type Item struct {
-	// Declared is the declared metadata: the name, and perhaps the kind, tags, attributes, source, licence and
+	// Declared is the source's metadata: the name, and perhaps the kind, tags, attributes, source, licence and
 	// attribution. Its Digest, unless zero, is the checksum of the file.
 	Declared loop.Asset
 	// Root is a directory, and Path the file or directory within it. For a download Root is empty, and Path is only

@@ -60,7 +60,7 @@ func (w *Network) route() {
 	}
 }
 
-// Partition partitions the named nodes from the rest.
+// Partition isolates the named nodes from the rest.
 func (w *Network) Partition(side ...string) {
 	inSide := map[string]bool{}
 	for _, name := range side {

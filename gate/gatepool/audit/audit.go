@@ -50,7 +50,7 @@ type Request struct {
 	Samples []int
 }
 
-// JudgeFunc puts questions to judges, and returns one list of verdicts for each; nil if the judge did not answer.
+// JudgeFunc sends requests to judges, and returns one list of verdicts for each; nil if the judge did not answer.
 type JudgeFunc func([]Request) [][]loop.Verdict
 
 // Finding says that a machine gave a wrong verdict.

@@ -2,7 +2,7 @@
 //
 // # What it owns
 //
-// [New] converts an image to a [Image], whose methods return the scores. A higher score is worse. The package sets no
+// [New] converts an image to an [Image], whose methods return the scores. A higher score is worse. The package sets no
 // thresholds, because valid scores differ by an order of magnitude between classes and between slices.
 //
 // A level is 1/255 of white at every bit depth. Colours are composited over black, and wholly transparent pixels count

@@ -123,7 +123,7 @@ func (c *Campaign) lateness(now time.Time) string {
 	case now.UnixMicro() > c.Deadline:
 		return "has missed"
 	}
-	return map[leader.DeadlineStatus]string{leader.DeadlineAtRisk: "may miss", leader.DeadlineMissed: "is expected to miss"}[c.Completion.Deadline]
+	return map[leader.DeadlineState]string{leader.DeadlineAtRisk: "may miss", leader.DeadlineMissed: "is expected to miss"}[c.Completion.Deadline]
 }
 
 func itemID(parts ...any) string {
