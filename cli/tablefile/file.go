@@ -53,9 +53,9 @@ type ReadOptions struct {
 //	f, err := tablefile.OpenTableFile(ctx, path, tablefile.ReadOptions{Columns: c.StringSlice("column")})
 //	defer f.Close()
 //	for _, note := range f.Notes() { ... }           // for the user, on stderr
-//	rows, err := f.Write(ctx, "rows.ndjson", []analytics.Member{
-//		{Name: "example", Column: "image", As: analytics.AsText},
-//		{Name: "correct", Column: "correct", As: analytics.AsTruth},
+//	rows, err := f.Write(ctx, "rows.ndjson", []tablefile.OutputField{
+//		{Name: "example", Column: "image", As: tablefile.AsText},
+//		{Name: "correct", Column: "correct", As: tablefile.AsBool},
 //		{In: "scenario", Name: "light", Column: "light", As: analytics.AsLevel, Levels: []string{"day", "low"}},
 //	})
 //
