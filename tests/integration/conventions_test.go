@@ -71,7 +71,7 @@ func TestOnlyCampaignAndSpace(t *testing.T) {
 				t.Errorf("hone %s with %q: exit code %d, %q; want %d and %q", line, names, code, stderr, want, text)
 			}
 		}
-		for _, line := range []string{"campaign pause", "campaign delete", "outcomes erase --where x"} {
+		for _, line := range []string{"campaign pause", "campaign delete", "outcomes delete --where x"} {
 			if code, _, stderr := hone(t, "", strings.Fields(line+" --server "+s.URL)...); code != cmdutil.ExitUsage || !strings.Contains(stderr, " needs ") {
 				t.Errorf("hone %s with %q: exit code %d, %q; want a usage error", line, names, code, stderr)
 			}

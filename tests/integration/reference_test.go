@@ -131,6 +131,10 @@ func writeFlagTable(b *strings.Builder, flags []cli.Flag) {
 		}
 		names, description, _ := strings.Cut(f.String(), "\t")
 		names, _, _ = strings.Cut(names, " [ ") // the library repeats the names of a repeatable flag
+		names = strings.Join(slices.DeleteFunc(strings.Split(names, ", "), func(name string) bool {
+			alias, _, _ := strings.Cut(name, " ")
+			return strings.HasPrefix(alias, "--") && alias != "--"+f.Names()[0]
+		}), ", ")
 		// The page must not depend on the machine that generates it.
 		if s, ok := f.(*cli.StringFlag); ok && s.Name == "name" && s.Value != "" {
 			description = defaultNote.ReplaceAllString(description, " (default: the hostname)")
