@@ -17,9 +17,10 @@ import hone
 from hone.training import lessons
 from servers import ROOT, Server
 
-# Libraries that are too large for CI (`just clients` runs their tests; bpy is for examples/blender), and docstring
-# examples that are marked +SKIP.
-OPTIONAL = re.compile(r"\b(bpy|diffusers|lightning|mlcroissant|torch|transformers|trl)\b|\+SKIP", re.IGNORECASE)
+# The reasons for which CI may skip a test: bpy, which is for examples/blender; docstring examples that are marked +SKIP;
+# and the training libraries, except in .ci/clients, which installs them.
+TRAINING = "" if os.environ.get("HONE_CLIENTS") else "|diffusers|lightning|mlcroissant|torch|transformers|trl"
+OPTIONAL = re.compile(rf"\b(bpy{TRAINING})\b|\+SKIP", re.IGNORECASE)
 
 
 def pytest_sessionfinish(session: pytest.Session) -> None:

@@ -1,4 +1,4 @@
-"""Encoders of several architectures, tiny and untrained. `just clients` installs transformers."""
+"""Encoders of several architectures, tiny and untrained. .ci/clients installs transformers."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Ranks that real launchers start seal their model together. `just clients` installs the launchers."""
+"""Ranks that real launchers start seal their model together. .ci/clients installs the launchers."""
 
 from __future__ import annotations
 
