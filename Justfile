@@ -19,9 +19,9 @@ demo *args:
 test *args:
     go test -tags {{tags}} {{args}} ./...
 
-# Run the integration tests that the README's command leaves out: the manual's pages, the demo, crashes and a short chaos test.
+# Run the tests that the README's command leaves out: the manual's pages, the demo, crashes, statistics and mutation tests.
 long *args:
-    CI=1 HONE_LONG=1 go test -count 1 -timeout 20m -tags {{tags}} {{args}} ./tests/integration
+    CI=1 HONE_LONG=1 go test -count 1 -timeout 20m -tags {{tags}} {{args}} $(git ls-files '*/long_test.go' | sed 's|^|./|; s|/[^/]*$||')
 
 # Run the pinned linter, which is installed on first use.
 lint *args:
@@ -41,13 +41,11 @@ screenshots *args:
 
 # Test exports, launchers and encoders against the latest training libraries; installs several gigabytes.
 clients *args:
-    python3 -m venv "${XDG_CACHE_HOME:-$HOME/.cache}/hone-ci/clients"
-    "${XDG_CACHE_HOME:-$HOME/.cache}/hone-ci/clients/bin/pip" install --quiet --upgrade -r python/requirements-dev.txt polars mlcroissant webdataset lightning timm transformers trl diffusers
-    cd python && "${XDG_CACHE_HOME:-$HOME/.cache}/hone-ci/clients/bin/python" -m pytest tests/test_exports.py tests/test_launchers.py tests/test_encoder.py tests/test_text.py tests/test_diffusion.py tests/test_detection_example.py {{args}}
+    LATEST=1 .ci/clients {{args}}
 
 # Run all tests under the race detector.
 race *args:
-    go test -race -tags {{tags}} -timeout 40m {{args}} ./...
+    HONE_LONG=all go test -count 1 -race -tags {{tags}} -timeout 2h {{args}} ./...
 
 # Crash test: SIGKILL the server, workers and training job at nine points per repetition, and verify each run from the disk alone.
 kill times="20":
@@ -87,7 +85,7 @@ histories times="100":
 
 # Check the loop's confidence intervals, tests and searches against ground truth, with enough data to detect one point of difference.
 statistics:
-    HONE_STATISTICS=all go test -timeout 0 ./loop/...
+    HONE_STATISTICS=all HONE_LONG=all go test -count 1 -timeout 0 ./loop/...
 
 # Run the property tests of the view's tables on many more spaces than usual.
 tables checks="2000":

@@ -44,9 +44,6 @@ func TestMain(m *testing.M) {
 	if !slices.ContainsFunc(os.Args, func(a string) bool { return strings.Contains(a, "test.parallel") }) {
 		_ = flag.Set("test.parallel", "6")
 	}
-	if err := selectByLength(); err != nil {
-		panic(err)
-	}
 	code := m.Run()
 	if link.dir != "" {
 		_ = os.RemoveAll(link.dir)

@@ -1,0 +1,5 @@
+package decision
+
+import "hone/tests/long"
+
+func init() { long.Tests("Campaigns", "NoseCanBeLearned", "Results") }

@@ -1,0 +1,9 @@
+package state
+
+import "hone/tests/long"
+
+func init() {
+	long.Tests(
+		"AnAuthorDisplacesOnlyItsOwnAuditRowsC33", "ChangedBytes", "MetersAgainstTwin", "RestoreRefuses", "Yard",
+	)
+}

@@ -1,0 +1,5 @@
+package gpuworker
+
+import "hone/tests/long"
+
+func init() { long.Tests("GeneratorsThatNeverReturn", "Silence", "SlowReader") }

@@ -1,0 +1,11 @@
+package decide
+
+import "hone/tests/long"
+
+func init() {
+	long.Tests(
+		"ArmsAreTwoRoundsInOne", "CoverageBesideAProtectedSliceOfTheBase", "CoverageBesidePins",
+		"LargeTablesAreCheap", "Learnability", "ScenariosTooRareForANumber", "TiltAndReplayKeepThePromises",
+		"YieldOfWhatTheRowsChose",
+	)
+}

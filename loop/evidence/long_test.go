@@ -1,0 +1,10 @@
+package evidence
+
+import "hone/tests/long"
+
+func init() {
+	long.Tests(
+		"ClipsAreNotSlices", "CoverOfPlantedSlices", "PlantedRunsCoverEqualsItsTwin", "RunsAreBounded",
+		"SlicesOfClipsAreFound", "WhatIsExpectedHolds", "WideTablesAreSearchedForFewerConditions",
+	)
+}

@@ -1,0 +1,5 @@
+package program
+
+import "hone/tests/long"
+
+func init() { long.Tests("CheckFindsWhatIsWrong", "GeneratorThatIsOdd") }

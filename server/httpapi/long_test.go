@@ -1,0 +1,5 @@
+package httpapi
+
+import "hone/tests/long"
+
+func init() { long.Tests("PlantedStaleReadsAreDetected") }

@@ -1,0 +1,5 @@
+package spec
+
+import "hone/tests/long"
+
+func init() { long.Tests("HostileDocumentsAreBounded", "HostileSpacesAreBounded") }

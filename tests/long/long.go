@@ -1,0 +1,42 @@
+// Package long keeps the slowest tests out of a plain go test, which must take less than six minutes on two cores.
+// A package lists its long tests in long_test.go. HONE_LONG selects which tests run:
+//
+//   - unset: all but the long tests
+//   - all: every test
+//   - any other value: only the long tests, as in `just long` and in CI
+//
+// A -run or -skip flag replaces this selection. Pass -count 1 with HONE_LONG: the test cache does not see the variable.
+package long
+
+import (
+	"flag"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// Tests declares the long tests of a package, by their names without the prefix Test. Call it once, from init.
+func Tests(names ...string) {
+	if name, value := selection(names, os.Getenv("HONE_LONG"), os.Args[1:]); name != "" {
+		testing.Init() // registers the flags
+		if err := flag.Set(name, value); err != nil {
+			panic(err)
+		}
+	}
+}
+
+// selection returns the flag of the test binary that selects the tests, or "" if no flag is needed.
+func selection(names []string, mode string, args []string) (name, value string) {
+	selects := func(arg string) bool {
+		return strings.HasPrefix(arg, "-test.run") || strings.HasPrefix(arg, "-test.skip")
+	}
+	pattern := "^Test(" + strings.Join(names, "|") + ")$"
+	switch {
+	case mode == "all" || slices.ContainsFunc(args, selects):
+		return "", ""
+	case mode == "":
+		return "test.skip", pattern
+	}
+	return "test.run", pattern
+}

@@ -1,0 +1,5 @@
+package simulation
+
+import "hone/tests/long"
+
+func init() { long.Tests("Plants") }
