@@ -184,6 +184,8 @@ func prepare(c *cli.Command, path string) {
 		c.Action = func(c *cli.Context) error { return cli.ShowSubcommandHelp(c) }
 		return
 	}
+	// The rest applies to commands that have no subcommands. Each gets the common flags that it does not declare
+	// itself, except that a command that is the server gets only --output.
 	for _, f := range CommonFlags() {
 		_, has := LookupFlag(c.Flags, f.Names()[0])
 		serves := c.Name == "serve" || c.Name == "demo" || path == "run" // they are the server
@@ -202,6 +204,7 @@ func prepare(c *cli.Command, path string) {
 			b.DisableDefaultText = true // boolean flags are always off by default
 		}
 	}
+	// Validate --output before the command runs. Only hone sql has further formats.
 	action := c.Action
 	c.Action = func(c *cli.Context) error {
 		switch c.String("output") {

@@ -71,23 +71,24 @@ func completionCommand() *cli.Command {
 	}
 }
 
-// Complete returns the commands, flags or flag values that can complete the last of words. An empty result means
-// that the shell should offer file names.
+// Complete returns the commands, flags or flag values that can complete the last of words. level holds the commands
+// that the first word may name. An empty result means that the shell should offer file names.
 func Complete(level []*cli.Command, words []string) []string {
 	if len(words) == 0 {
 		words = []string{""}
 	}
 	last := words[len(words)-1]
 	var flags []cli.Flag
-	wanting := "" // the flag whose value comes next
+	pendingFlag := "" // the flag whose value comes next
+	// Follow the complete words down the tree of commands, skipping flags and their values.
 	for _, word := range words[:len(words)-1] {
 		switch {
-		case wanting != "":
-			wanting = ""
+		case pendingFlag != "":
+			pendingFlag = ""
 		case strings.HasPrefix(word, "-"):
-			name, _, given := strings.Cut(strings.TrimLeft(word, "-"), "=")
-			if takes, _ := LookupFlag(append(CommonFlags(), flags...), name); takes && !given {
-				wanting = name
+			name, _, hasValue := strings.Cut(strings.TrimLeft(word, "-"), "=")
+			if takes, _ := LookupFlag(append(CommonFlags(), flags...), name); takes && !hasValue {
+				pendingFlag = name
 			}
 		default:
 			if command := FindCommand(level, word); command != nil {
@@ -97,9 +98,9 @@ func Complete(level []*cli.Command, words []string) []string {
 	}
 	var offers []string
 	switch {
-	case wanting == "output" || wanting == "o":
+	case pendingFlag == "output" || pendingFlag == "o":
 		offers = []string{cmdutil.OutputTable, cmdutil.OutputJSON, cmdutil.OutputYAML}
-	case wanting != "":
+	case pendingFlag != "":
 		return nil
 	case strings.HasPrefix(last, "-"):
 		offers = lists.Map(flags, func(f cli.Flag) string { return "--" + f.Names()[0] })

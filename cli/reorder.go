@@ -23,7 +23,9 @@ func reorderArgs(app *cli.App, args []string) ([]string, error) {
 	if len(args) > 1 && args[1] == "help" { // hone help COMMAND is hone COMMAND --help
 		args = append(append(args[:1:1], args[2:]...), "--help")
 	}
+	// level holds the commands that the next word may name, and flags the flags of the last command that was named.
 	level, flags := app.Commands, app.Flags
+	// The words are sorted into three lists: the program and its commands, the flags with their values, and the rest.
 	path, options, arguments := args[:1:1], []string(nil), []string(nil)
 	rest := args[1:]
 	// A flag may precede the command that declares it, so fall back to all commands' flags to decide whether it

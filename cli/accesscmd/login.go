@@ -55,6 +55,8 @@ func LogoutCommand() *cli.Command {
 	}
 }
 
+// login signs in by the device authorisation flow of OAuth (RFC 8628), through the server: it shows a code, and polls
+// until the user has confirmed the code in a browser.
 func login(c *cli.Context) error {
 	server := worker.Servers(c)
 	saved, _ := api.ParseToken(api.LoginToken(server)) // without a saved token, there are no servers and pins
@@ -66,6 +68,7 @@ func login(c *cli.Context) error {
 	} else if c.IsSet("pin") {
 		return usage.Errorf("--pin must be the 64 hexadecimal digits that hone token show prints")
 	}
+	// The saved token supplies only the addresses and pins. Its secret is not sent.
 	client := api.NewWithToken(server, saved.Encode())
 	client.Token, client.Patience = "", 10*time.Second
 	flow, err := client.SignOn(c.Context, api.SignOn{})

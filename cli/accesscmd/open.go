@@ -55,6 +55,7 @@ func open(c *cli.Context) error {
 		return err
 	}
 	server := client.Servers.Turn()[0] // the node that has just responded
+	// A server without authentication needs no sign-in.
 	if identity.Name == "" && identity.Role != api.RoleAnyone {
 		openBrowser(c, server+page)
 		return nil
@@ -68,6 +69,7 @@ func open(c *cli.Context) error {
 		openBrowser(c, server+login)
 		return nil
 	}
+	// The browser would reject the cluster's certificate, so it connects through a proxy on this machine.
 	listener, err := new(net.ListenConfig).Listen(c.Context, "tcp", net.JoinHostPort("127.0.0.1", strconv.Itoa(c.Int("port"))))
 	if err != nil {
 		return fmt.Errorf("--port: %w", err)

@@ -133,6 +133,7 @@ func errorExpression(c *cli.Context, t *tablefile.LoadedTable) (string, error) {
 			hint = fmt.Sprintf("; %s has values that mean neither right nor wrong: %s", names[i], strings.Join(invalid, ", "))
 		}
 	}
+	// Without a usable column "correct", fail, but suggest an expression if another column looks like a verdict.
 	for _, name := range names {
 		if hint == "" && verdictName.MatchString(name) {
 			if expression, _, err := t.FailureExpression(c.Context, name); expression != "" && err == nil {
@@ -150,6 +151,8 @@ var verdictName = regexp.MustCompile(`(?i)(^|[_ .-])(correct|pass|passed|success
 var twoModels = regexp.MustCompile(`^([^=]+)=([^,']+),([^,']+)$`)
 
 // pairRows pairs the table's rows with those of the baseline that --compare names.
+// Its value is tried as a table's file or glob, then as COLUMN=BASELINE,MODEL, and otherwise is taken for an SQL
+// expression for the baseline's error. errorExpr is the expression for the model's error.
 func pairRows(c *cli.Context, t *tablefile.LoadedTable, errorExpr string) (err error) {
 	baseline := c.String("compare")
 	b := tablefile.Baseline{Error: baseline, Example: cmdutil.SplitList(c.String("example"))}

@@ -17,7 +17,8 @@ import (
 	"hone/loop"
 )
 
-// sliceJSON is the JSON form of a finding.
+// sliceJSON is the JSON form of a finding: a slice in which the model fails significantly more often. Most fields are
+// copied from findings.Finding.
 type sliceJSON struct {
 	Slice      map[string]string `json:"slice"`
 	N          int               `json:"n"`
@@ -54,9 +55,9 @@ type baselineJSON struct {
 const examplesShown = 3
 
 // showSlices prints the findings, and the notes on stderr.
-func showSlices(c *cli.Context, coded *tablefile.Encoded, a *findings.Result, search loop.Search) error {
+func showSlices(c *cli.Context, coded *tablefile.Encoded, result *findings.Result, search loop.Search) error {
 	list := []sliceJSON{}
-	for _, f := range slices.Concat(a.Findings, a.Uncertain) {
+	for _, f := range slices.Concat(result.Findings, result.Uncertain) {
 		examples, err := coded.Examples(c.Context, f.SQL, f.Kind == findings.Unknown, examplesShown)
 		if err != nil {
 			return err
@@ -67,28 +68,28 @@ func showSlices(c *cli.Context, coded *tablefile.Encoded, a *findings.Result, se
 		}
 		list = append(list, s)
 	}
-	for _, l := range a.LeftOut {
+	for _, l := range result.LeftOut {
 		coded.LeftOut = append(coded.LeftOut, tablefile.LeftOut(l))
 	}
-	if err := cmdutil.Show(c, list, func(w io.Writer) { writeSlices(w, coded, a, list) }); err != nil {
+	if err := cmdutil.Show(c, list, func(w io.Writer) { writeSlices(w, coded, result, list) }); err != nil {
 		return err
 	}
-	lines := notes(coded, a, search)
-	if a.Comparison != nil && c.String("output") == "json" {
-		lines = slices.Insert(lines, 0, a.Overall())
+	lines := notes(coded, result, search)
+	if result.Comparison != nil && c.String("output") == "json" {
+		lines = slices.Insert(lines, 0, result.Overall())
 	}
 	cmdutil.WriteLines(c.App.ErrWriter, lines)
 	return nil
 }
 
-func writeSlices(w io.Writer, coded *tablefile.Encoded, a *findings.Result, list []sliceJSON) {
+func writeSlices(w io.Writer, coded *tablefile.Encoded, result *findings.Result, list []sliceJSON) {
 	noFindings := "No slice fails significantly more often"
-	if a.Comparison != nil {
-		fmt.Fprintln(w, a.Overall())
+	if result.Comparison != nil {
+		fmt.Fprintln(w, result.Overall())
 		noFindings = "No slice stands out as a regression"
 	}
 	for i, s := range list {
-		if i == len(a.Findings) {
+		if i == len(result.Findings) {
 			fmt.Fprintln(w, "Less certain; these may not replicate on new data of the same size:")
 		}
 		fmt.Fprintf(w, "%2d. %s\n    SQL: %s\n", i+1, humanize.Printable(s.Sentence), humanize.Printable(s.SQL))
@@ -105,7 +106,7 @@ func writeSlices(w io.Writer, coded *tablefile.Encoded, a *findings.Result, list
 	if len(list) > 0 {
 		return
 	}
-	if gaps := unsearched(coded, a.Searched); len(gaps) > 0 {
+	if gaps := unsearched(coded, result.Searched); len(gaps) > 0 {
 		fmt.Fprintf(w, "%s among the columns that were searched. The cause may be in these columns:\n", noFindings)
 		for _, gap := range gaps {
 			fmt.Fprintln(w, "  "+humanize.Printable(gap))
@@ -132,42 +133,42 @@ func unsearched(coded *tablefile.Encoded, rows *loop.Rows) (gaps []string) {
 
 // notes describes the searched and skipped columns, the false discovery control, and the search's statistical
 // power.
-func notes(c *tablefile.Encoded, a *findings.Result, search loop.Search) []string {
-	rows, s, notes := a.Searched, &a.Survey, slices.Clone(c.Notes)
+func notes(coded *tablefile.Encoded, result *findings.Result, search loop.Search) []string {
+	rows, survey, notes := result.Searched, &result.Survey, slices.Clone(coded.Notes)
 	add := func(format string, args ...any) { notes = append(notes, fmt.Sprintf(format, args...)) }
-	rate := fmt.Sprintf("%s of them failures", humanize.Percent(s.Rate))
-	if s.Loss {
-		rate = fmt.Sprintf("mean loss %.3g", s.Rate)
+	rate := fmt.Sprintf("%s of them failures", humanize.Percent(survey.Rate))
+	if survey.Loss {
+		rate = fmt.Sprintf("mean loss %.3g", survey.Rate)
 	}
-	if s.Groups > 0 {
-		rate += fmt.Sprintf(", in %s (correlation within a group %.2g)", cmdutil.CountNoun(s.Groups, "group"), s.Correlation)
+	if survey.Groups > 0 {
+		rate += fmt.Sprintf(", in %s (correlation within a group %.2g)", cmdutil.CountNoun(survey.Groups, "group"), survey.Correlation)
 	}
-	add("%s, %s; %s.", cmdutil.CountNoun(s.Rows, "row"), rate, strings.TrimSuffix(cmdutil.CountNoun(len(rows.Codes), "factor")+": "+factorNames(rows.Space), ": "))
-	leftOutNotes(c, add)
-	if s.Order < search.Order {
-		add("Searched up to %d conditions only: %d factors make too many triples for %d rows. Select the ones that matter with --factors.", s.Order, len(rows.Codes), s.Rows)
+	add("%s, %s; %s.", cmdutil.CountNoun(survey.Rows, "row"), rate, strings.TrimSuffix(cmdutil.CountNoun(len(rows.Codes), "factor")+": "+factorNames(rows.Space), ": "))
+	leftOutNotes(coded, add)
+	if survey.Order < search.Order {
+		add("Searched up to %d conditions only: %d factors make too many triples for %d rows. Select the ones that matter with --factors.", survey.Order, len(rows.Codes), survey.Rows)
 	}
-	if a.Comparison != nil {
+	if result.Comparison != nil {
 		add("Each slice is tested by the sign of the paired difference (McNemar's test), at a false discovery rate of %g%%.", 100*search.FalseDiscovery)
 		return notes
 	}
-	if s.Loss {
-		add("The loss is tested by its mean, with its measured variance; for the test only, losses are capped at %.3g (the 99th percentile).", s.Cap)
+	if survey.Loss {
+		add("The loss is tested by its mean, with its measured variance; for the test only, losses are capped at %.3g (the 99th percentile).", survey.Cap)
 	}
 	add("False discovery rate: at most %s%% of the slices shown are expected to be due to chance (Benjamini-Hochberg, over the %d slices that are testable by Tarone's criterion).",
-		strings.TrimSuffix(strconv.FormatFloat(100*search.FalseDiscovery, 'f', 2, 64), ".00"), lists.Sum(s.Tested))
-	if len(s.Findings) > 0 {
+		strings.TrimSuffix(strconv.FormatFloat(100*search.FalseDiscovery, 'f', 2, 64), ".00"), lists.Sum(survey.Tested))
+	if len(survey.Findings) > 0 {
 		add("Expected rates for new data have 95%% confidence. They are usually below the observed rates, because the slices that stand out among many are partly selected by chance.")
 	}
-	for _, d := range s.Detectable {
-		if d.Rows > s.Rows {
+	for _, d := range survey.Detectable {
+		if d.Rows > survey.Rows {
 			add("Detection limit: a slice that fails %g times as often needs %d rows for 80%% power, which is more than the table has.", d.Lift, d.Rows)
 		} else {
 			add("Detection limit: a slice that fails %g times as often is detected with 80%% power from %d rows (%s); smaller slices may be missed.", d.Lift, d.Rows, humanize.Percent(d.Share))
 		}
 	}
-	if len(s.Detectable) > 0 {
-		add("About %s like these would halve those sizes.", cmdutil.CountNoun(s.More, "more row"))
+	if len(survey.Detectable) > 0 {
+		add("About %s like these would halve those sizes.", cmdutil.CountNoun(survey.More, "more row"))
 	}
 	return notes
 }

@@ -51,6 +51,7 @@ func listCommand() *cli.Command {
 				where = c.String("where")
 			}
 			assets := []api.CatalogueAsset{}
+			// Ask for one asset more than the limit, to learn whether there are more. A limit of 0 stays 0, which means all.
 			for a, err := range client.Assets(c.Context, where, limit+min(limit, 1), status.Sequence) {
 				if err != nil {
 					return err

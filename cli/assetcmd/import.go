@@ -131,6 +131,7 @@ func runImport(c *cli.Context, path string) error {
 		fmt.Fprintf(c.App.ErrWriter, "Stopped after importing %s; the same command continues.\n", cmdutil.CountNoun(result.Imported, "asset"))
 		return err
 	}
+	// A file that turned out to be part of another asset was imported with it, not skipped.
 	unknown = slices.DeleteFunc(unknown, func(name string) bool { return result.Parts[name] })
 	if len(unknown) > 0 {
 		fmt.Fprintf(c.App.ErrWriter, "Skipped %s of unknown formats, such as %s; --kind imports them.\n", cmdutil.CountNoun(len(unknown), "file"), humanize.Printable(unknown[0]))
@@ -144,7 +145,8 @@ func runImport(c *cli.Context, path string) error {
 	return nil
 }
 
-// findItems lists the items at a path. It may write to scratch.
+// findItems lists the items at a path: a URL, a folder, an archive, a table of files, or a single file. unknown names
+// the files of a folder or archive that were skipped because of their format. It may write to the directory scratch.
 func findItems(c *cli.Context, path, scratch string) (items []source.Item, unknown []string, err error) {
 	info, err := os.Stat(path)
 	switch {
@@ -178,6 +180,7 @@ func readTable(c *cli.Context, path, scratch string) (items []source.Item, err e
 	if table.Rows == 0 {
 		return nil, &loop.Error{Field: path, Problem: "the table has no rows", Remedy: "add a row for each asset"}
 	}
+	// Convert the table to NDJSON and read that, so that every format yields its cells as text.
 	var names []string
 	var members []tablefile.OutputField
 	for _, column := range table.Columns {

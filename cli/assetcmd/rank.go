@@ -42,11 +42,15 @@ type Effect struct {
 // falseDiscoveryRate is the false discovery rate of each list.
 const falseDiscoveryRate = 0.05
 
-// effectsQuery averages a value over the samples of each asset. %[3]s selects sample, value and expected, with one row
-// per sample.
+// effectsQuery averages a value over the samples of each asset. Its arguments are the schema, the campaigns that made
+// the samples, and one of the queries below, which selects sample, value and expected, with one row per sample.
 const effectsQuery = `SELECT factor, name, count(*) AS samples, avg(value) AS mean, avg(expected) AS expected
 FROM (SELECT DISTINCT sample, factor, name FROM %[1]s.sample_assets WHERE campaign IN (%[2]s)) JOIN (%[3]s) USING (sample) GROUP BY ALL ORDER BY factor, name`
 
+// The arguments of these queries are the schema, the campaign and, for scoresQuery, the column of scores. The value of
+// failuresQuery is 1 for a failure and 0 otherwise. That of scoresQuery is the score's percentile among the scores of
+// the same model version, in which ties share their middle rank.
+//
 // Each sample counts once, with the newest model that evaluated or scored it: repeated results are not independent.
 const (
 	failuresQuery = `SELECT sample, failed::INTEGER AS value, avg(failed::INTEGER) OVER (PARTITION BY model_line, model_version) AS expected
@@ -140,11 +144,13 @@ func failureTail(e *Effect) float64 {
 // scoreTail is the probability of at least that mean of uniform percentiles, by the normal approximation, which
 // overestimates it far in the tail.
 func scoreTail(e *Effect) float64 {
+	// A uniform percentile has the variance 1/12, so the mean of n of them has the standard error 1/sqrt(12n).
 	return math.Erfc((e.Mean-e.Expected)*math.Sqrt(12*float64(e.Samples))/math.Sqrt2) / 2
 }
 
 // significant returns the discoveries among effects, by the procedure of Benjamini and Hochberg.
 func significant(effects []Effect, tail func(*Effect) float64) []Effect {
+	// Q first holds the p-value. The second loop adjusts it for the number of tests.
 	for i := range effects {
 		effects[i].Q = tail(&effects[i])
 	}

@@ -88,6 +88,7 @@ func setBudget(c *cli.Context, amount string) (err error) {
 	if err != nil {
 		return err
 	}
+	// Fill in what the flags omit: the currency from any budget, and the period and price from this owner's.
 	for _, old := range list.Budgets {
 		if terms.Currency = cmp.Or(terms.Currency, old.Currency); old.Owner != terms.Owner {
 			continue

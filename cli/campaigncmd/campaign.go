@@ -93,6 +93,7 @@ func formatStaging(s *api.Staging) string {
 }
 
 func writeCampaign(w io.Writer, c *api.Campaign) {
+	// Labels and values alternate. WriteFields omits a pair whose value is empty.
 	lines := []string{
 		"campaign", c.Name,
 		"state", stateSince(c),

@@ -64,11 +64,11 @@ func extendCommand() *cli.Command {
 			if err != nil {
 				return err
 			}
-			n, err := applyAdjustment("--rounds", c.String("rounds"), uint64(campaign.Rounds))
+			newRounds, err := applyAdjustment("--rounds", c.String("rounds"), uint64(campaign.Rounds))
 			if err != nil {
 				return err
 			}
-			rounds := int(n)
+			rounds := int(newRounds)
 			request.Samples, request.Rounds = &samples, &rounds
 			if text := c.String("money"); text != "" {
 				money, err := strconv.ParseFloat(text, 64)
@@ -119,8 +119,9 @@ func gatesCommand() *cli.Command {
 	}
 }
 
-// HaltRemedy explains how to recover a campaign that was paused automatically because none of its samples pass its
-// gates.
+// HaltRemedy explains how to recover a campaign that was paused automatically. There are three cases: the privacy
+// audit withheld a dataset version; the campaign was paused for some other cause than its gates; or none of its samples
+// pass its gates.
 func HaltRemedy(c *api.Campaign) string {
 	campaign := c.Name
 	if c.Steered != nil && c.Steered.Withheld {

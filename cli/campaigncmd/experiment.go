@@ -101,7 +101,8 @@ func listExperiments(c *cli.Context) error {
 type plannedArm struct {
 	spec.Arm
 	spec.Variation
-	policy   []byte // the document to submit; nil if the policy is given by name
+	policy []byte // the policy document to submit; nil if the policy is given by name
+	// document is the arm's campaign document.
 	document []byte
 }
 
@@ -215,6 +216,7 @@ func varyArms(c *cli.Context, arms []plannedArm) ([]plannedArm, error) {
 			if i < 0 {
 				i, arms = len(arms), append(arms, plannedArm{Arm: spec.Arm{Experiment: arms[0].Experiment, Name: name, Policy: arms[0].Policy}})
 			}
+			// Parse the flag's value into pairs, and choose the map of the arm that they belong in.
 			target, pairs := &arms[i].Settings, map[string]string{key: setting}
 			if flag != "set" {
 				var err error
@@ -226,6 +228,7 @@ func varyArms(c *cli.Context, arms []plannedArm) ([]plannedArm, error) {
 			if flag == "where" && len(arms[i].Settings) == 0 {
 				return nil, usage.Errorf("--where %q limits a setting, but arm %s has no --set", value, name)
 			}
+			// Merge them with what earlier flags put there.
 			for key, value := range *target {
 				if _, duplicate := pairs[key]; duplicate {
 					return nil, usage.Errorf("--%s gives arm %s two values for %s", flag, name, key)
@@ -254,6 +257,7 @@ func writeExperiment(w io.Writer, e *api.Experiment) {
 	var verdicts string
 	for _, a := range e.Arms {
 		for _, m := range a.Models {
+			// The last three columns are the accuracy, the gain (which has its own format) and the yield. Each may be empty.
 			row := []string{a.Arm, strings.Join(strings.Fields(m.Model+" "+m.Task+" "+m.Metric), " "), m.EvalSet, humanize.Thousands(m.Rows), "", "", ""}
 			for i, interval := range []*loop.Interval{m.Accuracy, nil, m.Yield} {
 				if interval != nil {

@@ -48,8 +48,8 @@ func explain(w io.Writer, r *api.Round) {
 	}
 	boosts := 0
 	for i := range d.Components {
-		canary := &d.Components[i]
-		if canary.Domain != loop.Train.String() || len(canary.Slice) == 0 {
+		component := &d.Components[i]
+		if component.Domain != loop.Train.String() || len(component.Slice) == 0 {
 			continue
 		}
 		if boosts++; boosts == 1 {
@@ -57,17 +57,17 @@ func explain(w io.Writer, r *api.Round) {
 		}
 		arm := ""
 		if d.Canary != nil {
-			arm = ", in the " + armOf(canary) + " arm"
+			arm = ", in the " + armOf(component) + " arm"
 		}
-		fmt.Fprintf(w, "\n  %s: %s of the mixture, %s samples%s\n", humanize.Printable(canary.Name), humanize.Percent(canary.Share), humanize.Thousands(canary.Quota), arm)
-		if canary.Reason != nil {
-			cmdutil.Paragraph(w, "    ", canary.Reason.Sentence)
-			if canary.Reason.Value > 0 {
-				cmdutil.Paragraph(w, "    ", significance(canary.Reason))
+		fmt.Fprintf(w, "\n  %s: %s of the mixture, %s samples%s\n", humanize.Printable(component.Name), humanize.Percent(component.Share), humanize.Thousands(component.Quota), arm)
+		if component.Reason != nil {
+			cmdutil.Paragraph(w, "    ", component.Reason.Sentence)
+			if component.Reason.Value > 0 {
+				cmdutil.Paragraph(w, "    ", significance(component.Reason))
 			}
 		}
-		if canary.Accepted > 0 && canary.Accepted < 1 {
-			cmdutil.Paragraph(w, "    ", fmt.Sprintf("The constraints accept %s of its draws.", humanize.Percent(canary.Accepted)))
+		if component.Accepted > 0 && component.Accepted < 1 {
+			cmdutil.Paragraph(w, "    ", fmt.Sprintf("The constraints accept %s of its draws.", humanize.Percent(component.Accepted)))
 		}
 	}
 	if boosts == 0 {
@@ -88,32 +88,32 @@ func explainFixedRequest(w io.Writer, r *api.Round) {
 	fmt.Fprintf(w, "Round %d of campaign %s generates a fixed list of samples; nothing was decided from evidence.\n\n", r.Round, r.Campaign)
 	omitted := 0
 	for i := range r.Decision.Components {
-		k := &r.Decision.Components[i]
+		component := &r.Decision.Components[i]
 		switch {
-		case k.Domain != loop.Train.String():
+		case component.Domain != loop.Train.String():
 		case i >= maxShown:
 			omitted++
 		default:
-			fmt.Fprintf(w, "  %s: %s samples\n", humanize.Printable(k.Name), humanize.Thousands(k.Quota))
+			fmt.Fprintf(w, "  %s: %s samples\n", humanize.Printable(component.Name), humanize.Thousands(component.Quota))
 		}
 	}
 	if omitted > 0 {
 		fmt.Fprintf(w, "  and %s more: hone round show %s %d\n", humanize.Thousands(omitted), r.Campaign, r.Round)
 	}
-	evaluation := lists.Filter(r.Decision.Components, func(k api.Component) bool { return k.Domain == loop.Evaluation.String() })
+	evaluation := lists.Filter(r.Decision.Components, func(component api.Component) bool { return component.Domain == loop.Evaluation.String() })
 	writeOtherComponents(w, &api.Decision{Components: evaluation})
 }
 
 // significance describes the statistical support for a boost, which its sentence omits.
-func significance(e *loop.Reason) string {
+func significance(reason *loop.Reason) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "Based on a smoothed rate of %s in outcomes that count as %s independent ones (they are weighted, and earlier models are discounted): %s standard deviations above the rest",
-		humanize.Percent(e.Rate), strconv.FormatFloat(e.Support, 'f', 0, 64), strconv.FormatFloat(e.Z, 'f', 1, 64))
-	if e.Groups != e.Rows {
-		fmt.Fprintf(&b, "; the newest model's rows form %s groups", humanize.Thousands(e.Groups))
+		humanize.Percent(reason.Rate), strconv.FormatFloat(reason.Support, 'f', 0, 64), strconv.FormatFloat(reason.Z, 'f', 1, 64))
+	if reason.Groups != reason.Rows {
+		fmt.Fprintf(&b, "; the newest model's rows form %s groups", humanize.Thousands(reason.Groups))
 	}
-	if e.Q > 0 {
-		fmt.Fprintf(&b, "; q-value %s", strconv.FormatFloat(e.Q, 'g', 2, 64))
+	if reason.Q > 0 {
+		fmt.Fprintf(&b, "; q-value %s", strconv.FormatFloat(reason.Q, 'g', 2, 64))
 	}
 	b.WriteByte('.')
 	return b.String()
@@ -126,29 +126,29 @@ func writeOtherComponents(w io.Writer, d *api.Decision) {
 	var sources []string
 	var coverage, replay *loop.Reason
 	quotas := map[string]uint64{}
-	for _, k := range d.Components {
+	for _, component := range d.Components {
 		switch {
-		case k.Replay && k.Domain == loop.Train.String():
-			replay, replayed = k.Reason, replayed+k.Quota
-		case k.Rows > 0 && k.Domain == loop.Train.String():
-			coverage = k.Reason
-		case k.Domain == loop.Train.String() && len(k.Slice) == 0:
-			share += k.Share
-			base += k.Quota
-		case k.Domain == loop.Evaluation.String():
-			evaluation += k.Quota
+		case component.Replay && component.Domain == loop.Train.String():
+			replay, replayed = component.Reason, replayed+component.Quota
+		case component.Rows > 0 && component.Domain == loop.Train.String():
+			coverage = component.Reason
+		case component.Domain == loop.Train.String() && len(component.Slice) == 0:
+			share += component.Share
+			base += component.Quota
+		case component.Domain == loop.Evaluation.String():
+			evaluation += component.Quota
 			// All components drawn from the mixture count as one source.
-			source := "from the " + k.Source
-			if loop.Source(k.Source) == loop.SourceProbe {
-				source = "to probe " + k.Name
+			source := "from the " + component.Source
+			if loop.Source(component.Source) == loop.SourceProbe {
+				source = "to probe " + component.Name
 			}
-			if loop.Source(k.Source) == loop.SourcePinned {
-				source = "of " + k.Name
+			if loop.Source(component.Source) == loop.SourcePinned {
+				source = "of " + component.Name
 			}
 			if quotas[source] == 0 {
 				sources = append(sources, source)
 			}
-			quotas[source] += k.Quota
+			quotas[source] += component.Quota
 		}
 	}
 	if base > 0 {

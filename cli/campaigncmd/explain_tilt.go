@@ -9,7 +9,7 @@ import (
 	"hone/internal/humanize"
 )
 
-// writeTilt shows which levels the sample scores moved up or down, and why.
+// writeTilt shows a round's tilt: which levels the sample scores made more or less frequent, and why.
 func writeTilt(w io.Writer, heading string, t *api.Tilt) {
 	const maxLevels, maxStrata = 6, 12
 	if t == nil {

@@ -103,6 +103,7 @@ func spentText(s *api.Spent) string {
 // writeExpectedGain prints the overall gain that the money is expected to buy, for each model line.
 func writeExpectedGain(w io.Writer, f *api.Forecast) {
 	for _, s := range f.Slices {
+		// Only the entry without conditions covers the whole space, and the sentence needs all of its estimates.
 		if len(s.Slice) > 0 || s.Gain == nil || s.Now == nil || s.Then == nil || f.Cost == nil {
 			continue
 		}
@@ -149,6 +150,7 @@ func writeForecastTable(w io.Writer, list []api.SliceForecast) {
 		if mixed {
 			name += " (" + s.Learned() + ")"
 		}
+		// The cells FAILS NOW, THEN and AFTER 1,000 TARGETED stay empty for a slice without a learning curve.
 		rows[i] = []string{name, cmdutil.Digits(s.Samples), "", "+" + cmdutil.Digits(s.More), "", "", string(s.Outlook)}
 		if s.Estimated {
 			rows[i][1] = "about " + rows[i][1]

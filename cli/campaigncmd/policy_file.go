@@ -47,8 +47,9 @@ func storedPolicy(c *cli.Context, versioned string) (policyDocument, error) {
 	return policyDocument{policy, fmt.Sprintf("%s@%d", stored.Name, stored.Version), stored.Document}, err
 }
 
-// isPolicyFile reports whether an argument is a file rather than a name or version. If mayBeName is set, a file
-// needs a known extension or a directory in its path.
+// isPolicyFile reports whether an argument is a file rather than a name or version. A number is a version, and - or a
+// path with a directory is a file. Any other argument is a file if it exists or has a known extension; if mayBeName is
+// set, because a policy's name is also allowed in its position, both must hold.
 func isPolicyFile(arg string, mayBeName bool) bool {
 	if _, err := strconv.Atoi(arg); err == nil {
 		return false
@@ -113,6 +114,7 @@ func policyCheckCommand() *cli.Command {
 					return err
 				}
 				budget := loop.Budget{Campaign: "check", Number: 1, Train: 10_000, Day: int(time.Now().Unix() / (24 * 60 * 60)), Revision: loop.LatestRevision}
+				// Decide a first round, without evidence or a previous round, only to see whether that fails.
 				if _, err := loop.Decide(&space, &p.Policy, nil, nil, budget, 1); err != nil {
 					return fmt.Errorf("%s does not fit %s: %w", file, path, err)
 				}

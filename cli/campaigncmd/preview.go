@@ -88,6 +88,7 @@ func writePreview(w io.Writer, p *api.Preview) {
 	writeNotes(w, "Notes", humanize.Notes(p.Decision.Notes, p.Decision.Tilt != nil))
 	writeCanaryArm(w, p.Decision.Canary)
 	if p.Standing == "proposed" {
+		// The digest is abbreviated to the 12 digits after "sha256:".
 		fmt.Fprintf(w, "\nApprove it:    hone round approve %s %d --digest %s\n", p.Campaign, p.Round, p.Digest.String()[7:19])
 	}
 }

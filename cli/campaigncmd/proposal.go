@@ -91,6 +91,7 @@ func selectedProposal(c *cli.Context) (api.Proposal, error) {
 	return *last, nil
 }
 
+// rulingCommand returns the approve or reject command, which rules on a proposal by calling send.
 func rulingCommand(verb, summary, details, exampleReason string, send func(*api.Client, context.Context, string, int, api.Rule) (api.Proposal, error)) *cli.Command {
 	return &cli.Command{
 		Name:        verb,
@@ -179,6 +180,7 @@ func writeProposal(w io.Writer, p *api.Proposal) {
 		writeShares(w, changes)
 	}
 	if p.State == api.ProposalWaiting {
+		// The digest is abbreviated to the 12 digits after "sha256:".
 		fmt.Fprintf(w, "\nReview it:     hone round preview %s %d\nApprove it:    hone round approve %s %d --digest %s\n", p.Campaign, p.Round, p.Campaign, p.Round, p.Digest.String()[7:19])
 	}
 }

@@ -58,6 +58,8 @@ Example:
 	}
 }
 
+// writeSimulation compares two policies. In every pair of values below, From is the result of the campaign's current
+// policy, and To that of the candidate. A yield is the share of a round's samples that the model would get wrong.
 func writeSimulation(w io.Writer, s *api.Simulation) {
 	first, last := s.Rounds[0].Round, s.Rounds[len(s.Rounds)-1].Round
 	rounds := fmt.Sprintf("round %d", first)
@@ -150,6 +152,7 @@ func writeSimulatedRounds(w io.Writer, s *api.Simulation) {
 		if r.KL != nil {
 			row[5] = fmt.Sprintf("%.3f", *r.KL)
 		}
+		// The two yield columns show the first estimate that exists for both policies.
 		for _, y := range r.Yields {
 			if y.From != nil && y.To != nil && row[6] == "" {
 				row[6], row[7] = humanize.Percent(y.From.Expected), humanize.Percent(y.To.Expected)
@@ -174,18 +177,18 @@ func writeSliceChanges(w io.Writer, s *api.Simulation) {
 			if yield == nil {
 				continue
 			}
-			for _, k := range yield.Slices {
-				if k.Rate != nil {
-					failureRates[k.Name] = humanize.Percent(k.Rate.Expected)
+			for _, slice := range yield.Slices {
+				if slice.Rate != nil {
+					failureRates[slice.Name] = humanize.Percent(slice.Rate.Expected)
 				}
 			}
 		}
 	}
 	fmt.Fprint(w, "\nSamples by slice (FAILS: the newest model's failure rate, given at least 30 rows; ALL: including samples from other components):\n\n")
 	header := append([]string{"SLICE", "FAILS", "OWN", "WOULD BE", "CHANGE", "ALL", "WOULD BE"}, costHeader(s)...)
-	cmdutil.WriteList(w, header, list[:min(maxShown, len(list))], func(k api.SimulatedSlice) []string {
-		return append([]string{k.Name, failureRates[k.Name], cmdutil.FormatRounded(k.Quota.From), cmdutil.FormatRounded(k.Quota.To), formatChange(k.Quota), cmdutil.FormatRounded(k.Samples.From), cmdutil.FormatRounded(k.Samples.To)},
-			costCells(s, k.Seconds, k.Money)...)
+	cmdutil.WriteList(w, header, list[:min(maxShown, len(list))], func(slice api.SimulatedSlice) []string {
+		return append([]string{slice.Name, failureRates[slice.Name], cmdutil.FormatRounded(slice.Quota.From), cmdutil.FormatRounded(slice.Quota.To), formatChange(slice.Quota), cmdutil.FormatRounded(slice.Samples.From), cmdutil.FormatRounded(slice.Samples.To)},
+			costCells(s, slice.Seconds, slice.Money)...)
 	})
 	if omitted := len(list) - maxShown; omitted > 0 {
 		fmt.Fprintf(w, "and %s (--output json has all)\n", cmdutil.CountNoun(omitted, "more slice"))

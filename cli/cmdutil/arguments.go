@@ -88,7 +88,7 @@ func RejectNamePrefix(argName, command string) error {
 	return nil
 }
 
-// SplitList splits a comma-separated list. Unlike SplitNames, it returns nil for an empty list.
+// SplitList splits a comma-separated list, trims the items and drops empty ones. It returns nil for an empty list.
 func SplitList(names string) []string {
 	return lists.Filter(lists.Map(strings.Split(names, ","), strings.TrimSpace), func(name string) bool { return name != "" })
 }

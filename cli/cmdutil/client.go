@@ -43,6 +43,7 @@ func warnWaiting(w io.Writer) func(error) {
 		mu.Lock()
 		defer mu.Unlock()
 		now := time.Now()
+		// The callback hears only of failures, so a long pause between two of them is taken to start a new outage.
 		if now.Sub(lastFailure) > 5*time.Minute { // one attempt may take two minutes
 			outageStart, warned = now, false
 		}

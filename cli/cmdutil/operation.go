@@ -27,6 +27,7 @@ func OperationClient(c *cli.Context) (*api.Client, *OperationProgress) {
 	return client, o
 }
 
+// update shows the operation's latest state: a bar if its total (op.Of) is known, and otherwise periodic counts.
 func (o *OperationProgress) update(op api.Operation) {
 	if o.last.ID != "" && !op.Began.Equal(o.last.Began) {
 		o.Stop()

@@ -29,7 +29,8 @@ type ShownDataset struct {
 	GateSetups []api.GateSetup `json:"gate_setups,omitempty"`
 }
 
-// ProvenanceOf fetches a version's provenance. An older server lacks the endpoint, which is not an error.
+// ProvenanceOf fetches a version's provenance: how its samples were made and, if shared is set, which of them are also
+// in the other split. An older server lacks the endpoint, which is not an error.
 func ProvenanceOf(c *cli.Context, d *api.Dataset, shared bool) (api.Provenance, error) {
 	p, err := NewClient(c).Provenance(c.Context, d.Name, d.Version, shared)
 	if errors.Is(err, loop.ErrNotFound) {

@@ -59,7 +59,9 @@ func writeDatasetDiff(w io.Writer, d *api.DatasetDiff) {
 	} else if d.Shared > 0 {
 		fmt.Fprintf(w, "%s samples of %s have the same content as samples of %s.\n", humanize.Thousands(d.Shared), d.B, d.A)
 	}
-	generators := d.Generators // unlike d.Versions, these also count imported samples
+	// Show the generators by version. d.Versions does not count imported samples, which have no generator ("none"), so if
+	// there are any, show the shares by generator as well.
+	generators := d.Generators
 	if len(d.Versions) > 0 && !slices.ContainsFunc(generators, func(x api.ShareDiff) bool { return strings.HasPrefix(x.Name, "none") }) {
 		generators = d.Versions
 	} else {

@@ -50,6 +50,7 @@ func writeImpact(w io.Writer, d *api.DatasetImpact, all bool) {
 	insignificant, omitted := 0, 0
 	var rows [][]string
 	for _, x := range append([]api.ImpactSlice{d.Everything}, d.Slices...) {
+		// The first row, for all examples, is always shown. Without --all, only the first slices that differ follow it.
 		switch {
 		case all, len(rows) == 0:
 		case !x.Differs:

@@ -126,6 +126,8 @@ func runImport(c *cli.Context, job *importing.Import, source *importing.Source, 
 			bar = nil
 		}
 	}
+	// packing is true while the server works on the samples, which it continues after an interrupt. Before that, an
+	// interrupt abandons the import.
 	packing := false
 	out, err := job.Run(c.Context, source, importing.Progress{
 		Read: func(samples, total int64) {
@@ -169,6 +171,7 @@ func ExampleTable(c *cli.Context, space *loop.Space) func(ctx context.Context, n
 			return nil, err
 		}
 		table := &importing.ExampleTable{Rows: filepath.Join(dir, "rows.ndjson"), RawColumn: tablefile.RawRowColumn, Position: f.Position, Notes: f.NotesOf(members)}
+		// List the columns by their factors' names, unless the rows are passed on as they were written (RawRowColumn).
 		for _, column := range f.Columns {
 			factor := spec.FactorOf(space, column.Name)
 			switch {

@@ -177,6 +177,7 @@ func (m *makeRun) prepare(c *cli.Context) (start bool, err error) {
 // updateExisting applies the requested priority and deadline to an existing campaign.
 func (m *makeRun) updateExisting(c *cli.Context, existing *api.Campaign) error {
 	unchanged := string(m.request.Document) == existing.Document
+	// Keep the stored document, so that submitting it again has no effect instead of conflicting.
 	m.request.Document = []byte(existing.Document)
 	if unchanged || existing.Ended() {
 		return nil
@@ -218,6 +219,8 @@ func (m *makeRun) create(c *cli.Context, exportDir string) error {
 	return err
 }
 
+// run creates the campaign, follows it to its end, exports its dataset if --to is set, and prints the result. It fails
+// if some samples were abandoned.
 func (m *makeRun) run(c *cli.Context, options export.Options) error {
 	if err := m.create(c, options.Dir); err != nil {
 		return err

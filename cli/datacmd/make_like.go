@@ -74,6 +74,7 @@ func (m *makeRun) importReal(c *cli.Context, exportDir string) error {
 	if exportDir != "" && export.Exists(exportDir) {
 		return loop.Conflict("--to", "%s holds another campaign's samples; other options, or any change to the images, make a new campaign, so choose another directory", exportDir)
 	}
+	// The folder is imported only if its dataset does not exist. If it does, err is nil and there is nothing to do.
 	switch d, err := m.client.Dataset(c.Context, m.real.dataset, 0); {
 	case err == nil && d.Erased != nil:
 		return loop.Conflict("--like", "this folder was imported as %s, and images of it were erased since; remove those from the folder, or pass --like %[1]s to use the others", d.Name)

@@ -40,6 +40,7 @@ func makeRequest(c *cli.Context, space *loop.Space, real realImages) (*request.R
 		maps.Copy(setups, o.GateSetups)
 		o.Gates, o.GateSetups, o.TiltBy = append(o.Gates, loop.LikenessGate), setups, loop.LikenessGate
 	}
+	// Check that the request can be tilted. Without --scenarios, samples has exactly one element.
 	switch {
 	case o.TiltBy == "":
 	case c.IsSet("scenarios"):

@@ -70,6 +70,8 @@ func verifyCommand() *cli.Command {
 	}
 }
 
+// verify checks a version's manifest, and then its samples. What is wrong with the dataset goes into the result's
+// Faults; an error means that the check could not be completed.
 func verify(c *cli.Context, client *api.Client, d api.Dataset) (*VerifyResult, error) {
 	v := &VerifyResult{Name: d.Name, Version: d.Version, Faults: []string{}}
 	fault := func(format string, args ...any) { v.Faults = append(v.Faults, fmt.Sprintf(format, args...)) }
@@ -80,6 +82,7 @@ func verify(c *cli.Context, client *api.Client, d api.Dataset) (*VerifyResult, e
 	defer body.Close()
 	hash := sha256.New()
 	manifest := io.TeeReader(body, hash)
+	// digests and rows identify the samples to download: all that were not erased.
 	var digests []loop.Digest
 	var rows []int64
 	erased := d.Erased.Rows()
@@ -109,6 +112,7 @@ func verify(c *cli.Context, client *api.Client, d api.Dataset) (*VerifyResult, e
 		}
 		v.Rows++
 	}
+	// Read to the end, so that the hash covers the whole manifest.
 	if _, err := io.Copy(io.Discard, manifest); err != nil {
 		return nil, fmt.Errorf("manifest of %s@%d: %w", d.Name, d.Version, err)
 	}

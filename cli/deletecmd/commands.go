@@ -92,6 +92,7 @@ func EraseCommand() *cli.Command {
 			"Example:\n   hone sample erase --space shapes --where \"example LIKE 'patient-17/%'\" --reason \"request 2041\"",
 		Action: func(c *cli.Context) error {
 			erase := api.Erase{Space: c.String("space"), Where: c.String("where")}
+			// Exactly one of the two forms must be given, and a condition needs both of its flags.
 			if byCondition := erase.Space != "" || erase.Where != ""; byCondition == (c.NArg() > 0) || (erase.Space == "") != (erase.Where == "") {
 				return usage.Errorf("give either digests, or --space and --where")
 			}

@@ -93,7 +93,8 @@ var (
 	Quick = Size{Rounds: 4, Samples: 1500, ExamTarget: 1000, Pinned: 200, Learner: learner}
 )
 
-// The demo's campaigns. Each arm's model line has the name of its campaign.
+// The demo's campaigns: the two arms that are compared, and the exam, which generates the held-out evaluation set.
+// Each arm's model line has the name of its campaign.
 const (
 	ArmLoop    = "loop"
 	ArmUniform = "uniform"
@@ -122,6 +123,7 @@ func (d *demo) run(ctx context.Context) error {
 	if err := d.makeDir(); err != nil {
 		return err
 	}
+	// The server does not stop with ctx: it must outlive the workers and jobs, and stopService ends it after them.
 	serviceCtx, stopService := context.WithCancel(context.WithoutCancel(ctx))
 	defer stopService()
 	group, serverCtx := errgroup.WithContext(serviceCtx)
@@ -130,6 +132,7 @@ func (d *demo) run(ctx context.Context) error {
 		return server.Run(serverCtx, server.Options{Dir: filepath.Join(d.dir, "server"), Listen: "127.0.0.1:0",
 			Logger: d.logger, Ready: func(url string) { ready <- url }})
 	})
+	// The rest runs in a function of its own, so that the server is stopped and awaited however it returns.
 	err := func() error {
 		select {
 		case d.url = <-ready:

@@ -83,6 +83,7 @@ func (d *demo) result(ctx context.Context, hone, uniform []shapes.Score) (*Resul
 			return nil, err
 		}
 		r.Samples.DuplicateIndices += listed - distinct
+		// The quotas are exact if, in both arms, the server's counts and the manifest have each requested sample once.
 		r.Samples.QuotaExact = r.Samples.QuotaExact && c.State == api.CampaignDone &&
 			c.Committed == c.Requested && distinct == c.Requested && listed == distinct
 		if arm.result.NoiseSliceShare, err = d.noiseShare(ctx, arm.name, c.Sequence); err != nil {

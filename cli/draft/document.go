@@ -10,15 +10,19 @@ import (
 	"hone/loop"
 )
 
-// writer writes a drafted space as YAML with comments.
+// writer writes a drafted space as YAML with comments. Throughout this file, f is the index of a factor, and l that of
+// one of its levels.
 type writer struct {
 	strings.Builder
 	*Draft
+	// inferred has what the rows suggest: conditional factors, associations, and combinations that never occur.
 	inferred loop.Draft
-	names    []string
-	levels   [][]string
-	tree     []*loop.Dependence // indexed by factor; nil for an independent factor
-	order    []int
+	// names and levels hold the names for the document, by factor and level.
+	names  []string
+	levels [][]string
+	tree   []*loop.Dependence // indexed by factor; nil for an independent factor
+	// order lists the factors in the order in which they are written.
+	order []int
 }
 
 // line writes exactly one line, even if a name from the user's file contains a line break.
@@ -71,6 +75,8 @@ func (w *writer) write() {
 	}
 }
 
+// factor writes one entry of the list of factors: comments on what was inferred, the name and kind, and then the bins
+// or levels with their shares.
 func (w *writer) factor(f int) {
 	factor := &w.Rows.Space.Factors[f]
 	if w.names[f] != w.Columns[f] {
@@ -85,8 +91,8 @@ func (w *writer) factor(f int) {
 	}
 	shares := w.Rows.Shares(f)
 	if w.DeploymentRows != nil {
-		if field := w.DeploymentRows.Shares(f); field != nil {
-			shares = field
+		if deployed := w.DeploymentRows.Shares(f); deployed != nil {
+			shares = deployed
 		} else {
 			w.line("  # %s has no values for it: these are its shares in %s", w.DeploymentFile, w.From)
 		}
@@ -117,6 +123,7 @@ func (w *writer) factor(f int) {
 		}
 		return
 	}
+	// Write the levels on one line if they fit, and otherwise on one line each.
 	pairs, width := make([]string, len(texts)), 0
 	for l, name := range w.levels[f] {
 		pairs[l] = humanize.YAMLText(name) + ": " + texts[l]

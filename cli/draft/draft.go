@@ -60,6 +60,7 @@ func validateNames(factor string, level loop.Level) error {
 func NameOf(path string) string {
 	base, _, _ := strings.Cut(filepath.Base(path), ".")
 	name := strings.Trim(strings.Map(func(r rune) rune {
+		// The prefix "a" tests whether r is valid inside a name, where more characters are allowed than at its start.
 		if r < 0x80 && loop.ValidName("a"+string(r)) {
 			return r
 		}

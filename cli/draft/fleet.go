@@ -24,6 +24,7 @@ func Fleet(workers []api.Worker, campaigns []api.Campaign, now time.Time) string
 		name, kind         string
 		price, preemptions float64
 	}
+	// Group the workers' slots into pools, and collect their speeds.
 	counts, memory := make(map[pool]int), make(map[pool]int64)
 	sampleSeconds := make(map[string]map[string][]float64) // seconds per sample, by generator and type; 0 if unmeasured
 	for i := range workers {
@@ -49,6 +50,7 @@ func Fleet(workers []api.Worker, campaigns []api.Campaign, now time.Time) string
 			sampleSeconds[name][p.kind] = append(sampleSeconds[name][p.kind], seconds)
 		}
 	}
+	// Write the document's sections: pools, generators, campaigns, and an example of a what-if.
 	var b strings.Builder
 	b.WriteString("# hone fleet simulate FILE estimates the completion times. Durations were measured on the workers.\n\npools:\n")
 	used := make(map[string]bool)

@@ -11,8 +11,9 @@ import (
 
 // Compare finds the slices in which the model is worse than a baseline. baseline has the baseline's error for each row.
 func Compare(t *Table, baseline []float64, search loop.Search) (Result, error) {
-	a, leaks := t.Screen()
-	// A column that explains the model's errors may be where it regressed, so it is searched.
+	result, leaks := t.Screen()
+	// A leak (columns that explain nearly all of the model's errors) may be where the model regressed. So screen again,
+	// with its columns kept, and remember the warning to add to the findings that use them.
 	warnings := make(map[string]string)
 	for _, leak := range leaks {
 		for _, name := range Names(t.Rows.Space, leak) {
@@ -22,30 +23,31 @@ func Compare(t *Table, baseline []float64, search loop.Search) (Result, error) {
 	if len(leaks) > 0 {
 		withLeaks := *t
 		withLeaks.Requested = func(column string) bool { return warnings[column] != "" || t.Requested(column) }
-		a, _ = withLeaks.Screen()
+		result, _ = withLeaks.Screen()
 	}
-	c, err := a.Searched.Compare(baseline, search)
+	comparison, err := result.Searched.Compare(baseline, search)
 	if err != nil {
-		return a, err
+		return result, err
 	}
-	a.Survey, a.Comparison = c.Survey, &c
-	a.Survey.Rate, a.Survey.Loss = c.Error, isLoss(t.Rows.Error) || isLoss(baseline)
-	for _, r := range c.Regressions {
-		f := t.finding(a.Searched.Space, loop.Finding{Slice: r.Slice, Rows: r.Rows, Effective: r.Effective, Failures: r.Error * float64(r.Rows), Rate: r.Error, Q: r.Q}, Regression)
-		f.Paired, f.Sentence = &r.Paired, f.Name+" "+describePaired(r.Paired, a.Survey.Loss)+"."
+	result.Survey, result.Comparison = comparison.Survey, &comparison
+	result.Survey.Rate, result.Survey.Loss = comparison.Error, isLoss(t.Rows.Error) || isLoss(baseline)
+	for _, r := range comparison.Regressions {
+		f := t.finding(result.Searched.Space, loop.Finding{Slice: r.Slice, Rows: r.Rows, Effective: r.Effective, Failures: r.Error * float64(r.Rows), Rate: r.Error, Q: r.Q}, Regression)
+		f.Paired, f.Sentence = &r.Paired, f.Name+" "+describePaired(r.Paired, result.Survey.Loss)+"."
 		for _, p := range r.Slice {
+			// Add the warnings of the slice's columns. Most have none, and the columns of one leak share theirs.
 			if warning := warnings[f.Space.Factors[p.Factor].Name]; !strings.HasSuffix(f.Sentence, warning) {
 				f.Sentence += warning
 			}
 		}
-		a.Findings = append(a.Findings, f)
+		result.Findings = append(result.Findings, f)
 	}
-	return a, a.reportUnknown(t, search)
+	return result, result.reportUnknown(t, search)
 }
 
 // Overall returns a sentence that compares the model with the baseline over all rows.
-func (a *Result) Overall() string {
-	c, verdict := a.Comparison, "The difference is not significant"
+func (result *Result) Overall() string {
+	c, verdict := result.Comparison, "The difference is not significant"
 	switch {
 	case c.P > .05:
 	case c.Worse > c.Better:
@@ -53,7 +55,7 @@ func (a *Result) Overall() string {
 	default:
 		verdict = "It is better than the baseline"
 	}
-	return fmt.Sprintf("Overall, the model %s. %s (sign test, p = %.2g).", describePaired(c.Paired, a.Survey.Loss), verdict, c.P)
+	return fmt.Sprintf("Overall, the model %s. %s (sign test, p = %.2g).", describePaired(c.Paired, result.Survey.Loss), verdict, c.P)
 }
 
 func describePaired(p loop.Paired, loss bool) string {

@@ -11,7 +11,7 @@ import (
 	"hone/loop/evidence"
 )
 
-// Table is a coded table of evaluations.
+// Table is a table of evaluations whose columns are encoded as the levels of factors.
 type Table struct {
 	// Rows are the rows whose error is known.
 	Rows *loop.Rows
@@ -69,7 +69,8 @@ type LeftOut struct {
 }
 
 // Screen excludes the factors that are unfit for searching. It returns a Result without findings, and the possible
-// leaks that the search must report.
+// leaks that the search must report. A leak is a set of columns that explains nearly all errors, and may therefore be
+// a by-product of the outcome.
 func (t *Table) Screen() (Result, []loop.Leak) {
 	unfit, redundant, leaks := evidence.ScreenFactors(t.Rows)
 	for f := range unfit {
@@ -77,67 +78,69 @@ func (t *Table) Screen() (Result, []loop.Leak) {
 			delete(unfit, f)
 		}
 	}
+	// A leak whose columns were all requested is searched like any other, and needs no report of its own.
 	leaks = slices.DeleteFunc(leaks, func(l loop.Leak) bool {
 		return !slices.ContainsFunc(l.Factors, func(f int) bool { return unfit[f] != "" })
 	})
-	a := Result{Searched: t.Rows.Without(unfit)}
-	a.Searched.Each = t.Rows.Each
+	result := Result{Searched: t.Rows.Without(unfit)}
+	result.Searched.Each = t.Rows.Each
 	for f := range t.Rows.Codes {
 		if reason := unfit[f]; reason != "" {
-			a.LeftOut = append(a.LeftOut, LeftOut{t.Rows.Space.Factors[f].Name, reason, redundant[f]})
+			result.LeftOut = append(result.LeftOut, LeftOut{t.Rows.Space.Factors[f].Name, reason, redundant[f]})
 		}
 	}
-	return a, leaks
+	return result, leaks
 }
 
 // Search finds the failing slices of a table.
 func Search(t *Table, search loop.Search) (Result, error) {
-	a, leaks := t.Screen()
-	outside, err := a.reportLeaks(t, leaks, search)
+	result, leaks := t.Screen()
+	outside, err := result.reportLeaks(t, leaks, search)
 	if err != nil {
-		return a, err
+		return result, err
 	}
-	leaked := slices.Clone(a.Findings)
-	if a.Survey, err = a.add(t, a.Searched, search, Failing, nil); err != nil {
-		return a, err
+	leaked := slices.Clone(result.Findings)
+	if result.Survey, err = result.add(t, result.Searched, search, Failing, nil); err != nil {
+		return result, err
 	}
 	// If the leak is the true cause, its failures hide the smaller slices of the other rows.
 	if len(leaked) > 0 {
 		conditions := lists.Map(leaked, func(f Finding) string { return f.SQL })
-		_, err := a.add(t, a.Searched.Where(outside), search, Failing, func(f *Finding) {
+		_, err := result.add(t, result.Searched.Where(outside), search, Failing, func(f *Finding) {
 			f.Sentence += " Rows of the findings with a warning are not counted."
 			f.SQL += " AND (" + strings.Join(conditions, " OR ") + ") IS NOT TRUE"
 		})
 		if err != nil {
-			return a, err
+			return result, err
 		}
 	}
-	if err := a.reportUnknown(t, search); err != nil {
-		return a, err
+	if err := result.reportUnknown(t, search); err != nil {
+		return result, err
 	}
-	a.Findings = a.Findings[:min(len(a.Findings), search.Slices)]
-	a.Uncertain = a.Uncertain[:min(len(a.Uncertain), search.Slices-len(a.Findings))]
-	return a, nil
+	result.Findings = result.Findings[:min(len(result.Findings), search.Slices)]
+	result.Uncertain = result.Uncertain[:min(len(result.Uncertain), search.Slices-len(result.Findings))]
+	return result, nil
 }
 
 // add runs slice discovery on rows and appends the slices that are not yet listed. edit, if not nil, adjusts each
 // first.
-func (a *Result) add(t *Table, rows *loop.Rows, search loop.Search, kind Kind, edit func(*Finding)) (loop.Survey, error) {
-	rows.Listed = len(a.Findings)
+func (result *Result) add(t *Table, rows *loop.Rows, search loop.Search, kind Kind, edit func(*Finding)) (loop.Survey, error) {
+	rows.Listed = len(result.Findings)
 	survey, err := rows.Survey(search)
 	for i, found := range slices.Concat(survey.Findings, survey.Uncertain) {
 		f := t.finding(rows.Space, found, kind)
 		f.Sentence = f.Name + strings.TrimPrefix(f.Sentence, rows.Space.Describe(f.Slice))
-		if slices.ContainsFunc(slices.Concat(a.Findings, a.Uncertain), func(g Finding) bool { return g.Name == f.Name && (g.Kind == Unknown) == (kind == Unknown) }) {
+		// Skip a slice that is already listed, unless one finding is about its failures and the other about unknown errors.
+		if slices.ContainsFunc(slices.Concat(result.Findings, result.Uncertain), func(g Finding) bool { return g.Name == f.Name && (g.Kind == Unknown) == (kind == Unknown) }) {
 			continue
 		}
 		if edit != nil {
 			edit(&f)
 		}
 		if i < len(survey.Findings) {
-			a.Findings = append(a.Findings, f)
+			result.Findings = append(result.Findings, f)
 		} else {
-			a.Uncertain = append(a.Uncertain, f)
+			result.Uncertain = append(result.Uncertain, f)
 		}
 	}
 	return survey, err
@@ -151,11 +154,12 @@ func (t *Table) finding(space *loop.Space, f loop.Finding, kind Kind) Finding {
 const maxSlicesPerLeak = 3
 
 // reportLeaks adds the failing slices of each leak, and returns a mask of the rows outside all of them.
-func (a *Result) reportLeaks(t *Table, leaks []loop.Leak, search loop.Search) (outside []bool, err error) {
+func (result *Result) reportLeaks(t *Table, leaks []loop.Leak, search loop.Search) (outside []bool, err error) {
 	if len(leaks) > 0 {
 		outside = slices.Repeat([]bool{true}, len(t.Rows.Error))
 	}
 	for _, leak := range leaks {
+		// Search the leak's columns alone.
 		excluded := make(map[int]string)
 		for f := range t.Rows.Codes {
 			if !slices.Contains(leak.Factors, f) {
@@ -168,9 +172,10 @@ func (a *Result) reportLeaks(t *Table, leaks []loop.Leak, search loop.Search) (o
 			search.Runs = max(search.Runs, 8)
 		}
 		warning := " " + Warning(names, leak)
-		_, err := a.add(t, rows, search, Leakage, func(f *Finding) {
+		_, err := result.add(t, rows, search, Leakage, func(f *Finding) {
 			f.Sentence += warning
-			a.LeftOut = slices.DeleteFunc(a.LeftOut, func(l LeftOut) bool { return slices.Contains(names, l.Column) })
+			result.LeftOut = slices.DeleteFunc(result.LeftOut, func(l LeftOut) bool { return slices.Contains(names, l.Column) })
+			// A row stays outside if it fails at least one of the slice's conditions.
 			for i := range outside {
 				outside[i] = outside[i] && slices.ContainsFunc(f.Slice, func(p loop.Predicate) bool { return !p.Holds(rows.Codes[p.Factor][i]) })
 			}
@@ -197,16 +202,16 @@ func Warning(names []string, leak loop.Leak) string {
 }
 
 // reportUnknown adds the slices in which errors are missing or not finite, such as a NaN loss.
-func (a *Result) reportUnknown(t *Table, search loop.Search) error {
+func (result *Result) reportUnknown(t *Table, search loop.Search) error {
 	if t.All == nil || len(t.All.Codes) == 0 {
 		return nil
 	}
 	missing := "outcome"
-	if a.Survey.Loss {
+	if result.Survey.Loss {
 		missing = "finite loss"
 	}
 	t.All.Each = t.Rows.Each
-	_, err := a.add(t, t.All, search, Unknown, func(f *Finding) {
+	_, err := result.add(t, t.All, search, Unknown, func(f *Finding) {
 		f.Sentence = fmt.Sprintf("%s has no %s in %.0f of %d rows (%s), against %s elsewhere.", f.Name, missing, f.Failures, f.Rows, humanize.Percent(f.Rate), humanize.Percent(f.Elsewhere))
 	})
 	return err

@@ -129,11 +129,11 @@ func simulateFleets(c *cli.Context, f *spec.Fleet) (results []fleet.Result, err 
 	}
 	err = cmdutil.WithElapsed(c, "simulating", func(ctx context.Context) error {
 		for i := range fleets {
-			a, err := fleet.SimulateSpec(names[i], &fleets[i], c.Uint64("seed"), ctx.Err)
+			result, err := fleet.SimulateSpec(names[i], &fleets[i], c.Uint64("seed"), ctx.Err)
 			if err != nil {
 				return fmt.Errorf("%s: %w", names[i], err)
 			}
-			results = append(results, a)
+			results = append(results, result)
 		}
 		return nil
 	})
@@ -143,42 +143,45 @@ func simulateFleets(c *cli.Context, f *spec.Fleet) (results []fleet.Result, err 
 // chartCells is the width of the utilisation chart, in characters.
 const chartCells = 60
 
+// writeFleets compares the simulated fleets: a summary with one column for each, the campaigns' completion times, and
+// a chart of each pool's utilisation over time.
 func writeFleets(w io.Writer, results []fleet.Result) {
 	header, longest := []string{""}, 0.0
 	summary := [][]string{{"all campaigns end after"}, {"deadlines missed"}, {"cost"}, {"longest wait for gates"}, {"GPUs generating"}, {"GPUs loading models"}, {"GPUs idle"}}
 	for i := range results {
-		a := &results[i]
-		header, longest = append(header, a.Name), max(longest, a.Seconds)
+		result := &results[i]
+		header, longest = append(header, result.Name), max(longest, result.Seconds)
 		available, loading, generating := 0.0, 0.0, 0.0
-		for j := range a.Pools {
-			p := &a.Pools[j]
+		for j := range result.Pools {
+			p := &result.Pools[j]
 			available, loading, generating = available+lists.Sum(p.Online), loading+lists.Sum(p.Loading), generating+lists.Sum(p.Generating)
 		}
 		missed := ""
-		if withDeadline := lists.Count(a.Campaigns, func(c fleet.CampaignResult) bool { return c.Deadline > 0 }); withDeadline > 0 {
-			missed = fmt.Sprintf("%d of %d", a.Missed, withDeadline)
+		if withDeadline := lists.Count(result.Campaigns, func(c fleet.CampaignResult) bool { return c.Deadline > 0 }); withDeadline > 0 {
+			missed = fmt.Sprintf("%d of %d", result.Missed, withDeadline)
 		}
 		cost := ""
-		if a.Cost > 0 {
-			if cost = cmdutil.FormatRounded(a.Cost); a.Cost < 100 {
-				cost = fmt.Sprintf("%.2f", a.Cost)
+		if result.Cost > 0 {
+			if cost = cmdutil.FormatRounded(result.Cost); result.Cost < 100 {
+				cost = fmt.Sprintf("%.2f", result.Cost)
 			}
 		}
-		for j, cell := range []string{roughDuration(a.Seconds), missed, cost, roughDuration(a.Gates), humanize.Percent(generating / available), humanize.Percent(loading / available), humanize.Percent(max(0, 1-(generating+loading)/available))} {
+		for j, cell := range []string{roughDuration(result.Seconds), missed, cost, roughDuration(result.Gates), humanize.Percent(generating / available), humanize.Percent(loading / available), humanize.Percent(max(0, 1-(generating+loading)/available))} {
 			summary[j] = append(summary[j], cell)
 		}
 	}
+	// Drop the rows that are empty for every fleet.
 	summary = slices.DeleteFunc(summary, func(row []string) bool { return row[1] == "" && slices.Max(row[1:]) == "" })
 	cmdutil.WriteTable(w, header, summary)
 	writeCompletionTimes(w, results)
 	fmt.Fprintf(w, "\nShare of each pool's GPUs that are generating, over %s:\n\n", roughDuration(longest))
 	var rows [][]string
 	for i := range results {
-		a := &results[i]
-		name := a.Name
-		for j := range a.Pools {
-			if p := &a.Pools[j]; p.Count > 0 {
-				rows = append(rows, []string{name, p.Name, sparkline(p, a.Step, longest/chartCells), "of " + cmdutil.Digits(p.Count)})
+		result := &results[i]
+		name := result.Name
+		for j := range result.Pools {
+			if p := &result.Pools[j]; p.Count > 0 {
+				rows = append(rows, []string{name, p.Name, sparkline(p, result.Step, longest/chartCells), "of " + cmdutil.Digits(p.Count)})
 				name = ""
 			}
 		}
@@ -226,15 +229,18 @@ func writeCompletionTimes(w io.Writer, results []fleet.Result) {
 	}
 }
 
-// sparkline draws a sparkline of a pool's busy GPUs, with one character per cell seconds.
-func sparkline(p *fleet.PoolResult, step, cell float64) string {
+// sparkline draws a pool's busy GPUs over time. The pool has one measurement per step seconds, and the chart one
+// character per cellSeconds.
+func sparkline(p *fleet.PoolResult, step, cellSeconds float64) string {
 	levels := []rune(" ▁▂▃▄▅▆▇█")
 	var b strings.Builder
 	for i := range chartCells {
-		from, to, busy := float64(i)*cell, float64(i+1)*cell, 0.0
+		from, to, busy := float64(i)*cellSeconds, float64(i+1)*cellSeconds, 0.0
+		// Average the measurements that overlap this character's interval, weighted by the overlap.
 		for j := int(from / step); j < len(p.Generating) && float64(j)*step < to; j++ {
-			busy += p.Generating[j] * (min(to, float64(j+1)*step) - max(from, float64(j)*step)) / cell
+			busy += p.Generating[j] * (min(to, float64(j+1)*step) - max(from, float64(j)*step)) / cellSeconds
 		}
+		// Scale the busy share to the levels 0 to 8. Any activity at all is visible.
 		level := int(busy / float64(p.Count) * 8.5)
 		if level == 0 && busy > 0 {
 			level = 1

@@ -95,6 +95,7 @@ func (v *liveView) refresh(ctx context.Context, now time.Time) error {
 	if err != nil {
 		return err
 	}
+	// List the active campaigns before the ended ones, so that the limit drops the latter first.
 	names := make([]string, 0, len(status.Campaigns))
 	for _, ended := range []bool{false, true} {
 		for _, c := range status.Campaigns {
@@ -176,6 +177,7 @@ func watchLines(w io.Writer) func(*liveView) error {
 		}
 		for i := range v.Campaigns {
 			campaign := &v.Campaigns[i]
+			// Compare the lines with a fixed time, so that the clock alone is no change.
 			line := campaigncmd.WatchLine(time.Time{}, campaign)
 			if lastLines[campaign.Name] != line {
 				lastLines[campaign.Name] = line

@@ -186,7 +186,8 @@ func render(f *frame, width, height int, colour bool) string {
 	return home + strings.Join(lines, eraseLine+"\n") + eraseLine + eraseBelow
 }
 
-// colourLine colours line j of part i.
+// colourLine colours line j of part i: an error in red, a part's header in bold and, in part 1 (the campaigns), the
+// state in its own colour.
 func colourLine(line string, i, j int) string {
 	switch {
 	case strings.HasPrefix(line, "OLD: "):

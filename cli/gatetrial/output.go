@@ -51,12 +51,15 @@ func (r *Report) Write(w io.Writer) {
 	}
 }
 
+// writeScores prints the distribution of each score. The last three columns apply only to calibrated gates, and are
+// left out for others.
 func (g *GateReport) writeScores(w io.Writer) {
 	if len(g.Scores) == 0 {
 		return
 	}
 	header := []string{"SCORE", "STRATUM", "SAMPLES", "MIN", "MEDIAN", "P99", "MAX", "THRESHOLD", "ABOVE", "REFERENCES"}
 	var rows [][]string
+	// needed is the largest number of references that a stratum without a threshold requires.
 	calibrated, needed := false, 0
 	for _, s := range g.Scores[:min(len(g.Scores), maxScores)] {
 		row := []string{g.Gate + "." + s.Score, cmdutil.StratumName(s.Stratum), strconv.Itoa(s.Samples), formatScore(s.Min), formatScore(s.Median), formatScore(s.P99), formatScore(s.Max), "", "", ""}

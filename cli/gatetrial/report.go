@@ -109,8 +109,10 @@ func isReviewFlag(g gate.Gate, score string) bool {
 		ok && slices.ContainsFunc(calibrated.Checks(), func(c gate.Check) bool { return c.Flag == score })
 }
 
+// gateReport summarises the verdicts of the i-th gate.
 func (t *Trial) gateReport(i int) GateReport {
 	g := t.gates[i]
+	// reasons maps a reason to its index in r.Reasons. values holds the scores by name and stratum.
 	r, reasons, values := GateReport{Gate: g.Name()}, map[string]int{}, map[[2]string][]float64{}
 	for _, s := range t.samples {
 		v := &s.verdicts[i]
@@ -136,9 +138,12 @@ func (t *Trial) gateReport(i int) GateReport {
 	return r
 }
 
+// distribution summarises one score in one stratum and, for a calibrated gate, compares it with its threshold. It sorts
+// values.
 func distribution(g gate.Gate, score, stratum string, values []float64) Scores {
 	slices.Sort(values)
 	n := len(values)
+	// The quantiles are by nearest rank: the index of P99 is ceil(0.99n) - 1.
 	s := Scores{Score: score, Stratum: stratum, Samples: n, Min: values[0], Median: values[(n-1)/2], P99: values[(99*n+99)/100-1], Max: values[n-1]}
 	calibrated, ok := g.(*gate.Calibrated)
 	if !ok {
@@ -157,6 +162,7 @@ func distribution(g gate.Gate, score, stratum string, values []float64) Scores {
 // applyRule applies a rule. A calibrated gate's other checks still apply. The logic of any other gate is unknown, so
 // the rule replaces its verdict on every sample that has the score.
 func (t *Trial) applyRule(rule Rule) (Change, error) {
+	// Find the gate and score that the rule names. known collects the others, for a suggestion if there is none.
 	var known []string
 	for i, g := range t.gates {
 		for _, name := range t.scoreNames(i) {

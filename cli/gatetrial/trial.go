@@ -61,12 +61,12 @@ func Run(ctx context.Context, gates []gate.Gate, examples iter.Seq2[Example, err
 			group.Go(func() error { return err })
 			break
 		}
-		j := &sampleVerdicts{name: example.Name, verdicts: make([]verdict, len(gates))}
-		t.samples = append(t.samples, j)
+		judged := &sampleVerdicts{name: example.Name, verdicts: make([]verdict, len(gates))}
+		t.samples = append(t.samples, judged)
 		progress(int64(len(t.samples)))
 		group.Go(func() (err error) {
 			for i, g := range gates {
-				v := &j.verdicts[i]
+				v := &judged.verdicts[i]
 				if v.accepted, v.reason, v.scores, err = g.Judge(ctx, example.Sample); err != nil {
 					return fmt.Errorf("gate %s on %s: %w", g.Name(), example.Name, err)
 				}
@@ -74,7 +74,7 @@ func Run(ctx context.Context, gates []gate.Gate, examples iter.Seq2[Example, err
 					v.stratum = g.Stratum(example.Sample)
 				}
 			}
-			j.fingerprint = example.Fingerprint()
+			judged.fingerprint = example.Fingerprint()
 			return nil
 		})
 	}

@@ -86,6 +86,7 @@ func (t *OutcomeTable) post(key string, bodyIsKey bool, progress func(rows int64
 	var total api.Posted
 	lines := bufio.NewReaderSize(t.NDJSON, 1<<20)
 	baseKey, multiBatch, maxRows := key, false, cmp.Or(t.batchRows, batchRows)
+	// offset and row are the bytes and rows that earlier batches have recorded.
 	for offset, row, batch := int64(0), int64(0), 1; row < t.Rows; batch++ {
 		size, n, err := t.nextBatch(lines, maxRows)
 		if err == nil && n == 0 {
@@ -99,6 +100,8 @@ func (t *OutcomeTable) post(key string, bodyIsKey bool, progress func(rows int64
 			progress(0)
 		}
 		body := io.NewSectionReader(t.NDJSON, offset, size)
+		// Choose the batch's idempotency key. The first batch keeps the caller's key, and later ones add their number to it.
+		// Without a caller's key, each of several batches is keyed by its content.
 		switch {
 		case baseKey != "" && batch > 1:
 			key = fmt.Sprintf("%s/%d", baseKey, batch)
@@ -122,6 +125,7 @@ func (t *OutcomeTable) post(key string, bodyIsKey bool, progress func(rows int64
 		if err != nil {
 			return total, err
 		}
+		// Merge the batch's result into the total, which keeps only the first warning.
 		total.Accepted += result.Accepted
 		if total.Warning == "" && result.Warning != "" {
 			if total.Warning = result.Warning; multiBatch {
@@ -153,6 +157,7 @@ func contentKey(body *io.SectionReader, batch int) (string, error) {
 // locate rewrites the locations of the server's validation errors for a batch in terms of the user's table: line,
 // example and column. rowOffset is the number of rows in earlier batches.
 func (t *OutcomeTable) locate(problem *api.Problem, body *io.SectionReader, rowOffset int64) {
+	// Group the errors by their row in the batch, then read the batch again to find each row's example.
 	rows := make(map[int64][]*api.Mistake)
 	for i := range problem.Errors {
 		m := &problem.Errors[i]

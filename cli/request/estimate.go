@@ -63,6 +63,7 @@ func Measure(ctx context.Context, server Measurer, space, generator string, sett
 		e.Unknown = err.Error()
 		return e, ctx.Err()
 	}
+	// Measure the samples that were made with the same settings or, if there are none, all of the generator's.
 	condition := "starts_with(generator, " + api.SQLText(generator+"@") + ")"
 	n, millis, rejected, err := measureLatest(queryCtx, server, schema, condition+" AND campaign IN ("+sameSettingsQuery(settings)+")", status.Sequence)
 	if n == 0 { // also the case if the server is too old to record settings
@@ -78,6 +79,7 @@ func Measure(ctx context.Context, server Measurer, space, generator string, sett
 	}
 	e.Measured = int64(n)
 	e.Rejected = rejected / (n + rejected)
+	// millis is the time for one sample, whether or not the gates accept it.
 	e.Rate = 1000 / millis * (1 - e.Rejected)
 	e.SlotHours = float64(samples) / e.Rate / 3600
 	if e.Slots > 0 {

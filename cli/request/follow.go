@@ -59,6 +59,7 @@ func (f *Follower) Follow(ctx context.Context, name string) (api.Campaign, error
 		if ended, err := f.ended(ctx, &c); ended || err != nil {
 			return c, err
 		}
+		// Halt says why the campaign is stalled, if it is.
 		if c.Halt == "" || strings.HasPrefix(c.Waiting, api.WaitsForWorker) {
 			lastProgress = time.Now()
 		} else if time.Since(lastProgress) >= maxStall {
@@ -98,6 +99,7 @@ func (f *Follower) blocker(ctx context.Context, c *api.Campaign) string {
 		return fmt.Sprintf(unitFailed+" (hone campaign close %s would end that): %s", c.Name, problem)
 	case c.Halt != "" && c.Waiting == "":
 		return "Stalled: " + c.Halt + "."
+		// The campaign's ordinary waits, before and after a round, are not worth reporting.
 	case c.Waiting != "" && c.Waiting != "its first round" && c.Waiting != fmt.Sprintf("round %d to be published", max(1, c.Round)) &&
 		c.Waiting != fmt.Sprintf("the evidence of round %d", c.Round):
 		return "Waiting for " + c.Waiting + "."

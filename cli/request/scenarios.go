@@ -18,7 +18,8 @@ import (
 // columnar matches the start of column-oriented JSON, as pandas writes it.
 var columnar = regexp.MustCompile(`^\{\s*"([^"]*)"\s*:\s*[\[{]`)
 
-// IsList reports whether a file is a YAML, JSON or NDJSON list rather than a table.
+// IsList reports whether a file is a YAML, JSON or NDJSON list rather than a table. If its extension does not settle
+// that, head, its first bytes, does.
 func IsList(path string, head []byte) bool {
 	switch strings.ToLower(filepath.Ext(path)) {
 	case ".yaml", ".yml":
@@ -30,9 +31,11 @@ func IsList(path string, head []byte) bool {
 	if len(text) == 0 {
 		return true // the list parser reports that it is empty
 	}
+	// An object whose first value is a list or an object is a table, unless it is an NDJSON entry that starts with "where".
 	if match := columnar.FindSubmatch(text); match != nil && string(match[1]) != "where" {
 		return false
 	}
+	// These characters start a YAML list, JSON, a comment or a YAML directive.
 	return strings.ContainsRune("-[{#%", rune(text[0]))
 }
 

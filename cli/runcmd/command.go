@@ -99,6 +99,7 @@ type run struct {
 	// generator is the one that the campaigns name, as NAME or NAME@VERSION. version is that of the project's own
 	// program.
 	generator, version string
+	// setupDone and trained record whether this run has run the project's setup, and a training job.
 	setupDone, trained bool
 	warnings           []string
 }
@@ -117,6 +118,7 @@ func (w *syncWriter) Write(p []byte) (int, error) {
 
 func (r *run) notef(format string, args ...any) { fmt.Fprintf(r.stderr, format+"\n", args...) }
 
+// action validates the flags, opens and locks the project, runs it, and turns the way in which it ended into an error.
 func action(c *cli.Context) (err error) {
 	r := &run{remote: c.String("server"), address: c.String("server"), listen: c.String("listen"), seeds: c.Int("seeds"), resume: c.Bool("resume"),
 		passEnv: c.StringSlice("pass-env"), stderr: &syncWriter{out: c.App.ErrWriter}}

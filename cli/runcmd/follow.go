@@ -26,6 +26,7 @@ const (
 func (r *run) watch(ctx context.Context, name string, untilEnd bool) error {
 	tick := time.NewTicker(pollEvery)
 	defer tick.Stop()
+	// round and reported belong to the last progress line, and state to the last poll.
 	var round int
 	var state string
 	var reported time.Time
@@ -40,6 +41,7 @@ func (r *run) watch(ctx context.Context, name string, untilEnd bool) error {
 		if untilEnd && c.Ended() {
 			return nil
 		}
+		// Print a line for each new round, and a detailed one within a round if it takes long or has just been paused.
 		reportDue := c.State == api.CampaignPaused && state != c.State || time.Since(reported) > reportEvery
 		if c.Round > 0 && !c.Ended() && (c.Round != round || reportDue) {
 			r.notef("%s", r.progress(ctx, &c, c.Round == round))
@@ -144,6 +146,7 @@ func (r *run) missingRound(ctx context.Context, campaign string) (int, error) {
 	}
 	models, err := r.client.Models(ctx)
 	sealed := lists.Count(models, func(m api.Model) bool { return m.ModelLine == campaign && m.Sealed })
+	// Each round yields one sealed version, so the versions can be counted instead of matched to rounds.
 	if sealed >= c.Round && (c.Ended() || sealed >= c.Rounds) {
 		return 0, err
 	}
