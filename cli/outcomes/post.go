@@ -196,7 +196,7 @@ func (t *OutcomeTable) nextBatch(lines *bufio.Reader, maxRows int64) (size, rows
 		line, err := lines.ReadSlice('\n')
 		size += int64(len(line))
 		switch {
-		case errors.Is(err, bufio.ErrBufferFull):
+		case errors.Is(err, bufio.ErrBufferFull): // part of a line that is longer than the buffer
 		case err == nil:
 			rows++
 		case errors.Is(err, io.EOF) && len(bytes.TrimSpace(line)) == 0:

@@ -45,6 +45,7 @@ func (r *run) chooseEntry(ctx context.Context) error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("read %s: %w; delete it to start new campaigns", r.path(historyFile), err)
 	}
+	// Find the last entry for this server, and any entry with the same sources. Without the latter, r.entry has no name.
 	var previous historyEntry
 	r.entry = historyEntry{Fingerprint: r.sources.fingerprint(), Server: r.remote, Suffix: strings.ToLower(rand.Text()[:6])}
 	for _, e := range r.history {
@@ -54,6 +55,7 @@ func (r *run) chooseEntry(ctx context.Context) error {
 			}
 		}
 	}
+	// --resume continues the previous entry whatever the sources are. Otherwise new sources get a new name.
 	switch {
 	case r.resume && previous.Name != "" && previous != r.entry:
 		r.entry = previous
@@ -108,6 +110,7 @@ func (r *run) unusedName(ctx context.Context) (string, error) {
 			if err != nil && !cmdutil.IsGone(err) {
 				return "", err
 			}
+			// An error at this point means that the campaign was deleted, and its name cannot be used again.
 			used = used || found || err != nil
 		}
 		if !used {
@@ -118,6 +121,7 @@ func (r *run) unusedName(ctx context.Context) (string, error) {
 
 // pause pauses the running campaigns of a run, for all of its seeds.
 func (r *run) pause(ctx context.Context, name string) error {
+	// The number of seeds is not recorded, so go on until a seed has no campaigns.
 	for seed, found := 0, true; found; seed++ {
 		found = false
 		for _, campaign := range r.campaignsOf(seedName(name, seed)) {

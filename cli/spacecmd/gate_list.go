@@ -38,7 +38,8 @@ func gateListCommand() *cli.Command {
 }
 
 func writeGates(w io.Writer, list *api.GateList) {
-	// An older server never sets Gate.Server, and sends no list of machines.
+	// Show the pool if there are gate machines, or if some gate needs one. An older server never sets Gate.Server, so that
+	// it would seem to lack every gate; it is recognised by its nil list of machines.
 	pooled := len(list.Pool.Machines) > 0 || list.Pool.Machines != nil && slices.ContainsFunc(list.Gates, func(g api.Gate) bool { return !g.Server })
 	cmdutil.WriteList(w, []string{"GATE", "NEEDS", "PARAMETERS", "SERVED BY"}, list.Gates, func(g api.Gate) []string {
 		parameters, providers := lists.Map(g.Parameters, func(p loop.GateParameter) string { return p.Name }), ""

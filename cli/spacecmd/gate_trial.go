@@ -59,6 +59,7 @@ Examples:
 	}
 }
 
+// testGates opens the samples and the gates, runs every gate on every sample, and prints the report.
 func testGates(c *cli.Context) (err error) {
 	names, setups, rules, err := trialFlags(c)
 	if err != nil {

@@ -34,6 +34,8 @@ type trialSource struct {
 	close   func()
 }
 
+// openTrialSource opens the samples that the command line names. The argument is a dataset only if it has the form of
+// one and no such path exists.
 func openTrialSource(c *cli.Context, o program.Options) (*trialSource, error) {
 	if c.IsSet("generator-cmd") {
 		if c.NArg() > 0 {
@@ -61,6 +63,7 @@ func trialSpace(c *cli.Context, fallback *loop.Space) (*loop.Space, error) {
 	if path == "" {
 		return fallback, nil
 	}
+	// The value is a space on the server if it has the form NAME[@VERSION], and is neither a file nor named like one.
 	if name, version, parseErr := gate.SplitDataset(path); parseErr == nil && !strings.HasSuffix(path, ".yaml") && !strings.HasSuffix(path, ".json") {
 		if info, err := os.Stat(path); err != nil || info.IsDir() {
 			return cmdutil.FetchSpace(c, cmdutil.NewClient(c), name, version)
@@ -102,6 +105,7 @@ func datasetSource(c *cli.Context, name string, version int) (*trialSource, erro
 		return nil, err
 	}
 	client := cmdutil.NewClient(c)
+	// Only the header is wanted, which names the space, so ask for the rows after the last.
 	header, rows, err := client.Rows(c.Context, r.Dataset, r.Version, int64(r.Samples))
 	if err != nil {
 		return nil, err

@@ -106,6 +106,8 @@ var outsideLink = regexp.MustCompile(`(?m)^!\[.*\n\n|\[([^]]*)\]\(\.\./[^)]*\)`)
 // package.
 func projectFiles(example string) ([]starterFile, error) {
 	var files []starterFile
+	// add copies a folder's files, adapted to a project outside the repository: without paths and links into the
+	// repository, and with a schema for each document that has one.
 	add := func(source fs.FS, sourceDir, targetDir string) error {
 		return fs.WalkDir(source, sourceDir, func(name string, entry fs.DirEntry, err error) error {
 			if err != nil || entry.IsDir() {

@@ -115,6 +115,8 @@ func retargetHint(c *cli.Context, space string) string {
 	return command
 }
 
+// writeDrift prints a drift report. In it, Things is a number of independent observations (a group of rows counts as
+// one), and a factor's New values are those observed that match none of its levels.
 func writeDrift(w io.Writer, d *api.Drift, all bool, retargetCommand string) {
 	if len(d.Factors) == 0 {
 		return

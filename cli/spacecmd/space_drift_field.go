@@ -22,7 +22,7 @@ import (
 	"hone/loop"
 )
 
-// fieldDrift computes the drift of a local table without posting it.
+// fieldDrift computes the drift of a local table of deployment ("field") data without posting it.
 func fieldDrift(c *cli.Context, name string, version int, path string) (drift api.Drift, err error) {
 	space, err := cmdutil.FetchSpace(c, cmdutil.NewClient(c), name, version)
 	if err != nil {
@@ -32,6 +32,7 @@ func fieldDrift(c *cli.Context, name string, version int, path string) (drift ap
 	if _, err := tracked.Boosted(c, func(name string) bool { name, _, _ = strings.Cut(name, "@"); return name == space.Name }); err != nil {
 		return drift, err
 	}
+	// Push reads and converts the table as for a post; the callback analyses the rows instead of sending them.
 	_, err = tableinput.Push(c, space, path, loop.ObservationParts, func(rows *outcomes.OutcomeTable, _ func(int64)) (api.Posted, error) {
 		counts := fieldCounts{space: space, combinations: map[string]float64{}, groups: map[string]*fieldGroup{}}
 		sightings, err := counts.sightings(rows)
@@ -93,7 +94,8 @@ type fieldValue struct {
 	value  string
 }
 
-// sightings counts the values of each factor.
+// sightings reads the rows, and returns the number of observations of each value of each factor. It also fills
+// c.combinations, which pairs and slices use.
 func (c *fieldCounts) sightings(rows *outcomes.OutcomeTable) ([]loop.Sighting, error) {
 	space, valueCounts := c.space, map[fieldValue]float64{}
 	lines := bufio.NewReaderSize(rows.NDJSON, 1<<20)
@@ -116,6 +118,7 @@ func (c *fieldCounts) sightings(rows *outcomes.OutcomeTable) ([]loop.Sighting, e
 		if r.Factor != "" && space.Factor(r.Factor) < 0 {
 			return nil, &loop.Error{Field: rows.Position(row), Problem: fmt.Sprintf("%q is not a factor of space %q", r.Factor, space.Name)}
 		}
+		// A row of a group is counted in that group for now, and any other row directly in the totals.
 		values, combinations := valueCounts, c.combinations
 		if name := cmp.Or(r.Group, r.Example); name != "" {
 			group := c.groups[name]
@@ -126,6 +129,7 @@ func (c *fieldCounts) sightings(rows *outcomes.OutcomeTable) ([]loop.Sighting, e
 			values, combinations = group.values, group.combinations
 			group.rows += n
 		}
+		// Count the row's values, and encode its levels as a combination.
 		combination, codes := make([]byte, 0, 2*len(space.Factors)), make([]loop.Code, len(space.Factors))
 		for f := range space.Factors {
 			code := loop.Unknown
@@ -137,7 +141,7 @@ func (c *fieldCounts) sightings(rows *outcomes.OutcomeTable) ([]loop.Sighting, e
 					code = loop.Absent
 				}
 			}
-			if when := space.Factors[f].When; when != nil && code == loop.Unknown { // the server infers it, too
+			if when := space.Factors[f].When; when != nil && code == loop.Unknown { // as the server does, infer that a factor whose condition fails is absent
 				if parent := codes[when.Factor]; parent == loop.Absent || parent.IsLevel() && !when.Contains(int(parent)) {
 					code = loop.Absent
 				}
@@ -147,6 +151,7 @@ func (c *fieldCounts) sightings(rows *outcomes.OutcomeTable) ([]loop.Sighting, e
 		}
 		combinations[string(combination)] += n
 	}
+	// Add the groups to the totals, each scaled to a weight of one per factor, and of one over its combinations.
 	for _, group := range c.groups {
 		total := make([]float64, len(space.Factors))
 		for key, n := range group.values {
@@ -210,6 +215,7 @@ func (c *fieldCounts) slices(wanted []loop.Slice) (sightings []loop.SliceSightin
 		var inside, knownLevel, unknownLevel, absent float64
 		c.forEachCombination(func(codes []loop.Code, n float64) {
 			switch isAbsent, levelUnknown, known := c.presence(codes, slice); {
+			// Observations that cannot be classified are left out.
 			case !known || isAbsent && levelUnknown:
 			case isAbsent:
 				absent += n

@@ -78,6 +78,7 @@ func writeNew(path, text string) error {
 	return errors.Join(err, f.Close())
 }
 
+// readDraft reads the tables that the flags name, and decides which of their columns become factors.
 func readDraft(c *cli.Context) (d *draft.Draft, err error) {
 	d = &draft.Draft{From: c.String("from"), DeploymentFile: c.String("field"), Name: c.String("name"), Dependence: c.Bool("dependence")}
 	d.Name = cmp.Or(d.Name, draft.NameOf(d.From))
@@ -102,7 +103,8 @@ func readDraft(c *cli.Context) (d *draft.Draft, err error) {
 	if err != nil {
 		return nil, tableinput.FlagError(err)
 	}
-	// A leak may be the true cause of the failures, so it stays, with a warning.
+	// drop maps each factor that is left out to the reason. A leak (columns that explain nearly all errors) may be the
+	// true cause of the failures, so it stays, with a warning.
 	drop, leaks := coded.Screen()
 	for _, leak := range leaks {
 		d.Warnings = append(d.Warnings, findings.Warning(findings.Names(coded.Space, leak), leak))

@@ -40,6 +40,8 @@ type shareDiff struct {
 // Compare returns the differences between two versions of a space.
 func Compare(a, b *loop.Space) (*Diff, error) {
 	d := &Diff{A: fmt.Sprintf("%s@%d", a.Name, a.Version), B: fmt.Sprintf("%s@%d", b.Name, b.Version), Shares: []shareDiff{}, Removed: []string{}, Added: []string{}, Slices: []sliceDiff{}, Campaigns: []string{}}
+	// List the levels of A (i == 0), then those of B. A level of A is keyed by the factor and level names that it has in
+	// B, so that a renamed level shares its entry with its successor. indexOf maps a key to its index in d.Shares.
 	indexOf := map[[2]string]int{}
 	for i, s := range []*loop.Space{a, b} {
 		shares, err := s.TargetShares()
@@ -72,6 +74,7 @@ func Compare(a, b *loop.Space) (*Diff, error) {
 			}
 		}
 	}
+	// Keep only the levels that were renamed, added or removed, or whose share has changed.
 	d.Shares = slices.DeleteFunc(d.Shares, func(s shareDiff) bool { return s.Was == "" && s.A != nil && s.B != nil && math.Abs(*s.A-*s.B) < 5e-5 })
 	slices.SortStableFunc(d.Shares, func(x, y shareDiff) int { // keep levels that only B has with their factor
 		return slices.IndexFunc(d.Shares, func(s shareDiff) bool { return s.Factor == x.Factor }) - slices.IndexFunc(d.Shares, func(s shareDiff) bool { return s.Factor == y.Factor })

@@ -34,6 +34,7 @@ func Command() *cli.Command {
 			"Example:\n   hone sql \"select light, count(*) n, avg(correct::int) accuracy from shapes.outcomes group by light order by accuracy\"\n" +
 			"   hone sql \"select light, avg(failed::int) from shapes.judged where campaign = 'loop' and age = 0 and source = 'target' group by light\"",
 		Action: func(c *cli.Context) error {
+			// Without a query, and with a user at a terminal, start the shell.
 			if in, ok := c.App.Reader.(*os.File); ok && c.NArg() == 0 && c.String("output") == cmdutil.OutputTable && cmdutil.IsTerminal(in) && cmdutil.IsTerminal(c.App.Writer) {
 				return sqlInteractively(c, in)
 			}

@@ -79,6 +79,7 @@ const (
 )
 
 func (k *interruptReader) Read(p []byte) (int, error) {
+	// Leave room in p for the keys that replace a Ctrl-C. Input after a Ctrl-C is dropped.
 	n, err := k.in.Read(p[:max(1, len(p)-len(clearLineKeys))])
 	if pos := bytes.IndexByte(p[:n], ctrlC); pos >= 0 {
 		k.interrupted = true

@@ -61,6 +61,7 @@ func Push(c *cli.Context, space *loop.Space, path string, kind loop.PartKind, po
 		return api.Posted{}, err
 	}
 	defer func() { err = errors.Join(err, table.Close()) }()
+	// Match the table's columns to the posted fields, by flag or by name, and write the rows as NDJSON.
 	rows := filepath.Join(dir, "rows.ndjson")
 	columns := tablefile.OutcomeNames{Space: space, Named: map[string]string{}, IgnoreUnmatched: slices.Contains(Ignored(c), ignoreRest),
 		Observed: kind == loop.ObservationParts, Scored: kind == loop.ScoreParts}
@@ -83,6 +84,7 @@ func Push(c *cli.Context, space *loop.Space, path string, kind loop.PartKind, po
 		return api.Posted{}, err
 	}
 	defer f.Close()
+	// Pass on the user's column names and row positions, so that the server's errors can refer to them.
 	posts := outcomes.OutcomeTable{Name: table.Name, NDJSON: f, Rows: table.Rows, Position: table.Position, Columns: map[string]string{}}
 	for _, m := range members {
 		posts.Columns[m.Name] = strings.Join(append([]string{m.Column}, m.Joined...), ",")

@@ -94,6 +94,7 @@ func run(c *cli.Context) (err error) {
 	if err := gpuworker.CheckDir(dir); err != nil {
 		return err
 	}
+	// Find the GPUs, and start the generator programs on them.
 	machine, err := hardwareOf(c)
 	if err != nil {
 		return err
@@ -123,6 +124,7 @@ func run(c *cli.Context) (err error) {
 	if dir, err = filepath.Abs(dir); err != nil {
 		return err
 	}
+	// Run the agent, which requests units from the server.
 	o := gpuworker.AgentOptions{
 		Server: Servers(c), Token: client.Token, Name: c.String("name"), Type: machine.kind, Memory: machine.maxMemory(), Pool: pool, Slots: machine.slots, Dir: dir, Lake: c.String("lake"), Logger: log,
 		AssetCache: int64(c.Float64("asset-cache") * (1 << 30)),

@@ -139,12 +139,14 @@ func (h *hardware) telemetryReader() func(context.Context) []loop.Card {
 		h.mu.Lock()
 		defer h.mu.Unlock()
 		for i, c := range h.cards {
+			// -1 stands for a value that the GPU has not reported.
 			cards[i] = loop.Card{ID: c.ID, Name: c.Name, Memory: c.Memory, Others: h.externalUse[c.ID], Busy: -1, Used: -1, Celsius: -1, Watts: -1, Errors: -1}
 			for _, r := range readings {
 				if r.ID == c.ID {
 					cards[i].Busy, cards[i].Used, cards[i].Celsius, cards[i].Watts, cards[i].Slowed, cards[i].Errors, cards[i].Fault = r.Utilisation, r.Used, r.Celsius, r.Watts, r.Throttled, r.Errors, r.Fault
 				}
 			}
+			// If the GPU has no readings at all, show the error in the place of the reason for throttling.
 			if err != nil && cards[i].Celsius < 0 && cards[i].Busy < 0 && cards[i].Fault == "" {
 				cards[i].Slowed = err.Error()
 			}
