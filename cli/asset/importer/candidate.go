@@ -36,8 +36,9 @@ type candidate struct {
 	edits             map[string][]inspect.Edit
 	thumbnail         []byte
 	fingerprint       *fingerprint.Fingerprint
-	replaces          bool
-	note              string
+	// replaces is set if the catalogue has an asset of the same name. note is the inspection's Report.Note.
+	replaces bool
+	note     string
 	// gate and reason are set if the candidate is rejected.
 	gate, reason string
 }
@@ -96,6 +97,7 @@ func (c *candidate) read() (extent float64, err error) {
 	if a.Kind == "" {
 		return 0, errors.New("its format is unknown: --kind, or a column kind, imports it unopened")
 	}
+	// Move base up until it contains every file: a model may refer to files outside its own directory.
 	for _, name := range c.files {
 		for c.base != "." && !strings.HasPrefix(name, c.base+"/") {
 			c.base = path.Dir(c.base)
@@ -184,6 +186,7 @@ func (c *candidate) writeContent(w io.Writer) error {
 		if err != nil {
 			return err
 		}
+		// Apply the edits while copying: pieces alternates between the file's unchanged ranges and the replacements.
 		var pieces []io.Reader
 		dst, size, offset := w, info.Size(), int64(0)
 		for _, e := range c.edits[name] {

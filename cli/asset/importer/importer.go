@@ -80,8 +80,9 @@ type importer struct {
 	// similar indexes the fingerprints, for finding near duplicates. Its IDs are indices into similarNames.
 	similar      fingerprint.Index
 	similarNames []string
-	admitted     map[string]bool
-	batch        batch
+	// admitted holds the names that earlier items of this import have taken.
+	admitted map[string]bool
+	batch    batch
 }
 
 // chunkSize items are opened concurrently and then checked for duplicates in order. maxDownloads limits the concurrent
@@ -159,6 +160,7 @@ func (x *importer) importChunk(ctx context.Context, items []source.Item) error {
 		group.SetLimit(maxDownloads)
 	}
 	for i, item := range items {
+		// A file found by listing a folder is skipped if a model refers to it. Its entry in opened stays nil.
 		if !item.Discovered || !x.result.Parts[item.Path] {
 			group.Go(func() error { opened[i] = x.open(ctx, item); return ctx.Err() })
 		}
@@ -228,7 +230,8 @@ func (x *importer) open(ctx context.Context, item source.Item) *candidate {
 	if err != nil {
 		return c.reject(GateOpens, err)
 	}
-	// Earlier releases stored models without edits. Such content stays the same asset, above all if it is withdrawn.
+	// Earlier releases stored models without edits, and so under another digest. If the server knows that digest,
+	// drop the edits, so that the model stays the same asset. Above all, a withdrawn model must stay withdrawn.
 	if unedited := *c; len(c.edits) > 0 {
 		if unedited.edits = nil; unedited.computeDigest() == nil && (x.withdrawn[unedited.asset.Digest] || x.nameByDigest[unedited.asset.Digest] != "") {
 			c = &unedited
@@ -261,6 +264,7 @@ func (x *importer) admit(c *candidate) bool {
 	case x.withdrawn[a.Digest]:
 		c.reject(GateDuplicate, errors.New("its content has been withdrawn"))
 	case exists && old.Digest == a.Digest:
+		// The catalogue has this content under this name. It is uploaded again only if its metadata changed.
 		if metadataMatches(a, &old) && len(a.Attributes) == len(old.Attributes) && a.File == old.File {
 			x.admitted[a.Name] = true
 			x.result.Unchanged++

@@ -66,8 +66,10 @@ func openWAV(f *file) error {
 			return errors.New("it has no samples")
 		}
 		offset += 8
-		name, size, declared := string(chunk.Name[:]), int64(chunk.Size), order.Uint32(riff[4:])
-		switch unfinished := size == 0 && (int64(declared) <= offset || isPlaceholderSize(declared)); {
+		name, size, riffSize := string(chunk.Name[:]), int64(chunk.Size), order.Uint32(riff[4:])
+		// The size of the samples may be elsewhere or missing. RF64 keeps it in the ds64 chunk. If the encoder never
+		// filled it in, leaving zero or a placeholder, the samples extend to the end of the file.
+		switch unfinished := size == 0 && (int64(riffSize) <= offset || isPlaceholderSize(riffSize)); {
 		case name == "data" && ds64.Samples > 0:
 			size = ds64.Samples
 		case name == "data" && (unfinished || isPlaceholderSize(chunk.Size) && size > f.size-offset):

@@ -72,6 +72,7 @@ type gltfPrimitive struct {
 	Indices, Mode *gltfUint
 }
 
+// openGLTF checks a .gltf or .glb file, records the files that it refers to, and measures its geometry.
 func openGLTF(f *file) error {
 	text, err := readAll(f.in)
 	var embedded []byte
@@ -97,6 +98,8 @@ func openGLTF(f *file) error {
 	if err := g.loadBuffers(f, embedded); err != nil {
 		return cmp.Or(f.referenceErr, err)
 	}
+	// Replace the whole JSON with a copy that has the corrected URIs. In a GLB file, the JSON starts at byte 20, and
+	// the edit also covers the two lengths and the chunk type before it, from byte 8.
 	if g.corrections != nil {
 		edit := Edit{To: int64(len(text)), Text: strings.NewReplacer(g.corrections...).Replace(strings.TrimRight(string(text), " "))}
 		if isGLB { // the header has the lengths of the file and of the JSON, which is padded to 4 bytes

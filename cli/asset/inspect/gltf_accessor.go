@@ -37,6 +37,7 @@ type gltfArray struct {
 	ByteOffset, ComponentType gltfUint
 }
 
+// gltfAccessor describes a typed array, such as vertex positions. Sparse, if present, overrides some of its elements.
 type gltfAccessor struct {
 	gltfArray
 	Count      gltfUint
@@ -106,6 +107,7 @@ func (g *gltf) read(index *gltfUint, width int) elementFunc {
 	dense, s := g.array(a.gltfArray, a.Count, width, a.unit()), a.Sparse
 	s.Values.ComponentType = a.ComponentType
 	indices, sparse := g.array(s.Indices, s.Count, 1, 1), g.array(s.Values, s.Count, width, a.unit())
+	// Give up if a part that the accessor declares, dense or sparse, cannot be read, or if it declares neither.
 	if dense == nil && (a.BufferView != nil || s.Count == 0) || s.Count > 0 && (indices == nil || sparse == nil) {
 		return nil
 	}

@@ -112,11 +112,14 @@ func (g *gltf) pose(p *gltfPrimitive, world *transform, joints []transform) func
 
 // addPrimitive adds the vertices and triangles of a primitive, or its declared bounding box if they are compressed.
 func (g *gltf) addPrimitive(p *gltfPrimitive, world transform, joints []transform) {
+	// A corner is one use of a vertex: an entry of the indices, or the vertex itself if there are none.
 	accessor, positions, indices := lookup(g, g.Accessors, *p.Attributes["POSITION"]), g.read(p.Attributes["POSITION"], 3), g.read(p.Indices, 1)
 	corners, mode := int(lookup(g, g.Accessors, *cmp.Or(p.Indices, p.Attributes["POSITION"])).Count), *cmp.Or(p.Mode, new(gltfUint(triangleList)))
 	triangles := map[gltfUint]int{triangleList: corners / 3, triangleStrip: max(corners-2, 0), triangleFan: max(corners-2, 0)}[mode]
 	g.mesh.triangles += int64(triangles)
 	pose := g.pose(p, &world, joints)
+	// Each primitive costs a fixed amount of work, which bounds the number of instances. If the positions or indices
+	// are compressed, or too much work has been done, include only the eight corners of the declared bounding box.
 	if g.work += 16; positions == nil || p.Indices != nil && indices == nil || g.work+corners > maxWork {
 		if len(accessor.Min) != 3 || len(accessor.Max) != 3 || g.work > 2*maxWork {
 			g.err = cmp.Or(g.err, errors.New("its positions have no bounds, or it has millions of instances"))
@@ -127,19 +130,21 @@ func (g *gltf) addPrimitive(p *gltfPrimitive, world transform, joints []transfor
 		}
 		return
 	}
-	var t [3]vector
+	// Slide a window of three corners over the primitive. From the third on, each corner completes a triangle of a
+	// strip or fan; in a list, every third does.
+	var triangle [3]vector
 	for k := 0; k < corners && g.err == nil; k, g.work = k+1, g.work+1 {
 		i := k
 		if indices != nil {
 			i = int(indices(k)[0])
 		}
 		if k <= 2 || mode != triangleFan { // a fan keeps its first corner
-			t[0] = t[1]
+			triangle[0] = triangle[1]
 		}
 		position := positions(i)
-		t[1], t[2] = t[2], pose(i, vector(position[:]))
-		if g.mesh.include(t[2]); k >= 2 && triangles > 0 && (mode != triangleList || k%3 == 2) && g.mesh.triangles <= maxDrawn {
-			g.mesh.drawn = append(g.mesh.drawn, t)
+		triangle[1], triangle[2] = triangle[2], pose(i, vector(position[:]))
+		if g.mesh.include(triangle[2]); k >= 2 && triangles > 0 && (mode != triangleList || k%3 == 2) && g.mesh.triangles <= maxDrawn {
+			g.mesh.drawn = append(g.mesh.drawn, triangle)
 		}
 	}
 }

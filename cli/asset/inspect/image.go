@@ -103,6 +103,7 @@ func openRadiance(f *file) error {
 	if !bytes.HasPrefix(line, []byte("#?")) {
 		return errors.New("it lacks the format's signature")
 	}
+	// The header ends with an empty line. The next line gives the size, such as "-Y 512 +X 1024".
 	for err == nil && strings.TrimSpace(string(line)) != "" {
 		line, err = in.ReadSlice('\n')
 	}
@@ -117,6 +118,8 @@ func openRadiance(f *file) error {
 	if err := f.recordDimensions(width, height); err != nil {
 		return err
 	}
+	// A pixel is three 8-bit mantissas and a shared exponent with a bias of 128, so a channel's value is
+	// mantissa × 2^(exponent-136). total sums the pixels' luminance, with the weights of Rec. 709.
 	small, row, total := blankThumbnail(width, height), make([]byte, 4*width), 0.0
 	for y := range height {
 		if err := readScanline(in, row); err != nil {
@@ -146,6 +149,7 @@ func readScanline(in *bufio.Reader, row []byte) error {
 	if _, err := io.ReadFull(in, row[:4]); err != nil {
 		return io.ErrUnexpectedEOF
 	}
+	// A run-length encoded row starts with the bytes 2, 2 and its width.
 	if width < 8 || row[0] != 2 || row[1] != 2 || int(row[2])<<8|int(row[3]) != width {
 		_, err := io.ReadFull(in, row[4:])
 		return err
@@ -154,6 +158,7 @@ func readScanline(in *bufio.Reader, row []byte) error {
 	for channel := range 4 {
 		for x := 0; x < width; {
 			code, err := in.ReadByte()
+			// A code above 128 repeats one stored byte code-128 times. Any other code counts the literal bytes that follow.
 			n, stored := int(code), int(code)
 			if code > 128 {
 				n, stored = n-128, 1

@@ -20,10 +20,12 @@ const maxDrawn = 1_000_000
 
 // mesh collects the geometry of a model, with y up.
 type mesh struct {
+	// low and high are opposite corners of the bounding box, and points counts the points included in it.
 	low, high vector
 	points    int
 	triangles int64
-	drawn     [][3]vector
+	// drawn holds the triangles for the thumbnail, up to maxDrawn.
+	drawn [][3]vector
 	// unmeasured is set if the extent is unknown, because the geometry's position depends on compressed data.
 	unmeasured bool
 }
@@ -66,6 +68,8 @@ func (m *mesh) render() image.Image {
 	const maxFilled = 1 << 27 // pixels tested, however large the triangles are
 	sinYaw, cosYaw := math.Sincos(-0.6)
 	sinTilt, cosTilt := math.Sincos(0.45)
+	// Scale the bounding box's diagonal to just fit the image. project returns a point's pixel column, its row, and a
+	// depth that grows towards the viewer.
 	scale := 0.98 * side / math.Hypot(math.Hypot(m.high[0]-m.low[0], m.high[1]-m.low[1]), m.high[2]-m.low[2])
 	project := func(p vector) vector {
 		for axis := range p {
@@ -80,15 +84,18 @@ func (m *mesh) render() image.Image {
 		a, b, c := project(t[0]), project(t[1]), project(t[2])
 		u, v := vector{b[0] - a[0], b[1] - a[1], b[2] - a[2]}, vector{c[0] - a[0], c[1] - a[1], c[2] - a[2]}
 		normal := vector{u[1]*v[2] - u[2]*v[1], u[2]*v[0] - u[0]*v[2], u[0]*v[1] - u[1]*v[0]}
+		// Skip a triangle that is seen edge-on or is not finite, and all triangles once maxFilled is exceeded.
 		if !(math.Abs(normal[2]) > 0) || math.IsInf(normal[2], 0) || filled > maxFilled {
 			continue
 		}
+		// Ambient light, plus diffuse light from a fixed direction on either side of the triangle.
 		light := 0.3 + 0.7*math.Abs(-0.36*normal[0]-0.48*normal[1]+0.8*normal[2])/math.Hypot(math.Hypot(normal[0], normal[1]), normal[2])
 		shade := color.RGBA{uint8(130 * light), uint8(160 * light), uint8(205 * light), 255}
 		for y := pixel(min(a[1], b[1], c[1])); y <= pixel(max(a[1], b[1], c[1])); y++ {
 			for x := pixel(min(a[0], b[0], c[0])); x <= pixel(max(a[0], b[0], c[0])); x++ {
 				filled++
 				dx, dy := float64(x)+0.5-a[0], float64(y)+0.5-a[1]
+				// The pixel's centre is at a + s×u + r×v. Draw it if that is inside the triangle and the nearest so far.
 				s, r := (dx*v[1]-dy*v[0])/normal[2], (dy*u[0]-dx*u[1])/normal[2]
 				if z := a[2] + s*u[2] + r*v[2]; s >= 0 && r >= 0 && s+r <= 1 && z > depthBuffer[y*side+x] {
 					depthBuffer[y*side+x] = z

@@ -34,6 +34,7 @@ func scanStatements(in io.Reader, wanted func(keyword string) bool, visit func(*
 		if end < 0 || !wanted(line[:end]) {
 			continue
 		}
+		// A trailing backslash continues the statement on the next line, unless it is in a comment.
 		for ; strings.HasSuffix(line, `\`) && !strings.Contains(line, " #") && len(line) < 1<<16 && lines.Scan(); n++ {
 			line = line[:len(line)-1] + " " + strings.TrimSpace(lines.Text())
 		}
@@ -84,6 +85,7 @@ func (m *mesh) addFace(vertices []vector, corners []string) error {
 	for k, corner := range corners {
 		number, _, _ := strings.Cut(corner, "/")
 		i, err := strconv.Atoi(number)
+		// Vertices are numbered from 1. A negative number counts back from the latest vertex.
 		if i < 0 {
 			i += len(vertices) + 1
 		}
@@ -134,6 +136,7 @@ func (f *file) openLibraries(s *statement) error {
 	for i, reference := range references {
 		known := len(f.References)
 		name, plain := f.addReference(f.name, reference)
+		// Scan a library for textures only the first time that it is referred to.
 		if references[i], edited = plain, edited || !isPlain(reference, plain); len(f.References) > known {
 			if err := f.openMaterials(name); err != nil {
 				return fmt.Errorf("%s: %w", name, err)

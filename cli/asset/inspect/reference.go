@@ -52,6 +52,7 @@ func (f *file) locate(from, reference string) string {
 	return ""
 }
 
+// fold normalises the differences between names that find ignores.
 func fold(name string) string {
 	return strings.Join(strings.Fields(strings.ToLower(norm.NFC.String(toSlash(name)))), " ")
 }

@@ -106,6 +106,8 @@ func zipName(f *zip.File) string {
 	if !utf8.ValidString(name) { // macOS writes UTF-8 without declaring it
 		name, _ = charmap.CodePage437.NewDecoder().String(name) // every byte has a character
 	}
+	// An extra field has a 2-byte ID and a 2-byte length. The Unicode path field continues with a version byte, the
+	// CRC-32 of the name that it replaces, and the new name from byte 9. A stale field has the wrong CRC.
 	for extra := f.Extra; len(extra) >= 4; {
 		end := min(4+int(binary.LittleEndian.Uint16(extra[2:])), len(extra))
 		if binary.LittleEndian.Uint16(extra) == unicodePath && end > 9 && binary.LittleEndian.Uint32(extra[5:]) == crc32.ChecksumIEEE([]byte(f.Name)) {

@@ -61,6 +61,7 @@ func (d *Downloader) Fetch(ctx context.Context, item *Item) error {
 	if !loop.ValidAssetPath(item.Path) {
 		return errors.New("its URL names no file: add a column file, with a name such as chair.glb")
 	}
+	// Each item has a directory with a stable name, so that a later run finds its complete or partial file.
 	root := filepath.Join(d.Dir, fmt.Sprintf("%x", sha256.Sum256([]byte(item.URL+"\n"+item.Declared.Name+"\n"+item.Declared.Digest.String())))[:32])
 	complete, partial := filepath.Join(root, item.Path), filepath.Join(root, ".partial")
 	if _, err := os.Stat(complete); err == nil {
@@ -72,6 +73,7 @@ func (d *Downloader) Fetch(ctx context.Context, item *Item) error {
 	}
 	limited, cancel := context.WithTimeoutCause(ctx, d.Timeout, fmt.Errorf("the download takes more than %v (--timeout); the same command continues it", d.Timeout))
 	defer cancel()
+	// Retry temporary errors with exponential backoff. An attempt that gets further than any before resets the count.
 	for failures, furthest := 0, int64(0); ; {
 		size, err := d.attempt(limited, item, partial)
 		if err == nil {
@@ -138,6 +140,8 @@ func (d *Downloader) attempt(ctx context.Context, item *Item, partial string) (s
 	if err != nil {
 		return 0, err
 	}
+	// Resume a partial file only if a change on the server would be noticed: by the checksum, or by the validator,
+	// which is the ETag or Last-Modified header saved when the download began.
 	request.Header.Set("Accept-Encoding", "identity")   // ranges count the stored bytes
 	validator, _ := os.ReadFile(partial + "-validator") // empty if there is none
 	if info, err := os.Stat(partial); err == nil && info.Size() > 0 && (len(validator) > 0 || !item.Declared.Digest.IsZero()) {
@@ -151,6 +155,7 @@ func (d *Downloader) attempt(ctx context.Context, item *Item, partial string) (s
 		return size, retryable(err)
 	}
 	defer response.Body.Close()
+	// The server either sends the whole file, which replaces the partial one, or continues where that ends.
 	flags := os.O_WRONLY | os.O_CREATE | os.O_APPEND
 	switch status := response.StatusCode; {
 	case status == http.StatusOK:
@@ -177,6 +182,7 @@ func (d *Downloader) attempt(ctx context.Context, item *Item, partial string) (s
 		return size, err
 	}
 	defer func() { err = errors.Join(err, file.Close()) }()
+	// A download from the start saves its validator for later attempts.
 	if size == 0 {
 		if validator = []byte(response.Header.Get("ETag")); len(validator) == 0 || validator[0] == 'W' { // If-Range does not accept a weak ETag
 			validator = []byte(response.Header.Get("Last-Modified"))

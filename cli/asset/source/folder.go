@@ -37,6 +37,7 @@ var notice = regexp.MustCompile(`(?i)^(readme|licen[cs]e|copying|notice|credits|
 // files of unknown formats separately. An item is named by its path without the extension, if that is unique, and
 // tagged with the names of its directories.
 func Folder(root string, fsys fs.FS, all bool) (items []Item, unknown []string, err error) {
+	// stems counts the files by their path without the extension, both under "STEM" and under "KIND STEM".
 	stems := map[string]int{}
 	err = fs.WalkDir(fsys, ".", func(name string, d fs.DirEntry, err error) error {
 		hidden := err == nil && name != "." && (strings.HasPrefix(d.Name(), ".") || d.Name() == "__MACOSX")
@@ -56,7 +57,8 @@ func Folder(root string, fsys fs.FS, all bool) (items []Item, unknown []string, 
 		return nil
 	})
 	for i := range items {
-		// A model keeps its short name beside a texture or a preview.
+		// Items that share a stem are named by their whole path. The exception is the only model with that stem, which
+		// keeps its short name beside a texture or a preview.
 		if item := &items[i]; stems[item.Declared.Name] > 1 && (inspect.Kind(item.Path) != "model" || stems["model "+item.Declared.Name] > 1) {
 			item.Declared.Name = item.Path
 		}
@@ -95,21 +97,22 @@ func Row(dir string, number int, row map[string]string) (item Item) {
 			item.Declared.Attributes[name] = value
 		}
 	}
-	t := &item.Declared
+	declared := &item.Declared
 	fields["path"] = strings.ReplaceAll(fields["path"], `\`, "/")
-	t.Kind, t.Source, t.License, t.Attribution = fields["kind"], fields["source"], fields["license"], fields["attribution"]
+	declared.Kind, declared.Source, declared.License, declared.Attribution = fields["kind"], fields["source"], fields["license"], fields["attribution"]
 	for tag := range strings.FieldsFuncSeq(strings.Trim(fields["tags"], "[]"), func(r rune) bool { return r == ',' || r == ';' || r == '|' }) {
 		if tag = strings.Trim(tag, ` "'`); tag != "" {
-			t.Tags = append(t.Tags, tag)
+			declared.Tags = append(declared.Tags, tag)
 		}
 	}
+	// Locate the file, by URL if there is one. name becomes the file's name, from which the asset's default is derived.
 	name := filepath.ToSlash(filepath.Clean(fields["path"]))
 	switch {
 	case fields["url"] != "":
 		item.URL = fields["url"]
 		var public string
 		public, name, item.Err = describeURL(item.URL)
-		if t.Source = cmp.Or(t.Source, public); fields["path"] != "" {
+		if declared.Source = cmp.Or(declared.Source, public); fields["path"] != "" {
 			name = path.Base(fields["path"])
 		}
 		item.Path = name
@@ -121,9 +124,9 @@ func Row(dir string, number int, row map[string]string) (item Item) {
 		item.Err = fmt.Errorf("its path %q leaves the table's folder: move the table into a folder that contains all files", name)
 		name = path.Base(name)
 	}
-	t.Name = cmp.Or(fields["name"], stem(name), fmt.Sprintf("row %d", number))
+	declared.Name = cmp.Or(fields["name"], stem(name), fmt.Sprintf("row %d", number))
 	if sum := fields["sha256"]; sum != "" && item.Err == nil {
-		t.Digest, item.Err = loop.ParseDigest("sha256:" + strings.TrimPrefix(strings.ToLower(sum), "sha256:"))
+		declared.Digest, item.Err = loop.ParseDigest("sha256:" + strings.TrimPrefix(strings.ToLower(sum), "sha256:"))
 	}
 	return item
 }
