@@ -23,6 +23,7 @@ func (e *Export) cardPath() string {
 	return filepath.Join(e.target.dir, cardFile)
 }
 
+// writeCard writes the card: YAML front matter that tells `datasets` how to load the shards, then a page for readers.
 func (e *Export) writeCard(d *Description) error {
 	shards := "*." + e.target.format.ext
 	if e.target.format.table {
@@ -33,6 +34,7 @@ func (e *Export) writeCard(d *Description) error {
 	if d.Lineage.Origin != "real" {
 		card.WriteString("tags:\n- synthetic\n")
 	}
+	// Only formats that consist of shards are loaded by `datasets`. The others, coco and yolo, have a finish step.
 	if e.target.format.finish == nil {
 		split := "train"
 		if d.Split == loop.Evaluation.String() {
@@ -120,6 +122,7 @@ func (e *Export) columns() (out []column) {
 			mergeColumnType(all, member, f)
 		}
 	}
+	// Declare for each member a type that loads its values unchanged, and warn where there is none.
 	isJSONL, metadata := e.o.Format == "jsonl", metadataFeature(&e.header)
 	for _, member := range slices.Sorted(maps.Keys(all)) {
 		f := all[member].losslessType(isJSONL, false)
@@ -142,6 +145,7 @@ func (e *Export) columns() (out []column) {
 		}
 		out = append(out, column{member, f})
 	}
+	// The type Json rounds numbers. In JSON Lines, one column of that type affects the numbers of all columns.
 	anyHasJSON := metadata.hasJSON() || slices.ContainsFunc(out, column.hasJSON)
 	for _, c := range out {
 		if all[c.name].Fine && (c.hasJSON() || isJSONL && anyHasJSON) {

@@ -63,6 +63,7 @@ func (e *Export) indexClasses(ctx context.Context, clip bool) (*classIndex, erro
 	if images > 0 && c.unlabelled == images {
 		return nil, e.unlabelledError()
 	}
+	// The server numbers the classes. If it rejects the request, fall back to the local order.
 	local := e.orderClasses(found)
 	space, _, _ := strings.Cut(e.header.Space, "@")
 	var err error
@@ -114,6 +115,7 @@ func mergeClass(c *loop.ObjectClass, o *annotation.Object) {
 			c.Keypoints = slices.Insert(c.Keypoints, next, name)
 		}
 	}
+	// An object that has all of the class's keypoints determines their order.
 	if len(order) >= len(c.Keypoints) {
 		c.Keypoints = slices.Clone(order)
 	}
@@ -133,6 +135,7 @@ func mergeClass(c *loop.ObjectClass, o *annotation.Object) {
 // orderClasses returns the classes in the order in which new ones are numbered. If all are levels of one factor, it
 // returns all of that factor's levels in order, including unused ones. Otherwise it sorts by name.
 func (e *Export) orderClasses(found map[string]*loop.ObjectClass) (classes []loop.ObjectClass) {
+	// Names that are integers come first, in numerical order.
 	names := slices.SortedFunc(maps.Keys(found), func(a, b string) int {
 		x, errA := strconv.Atoi(a)
 		y, errB := strconv.Atoi(b)

@@ -72,6 +72,8 @@ func finishCOCO(ctx context.Context, e *Export) error {
 	out := bufio.NewWriter(file)
 	info, _ := json.Marshal(map[string]any{"description": e.target.head.Dataset, "version": e.target.head.Manifest.String()})
 	fmt.Fprintf(out, `{"info":%s,"licenses":[],"images":[`, info)
+	// writeList writes the elements of a JSON array, as items passes them to add. The document has three arrays: images,
+	// annotations and categories. The first two each read the shards, and forEachImage gives both the same image IDs.
 	writeList := func(items func(add func(item any) error) error) error {
 		separator := "\n"
 		return items(func(item any) error {
@@ -144,6 +146,7 @@ func finishCOCO(ctx context.Context, e *Export) error {
 	return err
 }
 
+// toCOCO converts an object of an image to an annotation. COCO numbers categories from 1.
 func (c *classIndex) toCOCO(id, image int64, record *imageRecord, o *annotation.Object) cocoAnnotation {
 	a := cocoAnnotation{ID: id, Image: image, Category: c.number[o.Class] + 1, Box: o.Box, Area: cmp.Or(o.Area, o.Box.Width*o.Box.Height), Crowd: boolToInt(o.Crowd)}
 	if o.Segmentation != nil {

@@ -86,6 +86,7 @@ type (
 var mediaTypes = map[string]string{"tar": "application/x-tar", "parquet": "application/x-parquet", "ndjson": "application/jsonlines", "jsonl": "application/jsonlines",
 	"json": "application/json", "txt": "text/plain", "png": "image/png", "jpg": "image/jpeg", "jpeg": "image/jpeg", "webp": "image/webp"}
 
+// writeCroissant writes croissantFile. It lists the shards and, for parquet and webdataset, how to read their records.
 func (e *Export) writeCroissant(d *Description) error {
 	c := croissant{Context: json.RawMessage(croissantContext), Type: "sc:Dataset", Name: d.Dataset, Description: d.summary(),
 		ConformsTo: "http://mlcommons.org/croissant/1.1", Version: versionOf(d.Dataset) + ".0.0", URL: "urn:hone:" + d.Manifest.String(),
@@ -121,6 +122,7 @@ func (e *Export) writeCroissant(d *Description) error {
 		}
 		c.RecordSets = append(c.RecordSets, r)
 	case e.target.format.finish == nil:
+		// WebDataset: each member is a set of files inside the tars, with a record set of their names and contents.
 		for _, m := range members {
 			addFileSet("files/"+m, "*."+m, cmp.Or(mediaTypes[m[strings.LastIndexByte(m, '.')+1:]], "application/octet-stream"))
 			text := &feature{Type: "string"}

@@ -1,6 +1,9 @@
 // Package export writes dataset versions in the formats that training jobs read. It runs on the client and uses only
 // the public API.
 //
+// A member is one file of a sample, named by its extension, such as png or boxes.json. A table is a format that has a
+// column for each member (parquet). `datasets` is Hugging Face's library of that name.
+//
 // # What it owns
 //
 //	DIR/NAME-000000.EXT         complete shards: tar (webdataset), parquet or jsonl

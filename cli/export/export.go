@@ -172,6 +172,7 @@ func (e *Export) Run(ctx context.Context, p Progress) (*Description, error) {
 	return out, nil
 }
 
+// run writes the manifest, the shards and then the files that describe them. It skips what an earlier run completed.
 func (e *Export) run(ctx context.Context) (*Description, error) {
 	if n := len(e.target.shards); n > 0 {
 		e.progress.note("Verifying the existing export (shards: %d).", n)
@@ -180,6 +181,7 @@ func (e *Export) run(ctx context.Context) (*Description, error) {
 	if err != nil {
 		return nil, err
 	}
+	// A complete export in olderFormat can only be verified.
 	if e.target.legacy != nil {
 		if len(damaged) > 0 {
 			return nil, loop.Conflict("--to", "%s in %s is damaged or gone, and was written by an older hone with a different shard layout; export into another directory", e.target.shards[damaged[0]].File, e.o.Dir)
@@ -255,6 +257,7 @@ func (e *Export) fetchShards(ctx context.Context, damaged []int) error {
 	}
 	defer rows.discard()
 	w := &sharder{e: e}
+	// When resuming, take over the columns of the existing shards.
 	for _, s := range e.target.shards {
 		if s.Space != "" && s.Space != e.header.Space {
 			return loop.Conflict("--to", "%s has shards that use space %s, but the samples now use %s: export into another directory", e.o.Dir, s.Space, e.header.Space)
@@ -268,6 +271,7 @@ func (e *Export) fetchShards(ctx context.Context, damaged []int) error {
 			}
 		}
 	}
+	// rewrite writes shard i again, with the same samples.
 	rewrite := func(i int) error {
 		w.number, w.rewriting = i, true
 		w.first = lists.SumOf(e.target.shards[:i], func(s Shard) int64 { return s.Samples })
@@ -279,6 +283,7 @@ func (e *Export) fetchShards(ctx context.Context, damaged []int) error {
 			return err
 		}
 	}
+	// Append the missing shards. After that all columns are known, and table shards that differ are rewritten.
 	w.number, w.rewriting = len(e.target.shards), false
 	w.first, _ = e.written()
 	if err := e.fetch(ctx, rows, w, e.samples()); err != nil {
@@ -309,6 +314,8 @@ func (e *Export) fetch(ctx context.Context, rows *listing, w *sharder, until int
 	}
 }
 
+// fetchFrom downloads the samples from the first of w's current shard up to position until, in batches, and passes them
+// to w.
 func (e *Export) fetchFrom(ctx context.Context, rows *listing, w *sharder, until int64) error {
 	for position := w.first; position < until; {
 		batch := make([]api.Row, min(api.MaxWanted, until-position))

@@ -75,6 +75,8 @@ func lineOf(members []loop.Member) (map[string]json.RawMessage, error) {
 		if err != nil {
 			return nil, err
 		}
+		// Use the first of these whose keys are free: a conversation's own keys (or "messages", if it is a bare list), the
+		// member's name without its extension, its whole name.
 		key, entries := lineKey(m.Ext), map[string]json.RawMessage{}
 		if extensionOf(m.Ext) == "json" && chat.Parse(value) != nil {
 			if json.Unmarshal(value, &entries) != nil && !slices.Contains(trainerKeys, key) {

@@ -49,6 +49,7 @@ func (e *Export) list(ctx context.Context) (_ *listing, err error) {
 			l.discard()
 		}
 	}()
+	// In one pass over the rows: check each, record what the order and the column types depend on, and spool it.
 	cover := newFactorCover(&header)
 	sets := newGrouping(header.Levels[e.o.ShardBy])
 	lines := bufio.NewWriterSize(l.file.file, writeBuffer)
@@ -91,6 +92,7 @@ func (e *Export) list(ctx context.Context) (_ *listing, err error) {
 	if n < e.dataset.Samples {
 		return nil, fmt.Errorf("the server sent %d rows of %d", n, e.dataset.Samples)
 	}
+	// Order the rows: shuffle them or not, group them by shard set, and drop the erased ones.
 	if e.o.Order == OrderShuffled {
 		l.order = shuffled(n, uint64(e.o.OrderSeed), cover.selected())
 	} else {

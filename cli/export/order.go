@@ -37,6 +37,7 @@ func shuffled(n int64, seed uint64, first []int64) []int64 {
 	}
 	random, rest := rand.NewPCG(seed, 0), order[len(first):]
 	for i := len(rest) - 1; i > 0; i-- { // Fisher-Yates
+		// The high half of the product is a random integer from 0 to i.
 		j, _ := bits.Mul64(random.Uint64(), uint64(i)+1)
 		rest[i], rest[j] = rest[j], rest[i]
 	}

@@ -63,7 +63,8 @@ func (t *parquetTable) write(group []entry, members []string) error {
 			c.appendValue(t.rows.Field(i), x.row)
 		}
 	}
-	// There may be thousands of member columns, and each sample has only a few of them.
+	// There may be thousands of member columns, and each sample has only a few of them. So a column is padded with
+	// nulls only before it gets a value, and at the end of the group.
 	for n, x := range group {
 		for _, m := range x.sample.Members {
 			values := t.rows.Field(columnOf[m.Ext])
@@ -250,6 +251,7 @@ func rowColumns(h *api.RowsHeader) []parquetColumn {
 			}))
 		}
 		columns = append(columns, text(name, func(r *api.Row) (string, bool) { // null if the factor is unknown
+			// A factor that does not apply to the sample has no entry, and gets AbsentName. An unknown one has a nil entry.
 			value, applies := r.Scenario[f.Name]
 			level, _ := value.(string)
 			return cmp.Or(r.Levels[f.Name], level, loop.AbsentName), !applies || value != nil

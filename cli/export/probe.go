@@ -43,6 +43,7 @@ func (s *factorCover) add(number int64, row *api.Row) {
 
 // selected returns the selected row numbers in ascending order.
 func (s *factorCover) selected() (first []int64) {
+	// Visit the sets with the most factors first, and take the rows of each set that covers a further factor.
 	keys := slices.SortedFunc(maps.Keys(s.rows), func(a, b string) int {
 		return cmp.Or(cmp.Compare(strings.Count(b, "\x01"), strings.Count(a, "\x01")), cmp.Compare(a, b))
 	})
@@ -69,6 +70,7 @@ func orderForProbe(h *api.RowsHeader, group []entry) []entry {
 		key := strings.Join(lists.Map(x.sample.Members, func(m loop.Member) string { return m.Ext }), "\n")
 		byMembers[key] = append(byMembers[key], i)
 	}
+	// Prefer a list of members that at least probeSamples samples share, and then the longest list.
 	best := slices.MaxFunc(slices.Sorted(maps.Keys(byMembers)), func(a, b string) int {
 		cappedCount := func(key string) int { return min(probeSamples, len(byMembers[key])) }
 		return cmp.Or(cmp.Compare(cappedCount(a), cappedCount(b)), cmp.Compare(strings.Count(a, "\n"), strings.Count(b, "\n")))

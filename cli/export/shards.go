@@ -91,6 +91,7 @@ type sharder struct {
 	groupBytes int64
 }
 
+// put adds a sample. It first ends the current shard if the sample belongs to another set or would exceed a limit.
 func (w *sharder) put(ctx context.Context, row *api.Row, s *api.Sample) error {
 	size := lists.SumOf(s.Members, func(m loop.Member) int64 { return int64(len(m.Bytes)) })
 	set := w.e.setOf(row)

@@ -199,6 +199,7 @@ func (t *target) openJournal() (err error) {
 	}
 	validBytes := int64(0)
 	lines := bufio.NewReader(t.journal)
+	// The first line is the export's Head, and each further line is a Shard.
 	for n := 0; ; n++ {
 		line, err := lines.ReadBytes('\n')
 		if err != nil && !errors.Is(err, io.EOF) {

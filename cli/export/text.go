@@ -43,6 +43,7 @@ func withoutLoneSurrogates(text []byte) []byte {
 		return nil
 	}
 	repaired := escape.ReplaceAllFunc(text, func(m []byte) []byte {
+		// Of escape's three alternatives, only a lone surrogate has this length. The other two are matched just to skip them.
 		if len(m) == len(`\ufffd`) {
 			return []byte(`\ufffd`)
 		}
