@@ -69,6 +69,7 @@ func FindImages(ctx context.Context, dir string) (*Images, error) {
 	if err != nil {
 		return nil, err
 	}
+	// Sorting by a hash of the path is a repeatable shuffle, so the first MaxReal images are the fixed random subset.
 	slices.SortFunc(found, func(a, b string) int {
 		x, y := sha256.Sum256([]byte(a)), sha256.Sum256([]byte(b))
 		return bytes.Compare(x[:], y[:])

@@ -67,7 +67,8 @@ type Import struct {
 	errs          []error
 	omittedErrs   int // errors beyond maxErrors, which are only counted
 
-	// The unit being assembled.
+	// The unit being assembled. first is the index of its first example, and count the number of examples in it. bundle
+	// holds their members, and rows a JSON line for each.
 	first  uint64
 	bundle []byte
 	rows   bytes.Buffer
@@ -232,12 +233,14 @@ func (i *Import) scenario(x *labelledExample, tally bool) map[string]any {
 			continue
 		}
 		code, _, ok := api.ReadLevel(factor, value)
+		// A string that is not exactly a level may be another spelling of one.
 		if text, isString := value.(string); isString && !ok && factor.Kind != loop.Numeric {
 			if level, found := spec.LevelOf(text, spec.LevelNames(factor)); found {
 				value = level
 				code, _, ok = api.ReadLevel(factor, value)
 			}
 		}
+		// A number outside the factor's range is kept in the scenario, but tallied as unlisted under a description.
 		if x, err := strconv.ParseFloat(fmt.Sprint(value), 64); !ok && err == nil && factor.Beyond(x) != "" {
 			scenario[factor.Name], value = x, factor.Beyond(x)+" (kept without a bin)"
 		}

@@ -92,6 +92,8 @@ func (s *Source) openRecords(columns []string, records iter.Seq2[record, error],
 			}
 		}
 	}
+	// Without a path or ID column, examples are named by their row. That is an error if every column is a factor, so
+	// that the examples would have no content, or if some column seems to name files.
 	if o.Path == "" && o.ID == "" && (!slices.ContainsFunc(columns, func(c string) bool { return spec.FactorOf(space, c) == nil }) || s.hasFileName(first.values)) {
 		return &loop.Error{Field: s.name, Problem: "no column names a file or an example", Remedy: "specify one with --path or --id; it has " + strings.Join(columns[:min(len(columns), 20)], ", ")}
 	}

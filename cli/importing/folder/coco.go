@@ -220,6 +220,7 @@ func (c *COCO) checkImages() error {
 }
 
 func (c *COCO) listClasses() {
+	// Comparing lengths first sorts decimal IDs numerically.
 	for _, id := range slices.SortedFunc(maps.Keys(c.categories), func(a, b string) int { return cmp.Or(len(a)-len(b), cmp.Compare(a, b)) }) {
 		k := c.categories[id]
 		class := loop.ObjectClass{Keypoints: k.Keypoints}

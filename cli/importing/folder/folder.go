@@ -209,12 +209,15 @@ func mergeSiblingDirs(examples map[string][]File) {
 				break // the example is itself in an image folder
 			}
 			slices.Sort(imageDirsIn[path.Dir(dir)])
+			// Look for an example with the same relative path in an image folder beside dir.
 			i := slices.IndexFunc(imageDirsIn[path.Dir(dir)], func(images string) bool { return examples[images+strings.TrimPrefix(name, dir)] != nil })
 			if i < 0 {
 				continue
 			}
 			target := imageDirsIn[path.Dir(dir)][i] + strings.TrimPrefix(name, dir)
 			for _, f := range examples[name] {
+				// A metadata file such as labels/a.txt keeps its member name if that is free. Any other file is prefixed with
+				// its folder's name: masks/a.png becomes masks.png.
 				taken := slices.ContainsFunc(examples[target], func(o File) bool { return o.Ext == f.Ext })
 				if taken || !isMetadata(f.Ext) {
 					f.Ext = strings.ToLower(path.Base(dir)) + "." + f.Ext
