@@ -55,6 +55,8 @@ const maxSpellings = 200
 // most frequent one.
 func foldSpellings(col *columnScan, sample []valueCount) candidate {
 	c := candidate{kind: KindText, sql: col.raw}
+	// Strings with the same key are spellings of one word. If all strings are words for yes or no, the key is their
+	// meaning. Otherwise it is the folded string, except for strings whose case seems to matter.
 	key := spec.Fold
 	if !slices.ContainsFunc(sample, func(s valueCount) bool { _, ok := spec.Truth(s.text); return !ok }) {
 		c.kind = KindYesNo
@@ -73,6 +75,7 @@ func foldSpellings(col *columnScan, sample []valueCount) candidate {
 			return spec.Fold(s)
 		}
 	}
+	// Build an SQL CASE that maps each variant to the first, and so most frequent, string with its key.
 	canonicalOf := make(map[string]string)
 	var cases strings.Builder
 	var example string

@@ -62,13 +62,13 @@ type Encoded struct {
 // yields an error that names the flag.
 func (t *LoadedTable) Encode(ctx context.Context, s Selection) (*Encoded, error) {
 	c := &Encoded{table: t}
-	var e expression
+	var errorExpr expression
 	var err error
 	if s.Error != "" {
-		if e, err = t.expression(ctx, "error", s.Error); err != nil {
+		if errorExpr, err = t.expression(ctx, "error", s.Error); err != nil {
 			return nil, err
 		}
-		if err := t.checkError(ctx, &e); err != nil {
+		if err := t.checkError(ctx, &errorExpr); err != nil {
 			return nil, err
 		}
 	}
@@ -85,6 +85,8 @@ func (t *LoadedTable) Encode(ctx context.Context, s Selection) (*Encoded, error)
 			}
 		}
 	}
+	// Sort the columns into possible factors and those that the error is computed from. The latter must not be searched,
+	// but are encoded too, for Rows.Told. With a deployment file, the levels are chosen from the rows of both files.
 	var columns, errorColumns []Column
 	relation, all := "evals", t.Columns
 	if t.pooled != nil {
@@ -98,7 +100,7 @@ func (t *LoadedTable) Encode(ctx context.Context, s Selection) (*Encoded, error)
 		}
 		switch {
 		case len(s.Factors) > 0 && !listedIn(s.Factors), listedIn(s.Ignore), fileColumn != nil && fileColumn.list != "":
-		case listedIn(e.columns):
+		case listedIn(errorExpr.columns):
 			c.LeftOut = append(c.LeftOut, LeftOut{column.Name, "--error uses it", true})
 			errorColumns = append(errorColumns, column)
 		case listedIn(t.compared):
@@ -109,6 +111,7 @@ func (t *LoadedTable) Encode(ctx context.Context, s Selection) (*Encoded, error)
 			columns = append(columns, column)
 		}
 	}
+	// Choose the levels of each column from its statistics.
 	profiles, err := t.profiles(ctx, relation, slices.Concat(columns, errorColumns))
 	if err != nil {
 		return nil, err
@@ -121,10 +124,11 @@ func (t *LoadedTable) Encode(ctx context.Context, s Selection) (*Encoded, error)
 	if err != nil {
 		return nil, err
 	}
-	c.factors, c.LeftOut, c.errorSQL, profiles = factors, append(c.LeftOut, leftOut...), e.text, profiles[:len(columns)]
+	c.factors, c.LeftOut, c.errorSQL, profiles = factors, append(c.LeftOut, leftOut...), errorExpr.text, profiles[:len(columns)]
+	// Infer what the user did not say: a column to group by, a column that names the rows, and missing values that matter.
 	if s.AutoGroup && s.Group == "" {
 		if s.Group, err = c.groupByRepeats(ctx, profiles, s.Factors); err != nil {
-			return nil, e.evalError(ctx, err)
+			return nil, errorExpr.evalError(ctx, err)
 		}
 	}
 	c.noteClasses()
@@ -133,10 +137,11 @@ func (t *LoadedTable) Encode(ctx context.Context, s Selection) (*Encoded, error)
 	}
 	if s.Search {
 		if err := c.addMissingIndicators(ctx, profiles); err != nil {
-			return nil, e.evalError(ctx, err)
+			return nil, errorExpr.evalError(ctx, err)
 		}
 	}
-	if err := t.readCodes(ctx, "evals", c, slices.Concat(c.factors, errorFactors), &e, s.Group); err != nil {
+	// Read the codes of all rows, with the error's columns after the factors, and then separate the two again.
+	if err := t.readCodes(ctx, "evals", c, slices.Concat(c.factors, errorFactors), &errorExpr, s.Group); err != nil {
 		return nil, err
 	}
 	c.dropUnknown(s.Search)
@@ -241,6 +246,7 @@ func (t *LoadedTable) factors(ctx context.Context, relation string, profiles []p
 			reason = fmt.Sprintf("there are %d factors already", loop.MaxFactors)
 		}
 		if reason != "" {
+			// Constant columns and unique identifiers are Redundant.
 			leftOut = append(leftOut, LeftOut{p.Name, reason, p.family != unsupportedFamily && p.distinct <= 1 || p.looksLikeID() && p.distinct == p.nonNull && p.spaces < 1})
 			continue
 		}
@@ -266,6 +272,7 @@ func (t *LoadedTable) factors(ctx context.Context, relation string, profiles []p
 func (t *LoadedTable) readCodes(ctx context.Context, relation string, c *Encoded, factors []codedColumn, e *expression, group string) error {
 	c.Space = &loop.Space{Name: "rows"}
 	c.Codes = make([][]loop.Code, len(factors))
+	// The query's columns are the error, the group, the code of each factor and, if paired, the baseline's error.
 	columns := []string{cmp.Or(e.text, "0::DOUBLE"), "NULL::VARCHAR"}
 	if group != "" {
 		columns[1] = ident(group) + "::VARCHAR"

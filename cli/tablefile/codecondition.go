@@ -28,6 +28,8 @@ func (p *profile) levelCondition(levels []loop.Level, values []valueCount) func(
 	column, text := quoteIfNeeded(p.Name), func(l int) string { return literal(values[l].text) }
 	switch {
 	case p.family == timestampFamily || p.family == timeOfDayFamily:
+		// The levels are calendar periods or hours, so the condition compares p.value, the SQL that formats a time as its
+		// period. For readability, the plain column replaces the check for infinite timestamps in it.
 		plain := column
 		if p.Type != "DATE" && p.Type != "TIMESTAMP" && p.family == timestampFamily {
 			plain += "::TIMESTAMP"

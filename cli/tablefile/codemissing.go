@@ -31,6 +31,7 @@ func (c *Encoded) addMissingIndicators(ctx context.Context, profiles []profile) 
 		if err != nil {
 			return err
 		}
+		// A correlation times √n is approximately its z-score.
 		if significant := func(correlation float64) bool { return correlation*math.Sqrt(n) >= 2 }; !significant(errorCorr) && !significant(unknownCorr) {
 			continue
 		}

@@ -94,6 +94,8 @@ func (t *LoadedTable) joinBaseline(ctx context.Context, source *LoadedTable, b B
 		}
 		t.compared = []string{b.Column}
 	}
+	// The source may be another DuckDB instance, so the baseline's rows travel through a Parquet file. Only the columns
+	// that both tables have can identify an example.
 	var shared, copied []string
 	for _, c := range t.Columns {
 		if s := familyOf(c.Type); source.Has(c.Name) && s != unsupportedFamily {
@@ -108,6 +110,7 @@ func (t *LoadedTable) joinBaseline(ctx context.Context, source *LoadedTable, b B
 	if _, err := t.conn.ExecContext(ctx, "CREATE VIEW baseline AS FROM read_parquet("+file+")"); err != nil {
 		return "", err
 	}
+	// If one table holds both models, keep only the model's rows, now that the baseline's are copied.
 	if b.Column != "" {
 		modelFilter, err := t.modelCondition(ctx, b.Column, b.Model)
 		if err == nil {

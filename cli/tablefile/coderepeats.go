@@ -58,6 +58,7 @@ func (c *Encoded) measureGroups(ctx context.Context, p *profile) (r groupStats, 
 // note suggests --group.
 func (c *Encoded) groupByRepeats(ctx context.Context, profiles []profile, requested []string) (string, error) {
 	const minEffect = 1.15
+	// best is the column to group by, and suspect the one to warn of. Each has the largest design effect of its kind.
 	var best, suspect groupStats
 	for i := range profiles {
 		p := &profiles[i]
@@ -71,6 +72,9 @@ func (c *Encoded) groupByRepeats(ctx context.Context, profiles []profile, reques
 		factorIndex := slices.IndexFunc(c.factors, func(f codedColumn) bool { return f.column.Name == p.Name })
 		searched := factorIndex >= 0 && c.factors[factorIndex].factor.Kind != loop.Numeric || slices.Contains(requested, p.Name)
 		balanced := r.smallest == r.largest
+		// Skip a column if its groups barely matter, or one of them has over a tenth of the rows. Group by it if its values
+		// are not searched as levels and it is clearly an identifier: by its name, or because it is no factor and every value
+		// has the same number of rows. Any one of these signs is enough for a warning, given 100 groups.
 		switch {
 		case r.designEffect < minEffect || r.largest*10 > float64(p.nonNull):
 		case !searched && (p.looksLikeID() || balanced && factorIndex < 0):

@@ -12,9 +12,11 @@ import (
 )
 
 var (
+	// digitsDate has the groups: number, separator, number, separator, number, separator before the time, time.
 	digitsDate = regexp.MustCompile(`^(\d{1,4})([-/.])(\d{1,2})([-/.])(\d{1,4})(?:([T ]|, ?)(.+))?$`)
-	clock      = regexp.MustCompile(`^\d{1,2}:\d{2}(:\d{2}([.]\d+)?)?( ?[AaPp][Mm])?$`)
-	zone       = regexp.MustCompile(`(Z|[-+]\d{2}(:?\d{2})?| UTC| GMT)$`)
+	// clock has the groups: seconds, their fraction, AM or PM.
+	clock = regexp.MustCompile(`^\d{1,2}:\d{2}(:\d{2}([.]\d+)?)?( ?[AaPp][Mm])?$`)
+	zone  = regexp.MustCompile(`(Z|[-+]\d{2}(:?\d{2})?| UTC| GMT)$`)
 )
 
 // clockFormat returns the strptime format of a time of day, or "" if s is not one.
@@ -114,6 +116,7 @@ func dateCandidates(rawSQL string, sample []valueCount, col *columnScan) []candi
 	if d.iso && d.orders["dmy"] == nil && (col.declaration.detail == "" || col.declaration.detail == "ymd") {
 		return []candidate{d.isoCandidate(rawSQL)}
 	}
+	// Propose each order of day, month and year that was seen. The caller finds out which of them parse all rows.
 	var candidates []candidate
 	for _, order := range []string{"dmy", "mdy", "ymd"} {
 		formats := d.orders[order]
@@ -140,6 +143,7 @@ func dateCandidates(rawSQL string, sample []valueCount, col *columnScan) []candi
 // isoCandidate returns the candidate that parses ISO 8601 dates.
 func (d *dateFormats) isoCandidate(rawSQL string) candidate {
 	c := candidate{kind: KindDate}
+	// Only text that starts with a four-digit year is cast.
 	guarded := "CASE WHEN " + rawSQL + " >= '1000' AND substr(" + rawSQL + ", 5, 1) IN ('-', '/') THEN " + rawSQL + " END"
 	switch {
 	case d.hasZone:

@@ -19,7 +19,7 @@ func (t *LoadedTable) ReadDeployment(ctx context.Context, path string, r ReadOpt
 	if err != nil {
 		return nil, err
 	}
-	if err := t.alignField(ctx, f); err != nil {
+	if err := t.alignDeployment(ctx, f); err != nil {
 		return nil, err
 	}
 	columns, err := f.createTypedTable(ctx, "field")
@@ -43,9 +43,9 @@ func (t *LoadedTable) ReadDeployment(ctx context.Context, path string, r ReadOpt
 	return f, err
 }
 
-// alignField makes the deployment file use the booleans and spellings of the evaluation table, so that yes
+// alignDeployment makes the deployment file use the booleans and spellings of the evaluation table, so that yes
 // there equals true here.
-func (t *LoadedTable) alignField(ctx context.Context, f *TableFile) error {
+func (t *LoadedTable) alignDeployment(ctx context.Context, f *TableFile) error {
 	for _, evalColumn := range t.Columns {
 		c := f.Column(evalColumn.Name)
 		if c == nil {
@@ -80,6 +80,6 @@ func (t *LoadedTable) EncodeDeployment(ctx context.Context, c *Encoded) (*Encode
 			factors[i].code = "NULL"
 		}
 	}
-	field := &Encoded{}
-	return field, t.readCodes(ctx, "field", field, factors, &expression{}, "")
+	deployment := &Encoded{}
+	return deployment, t.readCodes(ctx, "field", deployment, factors, &expression{}, "")
 }

@@ -125,12 +125,14 @@ func objectTable(members []jsonMember, topLevel bool) nestedTable {
 	d := &document{}
 	switch names, rows := listOf(byName["columns"]), listOf(byName["data"]); {
 	case names != nil && (rows != nil || string(byName["data"]) == "[]") && (len(rows) == 0 || rows[0][0] != '{'):
+		// pandas' orient split: {"columns": [names], "data": [rows]}. Rows are padded or cut to the number of names.
 		d.names = lists.Map(names, cellOf)
 		for _, r := range rows {
 			cells := lists.Map(listOf(r), cellOf)
 			d.rows = append(d.rows, append(cells, make([]string, max(0, len(names)-len(cells)))...)[:len(names)])
 		}
 	case arrays == len(members):
+		// A list per column: {"a": [1, 2], "b": [3, 4]}.
 		lengths, scalarLists := map[int]bool{}, 0
 		for i, m := range members {
 			cells := listOf(m.value)
@@ -142,10 +144,14 @@ func objectTable(members []jsonMember, topLevel bool) nestedTable {
 				d.set(r, i, cell, len(members))
 			}
 		}
+		// These are not columns: lists that all hold objects; lists of different lengths, unless they are all scalar and
+		// make up the whole document; and a single nested list.
 		if scalarLists == 0 || len(lengths) > 1 && (scalarLists < arrays || !topLevel) || arrays == 1 && !topLevel {
 			return nestedTable{}
 		}
 	case objects == len(members) && (objects > 1 && shareKeys(members) || objects == 1 && topLevel && hasNumericKeys(members[0].value) && !holdsObjects(members[0].value)):
+		// An object per row or per column: several objects with a key in common, or a document that is one column of
+		// scalars by row number.
 		if outerKeysAreRows(members) {
 			return nestedTable{rows: objects, document: &document{objects: keyedRows(members)}}
 		}
@@ -173,6 +179,7 @@ func outerKeysAreRows(members []jsonMember) bool {
 	if hasNumericKeys(members[0].value) {
 		return false
 	}
+	// types collects the JSON types in the first object, by a value's first byte. Nulls have no type.
 	inner, types := membersOf(members[0].value), map[byte]bool{}
 	for _, m := range inner {
 		switch first := m.value[0]; first {
@@ -192,14 +199,14 @@ func isNumber(key string) bool { return strings.Trim(key, "0123456789") == "" }
 
 // keyedRows lists the objects as rows. Keys that are not numbers become the column example.
 func keyedRows(members []jsonMember) json.RawMessage {
-	named := !isNumber(members[0].name) && !slices.ContainsFunc(membersOf(members[0].value), func(m jsonMember) bool { return strings.EqualFold(m.name, exampleMember) })
+	named := !isNumber(members[0].name) && !slices.ContainsFunc(membersOf(members[0].value), func(m jsonMember) bool { return strings.EqualFold(m.name, exampleField) })
 	var rows bytes.Buffer
 	for _, m := range members {
 		rest := bytes.TrimSpace(m.value[1:])
 		rows.WriteByte('{')
 		if named {
 			key, _ := json.Marshal(m.name) // a string always encodes
-			fmt.Fprintf(&rows, "%q:%s", exampleMember, key)
+			fmt.Fprintf(&rows, "%q:%s", exampleField, key)
 			if len(rest) > 1 {
 				rows.WriteByte(',')
 			}

@@ -56,7 +56,7 @@ type ReadOptions struct {
 //	rows, err := f.Write(ctx, "rows.ndjson", []tablefile.OutputField{
 //		{Name: "example", Column: "image", As: tablefile.AsText},
 //		{Name: "correct", Column: "correct", As: tablefile.AsBool},
-//		{In: "scenario", Name: "light", Column: "light", As: analytics.AsLevel, Levels: []string{"day", "low"}},
+//		{Parent: "scenario", Name: "light", Column: "light", As: tablefile.AsLevel, Levels: []string{"day", "low"}},
 //	})
 //
 // The type of each column is inferred from all of its rows. The original text remains available, and the caller

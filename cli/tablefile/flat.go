@@ -13,6 +13,8 @@ import (
 // flatten turns the fields of nested objects into columns called OBJECT.FIELD. Fields of scenario keep their own names.
 func (f *TableFile) flatten(ctx context.Context, from string, scenarioOnly bool) error {
 	conn := f.store.conn
+	// Each pass creates a view that unnests one more level. The pass that finds nothing to unnest creates f.relation, and
+	// also removes any missing-value markers.
 	for depth := 0; ; depth++ {
 		columns, err := describe(ctx, conn, from)
 		if err != nil {

@@ -54,6 +54,7 @@ type grid struct {
 }
 
 const (
+	// headLines is the number of lines that are read ahead to detect a file's layout.
 	headLines = 200
 	// titleLines is the number of leading lines that are searched for the header.
 	titleLines = 30
@@ -102,6 +103,7 @@ func (g *grid) readHeader() error {
 	if len(header.cells) == width-1 && len(g.head) > 0 && !slices.ContainsFunc(g.head, func(r line) bool { return len(r.cells) == width && strings.TrimSpace(r.cells[width-1]) == "" }) {
 		header.cells = append([]string{""}, header.cells...)
 	}
+	// Drop trailing columns that have neither a name nor values.
 	for n := len(header.cells); n > 1 && header.cells[n-1] == "" && g.isBlankColumn(n-1); n-- {
 		header.cells = header.cells[:n-1]
 	}
@@ -138,12 +140,14 @@ func (g *grid) headerAt(width int) int {
 		}
 	}
 	for i, r := range g.head[:min(len(g.head), titleLines)] {
+		// Skip what cannot be a header: a line that is too short, a title in a single cell, and a Markdown code fence.
 		if n := len(r.cells); n < width-1 && !g.ragged || width > 1 && r.filled() < 2 && n < maxFilled || strings.HasPrefix(r.cells[0], "```") {
 			continue
 		}
 		if r.filled() >= maxFilled-1 {
 			return i
 		}
+		// The very first line is taken even if several names are missing, provided that most are there.
 		if i == 0 && r.filled() > (width+1)/2 {
 			return i
 		}
@@ -287,6 +291,7 @@ func (g *grid) maybeFooter(r line) bool {
 	if len(g.names) == 1 {
 		return strings.HasPrefix(r.cells[0], "```")
 	}
+	// A total must leave some cell empty. A remark is a lone first cell, in a table of at least three columns.
 	return totalCell.MatchString(strings.TrimSpace(r.cells[0])) && r.filled() < len(g.names) || r.filled() == 1 && len(g.names) > 2 && len(r.cells[0]) > 0 && (len(r.cells) == 1 || g.ragged)
 }
 

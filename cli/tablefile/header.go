@@ -25,13 +25,14 @@ func (g *grid) joinHeaders() {
 		if !isGroupHeader(upper, lower) || !slices.ContainsFunc(g.head[start+2:min(start+6, len(g.head))], func(r line) bool { return slices.ContainsFunc(r.cells, isValue) }) {
 			continue
 		}
-		// The first line that has a value must follow the header, or these are rows of text.
+		// The header runs from start to last: up to the line before the first value, and for at most four lines.
 		last := start + 1
 		for last < start+3 && last+2 < len(g.head) && !slices.ContainsFunc(g.head[last+1].cells, isValue) {
 			last++
 		}
 		names := make([]string, max(len(upper.cells), len(lower.cells)))
 		lines := g.head[start : last+1]
+		// In a header of three or more lines, a last line that ends with an empty cell names pandas' index columns.
 		index := lines[len(lines)-1]
 		if len(lines) > 2 && index.filled() < len(names) && index.cell(len(names)-1) == "" {
 			lines = lines[:len(lines)-1]

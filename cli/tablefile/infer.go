@@ -28,7 +28,8 @@ type candidate struct {
 	optIn bool
 	// mixedUnits is set for numbers whose units differ and cannot be converted.
 	mixedUnits bool
-	matched    int64
+	// matched is the number of rows that sql parses.
+	matched int64
 }
 
 // sampleSize is the number of distinct strings that are sampled to find a column's candidate interpretations. All rows
@@ -82,11 +83,14 @@ func (f *TableFile) commonestMarker(column string) (word string, rows int) {
 	return word, rows
 }
 
+// bestCandidate decides how to read a string column. Whenever the evidence is ambiguous, it keeps the column as text,
+// with a note on how to override that.
 func (f *TableFile) bestCandidate(ctx context.Context, col *columnScan) (candidate, error) {
 	asText := candidate{kind: KindText, sql: col.raw}
 	if col.declaration.kind == "text" || col.nonNull == 0 {
 		return asText, nil
 	}
+	// A column of plain numbers needs no further candidates. Leading zeros suggest identifiers instead.
 	allNumbers := col.numbers == col.nonNull
 	if allNumbers && (col.zeroPadded == 0 && col.declaration.kind == "" || col.declaration.kind == "number") {
 		return f.plainNumberCandidate(ctx, col)
@@ -102,7 +106,8 @@ func (f *TableFile) bestCandidate(ctx context.Context, col *columnScan) (candida
 		asText.note = fmt.Sprintf("its numbers begin with zeros (%q), so they are read as text; --column %s=number reads them as numbers", firstZeroPadded(sample), humanize.ShellQuote(col.Name))
 		return asText, nil
 	}
-	// Some words mark a missing value only if the other values are not words.
+	// Propose candidates from the sample, and count the rows that each parses. Placeholders are left out of the sample:
+	// they mark a missing value if the other values are not words.
 	col.placeholders = placeholders(col, sample)
 	rest := slices.DeleteFunc(slices.Clone(sample), func(t valueCount) bool { return slices.Contains(col.placeholders, strings.ToLower(t.text)) })
 	candidates := f.candidates(col, rest)
@@ -123,6 +128,8 @@ func (f *TableFile) bestCandidate(ctx context.Context, col *columnScan) (candida
 	if col.declaration.kind != "" {
 		return f.asDeclared(ctx, col, candidates)
 	}
+	// A candidate matches if it parses every row. Except for yes-no, it also matches if the rest are placeholders,
+	// provided that these are a minority or the column has many distinct values. runnerUp is the best of the others.
 	var matching []candidate
 	runnerUp := candidate{}
 	for _, c := range candidates {
@@ -133,6 +140,7 @@ func (f *TableFile) bestCandidate(ctx context.Context, col *columnScan) (candida
 			runnerUp = c
 		}
 	}
+	// Take the first match, unless two orders of day and month both match, or the user must opt in to it.
 	if len(matching) > 1 && matching[0].kind == KindDate && matching[1].kind == KindDate {
 		asText.note = fmt.Sprintf("%q may begin with the day or with the month, so its values are left as text; say --column %s=date:dmy or --column %[2]s=date:mdy", commonestValue(sample), humanize.ShellQuote(col.Name))
 		return asText, nil
@@ -148,6 +156,7 @@ func (f *TableFile) bestCandidate(ctx context.Context, col *columnScan) (candida
 		asText.note = matching[0].note
 		return asText, nil
 	}
+	// Nothing matches, so the column is text, unless runnerUp fails on only a few typos.
 	if complete {
 		asText = foldSpellings(col, sample)
 	}

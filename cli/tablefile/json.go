@@ -23,7 +23,7 @@ import (
 // loadJSON loads a JSON array of objects, a sequence of objects, or a single object that contains a table, as pandas
 // and MLflow write it.
 func (f *TableFile) loadJSON(ctx context.Context, part, name string, in io.Reader, r ReadOptions) error {
-	whole := r.RawRows
+	keepRaw := r.RawRows
 	text := bufio.NewReaderSize(newCleanText(in), 64<<10)
 	start := byte(' ')
 	for strings.IndexByte(" \t\n", start) >= 0 {
@@ -37,14 +37,14 @@ func (f *TableFile) loadJSON(ctx context.Context, part, name string, in io.Reade
 		return err
 	}
 	if start != '{' {
-		return f.loadObjects(ctx, part, name, text, whole)
+		return f.loadObjects(ctx, part, name, text, keepRaw)
 	}
 	// Several objects are rows; a single object may contain a whole table.
 	var consumed bytes.Buffer
 	values := json.NewDecoder(&nonFiniteFilter{in: io.TeeReader(text, &consumed)})
 	var first json.RawMessage
 	if err := values.Decode(&first); err != nil || values.More() {
-		return f.loadObjects(ctx, part, name, io.MultiReader(&consumed, text), whole)
+		return f.loadObjects(ctx, part, name, io.MultiReader(&consumed, text), keepRaw)
 	}
 	t, note, err := findTable(first, name, r.Sheet)
 	if err != nil {
@@ -54,10 +54,10 @@ func (f *TableFile) loadJSON(ctx context.Context, part, name string, in io.Reade
 		f.notes = append(f.notes, note)
 	}
 	if t == nil {
-		return f.loadObjects(ctx, part, name, &consumed, whole)
+		return f.loadObjects(ctx, part, name, &consumed, keepRaw)
 	}
 	if t.objects != nil {
-		return f.loadObjects(ctx, part, name, bytes.NewReader(t.objects), whole)
+		return f.loadObjects(ctx, part, name, bytes.NewReader(t.objects), keepRaw)
 	}
 	g := grid{}
 	f.tables = append(f.tables, part)
@@ -87,6 +87,8 @@ func (p *nonFiniteFilter) Read(b []byte) (int, error) {
 	n, err := p.in.Read(b)
 	for i, c := range b[:n] {
 		switch {
+		// Inside a string, only look for its end. Outside, N or I starts one of the words: its first two letters become the
+		// quotes, and the others spaces.
 		case p.quoted:
 			p.quoted, p.escaped = p.escaped || c != '"', !p.escaped && c == '\\'
 		case c == '"':
@@ -111,7 +113,7 @@ var unknownType = regexp.MustCompile(`(":\[*)"(NULL|JSON)"`)
 var internalErrorParts = regexp.MustCompile(`Invalid Input Error: | in file "[^"]*"`)
 
 // loadObjects loads JSON objects with DuckDB, inferring their fields from all rows.
-func (f *TableFile) loadObjects(ctx context.Context, part, name string, in io.Reader, whole bool) error {
+func (f *TableFile) loadObjects(ctx context.Context, part, name string, in io.Reader, keepRaw bool) error {
 	copied := filepath.Join(f.store.dir, part+".json")
 	out, err := os.Create(copied)
 	if err != nil {
@@ -144,7 +146,7 @@ func (f *TableFile) loadObjects(ctx context.Context, part, name string, in io.Re
 	}
 	f.tables, f.hasRawMarkers = append(f.tables, part), true
 	row := ""
-	if whole {
+	if keepRaw {
 		row = "json::VARCHAR AS " + ident(RawRowColumn) + ", "
 	}
 	_, err = conn.ExecContext(ctx, "CREATE TABLE "+part+" AS SELECT "+row+"unnest(json_transform(json, "+literal(unknownType.ReplaceAllString(*structure, `$1"VARCHAR"`))+")) FROM "+objects)

@@ -68,13 +68,13 @@ func (f *TableFile) inferColumns(ctx context.Context, r ReadOptions) error {
 	}
 	scans := make([]columnScan, 0, len(columns))
 	for _, c := range columns {
-		s := declared[c.Name]
-		if s.kind == "ignore" {
+		decl := declared[c.Name]
+		if decl.kind == "ignore" {
 			f.LeftOut = append(f.LeftOut, LeftOut{Column: c.Name, Reason: "it is ignored, as requested"})
 			continue
 		}
-		col := columnScan{Column: c, declaration: s, raw: ident(c.Name)}
-		if c.Type == "VARCHAR" || s.kind != "" && familyOf(c.Type) != unsupportedFamily {
+		col := columnScan{Column: c, declaration: decl, raw: ident(c.Name)}
+		if c.Type == "VARCHAR" || decl.kind != "" && familyOf(c.Type) != unsupportedFamily {
 			col.isString = true
 			if c.Type != "VARCHAR" {
 				col.raw += "::VARCHAR"
@@ -141,16 +141,16 @@ func (f *TableFile) declarations(columns []Column, r ReadOptions) (map[string]de
 		if err != nil {
 			return nil, err
 		}
-		var s declaration
+		var decl declaration
 		kind, detail, _ := strings.Cut(strings.TrimSpace(text[at+1:]), ":")
-		if s.kind, s.detail = strings.ToLower(kind), strings.ToLower(detail); s.kind == "number" && dimensionOf(detail) != nil {
-			s.detail, s.unit = "", detail
+		if decl.kind, decl.detail = strings.ToLower(kind), strings.ToLower(detail); decl.kind == "number" && dimensionOf(detail) != nil {
+			decl.detail, decl.unit = "", detail
 		}
 		details := map[string]string{"number": " comma point ", "date": " dmy mdy ymd ", "text": "", "time": "", "yes-no": "", "tags": "", "ignore": ""}
-		if allowed, ok := details[s.kind]; !ok || s.detail != "" && !strings.Contains(allowed, " "+s.detail+" ") {
+		if allowed, ok := details[decl.kind]; !ok || decl.detail != "" && !strings.Contains(allowed, " "+decl.detail+" ") {
 			return nil, &loop.Error{Field: "--column", Problem: fmt.Sprintf("%q is not a column kind", text[at+1:]), Remedy: "a kind is " + ColumnKinds}
 		}
-		declared[name] = s
+		declared[name] = decl
 	}
 	return declared, nil
 }
@@ -186,6 +186,9 @@ func (f *TableFile) scanColumns(ctx context.Context, scans []columnScan) error {
 	return nil
 }
 
+// scanChunk computes the statistics of some columns in one query. For column i, the inner query yields the raw value as
+// ki and its finite number as ni, and the outer query aggregates them. Both lists start with a constant, so that they
+// are never empty.
 func (f *TableFile) scanChunk(ctx context.Context, scans []columnScan) error {
 	inner, outer := []string{"0 AS nothing"}, []string{"0"}
 	dest := []any{new(int)}
@@ -195,7 +198,7 @@ func (f *TableFile) scanChunk(ctx context.Context, scans []columnScan) error {
 		zeroPadded, withPoint, none := "false", "false", "false"
 		switch s := familyOf(col.Type); {
 		case col.isString:
-			zeroPadded = k + " >= '00' AND " + k + " < '0:'"
+			zeroPadded = k + " >= '00' AND " + k + " < '0:'" // a zero and then a digit: ':' follows '9' in ASCII
 			withPoint = n + " IS NOT NULL AND contains(" + k + ", '.')"
 			inner = append(inner, col.raw+" AS "+k, finiteNumber(k)+" AS "+n)
 			if col.withNone != "" {
@@ -220,6 +223,7 @@ func (col *columnScan) rowIndexReason(position int, rows int64) string {
 	if col.declaration.kind != "" {
 		return ""
 	}
+	// An unnamed first column is an index if it is complete and, by the estimate, mostly distinct.
 	if strings.HasPrefix(name, "__index_level_") || position == 0 && (name == "column 1" || name == "unnamed: 0") && col.nonNull == rows && col.distinct*10 >= rows*7 {
 		return "it numbers the rows, and has no name"
 	}
@@ -234,6 +238,7 @@ func (f *TableFile) inferColumn(ctx context.Context, col *columnScan, c *FileCol
 	if err := f.setKindAndSQL(ctx, col, c); err != nil {
 		return err
 	}
+	// In a text column with few distinct values, None is a level, so restore it.
 	if c.Kind == KindText && col.nones > 0 && col.nonNull > 0 && col.distinct <= 8*fewLevels {
 		c.text, c.sql = col.withNone, "coalesce("+c.sql+", "+col.withNone+")"
 	}

@@ -87,6 +87,7 @@ func streamContains(r io.Reader, word []byte) (bool, error) {
 		if err != nil {
 			return false, err
 		}
+		// Keep the end of the buffer, in case the word spans two reads.
 		kept = copy(buffer, buffer[len(buffer)-len(word):])
 	}
 }

@@ -74,6 +74,7 @@ func namedMonthCandidates(rawSQL string, sample []valueCount) []candidate {
 		matched, clocks := 0, []string{""}
 		for _, s := range sample {
 			m := layout.pattern.FindStringSubmatch(strings.ToLower(s.text))
+			// The month must be a known name or start with a digit.
 			if m == nil || months[m[layout.month]] == 0 && m[layout.month][0] > '9' {
 				continue
 			}
@@ -85,6 +86,8 @@ func namedMonthCandidates(rawSQL string, sample []valueCount) []candidate {
 		if matched*2 <= len(sample) {
 			continue
 		}
+		// The SQL extracts the parts with the same pattern, replaces a month's name by its number, and parses
+		// "YEAR-MONTH-DAY TIME".
 		part := func(group int) string {
 			return fmt.Sprintf("regexp_extract(lower(%s), %s, %d)", rawSQL, literal(layout.pattern.String()), group)
 		}

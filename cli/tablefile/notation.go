@@ -65,6 +65,7 @@ func (f *TableFile) readHead(ctx context.Context, scans []columnScan) error {
 			}
 		}
 	}
+	// A column votes for a decimal sign if that sign is certain in over a quarter of its first values.
 	commas, points := 0, 0
 	for _, col := range texts {
 		if versionName.MatchString(col.Name) {
@@ -116,6 +117,7 @@ func (f *TableFile) plainNumberCandidate(ctx context.Context, col *columnScan) (
 // pointAsThousands returns the candidate for a column in which every point could be a thousands separator. ok is false
 // for any other column.
 func (f *TableFile) pointAsThousands(ctx context.Context, col *columnScan) (c candidate, ok bool, err error) {
+	// Rule the column out cheaply first: 1.234 parses as a number below 1000, and the first rows must fit the pattern.
 	if col.low <= -1000 || col.high >= 1000 || slices.ContainsFunc(col.head, func(text string) bool { return plainNumber.MatchString(text) && !pointGrouped.MatchString(text) }) {
 		return c, false, nil
 	}
@@ -150,6 +152,8 @@ func (f *TableFile) pointAsThousands(ctx context.Context, col *columnScan) (c ca
 // versionAmong returns a value that would lose a significant zero as a number, as 3.10
 // does, if the column's name or its other values suggest versions.
 func versionAmong(column string, sample []valueCount) string {
+	// minors lists the numbers after the point for each number before it, and widths their digit counts. zeros holds the
+	// matches whose minor ends in a zero.
 	minors, widths := map[string][]int{}, map[int]bool{}
 	var zeros [][]string
 	for _, s := range sample {
@@ -164,6 +168,8 @@ func versionAmong(column string, sample []valueCount) string {
 			}
 		}
 	}
+	// 3.10 is taken for a version if it has a close neighbour such as 3.9, or if 3.1 occurs too. That is not enough for
+	// 0.10, or among many values that all have the same number of decimals. A column named like a version needs no neighbour.
 	for _, m := range zeros {
 		minor, _ := strconv.Atoi(m[2])
 		adjacent := slices.ContainsFunc(minors[m[1]], func(other int) bool {

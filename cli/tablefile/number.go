@@ -48,6 +48,7 @@ var (
 
 // numberCandidates returns the candidates that parse the sample as formatted numbers.
 func numberCandidates(rawSQL string, sample []valueCount, col *columnScan, comma bool) []candidate {
+	// Split each string into a prefix, a body and a suffix. The body is the number itself, with any minus moved to the front.
 	var bodies []string
 	needsNormalising := false
 	prefixes, suffixes := map[string]int{}, map[string]int{}
@@ -68,9 +69,11 @@ func numberCandidates(rawSQL string, sample []valueCount, col *columnScan, comma
 		suffixes[strings.TrimSpace(m[3])]++
 		bodies = append(bodies, strings.TrimSpace(body))
 	}
+	// Give up unless most of the sample, or most of the column, consists of numbers.
 	if len(bodies) == 0 || len(bodies)*2 <= len(sample) && col.numbers*2 <= col.nonNull {
 		return nil
 	}
+	// The style has the most frequent prefix and suffix, and the separators that fit the most bodies.
 	style := numberStyle{needsNormalising: needsNormalising, prefix: mostFrequent(prefixes), suffix: mostFrequent(suffixes)}
 	unknownUnit := ""
 	if style.prefix != "" && !slices.Contains(currencies, style.prefix) {
@@ -88,6 +91,7 @@ func numberCandidates(rawSQL string, sample []valueCount, col *columnScan, comma
 	}
 	c := candidate{kind: KindNumber, sql: style.sql(rawSQL), unit: style.prefix + style.suffix}
 	candidates := []candidate{c}
+	// Convert between units if the sample has several, or the user named one.
 	if style.prefix == "" && style.suffix != "" {
 		if c, ok := unitConversionCandidate(rawSQL, style, suffixes, col); ok && (len(suffixes) > 1 || col.declaration.unit != "") {
 			return []candidate{c}
@@ -95,6 +99,7 @@ func numberCandidates(rawSQL string, sample []valueCount, col *columnScan, comma
 			candidates = append(candidates, c)
 		}
 	}
+	// Choose the note. Many numbers with a few incompatible units, or with an unknown unit, stay text unless the user opts in.
 	switch {
 	case (len(prefixes) > 1 || len(suffixes) > 1) && col.distinct > 3*fewLevels && col.declaration.kind == "" && max(len(prefixes), len(suffixes))*4 < len(bodies):
 		c.optIn, c.mixedUnits = true, true
@@ -134,7 +139,9 @@ func mostFrequent(counts map[string]int) string {
 	return best
 }
 
-// inferSeparators infers the decimal and thousands separators, and returns a note if they are ambiguous.
+// inferSeparators infers the decimal and thousands separators, and returns a note if they are ambiguous. It picks the
+// notation that matches the most bodies; best is that count so far. comma, which is set if the file or the user
+// suggests decimal commas, settles the ambiguous cases.
 func (s *numberStyle) inferSeparators(bodies []string, comma bool, col *columnScan) (note string) {
 	count := func(r *regexp.Regexp) int { return countMatching(r, bodies) }
 	best := count(plainNumber)

@@ -46,13 +46,13 @@ func (o *OutcomeNames) columns() []loop.OutcomeColumn {
 
 // The outcome columns that get special handling here.
 const (
-	exampleMember  = "example"
-	sampleMember   = "sample"
-	correctMember  = "correct"
-	scenarioMember = "scenario"
-	scoreMember    = "score"
-	factorMember   = "factor"
-	momentMember   = "observed_at"
+	exampleField    = "example"
+	sampleField     = "sample"
+	correctField    = "correct"
+	scenarioField   = "scenario"
+	scoreField      = "score"
+	factorField     = "factor"
+	observedAtField = "observed_at"
 )
 
 // postableColumns returns the columns that a row of the space may have in addition to factors and metrics.
@@ -69,9 +69,9 @@ func (o *OutcomeNames) knownNames() []string {
 	return names
 }
 
-// formOf returns the Conversion in which values are read for an outcome column.
-func formOf(c *loop.OutcomeColumn) Conversion {
-	if c.Name == momentMember {
+// conversionOf returns the Conversion in which values are read for an outcome column.
+func conversionOf(c *loop.OutcomeColumn) Conversion {
+	if c.Name == observedAtField {
 		return AsTimestamp
 	}
 	switch c.Type {
@@ -84,13 +84,14 @@ func formOf(c *loop.OutcomeColumn) Conversion {
 	}
 }
 
-// mappedMember returns the member for an outcome column that the user mapped explicitly.
-func (o *OutcomeNames) mappedMember(f *TableFile, c *loop.OutcomeColumn) (OutputField, error) {
-	m, flag := OutputField{Name: c.Name, As: formOf(c)}, "--"+strings.ReplaceAll(c.Name, "_", "-")
+// mappedField returns the field for an outcome column that the user mapped explicitly.
+func (o *OutcomeNames) mappedField(f *TableFile, c *loop.OutcomeColumn) (OutputField, error) {
+	m, flag := OutputField{Name: c.Name, As: conversionOf(c)}, "--"+strings.ReplaceAll(c.Name, "_", "-")
 	if o.Space.HasColumn(c.Name) && !o.Scored {
 		return m, &loop.Error{Field: flag, Problem: fmt.Sprintf("%q is a factor or metric of space %q, so it cannot also be a column of its outcomes", c.Name, o.Space.Name), Remedy: "leave the flag out"}
 	}
 	columns := []string{o.Named[c.Name]}
+	// Unless a column has exactly this name, it may be LEFT=RIGHT for a boolean, or a list of columns for a text.
 	if f.Column(columns[0]) == nil {
 		if left, right, ok := strings.Cut(columns[0], "="); ok && m.As == AsBool {
 			m.As, columns = AsEqual, []string{left, right}
@@ -119,28 +120,30 @@ func (o *OutcomeNames) mappedMember(f *TableFile, c *loop.OutcomeColumn) (Output
 // Fields maps a table's columns to the fields of an outcome. Unrecognised columns and missing required columns yield a
 // *loop.Error that names the flags to use.
 func (o *OutcomeNames) Fields(f *TableFile) ([]OutputField, error) {
-	var members []OutputField
+	// First the columns that the user mapped.
+	var fields []OutputField
 	named := map[string]bool{} // table columns that the user mapped
 	all := o.columns()
 	for i := range all {
 		if c := &all[i]; o.Named[c.Name] != "" {
-			m, err := o.mappedMember(f, c)
+			m, err := o.mappedField(f, c)
 			if err != nil {
 				return nil, err
 			}
-			members = append(members, m)
+			fields = append(fields, m)
 			for _, name := range append([]string{m.Column}, m.Joined...) {
 				named[name] = true
 			}
 		}
 	}
+	// Then match every column by its name. One that matches nothing is unknown, which is an error, or ignored.
 	var unknown []*FileColumn
 	var ignored []string
 	for i := range f.Columns {
 		c := &f.Columns[i]
 		m, ok := o.matchByName(c)
-		if tags := f.tagMembers(c, o.Space); len(tags) > 0 && !ok && !o.Scored {
-			members = append(members, tags...)
+		if tags := f.tagFields(c, o.Space); len(tags) > 0 && !ok && !o.Scored {
+			fields = append(fields, tags...)
 			continue
 		}
 		switch {
@@ -151,35 +154,37 @@ func (o *OutcomeNames) Fields(f *TableFile) ([]OutputField, error) {
 		case o.Scored && (!ok || m.Parent != ""):
 		case ok && m.Parent == "" && o.Named[m.Name] != "": // the user mapped another column to this field
 		case ok:
-			if i := slices.IndexFunc(members, func(other OutputField) bool { return other.Name == m.Name && other.Parent == m.Parent }); i >= 0 {
-				return nil, &loop.Error{Field: f.Name, Problem: fmt.Sprintf("columns %q and %q both map to %s", members[i].Column, m.Column, m.Name), Remedy: "leave one out with --ignore"}
+			if i := slices.IndexFunc(fields, func(other OutputField) bool { return other.Name == m.Name && other.Parent == m.Parent }); i >= 0 {
+				return nil, &loop.Error{Field: f.Name, Problem: fmt.Sprintf("columns %q and %q both map to %s", fields[i].Column, m.Column, m.Name), Remedy: "leave one out with --ignore"}
 			}
-			members = append(members, m)
+			fields = append(fields, m)
 		case !named[c.Name] && !o.IgnoreUnmatched:
 			unknown = append(unknown, c)
 		case !named[c.Name]:
 			ignored = append(ignored, c.Name)
 		}
 	}
-	o.noteMisspelled(f, ignored, members)
+	o.noteMisspelled(f, ignored, fields)
+	// Finally, report unknown columns, and check that the fields that this kind of row requires are there. A verdict comes
+	// from the field correct, or from a metric with a failure threshold.
 	has := func(names ...string) bool {
-		return slices.ContainsFunc(members, func(m OutputField) bool { return m.Parent == "" && slices.Contains(names, m.Name) })
+		return slices.ContainsFunc(fields, func(m OutputField) bool { return m.Parent == "" && slices.Contains(names, m.Name) })
 	}
-	verdictFields := []string{correctMember}
+	verdictFields := []string{correctField}
 	for _, m := range o.Metrics {
 		if m.Fail != nil {
 			verdictFields = append(verdictFields, m.Name)
 		}
 	}
-	if score := f.Column(scoreMember); score != nil && slices.Contains(unknown, score) && !o.Observed && has(sampleMember) && !has(verdictFields...) {
+	if score := f.Column(scoreField); score != nil && slices.Contains(unknown, score) && !o.Observed && has(sampleField) && !has(verdictFields...) {
 		return nil, &loop.Error{Field: f.Name, Problem: "no column says whether the model was right", Remedy: "if the rows are sample scores, push them with --score score; otherwise name that column with --correct"}
 	}
 	if len(unknown) > 0 {
 		return nil, o.unrecognisedError(f, unknown, func(column string) bool {
 			switch column {
-			case exampleMember:
-				return has(exampleMember, sampleMember)
-			case correctMember:
+			case exampleField:
+				return has(exampleField, sampleField)
+			case correctField:
 				return has(verdictFields...)
 			default:
 				return has(column)
@@ -187,25 +192,25 @@ func (o *OutcomeNames) Fields(f *TableFile) ([]OutputField, error) {
 		})
 	}
 	if o.Scored {
-		if !has(sampleMember) {
+		if !has(sampleField) {
 			return nil, &loop.Error{Field: f.Name, Problem: "no column has the digests of the scored samples", Remedy: "name it with --sample; the columns are " + joinNames(f.names())}
 		}
-		return members, nil
+		return fields, nil
 	}
 	if o.Observed {
-		if !slices.ContainsFunc(members, func(m OutputField) bool { return m.Parent == scenarioMember }) && !has(factorMember) {
+		if !slices.ContainsFunc(fields, func(m OutputField) bool { return m.Parent == scenarioField }) && !has(factorField) {
 			return nil, &loop.Error{Field: f.Name, Problem: fmt.Sprintf("no column is named after a factor of space %q", o.Space.Name),
 				Remedy: "rename the columns, or have columns factor, level and count; the columns are " + joinNames(f.names())}
 		}
-		return members, nil
+		return fields, nil
 	}
 	if !has(verdictFields...) {
 		return nil, &loop.Error{Field: f.Name, Problem: "no column says whether the model was right", Remedy: "name one that says yes or no with --correct, or two that are compared, as --correct label=predicted; the columns are " + joinNames(f.names())}
 	}
-	if !has(exampleMember, sampleMember) {
-		members = append([]OutputField{{Name: exampleMember, As: AsRow}}, members...)
+	if !has(exampleField, sampleField) {
+		fields = append([]OutputField{{Name: exampleField, As: AsRow}}, fields...)
 	}
-	return members, nil
+	return fields, nil
 }
 
 func (f *TableFile) names() []string {
@@ -215,9 +220,9 @@ func (f *TableFile) names() []string {
 // matchByName matches a column to a field by its name.
 func (o *OutcomeNames) matchByName(c *FileColumn) (OutputField, bool) {
 	m := OutputField{Name: c.Name, Column: c.Name, As: AsNumber}
-	name, inScenario := strings.CutPrefix(c.Name, scenarioMember+".")
+	name, inScenario := strings.CutPrefix(c.Name, scenarioField+".")
 	if factor := spec.FactorOf(o.Space, name); factor != nil {
-		m.Parent = scenarioMember
+		m.Parent = scenarioField
 		m.setFactor(factor)
 		return m, true
 	}
@@ -230,7 +235,7 @@ func (o *OutcomeNames) matchByName(c *FileColumn) (OutputField, bool) {
 		return m, false
 	}
 	if m.Name = knownNames[i]; i < len(postableColumns) {
-		m.As = formOf(&postableColumns[i])
+		m.As = conversionOf(&postableColumns[i])
 	}
 	return m, true
 }
@@ -266,13 +271,15 @@ func (o *OutcomeNames) unrecognisedError(f *TableFile, columns []*FileColumn, ha
 	slices.Reverse(unmapped)
 	var quoted, flags, rest []string
 	label, prediction := findByWords(labelWords), findByWords(predictionWords)
-	i := slices.IndexFunc(unmapped, func(c loop.OutcomeColumn) bool { return c.Name == correctMember })
+	// If nothing else can supply correct, suggest comparing a label column with a prediction column.
+	i := slices.IndexFunc(unmapped, func(c loop.OutcomeColumn) bool { return c.Name == correctField })
 	if i < 0 || findByWords(unmapped[i].Words) != nil || label == nil || prediction == nil || label == prediction {
 		label, prediction = nil, nil
 	} else {
 		flags = append(flags, "--correct "+humanize.ShellQuote(label.Name+"="+prediction.Name))
 		unmapped = slices.Delete(unmapped, i, i+1)
 	}
+	// Suggest a flag for each column whose name hints at an unmapped outcome column, and --ignore for the rest.
 	for _, c := range columns {
 		text := fmt.Sprintf("%q", c.Name)
 		if near := humanize.Nearest(c.Name, knownNames); near != "" {
@@ -313,30 +320,30 @@ func (o *OutcomeNames) unrecognisedError(f *TableFile, columns []*FileColumn, ha
 }
 
 // WriteOutcomes writes the rows as NDJSON, in the format in which outcomes or observations are posted, and
-// returns their members.
+// returns their fields.
 func (f *TableFile) WriteOutcomes(ctx context.Context, path string, o OutcomeNames) ([]OutputField, error) {
-	members, err := o.Fields(f)
+	fields, err := o.Fields(f)
 	if err != nil {
 		return nil, err
 	}
-	if _, err := f.Write(ctx, path, members); err != nil {
+	if _, err := f.Write(ctx, path, fields); err != nil {
 		return nil, err
 	}
 	if o.Observed || o.Scored {
-		return members, nil
+		return fields, nil
 	}
-	if slices.ContainsFunc(members, func(m OutputField) bool { return m.As == AsRow }) {
+	if slices.ContainsFunc(fields, func(m OutputField) bool { return m.As == AsRow }) {
 		f.notes = append(f.notes, fmt.Sprintf("No column names the examples: they are called %s and so on; --example names one.", f.rowName(1)))
-		return members, nil
+		return fields, nil
 	}
-	return members, f.noteRepeated(ctx, members)
+	return fields, f.noteRepeated(ctx, fields)
 }
 
 // noteMisspelled adds a note for each ignored column whose name resembles a factor that the table lacks.
-func (o *OutcomeNames) noteMisspelled(f *TableFile, ignored []string, members []OutputField) {
+func (o *OutcomeNames) noteMisspelled(f *TableFile, ignored []string, fields []OutputField) {
 	var unmapped []string
 	for i := range o.Space.Factors {
-		if name := o.Space.Factors[i].Name; !slices.ContainsFunc(members, func(m OutputField) bool { return m.Name == name }) {
+		if name := o.Space.Factors[i].Name; !slices.ContainsFunc(fields, func(m OutputField) bool { return m.Name == name }) {
 			unmapped = append(unmapped, name)
 		}
 	}
@@ -348,14 +355,14 @@ func (o *OutcomeNames) noteMisspelled(f *TableFile, ignored []string, members []
 }
 
 // noteRepeated adds a note if rows repeat the example of an earlier row.
-func (f *TableFile) noteRepeated(ctx context.Context, members []OutputField) error {
+func (f *TableFile) noteRepeated(ctx context.Context, fields []OutputField) error {
 	var columns, keys []string
-	for _, m := range members {
+	for _, m := range fields {
 		key := slices.ContainsFunc(loop.OutcomeColumns, func(c loop.OutcomeColumn) bool { return c.Name == m.Name && c.Key })
-		if m.Parent != "" || !key && m.Name != sampleMember {
+		if m.Parent != "" || !key && m.Name != sampleField {
 			continue
 		}
-		text, err := f.formSQL(ctx, f.Column(m.Column), m)
+		text, err := f.conversionSQL(ctx, f.Column(m.Column), m)
 		if err != nil {
 			return err
 		}

@@ -199,6 +199,7 @@ func (t *LoadedTable) factor(ctx context.Context, relation string, p *profile, r
 	}
 	c := codedColumn{column: p.Column, factor: loop.Factor{Name: p.Name, Kind: loop.Categorical}}
 	ratio := float64(p.distinct) / float64(max(p.nonNull, 1))
+	// Leave out what cannot be a useful factor: identifiers, free text and names of groups.
 	switch {
 	case p.family == unsupportedFamily:
 		if strings.Contains(p.Type, "STRUCT(") {
@@ -217,6 +218,8 @@ func (t *LoadedTable) factor(ctx context.Context, relation string, p *profile, r
 	case p.family != floatFamily && p.distinct > 30 && groupName.MatchString(p.Name) && !isTopic:
 		return c, fmt.Sprintf("%d values in %d rows: what it names are groups; if rows of one are alike, add --group %s", p.distinct, p.nonNull, p.Name), nil
 	}
+	// Choose the levels. Numbers get one per value if there are few, and bins otherwise. Times get one per calendar period
+	// or hour. Text gets one per value, unless there are too many or most are rare.
 	switch p.family {
 	case integerFamily, floatFamily:
 		if p.distinct <= 3*fewLevels {
@@ -339,6 +342,7 @@ func (t *LoadedTable) calendarSQL(p *profile) string {
 // levelsFromBins bins a numeric column at its quantiles, with rounded edges. A value that many rows share, such as
 // 0, gets its own bin.
 func (t *LoadedTable) levelsFromBins(ctx context.Context, relation string, c codedColumn, p *profile) (codedColumn, string, error) {
+	// quantiles returns points+1 evenly spaced quantiles, from the minimum to the maximum.
 	const points = 32
 	probabilities := lists.Tabulate(points+1, func(i int) string { return fmt.Sprint(float64(i) / points) })
 	quantiles := func(where string) ([]float64, error) {
@@ -358,6 +362,7 @@ func (t *LoadedTable) levelsFromBins(ctx context.Context, relation string, c cod
 	if err != nil {
 		return c, "", err
 	}
+	// Use up to eight bins, with at least 40 rows in each if possible.
 	bins := 8
 	for bins > 2 && p.nonNull < int64(40*bins) {
 		bins /= 2
@@ -375,6 +380,8 @@ func (t *LoadedTable) levelsFromBins(ctx context.Context, relation string, c cod
 		i += n
 	}
 	var edges []float64
+	// A mode that has more than one bin's share of the rows gets its own bin. The other values get fewer bins, roughly in
+	// proportion to their share, at their own quantiles.
 	if modeRun > points/bins {
 		var above sql.NullFloat64
 		if err := t.conn.QueryRowContext(ctx, fmt.Sprintf("SELECT min(%s) FROM %s WHERE %[1]s > %[3]s", p.value, relation, double(mode))).Scan(&above); err != nil {
@@ -391,6 +398,7 @@ func (t *LoadedTable) levelsFromBins(ctx context.Context, relation string, c cod
 			return c, "", err
 		}
 	}
+	// Put the inner edges at the quantiles, each rounded by up to a quarter of the distance to its nearer neighbour.
 	low, high := p.low, p.high
 	if len(q) == points+1 {
 		for i := 1; i < bins; i++ {
@@ -403,10 +411,12 @@ func (t *LoadedTable) levelsFromBins(ctx context.Context, relation string, c cod
 	if len(edges) == 0 {
 		return c, "its values cannot be told apart", nil
 	}
+	// Add the outer edges, rounded outwards. Bins exclude their upper edge, so the last must be above the maximum.
 	edges = append(append([]float64{roundDown(low, min(edges[0]-low, high-low)/10)}, edges...), 0)
 	last := len(edges) - 1
 	edges[last] = roundAbove(high, (high-edges[0])/10)
 	c.factor.Kind = loop.Numeric
+	// A value's code is the number of inner edges that it reaches.
 	var code strings.Builder
 	code.WriteString("CASE WHEN " + p.value + " IS NOT NULL THEN 0")
 	for i := range last {

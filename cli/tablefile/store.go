@@ -35,6 +35,8 @@ func newFileStore(ctx context.Context, path string) (_ *fileStore, err error) {
 	if s.dir, err = os.MkdirTemp("", "hone-rows-"); err != nil {
 		return nil, err
 	}
+	// An empty name keeps the database in memory. Use the disk for a big file, for a compressed file that may unpack to
+	// a big one, and for a glob, whose size is unknown.
 	name := ""
 	if info, err := os.Stat(path); err != nil || info.Size() >= bigFile || uncompressedName(path) != strings.ToLower(path) && info.Size() >= bigFile/8 {
 		name = filepath.Join(s.dir, "rows.duckdb")

@@ -81,9 +81,9 @@ func (f *TableFile) addTag(list *FileColumn, tag string) *FileColumn {
 	return &f.tags[len(f.tags)-1]
 }
 
-// tagMembers reads the factors that are named after a list column and a tag, such as
+// tagFields reads the factors that are named after a list column and a tag, such as
 // tags_glare, from that list. A tag that no row has is false in all rows.
-func (f *TableFile) tagMembers(list *FileColumn, space *loop.Space) (members []OutputField) {
+func (f *TableFile) tagFields(list *FileColumn, space *loop.Space) (fields []OutputField) {
 	if list.list == "" {
 		return nil
 	}
@@ -95,10 +95,10 @@ func (f *TableFile) tagMembers(list *FileColumn, space *loop.Space) (members []O
 			tag, ok = list.allTags[at], true
 		}
 		if _, yesNo := spec.LevelOf("false", spec.LevelNames(factor)); ok && yesNo && spec.Alike(factor.Name, f.names()) < 0 {
-			m := OutputField{Parent: scenarioMember, Column: f.addTag(list, tag).Name}
+			m := OutputField{Parent: scenarioField, Column: f.addTag(list, tag).Name}
 			m.setFactor(factor)
-			members = append(members, m)
+			fields = append(fields, m)
 		}
 	}
-	return members
+	return fields
 }

@@ -26,10 +26,10 @@ type OutputField struct {
 	Levels []string
 }
 
-// Conversion is the way in which the caller wants a value converted. A missing value is null in every form.
+// Conversion is the way in which the caller wants a value converted. A missing value is null in every conversion.
 type Conversion int
 
-// The forms of a value.
+// The conversions.
 const (
 	// AsValue is a number or boolean if the column has that kind, and otherwise a string. Dates and times
 	// are ISO 8601 strings.
@@ -54,19 +54,19 @@ const (
 	AsRow
 )
 
-// Write writes the rows in order as NDJSON to the file at path, and returns their number. If members is nil, it writes
+// Write writes the rows in order as NDJSON to the file at path, and returns their number. If fields is nil, it writes
 // every scalar column AsValue.
-func (f *TableFile) Write(ctx context.Context, path string, members []OutputField) (int64, error) {
-	if members == nil {
+func (f *TableFile) Write(ctx context.Context, path string, fields []OutputField) (int64, error) {
+	if fields == nil {
 		for _, c := range f.Columns {
 			if c.Kind != KindOther {
-				members = append(members, OutputField{Name: c.Name, Column: c.Name})
+				fields = append(fields, OutputField{Name: c.Name, Column: c.Name})
 			}
 		}
 	}
 	var selects []string
 	nested := make(map[string][]string)
-	for _, m := range members {
+	for _, m := range fields {
 		if m.As == AsRow {
 			selects = append(selects, literal(f.rowName(0))+" || row_number() OVER () AS "+ident(m.Name))
 			continue
@@ -75,7 +75,7 @@ func (f *TableFile) Write(ctx context.Context, path string, members []OutputFiel
 		if c == nil {
 			return 0, &loop.Error{Field: f.Name, Problem: fmt.Sprintf("there is no column %q", m.Column)}
 		}
-		text, err := f.formSQL(ctx, c, m)
+		text, err := f.conversionSQL(ctx, c, m)
 		if err != nil {
 			return 0, f.userError(ctx, f.Name, err)
 		}
@@ -83,13 +83,14 @@ func (f *TableFile) Write(ctx context.Context, path string, members []OutputFiel
 			selects = append(selects, text+" AS "+ident(m.Name))
 			continue
 		}
+		// The parent's name holds its place in selects until all of its fields are known, and is replaced below.
 		if nested[m.Parent] == nil {
 			selects = append(selects, m.Parent)
 		}
 		nested[m.Parent] = append(nested[m.Parent], literal(m.Name), text)
 	}
-	for in, members := range nested {
-		selects[slices.Index(selects, in)] = "json_object(" + strings.Join(members, ", ") + ") AS " + ident(in)
+	for parent, fields := range nested {
+		selects[slices.Index(selects, parent)] = "json_object(" + strings.Join(fields, ", ") + ") AS " + ident(parent)
 	}
 	if len(selects) == 0 {
 		return 0, &loop.Error{Field: f.Name, Problem: "the table has no usable column"}
@@ -110,8 +111,8 @@ func (f *TableFile) rowName(number int) string {
 	return name
 }
 
-// formSQL returns SQL for a column's value in the member's form.
-func (f *TableFile) formSQL(ctx context.Context, c *FileColumn, m OutputField) (string, error) {
+// conversionSQL returns SQL for a column's value, converted as m.As says.
+func (f *TableFile) conversionSQL(ctx context.Context, c *FileColumn, m OutputField) (string, error) {
 	switch m.As {
 	case AsText:
 		text := c.text

@@ -23,10 +23,10 @@ func (m *OutputField) setFactor(factor *loop.Factor) {
 // ScenarioFields maps the columns of a table of partial scenarios to output fields: a level per factor, and a count.
 func ScenarioFields(f *TableFile, space *loop.Space) ([]OutputField, error) {
 	const count = "count"
-	var members []OutputField
+	var fields []OutputField
 	for _, c := range f.Columns {
 		name := c.Name
-		for _, prefix := range []string{scenarioMember + ".", "where."} {
+		for _, prefix := range []string{scenarioField + ".", "where."} {
 			name = strings.TrimPrefix(name, prefix)
 		}
 		m := OutputField{Name: name, Column: c.Name}
@@ -48,12 +48,12 @@ func ScenarioFields(f *TableFile, space *loop.Space) ([]OutputField, error) {
 			return nil, &loop.Error{Field: f.Name, Problem: fmt.Sprintf("no factor of space %q is called %q", space.Name, c.Name),
 				Remedy: spec.Suggest(c.Name, known) + "; --column " + humanize.ShellQuote(c.Name+"=ignore") + " leaves it out"}
 		}
-		if slices.ContainsFunc(members, func(other OutputField) bool { return other.Name == m.Name }) {
+		if slices.ContainsFunc(fields, func(other OutputField) bool { return other.Name == m.Name }) {
 			return nil, &loop.Error{Field: f.Name, Problem: "two columns map to " + m.Name, Remedy: "leave one out: --column " + humanize.ShellQuote(c.Name+"=ignore")}
 		}
-		members = append(members, m)
+		fields = append(fields, m)
 	}
-	return members, nil
+	return fields, nil
 }
 
 // ExampleFields maps the columns of a table of labelled examples to output fields: factors by name, and other columns
@@ -62,7 +62,7 @@ func ExampleFields(f *TableFile, space *loop.Space) ([]OutputField, error) {
 	if f.Column(RawRowColumn) != nil {
 		return []OutputField{{Name: RawRowColumn, Column: RawRowColumn, As: AsText}}, nil
 	}
-	var members []OutputField
+	var fields []OutputField
 	for _, c := range f.Columns {
 		m := OutputField{Name: c.Name, Column: c.Name, As: AsWritten}
 		if factor := spec.FactorOf(space, c.Name); factor != nil {
@@ -71,16 +71,16 @@ func ExampleFields(f *TableFile, space *loop.Space) ([]OutputField, error) {
 		if strings.Contains(c.storedType, "BLOB") {
 			return nil, &loop.Error{Field: f.Name, Problem: fmt.Sprintf("column %q holds binary data, which must be given as files", c.Name), Remedy: "leave it out with --ignore " + humanize.ShellQuote(c.Name)}
 		}
-		members = append(members, m)
+		fields = append(fields, m)
 	}
-	return members, nil
+	return fields, nil
 }
 
-// NotesOf returns the notes about the file, and about the columns that members read as more than raw text.
-func (f *TableFile) NotesOf(members []OutputField) []string {
+// NotesOf returns the notes about the file, and about the columns that fields read as more than raw text.
+func (f *TableFile) NotesOf(fields []OutputField) []string {
 	notes := slices.Clone(f.notes)
 	for _, c := range f.Columns {
-		if c.InferenceNote != "" && slices.ContainsFunc(members, func(m OutputField) bool {
+		if c.InferenceNote != "" && slices.ContainsFunc(fields, func(m OutputField) bool {
 			return m.Column == c.Name && m.As != AsText && (m.As != AsWritten || c.storedType != "VARCHAR")
 		}) {
 			notes = append(notes, c.Name+": "+c.InferenceNote)
