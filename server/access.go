@@ -92,6 +92,7 @@ func (f *firstToken) create(ctx context.Context) error {
 	authoredCtx := replica.WithRequest(ctx, func() state.Request {
 		return state.Request{Author: state.SystemAuthor, Operation: "create-tokens", Kind: "token", Name: "operator"}
 	})
+	// Poll until the cluster has a token. Only while it leads does this node propose its own.
 	for written, warned := false, false; ; {
 		var hasTokens, hasOurToken bool
 		node.View(func(s *state.State) {

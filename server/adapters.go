@@ -60,6 +60,7 @@ func (v currentView) ResolvePlaced(ctx context.Context, space, evalSet string, s
 	})
 }
 
+// ResolveExamples looks up the examples of an imported evaluation set. The boolean reports whether evalSet is one.
 func (v currentView) ResolveExamples(ctx context.Context, space, evalSet string, examples []string) (map[string]loop.Resolved, bool, error) {
 	set, version, err := coordinator.Imported(v.node, space, evalSet)
 	if set == "" || err != nil {

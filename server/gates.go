@@ -80,6 +80,8 @@ func (g calibratedProgram) Parameters() []loop.GateParameter {
 // Batch is 1, because a gate.Scorer takes one sample.
 func (calibratedProgram) Batch() int { return 1 }
 
+// Configure returns a plan with the program's checks. Its scorer lists the program's scores in the order of the checks,
+// with NaN for a missing one, and asks for review if the program gives none.
 func (g calibratedProgram) Configure(*loop.Space, json.RawMessage) (plan gate.Plan, _ error) {
 	checks, fitShare := g.Checks()
 	for _, c := range checks {

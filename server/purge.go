@@ -48,6 +48,7 @@ func localDeletions(node *replica.Node) func(context.Context) ([]api.Deletion, e
 // each purge its cache of a bucket, because only the collecting node knows which objects were deleted. That includes a
 // purge that happened while the process was down.
 func followDeletions(ctx context.Context, interval time.Duration, list func(context.Context) ([]api.Deletion, error), stage *gate.Stage, store *lake.Lake, logger *slog.Logger) error {
+	// handled counts the deletions whose datasets the gates have been told to forget.
 	for handled, failing := 0, false; ; {
 		all, err := list(ctx)
 		lastPurged := 0

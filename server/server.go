@@ -86,6 +86,7 @@ func Run(ctx context.Context, o Options) (err error) {
 	if o.AuditLog != "" && !wantsTLS {
 		return &loop.Error{Field: "--audit-log", Problem: "a server without tokens cannot tell who sends a request", Remedy: "add --secure"}
 	}
+	// Take the addresses and the data directory.
 	p := new(process)
 	if p.listener, err = listenAt(ctx, "--listen", o.Listen); err != nil {
 		return err
@@ -118,6 +119,7 @@ func Run(ctx context.Context, o Options) (err error) {
 			return err
 		}
 	}
+	// Start the gates. That may take minutes, so a temporary server responds meanwhile.
 	p.stopStartingServer = serveStarting(p.listener, p.secure, 10*time.Second)
 	defer p.stopStartingServer()
 	p.self = selfClient(p.listener.Addr(), p.secure)
@@ -185,6 +187,7 @@ func (p *process) runNode(ctx context.Context, o *Options, gates []gate.Gate) (e
 		}
 	}()
 	forwardPacks(store, node)
+	// A new cluster claims the lake. Any other node checks that the lake is its cluster's.
 	checkOwner := store.CheckOwner
 	if node.Bootstrapping() {
 		checkOwner = store.Claim
@@ -197,6 +200,7 @@ func (p *process) runNode(ctx context.Context, o *Options, gates []gate.Gate) (e
 
 // serve connects the components of a node, and runs them until ctx ends or one of them fails.
 func (p *process) serve(ctx context.Context, o *Options, node *replica.Node, store *lake.Lake, gates []gate.Gate) error {
+	// The analytics view comes first, because the coordinator reads it. workers gets its coordinator below.
 	memory := budgetOf(o.Memory)
 	memory.limitHeap()
 	workers := new(workerSource)
@@ -207,6 +211,7 @@ func (p *process) serve(ctx context.Context, o *Options, node *replica.Node, sto
 	if err != nil {
 		return err
 	}
+	// The gates, the coordinator, and the two ways in which data arrives: the workers' hub and ingestion.
 	current := currentView{view, node, store}
 	stage := gate.New(gate.Options{Lake: store, Gates: gates, References: gate.ServerReferences{Client: p.self}, LoadWait: loadWait})
 	defer stage.Close()
@@ -227,6 +232,7 @@ func (p *process) serve(ctx context.Context, o *Options, node *replica.Node, sto
 	memory.configureIngest(&ingestOptions)
 	intake := ingest.New(ingestOptions)
 
+	// The HTTP API, and the web UI in front of it.
 	mux, requests := http.NewServeMux(), httpapi.NewRequestLog(o.Logger)
 	guard, operatorToken := newGuard(coord, p.secure, o.Dir, o.AuditLog, o.Logger), newFirstToken(p.secure, coord, o.Dir, p.url, o.Logger)
 	routes := httpapi.NewAPIWithBudget(mux, buildinfo.Version(), memory.bodyMemory(), guard.Authorise)
@@ -244,6 +250,7 @@ func (p *process) serve(ctx context.Context, o *Options, node *replica.Node, sto
 	ui := web.New(web.Options{API: httpapi.RouteToLeaderTLS(coord, p.secure.clientConfig(), mux), Logger: o.Logger})
 
 	p.stopStartingServer()
+	// The parts stop in this order, so the leadership moves while everything else still runs.
 	return runInOrder(ctx,
 		func(ctx context.Context) error {
 			<-ctx.Done()

@@ -62,6 +62,8 @@ func (o *Options) wantsTLS() (bool, error) {
 	if _, _, err := net.SplitHostPort(o.Peers.Listen); o.Peers.Listen != "" && err != nil { // it is opened only after the CA is created
 		return false, usage.Errorf("--peer-listen %q is not HOST:PORT: %v", o.Peers.Listen, err)
 	}
+	// No flag decides it. The server is secure if it listens beyond loopback (a peer address with certificates of its
+	// own does not count), or if it is a new node that joins with a Hone token.
 	exposed := !isLoopback(o.Listen) || o.Flight != "" && !isLoopback(o.Flight) || o.Peers.Listen != "" && o.Peers.Certificates == nil && !isLoopback(o.Peers.Listen)
 	return exposed || len(o.Peers.Join) > 0 && api.IsToken(t.JoinToken) && !exists(RaftDir(o.Dir)), nil
 }

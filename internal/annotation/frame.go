@@ -76,6 +76,7 @@ func (p *Picture) requireInside(files map[Kind]loop.Member) error {
 			return fileError(files[file].Ext, fmt.Sprintf("%s of object %d, %s, is outside the image of %d x %d pixels", label, i+1, o.Class, p.Width, p.Height),
 				"give it in pixels, from the top left corner; "+remedy)
 		}
+		// Reject a box that crosses the border by more than rounding explains, or that clipping would leave with no area.
 		clipped := Object{Box: o.Box}
 		if clipped.Clip(p.Width, p.Height); !o.Box.within(w, h) || o.HasArea() && !clipped.HasArea() {
 			return outside(Boxes, "the box", "clip a box that crosses the border")

@@ -42,6 +42,7 @@ func (g *Geometry) check(p *Picture, files map[Kind]loop.Member, mask *instanceM
 		hasBox, hasPixels := o.Box != Box{}, maskBox != Box{}
 		tolerance := max(MinTolerance, g.Tolerance*max(o.Box.Width, o.Box.Height, maskBox.Width, maskBox.Height))
 
+		// Compare the box with the mask. An empty case skips the checks below it.
 		const orderRemedy, amodalRemedy = "list the objects in the order of the mask's values", "if boxes include occluded parts, use geometry: amodal"
 		switch {
 		case mask == nil || !hasBox:
@@ -54,12 +55,14 @@ func (g *Geometry) check(p *Picture, files map[Kind]loop.Member, mask *instanceM
 			return mismatch(Boxes, amodalRemedy, "it has a box but no mask pixels")
 		}
 
+		// Compare each visible keypoint with the box and the mask.
 		for _, name := range o.Order {
 			const remedy = "mark a hidden keypoint as occluded: [x, y, 1]"
 			switch point := o.Points[name]; {
 			case point == nil || point.Occluded:
 			case hasBox && o.Box.overhang(Box{X: point.X, Y: point.Y}) > tolerance:
 				return mismatch(Keypoints, remedy, "keypoint %s is %.1f pixels outside its box", name, o.Box.overhang(Box{X: point.X, Y: point.Y}))
+			// There may be no pixels to compare with: no mask, or an object too thin to cover any.
 			case mask == nil || hasBox && !hasPixels && min(o.Box.Width, o.Box.Height) <= MinTolerance:
 			case !mask.near(i+1, image.Pt(int(point.X), int(point.Y)), int(tolerance), extents[i]):
 				return mismatch(Keypoints, remedy, "the visible keypoint %s is more than %d pixels from its mask", name, int(tolerance))

@@ -72,6 +72,7 @@ func ReadImported(members []loop.Member) (*Picture, error) {
 	indexOf := func(name string) int {
 		return slices.IndexFunc(members, func(m loop.Member) bool { return m.Ext == name })
 	}
+	// Find the image, and give it a name that Read recognises.
 	imageIndex := slices.IndexFunc(members, func(m loop.Member) bool { return KindOf(m.Ext) == Image })
 	if imageIndex < 0 {
 		imageIndex = slices.IndexFunc(members, func(m loop.Member) bool { return m.Ext == "bmp" || KindOf("image."+m.Ext) == Image })
@@ -88,6 +89,7 @@ func ReadImported(members []loop.Member) (*Picture, error) {
 	if err != nil {
 		return nil, err
 	}
+	// Annotations in Hone's own files take precedence. Without them, look for COCO labels, and then for YOLO labels.
 	if p.Name = "image." + ext; slices.ContainsFunc(p.Kinds, Kind.Locates) {
 		return p, nil
 	}
@@ -102,6 +104,7 @@ func ReadImported(members []loop.Member) (*Picture, error) {
 		err = p.addCOCO(&label)
 	case labelsIndex >= 0:
 		err = p.addYOLO(members[labelsIndex], cmp.Or(label.YOLO, &YOLOLabel{}))
+	// There are no labels. With YOLO metadata, that means an image without objects, and Boxes is added below.
 	case label.YOLO == nil:
 		return p, nil
 	}
@@ -157,6 +160,7 @@ func (o *Object) setPoints(names []string, values []float64, stride int) {
 	o.Order, o.Points = names, make(map[string]*Point, len(names))
 	for i, name := range names {
 		v := values[i*stride:]
+		// A point stays nil (unlabelled) if its visibility is 0 or, in a list without visibility, if it is at (0, 0).
 		if o.Points[name] = nil; stride == 3 && v[2] > 0 || stride == 2 && (v[0] != 0 || v[1] != 0) {
 			o.Points[name] = &Point{X: v[0], Y: v[1], Occluded: stride == 3 && v[2] == 1}
 		}
@@ -191,37 +195,41 @@ func rounded(pixels float64) float64 { return math.Round(pixels*1e4) / 1e4 }
 func (p *Picture) addYOLO(m loop.Member, y *YOLOLabel) error {
 	size := [2]float64{float64(p.Width), float64(p.Height)}
 	for n, line := range strings.FieldsFunc(strings.TrimPrefix(string(m.Bytes), "\ufeff"), func(r rune) bool { return r == '\n' || r == '\r' }) {
-		var v []float64
+		var values []float64
 		valid := true
 		for word := range strings.FieldsSeq(line) {
 			x, err := strconv.ParseFloat(word, 64)
-			v, valid = append(v, x), valid && err == nil && !math.IsNaN(x) && !math.IsInf(x, 0)
+			values, valid = append(values, x), valid && err == nil && !math.IsNaN(x) && !math.IsInf(x, 0)
 		}
-		if len(v) == 0 {
+		if len(values) == 0 {
 			continue
 		}
+		// The number of values tells the form of the line. After the class come a box and keypoints (a pose), three or
+		// more x, y pairs (a polygon), or a box with at most one more value, which is ignored.
 		points, stride := y.Shape[0], y.Shape[1]
-		pose := points > 0 && points <= loop.MaxKeypoints && (stride == 2 || stride == 3) && len(v) == 5+points*stride
-		polygon := !pose && len(v) >= 7 && len(v)%2 == 1
-		if !valid || v[0] < 0 || v[0] != math.Trunc(v[0]) || !pose && !polygon && len(v) != 5 && len(v) != 6 || slices.Max(v[1:5]) > 1.5 || polygon && slices.Max(v[1:]) > 1.5 {
+		pose := points > 0 && points <= loop.MaxKeypoints && (stride == 2 || stride == 3) && len(values) == 5+points*stride
+		polygon := !pose && len(values) >= 7 && len(values)%2 == 1
+		// The class must be a whole number from 0. Coordinates are fractions of the image, so 1.5 is far outside it.
+		if !valid || values[0] < 0 || values[0] != math.Trunc(values[0]) || !pose && !polygon && len(values) != 5 && len(values) != 6 || slices.Max(values[1:5]) > 1.5 || polygon && slices.Max(values[1:]) > 1.5 {
 			return fileError(m.Ext, fmt.Sprintf("line %d is not a YOLO label: %.60q", n+1, line), "a line is a class number, then a box or a polygon in fractions of the image; keypoints need kpt_shape in data.yaml")
 		}
-		class := y.Class(strconv.Itoa(int(v[0])))
+		class := y.Class(strconv.Itoa(int(values[0])))
 		o := Object{Class: class.Name}
-		if v = v[1:]; polygon {
-			for i := range v {
-				v[i] = rounded(v[i] * size[i%2])
+		// Drop the class, and convert to pixels. A YOLO box is its centre, width and height.
+		if values = values[1:]; polygon {
+			for i := range values {
+				values[i] = rounded(values[i] * size[i%2])
 			}
-			o.Segmentation, _ = json.Marshal([][]float64{v}) // cannot fail: the values are finite
-			o.Box = boundingBox(v)
+			o.Segmentation, _ = json.Marshal([][]float64{values}) // cannot fail: the values are finite
+			o.Box = boundingBox(values)
 		} else {
-			o.Box = Box{rounded((v[0] - v[2]/2) * size[0]), rounded((v[1] - v[3]/2) * size[1]), rounded(v[2] * size[0]), rounded(v[3] * size[1])}
+			o.Box = Box{rounded((values[0] - values[2]/2) * size[0]), rounded((values[1] - values[3]/2) * size[1]), rounded(values[2] * size[0]), rounded(values[3] * size[1])}
 		}
 		if pose {
-			for i := 4; i < len(v); i += stride {
-				v[i], v[i+1] = rounded(v[i]*size[0]), rounded(v[i+1]*size[1])
+			for i := 4; i < len(values); i += stride {
+				values[i], values[i+1] = rounded(values[i]*size[0]), rounded(values[i+1]*size[1])
 			}
-			o.setPoints(class.Keypoints, v[4:], stride)
+			o.setPoints(class.Keypoints, values[4:], stride)
 			o.Mirror = class.Mirror
 		}
 		p.Objects = append(p.Objects, o)

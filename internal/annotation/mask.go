@@ -100,6 +100,7 @@ func (p *Picture) addMask(mask *instanceMask) error {
 		class = "object"
 	}
 	for i := range p.Width * p.Height {
+		// Runs index pixels in column-major order.
 		value := mask.at(i/p.Height, i%p.Height)
 		if value == 0 {
 			continue
@@ -120,6 +121,7 @@ func (p *Picture) addMask(mask *instanceMask) error {
 	if !mask.objectsListed { // drop the placeholders for values that no pixel has
 		p.Objects = slices.DeleteFunc(p.Objects, func(o Object) bool { return o.Runs == nil })
 	}
+	// Empty runs, unlike nil, say that the sample has a mask in which the object has no pixels.
 	for i := range p.Objects {
 		if p.Objects[i].Runs == nil {
 			p.Objects[i].Runs = []Run{}

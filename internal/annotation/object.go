@@ -113,6 +113,7 @@ func (o *orderedPoints) UnmarshalJSON(text []byte) error {
 		if err := d.Decode(&raw); err != nil {
 			return err
 		}
+		// p stays nil (unlabelled) for null, and for COCO's form of an unlabelled point, [x, y, 0].
 		var p *Point
 		var x, y, visibility float64
 		if decodeNumbers(raw, "", &x, &y, &visibility) != nil || visibility != 0 {

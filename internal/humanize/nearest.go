@@ -4,6 +4,7 @@ import "hone/internal/lists"
 
 // Nearest returns the known word of which got is most probably a misspelling, or "" if no known word is similar.
 func Nearest(got string, known []string) string {
+	// A word is similar if its edit distance is below this bound: about one edit for every three letters.
 	best, distance := "", len(got)/3+2
 	for _, k := range known {
 		if d := editDistance(got, k); d < distance {

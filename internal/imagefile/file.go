@@ -53,6 +53,7 @@ func Open(content []byte, maxPixels int64) (*File, error) {
 	case int64(config.Width) > maxPixels/int64(config.Height):
 		return nil, fmt.Errorf("has %d x %d pixels; at most %d in all are allowed", config.Width, config.Height, maxPixels)
 	}
+	// The orientations 5 to 8 swap the axes.
 	if f.Width, f.Height, f.Model = config.Width, config.Height, config.ColorModel; f.Orientation >= 5 {
 		f.Width, f.Height = f.Height, f.Width
 	}
@@ -74,6 +75,7 @@ func (f *File) readHeader(b []byte, maxPixels int64) (config image.Config, err e
 	const animated = 2 // a flag of the chunk VP8X
 	switch {
 	case err != nil:
+		// A WebP is truncated if its RIFF header declares more bytes than follow.
 	case f.Format == "jpeg" && lacksEndMarker(b), f.Format == "webp" && int64(binary.LittleEndian.Uint32(b[4:])) > int64(len(b)-8):
 		f.Problem = errTruncated
 	case f.Format == "webp" && string(b[12:16]) == "VP8X" && b[20]&animated != 0:
@@ -82,7 +84,8 @@ func (f *File) readHeader(b []byte, maxPixels int64) (config image.Config, err e
 	return config, err
 }
 
-// lacksEndMarker skips the segments before a JPEG's first scan, since they may hold a thumbnail.
+// lacksEndMarker reports whether a JPEG has no end-of-image marker (FF D9). It skips the segments before the first scan
+// (FF DA), since they may hold a thumbnail with a marker of its own.
 func lacksEndMarker(file []byte) bool {
 	at := 2
 	for at+4 <= len(file) && file[at] == 0xff && file[at+1] != 0xda && file[at+1] != 0xff {

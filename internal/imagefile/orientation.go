@@ -10,10 +10,12 @@ import (
 	"hone/internal/quality/fastpng"
 )
 
-// exifRange finds the EXIF data, which has the layout of a TIFF file, in a JPEG, PNG, WebP or TIFF.
+// exifRange finds the EXIF data, which has the layout of a TIFF file, in a JPEG, PNG, WebP or TIFF. The range is empty
+// if there is none.
 func exifRange(file []byte) (from, to int) {
 	switch {
 	case bytes.HasPrefix(file, []byte("\xff\xd8")):
+		// JPEG: a segment is FF, a marker and a 2-byte length. EXIF is in an APP1 segment (E1) before the first scan (DA).
 		for at := 2; at+4 <= len(file) && file[at] == 0xff && file[at+1] != 0xda; {
 			end := at + 2 + int(binary.BigEndian.Uint16(file[at+2:]))
 			if file[at+1] == 0xe1 && end <= len(file) && end >= at+10 && string(file[at+4:at+10]) == "Exif\x00\x00" {
@@ -22,6 +24,7 @@ func exifRange(file []byte) (from, to int) {
 			at = end
 		}
 	case fastpng.HasSignature(file):
+		// PNG: a chunk is a 4-byte length, a 4-byte type, the data and a 4-byte checksum.
 		for at := 8; at+12 <= len(file); {
 			end := at + 8 + int(binary.BigEndian.Uint32(file[at:]))
 			if string(file[at+4:at+8]) == "eXIf" && end+4 <= len(file) {
@@ -30,6 +33,7 @@ func exifRange(file []byte) (from, to int) {
 			at = end + 4
 		}
 	case bytes.HasPrefix(file, []byte("RIFF")):
+		// WebP: a chunk is a 4-byte type, a 4-byte length and the data, padded to an even length.
 		for at := 12; at+8 <= len(file); {
 			end := at + 8 + int(binary.LittleEndian.Uint32(file[at+4:]))
 			if string(file[at:at+4]) == "EXIF" && end <= len(file) {
@@ -61,6 +65,7 @@ func WithoutOrientation(file []byte) []byte {
 	f := directory(file[from:to]).find(tagOrientation)
 	value := file[from:to][f.at:][:f.size]
 	value[bytes.IndexByte(value, byte(Orientation(file)))] = 1 // the other bytes are 0, in either byte order
+	// A PNG chunk ends with a checksum of its type and data.
 	if fastpng.HasSignature(file) {
 		binary.BigEndian.PutUint32(file[to:], crc32.ChecksumIEEE(file[from-4:to]))
 	}
@@ -89,6 +94,7 @@ func Upright(in image.Image, file []byte) image.Image {
 	}
 	for y := range bounds.Dy() {
 		for x := range bounds.Dx() {
+			// Each orientation is a combination of transposing, mirroring left to right, and mirroring top to bottom.
 			to := image.Pt(x, y)
 			if orientation >= 5 {
 				to = image.Pt(y, x)

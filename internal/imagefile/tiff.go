@@ -36,6 +36,7 @@ func (d directory) number(at, size uint64) (n uint64) {
 		return 0
 	}
 	for i, b := range d[at : at+size] {
+		// Little-endian data starts with II.
 		if d[0] == 'I' {
 			n |= uint64(b) << (8 * i)
 		} else {
@@ -54,6 +55,8 @@ func (d directory) find(tag uint64) field {
 	if d.number(2, 2) == '+' { // BigTIFF
 		wordSize, countSize = 8, 8
 	}
+	// The header ends with the directory's offset. The directory is a count of entries, followed by the entries: a tag
+	// (2 bytes), a type (2 bytes), the number of values (a word), and the values or their offset (a word).
 	start := d.number(wordSize, wordSize)
 	for i := range min(d.number(start, countSize), uint64(len(d))/12) {
 		entry := start + countSize + i*(4+2*wordSize)

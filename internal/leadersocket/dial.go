@@ -73,6 +73,7 @@ func (d *Dialer) Dial(ctx context.Context) (socket *Socket, err error) {
 	var rejection error // the most informative error: a rejected token, or else the first
 	tokenRefused, allUntrusted := false, true
 	for _, server := range d.Client.Servers.Turn() {
+		// Follow the redirects that start at this server.
 		for hops := 0; server != "" && !tried[server]; hops++ {
 			tried[server] = true
 			socket, next, dialErr := d.dialOne(ctx, server)
@@ -87,6 +88,7 @@ func (d *Dialer) Dial(ctx context.Context) (socket *Socket, err error) {
 				rejection = dialErr
 			}
 			tokenRefused, allUntrusted = refusesToken(rejection), allUntrusted && isTrustErr
+			// err collects the errors of all servers. Stop at a follower that names no leader, or after too many redirects.
 			if err != nil {
 				dialErr = fmt.Errorf("%w; %w", err, dialErr)
 			}
@@ -132,6 +134,7 @@ func (d *Dialer) proxied(server string) bool {
 func (d *Dialer) dialOne(ctx context.Context, server string) (_ *Socket, next string, err error) {
 	socket := &Socket{Server: server}
 	socket.Context, socket.cancel = context.WithCancelCause(ctx)
+	// Watch for a change of leader from the start, so that a server that hangs in the handshake is abandoned too.
 	var leader string
 	socket.Watch = d.Client.Vigil(server, d.SilenceTimeout, func(newLeader string) {
 		d.Client.Servers.Failed(server)
@@ -186,6 +189,7 @@ func (d *Dialer) dialOne(ctx context.Context, server string) (_ *Socket, next st
 		ReadBufferSize:   4 << 10,
 		WriteBufferSize:  4 << 10,
 	}
+	// With a pinned certificate and no proxy, open does the TLS handshake in place of the library.
 	if pinned := d.Client.TLSConfig(); pinned != nil && !d.proxied(server) {
 		dialer.NetDialTLSContext, dialer.TLSClientConfig = open(pinned), nil
 	}
@@ -204,11 +208,13 @@ func (d *Dialer) dialOne(ctx context.Context, server string) (_ *Socket, next st
 		return socket, "", nil
 	case errors.Is(context.Cause(socket.Context), ErrLeaderChanged):
 		return nil, leader, fmt.Errorf("%w: %s", ErrLeaderChanged, leader)
+		// The socket opened, but its context has ended, which closes the connection.
 	case err == nil:
 		return nil, "", context.Cause(socket.Context)
 	case resp == nil:
 		return nil, "", err
 	}
+	// The server responded without upgrading: with a redirect, or with an error.
 	if next, problem := api.Redirected(resp, server, d.Path); next != "" || problem != nil {
 		if problem == nil {
 			problem = fmt.Errorf("it names %s as the leader", next)

@@ -41,6 +41,7 @@ func Normalise(expression string) (string, error) {
 // CheckList returns an error for an entry that cannot match any licence, which would otherwise silently forbid nothing.
 func CheckList(field string, list []string) error {
 	for _, entry := range list {
+		// A plain entry must be an SPDX identifier. A pattern's text before the * must start one, or be a custom reference.
 		id, _ := Normalise(entry)
 		valid := id != "" && (strings.EqualFold(id, entry) || parseLicence(id) == parseLicence(entry))
 		if prefix, _, isPattern := strings.Cut(strings.ToLower(entry), "*"); isPattern {
@@ -97,6 +98,7 @@ func matches(pattern, id string) bool {
 func namesLicence(entry, id string) bool {
 	l := parseLicence(id)
 	spellings := []string{id, l.name}
+	// only is set if SPDX also lists the licence as NAME-only.
 	if only, _ := spdxexp.ActiveLicense(l.name + "-only"); l.later {
 		spellings = append(spellings, l.name+"+", l.name+"-or-later")
 	} else if only {

@@ -59,6 +59,7 @@ func (b *bodyLimiter) limit(c huma.Context, next func(huma.Context)) {
 		next(c)
 		return
 	}
+	// Reserve memory for the bytes, and read them.
 	maxBytes := op.MaxBodyBytes
 	if r.ContentLength >= 0 {
 		maxBytes = r.ContentLength
@@ -74,6 +75,7 @@ func (b *bodyLimiter) limit(c huma.Context, next func(huma.Context)) {
 		route.WriteProblem(w, problem)
 		return
 	}
+	// Exchange that reservation for one that covers decoding, which lasts until the handler returns.
 	need := decodingMemory(op, content)
 	if need > b.maxPerRequest {
 		route.WriteProblem(w, api.NewProblem(http.StatusRequestEntityTooLarge, fmt.Sprintf(
@@ -90,7 +92,7 @@ func (b *bodyLimiter) limit(c huma.Context, next func(huma.Context)) {
 	next(bufferedRequest{c, bytes.NewReader(content)})
 }
 
-// readBody reads a body of up to most bytes.
+// readBody reads a body of up to maxBytes.
 func readBody(c huma.Context, maxBytes int64) ([]byte, *api.Problem) {
 	content, err := io.ReadAll(io.LimitReader(c.BodyReader(), maxBytes+1))
 	switch {

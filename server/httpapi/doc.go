@@ -3,10 +3,10 @@
 //
 // # Structure
 //
-//	request ─▶ Door ─▶ Front ─▶ a route ─┬─▶ replica.Node: state reads and commands
-//	                     │               ├─▶ coordinator.Coordinator: leader-only state and actions
-//	                     ▼               └─▶ Samples, Queries, Objects: views and the lake
-//	                the leader
+//	request ─▶ OriginGuard ─▶ RouteToLeader ─▶ a route ─┬─▶ replica.Node: state reads and commands
+//	                                │                   ├─▶ coordinator.Coordinator: leader-only state and actions
+//	                                ▼                   └─▶ Samples, Queries, Objects: views and the lake
+//	                           the leader
 //
 // This package has the middleware and assembles the API. The routes are in the resource packages, which [Register]
 // calls: assets, attention, browse, budgets, campaigns, cluster, datasets, deletions, models, reviews and spaces. They

@@ -41,11 +41,11 @@ func RouteToLeader(c *coordinator.Coordinator, next http.Handler) http.Handler {
 // RouteToLeaderTLS is RouteToLeader for a secure cluster: it forwards requests to the leader with this TLS
 // configuration.
 func RouteToLeaderTLS(c *coordinator.Coordinator, config *tls.Config, next http.Handler) http.Handler {
-	f := &leaderRouter{coordinator: c, node: c.Node(), next: next, proxy: &leaderProxy{coordinator: c, name: c.Node().Name()}}
+	router := &leaderRouter{coordinator: c, node: c.Node(), next: next, proxy: &leaderProxy{coordinator: c, name: c.Node().Name()}}
 	if config != nil {
-		f.proxy.secureTransport = relayTransport(config)
+		router.proxy.secureTransport = relayTransport(config)
 	}
-	return http.HandlerFunc(f.serve)
+	return http.HandlerFunc(router.serve)
 }
 
 type leaderRouter struct {
@@ -55,38 +55,38 @@ type leaderRouter struct {
 	proxy       *leaderProxy
 }
 
-func (f *leaderRouter) serve(w http.ResponseWriter, r *http.Request) {
+func (router *leaderRouter) serve(w http.ResponseWriter, r *http.Request) {
 	// A leader with clock skew does not begin its term until its clock is confirmed, so let that request through
 	// (C24).
-	if isNodeLocal(r.URL.Path) || r.Method == http.MethodPost && r.URL.Path == "/v1/cluster/clock" && f.node.Leading() {
-		f.next.ServeHTTP(w, r)
+	if isNodeLocal(r.URL.Path) || r.Method == http.MethodPost && r.URL.Path == "/v1/cluster/clock" && router.node.Leading() {
+		router.next.ServeHTTP(w, r)
 		return
 	}
 	// Without a leader, an operator can still sign in to see what is wrong.
 	if r.URL.Path == "/v1/session" {
-		if _, ok := f.coordinator.RemoteLeader(); !ok {
-			f.next.ServeHTTP(w, r)
+		if _, ok := router.coordinator.RemoteLeader(); !ok {
+			router.next.ServeHTTP(w, r)
 			return
 		}
 	}
 	timeout := time.NewTimer(startTimeout)
 	defer timeout.Stop()
 	select {
-	case <-f.coordinator.Ready(): // until then, reads could miss acknowledged writes
+	case <-router.coordinator.Ready(): // until then, reads could miss acknowledged writes
 	case <-timeout.C:
-		f.writeNoLeader(w)
+		router.writeNoLeader(w)
 		return
 	case <-r.Context().Done(): // avoid an empty 200: the node may be stopping while the client still waits
-		f.writeNoLeader(w)
+		router.writeNoLeader(w)
 		return
 	}
 	if isRead(r) && r.URL.Query().Get(consistencyParam) == staleConsistency {
 		w.Header().Set("Hone-Consistency", staleConsistency)
-		w.Header().Set("Hone-Sequence", strconv.FormatUint(f.node.Sequence(), 10))
-		f.next.ServeHTTP(w, r)
+		w.Header().Set("Hone-Sequence", strconv.FormatUint(router.node.Sequence(), 10))
+		router.next.ServeHTTP(w, r)
 		return
 	}
-	f.serveOrForward(w, r)
+	router.serveOrForward(w, r)
 }
 
 // isNodeLocal reports whether a path is about the node itself, or the same on every node.
@@ -103,25 +103,25 @@ func isRead(r *http.Request) bool {
 // serveOrForward serves the request if this node leads, or else sends it to the leader. It waits until either is
 // possible. It also waits while the leader is silent: a client that was sent to a dead leader would back off, and miss
 // the end of the election.
-func (f *leaderRouter) serveOrForward(w http.ResponseWriter, r *http.Request) {
+func (router *leaderRouter) serveOrForward(w http.ResponseWriter, r *http.Request) {
 	timeout := time.NewTimer(leaderTimeout)
 	defer timeout.Stop()
 	for {
-		leaderChanged := f.coordinator.LeaderChanged()
-		if _, leads := f.coordinator.LeadsSince(); leads {
+		leaderChanged := router.coordinator.LeaderChanged()
+		if _, leads := router.coordinator.LeadsSince(); leads {
 			if !isRead(r) {
 				if r.Header.Get("Upgrade") == "" {
-					w = &verifyingWriter{ResponseWriter: w, leaderRouter: f, request: r}
+					w = &verifyingWriter{ResponseWriter: w, leaderRouter: router, request: r}
 				}
-				f.next.ServeHTTP(w, r)
+				router.next.ServeHTTP(w, r)
 				return
 			}
-			if f.serveRead(w, r) {
+			if router.serveRead(w, r) {
 				return
 			}
-		} else if leader, ok := f.coordinator.RemoteLeader(); ok && !f.node.LeaderSilent() && r.Header.Get(relayedBy) == "" {
+		} else if leader, ok := router.coordinator.RemoteLeader(); ok && !router.node.LeaderSilent() && r.Header.Get(relayedBy) == "" {
 			if !followsRedirects(r) {
-				f.proxy.serve(w, r, leader)
+				router.proxy.serve(w, r, leader)
 			} else {
 				redirect(w, r, leader)
 			}
@@ -130,18 +130,18 @@ func (f *leaderRouter) serveOrForward(w http.ResponseWriter, r *http.Request) {
 		select {
 		case <-leaderChanged:
 		case <-timeout.C:
-			f.writeNoLeader(w)
+			router.writeNoLeader(w)
 			return
 		case <-r.Context().Done():
-			f.writeNoLeader(w)
+			router.writeNoLeader(w)
 			return
 		}
 	}
 }
 
 // serveRead serves a read if this node is still the leader.
-func (f *leaderRouter) serveRead(w http.ResponseWriter, r *http.Request) (served bool) {
-	if !fault.Planted("read without asking the others") && f.node.Verify() != nil {
+func (router *leaderRouter) serveRead(w http.ResponseWriter, r *http.Request) (served bool) {
+	if !fault.Planted("read without asking the others") && router.node.Verify() != nil {
 		return false
 	}
 	if r.Method == http.MethodHead && r.URL.Path == "/v1/status" { // a leader probe, which all workers send at once when a leader is silent
@@ -149,12 +149,12 @@ func (f *leaderRouter) serveRead(w http.ResponseWriter, r *http.Request) (served
 		return true
 	}
 	// Cancel the read when leadership ends: a long poll on a deposed leader might never finish.
-	ctx, cancel, leads := f.coordinator.WhileLeading(r.Context())
+	ctx, cancel, leads := router.coordinator.WhileLeading(r.Context())
 	if !leads {
 		return false
 	}
 	defer cancel()
-	f.next.ServeHTTP(w, r.WithContext(ctx))
+	router.next.ServeHTTP(w, r.WithContext(ctx))
 	return true
 }
 
@@ -208,8 +208,8 @@ func (w *verifyingWriter) Write(b []byte) (int, error) {
 // Unwrap is for http.ResponseController.
 func (w *verifyingWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
-func (f *leaderRouter) writeNoLeader(w http.ResponseWriter) {
+func (router *leaderRouter) writeNoLeader(w http.ResponseWriter) {
 	w.Header().Set("Retry-After", "1")
 	route.WriteProblem(w, api.NewProblem(http.StatusServiceUnavailable,
-		fmt.Sprintf("node %s knows of no leader at the moment; try another node, or retry the request", f.node.Name())))
+		fmt.Sprintf("node %s knows of no leader at the moment; try another node, or retry the request", router.node.Name())))
 }

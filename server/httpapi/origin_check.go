@@ -25,27 +25,27 @@ type OriginGuard struct {
 // NewOriginGuard returns an OriginGuard that allows the given host names. Unless the server listens only on loopback,
 // it also allows every name without a dot: those belong to the local network, like Docker Compose service names.
 func NewOriginGuard(loopbackOnly bool, hosts ...string) (*OriginGuard, error) {
-	d := &OriginGuard{hosts: map[string]bool{}, loopbackOnly: loopbackOnly}
+	g := &OriginGuard{hosts: map[string]bool{}, loopbackOnly: loopbackOnly}
 	for _, host := range hosts {
 		name, ok := hostName(host)
 		if !ok || strings.ContainsAny(host, "/@* ") {
 			return nil, &loop.Error{Field: "host", Problem: fmt.Sprintf("%q is not a host name", host), Remedy: "write it as in hone.example.com"}
 		}
-		d.hosts[name] = true
+		g.hosts[name] = true
 	}
-	return d, nil
+	return g, nil
 }
 
 // Wrap rejects requests that fail the Host or origin check, and passes the others to next.
-func (d *OriginGuard) Wrap(next http.Handler) http.Handler {
+func (g *OriginGuard) Wrap(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if !d.allowsHost(r.Host) {
+		if !g.allowsHost(r.Host) {
 			name, _ := hostName(r.Host)
 			route.WriteProblem(w, api.NewProblem(http.StatusForbidden, fmt.Sprintf(
 				"host name %.200q is not allowed (DNS rebinding protection); if it is this server's name, or reaches it through a proxy or a forwarded port, start the server with --host %.200s", name, name)))
 			return
 		}
-		if err := d.origin.Check(forOriginCheck(r)); err != nil {
+		if err := g.origin.Check(forOriginCheck(r)); err != nil {
 			route.WriteProblem(w, api.NewProblem(http.StatusForbidden, "cross-origin request rejected: only this server's own pages and non-browser clients are allowed"))
 			return
 		}
@@ -67,7 +67,7 @@ func forOriginCheck(r *http.Request) *http.Request {
 
 // allowsHost reports whether a Host header is allowed. Every IP address is, because DNS rebinding needs a name. So is
 // an empty header, which old clients send.
-func (d *OriginGuard) allowsHost(host string) bool {
+func (g *OriginGuard) allowsHost(host string) bool {
 	if host == "" {
 		return true
 	}
@@ -78,7 +78,7 @@ func (d *OriginGuard) allowsHost(host string) bool {
 	if _, err := netip.ParseAddr(name); err == nil {
 		return true
 	}
-	return name == "localhost" || strings.HasSuffix(name, ".localhost") || d.hosts[name] || !d.loopbackOnly && !strings.Contains(name, ".")
+	return name == "localhost" || strings.HasSuffix(name, ".localhost") || g.hosts[name] || !g.loopbackOnly && !strings.Contains(name, ".")
 }
 
 // hostName returns the normalised host of a Host header, without the port.

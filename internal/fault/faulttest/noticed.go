@@ -78,6 +78,7 @@ func run(t *testing.T, binary, test, plant string) (passed bool, output string) 
 		"HONE_SIMULATION=5000") // detection may need more seeds than -short runs
 	out, err := command.CombinedOutput()
 	failed := strings.Contains(string(out), "\n--- FAIL: "+test)
+	// The output must report exactly one of the two results, and the exit status must agree with it.
 	if passed = strings.Contains(string(out), "\n--- PASS: "+test); passed == failed || passed != (err == nil) {
 		t.Errorf("with %q planted %s did neither pass nor fail: %v\n%s", plant, test, err, out)
 	}

@@ -26,6 +26,7 @@ func unusedLevels(counts []uint32, step float64) (share float64, ok bool) {
 	for _, n := range counts {
 		total += int(n)
 	}
+	// low and high become the values at the 5th and the 95th percentile.
 	low, high, below := 0, 0, 0
 	for v, n := range counts {
 		if below <= total/20 {

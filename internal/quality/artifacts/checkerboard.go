@@ -21,6 +21,7 @@ func (p *Image) Checkerboard() float64 {
 	// In a small image the neighbours must stay clear of the low frequencies, which hold most of the power.
 	reachX, reachY := min(radius, width/4), min(radius, height/4)
 	score := 0.0
+	// nyquist is the frequency along x and y, in half cycles per pixel.
 	for _, nyquist := range [][2]int{{1, 1}, {1, 0}, {0, 1}} {
 		spectrum := &spectra[nyquist[0]][nyquist[1]]
 		var around, axis mean
@@ -79,6 +80,7 @@ func (p *Image) spectra(width, height int) (spectra [2][2]spectrum) {
 	const chunkSize = 2048
 	var phases [2][2]spectrum // by the parity of x and y
 	bases := make([]basis, min(chunkSize, width/2+1))
+	// Transform the pixels of each parity separately: each row horizontally, and its result vertically.
 	for from := 1; from <= width/2; from += len(bases) { // the window is 0 at position 0
 		bases = bases[:min(len(bases), width/2+1-from)]
 		for i := range bases {
@@ -103,6 +105,7 @@ func (p *Image) spectra(width, height int) (spectra [2][2]spectrum) {
 			}
 		}
 	}
+	// Combine the four transforms. Along an axis that is shifted by half a cycle, the odd pixels count negatively.
 	for kx := range radius + 1 {
 		for ky := range 2*radius + 1 {
 			a, b, c, d := phases[0][0][kx][ky], phases[1][0][kx][ky], phases[0][1][kx][ky], phases[1][1][kx][ky]

@@ -6,8 +6,8 @@ import (
 )
 
 // Noise estimates the standard deviation of the luma's noise, in levels. It applies Immerkær's estimator, mean |L| ·
-// √(π/2) / 6, to blocks of 8 x 8 pixels and returns the 10th percentile, because edges and texture raise the estimate
-// only where they are, and noise raises it everywhere.
+// √(π/2) / 6, where L is the result of [Image.laplacian], to blocks of 8 x 8 pixels. It returns the 10th percentile,
+// because edges and texture raise the estimate only where they are, and noise raises it everywhere.
 func (p *Image) Noise() float64 {
 	blockWidth, blockHeight := min(8, p.width-2), min(8, p.height-2)
 	if blockWidth < 1 || blockHeight < 1 {
@@ -15,6 +15,7 @@ func (p *Image) Noise() float64 {
 	}
 	columns, rows := (p.width-2)/blockWidth, (p.height-2)/blockHeight
 	row, sums := make([]int32, columns*blockWidth), make([]int32, columns*blockWidth)
+	// blocks has the sum of |L| of each block without a transparent pixel.
 	blocks := make([]int32, 0, columns*rows)
 	for r := range rows {
 		clear(sums)

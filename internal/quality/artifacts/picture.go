@@ -28,6 +28,7 @@ type Image struct {
 // 4,095; 0 means that it is not known. It is ignored for other images.
 func New(img image.Image, significant int) *Image {
 	b := img.Bounds()
+	// 257 is 65,535 / 255: one 8-bit level in 16-bit luma.
 	p := &Image{width: b.Dx(), height: b.Dy(), luma: make([]uint16, b.Dx()*b.Dy()), level: 257, step: 257}
 	channels, values := 3, 1<<8
 	switch img.(type) {
@@ -53,6 +54,7 @@ func New(img image.Image, significant int) *Image {
 	return p
 }
 
+// read fills luma, transparent and histograms.
 func (p *Image) read(img image.Image) {
 	b := img.Bounds()
 	var palette [256]color.NRGBA
@@ -168,6 +170,7 @@ func inferStep(histograms [][]uint32) float64 {
 			}
 		}
 	}
+	// The three cases in turn: data in the low bits, data shifted to the high bits, and scaled data.
 	step := float64(int(1)<<max(8, bits.Len(uint(highest)))-1) / 255
 	step = max(step, float64(int(1)<<min(8, bits.TrailingZeros(uint(union)))))
 	for depth := 8; depth <= 14; depth++ {

@@ -39,6 +39,7 @@ func (p *Image) Repeats() float64 {
 			offsets = append(offsets, int32(dy*2*width+dx))
 		}
 	}
+	// The score is the number of votes for the most common offset.
 	slices.Sort(offsets)
 	maxVotes, from := 0, 0
 	for i := range offsets {
@@ -50,23 +51,27 @@ func (p *Image) Repeats() float64 {
 	return float64(maxVotes)
 }
 
-// windows returns an entry for each window that is not skipped.
+// windows returns an entry for each window that is not skipped: its key in the high bits, and its position below.
 func (p *Image) windows() []uint64 {
 	width, height := p.width-2, p.height-2
 	count := (width - window + 1) * (height - window + 1)
+	// A window is kept if these bits of its key's hash are 0, which leaves about maxWindows at most.
 	sparsity := uint64(1)<<bits.Len(uint((count-1)/maxWindows)) - 1
 	entries := make([]uint64, 0, min(count, maxWindows))
 	weak := int32(1.5 * p.step)
-	// For each column, the signs and the strong values of the window that ends there.
+	// For each column, two bit sets of the window that ends there: which of its values are positive (signs), and which
+	// exceed weak in magnitude (strong).
 	row, signs, strong := make([]int32, width), make([]uint64, width), make([]uint64, width)
 	for y := range height {
 		p.laplacian(row, y)
 		var rowSigns, rowStrong uint64
 		for x, v := range row {
 			const rowMask, keyMask = 1<<window - 1, 1<<(window*window) - 1
+			// Shift in one bit for v. The sign bit of a difference stands in for a comparison.
 			rowSigns = (rowSigns<<1 | uint64(uint32(-v)>>31)) & rowMask
 			rowStrong = (rowStrong<<1 | uint64(uint32(weak-abs(v))>>31)) & rowMask
 			signs[x], strong[x] = (signs[x]<<window|rowSigns)&keyMask, (strong[x]<<window|rowStrong)&keyMask
+			// Keep a window that is complete, is in the subset, and has mostly strong values, while there is room.
 			if x >= window-1 && y >= window-1 && hash(signs[x])>>24&sparsity == 0 && bits.OnesCount64(strong[x]) > window*window/2 && len(entries) < cap(entries) {
 				entries = append(entries, signs[x]<<positionBits|uint64(y*width+x))
 			}

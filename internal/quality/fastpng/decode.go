@@ -78,6 +78,7 @@ func (f *File) decodeCommon() image.Image {
 		}
 		row, above = above, row
 	}
+	// The DEFLATE stream must end after the last row, and be followed by nothing but its 4-byte checksum.
 	if n, err := d.inflater.Read(row[:1]); n != 0 || err != io.EOF { //nolint:errorlint // Read returns io.EOF itself
 		return nil
 	}
@@ -92,6 +93,7 @@ func (d *decoder) open(f *File) bool {
 	d.stream = slices.Grow(d.stream[:0], f.compressed)
 	chunkIndex, lastData := 0, 0
 	for c := range f.chunks() {
+		// Every checksum must match, IHDR must be the first chunk and only that, and the IDAT chunks must be consecutive.
 		if crc32.ChecksumIEEE(c[4:len(c)-4]) != binary.BigEndian.Uint32(c[len(c)-4:]) || c.is("IHDR") != (chunkIndex == 0) {
 			return false
 		}

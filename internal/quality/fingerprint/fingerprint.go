@@ -64,6 +64,7 @@ func (f *Fingerprint) Matches(kept *Fingerprint) bool {
 	return f.Digest == kept.Digest || f.Near && kept.Near && f.near(&kept.Hash, kept.Tone)
 }
 
+// near reports whether a hash and tone are within f's tolerances, and the hash is a candidate: see [blocks].
 func (f *Fingerprint) near(h *Hash, t Tone) bool {
 	if f.Hash.Distance(h) > int(f.Distance) {
 		return false

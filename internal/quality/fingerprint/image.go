@@ -55,6 +55,7 @@ func SpectrumOf(img image.Image) (s Spectrum, ok bool) {
 	case *image.Gray16, *image.RGBA64, *image.NRGBA64:
 		s.Deep = true
 	}
+	// Sum the luma of each cell of the grid, and the colours of the whole image.
 	xs, ys := axisOf(size.X), axisOf(size.Y)
 	pixels := int64(size.X) * int64(size.Y)
 	var cells [grid][grid]int64
@@ -76,7 +77,8 @@ func SpectrumOf(img image.Image) (s Spectrum, ok bool) {
 	for c := range total {
 		s.Mean[c] = int32(total[c] / pixels)
 	}
-	// Subtract the mean, which would otherwise leak into the coefficients through rounding and unequal cells.
+	// Average each cell, and transform the rows. The mean is subtracted, because it would otherwise leak into the
+	// coefficients through rounding and unequal cells.
 	mean := luma(total[0], total[1], total[2]) / pixels
 	var partial [frequencies][grid]int64
 	for j := range ys.cells {
@@ -87,6 +89,7 @@ func SpectrumOf(img image.Image) (s Spectrum, ok bool) {
 			partial[u][j] = dot(&cells[j], &xs.basis[u])
 		}
 	}
+	// Transform the columns. low and high are the next free positions for the 8 x 8 lowest frequencies and for the rest.
 	divisor := int64(xs.cells*ys.cells) * basisOne * basisOne >> fractionBits
 	low, high := 0, lowFrequencies*lowFrequencies
 	for v := range frequencies {

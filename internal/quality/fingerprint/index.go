@@ -59,6 +59,7 @@ func (x *Index) Len() int { return int(x.entries.count) }
 
 // Add adds a fingerprint, unless the index has its digest and that is not removed.
 func (x *Index) Add(f *Fingerprint, id uint64) {
+	// Keep the table of digests at most three quarters full.
 	if 4*(x.Len()+1) > 3*len(x.digests) {
 		x.digests = make([]uint32, max(16, 2*len(x.digests)))
 		for n := range x.entries.count {
@@ -66,6 +67,7 @@ func (x *Index) Add(f *Fingerprint, id uint64) {
 		}
 	}
 	slot, added := x.slot(&f.Digest), entry{hash: f.Hash, id: id, digest: f.Digest, tone: f.Tone}
+	// If the digest belongs to a removed fingerprint, the new one takes its place in the table.
 	if *slot != 0 {
 		old := x.entries.at(*slot)
 		if !x.removed(old) {
@@ -168,6 +170,8 @@ func (x *Index) Search(f *Fingerprint) Match {
 	if !f.Near {
 		return Match{}
 	}
+	// The queue starts with the three roots. Each branch follows the query's bits down to a leaf, and queues the
+	// subtrees that it passes by.
 	query := entry{hash: f.Hash, digest: f.Digest}
 	x.queue = x.queue[:0]
 	for trie, root := range x.roots {
@@ -177,6 +181,7 @@ func (x *Index) Search(f *Fingerprint) Match {
 		if steps >= MaxSteps {
 			return Match{Truncated: true}
 		}
+		// The roots are done, so the rest of the queue differs from the query in exactly one bit.
 		if next == blocks {
 			x.descend(&query, x.queue[next:])
 		}
@@ -186,6 +191,8 @@ func (x *Index) Search(f *Fingerprint) Match {
 		for ; b.subtree > 0; b.depth, steps = b.depth+1, steps+1 {
 			children, bit := x.nodes.at(uint32(b.subtree)), query.bit(trie, int(b.depth))
 			sibling := branch{subtree: children[1-bit], trie: b.trie, depth: b.depth + 1, differing: b.differing + 1}
+			// The sibling differs in one more bit. A candidate may differ in one bit of the trie's block, and in
+			// f.Distance bits of the whole hash. The bits of the digest, which follow the hash, do not count.
 			if sibling.subtree != 0 && (b.depth >= blockBits || b.differing == 0) && (b.depth >= HashBits || b.differing < uint16(f.Distance)) {
 				x.queue = append(x.queue, sibling)
 			}

@@ -75,6 +75,7 @@ func HashParts(parts []Part) (h Hash, ok bool) {
 				h[word] ^= bits
 			}
 		}
+		// A part has up to three pieces, each with a salt of its own. An empty part uses none.
 		salt += 3 * uint64(min(1, len(characters))) // without it, a repeated part would cancel itself
 	}
 	return h, significant >= minText
@@ -107,6 +108,7 @@ func minHash(characters []rune, salt uint64) (h Hash) {
 	}
 	slices.Sort(shingles)
 	shingles = slices.Compact(shingles)
+	// Each bit of the hash has its own seed, and is the lowest bit of the least shingle hash under that seed.
 	for first := uint64(0); first < HashBits; first += lanes {
 		var values [lanes]uint64
 		for i := range values {

@@ -91,21 +91,21 @@ func Audit(members, holdout []Record, radius float64) Result {
 // estimated, so each limit spends half of its error probability on an order statistic of the negatives that brackets
 // the true threshold, and half on a Clopper-Pearson limit for the positives below that.
 func truePositives(positives, negatives []float64, lowerTail float64) (rate, lower, upper float64) {
-	m, n := len(positives), len(negatives)
+	numPositives, numNegatives := len(positives), len(negatives)
 	below := func(x float64) int { return sort.SearchFloat64s(positives, x) }
-	rate = float64(below(negatives[int(FalsePositives*float64(n))])) / float64(m)
-	if rank := binomialQuantile(n, lowerTail/2); rank > 0 {
-		lower = 1 - upperLimit(m-below(negatives[rank-1]), m, lowerTail/2)
+	rate = float64(below(negatives[int(FalsePositives*float64(numNegatives))])) / float64(numPositives)
+	if rank := binomialQuantile(numNegatives, lowerTail/2); rank > 0 {
+		lower = 1 - upperLimit(numPositives-below(negatives[rank-1]), numPositives, lowerTail/2)
 	} else {
 		// Even the lowest negative may be above the true threshold. An attacker can flag what is below it at random, just
 		// often enough to stay within the false-positive rate.
-		lower = (1 - upperLimit(m-below(negatives[0]), m, lowerTail/2)) * min(1, FalsePositives/upperLimit(0, n, lowerTail/2))
+		lower = (1 - upperLimit(numPositives-below(negatives[0]), numPositives, lowerTail/2)) * min(1, FalsePositives/upperLimit(0, numNegatives, lowerTail/2))
 	}
-	flagged := m
-	if rank := upperRank(n); rank <= n {
+	flagged := numPositives
+	if rank := upperRank(numNegatives); rank <= numNegatives {
 		flagged = below(math.Nextafter(negatives[rank-1], math.Inf(1)))
 	}
-	return rate, lower, upperLimit(flagged, m, tail/2)
+	return rate, lower, upperLimit(flagged, numPositives, tail/2)
 }
 
 // upperRank is the 1-based rank among n negatives of a score that is at least the true threshold, except with

@@ -38,6 +38,8 @@ func Appearance(img image.Image) []float32 {
 		mean, variance := moments(plane)
 		vector = append(vector, float32(mean), float32(math.Sqrt(variance)))
 	}
+	// The strength of edges is the root mean square difference of adjacent pixels, relative to the contrast, which is
+	// the luma's standard deviation.
 	contrast := float64(vector[layoutLength+1])
 	for side, plane := appearanceSide, t.luma; side >= 4; side, plane = side/2, shrink(plane, side, side/2) {
 		var sum float32
@@ -71,21 +73,23 @@ type Real struct {
 
 // NewReal retains the results of [Appearance], of which there must be at least one.
 func NewReal(appearances [][]float32) *Real {
+	// The layout's dimensions share one scale, which makes their total variance about 1. Each statistic has its own, so
+	// that together they have a variance of about statisticsWeight.
 	n := len(appearances[0])
-	r, column, layout := &Real{appearances, make([]float32, n), make([]float32, n)}, make([]float32, len(appearances)), 0.01
+	r, column, layoutVariance := &Real{appearances, make([]float32, n), make([]float32, n)}, make([]float32, len(appearances)), 0.01
 	for i := range n {
 		for j, a := range appearances {
 			column[j] = a[i]
 		}
 		mean, variance := moments(column)
 		if r.means[i] = float32(mean); i < layoutLength {
-			layout += variance
+			layoutVariance += variance
 		} else { // the floor keeps a statistic that is constant in the real images from outweighing all others
 			r.scale[i] = float32(math.Sqrt(statisticsWeight / float64(n-layoutLength) / (variance + 0.02*0.02)))
 		}
 	}
 	for i := range layoutLength {
-		r.scale[i] = float32(1 / math.Sqrt(layout))
+		r.scale[i] = float32(1 / math.Sqrt(layoutVariance))
 	}
 	return r
 }
@@ -94,6 +98,7 @@ func NewReal(appearances [][]float32) *Real {
 // mean squared distance to the nearest samples, minus that to the nearest real images. The second term alone would
 // favour the most typical images, and so lose the variety that real images have.
 func (r *Real) Likeness(samples [][]float32) []float64 {
+	// k is the number of neighbours to average among n: 0.4 √n, and at least 2 if there are that many.
 	k := func(n int) int { return min(n, max(2, int(math.Round(0.4*math.Sqrt(float64(n)))))) }
 	scores := r.nearest(samples, samples, k(len(samples)-1), true)
 	for i, d := range r.nearest(samples, r.appearances, k(len(r.appearances)), false) {

@@ -34,7 +34,8 @@ const bootstraps = 499
 func MMD(samples, reference []Weighted, random *rand.Rand) Discrepancy {
 	all := slices.Concat(samples, reference)
 	n, kernel := len(all), gaussianKernel(all, len(samples))
-	// The discrepancy is the squared length of the sum of the feature vectors, each times its signed share.
+	// The discrepancy is the squared length of the sum of the feature vectors, each times its signed share: its weight
+	// over its set's total, positive for a sample and negative for a reference.
 	shares, squares := make([]float64, 0, n), 0.0
 	for k, set := range [][]Weighted{samples, reference} {
 		total := 0.0
@@ -45,6 +46,7 @@ func MMD(samples, reference []Weighted, random *rand.Rand) Discrepancy {
 			shares = append(shares, float64(1-2*k)*x.Weight/total)
 		}
 	}
+	// The effective size is the inverse of the sum of the samples' squared shares (Kish).
 	for _, share := range shares[:len(samples)] {
 		squares += share * share
 	}
@@ -61,6 +63,8 @@ func MMD(samples, reference []Weighted, random *rand.Rand) Discrepancy {
 			kernel[i*n+j] = float32(2 * shares[i] * shares[j] * (float64(kernel[i*n+j]) - means[i] - means[j] + mean))
 		}
 	}
+	// The lower triangle of kernel now has each pair's term. With all signs 1 their sum is the observed statistic;
+	// random signs give its distribution under the null hypothesis.
 	signs := slices.Repeat([]float32{1}, n)
 	statistic := func() (sum float64) {
 		for i := 1; i < n; i++ {
@@ -82,6 +86,7 @@ func MMD(samples, reference []Weighted, random *rand.Rand) Discrepancy {
 // gaussianKernel returns the kernel matrix. The vectors from the index firstReference on set the bandwidth.
 func gaussianKernel(all []Weighted, firstReference int) []float32 {
 	n := len(all)
+	// kernel first holds squared distances, in its lower triangle.
 	kernel, referenceDistances := make([]float32, n*n), []float32{}
 	difference := make([]float32, len(all[0].Vector))
 	for i := range n {

@@ -39,7 +39,7 @@ func NewRecord(img image.Image, side int) *Record {
 	return recordOf(NewThumbnail(img, side).luma, side)
 }
 
-// recordOf overwrites plane.
+// recordOf returns the record of a square of luma, or nil if it is flat. It overwrites plane.
 func recordOf(plane []float32, side int) *Record {
 	if centre(plane); !scaleToUnit(plane) {
 		return nil
@@ -54,6 +54,7 @@ func recordOf(plane []float32, side int) *Record {
 
 // variants returns the record and its mirror image, each shifted by up to one pixel along both axes.
 func (r *Record) variants() []*Record {
+	// There are 2 x 3 x 3 = 18 variants. The first is r itself.
 	all, plane := append(make([]*Record, 0, 18), r), make([]float32, len(r.pixels))
 	for n := range 18 {
 		mirrored, dx, dy := n >= 9, n%3-1, n/3%3-1

@@ -90,6 +90,7 @@ func resample(width, height, channels, side int, read func(y int, rows [][]float
 	for y := range height {
 		read(y, rows)
 		for c, row := range rows {
+			// Sum the row into cells, the output's columns. The first and last pixel of a cell count only in part.
 			for i := range cells {
 				from, to := i*width, (i+1)*width
 				first, last, sum := from/side, (to-1)/side, 0.0
@@ -98,6 +99,7 @@ func resample(width, height, channels, side int, read func(y int, rows [][]float
 				}
 				cells[i] = sum*float64(side) - float64(row[first])*float64(from-first*side) - float64(row[last])*float64((last+1)*side-to)
 			}
+			// Add the cells to each output row j that the source row overlaps.
 			for j := y * side / height; j*height < (y+1)*side; j++ {
 				overlap := float64(min((j+1)*height, (y+1)*side) - max(j*height, y*side))
 				for i, v := range cells {

@@ -75,7 +75,8 @@ func (g *Guard) writeChanges() (err error) {
 	}
 	var changes []state.AuditEntry
 	g.node.View(func(s *state.State) { changes = s.AuditLog() })
-	// The time comes first, because a cluster that is restored from a snapshot repeats numbers.
+	// Find the first change after the last one written; the final -1 skips an equal entry. The time is compared first,
+	// because a cluster that is restored from a snapshot repeats numbers.
 	from, _ := slices.BinarySearchFunc(changes, g.lastAudited, func(e state.AuditEntry, l *auditLine) int {
 		return cmp.Or(time.UnixMicro(e.At).Compare(l.Time), cmp.Compare(e.Number, l.Number), -1)
 	})

@@ -45,12 +45,13 @@ func (g *Guard) Authorise(c huma.Context, next func(huma.Context)) {
 	op := c.Operation()
 	httpRequest, w := humago.Unwrap(c)
 	r := &request{guard: g, client: httpRequest.RemoteAddr, operation: op.OperationID, logOnly: g.options.LogOnly && !grantsAccess(op)}
+	// Identify the caller, and check its role and that it may see what the URL names.
 	if g.options.Authority == nil {
 		r.caller.Role = api.RoleOperator
 	} else {
 		r.caller, r.authFailure = g.authenticate(httpRequest)
 		r.sentToken = r.authFailure != "" && bearer(httpRequest.Header.Get("Authorization")) != ""
-		stale := w.Header().Get("Hone-Consistency") != "" // set by Front
+		stale := w.Header().Get("Hone-Consistency") != "" // set by httpapi.RouteToLeader
 		if p := r.admit(r.authFailure, route.Roles(op), stale); p != nil {
 			writeRefusal(w, p)
 			return
@@ -62,10 +63,12 @@ func (g *Guard) Authorise(c huma.Context, next func(huma.Context)) {
 		}
 	}
 	ctx := route.WithAccess(c.Context(), r)
+	// Reads and workers' requests need no check of owners here, and no attribution.
 	if op.Method == http.MethodGet || slices.Contains(route.Roles(op), api.RoleWorker) {
 		next(huma.WithContext(c, ctx))
 		return
 	}
+	// Attribute the request's commands to the caller, for the audit log, and check that it owns what it changes.
 	path := clip(httpRequest.URL.Path)
 	ctx = replica.WithRequest(ctx, func() state.Request {
 		entry := state.Request{Author: r.caller.Name, TokenID: r.caller.TokenID, Operation: op.OperationID, Path: path, Kind: r.kind, Name: clip(r.name), Claim: r.claim}
@@ -79,6 +82,7 @@ func (g *Guard) Authorise(c huma.Context, next func(huma.Context)) {
 		return
 	}
 	next(huma.WithContext(c, ctx))
+	// Posts of rows are too many to audit one by one: record the first of each token, route and resource in an hour.
 	if slices.Contains(postPaths, op.Path) && r.caller.Name != "" && c.Status() == http.StatusOK && g.posts.isFirst([3]string{r.caller.TokenID, r.operation, r.name}) {
 		route.RecordAudit(ctx, g.node, g.options.Logger)
 	}
@@ -98,6 +102,7 @@ func allows(role api.Role, op *huma.Operation) bool {
 // the node serves the request from its own state, which may lag behind the leader's.
 func (r *request) admit(authFailure reason, roles []api.Role, stale bool) *api.Problem {
 	g := r.guard
+	// A node token that has been used remains valid only on the routes for nodes.
 	if authFailure == "" && r.caller.used && !slices.Contains(roles, api.RoleNode) {
 		authFailure = usedToken
 	}

@@ -139,6 +139,7 @@ func principalOf(t *state.Token, readOnly bool) (principal, reason) {
 func (g *Guard) hasEnded(c credential) bool {
 	now := time.Now()
 	t, known := g.token(c.id)
+	// Either the token has ended or, if the credential is a cookie, its session has.
 	return known && !t.Active(now.UnixMicro()) || !c.sessionExpiry.IsZero() && (now.After(c.sessionExpiry) || t.HasSignedOut(c.sessionExpiry.UnixMicro()))
 }
 

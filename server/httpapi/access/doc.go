@@ -4,12 +4,12 @@
 //
 // # Structure
 //
-//	request ─▶ Door ─▶ Guard.Filter ─▶ Front ─▶ Guard.Authorise ─▶ body limits ─▶ handler
+//	request ─▶ OriginGuard ─▶ Guard.Filter ─▶ RouteToLeader ─▶ Guard.Authorise ─▶ body limits ─▶ handler
 //
 // [Guard.Authorise] makes the decision. It runs at the route, so it also covers requests that are made in process, and
-// it reads the state only after Front has waited for the node to be current. It checks the credential, the route's role
-// and the owner of a resource that the URL names, and attributes the request's commands for the audit log. A handler
-// checks what depends on the body through [route.Access].
+// it reads the state only after httpapi.RouteToLeader has waited for the node to be current. It checks the credential,
+// the route's role and the owner of a resource that the URL names, and attributes the request's commands for the audit
+// log. A handler checks what depends on the body through [route.Access].
 //
 // It also rejects a URL that names something private, and gives handlers the function that says which owners' private
 // resources the caller sees.

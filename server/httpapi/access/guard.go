@@ -167,11 +167,13 @@ func (g *Guard) Filter(next http.Handler) http.Handler {
 			return
 		}
 		caller, authFailure := g.authenticate(r)
+		// Reject a failed authentication here, unless the token is unknown to a follower, which may not have applied it yet.
 		if authFailure != "" && !g.options.LogOnly && g.needsToken(r) && (authFailure != unknownToken || g.leads()) {
 			g.refusals.add(refusal{reason: authFailure, client: r.RemoteAddr, token: caller.Name})
 			writeRefusal(w, unauthenticated(authFailure))
 			return
 		}
+		// Register the request, so that it ends when its credential does.
 		if caller.TokenID != "" && (authFailure == "" || authFailure == unknownToken) && !g.options.LogOnly && !slices.Contains(sessionPaths, r.URL.Path) {
 			var done func()
 			w, r, done = g.connections.addRequest(caller.credential(), w, r)
@@ -221,6 +223,7 @@ func (g *Guard) AdmitReader(ctx context.Context, authorization, client string) (
 	}
 	caller, authFailure := g.verify(bearer(authorization))
 	r := &request{guard: g, caller: caller, client: client, operation: "flight-sql", logOnly: g.options.LogOnly}
+	// Any node serves Flight SQL from its own state, so the call counts as a stale read.
 	if p := r.admit(authFailure, []api.Role{api.RoleViewer}, true); p != nil {
 		return nil, nil, p
 	}

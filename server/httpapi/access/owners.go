@@ -79,6 +79,7 @@ var kindByPathPrefix = map[string]route.Kind{
 // checkURLOwners checks that the caller may change the resources that the request's URL names.
 func (r *request) checkURLOwners(ctx context.Context, c huma.Context) error {
 	op := c.Operation()
+	// The path's first parameter may name the resource, as in /v1/campaigns/{name}/....
 	if prefix, _, ok := strings.Cut(op.Path, "}"); ok {
 		kind := kindByPathPrefix[prefix+"}"]
 		if kind == "" {
@@ -90,6 +91,7 @@ func (r *request) checkURLOwners(ctx context.Context, c huma.Context) error {
 		}
 		return r.checkOwner(ctx, kind, r.name, "", kind == route.Model) // a model line exists from its first mention
 	}
+	// Otherwise only posts of rows name resources, in their query.
 	if !slices.Contains(postPaths, op.Path) {
 		return nil
 	}
@@ -119,6 +121,7 @@ func (r *request) checkOwner(ctx context.Context, kind route.Kind, name, declare
 	if _, err := r.checkVisible(kind, name); err != nil {
 		return route.Forbidden("the name %s is taken by a private %s; choose another", name, kind)
 	}
+	// A token without owners may change anything that it sees.
 	owners := r.caller.Owners
 	if len(owners) == 0 || name == "" {
 		return nil
@@ -165,6 +168,7 @@ func (r *request) bindWorkerName(ctx context.Context, worker string) error {
 	case !loop.ValidName(worker):
 		return &loop.Error{Field: "worker", Problem: fmt.Sprintf("%.80q is not a worker's name", worker)}
 	}
+	// Only a connection binds the name. The loop repeats if another request has changed the binding meanwhile.
 	connects := !strings.Contains(r.operation, "stage") // an upload may still be refused
 	for {
 		var holder string

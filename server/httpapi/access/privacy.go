@@ -12,8 +12,10 @@ import (
 	"hone/server/httpapi/route"
 )
 
-// CanSee is the one place that decides whether a caller may see what is private to an owner (C39). A token without
-// owners may change every owner's resources, but sees no private ones.
+// CanSee is the one place that decides whether a caller may see what is private to an owner (C39). Besides that owner's
+// tokens, operators may; so may callers that run gates (but not through a browser session), workers on their own
+// routes, and everyone in log-only mode. A token without owners may change every owner's resources, but sees no private
+// ones. An owner of "" means that the resource is not private.
 func (r *request) CanSee(owner string) bool {
 	return owner == "" || r.logOnly || r.caller.Has(api.RoleOperator) || r.caller.runsGates && r.caller.sessionExpiry.IsZero() || r.onWorkerRoute || slices.Contains(r.caller.Owners, owner)
 }
@@ -31,6 +33,7 @@ var searchTags = []string{"Queries", "Samples"}
 // private data. Handlers hide the resources that they list, or that a body names, through [route.Server.View].
 func (r *request) checkURLVisibility(c huma.Context) error {
 	op := c.Operation()
+	// Collect the kind and name of each resource in the path and the query.
 	var resources [][2]string
 	if prefix, _, ok := strings.Cut(op.Path, "}"); ok && kindByPathPrefix[prefix+"}"] != "" {
 		resources = append(resources, [2]string{kindByPathPrefix[prefix+"}"], c.Param(prefix[strings.IndexByte(prefix, '{')+1:])})

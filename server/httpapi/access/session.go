@@ -81,6 +81,7 @@ func (g *Guard) verifyCookie(value string) (principal, reason) {
 		return principal{Caller: api.Caller{TokenID: parts[0]}, sessionExpiry: expires}, unknownToken
 	}
 	caller, authFailure := principalOf(&stored, parts[1] == "true")
+	// The caller's access ends with the session or the token, whichever is first.
 	if caller.sessionExpiry = expires; stored.Expires == 0 || expires.UnixMicro() < stored.Expires {
 		caller.Expires = route.ToSecond(expires)
 	}
