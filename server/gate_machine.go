@@ -23,8 +23,8 @@ type GateMachineOptions struct {
 	Name   string
 	// Dir holds temporary files, and Lake is the cluster's directory or bucket.
 	Dir, Lake string
-	// Gates and Programs are as in [Options]. Programs.Processes is the machine's number of slots: the batches that it
-	// judges at once.
+	// Gates and Programs are as in [Options]. Programs.Processes is the machine's number of slots: how many samples it
+	// judges at a time.
 	Gates    []string
 	Programs program.Options
 	Grace    time.Duration

@@ -211,6 +211,7 @@ func (c *routes) signIn(ctx context.Context, in *route.Body[api.SignIn]) (*sessi
 		caller, authFailure = principalOf(&stored, found.readOnly)
 	} else {
 		return nil, r.refuse(invalidToken, "", api.NewProblem(http.StatusUnauthorized, "the sign-in code has expired or was used; run hone open again"))
+		// A session needs a stored token that is still usable, so a derived or a used one is rejected.
 	}
 	if authFailure == "" && (caller.derived || caller.used) {
 		authFailure = invalidToken
@@ -228,6 +229,7 @@ func (c *routes) signOut(ctx context.Context, _ *struct{}) (_ *sessionResponse, 
 	command := &state.EndTokens{IDs: []string{r.caller.TokenID}}
 	if r.kind, r.name = "token", r.caller.Name; !r.caller.sessionExpiry.IsZero() {
 		command.Session = r.caller.sessionExpiry.UnixMicro()
+		// Without a known token there is nothing to end, unless this node's copy of the tokens may be out of date.
 	}
 	if command.Session != 0 || strings.HasPrefix(r.caller.Name, state.PersonPrefix) && !r.caller.readOnly {
 		_, err = c.Node.Propose(ctx, state.Command{EndTokens: command})

@@ -157,6 +157,7 @@ func (w *countingWriter) Write(p []byte) (int, error) {
 func pack(w io.Writer, in *tar.Reader, assets []loop.StoredAsset) error {
 	counted := &countingWriter{Writer: w}
 	out := tar.NewWriter(counted)
+	// h is the batch's current entry. copyEntry copies it into the pack under a new name, and moves on to the next.
 	h, nextErr := in.Next()
 	copyEntry := func(name string) (address loop.Address, digest loop.Digest, err error) {
 		if err := out.WriteHeader(&tar.Header{Name: name, Size: h.Size, Mode: 0o644}); err != nil {
@@ -173,6 +174,7 @@ func pack(w io.Writer, in *tar.Reader, assets []loop.StoredAsset) error {
 		h, nextErr = in.Next()
 		return address, loop.Digest(sum.Sum(nil)), nil
 	}
+	// The entries of asset i are its content, named i, and then optionally its thumbnail.
 	for i := range assets {
 		a, name := &assets[i], strconv.Itoa(i)
 		if nextErr != nil || h.Name != name || h.Size != a.Bytes {

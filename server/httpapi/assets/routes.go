@@ -151,7 +151,7 @@ func (c *routes) send(ctx context.Context, address loop.Address, from int64, con
 	}}, nil
 }
 
-// ReadList calls each with the assets of a space's version, in the order of their slots.
+// ReadList calls each with the assets of a space's version, in the order of their slots (see [loop.ListedAsset]).
 func ReadList(ctx context.Context, objects route.Objects, list *loop.AssetList, each func(*loop.ListedAsset)) error {
 	n, err := readLines(ctx, objects, list.Key, each)
 	if err == nil && n != list.Rows {

@@ -18,8 +18,8 @@ const maxNamed = 100_000
 
 // withdraw withdraws assets first, so that workers stop using them, and then finds their samples (C37).
 func (c *routes) withdraw(ctx context.Context, in *struct{ Body api.WithdrawAssets }) (out api.AssetsWithdrawn, err error) {
-	w := &loop.AssetWithdrawal{Digests: in.Body.Digests, Samples: in.Body.Samples, Author: in.Body.Author, Reason: in.Body.Reason}
-	found, err := c.Assets.Assets(ctx, w.Digests, c.Node.Sequence())
+	withdrawal := &loop.AssetWithdrawal{Digests: in.Body.Digests, Samples: in.Body.Samples, Author: in.Body.Author, Reason: in.Body.Reason}
+	found, err := c.Assets.Assets(ctx, withdrawal.Digests, c.Node.Sequence())
 	if err != nil {
 		return out, err
 	}
@@ -27,35 +27,36 @@ func (c *routes) withdraw(ctx context.Context, in *struct{ Body api.WithdrawAsse
 	for i := range found {
 		known[found[i].Digest] = true
 	}
-	if i := slices.IndexFunc(w.Digests, func(d loop.Digest) bool { return !known[d] }); i >= 0 {
-		return out, loop.NotFound("digests", "there is no asset %s", w.Digests[i])
+	if i := slices.IndexFunc(withdrawal.Digests, func(d loop.Digest) bool { return !known[d] }); i >= 0 {
+		return out, loop.NotFound("digests", "there is no asset %s", withdrawal.Digests[i])
 	}
 	if !in.Body.DryRun {
-		if in.Body.Delete && strings.TrimSpace(w.Reason) == "" {
+		if in.Body.Delete && strings.TrimSpace(withdrawal.Reason) == "" {
 			return out, &loop.Error{Field: "reason", Problem: "a deletion needs a reason", Remedy: "say why, without naming a person: the reason is kept"}
 		}
-		if _, err := c.Node.Propose(ctx, state.Command{ChangeAssets: &loop.AssetChange{Withdrawal: w}}); err != nil {
+		if _, err := c.Node.Propose(ctx, state.Command{ChangeAssets: &loop.AssetChange{Withdrawal: withdrawal}}); err != nil {
 			return out, err
 		}
 	}
 	if in.Body.Delete && !in.Body.DryRun {
-		if err := c.delete(ctx, w); err != nil {
+		if err := c.delete(ctx, withdrawal); err != nil {
 			return out, err
 		}
 	}
+	// Name the samples that contain the assets. They are withdrawn too only if the request asks for it.
 	out.Named, out.Versions = []api.AssetSample{}, []string{}
 	addNamed := func(kept []loop.KeptSample) {
 		for _, k := range kept[:min(len(kept), maxNamed-len(out.Named))] {
 			out.Named = append(out.Named, api.AssetSample{Name: k.Campaign + "/" + k.Name.Key(), Digest: k.Digest})
 		}
 	}
-	if in.Body.DryRun || !w.Samples {
-		kept, total, err := c.Assets.SamplesContaining(ctx, w.Digests, "", maxNamed, c.Node.Sequence())
+	if in.Body.DryRun || !withdrawal.Samples {
+		kept, total, err := c.Assets.SamplesContaining(ctx, withdrawal.Digests, "", maxNamed, c.Node.Sequence())
 		addNamed(kept)
 		out.Samples = total
 		return out, err
 	}
-	err = c.Coordinator.RevokeContaining(ctx, w, "", func(kept []loop.KeptSample, revoked state.Revoked) {
+	err = c.Coordinator.RevokeContaining(ctx, withdrawal, "", func(kept []loop.KeptSample, revoked state.Revoked) {
 		addNamed(kept)
 		operations.Advance(ctx, len(kept))
 		out.Samples += int64(len(kept))
@@ -73,12 +74,12 @@ const tarBlock = 512
 
 // delete deletes the bytes of withdrawn assets, unless an earlier request has (C35). It reads the lists of all imports,
 // because the view knows only the latest copy of an asset that was imported twice.
-func (c *routes) delete(ctx context.Context, w *loop.AssetWithdrawal) error {
-	command, wanted := &state.Delete{ID: rand.Text(), Kind: state.DeleteAssets, Author: w.Author, Reason: w.Reason}, map[loop.Digest]bool{}
+func (c *routes) delete(ctx context.Context, withdrawal *loop.AssetWithdrawal) error {
+	command, wanted := &state.Delete{ID: rand.Text(), Kind: state.DeleteAssets, Author: withdrawal.Author, Reason: withdrawal.Reason}, map[loop.Digest]bool{}
 	var lists []string
 	c.Node.View(func(s *state.State) {
 		lists = s.AssetLists()
-		command.Assets = slices.DeleteFunc(slices.Clone(w.Digests), func(d loop.Digest) bool { return s.AssetDeletion(d) != nil })
+		command.Assets = slices.DeleteFunc(slices.Clone(withdrawal.Digests), func(d loop.Digest) bool { return s.AssetDeletion(d) != nil })
 	})
 	if len(command.Assets) == 0 {
 		return nil
@@ -91,6 +92,7 @@ func (c *routes) delete(ctx context.Context, w *loop.AssetWithdrawal) error {
 			for _, address := range []loop.Address{a.Content, a.Thumbnail} {
 				if wanted[a.Digest] && address.Length > 0 {
 					command.Bytes += uint64(address.Length)
+					// The range is the whole tar entry: its header, and its content padded to a block.
 					command.Addresses = append(command.Addresses, loop.Address{Key: address.Key, Offset: address.Offset - tarBlock, Length: tarBlock + (address.Length+tarBlock-1)/tarBlock*tarBlock})
 				}
 			}
@@ -99,6 +101,7 @@ func (c *routes) delete(ctx context.Context, w *loop.AssetWithdrawal) error {
 			return err
 		}
 	}
+	// This is not a dry run: the caller has handled that case.
 	_, err := c.Coordinator.Delete(ctx, false, func() (*state.Delete, error) { return command, nil })
 	return err
 }

@@ -82,8 +82,10 @@ func List(f *Facts) []api.Attention {
 	return slices.CompactFunc(items, func(a, b api.Attention) bool { return a.ID == b.ID }) // a worker may be held for several generators
 }
 
+// items returns what a campaign needs from a person.
 func (c *Campaign) items(now time.Time) (items []api.Attention) {
 	name := c.Campaign.Campaign.Name
+	// episode becomes part of the item's ID, so that a new pause, deadline or round notifies again.
 	add := func(kind, command, summary string, episode ...any) *api.Attention {
 		items = append(items, api.Attention{Kind: kind, ID: itemID(append([]any{kind, name}, episode...)...), Campaign: name, Owner: c.Campaign.Campaign.Owner,
 			Command: "hone " + command + " " + name, Summary: "Campaign " + name + " " + summary})

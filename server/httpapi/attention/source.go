@@ -41,6 +41,7 @@ func (o *Source) List(ctx context.Context) []api.Attention {
 		for _, c := range route.Visible(ctx, s).Campaigns() {
 			name := c.Campaign.Name
 			latestVersion, _ := s.Dataset(name, 0)
+			// Skip a campaign that has ended and is not stalled, if it was closed or its review queue is past retention.
 			if c.State != state.Running && c.State != state.Paused && (c.State == state.Closed || now.Sub(time.UnixMicro(latestVersion.At)) > reviewRetention) && l.Stalled(s, &c) == "" {
 				o.flagCounts.Delete(name)
 				continue
@@ -48,6 +49,7 @@ func (o *Source) List(ctx context.Context) []api.Attention {
 			f.Campaigns, verdicts[name] = append(f.Campaigns, readCampaign(s, l, &c)), len(s.Reviews(name))
 		}
 	})
+	// Count the flagged samples, which needs the analytics view and so happens outside the state's lock.
 	ctx, cancel := context.WithTimeout(ctx, countTimeout)
 	defer cancel()
 	count := reviews.Flagged(ctx, o.server)
@@ -113,6 +115,8 @@ func (o *Source) countFlagged(ctx context.Context, c *state.Campaign, verdicts i
 	stored, _ := o.flagCounts.Load(name)
 	last, known := stored.(flagCount)
 	arriving := c.Total.Pending > 0 && time.Since(last.at) < recountAfter
+	// Reuse the count if there is no new verdict or campaign version, and either no sample was committed since, or
+	// samples are still arriving and the count is recent.
 	if known && last.verdicts == verdicts && last.version == c.Version && (last.committed == c.Total.Committed || arriving) || ctx.Err() != nil {
 		return last.n
 	}

@@ -23,15 +23,15 @@ type accuracyRequest struct {
 }
 
 func (c *routes) accuracy(ctx context.Context, in *accuracyRequest) (api.Accuracy, error) {
-	k, slice, err := c.selected(in.Name, in.Selection)
+	subject, slice, err := c.selected(in.Name, in.Selection)
 	if err != nil {
 		return api.Accuracy{}, err
 	}
 	var control *campaign
-	out := api.Accuracy{Control: in.Control, Exams: []string{}, Sequence: k.Sequence}
+	out := api.Accuracy{Control: in.Control, Exams: []string{}, Sequence: subject.Sequence}
 	c.View(ctx, func(s *state.State) {
 		var defaultControl string
-		if out.Controls, defaultControl = controls(s, k.Campaign); out.Control == "" {
+		if out.Controls, defaultControl = controls(s, subject.Campaign); out.Control == "" {
 			out.Control = defaultControl
 		}
 		if out.Control == api.None {
@@ -44,36 +44,38 @@ func (c *routes) accuracy(ctx context.Context, in *accuracyRequest) (api.Accurac
 	if err != nil {
 		return api.Accuracy{}, err
 	}
-	revision := k.outcomes
+	revision := subject.outcomes
 	if control != nil {
-		if control.Space.Name != k.Space.Name {
-			mismatch := report.Mismatch{Campaign: in.Name, Space: k.Space.Name, Control: out.Control, ControlSpace: control.Space.Name}
+		if control.Space.Name != subject.Space.Name {
+			mismatch := report.Mismatch{Campaign: in.Name, Space: subject.Space.Name, Control: out.Control, ControlSpace: control.Space.Name}
 			return api.Accuracy{}, &loop.Error{Field: "control", Problem: mismatch.Error()}
 		}
 		revision.Inputs += " " + control.outcomes.Inputs
 	}
-	result, err := cachedResult(ctx, c, k, revision, in.AtLeast, []any{slice, out.Control, in.Exam}, func(ctx context.Context) (api.Accuracy, error) {
-		return c.curves(ctx, k, control, slice, in.Exam, out)
+	result, err := cachedResult(ctx, c, subject, revision, in.AtLeast, []any{slice, out.Control, in.Exam}, func(ctx context.Context) (api.Accuracy, error) {
+		return c.curves(ctx, subject, control, slice, in.Exam, out)
 	})
 	result.Controls = out.Controls
 	return result, err
 }
 
 // curves adds the accuracy curves and the comparison with the control to out. control may be nil.
-func (c *routes) curves(ctx context.Context, k, control *campaign, slice loop.Slice, exam string, out api.Accuracy) (_ api.Accuracy, err error) {
-	learns := len(k.Campaign.LearnFrom) > 0
+// exam is the evaluation set on which the models are compared: "" selects one, and api.None turns it off.
+func (c *routes) curves(ctx context.Context, subject, control *campaign, slice loop.Slice, exam string, out api.Accuracy) (_ api.Accuracy, err error) {
+	learns := len(subject.Campaign.LearnFrom) > 0
 	var controlSource *report.Source
 	if control != nil {
-		control.Schema, controlSource = k.Schema, &control.Source
+		control.Schema, controlSource = subject.Schema, &control.Source
 	}
+	// The basis says which outcomes are charted: the exam's or, if that is off, those that each campaign learns from.
 	basis := report.Basis{Caveats: []string{"Each campaign is measured on the outcomes that it learns from. They are not held out, and may differ between the campaigns."}}
 	if !learns {
 		basis = report.Basis{}
 	} else if exam != api.None {
-		basis, err = k.Basis(ctx, controlSource, exam)
+		basis, err = subject.Basis(ctx, controlSource, exam)
 	}
 	if err == nil && learns {
-		out.Exams, err = k.exams(ctx)
+		out.Exams, err = subject.exams(ctx)
 	}
 	if err != nil {
 		return out, err
@@ -81,20 +83,21 @@ func (c *routes) curves(ctx context.Context, k, control *campaign, slice loop.Sl
 	if basis.Exam != loop.NoEvalSet {
 		out.Exam = basis.Exam
 	}
+	// Chart the selected slice. Without one, chart the boosted slices and those of the campaign that generated the exam.
 	charted := []loop.Slice{slice}
 	var examDecision *api.Decision
 	c.View(ctx, func(s *state.State) {
 		if len(slice) > 0 {
 			return
 		}
-		charted = campaigns.Boosted(s.Rounds(k.Campaign.Name))
-		if examiner := loop.EvaluatedCampaign(out.Exam); examiner != k.Campaign.Name {
+		charted = campaigns.Boosted(s.Rounds(subject.Campaign.Name))
+		if examiner := loop.EvaluatedCampaign(out.Exam); examiner != subject.Campaign.Name {
 			if d, ok := s.Definition(examiner, 1); ok {
 				examDecision = api.NewDecision(&d.Space, &d.Round)
 			}
 		}
 	})
-	out.Slices, out.Model, err = k.Accuracy(ctx, examDecision, charted, controlSource, &basis)
+	out.Slices, out.Model, err = subject.Accuracy(ctx, examDecision, charted, controlSource, &basis)
 	if out.Verdict, out.Notes = basis.Verdict, basis.Caveats; basis.Comparison != nil {
 		out.Compared = []string{basis.Comparison.Sides[1][0].String(), basis.Comparison.Sides[0][0].String()}
 	}

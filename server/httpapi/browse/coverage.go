@@ -18,32 +18,33 @@ type coverageRequest struct {
 }
 
 func (c *routes) coverage(ctx context.Context, in *coverageRequest) (api.Coverage, error) {
-	k, _, err := c.selected(in.Name, api.Selection{AtLeast: in.AtLeast})
+	subject, _, err := c.selected(in.Name, api.Selection{AtLeast: in.AtLeast})
 	if err != nil {
 		return api.Coverage{}, err
 	}
+	// pair has the factors of the table's rows and columns; -1 means that the request names none.
 	pair := [2]int{-1, -1}
 	for side, name := range [2]string{in.Rows, in.Columns} {
 		if name == "" {
 			continue
 		}
-		if pair[side], err = k.factor([]string{"rows", "columns"}[side], name); err != nil {
+		if pair[side], err = subject.factor([]string{"rows", "columns"}[side], name); err != nil {
 			return api.Coverage{}, err
 		}
 	}
-	return cachedResult(ctx, c, k, k.samples.Slowly(), in.AtLeast, []any{pair, in.Find, in.Page}, func(ctx context.Context) (api.Coverage, error) {
-		basis, target, err := k.target()
+	return cachedResult(ctx, c, subject, subject.samples.Slowly(), in.AtLeast, []any{pair, in.Find, in.Page}, func(ctx context.Context) (api.Coverage, error) {
+		basis, target, err := subject.target()
 		if err != nil {
 			return api.Coverage{}, err
 		}
-		q := report.CoverageQuery{Pair: pair, Boosted: k.boosted(), Target: target, Find: in.Find, Page: in.Page}
+		q := report.CoverageQuery{Pair: pair, Boosted: subject.boosted(), Target: target, Find: in.Find, Page: in.Page}
 		if q.Missing, err = c.missing(in.Name); err != nil {
 			return api.Coverage{}, err
 		}
-		if k.latest != nil {
-			q.Latest = api.NewDecision(k.Space, k.latest)
+		if subject.latest != nil {
+			q.Latest = api.NewDecision(subject.Space, subject.latest)
 		}
-		out, err := k.Coverage(ctx, q)
+		out, err := subject.Coverage(ctx, q)
 		out.Basis = basis
 		return out, err
 	})
@@ -83,6 +84,7 @@ func (k *campaign) target() (basis string, drawn []loop.Scenario, err error) {
 	if err != nil {
 		return "", nil, err
 	}
+	// Take every stride-th sample of the round. index carries over from one component to the next.
 	stride := (k.latest.Quota(loop.Train) + report.CoverageDraws - 1) / report.CoverageDraws
 	var index uint64
 	for i := range k.latest.Components {

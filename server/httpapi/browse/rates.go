@@ -28,7 +28,7 @@ type ratesRequest struct {
 }
 
 func (c *routes) rates(ctx context.Context, in *ratesRequest) (api.Rates, error) {
-	k, slice, err := c.selected(in.Name, in.Selection)
+	subject, slice, err := c.selected(in.Name, in.Selection)
 	if err != nil {
 		return api.Rates{}, err
 	}
@@ -36,14 +36,16 @@ func (c *routes) rates(ctx context.Context, in *ratesRequest) (api.Rates, error)
 	if err != nil || window < time.Minute || window > maxWindow {
 		return api.Rates{}, &loop.Error{Field: "window", Problem: fmt.Sprintf("%q is not a duration from 1m to 8760h", in.Window), Remedy: "for example 1h"}
 	}
-	by, err := k.factor("by", cmp.Or(in.By, k.classFactor()))
+	by, err := subject.factor("by", cmp.Or(in.By, subject.classFactor()))
 	if err != nil {
 		return api.Rates{}, err
 	}
-	return cachedResult(ctx, c, k, k.samples, in.AtLeast, []any{slice, by, window}, func(ctx context.Context) (api.Rates, error) {
-		factor := &k.Space.Factors[by]
-		// A rejected attempt has no level. Times are whole seconds since 1970.
-		table, err := k.Query(ctx, fmt.Sprintf(`WITH e AS (
+	return cachedResult(ctx, c, subject, subject.samples, in.AtLeast, []any{slice, by, window}, func(ctx context.Context) (api.Rates, error) {
+		factor := &subject.Space.Factors[by]
+		// e has a row for each committed sample and each rejected attempt, which has no level. Times are whole seconds
+		// since 1970. span is the window that ends at the last row, and grid has the shortest step that covers it in
+		// maxSteps. recent counts by step and level, and ranked lets the rarest levels be merged to fit maxSeries.
+		table, err := subject.Query(ctx, fmt.Sprintf(`WITH e AS (
 	SELECT epoch_ms(committed_at) // 1000 AS t, coalesce(%[1]s::VARCHAR, %[2]s) AS level FROM %[3]s
 	UNION ALL SELECT epoch_ms(judged_at) // 1000, NULL FROM %[4]s
 ), span AS (SELECT greatest(min(t), max(t) - %[5]d + 1) AS t0, max(t) AS t1 FROM e
@@ -52,10 +54,10 @@ func (c *routes) rates(ctx context.Context, in *ratesRequest) (api.Rates, error)
 ), ranked AS (SELECT level, row_number() OVER (ORDER BY sum(n) DESC, level) AS place, count(*) OVER () AS levels FROM recent WHERE level IS NOT NULL GROUP BY level)
 SELECT bucket, step, CASE WHEN levels > %[8]d AND place >= %[8]d THEN %[9]s ELSE level END, sum(n)::BIGINT
 FROM recent LEFT JOIN ranked USING (level) GROUP BY 1, 2, 3 ORDER BY 1`,
-			api.LevelColumn(factor), api.SQLText(loop.UnknownName), k.from("samples", slice), k.from("verdicts", slice),
-			int64(window.Seconds()), stepLengths, maxSteps, maxSeries, api.SQLText(report.OtherLevels)), k.Sequence)
+			api.LevelColumn(factor), api.SQLText(loop.UnknownName), subject.from("samples", slice), subject.from("verdicts", slice),
+			int64(window.Seconds()), stepLengths, maxSteps, maxSeries, api.SQLText(report.OtherLevels)), subject.Sequence)
 		out := ratesOf(factor, table.Rows)
-		out.Sequence = k.Sequence
+		out.Sequence = subject.Sequence
 		return out, err
 	})
 }

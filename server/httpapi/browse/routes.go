@@ -32,8 +32,8 @@ type routes struct {
 // Register adds the routes for dashboards.
 func Register(to huma.API, s *route.Server) {
 	c := &routes{Server: s, pictures: newRenderCache()}
-	get := func(path, id, cachedResult, tag string) huma.Operation {
-		return route.Operation(http.MethodGet, path, id, cachedResult, tag, api.RoleViewer)
+	get := func(path, id, summary, tag string) huma.Operation {
+		return route.Operation(http.MethodGet, path, id, summary, tag, api.RoleViewer)
 	}
 	route.Add(to, c, c.rates, get("/v1/campaigns/{name}/rates", "campaign-rates", "Get a campaign's throughput over time, by class", "Campaigns"))
 	route.Add(to, c, c.passRates, get("/v1/campaigns/{name}/pass-rates", "campaign-pass-rates", "Get a campaign's pass rates by gate", "Campaigns"))

@@ -20,7 +20,7 @@ type listRequest struct {
 const listOrder = `epoch_us(committed_at), round, split = 'train', component, "index"`
 
 func (c *routes) list(ctx context.Context, in *listRequest) (api.SampleList, error) {
-	k, slice, err := c.selected(in.Name, in.Selection)
+	subject, slice, err := c.selected(in.Name, in.Selection)
 	if err != nil {
 		return api.SampleList{}, err
 	}
@@ -36,23 +36,25 @@ func (c *routes) list(ctx context.Context, in *listRequest) (api.SampleList, err
 			return api.SampleList{}, err
 		}
 	}
-	return cachedResult(ctx, c, k, k.samples, in.AtLeast, []any{slice, filter, page, in.Limit}, func(ctx context.Context) (api.SampleList, error) {
+	return cachedResult(ctx, c, subject, subject.samples, in.AtLeast, []any{slice, filter, page, in.Limit}, func(ctx context.Context) (api.SampleList, error) {
 		levels := ""
-		for f := range k.Space.Factors {
-			levels += ", " + api.LevelColumn(&k.Space.Factors[f]) + "::VARCHAR"
+		for f := range subject.Space.Factors {
+			levels += ", " + api.LevelColumn(&subject.Space.Factors[f]) + "::VARCHAR"
 		}
-		table, err := k.Query(ctx, fmt.Sprintf(`SELECT %[1]s, attempt, digest, worker, (SELECT count(*) FROM %[3]s)%[2]s FROM %[3]s AND %[4]s
-ORDER BY 1 DESC, 2 DESC, 3 DESC, 4 DESC, 5 DESC LIMIT %[5]d`, listOrder, levels, k.from("samples", slice)+filter, page, in.Limit+1), k.Sequence)
+		// The columns are the five of listOrder, the attempt, digest and worker, the number of matching samples, and the
+		// levels. One row more than the limit shows whether there is a next page.
+		table, err := subject.Query(ctx, fmt.Sprintf(`SELECT %[1]s, attempt, digest, worker, (SELECT count(*) FROM %[3]s)%[2]s FROM %[3]s AND %[4]s
+ORDER BY 1 DESC, 2 DESC, 3 DESC, 4 DESC, 5 DESC LIMIT %[5]d`, listOrder, levels, subject.from("samples", slice)+filter, page, in.Limit+1), subject.Sequence)
 		if err != nil {
 			return api.SampleList{}, err
 		}
-		out := api.SampleList{Samples: []api.ListedSample{}, Sequence: k.Sequence}
+		out := api.SampleList{Samples: []api.ListedSample{}, Sequence: subject.Sequence}
 		for i, row := range table.Rows {
 			if i == in.Limit {
 				out.Next = route.CellText(table.Rows[i-1][0]) + "." + out.Samples[i-1].Sample
 				break
 			}
-			sample, err := listedSample(k.Space, row)
+			sample, err := listedSample(subject.Space, row)
 			if err != nil {
 				return out, err
 			}

@@ -21,6 +21,7 @@ type period struct{ first, last state.Month }
 
 func parsePeriod(text string) (period, error) {
 	if text == "all" {
+		// A month's number is 12 times its year plus the months since January, so these are the years 1 to 9998.
 		return period{12, 12*9999 - 1}, nil
 	}
 	for layout, months := range map[string]state.Month{"2006-01": 1, "2006": 12} {
@@ -59,6 +60,7 @@ func (c *routes) costs(ctx context.Context, in *api.CostQuery) (api.CostReport, 
 	var accounts map[state.ChargeKey]account
 	var sequence uint64
 	c.View(ctx, func(s *state.State) { accounts, sequence = accountsOf(s, months, in), s.Sequence() })
+	// Only a report by slice or cause needs the attempts, which are queried for one space at a time.
 	work := map[string][]budget.Work{}
 	if slices.Contains(out.By, api.BySlice) || slices.Contains(out.By, api.ByCause) {
 		campaigns := map[string][]string{} // by space
@@ -73,6 +75,7 @@ func (c *routes) costs(ctx context.Context, in *api.CostQuery) (api.CostReport, 
 			}
 		}
 	}
+	// Divide each campaign's cost among its attempts. A deleted campaign has none.
 	var rows []api.CostRow
 	for key, a := range accounts {
 		divided := budget.Apportion(a.spent, nil, api.CauseDeleted)
@@ -100,6 +103,7 @@ func accountsOf(s *state.State, months period, q *api.CostQuery) map[state.Charg
 		if q.Owner != "" && key.Owner != q.Owner || q.Campaign != "" && key.Campaign != q.Campaign {
 			continue
 		}
+		// Clear the month, so that the months add up. Money without a currency counts in the budgets' currency.
 		if key.Month = 0; key.Currency == "" && charge.Spent.Micros > 0 || strings.EqualFold(key.Currency, currency) {
 			key.Currency = currency
 		}

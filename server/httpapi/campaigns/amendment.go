@@ -20,20 +20,21 @@ func (c *routes) amendRound(ctx context.Context, in *roundRequest[api.Amend]) (a
 	if len(pins)+len(bans) == 0 {
 		return api.Proposal{}, &loop.Error{Field: "pins", Problem: "the amendment is empty", Remedy: "name a slice and its share under pins, or a slice under bans"}
 	}
-	var p state.Proposal
+	var proposal state.Proposal
 	var inputs decisionInputs
 	var unitSize, retriedSerial int
 	var err error
 	c.View(ctx, func(s *state.State) {
-		if p, err = reviewedProposal(s, in.Name, in.Number, in.Body.Digest); err != nil {
+		if proposal, err = reviewedProposal(s, in.Name, in.Number, in.Body.Digest); err != nil {
 			return
 		}
-		if p.Ruling != nil {
-			err = fmt.Errorf("%w: %w", loop.ErrConflict, p.ResolvedError(in.Name))
-			// A retry of the same amendment after a lost response (C10).
-			if all := s.Proposals(in.Name); p.Ruling.To == state.ProposalAmended && p.Serial < len(all) && all[p.Serial].Open != nil &&
-				p.Ruling.Author == in.Body.Author && p.Ruling.Reason == in.Body.Reason && startsWithOverrides(all[p.Serial].Open.Budget, pins, bans) {
-				retriedSerial, err = p.Serial+1, nil
+		if proposal.Ruling != nil {
+			err = fmt.Errorf("%w: %w", loop.ErrConflict, proposal.ResolvedError(in.Name))
+			// Recognise a retry of the same amendment after a lost response (C10): the next proposal is then its result.
+			// Serials count from 1, so all[proposal.Serial] is that next one.
+			if all := s.Proposals(in.Name); proposal.Ruling.To == state.ProposalAmended && proposal.Serial < len(all) && all[proposal.Serial].Open != nil &&
+				proposal.Ruling.Author == in.Body.Author && proposal.Ruling.Reason == in.Body.Reason && startsWithOverrides(all[proposal.Serial].Open.Budget, pins, bans) {
+				retriedSerial, err = proposal.Serial+1, nil
 			}
 			return
 		}
@@ -47,13 +48,14 @@ func (c *routes) amendRound(ctx context.Context, in *roundRequest[api.Amend]) (a
 			return
 		}
 		unitSize = campaign.Campaign.UnitSize
-		o := p.Open
+		o := proposal.Open
 		inputs, err = decisionInputsOf(s, &loop.DecidedRound{Round: o.Round, Space: campaign.Campaign.Space, Policy: campaign.Campaign.Policy,
 			EvidenceKey: o.EvidenceKey, Budget: o.Budget})
 	})
 	if err != nil || retriedSerial > 0 {
 		return c.proposal(in.Name, retriedSerial, err)
 	}
+	// Decide the round again with the new overrides, and propose the result.
 	evidence, err := c.evidence(ctx, inputs.decided)
 	if err != nil {
 		return api.Proposal{}, fmt.Errorf("amend round %d of %s: %w", in.Number, in.Name, err)
@@ -63,11 +65,11 @@ func (c *routes) amendRound(ctx context.Context, in *roundRequest[api.Amend]) (a
 	if err != nil {
 		return api.Proposal{}, err
 	}
-	open := *p.Open
+	open := *proposal.Open
 	open.Round, open.Budget, open.FirstReserve = round, &inputs.budget, leader.FirstReserve(&round, unitSize)
-	_, err = c.Node.Propose(ctx, state.Command{ProposeRound: &state.ProposeRound{Open: open, Serial: p.Serial + 1,
+	_, err = c.Node.Propose(ctx, state.Command{ProposeRound: &state.ProposeRound{Open: open, Serial: proposal.Serial + 1,
 		Author: in.Body.Author, Reason: in.Body.Reason, Amends: true}})
-	return c.proposal(in.Name, p.Serial+1, err)
+	return c.proposal(in.Name, proposal.Serial+1, err)
 }
 
 // withDefaultAuthor defaults the author and reason of each pin or ban to those of the amendment.

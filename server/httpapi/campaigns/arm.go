@@ -8,7 +8,8 @@ import (
 	"hone/server/comparison"
 )
 
-// armTotals accumulates the results of a component or of a whole arm.
+// armTotals accumulates the results of a component or of a whole arm. A round with a canary has two arms: the part
+// that the stable policy decides, and the part that the canary decides.
 type armTotals struct {
 	samples, accepted, rejected uint64
 	// measured counts the samples whose generation time is known, and millis is the sum of those times.

@@ -61,6 +61,7 @@ func (c *routes) createCampaign(ctx context.Context, in *campaignDocument) (api.
 	var space *loop.Space
 	var arms loop.Arms
 	var builtIn *state.PutPolicy // a built-in policy that no campaign has used yet
+	// Parse the document against the latest version of its space, and check the caller's rights.
 	campaign, err := spec.ParseCampaign(in.RawBody, func(name string) (_ *loop.Space, err error) {
 		c.View(ctx, func(s *state.State) {
 			v, ok := s.Space(name, 0)
@@ -81,6 +82,8 @@ func (c *routes) createCampaign(ctx context.Context, in *campaignDocument) (api.
 	if err != nil {
 		return api.Put{}, err
 	}
+	// Apply the price, and find the policy: a stored one with its canary, or else a built-in one. A campaign that lists
+	// its samples (Make) has no policy.
 	c.View(ctx, func(s *state.State) {
 		budget.ApplyPrice(s, &campaign)
 		if err = campaign.Validate(space); err != nil || len(campaign.Make) > 0 { // only now is the price known
@@ -99,6 +102,7 @@ func (c *routes) createCampaign(ctx context.Context, in *campaignDocument) (api.
 			err = route.MissingName("policy", campaign.Policy, s.Policies(), func(v state.PolicyVersion) string { return v.Policy.Name })
 		}
 	})
+	// Check that the gates, the assets' licences, the end date and the generator allow the campaign.
 	if err == nil {
 		err = c.pinGates(ctx, space, &campaign, c.firstReferences(campaign.Name))
 	}
@@ -125,6 +129,7 @@ func (c *routes) createCampaign(ctx context.Context, in *campaignDocument) (api.
 			return api.Put{}, err
 		}
 	}
+	// Create the campaign, if the budgets admit it.
 	command.Campaign = campaign
 	var event state.Event
 	err = c.withinBudgets(ctx, func(b *budget.Ledger) error { return b.CheckCreate(&command.Campaign) }, func() (err error) {
@@ -237,6 +242,7 @@ func (c *routes) showCampaign(ctx context.Context, in *route.Named) (out api.Cam
 				out.Hold = space.Space.Describe(campaign.Campaign.Hold)
 			}
 		}
+		// The effect on other campaigns' deadlines and, if its own is at risk, the earliest one that is feasible.
 		hidden := func(name string) bool { return route.Hidden(ctx, s, route.Campaign, name) }
 		if names := slices.DeleteFunc(l.Endangers(s, &campaign), hidden); len(names) > 0 {
 			out.Completion = cmp.Or(out.Completion, new(api.Completion))
@@ -245,8 +251,9 @@ func (c *routes) showCampaign(ctx context.Context, in *route.Named) (out api.Cam
 		if e := out.Completion; e != nil && campaign.State != state.Done && (e.Deadline == api.DeadlineAtRisk || e.Deadline == api.DeadlineMissed) {
 			e.Possible = route.ToSecond(l.EarliestDeadline(s, campaign.Campaign, time.UnixMicro(campaign.Deadline)))
 		}
-		if by := campaign.Steered; by.To != "" {
-			out.Steered = &api.Steered{To: string(by.To), At: route.RFC3339(by.At), Author: by.Author, Reason: by.Reason, Halt: by.Halt, Withheld: by.Withheld}
+		// What users have changed. The campaign as created is version 1, so the first amendment makes version 2.
+		if steered := campaign.Steered; steered.To != "" {
+			out.Steered = &api.Steered{To: string(steered.To), At: route.RFC3339(steered.At), Author: steered.Author, Reason: steered.Reason, Halt: steered.Halt, Withheld: steered.Withheld}
 		}
 		for i, a := range campaign.Amendments {
 			amendment := api.Amendment{Version: 2 + i, Samples: a.Samples, Rounds: a.Rounds,
@@ -279,15 +286,16 @@ func (c *routes) showCampaign(ctx context.Context, in *route.Named) (out api.Cam
 		if spent := campaign.Spent; spent.Millis+spent.Micros > 0 {
 			out.Cost = new(metered(campaign.Campaign, spent))
 		}
+		// What it waits for, and its sample counts. inFlight is indexed by domain.
 		var inFlight [3]uint64
-		by := l.Obstacles(s, campaign.Campaign)
-		if out.Halt = l.Stalled(s, &campaign); by != nil {
-			inFlight = by.InFlight
-			if staging := api.Staging(by.Staging); staging.Staged+staging.Leased > 0 {
+		obstacles := l.Obstacles(s, campaign.Campaign)
+		if out.Halt = l.Stalled(s, &campaign); obstacles != nil {
+			inFlight = obstacles.InFlight
+			if staging := api.Staging(obstacles.Staging); staging.Staged+staging.Leased > 0 {
 				out.Staging = &staging
 			}
 			models := c.Coordinator.KnownModels(in.Name)
-			out.Waiting = waiting(s, &campaign, by, &models)
+			out.Waiting = waiting(s, &campaign, obstacles, &models)
 		}
 		domain := countedDomain(campaign.Campaign)
 		out.Counts = accounting(campaign.Requested[domain], campaign.Domains[domain], inFlight[domain])
@@ -298,9 +306,9 @@ func (c *routes) showCampaign(ctx context.Context, in *route.Named) (out api.Cam
 			out.Evaluation = &evaluation
 		}
 		for _, a := range campaign.Abandoned {
-			by := humanize.Optional(" by gate %q", a.Gate)
+			byGate := humanize.Optional(" by gate %q", a.Gate)
 			out.Reasons = append(out.Reasons, fmt.Sprintf("round %d, %s component %d: %d %s abandoned%s: %s",
-				a.Round, a.Domain, a.Component, a.Indices.Count(), humanize.Plural(a.Indices.Count(), "sample"), by, a.Reason))
+				a.Round, a.Domain, a.Component, a.Indices.Count(), humanize.Plural(a.Indices.Count(), "sample"), byGate, a.Reason))
 		}
 	})
 	if err == nil {

@@ -78,6 +78,7 @@ func findCanaryTrial(s *state.State, campaign *state.Campaign, in *canaryRequest
 		version = campaign.Canary
 	}
 	k := &canaryTrial{price: campaign.Price(), trial: api.CanaryTrial{Campaign: name, Rounds: []api.CanaryRound{}}}
+	// Go back from the newest round. If version is still 0, the first round with a canary of the policy sets it.
 	for _, r := range slices.Backward(s.Rounds(name)) {
 		decided := &r.Decided.Round
 		if decided.Canary == nil || r.Decided.Policy != in.Name || version != 0 && decided.Canary.PolicyVersion != version {
@@ -111,6 +112,7 @@ func findCanaryTrial(s *state.State, campaign *state.Campaign, in *canaryRequest
 
 // fillArmResults computes each arm's sample counts and failure rates, per round and in total.
 func (c *routes) fillArmResults(ctx context.Context, k *canaryTrial) error {
+	// In totals and roundTotals, 0 is the stable arm and 1 the canary.
 	var totals [2]armTotals
 	if len(k.rounds) > 0 {
 		schema, err := c.schema(ctx, &k.forecastInputs)
@@ -137,6 +139,7 @@ func (c *routes) fillArmResults(ctx context.Context, k *canaryTrial) error {
 				if component.Canary {
 					arm = &roundTotals[1]
 				}
+				// Training components give counts and times. Evaluation components drawn from the mixture give failures.
 				key := [2]int64{int64(decided.Number), int64(component.Number)}
 				switch {
 				case component.Domain == loop.Train:

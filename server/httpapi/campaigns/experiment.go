@@ -43,6 +43,7 @@ func (c *routes) showExperiment(ctx context.Context, in *experimentRequest) (api
 	if i < 0 {
 		return e, loop.NotFound("experiment", "there is no experiment %q: no campaign is called %s.%s (hone campaign list)", in.Name, in.Name, controlArm)
 	}
+	// Describe the arms, the control first.
 	for _, name := range append([]string{controlArm}, slices.Delete(names, i, i+1)...) {
 		arm, err := c.arm(ctx, in.Name, name)
 		if err != nil {
@@ -59,6 +60,7 @@ func (c *routes) showExperiment(ctx context.Context, in *experimentRequest) (api
 		}
 	})
 	compareArms(&e)
+	// Compare the arms' models, for each learn_from entry of the control.
 	var err error
 	for entry := 0; entry < entries && err == nil; entry++ {
 		if source.Schema, err = api.Schema(ctx, source.Query, source.Space.Name, source.Sequence); err == nil {

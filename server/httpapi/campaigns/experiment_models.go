@@ -20,6 +20,8 @@ type armModel struct {
 
 // addModels adds each arm's newest sealed model version of one learn_from entry, once per task.
 func addModels(ctx context.Context, e *api.Experiment, source comparison.Source, entry int, evalSet string) error {
+	// Group the models by the tasks that they have outcomes for. An obstacle is an error that only says why models cannot
+	// be compared; any other error is fatal.
 	tasks := map[string][]armModel{}
 	for i := range e.Arms {
 		m, err := source.Newest(ctx, e.Arms[i].Campaign, entry)
@@ -46,6 +48,7 @@ func addModels(ctx context.Context, e *api.Experiment, source comparison.Source,
 		}
 		lastErr, found = err, found || err == nil
 	}
+	// An obstacle fails the request only if it prevents every task of the first entry.
 	if found || entry > 0 {
 		return nil
 	}
@@ -55,6 +58,7 @@ func addModels(ctx context.Context, e *api.Experiment, source comparison.Source,
 // addTask adds the models' results on one task. All are measured on one evaluation set, if they share one. It fails if
 // they do not share the set that the request names.
 func addTask(ctx context.Context, e *api.Experiment, r comparison.Request, models []armModel) error {
+	// Choose a set for all models: the first is one side of the comparison, and all others are the second.
 	for i, m := range models {
 		r.Sides[min(i, 1)], r.Involved = append(r.Sides[min(i, 1)], m.Model), append(r.Involved, m.Campaign)
 	}
@@ -66,6 +70,7 @@ func addTask(ctx context.Context, e *api.Experiment, r comparison.Request, model
 		pairwise := r
 		pairwise.Sides, pairwise.BySeed, pairwise.EvalSet = [2][]comparison.Model{nil, {m.Model}}, true, shared.Of(m.Model)
 		out, set := api.ExperimentModel{Model: m.String(), Task: *r.Task, Metric: m.Metric}, shared
+		// Compare each later model with the control's, if the control has one.
 		if i > 0 && models[0].arm.Arm == controlArm {
 			pairwise.Sides[0] = []comparison.Model{models[0].Model}
 			result, err := pairwise.Compare(ctx)
@@ -77,10 +82,12 @@ func addTask(ctx context.Context, e *api.Experiment, r comparison.Request, model
 			if obstacle == "" {
 				set, notes = result.Set, append([]string{result.Scope()}, result.Warnings...)
 				out.Verdict, out.Paired = result.Sentence(m.arm.Arm, controlArm), int64(result.Overall.N[1])
+				// Gain is in accuracy, so the difference in failure rates is its negative.
 				out.Difference = &loop.Interval{Lower: -result.Interval[1], Expected: 0 - result.Gain, Upper: -result.Interval[0]}
 			}
 			e.Notes = append(e.Notes, slices.DeleteFunc(notes, func(note string) bool { return slices.Contains(e.Notes, note) })...)
 		}
+		// Without a shared set, measure the model on one of its own.
 		if set.Name == "" {
 			pairwise.Sides[0] = nil
 			if set, err = pairwise.Choose(ctx); err != nil {

@@ -144,6 +144,7 @@ func (c *routes) forecast(ctx context.Context, in *forecastRequest) (api.Forecas
 		}
 	}
 	out := api.Forecast{Campaign: in.Name, More: inputs.extraSamples, Cost: spent.estimateCost(inputs.extraSamples), Sequence: inputs.sequence, Spent: spent.total(), Generators: spent.generators, Slices: []api.SliceForecast{}}
+	// Forecast each slice for each learn_from entry. forecastedSlices is parallel to out.Slices.
 	var forecastedSlices []loop.Slice
 	schema := ""
 	for entry := range inputs.campaign.LearnFrom {
@@ -169,7 +170,8 @@ func (c *routes) forecast(ctx context.Context, in *forecastRequest) (api.Forecas
 		}
 	}
 	out.Flat = spent.flatSlices(inputs.space, out.Slices, forecastedSlices)
-	// Damping found no progress since the slice was first boosted; a curve over all versions may still fall.
+	// A slice is flat if, for example, damping found no progress since it was first boosted. Its curve covers all
+	// versions and may still fall, so do not claim that more samples pay.
 	for i := range out.Slices {
 		if f := &out.Slices[i]; f.Outlook == loop.Pays && slices.ContainsFunc(out.Flat, func(flat api.FlatSlice) bool { return flat.Name == inputs.space.Describe(forecastedSlices[i]) }) {
 			f.Outlook = loop.Unclear

@@ -99,6 +99,8 @@ type gapQueries struct {
 
 // addUnderrepresented finds the under-represented slices.
 func (g *gapQueries) addUnderrepresented(ctx context.Context, out *api.Gaps, unboosted float64) error {
+	// The columns are the slice's levels; the observed items, the training samples and the evaluated examples in it, each
+	// followed by its denominator; and the sources of the observations. The view _things has the observations.
 	table, err := g.queries.Query(ctx, `SELECT to_json(fixed)::VARCHAR, things, _things, samples, _samples, examples, _examples, (SELECT to_json(list(DISTINCT _source ORDER BY _source))::VARCHAR FROM `+g.schema+`._things) FROM `+g.schema+`.gaps
 WHERE campaign = `+api.SQLText(out.Campaign)+` ORDER BY deployment DESC, slice`, g.atLeast)
 	if err != nil {
@@ -172,6 +174,7 @@ func (g *gapQueries) addFailing(ctx context.Context, out *api.Gaps, e *loop.Evid
 			return err
 		}
 		out.Examples += int64(survey.Rows)
+		// The candidates for a high cost are the failing slices, and those that the space declares as risks.
 		var candidates []loop.Slice
 		for i, f := range slices.Concat(survey.Findings, survey.Uncertain) {
 			candidates = append(candidates, f.Slice)

@@ -120,6 +120,7 @@ func (c *routes) newPolicy(ctx context.Context, name string, meta api.Because, c
 	if err != nil {
 		return api.PolicyPut{}, err
 	}
+	// List the campaigns that could use the new version, and dry-run some of them to report which could not.
 	put := event.(state.PolicyPut)
 	out := api.PolicyPut{Put: api.Put{Name: put.Name, Version: put.Version, Created: put.Created}}
 	var dryRuns []func() error

@@ -53,6 +53,7 @@ func (c *routes) previewRound(ctx context.Context, in *roundPath) (api.Preview, 
 	if invalidated != nil {
 		out.Void = invalidated.Problem
 	}
+	// A proposal has its decision until it is ruled on. Without one, decide the round now, and store nothing.
 	open := proposal.Open
 	if open != nil {
 		out.Standing = "proposed"
@@ -63,6 +64,7 @@ func (c *routes) previewRound(ctx context.Context, in *roundPath) (api.Preview, 
 	}
 	out.Digest, out.Sequence, out.Decision = open.Round.Digest(), open.Sequence, api.NewDecision(space.Space, &open.Round)
 	addEdits(out.Decision, space.Document)
+	// Compare it with the previous round. For the first round that is the zero round, which has no samples.
 	var before loop.Round
 	if previous != nil {
 		before = previous.Decided.Round

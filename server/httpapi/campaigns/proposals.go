@@ -124,7 +124,8 @@ func (c *routes) ruleProposal(ctx context.Context, in *roundRequest[api.Rule], a
 	return c.proposal(in.Name, p.Serial, err)
 }
 
-// proposal returns the current state of a proposal.
+// proposal returns the current state of a proposal. err is the result of the change that precedes it, and is returned
+// in its place if it is not nil.
 func (c *routes) proposal(name string, serial int, err error) (out api.Proposal, _ error) {
 	if err != nil {
 		return out, route.StaleAsConflict(err)
@@ -195,7 +196,8 @@ func (c *routes) proposeRound(ctx context.Context, in *campaignRequest[*api.Stee
 		}
 		next.Serial = len(s.Proposals(in.Name)) + 1
 		if err == nil {
-			// A retry after a lost response must not create another proposal (C10).
+			// A retry after a lost response must not create another proposal (C10). The request is one if the last
+			// proposal is current, still waits, has the same author and reason, and has no pins or bans from a user.
 			last, exists, changed := leader.Proposed(s, &campaign, &models)
 			isRetry = exists && changed == "" && last.Ruling == nil && last.Author == next.Author && last.Reason == next.Reason &&
 				(last.Open.Budget == nil || len(last.Open.Budget.Pins) == 0 &&

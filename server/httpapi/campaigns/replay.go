@@ -38,36 +38,36 @@ type decisionInputs struct {
 }
 
 // decisionInputsOf gathers the inputs of a decided round, which need not have opened.
-func decisionInputsOf(s *state.State, decided *loop.DecidedRound) (a decisionInputs, err error) {
+func decisionInputsOf(s *state.State, decided *loop.DecidedRound) (inputs decisionInputs, err error) {
 	r := &decided.Round
 	campaign, ok := s.Campaign(r.Campaign)
 	if !ok {
-		return a, loop.NotFound("campaign", "there is no campaign %q", r.Campaign)
+		return inputs, loop.NotFound("campaign", "there is no campaign %q", r.Campaign)
 	}
-	a = decisionInputs{decided: decided, budget: decided.BudgetOf(campaign.Campaign), seed: campaign.Campaign.Seed}
+	inputs = decisionInputs{decided: decided, budget: decided.BudgetOf(campaign.Campaign), seed: campaign.Campaign.Seed}
 	space, ok := s.Space(decided.Space, r.SpaceVersion)
 	if !ok {
-		return a, fmt.Errorf("there is no version %d of space %q", r.SpaceVersion, decided.Space)
+		return inputs, fmt.Errorf("there is no version %d of space %q", r.SpaceVersion, decided.Space)
 	}
-	a.space = space.Space
+	inputs.space = space.Space
 	if decided.Policy != "" {
 		policy, ok := s.Policy(decided.Policy, r.PolicyVersion)
 		if !ok {
-			return a, fmt.Errorf("there is no version %d of policy %q", r.PolicyVersion, decided.Policy)
+			return inputs, fmt.Errorf("there is no version %d of policy %q", r.PolicyVersion, decided.Policy)
 		}
-		a.arms.Stable = policy.Policy
+		inputs.arms.Stable = policy.Policy
 		if k := r.Canary; k != nil {
 			canary, ok := s.Policy(decided.Policy, k.PolicyVersion)
 			if !ok {
-				return a, fmt.Errorf("there is no version %d of policy %q", k.PolicyVersion, decided.Policy)
+				return inputs, fmt.Errorf("there is no version %d of policy %q", k.PolicyVersion, decided.Policy)
 			}
-			a.arms.Canary, a.arms.Share = canary.Policy, k.Share
+			inputs.arms.Canary, inputs.arms.Share = canary.Policy, k.Share
 		}
 	}
 	if previous, ok := s.Round(r.Campaign, r.Number-1); ok {
-		a.previous = &previous.Decided.Round
+		inputs.previous = &previous.Decided.Round
 	}
-	return a, nil
+	return inputs, nil
 }
 
 // decide decides the round again; e is nil if it had no evidence.

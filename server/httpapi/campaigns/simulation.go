@@ -45,6 +45,7 @@ type simulationInputs struct {
 	current   *loop.Policy
 	rounds    []state.Round
 	query     loop.EvidenceQuery
+	// past has the samplers of the recent rounds, from which the evidence's rows may have been drawn.
 	past      []*loop.Sampler
 }
 
@@ -218,6 +219,7 @@ func (c *routes) simulatePast(ctx context.Context, sim *simulationInputs, rounds
 		if evidence, err = c.evidence(ctx, past.decided); err != nil {
 			return api.Simulation{}, fmt.Errorf("evidence of round %d: %w", number, err)
 		}
+		// A round is decided once for each view of its evidence: all rows, and then all but one fold at a time.
 		views := []*loop.Evidence{nil}
 		var outcomes *loop.OffPolicy
 		if evidence != nil {
@@ -237,6 +239,7 @@ func (c *routes) simulatePast(ctx context.Context, sim *simulationInputs, rounds
 		if i < len(sim.rounds)-rounds {
 			continue
 		}
+		// Decide the same views with the policy that the round had. For the full evidence, the stored round stands.
 		actual := loop.Chain{Space: past.space, Policy: past.arms.Stable, Seed: past.seed}
 		if past.previous != nil {
 			actual.Last = []*loop.Round{past.previous}

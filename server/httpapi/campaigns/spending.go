@@ -37,6 +37,8 @@ func (c *routes) readSpending(ctx context.Context, name string) (*spending, erro
 	if p.campaign.Total.Committed == 0 {
 		return p, nil
 	}
+	// The columns are the round (0 for evaluation samples), component and generator, the numbers of accepted and rejected
+	// attempts, and the time of the accepted ones.
 	table, err := c.TrustedQueries.Query(ctx, `SELECT if(split = 'train', round, 0), component, generator, sum(if(kind = 'samples', n, 0)), sum(if(kind = 'samples', 0, n)),
 		sum(if(kind = 'samples', micros, 0)) FROM main._tallies WHERE campaign = `+api.SQLText(name)+` GROUP BY ALL HAVING sum(n) > 0`, sequence)
 	if err != nil {
@@ -74,8 +76,8 @@ func (c *routes) readSpending(ctx context.Context, name string) (*spending, erro
 // cost converts generator time to a cost at the campaign's price.
 func (p *spending) cost(millis float64) api.Cost { return costOf(new(p.campaign.Price()), millis) }
 
-// metered returns what a campaign's meters have recorded: generator time and, if it has a price, money, which includes
-// priced usage.
+// metered returns the cost that workers have reported for a campaign: generator time and, if it has a price, money,
+// which includes priced usage.
 func metered(c *loop.Campaign, spent state.Spent) api.Cost {
 	out := costOf(&c.Price, float64(spent.Millis))
 	if out.Money != nil {
@@ -143,8 +145,8 @@ func (p *spending) sliceTime(slice loop.Slice) (millis, perSample float64) {
 }
 
 // flatSlices returns the slices that more samples do not help, with their cost: those that are damped or quarantined,
-// and those that are forecast not to improve.
-func (p *spending) flatSlices(space *loop.Space, forecasts []api.SliceForecast, sliced []loop.Slice) []api.FlatSlice {
+// and those that are forecast not to improve. forecastedSlices has the slice of each forecast.
+func (p *spending) flatSlices(space *loop.Space, forecasts []api.SliceForecast, forecastedSlices []loop.Slice) []api.FlatSlice {
 	var memory []loop.Remembered
 	if n := len(p.rounds); n > 0 {
 		memory = p.rounds[n-1].Decided.Round.Memory.Slices
@@ -182,8 +184,8 @@ func (p *spending) flatSlices(space *loop.Space, forecasts []api.SliceForecast, 
 		add(r.Slice, why)
 	}
 	for i, f := range forecasts {
-		if len(sliced[i]) > 0 && (f.Outlook == loop.NoLongerPays || f.Outlook == loop.Unlearnable) {
-			add(sliced[i], string(f.Outlook))
+		if len(forecastedSlices[i]) > 0 && (f.Outlook == loop.NoLongerPays || f.Outlook == loop.Unlearnable) {
+			add(forecastedSlices[i], string(f.Outlook))
 		}
 	}
 	return out

@@ -103,6 +103,7 @@ func (c *routes) extendCampaign(ctx context.Context, in *extendRequest) (api.Cam
 	return c.steered(ctx, in.Name, err)
 }
 
+// command returns the extension for the current state. A total that the request omits stays as it is.
 func (in *extendRequest) command(s *state.State) (state.Command, error) {
 	campaign, ok := s.Campaign(in.Name)
 	if !ok {
@@ -173,6 +174,7 @@ func (c *routes) watchCampaign(ctx context.Context, in *route.Named) (*huma.Stre
 				return
 			}
 			current.Document, current.Sequence = "", 0
+			// Send any change after the counts' tick, and otherwise only a change of more than the counts.
 			if sendCounts && !reflect.DeepEqual(current, lastSent) || !reflect.DeepEqual(withoutCounts(current), withoutCounts(lastSent)) {
 				if lines.Encode(current) != nil {
 					return // the client has disconnected

@@ -41,6 +41,7 @@ func (c *routes) suspects(ctx context.Context, in *suspectsRequest) (api.Suspect
 	if err != nil {
 		return api.Suspects{}, err
 	}
+	// Choose the slices: the round's damped and quarantined ones and the unlearnable ones, or else the requested one.
 	var remembered []loop.Remembered
 	c.View(ctx, func(s *state.State) {
 		round, ok := s.Round(in.Name, in.Number)
@@ -83,6 +84,7 @@ func (c *routes) suspects(ctx context.Context, in *suspectsRequest) (api.Suspect
 			}
 		}
 	}
+	// List the failures of each slice whose model line has a sealed version.
 	out := api.Suspects{Campaign: in.Name, Round: in.Number, Sequence: inputs.sequence, Slices: []api.SuspectSlice{}}
 	out.LeftOut = max(0, len(found)-suspectSlices)
 	for _, s := range found[:len(found)-out.LeftOut] {
@@ -158,6 +160,8 @@ func (curves *learningCurves) failures(ctx context.Context, queries route.Querie
 	if curves.space.HasColumn("object") { // the column belongs to the space, not to the outcome
 		object = "''"
 	}
+	// g has the worst failure of each group, and f the top ones of those. The last step finds the name of each failure's
+	// sample, if Hone generated it. Of samples with equal digests it prefers the one that the outcome names.
 	const order = `loss DESC NULLS LAST, hash("group"), "group"`
 	table, err := queries.Query(ctx, fmt.Sprintf(`WITH o AS (%s), g AS (SELECT coalesce(eval_set, '') AS eval_set, example, %[7]s AS object, "group", coalesce(sample, '') AS sample, coalesce(uri, '') AS uri, loss, made AS maker
 	FROM o WHERE model_version = %[2]s AND failed AND %[3]s

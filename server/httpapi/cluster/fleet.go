@@ -78,6 +78,7 @@ func (c *routes) listWorkers(ctx context.Context, in *fleetQuery) (api.Fleet, er
 		if l == nil {
 			return
 		}
+		// The totals cover all workers. The page has only those that match the filter and the search.
 		var utilisation, reporting int
 		for w := range l.EachWorker() {
 			k, t := keysOf(w, now), &out.Totals

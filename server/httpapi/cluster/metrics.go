@@ -55,6 +55,7 @@ func (g collector) Describe(out chan<- *prometheus.Desc) {
 // Collect implements [prometheus.Collector].
 func (g collector) Collect(out chan<- prometheus.Metric) {
 	_, leads := g.Coordinator.LeadsSince()
+	// What every node reports. A map from true to 1 converts a boolean to a gauge.
 	nodeInfoMetric.emit(out, 1, g.Node.Name(), g.Version)
 	leadingMetric.emit(out, map[bool]float64{true: 1}[leads])
 	sequenceMetric.emit(out, float64(g.Node.Sequence()))
@@ -84,6 +85,7 @@ func (g collector) Collect(out chan<- prometheus.Metric) {
 		failureToleranceMetric.emit(out, float64(cluster.Tolerate))
 	}
 
+	// Campaigns and their samples. Some labels start at 0, so that their series exist even when nothing has them.
 	states, backlog := map[string]float64{api.CampaignRunning: 0, api.CampaignPaused: 0}, map[string]float64{}
 	var committed, rejected, halted, stagingFull float64
 	var delivered leader.Delivered
@@ -126,6 +128,7 @@ func (g collector) Collect(out chan<- prometheus.Metric) {
 	deliveredBytesMetric.emit(out, float64(delivered.Direct), "direct")
 	deliveredBytesMetric.emit(out, float64(delivered.ThroughLeader), "leader")
 
+	// Workers, gate machines and budgets.
 	byStatus := map[string]float64{healthyLabel: 0, state.WorkerHeld.String(): 0}
 	var slots, busy float64
 	for _, w := range g.connectedWorkers(g.ctx) {

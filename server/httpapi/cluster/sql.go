@@ -47,6 +47,7 @@ func (c *routes) registerSQL(to huma.API) {
 	huma.Register(to, get, func(_ context.Context, in *sqlRowsRequest) (*huma.StreamResponse, error) {
 		return &huma.StreamResponse{Body: func(response huma.Context) {
 			format := cmp.Or(preferredFormat(response.Header("Accept")), api.CSV)
+			// The parameter overrides the Accept header. These names are in the order of formats, followed by JSON.
 			if i := slices.Index([]string{"arrow", "csv", "ndjson", "parquet", "json"}, in.Format); i >= 0 {
 				format = append(formats, jsonType)[i]
 			}
@@ -58,6 +59,7 @@ func (c *routes) registerSQL(to huma.API) {
 			c.stream(response, &q, format)
 		}}, nil
 	})
+	// Document the result formats of both routes.
 	get.Responses["200"].Content[jsonType] = to.OpenAPI().Paths["/v1/sql"].Post.Responses["200"].Content[jsonType]
 	for _, o := range []*huma.Operation{to.OpenAPI().Paths["/v1/sql"].Post, to.OpenAPI().Paths["/v1/sql"].Get} {
 		for _, format := range formats {

@@ -103,6 +103,7 @@ func (c *routes) stage(ctx context.Context, in *stageRequest) (stagedBytes, erro
 	if err != nil {
 		return stagedBytes{}, err
 	}
+	// A worker's unit must belong to a round. An import has none, so the caller must own its dataset instead.
 	known := in.Worker == api.ImportWorker // its dataset does not exist yet
 	if !known {
 		c.Node.View(func(s *state.State) { _, known = s.Round(unit.Campaign, unit.Round) })

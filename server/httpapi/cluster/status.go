@@ -37,6 +37,7 @@ func (c *routes) checkSequence(ctx context.Context, sequence uint64) error {
 	if sequence <= c.Node.Sequence() {
 		return nil
 	}
+	// A follower may merely lag, so it waits for a change at that sequence.
 	if _, leads := c.Coordinator.LeadsSince(); !leads {
 		limited, cancel := context.WithTimeout(ctx, catchUpTimeout)
 		defer cancel()

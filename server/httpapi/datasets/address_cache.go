@@ -97,6 +97,7 @@ func (a *addressCache) touch(d *state.DatasetVersion) *addressEntry {
 	entry.lastUsed = time.Now()
 	copy(a.entries[1:], a.entries[:index])
 	a.entries[0] = entry
+	// rows is the size of the entries so far, from the most recent. The first, which is in use, always stays.
 	for rows, i := uint64(0), 0; i < len(a.entries); i++ {
 		if rows += a.entries[i].size; i > 0 && (rows > 4*maxCachedAddresses || rows > maxCachedAddresses && time.Since(a.entries[i].lastUsed) > crowdedTTL) {
 			a.entries[i].idle.Stop()
@@ -114,7 +115,7 @@ func (a *addressCache) evict(entry *addressEntry) {
 	a.entries = slices.DeleteFunc(a.entries, func(other *addressEntry) bool { return other == entry })
 }
 
-// load reads the address object unless it has been read. The caller holds v.loading.
+// load reads the address object unless it has been read. The caller holds entry.loading.
 func (entry *addressEntry) load(ctx context.Context, objects route.Objects) error {
 	if entry.rows != nil {
 		return nil

@@ -114,6 +114,7 @@ type tally struct {
 
 // addDigests records the digests of the next sample.
 func (t *tally) addDigests(digest, content loop.Digest) {
+	// contents is parallel to digests, so pad it with zeros for the earlier samples that had no content digest.
 	if !content.IsZero() {
 		t.contents = append(append(t.contents, make([]uint64, len(t.digests)-len(t.contents))...), binary.BigEndian.Uint64(content[:]))
 	}
@@ -136,6 +137,7 @@ func (t *tally) sharedWith(other *tally) (n int64) {
 	return n
 }
 
+// tallyVersion counts a version's samples by scenario and provenance, and records their digests.
 func (c *routes) tallyVersion(ctx context.Context, d *state.DatasetVersion) (*tally, error) {
 	x, err := c.newExpansion(ctx, d)
 	if err != nil {
@@ -159,6 +161,7 @@ func (c *routes) tallyVersion(ctx context.Context, d *state.DatasetVersion) (*ta
 			counter.known[""] += m.Samples
 		}
 	}
+	// Count the scenarios of the samples that are not erased, separately for each source of a mixed version.
 	counted, n := map[*expansion]*codeCounts{}, uint64(0)
 	for row, err := range api.DecodeManifest(manifest) {
 		if err != nil {
@@ -233,6 +236,7 @@ func (t *tally) add(c *routes, source *expansion, counted *codeCounts) {
 	factor := func(f int) string { return source.space.Factors[f].Name }
 	level := func(f, code int) string { return factor(f) + "=" + source.space.Factors[f].Levels[code].Name }
 	for key, n := range counted.byCodes {
+		// A key is a level or a pair of levels, or else the denominator of one of those: see [codeCounts].
 		switch f, code, g, other := key[0], key[1], key[2], key[3]; {
 		case g == noFactor && code == known:
 			t.levels.known[factor(f)] += n

@@ -57,6 +57,7 @@ func (c *routes) impact(ctx context.Context, in *impactRequest) (out api.Dataset
 			r.Sides[side] = append(r.Sides[side], comparison.Model{Line: m.line, Version: m.Version})
 		}
 	}
+	// Prefer a comparison on the same examples. If the models do not allow one, compare them unpaired.
 	result, err := r.Compare(ctx)
 	if _, fatal := comparison.Obstacle(err); err != nil && fatal == nil {
 		r.Unpaired = true
@@ -115,6 +116,8 @@ func (x *modelComparison) load(s *state.State, both *[2]state.DatasetVersion, li
 		return loop.NotFound("space", "there is no space %q", spaces[0])
 	}
 	x.space = space.Space
+	// A model represents a side if it has outcomes, and was trained on that version but not on the other. Without a
+	// record its name decides: detector@loop.3 counts as trained on loop@3.
 	for _, l := range s.ModelLines() {
 		for _, v := range l.Sealed {
 			var trainedOnSide [2]bool
@@ -134,6 +137,7 @@ func (x *modelComparison) load(s *state.State, both *[2]state.DatasetVersion, li
 	if err := x.keepSharedLine(); err != nil {
 		return err
 	}
+	// Compare on every single level, and on the boosted slices. Those come last, so the limit drops them last.
 	for f := range x.space.Factors {
 		for level := range x.space.Factors[f].Levels {
 			x.slices = append(x.slices, loop.Slice{{Factor: f, Level: level}})

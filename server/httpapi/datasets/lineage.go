@@ -122,6 +122,8 @@ func notCommitted(field string, digest loop.Digest) error {
 	return loop.NotFound(field, "there is no committed sample %s; if it was withdrawn or erased, hone dataset show gives the reason", digest)
 }
 
+// describeLineage returns one sample's lineage: the datasets and models that have it and, if it was generated, its
+// scenario and the decision that asked for it.
 func (c *routes) describeLineage(ctx context.Context, k *loop.KeptSample) (out api.Made, err error) {
 	out = api.Made{Campaign: k.Campaign, Round: k.Name.Round, Sample: sampleName(k.Campaign, k.Name)}
 	c.View(ctx, func(s *state.State) {
@@ -138,6 +140,7 @@ func (c *routes) describeLineage(ctx context.Context, k *loop.KeptSample) (out a
 		out.AskedFor = fmt.Sprintf("no campaign: it was imported into %s@%d", k.Campaign, k.Name.Round)
 		return out, nil
 	}
+	// Recompute the scenario and the assets from the sample's name. An expansion needs only the campaign for that.
 	d := state.DatasetVersion{Name: k.Campaign, Campaign: k.Campaign}
 	x, err := c.newExpansion(ctx, &d)
 	if err != nil {
@@ -162,6 +165,7 @@ func (c *routes) describeLineage(ctx context.Context, k *loop.KeptSample) (out a
 		out.Assets = append(out.Assets, factor+"="+id.name)
 	}
 	slices.Sort(out.Assets)
+	// Add how the round generated it, and why its component was in the mixture.
 	c.View(ctx, func(s *state.State) {
 		round, ok := s.Round(k.Campaign, k.Name.Round)
 		if !ok {
@@ -209,6 +213,8 @@ func versionsContaining(s *state.State, k *loop.KeptSample) (all []string) {
 			holds := func(selection, advisory []state.Selected) bool {
 				return contains(selection, k.Name) && (k.Imported || !contains(advisory, k.Name))
 			}
+			// The version has the sample itself, or through one of its sources. An imported sample's campaign is the name
+			// of its dataset.
 			has := holds(v.Selection, v.Advisory) && (v.Campaign == k.Campaign || v.Import != nil && v.Name == k.Campaign)
 			for i := range v.Sources {
 				source := &v.Sources[i]

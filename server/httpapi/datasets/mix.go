@@ -110,6 +110,8 @@ func allocateShares(all []mixSource, mix map[string]float64) error {
 	if len(mix) == 0 {
 		return nil
 	}
+	// Divide the sources into groups: one for each key of mix, which names a dataset or an origin, and one for the rest,
+	// which gets the share that is left.
 	shareLeft, rest := 1.0, make([]*mixSource, len(all))
 	for i := range all {
 		rest[i] = &all[i]
@@ -152,10 +154,12 @@ func allocateShares(all []mixSource, mix map[string]float64) error {
 	case len(rest) > 0 || math.Abs(shareLeft) > 1e-9:
 		return &loop.Error{Field: "mix", Problem: fmt.Sprintf("the shares sum to %.4g%%", 100*(1-shareLeft)), Remedy: "shares of all sources sum to 100%; sources without a share get the rest"}
 	}
+	// The total is as large as the scarcest group allows.
 	samples := math.Inf(1)
 	for _, g := range groups {
 		samples = min(samples, float64(g.available)/g.share)
 	}
+	// Within a group, take from each source in proportion to its size. Rounding the running total keeps the sum right.
 	for _, g := range groups {
 		take, cumulative, taken := math.Round(samples*g.share), uint64(0), uint64(0)
 		for _, x := range g.sources {
@@ -193,6 +197,7 @@ func (x *mixSource) selection() (out []state.Selected) {
 			if revoked.Contains(index) {
 				continue
 			}
+			// Take a sample whenever take/available of the samples visited reaches the next whole number.
 			if visited++; visited*x.take/x.available > (visited-1)*x.take/x.available {
 				indices = append(indices, index)
 			}
@@ -217,6 +222,7 @@ func (c *routes) mixedSamples(ctx context.Context, all []mixSource, sources []st
 				if !contains(sources[i].Selection, sample.Row.Name) {
 					continue
 				}
+				// In the mixed version, a sample's round is the number of its source, and its index its place among that source's.
 				sample.Row.Name.Round, sample.Row.Name.Component, sample.Row.Name.Index = i+1, 0, n
 				n++
 				if !yield(sample, nil) {

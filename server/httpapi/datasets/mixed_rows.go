@@ -62,6 +62,7 @@ func samplesOf(selection []state.Selected) iter.Seq[loop.Name] {
 
 // sourceOf returns a row's source and the corresponding row there. It must be called for every row, in order.
 func (o *mixedSources) sourceOf(row *api.ManifestRow) (from *expansion, sourceRow api.ManifestRow, err error) {
+	// In the manifest of a mixed version, a row's round is the number of its source, from 1.
 	if row.Round < 1 || row.Round > len(o.sources) {
 		return nil, sourceRow, fmt.Errorf("manifest: there is no source %d", row.Round)
 	}

@@ -91,6 +91,7 @@ func (c *routes) visibleOperations(ctx context.Context) ([]*operations.Operation
 func (c *routes) spaceOf(ctx context.Context, spec *api.Operate) (space string, err error) {
 	c.View(ctx, func(s *state.State) {
 		if spec.Import != nil {
+			// A partial state is one from which private resources are hidden, so a missing name may be a private one.
 			if space = spec.Import.Space; !s.Has(route.Space, space) && s.Partial() {
 				err = loop.NotFound("space", "there is no space %q", space)
 			}

@@ -59,7 +59,8 @@ func (c *routes) partsOf(d *state.DatasetVersion) (all []versionPart) {
 type provenanceIndex struct {
 	versionPart
 	settings string
-	runs     []loop.MadeRun
+	// runs are ranges of samples with one provenance, in the order of round, component and index.
+	runs []loop.MadeRun
 	// scenarios derives the samples' scenarios, if their settings depend on them.
 	scenarios *expansion
 }
@@ -96,6 +97,7 @@ func (m *provenanceIndex) lookup(name loop.Name) (api.MadeBy, error) {
 			return api.MadeBy{Generator: k.Provenance.Generator, Settings: settings, Gates: k.Provenance.Gates}, nil
 		}
 	}
+	// Find the run that has the sample. If none does, or the sample was withdrawn, only the campaign's generator is known.
 	if !m.uniform() {
 		i = sort.Search(len(m.runs), func(i int) bool {
 			r := &m.runs[i]
@@ -154,6 +156,7 @@ func (c *routes) madeCounts(ctx context.Context, d *state.DatasetVersion) ([]api
 
 // addSetups appends the setups of a campaign's gates that a lineage entry refers to by ID, unless all has them.
 func addSetups(all []api.GateSetup, s *state.State, campaign, gates string) []api.GateSetup {
+	// In the list of gates, a gate with a setup ends in +ID.
 	if !strings.Contains(gates, "+") {
 		return all
 	}
