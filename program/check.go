@@ -167,6 +167,7 @@ func CheckGenerator(ctx context.Context, o Options, space *loop.Space) ([]Findin
 		}
 		return second, second.Close, nil
 	}
+	// The remaining checks need a process that can make units.
 	x.reportLoadTime(generator.pool)
 	if x.checkGeneration(generator, space, openFresh, slices.Concat(protocolRules, []Rule{RuleOutputs, RuleFiles})) {
 		x.reportMemory(generator.pool)
@@ -276,7 +277,8 @@ func (x *checker) checkLabels() {
 	x.pass(check, expected, fmt.Sprintf("true of all %d samples", x.labelled))
 }
 
-// checkGeneration runs a generator on units drawn from a space, and reports whether it succeeded.
+// checkGeneration runs a generator on units drawn from a space, and reports whether it succeeded. openFresh starts a
+// second instance of the generator, and rules lists the rules to report as passed if nothing violates them.
 func (x *checker) checkGeneration(m Maker, space *loop.Space, openFresh func() (Maker, func() error, error), rules []Rule) bool {
 	x.space = space.Name
 	u, absent, err := checkUnit(space)
@@ -284,6 +286,8 @@ func (x *checker) checkGeneration(m Maker, space *loop.Space, openFresh func() (
 		x.add(Finding{Check: x.names[RuleMade], Expected: "scenarios of the space", Got: err.Error()})
 		return false
 	}
+	// Make the unit five times, up to the first failure: once, again, in reverse order, with other seeds, and in a
+	// fresh process. The results are compared below.
 	start := time.Now()
 	first, ok := x.makeUnit(m, u)
 	firstElapsed := time.Since(start)
@@ -308,6 +312,7 @@ func (x *checker) checkGeneration(m Maker, space *loop.Space, openFresh func() (
 			ok = false
 		}
 	}
+	// Measure the throughput. The count of units includes the five above.
 	units, samples := 5, 0
 	start = time.Now()
 	for i := 0; ok && i < checkUnits && time.Since(start) < checkDuration; i++ {
@@ -410,6 +415,7 @@ func checkUnit(space *loop.Space) (u Unit, absent bool, err error) {
 	if err != nil {
 		return u, false, err
 	}
+	// The unit takes the first scenarios. Make sure that they show one conditional factor both absent and present.
 	for f := range space.Factors {
 		if space.Factors[f].When == nil {
 			continue

@@ -79,6 +79,7 @@ func (x *checker) checkJudging(g *Gate, o Options, samples []TestSample) bool {
 	if len(samples) > 0 {
 		x.space = samples[0].Space.Name
 	}
+	// Judge the samples once, and then in several other ways that must give the same verdicts, up to the first failure.
 	start := time.Now()
 	first, ok := x.judgeEach(g, samples)
 	elapsed := time.Since(start)
@@ -107,6 +108,7 @@ func (x *checker) checkJudging(g *Gate, o Options, samples []TestSample) bool {
 		return false
 	}
 	x.checkRepeatable(samples, first, reruns)
+	// A gate that rejects every sample is probably being tried on the wrong ones.
 	accepted, reason := 0, ""
 	for _, s := range samples {
 		if first[s.Index].accepted {

@@ -8,4 +8,11 @@
 // goes to the log. A failed program is restarted with exponential backoff. Programs that share a [Room] are
 // loaded and evicted as its memory allows. [CheckGenerator] and [CheckGate] test a program's conformance before
 // it is used.
+//
+// # Terms
+//
+// A program is one command line, and its pool the processes that run it. A slot is the number of one of those
+// processes, which decides its GPU. A process first answers "describe" with its description. It then takes requests:
+// a unit, which is a batch of samples to make, or samples to judge. A sample's members are its files. A concurrent
+// program declares that it works on several requests at once; any other answers them in order.
 package program

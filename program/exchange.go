@@ -79,7 +79,8 @@ func (r *exchangeRouter) route(line []byte) bool {
 	}
 }
 
-// notice is a "usage" or a "waiting" message. A program may send one at any time.
+// notice is a "usage" or a "waiting" message: a report of what a request has consumed, or that the program is rate
+// limited. A program may send one at any time. Only the field for the message's type is filled in.
 type notice struct {
 	usage   usage
 	waiting waiting
@@ -101,6 +102,7 @@ func (n *notice) parse(line []byte) (kind string, err error) {
 	return kind, nil
 }
 
+// notify passes a notice to the request's callbacks. A "waiting" message also restarts the request's timeout.
 func (x *exchange) notify(n *notice) {
 	if n.waiting.Type == "" {
 		if x.request.onUsage != nil {
@@ -145,6 +147,7 @@ func (x *exchange) next(ctx context.Context, awaited map[string]any) (kind strin
 	switch {
 	case kind == "done" || kind == "failed":
 		x.finished = true
+	// A concurrent program has answered one sample, which makes room for another.
 	case err == nil && x.responses != nil && x.unanswered > 0:
 		x.unanswered--
 		x.onAnswer()
@@ -152,6 +155,8 @@ func (x *exchange) next(ctx context.Context, awaited map[string]any) (kind strin
 	return kind, err
 }
 
+// nextRouted is next for a concurrent program, whose valid responses arrive on x.responses. A line on process.lines
+// could not be routed, so it is always a violation; the checks only choose the most precise one.
 func (x *exchange) nextRouted(ctx context.Context, awaited map[string]any) (kind string, err error) {
 	select {
 	case l := <-x.responses:

@@ -7,7 +7,8 @@ import (
 	"hone/loop"
 )
 
-// Check is a score that Hone calibrates. Its fields mean the same as those of gate.Check.
+// Check is a score that Hone calibrates: it derives the score's threshold from the samples of the gate's reference
+// dataset. Its fields mean the same as those of gate.Check.
 type Check struct {
 	Name    string   `json:"name"`
 	Problem string   `json:"problem"`

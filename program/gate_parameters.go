@@ -46,6 +46,8 @@ func (g *Gate) With(space *loop.Space, setup loop.GateSetup, samples func(parame
 		setup: &gateSetup{Parameters: setup.Parameters, References: map[string]reference{}}}
 	for _, parameter := range slices.Sorted(maps.Keys(setup.References)) {
 		r := setup.References[parameter]
+		// Setups share a directory if they would write the same content: the same dataset version, in the same version
+		// of a space, and either all of it or only the fit share.
 		entry, _ := g.references.LoadOrStore(fmt.Sprint(r, r.Manifest, space.Name, space.Version, g.getsFitShare(parameter)), &referenceDir{dataset: r.String()})
 		dir, err := entry.(*referenceDir).get(g.pool.scratch, samples(parameter))
 		if err != nil {
@@ -76,6 +78,7 @@ type referenceDir struct {
 	path    string
 }
 
+// get returns the directory's path, after writing the samples to it if that has not been done.
 func (r *referenceDir) get(scratch *scratch, samples iter.Seq2[TestSample, error]) (string, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

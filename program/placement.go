@@ -92,6 +92,8 @@ func (t *tenant) maxWait() time.Duration {
 // and the unit is overdue, a GPU is reserved for it.
 func (p *placement) decide(now time.Time) (out []decision) {
 	gpus, loads, spare := p.utilisation()
+	// Deleting a ticket from the queue (true) means that its unit has got a process. gpus, loads and spare are kept up
+	// to date, so that each unit sees the decisions for the older ones.
 	p.queue = slices.DeleteFunc(p.queue, func(t *ticket) bool {
 		if res := p.bestIdle(t.tenant, gpus); res != nil {
 			res.state = stateBusy
@@ -99,15 +101,18 @@ func (p *placement) decide(now time.Time) (out []decision) {
 			out = append(out, decision{ticket: t, resident: res})
 			return true
 		}
+		// Each loading process is set aside for one waiting unit.
 		if loads[t.tenant] > 0 {
 			loads[t.tenant]--
 			return false
 		}
+		// The wait counts from the last eviction too, which gives the program that was loaded then time to work.
 		overdue := now.Sub(laterOf(t.queuedAt, p.lastEviction)) > t.tenant.maxWait()
 		if now.Before(t.tenant.backoffUntil) {
 			return false
 		}
 		if target, ok := p.findVacancy(t.tenant, gpus, spare, overdue); ok {
+			// Plan to load a new process: release the victims' memory, and charge its own.
 			res := &resident{tenant: t.tenant, slot: target.slot}
 			if len(target.victims) > 0 {
 				p.lastEviction = now
@@ -184,12 +189,13 @@ func (p *placement) need(t *tenant, slot int) int64 {
 	return min(need, size)
 }
 
-// maxConcurrent returns how many units of a program may run concurrently on a GPU.
+// maxConcurrent returns how many units of a program may run concurrently on a GPU: the number of its slots there.
 func (p *placement) maxConcurrent(t *tenant, card int) int {
 	return (t.slots - card + len(p.sizes) - 1) / len(p.sizes)
 }
 
-// bestIdle returns the best idle process for a program's next unit, or nil.
+// bestIdle returns the best idle process for a program's next unit, or nil. It prefers the least busy GPU, and then
+// the most recently used process.
 func (p *placement) bestIdle(t *tenant, gpus []gpuUsage) (best *resident) {
 	for _, res := range p.residents {
 		card := p.card(res.slot)
@@ -225,6 +231,8 @@ func (p *placement) findVacancy(t *tenant, gpus []gpuUsage, spare map[*tenant]in
 		card := p.card(slot)
 		gpu := gpus[card]
 		full := gpu.busy >= p.maxConcurrent(t, card)
+		// Skip a slot that is taken or lost, or whose GPU is reserved. On a full GPU, another process is pointless if the
+		// program has an idle one. Nor are two processes of unknown size loaded on a GPU of known size at the same time.
 		if occupied[slot] || slices.Contains(t.lostSlots, slot) || gpu.reserved || full && hasIdle || gpu.unknownNeed && t.memory == 0 && p.sizes[card] > 0 {
 			continue
 		}
@@ -248,7 +256,8 @@ func (p *placement) findVacancy(t *tenant, gpus []gpuUsage, spare map[*tenant]in
 	return best, ok
 }
 
-// victims returns the idle processes to evict, least recently used first, so that a new process fits on a GPU.
+// victims returns the idle processes to evict, least recently used first, so that a new process fits on a GPU. spare
+// is each program's number of idle processes beyond its queued units.
 func (p *placement) victims(t *tenant, slot int, usedMemory int64, spare map[*tenant]int, overdue bool) (victims []*resident, fits bool) {
 	size := p.sizes[p.card(slot)]
 	free := size - usedMemory - p.need(t, slot)
@@ -259,8 +268,9 @@ func (p *placement) victims(t *tenant, slot int, usedMemory int64, spare map[*te
 	slices.SortStableFunc(idle, func(a, b *resident) int { return a.lastUsed.Compare(b.lastUsed) })
 	evicted := make(map[*tenant]int)
 	for _, res := range idle {
+		// A process that its own program needs is evicted only for an overdue unit, and never before it has made one.
 		if evicted[res.tenant] >= spare[res.tenant] && (!overdue || res.lastUsed.IsZero()) {
-			continue // that program has a unit queued for it
+			continue
 		}
 		evicted[res.tenant]++
 		victims = append(victims, res)

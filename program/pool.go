@@ -86,8 +86,10 @@ type pool struct {
 	// description is the first process's description. All others must match it, because samples are recorded under
 	// it.
 	description *description
-	semaphore   chan struct{}
-	tenant      *tenant // nil without a Room
+	// semaphore has a token for each process that is in use or being acquired. In a Room, its capacity also covers the
+	// units that queue there.
+	semaphore chan struct{}
+	tenant    *tenant // nil without a Room
 	// failureGrace is how long a repeatedly failing process is kept: it may be waiting for an external service.
 	failureGrace time.Duration
 	// eager allows a busy process to request more samples.
@@ -194,6 +196,7 @@ func (p *pool) close() error {
 	p.mu.Unlock()
 	p.cancel(errClosed)
 	p.unwatch()
+	// Stopping a process takes up to two grace periods. If StopWithin leaves less, send the signals earlier.
 	if remaining := time.Until(p.deadline()); p.o.StopWithin > 0 && remaining < 2*p.o.grace {
 		defer time.AfterFunc(remaining/2, func() { p.signal(syscall.SIGTERM) }).Stop()
 		defer time.AfterFunc(remaining, func() { p.signal(syscall.SIGKILL) }).Stop()

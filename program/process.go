@@ -77,6 +77,8 @@ var closedChan = func() chan struct{} {
 
 // startProcess runs a shell command line in the given environment. The caller must stop or kill the process.
 func startProcess(commandLine string, environment []string, grace time.Duration, groupReaper *reaper, log *slog.Logger) (*process, error) {
+	// Create the pipes for standard input, output and error, in that order. The child reads the first, and writes the
+	// other two.
 	var parentEnds, childEnds [3]*os.File
 	closeAll := func(files [3]*os.File) {
 		for _, f := range files {
@@ -114,6 +116,7 @@ func startProcess(commandLine string, environment []string, grace time.Duration,
 	var readers sync.WaitGroup
 	readers.Go(func() { p.read(parentEnds[1]) })
 	readers.Go(func() { p.outputLog.consume(parentEnds[2]) })
+	// When the process exits, kill what is left of its group, let the readers drain the pipes, and close them.
 	go func() {
 		_ = cmd.Wait() // ProcessState has the result
 		close(p.exited)

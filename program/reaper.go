@@ -20,6 +20,8 @@ type reaper struct {
 	input *os.File
 }
 
+// reaperScript reads the lines "start GROUP" and "end GROUP", and keeps the live groups in a list with a space around
+// each. At the end of its input, it kills those that remain.
 const reaperScript = `trap '' HUP INT QUIT TERM
 groups=" "
 while read -r what group; do

@@ -68,6 +68,7 @@ func (p *pool) do(ctx context.Context, req request) error {
 
 // attempt makes one attempt at a request. retry reports that the process died before the request's turn.
 func (p *pool) attempt(ctx context.Context, req *request) (retry bool, err error) {
+	// Register with the pool, so that close waits for the request, and prepare its directory and message.
 	p.mu.Lock()
 	if p.closed {
 		p.mu.Unlock()
@@ -93,6 +94,7 @@ func (p *pool) attempt(ctx context.Context, req *request) (retry bool, err error
 	if err != nil {
 		return false, err
 	}
+	// Send the message, and wait for the request's turn. If the caller gives up, drain reads the responses instead.
 	t, err := p.dispatch(ctx, req, payload)
 	if err != nil {
 		return false, err
@@ -119,6 +121,7 @@ func (p *pool) attempt(ctx context.Context, req *request) (retry bool, err error
 		close(t.done)
 		return true, nil
 	}
+	// Read the responses, within the timeout.
 	timeoutErr := &ProtocolViolation{Rule: RuleTime, Expected: fmt.Sprintf("the unit within %v", timeout), Got: "no end of it",
 		Remedy: "ask for smaller units, or allow more by --unit-timeout"}
 	if req.isGate {
@@ -128,15 +131,18 @@ func (p *pool) attempt(ctx context.Context, req *request) (retry bool, err error
 	err = req.receive(timeoutCtx, t.exchange, dir)
 	stopTimer()
 	violation, isViolation := errors.AsType[*ProtocolViolation](err)
+	// Decide what becomes of the process.
 	switch {
 	case err == nil:
 		p.succeeded(t)
 		p.finish(t)
+	// The program answered "failed". Keep the process, unless it needs a GPU to itself or has failed too often.
 	case isViolation && violation.Rule == RuleMade && !p.o.Room.noteOutOfMemory(process.resident, violation) && p.tolerateFailure(process):
 		p.finish(t)
 	case isViolation:
 		p.abort(t, func() { p.discard(process, violation) })
 		p.o.Room.noteOutOfMemory(process.resident, violation) // again, now with the tail of standard error
+	// The error is not the program's fault. If responses are still to come, they must be drained.
 	case t.finished:
 		p.finish(t)
 	default:
@@ -153,6 +159,7 @@ func (p *pool) begin(t *turn) (timeout time.Duration, ok bool) {
 	if process.broken && t.responses == nil {
 		return 0, false
 	}
+	// The startup time is reported with the process's first request only.
 	t.loadTime, process.loadTime, process.used = process.loadTime, 0, true
 	if warmUp == "" || slices.Contains(process.warmedUp, warmUp) {
 		return p.o.UnitTimeout, true
@@ -312,6 +319,7 @@ func (p *pool) announceCredit() {
 func (p *pool) finish(t *turn) {
 	t.process.exchanges.remove(t.exchange)
 	p.mu.Lock()
+	// Return the credit of the samples that a concurrent program has left unanswered.
 	if t.responses != nil {
 		t.process.credit += t.unanswered
 		p.announceCredit()

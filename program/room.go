@@ -71,7 +71,8 @@ func (r *Room) retireSlot(t *tenant, slot int) {
 	r.schedule()
 }
 
-// acquire waits for a process of a program, which may have to be loaded first.
+// acquire waits for a process of a program, which may have to be loaded first. If the process that it is granted has
+// exited meanwhile, it queues the ticket again, at the place of its original time.
 func (r *Room) acquire(ctx context.Context, p *pool) (*process, error) {
 	t := &ticket{tenant: p.tenant, queuedAt: time.Now(), result: make(chan grant, 1)}
 	for {
@@ -150,6 +151,7 @@ func (r *Room) evictAndLoad(d decision) {
 	r.mu.Lock()
 	d.resident.process = process
 	d.resident.tenant.loadTime, d.resident.tenant.memory = process.loadTime, max(d.resident.tenant.memory, p.description.need().Memory)
+	// If the program has not declared its memory, or has needed a GPU to itself, measure it before it gets a unit.
 	known := d.resident.tenant.memory > 0 && !d.resident.tenant.exclusive
 	r.mu.Unlock()
 	if !known {
@@ -214,6 +216,7 @@ func (r *Room) markIdle(res *resident) {
 		res.lastUsed = time.Now()
 	}
 	res.state = stateIdle
+	// Measure after a program's first unit, and periodically from then on, if the GPU's capacity is known.
 	measure := !res.lastUsed.IsZero() && r.sizes[r.card(res.slot)] > 0 && (!res.tenant.measured || time.Since(r.lastMeasured) > measureEvery)
 	r.mu.Unlock()
 	if measure {
@@ -234,6 +237,7 @@ func (r *Room) measure(ctx context.Context, except *resident) {
 		return
 	}
 	sizes := r.memory.Sizes()
+	// Sum the use by process group, so that a program's children count as its own.
 	groups := make(map[int]int64)
 	for pid, mib := range taken.Processes {
 		if group, err := syscall.Getpgid(pid); err == nil {
@@ -243,6 +247,7 @@ func (r *Room) measure(ctx context.Context, except *resident) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.sizes = sizes
+	// The use of a GPU without any of the Room's processes is its baseline.
 	residentCount := make([]int, len(sizes))
 	for _, res := range r.residents {
 		if res != except {
@@ -260,6 +265,7 @@ func (r *Room) measure(ctx context.Context, except *resident) {
 		}
 		res.tenant.measured = res.tenant.measured || !res.lastUsed.IsZero()
 		mib := groups[res.process.cmd.Process.Pid]
+		// If the driver does not list the process, but it is alone on its GPU, all use above the baseline is its own.
 		if card := r.card(res.slot); mib == 0 && residentCount[card] == 1 && r.baseline[card] >= 0 {
 			mib = taken.Cards[card] - r.baseline[card]
 		}

@@ -31,7 +31,7 @@ func IsList(path string, head []byte) bool {
 	if len(text) == 0 {
 		return true // the list parser reports that it is empty
 	}
-	// An object whose first value is a list or an object is a table, unless it is an NDJSON entry that starts with "where".
+	// An object whose first value is a list or an object is a table, unless it is an NDJSON entry with "where" first.
 	if match := columnar.FindSubmatch(text); match != nil && string(match[1]) != "where" {
 		return false
 	}

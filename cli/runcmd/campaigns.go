@@ -125,8 +125,8 @@ func (r *run) createCampaigns(ctx context.Context, name string, seed int) error 
 		switch {
 		case err != nil:
 			return err
-			// On the embedded server only the project's generator runs, so an unfinished campaign that needs another version
-			// of it could never finish. The needed version is the campaign's or, failing that, the document's.
+		// On the embedded server only the project's generator runs, so an unfinished campaign that needs another version
+		// of it could never finish. The needed version is the campaign's or, failing that, the document's.
 		case r.remote == "" && r.version != "" && !c.Ended() && cmp.Or(c.GeneratorVersion, r.base.GeneratorVersion, r.version) != r.version:
 			return loop.Conflict("", "campaign %s needs version %s of the generator, but the project's has version %s", campaign, cmp.Or(c.GeneratorVersion, r.base.GeneratorVersion), r.version)
 		case !found:

@@ -15,7 +15,7 @@ import (
 )
 
 // supervisor runs the command line $1 beside a watchdog, which kills the process group when descriptor 3 closes: after
-// the command has ended, or when this process dies in any way. Descriptor 3 is a pipe whose only writer is this process.
+// the command has ended, or when this process dies in any way. Descriptor 3 is a pipe that only this process writes.
 // The script's first line starts the watchdog in the background, the second hides the pipe from the command, and the
 // third becomes the command.
 const supervisor = `(trap '' INT TERM; read -r _ <&3; kill -s KILL 0) >/dev/null 2>&1 &

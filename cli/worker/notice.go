@@ -140,6 +140,7 @@ func (n *preemptionWatcher) poll(ctx context.Context) (bool, error) {
 	case status != http.StatusOK:
 		return false, fmt.Errorf("%s answers %d", n.url.Redacted(), status)
 	}
+	// Google Cloud responds with a word, AWS and Azure with JSON.
 	switch strings.ToUpper(string(body)) {
 	case "TRUE", "TERMINATE_ON_HOST_MAINTENANCE": // Google Cloud's preempted and maintenance-event
 		return true, nil
@@ -153,6 +154,7 @@ func (n *preemptionWatcher) poll(ctx context.Context) (bool, error) {
 	if err := json.Unmarshal(body, &parsed); err != nil || parsed.Action == "" && parsed.Events == nil {
 		return false, fmt.Errorf("%s returned an unrecognised response: %.100q", n.url.Redacted(), body)
 	}
+	// An AWS response has an action only if there is a notice.
 	if parsed.Events == nil {
 		return true, nil
 	}
