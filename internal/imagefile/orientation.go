@@ -15,7 +15,7 @@ import (
 func exifRange(file []byte) (from, to int) {
 	switch {
 	case bytes.HasPrefix(file, []byte("\xff\xd8")):
-		// JPEG: a segment is FF, a marker and a 2-byte length. EXIF is in an APP1 segment (E1) before the first scan (DA).
+		// JPEG: a segment is FF, a marker and a 2-byte length. EXIF is in APP1 (E1), before the first scan (DA).
 		for at := 2; at+4 <= len(file) && file[at] == 0xff && file[at+1] != 0xda; {
 			end := at + 2 + int(binary.BigEndian.Uint16(file[at+2:]))
 			if file[at+1] == 0xe1 && end <= len(file) && end >= at+10 && string(file[at+4:at+10]) == "Exif\x00\x00" {

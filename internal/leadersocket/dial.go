@@ -88,7 +88,7 @@ func (d *Dialer) Dial(ctx context.Context) (socket *Socket, err error) {
 				rejection = dialErr
 			}
 			tokenRefused, allUntrusted = refusesToken(rejection), allUntrusted && isTrustErr
-			// err collects the errors of all servers. Stop at a follower that names no leader, or after too many redirects.
+			// err collects the errors of all servers. Stop at a follower that names no leader, or at maxHops.
 			if err != nil {
 				dialErr = fmt.Errorf("%w; %w", err, dialErr)
 			}

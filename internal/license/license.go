@@ -41,7 +41,7 @@ func Normalise(expression string) (string, error) {
 // CheckList returns an error for an entry that cannot match any licence, which would otherwise silently forbid nothing.
 func CheckList(field string, list []string) error {
 	for _, entry := range list {
-		// A plain entry must be an SPDX identifier. A pattern's text before the * must start one, or be a custom reference.
+		// An entry must be an SPDX identifier. A pattern's text before the * must start one, or be a custom reference.
 		id, _ := Normalise(entry)
 		valid := id != "" && (strings.EqualFold(id, entry) || parseLicence(id) == parseLicence(entry))
 		if prefix, _, isPattern := strings.Cut(strings.ToLower(entry), "*"); isPattern {

@@ -167,7 +167,7 @@ func (g *Guard) Filter(next http.Handler) http.Handler {
 			return
 		}
 		caller, authFailure := g.authenticate(r)
-		// Reject a failed authentication here, unless the token is unknown to a follower, which may not have applied it yet.
+		// Reject a failed authentication, unless a follower does not know the token: it may not have applied it yet.
 		if authFailure != "" && !g.options.LogOnly && g.needsToken(r) && (authFailure != unknownToken || g.leads()) {
 			g.refusals.add(refusal{reason: authFailure, client: r.RemoteAddr, token: caller.Name})
 			writeRefusal(w, unauthenticated(authFailure))

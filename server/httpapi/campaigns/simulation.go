@@ -46,7 +46,7 @@ type simulationInputs struct {
 	rounds    []state.Round
 	query     loop.EvidenceQuery
 	// past has the samplers of the recent rounds, from which the evidence's rows may have been drawn.
-	past      []*loop.Sampler
+	past []*loop.Sampler
 }
 
 func (c *routes) simulate(ctx context.Context, in *campaignRequest[api.Simulate]) (api.Simulation, error) {

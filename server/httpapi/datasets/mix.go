@@ -222,7 +222,7 @@ func (c *routes) mixedSamples(ctx context.Context, all []mixSource, sources []st
 				if !contains(sources[i].Selection, sample.Row.Name) {
 					continue
 				}
-				// In the mixed version, a sample's round is the number of its source, and its index its place among that source's.
+				// In the mixed version, the round is the source's number, and the index counts that source's samples.
 				sample.Row.Name.Round, sample.Row.Name.Component, sample.Row.Name.Index = i+1, 0, n
 				n++
 				if !yield(sample, nil) {

@@ -97,7 +97,7 @@ func (m *provenanceIndex) lookup(name loop.Name) (api.MadeBy, error) {
 			return api.MadeBy{Generator: k.Provenance.Generator, Settings: settings, Gates: k.Provenance.Gates}, nil
 		}
 	}
-	// Find the run that has the sample. If none does, or the sample was withdrawn, only the campaign's generator is known.
+	// Find the sample's run. If there is none, or the sample was withdrawn, only the campaign's generator is known.
 	if !m.uniform() {
 		i = sort.Search(len(m.runs), func(i int) bool {
 			r := &m.runs[i]

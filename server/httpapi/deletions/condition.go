@@ -33,10 +33,12 @@ func (s *traceSearch) matchingDigests(ctx context.Context) ([]loop.Digest, error
 	if err := checkCondition(s.request.Where); err != nil {
 		return nil, err
 	}
+	// First the samples that have a row: the committed and the rejected ones.
 	attempts, err := s.attempts(ctx)
 	if err == nil {
 		err = s.match(ctx, attempts, false)
 	}
+	// Then those that were withdrawn after a version published them, which only its manifest knows.
 	var published []occurrence
 	for _, v := range s.versions() {
 		// The samples of a mixture are in its sources too.
@@ -49,7 +51,8 @@ func (s *traceSearch) matchingDigests(ctx context.Context) ([]loop.Digest, error
 	if err == nil {
 		err = s.matchWithdrawn(ctx, attempts, published)
 	}
-	// The purge after any erasure removes all unused samples anyway, so they matter only if nothing else matches.
+	// Unused samples are those in packs that nothing refers to. The purge after any erasure removes all of them anyway,
+	// so they matter only if nothing else matches.
 	if err == nil && len(s.wanted) == 0 {
 		var unused []occurrence
 		if unused, err = s.unusedSamples(ctx); err == nil {
@@ -80,6 +83,7 @@ func (s *traceSearch) match(ctx context.Context, from string, strict bool) error
 
 // matchWithdrawn is like match for samples without a row. It derives their columns from their names (I4).
 func (s *traceSearch) matchWithdrawn(ctx context.Context, attempts string, all []occurrence) error {
+	// Build a row for each sample of the space, with the columns that follow from its name.
 	rows, samplers := map[string]map[string]any{}, map[component]*loop.Sampler{}
 	for _, o := range all {
 		var d loop.Definition
@@ -111,7 +115,8 @@ func (s *traceSearch) matchWithdrawn(ctx context.Context, attempts string, all [
 	if len(rows) == 0 {
 		return nil
 	}
-	// The tables' own types keep the order of ordinal levels.
+	// Pass the rows to the query as JSON, in chunks. They get the tables' own types, which keep the order of ordinal
+	// levels. If the condition names a lost column, the match is strict.
 	types, err := s.Queries.Query(ctx, "SELECT json_array(json_group_object(column_name, column_type))::VARCHAR FROM (DESCRIBE FROM "+attempts+")", s.Node.Sequence())
 	for chunk := range slices.Chunk(slices.Collect(maps.Values(rows)), maxWithdrawnPerQuery) {
 		var list []byte

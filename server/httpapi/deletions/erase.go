@@ -73,6 +73,7 @@ type traceSearch struct {
 	addresses               map[loop.Address]bool
 }
 
+// add records that a sample's bytes exist at an address, and adds the address to the command once.
 func (s *traceSearch) add(digest loop.Digest, a loop.Address) {
 	if s.present[digest] = true; !s.addresses[a] {
 		s.addresses[a], s.command.Addresses = true, append(s.command.Addresses, a)
@@ -102,6 +103,7 @@ func (s *traceSearch) addAllTraces(ctx context.Context) (err error) {
 	if command.Unjudged, err = s.Coordinator.UnjudgedUnits(ctx, s.wanted, s.present); err != nil {
 		return err
 	}
+	// Then the rows in the tables of every space.
 	var spaces []state.SpaceVersion
 	s.Node.View(func(current *state.State) { spaces = current.Spaces() })
 	for _, space := range spaces {
@@ -114,6 +116,7 @@ func (s *traceSearch) addAllTraces(ctx context.Context) (err error) {
 	} else if len(s.digests) == 0 { // only rejections whose bytes were not kept
 		return nil
 	}
+	// Withdraw the committed samples. live collects their indices by component, to find them in dataset versions.
 	committed, err := s.Samples.SamplesByDigest(ctx, s.digests, s.Node.Sequence())
 	if err != nil {
 		return err
@@ -135,6 +138,7 @@ func (s *traceSearch) addAllTraces(ctx context.Context) (err error) {
 	for _, indices := range live {
 		slices.Sort(indices)
 	}
+	// Then the rows of dataset versions, and at last the expensive places, for digests that have no trace yet.
 	for _, v := range s.versions() {
 		if err := s.addVersionTraces(ctx, &v, live); err != nil {
 			return err
@@ -227,6 +231,7 @@ func (s *traceSearch) addTableTraces(ctx context.Context, space string) error {
 				s.add(digest, a)
 				continue
 			}
+			// A rejected sample counts as erased already, unless the state still refers to its pack.
 			s.Node.View(func(current *state.State) {
 				if s.erased[digest] = true; current.References(a.Key) { // the whole pack of rejected samples is deleted
 					s.present[digest], command.Kept, command.Bytes = true, append(command.Kept, a.Key), command.Bytes+uint64(a.Length)
@@ -241,6 +246,7 @@ func (s *traceSearch) addTableTraces(ctx context.Context, space string) error {
 		if err != nil {
 			return err
 		}
+		// The reference of its part and its number there identify a row.
 		rejected += fmt.Sprintf(" OR (_reference << 32) + _row IN (SELECT (_reference << 32) + _row FROM %s samples WHERE (%s\n))", attempts, s.request.Where)
 	}
 	quoting, err := s.query(ctx, space, loop.VerdictParts, "SELECT DISTINCT campaign FROM %s WHERE %s ORDER BY ALL", rejected)

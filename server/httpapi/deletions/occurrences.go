@@ -39,6 +39,8 @@ func rowsAt(v *state.DatasetVersion, indices map[component][]uint64) (rows []uin
 	}
 	for _, source := range sources {
 		for _, x := range source.Selection {
+			// Each selection's rows follow those of the previous one. row advances by the selected indices that lie
+			// between one wanted index and the next.
 			row, last := end, uint64(0)
 			end += x.Indices.Count()
 			for _, index := range indices[component{cmp.Or(source.Campaign, source.Dataset), loop.Name{Domain: x.Domain, Round: x.Round, Component: x.Component}}] {

@@ -59,6 +59,8 @@ func (c *routes) delete(ctx context.Context, request *api.Delete, kind state.Del
 		command := &state.Delete{ID: id, Kind: kind, Name: name, Author: request.Author, Reason: reason}
 		c.Node.View(func(s *state.State) { command.Published = s.PublishedVersions() })
 		err := find(command)
+		// An ID that an earlier deletion has makes this a retry or an error. Otherwise the deletion must have the count
+		// that the client expects from its dry run.
 		c.Node.View(func(s *state.State) {
 			planned, refusal := s.CheckDelete(command)
 			if earlier, ok := s.DeletionByID(id); ok {
@@ -96,6 +98,7 @@ func checkRetry(s *state.State, request *state.Delete, earlier, planned *state.D
 	if request.Version != 0 {
 		name = state.DatasetName{Name: name, Version: request.Version}.String()
 	}
+	// Each kind of deletion shows differently that nothing is left. An internal failure is returned as it is.
 	nothingLeft := errors.Is(failure, loop.ErrNotFound) || errors.Is(failure, errErased) || request.Kind == state.DeleteSeal && failure != nil || request.Kind == state.DeleteRejected && planned.Samples == 0
 	if _, invalid := errors.AsType[*loop.Error](failure); failure != nil && !invalid && !nothingLeft {
 		return nil, failure
@@ -135,6 +138,7 @@ func (c *routes) list(ctx context.Context, _ *struct{}) (out api.DeletionList, _
 		all, purged := s.Deletions()
 		for i := range all {
 			d := Describe(&all[i], purged)
+			// A snapshot may still have the data if the deletion is not purged yet, or the snapshot predates the purge.
 			d.InSnapshots = !oldest.IsZero() && all[i].Kind != state.DeleteSeal && (!d.Purged || oldest.UnixMicro() < all[i].Rewritten)
 			out.Deletions = append(out.Deletions, d)
 		}
@@ -152,6 +156,8 @@ func (c *routes) deleteDataset(ctx context.Context, in *datasetRequest) (api.Del
 		command.Version = in.Body.Version
 		var versions []state.DatasetVersion
 		c.Node.View(func(s *state.State) { versions = s.DatasetVersions(in.Name) })
+		// Count the samples and bytes of the imported versions. rounds lists their numbers, each after ", ": in the
+		// table of samples, an import's campaign is the dataset's name and its round the version.
 		var space, rounds string
 		for _, v := range versions {
 			// The samples of any other version belong to a campaign or to its sources.

@@ -63,6 +63,7 @@ const (
 
 // addRows adds the rows of a table that match a condition to a command.
 func (c *routes) addRows(ctx context.Context, command *state.Delete, space string, table loop.PartKind, where string) error {
+	// Count the matching rows of each part, and then read their numbers for a batch of parts at a time.
 	parts, err := c.query(ctx, space, table, "SELECT _reference, count(*) FROM %s WHERE %s GROUP BY ALL ORDER BY ALL", where)
 	model := "'' AS _line, '' AS _version"
 	if table == loop.OutcomeParts || table == loop.ScoreParts {

@@ -115,6 +115,8 @@ func summarise(ctx context.Context, queries route.Queries, space *loop.Space, s 
 func countColumns(space *loop.Space) []string {
 	columns := []string{"count(*)", "count(*) FILTER (NOT correct)", "count(uri)"}
 	for i := range space.Factors {
+		// A factor's eight numbers are: the rows with a level, those of them in which it is absent, the failures where it
+		// is present, and those where it is unknown; then the rows and failures below a numeric range, and above it.
 		label := api.LevelColumn(&space.Factors[i])
 		absent := label + " = " + api.SQLText(loop.AbsentName)
 		columns = append(columns, "count("+label+")", "count(*) FILTER ("+absent+")",

@@ -24,7 +24,8 @@ type Rows interface {
 	MayBeFlagged(ctx context.Context, atLeast uint64) ([]string, error)
 }
 
-// Strata is an optional extension of [route.Gates] for calibrated gates. The stage in package gate implements it.
+// Strata is an optional extension of [route.Gates] for calibrated gates. The stage in package gate implements it. A
+// stratum is a combination of factor levels for which a gate has a threshold of its own.
 type Strata interface {
 	Strata(space *loop.Space, names []string, gating *loop.Gating) map[string]loop.GateStrata
 }
@@ -89,6 +90,8 @@ func (c *routes) buildQueue(ctx context.Context, name string, onlyNames []loop.N
 	var gating *loop.Gating
 	var reviews []state.Review
 	tilted := map[loop.Name]bool{}
+	// Collect the places to look up in the view. A place is a sample's name without its attempt. First come the samples
+	// of tilted rounds, then those of new slices that await sign-off, and those that have a verdict.
 	c.View(ctx, func(s *state.State) {
 		if campaign, ok := s.Campaign(name); ok {
 			space, _ := s.Space(campaign.Campaign.Space, campaign.SpaceVersion)
@@ -117,6 +120,7 @@ func (c *routes) buildQueue(ctx context.Context, name string, onlyNames []loop.N
 			query.Places = append(query.Places, name)
 		}
 	}
+	// Also ask for the samples that each gate has flagged by one of its two scores.
 	for _, gate := range gates {
 		gateStrata := q.strata[gate]
 		query.Flags = append(query.Flags,
@@ -130,6 +134,7 @@ func (c *routes) buildQueue(ctx context.Context, name string, onlyNames []loop.N
 	if err != nil {
 		return nil, err
 	}
+	// Put each row into the queue for the first reason that applies.
 	strata := map[string]*stratum{}
 	for i := range rows {
 		row := &rows[i]
@@ -195,6 +200,7 @@ func (q *queue) addUncalibrated(e *entry, gate string, strata map[string]*stratu
 	if calibrated {
 		reason = strings.TrimSuffix(gate+" had no threshold for "+strings.Join(labels, ","), " for ")
 	}
+	// The reason names the gate and the levels, so it identifies the stratum.
 	s := strata[reason]
 	if s == nil {
 		s = &stratum{}
@@ -202,6 +208,7 @@ func (q *queue) addUncalibrated(e *entry, gate string, strata map[string]*stratu
 			s.missing = gateStrata.Missing(levels)
 		}
 	}
+	// Queue an unreviewed sample while the calibration lacks scores, and the first spotCheck of a stratum in any case.
 	if s.seen++; e.review == nil && (s.missing > 0 || s.seen <= spotCheck) {
 		s.missing--
 		e.add(api.QueueUncalibrated, "%s", reason)
@@ -249,6 +256,8 @@ func (q *queue) calibration(e *entry) (*loop.Reviewed, error) {
 	for _, gate := range slices.Sorted(maps.Keys(q.strata)) {
 		unjudged := slices.Contains(e.row.Scores, loop.Score{Name: gate + uncalibratedScore, Value: 1})
 		current := slices.Contains(strings.Split(e.row.Gates, ","), q.strata[gate].Label)
+		// The scores must be from the gate's current setup, and the gate must either have rejected the sample, or have
+		// left it unjudged with a selection that is unbiased.
 		if !current || gate != e.row.RejectedBy && !(unjudged && slices.Contains(e.unbiased, gate)) {
 			continue
 		}

@@ -68,6 +68,7 @@ func (c *routes) list(ctx context.Context, in *listRequest) (out api.ReviewQueue
 			Reviewed: n.Reviewed, Accepted: n.Accepted, SignOff: string(n.SignOff)})
 	}
 	for _, name := range slices.SortedFunc(maps.Keys(q.entries), compareNames) {
+		// Count every entry. Samples of tilted rounds are not counted as pending, and are listed only on request.
 		e, status := q.entries[name], api.ReviewReviewed
 		switch {
 		case e.review != nil:
@@ -85,6 +86,7 @@ func (c *routes) list(ctx context.Context, in *listRequest) (out api.ReviewQueue
 				out.Queues[queue]++
 			}
 		}
+		// List those that match the filter, from the cursor up to the limit.
 		if in.Status != api.ReviewAll && in.Status != status || in.Queue != "" && !slices.Contains(e.queuedFor(), in.Queue) {
 			continue
 		}

@@ -80,6 +80,7 @@ func RegisterLong[I, O any](to huma.API, c *Server, o huma.Operation, field func
 		if id := reflect.ValueOf(in).Elem().FieldByName("Body").FieldByName("ID"); id.IsValid() && id.IsZero() {
 			key = append(key, rand.Text())
 		}
+		// The kind is collect for every such route; Request tells them apart.
 		running, err := c.Begin(ctx, api.Operation{Kind: "collect", Request: o.OperationID}, operations.Audience{Private: true, Caller: caller.Name}, key,
 			func(ctx context.Context, _ operations.ProgressFunc) (result api.OperationResult, _ error) {
 				out, err := f(ctx, in)

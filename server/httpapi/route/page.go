@@ -63,6 +63,7 @@ func (p *Page[T]) Matches(texts ...string) bool {
 // Add adds an entry of the list.
 func (p *Page[T]) Add(entry T) {
 	p.Total++
+	// Skip an entry that sorts after the page. Once twice as many are kept as needed, drop the later half.
 	if p.full && p.compare(entry, p.kept[p.end-1]) >= 0 {
 		return
 	}

@@ -118,8 +118,8 @@ func factorDrift(ctx context.Context, queries route.Queries, space *loop.Space, 
 	if err != nil {
 		return driftResult{}, err
 	}
-	// Scale the weights to at most 1. Otherwise an item with weight ten would count as ten independent
-	// observations.
+	// In the table, counted is the number of observed items and things that number times their weight. Scale the
+	// weights to at most 1. Otherwise an item with weight ten would count as ten independent observations.
 	from := " FROM (SELECT * REPLACE (" + beyondEdges(space) + " AS value) FROM " + api.SQLName(schema) + ".observed) WHERE " + where
 	table, err := queries.Query(ctx, `SELECT factor, value, sum(things) / max(max(things / counted)) OVER () AS things,
 		to_json(list(DISTINCT source ORDER BY source))::VARCHAR, epoch_us(min(observed_from)), epoch_us(max(observed_until))`+from+` GROUP BY factor, value ORDER BY things DESC, factor, value`, atLeast)

@@ -29,15 +29,16 @@ func (c *routes) addJointDrift(ctx context.Context, space *loop.Space, in *drift
 	}
 	// Scale the weights to at most 1, as in factorDrift.
 	withWeights := "WITH t AS MATERIALIZED (SELECT *, _things / max(_things / _counted) OVER () AS n FROM " + api.SQLName(schema) + "._things WHERE " + where + ")\n"
+	// Count the observations of each pair of levels, for as many pairs of factors as fit into one result.
 	var pairs []string
-	cells := 0
+	levelPairs := 0
 	for g := range space.Factors {
 		for f := range g {
 			first, second := &space.Factors[f], &space.Factors[g]
-			if len(first.Levels) > loop.PairedLevels || len(second.Levels) > loop.PairedLevels || cells+len(first.Levels)*len(second.Levels) > maxPairs {
+			if len(first.Levels) > loop.PairedLevels || len(second.Levels) > loop.PairedLevels || levelPairs+len(first.Levels)*len(second.Levels) > maxPairs {
 				continue
 			}
-			cells += len(first.Levels) * len(second.Levels)
+			levelPairs += len(first.Levels) * len(second.Levels)
 			pairs = append(pairs, fmt.Sprintf("SELECT %d, %d, %s::VARCHAR, %s::VARCHAR, sum(n) FROM t GROUP BY ALL", f, g, api.LevelColumn(first), api.LevelColumn(second)))
 		}
 	}
@@ -60,6 +61,7 @@ func (c *routes) addJointDrift(ctx context.Context, space *loop.Space, in *drift
 			}
 		}
 	}
+	// Count the observations in each notable slice.
 	notableSlices := c.notableSlices(space)
 	columns := lists.Map(notableSlices, func(slice loop.Slice) string { return CountsOf(space, slice, "n") })
 	var sliceSightings []loop.SliceSighting
@@ -74,6 +76,7 @@ func (c *routes) addJointDrift(ctx context.Context, space *loop.Space, in *drift
 			}
 		}
 	}
+	// Test both against the target.
 	byPair, err := space.DriftOfPairs(pairSightings)
 	if err != nil {
 		return nil, err

@@ -47,6 +47,7 @@ func (c *routes) sliceUses(ctx context.Context, space *loop.Space, schema string
 	}
 	columns := lists.Map(wanted, func(slice loop.Slice) string { return CountsOf(space, slice, "1") })
 	counts := ", " + strings.Join(columns, ", ") + " FROM " + api.SQLName(schema)
+	// The result's first row counts the training samples, and its second the outcomes.
 	result, err := c.Queries.Query(ctx, "SELECT 1"+counts+".samples WHERE split = 'train' UNION ALL SELECT 2"+counts+".outcomes ORDER BY 1", atLeast)
 	if err != nil {
 		return nil, err
@@ -119,6 +120,7 @@ func (c *routes) requestedShares(space *loop.Space, wanted []loop.Slice) []*floa
 func (c *routes) addJointUses(ctx context.Context, space *loop.Space, schema string, atLeast uint64, pairs []loop.PairDrift, sliceDrifts []loop.SliceDrift, out *api.Drift) error {
 	var wanted []loop.Slice
 	var targets []*api.Uses
+	// out.Pairs has only the pairs that drifted; next is the index in it.
 	next := 0
 	for i := range pairs {
 		if !pairs[i].Drifted {

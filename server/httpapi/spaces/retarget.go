@@ -33,6 +33,7 @@ func (c *routes) retarget(ctx context.Context, in *spaceRequest[api.Retarget]) (
 	if in.Body.Expected != 0 && in.Body.Expected != space.Version {
 		return out, loop.Conflict("expected", "version %d of space %q is the latest, not %d: it was changed concurrently", space.Version, in.Name, in.Body.Expected)
 	}
+	// Measure the drift, and fit a new target to it.
 	selected := &driftRequest{Name: in.Name, Since: in.Body.Since, Source: in.Body.Source}
 	drift, err := factorDrift(ctx, c.Queries, space, selected, sequence)
 	if err != nil {
@@ -49,6 +50,7 @@ func (c *routes) retarget(ctx context.Context, in *spaceRequest[api.Retarget]) (
 	if err != nil {
 		return out, err
 	}
+	// Edit the space's document, and store it unless the change waits for approval.
 	var old string
 	c.View(ctx, func(s *state.State) {
 		v, _ := s.Space(in.Name, space.Version)
