@@ -53,6 +53,7 @@ func BatchOf(deliveries []*Delivery) (b Batch) {
 // FillCommit adds to a commit the meter readings of its deliveries' workers, and the campaigns that it is too early
 // to halt. It marks deliveries from workers whose rejection rate is far above that of other workers.
 func (l *Leader) FillCommit(s *state.State, c *state.Commit, deliveries []*Delivery, now time.Time) {
+	// The commit carries the meters of the deliveries' worker processes, and the term's own meter for each campaign.
 	meterKeys := make(map[meterKey]bool, len(deliveries))
 	for _, d := range deliveries {
 		if meterKeys[meterKey{l.options.Run, d.Unit.Campaign}] = true; d.Meter != nil {
@@ -61,7 +62,7 @@ func (l *Leader) FillCommit(s *state.State, c *state.Commit, deliveries []*Deliv
 	}
 	for i, d := range deliveries {
 		c.Deliveries[i].Doubted = s.Version() >= state.Halting && !d.poison && len(d.Judged.Rejected) > 0 && l.health.WorseThanPeers(d.Worker, l.generatorOf(d.Unit.Campaign))
-		// A reason may quote its sample, and cannot be erased from the log (C35).
+		// A reason may quote its sample, and cannot be erased from the log (C35). So omit it unless the state needs it.
 		if len(d.Judged.Rejected) > 0 && !s.NeedsReasons(d.Unit, len(d.Judged.Samples) > 0) {
 			for r := range c.Deliveries[i].Rejected {
 				c.Deliveries[i].Rejected[r].Reason = ""

@@ -32,7 +32,8 @@ func (p Timeouts) OrDefault() Timeouts {
 }
 
 // breaker is a circuit breaker for a campaign whose samples cannot be judged, because a gate fails or the lake is
-// unavailable. Without it, workers would fill up with kept units and take no more work of any campaign.
+// unavailable. A worker keeps each unit that could not be judged, to deliver it again. Without the breaker, workers
+// would fill up with such kept units, and take no more work of any campaign.
 type breaker struct {
 	// consecutiveFailures counts the consecutive units that could not be judged.
 	consecutiveFailures int
@@ -62,6 +63,7 @@ func (l *Leader) recordUnjudged(s *state.State, sess *session, u loop.Unit, caus
 		b = new(breaker)
 		l.breakers[campaign] = b
 	}
+	// A redelivery of a kept unit counts as another failure only after the breaker has tripped.
 	if sess == nil || sess.kept[u].IsZero() || b.backoff > 0 {
 		b.consecutiveFailures++
 	}
@@ -87,11 +89,12 @@ func (b *breaker) recordKept(sess *session, u loop.Unit, now time.Time, p *Timeo
 		return false
 	}
 	if since, known := sess.kept[u]; known {
-		// While no other unit can be judged either, the worker is not the cause.
+		// A count this high means that no other unit can be judged either, so this unit is not the cause.
 		return now.Sub(since) >= p.KeepTimeout && b.consecutiveFailures < tripThreshold-1
 	}
 	if len(sess.kept) >= MaxKept(sess.worker.Slots) {
-		// While the gates are being probed, wait for the result.
+		// The worker keeps too many. But while the breaker is half-open the gates are being probed, so wait for the
+		// result.
 		return b.backoff == 0 || !b.openUntil.IsZero()
 	}
 	if sess.kept == nil {

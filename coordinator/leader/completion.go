@@ -63,7 +63,8 @@ func (k DeadlineState) String() string { return [...]string{"unknown", "kept", "
 // outlookTTL is how long an outlook is cached.
 const outlookTTL = time.Second
 
-// outlook is the completion forecast for all campaigns.
+// outlook is the completion forecast for all campaigns. A demand is a campaign's remaining work on one resource: the
+// workers, or a gate. forecasts[i] says when demands[i] will finish.
 type outlook struct {
 	at        time.Time
 	capacity  map[string]schedule.Capacity
@@ -160,6 +161,7 @@ func (l *Leader) demand(o *outlook, c *loop.Campaign, terms schedule.Terms) (d d
 	if capacity.Rate == 0 {
 		return d, false
 	}
+	// rate is the samples per second that all workers of the generator make with the campaign's settings.
 	rate := capacity.Rate / l.schedule.Slowdown(c.Generator, c.SettingsFor.Overall(c.Settings))
 	secondsPerSample := float64(capacity.Slots) / rate
 	waiting := samples - min(samples, l.schedule.SamplesInFlight(c.Name))
@@ -190,7 +192,7 @@ func (l *Leader) Completion(s *state.State, name string, now time.Time) Completi
 	}
 	c := o.completion(&o.demands[i], &o.forecasts[i])
 	c.Deadline = o.deadlineStatus(name)
-	c.Bottleneck = l.limit(s, o, name, c.Bottleneck)
+	c.Bottleneck = l.dominantBottleneck(s, o, name, c.Bottleneck)
 	return c
 }
 
@@ -203,7 +205,7 @@ func (o *outlook) completion(d *demand, f *forecast) Completion {
 	switch {
 	case d.gate:
 		c.Bottleneck = ByGates
-	case f.waitTime <= d.duration:
+	case f.waitTime <= d.duration: // it works for longer than it waits, so the workers are the limit
 	case f.urgentWait > f.waitTime/2:
 		c.Bottleneck = ByDeadlines
 	default:
@@ -212,8 +214,9 @@ func (o *outlook) completion(d *demand, f *forecast) Completion {
 	return c
 }
 
-// limit returns a campaign's bottleneck: the forecast's, unless a cause that the forecast ignores dominates.
-func (l *Leader) limit(s *state.State, o *outlook, name string, expected Bottleneck) Bottleneck {
+// dominantBottleneck returns a campaign's bottleneck: the forecast's, unless a cause that the forecast ignores
+// dominates.
+func (l *Leader) dominantBottleneck(s *state.State, o *outlook, name string, expected Bottleneck) Bottleneck {
 	spec, _ := s.CampaignSpec(name)
 	spent, _ := s.Spent(name)
 	capacity := o.capacity[spec.Generator]

@@ -7,17 +7,28 @@
 //
 // # Overview
 //
-//	Begin, Survey ───▶ supply: open, reserved indices in state ─▶ schedule: which worker gets which unit
-//	Join, Ask, Hand ─▶ worker sessions ◀──────────────────────────── leases
-//	Staged … Committed ─▶ the result of a delivery: settled, rejected by gates, requeued, refused as a whole
-//	Fail, Unknown ───▶ failures: poison samples, faulty workers, unavailable gates
-//	Report ──────────▶ meters: generator time used, and each campaign's remaining budget
-//	Conduct, Next ───▶ a campaign's next step: open, propose, deduplicate, publish, check stopping conditions, give up, wait
-//	Stalled ─────────▶ why a campaign makes no progress
+//	Begin, Rescan ────────────────▶ supply: open, reserved indices in state ─▶ schedule: which worker gets which unit
+//	Join, RequestUnits, Dispatch ─▶ worker sessions ◀──────────────────────────── leases
+//	Staged … Committed ───────────▶ the result of a delivery: settled, rejected by gates, requeued, refused as a whole
+//	Fail, InDoubt ────────────────▶ failures: poison samples, faulty workers, unavailable gates
+//	PendingMeters ────────────────▶ meters: generator time used, and each campaign's remaining budget
+//	Reconciler.Next ──────────────▶ a campaign's next step: open, propose, deduplicate, publish, check for a stop, give up, wait
+//	Stalled ──────────────────────▶ why a campaign makes no progress
 //
 // After each call the caller performs the actions in [Leader.TakeActions], and it calls [Leader.Tick] at the time given
 // by [Leader.NextTick]. Functions that take a state but no leader ([Published], [Unsealed], [EvidenceQuery]) depend
 // only on the state, so any node can call them.
+//
+// # Terms
+//
+// A campaign generates samples in rounds. A round has components, each with a quota of indices in one domain (training,
+// evaluation or probe); a place identifies a component of a round. An index is open, or pending, until it is committed
+// or abandoned, and a round without open indices is terminal. The leader reserves indices in the state, offers them to
+// the schedule, and leases them to workers as units, which are ranges of indices. A finished unit is a delivery. A slot
+// is the capacity of a worker, or of a gate, for one task at a time.
+//
+// A meter is a cumulative counter of what a process has spent on a campaign, and a reading is its value at one moment.
+// To steer a campaign is to pause, resume or close it. Codes such as C2 and I3 name the rules in docs/rules.md.
 //
 // # Failures
 //

@@ -120,6 +120,7 @@ func (d *Deduplicator) Keep(sample loop.Fingerprinted) error {
 
 func (d *Deduplicator) keep(f *fingerprint.Fingerprint, name loop.Name) {
 	d.index.Add(f, d.id(name))
+	// Only a text that version 1 of the gate hashed has a near-duplicate hash but no tone.
 	if f.Near && f.Tone == (fingerprint.Tone{}) {
 		d.olderTexts++
 	}
@@ -200,6 +201,7 @@ func (d *Deduplicator) duplicate(m match) Duplicate {
 	return Duplicate{Name: d.name(m.sample), Kept: d.name(m.kept), Exact: m.exact, Distance: int(m.distance)}
 }
 
+// id packs a sample's name into an ID for the index, and name unpacks it: see Deduplicator.groups.
 func (d *Deduplicator) id(name loop.Name) uint64 {
 	group := name
 	group.Index = 0

@@ -42,6 +42,7 @@ func EvidenceQuery(s *state.State, campaign *state.Campaign, policy *loop.Policy
 	q := loop.EvidenceQuery{Space: c.Space, SpaceVersion: campaign.SpaceVersion, Learn: c.LearnFrom,
 		Campaign: c.Name, FirstRound: max(1, campaign.Round-policy.Window+1), LastRound: campaign.Round,
 		Timed: policy.Value.Cost && policy.Value.Time}
+	// List the components in the window that were drawn from a slice.
 	for n := q.FirstRound; n <= q.LastRound; n++ {
 		round, _ := s.Round(c.Name, n)
 		for i := range round.Decided.Round.Components {
@@ -56,6 +57,7 @@ func EvidenceQuery(s *state.State, campaign *state.Campaign, policy *loop.Policy
 	if c.TiltBy != "" && campaign.Round > 0 { // the view must have all of the last round's samples
 		q.TiltBy, q.AtLeast = c.TiltBy, s.Sequence()
 	}
+	// List each line's versions in the window, newest first, once for each evaluation set that counts.
 	for from, l := range c.LearnFrom {
 		sealed := models.Sealed(s, l.ModelLine)
 		for age := 0; age < len(sealed) && age < policy.Window && age <= math.MaxUint8; age++ {

@@ -64,6 +64,8 @@ func (l *Leader) PauseCommands(s *state.State, now time.Time) (pauses []*state.S
 		}
 		info.pauseReason = "" // if the command is lost, the next failure sets it again
 		steered, _ := s.Steered(name)
+		// There is nothing to pause if the campaign is stopped already, or has no open round. The exception is a step
+		// between rounds that fails with a reason to pause, as for an invalid tilt_by.
 		if steered.To == state.Paused || steered.To == state.Closed || len(info.open) == 0 && (reason == "" || l.steps[name].lastError == "") {
 			info.failureStreak = nil
 			l.schedule.ResetBackoff(name)

@@ -65,6 +65,8 @@ func (l *Leader) recheckCampaigns(s *state.State, w *loop.Worker) {
 // outputs is assumed to produce the required ones.
 func (l *Leader) checkOutputs(generator string, gates []string) *loop.Error {
 	declared := l.outputs[generator]
+	// The keys of declared are the workers' lists of output files, joined by spaces; "" is for workers that declare
+	// none.
 	if len(declared) == 0 || declared[""] > 0 {
 		return nil
 	}
@@ -126,6 +128,7 @@ func (l *Leader) countOutputs(s *state.State, w *loop.Worker, delta int) {
 		if counts[outputs] += delta; counts[outputs] == 0 {
 			delete(counts, outputs)
 		}
+		// Recheck only if this list of outputs has just appeared or disappeared.
 		if before > 0 && counts[outputs] > 0 {
 			continue
 		}

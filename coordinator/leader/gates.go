@@ -85,6 +85,7 @@ func (l *Leader) RankAtGates(s *state.State, campaigns []string, now time.Time) 
 	}
 	l.schedule.Rank(campaigns)
 	o := l.currentOutlook(s, now)
+	// due is the time left until a campaign's deadline if that is urgent at a gate, and otherwise infinite.
 	due := func(name string) float64 {
 		for _, i := range o.demandsOf[name] {
 			if o.demands[i].gate && o.forecasts[i].urgent {
@@ -117,6 +118,7 @@ func (l *Leader) throttle(s *state.State, info *campaignInfo) {
 		return
 	}
 	gates, _ := s.Gates(campaign)
+	// The queue is slow if it takes too long to drain, or a gate is missing. Leasing stops only if it is also full.
 	slow, full := info.queued > 0 && l.missingGate(s, campaign) != "", false
 	for _, group := range l.options.Gates.groups(gates, info.campaign.Generator) {
 		if group.slots > 0 && float64(info.queued)*group.interval > (maxGateQueue+2*info.unitTime).Seconds() {

@@ -23,6 +23,7 @@ func (l *Leader) RecordGPUs(s *state.State, id string, cards []loop.Card, now ti
 	if sess == nil {
 		return
 	}
+	// Compare each GPU with its previous report. changed means that this report is worth storing at once.
 	throttled, failed, changed := false, false, len(cards) != len(sess.gpus)
 	for _, c := range cards {
 		throttled = throttled || c.Slowed != "" && c.Slowed != loop.AtPowerLimit && c.Busy >= 0
@@ -60,7 +61,7 @@ func (l *Leader) RecordGPUs(s *state.State, id string, cards []loop.Card, now ti
 	}
 	sess.gpus = cards
 	if sess.freeMemory() != before {
-		l.updateBars(sess)
+		l.updateBlocked(sess)
 		l.recheckCampaigns(s, &sess.worker)
 		l.wants.Dispatch = true
 	}

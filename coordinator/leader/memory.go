@@ -63,8 +63,8 @@ func (l *Leader) checkFreeMemory(generator string) *loop.Error {
 	return err
 }
 
-// updateBars bars a worker from the generators for which it has too little memory or is held.
-func (l *Leader) updateBars(sess *session) {
+// updateBlocked blocks a worker from the generators for which it has too little memory or is held.
+func (l *Leader) updateBlocked(sess *session) {
 	for _, g := range sess.worker.Generators {
 		status, _ := l.health.Status(sess.worker.Name, g.Name)
 		l.schedule.SetBlocked(sess.worker.Name, g.Name, status == health.Held || sess.lacksMemory(g.Name))

@@ -13,8 +13,11 @@ import (
 	"hone/loop"
 )
 
-// meters holds the usage counters whose readings are on their way into the state, which keeps each meter's maximum
-// (C14). A worker process keeps a meter for each campaign, so a new leader needs no record of the deliveries that were
+// meters holds the counters of generator time and usage whose values are on their way into the state (C14). A meter
+// only grows, and a reading is its value at one moment. The state keeps each meter's highest reading, so a reading
+// that is sent twice is not charged twice.
+//
+// A worker process keeps a meter for each campaign, so a new leader needs no record of the deliveries that were
 // charged. The term has a meter of its own, for the usage of gates and for workers of older builds.
 type meters struct {
 	byKey map[meterKey]*meter

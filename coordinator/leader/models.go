@@ -37,6 +37,7 @@ func (m *Models) Sealed(s *state.State, line string) []state.ModelVersion {
 // EvalSetsFor returns the evaluation sets whose outcomes count for an entry of learn_from; an empty name means any set.
 func (m *Models) EvalSetsFor(from *loop.LearnFrom, version string) []string {
 	sets := m.EvalSets[from.ModelLine+"@"+version]
+	// sets is nil if no lookup lists the version, and empty if a lookup found that none of its sets counts.
 	switch {
 	case from.EvalSet != "" || sets == nil:
 		return []string{from.EvalSet}

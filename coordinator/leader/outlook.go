@@ -138,6 +138,8 @@ func (s *simulation) runResource(open []int) {
 	})
 	now, urgentTime := 0.0, 0.0
 	for len(open) > 0 {
+		// Move the demands whose deadlines have become urgent to their new places in the order. step is the time until
+		// the next event.
 		newlyUrgent, step := s.markUrgent(withDeadline, now)
 		for _, i := range newlyUrgent {
 			s.out[i].urgent = now == 0
@@ -149,6 +151,7 @@ func (s *simulation) runResource(open []int) {
 			at, _ := slices.BinarySearchFunc(open, i, s.order)
 			open = slices.Insert(open, at, i)
 		}
+		// Hand out the capacity in order. A demand that gets less than its share runs proportionally slower.
 		served, free, urgentShare := 0, 1.0, 0.0
 		for ; served < len(open) && free > 0; served++ {
 			i := open[served]
@@ -161,6 +164,7 @@ func (s *simulation) runResource(open []int) {
 				urgentShare += allocated
 			}
 		}
+		// Advance to the event, and record a forecast for each demand that has finished.
 		now += step
 		urgentTime += step * urgentShare
 		for k := served - 1; k >= 0; k-- {
@@ -187,6 +191,7 @@ func (s *simulation) runResource(open []int) {
 // urgent demands, and the time until the next becomes urgent.
 func (s *simulation) markUrgent(withDeadline []int, now float64) (newlyUrgent []int, next float64) {
 	next = math.Inf(1)
+	// A deadline is urgent if the work that is due by then leaves no slack. All earlier deadlines are then urgent too.
 	work, last := 0.0, 0
 	for k, i := range withDeadline {
 		work += s.remaining[i] * s.demands[i].share
@@ -246,6 +251,7 @@ func admit(demands []demand, target int) (status DeadlineState, earliest float64
 			}
 		}
 	}
+	// Without a deadline, the campaign gives the others' baseline, and a first upper bound for the bisection.
 	setDeadline(math.Inf(1))
 	baseline, high := deadlineStatuses(demands), 0.0
 	for i, f := range simulate(demands, true) {
@@ -266,7 +272,7 @@ func admit(demands []demand, target int) (status DeadlineState, earliest float64
 	if status = try(wanted); status == DeadlineMet {
 		return status, wanted
 	}
-	for range 8 { // this deadline may make other campaigns miss theirs
+	for range 8 { // raise the bound while it makes other campaigns miss their deadlines
 		if try(high) == DeadlineMet {
 			break
 		}

@@ -18,9 +18,9 @@ func DatasetsOf(campaign string) []Dataset {
 	return []Dataset{{campaign, loop.Train}, {loop.EvaluationSet(campaign), loop.Evaluation}}
 }
 
-// Unpublished returns the domains for which a terminal round has yet to publish a dataset version. Empty datasets are
-// not published. The training set includes earlier rounds' samples, but a closed campaign publishes no version for
-// those alone.
+// Unpublished returns the domains for which a round has yet to publish a dataset version. It does not check that the
+// round is finished, so an empty result does not imply [Published]. Empty datasets are not published. The training set
+// includes earlier rounds' samples, but a closed campaign publishes no version for those alone.
 func Unpublished(s *state.State, campaign string, round *state.Round) (unpublished []loop.Domain) {
 	steered, _ := s.Steered(campaign)
 	if steered.To == state.Closed && steered.Withheld {
@@ -54,15 +54,17 @@ func Settled(s *state.State, campaign *state.Campaign) bool {
 	return campaign.Total.Pending == 0 || campaign.Total.Pending == s.PendingReplacements(campaign.Campaign.Name, 1, campaign.Round)
 }
 
-// settled is Settled for one round. It is cheap while the round is being generated.
-func settled(s *state.State, campaign string, round *state.Round) bool {
+// roundSettled is Settled for one round. It is cheap while the round is being generated: each replacement stems from a
+// review, so they need not be counted while more samples are pending than there are reviews.
+func roundSettled(s *state.State, campaign string, round *state.Round) bool {
 	n, pending := round.Decided.Round.Number, round.Total.Pending
 	return round.Terminal || pending <= uint64(len(s.Reviews(campaign))) && pending == s.PendingReplacements(campaign, n, n)
 }
 
-// Published reports whether a round is settled and all its dataset versions exist.
+// Published reports whether a round is settled and all its dataset versions exist. A round that still lacks
+// replacements is published only if it has the version that awaitsModel looks for; one that ended empty never is.
 func Published(s *state.State, campaign string, round *state.Round) bool {
-	return (round.Terminal || settled(s, campaign, round) && awaitsModel(s, campaign, round)) && !EndedEmpty(s, campaign, round) && len(Unpublished(s, campaign, round)) == 0
+	return (round.Terminal || roundSettled(s, campaign, round) && awaitsModel(s, campaign, round)) && !EndedEmpty(s, campaign, round) && len(Unpublished(s, campaign, round)) == 0
 }
 
 // EndedEmpty reports whether a round will never have its dataset versions: it ended without samples, because its

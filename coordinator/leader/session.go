@@ -142,23 +142,24 @@ func (l *Leader) grantLeases(sess *session, now time.Time) []loop.Lease {
 	}
 	leases := l.schedule.Next(sess.worker.Name, limit, now)
 	sess.requested -= len(leases)
+	// A worker that got fewer leases than it may have is starved: more indices may have to be reserved.
 	needsReserve := limit > len(leases)
 	if needsReserve {
 		for _, g := range sess.worker.Generators {
 			l.starvedGenerators[g.Name] = true
 		}
 	}
-	var at schedule.Place
+	var lastPlace schedule.Place
 	for _, lease := range leases {
 		sess.leased[lease.Unit] = now
 		if straggler := l.Straggler(lease.Unit, sess.worker.Name); straggler != "" {
 			l.logLine("speculative execution: a straggler's unit was leased to a second worker", "unit", lease.Unit.ID(), "worker", sess.worker.Name, "late", straggler)
 		}
 		delete(l.meters.charged, workerUnit{sess.worker.Name, lease.Unit}) // regenerating it is charged anew
-		if next := schedule.PlaceOf(lease.Unit); next != at {
-			at = next
-			needsReserve = needsReserve || l.nextReservation(at) > 0
-			l.limitStaging(at.Campaign)
+		if next := schedule.PlaceOf(lease.Unit); next != lastPlace {
+			lastPlace = next
+			needsReserve = needsReserve || l.nextReservation(lastPlace) > 0
+			l.limitStaging(lastPlace.Campaign)
 		}
 	}
 	l.wants.Reserve = l.wants.Reserve || needsReserve
@@ -175,6 +176,7 @@ func (l *Leader) grantLeases(sess *session, now time.Time) []loop.Lease {
 
 // Dispatch leases the available work to the waiting workers.
 func (l *Leader) Dispatch(now time.Time) (out []Assignment) {
+	// limited means that some worker may not take all that it has requested: see leaseLimit.
 	waiting, limited := l.idle, false
 	l.idle = nil
 	for i, sess := range waiting {

@@ -79,9 +79,11 @@ func (l *Leader) limitStaging(campaign string) {
 // Waiting for such a part therefore never stops a worker.
 const LargeUnit = 64
 
-// CanWait reports whether judged deliveries may wait for a larger commit. That needs direct uploads that are large
-// units or that gate machines have judged, more samples of each campaign on their way, and no lease that depends on the
-// commit.
+// CanWait reports whether judged deliveries may wait for a larger commit. They may if all of this holds:
+//   - each is a direct upload, and either is a large unit or was judged by a gate machine;
+//   - no lease depends on the commit: each worker is connected, healthy and has had a verdict before, and leasing for
+//     the campaign is not suspended;
+//   - more samples of each campaign are on their way.
 func (l *Leader) CanWait(batch []*Delivery) bool {
 	samples := make(map[string]uint64)
 	for _, d := range batch {

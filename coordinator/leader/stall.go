@@ -106,6 +106,7 @@ func (l *Leader) busy(generator string) bool {
 func (l *Leader) Stalled(s *state.State, c *state.Campaign, now time.Time) string {
 	name := c.Campaign.Name
 	step, info := l.steps[name], l.campaignInfos[name]
+	// First look at the steps between rounds, then at known obstacles, and last at the time since the latest commit.
 	switch took := now.Sub(step.began); {
 	case c.State == state.Paused:
 		return ""
@@ -125,20 +126,21 @@ func (l *Leader) Stalled(s *state.State, c *state.Campaign, now time.Time) strin
 	case !obstacles.HasWorker:
 		return "no connected worker has generator " + c.Campaign.Generator
 	}
-	p, unit, limit := info.progress, info.unitTime, firstCommitTimeout
+	units, unitTime, limit := info.progress, info.unitTime, firstCommitTimeout
 	if attempts := c.Total.Committed + c.Total.Rejected; attempts > 0 { // a new leader has timed no unit, but knows the time per sample
-		unit, limit = max(unit, time.Duration(c.Spent.Millis/attempts)*time.Millisecond), idleTimeout
+		unitTime, limit = max(unitTime, time.Duration(c.Spent.Millis/attempts)*time.Millisecond), idleTimeout
 	}
-	idle := now.Sub(cmp.Or(p.at, now))
+	idle := now.Sub(cmp.Or(units.at, now))
 	if info.failureStreak != nil { // the problem includes the generator's output
 		obstacles.Problem = summarise(obstacles.Problem)
 	}
 	noProgress := fmt.Sprintf("no sample was committed for %d min", idle/time.Minute)
-	switch failing := p.lastFailure.Sub(p.firstFailure) >= unitFailureTimeout && (info.failureStreak == nil || !l.newWorkerIsTrying(name, info.failureStreak)); {
-	case idle < slowUnits*unit:
+	// Units count as failing once they have failed for a while, unless a worker that has not failed yet is trying one.
+	switch failing := units.lastFailure.Sub(units.firstFailure) >= unitFailureTimeout && (info.failureStreak == nil || !l.newWorkerIsTrying(name, info.failureStreak)); {
+	case idle < slowUnits*unitTime: // too early to tell, for a generator this slow
 	case obstacles.RateLimit != "" && idle >= rateLimitTimeout:
 		return noProgress + ", because a service limits the rate of its generator: " + obstacles.RateLimit
-	case failing || !p.lastFailure.IsZero() && idle >= limit:
+	case failing || !units.lastFailure.IsZero() && idle >= limit:
 		return noProgress + "; the last failure: " + obstacles.Problem
 	case idle >= limit:
 		return fmt.Sprintf("%s, and no error was reported (%d samples are in flight, %d of them at the gates)", noProgress, obstacles.InFlight[0]+obstacles.InFlight[1]+obstacles.InFlight[2], info.queued)

@@ -14,11 +14,11 @@ type StopCheck struct {
 	// Query selects the evidence.
 	Query loop.EvidenceQuery
 
-	conductor *Reconciler
-	key       string // identifies the inputs: see Reconciler.lastCheckKey
-	campaign  state.Campaign
-	space     *loop.Space
-	progress  loop.Progress
+	reconciler *Reconciler
+	key        string // identifies the inputs: see Reconciler.lastCheckKey
+	campaign   state.Campaign
+	space      *loop.Space
+	progress   loop.Progress
 	// newModel means that a model was sealed since the campaign's request was last amended.
 	newModel bool
 }
@@ -42,11 +42,12 @@ func (c *Reconciler) stoppingCheck(s *state.State, campaign *state.Campaign, mod
 	if len(spec.Until) == 0 && spec.Money == 0 {
 		return nil
 	}
-	w := &StopCheck{conductor: c, campaign: *campaign, progress: ProgressOf(campaign, Day(now))}
+	check := &StopCheck{reconciler: c, campaign: *campaign, progress: ProgressOf(campaign, Day(now))}
 	if v, ok := s.Space(spec.Space, campaign.SpaceVersion); ok {
-		w.space = v.Space
+		check.space = v.Space
 	}
-	w.Query = EvidenceQuery(s, campaign, &loop.Policy{Window: versionsNeeded(spec)}, models)
+	check.Query = EvidenceQuery(s, campaign, &loop.Policy{Window: versionsNeeded(spec)}, models)
+	// Only a model that was sealed after the campaign was last resized can stop it.
 	amended := int64(0)
 	for i := range campaign.Amendments {
 		if a := &campaign.Amendments[i]; a.Resizes() {
@@ -55,18 +56,18 @@ func (c *Reconciler) stoppingCheck(s *state.State, campaign *state.Campaign, mod
 	}
 	for _, l := range spec.LearnFrom {
 		sealed := models.Sealed(s, l.ModelLine)
-		w.progress.Lines = append(w.progress.Lines, lineProgress(s, spec, l.ModelLine, sealed))
+		check.progress.Lines = append(check.progress.Lines, lineProgress(s, spec, l.ModelLine, sealed))
 		if n := len(sealed); n > 0 && sealed[n-1].At > amended {
-			w.newModel = true
+			check.newModel = true
 		}
 	}
-	w.key = fmt.Sprint(campaign.Version, campaign.Round, campaign.Total.Committed+campaign.Total.Pending, w.progress.Day, w.Query.Models)
-	if w.key == c.lastCheckKey || !w.newModel && spec.Money == 0 {
+	check.key = fmt.Sprint(campaign.Version, campaign.Round, campaign.Total.Committed+campaign.Total.Pending, check.progress.Day, check.Query.Models)
+	if check.key == c.lastCheckKey || !check.newModel && spec.Money == 0 {
 		return nil
 	}
 	// Spending covers all rounds and all components.
-	w.Query.FirstRound, w.Query.Sliced, w.Query.Timed = 1, nil, true
-	return w
+	check.Query.FirstRound, check.Query.Sliced, check.Query.Timed = 1, nil, true
+	return check
 }
 
 // Evaluate checks the conditions against the evidence. It returns a command that resizes the campaign, or nil if the
@@ -76,11 +77,13 @@ func (c *Reconciler) stoppingCheck(s *state.State, campaign *state.Campaign, mod
 // amendment records why. If its budget covers more than was estimated, it grows again. A user who extends a stopped
 // campaign gets one more round, and the conditions are checked again when the model trained on it is sealed. No round
 // exceeds the budget.
-func (w *StopCheck) Evaluate(evidence *loop.Evidence) *state.ExtendCampaign {
-	spec := w.campaign.Campaign
-	SetSpending(&w.progress, spec, evidence.Made, w.campaign.Spent)
-	for from := range w.progress.Lines {
-		line := &w.progress.Lines[from]
+func (check *StopCheck) Evaluate(evidence *loop.Evidence) *state.ExtendCampaign {
+	spec := check.campaign.Campaign
+	SetSpending(&check.progress, spec, evidence.Made, check.campaign.Spent)
+	// Fill in the failure rates in deployment: of each version, and of the newest on each condition's slice. The last
+	// argument is a version's age, 0 for the newest.
+	for from := range check.progress.Lines {
+		line := &check.progress.Lines[from]
 		for i := range line.Versions {
 			line.Versions[i].Proportion = evidence.InDeployment(nil, uint8(from), uint8(len(line.Versions)-1-i))
 		}
@@ -90,20 +93,21 @@ func (w *StopCheck) Evaluate(evidence *loop.Evidence) *state.ExtendCampaign {
 			}
 		}
 	}
-	samples, rounds, reason := w.progress.Decided, w.campaign.Round, ""
-	if w.newModel {
-		if condition, description := spec.Reached(w.space, w.progress); condition >= 0 {
+	// If a condition holds, shrink to what is decided already. Otherwise fit the size to the budget.
+	samples, rounds, reason := check.progress.Decided, check.campaign.Round, ""
+	if check.newModel {
+		if condition, description := spec.Reached(check.space, check.progress); condition >= 0 {
 			reason = fmt.Sprintf("until[%d]: %s", condition, description)
 		}
 	}
-	if reason == "" && len(w.campaign.Amendments) < state.MaxAmendments/2 { // the rest is reserved for users and the final stop
-		samples, rounds, reason = spec.Afford(&w.progress, w.campaign.Wanted)
+	if reason == "" && len(check.campaign.Amendments) < state.MaxAmendments/2 { // the rest is reserved for users and the final stop
+		samples, rounds, reason = spec.Afford(&check.progress, check.campaign.Wanted)
 	}
 	if reason == "" {
-		w.conductor.lastCheckKey = w.key
+		check.reconciler.lastCheckKey = check.key
 		return nil
 	}
-	return &state.ExtendCampaign{Campaign: spec.Name, Version: w.campaign.Version, Samples: samples, Rounds: rounds, Author: state.SystemAuthor, Reason: reason}
+	return &state.ExtendCampaign{Campaign: spec.Name, Version: check.campaign.Version, Samples: samples, Rounds: rounds, Author: state.SystemAuthor, Reason: reason}
 }
 
 // lineProgress returns the campaign's number of training samples at the time each of a line's newest versions was

@@ -45,11 +45,13 @@ type place struct {
 	generator string
 	version   string
 	settings  loop.Settings
-	tilted    bool
-	assets    bool
-	usage     bool
-	unitSize  int
-	quota     uint64
+	// tilted, assets and usage are the features that a worker needs for it: drawing a tilted round, fetching assets,
+	// and reporting usage.
+	tilted   bool
+	assets   bool
+	usage    bool
+	unitSize int
+	quota    uint64
 	// rules are the campaign's settings rules, and ownSettings the settings that they give the component.
 	rules       loop.SettingsRules
 	ownSettings loop.Settings
@@ -104,7 +106,8 @@ func (l *Leader) Rescan(s *state.State, name string, reopened bool, now time.Tim
 	}
 }
 
-// scan reads a campaign's new and open rounds, and reports whether anything was offered.
+// scan reads a campaign's new and open rounds, and reports whether anything was offered. inherit is set at the start of
+// the term, when the indices that are reserved already may be with the previous leader's workers.
 func (l *Leader) scan(s *state.State, name string, inherit bool, now time.Time) (offered bool) {
 	info := l.campaignInfos[name]
 	l.updateLeasing(s, name)
@@ -117,6 +120,7 @@ func (l *Leader) scan(s *state.State, name string, inherit bool, now time.Time) 
 			}
 		}
 	}
+	// Offer the indices of the open rounds, and drop the rounds that have become terminal.
 	remaining := uint64(0)
 	info.open = slices.DeleteFunc(info.open, func(number int) bool {
 		round, _ := s.Round(name, number)
@@ -166,6 +170,8 @@ func (l *Leader) updateTerms(s *state.State, info *campaignInfo, remaining uint6
 	}
 }
 
+// scanPlace updates a place from its component's progress, and offers the indices that were reserved since the last
+// scan.
 func (l *Leader) scanPlace(s *state.State, at schedule.Place, campaign *loop.Campaign, progress *state.Progress, inherit bool, now time.Time) (offered bool) {
 	p := l.places[at]
 	if p == nil {

@@ -23,6 +23,7 @@ func (t *throughput) add(samples int, took time.Duration, now time.Time) {
 		t.since = now.Add(-took)
 	}
 	bucket := max(now.Unix()/bucketSeconds, t.newest) // the clock may have been set back
+	// Clear the buckets that the ring reuses.
 	for b := max(t.newest+1, bucket-bucketCount+1, 0); b <= bucket; b++ {
 		t.counts[b%bucketCount] = 0
 	}
@@ -39,6 +40,7 @@ func (t *throughput) perSecond(now time.Time) float64 {
 	if sum == 0 {
 		return 0
 	}
+	// Divide by the time that the buckets cover or, if that is shorter, the time since work began; at least a second.
 	return float64(sum) / max(min(now.Sub(time.Unix(oldest*bucketSeconds, 0)), now.Sub(t.since)), time.Second).Seconds()
 }
 

@@ -27,11 +27,13 @@ func (l *Leader) addUsage(s *state.State, key meterKey, used loop.Usage) {
 	l.meters.unreportedUsage[key.campaign] += int64(m.UsageMicros - before)
 }
 
-// affordableWithUsage is [Leader.affordable] for a campaign that prices usage. It assumes that a millisecond will need
-// as much usage as it has so far. Until that is known, the result pays for one lease at a time.
+// affordableWithUsage is [Leader.affordableMillis] for a campaign that prices usage. It assumes that a millisecond will
+// need as much usage as it has so far. Until that is known, the result pays for one lease at a time.
 func (l *Leader) affordableWithUsage(spec *loop.Campaign, spent state.Spent) float64 {
 	millis, usage := float64(l.meters.unreported[spec.Name]), float64(l.meters.unreportedUsage[spec.Name])
 	remaining := toMicros(spec.Money) - float64(spent.Micros) - usage - toMicros(spec.Price.Of(millis))
+	// millis and usage were the unreported amounts. From here on they are the totals, which give the usage per
+	// millisecond.
 	millis, usage = millis+float64(spent.Millis-spent.Loading), usage+float64(spent.UsageMicros)
 	switch {
 	case remaining <= 0:

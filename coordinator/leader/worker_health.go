@@ -29,6 +29,7 @@ func (d *Delivery) rejectAll(why string) {
 	if len(judged.Samples) == 0 {
 		return
 	}
+	// The accepted and the rejected rows are each in the order of the verdicts. Merge them into one list in that order.
 	verdicts, accepted, rejected := slices.Clone(judged.Verdicts), judged.Samples, judged.Rejected
 	judged.Rejected = make([]loop.VerdictRow, 0, len(verdicts))
 	for i := range verdicts {
@@ -179,6 +180,7 @@ func (l *Leader) HoldCommands(s *state.State, now time.Time) (out []*state.HoldW
 		return nil
 	}
 	replicated, held := s.Holds(), l.health.Holds()
+	// Add the holds that the state lacks.
 	for _, h := range held {
 		until := h.Until.UnixMicro()
 		if loop.ValidName(h.Generator) && !slices.ContainsFunc(replicated, func(k state.Hold) bool {
@@ -187,6 +189,8 @@ func (l *Leader) HoldCommands(s *state.State, now time.Time) (out []*state.HoldW
 			out = append(out, &state.HoldWorker{Worker: h.Worker, Generator: h.Generator, Since: h.LastHealthy.UnixMicro(), Until: until, Reason: h.Reason})
 		}
 	}
+	// End the holds that only the state still has, by a command without an Until. Those with a Gate are of gate
+	// machines.
 	for _, k := range replicated {
 		if k.Gate == "" && k.Until > now.UnixMicro() && !slices.ContainsFunc(held, func(h health.Hold) bool { return h.Worker == k.Worker && h.Generator == k.Generator }) {
 			out = append(out, &state.HoldWorker{Worker: k.Worker, Generator: k.Generator})
@@ -211,7 +215,7 @@ func (l *Leader) restoreStatus(joined *session) {
 		}
 		l.schedule.SetSmallUnits(joined.worker.Name, g.Name, l.health.NeedsSmallUnits(joined.worker.Name, g.Name))
 	}
-	l.updateBars(joined)
+	l.updateBlocked(joined)
 }
 
 // ApplyWorkerState applies an operator's decision about a worker. Releasing a worker clears the evidence against it.

@@ -10,6 +10,9 @@ import (
 
 // Reconciler decides the successive steps of one campaign. [Reconciler.Next] uses the Leader, so calls must be
 // serialised with the Leader's methods.
+//
+// A round is opened, generated until it is settled, checked for duplicates, and published; then the next is opened.
+// Settled means that no sample is missing, except replacements for those that reviewers have rejected (see [Settled]).
 type Reconciler struct {
 	l    *Leader
 	name string
@@ -19,8 +22,8 @@ type Reconciler struct {
 	lastCheckKey string
 	// endingSince is when the campaign was first seen to be closed or out of budget.
 	endingSince time.Time
-	// settledSince is when the latest round was first seen to lack only the replacements of rejected samples.
-	settledSince time.Time
+	// awaitingReplacementsSince is when the latest round was first seen to be settled, but to lack replacements.
+	awaitingReplacementsSince time.Time
 }
 
 // NewReconciler returns a Reconciler for a campaign.
@@ -51,7 +54,8 @@ const (
 	Deduplicate
 )
 
-// Step is a campaign's next action, with the state from which it was derived.
+// Step is a campaign's next action, with the state from which it was derived. Wait is the zero Action, so a Step whose
+// Action was not set, including the zero Step, means that there is nothing to do.
 type Step struct {
 	Action   Action
 	Campaign state.Campaign
@@ -77,8 +81,9 @@ type Proposal struct {
 
 // Next returns the campaign's next step. models is nil on the first call; see FindModels.
 func (c *Reconciler) Next(s *state.State, models *Models, now time.Time) Step {
+	// Catch up with the rounds that were opened since the last call.
 	for _, more := s.Round(c.name, c.round+1); more; _, more = s.Round(c.name, c.round+1) {
-		c.round, c.settledSince = c.round+1, time.Time{}
+		c.round, c.awaitingReplacementsSince = c.round+1, time.Time{}
 	}
 	c.l.updateAllowance(s, c.name)
 	steered, exists := s.Steered(c.name)
@@ -88,7 +93,9 @@ func (c *Reconciler) Next(s *state.State, models *Models, now time.Time) Step {
 	}
 	round, started := s.Round(c.name, c.round) // not after the campaign is deleted
 	dedup := s.Deduplication(c.name)
-	if !exists || started && !settled(s, c.name, &round) && steered.To != state.Closed && !outOfBudget && dedup.Partial == 0 {
+	// Wait while the latest round is being generated, unless the campaign must end, or a pass for duplicates was left
+	// half done. This is the common case, so it comes before s.Campaign, which sums all rounds.
+	if !exists || started && !roundSettled(s, c.name, &round) && steered.To != state.Closed && !outOfBudget && dedup.Partial == 0 {
 		return Step{}
 	}
 	campaign, exists := s.Campaign(c.name)
@@ -99,6 +106,7 @@ func (c *Reconciler) Next(s *state.State, models *Models, now time.Time) Step {
 	if c.round > 0 {
 		step.Round = &round
 	}
+	// Finish an interrupted pass, end a campaign that cannot go on, or begin the first round.
 	switch {
 	case dedup.Partial != 0:
 		step.Action, step.DedupPass = Deduplicate, passOf(s, &campaign)
@@ -117,20 +125,26 @@ func (c *Reconciler) Next(s *state.State, models *Models, now time.Time) Step {
 		return step // a revoke may have opened an index of an earlier round, too
 	}
 	pending := campaign.Total.Pending > 0
-	// The next round comes before the replacements of rejected samples, and before revised versions (C32).
+	// From here on the campaign is settled, so any pending samples are replacements. The next round comes before them,
+	// and before revised versions (C32). It may begin if the latest round has no version left to publish, no version is
+	// withheld by a failed privacy audit, and either no replacement or check for duplicates is outstanding, or the
+	// round has published its versions regardless. (That nothing is unpublished is weaker: a round without samples has
+	// nothing to publish yet.)
 	unpublished := Unpublished(s, c.name, &round)
 	if len(unpublished) == 0 && !steered.Withheld && (!pending && !dedup.Due() || Published(s, c.name, &round)) {
-		if next := c.proceed(s, step, models, now); next.Action != Wait {
+		if next := c.towardsNextRound(s, step, models, now); next.Action != Wait {
 			return next
 		}
 	}
-	if pending && c.settledSince.IsZero() {
-		c.settledSince = now
+	if pending && c.awaitingReplacementsSince.IsZero() {
+		c.awaitingReplacementsSince = now
 	}
+	// Otherwise work towards publishing. A case that sets no Action waits.
 	switch {
 	case pending && (len(unpublished) == 0 || campaign.State != state.Running || campaign.Round >= campaign.Campaign.Rounds):
-		// The last version waits for all replacements, so that it is complete.
-	case pending && now.Sub(c.settledSince) < ReplacementGrace:
+		// Wait for all replacements if only a revision is left to publish, or if this is the campaign's last version,
+		// which must be complete.
+	case pending && now.Sub(c.awaitingReplacementsSince) < ReplacementGrace:
 		step.Action = WaitBriefly
 	case dedup.Due():
 		step.Action, step.DedupPass = Deduplicate, passOf(s, &campaign)
@@ -150,8 +164,8 @@ func (c *Reconciler) Next(s *state.State, models *Models, now time.Time) Step {
 // rejected. Those that are still missing then are in its revision, and in the next version (C32).
 const ReplacementGrace = 30 * time.Second
 
-// proceed returns the step towards the round that follows a published round, or a step that waits.
-func (c *Reconciler) proceed(s *state.State, step Step, models *Models, now time.Time) Step {
+// towardsNextRound returns the step towards the round that follows a published round, or a step that waits.
+func (c *Reconciler) towardsNextRound(s *state.State, step Step, models *Models, now time.Time) Step {
 	campaign, round := step.Campaign, *step.Round
 	// A finished campaign resumes if it is extended.
 	if campaign.State != state.Running || campaign.Round >= campaign.Campaign.Rounds {
@@ -161,6 +175,7 @@ func (c *Reconciler) proceed(s *state.State, step Step, models *Models, now time
 		step.Action = FindModels
 		return step
 	}
+	// Wait until every model line has a version that was sealed after the round was published.
 	if awaitsModel(s, c.name, &round) && len(Unsealed(s, &campaign, &round, models)) > 0 {
 		return step
 	}
@@ -168,7 +183,7 @@ func (c *Reconciler) proceed(s *state.State, step Step, models *Models, now time
 		step.Action = CheckStop
 		return step
 	}
-	if AwaitedSignOff(s, &campaign) != "" { // C32
+	if AwaitedSignOff(s, &campaign) != "" { // reviewers have yet to sign off new slices (C32)
 		return step
 	}
 	return c.decide(s, &step, models)
@@ -205,6 +220,7 @@ func (c *Reconciler) decide(s *state.State, step *Step, models *Models) Step {
 	}
 	step.Action = Propose
 	step.Proposal = Proposal{Serial: len(s.Proposals(c.name)) + 1, Author: state.SystemAuthor, Reason: changed}
+	// A proposal that no user has ruled on passes its pins and bans on to its replacement.
 	if exists && last.Ruling == nil && last.Open.Budget != nil {
 		step.Proposal.Pins, step.Proposal.Bans = last.Open.Budget.Pins, last.Open.Budget.Bans
 	}
