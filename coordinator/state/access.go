@@ -117,6 +117,8 @@ func (s *State) createTokens(c *CreateTokens) Event {
 			active[t.Name] = t
 		}
 	}
+	// Check each token. One whose ID is known must be identical, and is skipped; a new one must have the same rights as
+	// the active tokens of its name.
 	for _, t := range c.Tokens {
 		if r := checkToken(&t); r != nil {
 			return *r
@@ -188,6 +190,7 @@ func (s *State) endTokens(c *EndTokens) Event {
 	duplicate := true
 	for _, id := range c.IDs {
 		t := s.access.tokens[id]
+		// The command signs out one session, uses up a one-time token, or revokes the token.
 		if c.Session != 0 && !t.HasSignedOut(c.Session) {
 			t.signOut(c.Session)
 			duplicate = false
@@ -339,6 +342,7 @@ func (s *State) signIn(t Token) Event {
 	if s.NameTaken(t.Name, t.Subject) {
 		return *refused(Conflict, "name", "another person has just signed in as %s", t.Name).remedy("sign in again")
 	}
+	// latest is when each person's newest token was created.
 	latest := map[string]int64{t.Subject: s.logTime}
 	for _, old := range s.access.tokens {
 		latest[old.Subject] = max(latest[old.Subject], old.Created)

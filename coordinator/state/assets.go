@@ -44,6 +44,7 @@ func (s *State) changeAssets(c *loop.AssetChange) Event {
 		if r := checkAuthorAndReason(withdrawal.Author, withdrawal.Reason); r != nil {
 			return *r
 		}
+		// Skip the assets that are withdrawn already, unless this withdrawal newly includes their samples.
 		fresh := *withdrawal
 		fresh.Digests = slices.DeleteFunc(slices.Clone(withdrawal.Digests), func(d loop.Digest) bool {
 			withSamples, already := s.assets.withdrawn[d]

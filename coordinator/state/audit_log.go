@@ -76,6 +76,7 @@ func (s *State) audit(request *Request, index uint64, result Event) {
 			e.Number += l.entries[n-1].Number
 		}
 	}
+	// At the limit, drop the oldest AuditedChanges entries. Build a new slice, because snapshots share the old one.
 	if l.counts[author] >= 2*AuditedChanges || sharedLimit && len(l.entries) >= 2*AuditedChanges {
 		old, dropped := l.entries, 0
 		*l = auditLog{counts: map[string]int{}}
@@ -93,6 +94,7 @@ func (s *State) audit(request *Request, index uint64, result Event) {
 // Attribute sets c.By to r, completed with the command's name and with the reason and author that it states.
 func (c *Command) Attribute(r Request) {
 	c.By, c.Claim = nil, nil
+	// With By and Claim cleared, the only field that is set is the command itself.
 	for field, value := range reflect.ValueOf(c).Elem().Fields() {
 		if value.IsNil() {
 			continue

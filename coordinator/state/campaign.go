@@ -61,6 +61,7 @@ func (s *State) createCampaign(c *CreateCampaign) Event {
 	// All names of the campaign's datasets must be free.
 	sets := campaignSets(campaignName)
 	if s.version < Claiming {
+		// Before that version, the names of the revised sets were not reserved.
 		sets = sets[:2]
 	}
 	for _, set := range sets {
@@ -231,6 +232,8 @@ func (s *State) Uncommitted(campaign string, limit uint64) (all []Uncommitted) {
 			if k.domain != loop.Train {
 				continue
 			}
+			// take adds this component's share of the limit, rounded up: it has count of the campaign's total indices
+			// of that kind.
 			take := func(indices *set, count, total uint64, abandoned bool) {
 				taken := (count*min(limit, total) + max(total, 1) - 1) / max(total, 1)
 				for i, from := uint64(0), uint64(0); i < taken; i++ {

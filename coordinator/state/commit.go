@@ -54,6 +54,8 @@ func (f *rowTally) record(row uint32, j Judgement) {
 	}
 }
 
+// judgeDelivery classifies each sample of a delivery, and commits or rejects the fresh ones. It records each sample's
+// row in the tally of its part: samples for the accepted ones, and verdicts for the rejected ones.
 func (s *State) judgeDelivery(d *Delivered, samples, verdicts *rowTally) loop.Standing {
 	var status loop.Standing
 	u := &d.Unit

@@ -65,6 +65,7 @@ func (s *State) checkCompact(c *Compact) (inputs []loop.Added, event Compacted, 
 	if len(inputs) == 1 && len(inputs[0].Part.Void) == 0 && !c.Forwards {
 		return nil, event, refused(Invalid, "inputs", "one part alone, of which no row is void")
 	}
+	// The inputs must be adjacent among the parts of their kind and space, so that the rows keep their order.
 	start := slices.IndexFunc(all, func(a *loop.Change) bool { return a.Sequence == inputs[0].Reference })
 	if len(all)-start < len(inputs) || !slices.EqualFunc(inputs, all[start:start+len(inputs)], func(a loop.Added, b *loop.Change) bool { return a.Reference == b.Sequence }) {
 		return nil, event, refused(Invalid, "inputs", "they are not parts of one kind and space that stand one after another")

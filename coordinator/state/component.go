@@ -214,6 +214,7 @@ func (k *component) rejectLast(index uint64, attempt int, gate, reason string) {
 func (k *component) abandonedFor(gate, reason string) *set {
 	reason = reason[:min(len(reason), maxReasonLength)]
 	gate = gate[:min(len(gate), maxReasonLength)]
+	// The second pass, if there is no room for another reason, looks for the group otherReasons.
 	for pass := 0; ; pass++ {
 		for i := range k.reasons {
 			if k.reasons[i].gate == gate && k.reasons[i].reason == reason {

@@ -325,6 +325,7 @@ func (s *State) voidRows(all []DeletedRows) {
 		}
 		byPart[x.Reference].merge(&x.Rows.set)
 	}
+	// A part that loses all its live rows is dropped. In the others, the rows become void.
 	var emptied []uint64
 	for _, reference := range slices.Sorted(maps.Keys(byPart)) {
 		rows := byPart[reference].bitmap()
@@ -383,7 +384,7 @@ func (s *State) checkAddresses(all []loop.Address, limit int64) *Refused {
 // erase records erased samples in their versions, and schedules their packs, or those of assets, for rewriting.
 func (s *State) erase(c *Delete, d *Deletion) {
 	for _, x := range c.Erased {
-		versions := slices.Clone(s.datasets[x.Dataset.Name]) // copy-on-write, as in advise
+		versions := slices.Clone(s.datasets[x.Dataset.Name]) // copy-on-write, as in addAdvisories
 		i := slices.IndexFunc(versions, func(v *DatasetVersion) bool { return v.Version == x.Dataset.Version })
 		clone := *versions[i]
 		clone.Erasures = append(slices.Clip(clone.Erasures), Erasure{d.Number, c.Reason, x.Rows})
@@ -402,6 +403,7 @@ func (s *State) erase(c *Delete, d *Deletion) {
 			s.retention.erasing[a.Key] = append(slices.Clip(pending), a)
 		}
 	}
+	// Release the packs of rejected samples that hold an erased one, and remove the reasons that may quote one.
 	for _, name := range slices.Sorted(maps.Keys(s.campaigns)) {
 		s.dropKept(name, func(key string) bool { return slices.Contains(c.Kept, key) })
 		if slices.Contains(c.Quoting, name) {
@@ -471,6 +473,7 @@ func (s *State) checkEvidence(o *OpenRound) *Refused {
 		if !countsAny(o.Models, d.Models) {
 			continue
 		}
+		// A DeleteSeal has exactly one model version. The evidence must have been read after that was sealed again.
 		v, _ := s.Model(d.Models[0].Line, d.Models[0].Version)
 		if d.Kind == DeleteSeal && (!v.Sealed || o.Sequence < max(d.Sequence, v.Sequence)) {
 			return refused(Stale, "models", "the seal of %s was taken back", d.Name)

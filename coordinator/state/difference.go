@@ -15,20 +15,23 @@ type Copied = struct{ Row, From, Count int64 }
 // other samples. A sample without an advisory is still committed with the same attempt (C13), so no row is read. Every
 // sample is fresh for the zero version.
 func (v *DatasetVersion) Difference(selection []Selected) (copies []Copied, fresh []Selected) {
-	var next Copied
+	// Walk both manifests in step. cursor has the current row of each: Row in the new version, and From in the base.
+	// copyRows advances both, and extends the last run if the rows continue it.
+	var cursor Copied
 	copyRows := func(count uint64) {
-		if last := len(copies) - 1; last >= 0 && copies[last].Row+copies[last].Count == next.Row && copies[last].From+copies[last].Count == next.From {
+		if last := len(copies) - 1; last >= 0 && copies[last].Row+copies[last].Count == cursor.Row && copies[last].From+copies[last].Count == cursor.From {
 			copies[last].Count += int64(count)
 		} else if count > 0 {
-			copies = append(copies, Copied{next.Row, next.From, int64(count)})
+			copies = append(copies, Copied{cursor.Row, cursor.From, int64(count)})
 		}
-		next.Row, next.From = next.Row+int64(count), next.From+int64(count)
+		cursor.Row, cursor.From = cursor.Row+int64(count), cursor.From+int64(count)
 	}
 	base := v.Selection
 	for _, x := range selection {
 		var old Indices
+		// Skip the base's components that the selection lacks. old is the base's indices in the component of x.
 		for ; len(base) > 0 && compareSelected(base[0], x) < 0; base = base[1:] {
-			next.From += int64(base[0].Indices.Count())
+			cursor.From += int64(base[0].Indices.Count())
 		}
 		if len(base) > 0 && compareSelected(base[0], x) == 0 {
 			old, base = base[0].Indices, base[1:]
@@ -39,15 +42,17 @@ func (v *DatasetVersion) Difference(selection []Selected) (copies []Copied, fres
 		if added.Count() > 0 {
 			fresh = append(fresh, Selected{Round: x.Round, Domain: x.Domain, Component: x.Component, Indices: added})
 		}
+		// Between two indices that were added or dropped, the kept rows are one run. An added index takes a row only in
+		// the new version, a dropped one only in the base, and one that was revoked and replaced takes a row in both.
 		changed, from := old.without(kept), uint64(0)
 		changed.set.merge(&added.set)
 		for index := range changed.All() {
 			copyRows(kept.set.countBetween(from, index))
 			if from = index; added.Contains(index) {
-				next.Row++
+				cursor.Row++
 			}
 			if old.Contains(index) {
-				next.From++
+				cursor.From++
 			}
 		}
 		copyRows(kept.set.countBetween(from, kept.set.end()))

@@ -16,6 +16,21 @@
 // One command imports external data, as parts plus a dataset version. Imported samples use the dataset's name as their
 // campaign name, so no campaign may have that name.
 //
+// # Terms
+//
+// A campaign generates samples in rounds. A round has components, each with a quota of indices. An index is reserved
+// before it is leased, and is then open until it is committed or abandoned; each rejection moves it to its next
+// attempt. A delivered sample is fresh if its index is open at that attempt (see [Judgement]). To revoke, or withdraw,
+// a committed sample reopens its index. The dataset versions that contain it keep it, and list it in their advisory.
+//
+// A sequence numbers the catalogue's changes. A part is a file of rows in the lake, and its reference is the sequence
+// of the change that added it. A void row is still in its part, but no longer counts. A pack is an archive of samples'
+// bytes, and a manifest lists a dataset version's samples. A view is a node's analytics database.
+//
+// A comparison such as s.version >= Halting tests the cluster's encoding version: each such constant is the version
+// that added a feature, and older logs must replay as they were first applied. fault.Planted is true only in tests that
+// inject that bug. Codes such as C10 and I6 name the rules in docs/rules.md.
+//
 // # Errors
 //
 // A command is atomic: either it takes full effect, or it has none and its event is a [Refused], which carries a

@@ -96,6 +96,8 @@ func (s *State) haltFailingCampaigns(commit *Commit) (halted []Halted) {
 		}
 		c = s.mutableCampaign(name)
 		accepted := c.accepted()
+		// Halt for the streak, and refund every component, if it is long enough and no other worker's first samples are
+		// awaited. Otherwise halt only if a dataset version would be empty.
 		reason, affected := c.streak.haltReason(s.rejectionVerb()), func(int, *component) bool { return true }
 		if accepted || c.streak.Rejected < haltAfterRejections || slices.Contains(commit.Awaited, name) {
 			reason, affected = c.emptyVersionReason(s.rejectionVerb())
@@ -133,7 +135,7 @@ func (c *campaign) accepted() bool {
 }
 
 // emptyVersionReason explains why a dataset version of the latest round would be empty, and returns a filter for that
-// version's components. why is empty if the version has samples or is still being generated.
+// version's components. reason is empty if the version has samples or is still being generated.
 func (c *campaign) emptyVersionReason(verb string) (reason string, affected func(round int, k *component) bool) {
 	if c.lastRevoke > 0 { // an abandoned index may then have been at any attempt
 		return "", nil
@@ -154,6 +156,8 @@ func (c *campaign) inLatestVersion(round int, domain loop.Domain) bool {
 	return domain == loop.Train || round == len(c.rounds)
 }
 
+// emptyDomainReason returns the gates' most frequent reason for abandoning the samples of a domain's latest version. It
+// is empty if the version has a sample or an open index, or if no gate is the cause.
 func (c *campaign) emptyDomainReason(domain loop.Domain, verb string) (reason string) {
 	largest := uint64(0)
 	for n, r := range c.rounds {

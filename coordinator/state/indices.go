@@ -111,6 +111,7 @@ func (s *set) bitmap() *roaring.Bitmap {
 	return b
 }
 
+// setOf is the inverse of [set.bitmap].
 func setOf(b *roaring.Bitmap) (s set) {
 	if b.GetCardinality() < b.DenseSize() {
 		for it := b.Iterator(); it.HasNext(); {
@@ -330,6 +331,7 @@ func (s *set) countBetween(from, to uint64) (n uint64) {
 	for to = min(to, uint64(len(s.leaves))*leafBits); from < to; {
 		end := min(to, (from/64+1)*64)
 		if l := s.leaves[from/leafBits]; l != nil {
+			// The two shifts discard the word's bits below from, and those from end on.
 			n += uint64(bits.OnesCount64(l.words[from%leafBits/64] >> (from % 64) << (64 - (end - from))))
 		}
 		from = end

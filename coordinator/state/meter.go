@@ -21,9 +21,12 @@ type Spent struct {
 	UsageMicros uint64
 }
 
-// meters holds a campaign's greatest reading per connection (a worker process or a leader term), in two generations
-// that rotate by count, like the idempotency keys. A connection is kept until at least metersPerGeneration newer ones
-// have reported. If it reports again after that, its usage counts twice.
+// meters holds a campaign's spending. A meter is a cumulative counter of one connection (a worker process or a leader
+// term), and a reading is its value at one moment; only the increase over the greatest earlier reading is charged.
+//
+// The greatest readings are kept in two generations that rotate by count, like the idempotency keys. A connection is
+// kept until at least metersPerGeneration newer ones have reported. If it reports again after that, its usage counts
+// twice.
 type meters struct {
 	spent             Spent
 	usage             loop.Usage // replaced, never modified, like that of a Meter

@@ -83,7 +83,8 @@ func (s *State) forgetNode(c *ForgetNode) Event {
 		return NodeForgotten{Name: c.Name}
 	}
 	delete(s.nodes, c.Name)
-	// The removed node may keep running behind a partition and reconnect much later.
+	// Remember the instance, because the removed node may keep running behind a partition and reconnect much later. The
+	// slice's capacity is clipped so that append copies it: a snapshot may share it.
 	s.removedInstances = append(s.removedInstances[max(0, len(s.removedInstances)+1-maxForgotten):len(s.removedInstances):len(s.removedInstances)], c.Instance)
 	return NodeForgotten{Name: c.Name, Forgotten: true}
 }

@@ -135,6 +135,7 @@ func (s *State) admitKey(field, key string) *Refused {
 
 // finalKey returns the epoch of a final key, and rejects any other key.
 func (s *State) finalKey(field, key string) (epoch uint64, r *Refused) {
+	// m[1] is the kind, m[2] the epoch, m[3] the digest's first two digits, and m[4] the digest.
 	m := keyPattern.FindStringSubmatch(key)
 	if m == nil || m[1] == "staging" || m[3] != m[4][:2] {
 		return 0, refused(Invalid, field, "%q is not the key of a final object", key).remedy("kind/epoch/hh/digest.ext")

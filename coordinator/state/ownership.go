@@ -9,7 +9,8 @@ import (
 	"hone/loop"
 )
 
-// applyClaiming applies a command and, if it takes effect, its claim (C33).
+// applyClaiming applies a command and, if it takes effect, its claim: the assignment of the name that it creates to the
+// request's owner (C33).
 func (s *State) applyClaiming(c *Command) Event {
 	if r := s.checkClaim(c.Claim); r != nil {
 		return *r
@@ -28,6 +29,8 @@ func (s *State) checkClaim(c *AssignOwner) *Refused {
 		return nil
 	}
 	a := &c.Assignment
+	// Unless the name is the claimant's already, it must be as the proposer saw it: with the same owner, and unused if
+	// New.
 	if current := s.AssignedOwner(a.Kind, a.Name); current != a.Owner && (current != c.Previous || c.New && s.nameInUse(a.Kind, a.Name)) {
 		return refused(Conflict, "name", "another request has taken %s %s in the meantime", a.Kind, a.Name).remedy("choose another name")
 	}
@@ -53,6 +56,7 @@ func (s *State) claimInputs(c *loop.Campaign) {
 	for _, from := range c.LearnFrom {
 		set, _, _ := strings.Cut(from.EvalSet, "@")
 		for _, a := range [...]Assignment{{Kind: "model", Name: from.ModelLine, Owner: c.Owner}, {Kind: "dataset", Name: set, Owner: c.Owner}} {
+			// An evaluation set that a campaign publishes needs no claim: its name is reserved for that campaign.
 			if s.version >= Claiming && loop.ValidName(a.Name) && (a.Kind == "model" || loop.EvaluatedCampaign(set) == "" && set != c.Name) && !s.nameInUse(a.Kind, a.Name) {
 				s.assignOwner(&AssignOwner{Assignment: a}) // refused if the name is assigned
 			}
@@ -84,6 +88,7 @@ func (s *State) CampaignPublishing(set string) string { return s.publisher(set, 
 // Claiming. A dataset or campaign that took such a name then keeps it.
 func (s *State) publisher(set string, revised bool) string {
 	base, versions := strings.TrimSuffix(set, revisedSuffix), s.datasets[set]
+	// The set may be NAME, NAME.eval, NAME.revised or NAME.eval.revised of a campaign NAME, in this order.
 	for i, name := range [...]string{set, loop.EvaluatedCampaign(set), base, loop.EvaluatedCampaign(base)} {
 		if s.campaigns[name] != nil && (i < 2 || revised && (len(versions) == 0 || versions[0].Campaign == name)) {
 			return name
@@ -127,6 +132,7 @@ func (s *State) PrivateTo(kind, name string) string {
 		}
 	case PolicyKind:
 		if v, ok := versionAt(s.policies[name], 0); ok {
+			// A budget is private exactly if its owner has a private space, so BudgetKind tests for that.
 			owner := s.PrivateTo(BudgetKind, cmp.Or(v.Policy.Owner, s.AssignedOwner(kind, name)))
 			return s.unlessShared(owner, func(c *loop.Campaign) bool { return c.Policy == name })
 		}

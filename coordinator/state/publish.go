@@ -178,9 +178,12 @@ func (s *State) admitManifest(c *Publish) *Refused {
 const deltaRadix = 32
 
 // DeltaBase returns the version that a command's version should be stored as a delta of, and the value for its Base, or
-// 0 (C26). That is usually the previous version. Every 32nd version goes back 32, every 1,024th 1,024, and so on. So a
-// reader follows at most 31 deltas, and a row is stored once, for each base-32 digit of the version's number. A revision
-// uses the revised version, unless the usual base is a later revision of the same rounds.
+// 0 (C26).
+//
+// That is usually the previous version. Every 32nd version goes back 32, every 1,024th 1,024, and so on. So for each
+// base-32 digit of the version's number, a reader follows at most 31 deltas, and a row is stored once.
+//
+// A revision uses the revised version, unless the usual base is a later revision of the same rounds.
 func (f *Snapshot) DeltaBase(c *Publish) (base DatasetVersion, number int) {
 	step := 1
 	for c.Version > 0 && c.Version%(step*deltaRadix) == 0 {
@@ -256,6 +259,7 @@ func (s *State) checkSources(c *Publish) *Refused {
 				return refused(Invalid, field, "%s@%d and %s@%d may hold the same samples", other.Dataset, other.Version, source.Dataset, source.Version)
 			}
 		}
+		// A campaign's samples must still be committed. Imported ones must be in their version, and not withdrawn.
 		samples := uint64(0)
 		if source.Campaign != "" {
 			var r *Refused

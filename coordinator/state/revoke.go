@@ -31,6 +31,7 @@ func (s *State) revoke(c *Revoke) Event {
 	affected := map[DatasetName]bool{}
 	var sources []source // in the order of the command
 	names := map[source][]loop.Name{}
+	// Reopen the indices, and group the samples by their source for the advisories.
 	for _, x := range revocable {
 		k := s.mutableComponent(x.Campaign, x.Name.Round, x.Name.Domain, x.Name.Component)
 		k.reopen(x.Name.Index, x.Name.Attempt)
@@ -45,6 +46,7 @@ func (s *State) revoke(c *Revoke) Event {
 		}
 		event.Reopened = append(event.Reopened, x)
 	}
+	// Void the samples' rows, with one change per part.
 	references := slices.Sorted(maps.Keys(rows))
 	if fault.Planted("iterate a map in Apply") {
 		references = slices.Collect(maps.Keys(rows))
@@ -53,6 +55,8 @@ func (s *State) revoke(c *Revoke) Event {
 		void := slices.Sorted(maps.Keys(rows[reference]))
 		event.Sequence = s.addChange(loop.Change{Void: &loop.Void{Reference: reference, Rows: void}})
 	}
+	// Add advisories to the dataset versions that contain the samples: first the generated ones, then the imported
+	// ones.
 	for _, origin := range sources {
 		s.mutableCampaign(origin.campaign).lastRevoke = event.Sequence
 		s.addAdvisories(origin, names[origin], c, affected)
@@ -85,6 +89,7 @@ func (s *State) checkRevoke(c *Revoke) (revocable []RevokedSample, rows map[uint
 		if k := s.component(x.Campaign, x.Name.Round, x.Name.Domain, x.Name.Component); k != nil && ignoreAttempt {
 			x.Name.Attempt = k.attempt(x.Name.Index)
 		}
+		// JudgedDuplicate means that the sample is committed at this attempt.
 		if s.Classify(x.Campaign, x.Name) != JudgedDuplicate || seen[sample{x.Campaign, x.Name}] {
 			continue
 		}
@@ -146,6 +151,8 @@ func (s *State) NextToRevise(campaign string) (DatasetVersion, bool) {
 			continue
 		}
 		for _, v := range s.datasets[set] {
+			// A training version is due if its rounds now have more samples than it has; any version is if a withdrawn
+			// index is committed again.
 			if v.Revise && (set == campaign && Count(s.selected(campaign, loop.Train, 1, v.Version)) > v.Samples || slices.ContainsFunc(v.Advisory, func(x Selected) bool {
 				k := s.component(campaign, x.Round, x.Domain, x.Component)
 				return k != nil && x.Indices.set.intersectionCount(&k.committed) > 0

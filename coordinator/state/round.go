@@ -230,6 +230,7 @@ func checkComponents(components []loop.Component) *Refused {
 // checkBudget rejects a round that would exceed the requested samples, and a last round that would fall short of the
 // requested training samples (I3, C3). The round must have passed checkExpected.
 func (c *campaign) checkBudget(o *OpenRound) *Refused {
+	// Sum the training quotas. Those of the last round count as this command will cut them.
 	var train uint64
 	for n, r := range c.rounds {
 		for i, k := range r.components {

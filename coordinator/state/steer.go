@@ -38,6 +38,7 @@ func (s *State) steer(c *SteerCampaign) Event {
 	case (lifecycle == Done || lifecycle == DoneShort) && c.To == Paused:
 		return *refused(Conflict, "campaign", "campaign %q is %s: there is nothing to pause", c.Campaign, lifecycle)
 	}
+	// A command that names the current version advances it even if it changes nothing: see [Steered.Version].
 	versionMatches := c.Version == campaign.steered.Version()
 	if campaign.alreadyIn(c.To) {
 		if versionMatches {

@@ -104,6 +104,7 @@ func checkVersion(what string, version byte, known int) error {
 // RequiredVersion returns the encoding version that the command requires. The leader proposes the command only once
 // that version is active.
 func (c *Command) RequiredVersion() int {
+	// The cases go from the newest version to the oldest, so the first match is the highest that the command needs.
 	switch {
 	case c.Claim != nil, c.AssignOwner != nil && c.AssignOwner.New, c.Append != nil && slices.ContainsFunc(c.Append.Posts, func(p Posted) bool { return p.Claim != nil }):
 		return Claiming

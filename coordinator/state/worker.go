@@ -59,6 +59,7 @@ func (s *State) steerWorker(c *SteerWorker) Event {
 	}
 	current, known := s.workers[c.Worker]
 	held := slices.ContainsFunc(s.holds, func(h Hold) bool { return h.Worker == c.Worker && h.Until > s.logTime })
+	// Releasing a worker that is free already still has an effect if the leader holds it.
 	if current.To == c.To && current.Process == c.Process && !(held && c.To == WorkerFree) {
 		return WorkerSteered{Name: c.Worker, Duplicate: true}
 	}
@@ -122,6 +123,7 @@ func (s *State) holdWorker(c *HoldWorker) Event {
 	isActive := func(h Hold) bool {
 		return h.Worker == c.Worker && h.Generator == c.Generator && h.Gate == c.Gate && h.Until > s.logTime
 	}
+	// It is a duplicate to hold a worker that is held, or to cancel (Until 0) a hold that is not active.
 	if held := slices.ContainsFunc(s.holds, isActive); held != (c.Until == 0) {
 		return WorkerHeldBack{Name: c.Worker, Duplicate: true}
 	}
