@@ -54,6 +54,7 @@ func (b *Ledger) CheckExtend(e *state.ExtendCampaign) error {
 	if c.State == state.Running {
 		reserved = b.reservation(c)
 	}
+	// An extension that adds no samples or rounds needs admission only if it raises a running campaign's reservation.
 	if c.Steered.To == state.Paused || !grows && (needed <= reserved || c.State != state.Running) {
 		return nil
 	}
@@ -133,11 +134,14 @@ func (b *Ledger) PauseCommands() (pauses []*state.SteerCampaign) {
 	slices.SortStableFunc(running, func(x, y *state.Campaign) int {
 		return cmp.Or(b.finished[x.Campaign.Name]-b.finished[y.Campaign.Name], cmp.Compare(y.Campaign.Priority, x.Campaign.Priority), cmp.Compare(x.At, y.At))
 	})
+	// granted is, for each budget, the sum of the reservations of the campaigns that have fitted so far.
 	granted := make([]uint64, len(b.Statuses))
 	for _, c := range running {
 		needed, reason := b.reservation(c), ""
 		for i := range b.Statuses {
-			// A campaign that needs nothing more is left to finish, unless the money is spent and its cost is unknown.
+			// A campaign that needs nothing more is left to finish. But needed is also 0 if the cost is unknown: the
+			// campaign has no limit of its own, and too few samples for an estimate. Such a campaign is paused once the
+			// budget is spent.
 			s := &b.Statuses[i]
 			if finishing := needed == 0 && (c.Campaign.Money > 0 || b.paid(c) >= minSamples || s.Spent < s.Micros); s.appliesTo(c.Campaign) && !finishing && !s.fits(granted[i], needed) {
 				reason = s.shortfall(granted[i], needed)

@@ -24,6 +24,7 @@ func Apportion(spent state.Spent, work []Work, restCause string) []api.CostRow {
 	for i, w := range work {
 		rows[i], weights[i], explained = api.CostRow{Slice: w.Slice, Cause: w.Cause}, w.Millis, add(explained, w.Millis)
 	}
+	// Divide the time among the work, loading and the rest, and then the cost of that time in the same proportions.
 	explained = min(explained, spent.Millis-loading)
 	rows = append(rows, api.CostRow{Cause: api.CauseLoading}, api.CostRow{Cause: restCause})
 	millis := append(apportion(explained, weights), loading, spent.Millis-loading-explained)
@@ -31,6 +32,8 @@ func Apportion(spent state.Spent, work []Work, restCause string) []api.CostRow {
 	for i, cost := range apportion(spent.Micros-usage, millis) {
 		rows[i].Millis, rows[i].Cost = millis[i], api.Micros(cost)
 	}
+	// Divide the cost of usage (of outside services) among the work by attempts, or give it one row if there is no
+	// work.
 	if len(work) == 0 {
 		rows = append(rows, api.CostRow{Cause: api.CauseUsage, Cost: api.Micros(usage)})
 	}

@@ -88,6 +88,7 @@ func Read(s *state.State, now time.Time, queued func(campaign string) uint64) *L
 		}
 	}
 	month := state.MonthOf(now.UnixMicro())
+	// Yearly budgets need the charges since January, and the forecast needs those of last month.
 	charges := s.Charges(min(month-1, month-month%12), month)
 	for _, budget := range budgets {
 		status := Status{Budget: budget}
@@ -115,6 +116,8 @@ func (b *Status) tally(charges []state.Charge, now time.Time) {
 		first = month - month%12
 		end, b.Period = first+12, month.Start().Format("2006")
 	}
+	// recent is the spending of this month and the last. It began with last month or, if later, with the first campaign
+	// that was charged.
 	recent, began := uint64(0), now.UnixMicro()
 	for i := range charges {
 		c := &charges[i]
