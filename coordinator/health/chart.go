@@ -99,6 +99,8 @@ func (c *chart) step(p *pool, now time.Time) (samples int) {
 // logLikelihoodRatio returns the clamped log-likelihood ratio of a unit: a faulty worker with rejection rate faultyRate
 // against a worker like its peers.
 func logLikelihoodRatio(u observation, rate, precision, faultyRate float64) float64 {
+	// This is the beta-binomial likelihood of k rejections among n samples, without the binomial coefficient, which
+	// cancels.
 	k, n := float64(u.rejected), float64(u.samples)
 	logLikelihood := func(mean, precision float64) float64 {
 		a, b := precision*mean, precision*(1-mean)
@@ -116,8 +118,8 @@ func (c *chart) maxScore() float64 {
 	return highest
 }
 
-// allRejected reports whether, before any peer has delivered, the worker has had several samples and all were
-// rejected, or has failed several times.
+// allRejected reports whether the worker has only bad results so far, while no peer has delivered: none of its samples
+// was accepted, and its rejected samples and failed units add up to at least 4.
 func (c *chart) allRejected() bool {
 	rejected := 0
 	for _, u := range c.uncompared {

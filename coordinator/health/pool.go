@@ -79,7 +79,8 @@ func (p *pool) add(c *chart, u observation) {
 
 // peerRate returns the mean and precision of the peers' rejection rate for a class; known is false without peers.
 func (p *pool) peerRate(c *chart, class Class) (mean, precision float64, known bool) {
-	r, overall := counts{}, p.overall[observationKind(class)]
+	// Subtract the worker's own counts, from those of the generator as a whole and from those of the class.
+	peers, overall := counts{}, p.overall[observationKind(class)]
 	for other, own := range c.ownRates {
 		if observationKind(other) == observationKind(class) {
 			overall = subtract(overall, own)
@@ -89,12 +90,15 @@ func (p *pool) peerRate(c *chart, class Class) (mean, precision float64, known b
 		return 0, 0, false
 	}
 	if total := p.classes[class]; total != nil {
-		r = subtract(*total, c.ownRates[class])
+		peers = subtract(*total, c.ownRates[class])
 	}
+	// Shrink the class's rate towards the overall rate. Half a rejection in one extra sample keeps both rates above 0.
 	overallRate := (overall.rejected + .5) / (overall.samples + 1)
-	mean = (r.rejected + .5 + priorSamples*overallRate) / (r.samples + 1 + priorSamples)
-	// The predictive variance includes both the variation between units and the uncertainty of the estimate.
-	effectiveSamples := (r.samples + priorSamples) / (1 + (r.samples/max(1, r.units)-1)/(1+unitPrecision))
+	mean = (peers.rejected + .5 + priorSamples*overallRate) / (peers.samples + 1 + priorSamples)
+	// The predictive variance includes both the variation between units and the uncertainty of the estimate. For the
+	// latter, samples of one unit are correlated, so their number is divided by the design effect. A beta distribution
+	// with correlation r has the precision 1/r - 1.
+	effectiveSamples := (peers.samples + priorSamples) / (1 + (peers.samples/max(1, peers.units)-1)/(1+unitPrecision))
 	correlation := 1/(1+unitPrecision) + unitPrecision/(1+unitPrecision)/(1+effectiveSamples)
 	return min(mean, .999), 1/correlation - 1, true
 }

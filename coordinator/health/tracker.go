@@ -14,11 +14,11 @@ import (
 // Status is a worker's health status.
 type Status int
 
-// The standings, from the best to the worst.
+// The statuses, from the best to the worst.
 const (
 	Healthy   Status = iota
 	Probation        // on probation after a hold
-	Suspect          // suspect
+	Suspect          // it may be faulty, but the evidence does not suffice for a hold
 	Held             // cordoned: it gets no work of this generator
 )
 
@@ -118,6 +118,7 @@ func (m *Tracker) observe(worker, generator string, timing timing, now time.Time
 		p.add(c, u)
 	}
 	c.uncompared = append(c.uncompared, units...)
+	// The new observations may be the first peer for other workers' uncompared units, so update their charts too.
 	charts := []*chart{c}
 	if len(p.uncompared) > 0 {
 		p.uncompared[c] = true
@@ -127,6 +128,7 @@ func (m *Tracker) observe(worker, generator string, timing timing, now time.Time
 	for _, c := range charts {
 		previous, why := c.status, c.statusReason
 		if !m.updateStatus(p, c, generator, now) {
+			// Too many workers seem faulty at once, so blame none of them, and start the statistics afresh.
 			for _, change := range p.reset(generator, now, m.o.Window) {
 				if resetChart := p.charts[change.Worker]; resetChart != nil {
 					delete(m.held, resetChart)
