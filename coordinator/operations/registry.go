@@ -70,6 +70,7 @@ func (b *Registry) Start(status api.Operation, audience Audience, work Work) *Op
 	if existing >= 0 {
 		b.all = slices.Delete(b.all, existing, existing+1)
 	}
+	// Drop the oldest finished operations, leaving room for this one among the maxEnded.
 	ended := 0
 	for i := len(b.all) - 1; i >= 0; i-- {
 		if b.all[i].ended() {
