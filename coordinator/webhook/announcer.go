@@ -151,6 +151,8 @@ func (h *history) resolved(id string, now time.Time) bool {
 	return !recent && now.Sub(h.start) >= forgetAfter
 }
 
+// runTerm polls the items until the term ends. In each poll it starts a delivery to every endpoint that has something
+// to announce or forget, unless the endpoint is busy or in backoff.
 func (a *Announcer) runTerm(ctx context.Context) {
 	var sending sync.WaitGroup
 	defer sending.Wait()
@@ -169,6 +171,7 @@ func (a *Announcer) runTerm(ctx context.Context) {
 			if e == nil || e.config != hook.Endpoint && !e.busy {
 				e = &endpoint{config: hook.Endpoint} // a corrected URL is tried at once
 			}
+			// A private item goes only to its owner's webhooks. Any other also goes to the webhooks that have no owner.
 			unannounced := slices.DeleteFunc(slices.Clone(items), func(item api.Attention) bool {
 				_, announced := slices.BinarySearch(hook.Announced, item.ID)
 				if owner := private[item.ID]; owner != "" {
