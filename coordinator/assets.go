@@ -23,7 +23,8 @@ type AssetSamples interface {
 const maxRevokedPerCommand = 4096
 
 // RevokeContaining revokes the committed samples that contain a withdrawal's assets, of one campaign or, if that is
-// empty, of all (C37). It calls onRevoked with the samples of every command and its result.
+// empty, of all (C37). It calls onRevoked with the samples of every command and its result. It revokes in batches until
+// the view lists no more, and fails after four attempts in a row that revoke nothing.
 func (c *Coordinator) RevokeContaining(ctx context.Context, w *loop.AssetWithdrawal, campaign string, onRevoked func([]loop.KeptSample, state.Revoked)) error {
 	for staleRetries := 0; ; {
 		samples, _, err := c.options.Assets.SamplesContaining(ctx, w.Digests, campaign, maxRevokedPerCommand, c.node.Sequence())
@@ -56,7 +57,7 @@ func (c *Coordinator) RevokeContaining(ctx context.Context, w *loop.AssetWithdra
 // revokeLate revokes a campaign's samples that were committed after their asset was withdrawn together with its
 // samples, or that a failed leader did not get to revoke. It reports whether there were any. A version is published
 // only after revokeLate has found none (C37).
-func (c *conductor) revokeLate(ctx context.Context, campaign *state.Campaign) (found bool, err error) {
+func (c *campaignRunner) revokeLate(ctx context.Context, campaign *state.Campaign) (found bool, err error) {
 	var space state.SpaceVersion
 	c.t.c.node.View(func(s *state.State) { space, _ = s.Space(campaign.Campaign.Space, campaign.SpaceVersion) })
 	if space.Space == nil || space.Space.Assets == nil {

@@ -48,7 +48,7 @@ type auditResult struct {
 
 // audit audits the selected version, or returns nil if the campaign has no audit. It runs in the campaign's own
 // goroutine and holds no lock, so it does not delay other campaigns.
-func (c *conductor) audit(ctx context.Context, selection loop.Selection) (*auditResult, error) {
+func (c *campaignRunner) audit(ctx context.Context, selection loop.Selection) (*auditResult, error) {
 	o, began := &c.t.c.options, time.Now()
 	if o.Auditor == nil {
 		return nil, nil //nolint:nilnil // there is nothing to audit
@@ -68,6 +68,7 @@ func (c *conductor) audit(ctx context.Context, selection loop.Selection) (*audit
 	if campaign.Campaign == nil {
 		return nil, loop.NotFound("campaign", "campaign %q was deleted", c.name)
 	}
+	// Continue the split's previous audit if it has the same inputs and covers a prefix of the selected rounds.
 	progress, inputs := c.audits[selection.Domain], auditInputsOf(&campaign)
 	delete(c.audits, selection.Domain) // it is invalid after an error
 	if progress == nil || progress.inputs != inputs || progress.first != selection.FirstRound || progress.last > selection.LastRound {
@@ -88,13 +89,16 @@ func (c *conductor) audit(ctx context.Context, selection loop.Selection) (*audit
 		return nil, err
 	}
 	samples := state.Count(snapshot.Select(c.name, selection.Domain, selection.FirstRound, selection.LastRound))
-	// Beyond the limit, samples are taken at equal intervals. The interval changes with each version.
+	// An audit reads a limited number of samples. Beyond that limit it takes them at equal intervals. The interval
+	// changes with each version, so the samples that the previous audit took cannot be reused.
 	limit, accumulator := min(samples, progress.Limit()), uint64(0)
 	if limit < samples && progress.last >= progress.first {
 		if err := restart(); err != nil {
 			return nil, err
 		}
 	}
+	// take accepts limit out of every samples calls, evenly spaced: it accepts each time that the accumulator
+	// overflows.
 	take := func(loop.Name) bool {
 		accumulator += limit
 		taken := accumulator >= samples
@@ -112,6 +116,7 @@ func (c *conductor) audit(ctx context.Context, selection loop.Selection) (*audit
 	if result.Samples != limit {
 		return nil, fmt.Errorf("read %d samples instead of %d: %w", result.Samples, limit, errAuditStale)
 	}
+	// Only an audit that has read every sample can be continued by the next version's.
 	if limit == samples {
 		c.audits[selection.Domain] = progress
 	}
@@ -156,7 +161,7 @@ func (a *auditResult) checkCurrent(campaign *state.Campaign, samples uint64) err
 }
 
 // withhold pauses the campaign instead of publishing a version whose audit exceeds its bound.
-func (c *conductor) withhold(ctx context.Context, version string, a *auditResult) error {
+func (c *campaignRunner) withhold(ctx context.Context, version string, a *auditResult) error {
 	var campaign state.Campaign
 	c.t.c.node.View(func(s *state.State) { campaign, _ = s.Campaign(c.name) })
 	if err := a.checkCurrent(&campaign, a.samples); err != nil {

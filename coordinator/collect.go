@@ -68,6 +68,7 @@ func (t *term) collect(ctx context.Context, options api.Collect, progress operat
 	if err != nil {
 		return out, fmt.Errorf("collect: %w", err)
 	}
+	// Close the epoch. A dry run closes nothing, and scans the open epoch as well.
 	if !dryRun {
 		event, err := t.c.node.ProposeWithRetry(ctx, func(s *state.State) (state.Command, error) {
 			return state.Command{RaiseEpoch: &state.RaiseEpoch{Closes: s.Epoch()}}, nil
@@ -81,6 +82,7 @@ func (t *term) collect(ctx context.Context, options api.Collect, progress operat
 			lastEpoch = out.Epoch
 		}
 	}
+	// Rewrite the objects that hold deleted data, so that the originals become garbage in this collection.
 	var purged *state.Purge
 	if len(deletions) > 0 && !dryRun {
 		if err := t.purge(ctx, deletions, out.Epoch-1); err != nil {
@@ -90,6 +92,7 @@ func (t *term) collect(ctx context.Context, options api.Collect, progress operat
 			purged = &state.Purge{Through: deletions[len(deletions)-1].Number, Since: s.Time()}
 		})
 	}
+	// Remove the staged data that nothing will commit: that of settled units, and of abandoned imports.
 	if out.Staged.Units, out.Staged.Kept, err = t.sweepSettled(ctx, staged, false, dryRun); err != nil {
 		return out, fmt.Errorf("collect: %w", err)
 	}
@@ -98,6 +101,7 @@ func (t *term) collect(ctx context.Context, options api.Collect, progress operat
 		return out, fmt.Errorf("collect: %w", err)
 	}
 	out.Staged.Units += abandoned
+	// Mark the keys that are in use, and then sweep the objects that have any other key.
 	kept, pinned, err := t.liveKeys(ctx, options, &out.Sequence)
 	if err != nil {
 		return out, fmt.Errorf("collect: %w", err)
@@ -130,6 +134,7 @@ func (t *term) collect(ctx context.Context, options api.Collect, progress operat
 		}
 		out.Kinds = append(out.Kinds, stats)
 	}
+	// Only now is the deleted data gone from the lake, so only now may the state record the purge.
 	if purged != nil {
 		t.awaitView(ctx) // a view that has applied every deletion keeps serving decisions while it is rewritten
 		if _, err := t.c.node.Propose(ctx, state.Command{Purge: purged}); err != nil {
@@ -196,8 +201,8 @@ func (t *term) sweepAbandonedImports(ctx context.Context, idle time.Duration, dr
 	return units, nil
 }
 
-// liveKeys returns the keys that the state references at one sequence, which it sets, and those that snapshots in the
-// lake reference.
+// liveKeys returns the keys that must not be deleted: kept are those that the state references, and pinned those that
+// the snapshots in the lake reference. It sets sequence to that at which it read the state.
 func (t *term) liveKeys(ctx context.Context, options api.Collect, sequence *uint64) (kept, pinned map[string]bool, err error) {
 	if options.ReplaceSnapshots && !options.DryRun {
 		stored, err := t.storedSnapshots(ctx)
@@ -209,6 +214,7 @@ func (t *term) liveKeys(ctx context.Context, options api.Collect, sequence *uint
 		}
 	}
 	lists := packLists{}
+	// A dry run that would replace the snapshots ignores what the present ones pin.
 	if kept, *sequence, err = t.referencedKeys(ctx, t.c.node.View, lists); err != nil || options.ReplaceSnapshots && options.DryRun {
 		return kept, nil, err
 	}

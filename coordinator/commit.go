@@ -54,6 +54,7 @@ func (t *term) commitLoop(ctx context.Context) error {
 			}
 			return len(deferred) == 0 && rows < enoughRows
 		}
+		// Start with the deliveries that the previous batch deferred, and linger for more.
 		more := true
 		for _, judged := range carriedOver {
 			more = take(judged)
@@ -66,6 +67,7 @@ func (t *term) commitLoop(ctx context.Context) error {
 		case more:
 			gatherMore(ctx, t.judged, t.c.options.Linger, take)
 		}
+		// Deliveries that are not urgent wait for a larger batch, until bulkInterval has passed since the last commit.
 		targetRows := enoughRows
 		if batch[0].Unit.Count >= leader.LargeUnit {
 			targetRows = bulkRows
@@ -98,6 +100,7 @@ func (t *term) commitLoop(ctx context.Context) error {
 	}
 }
 
+// canWait reports whether a batch may wait for more deliveries: see [leader.Leader.CanWait].
 func (t *term) canWait(batch []*delivery) (can bool) {
 	if batch[0].Direct {
 		t.withLeader(func(l *leader.Leader, _ *state.State, _ time.Time) { can = l.CanWait(unwrapAll(batch)) })
@@ -136,6 +139,8 @@ func (t *term) commitBatch(ctx context.Context, batch []*delivery) {
 		return state.Command{Commit: &commit}, err
 	}
 	event, err := t.c.node.ProposePut(ctx, prepare)
+	// The state rejects verdicts of gates that have changed since. On the retry, prepare sends those deliveries back to
+	// the gates, and commits the rest.
 	for errors.Is(err, replica.ErrStale) && slices.ContainsFunc(batch, t.gatesChangedSince) && ctx.Err() == nil {
 		event, err = t.c.node.ProposePut(ctx, prepare)
 	}
@@ -212,6 +217,7 @@ func (t *term) ensurePacked(ctx context.Context, epoch uint64, batch []*delivery
 	return append(ready, repacked...), nil
 }
 
+// repack writes the packs of stale deliveries again under the epoch. A stage that is no Repacker judges them again.
 func (t *term) repack(ctx context.Context, epoch uint64, stale []*delivery) (repacked []*delivery, err error) {
 	if len(stale) == 0 {
 		return nil, nil

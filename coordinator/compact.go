@@ -92,6 +92,7 @@ func (c *compaction) step(ctx context.Context) (merged bool, err error) {
 			return
 		}
 		partLists := s.PartLists()
+		// Make each damaged part look too large to merge, so that no run includes it.
 		for _, partList := range partLists {
 			for i := range partList.Parts {
 				if c.damaged[partList.Parts[i].Reference] {
@@ -185,6 +186,7 @@ func pickCompaction(partLists []state.PartList, fanIn int, unmergeable map[uint6
 	for i := range partLists {
 		parts += len(partLists[i].Parts)
 	}
+	// Try the three smallest tiers first. The larger tiers are merged only if there are many parts: see someParts.
 	for _, stage := range []struct{ aboveParts, tiers int }{{0, 3}, {someParts, 4}, {manyParts, 5}} {
 		if parts <= stage.aboveParts {
 			break
@@ -207,6 +209,8 @@ func pickRun(parts []state.PartSummary, limits []int64, fanIn int, unmergeable m
 			return i, 1
 		}
 	}
+	// For each tier, grow a run from first. A part of a larger tier ends the run, and so does an incompatible
+	// neighbour.
 	lowerLimit := int64(0)
 	for _, upperLimit := range limits {
 		first, inTier, rows := 0, 0, int64(0)

@@ -19,7 +19,8 @@ type delivery struct {
 	// index is the delivery's position in the request that it arrived in.
 	request *deliveryRequest
 	index   int
-	// deletionsSeen is the number of deletions in the state when the delivery last had an open index.
+	// deletionsSeen is the number of deletions in the state when the delivery last had an open index. If there are more
+	// later, its samples may have been erased: see isErased.
 	deletionsSeen int
 }
 
@@ -142,7 +143,7 @@ func (b *inbox) take(rank func(campaigns []string)) []*delivery {
 		b.mu.Unlock()
 		rank(campaigns)
 		b.mu.Lock()
-		// Campaigns that arrived during ranking sort last.
+		// Campaigns that arrived during ranking sort last: they have position 0, and the ranked ones are negative.
 		position := make(map[string]int, len(campaigns))
 		for i, name := range campaigns {
 			position[name] = i - len(campaigns)

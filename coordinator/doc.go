@@ -17,6 +17,17 @@
 // It does not serve HTTP: package httpapi handles requests and calls the coordinator for anything that needs the
 // leader. Ingest and gpuworker use it through their own interfaces.
 //
+// # Terms
+//
+// A sample is named by its round, component, index and attempt. An index is open until it is settled: committed, or
+// abandoned for good. A worker leases a unit, which is a range of indices, and returns it as a delivery. The delivery's
+// bytes are staged (kept in a temporary area) until the gates have judged them.
+//
+// The lake is the object store. It holds packs (archives of samples), parts (files of rows) and manifests (the sample
+// lists of dataset versions). Objects are written under an epoch, a number that each garbage collection raises. A void
+// row is still in its part, but no longer counts. The view is a node's analytics database; it follows the state, whose
+// changes are numbered by a sequence. Codes such as C17 and I1 name the rules in docs/rules.md.
+//
 // # Subpackages
 //
 //   - [hone/coordinator/replica]: a Raft node: log, state replica and cluster membership

@@ -16,7 +16,7 @@ import (
 
 // deduplicate performs one pass over a campaign's unchecked samples, and records its result (C28). It runs in the
 // campaign's own goroutine and holds no lock, so it does not delay other campaigns.
-func (c *conductor) deduplicate(ctx context.Context, pass *leader.DedupPass) error {
+func (c *campaignRunner) deduplicate(ctx context.Context, pass *leader.DedupPass) error {
 	began, d := time.Now(), &c.duplicates
 	rebuild := d.Begin(pass, func(name loop.Name) (withdrawn bool) {
 		c.t.c.node.View(func(s *state.State) { withdrawn = s.Classify(c.name, name) != state.JudgedDuplicate })
@@ -53,7 +53,7 @@ func (c *conductor) deduplicate(ctx context.Context, pass *leader.DedupPass) err
 	return nil
 }
 
-func (c *conductor) eachFingerprint(ctx context.Context, q loop.FingerprintQuery, visit func(loop.Fingerprinted) error) error {
+func (c *campaignRunner) eachFingerprint(ctx context.Context, q loop.FingerprintQuery, visit func(loop.Fingerprinted) error) error {
 	for sample, err := range c.t.c.options.View.Fingerprints(ctx, q) {
 		if err == nil {
 			err = errors.Join(ctx.Err(), visit(sample))
@@ -68,7 +68,7 @@ func (c *conductor) eachFingerprint(ctx context.Context, q loop.FingerprintQuery
 // rejectDuplicates completes a command with the duplicates' rows and verdicts, and proposes it. A compaction or
 // a revoke makes the command stale; the rows are then looked up again, without repeating the pass. So a sample that is
 // withdrawn during the pass may still have matched another, as if it had been withdrawn just afterwards.
-func (c *conductor) rejectDuplicates(ctx context.Context, space string, command *state.Deduplicate, duplicates []leader.Duplicate) (state.Deduplicated, error) {
+func (c *campaignRunner) rejectDuplicates(ctx context.Context, space string, command *state.Deduplicate, duplicates []leader.Duplicate) (state.Deduplicated, error) {
 	node := c.t.c.node
 	for {
 		var sequence uint64
@@ -85,6 +85,7 @@ func (c *conductor) rejectDuplicates(ctx context.Context, space string, command 
 		if err == nil {
 			return event.(state.Deduplicated), nil
 		}
+		// Retry only if rows may have moved, or samples were revoked since the command was made.
 		var campaign state.Campaign
 		node.View(func(s *state.State) { campaign, _ = s.Campaign(c.name) })
 		rowsMoved := errors.Is(err, replica.ErrStale) && len(duplicates) > 0 && node.Sequence() != sequence
@@ -95,7 +96,7 @@ func (c *conductor) rejectDuplicates(ctx context.Context, space string, command 
 }
 
 // locateRows sets the command's rows, and writes its verdicts.
-func (c *conductor) locateRows(ctx context.Context, epoch uint64, space string, command *state.Deduplicate, duplicates []leader.Duplicate) error {
+func (c *campaignRunner) locateRows(ctx context.Context, epoch uint64, space string, command *state.Deduplicate, duplicates []leader.Duplicate) error {
 	if len(duplicates) == 0 {
 		return nil
 	}

@@ -26,19 +26,20 @@ func TuneGC(ctx context.Context) error {
 	}
 	const defaultPercent = 100
 	defer debug.SetGCPercent(defaultPercent)
-	samples := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/heap/allocs:bytes"}}
-	metrics.Read(samples)
+	heapMetrics := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/heap/allocs:bytes"}}
+	metrics.Read(heapMetrics)
 	ticker := time.NewTicker(time.Second)
 	defer ticker.Stop()
 	for percent := uint64(defaultPercent); ; {
-		before := samples[1].Value.Uint64()
+		before := heapMetrics[1].Value.Uint64()
 		select {
 		case <-ticker.C:
 		case <-ctx.Done():
 			return nil
 		}
-		metrics.Read(samples)
-		live, allocated := max(1, samples[0].Value.Uint64()), samples[1].Value.Uint64()-before
+		metrics.Read(heapMetrics)
+		// Convert the garbage that may accumulate into a GOGC percentage, and apply it only if it has changed markedly.
+		live, allocated := max(1, heapMetrics[0].Value.Uint64()), heapMetrics[1].Value.Uint64()-before
 		garbage := min(allocated*uint64(garbageWindow/time.Second), max(maxGarbageBytes, live))
 		next := min(1000, max(25, 100*garbage/live))
 		if next < percent*3/4 || next > percent*4/3 {

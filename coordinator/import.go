@@ -57,8 +57,9 @@ func (c *Coordinator) Import(ctx context.Context, name string, body *api.Import,
 	if errors.Is(err, replica.ErrStale) {
 		err = fmt.Errorf("%w: %w", loop.ErrConflict, err)
 	}
-	// Keep the staged data after other failures, such as a full disk: the client retries with it, and uploads only the
-	// missing units.
+	// Sweep the staged data once the result is final: the import has succeeded, or the request is invalid or conflicts.
+	// Keep it after other failures, such as a full disk or a missing unit: the client retries with it, and uploads only
+	// the missing units.
 	_, rejected := errors.AsType[*loop.Error](err)
 	_, invalidRows := errors.AsType[*api.Problem](err)
 	if ctx.Err() == nil && !i.unitMissing && !errors.Is(err, loop.ErrUnavailable) && (err == nil || rejected || invalidRows || errors.Is(err, loop.ErrConflict)) {
@@ -177,6 +178,8 @@ func (i *importJob) pack(ctx context.Context, samples int64, command *state.Impo
 		command.Samples, rows = append(command.Samples, object), nil
 		return nil
 	}
+	// WriteManifest drives the work: as it pulls rows, each unit is packed, and full parts are written. An iterator
+	// cannot return an error, so iterErr carries it.
 	manifestRows := func(yield func(loop.ManifestRow, loop.Address) bool) {
 		first := uint64(0)
 		for n := range i.body.Units {

@@ -122,7 +122,7 @@ func (i *importJob) checkRow(row *api.ImportRow) {
 	}
 }
 
-// values returns a row's own values of the numeric factors.
+// values returns a row's own values of the numeric factors, by factor; NaN for a factor that has none.
 func (i *importJob) values(scenario map[string]any) []float64 {
 	values := make([]float64, len(i.space.Factors))
 	for f := range values {

@@ -109,6 +109,7 @@ func gatherMore[T any](ctx context.Context, from <-chan T, linger time.Duration,
 	}
 }
 
+// judgeBatch runs a batch through the gates, and passes the judged deliveries to commitLoop.
 func (t *term) judgeBatch(ctx context.Context, batch []*delivery) {
 	// Register the batch before dropErased reads the state: an erasure is then seen either there or by interruptErased.
 	gateCtx, cancel := context.WithCancelCause(ctx)

@@ -13,7 +13,8 @@ import (
 	"hone/loop"
 )
 
-// SlottedGates is a gate stage some of whose gates have slots of their own, as programs do.
+// SlottedGates is a gate stage in which some gates have slots of their own, as gate programs do. A slot judges one
+// sample at a time.
 type SlottedGates interface {
 	// Slots returns how many samples each of those gates judges concurrently.
 	Slots() map[string]int
@@ -221,7 +222,8 @@ func (t *term) nextBatch(lane *lane) (batch *laneBatch, reason delayReason) {
 			batches, samples = batches+1, samples+b.samples
 		}
 	}
-	// A batch ends with its slowest sample, and the others must keep all slots busy meanwhile.
+	// The lane is busy enough with two batches per machine and four samples per slot. It needs that surplus because a
+	// batch ends with its slowest sample, and the other batches must keep all slots busy meanwhile.
 	if batches >= 2*capacity.Machines && samples >= 4*capacity.Slots {
 		return nil, noDelay
 	}
@@ -230,6 +232,7 @@ func (t *term) nextBatch(lane *lane) (batch *laneBatch, reason delayReason) {
 		batch.samples += waiting[n].Unit.Count
 	}
 	now := time.Now()
+	// A batch that is not full waits until nextBatchAt for more deliveries, unless another campaign is waiting too.
 	if n == len(waiting) && batch.samples < size && len(campaigns) == 1 && now.Before(lane.nextBatchAt) {
 		return nil, tooSmall
 	}

@@ -9,8 +9,9 @@ import (
 	"hone/coordinator/state"
 )
 
-// finishRank records that a rank has posted all its outcomes. Calls are serialised: two ranks that both saw an earlier
-// launch would each start a new one, and the second would replace the first.
+// finishRank records that a rank, one process of a distributed training job, has posted all its outcomes. A launch is
+// one run of that job. Calls are serialised: two ranks that both saw an earlier launch would each start a new one, and
+// the second would replace the first.
 func (c *Coordinator) finishRank(ctx context.Context, in *SealRequest, version func() state.ModelVersion) error {
 	select {
 	case c.finishRankSlot <- struct{}{}:

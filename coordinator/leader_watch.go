@@ -43,6 +43,7 @@ func (c *Coordinator) watchLeader(ctx context.Context) {
 			c.readyOnce.Do(func() { close(c.ready) })
 			c.notifyLeaderChanged()
 		}
+		// Wake on changes of the state only while the leader's URL is unknown.
 		if ok || c.node.Leading() {
 			changed = nil
 		}

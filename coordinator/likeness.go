@@ -39,6 +39,7 @@ func (c *Coordinator) likeness(ctx context.Context, q *loop.EvidenceQuery) (loop
 	total := state.Count(snapshot.Select(q.Campaign, loop.Train, 1, q.LastRound))
 	selection := loop.Selection{Space: q.Space, Campaign: q.Campaign, Domain: loop.Train, FirstRound: 1, LastRound: q.LastRound, AtLeast: q.AtLeast}
 	var names []loop.Name
+	// Take at most maxCompared of the total samples, evenly spaced: one each time that the accumulator overflows.
 	accumulator := uint64(0)
 	scores, err := c.options.Comparer.Likeness(ctx, space.Space, gating, c.readSamples(ctx, selection, func(name loop.Name) bool {
 		if accumulator += min(total, maxCompared); accumulator < total {
@@ -50,6 +51,7 @@ func (c *Coordinator) likeness(ctx context.Context, q *loop.EvidenceQuery) (loop
 	if err != nil {
 		return out, err
 	}
+	// Pair each score with its sample's scenario, which is derived from the sample's name.
 	out.Codes = make([][]loop.Code, len(space.Space.Factors))
 	var sampler *loop.Sampler
 	for i, name := range names {

@@ -53,8 +53,11 @@ func (c *Coordinator) FailingJobs() map[string]bool {
 	return failing
 }
 
-// runEvery runs a job at the multiples of an interval. Counting from the start of the term instead would never run a
-// daily job on a cluster that restarts daily.
+// runEvery runs a job whenever the wall clock reaches a multiple of interval, and also at once if atStart is set. A
+// failed job is retried within retryJobAfter.
+//
+// The schedule follows the clock, and not the start of the term, because a cluster that restarts every day would
+// otherwise never run a daily job.
 func (t *term) runEvery(ctx context.Context, name string, interval time.Duration, atStart bool, job func(context.Context) error) error {
 	var err error
 	for ; ; atStart = false {
@@ -79,7 +82,8 @@ func (t *term) runEvery(ctx context.Context, name string, interval time.Duration
 // collectPeriodically runs garbage collection as an operation, so that its progress is visible.
 func (t *term) collectPeriodically(ctx context.Context) error {
 	return t.runEvery(ctx, collectJob, t.c.options.Maintenance.CollectEvery, false, func(ctx context.Context) error {
-		var cause error // the operation's own error has no cause, because clients read it
+		// cause is the collection's own error, for the log. The operation's error is for clients, and may replace it.
+		var cause error
 		_, err := t.operations.Start(api.Operation{ID: "scheduled-gc", Kind: "collect"}, operations.Audience{}, func(ctx context.Context, progress operations.ProgressFunc) (api.OperationResult, error) {
 			var out api.Collected
 			out, cause = t.collect(ctx, api.Collect{}, progress)
@@ -92,7 +96,7 @@ func (t *term) collectPeriodically(ctx context.Context) error {
 	})
 }
 
-// snapshotPeriodically also takes a snapshot at the start of the term, if the latest one is overdue.
+// snapshotPeriodically stores a snapshot at every interval, and also at the start of the term if the latest is overdue.
 func (t *term) snapshotPeriodically(ctx context.Context) error {
 	m := t.c.options.Maintenance
 	stored, err := t.c.options.Snapshots.Snapshots(ctx)
@@ -113,7 +117,9 @@ func (t *term) snapshot(ctx context.Context, keep int) error {
 	if err := store.PutSnapshot(ctx, time.UnixMicro(snapshot.Time()), snapshot.Encode); err != nil {
 		return err
 	}
-	// A new leader may have collected objects of this snapshot before it appeared, so a deposed leader deletes nothing.
+	// Confirm that this node still leads before deleting older snapshots. If it was deposed, the new leader may have
+	// collected garbage without seeing the snapshot that was just stored. That snapshot may then lack objects, and the
+	// older ones are still needed.
 	if err := errors.Join(t.c.node.Verify(), ctx.Err()); err != nil {
 		return fmt.Errorf("snapshot: %w", err)
 	}
@@ -129,8 +135,8 @@ func (t *term) snapshot(ctx context.Context, keep int) error {
 	return nil
 }
 
-// storedSnapshots lists the snapshots after any snapshot in progress has finished. A snapshot that is not listed
-// therefore has a state that is newer than the call.
+// storedSnapshots lists the snapshots in the lake, newest first. It first waits for any snapshot that is being written.
+// So a snapshot that is missing from the list will be taken later, from a state that is newer than this call.
 func (t *term) storedSnapshots(ctx context.Context) ([]time.Time, error) {
 	if t.c.options.Snapshots == nil {
 		return nil, nil
@@ -140,8 +146,11 @@ func (t *term) storedSnapshots(ctx context.Context) ([]time.Time, error) {
 	return t.c.options.Snapshots.Snapshots(ctx)
 }
 
-// pinnedKeys returns the keys that stored snapshots reference (C38). It must be called after the state's own references
-// were read. An unreadable snapshot is an error, because its references are unknown.
+// pinnedKeys returns the keys that stored snapshots reference, which garbage collection must keep (C38). An unreadable
+// snapshot is an error, because its references are unknown.
+//
+// The caller must read the state's own references first. A snapshot that is not listed here then has a newer state than
+// the one that the caller read, and so references nothing that the caller takes for garbage.
 func (t *term) pinnedKeys(ctx context.Context, lists packLists) (map[string]bool, error) {
 	stored, err := t.storedSnapshots(ctx)
 	if err != nil {

@@ -17,7 +17,8 @@ func (t *term) writeManifest(ctx context.Context, snapshot *state.Snapshot, epoc
 	rows := int64(state.Count(command.Selection))
 	r := &selectionReader{t: t, ctx: ctx, space: space, command: command, progress: progress}
 	base, baseVersion := snapshot.DeltaBase(command)
-	// The versions of an evaluation set share no samples.
+	// If an earlier version shares samples with this one, copy their rows from its manifest, and read only the fresh
+	// ones. The versions of an evaluation set share no samples, so they are always written in full.
 	if copies, fresh := base.Difference(command.Selection); len(copies) > 0 {
 		if deltas, ok := t.c.options.Parts.(DeltaWriter); ok {
 			var stored bool
@@ -29,6 +30,7 @@ func (t *term) writeManifest(ctx context.Context, snapshot *state.Snapshot, epoc
 			}
 		}
 	}
+	// Write the whole manifest. Before encoding version PacksInLake, the command must also list the packs.
 	if r.selection = command.Selection; t.c.node.EncodingVersion() < state.PacksInLake {
 		r.packs = map[string]bool{}
 	}
@@ -61,6 +63,7 @@ func (r *selectionReader) samples(yield func(loop.ManifestRow, loop.Address) boo
 		for n < len(rest) && rest[n].Round == first.Round {
 			n++
 		}
+		// rest[:n] is one round's selection. missing counts its samples that the view has yet to yield.
 		isSelected, missing := selector(rest[:n]), state.Count(rest[:n])
 		var indices []uint64
 		for i := 0; i < n && missing <= maxIndexLookups; i++ {

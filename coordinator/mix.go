@@ -60,6 +60,7 @@ func (c *Coordinator) PublishMixture(ctx context.Context, command state.Publish,
 	if iterErr != nil {
 		err = iterErr
 	}
+	// v is still the latest version. If it has the same manifest, there is nothing new to publish.
 	if err == nil && v.Version > 0 && v.Manifest.Digest == command.Manifest.Digest {
 		return v, false, nil
 	}

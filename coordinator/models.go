@@ -22,6 +22,7 @@ func (c *Coordinator) Models(ctx context.Context, name string) (leader.Models, e
 	var campaign *loop.Campaign
 	var atLeast uint64
 	var deletions []state.Deletion
+	// Collect the sealed versions of each line. The view must have reached the latest seal and the latest deletion.
 	sealed, count := map[string][]string{}, map[string]int{}
 	c.node.View(func(s *state.State) {
 		if deletions, _ = s.Deletions(); len(deletions) > 0 {

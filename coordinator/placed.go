@@ -26,6 +26,8 @@ func ResolvePlaces(n *replica.Node, space, evalSet string, samples []loop.Placed
 		latest, _ = s.Space(space, 0)
 	})
 	found := make(map[loop.PlacedSample]loop.Resolved, len(samples))
+	// resolve looks samples up in the dataset from. places maps each sample, as the outcomes name it, to its place in
+	// that dataset. advisory lists the dataset's withdrawn samples, which lookup does not find.
 	resolve := func(from string, advisory []state.Selected, places map[loop.PlacedSample]loop.PlacedSample) error {
 		if len(places) == 0 {
 			return nil
@@ -66,6 +68,8 @@ func sourcePlaces(samples []loop.PlacedSample, round int, selection []state.Sele
 			wanted[s.Place.Index] = s
 		}
 	}
+	// A sample's index in the mixed version is its position in the source's selection. Walk the selection once, and
+	// pick the wanted positions in ascending order; end is the position after the current entry.
 	places, remaining, end := make(map[loop.PlacedSample]loop.PlacedSample, len(wanted)), slices.Sorted(maps.Keys(wanted)), uint64(0)
 	for _, selected := range selection {
 		position := end

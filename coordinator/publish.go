@@ -14,8 +14,9 @@ import (
 )
 
 // publishStep executes a step that publishes, and returns the action that decides when the next step begins.
-func (c *conductor) publishStep(ctx context.Context, step *leader.Step) (leader.Action, error) {
+func (c *campaignRunner) publishStep(ctx context.Context, step *leader.Step) (leader.Action, error) {
 	began := time.Now()
+	// A round's own version is announced to AwaitPublishing. A revision instead waits for the pause after the last one.
 	if step.Revises == 0 {
 		done := make(chan struct{})
 		c.t.publishing.Store(c.name, done)
@@ -65,7 +66,7 @@ func (c *Coordinator) AwaitPublishing(ctx context.Context, campaign string) {
 // far, or this round's evaluation samples (C26). If revises is not 0, it publishes
 // that round's version again, with the replacements of its withdrawn samples (C13). A version whose audit exceeds
 // its bound is withheld instead (C31).
-func (c *conductor) publish(ctx context.Context, campaign *state.Campaign, domain loop.Domain, revises int) error {
+func (c *campaignRunner) publish(ctx context.Context, campaign *state.Campaign, domain loop.Domain, revises int) error {
 	t, name, round := c.t, campaign.Campaign.Name, cmp.Or(revises, campaign.Round)
 	selection := loop.Selection{Space: campaign.Campaign.Space, Campaign: name, Domain: domain,
 		FirstRound: 1, LastRound: round}
@@ -107,6 +108,7 @@ func (c *conductor) publish(ctx context.Context, campaign *state.Campaign, domai
 			current, _ = s.Campaign(name)
 			unchecked = s.Deduplication(name).Due()
 		})
+		// Publish nothing if samples now await the check for duplicates, or were revoked since the step was decided.
 		if unchecked || current.LastRevoke != campaign.LastRevoke {
 			return state.Command{}, errSuperseded
 		}

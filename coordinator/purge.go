@@ -154,6 +154,7 @@ func (t *term) erasePacks(ctx context.Context, includeUnused bool, lastEpoch uin
 // were void before, such as those of a repeated post: no query finds them, but they may be about the same person. It
 // also rewrites the parts that name a replaced pack, so that SQL shows where the samples are.
 func (t *term) rewriteParts(ctx context.Context, deletions []state.Deletion, erased bool) error {
+	// A Purge without a pack drops the parts that have no live row, so that they need no rewriting.
 	if _, err := t.c.node.Propose(ctx, state.Command{Purge: &state.Purge{}}); err != nil {
 		return err
 	}
@@ -184,6 +185,8 @@ func (t *term) rewritePart(ctx context.Context, reference uint64, forwards bool)
 	var part loop.Added
 	var exists bool
 	read := func(s *state.State) { part, exists = s.Added(reference) }
+	// Check once without the lock, to skip most parts cheaply, and again with it: a compaction may have replaced the
+	// part.
 	if t.c.node.View(read); !exists || len(part.Part.Void) == 0 && !forwards {
 		return nil
 	}

@@ -51,12 +51,16 @@ func (c *Coordinator) Seal(ctx context.Context, in *SealRequest) (SealResult, er
 	return sealed, err
 }
 
+// trySeal makes one attempt to seal a version. In a distributed job every rank (process) calls it, and it returns the
+// version unsealed while it waits for other ranks.
 func (c *Coordinator) trySeal(ctx context.Context, in *SealRequest, version func() state.ModelVersion) (SealResult, error) {
 	if in.Ranks > 1 {
 		if err := c.finishRank(ctx, in, version); err != nil {
 			return SealResult{}, err
 		}
 	}
+	// Find out how many rows count: the number that the request states or, with several ranks, that rowsOfRanks
+	// derives.
 	v, rows := version(), uint64(in.Rows)
 	var posted loop.Posted
 	if c.options.Outcomes != nil && !v.Sealed {
@@ -74,6 +78,7 @@ func (c *Coordinator) trySeal(ctx context.Context, in *SealRequest, version func
 		}
 	}
 	seal := &state.SealModel{Line: in.Line, Version: in.Version, Rows: rows}
+	// Void the repeated outcomes if that number leaves them out. Repeated scores are always voided.
 	dropRepeats := repeated > 0 && rows != v.Rows && rows == v.Rows-repeated
 	if dropRepeats {
 		if err := c.voidRows(ctx, in, posted.Repeated, false); err != nil {
@@ -172,10 +177,11 @@ func rowsOfRanks(v *state.ModelVersion, distinct, objects uint64, complete bool)
 		sum, largest = sum+r.Rows, max(largest, r.Rows)
 	}
 	switch {
-	case complete && sum >= distinct:
+	case complete && sum >= distinct: // every example is posted, so no other rank is awaited
 		return distinct, nil
 	case len(v.Finished) < v.Ranks:
 		return ranksPending, nil
+		// Either one rank posted every example, or the ranks shard the set, and the excess is padding.
 	case distinct == largest, distinct <= sum && sum-distinct < uint64(v.Ranks)*objects:
 		return distinct, nil
 	}

@@ -143,9 +143,11 @@ func (t *term) sweepPeriodically(ctx context.Context) error {
 	}
 }
 
-// listStaged lists the staged units of all workers, except those of imports, which belong to no round. A caller that
-// sweeps based on state must list before it commits a log entry. Once that entry is applied, the state includes every
-// listed attempt, even if another node has become leader (C9).
+// listStaged lists the staged units of all workers, except those of imports, which belong to no round.
+//
+// A caller that decides from the state what to sweep must list first, then commit a log entry (or a barrier), and only
+// then read the state. Once that entry is applied, the state includes every listed attempt, even if another node has
+// become leader (C9). An older state might not know an attempt, and its bytes would be swept.
 func (t *term) listStaged(ctx context.Context) (staged []stagedUnit, err error) {
 	workers, err := t.c.options.Collection.StagingWorkers(ctx)
 	if err != nil {

@@ -90,7 +90,7 @@ func (t *term) run() error {
 	group.Go(func() error { return t.judgeLoop(ctx) })
 	group.Go(func() error { return t.judgeLanes(ctx) })
 	group.Go(func() error { return t.commitLoop(ctx) })
-	group.Go(func() error { return t.runConductors(ctx) })
+	group.Go(func() error { return t.runCampaigns(ctx) })
 	group.Go(func() error { return t.reportMeters(ctx) })
 	group.Go(func() error { return t.replicateHolds(ctx) })
 	group.Go(func() error { return t.solvePlans(ctx) })

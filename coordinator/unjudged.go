@@ -28,6 +28,7 @@ func (c *Coordinator) UnjudgedUnits(ctx context.Context, wanted, found map[loop.
 			units, found[digest] = append(units, state.UnjudgedUnit{Unit: u, Open: status.Fresh}), true
 		}
 	}
+	// Search the deliveries in the inbox, whose digests are in memory.
 	inInbox := map[stagedUnit]bool{}
 	for _, d := range t.inbox.deliveries() {
 		inInbox[stagedUnit{worker: d.Worker, unit: d.Unit}] = true
@@ -35,6 +36,7 @@ func (c *Coordinator) UnjudgedUnits(ctx context.Context, wanted, found map[loop.
 			recordMatch(d.Unit, d.Samples[i].Digest)
 		}
 	}
+	// Search the other staged units that have an open index, by reading their bundles.
 	staged, err := t.listStaged(ctx)
 	for _, s := range staged {
 		if _, status := t.unitStatus(s.unit); status.Fresh == 0 || inInbox[stagedUnit{worker: s.worker, unit: s.unit}] {

@@ -18,17 +18,17 @@ import (
 	"hone/loop"
 )
 
-// runConductors runs one goroutine per campaign, so that a campaign that waits for its evidence does not block others.
-func (t *term) runConductors(ctx context.Context) error {
+// runCampaigns runs one goroutine per campaign, so that a campaign that waits for its evidence does not block others.
+func (t *term) runCampaigns(ctx context.Context) error {
 	watch, stopWatch := startWatch(t.c.node)
 	defer stopWatch()
 	group, ctx := errgroup.WithContext(ctx)
-	conductors := make(map[string]*conductor)
+	runners := make(map[string]*campaignRunner)
 	notify := func(name string) {
-		c := conductors[name]
+		c := runners[name]
 		if c == nil {
-			c = &conductor{t: t, name: name, planner: t.leader.NewReconciler(name), changed: make(chan struct{}, 1), audits: map[loop.Domain]*auditProgress{}}
-			conductors[name] = c
+			c = &campaignRunner{t: t, name: name, reconciler: t.leader.NewReconciler(name), changed: make(chan struct{}, 1), audits: map[loop.Domain]*auditProgress{}}
+			runners[name] = c
 			group.Go(func() error { return c.run(ctx) })
 		}
 		signal(c.changed)
@@ -53,18 +53,18 @@ func (t *term) runConductors(ctx context.Context) error {
 			notify(name)
 		}
 		if touched.All {
-			for _, c := range conductors {
+			for _, c := range runners {
 				signal(c.changed)
 			}
 		}
 	}
 }
 
-// conductor executes a campaign's steps in sequence, as the leader decides them.
-type conductor struct {
-	t       *term
-	name    string
-	planner *leader.Reconciler
+// campaignRunner executes a campaign's steps in sequence, as the leader decides them.
+type campaignRunner struct {
+	t          *term
+	name       string
+	reconciler *leader.Reconciler
 	// changed is signalled when the campaign or a model has changed.
 	changed chan struct{}
 	// audits holds the latest audit of each split in this term.
@@ -83,7 +83,9 @@ const (
 	maxRetryAfter = 30 * time.Second
 )
 
-func (c *conductor) run(ctx context.Context) error {
+// run executes steps until ctx ends. A failed step is retried after a backoff, which no change of the campaign
+// shortens.
+func (c *campaignRunner) run(ctx context.Context) error {
 	backoff := retryAfter
 	for {
 		action, err := c.advance(ctx)
@@ -130,11 +132,11 @@ const indexRetention = time.Hour
 const pollEvery = time.Second / 4
 
 // advance executes the campaign's next step, and returns its action.
-func (c *conductor) advance(ctx context.Context) (leader.Action, error) {
+func (c *campaignRunner) advance(ctx context.Context) (leader.Action, error) {
 	var step leader.Step
 	computeStep := func(models *leader.Models) {
 		c.t.withLeader(func(l *leader.Leader, s *state.State, current time.Time) {
-			step = c.planner.Next(s, models, current)
+			step = c.reconciler.Next(s, models, current)
 			l.StepStarted(c.name, step.Action, current)
 		})
 	}
@@ -182,12 +184,12 @@ func (c *conductor) advance(ctx context.Context) (leader.Action, error) {
 }
 
 // checkStopping resizes a campaign if a stopping condition holds or its budget covers a different number of samples.
-func (c *conductor) checkStopping(ctx context.Context, w *leader.StopCheck) error {
-	evidence, _, err := c.t.c.options.View.Evidence(ctx, w.Query)
+func (c *campaignRunner) checkStopping(ctx context.Context, check *leader.StopCheck) error {
+	evidence, _, err := c.t.c.options.View.Evidence(ctx, check.Query)
 	if err != nil {
 		return fmt.Errorf("read the evidence for the stopping conditions of %s: %w", c.name, err)
 	}
-	extend := w.Evaluate(&evidence)
+	extend := check.Evaluate(&evidence)
 	if extend == nil {
 		return nil
 	}
@@ -237,6 +239,8 @@ func (t *term) decide(ctx context.Context, campaign *state.Campaign, previous *s
 	var evidence *loop.Evidence
 	var digest loop.Digest
 	var upload errgroup.Group
+	// Read the evidence, if the campaign learns from models or is tilted by a gate's scores. Unless this is a dry run,
+	// also store it in the lake, so that the decision can be replayed.
 	if len(d.Query.Models) > 0 || d.Query.TiltBy != "" {
 		read, sequence, err := t.c.options.View.Evidence(ctx, d.Query)
 		if err != nil {
@@ -273,6 +277,7 @@ func (t *term) decide(ctx context.Context, campaign *state.Campaign, previous *s
 	return d.Open, nil
 }
 
+// countBoosts counts the components of a round that boost a slice with extra training samples.
 func countBoosts(r *loop.Round) (n int) {
 	for i := range r.Components {
 		if c := &r.Components[i]; c.Domain == loop.Train && c.Over == loop.OverBase && len(c.Slice) > 0 {
