@@ -22,6 +22,7 @@ func (g *grid) joinHeaders() {
 		if slices.ContainsFunc(lower.cells, isValue) {
 			return
 		}
+		// A line with a value must follow soon after the header, or these are rows of text.
 		if !isGroupHeader(upper, lower) || !slices.ContainsFunc(g.head[start+2:min(start+6, len(g.head))], func(r line) bool { return slices.ContainsFunc(r.cells, isValue) }) {
 			continue
 		}

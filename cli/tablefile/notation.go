@@ -169,7 +169,7 @@ func versionAmong(column string, sample []valueCount) string {
 		}
 	}
 	// 3.10 is taken for a version if it has a close neighbour such as 3.9, or if 3.1 occurs too. That is not enough for
-	// 0.10, or among many values that all have the same number of decimals. A column named like a version needs no neighbour.
+	// 0.10, or among many values that all have the same number of decimals. A version-like column name suffices.
 	for _, m := range zeros {
 		minor, _ := strconv.Atoi(m[2])
 		adjacent := slices.ContainsFunc(minors[m[1]], func(other int) bool {

@@ -48,7 +48,7 @@ var (
 
 // numberCandidates returns the candidates that parse the sample as formatted numbers.
 func numberCandidates(rawSQL string, sample []valueCount, col *columnScan, comma bool) []candidate {
-	// Split each string into a prefix, a body and a suffix. The body is the number itself, with any minus moved to the front.
+	// Split each string into a prefix, a body and a suffix. The body is the number, with any minus moved to the front.
 	var bodies []string
 	needsNormalising := false
 	prefixes, suffixes := map[string]int{}, map[string]int{}
@@ -99,7 +99,7 @@ func numberCandidates(rawSQL string, sample []valueCount, col *columnScan, comma
 			candidates = append(candidates, c)
 		}
 	}
-	// Choose the note. Many numbers with a few incompatible units, or with an unknown unit, stay text unless the user opts in.
+	// Choose the note. Numbers with incompatible units, or with an unknown unit, stay text unless the user opts in.
 	switch {
 	case (len(prefixes) > 1 || len(suffixes) > 1) && col.distinct > 3*fewLevels && col.declaration.kind == "" && max(len(prefixes), len(suffixes))*4 < len(bodies):
 		c.optIn, c.mixedUnits = true, true

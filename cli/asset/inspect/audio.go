@@ -81,7 +81,7 @@ func openWAV(f *file) error {
 		if name == "data" {
 			return f.recordAudio(format.frames(size), int64(format.Rate), int64(format.Channels))
 		}
-		content := io.LimitReader(in, size+size%2)
+		content := io.LimitReader(in, size+size%2) // chunks are padded to an even size
 		if dst := map[string]any{"fmt ": &format, "ds64": &ds64}[name]; dst != nil {
 			_ = binary.Read(io.MultiReader(content, bytes.NewReader(make([]byte, 4))), order, dst) // PCM lacks the last two fields
 		}
