@@ -14,6 +14,7 @@ from .errors import HoneError
 
 __all__ = ["Answer"]
 
+# Reruns the query, and opens its result in the given media type.
 Ask = Callable[[str], "AbstractContextManager[IO[bytes]]"]
 
 ARROW = "application/vnd.apache.arrow.stream"
@@ -83,6 +84,7 @@ class LongAnswer(Answer):
                 rows = [loads(line) for line in body]
             except (http.client.HTTPException, OSError, ValueError) as error:
                 raise HoneError(f"the response was truncated: {error}") from None
+        # Become a plain Answer, whose list methods are not wrapped, so that the rows are fetched only once.
         self.__class__ = Answer  # type: ignore[assignment]
         self[:] = rows
 

@@ -52,6 +52,7 @@ class Matrix:
             raise ValueError(f"{name} has the shape {shape}: pass a matrix with one row per example")
         if rows is not None and shape[0] != rows:
             raise ValueError(f"{name} has {shape[0]} rows, but the embeddings have {rows}")
+        # A last axis that is much longer than the two before it, or longer than two equal ones, suggests channels last.
         if len(shape) == 4 and shape[3] > max(shape[1:3]) and (shape[1] == shape[2] or shape[3] >= 2 * max(shape[1:3])):
             log.warning(
                 "%s has the shape %s, and is read as (examples, channels, height, width): if the last axis has the "

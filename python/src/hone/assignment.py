@@ -67,9 +67,11 @@ def outcomes(
     for example, scenario, detected, truth in zip(images.examples, images.scenarios, detections or (), objects):
         if truth is None:
             continue
+        # A detection can match only a true object of its own class.
         overlap = np.where(detected.labels[:, None] == truth.labels, overlaps(detected, truth), 0)
         counted = np.flatnonzero(~truth.ignored)
         false_positives: list[int] = []
+        # A model that assumes one object is compared with the image's only object, whatever their overlap.
         if detected.single and len(counted) == 1:
             matched = overlap[0]
         else:
@@ -117,6 +119,8 @@ def _assign(overlap: Floats, order: Indices, objects: Objects, min_overlap: floa
     """The overlap of each true object with its detection, 0 without one, and the detections without an object."""
     matched, false_positives = np.zeros(len(objects.labels)), []
     for detection in order:
+        # A true object is matched at most once, except for a crowd. One that counts is preferred to one that is
+        # ignored. Among equal overlaps, the last wins.
         candidates = (overlap[detection] >= min_overlap) & ((matched == 0) | objects.crowd)
         if (candidates & ~objects.ignored).any():
             candidates &= ~objects.ignored

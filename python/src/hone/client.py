@@ -348,6 +348,7 @@ class Client:
             models = self.get("/v1/models")["models"] or []
             sealed = sum(m["sealed"] and m["model_line"] == round.campaign for m in models)
             state = self.campaign(round.campaign)
+            # The campaign waits for this model only while it is in this round and has further rounds to run.
             if sealed >= round.number or not state["round"] == round.number < state["rounds"]:
                 return
             if time.monotonic() >= deadline:
@@ -375,6 +376,7 @@ class Client:
                     if self._patience is not None or not self._has_responded or expired:
                         raise
 
+        # Long-poll for the round. While it is not published, check whether the campaign can still publish it.
         while True:
             try:
                 response = fetch(path, {"wait": f"{int(wait * 1000)}ms"})
@@ -386,6 +388,9 @@ class Client:
             if ended:
                 return None
             state = fetch(f"/v1/campaigns/{quote(campaign, safe='')}")  # a 404 here propagates to the caller
+            # The round will not come if the campaign finished before it, has fewer rounds, or was closed. A campaign
+            # that was closed in this round still publishes it once its samples are settled: none is pending or in
+            # flight.
             done = state["state"] in ("done", "done_short") and state["round"] < number
             closed = state["state"] == "closed"
             settled = not any(c["pending"] + c["in_flight"] for c in (state, state.get("evaluation") or state))
@@ -487,6 +492,7 @@ class Client:
         if all(isinstance(failure, Untrusted) for failure in failures.values()):  # a retry would not help
             raise HoneError(next(iter(failures.values())).detail)
         hint = "(hone serve starts one; HONE_SERVER names another)"
+        # The status is 0 if no server sent an HTTP response.
         status = max(error.status for error in failures.values())
         if len(failures) == 1:
             ((only, failure),) = failures.items()

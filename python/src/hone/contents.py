@@ -217,6 +217,7 @@ def _normalise_pixels(name: str, array: Any, planes_first: bool) -> Any:
         _check_float_range(name, float(array.min()), float(array.max()))
         _warn_of_rounding(name)
         return (array * 255 + 0.5).astype("uint8")
+    # Wider integers that fit in 8 bits become 8-bit pixels. Only uint16 asks for a 16-bit image.
     if array.dtype.itemsize > 1 and array.dtype.kind in "iu" and array.min() >= 0 and array.max() <= 255:
         return array.astype("uint8") if array.dtype != "uint16" else array
     if array.dtype not in ("uint8", "uint16"):
@@ -264,6 +265,7 @@ def _check_float_range(name: str, low: float, high: float) -> None:
 def _encode_png(array: Any) -> bytes:
     """Equal pixels give equal bytes with the same zlib."""
     height, width = array.shape[:2]
+    # PNG's colour types: 0 is grey, 2 RGB and 6 RGBA. Each row starts with its filter type, 0 for none.
     colour = {2: 0, 3: {3: 2, 4: 6}.get(array.shape[-1], 0)}[array.ndim]
     rows = array.astype(array.dtype.newbyteorder(">")) if array.dtype.itemsize > 1 else array
     raw = b"".join(b"\0" + row.tobytes() for row in rows)

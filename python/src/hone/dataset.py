@@ -232,6 +232,7 @@ class Dataset:
             self._shown.load()  # load the example names now, not in the middle of training
         for start in range(0, len(self.rows), BATCH):
             rows = self.rows[start : start + BATCH]
+            # Each sample that arrives resets the retry budget, and a retry asks only for the remaining samples.
             done, spent, backoff = 0, 0.0, pauses()
             while done < len(rows):
                 try:

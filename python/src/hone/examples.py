@@ -98,6 +98,7 @@ def _one_column(value: Any) -> bool:
     return tuple(shape[1:]) in ((), (1,))
 
 
+# In these functions, ``made`` is the synthetic training samples, and ``real`` the real examples.
 def number_classes(made: Examples, real: Examples, labels: Any, real_labels: Any) -> list[Any]:
     """Checks that both sets fit together, numbers their classes, and returns the names of the classes."""
     if made.width != real.width:
@@ -120,6 +121,7 @@ def number_classes(made: Examples, real: Examples, labels: Any, real_labels: Any
             log.warning("probabilities are not used without the samples' labels: pass labels too, or None for both")
         made.labels[:], real.labels[:], made.probabilities = 0, 0, None
         return ["all"]
+    # With probabilities, the classes are their column numbers. Otherwise they are numbered as they occur.
     columns = max(widths, default=0)
     known: dict[Any, int] = {c: c for c in range(columns)}
     made.labels = classes("labels", labels, made.rows, known)

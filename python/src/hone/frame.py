@@ -23,6 +23,8 @@ def lines(
     """The rows as NDJSON, in chunks of ``size``. Raises :class:`HoneError` for a missing column."""
     factors = dict(scenario) if isinstance(scenario, Mapping) else {name: name for name in scenario}
     available = [str(name) for name in frame.columns]
+    # Map the fields of an outcome to columns: the example, the metrics, and any column that is named like a field and
+    # is not a factor.
     wanted = {"example": example} if example is not None else {}
     wanted.update(
         (name, name) for name in (*OWN, *metrics) if name in metrics or (name in available and name not in factors)
@@ -32,6 +34,7 @@ def lines(
             raise HoneError(f"the table has no column {column!r}: it has {', '.join(available[:20])}")
     if not wanted.keys() & {"example", "sample"}:
         raise HoneError("specify the column that identifies the examples: example='...'")
+    # Encode each column as a whole, and then fill a %-template of the JSON object once per row.
     labels = dict(zip(available, frame.columns))
     columns = [_column(frame[labels[column]], CONVERT.get(name, plain)) for name, column in wanted.items()]
     columns += [_column(frame[labels[column]], plain) for column in factors.values()]

@@ -79,6 +79,7 @@ class Rows(Sequence[Row]):
 
     def _records(self) -> Iterator[tuple[Any, ...]]:
         order, size = self._order, RECORD.size
+        # Consecutive rows are read a chunk at a time, and reordered ones singly.
         step = CHUNK if isinstance(order, range) and order.step == 1 else 1
         for index in range(0, len(order), step):
             yield from RECORD.iter_unpack(self._spool.read(order[index] * size, min(step, len(order) - index) * size))
@@ -141,6 +142,7 @@ class Rows(Sequence[Row]):
     def without(self, others: Rows) -> Rows:
         """The rows that remain if each of ``others`` removes the first row with its digest."""
         kept = bytearray(len(self))
+        # record[4] is the digest. Each pass handles the digests whose first byte falls into its part.
         for part in range(PARTS):
             unmatched = Counter(record[4] for record in others._records() if record[4][0] % PARTS == part)
             for position, record in enumerate(self._records()):
@@ -173,6 +175,7 @@ def lines(body: IO[bytes]) -> Iterator[bytes]:
 
 def read_manifest(body: IO[bytes]) -> tuple[str, Rows]:
     """The digest of a manifest's bytes, and its rows. Raises Torn if it is truncated."""
+    # The first line is a header with the number of rows. ``expected`` is -1 until it has been read.
     hasher, rows, expected, source = hashlib.sha256(), Rows(), -1, lines(body)
     while chunk := list(islice(source, 1 if expected < 0 else CHUNK)):
         hasher.update(b"".join(chunk))

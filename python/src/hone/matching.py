@@ -20,6 +20,7 @@ class Kernel:
 
     def __init__(self, made: Floats, real: Floats, *, same_unit: bool = True) -> None:
         """Without ``same_unit``, a column with large numbers does not damp the others."""
+        # ``made`` is the synthetic samples. The floor keeps a nearly constant column from dominating the distances.
         self._rows = np.concatenate([made, real])
         self._centre, spread = made.mean(axis=0), np.ptp(made, axis=0).astype(bool) * made.std(axis=0)
         floor = FLOOR * spread.mean() or 1
@@ -28,6 +29,7 @@ class Kernel:
         self._std = spread + floor
         self._points = (self._rows - self._centre) / self._std
         self._norms = np.square(self._points).sum(axis=1)
+        # The bandwidth comes from the distances between at most 500 of the samples and all of them.
         distances = self._distances(made[:: 1 + len(made) // 500])[:, : len(made)]
         nonzero = distances[distances > 1e-3]  # duplicates must not make the bandwidth 0
         self._scale = BANDWIDTH * float(np.median(nonzero)) if len(nonzero) else 1
@@ -70,11 +72,15 @@ def witness(
     """
     synthetic, count = read(rows[fitted]), len(fitted)
     kernel, is_fitted = Kernel(synthetic, real, same_unit=same_unit), np.isin(np.arange(len(rows)), fitted)
+    # The kernel's first ``count`` columns are the samples, and the others the real examples. The two sets are disjoint
+    # if the samples are much less similar to the real examples than to each other. Subtracting 1 removes a sample's
+    # similarity to itself, here and below.
     probe = kernel(synthetic[:: 1 + count // 500])
     disjoint = probe[:, count:].mean() < OVERLAP * (probe[:, :count].sum(axis=1).mean() - 1) / max(count - 1, 1)
     values, step = np.empty(len(rows)), max(1, CHUNK // max(count + len(real), real.shape[1]))
     for chunk in (slice(start, start + step) for start in range(0, len(rows), step)):
         if disjoint:
+            # Log-sum-exp, relative to the nearest real example so that it does not underflow.
             logs = kernel.log(read(rows[chunk]))[:, count:]
             nearest = logs.max(axis=1)
             values[chunk] = nearest + np.log(np.exp(np.maximum(logs - nearest[:, None], -60)).sum(axis=1))

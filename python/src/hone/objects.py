@@ -109,6 +109,7 @@ def read_keypoints(
     predicted = images.predicted and _each(
         "predicted", images.predicted, lambda _, e: _fields(e, "keypoints", "points")
     )
+    # Find the keypoints' names. Without ``classes``, each side may use only one class.
     entries = [fields for fields in (*true, *(predicted or ())) if fields]
     names = _keypoint_names(keypoints, [fields["keypoints"] for fields in entries])
     if numbers is None:
@@ -118,6 +119,7 @@ def read_keypoints(
                 raise ValueError(f"the objects have the classes {sorted(labels, key=str)}: name them in classes=")
 
     def read(fields: Fields, size: Floats, is_true: bool) -> Objects | None:
+        # A keypoint's optional third number is its visibility if it is true, and may be its score if it is predicted.
         points = _points(fields["keypoints"], names)
         xy, third = points[..., :2].copy(), points[..., 2:]
         if np.isinf(points).any() or (not is_true and np.isnan(xy).any()):
@@ -127,12 +129,15 @@ def read_keypoints(
         unlabelled = np.isnan(xy).all(axis=(1, 2))
         if fields.get("single") and unlabelled.all():
             return None
+        # An object without a box gets the box around its keypoints.
         low, high = np.fmin.reduce(xy, axis=1), np.fmax.reduce(xy, axis=1)
         boxes = _boxes(fields["boxes"]) if "boxes" in fields else np.hstack([low, high])
         if len(boxes) != len(xy):
             raise ValueError(f"it has {len(boxes)} boxes for {len(xy)} objects")
         found = _objects(fields, boxes, xy, numbers, is_true)
         found.ignored |= unlabelled
+        # The area scales the OKS. It is the given one, or that of the given box. Without either, it is half the squared
+        # diagonal of the keypoints' box, or the image's area if they are one point.
         if is_true and "area" in fields:
             found.areas = _column(fields, "area", len(xy))
         elif "boxes" not in fields:
@@ -148,6 +153,7 @@ def read_keypoints(
     detections, objects = _read(images, predicted, true, read)
     for name, side in (("true", objects), ("predicted", detections or [])):
         _check_pixels(name, [found.points for found in side if found], images.sizes)
+    # Reject the input if most true keypoints lie outside their images.
     relative = [(found.points / size).reshape(-1, 2) for found, size in zip(objects, images.sizes) if found]
     known = np.concatenate([np.empty((0, 2)), *relative])
     known = known[~np.isnan(known[:, 0])]
@@ -186,6 +192,7 @@ def _read(
     if predicted is None:
         return None, objects
     detections: list[Objects] = _each("predicted", predicted, lambda i, entry: read(entry, images.sizes[i], False))
+    # Detections must have scores in all images or in none. ``scored`` has an example image of each case.
     scored = {found.scores is not None: i for i, found in enumerate(detections) if len(found.labels)}
     if len(scored) > 1 and not detections[scored[False]].single:
         raise ValueError(f"predicted[{scored[False]}] has no scores, but predicted[{scored[True]}] has")
@@ -202,6 +209,7 @@ def _fields(entry: Any, plural: str, singular: str) -> Fields:
         if entry and entry.get(plural) is None:
             raise ValueError(f'it has the keys {list(entry)}: pass a dict with "{plural}", or a list of objects')
         return {plural: [], **{key: value for key, value in entry.items() if value is not None}}
+    # The form of boxes.json and keypoints.json: a list with a dict per object.
     if isinstance(entry, (list, tuple)) and all(isinstance(obj, Mapping) for obj in entry):
         if not all(singular in obj for obj in entry):
             raise ValueError(f'an object has no "{singular}"')
@@ -215,6 +223,7 @@ def _fields(entry: Any, plural: str, singular: str) -> Fields:
                 raise ValueError('a "box" must be x, y, width, height, with a positive width and height')
             fields["boxes"] = np.hstack([boxes[:, :2], boxes[:, :2] + boxes[:, 2:]])
         return fields
+    # A bare array of keypoints. With two dimensions, it is a single object.
     values = _floats(f"the {plural}", entry)
     if plural == "keypoints" and values.ndim == 2 and values.size:
         return {plural: values[None], "single": True}
@@ -268,6 +277,7 @@ def _boxes(value: Any) -> Floats:
 def _objects(fields: Fields, boxes: Floats, points: Floats, numbers: dict[Any, int] | None, is_true: bool) -> Objects:
     count = len(boxes)
     labels = np.zeros(count, np.intp)
+    # Labels may be omitted only if there is a single class.
     if numbers is not None and ("labels" in fields or any(numbers.values())):
         given = _to_list(fields.get("labels", ()))
         if len(given) != count:
@@ -314,6 +324,7 @@ def _points(objects: Any, names: list[str]) -> Floats:
         if unknown := [name for obj in objects for name in obj if name not in names]:
             raise ValueError(f"the keypoint {unknown[0]!r} is not one of {names}: add it to keypoints=")
         absent = (np.nan, np.nan, 0)
+        # A point without a third number gets the visibility 2, which means visible.
         objects = [[absent if obj.get(name) is None else (*obj[name], 2)[:3] for name in names] for obj in objects]
     points = _floats("the keypoints", objects)
     if not points.size:

@@ -84,6 +84,9 @@ class Posting:
                 if self._closed:
                     return
                 batch = self._queue[0]
+            # Post the batch in parts until none is left. A part that is too large is halved, and one with invalid rows
+            # is posted again without them. Both need the rows in memory, so a rejected part is first read from its
+            # spool.
             pending = [batch]
             while pending:
                 part = pending.pop()

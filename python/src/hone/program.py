@@ -248,6 +248,7 @@ class Generator(_Program):
         units = Units(self._fn, self._generate, self._batch, send, eager=_pipelined(), partial=partial)
         try:
             while True:
+                # Read requests until there is something to make, and then those that have already arrived.
                 while not units or requests.ready():
                     line = requests.line()
                     if line is None:
@@ -285,8 +286,11 @@ class Generator(_Program):
         backoff, todo = Backoff(), list(range(len(drafts)))
         while True:
             try:
+                # A retry gets copies of the drafts, which have a fresh rng.
                 samples.update(zip(todo, self._attempt([replace(drafts[i]) if samples else drafts[i] for i in todo])))
             except Blamed as error:
+                # If the call failed for all drafts, and not for a rate limit, the caller isolates the cause. Otherwise
+                # the error counts for the drafts of this call.
                 if len(todo) == len(drafts) and requested_delay(error) is None:
                     raise
                 samples.update(dict.fromkeys(todo, error))

@@ -68,6 +68,7 @@ def here(environment: Mapping[str, str] | None = None) -> Ranks:
 
 def _step_tasks(environment: Mapping[str, str]) -> str:
     """How many processes srun started. Outside of its steps SLURM_NTASKS only says how many it may start."""
+    # Without SLURM_JOB_ID, a missing step ID does not show that this process is outside a step.
     step = environment.get("SLURM_STEP_ID", "" if "SLURM_JOB_ID" in environment else "0")
     if not step.isdecimal() or int(step) >= SPECIAL_STEP:
         return ""

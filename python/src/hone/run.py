@@ -324,6 +324,8 @@ class Run(Posting):
                 siblings.leave()
             raise
         self._record_training_data(patience)
+        # Report this run's row count. Among siblings, which are processes without ranks, only the last to finish
+        # reports: it sends every sibling's count, as if each were a rank. The others have no shares to send.
         shares = [self.rows if rows is None else rows]
         ranks = self._ranks
         if siblings and rows is None:
@@ -472,6 +474,7 @@ class Run(Posting):
         def full() -> bool:
             return bounded and self._queued_rows + len(batch.rows) > self._queue_limit
 
+        # Once rows have been dropped, the version is incomplete anyway, so training is not held up again.
         if not self.dropped:
             self._wait(lambda: not full(), self._block_timeout)
         if self._closed or full():

@@ -148,9 +148,12 @@ def check_scores(
     class_numbers: dict[Any, int] = {}
     numbers = classes("labels", np.zeros(len(values)) if labels is None else labels, len(values), class_numbers)
     groups = by_class(numbers, len(class_numbers))
+    # Rank the scores within each class, centred on 0.
     ranks, predicted = np.zeros(len(values)), np.zeros(len(values))
     for rows in groups:
         ranks[rows] = percentiles(values[rows]) - 0.5
+    # Predict the ranks from the factors. Each factor adds the mean rank of its levels, and then the mean of what
+    # remains for each pair of a level and a class.
     for factor in sorted({name for sample in levels for name in sample}):
         level = np.unique([str(sample.get(factor)) for sample in levels], return_inverse=True)[1]
         residuals = ranks.copy()
@@ -158,6 +161,7 @@ def check_scores(
             effects = (np.bincount(cell, residuals) / (np.bincount(cell) + 10))[cell]  # ridge regression
             predicted += effects
             residuals -= effects
+    # Split each class at the median prediction, with ties in random order, and compare the two halves' models.
     ties = np.random.default_rng(0).random(len(values))
     ordered = [rows[np.lexsort((ties[rows], predicted[rows]))] for rows in groups]
     low = np.sort(np.concatenate([rows[: len(rows) // 2] for rows in ordered]))

@@ -21,6 +21,8 @@ RIDGE = 0.3  # of the kernel regression
 GAP, ENOUGH = 2, 100  # no domain gap: below GAP standard deviations, with at least ENOUGH real examples
 
 
+# In this module, ``made`` and ``synth`` are the synthetic training samples. The domain gap is how much their
+# distribution differs from that of the real examples, in standard deviations: see _gap.
 def score(
     made: Examples, real: Examples, labels: Any, real_labels: Any, subsample: int, *, targets: Targets | None = None
 ) -> Floats:
@@ -31,9 +33,11 @@ def score(
     influence = (
         _influence(made, real, labelled) if made.probabilities and real.probabilities and len(labelled) else None
     )
+    # Influence counts for less if few real examples are labelled.
     weight = 2 * (len(labelled) / real.rows) ** 0.5
     guess_classes(made, real, len(names))
     scores, no_real, gaps = np.full(made.rows, 0.5), [], []
+    # Within each class, add up the percentiles of matching, of likeness or the targets' matching, and of influence.
     for name, rows, reals in zip(names, by_class(made.labels, len(names)), by_class(real.labels, len(names))):
         if len(rows) and not len(reals):
             no_real.append(str(name))
@@ -115,6 +119,7 @@ def _likeness(synth: Examples, rows: Indices, fitted: Indices, real: Floats) -> 
     sides = np.where(np.arange(len(x)) < len(fitted), -1.0, 1.0)
     weights = inverse @ sides
     likeness = np.empty(len(rows))
+    # The leave-one-out prediction of a kernel ridge regression has this closed form.
     likeness[fitted] = (sides - weights / np.diag(inverse))[: len(fitted)]
     for chunk in synth.chunks(np.setdiff1d(np.arange(len(rows)), fitted), len(x)):
         kernel = synth.directions(rows[chunk]) @ x.T
@@ -131,6 +136,7 @@ def _kernel_gap(synth: Floats, real: Floats, *, same_unit: bool = True) -> float
 
 def _gap(gram: Floats, sides: Floats) -> float:
     """The maximum mean discrepancy of the two sides, in standard deviations of what permuted sides would give."""
+    # The statistic is s' K s, where s has the centred sides and K is the centred Gram matrix without its diagonal.
     n, s, means = len(sides), sides - sides.mean(), gram.mean(axis=0)
     centred = gram - means - means[:, None] + means.mean()
     np.fill_diagonal(centred, 0)

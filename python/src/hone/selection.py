@@ -60,6 +60,7 @@ def _choose(
     pool: Examples, centre: Floats, rows: Indices, known: Indices, n: int, *, weights: Floats, scale: Floats
 ) -> list[int]:
     """The ``n`` rows with the highest marginal gains, by greedy selection within each block of candidates."""
+    # Draw the candidates, and up to 1,000 rows from which to estimate the spread of the embeddings.
     random = np.random.default_rng(len(known))
     candidates = _sample(rows, weights, max(BLOCK, CANDIDATES * n), random)
     some = np.sort(random.choice(pool.rows, min(pool.rows, 1000), replace=False))
@@ -76,6 +77,8 @@ def _choose(
     mean_direction = directions(some).mean(axis=0)
     bandwidth = BANDWIDTH / (2 if pool.probabilities else 1) * max(1 - float(mean_direction @ mean_direction), 1e-3)
     best: list[tuple[float, int, int]] = []  # a heap of the highest gains so far
+    # Within each block, start from how well the labelled rows cover each candidate, and then select greedily. A block's
+    # gains only fall, so it is left at the first gain that does not enter the heap.
     for block, region_labelled in _blocks(pool, directions, candidates, known, random):
         x = directions(block)
         nearest = np.full(len(block), -np.inf, np.float32)
@@ -143,6 +146,7 @@ def _weights(pool: Examples, uncertainty: Any, unlabelled: Indices) -> Floats:
 
 def _merge_duplicates(pool: Examples, known: Indices, weights: Floats) -> Indices:
     """The first row of each embedding that no labelled row has. It gets the sum of the weights of all its rows."""
+    # Hash each embedding's bits with random odd multipliers, to group equal rows without holding all of them in memory.
     factors = np.random.default_rng(0).integers(0, 1 << 63, min(pool.width, WIDEST), np.uint64) * 2 + 1
     hashes = [pool.embeddings(rows).view(np.uint32) @ factors for rows in pool.chunks(np.arange(pool.rows))]
     _, first, group = np.unique(np.concatenate(hashes), return_index=True, return_inverse=True)
@@ -181,6 +185,7 @@ def _blocks(
         if count <= BLOCK:
             yield rows[region[:count]], rows[region[count:]]
             continue
+        # Halve the region at the candidates' median along their first principal component.
         projected = sketch[region] @ np.linalg.eigh(np.cov(sketch[region[: count : 1 + count // BLOCK]].T))[1][:, -1]
         low = projected < np.median(projected[:count])
         if not low[:count].any():  # most candidates have the same direction
@@ -205,6 +210,8 @@ def _greedy(kernel: Floats, covered: Floats, weights: Floats, scale: Floats) -> 
 
     np.fill_diagonal(kernel, 1)  # also for an example at the centre, which has no direction
     all_rows = np.arange(len(kernel))
+    # ``bounds`` holds each candidate's last computed gain. Gains only fall, so it is an upper bound, and only the
+    # highest stale ones need recomputing. ``fresh`` marks those that are exact; a chosen candidate has the bound -1.
     bounds = np.concatenate([gains(index) for index in np.array_split(all_rows, 1 + len(kernel) // REFRESHED)])
     fresh = np.ones(len(kernel), bool)
     for _ in all_rows:

@@ -11,6 +11,7 @@ from .tokens import Token, Trust, parse
 
 DEFAULT_SERVER = "http://127.0.0.1:7070"
 
+# The most servers to remember that were not configured, but named in a redirect.
 MAX_LEARNT = 8
 
 

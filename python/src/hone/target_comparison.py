@@ -87,6 +87,7 @@ def _has_text(values: Any) -> bool:
     return isinstance(values, (list, tuple)) and any(isinstance(value, str) for value in values)
 
 
+# In the functions below, a row of the comparison is a pair: whether it is uncovered, and its entry in the table.
 def _sorted_comparison(rows: list[tuple[bool, dict[str, Any]]]) -> TargetComparison:
     def order(row: tuple[bool, dict[str, Any]]) -> tuple[bool, float]:
         difference = row[1]["difference"]
@@ -151,6 +152,8 @@ def _compare_columns(sides: list[Any], names: list[str] | None) -> list[tuple[bo
             gap = float(generated.mean() - real.mean())
             difference = _standardised(gap if abs(gap) > rounding else 0, generated.var(), real.var())
         share = outside / max(1, len(real))
+        # Real values outside the range count if the generator makes no value or only one, or if they are too many for
+        # chance. Dividing by the number of columns is the Bonferroni correction.
         uncovered = outside > 0 and (
             not len(generated)
             or low == high

@@ -37,6 +37,8 @@ def parse(text: str) -> Token | None:
     with contextlib.suppress(ValueError, IndexError):
         raw = base64.urlsafe_b64decode(text.removeprefix(PREFIX) + "==")
         if zlib.crc32(raw[:-4]).to_bytes(4, "big") == raw[-4:]:
+            # The layout is: flags and secret (33 bytes), the ID's length and the ID, the number of pins and 32 bytes
+            # for each, the comma-separated servers, and a CRC-32. ``count`` is the offset of the number of pins.
             count = 34 + raw[33]  # after the flags, the secret and the ID
             end = count + 1 + 32 * raw[count]
             pins = tuple(raw[offset : offset + 32] for offset in range(count + 1, end, 32))

@@ -45,11 +45,13 @@ class Lessons:
     """
 
     def __init__(self) -> None:
+        # _read and _opened are ordered sets of the versions that were read, or opened, since the last run.
         self._read: dict[str, None] = {}
         self._opened: dict[str, None] = {}
         self._open: weakref.WeakKeyDictionary[object, str] = weakref.WeakKeyDictionary()
         self._real: set[str] = set()
         self._disputed: list[str] = []  # the versions last read, if the next model was not assigned all of them
+        # The model of the last run, and the versions that were attributed to it.
         self._last: tuple[str, list[str]] = ("", [])
 
     def opened(self, name: str, held: object, *, real: bool = False) -> None:
@@ -77,6 +79,8 @@ class Lessons:
         def trainable(names: Iterable[str]) -> list[str]:
             return [name for name in dict.fromkeys(names) if judged_on not in (name, name.partition("@")[0])]
 
+        # ``fresh`` is what was read since the last run, or else opened, without the evaluation set ``judged_on``.
+        # ``repeat`` is set for a further run of the same model version, which keeps the data recorded ``before``.
         read, fresh = bool(self._read), trainable(self._read or self._opened)
         repeat, before = self._last[0] == model, self._last[1]
         if said is not None:
@@ -105,6 +109,8 @@ class Lessons:
         synthetic = [name for name in candidates if name not in real]
         if scored_synthetic := [name for name in scored if name not in self._real]:
             synthetic = scored_synthetic
+        # The choice is ambiguous with several synthetic versions and no scores to tell them apart, with two versions of
+        # one real dataset, or if real data is only known to be open and is not the only candidate.
         ambiguous = len(synthetic) > 1 and not scored_synthetic
         ambiguous |= len({name.partition("@")[0] for name in real}) < len(real)
         ambiguous |= not certain and bool(real) and len(real) + len(synthetic) > 1

@@ -165,6 +165,7 @@ class Units:
 
     def go_on(self) -> None:
         """Makes the next batch of samples."""
+        # Fill a batch with drafts from the oldest units.
         batch: list[tuple[Unit, Any]] = []
         for unit in self._units:
             if unit.over:  # a file could not be written
@@ -185,6 +186,7 @@ class Units:
         results: dict[Unit, Samples] = {}
         self._call(batch, results)
         self._latency = (time.monotonic() - started) / len(batch)
+        # Charge each unit its share of the time, and hand its samples to the writer threads.
         for unit, entries in groupby(batch, lambda entry: entry[0]):
             count = len(list(entries))
             unit.worked += count * self._latency
@@ -196,6 +198,7 @@ class Units:
             self._finish_units()
 
     def _request_more(self) -> None:
+        # Keep enough samples queued or requested for AHEAD seconds of work, and at least one batch.
         left = sum(len(unit.drafts) for unit in self._units)
         wanted = max(self._batch, min(MOST_AHEAD, math.ceil(AHEAD / self._latency)) if self._latency else 1)
         if left + self._requested < wanted:
@@ -229,6 +232,7 @@ class Units:
             else:
                 unit.works = True
             results.setdefault(unit, []).append((draft.index, members))
+        # Give up on a unit whose first HOPELESS samples all failed, unless it has no others to skip.
         for unit, _ in batch:
             if not unit.works and HOPELESS <= len(unit.failures) < unit.samples:
                 unit.fail(unit.failures[-1])

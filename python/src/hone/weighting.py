@@ -34,6 +34,8 @@ def weigh(made: Examples, real: Examples, count: int) -> Floats:
     labelled = real.labels >= 0
     guess_classes(made, real, count)
     random, weights = np.random.default_rng(0), np.ones(made.rows)
+    # Weight each random block of samples on its own: by matching, and then by influence if real labels are known.
+    # ``synth`` and ``actual`` are pairs of embeddings and labels.
     for block in np.array_split(random.permutation(made.rows), max(1, made.rows // max(BLOCK, PER_CLASS * count))):
         rows = random.permutation(real.rows)
         rows = rows[np.argsort(~labelled[rows], kind="stable")[:REAL]]  # the labelled ones first
@@ -91,6 +93,7 @@ def _matching(synthetic: Floats, labels: Indices, real: Floats, real_labels: Ind
             to_fitted, to_held_out = (
                 kernel[:, len(sample_rows) :][:, np.isin(real_rows, half)].mean(axis=1) for half in (fitted, held_out)
             )
+            # (to_samples - w) / (1 - w) is a sample's mean kernel to the other samples, without itself.
             values[sample_rows] = to_fitted - (to_samples - w) / (1 - w)
             loss += len(real_rows) * float(w @ (to_samples - 2 * to_held_out))
         return values, loss
@@ -100,6 +103,7 @@ def _matching(synthetic: Floats, labels: Indices, real: Floats, real_labels: Ind
 
 def _influence(synthetic: Floats, labels: Indices, real: Floats, real_labels: Indices, count: int) -> Evaluate:
     """The loss is the log loss of a weighted ridge regression, and a sample's value its influence on that loss."""
+    # Approximate a Gaussian kernel with random Fourier features, and regress the one-hot labels on them.
     random, centre = np.random.default_rng(0), synthetic.mean(axis=0)
     bandwidth = max(float(np.sqrt(synthetic.var(axis=0).sum())), 1e-30)
     frequencies = random.standard_normal((synthetic.shape[1], FEATURES), np.float32) / bandwidth

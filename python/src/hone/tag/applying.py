@@ -112,6 +112,7 @@ def _excluded(factors: Mapping[str, Factor]) -> dict[tuple[str, str], list[str]]
     for name, factor in factors.items():
         if ABSENT not in factor.levels:
             continue
+        # ``truth`` has the level of each training sample.
         absent = factor.truth == factor.levels.index(ABSENT)
         for other, parent in factors.items():
             for number, level in enumerate(parent.levels):

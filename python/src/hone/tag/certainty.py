@@ -27,6 +27,7 @@ def threshold(surety: Array, checked: Array, right: Array) -> float:
         cutoff = float(np.quantile(surety, 1 - tenths / 10))
         accepted = checked >= cutoff
         count, wrong = int(accepted.sum()), int((accepted & (right == 0)).sum())
+        # The one-sided 90 % Clopper-Pearson upper bound of the error rate.
         bound = beta.ppf(0.9, wrong + 1, count - wrong) if count > wrong else 1.0
         if bound <= MOST_WRONG:
             best = cutoff

@@ -13,6 +13,8 @@ from .views import Array
 
 __all__ = ["Classifier", "Levels", "fit", "train"]
 
+# A view is a feature extractor (see views.py). In this module, ``seen`` is its features, with a row per image, and
+# ``count`` the number of levels.
 Levels = npt.NDArray[np.int64]
 """The level index of each image."""
 

@@ -22,6 +22,7 @@ LEAST = 20
 """The minimum number of checked images for reporting shares."""
 FEW = 0.8
 """If a smaller fraction of the images is tagged, the tagger is retrained with the checked ones."""
+# In retraining, a checked image counts as WEIGHT samples, and is itself predicted by FOLDS-fold cross-validation.
 WEIGHT, FOLDS = 10.0, 4
 BETTER = 3
 """Shares use the retrained tagger only if it gets more than this many additional images right; fewer may be chance."""
@@ -71,6 +72,7 @@ def judge(
 
     ``seen`` has the features by view, with a row per image.
     """
+    # Choose the view, or feature extractor, whose tagger does best on the answers other than UNCLEAR.
     levels = [*factor.levels, *(other for other in (NONE, UNCLEAR) if other in answers)]
     truth = np.array([levels.index(answer) for answer in answers])
     clear = np.array([answer != UNCLEAR for answer in answers])
@@ -79,8 +81,11 @@ def judge(
     view = _best_view(by_view, clear_rows, clear_labels)
     probs = by_view[view]
     right = int((probs.argmax(axis=1)[clear_rows] == clear_labels).sum())
+    # The images are stratified by predicted level, and their probabilities adjusted for label shift.
     strata, adjusted = probs.argmax(axis=1), moved(probs, factor.trained)
 
+    # If few images can be tagged, try a tagger that is retrained with the checked images. It replaces the first one for
+    # the tags if it tags more, and for the shares if it is clearly more accurate.
     confident, tags = _confident_tags(probs, clear_rows, clear_labels)
     if confident.mean() < FEW:
         retrained = _retrain_with_checked(factor, view, seen[view], clear_rows, clear_labels)
@@ -90,6 +95,7 @@ def judge(
         if (retrained.argmax(axis=1)[clear_rows] == clear_labels).sum() > right + BETTER:
             strata, adjusted = retrained.argmax(axis=1), retrained
 
+    # NONE and UNCLEAR get the probability 0. A person's answer overrides the tag of a checked image.
     padded = np.zeros((len(probs), len(levels)))
     padded[:, : probs.shape[1]] = adjusted
     shares = by_strata(strata, padded, checked, truth, random)

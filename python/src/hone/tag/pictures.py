@@ -143,6 +143,7 @@ def picture_of(members: Mapping[str, bytes], named: str = "") -> tuple[str, byte
     pictures = [name for name in members if name == named or (not named and Path(name).suffix.lower() in KINDS)]
     if not pictures:
         raise HoneError(f"the samples have no image {named}: their files are {', '.join(members)}; pass --member NAME")
+    # Prefer image.EXT, if it has the first image's extension.
     first = "image" if f"image{Path(pictures[0]).suffix}" in pictures else ""
     name = next((name for name in pictures if first and Path(name).stem == first), pictures[0])
     return name, members[name]

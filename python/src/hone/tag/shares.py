@@ -60,6 +60,7 @@ def by_strata(strata: Levels, weighed: Array, checked: Levels, levels: Levels, r
     ``strata`` assigns each image to a stratum, and ``weighed`` has its probabilities, with a column per level.
     """
     count = weighed.shape[1]
+    # Each stratum's level shares have a Dirichlet posterior: a weak prior plus its checked images.
     sizes, means, stratum_draws = [], [], []
     for stratum in np.unique(strata):
         members = strata == stratum
@@ -68,6 +69,7 @@ def by_strata(strata: Levels, weighed: Array, checked: Levels, levels: Levels, r
         sizes.append(members.sum())
         means.append(posterior / posterior.sum())
         stratum_draws.append(random.dirichlet(HEED * posterior, DRAWS))
+    # The strata's sizes are uncertain too. Each draw weights the strata's shares by a draw of their sizes.
     stratum_weights = random.dirichlet(sizes, DRAWS)
     draws = np.einsum("ds,sdl->dl", stratum_weights, np.stack(stratum_draws))
     low, high = np.quantile(draws, [0.05, 0.95], axis=0)
