@@ -14,8 +14,9 @@ import (
 	"hone/loop"
 )
 
-// A batch of assets is a tar. Its first entry, AssetBatchList, is a JSON list of [loop.Asset]. For each asset follow
-// its content, named by its position in the list, and optionally a JPEG named by its position and ThumbnailSuffix.
+// An asset is an input of generators, such as a 3D model or a seed document. A batch of assets is a tar. Its first
+// entry, AssetBatchList, is a JSON list of [loop.Asset]. For each asset follow its content, named by its position in
+// the list, and optionally a JPEG named by its position and ThumbnailSuffix.
 const (
 	AssetBatchList  = "assets.json"
 	ThumbnailSuffix = ".jpg"
@@ -125,6 +126,7 @@ func (c *Client) SpaceAssets(ctx context.Context, space *loop.Space, to io.Write
 	return c.downloadVerified(ctx, segments("v1", "spaces", space.Name, number(space.Version), "assets"), space.Assets.Digest, space.Assets.Bytes, to)
 }
 
+// downloadVerified writes the size bytes at path, resuming after interruptions, and then checks their digest.
 func (c *Client) downloadVerified(ctx context.Context, path string, digest loop.Digest, size int64, to io.Writer) error {
 	sum, written := sha256.New(), int64(0)
 	err := c.readResuming(ctx, func() (progressed bool, err error) {
@@ -136,6 +138,7 @@ func (c *Client) downloadVerified(ctx context.Context, path string, digest loop.
 		body := &recordingReader{Reader: resp.Body}
 		n, err := io.CopyN(io.MultiWriter(to, sum), body, size-written)
 		written += n
+		// A failed read or an early end of the response can be resumed. A failed write cannot.
 		if err != nil && (body.err != nil || errors.Is(err, io.EOF)) {
 			err = &truncatedError{err}
 		}

@@ -13,6 +13,7 @@ type Micros uint64
 
 // In formats the amount as "2,000,000.00 USD". An amount below 1 keeps all its digits; a larger one is cut to cents.
 func (m Micros) In(currency string) string {
+	// Adding 1e6 and dropping the leading 1 pads the fraction with zeros to six digits.
 	whole, fraction := strconv.FormatUint(uint64(m/1e6), 10), strconv.FormatUint(uint64(1e6+m%1e6), 10)[1:]
 	for at := len(whole) - 3; at > 0; at -= 3 {
 		whole = whole[:at] + "," + whole[at:]

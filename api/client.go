@@ -141,9 +141,11 @@ func (c *Client) retry(ctx context.Context, try func() error) error {
 		if !ok || !(p.Unreached || retryable(p.Status)) || ctx.Err() != nil {
 			return err
 		}
+		// The budget is spent by backoffs and by short retries. The first attempt is free.
 		if elapsed := time.Since(began); !first && elapsed <= maxCountedAttempt {
 			spent += elapsed
 		}
+		// Wait between half of the backoff and all of it, or as long as the server asks if that is longer.
 		pause = min(pause, maxPause)
 		if !p.Unreached {
 			pause = min(pause, maxElectionPause)
@@ -187,6 +189,7 @@ type serverFailure struct {
 }
 
 // tryServers tries each server at most once, following redirects, until one gives a response that is not retryable.
+// If none does, it returns their combined failures.
 func (c *Client) tryServers(ctx context.Context, r request) (*http.Response, error) {
 	if c.parseErr != nil {
 		return nil, c.parseErr
@@ -204,6 +207,7 @@ func (c *Client) tryServers(ctx context.Context, r request) (*http.Response, err
 			if slices.ContainsFunc(failures, func(failure serverFailure) bool { return failure.server == server }) {
 				break // already tried
 			}
+			// next is the leader, if this server redirects to it or another node reports it during the wait.
 			var next string
 			resp, err := c.sendWatched(ctx, r, server)
 			if err == nil {
@@ -223,6 +227,7 @@ func (c *Client) tryServers(ctx context.Context, r request) (*http.Response, err
 			case err == nil && !retryable(resp.StatusCode):
 				return c.finalResponse(resp, server)
 			}
+			// This server has not served the request. Record why, and go on to next, or else to the next in the list.
 			failure := serverFailure{server, err, resp != nil}
 			if resp != nil {
 				if err == nil {
@@ -322,6 +327,7 @@ func (c *Client) sendWatched(ctx context.Context, r request, server string) (*ht
 		cancel(nil)
 		return nil, err
 	}
+	// From here on, only the time spent in a Read of the body counts as silence.
 	watch.Rest()
 	resp.Body = &watchedBody{resp.Body, watch, cancel}
 	return resp, nil

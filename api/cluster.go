@@ -164,6 +164,7 @@ func (c *Client) Transfer(ctx context.Context, to string) (Cluster, error) {
 		return before, err
 	}
 	req := postRequest("/v1/cluster/transfer", "application/json", body)
+	// The request names the current leader, so that the server can recognise a retry.
 	req.query = url.Values{"from": {before.Leader}}
 	return do[Cluster](ctx, c, req)
 }

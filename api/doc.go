@@ -7,6 +7,10 @@
 // It has no business rules: other packages validate requests and act on them. A list response is an object with one
 // plural field, so that fields can be added later.
 //
+// Many responses have a sequence: a position in the cluster's log of changes. A read that passes one as atLeast waits
+// until its result reflects all changes up to that position. docs/glossary.md defines the terms of the domain, and
+// docs/rules.md the numbered rules, such as C22.
+//
 // # Errors
 //
 // Every server error is a [Problem] (RFC 9457, application/problem+json) with one entry per field error.

@@ -61,7 +61,8 @@ type SliceDrift struct {
 // maxPairLevels is the number of level pairs reported per factor pair.
 const maxPairLevels = 3
 
-// AddTogether adds the drift of factor pairs and of slices.
+// AddTogether adds the drift of factor pairs and of slices. Pairs that have not drifted are left out. Infinite
+// evidence is capped, because JSON cannot represent it.
 func (d *Drift) AddTogether(space *loop.Space, pairs []loop.PairDrift, slices []loop.SliceDrift) {
 	for i := range pairs {
 		from := &pairs[i]
@@ -112,13 +113,15 @@ type NewValue struct {
 	Things float64 `json:"things"`
 }
 
-// DriftOf converts a loop.Drift to its API form.
+// DriftOf converts a loop.Drift to its API form. Infinite evidence is capped, because JSON cannot represent it.
 func DriftOf(space *loop.Space, d *loop.Drift) Drift {
 	out := Drift{Space: space.Name, Version: space.Version, Sources: []string{}, Drifted: []string{}, Factors: []FactorDrift{}}
 	for i := range d.Factors {
 		from := &d.Factors[i]
 		factor := &space.Factors[from.Factor]
 		f := FactorDrift{Factor: factor.Name, Drifted: from.Drifted, OnlyNew: from.OnlyNew, Things: from.Things, Effect: from.Effect, Evidence: min(from.Evidence, math.MaxFloat64)}
+		// The observed shares in d leave out values that the space lacks. Those of the API are shares of all items,
+		// so they are scaled by the fraction of items whose value is a known level.
 		knownShare := 1.0
 		for _, v := range from.New {
 			knownShare -= v.Things / from.Things

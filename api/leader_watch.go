@@ -44,8 +44,8 @@ const (
 	selfTimeout = 400 * time.Millisecond
 )
 
-// Vigil starts watching a server. If the server stays silent for the given duration and another node leads, found
-// is called once with the new leader's URL, and the watch ends.
+// Vigil starts watching a server. If the server stays silent for the given duration and another node leads,
+// onNewLeader is called once with the new leader's URL, and the watch ends.
 func (c *Client) Vigil(server string, silence time.Duration, onNewLeader func(leader string)) *LeaderWatch {
 	v := &LeaderWatch{client: c, server: server, silence: silence, onNewLeader: onNewLeader}
 	v.ctx, v.cancel = context.WithCancel(context.Background())
@@ -77,6 +77,8 @@ func (v *LeaderWatch) End() {
 	}
 }
 
+// reset stops the timer, and makes a probe that is under way discard its result. If rearm is set and the watch has not
+// ended, it starts the silence timer again.
 func (v *LeaderWatch) reset(rearm bool) {
 	v.mu.Lock()
 	defer v.mu.Unlock()

@@ -15,7 +15,8 @@ type ListQuery struct {
 	Limit  int    `query:"limit" minimum:"0" maximum:"1000" doc:"The maximum number of entries. Default: all"`
 }
 
-// values returns the query parameters, with further ones given as names and values.
+// values returns the query parameters, with further ones given as names and values. Empty and zero values are left
+// out, except that "0" is a valid search text.
 func (q ListQuery) values(pairs ...string) url.Values {
 	values := url.Values{}
 	pairs = append(pairs, "q", q.Search, "sort", q.Sort, "offset", number(q.Offset), "limit", number(q.Limit))

@@ -80,7 +80,8 @@ func (c *Client) Operate(ctx context.Context, o Operate) (OperationResult, error
 	return c.operate(ctx, operationsPath, o, nil)
 }
 
-// postLong is postJSON for a route that runs as an operation. field selects the operation's result.
+// postLong is postJSON for a route that runs as an operation. The server either responds with the result at once, or
+// with an operation to poll, from whose result field then selects the value.
 func postLong[T any](ctx context.Context, c *Client, path string, body any, field func(OperationResult) *T) (out T, err error) {
 	result, err := c.operate(ctx, path, body, &out)
 	if polled := field(result); polled != nil {
@@ -102,6 +103,7 @@ func (c *Client) operate(ctx context.Context, path string, body, syncResult any)
 	} else {
 		start.header.Set("Prefer", "respond-async")
 	}
+	// If the operation itself fails with a retryable problem, start it again.
 	var op Operation
 	var requestErr error // a request error; follow has already retried it
 	err = c.retry(ctx, func() error {
@@ -123,6 +125,7 @@ func (c *Client) follow(ctx context.Context, start request, syncResult any) (Ope
 		if err == nil {
 			err = json.Unmarshal(response, &op)
 		}
+		// A response without a state is not an operation, but the result itself.
 		if err == nil && op.State == "" && syncResult != nil {
 			err = json.Unmarshal(response, syncResult)
 		}

@@ -53,6 +53,7 @@ type OutcomeRow struct {
 
 // MarshalJSON writes the metrics as top-level fields.
 func (r OutcomeRow) MarshalJSON() ([]byte, error) {
+	// members has the same fields but not this method, which would recurse.
 	type members OutcomeRow
 	line, err := json.Marshal(members(r))
 	if err != nil || len(r.Metrics) == 0 {
@@ -62,6 +63,7 @@ func (r OutcomeRow) MarshalJSON() ([]byte, error) {
 	if err != nil || len(line) == len("{}") {
 		return metrics, err
 	}
+	// Merge the two objects: replace the row's closing brace and the metrics' opening brace with a comma.
 	return slices.Concat(line[:len(line)-1], []byte{','}, metrics[1:]), nil
 }
 

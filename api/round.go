@@ -149,6 +149,7 @@ func NewDecision(space *loop.Space, round *loop.Round) *Decision {
 		}
 		d.Components = append(d.Components, out)
 	}
+	// Both are indexed by factor, then by level.
 	base, target := space.Shares(round.Base), space.Shares(round.Target)
 	for f := range base {
 		m := Marginal{Factor: space.Factors[f].Name}
@@ -192,6 +193,7 @@ func (c *Client) Rounds(ctx context.Context, campaign string) ([]Round, error) {
 // caller must check State. It fails with a 404 if the round is still undecided when the wait ends.
 func (c *Client) Round(ctx context.Context, campaign string, n int, wait time.Duration) (Round, error) {
 	path := segments("v1", "campaigns", campaign, "rounds", number(n))
+	// One long poll lasts at most maxWait, so a longer wait takes several.
 	for {
 		part := min(wait, maxWait)
 		wait -= part
@@ -203,6 +205,7 @@ func (c *Client) Round(ctx context.Context, campaign string, n int, wait time.Du
 		if wait <= 0 || (err == nil && round.State == RoundPublished) {
 			return round, err
 		}
+		// A 404 means that the round is not decided yet, so keep waiting. Any other error is final.
 		if p, ok := errors.AsType[*Problem](err); err != nil && !(ok && p.Status == http.StatusNotFound) {
 			return round, err
 		}

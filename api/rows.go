@@ -113,6 +113,7 @@ func Describe(space *loop.Space, scenario loop.Scenario) Described {
 // over the sequence exactly once: a connection stays open until then.
 func (c *Client) Rows(ctx context.Context, name string, version int, from int64) (RowsHeader, iter.Seq2[Row, error], error) {
 	fail := func(err error) error { return fmt.Errorf("rows of %s@%d: %w", name, version, err) }
+	// Open the download now, to return its header.
 	var body *rowStream
 	var header RowsHeader
 	err := c.readResuming(ctx, func() (_ bool, err error) {
@@ -125,6 +126,7 @@ func (c *Client) Rows(ctx context.Context, name string, version int, from int64)
 	return header, func(yield func(Row, error) bool) {
 		next := from
 		err := c.readResuming(ctx, func() (progressed bool, err error) {
+			// The first attempt uses the download that is already open. Each later one opens another, from row next.
 			if body == nil {
 				var resumed RowsHeader
 				if body, resumed, err = c.openRows(ctx, name, version, next); err != nil {

@@ -20,13 +20,14 @@ func ReadScenario(space *loop.Space, described map[string]any) (s loop.Scenario,
 	reject := func(f int, remedy, problem string, args ...any) {
 		errs = append(errs, &loop.Error{Field: space.Factors[f].Name, Problem: fmt.Sprintf(problem, args...), Remedy: remedy})
 	}
-	known := 0
+	// Read the value of each factor by itself.
+	namedFactors := 0
 	for f := range space.Factors {
 		s.Codes[f] = loop.Unknown
 		factor := &space.Factors[f]
 		value, ok := described[factor.Name]
 		if ok {
-			known++
+			namedFactors++
 		}
 		if value == nil {
 			continue
@@ -41,7 +42,8 @@ func ReadScenario(space *loop.Space, described map[string]any) (s loop.Scenario,
 			reject(f, "a level's name, or null", "%v is not a level", quoted(value))
 		}
 	}
-	if known < len(described) {
+	// Any other keys are not factors. The errors are then sorted, because the order of a map varies.
+	if namedFactors < len(described) {
 		for name := range described {
 			if space.Factor(name) < 0 {
 				errs = append(errs, &loop.Error{Field: name, Problem: fmt.Sprintf("%q is not a factor of space %q", name, space.Name)})
@@ -49,7 +51,8 @@ func ReadScenario(space *loop.Space, described map[string]any) (s loop.Scenario,
 		}
 		slices.SortFunc(errs, func(a, b *loop.Error) int { return strings.Compare(a.Field, b.Field) })
 	}
-	// A parent factor precedes its children.
+	// Check the values against the conditions under which factors are present, and mark as absent those that their
+	// parent rules out. A parent factor precedes its children, so its code is final when they are checked.
 	for f, code := range s.Codes {
 		when := space.Factors[f].When
 		if when == nil {
@@ -76,7 +79,8 @@ func ReadScenario(space *loop.Space, described map[string]any) (s loop.Scenario,
 	return s, errs
 }
 
-// ReadLevel parses one value of a factor: a level name, a number for a numeric factor, "absent" or "unknown".
+// ReadLevel parses one value of a factor: a level name, a number for a numeric factor, "absent" or "unknown". For a
+// number, code is its bin and fraction is its position within that bin.
 func ReadLevel(factor *loop.Factor, value any) (code loop.Code, fraction uint32, ok bool) {
 	switch v := value.(type) {
 	case string:

@@ -113,6 +113,7 @@ func (s *Servers) Answered(server string) {
 		s.first = i
 		return
 	}
+	// If the list is full, evict the oldest discovered server.
 	if len(s.known) == len(s.configured)+maxDiscovered {
 		s.known = slices.Delete(s.known, len(s.configured), len(s.configured)+1)
 	}

@@ -138,15 +138,15 @@ func (c *Client) Simulate(ctx context.Context, campaign string, what Simulate) (
 
 // NewSimulation converts a simulation to its API form. price is the campaign's price, learned lists what the
 // evidence is about, and last is the candidate's last round.
-func NewSimulation(space *loop.Space, price loop.Price, m *loop.Simulation, learned []loop.Learned, last *loop.Round) (Simulation, error) {
+func NewSimulation(space *loop.Space, price loop.Price, simulation *loop.Simulation, learned []loop.Learned, last *loop.Round) (Simulation, error) {
 	out := Simulation{Currency: price.Currency, Rounds: []SimulatedRound{}, Boosts: []SimulatedReason{}, Decision: last.Notes}
-	for i := range m.Rounds {
-		out.Rounds = append(out.Rounds, newSimulatedRound(space, price, &m.Rounds[i], learned))
+	for i := range simulation.Rounds {
+		out.Rounds = append(out.Rounds, newSimulatedRound(space, price, &simulation.Rounds[i], learned))
 	}
 	out.Total = newSimulatedTotal(space, price,
-		m.Total(func(r *loop.SimulatedRound) *loop.Profile { return &r.Current }),
-		m.Total(func(r *loop.SimulatedRound) *loop.Profile { return &r.Candidate }))
-	to, from, ok, err := m.Pairs()
+		simulation.Total(func(r *loop.SimulatedRound) *loop.Profile { return &r.Current }),
+		simulation.Total(func(r *loop.SimulatedRound) *loop.Profile { return &r.Candidate }))
+	to, from, ok, err := simulation.Pairs()
 	if err != nil {
 		return Simulation{}, err
 	}
@@ -166,11 +166,13 @@ func newMove[T int | uint64 | float64](from, to T) Move { return Move{float64(fr
 func newSimulatedRound(space *loop.Space, price loop.Price, r *loop.SimulatedRound, learned []loop.Learned) SimulatedRound {
 	out := SimulatedRound{Round: r.Number, Step: r.Step, Beyond: r.Beyond, Yields: []SimulatedYield{},
 		SimulatedTotal: newSimulatedTotal(space, price, r.Current, r.Candidate)}
+	// If the candidate generates samples that the current policy never does, the KL divergence is infinite.
 	if r.Beyond == 0 {
 		out.KL = &r.KL
 	}
 	for _, y := range r.Yields {
 		yield := SimulatedYield{Rows: y.Rows, To: newYield(space, y.Candidate), From: newYield(space, y.Current), Difference: y.Above}
+		// y.From is the index of a learn_from entry.
 		if y.From < len(learned) {
 			l := &learned[y.From]
 			yield.ModelLine, yield.Task, yield.Metric = l.ModelLine, l.Task, l.Metric
@@ -203,6 +205,7 @@ func newYield(space *loop.Space, y *loop.Yield) *Yield {
 	return out
 }
 
+// newSimulatedTotal compares what the current policy (from) and the candidate (to) generate, and what it costs.
 func newSimulatedTotal(space *loop.Space, price loop.Price, from, to loop.Profile) SimulatedTotal {
 	out := SimulatedTotal{Samples: newMove(from.Samples, to.Samples), Base: newMove(from.Base, to.Base),
 		Effective: newMove(from.Effective, to.Effective), Slices: []SimulatedSlice{}, Levels: []SimulatedLevel{}}
@@ -214,6 +217,7 @@ func newSimulatedTotal(space *loop.Space, price loop.Price, from, to loop.Profil
 		}
 		seconds = &Move{from, to}
 		if price.Known() {
+			// Of takes milliseconds.
 			money = &Move{price.Of(1000 * from), price.Of(1000 * to)}
 		}
 		return seconds, money

@@ -68,7 +68,7 @@ func InSlice(space *loop.Space, slice loop.Slice) string {
 	return strings.Join(out, " AND ")
 }
 
-// levelNames returns the levels of a predicate as an SQL list.
+// levelNames returns the levels of a predicate as an SQL list. It includes their former names, which older rows have.
 func levelNames(f *loop.Factor, p loop.Predicate) string {
 	var names []string
 	for _, l := range f.Levels[p.Level : p.Last()+1] {
@@ -97,6 +97,7 @@ type JudgedBy struct {
 // Query selects the rows of the view SCHEMA.judged, or of SCHEMA.examined if Exam is set. It adds the column
 // _fixed, which maps factors to the levels fixed by the component that generated the evaluated sample.
 func (j *JudgedBy) Query() string {
+	// generatedBy is the campaign whose evaluation samples the outcomes refer to. An exam may be another campaign's.
 	view, generatedBy, where := "judged", j.Campaign.Name, j.Where
 	if j.Exam != "" {
 		view, where = "examined", OnEvalSet("eval_set", SQLText(j.Exam))+" AND "+where
@@ -106,6 +107,7 @@ func (j *JudgedBy) Query() string {
 	} else if j.AnySet {
 		view = "examined"
 	}
+	// o is the outcomes, and k is the evaluation samples with the levels that their components fix.
 	return fmt.Sprintf(`SELECT o.*, coalesce(k.fixed, MAP {}) AS _fixed FROM (
 	SELECT * FROM %[1]s.%[2]s WHERE campaign = %[4]s AND entry = %[5]d AND %[6]s
 ) o LEFT JOIN (
@@ -115,7 +117,8 @@ func (j *JudgedBy) Query() string {
 		SamplesByPlace(j.Schema, "campaign = "+SQLText(generatedBy)+" AND split = 'evaluation'"), OfSample("o", "k"))
 }
 
-// PlaceOf returns the SQL equivalent of [loop.Place.String] for a row of the table samples.
+// PlaceOf returns the SQL equivalent of [loop.Place.String] for a row of the table samples. A sample's place is its
+// round, component and index. It distinguishes samples that have the same bytes, and so the same digest.
 func PlaceOf(samples string) string {
 	return fmt.Sprintf(`concat('r', %s.round, '-c', %[1]s.component, '-i', %[1]s."index")`, samples)
 }
@@ -162,9 +165,11 @@ func StandsFor(space *loop.Space, slice loop.Slice, quotaBy string) string {
 	for _, p := range slice {
 		f := &space.Factors[p.Factor]
 		factors = append(factors, SQLText(f.Name))
+		// The predicate is a range of levels. If the component fixes this factor, it must allow the whole range.
 		if p.Run > 0 {
 			rangeConditions = append(rangeConditions, fmt.Sprintf(" AND coalesce(list_has_all(_fixed[%s], list_value%s), true)", SQLText(f.Name), levelNames(f, p)))
 		}
 	}
+	// Every factor that the component fixes must be one of factors.
 	return "list_has_all([" + strings.Join(factors, ", ") + "], map_keys(_fixed))" + strings.Join(rangeConditions, "")
 }

@@ -58,6 +58,7 @@ func (c *Client) Manifest(ctx context.Context, name string, version int) iter.Se
 				return false, err
 			}
 			defer resp.Body.Close()
+			// Every attempt downloads the manifest from its start, so skip the rows that were yielded already.
 			row := 0
 			for r, err := range DecodeManifest(resp.Body) {
 				if err != nil {
@@ -132,6 +133,7 @@ func DecodeManifest(r io.Reader) iter.Seq2[ManifestRow, error] {
 				yield(ManifestRow{}, fmt.Errorf("line %d: %w", n, decodeErr))
 				return
 			}
+			// Line 1 is the header, which is not yielded. err can only be io.EOF here, after a last line without a newline.
 			if n > 1 && !yield(row, nil) || err != nil {
 				return
 			}
@@ -226,6 +228,7 @@ func DecodeSamples(r io.Reader) iter.Seq2[Sample, error] {
 		entries := bufio.NewReaderSize(r, 1<<16)
 		var key string
 		var members []loop.Member
+		// flush yields the members read so far as one sample, and reports whether to continue.
 		flush := func() bool {
 			if len(members) == 0 {
 				return true
@@ -252,13 +255,14 @@ func DecodeSamples(r io.Reader) iter.Seq2[Sample, error] {
 				yield(Sample{}, fmt.Errorf("samples: %w", err))
 				return
 			}
-			k, ext, ok := strings.Cut(header.Name, ".")
+			entryKey, ext, ok := strings.Cut(header.Name, ".")
 			if !ok || header.Typeflag != tar.TypeReg || header.Size > loop.MaxSampleBytes {
 				yield(Sample{}, fmt.Errorf("samples: %q is not a member of a sample", header.Name))
 				return
 			}
-			// Samples from two campaigns may have the same key and be adjacent.
-			if len(members) > 0 && (k != key || ext <= members[len(members)-1].Ext) && !flush() {
+			// A new sample begins when the key changes. It also begins when the extensions stop ascending, because samples
+			// from two campaigns may have the same key and be adjacent.
+			if len(members) > 0 && (entryKey != key || ext <= members[len(members)-1].Ext) && !flush() {
 				return
 			}
 			content, err := readMember(entries, header.Size)
@@ -266,7 +270,7 @@ func DecodeSamples(r io.Reader) iter.Seq2[Sample, error] {
 				yield(Sample{}, &truncatedError{fmt.Errorf("samples: %q: %w", header.Name, err)})
 				return
 			}
-			key, members = k, append(members, loop.Member{Ext: ext, Bytes: content})
+			key, members = entryKey, append(members, loop.Member{Ext: ext, Bytes: content})
 		}
 	}
 }
@@ -276,6 +280,8 @@ const tarBlock = 512
 // nextHeader reads the header of a tar's next entry. It parses the plain USTAR headers that Hone writes, for which
 // archive/tar takes ten times as long, and leaves all others to that package.
 func nextHeader(r *bufio.Reader) (*tar.Header, error) {
+	// The fields of a USTAR header: name 0-99, size 124-135 (octal, then NUL), checksum 148-155 (octal), type 156, magic
+	// 257-262, and from 345 a prefix of long names. The checksum sums all bytes, counting its own eight as spaces.
 	if b, err := r.Peek(tarBlock); err == nil && b[156] == tar.TypeReg && string(b[257:263]) == "ustar\x00" && b[345] == 0 {
 		size, sizeErr := strconv.ParseUint(string(b[124:135]), 8, 63)
 		checksum, checksumErr := strconv.ParseUint(string(b[148:154]), 8, 63)
@@ -295,6 +301,7 @@ func readMember(r *bufio.Reader, size int64) ([]byte, error) {
 	content := make([]byte, size)
 	_, err := io.ReadFull(r, content)
 	if err == nil {
+		// The padding reaches to the next multiple of tarBlock.
 		_, err = r.Discard(int(-size & (tarBlock - 1)))
 	}
 	if errors.Is(err, io.EOF) {

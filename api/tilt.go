@@ -50,6 +50,8 @@ type Twin struct {
 
 const maxTiltedLevels = 200
 
+// newTilt converts a round's tilt to its API form, or returns nil if it has none. A stratum is a level of the factor
+// By, within which the other factors are tilted.
 func newTilt(space *loop.Space, round *loop.Round) *Tilt {
 	t := round.Tilt
 	if t == nil {
@@ -62,12 +64,15 @@ func newTilt(space *loop.Space, round *loop.Round) *Tilt {
 	}
 	out.Sentence = fmt.Sprintf("%d sample scores of %s tilt the base%s. The factors explain %.0f%% of the variance of their ranks, and pass the permutation test.",
 		t.Scores, strings.Join(t.Models, ", "), within, 100*t.Explained)
+	// By factor and level: the mean rank of the scores, and the tilted share in the whole base.
 	ranks, overall := make([][]float64, len(space.Factors)), make([][]float64, len(space.Factors))
 	for _, f := range t.Factors {
 		ranks[f.Factor] = f.Ranks
 	}
 	var distances []float64  // of each entry of Within from the whole base
 	entryOf := map[int]int{} // the index into Within of each stratum
+	// The entries for the whole base have a negative Stratum, and go to Levels. Of each stratum's entries, Within keeps
+	// the one whose share exceeds that in the whole base by most.
 	for _, l := range t.Levels(space, round.Base) {
 		level := TiltedLevel{Factor: space.Factors[l.Factor].Name, Level: space.Factors[l.Factor].Levels[l.Level].Name, From: l.From, To: l.To}
 		if l.Stratum < 0 {
@@ -84,6 +89,7 @@ func newTilt(space *loop.Space, round *loop.Round) *Tilt {
 		}
 	}
 	out.Within = out.Within[:min(len(out.Within), maxTiltedLevels)]
+	// Keep the levels that change most in either direction, then order them from the largest rise to the largest fall.
 	slices.SortStableFunc(out.Levels, func(a, b TiltedLevel) int { return cmp.Compare(math.Abs(b.To-b.From), math.Abs(a.To-a.From)) })
 	out.Levels = out.Levels[:min(len(out.Levels), maxTiltedLevels)]
 	slices.SortStableFunc(out.Levels, func(a, b TiltedLevel) int { return cmp.Compare(b.To-b.From, a.To-a.From) })

@@ -97,8 +97,10 @@ func ParseToken(text string) (Token, error) {
 	return Token{}, &loop.Error{Field: "token", Problem: "the token is truncated or mistyped", Remedy: "copy the whole line that hone token create printed"}
 }
 
+// decodeToken parses the binary form that [Token.Encode] describes.
 func decodeToken(b []byte) (t Token, ok bool) {
 	end := len(b) - crc32.Size
+	// The flags byte and the secret must fit, the checksum must match, and read-only is the only flag.
 	if end < 1+len(t.Secret) || crc32.ChecksumIEEE(b[:end]) != binary.BigEndian.Uint32(b[end:]) || b[0] > 1 {
 		return t, false
 	}

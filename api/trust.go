@@ -46,6 +46,7 @@ func (e *TrustError) Error() string { return e.Reason }
 // host names: a cluster's CA certifies only its nodes, so they may be reached by any address (C34).
 func VerifyPinned(chain []*x509.Certificate, pins []CAPin, now time.Time) error {
 	i := slices.IndexFunc(chain, func(c *x509.Certificate) bool { return slices.Contains(pins, PinOf(c)) })
+	// chain[0] is the server's own certificate, so the CA must come after it.
 	if i < 1 {
 		return &TrustError{fmt.Sprintf("the server's certificate is not from the CA that the token pins (%s): the token is for another cluster, the cluster has a new CA, or a proxy terminates TLS", pins[0])}
 	}
@@ -77,6 +78,7 @@ func explainCertificate(err error) error {
 // from one of the system's CAs, as a proxy has.
 func NewWithToken(servers, token string) *Client {
 	t, err := ParseToken(token)
+	// A token that is not Hone's is meant for a proxy, and is sent as it is. A damaged Hone token is an error.
 	if err != nil {
 		c := New(servers)
 		if c.Token = token; IsToken(token) {
@@ -92,6 +94,8 @@ func NewWithToken(servers, token string) *Client {
 	}
 	c := New(strings.Join(list, ","))
 	c.Token = token
+	// Of the servers that the token does not list, those with https may have a public certificate. Plain http is
+	// allowed only on loopback.
 	var public []string
 	for _, server := range c.Servers.configured {
 		u, err := url.Parse(server)

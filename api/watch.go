@@ -32,7 +32,8 @@ func (c *Client) WatchCampaign(ctx context.Context, name string) iter.Seq2[Campa
 					yield(Campaign{}, fmt.Errorf("watch %s: %w", name, err))
 					return
 				}
-				// A new stream starts with the current status, which may have been yielded already.
+				// A new stream starts with the current status, which may have been yielded already, so yield only changes.
+				// Stop if the consumer does, or the campaign has ended.
 				if !reflect.DeepEqual(campaign, last) && !yield(campaign, nil) || campaign.Ended() {
 					resp.Body.Close()
 					return
