@@ -6,7 +6,9 @@ import (
 	"iter"
 )
 
-// Audit is the result of a membership-inference audit of a dataset version (C31). It holds only aggregates.
+// Audit is the result of a membership-inference audit of a dataset version (C31). The audit measures how well an
+// attacker who has the samples can tell the records that the generator was trained on (members) from others. It holds
+// only aggregates.
 type Audit struct {
 	Protected  string  `json:"protected" cbor:"1,keyasint" example:"patients@1" doc:"The records that the generator was trained on"`
 	Holdout    string  `json:"holdout" cbor:"2,keyasint" example:"holdout@1" doc:"Records of the same population that it was not trained on"`
@@ -20,7 +22,8 @@ type Audit struct {
 	Bound      float64 `json:"max_tpr,omitempty" cbor:"10,keyasint,omitempty" doc:"The bound on the upper limit that the campaign required, if any"`
 }
 
-// Exceeded reports whether the audit forbids publishing the version.
+// Exceeded reports whether the audit forbids publishing the version: there is a bound, and the upper limit is above it
+// or is NaN.
 func (a *Audit) Exceeded() bool { return a != nil && a.Bound > 0 && !(a.Upper <= a.Bound) }
 
 // Describe summarises the audit of a version with that many samples. It is empty for a nil audit.

@@ -80,6 +80,7 @@ func ParseDeadline(text string) (Deadline, error) {
 		}
 		return Deadline{At: at.UnixMicro()}, nil
 	}
+	// Recognise a timestamp without a time zone, only to give a better error.
 	for _, layout := range []string{"2006-01-02T15:04:05", "2006-01-02T15:04", "2006-01-02 15:04:05", "2006-01-02 15:04", time.DateOnly} {
 		if at, err := time.Parse(layout, text); err == nil {
 			problem := "%q has no time zone"
@@ -107,6 +108,7 @@ func ParseSpan(text string) (time.Duration, error) {
 	if !found {
 		return time.ParseDuration(text)
 	}
+	// Twelve bits allow 4,095 days, which is more than MaxWithin and cannot overflow a Duration.
 	n, err := strconv.ParseUint(days, 10, 12)
 	if err != nil {
 		return 0, fmt.Errorf("days: %w", err)

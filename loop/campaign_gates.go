@@ -14,7 +14,9 @@ import (
 	"hone/loop/internal/invalid"
 )
 
-// DefaultFalseRejections is the default false-rejection budget of a campaign (C30).
+// DefaultFalseRejections is the default false-rejection budget of a campaign: the share of valid samples that its
+// calibrated gates may reject together (C30). A calibrated gate takes its thresholds from the scores of reference
+// samples that are known to be valid.
 const DefaultFalseRejections = 0.001
 
 // AlignmentGate names the gate whose parameter reference a campaign's report compares each round with.
@@ -23,7 +25,8 @@ const AlignmentGate = "alignment"
 // LikenessGate names the gate that holds real images for [Campaign.TiltBy].
 const LikenessGate = "likeness"
 
-// CanTilt reports whether gates include the one that the campaign's TiltBy needs, if it needs one.
+// CanTilt reports whether gates include the one that the campaign's TiltBy needs, if it needs one. TiltBy is
+// GATE.SCORE, -GATE.SCORE or LikenessGate.
 func (c *Campaign) CanTilt(gates []string) bool {
 	return c.TiltBy == "" || slices.ContainsFunc(gates, func(gate string) bool {
 		score, ok := strings.CutPrefix(strings.TrimPrefix(c.TiltBy, "-"), gate+".")

@@ -29,6 +29,7 @@ func (c *Campaign) growth() float64 {
 	if c.FirstSamples == 0 {
 		return 1
 	}
+	// The rounds must sum to this multiple of the first.
 	multiple := float64(c.Samples) / float64(c.FirstSamples)
 	low, high := 1.0, max(1, multiple)
 	for range 64 {
@@ -52,6 +53,7 @@ func nextSamples(remaining uint64, rounds int, growth float64) uint64 {
 	if growth <= 1 {
 		return even
 	}
+	// The next round is the first term of a geometric series that sums to remaining.
 	first := math.Round(float64(remaining) / geometricSum(growth, rounds, math.MaxFloat64))
 	return min(even, max(1, uint64(first)))
 }

@@ -51,7 +51,8 @@ func (p *Price) Of(millis float64) float64 { return millis / millisPerHour * p.G
 // Buys returns the hours of generator time that an amount pays for.
 func (p *Price) Buys(money float64) float64 { return statistics.Ratio(money, p.GPUHour) }
 
-// Amount formats an amount of money: "12.50 EUR", "0.0042".
+// Amount formats an amount of money: "12.50 EUR", "0.0042". An amount below 1 gets two significant digits, in at most
+// nine decimals.
 func (p *Price) Amount(money float64) string {
 	digits := 2
 	if size := math.Abs(money); size > 0 && size < 1 {
@@ -115,18 +116,24 @@ func (c *Campaign) Afford(progress *Progress, wanted Extent) (samples uint64, ro
 	if c.Money == 0 || roundsLeft < 1 || !(sampleCost > 0) {
 		return c.Samples, c.Rounds, ""
 	}
+	// affordable is how many more samples, of training and evaluation together, the remaining money buys. minPerRound is
+	// the fewest training samples that make a round worthwhile: as many as its evaluation samples, unless the user
+	// requested smaller rounds.
 	affordable := max(0, (c.Money-progress.Money)/sampleCost)
 	minPerRound := max(1, min(float64(c.Evaluation.Samples()), requested/float64(roundsLeft)))
 	spent := c.Price.Amount(progress.Money) + " of " + c.Price.Amount(c.Money) + " are spent"
+	// Drop rounds until what their evaluation samples leave is enough for their training samples. A single round needs
+	// only one.
 	for ; roundsLeft > 0; roundsLeft-- {
-		train := math.Floor(affordable - float64(roundsLeft)*float64(c.Evaluation.Samples()))
+		trainingSamples := math.Floor(affordable - float64(roundsLeft)*float64(c.Evaluation.Samples()))
 		switch {
-		case train < 1, roundsLeft > 1 && train < float64(roundsLeft)*minPerRound:
+		case trainingSamples < 1, roundsLeft > 1 && trainingSamples < float64(roundsLeft)*minPerRound:
 			continue
 		case !c.ByMoney:
-			train = min(train, requested)
+			trainingSamples = min(trainingSamples, requested)
 		}
-		samples, rounds = decided+uint64(min(train, float64(MaxQuota-1-min(decided, MaxQuota-1)))), progress.Round+roundsLeft
+		// The total must stay below MaxQuota.
+		samples, rounds = decided+uint64(min(trainingSamples, float64(MaxQuota-1-min(decided, MaxQuota-1)))), progress.Round+roundsLeft
 		// Costs vary from round to round. A change of less than 1% of the remaining samples is ignored, except for the
 		// last round.
 		change := math.Abs(float64(samples) - float64(c.Samples))
@@ -153,6 +160,7 @@ func (c *Campaign) Pays(progress *Progress) (samples uint64, ok bool) {
 		return 0, false
 	}
 	evaluation := max(0, float64(c.Rounds)*float64(c.Evaluation.Samples())-float64(progress.Evaluation))
+	// The remaining money, divided by the cost per sample so far, less the outstanding evaluation samples.
 	affordable := (c.Money-progress.Money)/progress.Money*float64(progress.Samples+progress.Evaluation) - evaluation
 	return uint64(min(max(0, affordable), float64(MaxQuota))), true
 }

@@ -61,6 +61,7 @@ func (c Choices) Validate() error {
 		if len(c[name]) > maxChoices {
 			return invalid.Errorf("settings."+name, "%d values to choose from; at most %d are allowed", len(c[name]), maxChoices)
 		}
+		// The empty value has the name checked even if the setting lists no values.
 		for _, value := range append([]string{""}, c[name]...) {
 			if err := checkSetting("settings."+name, name, value); err != nil {
 				return err

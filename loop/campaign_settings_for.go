@@ -24,6 +24,7 @@ type SettingsRules []SettingsRule
 
 const maxSettingsRules = 32
 
+// appliesTo reports whether the rule's split includes the domain. The split evaluation includes probes.
 func (r *SettingsRule) appliesTo(domain Domain) bool {
 	return r.Split == "" || (r.Split == Train.String()) == (domain == Train)
 }
@@ -49,6 +50,8 @@ func (rules SettingsRules) Within(base Settings, c *Component) Settings {
 	}
 	fixed := c.Fixed()
 	return rules.summarise(base, func(r *SettingsRule) (some, all bool) {
+		// The rule covers none of the component's samples if, for some factor, their ranges of levels do not overlap. It
+		// covers all of them if the component's fixed levels lie within its slice.
 		disjoint := slices.ContainsFunc(r.Slice, func(p Predicate) bool {
 			q := fixed.Of(p.Factor)
 			return q != nil && (q.Last() < p.Level || p.Last() < q.Level)
@@ -65,7 +68,8 @@ func (rules SettingsRules) Overall(base Settings) Settings {
 	return rules.summarise(base, func(*SettingsRule) (some, all bool) { return true, false })
 }
 
-// summarise applies the rules that cover all samples, and adds the values of those that cover only some.
+// summarise applies the rules that cover all samples, and adds the values of those that cover only some, after a "|".
+// covers reports which is the case; its result all counts only if some is true.
 func (rules SettingsRules) summarise(base Settings, covers func(*SettingsRule) (some, all bool)) Settings {
 	out := Settings{}
 	maps.Copy(out, base)

@@ -168,6 +168,8 @@ func (c *Campaign) Reached(s *Space, progress Progress) (int, string) {
 	return -1, ""
 }
 
+// stopReason explains why the condition holds, or returns "" if it does not. i is the condition's index in the
+// campaign. The methods of the same name below follow the same convention.
 func (u *Until) stopReason(i int, s *Space, price *Price, progress *Progress) string {
 	switch {
 	case u.Failure != nil:
@@ -211,7 +213,8 @@ func (g *UntilGain) stopReason(price *Price, progress *Progress) string {
 	extraSamples := g.Samples
 	investment := fmt.Sprintf("%d samples more", extraSamples)
 	if g.Samples == 0 {
-		// The cost of evaluation is part of what a training sample costs.
+		// The investment is generator time or money. Convert it to training samples at their cost so far, which includes
+		// the cost of evaluation.
 		planned, spent := g.GPUHours*millisPerHour, progress.Millis
 		if g.Money > 0 {
 			planned, spent = g.Money, progress.Money
@@ -224,6 +227,7 @@ func (g *UntilGain) stopReason(price *Price, progress *Progress) string {
 			investment = fmt.Sprintf("%s more (%d samples)", price.Amount(g.Money), extraSamples)
 		}
 	}
+	// The condition holds only if every model line's learning curve can be fitted, and promises too small a gain.
 	maxGain := 0.0
 	for _, line := range progress.Lines {
 		points := make([]CurvePoint, len(line.Versions))
@@ -244,6 +248,7 @@ func (p *UntilPlateau) stopReason(progress *Progress) string {
 	for _, line := range progress.Lines {
 		// A version without evidence cannot be the best one.
 		versions := slices.DeleteFunc(slices.Clone(line.Versions), func(v VersionProgress) bool { return v.Effective <= 0 })
+		// Compare each of the newest p.Versions with the best of the versions before them, of which there must be one.
 		cut := len(versions) - p.Versions
 		if cut < 1 {
 			return ""

@@ -1,6 +1,6 @@
 package loop
 
-// PartKind is the type of the rows in a part.
+// PartKind is the type of the rows in a part, which is a Parquet file in the lake.
 type PartKind string
 
 // The kinds of part.

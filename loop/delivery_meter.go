@@ -2,9 +2,9 @@ package loop
 
 import "hone/loop/internal/invalid"
 
-// Meter is what one worker process has spent on one campaign since it started, including the units that failed. It is
-// a monotonic counter, and the coordinator counts only the highest reading. So a reading may be sent any number of
-// times, to any leader, and a later reading makes up for a lost one (C14).
+// Meter is what one worker process has spent on one campaign since it started, including the units that failed. Its
+// numbers only grow, and a reading is their value at some moment. The coordinator counts only the highest reading. So a
+// reading may be sent any number of times, to any leader, and a later reading makes up for a lost one (C14).
 type Meter struct {
 	// Process is the [Worker.Process] that did the work. A later process may deliver its units.
 	Process  string `json:"process"`

@@ -55,6 +55,7 @@ func (p *Paces) Add(generator string, settings Settings, samples int, millis, lo
 	updated := Pace{Generator: generator, Settings: settings, Samples: samples, Millis: max(millis, 1), Loading: loading}
 	if i := slices.IndexFunc(*p, func(old Pace) bool { return old.Generator == generator && maps.Equal(old.Settings, settings) }); i >= 0 {
 		old := (*p)[i]
+		// Carry over all but 1/paceWindow of the old samples, rounded up, at their mean duration.
 		carriedSamples := (old.Samples*(paceWindow-1) + paceWindow - 1) / paceWindow
 		updated.Samples += carriedSamples
 		updated.Millis += int64(old.Each() * float64(carriedSamples))

@@ -23,6 +23,10 @@
 // An objective is one entry of a campaign's learn_from list: a model line's performance
 // on a task, by a metric ([LearnFrom], [Learned]).
 //
+// The catalogue is the replicated list of changes to the stored rows ([Change]), and a sequence is a position in it. A
+// view is a node's SQL tables, built by applying the changes in order. docs/glossary.md defines the other terms, and
+// docs/rules.md the numbered rules, such as C30.
+//
 // # Subpackages
 //
 // The algorithms are in four subpackages. Each imports only those listed before it:
@@ -55,7 +59,9 @@
 //   - outcome: evaluation results, observations and scores, and their columns
 //   - catalogue: the change log of the lake's parts, and their row types
 //   - delivery: reports from workers and gates about generated samples
-//   - machine: worker holds and GPU readings
+//   - asset: the inputs of generators, such as 3D models
+//   - review: reviewers' verdicts on samples, and the queries behind the review queue
+//   - machine: worker holds (cordoning) and GPU readings
 //   - record: campaigns, datasets, models and policies as rows for SQL
 //   - promise: campaign deadlines and ETAs
 //   - errors: sentinel errors and validation errors

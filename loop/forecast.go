@@ -85,6 +85,9 @@ func Extrapolate(points []CurvePoint, extraSamples uint64) Forecast {
 	}
 	f.Enough = true
 	curve.fit()
+	// The functions below take the parameters of one curve: the current rate r, the floor as a fraction of r, and the
+	// exponent b. gain is how much that curve falls over more samples: the part of r above the floor, times
+	// 1 - (new total / current total)^-b.
 	f.Now = curve.credibleInterval(func(r, _, _ float64) float64 { return r })
 	gain := func(samples uint64) func(r, floor, b float64) float64 {
 		ratio := math.Log((curve.last + 1 + float64(samples)) / (curve.last + 1))
@@ -99,6 +102,7 @@ func Extrapolate(points []CurvePoint, extraSamples uint64) Forecast {
 	probPays := curve.probability(func(r, floor, b float64) bool {
 		return bestGain(r, floor, b) >= max(minAbsoluteGain, minRelativeGain*r)
 	})
+	// first is the curve's failure rate at the oldest version.
 	probUnlearnable := curve.probability(func(r, floor, b float64) bool {
 		first := min(1, r*(floor+(1-floor)*math.Exp(-b*curve.x[0])))
 		return r >= unlearnableRate && first-r < unlearnableFall*first

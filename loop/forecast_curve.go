@@ -23,10 +23,11 @@ const (
 // curve is the Bayesian fit of one learning curve, on the grid that [Extrapolate] describes. Each cell of the grid has
 // three parameters: the current failure rate r, the floor as a fraction of r, and the exponent b.
 type curve struct {
-	// x is log((n+1)/(N+1)) of each version, where N is the number of samples of the
-	// latest. successes and failures are effective rows.
+	// x is log((n+1)/(N+1)) of each version, where n is its number of samples and N that of the latest. successes and
+	// failures are effective rows. A cell predicts the failure rate r·(floor + (1-floor)·exp(-b·x)) for a version.
 	x, failures, successes []float64
-	first, last            float64
+	// first and last are the smallest and the largest number of samples.
+	first, last float64
 	// low and high bound θ to the range in which the posterior has mass.
 	low, high float64
 	// weight is the posterior of each cell of the grid; it sums to 1.
@@ -42,6 +43,7 @@ func newCurve(points []CurvePoint) *curve {
 		if p.Rows <= 0 || p.Failures < 0 || p.Failures > p.Rows {
 			continue
 		}
+		// Rows of one group are not independent, so the effective number of rows is the number of groups.
 		effective := float64(min(max(p.Groups, 1), p.Rows))
 		rate := float64(p.Failures) / float64(p.Rows)
 		samples = append(samples, float64(p.Samples))
@@ -60,6 +62,7 @@ func newCurve(points []CurvePoint) *curve {
 	if c.last+1 < 1.5*(c.first+1) {
 		return nil
 	}
+	// Down-weight the older versions.
 	weight := 1.0
 	for j := range slices.Backward(samples) {
 		c.failures[j] *= weight
@@ -83,6 +86,7 @@ func (c *curve) rates() (rates [gridRates]float64) {
 func (c *curve) cells(f func(i int, r, floor, b, prior float64)) {
 	rates, i := c.rates(), 0
 	for e := range gridExponents {
+		// b is log-uniform from .05 to 2. The floors are evenly spaced below 1, and the last is 1: the flat curve.
 		b := .05 * math.Pow(40, (float64(e)+.5)/gridExponents)
 		for l := range gridFloors {
 			floor, prior := (float64(l)+.5)/(gridFloors-1), (1-flatPrior)/(gridFloors-1)
@@ -109,6 +113,8 @@ func (c *curve) fit() {
 			marginal[i%gridRates] += w
 			peak = max(peak, marginal[i%gridRates])
 		}
+		// Find the range of rates with mass. If it and a margin of one step on each side span half of the axis, the
+		// resolution is good enough. Otherwise zoom in on it.
 		first, last := gridRates, 0
 		for t, w := range marginal {
 			if w > negligible*peak {
@@ -127,6 +133,8 @@ func (c *curve) fit() {
 // computePosterior computes the posterior on the current grid.
 func (c *curve) computePosterior() {
 	c.weight = make([]float64, gridExponents*gridFloors*gridRates)
+	// First pass: store each cell's log-likelihood in weight, and take χ² at the best cell. powers holds exp(-b·x) of
+	// each version, and is recomputed only when b changes.
 	powers := make([]float64, len(c.x))
 	lastExponent, maxLogLikelihood, chi := math.NaN(), math.Inf(-1), 0.0
 	c.cells(func(i int, r, floor, b, _ float64) {
@@ -148,6 +156,7 @@ func (c *curve) computePosterior() {
 	// Estimate the overdispersion. Three parameters were fitted. One extra degree of freedom at the binomial
 	// value stabilises the estimate when there are as few as four versions.
 	dispersion := max(1, (chi+1)/(max(0, float64(len(c.x)-3))+1))
+	// Second pass: turn the log-likelihoods, tempered by the dispersion, into the posterior.
 	total := 0.0
 	c.cells(func(i int, _, _, _, prior float64) {
 		c.weight[i] = prior * math.Exp((c.weight[i]-maxLogLikelihood)/dispersion)

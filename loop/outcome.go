@@ -190,8 +190,8 @@ var OutcomeColumns = []OutcomeColumn{
 		Doc: "When the server accepted the row."},
 }
 
-// Yields reports whether a space may use the column's name for a factor, metric or derived label. In such a
-// space, rows cannot set the column, and tables expose it under another name.
+// Yields reports whether the column gives up its name to a space's factor, metric or derived label of the same name. In
+// such a space, rows cannot set the column, and tables expose it under another name.
 func (c *OutcomeColumn) Yields() bool { return !space.ReservedColumns[c.Name] }
 
 // PartName returns the column's name in parts, which cannot collide with any name in a space.

@@ -37,6 +37,7 @@ func ContentDigest(members []Member) Digest {
 // InputMembers returns the members that are a model's input: those named image.*, else all but labels and .txt files,
 // else the .txt files. It returns nil if there are none.
 func InputMembers(members []Member) (inputs []Member) {
+	// Keep the members of the highest rank. Starting at 1 leaves out those of rank 0.
 	best := 1
 	for _, m := range members {
 		switch rank := inputRank(m); {

@@ -25,7 +25,7 @@ func (v ReviewVerdict) Validate() error {
 	return nil
 }
 
-// ParseKey is the inverse of [Name.Key].
+// ParseKey is the inverse of [Name.Key]. It tries each domain, and accepts only a key that formats back to itself.
 func ParseKey(key string) (Name, error) {
 	var n Name
 	var initial rune
@@ -50,14 +50,15 @@ type ReviewQuery struct {
 	Flags  []ReviewFlag
 	// Rejected selects the rejected attempts whose bytes were kept.
 	Rejected bool
-	// Only says that the caller needs no more than the rows at Places, and their positions in the order of each flag. A
-	// view may then omit other rejected attempts, the flags that none of those rows has, and flagged samples that follow
-	// them.
+	// Only says that the caller needs just the rows at Places, and the position of each in the order of every flag. A
+	// view may then omit the other rejected attempts, the flags that none of those rows has, and the flagged samples
+	// that come after those rows.
 	Only bool
 }
 
-// ReviewFlag selects committed samples whose score Score is 1. In each stratum it takes the first by round, index,
-// split and component: an order that depends neither on scores nor on timing.
+// ReviewFlag selects committed samples that a gate has flagged for review, by giving them the value 1 for the score
+// named Score. In each stratum (combination of the levels of By) it takes the first by round, index, split and
+// component: an order that depends neither on scores nor on timing.
 type ReviewFlag struct {
 	// Score is GATE.NAME.
 	Score string

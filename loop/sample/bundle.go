@@ -134,6 +134,7 @@ func readHeader(b []byte, offset int) (name string, size int, err *invalid.Error
 			WithRemedy("a sample's bytes end with its last member")
 	}
 	name, _, _ = strings.Cut(string(block[:100]), "\x00")
+	// Byte 156 is the entry's type, and bytes 124 to 134 are its size.
 	switch kind := block[156]; kind {
 	case '0':
 	case '1', '2':
@@ -162,6 +163,8 @@ func readHeader(b []byte, offset int) (name string, size int, err *invalid.Error
 // appendHeader appends a USTAR header block. It avoids archive/tar because packs are content-addressed, so
 // their keys depend on every header byte.
 func appendHeader(dst []byte, name string, size int) []byte {
+	// The fields by offset: 0 name, 100 mode, 108 owner, 116 group, 124 size, 136 time, 148 checksum, 156 type,
+	// 257 magic and version, 329 and 337 device numbers.
 	var h [tarBlock]byte
 	copy(h[0:100], name)
 	copy(h[100:], "0000644\x00")

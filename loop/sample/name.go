@@ -112,6 +112,7 @@ func ParseUnit(id string) (Unit, error) {
 		return fail()
 	}
 	u := Unit{Campaign: id[:dot]}
+	// The rest must have exactly five parts: round, the domain's initial and the component, attempt, first and count.
 	var parts [5]string
 	rest := id[dot+1:]
 	for i := range parts {

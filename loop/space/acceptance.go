@@ -128,17 +128,18 @@ type acceptanceSum struct {
 	space *Space
 	group *constraintGroup
 	// masses[i][r][c] is the mass that row r of the group's i-th factor puts on equivalence class c of its
-	// levels (see constraintGroup.class).
+	// levels (see constraintGroup.levelClass).
 	masses [][][]float64
-	codes  []Code
+	// codes is the combination so far. Factors that the enumeration has not reached are Unknown.
+	codes []Code
 	// memo[i] memoizes sums over the factors from i on, keyed by all the state that they depend on. A sum is
 	// bit-identical whichever combination computes it first.
 	memo []map[string]float64
 	work *int
-	// class is the current hidden class. variants caches the sum for each of the group's variants, -1 if it
-	// has not been computed.
-	class    int
-	variants []float64
+	// hiddenClass is the class that the sum is conditional on. variants caches the sum for each of the group's
+	// variants (sets of hidden classes with equal distributions), -1 if it has not been computed.
+	hiddenClass int
+	variants    []float64
 }
 
 func newAcceptanceSum(s *Space, g *constraintGroup, marginals []Marginal, work *int) *acceptanceSum {
@@ -149,7 +150,7 @@ func newAcceptanceSum(s *Space, g *constraintGroup, marginals []Marginal, work *
 		a.masses[i] = make([][]float64, len(marginals[f])/levels)
 		for r := range a.masses[i] {
 			row, sums := MarginalRow(marginals[f], r, levels), make([]uint64, len(g.reps[i]))
-			for l, c := range g.class[i] {
+			for l, c := range g.levelClass[i] {
 				sums[c] += LevelMass(row, l)
 			}
 			a.masses[i][r] = lists.Map(sums, func(sum uint64) float64 { return float64(sum) / Whole })
@@ -181,7 +182,7 @@ func (a *acceptanceSum) givenClass(class int) float64 {
 	}
 	v := a.group.variant[class]
 	if a.variants[v] < 0 {
-		a.class = a.group.variantReps[v]
+		a.hiddenClass = a.group.variantReps[v]
 		for _, memo := range a.memo {
 			clear(memo)
 		}
@@ -232,7 +233,7 @@ func (a *acceptanceSum) row(depth int) []float64 {
 	}
 	given := a.space.Factors[f].Given
 	if given.Factor == Hidden {
-		return rows[given.Of[a.class]]
+		return rows[given.Of[a.hiddenClass]]
 	}
 	return rows[given.Of[a.codes[given.Factor]]]
 }
@@ -262,7 +263,7 @@ func (a *acceptanceSum) evaluateLive(depth int) (state []byte, overall constrain
 		case violated:
 			return nil, violated
 		case undecided:
-			// The constraint is undecided. The key needs to record only whether Then is already violated.
+			// For an undecided constraint, the key needs to record only whether Then is already violated.
 			overall = undecided
 			if c.consequent(a.codes) == violated {
 				result = violated
@@ -292,6 +293,7 @@ func (s *Space) validateFeasible() error {
 // checkAcceptance is validateFeasible without the diagnosis of pins.
 func (s *Space) checkAcceptance() error {
 	x := NewFeasibility(s)
+	// A floor of 1 gives the uniform distribution, in which every scenario has some mass.
 	uniform, err := x.Acceptance(BaseMarginals(s, 1))
 	if err != nil {
 		return err

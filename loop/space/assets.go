@@ -23,9 +23,11 @@ const (
 
 // AssetQuery makes a categorical factor draw one asset for each sample.
 //
-// The assets are divided into cells, one for each combination of the factor's level and the levels of the matched
-// factors. A scenario selects the cell, and its fraction an asset in the cell, as it selects a value in a numeric bin.
-// Decisions see only levels, so their cost does not depend on the number of assets.
+// A server freezes the query by running it once, and storing the resulting list of assets with the space's version.
+// A slot is a position in that list. The assets are divided into cells, which are ranges of slots: one for each
+// combination of the factor's level and the levels of the matched factors. A scenario selects the cell, and its
+// fraction an asset in the cell, as it selects a value in a numeric bin. Decisions see only levels, so their cost does
+// not depend on the number of assets.
 type AssetQuery struct {
 	// Where is an SQL condition on the table assets.
 	Where string       `json:"where"`
@@ -71,6 +73,7 @@ func (s *Space) AssetSlots(x Scenario, attempt int) (slots []AssetSlot) {
 		if cell < 0 || q.Cells[cell] == q.Cells[cell+1] {
 			continue
 		}
+		// Scale the 32-bit fraction to the cell's n assets, and advance by one for each attempt.
 		n := uint64(q.Cells[cell+1] - q.Cells[cell])
 		offset := (uint64(x.Fractions[f])*n>>32 + uint64(attempt)) % n
 		slots = append(slots, AssetSlot{f, int(q.Cells[cell]) + int(offset)})
@@ -83,6 +86,7 @@ func (s *Space) AssetCell(f int, codes []Code) int {
 	if !codes[f].IsLevel() {
 		return -1
 	}
+	// The cell's number has the levels as its digits, in mixed radix, with f's own level first.
 	cell := int(codes[f])
 	for _, m := range s.Factors[f].Assets.Match {
 		if !codes[m.Factor].IsLevel() {
@@ -118,6 +122,7 @@ func (s *Space) EmptyAssetCell(f int) (Slice, error) {
 		if q.Cells[cell] < q.Cells[cell+1] {
 			continue
 		}
+		// Decode the levels from the cell's number, reversing AssetCell.
 		var slice Slice
 		rest := cell
 		for _, m := range slices.Backward(q.Match) {
@@ -181,6 +186,7 @@ func (s *Space) validateAssets(i int, field string) error {
 	if cells > MaxCells {
 		return invalid.Errorf(field+".match", "the levels of factor %q and those it matches have more than %d combinations", f.Name, MaxCells)
 	}
+	// Frozen cells must be ascending bounds, one more than there are cells, that end within the list.
 	if q.Cells != nil && (len(q.Cells) != cells+1 || !slices.IsSorted(q.Cells) || s.Assets == nil || int64(q.Cells[cells]) > s.Assets.Rows) {
 		return invalid.Errorf(field, "the cells of factor %q do not fit the list of assets", f.Name)
 	}

@@ -24,6 +24,7 @@ func (s *Space) Census() (Census, error) {
 	if c.Target, err = x.Acceptance(target); err != nil {
 		return Census{}, err
 	}
+	// A floor of 1 gives the uniform distribution.
 	if c.Uniform, err = x.Acceptance(BaseMarginals(s, 1)); err != nil {
 		return Census{}, err
 	}
@@ -51,6 +52,7 @@ func (s *Space) Census() (Census, error) {
 			}
 		}
 	}
+	// A constraint is idle if, taken alone, it accepts every draw from the target.
 	for i := range s.Constraints {
 		single := *s
 		single.Constraints = s.Constraints[i : i+1]

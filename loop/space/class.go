@@ -7,16 +7,20 @@ import (
 	"hone/internal/lists"
 )
 
-// classDependence indexes how a space's factors depend on its hidden class. It is derived from the space
-// alone.
+// classDependence indexes how a space's factors depend on its hidden class. It is derived from the space alone.
+//
+// Think of a table with a line for each class and a column for each dependent factor. An entry is the row of the
+// factor's Given that the class uses, and a prefix is the first few entries of a line. A scenario's density in a class
+// is a product along its line, so classes that share a prefix share that part of the product.
 type classDependence struct {
 	// factors lists the class-dependent factors, ascending. dependent[f] reports whether factor f is one of them.
 	factors   []int
 	dependent []bool
-	// classes is sorted by the rows that each class uses, so that neighbours share long prefixes, whose product a density
-	// computes only once. rows holds each factor's row index, class by class in that order. sharedPrefix[i] is the length
-	// of the prefix that class i shares with class i-1. nextDistinct holds, for each class and factor, the position of the
-	// next class whose prefix up to that factor differs.
+	// classes lists the classes in the lexicographic order of their lines, so that neighbours share long prefixes.
+	// rows is the table in that order, line after line.
+	//
+	// sharedPrefix[i] is the length of the prefix that line i shares with line i-1. nextDistinct has the layout of
+	// rows, and holds the next line that differs in that column or an earlier one.
 	classes      []int
 	rows         []uint16
 	sharedPrefix []int
@@ -43,6 +47,7 @@ func (s *Space) classDependence() *classDependence {
 		}
 		return 0
 	})
+	// Fill in the table, and measure the prefix that each line shares with the one before it.
 	for i, k := range x.classes {
 		for _, f := range x.factors {
 			x.rows = append(x.rows, uint16(row(f, k)))
@@ -51,6 +56,8 @@ func (s *Space) classDependence() *classDependence {
 			x.sharedPrefix[i]++
 		}
 	}
+	// From the last line up: the next distinct line is the following one, unless that shares the prefix through column
+	// j. Then both have the same next distinct line.
 	width := len(x.factors)
 	x.nextDistinct = make([]uint16, len(x.rows))
 	for i := len(x.classes) - 1; i >= 0; i-- {

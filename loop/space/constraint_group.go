@@ -14,18 +14,19 @@ import (
 type constraintGroup struct {
 	factors     []int
 	constraints []int
-	// class[i][l] is the equivalence class of level l of factors[i]. Levels are equivalent if no constraint
-	// or dependent factor distinguishes them. reps[i] has one representative level per class.
-	class [][]int
-	reps  [][]int
+	// levelClass[i][l] is the equivalence class of level l of factors[i]. Levels are equivalent if no constraint or
+	// dependent factor distinguishes them. reps[i] has one representative level per equivalence class.
+	levelClass [][]int
+	reps       [][]int
 	// live[i] lists the constraints with a factor at position i or later. parents[i] lists the factors before
 	// i on which a factor at i or later depends. The factors before i affect the later ones only through
 	// these two lists. ends[i] lists the constraints whose last factor is at i.
 	live    [][]int
 	parents [][]int
 	ends    [][]int
-	// variant maps each hidden class to the distribution that the group has in it, and variantReps holds a
-	// representative class for each variant. Both are nil if the group does not depend on the class.
+	// A variant is a set of hidden classes in which the group's factors have the same distributions. variant maps each
+	// hidden class to its variant, and variantReps holds a representative hidden class for each variant. Both are nil
+	// if the group does not depend on the hidden class.
 	variant     []int
 	variantReps []int
 }
@@ -64,6 +65,7 @@ func (s *Space) constraintGroups() []constraintGroup {
 			involve(set.Factor)
 		}
 	}
+	// Make a group of each root, in the order of the factors. position maps a root to its index in groups.
 	var groups []constraintGroup
 	position := make([]int, len(s.Factors))
 	for f := range s.Factors {
@@ -90,7 +92,9 @@ func (s *Space) constraintGroups() []constraintGroup {
 	return groups
 }
 
-// classifyLevels partitions each factor's levels into equivalence classes, filling in class and reps.
+// classifyLevels partitions each factor's levels into equivalence classes, filling in levelClass and reps. A level's
+// signature records which level sets contain it, and which row it selects in each dependent factor. Levels with equal
+// signatures are equivalent.
 func (g *constraintGroup) classifyLevels(s *Space) {
 	signatures := make(map[int][][]byte, len(g.factors))
 	for _, f := range g.factors {
@@ -131,7 +135,7 @@ func (g *constraintGroup) classifyLevels(s *Space) {
 			}
 			class[l] = c
 		}
-		g.class, g.reps = append(g.class, class), append(g.reps, reps)
+		g.levelClass, g.reps = append(g.levelClass, class), append(g.reps, reps)
 	}
 }
 
@@ -143,6 +147,7 @@ func (g *constraintGroup) orderFactors(s *Space) {
 	for i, f := range g.factors {
 		position[f] = i
 	}
+	// Two factors are neighbours if they share a constraint, or one is a parent of the other.
 	adjacent := lists.Map(g.factors, func(int) []bool { return make([]bool, len(g.factors)) })
 	for _, c := range g.constraints {
 		sets := s.Constraints[c].sets()
@@ -169,6 +174,8 @@ func (g *constraintGroup) orderFactors(s *Space) {
 			if placed[i] || slices.ContainsFunc(s.parents(f), func(parent int) bool { return !placed[position[parent]] }) {
 				continue
 			}
+			// A placed factor must be remembered while it has unplaced neighbours. So placing i costs its own number of
+			// cases if it has any, and saves those of each placed factor whose last unplaced neighbour it is.
 			cost := 0.0
 			if unplaced[i] > 0 {
 				cost = logSize(i)
@@ -189,7 +196,7 @@ func (g *constraintGroup) orderFactors(s *Space) {
 			}
 		}
 		ordered.factors = append(ordered.factors, g.factors[best])
-		ordered.class, ordered.reps = append(ordered.class, g.class[best]), append(ordered.reps, g.reps[best])
+		ordered.levelClass, ordered.reps = append(ordered.levelClass, g.levelClass[best]), append(ordered.reps, g.reps[best])
 	}
 	*g = ordered
 }
@@ -225,7 +232,8 @@ func (g *constraintGroup) indexDependencies(s *Space) {
 	}
 }
 
-// findVariants fills in variant and variantReps.
+// findVariants fills in variant and variantReps. Hidden classes have the same variant if they select the same row in
+// every factor of the group.
 func (g *constraintGroup) findVariants(s *Space) {
 	var rows [][]int
 	for _, f := range g.factors {

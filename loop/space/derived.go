@@ -28,9 +28,11 @@ func (s *Space) Derive(codes []Code) []Code {
 	return lists.Map(s.Derived, func(d Derived) Code { return d.level(codes) })
 }
 
+// level applies the rules in order. A rule is undecided if it needs a factor whose value is unknown.
 func (d *Derived) level(codes []Code) Code {
 	// candidate is the level shared by the undecided rules so far, or Absent if there are none.
 	candidate := Absent
+	// resolve returns the level if it agrees with those rules, and otherwise Unknown.
 	resolve := func(level int) Code {
 		if candidate == Absent || candidate == Code(level) {
 			return Code(level)

@@ -11,6 +11,22 @@
 //   - assets.go: factors that draw assets
 //   - all other files: factors, slices, constraints, marginals and their validation
 //
+// # Terms
+//
+//   - A code is a factor's value in a scenario: the index of a level, Absent or Unknown.
+//   - A factor may be present only at some levels of an earlier factor (Factor.When). Its shares may depend on an
+//     earlier factor or on the hidden class ([Given]). Either kind of earlier factor is called its parent.
+//   - The hidden class is a latent variable that lets several factors vary together (Space.Classes). A node is a factor
+//     or the hidden class.
+//   - A [Marginal] is one node's distribution, with a row for each case that its parent distinguishes. A tree of
+//     marginals has one for each node, and so is a distribution over scenarios. Mass means probability.
+//   - The target is the distribution in deployment. The base is the target, shifted towards uniform by a floor.
+//   - A component is the part of a round that is drawn from one distribution, such as the base or a boosted slice.
+//     Drawing rejects scenarios that violate a constraint, and the acceptance rate is the share that remains.
+//   - A tilt multiplies the shares of levels by odds. Its strata are the levels of one factor, which are tilted
+//     separately.
+//   - A sticky factor keeps its value over a block of consecutive samples.
+//
 // The package is pure. Programs use it through the aliases of package loop.
 //
 // # Failure modes

@@ -108,6 +108,8 @@ func (s *Space) Drift(sightings []Sighting) (Drift, error) {
 	if err != nil {
 		return Drift{}, err
 	}
+	// Make each factor's shares conditional on its presence, and sum what all levels need of the false alarm
+	// probability, so that each level can be given its part of the total.
 	totalAlpha := 0.0
 	for f := range target {
 		present := lists.Sum(target[f])
@@ -124,8 +126,11 @@ func (s *Space) Drift(sightings []Sighting) (Drift, error) {
 		if d.Things == 0 {
 			continue
 		}
+		// The evidence is that of the stronger test, each weighted by its part of the false alarm probability. The ratio
+		// is corrected for the number of factors, and the p-value for all levels and both directions (Bonferroni).
 		d.Evidence = max(ratioWeight*ratio/float64(len(s.Factors)), (1-ratioWeight)/max(2*totalAlpha*pValue, math.SmallestNonzeroFloat64))
 		d.Drifted = d.Evidence >= 1/(factorAlphaShare*driftAlpha) && d.Effect >= minDriftEffect
+		// If there are new values, test again without them, to see whether they are the only cause.
 		if d.Drifted && len(d.New) > 0 {
 			levels, ratio, _ := s.driftOf(f, target[f], slices.DeleteFunc(slices.Clone(sightings), func(v Sighting) bool { return v.Factor != f || s.Factors[f].Held(v.Value) < 0 }))
 			d.OnlyNew = levels.Effect < minDriftEffect || max(ratioWeight*ratio/float64(len(s.Factors)), (1-ratioWeight)/max(2*totalAlpha*pValue, math.SmallestNonzeroFloat64)) < 1/(factorAlphaShare*driftAlpha)
@@ -152,6 +157,7 @@ func (s *Space) driftOf(f int, target []float64, sightings []Sighting) (d Factor
 	for l := range d.Levels {
 		d.Levels[l].Target = target[l]
 	}
+	// Count the observations by level. A value without a level is new, and unexpected.
 	counts := make([]float64, len(factor.Levels))
 	unexpected := 0.0
 	for _, v := range sightings {
@@ -170,6 +176,8 @@ func (s *Space) driftOf(f int, target []float64, sightings []Sighting) (d Factor
 	if d.Things == 0 {
 		return d, 1, 1
 	}
+	// known counts the observations that have a level, and expected those whose level has a target share. A level
+	// without a target share is unexpected too.
 	known, expected := d.Things-unexpected, 0.0
 	var shares, expectedCounts []float64 // of the levels with a positive target share
 	for l := range d.Levels {
@@ -186,6 +194,7 @@ func (s *Space) driftOf(f int, target []float64, sightings []Sighting) (d Factor
 		}
 	}
 	d.Effect = stabilityIndex(counts, target, known)
+	// New values beyond the tolerated share add to the effect, like one more level with that share.
 	if unlisted := (d.Things - known) / d.Things; unlisted > unexpectedShare {
 		d.Effect += (unlisted - unexpectedShare) * math.Log(unlisted/unexpectedShare)
 	}
@@ -233,6 +242,7 @@ func dirichletRatio(counts, shares []float64, n float64) float64 {
 	if len(shares) < 2 {
 		return 1
 	}
+	// Mix two kinds of alternative: all shares have moved (joint, a logarithm), or one level's has (perLevel).
 	joint := logGamma(driftConcentration) - logGamma(driftConcentration+n)
 	perLevel := 0.0
 	for l, p := range shares {
@@ -247,6 +257,7 @@ func dirichletRatio(counts, shares []float64, n float64) float64 {
 // unexpectedRatio returns the mixture likelihood ratio for the hypothesis that the rate of unexpected values
 // (unexpected of n) exceeds unexpectedShare.
 func unexpectedRatio(unexpected, n float64) float64 {
+	// The alternatives are five higher rates, with equal weights.
 	shares := []float64{2 * unexpectedShare, 4 * unexpectedShare, 10 * unexpectedShare, 30 * unexpectedShare, 90 * unexpectedShare}
 	return lists.SumOf(shares, func(p float64) float64 {
 		return math.Exp(unexpected*math.Log(p/unexpectedShare) + (n-unexpected)*math.Log((1-p)/(1-unexpectedShare)))

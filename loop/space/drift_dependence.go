@@ -19,6 +19,7 @@ func (s *Space) RetargetPairs(d *Drift, pairs []PairDrift) (next *Space, skipped
 	var children []int
 	for _, pair := range pairs {
 		parent, child := pair.Factors[0], pair.Factors[1]
+		// Skip the pair if a stronger one has given the child its parent, or the child already depends on something else.
 		if current := s.parentNode(child); slices.Contains(children, child) || current >= 0 && current != parent {
 			skipped = append(skipped, pair)
 			continue
@@ -67,10 +68,13 @@ func (s *Space) withDependence(pair *PairDrift) (*Space, error) {
 	next.Factors = slices.Clone(s.Factors)
 	f := &next.Factors[child]
 	f.Levels, f.Given = slices.Clone(f.Levels), &Given{Factor: parent}
+	// overall is the child's shares regardless of the parent: the observed ones, shrunk towards the target.
 	overall := make([]float64, len(f.Levels))
 	for _, c := range pair.Cells {
 		overall[c.Levels[1]] += (c.Observed*pair.Things + c.Target*targetPseudoCount) / (pair.Things + targetPseudoCount)
 	}
+	// Each row is the observed counts at one level of the parent, plus pseudo-observations distributed as overall. A
+	// combination that has no mass even under the uniform distribution (floor 1) is forbidden.
 	rows := lists.Tabulate(NumLevels(s, parent), func(int) []float64 { return make([]float64, len(f.Levels)) })
 	unpinned := s.unpinned()
 	x, uniform := NewFeasibility(unpinned), BaseMarginals(unpinned, 1)
@@ -93,6 +97,7 @@ func (s *Space) withDependence(pair *PairDrift) (*Space, error) {
 		}
 		f.Given.Of, f.Given.Rows = append(f.Given.Of, len(f.Given.Rows)), append(f.Given.Rows, row)
 	}
+	// Scaling by ones normalises the rows. A factor with a Given has no target shares of its own.
 	f.scaleShares(Ones(len(f.Levels)))
 	for l := range f.Levels {
 		f.Levels[l].Target = 0

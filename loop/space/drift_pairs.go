@@ -86,6 +86,7 @@ const (
 func (s *Space) DriftOfPairs(sightings []PairSighting) ([]PairDrift, error) {
 	unpinned := s.unpinned()
 	x, target := NewFeasibility(unpinned), TargetMarginals(unpinned)
+	// Build a contingency table for each pair of factors, with a cell for each pair of levels.
 	tables := make(map[[2]int][]float64)
 	var pairs [][2]int
 	for _, p := range sightings {
@@ -102,11 +103,13 @@ func (s *Space) DriftOfPairs(sightings []PairSighting) ([]PairDrift, error) {
 	}
 	var out []PairDrift
 	for _, pair := range pairs {
+		// The target mass of each cell takes two acceptance computations.
 		if workLeft -= 2 * workPerMass * len(tables[pair]); workLeft < 0 {
 			break
 		}
 		table := pairTable{counts: tables[pair], width: len(s.Factors[pair[1]].Levels)}
 		table.shares = make([]float64, len(table.counts))
+		// The target's shares of the cells, among the scenarios in which both factors are present.
 		sum := 0.0
 		for cell := range table.shares {
 			share, err := x.Mass(target, Slice{{Factor: pair[0], Level: cell / table.width}, {Factor: pair[1], Level: cell % table.width}})
@@ -129,12 +132,14 @@ func (s *Space) DriftOfPairs(sightings []PairSighting) ([]PairDrift, error) {
 	return out, nil
 }
 
-// pairTable is the contingency table of two factors, in row-major order.
+// pairTable is the contingency table of two factors, in row-major order: the observed counts, and the target's shares.
 type pairTable struct {
 	counts, shares []float64
 	width          int
 }
 
+// drift tests the table. The caller corrects Evidence for the number of pairs, and adds significance to Drifted, which
+// here says only that the effect is large enough.
 func (t *pairTable) drift() (d PairDrift) {
 	d.Things = lists.Sum(t.counts)
 	if d.Things == 0 {
@@ -173,6 +178,7 @@ func (t *pairTable) fitted(n float64) []float64 {
 	out := slices.Clone(t.shares)
 	height := len(out) / t.width
 	for range fitIterations {
+		// Scale each row, then each column, to its observed sum. A line is a row or a column.
 		for _, axis := range []struct{ count, lineStride, cellStride int }{{height, t.width, 1}, {t.width, 1, t.width}} {
 			for line := range axis.count {
 				observedSum, fittedSum := 0.0, 0.0
@@ -203,6 +209,8 @@ func (s *Space) DriftOfSlices(sightings []SliceSighting) ([]SliceDrift, error) {
 		}
 		d := SliceDrift{Slice: sighting.Slice, Target: share, Observed: sighting.Seen.Share(), Things: sighting.Seen.Of}
 		counts, shares := []float64{sighting.Seen.Count, sighting.Seen.Of - sighting.Seen.Count}, []float64{share, 1 - share}
+		// These are the two tests of Space.Drift, for the two cases inside and outside the slice. They need a target
+		// share strictly between 0 and 1; otherwise, test the slice's observations as unexpected values.
 		if share > 0 && share < 1 {
 			pValue := min(statistics.Stray(counts[0], d.Things, share, driftHorizon), statistics.Stray(counts[1], d.Things, 1-share, driftHorizon))
 			d.Evidence = max(ratioWeight*dirichletRatio(counts, shares, d.Things), (1-ratioWeight)/max(2*pValue, math.SmallestNonzeroFloat64))

@@ -15,6 +15,7 @@ import (
 // preserves the odds ratios between the two. If they depend on the hidden class, the class shares change too.
 // Retarget returns an *Error if nothing has drifted.
 func (s *Space) Retarget(d *Drift) (*Space, error) {
+	// No change of shares can express a drift that is due only to new values, so ignore those factors.
 	d = &Drift{Factors: slices.Clone(d.Factors)}
 	var onlyNew []string
 	for i := range d.Factors {
@@ -26,12 +27,15 @@ func (s *Space) Retarget(d *Drift) (*Space, error) {
 	next.Factors, next.Classes = append([]Factor(nil), s.Factors...), append([]float64(nil), s.Classes...)
 	var refitted []*FactorDrift
 	hasConditional := false
+	// changed marks the nodes whose shares move. The hidden class does if a factor that depends on it has drifted.
 	changed := make([]bool, s.hidden()+1)
 	for i := range d.Factors {
 		if f := &d.Factors[i]; f.Drifted && s.parentNode(f.Factor) == s.hidden() {
 			changed[s.hidden()] = true
 		}
 	}
+	// Choose the factors to refit, and copy their shares, so that s stays as it is. An independent factor gets its new
+	// shares at once, and a dependent one from the fitting below.
 	for i := range d.Factors {
 		f := &d.Factors[i]
 		factor := &next.Factors[f.Factor]
@@ -76,6 +80,7 @@ func (s *Space) Retarget(d *Drift) (*Space, error) {
 			next.scaleTarget(f.Factor, scale)
 		}
 	}
+	// Round the result, which may make rows equal.
 	for _, f := range refitted {
 		factor := &next.Factors[f.Factor]
 		if factor.eachRow(roundShares); s.parentNode(f.Factor) == s.hidden() {
@@ -156,8 +161,8 @@ func (f *Factor) eachRow(change func(row []float64)) {
 	}
 }
 
-// roundShares rounds shares to four decimals for readability, keeping their sum at 1. Lists of more than 100
-// shares get six decimals.
+// roundShares rounds shares to four decimals for readability. Lists of more than 100 shares get six decimals. A
+// positive share stays positive, and the largest takes up the rounding error, so that the sum stays 1.
 func roundShares(shares []float64) {
 	precision, largest := 1e4, 0
 	if len(shares) > 100 {

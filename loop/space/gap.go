@@ -42,6 +42,7 @@ func (s *Space) Underrepresented(counts []Represented, unboosted float64) ([]Rep
 		}
 		return pair{slice[0].Factor, slice[1].Factor}
 	}
+	// Index the counts by their factors, and then by their levels. totals holds the denominators (Of) of each pair.
 	totals := make(map[pair]*Represented)
 	var pairs []pair
 	countsOf := make(map[pair]map[[2]Code]Represented)
@@ -69,6 +70,7 @@ func (s *Space) Underrepresented(counts []Represented, unboosted float64) ([]Rep
 	}
 	var gaps []Represented
 	for _, factors := range pairs {
+		// Estimate the target share of each combination of the pair's levels from the drawn scenarios.
 		target := make(map[[2]Code]float64)
 		for i := range drawn {
 			codes := [2]Code{drawn[i].Codes[factors[0]]}
@@ -79,9 +81,11 @@ func (s *Space) Underrepresented(counts []Represented, unboosted float64) ([]Rep
 				target[codes] += 1. / gapDraws
 			}
 		}
+		// Also examine the combinations that were counted but never drawn.
 		for codes := range countsOf[factors] {
 			target[codes] += 0
 		}
+		// A combination is a gap if its share falls short even of a lower confidence bound of its share of deployment.
 		for codes, share := range target {
 			r, ok := countsOf[factors][codes]
 			if !ok {
@@ -114,6 +118,7 @@ func (s *Space) Underrepresented(counts []Represented, unboosted float64) ([]Rep
 	slices.SortFunc(gaps, func(a, b Represented) int {
 		return cmp.Or(len(a.Slice)-len(b.Slice), cmp.Compare(shortfall(&b), shortfall(&a)), CompareSlices(a.Slice, b.Slice))
 	})
+	// Levels come first, so this omits the pairs that contain a listed level.
 	var out []Represented
 	for i := range gaps {
 		r := &gaps[i]

@@ -152,6 +152,7 @@ func (s *Space) validateGiven(i int, field string) error {
 			return err
 		}
 	}
+	// Every level of the parent needs a row, unless the factor is absent at that level.
 	for l, r := range g.Of {
 		absent := f.When != nil && f.When.Factor == g.Factor && !f.When.Contains(l)
 		if r < None || r >= len(g.Rows) || r == None && !absent {
@@ -174,6 +175,8 @@ func PresentWith(s *Space, g int, f *Factor) bool {
 	if required == nil {
 		return true
 	}
+	// Follow the chain of f's conditions. g is present if f's presence depends on g itself, or on g's own parent with
+	// levels that g's condition allows too.
 	for when := f.When; when != nil; when = s.Factors[when.Factor].When {
 		if when.Factor == g {
 			return true
@@ -192,6 +195,7 @@ func (s *Space) validateSticky(i int, field string) error {
 	if f.Sticky <= 1 || f.Pin != nil {
 		return nil
 	}
+	// The parent is constant within a block if it is pinned, or if its own blocks are a multiple of the factor's.
 	g := s.parentNode(i)
 	if g != s.hidden() && s.Factors[g].Pin != nil || Stickiness(s, g)%f.Sticky == 0 {
 		return nil

@@ -55,6 +55,7 @@ func (s *Space) Predicate(field string, factor int, text string) (Predicate, err
 	unknown := func(name string) error {
 		return invalid.Errorf(field, "factor %q has no level %q", f.Name, name).WithRemedy("its levels are %s", display.List(len(f.Levels), func(i int) string { return f.Levels[i].Name }))
 	}
+	// A run of numeric bins, written as the interval "[low,high)".
 	if inner, ok := strings.CutPrefix(text, "["); ok && f.Kind == Numeric && strings.HasSuffix(text, ")") && strings.Count(text, ",") == 1 {
 		first, last, _ := strings.Cut(strings.TrimSuffix(inner, ")"), ",")
 		low, high := f.binWithEdge(strings.TrimSpace(first), lowEdge), f.binWithEdge(strings.TrimSpace(last), highEdge)
@@ -63,6 +64,8 @@ func (s *Space) Predicate(field string, factor int, text string) (Predicate, err
 		}
 		return Predicate{Factor: factor, Level: low, Run: high - low}, nil
 	}
+	// A run written as "first..last". missing is what the error names if nothing matches: the end that is unknown, if
+	// the other is known, or else the whole text.
 	missing := text
 	for at := range text {
 		if !strings.HasPrefix(text[at:], runMark) {

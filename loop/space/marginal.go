@@ -24,14 +24,15 @@ func Quantise(weights []float64) Marginal {
 		m[l] = max(m[l], last)
 		last = m[l]
 	}
-	// Rounding may leave the last positive level below the total mass, and a run of tiny masses may push it
-	// above.
+	// Rounding may leave the last positive level below the total mass, so raise it, and the empty levels after it.
 	for l := len(m) - 1; l >= 0; l-- {
 		m[l] = Whole
 		if weights[l] > 0 {
 			break
 		}
 	}
+	// A run of tiny masses may have pushed thresholds above the total. Lower them from the end, leaving a mass of at
+	// least 1 for each positive level.
 	for l := len(m) - 2; l >= 0; l-- {
 		limit := m[l+1]
 		if weights[l+1] > 0 {
@@ -84,6 +85,7 @@ func (m Marginal) restrict(set *LevelSet) Marginal {
 			sum += LevelMass(m, l)
 			next++
 		}
+		// sum·Whole/total, with a product of 128 bits.
 		high, low := bits.Mul64(sum, Whole)
 		out[l], _ = bits.Div64(high, low, total)
 	}

@@ -33,7 +33,8 @@ func (s *Space) unpinned() *Space {
 	return &free
 }
 
-// Holding returns the space with the factors of a valid hold pinned.
+// Holding returns the space with the factors of a valid hold pinned. A hold is a campaign's request to keep some
+// factors at one level each in its training samples.
 func Holding(s *Space, hold Slice) *Space {
 	if len(hold) == 0 {
 		return s

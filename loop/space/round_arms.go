@@ -7,7 +7,8 @@ import (
 	"hone/loop/sample"
 )
 
-// CanaryArm holds the canary's part of a round, other than its components.
+// CanaryArm holds the canary's part of a round, other than its components. A canary is a new policy version that
+// decides a share of the round's samples; the stable arm is the rest.
 type CanaryArm struct {
 	PolicyVersion int    `json:"policy_version"`
 	Strategy      string `json:"strategy"`
@@ -67,6 +68,7 @@ func Apportion(components []Component, share uint64) {
 	assigned, cumulative := uint64(0), 0.0
 	for i := range components {
 		cumulative += float64(components[i].Share) / float64(total)
+		// Round the running total, so that errors do not add up. Leave at least 1 for this and each later component.
 		next := uint64(math.Round(float64(share) * cumulative))
 		next = max(next, assigned+1)
 		next = min(next, share-uint64(len(components)-1-i))
@@ -102,6 +104,7 @@ func (r *Round) Arm(canary bool) *Round {
 			training++
 		}
 	}
+	// Training components come first. Their shares must sum to Whole again.
 	Apportion(arm.Components[:training], Whole)
 	return &arm
 }

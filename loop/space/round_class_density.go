@@ -2,6 +2,9 @@ package space
 
 import "hone/internal/lists"
 
+// This file computes densities in spaces with a hidden class. See classDependence for the table that its columns and
+// prefixes refer to.
+
 // codeShares returns the share of each scenario's code in every row of every class-dependent factor. The rows of
 // the j-th such factor begin at row first[j], and each row has one entry per scenario.
 func (p *ComponentSampler) codeShares(scenarios [][]Code) (shares []float64, first []int) {
@@ -36,6 +39,7 @@ func (p *ComponentSampler) mixedDensity(codes []Code) Density {
 	shares, first := p.codeShares([][]Code{codes})
 	product := make([]Density, width+1) // product[j] is that of the first j columns
 	product[0].Scaled = 1
+	// prefixLen is the number of columns for which product is up to date.
 	total, prefixLen := Density{}, 0
 	for i := 0; i < len(p.classShares); {
 		if prefixLen = min(prefixLen, x.sharedPrefix[i]); p.classShares[i] == 0 {
@@ -75,6 +79,8 @@ func (p *ComponentSampler) mixedDensities(scenarios [][]Code) []Density {
 	for len(scenarios) > 0 {
 		n := min(mixedBatchSize, len(scenarios))
 		shares, first := p.codeShares(scenarios[:n])
+		// This is the loop of mixedDensity with a vector of n scenarios in place of each number. The last column is
+		// multiplied in while accumulating.
 		column := func(j, row int) []float64 { return shares[(first[j]+row)*n:][:n] }
 		product := func(j int) []float64 { return products[j*n:][:n] } // product[j] is that of the first j columns
 		for at := range n {
@@ -116,7 +122,7 @@ func accumulate(totals []float64, share float64, a, b []float64) {
 
 // Densities is the batch form of Density.
 func (p *ComponentSampler) Densities(scenarios [][]Code) []Density {
-	if p.classShares == nil || len(p.rows) > 0 {
+	if p.classShares == nil || len(p.coverParts) > 0 {
 		return lists.Map(scenarios, p.Density)
 	}
 	out := make([]Density, len(scenarios))

@@ -116,6 +116,8 @@ func (r *Round) ShareDistance(other *Round) float64 {
 				continue
 			}
 			otherShare := uint64(0)
+			// The counterpart is the training component of the same arm that draws from the same distribution. Its number
+			// may differ.
 			for j := range pair[1].Components {
 				if k := &pair[1].Components[j]; k.Domain == sample.Train && k.Canary == c.Canary && k.Over == c.Over && len(k.Cover) == len(c.Cover) && k.Slice.Equal(c.Slice) && k.Fixed().Equal(c.Fixed()) {
 					otherShare = k.Share

@@ -48,6 +48,7 @@ type Remembered struct {
 // Covered counts how often each combination of levels was drawn for training in earlier rounds, for the
 // coverage component. Abandoned samples count too.
 type Covered struct {
+	// A combination is one level each of any Order of the Factors.
 	Order   int   `json:"order"`
 	Factors []int `json:"factors"`
 	// Counts has four bits for each combination, the earlier one in the high bits.

@@ -6,6 +6,8 @@ func (s *Sampler) Requested(slices []Slice) ([]float64, error) {
 	// Small components are drawn and counted, which is exact, and faster when a round has thousands of them.
 	const maxCounted = 64
 	x, counts, work := NewFeasibility(s.space), make([]float64, len(slices)), 0
+	// count adds the expected part of quota that lies in each slice: its mass among the draws that the constraints
+	// accept. A stratified component is the sum of its strata.
 	var count func(p *ComponentSampler, quota float64) error
 	count = func(p *ComponentSampler, quota float64) error {
 		if p.strata != nil {
@@ -48,7 +50,8 @@ func (s *Sampler) Requested(slices []Slice) ([]float64, error) {
 			}
 			continue
 		}
-		rows := p.rows
+		// A component with Cover divides its quota equally among its sub-components. Any other is its own only part.
+		rows := p.coverParts
 		if len(rows) == 0 {
 			rows = s.components[trainIndex : trainIndex+1]
 		}

@@ -47,9 +47,9 @@ type ComponentSampler struct {
 	Sticky []StickyBlock
 	// Acceptance is the fraction of draws that satisfy the constraints.
 	Acceptance float64
-	// rows holds one sub-component per slice of Component.Cover. If it is set, the other sampling fields are
+	// coverParts holds one sub-component per slice of Component.Cover. If it is set, the other sampling fields are
 	// unused.
-	rows []ComponentSampler
+	coverParts []ComponentSampler
 	// strata holds a tilted component's sub-components, one per level of the factor by, and strataShares holds
 	// their shares. A stratum with no share is the zero value.
 	strata       []ComponentSampler
@@ -67,6 +67,7 @@ func NewSampler(s *Space, r *Round) (*Sampler, error) {
 	}
 	x := NewFeasibility(s)
 	sampler := &Sampler{space: s, round: r, components: make([]ComponentSampler, len(r.Components)), indexOf: make(map[componentName]int, len(r.Components))}
+	// Components with the same tilt share its distribution, which is computed once.
 	tilted := make(map[*Tilt]*Distribution)
 	for i := range r.Components {
 		c := &r.Components[i]
@@ -102,12 +103,12 @@ func NewSampler(s *Space, r *Round) (*Sampler, error) {
 // it has no tilt.
 func NewComponentSampler(x *Feasibility, r *Round, c *Component, tilted *Distribution) (ComponentSampler, error) {
 	if len(c.Cover) > 0 {
-		p := ComponentSampler{space: x.space, Component: c, rows: make([]ComponentSampler, len(c.Cover))}
+		p := ComponentSampler{space: x.space, Component: c, coverParts: make([]ComponentSampler, len(c.Cover))}
 		for i, slice := range c.Cover {
-			row := *c
-			row.Slice, row.Cover = slice, nil
+			part := *c
+			part.Slice, part.Cover = slice, nil
 			var err error
-			if p.rows[i], err = NewComponentSampler(x, r, &row, tilted); err != nil {
+			if p.coverParts[i], err = NewComponentSampler(x, r, &part, tilted); err != nil {
 				return ComponentSampler{}, err
 			}
 		}
@@ -120,6 +121,7 @@ func NewComponentSampler(x *Feasibility, r *Round, c *Component, tilted *Distrib
 	if over == nil {
 		return ComponentSampler{}, invalid.Errorf("round", "a component is based on the %s, but the round has none", c.Over)
 	}
+	// A tilt without strata just replaces the marginals. One with strata is applied at the end, by stratify.
 	if tilted != nil && tilted.By < 0 {
 		over = tilted.trees[0]
 	}
@@ -142,6 +144,7 @@ func NewComponentSampler(x *Feasibility, r *Round, c *Component, tilted *Distrib
 		return ComponentSampler{}, invalid.Errorf("round", "the constraints leave %.2g of component %s", acceptance, s.Describe(fixed)).
 			WithRemedy("at least %g is needed", MinAcceptance)
 	}
+	// Each component of each round has its own random sequences, derived from the campaign's seed.
 	base := sample.HashInts("hone/sequence/1", r.Seed, uint64(c.Domain), uint64(r.Number), uint64(c.Number))
 	p := ComponentSampler{space: s, Component: c, marginals: marginals, Fixed: fixed, Acceptance: acceptance, redrawKey: sample.Mix64(base)}
 	p.classIndex, p.classShares = x.classIndex, x.classIndex.shares(s, marginals)
@@ -169,6 +172,7 @@ func (p *ComponentSampler) stratify(x *Feasibility, tilted *Distribution) error 
 		sub.classShares = x.classIndex.shares(p.space, part.marginals)
 		return sub
 	}
+	// A component that fixes the stratum has only that one.
 	if p.Fixed.Level(tilted.By) >= 0 {
 		*p = stratum(&parts[0])
 		return nil
@@ -199,9 +203,10 @@ func (s *Sampler) Scenario(domain sample.Domain, component int, index uint64) (S
 // DrawScenario samples each factor from its own low-discrepancy sequence, and redraws until the constraints are
 // satisfied (rejection sampling).
 func DrawScenario(s *Space, p *ComponentSampler, index uint32) (Scenario, error) {
-	if len(p.rows) > 0 {
-		return DrawScenario(s, p.coverRow(index), index)
+	if len(p.coverParts) > 0 {
+		return DrawScenario(s, p.coverPart(index), index)
 	}
+	// Draw the stratum first, and then the scenario within it.
 	if p.strata != nil {
 		level, fraction := InverseCDF(p.strataShares, p.variate(p.by, index, 0))
 		stratum := p.strata[level]
@@ -235,17 +240,18 @@ func DrawScenario(s *Space, p *ComponentSampler, index uint32) (Scenario, error)
 	return Scenario{}, invalid.Errorf("component", "no feasible scenario among %d draws of %s", maxDraws, s.Describe(p.Fixed))
 }
 
-// coverRow returns the Cover sub-component for an index. Training samples cycle through the sub-components,
+// coverPart returns the Cover sub-component for an index. Training samples cycle through the sub-components,
 // because they must complete the coverage. Evaluation samples pick one at random.
-func (p *ComponentSampler) coverRow(index uint32) *ComponentSampler {
-	n := uint64(len(p.rows))
+func (p *ComponentSampler) coverPart(index uint32) *ComponentSampler {
+	n := uint64(len(p.coverParts))
 	if p.Component.Domain == sample.Train {
-		return &p.rows[uint64(index)%n]
+		return &p.coverParts[uint64(index)%n]
 	}
-	return &p.rows[uint64(point(sample.Mix64(p.rows[0].redrawKey+1), index))*n>>32]
+	return &p.coverParts[uint64(point(sample.Mix64(p.coverParts[0].redrawKey+1), index))*n>>32]
 }
 
-// variate returns the uniform variate for a node at an index. draw counts the draws that were rejected there.
+// variate returns the uniform variate for a node at an index. draw counts the draws that were rejected there. The first
+// draw takes its point of the low-discrepancy sequence, and later ones a hash of the index, the draw and the node.
 func (p *ComponentSampler) variate(node int, index uint32, draw uint64) uint32 {
 	if p.Sticky != nil {
 		index, draw = p.Sticky[node].sharedDraw(index, draw)
@@ -274,12 +280,12 @@ func (s *Sampler) component(domain sample.Domain, component int) *ComponentSampl
 
 // Density is the exact probability of a complete, feasible scenario in the component.
 func (p *ComponentSampler) Density(codes []Code) Density {
-	if len(p.rows) > 0 {
+	if len(p.coverParts) > 0 {
 		sum := Density{}
-		for i := range p.rows {
-			sum = sum.Add(p.rows[i].Density(codes))
+		for i := range p.coverParts {
+			sum = sum.Add(p.coverParts[i].Density(codes))
 		}
-		sum.Scaled /= float64(len(p.rows))
+		sum.Scaled /= float64(len(p.coverParts))
 		return sum
 	}
 	if p.strata != nil {
@@ -306,6 +312,7 @@ func (p *ComponentSampler) classFreeDensity(codes []Code) Density {
 		if !code.IsLevel() || p.classShares != nil && p.classIndex.dependent[f] {
 			continue
 		}
+		// The last argument, the class, is unused: no factor that is left depends on it.
 		row := p.space.row(p.marginals, f, codes, 0)
 		if row == nil {
 			return Density{}

@@ -9,6 +9,7 @@ func (p *ComponentSampler) Enumerate(limit int) [][]Code {
 	s := p.space
 	var all [][]Code
 	codes := make([]Code, len(s.Factors))
+	// visit tries every value of factor f and the later ones, and returns false once the limit is exceeded.
 	var visit func(f int) bool
 	visit = func(f int) bool {
 		if f == len(codes) {

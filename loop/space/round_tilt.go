@@ -83,6 +83,8 @@ func (t *Tilt) apply(s *Space, base []Marginal, stratum int) []Marginal {
 		f, odds := t.Factors[i].Factor, t.Factors[i].odds(stratum)
 		floorShare := t.Floor / float64(len(odds))
 		out[f] = base[f].mapRows(len(odds), func(_ int, row Marginal) Marginal {
+			// Only the part of each share above the floor is tilted. It is multiplied by the odds, and then rescaled so
+			// that these parts keep their total, tiltable.
 			weights, tiltable, total := make([]float64, len(odds)), 0.0, 0.0
 			for l := range weights {
 				above := max(0, LevelShare(row, l)-floorShare)
@@ -172,6 +174,7 @@ func (d *Distribution) Within(x *Feasibility, slice Slice) ([]stratumSlice, erro
 		if err != nil {
 			return nil, err
 		}
+		// The stratum's share, times the slice's probability within the stratum under the constraints.
 		part.Mass = max(math.SmallestNonzeroFloat64, share*part.Mass*part.acceptance/(mass*accepted))
 		out = append(out, part)
 	}
@@ -232,6 +235,7 @@ func (t *Tilt) Levels(s *Space, base []Marginal) []TiltedLevel {
 	}
 	var overall, stratified []TiltedLevel
 	for _, f := range t.Factors {
+		// sums accumulates each level's share over the strata, weighted by their shares.
 		sums := make([]TiltedLevel, len(s.Factors[f.Factor].Levels))
 		for stratum, tree := range d.trees {
 			share, slice := 1.0, Slice(nil)

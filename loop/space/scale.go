@@ -58,6 +58,7 @@ func (f *Factor) Fraction(code Code, value float64) uint32 {
 		position = math.Log(value/level.Low) / math.Log(level.High/level.Low)
 	}
 	estimate := uint32(max(0, min(math.Round(position*Whole), Whole-1)))
+	// Rounding may have put the estimate off. Try it, and then its neighbours at +1, -1, +2 and -2.
 	for _, step := range []uint32{0, 1, ^uint32(0), 2, ^uint32(1)} {
 		if roundTrip, _ := f.Value(code, estimate+step); roundTrip == value {
 			return estimate + step

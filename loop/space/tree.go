@@ -36,6 +36,7 @@ func (s *Space) row(marginals []Marginal, f int, codes []Code, class int) Margin
 		return marginals[f]
 	}
 	g := s.Factors[f].Given
+	// class becomes the index into g.Of: the parent's level, if the parent is a factor.
 	if g.Factor != Hidden {
 		if class = int(codes[g.Factor]); class >= len(g.Of) {
 			return nil
@@ -85,6 +86,7 @@ func BaseMarginals(s *Space, floor float64) []Marginal {
 			marginals[f] = pointMass(len(factor.Levels), *factor.Pin)
 		case factor.Given == nil:
 			marginals[f] = mixUniform(len(factor.Levels), floor, func(l int) float64 { return factor.Levels[l].Target })
+			// A floor of 1 makes all rows uniform, so one is enough.
 		case floor == 1:
 			marginals[f] = mixUniform(len(factor.Levels), floor, func(int) float64 { return 0 })
 		default:
@@ -149,6 +151,7 @@ type conditioning struct {
 func (c *conditioning) fix(p Predicate) bool {
 	levels := NumLevels(c.space, p.Factor)
 	c.mustBePresent[p.Factor] = true
+	// With several rows, the predicate also says something about the parent. Record it as a likelihood, for propagate.
 	if m := c.out[p.Factor]; len(m) > levels {
 		c.keepLevels(p.Factor, func(l int) bool { return p.Holds(Code(l)) })
 		return true
@@ -175,6 +178,7 @@ func (c *conditioning) propagate() bool {
 		if c.likelihood[f] != nil && !c.absorb(f) {
 			return false
 		}
+		// f is present, so the factor that its condition names must be at one of the condition's levels.
 		when := s.Factors[f].When
 		if when == nil {
 			continue
@@ -284,6 +288,7 @@ func NodeShares(s *Space, marginals []Marginal, node int) []float64 {
 	if !c.propagate() {
 		return shares
 	}
+	// Average the rows, weighted by the shares of the parent's levels.
 	for l, p := range NodeShares(s, c.out, s.parentNode(node)) {
 		r := s.Factors[node].Given.Of[l]
 		if p == 0 || r == None {

@@ -106,6 +106,7 @@ func (d *Difference) effectiveSize(side int, rate float64) float64 {
 // exclude 0, at most 5 % are then wrong on average (false coverage rate; Benjamini and Yekutieli 2005).
 func Discoveries(all []Difference) (alpha float64) {
 	const falseCoverageRate = .05
+	// Find the largest number of discoveries whose alpha does yield that many intervals that exclude 0.
 	for discoveries := len(all); discoveries > 1; discoveries-- {
 		alpha := falseCoverageRate * float64(discoveries) / float64(len(all))
 		count := lists.Count(all, func(d Difference) bool {

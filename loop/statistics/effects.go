@@ -31,6 +31,7 @@ func Ranks(values []float64) bool {
 // Percentile converts a value produced by Ranks back to a percentile between 0 and 1.
 func Percentile(rank float64) float64 { return rank/rankScale + .5 }
 
+// rankScale is the inverse of the standard deviation of a uniform distribution on [0, 1].
 var rankScale = math.Sqrt(12)
 
 // Term is a categorical predictor: it assigns each row to one of Cells cells, or to none
@@ -80,6 +81,7 @@ func (t *Term) Predictive(values []float64) (total float64) {
 // are too few rows to separate the two variances.
 func (t *Term) Variances(values []float64) (between, standardError, within float64) {
 	s := t.sums(values)
+	// explained is Σ sum²/n over the cells that have rows, and squaredSizes is Σ n².
 	var rows, cells, sum, squares, explained, squaredSizes float64
 	for c, n := range s.n {
 		if n > 0 {
@@ -91,6 +93,7 @@ func (t *Term) Variances(values []float64) (between, standardError, within float
 		return 0, 0, 0
 	}
 	within = max(0, squares-explained) / (rows - cells)
+	// The usual estimate for cells of unequal size: (mean square between - mean square within) / adjusted cell size.
 	meanCellSize := (rows - squaredSizes/rows) / (cells - 1)
 	between = ((explained-sum*sum/rows)/(cells-1) - within) / meanCellSize
 	return between, within * math.Sqrt(2/(cells-1)+2/(rows-cells)) / meanCellSize, within
@@ -105,6 +108,7 @@ func Effects(terms []Term, values []float64) (effects [][]float64, explained flo
 	const sweeps, minPenalty = 6, 3
 	residuals := slices.Clone(values)
 	effects = lists.Map(terms, func(t Term) []float64 { return make([]float64, t.Cells) })
+	// add with sign 1 returns a term's effects to the residuals, to refit it. With sign -1 it subtracts them.
 	add := func(t int, sign float64) {
 		for i, c := range terms[t].Cell {
 			if c >= 0 {

@@ -43,7 +43,7 @@ func betasAround(rate float64) (p betas) {
 }
 
 // likelihood returns each component's likelihood of k failures in n rows, relative to the largest. Components
-// with negligible weight get 0.
+// with negligible weight get 0. If weight is nil, all are computed.
 func (p *betas) likelihood(k, n float64, weight *[components]float64) (relative [components]float64) {
 	maxLog := math.Inf(-1)
 	for i := range relative {
@@ -70,6 +70,7 @@ func (p *Prior) ExpectAround(rate, k, n float64) (mean, variance float64) {
 	return p.expect(&centred, k, n)
 }
 
+// expect mixes the components' posteriors, each a beta distribution with mean m, by their posterior weights w.
 func (p *Prior) expect(centred *betas, k, n float64) (mean, variance float64) {
 	k = min(max(k, 0), n)
 	total, squares := 0.0, 0.0
@@ -103,11 +104,13 @@ func FitPrior(bins []Cells, rate float64, found int, previous *Prior) *Prior {
 		}
 	}
 	likelihoods := make([][components]float64, len(bins))
-	cells := float64(1 + found)
+	numSlices := float64(1 + found)
 	for j, a := range bins {
-		cells += a.Count
+		numSlices += a.Count
 		likelihoods[j] = p.betas.likelihood(a.K, a.N, nil)
 	}
+	// Each iteration divides every bin's slices among the components by their posterior, and takes the components'
+	// shares of all slices as the new weights.
 	for range iterations {
 		var next [components]float64
 		next[uniform] = float64(1 + found)
@@ -122,7 +125,7 @@ func FitPrior(bins []Cells, rate float64, found int, previous *Prior) *Prior {
 		}
 		for i := range next {
 			// Keep the weight positive: a component that fits no slice now may fit after slices are removed.
-			p.weight[i] = max(next[i]/cells, 1e-12)
+			p.weight[i] = max(next[i]/numSlices, 1e-12)
 		}
 	}
 	return p

@@ -80,7 +80,7 @@ func Rig() *space.Space {
 }
 
 // Joint is a space whose first five factors, of ten levels each, have a joint distribution: a table with the given
-// number of cells.
+// number of cells. Each cell is a hidden class, which fixes one pseudo-random level of each of the five.
 func Joint(cells int) *space.Space {
 	s := &space.Space{Name: "joint", Version: 1}
 	for f := range 8 {

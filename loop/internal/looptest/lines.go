@@ -49,6 +49,7 @@ func PlantedLines(t testing.TB, s *space.Space, rows int, rate float64, sliceRat
 			}
 		}
 		l := Line{Codes: x.Codes, Source: space.SourceTarget, Rows: 1}
+		// The top 53 bits of the hash give a uniform number in [0, 1).
 		if float64(sample.Mix64(i)>>11)/(1<<53) < p {
 			l.Failures = 1
 		}
@@ -75,6 +76,7 @@ func DrawLines(t *rapid.T, s *space.Space, maxLines int) (lines []Line) {
 		}
 		for f := range s.Factors {
 			code := space.Code(draw(uint64(len(s.Factors[f].Levels))))
+			// Of twelve codes, one is unknown, one is absent, and three are moved into the failing slice.
 			switch draw(12) {
 			case 0:
 				code = space.Unknown

@@ -33,6 +33,8 @@ func Enumerate(s *space.Space, marginals []space.Marginal) []Weighted {
 	if len(s.Classes) == 0 {
 		return enumerateClass(s, marginals, 0)
 	}
+	// The same scenario can occur in several hidden classes, so sum its probabilities. The classes' own marginal follows
+	// those of the factors.
 	var all []Weighted
 	indexOf := map[string]int{}
 	for k := range s.Classes {
@@ -49,6 +51,7 @@ func Enumerate(s *space.Space, marginals []space.Marginal) []Weighted {
 	return all
 }
 
+// enumerateClass lists the scenarios of one hidden class, extending every partial scenario by one factor at a time.
 func enumerateClass(s *space.Space, marginals []space.Marginal, class int) []Weighted {
 	all := []Weighted{{P: 1}}
 	for f := range s.Factors {
@@ -60,6 +63,7 @@ func enumerateClass(s *space.Space, marginals []space.Marginal, class int) []Wei
 				continue
 			}
 			row := marginals[f]
+			// The marginal of a dependent factor has several rows, of which its parent's level selects one.
 			if len(row) > levels {
 				g, parentLevel := s.Factors[f].Given, class
 				if g.Factor != space.Hidden {
