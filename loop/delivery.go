@@ -229,6 +229,8 @@ type Verdict struct {
 
 // Standing counts a delivery's samples by the status that they had when the state applied them (I5).
 type Standing struct {
+	// Only a fresh sample counts: its index was open at this attempt. A duplicate was already committed at this
+	// attempt. A stale sample's index is at another attempt, and a closed one's does not exist or was abandoned (C10).
 	Fresh, Duplicate, Stale, Closed int
 	// Rejected counts the fresh samples that a gate rejected.
 	Rejected int
