@@ -12,7 +12,8 @@ import (
 	"hone/loop"
 )
 
-// Arm holds the settings in which one experiment arm's campaign differs from the base document.
+// Arm holds the settings in which one experiment arm's campaign differs from the base document. An experiment compares
+// several campaigns, its arms, that are derived from one campaign document, the base.
 type Arm struct {
 	Experiment, Name, Policy string
 }

@@ -65,6 +65,8 @@ func ParseCampaign(doc []byte, lookup func(space string) (*loop.Space, error)) (
 	price.text("currency", &c.Price.Currency)
 	if root.get("money") != nil {
 		root.positive("money", "an amount above 0; leave it out for no bound", &c.Money)
+		// With only money as its limit, the campaign's number of samples is a first plan, which it revises as it learns
+		// what a sample costs.
 		if c.ByMoney = root.get("samples") == nil && root.get("make") == nil; c.ByMoney {
 			c.Samples = uint64(c.Rounds) * max(loop.PilotSamples, min(c.FirstSamples, loop.MaxQuota))
 		}
@@ -99,6 +101,7 @@ func ParseCampaign(doc []byte, lookup func(space string) (*loop.Space, error)) (
 		o.positive("importance", "a number above 0; 1 if it is left out", &l.Importance)
 		c.LearnFrom = append(c.LearnFrom, l)
 	}
+	// The remaining keys name factors and levels, so they need the space.
 	space, err := d.findSpace(root, c.Space, lookup)
 	if err != nil {
 		return loop.Campaign{}, err

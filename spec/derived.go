@@ -23,6 +23,8 @@ func (d *document) readDerived(s *loop.Space, n *node, field string) loop.Derive
 		positions[n.text] = len(out.Levels)
 		out.Levels = append(out.Levels, n.text)
 	}
+	// level returns the index of the level that a key names. An unknown name is an error if the levels are listed, and
+	// otherwise adds a level.
 	level := func(o object, key string) int {
 		n := o.getRequired(key)
 		if n == nil {

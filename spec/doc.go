@@ -16,6 +16,16 @@
 // rejected, which also prevents unbounded expansion ("billion laughs"). Level names may be numbers or booleans (0, 45,
 // true), and keep their spelling.
 //
+// # How a document is read
+//
+// parse builds a tree of nodes. A document wraps the tree, and an object one of its mappings. Their methods read a
+// value into a pointer, and leave it as it is if the key is missing. They do not return errors, but record them with
+// reject(node, field path, remedy, problem), where the remedy may be "". nodeByPath maps the field paths of package
+// loop to nodes, so that its errors get a position too.
+//
+// Other functions, such as [SetTarget] and [SetOverride], change a document's text in place, to keep its comments and
+// layout. They must handle both of YAML's styles: flow style has brackets, as JSON does, and block style indentation.
+//
 // # What it is not
 //
 // It does no semantic validation: the Validate methods of package loop define what a valid space, policy or campaign

@@ -138,6 +138,7 @@ func (f *Fleet) whyUnrunnable(generator string) string {
 	reason := "no pool has a GPU type that it lists"
 	for j := range f.Pools {
 		switch p := &f.Pools[j]; {
+		// The first case is a GPU type for which the generator lists no speed.
 		case g.Seconds[p.Type] == 0:
 		case g.Memory > p.Memory:
 			reason = fmt.Sprintf("its model needs %g GB, more than any suitable GPU has", g.Memory)

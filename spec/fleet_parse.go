@@ -98,6 +98,7 @@ func (o object) duration(key string, to *time.Duration) {
 func (d *document) readPool(n *node, field string) (p FleetPool) {
 	o := d.object(n, field, "name", "type", "count", "memory", "price", "preemptions", "rented")
 	o.readName(&p.Name)
+	// By default a pool's GPU type is its name, and its memory is unlimited.
 	p.Type, p.Memory = p.Name, math.Inf(1)
 	o.text("type", &p.Type)
 	var count uint64
@@ -119,6 +120,7 @@ func (d *document) readFleetGenerator(f *Fleet, n *node, field string) (g FleetG
 	for i := range f.Pools {
 		types[f.Pools[i].Type] = true
 	}
+	// seconds is one number for all GPU types, or a mapping by type.
 	g.Seconds = make(map[string]float64)
 	secondsNode := o.getRequired("seconds")
 	switch {

@@ -13,6 +13,7 @@ import (
 // "format, {artifacts: {reference: real}}". The setups have no references yet.
 func ParseGates(list string) (names []string, setups loop.GateSetups, err error) {
 	names = []string{}
+	// Plain names need no parser. Anything else is parsed as the key gates of a YAML document.
 	if list = strings.TrimSpace(list); !strings.ContainsAny(list, "[{:") {
 		for name := range strings.SplitSeq(list, ",") {
 			if name = strings.TrimSpace(name); name != "" {

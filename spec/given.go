@@ -61,6 +61,8 @@ func (d *document) readGiven(s *loop.Space, i int, n *node) {
 			d.nodeByPath[indexPath(field+".of", l)] = table.items[r]
 		}
 	}
+	// Every level of the parent needs a row, unless the factor is absent there. After any other error this is not
+	// reported, because that error may be why the row is missing.
 	for l, r := range g.Of {
 		if r != loop.None || d.full() || len(d.errs) > 0 || f.When != nil && f.When.Factor == g.Factor && !f.When.Contains(l) {
 			continue
@@ -131,6 +133,7 @@ type rowSet struct {
 	indexOf map[string]int
 }
 
+// add returns the index of the row in given.Rows, appending it unless an equal row is there.
 func (r *rowSet) add(row []float64) int {
 	key := make([]byte, 0, 8*len(row))
 	for _, share := range row {
@@ -176,6 +179,7 @@ func (d *document) readTarget(s *loop.Space, n *node) {
 // readMixture reads the mixture's classes. Each has its own share and level shares for some factors, which must be the
 // same factors in every class.
 func (d *document) readMixture(s *loop.Space, classes []*node) {
+	// rows holds the rows of each factor that depends on the class. The first class determines which factors do.
 	rows := make(map[int]*rowSet)
 	for k, n := range classes {
 		o := d.object(n, indexPath("target.mixture", k), "share", "levels")
@@ -213,6 +217,7 @@ func (d *document) readMixture(s *loop.Space, classes []*node) {
 				g.Of = append(g.Of, rows[f].add(row))
 			}
 		}
+		// Each of those factors must now have a row for class k.
 		for f := range s.Factors {
 			if r := rows[f]; r != nil && len(r.given.Of) <= k && len(d.errs) == 0 {
 				d.reject(levels, o.path("levels"), "list the same factors in every class", "factor %q is missing here, but other classes list it", s.Factors[f].Name)
@@ -236,8 +241,9 @@ func (d *document) dependOnClass(s *loop.Space, f int, key *node) *rowSet {
 	return &rowSet{given: s.Factors[f].Given}
 }
 
-// readJoint reads a joint table: each row has a level of every factor that it
-// names, and the share of that combination.
+// readJoint reads a joint table: each row has a level of every factor that it names, and the share of that
+// combination. It is stored as a mixture, with a class for each row in which every factor has all its share on one
+// level.
 func (d *document) readJoint(s *loop.Space, n *node) {
 	o := d.object(n, "target.joint", "factors", "rows")
 	o.getRequired("factors")
@@ -267,6 +273,7 @@ func (d *document) readJoint(s *loop.Space, n *node) {
 			d.reject(n, field, "the levels in the order of factors, then their share", "a list of %d levels and a share is expected", len(factors))
 			continue
 		}
+		// cell encodes the row's levels, to detect a repeated combination.
 		cell := make([]byte, 0, 2*len(factors))
 		for j, f := range factors {
 			l := d.level(s, f, n.items[j], indexPath(field, j))

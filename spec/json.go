@@ -19,6 +19,7 @@ type jsonReader struct {
 
 func parseJSON(doc []byte) (*node, error) {
 	r := &jsonReader{doc: doc, decoder: json.NewDecoder(bytes.NewReader(doc)), line: 1, column: 1}
+	// Check the syntax of the whole document first, for the offset of an error.
 	var raw json.RawMessage
 	if err := json.Unmarshal(doc, &raw); err != nil {
 		offset := len(doc)
@@ -62,6 +63,7 @@ func (r *jsonReader) position() *node { return &node{line: r.line, column: r.col
 
 var errTooDeep = errors.New("too deep")
 
+// value reads the next value and all that it contains. depth is the number of lists and mappings around it.
 func (r *jsonReader) value(depth int) (*node, error) {
 	r.skipToToken()
 	n := r.position()
@@ -105,6 +107,7 @@ func (r *jsonReader) value(depth int) (*node, error) {
 			}
 			n.items = append(n.items, item)
 		}
+		// Consume the closing bracket.
 		if _, err := r.decoder.Token(); err != nil {
 			return nil, err
 		}

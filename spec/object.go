@@ -282,7 +282,7 @@ func (d *document) validated(validate func() error) error {
 	return withPosition(validate(), d.nodeByPath, d.root)
 }
 
-// factor finds a factor by the key that names it.
+// factor returns the index of the factor that a key names, or records an error and returns -1.
 func (d *document) factor(space *loop.Space, key *node, field string) int {
 	f := space.Factor(key.text)
 	if f < 0 && !d.full() {
@@ -291,7 +291,7 @@ func (d *document) factor(space *loop.Space, key *node, field string) int {
 	return f
 }
 
-// level finds a level of a factor by a scalar that names it. A document may name
+// level returns the index of the factor's level that a scalar names, or -1 after an error. A document may name
 // thousands of levels of a factor that has thousands, so they are indexed.
 func (d *document) level(space *loop.Space, factor int, n *node, field string) int {
 	f := &space.Factors[factor]

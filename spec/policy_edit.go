@@ -65,8 +65,10 @@ func overrideNotFound(list string, slice map[string]string, overrides []loop.Ove
 	return loop.NotFound(list, "%s is not %s (%s)", wanted.Words(), verb, remedy)
 }
 
-// editOverrides replaces the list entry at the index that change returns, or appends one if the index is negative. A
-// nil override removes the entry. The result is parsed again to verify that it is the intended policy.
+// editOverrides edits one of a policy's lists, Pins or Bans, in two ways. change edits the parsed list, which gives the
+// intended policy, and returns the index of the entry that it changed. Then that entry is replaced with override in the
+// text, or removed if override is nil; a negative index appends it. The text is parsed again to verify that it is the
+// intended policy.
 func editOverrides(doc []byte, list string, change func(*[]loop.Override) (int, error), override *loop.Override) ([]byte, error) {
 	want, err := ParsePolicy(doc)
 	if err != nil {
@@ -179,7 +181,8 @@ func (e *editor) startsWithBracket(n *node) bool {
 	return pos < len(e.text) && (e.text[pos] == '{' || e.text[pos] == '[')
 }
 
-// edit applies the change; ok is false if the document's layout is not supported.
+// edit applies the change; ok is false if the document's layout is not supported. Here and in the methods below, a
+// negative index appends the entry, and an empty entry removes the one at index.
 func (e *editor) edit(list string, index int, override *loop.Override) (out []byte, ok bool) {
 	flow := e.startsWithBracket(e.root) // JSON is all flow
 	value := child(e.root, list)
@@ -208,6 +211,7 @@ func (e *editor) addKey(list, entry string) ([]byte, bool) {
 		return nil, false
 	}
 	last := len(bytes.TrimRight(e.text[:end], " \t\r\n"))
+	// If the closing bracket is on a line of its own, give the new key a line too, indented like the first key.
 	separator := ", "
 	if first := e.offset(e.root.keys[0]); bytes.ContainsRune(e.text[last:end], '\n') {
 		separator = "," + e.newline() + string(e.text[e.lines[e.line(first)]:first])
@@ -235,6 +239,7 @@ func (e *editor) fillEmptyList(value *node, entry string, flow bool) ([]byte, bo
 	return []byte(head + rest + e.newline() + "  - " + entry + e.newline() + string(e.text[end:])), true
 }
 
+// editFlow edits a list that is written in brackets. Its entries must be in brackets too.
 func (e *editor) editFlow(value *node, index int, entry string) ([]byte, bool) {
 	entryIndex := index
 	if index < 0 {
@@ -250,6 +255,7 @@ func (e *editor) editFlow(value *node, index int, entry string) ([]byte, bool) {
 	case !ok:
 		return nil, false
 	case index < 0:
+		// Append after the last entry: on a new line with the same indentation, if that entry starts its line.
 		separator := ", "
 		if before := e.text[e.lines[e.line(from)]:from]; len(bytes.TrimSpace(before)) == 0 {
 			separator = "," + e.newline() + string(before)
@@ -272,6 +278,7 @@ func skipSpace(text []byte, pos int) int {
 	return len(text) - len(bytes.TrimLeft(text[pos:], " \t\r\n"))
 }
 
+// editBlock edits a list whose entries each start a line with a dash.
 func (e *editor) editBlock(value *node, index int, entry string) ([]byte, bool) {
 	entryIndex := index
 	if index < 0 {
@@ -287,6 +294,7 @@ func (e *editor) editBlock(value *node, index int, entry string) ([]byte, bool) 
 	if strings.Trim(indent, " ") != "" {
 		return nil, false
 	}
+	// To replace an entry in brackets, replace only those, so that a comment after them stays.
 	if index >= 0 && entry != "" && e.startsWithBracket(item) {
 		last, ok := e.closingBracket(e.offset(item))
 		return e.replace(e.offset(item), last+1, entry), ok
@@ -325,7 +333,8 @@ func (e *editor) editBlock(value *node, index int, entry string) ([]byte, bool) 
 	return slices.Concat(e.text[:colon+1], []byte(" []"), e.text[colon+1:from], e.text[to:]), true
 }
 
-// closingBracket is the offset of the bracket that closes the one at an offset.
+// closingBracket is the offset of the bracket that closes the one at an offset. It skips quoted strings and comments,
+// which start only where the preceding character allows it.
 func (e *editor) closingBracket(open int) (int, bool) {
 	depth, before := 0, byte(' ')
 	for pos := open; pos < len(e.text); pos++ {
@@ -353,7 +362,8 @@ func (e *editor) closingBracket(open int) (int, bool) {
 	return 0, false
 }
 
-// formatOverride formats an override as a list entry.
+// formatOverride formats an override as a list entry. If quoted is set, all keys and strings are in quotes, as JSON
+// requires.
 func formatOverride(o *loop.Override, list string, quoted bool) string {
 	scalar := func(s string) string {
 		if !quoted && plainScalar.MatchString(s) && scalarKind(s) == text {

@@ -23,6 +23,7 @@ func ParsePools(doc []byte) ([]FleetPool, error) {
 // ParsePool parses a pool in the compact form used in addresses: its name, then its keys, as in
 // h100-spot,type:h100,count:100,price:1.25. The error is a *loop.Error.
 func ParsePool(text string) (FleetPool, error) {
+	// Rewrite the text as a fleet document of one line. The line number is removed from an error.
 	name, keys, _ := strings.Cut(text, ",")
 	doc := "pools: [{name: " + name
 	for key := range strings.SplitSeq(keys, ",") {

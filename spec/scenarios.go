@@ -77,6 +77,8 @@ func ParseScenarios(doc []byte, space *loop.Space) ([]loop.Request, error) {
 	return requests, nil
 }
 
+// readScenario reads one entry: {where: {...}, count: N}, or the factors beside an optional count. If the space has a
+// factor named where or count, that key is the factor.
 func (d *document) readScenario(space *loop.Space, n *node, field string) (loop.Request, bool) {
 	r := loop.Request{Count: 1}
 	if n.kind != mapping {
@@ -103,7 +105,8 @@ func (d *document) readScenario(space *loop.Space, n *node, field string) (loop.
 	return r, true
 }
 
-// scenarioList detects the list's format and parses it.
+// scenarioList parses the list, in the format that its first line suggests: NDJSON if that is a whole object, JSON or
+// YAML if it starts with their punctuation, and otherwise CSV.
 func scenarioList(doc []byte) (*node, error) {
 	first, _, _ := bytes.Cut(bytes.TrimLeft(bytes.TrimPrefix(doc, []byte("\xEF\xBB\xBF")), " \t\r\n"), []byte("\n"))
 	line := strings.TrimSpace(string(first))

@@ -32,6 +32,7 @@ func ParseSpace(doc []byte) (loop.Space, error) {
 	for i, n := range root.boundedList("constraints", loop.MaxConstraints) {
 		s.Constraints = append(s.Constraints, d.readConstraint(&s, n, indexPath("constraints", i)))
 	}
+	// Retired levels become further constraints, after those of the document.
 	for i, n := range root.boundedList("factors", loop.MaxFactors) {
 		d.readRetired(&s, i, n)
 	}
@@ -233,6 +234,7 @@ func (d *document) readBins(o object, n *node) []loop.Level {
 		}
 	}
 	levels := make([]loop.Level, len(edges)-1)
+	// The document has no list of levels, so bins stands in for it in the positions of errors.
 	bins := &node{kind: sequence, line: n.line, column: n.column, items: n.items[:len(levels)]}
 	shares := make([]*node, len(levels))
 	for i := range levels {

@@ -9,7 +9,10 @@ import (
 	"hone/loop"
 )
 
-// readAssets reads a factor's query: a condition, or a mapping with one. s holds the preceding factors.
+// readAssets reads a factor's query: an SQL condition, or a mapping with one. s holds the preceding factors.
+//
+// The key match names factors with which the drawn asset must agree. A mapping gives, for each, the SQL expression of
+// an asset's level. With a list, that level is the asset's attribute of the factor's name.
 func (d *document) readAssets(s *loop.Space, n *node, field string) *loop.AssetQuery {
 	q := &loop.AssetQuery{}
 	if n.isScalar() {
@@ -63,7 +66,8 @@ func setAssetLevels(doc []byte, factor int, names []string) (edited []byte, ok b
 		b, _ := json.Marshal(name) // cannot fail
 		return string(b)
 	}))
-	// The factor is a block mapping or a flow mapping; only one form parses.
+	// Insert levels before the key assets. The factor is a block mapping or a flow mapping, so try the syntax of each;
+	// only one parses.
 	for _, entry := range []string{"levels: " + list + "\n" + strings.Repeat(" ", key.column-1), `"levels": ` + list + ", "} {
 		lines[key.line-1] = string(line[:key.column-1]) + entry + string(line[key.column-1:])
 		edited = []byte(strings.Join(lines, ""))

@@ -19,6 +19,9 @@ func restructure(doc []byte, current, next *loop.Space) ([]byte, bool) {
 		newFactor, oldFactor := &next.Factors[f], &current.Factors[f]
 		var steps []func(e *editor, factor *node) []textEdit
 		switch {
+		// In the first case, the factor gains a parent factor, changes it, or assigns its rows differently: remove its old
+		// shares in all their forms, and write given anew. In the second, only its shares differ: add the key target if the
+		// document has nowhere to put them.
 		case newFactor.Given != nil && newFactor.Given.Factor != loop.Hidden && (oldFactor.Given == nil || oldFactor.Given.Factor != newFactor.Given.Factor || !slices.Equal(oldFactor.Given.Of, newFactor.Given.Of)):
 			steps = append(steps, (*editor).removeShares,
 				func(e *editor, factor *node) []textEdit { return e.removeEntry(factor, "target") },
@@ -32,6 +35,7 @@ func restructure(doc []byte, current, next *loop.Space) ([]byte, bool) {
 				return e.addEntry(factor, e.quote("target")+": "+shareList(targetShares(newFactor.Levels)))
 			})
 		}
+		// Each step moves the text, so the document is parsed again for the next.
 		for _, step := range steps {
 			e, err := newEditor(doc)
 			if err != nil {
@@ -102,6 +106,8 @@ func (e *editor) addEntry(mapping *node, entry string) []textEdit {
 // removeEntry deletes an entry from a mapping, unless it is the only one.
 func (e *editor) removeEntry(mapping *node, key string) []textEdit {
 	i := slices.IndexFunc(mapping.keys, func(k *node) bool { return k.text == key })
+	// Cut up to the next key. The last entry is cut from the end of the previous value in flow style, and by whole lines
+	// in block style.
 	switch {
 	case i < 0 || len(mapping.keys) < 2:
 		return nil
@@ -128,6 +134,7 @@ func (e *editor) endOffset(n *node) int {
 	if !e.isFlow(n) {
 		return pos
 	}
+	// Go on to the closing bracket, skipping comments.
 	for ; pos < len(e.text) && e.text[pos] != '}' && e.text[pos] != ']'; pos++ {
 		if e.text[pos] == '#' {
 			pos = e.lineEnd(e.line(pos)) - 1

@@ -17,7 +17,11 @@ import (
 // MaxAssetLevels is the most assets that become levels of their factor without being named in the document.
 const MaxAssetLevels = 256
 
-// FrozenSpace is a space with the results of its asset queries.
+// FrozenSpace is a space with the results of its asset queries. An asset factor draws an asset, such as a 3D model,
+// for each sample. Freezing runs its query once, so that this version of the space always draws from the same assets.
+//
+// A slot is a position in the list of these assets. A factor's assets must agree with some other factors, its matched
+// factors. A cell is a range of slots: the assets for one combination of the factor's level and the matched factors'.
 type FrozenSpace struct {
 	// Space is valid, and Space.Assets describes List. It has no key yet.
 	Space loop.Space
@@ -29,7 +33,8 @@ type FrozenSpace struct {
 	Note string
 }
 
-// assetRow is a row of an asset query: an asset, and its levels of the matched factors.
+// assetRow is a row of an asset query: an asset, and its levels of the matched factors, which are nil if unknown. cell
+// is the number of the cell that these levels put it in, or -1 if there is none.
 type assetRow struct {
 	loop.Asset
 	Levels []*string `json:"levels"`
@@ -44,12 +49,14 @@ func FreezeAssets(doc []byte, run func(query string) ([]byte, error)) (*FrozenSp
 	if err != nil {
 		return nil, err
 	}
+	// locate reports a validation error at the key assets of factor f.
 	locate := func(f int, err error) error {
 		if fieldErr, ok := errors.AsType[*loop.Error](err); ok {
 			return Locate(doc, &loop.Error{Field: indexPath("factors", f) + ".assets", Problem: fieldErr.Problem, Remedy: fieldErr.Remedy})
 		}
 		return err
 	}
+	// Run the queries, and add a level for each asset to the document where that applies.
 	out := &FrozenSpace{Document: doc}
 	results := make([][]assetRow, len(space.Factors))
 	for f := range space.Factors {
@@ -69,6 +76,7 @@ func FreezeAssets(doc []byte, run func(query string) ([]byte, error)) (*FrozenSp
 			out.Document = edited
 		}
 	}
+	// Parse the document again for the added levels, and build the list from the results.
 	if out.Space, err = ParseSpace(out.Document); err != nil {
 		return nil, err
 	}
@@ -77,7 +85,7 @@ func FreezeAssets(doc []byte, run func(query string) ([]byte, error)) (*FrozenSp
 		if rows == nil {
 			continue
 		}
-		if err := out.add(f, rows); err != nil {
+		if err := out.listAssets(f, rows); err != nil {
 			return nil, locate(f, err)
 		}
 	}
@@ -106,32 +114,38 @@ func runAssetQuery(q *loop.AssetQuery, run func(query string) ([]byte, error)) (
 	return rows, nil
 }
 
-// add divides the assets of factor f into cells, and appends them to the list.
-func (z *FrozenSpace) add(f int, rows []assetRow) error {
-	s := &z.Space
-	factor, matched := &s.Factors[f], len(rows)
-	levels := make(map[int]map[string]loop.Code)
+// listAssets divides the assets of factor f into cells, appends them to the list cell by cell, and records where each
+// cell starts. It returns an error if a cell that a round could draw is empty.
+func (frozen *FrozenSpace) listAssets(f int, rows []assetRow) error {
+	s := &frozen.Space
+	factor, numQueried := &s.Factors[f], len(rows)
+	// Index the levels of f and of its matched factors by name.
+	codesByName := make(map[int]map[string]loop.Code)
 	for _, m := range append([]loop.AssetMatch{{Factor: f}}, factor.Assets.Match...) {
-		levels[m.Factor] = map[string]loop.Code{}
+		codesByName[m.Factor] = map[string]loop.Code{}
 		for l, level := range s.Factors[m.Factor].Levels {
-			levels[m.Factor][level.Name] = loop.Code(l)
+			codesByName[m.Factor][level.Name] = loop.Code(l)
 		}
 	}
-	code := func(f int, names ...string) loop.Code {
+	// firstLevel returns the first of the names that is a level of factor f, or Unknown.
+	firstLevel := func(f int, names ...string) loop.Code {
 		for _, name := range names {
-			if c, ok := levels[f][name]; ok {
+			if c, ok := codesByName[f][name]; ok {
 				return c
 			}
 		}
 		return loop.Unknown
 	}
+	// Find each asset's cell. Its level of f is the one with its own name or, failing that, the catch-all level that the
+	// factor has: any if it names no assets, or other if it names some. An asset that lacks a level of f or of a matched
+	// factor is in no cell, and is dropped.
 	codes := make([]loop.Code, len(s.Factors))
 	for i := range rows {
 		row := &rows[i]
-		codes[f] = code(f, row.Name, loop.AnyAsset, loop.OtherAssets)
+		codes[f] = firstLevel(f, row.Name, loop.AnyAsset, loop.OtherAssets)
 		for k, m := range factor.Assets.Match {
 			if codes[m.Factor] = loop.Unknown; row.Levels[k] != nil {
-				codes[m.Factor] = code(m.Factor, *row.Levels[k])
+				codes[m.Factor] = firstLevel(m.Factor, *row.Levels[k])
 			}
 		}
 		row.cell = s.AssetCell(f, codes)
@@ -140,45 +154,50 @@ func (z *FrozenSpace) add(f int, rows []assetRow) error {
 	if s.Assets.Rows+int64(len(rows)) > loop.MaxListed {
 		return &loop.Error{Problem: fmt.Sprintf("the space would have more than %d assets", loop.MaxListed), Remedy: "select fewer"}
 	}
-	// Digest order is unrelated to names, so the next asset of a cell, which replaces one that fails, is a random choice.
+	// Sort by cell, and within a cell by digest. An asset that fails is replaced by the next one in its cell, and digests
+	// are unrelated to names, so the replacement is a random choice.
 	slices.SortFunc(rows, func(a, b assetRow) int {
 		return cmp.Or(a.cell-b.cell, bytes.Compare(a.Digest[:], b.Digest[:]), strings.Compare(a.Name, b.Name))
 	})
-	cells := make([]uint32, s.AssetCells(f)+1)
-	cells[0] = uint32(s.Assets.Rows)
+	// Write the list, counting each cell's assets in the entry after its own. Summing these counts, from this factor's
+	// first slot, then gives the first slot of each cell, followed by the end of the last.
+	cellStarts := make([]uint32, s.AssetCells(f)+1)
+	cellStarts[0] = uint32(s.Assets.Rows)
 	for i := range rows {
 		line, err := json.Marshal(loop.ListedAsset{Slot: int(s.Assets.Rows), Factor: factor.Name, Asset: rows[i].Asset})
 		if err != nil {
 			return err
 		}
-		z.List = append(append(z.List, line...), '\n')
+		frozen.List = append(append(frozen.List, line...), '\n')
 		s.Assets.Rows++
-		cells[rows[i].cell+1]++
+		cellStarts[rows[i].cell+1]++
 	}
-	for cell := range cells[1:] {
-		cells[cell+1] += cells[cell]
+	for cell := range cellStarts[1:] {
+		cellStarts[cell+1] += cellStarts[cell]
 	}
-	factor.Assets.Cells = cells
+	factor.Assets.Cells = cellStarts
 	empty, err := s.EmptyAssetCell(f)
 	if err != nil {
 		return err
 	}
 	if empty != nil {
+		// Leave f's only level out of the message, if the matched factors' levels describe the cell.
 		empty = slices.DeleteFunc(empty, func(p loop.Predicate) bool {
 			return p.Factor == f && len(factor.Levels) == 1 && len(factor.Assets.Match) > 0
 		})
-		return &loop.Error{Problem: fmt.Sprintf("none of the %d assets that the query matches has %s", matched, s.Describe(empty)),
+		return &loop.Error{Problem: fmt.Sprintf("none of the %d assets that the query matches has %s", numQueried, s.Describe(empty)),
 			Remedy: "import one, remove the level, or forbid the combination under constraints"}
 	}
-	if z.Note += fmt.Sprintf("factor %s draws from %d asset", factor.Name, len(rows)); len(rows) > 1 {
-		z.Note += "s"
+	// Tell the user how many assets the factor draws from, and how many were dropped.
+	if frozen.Note += fmt.Sprintf("factor %s draws from %d asset", factor.Name, len(rows)); len(rows) > 1 {
+		frozen.Note += "s"
 	}
 	if len(rows) > 1 && len(rows) == len(factor.Levels) {
-		z.Note += ", each a level of its own"
+		frozen.Note += ", each a level of its own"
 	}
-	if unused := matched - len(rows); unused > 0 {
-		z.Note += fmt.Sprintf("; %d more match the query, but none of the levels", unused)
+	if unused := numQueried - len(rows); unused > 0 {
+		frozen.Note += fmt.Sprintf("; %d more match the query, but none of the levels", unused)
 	}
-	z.Note += "\n"
+	frozen.Note += "\n"
 	return nil
 }

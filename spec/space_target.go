@@ -17,6 +17,7 @@ func SetTarget(doc []byte, next *loop.Space) ([]byte, error) {
 		return nil, err
 	}
 	uneditable := &loop.Error{Field: "target", Problem: "the document's layout does not allow editing its shares automatically", Remedy: "edit it by hand and put it"}
+	// First change the document's structure, so that every new share has a place in it.
 	ok := len(current.Factors) == len(next.Factors)
 	if ok {
 		doc, ok = restructure(doc, &current, next)
@@ -28,6 +29,8 @@ func SetTarget(doc []byte, next *loop.Space) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	// Then collect the edits of the numbers: levels, conditional rows, and classes. ok turns false at the first that the
+	// layout does not allow.
 	factors := child(e.root, "factors")
 	var changes []textEdit
 	ok = factors != nil && len(factors.items) == len(current.Factors)
@@ -43,6 +46,7 @@ func SetTarget(doc []byte, next *loop.Space) ([]byte, error) {
 	if ok && len(next.Classes) > 0 && len(next.Classes) == len(current.Classes) {
 		add(e.editClasses(child(e.root, "target"), next))
 	}
+	// The edited document must parse to next, apart from what the server adds: the version and the lists of assets.
 	edited := applyEdits(doc, changes)
 	if ok {
 		got, err := ParseSpace(edited)
@@ -66,7 +70,8 @@ type textEdit struct {
 	text     string
 }
 
-// applyEdits returns the document with non-overlapping changes applied.
+// applyEdits returns the document with non-overlapping changes applied. It starts with the last, so that the offsets of
+// the others stay valid.
 func applyEdits(doc []byte, changes []textEdit) []byte {
 	slices.SortFunc(changes, func(a, b textEdit) int { return b.from - a.from })
 	edited := slices.Clone(doc)
@@ -76,6 +81,7 @@ func applyEdits(doc []byte, changes []textEdit) []byte {
 	return edited
 }
 
+// child returns the value of a mapping's key, or nil.
 func child(n *node, key string) *node {
 	for i, k := range n.keys {
 		if k.text == key {
@@ -97,6 +103,7 @@ func (e *editor) editShares(factor *node, levels []loop.Level) (changes []textEd
 	}
 	for l, item := range written.items {
 		share := strconv.FormatFloat(levels[l].Target, 'f', -1, 64)
+		// A bare name becomes a mapping with the share. Any other scalar is the share, and a mapping has it under target.
 		switch {
 		case list == nil && written.kind == sequence && item.isScalar():
 			share = "{name: " + e.sourceText(item) + ", target: " + share + "}"

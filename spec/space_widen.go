@@ -46,6 +46,8 @@ func widen(doc []byte, factor string, low, high float64) ([]loop.SpaceEdit, []by
 	}
 	w := &widening{editor: e, space: &s, factor: &s.Factors[f]}
 	w.addLevels(low, high)
+	// Rewrite everything that lists the factor's levels: the factor itself, conditional shares, conditions, constraints,
+	// the rules of derived labels, and the target's classes.
 	for i, n := range items(e.root, "factors") {
 		if i == f {
 			w.rewriteBins(n)
@@ -96,6 +98,7 @@ type widening struct {
 	changes []textEdit
 }
 
+// addLevels fills in levels and origin. An end of the range that does not move outwards gets no new level.
 func (w *widening) addLevels(low, high float64) {
 	add := func(origin int, low, high float64) {
 		if low < high {
@@ -215,6 +218,7 @@ func (w *widening) rewriteClasses(target *node) {
 	if joint == nil {
 		return
 	}
+	// In a joint table, a row becomes one row for each successor of its level. They divide its share, the last cell.
 	column := slices.IndexFunc(items(joint, "factors"), func(n *node) bool { return n.text == w.factor.Name })
 	var rows []string
 	for k, row := range items(joint, "rows") {

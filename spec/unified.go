@@ -33,6 +33,7 @@ func Unified(nameA, nameB, a, b string) string {
 			}
 		}
 		first, end := max(0, from-unifiedContext), min(len(script), last+1+unifiedContext)
+		// The hunk's lengths in a and in b.
 		var lines [2]int
 		for _, l := range script[first:end] {
 			if l.sign != '+' {
@@ -93,6 +94,7 @@ func compareLines(a, b []string) []diffLine {
 			j++
 		}
 	}
+	// Narrow the comparison to the region between the common prefix and the common suffix.
 	endA, endB := len(a), len(b)
 	for endA > 0 && endB > 0 && a[endA-1] == b[endB-1] {
 		endA, endB = endA-1, endB-1
@@ -116,6 +118,7 @@ func compareLines(a, b []string) []diffLine {
 			}
 		}
 	}
+	// Follow the table through the region. Without a table, lines of a are deleted until one matches.
 	for i < endA && j < endB {
 		cell := (i-startA)*width + j - startB
 		switch {
@@ -127,6 +130,7 @@ func compareLines(a, b []string) []diffLine {
 			add('+', b[j])
 		}
 	}
+	// What remains of the region in either text, and then the common suffix.
 	for i < endA {
 		add('-', a[i])
 	}

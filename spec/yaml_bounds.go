@@ -59,6 +59,8 @@ const maxRescan = 64 << 20
 
 // excessiveRescan returns the offset in doc at which maxRescan may be exceeded, and why; or -1.
 func excessiveRescan(doc string) (at int, cause string) {
+	// lines and angles are the lengths of the current runs of line breaks and of "<", each of which may cost a scan of the
+	// whole document. tabs counts those in the current line, and afterTabs the characters read again because of them.
 	var lines, angles, tabs, afterTabs int64
 	for i := range len(doc) {
 		switch doc[i] {
@@ -98,7 +100,8 @@ func checkTokens(tokens token.Tokens) error {
 	var blocks []block
 	// longest is the longest key so far at each depth, previousLen the length of the last token.
 	var longest [maxDepth + 1]int
-	var flow, dashes, line, previousLen, pathBytes int
+	// flowDepth counts the open brackets, and dashes the list entries inside them. line is that of the last token.
+	var flowDepth, dashes, line, previousLen, pathBytes int
 	for _, t := range tokens {
 		switch t.Type {
 		case token.CommentType:
@@ -117,18 +120,18 @@ func checkTokens(tokens token.Tokens) error {
 			}
 			return errorAt(tokenPosition(t), "", "this is not YAML: %s", t.Error)
 		case token.SequenceStartType, token.MappingStartType:
-			flow++
+			flowDepth++
 		case token.SequenceEndType, token.MappingEndType:
-			if flow = max(flow-1, 0); flow == 0 {
+			if flowDepth = max(flowDepth-1, 0); flowDepth == 0 {
 				dashes = 0
 			}
 		case token.SequenceEntryType:
-			if flow > 0 { // YAML forbids it, but the parser nests a list there
+			if flowDepth > 0 { // YAML forbids it, but the parser nests a list there
 				dashes++
 			}
 		default:
 		}
-		if first := t.Position.Line != line; flow == 0 && (first || t.Type == token.SequenceEntryType) {
+		if first := t.Position.Line != line; flowDepth == 0 && (first || t.Type == token.SequenceEntryType) {
 			for len(blocks) > 0 && blocks[len(blocks)-1].column > t.Position.Column {
 				blocks = blocks[:len(blocks)-1]
 			}
@@ -144,10 +147,11 @@ func checkTokens(tokens token.Tokens) error {
 			}
 		}
 		line = t.Position.Line
-		if len(blocks)+flow+dashes > maxDepth {
+		if len(blocks)+flowDepth+dashes > maxDepth {
 			return errorAt(tokenPosition(t), "", "lists and mappings nest more than %d deep", maxDepth)
 		}
-		depth := len(blocks) + flow
+		// Estimate this token's path from above, by the longest key at each depth down to its own.
+		depth := len(blocks) + flowDepth
 		if t.Type == token.MappingValueType {
 			longest[depth] = max(longest[depth], previousLen)
 		}
@@ -175,6 +179,8 @@ func emptyValues(tokens token.Tokens) (n int) {
 		if t.Type == token.CommentType {
 			continue
 		}
+		// The value after a dash or colon (last) is empty if t ends it, or if t is on a later line and not indented under
+		// it. In a flow mapping, a key without a colon has an empty value too.
 		endsValue := t.Type == token.CollectEntryType || t.Type == token.MappingEndType || t.Type == token.SequenceEndType
 		onLaterLine, column := t.Position.Line > last.Position.Line, t.Position.Column
 		var empty bool
