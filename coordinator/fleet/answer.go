@@ -86,25 +86,25 @@ func SimulateSpec(name string, d *spec.Fleet, seed uint64, stopped func() error)
 	if err != nil {
 		return Result{}, err
 	}
-	t, err := Simulate(f, schedule.New(schedule.Options{}))
+	stats, err := Simulate(f, schedule.New(schedule.Options{}))
 	if err != nil {
 		return Result{}, err
 	}
-	a := Result{Name: name, Seconds: t.End.Seconds(), Cost: t.Cost, Gates: t.Gates.Seconds(), Step: t.Timeline.Step.Seconds()}
-	for i := range t.Campaigns {
-		c := &t.Campaigns[i]
+	result := Result{Name: name, Seconds: stats.End.Seconds(), Cost: stats.Cost, Gates: stats.Gates.Seconds(), Step: stats.Timeline.Step.Seconds()}
+	for i := range stats.Campaigns {
+		c := &stats.Campaigns[i]
 		if c.Lateness() > 0 {
-			a.Missed++
+			result.Missed++
 		}
-		a.Campaigns = append(a.Campaigns, CampaignResult{Name: c.Name, Starts: c.Arrival.Seconds(), Ends: c.At.Seconds(), Deadline: c.Deadline.Seconds(), Late: c.Lateness() > 0})
+		result.Campaigns = append(result.Campaigns, CampaignResult{Name: c.Name, Starts: c.Arrival.Seconds(), Ends: c.At.Seconds(), Deadline: c.Deadline.Seconds(), Late: c.Lateness() > 0})
 	}
-	for i, steps := range t.Timeline.Pools {
+	for i, steps := range stats.Timeline.Pools {
 		p := PoolResult{Name: d.Pools[i].Name, Count: d.Pools[i].Count, Online: make([]float64, len(steps)), Loading: make([]float64, len(steps)), Generating: make([]float64, len(steps))}
 		for j := range steps {
-			meanGPUs := func(gpuTime time.Duration) float64 { return gpuTime.Seconds() / a.Step }
+			meanGPUs := func(gpuTime time.Duration) float64 { return gpuTime.Seconds() / result.Step }
 			p.Online[j], p.Loading[j], p.Generating[j] = meanGPUs(steps[j].Online), meanGPUs(steps[j].Loading), meanGPUs(steps[j].Generating)
 		}
-		a.Pools = append(a.Pools, p)
+		result.Pools = append(result.Pools, p)
 	}
-	return a, nil
+	return result, nil
 }

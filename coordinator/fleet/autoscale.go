@@ -33,6 +33,7 @@ func (p *simulator) autoscale() {
 	if !ok || !slices.ContainsFunc(p.fleet.Pools, isRented) {
 		return
 	}
+	// Describe the pools to the scheduler. A fixed pool has no price, and cannot exceed its current size.
 	pools := make([]schedule.Pool, len(p.fleet.Pools))
 	provisioned := make([][]*worker, len(pools))
 	for _, w := range p.workers {
@@ -49,6 +50,7 @@ func (p *simulator) autoscale() {
 	}
 	p.recommendations = append(p.recommendations, scaler.AutoscaleProblem(pools, DefaultHorizon, p.now).Solve())
 	p.recommendations = p.recommendations[max(0, len(p.recommendations)-scaleDownWindow):]
+	// Scale up to the latest recommendation at once, but down only to the highest of the recent ones.
 	for i := range pools {
 		if !p.fleet.Pools[i].Autoscaled {
 			continue

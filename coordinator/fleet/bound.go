@@ -19,6 +19,7 @@ import (
 // which work is infinitely divisible, models need no loading, nothing fails and all campaigns start at once, or the
 // time that the gates need, if that is longer.
 func MakespanBound(f *Fleet) (time.Duration, error) {
+	// With every deadline at one hour, the load is the number of hours that the work needs.
 	load, err := Load(f, func(*Campaign) time.Duration { return time.Hour })
 	bound := time.Duration(load * float64(time.Hour))
 	if f.Gates.Cores > 0 {
@@ -37,6 +38,7 @@ func MakespanBound(f *Fleet) (time.Duration, error) {
 // where the intervals lie between consecutive deadlines. Load is 1/μ.
 func Load(f *Fleet, deadline func(*Campaign) time.Duration) (float64, error) {
 	var deadlines []time.Duration
+	// Campaigns with the same generator, deadline and unit size are merged into one demand.
 	type demand struct {
 		generator *Generator
 		end       time.Duration
@@ -62,13 +64,16 @@ func Load(f *Fleet, deadline func(*Campaign) time.Duration) (float64, error) {
 		memory[f.Pools[i].Type] = max(memory[f.Pools[i].Type], f.Pools[i].Memory)
 	}
 	types := slices.Sorted(maps.Keys(workerCount))
-	demands := slices.SortedFunc(maps.Keys(samples), func(a, b demand) int {
-		return cmp.Or(cmp.Compare(a.generator.Name, b.generator.Name), cmp.Compare(a.end, b.end), a.unitSize-b.unitSize)
+	demands := slices.SortedFunc(maps.Keys(samples), func(matrix, limits demand) int {
+		return cmp.Or(cmp.Compare(matrix.generator.Name, limits.generator.Name), cmp.Compare(matrix.end, limits.end), matrix.unitSize-limits.unitSize)
 	})
 	// The variables are μ, the fraction of each interval that each hardware type spends on each demand, and one slack
 	// variable per row. A row without slack would be an equality.
 	type variable struct{ row, demand int }
 	var variables []variable
+	// The rows are one per demand, followed by one per hardware type and interval. A variable appears in two of them:
+	// its demand's row, and the capacity row that variable.row names. It exists only if the interval ends by the
+	// demand's deadline, and the hardware can run the generator.
 	rows := len(demands) + len(types)*len(deadlines)
 	for t, hardware := range types {
 		for k := range deadlines {
@@ -79,11 +84,13 @@ func Load(f *Fleet, deadline func(*Campaign) time.Duration) (float64, error) {
 			}
 		}
 	}
-	a := mat.NewDense(rows, 1+len(variables)+rows, nil)
-	b, c := make([]float64, rows), make([]float64, 1+len(variables)+rows)
+	// Simplex minimises c·x subject to matrix·x = limits. Column 0 is μ, so a cost of -1 maximises it. A demand's row says
+	// that μ is at most the fraction of its samples that is made; a capacity row, that its fractions sum to at most 1.
+	matrix := mat.NewDense(rows, 1+len(variables)+rows, nil)
+	limits, c := make([]float64, rows), make([]float64, 1+len(variables)+rows)
 	c[0] = -1
 	for d := range demands {
-		a.Set(d, 0, 1)
+		matrix.Set(d, 0, 1)
 	}
 	for i, u := range variables {
 		hardware, k := types[(u.row-len(demands))/len(deadlines)], (u.row-len(demands))%len(deadlines)
@@ -93,16 +100,17 @@ func Load(f *Fleet, deadline func(*Campaign) time.Duration) (float64, error) {
 		}
 		dem := demands[u.demand]
 		perSample := float64(dem.generator.PerSample[hardware]) * (1 + dem.generator.Overhead/float64(dem.unitSize))
-		a.Set(u.demand, 1+i, -float64(length)*workerCount[hardware]/perSample/samples[dem])
-		a.Set(u.row, 1+i, 1)
-		b[u.row] = 1
+		matrix.Set(u.demand, 1+i, -float64(length)*workerCount[hardware]/perSample/samples[dem])
+		matrix.Set(u.row, 1+i, 1)
+		limits[u.row] = 1
 	}
+	// The slack variables are the initial basis: doing no work is feasible.
 	basis := make([]int, rows)
 	for r := range rows {
 		basis[r] = 1 + len(variables) + r
-		a.Set(r, basis[r], 1)
+		matrix.Set(r, basis[r], 1)
 	}
-	optimum, _, err := lp.Simplex(c, a, b, 1e-9, basis)
+	optimum, _, err := lp.Simplex(c, matrix, limits, 1e-9, basis)
 	if err != nil {
 		return 0, fmt.Errorf("the linear programme of %d rows has no solution: %w", rows, err)
 	}

@@ -19,9 +19,9 @@ type component struct {
 	at        schedule.Place
 	campaign  *progress
 	quota     uint64
-	reserved  uint64 // samples offered to the scheduler so far
-	committed []uint64
-	count     uint64
+	reserved  uint64   // samples offered to the scheduler so far
+	committed []uint64 // bitset of the committed samples
+	count     uint64   // number of bits set in committed
 	retried   []uint64 // bitset of the samples that have an entry in attempts
 	attempts  map[uint64]int
 }

@@ -127,6 +127,8 @@ func (p *simulator) run() error {
 		if len(p.events) == 0 {
 			return errors.New("the simulation stalled with samples remaining")
 		}
+		// The timers of the scheduler and the health tracker are not in the event queue. If the earlier of them is due no
+		// later than the next event, it fires first.
 		next := p.events[0].at
 		due, ok := p.schedule.NextEvent()
 		if healthDue := p.healthTracker.NextTick(); !healthDue.IsZero() && (!ok || healthDue.Before(due)) {
@@ -216,6 +218,8 @@ func (p *simulator) scheduleDispatch() {
 				p.requestLeases(w)
 			}
 		}
+		// A worker with a health status may have asked for less than it has room for (see limitSuspect), so the scheduler
+		// is told that all idle workers have asked only if there was no such worker.
 		if !limited {
 			p.schedule.MarkPolled()
 		}
@@ -227,6 +231,7 @@ func (p *simulator) deliver(w *worker, l loop.Lease, loading, elapsed time.Durat
 	u := l.Unit
 	p.tally.Units++
 	comp := p.ledger.components[schedule.PlaceOf(u)]
+	// Another worker has delivered all of these samples first.
 	if comp.countPending(u) == 0 {
 		p.tally.GPUTime.Duplicated += elapsed
 		p.schedule.Settled(u, w.Name, p.now)
@@ -250,6 +255,7 @@ func (p *simulator) deliver(w *worker, l loop.Lease, loading, elapsed time.Durat
 		if badRate > 0 {
 			p.tally.BadSamples += len(rejected)
 		}
+		// None of a held worker's samples count: a rate of 1 rejects those that passed.
 		if p.reportHealth(w, u, l.Generator, pending, len(rejected), elapsed) {
 			rejected = append(rejected, p.gates.reject(comp, u, 1)...)
 		}
@@ -333,6 +339,7 @@ func (g *gates) reject(comp *component, u loop.Unit, badRate float64) (retries [
 		if badRate > 0 {
 			return
 		}
+		// At the normal, low rate, skip from one rejection to the next instead of drawing for every sample.
 		for index := from; ; index++ {
 			if left := to - index; uint64(g.untilRejection) >= left {
 				g.untilRejection -= int(left)

@@ -18,7 +18,7 @@ type worker struct {
 	poolIndex int // index in Fleet.Pools
 	// Faults and unit durations have separate random streams, so that every scheduler sees the same events.
 	faultRNG, durationRNG *rand.Rand
-	slowdown              float64
+	slowdown              float64 // factor on the duration of all its units
 
 	// incarnation increases whenever the worker joins or leaves. Events scheduled in an earlier incarnation are
 	// ignored.
@@ -66,14 +66,15 @@ func (p *simulator) createWorkers() {
 			w.Memory, w.Needs = int64(pool.Memory*1024), make(map[string]loop.Need)
 			for _, g := range supported {
 				need := int64(p.generators[g.Name].Memory * 1024)
+				// A model that claims all of the memory tells the scheduler that only one fits at a time.
 				if pool.Models == 1 {
 					need = w.Memory
 				}
 				w.Needs[g.Name] = loop.Need{Memory: need}
 			}
 			w.slowdown = math.Exp(p.fleet.Noise.Worker * w.durationRNG.NormFloat64())
-			if odds := &p.fleet.Noise; odds.Broken > 0 && w.faultRNG.Float64() < odds.Broken {
-				w.breaksAt = Start.Add(odds.Breaks)
+			if noise := &p.fleet.Noise; noise.Broken > 0 && w.faultRNG.Float64() < noise.Broken {
+				w.breaksAt = Start.Add(noise.Breaks)
 			}
 			if p.fleet.WarmStart {
 				p.seedThroughput(w)
@@ -202,13 +203,14 @@ func (p *simulator) startNextUnit(w *worker) {
 	g := p.generators[unit.Generator]
 	loading := p.load(w, g)
 	unit.began = p.now.Add(loading)
-	odds := &p.fleet.Noise
+	// Draw the unit's actual duration: the expected one with noise, unless the unit straggles or hangs.
+	noise := &p.fleet.Noise
 	expected := float64(g.PerSample[w.Type]) * (float64(unit.Unit.Count) + g.Overhead) * w.slowdown
-	elapsed := expected * math.Exp(odds.Unit*w.durationRNG.NormFloat64())
-	if w.durationRNG.Float64() < odds.Straggler {
+	elapsed := expected * math.Exp(noise.Unit*w.durationRNG.NormFloat64())
+	if w.durationRNG.Float64() < noise.Straggler {
 		elapsed *= 2 + 4*w.durationRNG.Float64()
 	}
-	hangs := w.durationRNG.Float64() < odds.Hang
+	hangs := w.durationRNG.Float64() < noise.Hang
 	if hangs {
 		elapsed = 5*expected + float64(time.Minute)
 	}
