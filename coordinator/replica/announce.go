@@ -20,22 +20,22 @@ type PeerAPI interface {
 	Join(ctx context.Context, url string, j api.Join) error
 }
 
-type httpOthers struct{}
+type httpPeerAPI struct{}
 
 // peerRequestTimeout bounds a request to another node.
 const peerRequestTimeout = 2 * time.Second
 
-func (httpOthers) client(url string) *api.Client {
+func (httpPeerAPI) client(url string) *api.Client {
 	c := api.New(url)
 	c.Patience = 0
 	return c
 }
 
-func (h httpOthers) Node(ctx context.Context, url string) (api.Node, error) {
+func (h httpPeerAPI) Node(ctx context.Context, url string) (api.Node, error) {
 	return h.client(url).Node(ctx)
 }
 
-func (h httpOthers) Join(ctx context.Context, url string, j api.Join) error {
+func (h httpPeerAPI) Join(ctx context.Context, url string, j api.Join) error {
 	_, err := h.client(url).Join(ctx, j)
 	return err
 }
@@ -102,9 +102,9 @@ func (n *Node) awaitAdmission(ctx context.Context) error {
 	}
 }
 
-// register sends this node's metadata to the leader, unless it is already registered. If member is set, nodes of other
-// clusters in --join are skipped instead of causing a conflict.
-func (n *Node) register(ctx context.Context, member bool) error {
+// register sends this node's metadata to the leader, unless it is already registered. admitted is true once raft is
+// running on this node: nodes of other clusters in --join are then skipped instead of causing a conflict.
+func (n *Node) register(ctx context.Context, admitted bool) error {
 	self := n.metadata()
 	var stored state.Node
 	var urls []string
@@ -124,12 +124,14 @@ func (n *Node) register(ctx context.Context, member bool) error {
 		}
 		return n.Admit(ctx, n.Cluster(), self)
 	}
+	// The registration is current, and a leader still sends heartbeats, so this node has not been removed.
 	if stored == self && time.Since(n.raft.LastContact()) < leaderSilenceLimit && n.addressInConfiguration(self.Address) {
 		return nil
 	}
 	if !n.o.clustered() {
 		return nil // a single node is about to become leader
 	}
+	// Try the leader first, then the URLs in --join, then the other known nodes, until one accepts or refuses for good.
 	urls = append(slices.Clone(n.o.Join), urls...)
 	if leader, ok := n.Leader(); ok && leader.URL != "" {
 		urls = append([]string{leader.URL}, urls...)
@@ -144,7 +146,7 @@ func (n *Node) register(ctx context.Context, member bool) error {
 			URL: self.URL, Address: self.Address, Version: self.Version, Build: self.Build}})
 		cancel()
 		rejection, _ := errors.AsType[*loop.Error](err)
-		otherCluster := member && rejection != nil && rejection.Field == "cluster"
+		otherCluster := admitted && rejection != nil && rejection.Field == "cluster"
 		if err == nil || errors.Is(err, loop.ErrConflict) && !otherCluster {
 			return err
 		}

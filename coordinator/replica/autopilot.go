@@ -137,6 +137,7 @@ func (p *pilot) KnownServers() map[raft.ServerID]*autopilot.Server {
 	now := time.Now()
 	for id, server := range known {
 		last, ok := p.lastContact[id]
+		// The node is seen for the first time in this term, or a new instance has registered under its name.
 		if instance := instances[id]; !ok || instance != "" && instance != last.instance {
 			last = contact{instance, now} // its timer starts with the term, or when it joins
 			p.lastContact[id] = last

@@ -70,6 +70,8 @@ func (c *clock) read() (time.Time, error) {
 		c.appliedAt = c.appliedAt.Add(-min(suspended, ahead))
 		ahead -= min(suspended, ahead)
 	}
+	// A clock that is behind the log is always skewed. One that is ahead is skewed only if the last entry was applied
+	// live: a replayed entry may simply be old.
 	if ahead >= -clockTolerance && (ahead <= clockTolerance || !c.live) {
 		return now, nil
 	}

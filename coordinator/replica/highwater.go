@@ -16,7 +16,7 @@ type highWaterMark struct {
 	mu     sync.Mutex
 	file   *os.File
 	last   uint64
-	writes int64
+	writes int64 // its parity selects the slot of the next write
 }
 
 // slotSize is the size of a slot: a log index and its checksum.
@@ -37,9 +37,10 @@ func openHighWaterMark(path string) (_ *highWaterMark, err error) {
 	if err != nil && !errors.Is(err, io.EOF) {
 		return nil, err
 	}
-	r := &highWaterMark{file: file}
+	m := &highWaterMark{file: file}
 	// After a power loss, the file may have its size but only zeros.
 	valid := slots == [2 * slotSize]byte{}
+	// Take the greater index of the intact slots, and make the next write go to the other slot.
 	for i := range int64(2) {
 		s := slots[i*slotSize : (i+1)*slotSize]
 		if n < int(i+1)*slotSize {
@@ -52,55 +53,55 @@ func openHighWaterMark(path string) (_ *highWaterMark, err error) {
 		if binary.BigEndian.Uint32(s[8:]) != crc32.Checksum(s[:8], castagnoli) {
 			continue
 		}
-		if index := binary.BigEndian.Uint64(s); index > r.last {
-			r.last, r.writes = index, i+1
+		if index := binary.BigEndian.Uint64(s); index > m.last {
+			m.last, m.writes = index, i+1
 		}
 		valid = true
 	}
 	if !valid {
 		return nil, corrupt(path, errors.New("both of its slots are corrupt"))
 	}
-	return r, nil
+	return m, nil
 }
 
-func (r *highWaterMark) index() uint64 {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.last
+func (m *highWaterMark) index() uint64 {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.last
 }
 
-func (r *highWaterMark) advance(to uint64) error {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.write(to)
+func (m *highWaterMark) advance(to uint64) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.write(to)
 }
 
 // lower durably lowers the mark. It must be called before the log's tail is truncated.
-func (r *highWaterMark) lower(to uint64) error {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if to >= r.last {
+func (m *highWaterMark) lower(to uint64) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if to >= m.last {
 		return nil
 	}
 	// Write both slots, because the greater one counts.
 	for range 2 {
-		if err := r.write(to); err != nil {
+		if err := m.write(to); err != nil {
 			return err
 		}
 	}
-	return r.file.Sync()
+	return m.file.Sync()
 }
 
-func (r *highWaterMark) write(index uint64) error {
+func (m *highWaterMark) write(index uint64) error {
 	var s [slotSize]byte
 	binary.BigEndian.PutUint64(s[:], index)
 	binary.BigEndian.PutUint32(s[8:], crc32.Checksum(s[:8], castagnoli))
-	if _, err := r.file.WriteAt(s[:], r.writes%2*slotSize); err != nil {
+	if _, err := m.file.WriteAt(s[:], m.writes%2*slotSize); err != nil {
 		return err
 	}
-	r.writes++
-	r.last = index
+	m.writes++
+	m.last = index
 	return nil
 }
 
-func (r *highWaterMark) Close() error { return r.file.Close() }
+func (m *highWaterMark) Close() error { return m.file.Close() }

@@ -67,20 +67,22 @@ func (n *Node) Admit(ctx context.Context, cluster string, node state.Node) error
 	if err != nil {
 		return err
 	}
+	// A node is recorded in two places: the replicated state has its metadata (stored), and raft's configuration has
+	// its vote and address (member). The state is updated first.
 	stored, _ := n.registered(node.Name)
 	if stored != node && node.Name != n.o.Name {
 		if err := n.checkReachable(ctx, &node); err != nil {
 			return err
 		}
 	}
-	member, ok := memberOf(servers, node.Name)
-	if ok && stored == (state.Node{}) && node.Name != n.o.Name {
+	member, isMember := memberOf(servers, node.Name)
+	if isMember && stored == (state.Node{}) && node.Name != n.o.Name {
 		// A node of this name was deregistered, but its removal from raft did not finish. Its replacement has an empty
 		// log, and must not inherit its vote.
 		if err := n.awaitChange("remove "+node.Name, n.raft.RemoveServer(member.ID, 0, n.o.ProposeTimeout)); err != nil {
 			return err
 		}
-		ok = false
+		isMember = false
 	}
 	if stored != node {
 		if err := n.takeOverAddress(ctx, &node); err != nil {
@@ -90,7 +92,8 @@ func (n *Node) Admit(ctx context.Context, cluster string, node state.Node) error
 			return err
 		}
 	}
-	if ok && (node.Address == "" || node.Address == string(member.Address)) {
+	// Raft's configuration needs no change if it already has the node at this address.
+	if isMember && (node.Address == "" || node.Address == string(member.Address)) {
 		return nil
 	}
 	// The membership may have changed in the meantime.
@@ -133,6 +136,8 @@ func (n *Node) takeOverAddress(ctx context.Context, node *state.Node) error {
 		if err == nil && status.Name == other.Name && status.Instance == other.Instance && status.Address == other.Address {
 			return nil // the state machine will report the conflict
 		}
+		// The other node does not respond, but may still be alive: it responded recently, or this leader has not checked
+		// yet. The leader's own registration does not wait for that, because it precedes the term's health checks.
 		if _, at, _ := n.pilot.lastStatus(other.Name); err != nil && node.Name != n.o.Name && (!n.pilot.hasReport() || time.Since(at) < stableAfter) {
 			return fmt.Errorf("node %s recently used %s, which %s now advertises: give the latter its own --peer-listen or --advertise, or wait: %w", other.Name, other.Address, node.Name, loop.ErrUnavailable)
 		}
@@ -151,7 +156,7 @@ func (n *Node) takeOverAddress(ctx context.Context, node *state.Node) error {
 
 // freeAddress frees an address that a member no longer uses; raft keeps the address that each member joined with, and
 // rejects duplicates. It recurses, because the member's new address may be another member's old one. A member without a
-// known address gets its name as a placeholder.
+// known address gets its name as a placeholder. depth bounds the recursion, since addresses may form a cycle.
 func (n *Node) freeAddress(servers []raft.Server, address string, depth int) error {
 	for _, s := range servers {
 		current, known := n.registered(string(s.ID))
@@ -234,14 +239,14 @@ func (n *Node) Remove(ctx context.Context, name, instance string) error {
 		return err
 	}
 	stored, registered := n.registered(name)
-	member, ok := memberOf(servers, name)
-	if !ok && !registered {
+	member, isMember := memberOf(servers, name)
+	if !isMember && !registered {
 		return loop.NotFound("node", "no node is called %q", name)
 	}
 	if instance != "" && registered && stored.Instance != instance {
 		return nil
 	}
-	if ok && member.Suffrage == raft.Voter {
+	if isMember && member.Suffrage == raft.Voter {
 		if err := n.checkQuorumWithout(servers, name); err != nil {
 			return err
 		}
@@ -258,7 +263,7 @@ func (n *Node) Remove(ctx context.Context, name, instance string) error {
 			return err
 		}
 	}
-	if !ok {
+	if !isMember {
 		return nil
 	}
 	n.o.Logger.Info("removing a node", "node", name)

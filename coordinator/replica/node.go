@@ -128,7 +128,7 @@ func New(o Options) (*Node, error) {
 		o.Hooks.Now = func() time.Time { return fault.Time(time.Now()) }
 	}
 	if o.Hooks.PeerAPI == nil {
-		o.Hooks.PeerAPI = httpOthers{}
+		o.Hooks.PeerAPI = httpPeerAPI{}
 	}
 	if !loop.ValidName(o.Name) {
 		return nil, &loop.Error{Field: "node", Problem: fmt.Sprintf("%q is not a node's name", o.Name),
@@ -189,6 +189,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 	} else if err != nil {
 		return fmt.Errorf("open node: the file system of %s does not lock, choose another: %w", n.o.Dir, err)
 	}
+	// Open and verify the snapshots, of which two are kept, and the log.
 	logger := hclog.New(&hclog.LoggerOptions{Name: "raft", Level: hclog.Warn, Output: newRaftLog(n.o.Logger), DisableTime: true})
 	snapshots, err := openSnapshots(n.o.Dir, 2, logger)
 	if err != nil {
@@ -215,6 +216,8 @@ func (n *Node) start(ctx context.Context) (err error) {
 			return fmt.Errorf("open log: %w", err)
 		}
 	}
+	// A node without Raft state either joins a cluster, and must be admitted first, or bootstraps a new one as its
+	// only voter.
 	exists, err := raft.HasExistingState(n.log, n.log, snapshots)
 	if err != nil {
 		return fmt.Errorf("open log: %w", err)
@@ -246,6 +249,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 		return fmt.Errorf("start raft: %w", err)
 	}
 	n.log.raftRunning.Store(true)
+	// The observer has no channel: its filter does the work, and returns false so that nothing is sent.
 	n.raft.RegisterObserver(raft.NewObserver(nil, false, func(o *raft.Observation) bool {
 		if _, ok := o.Data.(raft.LeaderObservation); ok {
 			n.notifyLeaderChanged()

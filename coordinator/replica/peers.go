@@ -97,6 +97,7 @@ func (t namedTransport) resolve(id raft.ServerID, configured raft.ServerAddress)
 		m.mu.RUnlock()
 		t.n.addresses.Store(id, registered.Address)
 	}
+	// A recently discovered address overrides the registered one, which overrides raft's.
 	address := string(configured)
 	if registered, ok := t.n.addresses.Load(id); ok && registered != "" {
 		address = registered.(string)
@@ -272,6 +273,7 @@ func (s *stream) Dial(to raft.ServerAddress, timeout time.Duration) (net.Conn, e
 func (s *stream) isSelf(conn net.Conn) bool {
 	from, ok1 := conn.LocalAddr().(*net.TCPAddr)
 	to, ok2 := conn.RemoteAddr().(*net.TCPAddr)
+	// The connection stays on this machine, and goes to the port and an address on which this node listens.
 	return ok1 && ok2 && s.listenAddr != nil && to.Port == s.listenAddr.Port && to.IP.Equal(from.IP) && (s.listenAddr.IP.IsUnspecified() || s.listenAddr.IP.Equal(to.IP))
 }
 

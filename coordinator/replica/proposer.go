@@ -202,6 +202,7 @@ func (n *Node) batchProposals(ctx context.Context) error {
 				return context.Cause(ctx)
 			}
 		}
+		// Give the slot back: the batch may be encoded as several entries or none, and each takes its own slot below.
 		<-slots
 		now, err := n.clock.read()
 		if err != nil {

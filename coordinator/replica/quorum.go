@@ -85,8 +85,9 @@ func (n *Node) CheckReady(ctx context.Context, leader *state.Node) error {
 	if self, ok := memberOf(servers, n.o.Name); !ok || self.Suffrage != raft.Voter && len(servers) > 2 {
 		return fmt.Errorf("node %s does not vote yet: it does %s, or by hone cluster add %s", n.o.Name, describePromotion(servers), n.o.Name)
 	}
-	// After a follower's absence the leader resumes heartbeats at once, but replication up to ten seconds later. Only
-	// replication carries the commit index, which is 0 after a restart. That test remains if the leader does not respond.
+	// After a follower's absence the leader resumes heartbeats at once, but replication up to ten seconds later, so
+	// heartbeats prove nothing. Only replication carries the commit index, which is 0 after a restart. Wait for it to
+	// reach what the leader has applied or, if the leader does not respond, at least to leave 0.
 	status, _ := n.fetchStatus(ctx, leader.URL)
 	want := max(status.Applied, 1)
 	ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)

@@ -64,14 +64,14 @@ type Restored struct {
 // current owner is known to be running, if the lake belongs to an unrelated cluster or lacks objects that the snapshot
 // references, or if dir is not empty.
 func RestoreSnapshot(ctx context.Context, dir, name string, r io.Reader, lake Lake) (Restored, error) {
-	return restoreSnapshot(ctx, dir, name, r, lake, httpOthers{})
+	return restoreSnapshot(ctx, dir, name, r, lake, httpPeerAPI{})
 }
 
 func restoreSnapshot(ctx context.Context, dir, name string, r io.Reader, lake Lake, others PeerAPI) (_ Restored, err error) {
 	if !loop.ValidName(name) {
 		return Restored{}, &loop.Error{Field: "node", Problem: fmt.Sprintf("%q is not a node's name", name)}
 	}
-	s, err := state.Restore(r)
+	restored, err := state.Restore(r)
 	if _, newer := errors.AsType[*state.VersionError](err); newer {
 		return Restored{}, fmt.Errorf("restore: %w", err)
 	} else if err != nil {
@@ -86,18 +86,18 @@ func restoreSnapshot(ctx context.Context, dir, name string, r io.Reader, lake La
 	if err != nil {
 		return Restored{}, fmt.Errorf("restore: %w", err)
 	}
-	if originalID(owner) != originalID(s.Cluster()) {
-		return Restored{}, loop.Conflict("lake", "the snapshot is from cluster %s, but the lake %s: pass the snapshot's lake as --lake", s.Cluster(), describeOwner(owner))
+	if originalID(owner) != originalID(restored.Cluster()) {
+		return Restored{}, loop.Conflict("lake", "the snapshot is from cluster %s, but the lake %s: pass the snapshot's lake as --lake", restored.Cluster(), describeOwner(owner))
 	}
-	if err := checkStopped(ctx, s.Nodes(), owner, others); err != nil {
+	if err := checkStopped(ctx, restored.Nodes(), owner, others); err != nil {
 		return Restored{}, err
 	}
-	if err := checkLakeComplete(ctx, s, lake); err != nil {
+	if err := checkLakeComplete(ctx, restored, lake); err != nil {
 		return Restored{}, err
 	}
-	// Garbage collection runs less than once a second, so Unix time exceeds every earlier epoch, including those of
-	// previously restored clusters.
-	s.ResetCluster(successorID(s.Cluster()), uint64(time.Now().Unix()))
+	// The new cluster's lake epoch is the Unix time. Garbage collection runs less than once a second, so Unix time exceeds
+	// every earlier epoch, including those of previously restored clusters.
+	restored.ResetCluster(successorID(restored.Cluster()), uint64(time.Now().Unix()))
 	// Build the directory under a temporary name, so that it appears atomically.
 	finalDir := dir
 	dir += ".restoring"
@@ -109,13 +109,14 @@ func restoreSnapshot(ctx context.Context, dir, name string, r io.Reader, lake La
 	if err != nil {
 		return Restored{}, fmt.Errorf("restore: %w", err)
 	}
+	// Store the state as a Raft snapshot at index 1 and term 1, whose configuration has this node as the only voter.
 	_, transport := raft.NewInmemTransport(raft.ServerAddress(name))
 	voters := raft.Configuration{Servers: []raft.Server{{ID: raft.ServerID(name), Address: raft.ServerAddress(name)}}}
 	sink, err := snapshots.Create(raft.SnapshotVersionMax, 1, 1, voters, 1, transport)
 	if err != nil {
 		return Restored{}, fmt.Errorf("restore: %w", err)
 	}
-	if err := s.Snapshot().Encode(sink); err != nil {
+	if err := restored.Snapshot().Encode(sink); err != nil {
 		return Restored{}, errors.Join(fmt.Errorf("restore: %w", err), sink.Cancel())
 	}
 	if err := sink.Close(); err != nil {
@@ -124,11 +125,11 @@ func restoreSnapshot(ctx context.Context, dir, name string, r io.Reader, lake La
 	if err := pinName(filepath.Join(dir, "name"), name); err != nil {
 		return Restored{}, fmt.Errorf("restore: %w", err)
 	}
-	if err := replaceFile(filepath.Join(dir, "cluster"), []byte(s.Cluster()+"\n")); err != nil {
+	if err := replaceFile(filepath.Join(dir, "cluster"), []byte(restored.Cluster()+"\n")); err != nil {
 		return Restored{}, fmt.Errorf("restore: %w", err)
 	}
 	// Transfer the lake first: a node directory without the lake could neither start nor be restored again.
-	if err := lake.Transfer(ctx, s.Cluster()); err != nil {
+	if err := lake.Transfer(ctx, restored.Cluster()); err != nil {
 		return Restored{}, fmt.Errorf("restore: %w", err)
 	}
 	if err := os.Rename(dir, finalDir); err != nil {
@@ -138,7 +139,7 @@ func restoreSnapshot(ctx context.Context, dir, name string, r io.Reader, lake La
 		return Restored{}, fmt.Errorf("restore: %w", err)
 	}
 	now := time.Now().UnixMicro()
-	return Restored{inspect(s), slices.DeleteFunc(s.Tokens(), func(t state.Token) bool { return !t.Active(now) || t.Holder != "" })}, nil
+	return Restored{inspect(restored), slices.DeleteFunc(restored.Tokens(), func(t state.Token) bool { return !t.Active(now) || t.Holder != "" })}, nil
 }
 
 // checkLakeComplete rejects a state that references objects missing from the lake. An old snapshot may reference parts
