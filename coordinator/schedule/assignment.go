@@ -20,17 +20,17 @@ type assignment struct {
 }
 
 func (w *worker) assignment(g *generator) *assignment {
-	p := w.assignments[g.name]
-	if p == nil {
-		p = &assignment{gen: g}
-		w.assignments[g.name], g.assignments = p, append(g.assignments, p)
+	assigned := w.assignments[g.name]
+	if assigned == nil {
+		assigned = &assignment{gen: g}
+		w.assignments[g.name], g.assignments = assigned, append(g.assignments, assigned)
 	}
-	return p
+	return assigned
 }
 
 // hasLoaded reports whether a worker has a generator loaded, or is about to.
 func (w *worker) hasLoaded(g *generator) bool {
-	return slices.ContainsFunc(w.loaded, func(p *assignment) bool { return p.gen == g })
+	return slices.ContainsFunc(w.loaded, func(assigned *assignment) bool { return assigned.gen == g })
 }
 
 // LoadedGenerators returns the generators that a worker has loaded or is about to, most recently used first.
@@ -39,8 +39,8 @@ func (s *Schedule) LoadedGenerators(worker string) (loaded []loop.Generator) {
 	if w == nil {
 		return nil
 	}
-	for _, p := range slices.Backward(w.loaded) {
-		if i := slices.IndexFunc(w.versions, func(g loop.Generator) bool { return g.Name == p.gen.name }); i >= 0 {
+	for _, assigned := range slices.Backward(w.loaded) {
+		if i := slices.IndexFunc(w.versions, func(g loop.Generator) bool { return g.Name == assigned.gen.name }); i >= 0 {
 			loaded = append(loaded, w.versions[i])
 		}
 	}
@@ -64,7 +64,7 @@ func (w *worker) switchTo(g *generator) {
 		w.current.warm += w.slots
 	}
 	w.loaded = append(w.loaded, w.current)
-	used := lists.SumOf(w.loaded, func(p *assignment) int64 { return w.needs[p.gen.name].Memory })
+	used := lists.SumOf(w.loaded, func(assigned *assignment) int64 { return w.needs[assigned.gen.name].Memory })
 	for len(w.loaded) > 1 && w.memory > 0 && used > w.memory {
 		evicted := w.loaded[0]
 		used -= w.needs[evicted.gen.name].Memory
@@ -79,8 +79,8 @@ func (w *worker) unloadAll() {
 	if w.current != nil {
 		w.current.active -= w.slots
 	}
-	for _, p := range w.loaded {
-		p.warm -= w.slots
+	for _, assigned := range w.loaded {
+		assigned.warm -= w.slots
 	}
 	w.current, w.currentEligible, w.loaded = nil, false, nil
 }
@@ -92,6 +92,7 @@ func (s *Schedule) fromPlan(w *worker) (*queue, uint64) {
 	if !s.planning.active {
 		return nil, 0
 	}
+	// The worker stays unless its generator would still have its planned slots without it.
 	canStay := w.current != nil && w.currentEligible && w.current.gen.backlog != nil
 	if canStay && w.current.active-w.current.target < w.slots {
 		if q, n := s.pickFromBacklog(w.current.gen, w); q != nil {
@@ -99,11 +100,12 @@ func (s *Schedule) fromPlan(w *worker) (*queue, uint64) {
 		}
 		canStay = false
 	}
+	// A switch must fill a deficit of at least half the worker's slots. Among equal deficits the first wins.
 	var neediest *generator
 	maxDeficit := (w.slots + 1) / 2
-	for _, p := range s.targets[w.hwType] {
-		g, deficit := p.gen, p.target-p.active
-		if deficit < maxDeficit || deficit == maxDeficit && neediest != nil || g.backlog == nil || p == w.current || !w.eligible.has(g) || !s.worthLoading(w, g) {
+	for _, assigned := range s.targets[w.hwType] {
+		g, deficit := assigned.gen, assigned.target-assigned.active
+		if deficit < maxDeficit || deficit == maxDeficit && neediest != nil || g.backlog == nil || assigned == w.current || !w.eligible.has(g) || !s.worthLoading(w, g) {
 			continue
 		}
 		neediest, maxDeficit = g, deficit
@@ -113,6 +115,7 @@ func (s *Schedule) fromPlan(w *worker) (*queue, uint64) {
 			return q, n
 		}
 	}
+	// No other generator needs the worker, so it stays even though its generator is overprovisioned.
 	if canStay {
 		if q, n := s.pickFromBacklog(w.current.gen, w); q != nil {
 			return q, n
@@ -123,12 +126,12 @@ func (s *Schedule) fromPlan(w *worker) (*queue, uint64) {
 
 // plannedSlots sums a generator's current or planned slots, whichever is greater, over the hardware types.
 func (g *generator) plannedSlots() uint64 {
-	return lists.SumOf(g.assignments, func(p *assignment) uint64 { return uint64(max(p.active, p.target)) })
+	return lists.SumOf(g.assignments, func(assigned *assignment) uint64 { return uint64(max(assigned.active, assigned.target)) })
 }
 
 // activeSlots returns the number of slots that run the generator now.
 func (g *generator) activeSlots() int {
-	return lists.SumOf(g.assignments, func(p *assignment) int { return p.active })
+	return lists.SumOf(g.assignments, func(assigned *assignment) int { return assigned.active })
 }
 
 // worthLoading reports whether the worker's share of g's backlog justifies loading g.
@@ -151,6 +154,8 @@ func (s *Schedule) backlogMillis(w *worker, g *generator) float64 {
 }
 
 // fromLongestDrain picks work from the generator with the longest drain time, weighted by the worker's relative speed.
+// The drain time is how long the slots that run a generator now would need for its backlog. It tries at most four
+// generators, other than the worker's current one.
 func (s *Schedule) fromLongestDrain(w *worker) (*queue, uint64) {
 	tries := 0
 	for _, g := range s.drainOrder(w.hwType) {
@@ -195,6 +200,7 @@ func (s *Schedule) drainOrder(hwType string) []*generator {
 				fastest = min(fastest, perSample)
 			}
 		}
+		// A backlog that no slot is known to work on gets the maximum drain time.
 		drain := 1e9
 		if rate > 0 {
 			drain = min(pending/rate, drain)

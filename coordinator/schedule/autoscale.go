@@ -57,7 +57,8 @@ const (
 // within horizon.
 func (s *Schedule) AutoscaleProblem(pools []Pool, horizon time.Duration, now time.Time) *AutoscaleProblem {
 	s.advance(now)
-	r := &AutoscaleProblem{pools: slices.Clone(pools)}
+	problem := &AutoscaleProblem{pools: slices.Clone(pools)}
+	// Turn each campaign into a request: a number of samples, due at a time in milliseconds from now.
 	type request struct {
 		generator   string
 		samples, at float64
@@ -72,8 +73,9 @@ func (s *Schedule) AutoscaleProblem(pools []Pool, horizon time.Duration, now tim
 		if remaining <= 0 || c.gen == nil || c.suspended() {
 			continue
 		}
+		// Without a rate the work cannot be sized. The generator only gets one machine, which measures it.
 		if _, ok := s.rates.mean(c.gen.name); !ok {
-			r.eligible = append(r.eligible, s.eligiblePools(c.gen.name, pools))
+			problem.eligible = append(problem.eligible, s.eligiblePools(c.gen.name, pools))
 			continue
 		}
 		at := float64(horizon.Milliseconds())
@@ -83,29 +85,31 @@ func (s *Schedule) AutoscaleProblem(pools []Pool, horizon time.Duration, now tim
 		}
 		requests = append(requests, request{c.gen.name, remaining * s.rates.relativeCost(c), math.Max(at, minIntervalMillis)})
 	}
+	// Group the due times into intervals, each of which ends at the earliest due time of its group.
 	slices.SortStableFunc(requests, func(a, b request) int { return cmp.Compare(a.at, b.at) })
 	dues := make([]due, len(requests))
 	for i := range requests {
 		dues[i].at = requests[i].at
 	}
-	r.ends = starts(dues)
+	problem.ends = starts(dues)
+	// Sum the requests into one demand per generator.
 	perSample, demandIndex := s.rates.predictor(), make(map[string]int)
-	for _, w := range requests {
-		i, known := demandIndex[w.generator]
+	for _, req := range requests {
+		i, known := demandIndex[req.generator]
 		if !known {
-			i = len(r.demands)
-			demandIndex[w.generator] = i
-			r.eligible = append(r.eligible, s.eligiblePools(w.generator, pools))
-			r.demands = append(r.demands, s.demand(w.generator, pools, r.eligible[len(r.eligible)-1], perSample, len(r.ends)))
+			i = len(problem.demands)
+			demandIndex[req.generator] = i
+			problem.eligible = append(problem.eligible, s.eligiblePools(req.generator, pools))
+			problem.demands = append(problem.demands, s.demand(req.generator, pools, problem.eligible[len(problem.eligible)-1], perSample, len(problem.ends)))
 		}
-		for k, end := range r.ends {
-			if k == len(r.ends)-1 || r.ends[k+1] > w.at { // the interval may end slightly before w.at
-				r.demands[i].due[k] += w.samples
+		for k, end := range problem.ends {
+			if k == len(problem.ends)-1 || problem.ends[k+1] > req.at { // the interval may end slightly before w.at
+				problem.demands[i].due[k] += req.samples
 			}
-			r.demands[i].steady[k] += w.samples * math.Min(1, end/w.at)
+			problem.demands[i].steady[k] += req.samples * math.Min(1, end/req.at)
 		}
 	}
-	return r
+	return problem
 }
 
 // eligiblePools reports which pools can run a generator: a worker of the pool's type has it, or none has joined yet.
@@ -120,15 +124,15 @@ func (s *Schedule) eligiblePools(generator string, pools []Pool) []bool {
 
 // demand returns a generator's entry with its rates filled in and no samples due yet.
 func (s *Schedule) demand(generator string, pools []Pool, eligible []bool, perSample func(hwType, generator string) float64, intervals int) demand {
-	w := demand{perSample: make([]float64, len(pools)), measured: make([]bool, len(pools)), due: make([]float64, intervals), steady: make([]float64, intervals)}
+	d := demand{perSample: make([]float64, len(pools)), measured: make([]bool, len(pools)), due: make([]float64, intervals), steady: make([]float64, intervals)}
 	for i := range pools {
-		if _, w.measured[i] = s.rates.perSample(pools[i].Type, generator); eligible[i] {
+		if _, d.measured[i] = s.rates.perSample(pools[i].Type, generator); eligible[i] {
 			// A preemption loses half a unit on average, and the replacement must start and load the model.
 			lostMillis := startupMillis + s.rates.loadMillis(generator) + float64(s.o.UnitTime.Milliseconds())/2
-			w.perSample[i] = perSample(pools[i].Type, generator) * (1 + pools[i].Preemptions*lostMillis/float64(time.Hour.Milliseconds()))
+			d.perSample[i] = perSample(pools[i].Type, generator) * (1 + pools[i].Preemptions*lostMillis/float64(time.Hour.Milliseconds()))
 		}
 	}
-	return w
+	return d
 }
 
 // hasWorkerOfType reports whether a worker of a type has joined.

@@ -21,6 +21,7 @@ func (r *AutoscaleProblem) solve(machines []int) {
 	lp.requireDueWork()
 	lp.limitMachines()
 	x, _ := lp.Programme.Solve(20 * len(lp.Rows))
+	// Only the first interval is acted on: the caller asks again before the later ones begin.
 	sizes := make([]float64, len(r.pools))
 	for _, u := range lp.uses {
 		if u.interval == 0 {
@@ -45,21 +46,21 @@ type rentalProgramme struct {
 	started   [][]int // the variables for the machines that are started, by pool and interval
 }
 
-// poolUse is the variable for the fraction of a pool that runs a model in an interval.
-type poolUse struct{ pool, model, interval, variable int }
+// poolUse is the variable for the fraction of a pool that works on a demand in an interval.
+type poolUse struct{ pool, demand, interval, variable int }
 
-// dueFraction is the variable for the fraction of a model's samples that is done by the end of an interval.
+// dueFraction is the variable for the fraction of a demand's samples that is done by the end of an interval.
 type dueFraction struct {
-	model, interval, variable int
-	samples                   float64
+	demand, interval, variable int
+	samples                    float64
 }
 
 // add adds a variable whose gain is an amount of money.
 func (r *rentalProgramme) add(gain, bound float64) int { return r.AddVariable(gain/r.leastCost, bound) }
 
 // cost returns the cost of the samples in the cheapest and in the most expensive pool.
-func (r *rentalProgramme) cost(w *demand, samples float64) (least, most float64) {
-	for p, perSample := range w.perSample {
+func (r *rentalProgramme) cost(d *demand, samples float64) (least, most float64) {
+	for p, perSample := range d.perSample {
 		if perSample > 0 {
 			cost := r.price[p] * perSample * samples
 			if most = math.Max(most, cost); least == 0 || cost < least {
@@ -76,21 +77,25 @@ func (r *rentalProgramme) addVariables() {
 	for k, end := range r.ends {
 		r.lengths, begin = append(r.lengths, end-begin), end
 		for m := range r.demands {
-			w := &r.demands[m]
-			if k == 0 && w.due[k] > 0 || k > 0 && w.due[k] > w.due[k-1] {
-				_, upperBound := r.cost(w, w.due[k])
-				r.fractions = append(r.fractions, dueFraction{m, k, r.add(10*upperBound*float64(len(r.ends)-k), 1), w.due[k]})
+			d := &r.demands[m]
+			// More work falls due in this interval. Doing it gains at least ten times its cost in the most expensive pool, and
+			// more for earlier intervals, so deadlines come before cost.
+			if k == 0 && d.due[k] > 0 || k > 0 && d.due[k] > d.due[k-1] {
+				_, upperBound := r.cost(d, d.due[k])
+				r.fractions = append(r.fractions, dueFraction{m, k, r.add(10*upperBound*float64(len(r.ends)-k), 1), d.due[k]})
 			}
-			if w.steady[k] > w.due[k] {
-				least, _ := r.cost(w, w.steady[k])
-				r.fractions = append(r.fractions, dueFraction{m, k, r.add(steadyPremium*least, 1), w.steady[k]})
+			// Steady progress gains only a small premium.
+			if d.steady[k] > d.due[k] {
+				least, _ := r.cost(d, d.steady[k])
+				r.fractions = append(r.fractions, dueFraction{m, k, r.add(steadyPremium*least, 1), d.steady[k]})
 			}
 			for p := range r.pools {
-				if w.perSample[p] == 0 {
+				if d.perSample[p] == 0 {
 					continue
 				}
 				cost, upperBound := r.price[p]*r.maxSlots(p)*r.lengths[k], 1.0
-				if !w.measured[p] && slices.Contains(w.measured, true) {
+				// A pool whose rate is a guess, while others are measured, looks cheaper but is limited to one machine.
+				if !d.measured[p] && slices.Contains(d.measured, true) {
 					cost, upperBound = cost/explorationDiscount, 1/float64(r.pools[p].Max)
 				}
 				r.uses = append(r.uses, poolUse{p, m, k, r.add(-cost, upperBound)})
@@ -111,8 +116,8 @@ func (r *rentalProgramme) requireDueWork() {
 		done := r.AddRow(0)
 		done[part.variable] = 1
 		for _, u := range r.uses {
-			if u.model == part.model && u.interval <= part.interval {
-				done[u.variable] = -r.maxSlots(u.pool) * r.lengths[u.interval] / r.demands[u.model].perSample[u.pool] / part.samples
+			if u.demand == part.demand && u.interval <= part.interval {
+				done[u.variable] = -r.maxSlots(u.pool) * r.lengths[u.interval] / r.demands[u.demand].perSample[u.pool] / part.samples
 			}
 		}
 	}
@@ -129,6 +134,7 @@ func (r *rentalProgramme) limitMachines() {
 			if k == 0 {
 				running = math.Min(1, float64(r.pools[p].Current)/float64(r.pools[p].Max))
 			}
+			// provisioned: use in k ≤ use in k-1 (at first, the running machines) + machines started. busy: use in k ≤ 1.
 			provisioned, busy := r.AddRow(running), r.AddRow(1)
 			provisioned[r.started[p][k]] = -1
 			for _, u := range r.uses {

@@ -15,8 +15,8 @@ type timeBudget struct {
 	unspent int64
 	// reserved is the sum of the leases' reservations.
 	reserved int64
-	// spent suspends leasing until leases cost less than they reserved or the budget is raised.
-	spent bool
+	// usedUp suspends leasing until leases cost less than they reserved or the budget is raised.
+	usedUp bool
 }
 
 // reservationFactor is the ratio of a lease's reservation to its expected cost, since unit durations vary.
@@ -26,9 +26,9 @@ const reservationFactor = 2
 // reach it. So a campaign overspends by at most its last lease plus the amount by which its staged deliveries exceeded
 // their reservations.
 func (s *Schedule) SetBudget(campaign string, millis int64) {
-	p := s.timeBudget(campaign)
-	p.bounded, p.unspent = true, millis
-	s.checkBudget(campaign, p)
+	budget := s.timeBudget(campaign)
+	budget.bounded, budget.unspent = true, millis
+	s.checkBudget(campaign, budget)
 }
 
 // ReservedBy returns the milliseconds reserved for a worker's unit; 0 if the worker does not hold it.
@@ -37,36 +37,36 @@ func (s *Schedule) ReservedBy(u loop.Unit, worker string) int64 {
 }
 
 func (s *Schedule) timeBudget(campaign string) *timeBudget {
-	p := s.timeBudgets[campaign]
-	if p == nil {
-		p = new(timeBudget)
-		s.timeBudgets[campaign] = p
+	budget := s.timeBudgets[campaign]
+	if budget == nil {
+		budget = new(timeBudget)
+		s.timeBudgets[campaign] = budget
 		if c := s.campaigns[campaign]; c != nil {
-			c.timeBudget = p
+			c.timeBudget = budget
 		}
 	}
-	return p
+	return budget
 }
 
 // reserve adds millis, which may be negative, to a campaign's reservations.
 func (s *Schedule) reserve(c *campaignState, millis int64) {
-	p := c.timeBudget
-	if p == nil {
-		p = s.timeBudget(c.name)
+	budget := c.timeBudget
+	if budget == nil {
+		budget = s.timeBudget(c.name)
 	}
-	p.reserved += millis
-	if p.reserved == 0 && !p.bounded {
+	budget.reserved += millis
+	if budget.reserved == 0 && !budget.bounded {
 		delete(s.timeBudgets, c.name)
 		c.timeBudget = nil
 		return
 	}
-	s.checkBudget(c.name, p)
+	s.checkBudget(c.name, budget)
 }
 
 // checkBudget suspends or resumes leasing according to the budget.
-func (s *Schedule) checkBudget(campaign string, p *timeBudget) {
-	if exhausted := p.bounded && p.reserved >= p.unspent; exhausted != p.spent {
-		p.spent = exhausted
+func (s *Schedule) checkBudget(campaign string, budget *timeBudget) {
+	if exhausted := budget.bounded && budget.reserved >= budget.unspent; exhausted != budget.usedUp {
+		budget.usedUp = exhausted
 		s.placeAll(campaign)
 	}
 }
@@ -74,12 +74,12 @@ func (s *Schedule) checkBudget(campaign string, p *timeBudget) {
 // Suspended reports whether leasing is suspended for a campaign, because it is held or throttled, or its budget is
 // exhausted.
 func (s *Schedule) Suspended(campaign string) bool {
-	p := s.timeBudgets[campaign]
-	return s.holds[campaign] != 0 || p != nil && p.spent
+	budget := s.timeBudgets[campaign]
+	return s.holds[campaign] != 0 || budget != nil && budget.usedUp
 }
 
 // suspended is [Schedule.Suspended] for this campaign.
-func (c *campaignState) suspended() bool { return c.held || c.timeBudget != nil && c.timeBudget.spent }
+func (c *campaignState) suspended() bool { return c.held || c.timeBudget != nil && c.timeBudget.usedUp }
 
 // reservationFor returns the milliseconds to reserve for a unit: twice its expected time, on the slowest hardware type
 // if the worker's type has no estimate. Without any estimate it returns FirstLease.

@@ -24,7 +24,9 @@ type Capacity struct {
 
 // Capacities returns the capacity of every generator that has an eligible worker.
 func (s *Schedule) Capacities() map[string]Capacity {
-	makers := make(map[string]Capacity)
+	capacities := make(map[string]Capacity)
+	// Generators that share a worker belong to one group. parent is a union-find forest over their names, and a group's
+	// root is its first name.
 	parent := make(map[string]string)
 	root := func(g string) string {
 		for parent[g] != "" && parent[g] != g {
@@ -32,6 +34,7 @@ func (s *Schedule) Capacities() map[string]Capacity {
 		}
 		return g
 	}
+	// Sum each generator's slots, throughput, cold slots and load time over its eligible workers, and join the groups.
 	for _, w := range s.joined {
 		previous := ""
 		for _, g := range w.generators {
@@ -39,42 +42,44 @@ func (s *Schedule) Capacities() map[string]Capacity {
 			if !w.eligible.has(gen) {
 				continue
 			}
-			m := makers[g]
-			m.Slots += w.slots
+			capacity := capacities[g]
+			capacity.Slots += w.slots
 			perSample, ok := s.perSample(w, g)
 			if !ok {
 				perSample, ok = s.rates.mean(g)
 			}
 			if ok {
-				m.Rate += 1000 * float64(w.slots) / perSample
+				capacity.Rate += 1000 * float64(w.slots) / perSample
 			}
 			if w.warm[gen] == 0 {
-				m.ColdShare += float64(w.slots)
+				capacity.ColdShare += float64(w.slots)
 			}
 			if !slices.ContainsFunc(w.leases, func(l *lease) bool { return l.track.gen == gen }) {
-				m.Loading += float64(w.slots) * s.loadMillis(w, gen) / 1000
+				capacity.Loading += float64(w.slots) * s.loadMillis(w, gen) / 1000
 			}
-			makers[g] = m
+			capacities[g] = capacity
 			if a, b := root(g), root(previous); previous != "" && a != b {
 				parent[max(a, b)] = min(a, b)
 			}
 			previous = g
 		}
 	}
-	teamSlots := make(map[string]int)
+	// A worker's eligible generators are all in one group, so its slots count once.
+	groupSlots := make(map[string]int)
 	for _, w := range s.joined {
 		for _, g := range w.generators {
 			if !w.barred[g] {
-				teamSlots[root(g)] += w.slots
+				groupSlots[root(g)] += w.slots
 				break
 			}
 		}
 	}
-	for g, m := range makers {
-		m.Group, m.GroupSlots, m.Loading, m.ColdShare = root(g), teamSlots[root(g)], m.Loading/float64(m.Slots), m.ColdShare/float64(m.Slots)
-		makers[g] = m
+	// Turn the sums of load time and cold slots into means per slot.
+	for g, capacity := range capacities {
+		capacity.Group, capacity.GroupSlots, capacity.Loading, capacity.ColdShare = root(g), groupSlots[root(g)], capacity.Loading/float64(capacity.Slots), capacity.ColdShare/float64(capacity.Slots)
+		capacities[g] = capacity
 	}
-	return makers
+	return capacities
 }
 
 // VirtualTime returns a campaign's remaining virtual time. Among non-urgent campaigns of equal priority, the lowest
@@ -96,5 +101,5 @@ func (s *Schedule) SamplesInFlight(campaign string) uint64 {
 }
 
 // Slack returns a deadline's slack in seconds: the time until it becomes urgent. work is the number of seconds that
-// the whole team needs for everything due by the deadline, and left the number of seconds until the deadline.
+// the group's workers need for everything due by the deadline, and left the number of seconds until the deadline.
 func Slack(work, left float64) float64 { return left - work/urgencyThreshold }

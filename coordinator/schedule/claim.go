@@ -121,6 +121,7 @@ func (s *Schedule) campaignState(name string) *campaignState {
 func (s *Schedule) SetTerms(campaign string, t Terms, now time.Time) {
 	s.advance(now)
 	c := s.campaignState(campaign)
+	// Work for a campaign that had none arrives now. Work added to a running campaign only makes it larger.
 	switch {
 	case !c.hasTerms || c.terms.Remaining == 0:
 		c.arrival, c.size = s.fairShare.virtualTime, t.Remaining
@@ -204,6 +205,8 @@ func (s *Schedule) markUrgent() {
 	slices.SortFunc(withDeadline, func(a, b *campaignState) int {
 		return cmp.Or(a.terms.Deadline.Compare(b.terms.Deadline), cmp.Compare(a.name, b.name))
 	})
+	// If the work due by a deadline exceeds the threshold, that deadline and all earlier ones are urgent. This is checked
+	// for the whole fleet and, for planned campaigns, for each generator's slots.
 	work := 0.0                               // cumulative, up to each deadline
 	workByGen := make(map[*generator]float64) // likewise, by generator
 	lastUrgent := -1                          // index of the last urgent campaign

@@ -25,6 +25,7 @@ func (s *Schedule) Staged(u loop.Unit, name string, millis int64, now time.Time)
 		t.gen.delivered++
 		t.gen.poisoned = nil
 	}
+	// Replace the worker's leases, and any earlier staged lease of the unit, with one staged lease.
 	l := s.lease()
 	l.unit, l.track, l.workerName, l.deadline = u, t, name, s.now.Add(s.o.StagedLease)
 	for _, old := range s.leasesOf(u, name) {
@@ -34,7 +35,8 @@ func (s *Schedule) Staged(u loop.Unit, name string, millis int64, now time.Time)
 	if old := s.staged[u]; old != nil {
 		s.release(old)
 	}
-	// The state machine handles a stale delivery; later attempts are left untouched here.
+	// Claim the unit's indices, except those that only a later attempt has: for them the delivery is stale, which the
+	// state machine handles.
 	current := func(i uint64) uint64 { return ^s.knownAtOrAfter(t, i) | t.knownWord(i) }
 	claimed := false
 	eachRun(u.First, l.end(), current, func(from, to uint64) {
@@ -109,6 +111,7 @@ func (s *Schedule) Failed(u loop.Unit, name string, now time.Time) {
 // retrySpans returns the spans in which a span of a failed lease is retried.
 func (s *Schedule) retrySpans(l *lease, sp span) []span {
 	sp.fails = l.fails + 1
+	// Retry the span whole after its first failure, or if it is small and either a single sample or not worth bisecting.
 	if l.fails == 0 || sp.to-sp.from <= minSplit && (sp.to-sp.from == 1 || !s.shouldBisect(l)) {
 		return []span{sp}
 	}

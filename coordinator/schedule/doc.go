@@ -20,6 +20,16 @@
 // not authoritative: only the replicated state knows which indices are open, and the coordinator offers them. A new
 // leader starts with an empty schedule and learns what is in flight from the workers that reconnect.
 //
+// # Terms
+//
+// A worker has one or more slots, each of which runs one unit at a time. A worker is eligible for a generator if it has
+// the generator and is not blocked from it. Slots that have a generator's model loaded are warm, and the others cold.
+// A rate is kept as milliseconds per sample, under a rate key: a generator and its settings.
+//
+// A track holds the indices of one place and attempt, in bit sets that are read in words of 64 indices. Pending work is
+// found from the top down: a generator has a backlog, which has a lane for each campaign, which has the queues of that
+// campaign's tracks, which hold spans of indices.
+//
 // # Scheduling order
 //
 // A worker is served from the first campaign whose generator and settings it supports. Campaigns are ordered by

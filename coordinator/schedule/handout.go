@@ -38,6 +38,7 @@ func (s *Schedule) Join(w loop.Worker, now time.Time) {
 	s.replan()
 	for _, u := range w.Holds {
 		t := s.track(PlaceOf(u), u.Attempt)
+		// An index is free if it is waiting at this attempt, or unknown at this and all later attempts.
 		free := func(i uint64) uint64 { return ^(s.knownAtOrAfter(t, i) &^ t.waitingWord(i)) }
 		eachRun(u.First, u.First+uint64(u.Count), free, func(from, to uint64) {
 			s.grant(joined, t, from, to, 0)
@@ -55,7 +56,8 @@ func (s *Schedule) Leave(name string, now time.Time) {
 		return
 	}
 	// Each lease is pushed to the front of its track, so the oldest is pushed last. A busy worker has one prefetched
-	// lease that it has not started.
+	// lease that it has not started: the newest, if it has more leases than slots. That one cannot have crashed the worker,
+	// so it is requeued without counting as a failure.
 	leases := slices.SortedFunc(slices.Values(w.leases), func(a, b *lease) int {
 		return cmp.Compare(b.seq, a.seq)
 	})
@@ -161,6 +163,7 @@ func (s *Schedule) Next(name string, free int, now time.Time) []loop.Lease {
 			s.inTail = s.inTail || t.campaign.pending == 0
 		}
 	}
+	// Mark the returned part of the shared buffer as used.
 	s.leaseBuf = s.leaseBuf[:len(s.leaseBuf)+min(len(leases), cap(s.leaseBuf)-len(s.leaseBuf))]
 	return leases
 }
@@ -193,9 +196,9 @@ func (s *Schedule) best(w *worker) (best *queue, size uint64) {
 }
 
 // SetSmallUnits sets whether a worker gets small units of a generator, so that its health is assessed sooner.
-func (s *Schedule) SetSmallUnits(name, generator string, closely bool) {
+func (s *Schedule) SetSmallUnits(name, generator string, small bool) {
 	if w, g := s.workers[name], s.generators[generator]; w != nil && g != nil {
-		w.watched.put(g, closely)
+		w.watched.put(g, small)
 	}
 }
 
@@ -223,6 +226,7 @@ func (s *Schedule) size(w *worker, t *track) uint64 {
 // grant leases a range of indices, which must not be in flight, to a worker.
 func (s *Schedule) grant(w *worker, t *track, from, to uint64, fails int) *lease {
 	duration := s.o.FirstLease
+	// The lease lasts a multiple of the expected duration if that is known, plus time to load the model on cold slots.
 	if perSample, ok := s.perSample(w, t.rateKey); ok {
 		// The worker finishes its earlier leases first.
 		turns := 1 + len(w.leases)/w.slots

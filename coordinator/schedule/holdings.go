@@ -113,6 +113,7 @@ func (h *leaseSet) appendWithin(u *loop.Unit, found []*lease) []*lease {
 		return unit.First >= u.First && l.end() <= end && unit.Attempt == u.Attempt && unit.Component == u.Component &&
 			unit.Round == u.Round && unit.Domain == u.Domain && unit.Campaign == u.Campaign
 	}
+	// Scan all leases, or look up each index of the unit as a possible start, whichever is cheaper.
 	if h.byStart == nil || len(h.leases) < 4*u.Count {
 		for _, l := range h.leases {
 			if inside(l) {

@@ -2,7 +2,8 @@ package schedule
 
 import "math/bits"
 
-// indexSet is a sparse bit set of indices below 2^32, stored in pages of 4096 bits. The zero value is empty.
+// indexSet is a sparse bit set of indices below 2^32, stored in pages of 4096 bits. The zero value is empty. A page has
+// 64 words of 64 bits, so an index lies in word index>>6 and page index>>12, and word i lies in page i>>6.
 type indexSet struct {
 	pages map[uint64]*page
 	// recent caches the last even and the last odd page: leasing moves on to the next page while deliveries for the
@@ -54,6 +55,7 @@ func (s *indexSet) word(i uint64) uint64 {
 	return p.words[i&63]
 }
 
+// set replaces word i. It creates the page if needed, and deletes it once it is empty.
 func (s *indexSet) set(i, word uint64) {
 	p := s.page(i >> 6)
 	if p == nil {
@@ -113,6 +115,7 @@ func (s *indexSet) nextRun(first, end, limit uint64) (from, to uint64, ok bool) 
 			i = (i>>6 + 1) << 6
 			continue
 		}
+		// The run starts at the word's first member, and extends over consecutive set bits, a word at a time.
 		from = i + uint64(bits.TrailingZeros64(w))
 		if from >= end {
 			return 0, 0, false

@@ -137,6 +137,8 @@ func (s *Schedule) Problem(now time.Time) *Problem {
 		return nil
 	}
 	s.planning.next, s.planning.solving = time.Time{}, false
+	// Choose the campaigns to plan. Left out are those that will finish soon and are not planned already, those whose
+	// generator has a small backlog and no active slots, and those that no worker is eligible for.
 	p := &Problem{}
 	dues, work := s.dues(), make(map[string]float64)
 	for _, d := range dues {
@@ -161,6 +163,7 @@ func (s *Schedule) Problem(now time.Time) *Problem {
 		return nil
 	}
 	s.planning.issuedAt, s.planning.next, s.planning.solving = s.now, s.now.Add(replanInterval), true
+	// Describe each hardware type: its slots and, for each model, its speed and warm slots.
 	slots := make(map[string]float64)
 	for _, w := range s.joined {
 		slots[w.hwType] += float64(w.slots)
@@ -184,18 +187,19 @@ func (s *Schedule) Problem(now time.Time) *Problem {
 			m.perSample, m.warm, m.measured = append(m.perSample, millis), append(m.warm, warm), append(m.measured, measured)
 		}
 	}
-	starts := starts(dues)
-	p.ends = starts[:len(starts)-1]
+	// Add each campaign's samples to its interval and, since due is cumulative, to all later ones.
+	intervalStarts := starts(dues)
+	p.ends = intervalStarts[:len(intervalStarts)-1]
 	for _, d := range dues {
 		m := &p.models[modelIndex[d.campaign.gen.name]]
 		if m.due == nil {
-			m.due, m.hardDue = make([]float64, len(starts)), make([]float64, len(starts))
+			m.due, m.hardDue = make([]float64, len(intervalStarts)), make([]float64, len(intervalStarts))
 		}
-		k := len(starts) - 1
-		for k > 0 && starts[k] > d.at {
+		k := len(intervalStarts) - 1
+		for k > 0 && intervalStarts[k] > d.at {
 			k--
 		}
-		for ; k < len(starts); k++ {
+		for ; k < len(intervalStarts); k++ {
 			if m.due[k] += d.samples; !d.campaign.terms.Deadline.IsZero() {
 				m.hardDue[k] += d.samples
 			}
@@ -275,6 +279,7 @@ func apportion(assignments map[string]*assignment, slots map[string]float64) (ta
 	}
 	var all []claimant
 	sum := 0.0
+	// Round all shares down. sum collects the fractions, which are then handed out one slot at a time.
 	for _, g := range slices.Sorted(maps.Keys(slots)) {
 		if assigned := assignments[g]; assigned != nil {
 			assigned.target = int(slots[g] + 1e-6)
@@ -360,6 +365,8 @@ func (s *Schedule) dues() []due {
 		for end < len(all) && all[end].campaign.terms.Priority == all[i].campaign.terms.Priority {
 			end++
 		}
+		// Under equal sharing the campaigns of one priority finish smallest first. served is the work that each has received
+		// so far; the next one needs the rest of its work, at a speed shared among the end-i that are unfinished.
 		at, served := begin, 0.0
 		for ; i < end; i++ {
 			at += (work(all[i]) - served) * float64(end-i)
@@ -392,6 +399,7 @@ func starts(dues []due) (starts []float64) {
 			starts = append(starts, d.at)
 		}
 	}
+	// While there are too many intervals, merge the two neighbours whose ratio is smallest.
 	for len(starts) > maxIntervals {
 		nearest := 1
 		for i := 2; i < len(starts); i++ {

@@ -54,7 +54,8 @@ type planProgramme struct {
 	workTimes  []workTime
 }
 
-// workTime is the variable for the time, in slot horizons, that a hardware type spends on a model in an interval.
+// workTime is the variable for the time that a hardware type spends on a model in an interval, on warm or on cold slots.
+// Its unit is one slot for one horizon (the estimated makespan).
 type workTime struct {
 	hwType, model, interval, variable int
 	warm                              bool
@@ -95,6 +96,7 @@ func (p *planProgramme) addWorkTimes() {
 				if k > 0 && mod.due[p.last] <= mod.due[k-1] {
 					break // all its work is due earlier
 				}
+				// Warm slots: in the first interval, only if some have the model loaded now.
 				if k > 0 || mod.warm[t] > 0 {
 					gain := 0.0
 					switch { // among equally good plans, prefer the least change
@@ -105,6 +107,7 @@ func (p *planProgramme) addWorkTimes() {
 					}
 					p.workTimes = append(p.workTimes, workTime{t, m, k, p.AddVariable(gain, math.Inf(1)), true})
 				}
+				// Cold slots: a type on which the model is unmeasured, unlike on others, may try it on only a few.
 				upperBound := math.Inf(1)
 				if k == 0 && !mod.measured[t] && slices.Contains(mod.measured, true) {
 					upperBound = math.Max(1, explorationShare*p.slots[t]) * p.lengths[0] / p.horizon
@@ -122,6 +125,7 @@ func (p *planProgramme) requireDueWork() {
 	for m := range p.models {
 		mod := &p.models[m]
 		for k := range p.last + 1 {
+			// Skip an interval with nothing due, and a middle one in which nothing more falls due.
 			if mod.due[k] <= 0 || k < p.last && k > 0 && mod.due[k] == mod.due[k-1] {
 				continue
 			}

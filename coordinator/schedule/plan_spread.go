@@ -16,6 +16,7 @@ func (p *Problem) spread() Plan {
 			}
 		}
 	}
+	// Alternately scale each model's slots to its share of the fleet, and each type's slots to the number that it has.
 	for range 20 {
 		for m := range p.models {
 			sum := lists.SumOf(slots, func(ofType []float64) float64 { return ofType[m] })

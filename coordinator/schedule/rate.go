@@ -84,6 +84,7 @@ func (r *rates) observe(hwType, generator string, count int, millis int64, worke
 		e.millis = measured
 		return
 	}
+	// The first measurements are averaged (1/n, at most the learning rate), until the divided learning rate is larger.
 	weight *= math.Max(r.learningRate/float64(max(workers, 1)), math.Min(r.learningRate, 1/float64(e.measurements)))
 	e.millis += weight * (math.Min(measured, outlierFactor*e.millis) - e.millis)
 }
@@ -152,6 +153,7 @@ func (s *Schedule) estimateSlowdown(w *worker) {
 // verifyReported discards reported rates that the first measurement contradicts.
 func (s *Schedule) verifyReported(w *worker, t *track, measured float64) {
 	if expected, ok := s.perSample(w, t.rateKey); ok && len(w.reported) > 0 {
+		// A confirmed report counts as one unit of evidence for the slowdown. A contradicted one resets it.
 		if w.slowdownUnits = 1; measured > outlierFactor*expected || expected > outlierFactor*measured {
 			w.slowdown, w.slowdownUnits = 1, 0
 		}

@@ -442,7 +442,7 @@ func consistent(s *Schedule) error {
 		reserved[d.lease.unit.Campaign] += d.lease.reservation
 	}
 	for c, p := range s.timeBudgets {
-		if p.reserved != reserved[c] || p.spent != (p.bounded && p.reserved >= p.unspent) {
+		if p.reserved != reserved[c] || p.usedUp != (p.bounded && p.reserved >= p.unspent) {
 			return fmt.Errorf("campaign %s: %+v, but %d are reserved", c, *p, reserved[c])
 		}
 		delete(reserved, c)

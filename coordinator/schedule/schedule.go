@@ -154,6 +154,7 @@ func (s *Schedule) Offer(r Run, now time.Time) {
 	if t.campaign.rules = r.Rules; len(r.Rules) > 0 {
 		key = rateKey(r.Generator, r.Own)
 	}
+	// Update the requirements of every attempt's track at this place, and drop the run from the earlier attempts.
 	end := r.First + r.Count
 	for _, old := range s.tracks[r.Place] {
 		old.gen, old.rateKey, old.tilted, old.assets, old.unitSize = gen, key, r.Tilted, r.Assets, uint64(min(max(r.UnitSize, 1), loop.MaxUnit))

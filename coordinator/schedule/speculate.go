@@ -19,6 +19,7 @@ func (s *Schedule) speculate(w *worker, rival *campaignState) *lease {
 		return nil
 	}
 	view := s.viewFleet()
+	// A worker that has other work does not load a model to help.
 	if rival != nil {
 		for _, i := range view.withOverdue {
 			if group := &view.lagging[i]; w.eligible.has(group.gen) && (!group.hasLoadTime || w.hasLoaded(group.gen)) {
@@ -31,6 +32,7 @@ func (s *Schedule) speculate(w *worker, rival *campaignState) *lease {
 	}
 	for i := range view.lagging {
 		group := &view.lagging[i]
+		// An idle worker loads a model to help only if no worker is running it on time, and no idle one has it loaded.
 		if !w.eligible.has(group.gen) || group.hasLoadTime && !w.hasLoaded(group.gen) && len(view.speeds[group.rateKey])+view.idleSlots(group.gen).ready > 0 {
 			continue
 		}
@@ -54,6 +56,7 @@ func (s *Schedule) speculateOn(w *worker, group *lagging, rival *campaignState) 
 	if !ok || len(*candidates) == 0 {
 		return nil
 	}
+	// Find how many helpers share a straggler's samples, the smallest piece worth leasing, and how long w would take.
 	view := &s.fleetView
 	helpers := max(1, view.idleSlots(group.gen).slots)
 	minSamples := max(uint64(math.Ceil(minUnitMillis/perSample)), w.minUnitSize(group.gen))
@@ -73,11 +76,14 @@ func (s *Schedule) speculateOn(w *worker, group *lagging, rival *campaignState) 
 			break // later entries finish even sooner
 		}
 		t := l.track
+		// Skip leases that are over, w's own, being uploaded or already duplicated, and those of campaigns that still have
+		// pending samples, that w may not serve, or that do not come before the rival.
 		if candidate.ended() || l.worker == w || l.worker.uploadingUntil.After(s.now) || l.speculated || l.redelivering || l.straggler != "" || t.campaign.pending > 0 ||
 			!w.supports(t) || t.campaign.suspended() || rival != nil && !t.campaign.before(rival) {
 			continue
 		}
 		tries++
+		// Count the samples that are still in flight under the lease, and find the first.
 		inFlight, first := uint64(0), uint64(0)
 		eachRun(l.unit.First, l.end(), func(i uint64) uint64 { return t.leasedWord(i, l.seq) }, func(from, to uint64) {
 			if inFlight == 0 {
@@ -93,6 +99,7 @@ func (s *Schedule) speculateOn(w *worker, group *lagging, rival *campaignState) 
 		if finishWithMargin(piece) >= remaining {
 			continue
 		}
+		// Cut the piece from the first of them, and end it where an index belongs to another lease.
 		_, end, _ := t.inFlight.nextRun(first, l.end(), piece)
 		for i := first; i < end; i++ {
 			if t.leasedWord(i>>6, l.seq)>>(i&63)&1 == 0 {

@@ -80,6 +80,7 @@ func (s *Schedule) viewTTL() time.Duration {
 // viewFleet returns a snapshot of all workers. Building it takes linear time, so with many workers or leases the cost
 // is amortised over many decisions.
 func (s *Schedule) viewFleet() *fleetView {
+	// The view is reused until it expires, or the decisions since it was built number half the cost of building it.
 	cost := max(len(s.joined), len(s.deadlines)-len(s.staged)-minLeasesForIndex*len(s.joined))
 	if view := &s.fleetView; view.speeds != nil && s.seq-view.seq <= uint64(cost/2) && s.now.Sub(view.at) < s.viewTTL() {
 		return view
@@ -95,6 +96,7 @@ func (s *Schedule) viewFleet() *fleetView {
 		if view.busy = true; w.uploadingUntil.After(s.now) {
 			continue
 		}
+		// Estimate when each of the worker's leases will end. key becomes the rate key of a lease that it has started.
 		key, onTime := "", true
 		startedEnd := time.Duration(0) // time until its started leases end
 		// Started leases come first, because a queued lease begins only when they end.
@@ -109,11 +111,14 @@ func (s *Schedule) viewFleet() *fleetView {
 				if started {
 					key = l.track.rateKey
 					elapsed := s.now.Sub(l.startedAt)
+					// An overdue unit is assumed to need its whole duration again, or half its time so far if that is longer.
 					if remaining = duration - elapsed; float64(elapsed) > overdue*float64(duration) {
 						onTime, remaining = false, max(duration, elapsed/2)
 					}
 					startedEnd = max(startedEnd, remaining)
 				}
+				// The lease is a candidate for speculative execution if its campaign has nothing pending, and it is neither
+				// duplicated, finished, nor a duplicate itself.
 				if l.track.campaign.pending == 0 && !l.speculated && !l.redelivering && l.straggler == "" {
 					at, known := groupIndex[l.track.rateKey]
 					if !known {
@@ -135,6 +140,7 @@ func (s *Schedule) viewFleet() *fleetView {
 			view.speeds[key] = append(view.speeds[key], speed{perSample, float64(w.slots) / perSample})
 		}
 	}
+	// Sort the speeds, fastest first, and make their rates cumulative.
 	for _, speeds := range view.speeds {
 		slices.SortStableFunc(speeds, func(a, b speed) int { return cmp.Compare(a.perSample, b.perSample) })
 		sum := 0.0
@@ -187,6 +193,7 @@ func (c *fleetView) rate(key string, perSample float64) float64 {
 func (s *Schedule) tailUnitSize(w *worker, q *queue, size uint64) uint64 {
 	t := q.track
 	pending, workers := t.campaign.pending, uint64(t.gen.eligible)
+	// The campaign is not in its tail while there are two full units for every worker, or for every planned slot.
 	if s.o.NoSpeculation || workers <= 1 || uint64(t.gen.backlog.count()) >= crowdedRatio*workers || pending >= 2*size*workers || t.campaign.planned && pending >= 2*size*t.gen.plannedSlots() {
 		return size
 	}
@@ -200,6 +207,7 @@ func (s *Schedule) tailUnitSize(w *worker, q *queue, size uint64) uint64 {
 			}
 		}
 	}
+	// share is the worker's part of the campaign's remaining samples.
 	minSamples, share := w.minUnitSize(t.gen), uint64(0)
 	if !ok { // no estimate yet: split evenly
 		share = (pending + t.campaign.inFlight + workers - 1) / workers
@@ -213,13 +221,15 @@ func (s *Schedule) tailUnitSize(w *worker, q *queue, size uint64) uint64 {
 			}
 		}
 		idle := free.slots
+		// faster is the throughput of the workers that beat w by 5%, counting w's load time. If w must load the model, the
+		// idle slots that have it loaded are faster too.
 		faster, fastest := view.rate(t.rateKey, 0.95*(perSample+loading/float64(size))), perSample
 		if loading > 0 {
 			idle = free.ready
 			faster += float64(idle) / perSample
 		}
-		if workers := view.speeds[t.rateKey]; len(workers) > 0 {
-			fastest = workers[0].perSample
+		if speeds := view.speeds[t.rateKey]; len(speeds) > 0 {
+			fastest = speeds[0].perSample
 		}
 		// Defer to the faster workers if they would finish all pending samples before w finishes its smallest unit.
 		if faster > 0 {
@@ -232,6 +242,8 @@ func (s *Schedule) tailUnitSize(w *worker, q *queue, size uint64) uint64 {
 		totalRate := view.rate(t.rateKey, math.Inf(1)) + float64(idle)/perSample
 		share = uint64((float64(pending) + float64(t.campaign.inFlight)/2) / totalRate / perSample * float64(w.slots))
 	}
+	// Top the worker up to its share. If that is less than a minimum unit, it gets one only if it has nothing else of the
+	// campaign to do.
 	switch {
 	case share >= unfinished+minSamples:
 		return min(size, share-unfinished)

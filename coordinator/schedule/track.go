@@ -188,11 +188,11 @@ func (d *deque) push(s span, atFront bool) {
 		}
 		d.ring, d.head = ring, 0
 	}
-	heapIndex := d.head + d.n
+	at := d.head + d.n
 	if atFront {
 		d.head = (d.head - 1 + len(d.ring)) % len(d.ring)
-		heapIndex = d.head
+		at = d.head
 	}
-	d.ring[heapIndex%len(d.ring)] = s
+	d.ring[at%len(d.ring)] = s
 	d.n++
 }
