@@ -17,8 +17,8 @@ import (
 // class than real images of its stratum are, and marks one for review that is nearer to another class.
 type Alignment struct{ Unconfigured }
 
-// The references that samples are compared with: a share of the dataset, within limits that bound memory (1.2 KiB
-// each) and the time per sample. The rest of the dataset sets the thresholds.
+// Samples are compared with a share of the reference dataset, within limits that bound memory (1.2 KiB per image) and
+// the time per sample. The rest of the dataset sets the thresholds.
 const (
 	alignmentFitShare = 0.3
 	maxNeighbours     = 20_000
@@ -96,6 +96,8 @@ func classReferences(ctx context.Context, data *Data, class int) (*neighbours.Cl
 		if err != nil {
 			return nil, err
 		}
+		// Each class's references stay sorted by digest and cut to limit. Skip a sample that would be cut at once, before
+		// decoding it, and one without a class.
 		label := classOf(s, class)
 		at, _ := slices.BinarySearchFunc(byClass[label], s.Digest, func(r reference, d loop.Digest) int { return bytes.Compare(r.digest[:], d[:]) })
 		if at == limit || class >= 0 && s.Scenario.Codes[class] == loop.Unknown {

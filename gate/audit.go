@@ -25,11 +25,17 @@ const (
 )
 
 // auditor is what the audits of one setup of the gate privacy share (C31).
+//
+// An audit is a membership-inference attack on a dataset version: from the generated samples alone, it tries to tell
+// the members (the protected records, on which the generator was trained) from the holdout (records that it never saw).
+// A record is an image reduced to a small grey square. A sample's copy ratio is its distance to a record, divided by
+// that record's spacing (see targets): 0 for a copy, and about 1 for an unrelated image.
 type auditor struct {
 	parameters privacyParameters
 	data       *Data
 	protected  *neighbours.Records
-	side       int
+	// recordSide is the width and height of all records, in pixels.
+	recordSide int
 
 	mu      sync.Mutex
 	targets *targets
@@ -51,39 +57,43 @@ func (a *auditor) load(ctx context.Context, s *Stage) (*targets, error) {
 	if a.targets != nil {
 		return a.targets, nil
 	}
-	t := &targets{members: min(a.protected.Len(), maxAttacked)}
-	for i := range t.members {
-		t.Add(a.protected.At(i * a.protected.Len() / t.members))
+	// Take members at even intervals from the protected records.
+	attacked := &targets{members: min(a.protected.Len(), maxAttacked)}
+	for i := range attacked.members {
+		attacked.Add(a.protected.At(i * a.protected.Len() / attacked.members))
 	}
+	// Take about maxAttacked holdout records. Four bytes of a digest serve as a uniform number in [0, 1), so each record is
+	// chosen with probability maxAttacked/holdout.Samples, and every audit chooses the same.
 	holdout := a.data.Setup.References["holdout"]
-	keep := func(d loop.Digest) bool {
+	inSubset := func(d loop.Digest) bool {
 		return float64(binary.BigEndian.Uint32(d[8:]))/(1<<32)*float64(holdout.Samples) < maxAttacked
 	}
-	for sample, err := range a.data.samples(ctx, "holdout", keep) {
+	for sample, err := range a.data.samples(ctx, "holdout", inSubset) {
 		if err != nil {
 			return nil, err
 		}
-		if r, err := s.record(ctx, sample, a.side); err != nil {
+		if r, err := s.recordOf(ctx, sample, a.recordSide); err != nil {
 			return nil, err
 		} else if r != nil && !a.protected.Has(r) {
-			t.Add(r)
+			attacked.Add(r)
 		}
 	}
-	if t.Len() == t.members {
+	if attacked.Len() == attacked.members {
 		return nil, fmt.Errorf("%s has no usable record that is not also protected", holdout)
 	}
-	for i := range t.Len() {
+	for i := range attacked.Len() {
 		if err := ctx.Err(); err != nil {
 			return nil, err
 		}
-		t.spacings = append(t.spacings, a.protected.Spacing(t.At(i)))
+		attacked.spacings = append(attacked.spacings, a.protected.Spacing(attacked.At(i)))
 	}
-	a.targets = t
-	return t, nil
+	a.targets = attacked
+	return attacked, nil
 }
 
-// record decodes a sample within the stage's limits. It returns nil if the sample has no image, or a flat one.
-func (s *Stage) record(ctx context.Context, sample *Sample, side int) (*neighbours.Record, error) {
+// recordOf decodes a sample within the stage's limits, and reduces its image to a record. It returns nil if the sample
+// has no image, or a flat one.
+func (s *Stage) recordOf(ctx context.Context, sample *Sample, recordSide int) (*neighbours.Record, error) {
 	res := &resources{stage: s}
 	defer res.release()
 	if err := res.acquire(ctx, sample); err != nil {
@@ -93,7 +103,7 @@ func (s *Stage) record(ctx context.Context, sample *Sample, side int) (*neighbou
 	if err != nil {
 		return nil, nil //nolint:nilerr,nilnil // it passed before the gate was added, and reveals nothing to this attack
 	}
-	return neighbours.NewRecord(img, side), nil
+	return neighbours.NewRecord(img, recordSide), nil
 }
 
 // NewAudit starts a membership-inference audit without samples. It returns nil if none of the named gates has one, and
@@ -108,21 +118,24 @@ func (s *Stage) NewAudit(ctx context.Context, space *loop.Space, names []string,
 	if err != nil {
 		return nil, err
 	}
+	// Load and calibrate the gate privacy, because the attacks need to know its threshold.
 	c := &all[slices.Index(names, Privacy{}.Name())]
-	l := s.findLoad(space, c, true)
-	if err := l.wait(ctx, 0); err != nil {
+	loaded := s.findLoad(space, c, true)
+	if err := loaded.wait(ctx, 0); err != nil {
 		return nil, err
 	}
-	filter, err := l.result(space, c, gating, shareOfBudget(all, gating))
+	calibrated, err := loaded.result(space, c, gating, shareOfBudget(all, gating))
 	if err != nil {
 		return nil, err
 	}
-	t, err := l.auditor.load(ctx, s)
+	attacked, err := loaded.auditor.load(ctx, s)
 	if err != nil {
 		return nil, err
 	}
-	return &audit{auditor: l.auditor, stage: s, attacked: t, records: slices.Repeat([]membership.Record{{Ratio: math.Inf(1)}}, t.Len()),
-		radius: max(certainCopy, 1-filter.(*Calibrated).Thresholds("")[0].Value)}, nil
+	// No target has a sample near it yet. The gate's only check scores 1 minus the copy ratio, and has one stratum (""),
+	// so 1 minus its threshold is a copy ratio.
+	return &audit{auditor: loaded.auditor, stage: s, attacked: attacked, evidence: slices.Repeat([]membership.Record{{Ratio: math.Inf(1)}}, attacked.Len()),
+		radius: max(certainCopy, 1-calibrated.(*Calibrated).Thresholds("")[0].Value)}, nil
 }
 
 // audit implements loop.Auditing. It retains two numbers per target, however many samples it reads.
@@ -133,11 +146,12 @@ type audit struct {
 	// radius is the copy ratio below which the gate rejects.
 	radius float64
 
-	// records describes each target by the samples so far.
-	records []membership.Record
-	samples uint64
+	// evidence has, for each target, what the samples so far reveal about it.
+	evidence []membership.Record
+	samples  uint64
 }
 
+// Limit returns the most samples that the audit reads.
 func (a *audit) Limit() uint64 {
 	switch p := a.parameters; {
 	case p.AuditSamples != nil:
@@ -148,6 +162,7 @@ func (a *audit) Limit() uint64 {
 	return defaultAuditSamples
 }
 
+// Add compares samples with the targets, in parallel.
 func (a *audit) Add(ctx context.Context, samples iter.Seq2[[]byte, error]) error {
 	var mu sync.Mutex
 	group, groupCtx := errgroup.WithContext(ctx)
@@ -159,11 +174,11 @@ func (a *audit) Add(ctx context.Context, samples iter.Seq2[[]byte, error]) error
 		}
 		a.samples++
 		group.Go(func() error {
-			_, members, _, err := loop.ReadSample(b, loop.MaxSampleBytes)
+			_, files, _, err := loop.ReadSample(b, loop.MaxSampleBytes)
 			if err != nil {
 				return err
 			}
-			r, err := a.stage.record(groupCtx, &Sample{Members: members}, a.side)
+			r, err := a.stage.recordOf(groupCtx, &Sample{Members: files}, a.recordSide)
 			if r == nil {
 				return err
 			}
@@ -177,10 +192,12 @@ func (a *audit) Add(ctx context.Context, samples iter.Seq2[[]byte, error]) error
 	return cmp.Or(group.Wait(), ctx.Err())
 }
 
-// recordMatches updates the targets that are near one sample. There are always several.
+// recordMatches updates the evidence on the targets near one sample, which are given nearest first. There are always
+// several. Each target keeps its lowest copy ratio. The nearest also keeps its highest margin: how much nearer the sample
+// is to it than to the second nearest, as a difference of squared distances in units of its spacing.
 func (a *audit) recordMatches(matches []neighbours.Match) {
 	for i, m := range matches {
-		r, spacing := &a.records[m.Position], a.attacked.spacings[m.Position]
+		r, spacing := &a.evidence[m.Position], a.attacked.spacings[m.Position]
 		if r.Ratio = min(r.Ratio, m.Distance/spacing); i == 0 {
 			next := matches[1].Distance
 			r.Margin = max(r.Margin, (next*next-m.Distance*m.Distance)/(spacing*spacing))
@@ -188,11 +205,12 @@ func (a *audit) recordMatches(matches []neighbours.Match) {
 	}
 }
 
+// Result runs the attacks on the evidence so far, and reports the strongest.
 func (a *audit) Result() loop.Audit {
-	t := a.attacked
-	r, references := membership.Audit(a.records[:t.members], a.records[t.members:], a.radius), a.data.Setup.References
-	out := loop.Audit{Protected: references["protected"].String(), Holdout: references["holdout"].String(), Members: t.members, NonMembers: t.Len() - t.members,
-		Samples: a.samples, Attack: r.Attack, TPR: r.Rate, Lower: r.Lower, Upper: r.Upper}
+	attacked := a.attacked
+	result, references := membership.Audit(a.evidence[:attacked.members], a.evidence[attacked.members:], a.radius), a.data.Setup.References
+	out := loop.Audit{Protected: references["protected"].String(), Holdout: references["holdout"].String(), Members: attacked.members, NonMembers: attacked.Len() - attacked.members,
+		Samples: a.samples, Attack: result.Attack, TPR: result.Rate, Lower: result.Lower, Upper: result.Upper}
 	if a.parameters.MaxTPR != nil {
 		out.Bound = *a.parameters.MaxTPR
 	}

@@ -109,10 +109,12 @@ func safeJudgeBatch(ctx context.Context, g Batched, samples []*Sample) (verdicts
 func (s *slots) dequeueBatch(self *batchable) (companions []*waiter) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	// The even share, rounded up, of the samples that are in batches, waiting, or self.
 	size := min(s.batch, (s.inBatches+len(s.waiting)+s.size)/s.size)
 	if !self.alone && size > 1 {
 		indices := map[uint64]bool{self.sample.Name.Index: true}
 		s.waiting = slices.DeleteFunc(s.waiting, func(w *waiter) bool {
+			// A waiter stays if the batch is full, it must be judged alone, its index is in the batch, or it needs another call.
 			if len(indices) == size || w.batchable == nil || w.alone || indices[w.sample.Name.Index] || !self.sameCall(w.batchable) {
 				return false
 			}

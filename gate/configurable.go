@@ -148,7 +148,8 @@ func (d *Data) Samples(ctx context.Context, parameter string) iter.Seq2[*Sample,
 	return d.samples(ctx, parameter, func(loop.Digest) bool { return true })
 }
 
-// forFitting assigns by digest, so that identical samples are never on both sides of the split.
+// forFitting selects the samples that Fit reads. It reads four bytes of the digest as a uniform number in [0, 1), so
+// that identical samples are never on both sides of the split.
 func (d *Data) forFitting(digest loop.Digest) bool {
 	return float64(binary.BigEndian.Uint32(digest[:]))/(1<<32) < d.plan.FitShare
 }

@@ -15,6 +15,11 @@
 // gate only scores, and [Calibrated] turns its scores into verdicts (C30). [Stage.Likeness] scores a whole set
 // of samples against the reference of the gate likeness, for the tilt.
 //
+// A sample's members are its files, and a bundle is the staged archive of a delivery's samples. A reference is a
+// dataset of real or known valid samples. A calibrated gate has checks, each a score with a threshold per stratum (a
+// combination of factor levels, by default a class). The thresholds are set from the reference's scores, so that the
+// share of valid samples that is rejected stays within the campaign's false-rejection budget.
+//
 // # Subpackages
 //
 // These have no compatibility guarantee.

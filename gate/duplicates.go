@@ -126,9 +126,13 @@ func (g *fingerprinter) fingerprint(s *Sample) (f fingerprint.Fingerprint, err e
 	if main < 0 {
 		main = slices.IndexFunc(members, isImage)
 	}
+	// all collects the digests of all members, to find exact copies. group collects what near duplicates must share
+	// exactly: the members that are not hashed for similarity, and the levels of the factors in within.
 	var all, group []byte
 	var texts []fingerprint.Part
 	for i, m := range members {
+		// An image is digested by its pixels, so that re-encoding it changes nothing. Other files, and images that the
+		// decoder does not support, are digested by their bytes.
 		digest := sha256.New()
 		if !isImage(m) {
 			digest.Write(m.Bytes)

@@ -70,6 +70,7 @@ func uprightImage(s *Sample) (image.Image, error) {
 // loadLikeness reads the real images that are not held out, thinned by digest.
 func loadLikeness(ctx context.Context, data *Data) (Gate, error) {
 	r := data.Setup.References["reference"]
+	// Four bytes of the digest serve as a uniform number in [0, 1), which keeps at most about MaxReal images.
 	keep := func(d loop.Digest) bool {
 		return !neighbours.HeldOut(d) && float64(binary.BigEndian.Uint32(d[:]))/(1<<32)*float64(r.Samples) < neighbours.MaxReal
 	}

@@ -65,6 +65,7 @@ func (s *Stage) findLoad(space *loop.Space, c *configuredGate, start bool) *load
 	s.loads.mu.Lock()
 	defer s.loads.mu.Unlock()
 	now := time.Now()
+	// An existing load is reused, unless it failed more than loadRetry ago.
 	if l := s.loads.byKey[key]; !start {
 		return l
 	} else if l != nil && !(l.finished() && l.err != nil && now.Sub(l.endedAt) > loadRetry) {
@@ -85,6 +86,7 @@ func (s *Stage) findLoad(space *loop.Space, c *configuredGate, start bool) *load
 		defer close(l.done)
 		defer func() { l.endedAt = time.Now() }()
 		defer recoverAs(&l.err)
+		// A plan either loads a finished gate, or fits a scorer and then scores the reference, for calibration.
 		data := &Data{Space: space, Setup: c.setup, references: s.references, plan: c.plan}
 		if c.plan.Load != nil {
 			l.gate, l.err = c.plan.Load(s.loads.ctx, data)

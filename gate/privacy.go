@@ -14,6 +14,9 @@ import (
 // Privacy is the calibrated gate "privacy": it rejects an image that is nearer to a protected record than the
 // images of a holdout are, and has each dataset version audited for membership inference. It stores no score, and its
 // reason names no record or distance (C31).
+//
+// Nearness is measured by the copy ratio: an image's distance to its nearest protected record, divided by that record's
+// distance to its own nearest neighbour. It is 0 for a copy, and about 1 for an unrelated image.
 type Privacy struct{ Unconfigured }
 
 const (
@@ -85,6 +88,7 @@ func (p privacyParameters) checkReferences(references map[string]loop.Reference)
 	case p.MaxTPR == nil:
 		return nil
 	}
+	// With few records the audit's confidence interval is so wide that max_tpr could never be met.
 	members, nonMembers := int(min(protected.Samples, maxAttacked)), int(min(holdout.Samples, maxAttacked))
 	smallest := membership.SmallestBound(members, nonMembers)
 	if smallest <= *p.MaxTPR {
@@ -116,6 +120,7 @@ func (p privacyParameters) fit(ctx context.Context, data *Data) (Scorer, error) 
 			unreadable, problem = unreadable+1, err.Error()
 			continue
 		}
+		// The first image determines the size, in pixels per side, to which all are reduced.
 		if side == 0 {
 			side = neighbours.RecordSide(img)
 		}
@@ -129,7 +134,7 @@ func (p privacyParameters) fit(ctx context.Context, data *Data) (Scorer, error) 
 	case records.Len() <= neighbours.K:
 		return nil, fmt.Errorf("%s has %d distinct images that are not flat, but the copy ratio needs %d", protected, records.Len(), neighbours.K+1)
 	}
-	data.auditor = &auditor{parameters: p, data: data, protected: records, side: side}
+	data.auditor = &auditor{parameters: p, data: data, protected: records, recordSide: side}
 	return func(_ context.Context, s *Sample) (Scored, error) {
 		img, err := s.mainImage()
 		if err != nil {

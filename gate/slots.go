@@ -57,6 +57,7 @@ func (s *slots) wait(ctx context.Context, w *waiter) error {
 		return nil
 	}
 	w.ready = make(chan struct{})
+	// The final -1 places the waiter after those of equal rank.
 	at, _ := slices.BinarySearchFunc(s.waiting, w, func(a, b *waiter) int {
 		return cmp.Or(b.priority-a.priority, cmp.Compare(a.arrival, b.arrival), -1)
 	})
@@ -70,6 +71,7 @@ func (s *slots) wait(ctx context.Context, w *waiter) error {
 		s.waiting = slices.Delete(s.waiting, at, at+1)
 	}
 	s.mu.Unlock()
+	// The context has ended. A waiter that was still queued holds nothing; any other got a slot or a batch meanwhile.
 	switch {
 	case at >= 0:
 	case w.batchable != nil && w.taken:
@@ -115,6 +117,7 @@ func (l *latencies) observe(gate, generator string, slots int, elapsed time.Dura
 	if n > slots { // the first call of each slot includes the start of its process
 		n -= slots
 	}
+	// A plain mean of the first calls, and then a moving average.
 	m.mean += (float64(elapsed) - m.mean) / float64(min(n, 128+4*slots))
 }
 

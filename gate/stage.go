@@ -178,6 +178,7 @@ func (s *Stage) Judge(ctx context.Context, lookup Lookup, epoch uint64, deliveri
 			}
 			packer.add(ctx, i, accepted)
 		})
+		// Without slotted gates the limit is 0, so each delivery is packed before the next starts.
 		finishOldest(2 * judge.slots)
 	}
 	finishOldest(0)

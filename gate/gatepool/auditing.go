@@ -44,6 +44,7 @@ type batchAudit struct {
 func (p *Pool) audit(ctx context.Context, s *session, j *job, judged []loop.Judged) error {
 	a := &batchAudit{pool: p, ctx: ctx, job: j, judges: map[string]*session{s.Name: s}}
 	b := &audit.Batch{Machine: s.Name, Server: len(p.missingOnServer(j.gates)) == 0}
+	// Flatten the deliveries' verdicts into one batch.
 	var staged int64
 	for i := range judged {
 		for offset, v := range judged[i].Verdicts {
@@ -54,6 +55,8 @@ func (p *Pool) audit(ctx context.Context, s *session, j *job, judged []loop.Judg
 	if len(b.Verdicts) == 0 {
 		return nil
 	}
+	// Choose the second judges: other healthy machines with the same gate versions or, without any, the server, which
+	// runs one routine audit at a time and only within its allowance.
 	p.mu.Lock()
 	p.allowance = min(p.allowance+allowanceShare*float64(staged), maxAllowance)
 	for _, peer := range p.eligible(j.gates) {
@@ -71,6 +74,7 @@ func (p *Pool) audit(ctx context.Context, s *session, j *job, judged []loop.Judg
 
 	o := p.auditor.Audit(b, a.recheckAll, time.Now())
 
+	// Charge the allowance and update the statistics.
 	p.mu.Lock()
 	p.auditing = p.auditing && !onServer
 	p.allowance = max(0, p.allowance-float64(a.serverBytes))
@@ -92,6 +96,7 @@ func (p *Pool) audit(ctx context.Context, s *session, j *job, judged []loop.Judg
 	if o.Undecided != "" {
 		return fmt.Errorf("%w: %s", errUndecided, o.Undecided)
 	}
+	// The machine may have been held by this audit, or by a concurrent one.
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if s.status == statusHeld {
@@ -126,6 +131,7 @@ func (a *batchAudit) recheckAll(questions []audit.Request) [][]loop.Verdict {
 	verdictLists := make([][]loop.Verdict, len(questions))
 	var running sync.WaitGroup
 	for i, q := range questions {
+		// Build a job with only the requested samples, grouped by delivery.
 		j, last := *a.job, -1
 		j.recheck, j.deliveries = true, nil
 		for _, sample := range q.Samples {

@@ -108,6 +108,7 @@ func (p *Pool) wantedSlots(queues []loop.GateQueue, now time.Time) (total float6
 			byGate[name] += slots
 		}
 	}
+	// The slots in use now, with headroom.
 	for _, c := range p.costs {
 		if busy := c.busyAt(now); busy >= idleSlots {
 			add(c.gates, busy/utilisation)
@@ -118,6 +119,8 @@ func (p *Pool) wantedSlots(queues []loop.GateQueue, now time.Time) (total float6
 		if cost := p.costs[keyOf(q.Gates, q.Generator)]; cost != nil && cost.batches > 0 {
 			perSample = cost.perSample
 		}
+		// Add the slots that drain this queue. A queue without machines wants them only if the server lacks one of its
+		// gates or has a long backlog, and then at least one slot.
 		switch onServer := p.serverInterval(q.Gates, q.Generator); {
 		case len(p.eligible(q.Gates)) > 0:
 			add(q.Gates, float64(q.Samples)*perSample.Seconds()/drainTime.Seconds())

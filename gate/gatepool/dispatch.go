@@ -25,6 +25,8 @@ const (
 // result has loop.ErrRerouted if the campaign's capacity changed so that the caller must queue it again. Judge itself
 // fails only when ctx ends.
 func (p *Pool) Judge(ctx context.Context, lookup func(string, int) (*loop.Definition, []string, error), epoch uint64, deliveries []loop.Delivery) ([]loop.Judged, error) {
+	// Group the deliveries into one job per campaign that has machines. The other campaigns get a nil job, and their
+	// deliveries are judged locally. positions and local are indices into deliveries.
 	jobs, positions := map[string]*job{}, map[string][]int{}
 	var local []int
 	for i := range deliveries {
@@ -71,6 +73,7 @@ func scatter(into []loop.Judged, positions []int, results []loop.Judged) {
 
 // Repack writes the packs of judged deliveries again under another epoch, on any machine or else on the server.
 func (p *Pool) Repack(ctx context.Context, epoch uint64, before []loop.Judged) ([]loop.Judged, error) {
+	// Split the deliveries into parts of at most loop.MaxUnit samples, one job each.
 	var parts [][]loop.Judged
 	for samples, first, i := 0, 0, 0; i < len(before); i++ {
 		if samples += before[i].Delivery.Unit.Count; i+1 == len(before) || samples+before[i+1].Delivery.Unit.Count > loop.MaxUnit {
@@ -122,6 +125,7 @@ func (p *Pool) run(ctx context.Context, j *job) []loop.Judged {
 	if second.err != nil {
 		return first.judged
 	}
+	// If the second judge succeeded where the first failed, the fault was the first judge's.
 	if i := slices.IndexFunc(second.judged, func(j loop.Judged) bool { return j.Err == nil }); i >= 0 {
 		p.avoid(first.judge, first.judged[failed[i]].Err)
 	}
@@ -144,7 +148,7 @@ var errNoJudge = errors.New("no other judge has the gates")
 
 // race returns the first valid result of a job. It starts another judge when one fails or takes too long. The server
 // is the last resort, and only while the campaign has machines: otherwise the caller's queue for the server applies
-// its own limits.
+// its own limits. secondOpinion, which is set for deliveries that failed on a first judge, waives that condition.
 func (p *Pool) race(ctx context.Context, j *job, a *attempts, secondOpinion bool) attempt {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -168,6 +172,7 @@ func (p *Pool) race(ctx context.Context, j *job, a *attempts, secondOpinion bool
 		}
 		select {
 		case r := <-results:
+			// running is in starting order, so the judges before at were overtaken, and those after it are backups.
 			at := slices.Index(running, r.judge)
 			if r.err == nil {
 				if r.judge != nil && !slices.ContainsFunc(r.judged, func(j loop.Judged) bool { return j.Err != nil }) {
@@ -195,7 +200,9 @@ func (p *Pool) race(ctx context.Context, j *job, a *attempts, secondOpinion bool
 	}
 }
 
-// choose picks the next judge for a job and adds the job to its load. It also returns how long to wait for it.
+// choose picks the next judge for a job and adds the job to its load. It also returns how long to wait for it. It picks
+// the least loaded machine that has not had the job, avoided ones last, or else the server (best is nil). ok is false if
+// no judge is left.
 func (p *Pool) choose(j *job, a *attempts) (best *session, timeout time.Duration, ok bool) {
 	if a.failures >= maxJudgeFailures {
 		return nil, p.o.HedgeDelay, false

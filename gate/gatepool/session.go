@@ -174,6 +174,7 @@ func (p *Pool) refresh(s *session) {
 	}
 	status, reason := p.o.Leader.GateMachineStatus(name, process)
 	p.mu.Lock()
+	// The status just read may predate a hold that this pool is recording or has just recorded, and must not undo it.
 	changed := status != s.status && holdsBefore == p.finishedHolds && p.pendingHolds[name] == 0
 	if changed {
 		s.status, s.reason = status, reason
@@ -188,7 +189,7 @@ func (p *Pool) refresh(s *session) {
 }
 
 // call sends a job to a machine whose load already includes it, and waits for the response. It returns the slot time
-// that each sample took.
+// that each sample took, which a deferred function sets.
 func (p *Pool) call(ctx context.Context, s *session, j *job) (r *response, cost time.Duration, err error) {
 	responses := make(chan *response, 1)
 	p.mu.Lock()

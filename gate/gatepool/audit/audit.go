@@ -169,6 +169,8 @@ func (a *Auditor) plan(b *Batch) []Request {
 			rejected, faults[v.Gate] = append(rejected, i), i
 		}
 	}
+	// n is the number of accepted samples to check: all of them, a part if the number of a new machine's batch is a power
+	// of two, or none.
 	n := 0
 	switch {
 	case r.disputed || a.random.Float64() < fullAuditRate:
@@ -191,6 +193,7 @@ func (a *Auditor) plan(b *Batch) []Request {
 	if len(b.Peers) == 0 {
 		return []Request{{Server, samples}}
 	}
+	// The peer that was asked longest ago checks the samples. The others are shown the known faults that they are due.
 	peers := slices.Clone(b.Peers)
 	slices.SortStableFunc(peers, func(p, q string) int { return cmp.Compare(a.machineRecord(p).lastAsked, a.machineRecord(q).lastAsked) })
 	questions := []Request{{peers[0], samples}}
@@ -236,6 +239,7 @@ func (a *Auditor) compare(b *Batch, q Request, second []loop.Verdict, now time.T
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	// Both judges have shown that these gates work. Each record keeps the times of the last rejectionsForProof rejections.
 	for gate := range agreed {
 		for _, judge := range [...]string{b.Machine, q.Judge} {
 			r := a.machineRecord(judge)
