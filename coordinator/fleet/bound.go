@@ -84,8 +84,9 @@ func Load(f *Fleet, deadline func(*Campaign) time.Duration) (float64, error) {
 			}
 		}
 	}
-	// Simplex minimises c·x subject to matrix·x = limits. Column 0 is μ, so a cost of -1 maximises it. A demand's row says
-	// that μ is at most the fraction of its samples that is made; a capacity row, that its fractions sum to at most 1.
+	// Simplex minimises c·x subject to matrix·x = limits. Column 0 is μ, so a cost of -1 maximises it. A demand's row
+	// says that μ is at most the fraction of its samples that is made; a capacity row, that its fractions sum to at
+	// most 1.
 	matrix := mat.NewDense(rows, 1+len(variables)+rows, nil)
 	limits, c := make([]float64, rows), make([]float64, 1+len(variables)+rows)
 	c[0] = -1

@@ -127,8 +127,8 @@ func (p *simulator) run() error {
 		if len(p.events) == 0 {
 			return errors.New("the simulation stalled with samples remaining")
 		}
-		// The timers of the scheduler and the health tracker are not in the event queue. If the earlier of them is due no
-		// later than the next event, it fires first.
+		// The timers of the scheduler and the health tracker are not in the event queue. If the earlier of them is due
+		// no later than the next event, it fires first.
 		next := p.events[0].at
 		due, ok := p.schedule.NextEvent()
 		if healthDue := p.healthTracker.NextTick(); !healthDue.IsZero() && (!ok || healthDue.Before(due)) {
@@ -218,8 +218,8 @@ func (p *simulator) scheduleDispatch() {
 				p.requestLeases(w)
 			}
 		}
-		// A worker with a health status may have asked for less than it has room for (see limitSuspect), so the scheduler
-		// is told that all idle workers have asked only if there was no such worker.
+		// A worker with a health status may have asked for less than it has room for (see limitSuspect), so the
+		// scheduler is told that all idle workers have asked only if there was no such worker.
 		if !limited {
 			p.schedule.MarkPolled()
 		}
