@@ -136,8 +136,9 @@ func (n *Node) takeOverAddress(ctx context.Context, node *state.Node) error {
 		if err == nil && status.Name == other.Name && status.Instance == other.Instance && status.Address == other.Address {
 			return nil // the state machine will report the conflict
 		}
-		// The other node does not respond, but may still be alive: it responded recently, or this leader has not checked
-		// yet. The leader's own registration does not wait for that, because it precedes the term's health checks.
+		// The other node does not respond, but may still be alive: it responded recently, or this leader has not
+		// checked yet. The leader's own registration does not wait for that, because it precedes the term's health
+		// checks.
 		if _, at, _ := n.pilot.lastStatus(other.Name); err != nil && node.Name != n.o.Name && (!n.pilot.hasReport() || time.Since(at) < stableAfter) {
 			return fmt.Errorf("node %s recently used %s, which %s now advertises: give the latter its own --peer-listen or --advertise, or wait: %w", other.Name, other.Address, node.Name, loop.ErrUnavailable)
 		}

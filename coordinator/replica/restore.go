@@ -95,8 +95,8 @@ func restoreSnapshot(ctx context.Context, dir, name string, r io.Reader, lake La
 	if err := checkLakeComplete(ctx, restored, lake); err != nil {
 		return Restored{}, err
 	}
-	// The new cluster's lake epoch is the Unix time. Garbage collection runs less than once a second, so Unix time exceeds
-	// every earlier epoch, including those of previously restored clusters.
+	// The new cluster's lake epoch is the Unix time. Garbage collection runs less than once a second, so Unix time
+	// exceeds every earlier epoch, including those of previously restored clusters.
 	restored.ResetCluster(successorID(restored.Cluster()), uint64(time.Now().Unix()))
 	// Build the directory under a temporary name, so that it appears atomically.
 	finalDir := dir
