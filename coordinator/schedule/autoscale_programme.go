@@ -78,8 +78,8 @@ func (r *rentalProgramme) addVariables() {
 		r.lengths, begin = append(r.lengths, end-begin), end
 		for m := range r.demands {
 			d := &r.demands[m]
-			// More work falls due in this interval. Doing it gains at least ten times its cost in the most expensive pool, and
-			// more for earlier intervals, so deadlines come before cost.
+			// More work falls due in this interval. Doing it gains at least ten times its cost in the most expensive
+			// pool, and more for earlier intervals, so deadlines come before cost.
 			if k == 0 && d.due[k] > 0 || k > 0 && d.due[k] > d.due[k-1] {
 				_, upperBound := r.cost(d, d.due[k])
 				r.fractions = append(r.fractions, dueFraction{m, k, r.add(10*upperBound*float64(len(r.ends)-k), 1), d.due[k]})
@@ -134,7 +134,8 @@ func (r *rentalProgramme) limitMachines() {
 			if k == 0 {
 				running = math.Min(1, float64(r.pools[p].Current)/float64(r.pools[p].Max))
 			}
-			// provisioned: use in k ≤ use in k-1 (at first, the running machines) + machines started. busy: use in k ≤ 1.
+			// provisioned: use in k ≤ use in k-1 (at first, the running machines) + machines started. busy: use in k ≤
+			// 1.
 			provisioned, busy := r.AddRow(running), r.AddRow(1)
 			provisioned[r.started[p][k]] = -1
 			for _, u := range r.uses {

@@ -26,8 +26,8 @@ func (s *Schedule) recordFailure(w *worker, l *lease) {
 	}
 	b := w.backoffs[c.name]
 	if b.failures++; b.failures > freeFailures {
-		// The delay doubles with each failure (the shift is capped against overflow). It is at least long enough to keep
-		// the time spent on the failed unit within 1/failingShare, up to FirstLease.
+		// The delay doubles with each failure (the shift is capped against overflow). It is at least long enough to
+		// keep the time spent on the failed unit within 1/failingShare, up to FirstLease.
 		delay := min(s.o.MaxDelay, s.o.MinDelay<<min(b.failures-freeFailures-1, 20))
 		if !l.startedAt.IsZero() {
 			delay = max(delay, min((failingShare-1)*s.now.Sub(l.startedAt), s.o.FirstLease))

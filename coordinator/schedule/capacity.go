@@ -42,22 +42,22 @@ func (s *Schedule) Capacities() map[string]Capacity {
 			if !w.eligible.has(gen) {
 				continue
 			}
-			capacity := capacities[g]
-			capacity.Slots += w.slots
+			c := capacities[g]
+			c.Slots += w.slots
 			perSample, ok := s.perSample(w, g)
 			if !ok {
 				perSample, ok = s.rates.mean(g)
 			}
 			if ok {
-				capacity.Rate += 1000 * float64(w.slots) / perSample
+				c.Rate += 1000 * float64(w.slots) / perSample
 			}
 			if w.warm[gen] == 0 {
-				capacity.ColdShare += float64(w.slots)
+				c.ColdShare += float64(w.slots)
 			}
 			if !slices.ContainsFunc(w.leases, func(l *lease) bool { return l.track.gen == gen }) {
-				capacity.Loading += float64(w.slots) * s.loadMillis(w, gen) / 1000
+				c.Loading += float64(w.slots) * s.loadMillis(w, gen) / 1000
 			}
-			capacities[g] = capacity
+			capacities[g] = c
 			if a, b := root(g), root(previous); previous != "" && a != b {
 				parent[max(a, b)] = min(a, b)
 			}
@@ -75,9 +75,9 @@ func (s *Schedule) Capacities() map[string]Capacity {
 		}
 	}
 	// Turn the sums of load time and cold slots into means per slot.
-	for g, capacity := range capacities {
-		capacity.Group, capacity.GroupSlots, capacity.Loading, capacity.ColdShare = root(g), groupSlots[root(g)], capacity.Loading/float64(capacity.Slots), capacity.ColdShare/float64(capacity.Slots)
-		capacities[g] = capacity
+	for g, c := range capacities {
+		c.Group, c.GroupSlots, c.Loading, c.ColdShare = root(g), groupSlots[root(g)], c.Loading/float64(c.Slots), c.ColdShare/float64(c.Slots)
+		capacities[g] = c
 	}
 	return capacities
 }

@@ -111,7 +111,8 @@ func (s *Schedule) Failed(u loop.Unit, name string, now time.Time) {
 // retrySpans returns the spans in which a span of a failed lease is retried.
 func (s *Schedule) retrySpans(l *lease, sp span) []span {
 	sp.fails = l.fails + 1
-	// Retry the span whole after its first failure, or if it is small and either a single sample or not worth bisecting.
+	// Retry the span whole after its first failure, or if it is small and either a single sample or not worth
+	// bisecting.
 	if l.fails == 0 || sp.to-sp.from <= minSplit && (sp.to-sp.from == 1 || !s.shouldBisect(l)) {
 		return []span{sp}
 	}

@@ -365,8 +365,9 @@ func (s *Schedule) dues() []due {
 		for end < len(all) && all[end].campaign.terms.Priority == all[i].campaign.terms.Priority {
 			end++
 		}
-		// Under equal sharing the campaigns of one priority finish smallest first. served is the work that each has received
-		// so far; the next one needs the rest of its work, at a speed shared among the end-i that are unfinished.
+		// Under equal sharing the campaigns of one priority finish smallest first. served is the work that each has
+		// received so far; the next one needs the rest of its work, at a speed shared among the end-i that are
+		// unfinished.
 		at, served := begin, 0.0
 		for ; i < end; i++ {
 			at += (work(all[i]) - served) * float64(end-i)

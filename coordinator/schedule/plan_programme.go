@@ -54,8 +54,8 @@ type planProgramme struct {
 	workTimes  []workTime
 }
 
-// workTime is the variable for the time that a hardware type spends on a model in an interval, on warm or on cold slots.
-// Its unit is one slot for one horizon (the estimated makespan).
+// workTime is the variable for the time that a hardware type spends on a model in an interval, on warm or on cold
+// slots. Its unit is one slot for one horizon (the estimated makespan).
 type workTime struct {
 	hwType, model, interval, variable int
 	warm                              bool

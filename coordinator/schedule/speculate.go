@@ -76,8 +76,8 @@ func (s *Schedule) speculateOn(w *worker, group *lagging, rival *campaignState) 
 			break // later entries finish even sooner
 		}
 		t := l.track
-		// Skip leases that are over, w's own, being uploaded or already duplicated, and those of campaigns that still have
-		// pending samples, that w may not serve, or that do not come before the rival.
+		// Skip leases that are over, w's own, being uploaded or already duplicated, and those of campaigns that still
+		// have pending samples, that w may not serve, or that do not come before the rival.
 		if candidate.ended() || l.worker == w || l.worker.uploadingUntil.After(s.now) || l.speculated || l.redelivering || l.straggler != "" || t.campaign.pending > 0 ||
 			!w.supports(t) || t.campaign.suspended() || rival != nil && !t.campaign.before(rival) {
 			continue

@@ -111,14 +111,15 @@ func (s *Schedule) viewFleet() *fleetView {
 				if started {
 					key = l.track.rateKey
 					elapsed := s.now.Sub(l.startedAt)
-					// An overdue unit is assumed to need its whole duration again, or half its time so far if that is longer.
+					// An overdue unit is assumed to need its whole duration again, or half its time so far if that is
+					// longer.
 					if remaining = duration - elapsed; float64(elapsed) > overdue*float64(duration) {
 						onTime, remaining = false, max(duration, elapsed/2)
 					}
 					startedEnd = max(startedEnd, remaining)
 				}
-				// The lease is a candidate for speculative execution if its campaign has nothing pending, and it is neither
-				// duplicated, finished, nor a duplicate itself.
+				// The lease is a candidate for speculative execution if its campaign has nothing pending, and it is
+				// neither duplicated, finished, nor a duplicate itself.
 				if l.track.campaign.pending == 0 && !l.speculated && !l.redelivering && l.straggler == "" {
 					at, known := groupIndex[l.track.rateKey]
 					if !known {
@@ -221,8 +222,8 @@ func (s *Schedule) tailUnitSize(w *worker, q *queue, size uint64) uint64 {
 			}
 		}
 		idle := free.slots
-		// faster is the throughput of the workers that beat w by 5%, counting w's load time. If w must load the model, the
-		// idle slots that have it loaded are faster too.
+		// faster is the throughput of the workers that beat w by 5%, counting w's load time. If w must load the model,
+		// the idle slots that have it loaded are faster too.
 		faster, fastest := view.rate(t.rateKey, 0.95*(perSample+loading/float64(size))), perSample
 		if loading > 0 {
 			idle = free.ready
@@ -242,8 +243,8 @@ func (s *Schedule) tailUnitSize(w *worker, q *queue, size uint64) uint64 {
 		totalRate := view.rate(t.rateKey, math.Inf(1)) + float64(idle)/perSample
 		share = uint64((float64(pending) + float64(t.campaign.inFlight)/2) / totalRate / perSample * float64(w.slots))
 	}
-	// Top the worker up to its share. If that is less than a minimum unit, it gets one only if it has nothing else of the
-	// campaign to do.
+	// Top the worker up to its share. If that is less than a minimum unit, it gets one only if it has nothing else of
+	// the campaign to do.
 	switch {
 	case share >= unfinished+minSamples:
 		return min(size, share-unfinished)

@@ -56,8 +56,8 @@ func (s *Schedule) Leave(name string, now time.Time) {
 		return
 	}
 	// Each lease is pushed to the front of its track, so the oldest is pushed last. A busy worker has one prefetched
-	// lease that it has not started: the newest, if it has more leases than slots. That one cannot have crashed the worker,
-	// so it is requeued without counting as a failure.
+	// lease that it has not started: the newest, if it has more leases than slots. That one cannot have crashed the
+	// worker, so it is requeued without counting as a failure.
 	leases := slices.SortedFunc(slices.Values(w.leases), func(a, b *lease) int {
 		return cmp.Compare(b.seq, a.seq)
 	})

@@ -205,8 +205,8 @@ func (s *Schedule) markUrgent() {
 	slices.SortFunc(withDeadline, func(a, b *campaignState) int {
 		return cmp.Or(a.terms.Deadline.Compare(b.terms.Deadline), cmp.Compare(a.name, b.name))
 	})
-	// If the work due by a deadline exceeds the threshold, that deadline and all earlier ones are urgent. This is checked
-	// for the whole fleet and, for planned campaigns, for each generator's slots.
+	// If the work due by a deadline exceeds the threshold, that deadline and all earlier ones are urgent. This is
+	// checked for the whole fleet and, for planned campaigns, for each generator's slots.
 	work := 0.0                               // cumulative, up to each deadline
 	workByGen := make(map[*generator]float64) // likewise, by generator
 	lastUrgent := -1                          // index of the last urgent campaign
