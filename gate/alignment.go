@@ -96,8 +96,8 @@ func classReferences(ctx context.Context, data *Data, class int) (*neighbours.Cl
 		if err != nil {
 			return nil, err
 		}
-		// Each class's references stay sorted by digest and cut to limit. Skip a sample that would be cut at once, before
-		// decoding it, and one without a class.
+		// Each class's references stay sorted by digest and cut to limit. Skip a sample that would be cut at once,
+		// before decoding it, and one without a class.
 		label := classOf(s, class)
 		at, _ := slices.BinarySearchFunc(byClass[label], s.Digest, func(r reference, d loop.Digest) int { return bytes.Compare(r.digest[:], d[:]) })
 		if at == limit || class >= 0 && s.Scenario.Codes[class] == loop.Unknown {

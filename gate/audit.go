@@ -62,8 +62,8 @@ func (a *auditor) load(ctx context.Context, s *Stage) (*targets, error) {
 	for i := range attacked.members {
 		attacked.Add(a.protected.At(i * a.protected.Len() / attacked.members))
 	}
-	// Take about maxAttacked holdout records. Four bytes of a digest serve as a uniform number in [0, 1), so each record is
-	// chosen with probability maxAttacked/holdout.Samples, and every audit chooses the same.
+	// Take about maxAttacked holdout records. Four bytes of a digest serve as a uniform number in [0, 1), so each
+	// record is chosen with probability maxAttacked/holdout.Samples, and every audit chooses the same.
 	holdout := a.data.Setup.References["holdout"]
 	inSubset := func(d loop.Digest) bool {
 		return float64(binary.BigEndian.Uint32(d[8:]))/(1<<32)*float64(holdout.Samples) < maxAttacked
@@ -132,8 +132,8 @@ func (s *Stage) NewAudit(ctx context.Context, space *loop.Space, names []string,
 	if err != nil {
 		return nil, err
 	}
-	// No target has a sample near it yet. The gate's only check scores 1 minus the copy ratio, and has one stratum (""),
-	// so 1 minus its threshold is a copy ratio.
+	// No target has a sample near it yet. The gate's only check scores 1 minus the copy ratio, and has one stratum
+	// (""), so 1 minus its threshold is a copy ratio.
 	return &audit{auditor: loaded.auditor, stage: s, attacked: attacked, evidence: slices.Repeat([]membership.Record{{Ratio: math.Inf(1)}}, attacked.Len()),
 		radius: max(certainCopy, 1-calibrated.(*Calibrated).Thresholds("")[0].Value)}, nil
 }
@@ -193,8 +193,8 @@ func (a *audit) Add(ctx context.Context, samples iter.Seq2[[]byte, error]) error
 }
 
 // recordMatches updates the evidence on the targets near one sample, which are given nearest first. There are always
-// several. Each target keeps its lowest copy ratio. The nearest also keeps its highest margin: how much nearer the sample
-// is to it than to the second nearest, as a difference of squared distances in units of its spacing.
+// several. Each target keeps its lowest copy ratio. The nearest also keeps its highest margin: how much nearer the
+// sample is to it than to the second nearest, as a difference of squared distances in units of its spacing.
 func (a *audit) recordMatches(matches []neighbours.Match) {
 	for i, m := range matches {
 		r, spacing := &a.evidence[m.Position], a.attacked.spacings[m.Position]

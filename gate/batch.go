@@ -114,7 +114,8 @@ func (s *slots) dequeueBatch(self *batchable) (companions []*waiter) {
 	if !self.alone && size > 1 {
 		indices := map[uint64]bool{self.sample.Name.Index: true}
 		s.waiting = slices.DeleteFunc(s.waiting, func(w *waiter) bool {
-			// A waiter stays if the batch is full, it must be judged alone, its index is in the batch, or it needs another call.
+			// A waiter stays if the batch is full, it must be judged alone, its index is in the batch, or it needs
+			// another call.
 			if len(indices) == size || w.batchable == nil || w.alone || indices[w.sample.Name.Index] || !self.sameCall(w.batchable) {
 				return false
 			}

@@ -133,8 +133,8 @@ func (c *configuredGate) reviewedScores(space *loop.Space, reviewed []loop.Revie
 			}
 			return math.NaN()
 		}
-		// Skip a sample that was scored by another version or setup of this gate, or that the gate neither marked for review
-		// nor rejected.
+		// Skip a sample that was scored by another version or setup of this gate, or that the gate neither marked for
+		// review nor rejected.
 		if r.Gates != "" && !slices.Contains(strings.Split(r.Gates, ","), label) || find(ScoreReview) != 1 && r.RejectedBy != name {
 			continue
 		}

@@ -78,7 +78,8 @@ func appendText(parts []fingerprint.Part, exact []byte, m loop.Member) ([]finger
 	if suffix(m) != ".json" || !json.Valid(m.Bytes) || values.Decode(&document) != nil {
 		return append(parts, fingerprint.Part{Text: string(m.Bytes)}), exact
 	}
-	// answer is true within an assistant's message, and argument within the arguments of a tool call, where an ID is data.
+	// answer is true within an assistant's message, and argument within the arguments of a tool call, where an ID is
+	// data.
 	var walk func(value any, answer, argument bool)
 	walk = func(value any, answer, argument bool) {
 		switch value := value.(type) {

@@ -99,8 +99,8 @@ func (s *Stage) Verify(definition *loop.Definition, gates []string, j *loop.Judg
 			return err
 		}
 	}
-	// The accepted and the rejected rows are each in the order of the verdicts, so each verdict consumes the next row of
-	// its kind.
+	// The accepted and the rejected rows are each in the order of the verdicts, so each verdict consumes the next row
+	// of its kind.
 	accepted, rejected := j.Samples, j.Rejected
 	for i, v := range j.Verdicts {
 		name, staged := d.Unit.Name(i), d.Samples[i]

@@ -101,8 +101,9 @@ func (s ServerReferences) scenarioDecoder(ctx context.Context, header *api.RowsH
 		}
 		rowSpace = &parsed
 	}
-	// For each factor of space, find its name in the rows (columns; "" if they lack it), and map the rows' level names to
-	// those of space (levels). Later entries win: a rename in the rows' version, a rename in space, an unchanged name.
+	// For each factor of space, find its name in the rows (columns; "" if they lack it), and map the rows' level names
+	// to those of space (levels). Later entries win: a rename in the rows' version, a rename in space, an unchanged
+	// name.
 	columns, levels := make([]string, len(space.Factors)), make([]map[string]string, len(space.Factors))
 	for f, factor := range space.Factors {
 		i := rowSpace.Factor(factor.Name)

@@ -201,8 +201,8 @@ func (p *Pool) race(ctx context.Context, j *job, a *attempts, secondOpinion bool
 }
 
 // choose picks the next judge for a job and adds the job to its load. It also returns how long to wait for it. It picks
-// the least loaded machine that has not had the job, avoided ones last, or else the server (best is nil). ok is false if
-// no judge is left.
+// the least loaded machine that has not had the job, avoided ones last, or else the server (best is nil). ok is false
+// if no judge is left.
 func (p *Pool) choose(j *job, a *attempts) (best *session, timeout time.Duration, ok bool) {
 	if a.failures >= maxJudgeFailures {
 		return nil, p.o.HedgeDelay, false

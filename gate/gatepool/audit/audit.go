@@ -169,8 +169,8 @@ func (a *Auditor) plan(b *Batch) []Request {
 			rejected, faults[v.Gate] = append(rejected, i), i
 		}
 	}
-	// n is the number of accepted samples to check: all of them, a part if the number of a new machine's batch is a power
-	// of two, or none.
+	// n is the number of accepted samples to check: all of them, a part if the number of a new machine's batch is a
+	// power of two, or none.
 	n := 0
 	switch {
 	case r.disputed || a.random.Float64() < fullAuditRate:
@@ -239,7 +239,8 @@ func (a *Auditor) compare(b *Batch, q Request, second []loop.Verdict, now time.T
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	// Both judges have shown that these gates work. Each record keeps the times of the last rejectionsForProof rejections.
+	// Both judges have shown that these gates work. Each record keeps the times of the last rejectionsForProof
+	// rejections.
 	for gate := range agreed {
 		for _, judge := range [...]string{b.Machine, q.Judge} {
 			r := a.machineRecord(judge)

@@ -53,7 +53,8 @@ func isRoundingError(v, w *loop.Verdict) (differ bool) {
 // settle decides a dispute and adds the result to the outcome.
 func (a *Auditor) settle(d *dispute, ask JudgeFunc, now time.Time, o *Outcome) {
 	b := d.batch
-	// Ask both parties again, alternately, and then the jury. The first sample with stable verdicts decides the dispute.
+	// Ask both parties again, alternately, and then the jury. The first sample with stable verdicts decides the
+	// dispute.
 	var questions []Request
 	for range repeats {
 		questions = append(questions, Request{b.Machine, d.samples}, Request{d.other, d.samples})
