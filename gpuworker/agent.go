@@ -124,7 +124,7 @@ type Agent struct {
 	prefetchTimer *time.Timer
 	draining      bool
 	abandoned     int
-	// meters holds what this process has spent on each campaign.
+	// meters holds the generator time and the usage that this process has spent on each campaign.
 	meters map[meterKey]meter
 	// gpus is the latest GPU telemetry.
 	gpus []loop.Card
@@ -270,6 +270,8 @@ func (a *Agent) Run(ctx context.Context) error {
 	}
 	a.paces = spool.loadPaces(a.o.Logger)
 	defer func() { spool.savePaces(a.paces, a.o.Logger) }()
+	// The three contexts end in stages: stopCtx with ctx, graceCtx Grace later, and runCtx once draining is over. A
+	// fatal error ends runCtx at once, and stopCtx with it.
 	a.runCtx, a.fail = context.WithCancelCause(context.WithoutCancel(ctx))
 	stopCtx, cancelStop := context.WithCancel(ctx)
 	defer cancelStop()
@@ -278,9 +280,9 @@ func (a *Agent) Run(ctx context.Context) error {
 	graceCtx, endGrace := context.WithCancel(context.WithoutCancel(ctx))
 	defer endGrace()
 	a.graceCtx = graceCtx
-	for _, h := range leftover {
-		a.spooled[h.delivery.Unit] = h
-		a.wg.Go(func() { a.deliver(h) })
+	for _, spooled := range leftover {
+		a.spooled[spooled.delivery.Unit] = spooled
+		a.wg.Go(func() { a.deliver(spooled) })
 	}
 	if len(leftover) > 0 {
 		a.o.Logger.Info("redelivering spooled units from an earlier run", "units", len(leftover))

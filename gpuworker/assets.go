@@ -123,6 +123,7 @@ func (a *Agent) makeWithAssets(ctx context.Context, t task, parts []Work, d *dra
 	var fitting []Work
 	var assets [][][]loop.ListedAsset // by part and sample
 	for _, part := range parts {
+		// The true tells the draft that the generator works: a withdrawn asset is not its fault.
 		rest, err := a.drawAssets(ctx, t, &part, func(index uint64, cause error) error { return d.fail(index, cause, true) })
 		if err != nil {
 			return err

@@ -35,12 +35,12 @@ func (a *Agent) failUnit(u loop.Unit, g Generator, err error) {
 		a.mu.Unlock()
 		return
 	}
-	r := a.cooldowns[g.Describe().Name]
-	if now := time.Now(); now.After(r.until) { // units that fail together count once
-		r.until = now.Add(r.backoff.Next())
+	state := a.cooldowns[g.Describe().Name]
+	if now := time.Now(); now.After(state.until) { // units that fail together count once
+		state.until = now.Add(state.backoff.Next())
 	}
-	if r.downUntil = downUntil; downUntil.After(r.until) {
-		r.until = downUntil
+	if state.downUntil = downUntil; downUntil.After(state.until) {
+		state.until = downUntil
 	}
 	a.mu.Unlock()
 	a.reportFailed(u, err)
@@ -49,8 +49,8 @@ func (a *Agent) failUnit(u loop.Unit, g Generator, err error) {
 // isDown reports whether a unit's generator has accepted it but has no process to make it. The caller holds the
 // lock.
 func (a *Agent) isDown(j *job) bool {
-	r := a.cooldowns[j.generator]
-	return r != nil && j.draft != nil && time.Now().Before(r.downUntil)
+	state := a.cooldowns[j.generator]
+	return state != nil && j.draft != nil && time.Now().Before(state.downUntil)
 }
 
 // postpone reports whether a unit's generator is in backoff, and if so schedules the unit for later. Up to one
@@ -58,13 +58,13 @@ func (a *Agent) isDown(j *job) bool {
 // returned for another worker to make. The caller holds the lock.
 func (a *Agent) postpone(t task) bool {
 	j := a.busy[t.unit]
-	r := a.cooldowns[j.generator]
-	delay := time.Until(r.until)
+	state := a.cooldowns[j.generator]
+	delay := time.Until(state.until)
 	if delay <= 0 {
 		return false
 	}
-	if r.parked < a.o.Slots {
-		r.parked++
+	if state.parked < a.o.Slots {
+		state.parked++
 		j.phase = postponed
 		a.sendCredits()
 	} else {
@@ -75,13 +75,15 @@ func (a *Agent) postpone(t task) bool {
 		a.mu.Lock()
 		defer a.mu.Unlock()
 		if j.phase == postponed {
-			r.parked--
+			state.parked--
 			j.phase = waiting
 		}
+		// After the wait, return the unit if the worker is stopping, or if the backoff continues and there is no room
+		// to park it. Otherwise try again.
 		switch {
 		case a.stopCtx.Err() != nil:
 			a.returnUnit(t.unit)
-		case r.parked == a.o.Slots && time.Now().Before(r.until):
+		case state.parked == a.o.Slots && time.Now().Before(state.until):
 			a.returnUnit(t.unit)
 			a.sendCredits()
 		default:

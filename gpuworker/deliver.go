@@ -51,39 +51,43 @@ type spooledUnit struct {
 
 // deliver stages and delivers a unit, retrying across connections until it has a final response (C9). A bundle
 // staged through an earlier leader is staged again, because that leader may have kept it on its own disk.
-func (a *Agent) deliver(h *spooledUnit) {
-	u := h.delivery.Unit
+func (a *Agent) deliver(su *spooledUnit) {
+	u := su.delivery.Unit
 	log := a.o.Logger.With("unit", u.ID())
 	backoff := wait.Backoff{Min: a.o.MinBackoff, Max: a.o.MaxBackoff}
-	rows, err := wire.EncodeRows(h.delivery.Samples)
+	rows, err := wire.EncodeRows(su.delivery.Samples)
 	if err != nil {
-		a.unspool(h)
+		a.unspool(su)
 		a.reportFailed(u, err)
 		return
 	}
-	finished := wire.FinishedUnit{Unit: u.ID(), Millis: h.delivery.Millis, Loading: h.delivery.Loading, Usage: h.delivery.Usage, Meter: h.delivery.Meter, Errors: wire.SampleErrors(h.delivery.Samples)}
+	finished := wire.FinishedUnit{Unit: u.ID(), Millis: su.delivery.Millis, Loading: su.delivery.Loading, Usage: su.delivery.Usage, Meter: su.delivery.Meter, Errors: wire.SampleErrors(su.delivery.Samples)}
 	var stagedOver *link // the connection over which the bundle was staged
 	for {
 		l := a.awaitLink()
 		if l == nil {
 			return
 		}
-		if from := h.delivery.Cluster; from != "" && l.cluster != "" && from != l.cluster {
-			a.unspool(h)
+		// Give up a unit that this hub cannot take: it is of another cluster, or has failed samples that an old hub
+		// rejects.
+		if from := su.delivery.Cluster; from != "" && l.cluster != "" && from != l.cluster {
+			a.unspool(su)
 			a.reportFailed(u, fmt.Errorf("it was made for cluster %s, and %s is of cluster %s", from, l.server, l.cluster))
 			return
 		}
 		if len(finished.Errors) > 0 && !l.acceptsErrors {
 			first := finished.Errors[0]
-			a.unspool(h)
+			a.unspool(su)
 			a.reportFailed(u, fmt.Errorf("sample %d: %s (the server is too old to take the rest of the unit)", first.Index, first.Error))
 			return
 		}
-		needsStaging := l != stagedOver && (h.uploadStart.IsZero() || !l.direct)
+		// Stage the bundle once per connection. A direct upload (uploadStart is set) is in the lake and not on a
+		// leader's disk, so it still serves a new connection that allows direct uploads.
+		needsStaging := l != stagedOver && (su.uploadStart.IsZero() || !l.direct)
 		if needsStaging {
-			h.uploadStart = time.Time{}
-			finished.Bundle, err = a.upload(l, h)
-			finished.Direct = !h.uploadStart.IsZero()
+			su.uploadStart = time.Time{}
+			finished.Bundle, err = a.upload(l, su)
+			finished.Direct = !su.uploadStart.IsZero()
 		}
 		if err != nil {
 			switch {
@@ -92,7 +96,7 @@ func (a *Agent) deliver(h *spooledUnit) {
 			case l.socket.ctx.Err() != nil:
 				continue // stage it with the next leader
 			case isRefusal(err):
-				a.unspool(h)
+				a.unspool(su)
 				a.reportFailed(u, fmt.Errorf("stage: %w", err))
 				return
 			}
@@ -103,10 +107,10 @@ func (a *Agent) deliver(h *spooledUnit) {
 			continue
 		}
 		stagedOver = l
-		if l.socket.send(a.runCtx, wire.Frame{Delivery: &wire.Delivery{Worker: a.o.Name, Generator: wire.GeneratorOf(h.delivery.Generator), Rows: rows, Units: []wire.FinishedUnit{finished}}}) != nil {
+		if l.socket.send(a.runCtx, wire.Frame{Delivery: &wire.Delivery{Worker: a.o.Name, Generator: wire.GeneratorOf(su.delivery.Generator), Rows: rows, Units: []wire.FinishedUnit{finished}}}) != nil {
 			continue
 		}
-		r, ok := a.awaitReply(l, h)
+		r, ok := a.awaitReply(l, su)
 		if !ok {
 			continue
 		}
@@ -114,25 +118,28 @@ func (a *Agent) deliver(h *spooledUnit) {
 		case replyCommitted:
 			log.Debug("committed", "standing", r.standing)
 			faults.Record("verdict", 0, []byte(u.ID()))
+			// The gates have read the bundle, which shows that a direct upload worked.
 			if r.standing != nil && r.standing.Fresh > 0 {
-				a.breaker.reset(h.uploadStart)
+				a.breaker.reset(su.uploadStart)
 			}
-			a.finishDelivery(h, false)
+			a.finishDelivery(su, false)
 			return
 		case replyAgain:
 			if finished.Direct {
-				a.directFailed(h.uploadStart, errors.New("the gates could not read an uploaded bundle; the server's log has the cause"))
+				a.directFailed(su.uploadStart, errors.New("the gates could not read an uploaded bundle; the server's log has the cause"))
 			}
+			// If the bytes were uploaded directly, or staged before this attempt, staging through the leader may still
+			// help.
 			if !needsStaging || finished.Direct {
-				stagedOver, h.uploadStart, h.lost = nil, time.Time{}, true // stage the bytes again
+				stagedOver, su.uploadStart, su.lost = nil, time.Time{}, true // stage the bytes again
 				continue
 			}
 			log.Info("the server lost the staged bytes; dropping the unit")
-			a.finishDelivery(h, true)
+			a.finishDelivery(su, true)
 			return
 		case replyRefused:
 			log.Error("the delivery was refused", "problem", r.problem)
-			a.finishDelivery(h, true)
+			a.finishDelivery(su, true)
 			return
 		case replyStaged, replyLater:
 			log.Debug("delivering again", "problem", r.problem)
@@ -145,14 +152,14 @@ func (a *Agent) deliver(h *spooledUnit) {
 
 // awaitReply waits for the final response to a delivery over a link. ok is false if the link or the agent stops
 // first.
-func (a *Agent) awaitReply(l *link, h *spooledUnit) (r reply, ok bool) {
+func (a *Agent) awaitReply(l *link, su *spooledUnit) (r reply, ok bool) {
 	for {
 		select {
-		case r = <-h.replies:
+		case r = <-su.replies:
 		case <-l.socket.ctx.Done():
 			// A response that was read before the link closed still counts.
 			select {
-			case r = <-h.replies:
+			case r = <-su.replies:
 			default:
 				return reply{}, false
 			}
@@ -188,8 +195,8 @@ func (a *Agent) awaitLink() *link {
 
 // upload stages a unit's bundle, and is cancelled if the link closes. A small bundle is returned instead, to be
 // sent inline with the delivery.
-func (a *Agent) upload(l *link, h *spooledUnit) (bundle []byte, err error) {
-	f, err := h.open()
+func (a *Agent) upload(l *link, su *spooledUnit) (bundle []byte, err error) {
+	f, err := su.open()
 	if errors.Is(err, fs.ErrNotExist) {
 		// The bundle is missing from the worker's own disk, so a retry cannot help.
 		return nil, &loop.Error{Field: "bundle", Problem: err.Error()}
@@ -198,8 +205,8 @@ func (a *Agent) upload(l *link, h *spooledUnit) (bundle []byte, err error) {
 		return nil, fmt.Errorf("open: %w", err) // too many open files, or an unavailable disk
 	}
 	defer f.Close()
-	if h.size <= int64(l.maxInline) {
-		bundle = make([]byte, h.size)
+	if su.size <= int64(l.maxInline) {
+		bundle = make([]byte, su.size)
 		if _, err := io.ReadFull(f, bundle); err != nil {
 			return nil, &loop.Error{Field: "bundle", Problem: err.Error()}
 		}
@@ -208,29 +215,29 @@ func (a *Agent) upload(l *link, h *spooledUnit) (bundle []byte, err error) {
 	ctx, cancel := context.WithCancel(a.runCtx)
 	defer cancel()
 	defer context.AfterFunc(l.socket.ctx, cancel)()
-	a.setUploading(h, true)
-	defer a.setUploading(h, false)
+	a.setUploading(su, true)
+	defer a.setUploading(su, false)
 	if !wait.Send(ctx, a.uploads, struct{}{}) {
 		return nil, fmt.Errorf("stage: %w", ctx.Err())
 	}
 	defer func() { <-a.uploads }()
-	if a.tryDirect(ctx, l, h, f) {
+	if a.tryDirect(ctx, l, su, f) {
 		return nil, nil
 	}
-	if err := a.o.Stage(ctx, h.delivery.Unit, f, h.size); err != nil {
+	if err := a.o.Stage(ctx, su.delivery.Unit, f, su.size); err != nil {
 		return nil, fmt.Errorf("stage: %w", err)
 	}
 	return nil, nil
 }
 
 // setUploading adds a bundle to the count of pending uploads, or removes it.
-func (a *Agent) setUploading(h *spooledUnit, queued bool) {
+func (a *Agent) setUploading(su *spooledUnit, queued bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if h.queued == queued {
+	if su.queued == queued {
 		return
 	}
-	h.queued = queued
+	su.queued = queued
 	if queued {
 		a.uploading++
 	} else {
@@ -242,11 +249,11 @@ func (a *Agent) setUploading(h *spooledUnit, queued bool) {
 
 // finishDelivery forgets a unit that has had its final response. If the unit is still open and has been leased again,
 // it is made again. If it was committed, a new lease is stale and is ignored.
-func (a *Agent) finishDelivery(h *spooledUnit, open bool) {
-	a.unspool(h)
+func (a *Agent) finishDelivery(su *spooledUnit, open bool) {
+	a.unspool(su)
 	a.mu.Lock()
-	delete(a.spooled, h.delivery.Unit)
-	nextLease := h.nextLease
+	delete(a.spooled, su.delivery.Unit)
+	nextLease := su.nextLease
 	// A lease of an earlier connection was not announced over this one: the hub may have
 	// given it to another worker.
 	leaseValid := nextLease != nil && nextLease.link == a.link
@@ -255,17 +262,17 @@ func (a *Agent) finishDelivery(h *spooledUnit, open bool) {
 	a.mu.Unlock()
 	if open && leaseValid {
 		if err := a.accept(*nextLease); err != nil {
-			a.reportFailed(h.delivery.Unit, err)
+			a.reportFailed(su.delivery.Unit, err)
 		}
 	}
 }
 
 // unspool removes a unit from the spool. If that fails, the unit is redelivered after the next start, which is
 // harmless.
-func (a *Agent) unspool(h *spooledUnit) {
-	a.setUploading(h, false)
-	if err := a.spool.remove(h); err != nil {
-		a.o.Logger.Warn("a unit's files were not removed", "unit", h.delivery.Unit.ID(), "error", err)
+func (a *Agent) unspool(su *spooledUnit) {
+	a.setUploading(su, false)
+	if err := a.spool.remove(su); err != nil {
+		a.o.Logger.Warn("a unit's files were not removed", "unit", su.delivery.Unit.ID(), "error", err)
 	}
 }
 

@@ -6,6 +6,11 @@
 //	coordinator ────── Hub ◀═══ websocket, hone.v1 ═══▶ Agent ─┴─▶ spool (disk)
 //	lake ◀──────────────────── PUT samples.tar ──────────┘
 //
+// A unit is a range of samples that is leased, made and delivered together, and its bundle is the tar archive of those
+// samples. A worker has slots, each of which makes one unit at a time. To stage a bundle is to upload it to the
+// worker's area of the lake, where the gates read it. The spool is the worker's directory of finished units without a
+// verdict.
+//
 // # A connection
 //
 // The worker sends a hello with its name, slots, generators and uncommitted units. After the hub's welcome,

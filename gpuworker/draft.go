@@ -104,6 +104,7 @@ func (d *draft) add(index uint64, members []loop.Member, failure string) (err er
 		d.outOfOrder[index] = e
 		return nil
 	}
+	// Write this sample, and then the buffered samples that follow it without a gap.
 	for {
 		if _, err := d.file.Write(e.bytes); err != nil {
 			return fmt.Errorf("bundle: %w", err)

@@ -47,6 +47,7 @@ func (a *Agent) drain() {
 	if a.link != nil {
 		a.link.socket.post(wire.Frame{Drain: new(struct{})})
 	}
+	// Return the units that wait for a slot.
 	for more := true; more; {
 		select {
 		case t := <-a.tasks:
@@ -62,6 +63,8 @@ func (a *Agent) drain() {
 	grace, ticker := time.NewTimer(a.o.Grace), time.NewTicker(time.Second)
 	defer grace.Stop()
 	defer ticker.Stop()
+	// Wait for the rest, and return units as they turn out to be too late. Once everything is made and uploaded, only
+	// verdicts are outstanding, and the wait is cut to deliverGrace.
 	for awaitingUploads := true; ; {
 		a.mu.Lock()
 		a.cancelLateUnits(time.Until(deadline) - min(a.o.Grace/5, deliverGrace))

@@ -102,6 +102,7 @@ func (a *Agent) prefetchCount() int {
 			}
 		}
 	}
+	// If it is too early to prefetch, set a timer that asks again prefetchLead before the first unit ends.
 	switch {
 	case soonestEnd <= prefetchLead:
 		return 1

@@ -83,7 +83,7 @@ func (a *Agent) makeUnit(t task, timer *unitTimer) (*draft, error) {
 
 // spoolAndDeliver writes a finished unit to the spool, and delivers it.
 func (a *Agent) spoolAndDeliver(d *draft, delivery loop.Delivery) {
-	h, err := a.spool.put(d, delivery)
+	spooled, err := a.spool.put(d, delivery)
 	d.discard()
 	if err != nil {
 		a.failUnit(d.unit, a.generators[delivery.Generator.Name], err)
@@ -91,19 +91,19 @@ func (a *Agent) spoolAndDeliver(d *draft, delivery loop.Delivery) {
 	}
 	a.mu.Lock()
 	delete(a.busy, d.unit)
-	a.spooled[d.unit] = h
+	a.spooled[d.unit] = spooled
 	a.broadcast()
 	switch {
 	case a.link == nil:
-	case h.size <= int64(a.link.maxInline):
+	case spooled.size <= int64(a.link.maxInline):
 		a.sendCreditsWith((*socket).postLazily) // the delivery follows at once
 	default:
-		h.queued = true
+		spooled.queued = true
 		a.uploading++
 		a.sendCredits()
 	}
 	a.mu.Unlock()
-	a.deliver(h)
+	a.deliver(spooled)
 }
 
 // generate runs the generator, and handles its errors, panics and hangs.
@@ -154,7 +154,8 @@ func (a *Agent) abandon(done chan error) {
 	}()
 }
 
-// unitTimer measures a unit's working time and load time, and enforces its timeout.
+// unitTimer measures a unit's working time and load time, and enforces its timeout. elapsed is 0 until the unit has
+// ended, and reported until the generator reports a time; both are therefore set to at least 1 ns.
 type unitTimer struct {
 	mu       sync.Mutex // an abandoned generator may still call in
 	began    time.Time

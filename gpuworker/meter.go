@@ -7,10 +7,13 @@ import (
 	"hone/loop"
 )
 
-// meter is the agent's reading for one campaign, and when it last rose.
+// meter counts what this worker process has spent on one campaign since it started: generator time, including loading,
+// and usage of outside services. The leader charges the campaign's budget by it (C14). A reading is the meter's current
+// totals. They only rise and the leader keeps the highest, so a reading may be sent any number of times, and a later
+// one makes up for a lost one.
 type meter struct {
 	loop.Meter
-	at time.Time
+	updatedAt time.Time
 }
 
 // meterKey names a campaign.
@@ -19,36 +22,41 @@ type meterKey struct{ cluster, campaign string }
 const (
 	// maxUnitTime caps the time of a unit, and that of loading: a generator may report any time.
 	maxUnitTime = 7 * 24 * time.Hour
-	// resendWindow is how long a reading is repeated after it has risen: longer than a cluster is expected to lack a
-	// leader.
+	// resendWindow is how long after a meter's last update its reading is still sent again: longer than a cluster is
+	// expected to lack a leader.
 	resendWindow = time.Hour
 )
 
-// addToMeter adds a unit that has ended, finished or not, to its campaign's meter (C14). It returns the reading, or nil
-// if the hub that leased the unit charges it. The caller holds the lock.
+// addToMeter adds the cost of a unit that has ended, finished or not, to its campaign's meter, and returns the new
+// reading. The caller holds the lock.
 func (a *Agent) addToMeter(t task) *loop.Meter {
 	j, key := a.busy[t.unit], meterKey{t.cluster, t.unit.Campaign}
+	// There is nothing to add if the unit never reached its generator, or if it was leased by an older hub, which
+	// charges units itself.
 	if j == nil || j.timer == nil || !t.link.metered {
 		return nil
 	}
 	m := a.meters[key]
-	if j.phase != waiting { // otherwise no program has taken the unit
+	if j.phase != waiting { // a unit that is still waiting has cost no time: no program has taken it
 		elapsed, loading := j.timer.end()
 		m.Millis += min(elapsed, maxUnitTime).Milliseconds() + min(loading, maxUnitTime).Milliseconds()
 		m.Loading += min(loading, maxUnitTime).Milliseconds()
 	}
-	m.Process, m.Campaign, m.at = a.process, key.campaign, time.Now()
+	m.Process, m.Campaign, m.updatedAt = a.process, key.campaign, time.Now()
 	m.Usage, j.usage = m.Usage.Plus(j.usage), nil // so that a Failed frame does not report it again
 	a.meters[key] = m
 	return &m.Meter
 }
 
-// sendMeters sends the recent readings: after a failure, and on a new connection, because the last leader may have died
-// before it replicated them. The caller holds the lock.
+// sendMeters sends the readings of the recently updated meters. Normally a reading travels with a delivery. sendMeters
+// is called after a unit has failed, when there is no delivery, and on a new connection, because the last leader may
+// have died before it replicated the readings. The caller holds the lock.
 func (a *Agent) sendMeters() {
 	var recent []loop.Meter
 	for key, m := range a.meters {
-		if l := a.link; l != nil && l.metered && l.cluster == key.cluster && time.Since(m.at) < resendWindow && len(recent) < wire.MaxAnnounced {
+		// The hub must accept readings and belong to the meter's cluster, and a frame holds at most MaxAnnounced
+		// readings.
+		if l := a.link; l != nil && l.metered && l.cluster == key.cluster && time.Since(m.updatedAt) < resendWindow && len(recent) < wire.MaxAnnounced {
 			recent = append(recent, m.Meter)
 		}
 	}
@@ -60,7 +68,8 @@ func (a *Agent) sendMeters() {
 // meterReader is a [Receiver] that charges by workers' meters. Its method does not block.
 type meterReader interface{ Metered(reading *loop.Meter) }
 
-// handleMeters passes the readings of the connected process to the receiver.
+// handleMeters is the hub's end: it passes the readings of the connected process to the receiver. An invalid reading is
+// an error. If the receiver does not charge by meters, the readings are ignored.
 func (s *session) handleMeters(readings []loop.Meter) error {
 	reader, ok := s.hub.o.Receiver.(meterReader)
 	for _, r := range readings {

@@ -45,6 +45,7 @@ func makeParts(ctx context.Context, g Generator, parts []Work, acquire func(i in
 			part.onTake = nil
 			timer.suspend() // it may wait behind the next unit
 		}
+		// The closure releases the part's assets before the next part acquires its own.
 		err := func() error {
 			if acquire != nil {
 				release, err := acquire(i)
@@ -52,7 +53,7 @@ func makeParts(ctx context.Context, g Generator, parts []Work, acquire func(i in
 					return err
 				}
 				defer release()
-				if _, pipelined := g.(Ahead); !pipelined { // a generator that pipelines units has not waited
+				if _, pipelined := g.(Ahead); !pipelined { // the wait for assets counts as loading; a pipelined generator has not waited
 					part.Begin(time.Since(*began.Load()))
 				}
 			}

@@ -171,6 +171,8 @@ func (s *socket) write() {
 			close(s.closed)
 			return
 		}
+		// Each pass writes the pending control frames if there are any, else one urgent frame, else flushes the stream.
+		// With none of these to do, the writer exits.
 		var b []byte
 		ping, heartbeat, pong, pongPayload := s.ping, s.heartbeat, s.pong, s.pongPayload
 		s.ping, s.heartbeat, s.pong, s.pongPayload = false, false, false, nil

@@ -30,6 +30,7 @@ func (s *session) handleUpload(request *wire.Upload) error {
 	if err != nil {
 		return err
 	}
+	// A request without a size is the heartbeat of an upload in progress.
 	if request.Size == 0 {
 		uploads.Brings(s.worker.Name)
 		return nil

@@ -135,6 +135,7 @@ func (a *Agent) uploadDirectly(ctx context.Context, l *link, h *spooledUnit, bun
 			} else if stalled += uploadHeartbeat; stalled >= uploadStall {
 				return fmt.Errorf("no progress for %s", stalled)
 			}
+			// An Upload frame without a size is the heartbeat.
 			l.socket.post(wire.Frame{Upload: &wire.Upload{Unit: unit.ID()}})
 		case <-ctx.Done():
 			return ctx.Err()

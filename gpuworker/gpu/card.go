@@ -113,6 +113,8 @@ func Choose(cards []Device, selection string) ([]Device, error) {
 	var chosen []Device
 	for word := range strings.SplitSeq(selection, ",") {
 		word = strings.TrimSpace(word)
+		// A number selects by index, and any other word by a prefix of the ID. The MIG instances of a GPU share its
+		// index.
 		found := slices.DeleteFunc(slices.Clone(cards), func(c Device) bool {
 			number, err := strconv.Atoi(word)
 			return (err != nil || c.Index != number) && (err == nil || word == "" || !strings.HasPrefix(strings.ToLower(c.ID), strings.ToLower(word)))

@@ -128,6 +128,7 @@ func listNVIDIA(ctx context.Context) ([]Device, map[string][]Device, error) {
 		c.Memory, c.Driver, c.Fault = parseNumber[int64](row[3]), row[4], unusable.FindString(strings.Join(row, "\n"))
 		gpus = append(gpus, c)
 	}
+	// Add, as faulty, the GPUs that are listed but did not answer the query, and then those that are reported as lost.
 	has := func(i int) bool { return slices.ContainsFunc(gpus, func(c Device) bool { return c.Index == i }) }
 	for _, c := range listed {
 		if !has(c.Index) {
@@ -159,6 +160,7 @@ func findNVIDIA(ctx context.Context) ([]Device, error) {
 		if i := slices.IndexFunc(readings, func(r Reading) bool { return r.ID == c.ID }); i >= 0 {
 			c.Fault = readings[i].Fault
 		}
+		// A GPU with MIG instances is replaced by them.
 		detail := details[c.ID]
 		for _, instance := range instances[c.ID] {
 			part := c
@@ -209,6 +211,7 @@ func readNVIDIA(ctx context.Context, cards []Device) ([]Reading, error) {
 	var out []Reading
 	for _, c := range physicalGPUs(cards) {
 		row := rowOf(rows, &c)
+		// The GPU did not answer. Ask for it alone, to see whether nvidia-smi says why.
 		if row == nil {
 			r := emptyReading(c.PhysicalID)
 			output, runErr := runTool(ctx, "nvidia-smi", selector(&c), "--query-gpu=uuid", "--format=csv,noheader")

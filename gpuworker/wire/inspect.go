@@ -15,8 +15,16 @@ const maxTags = 64
 // It guards against lengths that the reader would allocate unchecked: a few hundred bytes of schema can demand
 // 30 GB of custom metadata, which kills the process instead of failing the call.
 // ingest.TestLibraryBelievesClaims fails once a release of arrow-go fixes this; 18.9.0 does not.
+//
+// The numbers passed to a flatbuffer.Table are field positions in Arrow's Message.fbs and Schema.fbs:
+//
+//	Message      1 header type, 2 header, 3 body length, 4 custom metadata
+//	RecordBatch  3 compression
+//	Schema       1 fields, 2 custom metadata
+//	Field        2 type, 4 dictionary, 5 children, 6 custom metadata
 func inspect(b []byte) string {
 	for len(b) >= 8 {
+		// A message begins with its size, after a continuation marker unless it has the legacy format.
 		size, head := binary.LittleEndian.Uint32(b), 4
 		if size == 0xFFFFFFFF {
 			size, head = binary.LittleEndian.Uint32(b[4:]), 8
