@@ -141,13 +141,14 @@ func (l directory) setOwner(_ context.Context, cluster string) error {
 	return l.writeViaDraft(cluster, func(draft string) error { return l.disk.rename(draft, claimPath) })
 }
 
-func (l directory) writeViaDraft(cluster string, install func(draft string) error) error {
+// writeViaDraft writes a line to a synced draft, has install move it into the lake's top directory, and syncs that.
+func (l directory) writeViaDraft(line string, install func(draft string) error) error {
 	draft := l.draftPath()
 	f, err := l.disk.create(draft)
 	if err != nil {
 		return err
 	}
-	_, err = io.WriteString(f, cluster+"\n")
+	_, err = io.WriteString(f, line+"\n")
 	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
 		return errors.Join(err, l.disk.remove(draft))
 	}

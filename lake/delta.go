@@ -54,6 +54,7 @@ func (l *Lake) WriteDelta(ctx context.Context, epoch uint64, baseManifest, baseA
 	} else if err != nil {
 		return manifest, addresses, false, fmt.Errorf("lake: write manifest %s: %w", name, err)
 	}
+	// Write the two deltas. Meanwhile the full manifest is streamed into sum, which gives its digest and size.
 	sum := &draft{ctx: ctx, sum: sha256.New(), out: bufio.NewWriter(io.Discard)} // only hashed and counted
 	manifest, addresses, err = l.putManifest(ctx, epoch, name, rows, ManifestDelta, AddressDelta, func(lines, addressOut io.Writer) error {
 		w := &deltaWriter{lines: lines, addressOut: addressOut, full: bufio.NewWriterSize(sum, 1<<16), base: base, copies: copies}
@@ -100,6 +101,7 @@ func (w *deltaWriter) copy() error {
 		if _, err := fmt.Fprintf(io.MultiWriter(w.lines, w.addressOut), copyFormat, run.From, run.Count); err != nil {
 			return err
 		}
+		// Read the base up to the end of the run, skipping the rows before it.
 		for w.written += run.Count; w.read < run.From+run.Count; w.read++ {
 			line, err := w.base()
 			if err == nil && w.read >= run.From {

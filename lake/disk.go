@@ -80,32 +80,33 @@ type syncBatch struct {
 // sync makes durable all entries that were added to the directory before the call.
 func (d *directories) sync(path string) error {
 	d.mu.Lock()
-	t := d.syncStates[path]
-	if t == nil {
-		t = &syncState{}
-		d.syncStates[path] = t
+	state := d.syncStates[path]
+	if state == nil {
+		state = &syncState{}
+		d.syncStates[path] = state
 	}
-	t.users++
-	batch, runsSync := t.next, t.next == nil
+	state.users++
+	batch, runsSync := state.next, state.next == nil
 	if runsSync {
 		batch = &syncBatch{done: make(chan struct{})}
-		t.next = batch
+		state.next = batch
 	}
 	d.mu.Unlock()
 
+	// The first caller of a batch runs its sync, after the previous sync has ended. Others join the batch until then.
 	if runsSync {
-		t.running.Lock()
+		state.running.Lock()
 		d.mu.Lock()
-		t.next = nil // a later caller may have renamed its file after the sync below began
+		state.next = nil // a later caller may have renamed its file after the sync below began
 		d.mu.Unlock()
 		batch.err = d.disk.syncDir(path)
-		t.running.Unlock()
+		state.running.Unlock()
 		close(batch.done)
 	}
 	<-batch.done
 
 	d.mu.Lock()
-	if t.users--; t.users == 0 {
+	if state.users--; state.users == 0 {
 		delete(d.syncStates, path)
 	}
 	d.mu.Unlock()

@@ -22,6 +22,10 @@
 // digits. Puts are atomic and idempotent: an object is either complete under its final key or absent, and equal bytes
 // have equal keys, so any process may repeat a put at any time.
 //
+// The lake epoch is a counter in the replicated state. New objects may be referenced only under the open (current)
+// epoch, so an unreferenced object of a closed epoch is safe to garbage-collect. A part is a Parquet file of rows. Its
+// void rows are those that the state says no longer count; they stay in the file until parts are merged.
+//
 // # In a bucket
 //
 // The objects and the cluster file may instead be in S3 or an S3-compatible store, under the same names below a prefix,

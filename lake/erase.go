@@ -35,7 +35,7 @@ func (l *Lake) Erase(ctx context.Context, epoch uint64, pack string, samples []l
 			if s.Length < tarBlock || s.Offset%tarBlock != 0 || s.Length%tarBlock != 0 {
 				return fmt.Errorf("bytes %d+%d of %s are not a sample", s.Offset, s.Length, pack)
 			}
-			overlap := max(0, position-s.Offset) // an erased sample may be unused too
+			overlap := max(0, position-s.Offset) // ranges may overlap: a deleted sample may also lie in an unused range
 			if s.Offset, s.Length = s.Offset+overlap, s.Length-overlap; s.Length <= 0 {
 				continue
 			}

@@ -42,6 +42,7 @@ func (l *Lake) merge(ctx context.Context, epoch uint64, parts []loop.Added) (obj
 			err = errors.Join(err, reader.ParquetReader().Close())
 		}
 	}()
+	// First pass: find the longest prefix of compatible parts, the union of their columns, and their live rows.
 	for i := range parts {
 		reader, err := l.openPart(ctx, parts[i].Part.Object.Key)
 		if err != nil {
@@ -66,6 +67,7 @@ func (l *Lake) merge(ctx context.Context, epoch uint64, parts []loop.Added) (obj
 	if count < min(2, len(parts)) || rows == 0 {
 		return object, count, nil
 	}
+	// Second pass: copy the rows into one part.
 	fields = append(fields, field{name: loop.SequenceColumn, kind: arrow.PrimitiveTypes.Uint64}, int64s(loop.AtColumn))
 	m := &mergeWriter{schema: schemaOf(fields), currentKey: l.currentKey}
 	object, err = l.Put(ctx, Part, epoch, rows, func(w io.Writer) error {

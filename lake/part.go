@@ -190,6 +190,8 @@ func (c *columns) factors(space *loop.Space, codes []loop.Code, value func(facto
 			return &loop.Error{Field: space.Factors[f].Name, Problem: fmt.Sprintf("there is no level %d", code)}
 		}
 		if space.Factors[f].Kind == loop.Numeric {
+			// A value is stored if it falls in a level, or if it has no level because it lies outside the factor's
+			// range.
 			if x, ok := value(f); ok && !math.IsNaN(x) && (code.IsLevel() || code == loop.Unknown && space.Factors[f].Beyond(x) != "") {
 				c.double(x)
 			} else {

@@ -3,8 +3,8 @@ package lake
 import "golang.org/x/sys/unix"
 
 // readDirect reads a range of a regular file in four system calls, where os.Root needs about twenty. Like
-// [Lake.regular], it follows no link and does not block on a pipe. It returns nil after any failure, such as a kernel
-// without openat2: the caller then takes the portable path, which reports the cause.
+// [Lake.openRegular], it follows no link and does not block on a pipe. It returns nil after any failure, such as a
+// kernel without openat2: the caller then takes the portable path, which reports the cause.
 func readDirect(path string, offset, length int64) []byte {
 	fd, err := unix.Openat2(unix.AT_FDCWD, path, &unix.OpenHow{Flags: unix.O_RDONLY | unix.O_NONBLOCK | unix.O_CLOEXEC, Resolve: unix.RESOLVE_NO_SYMLINKS})
 	if err != nil {

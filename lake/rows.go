@@ -291,6 +291,8 @@ func (l *Lake) WriteOutcomes(ctx context.Context, epoch uint64, space *loop.Spac
 		total += len(posts[i].Rows)
 	}
 	object, err := l.writePart(ctx, epoch, fields, total, func(i int, c *columns) error {
+		// Rows are asked for in order. Advance to the post that has row i; first is the number of rows before that
+		// post.
 		for i-first == len(posts[post].Rows) {
 			first += len(posts[post].Rows)
 			post++

@@ -77,6 +77,8 @@ func (s *search) between(low, high int64, wanted []int) error {
 			return true
 		})
 	}
+	// Read the first row after the middle. The wanted rows before its name (wanted[:split]) lie in the left half, and
+	// the others from that row on, which begins at the offset right.
 	middle, split, right := low+(high-low)/2, len(wanted), high
 	err := s.scan(middle, high, func(row loop.ManifestRow, offset int64) bool {
 		split, _ = slices.BinarySearchFunc(wanted, row.Name, compare)

@@ -15,10 +15,10 @@ import (
 
 // UnusedRanges returns, by campaign, the ranges of packs that hold samples to which nothing refers: those withdrawn
 // before they were published, and second copies (C35). lists are the parts of samples and the address objects that
-// refer to packs, each with its void rows in ascending order. Only packs that a part names, and whose epoch is at most
-// last, are examined; those without any sample in use only if whole is set.
+// refer to packs, each with its void rows in ascending order. It examines only the packs that a part names and whose
+// epoch is at most last. A pack without any sample in use is skipped, unless whole is set.
 func (l *Lake) UnusedRanges(ctx context.Context, lists []loop.Part, last uint64, whole bool) (map[string][]loop.Address, error) {
-	// used holds the tar blocks in use, by current key.
+	// used holds the tar blocks in use, and campaigns the campaign of each pack; both by the pack's current key.
 	used, campaigns := map[string]*roaring.Bitmap{}, map[string]string{}
 	for _, list := range lists {
 		var lastKey, pack string
