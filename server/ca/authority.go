@@ -82,6 +82,7 @@ func Parse(file []byte) (*Authority, error) {
 			a.key, _ = key.(*ecdsa.PrivateKey)
 		}
 	}
+	// The first certificate must be a CA's, and must belong to the key. A second one is the successor's.
 	if a.key == nil || len(a.certificates) == 0 || len(a.certificates) > 2 || !a.certificates[0].IsCA || !a.key.PublicKey.Equal(a.certificates[0].PublicKey) {
 		return nil, errors.New("expected a CA's private key and certificate, as hone cluster ca --create writes them, and at most one more certificate")
 	}
@@ -138,7 +139,8 @@ func (a *Authority) PEM() (text []byte) {
 	return text
 }
 
-// Pins returns the pins for new tokens: the CA's own, then its successor's, if any.
+// Pins returns the pins for new tokens: the CA's own, then its successor's, if any. A pin is a hash by which a client
+// recognises the CA without having its certificate.
 func (a *Authority) Pins() []api.CAPin { return lists.Map(a.certificates, api.PinOf) }
 
 // Key derives a key for a purpose with HKDF. All nodes derive the same one, and it reveals no other.

@@ -44,6 +44,7 @@ func (i *Identity) Certificate() (*tls.Certificate, error) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	now := time.Now().Round(0) // certificates go by the wall clock
+	// The age is negative if the clock was set back. The certificate is backdated by clockSkew, so it survives a small step.
 	if age := now.Sub(i.issuedAt); i.current != nil && age > -clockSkew/2 && age < renewAfter {
 		return i.current, nil
 	}
@@ -73,8 +74,9 @@ func (i *Identity) Certificate() (*tls.Certificate, error) {
 	return i.current, nil
 }
 
-// ServerConfig returns the TLS configuration of a port for clients, which speaks the given ALPN protocol. Clients that
-// have no pin get the public certificate, if there is one and it is for the host that they ask for.
+// ServerConfig returns the TLS configuration of a port for clients, which speaks the given ALPN protocol. A client that
+// pins the cluster's CA announces api.PinnedProtocol, and gets the node's own certificate. Other clients get the public
+// certificate, if there is one and it is for the host that they ask for.
 func (i *Identity) ServerConfig(protocol string, public *KeyPair) *tls.Config {
 	return &tls.Config{
 		NextProtos: []string{protocol},
@@ -86,7 +88,8 @@ func (i *Identity) ServerConfig(protocol string, public *KeyPair) *tls.Config {
 			}
 			return i.Certificate()
 		},
-		// A ticket makes a socket readable before the response begins, which a client that polls it cannot tell apart.
+		// A session ticket arrives after the handshake and makes the socket readable. A client that polls the socket would
+		// mistake it for the beginning of the response.
 		SessionTicketsDisabled:      true,
 		DynamicRecordSizingDisabled: true,
 	}

@@ -60,6 +60,7 @@ func (l *listener) Accept() (net.Conn, error) {
 func (l *listener) Close() error {
 	l.cancel()
 	err := l.Listener.Close()
+	// If Accept was never called, run has not started and cannot close stopped. This also keeps it from starting later.
 	l.start.Do(func() { close(l.stopped) })
 	<-l.stopped
 	return err
@@ -81,6 +82,8 @@ func (l *listener) run() {
 	}
 }
 
+// negotiate completes a connection's TLS handshake, or returns the connection unchanged if it is plaintext and that is
+// allowed. On a timeout or Close, it closes the connection, which interrupts the read.
 func (l *listener) negotiate(conn net.Conn) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(l.ctx, handshakeTimeout)
 	defer cancel()
