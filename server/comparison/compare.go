@@ -73,6 +73,7 @@ func (r *Request) Compare(ctx context.Context) (Result, error) {
 	return r.compare(ctx, sets)
 }
 
+// compare returns the result on the first of the sets that has enough paired groups.
 func (r *Request) compare(ctx context.Context, sets []Set) (Result, error) {
 	minGroups := float64(max(2, r.MinGroups))
 	var skipped []string
@@ -81,10 +82,12 @@ func (r *Request) compare(ctx context.Context, sets []Set) (Result, error) {
 		if err != nil {
 			return Result{}, fmt.Errorf("count the outcomes on %s: %w", describe(set.Name), err)
 		}
+		// Prefer the examples drawn from the target, which estimate accuracy in deployment. With too few, use all examples.
 		out := Result{Set: set, Sides: r.Sides, Counts: counts, Overall: &counts[0].Target, Warnings: []string{}}
 		if out.Overall.Groups[0] < minGroups && !r.Unpaired {
 			out.Overall = &counts[0].All
 		}
+		// A set is usable if each side has enough groups, and every model has at least one counted outcome.
 		if d := out.Overall; min(d.Groups[0], d.Groups[1]) >= minGroups && !slices.ContainsFunc(slices.Concat(d.Runs[0], d.Runs[1]), func(c statistics.Count) bool { return c.N == 0 }) {
 			r.summarise(&out)
 			r.warn(&out)
@@ -96,6 +99,7 @@ func (r *Request) compare(ctx context.Context, sets []Set) (Result, error) {
 		Problem: fmt.Sprintf("%s and %s share fewer than %.0f independent examples of %s", r.Sides[1][0], r.Sides[0][0], minGroups, strings.Join(skipped, " or "))}
 }
 
+// check rejects a request with an empty side, a repeated model, or models that define a failure differently.
 func (r *Request) check() error {
 	models := r.models()
 	if len(r.Sides[0]) == 0 || len(r.Sides[1]) == 0 {
@@ -112,7 +116,7 @@ func (r *Request) check() error {
 	return nil
 }
 
-// summarise fills in the figures of a result from its sums.
+// summarise fills in the figures of a result from its sums, in which K of a side's N outcomes are failures.
 func (r *Request) summarise(out *Result) {
 	d := &out.Overall.Difference
 	out.EvalSet, out.HeldOut, out.Examples = out.Set.Name, out.Set.Used == "", int64(out.Overall.examples)
@@ -129,13 +133,16 @@ func gain(d statistics.Difference, bySeed bool) (expected float64, interval [2]f
 		for i, control := range d.Runs[0] {
 			gains = append(gains, control.K/control.N-d.Runs[1][i].K/d.Runs[1][i].N)
 		}
+		// Without its runs, d.Interval covers only the examples, so the variance between runs is not counted twice.
 		d.Runs = [2][]statistics.Count{}
 	}
+	// d is a difference of failure rates, so the gain in accuracy is its negative.
 	lower, loss, upper := d.Interval(.05)
 	halfWidth := max(upper-loss, loss-lower) // one end may be clipped
 	if n := float64(len(gains)); n > 1 {
 		halfWidth = math.Hypot(halfWidth, distuv.StudentsT{Sigma: 1, Nu: n - 1}.Quantile(.975)*stat.StdDev(gains, nil)/math.Sqrt(n))
 	}
+	// Unlike -loss, 0 - loss is never -0.
 	return 0 - loss, [2]float64{max(-1, -loss-halfWidth), min(1, -loss+halfWidth)}
 }
 

@@ -55,7 +55,7 @@ func (r *Request) count(ctx context.Context, set *Set) ([]Counts, error) {
 	return out, nil
 }
 
-// sums parses the sums in a row of [Request.query].
+// sums parses the sums in a row of [Request.query]. It consumes the columns in the order of that query's final SELECT.
 func (r *Request) sums(cells []any) (s Sums) {
 	next := func() float64 {
 		cell := cells[0]
@@ -81,21 +81,23 @@ func (r *Request) sums(cells []any) (s Sums) {
 }
 
 // identifiedOutcomes returns the query for a model's outcomes on a set, with the column _example, which identifies an
-// example in every version of the set. A generated sample is identified by its place and its campaign's seed: campaigns
-// with one seed draw the same scenario there, even if the generator does not reproduce the bytes.
+// example in every version of the set. A generated sample is identified by its place in its campaign (see
+// [api.PlaceOf]) and by the campaign's seed: campaigns with one seed draw the same scenario at the same place, even if
+// the generator does not reproduce the bytes.
 func (r *Request) identifiedOutcomes(m Model, set *Set) string {
 	outcomes := fmt.Sprintf("SELECT %s FROM (%s) WHERE %s", r.rebinned(), r.Outcomes(m, r.Task), api.OnEvalSet("eval_set", api.SQLText(set.Of(m))))
 	campaign := loop.EvaluatedCampaign(set.Of(m))
 	if campaign == "" {
 		return "SELECT *, hash(example) AS _example FROM (" + outcomes + ")"
 	}
+	// The subquery k finds the place, whether the outcome's example is named by the place or by the sample's digest.
 	return fmt.Sprintf(`SELECT o.*, hash(coalesce((SELECT min(seed) FROM main.rounds WHERE campaign = %[4]s) || _place, concat(coalesce(sample, eval_set), example))) AS _example FROM (%[1]s) o LEFT JOIN (
 	WITH own AS (SELECT digest AS _sample, %[2]s AS _place FROM %[3]s.samples s WHERE campaign = %[4]s AND split = 'evaluation')
 	SELECT _sample, _place AS _name, _place FROM own UNION ALL SELECT _sample, _sample, min(_place) FROM own GROUP BY _sample
 ) k ON o.sample = k._sample AND o.example = k._name`, outcomes, api.PlaceOf("s"), api.SQLName(r.Schema), api.SQLText(campaign))
 }
 
-// object returns the SQL for the object of an outcome.
+// object returns the SQL for the object of an outcome, such as one of the things that a detector must find in an image.
 func (s *Source) object() string {
 	if s.Space.HasColumn("object") { // the column belongs to the space, not to the outcome
 		return "''"
@@ -128,12 +130,16 @@ func (s *Source) rebinned() string {
 // query returns the query for one partition of the groups. It yields two rows per slice, for examples drawn from the
 // target and for the others: the slice number, a target flag, and the [Sums].
 func (r *Request) query(set *Set, partition string) string {
+	// The factors' levels are needed only to assign rows to slices.
 	var levels, anyLevels string
 	for f := range r.Space.Factors {
 		if column := api.LevelColumn(&r.Space.Factors[f]); len(r.Slices) > 0 {
 			levels, anyLevels = levels+", "+column, anyLevels+", any_value("+column+") AS "+column
 		}
 	}
+	// Build the SQL fragments of each model. Models are numbered across both sides, the control's first. For model i, _fi is
+	// its failure rate on an object, _hasi is true if it was evaluated on the example, _mi is _fi if the example is paired,
+	// and _ni and _ki are its rows and failures in a group.
 	models, seeds := r.models(), len(r.Sides[0])
 	var rows, failed, has, paired, anyPaired, complete, counts, runs []string
 	present := lists.Tabulate(len(models), func(i int) string { return fmt.Sprintf("_has%d", i) })
@@ -154,6 +160,8 @@ func (r *Request) query(set *Set, partition string) string {
 		counts = append(counts, fmt.Sprintf("count(_m%d) AS _n%[1]d, coalesce(sum(_m%[1]d), 0) AS _k%[1]d", i))
 		runs = append(runs, fmt.Sprintf("sum(_n%d)::DOUBLE, sum(_k%[1]d)", i))
 	}
+	// Build the totals of the sides (a is the control, b the other), and their pairwise products for the variance. a[:2] is
+	// the prefix _n or _k, and i/2 is the side.
 	var means, products []string
 	totals := []string{"_na", "_ka", "_nb", "_kb"} // a group's rows and failures, as the mean over a side's models
 	for i, a := range totals {
@@ -163,13 +171,20 @@ func (r *Request) query(set *Set, partition string) string {
 			products = append(products, "sum("+a+" * "+b+")")
 		}
 	}
+	// Slice number 0 is the whole space.
 	numbers, conditions := []string{"0"}, []string{"true"}
 	for i, slice := range r.Slices {
 		numbers, conditions = append(numbers, strconv.Itoa(i+1)), append(conditions, "coalesce("+api.InSlice(r.Space, slice)+", false)")
 	}
 	list := func(items []string) string { return strings.Join(items, ", ") }
-	// e has a row per object, and p keeps the objects of the examples that are paired. Grouping by hash is twice as
-	// fast as by string.
+	// The steps of the query:
+	//   - o has the outcomes of all models, and e merges them into one row per object;
+	//   - h adds each example's group, and which models were evaluated on it;
+	//   - p blanks the failures of the examples that are not paired;
+	//   - s repeats each row for every slice that contains it;
+	//   - g sums by group, and the final SELECT sums the groups.
+	//
+	// Grouping by hash is twice as fast as by string.
 	return fmt.Sprintf(`WITH o AS (%s),
 e AS (SELECT _example, _task, min(_group) AS _named, coalesce(bool_and(_source = 'target'), false) AS _target, %s%s FROM o GROUP BY _example, _task, _object),
 h AS (SELECT *, coalesce(min(_named) OVER w, _example) AS _group, %s FROM e WINDOW w AS (PARTITION BY _example, _task)),

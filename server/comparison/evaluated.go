@@ -27,6 +27,7 @@ var setDisplayName = fmt.Sprintf("if(ends_with(%[1]s, '%[2]s') OR coalesce(eval_
 
 // OfModels returns the condition that a row belongs to one of some model versions, given as LINE@VERSION.
 func OfModels(names ...string) string {
+	// Each list starts with an empty string, so that IN (...) is valid SQL even without names.
 	lines, versions, fullNames := []string{"''"}, []string{"''"}, []string{"''"}
 	for _, name := range names {
 		line, version, _ := strings.Cut(name, "@")
@@ -70,6 +71,8 @@ type Accuracy struct {
 // a comparison, only the examples that were drawn from the target count, if the set has any, and the repeated rows of
 // a version that is not sealed count once, by their mean.
 func (s *Source) Accuracies(ctx context.Context, where string, limit int) ([]Accuracy, error) {
+	// o takes a row's failure from the campaign that defines it (judges), or else from the posted column correct. counted
+	// has the rows n and failures k: a sealed version is counted in bulk, another one per outcome, to merge its repeats.
 	table, err := s.Query(ctx, fmt.Sprintf(`WITH judges AS (FROM (%[1]s) WHERE space = %[2]s), o AS (
 	SELECT %[7]s, failed FROM %[3]s.examined SEMI JOIN judges USING (campaign, entry, model_line, model_version) WHERE %[4]s
 	UNION ALL SELECT %[7]s, NOT correct FROM %[3]s.outcomes ANTI JOIN judges USING (model_line, model_version) WHERE %[4]s

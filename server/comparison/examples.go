@@ -47,7 +47,8 @@ type Example struct {
 	Outcomes, Failures, ControlFailures int
 }
 
-// resultFilters are the keys of [Page].Counts, with their conditions.
+// resultFilters are the keys of [Page].Counts, with their conditions. In this file's SQL, _n counts the model's outcomes
+// of an example, _k its failures, and _c the control's failures. The last two filters need a control.
 var resultFilters = [][2]string{{"", "true"}, {"right", "_k = 0"}, {"wrong", "_k > 0"}, {"fixed", "_k = 0 AND _c > 0"}, {"broken", "_k > 0 AND _c = 0"}}
 
 // Inspect returns the best set that all models have outcomes on, whether or not they share enough examples, and
@@ -58,6 +59,7 @@ func (r *Request) Inspect(ctx context.Context) (Set, error) {
 		return Set{}, err
 	}
 	set := &sets[0]
+	// Find out whether the set is simple (see [Set]). Equal XORs of the examples' hashes mean equal sets of examples.
 	perModel := lists.Map(r.models(), func(m Model) string {
 		return "SELECT count(*) = count(DISTINCT _example) AND bool_and(_group = _example) AS simple, bit_xor(_example) AS examples FROM (" + r.identifiedOutcomes(m, set) + ")"
 	})
@@ -77,12 +79,15 @@ func (r *Request) Examples(ctx context.Context, set *Set, l *Listing) (Page, err
 	if err != nil {
 		return Page{}, err
 	}
-	// Only numbers are grouped and sorted. The page's text is then read from one row of each example: a failure, if it has one.
+	// Only numbers are grouped and sorted. The page's text is then read from one row of each example: a failure, if it has
+	// one. position packs a row's address (_reference, _row) into one number, and sets bit 31 for a success, so that among
+	// the rows of one post a failure is the minimum. prefix is the first 64 bits of the sample's digest, as in _digest.
 	const position, prefix = "_reference << 32 | _row | ((1 - _failed)::UBIGINT << 31)", "('0x' || sample[8:23])::UBIGINT"
 	column, alias := "loss", "_loss"
 	if join != "" {
 		column, alias = prefix, "_digest"
 	}
+	// Build the query with one row per example: first for the model, then with the control's failures.
 	modelExamples := fmt.Sprintf("SELECT _example, count(*)::INTEGER AS _n, sum(_failed)::INTEGER AS _k, min(%s) AS _position, max(%s) AS %s FROM (%s) WHERE %s GROUP BY 1", position, column, alias, r.identifiedOutcomes(m, set), where)
 	if set.simple {
 		modelExamples = fmt.Sprintf("SELECT _group AS _example, 1 AS _n, _failed AS _k, %s AS _position, %s AS %s FROM (%s) WHERE %s", position, column, alias, r.identifiedOutcomes(m, set), where)
@@ -98,6 +103,7 @@ func (r *Request) Examples(ctx context.Context, set *Set, l *Listing) (Page, err
 			examples = fmt.Sprintf("SELECT *, (_example IN (SELECT _group FROM (%s) WHERE _failed = 1))::INTEGER AS _c FROM (%s)", control, modelExamples)
 		}
 	}
+	// Count the examples under every filter, and list those that pass the requested one.
 	var counts []string
 	condition := ""
 	for _, result := range filters {
@@ -108,6 +114,7 @@ func (r *Request) Examples(ctx context.Context, set *Set, l *Listing) (Page, err
 	if condition == "" {
 		return Page{}, &loop.Error{Field: "result", Problem: fmt.Sprintf("%q is not a result here", l.Result), Remedy: "use right or wrong or, with a second model, fixed or broken"}
 	}
+	// page picks the page's rows, shown reads their text, and stored finds the samples whose files Hone has.
 	return r.list(ctx, l, filters, fmt.Sprintf(`WITH e AS MATERIALIZED (%[1]s),
 page AS MATERIALIZED (SELECT _position, %[2]s AS _value, _n, _k, _c FROM e %[3]s WHERE %[4]s ORDER BY %[5]s LIMIT %[6]d OFFSET %[7]d),
 shown AS MATERIALIZED (SELECT page.*, example, uri, sample, %[8]s AS _levels FROM (SELECT %[14]s FROM %[9]s.outcomes) JOIN page ON _reference = _position >> 32 AND _row = (_position & 2147483647)::UINTEGER
@@ -164,7 +171,8 @@ func (s *Source) levels() string {
 	return "[" + strings.Join(columns, ", ") + "]"
 }
 
-// list runs the query of a page. It yields one row with only the counts if the page is empty.
+// list runs the query of a page. Its columns are name, digest, URI, levels, sort value, outcomes, failures, the
+// control's failures, and one count per filter. It yields one row with only the counts if the page is empty.
 func (s *Source) list(ctx context.Context, l *Listing, filters [][2]string, query string) (Page, error) {
 	table, err := s.Query(ctx, query, s.Sequence)
 	if err != nil {
@@ -184,6 +192,7 @@ func (s *Source) list(ctx context.Context, l *Listing, filters [][2]string, quer
 		e := Example{Name: text(row[0]), Digest: text(row[1]), URI: text(row[2]), Outcomes: int(number(row[5])), Failures: int(number(row[6])), ControlFailures: int(number(row[7]))}
 		for f, level := range levels {
 			name, all := text(level), s.Space.Factors[f].Levels
+			// A row may have been stored under a level's former name.
 			if at := slices.IndexFunc(all, func(l loop.Level) bool { return l.Was == name }); name != "" && at >= 0 {
 				name = all[at].Name
 			}

@@ -19,6 +19,7 @@ type Set struct {
 	Own bool
 	// Used says why the set is not held out; it is empty if the set is held out.
 	Used string
+	// rows is the largest number of outcomes that one of the models has on the set.
 	rows int
 	// simple is true if each model has exactly one outcome for each of the same examples, and none names a group. Listing
 	// them then needs no grouping, and joins only the control's failures.
@@ -58,6 +59,7 @@ func (s *Source) examinedColumns() string {
 	viewColumns := []string{"campaign", "entry", "age", "made", "failed", "counts"}
 	columns := "* EXCLUDE (" + strings.Join(viewColumns, ", ") + "), counts AS _counts"
 	for _, name := range viewColumns {
+		// The factor's column is NAME_n, with the first n that is not the name of another column of the space.
 		for n := 1; s.Space.HasColumn(name); n++ {
 			if renamed := fmt.Sprintf("%s_%d", name, n); !s.Space.HasColumn(renamed) {
 				columns += ", " + renamed + " AS " + name
@@ -92,6 +94,7 @@ func (r *Request) Choose(ctx context.Context) (Set, error) {
 // decision uses it. If the models have outcomes on several versions of another set, only the latest that all of them have
 // counts, because the same example may differ between versions.
 func (r *Request) sets(ctx context.Context) ([]Set, error) {
+	// perModel summarises each model's outcomes by set.
 	models := r.models()
 	var perModel, versions []string
 	campaigns := append([]string{"''"}, lists.Map(r.Involved, api.SQLText)...)
@@ -102,6 +105,12 @@ func (r *Request) sets(ctx context.Context) ([]Set, error) {
 			i, nameOfSet, api.SQLText(loop.EvaluationSet(m.Campaign)), r.requestedSetCondition(), r.Outcomes(m, r.Task), api.SQLText(versionOf(r.EvalSet))))
 		versions, campaigns = append(versions, api.SQLText(m.String())), append(campaigns, api.SQLText(m.Campaign))
 	}
+	// The steps of the query:
+	//   - trained has the models' training data, and involved the involved campaigns;
+	//   - steering has the sets that those campaigns learn from, and when a round used them;
+	//   - evaluated marks the sets that a campaign generates as fresh;
+	//   - s adds the reason why a set is not held out;
+	//   - the final SELECT merges the models' rows by set. It adds one joined row for the campaigns' own sets.
 	table, err := r.Query(ctx, fmt.Sprintf(`WITH trained AS (SELECT unnest(trained_on) AS data FROM main.models WHERE model_line || '@' || model_version IN (%[1]s)),
 involved AS (SELECT unnest([%[2]s]) AS campaign UNION SELECT campaign FROM main.contents JOIN trained ON data = dataset || '@' || version),
 steering AS (SELECT *, %[3]s AS steers FROM (
@@ -120,6 +129,8 @@ ORDER BY max(used) IS NOT NULL, bool_and(target) DESC, bool_and(is_real) DESC, m
 	if err != nil {
 		return nil, err
 	}
+	// The columns are: name, whether it is the joined row, Used, rows, whether the set is requested and all models have it,
+	// the models that have it, and the versions that they share.
 	var sets []Set
 	setsByModel := make([][]string, len(models))
 	for _, row := range table.Rows {
@@ -137,6 +148,7 @@ ORDER BY max(used) IS NOT NULL, bool_and(target) DESC, bool_and(is_real) DESC, m
 	if len(sets) > 0 {
 		return sets, nil
 	}
+	// No set qualifies: say which sets each model has.
 	problem := "the models have no evaluation set in common"
 	if r.EvalSet != "" {
 		problem = "not all models were evaluated on " + describe(r.EvalSet)
@@ -154,6 +166,7 @@ ORDER BY max(used) IS NOT NULL, bool_and(target) DESC, bool_and(is_real) DESC, m
 func latestVersion(cell any) (latest string) {
 	sets, _ := cell.([]any)
 	for _, set := range sets {
+		// Versions are decimal numbers, so a longer one is later.
 		if v := versionOf(fmt.Sprint(set)); cmp.Or(len(v)-len(latest), strings.Compare(v, latest)) > 0 {
 			latest = v
 		}

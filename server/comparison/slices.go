@@ -43,6 +43,7 @@ func (r *Request) BySlice(result *Result) (overall api.ImpactSlice, bySlice []ap
 			names, differences = append(names, r.Space.Describe(slice)), append(differences, *d)
 		}
 	}
+	// Many slices are tested at once, so the significance level is corrected for multiple comparisons.
 	alpha := statistics.Discoveries(differences)
 	bySlice = lists.Tabulate(len(differences), func(i int) api.ImpactSlice { return sliceImpact(names[i], &differences[i], alpha) })
 	slices.SortStableFunc(bySlice, func(a, b api.ImpactSlice) int {
