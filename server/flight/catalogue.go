@@ -59,16 +59,16 @@ func (s *server) queryStrings(ctx context.Context, query string, columns int) ([
 		return nil, s.grpcError(err)
 	}
 	defer r.Release()
-	all := make([][]string, columns)
+	values := make([][]string, columns)
 	for r.Next() {
 		for i, column := range r.RecordBatch().Columns() {
 			for row := range column.Len() {
 				text, _ := column.(*array.String)
-				all[i] = append(all[i], strings.Clone(text.Value(row)))
+				values[i] = append(values[i], strings.Clone(text.Value(row)))
 			}
 		}
 	}
-	return all, s.grpcError(r.Err())
+	return values, s.grpcError(r.Err())
 }
 
 // like returns the SQL condition for a driver's filter pattern, or "" if there is no pattern.
@@ -110,11 +110,11 @@ WHERE catalog IN (` + api.SQLText(s.o.Catalog) + ", " + api.SQLText(tempCatalog)
 }
 
 func (s *server) DoGetDBSchemas(ctx context.Context, request flightsql.GetDBSchemas) (*arrow.Schema, <-chan flight.StreamChunk, error) {
-	all, err := s.queryStrings(ctx, "SELECT DISTINCT catalog, schema FROM "+s.tables()+catalogFilter(request.GetCatalog())+like("schema", request.GetDBSchemaFilterPattern())+" ORDER BY ALL", 2)
+	columns, err := s.queryStrings(ctx, "SELECT DISTINCT catalog, schema FROM "+s.tables()+catalogFilter(request.GetCatalog())+like("schema", request.GetDBSchemaFilterPattern())+" ORDER BY ALL", 2)
 	if err != nil {
 		return nil, nil, err
 	}
-	return stringTable(ctx, schema_ref.DBSchemas, all...)
+	return stringTable(ctx, schema_ref.DBSchemas, columns...)
 }
 
 func (s *server) GetFlightInfoTables(_ context.Context, tables flightsql.GetTables, request *flight.FlightDescriptor) (*flight.FlightInfo, error) {
@@ -130,18 +130,18 @@ func (s *server) DoGetTables(ctx context.Context, request flightsql.GetTables) (
 	if kinds := request.GetTableTypes(); len(kinds) > 0 {
 		query += " AND kind IN (" + strings.Join(lists.Map(kinds, api.SQLText), ", ") + ")"
 	}
-	all, err := s.queryStrings(ctx, query+" ORDER BY ALL", 4)
+	columns, err := s.queryStrings(ctx, query+" ORDER BY ALL", 4)
 	if err != nil {
 		return nil, nil, err
 	}
 	if !request.GetIncludeSchema() {
-		return stringTable(ctx, schema_ref.Tables, all...)
+		return stringTable(ctx, schema_ref.Tables, columns...)
 	}
-	schemas, err := s.schemas(ctx, all[0], all[1], all[2])
+	schemas, err := s.schemas(ctx, columns[0], columns[1], columns[2])
 	if err != nil {
 		return nil, nil, err
 	}
-	return stringTable(ctx, schema_ref.TablesWithIncludedSchema, append(all, schemas)...)
+	return stringTable(ctx, schema_ref.TablesWithIncludedSchema, append(columns, schemas)...)
 }
 
 // schemas returns the serialised Arrow schema of each table, including column comments.
@@ -158,6 +158,7 @@ func (s *server) schemas(ctx context.Context, catalogs, schemas, names []string)
 	if err != nil {
 		return nil, s.grpcError(err)
 	}
+	// The Arrow schemas lack the columns' SQL types and comments: look those up, and attach them as field metadata.
 	columnInfo, err := s.queryStrings(ctx, `SELECT database_name, schema_name, table_name, column_name, data_type, coalesce(comment, '') FROM duckdb_columns()`, 6)
 	if err != nil {
 		return nil, err
@@ -167,7 +168,7 @@ func (s *server) schemas(ctx context.Context, catalogs, schemas, names []string)
 	for i := range columnInfo[0] {
 		columnsByName[[4]string{columnInfo[0][i], columnInfo[1][i], columnInfo[2][i], columnInfo[3][i]}] = column{columnInfo[4][i], columnInfo[5][i]}
 	}
-	all := make([]string, len(names))
+	serialised := make([]string, len(names))
 	for i, shape := range shapes {
 		fields := slices.Clone(shape.Fields())
 		for j := range fields {
@@ -178,9 +179,9 @@ func (s *server) schemas(ctx context.Context, catalogs, schemas, names []string)
 				flightsql.TypeNameKey: kind, flightsql.RemarksKey: c.comment, flightsql.IsReadOnlyKey: "1",
 			})
 		}
-		all[i] = string(flight.SerializeSchema(arrow.NewSchema(fields, nil), memory.DefaultAllocator))
+		serialised[i] = string(flight.SerializeSchema(arrow.NewSchema(fields, nil), memory.DefaultAllocator))
 	}
-	return all, nil
+	return serialised, nil
 }
 
 func (s *server) GetFlightInfoTableTypes(_ context.Context, request *flight.FlightDescriptor) (*flight.FlightInfo, error) {

@@ -64,6 +64,7 @@ func Serve(ctx context.Context, listener net.Listener, o Options) error {
 	if err := server.Serve(listener); err != nil {
 		return fmt.Errorf("serve Flight SQL: %w", err)
 	}
+	// If the shutdown has begun, wait for it to finish.
 	if !stop() {
 		<-stopped
 	}

@@ -147,6 +147,7 @@ func (s *server) DoGetPreparedStatement(ctx context.Context, q flightsql.Prepare
 
 // streamRows runs a query and streams its batches as they are produced.
 func (s *server) streamRows(ctx context.Context, query string, parameters []byte) (*arrow.Schema, <-chan flight.StreamChunk, error) {
+	// The query writes an Arrow stream into a pipe. Reading its header yields the schema, which must be returned at once.
 	queryCtx, cancel := context.WithCancel(ctx)
 	pipeReader, pipeWriter := io.Pipe()
 	queryErr := make(chan error, 1)
@@ -161,6 +162,7 @@ func (s *server) streamRows(ctx context.Context, query string, parameters []byte
 		cancel()
 		return nil, nil, s.grpcError(errors.Join(<-queryErr, err))
 	}
+	// The batches follow in the background.
 	chunks := make(chan flight.StreamChunk)
 	go func() {
 		defer close(chunks) // the consumer stops at the close, or when ctx ends
@@ -169,6 +171,7 @@ func (s *server) streamRows(ctx context.Context, query string, parameters []byte
 		if err != nil {
 			cancel() // cancel the rest of the query
 		}
+		// Drain the pipe, so that the query is not blocked in a write and can report its error.
 		_, _ = io.Copy(io.Discard, pipeReader)
 		if err = errors.Join(err, <-queryErr); err != nil {
 			wait.Send(ctx, chunks, flight.StreamChunk{Err: s.grpcError(err)})
