@@ -10,12 +10,14 @@ import (
 	"hone/loop/statistics"
 )
 
-// accuracy returns, for each slice, the accuracy of each version of the arm's model line.
+// accuracy returns, for each slice, the accuracy of each version of the arm's model line. wanted[0] is the whole space.
 func accuracy(ctx context.Context, sql Query, a *arm, wanted []SliceAccuracy, evalSet string) ([][]AccuracyPoint, error) {
 	out := make([][]AccuracyPoint, len(wanted))
 	if a.line == "" {
 		return out, nil
 	}
+	// List the versions, oldest first, with the number of training samples that each was the first to be able to use, and
+	// the latest round of those samples.
 	q := &queries{runSQL: sql, arm: a}
 	judged := api.JudgedBy{Schema: a.schema, Campaign: &a.config, Exam: evalSet, Where: "true"}
 	versions, err := q.query(ctx, "SELECT v.model_version, count(s.round), coalesce(max(s.round), 0) FROM ("+judged.Versions()+") v LEFT JOIN ("+judged.Learned()+
@@ -23,6 +25,7 @@ func accuracy(ctx context.Context, sql Query, a *arm, wanted []SliceAccuracy, ev
 	if err != nil {
 		return nil, err
 	}
+	// Accumulate them into one point per version, which has no accuracy yet.
 	var points []AccuracyPoint
 	versionIndex := map[string]int{}
 	for _, r := range versions {
@@ -34,6 +37,7 @@ func accuracy(ctx context.Context, sql Query, a *arm, wanted []SliceAccuracy, ev
 		versionIndex[p.ModelVersion] = len(points)
 		points = append(points, p)
 	}
+	// Count each version's outcomes in each slice. _examples is a fingerprint of the examples that it was evaluated on.
 	var subqueries []string
 	addSubquery := func(i int, condition string) {
 		subqueries = append(subqueries, fmt.Sprintf(`SELECT %d, model_version, count(*), count(DISTINCT "group"), count(*) FILTER (WHERE NOT failed), _examples FROM o JOIN h USING (model_version) WHERE %s GROUP BY ALL`, i, condition))
@@ -54,6 +58,7 @@ h AS (SELECT model_version, hex(bit_xor(DISTINCT hash(split_part(eval_set, '@', 
 	if err != nil {
 		return nil, err
 	}
+	// Complete a copy of the version's point for each slice in which it has outcomes.
 	pointsBySlice := make([]map[int]AccuracyPoint, len(wanted)+1)
 	for _, r := range rows {
 		version, known := versionIndex[r.text(1)]

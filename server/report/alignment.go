@@ -18,7 +18,8 @@ import (
 	"hone/loop"
 )
 
-// Alignment compares the latest rounds' training images with the reference of the gate alignment. It rejects nothing.
+// Alignment compares the latest rounds' training images with the reference, which is the set of images that the gate
+// named alignment is configured with. It rejects nothing.
 type Alignment struct {
 	Reference string `json:"reference"`
 	// References counts the reference's images that were compared.
@@ -110,6 +111,7 @@ func (q *queries) referenceRows(ctx context.Context, r loop.Reference, limit int
 	if err != nil {
 		return nil, nil, err
 	}
+	// The three slices are parallel and sorted by digest. Each row is inserted in order, and they are then cut to limit.
 	var rows []*api.Row
 	var digests []loop.Digest
 	var positions []int64
@@ -127,7 +129,8 @@ func (q *queries) referenceRows(ctx context.Context, r loop.Reference, limit int
 	return rows, q.client.DatasetRows(ctx, r.String(), positions, digests), nil
 }
 
-// weightedImages reads samples until budget bytes are used up. It skips those without a readable image.
+// weightedImages reads samples until budget bytes are used up. It skips those without a readable image. weights has one
+// entry per sample, and weights[0] is always that of the current one.
 func weightedImages(samples iter.Seq2[api.Sample, error], weights []float64, budget int) (all []neighbours.Weighted, _ error) {
 	for sample, err := range samples {
 		if err != nil {

@@ -18,6 +18,7 @@ import (
 func classColour(class string) color.RGBA {
 	h := fnv.New32a()
 	_, _ = h.Write([]byte(class))
+	// The hue is in sixths of the colour wheel. A channel is full within 1 of its own hue, and fades out by a distance of 2.
 	hue := float64(h.Sum32()%360) / 60
 	channel := func(at float64) uint8 { // at is the channel's hue: 0 for red, 2 for green, 4 for blue
 		distance := math.Abs(math.Mod(hue-at+9, 6) - 3)
@@ -26,8 +27,8 @@ func classColour(class string) color.RGBA {
 	return color.RGBA{channel(0), channel(2), channel(4), 255}
 }
 
-// readLabels reads a sample's annotations, including the COCO and YOLO labels of an imported one. A text beside an image
-// need not be a label.
+// readLabels reads a sample's annotations, including the COCO and YOLO labels of an imported one. If those cannot be
+// read, it falls back to Hone's own format, because a text file beside an image need not be a label.
 func readLabels(members []loop.Member) (*annotation.Picture, error) {
 	if p, err := annotation.ReadImported(members); err == nil {
 		return p, nil
@@ -39,11 +40,12 @@ func readLabels(members []loop.Member) (*annotation.Picture, error) {
 // keypoints as dots. If there is nothing to draw, it returns the image unchanged.
 func annotated(img image.Image, name string, members []loop.Member) image.Image {
 	p, err := readLabels(members)
+	// Draw only annotations that are valid, belong to this image, and have objects.
 	if err != nil || p == nil || strings.TrimPrefix(p.Name, "image.") != strings.TrimPrefix(name, "image.") || len(p.Objects) == 0 {
 		return img // hone generator check reports invalid annotations
 	}
 	bounds := img.Bounds()
-	if (bounds.Dx()-bounds.Dy())*(p.Width-p.Height) < 0 { // COCO labels that ignore the image's orientation
+	if (bounds.Dx()-bounds.Dy())*(p.Width-p.Height) < 0 { // one is landscape and the other portrait: COCO labels that ignore the image's orientation
 		return img
 	}
 	out := image.NewRGBA(image.Rect(0, 0, bounds.Dx(), bounds.Dy()))
@@ -67,8 +69,8 @@ func annotated(img image.Image, name string, members []loop.Member) image.Image 
 	return out
 }
 
-// tint blends a colour at 50% opacity over a mask. The runs refer to the original image; out is that image scaled by
-// scale.
+// tint blends a colour at 50% opacity over a mask. The runs number the pixels of the original image column by column,
+// and height is that image's. out is that image scaled by scale, so several pixels may fall on one, which is tinted once.
 func tint(out *image.RGBA, runs []annotation.Run, height int, scale float64, colour color.RGBA) {
 	colour.A = 128
 	over := image.NewUniform(color.NRGBA(colour))
@@ -87,6 +89,7 @@ func tint(out *image.RGBA, runs []annotation.Run, height int, scale float64, col
 
 // drawOutline draws a rectangle's outline, one pixel wide.
 func drawOutline(out *image.RGBA, r image.Rectangle, colour color.RGBA) {
+	// Clip to the right and bottom edges, and widen an empty rectangle to one pixel.
 	if r.Max.X = max(r.Min.X+1, min(r.Max.X, out.Rect.Max.X)); r.Max.Y <= r.Min.Y {
 		r.Max.Y = r.Min.Y + 1
 	}

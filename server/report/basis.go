@@ -29,6 +29,7 @@ func chooseBasis(ctx context.Context, sql Query, arms []*arm, evalSet string) (b
 	useSet := func(set *comparison.Set) {
 		b.Exam, b.controlEvalSet = set.Of(comparison.Model{Campaign: a.Name}), set.Of(comparison.Model{Campaign: control.Name})
 	}
+	// With a control, try a paired comparison. If there is an obstacle, it becomes a caveat.
 	if len(arms) > 1 {
 		result, err := r.Campaigns(ctx, []comparison.Pair{{Campaign: a.Name, Control: control.Name}}, evalSet)
 		if err == nil {
@@ -41,6 +42,7 @@ func chooseBasis(ctx context.Context, sql Query, arms []*arm, evalSet string) (b
 			return b, err
 		}
 	}
+	// Without a comparison, find each arm's newest model, up to the first arm that has none.
 	var models []comparison.Model
 	for _, arm := range arms {
 		m, err := r.Newest(ctx, arm.Name, 0)
@@ -51,6 +53,7 @@ func chooseBasis(ctx context.Context, sql Query, arms []*arm, evalSet string) (b
 		}
 		models = append(models, m)
 	}
+	// Choose a set for all of these models. If they share none, drop the control's model and try again.
 	for ; len(models) > 0; models = models[:len(models)-1] {
 		r.Sides[0] = models
 		set, err := r.Choose(ctx)
@@ -79,6 +82,7 @@ func (b *Basis) addCurves(ctx context.Context, sql Query, arms []*arm, wanted []
 	if err != nil {
 		return err
 	}
+	// campaignCurves[0] is the whole space. A point's Examples is a fingerprint of the examples that it was measured on.
 	for i := range wanted {
 		wanted[i].Campaign, wanted[i].Control = campaignCurves[i], slices.DeleteFunc(controlCurves[i], func(p AccuracyPoint) bool {
 			return b.Comparison == nil && b.Exam != "" && b.Exam == b.controlEvalSet && !slices.ContainsFunc(campaignCurves[0], func(q AccuracyPoint) bool { return q.Examples == p.Examples })

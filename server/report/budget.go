@@ -50,7 +50,8 @@ const (
 
 // newBudgetChart stacks each round's base and boosted slices, and colours the largest boosts.
 func newBudgetChart(rounds []RoundBudget) budgetChart {
-	c := budgetChart{Width: 900, Height: 240, Left: 50, Bottom: 216}
+	chart := budgetChart{Width: 900, Height: 240, Left: 50, Bottom: 216}
+	// Total the samples of each slice over all rounds. Only a boosted slice has a sentence; the base has none.
 	var legend []budgetLegend
 	legendIndex, roundsBySlice := map[string]int{}, map[string][]int{}
 	var total int64
@@ -67,6 +68,7 @@ func newBudgetChart(rounds []RoundBudget) budgetChart {
 			roundsBySlice[p.Name] = append(roundsBySlice[p.Name], r.Round)
 		}
 	}
+	// Assign the CSS classes: base, then c0, c1, ... for the largest slices, and more for the rest.
 	sortLegend(legend)
 	class := map[string]string{}
 	coloured := 0
@@ -84,6 +86,7 @@ func newBudgetChart(rounds []RoundBudget) budgetChart {
 		}
 		class[legend[i].Name] = legend[i].Class
 	}
+	// Fold the tail of a long legend into one row.
 	if len(legend) > legendRows {
 		rest := budgetLegend{Class: "more", Name: fmt.Sprintf("%d more slices", len(legend)-legendRows)}
 		for _, l := range legend[legendRows:] {
@@ -91,41 +94,44 @@ func newBudgetChart(rounds []RoundBudget) budgetChart {
 		}
 		legend = append(legend[:legendRows:legendRows], rest)
 	}
-	c.Legend = legend
+	chart.Legend = legend
 	for _, v := range []float64{0, .5, 1} {
-		c.YTicks = append(c.YTicks, chartTick{c.Bottom - v*(c.Bottom-10), strconv.Itoa(int(100*v)) + "%"})
+		chart.YTicks = append(chart.YTicks, chartTick{chart.Bottom - v*(chart.Bottom-10), strconv.Itoa(int(100*v)) + "%"})
 	}
-	step := (float64(c.Width) - c.Left - 8) / float64(max(1, len(rounds)))
+	// Lay out one bar per round.
+	step := (float64(chart.Width) - chart.Left - 8) / float64(max(1, len(rounds)))
 	width := min(step*.8, 56)
 	for i, r := range rounds {
-		x, y := c.Left+step*(float64(i)+.5)-width/2, c.Bottom
+		x, y := chart.Left+step*(float64(i)+.5)-width/2, chart.Bottom
 		labelEvery := 1 + len(rounds)/16
 		bar := budgetBar{X: x + width/2, Width: width}
 		if i%labelEvery == 0 {
 			bar.Text = strconv.Itoa(r.Round)
 		}
-		c.Bars = append(c.Bars, bar)
+		chart.Bars = append(chart.Bars, bar)
+		// Stack from the bottom: the base, the slices with their own colour (the group ""), and then the rest.
 		for _, group := range []string{"base", "", "more"} {
 			for _, p := range r.Parts {
 				partClass := class[p.Name]
 				if partClass != group && (group != "" || partClass == "base" || partClass == "more") {
 					continue
 				}
-				height := (c.Bottom - 10) * float64(p.Samples) / float64(max(1, r.Samples))
+				height := (chart.Bottom - 10) * float64(p.Samples) / float64(max(1, r.Samples))
 				y -= height
-				c.Segments = append(c.Segments, budgetSegment{x, y, width, height, partClass,
+				chart.Segments = append(chart.Segments, budgetSegment{x, y, width, height, partClass,
 					fmt.Sprintf("round %d: %s, %s samples (%s)", r.Round, p.Name, humanize.Thousands(p.Samples), humanize.Percent(float64(p.Samples)/float64(max(1, r.Samples))))})
 			}
 		}
 	}
-	c.Label = fmt.Sprintf("The training samples of %d rounds by component; the table below has the same data.", len(rounds))
-	return c
+	chart.Label = fmt.Sprintf("The training samples of %d rounds by component; the table below has the same data.", len(rounds))
+	return chart
 }
 
 // sortLegend puts the base first, then the slices by descending sample count.
 func sortLegend(legend []budgetLegend) {
 	slices.SortStableFunc(legend, func(a, b budgetLegend) int {
 		if (a.Sentence == "") != (b.Sentence == "") {
+			// The base's empty sentence is the shorter one.
 			return cmp.Compare(len(a.Sentence), len(b.Sentence))
 		}
 		return cmp.Compare(b.Samples, a.Samples)

@@ -21,11 +21,14 @@ type lineChart struct {
 	Segments, ControlSegments []chartSegment
 	Dots, ControlDots         []chartDot
 	YTicks, XTicks            []chartTick
-	Start, Now, Control       string
-	HasControl, Worse         bool
-	Asked, Linked             bool
-	Rows                      int64
-	Points, ControlTable      []AccuracyPoint
+	// Start and Now are the first and the latest accuracy on the same examples, and Control is the control's counterpart of
+	// Now. Worse is true if the control's is higher.
+	Start, Now, Control string
+	HasControl, Worse   bool
+	// Asked is true if the evaluation set pins the slice. Linked is true if the dots are links.
+	Asked, Linked        bool
+	Rows                 int64
+	Points, ControlTable []AccuracyPoint
 }
 
 // chartSegment joins consecutive points that are on the same examples. Band is the polygon of their confidence band.
@@ -52,43 +55,46 @@ func Chart(s *api.SliceCurves, control string, width, height int, zoom bool, lin
 	if zoom {
 		low, high = accuracyRange(curves)
 	}
-	c := newLineChart(curves, width, height, low, high, control)
-	c.Linked = true
-	for i := range c.Dots {
-		c.Dots[i].URL = link(&s.Campaign[i])
+	chart := newLineChart(curves, width, height, low, high, control)
+	chart.Linked = true
+	for i := range chart.Dots {
+		chart.Dots[i].URL = link(&s.Campaign[i])
 	}
-	for i := range c.ControlDots {
-		c.ControlDots[i].URL = link(&s.Control[i])
+	for i := range chart.ControlDots {
+		chart.ControlDots[i].URL = link(&s.Control[i])
 	}
 	var svg strings.Builder
-	err := pageLayout.ExecuteTemplate(&svg, "chart", c)
+	err := pageLayout.ExecuteTemplate(&svg, "chart", chart)
 	return template.HTML(svg.String()), err // the template has escaped it
 }
 
 // newLineChart lays out the chart of one slice, with a y axis from low to high.
 func newLineChart(s *SliceAccuracy, width, height int, low, high float64, control string) lineChart {
-	c := lineChart{Title: s.Name, Width: width, Height: height, Left: 40, Right: float64(width) - 12, Top: 10, Bottom: float64(height) - 22,
+	chart := lineChart{Title: s.Name, Width: width, Height: height, Left: 40, Right: float64(width) - 12, Top: 10, Bottom: float64(height) - 22,
 		Asked: s.Asked, Points: s.Campaign, ControlTable: s.Control, HasControl: len(s.Control) > 0}
 	if width > 600 { // a wide chart's labels are enlarged on small screens
-		c.Left = 50
+		chart.Left = 50
 	}
 	maxSamples := int64(1)
 	for _, p := range slices.Concat(s.Campaign, s.Control) {
 		maxSamples = max(maxSamples, p.Samples)
 	}
 	x := func(samples int64) float64 {
-		return tenths(c.Left + (c.Right-c.Left)*float64(samples)/float64(maxSamples))
+		return tenths(chart.Left + (chart.Right-chart.Left)*float64(samples)/float64(maxSamples))
 	}
 	y := func(accuracy float64) float64 {
-		return tenths(c.Bottom - (c.Bottom-c.Top)*(min(max(accuracy, low), high)-low)/(high-low))
+		return tenths(chart.Bottom - (chart.Bottom-chart.Top)*(min(max(accuracy, low), high)-low)/(high-low))
 	}
+	// draw lays out one curve. A new segment starts wherever the examples change, because accuracies on different examples
+	// are not comparable.
 	draw := func(points []AccuracyPoint) (segments []chartSegment, dots []chartDot) {
 		var band, line []string
 		for i, p := range points {
 			xs, segmentEnds := []float64{x(p.Samples)}, i+1 == len(points) || points[i+1].Examples != p.Examples
 			if line = append(line, xy(xs[0], y(p.Accuracy))); segmentEnds && len(line) == 1 {
-				xs = []float64{max(c.Left, xs[0]-3), min(c.Right, xs[0]+3)} // a single point's band is a bar
+				xs = []float64{max(chart.Left, xs[0]-3), min(chart.Right, xs[0]+3)} // a single point's band is a bar
 			}
+			// Inserting in the middle makes the polygon run right along the upper bounds, and back along the lower ones.
 			for _, bandX := range xs {
 				band = slices.Insert(band, len(band)/2, xy(bandX, y(p.Upper)), xy(bandX, y(p.Lower)))
 			}
@@ -100,28 +106,29 @@ func newLineChart(s *SliceAccuracy, width, height int, low, high float64, contro
 		}
 		return segments, dots
 	}
-	c.Segments, c.Dots = draw(s.Campaign)
-	c.ControlSegments, c.ControlDots = draw(s.Control)
+	chart.Segments, chart.Dots = draw(s.Campaign)
+	chart.ControlSegments, chart.ControlDots = draw(s.Control)
 	step := tickStep(high - low)
 	for v := math.Ceil(low/step-1e-9) * step; v <= high+1e-9; v += step {
-		c.YTicks = append(c.YTicks, chartTick{y(v), strconv.FormatFloat(math.Abs(100*v), 'f', 0, 64) + "%"})
+		chart.YTicks = append(chart.YTicks, chartTick{y(v), strconv.FormatFloat(math.Abs(100*v), 'f', 0, 64) + "%"})
 	}
-	c.XTicks = []chartTick{{x(0), "0"}, {x(maxSamples), humanize.Thousands(maxSamples)}}
-	c.Label = s.Name + ": no model was evaluated on it yet."
+	chart.XTicks = []chartTick{{x(0), "0"}, {x(maxSamples), humanize.Thousands(maxSamples)}}
+	// Summarise the curve in words.
+	chart.Label = s.Name + ": no model was evaluated on it yet."
 	if newest, ok := last(s.Campaign); ok {
 		if sameExamples := trend(s.Campaign); len(sameExamples) > 1 {
-			c.Start = humanize.Percent(sameExamples[0].Accuracy)
+			chart.Start = humanize.Percent(sameExamples[0].Accuracy)
 		}
 		clause, _ := describeChange(s.Campaign)
-		c.Now, c.Rows = humanize.Percent(newest.Accuracy), newest.Rows
-		c.Label = fmt.Sprintf("%s: accuracy %s after %s samples", s.Name, clause, humanize.Thousands(newest.Samples))
+		chart.Now, chart.Rows = humanize.Percent(newest.Accuracy), newest.Rows
+		chart.Label = fmt.Sprintf("%s: accuracy %s after %s samples", s.Name, clause, humanize.Thousands(newest.Samples))
 		if controlPoint := Counterpart(s.Control, &newest); controlPoint != nil {
-			c.Control, c.Worse = humanize.Percent(controlPoint.Accuracy), controlPoint.Accuracy > newest.Accuracy
-			c.Label += fmt.Sprintf("; %s reached %s", control, c.Control)
+			chart.Control, chart.Worse = humanize.Percent(controlPoint.Accuracy), controlPoint.Accuracy > newest.Accuracy
+			chart.Label += fmt.Sprintf("; %s reached %s", control, chart.Control)
 		}
-		c.Label += "."
+		chart.Label += "."
 	}
-	return c
+	return chart
 }
 
 // tenths rounds a coordinate, which keeps the SVG short.

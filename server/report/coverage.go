@@ -55,6 +55,7 @@ func (q *queries) coverage(ctx context.Context, n *Numbers) ([]PairCoverage, err
 // from the target. levelsOf returns the levels that are shown for a factor.
 func (q *queries) countPairs(ctx context.Context, pairs [][2]int, levelsOf func(factor int) []string, drawn []loop.Scenario) ([]PairCoverage, error) {
 	space := q.arm.space
+	// Count the samples of all pairs in one query. Its rows are: index of the pair, row level, column level, count.
 	out := make([]PairCoverage, len(pairs))
 	var subqueries []string
 	for i, p := range pairs {
@@ -71,6 +72,7 @@ func (q *queries) countPairs(ctx context.Context, pairs [][2]int, levelsOf func(
 	if err != nil {
 		return nil, err
 	}
+	// Fill in the cells: the target's shares, then the samples, then the ratio of the two.
 	for i, p := range pairs {
 		out[i].estimateTarget(space, p, drawn)
 	}
@@ -112,7 +114,8 @@ func choosePairs(space *loop.Space, n *Numbers) [][2]int {
 			}
 		}
 	}
-	// Skip factors that have only one level.
+	// Rank the factors by how far the latest decision shifts their levels, and pair the first four. Skip factors that have
+	// only one level.
 	var factors []int
 	totalShifts := make([]float64, len(space.Factors))
 	for f := range space.Factors {
@@ -165,6 +168,7 @@ func shownLevels(space *loop.Space, factor int, n *Numbers, q *CoverageQuery) le
 	f := &space.Factors[factor]
 	order, page := rankLevels(space, factor, n, q.Missing), levelPage{pages: 1}
 	if len(order) > maxLevels {
+		// One row is kept for OtherLevels. A search that matches no level is ignored.
 		const size = maxLevels - 1
 		find := strings.ToLower(q.Find)
 		if found := slices.DeleteFunc(slices.Clone(order), func(l int) bool { return !strings.Contains(strings.ToLower(f.Levels[l].Name), find) }); len(found) > 0 {
@@ -196,6 +200,7 @@ func rankLevels(space *loop.Space, factor int, n *Numbers, missing []Missing) []
 			abandoned[m.Codes[factor]] += m.Samples
 		}
 	}
+	// charted is higher for a level of an earlier slice, and 0 for a level that is in none.
 	for l := range levels {
 		if at := slices.IndexFunc(n.Accuracy, func(s SliceAccuracy) bool { return s.slice.Of(factor) != nil && s.slice.Of(factor).Holds(loop.Code(l)) }); at >= 0 {
 			charted[l] = len(n.Accuracy) - at

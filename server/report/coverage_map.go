@@ -34,10 +34,12 @@ type Missing struct {
 // factors.
 func (s *Source) Coverage(ctx context.Context, q CoverageQuery) (api.Coverage, error) {
 	n, pair := &Numbers{Accuracy: s.charted(q.Boosted), latest: q.Latest}, q.Pair
+	// The default is the best pair or, if there is none, the first and the last factor.
 	candidates := append(choosePairs(s.Space, n), [2]int{0, len(s.Space.Factors) - 1})[0]
 	if len(s.Space.Factors[candidates[1]].Levels) > len(s.Space.Factors[candidates[0]].Levels) { // rows have more room than columns
 		candidates = [2]int{candidates[1], candidates[0]}
 	}
+	// Fill in the factors that the query leaves open, without using one factor for both rows and columns.
 	for side := range pair {
 		if pair[side] < 0 {
 			if pair[side] = candidates[side]; pair[side] == pair[1-side] {
@@ -50,6 +52,7 @@ func (s *Source) Coverage(ctx context.Context, q CoverageQuery) (api.Coverage, e
 	if err != nil {
 		return api.Coverage{}, err
 	}
+	// Add the samples that were requested but not committed to their cells.
 	p, rows, columns := &coverages[0], shown[pair[0]], shown[pair[1]]
 	cellOf, pending, abandoned := p.locator(s.Space, pair), map[*CoverageCell]float64{}, map[*CoverageCell]float64{}
 	for _, m := range q.Missing {

@@ -10,6 +10,10 @@
 //
 //	members ─▶ Thumbnail ─▶ ContactSheet ─▶ WriteHTML, WritePNG
 //
+// An arm is one of a report's campaigns: the one that it is about, or the control that it is compared with. The target
+// is the distribution of scenarios in deployment. A round samples from a base distribution, and from slices that it
+// boosts, which means that it gives them extra samples. A tilt shifts the base towards the levels that score well.
+//
 // [Gather] uses only the server's public API, largely through SQL, and every response reflects the campaign's sequence
 // or a later one. [Numbers] holds all of a report's data, and the page is rendered from it alone. Charts are SVG;
 // colours and sizes are in page.css. A [ContactSheet] lays out samples next to their scenarios. Output goes to the

@@ -52,6 +52,7 @@ func KeyFigures(curves []api.SliceCurves) (f Figures) {
 	pinned := slices.ContainsFunc(curves, func(s api.SliceCurves) bool { return s.Pinned && len(s.Campaign) > 0 })
 	for i := range curves[1:] {
 		s := NewFigure(&curves[i+1])
+		// Skip a slice that has no points, is not pinned although others are, or lacks the newest model.
 		if s == nil || s.Pinned != pinned || f.Overall != nil && s.Now.ModelVersion != f.Overall.Now.ModelVersion {
 			continue
 		}

@@ -56,6 +56,7 @@ const (
 // failed examples of slices that appear unlearnable.
 func (q *queries) thumbnails(ctx context.Context, n *Numbers) error {
 	var subqueries []string
+	// n.Accuracy[0] is the whole space.
 	shown := n.Accuracy[1:]
 	if len(shown) == 0 {
 		shown = n.Accuracy
@@ -90,56 +91,57 @@ WHERE campaign = %s AND split = 'train' AND _length <= %d AND %s ORDER BY commit
 		if s.Outlook != loop.Unlearnable {
 			continue
 		}
-		slice := sliceGallery{Name: s.Name, Sentence: s.Sentence, Examples: s.Examples}
+		gallery := sliceGallery{Name: s.Name, Sentence: s.Sentence, Examples: s.Examples}
 		var requests []imageRequest
 		for _, e := range s.Examples {
 			if e.Sample != "" {
 				requests = append(requests, imageRequest{e.Sample, "failed: " + e.EvalSet + " " + e.Example})
 			}
 		}
-		if err := q.fetchThumbnails(ctx, &slice, requests, &budget); err != nil {
+		if err := q.fetchThumbnails(ctx, &gallery, requests, &budget); err != nil {
 			return err
 		}
-		n.failures = append(n.failures, slice)
+		n.failures = append(n.failures, gallery)
 	}
 	return nil
 }
 
 type imageRequest struct{ digest, title string }
 
-// fetchThumbnails adds thumbnails of samples to a slice until the byte budget is used up.
-func (q *queries) fetchThumbnails(ctx context.Context, slice *sliceGallery, requests []imageRequest, budget *int) error {
-	slice.Missing = "no sample of it was committed yet"
+// fetchThumbnails adds thumbnails of samples to a gallery until the byte budget is used up. It sets Missing in advance,
+// to the reason that applies if the gallery stays empty.
+func (q *queries) fetchThumbnails(ctx context.Context, gallery *sliceGallery, requests []imageRequest, budget *int) error {
+	gallery.Missing = "no sample of it was committed yet"
 	var digests []loop.Digest
 	var titles []string
-	for _, w := range requests {
-		if digest, err := loop.ParseDigest(w.digest); err == nil {
-			digests, titles = append(digests, digest), append(titles, w.title)
+	for _, request := range requests {
+		if digest, err := loop.ParseDigest(request.digest); err == nil {
+			digests, titles = append(digests, digest), append(titles, request.title)
 		}
 	}
 	if len(digests) == 0 || *budget <= 0 {
 		return nil
 	}
-	slice.Missing = "its samples contain no image and no text"
+	gallery.Missing = "its samples contain no image and no text"
 	i := 0
 	for sample, err := range q.client.Samples(ctx, digests) {
 		if err != nil {
 			return err
 		}
-		if m, ok := annotation.MainImage(sample.Members); ok && slice.noLabels {
+		if m, ok := annotation.MainImage(sample.Members); ok && gallery.noLabels {
 			sample.Members = []loop.Member{m}
 		}
 		// Skip samples without a decodable image.
 		thumbnail, width, height, err := Thumbnail(sample.Members, thumbnailSide)
 		if err != nil {
-			slice.Missing = "its newest image cannot be shown: " + err.Error()
-		} else if thumbnail == nil && len(slice.Texts) < textsPerSlice {
+			gallery.Missing = "its newest image cannot be shown: " + err.Error()
+		} else if thumbnail == nil && len(gallery.Texts) < textsPerSlice {
 			if turns := Excerpt(sample.Members, excerptBytes); turns != nil {
-				slice.Texts = append(slice.Texts, inlineText{titles[i], turns})
+				gallery.Texts = append(gallery.Texts, inlineText{titles[i], turns})
 			}
 		}
 		if *budget -= len(thumbnail); len(thumbnail) > 0 && *budget >= 0 {
-			slice.Pictures = append(slice.Pictures, inlineImage{Source: pngDataURI(thumbnail), Title: titles[i], Small: max(width, height) <= pixelatedSide})
+			gallery.Pictures = append(gallery.Pictures, inlineImage{Source: pngDataURI(thumbnail), Title: titles[i], Small: max(width, height) <= pixelatedSide})
 		}
 		i++
 	}

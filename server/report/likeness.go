@@ -90,6 +90,7 @@ func (q *queries) gateTilt(ctx context.Context) (*GateTilt, error) {
 	if q.arm.config.TiltBy == "" || q.arm.Round == 0 {
 		return nil, nil //nolint:nilnil // the report has no such section
 	}
+	// Count the tilted rounds, and find the latest of them or, if there is none, the campaign's latest. The query yields one row.
 	table, err := q.query(ctx, "SELECT count(DISTINCT round), coalesce(max(round), %d) FROM main.tilts WHERE campaign = %s", q.arm.Round, api.SQLText(q.arm.Name))
 	if err != nil {
 		return nil, err
@@ -109,6 +110,7 @@ func (q *queries) gateTilt(ctx context.Context) (*GateTilt, error) {
 	if out.Moved, err = q.movedLevels(ctx); err != nil {
 		return nil, err
 	}
+	// Only the gate likeness has real images to compare with.
 	if i := slices.IndexFunc(q.arm.GateSetups, func(s api.GateSetup) bool { return s.Gate == out.By }); i >= 0 && out.By == loop.LikenessGate {
 		reference := q.arm.GateSetups[i].References["reference"]
 		if d, err := q.client.Dataset(ctx, reference.Dataset, reference.Version); err == nil && d.Erased != nil {
@@ -134,13 +136,14 @@ HAVING abs(after - before) >= 0.01 ORDER BY round(abs(after - before), 6) DESC, 
 	}), err
 }
 
-// imageSet is a list of images in random order.
+// imageSet is a list of images in random order. An appearance is an image's feature vector.
 type imageSet struct {
 	names       []imageRequest
 	appearances [][]float32
 }
 
-// readSet describes the images of samples until likenessBytes are used up. It skips samples without a readable one.
+// readSet computes the appearances of samples' images until likenessBytes are used up. It skips samples without a
+// readable image. names has one entry per sample.
 func readSet(samples iter.Seq2[api.Sample, error], names []imageRequest) (set imageSet, _ error) {
 	budget := likenessBytes
 	for sample, err := range samples {
@@ -178,6 +181,7 @@ ORDER BY hash(digest, round, component, "index") LIMIT %d`, q.arm.table("samples
 	return readSet(q.client.Samples(ctx, digests), names)
 }
 
+// likeness compares the campaign's samples with the real images of a reference.
 func (q *queries) likeness(ctx context.Context, r loop.Reference) (*Likeness, error) {
 	rows, samples, err := q.referenceRows(ctx, r, neighbours.MaxReal)
 	if err != nil {
@@ -192,6 +196,7 @@ func (q *queries) likeness(ctx context.Context, r loop.Reference) (*Likeness, er
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", r, err)
 	}
+	// Read samples of the whole dataset, of the first round, and of the latest round, which is only displayed.
 	var sets [3]imageSet
 	for i, condition := range []string{"true", "round = 1", fmt.Sprintf("round = %d", q.arm.Round)} {
 		if sets[i], err = q.sampleSet(ctx, condition, []int{likenessSamples, likenessSamples / 2, imagesPerSlice}[i]); err != nil {
@@ -199,6 +204,7 @@ func (q *queries) likeness(ctx context.Context, r loop.Reference) (*Likeness, er
 		}
 	}
 	all, first, last := sets[0], sets[1], sets[2]
+	// Split the real images into those that steered the tilt, and those that were held out.
 	var steeringImages, heldOut [][]float32
 	for i, a := range real.appearances {
 		if isHeldOut[real.names[i].digest] {
@@ -214,10 +220,12 @@ func (q *queries) likeness(ctx context.Context, r loop.Reference) (*Likeness, er
 	if len(heldOut) >= minHeldOut {
 		out.Gap = measureGap(neighbours.NewReal(steeringImages), heldOut, first.appearances, all.appearances, steeringImages)
 	}
+	// Find the real images that no sample is near.
 	var far []imageRequest
 	for _, i := range farImages(neighbours.NewReal(real.appearances), real.appearances, all.appearances) {
 		far, out.Far = append(far, real.names[i]), append(out.Far, real.names[i].title)
 	}
+	// Fetch a strip of thumbnails of each set.
 	budget := maxThumbnailBytes
 	titles := []string{"Real images", "Samples of the first round, which is not tilted", fmt.Sprintf("Samples of round %d", q.arm.Round), "The real images farthest from the samples"}
 	for i, shown := range [][]imageRequest{real.names, first.names, last.names, far} {
@@ -235,7 +243,8 @@ func (q *queries) likeness(ctx context.Context, r loop.Reference) (*Likeness, er
 // measureGap compares three sets by their distance from the held-out images. A larger set has nearer images, so each is
 // cut into parts as large as the smallest, whose distances are averaged.
 func measureGap(metric *neighbours.Real, heldOut, untilted, dataset, real [][]float32) *Gap {
-	size, n, g := min(len(untilted), len(dataset), len(real)), float64(len(heldOut)), new(Gap)
+	size, n, gap := min(len(untilted), len(dataset), len(real)), float64(len(heldOut)), new(Gap)
+	// distances returns each held-out image's distance to a set, and adds their mean to *mean.
 	distances := func(set [][]float32, mean *float64) []float64 {
 		meanDistances, parts := make([]float64, len(heldOut)), len(set)/size
 		for part := range slices.Chunk(set[:parts*size], size) {
@@ -245,20 +254,22 @@ func measureGap(metric *neighbours.Real, heldOut, untilted, dataset, real [][]fl
 		}
 		return meanDistances
 	}
-	before, after, floor := distances(untilted, &g.Untilted), distances(dataset, &g.Dataset), distances(real, &g.Floor)
+	before, after, floor := distances(untilted, &gap.Untilted), distances(dataset, &gap.Dataset), distances(real, &gap.Floor)
+	// margin returns the half-width of a mean's 95% interval, given each held-out image's deviation from that mean.
 	margin := func(deviation func(i int) float64) (squares float64) {
 		for i := range heldOut {
 			squares += deviation(i) * deviation(i)
 		}
 		return statistics.StudentQuantile(n-1) * math.Sqrt(squares/(n-1)/n)
 	}
-	gap := g.Untilted - g.Floor
-	if gap > max(g.Floor/100, margin(func(i int) float64 { return before[i] - floor[i] - gap })) {
-		closed := (g.Untilted - g.Dataset) / gap
-		halfWidth := margin(func(i int) float64 { return before[i] - after[i] - closed*(before[i]-floor[i]) }) / gap // the delta method
-		g.Closed, g.Interval = &closed, []float64{closed - halfWidth, closed + halfWidth}
+	// The closed share is meaningful only if there was a gap: one that is significant, and above 1% of the floor.
+	untiltedGap := gap.Untilted - gap.Floor
+	if untiltedGap > max(gap.Floor/100, margin(func(i int) float64 { return before[i] - floor[i] - untiltedGap })) {
+		closed := (gap.Untilted - gap.Dataset) / untiltedGap
+		halfWidth := margin(func(i int) float64 { return before[i] - after[i] - closed*(before[i]-floor[i]) }) / untiltedGap // the delta method
+		gap.Closed, gap.Interval = &closed, []float64{closed - halfWidth, closed + halfWidth}
 	}
-	return g
+	return gap
 }
 
 // farImages returns the positions of the real images whose distance to the nearest sample would be an outlier, by

@@ -160,29 +160,30 @@ const (
 // Gather collects a report's data through the server's public API. It returns a [*Mismatch] if the control is not
 // comparable, and the client's loop.ErrNotFound if something does not exist.
 func Gather(ctx context.Context, client *api.Client, o Options) (*Numbers, error) {
-	a, err := openArm(ctx, client, o.Campaign)
+	campaign, err := openArm(ctx, client, o.Campaign)
 	if err != nil {
 		return nil, err
 	}
-	arms := []*arm{a}
-	n := &Numbers{Campaign: a.Campaign, At: o.Now.UTC().Format(time.RFC3339), Sequence: a.Sequence,
+	arms := []*arm{campaign}
+	n := &Numbers{Campaign: campaign.Campaign, At: o.Now.UTC().Format(time.RFC3339), Sequence: campaign.Sequence,
 		Damped: []api.Memory{}, Notes: []string{}, Datasets: []api.Dataset{}}
 	if o.Control != "" {
 		control, err := openArm(ctx, client, o.Control)
 		if err != nil {
 			return nil, err
 		}
-		if control.space.Name != a.space.Name {
-			return nil, &Mismatch{Campaign: o.Campaign, Space: a.space.Name, Control: o.Control, ControlSpace: control.space.Name}
+		if control.space.Name != campaign.space.Name {
+			return nil, &Mismatch{Campaign: o.Campaign, Space: campaign.space.Name, Control: o.Control, ControlSpace: control.space.Name}
 		}
 		arms, n.Control = append(arms, control), &control.Campaign
 	}
+	// Collect the parts that the API has ready.
 	status, err := client.Status(ctx)
 	if err != nil {
 		return nil, err
 	}
 	n.Version = status.Version
-	if err := n.addLatestRound(ctx, client, a); err != nil {
+	if err := n.addLatestRound(ctx, client, campaign); err != nil {
 		return nil, err
 	}
 	if n.Forecast, err = client.Forecast(ctx, o.Campaign, api.Ahead{}); err != nil {
@@ -191,7 +192,7 @@ func Gather(ctx context.Context, client *api.Client, o Options) (*Numbers, error
 	if n.Gaps, err = client.Gaps(ctx, o.Campaign); failsReport(err) {
 		return nil, err
 	}
-	if n.Drift, err = client.Drift(ctx, a.space.Name, api.DriftOptions{Version: a.space.Version}); failsReport(err) {
+	if n.Drift, err = client.Drift(ctx, campaign.space.Name, api.DriftOptions{Version: campaign.space.Version}); failsReport(err) {
 		return nil, err
 	}
 	for _, name := range []string{o.Campaign, loop.EvaluationSet(o.Campaign)} {
@@ -202,14 +203,16 @@ func Gather(ctx context.Context, client *api.Client, o Options) (*Numbers, error
 			return nil, err
 		}
 	}
-	q := &queries{client: client, runSQL: client.OwnSQL, arm: a}
+	// Compute the other parts by SQL. The basis names the evaluation set, which decides the slices to chart; the curves,
+	// pass rates, coverage and thumbnails are then about those slices.
+	q := &queries{client: client, runSQL: client.OwnSQL, arm: campaign}
 	if n.Budget, err = q.budget(ctx); err != nil {
 		return nil, err
 	}
 	if n.Basis, err = chooseBasis(ctx, client.OwnSQL, arms, o.Exam); err != nil {
 		return nil, err
 	}
-	if err := n.chooseSlices(ctx, client, a, n.Exam); err != nil {
+	if err := n.chooseSlices(ctx, client, campaign, n.Exam); err != nil {
 		return nil, err
 	}
 	if err := n.addCurves(ctx, client.OwnSQL, arms, n.Accuracy); err != nil {
@@ -227,7 +230,8 @@ func Gather(ctx context.Context, client *api.Client, o Options) (*Numbers, error
 	if n.Held, err = q.holds(ctx); err != nil {
 		return nil, err
 	}
-	price := a.config.Price
+	// A price in the options replaces the campaign's, also in the total.
+	price := campaign.config.Price
 	if o.Price > 0 {
 		price = loop.Price{GPUHour: o.Price}
 	}
@@ -239,8 +243,8 @@ func Gather(ctx context.Context, client *api.Client, o Options) (*Numbers, error
 			n.Cost.UsageMoney += *u.Money
 		}
 	}
-	if n.Total = a.Cost; n.Total != nil && o.Price > 0 {
-		n.Total = &api.Cost{GPUSeconds: a.Spent, Money: new(price.Of(1000*a.Spent) + n.Cost.UsageMoney)}
+	if n.Total = campaign.Cost; n.Total != nil && o.Price > 0 {
+		n.Total = &api.Cost{GPUSeconds: campaign.Spent, Money: new(price.Of(1000*campaign.Spent) + n.Cost.UsageMoney)}
 	}
 	if n.Coverage, err = q.coverage(ctx, n); err != nil {
 		return nil, err
@@ -275,7 +279,8 @@ func (n *Numbers) addLatestRound(ctx context.Context, client *api.Client, a *arm
 	return nil
 }
 
-// chooseSlices picks the slices to chart. The forecast lists the boosted ones.
+// chooseSlices picks the slices to chart: those that the evaluation set pins, if another campaign generated it, and the
+// boosted ones, which the forecast lists.
 func (n *Numbers) chooseSlices(ctx context.Context, client *api.Client, a *arm, evalSet string) (err error) {
 	var first api.Round
 	if evalCampaign := loop.EvaluatedCampaign(evalSet); evalCampaign != "" && evalCampaign != a.Name {

@@ -140,6 +140,7 @@ func (p *page) addTiles(control string) {
 		note = "of " + humanize.Thousands(n.Campaign.Requested) + " requested"
 	}
 	p.Headline = humanize.Optional("%s. ", n.Verdict)
+	// The overall accuracy, or the reason why there is none.
 	key := KeyFigures(curvesOf(n.Accuracy))
 	if overall := key.Overall; overall != nil {
 		clause, tileNote := describeChange(overall.Campaign)
@@ -158,6 +159,7 @@ func (p *page) addTiles(control string) {
 	} else {
 		p.Headline += "No model version has been evaluated yet."
 	}
+	// The worst slice, beside the control's worst.
 	if worst := key.Worst; worst != nil {
 		clause, tileNote := describeChange(worst.Campaign)
 		if len(trend(worst.Campaign)) == 1 {
@@ -176,6 +178,7 @@ func (p *page) addTiles(control string) {
 		p.Headline += sentence + "."
 		add(humanize.Percent(worst.Now.Accuracy), "worst slice now", tileNote)
 	}
+	// The samples, and their cost or else their generation time.
 	add(humanize.Thousands(n.Campaign.Committed), "training samples", note)
 	if total := n.Total; total != nil && total.Money != nil {
 		add(total.Text(), "cost", humanize.Seconds(total.GPUSeconds)+" of generator time")
@@ -197,7 +200,8 @@ func describeChange(points []AccuracyPoint) (predicate, note string) {
 	return "went " + note + " to " + humanize.Percent(newest.Accuracy), note
 }
 
-// HeatClass returns the CSS class of a heat map cell, by how under- or over-represented it is relative to the target.
+// HeatClass returns the CSS class of a heat map cell, by how under- or over-represented it is relative to the target:
+// from l3 (far too few samples) through m0 (about right) to h3 (far too many).
 func HeatClass(c CoverageCell) string {
 	switch {
 	case c.Target == 0 && c.Samples == 0:

@@ -95,8 +95,11 @@ ORDER BY held_at, worker LIMIT %[4]d`, q.arm.table("samples"), q.arm.table("verd
 	}), nil
 }
 
-// gates queries the pass rates by gate, by worker and by slice.
+// gates queries the pass rates by gate, by worker and by slice. The table samples has the attempts that passed, and the
+// table verdicts those that were rejected.
 func (q *queries) gates(ctx context.Context, n *Numbers, boosts []SliceAccuracy) error {
+	// Each row is a kind, a name and a count. The kind is the table for a count by worker, and "TABLE in" for a count by
+	// slice, whose name is its index in boosts.
 	var subqueries []string
 	addCount := func(kind, name, table, condition string) {
 		subqueries = append(subqueries, fmt.Sprintf("SELECT %s, %s::VARCHAR, count(*) FROM %s WHERE campaign = %s AND %s GROUP BY ALL",
@@ -142,6 +145,7 @@ func passRate(name string, passed, rejected int64) PassRate {
 
 // byGate queries the pass rate of each gate in a slice, including the gates that rejected nothing.
 func (q *queries) byGate(ctx context.Context, slice loop.Slice) ([]PassRate, error) {
+	// The rows count the rejections by gate. The row without a gate counts the samples that passed.
 	table, err := q.query(ctx, `SELECT gate::VARCHAR, count(*), arg_max(reason, judged_at) FROM %[1]s WHERE campaign = %[3]s AND %[4]s GROUP BY ALL
 UNION ALL SELECT NULL, count(*), NULL FROM %[2]s WHERE campaign = %[3]s AND %[4]s
 ORDER BY 2 DESC, 1`, q.arm.table("verdicts"), q.arm.table("samples"), api.SQLText(q.arm.Name), api.InSlice(q.arm.space, slice))
