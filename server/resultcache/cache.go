@@ -34,7 +34,7 @@ var errTimeout = api.NewProblem(http.StatusServiceUnavailable, "the result was n
 
 // Revision is the state that a result is computed from.
 type Revision struct {
-	// Inputs summarises the part of the state that the result depends on.
+	// Inputs summarises the part of the state that the result depends on. Sequence is the state's log position.
 	Inputs   string
 	Sequence uint64
 	slowly   bool
@@ -73,9 +73,9 @@ type Cache struct {
 
 // Get returns the result for a key. The result reflects at least the sequence atLeast, which must not exceed that of
 // revision. compute must read the state that revision describes; it runs at most once at a time per key.
-func Get[T any](ctx context.Context, r *Cache, key string, revision Revision, atLeast uint64, compute func(context.Context) (T, error)) (out T, _ error) {
+func Get[T any](ctx context.Context, cache *Cache, key string, revision Revision, atLeast uint64, compute func(context.Context) (T, error)) (out T, _ error) {
 	for {
-		c, err := r.choose(ctx, key, revision, atLeast, func(ctx context.Context) (any, error) { return compute(ctx) })
+		c, err := cache.choose(ctx, key, revision, atLeast, func(ctx context.Context) (any, error) { return compute(ctx) })
 		if err != nil {
 			return out, err
 		}
@@ -84,6 +84,7 @@ func Get[T any](ctx context.Context, r *Cache, key string, revision Revision, at
 		case <-ctx.Done():
 			return out, fmt.Errorf("the result is still being computed: %w", loop.ErrUnavailable)
 		}
+		// A computation that was already under way may be too old for this caller. The next turn starts a newer one.
 		if c.Sequence >= atLeast || c.err != nil {
 			out, _ = c.value.(T)
 			return out, c.err
@@ -96,9 +97,12 @@ func (r *Cache) choose(ctx context.Context, key string, revision Revision, atLea
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	s := r.slot(key)
+	// Decide whether the cached result may be served, and whether to compute its successor. Both may hold: the caller then
+	// gets the old result without waiting.
 	usable, refreshDue := false, true
 	if cached := s.latest; cached != nil && cached.Sequence >= atLeast {
 		age := time.Since(s.finishedAt)
+		// A result counts as changed if its inputs differ, if it is an error, or if it is old and the state has moved on.
 		changed := cached.Inputs != revision.Inputs || cached.err != nil || cached.Sequence != revision.Sequence && age >= recheckAfter
 		if !changed {
 			s.validAt = time.Now()
@@ -153,6 +157,7 @@ func unauthenticated(err error) bool {
 	return ok && problem.Status == http.StatusUnauthorized
 }
 
+// run performs a computation, and makes it the slot's latest result unless its error is transient or the caller's own.
 func (r *Cache) run(ctx context.Context, s *slot, c *computation, compute func(context.Context) (any, error)) {
 	ctx, cancel := context.WithTimeout(ctx, computeTimeout)
 	defer cancel()
