@@ -35,6 +35,7 @@ func roundForDisplay(n json.Number) string {
 	case strings.Contains(text, "e"):
 		return strconv.FormatFloat(x, 'g', 6, 64)
 	}
+	// Add a decimal for each zero that follows the point.
 	decimals := 6
 	for size := math.Abs(x); size > 0 && size < 0.1; size *= 10 {
 		decimals++
