@@ -70,6 +70,7 @@ func (c *Config) validate() error {
 	}
 	for i, g := range c.Groups {
 		switch {
+		// A valid role is operator, or one that tuner includes, except the role of anonymous callers.
 		case g.Group == "" || g.Role != api.RoleOperator && (g.Role == api.RoleAnyone || !api.RoleTuner.Includes(g.Role)):
 			return fmt.Errorf("groups[%d] needs a group, and the role viewer, reviewer, trainer, tuner or operator", i)
 		case g.Role == api.RoleOperator && len(g.Owners) > 0:

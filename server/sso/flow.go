@@ -40,43 +40,49 @@ func (c *Config) Step(ctx context.Context, in api.SignOn) (next api.SignOnStep, 
 	if err != nil {
 		return next, nil, c.providerError(err)
 	}
-	o := oauth2.Config{ClientID: c.ClientID, ClientSecret: c.secret, Endpoint: provider.Endpoint(), Scopes: append([]string{oidc.ScopeOpenID, "email", "profile"}, c.Scopes...)}
-	// Detecting the style would send every poll twice.
-	if o.Endpoint.AuthStyle = oauth2.AuthStyleInHeader; c.secret == "" {
-		o.Endpoint.AuthStyle = oauth2.AuthStyleInParams
+	config := oauth2.Config{ClientID: c.ClientID, ClientSecret: c.secret, Endpoint: provider.Endpoint(), Scopes: append([]string{oidc.ScopeOpenID, "email", "profile"}, c.Scopes...)}
+	// Say how the client authenticates. The library would otherwise try both styles, and so send every poll twice.
+	if config.Endpoint.AuthStyle = oauth2.AuthStyleInHeader; c.secret == "" {
+		config.Endpoint.AuthStyle = oauth2.AuthStyleInParams
 	}
 	browser := in.Host != ""
 	if browser { // the flow's cookie returns only to the host that set it
-		o.RedirectURL = c.RedirectURLs[max(0, slices.IndexFunc(c.RedirectURLs, func(u string) bool { return strings.Contains(u, "://"+in.Host+"/") }))]
+		config.RedirectURL = c.RedirectURLs[max(0, slices.IndexFunc(c.RedirectURLs, func(u string) bool { return strings.Contains(u, "://"+in.Host+"/") }))]
 	}
-	// A flow is the PKCE verifier, from which state and nonce are derived, and then the device code if it has one.
+	// in.Flow is empty in the first step. Later it is the PKCE verifier, from which state and nonce are derived, followed in
+	// the device flow by a space and the device code.
 	verifier, deviceCode, _ := strings.Cut(cmp.Or(in.Flow, oauth2.GenerateVerifier()), " ")
 	state, nonce, exchangeOptions := hash("state", verifier), hash("nonce", verifier), []oauth2.AuthCodeOption{oauth2.VerifierOption(verifier)}
 	switch {
 	case in.Flow == "" && browser:
-		return api.SignOnStep{Flow: verifier, URL: o.AuthCodeURL(state, oidc.Nonce(nonce), oauth2.S256ChallengeOption(verifier))}, nil, nil
-	case !browser && o.Endpoint.DeviceAuthURL == "":
+		// Begin the browser's flow: send it to the provider.
+		return api.SignOnStep{Flow: verifier, URL: config.AuthCodeURL(state, oidc.Nonce(nonce), oauth2.S256ChallengeOption(verifier))}, nil, nil
+	case !browser && config.Endpoint.DeviceAuthURL == "":
 		return next, nil, unauthorised("the identity provider does not offer the device flow; ask an operator for a token")
 	case in.Flow == "":
-		d, err := o.DeviceAuth(ctx, oauth2.S256ChallengeOption(verifier), oauth2.SetAuthURLParam("client_secret", c.secret)) // an empty parameter counts as omitted
+		// Begin the device flow: get a code for the user to confirm at the provider.
+		d, err := config.DeviceAuth(ctx, oauth2.S256ChallengeOption(verifier), oauth2.SetAuthURLParam("client_secret", c.secret)) // an empty parameter counts as omitted
 		if err != nil {
 			return next, nil, c.providerError(err)
 		}
 		return api.SignOnStep{Flow: verifier + " " + d.DeviceCode, URL: cmp.Or(d.VerificationURIComplete, d.VerificationURI), UserCode: d.UserCode, Interval: cmp.Or(d.Interval, 5)}, nil, nil
 	case !browser:
-		// This is one poll. The library's own loop would tie the flow to this node and request.
+		// Continue the device flow with a single poll. The library's own loop would tie the flow to this node and request.
 		exchangeOptions = append(exchangeOptions, oauth2.SetAuthURLParam("grant_type", "urn:ietf:params:oauth:grant-type:device_code"), oauth2.SetAuthURLParam("device_code", deviceCode))
 	case in.State != state:
+		// This case and the next check a browser that has returned from the provider.
 		return next, nil, unauthorised("the provider's response belongs to another sign-in; sign in again")
 	case in.Error != "":
 		return next, nil, unauthorised("the identity provider refused the sign-in: %.100q", in.Error)
 	}
-	tokens, err := o.Exchange(ctx, in.Code, exchangeOptions...)
+	// Redeem the code. In the device flow, the user may not have confirmed yet; the caller then polls again.
+	tokens, err := config.Exchange(ctx, in.Code, exchangeOptions...)
 	if r, ok := errors.AsType[*oauth2.RetrieveError](err); ok && (r.ErrorCode == "authorization_pending" || r.ErrorCode == "slow_down") {
 		return api.SignOnStep{SlowDown: r.ErrorCode == "slow_down"}, nil, nil
 	} else if err != nil {
 		return next, nil, c.providerError(err)
 	}
+	// Verify the ID token, and read the person from it.
 	rawIDToken, _ := tokens.Extra("id_token").(string)
 	id, err := provider.Verifier(&oidc.Config{ClientID: c.ClientID}).Verify(ctx, rawIDToken)
 	if err == nil && (id.Subject == "" || browser && id.Nonce != nonce) {
