@@ -91,6 +91,7 @@ func (f *campaignFrame) accuracy(ctx context.Context) (a accuracyCharts, _ error
 	if err != nil {
 		return a, err
 	}
+	// Offer the controls and the evaluation sets (exams) to choose from.
 	var choices []choice
 	if len(curves.Controls) > 0 {
 		choices = append(choices, newChoice("control", "Control", cmp.Or(curves.Control, api.None), curves.Controls, option{Value: api.None, Text: "none"}))
@@ -102,6 +103,7 @@ func (f *campaignFrame) accuracy(ctx context.Context) (a accuracyCharts, _ error
 	if len(curves.Compared) == 2 {
 		a.VerdictURL = modelURL(curves.Compared[0], url.Values{"set": {cmp.Or(curves.Exam, loop.NoEvalSet)}, "vs": curves.Compared[1:]})
 	}
+	// Chart the curves, and tabulate the main one, newest first. If the URL names a slice, only the last curve is shown.
 	shown := curves.Slices
 	if len(o.Where) > 0 {
 		shown = shown[len(shown)-1:]
@@ -112,19 +114,22 @@ func (f *campaignFrame) accuracy(ctx context.Context) (a accuracyCharts, _ error
 	for _, p := range slices.Backward(shown[0].Campaign[max(0, len(shown[0].Campaign)-maxCurveRows):]) {
 		a.Rows = append(a.Rows, accuracyRow{&p, report.Counterpart(shown[0].Control, &p)})
 	}
+	// Compare real with synthetic examples in each slice that has outcomes on real ones.
 	for i := range curves.Slices {
 		if s := &curves.Slices[i]; s.Real != nil {
 			a.Origins = append(a.Origins, originComparison{s, f.SliceURL(s.Slice), modelURL(curves.Model, url.Values{"where": api.Where(s.Slice), "result": {"wrong"}}), compareOrigins(s.Real, s.Synthetic)})
 		}
 	}
 	if len(a.Origins) > maxOrigins { // keep the whole space, and then the slices with a clear difference
+		// In descending order, the tones are warn, info, and "" for no difference.
 		slices.SortStableFunc(a.Origins[1:], func(x, y originComparison) int { return strings.Compare(y.Verdict.Tone, x.Verdict.Tone) })
 		a.Origins = a.Origins[:maxOrigins]
 	}
 	return a, nil
 }
 
-// draw draws the first curve as the main one, and the others.
+// draw draws the first curve as the main chart, the worst slice beside it, and further slices as small charts. Only the
+// main chart's axis is zoomed.
 func (a *accuracyCharts) draw(f *campaignFrame, curves []api.SliceCurves) (err error) {
 	a.Key = report.KeyFigures(curves)
 	size := chartSize{640, 210, maxCurvePoints}

@@ -21,7 +21,7 @@ type campaignView struct {
 	Accuracy   deferred[accuracyCharts]
 	Mixture    *mixture
 	Tilt       *tilt
-	// Filters has the choices of each panel, once its defaults are known.
+	// Filters has the choices of each panel that has loaded. The API's response says which values are the defaults.
 	Filters map[string]filters
 }
 

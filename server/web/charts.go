@@ -39,10 +39,11 @@ func newThroughput(rates *api.Rates) throughput {
 	steps := len(rates.Rejected)
 	bars, step := max(steps, minBars), time.Duration(rates.Step)*time.Second
 	start, _ := time.Parse(time.RFC3339, rates.Start) // without samples there is no chart
-	t := throughput{By: rates.By, Width: 10 * bars, Span: time.Duration(bars) * step, End: start.Add(time.Duration(steps) * step)}
+	chart := throughput{By: rates.By, Width: 10 * bars, Span: time.Duration(bars) * step, End: start.Add(time.Duration(steps) * step)}
 	if steps == 0 {
-		return t
+		return chart
 	}
+	// Scale the chart to the highest stack. The rejected samples are the last series.
 	all := append(slices.Clone(rates.Series), api.RateSeries{Level: "rejected", Samples: rates.Rejected})
 	totals := make([]int64, steps)
 	for _, s := range all {
@@ -50,9 +51,11 @@ func newThroughput(rates *api.Rates) throughput {
 			totals[i] += n
 		}
 	}
-	t.Top = roundUp(float64(slices.Max(totals)) / step.Seconds())
+	chart.Top = roundUp(float64(slices.Max(totals)) / step.Seconds())
+	// Draw each series as one path of vertical strokes, with the newest at the right edge. totals is now the height that the
+	// earlier series have reached in each step.
 	clear(totals)
-	y := func(n int64) int { return 1000 - int(math.Round(1000*float64(n)/step.Seconds()/t.Top)) }
+	y := func(n int64) int { return 1000 - int(math.Round(1000*float64(n)/step.Seconds()/chart.Top)) }
 	for seriesIndex, s := range all {
 		var path strings.Builder
 		plotted := series{Name: s.Level, Class: fmt.Sprintf("series%d", min(seriesIndex, seriesColours))}
@@ -66,11 +69,11 @@ func newThroughput(rates *api.Rates) throughput {
 		if plotted.Path = path.String(); seriesIndex == len(rates.Series) {
 			plotted.Class = "rejected"
 		} else {
-			t.Mean += plotted.Mean
+			chart.Mean += plotted.Mean
 		}
-		t.Series = append(t.Series, plotted)
+		chart.Series = append(chart.Series, plotted)
 	}
-	return t
+	return chart
 }
 
 // roundUp returns the smallest round number that is at least x. Half of that number is round too.

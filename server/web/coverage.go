@@ -17,9 +17,10 @@ import (
 type coverageMap struct {
 	api.Coverage
 	Grid [][]coverageCell
-	// Short is the sum over all cells.
+	// Short counts the abandoned samples of all cells.
 	Short int64
-	// Find is the text by which levels are selected, and Found whether any has it. Its form repeats Kept.
+	// Find is the search text for levels, and Found is true if a level contains it. Kept has the other query parameters,
+	// which the search form passes on.
 	Find  string
 	Found bool
 	Kept  url.Values
@@ -33,22 +34,23 @@ type coverageCell struct {
 }
 
 // coverage loads the map that the request's URL selects.
-func (f *campaignFrame) coverage(ctx context.Context) (m coverageMap, err error) {
+func (f *campaignFrame) coverage(ctx context.Context) (view coverageMap, err error) {
 	o := api.CoverageOptions{Rows: f.r.query("rows"), Columns: f.r.query("columns"), Find: f.r.query("find")}
 	if o.Page, err = f.r.intParameter("levels"); err != nil {
-		return m, err
+		return view, err
 	}
 	c, err := f.r.API.Coverage(ctx, f.Name, o)
-	m = coverageMap{Coverage: c, Grid: make([][]coverageCell, len(c.Cells)), Find: o.Find, Kept: f.r.URL.Query()}
-	m.Kept.Del("find")
-	m.Kept.Del("levels")
-	m.Found = strings.Contains(strings.ToLower(strings.Join(slices.Concat(c.RowLevels, c.ColumnLevels), "\n")), strings.ToLower(o.Find))
+	view = coverageMap{Coverage: c, Grid: make([][]coverageCell, len(c.Cells)), Find: o.Find, Kept: f.r.URL.Query()}
+	view.Kept.Del("find")
+	view.Kept.Del("levels")
+	view.Found = strings.Contains(strings.ToLower(strings.Join(slices.Concat(c.RowLevels, c.ColumnLevels), "\n")), strings.ToLower(o.Find))
 	if o.Page > 0 {
-		m.Previous = f.r.with("levels", strconv.Itoa(min(o.Page, c.Pages)-1)) + "#coverage"
+		view.Previous = f.r.with("levels", strconv.Itoa(min(o.Page, c.Pages)-1)) + "#coverage"
 	}
 	if o.Page+1 < c.Pages {
-		m.Next = f.r.with("levels", strconv.Itoa(o.Page+1)) + "#coverage"
+		view.Next = f.r.with("levels", strconv.Itoa(o.Page+1)) + "#coverage"
 	}
+	// Link each cell to its slice. "(other)" and an absent factor are not levels that a slice can name.
 	for i, cells := range c.Cells {
 		for j, covered := range cells {
 			slice := map[string]string{}
@@ -57,11 +59,11 @@ func (f *campaignFrame) coverage(ctx context.Context) (m coverageMap, err error)
 					slice[factor] = level
 				}
 			}
-			m.Grid[i] = append(m.Grid[i], coverageCell{covered, cellClass(covered, float64(f.Committed), float64(f.Requested)), f.SliceURL(slice)})
-			m.Short += covered.Short
+			view.Grid[i] = append(view.Grid[i], coverageCell{covered, cellClass(covered, float64(f.Committed), float64(f.Requested)), f.SliceURL(slice)})
+			view.Short += covered.Short
 		}
 	}
-	return m, err
+	return view, err
 }
 
 // cellClass returns the CSS class of a cell, given the campaign's committed and requested training samples. Only

@@ -50,8 +50,10 @@ func loadDataset(r *request) (page, error) {
 	return page{Title: name, JSON: sqlRoute(v.Examples.Query), Command: command("dataset", "show", name), Data: v}, nil
 }
 
+// load loads a page of the version's samples, and the models that were evaluated on it. name is NAME@VERSION.
 func (v *datasetView) load(r *request, name string) error {
 	ctx := r.Context()
+	// Only the manifest's header is needed here, which names the space.
 	header, err := cached(ctx, r, immutable, []any{name, v.Sequence}, func(ctx context.Context) (api.RowsHeader, error) {
 		header, rows, err := r.API.Rows(ctx, v.Name, v.Version, 0)
 		if err == nil {
@@ -69,6 +71,7 @@ func (v *datasetView) load(r *request, name string) error {
 	if err != nil {
 		return err
 	}
+	// List the samples by SQL if a condition can select them, and otherwise from the manifest, without filters.
 	l, where := &comparison.Listing{Sort: r.query("sort"), Offset: r.offset(), Limit: galleryPage}, v.condition()
 	v.Examples, err = r.examples(ctx, s.Space, l, []any{name, v.Sequence}, func(ctx context.Context) (comparison.Page, error) {
 		if where == "" {
@@ -97,8 +100,10 @@ func (v *datasetView) load(r *request, name string) error {
 func (v *datasetView) condition() string {
 	switch {
 	case v.Origin != "":
+		// An imported version is stored like a round of a campaign that has the dataset's name.
 		return fmt.Sprintf("campaign = %s AND round = %d", api.SQLText(v.Name), v.Version)
 	case v.Mixture == nil && (v.Name == v.Campaign || v.Name == loop.EvaluationSet(v.Campaign)):
+		// A campaign's own training or evaluation set has the samples of its rounds that were committed before it was published.
 		return fmt.Sprintf("campaign = %s AND split = %s AND _sequence <= %d AND round IN (SELECT round FROM main.contents WHERE dataset = %s AND version = %d)",
 			api.SQLText(v.Campaign), api.SQLText(v.Split), v.Sequence, api.SQLText(v.Name), v.Version)
 	}
@@ -107,6 +112,7 @@ func (v *datasetView) condition() string {
 
 // rows lists a page of the manifest.
 func (v *datasetView) rows(ctx context.Context, r *request, s *comparison.Source, l *comparison.Listing) (comparison.Page, error) {
+	// prefixes are the first 64 bits of the digests, as in the column _digest. The 0 keeps IN (...) valid without any.
 	space, prefixes, out := s.Space, []string{"0"}, comparison.Page{Counts: map[string]int{"": int(v.Samples)}}
 	if len(l.Slice) > 0 || l.Sort != "" {
 		return out, &loop.Error{Field: "where", Problem: "a subset or a mixture cannot be filtered or sorted", Remedy: "open one of its sources"}
@@ -129,6 +135,7 @@ func (v *datasetView) rows(ctx context.Context, r *request, s *comparison.Source
 			break
 		}
 	}
+	// A manifest still lists samples that were removed later. Mark those that the table no longer has.
 	stored, err := s.Query(ctx, fmt.Sprintf("SELECT DISTINCT digest FROM %s.samples WHERE _digest IN (%s)", api.SQLName(s.Schema), strings.Join(prefixes, ", ")), s.Sequence)
 	for i := range out.Examples {
 		if e := &out.Examples[i]; !slices.ContainsFunc(stored.Rows, func(row []any) bool { return row[0] == e.Digest }) {

@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	// maxRulings is the number of past proposals that are shown.
+	// maxRulings is the number of past proposals that are shown. A ruling is a user's decision on a proposal.
 	maxRulings = 10
 	// maxRowForms is the number of a table's rows that get forms, which are most of a page's bytes.
 	maxRowForms = 10
@@ -83,6 +83,7 @@ func loadDecisions(r *request, f *campaignFrame) (_ page, err error) {
 
 // proposal loads the preview of the next round. Its forms carry the digest of what it shows.
 func (f *campaignFrame) proposal(ctx context.Context) (proposal, error) {
+	// A dry run is outdated by any change of the state, but a waiting proposal is identified by its serial number.
 	revision, serial := revisionAt(f.Sequence), 0
 	if f.Proposed() { // a proposal depends on nothing else in the state, apart from the estimate of its cost
 		revision, serial = resultcache.Revision{Sequence: f.Sequence}, f.Proposal.Serial
@@ -97,37 +98,39 @@ func (f *campaignFrame) proposal(ctx context.Context) (proposal, error) {
 	if err != nil {
 		return proposal{}, err
 	}
-	p := proposal{Preview: preview, Omitted: max(0, len(preview.Slices)-maxParts), Remarks: remarks(preview.Decision)}
+	// List the slices whose share changes, each with its reason and its forms.
+	view := proposal{Preview: preview, Omitted: max(0, len(preview.Slices)-maxParts), Remarks: remarks(preview.Decision)}
 	canDecide, parts := f.CanTune && f.Proposed() && preview.Void == "", f.parts(preview.Decision)
 	for _, change := range first(preview.Slices, maxParts) {
 		row := shareChange{ShareChange: change, URL: f.SliceURL(change.Slice), Why: "No longer boosted."}
-		if i := slices.IndexFunc(parts, func(p mixturePart) bool {
-			return p.Name == change.Name || len(p.Slice) > 0 && maps.Equal(p.Slice, change.Slice)
+		if i := slices.IndexFunc(parts, func(view mixturePart) bool {
+			return view.Name == change.Name || len(view.Slice) > 0 && maps.Equal(view.Slice, change.Slice)
 		}); i >= 0 {
 			row.Why = parts[i].Why
 		} else if change.To > 0 {
 			row.Why = ""
 		}
-		if canDecide && len(change.Slice) > 0 && len(p.Changes) <= maxRowForms {
-			row.Actions = []form{f.amendmentForm(&preview, strconv.Itoa(len(p.Changes)), "Set share", change.Slice), f.amendmentForm(&preview, strconv.Itoa(len(p.Changes)), "Ban", change.Slice)}
+		if canDecide && len(change.Slice) > 0 && len(view.Changes) <= maxRowForms {
+			row.Actions = []form{f.amendmentForm(&preview, strconv.Itoa(len(view.Changes)), "Set share", change.Slice), f.amendmentForm(&preview, strconv.Itoa(len(view.Changes)), "Ban", change.Slice)}
 		}
-		p.Changes = append(p.Changes, row)
+		view.Changes = append(view.Changes, row)
 	}
+	// List the levels that shift most. The first round has no predecessor to compare with.
 	for _, factor := range preview.Factors {
 		for _, l := range factor.Levels {
 			if preview.Round > 1 {
-				p.Shifts = append(p.Shifts, f.levelShift(factor.Factor, l.Level, l.From, l.To))
+				view.Shifts = append(view.Shifts, f.levelShift(factor.Factor, l.Level, l.From, l.To))
 			}
 		}
 	}
-	if p.Shifts = largestShifts(p.Shifts); canDecide {
+	if view.Shifts = largestShifts(view.Shifts); canDecide {
 		reject, approve := f.rulingForm(&preview, "reject", "Reject"), f.rulingForm(&preview, "approve", "Approve")
 		reject.Tone, reject.Reason, reject.Fields = "danger", false, []field{requiredReason}
 		reject.Text = "The campaign then waits for new evidence, another policy, or a request for a new proposal."
 		approve.Tone, approve.Text = "primary", "It opens exactly as shown, with "+plural(float64(preview.Price.Training), "training sample")+"."
-		p.Actions = []form{f.amendmentForm(&preview, "new", "Amend", nil), reject, approve}
+		view.Actions = []form{f.amendmentForm(&preview, "new", "Amend", nil), reject, approve}
 	}
-	return p, nil
+	return view, nil
 }
 
 // rulingForm returns a form that acts on a proposal only if it is still the one that was previewed.
@@ -140,14 +143,14 @@ func (f *campaignFrame) rulingForm(p *api.Preview, verb, label string) form {
 // amendmentForm returns a form that sets the share of a slice in a proposal, or with the label Ban excludes it. Without
 // a slice, the form has a field for one.
 func (f *campaignFrame) amendmentForm(p *api.Preview, id, label string, slice map[string]string) form {
-	a := f.rulingForm(p, "amend", label)
-	a.ID, a.Reason, a.Fields = "amend-"+id, false, []field{shareField, requiredReason}
-	a.Title, a.Text = fmt.Sprintf("Set the share of a slice in round %d", p.Round), "This applies to one round, and makes a new proposal that needs approval."
+	amendment := f.rulingForm(p, "amend", label)
+	amendment.ID, amendment.Reason, amendment.Fields = "amend-"+id, false, []field{shareField, requiredReason}
+	amendment.Title, amendment.Text = fmt.Sprintf("Set the share of a slice in round %d", p.Round), "This applies to one round, and makes a new proposal that needs approval."
 	if label == "Ban" {
-		a.ID, a.Title, a.Fields = "exclude-"+id, fmt.Sprintf("Ban a slice from round %d", p.Round), a.Fields[1:]
-		a.Hidden["ban"], a.Command = "true", a.Command+" --ban"
+		amendment.ID, amendment.Title, amendment.Fields = "exclude-"+id, fmt.Sprintf("Ban a slice from round %d", p.Round), amendment.Fields[1:]
+		amendment.Hidden["ban"], amendment.Command = "true", amendment.Command+" --ban"
 	}
-	return onSlice(a, slice)
+	return onSlice(amendment, slice)
 }
 
 // The fields that several forms have.

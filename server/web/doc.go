@@ -9,6 +9,9 @@
 // The UI has no privileges, and only caches. It calls the public API with the visitor's credentials, so roles apply as they
 // do to any client. A follower renders pages itself and relays the API calls, so an open page outlives a leader.
 //
+// A visitor is the user of a browser. A page's first paint is its initial rendering, as opposed to a live update. An
+// audience is a set of visitors to whom the API shows the same data, and who can therefore share cached results.
+//
 // # Views
 //
 // A [view] is a URL pattern, a function that loads a [page], and a file in templates/ that defines "main". The

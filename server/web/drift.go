@@ -41,6 +41,7 @@ func (f *campaignFrame) drift(ctx context.Context) (drift, error) {
 	}); err != nil {
 		return d, err
 	}
+	// Retargeting is offered if a pair of factors has drifted, or a factor has drifted by more than gaining new levels.
 	canRetarget := len(d.Pairs) > 0
 	for _, factor := range d.Factors {
 		if !factor.Drifted {

@@ -31,6 +31,8 @@ func loadExample(r *request) (page, error) {
 	if err != nil {
 		return page{}, err
 	}
+	// Find the latest sample with the digest. Its row has the source, the example's name, the five parts of a generated
+	// sample's name, and then the factors' values.
 	key, quoted := []any{s.Schema, s.Space.Version, digest}, api.SQLText(digest.String())
 	found, err := cachedCurrent(r.Context(), r, key, func(ctx context.Context) (api.Table, error) {
 		columns := ""
@@ -49,6 +51,7 @@ WHERE _digest = ('0x' || %[3]s[8:23])::UBIGINT AND digest = %[3]s ORDER BY _sequ
 	row := found.Rows[0]
 	source, name := fmt.Sprint(row[0]), fmt.Sprintf("r%v-%v%v-i%v-a%v", row[2:7]...)
 	v := exampleView{Source: link{Text: source, URL: campaignURL(source)}, Lineage: campaignURL(source) + "/samples/" + name}
+	// Only an imported sample has an example's name. Its source is then a dataset, and its round is the dataset's version.
 	if row[1] != nil {
 		version := fmt.Sprint(source, "@", row[2])
 		name, v.Source, v.Lineage = fmt.Sprint(row[1]), link{Text: version, URL: datasetURL(version)}, ""

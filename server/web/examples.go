@@ -86,6 +86,7 @@ func (v *examplesView) draw(ctx context.Context, r *request, space *loop.Space, 
 	if v.Gallery, err = r.tiles(ctx, digests, options); err != nil {
 		return err
 	}
+	// fileTiles has a tile for each example with files, in order. Merge them with text tiles for the others.
 	fileTiles, tiles := v.Gallery.Tiles, make([]tile, len(examples))
 	for i := range examples {
 		e, t := &examples[i], &tiles[i]
@@ -137,7 +138,8 @@ func resultBadge(e *comparison.Example, counts map[string]int) badge {
 	return badge{"wrong", "bad"}
 }
 
-// sortChoice returns the choice of orders: as stored, and both directions of each key.
+// sortChoice returns the choice of orders: as stored, and both directions of each key and of each gate's score. samples
+// is the SQL condition for the samples whose gates are offered.
 func (r *request) sortChoice(ctx context.Context, s *comparison.Source, samples, selected string, keys ...string) (choice, error) {
 	// The gates of a campaign score every sample alike, so the latest samples have all names.
 	gates, err := cached(ctx, r, resultcache.Revision{Sequence: s.Sequence}, []any{"gate scores", s.Schema, samples}, func(ctx context.Context) (api.Table, error) {

@@ -110,6 +110,7 @@ func loadWorker(r *request) (page, error) {
 	if err != nil {
 		return page{}, err
 	}
+	// Offer the actions that would change its status. Standing is "" for a healthy worker.
 	var verbs []string
 	if w.Connected != "" && w.Standing != "draining" {
 		verbs = append(verbs, "drain")

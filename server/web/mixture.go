@@ -85,6 +85,7 @@ func (f *campaignFrame) parts(d *api.Decision) (parts []mixturePart) {
 		parts[index[name]].Samples += c.Quota
 	}
 	slices.SortStableFunc(parts, func(a, b mixturePart) int {
+		// min(len, 1) is 0 for the whole space, and 1 for every slice.
 		return cmp.Or(cmp.Compare(min(len(a.Slice), 1), min(len(b.Slice), 1)), cmp.Compare(b.Share, a.Share))
 	})
 	return parts

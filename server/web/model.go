@@ -29,7 +29,8 @@ type modelView struct {
 	Examples examplesView
 	Summary  deferred[modelSummary]
 
-	r       *request
+	r *request
+	// rows has the control, if any, and then the model.
 	rows    []modelRow
 	request comparison.Request
 	// set is the one of the model's sets that is shown.
@@ -64,63 +65,67 @@ func (r *request) openModels(ctx context.Context, name, control, set string) (*m
 	if err != nil {
 		return nil, err
 	}
-	v := &modelView{r: r}
+	// Look up the control and then the model, so that the model is the one that remains in modelRow.
+	view := &modelView{r: r}
 	for _, wanted := range slices.DeleteFunc([]string{control, name}, func(n string) bool { return n == "" }) {
-		index := slices.IndexFunc(all, func(m modelRow) bool { return m.Name == wanted })
+		index := slices.IndexFunc(all, func(model modelRow) bool { return model.Name == wanted })
 		if index < 0 {
 			return nil, loop.NotFound("model", "there is no model version %q", wanted)
 		}
-		v.rows, v.modelRow = append(v.rows, all[index]), all[index]
+		view.rows, view.modelRow = append(view.rows, all[index]), all[index]
 	}
 	if control != "" {
-		v.Control = &v.rows[0]
+		view.Control = &view.rows[0]
 	}
-	evaluated, err := r.evaluated(ctx, v.rows)
+	evaluated, err := r.evaluated(ctx, view.rows)
 	if err != nil {
 		return nil, err
 	}
 	// A version may have outcomes in several spaces. The set decides which.
 	inSpaces := slices.DeleteFunc(slices.Clone(evaluated), func(e comparison.Evaluated) bool { return e.String() != name })
 	if len(inSpaces) == 0 {
-		v.Obstacle = name + " has no outcomes."
-		return v, nil
+		view.Obstacle = name + " has no outcomes."
+		return view, nil
 	}
 	var others []string
-	m := inSpaces[0]
+	model := inSpaces[0]
 	for _, e := range inSpaces {
-		if v.sets = append(v.sets, e.Sets...); slices.ContainsFunc(e.Sets, func(s string) bool { return strings.Split(s, "@")[0] == strings.Split(set, "@")[0] }) {
-			m = e
+		if view.sets = append(view.sets, e.Sets...); slices.ContainsFunc(e.Sets, func(s string) bool { return strings.Split(s, "@")[0] == strings.Split(set, "@")[0] }) {
+			model = e
 		}
 	}
-	v.Campaign, v.request = m.Campaign, comparison.Request{EvalSet: set, BySeed: control != ""}
+	// Build the comparison. Every other version with outcomes in the same space is offered as a control.
+	view.Campaign, view.request = model.Campaign, comparison.Request{EvalSet: set, BySeed: control != ""}
 	if task := r.query("task"); task != "" {
-		v.request.Task = &task
+		view.request.Task = &task
 	}
-	v.request.Sides[1] = []comparison.Model{m.Model}
+	view.request.Sides[1] = []comparison.Model{model.Model}
 	for _, e := range evaluated {
-		if e.Space == m.Space && e.String() != name {
+		if e.Space == model.Space && e.String() != name {
 			if others = append(others, e.String()); e.String() == control {
-				v.request.Sides[0] = []comparison.Model{e.Model}
+				view.request.Sides[0] = []comparison.Model{e.Model}
 			}
 		}
 	}
-	if v.request.Source, err = r.tables(ctx, m.Space); err != nil {
+	if view.request.Source, err = r.tables(ctx, model.Space); err != nil {
 		return nil, err
 	}
-	if control != "" && v.request.Sides[0] == nil {
-		v.Obstacle = "No comparison: " + control + " is not another model version with outcomes in the space " + m.Space + "."
-	} else if v.set, err = cachedForModels(ctx, r, v.rows, []any{set, r.query("task")}, v.request.Inspect); err == nil {
-		v.request.EvalSet = v.set.Name
-	} else if v.Obstacle, err = comparison.Obstacle(err); err != nil {
+	// Choose the evaluation set. If there is none, the page shows the obstacle instead of examples.
+	if control != "" && view.request.Sides[0] == nil {
+		view.Obstacle = "No comparison: " + control + " is not another model version with outcomes in the space " + model.Space + "."
+	} else if view.set, err = cachedForModels(ctx, r, view.rows, []any{set, r.query("task")}, view.request.Inspect); err == nil {
+		view.request.EvalSet = view.set.Name
+	} else if view.Obstacle, err = comparison.Obstacle(err); err != nil {
 		return nil, err
 	}
-	v.addChoices(control, others)
-	return v, nil
+	view.addChoices(control, others)
+	return view, nil
 }
 
 // addChoices adds the choices of the set, the task and the control.
 func (v *modelView) addChoices(control string, others []string) {
 	set := v.request.EvalSet
+	// If the set has only one version, select it by its full name.
 	if versions := slices.DeleteFunc(slices.Clone(v.sets), func(s string) bool { return !strings.HasPrefix(s+"@", set+"@") }); len(versions) == 1 {
 		set = versions[0]
 	}
@@ -174,6 +179,8 @@ func loadModel(r *request) (page, error) {
 // summarise measures the model, or compares it with the control, overall and for each level.
 func (v *modelView) summarise(ctx context.Context) (out modelSummary, err error) {
 	request, space, where := v.request, v.request.Space, map[string]string{}
+	// Request a slice for each level, but skip a factor whose levels would exceed maxLevels. Omitted starts as the number of
+	// all levels, and those that are shown are subtracted at the end.
 	for f := range space.Factors {
 		factor := &space.Factors[f]
 		if out.Omitted += len(factor.Levels); len(request.Slices)+len(factor.Levels) > maxLevels {
@@ -203,6 +210,7 @@ func (v *modelView) summarise(ctx context.Context) (out modelSummary, err error)
 	if slices.ContainsFunc(v.rows, func(m modelRow) bool { return !m.Sealed }) {
 		out.Notes = append(out.Notes, "A version that is not sealed may lack outcomes. If an example was posted again, all its rows count until then.")
 	}
+	// Show the most urgent levels. In an api.ImpactSlice, A is the control's failure rate and B the model's.
 	urgency := func(s api.ImpactSlice) float64 { // the failure rate; with a control, only that of a significant regression
 		if v.Control == nil || s.Differs && s.B > s.A {
 			return s.B

@@ -71,6 +71,7 @@ func cachedForModels[T any](ctx context.Context, r *request, models []modelRow, 
 	revision, atLeast := resultcache.Revision{Sequence: r.node.Sequence}, uint64(0)
 	for i := range models {
 		m := &models[i]
+		// The models' names extend the key, and their row counts, seals and sequences make up the revision.
 		if key, revision.Inputs = append(key, m.Name), revision.Inputs+fmt.Sprint(m.Rows, m.Sealed, m.Sequence, ";"); !r.Live {
 			atLeast = max(atLeast, min(m.Sequence, revision.Sequence))
 		}
@@ -112,6 +113,7 @@ func (r *request) modelResults(ctx context.Context, models []modelRow) (modelRes
 	if err != nil {
 		return out, err
 	}
+	// Find each campaign's newest sealed model. The list is walked from the oldest, so a newer one overwrites an older.
 	doneSpaces, newest := map[string]bool{}, map[string]string{}
 	for _, e := range slices.Backward(evaluated) {
 		if e.Sealed && e.Entry == 0 {
@@ -122,10 +124,12 @@ func (r *request) modelResults(ctx context.Context, models []modelRow) (modelRes
 		if !slices.Contains(names, e.String()) {
 			continue
 		}
+		// An experiment's campaigns are named EXPERIMENT.ARM, and one of the arms is named control.
 		experiment := e.Campaign[:max(0, strings.LastIndex(e.Campaign, "."))]
 		if control := newest[experiment+".control"]; control != "" && control != e.String() && newest[e.Campaign] == e.String() {
 			out.Experiments = append(out.Experiments, link{Text: e.Campaign + " against its control", URL: modelURL(e.String(), url.Values{"vs": {control}})})
 		}
+		// One query per space yields the accuracies of all the page's models.
 		if doneSpaces[e.Space] {
 			continue
 		}

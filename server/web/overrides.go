@@ -50,32 +50,32 @@ func (f *campaignFrame) policy() (*overrides, error) {
 	if err != nil {
 		return nil, err
 	}
-	o := &overrides{Definition: latest, CanEdit: r.can(api.RoleTuner) && r.owns("policy", name, latest.Owner)}
+	view := &overrides{Definition: latest, CanEdit: r.can(api.RoleTuner) && r.owns("policy", name, latest.Owner)}
 	add := func(list []loop.Override, kind badge, removeVerb string) {
-		o.Omitted += max(0, len(list)-maxRowForms)
+		view.Omitted += max(0, len(list)-maxRowForms)
 		for _, override := range first(list, maxRowForms) {
 			row := overrideRow{Override: override, Name: sliceName(override.Slice), URL: f.SliceURL(override.Slice), Kind: kind}
-			if o.CanEdit {
-				row.Remove = new(o.override(f, removeVerb, override.Slice))
+			if view.CanEdit {
+				row.Remove = new(view.override(f, removeVerb, override.Slice))
 			}
-			o.Rows = append(o.Rows, row)
+			view.Rows = append(view.Rows, row)
 		}
 	}
 	add(policy.Pins, badge{"pinned", "info"}, "unpin")
 	add(policy.Bans, badge{"banned", "warn"}, "unban")
-	if o.CanEdit {
-		o.Actions = []form{o.override(f, "pin", nil), o.override(f, "ban", nil)}
+	if view.CanEdit {
+		view.Actions = []form{view.override(f, "pin", nil), view.override(f, "ban", nil)}
 	}
 	// The latest version may be a canary, which the campaign runs beside its own.
-	if o.Behind = usedVersion < latest.Version && f.Canary == nil && !f.Ended(); !o.Behind {
-		return o, nil
+	if view.Behind = usedVersion < latest.Version && f.Canary == nil && !f.Ended(); !view.Behind {
+		return view, nil
 	}
-	o.Adopt = f.adoptionForm("policy", name, latest.Version)
+	view.Adopt = f.adoptionForm("policy", name, latest.Version)
 	diff, err := cached(r.Context(), r, immutable, []any{name, usedVersion, latest.Version}, func(ctx context.Context) (api.PolicyDiff, error) {
 		return r.API.PolicyDiff(ctx, name, usedVersion, latest.Version)
 	})
-	o.Changes = first(diff.Changes, maxParts)
-	return o, err
+	view.Changes = first(diff.Changes, maxParts)
+	return view, err
 }
 
 // override returns the form of hone policy VERB. Without a slice, the form has a field for one.

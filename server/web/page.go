@@ -113,7 +113,8 @@ func (h *Handler) serveProblem(w http.ResponseWriter, r *request, err error) {
 		h.writePage(w, status, "login", loginPage(r, problem))
 		return
 	}
-	// A live page replaces itself as soon as the view works.
+	// After a server error or a 404 the page stays live, and replaces itself as soon as the view works. Other errors, and
+	// failed forms, would not go away by waiting.
 	static := r.Method == http.MethodPost || problem.Status < 500 && problem.Status != http.StatusNotFound
 	h.writePage(w, status, "problem", &page{Title: problem.Title, Data: problem, request: r, static: static})
 }

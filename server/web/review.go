@@ -35,12 +35,14 @@ var queueNames = []link{
 	{Text: "Suspected labels", URL: api.QueueSuspectedLabel}, {Text: "Rejected", URL: api.QueueRejected},
 }
 
-// pendingReviews returns the number of samples without a verdict in all queues.
+// pendingReviews returns the number of samples without a verdict in all queues. q.Pending omits the tilt queue.
 func pendingReviews(q *api.ReviewQueue) int { return q.Pending + q.Queues[api.QueueTilt] }
 
 func loadReview(r *request, f *campaignFrame) (_ page, err error) {
 	v, filter := reviewView{campaignFrame: f}, api.ReviewFilter{Queue: r.query("queue"), After: r.query("after"), Limit: reviewPage}
 	v.Queue, err = f.queue(filter)
+	// If the URL names no queue, open the first that is not empty. The page is fetched again unless the one just read can
+	// only have samples of that queue.
 	if index := slices.IndexFunc(queueNames, func(q link) bool { return v.Queue.Queues[q.URL] > 0 }); filter.Queue == "" && index >= 0 {
 		if filter.Queue = queueNames[index].URL; v.Queue.Queues[filter.Queue] < v.Queue.Pending || filter.Queue == api.QueueTilt {
 			v.Queue, err = f.queue(filter)
@@ -54,6 +56,7 @@ func loadReview(r *request, f *campaignFrame) (_ page, err error) {
 		return page{}, err
 	}
 	f.Queued.Value = new(pendingReviews(&v.Queue))
+	// Link to the queues that have samples. In queueNames, URL is a queue's name.
 	for _, queue := range queueNames {
 		if queue.Count, queue.Current = v.Queue.Queues[queue.URL], queue.URL == filter.Queue; queue.Count > 0 || queue.Current {
 			queue.URL = r.with("queue", queue.URL, "after", "", "sample", "", "last", "")
@@ -112,7 +115,8 @@ func (v *reviewView) open(after string) error {
 	} else if after != "" {
 		v.Previous = v.sampleURL("", "")
 	}
-	// The next sample, as the values of the parameters after and sample.
+	// The next sample, as the values of the parameters after and sample. After the page's last sample, it is the first of the
+	// following page.
 	next := [2]string{item.Sample, ""}
 	if index+1 < len(items) {
 		next = [2]string{after, items[index+1].Sample}
@@ -129,6 +133,7 @@ func (v *reviewView) open(after string) error {
 		v.Sample.Display.Kept["sample"] = []string{item.Sample} // moving a slider must not open another sample
 	}
 	if v.CanReview {
+		// A verdict leads to the next sample, and names this one as last.
 		_, query, _ := strings.Cut(v.r.with("after", next[0], "sample", next[1], "last", item.Sample), "?")
 		v.addVerdicts(&item, v.URL+"/review?"+query)
 	}

@@ -111,6 +111,7 @@ func (v *samplesView) addFilters(space *loop.Space) {
 // levelFilters returns a form with a choice for each factor, and then others. Conditions that no choice offers are typed.
 func (r *request) levelFilters(space *loop.Space, others ...choice) filters {
 	var choices []choice
+	// typed starts with all the URL's conditions. Each choice takes out the one that it shows.
 	typed, optionsLeft, all := slices.Clone(r.where()), maxFilterOptions, option{Text: "all"}
 	for i := range space.Factors {
 		factor := &space.Factors[i]
@@ -132,6 +133,7 @@ func (r *request) levelFilters(space *loop.Space, others ...choice) filters {
 		choices = append(choices, c)
 	}
 	if len(choices) < len(space.Factors) {
+		// Add an empty text field for the factors that have no choice.
 		typed = append(typed, "")
 	}
 	f := r.filters("sample", append(choices, others...)...)
@@ -216,6 +218,7 @@ func (r *request) preview(ctx context.Context, digest loop.Digest, campaign stri
 // excerpt returns the beginning of a sample's conversation, or else of its longest text. Files that are not JSON take
 // precedence, because labels often are.
 func excerpt(files []api.PreviewFile) string {
+	// The file of the highest kind wins: 2 is a conversation, 1 plain text, and 0 JSON.
 	text, rank := "This sample has neither an image nor text.", -1
 	for _, file := range files {
 		candidate, kind := file.Text, 1

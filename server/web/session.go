@@ -45,10 +45,13 @@ func (h *Handler) serveSignOn(w http.ResponseWriter, httpRequest *http.Request) 
 	switch {
 	case err != nil:
 	case in.Flow == "" && in.State != "":
+		// The browser has returned from the provider without the flow's cookie.
 		err = api.NewProblem(http.StatusUnauthorized, "the sign-in has expired, or began in another browser or at another address; sign in again")
 	case in.Flow == "":
+		// The sign-in begins: remember the flow, and redirect to the provider.
 		cookie.Value = url.Values{"flow": {step.Flow}, "next": {next}}.Encode()
 	default:
+		// The provider has identified the user: start a session, delete the flow's cookie, and redirect to the next page.
 		w.Header()["Set-Cookie"], err = r.session(http.MethodPost, &api.SignIn{Code: step.Token})
 		step.URL, cookie.MaxAge = relativeRoot(httpRequest)+localURL(next)[1:], -1
 	}

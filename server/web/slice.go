@@ -120,17 +120,18 @@ func (f *campaignFrame) realFailures(ctx context.Context) (g gallery, _ error) {
 	if err != nil || curves.Model == "" {
 		return g, err
 	}
+	// sets starts with only the campaign's set. Opening the model reveals all its sets, which are then tried in turn.
 	for sets, i := []string{curves.Exam}, 0; i < min(len(sets), maxRealSets); i++ {
-		m, err := f.r.openModels(ctx, curves.Model, "", sets[i])
+		model, err := f.r.openModels(ctx, curves.Model, "", sets[i])
 		if err != nil {
 			return g, err
 		}
-		if sets = append(sets[:1], m.sets...); m.Obstacle != "" {
+		if sets = append(sets[:1], model.sets...); model.Obstacle != "" {
 			continue
 		}
-		found, err := m.examples(ctx, &comparison.Listing{Result: "wrong", Real: true, Sort: "-loss", Limit: sliceSamples})
+		found, err := model.examples(ctx, &comparison.Listing{Result: "wrong", Real: true, Sort: "-loss", Limit: sliceSamples})
 		if g = found.Gallery; err != nil || found.Counts[""] > 0 {
-			g.ID, g.Next = "-real", modelURL(m.Name, url.Values{"set": {m.set.Name}, "where": f.r.where(), "result": {"wrong"}})
+			g.ID, g.Next = "-real", modelURL(model.Name, url.Values{"set": {model.set.Name}, "where": f.r.where(), "result": {"wrong"}})
 			return g, err
 		}
 	}

@@ -64,6 +64,7 @@ func (h *Handler) serveStream(w http.ResponseWriter, r *http.Request, v *view) {
 func (h *Handler) update(httpRequest *http.Request, v *view, t *tick) event {
 	r, cancel := h.newRequest(httpRequest, t)
 	defer cancel()
+	// An update within a tick counts towards that tick's cost.
 	if r.Live = true; t != nil {
 		defer t.measure()()
 	}
@@ -77,6 +78,7 @@ func (h *Handler) update(httpRequest *http.Request, v *view, t *tick) event {
 	case t == nil:
 		content, err = r.content(v)
 	default:
+		// The first stream of an audience renders the page for all. A failed or interrupted rendering is not shared.
 		content, err = t.pages.do(r.transport.audience+r.URL.RequestURI(), func() ([]byte, bool, error) {
 			content, err := r.content(v)
 			return content, err == nil && r.Context().Err() == nil, err

@@ -12,11 +12,11 @@ import (
 // tiltExtremes is the number of rising levels that are shown, and of falling ones. Each costs a query for its examples.
 const tiltExtremes, tiltExamples, tiltClasses = 3, 5, 12
 
-// tilt is how sample scores reweight a round, for the component "tilt".
+// tilt is how a round shifts the shares of levels according to sample scores, for the component "tilt".
 type tilt struct {
 	*api.Tilt
 	Rose, Fell []*tiltedLevel
-	// Classes has the level that each class favours.
+	// Classes has the level that each class favours. A class is a stratum: a slice that is tilted separately.
 	Classes []*tiltedLevel
 }
 
