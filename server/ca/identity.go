@@ -44,7 +44,8 @@ func (i *Identity) Certificate() (*tls.Certificate, error) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	now := time.Now().Round(0) // certificates go by the wall clock
-	// The age is negative if the clock was set back. The certificate is backdated by clockSkew, so it survives a small step.
+	// The age is negative if the clock was set back. The certificate is backdated by clockSkew, so it survives a small
+	// step.
 	if age := now.Sub(i.issuedAt); i.current != nil && age > -clockSkew/2 && age < renewAfter {
 		return i.current, nil
 	}

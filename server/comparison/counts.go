@@ -137,9 +137,9 @@ func (r *Request) query(set *Set, partition string) string {
 			levels, anyLevels = levels+", "+column, anyLevels+", any_value("+column+") AS "+column
 		}
 	}
-	// Build the SQL fragments of each model. Models are numbered across both sides, the control's first. For model i, _fi is
-	// its failure rate on an object, _hasi is true if it was evaluated on the example, _mi is _fi if the example is paired,
-	// and _ni and _ki are its rows and failures in a group.
+	// Build the SQL fragments of each model. Models are numbered across both sides, the control's first. For model i, _fi
+	// is its failure rate on an object, _hasi is true if it was evaluated on the example, _mi is _fi if the example is
+	// paired, and _ni and _ki are its rows and failures in a group.
 	models, seeds := r.models(), len(r.Sides[0])
 	var rows, failed, has, paired, anyPaired, complete, counts, runs []string
 	present := lists.Tabulate(len(models), func(i int) string { return fmt.Sprintf("_has%d", i) })
@@ -160,8 +160,8 @@ func (r *Request) query(set *Set, partition string) string {
 		counts = append(counts, fmt.Sprintf("count(_m%d) AS _n%[1]d, coalesce(sum(_m%[1]d), 0) AS _k%[1]d", i))
 		runs = append(runs, fmt.Sprintf("sum(_n%d)::DOUBLE, sum(_k%[1]d)", i))
 	}
-	// Build the totals of the sides (a is the control, b the other), and their pairwise products for the variance. a[:2] is
-	// the prefix _n or _k, and i/2 is the side.
+	// Build the totals of the sides (a is the control, b the other), and their pairwise products for the variance. a[:2]
+	// is the prefix _n or _k, and i/2 is the side.
 	var means, products []string
 	totals := []string{"_na", "_ka", "_nb", "_kb"} // a group's rows and failures, as the mean over a side's models
 	for i, a := range totals {

@@ -3,7 +3,8 @@
 //
 // A side is a list of model versions, one per training run. Side 0 is the control, and side 1 is compared with it. An
 // example is paired if both sides were evaluated on it. A group is a set of examples that are not independent of each
-// other; an example that names no group is a group of its own. The target is the distribution of scenarios in deployment.
+// other; an example that names no group is a group of its own. The target is the distribution of scenarios in
+// deployment.
 //
 // # What it owns
 //

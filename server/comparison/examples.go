@@ -47,8 +47,8 @@ type Example struct {
 	Outcomes, Failures, ControlFailures int
 }
 
-// resultFilters are the keys of [Page].Counts, with their conditions. In this file's SQL, _n counts the model's outcomes
-// of an example, _k its failures, and _c the control's failures. The last two filters need a control.
+// resultFilters are the keys of [Page].Counts, with their conditions. In this file's SQL, _n counts the model's
+// outcomes of an example, _k its failures, and _c the control's failures. The last two filters need a control.
 var resultFilters = [][2]string{{"", "true"}, {"right", "_k = 0"}, {"wrong", "_k > 0"}, {"fixed", "_k = 0 AND _c > 0"}, {"broken", "_k > 0 AND _c = 0"}}
 
 // Inspect returns the best set that all models have outcomes on, whether or not they share enough examples, and

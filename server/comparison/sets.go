@@ -129,8 +129,8 @@ ORDER BY max(used) IS NOT NULL, bool_and(target) DESC, bool_and(is_real) DESC, m
 	if err != nil {
 		return nil, err
 	}
-	// The columns are: name, whether it is the joined row, Used, rows, whether the set is requested and all models have it,
-	// the models that have it, and the versions that they share.
+	// The columns are: name, whether it is the joined row, Used, rows, whether the set is requested and all models have
+	// it, the models that have it, and the versions that they share.
 	var sets []Set
 	setsByModel := make([][]string, len(models))
 	for _, row := range table.Rows {

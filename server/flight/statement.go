@@ -203,7 +203,6 @@ func (s *server) forward(ctx context.Context, from *ipc.Reader, to chan<- flight
 }
 
 // errReadOnly is the response to every write.
-
 var errReadOnly = status.Error(codes.InvalidArgument, "only queries are answered here: nothing can be written or changed by SQL")
 
 func (s *server) DoPutCommandStatementUpdate(context.Context, flightsql.StatementUpdate) (int64, error) {

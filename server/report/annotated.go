@@ -18,7 +18,7 @@ import (
 func classColour(class string) color.RGBA {
 	h := fnv.New32a()
 	_, _ = h.Write([]byte(class))
-	// The hue is in sixths of the colour wheel. A channel is full within 1 of its own hue, and fades out by a distance of 2.
+	// The hue is in sixths of the colour wheel. A channel is full within 1 of its own hue, and dimmest from 2 on.
 	hue := float64(h.Sum32()%360) / 60
 	channel := func(at float64) uint8 { // at is the channel's hue: 0 for red, 2 for green, 4 for blue
 		distance := math.Abs(math.Mod(hue-at+9, 6) - 3)
@@ -45,7 +45,8 @@ func annotated(img image.Image, name string, members []loop.Member) image.Image 
 		return img // hone generator check reports invalid annotations
 	}
 	bounds := img.Bounds()
-	if (bounds.Dx()-bounds.Dy())*(p.Width-p.Height) < 0 { // one is landscape and the other portrait: COCO labels that ignore the image's orientation
+	// If one is landscape and the other portrait, these are COCO labels that ignore the image's orientation.
+	if (bounds.Dx()-bounds.Dy())*(p.Width-p.Height) < 0 {
 		return img
 	}
 	out := image.NewRGBA(image.Rect(0, 0, bounds.Dx(), bounds.Dy()))
@@ -70,7 +71,8 @@ func annotated(img image.Image, name string, members []loop.Member) image.Image 
 }
 
 // tint blends a colour at 50% opacity over a mask. The runs number the pixels of the original image column by column,
-// and height is that image's. out is that image scaled by scale, so several pixels may fall on one, which is tinted once.
+// and height is that image's. out is that image scaled by scale, so several pixels may fall on one, which is tinted
+// once.
 func tint(out *image.RGBA, runs []annotation.Run, height int, scale float64, colour color.RGBA) {
 	colour.A = 128
 	over := image.NewUniform(color.NRGBA(colour))

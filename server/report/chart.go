@@ -21,8 +21,8 @@ type lineChart struct {
 	Segments, ControlSegments []chartSegment
 	Dots, ControlDots         []chartDot
 	YTicks, XTicks            []chartTick
-	// Start and Now are the first and the latest accuracy on the same examples, and Control is the control's counterpart of
-	// Now. Worse is true if the control's is higher.
+	// Start and Now are the first and the latest accuracy on the same examples, and Control is the control's counterpart
+	// of Now. Worse is true if the control's is higher.
 	Start, Now, Control string
 	HasControl, Worse   bool
 	// Asked is true if the evaluation set pins the slice. Linked is true if the dots are links.

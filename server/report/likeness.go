@@ -90,7 +90,8 @@ func (q *queries) gateTilt(ctx context.Context) (*GateTilt, error) {
 	if q.arm.config.TiltBy == "" || q.arm.Round == 0 {
 		return nil, nil //nolint:nilnil // the report has no such section
 	}
-	// Count the tilted rounds, and find the latest of them or, if there is none, the campaign's latest. The query yields one row.
+	// Count the tilted rounds, and find the latest of them or, if there is none, the campaign's latest. The query yields
+	// one row.
 	table, err := q.query(ctx, "SELECT count(DISTINCT round), coalesce(max(round), %d) FROM main.tilts WHERE campaign = %s", q.arm.Round, api.SQLText(q.arm.Name))
 	if err != nil {
 		return nil, err

@@ -87,7 +87,8 @@ func (s *Source) addOrigins(ctx context.Context, slices []SliceAccuracy, curves 
 	for _, r := range table {
 		rate := &api.FailureRate{Rows: r.integer(2), Rate: r.number(4) / max(1, r.number(2))}
 		rate.Lower, rate.Upper = wilson(rate.Rate, min(r.number(2), r.number(3)))
-		// The last condition, "true", wraps around to the whole space. Its rows come last, so they fill only what is still nil.
+		// The last condition, "true", wraps around to the whole space. Its rows come last, so they fill only what is still
+		// nil.
 		curve := &curves[int(r.integer(0))%len(curves)]
 		field := &curve.Synthetic
 		if r.text(1) == "real" {

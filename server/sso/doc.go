@@ -1,9 +1,9 @@
 // Package sso identifies people through an OpenID Connect provider, and maps their groups to a role and owners.
 // docs/security.md describes the configuration.
 //
-// There are two flows: the authorisation code flow for browsers, and the device flow for the command line. The server is
-// the provider's client in both, and fetches every ID token from the provider itself. It accepts none from a caller, so
-// none can be replayed. A flow's only state is a secret that the caller keeps, so any node can continue it.
+// There are two flows: the authorisation code flow for browsers, and the device flow for the command line. The server
+// is the provider's client in both, and fetches every ID token from the provider itself. It accepts none from a caller,
+// so none can be replayed. A flow's only state is a secret that the caller keeps, so any node can continue it.
 //
 // # Failure modes
 //

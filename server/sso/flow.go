@@ -49,8 +49,8 @@ func (c *Config) Step(ctx context.Context, in api.SignOn) (next api.SignOnStep, 
 	if browser { // the flow's cookie returns only to the host that set it
 		config.RedirectURL = c.RedirectURLs[max(0, slices.IndexFunc(c.RedirectURLs, func(u string) bool { return strings.Contains(u, "://"+in.Host+"/") }))]
 	}
-	// in.Flow is empty in the first step. Later it is the PKCE verifier, from which state and nonce are derived, followed in
-	// the device flow by a space and the device code.
+	// in.Flow is empty in the first step. Later it is the PKCE verifier, from which state and nonce are derived, followed
+	// in the device flow by a space and the device code.
 	verifier, deviceCode, _ := strings.Cut(cmp.Or(in.Flow, oauth2.GenerateVerifier()), " ")
 	state, nonce, exchangeOptions := hash("state", verifier), hash("nonce", verifier), []oauth2.AuthCodeOption{oauth2.VerifierOption(verifier)}
 	switch {

@@ -52,8 +52,8 @@ func newThroughput(rates *api.Rates) throughput {
 		}
 	}
 	chart.Top = roundUp(float64(slices.Max(totals)) / step.Seconds())
-	// Draw each series as one path of vertical strokes, with the newest at the right edge. totals is now the height that the
-	// earlier series have reached in each step.
+	// Draw each series as one path of vertical strokes, with the newest at the right edge. totals is now the height that
+	// the earlier series have reached in each step.
 	clear(totals)
 	y := func(n int64) int { return 1000 - int(math.Round(1000*float64(n)/step.Seconds()/chart.Top)) }
 	for seriesIndex, s := range all {

@@ -103,7 +103,8 @@ func (v *datasetView) condition() string {
 		// An imported version is stored like a round of a campaign that has the dataset's name.
 		return fmt.Sprintf("campaign = %s AND round = %d", api.SQLText(v.Name), v.Version)
 	case v.Mixture == nil && (v.Name == v.Campaign || v.Name == loop.EvaluationSet(v.Campaign)):
-		// A campaign's own training or evaluation set has the samples of its rounds that were committed before it was published.
+		// A campaign's own training or evaluation set has the samples of its rounds that were committed before it was
+		// published.
 		return fmt.Sprintf("campaign = %s AND split = %s AND _sequence <= %d AND round IN (SELECT round FROM main.contents WHERE dataset = %s AND version = %d)",
 			api.SQLText(v.Campaign), api.SQLText(v.Split), v.Sequence, api.SQLText(v.Name), v.Version)
 	}

@@ -63,9 +63,9 @@ func (r *request) identify() error {
 		return api.NewProblem(http.StatusUnauthorized, "sign in first")
 	}
 	// Widen the audience, which so far was these credentials, to all visitors with the same role and owners. That is safe:
-	// the visitor's own credentials have just been accepted, and what the API shows depends only on the role and the owners.
-	// The exception is the read-only form of a gate's token: a viewer that reads protected and private datasets. So a viewer
-	// that sends a token keeps an audience of its own.
+	// the visitor's own credentials have just been accepted, and what the API shows depends only on the role and the
+	// owners. The exception is the read-only form of a gate's token: a viewer that reads protected and private datasets.
+	// So a viewer that sends a token keeps an audience of its own.
 	if r.Header.Get("Authorization") == "" || r.Caller.Role != api.RoleViewer {
 		r.transport.audience = fmt.Sprintf("%s %q", r.Caller.Role, r.Caller.Owners)
 	}

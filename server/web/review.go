@@ -115,8 +115,8 @@ func (v *reviewView) open(after string) error {
 	} else if after != "" {
 		v.Previous = v.sampleURL("", "")
 	}
-	// The next sample, as the values of the parameters after and sample. After the page's last sample, it is the first of the
-	// following page.
+	// The next sample, as the values of the parameters after and sample. After the page's last sample, it is the first of
+	// the following page.
 	next := [2]string{item.Sample, ""}
 	if index+1 < len(items) {
 		next = [2]string{after, items[index+1].Sample}

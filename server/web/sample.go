@@ -57,8 +57,8 @@ func (f *campaignFrame) prepareSample(item *api.ReviewItem, loader *deferredLoad
 	if err := s.addImage(f.r, f.Name); err != nil {
 		return nil, err
 	}
-	// List the scenario, each fact with a link to the samples of its level. item.Levels has only the bins of numeric factors;
-	// another factor's value is its level.
+	// List the scenario, each fact with a link to the samples of its level. item.Levels has only the bins of numeric
+	// factors; another factor's value is its level.
 	for i := range space.Factors {
 		name := space.Factors[i].Name
 		fact := sampleFact{Name: name, Value: fmt.Sprint(item.Scenario[name])}

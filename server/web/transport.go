@@ -46,6 +46,7 @@ func (t *transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	}, nil
 }
 
+// serve calls the API's handler as if the visitor had sent the request, and records the response.
 func (t *transport) serve(r *http.Request) (recorded *response, err error) {
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
@@ -68,6 +69,7 @@ func (t *transport) serve(r *http.Request) (recorded *response, err error) {
 	defer func() {
 		// This is how a handler reports that it failed in the middle of a response.
 		if p := recover(); p == http.ErrAbortHandler { //nolint:errorlint // a panic's value is not wrapped
+			// That is expected if the stream of rows was cut off on purpose.
 			if recorded.cancelWhenFull == nil || recorded.body.Len() < maxRowBytes {
 				err = errors.New("the response was interrupted")
 			}
