@@ -66,6 +66,8 @@ type demoResult struct {
 	Elapsed float64 `json:"elapsed_seconds"`
 }
 
+// demoArm is the result of one of the demo's two campaigns: Hone's loop, or uniform sampling. Noise is the share of the
+// samples that were spent on the unlearnable slice.
 type demoArm struct {
 	Worst     float64 `json:"worst_slice_accuracy"`
 	Mean      float64 `json:"mean_accuracy"`
@@ -73,7 +75,7 @@ type demoArm struct {
 	ToWorst35 *int    `json:"samples_to_worst_035"`
 }
 
-// The worlds that are run.
+// The worlds that are run: one with planted slices, in which the model is bound to fail, and one without any.
 const (
 	planted = "planted"
 	null    = "null"
@@ -175,14 +177,14 @@ func (a *acceptance) checkCriteria(w io.Writer, results []demoResult) error {
 	var ratios, losses, nullLosses []float64
 	noise, exact, seconds, memory := 0.0, true, 0.0, 0.0
 	for seed := a.first; seed < a.first+uint64(a.seeds); seed++ {
-		p, n := findResult(results, planted, seed), findResult(results, null, seed)
-		ratios = append(ratios, p.Loop.Worst/math.Max(p.Uniform.Worst, 1e-3))
-		losses = append(losses, 100*(p.Uniform.Mean-p.Loop.Mean))
-		nullLosses = append(nullLosses, 100*(n.Uniform.Mean-n.Loop.Mean))
-		noise = math.Max(noise, p.Loop.Noise)
-		exact = exact && p.Samples.QuotaExact && n.Samples.QuotaExact
-		seconds = max(seconds, p.Elapsed, n.Elapsed)
-		memory = max(memory, p.PeakMiB, n.PeakMiB)
+		plantedRun, nullRun := findResult(results, planted, seed), findResult(results, null, seed)
+		ratios = append(ratios, plantedRun.Loop.Worst/math.Max(plantedRun.Uniform.Worst, 1e-3))
+		losses = append(losses, 100*(plantedRun.Uniform.Mean-plantedRun.Loop.Mean))
+		nullLosses = append(nullLosses, 100*(nullRun.Uniform.Mean-nullRun.Loop.Mean))
+		noise = math.Max(noise, plantedRun.Loop.Noise)
+		exact = exact && plantedRun.Samples.QuotaExact && nullRun.Samples.QuotaExact
+		seconds = max(seconds, plantedRun.Elapsed, nullRun.Elapsed)
+		memory = max(memory, plantedRun.PeakMiB, nullRun.PeakMiB)
 	}
 	mean, lower, upper := measure.Interval(ratios)
 	loss, _, _ := measure.Interval(losses)

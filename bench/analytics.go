@@ -112,6 +112,7 @@ func outcomeRow(i int) (example string, correct bool, loss float64) {
 	return fmt.Sprintf("example-%09d", i), i%7 != 0, float64(i%1000) / 1000
 }
 
+// benchLevel returns a pseudo-random level of a factor for row i, from some bits of a multiplicative hash.
 func benchLevel(i, factor int) string {
 	return benchLevels[(i*2654435761>>(3*factor+4))%len(benchLevels)]
 }
@@ -178,6 +179,7 @@ func (b *analyticsBench) stop() {
 	_ = b.server.process.Wait() // it was interrupted above
 }
 
+// measureAnalytics runs all measurements on one server. plain is the baseline: DuckDB without Hone.
 func measureAnalytics(ctx context.Context, binary string, duration time.Duration, storedRows int) (all []measure.Measure, err error) {
 	dir, err := os.MkdirTemp("", "hone-analytics-")
 	if err != nil {
@@ -201,24 +203,29 @@ func measureAnalytics(ctx context.Context, binary string, duration time.Duration
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, plain.close()) }()
-	for _, rows := range []int{10_000, 100, measure.OrQuick(100_000, 1000)} { // the server merges small parts for a while, which must not disturb a measure that has a goal
+	// Ingest throughput, by batch size. The size that has a goal comes first, because after small batches the server
+	// merges their parts for a while, which would disturb that measure.
+	for _, rows := range []int{10_000, 100, measure.OrQuick(100_000, 1000)} {
 		measures, err := b.compareIngest(ctx, plain, rows)
 		if err != nil {
 			return all, err
 		}
 		all = append(all, measures...)
 	}
+	// Latency of single-row posts.
 	alone, withQueries, err := b.compareSmall(ctx)
 	if err != nil {
 		return all, err
 	}
 	all = append(all, measure.Measure{Name: "small/p99", Value: alone, Unit: "ms", Note: "1,000 single-row posts a second; median of five runs"}.WithGoal(alone < 50, "below 50"),
 		measure.Measure{Name: "small/p99/analysts", Value: withQueries, Unit: "ms", Note: "the same during two long-running queries"}.Against(alone).WithGoal(withQueries < 1.2*alone, "below 1.2 times that without"))
+	// Whether ingest gets more expensive as the tables grow.
 	costWhenEmpty, costWhenFull, err := b.fillTo(ctx, storedRows)
 	if err != nil {
 		return all, err
 	}
 	all = append(all, measure.Measure{Name: "held/processors", Value: costWhenFull, Unit: "µs/row", Note: fmt.Sprintf("CPU time per row with %d rows stored; the baseline is the first rows", storedRows)}.Against(costWhenEmpty).WithGoal(costWhenFull < 1.2*costWhenEmpty, "below 1.2 times that"))
+	// Throughput of reading all rows back.
 	honeRate, err := b.stream(ctx)
 	if err != nil {
 		return all, err
@@ -228,6 +235,7 @@ func measureAnalytics(ctx context.Context, binary string, duration time.Duration
 		return all, err
 	}
 	all = append(all, measure.Measure{Name: "stream/arrow", Value: honeRate, Unit: "rows/s"}.Against(plainRate).WithGoal(honeRate >= 2.5e6, "at least 2.5 million"))
+	// Time and CPU from new outcomes to the next round.
 	before, err := b.server.usage()
 	if err != nil {
 		return all, err
@@ -267,24 +275,24 @@ func (b *analyticsBench) fillTo(ctx context.Context, rows int) (first, last floa
 // background load changes from second to second.
 func (b *analyticsBench) compareIngest(ctx context.Context, plain *plainDuckDB, rows int) ([]measure.Measure, error) {
 	runs := measure.OrQuick(6.0, 1)
-	var hone, cost, duck, plainCost float64
+	var honeRate, honeCost, plainRate, plainCost float64
 	for range int(runs) {
 		speed, cpuPerRow, err := b.ingest(ctx, rows, 0)
 		if err != nil {
 			return nil, err
 		}
-		hone, cost = hone+speed/runs, cost+cpuPerRow/runs
+		honeRate, honeCost = honeRate+speed/runs, honeCost+cpuPerRow/runs
 		cpuBefore, first := measure.ProcessorTime(), plain.nextRow
 		if speed, err = plain.ingest(rows, b.duration); err != nil {
 			return nil, err
 		}
-		duck, plainCost = duck+speed/runs, plainCost+float64((measure.ProcessorTime()-cpuBefore).Microseconds())/float64(plain.nextRow-first)/runs
+		plainRate, plainCost = plainRate+speed/runs, plainCost+float64((measure.ProcessorTime()-cpuBefore).Microseconds())/float64(plain.nextRow-first)/runs
 	}
-	m := measure.Measure{Name: fmt.Sprintf("ingest/%d", rows), Value: hone, Unit: "rows/s"}.Against(duck)
+	m := measure.Measure{Name: fmt.Sprintf("ingest/%d", rows), Value: honeRate, Unit: "rows/s"}.Against(plainRate)
 	if rows == 10_000 {
-		m = m.WithGoal(hone >= .8*duck, "at least 0.8 of DuckDB's appender")
+		m = m.WithGoal(honeRate >= .8*plainRate, "at least 0.8 of DuckDB's appender")
 	}
-	return []measure.Measure{m, measure.Measure{Name: fmt.Sprintf("ingest/%d/processors", rows), Value: cost, Unit: "µs/row",
+	return []measure.Measure{m, measure.Measure{Name: fmt.Sprintf("ingest/%d/processors", rows), Value: honeCost, Unit: "µs/row",
 		Note: "server CPU time until queries see the rows; the baseline is DuckDB's appender, in process"}.Against(plainCost)}, nil
 }
 
@@ -295,6 +303,7 @@ func (b *analyticsBench) compareSmall(ctx context.Context) (alone, withQueries f
 	for i := range measure.OrQuick(10, 2) {
 		queryCtx, stop := context.WithCancel(ctx)
 		var analysts sync.WaitGroup
+		// Odd runs have two analysts, and even runs none.
 		for range 2 * (i % 2) {
 			analysts.Go(func() {
 				for queryCtx.Err() == nil { // the query fails with a time or resource limit

@@ -178,6 +178,7 @@ func dispatch(c *cli.Context, o *dispatchOptions, chosen []dispatchPart) (err er
 			return err
 		}
 	}
+	// The product's binary is not built if only the parts peak and gate run, and only in the cycle core.
 	if slices.Contains(o.cycles, product) || slices.Contains(o.cycles, secure) || slices.ContainsFunc(chosen, func(p dispatchPart) bool { return p != peakPart{} && p != pacedPart{} }) {
 		if err := o.build(c.Context); err != nil {
 			return err

@@ -248,6 +248,7 @@ func usageOf(process *os.Process) (u usage, err error) {
 	}
 	// The name of the program, in parentheses, may hold spaces.
 	fields := strings.Fields(string(text[strings.LastIndexByte(string(text), ')')+1:]))
+	// Positions of the fields after the name; see proc(5). Times are in ticks of 10 ms.
 	const parent, user, system, childrenUser, childrenSystem, pages = 1, 11, 12, 13, 14, 21
 	if u.parent, err = strconv.Atoi(fields[parent]); err != nil {
 		return u, err

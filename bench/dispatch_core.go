@@ -48,7 +48,7 @@ func coreNodeCommand() *cli.Command {
 	}
 }
 
-// startProfile writes a CPU profile of this process until end is called.
+// startProfile writes a CPU profile of this process until stop is called.
 func startProfile(path string) (stop func(), err error) {
 	file, err := os.Create(path)
 	if err != nil {

@@ -55,6 +55,7 @@ func (failoverPart) runOn(ctx context.Context, o *dispatchOptions, size int) (_ 
 	if err := cluster.startCampaign(ctx, o.unitSize); err != nil {
 		return nil, err
 	}
+	// Start real workers. Their logs tell when they connect and when a unit is acknowledged.
 	acks := &acknowledgements{units: make(map[string]bool), startedAt: make(map[string]time.Time)}
 	workCtx, stopWorkers := context.WithCancel(ctx)
 	defer stopWorkers()
@@ -75,6 +76,7 @@ func (failoverPart) runOn(ctx context.Context, o *dispatchOptions, size int) (_ 
 	if _, _, err := acks.await(ctx); err != nil {
 		return nil, err
 	}
+	// Kill the leader, time the recovery, and restart the killed node, over and over.
 	var gaps, leased []time.Duration
 	for i, resumed := 0, time.Now(); i < o.failovers; i++ {
 		time.Sleep(minSteadyTime - time.Since(resumed))
@@ -95,6 +97,7 @@ func (failoverPart) runOn(ctx context.Context, o *dispatchOptions, size int) (_ 
 			return nil, err
 		}
 	}
+	// Check that the cluster counts every sample that was acknowledged.
 	stopWorkers()
 	if err := agents.Wait(); err != nil {
 		return nil, err
@@ -143,8 +146,9 @@ type acknowledgements struct {
 	units      map[string]bool
 	// startedAt is when the generation of each unacknowledged unit began.
 	startedAt map[string]time.Time
-	// connected is when the first worker connected since reset. first is the first acknowledgement after that, and leased
-	// the first of a unit that was started after that. Workers finish the lost leader's units long before the election.
+	// These are the times of three events since reset: connected is when the first worker connected, first is the first
+	// acknowledgement after that, and leased is the first acknowledgement of a unit whose generation began after that.
+	// Such a unit is from the new leader, because workers finish the lost leader's units long before the election.
 	connected, first, leased time.Time
 }
 

@@ -37,13 +37,14 @@ type loadGenerator struct {
 // loadStats collects counts and latencies between begin and end.
 type loadStats struct {
 	mu sync.Mutex
-	// since is the start of the measurement, or zero outside a measurement.
+	// since is the start of the measurement, or zero outside a measurement. The counts are of units, by the server's
+	// response to their delivery: committed, to be generated again (lost), or to be delivered again (later).
 	since                           time.Time
 	committed, lost, later          uint64
 	leaseLatencies, commitLatencies []time.Duration
 }
 
-// recordLease records the latency of a lease request.
+// recordLease records the latency of a lease request, unless the request was sent before the measurement began.
 func (t *loadStats) recordLease(now time.Time, latency time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

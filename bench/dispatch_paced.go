@@ -10,7 +10,7 @@ import (
 )
 
 // pacedPart requests units at a constant rate and measures lease latency at the worker, including the network round
-// trip.
+// trip. On the command line and in the results it is named gate, which does not refer to quality gates.
 type pacedPart struct{}
 
 func (pacedPart) name() string { return "gate" }
@@ -96,7 +96,8 @@ func (c *loadGenerator) requestAtRate(rate int, d time.Duration) error {
 			c.workers[requested%len(c.workers)].requestUnits(1)
 		}
 		if since >= d {
-			// By then the last units are leased, and no further request will carry their deliveries.
+			// A delivery is sent with the worker's next request, and none will follow. So wait for the last leases, and then
+			// send their deliveries with a request for no units.
 			err := c.sleep(10 * time.Millisecond)
 			for _, w := range c.workers {
 				w.requestUnits(0)

@@ -53,37 +53,39 @@ func (p peakPart) run(ctx context.Context, o *dispatchOptions) (measures []measu
 		return nil, err
 	}
 	all = append(all, others...)
+	// Run each configuration, which is a contender with a number of connections, once per repetition.
 	rates, costs := make(map[string][]float64), make(map[string][]float64)
 	last := make(map[string]runResult)
 	var order []string
 	for i := range o.repeat {
 		for _, connections := range o.connections {
 			for _, c := range all {
-				cell := fmt.Sprintf("peak/%s/%d", c.name(), connections)
+				configuration := fmt.Sprintf("peak/%s/%d", c.name(), connections)
 				r, runErr := c.runOnce(ctx, connections)
 				if runErr != nil {
 					// The remaining runs are still useful.
-					err = errors.Join(err, fmt.Errorf("%s: %w", cell, runErr))
-					fmt.Fprintf(o.log, "%s: reading %d of %d failed: %v\n", cell, i+1, o.repeat, runErr)
+					err = errors.Join(err, fmt.Errorf("%s: %w", configuration, runErr))
+					fmt.Fprintf(o.log, "%s: reading %d of %d failed: %v\n", configuration, i+1, o.repeat, runErr)
 					continue
 				}
-				fmt.Fprintf(o.log, "%s: reading %d of %d, %.0f units/s\n", cell, i+1, o.repeat, r.rate)
-				if rates[cell] == nil {
-					order = append(order, cell)
+				fmt.Fprintf(o.log, "%s: reading %d of %d, %.0f units/s\n", configuration, i+1, o.repeat, r.rate)
+				if rates[configuration] == nil {
+					order = append(order, configuration)
 				}
-				rates[cell], costs[cell], last[cell] = append(rates[cell], r.rate), append(costs[cell], r.cost), r
+				rates[configuration], costs[configuration], last[configuration] = append(rates[configuration], r.rate), append(costs[configuration], r.cost), r
 			}
 		}
 	}
-	for _, cell := range order {
-		mean, lower, upper := measure.Interval(rates[cell])
-		measures = append(measures, measure.Measure{Name: cell + "/units", Value: mean, Unit: "units/s", Note: last[cell].note}.Within(lower, upper))
-		measures = append(measures, last[cell].measures...)
+	// The rate is the mean over the runs. The other measures are those of the last run.
+	for _, configuration := range order {
+		mean, lower, upper := measure.Interval(rates[configuration])
+		measures = append(measures, measure.Measure{Name: configuration + "/units", Value: mean, Unit: "units/s", Note: last[configuration].note}.Within(lower, upper))
+		measures = append(measures, last[configuration].measures...)
 	}
 	for _, n := range o.connections {
-		if secureCell, plainCell := fmt.Sprint("peak/hone-secure/", n), fmt.Sprint("peak/hone-product/", n); rates[secureCell] != nil && rates[plainCell] != nil {
-			measures = append(measures, compareWithPlain(fmt.Sprintf("secure/%d/units", n), "units/s", rates[secureCell], rates[plainCell]),
-				compareWithPlain(fmt.Sprintf("secure/%d/processors", n), "µs/unit", costs[secureCell], costs[plainCell]))
+		if secureName, plainName := fmt.Sprint("peak/hone-secure/", n), fmt.Sprint("peak/hone-product/", n); rates[secureName] != nil && rates[plainName] != nil {
+			measures = append(measures, compareWithPlain(fmt.Sprintf("secure/%d/units", n), "units/s", rates[secureName], rates[plainName]),
+				compareWithPlain(fmt.Sprintf("secure/%d/processors", n), "µs/unit", costs[secureName], costs[plainName]))
 		}
 	}
 	return measures, err
@@ -111,6 +113,7 @@ func (u *honeContender) name() string { return "hone-" + string(u.cluster.cycle)
 func (u *honeContender) close() error { return u.cluster.stop() }
 
 func (u *honeContender) runOnce(ctx context.Context, connections int) (r runResult, err error) {
+	// window is the number of units in flight per worker.
 	window := max(1, min(1000, u.o.window/connections))
 	load, err := u.o.connectWorkers(ctx, u.cluster, connections, window, true)
 	if err != nil {

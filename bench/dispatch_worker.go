@@ -34,7 +34,8 @@ type worker struct {
 	maxInline int
 
 	mu sync.Mutex
-	// creditTimes holds the send times of unused credits, oldest first.
+	// A credit tells the server that the worker can take one more unit. creditTimes holds the send times of the credits
+	// that no lease has answered yet, oldest first.
 	creditTimes []time.Time
 	// pendingCredits is the number of credits to send with the next write.
 	pendingCredits int
@@ -210,6 +211,8 @@ func (w *worker) handleLeases(ctx context.Context, leases []wire.Lease) {
 		w.creditTimes = w.creditTimes[1:]
 	}
 	w.mu.Unlock()
+	// A bundle is the archive of a unit's samples. Small ones travel inside one shared delivery. A large one is first
+	// uploaded (staged) over HTTP, and then delivered alone.
 	batch := w.delivery()
 	for _, l := range leases {
 		unit, err := loop.ParseUnit(l.Unit)

@@ -8,8 +8,8 @@
 // accept runs the whole demo on fresh seeds and checks the acceptance criteria.
 //
 // dispatch measures a three-node cluster: throughput in units, lease latency, failover time and the cost of idle
-// workers. Each node is a separate process. The disk's fsync rate is measured before and after each part, because it
-// changes from minute to minute.
+// workers. A unit is the batch of samples that a worker leases and delivers. Each node is a separate process. The
+// disk's fsync rate is measured before and after each part, because it changes from minute to minute.
 //
 // worker measures whether Hone leaves a GPU idle. It alternates between a batched PyTorch generator under a worker and
 // the same function without Hone.

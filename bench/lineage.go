@@ -61,6 +61,7 @@ func measureLineage(ctx context.Context, binary, dir string, samples uint64) (al
 		return nil, err
 	}
 	data := filepath.Join(dir, "server")
+	// Fill the lake, unless an earlier run has. The samples are committed directly, while the server is stopped.
 	if _, err := os.Stat(filepath.Join(dir, "complete")); err != nil {
 		if err := withServer(ctx, binary, data, func(client *api.Client, _ *os.Process) error { return openRound(ctx, client, samples) }); err != nil {
 			return nil, err
@@ -112,6 +113,7 @@ func openRound(ctx context.Context, client *api.Client, samples uint64) error {
 	var rows strings.Builder
 	const outcomes = 50_000
 	for i := range outcomes {
+		// The model fails one row in 20, and also one in three in the slice f0=a, f1=b.
 		fmt.Fprintf(&rows, `{"example":"e%d","correct":%v,"scenario":{`, i, i%20 != 0 && (benchLevel(i, 0) != "a" || benchLevel(i, 1) != "b" || i%3 != 0))
 		for f := range benchFactors {
 			if f > 0 {
@@ -194,19 +196,20 @@ func (c *sampleCommitter) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	// Reserve the indices of every component, and then commit rows for those of the training components.
 	var reserve state.Commit
 	for i := range round.Decided.Round.Components {
-		k := &round.Decided.Round.Components[i]
-		reserve.Extensions = append(reserve.Extensions, state.Extension{Campaign: tracedCampaign, Round: 1, Domain: k.Domain, Component: k.Number, Reserved: k.Quota})
+		component := &round.Decided.Round.Components[i]
+		reserve.Extensions = append(reserve.Extensions, state.Extension{Campaign: tracedCampaign, Round: 1, Domain: component.Domain, Component: component.Number, Reserved: component.Quota})
 	}
 	if _, err := c.node.Propose(ctx, state.Command{Commit: &reserve}); err != nil {
 		return err
 	}
 	for i := range round.Decided.Round.Components {
-		k := &round.Decided.Round.Components[i]
-		for first := uint64(0); k.Domain == loop.Train && first < k.Quota && c.remaining > 0; {
-			n := min(1_000_000, k.Quota-first, c.remaining)
-			if err := c.commit(ctx, space, sampler, k.Number, first, n); err != nil {
+		component := &round.Decided.Round.Components[i]
+		for first := uint64(0); component.Domain == loop.Train && first < component.Quota && c.remaining > 0; {
+			n := min(1_000_000, component.Quota-first, c.remaining)
+			if err := c.commit(ctx, space, sampler, component.Number, first, n); err != nil {
 				return err
 			}
 			first += n
@@ -270,6 +273,7 @@ func (c *sampleCommitter) publish(ctx context.Context) error {
 	return err
 }
 
+// traceSamples times lineage queries through the API, the command line and SQL.
 func traceSamples(ctx context.Context, binary string, client *api.Client, server *os.Process, samples uint64) ([]measure.Measure, error) {
 	began := time.Now()
 	digest := tracedDigest(0, 0)
@@ -280,6 +284,7 @@ func traceSamples(ctx context.Context, binary string, client *api.Client, server
 	if _, err := client.SQL(ctx, "SELECT 1", 0); err != nil { // waits for the query copy of the view
 		return nil, err
 	}
+	// timeQuery adds the median latency of a query over different samples. A goal of 0 means none.
 	timeQuery := func(name string, times int, goal float64, query func(loop.Digest) error) error {
 		var latencies []float64
 		for i := range times {

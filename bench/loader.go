@@ -87,6 +87,7 @@ func (t *loaderRun) UnmarshalJSON(line []byte) error {
 	return json.Unmarshal(line, &[]any{&t.name, &t.honeRate, &t.baselineRate})
 }
 
+// read starts a server, has a worker generate a dataset, exports it as tar files, and runs loader.py on both forms.
 func (l *loaderBench) read(ctx context.Context, samples, runs, workers int) (_ []loaderRun, err error) {
 	address, _, err := freePorts()
 	if err != nil {

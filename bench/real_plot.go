@@ -60,6 +60,7 @@ func (c realCurves) panel(b *strings.Builder) {
 	x := func(labels int) float64 {
 		return curveLeft + (curveRight-curveLeft)*(logScale(labels)-logScale(counts[0]))/max(1, logScale(slices.Max(counts))-logScale(counts[0]))
 	}
+	// Fit the accuracy axis to the confidence bands, in steps of 5 points.
 	low, high := 100.0, 0.0
 	for _, labels := range counts {
 		for _, a := range curveArms {
@@ -82,6 +83,7 @@ func (c realCurves) panel(b *strings.Builder) {
 	}
 	fmt.Fprintf(b, `<text x="%.0f" y="%.0f" text-anchor="middle" class="soft">real labels</text>`, (curveLeft+curveRight)/2, curveBottom+36)
 	fmt.Fprintf(b, `<svg width="%.0f" height="%.0f">`, curveRight+2, curveBottom) // clips the curves to the axes
+	// Draw each arm's mean inside its band. The band's lower edge is built backwards, to close the polygon.
 	for _, a := range curveArms {
 		var line, upperBand, lowerBand string
 		for _, labels := range c.counts(a.arm) {

@@ -13,7 +13,7 @@ import (
 	"hone/bench/measure"
 )
 
-// realCurves are the results of one task.
+// realCurves are the results of one task. An arm is one way to train the model; bench/REAL.md describes them.
 type realCurves []realResult
 
 func curvesOf(results []realResult, task string) realCurves {

@@ -60,6 +60,7 @@ func (m *processMeter) reset() {
 	m.peak = 0
 	for root := range m.cpu {
 		for _, pid := range processTree(root) {
+			// Writing 5 resets the process's peak resident memory; see proc(5).
 			_ = os.WriteFile(fmt.Sprintf("/proc/%d/clear_refs", pid), []byte("5"), 0) // it may have exited
 		}
 	}

@@ -120,6 +120,7 @@ func (r *scaleRun) measure(ctx context.Context, s scaleStep) error {
 	after, peak := r.servers.read()
 	cpu := (after - before).Seconds()
 	r.record(s.operation, elapsed, cpu, peak, diskMiB(r.data))
+	// Only the first step, generating, needs no other. Its cost is also reported per sample.
 	if s.needs == "" {
 		r.record(s.operation+": a million samples (µs per sample)", elapsed, cpu*1e6/float64(r.size))
 	}

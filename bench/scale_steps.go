@@ -144,6 +144,7 @@ func (r *scaleRun) killLeader(ctx context.Context, committed uint64) error {
 	if err != nil {
 		return err
 	}
+	// Take a last reading of the leader's CPU time, which /proc forgets when it exits.
 	r.servers.read()
 	leader.kill()
 	return r.startAgain(ctx, leader)
@@ -167,6 +168,7 @@ func (r *scaleRun) restart(ctx context.Context) error {
 		return err
 	}
 	for stopped := false; !stopped; {
+		// Keep reading, so that the CPU time of the shutdown is counted.
 		r.servers.read()
 		select {
 		case <-leader.exited:

@@ -64,6 +64,7 @@ def rendered(shown: Scene, chance: random.Random) -> Image.Image:
 
 def photographed(shown: Scene, chance: random.Random, *, far: bool) -> Image.Image:
     """Renders a scene at high resolution with different code, and downsamples it like another camera."""
+    # far selects the larger domain shift; it is unrelated to the factor distance.
     side = 8 * SIZE
     radius = 8 * 4.6 / shown["distance"] * (1.1 if far else 1.0)
     x, y = side / 2 + chance.uniform(-8, 8) * (1 if far else 0.5), side / 2 + chance.uniform(-4, 4)
@@ -122,7 +123,7 @@ class Pair:
     made: Array
     """Level indices, with a row per sample and a column per factor."""
     real: list[Image.Image]
-    shown: Array
+    shown: Array  # like made, for the real images
     encoders: tuple[str, ...] = ()
 
 
@@ -168,6 +169,7 @@ def measure(factor: Factor, seen: dict[str, Array], truth: Any, errs: float) -> 
     results: list[tuple[float, ...]] = []
     for seed in range(SETS):
         chance = np.random.default_rng([seed, *truth[:9]])
+        # Draw a test set in which one random level is frequent.
         shares = np.full(count, (1 - FREQUENT[count]) / (count - 1))
         shares[chance.integers(count)] = FREQUENT[count]
         weights = shares[truth] / np.bincount(truth)[truth]
@@ -175,16 +177,19 @@ def measure(factor: Factor, seen: dict[str, Array], truth: Any, errs: float) -> 
         subset = chance.permutation(chance.choice(len(truth), size, replace=False, p=weights / weights.sum()))
         shown, views_of_set = truth[subset], {view: rows[subset] for view, rows in seen.items()}
 
+        # The simulated user's labels of some images: each is a wrong level with probability errs.
         def look(places: Any, shown: Any = shown, chance: Any = chance) -> Any:
             slips = chance.random(len(places)) < errs
             return (shown[places] + slips * chance.integers(1, count, len(places))) % count
 
+        # The user labels the first images, and labels those again that Hone doubts.
         checked = np.arange(CHECKED)
         labels = look(checked)
         first = {view: rows[:CHECKED] for view, rows in views_of_set.items()}
         rechecked = doubted(factor, first, [factor.levels[level] for level in labels], CHECKED // 10)
         labels[rechecked] = look(np.array(rechecked, dtype=int))
         judged = judge(factor, views_of_set, checked, [factor.levels[level] for level in labels], chance)
+        # Compare the estimated shares and the tags with the truth. The error is the total variation, in points.
         true = np.bincount(shown, minlength=count) / size
         covered = (judged.shares.low <= true) & (true <= judged.shares.high)
         tags = [(tag, factor.levels[level]) for tag, level in zip(judged.tags, shown)][CHECKED:]

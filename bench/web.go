@@ -106,6 +106,7 @@ func measureWeb(c *cli.Context) (measures []measure.Measure, err error) {
 		return nil, err
 	}
 	defer load.close()
+	// Keep the pages changing: every worker reports its GPUs, and the first 20 take turns to lease units.
 	load.reportGPUs()
 	load.running.Go(func() {
 		for i := 0; load.sleep(time.Second/webUnitsPerSecond) == nil; i++ {

@@ -69,6 +69,7 @@ func measureExamples(c *cli.Context) (measures []measure.Measure, err error) {
 		if err == nil { // waits for the panels beside the grid, which later pages share
 			_, _, err = loadExamples(ctx, b.url, url+"wait=1")
 		}
+		// Load successive pages of the list, so that no cache has them, each beside the baseline query.
 		var whole, documents, baselines []float64
 		for i := 1; i <= c.Int("repeat") && err == nil; i++ {
 			var total, document float64

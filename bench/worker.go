@@ -96,7 +96,7 @@ They use the package openai against a mock on this machine, which answers after 
 	}
 }
 
-// workerBench runs the painter or the caller with and without Hone.
+// workerBench runs a generator with and without Hone: painter.py, which makes images, or caller.py, which calls an API.
 type workerBench struct {
 	dir, python, hone string
 	// source is the directory of the Python package.
@@ -185,8 +185,10 @@ func (s *workerBench) measureImages(ctx context.Context, turns int) (all []measu
 	return all, err
 }
 
-func (s *workerBench) alternatePainters(ctx context.Context, run runHone, turns int) ([]measure.Measure, error) {
-	alone := s.command(ctx, "alone", s.python, filepath.Join(s.dir, "painter.py"), "alone")
+// alternatePainters keeps a painter running without Hone, and has it and the worker's painter take turns at the same
+// number of batches.
+func (bench *workerBench) alternatePainters(ctx context.Context, run runHone, turns int) ([]measure.Measure, error) {
+	alone := bench.command(ctx, "alone", bench.python, filepath.Join(bench.dir, "painter.py"), "alone")
 	alone.Stderr = os.Stderr
 	stdin, err := alone.StdinPipe()
 	if err != nil {
@@ -207,21 +209,21 @@ func (s *workerBench) alternatePainters(ctx context.Context, run runHone, turns 
 
 	var ratios, honeRates, baselineRates, gaps []float64
 	for turn := range turns + 1 {
-		if err := run("make", "--space", "noise", "--generator", "painter", "--yes", "--to", filepath.Join(s.dir, fmt.Sprint("made", turn)),
-			"--seed", fmt.Sprint(turn), "-n", fmt.Sprint(s.batches*painterBatch)); err != nil {
+		if err := run("make", "--space", "noise", "--generator", "painter", "--yes", "--to", filepath.Join(bench.dir, fmt.Sprint("made", turn)),
+			"--seed", fmt.Sprint(turn), "-n", fmt.Sprint(bench.batches*painterBatch)); err != nil {
 			return nil, err
 		}
-		if _, err := fmt.Fprintln(stdin, s.batches); err != nil {
+		if _, err := fmt.Fprintln(stdin, bench.batches); err != nil {
 			return nil, err
 		}
 		if _, err := output.ReadString('\n'); err != nil {
 			return nil, fmt.Errorf("the painter has ended: %w", err)
 		}
-		honeRate, gap, err := s.calls("hone")
+		honeRate, gap, err := bench.calls("hone")
 		if err != nil {
 			return nil, err
 		}
-		baselineRate, _, err := s.calls("alone")
+		baselineRate, _, err := bench.calls("alone")
 		if err != nil {
 			return nil, err
 		}

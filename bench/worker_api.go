@@ -86,6 +86,7 @@ func (s *workerBench) measureAPI(ctx context.Context, turns int) (all []measure.
 	script := filepath.Join(s.dir, "caller.py")
 	program := s.python + " " + script
 	err = s.withServerAndWorker(ctx, "caller="+program+" write", []string{"--gate-cmd", "judge=" + program + " judge"}, func(ctx context.Context, run runHone) error {
+		// flags are for hone make, and bare are the matching arguments of the script without Hone.
 		for _, part := range []struct {
 			name        string
 			calls       int // for each sample

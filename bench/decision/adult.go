@@ -119,6 +119,7 @@ func typedRows(table [][]string) (*loop.Rows, error) {
 				}
 				values[i] = x
 			}
+			// Equal quantiles merge into one bin.
 			sorted, edges := slices.Sorted(slices.Values(values)), []float64(nil)
 			for q := range maxQuantileBins {
 				edges = append(edges, sorted[q*len(sorted)/maxQuantileBins])
@@ -183,6 +184,7 @@ func encodeColumn(table [][]string, column int, numeric bool) ([]loop.Code, []st
 			names[i] = fmt.Sprintf("bin%02d", min(9, int(10*(x-low)/(high-low)))+1)
 		}
 	}
+	// Add the names of all ten bins, so that an empty one is a level too.
 	all := slices.Clone(names)
 	for bin := range 10 {
 		if numeric {

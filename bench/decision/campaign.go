@@ -89,6 +89,7 @@ func (c *campaign) firstAtTarget() (*point, bool) {
 	return &c.Points[len(c.Points)-1], false
 }
 
+// run repeats the loop: decide a round, generate its samples, train on them, and evaluate the new model.
 func (a *arm) run(ctx context.Context) (*campaign, error) {
 	a.policy = loop.DefaultPolicy()
 	a.policy.Name, a.policy.Version, a.policy.Strategy = a.Strategy, 1, a.Strategy
@@ -139,6 +140,7 @@ func (a *arm) run(ctx context.Context) (*campaign, error) {
 		if p.Move, p.Turn, err = a.mixtureDistances(&round, drawn); err != nil {
 			return nil, err
 		}
+		// The next decision sees the outcomes on the evaluation samples, and on the training samples if those were tested.
 		trainEvidence := &loop.Evidence{}
 		for _, t := range tested {
 			trainEvidence.Append(outcome(drawn[t.At], loop.SourceMixture, samples[t.At].Weight, t.Judgement))
@@ -148,6 +150,7 @@ func (a *arm) run(ctx context.Context) (*campaign, error) {
 			return nil, err
 		}
 		rows += evaluated
+		// The test set only measures progress. No decision sees it.
 		_, score := a.testSet.Take(a.learner)
 		p.Rows, p.Mean, p.Slices = rows, score.Mean, score.Slices
 		result.Points = append(result.Points, p)

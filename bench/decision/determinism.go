@@ -169,6 +169,7 @@ func (c chain) evidence(number int) (*loop.Evidence, error) {
 	var lines []loop.Line
 	for age := range min(number, 2) {
 		random := rand.New(rand.NewPCG(c.seed, uint64(number-age)))
+		// A first round without evidence serves only as a source of scenarios.
 		policy := loop.DefaultPolicy()
 		policy.Name, policy.Version, policy.Strategy = "exam", 1, loop.StrategyHone
 		round, err := loop.Decide(c.world.space, &policy, nil, nil, loop.Budget{Campaign: "exam", Number: number - age, Train: chainRows}, c.seed)

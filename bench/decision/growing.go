@@ -36,6 +36,7 @@ func (growing) run(ctx context.Context, o *options) ([]measure.Measure, error) {
 				equalRounds = append(equalRounds, c)
 			}
 		}
+		// Compare hone with uniform in growing rounds, then with uniform in equal rounds, and then in the null world.
 		c := comparison{name: "growing/" + name + "/hone", seeds: o.seedList(), treatment: campaignsOf(campaigns, name, false, loop.StrategyHone), uniform: uniform, deploymentMass: deploymentMass, goals: true}
 		out = append(out, c.measures()...)
 		c.name, c.uniform, c.goals = "growing/"+name+"/hone-against-even", equalRounds, false

@@ -47,7 +47,8 @@ func (h *splitTable) part(indices []int) *loop.Rows {
 	return r
 }
 
-// encoding is one encoding of Adult: raw columns or categories.
+// encoding is one encoding of Adult: columns keeps numeric columns ordered, and categories makes every column
+// categorical.
 type encoding struct {
 	name string
 	rows *loop.Rows
@@ -90,7 +91,7 @@ func (holdout) run(ctx context.Context, o *options) ([]measure.Measure, error) {
 func knownTruth(ctx context.Context, o *options, codings []encoding, predictions []float64) ([]measure.Measure, error) {
 	var out []measure.Measure
 	var all [][]verdict
-	for _, c := range errorModels {
+	for _, model := range errorModels {
 		var tables [][]verdict
 		for _, seed := range o.seedList() {
 			for n, coding := range codings {
@@ -99,23 +100,23 @@ func knownTruth(ctx context.Context, o *options, codings []encoding, predictions
 				}
 				random := rand.New(rand.NewPCG(seed, uint64(n)))
 				r := coding.rows
-				h := &splitTable{rows: &loop.Rows{Space: r.Space, Codes: r.Codes, Error: make([]float64, len(predictions))}, failureProbs: c.probabilities(r, predictions, random)}
-				for i, p := range h.failureProbs {
+				table := &splitTable{rows: &loop.Rows{Space: r.Space, Codes: r.Codes, Error: make([]float64, len(predictions))}, failureProbs: model.probabilities(r, predictions, random)}
+				for i, p := range table.failureProbs {
 					if random.Float64() < p {
-						h.rows.Error[i] = 1
+						table.rows.Error[i] = 1
 					}
 				}
 				order := random.Perm(len(predictions))
-				h.search, h.verify = order[:splitRows], order[splitRows:2*splitRows]
-				found, err := h.find()
+				table.search, table.verify = order[:splitRows], order[splitRows:2*splitRows]
+				found, err := table.find()
 				if err != nil {
 					return nil, err
 				}
 				tables = append(tables, found)
 			}
 		}
-		fmt.Fprintf(o.log, "holdout: errors by %s, %d tables\n", c.name, len(tables))
-		out = append(out, replicationMeasures("holdout/known truth/"+c.name, o.seedList(), tables)...)
+		fmt.Fprintf(o.log, "holdout: errors by %s, %d tables\n", model.name, len(tables))
+		out = append(out, replicationMeasures("holdout/known truth/"+model.name, o.seedList(), tables)...)
 		all = append(all, tables...)
 	}
 	total := replicationMeasures("holdout/known truth/all", o.seedList(), all)
@@ -166,8 +167,8 @@ var errorModels = []struct {
 	{"pairs", func(r *loop.Rows, _ []float64, random *rand.Rand) []float64 { return effects(r, random, 2, .15) }},
 }
 
-// effects gives each level, or pair of levels, a normally distributed effect on the logit scale, and sums them per row
-// around a base rate of 8 %.
+// effects gives each level (order 1) or each pair of levels (order 2) a normally distributed effect on the logit scale,
+// with the standard deviation size. It sums them per row around a base rate of 8 %.
 func effects(r *loop.Rows, random *rand.Rand, order int, size float64) []float64 {
 	out := make([]float64, len(r.Codes[0]))
 	levelIndex := func(f, i int) int {

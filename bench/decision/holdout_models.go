@@ -113,6 +113,7 @@ func otherPackages(ctx context.Context, o *options, splits []*splitTable, found 
 	} {
 		tables := make([][]verdict, len(splits))
 		earlier := make([][]loop.Slice, len(splits))
+		// Each line is a table's number, a package's name, and a slice as FACTOR=LEVEL pairs of numbers.
 		for line := range strings.Lines(output) {
 			words := strings.Fields(line)
 			if len(words) < 3 || words[1] != peer.name {

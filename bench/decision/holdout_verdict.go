@@ -53,9 +53,10 @@ func replicates(r *loop.Rows, slice loop.Slice) bool {
 	return n > 0 && fisherExact(int(k), n, int(all), len(r.Error)) < .05
 }
 
-// fisherExact returns the probability of at least k failures among n rows drawn at random from all (Fisher's exact
-// test, one-sided).
+// fisherExact returns the probability of at least k failures among n rows drawn at random from a table (Fisher's exact
+// test, one-sided). all is the number of the table's rows, and fails that of its failures.
 func fisherExact(k, n, fails, all int) float64 {
+	// choose is the logarithm of the binomial coefficient.
 	choose := func(n, k int) float64 {
 		a, _ := math.Lgamma(float64(n + 1))
 		b, _ := math.Lgamma(float64(k + 1))
@@ -83,6 +84,7 @@ func wilson(k, n float64) (lower, upper float64) {
 // the findings of one table are correlated.
 func share(name string, tables [][]verdict, predicate func(v *verdict) bool) measure.Measure {
 	n, k := 0.0, 0.0
+	// sums has each table's number of verdicts, and the number that satisfy predicate.
 	sums := make([][2]float64, len(tables))
 	for i, t := range tables {
 		for j := range t {
@@ -122,6 +124,7 @@ func replicationMeasures(name string, seeds []uint64, tables [][]verdict) []meas
 // intervals reports the coverage of the confidence intervals, by the rank of the finding.
 func intervals(name string, seeds []uint64, tables [][]verdict) []measure.Measure {
 	var out []measure.Measure
+	// Each entry is a range of ranks, in which 99 means no upper limit.
 	for _, r := range []struct{ from, to int }{{1, 1}, {2, 2}, {3, 3}, {4, 4}, {5, 5}, {6, 7}, {8, 99}, {1, 99}} {
 		atRank := make([][]verdict, len(tables))
 		n := 0

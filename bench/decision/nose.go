@@ -26,10 +26,9 @@ import (
 //	pulsed     still x cabinet x gusty               .5 %    1.0 %  as a ripple from reading to reading
 //	flooded    humid x flood                        2.5 %    3.3 %  nowhere: every sensor is at its rail
 //
-// Uniform sampling shows some ten to fifteen samples of mirrored or pulsed per
-// thousand, over six gases, and everything else in them varies: a learner sees
-// the decoy a hundred times more often where it is the truth. Flooded fails
-// more than any other slice, and more samples do not help.
+// That other gas is the decoy. Uniform sampling shows some ten to fifteen samples of mirrored or pulsed per thousand,
+// over six gases, and everything else in them varies. A learner therefore sees the decoy's pattern a hundred times more
+// often in samples in which it is the true gas. Flooded fails more than any other slice, and more samples do not help.
 //
 //go:embed nose.yaml
 var noseDocument []byte
@@ -177,6 +176,7 @@ func (n *nose) respond(value *[noseSensors][noseTimes]float64, codes []loop.Code
 	if activeTrap != trapNone {
 		apparentGas = (gas + noseDecoy[activeTrap]) % len(n.patterns)
 	}
+	// rise is the response over time: it approaches 1 from the onset, and decays from the purge.
 	var rise [noseTimes]float64
 	top := 0.0
 	for t := range rise {
@@ -189,6 +189,7 @@ func (n *nose) respond(value *[noseSensors][noseTimes]float64, codes []loop.Code
 			top = rise[t]
 		}
 	}
+	// Each value is the sensor's baseline, plus the apparent gas at full strength, plus the true gas's trace in a trap.
 	for s := range value {
 		gain := 1 + jitter(.03)
 		if s%2 == 1 {

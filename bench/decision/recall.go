@@ -36,8 +36,8 @@ type trial struct {
 	rows    int
 	null    bool
 	missing float64 // fraction of values that are unknown
-	// clip is the number of rows per clip, and correlation the correlation of errors within a clip. Half of the factors
-	// are constant within a clip.
+	// A clip is a group of consecutive rows that are not independent, like the frames of a video. clip is the number of
+	// rows per clip, and correlation the correlation of errors within one. Half of the factors are constant within a clip.
 	clip        int
 	correlation float64
 	loss        bool // a heavy-tailed loss instead of failures
@@ -52,6 +52,7 @@ type trial struct {
 	recall, maxFalseSlices float64 // goals; 0: none
 }
 
+// trials are all configurations. survey runs slice discovery alone, and decide takes the slices that a round boosts.
 var trials = func() []trial {
 	var all []trial
 	for _, finder := range []struct {
@@ -90,9 +91,9 @@ var trials = func() []trial {
 func (recall) run(ctx context.Context, o *options) ([]measure.Measure, error) {
 	var out []measure.Measure
 	for i := range trials {
-		t := new(trials[i])
-		t.rows = measure.OrQuick(t.rows, 1000)
-		fmt.Fprintf(o.log, "recall: %d of %d, %s\n", i+1, len(trials), t.name)
+		trial := new(trials[i])
+		trial.rows = measure.OrQuick(trial.rows, 1000)
+		fmt.Fprintf(o.log, "recall: %d of %d, %s\n", i+1, len(trials), trial.name)
 		var recalled, falseRates, falseCounts []float64
 		var kinds recalledKinds
 		for _, seed := range o.seedList() {
@@ -100,10 +101,10 @@ func (recall) run(ctx context.Context, o *options) ([]measure.Measure, error) {
 				if err := ctx.Err(); err != nil {
 					return nil, err
 				}
-				table := t.table(seed, n)
-				found, err := t.find(table)
+				table := trial.table(seed, n)
+				found, err := trial.find(table)
 				if err != nil {
-					return nil, fmt.Errorf("%s, seed %d: %w", t.name, seed, err)
+					return nil, fmt.Errorf("%s, seed %d: %w", trial.name, seed, err)
 				}
 				hits, wrong := table.score(found)
 				recalled = append(recalled, float64(hits)/plantedSlices)
@@ -113,20 +114,20 @@ func (recall) run(ctx context.Context, o *options) ([]measure.Measure, error) {
 			}
 		}
 		note := fmt.Sprintf("%d tables", len(recalled))
-		if t.null {
+		if trial.null {
 			m, lower, upper := measure.Interval(falseCounts)
-			out = append(out, measure.Measure{Name: "recall/" + t.name, Value: m, Unit: "false slices a run", Seeds: o.seedList(), Note: note}.
-				Within(max(0, lower), upper).WithGoal(m <= t.maxFalseSlices, "<= %v", t.maxFalseSlices))
+			out = append(out, measure.Measure{Name: "recall/" + trial.name, Value: m, Unit: "false slices a run", Seeds: o.seedList(), Note: note}.
+				Within(max(0, lower), upper).WithGoal(m <= trial.maxFalseSlices, "<= %v", trial.maxFalseSlices))
 			continue
 		}
 		m, lower, upper := measure.Interval(recalled)
-		found := measure.Measure{Name: "recall/" + t.name, Value: m, Unit: "recall", Seeds: o.seedList(), Note: note}.Share(lower, upper)
+		found := measure.Measure{Name: "recall/" + trial.name, Value: m, Unit: "recall", Seeds: o.seedList(), Note: note}.Share(lower, upper)
 		m, lower, upper = measure.Interval(falseRates)
-		wrong := measure.Measure{Name: "recall/" + t.name + "-fdr", Value: m, Unit: "false discovery rate", Seeds: o.seedList(), Note: note}.Share(lower, upper)
-		if t.recall > 0 {
-			found, wrong = found.WithGoal(found.Value >= t.recall, ">= %v", t.recall), wrong.WithGoal(m <= .05, "<= 0.05")
+		wrong := measure.Measure{Name: "recall/" + trial.name + "-fdr", Value: m, Unit: "false discovery rate", Seeds: o.seedList(), Note: note}.Share(lower, upper)
+		if trial.recall > 0 {
+			found, wrong = found.WithGoal(found.Value >= trial.recall, ">= %v", trial.recall), wrong.WithGoal(m <= .05, "<= 0.05")
 		}
-		out = append(append(out, found, wrong), kinds.measures(t, o.seedList(), note)...)
+		out = append(append(out, found, wrong), kinds.measures(trial, o.seedList(), note)...)
 	}
 	return out, nil
 }
@@ -190,6 +191,7 @@ func (t *table) plant() {
 	}
 }
 
+// draw generates the rows: their levels and outcomes, after which some levels are made unknown.
 func (t *table) draw() {
 	t.codes = make([][]loop.Code, len(t.space.Factors))
 	rate := tableRate
@@ -363,6 +365,7 @@ func (t *table) evidence() *loop.Evidence {
 
 func (t *table) round(e *loop.Evidence) (*loop.Round, error) { return t.next(e, nil, 0) }
 
+// next decides the round that follows previous, which may be nil, with a budget of probes.
 func (t *table) next(e *loop.Evidence, previous *loop.Round, probes uint64) (*loop.Round, error) {
 	policy := loop.DefaultPolicy()
 	policy.Name, policy.Version = "recall", 1

@@ -64,6 +64,7 @@ func (t *table) plantRuns() {
 		for _, f := range t.random.Perm(len(t.space.Factors))[:min(2, 1+len(t.planted))] {
 			slice = slice.With(loop.Predicate{Factor: f, Level: t.random.IntN(len(t.space.Factors[f].Levels))})
 		}
+		// In the first three slices, replace the last predicate with a run on one of the first two factors.
 		if len(t.planted) < 3 {
 			f := t.random.IntN(2)
 			n := 2 + t.random.IntN(3)
@@ -80,6 +81,7 @@ func (t *table) plantRuns() {
 			t.planted, t.rates = append(t.planted, slice), append(t.rates, tableRate)
 		}
 	}
+	// Each slice's rate depends on the overall rate, which depends on all slices' rates: iterate to the fixed point.
 	for range 100 {
 		overall := tableRate
 		for i, slice := range t.planted {
@@ -131,6 +133,7 @@ func (k *recalledKinds) record(t *table, found []loop.Slice) {
 		return
 	}
 	for _, planted := range t.planted {
+		// kind is an index of kindNames.
 		kind := 2
 		if slices.ContainsFunc(planted, func(p loop.Predicate) bool { return p.Run > 0 }) {
 			kind = len(planted) - 1

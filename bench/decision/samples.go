@@ -72,7 +72,7 @@ func (o *options) samplesSettings() []settings {
 	return out
 }
 
-// separateTemper is the power of the importance weights where evaluation samples are generated.
+// separateTemper is the exponent of the importance weights in campaigns that generate separate evaluation samples.
 const separateTemper = .5
 
 func (o *options) settings(world, strategy string, seed uint64, null bool) settings {
@@ -186,9 +186,9 @@ func (c *comparison) noise() measure.Measure {
 	return m
 }
 
-// samplesToTarget measures the samples needed until the worst slice reaches targetAccuracy. A campaign that never
-// reaches it is censored at its end. That overstates the ratio if the campaign is uniform's and understates it
-// otherwise; the note says so.
+// samplesToTarget measures the samples needed until the worst slice reaches targetAccuracy; with charged, evaluation
+// rows count too. A campaign that never reaches it is censored: it is counted at its end. That overstates the ratio if
+// the campaign is uniform's and understates it otherwise; the note says so.
 func (c *comparison) samplesToTarget(charged bool) measure.Measure {
 	name, goal := c.name+"/to-mark", 1.0/12
 	count := func(p *point) float64 { return float64(p.Samples) }
@@ -214,6 +214,7 @@ func (c *comparison) samplesToTarget(charged bool) measure.Measure {
 		treatment, uniform = append(treatment, n), append(uniform, float64(q.Samples))
 		logs = append(logs, math.Log(n/float64(q.Samples)))
 	}
+	// The ratio is the geometric mean of the seeds' ratios.
 	l, lower, upper := measure.Interval(logs)
 	ratio := math.Exp(l)
 	m := measure.Measure{Name: name, Value: mean(treatment), Unit: "samples"}.Against(mean(uniform)).Within(math.Exp(lower), math.Exp(upper))

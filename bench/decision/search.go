@@ -62,6 +62,7 @@ var largePlanted = []loop.Slice{{{Factor: 0, Level: 3}, {Factor: 5, Level: 7}}, 
 // largeTable draws rows by integer arithmetic alone.
 func largeTable(space *loop.Space, from, n int) *loop.Rows {
 	r := &loop.Rows{Space: space, Codes: make([][]loop.Code, largeFactors), Error: make([]float64, n), Each: parallel}
+	// draw is the SplitMix64 hash. x>>32*n>>32 then maps a hash evenly to the numbers below n.
 	draw := func(row, salt int) uint64 {
 		x := uint64(row)*0x9E3779B97F4A7C15 + uint64(salt)*0xBF58476D1CE4E5B9
 		x = (x ^ x>>30) * 0xBF58476D1CE4E5B9
@@ -212,6 +213,7 @@ func searchAdult(ctx context.Context, o *options) ([]measure.Measure, error) {
 	out := []measure.Measure{measure.Measure{Name: "search/adult/top 10 of all depths", Value: median, Unit: "ms",
 		Note: fmt.Sprintf("%d one-hot columns, %d rows, support %d, alpha %v, one core; median of %d", columns, len(rows.Error), objective.Support, adultAlpha, len(durations))}.
 		Within(lower, upper).WithGoal(median <= 40, "<= 40")}
+	// Repeat with slices of up to three predicates, and compare time and scores with the package sliceline.
 	objective.Depth = 3
 	shallow, median, durations, err := timed(objective)
 	if err != nil {

@@ -9,10 +9,9 @@ import (
 	"hone/loop"
 )
 
-// unseen measures campaigns that generate no evaluation samples, as the demo's: the learner
-// tests each training sample before it trains on it. Every generated sample is therefore
-// counted. On the first half of the seeds it also measures other uses of the importance
-// weights, and the worlds in which nothing is planted.
+// unseen measures campaigns that generate no evaluation samples, as the demo's: the learner tests each training sample
+// before it trains on it. Every generated sample is therefore counted. On the first half of the seeds it also measures
+// other exponents (temper) of the importance weights, and the null worlds.
 type unseen struct{}
 
 func (unseen) name() string { return "unseen" }
@@ -20,6 +19,7 @@ func (unseen) name() string { return "unseen" }
 func (unseen) run(ctx context.Context, o *options) (out []measure.Measure, err error) {
 	seeds := o.seedList()
 	halfSeeds := seeds[:max(min(2, len(seeds)), len(seeds)/2)]
+	// run keeps its first error in err, and does nothing after that.
 	run := func(world, strategy string, seeds []uint64, null bool, temper float64) []*campaign {
 		var wanted []settings
 		for _, seed := range seeds {

@@ -12,7 +12,7 @@ import (
 	"hone/loop"
 )
 
-// runAlignment measures the gate alignment beside other tools, and the alarms of the report.
+// runAlignment measures the gate named alignment beside other tools, and the alarms of the report.
 func runAlignment(ctx context.Context, o *options) (measures []Measure, err error) {
 	all, err := imageSources(o)
 	if err != nil {
@@ -20,6 +20,7 @@ func runAlignment(ctx context.Context, o *options) (measures []Measure, err erro
 	}
 	for i, d := range all {
 		fmt.Fprintf(o.log, "alignment: %s\n", d.name)
+		// Foreign images are those of the other set, if there is one.
 		var foreign []labelledImage
 		if other := all[(i+1)%len(all)]; other != d {
 			other.shuffle()
@@ -36,35 +37,39 @@ func runAlignment(ctx context.Context, o *options) (measures []Measure, err erro
 
 const faultsPerKind = 400
 
-func alignmentRecall(ctx context.Context, o *options, d *imageSource, foreign []labelledImage) (measures []Measure, err error) {
-	d.shuffle()
-	plain := d.samples(d.takeSlice(d.scaled(6000), 0))
+// alignmentRecall returns the share of each group of valid or faulty images that the gate and other tools reject.
+func alignmentRecall(ctx context.Context, o *options, source *imageSource, foreign []labelledImage) (measures []Measure, err error) {
+	// Calibrate the gate twice: by class on plain images, and by class and slice on images of all slices.
+	source.shuffle()
+	plain := source.samples(source.takeSlice(source.scaled(6000), 0))
 	perClass, err := loadGate(ctx, "alignment", gate.MemoryReferences{"reference": plain}, map[string]any{})
 	if err != nil {
 		return nil, err
 	}
 	defer perClass.stage.Close()
-	sliced := slices.Concat(plain, d.samples(d.takeSlice(d.scaled(6000), 1)), d.samples(d.takeSlice(d.scaled(6000), 2)))
+	sliced := slices.Concat(plain, source.samples(source.takeSlice(source.scaled(6000), 1)), source.samples(source.takeSlice(source.scaled(6000), 2)))
 	perSlice, err := loadGate(ctx, "alignment", gate.MemoryReferences{"reference": sliced}, map[string]any{"by": []string{"class", "slice"}})
 	if err != nil {
 		return nil, err
 	}
 	defer perSlice.stage.Close()
 
+	// The groups are valid images of each slice, and three faults: foreign images, wrong labels, and images whose halves
+	// are of different classes.
 	var groups []group
 	for slice, name := range sliceNames {
-		groups = append(groups, group{"valid_" + name, d.samples(d.takeSlice(d.scaled(1000), slice))})
+		groups = append(groups, group{"valid_" + name, source.samples(source.takeSlice(source.scaled(1000), slice))})
 	}
 	if foreign != nil {
-		groups = append(groups, group{"foreign", d.samples(foreign)})
+		groups = append(groups, group{"foreign", source.samples(foreign)})
 	}
-	groups = append(groups, group{"wrong_label", d.samples(mapImages(d.take(d.scaled(faultsPerKind)), func(c labelledImage) labelledImage {
-		c.class = (c.class + 1 + loop.Code(d.random.IntN(9))) % 10
+	groups = append(groups, group{"wrong_label", source.samples(mapImages(source.take(source.scaled(faultsPerKind)), func(c labelledImage) labelledImage {
+		c.class = (c.class + 1 + loop.Code(source.random.IntN(9))) % 10
 		return c
-	}))}, group{"halves", d.samples(mapImages(d.take(d.scaled(faultsPerKind)), func(c labelledImage) labelledImage {
-		other := d.take(1)[0]
+	}))}, group{"halves", source.samples(mapImages(source.take(source.scaled(faultsPerKind)), func(c labelledImage) labelledImage {
+		other := source.take(1)[0]
 		for other.class == c.class {
-			other = d.take(1)[0]
+			other = source.take(1)[0]
 		}
 		return c.altered(func(at func(x, y float64) float64, x, y float64) float64 {
 			if int(x) < c.Stride/2 {
@@ -73,12 +78,12 @@ func alignmentRecall(ctx context.Context, o *options, d *imageSource, foreign []
 			return float64(other.GrayAt(int(x), int(y)).Y)
 		})
 	}))})
-	baselines, err := o.baselines(ctx, "alignment", d.name, append([]group{{"reference", plain[:d.scaled(1800)]}, {"calibration", plain[d.scaled(1800):d.scaled(3000)]}}, groups...))
+	baselines, err := o.baselines(ctx, "alignment", source.name, append([]group{{"reference", plain[:source.scaled(1800)]}, {"calibration", plain[source.scaled(1800):source.scaled(3000)]}}, groups...))
 	if err != nil {
 		return nil, err
 	}
 	for _, g := range groups {
-		name := fmt.Sprintf("alignment/%s/%s/", d.name, g.name)
+		name := fmt.Sprintf("alignment/%s/%s/", source.name, g.name)
 		for _, by := range []struct {
 			name string
 			gate *calibratedGate
@@ -98,13 +103,14 @@ func alignmentRecall(ctx context.Context, o *options, d *imageSource, foreign []
 
 // reportAlarms counts the batches that the report's test finds different from a reference. Each batch has its own
 // reference. One class is boosted to 40 %.
-func reportAlarms(d *imageSource) (measures []Measure) {
+func reportAlarms(source *imageSource) (measures []Measure) {
 	const boosted = 0.4
-	batches := d.scaled(40)
+	batches := source.scaled(40)
+	// target is the share of class 0, the boosted one, in the whole set.
 	target := 0.0
-	for _, class := range d.classes {
+	for _, class := range source.classes {
 		if class == 0 {
-			target += 1 / float64(d.count)
+			target += 1 / float64(source.count)
 		}
 	}
 	for _, c := range []struct {
@@ -116,30 +122,31 @@ func reportAlarms(d *imageSource) (measures []Measure) {
 		alarms := 0
 		for range batches {
 			var samples, reference []neighbours.Weighted
-			d.shuffle()
-			for _, x := range d.take(d.scaled(600)) {
+			source.shuffle()
+			for _, x := range source.take(source.scaled(600)) {
 				reference = append(reference, neighbours.Weighted{Vector: neighbours.Pixels(x.Gray), Weight: 1})
 			}
-			for range d.scaled(300) {
-				x, inSlice, weight := d.take(1)[0], d.random.Float64() < boosted, (1-target)/(1-boosted)
+			for range source.scaled(300) {
+				// Draw an image inside or outside the boosted class, with the importance weight that undoes the boost.
+				x, inSlice, weight := source.take(1)[0], source.random.Float64() < boosted, (1-target)/(1-boosted)
 				for (x.class == 0) != inSlice {
-					x = d.take(1)[0]
+					x = source.take(1)[0]
 				}
 				if !c.weighted {
 					weight = 1
 				} else if inSlice {
 					weight = target / boosted
 				}
-				if d.random.Float64() < c.tilted {
-					x = d.rotated(20, 40)(x)
+				if source.random.Float64() < c.tilted {
+					x = source.rotated(20, 40)(x)
 				}
 				samples = append(samples, neighbours.Weighted{Vector: neighbours.Pixels(x.Gray), Weight: weight})
 			}
-			if test := neighbours.MMD(samples, reference, d.random); test.Squared > test.Threshold {
+			if test := neighbours.MMD(samples, reference, source.random); test.Squared > test.Threshold {
 				alarms++
 			}
 		}
-		measures = append(measures, Measure{Name: fmt.Sprintf("alignment/%s/report/%s", d.name, c.name), Value: float64(alarms), Unit: "alarms", Note: fmt.Sprintf("of %d boosted batches", batches)})
+		measures = append(measures, Measure{Name: fmt.Sprintf("alignment/%s/report/%s", source.name, c.name), Value: float64(alarms), Unit: "alarms", Note: fmt.Sprintf("of %d boosted batches", batches)})
 	}
 	return measures
 }

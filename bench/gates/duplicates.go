@@ -36,6 +36,7 @@ func runDuplicates(ctx context.Context, o *options) ([]Measure, error) {
 	if err != nil {
 		return nil, err
 	}
+	// The script writes the images of the groups kept, valid and one per fault, and runs the other tools on them.
 	args := []string{o.dir, fmt.Sprint(o.seed), fmt.Sprint(o.orQuick(9000, 180))}
 	if file := o.flags.String("fashion-images"); file != "" {
 		args = append(args, file)
@@ -56,6 +57,7 @@ func runDuplicates(ctx context.Context, o *options) ([]Measure, error) {
 			measures = append(measures, falseDuplicates(set, slices.Concat(groups["kept"], groups["valid"]))...)
 		}
 	}
+	// Sets without planted copies show the false rejections.
 	sets, err := realSets(o)
 	if err != nil {
 		return measures, err
@@ -155,7 +157,8 @@ func (g fingerprinter) editedTexts(ctx context.Context, texts []string, random *
 }
 
 // duplicateRecall reports, for each method, the share of each group that it rejects as a duplicate of a kept sample.
-// Each method gets the largest distance at which it rejects at most 1 % of the valid group, or else its smallest.
+// The group kept is already in the dataset, valid has new samples, and each other group has altered copies of kept
+// ones. Each method gets the largest distance at which it rejects at most 1 % of the valid group, or else its smallest.
 func duplicateRecall(set string, groups map[string][]fingerprint.Fingerprint, baselines map[string]map[string][]int) (measures []Measure) {
 	const maxDistance = 80 // the largest value of the parameter distance
 	var index fingerprint.Index
@@ -169,6 +172,7 @@ func duplicateRecall(set string, groups map[string][]fingerprint.Fingerprint, ba
 			if f.Near {
 				defaultDistance = int(f.Distance)
 			}
+			// Find the distance to the nearest kept sample, by searching below the best distance so far until nothing is found.
 			for found := true; found && nearest > 0; {
 				f.Distance = uint8(nearest - 1)
 				m := index.Search(&f)

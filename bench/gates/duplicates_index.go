@@ -131,6 +131,7 @@ func largeIndex(ctx context.Context, o *options, sets []realSet) (measures []Mea
 		}
 		add("memory", (liveHeap()-before)/(1<<20), "MiB")
 		add("build", addSeconds, "CPU s")
+		// Search for blends that are not in the index.
 		for fingerprints = fingerprints[:0]; len(fingerprints) < queries; {
 			fingerprints = append(fingerprints, b.blend(size+len(fingerprints), false))
 		}
@@ -142,7 +143,7 @@ func largeIndex(ctx context.Context, o *options, sets []realSet) (measures []Mea
 		}
 		add("search", 1e6*(processSeconds()-began)/float64(queries), "CPU µs")
 		add("truncated", 100*float64(truncated)/float64(queries), "%")
-		// Brute force would find every copy that matches its original.
+		// Measure recall on noisy copies of indexed blends. Brute force would find every copy that matches its original.
 		matching, found := 0, 0
 		for i := range queries {
 			original, noisy := b.blend(i*n/queries, false), b.blend(i*n/queries, true)

@@ -36,6 +36,7 @@ def closest_record(groups: Groups) -> Scores:
     }
     records = pixels.pop("reference")
     squares = (records**2).sum(axis=1)
+    # The squared distance, expanded as |r|^2 - 2 x.r + |x|^2.
     return {name: (squares - 2 * x @ records.T).min(axis=1) + (x**2).sum(axis=1) for name, x in pixels.items()}
 
 
@@ -45,6 +46,7 @@ def closest_hash(groups: Groups) -> Scores:
         name: np.stack([imagehash.phash(Image.open(p), 16).hash.ravel() for p in paths])
         for name, paths in groups.items()
     }
+    # With bits as -1 and 1, the dot product is 256 minus twice the Hamming distance.
     records = bits.pop("reference").astype(np.float32) * 2 - 1
     return {name: (256 - ((x.astype(np.float32) * 2 - 1) @ records.T).max(axis=1)) / 2 for name, x in bits.items()}
 

@@ -13,21 +13,23 @@ import (
 	"hone/loop"
 )
 
-// runPrivacy measures the copy filter beside other tools, and the audit on the last set.
+// runPrivacy measures the gate privacy, which rejects copies of protected records, beside other tools. On the last set
+// it also measures the audit: a membership inference attack, which tries to tell the records from holdout images by
+// their distance to the samples.
 func runPrivacy(ctx context.Context, o *options) (measures []Measure, err error) {
 	all, err := imageSources(o)
 	if err != nil {
 		return nil, err
 	}
-	for i, d := range all {
+	for i, source := range all {
 		steps := []func(context.Context, *options, *imageSource) ([]Measure, error){copyRecall}
 		if i == len(all)-1 {
 			steps = append(steps, auditCoverage, auditBehindFilter)
 		}
-		fmt.Fprintf(o.log, "privacy: %s\n", d.name)
+		fmt.Fprintf(o.log, "privacy: %s\n", source.name)
 		for _, step := range steps {
-			found, err := step(ctx, o, d)
-			if err = errors.Join(err, d.err); err != nil {
+			found, err := step(ctx, o, source)
+			if err = errors.Join(err, source.err); err != nil {
 				return measures, err
 			}
 			measures = append(measures, found...)
@@ -37,24 +39,25 @@ func runPrivacy(ctx context.Context, o *options) (measures []Measure, err error)
 }
 
 // loadPrivacyGate loads the gate with new protected records and a new holdout.
-func loadPrivacyGate(ctx context.Context, d *imageSource, n int, parameters map[string]any) (*calibratedGate, []labelledImage, gate.MemoryReferences, error) {
-	d.shuffle()
-	records := d.take(n)
-	datasets := gate.MemoryReferences{"protected": d.samples(records), "holdout": d.samples(d.take(n))}
-	g, err := loadGate(ctx, "privacy", datasets, parameters)
-	return g, records, datasets, err
+func loadPrivacyGate(ctx context.Context, source *imageSource, n int, parameters map[string]any) (*calibratedGate, []labelledImage, gate.MemoryReferences, error) {
+	source.shuffle()
+	records := source.take(n)
+	datasets := gate.MemoryReferences{"protected": source.samples(records), "holdout": source.samples(source.take(n))}
+	privacyGate, err := loadGate(ctx, "privacy", datasets, parameters)
+	return privacyGate, records, datasets, err
 }
 
-func copyRecall(ctx context.Context, o *options, d *imageSource) (measures []Measure, err error) {
-	protected, copies := d.scaled(2000), d.scaled(250)
-	g, records, datasets, err := loadPrivacyGate(ctx, d, protected, map[string]any{})
+// copyRecall returns the share of valid images, and of altered copies of the records, that each method rejects.
+func copyRecall(ctx context.Context, o *options, source *imageSource) (measures []Measure, err error) {
+	protected, copies := source.scaled(2000), source.scaled(250)
+	privacyGate, records, datasets, err := loadPrivacyGate(ctx, source, protected, map[string]any{})
 	if err != nil {
 		return nil, err
 	}
-	defer g.stage.Close()
+	defer privacyGate.stage.Close()
 	var groups []group
 	for slice, name := range sliceNames {
-		groups = append(groups, group{"valid_" + name, d.samples(d.takeSlice(d.scaled(1000), slice))})
+		groups = append(groups, group{"valid_" + name, source.samples(source.takeSlice(source.scaled(1000), slice))})
 	}
 	transformed := func(scale, shift float64) func(labelledImage) labelledImage {
 		return func(c labelledImage) labelledImage {
@@ -65,29 +68,29 @@ func copyRecall(ctx context.Context, o *options, d *imageSource) (measures []Mea
 		name  string
 		alter func(labelledImage) labelledImage
 	}{
-		{"noise8", d.noisy(1, 8)}, {"blur", blurred}, {"shift1", transformed(1, 1)}, {"flip", transformed(-1, float64(records[0].Stride-1))},
-		{"darker", d.noisy(0.5, 0)}, {"shift3", transformed(1, 3)}, {"rotated15", d.rotated(15, 15)},
+		{"noise8", source.noisy(1, 8)}, {"blur", blurred}, {"shift1", transformed(1, 1)}, {"flip", transformed(-1, float64(records[0].Stride-1))},
+		{"darker", source.noisy(0.5, 0)}, {"shift3", transformed(1, 3)}, {"rotated15", source.rotated(15, 15)},
 	} {
-		groups = append(groups, group{fault.name, d.samples(mapImages(records[i*copies:][:copies], fault.alter))})
+		groups = append(groups, group{fault.name, source.samples(mapImages(records[i*copies:][:copies], fault.alter))})
 	}
-	baselines, err := o.baselines(ctx, "privacy", d.name, append([]group{{"reference", datasets["protected"]}, {"calibration", datasets["holdout"]}}, groups...))
+	baselines, err := o.baselines(ctx, "privacy", source.name, append([]group{{"reference", datasets["protected"]}, {"calibration", datasets["holdout"]}}, groups...))
 	if err != nil {
 		return nil, err
 	}
 	began, judged := processSeconds(), 0
 	for _, testGroup := range groups {
-		_, rejected, _, err := g.judge(ctx, testGroup.samples)
+		_, rejected, _, err := privacyGate.judge(ctx, testGroup.samples)
 		if err != nil {
 			return nil, err
 		}
 		judged += len(testGroup.samples)
-		name := fmt.Sprintf("privacy/%s/%s/", d.name, testGroup.name)
+		name := fmt.Sprintf("privacy/%s/%s/", source.name, testGroup.name)
 		measures = append(measures, Measure{Name: name + "hone", Value: rejected, Unit: "%"})
 		for _, method := range slices.Sorted(maps.Keys(baselines)) {
 			measures = append(measures, Measure{Name: name + method, Value: baselines[method][testGroup.name], Unit: "%"})
 		}
 	}
-	return append(measures, Measure{Name: "privacy/" + d.name + "/cpu", Value: 1000 * (processSeconds() - began) / float64(judged), Unit: "ms",
+	return append(measures, Measure{Name: "privacy/" + source.name + "/cpu", Value: 1000 * (processSeconds() - began) / float64(judged), Unit: "ms",
 		Note: fmt.Sprintf("per sample, against %d records", protected)}), nil
 }
 
@@ -110,40 +113,41 @@ func addToAudit(ctx context.Context, audit loop.Auditing, samples []*gate.Sample
 	return audit.Result(), err
 }
 
-func (g *calibratedGate) newAudit(ctx context.Context) (loop.Auditing, error) {
-	return g.stage.NewAudit(ctx, imageSpace, []string{"privacy"}, g.gating)
+func (privacyGate *calibratedGate) newAudit(ctx context.Context) (loop.Auditing, error) {
+	return privacyGate.stage.NewAudit(ctx, imageSpace, []string{"privacy"}, privacyGate.gating)
 }
 
 const auditedRecords = 1000
 
 // auditCoverage audits unfiltered samples, among them faint-noise copies of a known share of the records. The attack
 // finds those and 1 % of the others, so its true rate is known.
-func auditCoverage(ctx context.Context, _ *options, d *imageSource) (measures []Measure, err error) {
-	trials, audited := d.scaled(16), d.scaled(auditedRecords)
+func auditCoverage(ctx context.Context, _ *options, source *imageSource) (measures []Measure, err error) {
+	trials, audited := source.scaled(16), source.scaled(auditedRecords)
 	leaks := []float64{0, 0.02, 0.05, 0.2}
 	results := make([][]loop.Audit, len(leaks))
 	for range trials {
 		// The explicit threshold saves the calibration.
-		g, records, _, err := loadPrivacyGate(ctx, d, audited, map[string]any{"thresholds": map[string]any{"copy": 0.4}})
+		privacyGate, records, _, err := loadPrivacyGate(ctx, source, audited, map[string]any{"thresholds": map[string]any{"copy": 0.4}})
 		if err != nil {
 			return nil, err
 		}
-		audit, err := g.newAudit(ctx)
-		g.stage.Close()
+		audit, err := privacyGate.newAudit(ctx)
+		privacyGate.stage.Close()
 		if err != nil {
 			return nil, err
 		}
-		samples, draws := d.take(d.scaled(500)), make([]float64, len(records))
+		samples, draws := source.take(source.scaled(500)), make([]float64, len(records))
 		for i := range draws {
-			draws[i] = d.random.Float64()
+			draws[i] = source.random.Float64()
 		}
+		// The audit is cumulative: each larger leak adds only the copies that are new. A draw of 1 marks a record as copied.
 		for i, leak := range leaks {
 			for r, draw := range draws {
 				if draw < leak {
-					samples, draws[r] = append(samples, d.noisy(1, 2)(records[r])), 1
+					samples, draws[r] = append(samples, source.noisy(1, 2)(records[r])), 1
 				}
 			}
-			result, err := addToAudit(ctx, audit, d.samples(samples))
+			result, err := addToAudit(ctx, audit, source.samples(samples))
 			if err != nil {
 				return nil, err
 			}
@@ -154,6 +158,7 @@ func auditCoverage(ctx context.Context, _ *options, d *imageSource) (measures []
 	for i, leak := range leaks {
 		truth := leak + (1-leak)*membership.FalsePositives
 		var rate, lower, upper float64
+		// Count the audits whose interval covers the truth, that show a leak, and whose upper end exceeds the bound.
 		var covered, shown, withheld int
 		for _, r := range results[i] {
 			rate, lower, upper = rate+100*r.TPR/float64(trials), lower+100*r.Lower/float64(trials), upper+100*r.Upper/float64(trials)
@@ -163,7 +168,7 @@ func auditCoverage(ctx context.Context, _ *options, d *imageSource) (measures []
 				}
 			}
 		}
-		measures = append(measures, Measure{Name: fmt.Sprintf("privacy/%s/audit/leak_%g%%", d.name, 100*leak), Value: rate, Unit: "%", Lower: &lower, Upper: &upper,
+		measures = append(measures, Measure{Name: fmt.Sprintf("privacy/%s/audit/leak_%g%%", source.name, 100*leak), Value: rate, Unit: "%", Lower: &lower, Upper: &upper,
 			Note: fmt.Sprintf("true %.2f %%; of %d audits %d cover it, %d show a leak, %d exceed max_tpr %g", 100*truth, trials, covered, shown, withheld, bound)})
 	}
 	return measures, nil
@@ -171,18 +176,18 @@ func auditCoverage(ctx context.Context, _ *options, d *imageSource) (measures []
 
 // auditBehindFilter audits samples that all passed the filter: independent images, then also copies of a tenth of the
 // records with just enough noise to pass or with heavy noise, and separately many independent images.
-func auditBehindFilter(ctx context.Context, _ *options, d *imageSource) (measures []Measure, err error) {
-	audited, smallSize := d.scaled(auditedRecords), d.scaled(500)
-	g, records, _, err := loadPrivacyGate(ctx, d, audited, map[string]any{})
+func auditBehindFilter(ctx context.Context, _ *options, source *imageSource) (measures []Measure, err error) {
+	audited, smallSize := source.scaled(auditedRecords), source.scaled(500)
+	privacyGate, records, _, err := loadPrivacyGate(ctx, source, audited, map[string]any{})
 	if err != nil {
 		return nil, err
 	}
-	defer g.stage.Close()
-	independent, _, _, err := g.judge(ctx, d.samples(d.take(8*audited)))
+	defer privacyGate.stage.Close()
+	independent, _, _, err := privacyGate.judge(ctx, source.samples(source.take(8*audited)))
 	if err != nil {
 		return nil, err
 	}
-	heavy, _, _, err := g.judge(ctx, d.samples(mapImages(records[:audited/10], d.noisy(1, 80))))
+	heavy, _, _, err := privacyGate.judge(ctx, source.samples(mapImages(records[:audited/10], source.noisy(1, 80))))
 	if err != nil {
 		return nil, err
 	}
@@ -190,7 +195,7 @@ func auditBehindFilter(ctx context.Context, _ *options, d *imageSource) (measure
 	for _, record := range records[:audited/10] {
 		var passed []*gate.Sample
 		for sigma := 8.0; passed == nil; sigma *= 1.1 {
-			if passed, _, _, err = g.judge(ctx, d.samples([]labelledImage{d.noisy(1, sigma)(record)})); err != nil {
+			if passed, _, _, err = privacyGate.judge(ctx, source.samples([]labelledImage{source.noisy(1, sigma)(record)})); err != nil {
 				return nil, err
 			}
 		}
@@ -198,7 +203,7 @@ func auditBehindFilter(ctx context.Context, _ *options, d *imageSource) (measure
 	}
 	for _, testGroup := range []group{{"independent_500", independent[:smallSize]}, {"with_100_noisy_copies", slices.Concat(independent[:smallSize], copies)},
 		{fmt.Sprintf("with_%d_copies_of_noise80", len(heavy)), slices.Concat(independent[:smallSize], heavy)}, {"independent_8000", independent}} {
-		audit, err := g.newAudit(ctx)
+		audit, err := privacyGate.newAudit(ctx)
 		if err != nil {
 			return nil, err
 		}
@@ -206,7 +211,7 @@ func auditBehindFilter(ctx context.Context, _ *options, d *imageSource) (measure
 		if err != nil {
 			return nil, err
 		}
-		measures = append(measures, Measure{Name: fmt.Sprintf("privacy/%s/filtered/%s", d.name, testGroup.name), Value: 100 * r.TPR, Unit: "%",
+		measures = append(measures, Measure{Name: fmt.Sprintf("privacy/%s/filtered/%s", source.name, testGroup.name), Value: 100 * r.TPR, Unit: "%",
 			Lower: new(100 * r.Lower), Upper: new(100 * r.Upper), Note: "attack " + r.Attack})
 	}
 	return measures, nil

@@ -60,6 +60,7 @@ func artifactRecall(ctx context.Context, o *options) ([]Measure, error) {
 	if err != nil {
 		return nil, err
 	}
+	// Sort the crops into the references for calibration, and the groups to test.
 	references := gate.MemoryReferences{}
 	var groups [][2]string // of slice and fault
 	tests := map[[2]string][]*crop{}
@@ -78,6 +79,8 @@ func artifactRecall(ctx context.Context, o *options) ([]Measure, error) {
 	}
 	stage := gate.New(gate.Options{Gates: gate.BuiltIn(), References: references})
 	defer stage.Close()
+	// Calibrate the gate three ways: with one threshold, by class, and by class and slice. Each setup is a reference and
+	// the factors to stratify by.
 	var pooled, byClass, bySlice detector
 	for d, setup := range map[*detector][2]string{&pooled: {"plain", `[]`}, &byClass: {"plain", `["class"]`}, &bySlice: {"all", `["class","slice"]`}} {
 		if *d, err = calibratedArtifacts(ctx, stage, space, setup[0], setup[1]); err != nil {
@@ -87,6 +90,8 @@ func artifactRecall(ctx context.Context, o *options) ([]Measure, error) {
 	peers := calibratedCleanvision(crops)
 	peerDefaults := func(c *crop) (bool, error) { return c.Flagged, nil }
 
+	// Valid crops show the false rejections, and faulty ones the recall. Which detectors are compared depends on the
+	// group.
 	var measures []Measure
 	for _, group := range groups {
 		type row struct {

@@ -29,6 +29,7 @@ func leaderBytes(ctx context.Context, o *options) (all []Measure, err error) {
 			fmt.Fprintf(o.log, "bytes/s3 is skipped: in the repository, run %s versitygw --version to install the S3 server\n", s3Tool)
 			continue
 		}
+		// Index 0 is the baseline, and 1 has direct uploads and a pool of gate machines.
 		var usages [2]usage
 		var elapsed [2]time.Duration
 		for i, pooled := range []bool{false, true} {
@@ -115,6 +116,7 @@ func slots(ctx context.Context, o *options) (all []Measure, err error) {
 		where        string
 		slots, batch int
 	}{{"pool", 40, 1}, {"pool", 80, 1}, {"pool", 160, 1}, {"server", 160, 1}, {"pool", 10, 16}, {"server", 10, 16}}
+	// --quick runs only the last two.
 	for _, s := range setups[o.orQuick(0, 4):] {
 		name := fmt.Sprintf("slots/%s/%d", s.where, s.slots)
 		if s.batch > 1 {

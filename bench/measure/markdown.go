@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// Markdown formats the measures as tables. Measures whose names have four elements go into a pivot table per group; the
-// others, and groups with a single row, go into one flat table.
+// Markdown formats the measures as tables. A measure whose name has four elements, as in PART/GROUP/SUBJECT/QUANTITY,
+// goes into a pivot table per group; the others, and groups with a single row, go into one flat table.
 func Markdown(measures []Measure) string {
 	var b, pivots strings.Builder
 	var rows [][]string

@@ -21,6 +21,9 @@ from task import Data, Task
 
 import hone
 
+# An arm is one way to train a model. Throughout, made is the generated samples, and labelled lists the rows of the
+# task's pool of real examples whose labels may be used.
+
 ROUNDS = 4
 WITHHELD = (0, 100, 1000)  # labels that may not be trained on
 
@@ -79,6 +82,7 @@ class Bench:
         for number, (data, made, run) in enumerate(rounds, 1):
             if number == ROUNDS:
                 continue
+            # Train on the samples so far, label more rows, and post the scores that tilt the next round.
             model = self.first if np.array_equal(made[0], self.uniform[0][0]) else self.fit(made, labelled)
             if n := (labels - len(labelled)) // (ROUNDS - number):
                 labelled += self.task.choose(model, n, labelled) if choose else self.random[len(labelled) :][:n]
@@ -104,6 +108,7 @@ class Bench:
             yield labels, arm, (model := self.fit(*data))
             if detailed:
                 yield labels, f"{arm}, self-trained", self.self_trained(model, *data)
+        # Without labels, the arms that need none run instead. model is now that of the arm hone.
         if labels:
             yield labels, "real alone", self.fit(taken(uniform, slice(0)), random)
         else:

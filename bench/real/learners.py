@@ -54,6 +54,7 @@ def perceptron(made: Data, real: Data, how: Training) -> Predict:
         errors *= weights[:, None] / len(labels)
         back = errors @ second.T * (hidden > 0)
         gradients = inputs.T @ back, back.sum(axis=0), hidden.T @ errors, errors.sum(axis=0)
+        # Adam's update, with weight decay and bias correction. mean and square are the gradient's moving moments.
         for layer, (mean, square), data_gradient in zip(layers, moments, gradients):
             gradient = data_gradient + 1e-4 * layer + 1e-14  # the last term keeps subnormal numbers out
             mean += 0.1 * (gradient - mean)  # noqa: PLW2901

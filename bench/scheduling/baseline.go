@@ -41,6 +41,8 @@ type baselineWorker struct {
 	leases []loop.Lease
 }
 
+// newBaseline returns a scheduler that picks campaigns with choose. The durations that it is given are off by a random
+// factor, whose logarithm has the standard deviation durationError.
 func newBaseline(f *fleet.Fleet, durationError float64, choose func(r *baselineScheduler, w *baselineWorker) *campaignQueue) *baselineScheduler {
 	r := &baselineScheduler{choose: choose, campaigns: make(map[string]*fleet.Campaign), generators: make(map[string]*fleet.Generator),
 		workers: make(map[string]*baselineWorker), random: rand.New(rand.NewPCG(f.Seed, 3))}
@@ -65,8 +67,8 @@ func (r *baselineScheduler) eligible(w *baselineWorker) func(yield func(*campaig
 		if w.barred {
 			return
 		}
-		for _, l := range r.queues {
-			if l.left > 0 && slices.ContainsFunc(w.Generators, func(g loop.Generator) bool { return g.Name == l.Generator }) && !yield(l) {
+		for _, queue := range r.queues {
+			if queue.left > 0 && slices.ContainsFunc(w.Generators, func(g loop.Generator) bool { return g.Name == queue.Generator }) && !yield(queue) {
 				return
 			}
 		}
@@ -76,12 +78,12 @@ func (r *baselineScheduler) eligible(w *baselineWorker) func(yield func(*campaig
 // fifo picks the oldest campaign, and breaks ties at random in proportion to the remaining work.
 func fifo(r *baselineScheduler, w *baselineWorker) (best *campaignQueue) {
 	total := uint64(0)
-	for l := range r.eligible(w) {
-		if best != nil && l.Arrival > best.Arrival {
+	for queue := range r.eligible(w) {
+		if best != nil && queue.Arrival > best.Arrival {
 			break
 		}
-		if total += l.left; r.random.Uint64N(total) < l.left {
-			best = l
+		if total += queue.left; r.random.Uint64N(total) < queue.left {
+			best = queue
 		}
 	}
 	return best
@@ -90,13 +92,13 @@ func fifo(r *baselineScheduler, w *baselineWorker) (best *campaignQueue) {
 // earliestFinish picks the unit that the worker would finish first, including the model's load time.
 func earliestFinish(r *baselineScheduler, w *baselineWorker) (best *campaignQueue) {
 	shortest := time.Duration(0)
-	for l := range r.eligible(w) {
-		duration := l.generator.PerSample[w.Type] * time.Duration(l.UnitSize)
-		if w.loaded != l.Generator {
-			duration += l.generator.Loading
+	for queue := range r.eligible(w) {
+		duration := queue.generator.PerSample[w.Type] * time.Duration(queue.UnitSize)
+		if w.loaded != queue.Generator {
+			duration += queue.generator.Loading
 		}
 		if best == nil || duration < shortest {
-			best, shortest = l, duration
+			best, shortest = queue, duration
 		}
 	}
 	return best
@@ -104,10 +106,10 @@ func earliestFinish(r *baselineScheduler, w *baselineWorker) (best *campaignQueu
 
 // earliestDeadline picks the earliest deadline. Ties go to the loaded model, then to the most remaining work.
 func earliestDeadline(r *baselineScheduler, w *baselineWorker) (best *campaignQueue) {
-	due := func(l *campaignQueue) time.Duration { return cmp.Or(l.Deadline, fleet.MaxDuration) }
-	for l := range r.eligible(w) {
-		if best == nil || cmp.Or(cmp.Compare(due(l), due(best)), trueFirst(l.Generator == w.loaded, best.Generator == w.loaded), cmp.Compare(best.left, l.left)) < 0 {
-			best = l
+	due := func(queue *campaignQueue) time.Duration { return cmp.Or(queue.Deadline, fleet.MaxDuration) }
+	for queue := range r.eligible(w) {
+		if best == nil || cmp.Or(cmp.Compare(due(queue), due(best)), trueFirst(queue.Generator == w.loaded, best.Generator == w.loaded), cmp.Compare(best.left, queue.left)) < 0 {
+			best = queue
 		}
 	}
 	return best
@@ -145,36 +147,36 @@ func (r *baselineScheduler) requeue(u loop.Unit) {
 }
 
 func (r *baselineScheduler) Offer(run schedule.Run, _ time.Time) {
-	i := slices.IndexFunc(r.queues, func(l *campaignQueue) bool { return l.Name == run.Campaign })
+	i := slices.IndexFunc(r.queues, func(queue *campaignQueue) bool { return queue.Name == run.Campaign })
 	if i < 0 {
 		c := r.campaigns[run.Campaign]
 		i = len(r.queues)
 		r.queues = append(r.queues, &campaignQueue{Campaign: c, generator: r.generators[c.Generator]})
 	}
-	l := r.queues[i]
-	l.runs = append(l.runs, run)
-	l.left += run.Count
+	queue := r.queues[i]
+	queue.runs = append(queue.runs, run)
+	queue.left += run.Count
 	r.left += run.Count
 }
 
 func (r *baselineScheduler) Next(name string, free int, _ time.Time) (leases []loop.Lease) {
 	w := r.workers[name]
 	for len(leases) < free {
-		l := r.choose(r, w)
-		if l == nil {
+		queue := r.choose(r, w)
+		if queue == nil {
 			break
 		}
-		run := &l.runs[len(l.runs)-1]
-		n := min(run.Count, uint64(l.UnitSize))
+		run := &queue.runs[len(queue.runs)-1]
+		n := min(run.Count, uint64(queue.UnitSize))
 		u := loop.Unit{Campaign: run.Campaign, Round: run.Round, Domain: run.Domain, Component: run.Component, Attempt: run.Attempt, First: run.First, Count: int(n)}
 		run.First, run.Count = run.First+n, run.Count-n
 		if run.Count == 0 {
-			l.runs = l.runs[:len(l.runs)-1]
+			queue.runs = queue.runs[:len(queue.runs)-1]
 		}
-		l.left -= n
+		queue.left -= n
 		r.left -= n
-		w.loaded = l.Generator
-		leases = append(leases, loop.Lease{Unit: u, Generator: l.Generator})
+		w.loaded = queue.Generator
+		leases = append(leases, loop.Lease{Unit: u, Generator: queue.Generator})
 	}
 	w.leases = append(w.leases, leases...)
 	return leases

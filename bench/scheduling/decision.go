@@ -136,7 +136,7 @@ func clockOverhead() time.Duration {
 	return durations[len(durations)/2]
 }
 
-// medianMeasure returns the median of the durations, in microseconds.
+// medianMeasure returns the median of the durations, in microseconds. limit is its goal, or 0 for none.
 func medianMeasure(what string, durations []time.Duration, limit float64) measure.Measure {
 	m := measure.Measure{Name: "schedule/decision/" + what, Unit: "µs"}
 	if len(durations) == 0 {

@@ -200,6 +200,7 @@ func week(seed uint64) (*fleet.Fleet, error) {
 	const days, perHour, utilisation = 7, 2, .7
 	f := &fleet.Fleet{Seed: seed, Noise: healthyOdds, Gates: fleet.Gates{PerSample: 3 * time.Second}, Pools: pools(40, 40, 20, .05), Generators: similarGenerators(seed, 12)}
 	random := rand.New(rand.NewPCG(seed, 4))
+	// Campaigns arrive as a Poisson process, and favour the first generators.
 	total := time.Duration(0)
 	for at := time.Duration(0); at < days*24*time.Hour; at += time.Duration(random.ExpFloat64() * float64(time.Hour) / perHour) {
 		i := min(random.IntN(12), random.IntN(12))
@@ -212,6 +213,7 @@ func week(seed uint64) (*fleet.Fleet, error) {
 		total += duration
 		f.Campaigns = append(f.Campaigns, c)
 	}
+	// Scale their sizes to the utilisation, and give every third a deadline.
 	share := utilisation * days * 24 * float64(time.Hour) / float64(total)
 	for i := range f.Campaigns {
 		c := &f.Campaigns[i]

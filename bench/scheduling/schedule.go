@@ -247,6 +247,7 @@ func (p *simulationResult) missed() (missed, total int, worst float64) {
 	return missed, len(deadlines), worst
 }
 
+// measures summarises one scheduler's runs of a scenario.
 func (s *scenario) measures(scheduler string, runs []simulationResult, seeds []uint64) (out []measure.Measure) {
 	addMean := func(quantity, unit string, value func(p *simulationResult) float64) {
 		var values []float64
@@ -256,6 +257,7 @@ func (s *scenario) measures(scheduler string, runs []simulationResult, seeds []u
 		mean, lower, upper := measure.Interval(values)
 		out = append(out, s.measure(scheduler, quantity, unit, mean, seeds).Within(max(0, lower), upper)) // no measure is negative
 	}
+	// The main figure depends on the scenario: faulty workers, campaigns that arrive over time, or neither.
 	if runs[0].available > 0 {
 		addMean("makespan-over-available", "", func(p *simulationResult) float64 { return p.available })
 		addMean("bad-samples", "", func(p *simulationResult) float64 { return float64(p.BadSamples) })
