@@ -55,7 +55,8 @@ type analyst struct {
 	current  *replica
 }
 
-// replica is a database file that its follower has closed, frozen at one sequence.
+// replica is one of the view's copies (not a Raft replica): a database file that its follower has closed, frozen at one
+// sequence.
 type replica struct {
 	file      int
 	sequence  uint64
@@ -67,7 +68,7 @@ type replica struct {
 	retired bool
 	damaged bool
 	shared  bool
-	drained chan struct{}
+	drained chan struct{} // closed once the replica is retired and has no users
 	// commented is set if the SQL comments on tables and columns have been written.
 	commented bool
 }
@@ -274,6 +275,8 @@ func (a *analyst) refCurrent(scope *Scope, atLeast uint64, comments bool) (*repl
 	atLeast = max(atLeast, min(latest, a.v.follower.lastDeletion.Load()))
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	// The replica is unusable if it was built for another scope, lacks requested comments, has not applied atLeast, or
+	// is both behind the view and older than the allowed lag.
 	r := a.current
 	if r == nil || !scope.equal(r.scope) || comments && !r.commented || r.sequence < atLeast || r.sequence < latest && time.Since(r.createdAt) > a.v.o.Queries.Lag {
 		return nil, nil
@@ -313,6 +316,7 @@ func (r *replica) drain() {
 // refresh brings the standby file up to the sequence and makes it current. The caller holds a.refreshLock, and must
 // release the result.
 func (a *analyst) refresh(ctx context.Context, scope *Scope, sequence uint64, comments bool) (*replicaRef, error) {
+	// Pick the standby file, and check that the disk has room for it to grow to the size of the view's own file.
 	a.mu.Lock()
 	file := 0
 	if a.current != nil {
@@ -328,6 +332,7 @@ func (a *analyst) refresh(ctx context.Context, scope *Scope, sequence uint64, co
 	if spare := a.v.spareDisk(); growth > spare {
 		return nil, fmt.Errorf("the view's copy needs %d MiB more, and may take only half of the %d MiB that are free on the disk of --data", growth>>20+1, spare>>19)
 	}
+	// Take the file back from the retired replica.
 	if old != nil {
 		if err := a.reclaim(ctx, old, f); err != nil {
 			return nil, fmt.Errorf("update the view's copy: %w", err)
@@ -336,11 +341,14 @@ func (a *analyst) refresh(ctx context.Context, scope *Scope, sequence uint64, co
 		a.replicas[file] = nil
 		a.mu.Unlock()
 	}
+	// Only a copy of all spaces can start from a clone of the view's file. A scoped copy must apply the changes.
 	if f.scope = scope; scope != nil {
 		sequence = max(sequence, scope.Sequence)
 	} else if err := a.v.cloneIfCheaper(ctx, f); err != nil && ctx.Err() == nil {
 		a.v.o.Logger.Warn("cannot copy the view's file; applying its changes instead", "file", filepath.Base(f.path), "reason", err)
 	}
+	// Catch up, and close the file so that query processes can open it. A file that was built for another scope is
+	// rebuilt from the first change.
 	var reached uint64
 	var err error
 	atLowPriority(func() { // posts and decisions have priority
@@ -358,6 +366,7 @@ func (a *analyst) refresh(ctx context.Context, scope *Scope, sequence uint64, co
 	if err != nil {
 		return nil, fmt.Errorf("update the view's copy: %w", err)
 	}
+	// Make the file current, and retire the previous replica.
 	next := &replica{file: file, sequence: reached, createdAt: time.Now(), scope: scope, drained: make(chan struct{}), commented: comments}
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -33,6 +33,8 @@ func (s *store) apply(ctx context.Context, parts Parts, scope *Scope, changes []
 		b := batch{conn: conn, parts: parts, scope: scope, spaces: spaces}
 		defer b.release()
 		for i := range changes {
+			// A gap means that the catalogue no longer retains some changes. The file is then incomplete until it has
+			// applied the changes that replace them, up to the sequence Whole.
 			if changes[i].Sequence != sequence+1 {
 				completeAt = max(completeAt, changes[i].Whole)
 			}
@@ -151,6 +153,8 @@ func (b *batch) applySpace(ctx context.Context, c *loop.Change) error {
 
 // migrate creates the tables of the next layout and copies the rows of the old layout into them.
 func (b *batch) migrate(ctx context.Context, old, next *layout) error {
+	// If the space has tables already, keep them when their columns are unchanged. Otherwise drop the macro and the
+	// views that read them; they are created again at the end.
 	if len(old.versions) > 0 {
 		if old.sameShape(next) {
 			if old.gapsDDL() == next.gapsDDL() {
@@ -170,6 +174,7 @@ func (b *batch) migrate(ctx context.Context, old, next *layout) error {
 			}
 		}
 	}
+	// Create each table. An existing one is copied into _next, which then takes its name.
 	for _, kind := range partKinds {
 		table := string(kind)
 		statements := []string{next.createSQL(kind, table)}
@@ -198,6 +203,7 @@ func (b *batch) migrate(ctx context.Context, old, next *layout) error {
 // roundTables have rows for each round of a campaign.
 var roundTables = []string{"rounds", "components", "requested", "tilts", "evidence_models"}
 
+// applyRound stores a round in the roundTables, replacing any earlier rows of the same round.
 func (b *batch) applyRound(ctx context.Context, c *loop.Change) error {
 	r := &c.Round.Round
 	l, err := b.layout(c.Round.Space)
@@ -225,6 +231,7 @@ func (b *batch) applyRound(ctx context.Context, c *loop.Change) error {
 	if err != nil {
 		return err
 	}
+	// The failure rate is NULL if the round had no evidence, or if its strategy does not learn from evidence.
 	var failureRate any = r.FailureRate
 	if r.EvidenceRows == 0 || slices.Contains([]string{loop.StrategyUniform, loop.StrategyTarget, loop.StrategyStratified}, r.Strategy) {
 		failureRate = nil
@@ -325,6 +332,7 @@ func (b *batch) applyReplace(ctx context.Context, c *loop.Change) error {
 	if err := b.exec(ctx, `DELETE FROM parts WHERE kind = ? AND space = ? AND _first BETWEEN ? AND ?`, string(r.Part.Kind), r.Part.Space, r.First, r.Last); err != nil {
 		return err
 	}
+	// A complete file has exactly the rows of the replaced parts, so only their references change.
 	if c.Sequence > b.completeAt {
 		return b.renumber(ctx, l.table(string(r.Part.Kind)), c)
 	}

@@ -16,18 +16,19 @@ import (
 	duckdb "github.com/duckdb/duckdb-go/v2"
 )
 
-// This file converts the cells of Arrow batches, which a cursor returns, to Go values and to JSON.
+// This file converts the cells of Arrow batches, which a cursor returns, to Go values and to JSON. A cell is one
+// column's value in one row. An accessor is a function that returns a column's cell, given the row's index.
 
 // accessors returns an accessor per column of the batch, which yields a row's value as Result.Rows describes.
 func (r *rows) accessors(b arrow.RecordBatch) []func(row int) any {
 	columns := make([]func(int) any, b.NumCols())
 	for i, column := range b.Columns() {
-		of := columnAccessor(column)
+		valueAt := columnAccessor(column)
 		if r.isJSON[i] {
-			getText := of
-			of = func(row int) any { return decodeJSON(getText(row)) }
+			getText := valueAt
+			valueAt = func(row int) any { return decodeJSON(getText(row)) }
 		}
-		columns[i] = of
+		columns[i] = valueAt
 	}
 	return columns
 }
@@ -69,7 +70,7 @@ func fastEncoder(column arrow.Array) func(to []byte, row int) []byte {
 	case *array.Float64:
 		return func(to []byte, row int) []byte {
 			x := c.Value(row)
-			if size := math.Abs(x); size == 0 || size >= 1e-6 && size < 1e21 { // the format of encoding/json
+			if size := math.Abs(x); size == 0 || size >= 1e-6 && size < 1e21 { // the range in which encoding/json uses no exponent
 				return strconv.AppendFloat(to, x, 'f', -1, 64)
 			}
 			text, _ := json.Marshal(jsonFloat(x))
@@ -79,16 +80,16 @@ func fastEncoder(column arrow.Array) func(to []byte, row int) []byte {
 		return func(to []byte, row int) []byte { return appendJSONString(to, c.Value(row)) }
 	case *array.Dictionary:
 		levels := make([][]byte, c.Dictionary().Len())
-		of := columnAccessor(c.Dictionary())
+		valueAt := columnAccessor(c.Dictionary())
 		for i := range levels {
-			levels[i], _ = json.Marshal(of(i))
+			levels[i], _ = json.Marshal(valueAt(i))
 		}
 		return func(to []byte, row int) []byte { return append(to, levels[c.GetValueIndex(row)]...) }
 	}
 	return nil
 }
 
-// appendJSONString appends a JSON string.
+// appendJSONString appends a JSON string. Only text that may need escaping goes through json.Marshal.
 func appendJSONString(to []byte, text string) []byte {
 	for i := range len(text) {
 		if c := text[i]; c < ' ' || c >= utf8.RuneSelf || strings.IndexByte(`"\<>&`, c) >= 0 {
@@ -117,12 +118,12 @@ func decodeJSON(text any) any {
 // columnAccessor returns an accessor for an Arrow column. It yields the same values as jsonValue does for the driver's
 // rows.
 func columnAccessor(column arrow.Array) func(row int) any {
-	of := nonNullAccessor(column)
+	valueAt := nonNullAccessor(column)
 	return func(row int) any {
 		if column.IsNull(row) {
 			return nil
 		}
-		return of(row)
+		return valueAt(row)
 	}
 }
 

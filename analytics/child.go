@@ -45,6 +45,7 @@ func init() {
 
 // request is the message that a query process reads from standard input.
 type request struct {
+	// Path is the database file. Text and First are the fields of the parsed statement. Limit is the most rows to return.
 	Path   string      `json:"path"`
 	Text   string      `json:"text"`
 	First  string      `json:"first"`
@@ -163,11 +164,11 @@ func (q *request) withConn(ctx context.Context, do func(context.Context, *sql.Co
 	if err == nil {
 		return r
 	}
-	if de, ok := errors.AsType[*duckdb.Error](err); ok && strings.Contains(de.Msg, "limit was set by the 'max_temp_directory_size'") {
+	if duckErr, ok := errors.AsType[*duckdb.Error](err); ok && strings.Contains(duckErr.Msg, "limit was set by the 'max_temp_directory_size'") {
 		return response{Refusal: &loop.Error{Field: "query", Problem: fmt.Sprintf("it needs more than its %d MiB of memory and %d MiB of disk", q.Limits.Memory>>20, q.Limits.Disk>>20),
 			Remedy: "query less data at a time, or aggregate earlier"}}
 	} else if ok {
-		return response{Refusal: &loop.Error{Field: "query", Problem: explainLevelError(de.Msg)}}
+		return response{Refusal: &loop.Error{Field: "query", Problem: explainLevelError(duckErr.Msg)}}
 	}
 	if queryErr, ok := errors.AsType[*loop.Error](err); ok {
 		return response{Refusal: queryErr}
@@ -319,7 +320,7 @@ func queryChild(ctx context.Context, q request) (Result, error) {
 	}
 	if _, err := stdin.Write(append(text, '\n')); err != nil && ctx.Err() == nil {
 		// The child exited before reading the request; its exit status has the cause.
-		text = nil
+		text = nil // marks the request as undelivered, which counts as a crash below
 	}
 	err = child.Wait()
 	if ctx.Err() != nil {
@@ -351,7 +352,7 @@ func newChildCommand(ctx context.Context) (*exec.Cmd, io.Writer, error) {
 		return nil, nil, err
 	}
 	child := exec.CommandContext(ctx, program)
-	child.Env = []string{childEnv + "=1", "GOGC=off"} // until childMain: initialization makes no garbage
+	child.Env = []string{childEnv + "=1", "GOGC=off"} // childMain turns the garbage collector on; initialization makes no garbage
 	for _, name := range []string{"LD_LIBRARY_PATH", "DYLD_LIBRARY_PATH"} {
 		if value, ok := os.LookupEnv(name); ok {
 			child.Env = append(child.Env, name+"="+value) // may be needed to find a recent C++ library

@@ -37,6 +37,7 @@ func (v *View) cloneIfCheaper(ctx context.Context, f *follower) error {
 	if err != nil {
 		return err
 	}
+	// Keep an existing copy if inserting the rows and changes that it lacks costs less than copying the file.
 	var rows int64
 	err = s.db.QueryRowContext(ctx, `SELECT coalesce(sum(rows), 0)::BIGINT FROM parts WHERE reference > ?`, copySequence).Scan(&rows)
 	if err != nil || copySequence > 0 && rows+rowsPerChange*int64(latest-copySequence) < rowsPerClone+info.Size()/bytesPerRow {
@@ -55,6 +56,8 @@ func (s *store) copyTo(ctx context.Context, path string) (err error) {
 		_, err := s.db.ExecContext(context.WithoutCancel(ctx), "SET GLOBAL wal_autocheckpoint = '"+kibibytes(bytes)+"'")
 		return err
 	}
+	// Checkpoint while writes are paused, and prevent further checkpoints until the copy is done: the lock excludes the
+	// follower's, and an unreachable WAL limit excludes DuckDB's automatic ones.
 	s.checkpointing.Lock()
 	defer s.checkpointing.Unlock()
 	s.writing.Lock()

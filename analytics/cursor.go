@@ -126,7 +126,8 @@ func (c *cursor) prepare(text string) (*prepared, error) {
 
 func (q *prepared) close() { bindings.DestroyPrepare(&q.statement) }
 
-// castExpressions returns REPLACE expressions that convert the result columns whose types the client cannot read.
+// castExpressions returns REPLACE expressions that convert the result columns whose types the client cannot read. casts
+// maps such a type to an SQL template, in which %s stands for the column. If ENUMs are cast, so are nested ENUMs.
 func (q *prepared) castExpressions(casts map[bindings.Type]string) []string {
 	var columns []string
 	for i := range bindings.PreparedStatementColumnCount(q.statement) {
@@ -163,6 +164,7 @@ func nestedEnumCast(logicalType bindings.LogicalType) string {
 	cast := ""
 	for i := range children {
 		if childCast := nestedEnumCast(children[i]); childCast != "" {
+			// A list stays a list, of its cast elements. A map or a struct becomes text as a whole.
 			if cast = textCast; bindings.GetTypeId(logicalType) == bindings.TypeList {
 				cast = childCast + "[]"
 			}

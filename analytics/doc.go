@@ -5,6 +5,19 @@
 //
 // It needs cgo and the build tag duckdb_arrow: see package duck.
 //
+// # Terms
+//
+//   - The catalogue is the replicated list of changes, and a sequence is a change's position in it. A parameter named
+//     atLeast makes a read wait until the view has applied that sequence.
+//   - A part is an immutable Parquet file in the lake, with rows of one kind, such as outcomes or samples. A void
+//     retracts some rows of a part. Compaction merges parts. A purge erases deleted rows from the lake for good.
+//   - A space defines scenarios by factors (weather) and their levels (fog). A code is a level's index in its factor.
+//   - An outcome is a model's result on one example. Evidence is outcomes, counted by scenario.
+//   - A store is one DuckDB file, and a follower applies the catalogue's changes to it. A layout has the columns of one
+//     space's tables. A file is tainted if it may still hold the bytes of purged rows.
+//
+// References such as C20 and I7 are to the rules in docs/rules.md.
+//
 // # What it owns
 //
 //	Catalogue.Changes ─┬─▶ _view.duckdb     internal reads: Evidence, Committed, Imported, Resolve, Examples, Locate

@@ -15,6 +15,8 @@ import (
 )
 
 // This file builds the SQL that reads the outcomes of one learn_from entry. evidence.go runs it and collects the rows.
+// A campaign has one entry for each model line that it learns from. An outcome's age says how far its model version is
+// behind the newest, which has age 0. Its source is the distribution that its scenario was drawn from.
 
 // evidenceEntry is one learn_from entry of an evidence query: the models whose outcomes count, and the measure of
 // failure.
@@ -45,6 +47,7 @@ var (
 	evidenceOrigins = []loop.Origin{loop.Real, loop.Synthetic}
 )
 
+// newEntry returns the entry for from, with its metric resolved. The caller adds the models and the statistics.
 func (r *evidenceReader) newEntry(from *loop.LearnFrom) (evidenceEntry, error) {
 	x := evidenceEntry{value: "loss", learned: loop.Learned{ModelLine: from.ModelLine, EvalSet: from.EvalSet, Task: from.Task, Metric: from.Metric,
 		Importance: cmp.Or(from.Importance, 1)}}
@@ -120,6 +123,8 @@ func (x *evidenceEntry) distinctValues(field func(*loop.EvidenceModel) string) (
 func (x *evidenceEntry) ageSQL() string {
 	var all []string
 	for rest := x.models; len(rest) > 0; {
+		// Take the next run of models that differ only in version and age: they share a map. A repeated version also ends
+		// the run, because a map's keys must be unique.
 		// Models that differ only in version share a map.
 		first, versions := rest[0], []string(nil)
 		first.Version, first.Age = "", 0
@@ -140,7 +145,7 @@ func (x *evidenceEntry) ageSQL() string {
 			where += " AND _task = " + literal(first.Task)
 		}
 		age := "map_extract_value(MAP {" + strings.Join(versions, ", ") + "}, model_version)"
-		if len(rest) > 0 || len(all) > 0 || first.EvalSet != "" || first.Task != "" { // otherwise all rows are of this model line
+		if len(rest) > 0 || len(all) > 0 || first.EvalSet != "" || first.Task != "" { // a sole, unfiltered run needs no CASE: addSubquery selects its model line
 			age = "CASE WHEN " + where + " THEN " + age + " END"
 		}
 		all = append(all, age)
@@ -162,6 +167,8 @@ func (x *evidenceEntry) findMetricRange(ctx context.Context, r *evidenceReader) 
 	if x.metric == nil || x.metric.Fail != nil || len(x.models) == 0 {
 		return nil
 	}
+	// Among the newest model's outcomes, the best value is the percentile at the good end (at most 0 if lower is better).
+	// The cap is the percentile at the bad end of the values that are worse than that. Percentiles ignore outliers.
 	best, worse, quantile := "least(0, quantile_disc(_value, 0.01))", ">", "0.99"
 	if x.metric.Better == loop.Higher {
 		best, worse, quantile = "quantile_disc(_value, 0.99)", "<", "0.01"
@@ -201,6 +208,8 @@ func (x *evidenceEntry) loadStats(ctx context.Context, r *evidenceReader) error 
 // rowsQuery builds the query for the entry's evidence rows. Its columns are the packed codes, the group, the sums
 // (failures and, where needed, loss, severity, squared severity and row count), and age, source, origin and weight.
 func (x *evidenceEntry) rowsQuery(r *evidenceReader) *sqlBuilder {
+	// The CTE o has each outcome's levels, group, origin and importance weight. The weight is in micro-units, and is 1
+	// for an outcome that was drawn from the target or has no weight.
 	var levels strings.Builder
 	for f := range r.space.Factors {
 		levels.WriteString(r.layout.levelSQL(&r.space.Factors[f]) + " AS " + r.levelColumn(f) + ", ")
@@ -209,6 +218,8 @@ func (x *evidenceEntry) rowsQuery(r *evidenceReader) *sqlBuilder {
 	coalesce(map_extract_value(MAP {%[2]s}, origin), 0::UTINYINT) AS _origin,
 	CASE WHEN map_extract_value(MAP {'target': true}, _source) OR importance_weight IS NULL THEN %[1]d
 		ELSE greatest(least(round(importance_weight * %[1]d), 1e12), 1)::BIGINT END AS _weight`, loop.MicroUnits, indexMapSQL(evidenceOrigins)))
+	// Normally the query returns the hash of the group's name, and groupNumbers numbers the groups. If DuckDB merges
+	// rows, it must number them first: the CTE g does, and a row that is alone in its group gets 0.
 	group, join := "_group, ", ""
 	if x.preaggregate {
 		// Group names are long and most occur once, so compare only names whose hash occurs more than once.
@@ -218,6 +229,7 @@ func (x *evidenceEntry) rowsQuery(r *evidenceReader) *sqlBuilder {
 	WHERE _group IN (SELECT _group FROM n GROUP BY ALL HAVING count(*) > 1) GROUP BY _name HAVING count(*) > 1)`)
 		group, join = "coalesce(_number, 0)::UINTEGER, ", " LEFT JOIN g USING (_name)"
 	}
+	// The CTE l adds whether each outcome failed and, for graded evidence, how severely.
 	failed, loss := "_wrong", "loss"
 	if x.metric != nil {
 		if loss = "_value"; x.metric.Fail != nil {
@@ -237,6 +249,7 @@ func (x *evidenceEntry) rowsQuery(r *evidenceReader) *sqlBuilder {
 	if x.preaggregate {
 		sums = append(sums, "1")
 	}
+	// Without preaggregation, each "sum" is the value of a single outcome.
 	groupBy := ""
 	for i, sum := range sums {
 		if sums[i] = sum + "::BIGINT"; x.preaggregate {
@@ -249,7 +262,8 @@ func (x *evidenceEntry) rowsQuery(r *evidenceReader) *sqlBuilder {
 	return s
 }
 
-// addSeverity appends the column of a row's failure severity, in micro-units: see loop.Learned.
+// addSeverity appends the column of a row's failure severity, in micro-units: see loop.Learned. A graded metric scales
+// linearly from 0 at Best to 1 at Cap. If the two are equal, any worse value has severity 1.
 func (x *evidenceEntry) addSeverity(s *sqlBuilder) {
 	switch l := &x.learned; {
 	case !l.Graded():

@@ -61,7 +61,7 @@ type evidenceReader struct {
 	preaggregateRatio float64 // see View.preaggregateRatio
 	executor          loop.Executor
 	codes             packedCodes
-	graded            bool
+	graded            bool // some entry measures how severe a failure is, so all rows have a severity
 	rows              loop.EvidenceRows
 	evidence          loop.Evidence
 }
@@ -71,7 +71,9 @@ func (r *evidenceReader) levelColumn(factor int) string {
 	return ident(r.layout.storageColumn(r.space.Factors[factor].Name).levelColumn())
 }
 
+// read fills r.evidence with the query's outcomes, its scores if requested, and the generation statistics.
 func (r *evidenceReader) read(ctx context.Context, q *loop.EvidenceQuery) error {
+	// Make an entry for each learn_from, or a default one if there is none, and give each its models.
 	learn := q.Learn
 	if len(learn) == 0 {
 		learn = make([]loop.LearnFrom, 1)
@@ -89,6 +91,7 @@ func (r *evidenceReader) read(ctx context.Context, q *loop.EvidenceQuery) error 
 		}
 		entries[m.From].models = append(entries[m.From].models, m)
 	}
+	// Find the metrics' ranges before any rows are read: one graded entry adds the severity columns to all.
 	var learned []loop.Learned
 	for i := range entries {
 		if err := entries[i].findMetricRange(ctx, r); err != nil {
@@ -97,6 +100,7 @@ func (r *evidenceReader) read(ctx context.Context, q *loop.EvidenceQuery) error 
 		r.graded = r.graded || entries[i].learned.Graded()
 		learned = append(learned, entries[i].learned)
 	}
+	// Collect the rows of all entries, then aggregate them.
 	r.codes = packCodes(r.layout, r.space)
 	r.rows = loop.EvidenceRows{Codes: make([][]uint64, r.codes.numWords), Places: r.codes.places, Sources: evidenceSources, Origins: evidenceOrigins}
 	if r.graded {
@@ -127,17 +131,17 @@ func (r *evidenceReader) read(ctx context.Context, q *loop.EvidenceQuery) error 
 	return r.readGenerationStats(ctx, q)
 }
 
-// readOutcomes reads the outcomes of one entry.
-func (r *evidenceReader) readOutcomes(ctx context.Context, from uint8, x *evidenceEntry) error {
-	if err := x.loadStats(ctx, r); err != nil || x.rows == 0 {
+// readOutcomes appends the outcomes of one entry to r.rows. from is the entry's index.
+func (r *evidenceReader) readOutcomes(ctx context.Context, from uint8, entry *evidenceEntry) error {
+	if err := entry.loadStats(ctx, r); err != nil || entry.rows == 0 {
 		return err
 	}
 	var kinds [3][]uint8 // ages, sources and origins of a batch
 	var weights []int64
-	var names []uint64 // the hashes of the groups' names
-	columns := append(r.appenders(x, &names), columnAppender(&kinds[0], 0, (*array.Uint8).Uint8Values), columnAppender(&kinds[1], 0, (*array.Uint8).Uint8Values),
+	var groupHashes []uint64 // the hashes of the groups' names
+	columns := append(r.appenders(entry, &groupHashes), columnAppender(&kinds[0], 0, (*array.Uint8).Uint8Values), columnAppender(&kinds[1], 0, (*array.Uint8).Uint8Values),
 		columnAppender(&kinds[2], 0, (*array.Uint8).Uint8Values), columnAppender(&weights, 0, (*array.Int64).Int64Values))
-	s := x.rowsQuery(r)
+	s := entry.rowsQuery(r)
 	err := duck.ReadArrow(ctx, r.conn, s.String(), s.args, func(b arrow.RecordBatch) error {
 		kinds, weights = [3][]uint8{kinds[0][:0], kinds[1][:0], kinds[2][:0]}, weights[:0]
 		for i, appendColumn := range columns {
@@ -150,47 +154,49 @@ func (r *evidenceReader) readOutcomes(ctx context.Context, from uint8, x *eviden
 		}
 		return nil
 	})
-	if err != nil || x.preaggregate {
+	if err != nil || entry.preaggregate {
 		return err
 	}
-	groups, err := x.groupNumbers(ctx, r, names)
+	groups, err := entry.groupNumbers(ctx, r, groupHashes)
 	if groups != nil {
-		w := &r.rows
-		w.Group = append(append(w.Group, make([]uint32, len(w.Kinds)-len(names)-len(w.Group))...), groups...)
+		out := &r.rows
+		// Earlier entries may have had no groups: pad their rows with 0.
+		out.Group = append(append(out.Group, make([]uint32, len(out.Kinds)-len(groupHashes)-len(out.Group))...), groups...)
 	}
 	return err
 }
 
 // appenders returns an appender for each column of evidenceEntry.rowsQuery except the last four. It preallocates for
-// all rows unless DuckDB preaggregates them.
-func (r *evidenceReader) appenders(x *evidenceEntry, names *[]uint64) (all []func(arrow.Array) bool) {
-	w, existing, rows := &r.rows, len(r.rows.Kinds), x.rows
-	if x.preaggregate {
+// all rows unless DuckDB preaggregates them. The columns Group, Loss and Rows are optional, so it first pads them for
+// the existing rows of earlier entries: no group, no loss, and one outcome per row.
+func (r *evidenceReader) appenders(entry *evidenceEntry, groupHashes *[]uint64) (all []func(arrow.Array) bool) {
+	out, existing, rows := &r.rows, len(r.rows.Kinds), entry.rows
+	if entry.preaggregate {
 		rows = 0
 	}
-	w.Kinds = slices.Grow(w.Kinds, rows)
-	for i := range w.Codes {
-		all = append(all, columnAppender(&w.Codes[i], rows, (*array.Uint64).Uint64Values))
+	out.Kinds = slices.Grow(out.Kinds, rows)
+	for i := range out.Codes {
+		all = append(all, columnAppender(&out.Codes[i], rows, (*array.Uint64).Uint64Values))
 	}
-	if x.preaggregate {
-		w.Group = append(w.Group, make([]uint32, existing-len(w.Group))...)
-		all = append(all, columnAppender(&w.Group, rows, (*array.Uint32).Uint32Values))
+	if entry.preaggregate {
+		out.Group = append(out.Group, make([]uint32, existing-len(out.Group))...)
+		all = append(all, columnAppender(&out.Group, rows, (*array.Uint32).Uint32Values))
 	} else {
-		all = append(all, columnAppender(names, rows, (*array.Uint64).Uint64Values))
+		all = append(all, columnAppender(groupHashes, rows, (*array.Uint64).Uint64Values))
 	}
-	numbers := []*[]int64{&w.Failures}
-	if !x.noLoss {
-		w.Loss = append(w.Loss, make([]int64, existing-len(w.Loss))...)
-		numbers = append(numbers, &w.Loss)
+	numbers := []*[]int64{&out.Failures}
+	if !entry.noLoss {
+		out.Loss = append(out.Loss, make([]int64, existing-len(out.Loss))...)
+		numbers = append(numbers, &out.Loss)
 	}
 	if r.graded {
-		numbers = append(numbers, &w.Severity, &w.Squares)
+		numbers = append(numbers, &out.Severity, &out.Squares)
 	}
-	if x.preaggregate {
-		for range existing - len(w.Rows) {
-			w.Rows = append(w.Rows, 1)
+	if entry.preaggregate {
+		for range existing - len(out.Rows) {
+			out.Rows = append(out.Rows, 1)
 		}
-		numbers = append(numbers, &w.Rows)
+		numbers = append(numbers, &out.Rows)
 	}
 	for _, column := range numbers {
 		all = append(all, columnAppender(column, rows, (*array.Int64).Int64Values))
@@ -222,9 +228,9 @@ func (r *evidenceReader) readGenerationStats(ctx context.Context, q *loop.Eviden
 		split            string
 		round, component int
 	}
-	slice := make(map[componentKey]loop.Slice, len(q.Sliced))
+	sliceOf := make(map[componentKey]loop.Slice, len(q.Sliced))
 	for _, s := range q.Sliced {
-		slice[componentKey{s.Domain.String(), s.Round, s.Component}] = s.Slice
+		sliceOf[componentKey{s.Domain.String(), s.Round, s.Component}] = s.Slice
 	}
 	const where = ` WHERE campaign = $1 AND round BETWEEN $2 AND $3`
 	err := eachRow(ctx, r.conn, `SELECT split, round, component, sum(accepted)::BIGINT AS a, sum(rejected)::BIGINT AS r, sum(abandoned)::BIGINT, sum(micros)::BIGINT
@@ -234,17 +240,18 @@ FROM (
 	UNION ALL SELECT split, round, component, 0, 0, count(DISTINCT "index"), 0 FROM (FROM `+r.layout.table("verdicts")+where+`) v
 	ANTI JOIN (FROM `+r.layout.table("samples")+where+`) s USING (split, round, component, "index") GROUP BY ALL
 ) GROUP BY split, round, component HAVING a + r > 0`, []any{q.Campaign, q.FirstRound, q.LastRound, r.layout.space}, func(rows *sql.Rows) error {
-		var p componentKey
+		var key componentKey
 		var m loop.Made
-		if err := rows.Scan(&p.split, &p.round, &p.component, &m.Accepted, &m.Rejected, &m.Abandoned, &m.Millis); err != nil {
+		if err := rows.Scan(&key.split, &key.round, &key.component, &m.Accepted, &m.Rejected, &m.Abandoned, &m.Millis); err != nil {
 			return err
 		}
-		if m.Slice = slice[p]; !q.Timed {
+		if m.Slice = sliceOf[key]; !q.Timed {
 			m.Millis = 0
 		}
 		r.evidence.AddMade(m)
 		return nil
 	})
+	// Millis has held microseconds so far, so that the sums are rounded only once.
 	for i := range r.evidence.Made {
 		m := &r.evidence.Made[i]
 		m.Millis = (m.Millis + 500) / 1000
@@ -256,16 +263,18 @@ FROM (
 // much faster than twenty columns.
 type packedCodes struct {
 	places   []loop.CodePlace
-	numWords int // of words
+	numWords int // words per row
 	// nulls has, per factor, the number that encodes NULL. It follows the ENUM's values.
 	nulls []int
 	// recoded maps, per factor, ENUM indices to the numbers of the space's codes; nil if they are equal.
 	recoded [][]uint64
 }
 
+// packCodes plans the packing. The numbers of a factor's codes are its levels' indices, followed by one for absent and
+// one for unknown. A factor's bit field must fit both these numbers and the ENUM indices that it holds before recode.
 func packCodes(l *layout, space *loop.Space) packedCodes {
 	var p packedCodes
-	numbers := make([]int, len(space.Factors))
+	valueCounts := make([]int, len(space.Factors))
 	for f := range space.Factors {
 		codes, levels := append(l.codes(space, f), loop.Unknown), len(space.Factors[f].Levels)
 		recoded, same := make([]uint64, len(codes)), true
@@ -279,10 +288,10 @@ func packCodes(l *layout, space *loop.Space) packedCodes {
 		if same {
 			recoded = nil
 		}
-		numbers[f] = max(len(codes), levels+2)
+		valueCounts[f] = max(len(codes), levels+2)
 		p.nulls, p.recoded = append(p.nulls, len(codes)-1), append(p.recoded, recoded)
 	}
-	p.places, p.numWords = loop.PlaceCodes(numbers)
+	p.places, p.numWords = loop.PlaceCodes(valueCounts)
 	return p
 }
 

@@ -16,7 +16,8 @@ import (
 	"hone/loop"
 )
 
-// This file numbers the groups of an entry's outcomes without reading their long names. The rows carry a hash of the
+// This file numbers the groups of an entry's outcomes without reading their long names. (Outcomes of one group, such as
+// the objects of one image, are not independent; see evidenceEntry for entries.) The rows carry a hash of the group's
 // name. If some hash repeats, DuckDB lists the repeated groups in the order of their names, and a partitioned hash join
 // gives each row its group's position in that list.
 
@@ -67,8 +68,8 @@ func commonPrefixLen(a, b string) (n int) {
 // fit in the CPU cache.
 type hashPartitions struct {
 	hashes  []uint64
-	indices []uint32 // the original index of each hash
-	ends    [numPartitions + 1]uint32
+	indices []uint32                  // the original index of each hash
+	ends    [numPartitions + 1]uint32 // partition p is hashes[ends[p]:ends[p+1]]
 }
 
 const (

@@ -27,6 +27,7 @@ const fingerprintOrder = `(round::HUGEINT << 96) + ((CASE split WHEN 'evaluation
 // new snapshot, so a slow consumer holds no transaction open. An error is always the last item.
 func (v *View) Fingerprints(ctx context.Context, q loop.FingerprintQuery) iter.Seq2[loop.Fingerprinted, error] {
 	return func(yield func(loop.Fingerprinted, error) bool) {
+		// read calls f on a new snapshot, with the FROM and WHERE clauses that select the query's samples.
 		read := func(f func(ctx context.Context, conn *sql.Conn, from string) error) error {
 			_, err := v.read(ctx, q.AtLeast, func(ctx context.Context, conn *sql.Conn, spaces map[string]*layout) error {
 				l := spaces[q.Space]
@@ -67,7 +68,8 @@ func (v *View) Fingerprints(ctx context.Context, q loop.FingerprintQuery) iter.S
 
 // fingerprintPages returns SQL conditions that split the samples, in order, into pages of at most size.
 func fingerprintPages(ctx context.Context, conn *sql.Conn, from string, size int) (pages []string, err error) {
-	// A block has the largest power of two that fits a page, because dividing 128 bits is slow.
+	// Samples are counted by block: a range of fingerprintOrder, whose width is the largest power of two that fits a
+	// page, because dividing 128 bits is slow. A page is a run of consecutive blocks.
 	block := fmt.Sprintf(`((%s) >> %d)`, fingerprintOrder, bits.Len(uint(size))-1)
 	rows, err := conn.QueryContext(ctx, `SELECT min(round), max(round), block::VARCHAR, count(*) FROM (SELECT round, `+block+` AS block`+from+`) GROUP BY block ORDER BY block`)
 	if err != nil {
@@ -75,13 +77,14 @@ func fingerprintPages(ctx context.Context, conn *sql.Conn, from string, size int
 	}
 	defer rows.Close()
 	var first string
-	firstRound, count := 0, size
+	firstRound, count := 0, size // as if a page were full, so that the first block opens one
 	for rows.Next() {
 		var low, high, n int
 		var last string
 		if err := rows.Scan(&low, &high, &last, &n); err != nil {
 			return nil, err
 		}
+		// Open a new page if this block does not fit. Then extend the last page's condition to cover the block.
 		if count += n; count > size {
 			pages, first, firstRound, count = append(pages, ""), last, low, n
 		}

@@ -117,6 +117,7 @@ func (f *follower) advance(ctx context.Context) error {
 	if err := f.open(ctx); err != nil {
 		return err
 	}
+	// After a failed batch, fetch only up to the last good change, and then one change at a time, to isolate the bad one.
 	after, limit := f.store.sequence, f.batchSize
 	switch {
 	case after < f.good:
@@ -125,6 +126,7 @@ func (f *follower) advance(ctx context.Context) error {
 		limit = 1
 	}
 	changes, err := f.next(ctx, after, limit)
+	// A gap is acceptable only if the change after it says when the file will be complete again.
 	if err == nil && len(changes) > 0 && changes[0].Sequence != after+1 && changes[0].Whole == 0 {
 		err = fmt.Errorf("%w: change %d follows %d", ErrBehind, changes[0].Sequence, after)
 	}
@@ -134,6 +136,7 @@ func (f *follower) advance(ctx context.Context) error {
 		}
 		return fmt.Errorf("changes after %d: %w", after, err)
 	}
+	// A new purge taints the file, unless the file is empty.
 	if len(changes) > 0 && changes[0].Purged != f.store.purged {
 		f.store.tainted.Store(after > 0)
 		if f.beforePurge != nil {
@@ -147,6 +150,7 @@ func (f *follower) advance(ctx context.Context) error {
 	if f.store.tainted.Load() && (f.beforePurge == nil || slices.ContainsFunc(changes, missed)) {
 		return f.rebuild(ctx, errPurged)
 	}
+	// Apply a bounded batch. Record its deletions first: queries must not use a copy that is older than a deletion.
 	changes = limitRows(changes)
 	f.lastBatchRows = rowsIn(changes)
 	for i := range changes {
@@ -160,6 +164,7 @@ func (f *follower) advance(ctx context.Context) error {
 		}
 		return f.handleFailure(ctx, err, changes)
 	}
+	// The batch succeeded. Once past the change that caused a rebuild, a later failure may cause another.
 	f.good, f.failures = max(f.good, f.store.sequence), 0
 	if f.rebuilt && f.store.sequence > f.failedAt {
 		f.rebuilt = false
@@ -264,6 +269,7 @@ const lockPollTimeout = time.Minute
 // rebuild has not helped.
 func (f *follower) handleFailure(ctx context.Context, err error, changes []loop.Change) error {
 	position := f.store.sequence
+	// Any change of the batch may be the cause. advance retries them one at a time.
 	if len(changes) > 1 && !isFatal(err) {
 		f.good, f.suspect = position, changes[len(changes)-1].Sequence
 		return err

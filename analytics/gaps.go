@@ -46,6 +46,8 @@ const gapAbsent, gapUnreported = 65534, 65535
 // of its levels and each pair of them. A level is encoded as 16 bits for the factor and 16 for the level. The
 // denominators of the shares follow from these counts as in [loop.PresenceAmong].
 func (l *layout) gapsDDL() string {
+	// For each eligible factor n, build a column fn with the row's encoded level. keys lists the slices that a row counts
+	// for: each fn alone, and each pair, with the earlier factor in the upper 32 bits.
 	// A list needs at least one element, and the space may have no eligible factor.
 	columns, keys := []string{"NULL::BIGINT AS f0"}, []string{"f0"}
 	var factors, levels []string
@@ -71,6 +73,7 @@ func (l *layout) gapsDDL() string {
 		keys = append(keys, code)
 	}
 	of := strings.Join(columns, ", ")
+	// decodeLevel returns SQL that turns an encoded level back into the names of its factor (k) and its level (v).
 	decodeLevel := func(key string) string {
 		return fmt.Sprintf("{'k': [%s][%[2]s >> 16], 'v': [%[3]s][%[2]s >> 16][(%[2]s & 65535) + 1]}", literals(append(factors, "")), key, strings.Join(append(levels, "['']"), ", "))
 	}
@@ -88,6 +91,11 @@ func (l *layout) gapsDDL() string {
 		reported, unreported := sum("NOT lacks AND NOT hides"), sum("NOT lacks AND hides")
 		return fmt.Sprintf("%[1]s + %[3]s * coalesce(%[1]s / nullif(%[1]s + %[2]s, 0), 1)", reported, unreported, sum("lacks AND NOT hides"))
 	}
+	// The CTEs are:
+	//   - r: a row for each training sample, evaluation example and observation. Observations belong to no campaign.
+	//   - c: their totals by campaign and slice (key). The column "of" identifies the slice's factor or pair of factors.
+	//   - s: every slice for every campaign, with the denominators of its shares.
+	//   - n: the slices whose levels are all present and reported, with their names.
 	return fmt.Sprintf(`CREATE VIEW %[1]s AS WITH r AS (
 	SELECT campaign, %[2]s, 1 AS samples, importance_weight AS target, 0 AS examples, 0 AS failures, 0 AS cost, 0 AS things FROM %[3]s WHERE split = 'train'
 	UNION ALL SELECT _campaign, %[2]s, 0, 0, 1, _failed::INT, CASE WHEN _failed THEN %[4]s ELSE 0 END, 0

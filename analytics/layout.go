@@ -77,6 +77,7 @@ func (l *layout) withVersion(s *loop.Space) *layout {
 		next.versions = map[int]*loop.Space{}
 	}
 	next.versions[s.Version] = s
+	// Each factor keeps the levels that it had before, under this name or a former one.
 	for _, c := range s.Columns() {
 		merged := column{name: c.Name, numeric: c.Kind == loop.Numeric, hasValues: c.Kind == loop.Numeric, levels: slices.Clone(c.Levels)}
 		if old := l.column(c.Name); old != nil {
@@ -95,6 +96,7 @@ func (l *layout) withVersion(s *loop.Space) *layout {
 	for _, m := range s.Metrics() {
 		next.metrics = append(next.metrics, metric{name: m.Name})
 	}
+	// Append the factors and metrics that this version dropped. The counts mark where they begin.
 	factors, metrics := len(next.columns), len(next.metrics)
 	for _, c := range l.columns {
 		if next.column(c.name) == nil {
@@ -137,6 +139,7 @@ func (l *layout) storageColumn(factor string) *column {
 // levelRenames maps the names that other versions use for f's levels to the names in f's own version.
 func (l *layout) levelRenames(f *loop.Factor) map[string]string {
 	c := l.storageColumn(f.Name)
+	// Each rename links two names, in both directions.
 	aliases := map[string][]string{}
 	for _, s := range l.versions {
 		for i := range s.Factors {
@@ -150,6 +153,7 @@ func (l *layout) levelRenames(f *loop.Factor) map[string]string {
 	if len(aliases) == 0 {
 		return nil
 	}
+	// From each stored name, search the links breadth first for the nearest name that f has.
 	names := map[string]string{}
 	for _, name := range c.levels {
 		queue := []string{name}
@@ -277,6 +281,7 @@ func (l *layout) levelSQL(f *loop.Factor) string {
 			return a.Name == b.Name && a.Low == b.Low && a.High == b.High
 		})
 	}
+	// Translate the names that other versions use for the levels.
 	if renamed := l.levelRenames(f); len(renamed) > 0 {
 		cases := ""
 		for _, old := range slices.Sorted(maps.Keys(renamed)) {
@@ -291,6 +296,7 @@ func (l *layout) levelSQL(f *loop.Factor) string {
 	if f.Kind != loop.Numeric || !c.hasValues || !rebinned {
 		return label
 	}
+	// Bin the value by f's bounds. A row without a value keeps its stored level.
 	value := ident(c.valueColumn())
 	number := func(v float64) string { return strconv.FormatFloat(v, 'g', -1, 64) + "::DOUBLE" }
 	if f.Scale == loop.Circular { // as loop.Factor.Wrap

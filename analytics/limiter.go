@@ -70,6 +70,7 @@ func (k *ticket) protect(ctx context.Context) error {
 	return k.await(ctx, &k.protected)
 }
 
+// await blocks until state, a field of the ticket, is true.
 func (k *ticket) await(ctx context.Context, state *bool) error {
 	for {
 		k.limiter.mu.Lock()
@@ -113,6 +114,7 @@ func (k *ticket) runTime(now time.Time) time.Duration {
 // so that two slow queries preempt each other only a few times.
 func (k *ticket) preemptThreshold() time.Duration { return max(slowAfter, 4*k.longestRun) }
 
+// grant gives the query a slot, with or without protection, and wakes it.
 func (k *ticket) grant(protected bool) {
 	k.admitted, k.protected = true, protected
 	select {
@@ -133,6 +135,7 @@ func (t *queryLimiter) update(change func()) {
 	t.protectSlow(now)
 	if waiting := t.admit(); len(waiting) > 0 {
 		t.preempt(waiting, now)
+		// Running queries become slow as time passes, so check again while any query waits.
 		t.timer = time.AfterFunc(slowAfter/5, func() { t.update(func() {}) })
 	}
 }
@@ -154,9 +157,11 @@ func (t *queryLimiter) count() (admitted, protected int) {
 func (t *queryLimiter) protectSlow(now time.Time) {
 	admitted, protected := t.count()
 	for _, k := range t.tickets {
+		// Skip a query that is protected already, is giving up its slot, or needs a slot when none is free.
 		if k.protected || k.preempted || !k.admitted && admitted == 2*t.concurrency {
 			continue
 		}
+		// Queries with rows to send may take all slots but one; merely slow ones only half of them.
 		if k.sending && protected < 2*t.concurrency-1 || k.runTime(now) >= slowAfter && protected < t.concurrency {
 			if protected++; !k.admitted {
 				admitted++
@@ -175,6 +180,7 @@ func (t *queryLimiter) admit() (waiting []*ticket) {
 	}
 	slices.SortStableFunc(waiting, func(a, b *ticket) int { return cmp.Compare(a.preemptThreshold(), b.preemptThreshold()) })
 	admitted, protected := t.count()
+	// Two limits apply: the total number of slots, and the number of unprotected queries.
 	free := max(0, min(len(waiting), 2*t.concurrency-admitted, t.concurrency-(admitted-protected)))
 	for _, k := range waiting[:free] {
 		k.grant(false)
@@ -192,6 +198,7 @@ func (t *queryLimiter) preempt(waiting []*ticket, now time.Time) {
 			running = append(running, k)
 		}
 	}
+	// Pair the longest running query with the shortest waiting one, and so on.
 	slices.SortStableFunc(running, func(a, b *ticket) int { return cmp.Compare(b.runTime(now), a.runTime(now)) })
 	for i, k := range running[:min(len(running), len(waiting))] {
 		if k.runTime(now) >= waiting[i].preemptThreshold() {

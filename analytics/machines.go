@@ -78,12 +78,14 @@ var (
 // machineTables lists the tables and views above, in dependency order.
 var machineTables = []*sqlTable{&holdsTable, &gpusTable, &cardsView, &doubtfulView, &promisesTable}
 
-// liveRows has the rows of the live tables that a query needs, as JSON by table name.
+// liveRows has the rows of the live tables that a query needs, as JSON by table name. A live table is not stored in any
+// file: it is created for one query, from the node's current state.
 type liveRows map[string]json.RawMessage
 
 // liveRowsFor returns the rows of the live tables that the query may read. The result is empty if it names none.
 func (v *View) liveRowsFor(s *statement, scope *Scope) (liveRows, error) {
 	text := strings.ToLower(s.text)
+	// A query that inspects the schema may see any table without naming it.
 	all := s.wantsComments() || slices.Contains([]string{"show", "describe", "desc"}, s.first)
 	mentions := func(tables ...*sqlTable) bool {
 		return all || slices.ContainsFunc(tables, func(t *sqlTable) bool { return strings.Contains(text, t.name) })
@@ -118,6 +120,7 @@ func (v *View) liveRowsFor(s *statement, scope *Scope) (liveRows, error) {
 		if v.o.Machines != nil {
 			promises = append(promises, v.o.Machines.Promises()...)
 		}
+		// A scoped reader sees only the campaigns of its records.
 		if scope != nil {
 			visible := records().Campaigns
 			promises = slices.DeleteFunc(promises, func(p loop.Promise) bool {
@@ -149,6 +152,7 @@ func (l liveRows) createTables(ctx context.Context, target execer, conn *sql.Con
 		temporary.name, temporary.temporary = "temp.main."+t.name, true
 		rows, hasRows := l[t.name]
 		view, isView := liveViews[t]
+		// Create a table if its rows were sent, and a view if the rows of the table that it reads were.
 		switch {
 		case hasRows:
 			if _, err := target.ExecContext(ctx, temporary.createSQL()); err != nil {
@@ -189,7 +193,8 @@ func schemasOf(ctx context.Context, conn *sql.Conn) (schemas []string, err error
 	return schemas, rows.Err()
 }
 
-// insertSQL returns the statement that inserts rows from one JSON parameter.
+// insertSQL returns the statement that inserts rows from one JSON parameter, a list of objects. For a live table, a
+// column's part is the name of its field in these objects, and p in its source is the object.
 func (t *sqlTable) insertSQL() string {
 	parts, values := make([]string, len(t.columns)), make([]string, len(t.columns))
 	for i, c := range t.columns {

@@ -39,7 +39,8 @@ var (
 		}}
 )
 
-// thingsView is internal. Counts over several factors at once are built on it.
+// thingsView is internal. Counts over several factors at once are built on it. A "thing" is one item that was observed
+// in deployment. A row stands for as many items as its count says, but all rows of a group together are one item.
 var thingsView = sqlTable{name: "_things", view: true, comment: "Internal: the observations, with the number of items that each represents.", columns: []sqlColumn{
 	{name: "_counted", comment: "Internal: the number of items that the row represents. The rows of a group sum to one."},
 	{name: "_things", comment: "Internal: that number times the weight."},
@@ -67,6 +68,8 @@ func (l *layout) unionOverFactors(query func(f *loop.Factor, level string) strin
 func (l *layout) observedDDL() string {
 	builtin := func(name string) string { return ident(l.builtinName(name)) }
 	return "CREATE VIEW " + l.table(observedView.name) + " AS " + l.unionOverFactors(func(f *loop.Factor, level string) string {
+		// from yields the observations that have a value of f, with their group g, weight w and count n. Rows without a
+		// group count as they are. A group counts as one item, which is split among its values by their counts.
 		from := fmt.Sprintf(`(SELECT coalesce(%s, json_extract_string(%s, %s)) AS value, _source AS source, "group" AS g, %s AS since, %s AS until, %s AS w, %s AS n FROM %s) WHERE value IS NOT NULL AND n > 0`,
 			level, builtin("new_values"), literal(`$."`+f.Name+`"`), builtin("observed_from"), builtin("observed_until"), builtin("weight"), builtin("count"), l.table(string(loop.ObservationParts)))
 		return fmt.Sprintf(`SELECT %s AS factor, value, source, since AS observed_from, until AS observed_until, sum(n * w)::DOUBLE AS things, sum(n)::DOUBLE AS counted FROM (
@@ -85,6 +88,8 @@ func (l *layout) driftDDL() string {
 			return fmt.Sprintf("SELECT %s AS factor, %s AS level, count(*) AS n FROM %s WHERE %s GROUP BY ALL", literal(f.Name), level, l.table(table), where)
 		})
 	}
+	// Each CTE has an amount n per factor and level: t in the target, o observed, r requested, m made for training, and
+	// e evaluated. The result divides each amount by its factor's total.
 	return fmt.Sprintf(`CREATE VIEW %s AS WITH t AS (
 	SELECT factor, level, share AS n, position FROM main.targets WHERE space = %s AND version = (SELECT max(version) FROM main.targets WHERE space = %[2]s)
 ), o AS (SELECT factor, value AS level, sum(things) AS n FROM %[3]s WHERE value <> '%[4]s' GROUP BY ALL

@@ -91,9 +91,9 @@ type insertGroup struct {
 }
 
 // accepts reports whether a part can be inserted together with the others.
-func (s *insertGroup) accepts(in *pendingPart) bool {
+func (s *insertGroup) accepts(pending *pendingPart) bool {
 	first := &s.parts[0]
-	return first.part.Kind == in.part.Kind && first.part.Space == in.part.Space && s.rows+in.part.Object.Rows <= maxInsertRows && maps.Equal(first.columns, in.columns)
+	return first.part.Kind == pending.part.Kind && first.part.Space == pending.part.Space && s.rows+pending.part.Object.Rows <= maxInsertRows && maps.Equal(first.columns, pending.columns)
 }
 
 // maxInsertRows limits the rows of an insertGroup of several parts. Small parts are sorted on insertion (see insert).
@@ -109,17 +109,18 @@ func (b *batch) flush(ctx context.Context) error {
 	if len(b.pending) == 0 {
 		return nil
 	}
+	// Put each part into the first group that accepts it, or into a new one.
 	var inserts []*insertGroup
 	rows := make([]string, len(b.pending))
-	for i, in := range b.pending {
-		n := slices.IndexFunc(inserts, func(s *insertGroup) bool { return s.accepts(&in) })
+	for i, pending := range b.pending {
+		n := slices.IndexFunc(inserts, func(s *insertGroup) bool { return s.accepts(&pending) })
 		if n < 0 {
 			n = len(inserts)
 			inserts = append(inserts, &insertGroup{})
 		}
-		inserts[n].parts = append(inserts[n].parts, in)
-		inserts[n].rows += in.part.Object.Rows
-		rows[i] = partsRow(in.change, in.part, in.first)
+		inserts[n].parts = append(inserts[n].parts, pending)
+		inserts[n].rows += pending.part.Object.Rows
+		rows[i] = partsRow(pending.change, pending.part, pending.first)
 	}
 	first := b.pending[0].change.Sequence
 	b.pending = nil
@@ -131,6 +132,7 @@ func (b *batch) flush(ctx context.Context) error {
 		part := s.parts[0].part
 		partByTable[[2]string{part.Space, string(part.Kind)}] = part
 	}
+	// Update the summaries of those tables with the new rows, which have a reference from first onwards.
 	for _, part := range partByTable {
 		err := b.tally(ctx, b.spaces[part.Space], part.Kind, 1, "_reference >= ?::UBIGINT", first)
 		if err == nil && part.Kind == loop.OutcomeParts {
@@ -167,9 +169,10 @@ func (b *batch) insert(ctx context.Context, s *insertGroup) error {
 	if err != nil {
 		return err
 	}
+	// Identify each voided row by one number: its file's index in the upper 32 bits, and its row in the lower.
 	var void []uint64
-	for i, in := range s.parts {
-		for _, row := range in.part.Void {
+	for i, pending := range s.parts {
+		for _, row := range pending.part.Void {
 			void = append(void, uint64(i)<<32|uint64(row))
 		}
 	}
@@ -200,8 +203,8 @@ func (s *insertGroup) insertSQL(l *layout) (string, error) {
 	kind, columnTypes := s.parts[0].part.Kind, s.parts[0].columns
 	// Per-part values, as lists indexed by file_index.
 	paths, references, times := make([]string, len(s.parts)), make([]string, len(s.parts)), make([]string, len(s.parts))
-	for i, in := range s.parts {
-		paths[i], references[i], times[i] = in.path, fmt.Sprint(in.change.Sequence), fmt.Sprint(in.change.At)
+	for i, pending := range s.parts {
+		paths[i], references[i], times[i] = pending.path, fmt.Sprint(pending.change.Sequence), fmt.Sprint(pending.change.At)
 	}
 	perFile := func(values []string, sql string) string {
 		return fmt.Sprintf("([%s]::%s[])[p.file_index::BIGINT + 1]", strings.Join(values, ", "), sql)
@@ -214,6 +217,7 @@ func (s *insertGroup) insertSQL(l *layout) (string, error) {
 		}
 		return fallback
 	}
+	// Map the part's columns to the table's: first the factors, then the metrics, then the built-in columns.
 	var m columnMapping
 	for i := range l.columns {
 		// A part written under another version of the space may lack a factor, or store it as another kind.
@@ -221,6 +225,7 @@ func (s *insertGroup) insertSQL(l *layout) (string, error) {
 		for _, factorName := range slices.Concat([]string{column.name}, column.formerNames) {
 			name := strings.ToLower(loop.PartColumn(factorName))
 			labels := name + levelSuffix
+			// A numeric factor has two columns in a part, its values and its bins. Any other has one, of strings.
 			if columnTypes[labels] != "" {
 				m.add(column.levelColumn(), "p."+ident(labels))
 				if column.hasValues {

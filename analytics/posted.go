@@ -34,6 +34,7 @@ func (v *View) CountPosted(ctx context.Context, line, version string, atLeast ui
 			}
 			for i := range sets {
 				set := &sets[i]
+				// Normally each distinct outcome is one example. Otherwise the examples need a query of their own.
 				if set.Examples = set.distinct; set.usesOtherKeys {
 					if err := l.countExamples(ctx, conn, line, version, set); err != nil {
 						return err
@@ -57,6 +58,7 @@ func (v *View) CountPosted(ctx context.Context, line, version string, atLeast ui
 	return posted, nil
 }
 
+// byReference returns the voids in the order of their references.
 func byReference(voids map[uint64]*loop.Void) (all []loop.Void) {
 	for _, reference := range slices.Sorted(maps.Keys(voids)) {
 		all = append(all, *voids[reference])
@@ -70,19 +72,22 @@ const (
 	whereSet     = whereVersion + " AND coalesce(_task, '') = ? AND coalesce(eval_set, '') = ?"
 )
 
-// postedSet holds the counts of one set. distinct is the number of outcomes after deduplication. usesOtherKeys is set
-// if rows use key columns other than example, so that an example may have several outcomes.
+// postedSet holds the counts of one set: a model version's outcomes of one task and evaluation set. distinct is the
+// number of outcomes after deduplication. usesOtherKeys is set if rows use key columns other than example, so that an
+// example may have several outcomes.
 type postedSet struct {
 	loop.PostedSet
 	distinct      int64
 	usesOtherKeys bool
 }
 
+// postedSets returns the counts of each set of a model version's outcomes.
 func (l *layout) postedSets(ctx context.Context, conn *sql.Conn, line, version string) (sets []postedSet, err error) {
 	usesOtherKeys := "false"
 	for _, column := range l.keyColumns()[1:] {
 		usesOtherKeys += " OR " + ident(column) + " IS NOT NULL"
 	}
+	// known is true for a row that has a level or a value of any factor.
 	known := "false"
 	for i := range l.columns {
 		c := &l.columns[i]

@@ -24,9 +24,12 @@ func (v *View) MadeRuns(ctx context.Context, s loop.Selection) (runs []loop.Made
 	_, err = v.readSpace(ctx, s.Space, s.AtLeast, func(ctx context.Context, conn *sql.Conn, l *layout) error {
 		from, args := selectionSQL(l, &s)
 		versions := "coalesce(generator, '') AS g, coalesce(" + ident(l.builtinName("gates")) + ", '') AS v"
+		// First look for two distinct pairs of versions. If there is only one, this query's row is the single run.
 		if runs, err = scanRuns(ctx, conn, fmt.Sprintf("SELECT DISTINCT 0, 0, 0, %d, %s%s LIMIT 2", int64(math.MaxInt64), versions, from), args); err != nil || len(runs) < 2 {
 			return err
 		}
+		// Find consecutive indices with the same versions (gaps and islands): within such a run, the index minus its
+		// rank is constant.
 		runs, err = scanRuns(ctx, conn, `SELECT round, component, min(i), max(i), g, v FROM (
 			SELECT round, component, "index"::BIGINT AS i, `+versions+`, i - row_number() OVER (PARTITION BY round, component, g, v ORDER BY i) AS run`+from+`
 		) GROUP BY round, component, g, v, run ORDER BY 1, 2, 3`, args)
@@ -54,6 +57,8 @@ func (v *View) SharedSamples(ctx context.Context, s loop.Selection, begin func()
 	_, err := v.readSpace(ctx, s.Space, s.AtLeast, func(ctx context.Context, conn *sql.Conn, l *layout) error {
 		from, args := selectionSQL(l, &s)
 		begin()
+		// own has the selection's samples. other has those on the other side of the train/evaluation divide, named by
+		// their imported version, campaign or evaluation set. The two are matched by digest, and then by content.
 		return eachRow(ctx, conn, `WITH own AS NOT MATERIALIZED (SELECT round, component, "index", _digest, _content`+from+`),
 other AS NOT MATERIALIZED (SELECT campaign || CASE WHEN example IS NOT NULL THEN '@' || round WHEN split = 'train' THEN '' ELSE '`+loop.EvaluationSet("")+`' END AS name, _digest, _content
 	FROM `+l.table("samples")+` WHERE (split = 'train') <> ?)
@@ -97,6 +102,7 @@ func settingsRules(rules loop.SettingsRules, space *loop.Space) ([]byte, error) 
 
 // sampleSettingsSQL is the SQL equivalent of [loop.SettingsRules.Of], for a sample s of a round r.
 func (l *layout) sampleSettingsSQL() string {
+	// Start with the round's settings, and merge in those of each rule that matches the sample's split and levels.
 	var applies strings.Builder
 	for _, c := range l.columns {
 		fmt.Fprintf(&applies, " AND (_rule.levels[%[1]s] IS NULL OR list_contains(_rule.levels[%[1]s], s.%[2]s::VARCHAR))", literal(c.name), ident(c.levelColumn()))

@@ -26,6 +26,7 @@ func (a *analyst) reclaim(ctx context.Context, old *replica, f *follower) error 
 	a.mu.Lock()
 	damaged, shared := old.damaged, old.shared
 	a.mu.Unlock()
+	// Queries with their own hard links are not affected when a damaged file is deleted, so they need not be detached.
 	if shared || !damaged {
 		if err := a.detachQueries(ctx, old, f.path, shared); err != nil {
 			return err
@@ -38,7 +39,8 @@ func (a *analyst) reclaim(ctx context.Context, old *replica, f *follower) error 
 	return nil
 }
 
-// detachQueries blocks until no query uses the file at path.
+// detachQueries blocks until no query uses the file at path. It waits briefly for the queries to end, and then replaces
+// the file with a copy. If shared is set, some query has no hard link of its own, so it can only wait.
 func (a *analyst) detachQueries(ctx context.Context, old *replica, path string, shared bool) error {
 	timeout := time.NewTimer(reclaimAfter)
 	defer timeout.Stop()

@@ -124,8 +124,9 @@ var liveViews = map[*sqlTable]struct {
 	&gatesView:    {&campaignsTable, gatesQuery},
 }
 
-// unionOverSpaces returns the union of the given columns of a table over all spaces. nulls is a select list of typed
-// NULLs, which keeps the query valid when there is no space.
+// unionOverSpaces returns the union of the given columns of a table over all spaces. The word SCHEMA in columns stands
+// for the name of each space's schema. nulls is a select list of typed NULLs, which keeps the query valid when there is
+// no space.
 func unionOverSpaces(schemas []string, nulls, columns string, table *sqlTable) string {
 	selects := []string{"SELECT " + nulls + " WHERE false"}
 	for _, schema := range schemas {
@@ -134,6 +135,8 @@ func unionOverSpaces(schemas []string, nulls, columns string, table *sqlTable) s
 	return "(" + strings.Join(selects, " UNION ALL ") + ")"
 }
 
+// spendingQuery returns the query of the view spending. It splits the seconds and money of a campaign (c) among the
+// slices of its components (k), by their samples' (s) share of the generation time of all its samples (a).
 func spendingQuery(schemas []string) string {
 	return `SELECT s.campaign, any_value(c.owner) AS owner, s.split, coalesce(k.slice, 'everything') AS slice, count(*) AS samples,
 coalesce(any_value(c.seconds) * sum(s.millis) / nullif(any_value(a.millis), 0), 0) AS seconds, any_value(c.spent) * sum(s.millis) / nullif(any_value(a.millis), 0) AS money, any_value(c.currency) AS currency
@@ -145,6 +148,8 @@ LEFT JOIN main.components k ON k.campaign = s.campaign AND k.round = s.round AND
 GROUP BY s.campaign, s.split, coalesce(k.slice, 'everything')`
 }
 
+// gatesQuery returns the query of the view gates. It joins the samples that passed each gate (p) with the attempts that
+// it rejected (r), and prices those attempts by their share of the generator time of the campaign (k).
 func gatesQuery(schemas []string) string {
 	return `SELECT coalesce(p.campaign, r.campaign) AS campaign, coalesce(p.generator, r.generator) AS generator, coalesce(p.gate, r.gate) AS gate, coalesce(p.passed, 0) AS passed, coalesce(r.rejected, 0) AS rejected, r.seconds, k.spent * r.seconds / nullif(k.seconds, 0) AS money, k.currency
 FROM (SELECT s.campaign, s.generator, unnest(c.gates) AS gate, s.passed FROM (SELECT campaign, generator, count(*) AS passed FROM ` +

@@ -29,6 +29,9 @@ func (v *View) Resolve(ctx context.Context, space, evalSet string, digests []loo
 	resolved := make(map[loop.Digest]loop.Resolved, len(digests))
 	set, version, _ := strings.Cut(evalSet, "@")
 	campaign := loop.EvaluatedCampaign(evalSet)
+	// lookup resolves the remaining digests among the samples that match filter, a WHERE clause or "". Samples arrive
+	// in order of preference, so the first with a digest wins. A later one makes it ambiguous only if it is of the same
+	// campaign, is on the same side of the train/evaluation divide and, if imported, is of the same version.
 	lookup := func(filter string, args ...any) error {
 		unresolved := slices.DeleteFunc(slices.Clone(digests), func(d loop.Digest) bool { _, ok := resolved[d]; return ok })
 		if len(unresolved) == 0 {
@@ -143,6 +146,8 @@ func (v *View) resolve(ctx context.Context, space, from, order string, args []an
 
 // resolver decodes sample rows into scenarios.
 type resolver struct {
+	// codes maps each factor's ENUM indices to the codes of the current version. dest, levels and values are scan's
+	// buffers, which it reuses for every row.
 	l      *layout
 	codes  [][]loop.Code
 	dest   []any
@@ -177,6 +182,7 @@ func (r *resolver) query(from, order string) string {
 		ORDER BY ` + order + `s.campaign, s.round, s.split, s.component, s.index`
 }
 
+// scan decodes the current row of a query that resolver.query built.
 func (r *resolver) scan(rows *sql.Rows) (loop.Resolved, error) {
 	var digest, split, example, origin, source string
 	var weight float64
@@ -202,6 +208,8 @@ func (r *resolver) scan(rows *sql.Rows) (loop.Resolved, error) {
 	}
 	sample := loop.Resolved{SpaceVersion: r.l.current.Version, Domain: domain, Source: loop.Source(source), Weight: weight, Digest: d, Place: place, Example: example, Origin: loop.Origin(origin), Scenario: loop.Scenario{
 		Codes: make([]loop.Code, len(r.codes)), Fractions: make([]uint32, len(r.codes))}}
+	// A factor's code comes from its value if it has one, and otherwise from its stored level. Only an imported sample
+	// (one with an example name) also reports its exact values, with NaN for none.
 	for f := range r.codes {
 		sample.Scenario.Codes[f] = loop.Unknown
 		if r.levels[f].Valid {

@@ -27,6 +27,7 @@ type rewriteJob struct {
 func (v *View) replaceTainted(ctx context.Context) error {
 	f, next := v.follower, filepath.Join(v.o.Dir, nextFile)
 	tainted := f.store != nil && f.store.tainted.Load()
+	// r is nil if no rewrite has begun, and r.ended.Err() is nil while one runs. The last three cases handle its end.
 	switch r := v.rewrite; {
 	case r == nil && tainted:
 		return v.beginRewrite(ctx)
@@ -46,6 +47,7 @@ func (v *View) replaceTainted(ctx context.Context) error {
 	return removeFile(next)
 }
 
+// beginRewrite starts to build nextFile. The job registers as a read, so that closing the view cancels and awaits it.
 func (v *View) beginRewrite(ctx context.Context) error {
 	ctx, leave, err := v.beginRead(ctx)
 	if err != nil {

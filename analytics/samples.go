@@ -69,20 +69,23 @@ func committedPages(ctx context.Context, conn *sql.Conn, l *layout, s *loop.Sele
 		list := strings.ReplaceAll(strings.Trim(fmt.Sprint(indices), "[]"), " ", ", ")
 		return []string{fmt.Sprintf(`round BETWEEN %d AND %d AND "index" IN (%s)`, s.FirstRound, s.LastRound, list)}, nil
 	}
+	// Count the samples by block: a range of size indices of one component. A page is a run of consecutive blocks.
 	rows, err := conn.QueryContext(ctx, `SELECT round::BIGINT, component::BIGINT, ("index" // ?)::BIGINT, count(*) FROM `+l.table("samples")+`
 		WHERE campaign = ? AND split = ? AND round BETWEEN ? AND ? GROUP BY ALL ORDER BY ALL`, size, s.Campaign, s.Domain.String(), s.FirstRound, s.LastRound)
 	if err != nil {
 		return nil, err
 	}
 	defer rows.Close()
-	from, first, count := "", s.FirstRound, 0
-	endPage := func(last int, before string) {
+	// A page's end is a condition that holds for all samples before the next page. The page is thus the samples that
+	// satisfy its own end, but not the previous page's. The first page has no previous end, and the last no end.
+	previousEnd, first, count := "", s.FirstRound, 0
+	endPage := func(last int, end string) {
 		page := fmt.Sprintf("round BETWEEN %d AND %d", first, last) // lets DuckDB skip other row groups
-		if from != "" {
-			page += " AND NOT " + from
+		if previousEnd != "" {
+			page += " AND NOT " + previousEnd
 		}
-		if before != "" {
-			page += " AND " + before
+		if end != "" {
+			page += " AND " + end
 		}
 		pages = append(pages, page)
 	}
@@ -92,9 +95,9 @@ func committedPages(ctx context.Context, conn *sql.Conn, l *layout, s *loop.Sele
 			return nil, err
 		}
 		if count > 0 && count+n > size {
-			before := fmt.Sprintf(`(round < %[1]d OR round = %[1]d AND (component < %[2]d OR component = %[2]d AND "index" < %[3]d))`, round, component, indices*size)
-			endPage(round, before)
-			from, first, count = before, round, 0
+			end := fmt.Sprintf(`(round < %[1]d OR round = %[1]d AND (component < %[2]d OR component = %[2]d AND "index" < %[3]d))`, round, component, indices*size)
+			endPage(round, end)
+			previousEnd, first, count = end, round, 0
 		}
 		count += n
 	}
@@ -222,6 +225,7 @@ func selectKept(l *layout) string {
 		coalesce(generator, ''), coalesce(` + ident(l.builtinName("gates")) + `, ''), coalesce(worker, ''), coalesce(millis, 0) FROM ` + l.table("samples")
 }
 
+// appendKept returns a scan function that appends each row of selectKept to samples.
 func appendKept(samples *[]loop.KeptSample) func(*sql.Rows) error {
 	return func(rows *sql.Rows) error {
 		var k loop.KeptSample
@@ -237,6 +241,7 @@ func appendKept(samples *[]loop.KeptSample) func(*sql.Rows) error {
 	}
 }
 
+// addAddress returns a scan function that records the first address of each digest.
 func addAddress(addresses map[loop.Digest]loop.Address) func(*sql.Rows) error {
 	return func(rows *sql.Rows) error {
 		var digest string

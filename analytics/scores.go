@@ -30,6 +30,7 @@ func (r *evidenceReader) readLatestScores(ctx context.Context, q *loop.EvidenceQ
 			continue
 		}
 		tried[s.Model] = true
+		// All queries below start with two CTEs: scored has the version's scores, and own the campaign's training samples.
 		with := fmt.Sprintf(`WITH scored AS NOT MATERIALIZED (SELECT * FROM %s WHERE model_line = %s AND model_version = %s),
 own AS NOT MATERIALIZED (SELECT * FROM %s WHERE campaign = %s AND split = 'train' AND round <= %d)`,
 			r.layout.table("scores"), literal(m.ModelLine), literal(m.Version), r.layout.table("samples"), literal(q.Campaign), q.LastRound)
@@ -61,6 +62,8 @@ func (r *evidenceReader) readScores(ctx context.Context, with string, s *loop.Sa
 	if err != nil {
 		return err
 	}
+	// Take the last score of each digest (latest). Pair it with each scenario from which the campaign made those bytes
+	// (made). A score of another campaign's sample keeps its own scenario, provided that the sample still exists.
 	limit, maxDigest := r.subsample(s.Scored)
 	return r.scanScores(ctx, s, fmt.Sprintf(`%[1]s, latest AS (
 	SELECT _digest, %[2]s AS _value%[3]s FROM scored WHERE _digest <= %[4]d::UBIGINT
@@ -127,7 +130,7 @@ func (r *evidenceReader) scanScores(ctx context.Context, s *loop.SampleScores, q
 			if !ok {
 				return fmt.Errorf("columns of unexpected types: %s", b.Schema())
 			}
-			codes := append([]loop.Code{loop.Unknown}, r.layout.codes(r.space, f)...)
+			codes := append([]loop.Code{loop.Unknown}, r.layout.codes(r.space, f)...) // shifted by one: -1 stands for NULL
 			for _, number := range column.Int32Values() {
 				s.Codes[f] = append(s.Codes[f], codes[number+1])
 			}
@@ -143,6 +146,8 @@ func (r *evidenceReader) scanScores(ctx context.Context, s *loop.SampleScores, q
 func (l *layout) postedScores(ctx context.Context, conn *sql.Conn, line, version string, posted *loop.Posted, voids map[uint64]*loop.Void) error {
 	from, args := " FROM "+l.table("scores")+" WHERE "+whereVersion, []any{line, version}
 	var rows, distinct, digests, rescored int64
+	// Count the rows, the distinct pairs of digest and example, and the distinct digests. Only if some digest has several
+	// rows can a sample have been rescored, and only if some pair has several is there anything to void.
 	err := conn.QueryRowContext(ctx, "SELECT count(*), count(DISTINCT hash(_digest, example)), count(DISTINCT _digest)"+from, args...).Scan(&rows, &distinct, &digests)
 	if posted.Scores += distinct; err != nil || rows == digests {
 		return err

@@ -48,6 +48,7 @@ func forbiddenCall(text string) string {
 		n, blank := duck.Token(text[i:])
 		switch token := text[i : i+n]; {
 		case blank:
+			// A parenthesis after a forbidden name is a call, unless that name is inside a string literal.
 		case token == "(" && !strings.HasSuffix(name, "'") && forbidden.MatchString(name):
 			return forbidden.FindStringSubmatch(name)[1]
 		case strings.ContainsFunc(token, func(r rune) bool { return r < utf8.RuneSelf }):
@@ -66,6 +67,8 @@ func parseStatement(text string) (statement, error) {
 	if !utf8.ValidString(text) || strings.ContainsRune(text, 0) {
 		return invalid("", "it is not valid UTF-8 text")
 	}
+	// Scan the tokens for the first word, the word after EXPLAIN [ANALYZE], and the first semicolon (end), which only
+	// more semicolons may follow.
 	s := statement{text: text}
 	end := -1
 	for i := 0; i < len(text); {
@@ -128,6 +131,7 @@ func checkSingleStatement(conn *sql.Conn, text string) (types []duckdb.TypeInfo,
 	err = conn.Raw(func(c any) error {
 		prepared, err := c.(driver.Conn).Prepare(text)
 		if err != nil {
+			// The driver rejects several statements with an error of its own; all other errors come from DuckDB.
 			_, isSQLError := errors.AsType[*duckdb.Error](err)
 			multiple = !isSQLError
 			return err

@@ -217,6 +217,8 @@ func (v *View) Run(ctx context.Context) (err error) {
 	v.publish(v.follower.store.completeSequence(), nil)
 	close(v.opened)
 
+	// Each iteration applies one batch and publishes the result. lastSequence and lastStart describe the start of the
+	// previous iteration, so they tell how fast changes arrive.
 	backoff, delay, lastSequence, lastStart := v.o.Backoff, time.Duration(0), uint64(0), time.Time{}
 	for ctx.Err() == nil {
 		before, now := v.Sequence(), time.Now()
@@ -253,6 +255,7 @@ func (v *View) Run(ctx context.Context) (err error) {
 // rowGroup).
 func (o *Options) batchDelay(last, since time.Duration, n uint64, rows int64) time.Duration {
 	maxDelay := 10 * o.BatchDelay
+	// fillTime is how long a row group, plus a quarter, takes to arrive at the current rate.
 	fillTime := 1.25 * rowGroup / float64(max(rows, 1)) * float64(since) // would overflow a Duration after a long idle time
 	switch {
 	case n >= uint64(o.Batch):
@@ -272,6 +275,7 @@ var errReadFatal = errors.New("a read hit a fatal error in the view")
 // advance runs one step of the follower. A reader that hits a fatal error interrupts the wait, and the file is rebuilt.
 // The end of a rewrite interrupts it too.
 func (v *View) advance(ctx context.Context, delay time.Duration) error {
+	// If a rewrite has replaced the file, return so that Run publishes its sequence.
 	before := v.follower.store
 	if err := v.replaceTainted(ctx); err != nil || v.follower.store != before {
 		return err
@@ -384,6 +388,7 @@ func (v *View) wait(ctx context.Context, sequence uint64) (uint64, error) {
 		at, want, advanced, closed := v.sequence, max(sequence, v.highest), v.advanced, v.closed
 		lastErr, timeout := v.lastErr, v.o.Queries.Hold-time.Since(v.failingSince)
 		v.mu.Unlock()
+		// A healthy view gets hungAfter to make progress. A failing one gets the rest of QueryLimits.Hold.
 		switch {
 		case closed:
 			return 0, ErrClosed
@@ -403,6 +408,7 @@ func (v *View) wait(ctx context.Context, sequence uint64) (uint64, error) {
 		case <-v.lifetime.Done():
 			return 0, ErrClosed
 		case <-time.After(timeout):
+			// If nothing was published meanwhile, the view hangs: record that as its failure.
 			v.mu.Lock()
 			if v.advanced == advanced && v.lastErr == nil {
 				v.lastErr, v.failingSince = fmt.Errorf("the view has applied no change for %v: check the node's access to the lake", timeout), time.Now()
@@ -518,6 +524,7 @@ func (v *View) readSpace(ctx context.Context, space string, atLeast uint64, f fu
 // errStaleSnapshot means that the view is being rebuilt, and a snapshot would be older than an earlier one.
 var errStaleSnapshot = errors.New("the view is being rebuilt")
 
+// snapshot makes one attempt of read. It returns errStaleSnapshot if the file is missing, incomplete or behind want.
 func (v *View) snapshot(ctx context.Context, want uint64, f func(context.Context, *sql.Conn, map[string]*layout) error) (sequence uint64, err error) {
 	ctx, leave, err := v.beginRead(ctx)
 	if err != nil {
