@@ -21,20 +21,21 @@ import (
 func decodeArrow(r io.Reader, b *builder) (err error) {
 	// The library recovers from some panics itself and wraps the reader's error, so check for both a panic and a
 	// wrapped error.
-	e := &messageReader{r: r, maxRows: int64(b.maxRows), maxColumns: len(b.fields) + len(b.factorNames) + len(b.metricSet.names) + 16,
+	// A valid stream has at most one column per field, factor and metric. The 16 more leave room for extra columns.
+	messages := &messageReader{r: r, maxRows: int64(b.maxRows), maxColumns: len(b.fields) + len(b.factorNames) + len(b.metricSet.names) + 16,
 		allocator: &limitedAllocator{budget: b.maxDecompressed(), charge: b.charge}, scratch: scratch{charge: b.charge}}
 	defer func() {
 		recovered := recover()
 		switch {
-		case e.allocator.err != nil:
-			err = e.allocator.err
+		case messages.allocator.err != nil:
+			err = messages.allocator.err
 		case recovered != nil:
-			err = e.malformed("not a valid Arrow IPC stream: %v", recovered)
+			err = messages.malformed("not a valid Arrow IPC stream: %v", recovered)
 		}
 	}()
-	reader, err := ipc.NewReaderFromMessageReader(e, ipc.WithAllocator(e.allocator))
+	reader, err := ipc.NewReaderFromMessageReader(messages, ipc.WithAllocator(messages.allocator))
 	if err != nil {
-		return e.translateError(err)
+		return messages.translateError(err)
 	}
 	defer reader.Release()
 	columns := bindSchema(reader.Schema(), b)
@@ -47,15 +48,15 @@ func decodeArrow(r io.Reader, b *builder) (err error) {
 		}
 	}
 	if err := reader.Err(); err != nil {
-		return e.translateError(err)
+		return messages.translateError(err)
 	}
-	if !e.ended {
-		return e.malformed("the stream has no end marker (close the writer)")
+	if !messages.ended {
+		return messages.malformed("the stream has no end marker (close the writer)")
 	}
 	if n, err := io.Copy(io.Discard, r); err != nil {
 		return err
 	} else if n > 0 {
-		return e.malformed("%d trailing bytes after the end of the stream", n)
+		return messages.malformed("%d trailing bytes after the end of the stream", n)
 	}
 	return nil
 }
@@ -135,6 +136,7 @@ func (t *columnBinder) checkRequired(booleans string) bool {
 			}
 		}
 		return !t.invalid
+		// Observations need no column correct. Outcomes need it, unless a metric with a threshold determines it.
 	case b.observed != nil:
 	case t.seen[correctColumn] || t.hasThresholdMetric:
 	case len(b.metricSet.thresholded) > 0:
@@ -152,22 +154,22 @@ func (t *columnBinder) checkRequired(booleans string) bool {
 // errors and returns nil.
 func bindSchema(schema *arrow.Schema, b *builder) []column {
 	columns := make([]column, schema.NumFields())
-	t := columnBinder{b: b, seen: map[string]bool{}}
+	binder := columnBinder{b: b, seen: map[string]bool{}}
 	for i, field := range schema.Fields() {
 		if strings.HasPrefix(field.Name, indexColumnPrefix) {
 			columns[i].isIndex = true
 			continue
 		}
-		c, known := t.resolve(field.Name)
+		c, known := binder.resolve(field.Name)
 		if !known {
 			continue
 		}
 		if allowed := c.typeMismatch(field.Type, b); allowed != "" && field.Type.ID() != arrow.NULL {
-			t.addError(field.Name, "the column has type %s; it must hold %s", field.Type, allowed)
+			binder.addError(field.Name, "the column has type %s; it must hold %s", field.Type, allowed)
 		}
 		columns[i] = c
 	}
-	if !t.checkRequired("booleans") {
+	if !binder.checkRequired("booleans") {
 		return nil
 	}
 	return columns
@@ -258,6 +260,7 @@ func (b *builder) setCell(col *column, c *cellReader, i int) {
 	case c.number != nil: // such as an image ID
 		b.setString(col.field, c.id(i))
 	default:
+		// Reuse the previous row's string if it is equal. Otherwise copy the text out of the batch's memory.
 		text := c.text(i)
 		if last := b.lastStrings[col.field]; last == text {
 			text = last

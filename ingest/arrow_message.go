@@ -102,7 +102,8 @@ func (e *messageReader) readError(err error, message string) error {
 // view columns, each of which has a count of variadic buffers.
 type batchLayout struct{ nodes, buffers, views int }
 
-// Column types as numbered in Schema.fbs, grouped by their number of buffers. Views also have variadic buffers.
+// Column types as numbered in Schema.fbs, grouped by their number of buffers. Views also have variadic buffers. The
+// types with two are Int, FloatingPoint, Bool and Decimal.
 var (
 	twoBuffers   = []byte{2, 3, 6, 7}
 	threeBuffers = []byte{utf8Type, largeUTF8Type}
@@ -142,6 +143,7 @@ const zstdCodec = 1
 // checkMessage checks a message's metadata and returns the length of its body. In this method and those that it calls,
 // the number passed to a flatbuffer accessor is the field's slot in Arrow's Message.fbs or Schema.fbs.
 func (e *messageReader) checkMessage(meta []byte) (int64, error) {
+	// The slots of Message: 1 header_type, 2 header, 3 bodyLength, 4 custom_metadata.
 	message := flatbuffer.Root(meta)
 	size := message.Int64(3)
 	if size < 0 || size > 1<<40 {
@@ -167,6 +169,7 @@ func (e *messageReader) checkMessage(meta []byte) (int64, error) {
 	case kind == recordHeader:
 		return size, e.checkBatch(header, size, e.maxRows, e.schema)
 	case kind == dictionaryHeader:
+		// The slots of DictionaryBatch: 0 id, 1 data, 2 isDelta.
 		if header.Byte(2) != 0 {
 			return 0, e.malformed("delta dictionaries are not accepted (send whole dictionaries, or plain text)")
 		}
@@ -184,6 +187,10 @@ func (e *messageReader) checkMessage(meta []byte) (int64, error) {
 	return 0, e.malformed("messages of kind %d are not accepted", kind)
 }
 
+// checkSchema checks the stream's schema, and records in e.schema the layout that its batches must have.
+//
+// The slots of Schema: 0 endianness, 1 fields, 2 custom_metadata. The slots of Field: 0 name, 2 type_type, 4 dictionary,
+// 5 children, 6 custom_metadata.
 func (e *messageReader) checkSchema(schema flatbuffer.Table, budget *int) error {
 	if at, ok := schema.Field(0); ok && binary.LittleEndian.Uint16(schema.Bytes[at:]) != 0 {
 		return e.malformed("big-endian numbers are not accepted")
@@ -239,6 +246,7 @@ func (e *messageReader) checkKeyValues(t flatbuffer.Table, slot int, budget *int
 // checkBatch checks a record batch's declared lengths against its body, and that it has every node and buffer that the
 // library will read.
 func (e *messageReader) checkBatch(batch flatbuffer.Table, size, maxRows int64, want batchLayout) error {
+	// The slots of RecordBatch: 0 length, 1 nodes, 2 buffers, 3 compression, 4 variadicBufferCounts.
 	if compression, ok := batch.Table(3); ok && compression.Byte(0) > zstdCodec {
 		return e.malformed("buffers that are compressed by neither lz4 nor zstd")
 	}
@@ -249,6 +257,7 @@ func (e *messageReader) checkBatch(batch flatbuffer.Table, size, maxRows int64, 
 	if rows > maxRows {
 		return errTooManyRows
 	}
+	// Each column has a node of 16 bytes: its length and its number of nulls.
 	nodes, n := batch.Vector(1)
 	if n != want.nodes {
 		return e.malformed("a batch has %d columns, expected %d", n, want.nodes)
@@ -260,6 +269,7 @@ func (e *messageReader) checkBatch(batch flatbuffer.Table, size, maxRows int64, 
 			return e.malformed("column %d has %d values and %d nulls in a batch of %d rows", i+1, length, nulls, rows)
 		}
 	}
+	// Each buffer has an entry of 16 bytes: its offset and its length in the body.
 	buffers, n := batch.Vector(2)
 	for i := range n {
 		buffer := batch.Bytes[buffers+16*i:]
@@ -271,6 +281,7 @@ func (e *messageReader) checkBatch(batch flatbuffer.Table, size, maxRows int64, 
 			return e.malformed("buffer %d is not aligned to 8 bytes", i+1)
 		}
 	}
+	// Each column of string views declares how many more buffers it has.
 	variadic, count := batch.Vector(4)
 	if count != want.views {
 		return e.malformed("%d counts of buffers for %d columns of views", count, want.views)

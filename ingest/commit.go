@@ -56,6 +56,7 @@ type laneKey struct {
 	kind    loop.PartKind
 }
 
+// lane is the queue of posts for one laneKey. rows is their total number of rows.
 type lane struct {
 	space   *loop.Space
 	waiting []*pendingPost
@@ -63,6 +64,7 @@ type lane struct {
 	full    chan struct{} // of size 1; signals a full group, which need not linger
 }
 
+// run accepts posts until ctx ends, and then waits until the queued ones are committed.
 func (c *committer) run(ctx context.Context) error {
 	c.mu.Lock()
 	c.open, c.commitCtx = true, context.WithoutCancel(ctx)
@@ -227,7 +229,8 @@ func (c *committer) write(ctx context.Context, space *loop.Space, posts []loop.P
 			}
 			resent = true
 		}
-		// A *loop.Error from the store would recur on a retry, and nothing is in the log yet.
+		// A *loop.Error is a rejection, which a retry would only repeat. If it came from writing the part, nothing is in the
+		// log yet. If it came from the log, it is final unless it says that the log is unavailable.
 		if _, rejected := errors.AsType[*loop.Error](err); rejected && (!written || !errors.Is(err, loop.ErrUnavailable)) {
 			return nil, resent, err
 		}

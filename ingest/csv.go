@@ -37,12 +37,12 @@ func decodeCSV(r io.Reader, b *builder) error {
 	}
 	names = slices.Clone(names)
 	names[0] = strings.TrimPrefix(names[0], "\ufeff")
-	t := columnBinder{b: b, seen: map[string]bool{}}
+	binder := columnBinder{b: b, seen: map[string]bool{}}
 	columns := make([]column, len(names))
 	for i, name := range names {
-		columns[i], _ = t.resolve(name)
+		columns[i], _ = binder.resolve(name)
 	}
-	if !t.checkRequired("true and false") {
+	if !binder.checkRequired("true and false") {
 		return nil // checkRequired has recorded the errors; every row would only repeat them
 	}
 	for line := 1; ; {
@@ -83,6 +83,7 @@ func csvError(err error, line int) error {
 func (b *builder) setCSVCell(c *column, text string) {
 	number, err := strconv.ParseFloat(text, 64)
 	isNumber := err == nil || errors.Is(err, strconv.ErrRange)
+	// A case returns if the cell is valid. Otherwise it ends at the error below, which names the wanted type.
 	wanted := "a number"
 	switch {
 	case c.factor >= 0:

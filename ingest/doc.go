@@ -5,6 +5,13 @@
 //	                                                            ▼
 //	                  for each space, every few ms:  part ─▶ log ─▶ receipts ─▶ 200
 //
+// # Terms
+//
+// An outcome is a model's result on one example. A space defines scenarios by factors (weather) and their levels (fog);
+// a code is a level's index, or absent or unknown. A part is an immutable file of rows in the lake (the object store),
+// and the log is the cluster's Raft log. A builder validates the rows of one post, and its draft is the row that is being
+// decoded. To charge a post is to count memory against its limit. References such as C10 are to docs/rules.md.
+//
 // # What it owns
 //
 // The row encodings (NDJSON, JSON, Arrow IPC streams, Parquet and CSV); validation of rows against their space and, if

@@ -149,6 +149,7 @@ func loneSurrogate(quoted []byte) bool {
 		}
 		unit, _ := strconv.ParseUint(string(quoted[i+1:i+5]), 16, 16)
 		i += 4
+		// Surrogates are 0xD800 to 0xDFFF. A high one, below 0xDC00, must be followed by the escape of a low one.
 		if unit>>11 != 0xD800>>11 {
 			continue
 		}

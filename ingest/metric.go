@@ -51,7 +51,8 @@ type metricSet struct {
 	thresholded []string
 	// unset is all NaN. All rows without a metric share it.
 	unset []float64
-	slab  []float64
+	// slab is the unused rest of an array from which the rows' metrics are cut, to save an allocation per row.
+	slab []float64
 }
 
 func newMetricSet(space *loop.Space, task *loop.Task) metricSet {

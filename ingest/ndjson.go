@@ -32,6 +32,7 @@ func decodeNDJSON(r io.Reader, b *builder) error {
 	for line := 1; ; line++ {
 		text, err := lines.ReadSlice('\n')
 		if errors.Is(err, bufio.ErrBufferFull) {
+			// The line is longer than the reader's buffer: collect its pieces in long.
 			long = append(long[:0], text...)
 			for errors.Is(err, bufio.ErrBufferFull) && len(long) <= maxLine {
 				text, err = lines.ReadSlice('\n')
@@ -46,6 +47,7 @@ func decodeNDJSON(r io.Reader, b *builder) error {
 			return err
 		}
 		c := scanner{b: text}
+		// Skip a blank line. peek returns 0 for a NUL byte too, so check the position as well.
 		if c.peek() != 0 || c.i < len(c.b) {
 			if err := b.begin(line); err != nil {
 				return err
@@ -74,6 +76,8 @@ func readRow(c *scanner, b *builder) (isRow bool, err error) {
 		b.addError("", nil, "a row is an object")
 		return false, c.expectEnd()
 	}
+	// Each key names a row field, a metric or a factor. b.rows numbers the current row, so a ...SetAt entry that equals
+	// it means that the row has had the key before.
 	hasNext, err := c.open('{', '}')
 	for ; hasNext && err == nil; hasNext, err = c.more('}') {
 		key, err := c.str()

@@ -69,6 +69,8 @@ func (in *Ingest) handleObservations(c huma.Context) (*api.Posted, error) {
 		b.observed, b.marginalCounts = observed, make([]int64, len(space.Factors))
 		return b, nil
 	})
+	// The log rejects a key that is reused with another body. If ingest derived that key from the window, the client
+	// never sent it, so report the conflict in terms of the window.
 	if rejection := api.ProblemFrom(err); err != nil && rejection.Status == http.StatusUnprocessableEntity && strings.HasPrefix(post.Key, windowKeyPrefix) && len(rejection.Errors) == 1 && rejection.Errors[0].Location == "Idempotency-Key" {
 		return nil, api.NewProblem(http.StatusConflict, fmt.Sprintf("source %q has posted something else for this window; nothing was counted: "+
 			"post additional observations under another source, or with an Idempotency-Key", post.Run))
@@ -234,6 +236,7 @@ func (b *builder) endObservation() {
 	if at := d.raw[observedAtIndex].Text; at != "" {
 		b.setObservedAt(at)
 	}
+	// A row may give one factor in the columns factor and level. Its count is then a marginal count of that factor.
 	factor, level := d.raw[factorIndex], d.raw[levelIndex]
 	switch f, ok := b.factors[factor.Text]; {
 	case !factor.Known && level.Known:
@@ -281,6 +284,7 @@ func (b *builder) checkCounts() {
 		b.errs.add(location(b.firstUncounted, countColumn), nil, "missing, but other rows have a count (give a count, or omit the row)")
 		return
 	}
+	// Compare each factor's sum with that of the first unconditional factor that has marginal counts.
 	first := -1
 	for f, n := range b.marginalCounts {
 		if n > 0 && b.space.Factors[f].When == nil && first < 0 {

@@ -62,6 +62,7 @@ func decodeParquet(r io.Reader, b *builder) (err error) {
 	if err != nil {
 		return err
 	}
+	// The file ends with the footer's length (4 bytes) and "PAR1". Charge for the decoded footer before it is parsed.
 	if n := len(content) - 8; n > 0 && string(content[n+4:]) == "PAR1" {
 		footer := min(int64(binary.LittleEndian.Uint32(content[n:])), int64(n))
 		if err := buffers.reserve(footer * footerGrowth); err != nil {

@@ -171,6 +171,7 @@ func (in *Ingest) handleOutcomes(c huma.Context) (*api.Posted, error) {
 // post processes one post from request to receipt. makeBuilder creates the row builder for the post's space.
 func (in *Ingest) post(c huma.Context, post *loop.Post, makeBuilder func(*loop.Space) (*builder, *api.Problem)) (*api.Posted, error) {
 	ctx := c.Context()
+	// Reject what the headers alone show to be unacceptable, before reading the body.
 	decode, problem := decoderFor(c)
 	if problem != nil {
 		return nil, problem
@@ -199,6 +200,8 @@ func (in *Ingest) post(c huma.Context, post *loop.Post, makeBuilder func(*loop.S
 	if problem != nil {
 		return nil, problem
 	}
+	// Decode and validate the rows. Their memory stays charged until this function fails or, once the post is queued,
+	// until the committer releases it.
 	body := in.limiter.open(ctx, decompressed, in.MaxBody, length)
 	queued := false
 	defer func() {
@@ -222,6 +225,7 @@ func (in *Ingest) post(c huma.Context, post *loop.Post, makeBuilder func(*loop.S
 			}
 		}
 	}
+	// Commit the rows and then, if the post names an observer, its real examples as observations.
 	p := &pendingPost{rows: loop.PostRows{Post: *post, Rows: b.outcomes}, result: make(chan commitResult, 1), release: release}
 	p.rows.Post.Body = body.digest()
 	p.randomKey = assignKey(&p.rows.Post, b.observed != nil)
@@ -235,6 +239,8 @@ func (in *Ingest) post(c huma.Context, post *loop.Post, makeBuilder func(*loop.S
 	} else if len(observations) > 0 {
 		err = in.commitObservations(ctx, space, b, observations, post.EvalSet, p.rows.Post.Body, release)
 	}
+	// If the result is unknown, tell the client how to retry. Observations without a window get a random key (see
+	// assignKey), so their source does not make a retry safe.
 	if _, hasDetail := errors.AsType[*loop.Error](err); errors.Is(err, loop.ErrUnavailable) && !hasDetail {
 		if b.observed != nil && !strings.HasPrefix(post.Key, windowKeyPrefix) {
 			return nil, unknownResult(c.Header("Idempotency-Key"), "")

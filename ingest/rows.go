@@ -57,8 +57,9 @@ type draft struct {
 	// line is the one-based row number in error messages: the line in NDJSON, the position in an Arrow stream.
 	line int
 	// raw holds the row's value for each of the builder's columns.
-	raw                []loop.OutcomeValue
-	out                loop.Outcome // the resulting row
+	raw []loop.OutcomeValue
+	out loop.Outcome // the resulting row
+	// codes and values have the level and the number of each factor; metrics has each metric. NaN means none.
 	codes              []loop.Code
 	values             []float64
 	hasValues          bool // whether some entry of values is a number
@@ -145,6 +146,7 @@ func newBuilderOf(columns []loop.OutcomeColumn, space *loop.Space, task *loop.Ta
 		errs: m, maxRows: maxRows, digests: map[loop.Digest]struct{}{},
 		noValues: make([]float64, n), factorSetAt: make([]int, n), lastStrings: make([]string, len(columns)), fields: map[string]int{},
 	}
+	// A row may have each column that clients can set, unless the space uses that name for a column of its own.
 	for i := range columns {
 		if c := &columns[i]; (c.Set != nil || c.Said) && !space.HasColumn(c.Name) {
 			b.fields[c.Name] = i
@@ -185,6 +187,7 @@ func (b *builder) begin(line int) error {
 	for f := range codes {
 		codes[f] = loop.Unknown
 	}
+	// Reset values only if the previous row changed them, or if this is the first row.
 	if d.hasValues || d.line == 0 {
 		copy(values, b.noValues)
 	}
@@ -343,6 +346,7 @@ func (b *builder) end() {
 	out := &d.out
 	out.Source = loop.SourceTarget
 	b.copyNonNumeric()
+	// A row names an example, a sample or both. The source of a sample is filled in later, by resolve.
 	sample := d.raw[sampleIndex].Text
 	if sample != "" {
 		out.Source = ""
@@ -358,6 +362,7 @@ func (b *builder) end() {
 	b.checkTexts()
 	b.deriveCorrect()
 	out.Correct, out.Unseen = d.raw[correctIndex].Truth, d.raw[unseenIndex].Truth
+	// Check the range of each number, and copy it. The negated comparison also rejects NaN.
 	for i := range d.raw {
 		if !d.raw[i].Known || !b.isNumeric(i) {
 			continue
@@ -414,6 +419,7 @@ func (b *builder) appendRow() {
 	if out.Sample != (loop.Digest{}) {
 		b.digests[out.Sample] = struct{}{}
 	}
+	// Start to record line numbers at the first row whose line is not its position.
 	if b.lines == nil && d.line != len(b.outcomes)+1 {
 		b.lines = make([]int, len(b.outcomes))
 		for i := range b.lines {
@@ -424,6 +430,7 @@ func (b *builder) appendRow() {
 		b.lines = append(b.lines, d.line)
 	}
 	b.outcomes = append(b.outcomes, *out)
+	// Account for the row's memory: 2 bytes per code, and 8 per number.
 	b.uncharged += rowBytes + 2*int64(len(d.codes))
 	if b.observer != "" { // observedExamples makes another row of it
 		b.uncharged += rowBytes + observationBytes

@@ -63,6 +63,8 @@ func (in *Ingest) resolve(ctx context.Context, b *builder, evalSet string) error
 			}
 		}
 	}
+	// Apply the best match to each row: the imported example if there is one, else the sample at the row's position,
+	// else the sample with its digest. A row that refers to no sample is real, unless it states an origin.
 	for i := range b.outcomes {
 		out := &b.outcomes[i]
 		b.draft.line = b.line(i)
@@ -134,6 +136,7 @@ func (b *builder) applySample(out *loop.Outcome, r *loop.Resolved) {
 	if out.Origin != "" && out.Origin != origin {
 		b.addError(originColumn, string(out.Origin), "the sample is %s (leave origin out)", origin)
 	}
+	// Merge each factor. v is the sample's numeric value, if ok. A code that the row posted must match the sample's.
 	values := b.noValues
 	for f, code := range r.Scenario.Codes {
 		v, ok := b.space.Value(f, r.Scenario)
@@ -158,6 +161,7 @@ func (b *builder) applySample(out *loop.Outcome, r *loop.Resolved) {
 		if !ok || math.IsNaN(v) {
 			continue
 		}
+		// Copy on write: rows without numbers share noValues.
 		if &values[0] == &b.noValues[0] {
 			values = slices.Clone(b.noValues)
 		}

@@ -125,6 +125,7 @@ func (b *builder) averageScores(byDigest map[loop.Digest]loop.Resolved) {
 		for _, o := range duplicates {
 			o.Score = max(-math.MaxFloat64, min(mean, math.MaxFloat64)) // rounding may overflow
 		}
+		// The rows are of distinct samples if each names its own position, or if none does and the digest is ambiguous.
 		if distinct := len(places) == len(duplicates) || len(places) == 0 && byDigest[digest].Ambiguous; !distinct {
 			b.averaged++
 		}

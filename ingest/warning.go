@@ -20,6 +20,7 @@ func (b *builder) warnings() string {
 		return ""
 	}
 	var lines []string
+	// Count the values outside all bins, by factor and by the edge that they exceed.
 	outOfRange := map[string]int{}
 	for i := range b.outcomes {
 		out := &b.outcomes[i]
@@ -29,8 +30,8 @@ func (b *builder) warnings() string {
 			}
 		}
 	}
-	for _, side := range slices.Sorted(maps.Keys(outOfRange)) {
-		lines = append(lines, fmt.Sprintf("%d of %d rows have %s, beyond the factor's edges. Their values are kept, and count in a bin once the edges are widened.", outOfRange[side], len(b.outcomes), side))
+	for _, excess := range slices.Sorted(maps.Keys(outOfRange)) {
+		lines = append(lines, fmt.Sprintf("%d of %d rows have %s, beyond the factor's edges. Their values are kept, and count in a bin once the edges are widened.", outOfRange[excess], len(b.outcomes), excess))
 	}
 	if b.ambiguous > 0 {
 		lines = append(lines, fmt.Sprintf("%d rows have a digest that several samples share, so the factors in which these differ are unknown. Name the sample in example, too, as r1-c0-i17 (hone.Sample.example).", b.ambiguous))
