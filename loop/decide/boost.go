@@ -19,8 +19,8 @@ type mixturePart struct {
 	undampedValue float64
 	// objective is the learning objective that produced reason, or nil.
 	objective *learningObjective
-	// rows is set only for a coverage part, which makes one sample of each slice, and for a replay part,
-	// whose samples cycle through the slices.
+	// rows lists the slices that the part's samples are drawn from; they are not rows of evidence. It is set only for a
+	// coverage part, which makes one sample of each slice, and for a replay part, whose samples cycle through the slices.
 	rows   []space.Slice
 	replay bool
 }
@@ -29,37 +29,39 @@ type mixturePart struct {
 const sliceSmoothing = 8
 
 // valueSlice computes a slice's acquisition value: v = risk · π(s)^(1-b) · max(0, rate - goal) · damping / cost.
-// If the error falls as n^-a, the marginal gain of a sample is proportional to a·excess/n, so shares
-// proportional to v equalise that gain across slices.
-func (d *decision) valueSlice(c evidence.Cell, l *learningObjective) (mixturePart, error) {
-	prevalence, err := d.feasibility.Mass(d.round.Target, c.Slice)
+// π(s) is the slice's prevalence in deployment, b is Shares.Prevalence, and goal is the failure rate in deployment.
+// If the error falls as n^-a with the number of samples n, the marginal gain of a sample is proportional to a·excess/n,
+// so shares proportional to v equalise that gain across slices.
+func (d *decision) valueSlice(cell evidence.Cell, objective *learningObjective) (mixturePart, error) {
+	prevalence, err := d.feasibility.Mass(d.round.Target, cell.Slice)
 	if err != nil {
 		return mixturePart{}, err
 	}
-	drawable, err := d.base.Drawable(d.feasibility, c.Slice)
+	drawable, err := d.base.Drawable(d.feasibility, cell.Slice)
 	if err != nil {
 		return mixturePart{}, err
 	}
 	reason := &space.Reason{
-		Support: c.N, Rate: (c.K + sliceSmoothing*l.overallRate) / (c.N + sliceSmoothing),
-		Z: c.Z, P: c.P, Q: c.Q, Prevalence: prevalence, Risk: d.risk(c.Slice), Damping: 1, Cost: d.cost(c.Slice),
+		Support: cell.N, Rate: (cell.K + sliceSmoothing*objective.overallRate) / (cell.N + sliceSmoothing),
+		Z: cell.Z, P: cell.P, Q: cell.Q, Prevalence: prevalence, Risk: d.risk(cell.Slice), Damping: 1, Cost: d.cost(cell.Slice),
 	}
-	current := l.count(c.Slice, nil)
+	current := objective.count(cell.Slice, nil)
 	quarantined := false
-	if m := findMemoryEntry(&d.round.Memory, c.Slice); m != nil {
-		d.resetIfForgotten(m, &c, l)
+	// A slice that has been boosted before has a damping factor, and an anchor to measure progress against.
+	if m := findMemoryEntry(&d.round.Memory, cell.Slice); m != nil {
+		d.resetIfForgotten(m, &cell, objective)
 		reason.Damping, quarantined = m.Damping, m.Quarantined
 		reason.Since, reason.Progress = m.Round, statistics.Ratio(m.AnchorFailures, m.AnchorRows)-current.rate()
 	}
-	reason.Lift = reason.Rate / l.overallRate
-	if l.targetRate > 0 {
-		reason.Lift = reason.Rate / l.targetRate
+	reason.Lift = reason.Rate / objective.overallRate
+	if objective.targetRate > 0 {
+		reason.Lift = reason.Rate / objective.targetRate
 	}
-	fillReason(reason, &current, l)
-	part := mixturePart{cell: c, reason: reason, objective: l}
+	fillReason(reason, &current, objective)
+	part := mixturePart{cell: cell, reason: reason, objective: objective}
 	// A slice is not boosted if it never occurs in deployment, cannot be drawn, or is banned.
-	if prevalence > 0 && drawable && !banned(d.protected.bans, c.Slice) {
-		part.undampedValue = reason.Risk * math.Pow(prevalence, 1-d.policy.Shares.Prevalence) * max(0, reason.Rate-l.targetRate) / reason.Cost
+	if prevalence > 0 && drawable && !banned(d.protected.bans, cell.Slice) {
+		part.undampedValue = reason.Risk * math.Pow(prevalence, 1-d.policy.Shares.Prevalence) * max(0, reason.Rate-objective.targetRate) / reason.Cost
 	}
 	if !quarantined {
 		reason.Value = part.undampedValue * reason.Damping

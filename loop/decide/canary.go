@@ -65,6 +65,7 @@ func (a Arms) DecideEncoded(executor evidence.Executor, s *space.Space, previous
 	if err := ValidateCanary(a.Share); err != nil {
 		return space.Round{}, err
 	}
+	// Split the training budget, and decide each arm's training components. The stable arm plans all evaluation.
 	stable, canary := b, b
 	canary.Train, canary.Evaluation = canarySamples(b.Train, a.Share), space.EvaluationPlan{}
 	stable.Train -= canary.Train
@@ -73,6 +74,7 @@ func (a Arms) DecideEncoded(executor evidence.Executor, s *space.Space, previous
 		return space.Round{}, err
 	}
 	d.round.Evidence = roundDigest(e, digest)
+	// A canary continues from its own previous mixture only if the previous round tried the same policy version.
 	continuing := previous != nil && previous.Canary != nil && previous.Canary.PolicyVersion == a.Canary.Version
 	canaryDecision, err := decideTraining(executor, s, a.Canary, previous.Arm(continuing), a.Canary.evidenceFor(e), canary, seed)
 	if err != nil {
@@ -83,6 +85,7 @@ func (a Arms) DecideEncoded(executor evidence.Executor, s *space.Space, previous
 		}
 		return space.Round{}, err
 	}
+	// Merge the canary into the stable arm's round, and complete that under the whole budget.
 	if err := joinArms(d.round, canaryDecision.round, a.Share); err != nil {
 		return space.Round{}, err
 	}

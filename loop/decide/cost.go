@@ -33,6 +33,8 @@ func (d *decision) cost(slice space.Slice) float64 {
 	if base == nil || ofSlice == nil {
 		return 1
 	}
+	// The cost is attempts per accepted sample, times the time per attempt if both have been timed. Its logarithm is
+	// shrunk towards 0 while the slice has few attempts.
 	logRatio := math.Log(meanAttempts(ofSlice) / meanAttempts(base))
 	if ofSlice.Accepted > 0 && base.Accepted > 0 && ofSlice.Millis > 0 && base.Millis > 0 {
 		logRatio += math.Log(MeanMillis(ofSlice) / MeanMillis(base))

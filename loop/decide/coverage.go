@@ -60,6 +60,7 @@ func (d *decision) addCoverage(mixture []mixturePart) ([]mixturePart, error) {
 	if settings.Order == 0 {
 		return mixture, nil
 	}
+	// Count what earlier rounds have covered, and build as many rows for the rest as the share allows.
 	pinned, protectedDeficit := d.protected.reservedShares()
 	limit := min(maxCoverRows, int(settings.Share*max(0, 1-pinned-protectedDeficit)*float64(d.budget.Train)))
 	c, err := newCombinationCounts(d.space, settings.Order, settings.Factors)
@@ -78,6 +79,7 @@ func (d *decision) addCoverage(mixture []mixturePart) ([]mixturePart, error) {
 	if err != nil || len(rows) == 0 {
 		return mixture, err
 	}
+	// Add the rows as a part, and shrink the other parts to make room.
 	uncoveredAfter := c.numUncovered(settings.Samples)
 	share := float64(len(rows)) / float64(d.budget.Train)
 	part := mixturePart{over: space.OverBase, rows: rows, share: share, reason: &space.Reason{P: 1, Q: 1, Risk: 1, Damping: 1}}
@@ -97,6 +99,7 @@ func (c *combinationCounts) loadPrevious(previous *space.Round, s *space.Space) 
 	if previous == nil || previous.SpaceVersion != s.Version {
 		return nil
 	}
+	// Unpack the stored counts, two to a byte, if they are of the same combinations.
 	if stored := previous.Memory.Covered; stored != nil && stored.Order == c.order && slices.Equal(stored.Factors, c.factors) && len(stored.Counts) == (len(c.count)+1)/2 {
 		for i := range c.count {
 			if c.count[i] = stored.Counts[i/2] >> 4; i%2 == 1 {
@@ -116,18 +119,18 @@ func (c *combinationCounts) loadPrevious(previous *space.Round, s *space.Space) 
 	parts := slices.Clone(previous.Components)
 	slices.SortStableFunc(parts, func(a, b space.Component) int { return min(1, len(b.Cover)) - min(1, len(a.Cover)) })
 	for i := range parts {
-		k := &parts[i]
-		if k.Domain != sample.Train {
+		component := &parts[i]
+		if component.Domain != sample.Train {
 			continue
 		}
-		for index := range min(k.Quota, remaining) {
-			x, err := sampler.Scenario(sample.Train, k.Number, index)
+		for index := range min(component.Quota, remaining) {
+			x, err := sampler.Scenario(sample.Train, component.Number, index)
 			if err != nil {
 				return err
 			}
 			c.add(x.Codes)
 		}
-		remaining -= min(k.Quota, remaining)
+		remaining -= min(component.Quota, remaining)
 	}
 	return nil
 }

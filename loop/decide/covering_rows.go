@@ -14,8 +14,9 @@ const (
 	maxCoverageOrder = 3
 )
 
-// combinationCounts counts the samples of every combination of levels of order factors. Counts saturate at
-// maxCoverCount, since further samples make no difference.
+// combinationCounts counts the samples of every combination of levels of order factors. A set is one choice of order
+// factors, and a cell is one combination of a set's levels. Counts saturate at maxCoverCount, since further samples make
+// no difference.
 type combinationCounts struct {
 	space *space.Space
 	order int
@@ -52,6 +53,7 @@ func newCombinationCounts(s *space.Space, order int, names []string) (*combinati
 		c.factors = lists.Indices(len(s.Factors))
 	}
 	c.factors = slices.DeleteFunc(c.factors, func(f int) bool { return s.Factors[f].Pin != nil || len(s.Factors[f].Levels) == 1 })
+	// List every set, by recursion, and reserve its cells. walk returns false once there are too many cells.
 	cells := 0
 	set := make(space.Slice, 0, order)
 	var walk func(from int) bool
@@ -128,6 +130,7 @@ func (c *combinationCounts) add(codes []space.Code) {
 func (c *combinationCounts) coveringArray(feasibility *space.Feasibility, base []space.Marginal, minSamples, limit, quotaFactor int) ([]space.Slice, error) {
 	w := rowBuilder{combinationCounts: c, feasibility: feasibility, base: base, minSamples: uint8(minSamples), quotaFactor: quotaFactor, codes: make([]space.Code, len(c.space.Factors)), constrained: feasibility.ConstrainedFactors()}
 	var rows []space.Slice
+	// Visit the cells with the fewest samples first.
 	for count := range w.minSamples {
 		for set := range c.sets {
 			for cell := c.firstCell[set]; cell < c.end(set) && len(rows) < limit; cell++ {

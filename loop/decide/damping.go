@@ -32,12 +32,14 @@ func (d *decision) checkProgress(objectives []*learningObjective) {
 	settings := d.policy.Damping
 	for i := range d.round.Memory.Slices {
 		r := &d.round.Memory.Slices[i]
+		// End a quarantine that has expired. Judged is the slice's number of samples at its last check.
 		if r.Quarantined && r.Until > 0 && d.budget.Number >= r.Until {
 			r.Quarantined, r.Until, r.Judged = false, 0, r.Samples
 			r.Sentence = fmt.Sprintf("%s is out of quarantine, damped to %s: what is made of it now shows whether it has become learnable.",
 				d.space.Describe(r.Slice), display.Percent(r.Damping))
 			continue
 		}
+		// A check needs an anchor, enough samples in total, and some samples since the last check.
 		if r.Quarantined || r.AnchorRows == 0 || r.Samples < settings.Samples || r.Samples == r.Judged {
 			continue
 		}
@@ -79,6 +81,8 @@ type progressVerdict struct {
 // anchor. When real rows first become sufficient, it stores them in the anchor for later comparisons.
 func (d *decision) compareWithAnchor(r *space.Remembered, l *learningObjective, now *sliceEvidence) progressVerdict {
 	settings := d.policy.Damping
+	// compare tests whether the rate fell from k/n, the anchor's, to failed/effectiveRows: by enough standard errors,
+	// and by enough in absolute terms.
 	compare := func(n, k, effectiveRows, failed float64) progressVerdict {
 		before, now := k/n, failed/effectiveRows
 		standardError := math.Sqrt(before*(1-before)/n + now*(1-now)/effectiveRows)
@@ -97,6 +101,8 @@ func (d *decision) compareWithAnchor(r *space.Remembered, l *learningObjective, 
 		r.RealRows, r.RealFailures = real.n, real.k
 		return overall
 	}
+	// If the real rows show no progress, look at the synthetic ones, whose anchor is the total minus the real rows.
+	// Progress on those alone means that the samples do not transfer.
 	onReal := compare(r.RealRows, r.RealFailures, real.effective, real.failed)
 	if n := r.AnchorRows - r.RealRows; !onReal.progress && n >= settings.Rows {
 		if synthetic := l.count(r.Slice, hasOrigin(evidence.Synthetic)); synthetic.effective >= settings.Rows {

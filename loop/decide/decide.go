@@ -36,7 +36,7 @@ func decideSingleArm(executor evidence.Executor, s *space.Space, p *Policy, prev
 	return d.complete()
 }
 
-// roundDigest returns the digest that a round records for its evidence. known is that digest if the caller
+// roundDigest returns the digest that a round records for its evidence. precomputed is that digest if the caller
 // already has it, or zero.
 func roundDigest(e *evidence.Evidence, precomputed sample.Digest) sample.Digest {
 	if e == nil || e.Empty() {

@@ -165,6 +165,9 @@ func (d *decision) newPointSampler(number int, over space.Over, slice space.Slic
 
 // computeDensities computes the densities of the parts at the points. The first of the curricula
 // belongs to the mixture from, if that has one.
+//
+// sliceSamplers has one sampler per part other than the curriculum, in order. The loop consumes them, so
+// sliceSamplers[0] is the base's at first, and then always that of the current part.
 func (k *mixtureDivergence) computeDensities(sliceSamplers, curricula []space.ComponentSampler, from mixture) {
 	for x, base := range sliceSamplers[0].Densities(k.codes) {
 		k.points[x].base = base

@@ -14,6 +14,7 @@ func explain(s *space.Space, c *space.Component) string {
 		return ""
 	}
 	share := float64(c.Share) / space.Whole
+	// A value of 0 means that the evidence does not ask for the component, so it has some other cause.
 	switch {
 	case r.Value == 0 && r.Pin != nil:
 		return fmt.Sprintf("%s The component gets %d samples.", explainPin(s, c.Slice, r.Pin), c.Quota)
@@ -30,6 +31,7 @@ func explain(s *space.Space, c *space.Component) string {
 		return fmt.Sprintf("%s is no longer %s; its share is being handed back and is %s now (%d samples).",
 			s.Describe(c.Slice), formerly, display.Percent(share), c.Quota)
 	}
+	// Otherwise describe how the slice fails, and then everything that has changed its share.
 	effectiveText := ""
 	if r.Effective < .95*float64(r.Rows) {
 		effectiveText = fmt.Sprintf(", worth %.0f of deployment", r.Effective)

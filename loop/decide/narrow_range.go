@@ -78,7 +78,8 @@ func maybeCapped(odds, shares []float64) bool {
 }
 
 // levelEffects recovers from a tilt the effects of one factor's levels on the ranks of the scores, and estimates their
-// standard errors. A round stores neither.
+// standard errors. A round stores neither. A stratum is a level of the tilt's stratifying factor, such as a class; a
+// tilt without such a factor has one stratum.
 type levelEffects struct {
 	space.TiltedFactor
 	space            *space.Space
@@ -91,6 +92,7 @@ type levelEffects struct {
 	counts map[int][]float64
 }
 
+// odds returns the odds of the factor's levels in a stratum. A single row of odds applies to all strata.
 func (e *levelEffects) odds(stratum int) []float64 { return e.Odds[min(stratum, len(e.Odds)-1)] }
 
 // advise tests both ends of the range.

@@ -21,8 +21,9 @@ type learningObjective struct {
 	// evidence holds the rows drawn from the target and from mixtures. probes holds the rows drawn from
 	// suspected slices, which are informative about those slices only.
 	evidence, probes *evidence.Evidence
-	strata           []uint16
-	discount         []float64
+	// strata has the stratum of each line of evidence, and discount the weight of each stratum: see evidence.Strata.
+	strata   []uint16
+	discount []float64
 	// newestRows is the row count of the newest model version.
 	newestRows int64
 	// correlation is the intraclass correlation of errors within groups.
@@ -90,6 +91,7 @@ func (c *sliceEvidence) rate() float64 { return statistics.Ratio(c.failed, c.eff
 func (l *learningObjective) count(slice space.Slice, include func(line int) bool) sliceEvidence {
 	e := l.evidence
 	var c sliceEvidence
+	// Sum by stratum: the failures of all versions, those of the newest version, and the newest version's losses.
 	sums, newest, losses := make([]evidence.Stratum, len(l.discount)), make([]evidence.Stratum, len(l.discount)), make([]evidence.Stratum, len(l.discount))
 	var groupSizes *evidence.GroupValues[float64]
 	// The sum of the squared group sizes, divided by the rows, is the mean size of a row's group.
@@ -125,6 +127,7 @@ func (l *learningObjective) count(slice space.Slice, include func(line int) bool
 			sumSquaredSizes += (previous+rows)*(previous+rows) - previous*previous
 		}
 	}
+	// Pool the strata. Then divide by the design effect, because correlated rows of one group count for less.
 	c.n, c.k = evidence.PoolStrata(sums, l.discount)
 	undiscounted := slices.Repeat([]float64{1}, len(l.discount))
 	c.effective, c.failed = evidence.PoolStrata(newest, undiscounted)

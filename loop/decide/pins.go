@@ -78,6 +78,8 @@ func (d *decision) checkOverrides(pins []pinnedSlice, bans []space.Slice) error 
 			return invalid.Errorf("pins", "%s is pinned, but is inside a banned slice", d.space.Describe(pin.slice)).WithRemedy("remove one of the two")
 		}
 	}
+	// A protected slice must not be banned, or pinned below its protected share. protectedDeficit sums what the
+	// protected slices need beyond the pins inside them.
 	for i, p := range d.space.Protected {
 		if banned(bans, p.Slice) {
 			return invalid.Errorf("bans", "%s is banned, but the space protects it", d.space.Describe(p.Slice)).
@@ -117,6 +119,7 @@ func (g *protection) applyOverrides(parts []mixturePart, shares []float64) []flo
 		return shares
 	}
 	adjusted := slices.Clone(shares)
+	// deficit is the share that pins need in addition, minus the share that bans free. It may be negative.
 	deficit, unpinned := 0.0, 0.0
 	for i := 1; i < len(parts); i++ {
 		switch pin := g.pin(parts[i].cell.Slice); {

@@ -16,6 +16,7 @@ import (
 // chooseProbes picks those that this round probes, and confirmProbed tests them in the next round.
 
 // suspect is a slice that fails more than the rest, but is not significant after correcting for multiple testing.
+// The Q of its cell is an E-value: the p-value times the number of slices tested.
 type suspect struct {
 	cell      evidence.Cell
 	objective *learningObjective
@@ -34,6 +35,7 @@ func findSuspects(t *evidence.SliceCounts, l *learningObjective, failing []evide
 		return nil
 	}
 	var cells []evidence.Cell
+	// Test the slices of each number of factors: those of single levels, then those with runs of adjacent levels.
 	for order := 1; order <= t.Settings.Order; order++ {
 		found, tests := t.TestCells(order, rate)
 		for _, c := range found {
@@ -150,10 +152,13 @@ func (d *decision) confirmProbed(l *learningObjective) []evidence.Cell {
 	var out []evidence.Cell
 	probed := d.previous.Memory.Probed
 	for i, p := range probed {
+		// Skip the probes of twins (see twins.go), of other objectives, and of slices that the space no longer has. No test
+		// is possible if all rows fail, or none.
 		if p.Twin || p.Of != l.memoryName(d.objectives()) || d.space.ValidateSlice("", p.Slice) != nil || l.overallRate <= 0 || l.overallRate >= 1 {
 			continue
 		}
 		probeObjective := learningObjective{evidence: l.probes, correlation: l.correlation}
+		// With a window of 1, only the newest version's rows count.
 		probeObjective.strata, probeObjective.discount = evidence.Strata(l.probes, 1, 1)
 		now := probeObjective.count(p.Slice, func(line int) bool {
 			for j, other := range probed {

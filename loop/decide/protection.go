@@ -146,6 +146,7 @@ func (g *protection) enforce(parts []mixturePart, shares []float64) []float64 {
 			free -= shares[i]
 		}
 	}
+	// Split each protected slice's present share into what pins provide, which stays, and the rest, which may shrink.
 	unpinnedShare, pinnedShare := make([]float64, len(g.slices)), make([]float64, len(g.slices))
 	maxDeficit := 0.0
 	for i, p := range g.slices {
@@ -186,6 +187,7 @@ func (g *protection) enforce(parts []mixturePart, shares []float64) []float64 {
 		}
 	}
 	taken := totalDeficit(high)
+	// Shrink the parts that may shrink, and give each protected slice its top-up.
 	adjusted := make([]float64, len(shares))
 	for i := range shares {
 		if adjusted[i] = shares[i]; i == 0 || !g.hasFixedShare(&parts[i]) {

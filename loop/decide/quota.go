@@ -84,6 +84,8 @@ func (d *decision) splitByQuotaFactor() error {
 	factor := d.space.Factor(d.budget.QuotaBy)
 	var out []space.Component
 	for _, c := range d.round.Components {
+		// A coverage or replay part is split by its rows, and a slice that fixes the factor needs no split. Any other
+		// component is split in proportion to its mass at each level.
 		if len(c.Cover) > 0 {
 			parts := splitCoverage(&c, factor, len(d.space.Factors[factor].Levels))
 			if c.Replay {
@@ -183,6 +185,7 @@ func (d *decision) addEvaluationComponents() {
 	}
 	if plan.Mixture > 0 && training > 0 {
 		parts := slices.Clone(d.round.Components[:training])
+		// Each arm of a canary round gets its own fraction of the samples. The canary's components come last.
 		stable, canary := parts, uint64(0)
 		if k := d.round.Canary; k != nil {
 			at := slices.IndexFunc(parts, func(c space.Component) bool { return c.Canary })

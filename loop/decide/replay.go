@@ -40,6 +40,8 @@ func (d *decision) replayFailures(mixture []mixturePart) ([]mixturePart, error) 
 	if count < minReplayFailures {
 		return mixture, nil
 	}
+	// free is what the boosts leave of Shares.Boosted. The replay takes a part of it that grows with the number of
+	// failures, and never takes the base below its minimum.
 	pinned, protectedDeficit := d.protected.reservedShares()
 	free := d.policy.Shares.Boosted * (1 - pinned - protectedDeficit)
 	for i := 1; i < len(mixture); i++ {
@@ -60,7 +62,7 @@ func (d *decision) replayFailures(mixture []mixturePart) ([]mixturePart, error) 
 		display.Percent(share), count)
 	out := slices.Clone(mixture)
 	out[0].share -= share
-	// The coverage part must stay last: see allocateTraining.
+	// The coverage part must stay last: see allocateTraining. coverage is the last part if that has rows, and else empty.
 	coverage := out[len(out)-min(1, len(out[len(out)-1].rows)):]
 	out = slices.Concat(d.protected.addMissingParts(d, slices.Clip(out[:len(out)-len(coverage)])), []mixturePart{part}, coverage)
 	return d.protected.enforceInPlace(out), nil
@@ -88,6 +90,7 @@ func (d *decision) replayable(mixture []mixturePart) (failures []failure, count 
 	for _, l := range d.objectives() {
 		e := l.evidence
 		for i := range e.Len() {
+			// Keep the newest version's failures on real examples, if they have a known level and lie in no handled slice.
 			if e.Age[i] > 0 || e.Origin[i] != evidence.Real || evidence.SeveritySum(e, i) == 0 ||
 				!slices.ContainsFunc(e.Codes, func(column []space.Code) bool { return column[i].IsLevel() }) ||
 				slices.ContainsFunc(handled, func(slice space.Slice) bool { return evidence.MatchesLine(e, slice, i) }) {

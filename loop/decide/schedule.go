@@ -65,6 +65,7 @@ func (d *decision) applySchedule(objectives []*learningObjective, boosts []mixtu
 // with levelSmoothing pseudo-rows at the mean rate.
 func (l *learningObjective) tilt(s *space.Space, progress bool) [][]float64 {
 	e := l.evidence
+	// newest and before are discounts that select the strata of the newest version, and of the one before it.
 	newest, before, hasPrevious := make([]float64, len(l.discount)), make([]float64, len(l.discount)), false
 	for i := range e.Len() {
 		switch e.Age[i] {
@@ -80,6 +81,7 @@ func (l *learningObjective) tilt(s *space.Space, progress bool) [][]float64 {
 	}
 	for f := range tilt {
 		levels := len(tilt[f])
+		// sums has the strata of each level in turn.
 		sums := make([]evidence.Stratum, levels*len(l.discount))
 		for i, code := range e.Codes[f] {
 			if code.IsLevel() {

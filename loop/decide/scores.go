@@ -130,6 +130,7 @@ func (r *rankedScores) chooseStratifier(s *space.Space, tiltable []int) int {
 			}
 		}
 	}
+	// For each candidate, sum the variance that its significant interactions with the other factors explain.
 	best, bestTotal := -1, 0.0
 	for _, by := range tiltable {
 		total := 0.0

@@ -108,6 +108,7 @@ func (m *Simulation) samplers(rounds []*space.Round) (out []*space.Sampler, err 
 }
 
 // Chain runs a policy for consecutive rounds, deciding each round once per view of the evidence.
+// A view is the whole evidence or, for cross-validation, the evidence without one fold.
 type Chain struct {
 	Space  *space.Space
 	Policy *Policy
@@ -132,6 +133,7 @@ func (c *Chain) Decide(views []*evidence.Evidence, b space.Budget) ([]*space.Rou
 			if last = c.Last[0]; i < len(c.Last) {
 				last = c.Last[i]
 			}
+			// The previous round may have been decided from the whole evidence or from this view. Neither is new evidence.
 			last = asPrevious(asPrevious(last, c.Policy.evidenceFor(views[0])), e)
 		}
 		r, err := Decide(c.Space, &policy, last, e, b, c.Seed)

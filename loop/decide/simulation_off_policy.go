@@ -85,7 +85,7 @@ func NewOffPolicy(s *space.Space, e *evidence.Evidence, past []*space.Sampler) (
 		if e.Age[i] != 0 {
 			continue
 		}
-		p, d, codes := &o.pools[e.From[i]], &sources[e.From[i]], lineCodes(e, i)
+		p, bySource, codes := &o.pools[e.From[i]], &sources[e.From[i]], lineCodes(e, i)
 		switch {
 		case slices.Contains(codes, space.Unknown):
 			p.rows.Unknown += e.Rows[i]
@@ -94,9 +94,9 @@ func NewOffPolicy(s *space.Space, e *evidence.Evidence, past []*space.Sampler) (
 		case e.Source[i] == space.SourceProbe:
 			p.rows.Probes += e.Rows[i]
 		case e.Source[i] == space.SourceTarget && e.Weight[i] == evidence.MicroUnits:
-			d.target = append(d.target, i)
+			bySource.target = append(bySource.target, i)
 		default:
-			d.rounds = append(d.rounds, i)
+			bySource.rounds = append(bySource.rounds, i)
 		}
 	}
 	for i := range o.pools {
@@ -109,12 +109,13 @@ func NewOffPolicy(s *space.Space, e *evidence.Evidence, past []*space.Sampler) (
 type linesBySource struct{ target, rounds []int }
 
 // fill adds the lines to the pool, each with its pooled density and its fold.
-func (p *yieldPool) fill(e *evidence.Evidence, d *linesBySource, folds int, target *space.Sampler, past []*space.Sampler) {
-	lines, counts := slices.Clone(d.target), make([]float64, len(past))
-	total := lists.SumOf(d.target, func(i int) float64 { return float64(e.Rows[i]) })
+func (p *yieldPool) fill(e *evidence.Evidence, bySource *linesBySource, folds int, target *space.Sampler, past []*space.Sampler) {
+	// Attribute the lines to their rounds, and count the rows of each source: these weight the pooled density.
+	lines, counts := slices.Clone(bySource.target), make([]float64, len(past))
+	total := lists.SumOf(bySource.target, func(i int) float64 { return float64(e.Rows[i]) })
 	targetRows := total
-	for at, round := range sourceRounds(e, d.rounds, past) {
-		i := d.rounds[at]
+	for at, round := range sourceRounds(e, bySource.rounds, past) {
+		i := bySource.rounds[at]
 		if round < 0 {
 			p.rows.Unplaced += e.Rows[i]
 			continue
@@ -123,6 +124,7 @@ func (p *yieldPool) fill(e *evidence.Evidence, d *linesBySource, folds int, targ
 		counts[round] += float64(e.Rows[i])
 		total += float64(e.Rows[i])
 	}
+	// Add each line with its density and a dense number for its group, split into its folds.
 	groups := make(map[uint32]int)
 	for _, i := range p.subsample(e, lines) {
 		line := yieldLine{codes: lineCodes(e, i), n: float64(e.Rows[i]), k: float64(e.Failures[i]), group: -1}

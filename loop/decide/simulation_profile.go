@@ -108,6 +108,7 @@ func (p *profiler) profile(sampler *space.Sampler, samples []drawnSample, report
 	for _, slice := range reported {
 		out.Slices = append(out.Slices, ProfileSlice{Slice: slice})
 	}
+	// Quotas and times follow from the components.
 	millisOf, timed := sampleTimes(made)
 	seconds := make([]float64, len(space.ComponentSamplers(sampler))) // seconds of one sample, by part
 	for _, i := range space.TrainingIndices(sampler) {
@@ -125,6 +126,7 @@ func (p *profiler) profile(sampler *space.Sampler, samples []drawnSample, report
 		out.Slices[at].Quota += c.Quota
 		out.Slices[at].Seconds += float64(c.Quota) * seconds[i]
 	}
+	// Counts by level and by slice, and the effective sample size, are estimated from the drawn samples.
 	weights, squares := 0.0, 0.0
 	for _, d := range samples {
 		w := space.TargetSampler(sampler).Density(d.codes).Div(space.MixtureDensity(sampler, d.codes))

@@ -86,16 +86,17 @@ func (p *yieldPool) estimate(mixtures []*space.Sampler) *Yield {
 	parts := yieldParts(mixtures, p.groups)
 	total := yieldPart{share: 1, groups: make([]float64, p.groups)}
 	maxWeight := 0.0
+	// Weight each line for every part, and by the parts' shares for the whole mixture.
 	for i := range p.lines {
 		l, w := &p.lines[i], 0.0
 		if mixtures[l.fold] == nil {
 			continue
 		}
 		for s := range parts {
-			k := &parts[s]
-			part := k.rowWeight(l)
-			k.add(l, part)
-			w += k.share * part
+			part := &parts[s]
+			partWeight := part.rowWeight(l)
+			part.add(l, partWeight)
+			w += part.share * partWeight
 		}
 		total.add(l, w)
 		if l.group < 0 {
@@ -110,13 +111,14 @@ func (p *yieldPool) estimate(mixtures []*space.Sampler) *Yield {
 		maxWeight = max(maxWeight, w)
 	}
 	y.Effective, y.Largest = total.effective(), statistics.Ratio(maxWeight, total.weight)
+	// Estimate each part's rate and interval. The mixture's rate is their sum, weighted by share.
 	y.computeInfluences(parts)
 	for i := range parts {
-		k := &parts[i]
-		out := SliceYield{Slice: k.slice, Over: k.over, Cover: k.cover, Replay: k.replay, Share: k.share, Effective: k.effective(), variance: k.variance}
-		if k.weight > 0 {
-			out.rate = evidence.IntervalFromVariance(k.rate(), k.variance, out.Effective)
-			y.uncorrected += k.share * k.rate()
+		part := &parts[i]
+		out := SliceYield{Slice: part.slice, Over: part.over, Cover: part.cover, Replay: part.replay, Share: part.share, Effective: part.effective(), variance: part.variance}
+		if part.weight > 0 {
+			out.rate = evidence.IntervalFromVariance(part.rate(), part.variance, out.Effective)
+			y.uncorrected += part.share * part.rate()
 		}
 		if out.Effective >= minEffectiveSliceRows {
 			rate := out.rate
@@ -204,29 +206,30 @@ func (y *Yield) checkEvidence() error {
 	return nil
 }
 
-// computeInfluences computes the influence of every row and group on the rates.
+// computeInfluences computes the influence of every row and group on the rates: how much a rate would change without
+// it. The variance of a rate is the sum of the squared influences. Rows of a group are summed before squaring.
 func (y *Yield) computeInfluences(parts []yieldPart) {
 	lines := y.pool.lines
 	y.failInfluence, y.passInfluence, y.groupInfluence = make([]float64, len(lines)), make([]float64, len(lines)), make([]float64, y.pool.groups)
 	for i := range lines {
 		l := &lines[i]
 		for s := range parts {
-			k := &parts[s]
-			if k.samplers[l.fold] == nil {
+			part := &parts[s]
+			if part.samplers[l.fold] == nil {
 				continue
 			}
-			w := k.rowWeight(l)
+			w := part.rowWeight(l)
 			if w == 0 {
 				continue
 			}
-			fail, pass := k.influence(l, w, 1-k.rate()), k.influence(l, w, -k.rate())
+			fail, pass := part.influence(l, w, 1-part.rate()), part.influence(l, w, -part.rate())
 			if l.group >= 0 {
-				k.groupInfluence[l.group] += l.k*fail + (l.n-l.k)*pass
+				part.groupInfluence[l.group] += l.k*fail + (l.n-l.k)*pass
 				continue
 			}
-			k.variance += l.k*fail*fail + (l.n-l.k)*pass*pass
-			y.failInfluence[i] += k.share * fail
-			y.passInfluence[i] += k.share * pass
+			part.variance += l.k*fail*fail + (l.n-l.k)*pass*pass
+			y.failInfluence[i] += part.share * fail
+			y.passInfluence[i] += part.share * pass
 		}
 	}
 	for s := range parts {
@@ -251,26 +254,26 @@ func (y *Yield) Above(other *Yield) evidence.Interval {
 // rates is added, as is half of the optimism, which is itself only an estimate.
 func (y *Yield) combine(other *Yield, expected float64) evidence.Interval {
 	down, up, ownVariance := 0.0, 0.0, 0.0
-	add := func(k *SliceYield, share float64) {
-		below, above := share*(k.rate.Expected-k.rate.Lower), share*(k.rate.Upper-k.rate.Expected)
+	add := func(part *SliceYield, share float64) {
+		below, above := share*(part.rate.Expected-part.rate.Lower), share*(part.rate.Upper-part.rate.Expected)
 		if share < 0 {
 			below, above = above, below
 		}
 		down += below * below
 		up += above * above
-		ownVariance += share * share * k.variance
+		ownVariance += share * share * part.variance
 	}
 	for i := range y.Slices {
-		k := &y.Slices[i]
-		share := k.Share
-		if match := other.matchingSlice(k); match != nil {
+		part := &y.Slices[i]
+		share := part.Share
+		if match := other.matchingSlice(part); match != nil {
 			share -= match.Share
 		}
-		add(k, share)
+		add(part, share)
 	}
 	for i := range other.Slices {
-		if k := &other.Slices[i]; y.matchingSlice(k) == nil {
-			add(k, -k.Share)
+		if part := &other.Slices[i]; y.matchingSlice(part) == nil {
+			add(part, -part.Share)
 		}
 	}
 	z, halfOptimism := statistics.StudentQuantile(math.Inf(1)), (y.Optimism-other.Optimism)/2

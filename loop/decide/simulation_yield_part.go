@@ -8,7 +8,9 @@ import (
 	"hone/loop/statistics"
 )
 
-// yieldPart is one slice of a mixture, recombined if quota_by split it.
+// yieldPart is one slice of a mixture, recombined if quota_by split it. It accumulates the sums from which its yield,
+// the failure rate of its samples, is estimated. A row's weight w is the part's density q_k at the row's scenario,
+// divided by the density p that the rows were drawn from (see OffPolicy).
 type yieldPart struct {
 	slice space.Slice
 	over  space.Over

@@ -50,6 +50,7 @@ func (d *decision) reweightToDeployment() *deploymentEvidence {
 	e := d.evidence
 	out := &deploymentEvidence{evidence: e, weight: make([]float64, e.Len()), importance: make([]float64, e.Len())}
 	var total weightedRate
+	// raw and failed count rows and failures, discounted by age but without importance weights.
 	newest, raw, failed := int64(0), 0.0, 0.0
 	for i := range out.weight {
 		if e.Age[i] == 0 {

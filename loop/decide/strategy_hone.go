@@ -70,6 +70,7 @@ func (d *decision) searchable(objectives []*learningObjective) []*learningObject
 
 // boosts finds the failing slices and gives each its share of the mixture.
 func (d *decision) boosts(objectives []*learningObjective) ([]mixturePart, error) {
+	// goal is the failure rate in deployment, averaged over the objectives.
 	goal, importance := 0.0, 0.0
 	for _, l := range objectives {
 		goal += l.learned.Importance * l.targetRate
@@ -89,6 +90,7 @@ func (d *decision) boosts(objectives []*learningObjective) ([]mixturePart, error
 		}
 		return boosted * value / total
 	}
+	// Cap each share, and drop those that are too small.
 	kept := boosts[:0]
 	for _, b := range boosts {
 		b.share = share(b.reason.Value, total)
@@ -102,6 +104,7 @@ func (d *decision) boosts(objectives []*learningObjective) ([]mixturePart, error
 				d.space.Describe(b.cell.Slice), display.Percent(b.share), display.Percent(d.policy.Shares.Smallest))
 		}
 	}
+	// Add the trickles of quarantined slices, and scale all shares down if they now exceed the policy's total.
 	trickles, err := d.trickleParts(objectives, func(value float64) float64 { return share(value, total+value) })
 	kept = append(kept, trickles...)
 	totalShare := lists.Sum(shares(kept))
@@ -119,46 +122,49 @@ func (d *decision) searchObjectives(objectives []*learningObjective, importance 
 	var topContribution []float64 // per boost, the largest contribution of a single objective
 	var suspected []suspect
 	for _, l := range objectives {
-		t := evidence.CountSlices(d.space, d.policy.Search, evidence.NewWeightedLines(l.evidence, d.policy.Memory, d.policy.Window), d.executor)
-		if t.Settings.Order < d.policy.Search.Order {
+		counts := evidence.CountSlices(d.space, d.policy.Search, evidence.NewWeightedLines(l.evidence, d.policy.Memory, d.policy.Window), d.executor)
+		if counts.Settings.Order < d.policy.Search.Order {
 			d.note("Slices of up to %d predicates were searched for, not the policy's %d: there are too many factors and rows for more.",
-				t.Settings.Order, d.policy.Search.Order)
+				counts.Settings.Order, d.policy.Search.Order)
 		}
-		found := d.findFailing(t)
+		// Find the failing slices, and add those that the last round's probes confirm. Both are removed from counts, so
+		// the suspects are found among the remaining rows.
+		found := d.findFailing(counts)
 		for _, c := range d.confirmProbed(l) {
 			if !slices.ContainsFunc(found, func(f evidence.Cell) bool { return c.Within(f.Slice) }) {
 				found = append(found, c)
-				t.Remove(c.Slice)
+				counts.Remove(c.Slice)
 			}
 		}
-		suspected = append(suspected, findSuspects(t, l, found)...)
+		suspected = append(suspected, findSuspects(counts, l, found)...)
 		found, err := d.twinTest(l, found)
 		if err != nil {
 			return nil, err
 		}
+		// Value each slice. If an earlier objective has found it too, add up the values.
 		for _, c := range found {
-			b, err := d.valueSlice(c, l)
+			boost, err := d.valueSlice(c, l)
 			if err != nil {
 				return nil, err
 			}
-			if b.reason.Value == 0 {
-				d.noteUnboosted(&b, l)
+			if boost.reason.Value == 0 {
+				d.noteUnboosted(&boost, l)
 				continue
 			}
-			part := b.reason.Value * l.learned.Importance / importance
-			b.reason.Value = part
+			contribution := boost.reason.Value * l.learned.Importance / importance
+			boost.reason.Value = contribution
 			if len(objectives) > 1 {
-				b.reason.LearnedFrom = []string{l.name()}
+				boost.reason.LearnedFrom = []string{l.name()}
 			}
 			at := findPart(boosts, c.Slice)
 			if at < 0 {
-				boosts, topContribution = append(boosts, b), append(topContribution, part)
+				boosts, topContribution = append(boosts, boost), append(topContribution, contribution)
 				continue
 			}
 			existing := boosts[at].reason
-			value, from := existing.Value+part, append(slices.Clone(existing.LearnedFrom), l.name())
-			if part > topContribution[at] {
-				boosts[at], topContribution[at] = b, part
+			value, from := existing.Value+contribution, append(slices.Clone(existing.LearnedFrom), l.name())
+			if contribution > topContribution[at] {
+				boosts[at], topContribution[at] = boost, contribution
 			}
 			boosts[at].reason.Value, boosts[at].reason.LearnedFrom = value, from
 		}
@@ -167,16 +173,16 @@ func (d *decision) searchObjectives(objectives []*learningObjective, importance 
 }
 
 // findFailing finds the failing slices outside of quarantined ones.
-func (d *decision) findFailing(t *evidence.SliceCounts) []evidence.Cell {
+func (d *decision) findFailing(counts *evidence.SliceCounts) []evidence.Cell {
 	for _, m := range d.round.Memory.Slices {
 		if m.Quarantined {
-			t.Remove(m.Slice, d.improvingInside(m.Slice)...)
+			counts.Remove(m.Slice, d.improvingInside(m.Slice)...)
 		} else {
-			t.Remembered = append(t.Remembered, m.Slice)
+			counts.Remembered = append(counts.Remembered, m.Slice)
 		}
 	}
-	t.Widens = d.budget.Revision >= space.MainEffects
-	found := t.Cover(nil, nil)
+	counts.Widens = d.budget.Revision >= space.MainEffects
+	found := counts.Cover(nil, nil)
 	for i := range found { // convert to effective counts, which allow for groups
 		c := &found[i]
 		c.N, c.K = c.Effective, c.K*c.Effective/c.N

@@ -47,6 +47,7 @@ func (learnabilityStrategy) propose(d *decision) (proposal, error) {
 	if e == nil {
 		return proposal{}, nil
 	}
+	// Score and rank the pairs.
 	pairs := e.pairs(d.space, d.policy.Search.MinimumSupport)
 	for i := range pairs {
 		p := &pairs[i]
@@ -58,6 +59,8 @@ func (learnabilityStrategy) propose(d *decision) (proposal, error) {
 	if len(pairs) == 0 {
 		return proposal{}, nil
 	}
+	// Give each pair its share by rank and by staleness. The shares are not normalised yet: those by rank would sum to
+	// the harmonic number, so those by staleness are scaled by it too.
 	totalStaleness := 0.0
 	for i := range pairs {
 		at, known := slices.BinarySearchFunc(scores, pairs[i].slice, func(s space.Scored, slice space.Slice) int { return space.CompareSlices(s.Slice, slice) })

@@ -14,6 +14,7 @@ func (stratifiedStrategy) floor(*Policy) float64 { return 0 }
 func (stratifiedStrategy) propose(d *decision) (proposal, error) {
 	tilt := make([][]float64, len(d.space.Factors))
 	for f := range tilt {
+		// A factor with a conditional distribution has several rows of shares. Tilting by 1/share flattens each row.
 		levels := len(d.space.Factors[f].Levels)
 		for r := range len(d.round.Base[f]) / levels {
 			row := space.MarginalRow(d.round.Base[f], r, levels)

@@ -53,6 +53,7 @@ func (d *decision) setTilt(bans, needed []space.Slice) error {
 	if err != nil {
 		return err
 	}
+	// Drop the tilt unless every needed slice, every stratum and the base as a whole (the nil slice) stay drawable.
 	for stratum, share := range base.Shares {
 		if share > 0 {
 			needed = append(needed, space.Slice{{Factor: base.By, Level: stratum}})
@@ -132,6 +133,7 @@ func (d *decision) scoresAreHarmful() bool {
 // within strata. It is nil if they predict nothing.
 func (d *decision) fitTilt(bans []space.Slice) *space.Tilt {
 	s := d.space
+	// Rank the scores within strata: the levels of the quota_by factor or, without one, of a factor chosen from the data.
 	tiltable := lists.Filter(lists.Indices(len(s.Factors)), func(f int) bool { return s.Factors[f].Pin == nil && space.NumLevels(s, f) > 1 })
 	r := rankScores(s, d.evidence.Scores, s.Factor(d.budget.QuotaBy))
 	if r.by < 0 {
@@ -166,6 +168,7 @@ func (d *decision) fitTilt(bans []space.Slice) *space.Tilt {
 	// Odds holds the fitted ranks until exponentiate converts them.
 	for i, f := range tiltable {
 		factor := space.TiltedFactor{Factor: f, Odds: [][]float64{effects[i]}}
+		// A factor that interacts with the strata gets a row for each stratum: its main effect plus the interaction.
 		if at := interactions[i]; at >= 0 && slices.Max(effects[at]) > 0 {
 			factor.Odds = slices.Collect(slices.Chunk(effects[at], space.NumLevels(s, f)))
 			for _, row := range factor.Odds {
@@ -205,6 +208,7 @@ func (d *decision) terms(r *rankedScores, factors []int) (terms []statistics.Ter
 
 // exponentiate converts fitted ranks to odds, and drops factors with a negligible effect.
 func (d *decision) exponentiate(t *space.Tilt, bans []space.Slice) {
+	// Centre each row of effects on its mean in the base, and sum their variance, which sets the scale.
 	shares, variance := d.space.Shares(d.round.Base), 0.0
 	for _, f := range t.Factors {
 		for _, row := range f.Odds {
@@ -226,6 +230,7 @@ func (d *decision) exponentiate(t *space.Tilt, bans []space.Slice) {
 			capBannedOdds(row, target[f.Factor], func(l int) bool {
 				return slices.ContainsFunc(bans, func(ban space.Slice) bool {
 					level := ban.Of(f.Factor)
+					// A ban that names other strata only does not apply to this row.
 					elsewhere := len(f.Odds) > 1 && ban.Of(*t.By) != nil && !ban.Of(*t.By).Holds(space.Code(stratum))
 					return level != nil && level.Holds(space.Code(l)) && !elsewhere
 				})

@@ -26,6 +26,8 @@ func (d *decision) step(desired proposal) ([]mixturePart, error) {
 	}
 	protected := &d.protected
 	parts = protected.addMissingParts(d, parts)
+	// from is the previous mixture, over the same parts as to. It stays without a share of the base if there is no
+	// comparable previous round, and the trust region then does not apply.
 	to, from := mixture{shares(parts), curriculum}, mixture{shares: []float64{0}}
 	if d.previous != nil && d.previous.Quota(sample.Train) > 0 && len(d.previous.Base) == space.NumNodes(d.space) {
 		if parts, from, to, err = d.union(parts, curriculum); err != nil {
@@ -179,6 +181,7 @@ func (d *decision) union(proposed []mixturePart, curriculum []space.Marginal) (p
 	from = mixture{shares: make([]float64, len(parts))}
 	for i := range d.previous.Components {
 		c := &d.previous.Components[i]
+		// Replay and coverage parts are outside the trust region, so they get no part here.
 		if c.Domain == sample.Train && c.Replay { // its share was taken from the base
 			from.shares[0] += float64(c.Share) / space.Whole
 		}
@@ -186,6 +189,7 @@ func (d *decision) union(proposed []mixturePart, curriculum []space.Marginal) (p
 			continue
 		}
 		at := slices.IndexFunc(parts, func(b mixturePart) bool { return b.over == c.Over && b.cell.Slice.Equal(c.Slice) })
+		// Carry the previous curriculum over to this round's base: recover its tilt, and apply that again.
 		if c.Over == space.OverCurriculum && from.curriculum == nil {
 			before := space.ApplyTilt(d.space, d.round.Base, space.RecoverTilt(d.space, d.previous.Base, d.previous.Curriculum))
 			acceptance, err := d.feasibility.Acceptance(before)
@@ -199,6 +203,7 @@ func (d *decision) union(proposed []mixturePart, curriculum []space.Marginal) (p
 				to.curriculum = before
 			}
 		}
+		// A part that the proposal lacks is added with a share of 0 in it.
 		if at < 0 {
 			part := mixturePart{over: c.Over, cell: evidence.Cell{Slice: c.Slice}}
 			if c.Over == space.OverBase {

@@ -20,6 +20,8 @@ func (d *decision) twinTest(l *learningObjective, found []evidence.Cell) ([]evid
 	if d.budget.Revision < space.RealExamples || !slices.Contains(e.Origin, evidence.Real) {
 		return found, nil
 	}
+	// The candidates are the slices in found, followed by those that fail on the real rows alone. So i < len(found) below
+	// means that the main search has found candidate i.
 	candidates := slices.Clone(found)
 	if slices.Contains(e.Origin, evidence.Synthetic) {
 		for _, c := range d.findFailing(evidence.CountSlices(d.space, d.policy.Search, evidence.NewWeightedLines(evidence.Filter(e, isReal), d.policy.Memory, d.policy.Window), d.executor)) {
@@ -35,6 +37,8 @@ func (d *decision) twinTest(l *learningObjective, found []evidence.Cell) ([]evid
 	for i, c := range candidates {
 		onReal := l.count(c.Slice, isReal)
 		twin, paired := d.pairTwins(l, &probes, c.Slice)
+		// The test applies only to a slice that has enough real rows, fails more on them than real rows do overall, and
+		// has either a twin or real rows of the newest version. Any other slice keeps the result of the main search.
 		if onReal.n < d.policy.Search.MinimumSupport || onReal.k/onReal.n <= overall.k/overall.n || !paired && onReal.rows == 0 {
 			if i < len(found) {
 				kept = append(kept, c)
