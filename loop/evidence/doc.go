@@ -15,6 +15,17 @@
 // The package is pure. Programs use it through the aliases of package loop. It starts no goroutines: a caller that
 // wants a concurrent search passes an [Executor].
 //
+// # Terms
+//
+//   - A space defines scenarios by factors (weather) and their levels (fog). A code is a level's index, or Absent or
+//     Unknown. A slice is a conjunction of predicates (weather=fog ∧ light=low), and its order is their number. A
+//     predicate may span a run of adjacent levels.
+//   - A row is one outcome. Its error is 1 for a failure and 0 otherwise or, if the evidence is graded, in between.
+//   - Rows of a group, such as the frames of one clip, are correlated. A stratum is the rows of one model version,
+//     source and origin. A slice's support is its effective number of rows. By convention n counts rows, and k
+//     failures.
+//   - A survey is slice discovery on a standalone table, and a finding is a slice that it reports.
+//
 // # Terms of the search
 //
 //   - A line is one entry of the search's input. It stands for one row, or for several rows with the same scenario,

@@ -120,7 +120,7 @@ type evidenceDecoder struct {
 	failed bool
 }
 
-// count reads a number of items, at most limit, whose minimum size is least bytes. It fails if too few bytes
+// count reads a number of items, at most limit, each of which takes at least minBytes bytes. It fails if too few bytes
 // remain, so that a corrupt count cannot cause a large allocation.
 func (d *evidenceDecoder) count(limit, minBytes uint64) uint64 {
 	n := d.uvarint(limit)
@@ -198,6 +198,8 @@ func (d *evidenceDecoder) readLines(e *Evidence) {
 	}
 }
 
+// uvarint reads a number of at most limit. Like varint, it rejects a number that is padded with a final zero byte,
+// because Encode never writes one.
 func (d *evidenceDecoder) uvarint(limit uint64) uint64 {
 	v, n := binary.Uvarint(d.rest)
 	if d.failed || n <= 0 || v > limit || n > 1 && d.rest[n-1] == 0 {

@@ -344,5 +344,5 @@ const (
 	Synthetic Origin = "synthetic"
 )
 
-// MicroUnits is the number of integer units in a loss of 1.
+// MicroUnits is the fixed-point scale of losses, severities and weights: the integer that stands for 1.
 const MicroUnits = 1_000_000

@@ -81,6 +81,7 @@ func (e *Evidence) Breaking(s *space.Space, from uint8) (Survey, error) {
 			lines, total = append(lines, i), total+e.Rows[i]
 		}
 	}
+	// Keep every stride-th group, and every stride-th ungrouped row. denseGroup renumbers the kept groups from 0.
 	stride := uint32(total/maxSearchedRows + 1)
 	rows := Rows{Space: s, Codes: make([][]space.Code, len(e.Codes))}
 	groups := make(map[uint32]uint32)
@@ -100,6 +101,8 @@ func (e *Evidence) Breaking(s *space.Space, from uint8) (Survey, error) {
 		if e.Group[i] != 0 && e.Group[i]%stride != 0 {
 			continue // subsample whole groups, to preserve their correlation
 		}
+		// Expand the line into rows, of which the first e.Failures[i] fail. Graded rows all get the line's mean
+		// severity.
 		failures := e.Failures[i]
 		for range e.Rows[i] {
 			if rowCount++; e.Group[i] == 0 && rowCount%stride != 0 {

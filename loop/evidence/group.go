@@ -10,6 +10,7 @@ func IntraclassCorrelation(e *Evidence) float64 {
 	var indexOf *GroupValues[int] // 1-based index into groups
 	var total sum
 	within, between, meanRowGroupSize := 0.0, 0.0, 0.0
+	// Sum the rows of each group.
 	for i := range e.Len() {
 		if e.Age[i] > 0 || e.Group[i] == 0 {
 			continue
@@ -33,6 +34,7 @@ func IntraclassCorrelation(e *Evidence) float64 {
 	if n < 3 || total.rows <= n {
 		return 0
 	}
+	// Compute the mean squares between and within groups. size is the mean group size, adjusted for unequal groups.
 	mean := total.fails / total.rows
 	for _, g := range groups {
 		rate := g.fails / g.rows

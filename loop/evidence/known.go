@@ -106,24 +106,25 @@ type knownPart struct {
 // compareKnown fills in everything except Differs and Sentence. It returns false if
 // there was too little to compare.
 func (e *Evidence) compareKnown(lines []int, k *Known) bool {
+	// parts[0] has the rows in which the factor is unknown, and parts[1] the others.
 	var parts [2]knownPart
 	lastGroup := [2]uint32{}
-	side := func(i int) int {
+	partOf := func(i int) int {
 		if e.Codes[k.Factor][i] == space.Unknown {
 			return 0
 		}
 		return 1
 	}
 	for _, i := range lines {
-		p, w := &parts[side(i)], float64(e.Weight[i])/MicroUnits
+		p, w := &parts[partOf(i)], float64(e.Weight[i])/MicroUnits
 		p.rows += e.Rows[i]
 		p.weight += w * float64(e.Rows[i])
 		p.fails += w * SeveritySum(e, i)
 		switch group := e.Group[i]; {
 		case group == 0:
 			p.units += e.Rows[i]
-		case group != lastGroup[side(i)]:
-			lastGroup[side(i)] = group
+		case group != lastGroup[partOf(i)]:
+			lastGroup[partOf(i)] = group
 			p.units++
 		}
 	}
@@ -138,11 +139,13 @@ func (e *Evidence) compareKnown(lines []int, k *Known) bool {
 	if known.units < minCompared || unknown.units < minCompared {
 		return false
 	}
+	// The difference of the two rates is a weighted sum over rows. Its variance is the sum of the squared residuals
+	// around the pooled rate, where the residuals of a group are added up (in sum) before they are squared.
 	rate := (unknown.fails + known.fails) / (unknown.weight + known.weight)
 	variance, sum := 0.0, 0.0
 	for n, i := range lines {
 		coefficient := float64(e.Weight[i]) / MicroUnits / known.weight
-		if side(i) == 0 {
+		if partOf(i) == 0 {
 			coefficient = -float64(e.Weight[i]) / MicroUnits / unknown.weight
 		}
 		rows := float64(e.Rows[i])

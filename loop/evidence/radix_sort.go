@@ -157,6 +157,8 @@ type bucket struct {
 // maxInsertionSort is the largest bucket that is sorted by insertion sort.
 const maxInsertionSort = 32
 
+// sort sorts a bucket. Each radix pass moves the lines between the two buffers, so the result may need to be copied.
+// The digits cover only the first two key words; comparison sorts handle the rest.
 func (s *lineSorter) sort(w bucket) {
 	switch {
 	case w.depth == len(s.digits) && len(s.keys.words) < 3: // all keys are equal
@@ -186,6 +188,7 @@ func (s *lineSorter) divide(w bucket, sortBucket func(bucket)) {
 		offsets[digit.valueOf(&w.lines[i])]++
 	}
 	w.depth++
+	// If all lines have the same digit, go on to the next without moving them.
 	if offsets[digit.valueOf(&w.lines[0])] == uint32(len(w.lines)) {
 		sortBucket(w)
 		return

@@ -62,6 +62,8 @@ func (r *EvidenceRows) Evidence(levels []int, executor Executor) Evidence {
 	}
 	r.Loss = append(r.Loss, make([]int64, n-len(r.Loss))...)
 	e := Evidence{Codes: make([][]space.Code, len(levels)), Rows: r.Rows, Failures: r.Failures, Loss: r.Loss, Severity: r.Severity, Squares: r.Squares}
+	// The rows' packed words serve as sort keys: first the kinds and the group, then the codes. Without groups, the
+	// group's field is empty.
 	k := evidenceKeys{sources: r.Sources, origins: r.Origins}
 	if len(r.Group) == 0 {
 		k.words, k.fields = [][]uint64{r.Kinds}, append(kindFields[:], keyField{})

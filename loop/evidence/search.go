@@ -71,6 +71,8 @@ func (t *SliceCounts) Cover(rule DescentRule, onFirstPass func(rate float64, tes
 		if t.shrinks {
 			prior = t.fitPrior(rate, len(found), prior)
 		}
+		// Start from the best cell, and adjust its slice: drop predicates, add predicates, extend its runs, and finally
+		// prefer a nearly identical slice of an earlier round.
 		best := t.best(significant, prior)
 		if t.Widens && t.grouped {
 			best = widen(best, significant, rate, t.Settings.Descent)
@@ -124,6 +126,7 @@ func descend(c Cell, significant []Cell, rate, fraction float64, rule DescentRul
 		next := -1
 		for i := range significant {
 			child := &significant[i]
+			// The child must add predicates but no run, keep enough of the excess, and satisfy the rule.
 			if len(child.Slice) <= len(c.Slice) || !child.Within(c.Slice) || !narrows(child.Slice, c.Slice) ||
 				child.Excess(rate) < minExcess || rule != nil && !rule(&c, child, rate) {
 				continue
@@ -153,12 +156,14 @@ func (t *SliceCounts) Significant(rate float64, numFound int) (out []Cell, teste
 	var withRuns []Cell
 	tests, runTests := 0, 0
 	minRows := make([]float64, t.Settings.Order)
+	// Collect the promising cells of each order, and count the tests.
 	for order := range minRows {
 		found, numTests, rows := t.testable(order+1, rate)
 		runs, numRunTests := t.testableRuns(order+1, rate)
 		hits, withRuns, tested = append(hits, found...), append(withRuns, runs...), append(tested, numTests+numRunTests)
 		tests, runTests, minRows[order] = tests+numTests, runTests+numRunTests, rows
 	}
+	// Compute exact p-values only for the cells that may matter.
 	var candidates []Cell
 	for _, h := range t.pruneHits(hits, tests, numFound+len(withRuns)) {
 		c := t.cell(h.table, h.cell)

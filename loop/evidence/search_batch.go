@@ -75,6 +75,7 @@ func (t *SliceCounts) newBatch(l *WeightedLines) *lineBatch {
 			batch.group[at] = l.group[line]
 		}
 	}
+	// One lane suffices unless some stratum is not packed.
 	batch.lanes = make([][]uint64, 1, laneCount)
 	for _, layout := range t.strata {
 		if !layout.packed {
@@ -87,6 +88,7 @@ func (t *SliceCounts) newBatch(l *WeightedLines) *lineBatch {
 	if t.graded {
 		batch.squaredErrors = make([]uint64, n)
 	}
+	// Fill in the lanes, and record the range of each stratum.
 	for at := range n {
 		i := batch.inputIndex(at)
 		s := l.stratumOf(i)
@@ -156,27 +158,27 @@ func (t *SliceCounts) rowCountShift(stratum int) int {
 
 // gather copies the given lines into a new batch, for memory locality when they are used repeatedly.
 func (t *SliceCounts) gather(batch *lineBatch, lines []uint32) *lineBatch {
-	q := &lineBatch{lines: batch.lines, lanes: make([][]uint64, len(batch.lanes)), places: make([][]uint16, len(batch.places))}
+	compact := &lineBatch{lines: batch.lines, lanes: make([][]uint64, len(batch.lanes)), places: make([][]uint16, len(batch.places))}
 	for lane := range batch.lanes {
-		q.lanes[lane] = make([]uint64, len(lines))
+		compact.lanes[lane] = make([]uint64, len(lines))
 	}
-	q.copyLanes(batch, lines)
+	compact.copyLanes(batch, lines)
 	t.executor.run(len(batch.places), func(f int) {
 		if batch.places[f] != nil {
-			q.places[f] = make([]uint16, len(lines))
+			compact.places[f] = make([]uint16, len(lines))
 			for i, line := range lines {
-				q.places[f][i] = batch.places[f][line]
+				compact.places[f][i] = batch.places[f][line]
 			}
 		}
 	})
 	for i, line := range lines {
 		s := batch.lines.stratumOf(batch.inputIndex(int(line)))
-		if r := len(q.ranges); r == 0 || q.ranges[r-1].stratum != s {
-			q.ranges = append(q.ranges, lineRange{stratum: s, from: i})
+		if r := len(compact.ranges); r == 0 || compact.ranges[r-1].stratum != s {
+			compact.ranges = append(compact.ranges, lineRange{stratum: s, from: i})
 		}
-		q.ranges[len(q.ranges)-1].to = i + 1
+		compact.ranges[len(compact.ranges)-1].to = i + 1
 	}
-	return q
+	return compact
 }
 
 // copyLanes copies the current lane values of the given lines from another batch.
@@ -211,8 +213,8 @@ func (batch *lineBatch) linesInSlice(slice space.Slice, executor Executor) []uin
 
 // lineInSlice reports whether a line lies in a slice.
 func lineInSlice(codes [][]space.Code, slice space.Slice, line int) bool {
-	for _, batch := range slice {
-		if !batch.Holds(codes[batch.Factor][line]) {
+	for _, predicate := range slice {
+		if !predicate.Holds(codes[predicate.Factor][line]) {
 			return false
 		}
 	}
@@ -227,9 +229,9 @@ func linesInSlice(codes [][]space.Code, slice space.Slice, from, to int) []uint3
 			matching = append(matching, uint32(from+i))
 		}
 	}
-	for _, batch := range slice[1:] {
-		column := codes[batch.Factor]
-		matching = slices.DeleteFunc(matching, func(i uint32) bool { return !batch.Holds(column[i]) })
+	for _, predicate := range slice[1:] {
+		column := codes[predicate.Factor]
+		matching = slices.DeleteFunc(matching, func(i uint32) bool { return !predicate.Holds(column[i]) })
 	}
 	return matching
 }

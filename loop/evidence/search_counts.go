@@ -120,16 +120,17 @@ func CountSlices(space *space.Space, settings Search, l *WeightedLines, executor
 	if discounts == nil {
 		discounts = []float64{1}
 	}
-	type extent struct{ rows, weight, square, firstWeight float64 }
-	extents := make([]extent, len(discounts))
+	// Sum each stratum. It can be packed if all its rows have the same weight, and are few enough.
+	type stratumTotals struct{ rows, weight, square, firstWeight float64 }
+	totals := make([]stratumTotals, len(discounts))
 	for s, d := range discounts {
 		t.strata = append(t.strata, stratumLanes{discount: d, packed: true})
-		extents[s].firstWeight = math.NaN()
+		totals[s].firstWeight = math.NaN()
 	}
 	for i := range l.errors {
 		if rows, w := l.rowsAndWeight(i); rows > 0 {
 			s := l.stratumOf(i)
-			e := &extents[s]
+			e := &totals[s]
 			if math.IsNaN(e.firstWeight) {
 				e.firstWeight = w
 			}
@@ -137,10 +138,11 @@ func CountSlices(space *space.Space, settings Search, l *WeightedLines, executor
 			e.rows, e.weight, e.square = e.rows+rows, e.weight+rows*w, e.square+rows*w*w
 		}
 	}
+	// Assign each stratum its lanes, with the finest fixed-point scales at which its sums cannot overflow.
 	for s := range t.strata {
 		layout := &t.strata[s]
-		layout.packed = layout.packed && extents[s].rows <= maxSurveyRows
-		layout.lane, layout.unit, layout.squareUnit = t.lanes, fixedPointScale(extents[s].weight), fixedPointScale(extents[s].square)
+		layout.packed = layout.packed && totals[s].rows <= maxSurveyRows
+		layout.lane, layout.unit, layout.squareUnit = t.lanes, fixedPointScale(totals[s].weight), fixedPointScale(totals[s].square)
 		if t.lanes++; !layout.packed {
 			t.lanes += laneCount - 1
 		}
@@ -267,6 +269,7 @@ func (t *SliceCounts) Slice(c *Cell) space.Slice {
 		return c.runs.slice(c.index)
 	}
 	slice := make(space.Slice, c.table.order)
+	// Walk up the prefix tree. Each key yields the level of the table's last factor, and the cell in its prefix.
 	for at, index := c.table, c.index; at != t.root; at = at.prefix {
 		width := uint32(len(t.levels[at.factor]) + 1)
 		key := at.keys[index]

@@ -12,11 +12,13 @@ import (
 // add counts more lines into the existing tables, exactly. It returns false if the lines have weights, groups
 // or graded errors, or if they change the set of cells; the caller must then recount all lines.
 func (t *SliceCounts) add(l *WeightedLines) bool {
+	// The tables must all have been counted, and the packed lanes must have room for the new rows.
 	if !t.extendable() || l.rows != nil || l.group != nil || l.squares != nil ||
 		len(t.tables) < t.Settings.Order || t.rowsLeft()+float64(len(l.errors)) > maxSurveyRows {
 		return false
 	}
 	batch := t.newBatch(l)
+	// Encode the new lines with the existing places.
 	factors := 0
 	batch.places = make([][]uint16, len(t.levels))
 	for f, levels := range t.levels {
@@ -35,11 +37,13 @@ func (t *SliceCounts) add(l *WeightedLines) bool {
 			factors++
 		}
 	}
+	// Every set of factors must have a table: the new rows might give a missing one its first cell.
 	for order, tables := range t.tables[:t.Settings.Order] {
 		if float64(len(tables)) != statistics.Choose(factors, order+1) {
 			return false
 		}
 	}
+	// Add the lines to every table.
 	wantExistingTables([]*cellTable{t.root})
 	for _, tables := range t.tables[:t.Settings.Order-1] {
 		wantExistingTables(tables)
@@ -111,6 +115,8 @@ func (t *SliceCounts) extend(table *cellTable, batch *lineBatch, ranks []uint32)
 	}
 	width, places, values := uint32(t.width(table.factor)), batch.places[table.factor], batch.lanes[0]
 	for i, rank := range ranks {
+		// at is the line's key, which indexes a direct table. In any other table, it is replaced by the cell's
+		// position.
 		at := rank*width + uint32(places[i])
 		if !table.direct {
 			if rank == 0 || places[i] == 0 {

@@ -36,6 +36,7 @@ func (t *SliceCounts) searchable(order int) bool {
 		}
 	}
 	// No table has more than maxCells cells with the minimum support.
+	// The three limits are on time, on keys (which must fit 32 bits), and on the cells of all tables.
 	return statistics.Choose(factors, order)*(n+setWork) <= maxWork && min(n, maxCells)*widest < 1<<32 && min(elementary[order], statistics.Choose(factors, order)*maxCells) <= maxKeptCells
 }
 
@@ -70,6 +71,7 @@ func (t *SliceCounts) count(order int) []*cellTable {
 	if t.root == nil {
 		t.indexLevels()
 	}
+	// Before the first table, prepare the shortcuts. Corrections need every stratum to be packed into one lane.
 	if t.tables == nil && len(t.removed) == 0 {
 		if t.lanes == len(t.strata) {
 			t.splitCorrections()
@@ -92,6 +94,7 @@ func (t *SliceCounts) countNext() {
 	}
 	t.markWanted(prefixes)
 	batches := slices.Concat(t.batches, t.corrections, t.groupTerms)
+	// With groups, cubes need the group terms, and those do not reflect removed rows.
 	if !t.grouped || t.groupTerms != nil && len(t.removed) == 0 {
 		cubes := t.planCubes(prefixes, batches)
 		t.executor.run(len(cubes), func(i int) { t.tabulateCube(&cubes[i]) })

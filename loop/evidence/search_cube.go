@@ -162,6 +162,7 @@ func (t *SliceCounts) tuples(maxCells int) (tuples [][]int) {
 		if len(t.levels[f]) == 0 {
 			continue
 		}
+		// Start a new tuple once the fourth power of this one's cells would exceed maxCells.
 		if cells *= t.extent(f); cells > maxCells || cells*cells > maxCells/cells/cells {
 			tuples, cells = append(tuples, nil), t.extent(f)
 		}
@@ -270,8 +271,8 @@ func locate(cells []uint32, columns []cubeColumn, from int, offset uint32) {
 			if at == len(columns)-1 {
 				bias = offset
 			}
-			required, extent := column(at)
-			for i, place := range required {
+			places, extent := column(at)
+			for i, place := range places {
 				cells[i] = cells[i]*extent + uint32(place) - bias
 			}
 		}

@@ -9,6 +9,7 @@ import (
 // tabulateCube counts a cube and derives its tables.
 func (t *SliceCounts) tabulateCube(c *cube) {
 	var sums [][]uint64
+	// In sparse mode, count each line as one row without an error, and then add the corrections for the other lines.
 	if t.sparse && len(t.removed) == 0 {
 		rows := make([]uint32, c.cells*t.lanes)
 		t.forEachBlock(t.batches, c, func(_ *lineBatch, r lineRange, cells []uint32) {
@@ -57,6 +58,8 @@ func (t *SliceCounts) sumCells(sums [][]uint64, batches []*lineBatch, c *cube) {
 
 // readCube calls f with each table of a cube and its sums, by lane. Tables share intermediate marginals.
 func (t *SliceCounts) readCube(c *cube, sums [][]uint64, f func(w wantedTable, sums [][]uint64)) {
+	// read takes sums over factors, and decides about factors[at]: it keeps that factor for the tables that have it,
+	// and sums it out for the others. When all factors are decided, the sums are those of one table.
 	var read func(factors []int, sums [][]uint64, tables []wantedTable, at int)
 	read = func(factors []int, sums [][]uint64, tables []wantedTable, at int) {
 		if at == len(factors) {

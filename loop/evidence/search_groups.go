@@ -32,6 +32,7 @@ func (t *SliceCounts) groupANOVA(rate float64, scale []float64) groupVariance {
 	batch := t.batches[0]
 	lanes, squaredErrors := make([]uint64, t.lanes), make([]uint64, len(t.strata))
 	for i := 0; i < batch.len(); {
+		// Add up the lanes of the next group's lines.
 		clear(lanes)
 		clear(squaredErrors)
 		group := batch.group[t.linesByGroup[i]]
@@ -45,6 +46,8 @@ func (t *SliceCounts) groupANOVA(rate float64, scale []float64) groupVariance {
 				squaredErrors[s] += batch.squaredErrors[line]
 			}
 		}
+		// Pool the group's strata into g. sumOfSquares is the weighted sum of its rows' squared deviations from the
+		// rate.
 		var g Stratum
 		rows, sumOfSquares := 0.0, 0.0
 		for s := range t.strata {
@@ -62,6 +65,7 @@ func (t *SliceCounts) groupANOVA(rate float64, scale []float64) groupVariance {
 		}
 		overall.Add(g.Weight, g.Fails, g.Squares)
 		total += sumOfSquares
+		// Group 0 collects the ungrouped rows. Each is a group of its own, so all their variance is between groups.
 		if group == 0 {
 			c.groups += g.Weight
 			c.groupSize += rows

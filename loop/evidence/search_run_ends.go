@@ -54,6 +54,8 @@ func (t *SliceCounts) growRuns(c Cell, rate float64) Cell {
 			}
 			for _, next := range []int{p.Level - 1, p.Last() + 1} {
 				p = *c.Slice.Of(p.Factor)
+				// Skip a level that does not exist, or that would make the run too long or span all levels. p.Run
+				// counts the levels after the first, so the longer run would have p.Run+2.
 				if next < 0 || next >= len(f.Levels) || p.Run+2 > min(t.Settings.Runs, len(f.Levels)-1) {
 					continue
 				}

@@ -64,6 +64,7 @@ func boxesOf(f *space.Factor, maxRun int) (boxes, containing float64) {
 // countRuns counts the remaining lines into run tables.
 func (t *SliceCounts) countRuns() *runCounts {
 	x := &runCounts{counter: t}
+	// sets[0] lists the single factors that allow runs, and sets[1] the pairs in which at least one factor does.
 	var sets [2][][]int
 	unpinned := func(f int) bool { return t.space.Factors[f].Pin == nil }
 	for f := range t.space.Factors {
@@ -80,6 +81,7 @@ func (t *SliceCounts) countRuns() *runCounts {
 			}
 		}
 	}
+	// Give the tables of each order the longest runs that fit the limits.
 	for order := range min(2, t.Settings.Order) {
 		maxRun := t.Settings.Runs
 		for maxRun > 1 && !t.countable(sets[order], maxRun) {
@@ -244,9 +246,11 @@ func (t *SliceCounts) listBoxes(table *runTable) {
 	t.forEachRun(table, 0, func(a0, a1 int) {
 		t.forEachRun(table, 1, func(b0, b1 int) {
 			n := rowsIn(a0, a1, b0, b1)
+			// Skip a box of single levels, which the ordinary tables count, and one without the minimum support.
 			if a0 == a1 && b0 == b1 || n < t.minRows() {
 				return
 			}
+			// Skip a box that has nearly all rows of the slice that omits one of its predicates.
 			wider := []uint64{rowsIn(1, width, 1, height)}
 			if len(table.factors) > 1 {
 				wider = []uint64{rowsIn(a0, a1, 0, height), rowsIn(0, width, b0, b1)}
@@ -256,6 +260,7 @@ func (t *SliceCounts) listBoxes(table *runTable) {
 					return
 				}
 			}
+			// Skip a box that keeps nearly all its rows without the first or the last level of a run.
 			if a0 < a1 && (redundant(n-rowsIn(a0, a0, b0, b1), n) || redundant(n-rowsIn(a1, a1, b0, b1), n)) ||
 				b0 < b1 && (redundant(n-rowsIn(a0, a1, b0, b0), n) || redundant(n-rowsIn(a0, a1, b1, b1), n)) {
 				return

@@ -36,6 +36,7 @@ func (t *SliceCounts) binCells() []statistics.Cells {
 	step := 1 + cells/fittedCells
 	numBuckets := logBucket(t.rows) + 1
 	bins := make([]statistics.Cells, numBuckets*numBuckets)
+	// Visit every step-th cell, continuing across tables. Each stands for step cells.
 	at := 0
 	for order := range t.Settings.Order {
 		for _, table := range t.count(order + 1) {

@@ -60,6 +60,8 @@ func (t *SliceCounts) buildTable(prefix *cellTable, factor int, c rawTable) *cel
 		filter.parentPrefixes, filter.parents = append(filter.parentPrefixes, subset), append(filter.parents, subset.next[factor])
 	}
 	filter.prefixRanks = make([]uint32, len(filter.parents))
+	// A raw table with keys lists only the cells that occur. In a dense one, visit every place of every prefix cell:
+	// first is the key of its place 0, and from is the index of that place in the raw table.
 	if c.keys != nil {
 		for i, key := range c.keys {
 			filter.keepIfValid(i, key)
@@ -139,6 +141,8 @@ func (filter *cellFilter) keepIfValid(i int, key uint32) {
 // layOut chooses the table's storage layout and copies in the sums of the kept cells.
 func (table *cellTable) layOut(filter *cellFilter, t *SliceCounts) {
 	cells := (len(table.prefix.keys) + 1) * int(filter.width)
+	// Index the table by key if that wastes little memory. A table that will be a prefix also gets a lookup table of
+	// ranks, unless that would be too large.
 	table.direct = cells <= len(table.keys)+len(table.keys)/4+1<<8
 	if table.order > 1 && table.order < t.Settings.Order && cells <= max(1<<16, 8*len(table.keys)) {
 		table.ranks = make([]uint32, cells)

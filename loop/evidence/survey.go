@@ -81,7 +81,7 @@ func (r *Rows) Survey(search Search) (Survey, error) {
 	if err != nil {
 		return Survey{}, err
 	}
-	return c.builder(), nil
+	return c.runSurvey(), nil
 }
 
 // newSliceCounts prepares the rows for counting. It scales losses to 0..1 and numbers groups

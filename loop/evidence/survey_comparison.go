@@ -64,6 +64,7 @@ func (r *Rows) Compare(baseline []float64, search Search) (Comparison, error) {
 	if err != nil {
 		return Comparison{}, err
 	}
+	// For the overall sign test, a group is worse or better by the majority of its rows.
 	for i, sign := range signs.Error {
 		if r.Group != nil {
 			i = int(r.Group[i])
@@ -81,6 +82,7 @@ func (r *Rows) Compare(baseline []float64, search Search) (Comparison, error) {
 	c := Comparison{Paired: r.paired(baseline, nil), Survey: survey, P: min(1, 2*statistics.BinomialTail(max(worse, better), worse+better, .5))}
 	for _, f := range slices.Concat(survey.Findings, survey.Uncertain) {
 		p, effectiveShare := r.paired(baseline, f.Slice), f.Effective/float64(f.Rows)
+		// The sign test's p-value, on effective counts, scaled as in Benjamini-Hochberg for the next discovery.
 		q := statistics.BinomialTail(effectiveShare*float64(p.Worse), effectiveShare*float64(p.Worse+p.Better), .5) * float64(lists.Sum(survey.Tested)) / float64(len(c.Regressions)+1)
 		if p.Worse > p.Better && q <= search.FalseDiscovery {
 			c.Regressions = append(c.Regressions, Regression{Slice: f.Slice, Paired: p, Effective: f.Effective, Q: max(q, f.Q)})

@@ -102,11 +102,11 @@ func (c *CountedRows) Survey() Survey {
 	if c.counter != nil {
 		c.counter.restorable = true
 	}
-	return c.builder()
+	return c.runSurvey()
 }
 
-// builder surveys all rows. It may be called again only if the counts are restorable.
-func (c *CountedRows) builder() Survey {
+// runSurvey surveys all rows. It may be called again only if the counts are restorable.
+func (c *CountedRows) runSurvey() Survey {
 	s, t := c.survey, c.counter
 	if s.Rows == 0 {
 		return s
@@ -129,6 +129,7 @@ func (c *CountedRows) builder() Survey {
 	if t.restorable {
 		t.restore()
 	}
+	// Drop a slice that is not expected to fail more than the rest, and set apart one that may not replicate.
 	for i := range cells {
 		f := builder.finding(&cells[i])
 		switch {

@@ -167,6 +167,7 @@ func (r *Rows) spanningForest(edges []factorEdge, when []*space.LevelSet) []*fac
 		cellsLeft -= size
 		return true
 	}
+	// Kruskal's algorithm: the edges are sorted by strength, and root is a union-find structure over the factors.
 	chosen, forest := make([]*factorEdge, len(when)), make([][]*factorEdge, len(when))
 	root := lists.Indices(len(when))
 	find := func(f int) int {
@@ -197,6 +198,7 @@ func (r *Rows) spanningForest(edges []factorEdge, when []*space.LevelSet) []*fac
 			}
 		}
 	}
+	// Direct the forest's edges away from each tree's root.
 	var descend func(f int)
 	descend = func(f int) {
 		for _, e := range forest[f] {

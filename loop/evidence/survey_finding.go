@@ -113,6 +113,7 @@ func (f *findingBuilder) addRow(n *findingRows, r *Rows, row int, groupSizes []f
 func (f *findingBuilder) scan(r *Rows, slice space.Slice, from, to int, groupSizes []float64) findingRows {
 	n := f.newCounts()
 	for i := from; i < to; i++ {
+		// A row is in the slice if all predicates hold, and out of it if one is known not to. It may be neither.
 		in, known, out := true, true, false
 		for _, p := range slice {
 			code := r.Codes[p.Factor][i]
@@ -170,6 +171,7 @@ func (f *findingBuilder) finding(cell *Cell) Finding {
 	rows := float64(n.rows)
 	out := Finding{Slice: cell.Slice, Q: cell.Q, Rows: n.rows, Effective: rows, Failures: n.failures, Rate: n.failures / rows,
 		Known: float64(n.known) / float64(s.Rows), Repeated: float64(n.repeated) / rows}
+	// Correlated rows of one group count for less than independent ones.
 	if f.rows.Group != nil {
 		sumSquares := 0.0
 		for _, m := range groupSizes {
@@ -177,6 +179,7 @@ func (f *findingBuilder) finding(cell *Cell) Finding {
 		}
 		out.Effective = rows / DesignEffect(sumSquares/rows, s.Correlation)
 	}
+	// Estimate the rate on new rows, and compare it with the rate outside the slice.
 	mean, deviation, observed := f.posterior(cell, &n, rows/out.Effective)
 	if s.Loss {
 		// The search saw only clipped losses. Shrink the unclipped mean by the same factor as the clipped mean.
@@ -211,7 +214,8 @@ const (
 	z95, z975 = 1.6448536269514722, 1.959963984540054
 )
 
-// replicationProbability computes Finding.Again.
+// replicationProbability computes Finding.Again: the probability that the slice's rate in a new table exceeds the
+// overall rate by z95 standard errors. That rate varies with the posterior's deviation and with sampling error.
 func (f *findingBuilder) replicationProbability(mean, deviation, effectiveRows float64) float64 {
 	variance := func(rate float64) float64 { return rate * (1 - rate) * f.counter.dispersion }
 	nullError := math.Sqrt(variance(f.rate) * max(0, 1/effectiveRows-1/float64(f.survey.Rows)))

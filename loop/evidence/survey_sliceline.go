@@ -222,6 +222,8 @@ func (b *boundedSearch) addIfTop(c *conjunct) {
 // join intersects two conjuncts that differ only in their last predicate. It returns false if no slice inside
 // the result can be among the best.
 func (b *boundedSearch) join(x, y *conjunct) (out conjunct, promising bool) {
+	// Check the bound three times, each more exact and more costly than the last: with the smaller of the two
+	// conjuncts' sums, with the exact errors, and with the exact rows too.
 	out.rows, out.errors, out.maxError = min(x.rows, y.rows), min(x.errors, y.errors), min(x.maxError, y.maxError)
 	threshold := b.threshold()
 	if b.bound(out.rows, out.errors, out.maxError) < threshold {

@@ -154,6 +154,8 @@ func (r *Rows) duplicates(a int, otherRows *Rows, b int) bool {
 			rows++
 		}
 	}
+	// Match each level of a with the level of b that it occurs with most. either counts the rows that have one of the
+	// two.
 	matched := make([]bool, levels)
 	for l := range levels {
 		if rowTotals[l] == 0 {
@@ -309,6 +311,7 @@ func (r *Rows) markLeak(rows, set []int, unfit map[int]string) []Leak {
 		mean, n = mean+c.sum, n+c.n
 	}
 	mean /= n
+	// Go through the combinations. One fails if its mean error is above the overall mean. sums has the totals by level.
 	var common []int // per factor, the level that all failing combinations share, or -1
 	isLabelPair, passing := len(set) == 2, 0
 	sums := lists.Map(factors, func(f *space.Factor) []combination { return make([]combination, len(f.Levels)) })
@@ -338,6 +341,7 @@ func (r *Rows) markLeak(rows, set []int, unfit map[int]string) []Leak {
 		}
 	}
 	isLabelPair = isLabelPair && passing > 1 // excludes two flags that are both unset on every passing row
+	// If all failing combinations share a level, they are a failing slice and not a leak.
 	if !isLabelPair && slices.ContainsFunc(common, func(l int) bool { return l >= 0 }) {
 		return nil
 	}
