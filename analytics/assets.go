@@ -93,8 +93,8 @@ func (b *batch) applyAssets(ctx context.Context, c *loop.Change) error {
 		return b.exec(ctx, `INSERT INTO asset_withdrawals SELECT unnest(?::VARCHAR[]), ?, nullif(?, ''), nullif(?, ''), make_timestamptz(?::BIGINT)`,
 			digestStrings(w.Digests), w.Samples, w.Author, w.Reason, c.At)
 	}
-	// An import is a list in the lake, with one JSON object per asset. Build the read_json call that parses it ($1 is its
-	// path), and the mapping from its fields to the table's columns.
+	// An import is a list in the lake, with one JSON object per asset. Build the read_json call that parses it ($1 is
+	// its path), and the mapping from its fields to the table's columns.
 	var m columnMapping
 	types := "content: " + literal(addressType) + ", thumbnail: " + literal(addressType) + ", fingerprint: 'VARCHAR'"
 	for _, column := range assetVersionsTable.columns {
@@ -106,8 +106,8 @@ func (b *batch) applyAssets(ctx context.Context, c *loop.Change) error {
 	}
 	list := "read_json($1, format = 'newline_delimited', columns = {" + types + "})"
 	return b.readList(ctx, &c.Assets.Import.List, func(path string) (sql.Result, error) {
-		// Drop the old description of content that is imported again, mark the other contents of these names as replaced,
-		// and insert the list.
+		// Drop the old description of content that is imported again, mark the other contents of these names as
+		// replaced, and insert the list.
 		if err := b.exec(ctx, `DELETE FROM asset_versions v USING `+list+` n WHERE v.name = n.name AND v.digest = n.digest`, path); err != nil {
 			return nil, err
 		}

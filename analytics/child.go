@@ -45,7 +45,8 @@ func init() {
 
 // request is the message that a query process reads from standard input.
 type request struct {
-	// Path is the database file. Text and First are the fields of the parsed statement. Limit is the most rows to return.
+	// Path is the database file. Text and First are the fields of the parsed statement. Limit is the most rows to
+	// return.
 	Path   string      `json:"path"`
 	Text   string      `json:"text"`
 	First  string      `json:"first"`

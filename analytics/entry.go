@@ -123,8 +123,8 @@ func (x *evidenceEntry) distinctValues(field func(*loop.EvidenceModel) string) (
 func (x *evidenceEntry) ageSQL() string {
 	var all []string
 	for rest := x.models; len(rest) > 0; {
-		// Take the next run of models that differ only in version and age: they share a map. A repeated version also ends
-		// the run, because a map's keys must be unique.
+		// Take the next run of models that differ only in version and age: they share a map. A repeated version also
+		// ends the run, because a map's keys must be unique.
 		// Models that differ only in version share a map.
 		first, versions := rest[0], []string(nil)
 		first.Version, first.Age = "", 0
@@ -167,8 +167,9 @@ func (x *evidenceEntry) findMetricRange(ctx context.Context, r *evidenceReader) 
 	if x.metric == nil || x.metric.Fail != nil || len(x.models) == 0 {
 		return nil
 	}
-	// Among the newest model's outcomes, the best value is the percentile at the good end (at most 0 if lower is better).
-	// The cap is the percentile at the bad end of the values that are worse than that. Percentiles ignore outliers.
+	// Among the newest model's outcomes, the best value is the percentile at the good end (at most 0 if lower is
+	// better). The cap is the percentile at the bad end of the values that are worse than that. Percentiles ignore
+	// outliers.
 	best, worse, quantile := "least(0, quantile_disc(_value, 0.01))", ">", "0.99"
 	if x.metric.Better == loop.Higher {
 		best, worse, quantile = "quantile_disc(_value, 0.99)", "<", "0.01"

@@ -117,7 +117,8 @@ func (f *follower) advance(ctx context.Context) error {
 	if err := f.open(ctx); err != nil {
 		return err
 	}
-	// After a failed batch, fetch only up to the last good change, and then one change at a time, to isolate the bad one.
+	// After a failed batch, fetch only up to the last good change, and then one change at a time, to isolate the bad
+	// one.
 	after, limit := f.store.sequence, f.batchSize
 	switch {
 	case after < f.good:

@@ -46,8 +46,8 @@ const gapAbsent, gapUnreported = 65534, 65535
 // of its levels and each pair of them. A level is encoded as 16 bits for the factor and 16 for the level. The
 // denominators of the shares follow from these counts as in [loop.PresenceAmong].
 func (l *layout) gapsDDL() string {
-	// For each eligible factor n, build a column fn with the row's encoded level. keys lists the slices that a row counts
-	// for: each fn alone, and each pair, with the earlier factor in the upper 32 bits.
+	// For each eligible factor n, build a column fn with the row's encoded level. keys lists the slices that a row
+	// counts for: each fn alone, and each pair, with the earlier factor in the upper 32 bits.
 	// A list needs at least one element, and the space may have no eligible factor.
 	columns, keys := []string{"NULL::BIGINT AS f0"}, []string{"f0"}
 	var factors, levels []string
@@ -93,7 +93,8 @@ func (l *layout) gapsDDL() string {
 	}
 	// The CTEs are:
 	//   - r: a row for each training sample, evaluation example and observation. Observations belong to no campaign.
-	//   - c: their totals by campaign and slice (key). The column "of" identifies the slice's factor or pair of factors.
+	//   - c: their totals by campaign and slice (key). The column "of" identifies the slice's factor or pair of
+	//     factors.
 	//   - s: every slice for every campaign, with the denominators of its shares.
 	//   - n: the slices whose levels are all present and reported, with their names.
 	return fmt.Sprintf(`CREATE VIEW %[1]s AS WITH r AS (

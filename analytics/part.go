@@ -91,9 +91,9 @@ type insertGroup struct {
 }
 
 // accepts reports whether a part can be inserted together with the others.
-func (s *insertGroup) accepts(pending *pendingPart) bool {
+func (s *insertGroup) accepts(p *pendingPart) bool {
 	first := &s.parts[0]
-	return first.part.Kind == pending.part.Kind && first.part.Space == pending.part.Space && s.rows+pending.part.Object.Rows <= maxInsertRows && maps.Equal(first.columns, pending.columns)
+	return first.part.Kind == p.part.Kind && first.part.Space == p.part.Space && s.rows+p.part.Object.Rows <= maxInsertRows && maps.Equal(first.columns, p.columns)
 }
 
 // maxInsertRows limits the rows of an insertGroup of several parts. Small parts are sorted on insertion (see insert).

@@ -53,8 +53,8 @@ func (v *View) ReviewRows(ctx context.Context, q loop.ReviewQuery) (found []loop
 		const selectColumns = `SELECT split::VARCHAR, round, component, "index", attempt, digest, pack, "offset", _length, coalesce(scores::VARCHAR, '{}'), _reference, _row, coalesce(generator, ''), `
 		gates := ident(l.builtinName("gates"))
 		committed := selectColumns + `coalesce(` + gates + `, ''), '', '' FROM ` + l.table("samples") + ` s `
-		// First, the committed samples that the query names. With q.Only, no later sample can affect their ranks below, so
-		// rankFilter excludes those.
+		// First, the committed samples that the query names. With q.Only, no later sample can affect their ranks below,
+		// so rankFilter excludes those.
 		placeJoin, rankFilter := "", ""
 		if len(q.Places) > 0 {
 			last := slices.MaxFunc(q.Places, func(a, b loop.Name) int { return cmp.Or(cmp.Compare(a.Round, b.Round), cmp.Compare(a.Index, b.Index)) })
@@ -66,8 +66,8 @@ func (v *View) ReviewRows(ctx context.Context, q loop.ReviewQuery) (found []loop
 				return err
 			}
 		}
-		// Second, the samples that gates have flagged. Skip the scan if the tallies show no flag in the campaign or, with
-		// q.Only, if no named sample has the flag.
+		// Second, the samples that gates have flagged. Skip the scan if the tallies show no flag in the campaign or,
+		// with q.Only, if no named sample has the flag.
 		requestedRows, flagged := found, q.Only
 		if len(q.Flags) > 0 && !q.Only {
 			if err := conn.QueryRowContext(ctx, `SELECT coalesce(sum(flagged), 0) > 0 FROM _tallies WHERE kind = 'samples' AND campaign = ?`, q.Campaign).Scan(&flagged); err != nil {
@@ -93,7 +93,8 @@ func (v *View) ReviewRows(ctx context.Context, q loop.ReviewQuery) (found []loop
 			if err != nil {
 				return err
 			}
-			// Keep the first f.PerStratum flagged samples of each stratum, and take f.Total of them, lowest ranks first.
+			// Keep the first f.PerStratum flagged samples of each stratum, and take f.Total of them, lowest ranks
+			// first.
 			const order = `round, "index", split, component`
 			if err := read(i, committed+`JOIN (SELECT _reference AS _at, _row AS _in, row_number() OVER (PARTITION BY `+strings.Join(strata, ", ")+` ORDER BY `+order+`) AS _rank
 				FROM `+l.table("samples")+` WHERE campaign = $1`+rankFilter+` AND (contains(scores::VARCHAR, $2 || ':1,') OR suffix(scores::VARCHAR, $2 || ':1}'))

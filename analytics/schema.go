@@ -21,8 +21,8 @@ const formatRevision = 11
 // because store.writeComments updates those in place.
 var format = fingerprint(formatRevision)
 
-// fingerprint hashes every statement that creates a table or a view. Statements that depend on a space are generated for
-// dummy layouts: an empty one, and one with a factor for the views that need it.
+// fingerprint hashes every statement that creates a table or a view. Statements that depend on a space are generated
+// for dummy layouts: an empty one, and one with a factor for the views that need it.
 func fingerprint(formatRevision int) int32 {
 	h := crc32.NewIEEE()
 	l := &layout{space: "space", schema: "space", builtinNames: map[string]string{}}
@@ -217,10 +217,10 @@ func (l *layout) lineageMacroDDL() string {
 		l.lineageFrom("_found")
 }
 
-// lineageFrom selects the columns of lineage for some samples. It joins each sample (s) with its round (r), its component
-// (c) and the outcomes (o) that caused it. Those are the outcomes that were in the round's evidence, and that lie in the
-// component's slice. An outcome was in the evidence if it existed at the decision and matches an evaluation set, task and
-// metric that the round wanted (w) of its model version.
+// lineageFrom selects the columns of lineage for some samples. It joins each sample (s) with its round (r), its
+// component (c) and the outcomes (o) that caused it. Those are the outcomes that were in the round's evidence, and that
+// lie in the component's slice. An outcome was in the evidence if it existed at the decision and matches an evaluation
+// set, task and metric that the round wanted (w) of its model version.
 func (l *layout) lineageFrom(samples string) string {
 	var inSlice strings.Builder
 	for _, c := range l.columns {

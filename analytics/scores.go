@@ -30,7 +30,8 @@ func (r *evidenceReader) readLatestScores(ctx context.Context, q *loop.EvidenceQ
 			continue
 		}
 		tried[s.Model] = true
-		// All queries below start with two CTEs: scored has the version's scores, and own the campaign's training samples.
+		// All queries below start with two CTEs: scored has the version's scores, and own the campaign's training
+		// samples.
 		with := fmt.Sprintf(`WITH scored AS NOT MATERIALIZED (SELECT * FROM %s WHERE model_line = %s AND model_version = %s),
 own AS NOT MATERIALIZED (SELECT * FROM %s WHERE campaign = %s AND split = 'train' AND round <= %d)`,
 			r.layout.table("scores"), literal(m.ModelLine), literal(m.Version), r.layout.table("samples"), literal(q.Campaign), q.LastRound)
@@ -146,8 +147,8 @@ func (r *evidenceReader) scanScores(ctx context.Context, s *loop.SampleScores, q
 func (l *layout) postedScores(ctx context.Context, conn *sql.Conn, line, version string, posted *loop.Posted, voids map[uint64]*loop.Void) error {
 	from, args := " FROM "+l.table("scores")+" WHERE "+whereVersion, []any{line, version}
 	var rows, distinct, digests, rescored int64
-	// Count the rows, the distinct pairs of digest and example, and the distinct digests. Only if some digest has several
-	// rows can a sample have been rescored, and only if some pair has several is there anything to void.
+	// Count the rows, the distinct pairs of digest and example, and the distinct digests. Only if some digest has
+	// several rows can a sample have been rescored, and only if some pair has several is there anything to void.
 	err := conn.QueryRowContext(ctx, "SELECT count(*), count(DISTINCT hash(_digest, example)), count(DISTINCT _digest)"+from, args...).Scan(&rows, &distinct, &digests)
 	if posted.Scores += distinct; err != nil || rows == digests {
 		return err

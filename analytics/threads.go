@@ -26,8 +26,8 @@ type threads struct {
 
 // useAll lets the instance use all its threads until done is called. It ignores errors, which only cost speed.
 func (t *threads) useAll(ctx context.Context, instance *sql.DB) (done func()) {
-	// set adds delta to the number of users. If that makes it ifUsers, it gives the instance n threads. So the first user
-	// raises the thread count to the limit, and the last one to leave lowers it to 1.
+	// set adds delta to the number of users. If that makes it ifUsers, it gives the instance n threads. So the first
+	// user raises the thread count to the limit, and the last one to leave lowers it to 1.
 	set := func(delta, ifUsers, n int) {
 		t.mu.Lock()
 		defer t.mu.Unlock()

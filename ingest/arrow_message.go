@@ -189,8 +189,8 @@ func (e *messageReader) checkMessage(meta []byte) (int64, error) {
 
 // checkSchema checks the stream's schema, and records in e.schema the layout that its batches must have.
 //
-// The slots of Schema: 0 endianness, 1 fields, 2 custom_metadata. The slots of Field: 0 name, 2 type_type, 4 dictionary,
-// 5 children, 6 custom_metadata.
+// The slots of Schema: 0 endianness, 1 fields, 2 custom_metadata. The slots of Field: 0 name, 2 type_type, 4
+// dictionary, 5 children, 6 custom_metadata.
 func (e *messageReader) checkSchema(schema flatbuffer.Table, budget *int) error {
 	if at, ok := schema.Field(0); ok && binary.LittleEndian.Uint16(schema.Bytes[at:]) != 0 {
 		return e.malformed("big-endian numbers are not accepted")

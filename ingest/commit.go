@@ -229,8 +229,8 @@ func (c *committer) write(ctx context.Context, space *loop.Space, posts []loop.P
 			}
 			resent = true
 		}
-		// A *loop.Error is a rejection, which a retry would only repeat. If it came from writing the part, nothing is in the
-		// log yet. If it came from the log, it is final unless it says that the log is unavailable.
+		// A *loop.Error is a rejection, which a retry would only repeat. If it came from writing the part, nothing is
+		// in the log yet. If it came from the log, it is final unless it says that the log is unavailable.
 		if _, rejected := errors.AsType[*loop.Error](err); rejected && (!written || !errors.Is(err, loop.ErrUnavailable)) {
 			return nil, resent, err
 		}

@@ -9,8 +9,8 @@
 //
 // An outcome is a model's result on one example. A space defines scenarios by factors (weather) and their levels (fog);
 // a code is a level's index, or absent or unknown. A part is an immutable file of rows in the lake (the object store),
-// and the log is the cluster's Raft log. A builder validates the rows of one post, and its draft is the row that is being
-// decoded. To charge a post is to count memory against its limit. References such as C10 are to docs/rules.md.
+// and the log is the cluster's Raft log. A builder validates the rows of one post, and its draft is the row that is
+// being decoded. To charge a post is to count memory against its limit. References such as C10 are to docs/rules.md.
 //
 // # What it owns
 //

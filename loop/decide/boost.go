@@ -20,7 +20,8 @@ type mixturePart struct {
 	// objective is the learning objective that produced reason, or nil.
 	objective *learningObjective
 	// rows lists the slices that the part's samples are drawn from; they are not rows of evidence. It is set only for a
-	// coverage part, which makes one sample of each slice, and for a replay part, whose samples cycle through the slices.
+	// coverage part, which makes one sample of each slice, and for a replay part, whose samples cycle through the
+	// slices.
 	rows   []space.Slice
 	replay bool
 }

@@ -15,8 +15,8 @@ const (
 )
 
 // combinationCounts counts the samples of every combination of levels of order factors. A set is one choice of order
-// factors, and a cell is one combination of a set's levels. Counts saturate at maxCoverCount, since further samples make
-// no difference.
+// factors, and a cell is one combination of a set's levels. Counts saturate at maxCoverCount, since further samples
+// make no difference.
 type combinationCounts struct {
 	space *space.Space
 	order int

@@ -17,12 +17,13 @@
 //     levels of some factors (weather=fog ∧ light=low). An [evidence.Cell] is a slice with its failure counts.
 //   - The target, π, is the distribution of scenarios in deployment. The base is the target blended with the uniform
 //     distribution. A tilt multiplies the shares of levels; a curriculum is a part that draws from a tilted base.
-//   - A mixture is a list of parts with shares that sum to one; part 0 is the base. To boost a slice is to give it a part.
-//     In the finished round a part is a component, and its quota is its number of samples.
+//   - A mixture is a list of parts with shares that sum to one; part 0 is the base. To boost a slice is to give it a
+//     part. In the finished round a part is a component, and its quota is its number of samples.
 //   - A pin fixes a slice's share, a ban forbids boosting it, and a protected slice has a minimum share.
-//   - A row of evidence is one outcome, and a line is a group of identical rows. Its age is 0 for the newest model
+//   - A row of evidence is one outcome, and a line stands for identical rows. Its age is 0 for the newest model
 //     version. An objective is one thing that a campaign learns from. By convention n counts rows, and k failures.
 //   - A probe is a set of evaluation samples of one slice. The memory is the state that a round passes to the next.
+//     (Policy.Memory is something else: the discount of older evidence.)
 //
 // # Failure modes
 //

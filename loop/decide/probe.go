@@ -152,8 +152,8 @@ func (d *decision) confirmProbed(l *learningObjective) []evidence.Cell {
 	var out []evidence.Cell
 	probed := d.previous.Memory.Probed
 	for i, p := range probed {
-		// Skip the probes of twins (see twins.go), of other objectives, and of slices that the space no longer has. No test
-		// is possible if all rows fail, or none.
+		// Skip the probes of twins (see twins.go), of other objectives, and of slices that the space no longer has. No
+		// test is possible if all rows fail, or none.
 		if p.Twin || p.Of != l.memoryName(d.objectives()) || d.space.ValidateSlice("", p.Slice) != nil || l.overallRate <= 0 || l.overallRate >= 1 {
 			continue
 		}

@@ -62,7 +62,8 @@ func (d *decision) replayFailures(mixture []mixturePart) ([]mixturePart, error) 
 		display.Percent(share), count)
 	out := slices.Clone(mixture)
 	out[0].share -= share
-	// The coverage part must stay last: see allocateTraining. coverage is the last part if that has rows, and else empty.
+	// The coverage part must stay last: see allocateTraining. coverage is the last part if that has rows, and else
+	// empty.
 	coverage := out[len(out)-min(1, len(out[len(out)-1].rows)):]
 	out = slices.Concat(d.protected.addMissingParts(d, slices.Clip(out[:len(out)-len(coverage)])), []mixturePart{part}, coverage)
 	return d.protected.enforceInPlace(out), nil
@@ -90,7 +91,8 @@ func (d *decision) replayable(mixture []mixturePart) (failures []failure, count 
 	for _, l := range d.objectives() {
 		e := l.evidence
 		for i := range e.Len() {
-			// Keep the newest version's failures on real examples, if they have a known level and lie in no handled slice.
+			// Keep the newest version's failures on real examples, if they have a known level and lie in no handled
+			// slice.
 			if e.Age[i] > 0 || e.Origin[i] != evidence.Real || evidence.SeveritySum(e, i) == 0 ||
 				!slices.ContainsFunc(e.Codes, func(column []space.Code) bool { return column[i].IsLevel() }) ||
 				slices.ContainsFunc(handled, func(slice space.Slice) bool { return evidence.MatchesLine(e, slice, i) }) {

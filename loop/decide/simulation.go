@@ -133,7 +133,8 @@ func (c *Chain) Decide(views []*evidence.Evidence, b space.Budget) ([]*space.Rou
 			if last = c.Last[0]; i < len(c.Last) {
 				last = c.Last[i]
 			}
-			// The previous round may have been decided from the whole evidence or from this view. Neither is new evidence.
+			// The previous round may have been decided from the whole evidence or from this view. Neither is new
+			// evidence.
 			last = asPrevious(asPrevious(last, c.Policy.evidenceFor(views[0])), e)
 		}
 		r, err := Decide(c.Space, &policy, last, e, b, c.Seed)

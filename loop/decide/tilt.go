@@ -133,7 +133,8 @@ func (d *decision) scoresAreHarmful() bool {
 // within strata. It is nil if they predict nothing.
 func (d *decision) fitTilt(bans []space.Slice) *space.Tilt {
 	s := d.space
-	// Rank the scores within strata: the levels of the quota_by factor or, without one, of a factor chosen from the data.
+	// Rank the scores within strata: the levels of the quota_by factor or, without one, of a factor chosen from the
+	// data.
 	tiltable := lists.Filter(lists.Indices(len(s.Factors)), func(f int) bool { return s.Factors[f].Pin == nil && space.NumLevels(s, f) > 1 })
 	r := rankScores(s, d.evidence.Scores, s.Factor(d.budget.QuotaBy))
 	if r.by < 0 {

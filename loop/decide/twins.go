@@ -20,8 +20,8 @@ func (d *decision) twinTest(l *learningObjective, found []evidence.Cell) ([]evid
 	if d.budget.Revision < space.RealExamples || !slices.Contains(e.Origin, evidence.Real) {
 		return found, nil
 	}
-	// The candidates are the slices in found, followed by those that fail on the real rows alone. So i < len(found) below
-	// means that the main search has found candidate i.
+	// The candidates are the slices in found, followed by those that fail on the real rows alone. So i < len(found)
+	// below means that the main search has found candidate i.
 	candidates := slices.Clone(found)
 	if slices.Contains(e.Origin, evidence.Synthetic) {
 		for _, c := range d.findFailing(evidence.CountSlices(d.space, d.policy.Search, evidence.NewWeightedLines(evidence.Filter(e, isReal), d.policy.Memory, d.policy.Window), d.executor)) {
