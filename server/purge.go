@@ -62,7 +62,9 @@ func followDeletions(ctx context.Context, interval time.Duration, list func(cont
 				}
 			}
 		}
-		handled = max(handled, len(all))
+		if err == nil { // otherwise the next poll repeats them
+			handled = max(handled, len(all))
+		}
 		if err = errors.Join(err, store.PurgeCache(uint64(lastPurged))); err != nil && !failing && ctx.Err() == nil {
 			logger.Warn("cannot drop the local copies of deleted data; retrying", "error", err)
 		}

@@ -1,9 +1,57 @@
 package server
 
 import (
+	"context"
+	"errors"
+	"log/slog"
 	"os"
+	"slices"
 	"testing"
+	"time"
+
+	"hone/api"
+	"hone/gate"
+	"hone/lake"
 )
+
+// copyingGate keeps copies of datasets, and fails to delete them the first time.
+type copyingGate struct {
+	gate.Format
+	calls *[]string
+}
+
+func (copyingGate) Name() string { return "copying" }
+
+func (g copyingGate) Forget(dataset string) error {
+	if *g.calls = append(*g.calls, dataset); len(*g.calls) == 1 {
+		return errors.New("the disk is busy")
+	}
+	return nil
+}
+
+// A gate is told to forget a deleted dataset until it succeeds, and then no more.
+func TestForgettingIsRetriedC35(t *testing.T) {
+	store, err := lake.Open(lake.Options{Dir: t.TempDir()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var calls []string
+	stage := gate.New(gate.Options{Lake: store, Gates: []gate.Gate{copyingGate{calls: &calls}}})
+	defer stage.Close()
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	polls := 0
+	list := func(context.Context) ([]api.Deletion, error) {
+		if polls++; polls == 4 {
+			cancel()
+		}
+		return []api.Deletion{{Number: 1, Datasets: []string{"photos@1"}}}, nil
+	}
+	_ = followDeletions(ctx, time.Millisecond, list, stage, store, slog.New(slog.DiscardHandler))
+	if !slices.Equal(calls, []string{"photos@1", "photos@1"}) {
+		t.Errorf("the gate was told to forget %q; want one failure and one retry", calls)
+	}
+}
 
 // A new data directory collects garbage by default, also after a restart. One from an earlier release does not.
 func TestCollectsByDefault(t *testing.T) {
