@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"math"
 	"reflect"
@@ -238,11 +237,7 @@ func parse(line []byte, awaited map[string]any) (kind string, err error) {
 		}
 		return violation(quoted(line)+", which does not read: "+err.Error(), "`hone schema generator` and `hone schema gate` print what messages look like")
 	}
-	// Unmarshal has already rejected trailing data.
-	if _, err := decoder.Token(); !errors.Is(err, io.EOF) {
-		return violation(quoted(line), "one object a line")
-	}
-	return envelope.Type, nil
+	return envelope.Type, nil // Unmarshal has already rejected trailing data
 }
 
 // oneOf lists the awaited message types that signal progress, for error messages.

@@ -76,8 +76,9 @@ func Compare(a, b *loop.Space) (*Diff, error) {
 	}
 	// Keep only the levels that were renamed, added or removed, or whose share has changed.
 	d.Shares = slices.DeleteFunc(d.Shares, func(s shareDiff) bool { return s.Was == "" && s.A != nil && s.B != nil && math.Abs(*s.A-*s.B) < 5e-5 })
+	unsorted := slices.Clone(d.Shares)
 	slices.SortStableFunc(d.Shares, func(x, y shareDiff) int { // keep levels that only B has with their factor
-		return slices.IndexFunc(d.Shares, func(s shareDiff) bool { return s.Factor == x.Factor }) - slices.IndexFunc(d.Shares, func(s shareDiff) bool { return s.Factor == y.Factor })
+		return slices.IndexFunc(unsorted, func(s shareDiff) bool { return s.Factor == x.Factor }) - slices.IndexFunc(unsorted, func(s shareDiff) bool { return s.Factor == y.Factor })
 	})
 	before, after := constraintsOf(a), constraintsOf(b)
 	d.Removed = append(d.Removed, lists.Filter(before, func(c string) bool { return !slices.Contains(after, c) })...)

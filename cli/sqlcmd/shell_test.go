@@ -68,6 +68,7 @@ func TestSQLCompletion(t *testing.T) {
 		"select * from SHAPES.|":      "select * from shapes.o|",
 		"select * from shapes.ob| x":  "select * from shapes.observed| x",
 		"select li| from t":           "select light| from t",
+		"select “li|":                 "select “light|",
 		"select zz|":                  "select zz|",
 		"select |":                    "select |",
 		"select avg(li|) from shapes": "select avg(light|) from shapes",

@@ -174,9 +174,8 @@ func completer(names func() []string) func(line string, pos int, key rune) (stri
 		if known == nil {
 			known = names()
 		}
-		begin := strings.LastIndexFunc(line[:pos], func(r rune) bool {
-			return !unicode.IsLetter(r) && !unicode.IsDigit(r) && r != '_' && r != '.'
-		}) + 1
+		inName := func(r rune) bool { return unicode.IsLetter(r) || unicode.IsDigit(r) || r == '_' || r == '.' }
+		begin := len(strings.TrimRightFunc(line[:pos], inName))
 		word, common := line[begin:pos], ""
 		for _, name := range known {
 			switch {

@@ -57,7 +57,7 @@ func Version() string {
 func (b Build) String() string {
 	text := "hone " + b.Version
 	if b.Commit != "" {
-		text += ", commit " + Version()
+		text += ", commit " + b.Commit[:min(len(b.Commit), 12)]
 	}
 	if b.Modified {
 		text += " with changes"

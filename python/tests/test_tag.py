@@ -29,7 +29,7 @@ from hone.tag.page import _png  # noqa: E402
 from hone.tag.pictures import find, read  # noqa: E402
 from hone.tag.questions import Questions  # noqa: E402
 from hone.tag.shares import by_strata, moved  # noqa: E402
-from hone.tag.views import Array  # noqa: E402
+from hone.tag.views import Array, Statistics  # noqa: E402
 
 Levels = dict[str, str]
 
@@ -209,6 +209,11 @@ def test_intervals_hold_though_taggers_do_not() -> None:
             wide.append((shares.high - shares.low).mean())
         assert np.mean(held) >= 0.85
         assert np.mean(wide) < (0.12 if right > 0.9 else 0.25)
+
+
+def test_the_thinnest_images_have_features() -> None:
+    features = Statistics().look([Image.new("RGB", size) for size in [(1, 1), (1, 9), (9, 1), (2, 2), (9, 9)]])
+    assert np.isfinite(features).all()
 
 
 def test_answers_survive_a_torn_line(field: Field) -> None:

@@ -91,7 +91,7 @@ func (v *examplesView) draw(ctx context.Context, r *request, space *loop.Space, 
 	for i := range examples {
 		e, t := &examples[i], &tiles[i]
 		if e.Digest == "" {
-			t.Text, v.WithoutFiles = strings.TrimSpace(e.Name+"\n"+e.URI), e.Outcomes > 0
+			t.Text, v.WithoutFiles = strings.TrimSpace(e.Name+"\n"+e.URI), v.WithoutFiles || e.Outcomes > 0
 		} else {
 			*t, fileTiles = fileTiles[0], fileTiles[1:]
 			t.URL = r.withParameters("/examples/"+url.PathEscape(space.Name)+"/"+e.Digest, displayParameters...)
