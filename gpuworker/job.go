@@ -8,7 +8,7 @@ import (
 	"hone/loop"
 )
 
-// job is a leased unit that the worker has not finished yet.
+// job is the progress of a leased unit that the worker has not finished yet. A [task] is the request to generate it.
 type job struct {
 	phase     phase
 	generator string
@@ -44,9 +44,9 @@ func (a *Agent) start(t task) {
 	}
 }
 
-// begin assigns a slot to a unit. It reports false if the unit is postponed, or returned because the worker is
+// acquireSlot assigns a slot to a unit. It reports false if the unit is postponed, or returned because the worker is
 // draining.
-func (a *Agent) begin(t task) bool {
+func (a *Agent) acquireSlot(t task) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.draining {
@@ -94,7 +94,7 @@ func (a *Agent) prefetchCount() int {
 	for u, j := range a.busy {
 		if j.phase == making && j.draft != nil && !a.isDown(j) {
 			if g, ok := a.generators[j.generator].(interface{ Concurrency() int }); ok && g.Concurrency() > 0 {
-				return 1 // it has room for the next unit long before this one ends
+				return 1 // a generator with its own concurrency can accept the next unit long before this one ends
 			}
 			needed := j.remaining(u.Count, a.paces.Latest(j.generator))
 			if !running || needed < soonestEnd {
@@ -119,10 +119,9 @@ func (a *Agent) prefetchCount() int {
 	return 0
 }
 
-// freeCapacity returns how many more units the worker can accept: one per free slot, plus the prefetch. Units that a
-// program has pipelined beyond the slots do not count, nor do those waiting for a failed generator, up to the
-// limit at which accept rejects a lease. The caller holds the lock.
+// freeCapacity returns how many more units the worker can accept. The caller holds the lock.
 func (a *Agent) freeCapacity() int {
+	// Count the jobs by phase, except those that wait for a failed generator: they must not block other generators.
 	var count [spooling + 1]int
 	for _, j := range a.busy {
 		if j.phase == spooling || !a.isDown(j) {
@@ -132,5 +131,7 @@ func (a *Agent) freeCapacity() int {
 	if count[spooling]+a.uploading >= maxUploads+a.o.Slots || count[spooling]+len(a.spooled) >= a.o.MaxHeld {
 		return 0 // backpressure: the disk or the server is slower than the generators
 	}
+	// There is room for one unit per slot, plus the prefetch. Units that a program has pipelined beyond the slots do not
+	// use any. The capacity of tasks is the limit at which accept rejects a lease.
 	return min(a.o.Slots+a.prefetchCount()-count[waiting]-min(count[making], a.o.Slots), cap(a.tasks)-len(a.busy))
 }

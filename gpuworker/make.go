@@ -34,7 +34,7 @@ func (a *Agent) runSlot() {
 		case <-a.runCtx.Done():
 			return
 		case t := <-a.tasks:
-			if a.begin(t) {
+			if a.acquireSlot(t) {
 				a.serve(t)
 			}
 		}

@@ -54,6 +54,7 @@ func (v currentView) Resolve(ctx context.Context, space, evalSet string, digests
 	return known, err
 }
 
+// ResolvePlaced need not wait for the view: ingest calls it only after Resolve.
 func (v currentView) ResolvePlaced(ctx context.Context, space, evalSet string, samples []loop.PlacedSample) (map[loop.PlacedSample]loop.Resolved, error) {
 	return coordinator.ResolvePlaces(v.node, space, evalSet, samples, func(set string, inSet []loop.PlacedSample) (map[loop.PlacedSample]loop.Resolved, error) {
 		return v.View.ResolvePlaced(ctx, space, set, inSet)
@@ -86,12 +87,12 @@ type assetStore struct {
 	*lake.Lake
 }
 
-// workerSource gives the view access to worker data. It is late-bound, because the view is created before the
-// coordinator, which depends on it.
+// workerSource gives the view what it needs from the coordinator: worker data, through the embedded methods, and each
+// caller's scope. It is late-bound, because the view is created before the coordinator, which depends on it.
 type workerSource struct{ *coordinator.Coordinator }
 
-// scope limits the view to the spaces that a request's caller may see (C39). Callers share an audience if they see the
-// private spaces of the same owners.
+// scope limits the view to the spaces that a request's caller may see (C39); nil means all of them. Callers who see the
+// private spaces of the same owners are one audience, and share a copy of the view. The owner of a public space is "".
 func (w *workerSource) scope(ctx context.Context) (scope *analytics.Scope) {
 	w.Node().View(func(s *state.State) {
 		var spaces, owners []string
@@ -147,8 +148,8 @@ func (q queries) Query(ctx context.Context, query string, atLeast uint64) (api.T
 		}
 	}
 	answer, err := run(ctx, query, atLeast)
-	if heldErr, ok := errors.AsType[*analytics.StalledError](err); ok && ctx.Err() == nil {
-		return api.Table{}, api.NewProblem(http.StatusInsufficientStorage, heldErr.Error()) // not retryable: a retry would wait in vain
+	if stalled, ok := errors.AsType[*analytics.StalledError](err); ok && ctx.Err() == nil {
+		return api.Table{}, api.NewProblem(http.StatusInsufficientStorage, stalled.Error()) // not retryable: a retry would wait in vain
 	}
 	if err != nil {
 		return api.Table{}, err

@@ -31,7 +31,7 @@ const (
 // ColumnKinds lists the values that --column accepts after NAME=, for help texts.
 const ColumnKinds = "number (number:comma or number:point names the decimal sign, number:ms converts units), text, date (date:dmy if the day comes first, date:mdy if the month does), time, yes-no, tags or ignore"
 
-// value describes how a column's values are read.
+// value describes a whole column, not one cell: the SQL that reads the value in each row, and what the numbers mean.
 type value struct {
 	// sql is the expression for the typed value, NULL if it is missing. text is the expression for the original text,
 	// with missing-value markers removed.
@@ -57,6 +57,13 @@ var MissingMarkers = []string{"", "NA", "N/A", "n/a", "NaN", "nan", "NAN", "NULL
 var numericPlaceholders = []string{"na", "n.a.", "none", "missing", "unknown", "undefined", "not available", ".", "..", "*", "x", "–", "inf", "-inf", "+inf", "infinity", "-infinity", "∞", "err", "error"}
 
 // inferColumns infers the kind of each column.
+//
+// The word None may mark a missing value, or be a level, as in None, Partial, Heavy. If f.noneIsLevel is set, this is
+// decided for each column:
+//  1. missingMarkers does not count None as a marker, so it survives loading.
+//  2. inferColumns hides it from inference: columnScan.raw reads it as NULL, and columnScan.withNone keeps it.
+//  3. scanChunk counts it, in columnScan.nones.
+//  4. inferColumn restores it in a text column with few distinct values. In any other column it stays missing.
 func (f *TableFile) inferColumns(ctx context.Context, r ReadOptions) error {
 	columns, err := describe(ctx, f.store.conn, f.relation)
 	if err != nil {
@@ -80,6 +87,7 @@ func (f *TableFile) inferColumns(ctx context.Context, r ReadOptions) error {
 				col.raw += "::VARCHAR"
 			}
 			if f.noneIsLevel {
+				// Save the expression that keeps None, and hide None until the kind is known (step 2 above).
 				col.withNone, col.raw = col.raw, "nullif("+col.raw+", 'None')"
 			}
 		}
@@ -97,7 +105,8 @@ func (f *TableFile) inferColumns(ctx context.Context, r ReadOptions) error {
 			f.LeftOut = append(f.LeftOut, LeftOut{Column: col.Name, Reason: reason})
 			continue
 		}
-		if col.nonNull == 0 && strings.HasPrefix(col.Name, "column ") { // an empty column that has no name
+		// Drop an empty column that has no name. A blank header cell is named "column N", counting from 1 (grid.go).
+		if col.nonNull == 0 && strings.HasPrefix(col.Name, "column ") {
 			continue
 		}
 		c := FileColumn{Name: col.Name, storedType: col.Type}
@@ -146,8 +155,9 @@ func (f *TableFile) declarations(columns []Column, r ReadOptions) (map[string]de
 		if decl.kind, decl.detail = strings.ToLower(kind), strings.ToLower(detail); decl.kind == "number" && dimensionOf(detail) != nil {
 			decl.detail, decl.unit = "", detail
 		}
-		details := map[string]string{"number": " comma point ", "date": " dmy mdy ymd ", "text": "", "time": "", "yes-no": "", "tags": "", "ignore": ""}
-		if allowed, ok := details[decl.kind]; !ok || decl.detail != "" && !strings.Contains(allowed, " "+decl.detail+" ") {
+		// The details that each kind allows. Each has a space on both sides, so that Contains matches whole words.
+		detailsByKind := map[string]string{"number": " comma point ", "date": " dmy mdy ymd ", "text": "", "time": "", "yes-no": "", "tags": "", "ignore": ""}
+		if allowed, ok := detailsByKind[decl.kind]; !ok || decl.detail != "" && !strings.Contains(allowed, " "+decl.detail+" ") {
 			return nil, &loop.Error{Field: "--column", Problem: fmt.Sprintf("%q is not a column kind", text[at+1:]), Remedy: "a kind is " + ColumnKinds}
 		}
 		declared[name] = decl
@@ -210,6 +220,8 @@ func (f *TableFile) scanChunk(ctx context.Context, scans []columnScan) error {
 		default:
 			inner = append(inner, "CASE WHEN "+col.raw+" IS NOT NULL THEN '' END AS "+k, "NULL::DOUBLE AS "+n)
 		}
+		// The nine aggregates match the nine destinations below, in order. In the format, [1] is the raw value, [2] its
+		// number, and [3] to [5] are the conditions zeroPadded, withPoint and none.
 		outer = append(outer, fmt.Sprintf("count(%[1]s), count(%[2]s), count(*) FILTER (%[2]s = trunc(%[2]s)), count(CASE WHEN %[3]s THEN 1 END), count(CASE WHEN %[4]s THEN 1 END), count(CASE WHEN %[5]s THEN 1 END), approx_count_distinct(%[1]s), min(%[2]s), max(%[2]s)", k, n, zeroPadded, withPoint, none))
 		dest = append(dest, &col.nonNull, &col.numbers, &col.integers, &col.zeroPadded, &col.withPoint, &col.nones, &col.distinct, orZero{&col.low}, orZero{&col.high})
 	}
@@ -223,7 +235,8 @@ func (col *columnScan) rowIndexReason(position int, rows int64) string {
 	if col.declaration.kind != "" {
 		return ""
 	}
-	// An unnamed first column is an index if it is complete and, by the estimate, mostly distinct.
+	// An unnamed first column is an index if it is complete and, by the estimate, at least 70% distinct. Its name is
+	// "column 1" if the header cell is blank, or "Unnamed: 0" if pandas has read such a file and written it back.
 	if strings.HasPrefix(name, "__index_level_") || position == 0 && (name == "column 1" || name == "unnamed: 0") && col.nonNull == rows && col.distinct*10 >= rows*7 {
 		return "it numbers the rows, and has no name"
 	}
@@ -238,15 +251,19 @@ func (f *TableFile) inferColumn(ctx context.Context, col *columnScan, c *FileCol
 	if err := f.setKindAndSQL(ctx, col, c); err != nil {
 		return err
 	}
-	// In a text column with few distinct values, None is a level, so restore it.
+	// In a text column with few distinct values, None is a level, so restore it (see inferColumns). Few is up to 8
+	// times fewLevels, which is the limit for integers.
 	if c.Kind == KindText && col.nones > 0 && col.nonNull > 0 && col.distinct <= 8*fewLevels {
 		c.text, c.sql = col.withNone, "coalesce("+c.sql+", "+col.withNone+")"
 	}
 	c.quantity = col.declaration.kind == "number"
 	c.classIDs = c.Kind == KindNumber && col.declaration.kind == "" && col.integers == col.nonNull && className.MatchString(col.Name)
+	// The inference is debatable if the numbers would otherwise be binned. Note it only if they also repeat as
+	// categories do: more than 3 times each, on average.
 	if c.classIDs && col.distinct > fewLevels && col.distinct*3 < col.nonNull {
 		c.InferenceNote = fmt.Sprintf("its numbers are treated as categories, not as quantities; --column %s=number bins them", humanize.ShellQuote(col.Name))
 	}
+	// Each range runs from 1 January 2000 to 1 January 2050: in spreadsheet days, Unix seconds and Unix milliseconds.
 	if c.Kind == KindNumber && col.declaration.kind == "" && dateColumnName.MatchString(col.Name) && (inRange(col, 36526, 54788) || inRange(col, 946684800, 2524608000) || inRange(col, 946684800e3, 2524608000e3)) {
 		c.InferenceNote = fmt.Sprintf("its numbers may be spreadsheet dates or Unix times; --column %s=date reads them as dates", humanize.ShellQuote(col.Name))
 	}
@@ -309,6 +326,7 @@ func missingMarkers(r ReadOptions) map[string]bool {
 	for _, w := range MissingMarkers {
 		words[w] = !slices.Contains(r.Keep, w)
 	}
+	// If None may be a level, it is kept for now; see inferColumns.
 	words["None"] = words["None"] && !r.noneIsLevel
 	return words
 }

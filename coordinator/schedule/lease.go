@@ -14,7 +14,7 @@ type worker struct {
 	hwType     string // hardware type
 	slots      int
 	generators []string
-	needs      map[string]loop.Need    // by generator
+	needs      map[string]loop.Need    // batch size and GPU memory, by generator
 	settings   map[string]loop.Choices // likewise
 	// supportsRules means that it applies a campaign's rules for settings.
 	supportsRules bool
@@ -49,8 +49,8 @@ type worker struct {
 	barred map[string]bool
 	// watched are the generators for which it gets small units.
 	watched generatorSet
-	// current is the assignment of its newest lease, and loaded lists its loaded generators, most recent last. memory
-	// is its capacity for them in MiB; 0 if unknown.
+	// An [assignment] tracks the slots of one hardware type for one generator. current is that of its newest lease, and
+	// loaded has those of its loaded generators, most recent last. memory is its capacity for them in MiB; 0 if unknown.
 	current         *assignment
 	currentEligible bool // it is still eligible for the generator of current
 	loaded          []*assignment
@@ -82,8 +82,8 @@ type lease struct {
 	// reservation is the time reserved from the campaign's budget, in milliseconds; 0 once it is staged.
 	reservation int64
 	heapIndex   int // in the heap of deadlines
-	// slot, prev, next and nextSameKey place it in its worker's [leaseSet].
-	slot                    int
+	// setIndex, prev, next and nextSameKey place it in its worker's [leaseSet].
+	setIndex                int
 	prev, next, nextSameKey *lease
 }
 

@@ -29,7 +29,7 @@ func startKey(u *loop.Unit, first uint64) uint64 {
 
 // addLease appends the most recently granted lease.
 func (w *worker) addLease(l *lease, now time.Time) {
-	l.slot = len(w.leases)
+	l.setIndex = len(w.leases)
 	w.leases = append(w.leases, l)
 	if l.prev = w.last; w.last == nil {
 		w.first = l
@@ -57,7 +57,7 @@ func (h *leaseSet) index(l *lease) {
 // removeLease removes a lease.
 func (w *worker) removeLease(l *lease, now time.Time) {
 	last := w.leases[len(w.leases)-1]
-	w.leases[l.slot], last.slot = last, l.slot
+	w.leases[l.setIndex], last.setIndex = last, l.setIndex
 	w.leases = w.leases[:len(w.leases)-1]
 	if l.startedAt.IsZero() {
 		w.unlink(l)

@@ -413,7 +413,7 @@ func consistent(s *Schedule) error {
 	}
 	for name, w := range s.workers {
 		for i, l := range w.leases {
-			if l.slot != i || l.worker != w || s.deadlines[l.heapIndex].lease != l {
+			if l.setIndex != i || l.worker != w || s.deadlines[l.heapIndex].lease != l {
 				return fmt.Errorf("%s's lease %d, %s, is out of order", name, i, l.unit.ID())
 			}
 		}

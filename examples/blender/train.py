@@ -14,40 +14,45 @@ from PIL import Image
 import hone
 from segmenter import SIZE, STEP, Array, Segmenter, look, overlap
 
-GOOD = 0.6
-"""The intersection over union that a gripper needs to find the item."""
+MIN_IOU = 0.6
+"""The intersection over union (IoU) that a gripper needs to find the item, the object to be picked."""
 
 
 def read(sample: hone.Sample) -> tuple[Array, Array]:
     """Returns a sample's pixel features, and which of those pixels show the item."""
     image, mask = (Image.open(io.BytesIO(sample.members[name])) for name in ("image.png", "mask.png"))
-    seen = np.asarray(image.resize((SIZE, SIZE), Image.Resampling.BOX))
-    things = np.asarray(mask.resize((SIZE, SIZE), Image.Resampling.NEAREST))
-    return look(seen), (things[::STEP, ::STEP] == 1).ravel()
+    rgb = np.asarray(image.resize((SIZE, SIZE), Image.Resampling.BOX))
+    labels = np.asarray(mask.resize((SIZE, SIZE), Image.Resampling.NEAREST))
+    # look() gives a feature vector for every STEP-th pixel in each direction. The mask labels the item 1.
+    return look(rgb), (labels[::STEP, ::STEP] == 1).ravel()
 
 
 def train(data: hone.Dataset, seed: int) -> Segmenter:
-    """A model of a dataset version, from nothing. Importance weights are tempered, or they would undo the boosts."""
-    seen, item, weight = [], [], []
+    """Trains a new model on a dataset version, starting from random parameters.
+
+    Importance weights are tempered, or they would undo the boosts.
+    """
+    features, targets, weights = [], [], []
     for sample in data:
-        pixels, shown = read(sample)
-        seen.append(pixels)
-        item.append(shown)
-        weight.append(np.full(len(shown), min(sample.importance_weight, 5.0) ** 0.25))
-    model = Segmenter(seen[0].shape[1], seed=seed)
-    model.learn(np.concatenate(seen), np.concatenate(item), np.concatenate(weight), passes=6, seed=seed)
+        sample_features, is_item = read(sample)
+        features.append(sample_features)
+        targets.append(is_item)
+        weights.append(np.full(len(is_item), min(sample.importance_weight, 5.0) ** 0.25))
+    model = Segmenter(features[0].shape[1], seed=seed)
+    model.learn(np.concatenate(features), np.concatenate(targets), np.concatenate(weights), passes=6, seed=seed)
     return model
 
 
 def evaluate(model: Segmenter, data: hone.Dataset, run: hone.Run) -> float:
     """Posts the model's outcome on each sample, and returns its success rate."""
-    good = 0
+    successes = 0
     for sample in data:
-        seen, item = read(sample)
-        shared = overlap(model.chances(seen) > 0.5, item)
-        good += shared >= GOOD
-        run.log({"sample": sample, "correct": shared >= GOOD, "loss": 1 - shared})
-    return good / len(data)
+        features, is_item = read(sample)
+        # chances() gives each pixel's probability of showing the item.
+        iou = overlap(model.chances(features) > 0.5, is_item)
+        successes += iou >= MIN_IOU
+        run.log({"sample": sample, "correct": iou >= MIN_IOU, "loss": 1 - iou})
+    return successes / len(data)
 
 
 def follow(seed: int) -> None:
@@ -60,8 +65,8 @@ def follow(seed: int) -> None:
         model = train(data, seed)
         # Leaving the block seals the model version, and the next round is decided.
         with round.run(eval_set=round.eval_dataset) as run:
-            found = evaluate(model, hone.dataset(round.eval_dataset), run)
-        print(f"round {round.number}: trained on {len(data)} images, finds the item in {found:.0%}")
+            success_rate = evaluate(model, hone.dataset(round.eval_dataset), run)
+        print(f"round {round.number}: trained on {len(data)} images, finds the item in {success_rate:.0%}")
 
 
 if __name__ == "__main__":

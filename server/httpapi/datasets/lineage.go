@@ -20,58 +20,61 @@ func (c *routes) why(ctx context.Context, in *digestPath) (out api.Why, err erro
 	if err != nil {
 		return out, err
 	}
-	kept, err := c.Samples.SamplesByDigest(ctx, []loop.Digest{digest}, 0)
-	if err == nil && len(kept) == 0 { // it may have been committed just now
-		kept, err = c.Samples.SamplesByDigest(ctx, []loop.Digest{digest}, c.Node.Sequence())
+	samples, err := c.Samples.SamplesByDigest(ctx, []loop.Digest{digest}, 0)
+	if err == nil && len(samples) == 0 { // it may have been committed just now
+		samples, err = c.Samples.SamplesByDigest(ctx, []loop.Digest{digest}, c.Node.Sequence())
 	}
 	if err != nil {
 		return out, err
 	}
-	committed := len(kept)
-	kept, reviews := c.withReviewed(ctx, kept, digest)
-	if len(kept) == 0 {
+	// The committed samples come first. withReviewed appends the reviewed ones that were rejected or withdrawn.
+	firstUncommitted := len(samples)
+	samples, reviews := c.withReviewed(ctx, samples, digest)
+	if len(samples) == 0 {
 		return out, notCommitted("digest", digest)
 	}
-	for i := range kept {
-		made, err := c.describeLineage(ctx, &kept[i])
+	for i := range samples {
+		lineage, err := c.describeLineage(ctx, &samples[i])
 		if err != nil {
 			return out, err
 		}
-		if review := reviews[made.Sample]; review != nil {
-			made.Review, made.RejectedBy = route.Review(review), review.Sample.RejectedBy
+		if review := reviews[lineage.Sample]; review != nil {
+			lineage.Review, lineage.RejectedBy = route.Review(review), review.Sample.RejectedBy
 		}
-		if i >= committed { // the sample is not committed, so the datasets that describeLineage found contain another attempt
-			made.Datasets, made.Models, made.NamedAfter = nil, nil, nil
-			if made.RejectedBy == "" {
-				made.Withdrawn = "yes; versions that were published with it have an advisory"
+		if i >= firstUncommitted {
+			// The sample is not committed, so the datasets that describeLineage found contain another attempt.
+			lineage.Datasets, lineage.Models, lineage.NamedAfter = nil, nil, nil
+			if lineage.RejectedBy == "" {
+				// Withdrawn is prose, which the CLI prints after the label "withdrawn".
+				lineage.Withdrawn = "yes; versions that were published with it have an advisory"
 			}
 		}
-		out.Made = append(out.Made, made)
+		out.Made = append(out.Made, lineage)
 	}
-	out.Scores, err = c.scoresOf(ctx, kept[0].Campaign, digest)
+	out.Scores, err = c.scoresOf(ctx, samples[0].Campaign, digest)
 	return out, err
 }
 
-// withReviewed returns the verdicts on the samples with a digest, by sample name, and appends to kept those of them
-// that are not committed.
-func (c *routes) withReviewed(ctx context.Context, kept []loop.KeptSample, digest loop.Digest) ([]loop.KeptSample, map[string]*state.Review) {
-	reviews, committed := map[string]*state.Review{}, len(kept)
+// withReviewed returns the verdicts on the samples with a digest, by sample name, and appends to samples those of
+// them that are not committed: the rejected and the withdrawn.
+func (c *routes) withReviewed(ctx context.Context, samples []loop.KeptSample, digest loop.Digest) ([]loop.KeptSample, map[string]*state.Review) {
+	reviews, firstUncommitted := map[string]*state.Review{}, len(samples)
 	c.View(ctx, func(s *state.State) {
 		for campaign, all := range s.AllReviews() {
 			for i := range all {
-				x := &all[i].Sample
-				if x.Digest != digest {
+				reviewed := &all[i].Sample
+				if reviewed.Digest != digest {
 					continue
 				}
-				reviews[sampleName(campaign, x.Name)] = &all[i]
-				if !slices.ContainsFunc(kept, func(k loop.KeptSample) bool { return k.Campaign == campaign && k.Name == x.Name }) {
-					kept = append(kept, loop.KeptSample{Digest: digest, Campaign: campaign, Name: x.Name, Generator: x.Provenance.Generator, Gates: x.Provenance.Gates})
+				reviews[sampleName(campaign, reviewed.Name)] = &all[i]
+				if !slices.ContainsFunc(samples, func(k loop.KeptSample) bool { return k.Campaign == campaign && k.Name == reviewed.Name }) {
+					samples = append(samples, loop.KeptSample{Digest: digest, Campaign: campaign, Name: reviewed.Name, Generator: reviewed.Provenance.Generator, Gates: reviewed.Provenance.Gates})
 				}
 			}
 		}
 	})
-	slices.SortStableFunc(kept[committed:], func(a, b loop.KeptSample) int { return strings.Compare(a.Campaign, b.Campaign) })
-	return kept, reviews
+	slices.SortStableFunc(samples[firstUncommitted:], func(a, b loop.KeptSample) int { return strings.Compare(a.Campaign, b.Campaign) })
+	return samples, reviews
 }
 
 // scoresOf lists the latest scores of a sample of a campaign or imported dataset.
@@ -123,12 +126,15 @@ func notCommitted(field string, digest loop.Digest) error {
 }
 
 // describeLineage returns one sample's lineage: the datasets and models that have it and, if it was generated, its
-// scenario and the decision that asked for it.
+// scenario and the decision that asked for it. In the api.Made, Shows is the scenario as factor=level terms, Sentence
+// says why the round requested the sample, Rows counts the outcomes that the round was decided from, and Withdrawn is
+// prose for the user. For an imported sample, Campaign and Round hold its dataset's name and version, as they do in k.
 func (c *routes) describeLineage(ctx context.Context, k *loop.KeptSample) (out api.Made, err error) {
 	out = api.Made{Campaign: k.Campaign, Round: k.Name.Round, Sample: sampleName(k.Campaign, k.Name)}
 	c.View(ctx, func(s *state.State) {
 		out.Datasets = versionsContaining(s, k)
 		out.Models, out.NamedAfter = trainedOn(s, out.Datasets)
+		// An imported sample was withdrawn if its dataset version's advisory lists it.
 		if d, ok := s.Dataset(k.Campaign, k.Name.Round); ok && k.Imported && contains(d.Advisory, k.Name) {
 			out.Withdrawn = "yes"
 			if len(d.Withdrawn) > 0 {
@@ -140,24 +146,25 @@ func (c *routes) describeLineage(ctx context.Context, k *loop.KeptSample) (out a
 		out.AskedFor = fmt.Sprintf("no campaign: it was imported into %s@%d", k.Campaign, k.Name.Round)
 		return out, nil
 	}
-	// Recompute the scenario and the assets from the sample's name. An expansion needs only the campaign for that.
-	d := state.DatasetVersion{Name: k.Campaign, Campaign: k.Campaign}
-	x, err := c.newExpansion(ctx, &d)
+	// Recompute the scenario and the assets from the sample's name. newExpansion takes a dataset version, but
+	// needs only its campaign for this, so a stub is enough.
+	stub := state.DatasetVersion{Name: k.Campaign, Campaign: k.Campaign}
+	expanded, err := c.newExpansion(ctx, &stub)
 	if err != nil {
 		return out, err
 	}
-	scenario, err := x.scenario(k.Name)
+	scenario, err := expanded.scenario(k.Name)
 	if err != nil {
 		return out, err
 	}
-	var all []string
+	var terms []string
 	for f, code := range scenario.Codes {
 		if code != loop.Absent {
-			all = append(all, x.space.Factors[f].Name+"="+x.space.Factors[f].Levels[code].Name)
+			terms = append(terms, expanded.space.Factors[f].Name+"="+expanded.space.Factors[f].Levels[code].Name)
 		}
 	}
-	out.Shows = strings.Join(all, " ∧ ")
-	drawn, err := x.assetsOf(ctx, scenario, k.Name)
+	out.Shows = strings.Join(terms, " ∧ ")
+	drawn, err := expanded.assetsOf(ctx, scenario, k.Name)
 	if err != nil {
 		return out, err
 	}
@@ -191,7 +198,7 @@ func (c *routes) describeLineage(ctx context.Context, k *loop.KeptSample) (out a
 			}
 			out.Sentence = "deployment shows such scenarios"
 			if fixed := component.Fixed(); len(fixed) > 0 {
-				out.Slice = x.space.Describe(fixed)
+				out.Slice = expanded.space.Describe(fixed)
 				out.AskedFor += ", for " + out.Slice
 			}
 			if t := decided.Round.TiltOf(component); t != nil {
@@ -209,13 +216,15 @@ func (c *routes) describeLineage(ctx context.Context, k *loop.KeptSample) (out a
 func versionsContaining(s *state.State, k *loop.KeptSample) (all []string) {
 	for _, name := range s.Datasets() {
 		for _, v := range s.DatasetVersions(name) {
-			// A version with an advisory for a committed sample's index holds an earlier attempt.
+			// An advisory lists the samples that were revoked after publishing. If it lists the index of a committed,
+			// generated sample, the version holds an earlier attempt instead. An imported sample counts either way.
 			holds := func(selection, advisory []state.Selected) bool {
 				return contains(selection, k.Name) && (k.Imported || !contains(advisory, k.Name))
 			}
-			// The version has the sample itself, or through one of its sources. An imported sample's campaign is the name
-			// of its dataset.
+			// A selection does not say whose samples it lists, so the origin must match too: the version comes from the
+			// sample's campaign, or is an import into the sample's dataset, whose name is then in k.Campaign.
 			has := holds(v.Selection, v.Advisory) && (v.Campaign == k.Campaign || v.Import != nil && v.Name == k.Campaign)
+			// A mixed version may have the sample through a source. One without a campaign is matched by dataset name.
 			for i := range v.Sources {
 				source := &v.Sources[i]
 				has = has || holds(source.Selection, source.Advisory) && (source.Campaign == k.Campaign || source.Campaign == "" && source.Dataset == k.Campaign)
@@ -230,16 +239,16 @@ func versionsContaining(s *state.State, k *loop.KeptSample) (all []string) {
 
 // trainedOn returns the model versions that are recorded as trained on one of the datasets, and those without a
 // record whose name suggests it: detector@loop.3 was probably trained on loop@3.
-func trainedOn(s *state.State, datasets []string) (recorded, inferred []string) {
+func trainedOn(s *state.State, datasets []string) (recorded, namedAfter []string) {
 	for _, line := range s.ModelLines() {
 		for _, v := range slices.Concat(line.Sealed, line.Open) {
 			switch name := line.Line + "@" + v.Version; {
 			case slices.ContainsFunc(v.TrainedOn, func(d state.DatasetName) bool { return slices.Contains(datasets, d.String()) }):
 				recorded = append(recorded, name)
 			case len(v.TrainedOn) == 0 && slices.Contains(datasets, strings.Replace(v.Version, ".", "@", 1)):
-				inferred = append(inferred, name)
+				namedAfter = append(namedAfter, name)
 			}
 		}
 	}
-	return recorded, inferred
+	return recorded, namedAfter
 }

@@ -12,7 +12,9 @@ import (
 	"hone/loop"
 )
 
-// addLevelUses adds each level's share of the requested samples, the training samples and the evaluation examples to d.
+// addLevelUses adds each level's uses to d. The uses of a level or slice are its shares of three sets: the training
+// samples that rounds requested (Requested), the committed training samples (Made), and the examples that models were
+// evaluated on (Evaluated).
 func (c *routes) addLevelUses(ctx context.Context, schema string, atLeast uint64, d *api.Drift) error {
 	result, err := c.Queries.Query(ctx, "SELECT factor, level, requested, made, evaluated FROM "+api.SQLName(schema)+".drift", atLeast)
 	if err != nil {
@@ -45,15 +47,20 @@ func (c *routes) sliceUses(ctx context.Context, space *loop.Space, schema string
 	if len(wanted) == 0 {
 		return uses, nil
 	}
+	// Each slice gets PresenceColumns columns of counts. "1" is the SQL for a row's weight: every row counts once.
 	columns := lists.Map(wanted, func(slice loop.Slice) string { return CountsOf(space, slice, "1") })
-	counts := ", " + strings.Join(columns, ", ") + " FROM " + api.SQLName(schema)
-	// The result's first row counts the training samples, and its second the outcomes.
-	result, err := c.Queries.Query(ctx, "SELECT 1"+counts+".samples WHERE split = 'train' UNION ALL SELECT 2"+counts+".outcomes ORDER BY 1", atLeast)
+	// The middle of both SELECTs below, from the count columns to the schema that qualifies the table.
+	countsFromSQL := ", " + strings.Join(columns, ", ") + " FROM " + api.SQLName(schema)
+	// The result's first row counts the training samples, and its second the outcomes. The leading column,
+	// 1 or 2, only puts them in that order.
+	result, err := c.Queries.Query(ctx, "SELECT 1"+countsFromSQL+".samples WHERE split = 'train' UNION ALL SELECT 2"+countsFromSQL+".outcomes ORDER BY 1", atLeast)
 	if err != nil {
 		return nil, err
 	}
-	requested, shareAt := c.requestedShares(space, wanted), func(table, i int) *float64 {
-		if presence := PresenceOf(result.Rows[table][1+PresenceColumns*i:]); presence.Of > 0 {
+	// shareAt returns the share of slice i in a row of the result, or nil if there is nothing to take a share of.
+	requested, shareAt := c.requestedShares(space, wanted), func(row, i int) *float64 {
+		// Skip the ordering column and the columns of the earlier slices.
+		if presence := PresenceOf(result.Rows[row][1+PresenceColumns*i:]); presence.Of > 0 {
 			return new(presence.Share())
 		}
 		return nil
@@ -74,13 +81,14 @@ func (c *routes) requestedShares(space *loop.Space, wanted []loop.Slice) []*floa
 	var rounds []decided
 	c.Node.View(func(s *state.State) {
 		for _, campaign := range s.Campaigns() {
+			// The second condition does not depend on n: it skips the campaigns of other spaces.
 			for n := 1; n <= campaign.Round && campaign.Campaign.Space == space.Name; n++ {
-				round, ok1 := s.Round(campaign.Campaign.Name, n)
-				if !ok1 {
+				round, found := s.Round(campaign.Campaign.Name, n)
+				if !found {
 					continue
 				}
-				if inRound, ok := s.Space(space.Name, round.Decided.Round.SpaceVersion); ok {
-					rounds = append(rounds, decided{&round.Decided.Round, inRound.Space})
+				if spaceVersion, ok := s.Space(space.Name, round.Decided.Round.SpaceVersion); ok {
+					rounds = append(rounds, decided{&round.Decided.Round, spaceVersion.Space})
 				}
 			}
 		}
@@ -90,8 +98,8 @@ func (c *routes) requestedShares(space *loop.Space, wanted []loop.Slice) []*floa
 		var translated []loop.Slice // in the round's space version
 		var positions []int
 		for i, slice := range wanted {
-			if inRound, ok := d.space.Translate(space, slice); ok {
-				translated, positions = append(translated, inRound), append(positions, i)
+			if roundSlice, ok := d.space.Translate(space, slice); ok {
+				translated, positions = append(translated, roundSlice), append(positions, i)
 			}
 		}
 		sampler, err := loop.NewSampler(d.space, d.round)
