@@ -17,7 +17,7 @@ import hone
 from hone.training import lessons
 from servers import ROOT, Server
 
-# The reasons for which CI may skip a test: bpy, which is for examples/blender; docstring examples that are marked +SKIP;
+# The reasons why CI may skip a test: bpy, which is for examples/blender; docstring examples that are marked +SKIP;
 # and the training libraries, except in .ci/clients, which installs them.
 TRAINING = "" if os.environ.get("HONE_CLIENTS") else "|diffusers|lightning|mlcroissant|torch|transformers|trl"
 OPTIONAL = re.compile(rf"\b(bpy{TRAINING})\b|\+SKIP", re.IGNORECASE)

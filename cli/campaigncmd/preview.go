@@ -19,7 +19,7 @@ func previewCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "preview",
 		Usage:     "preview the next round: its changes, cost and guard rails",
-		ArgsUsage: "[CAMPAIGN [N]]",
+		ArgsUsage: "[CAMPAIGN] [N]",
 		Description: "Shows the proposal that awaits approval or, if the campaign needs no approval, the round that would\n" +
 			"be decided now. Changes nothing.\n\n" +
 			"Examples:\n   hone round preview loop\n   hone round preview loop 4 --output json",

@@ -96,7 +96,7 @@ func rulingCommand(verb, summary, details, exampleReason string, send func(*api.
 	return &cli.Command{
 		Name:        verb,
 		Usage:       summary,
-		ArgsUsage:   "[CAMPAIGN [N]]",
+		ArgsUsage:   "[CAMPAIGN] [N]",
 		Description: fmt.Sprintf("N defaults to the round that waits for approval.\n%s\n\nExample:\n   hone round %s loop --reason %q", details, verb, exampleReason),
 		Flags:       append(cmdutil.AuditFlags(), digestFlag()),
 		Action: func(c *cli.Context) error {
@@ -114,7 +114,7 @@ func amendCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "amend",
 		Usage:     "pin or ban a slice in a proposed round",
-		ArgsUsage: "[CAMPAIGN [N]]",
+		ArgsUsage: "[CAMPAIGN] [N]",
 		Description: "Decides the round again from the same evidence, with the change applied to this round only, and\n" +
 			"creates a new proposal to review and approve. Earlier amendments are kept. To affect all future\n" +
 			"rounds, change the policy. N defaults to the round that waits for approval.\n\n" +

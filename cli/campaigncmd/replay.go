@@ -18,7 +18,7 @@ func replayCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "replay",
 		Usage:     "recompute past rounds from their inputs and check that the results are identical",
-		ArgsUsage: "[CAMPAIGN [N]]",
+		ArgsUsage: "[CAMPAIGN] [N]",
 		Description: "Given a round's evidence, space and policy versions, previous round, budget and seed, the same build\n" +
 			"must produce the same bytes. Without N, replays every round. If a round differs, shows the first\n" +
 			"differences and exits with 1. Changes nothing.\n\n" +

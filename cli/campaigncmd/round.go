@@ -33,7 +33,7 @@ func RoundCommand() *cli.Command {
 			{
 				Name:      "show",
 				Usage:     "show a round's mixture and progress",
-				ArgsUsage: "[CAMPAIGN [N]]",
+				ArgsUsage: "[CAMPAIGN] [N]",
 				Description: "Rounds are numbered from 1. N defaults to the latest round.\n\n" +
 					"Example:\n   hone round show loop 3",
 				Action: func(c *cli.Context) error {
@@ -44,7 +44,7 @@ func RoundCommand() *cli.Command {
 			{
 				Name:      "explain",
 				Usage:     "explain why a round has its mixture",
-				ArgsUsage: "[CAMPAIGN [N]]",
+				ArgsUsage: "[CAMPAIGN] [N]",
 				Description: "Shows the reason and the evidence for every boosted slice. N defaults to the latest round.\n\n" +
 					"Example:\n   hone round explain loop 3",
 				Action: func(c *cli.Context) error {
@@ -61,17 +61,18 @@ func RoundCommand() *cli.Command {
 	}
 }
 
-// roundArguments parses the arguments CAMPAIGN [N]. Without N, n is 0.
+// roundArguments parses the arguments [CAMPAIGN] [N]. A name starts with a letter, so a number is N. Without N, n is 0.
 func roundArguments(c *cli.Context) (campaign string, n int, err error) {
-	if c.NArg() < 2 {
-		campaign, err = cmdutil.CampaignArgument(c)
-		return campaign, 0, err
+	args := c.Args().Slice()
+	if _, notNumber := strconv.Atoi(c.Args().First()); len(args) == 0 || len(args) == 1 && notNumber == nil {
+		campaign, err = cmdutil.OnlyCampaign(c)
+		args = slices.Insert(args, 0, campaign)
+	} else if len(args) > 2 {
+		_, err = cmdutil.Arguments(c, "CAMPAIGN", "N")
 	}
-	args, err := cmdutil.Arguments(c, "CAMPAIGN", "N")
-	if err != nil {
-		return "", 0, err
+	if err == nil && len(args) == 2 {
+		n, err = cmdutil.ParseCount("N", args[1])
 	}
-	n, err = cmdutil.ParseCount("N", args[1])
 	return args[0], n, err
 }
 

@@ -17,7 +17,7 @@ func suspectsCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "suspects",
 		Usage:     "list possibly mislabelled failures in quarantined, damped or seemingly unlearnable slices",
-		ArgsUsage: "[CAMPAIGN [N]]",
+		ArgsUsage: "[CAMPAIGN] [N]",
 		Description: "More samples have not improved these slices, which can mean either wrong labels or a hard slice. For\n" +
 			"each slice, lists failures of the newest sealed model version, one per group, highest loss first.\n" +
 			"Each failure has a location: the posted uri, or the server path of a generated sample. N defaults to\n" +

@@ -7,23 +7,23 @@ import (
 
 	"hone/api"
 	"hone/internal/lists"
+	"hone/internal/usage"
 )
 
-// CampaignArgument returns the one positional argument or, if there is none, the server's only campaign. Commands that
-// stop, change or delete a campaign do not use it: they need the name.
-func CampaignArgument(c *cli.Context) (string, error) {
-	_, missing := Arguments(c, "CAMPAIGN")
-	if c.NArg() > 0 {
-		return c.Args().First(), missing
-	}
-	campaigns, _ := NewClient(c).Campaigns(c.Context) // without a list, the usage error applies
-	return onlyName(lists.Map(campaigns, func(s api.CampaignSummary) string { return s.Name }), "campaign", missing)
+// OnlyCampaign returns the name of the server's only campaign, for a command line that names none. Commands that stop,
+// change or delete a campaign do not use it: they need the name.
+func OnlyCampaign(c *cli.Context) (string, error) {
+	campaigns, err := NewClient(c).Campaigns(c.Context)
+	return onlyName(c, "campaign", "CAMPAIGN", lists.Map(campaigns, func(s api.CampaignSummary) string { return s.Name }), err)
 }
 
-// OnCampaign returns an action that passes the result of CampaignArgument to action.
+// OnCampaign is like OneArg for the argument CAMPAIGN, which defaults to [OnlyCampaign].
 func OnCampaign(action func(c *cli.Context, campaign string) error) cli.ActionFunc {
 	return func(c *cli.Context) error {
-		campaign, err := CampaignArgument(c)
+		if c.NArg() > 0 {
+			return OneArg("CAMPAIGN", action)(c)
+		}
+		campaign, err := OnlyCampaign(c)
 		if err != nil {
 			return err
 		}
@@ -37,21 +37,23 @@ func RequireSpace(c *cli.Context, others ...string) error {
 	if err := RequireFlags(c, others...); err != nil || c.IsSet("space") {
 		return err
 	}
-	spaces, _ := NewClient(c).ListSpaces(c.Context) // without a list, the usage error applies
-	space, err := onlyName(lists.Map(spaces, func(d api.Defined) string { return d.Name }), "space", RequireFlags(c, "space"))
+	spaces, err := NewClient(c).ListSpaces(c.Context)
+	space, err := onlyName(c, "space", "--space", lists.Map(spaces, func(d api.Defined) string { return d.Name }), err)
 	if err != nil {
 		return err
 	}
 	return c.Set("space", space)
 }
 
-// onlyName returns the name if there is exactly one, and otherwise the usage error missing.
-func onlyName(names []string, kind string, missing error) (string, error) {
-	switch len(names) {
-	case 0:
-		return "", missing
-	case 1:
-		return names[0], nil
+// onlyName returns the name if there is exactly one, and reports the choice on stderr. Otherwise it returns listErr,
+// the error of listing the names, or a usage error that asks for the argument.
+func onlyName(c *cli.Context, kind, argument string, names []string, listErr error) (string, error) {
+	if listErr != nil {
+		return "", listErr
 	}
-	return "", fmt.Errorf("%w: there are %d, which hone %s list shows", missing, len(names), kind)
+	if len(names) != 1 {
+		return "", usage.Errorf("%s needs %s, because the server has %s (hone %s list)", c.Command.HelpName, argument, CountNoun(len(names), kind), kind)
+	}
+	fmt.Fprintf(c.App.ErrWriter, "using the only %s, %s\n", kind, names[0])
+	return names[0], nil
 }

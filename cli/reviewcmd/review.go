@@ -29,7 +29,7 @@ func Command() *cli.Command {
 	return &cli.Command{
 		Name:      "review",
 		Usage:     "list the samples that need human review, or record verdicts on them",
-		ArgsUsage: "list CAMPAIGN | show CAMPAIGN SAMPLE... | CAMPAIGN SAMPLE... --verdict VERDICT",
+		ArgsUsage: "list [CAMPAIGN] | show [CAMPAIGN] SAMPLE... | CAMPAIGN SAMPLE... --verdict VERDICT",
 		Description: `list prints the campaign's queue, and show prints the named samples with their scores.
 The queue holds a sample of each newly boosted slice and of each tilted round, samples that a gate
 had no threshold for, suspected label errors, and some rejected samples.
@@ -52,14 +52,10 @@ Examples:
 			&cli.BoolFlag{Name: "overrule", Usage: "let the verdict replace earlier acceptances"},
 		}, cmdutil.AuditFlags()...),
 		Action: func(c *cli.Context) error {
-			args := c.Args().Slice()
-			if startsWithVerb(c) {
-				args = args[1:]
+			campaign, samples, err := arguments(c)
+			if err != nil {
+				return err
 			}
-			if len(args) == 0 {
-				return usage.Errorf("name a campaign: hone review %s", c.Command.ArgsUsage)
-			}
-			campaign, samples := args[0], args[1:]
 			for i := range samples {
 				samples[i] = strings.TrimPrefix(samples[i], campaign+"/") // as hone sample why prints it
 				if _, err := loop.ParseKey(samples[i]); err != nil {
@@ -74,19 +70,25 @@ Examples:
 	}
 }
 
-// startsWithVerb reports whether the first argument is the verb list or show. Scripts for released versions give no
-// verb, so the word names a campaign if a sample follows it, or if it stands alone and the campaign may exist.
-func startsWithVerb(c *cli.Context) bool {
-	word := c.Args().First()
-	if word != "list" && word != "show" || c.IsSet("verdict") {
-		return false
+// arguments parses [list|show] [CAMPAIGN] [SAMPLE...].
+//
+// Scripts for released versions give no verb and always a campaign, which may be called list or show. So before a
+// sample or nothing, such a word is a verb only if no campaign has that name.
+func arguments(c *cli.Context) (campaign string, samples []string, err error) {
+	word, rest := c.Args().First(), c.Args().Tail()
+	if c.NArg() > 0 && word != "list" && word != "show" {
+		return word, rest, nil
 	}
-	if c.NArg() == 1 {
-		_, err := cmdutil.NewClient(c).Campaign(c.Context, word)
-		return errors.Is(err, loop.ErrNotFound)
+	if _, notSample := loop.ParseKey(strings.TrimPrefix(c.Args().Get(1), word+"/")); len(rest) > 0 && notSample != nil {
+		return rest[0], rest[1:], nil
 	}
-	_, err := loop.ParseKey(strings.TrimPrefix(c.Args().Get(1), word+"/"))
-	return err != nil
+	if word != "" {
+		if _, err := cmdutil.NewClient(c).Campaign(c.Context, word); !errors.Is(err, loop.ErrNotFound) {
+			return word, rest, nil
+		}
+	}
+	campaign, err = cmdutil.OnlyCampaign(c)
+	return campaign, rest, err
 }
 
 func recordVerdicts(c *cli.Context, campaign string, samples []string) error {

@@ -15,7 +15,7 @@ func TestAliases(t *testing.T) {
 		{"campaign prioritize", "campaign prioritise", "night", "needs PRIORITY"},
 		{"observations push", "observe push", "", "push needs FILE"},
 		{"work", "worker run", "--grace 0s", "--grace must be more than 0s"},
-		{"report --eval-set", "report --exam", "test", "needs CAMPAIGN"},
+		{"report --eval-set", "report --exam", "test one two", "extra argument"},
 		{"serve --lake-cache", "serve --lake-copies", "0", "--lake-cache must be at least 1"},
 	} {
 		for _, name := range []string{c.standard, c.released} {

@@ -231,6 +231,7 @@ func TestExitCodes(t *testing.T) {
 		{"space put " + file, 1, "no such file"},
 		{"status --server http://127.0.0.1:1", 6, "no server answers at http://127.0.0.1:1"},
 		{"status --server http://127.0.0.1:1", 6, "(hone serve starts one; --server or HONE_SERVER names another)"},
+		{"round approve --server http://127.0.0.1:1", 6, "hone serve starts one"},
 		{"spcae list", 2, `there is no command "spcae". Did you mean "space"?`},
 		{"space lst", 2, `there is no command "space lst". Did you mean "list"?`},
 		{"model view", 2, `there is no command "model view" (expected one of: seal, unseal, trained-on, list, show)`},

@@ -59,13 +59,13 @@ func TestOnlyCampaignAndSpace(t *testing.T) {
 		for _, route := range []string{"GET /v1/campaigns/a", "GET /v1/campaigns/a/", "GET /v1/spaces/a"} {
 			s.answer(route, api.NewProblem(http.StatusConflict, "the request was about a"))
 		}
-		for _, line := range []string{"campaign show", "campaign forecast", "round list", "round explain", "round approve", "gaps", "make --generator g -n 5"} {
-			want, text := cmdutil.ExitUsage, "needs"
+		for _, line := range []string{"campaign show", "campaign forecast", "round list", "round explain", "round approve", "round approve 2", "review", "review list", "review show r1-t0-i0-a0", "gaps", "make --generator g -n 5"} {
+			want, text := cmdutil.ExitUsage, "the server has 0"
 			switch len(names) {
 			case 1:
-				want, text = cmdutil.ExitConflict, "about a"
+				want, text = cmdutil.ExitConflict, ", a\nhone: the request was about a"
 			case 2:
-				text = "there are 2"
+				text = "the server has 2"
 			}
 			if code, _, stderr := hone(t, "", strings.Fields(line+" --server "+s.URL)...); code != want || !strings.Contains(stderr, text) {
 				t.Errorf("hone %s with %q: exit code %d, %q; want %d and %q", line, names, code, stderr, want, text)
@@ -202,8 +202,6 @@ func TestListsAndDefaults(t *testing.T) {
 		{"round approve idle", cmdutil.ExitNotFound, `no round of campaign "idle" waits`},
 		{"review list loop", cmdutil.ExitOK, "5 samples to review"},
 		{"review show loop r1-t0-i0-a0", cmdutil.ExitOK, "of loop"},
-		{"review list", cmdutil.ExitUsage, "name a campaign"},
-		{"review list loop r1-t0-i0-a0 --verdict accept", cmdutil.ExitUsage, "loop"},
 		// Released forms, also for a campaign that is named like a verb.
 		{"review loop", cmdutil.ExitOK, "5 samples to review"},
 		{"review show", cmdutil.ExitOK, "6 samples to review"},

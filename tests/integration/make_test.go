@@ -101,7 +101,6 @@ func TestMakeRefusesOnTheCommandLine(t *testing.T) {
 		code int
 		says string
 	}{
-		{[]string{"--generator", "shapes", "-n", "5"}, cmdutil.ExitUsage, "needs --space"},
 		{[]string{"--space", "shapes", "-n", "5"}, cmdutil.ExitUsage, "needs --generator"},
 		{[]string{"--space", "shapes", "--generator", "g"}, cmdutil.ExitUsage, "needs -n, a number of samples from 1"},
 		{[]string{"--space", "shapes", "--generator", "g", "-n", "0"}, cmdutil.ExitUsage, "needs -n"},
