@@ -2,4 +2,8 @@ package program
 
 import "hone/tests/long"
 
-func init() { long.Tests("CheckFindsWhatIsWrong", "GeneratorThatIsOdd") }
+func init() {
+	long.Tests(
+		"CheckFindsWhatIsWrong", "GeneratorThatDoesWrong", "GeneratorThatIsOdd",
+	)
+}

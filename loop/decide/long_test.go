@@ -6,6 +6,6 @@ func init() {
 	long.Tests(
 		"ArmsAreTwoRoundsInOne", "CoverageBesideAProtectedSliceOfTheBase", "CoverageBesidePins",
 		"LargeTablesAreCheap", "Learnability", "ScenariosTooRareForANumber", "TiltAndReplayKeepThePromises",
-		"YieldOfWhatTheRowsChose",
+		"YieldCoverage", "YieldOfWhatTheRowsChose",
 	)
 }

@@ -2,4 +2,4 @@ package httpapi
 
 import "hone/tests/long"
 
-func init() { long.Tests("PlantedStaleReadsAreDetected") }
+func init() { long.Tests("Linearizable", "PlantedStaleReadsAreDetected") }

@@ -2,4 +2,4 @@ package simulation
 
 import "hone/tests/long"
 
-func init() { long.Tests("Plants") }
+func init() { long.Tests("Plants", "Simulation") }
