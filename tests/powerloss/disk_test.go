@@ -510,7 +510,12 @@ func TestFull(t *testing.T) {
 		t.Errorf("what was there is %q, %v", b, err)
 	}
 	must(t, os.Remove(at+"/large"))
-	syncs(t, at)
+	// The kernel releases a closed file asynchronously, and its space is free only after that.
+	for deadline := time.Now().Add(10 * time.Second); time.Now().Before(deadline); {
+		if syncs(t, at); os.WriteFile(at+"/small", []byte("x"), 0o644) == nil {
+			break
+		}
+	}
 	write(t, at+"/small", "there is room again")
 }
 
