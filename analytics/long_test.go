@@ -4,9 +4,10 @@ import "hone/tests/long"
 
 func init() {
 	long.Tests(
-		"CopiesFollow", "CopiesThatAreFarBehindAreCloned", "HostileSpace", "Killed", "ManyAtOnce", "Plants",
-		"PurgeRewritesInTheBackgroundC35", "QueriesBesideSlowOnes", "QueriesHaveLowPriority", "QueriesLeaveDiskSpace",
-		"ReplaceBehind", "RowGroups", "Runaway", "ScopeC39", "SlowQueriesKeepTheirCopy", "SpillingQueries",
-		"StreamOfParquet", "StreamsSayWhatIsWrong", "VersionsProperty",
+		"CopiesAreRebuilt", "CopiesFollow", "CopiesThatAreFarBehindAreCloned", "Forms", "HostileSpace", "Killed",
+		"ManyAtOnce", "Plants", "PurgeRewritesInTheBackgroundC35", "QueriesBesideSlowOnes", "QueriesHaveLowPriority",
+		"QueriesLeaveDiskSpace", "Rebuild", "ReplaceBehind", "RowGroups", "Runaway", "ScopeC39",
+		"SlowQueriesKeepTheirCopy", "SpillingQueries", "StreamOfParquet", "StreamsSayWhatIsWrong", "Values",
+		"VersionsProperty",
 	)
 }

@@ -2,4 +2,4 @@ package gpuworker
 
 import "hone/tests/long"
 
-func init() { long.Tests("GeneratorsThatNeverReturn", "Silence", "SlowReader") }
+func init() { long.Tests("BadGenerators", "GeneratorsThatNeverReturn", "Silence", "SlowReader") }

@@ -4,6 +4,6 @@ import "hone/tests/long"
 
 func init() {
 	long.Tests(
-		"CheckFindsWhatIsWrong", "GeneratorThatDoesWrong", "GeneratorThatIsOdd",
+		"CheckFindsWhatIsWrong", "GeneratorThatDoesWrong", "GeneratorThatIsOdd", "GiveUp",
 	)
 }

@@ -2,4 +2,4 @@ package decision
 
 import "hone/tests/long"
 
-func init() { long.Tests("Campaigns", "NoseCanBeLearned", "Results") }
+func init() { long.Tests("Campaigns", "Growing", "NoseCanBeLearned", "Results") }

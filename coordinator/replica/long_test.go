@@ -4,6 +4,6 @@ import "hone/tests/long"
 
 func init() {
 	long.Tests(
-		"AllNodesMove", "EveryByteOfANode", "EveryByteOfSealedSegments", "LongReplay",
+		"AllNodesMove", "Clock", "EveryByteOfANode", "EveryByteOfSealedSegments", "LongReplay", "SilentNodes",
 	)
 }

@@ -5,7 +5,7 @@ import "hone/tests/long"
 func init() {
 	long.Tests(
 		"ArmsAreTwoRoundsInOne", "CoverageBesideAProtectedSliceOfTheBase", "CoverageBesidePins",
-		"LargeTablesAreCheap", "Learnability", "ScenariosTooRareForANumber", "TiltAndReplayKeepThePromises",
-		"YieldCoverage", "YieldOfWhatTheRowsChose",
+		"EverythingAtTheExtremes", "LargeTablesAreCheap", "Learnability", "NullEvidenceBoostsNothing",
+		"ScenariosTooRareForANumber", "TiltAndReplayKeepThePromises", "YieldCoverage", "YieldOfWhatTheRowsChose",
 	)
 }

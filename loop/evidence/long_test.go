@@ -4,7 +4,8 @@ import "hone/tests/long"
 
 func init() {
 	long.Tests(
-		"ClipsAreNotSlices", "CoverOfPlantedSlices", "PlantedRunsCoverEqualsItsTwin", "RunsAreBounded",
-		"SlicesOfClipsAreFound", "WhatIsExpectedHolds", "WideTablesAreSearchedForFewerConditions",
+		"ClipsAreNotSlices", "CoverOfPlantedSlices", "DetectableSlicesAreDetected", "KnownHoldsItsLevelInGroups",
+		"PlantedRunsCoverEqualsItsTwin", "RunsAreBounded", "ShuffledErrorsAreNotSlices", "SlicesOfClipsAreFound",
+		"WhatIsExpectedHolds", "WideTablesAreSearchedForFewerConditions",
 	)
 }

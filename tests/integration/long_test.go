@@ -4,8 +4,8 @@ import "hone/tests/long"
 
 func init() {
 	long.Tests(
-		"AdviceOnANarrowRange", "AlignmentReport", "AssetsC37", "BadMachine", "BehindNginx", "CanaryByCommands",
-		"ClusterSharesABucket", "ComparisonChoosesTheSet", "ComparisonPairsExamples", "Contract",
+		"AdviceOnANarrowRange", "AlignmentReport", "AssetsC37", "BadMachine", "BehindNginx", "CampaignByPrograms",
+		"CanaryByCommands", "ClusterSharesABucket", "ComparisonChoosesTheSet", "ComparisonPairsExamples", "Contract",
 		"DeleteAssetsAndReuseIDsC35", "DeleteDatasetsAndCampaignsC35", "DemoQuick", "DirectUploads",
 		"EraseBehindASlowGateC35", "ErasedPersonIsInNoFileC35", "ErasureReachesEveryStateC35", "EveryBodyIsLimited",
 		"Experiment", "ExperimentOnFidelity", "FiguresAgreeEverywhere", "ForecastEstimatesAgainstExactCounts",
@@ -16,8 +16,8 @@ func init() {
 		"ProvenanceOutlastsRevocation", "ReplacementsAndProvenance", "ReportOfAServer", "Restore", "RestoreLatest",
 		"RetargetFollowsDependence", "ReviewC32", "RunFailures", "RunOnASharedServer", "RunResumesAndRepeats",
 		"ScoresOfObjectsAndOutcomesWithoutFactors", "ScoresTiltTheNextRound", "SecureClusterC34", "SingleSignOnC33",
-		"StragglerRunsSpeculatively", "TeamsOnOneServerC33", "TheCheckerIsNotBlind", "TheSeedDecidesEverything",
-		"Torture", "TwinTestByUnseenTrainingSamples", "TwoTeamsAcrossFailovers", "UrgentMake", "ViewsAfterCompaction",
-		"WebhookOnASecureServerC36",
+		"StragglerRunsSpeculatively", "TeamsOnOneServerC33", "Term", "TheCheckerIsNotBlind",
+		"TheSeedDecidesEverything", "Torture", "TwinTestByUnseenTrainingSamples", "TwoTeamsAcrossFailovers",
+		"UrgentMake", "ViewsAfterCompaction", "WebhookOnASecureServerC36",
 	)
 }

@@ -1,0 +1,5 @@
+package space
+
+import "hone/tests/long"
+
+func init() { long.Tests("NoDriftNoAlarm", "ShiftIsFound") }
