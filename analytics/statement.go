@@ -67,8 +67,8 @@ func parseStatement(text string) (statement, error) {
 	if !utf8.ValidString(text) || strings.ContainsRune(text, 0) {
 		return invalid("", "it is not valid UTF-8 text")
 	}
-	// Scan the tokens for the first word, the word after EXPLAIN [ANALYZE], and the first semicolon (end), which only
-	// more semicolons may follow.
+	// Scan the tokens for the first word, the word after EXPLAIN and its option, and the first semicolon (end), which
+	// only more semicolons may follow.
 	s := statement{text: text}
 	end := -1
 	for i := 0; i < len(text); {

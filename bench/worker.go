@@ -187,8 +187,8 @@ func (s *workerBench) measureImages(ctx context.Context, turns int) (all []measu
 
 // alternatePainters keeps a painter running without Hone, and has it and the worker's painter take turns at the same
 // number of batches.
-func (bench *workerBench) alternatePainters(ctx context.Context, run runHone, turns int) ([]measure.Measure, error) {
-	alone := bench.command(ctx, "alone", bench.python, filepath.Join(bench.dir, "painter.py"), "alone")
+func (s *workerBench) alternatePainters(ctx context.Context, run runHone, turns int) ([]measure.Measure, error) {
+	alone := s.command(ctx, "alone", s.python, filepath.Join(s.dir, "painter.py"), "alone")
 	alone.Stderr = os.Stderr
 	stdin, err := alone.StdinPipe()
 	if err != nil {
@@ -209,21 +209,21 @@ func (bench *workerBench) alternatePainters(ctx context.Context, run runHone, tu
 
 	var ratios, honeRates, baselineRates, gaps []float64
 	for turn := range turns + 1 {
-		if err := run("make", "--space", "noise", "--generator", "painter", "--yes", "--to", filepath.Join(bench.dir, fmt.Sprint("made", turn)),
-			"--seed", fmt.Sprint(turn), "-n", fmt.Sprint(bench.batches*painterBatch)); err != nil {
+		if err := run("make", "--space", "noise", "--generator", "painter", "--yes", "--to", filepath.Join(s.dir, fmt.Sprint("made", turn)),
+			"--seed", fmt.Sprint(turn), "-n", fmt.Sprint(s.batches*painterBatch)); err != nil {
 			return nil, err
 		}
-		if _, err := fmt.Fprintln(stdin, bench.batches); err != nil {
+		if _, err := fmt.Fprintln(stdin, s.batches); err != nil {
 			return nil, err
 		}
 		if _, err := output.ReadString('\n'); err != nil {
 			return nil, fmt.Errorf("the painter has ended: %w", err)
 		}
-		honeRate, gap, err := bench.calls("hone")
+		honeRate, gap, err := s.calls("hone")
 		if err != nil {
 			return nil, err
 		}
-		baselineRate, _, err := bench.calls("alone")
+		baselineRate, _, err := s.calls("alone")
 		if err != nil {
 			return nil, err
 		}

@@ -113,8 +113,8 @@ func addToAudit(ctx context.Context, audit loop.Auditing, samples []*gate.Sample
 	return audit.Result(), err
 }
 
-func (privacyGate *calibratedGate) newAudit(ctx context.Context) (loop.Auditing, error) {
-	return privacyGate.stage.NewAudit(ctx, imageSpace, []string{"privacy"}, privacyGate.gating)
+func (g *calibratedGate) newAudit(ctx context.Context) (loop.Auditing, error) {
+	return g.stage.NewAudit(ctx, imageSpace, []string{"privacy"}, g.gating)
 }
 
 const auditedRecords = 1000

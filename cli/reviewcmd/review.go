@@ -79,7 +79,8 @@ func arguments(c *cli.Context) (campaign string, samples []string, err error) {
 	if c.NArg() > 0 && word != "list" && word != "show" {
 		return word, rest, nil
 	}
-	if _, notSample := loop.ParseKey(strings.TrimPrefix(c.Args().Get(1), word+"/")); len(rest) > 0 && notSample != nil {
+	_, keyErr := loop.ParseKey(strings.TrimPrefix(c.Args().Get(1), word+"/"))
+	if namesCampaign := len(rest) > 0 && keyErr != nil; namesCampaign {
 		return rest[0], rest[1:], nil
 	}
 	if word != "" {

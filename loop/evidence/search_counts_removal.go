@@ -182,9 +182,9 @@ func (t *SliceCounts) subtractSummed(table *cellTable, batch *lineBatch, ranks [
 }
 
 // save copies a table's sums before its first removal, for restore.
-func (o *cellTable) save() {
-	if !o.changed {
-		o.saved, o.changed = append(o.saved[:0], o.sums...), true
+func (table *cellTable) save() {
+	if !table.changed {
+		table.saved, table.changed = append(table.saved[:0], table.sums...), true
 	}
 }
 

@@ -154,10 +154,10 @@ func damped(memory []loop.Remembered) []loop.Remembered {
 // failures returns failures of the newest version in a slice, and the number of groups that failed. It lists one
 // failure per group, so that they do not all come from one clip. The highest loss comes first, because a confident
 // wrong prediction suggests a wrong label.
-func (curves *learningCurves) failures(ctx context.Context, queries route.Queries, schema string, slice loop.Slice, top int) ([]api.Failure, int64, error) {
-	sealed := curves.sealed[curves.modelLine]
+func (c *learningCurves) failures(ctx context.Context, queries route.Queries, schema string, slice loop.Slice, top int) ([]api.Failure, int64, error) {
+	sealed := c.sealed[c.modelLine]
 	object := "coalesce(object, '')"
-	if curves.space.HasColumn("object") { // the column belongs to the space, not to the outcome
+	if c.space.HasColumn("object") { // the column belongs to the space, not to the outcome
 		object = "''"
 	}
 	// g has the worst failure of each group, and f the top ones of those. The last step finds the name of each failure's
@@ -172,7 +172,7 @@ SELECT eval_set, f.example, f.sample, uri, loss, coalesce(made, ''), object, tot
 		ORDER BY s.campaign <> m.maker, %[8]s <> m.example, s.campaign, s.round, s.component, s."index") AS made -- of equal ones, its own
 	FROM %[6]s.samples s JOIN (SELECT DISTINCT sample, maker, example FROM f) m ON m.sample = s.digest GROUP BY m.sample, m.maker, m.example
 ) s ON s.sample = f.sample AND s.maker = f.maker AND s.named = f.example ORDER BY %[4]s`,
-		curves.outcomeSelection(schema).Query(), api.SQLText(sealed[len(sealed)-1]), api.InSlice(curves.space, slice), order, top, api.SQLName(schema), object, api.PlaceOf("s")), curves.sequence)
+		c.outcomeSelection(schema).Query(), api.SQLText(sealed[len(sealed)-1]), api.InSlice(c.space, slice), order, top, api.SQLName(schema), object, api.PlaceOf("s")), c.sequence)
 	if err != nil {
 		return nil, 0, err
 	}
