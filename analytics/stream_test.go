@@ -60,6 +60,9 @@ func TestStreamsHaveAllRows(t *testing.T) {
 
 // A file of Parquet has what its format can say, and the rest as text.
 func TestStreamOfParquet(t *testing.T) {
+	if testing.Short() {
+		t.Skip("under the race detector, shadow memory exceeds the query process's limit on address space")
+	}
 	t.Parallel()
 	w := newWorld(t)
 	v := w.run(t.TempDir()).latest(w)
