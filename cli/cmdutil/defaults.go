@@ -10,8 +10,8 @@ import (
 	"hone/internal/usage"
 )
 
-// OnlyCampaign returns the name of the server's only campaign, for a command line that names none. Commands that stop,
-// change or delete a campaign do not use it: they need the name.
+// OnlyCampaign returns the name of the only campaign that the caller can see, for a command line that names none.
+// Commands that pause, reconfigure or delete a campaign do not use it: they need the name.
 func OnlyCampaign(c *cli.Context) (string, error) {
 	campaigns, err := NewClient(c).Campaigns(c.Context)
 	return onlyName(c, "campaign", "CAMPAIGN", lists.Map(campaigns, func(s api.CampaignSummary) string { return s.Name }), err)

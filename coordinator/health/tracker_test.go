@@ -358,7 +358,7 @@ func TestWhatBreaksForAllIsNoMachine(t *testing.T) {
 // After its pause a worker is tried with a unit at a time; it is sound again after some good
 // ones, and held for twice as long after bad ones.
 func TestTrials(t *testing.T) {
-	for _, mended := range []bool{true, false} {
+	for _, fixed := range []bool{true, false} {
 		m := New(Options{})
 		at := time.Duration(0)
 		work := func(rejected int) {
@@ -382,15 +382,15 @@ func TestTrials(t *testing.T) {
 			t.Fatalf("%+v", changes)
 		}
 		for range 3 {
-			if mended {
+			if fixed {
 				work(0)
 			} else {
 				work(8)
 			}
 		}
 		s, _ := m.Status("bad", "g")
-		if mended && s != Healthy || !mended && (s != Held || m.NextTick().Sub(start.Add(at)) < 29*time.Minute) {
-			t.Errorf("mended %v: %v, due %v after", mended, s, m.NextTick().Sub(start.Add(at)))
+		if fixed && s != Healthy || !fixed && (s != Held || m.NextTick().Sub(start.Add(at)) < 29*time.Minute) {
+			t.Errorf("fixed %v: %v, due %v after", fixed, s, m.NextTick().Sub(start.Add(at)))
 		}
 	}
 }

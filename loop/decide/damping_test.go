@@ -90,11 +90,11 @@ func TestQuarantineEnds(t *testing.T) {
 	if m := findMemoryEntry(&hopeless.Memory, slice); m == nil || !m.Quarantined || shares[8] < .02 || shares[8] > .045 || shares[10] > .0076 {
 		t.Errorf("memory %+v, shares %v", m, shares)
 	}
-	mended, shares := playDamping(t, 11, func(round int) float64 { return map[bool]float64{true: .8, false: .3}[round < 9] })
-	if m := findMemoryEntry(&mended.Memory, slice); m == nil || m.Quarantined || !m.Improved || m.Damping < .5 || shares[10] <= shares[8] {
+	improved, shares := playDamping(t, 11, func(round int) float64 { return map[bool]float64{true: .8, false: .3}[round < 9] })
+	if m := findMemoryEntry(&improved.Memory, slice); m == nil || m.Quarantined || !m.Improved || m.Damping < .5 || shares[10] <= shares[8] {
 		t.Errorf("memory %+v, shares %v", m, shares)
 	}
-	if text := strings.Join(mended.Notes, "\n"); strings.Contains(text, "quarantine") {
+	if text := strings.Join(improved.Notes, "\n"); strings.Contains(text, "quarantine") {
 		t.Errorf("notes %q", text)
 	}
 }

@@ -32,7 +32,7 @@ func (c *routes) signOn(ctx context.Context, in *route.Body[api.SignOn]) (api.Si
 	if in.Body.Host != "" { // a browser keeps only the cookie
 		lifetime = min(lifetime, sessionLifetime)
 	}
-	// The token is named after the person, with a suffix if somebody else has that name.
+	// The token is named after the person, with a suffix if another user has that name.
 	token, name := api.GenerateToken(), fmt.Sprintf("%s%.100s", state.PersonPrefix, person.Name)
 	c.Node.View(func(s *state.State) {
 		if s.NameTaken(name, person.Subject) {
