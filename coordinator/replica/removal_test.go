@@ -136,6 +136,14 @@ func TestFormerAddress(t *testing.T) {
 			}
 		}
 		follower := followers[1]
+		// The nodes that move no longer replicate at their old addresses. If they did, raft 1.8.0 would read a peer's ID
+		// without its lock (updateLastAppended) while the address changes, which the race detector reports.
+		for _, name := range followers[:2] {
+			c.Stop(name)
+			c.Network.Serve(name, c.Members[name].Node) // its status stays available
+		}
+		c.Put(1)
+		replicatest.AdvanceClock(5 * time.Second)
 		for i, to := range []string{"elsewhere", followers[0]} { // where the first was is the second now
 			var moved state.Node
 			leader.View(func(s *state.State) { moved, _ = s.Node(followers[i]) })
