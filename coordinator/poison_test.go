@@ -49,6 +49,31 @@ func TestPoisonSample(t *testing.T) {
 	})
 }
 
+// While all units fail, the campaign reports the generator's error, also just after a poison sample was rejected.
+func TestFailureIsReportedAfterPoisonSample(t *testing.T) {
+	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
+		w.Campaign("name: c\n" + twoHundred)
+		s := w.Join("ann")
+		for range 300 {
+			for _, u := range w.Next(s, 1) {
+				if u.First > 0 {
+					w.Accepted(s, "ann", u)
+				} else if err := w.Coord.Fail(t.Context(), s, u, "out of memory"); err != nil {
+					t.Fatal(err)
+				}
+			}
+			w.Pass(10 * time.Second)
+			if c := w.Show("c"); c.Rejected == 2 {
+				if !strings.HasSuffix(c.Waiting, "this failed: out of memory") {
+					t.Errorf("the campaign waits for %q", c.Waiting)
+				}
+				return
+			}
+		}
+		t.Error("the sample was not rejected twice")
+	})
+}
+
 // An urgent campaign whose every unit fails leaves the worker to others, and is then paused with the
 // generator's error.
 func TestFailingCampaignBacksOffAndPauses(t *testing.T) {

@@ -30,6 +30,8 @@ type Obstacles struct {
 	// Failed is its last failed unit, and Problem the cause.
 	Failed  loop.Unit
 	Problem string
+	// Retrying: that unit is still open, or no unit has succeeded since. A rejected poison sample closes its unit.
+	Retrying bool
 	// HasWorker: an eligible worker with its generator is connected.
 	HasWorker bool
 }
@@ -40,9 +42,10 @@ func (l *Leader) Obstacles(s *state.State, campaign *loop.Campaign) Obstacles {
 	f := l.failures[name]
 	o := Obstacles{InFlight: l.InFlight(s, name), Incompatible: l.unfitReasons[name], StepError: l.steps[name].lastError, BudgetExhausted: l.meters.exhausted[name],
 		Failed: f.unit, Problem: f.problem, HasWorker: l.hasWorkerFor(campaign.Generator), MissingGate: l.missingGate(s, name)}
-	o.Staging = l.Staging(name)
+	o.Staging, o.Retrying = l.Staging(name), s.ClassifyUnit(f.unit).Fresh > 0
 	if info := l.campaignInfos[name]; info != nil {
 		o.RateLimit = info.rateLimit.reason
+		o.Retrying = o.Retrying || info.failureStreak != nil && o.HasWorker
 	}
 	if l.breakerOpen(name) {
 		o.BreakerOpen = f.problem

@@ -53,7 +53,7 @@ func waiting(s *state.State, campaign *state.Campaign, obstacles *leader.Obstacl
 	switch {
 	case !ok:
 		return "its first round"
-	case campaign.Total.Pending > 0 && obstacles.Problem != "" && s.ClassifyUnit(obstacles.Failed).Fresh > 0:
+	case campaign.Total.Pending > 0 && obstacles.Retrying:
 		return fmt.Sprintf("%s%s, since this failed: %s", api.WaitsForAnother, obstacles.Failed.ID(), obstacles.Problem)
 	case obstacles.Staging.Full() && campaign.Total.Pending > obstacles.InFlight[0]+obstacles.InFlight[1]+obstacles.InFlight[2]:
 		return "staging space: its samples in flight fill the server's --staging-limit of " + humanize.Size(obstacles.Staging.Limit)
