@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -384,10 +385,7 @@ func (l *layout) labelSQL(d *loop.Derived) string {
 	var firstMatch strings.Builder
 	var levels, mayMatch, mustMatch []string
 	for _, r := range d.Rules {
-		sets := make([]string, len(r.When))
-		for i, set := range r.When {
-			sets[i] = "(" + l.inSetSQL(set) + ")"
-		}
+		sets := lists.Map(r.When, func(set loop.LevelSet) string { return "(" + l.inSetSQL(set) + ")" })
 		condition, level := strings.Join(sets, " AND "), literal(d.Levels[r.Level])
 		fmt.Fprintf(&firstMatch, " WHEN %s THEN %s WHEN (%s) IS NULL THEN NULL", condition, level, condition)
 		levels, mayMatch, mustMatch = append(levels, level), append(mayMatch, "("+condition+") IS DISTINCT FROM false"), append(mustMatch, "("+condition+") IS NOT DISTINCT FROM true")

@@ -5,6 +5,7 @@ package analytics
 import (
 	"strings"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -40,10 +41,7 @@ type sqlTable struct {
 
 // createSQL returns the CREATE TABLE statement.
 func (t *sqlTable) createSQL() string {
-	columns := make([]string, len(t.columns))
-	for i, c := range t.columns {
-		columns[i] = ident(c.name) + " " + c.kind
-	}
+	columns := lists.Map(t.columns, func(c sqlColumn) string { return ident(c.name) + " " + c.kind })
 	if t.constraint != "" {
 		columns = append(columns, t.constraint)
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/array"
 
 	"hone/internal/duck"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -212,10 +213,7 @@ func (v *View) SamplesByDigest(ctx context.Context, digests []loop.Digest, atLea
 
 // digestPrefixes returns an SQL list of the digests' values in the column _digest.
 func digestPrefixes(digests []loop.Digest) string {
-	all := make([]string, len(digests))
-	for i, d := range digests {
-		all[i] = strconv.FormatUint(binary.BigEndian.Uint64(d[:]), 10)
-	}
+	all := lists.Map(digests, func(d loop.Digest) string { return strconv.FormatUint(binary.BigEndian.Uint64(d[:]), 10) })
 	return strings.Join(all, ", ")
 }
 
@@ -267,11 +265,7 @@ func sortedLayouts(spaces map[string]*layout) []*layout {
 }
 
 func digestStrings(digests []loop.Digest) []string {
-	all := make([]string, len(digests))
-	for i, d := range digests {
-		all[i] = d.String()
-	}
-	return all
+	return lists.Map(digests, loop.Digest.String)
 }
 
 // PassedBy returns up to limit committed samples, in any space, that a gate machine judged and that were committed from

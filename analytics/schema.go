@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -120,11 +121,7 @@ func (l *layout) createSQL(kind loop.PartKind, table string) string {
 func enum(levels []string) string { return "ENUM(" + literals(levels) + ")" }
 
 func literals(texts []string) string {
-	all := make([]string, len(texts))
-	for i, text := range texts {
-		all[i] = literal(text)
-	}
-	return strings.Join(all, ", ")
+	return strings.Join(lists.Map(texts, literal), ", ")
 }
 
 // migrateSQL returns the statement that copies a table's rows into a table of the next layout. New columns are NULL.
@@ -231,10 +228,7 @@ func (l *layout) lineageFrom(samples string) string {
 		scored += " OR w.m = " + literal(m.name) + " AND o." + ident(m.base) + " IS NOT NULL"
 	}
 	columns := l.lineageColumns()
-	selectList := make([]string, len(columns))
-	for i, c := range columns {
-		selectList[i] = c.source + " AS " + ident(c.name)
-	}
+	selectList := lists.Map(columns, func(c sqlColumn) string { return c.source + " AS " + ident(c.name) })
 	return fmt.Sprintf(`SELECT %s
 FROM %s s
 JOIN main.rounds r ON r.campaign = s.campaign AND r.round = s.round AND r.space = %s

@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -32,9 +33,7 @@ func (c *Coordinator) RevokeContaining(ctx context.Context, w *loop.AssetWithdra
 			return err
 		}
 		command := state.Revoke{Author: w.Author, Reason: w.Reason, Revise: true}
-		if command.Reason == "" {
-			command.Reason = "it contains a withdrawn asset"
-		}
+		command.Reason = cmp.Or(command.Reason, "it contains a withdrawn asset")
 		for _, k := range samples {
 			command.Samples = append(command.Samples, state.NewRevokedSample(&k, c.node.EncodingVersion()))
 		}

@@ -13,6 +13,7 @@ import (
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
 	"hone/internal/fault"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -170,11 +171,7 @@ func (t *term) commitBatch(ctx context.Context, batch []*delivery) {
 
 // unwrapAll returns the leader.Delivery of each delivery.
 func unwrapAll(batch []*delivery) []*leader.Delivery {
-	out := make([]*leader.Delivery, len(batch))
-	for i, d := range batch {
-		out[i] = &d.Delivery
-	}
-	return out
+	return lists.Map(batch, func(d *delivery) *leader.Delivery { return &d.Delivery })
 }
 
 // gatesChangedSince reports whether the campaign's gates have changed since the delivery was judged.
@@ -226,10 +223,7 @@ func (t *term) repack(ctx context.Context, epoch uint64, stale []*delivery) (rep
 	if !ok {
 		return t.runGates(ctx, epoch, stale)
 	}
-	judged := make([]loop.Judged, len(stale))
-	for i, d := range stale {
-		judged[i] = d.Judged
-	}
+	judged := lists.Map(stale, func(d *delivery) loop.Judged { return d.Judged })
 	if judged, err = stage.Repack(ctx, epoch, judged); err != nil {
 		return nil, err
 	}

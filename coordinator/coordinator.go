@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -154,15 +155,9 @@ type Coordinator struct {
 
 // New returns a coordinator. Run starts it, and its node.
 func New(o Options) *Coordinator {
-	if o.ReconnectWindow == 0 {
-		o.ReconnectWindow = 2 * time.Second
-	}
-	if o.MergeParts == 0 {
-		o.MergeParts = 16
-	}
-	if o.Linger == 0 {
-		o.Linger = 25 * time.Millisecond
-	}
+	o.ReconnectWindow = cmp.Or(o.ReconnectWindow, 2*time.Second)
+	o.MergeParts = cmp.Or(o.MergeParts, 16)
+	o.Linger = cmp.Or(o.Linger, 25*time.Millisecond)
 	if o.OnMaintenance == nil {
 		o.OnMaintenance = func() {}
 	}

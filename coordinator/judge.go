@@ -11,6 +11,7 @@ import (
 
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -156,10 +157,7 @@ func (t *term) judgeBatch(ctx context.Context, batch []*delivery) {
 // runGates runs a batch through the gates, which write packs under the epoch, and returns the judged deliveries. It
 // responds to, or requeues, the deliveries that could not be judged, unless it returns an error.
 func (t *term) runGates(ctx context.Context, epoch uint64, batch []*delivery) (judged []*delivery, err error) {
-	deliveries := make([]loop.Delivery, len(batch))
-	for i, d := range batch {
-		deliveries[i] = d.Delivery.Delivery
-	}
+	deliveries := lists.Map(batch, func(d *delivery) loop.Delivery { return d.Delivery.Delivery })
 	lookup := &gateLookup{t: t, byCampaign: make(map[string]campaignGates)}
 	results, err := t.c.options.Gates.Judge(ctx, lookup.lookup, epoch, deliveries)
 	if err != nil && errors.Is(context.Cause(ctx), loop.ErrRerouted) { // see interruptErased

@@ -74,9 +74,7 @@ func open(o Options, newDisk func(*os.Root) disk) (_ *Lake, err error) {
 	if o.Dir == "" {
 		return nil, errors.New("no directory is given")
 	}
-	if o.StageLimit == 0 {
-		o.StageLimit = DefaultStageLimit
-	}
+	o.StageLimit = cmp.Or(o.StageLimit, DefaultStageLimit)
 	dir, err := filepath.Abs(o.Dir)
 	if err != nil {
 		return nil, err

@@ -17,6 +17,7 @@ import (
 
 	"hone/api"
 	"hone/gate"
+	"hone/internal/lists"
 	"hone/internal/usage"
 	"hone/loop"
 	"hone/program"
@@ -30,11 +31,7 @@ func (g gateProgram) Judge(ctx context.Context, s *gate.Sample) (bool, string, [
 }
 
 func (g gateProgram) JudgeBatch(ctx context.Context, samples []*gate.Sample) ([]loop.Verdict, error) {
-	batch := make([]program.TestSample, len(samples))
-	for i, s := range samples {
-		batch[i] = g.testSample(s)
-	}
-	return g.Gate.JudgeBatch(ctx, batch)
+	return g.Gate.JudgeBatch(ctx, lists.Map(samples, g.testSample))
 }
 
 var _ gate.Batched = gateProgram{}

@@ -12,7 +12,8 @@ const (
 	unifiedLimit   = 4 << 20
 )
 
-// Unified returns the unified diff of two texts, or "" if they are equal.
+// Unified returns the unified diff of two texts, or "" if they are equal. It does not use go-udiff, which stops
+// searching after 100 edits, and then shows unchanged lines as changed.
 func Unified(nameA, nameB, a, b string) string {
 	if a == b {
 		return ""

@@ -9,6 +9,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"hone/internal/lists"
 	"hone/spec"
 )
 
@@ -51,10 +52,7 @@ func (e *fileError) Error() string {
 	if !ok {
 		return e.path + ": " + e.err.Error()
 	}
-	lines := make([]string, len(problems))
-	for i, problem := range problems {
-		lines[i] = e.path + ":" + problem.Error()
-	}
+	lines := lists.Map(problems, func(problem *spec.Error) string { return e.path + ":" + problem.Error() })
 	return strings.Join(lines, "\n")
 }
 

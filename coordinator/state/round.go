@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"hone/internal/fault"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -268,11 +269,7 @@ func (s *State) Rounds(campaign string) []Round {
 	if c == nil {
 		return nil
 	}
-	all := make([]Round, len(c.rounds))
-	for i, r := range c.rounds {
-		all[i] = r.view()
-	}
-	return all
+	return lists.Map(c.rounds, (*round).view)
 }
 
 func (r *round) view() Round {

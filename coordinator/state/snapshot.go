@@ -13,6 +13,7 @@ import (
 	"slices"
 
 	"hone/internal/fault"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -293,10 +294,7 @@ func (e *emitter) datasets(datasets map[string][]*DatasetVersion) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(datasets)) {
 		for _, v := range datasets[name] {
-			packs := make([]uint64, len(v.Packs))
-			for i, key := range v.Packs {
-				packs[i] = positions[key]
-			}
+			packs := lists.Map(v.Packs, func(key string) uint64 { return positions[key] })
 			r := &datasetRecord{v.Name, v.Version, v.Campaign, objectRecord(v.Manifest), objectRecord(v.Addresses),
 				v.Sequence, v.At, v.Selection, v.Advisory, IndicesOf(packs...), v.Import, v.Sources, v.Owner, v.Reason, v.Withdrawn, v.Retired, v.Revise, v.Revised, v.Audit, v.Base, v.Erasures, v.Provenances}
 			e.put(&record{Dataset: r})

@@ -1,6 +1,7 @@
 package annotation
 
 import (
+	"cmp"
 	"fmt"
 	"image"
 	"slices"
@@ -96,9 +97,7 @@ func (m *instanceMask) extents(objects int) ([]image.Rectangle, error) {
 // the image's class.
 func (p *Picture) addMask(mask *instanceMask) error {
 	class := p.Class
-	if class == "" {
-		class = "object"
-	}
+	class = cmp.Or(class, "object")
 	for i := range p.Width * p.Height {
 		// Runs index pixels in column-major order.
 		value := mask.at(i/p.Height, i%p.Height)

@@ -12,6 +12,7 @@ import (
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
 	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/server/httpapi/route"
 )
 
@@ -129,10 +130,7 @@ func (c *Campaign) lateness(now time.Time) string {
 }
 
 func itemID(parts ...any) string {
-	texts := make([]string, len(parts))
-	for i, part := range parts {
-		texts[i] = fmt.Sprint(part)
-	}
+	texts := lists.Map(parts, func(part any) string { return fmt.Sprint(part) })
 	return strings.Join(texts, "/")
 }
 
