@@ -14,6 +14,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/array"
 
 	"hone/internal/duck"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -35,7 +36,8 @@ func (v *View) CountPosted(ctx context.Context, line, version string, atLeast ui
 			for i := range sets {
 				set := &sets[i]
 				// Normally each distinct outcome is one example. Otherwise the examples need a query of their own.
-				if set.Examples = set.distinct; set.usesOtherKeys {
+				set.Examples = set.distinct
+				if set.usesOtherKeys {
 					if err := l.countExamples(ctx, conn, line, version, set); err != nil {
 						return err
 					}
@@ -91,12 +93,19 @@ func (l *layout) postedSets(ctx context.Context, conn *sql.Conn, line, version s
 	known := "false"
 	for i := range l.columns {
 		c := &l.columns[i]
-		if known += " OR " + ident(c.levelColumn()) + " IS NOT NULL"; c.hasValues {
+		known += " OR " + ident(c.levelColumn()) + " IS NOT NULL"
+		if c.hasValues {
 			known += " OR " + ident(c.valueColumn()) + " IS NOT NULL"
 		}
 	}
-	err = eachRow(ctx, conn, `SELECT coalesce(_task, ''), coalesce(eval_set, ''), count(*), count(DISTINCT hash(`+l.keySQL(ident)+`)), coalesce(bool_or(example = sample), false),
-		coalesce(bool_or(_source = 'mixture'), false), bool_or(`+usesOtherKeys+`), NOT bool_or(`+known+`) FROM `+l.table("outcomes")+` WHERE `+whereVersion+` GROUP BY ALL ORDER BY ALL`, []any{line, version}, func(rows *sql.Rows) error {
+	query := `SELECT coalesce(_task, ''), coalesce(eval_set, ''), count(*),
+			count(DISTINCT hash(` + l.keySQL(ident) + `)) AS _distinct,
+			coalesce(bool_or(example = sample), false) AS _named_by_digest,
+			coalesce(bool_or(_source = 'mixture'), false) AS _mixture,
+			bool_or(` + usesOtherKeys + `) AS _uses_other_keys,
+			NOT bool_or(` + known + `) AS _factorless
+		FROM ` + l.table("outcomes") + ` WHERE ` + whereVersion + ` GROUP BY ALL ORDER BY ALL`
+	err = eachRow(ctx, conn, query, []any{line, version}, func(rows *sql.Rows) error {
 		set := postedSet{PostedSet: loop.PostedSet{Space: l.space}}
 		err := rows.Scan(&set.Task, &set.EvalSet, &set.Rows, &set.distinct, &set.Unnamed, &set.Mixture, &set.usesOtherKeys, &set.Factorless)
 		sets = append(sets, set)
@@ -125,10 +134,7 @@ func (l *layout) keyColumns() []string {
 // keySQL returns the SQL list of the columns that identify an outcome within a set. render is applied to each string
 // column.
 func (l *layout) keySQL(render func(column string) string) string {
-	var columns []string
-	for _, column := range l.keyColumns() {
-		columns = append(columns, render(column))
-	}
+	columns := lists.Map(l.keyColumns(), render)
 	for i := range l.columns {
 		columns = append(columns, ident(l.columns[i].levelColumn()))
 	}

@@ -106,7 +106,8 @@ func (s *State) checkRevoke(c *Revoke) (revocable []RevokedSample, rows map[uint
 			return nil, nil, refused(Stale, field+".reference", "change %d did not add samples of that space", x.Reference)
 		}
 		void := s.void[x.Reference]
-		if int64(x.Row) >= part.Object.Rows || void != nil && void.Contains(x.Row) && !ignoreAttempt || rows[x.Reference][x.Row] {
+		alreadyVoid := void != nil && void.Contains(x.Row) && !ignoreAttempt
+		if int64(x.Row) >= part.Object.Rows || alreadyVoid || rows[x.Reference][x.Row] {
 			return nil, nil, refused(Stale, field+".row", "the part does not hold row %d", x.Row)
 		}
 		if rows[x.Reference] == nil {
@@ -151,12 +152,17 @@ func (s *State) NextToRevise(campaign string) (DatasetVersion, bool) {
 			continue
 		}
 		for _, v := range s.datasets[set] {
+			if !v.Revise {
+				continue
+			}
 			// A training version is due if its rounds now have more samples than it has; any version is if a withdrawn
 			// index is committed again.
-			if v.Revise && (set == campaign && Count(s.selected(campaign, loop.Train, 1, v.Version)) > v.Samples || slices.ContainsFunc(v.Advisory, func(x Selected) bool {
+			grown := set == campaign && Count(s.selected(campaign, loop.Train, 1, v.Version)) > v.Samples
+			replaced := func(x Selected) bool {
 				k := s.component(campaign, x.Round, x.Domain, x.Component)
 				return k != nil && x.Indices.set.intersectionCount(&k.committed) > 0
-			})) {
+			}
+			if grown || slices.ContainsFunc(v.Advisory, replaced) {
 				return *v, true
 			}
 		}

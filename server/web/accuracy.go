@@ -26,6 +26,7 @@ const (
 // accuracyCharts is an accuracy response with its rendered charts.
 type accuracyCharts struct {
 	*api.Accuracy
+	// Key has the headline figures: the overall accuracy, and that of the worst slice.
 	Key report.Figures
 	// VerdictURL leads to the examples on which the verdict's models differ.
 	VerdictURL string
@@ -42,11 +43,12 @@ type accuracyCharts struct {
 type accuracyChart struct {
 	// Figure is nil if there is no chart.
 	*report.Figure
+	// URL leads to the slice's page, and Against names the control campaign.
 	URL, Against string
 	SVG          template.HTML
 }
 
-// accuracyRow is a model version beside the control's of the same round.
+// accuracyRow is a model version (Now) beside the control's (Other, or nil) of the same round.
 type accuracyRow struct {
 	Now, Other *api.AccuracyPoint
 }
@@ -117,12 +119,14 @@ func (f *campaignFrame) accuracy(ctx context.Context) (a accuracyCharts, _ error
 	// Compare real with synthetic examples in each slice that has outcomes on real ones.
 	for i := range curves.Slices {
 		if s := &curves.Slices[i]; s.Real != nil {
-			a.Origins = append(a.Origins, originComparison{s, f.SliceURL(s.Slice), modelURL(curves.Model, url.Values{"where": api.Where(s.Slice), "result": {"wrong"}}), compareOrigins(s.Real, s.Synthetic)})
+			failures := modelURL(curves.Model, url.Values{"where": api.Where(s.Slice), "result": {"wrong"}})
+			verdict := compareOrigins(s.Real, s.Synthetic)
+			a.Origins = append(a.Origins, originComparison{SliceCurves: s, URL: f.SliceURL(s.Slice), Failures: failures, Verdict: verdict})
 		}
 	}
 	if len(a.Origins) > maxOrigins { // keep the whole space, and then the slices with a clear difference
-		// In descending order, the tones are warn, info, and "" for no difference.
-		slices.SortStableFunc(a.Origins[1:], func(x, y originComparison) int { return strings.Compare(y.Verdict.Tone, x.Verdict.Tone) })
+		severity := map[string]int{"warn": 2, "info": 1}
+		slices.SortStableFunc(a.Origins[1:], func(x, y originComparison) int { return severity[y.Verdict.Tone] - severity[x.Verdict.Tone] })
 		a.Origins = a.Origins[:maxOrigins]
 	}
 	return a, nil
@@ -142,9 +146,10 @@ func (a *accuracyCharts) draw(f *campaignFrame, curves []api.SliceCurves) (err e
 	for i := range curves[1:] {
 		if s := report.NewFigure(&curves[i+1]); s != nil && len(a.Small) < maxSmallCharts && (a.Worst == nil || s.Now != a.Worst.Now) {
 			c, err := f.accuracyChart(s, a.Control, chartSize{220, 100, maxSmallCurvePoints}, false)
-			if a.Small = append(a.Small, c); err != nil {
+			if err != nil {
 				return err
 			}
+			a.Small = append(a.Small, c)
 		}
 	}
 	if a.Key.Overall != nil {

@@ -41,7 +41,7 @@ func (w *waveFormat) frames(size int64) int64 {
 }
 
 // isPlaceholderSize reports whether a size is one that encoders write to a pipe, where they cannot correct it
-// afterwards: just below 2 GiB or 4 GiB, or 2 GiB itself.
+// afterwards: within 64 KiB below 2 GiB or 4 GiB (bits 16 to 30 are set), or 2 GiB itself.
 func isPlaceholderSize(size uint32) bool { return size&0x7fff0000 == 0x7fff0000 || size == 1<<31 }
 
 // openWAV reads the chunks of a RIFF, RIFX (big-endian) or RF64 (over 4 GiB) file up to its samples.
@@ -69,10 +69,12 @@ func openWAV(f *file) error {
 		name, size, riffSize := string(chunk.Name[:]), int64(chunk.Size), order.Uint32(riff[4:])
 		// The size of the samples may be elsewhere or missing. RF64 keeps it in the ds64 chunk. If the encoder never
 		// filled it in, leaving zero or a placeholder, the samples extend to the end of the file.
-		switch unfinished := size == 0 && (int64(riffSize) <= offset || isPlaceholderSize(riffSize)); {
+		leftZero := size == 0 && (int64(riffSize) <= offset || isPlaceholderSize(riffSize))
+		leftPlaceholder := isPlaceholderSize(chunk.Size) && size > f.size-offset
+		switch {
 		case name == "data" && ds64.Samples > 0:
 			size = ds64.Samples
-		case name == "data" && (unfinished || isPlaceholderSize(chunk.Size) && size > f.size-offset):
+		case name == "data" && (leftZero || leftPlaceholder):
 			size = f.size - offset
 		}
 		if size > f.size-offset {
@@ -82,8 +84,12 @@ func openWAV(f *file) error {
 			return f.recordAudio(format.frames(size), int64(format.Rate), int64(format.Channels))
 		}
 		content := io.LimitReader(in, size+size%2) // chunks are padded to an even size
-		if dst := map[string]any{"fmt ": &format, "ds64": &ds64}[name]; dst != nil {
-			_ = binary.Read(io.MultiReader(content, bytes.NewReader(make([]byte, 4))), order, dst) // PCM lacks the last two fields
+		// A chunk that is too short leaves its fields zero.
+		switch name {
+		case "fmt ": // zeros stand in for the last two fields, which PCM lacks
+			_ = binary.Read(io.MultiReader(content, bytes.NewReader(make([]byte, 4))), order, &format)
+		case "ds64":
+			_ = binary.Read(content, order, &ds64)
 		}
 		if _, err := io.Copy(io.Discard, content); err != nil {
 			return err

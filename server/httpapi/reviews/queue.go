@@ -43,7 +43,8 @@ const (
 	spotCheck = 16
 )
 
-// queue is a campaign's review at one moment.
+// queue holds all of a campaign's samples for review at one moment. Users see them in named queues, one for each
+// reason, such as [api.QueueRejected].
 type queue struct {
 	routes   *routes
 	campaign string
@@ -114,10 +115,10 @@ func (c *routes) buildQueue(ctx context.Context, name string, onlyNames []loop.N
 			sliceAt[place], query.Places = &q.slices[i], append(query.Places, place)
 		}
 	}
-	for name, review := range state.LatestReviews(reviews) {
-		q.entry(name).review = review
+	for sample, review := range state.LatestReviews(reviews) {
+		q.entry(sample).review = review
 		if !review.Withdrew() {
-			query.Places = append(query.Places, name)
+			query.Places = append(query.Places, sample)
 		}
 	}
 	// Also ask for the samples that each gate has flagged by one of its two scores.
@@ -144,9 +145,10 @@ func (c *routes) buildQueue(ctx context.Context, name string, onlyNames []loop.N
 		case row.RejectedBy != "":
 			e.add(api.QueueRejected, "rejected by %s: %s", row.RejectedBy, row.Reason)
 		case row.Flag >= 0:
-			if gate, suspected := strings.CutSuffix(query.Flags[row.Flag].Score, suspectedLabelScore); suspected {
+			score := query.Flags[row.Flag].Score
+			if gate, suspected := strings.CutSuffix(score, suspectedLabelScore); suspected {
 				e.add(api.QueueSuspectedLabel, "%s suspects a wrong label", gate)
-			} else if err := q.addUncalibrated(e, strings.TrimSuffix(gate, uncalibratedScore), strata); err != nil {
+			} else if err := q.addUncalibrated(e, strings.TrimSuffix(score, uncalibratedScore), strata); err != nil {
 				return nil, err
 			}
 		case sliceAt[place] != nil:
@@ -154,10 +156,11 @@ func (c *routes) buildQueue(ctx context.Context, name string, onlyNames []loop.N
 			e.unbiased = append(e.unbiased, gates...)
 		}
 	}
-	for name, e := range q.entries {
+	for place, e := range q.entries {
+		place.Attempt = 0
 		// These calibrate no gate, because a gate's scores may have tilted the round.
-		if name.Attempt = 0; len(e.queues) == 0 && e.row != nil && e.row.RejectedBy == "" && tilted[name] {
-			e.add(api.QueueTilt, "sample scores tilted round %d", name.Round)
+		if len(e.queues) == 0 && e.row != nil && e.row.RejectedBy == "" && tilted[place] {
+			e.add(api.QueueTilt, "sample scores tilted round %d", place.Round)
 		}
 	}
 	return q, nil
@@ -204,12 +207,14 @@ func (q *queue) addUncalibrated(e *entry, gate string, strata map[string]*stratu
 	s := strata[reason]
 	if s == nil {
 		s = &stratum{}
-		if strata[reason] = s; calibrated {
+		strata[reason] = s
+		if calibrated {
 			s.missing = gateStrata.Missing(levels)
 		}
 	}
 	// Queue an unreviewed sample while the calibration lacks scores, and the first spotCheck of a stratum in any case.
-	if s.seen++; e.review == nil && (s.missing > 0 || s.seen <= spotCheck) {
+	s.seen++
+	if e.review == nil && (s.missing > 0 || s.seen <= spotCheck) {
 		s.missing--
 		e.add(api.QueueUncalibrated, "%s", reason)
 		e.unbiased = append(e.unbiased, gate)
@@ -258,7 +263,8 @@ func (q *queue) calibration(e *entry) (*loop.Reviewed, error) {
 		current := slices.Contains(strings.Split(e.row.Gates, ","), q.strata[gate].Label)
 		// The scores must be from the gate's current setup, and the gate must either have rejected the sample, or have
 		// left it unjudged with a selection that is unbiased.
-		if !current || gate != e.row.RejectedBy && !(unjudged && slices.Contains(e.unbiased, gate)) {
+		eligible := gate == e.row.RejectedBy || unjudged && slices.Contains(e.unbiased, gate)
+		if !current || !eligible {
 			continue
 		}
 		factors = append(factors, q.strata[gate].By...)

@@ -49,22 +49,22 @@ func (c *routes) sliceUses(ctx context.Context, space *loop.Space, schema string
 	}
 	// Each slice gets PresenceColumns columns of counts. "1" is the SQL for a row's weight: every row counts once.
 	columns := lists.Map(wanted, func(slice loop.Slice) string { return CountsOf(space, slice, "1") })
-	// The middle of both SELECTs below, from the count columns to the schema that qualifies the table.
-	countsFromSQL := ", " + strings.Join(columns, ", ") + " FROM " + api.SQLName(schema)
 	// The result's first row counts the training samples, and its second the outcomes. The leading column,
 	// 1 or 2, only puts them in that order.
-	result, err := c.Queries.Query(ctx, "SELECT 1"+countsFromSQL+".samples WHERE split = 'train' UNION ALL SELECT 2"+countsFromSQL+".outcomes ORDER BY 1", atLeast)
+	const query = "SELECT 1, %[1]s FROM %[2]s.samples WHERE split = 'train' UNION ALL SELECT 2, %[1]s FROM %[2]s.outcomes ORDER BY 1"
+	result, err := c.Queries.Query(ctx, fmt.Sprintf(query, strings.Join(columns, ", "), api.SQLName(schema)), atLeast)
 	if err != nil {
 		return nil, err
 	}
 	// shareAt returns the share of slice i in a row of the result, or nil if there is nothing to take a share of.
-	requested, shareAt := c.requestedShares(space, wanted), func(row, i int) *float64 {
+	shareAt := func(row, i int) *float64 {
 		// Skip the ordering column and the columns of the earlier slices.
 		if presence := PresenceOf(result.Rows[row][1+PresenceColumns*i:]); presence.Of > 0 {
 			return new(presence.Share())
 		}
 		return nil
 	}
+	requested := c.requestedShares(space, wanted)
 	for i := range uses {
 		uses[i] = api.Uses{Requested: requested[i], Made: shareAt(0, i), Evaluated: shareAt(1, i)}
 	}
@@ -81,8 +81,10 @@ func (c *routes) requestedShares(space *loop.Space, wanted []loop.Slice) []*floa
 	var rounds []decided
 	c.Node.View(func(s *state.State) {
 		for _, campaign := range s.Campaigns() {
-			// The second condition does not depend on n: it skips the campaigns of other spaces.
-			for n := 1; n <= campaign.Round && campaign.Campaign.Space == space.Name; n++ {
+			if campaign.Campaign.Space != space.Name {
+				continue
+			}
+			for n := 1; n <= campaign.Round; n++ {
 				round, found := s.Round(campaign.Campaign.Name, n)
 				if !found {
 					continue
@@ -128,18 +130,13 @@ func (c *routes) requestedShares(space *loop.Space, wanted []loop.Slice) []*floa
 func (c *routes) addJointUses(ctx context.Context, space *loop.Space, schema string, atLeast uint64, pairs []loop.PairDrift, sliceDrifts []loop.SliceDrift, out *api.Drift) error {
 	var wanted []loop.Slice
 	var targets []*api.Uses
-	// out.Pairs has only the pairs that drifted; next is the index in it.
-	next := 0
-	for i := range pairs {
-		if !pairs[i].Drifted {
-			continue
+	// out.Pairs has only the pairs that drifted.
+	for i, pair := range lists.Filter(pairs, func(p loop.PairDrift) bool { return p.Drifted }) {
+		for l := range out.Pairs[i].Levels {
+			cell := pair.Cells[l]
+			wanted = append(wanted, loop.Slice{{Factor: pair.Factors[0], Level: cell.Levels[0]}, {Factor: pair.Factors[1], Level: cell.Levels[1]}})
+			targets = append(targets, &out.Pairs[i].Levels[l].Uses)
 		}
-		for l := range out.Pairs[next].Levels {
-			cell := pairs[i].Cells[l]
-			wanted = append(wanted, loop.Slice{{Factor: pairs[i].Factors[0], Level: cell.Levels[0]}, {Factor: pairs[i].Factors[1], Level: cell.Levels[1]}})
-			targets = append(targets, &out.Pairs[next].Levels[l].Uses)
-		}
-		next++
 	}
 	for i := range sliceDrifts {
 		wanted, targets = append(wanted, sliceDrifts[i].Slice), append(targets, &out.Slices[i].Uses)
