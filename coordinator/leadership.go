@@ -44,11 +44,17 @@ func (l *Leadership) Obstacles(s *state.State, campaign *loop.Campaign) *leader.
 // Stalled says why a campaign makes no progress although no user paused it, or returns "". A follower knows only of the
 // campaigns that were paused because of their gates.
 func (l *Leadership) Stalled(s *state.State, campaign *state.Campaign) string {
+	_, cause := l.ClassifyStall(s, campaign)
+	return cause
+}
+
+// ClassifyStall is like Stalled, but also returns the kind of the cause, as [leader.Leader.Stalled] does.
+func (l *Leadership) ClassifyStall(s *state.State, campaign *state.Campaign) (kind, cause string) {
 	switch {
 	case campaign.Steered.Halt:
-		return campaign.Steered.Reason
+		return "gates", campaign.Steered.Reason
 	case l == nil:
-		return ""
+		return "", ""
 	}
 	return l.l.Stalled(s, campaign, time.Now())
 }

@@ -13,6 +13,15 @@ import (
 	"hone/tests/coordinatortest"
 )
 
+// stalledBy is like stalled, and also asserts the metric's label for the cause.
+func (w *world) stalledBy(kind, cause string) {
+	w.T.Helper()
+	w.stalled(cause)
+	if series := `hone_campaign_stalled{campaign="c",cause="` + kind + `"} 1`; !strings.Contains(w.Must("GET", "/metrics", ""), series) {
+		w.T.Errorf("the metrics lack %s", series)
+	}
+}
+
 // stalled asserts that campaign c, the status, the attention list and the metrics all report a stall with this cause and
 // without an ETA, or that none does if the cause is "".
 func (w *world) stalled(cause string) {
@@ -32,6 +41,9 @@ func (w *world) stalled(cause string) {
 	if none := strings.Contains(w.Must("GET", "/metrics", ""), "hone_campaigns_halted 0"); none == want {
 		w.T.Errorf("hone_campaigns_halted is 0: %v, want the cause %q", none, cause)
 	}
+	if named := strings.Contains(w.Must("GET", "/metrics", ""), `hone_campaign_stalled{campaign="c"`); named != want {
+		w.T.Errorf("hone_campaign_stalled names the campaign: %v, want the cause %q", named, cause)
+	}
 	if eta := cmp.Or(c.Completion, listed.Completion, new(api.Completion)).Expected; want && eta != "" {
 		w.T.Errorf("the stalled campaign is expected to end at %s", eta)
 	}
@@ -44,7 +56,7 @@ func (w *world) evidence(of func(loop.EvidenceQuery) (loop.Evidence, error)) {
 func TestStalledBetweenRounds(t *testing.T) {
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
 		w.Campaign(coordinatortest.ThreeRounds)
-		w.stalled("no connected worker has generator shapes")
+		w.stalledBy("workers", "no connected worker has generator shapes")
 		s := w.Join("ann")
 		w.Work(s, "ann")
 		w.Pass(2 * time.Hour)
@@ -55,7 +67,7 @@ func TestStalledBetweenRounds(t *testing.T) {
 		w.Pass(5 * time.Second)
 		w.stalled("") // the error may be transient
 		w.Pass(15 * time.Second)
-		w.stalled("open round 2 of c: decide: access denied")
+		w.stalledBy("step", "open round 2 of c: decide: access denied")
 		w.evidence(nil)
 		w.Pass(coordinator.MaxRetryAfter)
 		w.stalled("")
@@ -67,7 +79,7 @@ func TestStalledBetweenRounds(t *testing.T) {
 		w.Pass(9 * time.Minute)
 		w.stalled("")
 		w.Pass(2 * time.Minute)
-		w.stalled("it has been opening a round for 11 min")
+		w.stalledBy("step", "it has been opening a round for 11 min")
 		close(hung)
 		w.Settle()
 		w.stalled("")
@@ -90,7 +102,7 @@ func TestStalledWithinARound(t *testing.T) {
 					w.T.Error("the unit was committed")
 				}
 			}
-			w.stalled("no space left on device")
+			w.stalledBy("units", "no space left on device")
 			w.FailWrites("parts", nil)
 		},
 		"a rate limit that does not end": func(w *world, s string, u loop.Unit) {
@@ -106,7 +118,7 @@ func TestStalledWithinARound(t *testing.T) {
 			w.Pass(14 * time.Minute)
 			w.stalled("")
 			w.Pass(2 * time.Minute)
-			w.stalled("no sample was committed for 16 min, and no error was reported")
+			w.stalledBy("unknown", "no sample was committed for 16 min, and no error was reported")
 		},
 		"a slow generator": func(w *world, s string, _ loop.Unit) {
 			w.Takes(s, "ann", w.Next(s, 1)[0], time.Hour.Milliseconds())

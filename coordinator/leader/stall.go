@@ -103,28 +103,31 @@ func (l *Leader) busy(generator string) bool {
 
 // Stalled says why a campaign makes no progress, or returns "" if it does, if it is paused, or if it waits for training,
 // for a person or for its turn. Status, the attention list, webhooks, metrics and ETAs all depend on this one answer.
-func (l *Leader) Stalled(s *state.State, c *state.Campaign, now time.Time) string {
+// kind classifies the cause for a metric label: step, gates, workers, rate_limit, units or unknown.
+func (l *Leader) Stalled(s *state.State, c *state.Campaign, now time.Time) (kind, cause string) {
 	name := c.Campaign.Name
 	step, info := l.steps[name], l.campaignInfos[name]
 	// First look at the steps between rounds, then at known obstacles, and last at the time since the latest commit.
 	switch took := now.Sub(step.began); {
 	case c.State == state.Paused:
-		return ""
+		return "", ""
 	case step.lastFailure.Sub(step.firstFailure) >= stepFailureTimeout:
-		return step.lastError
+		return "step", step.lastError
 	case stepNames[step.action] != "" && took >= stepTimeout+time.Duration(c.Total.Committed)*stepPerSample:
-		return fmt.Sprintf("it has been %s for %d min; check the leader's access to the lake", stepNames[step.action], took/time.Minute)
+		return "step", fmt.Sprintf("it has been %s for %d min; check the leader's access to the lake", stepNames[step.action], took/time.Minute)
 	case c.State != state.Running || c.Total.Pending == 0 || info == nil:
-		return ""
+		return "", ""
 	}
 	obstacles := l.Obstacles(s, c.Campaign)
 	switch {
-	case obstacles.MissingGate != "" || obstacles.Incompatible != "":
-		return cmp.Or(obstacles.MissingGate, obstacles.Incompatible)
+	case obstacles.MissingGate != "":
+		return "gates", obstacles.MissingGate
+	case obstacles.Incompatible != "":
+		return "workers", obstacles.Incompatible
 	case obstacles.BreakerOpen != "":
-		return "its gates cannot run: " + obstacles.BreakerOpen
+		return "gates", "its gates cannot run: " + obstacles.BreakerOpen
 	case !obstacles.HasWorker:
-		return "no connected worker has generator " + c.Campaign.Generator
+		return "workers", "no connected worker has generator " + c.Campaign.Generator
 	}
 	units, unitTime, limit := info.progress, info.unitTime, firstCommitTimeout
 	if attempts := c.Total.Committed + c.Total.Rejected; attempts > 0 { // a new leader has timed no unit, but knows the time per sample
@@ -139,11 +142,11 @@ func (l *Leader) Stalled(s *state.State, c *state.Campaign, now time.Time) strin
 	switch failing := units.lastFailure.Sub(units.firstFailure) >= unitFailureTimeout && (info.failureStreak == nil || !l.newWorkerIsTrying(name, info.failureStreak)); {
 	case idle < slowUnits*unitTime: // too early to tell, for a generator this slow
 	case obstacles.RateLimit != "" && idle >= rateLimitTimeout:
-		return noProgress + ", because a service limits the rate of its generator: " + obstacles.RateLimit
+		return "rate_limit", noProgress + ", because a service limits the rate of its generator: " + obstacles.RateLimit
 	case failing || !units.lastFailure.IsZero() && idle >= limit:
-		return noProgress + "; the last failure: " + obstacles.Problem
+		return "units", noProgress + "; the last failure: " + obstacles.Problem
 	case idle >= limit:
-		return fmt.Sprintf("%s, and no error was reported (%d samples are in flight, %d of them at the gates)", noProgress, obstacles.InFlight[0]+obstacles.InFlight[1]+obstacles.InFlight[2], info.queued)
+		return "unknown", fmt.Sprintf("%s, and no error was reported (%d samples are in flight, %d of them at the gates)", noProgress, obstacles.InFlight[0]+obstacles.InFlight[1]+obstacles.InFlight[2], info.queued)
 	}
-	return ""
+	return "", ""
 }

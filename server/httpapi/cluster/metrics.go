@@ -89,7 +89,7 @@ func (g collector) Collect(out chan<- prometheus.Metric) {
 	states, backlog := map[string]float64{api.CampaignRunning: 0, api.CampaignPaused: 0}, map[string]float64{}
 	var committed, rejected, halted, stagingFull float64
 	var delivered leader.Delivered
-	staged := map[string]float64{}
+	staged, stallKinds := map[string]float64{}, map[string]string{} // by campaign
 	g.Coordinator.View(func(s *state.State, l *coordinator.Leadership) {
 		delivered = l.Delivered()
 		for _, campaign := range s.Campaigns() {
@@ -99,8 +99,11 @@ func (g collector) Collect(out chan<- prometheus.Metric) {
 				backlog[campaign.Campaign.Generator] += float64(campaign.Total.Pending)
 			}
 			obstacles := l.Obstacles(s, campaign.Campaign)
-			if l.Stalled(s, &campaign) != "" {
+			if kind, _ := l.ClassifyStall(s, &campaign); kind != "" {
 				halted++
+				if !route.Hidden(g.ctx, s, route.Campaign, campaign.Campaign.Name) {
+					stallKinds[campaign.Campaign.Name] = kind
+				}
 			}
 			if obstacles != nil && campaign.State == state.Running {
 				if !route.Hidden(g.ctx, s, route.Campaign, campaign.Campaign.Name) {
@@ -116,6 +119,9 @@ func (g collector) Collect(out chan<- prometheus.Metric) {
 		campaignsMetric.emit(out, states[name], name)
 	}
 	campaignsHaltedMetric.emit(out, halted)
+	for name, kind := range stallKinds {
+		campaignStalledMetric.emit(out, 1, name, kind)
+	}
 	for _, name := range slices.Sorted(maps.Keys(backlog)) {
 		samplesOwedMetric.emit(out, backlog[name], name)
 	}
