@@ -248,11 +248,10 @@ func runTagger[T any](c *cli.Context, function string, options map[string]any) (
 // pythonForTags finds a Python with the tagger's dependencies: HONE_PYTHON, the interpreter of the environment
 // that pip installed this binary into, or the first in PATH.
 func pythonForTags(c *cli.Context) (string, error) {
-	if configured := os.Getenv("HONE_PYTHON"); configured != "" {
-		return configured, nil
-	}
 	candidates := []string{"python3", "python"}
-	if self, err := os.Executable(); err == nil {
+	if configured := os.Getenv("HONE_PYTHON"); configured != "" {
+		candidates = []string{configured}
+	} else if self, err := os.Executable(); err == nil {
 		candidates = append([]string{filepath.Join(filepath.Dir(self), "python3")}, candidates...)
 	}
 	for _, candidate := range candidates {
@@ -261,5 +260,5 @@ func pythonForTags(c *cli.Context) (string, error) {
 			return python, nil
 		}
 	}
-	return "", &loop.Error{Problem: "hone tag needs Python 3.10 or newer with some packages", Remedy: "pip install numpy scipy pillow torch transformers timm"}
+	return "", &loop.Error{Problem: "hone tag needs Python 3.10 or newer with some packages, and tried " + strings.Join(candidates, ", "), Remedy: "pip install numpy scipy pillow torch transformers timm"}
 }

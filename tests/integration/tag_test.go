@@ -13,6 +13,7 @@ import (
 func TestTagApply(t *testing.T) {
 	python := filepath.Join(t.TempDir(), "python")
 	script := `#!/bin/sh
+[ $# = 2 ] && exit "${LACKS_PACKAGES:-0}"
 [ -e "$3/hone/tag/__main__.py" ] && [ -e "$3/hone/tag/page.html" ] && [ -e "$3/hone/client.py" ] || exit 1
 case "$5" in *'"pictures":"none"'*) echo "hone: there is no such folder" >&2; exit 3;; esac
 echo '{"pictures":1200,"seen":1000,"checked":50,"tags":"","observations":"field 1.csv","space":"parts","unclear":[{"factor":"hand","checked":7}],"factors":[
@@ -39,6 +40,11 @@ To use this for drift detection and targets: hone observations push 'field 1.csv
 		t.Errorf("%d %s\n%s", code, stderr, stdout)
 	}
 	if code, _, stderr := hone(t, "", "tag", "apply", "none"); code != cmdutil.ExitNotFound || stderr != "hone: there is no such folder\n" {
+		t.Errorf("%d %q", code, stderr)
+	}
+
+	t.Setenv("LACKS_PACKAGES", "1")
+	if code, _, stderr := hone(t, "", "tag", "check", "field"); code != cmdutil.ExitFailure || !strings.Contains(stderr, "tried "+python) {
 		t.Errorf("%d %q", code, stderr)
 	}
 

@@ -7,16 +7,12 @@ import sys
 from collections.abc import Callable
 from typing import Any
 
-INSTALL = "pip install numpy scipy pillow torch transformers timm"
+from ..errors import HoneError, Unavailable
+from . import apply, check, learn
 
 
 def main() -> None:
     """Runs the function, with the exit codes of the hone binary."""
-    try:
-        from ..errors import HoneError, Unavailable
-        from . import apply, check, learn
-    except ImportError as error:
-        sys.exit(f"hone: hone tag needs the Python package {error.name}, which is not installed: {INSTALL}")
     functions: dict[str, Callable[..., Any]] = {"learn": learn, "check": check, "apply": apply}
     try:
         result = functions[sys.argv[1]](**json.loads(sys.argv[2]))
