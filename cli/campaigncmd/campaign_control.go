@@ -162,10 +162,10 @@ func watchCampaignCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "watch",
 		Usage:     "print a line whenever a campaign changes, until it ends",
-		ArgsUsage: "NAME",
+		ArgsUsage: "[CAMPAIGN]",
 		Description: "Exits with 0 if the campaign ends as done, and with 1 if it ends as done_short or closed.\n\n" +
 			"Example:\n   hone campaign watch loop --output json",
-		Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) error {
+		Action: cmdutil.OnCampaign(func(c *cli.Context, name string) error {
 			if _, err := cmdutil.NewClient(c).Campaign(c.Context, name); err != nil {
 				return err
 			}

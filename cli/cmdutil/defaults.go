@@ -17,6 +17,30 @@ func OnlyCampaign(c *cli.Context) (string, error) {
 	return onlyName(c, "campaign", "CAMPAIGN", lists.Map(campaigns, func(s api.CampaignSummary) string { return s.Name }), err)
 }
 
+// onlySpace is like OnlyCampaign for spaces. argument is how the command line would name one.
+func onlySpace(c *cli.Context, argument string) (string, error) {
+	spaces, err := NewClient(c).ListSpaces(c.Context)
+	return onlyName(c, "space", argument, lists.Map(spaces, func(d api.Defined) string { return d.Name }), err)
+}
+
+// SpaceArgument returns a command's one argument, NAME[@VERSION], which defaults to the only space.
+func SpaceArgument(c *cli.Context) (name string, version int, err error) {
+	if c.NArg() == 0 {
+		name, err = onlySpace(c, "NAME")
+		return name, 0, err
+	}
+	return versionedArgument(c)
+}
+
+// versionedArgument parses a command's one argument, NAME[@VERSION].
+func versionedArgument(c *cli.Context) (name string, version int, err error) {
+	args, err := Arguments(c, "NAME")
+	if err != nil {
+		return "", 0, err
+	}
+	return usage.ParseVersioned(args[0])
+}
+
 // OnCampaign is like OneArg for the argument CAMPAIGN, which defaults to [OnlyCampaign].
 func OnCampaign(action func(c *cli.Context, campaign string) error) cli.ActionFunc {
 	return func(c *cli.Context) error {
@@ -37,8 +61,7 @@ func RequireSpace(c *cli.Context, others ...string) error {
 	if err := RequireFlags(c, others...); err != nil || c.IsSet("space") {
 		return err
 	}
-	spaces, err := NewClient(c).ListSpaces(c.Context)
-	space, err := onlyName(c, "space", "--space", lists.Map(spaces, func(d api.Defined) string { return d.Name }), err)
+	space, err := onlySpace(c, "--space")
 	if err != nil {
 		return err
 	}

@@ -8,7 +8,6 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/api"
-	"hone/internal/usage"
 )
 
 // Spaces and policies share their put, show and list commands. The parameter kind is "space" or "policy".
@@ -47,25 +46,25 @@ func Change(put *api.Put) string {
 
 // ShowCommand returns the show subcommand for kind, which is "space" or "policy".
 func ShowCommand(kind string) *cli.Command {
+	argsUsage, argument, get := "[NAME[@VERSION]]", SpaceArgument, (*api.Client).ShowSpace
+	if kind == "policy" { // there are always several, because some are built in
+		argsUsage, argument, get = "NAME[@VERSION]", versionedArgument, (*api.Client).ShowPolicy
+	}
 	return &cli.Command{
 		Name:        "show",
 		Usage:       "print a " + kind + "'s original document",
-		ArgsUsage:   "NAME[@VERSION]",
+		ArgsUsage:   argsUsage,
 		Description: fmt.Sprintf("VERSION defaults to the latest.\n\nExample:\n   hone %[1]s show shapes > %[1]s.yaml", kind),
-		Action: OneArg("NAME", func(c *cli.Context, versioned string) error {
-			name, version, err := usage.ParseVersioned(versioned)
+		Action: func(c *cli.Context) error {
+			name, version, err := argument(c)
 			if err != nil {
 				return err
 			}
-			get := NewClient(c).ShowSpace
-			if kind == "policy" {
-				get = NewClient(c).ShowPolicy
-			}
-			d, err := get(c.Context, name, version)
+			d, err := get(NewClient(c), c.Context, name, version)
 			return ShowResult(c, d, err, func(w io.Writer, d *api.Definition) {
 				fmt.Fprintln(w, strings.TrimSuffix(d.Document, "\n"))
 			})
-		}),
+		},
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/goccy/go-yaml"
 	"github.com/urfave/cli/v2"
 
 	"hone/api"
@@ -62,7 +63,13 @@ func fleetDraftCommand() *cli.Command {
 				}
 				running = append(running, campaign)
 			}
-			_, err = io.WriteString(c.App.Writer, draft.Fleet(s.Workers, running, time.Now()))
+			document := []byte(draft.Fleet(s.Workers, running, time.Now()))
+			if c.String("output") == cmdutil.OutputJSON {
+				if document, err = yaml.YAMLToJSON(document); err != nil {
+					return err
+				}
+			}
+			_, err = c.App.Writer.Write(document)
 			return err
 		}),
 	}

@@ -79,9 +79,10 @@ func arguments(c *cli.Context) (campaign string, samples []string, err error) {
 	if c.NArg() > 0 && word != "list" && word != "show" {
 		return word, rest, nil
 	}
+	verdictErr := cmdutil.RejectFlags(c, " needs CAMPAIGN SAMPLE..., without list or show", "verdict")
 	_, keyErr := loop.ParseKey(strings.TrimPrefix(c.Args().Get(1), word+"/"))
 	if namesCampaign := len(rest) > 0 && keyErr != nil; namesCampaign {
-		return rest[0], rest[1:], nil
+		return rest[0], rest[1:], verdictErr
 	}
 	if word != "" {
 		if _, err := cmdutil.NewClient(c).Campaign(c.Context, word); !errors.Is(err, loop.ErrNotFound) {
@@ -89,7 +90,7 @@ func arguments(c *cli.Context) (campaign string, samples []string, err error) {
 		}
 	}
 	campaign, err = cmdutil.OnlyCampaign(c)
-	return campaign, rest, err
+	return campaign, rest, cmp.Or(verdictErr, err)
 }
 
 func recordVerdicts(c *cli.Context, campaign string, samples []string) error {
@@ -102,7 +103,7 @@ func recordVerdicts(c *cli.Context, campaign string, samples []string) error {
 	case err != nil:
 		return usage.Errorf("%v", err)
 	case len(samples) == 0 || len(samples) > maxPage:
-		return usage.Errorf("--verdict needs 1 to %d samples, named as hone review list %s prints them", maxPage, campaign)
+		return usage.Errorf("--verdict needs 1 to %d samples after the campaign, named as hone review list prints them", maxPage)
 	case v.Reason == "" && v.Verdict != loop.ReviewAccept:
 		return usage.Errorf("the verdict %s needs a --reason", v.Verdict)
 	}

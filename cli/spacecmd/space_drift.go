@@ -24,7 +24,7 @@ func spaceDriftCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "drift",
 		Usage:     "compare observations with the target distribution; exit with 1 on drift",
-		ArgsUsage: "NAME[@VERSION]",
+		ArgsUsage: "[NAME[@VERSION]]",
 		Flags: slices.Concat([]cli.Flag{
 			&cli.StringFlag{Name: "since", Usage: "use only observations since `WHEN`: a date, or a duration such as 30d", DefaultText: "all"},
 			&cli.StringFlag{Name: "source", Usage: "use only observations from the source `NAME`"},
@@ -53,11 +53,7 @@ func spaceDriftCommand() *cli.Command {
 // showDrift prints the drift report. Having no observations is an error, so that a monitoring job does not pass
 // for lack of data.
 func showDrift(c *cli.Context) (drift api.Drift, err error) {
-	args, err := cmdutil.Arguments(c, "NAME")
-	if err != nil {
-		return drift, err
-	}
-	name, version, err := usage.ParseVersioned(args[0])
+	name, version, err := cmdutil.SpaceArgument(c)
 	if err != nil {
 		return drift, err
 	}

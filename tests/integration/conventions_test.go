@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"encoding/json"
 	"io"
 	"net/http"
 	"os"
@@ -56,10 +57,10 @@ func TestOnlyCampaignAndSpace(t *testing.T) {
 		s.answer("/", api.NewProblem(http.StatusNotFound, "the request was wrong"))
 		s.answer("GET /v1/campaigns", api.CampaignList{Campaigns: lists.Map(names, func(n string) api.CampaignSummary { return api.CampaignSummary{Name: n} })})
 		s.answer("GET /v1/spaces", api.SpaceList{Spaces: lists.Map(names, func(n string) api.Defined { return api.Defined{Name: n} })})
-		for _, route := range []string{"GET /v1/campaigns/a", "GET /v1/campaigns/a/", "GET /v1/spaces/a"} {
+		for _, route := range []string{"GET /v1/campaigns/a", "GET /v1/campaigns/a/", "GET /v1/spaces/a", "/v1/spaces/a/"} {
 			s.answer(route, api.NewProblem(http.StatusConflict, "the request was about a"))
 		}
-		for _, line := range []string{"campaign show", "campaign forecast", "round list", "round explain", "round approve", "round approve 2", "review", "review list", "review show r1-t0-i0-a0", "gaps", "make --generator g -n 5"} {
+		for _, line := range []string{"campaign show", "campaign forecast", "campaign watch", "space show", "space drift", "round list", "round explain", "round approve", "round approve 2", "review", "review list", "review show r1-t0-i0-a0", "gaps", "make --generator g -n 5"} {
 			want, text := cmdutil.ExitUsage, "the server has 0"
 			switch len(names) {
 			case 1:
@@ -71,7 +72,8 @@ func TestOnlyCampaignAndSpace(t *testing.T) {
 				t.Errorf("hone %s with %q: exit code %d, %q; want %d and %q", line, names, code, stderr, want, text)
 			}
 		}
-		for _, line := range []string{"campaign pause", "campaign delete", "outcomes delete --where x"} {
+		for _, line := range []string{"campaign pause", "campaign delete", "outcomes delete --where x", "review r1-t0-i0-a0 --verdict accept",
+			"review list a r1-t0-i0-a0 --verdict accept", "review show r1-t0-i0-a0 --verdict accept"} {
 			if code, _, stderr := hone(t, "", strings.Fields(line+" --server "+s.URL)...); code != cmdutil.ExitUsage || !strings.Contains(stderr, " needs ") {
 				t.Errorf("hone %s with %q: exit code %d, %q; want a usage error", line, names, code, stderr)
 			}
@@ -135,6 +137,18 @@ func TestShortOutputFlag(t *testing.T) {
 		if code != cmdutil.ExitUsage || !strings.Contains(stderr, "table, json") {
 			t.Errorf("hone %s -o %s: exit code %d, %q; want a usage error that lists the formats", path, format, code, stderr)
 		}
+	}
+}
+
+// A drafted fleet is a document in the requested format.
+func TestFleetDraftAsJSON(t *testing.T) {
+	s := newService(t)
+	s.answer("GET /v1/status", api.Status{Workers: []api.Worker{{Name: "ann", Slots: 1, Generators: []string{"g@1"}}}})
+	s.answer("GET /v1/campaigns", api.CampaignList{})
+	_, stdout, stderr := hone(t, "", "fleet", "draft", "-o", "json", "--server", s.URL)
+	var fleet struct{ Pools []struct{ Count int } }
+	if err := json.Unmarshal([]byte(stdout), &fleet); err != nil || len(fleet.Pools) != 1 || fleet.Pools[0].Count != 1 {
+		t.Errorf("%v: %s%s", err, stdout, stderr)
 	}
 }
 
