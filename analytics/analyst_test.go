@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -563,5 +564,13 @@ func TestOpeningCutShort(t *testing.T) {
 	}
 	if err := s.close(); err != nil {
 		t.Error(err)
+	}
+}
+
+// Only the start of a query process's stderr is kept, also when it arrives through io.Copy, as in os/exec.
+func TestStderrIsCapped(t *testing.T) {
+	b := &cappedBuffer{limit: 5}
+	if n, err := io.Copy(b, io.LimitReader(strings.NewReader("fatal error"), 100)); n != 11 || err != nil || string(b.kept) != "fatal" {
+		t.Errorf("kept %q of %d bytes: %v", b.kept, n, err)
 	}
 }

@@ -314,7 +314,7 @@ func queryChild(ctx context.Context, q request) (Result, error) {
 		return Result{}, err
 	}
 	// The child limits the size of the rows; the rest of the response is small.
-	stdout, stderr := &cappedBuffer{limit: q.Limits.Bytes + 1<<20}, &cappedBuffer{limit: 4 << 10}
+	stdout, stderr := new(bytes.Buffer), &cappedBuffer{limit: 4 << 10} // the child limits its result
 	child.Stdout, child.Stderr = stdout, stderr
 	if err := child.Start(); err != nil {
 		return Result{}, err
@@ -328,9 +328,9 @@ func queryChild(ctx context.Context, q request) (Result, error) {
 		return Result{}, ctx.Err()
 	}
 	var r response
-	decoder := json.NewDecoder(&stdout.Buffer)
+	decoder := json.NewDecoder(stdout)
 	if decodeErr := decoder.Decode(&r); err != nil || decodeErr != nil || text == nil {
-		return Result{}, &crashError{cause: errors.Join(err, decodeErr), stderr: stderr.String()}
+		return Result{}, &crashError{cause: errors.Join(err, decodeErr), stderr: string(stderr.kept)}
 	}
 	if err := r.err(); err != nil {
 		return Result{}, err
@@ -395,13 +395,14 @@ func executablePath() (string, error) {
 	return os.Executable()
 }
 
-// cappedBuffer is a buffer that keeps the first limit bytes and discards the rest.
+// cappedBuffer is a buffer that keeps the first limit bytes and discards the rest. It must not embed bytes.Buffer,
+// whose ReadFrom io.Copy would call instead of Write.
 type cappedBuffer struct {
-	bytes.Buffer
+	kept  []byte
 	limit int
 }
 
 func (b *cappedBuffer) Write(p []byte) (int, error) {
-	_, _ = b.Buffer.Write(p[:min(len(p), max(0, b.limit-b.Len()))])
+	b.kept = append(b.kept, p[:min(len(p), b.limit-len(b.kept))]...)
 	return len(p), nil
 }

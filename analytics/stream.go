@@ -179,7 +179,7 @@ func streamFromChild(ctx context.Context, q request, w io.Writer) error {
 		}
 	}
 	if waitErr := child.Wait(); err != nil || waitErr != nil {
-		return &crashError{cause: errors.Join(err, waitErr), stderr: stderr.String()}
+		return &crashError{cause: errors.Join(err, waitErr), stderr: string(stderr.kept)}
 	}
 	return r.err()
 }
