@@ -108,7 +108,7 @@ func constraintsOf(s *loop.Space) []string {
 
 // Write prints d as text.
 func Write(w io.Writer, d *Diff) {
-	if len(d.Shares)+len(d.Removed)+len(d.Added) == 0 {
+	if len(d.Shares)+len(d.Removed)+len(d.Added)+len(d.Slices) == 0 {
 		fmt.Fprintf(w, "%s and %s have the same levels, shares and constraints.\n", d.A, d.B)
 		return
 	}

@@ -69,3 +69,12 @@ Campaigns that follow s@1: night`
 		}
 	}
 }
+
+// A slice's share can change while the share of every level stays the same.
+func TestOnlyASliceDiffers(t *testing.T) {
+	var out strings.Builder
+	Write(&out, &Diff{A: "s@1", B: "s@2", Slices: []sliceDiff{{Name: "light=low ∧ glove=yes", A: 0.25, B: new(0.4)}}})
+	if !strings.Contains(out.String(), "light=low ∧ glove=yes") {
+		t.Errorf("the slice is missing: %s", &out)
+	}
+}
