@@ -66,10 +66,10 @@ func Fleet(workers []api.Worker, campaigns []api.Campaign, now time.Time) string
 			fmt.Fprintf(&b, ", memory: %.0f", float64(memory[p])/1024)
 		}
 		if p.price > 0 {
-			fmt.Fprintf(&b, ", price: %g", p.price)
+			fmt.Fprintf(&b, ", price: %s", withoutExponent(p.price, -1))
 		}
 		if p.preemptions > 0 {
-			fmt.Fprintf(&b, ", preemptions: %g", p.preemptions)
+			fmt.Fprintf(&b, ", preemptions: %s", withoutExponent(p.preemptions, -1))
 		}
 		b.WriteString("}\n")
 	}
@@ -82,7 +82,7 @@ func Fleet(workers []api.Worker, campaigns []api.Campaign, now time.Time) string
 			if !measured {
 				note = "   # only partly measured so far"
 			}
-			perType = append(perType, fmt.Sprintf("%s: %.3g", strconv.Quote(kind), seconds))
+			perType = append(perType, fmt.Sprintf("%s: %s", strconv.Quote(kind), withoutExponent(seconds, 3)))
 		}
 		fmt.Fprintf(&b, "  - {name: %s, seconds: {%s}}%s\n", g, strings.Join(perType, ", "), note)
 	}
@@ -137,4 +137,11 @@ func uniqueName(text string, used map[string]bool) string {
 	}
 	used[name] = true
 	return name
+}
+
+// withoutExponent formats x to that many significant digits, or exactly if digits is -1. Some YAML parsers read 1e+03
+// as text.
+func withoutExponent(x float64, digits int) string {
+	rounded, _ := strconv.ParseFloat(strconv.FormatFloat(x, 'g', digits, 64), 64)
+	return strconv.FormatFloat(rounded, 'f', -1, 64)
 }

@@ -143,11 +143,13 @@ func TestShortOutputFlag(t *testing.T) {
 // A drafted fleet is a document in the requested format.
 func TestFleetDraftAsJSON(t *testing.T) {
 	s := newService(t)
-	s.answer("GET /v1/status", api.Status{Workers: []api.Worker{{Name: "ann", Slots: 1, Generators: []string{"g@1"}}}})
+	s.answer("GET /v1/status", api.Status{Workers: []api.Worker{{Name: "ann", Slots: 1, Type: "a100", Rate: 0.001, Generators: []string{"g@1"}}}})
 	s.answer("GET /v1/campaigns", api.CampaignList{})
 	_, stdout, stderr := hone(t, "", "fleet", "draft", "-o", "json", "--server", s.URL)
-	var fleet struct{ Pools []struct{ Count int } }
-	if err := json.Unmarshal([]byte(stdout), &fleet); err != nil || len(fleet.Pools) != 1 || fleet.Pools[0].Count != 1 {
+	var fleet struct {
+		Generators []struct{ Seconds map[string]float64 }
+	}
+	if err := json.Unmarshal([]byte(stdout), &fleet); err != nil || len(fleet.Generators) != 1 || fleet.Generators[0].Seconds["a100"] != 1000 {
 		t.Errorf("%v: %s%s", err, stdout, stderr)
 	}
 }
