@@ -48,11 +48,14 @@ func (l *Leadership) Stalled(s *state.State, campaign *state.Campaign) string {
 	return cause
 }
 
-// ClassifyStall is like Stalled, but also returns the kind of the cause, as [leader.Leader.Stalled] does.
+// ClassifyStall is like Stalled, but also returns the kind of the cause, as [leader.Leader.Stalled] does. The kind is
+// "paused" for every campaign that Hone itself has paused.
 func (l *Leadership) ClassifyStall(s *state.State, campaign *state.Campaign) (kind, cause string) {
 	switch {
 	case campaign.Steered.Halt:
-		return "gates", campaign.Steered.Reason
+		return "paused", campaign.Steered.Reason
+	case campaign.State == state.Paused && campaign.Steered.Author == state.SystemAuthor:
+		return "paused", "" // the pause shows its own reason
 	case l == nil:
 		return "", ""
 	}

@@ -113,6 +113,7 @@ func TestStalledWithinARound(t *testing.T) {
 				}
 				w.stalled(cause)
 			}
+			w.stalledBy("rate_limit", "HTTP 429")
 		},
 		"an unknown cause": func(w *world, _ string, _ loop.Unit) {
 			w.Pass(14 * time.Minute)
@@ -171,6 +172,9 @@ func TestInvalidTiltPausesTheCampaign(t *testing.T) {
 		w.Pass(10 * time.Second)
 		if c := w.Show("c"); c.State != api.CampaignPaused || !strings.HasPrefix(c.Steered.Reason, "tilt_by: no sample has the score") {
 			t.Fatalf("%s: %+v", c.State, c.Steered)
+		}
+		if !strings.Contains(w.Must("GET", "/metrics", ""), `hone_campaign_stalled{campaign="c",cause="paused"} 1`) {
+			t.Error("the metrics do not report the pause")
 		}
 		w.evidence(nil)
 		w.Steer("resume", "{}")

@@ -30,7 +30,8 @@ type Obstacles struct {
 	// Failed is its last failed unit, and Problem the cause.
 	Failed  loop.Unit
 	Problem string
-	// Retrying: that unit is still open, or no unit has succeeded since. A rejected poison sample closes its unit.
+	// Retrying: that unit is still open, or a worker is connected and no unit has succeeded since. A rejected poison
+	// sample closes its unit.
 	Retrying bool
 	// HasWorker: an eligible worker with its generator is connected.
 	HasWorker bool

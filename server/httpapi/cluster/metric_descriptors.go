@@ -41,7 +41,7 @@ var (
 	campaignsHaltedMetric = newMetric("hone_campaigns_halted", prometheus.GaugeValue, leaderOnly,
 		"Number of campaigns that make no progress although no user paused them: the stalled ones, and those paused because of their gates.")
 	campaignStalledMetric = newMetric("hone_campaign_stalled", prometheus.GaugeValue, leaderOnly,
-		"1 for each campaign that makes no progress, by cause: workers, gates, step, units, rate_limit or unknown.", "campaign", "cause")
+		"1 for each campaign that makes no progress, by cause: workers, gates, step, units, rate_limit, unknown, or paused (by Hone).", "campaign", "cause")
 	samplesOwedMetric = newMetric("hone_samples_owed", prometheus.GaugeValue, leaderOnly,
 		"Backlog: number of uncommitted samples in the open rounds of running campaigns, by generator.", "generator")
 	samplesCommittedMetric = newMetric("hone_samples_committed", prometheus.GaugeValue, leaderOnly,

@@ -99,11 +99,12 @@ func (g collector) Collect(out chan<- prometheus.Metric) {
 				backlog[campaign.Campaign.Generator] += float64(campaign.Total.Pending)
 			}
 			obstacles := l.Obstacles(s, campaign.Campaign)
-			if kind, _ := l.ClassifyStall(s, &campaign); kind != "" {
+			kind, cause := l.ClassifyStall(s, &campaign)
+			if cause != "" {
 				halted++
-				if !route.Hidden(g.ctx, s, route.Campaign, campaign.Campaign.Name) {
-					stallKinds[campaign.Campaign.Name] = kind
-				}
+			}
+			if kind != "" && !route.Hidden(g.ctx, s, route.Campaign, campaign.Campaign.Name) {
+				stallKinds[campaign.Campaign.Name] = kind
 			}
 			if obstacles != nil && campaign.State == state.Running {
 				if !route.Hidden(g.ctx, s, route.Campaign, campaign.Campaign.Name) {
