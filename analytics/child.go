@@ -314,7 +314,7 @@ func queryChild(ctx context.Context, q request) (Result, error) {
 		return Result{}, err
 	}
 	// The child limits the size of the rows; the rest of the response is small.
-	stdout, stderr := new(bytes.Buffer), &cappedBuffer{limit: 4 << 10} // the child limits its result
+	stdout, stderr := new(bytes.Buffer), &cappedBuffer{limit: 4 << 10}
 	child.Stdout, child.Stderr = stdout, stderr
 	if err := child.Start(); err != nil {
 		return Result{}, err
