@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -507,10 +508,10 @@ func TestRefusedStaging(t *testing.T) {
 	d := newDesk(units(2, 5)...)
 	s := serve(t, d, "127.0.0.1:0", nil)
 	first := stageOverHTTP(api.New(s.url()), "w1")
-	tries := 0
+	var tries atomic.Int32
 	w := work(t, s.url(), func(o *AgentOptions) {
 		o.Stage = func(ctx context.Context, u loop.Unit, b io.ReadSeeker, size int64) error {
-			switch tries++; tries {
+			switch tries.Add(1) {
 			case 1:
 				return errors.New("connection reset")
 			case 2:

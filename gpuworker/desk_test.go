@@ -185,6 +185,8 @@ func (d *desk) Ask(session string, free int) error {
 }
 
 func (d *desk) Definition(_ context.Context, campaign string, round int) (loop.Definition, error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
 	if campaign != d.definition.Campaign || round != d.definition.Round.Number {
 		return loop.Definition{}, loop.NotFound("round", "campaign %q has no round %d", campaign, round)
 	}
