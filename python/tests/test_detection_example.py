@@ -369,7 +369,7 @@ def test_the_setup_names_the_setting_to_change(project, old, new, status, messag
 def test_both_arms_learn_a_generated_folder_from_the_same_number_of_labels(project):
     project.edit("settings.py", "SIDE = 222", "SIDE = 111")
     project.edit("campaign.yaml", "samples: 320", "samples: 80")
-    done = project.run()
+    done = project.run(HF_HUB_OFFLINE="0")  # other test modules set it, but the encoder must be downloaded
     assert done.returncode == 0, done.stderr
     assert "A random 30 are the pool and 15 are held out" in done.stderr
     rows = re.findall(r"^(\d+) samples, (\d+) labelled images: mAP@0.5 ([\d.]+)%$", done.stderr, re.MULTILINE)
