@@ -259,7 +259,7 @@ func (d *description) validate() error {
 	case len(d.Outputs) > loop.MaxMembers:
 		return violation(fmt.Sprintf("at most %d outputs", loop.MaxMembers), strconv.Itoa(len(d.Outputs)), "")
 	case d.Concurrency < 0 || d.Concurrency > maxConcurrency:
-		return violation(fmt.Sprintf("a concurrency from 0 to %d", maxConcurrency), strconv.Itoa(d.Concurrency), "run more processes instead")
+		return violation(fmt.Sprintf("a concurrency of at most %d", maxConcurrency), strconv.Itoa(d.Concurrency), "run more processes instead")
 	case d.Concurrency > 0 && d.Batch > 0:
 		return violation("batch or concurrency", "both", "a batch ends with its slowest sample, and concurrent samples do not; leave one out")
 	case len(d.Scores) > maxScores:

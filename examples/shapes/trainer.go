@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"hone/api"
-	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -270,7 +269,10 @@ func (t *trainer) manifest(ctx context.Context, dataset string) ([]api.ManifestR
 
 // samples downloads the images of manifest rows, in order.
 func (t *trainer) samples(ctx context.Context, rows []api.ManifestRow, each func(i int, picture *Picture, class int)) error {
-	digests := lists.Map(rows, func(row api.ManifestRow) loop.Digest { return row.Digest })
+	digests := make([]loop.Digest, len(rows))
+	for i, row := range rows {
+		digests[i] = row.Digest
+	}
 	i := 0
 	for sample, err := range t.Client.Samples(ctx, digests) {
 		if err != nil {
