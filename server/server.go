@@ -23,6 +23,7 @@ import (
 	"hone/ingest"
 	"hone/internal/buildinfo"
 	"hone/internal/child"
+	"hone/internal/lists"
 	"hone/lake"
 	"hone/loop"
 	"hone/program"
@@ -305,10 +306,7 @@ func noLeaderMessage(node *replica.Node) string {
 	}
 	text := "no leader yet: a quorum (more than half of the nodes) must be running and connected"
 	if cluster, err := node.Members(); err == nil && len(cluster.Members) > 0 {
-		var names []string
-		for _, m := range cluster.Members {
-			names = append(names, m.Name)
-		}
+		names := lists.Map(cluster.Members, func(m api.Member) string { return m.Name })
 		text += " (" + strings.Join(names, ", ") + ")"
 	}
 	return text + "; if this node may have been removed, restart it with --join to find out"
