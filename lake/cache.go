@@ -227,7 +227,7 @@ func (c *cache) isValid(ctx context.Context, entry *cacheEntry) bool {
 	}
 	defer f.Close()
 	if !entry.verified || size != entry.size {
-		if entry.verified = checkDigest(ctx, f, entry.key) == nil; entry.verified {
+		if entry.verified = c.lake.verify(ctx, f, entry.key) == nil; entry.verified {
 			c.setSize(entry, size)
 		}
 	}

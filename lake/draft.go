@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"hash"
+	"hash/crc32"
 	"io"
 
 	"hone/internal/fault"
@@ -21,6 +22,7 @@ type draft struct {
 	path string
 	file file
 	sum  hash.Hash
+	crc  uint32
 	out  *bufio.Writer
 	size int64
 }
@@ -44,6 +46,7 @@ func (d *draft) Write(p []byte) (int, error) {
 	}
 	n, err := d.out.Write(p)
 	d.sum.Write(p[:n])
+	d.crc = crc32.Update(d.crc, crc32.IEEETable, p[:n])
 	d.size += int64(n)
 	return n, err
 }
@@ -71,6 +74,7 @@ func (d *draft) commit(kind Kind, epoch uint64, rows int64) (loop.Object, error)
 		return loop.Object{}, err
 	}
 	fault.Point("object-named")
+	d.lake.cacheChecksum(key, d.size, d.crc)
 	return loop.Object{Key: key.String(), Digest: key.Digest, Bytes: d.size, Rows: rows}, nil
 }
 

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"sync"
 	"sync/atomic"
 	"time"
 )
@@ -53,6 +54,8 @@ type Lake struct {
 	session string
 	// currentKey returns the current key of a pack: see SetForwarding.
 	currentKey func(key string) string
+	// checksums maps the Key of a verified manifest or address object to its CRC-32: see verify.
+	checksums sync.Map
 }
 
 // staleDraftAge is the age at which a draft is presumed left by a dead process. It only has to exceed the time needed

@@ -2,8 +2,6 @@ package lake
 
 import (
 	"context"
-	"crypto/sha256"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -96,43 +94,6 @@ func (l *Lake) ReadRange(ctx context.Context, key string, offset, length int64) 
 		return nil, fmt.Errorf("lake: read range of %s: %w", key, err)
 	}
 	return b, nil
-}
-
-// openVerified checks an object's digest against its key and returns the file, positioned at the start.
-func (l *Lake) openVerified(ctx context.Context, key string) (*os.File, error) {
-	f, _, err := l.openFile(ctx, key)
-	if err != nil {
-		return nil, err
-	}
-	if err = checkDigest(ctx, f, key); errors.Is(err, ErrCorrupt) {
-		err = l.corrupt(key)
-	}
-	if err == nil {
-		_, err = f.Seek(0, io.SeekStart)
-	}
-	if err != nil {
-		_ = f.Close()
-		return nil, err
-	}
-	return f, nil
-}
-
-// checkDigest reads r to the end and returns ErrCorrupt if its digest does not match key.
-func checkDigest(ctx context.Context, r io.Reader, key string) error {
-	sum := sha256.New()
-	if _, err := io.Copy(sum, &contextReader{ctx, r}); err != nil {
-		return err
-	}
-	if k, _ := ParseKey(key); loop.Digest(sum.Sum(nil)) != k.Digest {
-		return ErrCorrupt
-	}
-	return nil
-}
-
-// corrupt invalidates any cached copy of the object and returns ErrCorrupt.
-func (l *Lake) corrupt(key string) error {
-	l.store.invalidate(key)
-	return ErrCorrupt
 }
 
 // contextReader is a reader that fails once its context is done.
