@@ -6,12 +6,14 @@ import (
 	"fmt"
 	"io/fs"
 	"iter"
+	"slices"
 	"time"
 
 	"hone/api"
 	"hone/coordinator/operations"
 	"hone/coordinator/state"
 	"hone/internal/fault"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -19,8 +21,9 @@ import (
 type Collection interface {
 	// Objects lists the objects of a kind that were put under an epoch up to last.
 	Objects(ctx context.Context, kind string, lastEpoch uint64) iter.Seq2[loop.Object, error]
-	// Packs returns the keys of the packs that a part of samples or an address object references.
-	Packs(ctx context.Context, key string) ([]string, error)
+	// Packs returns the keys of the packs that a part of samples or an address object references, and the bases of a
+	// delta. It may omit the packs of a base that is listed.
+	Packs(ctx context.Context, key string, listed map[string]bool) ([]string, error)
 	// Delete removes an object. Deleting a missing object succeeds.
 	Delete(ctx context.Context, key string) error
 	// Erase stores a copy of a pack in which the given samples are overwritten.
@@ -213,12 +216,12 @@ func (t *term) liveKeys(ctx context.Context, options api.Collect, sequence *uint
 			return nil, nil, err
 		}
 	}
-	lists := packLists{}
+	cache := packLists{}
 	// A dry run that would replace the snapshots ignores what the present ones pin.
-	if kept, *sequence, err = t.referencedKeys(ctx, t.c.node.View, lists); err != nil || options.ReplaceSnapshots && options.DryRun {
+	if kept, *sequence, err = t.referencedKeys(ctx, t.c.node.View, cache); err != nil || options.ReplaceSnapshots && options.DryRun {
 		return kept, nil, err
 	}
-	pinned, err = t.pinnedKeys(ctx, lists)
+	pinned, err = t.pinnedKeys(ctx, cache)
 	return kept, pinned, err
 }
 
@@ -232,18 +235,18 @@ var errObjectLost = errors.New("the lake lacks")
 // referenced objects list. Voided rows count too: their packs stay until a compaction drops the rows.
 func (t *term) referencedKeys(ctx context.Context, view func(func(*state.State)), cache packLists) (kept map[string]bool, sequence uint64, err error) {
 	for {
-		var lists []string
+		var objects []string
 		view(func(s *state.State) {
-			sequence, lists, kept = s.Sequence(), s.PackLists(), make(map[string]bool)
+			sequence, objects, kept = s.Sequence(), s.PackLists(), make(map[string]bool)
 			for key := range s.Referenced() {
 				kept[key] = true
 			}
 		})
-		missing := ""
-		for _, list := range lists {
+		missing, listed := "", lists.Set(objects)
+		for _, list := range objects {
 			packs, cached := cache[list]
 			if !cached {
-				packs, err = t.c.options.Collection.Packs(ctx, list)
+				packs, err = t.c.options.Collection.Packs(ctx, list, listed)
 			}
 			if errors.Is(err, fs.ErrNotExist) {
 				missing = list
@@ -252,7 +255,10 @@ func (t *term) referencedKeys(ctx context.Context, view func(func(*state.State))
 			if err != nil {
 				return nil, 0, err
 			}
-			cache[list] = packs
+			// A result that names a listed base may be incomplete for another state, which has deleted that base.
+			if !slices.ContainsFunc(packs, func(key string) bool { return listed[key] }) {
+				cache[list] = packs
+			}
 			view(func(s *state.State) { // a replaced pack is garbage for ever, so a later state will do
 				for _, pack := range packs {
 					kept[s.Forwarded(pack)] = true

@@ -200,7 +200,7 @@ func (t *term) rewritePart(ctx context.Context, reference uint64, forwards bool)
 	}
 	rewrite := len(part.Part.Void) > 0
 	if !rewrite {
-		packs, err := t.c.options.Collection.Packs(ctx, part.Part.Object.Key)
+		packs, err := t.c.options.Collection.Packs(ctx, part.Part.Object.Key, nil)
 		if err != nil {
 			return err
 		}

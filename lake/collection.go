@@ -64,7 +64,10 @@ func (l *Lake) Versioned(ctx context.Context) bool { return l.store.versioned(ct
 // Packs returns the distinct keys of the packs referenced by an address object or by a part of samples, including its
 // void rows. For a delta it also returns the keys of its bases. It verifies the object's digest first, so that
 // corruption cannot hide a reference.
-func (l *Lake) Packs(ctx context.Context, key string) (packs []string, err error) {
+//
+// listed holds the objects whose packs the caller also asks for. Rows that a delta copies from one of them are skipped,
+// so that a sample is read once, and not once per version.
+func (l *Lake) Packs(ctx context.Context, key string, listed map[string]bool) (packs []string, err error) {
 	defer func() {
 		if err != nil {
 			err = fmt.Errorf("lake: packs of %s: %w", key, err)
@@ -77,7 +80,7 @@ func (l *Lake) Packs(ctx context.Context, key string) (packs []string, err error
 		}
 	}
 	seen := map[string]bool{}
-	err = l.forEachAddress(ctx, key, func(_ uint32, _ string, a loop.Address) {
+	err = l.forEachAddress(ctx, key, listed, func(_ uint32, _ string, a loop.Address) {
 		if !seen[a.Key] {
 			a.Key = strings.Clone(a.Key)
 			seen[a.Key], packs = true, append(packs, a.Key)
@@ -88,13 +91,13 @@ func (l *Lake) Packs(ctx context.Context, key string) (packs []string, err error
 
 // forEachAddress calls visit for every row of a part of samples, or of an address object, whose rows have no campaign.
 // A manifest's delta has no such rows. The strings are valid only during the call, because the next batch reuses their
-// memory.
-func (l *Lake) forEachAddress(ctx context.Context, key string, visit func(row uint32, campaign string, a loop.Address)) error {
+// memory. listed is as for Packs.
+func (l *Lake) forEachAddress(ctx context.Context, key string, listed map[string]bool, visit func(row uint32, campaign string, a loop.Address)) error {
 	switch k, _ := ParseKey(key); k.Kind {
 	case ManifestDelta:
 		return nil
 	case Addresses, AddressDelta:
-		for a, err := range l.Addresses(ctx, key) {
+		for a, err := range l.addressesExcept(ctx, key, listed) {
 			if err != nil {
 				return err
 			}

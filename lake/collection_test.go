@@ -115,7 +115,7 @@ func TestPacks(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	packs, err := l.Packs(ctx, part.Key)
+	packs, err := l.Packs(ctx, part.Key, nil)
 	slices.Sort(packs)
 	if err != nil || !slices.Equal(packs, []string{"packs/1/a", "packs/2/b", "packs/9/last"}) {
 		t.Errorf("%v, %v", packs, err)
@@ -124,17 +124,17 @@ func TestPacks(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := l.Packs(ctx, verdicts.Key); err == nil {
+	if _, err := l.Packs(ctx, verdicts.Key, nil); err == nil {
 		t.Error("verdicts have packs")
 	}
 	manifest, addresses, err := l.WriteManifest(ctx, 1, "loop.eval", 3, pairs(threeEntries()))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if packs, err := l.Packs(ctx, addresses.Key); err != nil || !slices.Equal(packs, []string{packKey(2), packKey(1)}) {
+	if packs, err := l.Packs(ctx, addresses.Key, nil); err != nil || !slices.Equal(packs, []string{packKey(2), packKey(1)}) {
 		t.Errorf("%v, %v", packs, err)
 	}
-	if _, err := l.Packs(ctx, manifest.Key); err == nil {
+	if _, err := l.Packs(ctx, manifest.Key, nil); err == nil {
 		t.Error("a manifest has packs")
 	}
 	for _, key := range []string{part.Key, addresses.Key} {
@@ -147,13 +147,13 @@ func TestPacks(t *testing.T) {
 		if err := os.WriteFile(path, bytes, 0o644); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := l.Packs(ctx, key); !errors.Is(err, ErrCorrupt) {
+		if _, err := l.Packs(ctx, key, nil); !errors.Is(err, ErrCorrupt) {
 			t.Errorf("%v", err)
 		}
 		if err := l.Delete(ctx, key); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := l.Packs(ctx, key); !errors.Is(err, fs.ErrNotExist) {
+		if _, err := l.Packs(ctx, key, nil); !errors.Is(err, fs.ErrNotExist) {
 			t.Errorf("%v", err)
 		}
 	}

@@ -164,6 +164,8 @@ type chain struct {
 	ctx    context.Context
 	lake   *Lake
 	verify bool
+	// listed holds the bases whose rows the caller does not need. Rows copied from one are zero addresses.
+	listed map[string]bool
 	files  []*os.File
 }
 
@@ -229,7 +231,10 @@ func (c *chain) addresses(key string) (rows int64, _ cursor[loop.Address], _ err
 		err := readHeader(in, &header)
 		return header.Rows, limited(header.Rows, literal), err
 	}
-	_, base, err := c.addresses(delta.Base)
+	base := func() (loop.Address, error) { return loop.Address{}, nil }
+	if !c.listed[delta.Base] {
+		_, base, err = c.addresses(delta.Base)
+	}
 	return delta.Rows, limited(delta.Rows, patched(in, literal, base)), err
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -65,7 +66,7 @@ func TestDeltasEqualFullManifests(t *testing.T) {
 				}
 				entries = entries[1:]
 			}
-			if bases, err := l.Packs(ctx, manifest.Key); len(entries) > 0 || err != nil || !slices.Equal(bases, chain) {
+			if bases, err := l.Packs(ctx, manifest.Key, nil); len(entries) > 0 || err != nil || !slices.Equal(bases, chain) {
 				t.Fatalf("%d addresses are missing; the bases are %q (%v), not %q", len(entries), bases, err, chain)
 			}
 		}
@@ -194,5 +195,47 @@ func TestDeltaGolden(t *testing.T) {
 	}
 	if next, _, stored, err := l.WriteDelta(ctx, 1, manifest.Key, addresses.Key, "loop", 3, []Copied{{Count: 3}}, pairs(nil)); err != nil || stored {
 		t.Errorf("after damage to its base, a delta is stored as %+v (%v)", next, err)
+	}
+}
+
+// C18: whichever versions remain, skipping the rows of listed bases leaves the union of their references unchanged.
+func TestPacksOfListedBasesAreReadOnce(t *testing.T) {
+	l, ctx := unsynced(t), t.Context()
+	var keys []string
+	var manifest, addresses loop.Object
+	var before []entry
+	for version := range 5 { // each drops one sample and adds one, and each sample has its own pack
+		var entries []entry
+		for i := version; i < version+3; i++ {
+			entries = append(entries, entry{manifestRow(loop.Train, 1, 0, uint64(i)), loop.Address{Key: packKey(byte(i)), Length: 1024}})
+		}
+		var err error
+		if copies, fresh := difference(before, entries); version == 0 {
+			manifest, addresses, err = l.WriteManifest(ctx, 1, "loop", 3, pairs(entries))
+		} else {
+			manifest, addresses, _, err = l.WriteDelta(ctx, 1, manifest.Key, addresses.Key, "loop", 3, copies, pairs(fresh))
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		keys, before = append(keys, addresses.Key), entries
+	}
+	for subset := range 1 << len(keys) {
+		listed := lists.Set(lists.Filter(keys, func(key string) bool { return subset>>slices.Index(keys, key)&1 == 1 }))
+		var got, want []string
+		for key := range listed {
+			some, err1 := l.Packs(ctx, key, listed)
+			all, err2 := l.Packs(ctx, key, nil)
+			if err := errors.Join(err1, err2); err != nil {
+				t.Fatal(err)
+			}
+			got, want = append(got, some...), append(want, all...)
+		}
+		if !maps.Equal(lists.Set(got), lists.Set(want)) {
+			t.Errorf("versions %05b refer to %q, not %q", subset, got, want)
+		}
+		if n := lists.Count(got, func(key string) bool { return key == packKey(2) }); n > 1 {
+			t.Errorf("versions %05b: one sample was read %d times", subset, n)
+		}
 	}
 }

@@ -10,19 +10,21 @@ import (
 
 	"github.com/RoaringBitmap/roaring/v2"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
 // UnusedRanges returns, by campaign, the ranges of packs that hold samples to which nothing refers: those withdrawn
-// before they were published, and second copies (C35). lists are the parts of samples and the address objects that
+// before they were published, and second copies (C35). parts are the parts of samples and the address objects that
 // refer to packs, each with its void rows in ascending order. It examines only the packs that a part names and whose
 // epoch is at most last. A pack without any sample in use is skipped, unless whole is set.
-func (l *Lake) UnusedRanges(ctx context.Context, lists []loop.Part, last uint64, whole bool) (map[string][]loop.Address, error) {
+func (l *Lake) UnusedRanges(ctx context.Context, parts []loop.Part, last uint64, whole bool) (map[string][]loop.Address, error) {
 	// used holds the tar blocks in use, and campaigns the campaign of each pack; both by the pack's current key.
 	used, campaigns := map[string]*roaring.Bitmap{}, map[string]string{}
-	for _, list := range lists {
+	listed := lists.Set(lists.Map(parts, func(p loop.Part) string { return p.Object.Key }))
+	for _, list := range parts {
 		var lastKey, pack string
-		err := l.forEachAddress(ctx, list.Object.Key, func(row uint32, campaign string, a loop.Address) {
+		err := l.forEachAddress(ctx, list.Object.Key, listed, func(row uint32, campaign string, a loop.Address) {
 			if a.Key != lastKey {
 				lastKey = strings.Clone(a.Key)
 				if pack = l.currentKey(lastKey); used[pack] == nil {

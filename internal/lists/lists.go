@@ -75,3 +75,12 @@ func SumOf[T any, N number](s []T, f func(T) N) (sum N) {
 	}
 	return sum
 }
+
+// Set returns a map that is true for each element.
+func Set[T comparable](s []T) map[T]bool {
+	set := make(map[T]bool, len(s))
+	for _, x := range s {
+		set[x] = true
+	}
+	return set
+}

@@ -302,7 +302,7 @@ func (l *Lake) Objects(_ context.Context, kind string, last uint64) iter.Seq2[lo
 }
 
 // Packs lists the packs that a part of samples references.
-func (l *Lake) Packs(_ context.Context, key string) (packs []string, err error) {
+func (l *Lake) Packs(_ context.Context, key string, _ map[string]bool) (packs []string, err error) {
 	if l.Listing != nil {
 		l.Listing()
 	}
