@@ -374,7 +374,7 @@ func (b *batch) applyVoid(ctx context.Context, v *loop.Void) error {
 	if err != nil {
 		return err
 	}
-	const voided = `_reference = ? AND _row IN (SELECT unnest(?::UINTEGER[]))`
+	const voided = `_reference = ?::UBIGINT AND _row IN (SELECT unnest(?::UINTEGER[]))`
 	if err := b.tally(ctx, l, loop.PartKind(kind), -1, voided, v.Reference, v.Rows); err != nil {
 		return err
 	}

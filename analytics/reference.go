@@ -52,6 +52,10 @@ func (t *sqlTable) createSQL() string {
 	return prefix + t.name + "(" + strings.Join(columns, ", ") + ")"
 }
 
+// uncompressed follows the type of a column of hashes. Compression would at best halve it, but makes inserts and
+// scattered lookups several times slower.
+const uncompressed = " USING COMPRESSION uncompressed"
+
 // changeTime is the source of a column that holds the time of the change that added the row.
 const changeTime = "$at"
 
@@ -88,7 +92,7 @@ var (
 	scoresTable = sqlTable{name: string(loop.ScoreParts), columns: append(toSQLColumns(loop.ScoreColumns), digestPrefix("sample")),
 		comment: "How useful training samples are: one row per sample and model version, with the sample's factors. Until a model version is sealed, a sample that was scored again has several rows."}
 	samplesTable = sqlTable{name: string(loop.SampleParts), comment: "The committed samples, generated or imported.", columns: []sqlColumn{
-		{name: "digest", kind: "VARCHAR", comment: "The digest of the sample's bytes: sha256: and 64 hexadecimal digits."},
+		{name: "digest", kind: "VARCHAR" + uncompressed, comment: "The digest of the sample's bytes: sha256: and 64 hexadecimal digits."},
 		{name: "campaign", kind: "VARCHAR", comment: "The campaign that it was made for; for an imported sample, the dataset."},
 		{name: "round", kind: "INTEGER", comment: "The campaign's round, from 1; for an imported sample, the dataset's version."},
 		componentColumn, indexColumn,
@@ -108,7 +112,7 @@ var (
 			comment: "The gates that it passed, as NAME@VERSION joined by commas; NULL without gates, and for samples of releases that did not store them."},
 		judgeColumn,
 		{name: "_content", kind: "VARCHAR", optional: true, comment: "Internal: the digest of an imported sample's input, without its labels."},
-		{name: "_fingerprint", kind: "BLOB", optional: true, comment: "Internal: what the gate duplicates compares; NULL without that gate."},
+		{name: "_fingerprint", kind: "BLOB" + uncompressed, optional: true, comment: "Internal: what the gate duplicates compares; NULL without that gate."},
 		{name: "_assets", kind: "INTEGER[]", source: "string_split(p._assets, ',')::INTEGER[]", optional: true, comment: "Internal: the positions of its assets in its space's list."},
 		digestPrefix("digest"), lengthCopy,
 	}}

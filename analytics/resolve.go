@@ -39,10 +39,12 @@ func (v *View) Resolve(ctx context.Context, space, evalSet string, digests []loo
 		}
 		found := make(map[loop.Digest]loop.Resolved, len(unresolved))
 		var campaignOf map[loop.Digest]string
-		// The join with the prefixes comes first, and its condition makes DuckDB push a Bloom filter into the scan. The
-		// scan then decompresses the other columns only for the rows that match.
-		err := v.resolve(ctx, space, `FROM (WITH _found AS MATERIALIZED (SELECT s.* FROM (SELECT * FROM %s`+filter+`) s
-			JOIN (FROM (SELECT DISTINCT unnest(string_split(?, ', ')::UBIGINT[]) AS _prefix) WHERE _prefix IS NOT NULL) q ON s._digest = q._prefix)
+		// _hits reads only integers, and its condition makes DuckDB push a Bloom filter into the scan. _found then reads
+		// the other columns only in the row groups between the first and the last sequence that has a hit.
+		err := v.resolve(ctx, space, `FROM (WITH _samples AS NOT MATERIALIZED (SELECT * FROM %s`+filter+`),
+			_hits AS MATERIALIZED (SELECT _sequence, _digest FROM _samples s
+			JOIN (FROM (SELECT DISTINCT unnest(string_split(?, ', ')::UBIGINT[]) AS _prefix) WHERE _prefix IS NOT NULL) q ON s._digest = q._prefix),
+			_found AS MATERIALIZED (FROM _samples SEMI JOIN _hits USING (_sequence, _digest))
 			FROM _found WHERE digest IN (SELECT unnest(?::VARCHAR[]))) s`,
 			preferSet, slices.Concat(args, []any{digestPrefixes(unresolved), digestStrings(unresolved)}, preferSetArgs(evalSet)), func(sample *loop.Resolved, campaign string) {
 				if first, ok := found[sample.Digest]; !ok {

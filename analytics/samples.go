@@ -146,7 +146,7 @@ func (v *View) ImportedSamples(ctx context.Context, space, set string, version i
 	_, err = v.readSpace(ctx, space, atLeast, func(ctx context.Context, conn *sql.Conn, l *layout) error {
 		current, samples = l.current, nil
 		r := newResolver(l)
-		return eachRow(ctx, conn, r.query(`FROM (SELECT * FROM `+l.table("samples")+` WHERE campaign = ? AND round = ? AND "index" >= ?
+		return eachRow(ctx, conn, r.query(`FROM (SELECT * FROM `+l.table("samples")+` WHERE campaign = ? AND round = ? AND "index" >= ?::UBIGINT
 			ORDER BY "index" LIMIT ?) s`, ""), []any{set, version, from, limit}, func(rows *sql.Rows) error {
 			sample, err := r.scan(rows)
 			if err != nil {

@@ -37,10 +37,11 @@ func (b *batch) tally(ctx context.Context, l *layout, kind loop.PartKind, sign i
 		literal(l.space), kind, timeColumn, sign, mayBeFlagged, l.table(string(kind)), where), args...)
 }
 
-// removeAdded deletes the rows that the changes first to last have added to a table, with their tallies.
+// removeAdded deletes the rows that the changes first to last have added to a table, with their tallies. Without the
+// casts DuckDB would convert the column to HUGEINT, and so scan every row group.
 func (b *batch) removeAdded(ctx context.Context, l *layout, kind loop.PartKind, first, last uint64) error {
-	if err := b.exec(ctx, `DELETE FROM _tallies WHERE space = ? AND kind = ? AND _sequence BETWEEN ? AND ?`, l.space, string(kind), first, last); err != nil {
+	if err := b.exec(ctx, `DELETE FROM _tallies WHERE space = ? AND kind = ? AND _sequence BETWEEN ?::UBIGINT AND ?::UBIGINT`, l.space, string(kind), first, last); err != nil {
 		return err
 	}
-	return b.exec(ctx, `DELETE FROM `+l.table(string(kind))+` WHERE _sequence BETWEEN ? AND ?`, first, last)
+	return b.exec(ctx, `DELETE FROM `+l.table(string(kind))+` WHERE _sequence BETWEEN ?::UBIGINT AND ?::UBIGINT`, first, last)
 }

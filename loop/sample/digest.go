@@ -33,7 +33,7 @@ func (d *Digest) UnmarshalText(text []byte) error {
 func ParseDigest(s string) (Digest, error) {
 	var d Digest
 	digits, ok := strings.CutPrefix(s, "sha256:")
-	if ok && len(digits) == 2*len(d) && strings.ToLower(digits) == digits {
+	if ok && len(digits) == 2*len(d) && !strings.ContainsAny(digits, "ABCDEF") {
 		if _, err := hex.Decode(d[:], []byte(digits)); err == nil {
 			return d, nil
 		}
