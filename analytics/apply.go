@@ -344,12 +344,12 @@ func (b *batch) applyReplace(ctx context.Context, c *loop.Change) error {
 }
 
 // renumber points existing rows to their positions in a merged part. All rows are present, and reinserting them would
-// take as long as the original inserts.
+// take as long as the original inserts. It does not join on rowid, which may be the name of a factor.
 func (b *batch) renumber(ctx context.Context, table string, c *loop.Change) error {
 	r := c.Replace
 	result, err := b.conn.ExecContext(ctx, fmt.Sprintf(`UPDATE %[1]s AS t SET _reference = %[3]d, _row = n.place
-FROM (SELECT rowid AS id, row_number() OVER (ORDER BY %[2]s, _row) - 1 AS place FROM %[1]s WHERE %[2]s BETWEEN %[4]d AND %[5]d) n
-WHERE t.rowid = n.id`, table, sequenceColumn, c.Sequence, r.First, r.Last))
+FROM (SELECT %[2]s, _row, row_number() OVER (ORDER BY %[2]s, _row) - 1 AS place FROM %[1]s WHERE %[2]s BETWEEN %[4]d AND %[5]d) n
+WHERE t.%[2]s BETWEEN %[4]d AND %[5]d AND t.%[2]s = n.%[2]s AND t._row = n._row`, table, sequenceColumn, c.Sequence, r.First, r.Last))
 	if err != nil {
 		return err
 	}

@@ -30,6 +30,12 @@ type pendingPart struct {
 	columns map[string]string
 }
 
+// hidesVirtualColumns reports whether a factor or a metric has the name of a virtual column of read_parquet. Such a part
+// is inserted alone, and its rows are counted as they are read.
+func (p *pendingPart) hidesVirtualColumns() bool {
+	return p.columns["file_index"] != "" || p.columns["file_row_number"] != ""
+}
+
 // errPart means that a part's file does not have the rows or columns that the catalogue records.
 var errPart = errors.New("the part does not match its reference")
 
@@ -93,7 +99,7 @@ type insertGroup struct {
 // accepts reports whether a part can be inserted together with the others.
 func (s *insertGroup) accepts(p *pendingPart) bool {
 	first := &s.parts[0]
-	return first.part.Kind == p.part.Kind && first.part.Space == p.part.Space && s.rows+p.part.Object.Rows <= maxInsertRows && maps.Equal(first.columns, p.columns)
+	return !p.hidesVirtualColumns() && first.part.Kind == p.part.Kind && first.part.Space == p.part.Space && s.rows+p.part.Object.Rows <= maxInsertRows && maps.Equal(first.columns, p.columns)
 }
 
 // maxInsertRows limits the rows of an insertGroup of several parts. Small parts are sorted on insertion (see insert).
@@ -178,13 +184,13 @@ func (b *batch) insert(ctx context.Context, s *insertGroup) error {
 	}
 	var args []any
 	if len(void) > 0 {
-		statement += " WHERE (p.file_index::UBIGINT << 32) + p.file_row_number::UBIGINT NOT IN (SELECT unnest(?::UBIGINT[]))"
+		statement += " WHERE (p._file::UBIGINT << 32) + p._position::UBIGINT NOT IN (SELECT unnest(?::UBIGINT[]))"
 		args = append(args, void)
 	}
 	// DuckDB reads each file as a separate chunk, however small, and a table with derived labels rebinds their
 	// expressions for each chunk. Sorting coalesces many small chunks into a few large ones.
 	if n := int64(len(s.parts)); n > 1 && s.rows < n*chunkRows {
-		statement += " ORDER BY p.file_index, p.file_row_number"
+		statement += " ORDER BY p._file, p._position"
 	}
 	result, err := b.conn.ExecContext(ctx, statement, args...)
 	if err != nil {
@@ -201,13 +207,13 @@ func (b *batch) insert(ctx context.Context, s *insertGroup) error {
 // insertSQL returns the INSERT statement for the group, up to and including its FROM clause.
 func (s *insertGroup) insertSQL(l *layout) (string, error) {
 	kind, columnTypes := s.parts[0].part.Kind, s.parts[0].columns
-	// Per-part values, as lists indexed by file_index.
+	// Per-part values, as lists indexed by _file.
 	paths, references, times := make([]string, len(s.parts)), make([]string, len(s.parts)), make([]string, len(s.parts))
 	for i, pending := range s.parts {
 		paths[i], references[i], times[i] = pending.path, fmt.Sprint(pending.change.Sequence), fmt.Sprint(pending.change.At)
 	}
 	perFile := func(values []string, sql string) string {
-		return fmt.Sprintf("([%s]::%s[])[p.file_index::BIGINT + 1]", strings.Join(values, ", "), sql)
+		return fmt.Sprintf("([%s]::%s[])[p._file::BIGINT + 1]", strings.Join(values, ", "), sql)
 	}
 	reference := perFile(references, "UBIGINT")
 	// A merged part stores the sequence and time of each row. Other parts take them from their change.
@@ -262,6 +268,10 @@ func (s *insertGroup) insertSQL(l *layout) (string, error) {
 		}
 		m.add(l.builtinName(c.name), cmp.Or(c.source, "p."+ident(c.name)))
 	}
-	return fmt.Sprintf("INSERT INTO %s(%s, _reference, _row, %s) SELECT %s, %s, p.file_row_number, %s FROM read_parquet([%s], file_row_number = true) p",
-		l.table(string(kind)), m.columns(), sequenceColumn, m.expressions(), reference, columnOr(sequenceColumn, reference), literals(paths)), nil
+	position := "file_index AS _file, file_row_number AS _position"
+	if s.parts[0].hidesVirtualColumns() {
+		position = "0 AS _file, row_number() OVER () - 1 AS _position"
+	}
+	return fmt.Sprintf("INSERT INTO %s(%s, _reference, _row, %s) SELECT %s, %s, p._position, %s FROM (SELECT *, %s FROM read_parquet([%s])) p",
+		l.table(string(kind)), m.columns(), sequenceColumn, m.expressions(), reference, columnOr(sequenceColumn, reference), position, literals(paths)), nil
 }

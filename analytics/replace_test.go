@@ -137,3 +137,25 @@ func TestReplacedBeforeRead(t *testing.T) {
 		t.Errorf("a part that is as it was was read %d times", n)
 	}
 }
+
+// C21: a factor may have the name of one of DuckDB's virtual columns. A void after a compaction still removes exactly
+// its row, also in a rebuilt view.
+func TestFactorsNamedLikeVirtualColumns(t *testing.T) {
+	for _, name := range []string{"rowid", "File_Index", "file_row_number", "filename"} {
+		w, s := newWorld(t), shapes()
+		s.Factors = append(s.Factors, loop.Factor{Name: name, Kind: loop.Categorical, Levels: []loop.Level{{Name: "a", Target: .5}, {Name: "b", Target: .5}}})
+		w.addSpace(s)
+		var parts []uint64
+		for index := range uint64(3) {
+			parts = append(parts, w.addPart(loop.SampleParts, s.Name, w.samples(s, sample("c", loop.Name{Round: 1, Index: index}, 0, 0, 0, loop.Absent, 0))))
+		}
+		v := w.run(t.TempDir()).latest(w)
+		w.lose("part-3.parquet", true) // the running view renumbers its rows, and so does not read the merged part
+		merged := w.compact(parts...)
+		v.latest(w)
+		w.lose("part-3.parquet", false)
+		w.add(loop.Change{Void: &loop.Void{Reference: merged, Rows: []uint32{1}}})
+		equalLines(t, name, v.latest(w).table(`SELECT "index" FROM shapes.samples ORDER BY ALL`), []string{"0", "2"})
+		equalLines(t, name+", rebuilt", w.run(t.TempDir()).latest(w).table(dump), v.table(dump))
+	}
+}

@@ -137,7 +137,7 @@ func (w *world) compact(references ...uint64) uint64 {
 		for _, row := range void {
 			out += fmt.Sprint(", ", row)
 		}
-		selects = append(selects, fmt.Sprintf("SELECT * EXCLUDE (file_row_number)%s, %d AS n, file_row_number AS row FROM read_parquet(%s, file_row_number = true) WHERE file_row_number NOT IN (%s)",
+		selects = append(selects, fmt.Sprintf("SELECT *%s, %d AS n, row_number() OVER () - 1 AS row FROM read_parquet(%s) QUALIFY row NOT IN (%s)",
 			own, n, literal(filepath.Join(w.dir, part.Object.Key)), out))
 	}
 	key := fmt.Sprintf("part-%d.parquet", w.written)

@@ -94,8 +94,8 @@ func selectParts(prefix string, kind loop.PartKind, parts []loop.Part) string {
 		}
 		fmt.Fprintf(&files, "\n\t%s", api.SQLText(prefix+p.Object.Key))
 		if len(p.Void) > 0 {
-			fmt.Fprintf(&void, "\n\tAND NOT (filename = %s AND file_row_number IN (%s))", api.SQLText(prefix+p.Object.Key), strings.Trim(strings.Join(strings.Fields(fmt.Sprint(p.Void)), ", "), "[]"))
+			fmt.Fprintf(&void, "\n\tAND NOT (_filename = %s AND file_row_number IN (%s))", api.SQLText(prefix+p.Object.Key), strings.Trim(strings.Join(strings.Fields(fmt.Sprint(p.Void)), ", "), "[]"))
 		}
 	}
-	return fmt.Sprintf("\nSELECT * EXCLUDE (filename, file_row_number)%s FROM read_parquet([%s],\n\tunion_by_name = true, filename = true, file_row_number = true) WHERE true%s", columnAliases[kind], files.String(), void.String())
+	return fmt.Sprintf("\nSELECT * EXCLUDE (_filename, file_row_number)%s FROM read_parquet([%s],\n\tunion_by_name = true, filename = '_filename', file_row_number = true) WHERE true%s", columnAliases[kind], files.String(), void.String())
 }
