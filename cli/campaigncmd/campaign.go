@@ -183,8 +183,8 @@ func formatGrowth(c *api.Campaign) string {
 	return fmt.Sprintf(", growing from %s samples in the first", humanize.Thousands(c.FirstSamples))
 }
 
-// WriteCampaigns prints a table with one row per campaign.
-func WriteCampaigns(w io.Writer, list []api.CampaignSummary) {
+// WriteCampaignTable prints a table with one row per campaign.
+func WriteCampaignTable(w io.Writer, list []api.CampaignSummary) {
 	header := []string{"NAME", "STATE", "SPACE", "ROUND", "COMMITTED", "REQUESTED", "PRIORITY", "ENDS", "DEADLINE"}
 	cmdutil.WriteList(w, header, list, func(s api.CampaignSummary) []string {
 		completion, deadline := cmp.Or(s.Completion, new(api.Completion)), cmdutil.UTC(s.Deadline)
@@ -194,6 +194,11 @@ func WriteCampaigns(w io.Writer, list []api.CampaignSummary) {
 		return []string{s.Name, humanize.CampaignState(s.State, s.Halt), s.Space, fmt.Sprintf("%d of %d", s.Round, s.Rounds),
 			cmdutil.Digits(s.Committed), cmdutil.Digits(s.Requested), s.Priority, cmdutil.UTC(completion.Expected), deadline}
 	}, "PRIORITY", "ENDS", "DEADLINE")
+}
+
+// WriteCampaigns prints the table of campaigns, and then the cause of each stall.
+func WriteCampaigns(w io.Writer, list []api.CampaignSummary) {
+	WriteCampaignTable(w, list)
 	for _, s := range list {
 		if s.Halt != "" {
 			fmt.Fprintf(w, "\nCampaign %s is %s: %s\n", humanize.Printable(s.Name), humanize.CampaignState(s.State, s.Halt), humanize.Printable(s.Halt))

@@ -25,16 +25,19 @@ func StatusCommand() *cli.Command {
 		Action: cmdutil.NoArgs(func(c *cli.Context) error {
 			s, err := cmdutil.NewClient(c).Status(c.Context)
 			return cmdutil.ShowResult(c, s, err, func(w io.Writer, s *api.Status) {
-				writeStatus(w, s)
-				if list, err := cmdutil.NewClient(c).Attention(c.Context); err == nil { // older servers have no such list
-					writeAttention(w, list.Items)
+				list, err := cmdutil.NewClient(c).Attention(c.Context)
+				if err != nil { // older servers have no such list
+					writeStatus(w, s, campaigncmd.WriteCampaigns)
+					return
 				}
+				writeStatus(w, s, campaigncmd.WriteCampaignTable) // the list has the causes of stalls
+				writeAttention(w, list.Items)
 			})
 		}),
 	}
 }
 
-func writeStatus(w io.Writer, s *api.Status) {
+func writeStatus(w io.Writer, s *api.Status, writeCampaigns func(io.Writer, []api.CampaignSummary)) {
 	cmdutil.WriteFields(w, append([]string{
 		"node", s.Node + " (" + s.Role + ")",
 		"leader", s.Leader,
@@ -44,7 +47,7 @@ func writeStatus(w io.Writer, s *api.Status) {
 	}, diskFields(s.Disk)...)...)
 	if len(s.Campaigns) > 0 {
 		fmt.Fprintln(w)
-		campaigncmd.WriteCampaigns(w, s.Campaigns)
+		writeCampaigns(w, s.Campaigns)
 		for _, c := range s.Campaigns {
 			if c.Partial != "" {
 				fmt.Fprintf(w, "%s learns from a partial evaluation: %s\n", c.Name, humanize.Printable(c.Partial))
@@ -97,7 +100,8 @@ func writeAttention(w io.Writer, items []api.Attention) {
 		fmt.Fprintln(w, "\nNeeds attention:")
 	}
 	for _, item := range items {
-		fmt.Fprintf(w, "   %s → %s\n", humanize.Printable(item.Summary), humanize.Printable(item.Command))
+		line := humanize.Printable(item.Summary) + " → " + humanize.Printable(item.Command)
+		fmt.Fprintln(w, "   "+strings.TrimSuffix(line, " → hone status")) // that is this command
 	}
 }
 
