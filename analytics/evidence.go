@@ -13,6 +13,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/array"
 
 	"hone/internal/duck"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -35,7 +36,7 @@ func (v *View) Evidence(ctx context.Context, q loop.EvidenceQuery) (loop.Evidenc
 			}
 		}
 		defer v.follower.threads.useAll(ctx, v.follower.store.db)() // conn runs nothing more after an error
-		r := evidenceReader{conn: conn, layout: l, space: space, preaggregateRatio: v.preaggregateRatio, executor: parallelExecutor(v.o.Threads)}
+		r := evidenceReader{conn: conn, layout: l, space: space, preaggregateRatio: v.preaggregateRatio, executor: lists.ParallelFor(v.o.Threads)}
 		read := r.read
 		if len(q.Models) == 0 {
 			read = r.readGenerationStats

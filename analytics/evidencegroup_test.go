@@ -5,10 +5,12 @@ package analytics
 import (
 	"math/rand/v2"
 	"testing"
+
+	"hone/internal/lists"
 )
 
 func TestHashes(t *testing.T) {
-	rng, each := rand.New(rand.NewPCG(1, 1)), parallelExecutor(3)
+	rng, each := rand.New(rand.NewPCG(1, 1)), lists.ParallelFor(3)
 	for _, n := range []int{0, 1, 2, 3, 1000, 200_000} {
 		hashes := []uint64{0, 1<<64 - 1, 1}[:min(n, 3)]
 		for len(hashes) < n {

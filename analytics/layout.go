@@ -185,10 +185,7 @@ func (l *layout) nameBuiltins(n names) {
 
 // difference returns the names that are not in others.
 func difference(others, names []string) []string {
-	excluded := make(map[string]bool, len(others))
-	for _, name := range others {
-		excluded[name] = true
-	}
+	excluded := lists.Set(others)
 	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return excluded[name] })
 }
 

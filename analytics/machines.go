@@ -3,6 +3,7 @@
 package analytics
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"encoding/json"
@@ -178,19 +179,11 @@ func (l liveRows) createTables(ctx context.Context, target execer, conn *sql.Con
 }
 
 func schemasOf(ctx context.Context, conn *sql.Conn) (schemas []string, err error) {
-	rows, err := conn.QueryContext(ctx, "SELECT DISTINCT schema FROM main.spaces ORDER BY schema")
-	if err != nil {
-		return nil, err
-	}
-	defer rows.Close()
-	for rows.Next() {
-		var schema string
-		if err := rows.Scan(&schema); err != nil {
-			return nil, err
-		}
-		schemas = append(schemas, schema)
-	}
-	return schemas, rows.Err()
+	err = eachRow(ctx, conn, "SELECT DISTINCT schema FROM main.spaces ORDER BY schema", nil, func(rows *sql.Rows) error {
+		schemas = append(schemas, "")
+		return rows.Scan(&schemas[len(schemas)-1])
+	})
+	return schemas, err
 }
 
 // insertSQL returns the statement that inserts rows from one JSON parameter, a list of objects. For a live table, a
@@ -198,10 +191,7 @@ func schemasOf(ctx context.Context, conn *sql.Conn) (schemas []string, err error
 func (t *sqlTable) insertSQL() string {
 	parts, values := make([]string, len(t.columns)), make([]string, len(t.columns))
 	for i, c := range t.columns {
-		part := c.part
-		if part == "" {
-			part = c.name
-		}
+		part := cmp.Or(c.part, c.name)
 		if values[i] = c.source; c.source == "" {
 			values[i] = "p." + ident(part)
 		}

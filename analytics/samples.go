@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -256,12 +257,7 @@ func addAddress(addresses map[loop.Digest]loop.Address) func(*sql.Rows) error {
 }
 
 func sortedLayouts(spaces map[string]*layout) []*layout {
-	all := make([]*layout, 0, len(spaces))
-	for _, l := range spaces {
-		all = append(all, l)
-	}
-	slices.SortFunc(all, func(a, b *layout) int { return strings.Compare(a.space, b.space) })
-	return all
+	return slices.SortedFunc(maps.Values(spaces), func(a, b *layout) int { return strings.Compare(a.space, b.space) })
 }
 
 func digestStrings(digests []loop.Digest) []string {

@@ -9,8 +9,6 @@ import (
 	"slices"
 	"sync"
 
-	"golang.org/x/sync/errgroup"
-
 	"hone/loop"
 )
 
@@ -37,18 +35,6 @@ func (t *threads) useAll(ctx context.Context, instance *sql.DB) (done func()) {
 	}
 	set(1, 1, t.limit)
 	return func() { set(-1, 0, 1) }
-}
-
-// parallelExecutor returns an Executor that runs at most limit tasks at once.
-func parallelExecutor(limit int) loop.Executor {
-	return func(n int, do func(int)) {
-		var group errgroup.Group
-		group.SetLimit(limit)
-		for i := range n {
-			group.Go(func() error { do(i); return nil })
-		}
-		_ = group.Wait() // no task fails
-	}
 }
 
 // hasLargeChange reports whether a change has enough rows to be applied with all threads. DuckDB parallelizes a part by

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	duckdb "github.com/duckdb/duckdb-go/v2"
+
+	"hone/internal/lists"
 )
 
 // jsonValue converts a value from the DuckDB driver for encoding/json, as Result.Rows describes. kind is nil if
@@ -58,10 +60,7 @@ func jsonValue(value any, kind duckdb.TypeInfo) any {
 	case duckdb.Union:
 		return jsonValue(x.Value, childType(kind, x.Tag))
 	case []any:
-		list := make([]any, len(x))
-		for i := range x {
-			list[i] = jsonValue(x[i], childType(kind, ""))
-		}
+		list := lists.Map(x, func(item any) any { return jsonValue(item, childType(kind, "")) })
 		return list
 	case map[string]any:
 		object := make(map[string]any, len(x))

@@ -12,9 +12,9 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"hone/coordinator/leader"
-	"hone/coordinator/operations"
 	"hone/coordinator/state"
 	"hone/internal/fault"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -269,7 +269,7 @@ func (t *term) decide(ctx context.Context, campaign *state.Campaign, previous *s
 			})
 		}
 	}
-	round, err := d.Arms.DecideEncoded(operations.ParallelFor(max(1, runtime.GOMAXPROCS(0)/2)), d.Space, d.Last, evidence, digest, d.Budget, campaign.Campaign.Seed)
+	round, err := d.Arms.DecideEncoded(lists.ParallelFor(max(1, runtime.GOMAXPROCS(0)/2)), d.Space, d.Last, evidence, digest, d.Budget, campaign.Campaign.Seed)
 	if err := cmp.Or(upload.Wait(), err); err != nil {
 		return nil, err
 	}

@@ -174,10 +174,7 @@ func (b *inbox) take(rank func(campaigns []string)) []*delivery {
 func (b *inbox) failAll(err error) {
 	b.mu.Lock()
 	b.closeErr = err
-	open := make([]*deliveryRequest, 0, len(b.open))
-	for p := range b.open {
-		open = append(open, p)
-	}
+	open := slices.Collect(maps.Keys(b.open))
 	b.mu.Unlock()
 	for _, p := range open {
 		p.failAll(err)

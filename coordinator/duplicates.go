@@ -11,6 +11,7 @@ import (
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
 	"hone/internal/fault"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -100,10 +101,7 @@ func (c *campaignRunner) locateRows(ctx context.Context, epoch uint64, space str
 	if len(duplicates) == 0 {
 		return nil
 	}
-	names := make([]loop.Name, len(duplicates))
-	for i := range duplicates {
-		names[i] = duplicates[i].Name
-	}
+	names := lists.Map(duplicates, func(d leader.Duplicate) loop.Name { return d.Name })
 	rows, err := c.t.c.options.View.SamplesByName(ctx, space, c.name, names, c.t.c.node.Sequence())
 	if err != nil {
 		return err

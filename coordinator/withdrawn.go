@@ -8,6 +8,7 @@ import (
 
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -53,10 +54,7 @@ func Withdrawn(ctx context.Context, n *replica.Node, manifests Manifests, space,
 	if latest.Space == nil {
 		return nil, nil
 	}
-	wanted, found := make(map[loop.Digest]bool, len(digests)), make(map[loop.Digest]loop.Resolved)
-	for _, d := range digests {
-		wanted[d] = true
-	}
+	wanted, found := lists.Set(digests), make(map[loop.Digest]loop.Resolved)
 	for i := len(sets) - 1; i >= 0 && len(found) < len(wanted); i-- {
 		_, rows, err := WithdrawnRows(ctx, manifests, &sets[i])
 		if err != nil {

@@ -11,6 +11,7 @@ import (
 	"os"
 	"slices"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -21,10 +22,7 @@ func (l *Lake) Rows(ctx context.Context, key string, names []loop.Name) ([]loop.
 	files := chain{ctx: ctx, lake: l}
 	defer files.close()
 	s := search{ctx: ctx, names: names, rows: make([]loop.ManifestRow, len(names)), in: bufio.NewReaderSize(nil, maxLine)}
-	missing := make([]int, len(names))
-	for i := range missing {
-		missing[i] = i
-	}
+	missing := lists.Indices(len(names))
 	// A row that a delta lacks is a copy from its base.
 	for current := key; len(missing) > 0; {
 		if current == "" {

@@ -16,7 +16,6 @@ import (
 	"hone/cli/findings"
 	"hone/cli/tablefile"
 	"hone/cli/tableinput"
-	"hone/coordinator/operations"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/internal/usage"
@@ -77,7 +76,7 @@ func searchTable(c *cli.Context, path string, search loop.Search) (err error) {
 	if err != nil {
 		return tableinput.FlagError(err)
 	}
-	coded.Each = operations.ParallelFor(runtime.GOMAXPROCS(0))
+	coded.Each = lists.ParallelFor(runtime.GOMAXPROCS(0))
 	table := &findings.Table{Rows: &coded.Rows, All: coded.All, Describe: coded.Describe, Condition: coded.Condition,
 		Requested: func(column string) bool { return flagListsColumn(c, "factors", column) }}
 	if len(coded.Codes) == 0 {

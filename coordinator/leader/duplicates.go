@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"hone/coordinator/state"
+	"hone/internal/lists"
 	"hone/internal/quality/fingerprint"
 	"hone/loop"
 )
@@ -166,10 +167,7 @@ func (d *Deduplicator) Next(limit int) (state.Deduplicate, []Duplicate) {
 		command.Halt = d.collapseReason()
 	}
 	d.inLastCommand = min(limit, len(d.found))
-	duplicates := make([]Duplicate, d.inLastCommand)
-	for i := range duplicates {
-		duplicates[i] = d.duplicate(d.found[i])
-	}
+	duplicates := lists.Map(d.found[:d.inLastCommand], d.duplicate)
 	return command, duplicates
 }
 

@@ -1,6 +1,7 @@
 package leader
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -268,10 +269,7 @@ func (l *Leader) offerInherited(s *state.State, now time.Time) {
 
 // sortedPlaces returns the places in order.
 func (l *Leader) sortedPlaces() []schedule.Place {
-	all := make([]schedule.Place, 0, len(l.places))
-	for at := range l.places {
-		all = append(all, at)
-	}
+	all := slices.Collect(maps.Keys(l.places))
 	slices.SortFunc(all, schedule.Place.Compare)
 	return all
 }

@@ -8,8 +8,6 @@
 //
 // [Audience] limits who sees an operation, and [Advance] reports progress from deep within its work.
 //
-// [ParallelFor] runs the parts of a search in parallel.
-//
 // # Failures
 //
 // A failed operation keeps its error, and a new request restarts it. When the term ends, all running operations fail

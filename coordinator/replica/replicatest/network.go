@@ -11,6 +11,7 @@ import (
 	"hone/api"
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -62,10 +63,7 @@ func (w *Network) route() {
 
 // Partition isolates the named nodes from the rest.
 func (w *Network) Partition(side ...string) {
-	inSide := map[string]bool{}
-	for _, name := range side {
-		inSide[name] = true
-	}
+	inSide := lists.Set(side)
 	w.mu.Lock()
 	for from := range w.transports {
 		for to := range w.transports {

@@ -15,6 +15,7 @@ import (
 	"hone/coordinator"
 	"hone/coordinator/operations"
 	"hone/coordinator/state"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/server/httpapi/route"
 )
@@ -135,12 +136,7 @@ func allocateShares(all []mixSource, mix map[string]float64) error {
 			return &loop.Error{Field: "mix." + key, Problem: fmt.Sprintf("%v is not a valid share", share), Remedy: "a number above 0 and at most 1"}
 		}
 		matches := func(x *mixSource) bool { return x.from.Name == key || string(x.origin) == key }
-		var matched []*mixSource
-		for _, x := range rest {
-			if matches(x) {
-				matched = append(matched, x)
-			}
-		}
+		matched := lists.Filter(rest, matches)
 		if len(matched) == 0 {
 			return &loop.Error{Field: "mix." + key, Problem: fmt.Sprintf("no source has the name or origin %q", key), Remedy: "say " + strings.Join(sourceNames(all), ", ") + ", real or synthetic"}
 		}

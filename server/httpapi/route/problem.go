@@ -9,6 +9,7 @@ import (
 
 	"hone/api"
 	"hone/coordinator/replica"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/spec"
 )
@@ -56,10 +57,7 @@ func MissingVersion(kind string, in *NamedVersion) error {
 
 // MissingName returns the error for a document that refers to an unknown space or policy.
 func MissingName[T any](kind, name string, known []T, nameOf func(T) string) error {
-	names := make([]string, len(known))
-	for i := range known {
-		names[i] = nameOf(known[i])
-	}
+	names := lists.Map(known, nameOf)
 	remedy := fmt.Sprintf("hone %s put FILE stores one", kind)
 	if suggestion := spec.Suggest(name, names); suggestion != "" {
 		remedy = suggestion + "; " + remedy

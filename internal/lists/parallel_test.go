@@ -1,11 +1,11 @@
-package operations
+package lists
 
 import (
 	"sync/atomic"
 	"testing"
 )
 
-func TestTogether(t *testing.T) {
+func TestParallelForRunsEachPartOnceWithinItsLimit(t *testing.T) {
 	for _, parts := range []int{0, 1, 3, 100} {
 		done := make([]atomic.Int32, parts)
 		var running, most atomic.Int32

@@ -1,4 +1,4 @@
-package operations
+package lists
 
 import (
 	"sync"
