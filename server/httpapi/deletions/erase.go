@@ -12,7 +12,6 @@ import (
 
 	"hone/api"
 	"hone/coordinator/state"
-	"hone/internal/lists"
 	"hone/loop"
 	"hone/server/httpapi/route"
 )
@@ -28,7 +27,7 @@ func (c *routes) erase(ctx context.Context, in *eraseRequest) (api.Deletion, err
 	}
 	unexamined := c.unexamined(request.Space) // before the search, so that a sample that is committed meanwhile is counted or examined
 	d, err := c.delete(ctx, &request.Delete, state.DeleteSamples, "", func(command *state.Delete) (err error) {
-		s := &traceSearch{routes: c, command: command, request: request, present: map[loop.Digest]bool{}, erased: map[loop.Digest]bool{}, addresses: map[loop.Address]bool{}}
+		s := &traceSearch{routes: c, command: command, request: request, wanted: map[loop.Digest]bool{}, present: map[loop.Digest]bool{}, erased: map[loop.Digest]bool{}, addresses: map[loop.Address]bool{}}
 		if s.digests = request.Digests; len(s.digests) == 0 {
 			if s.digests, err = s.matchingDigests(ctx); err != nil {
 				return err
@@ -97,7 +96,9 @@ var errErased = loop.Conflict("digests", "all of these samples are already erase
 // addAllTraces adds all traces of the samples to the command.
 func (s *traceSearch) addAllTraces(ctx context.Context) (err error) {
 	command := s.command
-	s.wanted = lists.Set(s.digests)
+	for _, d := range s.digests {
+		s.wanted[d] = true
+	}
 	// Search these first: a sample that is judged meanwhile is in the view, or makes the command stale.
 	if command.Unjudged, err = s.Coordinator.UnjudgedUnits(ctx, s.wanted, s.present); err != nil {
 		return err
