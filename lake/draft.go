@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"hash"
-	"hash/crc32"
 	"io"
 
 	"hone/internal/fault"
@@ -22,7 +21,7 @@ type draft struct {
 	path string
 	file file
 	sum  hash.Hash
-	crc  uint32
+	crc  hash.Hash32 // nil unless the checksum is to be cached
 	out  *bufio.Writer
 	size int64
 }
@@ -46,7 +45,9 @@ func (d *draft) Write(p []byte) (int, error) {
 	}
 	n, err := d.out.Write(p)
 	d.sum.Write(p[:n])
-	d.crc = crc32.Update(d.crc, crc32.IEEETable, p[:n])
+	if d.crc != nil {
+		d.crc.Write(p[:n])
+	}
 	d.size += int64(n)
 	return n, err
 }
@@ -74,7 +75,9 @@ func (d *draft) commit(kind Kind, epoch uint64, rows int64) (loop.Object, error)
 		return loop.Object{}, err
 	}
 	fault.Point("object-named")
-	d.lake.cacheChecksum(key, d.size, d.crc)
+	if d.crc != nil {
+		d.lake.cacheChecksum(key, d.size, d.crc.Sum32())
+	}
 	return loop.Object{Key: key.String(), Digest: key.Digest, Bytes: d.size, Rows: rows}, nil
 }
 

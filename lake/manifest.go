@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io"
 	"iter"
 	"math"
@@ -69,6 +70,7 @@ func (l *Lake) putManifest(ctx context.Context, epoch uint64, name string, rows 
 		lines.discard()
 		return fail(err)
 	}
+	lines.crc, addressOut.crc = crc32.NewIEEE(), crc32.NewIEEE()
 	if err := write(lines, addressOut); err != nil {
 		lines.discard()
 		addressOut.discard()
