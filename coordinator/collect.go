@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"iter"
 	"slices"
+	"strings"
 	"time"
 
 	"hone/api"
@@ -112,7 +113,9 @@ func (t *term) collect(ctx context.Context, options api.Collect, progress operat
 	scanned := int64(0)
 	for _, kind := range objectKinds {
 		stats := api.CollectedKind{Kind: kind}
-		for object, err := range t.c.options.Collection.Objects(ctx, kind, lastEpoch) {
+		// The open epoch holds what the purge has rewritten. Its objects count if they are kept, and are never deleted.
+		openPrefix := fmt.Sprintf("%s/%d/", kind, lastEpoch+1)
+		for object, err := range t.c.options.Collection.Objects(ctx, kind, lastEpoch+1) {
 			if err != nil {
 				return out, fmt.Errorf("collect: %w", err)
 			}
@@ -123,6 +126,9 @@ func (t *term) collect(ctx context.Context, options api.Collect, progress operat
 				if !kept[object.Key] {
 					out.PinnedBytes += object.Bytes
 				}
+				continue
+			}
+			if strings.HasPrefix(object.Key, openPrefix) {
 				continue
 			}
 			if !dryRun {
@@ -228,6 +234,19 @@ func (t *term) liveKeys(ctx context.Context, options api.Collect, sequence *uint
 // packLists caches the packs that objects list, because the state and its snapshots share most objects.
 type packLists map[string][]string
 
+// packs is [Collection.Packs] through the cache.
+func (c packLists) packs(ctx context.Context, lake Collection, key string, listed map[string]bool) ([]string, error) {
+	if packs, cached := c[key]; cached {
+		return packs, nil
+	}
+	packs, err := lake.Packs(ctx, key, listed)
+	// A result that names a listed base may be incomplete for another state, which does not list that base.
+	if err == nil && !slices.ContainsFunc(packs, func(pack string) bool { return listed[pack] }) {
+		c[key] = packs
+	}
+	return packs, err
+}
+
 // errObjectLost means that a referenced object is missing from the lake.
 var errObjectLost = errors.New("the lake lacks")
 
@@ -244,20 +263,13 @@ func (t *term) referencedKeys(ctx context.Context, view func(func(*state.State))
 		})
 		missing, listed := "", lists.Set(objects)
 		for _, list := range objects {
-			packs, cached := cache[list]
-			if !cached {
-				packs, err = t.c.options.Collection.Packs(ctx, list, listed)
-			}
+			packs, err := cache.packs(ctx, t.c.options.Collection, list, listed)
 			if errors.Is(err, fs.ErrNotExist) {
 				missing = list
 				break
 			}
 			if err != nil {
 				return nil, 0, err
-			}
-			// A result that names a listed base may be incomplete for another state, which has deleted that base.
-			if !slices.ContainsFunc(packs, func(key string) bool { return listed[key] }) {
-				cache[list] = packs
 			}
 			view(func(s *state.State) { // a replaced pack is garbage for ever, so a later state will do
 				for _, pack := range packs {
@@ -274,6 +286,5 @@ func (t *term) referencedKeys(ctx context.Context, view func(func(*state.State))
 		if lost {
 			return nil, 0, fmt.Errorf("%w %s, which is referenced; nothing is deleted", errObjectLost, missing)
 		}
-		err = nil
 	}
 }

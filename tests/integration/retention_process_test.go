@@ -187,7 +187,7 @@ func erasePerson(s signals, lake string, nodes map[string]string) {
 	}
 	s.expect("dataset export field@2 --to "+filepath.Join(t.TempDir(), "export"), 0, "samples 3", "erased: request 7")
 	s.expect("dataset diff field@1 field@2", 0)
-	s.try("", cmdutil.ExitFailure, "evidence was deleted", "round", "replay", "c")
+	s.try("", cmdutil.ExitFailure, "Round 2: its evidence was deleted", "round", "replay", "c")
 	for _, err := range s.client.DatasetSamples(s.ctx, "field@2", 2, make([]loop.Digest, 1)) {
 		if err == nil || !strings.Contains(err.Error(), "was erased: request 7") {
 			t.Errorf("reading the erased row: %v", err)
@@ -270,4 +270,22 @@ func TestDeleteDatasetsAndCampaignsC35(t *testing.T) {
 	}
 	s.holds("count(*) = 1 FROM shapes.outcomes")
 	s.expect("status", 0)
+}
+
+// C35: an erasure by condition rewrites the sample's pack, and the collection reports the new pack as kept.
+func TestCollectionCountsARewrittenPack(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts a server")
+	}
+	t.Parallel()
+	s := signals{newCrew(t, patient(t))}
+	s.start("server")
+	s.put(shapes.SpaceDocument, nil, nil)
+	s.importTexts("real", "--split train", "a", person)
+	s.try("", 0, "samples 1", "sample", "erase", "--space", "shapes", "--where", "example LIKE '"+person+"%'", "--reason", "request 7", "--yes")
+	var collected api.Collected
+	noError(t, json.Unmarshal([]byte(s.try("", 0, "", "lake", "gc", "--output", "json")), &collected))
+	if !slices.ContainsFunc(collected.Kinds, func(k api.CollectedKind) bool { return k.Kind == "packs" && k.Objects == 1 && k.Kept == 1 }) {
+		t.Errorf("want one pack deleted and one kept: %+v", collected.Kinds)
+	}
 }

@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"net/http"
 	"runtime"
+	"strings"
 
 	"github.com/danielgtaylor/huma/v2"
 
@@ -140,7 +141,7 @@ func (c *routes) replayRound(ctx context.Context, in *roundPath) (api.Replay, er
 		out.Evidence, out.Problem = api.EvidenceAltered, err.Error()
 		return out, nil
 	case errors.Is(err, fs.ErrNotExist), errors.Is(err, errEvidenceDeleted):
-		out.Evidence, out.Problem = api.EvidenceMissing, err.Error()
+		out.Evidence, out.Problem = api.EvidenceMissing, strings.TrimPrefix(err.Error(), "round: ")
 		return out, nil
 	case err != nil && ctx.Err() != nil:
 		return out, err
