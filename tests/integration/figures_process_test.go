@@ -173,6 +173,11 @@ func TestFiguresAgreeEverywhere(t *testing.T) {
 			(shown.Halt != "") != (want.word == "stalled") || (shown.Cost == nil) != (want.seconds == 0) || want.cost != "" && shown.Cost.Text() != want.cost {
 			t.Errorf("%s as JSON: %s", name, text)
 		}
+		if shown.Halt != "" {
+			if _, status := c.hone("status"); strings.Count(status, shown.Halt) != 1 {
+				t.Errorf("status must state %q once:\n%s", shown.Halt, status)
+			}
+		}
 		c.signals.holds("state = '%s' AND seconds = %v AND coalesce(spent = 0.005, false) = %t FROM campaigns WHERE campaign = '%s'", want.state, want.seconds, want.cost != "", name)
 		show, report, page := c.signals.printed("campaign show "+name), c.report(name), c.web("/campaigns/"+name)
 		_, row, _ := strings.Cut(c.web("/"), "ETA Cost ")
