@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"hone/internal/wait"
 	"hone/loop"
 )
 
@@ -403,10 +404,8 @@ func (v *View) follow(ctx context.Context, f *follower, sequence uint64) (uint64
 		if failures++; failures > maxAttempts {
 			return 0, err
 		}
-		select {
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, v.o.Backoff) {
 			return 0, ctx.Err()
-		case <-time.After(v.o.Backoff):
 		}
 	}
 	return f.store.sequence, nil

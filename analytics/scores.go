@@ -15,6 +15,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/array"
 
 	"hone/internal/duck"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -165,10 +166,7 @@ func (l *layout) postedScores(ctx context.Context, conn *sql.Conn, line, version
 
 // countUnscored is how many samples of a post have no score of its model version.
 func (l *layout) countUnscored(ctx context.Context, conn *sql.Conn, post *loop.PostRows) (n int, err error) {
-	digests := make([]string, len(post.Rows))
-	for i := range post.Rows {
-		digests[i] = post.Rows[i].Sample.String()
-	}
+	digests := lists.Tabulate(len(post.Rows), func(i int) string { return post.Rows[i].Sample.String() })
 	err = conn.QueryRowContext(ctx, `SELECT count(*) FROM (SELECT DISTINCT unnest(?::VARCHAR[]) AS sample) ANTI JOIN (SELECT sample FROM `+
 		l.table("scores")+` WHERE `+whereVersion+`) USING (sample)`, digests, post.Post.ModelLine, post.Post.Version).Scan(&n)
 	return n, err

@@ -15,6 +15,7 @@ import (
 	"hone/coordinator"
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
+	"hone/internal/wait"
 	"hone/loop"
 	"hone/server/ca"
 	"hone/server/httpapi/access"
@@ -122,9 +123,7 @@ func (f *firstToken) create(ctx context.Context) error {
 				warned = true
 			}
 		}
-		select {
-		case <-time.After(delay):
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, delay) {
 			return ctx.Err()
 		}
 	}

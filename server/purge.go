@@ -13,6 +13,7 @@ import (
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
 	"hone/gate"
+	"hone/internal/wait"
 	"hone/lake"
 	"hone/server/httpapi/deletions"
 )
@@ -69,9 +70,7 @@ func followDeletions(ctx context.Context, interval time.Duration, list func(cont
 			logger.Warn("cannot drop the local copies of deleted data; retrying", "error", err)
 		}
 		failing = err != nil
-		select {
-		case <-time.After(interval):
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, interval) {
 			return ctx.Err()
 		}
 	}

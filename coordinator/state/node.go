@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -97,11 +98,7 @@ func (s *State) ResetCluster(cluster string, epoch uint64) {
 
 // Nodes returns the registered cluster members, sorted by name.
 func (s *State) Nodes() []Node {
-	nodes := make([]Node, 0, len(s.nodes))
-	for _, name := range slices.Sorted(maps.Keys(s.nodes)) {
-		nodes = append(nodes, s.nodes[name])
-	}
-	return nodes
+	return lists.Map(slices.Sorted(maps.Keys(s.nodes)), func(name string) Node { return s.nodes[name] })
 }
 
 // Node returns the metadata of a registered node.

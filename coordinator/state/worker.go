@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -83,11 +84,7 @@ func (s *State) SteeredWorker(name string) SteeredWorker { return s.workers[name
 
 // SteeredWorkers returns all workers that users have ever steered, sorted by name.
 func (s *State) SteeredWorkers() []SteeredWorker {
-	workers := make([]SteeredWorker, 0, len(s.workers))
-	for _, name := range slices.Sorted(maps.Keys(s.workers)) {
-		workers = append(workers, s.workers[name])
-	}
-	return workers
+	return lists.Map(slices.Sorted(maps.Keys(s.workers)), func(name string) SteeredWorker { return s.workers[name] })
 }
 
 // Hold is a period in which the leader leases no units of a generator to a worker, because the worker's samples were
