@@ -33,6 +33,11 @@ type Budget struct {
 	// Revision selects the decision procedure, so that a stored round replays as it was
 	// decided. New rounds should use LatestRevision.
 	Revision int `json:"revision,omitempty"`
+	// Accumulate selects the tilt that adds each round's step to the previous round's odds. All rounds of a campaign
+	// should have the same value.
+	Accumulate bool `json:"accumulate,omitempty"`
+	// WholeBins forbids a TiltedFactor.Shape, for workers that cannot draw from one.
+	WholeBins bool `json:"whole_bins,omitempty"`
 }
 
 // The revisions of the decision procedure after 0.

@@ -29,6 +29,8 @@ type Tilt struct {
 	// of their ranks that the fitted effects explain.
 	Scores    int     `json:"scores"`
 	Explained float64 `json:"explained"`
+	// Steps is the number of steps that the odds have accumulated. It is 0 without Budget.Accumulate.
+	Steps int `json:"steps,omitempty"`
 }
 
 // TiltedFactor is the tilt of one factor.
@@ -37,6 +39,11 @@ type TiltedFactor struct {
 	// Odds multiply the target share of each level. There is a row for each stratum, or
 	// one row for all of them.
 	Odds [][]float64 `json:"odds"`
+	// Shape distributes the values of a numeric factor inside its bins. It is nil if they are uniform on the factor's
+	// scale, and otherwise has as many rows as Odds. A row divides each bin into len(row)/levels equal parts on that
+	// scale, and holds the positive weight of each part relative to the other parts of its bin. It does not change the
+	// shares of the levels.
+	Shape [][]float64 `json:"shape,omitempty"`
 	// Ranks holds, for each level, the mean within-stratum percentile (0 to 1) of its samples' scores, or 0.5
 	// if it has none. Ranks are only for explanation and do not affect sampling.
 	Ranks []float64 `json:"ranks"`

@@ -83,6 +83,9 @@ type Factor struct {
 	// Sticky is the number of consecutive samples of a component that share one value, for a factor that is
 	// expensive to change. 0 and 1 disable sharing.
 	Sticky int `json:"sticky,omitempty"`
+	// Tilt says whether scores may change the factor's shares. If it is nil, they may unless the factor determines
+	// labels.
+	Tilt *bool `json:"tilt,omitempty"`
 	// Was is the factor's name in earlier versions, so that their outcomes still count for it. It is empty if
 	// the factor was not renamed.
 	Was string `json:"was,omitempty"`
