@@ -1,0 +1,143 @@
+package annotation
+
+import (
+	"cmp"
+	"encoding/json"
+	"image"
+	"math"
+	"regexp"
+	"slices"
+	"strconv"
+
+	"hone/loop"
+)
+
+// Summary describes a sample's labels by a few values. A number that is unknown is NaN.
+type Summary struct {
+	// Class is the class of the whole sample, or "".
+	Class string
+	// Objects is the number of listed objects or, without a list, of the mask's connected regions.
+	Objects float64
+	// Size is the mean share of the image that an object covers.
+	Size float64
+	// Contrast is the mean absolute difference between an object's pixels and the mean colour just around it, relative
+	// to that colour's brightness, and averaged over the objects.
+	Contrast float64
+}
+
+// maxLabelBytes is the size of the largest text file that Summarise parses.
+const maxLabelBytes = 1 << 20
+
+// maskName matches the names that generators commonly give a mask, such as defect_mask.png.
+var maskName = regexp.MustCompile(`^(.*[._-])?(masks?|seg|segmentation|labels?)\.(png|tiff?)$`)
+
+// Summarise describes the labels among a sample's members. img is the upright main image; without it, Contrast and the
+// Size of boxes are unknown. Unlike [Read], Summarise ignores invalid files, and accepts common variants: a class or
+// boxes in label.json, and masks with colours, another size or a similar name.
+func Summarise(members []loop.Member, img image.Image) Summary {
+	class, objects := readTextLabels(members)
+	summary := Summary{Class: class, Objects: math.NaN(), Size: math.NaN(), Contrast: math.NaN()}
+	if objects != nil {
+		summary.Objects = float64(len(objects))
+	}
+
+	hasImage := img != nil && !img.Bounds().Empty()
+	var grid *objectGrid
+	switch mask := findMask(members); {
+	case mask != nil:
+		grid = gridOfMask(mask)
+	case hasImage && len(objects) > 0:
+		grid = gridOfBoxes(objects, img.Bounds().Size())
+	default:
+		return summary
+	}
+
+	regions := grid.regions()
+	if objects == nil {
+		summary.Objects = float64(len(regions))
+	}
+	if summary.Objects == 0 || len(regions) == 0 {
+		return summary
+	}
+
+	summary.Size = grid.area / float64(grid.pixels.X*grid.pixels.Y) / summary.Objects
+	if hasImage {
+		summary.Contrast = grid.contrast(regions, img)
+	}
+	return summary
+}
+
+// readTextLabels returns a sample's class and its objects, which are nil if no valid file lists them.
+func readTextLabels(members []loop.Member) (string, []Object) {
+	var class, labelClass string
+	var boxes, keypoints, labelBoxes []Object
+	for _, m := range members {
+		switch kind := KindOf(m.Ext); {
+		case len(m.Bytes) > maxLabelBytes:
+		case kind == Class, m.Ext == "cls":
+			class, _ = readClass(m.Ext, m.Bytes)
+			class = cmp.Or(class, scalarText(m.Bytes))
+		case kind == Boxes:
+			boxes, _ = readBoxes(m.Ext, m.Bytes)
+		case kind == Keypoints:
+			keypoints, _ = readKeypoints(m.Ext, m.Bytes)
+		case m.Ext == "label.json":
+			labelClass, labelBoxes = readFreeLabel(m)
+		}
+	}
+
+	class = cmp.Or(class, labelClass)
+	switch {
+	case boxes != nil:
+		return class, boxes
+	case keypoints != nil:
+		return class, keypoints
+	}
+	return class, labelBoxes
+}
+
+// readFreeLabel looks for a class and boxes in a JSON file whose format is up to the generator.
+func readFreeLabel(m loop.Member) (string, []Object) {
+	var fields map[string]json.RawMessage
+	if json.Unmarshal(m.Bytes, &fields) != nil {
+		return scalarText(m.Bytes), nil
+	}
+	boxes, _ := readBoxes(m.Ext, fields["boxes"])
+	return cmp.Or(scalarText(fields["class"]), scalarText(fields["label"])), boxes
+}
+
+// scalarText returns a JSON string, boolean or whole number as text, and "" for anything else.
+func scalarText(content []byte) string {
+	var value any
+	if json.Unmarshal(content, &value) != nil {
+		return ""
+	}
+	switch value := value.(type) {
+	case string:
+		return value
+	case bool:
+		return strconv.FormatBool(value)
+	case float64:
+		if value == math.Trunc(value) {
+			return strconv.FormatFloat(value, 'f', 0, 64)
+		}
+	}
+	return ""
+}
+
+// findMask decodes mask.png or else the first member with a similar name. It returns nil if that fails.
+func findMask(members []loop.Member) image.Image {
+	i := slices.IndexFunc(members, func(m loop.Member) bool { return KindOf(m.Ext) == Mask })
+	if i < 0 {
+		i = slices.IndexFunc(members, func(m loop.Member) bool { return maskName.MatchString(m.Ext) })
+	}
+	if i < 0 {
+		return nil
+	}
+
+	mask, err := decodeImage(members[i])
+	if err != nil || mask.Bounds().Empty() {
+		return nil
+	}
+	return mask
+}
