@@ -22,6 +22,9 @@ import (
 	"hone/server/report"
 )
 
+// maxSensorBits is the greatest depth that cameras commonly store in the low bits of a 16-bit image.
+const maxSensorBits = 14
+
 // realImages is the dataset or folder of real images that --like names.
 type realImages struct {
 	// dataset is NAME@VERSION, or the NAME under which folder is imported.
@@ -95,6 +98,10 @@ func (m *makeRun) importReal(c *cli.Context, exportDir string) error {
 	defer source.Close()
 	if n := len(images.Skipped); n > 0 {
 		m.notef("Warning: skipped %s that cannot be read: %s.", cmdutil.CountNoun(n, "image"), firstFew(images.Skipped))
+	}
+	if images.UsedBits > 0 && images.UsedBits <= maxSensorBits {
+		m.notef("Warning: the 16-bit images use only %d bits, so they count as dark. Unless the samples use the same "+
+			"bits, multiply the images' values by %d and repeat the command.", images.UsedBits, 1<<(16-images.UsedBits))
 	}
 	client, progress := cmdutil.OperationClient(c)
 	job, err := importing.Begin(c.Context, client, m.real.dataset, api.Import{Space: m.request.Space.Name, Split: loop.Evaluation.String(), Origin: string(loop.Real)})

@@ -8,6 +8,7 @@ import (
 	"image"
 	"image/png"
 	"io/fs"
+	"math/bits"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -28,7 +29,7 @@ import (
 
 // Images are the distinct JPEG, PNG, WebP, TIFF and BMP files below a folder, which serve as the reference of the
 // likeness gate. They have no labels or factors, and are named by their paths. If the folder has more than
-// neighbours.MaxReal, a fixed random subset is used.
+// neighbours.MaxReal, or more than maxStoredPixels, a fixed random subset is used.
 type Images struct {
 	dir   string
 	paths []string
@@ -38,14 +39,22 @@ type Images struct {
 	Skipped []string
 	// Ignored lists the other files that are not hidden, and links to folders.
 	Ignored []string
+	// UsedBits is the number of bits that the brightest value of any 16-bit image needs, or 0 if there is none. Open
+	// sets it.
+	UsedBits int
 }
 
 const (
-	// storedSide limits the width and height of an uploaded image, in pixels. It suffices for common encoders, too.
-	storedSide = 256
+	// storedSide limits the width and height of an uploaded image, in pixels. Smaller images keep every pixel, so that
+	// tiles of them can be compared with samples.
+	storedSide = 1024
+	// maxStoredPixels limits all uploaded images together. It admits 250 photographs of 1024 x 768.
+	maxStoredPixels = neighbours.MaxReal * 256 * 256
 	// maxSourcePixels admits the photographs of any phone, and bounds the memory for a file with a false header.
 	maxSourcePixels = 1 << 28
 )
+
+var imageExtensions = []string{".png", ".jpg", ".jpeg", ".jpe", ".jfif", ".webp", ".tif", ".tiff", ".bmp"}
 
 // FindImages lists the images of a folder without decoding their pixels. It returns a *loop.Error if there are too few.
 func FindImages(ctx context.Context, dir string) (*Images, error) {
@@ -59,7 +68,7 @@ func FindImages(ctx context.Context, dir string) (*Images, error) {
 			if entry.IsDir() {
 				return fs.SkipDir
 			}
-		case !entry.IsDir() && slices.Contains([]string{".png", ".jpg", ".jpeg", ".webp", ".tif", ".tiff", ".bmp"}, strings.ToLower(filepath.Ext(path))):
+		case !entry.IsDir() && slices.Contains(imageExtensions, strings.ToLower(filepath.Ext(path))):
 			found = append(found, path)
 		case !entry.IsDir():
 			m.Ignored = append(m.Ignored, path)
@@ -74,16 +83,28 @@ func FindImages(ctx context.Context, dir string) (*Images, error) {
 		x, y := sha256.Sum256([]byte(a)), sha256.Sum256([]byte(b))
 		return bytes.Compare(x[:], y[:])
 	})
+	pixels := 0
 	for _, path := range found {
-		if len(m.paths) == neighbours.MaxReal || ctx.Err() != nil {
+		if len(seen) == neighbours.MaxReal || ctx.Err() != nil {
 			break
 		}
-		content, _, err := m.read(path)
-		if digest := loop.Digest(sha256.Sum256(content)); err != nil {
+		content, file, err := m.read(path)
+		if err != nil {
 			m.Skipped = append(m.Skipped, fmt.Sprintf("%s: %v", path, err))
-		} else if !seen[digest] {
-			seen[digest], m.paths = true, append(m.paths, path)
-			fmt.Fprintf(hasher, "%q %s\n", path, digest)
+			continue
+		}
+		digest := loop.Digest(sha256.Sum256(content))
+		if seen[digest] {
+			continue
+		}
+		seen[digest] = true
+		// The digest names existing datasets and campaigns, so it must not depend on the limit of pixels.
+		fmt.Fprintf(hasher, "%q %s\n", path, digest)
+
+		size := storedSize(image.Pt(file.Width, file.Height))
+		pixels += size.X * size.Y
+		if pixels <= maxStoredPixels {
+			m.paths = append(m.paths, path)
 		}
 	}
 	if m.Digest = loop.Digest(hasher.Sum(nil)); ctx.Err() != nil {
@@ -122,30 +143,60 @@ func (m *Images) read(path string) (content []byte, file *imagefile.File, err er
 	return content, file, err
 }
 
-// convert returns an image as an upright PNG of at most storedSide pixels per side.
-func (m *Images) convert(path string) ([]byte, error) {
+// storedSize scales a size down to at most storedSide pixels per side.
+func storedSize(size image.Point) image.Point {
+	longer := max(size.X, size.Y, storedSide)
+	return image.Pt(max(1, size.X*storedSide/longer), max(1, size.Y*storedSide/longer))
+}
+
+// convert returns an image as an upright PNG of its storedSize. usedBits is 0 unless the image has 16 bits.
+func (m *Images) convert(path string) (_ []byte, usedBits int, _ error) {
 	content, file, err := m.read(path)
 	if err != nil {
-		return nil, err
+		return nil, 0, err
 	}
 	img, err := imagefile.Decode(content, maxSourcePixels)
-	unchanged := file.Format == "png" && max(file.Width, file.Height) <= storedSide && file.Orientation == 1 && len(content) < 1<<20
-	if err != nil || unchanged {
-		return content, err
+	if err != nil {
+		return nil, 0, err
 	}
-	srcRect := img.Bounds()
-	longer := max(srcRect.Dx(), srcRect.Dy(), storedSide)
-	dstRect := image.Rect(0, 0, max(1, srcRect.Dx()*storedSide/longer), max(1, srcRect.Dy()*storedSide/longer))
+
 	// Convert even a small image: a decoded JPEG would be encoded with 16 bits, which previews stretch.
-	var small draw.Image = image.NewRGBA(dstRect)
+	bounds := image.Rectangle{Max: storedSize(img.Bounds().Size())}
+	var stored draw.Image
 	switch img.(type) {
 	case *image.Gray16, *image.RGBA64, *image.NRGBA64: // sensors often use only the low bits
-		small = image.NewRGBA64(dstRect)
+		stored = image.NewRGBA64(bounds)
+	default:
+		stored = image.NewRGBA(bounds)
 	}
-	draw.BiLinear.Scale(small, dstRect, img, srcRect, draw.Src, nil)
+	sameSize := bounds.Size() == img.Bounds().Size()
+	if sameSize {
+		draw.Draw(stored, bounds, img, img.Bounds().Min, draw.Src)
+	} else {
+		draw.BiLinear.Scale(stored, bounds, img, img.Bounds(), draw.Src, nil)
+	}
+	if deep, ok := stored.(*image.RGBA64); ok {
+		usedBits = bits.Len16(brightest(deep))
+	}
+
+	if file.Format == "png" && sameSize && file.Orientation == 1 && len(content) < 1<<20 {
+		return content, usedBits, nil
+	}
 	var out bytes.Buffer
-	err = png.Encode(&out, imagefile.Upright(small, content))
-	return out.Bytes(), err
+	encoder := png.Encoder{CompressionLevel: png.BestSpeed}
+	err = encoder.Encode(&out, imagefile.Upright(stored, content))
+	return out.Bytes(), usedBits, err
+}
+
+// brightest returns the highest value of any colour channel.
+func brightest(img *image.RGBA64) (value uint16) {
+	for y := range img.Rect.Dy() {
+		for x := range img.Rect.Dx() {
+			c := img.RGBA64At(x, y)
+			value = max(value, c.R, c.G, c.B)
+		}
+	}
+	return value
 }
 
 // Open converts the images into temporary files, and calls progress, concurrently, after each. Those that fail to
@@ -164,6 +215,7 @@ func (m *Images) Open(ctx context.Context, progress func()) (_ *Source, err erro
 		return nil, err
 	}
 	problems, file := make([]error, len(m.paths)), func(i int) string { return strconv.Itoa(i) + ".png" }
+	usedBits := make([]int, len(m.paths))
 	var group errgroup.Group
 	group.SetLimit(min(4, runtime.GOMAXPROCS(0))) // a decoded photograph may take 200 MB
 	for i, path := range m.paths {
@@ -173,7 +225,8 @@ func (m *Images) Open(ctx context.Context, progress func()) (_ *Source, err erro
 				return ctx.Err()
 			}
 			var content []byte
-			if content, problems[i] = m.convert(path); problems[i] != nil {
+			content, usedBits[i], problems[i] = m.convert(path)
+			if problems[i] != nil {
 				return nil
 			}
 			return s.root.WriteFile(file(i), content, 0o600)
@@ -182,6 +235,8 @@ func (m *Images) Open(ctx context.Context, progress func()) (_ *Source, err erro
 	if err := group.Wait(); err != nil {
 		return nil, err
 	}
+	m.UsedBits = slices.Max(usedBits)
+
 	var examples []*labelledExample
 	for i, path := range m.paths {
 		if problems[i] != nil {

@@ -54,14 +54,14 @@ func imageFolder(t *testing.T, n int, files map[string][]byte) string {
 	return dir
 }
 
-func TestImagesOfAnyKindBecomeSmallUprightPNGs(t *testing.T) {
-	large, small := image.Rect(0, 0, 1024, 512), image.Rect(0, 0, 40, 20)
+func TestImagesOfAnyKindBecomeUprightPNGs(t *testing.T) {
+	large, small := image.Rect(0, 0, 2048, 64), image.Rect(0, 0, 400, 20)
 	photo := halfLit(t, image.NewRGBA(large), true)
 	const turnRight = "\xff\xe1\x00\x22Exif\x00\x00MM\x00*\x00\x00\x00\x08\x00\x01\x01\x12\x00\x03\x00\x00\x00\x01\x00\x06\x00\x00\x00\x00\x00\x00"
 	dir := imageFolder(t, 20, map[string][]byte{
 		"day 1/A.JPG": photo, "turned.jpeg": slices.Concat(photo[:2], []byte(turnRight), photo[2:]), "grey.jpg": halfLit(t, image.NewGray(small), true),
 		"deep.png": halfLit(t, image.NewGray16(large), false), "palette.PNG": halfLit(t, image.NewPaletted(large, palette.Plan9), false),
-		"alpha.png": halfLit(t, image.NewNRGBA(small), false), "small.jpg": halfLit(t, image.NewRGBA(small), true), "cut.jpg": photo[:len(photo)/2], "text.png": []byte("no image"),
+		"alpha.png": halfLit(t, image.NewNRGBA(small), false), "small.jfif": halfLit(t, image.NewRGBA(small), true), "cut.jpg": photo[:len(photo)/2], "text.png": []byte("no image"),
 		".DS_Store": {0}, "._A.JPG": {0}, ".cache/b.png": {0}, "notes.txt": {0},
 	})
 	images, err := FindImages(t.Context(), dir)
@@ -79,7 +79,7 @@ func TestImagesOfAnyKindBecomeSmallUprightPNGs(t *testing.T) {
 	if !slices.Equal(images.Ignored, []string{"notes.txt"}) {
 		t.Errorf("ignored %q", images.Ignored)
 	}
-	want := map[string]image.Point{"day 1/A.JPG": {256, 128}, "turned.jpeg": {128, 256}, "grey.jpg": {40, 20}, "deep.png": {256, 128}, "palette.PNG": {256, 128}, "alpha.png": {40, 20}, "small.jpg": {40, 20}}
+	want := map[string]image.Point{"day 1/A.JPG": {1024, 32}, "turned.jpeg": {32, 1024}, "grey.jpg": {400, 20}, "deep.png": {1024, 32}, "palette.PNG": {1024, 32}, "alpha.png": {400, 20}, "small.jfif": {400, 20}}
 	for x, err := range source.Examples(&loop.Space{}, func(name string) bool { return !strings.HasPrefix(name, "more/") }) {
 		if err != nil {
 			t.Fatal(err)
@@ -116,5 +116,43 @@ func TestImagesMustBeEnoughAndDistinct(t *testing.T) {
 		if _, err := FindImages(t.Context(), dir); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v\nwant %s", err, want)
 		}
+	}
+}
+
+func TestLargeImagesAreLimitedInNumber(t *testing.T) {
+	photo := halfLit(t, image.NewGray(image.Rect(0, 0, 1024, 768)), true)
+	files := map[string][]byte{}
+	for i := range 260 {
+		files[fmt.Sprintf("%d.jpg", i)] = fmt.Append(slices.Clone(photo), i)
+	}
+
+	images, err := FindImages(t.Context(), imageFolder(t, 0, files))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if images.Len() != 250 {
+		t.Errorf("%d images, want 250", images.Len())
+	}
+}
+
+func TestImagesReportTheBitsThatASensorUses(t *testing.T) {
+	img := image.NewGray16(image.Rect(0, 0, 8, 8))
+	img.SetGray16(3, 3, color.Gray16{Y: 4000})
+	var file bytes.Buffer
+	if err := png.Encode(&file, img); err != nil {
+		t.Fatal(err)
+	}
+
+	images, err := FindImages(t.Context(), imageFolder(t, 20, map[string][]byte{"sensor.png": file.Bytes()}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	source, err := images.Open(t.Context(), func() {})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer source.Close()
+	if images.UsedBits != 12 {
+		t.Errorf("%d bits, want 12", images.UsedBits)
 	}
 }
