@@ -70,20 +70,33 @@ func (d *document) readWeightedSlice(s *loop.Space, n *node, field, key string, 
 // readFactor reads a factor. s holds the preceding factors, which its condition may refer to.
 func (d *document) readFactor(s *loop.Space, n *node, field string) loop.Factor {
 	f := loop.Factor{Kind: loop.Categorical}
-	o := d.object(n, field, "name", "kind", "levels", "edges", "target", "when", "given", "scale", "pin", "sticky", "was", "retired", "assets")
+	o := d.object(n, field, "name", "kind", "levels", "edges", "range", "target", "when", "given", "scale", "pin",
+		"sticky", "tilt", "was", "retired", "assets")
 	if !o.present() {
 		return f
 	}
 	o.required().text("name", &f.Name)
 	o.text("was", &f.Was)
 	levels, edges := o.get("levels"), o.get("edges")
-	if edges != nil {
+	bounds := o.get("range")
+	if edges != nil || bounds != nil {
 		f.Kind = loop.Numeric
 	}
 	choose(o, "kind", "a kind", &f.Kind, loop.Categorical, loop.Ordinal, loop.Numeric)
 	choose(o, "scale", "a scale", &f.Scale, loop.Linear, loop.Log, loop.Circular)
 	o.smallCount("sticky", &f.Sticky)
+	if o.get("tilt") != nil {
+		f.Tilt = new(bool)
+		o.bool("tilt", f.Tilt)
+	}
+
 	switch {
+	case bounds != nil && (levels != nil || edges != nil):
+		d.reject(bounds, o.path("range"), "give only one of levels, edges and range", "the factor has levels already")
+	case bounds != nil && f.Kind != loop.Numeric:
+		d.reject(bounds, o.path("range"), "set kind: numeric, or name levels", "only a numeric factor has a range")
+	case bounds != nil:
+		f.Levels = d.readRange(o, bounds, f.Scale)
 	case levels != nil && edges != nil:
 		d.reject(edges, o.path("edges"), "give either levels or edges", "the factor has levels already")
 	case edges != nil:
@@ -100,7 +113,7 @@ func (d *document) readFactor(s *loop.Space, n *node, field string) loop.Factor 
 	case o.get("assets") != nil:
 		f.Levels = []loop.Level{{Name: loop.AnyAsset, Target: 1}}
 	default:
-		d.reject(n, o.path("levels"), "name levels, or give edges", "the factor has no levels")
+		d.reject(n, o.path("levels"), "name levels, or give edges or a range", "the factor has no levels")
 	}
 	if assets := o.get("assets"); assets != nil {
 		f.Assets = d.readAssets(s, assets, o.path("assets"))

@@ -18,7 +18,8 @@ const (
 
 // Widen returns the edits of a space document that extend a numeric factor's range to low and high, by one level at
 // each end that moves. A new level is treated as the end level beside it: every constraint, condition and rule that
-// names the end level names it too. Where the document gives shares, it gets half of the end level's share.
+// names the end level names it too. Where the document gives shares, it gets half of the end level's share. A
+// factor with the key range only gets new bounds, unless the document refers to its bins.
 //
 // The edited document is valid. Widen returns nil if it would not be, or if the edits are too many or too long to make
 // by hand.
@@ -46,6 +47,10 @@ func widen(doc []byte, factor string, low, high float64) ([]loop.SpaceEdit, []by
 	}
 	w := &widening{editor: e, space: &s, factor: &s.Factors[f]}
 	w.addLevels(low, high)
+	if edits, edited := w.extendRange(items(e.root, "factors")[f]); edits != nil {
+		return edits, edited
+	}
+
 	// Rewrite everything that lists the factor's levels: the factor itself, conditional shares, conditions, constraints,
 	// the rules of derived labels, and the target's classes.
 	for i, n := range items(e.root, "factors") {
@@ -113,10 +118,31 @@ func (w *widening) addLevels(low, high float64) {
 	add(len(existing)-1, existing[len(existing)-1].High, high)
 }
 
+// extendRange edits only the key range, which moves all bins. It returns nil if the factor lacks that key, or if the
+// document names the bins or gives their shares.
+func (w *widening) extendRange(factor *node) ([]loop.SpaceEdit, []byte) {
+	if child(factor, "range") == nil || child(factor, "target") != nil || w.factor.Given != nil {
+		return nil, nil
+	}
+
+	bounds := []string{formatEdge(w.levels[0].Low), formatEdge(w.levels[len(w.levels)-1].High)}
+	change := w.replacement(factor, "range", "range", flowList(bounds))
+	edited := applyEdits(w.text, []textEdit{change})
+	if _, err := ParseSpace(edited); err != nil {
+		return nil, nil
+	}
+	return []loop.SpaceEdit{{Line: w.line(change.from) + 1, Text: change.text}}, edited
+}
+
 // replaceValue replaces the value of a mapping's key.
 func (w *widening) replaceValue(mapping *node, key, value string) {
+	w.changes = append(w.changes, w.replacement(mapping, key, key, value))
+}
+
+// replacement returns the change that replaces a mapping's entry with newKey and value.
+func (w *widening) replacement(mapping *node, key, newKey, value string) textEdit {
 	i := slices.IndexFunc(mapping.keys, func(k *node) bool { return k.text == key })
-	w.changes = append(w.changes, textEdit{w.offset(mapping.keys[i]), w.endOffset(mapping.items[i]), w.quote(key) + ": " + value})
+	return textEdit{w.offset(mapping.keys[i]), w.endOffset(mapping.items[i]), w.quote(newKey) + ": " + value}
 }
 
 // successors returns the quoted names of an existing level and of the levels that extend it.
@@ -144,12 +170,16 @@ func (w *widening) split(shares []float64) []float64 {
 // rewriteBins rewrites the factor's edges and target, or its list of levels.
 func (w *widening) rewriteBins(factor *node) {
 	shares := w.split(targetShares(w.factor.Levels))
-	if child(factor, "edges") != nil {
+	key := "edges"
+	if child(factor, "range") != nil {
+		key = "range"
+	}
+	if child(factor, key) != nil {
 		edges := []string{formatEdge(w.levels[0].Low)}
 		for _, l := range w.levels {
 			edges = append(edges, formatEdge(l.High))
 		}
-		w.replaceValue(factor, "edges", flowList(edges))
+		w.changes = append(w.changes, w.replacement(factor, key, "edges", flowList(edges)))
 		if child(factor, "target") != nil {
 			w.replaceValue(factor, "target", shareList(shares))
 		}

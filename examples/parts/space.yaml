@@ -44,7 +44,8 @@ factors:
       - {name: far, low: 3, high: 10, target: 0.1}
 
   # The short form lists only edges, and bins are named after them: "[-45,45)". A circular scale
-  # wraps around, so an observed 350 counts as -10.
+  # wraps around, so an observed 350 counts as -10. For uniform values, `range: [-45, 315]` replaces
+  # edges and target. `tilt: false` would keep sample scores from steering the factor.
   - name: heading
     edges: [-45, 45, 135, 225, 315]
     target: [0.4, 0.2, 0.2, 0.2]
