@@ -15,6 +15,7 @@ import (
 	"hone/coordinator/state"
 	"hone/internal/fault"
 	"hone/internal/lists"
+	"hone/internal/wait"
 	"hone/loop"
 )
 
@@ -269,12 +270,31 @@ func (t *term) decide(ctx context.Context, campaign *state.Campaign, previous *s
 			})
 		}
 	}
+	if d.Budget.Accumulate {
+		scored := evidence != nil && len(evidence.Scores) > 0
+		d.Budget.WholeBins = t.wholeBins(ctx, campaign, scored && options.epoch > 0)
+	}
 	round, err := d.Arms.DecideEncoded(lists.ParallelFor(max(1, runtime.GOMAXPROCS(0)/2)), d.Space, d.Last, evidence, digest, d.Budget, campaign.Campaign.Seed)
 	if err := cmp.Or(upload.Wait(), err); err != nil {
 		return nil, err
 	}
 	d.SetRound(round)
 	return d.Open, nil
+}
+
+// wholeBins returns Budget.WholeBins for a campaign's next round. With awaitWorkers, a new leader first lets workers
+// reconnect, so that a failover does not change the round.
+func (t *term) wholeBins(ctx context.Context, campaign *state.Campaign, awaitWorkers bool) bool {
+	for {
+		var wholeBins, provisional bool
+		t.withLeader(func(l *leader.Leader, s *state.State, _ time.Time) {
+			wholeBins, provisional = l.WholeBins(s, campaign)
+		})
+		if !provisional || !awaitWorkers || ctx.Err() != nil {
+			return wholeBins
+		}
+		wait.Sleep(ctx, pollEvery)
+	}
 }
 
 // countBoosts counts the components of a round that boost a slice with extra training samples.

@@ -181,7 +181,7 @@ func (t *deliveryJudge) expand(i int, b []byte) (result, error) {
 	if err != nil {
 		return result{}, fmt.Errorf("expand %s: %s", name.Key(), err.Error())
 	}
-	weight := t.sampler.Weight(name.Domain, name.Component, scenario.Codes)
+	weight := t.sampler.ScenarioWeight(name.Domain, name.Component, scenario)
 	if !(weight > 0) || math.IsInf(weight, 0) {
 		return result{}, fmt.Errorf("expand %s: its importance weight is %v", name.Key(), weight)
 	}

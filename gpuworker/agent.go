@@ -212,7 +212,8 @@ func NewAgent(o AgentOptions) (*Agent, error) {
 
 // hello builds the agent's hello frame. The caller holds the lock, or has exclusive access to the agent.
 func (a *Agent) hello(instance string) *wire.Hello {
-	h := &wire.Hello{Name: a.o.Name, Instance: instance, Slots: a.o.Slots, Type: a.o.Type, Process: a.process, Memory: a.o.Memory, SettingsFor: true, Tilts: true, Assets: true, Usage: true, Metered: true}
+	h := &wire.Hello{Name: a.o.Name, Instance: instance, Slots: a.o.Slots, Type: a.o.Type, Process: a.process, Memory: a.o.Memory, SettingsFor: true,
+		Tilts: true, Shapes: true, Assets: true, Usage: true, Metered: true}
 	if a.o.Pool != (loop.Pool{}) {
 		pool := wire.Pool(a.o.Pool)
 		h.Pool = &pool

@@ -39,6 +39,8 @@ type Worker struct {
 	Settings map[string]Choices `json:"settings,omitempty"`
 	// Tilts is set if the worker's build can draw tilted rounds (see Round.Tilted).
 	Tilts bool `json:"tilts,omitempty"`
+	// Shapes is set if the worker's build draws values by TiltedFactor.Shape.
+	Shapes bool `json:"shapes,omitempty"`
 	// Assets is set if the worker's build fetches assets.
 	Assets bool `json:"assets,omitempty"`
 	// SettingsFor is set if the worker's build applies [SettingsRules].

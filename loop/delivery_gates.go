@@ -20,6 +20,8 @@ type GateCapacity struct {
 	Interval time.Duration
 	// Missing explains why neither the server nor a gate machine can judge the samples. It is empty if one can.
 	Missing string
+	// WholeBins is set if one of the machines runs a release that cannot expand a TiltedFactor.Shape.
+	WholeBins bool
 }
 
 // Pooled reports whether the samples are judged by gate machines, or wait for one.

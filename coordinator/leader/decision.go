@@ -32,6 +32,7 @@ func Decide(s *state.State, campaign *state.Campaign, previous *state.Round, mod
 	space, _ := s.Space(c.Space, campaign.SpaceVersion)
 	d := &Decision{Space: space.Space, Arms: ArmsOf(s, campaign), Budget: Budget(c, campaign.Round+1, campaign.Domains[loop.Train].Quota), unitSize: c.UnitSize}
 	d.Budget.Day, d.Budget.Revision = Day(now), s.Revision()
+	d.Budget.Accumulate = s.Accumulates(c.Name)
 	d.signOffs = signOffs(s, campaign)
 	d.Query = EvidenceQuery(s, campaign, CoveringPolicy(d.Arms.Stable, d.Arms.Canary), models)
 	d.Query.Scores = true

@@ -41,7 +41,7 @@ func EvidenceQuery(s *state.State, campaign *state.Campaign, policy *loop.Policy
 	}
 	q := loop.EvidenceQuery{Space: c.Space, SpaceVersion: campaign.SpaceVersion, Learn: c.LearnFrom,
 		Campaign: c.Name, FirstRound: max(1, campaign.Round-policy.Window+1), LastRound: campaign.Round,
-		Timed: policy.Value.Cost && policy.Value.Time}
+		Timed: policy.Value.Cost && policy.Value.Time, Accumulate: s.Accumulates(c.Name)}
 	// List the components in the window that were drawn from a slice.
 	for n := q.FirstRound; n <= q.LastRound; n++ {
 		round, _ := s.Round(c.Name, n)

@@ -118,6 +118,8 @@ func (l *Leader) checkFit(s *state.State, name string) *loop.Error {
 // campaigns.
 func (l *Leader) countOutputs(s *state.State, w *loop.Worker, delta int) {
 	for _, g := range w.Generators {
+		l.lastDrewShapes[g.Name] = w.Shapes
+
 		outputs := strings.Join(w.Outputs[g.Name], " ")
 		counts := l.outputs[g.Name]
 		if counts == nil {

@@ -76,6 +76,8 @@ type Leader struct {
 	steps map[string]stepStatus
 	// keptRejections counts each campaign's kept rejected samples, including those whose commit is in flight.
 	keptRejections map[string]state.Kept
+	// lastDrewShapes says, by generator, whether the worker that last joined or left draws shapes.
+	lastDrewShapes map[string]bool
 	// outputs counts sessions by generator and declared output files. unfitReasons holds, by campaign, why its
 	// generator cannot serve it.
 	outputs      map[string]map[string]int
@@ -114,6 +116,7 @@ func New(o Options) *Leader {
 		campaignInfos: make(map[string]*campaignInfo), places: make(map[schedule.Place]*place), starvedGenerators: make(map[string]bool),
 		stagingFull: make(map[string]bool), meters: newMeters(), breakers: make(map[string]*breaker), failures: make(map[string]failure), steps: make(map[string]stepStatus),
 		keptRejections: make(map[string]state.Kept),
+		lastDrewShapes: make(map[string]bool),
 		outputs:        make(map[string]map[string]int), unfitReasons: make(map[string]string), health: health.New(o.Health),
 	}
 }

@@ -54,6 +54,11 @@ func (l *Leader) Obstacles(s *state.State, campaign *loop.Campaign) Obstacles {
 	if o.Incompatible == "" && o.HasWorker && l.outdated(s, campaign, func(w *loop.Worker) bool { return w.Tilts }, func(p *place) bool { return p.tilted }) {
 		o.Incompatible = "its round is tilted by sample scores, and all workers that have its generator run a release that cannot draw tilts (upgrade them)"
 	}
+	drawsShapes := func(w *loop.Worker) bool { return w.Shapes }
+	if o.Incompatible == "" && o.HasWorker && l.outdated(s, campaign, drawsShapes, func(p *place) bool { return p.shaped }) {
+		o.Incompatible = "its round is tilted inside numeric bins, and all workers that have its generator run a release " +
+			"that cannot draw such tilts (upgrade them)"
+	}
 	if o.Incompatible == "" && o.HasWorker && l.outdated(s, campaign, func(w *loop.Worker) bool { return w.Assets }, func(p *place) bool { return p.assets }) {
 		o.Incompatible = "its samples contain assets, and all workers that have its generator run a release that cannot fetch them (upgrade them)"
 	}

@@ -9,6 +9,7 @@ import (
 	"hone/coordinator/state"
 	"hone/internal/fault"
 	"hone/loop"
+	"hone/loop/space"
 )
 
 // campaignInfo is the leader's soft state for a campaign.
@@ -46,9 +47,10 @@ type place struct {
 	generator string
 	version   string
 	settings  loop.Settings
-	// tilted, assets and usage are the features that a worker needs for it: drawing a tilted round, fetching assets,
-	// and reporting usage.
+	// tilted, shaped, assets and usage are the features that a worker needs for it: drawing a tilt and its shapes,
+	// fetching assets, and reporting usage.
 	tilted   bool
+	shaped   bool
 	assets   bool
 	usage    bool
 	unitSize int
@@ -179,6 +181,7 @@ func (l *Leader) scanPlace(s *state.State, at schedule.Place, campaign *loop.Cam
 		p = &place{generator: campaign.Generator, version: campaign.GeneratorVersion, settings: campaign.Settings, unitSize: campaign.UnitSize}
 		round, _ := s.Round(at.Campaign, at.Round)
 		p.tilted, p.usage = round.Decided.Round.Tilted(), campaign.Price.PerMillion != nil
+		p.shaped = space.Shaped(&round.Decided.Round)
 		if v, ok := s.Space(campaign.Space, round.Decided.Round.SpaceVersion); ok {
 			p.assets = v.Space.Assets != nil
 		}
@@ -235,7 +238,8 @@ func (l *Leader) offer(s *state.State, at schedule.Place, p *place, first, end u
 			}
 			count := min(uint64(u.Count), end-u.First)
 			l.schedule.Offer(schedule.Run{Place: at, Attempt: u.Attempt, First: u.First, Count: count, Rules: p.rules, Own: p.ownSettings,
-				Generator: p.generator, Version: p.version, Settings: p.settings, Tilted: p.tilted, Assets: p.assets, Usage: p.usage, UnitSize: p.unitSize, Avoid: avoid}, now)
+				Generator: p.generator, Version: p.version, Settings: p.settings, Tilted: p.tilted, Shaped: p.shaped,
+				Assets: p.assets, Usage: p.usage, UnitSize: p.unitSize, Avoid: avoid}, now)
 			first = u.First + count
 		}
 		if len(units) < offerLimit {

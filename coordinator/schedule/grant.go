@@ -14,7 +14,9 @@ import (
 // are in flight elsewhere. The caller omits units that state knows to be settled.
 func (s *Schedule) Join(w loop.Worker, now time.Time) {
 	s.Leave(w.Name, now)
-	joined := &worker{name: w.Name, hwType: w.Type, slots: max(w.Slots, 1), needs: w.Needs, memory: w.Memory, settings: w.Settings, supportsRules: w.SettingsFor, versions: w.Generators, supportsTilts: w.Tilts, fetchesAssets: w.Assets, reportsUsage: w.Usage, slowdown: 1, joinedIndex: len(s.joined)}
+	joined := &worker{name: w.Name, hwType: w.Type, slots: max(w.Slots, 1), needs: w.Needs, memory: w.Memory, settings: w.Settings, supportsRules: w.SettingsFor, versions: w.Generators,
+		supportsTilts: w.Tilts, drawsShapes: w.Shapes,
+		fetchesAssets: w.Assets, reportsUsage: w.Usage, slowdown: 1, joinedIndex: len(s.joined)}
 	joined.assignments = s.assignments[w.Type]
 	if joined.assignments == nil {
 		joined.assignments = make(map[string]*assignment)

@@ -20,6 +20,7 @@ type worker struct {
 	supportsRules bool
 	versions      []loop.Generator // its generators with their versions
 	supportsTilts bool             // it supports tilted rounds
+	drawsShapes   bool             // it supports tilts with shapes
 	fetchesAssets bool             // it fetches assets
 	reportsUsage  bool             // it reports usage
 	leaseSet
@@ -93,6 +94,9 @@ func (w *worker) supports(t *track) bool {
 		return false
 	}
 	if rules := t.campaign.rules; len(rules) > 0 && (!w.supportsRules || rules.AllowedBy(w.settings[t.gen.name], t.gen.name) != nil) {
+		return false
+	}
+	if t.shaped && !w.drawsShapes {
 		return false
 	}
 	return (w.supportsTilts || !t.tilted) && (w.fetchesAssets || !t.assets) && (w.reportsUsage || !t.usage) && (len(t.campaign.settings) == 0 || w.settings[t.gen.name].Have(t.campaign.settings))

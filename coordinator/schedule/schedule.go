@@ -58,6 +58,8 @@ type Run struct {
 	Own   loop.Settings
 	// Tilted means that the round has a tilt: only workers that support tilts are leased the run.
 	Tilted bool
+	// Shaped means that the tilt has a shape: only workers that draw shapes are leased the run.
+	Shaped bool
 	// Assets means that the samples contain assets: only workers that fetch them are leased the run.
 	Assets bool
 	// Usage means that the campaign prices usage: only workers that report it are leased the run.
@@ -159,6 +161,7 @@ func (s *Schedule) Offer(r Run, now time.Time) {
 	for _, old := range s.tracks[r.Place] {
 		old.gen, old.rateKey, old.tilted, old.assets, old.unitSize = gen, key, r.Tilted, r.Assets, uint64(min(max(r.UnitSize, 1), loop.MaxUnit))
 		old.version, old.usage = r.Version, r.Usage
+		old.shaped = r.Shaped
 		if old.attempt < r.Attempt {
 			old.clear(r.First, end)
 		}

@@ -160,6 +160,22 @@ func TestTiltedRoundsGoToWorkersThatDrawTilts(t *testing.T) {
 	wantIDs(t, s.Next("current", 9, at(0)), "tilted.1-t0-0-0-25")
 }
 
+// C25: a worker that draws tilts but no shapes would make other values under the same names.
+func TestShapedRoundsGoToWorkersThatDrawShapes(t *testing.T) {
+	s := New(Options{})
+	shaped := run("shaped", 1, 0, 50)
+	shaped.Shaped = true
+	s.Offer(shaped, at(0))
+
+	s.Join(maker("old", "H100", "g"), at(0))
+	wantIDs(t, s.Next("old", 9, at(0)))
+
+	current := maker("current", "H100", "g")
+	current.Shapes = true
+	s.Join(current, at(0))
+	wantIDs(t, s.Next("current", 9, at(0)), "shaped.1-t0-0-0-25")
+}
+
 // Within a campaign, the oldest round goes first even if it was offered last, rejected samples go before fresh ones,
 // and components take turns.
 func TestOrder(t *testing.T) {

@@ -38,6 +38,7 @@ type track struct {
 	// version is the generator version that the campaign pins; empty for any.
 	version  string
 	tilted   bool // requires a worker that supports tilts
+	shaped   bool // requires a worker that draws shapes
 	assets   bool // requires a worker that fetches assets
 	usage    bool // requires a worker that reports usage
 	unitSize uint64

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"hone/loop"
+	"hone/loop/space"
 )
 
 // The encoding versions of log entries and snapshots (C25). A cluster starts at version 1; version 2 adds cost
@@ -75,7 +76,9 @@ const (
 	KeepingProvenance = 6
 	// RewordedHalts says "rejected" in the reason for a halt.
 	RewordedHalts = 6
-	LatestVersion = 6
+	// Accumulating adds the tilt that accumulates over rounds, its shapes, and the key tilt of factors.
+	Accumulating  = 7
+	LatestVersion = 7
 )
 
 // VersionError reports an encoding version that this node does not support. The node must stop (C25).
@@ -106,6 +109,9 @@ func checkVersion(what string, version byte, known int) error {
 func (c *Command) RequiredVersion() int {
 	// The cases go from the newest version to the oldest, so the first match is the highest that the command needs.
 	switch {
+	case c.OpenRound.accumulates(), c.ProposeRound != nil && c.ProposeRound.Open.accumulates(),
+		c.PutSpace != nil && slices.ContainsFunc(c.PutSpace.Space.Factors, func(f loop.Factor) bool { return f.Tilt != nil }):
+		return Accumulating
 	case c.Claim != nil, c.AssignOwner != nil && c.AssignOwner.New, c.Append != nil && slices.ContainsFunc(c.Append.Posts, func(p Posted) bool { return p.Claim != nil }):
 		return Claiming
 	case c.CreateCampaign != nil && c.CreateCampaign.Campaign.TiltBy != "":
@@ -173,6 +179,30 @@ func (c *Command) RequiredVersion() int {
 // one.
 func (o *OpenRound) isRevised() bool {
 	return o != nil && (o.Budget != nil && (o.Budget.Revision > 0 || len(o.Budget.Hold) > 0) || o.Round.Revised())
+}
+
+// accumulates reports whether a round was decided with the accumulating tilt, or has one of that tilt's fields.
+func (o *OpenRound) accumulates() bool {
+	if o == nil {
+		return false
+	}
+	if o.Budget != nil && (o.Budget.Accumulate || o.Budget.WholeBins) {
+		return true
+	}
+
+	accumulated := func(t *loop.Tilt) bool { return t != nil && t.Steps != 0 }
+	canary := o.Round.Canary
+	return space.Shaped(&o.Round) || accumulated(o.Round.Tilt) || (canary != nil && accumulated(canary.Tilt))
+}
+
+// Accumulates returns [loop.Budget.Accumulate] for a campaign's next round. A campaign keeps the rule of its first
+// round, so an upgrade does not change a running campaign.
+func (s *State) Accumulates(campaign string) bool {
+	first, ok := s.Round(campaign, 1)
+	if !ok {
+		return s.version >= Accumulating
+	}
+	return first.Decided.Budget != nil && first.Decided.Budget.Accumulate
 }
 
 // Revision is the latest revision of the decision procedure whose rounds all nodes can read.

@@ -59,7 +59,7 @@ func (p *Pool) audit(ctx context.Context, s *session, j *job, judged []loop.Judg
 	// runs one routine audit at a time and only within its allowance.
 	p.mu.Lock()
 	p.allowance = min(p.allowance+allowanceShare*float64(staged), maxAllowance)
-	for _, peer := range p.eligible(j.gates) {
+	for _, peer := range p.eligibleFor(j) {
 		sameVersions := !slices.ContainsFunc(j.gates, func(name string) bool { return peer.Gates[name].Version != s.Gates[name].Version })
 		if peer.Name != s.Name && sameVersions && !time.Now().Before(peer.avoidUntil) {
 			b.Peers, a.judges[peer.Name] = append(b.Peers, peer.Name), peer

@@ -11,6 +11,7 @@ import (
 	"hone/internal/lists"
 	"hone/internal/wait"
 	"hone/loop"
+	"hone/loop/space"
 )
 
 const (
@@ -146,6 +147,16 @@ type attempt struct {
 // errNoJudge means that every judge has had the job.
 var errNoJudge = errors.New("no other judge has the gates")
 
+// errOutdated means that the only machines with a job's gates cannot expand its round.
+var errOutdated = errors.New("the round is tilted inside numeric bins, and the gate machines run a release " +
+	"that cannot judge such rounds (upgrade them)")
+
+// eligibleFor returns the machines that have a job's gates and can expand its rounds (C25). The caller holds the lock.
+func (p *Pool) eligibleFor(j *job) []*session {
+	shaped := slices.ContainsFunc(j.rounds, func(d *loop.Definition) bool { return space.Shaped(&d.Round) })
+	return slices.DeleteFunc(p.eligible(j.gates), func(s *session) bool { return shaped && !s.Shapes })
+}
+
 // race returns the first valid result of a job. It starts another judge when one fails or takes too long. The server
 // is the last resort, and only while the campaign has machines: otherwise the caller's queue for the server applies
 // its own limits. secondOpinion, which is set for deliveries that failed on a first judge, waives that condition.
@@ -168,6 +179,9 @@ func (p *Pool) race(ctx context.Context, j *job, a *attempts, secondOpinion bool
 				wait.Send(ctx, results, attempt{s, judged, err})
 			}()
 		} else if len(running) == 0 {
+			if len(a.tried) == 0 && p.Capacity(j.gates, "").WholeBins {
+				return attempt{err: errOutdated}
+			}
 			return attempt{err: lastErr}
 		}
 		select {
@@ -217,7 +231,7 @@ func (p *Pool) choose(j *job, a *attempts) (best *session, timeout time.Duration
 		}
 		return busy
 	}
-	for _, s := range p.eligible(j.gates) {
+	for _, s := range p.eligibleFor(j) {
 		if !slices.Contains(a.tried, s) && (best == nil || rank(s) < rank(best) || rank(s) == rank(best) && s.judged < best.judged) {
 			best = s
 		}

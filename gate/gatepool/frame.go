@@ -51,6 +51,8 @@ type hello struct {
 	Build   string
 	Slots   int
 	Gates   map[string]gate.Declaration
+	// Shapes says that the machine expands scenarios by a tilt's shapes. Older builds would ignore them.
+	Shapes bool
 }
 
 // request asks a machine to judge deliveries, to recheck samples of them, or to repack them.

@@ -51,6 +51,7 @@ func NewMachine(o MachineOptions) (*Machine, error) {
 	o.Transport = cmp.Or(o.Transport, http.DefaultTransport.(*http.Transport))
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	m := &Machine{o: o, hello: hello{Name: o.Name, Process: rand.Text(), Build: o.Build, Slots: o.Slots, Gates: o.Stage.Declarations()}}
+	m.hello.Shapes = true
 	if err := m.hello.validate(); err != nil {
 		return nil, err
 	}

@@ -155,6 +155,7 @@ func (p *Pool) Capacity(gates []string, generator string) (c loop.GateCapacity) 
 			c.Team = s.Name
 		}
 		c.Machines, c.Slots, slots = c.Machines+1, c.Slots+s.Slots*batch, slots+s.Slots
+		c.WholeBins = c.WholeBins || !s.Shapes
 	}
 	if cost := p.costs[keyOf(gates, generator)]; cost != nil && c.Slots > 0 {
 		c.Interval = cost.perSample / time.Duration(slots)

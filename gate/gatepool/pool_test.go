@@ -58,6 +58,39 @@ func TestWhereSamplesAreJudged(t *testing.T) {
 	w.expect("1+0 by ", w.deliver("a"))
 }
 
+// C25: a machine of an earlier release would judge other values than the worker made.
+func TestShapedRoundsGoToMachinesThatExpandShapes(t *testing.T) {
+	w := newWorld(t, 0)
+	shaped := *definition
+	shaped.Round.Seed++ // samplers are cached by the identity of their round
+	shaped.Round.Tilt = &loop.Tilt{Factors: []loop.TiltedFactor{{Odds: [][]float64{{1, 1}}, Shape: [][]float64{{1, 3, 1, 3}}}}}
+	lookupShaped := func(string, int) (*loop.Definition, []string, error) { return &shaped, []string{"text"}, nil }
+	judgeShaped := func() loop.Judged {
+		judged, err := w.Judge(t.Context(), lookupShaped, epoch, []loop.Delivery{w.deliver("a")})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return judged[0]
+	}
+
+	old := w.newMachine("old", 64, w.lake, &textGate{})
+	old.hello.Shapes = false
+	w.run(old)
+	w.expect("1+0 by old", w.deliver("a"))
+	if got := judgeShaped(); !errors.Is(got.Err, errOutdated) {
+		t.Errorf("with only an old machine: %s", summary(got))
+	}
+
+	w.start("new", 1, &textGate{})
+	got := judgeShaped()
+	if summary(got) != "1+0 by new" {
+		t.Fatalf("with a new machine: %s", summary(got))
+	}
+	if weight := got.Samples[0].Weight; weight == .5 || weight == 1.5 {
+		t.Errorf("the stored weight, %v, is that of the whole bin", weight)
+	}
+}
+
 // configurable is a gate with a parameter.
 type configurable struct{ textGate }
 

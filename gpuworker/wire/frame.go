@@ -88,6 +88,8 @@ type Hello struct {
 	SettingsFor bool `cbor:"85,keyasint,omitempty"`
 	// Tilts says that the worker draws tilted rounds. Older builds would ignore the tilt.
 	Tilts bool `cbor:"12,keyasint,omitempty"`
+	// Shapes says that the worker draws values by a tilt's shapes. Older builds would draw them uniformly in their bins.
+	Shapes bool `cbor:"14,keyasint,omitempty"`
 	// Assets says that the worker fetches assets. Older builds would run the generator without them.
 	Assets bool `cbor:"70,keyasint,omitempty"`
 	// Usage says that the worker reports its generators' usage. With older builds it would seem to cost nothing.

@@ -26,7 +26,8 @@ func (g Generator) Parse() (loop.Generator, error) {
 
 // Parse validates a hello and converts it.
 func (h *Hello) Parse() (loop.Worker, error) {
-	w := loop.Worker{Name: h.Name, Process: h.Process, Slots: h.Slots, Type: h.Type, Memory: max(0, h.Memory), SettingsFor: h.SettingsFor, Tilts: h.Tilts, Assets: h.Assets, Usage: h.Usage}
+	w := loop.Worker{Name: h.Name, Process: h.Process, Slots: h.Slots, Type: h.Type, Memory: max(0, h.Memory), SettingsFor: h.SettingsFor,
+		Tilts: h.Tilts, Shapes: h.Shapes, Assets: h.Assets, Usage: h.Usage}
 	w.Metered = h.Metered && (&loop.Meter{Process: h.Process}).Validate() == nil
 	switch {
 	case !loop.ValidName(h.Name):

@@ -76,9 +76,10 @@ func newProfiler(s *space.Space) *profiler {
 
 // drawnSample is a scenario drawn from one part of a round. weight is the number of samples that it represents.
 type drawnSample struct {
-	codes  []space.Code
-	weight float64
-	part   int
+	codes     []space.Code
+	fractions []uint32
+	weight    float64
+	part      int
 }
 
 // draw draws a round's training samples or, if there are many, a weighted subsample.
@@ -96,7 +97,8 @@ func (p *profiler) draw(sampler *space.Sampler) ([]drawnSample, error) {
 			if err != nil {
 				return nil, err
 			}
-			out = append(out, drawnSample{x.Codes, float64(c.Quota) / float64(n), i})
+			weight := float64(c.Quota) / float64(n)
+			out = append(out, drawnSample{codes: x.Codes, fractions: x.Fractions, weight: weight, part: i})
 		}
 	}
 	return out, nil
@@ -129,7 +131,8 @@ func (p *profiler) profile(sampler *space.Sampler, samples []drawnSample, report
 	// Counts by level and by slice, and the effective sample size, are estimated from the drawn samples.
 	weights, squares := 0.0, 0.0
 	for _, d := range samples {
-		w := space.TargetSampler(sampler).Density(d.codes).Div(space.MixtureDensity(sampler, d.codes))
+		q := space.MixtureDensityAt(sampler, space.Scenario{Codes: d.codes, Fractions: d.fractions})
+		w := space.TargetSampler(sampler).Density(d.codes).Div(q)
 		weights += d.weight * w
 		squares += d.weight * w * w
 		for f, code := range d.codes {

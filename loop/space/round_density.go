@@ -78,7 +78,7 @@ func (s *Sampler) Effective() (float64, error) {
 		if err != nil {
 			return 0, err
 		}
-		q := MixtureDensity(s, scenario.Codes)
+		q := MixtureDensityAt(s, scenario)
 		if q.Scaled == 0 {
 			return 0, nil // the mixture does not cover the target's support
 		}

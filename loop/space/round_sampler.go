@@ -36,6 +36,8 @@ type ComponentSampler struct {
 	Component *Component
 	marginals []Marginal
 	Fixed     Slice
+	// shapes distribute numeric values inside their bins.
+	shapes []shape
 	// classShares are the shares of the hidden classes, in the order of classIndex; nil if nothing depends on the class.
 	classIndex  *classDependence
 	classShares []float64
@@ -122,7 +124,9 @@ func NewComponentSampler(x *Feasibility, r *Round, c *Component, tilted *Distrib
 		return ComponentSampler{}, invalid.Errorf("round", "a component is based on the %s, but the round has none", c.Over)
 	}
 	// A tilt without strata just replaces the marginals. One with strata is applied at the end, by stratify.
+	var shapes []shape
 	if tilted != nil && tilted.By < 0 {
+		shapes = tilted.shapes[0]
 		over = tilted.trees[0]
 	}
 	fixed := c.Fixed()
@@ -150,6 +154,7 @@ func NewComponentSampler(x *Feasibility, r *Round, c *Component, tilted *Distrib
 	p.classIndex, p.classShares = x.classIndex, x.classIndex.shares(s, marginals)
 	p.keys = lists.Tabulate(NumNodes(s), func(f int) uint64 { return sample.Mix64(base + uint64(f) + 1) })
 	p.Sticky = x.sticky()
+	p.shapes = shapes
 	if stratified {
 		err = p.stratify(x, tilted)
 	}
@@ -170,6 +175,7 @@ func (p *ComponentSampler) stratify(x *Feasibility, tilted *Distribution) error 
 		sub := *p
 		sub.marginals, sub.Fixed, sub.Acceptance = part.marginals, part.slice, part.acceptance
 		sub.classShares = x.classIndex.shares(p.space, part.marginals)
+		sub.shapes = tilted.shapes[part.Stratum]
 		return sub
 	}
 	// A component that fixes the stratum has only that one.
@@ -234,6 +240,9 @@ func DrawScenario(s *Space, p *ComponentSampler, index uint32) (Scenario, error)
 			out.Codes[f], out.Fractions[f] = Code(level), fraction
 		}
 		if Feasible(s, out.Codes) {
+			for i := range p.shapes {
+				p.shapes[i].apply(out)
+			}
 			return out, nil
 		}
 	}
@@ -279,11 +288,15 @@ func (s *Sampler) component(domain sample.Domain, component int) *ComponentSampl
 }
 
 // Density is the exact probability of a complete, feasible scenario in the component.
-func (p *ComponentSampler) Density(codes []Code) Density {
+func (p *ComponentSampler) Density(codes []Code) Density { return p.densityAt(Scenario{Codes: codes}) }
+
+// densityAt is Density times the density of the scenario's positions inside their bins, if it has Fractions.
+func (p *ComponentSampler) densityAt(x Scenario) Density {
+	codes := x.Codes
 	if len(p.coverParts) > 0 {
 		sum := Density{}
 		for i := range p.coverParts {
-			sum = sum.Add(p.coverParts[i].Density(codes))
+			sum = sum.Add(p.coverParts[i].densityAt(x))
 		}
 		sum.Scaled /= float64(len(p.coverParts))
 		return sum
@@ -293,11 +306,16 @@ func (p *ComponentSampler) Density(codes []Code) Density {
 		if level >= len(p.strata) || LevelMass(p.strataShares, level) == 0 {
 			return Density{}
 		}
-		return p.strata[level].Density(codes).Scale(LevelShare(p.strataShares, level))
+		return p.strata[level].densityAt(x).Scale(LevelShare(p.strataShares, level))
 	}
 	d := p.classFreeDensity(codes)
 	if p.classShares != nil && d.Scaled > 0 {
 		d = d.Mul(p.mixedDensity(codes))
+	}
+	if x.Fractions != nil && d.Scaled > 0 {
+		for i := range p.shapes {
+			d = d.Scale(p.shapes[i].density(x))
+		}
 	}
 	return d
 }
@@ -332,20 +350,31 @@ func (s *Sampler) Density(codes []Code) float64 { return MixtureDensity(s, codes
 
 // MixtureDensity returns the probability of a complete, feasible scenario in the round's training mixture.
 func MixtureDensity(s *Sampler, codes []Code) Density {
+	return MixtureDensityAt(s, Scenario{Codes: codes})
+}
+
+// MixtureDensityAt is MixtureDensity times the density of the scenario's positions inside their bins.
+func MixtureDensityAt(s *Sampler, x Scenario) Density {
 	q := Density{}
 	for _, i := range s.train {
-		q = q.Add(s.components[i].Density(codes).Scale(float64(s.components[i].Component.Share) / Whole))
+		q = q.Add(s.components[i].densityAt(x).Scale(float64(s.components[i].Component.Share) / Whole))
 	}
 	return q
 }
 
-// Weight returns the importance weight w = π(x)/q(x) of a sample of a component. It is positive and finite
+// Weight is the mean ScenarioWeight of the samples with these levels. The two differ only if the round has a
+// TiltedFactor.Shape.
+func (s *Sampler) Weight(domain sample.Domain, component int, codes []Code) float64 {
+	return s.ScenarioWeight(domain, component, Scenario{Codes: codes})
+}
+
+// ScenarioWeight returns the importance weight w = π(x)/q(x) of a sample of a component. It is positive and finite
 // even if π and q underflow a float64, and 0 if the scenario is impossible under either.
 //
 // q is the distribution that the sample's set was drawn from: the training mixture for training samples and
 // evaluation sets of source mixture, the target for source target (so w = 1), and the slice itself for a
 // probe or a pinned set.
-func (s *Sampler) Weight(domain sample.Domain, component int, codes []Code) float64 {
+func (s *Sampler) ScenarioWeight(domain sample.Domain, component int, x Scenario) float64 {
 	p := s.component(domain, component)
 	if p == nil {
 		return 0
@@ -355,11 +384,11 @@ func (s *Sampler) Weight(domain sample.Domain, component int, codes []Code) floa
 	case p.Component.Source == SourceTarget:
 		return 1
 	case p.Component.Source == SourcePinned || p.Component.Source == SourceProbe || domain == sample.Probe:
-		q = p.Density(codes)
+		q = p.densityAt(x)
 	default:
-		q = MixtureDensity(s, codes)
+		q = MixtureDensityAt(s, x)
 	}
-	pi := s.target.Density(codes)
+	pi := s.target.Density(x.Codes)
 	if pi.Scaled == 0 || q.Scaled == 0 {
 		return 0
 	}

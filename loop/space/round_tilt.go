@@ -78,6 +78,9 @@ func (t *Tilt) validate(s *Space) error {
 		if !valid {
 			return invalid.Errorf("round", "the tilt of factor %d does not fit the space", f.Factor)
 		}
+		if err := t.validateShape(s, &f); err != nil {
+			return err
+		}
 	}
 	return nil
 }
@@ -118,18 +121,21 @@ type Distribution struct {
 	// trees holds each stratum's marginals, and Shares each stratum's probability under the constraints.
 	trees  [][]Marginal
 	Shares []float64
+	// shapes holds each stratum's shapes.
+	shapes [][]shape
 }
 
 // Distribution applies a tilt, which may be nil, to marginals.
 func (x *Feasibility) Distribution(marginals []Marginal, t *Tilt) (*Distribution, error) {
 	if t == nil {
-		return &Distribution{By: -1, trees: [][]Marginal{marginals}}, nil
+		return &Distribution{By: -1, trees: [][]Marginal{marginals}, shapes: [][]shape{nil}}, nil
 	}
 	if err := t.validate(x.space); err != nil {
 		return nil, err
 	}
 	if t.By == nil {
-		return &Distribution{By: -1, trees: [][]Marginal{t.apply(x.space, marginals, 0)}}, nil
+		tree := t.apply(x.space, marginals, 0)
+		return &Distribution{By: -1, trees: [][]Marginal{tree}, shapes: [][]shape{t.shapes(x.space, 0)}}, nil
 	}
 	d := &Distribution{By: *t.By}
 	for stratum := range t.strata(x.space) {
@@ -138,6 +144,7 @@ func (x *Feasibility) Distribution(marginals []Marginal, t *Tilt) (*Distribution
 			return nil, err
 		}
 		d.trees, d.Shares = append(d.trees, t.apply(x.space, marginals, stratum)), append(d.Shares, share)
+		d.shapes = append(d.shapes, t.shapes(x.space, stratum))
 	}
 	return d, nil
 }

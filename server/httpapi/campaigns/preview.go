@@ -9,6 +9,7 @@ import (
 	"hone/coordinator/state"
 	"hone/internal/lists"
 	"hone/loop"
+	loopspace "hone/loop/space"
 )
 
 // previewSamples is the number of samples from which level shares are estimated.
@@ -164,7 +165,8 @@ func mixtureChange(space *loop.Space, before, next *loop.Round) (*float64, error
 			if err != nil || to.Density(scenario.Codes) == 0 {
 				return nil, err
 			}
-			change += share / float64(n) * max(0, 1-from.Density(scenario.Codes)/to.Density(scenario.Codes))
+			ratio := loopspace.MixtureDensityAt(from, scenario).Div(loopspace.MixtureDensityAt(to, scenario))
+			change += share / float64(n) * max(0, 1-ratio)
 		}
 	}
 	if change < 1e-9 { // rounding errors of equal densities

@@ -184,6 +184,7 @@ func (sim *simulationInputs) budget(number int, decided uint64) loop.Budget {
 	extended.Rounds = max(number, c.Rounds)
 	out := leader.Budget(&extended, number, decided)
 	out.Day, out.Revision = leader.Day(time.Now()), loop.LatestRevision
+	out.Accumulate = sim.query.Accumulate
 	if number > c.Rounds {
 		out.Train = c.RoundSamples(c.Rounds)
 	}

@@ -1,0 +1,40 @@
+package leader
+
+import (
+	"testing"
+	"time"
+
+	"hone/coordinator/state"
+	"hone/loop"
+)
+
+// C25: workers of an earlier release get rounds that they can draw.
+func TestWholeBinsFollowTheWorkersOfTheGenerator(t *testing.T) {
+	l := New(Options{})
+	s := state.New("cluster")
+	now := time.Unix(0, 0)
+	campaign := &state.Campaign{Campaign: &loop.Campaign{Name: "c", Generator: "g"}}
+	join := func(name, generator string, shapes bool) {
+		l.Join(s, name, loop.Worker{Name: name, Generators: []loop.Generator{{Name: generator}}, Shapes: shapes}, now)
+	}
+	expect := func(when string, want bool) {
+		t.Helper()
+		if got, _ := l.WholeBins(s, campaign); got != want {
+			t.Errorf("%s: whole bins is %v", when, got)
+		}
+	}
+
+	join("current", "g", true)
+	join("unrelated", "h", false)
+	expect("with an old worker of another generator", false)
+
+	join("old", "g", false)
+	expect("with a mixed fleet", true)
+
+	l.Leave(s, "current", now)
+	l.Leave(s, "old", now)
+	expect("after an old fleet has scaled to zero", true)
+
+	join("upgraded", "g", true)
+	expect("after the upgrade", false)
+}

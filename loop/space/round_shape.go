@@ -1,0 +1,109 @@
+package space
+
+import (
+	"slices"
+
+	"hone/loop/internal/invalid"
+)
+
+// Bounds of a TiltedFactor.Shape: the parts of one bin, and a weight, so that the sum of a bin's weights is finite.
+const (
+	maxShapeParts  = 256
+	maxShapeWeight = 1e300
+)
+
+// Shaped reports whether either arm of the round has a TiltedFactor.Shape. Workers and gate machines of releases that
+// predate shapes would draw different values, and must not be given such a round (C25).
+func Shaped(r *Round) bool {
+	return r.Tilt.shaped() || (r.Canary != nil && r.Canary.Tilt.shaped())
+}
+
+func (t *Tilt) shaped() bool {
+	return t != nil && slices.ContainsFunc(t.Factors, func(f TiltedFactor) bool { return len(f.Shape) > 0 })
+}
+
+// validateShape checks the shape of a tilted factor whose odds are valid.
+func (t *Tilt) validateShape(s *Space, f *TiltedFactor) error {
+	if len(f.Shape) == 0 {
+		return nil
+	}
+
+	factor := &s.Factors[f.Factor]
+	stratifies := t.By != nil && *t.By == f.Factor
+	if factor.Kind != Numeric || stratifies {
+		return invalid.Errorf("round", "factor %q has a shape, but is not numeric or defines the strata", factor.Name)
+	}
+	if len(f.Shape) != len(f.Odds) {
+		return invalid.Errorf("round", "the shape of factor %q has %d rows, not %d", factor.Name, len(f.Shape), len(f.Odds))
+	}
+
+	for _, row := range f.Shape {
+		parts := len(row) / len(factor.Levels)
+		if parts < 1 || parts > maxShapeParts || len(row)%len(factor.Levels) != 0 {
+			return invalid.Errorf("round", "the shape of factor %q has %d weights", factor.Name, len(row)).
+				WithRemedy("the same number for each level, 1 to %d", maxShapeParts)
+		}
+		if slices.ContainsFunc(row, func(w float64) bool { return !(w > 0 && w <= maxShapeWeight) }) {
+			return invalid.Errorf("round", "the shape of factor %q has a weight that is not positive and finite", factor.Name)
+		}
+	}
+	return nil
+}
+
+// shape is one row of a TiltedFactor.Shape in fixed point. Drawing from it takes only integer arithmetic, so all
+// machines draw the same values.
+type shape struct {
+	factor int
+	// parts holds, for each level, the distribution of the equal parts of its bin.
+	parts []Marginal
+}
+
+// shapes returns the shapes of a stratum.
+func (t *Tilt) shapes(s *Space, stratum int) []shape {
+	var shapes []shape
+	for _, f := range t.Factors {
+		if len(f.Shape) == 0 {
+			continue
+		}
+
+		row := f.Shape[min(stratum, len(f.Shape)-1)]
+		quantised := shape{factor: f.Factor}
+		for weights := range slices.Chunk(row, len(row)/len(s.Factors[f.Factor].Levels)) {
+			quantised.parts = append(quantised.parts, Quantise(weights))
+		}
+		shapes = append(shapes, quantised)
+	}
+	return shapes
+}
+
+// partBounds returns the first fraction of a part of a bin, and the number of fractions in that part.
+func partBounds(part, parts int) (first, count uint64) {
+	start := func(p int) uint64 { return (uint64(p)*Whole + uint64(parts) - 1) / uint64(parts) }
+	return start(part), start(part+1) - start(part)
+}
+
+// apply maps the factor's uniform position in its bin to one that follows the shape. The map is monotonic, so the
+// values keep the low discrepancy of their sequence.
+func (s *shape) apply(x Scenario) {
+	code := x.Codes[s.factor]
+	if !code.IsLevel() {
+		return
+	}
+
+	part, position := InverseCDF(s.parts[code], x.Fractions[s.factor])
+	first, count := partBounds(part, len(s.parts[code]))
+	x.Fractions[s.factor] = uint32(first + (uint64(position)*count)>>32)
+}
+
+// density is the density of the factor's position in its bin, relative to a uniform position.
+func (s *shape) density(x Scenario) float64 {
+	code := x.Codes[s.factor]
+	if !code.IsLevel() {
+		return 1
+	}
+
+	parts := s.parts[code]
+	part := int((uint64(x.Fractions[s.factor]) * uint64(len(parts))) >> 32)
+	_, count := partBounds(part, len(parts))
+	return float64(LevelMass(parts, part)) / float64(count)
+}
