@@ -38,7 +38,7 @@ from .batches import mixed_batches
 from .client import Client, Round
 from .collate import collate
 from .dataset import Dataset, Sample, dataset
-from .detection import Matches, match_boxes, match_keypoints
+from .detection import MaskMatches, Matches, match_boxes, match_keypoints, match_masks
 from .errors import HoneError, Mistake, Unavailable
 from .findings import Finding, Findings, slices
 from .labelling import to_label
@@ -64,6 +64,7 @@ __all__ = [
     "Gate",
     "Generator",
     "HoneError",
+    "MaskMatches",
     "Matches",
     "Mistake",
     "Outcome",
@@ -85,6 +86,7 @@ __all__ = [
     "generator",
     "match_boxes",
     "match_keypoints",
+    "match_masks",
     "mixed_batches",
     "sample_weights",
     "serve",

@@ -1,4 +1,4 @@
-"""Outcomes and targets from predicted and true boxes or keypoints. These functions need numpy."""
+"""Outcomes and targets from predicted and true boxes, keypoints or masks. These functions need numpy."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any
 
-__all__ = ["Matches", "match_boxes", "match_keypoints"]
+__all__ = ["MaskMatches", "Matches", "match_boxes", "match_keypoints", "match_masks"]
 
 
 @dataclass(frozen=True, eq=False)
@@ -31,6 +31,17 @@ class Matches:
         found, missed, false = (kinds.count(kind) for kind in (("true", True), ("true", False), ("false", False)))
         counts = f": {found} objects found, {missed} missed, {false} false detections" if kinds else ""
         return f"<hone.Matches of {len(self.targets)} images{counts}>"
+
+
+@dataclass(frozen=True, eq=False, repr=False)
+class MaskMatches(Matches):
+    """The result of :func:`match_masks`: :class:`Matches` with the overlaps."""
+
+    iou: Any
+    """A numpy matrix with a row per image and a column per class but the background, by ascending pixel value. It has
+    NaN for an unlabelled image, and where neither mask has the class."""
+    dice: Any
+    """The Dice coefficients, in the same form."""
 
 
 def match_boxes(
@@ -135,6 +146,58 @@ def match_keypoints(
     overlaps = keypoint_overlaps(sigmas, len(points))
     rows = outcomes(images, detections, objects, names, overlaps=overlaps, least=oks, threshold=threshold)
     return Matches(rows, *keypoint_targets(objects, images.sizes, names, points), uncertainty(detections, threshold))
+
+
+def match_masks(
+    predicted: Iterable[Any] | None,
+    true: Iterable[Any],
+    *,
+    classes: Iterable[Any] | Mapping[int, str] | None = None,
+    background: int | None = 0,
+    ignore: int | None = None,
+    examples: Iterable[Any] | None = None,
+    scenarios: Iterable[Mapping[str, Any] | None] | None = None,
+    iou: float = 0.5,
+    threshold: float = 0.5,
+    metrics: Iterable[str] = (),
+) -> MaskMatches:
+    """Like :func:`match_boxes`, for semantic segmentation: an image's pixels of one class count as one object.
+
+    >>> matched = hone.match_masks([[[0.9, 0.8], [0.7, 0.1]]], [[[255, 255], [0, 0]]], classes=["crack"])
+    >>> matched.outcomes[0]["object"], matched.iou.round(2).tolist(), matched.dice.round(2).tolist()
+    ('true:crack:0', [[0.67]], [[0.8]])
+
+    An image's entry is an array, a tensor, a PIL image or a PNG's bytes, and has either:
+
+    - whole numbers or booleans (height, width). ``classes`` names the values: a list that starts with that of 0, or a
+      dict from value to name. Without ``classes``, or with one name, every value but 0 belongs to one class.
+    - probabilities (height, width), or with a first or last axis that has a channel per class, with or without the
+      background. A pixel has each class that reaches ``threshold``, or the most probable class of a softmax over
+      several. Logits are rejected.
+
+    The value ``background`` has no outcomes and no targets; pass None if 0 is a class like any other. Pixels whose true
+    value is ``ignore`` do not count. Images may differ in size, and a prediction is scaled to its true mask if their
+    aspect ratios agree.
+
+    Each class in either mask gives an outcome, which is correct if the IoU is at least ``iou``. ``metrics`` adds the
+    columns ``"iou"`` or ``"dice"``, which a task of the space must declare; both are 1 if both masks are empty.
+
+    The targets have two columns per class: the logarithms of its area and of its thickness (twice the area over the
+    perimeter), relative to the image. They are NaN for an absent class, so that real images without objects do not
+    favour empty masks. The uncertainty is a mean over the pixels, summed over the classes; it needs probabilities.
+    """
+    from ._masks import MaskReader
+    from ._segmentation import match
+    from .objects import Images
+
+    _check_thresholds("iou", iou, threshold)
+    columns = [metrics] if isinstance(metrics, str) else list(metrics)
+    if not set(columns) <= {"iou", "dice"}:
+        raise ValueError(f'metrics={columns}: pass "iou", "dice" or both')
+
+    images = Images(predicted, true, (1, 1), examples, scenarios)  # masks have their own sizes
+    reader = MaskReader(classes, background, ignore)
+    return match(images, reader, min_iou=iou, threshold=threshold, metrics=columns)
 
 
 def _check_thresholds(name: str, min_overlap: float, threshold: float) -> None:

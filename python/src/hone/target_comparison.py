@@ -167,7 +167,7 @@ def _compare_columns(sides: list[Any], names: list[str] | None) -> list[tuple[bo
 def _check_labelled(counts: Iterable[int]) -> None:
     for name, count in zip(("targets", "real_targets"), counts):
         if not count:
-            raise ValueError(f"{name} has no labelled example: label some, so that there is something to compare")
+            raise ValueError(f"{name} has no labelled example, or only empty masks: label some that show an object")
 
 
 def _standardised(difference: float, variance: float, other: float) -> float:

@@ -50,8 +50,8 @@ def _matrix(name: str, value: Any, rows: int) -> Floats:
         targets = array(value).astype(np.float64)
     except (ValueError, TypeError):
         raise ValueError(
-            f"{name} must be numbers in rows of equal width, with a row of NaN for an unlabelled example: for boxes "
-            "and keypoints, pass the targets of hone.match_boxes or hone.match_keypoints"
+            f"{name} must be numbers in rows of equal width, with a row of NaN for an unlabelled example: for boxes, "
+            "keypoints and masks, pass the targets of hone.match_boxes, hone.match_keypoints or hone.match_masks"
         ) from None
     if not targets.size or targets.shape[:1] != (rows,):
         raise ValueError(
