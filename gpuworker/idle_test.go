@@ -3,11 +3,13 @@ package gpuworker
 import (
 	"context"
 	"fmt"
+	"maps"
 	"math"
 	"os"
 	"os/exec"
 	"runtime"
 	"runtime/debug"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -35,7 +37,14 @@ func TestIdleWorkers(t *testing.T) {
 	if given, err := strconv.Atoi(os.Getenv("HONE_IDLERS")); err == nil {
 		n = given
 	}
-	s := serve(t, newDesk(), "127.0.0.1:0", func(o *HubOptions) { o.Dispatcher, o.Logger, o.PingEvery = parked{}, nil, 300*time.Millisecond })
+	s := serve(t, newDesk(), "127.0.0.1:0", func(o *HubOptions) {
+		o.Dispatcher = parked{}
+		o.Logger = nil
+		// The test sends the pings. On a busy machine, timers would pile up goroutines, whose stacks would be counted.
+		o.BeatEvery = time.Hour
+		o.PingEvery = time.Hour
+		o.PongWithin = time.Hour
+	})
 	before := inUse()
 	workers := exec.Command(os.Args[0])
 	workers.Env = append(os.Environ(), "HONE_TEST_IDLERS="+strconv.Itoa(n), "HONE_TEST_ADDRESS="+s.addr)
@@ -59,12 +68,16 @@ func TestIdleWorkers(t *testing.T) {
 		t.Fatal("the workers did not connect:", err)
 	}
 	s.hub.mu.Lock()
-	open := len(s.hub.open)
+	open := slices.Collect(maps.Keys(s.hub.open))
 	s.hub.mu.Unlock()
-	if open != n {
-		t.Fatalf("%d workers are connected, want %d", open, n)
+	if len(open) != n {
+		t.Fatalf("%d workers are connected, want %d", len(open), n)
 	}
-	// They are idle when none is being pinged, which takes more of a busy machine's time.
+	for _, connection := range open {
+		connection.socket.tick()
+	}
+
+	// The workers are idle once the hub has handled their last frames.
 	each := uint64(math.MaxUint64)
 	for try := 0; each > maxIdle && try < 50; try++ {
 		if try > 0 {
