@@ -4,7 +4,7 @@ version: "2"
 
 run:
   build-tags: [duckdb_arrow] # analytics does not build without it
-  timeout: 15m
+  timeout: 0s # none: CI runs the linter at the lowest priority, beside the tests
   allow-serial-runners: true # concurrent runs wait for each other
   relative-path-mode: gomod
 

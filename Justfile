@@ -148,10 +148,11 @@ fmt:
     go fix -tags {{tags}} ./...
     gofmt -w $(git ls-files '*.go')
 
-# Record this commit's public interfaces as the compatibility baseline, which the tests then enforce.
+# Record this commit's public interfaces as the compatibility baseline, and run every check; commit only if they pass.
 release:
     .ci/release
+    .ci/run all
 
-# Run everything that CI runs.
-ci:
-    bash .ci/run
+# Run what CI runs for your changes; or `just ci all`, or named stages, e.g. `just ci lint web`.
+ci *stages:
+    .ci/run {{stages}}

@@ -3,12 +3,15 @@ on:
   push:
     branches: [main]
   pull_request:
+  schedule:
+    - cron: "0 3 * * 1" # every stage, weekly
+  workflow_dispatch:
 
 permissions:
   contents: read
 
 concurrency:
-  group: ci-${{ github.ref }}
+  group: ci-${{ github.event_name }}-${{ github.ref }}
   cancel-in-progress: true
 
 jobs:
@@ -17,6 +20,8 @@ jobs:
     timeout-minutes: 120
     steps:
       - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # .ci/changed needs the base commit
       - uses: actions/setup-go@v5
         with:
           go-version-file: go.mod
@@ -27,5 +32,7 @@ jobs:
       - uses: actions/cache@v4 # the pinned linter and Python tools, installed once
         with:
           path: ~/.cache/hone-ci
-          key: hone-ci-${{ runner.os }}-${{ hashFiles('.ci/lint', 'go.mod', 'python/requirements-dev.txt', 'bench/**/requirements.txt', 'server/web/browser/package-lock.json') }}
-      - run: bash .ci/run
+          key: hone-ci-${{ runner.os }}-${{ hashFiles('.ci/*', 'go.mod', 'python/requirements-*.txt', 'bench/**/requirements.txt', 'server/web/browser/package-lock.json') }}
+      - run: bash .ci/run ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && 'all' || '' }}
+        env:
+          HONE_BASE: ${{ github.event.pull_request.base.sha }} # a push is compared with the last release

@@ -297,7 +297,7 @@ func TestReadmeCommandsAreRun(t *testing.T) {
 	for command, run := range map[string]struct{ by, as string }{
 		"pip install . -r examples/handwriting/requirements.txt": {".ci/install", `(?m)^"\$\{pip\[@\]\}" wheel .* \.$`},
 		"hone run examples/handwriting":                          {".ci/install", `(?m)^verdict wheel hone$`},
-		"go test -tags duckdb_arrow ./...":                       {".ci/run", `(?m)^report go test -tags duckdb_arrow \./\.\.\.( \|\| .*)?$`},
+		"go test -tags duckdb_arrow ./...":                       {".ci/run", `(?m)^\treport go test -tags duckdb_arrow \./\.\.\.$`},
 	} {
 		if !slices.ContainsFunc(first, func(line string) bool { return strings.Contains(line, command) }) {
 			t.Errorf("README.md does not have %q", command)
@@ -311,7 +311,7 @@ func TestReadmeCommandsAreRun(t *testing.T) {
 		}
 	}
 	script, err := os.ReadFile("../../.ci/run")
-	if err != nil || !regexp.MustCompile(`(?m)^\s*HONE_BINARY=\S+ \.ci/install$`).Match(script) {
+	if err != nil || !regexp.MustCompile(`(?m)^stage_install\(\) .* \.ci/install;`).Match(script) {
 		t.Errorf(".ci/run does not run .ci/install (%v)", err)
 	}
 }

@@ -1,4 +1,4 @@
-// Package long keeps the slowest tests out of a plain go test, which must take less than six minutes on two cores.
+// Package long keeps the slowest tests out of a plain go test, which must take less than four minutes on two cores.
 // A package lists its long tests in long_test.go. HONE_LONG selects which tests run:
 //
 //   - unset: all but the long tests

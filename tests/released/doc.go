@@ -25,10 +25,10 @@
 //
 // # Releasing
 //
-// `just release`, which is the script .ci/release, adds the current commit's interfaces to this package, records stored
-// data for its encoding version, and writes the baseline of `just compare` to testdata/commit. It removes no guarantee:
-// flags, Python packages and stored data accumulate, and it replaces the routes and Go names only if the commit is
-// compatible with the recorded ones.
+// `just release` runs .ci/release and then every check. The script adds the current commit's interfaces to this
+// package, records stored data for its encoding version, and writes the baseline of `just compare` and .ci/changed to
+// testdata/commit. It removes no guarantee: flags, Python packages and stored data accumulate, and it replaces the
+// routes and Go names only if the commit is compatible with the recorded ones.
 package released
 
 import "embed"
