@@ -76,6 +76,8 @@ Examples:
 			&cli.Int64Flag{Name: "samples", Aliases: []string{"n"}, Usage: "generate `N` samples", DefaultText: "the counts in --scenarios"},
 			&cli.StringFlag{Name: "scenarios", Usage: "generate the scenarios listed in `FILE`, or - for stdin"},
 			&cli.StringFlag{Name: "like", Usage: "tilt towards the real images in `FOLDER`, or in a dataset"},
+			&cli.StringFlag{Name: "encoder", Usage: "with --like, also compare the embeddings of a pretrained " +
+				"`MODEL`: a Hugging Face name, such as timm/resnet18.a1_in1k, or a folder; needs Python and PyTorch"},
 			&cli.StringFlag{Name: "tilt-by", Usage: "tilt towards high values of `GATE.SCORE`, or low values of -GATE.SCORE"},
 			&cli.StringFlag{Name: "generator", Usage: "the generator's `NAME`"},
 			&cli.StringSliceFlag{Name: "set", Usage: "a setting of the generator as `NAME=VALUE`, such as fidelity=final; repeatable"},
@@ -222,13 +224,22 @@ func (m *makeRun) create(c *cli.Context, exportDir string) error {
 // run creates the campaign, follows it to its end, exports its dataset if --to is set, and prints the result. It fails
 // if some samples were abandoned.
 func (m *makeRun) run(c *cli.Context, options export.Options) error {
+	var scorer *encoder
+	if encoderName(c) != "" {
+		var err error
+		if scorer, err = m.startEncoder(c); err != nil {
+			return err
+		}
+		defer scorer.stop()
+	}
+
 	if err := m.create(c, options.Dir); err != nil {
 		return err
 	}
 	if created, err := m.client.Campaign(c.Context, m.request.Campaign.Name); err == nil {
 		fmt.Fprint(m.stderr, campaigncmd.DeadlineWarning(&created))
 	}
-	if err := m.follow(c.Context); err != nil {
+	if err := m.followWithEncoder(c.Context, scorer); err != nil {
 		return err
 	}
 	d, err := m.client.Dataset(c.Context, m.request.Campaign.Name, m.request.Campaign.Rounds)
@@ -268,6 +279,8 @@ func (m *makeRun) follow(ctx context.Context) error {
 		Worker: fmt.Sprintf("%s --server %s", campaigncmd.WorkerCommandLine(m.request.Campaign.Generator), m.client.Servers)}
 	c, err := f.Follow(ctx, name)
 	switch {
+	case errors.Is(context.Cause(ctx), errEncoder):
+		return context.Cause(ctx)
 	case ctx.Err() != nil:
 		bar.Note("Interrupted; campaign %s keeps running. Repeat the command to follow it again, or stop it with hone campaign pause %s.", name, name)
 		return ctx.Err()

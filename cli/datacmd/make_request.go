@@ -32,6 +32,10 @@ func makeRequest(c *cli.Context, space *loop.Space, real realImages) (*request.R
 	if o.Gates, o.GateSetups, err = spec.ParseGates(c.String("gates")); err != nil {
 		return nil, usage.Errorf("--%v", err)
 	}
+	o.Encoder = encoderName(c)
+	if o.Encoder != "" && real.dataset == "" {
+		return nil, usage.Errorf("--encoder compares the samples with real images; name those with --like")
+	}
 	if real.dataset != "" {
 		if c.IsSet("tilt-by") || slices.Contains(o.Gates, loop.LikenessGate) {
 			return nil, usage.Errorf("--like adds the gate likeness, and tilts by it; omit --tilt-by and that gate, or --like")

@@ -7,22 +7,15 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
-	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/urfave/cli/v2"
 
-	root "hone"
 	"hone/cli/cmdutil"
 	"hone/cli/worker"
-	"hone/internal/child"
 	"hone/internal/humanize"
-	"hone/loop"
 )
 
 // TagCommand returns `hone tag`.
@@ -202,63 +195,25 @@ func namesIn(c *cli.Context, flag string) []string {
 // runTagger runs the embedded Python tagger and decodes its result. The tagger interacts with the user directly,
 // through standard error and the terminal.
 func runTagger[T any](c *cli.Context, function string, options map[string]any) (result T, _ error) {
-	dir, err := os.MkdirTemp("", "hone-tag-")
-	if err != nil {
-		return result, err
-	}
-	defer os.RemoveAll(dir)
-	for _, source := range []fs.FS{root.Python, root.Tagger} {
-		packages, err := fs.Sub(source, "python/src")
-		if err == nil {
-			err = os.CopyFS(dir, packages)
-		}
-		if err != nil {
-			return result, fmt.Errorf("tag: %w", err)
-		}
-	}
 	arguments, err := json.Marshal(options)
 	if err != nil {
 		return result, err
 	}
-	python, err := pythonForTags(c)
+	python, err := openPython(c.Context, "hone tag")
 	if err != nil {
 		return result, err
 	}
-	// Put the embedded sources first in sys.path: a starter project has a copy of the package without the tagger.
-	const bootstrap = "import sys; sys.path.insert(0, sys.argv.pop(1)); from hone.tag.__main__ import main; main()"
-	program := child.Command(c.Context, python, "-c", bootstrap, dir, function, string(arguments))
-	// The tagger is a part of this command, and posts the tags with its token.
-	// Encoders that spin-wait for a CPU take twice as long on a shared machine.
-	program.Env = append(append([]string{"OMP_WAIT_POLICY=PASSIVE"}, child.Environment("HONE_TOKEN*")...), "HONE_SERVER="+worker.Servers(c), "PYTHONDONTWRITEBYTECODE=1",
-		"OPENBLAS_NUM_THREADS=1") // the matrices are small; encoders still use all CPUs
-	program.Cancel = func() error { return program.Process.Signal(os.Interrupt) }
-	program.WaitDelay = 5 * time.Second
+	defer python.close()
+
+	program := python.command(c.Context, worker.Servers(c), "hone.tag.__main__", function, string(arguments))
 	var out bytes.Buffer
 	program.Stdin, program.Stdout, program.Stderr = c.App.Reader, &out, c.App.ErrWriter
 	if err := program.Run(); err != nil {
 		if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.ExitCode() > 0 {
 			return result, cmdutil.SilentExit(exit.ExitCode())
 		}
-		return result, fmt.Errorf("tag: %s: %w", python, err)
+		return result, fmt.Errorf("tag: %s: %w", python.interpreter, err)
 	}
 	err = json.Unmarshal(out.Bytes(), &result)
 	return result, err
-}
-
-// pythonForTags finds a Python with the tagger's dependencies: HONE_PYTHON, the interpreter of the environment
-// that pip installed this binary into, or the first in PATH.
-func pythonForTags(c *cli.Context) (string, error) {
-	candidates := []string{"python3", "python"}
-	if configured := os.Getenv("HONE_PYTHON"); configured != "" {
-		candidates = []string{configured}
-	} else if self, err := os.Executable(); err == nil {
-		candidates = append([]string{filepath.Join(filepath.Dir(self), "python3")}, candidates...)
-	}
-	for _, candidate := range candidates {
-		python, err := exec.LookPath(candidate)
-		if err == nil && child.Command(c.Context, python, "-c", "import numpy, scipy, PIL").Run() == nil {
-			return python, nil
-		}
-	}
-	return "", &loop.Error{Problem: "hone tag needs Python 3.10 or newer with some packages, and tried " + strings.Join(candidates, ", "), Remedy: "pip install numpy scipy pillow torch transformers timm"}
 }

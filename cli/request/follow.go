@@ -99,6 +99,8 @@ func (f *Follower) blocker(ctx context.Context, c *api.Campaign) string {
 		return fmt.Sprintf(unitFailed+" (hone campaign close %s would end that): %s", c.Name, problem)
 	case c.Halt != "" && c.Waiting == "":
 		return "Stalled: " + c.Halt + "."
+	case strings.HasPrefix(c.Waiting, "a sealed version of model line "+encoderLinePrefix):
+		return "" // the caller is computing these scores
 	// The campaign's ordinary waits, before and after a round, are not worth reporting.
 	case c.Waiting != "" && c.Waiting != "its first round" && c.Waiting != fmt.Sprintf("round %d to be published", max(1, c.Round)) &&
 		c.Waiting != fmt.Sprintf("the evidence of round %d", c.Round):

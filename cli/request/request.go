@@ -43,6 +43,8 @@ type Options struct {
 	UnitSize        int
 	// TiltBy is as in a campaign document. It needs a single entry of samples, whose slice becomes the key "hold".
 	TiltBy string
+	// Encoder names a pretrained model whose sample scores the caller posts, under the campaign's only model line.
+	Encoder string
 	// Priority and Deadline are as in a campaign document. They do not affect the derived name.
 	Priority, Deadline string
 }
@@ -67,6 +69,8 @@ type document struct {
 	Samples      uint64            `json:"samples,omitempty"`
 	Rounds       int               `json:"rounds,omitempty"`
 	FirstSamples uint64            `json:"first_samples,omitempty"`
+
+	LearnFrom []map[string]string `json:"learn_from,omitempty"`
 }
 
 type makeEntry struct {
@@ -99,6 +103,11 @@ func New(space *loop.Space, samples []loop.Request, o Options) (*Request, error)
 		d.TiltBy, d.Hold, d.Samples, d.Make = o.TiltBy, d.Make[0].Where, d.Make[0].Count, nil
 		d.FirstSamples = max(minFirstSamples, d.Samples/20)
 		d.Rounds = int(min(tiltedRounds, d.Samples/d.FirstSamples))
+	}
+	if o.Encoder != "" {
+		if err := d.learnFromEncoder(o.Encoder, space); err != nil {
+			return nil, err
+		}
 	}
 	var err error
 	if d.Name == "" {
@@ -140,6 +149,21 @@ func deriveName(d *document, space *loop.Space) (string, error) {
 	}
 	sum := sha256.Sum256(fmt.Appendf(content, "%d", space.Version))
 	return fmt.Sprintf("make-%.40s-%s", space.Name, hex.EncodeToString(sum[:5])), nil
+}
+
+// encoderLinePrefix starts the name of the model line that has an encoder's scores.
+const encoderLinePrefix = "encoder-"
+
+// learnFromEncoder adds a model line that no other campaign or encoder shares.
+func (d *document) learnFromEncoder(encoder string, space *loop.Space) error {
+	name, err := deriveName(d, space)
+	if err != nil {
+		return err
+	}
+
+	sum := sha256.Sum256([]byte(cmp.Or(d.Name, name) + " " + encoder))
+	d.LearnFrom = []map[string]string{{"model_line": encoderLinePrefix + hex.EncodeToString(sum[:5])}}
+	return nil
 }
 
 // Describe summarises the request for the user.

@@ -53,13 +53,13 @@ class Encoder:
         norm = settings.get("data_config", settings)  # timm keeps its own names
         self._mean = np.array(norm.get("image_mean") or norm.get("mean") or [0.5] * 3)
         self._std = np.array(norm.get("image_std") or norm.get("std") or [0.5] * 3)
-        self._size = (PIXELS, PIXELS)
-        self._choose_input_size(_native_size(self._model.config, norm))
+        self._native_size = _native_size(self._model.config, norm)
+        self._prefer_side(PIXELS)
 
-    def _choose_input_size(self, native_size: tuple[int, int]) -> None:
-        """Picks an input size that the model accepts, and checks that its output is repeatable."""
+    def _prefer_side(self, side: int) -> None:
+        """Uses this input size if the model accepts it, or else its own, and checks that the output is repeatable."""
         image = Image.radial_gradient("L").convert("RGB")
-        for size in (self._size, native_size):
+        for size in ((side, side), self._native_size):
             self._size = size
             try:
                 first, second = self.look([image]), self.look([image])

@@ -1,0 +1,116 @@
+package datacmd
+
+import (
+	"bufio"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"sync"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/cli/cmdutil"
+	"hone/cli/worker"
+)
+
+var errEncoder = errors.New("the encoder failed")
+
+// encoderName returns the value of --encoder. As in hone tag, "none" means no encoder.
+func encoderName(c *cli.Context) string {
+	if name := c.String("encoder"); name != "none" {
+		return name
+	}
+	return ""
+}
+
+// encoder is the Python process of --encoder, which posts sample scores as a training job would.
+type encoder struct {
+	python *embeddedPython
+	stdin  io.WriteCloser
+	cancel context.CancelFunc
+	// wait returns the result of the process, and may be called repeatedly.
+	wait func() error
+}
+
+// startEncoder returns once the model is loaded, so that a wrong name or a missing package is reported before a
+// campaign exists.
+func (m *makeRun) startEncoder(c *cli.Context) (*encoder, error) {
+	python, err := openPython(c.Context, "--encoder")
+	if err != nil {
+		return nil, err
+	}
+	m.notef("Loading the encoder %s. The campaign advances only while this command runs.", encoderName(c))
+
+	ctx, cancel := context.WithCancel(c.Context)
+	program := python.command(ctx, worker.Servers(c), "hone.tag._likeness", encoderName(c))
+	program.Stderr = os.Stderr // unlike m.stderr, a file can safely be shared with the progress bar
+	program.Cancel = func() error { return program.Process.Kill() }
+
+	e := &encoder{python: python, cancel: cancel, wait: sync.OnceValue(program.Wait)}
+	if err := e.start(program); err != nil {
+		e.stop()
+		return nil, err
+	}
+	return e, nil
+}
+
+func (e *encoder) start(program *exec.Cmd) error {
+	stdout, err := program.StdoutPipe()
+	if err != nil {
+		return err
+	}
+	if e.stdin, err = program.StdinPipe(); err != nil {
+		return err
+	}
+	if err := program.Start(); err != nil {
+		return err
+	}
+
+	lines := bufio.NewScanner(stdout)
+	for lines.Scan() {
+		if lines.Text() == "ready" {
+			return nil
+		}
+	}
+
+	err = e.wait()
+	if code := program.ProcessState.ExitCode(); code > 0 { // the process has printed its error
+		return cmdutil.SilentExit(code)
+	}
+	return fmt.Errorf("--encoder: %w", err)
+}
+
+func (e *encoder) stop() {
+	e.cancel()
+	_ = e.wait()
+	e.python.close()
+}
+
+// followWithEncoder follows the campaign while the encoder, if there is one, scores its rounds. It fails if the encoder
+// does, because the campaign would wait for ever.
+func (m *makeRun) followWithEncoder(ctx context.Context, e *encoder) error {
+	if e == nil {
+		return m.follow(ctx)
+	}
+	err := json.NewEncoder(e.stdin).Encode(map[string]string{
+		"campaign":   m.request.Campaign.Name,
+		"reference":  m.real.dataset,
+		"model_line": m.request.Campaign.LearnFrom[0].ModelLine,
+	})
+	if err != nil {
+		return fmt.Errorf("--encoder: %w", err)
+	}
+
+	following, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	go func() {
+		if err := e.wait(); err != nil {
+			cancel(fmt.Errorf("%w (%w); the campaign waits until you repeat the command", errEncoder, err))
+		}
+	}()
+	return m.follow(following)
+}
