@@ -21,6 +21,9 @@ import (
 func _(x api.Accuracy) {
 	var _ *string = &x.Control
 	var _ *string = &x.Exam
+	var _ *string = &x.Verdict
+	var _ *[]string = &x.Compared
+	var _ *[]string = &x.Notes
 	var _ *[]string = &x.Controls
 	var _ *[]string = &x.Exams
 	var _ *[]api.SliceCurves = &x.Slices
@@ -33,11 +36,14 @@ func _(x api.AccuracyOptions) {
 	var _ *string = &x.Exam
 }
 func _(x api.AccuracyPoint) {
+	var _ *string = &x.ModelLine
 	var _ *string = &x.ModelVersion
+	var _ *string = &x.EvalSet
 	var _ *int = &x.Round
 	var _ *int64 = &x.Samples
 	var _ *int64 = &x.Rows
 	var _ *int64 = &x.Groups
+	var _ *string = &x.Examples
 	var _ *float64 = &x.Accuracy
 	var _ *float64 = &x.Lower
 	var _ *float64 = &x.Upper
@@ -62,6 +68,10 @@ func _(x api.AdoptSpace) {
 
 var _ map[api.AdoptSpace]bool
 
+func _(x api.Advice) {
+	var _ *[]loop.NarrowRange = &x.Narrow
+	var _ *string = &x.Apply
+}
 func _(x api.Ahead) {
 	var _ *uint64 = &x.Samples
 	var _ *float64 = &x.Money
@@ -251,6 +261,8 @@ func _(x api.Campaign) {
 	var _ *uint64 = &x.Seed
 	var _ *float64 = &x.Spent
 	var _ *float64 = &x.Loading
+	var _ **api.Cost = &x.Cost
+	var _ *string = &x.Halt
 	var _ *[]api.Usage = &x.Usage
 	var _ *string = &x.Waiting
 	var _ **api.Staging = &x.Staging
@@ -465,6 +477,7 @@ var _ func(*api.Client, string) string = (*api.Client).Credentials
 var _ func(*api.Client, context.Context, string, int) (api.Dataset, error) = (*api.Client).Dataset
 var _ func(*api.Client, context.Context, string, int) (api.DatasetAssets, error) = (*api.Client).DatasetAssets
 var _ func(*api.Client, context.Context, string, int, string, string) (api.DatasetImpact, error) = (*api.Client).DatasetImpact
+var _ func(*api.Client, context.Context, string, int, string, string, string) (api.DatasetImpact, error) = (*api.Client).DatasetImpactOn
 var _ func(*api.Client, context.Context, string, api.ListQuery) (api.DatasetList, error) = (*api.Client).DatasetPage
 var _ func(*api.Client, context.Context, string, []int64, []loop.Digest) iter.Seq2[api.Sample, error] = (*api.Client).DatasetRows
 var _ func(*api.Client, context.Context, string, int64, []loop.Digest) iter.Seq2[api.Sample, error] = (*api.Client).DatasetSamples
@@ -483,6 +496,7 @@ var _ func(*api.Client, context.Context, string, api.DriftOptions) (api.Drift, e
 var _ func(*api.Client, context.Context, api.Erase) (api.Deletion, error) = (*api.Client).Erase
 var _ func(*api.Client) error = (*api.Client).Err
 var _ func(*api.Client, context.Context, string) (api.Experiment, error) = (*api.Client).Experiment
+var _ func(*api.Client, context.Context, string, string) (api.Experiment, error) = (*api.Client).ExperimentOn
 var _ func(*api.Client, context.Context, string, api.Extend) (api.Campaign, error) = (*api.Client).ExtendCampaign
 var _ func(*api.Client, context.Context, string, api.ListQuery) (api.Fleet, error) = (*api.Client).Fleet
 var _ func(*api.Client, context.Context, []byte) (api.Put, error) = (*api.Client).ForceCampaign
@@ -492,7 +506,7 @@ var _ func(*api.Client, context.Context) (api.GateList, error) = (*api.Client).G
 var _ func(*api.Client, context.Context) ([]api.Gate, error) = (*api.Client).Gates
 var _ func(*api.Client, context.Context) (api.Token, error) = (*api.Client).GenerateToken
 var _ func(*api.Client, context.Context, string, api.Steer) (api.Worker, error) = (*api.Client).HoldWorker
-var _ func(*api.Client, context.Context, io.ReadSeeker) (out api.AssetsImported, err error) = (*api.Client).ImportAssets
+var _ func(*api.Client, context.Context, io.ReadSeeker) (api.AssetsImported, error) = (*api.Client).ImportAssets
 var _ func(*api.Client, context.Context, string, api.Import) (api.Imported, error) = (*api.Client).ImportDataset
 var _ func(*api.Client, context.Context, api.Join) (api.Cluster, error) = (*api.Client).Join
 var _ func(*api.Client, context.Context) ([]api.Defined, error) = (*api.Client).ListPolicies
@@ -562,6 +576,8 @@ var _ func(*api.Client, *http.Transport) = (*api.Client).SetTransport
 var _ func(*api.Client, context.Context, string, int) (api.Definition, error) = (*api.Client).ShowPolicy
 var _ func(*api.Client, context.Context, string, int) (api.Definition, error) = (*api.Client).ShowSpace
 var _ func(*api.Client, context.Context) (api.SignInCode, error) = (*api.Client).SignInCode
+var _ func(*api.Client, context.Context, api.SignOn) (api.SignOnStep, error) = (*api.Client).SignOn
+var _ func(*api.Client, context.Context) error = (*api.Client).SignOut
 var _ func(*api.Client, context.Context, string, api.Simulate) (api.Simulation, error) = (*api.Client).Simulate
 var _ func(*api.Client, context.Context) (io.ReadCloser, error) = (*api.Client).Snapshot
 var _ func(*api.Client, context.Context, *loop.Space, io.Writer) error = (*api.Client).SpaceAssets
@@ -571,7 +587,7 @@ var _ func(*api.Client, context.Context) (api.Status, error) = (*api.Client).Sta
 var _ func(*api.Client, context.Context, string, int, int, string) (api.Suspects, error) = (*api.Client).Suspects
 var _ func(*api.Client) *tls.Config = (*api.Client).TLSConfig
 var _ func(*api.Client, context.Context, string) (api.Webhook, error) = (*api.Client).TestWebhook
-var _ func(*api.Client, context.Context, loop.Digest, api.ThumbnailOptions) (picture []byte, mediaType string, err error) = (*api.Client).Thumbnail
+var _ func(*api.Client, context.Context, loop.Digest, api.ThumbnailOptions) (image []byte, mediaType string, err error) = (*api.Client).Thumbnail
 var _ func(*api.Client, context.Context) ([]api.TokenInfo, error) = (*api.Client).Tokens
 var _ func(*api.Client, context.Context, string) (api.Cluster, error) = (*api.Client).Transfer
 var _ func(*api.Client, context.Context, string, api.Release) (api.PolicyEdited, error) = (*api.Client).UnbanSlice
@@ -731,11 +747,16 @@ func _(x api.Coverage) {
 	var _ *[][]api.Covered = &x.Cells
 	var _ *string = &x.Basis
 	var _ *uint64 = &x.Sequence
+	var _ *int = &x.OtherRows
+	var _ *int = &x.OtherColumns
+	var _ *int = &x.Pages
 }
 func _(x api.CoverageOptions) {
 	var _ *string = &x.Rows
 	var _ *string = &x.Columns
 	var _ *uint64 = &x.AtLeast
+	var _ *string = &x.Find
+	var _ *int = &x.Page
 }
 
 var _ map[api.CoverageOptions]bool
@@ -745,6 +766,8 @@ func _(x api.Covered) {
 	var _ *int64 = &x.Made
 	var _ *int64 = &x.Remaining
 	var _ *float64 = &x.Ratio
+	var _ *int64 = &x.Pending
+	var _ *int64 = &x.Short
 }
 
 var _ map[api.Covered]bool
@@ -793,6 +816,9 @@ func _(x api.DatasetImpact) {
 	var _ *string = &x.A
 	var _ *string = &x.B
 	var _ *[2][]string = &x.Models
+	var _ *string = &x.EvalSet
+	var _ *bool = &x.HeldOut
+	var _ *string = &x.Verdict
 	var _ *bool = &x.Paired
 	var _ *api.ImpactSlice = &x.Everything
 	var _ *[]api.ImpactSlice = &x.Slices
@@ -820,6 +846,7 @@ func _(x api.Decision) {
 	var _ *[]api.Component = &x.Components
 	var _ *[]api.Marginal = &x.Base
 	var _ **api.Tilt = &x.Tilt
+	var _ **api.Advice = &x.Advice
 	var _ *[]api.Twin = &x.Twins
 	var _ *[]api.Memory = &x.Memory
 	var _ *[]string = &x.Notes
@@ -888,6 +915,7 @@ var _ map[api.DeleteRows]bool
 func _(x api.Deletion) {
 	var _ *int = &x.Number
 	var _ *bool = &x.DryRun
+	var _ *bool = &x.Repeated
 	var _ *string = &x.Kind
 	var _ *string = &x.Name
 	var _ *string = &x.Author
@@ -901,6 +929,7 @@ func _(x api.Deletion) {
 	var _ *int = &x.Evidence
 	var _ *int64 = &x.Count
 	var _ *bool = &x.Purged
+	var _ *string = &x.Unexamined
 	var _ *bool = &x.InSnapshots
 }
 func _(x api.DeletionList) {
@@ -924,6 +953,8 @@ func _(x api.Disk) {
 	var _ *[]api.DiskUse = &x.Node
 	var _ *int64 = &x.Free
 	var _ *int64 = &x.Capacity
+	var _ *int64 = &x.LakeFree
+	var _ *int64 = &x.LakeCapacity
 	var _ *time.Time = &x.Snapshot
 	var _ *time.Time = &x.MeasuredAt
 }
@@ -988,6 +1019,7 @@ func _(x api.Experiment) {
 	var _ *string = &x.Experiment
 	var _ *[]api.ExperimentArm = &x.Arms
 	var _ *[]string = &x.Uneven
+	var _ *[]string = &x.Notes
 }
 func _(x api.ExperimentArm) {
 	var _ *string = &x.Arm
@@ -1008,6 +1040,9 @@ func _(x api.ExperimentModel) {
 	var _ *string = &x.Model
 	var _ *string = &x.Task
 	var _ *string = &x.Metric
+	var _ *string = &x.EvalSet
+	var _ *bool = &x.HeldOut
+	var _ *string = &x.Verdict
 	var _ *int64 = &x.Rows
 	var _ **loop.Interval = &x.Fails
 	var _ **loop.Interval = &x.Accuracy
@@ -1123,6 +1158,7 @@ func _(x api.Forecast) {
 	var _ **api.Spent = &x.Spent
 	var _ *[]api.SliceForecast = &x.Slices
 	var _ *[]api.FlatSlice = &x.Flat
+	var _ *[]api.MadeCount = &x.Generators
 }
 func _(x api.ForecastPoint) {
 	var _ *string = &x.ModelVersion
@@ -1239,6 +1275,7 @@ func _(x api.Identity) {
 	var _ *api.Caller = &x.Caller
 	var _ *string = &x.Authentication
 	var _ *[]string = &x.Operations
+	var _ *bool = &x.SingleSignOn
 }
 
 var _ func(api.Identity, api.Role) bool = api.Identity.Has
@@ -1363,6 +1400,10 @@ func _(x api.ListedSample) {
 	var _ *string = &x.Worker
 	var _ *string = &x.Committed
 }
+
+var _ func() string = api.LoginPath
+var _ func(servers string) string = api.LoginToken
+
 func _(x api.Machines) {
 	var _ *map[string]int = &x.Wanted
 	var _ *map[string]int = &x.There
@@ -1502,6 +1543,7 @@ func _(x api.Model) {
 	var _ *string = &x.Partial
 	var _ *string = &x.WaitsFor
 	var _ *string = &x.TrainedOn
+	var _ *string = &x.Warning
 }
 
 var _ map[api.Model]bool
@@ -1521,7 +1563,7 @@ var _ func(space *loop.Space, round *loop.Round) *api.Decision = api.NewDecision
 var _ func(setups loop.GateSetups) (all []api.GateSetup) = api.NewGateSetups
 var _ func(status int, detail string, mistakes ...api.Mistake) *api.Problem = api.NewProblem
 var _ func(list string) (*api.Servers, error) = api.NewServers
-var _ func(space *loop.Space, price loop.Price, m *loop.Simulation, learned []loop.Learned, last *loop.Round) (api.Simulation, error) = api.NewSimulation
+var _ func(space *loop.Space, price loop.Price, simulation *loop.Simulation, learned []loop.Learned, last *loop.Round) (api.Simulation, error) = api.NewSimulation
 
 func _(x api.NewToken) {
 	var _ *string = &x.ID
@@ -1616,6 +1658,7 @@ var _ map[api.Operate]bool
 func _(x api.Operation) {
 	var _ *string = &x.ID
 	var _ *string = &x.Kind
+	var _ *string = &x.Request
 	var _ *string = &x.Dataset
 	var _ *string = &x.State
 	var _ *int64 = &x.Done
@@ -1637,6 +1680,8 @@ func _(x api.OperationResult) {
 	var _ **api.Published = &x.Published
 	var _ **api.Imported = &x.Imported
 	var _ **api.Collected = &x.Collected
+	var _ **api.Deletion = &x.Deleted
+	var _ **api.AssetsWithdrawn = &x.Withdrawn
 }
 
 var _ map[api.OperationResult]bool
@@ -1800,6 +1845,7 @@ func _(x api.Preview) {
 	var _ *string = &x.Void
 	var _ *[]api.ShareChange = &x.Slices
 	var _ *[]api.FactorChange = &x.Factors
+	var _ **float64 = &x.Change
 	var _ *api.Price = &x.Price
 	var _ **api.Guards = &x.Guards
 	var _ **api.Decision = &x.Decision
@@ -1945,6 +1991,7 @@ func _[T any]() {
 var _ = map[bool]int{false: 0, api.QueueRejected == "rejected": 1}
 var _ = map[bool]int{false: 0, api.QueueSlice == "slice": 1}
 var _ = map[bool]int{false: 0, api.QueueSuspectedLabel == "suspected_label": 1}
+var _ = map[bool]int{false: 0, api.QueueTilt == "tilt": 1}
 var _ = map[bool]int{false: 0, api.QueueUncalibrated == "uncalibrated": 1}
 
 func _(x api.RateSeries) {
@@ -1966,8 +2013,8 @@ func _(x api.RatesOptions) {
 }
 
 var _ func(factor *loop.Factor, value any) (code loop.Code, fraction uint32, ok bool) = api.ReadLevel
-var _ func(answer *http.Response) *api.Problem = api.ReadProblem
-var _ func(space *loop.Space, described map[string]any) (s loop.Scenario, refusals []*loop.Error) = api.ReadScenario
+var _ func(resp *http.Response) *api.Problem = api.ReadProblem
+var _ func(space *loop.Space, described map[string]any) (s loop.Scenario, errs []*loop.Error) = api.ReadScenario
 var _ = map[bool]int{false: 0, api.RedeemPath == "/v1/cluster/ca": 1}
 
 func _(x api.Redemption) {
@@ -1975,7 +2022,7 @@ func _(x api.Redemption) {
 }
 
 var _ map[api.Redemption]bool
-var _ func(answer *http.Response, server string, target string) (to string, err error) = api.Redirected
+var _ func(resp *http.Response, server string, target string) (to string, err error) = api.Redirected
 
 func _(x api.Release) {
 	var _ *map[string]string = &x.Slice
@@ -2224,7 +2271,7 @@ func _(x api.SampleScore) {
 
 var _ map[api.SampleScore]bool
 var _ func(schema string, where string) string = api.SamplesByPlace
-var _ func(ctx context.Context, ask func(ctx context.Context, query string, atLeast uint64) (api.Table, error), space string, atLeast uint64) (string, error) = api.Schema
+var _ func(ctx context.Context, runQuery func(ctx context.Context, query string, atLeast uint64) (api.Table, error), space string, atLeast uint64) (string, error) = api.Schema
 
 func _(x api.ScoreRow) {
 	var _ *string = &x.Sample
@@ -2308,6 +2355,27 @@ func _(x api.SignInCode) {
 }
 
 var _ map[api.SignInCode]bool
+
+func _(x api.SignOn) {
+	var _ *string = &x.Host
+	var _ *string = &x.Flow
+	var _ *string = &x.Code
+	var _ *string = &x.State
+	var _ *string = &x.Error
+}
+
+var _ map[api.SignOn]bool
+
+func _(x api.SignOnStep) {
+	var _ *string = &x.Flow
+	var _ *string = &x.URL
+	var _ *string = &x.UserCode
+	var _ *int64 = &x.Interval
+	var _ *bool = &x.SlowDown
+	var _ *string = &x.Token
+}
+
+var _ map[api.SignOnStep]bool
 
 func _(x api.Simulate) {
 	var _ *string = &x.Policy
@@ -2429,6 +2497,7 @@ func _(x api.SliceForecast) {
 	var _ *map[string]string = &x.Slice
 	var _ *uint64 = &x.Samples
 	var _ *uint64 = &x.More
+	var _ *bool = &x.Estimated
 	var _ *loop.Outlook = &x.Outlook
 	var _ **loop.Interval = &x.Now
 	var _ **loop.Interval = &x.Then
@@ -2782,6 +2851,7 @@ func _(x api.Withdraw) {
 func _(x api.WithdrawAssets) {
 	var _ *[]loop.Digest = &x.Digests
 	var _ *bool = &x.Samples
+	var _ *bool = &x.Delete
 	var _ *bool = &x.DryRun
 	var _ *api.Steer = &x.Steer
 }

@@ -214,6 +214,7 @@ func _(x loop.Campaign) {
 	var _ *[]string = &x.Gates
 	var _ *loop.GateSetups = &x.GateSetups
 	var _ *float64 = &x.FalseRejections
+	var _ *string = &x.TiltBy
 	var _ *[]string = &x.ForbidLicenses
 	var _ *int = &x.UnitSize
 	var _ *int = &x.MaxAttempts
@@ -230,7 +231,8 @@ func _(x loop.Campaign) {
 	var _ *loop.Deadline = &x.Deadline
 }
 
-var _ func(*loop.Campaign, *loop.Progress, loop.Extent) (samples uint64, rounds int, why string) = (*loop.Campaign).Afford
+var _ func(*loop.Campaign, *loop.Progress, loop.Extent) (samples uint64, rounds int, reason string) = (*loop.Campaign).Afford
+var _ func(*loop.Campaign, []string) bool = (*loop.Campaign).CanTilt
 var _ func(*loop.Campaign) *loop.Gating = (*loop.Campaign).Gating
 var _ func(*loop.Campaign, int, uint64) uint64 = (*loop.Campaign).NextSamples
 var _ func(*loop.Campaign, *loop.Progress) (samples uint64, ok bool) = (*loop.Campaign).Pays
@@ -550,6 +552,7 @@ func _(x loop.Delivery) {
 	var _ *int64 = &x.Millis
 	var _ *int64 = &x.Loading
 	var _ *loop.Usage = &x.Usage
+	var _ **loop.Meter = &x.Meter
 	var _ *string = &x.Cluster
 	var _ *[]byte = &x.Bytes
 	var _ *int = &x.Priority
@@ -678,7 +681,7 @@ func _(x loop.Evidence) {
 var _ func(*loop.Evidence, loop.Made) = (*loop.Evidence).AddMade
 var _ func(*loop.Evidence, loop.Line) = (*loop.Evidence).Append
 var _ func(*loop.Evidence, *loop.Space, uint8) (loop.Survey, error) = (*loop.Evidence).Breaking
-var _ func(*loop.Evidence, *loop.Space, uint8, []loop.Slice, []float64) (each []loop.Cost, all loop.Cost) = (*loop.Evidence).Costs
+var _ func(*loop.Evidence, *loop.Space, uint8, []loop.Slice, []float64) (costs []loop.Cost, overall loop.Cost) = (*loop.Evidence).Costs
 var _ func(*loop.Evidence) loop.Digest = (*loop.Evidence).Digest
 var _ func(*loop.Evidence) bool = (*loop.Evidence).Empty
 var _ func(*loop.Evidence) []byte = (*loop.Evidence).Encode
@@ -715,6 +718,7 @@ func _(x loop.EvidenceQuery) {
 	var _ *[]loop.Sliced = &x.Sliced
 	var _ *bool = &x.Timed
 	var _ *bool = &x.Scores
+	var _ *string = &x.TiltBy
 }
 func _(x loop.EvidenceRows) {
 	var _ *[][]uint64 = &x.Codes
@@ -742,7 +746,7 @@ func _(x loop.Extent) {
 }
 
 var _ map[loop.Extent]bool
-var _ func(points []loop.CurvePoint, more uint64) loop.Forecast = loop.Extrapolate
+var _ func(points []loop.CurvePoint, extraSamples uint64) loop.Forecast = loop.Extrapolate
 
 func _(x loop.Factor) {
 	var _ *string = &x.Name
@@ -1063,6 +1067,7 @@ func _(x loop.LevelSet) {
 }
 
 var _ func(*loop.LevelSet, int) bool = (*loop.LevelSet).Contains
+var _ = map[bool]int{false: 0, loop.LikenessGate == "likeness": 1}
 
 func _(x loop.Line) {
 	var _ *[]loop.Code = &x.Codes
@@ -1202,6 +1207,16 @@ func _(x loop.Memory) {
 	var _ *[]loop.Scored = &x.Scores
 	var _ *bool = &x.Tilted
 }
+func _(x loop.Meter) {
+	var _ *string = &x.Process
+	var _ *string = &x.Campaign
+	var _ *int64 = &x.Millis
+	var _ *int64 = &x.Loading
+	var _ *loop.Usage = &x.Usage
+}
+
+var _ func(*loop.Meter) error = (*loop.Meter).Validate
+
 func _(x loop.Metric) {
 	var _ *string = &x.Name
 	var _ *string = &x.Unit
@@ -1236,6 +1251,16 @@ func _(x loop.Name) {
 
 var _ map[loop.Name]bool
 var _ func(loop.Name) string = loop.Name.Key
+
+func _(x loop.NarrowRange) {
+	var _ *string = &x.Factor
+	var _ *float64 = &x.Low
+	var _ *float64 = &x.High
+	var _ *string = &x.Sentence
+	var _ *[]loop.SpaceEdit = &x.Edits
+}
+
+var _ func(s *loop.Space, r *loop.Round) []loop.NarrowRange = loop.NarrowRanges
 
 func _(x loop.Need) {
 	var _ *int = &x.Batch
@@ -1623,6 +1648,7 @@ func _(x loop.Posted) {
 	var _ *[]loop.Void = &x.Repeated
 	var _ *int64 = &x.Scores
 	var _ *[]loop.Void = &x.RepeatedScores
+	var _ *int64 = &x.Rescored
 }
 
 var _ func(kind loop.PartKind) []loop.OutcomeColumn = loop.PostedColumns
@@ -1636,6 +1662,7 @@ func _(x loop.PostedSet) {
 	var _ *int64 = &x.Objects
 	var _ *bool = &x.Unnamed
 	var _ *bool = &x.Mixture
+	var _ *bool = &x.Factorless
 }
 
 var _ map[loop.PostedSet]bool
@@ -1657,7 +1684,7 @@ func _(x loop.Presence) {
 
 var _ map[loop.Presence]bool
 var _ func(loop.Presence) float64 = loop.Presence.Share
-var _ func(count float64, told float64, untold float64, absent float64) loop.Presence = loop.PresenceAmong
+var _ func(count float64, recorded float64, missing float64, absent float64) loop.Presence = loop.PresenceAmong
 
 func _(x loop.Price) {
 	var _ *float64 = &x.GPUHour
@@ -1912,6 +1939,7 @@ func _(x loop.ReviewQuery) {
 	var _ *[]loop.Name = &x.Places
 	var _ *[]loop.ReviewFlag = &x.Flags
 	var _ *bool = &x.Rejected
+	var _ *bool = &x.Only
 }
 func _(x loop.ReviewRecord) {
 	var _ *string = &x.Campaign
@@ -1940,6 +1968,7 @@ func _(x loop.ReviewRow) {
 	var _ *loop.Digest = &x.Digest
 	var _ *loop.Address = &x.Address
 	var _ *[]loop.Score = &x.Scores
+	var _ *string = &x.Generator
 	var _ *string = &x.Gates
 	var _ *uint64 = &x.Reference
 	var _ *uint32 = &x.Row
@@ -2287,6 +2316,7 @@ func _(x loop.Space) {
 	var _ *[]loop.Derived = &x.Derived
 	var _ *[]loop.Task = &x.Tasks
 	var _ *string = &x.Approve
+	var _ *string = &x.Visibility
 	var _ **loop.AssetList = &x.Assets
 }
 
@@ -2311,7 +2341,7 @@ var _ func(*loop.Space) []loop.Metric = (*loop.Space).Metrics
 var _ func(*loop.Space, loop.Slice) map[string]string = (*loop.Space).Names
 var _ func(*loop.Space, string, int, string) (loop.Predicate, error) = (*loop.Space).Predicate
 var _ func(*loop.Space, *loop.Drift) (*loop.Space, error) = (*loop.Space).Retarget
-var _ func(*loop.Space, *loop.Drift, []loop.PairDrift) (next *loop.Space, left []loop.PairDrift, err error) = (*loop.Space).RetargetPairs
+var _ func(*loop.Space, *loop.Drift, []loop.PairDrift) (next *loop.Space, skipped []loop.PairDrift, err error) = (*loop.Space).RetargetPairs
 var _ func(*loop.Space, *loop.Space) bool = (*loop.Space).SameButDependence
 var _ func(*loop.Space, *loop.Space) bool = (*loop.Space).SameButTarget
 var _ func(*loop.Space, []loop.Marginal) [][]float64 = (*loop.Space).Shares
@@ -2326,6 +2356,13 @@ var _ func(*loop.Space) *loop.Space = (*loop.Space).Unfrozen
 var _ func(*loop.Space) error = (*loop.Space).Validate
 var _ func(*loop.Space, string, loop.Slice) error = (*loop.Space).ValidateSlice
 var _ func(*loop.Space, int, loop.Scenario) (float64, bool) = (*loop.Space).Value
+
+func _(x loop.SpaceEdit) {
+	var _ *int = &x.Line
+	var _ *string = &x.Text
+}
+
+var _ map[loop.SpaceEdit]bool
 var _ func(made []loop.Made) float64 = loop.Spent
 
 func _(x loop.Staged) {
@@ -2585,6 +2622,7 @@ func _(x loop.Worker) {
 	var _ *bool = &x.Assets
 	var _ *bool = &x.SettingsFor
 	var _ *bool = &x.Usage
+	var _ *bool = &x.Metered
 	var _ *loop.Paces = &x.Paces
 	var _ *[]loop.Unit = &x.Holds
 }

@@ -75,6 +75,7 @@ var _ func(*program.Gate) int = (*program.Gate).Batch
 var _ func(*program.Gate) (checks []program.Check, fitShare float64) = (*program.Gate).Checks
 var _ func(*program.Gate) error = (*program.Gate).Close
 var _ func(*program.Gate) int = (*program.Gate).Concurrency
+var _ func(*program.Gate, string) (err error) = (*program.Gate).Forget
 var _ func(*program.Gate, context.Context, program.TestSample) (accepted bool, reason string, scores []loop.Score, err error) = (*program.Gate).Judge
 var _ func(*program.Gate, context.Context, []program.TestSample) (verdicts []loop.Verdict, err error) = (*program.Gate).JudgeBatch
 var _ func(*program.Gate) string = (*program.Gate).Name

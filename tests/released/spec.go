@@ -118,9 +118,9 @@ var _ func(list string) (names []string, setups loop.GateSetups, err error) = sp
 var _ func(doc []byte) (loop.Policy, error) = spec.ParsePolicy
 var _ func(text string) (spec.FleetPool, error) = spec.ParsePool
 var _ func(doc []byte) ([]spec.FleetPool, error) = spec.ParsePools
-var _ func(typed string) (map[string]string, error) = spec.ParsePredicates
+var _ func(input string) (map[string]string, error) = spec.ParsePredicates
 var _ func(doc []byte, space *loop.Space) ([]loop.Request, error) = spec.ParseScenarios
-var _ func(space *loop.Space, typed string) (loop.Slice, error) = spec.ParseSlice
+var _ func(space *loop.Space, input string) (loop.Slice, error) = spec.ParseSlice
 var _ func(doc []byte) (loop.Space, error) = spec.ParseSpace
 var _ = map[bool]int{false: 0, spec.Pins == "pins": 1}
 var _ func(word string) string = spec.Plain
@@ -142,5 +142,6 @@ func _(x spec.Variation) {
 }
 
 var _ func(*spec.Variation, []byte) ([]byte, error) = (*spec.Variation).Apply
+var _ func(doc []byte, factor string, low float64, high float64) []loop.SpaceEdit = spec.Widen
 var _ func(size int) int64 = spec.YAMLMemory
 var _ *[]string = &spec.YesWords
