@@ -43,6 +43,8 @@ type Campaign struct {
 	Round             int               `json:"round" doc:"The latest round, from 1; 0 before the first is decided"`
 	Rounds            int               `json:"rounds" doc:"Total number of rounds"`
 	FirstSamples      uint64            `json:"first_samples,omitempty" doc:"Training samples in the first round, if rounds grow in size. Omitted if all rounds have the same size"`
+	SearchSamples     uint64            `json:"search_samples,omitempty" doc:"Training samples in the search. The counts include them, but later dataset versions do not"`
+	SearchRounds      int               `json:"search_rounds,omitempty" doc:"How many of the rounds, from the first, are the search"`
 	Evaluation        *Counts           `json:"evaluation,omitempty" doc:"Counts of evaluation samples, if the campaign generates any"`
 	Space             string            `json:"space" doc:"The space and its version, NAME@VERSION"`
 	Policy            string            `json:"policy" doc:"The policy and its version, NAME@VERSION. Empty for a campaign that lists its samples explicitly"`

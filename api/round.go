@@ -23,7 +23,7 @@ type Round struct {
 	Campaign    string `json:"campaign"`
 	Round       int    `json:"round" doc:"From 1"`
 	State       string `json:"state" enum:"open,published" doc:"published: every quota is committed or abandoned, and the dataset versions exist"`
-	Dataset     string `json:"dataset,omitempty" example:"loop@3" doc:"The training dataset version with all rounds up to this one, once published"`
+	Dataset     string `json:"dataset,omitempty" example:"loop@3" doc:"The training dataset version with all rounds up to this one, except those of a finished search, once published"`
 	EvalDataset string `json:"eval_dataset,omitempty" example:"loop.eval@3" doc:"This round's evaluation version, once published"`
 	Counts
 	Sequence uint64    `json:"sequence" doc:"The sequence of the evidence the round was decided from"`

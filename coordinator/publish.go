@@ -63,13 +63,13 @@ func (c *Coordinator) AwaitPublishing(ctx context.Context, campaign string) {
 }
 
 // publish makes the latest round's dataset version: all training samples so
-// far, or this round's evaluation samples (C26). If revises is not 0, it publishes
+// far but those of a finished search, or this round's evaluation samples (C26). If revises is not 0, it publishes
 // that round's version again, with the replacements of its withdrawn samples (C13). A version whose audit exceeds
 // its bound is withheld instead (C31).
 func (c *campaignRunner) publish(ctx context.Context, campaign *state.Campaign, domain loop.Domain, revises int) error {
 	t, name, round := c.t, campaign.Campaign.Name, cmp.Or(revises, campaign.Round)
 	selection := loop.Selection{Space: campaign.Campaign.Space, Campaign: name, Domain: domain,
-		FirstRound: 1, LastRound: round}
+		FirstRound: campaign.Campaign.DatasetStart(round), LastRound: round}
 	set := name
 	if domain == loop.Evaluation {
 		set, selection.FirstRound = loop.EvaluationSet(name), round

@@ -30,6 +30,9 @@ samples: 18000
 rounds: 12
 # first_samples: 300
 
+# Additional rounds that come first, to find good ranges. Later dataset versions omit their samples.
+# search: {samples: 4000, rounds: 8}
+
 # The price of one hour of generation in one slot. With a price, forecasts, previews, simulations
 # and reports include costs, and money can limit the campaign in addition to samples, or instead of
 # it.

@@ -34,6 +34,11 @@ type Campaign struct {
 	Samples      uint64 `json:"samples"`
 	Rounds       int    `json:"rounds"`
 	FirstSamples uint64 `json:"first_samples,omitempty"`
+	// The first SearchRounds rounds, which share SearchSamples equally, are the search. They steer as any round does,
+	// but the dataset versions of later rounds omit their samples. Samples and Rounds include the search, unlike the
+	// keys of a document, and FirstSamples applies to the first round after it.
+	SearchSamples uint64 `json:"search_samples,omitempty"`
+	SearchRounds  int    `json:"search_rounds,omitempty"`
 	// Make is the explicit scenario list of a single-round campaign without a policy; Samples is then the sum
 	// of its counts. If Make is empty, a policy decides.
 	Make []Request `json:"make,omitempty"`
@@ -122,6 +127,11 @@ const (
 
 // Validate checks the campaign against its space.
 func (c *Campaign) Validate(s *Space) error {
+	if err := c.validateSearch(); err != nil {
+		return err
+	}
+
+	rest := c.withoutSearch()
 	switch {
 	case !ValidName(c.Name):
 		return invalid.Errorf("name", "%q is not a name", c.Name).WithRemedy("a letter, then up to 62 letters, digits, '_', '.' or '-'")
@@ -140,13 +150,13 @@ func (c *Campaign) Validate(s *Space) error {
 		return invalid.Errorf("rounds", "%d rounds; 1 to %d are allowed", c.Rounds, MaxRounds)
 	case c.Samples >= MaxQuota:
 		return invalid.Errorf("samples", "%d samples; at most %d are allowed", c.Samples, MaxQuota-1)
-	case c.Samples > 0 && c.Samples < uint64(c.Rounds):
-		return invalid.Errorf("samples", "%d samples cannot be spread over %d rounds", c.Samples, c.Rounds).WithRemedy("use fewer rounds")
-	case c.FirstSamples > 0 && c.Rounds == 1:
+	case rest.Samples > 0 && rest.Samples < uint64(rest.Rounds):
+		return invalid.Errorf("samples", "%d samples cannot be spread over %d rounds", rest.Samples, rest.Rounds).WithRemedy("use fewer rounds")
+	case c.FirstSamples > 0 && rest.Rounds == 1:
 		return invalid.Errorf("first_samples", "a single round generates all samples").WithRemedy("use more rounds, or omit it")
-	case c.FirstSamples > c.Samples/uint64(c.Rounds):
-		return invalid.Errorf("first_samples", "%d samples exceed the %d of equal rounds, but rounds can only grow", c.FirstSamples, c.Samples/uint64(c.Rounds)).
-			WithRemedy("at most %d", c.Samples/uint64(c.Rounds))
+	case c.FirstSamples > rest.Samples/uint64(rest.Rounds):
+		return invalid.Errorf("first_samples", "%d samples exceed the %d of equal rounds, but rounds can only grow", c.FirstSamples, rest.Samples/uint64(rest.Rounds)).
+			WithRemedy("at most %d", rest.Samples/uint64(rest.Rounds))
 	case c.UnitSize < 1 || c.UnitSize > MaxUnit:
 		return invalid.Errorf("unit_size", "%d samples per unit; 1 to %d are allowed", c.UnitSize, MaxUnit)
 	case c.MaxAttempts < 1 || c.MaxAttempts > 100:

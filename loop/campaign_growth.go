@@ -5,6 +5,14 @@ import "math"
 // RoundSamples returns the number of training samples of round n, counted from 1, in a campaign that has not
 // been extended. Equal-sized rounds differ by at most one sample; the first rounds get the remainder.
 func (c *Campaign) RoundSamples(n int) uint64 {
+	if c.SearchRounds > 0 {
+		if n > c.SearchRounds {
+			return c.withoutSearch().RoundSamples(n - c.SearchRounds)
+		}
+		search := Campaign{Samples: c.SearchSamples, Rounds: c.SearchRounds}
+		return search.RoundSamples(n)
+	}
+
 	growth, decided := c.growth(), uint64(0)
 	for k := 1; ; k++ {
 		next := nextSamples(c.Samples-decided, c.Rounds-k+1, growth)
@@ -19,7 +27,10 @@ func (c *Campaign) RoundSamples(n int) uint64 {
 // The rest is divided proportionally among the remaining rounds. Extending a campaign therefore changes no
 // decided round, and the last round makes the total exact.
 func (c *Campaign) NextSamples(n int, decided uint64) uint64 {
-	return nextSamples(c.Samples-min(c.Samples, decided), c.Rounds-n+1, c.growth())
+	if n <= c.SearchRounds {
+		return nextSamples(c.SearchSamples-min(c.SearchSamples, decided), c.SearchRounds-n+1, 1)
+	}
+	return nextSamples(c.Samples-min(c.Samples, decided), c.Rounds-n+1, c.withoutSearch().growth())
 }
 
 // growth finds, by bisection, the ratio between consecutive round sizes at which the rounds, starting from

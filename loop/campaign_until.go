@@ -158,9 +158,15 @@ type VersionProgress struct {
 }
 
 // Reached returns the index of the first condition that holds and an explanation, or -1 if none holds. If the
-// campaign learns from several model lines, a condition must hold for each of them.
+// campaign learns from several model lines, a condition must hold for each of them. During a search, only spending
+// limits and dates apply.
 func (c *Campaign) Reached(s *Space, progress Progress) (int, string) {
+	searching := c.SearchRounds > 0 && progress.Round <= c.SearchRounds
 	for i := range c.Until {
+		isLimit := c.Until[i].Spend != nil || c.Until[i].Date != ""
+		if searching && !isLimit {
+			continue
+		}
 		if reason := c.Until[i].stopReason(i, s, &c.Price, &progress); reason != "" {
 			return i, reason
 		}

@@ -27,7 +27,7 @@ const defaultPolicy = "hone"
 // Defaults: the policy "hone", one round, units of loop.DefaultUnitSize, loop.DefaultMaxAttempts
 // attempts, no gates, advance "sealed", decide "auto", and DefaultSeed.
 func ParseCampaign(doc []byte, lookup func(space string) (*loop.Space, error)) (loop.Campaign, error) {
-	d, root, err := openDocument(doc, "name", "owner", "space", "policy", "generator", "settings", "settings_for", "hold", "seed", "samples", "rounds", "first_samples",
+	d, root, err := openDocument(doc, "name", "owner", "space", "policy", "generator", "settings", "settings_for", "hold", "seed", "samples", "rounds", "first_samples", "search",
 		"make", "evaluation", "learn_from", "gates", "tilt_by", "false_rejections", "forbid_licenses", "unit_size", "max_attempts", "quota_by", "price", "money", "until", "advance", "decide", "canaries", "priority", "deadline", "follow_target")
 	if err != nil {
 		return loop.Campaign{}, err
@@ -92,14 +92,7 @@ func ParseCampaign(doc []byte, lookup func(space string) (*loop.Space, error)) (
 	root.text("tilt_by", &c.TiltBy)
 	root.positive("false_rejections", "a share such as 0.001, for 0.1%", &c.FalseRejections)
 	for i, n := range root.list("learn_from") {
-		var l loop.LearnFrom
-		o := d.object(n, indexPath("learn_from", i), "model_line", "eval_set", "task", "metric", "importance")
-		o.required().text("model_line", &l.ModelLine)
-		o.text("eval_set", &l.EvalSet)
-		o.text("task", &l.Task)
-		o.text("metric", &l.Metric)
-		o.positive("importance", "a number above 0; 1 if it is left out", &l.Importance)
-		c.LearnFrom = append(c.LearnFrom, l)
+		c.LearnFrom = append(c.LearnFrom, d.readLearnFrom(n, indexPath("learn_from", i)))
 	}
 	// The remaining keys name factors and levels, so they need the space.
 	space, err := d.findSpace(root, c.Space, lookup)
@@ -119,12 +112,47 @@ func ParseCampaign(doc []byte, lookup func(space string) (*loop.Space, error)) (
 		c.Until = d.readUntil(space, root)
 	}
 	d.readEvaluation(space, root.section("evaluation", "target", "mixture", "probe", "pinned"), &c.Evaluation)
+	readSearch(root, &c)
 	priced := c
 	priced.Price.GPUHour = cmp.Or(c.Price.GPUHour, 1) // a budget may supply the price
 	if err := d.validated(func() error { return priced.Validate(space) }); err != nil {
 		return loop.Campaign{}, err
 	}
 	return c, nil
+}
+
+// readLearnFrom reads an entry of learn_from.
+func (d *document) readLearnFrom(n *node, field string) loop.LearnFrom {
+	var l loop.LearnFrom
+	o := d.object(n, field, "model_line", "eval_set", "task", "metric", "importance")
+	o.required().text("model_line", &l.ModelLine)
+	o.text("eval_set", &l.EvalSet)
+	o.text("task", &l.Task)
+	o.text("metric", &l.Metric)
+	o.positive("importance", "a number above 0; 1 if it is left out", &l.Importance)
+	return l
+}
+
+// By default, a search has as many rounds as possible within these bounds. Each round is one step of the tilt, which
+// needs enough scores to tell effects from noise.
+const (
+	maxSearchRounds       = 8
+	minSearchRoundSamples = 100
+)
+
+// readSearch reads the key search, and adds its samples and rounds to the campaign's totals.
+func readSearch(root object, c *loop.Campaign) {
+	search := root.section("search", "samples", "rounds")
+	if !search.present() {
+		return
+	}
+
+	search.required().count("samples", loop.MaxQuota-1, &c.SearchSamples)
+	c.SearchRounds = int(max(1, min(maxSearchRounds, c.SearchSamples/minSearchRoundSamples)))
+	search.smallCount("rounds", &c.SearchRounds)
+
+	c.Samples += c.SearchSamples
+	c.Rounds += c.SearchRounds
 }
 
 // findSpace looks up the campaign's space. If the name is missing or unknown it returns nil, and a validation error has

@@ -103,6 +103,7 @@ func writeCampaign(w io.Writer, c *api.Campaign) {
 		"partial evaluation", c.Partial,
 		"proposed", summariseProposal(c.Proposal),
 		"round", fmt.Sprintf("%d of %d", c.Round, c.Rounds) + formatGrowth(c),
+		"search", formatSearch(c),
 		"priority", unlessNormal(c.Priority),
 		"deadline", formatDeadline(c),
 		"ends", formatETA(c.Completion),
@@ -181,6 +182,14 @@ func formatGrowth(c *api.Campaign) string {
 		return ""
 	}
 	return fmt.Sprintf(", growing from %s samples in the first", humanize.Thousands(c.FirstSamples))
+}
+
+func formatSearch(c *api.Campaign) string {
+	if c.SearchRounds == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%s samples in the first %s; counted below, but not in later dataset versions",
+		humanize.Thousands(c.SearchSamples), cmdutil.CountNoun(c.SearchRounds, "round"))
 }
 
 // WriteCampaignTable prints a table with one row per campaign.

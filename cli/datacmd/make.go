@@ -36,6 +36,8 @@ type MakeResult struct {
 	Dir       string            `json:"to,omitempty"`
 	Shards    int               `json:"shards,omitempty"`
 	Bytes     int64             `json:"bytes,omitempty"`
+	// Searched counts the samples of --search. Requested, Committed and Abandoned exclude them.
+	Searched uint64 `json:"searched,omitempty"`
 	// Tilt is set with --like or --tilt-by.
 	Tilt *report.GateTilt `json:"tilt,omitempty"`
 }
@@ -79,6 +81,7 @@ Examples:
 			&cli.StringFlag{Name: "encoder", Usage: "with --like, also compare the embeddings of a pretrained " +
 				"`MODEL`: a Hugging Face name, such as timm/resnet18.a1_in1k, or a folder; needs Python and PyTorch"},
 			&cli.StringFlag{Name: "tilt-by", Usage: "tilt towards high values of `GATE.SCORE`, or low values of -GATE.SCORE"},
+			&cli.Uint64Flag{Name: "search", Usage: "first find the tilt with `N` more samples, which the dataset omits", DefaultText: "no search"},
 			&cli.StringFlag{Name: "generator", Usage: "the generator's `NAME`"},
 			&cli.StringSliceFlag{Name: "set", Usage: "a setting of the generator as `NAME=VALUE`, such as fidelity=final; repeatable"},
 			&cli.StringFlag{Name: "gates", Usage: "the `GATES` that every sample must pass, " + cmdutil.GatesUsage},
@@ -247,6 +250,7 @@ func (m *makeRun) run(c *cli.Context, options export.Options) error {
 		return err
 	}
 	m.out.Dataset = fmt.Sprintf("%s@%d", d.Name, d.Version)
+	m.out.separateSearch(m.request.Campaign.SearchSamples, uint64(d.Samples))
 	if options.Dir != "" {
 		e, err := exportDataset(c.Context, m.client, d, options, m.stderr)
 		if err != nil {
@@ -311,6 +315,7 @@ func writeMakeResult(w io.Writer, m *MakeResult) {
 		shards, size = humanize.Thousands(uint64(m.Shards)), humanize.Size(m.Bytes)
 	}
 	cmdutil.WriteFields(w, "campaign", m.Campaign, "state", m.State, "dataset", m.Dataset, "samples", humanize.Thousands(m.Committed)+" of "+humanize.Thousands(m.Requested),
+		"search", m.describeSearch(),
 		"rejected", humanize.Thousands(m.Rejected), "abandoned", humanize.Thousands(m.Abandoned), "reasons", strings.Join(m.Reasons, "; "),
 		"directory", m.Dir, "shards", shards, "size", size)
 	if m.Tilt != nil {

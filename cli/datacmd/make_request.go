@@ -16,6 +16,7 @@ import (
 	"hone/cli/request"
 	"hone/cli/tablefile"
 	"hone/cli/tableinput"
+	"hone/internal/humanize"
 	"hone/internal/usage"
 	"hone/loop"
 	"hone/spec"
@@ -28,7 +29,7 @@ func makeRequest(c *cli.Context, space *loop.Space, real realImages) (*request.R
 		return nil, err
 	}
 	o := request.Options{Name: c.String("name"), Generator: c.String("generator"), FalseRejections: c.Float64("false-rejections"), QuotaBy: c.String("quota-by"), UnitSize: c.Int("unit-size"),
-		Priority: c.String("priority"), Deadline: c.String("deadline"), TiltBy: c.String("tilt-by")}
+		Priority: c.String("priority"), Deadline: c.String("deadline"), TiltBy: c.String("tilt-by"), Search: c.Uint64("search")}
 	if o.Gates, o.GateSetups, err = spec.ParseGates(c.String("gates")); err != nil {
 		return nil, usage.Errorf("--%v", err)
 	}
@@ -46,10 +47,14 @@ func makeRequest(c *cli.Context, space *loop.Space, real realImages) (*request.R
 	}
 	// Check that the request can be tilted. Without --scenarios, samples has exactly one element.
 	switch {
+	case o.Search > 0 && o.TiltBy == "":
+		return nil, usage.Errorf("nothing steers --search; add --like or --tilt-by")
+	case o.Search > 0 && o.Search < request.MinSearch:
+		return nil, usage.Errorf("--search is a number of samples, and must be at least %d", request.MinSearch)
 	case o.TiltBy == "":
 	case c.IsSet("scenarios"):
 		return nil, usage.Errorf("--like and --tilt-by choose the scenarios; omit --scenarios, and pass -n")
-	case samples[0].Count < request.MinTilted:
+	case o.Search == 0 && samples[0].Count < request.MinTilted:
 		return nil, usage.Errorf("--like and --tilt-by learn from earlier samples, so -n must be at least %d", request.MinTilted)
 	case slices.ContainsFunc(samples[0].Slice, func(p loop.Predicate) bool { return p.Run > 0 }):
 		return nil, usage.Errorf("with --like or --tilt-by, each condition of --where must name one level, not a range")
@@ -68,6 +73,24 @@ func makeRequest(c *cli.Context, space *loop.Space, real realImages) (*request.R
 		o.Seed = new(c.Uint64("seed"))
 	}
 	return request.New(space, samples, o)
+}
+
+// separateSearch reduces the campaign's counts to those of its dataset, which omits the samples of a search.
+func (m *MakeResult) separateSearch(searchSamples, datasetSamples uint64) {
+	if searchSamples == 0 {
+		return
+	}
+	m.Searched = m.Committed - min(m.Committed, datasetSamples)
+	m.Requested -= searchSamples
+	m.Committed = datasetSamples
+	m.Abandoned = m.Requested - m.Committed
+}
+
+func (m *MakeResult) describeSearch() string {
+	if m.Searched == 0 {
+		return ""
+	}
+	return humanize.Thousands(m.Searched) + " more samples, not in the dataset"
 }
 
 // requestedSamples returns the samples requested by --where and -n, or by --scenarios.

@@ -45,6 +45,8 @@ type Options struct {
 	TiltBy string
 	// Encoder names a pretrained model whose sample scores the caller posts, under the campaign's only model line.
 	Encoder string
+	// Search is the number of samples that only find the tilt, before the requested ones. It needs TiltBy.
+	Search uint64
 	// Priority and Deadline are as in a campaign document. They do not affect the derived name.
 	Priority, Deadline string
 }
@@ -71,6 +73,11 @@ type document struct {
 	FirstSamples uint64            `json:"first_samples,omitempty"`
 
 	LearnFrom []map[string]string `json:"learn_from,omitempty"`
+	Search    search              `json:"search,omitzero"`
+}
+
+type search struct {
+	Samples uint64 `json:"samples"`
 }
 
 type makeEntry struct {
@@ -85,6 +92,9 @@ const (
 	minFirstSamples = 100
 	// MinTilted is the fewest samples of a tilted request.
 	MinTilted = 2 * minFirstSamples
+	// MinSearch is the fewest samples of a search. The tilt changes little after one, so few rounds follow.
+	MinSearch         = minFirstSamples
+	roundsAfterSearch = 2
 )
 
 // New builds a request for the given number of samples in each slice. It returns a *loop.Error for anything that the
@@ -103,6 +113,11 @@ func New(space *loop.Space, samples []loop.Request, o Options) (*Request, error)
 		d.TiltBy, d.Hold, d.Samples, d.Make = o.TiltBy, d.Make[0].Where, d.Make[0].Count, nil
 		d.FirstSamples = max(minFirstSamples, d.Samples/20)
 		d.Rounds = int(min(tiltedRounds, d.Samples/d.FirstSamples))
+	}
+	if o.Search > 0 {
+		d.Search.Samples = o.Search
+		d.FirstSamples = 0
+		d.Rounds = max(1, min(d.Rounds, roundsAfterSearch))
 	}
 	if o.Encoder != "" {
 		if err := d.learnFromEncoder(o.Encoder, space); err != nil {
@@ -172,6 +187,10 @@ func (r *Request) Describe() string {
 	switch c := &r.Campaign; len(c.Make) {
 	case 0:
 		subject = fmt.Sprintf("%s, in %d rounds, tilted by %s", r.Space.Describe(c.Hold), c.Rounds, c.TiltBy)
+		if c.SearchRounds > 0 {
+			subject = fmt.Sprintf("%s, tilted by %s after a search with %s more",
+				r.Space.Describe(c.Hold), c.TiltBy, humanize.Thousands(c.SearchSamples))
+		}
 	case 1:
 		subject = r.Space.Describe(c.Make[0].Slice)
 	default:
@@ -181,6 +200,7 @@ func (r *Request) Describe() string {
 	if len(r.Campaign.Settings) > 0 {
 		generator += " with " + r.Campaign.Settings.String()
 	}
-	return fmt.Sprintf("%s samples of %s, from space %s, by generator %s, gates: %s", humanize.Thousands(r.Campaign.Samples), subject,
+	samples := r.Campaign.Samples - r.Campaign.SearchSamples
+	return fmt.Sprintf("%s samples of %s, from space %s, by generator %s, gates: %s", humanize.Thousands(samples), subject,
 		r.Space.Name, generator, cmp.Or(strings.Join(r.Campaign.Gates, ", "), "none"))
 }

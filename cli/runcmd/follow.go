@@ -57,6 +57,9 @@ func (r *run) watch(ctx context.Context, name string, untilEnd bool) error {
 // progress describes a running campaign. The detailed form says what it waits for.
 func (r *run) progress(ctx context.Context, c *api.Campaign, detailed bool) string {
 	text := fmt.Sprintf("%s: round %d of %d", c.Name, c.Round, c.Rounds)
+	if c.Round > 0 && c.Round <= c.SearchRounds {
+		text += " (search)"
+	}
 	switch {
 	case c.State == api.CampaignPaused:
 		return text + " is paused; to continue: hone campaign resume " + c.Name

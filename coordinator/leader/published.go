@@ -32,7 +32,10 @@ func Unpublished(s *state.State, campaign string, round *state.Round) (unpublish
 	}
 	if steered.To != state.Closed {
 		earlier, _ := s.Dataset(campaign, 0)
-		hasSamples[loop.Train] = hasSamples[loop.Train] || earlier.Samples > 0
+		spec, ok := s.CampaignSpec(campaign)
+		if ok && earlier.Samples > 0 && earlier.Version >= spec.DatasetStart(round.Decided.Round.Number) {
+			hasSamples[loop.Train] = true
+		}
 		if s.Version() < state.Halting {
 			// Clients of that version wait for every round's version, and take an empty one
 			// for "there are no samples".

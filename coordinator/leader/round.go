@@ -13,7 +13,8 @@ func Day(now time.Time) int { return int(now.Unix() / (24 * 60 * 60)) }
 // Budget returns the limits for a campaign's round: the remaining samples, spread over the remaining rounds. decided
 // is the sum of the earlier rounds' training quotas.
 func Budget(c *loop.Campaign, number int, decided uint64) loop.Budget {
-	return loop.Budget{Campaign: c.Name, Number: number, Evaluation: c.Evaluation, QuotaBy: c.QuotaBy, Hold: c.Hold, Make: c.Make, Train: c.NextSamples(number, decided)}
+	return loop.Budget{Campaign: c.Name, Number: number, Evaluation: c.Evaluation, QuotaBy: c.QuotaBy, Hold: c.Hold, Make: c.Make,
+		Train: c.NextSamples(number, decided), AfterSearch: c.SearchRounds > 0 && number == c.SearchRounds+1}
 }
 
 // FirstReserve is how many indices of every component a round reserves when it opens (C2).

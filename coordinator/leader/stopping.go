@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"hone/coordinator/state"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -56,7 +57,7 @@ func (c *Reconciler) stoppingCheck(s *state.State, campaign *state.Campaign, mod
 	}
 	for _, l := range spec.LearnFrom {
 		sealed := models.Sealed(s, l.ModelLine)
-		check.progress.Lines = append(check.progress.Lines, lineProgress(s, spec, l.ModelLine, sealed))
+		check.progress.Lines = append(check.progress.Lines, lineProgress(s, spec, l.ModelLine, afterSearch(s, spec, sealed)))
 		if n := len(sealed); n > 0 && sealed[n-1].At > amended {
 			check.newModel = true
 		}
@@ -110,6 +111,20 @@ func (check *StopCheck) Evaluate(evidence *loop.Evidence) *state.ExtendCampaign 
 	return &state.ExtendCampaign{Campaign: spec.Name, Version: check.campaign.Version, Samples: samples, Rounds: rounds, Author: state.SystemAuthor, Reason: reason}
 }
 
+// afterSearch drops the sealed versions that were trained on a campaign's search. The training set starts anew after
+// the search, so they are not on its learning curve.
+func afterSearch(s *state.State, campaign *loop.Campaign, sealed []state.ModelVersion) []state.ModelVersion {
+	if campaign.SearchRounds == 0 {
+		return sealed
+	}
+	for _, d := range s.DatasetVersions(campaign.Name) {
+		if d.Version > campaign.SearchRounds {
+			return lists.Filter(sealed, func(v state.ModelVersion) bool { return v.At >= d.At })
+		}
+	}
+	return nil
+}
+
 // lineProgress returns the campaign's number of training samples at the time each of a line's newest versions was
 // sealed.
 func lineProgress(s *state.State, campaign *loop.Campaign, line string, sealed []state.ModelVersion) loop.ProgressLine {
@@ -117,7 +132,7 @@ func lineProgress(s *state.State, campaign *loop.Campaign, line string, sealed [
 	for _, v := range sealed[max(0, len(sealed)-versionsNeeded(campaign)):] {
 		var version loop.VersionProgress
 		for _, r := range s.Rounds(campaign.Name) {
-			if d, ok := s.Dataset(campaign.Name, r.Decided.Round.Number); ok && d.At <= v.At {
+			if d, ok := s.Dataset(campaign.Name, r.Decided.Round.Number); ok && d.At <= v.At && d.Version > campaign.SearchRounds {
 				for _, p := range r.Components {
 					if p.Domain == loop.Train {
 						version.Samples += p.Committed

@@ -151,9 +151,12 @@ func (c *campaign) emptyVersionReason(verb string) (reason string, affected func
 }
 
 // inLatestVersion reports whether a round's samples belong to the latest round's dataset version. A training version
-// includes all rounds.
+// includes all rounds but those of a finished search.
 func (c *campaign) inLatestVersion(round int, domain loop.Domain) bool {
-	return domain == loop.Train || round == len(c.rounds)
+	if domain == loop.Train {
+		return round >= c.spec.DatasetStart(len(c.rounds))
+	}
+	return round == len(c.rounds)
 }
 
 // emptyDomainReason returns the gates' most frequent reason for abandoning the samples of a domain's latest version. It

@@ -46,13 +46,25 @@ func (s *State) publish(c *Publish) Event {
 		Sources: sources, Owner: c.Owner, Reason: c.Reason, Audit: c.Audit, Base: c.Base,
 	}
 	if c.Checked && c.Name == c.Campaign { // it may lack replacements (C32)
-		current, _ := s.Campaign(c.Campaign)
-		version.Revise = current.Domains[loop.Train].Committed+current.Domains[loop.Train].Pending > version.Samples
+		version.Revise = s.expectedSamples(c.Campaign, c.Version) > version.Samples
 	}
 	s.datasets[c.Name] = append(versions, version)
 	s.referenceDataset(version)
 	s.linkRevision(c)
 	return Published{Name: c.Name, Version: c.Version, Samples: version.Samples, Sequence: version.Sequence}
+}
+
+// expectedSamples counts a campaign's committed and pending training samples, from the first round of a version on.
+func (s *State) expectedSamples(campaign string, version int) (n uint64) {
+	spec, _ := s.CampaignSpec(campaign)
+	for i, round := range s.Rounds(campaign) {
+		for _, p := range round.Components {
+			if p.Domain == loop.Train && i+1 >= spec.DatasetStart(version) {
+				n += p.Committed + p.Pending
+			}
+		}
+	}
+	return n
 }
 
 // reuseIndices makes a selection reuse equal sets of the previous version. Each version of a campaign includes all

@@ -144,7 +144,8 @@ func RevisedSet(set string) string { return set + revisedSuffix }
 // NextToRevise returns a version of a campaign's datasets that must be republished, because a replacement for one of
 // its withdrawn samples, or one that it lacks, is committed. It skips datasets whose revised name is too long or taken.
 func (s *State) NextToRevise(campaign string) (DatasetVersion, bool) {
-	if c := s.campaigns[campaign]; c == nil || c.lastRevoke == 0 {
+	c := s.campaigns[campaign]
+	if c == nil || c.lastRevoke == 0 {
 		return DatasetVersion{}, false
 	}
 	for _, set := range []string{campaign, loop.EvaluationSet(campaign)} {
@@ -157,7 +158,7 @@ func (s *State) NextToRevise(campaign string) (DatasetVersion, bool) {
 			}
 			// A training version is due if its rounds now have more samples than it has; any version is if a withdrawn
 			// index is committed again.
-			grown := set == campaign && Count(s.selected(campaign, loop.Train, 1, v.Version)) > v.Samples
+			grown := set == campaign && Count(s.selected(campaign, loop.Train, c.spec.DatasetStart(v.Version), v.Version)) > v.Samples
 			replaced := func(x Selected) bool {
 				k := s.component(campaign, x.Round, x.Domain, x.Component)
 				return k != nil && x.Indices.set.intersectionCount(&k.committed) > 0

@@ -77,7 +77,9 @@ const (
 	// RewordedHalts says "rejected" in the reason for a halt.
 	RewordedHalts = 6
 	// Accumulating adds the tilt that accumulates over rounds, its shapes, and the key tilt of factors.
-	Accumulating  = 7
+	Accumulating = 7
+	// Searching adds campaigns whose first rounds stay out of the training set.
+	Searching     = 7
 	LatestVersion = 7
 )
 
@@ -112,6 +114,9 @@ func (c *Command) RequiredVersion() int {
 	case c.OpenRound.accumulates(), c.ProposeRound != nil && c.ProposeRound.Open.accumulates(),
 		c.PutSpace != nil && slices.ContainsFunc(c.PutSpace.Space.Factors, func(f loop.Factor) bool { return f.Tilt != nil }):
 		return Accumulating
+	case c.CreateCampaign != nil && (c.CreateCampaign.Campaign.SearchRounds != 0 || c.CreateCampaign.Campaign.SearchSamples != 0),
+		c.OpenRound.followsSearch(), c.ProposeRound != nil && c.ProposeRound.Open.followsSearch():
+		return Searching
 	case c.Claim != nil, c.AssignOwner != nil && c.AssignOwner.New, c.Append != nil && slices.ContainsFunc(c.Append.Posts, func(p Posted) bool { return p.Claim != nil }):
 		return Claiming
 	case c.CreateCampaign != nil && c.CreateCampaign.Campaign.TiltBy != "":
@@ -194,6 +199,8 @@ func (o *OpenRound) accumulates() bool {
 	canary := o.Round.Canary
 	return space.Shaped(&o.Round) || accumulated(o.Round.Tilt) || (canary != nil && accumulated(canary.Tilt))
 }
+
+func (o *OpenRound) followsSearch() bool { return o != nil && o.Budget != nil && o.Budget.AfterSearch }
 
 // Accumulates returns [loop.Budget.Accumulate] for a campaign's next round. A campaign keeps the rule of its first
 // round, so an upgrade does not change a running campaign.

@@ -67,8 +67,10 @@ func (d *decision) addCoverage(mixture []mixturePart) ([]mixturePart, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := c.loadPrevious(d.previous, d.space); err != nil {
-		return nil, err
+	if !d.budget.AfterSearch {
+		if err := c.loadPrevious(d.previous, d.space); err != nil {
+			return nil, err
+		}
 	}
 	d.round.Memory.Covered = c.pack() // even if the round is too small for a coverage part
 	if n := c.ban(d.protected.bans, settings.Samples); n > 0 {

@@ -295,3 +295,24 @@ func TestCoverageOfVeryManyFactors(t *testing.T) {
 		t.Errorf("%d rows, %d samples", rows, r.Quota(sample.Train))
 	}
 }
+
+// The samples of a search are not in the training set, so they cover nothing.
+func TestCoverageStartsAnewAfterASearch(t *testing.T) {
+	s := looptest.Shapes()
+	p := policy()
+	p.Coverage.Order = 1
+	first, err := Decide(s, p, nil, nil, space.Budget{Number: 1, Train: 2000}, 5)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	for _, afterSearch := range []bool{false, true} {
+		second, err := Decide(s, p, &first, nil, space.Budget{Number: 2, Train: 2000, AfterSearch: afterSearch}, 5)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if covers := len(second.Components) > 1; covers != afterSearch {
+			t.Errorf("after a search: %v; the round has a coverage component: %v", afterSearch, covers)
+		}
+	}
+}

@@ -38,6 +38,8 @@ type Budget struct {
 	Accumulate bool `json:"accumulate,omitempty"`
 	// WholeBins forbids a TiltedFactor.Shape, for workers that cannot draw from one.
 	WholeBins bool `json:"whole_bins,omitempty"`
+	// AfterSearch marks the first round after a search. The training set starts anew, and so does its coverage.
+	AfterSearch bool `json:"after_search,omitempty"`
 }
 
 // The revisions of the decision procedure after 0.

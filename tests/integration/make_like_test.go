@@ -113,6 +113,8 @@ func TestMakeLikeRefusesBeforeItCreatesAnything(t *testing.T) {
 		"-n 500 --like " + t.TempDir():                 "at least 20 distinct images are needed, but it has 0",
 		"-n 500 --like ./missing":                      "neither a folder nor a dataset (name a folder with at least 20",
 		"-n 500 --like missing":                        "neither a folder nor a dataset",
+		"-n 500 --search 500":                          "add --like or --tilt-by",
+		"-n 50 --like real@2 --search 8":               "must be at least 100",
 		"-n 199 --like real@2":                         "-n must be at least 200",
 		"-n 500 --like real@2 --tilt-by blank.x":       "omit --tilt-by",
 		"-n 500 --like real@2 --where light=low..dusk": "one level, not a range",

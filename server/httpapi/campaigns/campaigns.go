@@ -231,6 +231,7 @@ func (c *routes) showCampaign(ctx context.Context, in *route.Named) (out api.Cam
 		}
 		out = api.Campaign{
 			Name: in.Name, State: coordinator.StateOf(s, &campaign), Round: campaign.Round, Rounds: campaign.Campaign.Rounds, FirstSamples: campaign.Campaign.FirstSamples,
+			SearchSamples: campaign.Campaign.SearchSamples, SearchRounds: campaign.Campaign.SearchRounds,
 			Space:     fmt.Sprintf("%s@%d", campaign.Campaign.Space, campaign.SpaceVersion),
 			Generator: campaign.Campaign.Generator, GeneratorVersion: campaign.Campaign.GeneratorVersion, Settings: campaign.Campaign.Settings, Gates: campaign.Campaign.Gates, Owner: campaign.Campaign.Owner, Seed: campaign.Campaign.Seed,
 			Document: campaign.Document, Sequence: s.Sequence(), Version: campaign.Version, Samples: campaign.Campaign.Samples, Money: campaign.Campaign.Money,

@@ -118,6 +118,12 @@ func (c *learningCurves) outcomeSelection(schema string) *api.JudgedBy {
 func (c *learningCurves) forecast(i int) api.SliceForecast {
 	learnFrom := &c.campaign.LearnFrom[c.entry]
 	out := api.SliceForecast{ModelLine: learnFrom.ModelLine, Task: learnFrom.Task, Metric: learnFrom.Metric, Name: c.space.Describe(c.slices[i]), Slice: c.space.Names(c.slices[i]), Curve: c.points[i]}
+	if c.campaign.SearchRounds > 0 {
+		// The versions that were trained on the search have none of the training set's samples.
+		searchVersions := lists.Count(c.points[0], func(p api.ForecastPoint) bool { return p.Samples == 0 })
+		out.Curve = out.Curve[searchVersions:]
+	}
+
 	points := make([]loop.CurvePoint, len(out.Curve))
 	for j, point := range out.Curve {
 		points[j] = loop.CurvePoint{Samples: point.Samples, Rows: point.Rows, Groups: point.Groups, Failures: point.Failures}
