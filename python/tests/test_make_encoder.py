@@ -11,7 +11,11 @@ import pytest
 
 pytest.importorskip("scipy")
 
+import numpy as np
+from PIL import Image
+
 import hone
+from hone.tag._likeness import choose_zoom
 from servers import Server
 
 # Replaces the encoder in the command's Python process. It embeds an image as its mean colour, and logs its calls.
@@ -79,3 +83,16 @@ def test_an_encoder_scores_recent_rounds_and_resumes_after_a_failure(
     steering = {row.digest for row in hone.dataset("night", server=server.url).rows if int(row.digest[-1], 16) % 4}
     samples = {row.digest for row in rows if row.round <= last}
     assert len((tmp_path / "embedded").read_text()) == len(steering) + len(samples)
+
+
+@pytest.mark.parametrize(("stripes", "zoom"), [(2, 1), (8, 4)])
+def test_large_photographs_are_cropped_only_if_samples_show_a_part_of_them(stripes: int, zoom: int) -> None:
+    class Spectrum:
+        def look(self, images: list[Image.Image]) -> np.ndarray:
+            return np.abs(np.fft.rfft([np.asarray(image)[0] for image in images]))
+
+    def striped(side: int, count: int) -> Image.Image:
+        row = 128 + 100 * np.sin(2 * np.pi * count * np.arange(side) / side)
+        return Image.fromarray(np.tile(row, (side, 1)).astype(np.uint8))
+
+    assert choose_zoom(Spectrum(), [striped(256, stripes)] * 4, [striped(32, 2)] * 4) == zoom

@@ -8,19 +8,22 @@ import sys
 import threading
 from collections.abc import Iterable, Iterator
 from itertools import islice
+from typing import TypeVar
 
 import numpy as np
 from PIL import Image
 
+from ..arrays import unit
 from ..client import Client
 from ..dataset import Dataset
 from ..errors import HoneError
 from ..run import Run
-from ..sample import Sample
 from ..scores import usefulness
 from .encoder import Encoder
 from .pictures import KINDS, decoded
 from .views import Array
+
+T = TypeVar("T")
 
 RECENT_ROUNDS = 3  # older samples would keep the scores from vanishing once the recent ones match
 MAX_PER_ROUND = 1000
@@ -28,6 +31,10 @@ MAX_REAL = 1500
 BATCH = 32
 MIN_SIDE = 64  # of the encoder's input, in pixels
 MAX_SIDE = 128
+DECODED_SIDE = 1024
+ZOOMS = (1, 2, 4, 8, 16)
+PROBE = 64  # the samples, and the real images, from which the zoom is chosen
+CLEARLY_NEARER = 0.8  # crops replace whole images if their distance to the samples is below this share
 IMAGE_NAMES = ["image.png", *(prefix + kind[1:] for prefix in ("image.", "") for kind in sorted(KINDS))]
 
 
@@ -49,26 +56,33 @@ def steer(client: Client, encoder: Encoder, *, campaign: str, reference: str, mo
 
 
 class Scorer:
-    """Compares recent samples with the real images, and embeds each image once."""
+    """Compares recent samples with the real images, and keeps the embeddings between rounds."""
 
     def __init__(self, encoder: Encoder, real: Dataset, samples: Dataset) -> None:
-        first = next(_images(samples[:BATCH]), None)
-        if first is None:
+        first = [image for _, image in _images(samples, _of_round(samples, 1)[:PROBE])]
+        if not first:
             raise HoneError(f"{samples.name} has no readable image: the generator must write image.png or image.jpg")
-        self._size = first[1].size
+        self._size = first[0].size
         self._encoder = encoder
         self._encoder._prefer_side(min(max(*self._size, MIN_SIDE), MAX_SIDE))
         self._samples: dict[str, Array] = {}
 
-        steering = sorted({row.digest for row in real.rows if not _is_held_out(row.digest)})
-        self._real = np.array(list(self._embed(real, set(steering[:MAX_REAL])).values()))
+        steering = sorted({row.digest for row in real.rows if not _is_held_out(row.digest)})[:MAX_REAL]
+        zoom = choose_zoom(encoder, [image for _, image in _images(real, steering[:PROBE])], first)
+        if zoom > 1:
+            print(f"The encoder compares the samples with crops of 1/{zoom} of the real images' size.", file=sys.stderr)
+        photographs = (image for _, image in _images(real, steering))
+        crops = _crops(photographs, self._size, zoom, each=min(zoom**2, MAX_REAL // len(steering)))
+        self._real = _embed(encoder, crops, self._size)
 
     def score(self, data: Dataset, last_round: int) -> tuple[list[str], Array]:
-        """The digests and scores of the recent rounds' samples. The lowest digests of a round are a random subset."""
+        """The digests and scores of the recent rounds' samples."""
         recent: set[str] = set()
         for number in range(last_round - RECENT_ROUNDS + 1, last_round + 1):
-            recent.update(sorted({row.digest for row in data.rows if row.round == number})[:MAX_PER_ROUND])
-        self._samples.update(self._embed(data, recent - self._samples.keys()))
+            recent.update(_of_round(data, number)[:MAX_PER_ROUND])
+        for batch in _batches(_images(data, recent - self._samples.keys())):
+            images = dict(batch)
+            self._samples.update(zip(images, _embed(self._encoder, images.values(), self._size)))
 
         digests = sorted(recent & self._samples.keys())
         embeddings = np.array([self._samples[digest] for digest in digests])
@@ -77,17 +91,53 @@ class Scorer:
         except ValueError as error:
             raise HoneError(f"the samples cannot be compared with the real images: {error}") from None
 
-    def _embed(self, data: Dataset, digests: set[str]) -> dict[str, Array]:
-        positions = {row.digest: i for i, row in enumerate(data.rows) if row.digest in digests}
-        wanted = list(positions.values())
-        embeddings: dict[str, Array] = {}
-        for start in range(0, len(wanted), BATCH):
-            images = dict(_images(data.__getitems__(wanted[start : start + BATCH])))
-            # At the samples' resolution, real images have no finer detail, which noisy samples would resemble most.
-            resized = [image.resize(self._size, Image.Resampling.BICUBIC) for image in images.values()]
-            if resized:
-                embeddings.update(zip(images, self._encoder.look(resized)))
-        return embeddings
+
+def choose_zoom(encoder: Encoder, real: list[Image.Image], samples: list[Image.Image]) -> int:
+    """By how much to magnify real images that are larger than the samples, which may show a scene or a tile of it."""
+    size = samples[0].size
+    ratio = np.median([min(image.width / size[0], image.height / size[1]) for image in real])
+    zooms = [zoom for zoom in ZOOMS if zoom <= ratio]
+    if len(zooms) < 2:
+        return 1
+
+    generated = unit(_embed(encoder, samples, size))
+    distances = []
+    for zoom in zooms:
+        crops = unit(_embed(encoder, _crops(real, size, zoom, each=1), size))
+        # Crops need only lie among the samples: the first round's ranges may be much too wide.
+        distances.append(1 - (crops @ generated.T).max(axis=1).mean())
+    return zooms[np.argmin(distances)] if min(distances) < CLEARLY_NEARER * distances[0] else 1
+
+
+def _crops(images: Iterable[Image.Image], size: tuple[int, int], zoom: int, *, each: int) -> Iterator[Image.Image]:
+    """Random crops with the aspect ratio of ``size``; whole images at a zoom of 1."""
+    if zoom == 1:
+        yield from images
+        return
+
+    random = np.random.default_rng(0)
+    for image in images:
+        scale = min(image.width / size[0], image.height / size[1]) / zoom
+        width, height = (max(1, round(side * scale)) for side in size)
+        for _ in range(each):
+            left = int(random.integers(image.width - width + 1))
+            top = int(random.integers(image.height - height + 1))
+            yield image.crop((left, top, left + width, top + height))
+
+
+def _embed(encoder: Encoder, images: Iterable[Image.Image], size: tuple[int, int]) -> Array:
+    # At the samples' size, real images have no finer detail, which noisy samples would resemble most.
+    resized = (image.resize(size, Image.Resampling.BICUBIC) for image in images)
+    return np.concatenate([encoder.look(batch) for batch in _batches(resized)])
+
+
+def _batches(items: Iterator[T]) -> Iterator[list[T]]:
+    return iter(lambda: list(islice(items, BATCH)), [])
+
+
+def _of_round(data: Dataset, number: int) -> list[str]:
+    """The sorted digests of a round's samples. Any prefix is a random subset."""
+    return sorted({row.digest for row in data.rows if row.round == number})
 
 
 def _is_held_out(digest: str) -> bool:
@@ -95,12 +145,14 @@ def _is_held_out(digest: str) -> bool:
     return int(digest[-2:], 16) % 4 == 0
 
 
-def _images(samples: Iterable[Sample]) -> Iterator[tuple[str, Image.Image]]:
+def _images(data: Dataset, digests: Iterable[str]) -> Iterator[tuple[str, Image.Image]]:
     """The digest and main image of each sample. Like the gate likeness, it skips those without a readable image."""
-    for sample in samples:
+    wanted = set(digests)
+    positions = {row.digest: i for i, row in enumerate(data.rows) if row.digest in wanted}
+    for sample in data._with_rows(data.rows.picked(positions.values())):
         name = next((name for name in IMAGE_NAMES if name in sample.members), "")
         try:
-            image = decoded(sample.members.get(name, b""), name)
+            image = decoded(sample.members.get(name, b""), name, DECODED_SIDE)
         except HoneError:
             continue
         yield sample.digest, image
