@@ -13,6 +13,7 @@ import (
 	"hone/coordinator"
 	"hone/coordinator/leader"
 	"hone/coordinator/schedule"
+	"hone/coordinator/state"
 	"hone/loop"
 	"hone/tests/coordinatortest"
 )
@@ -285,6 +286,12 @@ func TestGateThatLoads(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
+		w.Coord.View(func(s *state.State, l *coordinator.Leadership) {
+			campaign, _ := s.Campaign("c")
+			if l.Obstacles(s, campaign.Campaign).Retrying {
+				t.Error("loading is reported as a failed unit")
+			}
+		})
 		for range 50 { // longer than Timeouts.KeepTimeout
 			w.Pass(20 * time.Second)
 			if _, err := w.Redeliver(s, "ann", held[0]); !errors.Is(err, loop.ErrUnavailable) {

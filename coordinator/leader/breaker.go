@@ -168,7 +168,7 @@ func (l *Leader) GateLoading(s *state.State, d *Delivery, cause error, now time.
 	campaign := d.Unit.Campaign
 	l.endJudging(d)
 	l.dequeue(s, d)
-	l.failures[campaign] = failure{d.Unit, cause.Error()}
+	l.failures[campaign] = failure{unit: d.Unit, problem: cause.Error(), loading: true}
 	l.breakers[campaign] = &breaker{openUntil: now.Add(l.options.Timeouts.MinBackoff)}
 	l.updateLeasing(s, campaign)
 	l.requeue(s, d.Unit, d.Worker, now)

@@ -103,6 +103,8 @@ type Leader struct {
 type failure struct {
 	unit    loop.Unit
 	problem string
+	// loading means that the unit has not failed, but waits for a gate to load its references.
+	loading bool
 }
 
 // New returns an empty Leader for a new term; Begin loads the state into it.

@@ -43,7 +43,8 @@ func (l *Leader) Obstacles(s *state.State, campaign *loop.Campaign) Obstacles {
 	f := l.failures[name]
 	o := Obstacles{InFlight: l.InFlight(s, name), Incompatible: l.unfitReasons[name], StepError: l.steps[name].lastError, BudgetExhausted: l.meters.exhausted[name],
 		Failed: f.unit, Problem: f.problem, HasWorker: l.hasWorkerFor(campaign.Generator), MissingGate: l.missingGate(s, name)}
-	o.Staging, o.Retrying = l.Staging(name), s.ClassifyUnit(f.unit).Fresh > 0
+	o.Staging = l.Staging(name)
+	o.Retrying = !f.loading && s.ClassifyUnit(f.unit).Fresh > 0
 	if info := l.campaignInfos[name]; info != nil {
 		o.RateLimit = info.rateLimit.reason
 		o.Retrying = o.Retrying || info.failureStreak != nil && o.HasWorker

@@ -74,7 +74,7 @@ func (l *Leader) StepSucceeded(campaign string) { delete(l.steps, campaign) }
 
 // recordFailure records that a unit could not be generated, judged or stored.
 func (l *Leader) recordFailure(u loop.Unit, problem string, now time.Time) {
-	l.failures[u.Campaign] = failure{u, problem}
+	l.failures[u.Campaign] = failure{unit: u, problem: problem}
 	if info := l.campaignInfos[u.Campaign]; info != nil {
 		info.progress.firstFailure, info.progress.lastFailure = cmp.Or(info.progress.firstFailure, now), now
 	}
