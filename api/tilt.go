@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"hone/loop"
+	"hone/loop/ranges"
 )
 
 // Tilt is how sample scores reweight the base of a round.
@@ -34,7 +35,18 @@ type TiltedLevel struct {
 // Advice lists changes to the space that the sample scores suggest.
 type Advice struct {
 	Narrow []loop.NarrowRange `json:"narrow" doc:"The numeric factors whose range looks too narrow"`
+	Wide   []WideRange        `json:"wide,omitempty" doc:"The numeric factors whose range looks too wide"`
 	Apply  string             `json:"apply" doc:"How to apply the edits"`
+}
+
+// WideRange is the advice to narrow a numeric factor, because the accumulated tilt has all but emptied an end of it.
+type WideRange struct {
+	Factor      string  `json:"factor"`
+	PresentLow  float64 `json:"present_low" doc:"The lower edge of the range in the space"`
+	PresentHigh float64 `json:"present_high" doc:"The upper edge, likewise"`
+	Low         float64 `json:"low" doc:"The suggested lower edge; the present one if that end needs no change"`
+	High        float64 `json:"high" doc:"The suggested upper edge, likewise"`
+	Share       float64 `json:"share" doc:"The share of the tilted values in the suggested range, without the floor"`
 }
 
 // Twin compares a slice that fails on real examples with synthetic samples of the same slice.
@@ -64,6 +76,11 @@ func newTilt(space *loop.Space, round *loop.Round) *Tilt {
 	}
 	out.Sentence = fmt.Sprintf("%d sample scores of %s tilt the base%s. The factors explain %.0f%% of the variance of their ranks, and pass the permutation test.",
 		t.Scores, strings.Join(t.Models, ", "), within, 100*t.Explained)
+	if t.Steps > 0 {
+		out.Sentence = fmt.Sprintf("%d sample scores of %s tilt the base%s. The tilt accumulates over the rounds, "+
+			"and is at step %d.", t.Scores, strings.Join(t.Models, ", "), within, t.Steps)
+	}
+
 	// By factor and level: the mean rank of the scores, and the tilted share in the whole base.
 	ranks, overall := make([][]float64, len(space.Factors)), make([][]float64, len(space.Factors))
 	for _, f := range t.Factors {
@@ -110,12 +127,37 @@ func newAdvice(space *loop.Space, round *loop.Round) *Advice {
 	if round.Tilt == nil && round.Canary != nil {
 		round = round.Arm(true)
 	}
-	narrow := loop.NarrowRanges(space, round)
-	if len(narrow) == 0 {
+	advice := &Advice{
+		Narrow: append([]loop.NarrowRange{}, loop.NarrowRanges(space, round)...),
+		Wide:   wideRanges(space, round),
+	}
+	if len(advice.Narrow)+len(advice.Wide) == 0 {
 		return nil
 	}
-	return &Advice{Narrow: narrow, Apply: fmt.Sprintf("Edit the document of space %s@%d, store it with hone space put FILE, and create a new campaign: "+
-		"a campaign keeps the levels that it started with.", space.Name, round.SpaceVersion)}
+
+	advice.Apply = fmt.Sprintf("Edit the document of space %s@%d, store it with hone space put FILE, and create a new "+
+		"campaign: a campaign keeps the levels that it started with.", space.Name, round.SpaceVersion)
+	if len(advice.Wide) > 0 {
+		advice.Apply += " For a document with the latest tilt's ranges and shares: hone space show --fitted " + round.Campaign
+	}
+	return advice
+}
+
+func wideRanges(space *loop.Space, round *loop.Round) (out []WideRange) {
+	factors, _ := ranges.Fit(space, round) // an invalid round gets no advice
+	for _, f := range factors {
+		if low, high, narrowed := f.Range(); narrowed {
+			out = append(out, WideRange{
+				Factor:      f.Name,
+				PresentLow:  f.Levels[0].Low,
+				PresentHigh: f.Levels[len(f.Levels)-1].High,
+				Low:         low.Value,
+				High:        high.Value,
+				Share:       math.Round(100*f.Tilted.Mass(low.Position, high.Position)) / 100,
+			})
+		}
+	}
+	return out
 }
 
 func newTwins(space *loop.Space, twins []loop.Twin) (out []Twin) {

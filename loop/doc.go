@@ -34,6 +34,7 @@
 //   - [hone/loop/sample]: sample names, seeds, digests and tar encoding
 //   - [hone/loop/space]: factors, the target distribution and its drift; rounds, and sampling from them
 //   - [hone/loop/evidence]: aggregated outcomes, failure rates and slice discovery
+//   - [hone/loop/ranges]: the ranges and shares to which a tilt has moved the factors
 //   - [hone/loop/decide]: policies, strategies, the next round, and what-if analysis
 //
 // They share these helpers:

@@ -108,10 +108,11 @@ func (e *editor) editShares(factor *node, levels []loop.Level) (changes []textEd
 		case list == nil && written.kind == sequence && item.isScalar():
 			share = "{name: " + e.sourceText(item) + ", target: " + share + "}"
 		case item.isScalar():
+		case child(item, "target") == nil:
+			changes = append(changes, e.addEntry(item, e.quote("target")+": "+share)...)
+			continue
 		default:
-			if item = child(item, "target"); item == nil {
-				return nil, false
-			}
+			item = child(item, "target")
 		}
 		from := e.offset(item)
 		changes = append(changes, textEdit{from, from + len(e.sourceText(item)), share})

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"hone/loop/internal/display"
+	"hone/loop/ranges"
 	"hone/loop/space"
 )
 
@@ -34,12 +35,18 @@ const (
 )
 
 // NarrowRanges lists the numeric factors whose range looks too narrow in a round of the space: an end level has a
-// greater effect on the scores than every interior level, and a significantly greater one than its neighbour. It reads
-// only the round's tilt and affects no decision. Edits are left empty, since they need the space's document.
+// greater effect on the scores than every interior level, and a significantly greater one than its neighbour. For a tilt
+// that accumulates, the tilted values must pile up at an end instead.
+//
+// It reads only the round's tilt and affects no decision. Edits are left empty, since they need the space's document.
 func NarrowRanges(s *space.Space, r *space.Round) (out []NarrowRange) {
 	if r.Tilt == nil {
 		return nil
 	}
+	if r.Tilt.Steps > 0 {
+		return piledRanges(s, r)
+	}
+
 	feasibility := space.NewFeasibility(s)
 	tilted, err := feasibility.Distribution(r.Base, r.Tilt)
 	if err != nil {
@@ -66,6 +73,34 @@ func NarrowRanges(s *space.Space, r *space.Round) (out []NarrowRange) {
 		if advice, ok := e.advise(); ok {
 			out = append(out, advice)
 		}
+	}
+	return out
+}
+
+// piledRanges is NarrowRanges for a tilt that accumulates, whose odds are not the effects of one regression.
+func piledRanges(s *space.Space, r *space.Round) (out []NarrowRange) {
+	factors, _ := ranges.Fit(s, r) // an invalid round gets no advice
+	for _, f := range factors {
+		advice := NarrowRange{Factor: f.Name, Low: f.Levels[0].Low, High: f.Levels[len(f.Levels)-1].High}
+		const sentence = "The range of %s may be too narrow: the tilted values pile up at its %s end, %g. " +
+			"Extend it to %g, if the generator supports such values."
+		atLow, atHigh := f.PilesUp()
+		if !atLow && !atHigh {
+			continue
+		}
+
+		low, high := widerRange(f.Factor)
+		switch {
+		case atLow && low < advice.Low:
+			advice.Sentence = fmt.Sprintf(sentence, f.Name, "lower", advice.Low, low)
+			advice.Low = low
+		case atHigh && high > advice.High:
+			advice.Sentence = fmt.Sprintf(sentence, f.Name, "upper", advice.High, high)
+			advice.High = high
+		default:
+			continue
+		}
+		out = append(out, advice)
 	}
 	return out
 }

@@ -1,0 +1,131 @@
+package ranges
+
+import (
+	"math"
+	"slices"
+	"strconv"
+
+	"hone/loop/space"
+)
+
+const (
+	// A narrowed range omits at most pooledTail of all tilted values at each end, and stratumTail of any stratum's.
+	pooledTail  = 0.025
+	stratumTail = 0.1
+	// minCut is the share of the untilted values that moving an end must remove.
+	minCut = 0.15
+	// Values pile up at an end if the outer endShare of the untilted values has grown by the factor minPileUp.
+	endShare  = 0.1
+	minPileUp = 2
+	// fittedBins is the approximate number of bins that Edges returns.
+	fittedBins = 8
+	// maxRounding is the fraction of a range by which rounding may move an edge.
+	maxRounding = 0.02
+)
+
+// Edge is a round value of a numeric factor, and its position.
+type Edge struct {
+	Value, Position float64
+}
+
+// hasEnds reports whether the tilt says anything about the ends of a range. A tilt that does not accumulate shows only
+// a direction.
+func (f *Factor) hasEnds() bool {
+	return f.accumulated && f.Kind == space.Numeric && f.Scale != space.Circular
+}
+
+// Range returns the range that holds about 95 % of the tilted values, and most of every stratum's. An end stays unless
+// the tilt has all but emptied it. narrowed reports whether either end has moved.
+func (f *Factor) Range() (low, high Edge, narrowed bool) {
+	end := float64(len(f.Levels))
+	low = Edge{Value: f.Levels[0].Low}
+	high = Edge{Value: f.Levels[len(f.Levels)-1].High, Position: end}
+	if !f.hasEnds() {
+		return low, high, false
+	}
+
+	from := f.Tilted.quantile(pooledTail)
+	to := f.Tilted.quantile(1 - pooledTail)
+	for i := range f.strata {
+		from = min(from, f.In(i).quantile(stratumTail))
+		to = max(to, f.In(i).quantile(1-stratumTail))
+	}
+
+	tolerance := maxRounding * (to - from)
+	if f.Untilted.Mass(0, from) >= minCut {
+		low = f.edgeNear(from, tolerance)
+	}
+	if f.Untilted.Mass(to, end) >= minCut {
+		high = f.edgeNear(to, tolerance)
+	}
+	return low, high, low.Position > 0 || high.Position < end
+}
+
+// Edges divides the Range of a numeric factor into bins that can express the tilt. It keeps the present edges within
+// the range, because the density may jump there.
+func (f *Factor) Edges() []Edge {
+	low, high, _ := f.Range()
+	span := high.Position - low.Position
+
+	edges := []Edge{low}
+	for l := int(low.Position); float64(l) < high.Position; l++ {
+		from := max(low.Position, float64(l))
+		end := high
+		if float64(l+1) < high.Position {
+			end = Edge{Value: f.Levels[l].High, Position: float64(l + 1)}
+		}
+		width := end.Position - from
+		bins := min(f.Tilted.parts, int(math.Round(fittedBins*width/span)))
+		for i := 1; i < bins; i++ {
+			edges = append(edges, f.edgeNear(from+width*float64(i)/float64(bins), maxRounding*span))
+		}
+		edges = append(edges, end)
+	}
+	return edges
+}
+
+// edgeNear returns a present edge within a tolerance of a position, or else the value with the fewest digits there.
+func (f *Factor) edgeNear(position, tolerance float64) Edge {
+	level := min(int(position), len(f.Levels)-1)
+	bin := f.Levels[level]
+	switch {
+	case position-float64(level) <= tolerance:
+		return Edge{Value: bin.Low, Position: float64(level)}
+	case float64(level+1)-position <= tolerance:
+		return Edge{Value: bin.High, Position: float64(level + 1)}
+	}
+
+	exact, _ := f.Value(space.Code(level), uint32((position-float64(level))*space.Whole))
+	rounded := 0.0
+	for digits := 1; digits <= 17; digits++ {
+		if bin.Low < rounded && rounded < bin.High {
+			at := float64(level) + float64(f.Fraction(space.Code(level), rounded))/space.Whole
+			if math.Abs(at-position) <= tolerance {
+				return Edge{Value: rounded, Position: at}
+			}
+		}
+		rounded, _ = strconv.ParseFloat(strconv.FormatFloat(exact, 'g', digits, 64), 64) // it always parses
+	}
+	return Edge{Value: exact, Position: position}
+}
+
+// PilesUp reports, for each end of the range, whether the tilted values pile up there: the tilt has raised the end
+// substantially, and more than any other part.
+func (f *Factor) PilesUp() (low, high bool) {
+	if !f.hasEnds() {
+		return false, false
+	}
+	growth := make([]float64, len(f.Tilted.masses))
+	for i, before := range f.Untilted.masses {
+		if before > 0 {
+			growth[i] = f.Tilted.masses[i] / before
+		}
+	}
+	peak := slices.Max(growth)
+
+	lowShare := f.Tilted.Mass(0, f.Untilted.quantile(endShare))
+	highShare := f.Tilted.Mass(f.Untilted.quantile(1-endShare), float64(len(f.Levels)))
+	low = growth[0] == peak && lowShare >= minPileUp*endShare
+	high = growth[len(growth)-1] == peak && highShare >= minPileUp*endShare
+	return low, high
+}
