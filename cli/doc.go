@@ -10,7 +10,7 @@
 //     reviewcmd, runcmd, servercmd, spacecmd and sqlcmd; also demo, and worker (hone work).
 //   - Shared by commands: cmdutil (the client, arguments, output, exit codes) and tableinput (the flags for a table).
 //   - Reading the user's data: tablefile (tables), outcomes (posting them), importing (datasets) and asset (assets).
-//   - Producing data: request (hone make) and export (datasets as files).
+//   - Producing data: request (hone make), results (the fitted space's file) and export (datasets as files).
 //   - Analysis: findings (hone slices), draft (a first space or fleet), spacediff and gatetrial (hone gate test).
 //
 // # Conventions

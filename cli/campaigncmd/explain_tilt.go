@@ -32,19 +32,13 @@ func writeTilt(w io.Writer, heading string, t *api.Tilt) {
 	}
 }
 
-// writeAdvice shows the ranges that look too narrow, each with the edited lines of the space's document.
+// writeAdvice shows the advice on the space, and how to apply it.
 func writeAdvice(w io.Writer, a *api.Advice) {
 	if a == nil {
 		return
 	}
-	fmt.Fprint(w, "\nAdvice on the space:\n\n")
-	for _, n := range a.Narrow {
-		cmdutil.Paragraph(w, "  ", n.Sentence)
-		for _, e := range n.Edits {
-			fmt.Fprintf(w, "    line %d:  %s\n", e.Line, humanize.Printable(e.Text))
-		}
-		fmt.Fprintln(w)
-	}
+	cmdutil.WriteAdvice(w, a)
+	fmt.Fprintln(w)
 	cmdutil.Paragraph(w, "  ", a.Apply)
 }
 

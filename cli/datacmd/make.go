@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"path/filepath"
 	"strings"
 	"time"
 
@@ -15,6 +16,8 @@ import (
 	"hone/cli/cmdutil"
 	"hone/cli/export"
 	"hone/cli/request"
+	"hone/cli/results"
+	"hone/cli/runcmd"
 	"hone/cli/tableinput"
 	"hone/internal/humanize"
 	"hone/loop"
@@ -38,8 +41,10 @@ type MakeResult struct {
 	Bytes     int64             `json:"bytes,omitempty"`
 	// Searched counts the samples of --search. Requested, Committed and Abandoned exclude them.
 	Searched uint64 `json:"searched,omitempty"`
-	// Tilt is set with --like or --tilt-by.
-	Tilt *report.GateTilt `json:"tilt,omitempty"`
+	// Tilt and the paths of Report and FittedSpace are set with --like or --tilt-by.
+	Report      string           `json:"report,omitempty"`
+	FittedSpace string           `json:"fitted_space,omitempty"`
+	Tilt        *report.GateTilt `json:"tilt,omitempty"`
 }
 
 // MakeCommand returns `hone make`.
@@ -53,10 +58,15 @@ target distribution.
 
 --like generates in up to 8 growing rounds instead, and tilts each towards the levels whose samples
 resemble real images. It takes a dataset, or a folder with at least 20 JPEG, PNG, WebP or TIFF images,
-of which up to 3,000 are scaled down and imported. They need no labels. Samples need an image.png or
-image.jpg. Pass the class factor as --quota-by, so that the classes keep their shares. At the end it
-says which levels moved, how far the gap to the real images closed, and which of them the generator
-did not reproduce. --tilt-by does the same with the score of any gate in --gates.
+of which up to 3,000 are imported, with up to 1,024 pixels a side. They need no labels. Samples need an
+image.png or image.jpg. Pass the class factor as --quota-by, so that the classes keep their shares.
+At the end it says which ranges are too wide or too narrow, and how similar the samples look, and
+writes a report and the fitted space into hone-results/CAMPAIGN. --tilt-by does the same with the
+score of any gate in --gates.
+
+In a project folder, --like and --tilt-by need no server and no other flag: the command starts the
+project's server and worker, takes its defaults from campaign.yaml, and exports the samples into
+hone-results/CAMPAIGN/samples. See docs/projects.md.
 
 --scenarios takes a list (YAML, JSON or NDJSON) or a table of partial scenarios. Each entry has a
 level per factor and a count (default 1). Empty rows are ignored. Supported table formats:
@@ -69,6 +79,7 @@ The campaign's name is derived from the request, so repeating the command resume
 and its export. To generate another batch, pass a different --seed or --name.
 
 Examples:
+   hone make --like ./photos
    hone make --space shapes --where 'light=low & background=metal' -n 5000 --generator shapes --to ./metal
    hone make --space shapes --like ./real-photos --quota-by shape -n 10000 --generator shapes --to ./data
    hone make --space shapes --scenarios wanted.csv --generator shapes --gates blank,format --to ./wanted --format parquet`,
@@ -97,32 +108,16 @@ Examples:
 			&cli.BoolFlag{Name: "yes", Aliases: []string{"y"}, Usage: "skip the confirmation prompt, which is shown only on a terminal"},
 		}, append(exportFlags(), tableinput.ReadFlags()...)...),
 		Action: cmdutil.NoArgs(func(c *cli.Context) error {
-			if err := cmdutil.RequireSpace(c, "generator"); err != nil {
-				return err
+			m := &makeRun{stderr: c.App.ErrWriter, start: time.Now(), inProject: usesProject(c)}
+			if !m.inProject {
+				return m.execute(c)
 			}
-			var options export.Options
-			if c.IsSet("to") {
-				var err error
-				if options, err = readExportOptions(c); err != nil {
+			return runcmd.Host(c, func(project *loop.Campaign, generator string) error {
+				if err := applyProject(c, project, generator); err != nil {
 					return err
 				}
-			}
-			m := &makeRun{client: cmdutil.NewClient(c), stderr: c.App.ErrWriter, start: time.Now()}
-			space, err := cmdutil.FetchSpace(c, m.client, c.String("space"), 0)
-			if err == nil && c.IsSet("like") {
-				m.real, err = findRealImages(c, space)
-			}
-			if err == nil {
-				m.request, err = makeRequest(c, space, m.real)
-			}
-			if err != nil {
-				return err
-			}
-			if start, err := m.prepare(c); err != nil || !start {
-				return err
-			}
-			m.client = cmdutil.RetryingClient(c)
-			return m.run(c, options)
+				return m.execute(c)
+			})
 		}),
 	}
 }
@@ -136,9 +131,46 @@ type makeRun struct {
 	stderr  io.Writer
 	start   time.Time
 	out     MakeResult
+	// inProject is set if the server is the project's, and ends with the command.
+	inProject bool
 }
 
 func (m *makeRun) notef(format string, args ...any) { fmt.Fprintf(m.stderr, format+"\n", args...) }
+
+// execute builds the request from the flags, and runs it.
+func (m *makeRun) execute(c *cli.Context) error {
+	if err := cmdutil.RequireSpace(c, "generator"); err != nil {
+		return err
+	}
+	var options export.Options
+	if c.IsSet("to") {
+		var err error
+		if options, err = readExportOptions(c); err != nil {
+			return err
+		}
+	}
+
+	m.client = cmdutil.NewClient(c)
+	space, err := cmdutil.FetchSpace(c, m.client, c.String("space"), 0)
+	if err == nil && c.IsSet("like") {
+		m.real, err = findRealImages(c, space)
+	}
+	if err == nil {
+		m.request, err = makeRequest(c, space, m.real)
+	}
+	if err == nil && m.inProject && !c.IsSet("to") {
+		options, err = defaultExport(c, m.request.Campaign.Name)
+	}
+	if err != nil {
+		return err
+	}
+
+	if start, err := m.prepare(c); err != nil || !start {
+		return err
+	}
+	m.client = cmdutil.RetryingClient(c)
+	return m.run(c, options)
+}
 
 // prepare prints the request and its estimate, and asks for confirmation. An existing campaign resumes without a
 // prompt.
@@ -161,6 +193,11 @@ func (m *makeRun) prepare(c *cli.Context) (start bool, err error) {
 		m.notef("Campaign %s already exists, with %s samples committed; continuing.", name, humanize.Thousands(existing.Committed))
 		if err := m.updateExisting(c, &existing); err != nil {
 			return false, err
+		}
+		if m.inProject && request.Halted(&existing) { // no other command can reach this server
+			if _, err := m.client.ResumeCampaign(c.Context, name, cmdutil.AuditInfo(c)); err != nil {
+				return false, err
+			}
 		}
 		remaining -= min(remaining, existing.Committed)
 	}
@@ -251,15 +288,19 @@ func (m *makeRun) run(c *cli.Context, options export.Options) error {
 	}
 	m.out.Dataset = fmt.Sprintf("%s@%d", d.Name, d.Version)
 	m.out.separateSearch(m.request.Campaign.SearchSamples, uint64(d.Samples))
+	resultsDir := results.Dir(m.out.Campaign)
 	if options.Dir != "" {
 		e, err := exportDataset(c.Context, m.client, d, options, m.stderr)
 		if err != nil {
 			return err
 		}
 		m.out.Dir, m.out.Shards, m.out.Bytes = e.Dir, len(e.Shards), e.Bytes
+		if export.Exists(".") { // an export's directory must contain nothing else
+			resultsDir = filepath.Join("..", resultsDir)
+		}
 	}
 	if m.request.Campaign.TiltBy != "" {
-		if m.out.Tilt, err = report.GatherGateTilt(c.Context, m.client, m.out.Campaign); err != nil {
+		if err := m.saveResults(c.Context, resultsDir); err != nil {
 			return err
 		}
 	}
@@ -285,6 +326,8 @@ func (m *makeRun) follow(ctx context.Context) error {
 	switch {
 	case errors.Is(context.Cause(ctx), errEncoder):
 		return context.Cause(ctx)
+	case ctx.Err() != nil && m.inProject:
+		return ctx.Err()
 	case ctx.Err() != nil:
 		bar.Note("Interrupted; campaign %s keeps running. Repeat the command to follow it again, or stop it with hone campaign pause %s.", name, name)
 		return ctx.Err()
@@ -292,6 +335,8 @@ func (m *makeRun) follow(ctx context.Context) error {
 		return err
 	case c.State == api.CampaignClosed:
 		return closedError(&c)
+	case request.Halted(&c) && m.inProject:
+		return loop.Conflict("", "%s cannot go on: %s\nFix the cause, and repeat the command.", c.Name, c.Steered.Reason)
 	case request.Halted(&c):
 		return loop.Conflict("", "%s was paused: %s\n%s\nThe same command then follows it again.", c.Name, c.Steered.Reason, campaigncmd.HaltRemedy(&c))
 	}
@@ -317,8 +362,9 @@ func writeMakeResult(w io.Writer, m *MakeResult) {
 	cmdutil.WriteFields(w, "campaign", m.Campaign, "state", m.State, "dataset", m.Dataset, "samples", humanize.Thousands(m.Committed)+" of "+humanize.Thousands(m.Requested),
 		"search", m.describeSearch(),
 		"rejected", humanize.Thousands(m.Rejected), "abandoned", humanize.Thousands(m.Abandoned), "reasons", strings.Join(m.Reasons, "; "),
-		"directory", m.Dir, "shards", shards, "size", size)
+		"directory", m.Dir, "shards", shards, "size", size, "report", m.Report, "fitted space", m.FittedSpace)
 	if m.Tilt != nil {
-		writeGateTilt(w, m.Tilt, m.Campaign)
+		results.WriteTilt(w, m.Tilt)
+		cmdutil.WriteAdvice(w, m.Tilt.Advice)
 	}
 }

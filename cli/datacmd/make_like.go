@@ -1,13 +1,15 @@
 package datacmd
 
 import (
+	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/urfave/cli/v2"
 
@@ -15,6 +17,7 @@ import (
 	"hone/cli/cmdutil"
 	"hone/cli/export"
 	"hone/cli/importing"
+	"hone/cli/results"
 	"hone/gate"
 	"hone/internal/humanize"
 	"hone/internal/quality/neighbours"
@@ -115,17 +118,29 @@ func (m *makeRun) importReal(c *cli.Context, exportDir string) error {
 	return err
 }
 
-func writeGateTilt(w io.Writer, t *report.GateTilt, campaign string) {
-	sentences := t.Sentences()
-	if t.Advice != nil {
-		for _, narrow := range t.Advice.Narrow {
-			sentences = append(sentences, narrow.Sentence)
-		}
+// saveResults measures what the tilt has done, and writes the report and the fitted space into dir. A file that cannot
+// be written is only a warning, since the samples are complete.
+func (m *makeRun) saveResults(ctx context.Context, dir string) error {
+	numbers, err := report.Gather(ctx, m.client, report.Options{Campaign: m.out.Campaign, Now: time.Now()})
+	if err != nil {
+		return fmt.Errorf("report: %w", err)
 	}
-	if t.Likeness != nil {
-		sentences = append(sentences, "To see real images beside early and late samples: hone report "+campaign)
+	m.out.Tilt = numbers.GateTilt
+
+	path := filepath.Join(dir, "report.html")
+	err = os.MkdirAll(dir, 0o755)
+	if err == nil {
+		err = report.Save(path, numbers)
 	}
-	for _, sentence := range sentences {
-		cmdutil.NewParagraph(w, humanize.Printable(sentence))
+	if err != nil {
+		m.notef("Warning: the report was not written: %v.", err)
+	} else {
+		m.out.Report = path
 	}
+
+	m.out.FittedSpace, err = results.SaveSpace(ctx, m.client, m.out.Campaign, dir)
+	if err != nil {
+		m.notef("Warning: the fitted space was not written: %v.", err)
+	}
+	return ctx.Err()
 }

@@ -17,6 +17,7 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/cli/results"
 	"hone/cli/worker"
 	"hone/examples/shapes"
 	"hone/internal/humanize"
@@ -47,7 +48,7 @@ generator, train, gates and setup. See docs/projects.md.
 The command starts a server and a worker, and runs the training job twice: on uniform samples, and
 on those that Hone chooses. It ends with the gain on held-out examples, and writes report.html into
 DIR. With --server or HONE_SERVER it uses that server, and starts a worker only for the project's
-own generator.
+own generator. If the campaign was tilted, its fitted space is written into DIR/hone-results.
 
 Ctrl-C stops everything, and the same command resumes. After an edit of the project's documents or
 scripts it starts new campaigns. All data are in DIR/.hone.
@@ -77,6 +78,9 @@ type Result struct {
 	Report          string `json:"report"`
 	// Tilt is set if the campaign has tilt_by.
 	Tilt *report.GateTilt `json:"tilt,omitempty"`
+	// FittedSpace is the path of the space with the latest tilt, if any round is tilted.
+	FittedSpace string      `json:"fitted_space,omitempty"`
+	Advice      *api.Advice `json:"advice,omitempty"`
 	// Warnings includes those of the comparison.
 	Warnings []string `json:"warnings"`
 }
@@ -88,6 +92,7 @@ type run struct {
 	address        string // the server for the worker and child processes; unlike remote, it may have a password
 	seeds          int
 	resume         bool
+	hosting        bool // set if another command uses the services: see Host
 	passEnv        []string
 	stderr         io.Writer
 	logger         *slog.Logger
@@ -118,7 +123,7 @@ func (w *syncWriter) Write(p []byte) (int, error) {
 
 func (r *run) notef(format string, args ...any) { fmt.Fprintf(r.stderr, format+"\n", args...) }
 
-// action validates the flags, opens and locks the project, runs it, and turns the way in which it ended into an error.
+// action validates the flags, opens the project, and runs it.
 func action(c *cli.Context) (err error) {
 	r := &run{remote: c.String("server"), address: c.String("server"), listen: c.String("listen"), seeds: c.Int("seeds"), resume: c.Bool("resume"),
 		passEnv: c.StringSlice("pass-env"), stderr: &syncWriter{out: c.App.ErrWriter}}
@@ -130,10 +135,7 @@ func action(c *cli.Context) (err error) {
 	case r.remote != "" && r.listen != "":
 		return usage.Errorf("--listen is for the server that hone run starts, but --server or HONE_SERVER names another")
 	}
-	binary := os.Args[0]
-	if strings.Contains(binary, "/") {
-		binary, _ = filepath.Abs(binary) // before the working directory changes
-	}
+	binary := binaryPath() // before the working directory changes
 	if r.remote != "" {
 		r.client = cmdutil.NewClient(c)
 		if _, err := r.client.Status(c.Context); err != nil {
@@ -144,11 +146,33 @@ func action(c *cli.Context) (err error) {
 	if r.project, err = openProject(c, cmp.Or(c.Args().First(), ".")); err != nil {
 		return err
 	}
-	if r.Generator == "" && r.remote == "" && r.base.Generator != shapes.GeneratorName {
-		return fmt.Errorf("there is no generator: write %s, or give its command as generator in hone.yaml", r.path("generator.py"))
+	if err := r.checkTraining(); err != nil {
+		return err
 	}
 	if r.Train == "" && r.seeds > 1 {
 		return usage.Errorf("--seeds repeats a comparison, but the project has no training job")
+	}
+
+	show := func(result *Result) error {
+		return cmdutil.Show(c, result, func(w io.Writer) { writeResult(w, result) })
+	}
+	return r.execute(c.Context, binary, func(ctx context.Context) error { return r.run(ctx, show, c.Bool("keep")) })
+}
+
+// binaryPath returns this program's absolute path if it was started by a path, and otherwise its name.
+func binaryPath() string {
+	binary := os.Args[0]
+	if strings.Contains(binary, "/") {
+		binary, _ = filepath.Abs(binary)
+	}
+	return binary
+}
+
+// execute locks the project, prepares the environment and the log, runs body, and turns the way in which it ended into
+// an error.
+func (r *run) execute(parent context.Context, binary string, body func(context.Context) error) error {
+	if r.Generator == "" && r.remote == "" && r.base.Generator != shapes.GeneratorName {
+		return fmt.Errorf("there is no generator: write %s, or give its command as generator in hone.yaml", r.path("generator.py"))
 	}
 	lock, err := r.lock()
 	if err != nil {
@@ -165,18 +189,16 @@ func action(c *cli.Context) (err error) {
 	defer log.Close()
 	r.logger = slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelWarn}))
 
-	ctx, fail := context.WithCancelCause(c.Context)
+	ctx, fail := context.WithCancelCause(parent)
 	defer fail(nil)
 	r.fail = fail
-	err = r.run(ctx, func(result *Result) error {
-		return cmdutil.Show(c, result, func(w io.Writer) { writeResult(w, result) })
-	}, c.Bool("keep"))
+	err = body(ctx)
 	switch {
-	case err == nil, errors.Is(err, errComplete) && c.Context.Err() != nil:
+	case err == nil, errors.Is(err, errComplete) && parent.Err() != nil:
 		return nil
-	case c.Context.Err() != nil:
+	case parent.Err() != nil:
 		r.notef("Interrupted. Repeat the command to resume.")
-		return c.Context.Err()
+		return parent.Err()
 	}
 	return r.withRemedy(cmp.Or(context.Cause(ctx), err))
 }
@@ -254,6 +276,13 @@ func (r *run) complete(ctx context.Context, name string) (*Result, error) {
 	if err := r.warnOfShortfalls(ctx, name); err != nil {
 		return nil, err
 	}
+	fitted, err := results.SaveSpace(ctx, r.client, result.Campaign, results.Dir(result.Campaign))
+	if err != nil {
+		r.warnings = append(r.warnings, fmt.Sprintf("The fitted space was not written: %v.", err))
+	} else if fitted != "" {
+		result.FittedSpace = r.path(fitted)
+	}
+
 	d, err := r.client.Dataset(ctx, result.Campaign, 0)
 	if err != nil {
 		return nil, err
@@ -264,6 +293,7 @@ func (r *run) complete(ctx context.Context, name string) (*Result, error) {
 		return nil, fmt.Errorf("report: %w", err)
 	}
 	result.Tilt = numbers.GateTilt
+	result.Advice = numbers.Advice
 	if verdict := result.Result; verdict != nil {
 		numbers.Comparison, numbers.Verdict = verdict, verdict.Sentence(result.Campaign, result.ControlCampaign)
 		numbers.Caveats = append([]string{verdict.Scope()}, result.Warnings...)
@@ -308,14 +338,10 @@ func (r *run) trainAll(ctx context.Context, name string) (pairs []comparison.Pai
 // writeResult prints the result, with the verdict as its last line.
 func writeResult(w io.Writer, result *Result) {
 	fmt.Fprintln(w)
-	cmdutil.WriteFields(w, "dataset", result.Dataset, "report", result.Report)
+	cmdutil.WriteFields(w, "dataset", result.Dataset, "report", result.Report, "fitted space", result.FittedSpace)
+	results.WriteTilt(w, result.Tilt)
+	cmdutil.WriteAdvice(w, result.Advice)
 	fmt.Fprintln(w)
-	if result.Tilt != nil {
-		for _, sentence := range result.Tilt.Sentences() {
-			cmdutil.Paragraph(w, "", humanize.Printable(sentence))
-			fmt.Fprintln(w)
-		}
-	}
 	for _, warning := range result.Warnings {
 		cmdutil.Paragraph(w, "", "Warning: "+humanize.Printable(warning))
 	}

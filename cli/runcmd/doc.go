@@ -4,6 +4,8 @@
 // NAME.hone, and NAME.control with the policy uniform. It runs the training job for one after the other, since two jobs
 // would compete for the GPU and for the job's output files. Package comparison computes the verdict.
 //
+// [Host] lends a project's server and worker to hone make.
+//
 // # State
 //
 // The server holds all progress, so resuming repeats the same idempotent steps. The folder .hone in the project has the

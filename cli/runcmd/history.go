@@ -69,7 +69,9 @@ func (r *run) chooseEntry(ctx context.Context) error {
 		if err := r.pause(ctx, previous.Name); err != nil {
 			return err
 		}
-		r.notef("The project has changed, so it runs as %s. The data of %s are kept.", r.entry.Name, previous.Name)
+		if !r.hosting {
+			r.notef("The project has changed, so it runs as %s. The data of %s are kept.", r.entry.Name, previous.Name)
+		}
 		if err := r.setUp(ctx); err != nil { // also after an edit was undone: the setup's files must be this version's
 			return err
 		}

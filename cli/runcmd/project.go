@@ -91,7 +91,7 @@ func exists(name string) bool {
 // path returns the path of a project file as the user would write it.
 func (p *project) path(name string) string { return filepath.Join(p.dir, name) }
 
-// parse validates the documents, and checks that they fit the commands.
+// parse validates the documents.
 func (p *project) parse() error {
 	space, err := spec.ParseSpace(p.space.text)
 	if err != nil {
@@ -123,6 +123,12 @@ func (p *project) parse() error {
 			return fmt.Errorf("%s does not use the policy in %s: add the line \"policy: %s\", or remove that file", campaign, p.policy.name, policy.Name)
 		}
 	}
+	return nil
+}
+
+// checkTraining checks that the campaign fits the training job, or the lack of one.
+func (p *project) checkTraining() error {
+	campaign := p.path(p.campaign.name)
 	modelLines := map[string]bool{}
 	for _, from := range p.base.LearnFrom {
 		modelLines[from.ModelLine] = true

@@ -25,6 +25,12 @@ import (
 // defaultAddress is where other commands look for a server by default.
 const defaultAddress = "127.0.0.1:7070"
 
+// DefaultAddressIsFree reports whether nothing listens where commands look for a server by default.
+func DefaultAddressIsFree(ctx context.Context) bool {
+	probe, err := new(net.ListenConfig).Listen(ctx, "tcp", defaultAddress)
+	return err == nil && probe.Close() == nil
+}
+
 // lock creates the state folder, and excludes other runs from it until the returned file is closed.
 func (r *run) lock() (*os.File, error) {
 	if err := os.MkdirAll(stateDir, 0o755); err != nil {
@@ -90,7 +96,7 @@ func (r *run) startServer(ctx context.Context) (stop func(), err error) {
 	listen := r.listen
 	if listen == "" {
 		listen = "127.0.0.1:0"
-		if probe, err := new(net.ListenConfig).Listen(ctx, "tcp", defaultAddress); err == nil && probe.Close() == nil {
+		if DefaultAddressIsFree(ctx) {
 			listen = defaultAddress
 		}
 	}

@@ -62,7 +62,7 @@ func (r *run) startWorker(ctx context.Context) (stop func(), err error) {
 	closeGenerator := func() {}
 	if r.Generator != "" {
 		name := r.base.Generator
-		if r.remote != "" && r.base.GeneratorVersion == "" {
+		if r.hosting || (r.remote != "" && r.base.GeneratorVersion == "") {
 			name = fmt.Sprintf("%.55s.%s", name, r.entry.Suffix)
 		}
 		if err := os.WriteFile(generatorLog, nil, 0o644); err != nil {

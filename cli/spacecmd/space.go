@@ -1,13 +1,18 @@
 package spacecmd
 
 import (
+	"fmt"
 	"io"
+	"strings"
 
 	"github.com/urfave/cli/v2"
 
 	"hone/api"
 	"hone/cli/campaigncmd"
 	"hone/cli/cmdutil"
+	"hone/internal/usage"
+	"hone/loop"
+	"hone/server/report"
 )
 
 // SpaceCommand returns `hone space`.
@@ -18,7 +23,7 @@ func SpaceCommand() *cli.Command {
 		Subcommands: []*cli.Command{
 			spaceInitCommand(),
 			cmdutil.PutCommand("space", "", nil, putSpace),
-			cmdutil.ShowCommand("space"),
+			spaceShowCommand(),
 			cmdutil.ListCommand("space"),
 			spaceCheckCommand(),
 			spacePreviewCommand(),
@@ -32,4 +37,38 @@ func SpaceCommand() *cli.Command {
 func putSpace(c *cli.Context, text []byte) error {
 	put, err := cmdutil.NewClient(c).PutSpace(c.Context, text)
 	return cmdutil.ShowResult(c, put, err, func(w io.Writer, put *api.Put) { cmdutil.WritePut(w, "space", put) })
+}
+
+func spaceShowCommand() *cli.Command {
+	command := cmdutil.ShowCommand("space")
+	command.Description += "\n   hone space show --fitted loop > fitted.yaml"
+	command.Flags = []cli.Flag{&cli.StringFlag{
+		Name:  "fitted",
+		Usage: "print the space of `CAMPAIGN` with the ranges and shares of its latest tilt",
+	}}
+	showOriginal := command.Action
+	command.Action = func(c *cli.Context) error {
+		if c.IsSet("fitted") {
+			return showFittedSpace(c)
+		}
+		return showOriginal(c)
+	}
+	return command
+}
+
+func showFittedSpace(c *cli.Context) error {
+	campaign := c.String("fitted")
+	if c.NArg() > 0 || campaign == "" {
+		return usage.Errorf("--fitted takes a campaign, which determines the space: hone space show --fitted CAMPAIGN")
+	}
+	document, err := report.FittedSpace(c.Context, cmdutil.NewClient(c), campaign)
+	if err != nil {
+		return err
+	}
+	if document == nil {
+		return loop.NotFound("--fitted", "no round of campaign %s is tilted: see hone round explain %[1]s", campaign)
+	}
+	return cmdutil.Show(c, map[string]string{"document": string(document)}, func(w io.Writer) {
+		fmt.Fprintln(w, strings.TrimSuffix(string(document), "\n"))
+	})
 }

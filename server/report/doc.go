@@ -21,7 +21,7 @@
 //
 // The server's dashboard routes compute single parts of a report with a [Source], and show samples with [Draw] and
 // [Preview]. The web UI draws [Chart], and takes a campaign's accuracy and worst slice from [KeyFigures]. So a live
-// page and a report cannot disagree. [GatherGateTilt] gives hone make the part that it prints at its end.
+// page and a report cannot disagree. [FittedSpace] gives the commands a campaign's fitted space.
 //
 // # Failures
 //

@@ -77,36 +77,25 @@ const (
 	namedImages     = 5
 )
 
-// GatherGateTilt returns nil for a campaign without tilt_by, or without a round.
-func GatherGateTilt(ctx context.Context, client *api.Client, campaign string) (*GateTilt, error) {
-	a, err := openArm(ctx, client, campaign)
-	if err != nil {
-		return nil, err
-	}
-	return (&queries{client: client, runSQL: client.OwnSQL, arm: a}).gateTilt(ctx)
-}
-
+// gateTilt returns nil for a campaign without tilt_by, or without a round.
 func (q *queries) gateTilt(ctx context.Context) (*GateTilt, error) {
 	if q.arm.config.TiltBy == "" || q.arm.Round == 0 {
 		return nil, nil //nolint:nilnil // the report has no such section
 	}
-	// Count the tilted rounds, and find the latest of them or, if there is none, the campaign's latest. The query yields
-	// one row.
-	table, err := q.query(ctx, "SELECT count(DISTINCT round), coalesce(max(round), %d) FROM main.tilts WHERE campaign = %s", q.arm.Round, api.SQLText(q.arm.Name))
+	count, latest, err := q.tiltedRounds(ctx)
 	if err != nil {
 		return nil, err
 	}
-	out := &GateTilt{By: q.arm.config.TiltBy}
-	for _, r := range table {
-		round, err := q.client.Round(ctx, q.arm.Name, int(r.integer(1)), 0)
-		if err != nil {
-			return nil, err
-		}
-		if out.Tilted = int(r.integer(0)); round.Decision != nil && out.Tilted > 0 {
-			out.Advice = round.Decision.Advice
-		} else if round.Decision != nil {
-			out.Notes = round.Decision.Notes
-		}
+	round, err := q.client.Round(ctx, q.arm.Name, latest, 0)
+	if err != nil {
+		return nil, err
+	}
+
+	out := &GateTilt{By: q.arm.config.TiltBy, Tilted: count}
+	if round.Decision != nil && count > 0 {
+		out.Advice = round.Decision.Advice
+	} else if round.Decision != nil {
+		out.Notes = round.Decision.Notes
 	}
 	if out.Moved, err = q.movedLevels(ctx); err != nil {
 		return nil, err
@@ -198,8 +187,12 @@ func (q *queries) likeness(ctx context.Context, r loop.Reference) (*Likeness, er
 		return nil, fmt.Errorf("read %s: %w", r, err)
 	}
 	// Read samples of the whole dataset, of the first round, and of the latest round, which is only displayed.
+	inDataset := "true"
+	if search := q.arm.config.SearchRounds; q.arm.Round > search {
+		inDataset = fmt.Sprintf("round > %d", search)
+	}
 	var sets [3]imageSet
-	for i, condition := range []string{"true", "round = 1", fmt.Sprintf("round = %d", q.arm.Round)} {
+	for i, condition := range []string{inDataset, "round = 1", fmt.Sprintf("round = %d", q.arm.Round)} {
 		if sets[i], err = q.sampleSet(ctx, condition, []int{likenessSamples, likenessSamples / 2, imagesPerSlice}[i]); err != nil {
 			return nil, err
 		}
@@ -309,14 +302,10 @@ func (t *GateTilt) Sentences() (out []string) {
 		return out
 	}
 	if g := l.Gap; g == nil {
-		out = append(out, fmt.Sprintf("The gap to the real images is not measured: that needs samples, and %d real images that did not steer, which are about a quarter.", minHeldOut))
+		out = append(out, fmt.Sprintf("The similarity to the real images is not measured: that needs samples, and %d real images that did not steer, which are about a quarter.", minHeldOut))
 	} else {
-		verdict := "The untilted samples show no significant gap to the real images."
-		if percent := func(share float64) float64 { return math.Round(100*share) + 0 }; g.Closed != nil { // + 0 avoids "-0%"
-			verdict = fmt.Sprintf("The gap to the real images closed by %.0f%% (95%% interval over those images: %.0f%% to %.0f%%).", percent(*g.Closed), percent(g.Interval[0]), percent(g.Interval[1]))
-		}
 		out = append(out, fmt.Sprintf("On %s that did not steer, the mean distance to the nearest sample went from %.2f (first round) to %.2f (whole dataset); to other real images it is %.2f. %s",
-			plural(l.HeldOut, "real image"), g.Untilted, g.Dataset, g.Floor, verdict))
+			plural(l.HeldOut, "real image"), g.Untilted, g.Dataset, g.Floor, g.verdict()), appearanceOnly)
 	}
 	if len(l.Far) > 0 {
 		out = append(out, fmt.Sprintf("The generator did not reproduce %s of %s: none of %s is near. The farthest: %s.",
@@ -325,6 +314,27 @@ func (t *GateTilt) Sentences() (out []string) {
 		out = append(out, fmt.Sprintf("None of the %s is unusually far from the samples in layout, colour and sharpness; finer differences are not compared.", plural(l.Real, "real image")))
 	}
 	return out
+}
+
+// appearanceOnly follows every measured distance, because a closer appearance often brings no gain.
+const appearanceOnly = "This compares appearance only, and does not show that a model gains. To measure a gain, " +
+	"train on these samples and on uniform ones, and test both models on real examples, as hone run does."
+
+// verdict says whether the tilt has changed the distance to the real images significantly.
+func (g *Gap) verdict() string {
+	if g.Closed == nil {
+		return "The first round was not significantly farther from them than other real images are."
+	}
+	low := 100 * g.Interval[0]
+	high := 100 * g.Interval[1]
+	switch {
+	case low > 0:
+		return fmt.Sprintf("The samples look more like the real images: the excess distance fell by %.0f%% "+
+			"(95%% interval over those images: %.0f%% to %.0f%%).", 100**g.Closed, low, high)
+	case high < 0:
+		return "The samples look less like the real images than those of the first round."
+	}
+	return "The change is not significant."
 }
 
 // Strips returns the images that the page shows side by side.

@@ -4,6 +4,7 @@ import (
 	"image"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 
 	"hone/internal/quality/neighbours"
@@ -49,5 +50,16 @@ func TestFarImagesAreTheKindThatSamplesLack(t *testing.T) {
 	far := farImages(neighbours.NewReal(real), real, striped(random, 300, 2))
 	if slices.Sort(far); !slices.Equal(far, []int{0, 1, 2}) {
 		t.Errorf("far: %v", far)
+	}
+}
+
+func TestSimilarityIsClaimedOnlyIfSignificantAndNeverAsAGain(t *testing.T) {
+	for closed, want := range map[float64]string{.5: "look more like", .2: "not significant", -.5: "look less like"} {
+		gap := &Gap{Closed: &closed, Interval: []float64{closed - .3, closed + .3}}
+		tilt := GateTilt{Likeness: &Likeness{Gap: gap}}
+		text := strings.Join(tilt.Sentences(), " ")
+		if !strings.Contains(text, want) || !strings.Contains(text, "does not show that a model gains") {
+			t.Errorf("want %q: %s", want, text)
+		}
 	}
 }

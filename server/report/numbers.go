@@ -76,9 +76,10 @@ type Numbers struct {
 	// Sequence is the sequence at which the campaign was read; every query waits for the view to reach it.
 	Sequence uint64 `json:"sequence"`
 
-	latest   *api.Decision  // the latest round's decision; nil before the first round
-	pictures []sliceGallery // samples of the boosted slices
-	failures []sliceGallery // failures in slices that appear unlearnable
+	latest     *api.Decision  // the latest round's decision; nil before the first round
+	pictures   []sliceGallery // samples of the boosted slices
+	failures   []sliceGallery // failures in slices that appear unlearnable
+	tiltStrips []sliceGallery
 }
 
 // SliceAccuracy has both campaigns' accuracy curves for one slice.
@@ -225,6 +226,9 @@ func Gather(ctx context.Context, client *api.Client, o Options) (*Numbers, error
 		return nil, err
 	}
 	if n.GateTilt, err = q.gateTilt(ctx); err != nil {
+		return nil, err
+	}
+	if err := q.addTiltStrips(ctx, n); err != nil {
 		return nil, err
 	}
 	if n.Held, err = q.holds(ctx); err != nil {

@@ -10,7 +10,7 @@ func init() {
 		"EraseBehindASlowGateC35", "ErasedPersonIsInNoFileC35", "ErasureReachesEveryStateC35", "EveryBodyIsLimited",
 		"Experiment", "ExperimentOnFidelity", "FiguresAgreeEverywhere", "ForecastEstimatesAgainstExactCounts",
 		"GatePool", "GateWithReference", "Honeworker", "HostileTables", "ImportKilled", "KilledAtAnyMoment",
-		"LabelsRoundTrip", "MachinesDropDeletedDataC35", "MakeKilled", "MakeLike", "MakeTiltedByAStoredScore",
+		"LabelsRoundTrip", "MachinesDropDeletedDataC35", "MakeKilled", "MakeLike", "MakeLikeInAProject", "MakeTiltedByAStoredScore",
 		"ModelsShareAGPU", "NextRoundFollowsDeployment", "OneVerdictEverywhere", "Operations", "OrdinalLevelsInSQL",
 		"OutcomesOfTables", "Pages", "PlantedSliceInEveryNotation", "PrivacyC31", "PrivateSpaceC39", "ProposedRounds",
 		"ProvenanceOutlastsRevocation", "ReplacementsAndProvenance", "ReportOfAServer", "Restore", "RestoreLatest",

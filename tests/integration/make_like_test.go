@@ -24,6 +24,7 @@ import (
 
 // The real images are dark, so the later rounds are, too; also if the command and the server are killed on the way.
 func TestMakeLike(t *testing.T) {
+	defer os.RemoveAll("hone-results")
 	s := newSignals(t, "", "samples: 10, rounds: 1")
 	s.expect("make --space shapes --generator shapes --where light=low -n 200 --name night", 0)
 	dir := filepath.Join(t.TempDir(), "real photos")
@@ -69,6 +70,8 @@ func TestMakeLike(t *testing.T) {
 		t.Error("the gate that tilts the campaign was removed")
 	}
 	s.expect("make --space shapes --generator shapes --like night -n 400", 0, "light=low from", "real images that did not steer")
+	s.expect("make --space shapes --generator shapes --gates artifacts --tilt-by artifacts.noise -n 400 --seed 1 --name noisy", 0)
+	s.expect("report noisy --to -", 0, "<h3>Real images of like-shapes-")
 	refused := func(says string, args ...string) {
 		t.Helper()
 		if code, _, stderr := hone(t, "", append([]string{"--server", s.server, "make", "--space", "shapes", "--generator", "shapes", "--like", dir, "-n", "200"}, args...)...); code != cmdutil.ExitConflict || !strings.Contains(stderr, says) {
@@ -91,11 +94,15 @@ func TestMakeLike(t *testing.T) {
 }
 
 func TestMakeTiltedByAStoredScore(t *testing.T) {
+	defer os.RemoveAll("hone-results")
 	s := newSignals(t, "", "samples: 10, rounds: 1")
 	for name, score := range map[string]string{"high": "artifacts.noise", "low": "-artifacts.noise"} {
 		s.expect(fmt.Sprintf("make --space shapes --generator shapes --gates artifacts --tilt-by %s -n 600 --seed 1 --name %s", score, name), 0, "Levels that moved most")
 		s.expect("round replay "+name, 0, "identical")
 	}
+	s.expect("space show --fitted high", 0, "of campaign high", "has the tilt's shares")
+	s.expect("space show --fitted c", cmdutil.ExitNotFound)
+	s.expect("report high --to -", 0, `first round</h3> <div class="strip"><img`, `round 6</h3> <div class="strip"><img`)
 	const noise = "(SELECT median((scores->>'artifacts.noise')::DOUBLE) FROM shapes.samples WHERE campaign = '%s' AND round %s 1)"
 	s.holds(noise+" > "+noise+" AND "+noise+" < "+noise, "high", ">", "high", "=", "low", ">", "low", "=")
 

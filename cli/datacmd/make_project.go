@@ -1,0 +1,121 @@
+package datacmd
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/cli/cmdutil"
+	"hone/cli/export"
+	"hone/cli/request"
+	"hone/cli/results"
+	"hone/cli/runcmd"
+	"hone/cli/worker"
+	"hone/internal/usage"
+	"hone/loop"
+)
+
+// usesProject reports whether a tilted request is for the project in the working directory. It is not if a flag, a
+// variable or a token names a server, or if a local server runs and --generator says what to ask of it.
+func usesProject(c *cli.Context) bool {
+	tilted := c.IsSet("like") || c.IsSet("tilt-by")
+	client := worker.Client(c)
+	named := worker.Servers(c) != "" || client.Servers.String() != api.New("").Servers.String()
+	if !tilted || named || !runcmd.IsProject() {
+		return false
+	}
+	return !c.IsSet("generator") || runcmd.DefaultAddressIsFree(c.Context)
+}
+
+// applyProject sets the flags that the user has omitted from the project's campaign. generator is the name under which
+// the project's worker offers its generator.
+func applyProject(c *cli.Context, project *loop.Campaign, generator string) error {
+	if !slices.Contains([]string{"", project.Generator, project.PinnedGenerator()}, c.String("generator")) {
+		return usage.Errorf("no server is running, and this project's generator is %s: omit --generator, or pass --server",
+			project.Generator)
+	}
+	if len(project.ForbidLicenses) > 0 || project.Money > 0 {
+		return usage.Errorf("hone make cannot enforce the campaign's forbid_licenses or spending limit: " +
+			"remove that key, or add tilt_by and use hone run")
+	}
+	if len(project.SettingsFor) > 0 {
+		fmt.Fprintln(c.App.ErrWriter, "Warning: hone make ignores the campaign's settings_for.")
+	}
+
+	defaults, err := projectFlags(c, project)
+	if err != nil {
+		return err
+	}
+	for flag, value := range defaults {
+		if value != "" && !c.IsSet(flag) {
+			err = cmp.Or(err, c.Set(flag, value))
+		}
+	}
+	for name, value := range project.Settings {
+		given := slices.ContainsFunc(c.StringSlice("set"), func(s string) bool { return strings.HasPrefix(s, name+"=") })
+		if !given {
+			err = cmp.Or(err, c.Set("set", name+"="+value))
+		}
+	}
+	return cmp.Or(err, c.Set("generator", generator))
+}
+
+// projectFlags returns a campaign's keys as the values of flags.
+func projectFlags(c *cli.Context, project *loop.Campaign) (map[string]string, error) {
+	gates := []any{}
+	for _, name := range project.Gates {
+		switch parameters := project.GateSetups[name].Parameters; {
+		case name == loop.LikenessGate && c.IsSet("like"): // --like replaces its reference
+		case parameters != nil:
+			gates = append(gates, map[string]json.RawMessage{name: parameters})
+		default:
+			gates = append(gates, name)
+		}
+	}
+	gateList, err := json.Marshal(gates)
+	if err != nil {
+		return nil, err
+	}
+
+	flags := map[string]string{
+		"space":            project.Space,
+		"samples":          fmt.Sprint(max(project.Samples-project.SearchSamples, request.MinTilted)),
+		"quota-by":         project.QuotaBy,
+		"gates":            string(gateList),
+		"false-rejections": fmt.Sprint(project.FalseRejections),
+		"unit-size":        fmt.Sprint(project.UnitSize),
+	}
+	if project.SearchSamples > 0 {
+		flags["search"] = fmt.Sprint(max(project.SearchSamples, request.MinSearch))
+	}
+	if !c.IsSet("name") { // another name asks for another batch
+		flags["seed"] = fmt.Sprint(project.Seed)
+	}
+	if len(project.Hold) > 0 {
+		space, err := cmdutil.FetchSpace(c, cmdutil.NewClient(c), project.Space, 0)
+		if err != nil {
+			return nil, err
+		}
+		flags["where"] = space.Describe(project.Hold)
+	}
+	return flags, nil
+}
+
+// defaultExport returns the export for a project's request without --to. Its server ends with the command, so the
+// samples would otherwise be out of reach.
+func defaultExport(c *cli.Context, campaign string) (export.Options, error) {
+	folder := "samples"
+	if c.IsSet("format") {
+		folder += "-" + c.String("format")
+	}
+	if err := c.Set("to", filepath.Join(results.Dir(campaign), folder)); err != nil {
+		return export.Options{}, err
+	}
+	return readExportOptions(c)
+}

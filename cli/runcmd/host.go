@@ -1,0 +1,66 @@
+package runcmd
+
+import (
+	"cmp"
+	"context"
+	"os"
+	"slices"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/loop"
+)
+
+// IsProject reports whether the working directory is meant as a project. Its documents may still be invalid.
+func IsProject() bool {
+	hasScripts := exists("generator.py") && (exists("campaign.yaml") || exists("campaign.yml"))
+	return hasScripts || slices.ContainsFunc([]string{"hone.yaml", "hone.yml"}, exists)
+}
+
+// Host runs another command's action with the server and the worker of the project in the working directory, and
+// points c at that server. It creates no campaign, and ignores the training job.
+//
+// The action receives the project's campaign, and the name under which the worker offers the project's generator.
+// That name changes with each edit of the project, so no campaign mixes or reuses the samples of other sources.
+func Host(c *cli.Context, action func(project *loop.Campaign, generator string) error) error {
+	r := &run{hosting: true, listen: "127.0.0.1:0", stderr: &syncWriter{out: c.App.ErrWriter}}
+	var err error
+	r.project, err = openProject(c, ".")
+	if err != nil {
+		return err
+	}
+
+	return r.execute(c.Context, binaryPath(), func(ctx context.Context) error {
+		stopServer, err := r.startServer(ctx)
+		if err != nil {
+			return err
+		}
+		defer stopServer()
+		r.notef("Using the project in this folder. Web UI: %s", r.address)
+
+		if err := os.Setenv("HONE_SERVER", r.address); err != nil {
+			return err
+		}
+		if err := r.chooseEntry(ctx); err != nil {
+			return err
+		}
+		if err := r.setUp(ctx); err != nil {
+			return err
+		}
+		stopWorker, err := r.startWorker(ctx)
+		if err != nil {
+			return err
+		}
+		defer stopWorker()
+		if pinned := r.base.GeneratorVersion; pinned != "" && r.version != "" && pinned != r.version {
+			return loop.Conflict("", "%s pins version %s of the generator, but the project's has version %s: "+
+				"change one of them", r.campaign.name, pinned, r.version)
+		}
+
+		if err := c.Set("server", r.address); err != nil {
+			return err
+		}
+		c.Context = ctx
+		return action(&r.base, cmp.Or(r.generator, r.base.Generator))
+	})
+}

@@ -1,0 +1,121 @@
+package integration
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"image"
+	"image/png"
+	"math/rand/v2"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"hone/cli/datacmd"
+	"hone/spec"
+)
+
+// greyGenerator draws noise above the grey value tone.
+const greyGenerator = `import random, struct, zlib, hone
+def chunk(body):
+    return struct.pack(">I", len(body) - 4) + body + struct.pack(">I", zlib.crc32(body))
+@hone.generator(version="1", outputs=["image.png"])
+def make(draft):
+    assert draft.scenario["side"] == "left"
+    noise, tone = random.Random(draft.seed), int(draft.scenario["tone"])
+    rows = b"".join(bytes([0] + [tone + noise.randrange(40) for _ in range(16)]) for _ in range(16))
+    chunks = [b"IHDR" + struct.pack(">IIBBBBB", 16, 16, 8, 0, 0, 0, 0), b"IDAT" + zlib.compress(rows), b"IEND"]
+    return {"image.png": b"\x89PNG\r\n\x1a\n" + b"".join(map(chunk, chunks))}
+hone.serve(make)
+`
+
+// greyProject writes a project without a training job, and photographs with tones from 130 to 150.
+func greyProject(t *testing.T) string {
+	dir := smallProject(t, map[string]string{
+		"space.yaml": `name: s
+factors:
+  - {name: kind, levels: [a, b]}
+  - {name: side, levels: [left, right]}
+  - {name: tone, range: [0, 200]}
+`,
+		"campaign.yaml": `{name: c, space: s, generator: g, samples: 400, rounds: 2, seed: 7,
+  quota_by: kind, hold: {side: left}, gates: [blank]}`,
+		"generator.py": greyGenerator,
+		"train.py":     "",
+	})
+	noError(t, os.Mkdir(filepath.Join(dir, "photos"), 0o700))
+
+	random := rand.New(rand.NewPCG(1, 2))
+	for n := range 40 {
+		img := image.NewGray(image.Rect(0, 0, 16, 16))
+		for i := range img.Pix {
+			img.Pix[i] = uint8(130 + n/2 + random.IntN(40))
+		}
+		var file bytes.Buffer
+		noError(t, png.Encode(&file, img))
+		writeProjectFile(t, dir, fmt.Sprintf("photos/%d.png", n), file.String())
+	}
+	return dir
+}
+
+func TestMakeLikeInAProject(t *testing.T) {
+	dir := greyProject(t)
+	makeLike := func(args ...string) (made datacmd.MakeResult, stderr string) {
+		t.Helper()
+		args = append([]string{"make", "--like", "./photos", "--output", "json"}, args...)
+		cmd := exec.CommandContext(patient(t), honeBinary(t), args...)
+		cmd.Dir = dir
+		cmd.Env = append(os.Environ(), "HONE_SERVER=")
+		var notes strings.Builder
+		cmd.Stderr = &notes
+		out, err := cmd.Output()
+		if err != nil {
+			t.Fatalf("%v: %s", err, &notes)
+		}
+		noError(t, json.Unmarshal(out, &made))
+		return made, notes.String()
+	}
+	read := func(path string) string {
+		t.Helper()
+		text, err := os.ReadFile(filepath.Join(dir, path))
+		noError(t, err)
+		return string(text)
+	}
+
+	first, stderr := makeLike()
+	if first.Committed != 400 || first.Shards == 0 || !strings.Contains(stderr, "gates: blank, likeness") {
+		t.Fatalf("%+v\n%s", first, stderr)
+	}
+	if !strings.Contains(read(first.Report), "Real images</h3>") {
+		t.Error("the report lacks the real images")
+	}
+	space, err := spec.ParseSpace([]byte(read(first.FittedSpace)))
+	noError(t, err)
+	bright := 0.0
+	for _, level := range space.Factors[2].Levels {
+		if level.Low >= 120 {
+			bright += level.Target
+		}
+	}
+	if bright < .6 {
+		t.Errorf("the fitted space is not bright:\n%s", read(first.FittedSpace))
+	}
+
+	writeProjectFile(t, dir, first.FittedSpace, "# edited")
+	again, _ := makeLike()
+	if again.Campaign != first.Campaign || again.FittedSpace == first.FittedSpace || read(first.FittedSpace) != "# edited" {
+		t.Errorf("a repetition must find the campaign, and keep the edited file: %+v", again)
+	}
+
+	writeProjectFile(t, dir, "generator.py", greyGenerator+"# edited\n")
+	if edited, _ := makeLike(); edited.Campaign == first.Campaign {
+		t.Error("an edited generator got the samples of the earlier one")
+	}
+
+	writeProjectFile(t, dir, "space.yaml", read(again.FittedSpace))
+	if fitted, _ := makeLike("-n", "200"); fitted.Committed != 200 {
+		t.Errorf("from the fitted space: %+v", fitted)
+	}
+}
