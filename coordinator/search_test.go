@@ -7,6 +7,7 @@ import (
 
 	"hone/api"
 	"hone/coordinator"
+	"hone/coordinator/state"
 	"hone/loop"
 	"hone/tests/coordinatortest"
 )
@@ -49,6 +50,13 @@ func TestSearchSamplesStayOutOfLaterVersions(t *testing.T) {
 		w.Work(w.Join("ann"), "ann")
 		expect("c", 4, 200)
 
+		w.Node.View(func(s *state.State) {
+			for _, round := range s.Rounds("c") {
+				if b := round.Decided.Budget; !b.Accumulate || b.AfterSearch != (b.Number == 3) {
+					t.Errorf("budget %+v", b)
+				}
+			}
+		})
 		if c := w.Show("c"); c.Rounds != 6 || c.Requested != 460 || c.Committed != 260 || c.SearchSamples != 60 {
 			t.Errorf("%d rounds, %d samples in the search, counts %+v", c.Rounds, c.SearchSamples, c.Counts)
 		}

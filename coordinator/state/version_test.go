@@ -177,3 +177,22 @@ func put(v reflect.Value, way []reflect.StructField) {
 		v.SetMapIndex(reflect.Zero(v.Type().Key()), reflect.Zero(v.Type().Elem()))
 	}
 }
+
+// C25: an upgrade changes the tilt's rule only for campaigns that have no round yet.
+func TestCampaignsKeepTheirTiltRule(t *testing.T) {
+	s := populated(t)
+	if s.Accumulates("new") {
+		t.Error("a campaign accumulates before all nodes can read its rounds")
+	}
+
+	s.version = Accumulating
+	if !s.Accumulates("new") {
+		t.Error("a new campaign does not accumulate")
+	}
+
+	campaigns := s.Campaigns()
+	running := campaigns[slices.IndexFunc(campaigns, func(c Campaign) bool { return c.Round > 0 })]
+	if s.Accumulates(running.Campaign.Name) {
+		t.Error("the upgrade has changed a running campaign")
+	}
+}
