@@ -14,7 +14,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 
 	"github.com/urfave/cli/v2"
 	"golang.org/x/sync/errgroup"
@@ -22,91 +21,95 @@ import (
 	"hone/bench/measure"
 )
 
-// realTask is a task of bench/real/arms.py.
-type realTask struct {
-	name, title string
-	// folder holds its data, within --data. It is empty if a Python package ships them.
-	folder string
-}
-
-var realTasks = []realTask{
-	{"mnist", "MNIST, perceptron", "mnist"},
-	{"mnist-cnn", "MNIST, small CNN", "mnist"},
-	{"digits", "scikit-learn's digits", ""},
-	{"banking77", "Banking77 (text)", "banking77"},
-	{"bccd", "BCCD (detection, mAP)", "bccd"},
-}
-
 func realCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "real",
-		Usage: "measure accuracy on real data against the number of real labels",
+		Usage: "measure what steering and the choice of labels gain on real data, beside competitors",
 		Description: `Each task and seed gets a server and a worker of its own; bench/real/arms.py is the training job.
-bench/REAL.md describes tasks and arms. Results are appended to --store, and stored results are
-skipped: delete that file after changing code. Run it in the repository's root.`,
+bench/REAL.md describes tasks and arms. Each result is appended to --store, and stored results are
+skipped: delete the lines that a change of code outdates. Run it in the repository's root.`,
 		UsageText: "bench real --data DIR --python ./venv/bin/python\nbench real --task digits --seeds 2",
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "data", Usage: "the `DIR` with mnist/ (the four IDX files, gzipped), banking77/ (train.csv, test.csv) and bccd/ (VOC); task digits needs none"},
-			&cli.StringFlag{Name: "python", Usage: "the `FILE` of a Python that has bench/real/requirements.txt", Value: "python3"},
-			&cli.StringSliceFlag{Name: "task", Usage: "a `TASK` to run, repeatable: mnist, mnist-cnn, digits, banking77, bccd (default: all)"},
-			&cli.IntSliceFlag{Name: "labels", Usage: "measure only this `NUMBER` of labels, repeatable; use a --store of its own"},
-			&cli.BoolFlag{Name: "like", Usage: "measure only hone make --like and its baseline; use a --store of its own"},
-			&cli.StringFlag{Name: "plot", Usage: "draw the curves into this SVG `FILE`"},
+			&cli.StringFlag{Name: "data", Usage: "the `DIR` with gtsrb/, mnist/, banking77/ and bccd/; digits needs none"},
+			&cli.StringFlag{Name: "python", Usage: "the `FILE` of a Python with bench/real/requirements.txt", Value: "python3"},
+			&cli.StringSliceFlag{Name: "task", Usage: "a `TASK`, repeatable: " + strings.Join(realTaskNames(), ", ")},
+			&cli.StringSliceFlag{Name: "arm", Usage: "run only this `ARM`, repeatable; also tilted, untilted or none"},
+			&cli.IntSliceFlag{Name: "labels", Usage: "run only the cells with this `NUMBER` of labels, repeatable"},
+			&cli.StringFlag{Name: "to", Usage: "replace the tables in this Markdown `FILE`"},
+			&cli.StringFlag{Name: "plot", Usage: "draw accuracy against labels into this SVG `FILE`"},
+			&cli.StringFlag{Name: "steering-plot", Usage: "draw the gains from wide ranges into this SVG `FILE`"},
 			&cli.IntFlag{Name: "first", Usage: "the first `SEED`"},
-			&cli.IntFlag{Name: "seeds", Usage: "how many seeds", Value: 10},
+			&cli.IntFlag{Name: "seeds", Usage: "how many seeds", Value: 5},
 			&cli.IntFlag{Name: "jobs", Usage: "how many servers run at once", Value: 2},
-			&cli.StringFlag{Name: "store", Usage: "`FILE` of results, a JSON line each; sentence embeddings are cached beside it", Value: "bench/real.jsonl"},
+			&cli.StringFlag{Name: "store", Usage: "`FILE` of results; encodings are cached beside it", Value: "bench/real.jsonl"},
 			&cli.StringFlag{Name: "hone", Usage: "the `FILE` of the product's binary", DefaultText: "built from this tree"},
 		},
-		Action: func(c *cli.Context) error {
-			b := &realBench{data: c.String("data"), python: c.String("python"), store: c.String("store"), tasks: c.StringSlice("task"), labels: c.IntSlice("labels"), like: c.Bool("like")}
-			if len(b.tasks) == 0 {
-				for _, task := range realTasks {
-					b.tasks = append(b.tasks, task.name)
-				}
-			}
-			if c.Int("seeds") < 2 || c.Int("first") < 0 || c.Int("jobs") < 1 {
-				return errors.New("--seeds must be at least 2 for a confidence interval, --first at least 0, and --jobs at least 1")
-			}
-			for i := range c.Int("seeds") {
-				b.seeds = append(b.seeds, c.Int("first")+i)
-			}
-			for _, task := range b.tasks {
-				at := slices.IndexFunc(realTasks, func(t realTask) bool { return t.name == task })
-				if at < 0 {
-					return fmt.Errorf("--task %q: mnist, mnist-cnn, digits, banking77 or bccd", task)
-				}
-				if _, err := os.Stat(filepath.Join(b.data, realTasks[at].folder)); err != nil && realTasks[at].folder != "" {
-					return fmt.Errorf("task %s needs its folder in --data: %w", task, err)
-				}
-			}
-			dir, err := os.MkdirTemp("", "hone-real-")
-			if err != nil {
-				return err
-			}
-			defer os.RemoveAll(dir)
-			binary := dispatchOptions{log: os.Stderr, dir: dir, hone: c.String("hone")}
-			if err := binary.build(c.Context); err != nil {
-				return err
-			}
-			results, err := b.run(c.Context, binary.hone, c.Int("jobs"))
-			if err != nil {
-				return err
-			}
-			writeReal(os.Stdout, results)
-			if to := c.String("plot"); to != "" {
-				return os.WriteFile(to, []byte(plotReal(results)), 0o644)
-			}
-			return nil
-		},
+		Action: runReal,
 	}
+}
+
+func runReal(c *cli.Context) error {
+	if c.Int("seeds") < 1 || c.Int("first") < 0 || c.Int("jobs") < 1 {
+		return errors.New("--seeds and --jobs must be at least 1, and --first at least 0")
+	}
+	arms, err := selectRealArms(c.StringSlice("arm"))
+	if err != nil {
+		return err
+	}
+
+	b := &realBench{
+		data:   c.String("data"),
+		python: c.String("python"),
+		store:  c.String("store"),
+		tasks:  c.StringSlice("task"),
+		arms:   arms,
+		labels: c.IntSlice("labels"),
+	}
+	if len(b.tasks) == 0 {
+		b.tasks = realTaskNames()
+	}
+	for i := range c.Int("seeds") {
+		b.seeds = append(b.seeds, c.Int("first")+i)
+	}
+
+	if err := b.run(c.Context, c.String("hone"), c.Int("jobs")); err != nil {
+		return err
+	}
+	results, err := b.read()
+	if err != nil {
+		return err
+	}
+	if len(results) == 0 {
+		return fmt.Errorf("%s has no results for these tasks and seeds, and --arm and --labels select no cell", b.store)
+	}
+	return reportReal(c, results)
+}
+
+func reportReal(c *cli.Context, results []realResult) error {
+	if c.Int("seeds") == 1 {
+		fmt.Printf("The results are in %s. Tables and figures need at least two seeds.\n", c.String("store"))
+		return nil
+	}
+	tables := realTables(results)
+	fmt.Print(tables)
+
+	var errs []error
+	if to := c.String("to"); to != "" {
+		errs = append(errs, measure.ReplaceResults(to, "real", "\n"+measure.MachineAndDate()+"\n"+tables))
+	}
+	if to := c.String("plot"); to != "" {
+		errs = append(errs, os.WriteFile(to, []byte(plotLabels(results)), 0o644))
+	}
+	if to := c.String("steering-plot"); to != "" {
+		errs = append(errs, os.WriteFile(to, []byte(plotSteering(results)), 0o644))
+	}
+	return errors.Join(errs...)
 }
 
 type realBench struct {
 	data, python, store string
-	tasks               []string
+	tasks, arms         []string
 	seeds, labels       []int
-	like                bool
 }
 
 // realResult is a line of arms.py: accuracy or mAP on the test split, in percent.
@@ -118,72 +121,127 @@ type realResult struct {
 	Accuracy float64 `json:"accuracy"`
 }
 
-// run completes the store, and returns its results for the tasks and seeds.
-func (b *realBench) run(ctx context.Context, hone string, jobs int) ([]realResult, error) {
+func (r realResult) repeats(other realResult) bool {
+	return r.Task == other.Task && r.Seed == other.Seed && r.Labels == other.Labels && r.Arm == other.Arm
+}
+
+// realJob is one run of arms.py. A cell is an arm and a number of labels, as in "hone:30".
+type realJob struct {
+	task  string
+	seed  int
+	cells []string
+}
+
+// plan returns the jobs for the selected cells that the store lacks.
+func (b *realBench) plan() (jobs []realJob, err error) {
 	stored, err := b.read()
 	if err != nil {
 		return nil, err
 	}
-	var lock sync.Mutex
-	group, ctx := errgroup.WithContext(ctx)
-	group.SetLimit(jobs)
+
 	for _, seed := range b.seeds {
-		for _, task := range b.tasks {
-			if slices.ContainsFunc(stored, func(r realResult) bool { return r.Task == task && r.Seed == seed }) {
+		for _, name := range b.tasks {
+			at := slices.Index(realTaskNames(), name)
+			if at < 0 {
+				return nil, fmt.Errorf("--task %q: choose from %s", name, strings.Join(realTaskNames(), ", "))
+			}
+			task := realTasks[at]
+			cells := b.missingCells(stored, task, seed)
+			if len(cells) == 0 {
 				continue
 			}
-			group.Go(func() error {
-				lines, err := b.arms(ctx, hone, task, seed)
-				if err != nil {
-					return fmt.Errorf("task %s, seed %d: %w", task, seed, err)
-				}
-				lock.Lock()
-				defer lock.Unlock()
-				fmt.Fprintf(os.Stderr, "task %s, seed %d is done\n", task, seed)
-				file, err := os.OpenFile(b.store, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o644)
-				if err != nil {
-					return err
-				}
-				_, err = file.Write(lines)
-				return errors.Join(err, file.Close())
-			})
+
+			if _, err := os.Stat(filepath.Join(b.data, task.folder)); err != nil && task.folder != "" {
+				return nil, fmt.Errorf("task %s needs its folder in --data: %w", name, err)
+			}
+			jobs = append(jobs, realJob{task: name, seed: seed, cells: cells})
 		}
 	}
-	if err := group.Wait(); err != nil {
-		return nil, err
-	}
-	return b.read()
+	return jobs, nil
 }
 
-// arms runs all arms of a task and seed, and returns their results as JSON lines.
-func (b *realBench) arms(ctx context.Context, hone, task string, seed int) ([]byte, error) {
+func (b *realBench) missingCells(stored []realResult, task realTask, seed int) (cells []string) {
+	for _, arm := range b.arms {
+		for _, labels := range task.labels[arm] {
+			wanted := realResult{Task: task.name, Seed: seed, Labels: labels, Arm: arm}
+			isSelected := len(b.labels) == 0 || slices.Contains(b.labels, labels)
+			if isSelected && !slices.ContainsFunc(stored, wanted.repeats) {
+				cells = append(cells, fmt.Sprintf("%s:%d", arm, labels))
+			}
+		}
+	}
+	return cells
+}
+
+// run completes the store. A job that fails does not stop the others.
+func (b *realBench) run(ctx context.Context, hone string, parallel int) error {
+	jobs, err := b.plan()
+	if err != nil || len(jobs) == 0 {
+		return err
+	}
+
+	dir, err := os.MkdirTemp("", "hone-real-")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(dir)
+	binary := dispatchOptions{log: os.Stderr, dir: dir, hone: hone}
+	if err := binary.build(ctx); err != nil {
+		return err
+	}
+
+	var group errgroup.Group
+	group.SetLimit(parallel)
+	for _, job := range jobs {
+		group.Go(func() error {
+			if err := b.runJob(ctx, binary.hone, job); err != nil {
+				return fmt.Errorf("task %s, seed %d: %w", job.task, job.seed, err)
+			}
+			return nil
+		})
+	}
+	return group.Wait()
+}
+
+// runJob runs arms.py, whose output is appended to the store, so that an interruption loses no finished cell.
+func (b *realBench) runJob(ctx context.Context, hone string, job realJob) error {
 	root, err := os.Getwd()
 	if err != nil {
-		return nil, err
+		return err
 	}
-	c := exec.CommandContext(ctx, b.python, "bench/real/arms.py", "--hone", hone, "--task", task, "--seed", strconv.Itoa(seed),
-		"--data", b.data, "--cache", b.store+".embeddings")
-	for _, labels := range b.labels {
-		c.Args = append(c.Args, "--labels", strconv.Itoa(labels))
+	var path []string
+	for _, folder := range []string{"python/src", "examples/handwriting", "examples/detection"} {
+		path = append(path, filepath.Join(root, folder))
 	}
-	if b.like {
-		c.Args = append(c.Args, "--like")
+
+	store, err := os.OpenFile(b.store, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o644)
+	if err != nil {
+		return err
 	}
+	defer store.Close()
+
+	c := exec.CommandContext(ctx, b.python, "bench/real/arms.py", "--hone", hone, "--task", job.task,
+		"--seed", strconv.Itoa(job.seed), "--data", b.data, "--cache", b.store+".cache")
 	if measure.Quick {
 		c.Args = append(c.Args, "--quick")
 	}
-	path := []string{filepath.Join(root, "python/src"), filepath.Join(root, "examples/handwriting"), filepath.Join(root, "examples/detection")}
-	c.Env = append(os.Environ(), "OMP_NUM_THREADS=1", "OPENBLAS_NUM_THREADS=1", "PYTHONPATH="+strings.Join(path, string(os.PathListSeparator)))
+	c.Args = append(c.Args, job.cells...)
+	c.Env = append(os.Environ(), "OMP_NUM_THREADS=1", "OPENBLAS_NUM_THREADS=1", "HONE_PYTHON="+b.python,
+		"PYTHONPATH="+strings.Join(path, string(os.PathListSeparator)))
 	c.Cancel = func() error { return c.Process.Signal(os.Interrupt) } // so that it stops its server
-	var stderr bytes.Buffer
-	c.Stderr = &stderr
-	lines, err := c.Output()
-	if err != nil {
-		return nil, fmt.Errorf("%w\n%s", err, stderr.Bytes())
+	c.Stdout = store
+	c.Stderr = os.Stderr
+	if err := c.Run(); err != nil {
+		return err
 	}
-	return lines, nil
+
+	cpu := c.ProcessState.UserTime() + c.ProcessState.SystemTime()
+	fmt.Fprintf(os.Stderr, "task %s, seed %d: %d cells in %.0f CPU seconds\n",
+		job.task, job.seed, len(job.cells), cpu.Seconds())
+	return nil
 }
 
+// read returns the stored results of the tasks and seeds. A repeated result is left out: it is no further seed.
 func (b *realBench) read() (results []realResult, err error) {
 	lines, err := os.ReadFile(b.store)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -198,7 +256,12 @@ func (b *realBench) read() (results []realResult, err error) {
 		} else if err != nil {
 			return nil, fmt.Errorf("%s has results of another version, or is damaged; delete it: %w", b.store, err)
 		}
-		if slices.Contains(b.tasks, r.Task) && slices.Contains(b.seeds, r.Seed) {
+		if !slices.ContainsFunc(realArms, func(arm realArm) bool { return arm.name == r.Arm }) {
+			return nil, fmt.Errorf("%s has results of another version, with the arm %q; delete it", b.store, r.Arm)
+		}
+
+		isSelected := slices.Contains(b.tasks, r.Task) && slices.Contains(b.seeds, r.Seed)
+		if isSelected && !slices.ContainsFunc(results, r.repeats) {
 			results = append(results, r)
 		}
 	}

@@ -2,7 +2,7 @@ package main
 
 import (
 	"fmt"
-	"io"
+	"maps"
 	"math"
 	"slices"
 	"strconv"
@@ -13,17 +13,36 @@ import (
 	"hone/bench/measure"
 )
 
-// realCurves are the results of one task. An arm is one way to train the model; bench/REAL.md describes them.
+// realCurves are the results of one task.
 type realCurves []realResult
 
 func curvesOf(results []realResult, task string) realCurves {
 	return slices.DeleteFunc(slices.Clone(results), func(r realResult) bool { return r.Task != task })
 }
 
+func measuredTasks(results []realResult) []realTask {
+	return slices.DeleteFunc(slices.Clone(realTasks), func(t realTask) bool { return len(curvesOf(results, t.name)) == 0 })
+}
+
+// seedsSentence says how many seeds the cells have. In an unfinished run, their numbers differ.
+func seedsSentence(results []realResult) string {
+	perCell := map[realResult]int{}
+	for _, r := range results {
+		perCell[realResult{Task: r.Task, Arm: r.Arm, Labels: r.Labels}]++
+	}
+
+	counts := slices.Collect(maps.Values(perCell))
+	seeds := strconv.Itoa(slices.Max(counts))
+	if fewest := max(2, slices.Min(counts)); fewest < slices.Max(counts) {
+		seeds = fmt.Sprintf("%d to %s", fewest, seeds)
+	}
+	return "Means of " + seeds + " seeds, with 95 % confidence intervals."
+}
+
 // counts are the numbers of labels at which an arm was measured, ascending.
 func (c realCurves) counts(arm string) (counts []int) {
 	for _, r := range c {
-		if r.Arm == arm {
+		if r.Arm == arm && len(c.values(arm, "", r.Labels)) > 0 {
 			counts = append(counts, r.Labels)
 		}
 	}
@@ -32,7 +51,7 @@ func (c realCurves) counts(arm string) (counts []int) {
 }
 
 // values returns an arm's accuracy for each seed. If reference names an arm, its accuracy with the same seed is
-// subtracted.
+// subtracted. A single seed has no confidence interval, and counts as not measured.
 func (c realCurves) values(arm, reference string, labels int) (values []float64) {
 	for _, r := range c {
 		if r.Arm != arm || r.Labels != labels {
@@ -43,6 +62,9 @@ func (c realCurves) values(arm, reference string, labels int) (values []float64)
 		} else if at := slices.IndexFunc(c, func(b realResult) bool { return b.Arm == reference && b.Labels == labels && b.Seed == r.Seed }); at >= 0 {
 			values = append(values, r.Accuracy-c[at].Accuracy)
 		}
+	}
+	if len(values) < 2 {
+		return nil
 	}
 	return values
 }
@@ -62,10 +84,10 @@ func (c realCurves) cell(arm, reference string, labels int) string {
 
 // labelsFor is how many labels the baseline needs for an accuracy. It interpolates the baseline's means linearly in
 // the logarithm of the labels, and never extrapolates.
-func (c realCurves) labelsFor(accuracy float64) string {
+func (c realCurves) labelsFor(baseline string, accuracy float64) string {
 	var previousMean, previousLabels float64
-	for _, labels := range slices.DeleteFunc(c.counts("baseline"), func(n int) bool { return n == 0 }) {
-		mean := stat.Mean(c.values("baseline", "", labels), nil)
+	for _, labels := range slices.DeleteFunc(c.counts(baseline), func(n int) bool { return n == 0 }) {
+		mean := stat.Mean(c.values(baseline, "", labels), nil)
 		switch {
 		case mean >= accuracy && previousLabels == 0:
 			return fmt.Sprintf("≤ %d", labels)
@@ -79,61 +101,105 @@ func (c realCurves) labelsFor(accuracy float64) string {
 
 // equivalentLabels is how many labels the baseline needs to match Hone's mean accuracy, and both ends of its confidence
 // interval.
-func (c realCurves) equivalentLabels(labels int) string {
-	if labels == 0 {
+func (c realCurves) equivalentLabels(baseline string, labels int) string {
+	gains := c.values("hone", baseline, labels)
+	if labels == 0 || len(gains) == 0 {
 		return ""
 	}
-	baseline := stat.Mean(c.values("baseline", "", labels), nil)
-	gain, lower, upper := measure.Interval(c.values("hone", "baseline", labels))
-	if worst := c.labelsFor(baseline + lower); strings.HasPrefix(worst, ">") {
-		return worst
+
+	accuracy := stat.Mean(c.values(baseline, "", labels), nil)
+	gain, lower, upper := measure.Interval(gains)
+	fewest := c.labelsFor(baseline, accuracy+lower)
+	if strings.HasPrefix(fewest, ">") {
+		return fewest
 	}
-	return fmt.Sprintf("%s (%s to %s)", c.labelsFor(baseline+gain), c.labelsFor(baseline+lower), c.labelsFor(baseline+upper))
+	most := c.labelsFor(baseline, accuracy+upper)
+	return fmt.Sprintf("%s (%s to %s)", c.labelsFor(baseline, accuracy+gain), fewest, most)
 }
 
-// realRows are the rows of a task's table: an arm of bench/real/arms.py, and the arm that it is compared with.
-var realRows = []struct{ title, arm, reference string }{
-	{"baseline, %", "baseline", ""},
-	{"**Hone**", "hone", "baseline"},
-	{"tilt alone", "tilt", "baseline"},
-	{"`hone make --like`", "like", "baseline"},
-	{"chosen labels alone", "chosen labels", "baseline"},
-	{"three times the samples", "samples x3", "baseline"},
-	{"real examples alone", "real alone", "baseline"},
-	{"real examples appended", "appended", "baseline"},
-	{"baseline with self-training, %", "baseline, self-trained", ""},
-	{"**Hone with self-training**, over that", "hone, self-trained", "baseline, self-trained"},
+// labellingTitle names the way in which a baseline chooses its labels.
+func labellingTitle(baseline string) string {
+	if baseline == "uniform" {
+		return "random labels"
+	}
+	return realArmNamed(baseline).title
 }
 
-// writeReal prints Markdown tables: for each task the arms by number of labels, then the gains from sample weights.
-func writeReal(w io.Writer, results []realResult) {
+// realTables returns Markdown: for each task the arms by number of labels, then the gains from sample weights.
+func realTables(results []realResult) string {
 	var b strings.Builder
+	b.WriteString(seedsSentence(results) + "\n\n")
+
 	var weights [][]string
-	for _, task := range realTasks {
+	for _, task := range measuredTasks(results) {
 		c := curvesOf(results, task.name)
-		if len(c) == 0 {
-			continue
-		}
-		row := func(title string, cell func(labels int) string) []string {
-			cells := []string{title}
-			for _, labels := range slices.Compact(slices.Sorted(slices.Values(append(c.counts("like"), c.counts("hone")...)))) {
-				cells = append(cells, cell(labels))
-			}
-			return cells
-		}
-		var rows [][]string
-		for _, r := range realRows {
-			rows = append(rows, row(r.title, func(labels int) string { return c.cell(r.arm, r.reference, labels) }))
-		}
 		fmt.Fprintf(&b, "### %s\n\n", task.title)
-		measure.WriteMarkdown(&b, row("real labels", strconv.Itoa), append(rows, row("random labels that match Hone", c.equivalentLabels)))
-		for _, labels := range c.counts("withheld") {
-			weights = append(weights, []string{task.title, strconv.Itoa(labels), c.cell("withheld", "", labels), c.cell("withheld, weights", "withheld", labels)})
-		}
+		c.writeTable(&b, task)
+		weights = append(weights, c.weightRows(task)...)
 	}
+
 	if len(weights) > 0 {
 		b.WriteString("### Real examples that are not trained on\n\n")
-		measure.WriteMarkdown(&b, []string{"task", "real labels", "tilt, %", "with `hone.sample_weights`"}, weights)
+		measure.WriteMarkdown(&b, []string{"task", "real labels", "tilt, %", realArmNamed("weights").title}, weights)
 	}
-	fmt.Fprint(w, b.String())
+	return b.String()
+}
+
+// writeTable writes a task's table, without the rows in which nothing was measured.
+func (c realCurves) writeTable(b *strings.Builder, task realTask) {
+	var rows [][]string
+	add := func(title string, cell func(labels int) string) {
+		row := []string{title}
+		for _, labels := range task.labels["uniform"] {
+			row = append(row, cell(labels))
+		}
+		if strings.Join(row[1:], "") != "" {
+			rows = append(rows, row)
+		}
+	}
+	compare := func(title, arm, reference string) {
+		add(title, func(labels int) string { return c.cell(arm, reference, labels) })
+	}
+
+	add("real labels", strconv.Itoa)
+	for _, arm := range realArms {
+		switch arm.name {
+		case "uniform":
+			compare("uniform samples, random labels, %", arm.name, "")
+		case "eye-noise", "eye-like":
+			compare(arm.title+", over the eye", arm.name, "eye")
+		case "weights": // has its own table
+		default:
+			compare(arm.title, arm.name, "uniform")
+		}
+	}
+	compare("`--like --search`, over the eye", "like-search", "eye")
+	compare("`--like --encoder`, over `--like`", "like-encoder", "like")
+	compare("Hone, over `hone.to_label` alone", "hone", "to-label")
+
+	if !task.wide() && task.baseline != "uniform" {
+		strategy := labellingTitle(task.baseline)
+		compare("**Hone, over "+strategy+"**", "hone", task.baseline)
+		add(strategy+"'s labels that match Hone", func(n int) string { return c.equivalentLabels(task.baseline, n) })
+	}
+	add("random labels that match Hone", func(n int) string { return c.equivalentLabels("uniform", n) })
+	measure.WriteMarkdown(b, rows[0], rows[1:])
+}
+
+// weightRows compares the arm weights, which trains on none of its labels, with Hone's arm without labels.
+func (c realCurves) weightRows(task realTask) (rows [][]string) {
+	for _, labels := range c.counts("weights") {
+		var pairs realCurves
+		for _, r := range c {
+			isWeighted := r.Arm == "weights" && r.Labels == labels
+			isUnweighted := r.Arm == "hone" && r.Labels == 0
+			if isWeighted || isUnweighted {
+				r.Labels = 0
+				pairs = append(pairs, r)
+			}
+		}
+		gain := pairs.cell("weights", "hone", 0)
+		rows = append(rows, []string{task.title, strconv.Itoa(labels), pairs.cell("hone", "", 0), gain})
+	}
+	return rows
 }

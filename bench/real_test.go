@@ -2,49 +2,96 @@ package main
 
 import (
 	"encoding/xml"
+	"os"
+	"path/filepath"
+	"reflect"
 	"strings"
 	"testing"
 )
 
 // twoSeeds has results in which the second seed is 2 points better in every arm.
 func twoSeeds() (results []realResult) {
-	for _, r := range []realResult{
-		{Labels: 0, Arm: "baseline", Accuracy: 50}, {Labels: 0, Arm: "hone", Accuracy: 58},
-		{Labels: 10, Arm: "baseline", Accuracy: 60}, {Labels: 10, Arm: "hone", Accuracy: 70}, {Labels: 10, Arm: "chosen labels", Accuracy: 64},
-		{Labels: 1000, Arm: "baseline", Accuracy: 80}, {Labels: 1000, Arm: "hone", Accuracy: 81}, {Labels: 1000, Arm: "chosen labels", Accuracy: 79},
-		{Labels: 10, Arm: "baseline, self-trained", Accuracy: 68}, {Labels: 10, Arm: "hone, self-trained", Accuracy: 71},
-		{Labels: 100, Arm: "withheld", Accuracy: 59}, {Labels: 100, Arm: "withheld, weights", Accuracy: 63},
-	} {
-		r.Task = "digits"
-		other := r
-		other.Seed, other.Accuracy = 1, r.Accuracy+2
-		results = append(results, other, r)
+	add := func(task, arm string, accuracies map[int]float64) {
+		for labels, accuracy := range accuracies {
+			first := realResult{Task: task, Arm: arm, Labels: labels, Accuracy: accuracy}
+			second := first
+			second.Seed = 1
+			second.Accuracy += 2
+			results = append(results, second, first)
+		}
 	}
+	add("digits", "uniform", map[int]float64{0: 50, 30: 60, 100: 70, 400: 79})
+	add("digits", "clue", map[int]float64{30: 64, 100: 75, 400: 85})
+	add("digits", "hone", map[int]float64{0: 58, 30: 70, 100: 80})
+	add("digits", "weights", map[int]float64{100: 62})
+	add("signs", "uniform", map[int]float64{0: 10})
+	add("signs", "like", map[int]float64{0: 30})
+	add("signs", "optuna", map[int]float64{0: 5})
+	add("signs", "eye", map[int]float64{0: 40})
+	add("signs", "eye-noise", map[int]float64{0: 39})
 	return results
 }
 
 // An arm is compared with the baseline of the same seed, so what seeds share cancels. The labels that match Hone are
 // interpolated on a logarithmic scale, and never extrapolated.
 func TestRealTablesArePairedBySeed(t *testing.T) {
-	var out strings.Builder
-	writeReal(&out, twoSeeds())
+	tables := realTables(twoSeeds())
 	for _, want := range []string{
-		"| real labels | 0 | 10 | 1000 |",
-		"| baseline, % | 51.0 ± 12.7 | 61.0 ± 12.7 | 81.0 ± 12.7 |", // with one degree of freedom, t is 12.7
-		"| **Hone** | +8.0 ± 0.0 | +10.0 ± 0.0 | +1.0 ± 0.0 |",
-		"| chosen labels alone |  | +4.0 ± 0.0 | -1.0 ± 0.0 |",
-		"over that |  | +3.0 ± 0.0 |  |",
-		"| random labels that match Hone |  | 100 (100 to 100) | > 1000 |",
-		"| scikit-learn's digits | 100 | 60.0 ± 12.7 | +4.0 ± 0.0 |",
+		"| real labels | 0 | 30 | 100 | 200 | 400 |",
+		"random labels, % | 51.0 ± 12.7 | 61.0 ± 12.7 |", // with one degree of freedom, t is 12.7
+		"| **Hone** | +8.0 ± 0.0 | +10.0 ± 0.0 | +10.0 ± 0.0 |",
+		"| **Hone, over CLUE** |  | +6.0 ± 0.0 | +5.0 ± 0.0 |",
+		"| CLUE's labels that match Hone |  | 58 (58 to 58) | 200 (200 to 200) |",
+		"| random labels that match Hone |  | 100 (100 to 100) | > 400 |",
+		"| scikit-learn's digits | 100 | 59.0 ± 12.7 | +4.0 ± 0.0 |",
+		"random scores, over the eye | -1.0 ± 0.0 |",
 	} {
-		if !strings.Contains(out.String(), want) {
-			t.Errorf("no row %s in\n%s", want, &out)
+		if !strings.Contains(tables, want) {
+			t.Errorf("no row %s in\n%s", want, tables)
 		}
 	}
 }
 
+func TestRealRunsOnlySelectedCellsThatAreNotStored(t *testing.T) {
+	store := filepath.Join(t.TempDir(), "real.jsonl")
+	line := `{"task": "digits", "seed": 0, "labels": 30, "arm": "hone", "accuracy": 80}`
+	if err := os.WriteFile(store, []byte(line), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	arms, err := selectRealArms([]string{"tilted"})
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	b := realBench{store: store, tasks: []string{"digits"}, arms: arms, seeds: []int{0, 1}}
+	jobs, err := b.plan()
+	want := []realJob{
+		{task: "digits", seed: 0, cells: []string{"hone:0", "hone:100"}},
+		{task: "digits", seed: 1, cells: []string{"hone:0", "hone:30", "hone:100"}},
+	}
+	if err != nil || !reflect.DeepEqual(jobs, want) {
+		t.Errorf("got %v and %v, want %v", jobs, err, want)
+	}
+}
+
+func TestRealSteeringPlotShowsLossesAndMissingArms(t *testing.T) {
+	oneSeed := realResult{Task: "signs", Arm: "filtered", Accuracy: 20}
+	svg := plotSteering(append(twoSeeds(), oneSeed))
+	var parsed struct {
+		Texts []string `xml:"g>text"`
+	}
+	if err := xml.Unmarshal([]byte(svg), &parsed); err != nil {
+		t.Fatal(err)
+	}
+
+	const want = "uniform samples: 11.0 %, +20.0, not run, not run, -5.0, not run, +30.0"
+	if got := strings.Join(parsed.Texts, ", "); !strings.HasSuffix(got, want) {
+		t.Errorf("the panel says %q, want it to end in %q", got, want)
+	}
+}
+
 func TestRealPlotHasAPanelForEachMeasuredTask(t *testing.T) {
-	svg := plotReal(twoSeeds())
+	svg := plotLabels(twoSeeds())
 	var parsed struct {
 		Panels []struct {
 			Curves []struct {

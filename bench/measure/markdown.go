@@ -96,6 +96,12 @@ func WriteMarkdown(b *strings.Builder, header []string, rows [][]string) {
 
 // WriteInto replaces the results between a command's marker comments in a Markdown page.
 func WriteInto(to, command string, measures []Measure) error {
+	text := fmt.Sprintf("\n`go run -tags duckdb_arrow ./bench %s`  \n%s\n\n%s\n", CommandLine(os.Args[1:]), MachineAndDate(), strings.TrimRight(Markdown(measures), "\n")+"\n")
+	return ReplaceResults(to, command, text)
+}
+
+// ReplaceResults is WriteInto for results that are already formatted.
+func ReplaceResults(to, command, text string) error {
 	begin, end := "<!-- results: written by bench "+command+" -->\n", "<!-- end of results -->\n"
 	page, err := os.ReadFile(to)
 	if err != nil {
@@ -106,7 +112,6 @@ func WriteInto(to, command string, measures []Measure) error {
 	if !found || !ended {
 		return fmt.Errorf("%s lacks the markers for results: %s%s", to, begin, end)
 	}
-	text := fmt.Sprintf("\n`go run -tags duckdb_arrow ./bench %s`  \n%s\n\n%s\n", CommandLine(os.Args[1:]), MachineAndDate(), strings.TrimRight(Markdown(measures), "\n")+"\n")
 	return os.WriteFile(to, []byte(before+begin+text+end+after), 0o644)
 }
 

@@ -1,4 +1,4 @@
-"""Runs every arm of one task and seed against a server of its own, and prints a JSON line for each result.
+"""Runs arms of one task and seed against a server of its own, and prints a JSON line for each result.
 
 `bench real` starts this script; bench/REAL.md describes the arms.
 """
@@ -9,191 +9,255 @@ import argparse
 import json
 import logging
 import tempfile
-from collections.abc import Iterator
+from collections.abc import Callable, Iterable, Iterator
+from functools import cache, cached_property, partial
 from pathlib import Path
 from typing import Any
 
-import classification
 import numpy as np
 from PIL import Image
 from service import Service, service
-from task import Data, Task
+from task import Data, Task, joined, taken
 
 import hone
 
 # An arm is one way to train a model. Throughout, made is the generated samples, and labelled lists the rows of the
 # task's pool of real examples whose labels may be used.
 
-ROUNDS = 4
-WITHHELD = (0, 100, 1000)  # labels that may not be trained on
+ROUNDS = 4  # of a campaign with a training job
+CHECK_ROUNDS = 10  # of the checks that a tilt does no harm
+ENCODER = "timm/resnet18.a1_in1k"
+QUICK_SAMPLES = 215  # --like needs 200
 
-
-def joined(*parts: Data) -> Data:
-    return np.concatenate([part[0] for part in parts]), np.concatenate([part[1] for part in parts])
-
-
-def taken(data: Data, rows: Any) -> Data:
-    return data[0][rows], data[1][rows]
+Choose = Callable[[Any, int, list[int]], list[int]]
+"""Given a model, a number and the labelled rows, returns that many further rows to label."""
+Round = tuple[Data, Callable[[Any], object] | None]
+"""The samples so far and, if the campaign takes scores, a function that posts them."""
 
 
 class Bench:
-    """The arms of one task and seed. times is how many times the usual samples the largest arm has."""
+    """The arms of one task and seed. They share work, but no result depends on which other arms run."""
 
-    def __init__(self, task: Task, server: Service, space: str, seed: int, times: int) -> None:
-        self.task, self.server, self.space, self.seed = task, server, space, seed
+    def __init__(self, task: Task, server: Service, folder: Path, seed: int) -> None:
+        self.task = task
+        self.server = server
+        self.folder = folder
+        self.seed = seed
         self.samples: int = task.campaign["samples"]
-        self.campaigns = 0
+        self.nothing = taken(task.pool, slice(0))
+
         order = np.random.default_rng([seed, 1]).permutation(len(task.pool[1])).tolist()
         self.random: list[int] = task.given + [row for row in order if row not in task.given]
         """The pool's rows in the order in which random labelling takes them."""
-        uniform = [made for _, made, _ in self.rounds("uniform", times)]
-        self.uniform, self.tripled = uniform[:ROUNDS], uniform[-1]
-        self.first = self.fit(uniform[0], task.given)
-        """The model after the first round, which is the same in all arms."""
 
-    def rounds(self, policy: str, times: int = 1) -> Iterator[tuple[hone.Dataset, Data, hone.Run]]:
-        """Creates a campaign. Yields each round's samples so far, and the run that is sealed before the next round."""
-        self.campaigns += 1
-        name, client = f"{policy}{self.campaigns}", self.server.client
-        document = {"name": name, "space": self.space, "policy": policy, "generator": "generator", "seed": self.seed}
-        document |= {**self.task.campaign, "samples": times * self.samples, "rounds": times * ROUNDS}
-        self.server.run("campaign", "create", "-", document=document | {"learn_from": [{"model_line": name}]})
-        made, previous = taken(self.task.pool, slice(0)), None
-        for round in client.rounds(name):
-            data = hone.dataset(round.dataset, client=client)
-            made, previous = joined(made, self.task.read(data.since(previous))), data
-            with hone.Run(space=self.space, model=f"{name}@{round.number}", trained_on=data, client=client) as run:
-                yield data, made, run
+        self.generate = cache(self._generate)
+        self.steer = cache(self._steer)
+        self._first: tuple[Data, Any] | None = None
 
-    def share(self, labelled: list[int]) -> float:
-        """The tuned share for the nearest number of labels."""
-        return self.task.shares[min(self.task.shares, key=lambda count: abs(np.log(count / max(1, len(labelled)))))]
+        self.space = self.put_space(task.space)
+        for strategy in ("hone", "uniform"):
+            server.run("policy", "put", "-", document={"name": strategy, "strategy": strategy})
 
-    def fit(self, made: Data, labelled: list[int], **settings: Any) -> Any:
-        """Trains for a number of steps in proportion to the samples, but at least half of the last round's."""
-        effort = max(0.5, len(made[1]) / self.samples) if len(made[1]) else 1
-        defaults = {"share": self.share(labelled), "effort": effort}
-        return self.task.fit(made, taken(self.task.pool, labelled), **defaults | settings)
+    def model(self, arm: str, labels: int) -> Any:
+        """The model of an arm with this many real labels."""
+        random = self.random[:labels]
+        match arm:
+            case "hone" | "usefulness":
+                return self.fit(*self.steer(arm, labels))
+            case "to-label":
+                return self.fit(*self.loop(self.uniform_rounds, labels, self.task.choose))
+            case "clue" | "dropquery":
+                import active_learning
 
-    def loop(self, labels: int, *, tilt: bool, choose: bool) -> tuple[Data, list[int]]:
-        """The samples and the labelled rows after the last round. Each earlier round adds a third of the labels."""
+                choose = partial(active_learning.choose, strategy=arm, pool=self.task.pool, seed=self.seed)
+                return self.fit(*self.loop(self.uniform_rounds, labels, choose))
+            case "real-alone":
+                return self.fit(self.nothing, random)
+            case "appended":
+                return self.fit(self.generate("uniform"), random, share=labels / (labels + self.samples))
+            case "weights":
+                return self.weighted(labels)
+        return self.fit(self.generate(arm), random)
+
+    def _generate(self, arm: str) -> Data:
+        """The samples of an arm that generates without real labels."""
+        match arm:
+            case "uniform" if self.task.wide is None:
+                made = self.uniform_rounds[-1][0]
+            case "uniform" | "eye" | "optuna" | "filtered":
+                import competitors
+
+                return competitors.generate(arm, self.task, self.seed)
+            case "like":
+                made = self.make_like()
+            case "like-search":
+                made = self.make_like(f"--search={2 * self.samples}")
+            case "like-encoder":
+                made = self.make_like(f"--encoder={ENCODER}")
+            case "eye-noise":
+                made = self.tilt_by_noise()
+            case "eye-like":
+                made = self.tilt_by_likeness()
+            case _:
+                raise ValueError(f"there is no arm {arm}")
+        assert len(made[1]) == self.samples, f"{arm} has {len(made[1])} samples instead of {self.samples}"
+        return made
+
+    def _steer(self, arm: str, labels: int) -> tuple[Data, list[int]]:
+        choose: Choose = self.task.choose if arm == "hone" else self.choose_randomly
+        return self.loop(self.rounds(f"{arm}-{labels}", self.space), labels, choose)
+
+    def choose_randomly(self, _model: Any, n: int, labelled: list[int]) -> list[int]:
+        return self.random[len(labelled) :][:n]
+
+    def loop(self, rounds: Iterable[Round], labels: int, choose: Choose) -> tuple[Data, list[int]]:
+        """The samples and the labelled rows after the last round. Each earlier round adds equally many labels."""
         labelled = list(self.task.given)
-        rounds = self.rounds("hone") if tilt else ((None, made, None) for made in self.uniform)
-        for number, (data, made, run) in enumerate(rounds, 1):
+        for number, (made, post_scores) in enumerate(rounds, 1):
             if number == ROUNDS:
                 continue
-            # Train on the samples so far, label more rows, and post the scores that tilt the next round.
-            model = self.first if np.array_equal(made[0], self.uniform[0][0]) else self.fit(made, labelled)
-            if n := (labels - len(labelled)) // (ROUNDS - number):
-                labelled += self.task.choose(model, n, labelled) if choose else self.random[len(labelled) :][:n]
-            if data and run:
-                run.log_scores(data, self.task.score(model, made, labelled))
+
+            model = self.fit_first(made) if number == 1 else self.fit(made, labelled)
+            wanted = (labels - len(labelled)) // (ROUNDS - number)
+            if wanted:
+                labelled += choose(model, wanted, labelled)
+            if post_scores:
+                post_scores(self.task.score(model, made, labelled))
+
         assert len(set(labelled)) == labels
         assert len(made[1]) == self.samples
         return made, labelled
 
-    def self_trained(self, model: Any, made: Data, labelled: list[int]) -> Any:
-        """Three passes, in which a growing part of the unlabelled pool joins the samples."""
-        unlabelled = np.setdiff1d(self.random, labelled)
-        for part in (0.5, 0.75, 1):
-            pseudo = self.task.pseudo_label(model, unlabelled, part)
-            model = self.fit(joined(made, pseudo), labelled, effort=1, share=min(0.5, self.share(labelled)))
-        return model
+    def fit(self, made: Data, labelled: list[int], **settings: Any) -> Any:
+        """Trains for a number of steps in proportion to the samples, but at least half of the last round's."""
+        effort = max(0.5, len(made[1]) / self.samples) if len(made[1]) else 1
+        nearest = min(self.task.shares, key=lambda count: abs(np.log(count / max(1, len(labelled)))))
+        defaults = {"share": self.task.shares[nearest], "effort": effort}
+        return self.task.fit(made, taken(self.task.pool, labelled), **defaults | settings)
 
-    def curve(self, labels: int) -> Iterator[tuple[int, str, Any]]:
-        """The model of each arm with this many labels."""
-        random, uniform, detailed = self.random[:labels], self.uniform[-1], labels in self.task.detailed
-        ours = self.loop(labels, tilt=True, choose=True)
-        for arm, data in (("baseline", (uniform, random)), ("hone", ours)):
-            yield labels, arm, (model := self.fit(*data))
-            if detailed:
-                yield labels, f"{arm}, self-trained", self.self_trained(model, *data)
-        # Without labels, the arms that need none run instead. model is now that of the arm hone.
-        if labels:
-            yield labels, "real alone", self.fit(taken(uniform, slice(0)), random)
-        else:
-            yield from self.weighted(model, ours[0])
-            yield from self.like()
-        if detailed:
-            yield labels, "samples x3", self.fit(self.tripled, random)
-        if detailed and labels:
-            yield labels, "appended", self.fit(uniform, random, share=labels / (labels + self.samples))
-            yield labels, "chosen labels", self.fit(*self.loop(labels, tilt=False, choose=True))
-        if detailed and 0 < labels <= 100:  # with more labels, "hone" minus "chosen labels" shows the tilt
-            yield labels, "tilt", self.fit(*self.loop(labels, tilt=True, choose=False))
+    def fit_first(self, made: Data) -> Any:
+        """The model after the first round, whose samples are usually the same in all arms."""
+        if self._first is None or not np.array_equal(made[0], self._first[0][0]):
+            self._first = (made, self.fit(made, self.task.given))
+        return self._first[1]
 
-    def weighted(self, model: Any, made: Data) -> Iterator[tuple[int, str, Any]]:
-        """Retrains the model without real labels, with weights for which part of the pool is labelled."""
+    def weighted(self, labels: int) -> Any:
+        """Retrains Hone's model without real labels, with weights for which part of the pool is labelled."""
+        made, _ = self.steer("hone", 0)
+        model = self.fit(made, [])
+
         inputs, classes = taken(self.task.pool, self.random)
-        (embeddings, probabilities), (real, real_probabilities) = model(made[0]), model(inputs)
-        arrays = embeddings, probabilities, made[1], real, real_probabilities
-        for labels in (min(count, len(classes)) for count in WITHHELD):
-            known = np.where(np.arange(len(classes)) < labels, classes, -1)
-            weights = hone.sample_weights(*arrays, known)
-            yield labels, "withheld", model
-            yield labels, "withheld, weights", self.fit(made, [], weights=weights)
+        known = np.where(np.arange(len(classes)) < labels, classes, -1)
+        embeddings, probabilities = model(made[0])
+        real_embeddings, real_probabilities = model(inputs)
+        weights = hone.sample_weights(embeddings, probabilities, made[1], real_embeddings, real_probabilities, known)
+        return self.fit(made, [], weights=weights)
 
-    def like(self) -> Iterator[tuple[int, str, Any]]:
-        """The model of `hone make --like`, which sees the pool as a folder of images. Only some tasks have one."""
-        if self.task.images is None:
-            return
-        with tempfile.TemporaryDirectory() as folder:
-            for row, image in enumerate(self.task.images):
-                Image.fromarray(image).save(f"{folder}/{row}.png")
-            flags = {"space": self.space, "generator": "generator", "like": folder, "seed": self.seed}
-            flags |= {"samples": self.samples, "quota-by": self.task.campaign["quota_by"]}
-            result = self.server.run(
-                "--output", "json", "make", *(f"--{flag}={value}" for flag, value in flags.items())
-            )
-        made = self.task.read(hone.dataset(json.loads(result)["dataset"], client=self.server.client))
-        assert len(made[1]) == self.samples
-        yield 0, "like", self.fit(made, [])
+    def make_like(self, *further: str) -> Data:
+        flags = {"space": self.space, "generator": "generator", "like": self.photographs, "seed": self.seed}
+        flags |= self.task.campaign
+        arguments = [f"--{flag.replace('_', '-')}={value}" for flag, value in flags.items()]
+        result = json.loads(self.server.run("--output", "json", "make", *arguments, *further))
+        return self.task.read(hone.dataset(result["dataset"], client=self.server.client))
 
-    def only_like(self) -> Iterator[tuple[int, str, Any]]:
-        for result in self.like():
-            yield 0, "baseline", self.fit(self.uniform[-1], [])
-            yield result
+    def tilt_by_noise(self) -> Data:
+        rng = np.random.default_rng([self.seed, 3])
+        for made, post_scores in self.rounds("eye-noise", self.space_by_eye, rounds=CHECK_ROUNDS):
+            assert post_scores is not None
+            post_scores(rng.random(len(made[1])))
+        return made
 
-    def run(self, only: list[int]) -> Iterator[tuple[int, str, Any]]:
-        """Labels, arm and model of all results, or only of those for some numbers of labels."""
-        for labels in only or (len(self.task.given), *self.task.shares):
-            yield from self.curve(labels)
-        for labels in () if only else self.task.further:
-            yield labels, "baseline", self.fit(self.uniform[-1], self.random[:labels])
+    def tilt_by_likeness(self) -> Data:
+        """The gate and the tilt of `hone make --like`, which has no flag for the number of rounds."""
+        source = [str(self.photographs), "--as", "png=image.png"]
+        self.server.run("import", *source, "--space", self.space_by_eye, "--name", "pool")
+        gates = [{"likeness": {"reference": "pool"}}]
+        self.create("eye-like", self.space_by_eye, rounds=CHECK_ROUNDS, gates=gates, tilt_by="likeness")
+        *_, last = self.server.client.rounds("eye-like")
+        return self.task.read(hone.dataset(last.dataset, client=self.server.client))
+
+    def rounds(self, name: str, space: str, **keys: Any) -> Iterator[Round]:
+        """Creates a campaign that waits for a model after each round."""
+        self.create(name, space, learn_from=[{"model_line": name}], **keys)
+        client = self.server.client
+        made = self.nothing
+        previous = None
+        for round in client.rounds(name):
+            data = hone.dataset(round.dataset, client=client)
+            made = joined(made, self.task.read(data.since(previous)))
+            previous = data
+            with hone.Run(space=space, model=f"{name}@{round.number}", trained_on=data, client=client) as run:
+                yield made, partial(run.log_scores, data)
+
+    def create(self, name: str, space: str, **keys: Any) -> None:
+        document = {"name": name, "space": space, "policy": "hone", "generator": "generator", "seed": self.seed}
+        document |= {"rounds": ROUNDS, **self.task.campaign, **keys}
+        self.server.run("campaign", "create", "-", document=document)
+
+    def put_space(self, document: str) -> str:
+        """Returns the space's name."""
+        path = self.folder / "space.yaml"
+        path.write_text(document)
+        return str(json.loads(self.server.run("--output", "json", "space", "put", str(path)))["name"])
+
+    @cached_property
+    def uniform_rounds(self) -> list[Round]:
+        return [(made, None) for made, _ in self.rounds("uniform", self.space, policy="uniform")]
+
+    @cached_property
+    def space_by_eye(self) -> str:
+        assert self.task.wide is not None
+        return self.put_space(self.task.wide.by_eye)
+
+    @cached_property
+    def photographs(self) -> Path:
+        """A folder with the pool's images."""
+        assert self.task.images is not None
+        folder = self.folder / "pool"
+        folder.mkdir()
+        for row, image in enumerate(self.task.images):
+            Image.fromarray(image).save(folder / f"{row}.png", compress_level=1)
+        return folder
 
 
-def load(name: str, data: Path, cache: Path, folder: Path, seed: int) -> Task:
-    if name == "bccd":
-        from blood_cells import BloodCells  # needs torch
+def load(args: argparse.Namespace, folder: Path) -> Task:
+    """Imports only what the task needs: PyTorch is optional, and slow to import."""
+    if args.task.startswith("bccd"):
+        from blood_cells import BloodCells
 
-        return BloodCells(data / name, folder, seed)
-    return classification.load(name, data, cache, seed)
+        return BloodCells(args.data / "bccd", args.cache, folder, args.seed, wide=args.task == "bccd-wide")
+
+    import classification
+
+    return classification.load(args.task, args.data, args.cache, args.seed, quick=args.quick)
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    for name in ("hone", "task", "data", "cache"):
-        parser.add_argument(f"--{name}", required=True)
+    parser.add_argument("--hone", required=True)
+    parser.add_argument("--task", required=True)
+    parser.add_argument("--data", type=Path, required=True)
+    parser.add_argument("--cache", type=Path, required=True, help="a folder for the outputs of frozen encoders")
     parser.add_argument("--seed", type=int, required=True)
-    parser.add_argument("--labels", type=int, action="append", default=[])
-    parser.add_argument("--like", action="store_true", help="only the arm like, and its baseline")
-    parser.add_argument("--quick", action="store_true", help="a tenth of the samples")
+    parser.add_argument("--quick", action="store_true", help=f"only {QUICK_SAMPLES} samples")
+    parser.add_argument("cells", nargs="+", metavar="ARM:LABELS")
     args = parser.parse_args()
+    args.cache.mkdir(exist_ok=True)
     logging.getLogger("hone").setLevel(logging.ERROR)  # with few real examples, classes without any are expected
+
     with tempfile.TemporaryDirectory() as temporary:
         folder = Path(temporary)
-        task = load(args.task, Path(args.data), Path(args.cache), folder, args.seed)
+        task = load(args, folder)
         if args.quick:
-            task.campaign = {**task.campaign, "samples": task.campaign["samples"] // 10}
+            task.campaign = {**task.campaign, "samples": QUICK_SAMPLES}
+
         with service(args.hone, folder, "generator", task.generator) as server:
-            (folder / "space.yaml").write_text(task.space)
-            space = json.loads(server.run("--output", "json", "space", "put", f"{folder}/space.yaml"))["name"]
-            for strategy in ("hone", "uniform"):
-                server.run("policy", "put", "-", document={"name": strategy, "strategy": strategy})
-            bench = Bench(task, server, space, args.seed, times=1 if args.like else 3)
-            for labels, arm, model in bench.only_like() if args.like else bench.run(args.labels):
-                line = {"task": args.task, "seed": args.seed, "labels": labels, "arm": arm}
-                print(json.dumps(line | {"accuracy": task.measure(model)}), flush=True)
+            bench = Bench(task, server, folder, args.seed)
+            for cell in args.cells:
+                arm, labels = cell.split(":")
+                accuracy = task.measure(bench.model(arm, int(labels)))
+                line = {"task": args.task, "seed": args.seed, "labels": int(labels), "arm": arm, "accuracy": accuracy}
+                print(json.dumps(line) + "\n", end="", flush=True)  # one write: other jobs append to the same file
 
 
 if __name__ == "__main__":

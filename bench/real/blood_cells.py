@@ -2,18 +2,20 @@
 
 from __future__ import annotations
 
+import hashlib
 import io
 import json
 import os
 import pickle
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping
+from functools import partial
 from pathlib import Path
 from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
 from PIL import Image
-from task import Data
+from task import SPACES, Data, Wide
 
 import detector
 import hone
@@ -27,13 +29,11 @@ EXAMPLE = Path(detector.__file__).parent
 class BloodCells:
     """A task.Task. The pool is the split train, and the generator cuts from four of its images."""
 
-    def __init__(self, data: Path, folder: Path, seed: int) -> None:
-        self.space, self.generator = (EXAMPLE / "space.yaml").read_text(), EXAMPLE / "generator.py"
+    def __init__(self, data: Path, cache: Path, folder: Path, seed: int, *, wide: bool) -> None:
+        self.space = (SPACES / "detection.yaml" if wide else EXAMPLE / "space.yaml").read_text()
+        self.generator = EXAMPLE / "generator.py"
         self.campaign: Mapping[str, Any] = {"samples": 320}
         self.shares: Mapping[int, float] = {10: 0.75, 30: 0.75}
-        self.images: NDArray[Any] | None = None  # its generator needs labels
-        self.detailed: Sequence[int] = (10,)
-        self.further: Sequence[int] = (20, 60, 200)
         annotations = reader.read(data, reader.Notes())[1]
 
         def split(name: str) -> images.Labelled:
@@ -44,8 +44,19 @@ class BloodCells:
         self.given = paste.choose_library(pool.boxes, seed)
         os.environ["DETECTION_LIBRARY"] = str(folder / "library.pickle")
         (folder / "library.pickle").write_bytes(pickle.dumps(pool.take(self.given)))
-        self.pool, self._test = (_data(detector.encode(part.images), part.boxes) for part in (pool, test))
-        self._classes, self._size, self._seed = pool.classes, pool.size, seed
+
+        self.images: NDArray[Any] | None = pool.images
+        self.pool: Data = (_encode_real(pool.images, cache), np.array(pool.boxes))
+        self._test = (_encode_real(test.images, cache), test.boxes)
+        self._classes = pool.classes
+        self._size = pool.size
+        self._seed = seed
+        self._maps: dict[bytes, detector.Maps] = {}  # by PNG file: campaigns share their first round
+
+        self.wide: Wide | None = None
+        if wide:
+            render = partial(paste.render, library=paste.Library(pool.take(self.given)))
+            self.wide = Wide((SPACES / "detection-by-eye.yaml").read_text(), render, detector.encode)
 
     def read(self, samples: Iterable[hone.Sample]) -> Data:
         files = [sample.members for sample in samples]
@@ -53,7 +64,7 @@ class BloodCells:
         for objects in (json.loads(members["boxes.json"]) for members in files):
             corners = [(x, y, x + width, y + height) for x, y, width, height in (item["box"] for item in objects)]
             boxes.append(images.as_boxes(corners, [self._classes.index(item["class"]) for item in objects]))
-        return _data(detector.encode(np.array([Image.open(io.BytesIO(m["image.png"])) for m in files])), boxes)
+        return np.array([self._encode(members["image.png"]) for members in files]), np.array(boxes)
 
     def fit(self, made: Data, real: Data, share: float, effort: float, weights: Any = None) -> Any:
         assert weights is None
@@ -72,18 +83,20 @@ class BloodCells:
         targets, real_targets = (self._match(None, boxes).targets for boxes in (made[1], known))
         return hone.usefulness(made[0], real_embeddings=self.pool[0], targets=targets, real_targets=real_targets)
 
-    def pseudo_label(self, model: Any, rows: NDArray[Any], part: float) -> Data:
-        """The boxes that score 0.5 or more, in the images with the fewest scores near that."""
-        predicted = model(self.pool[0][rows])
-        kept = np.argsort(self._match(predicted, [None] * len(rows)).uncertainty)[: round(part * len(rows))]
-        boxes = [
-            {key: predicted[at][key][predicted[at]["scores"] >= 0.5] for key in ("boxes", "labels")} for at in kept
-        ]
-        return _data(self.pool[0][rows[kept]], boxes)
+    def _encode(self, png: bytes) -> detector.Maps:
+        if png not in self._maps:
+            self._maps[png] = detector.encode(np.array([Image.open(io.BytesIO(png))]))[0]
+        return self._maps[png]
 
     def _match(self, predicted: Any, true: Iterable[Any]) -> hone.Matches:
         return hone.match_boxes(predicted, true, classes=self._classes, sizes=self._size)
 
 
-def _data(maps: detector.Maps, boxes: Sequence[images.Boxes]) -> Data:
-    return maps, np.array(boxes, dtype=object)
+def _encode_real(pixels: images.Pixels, cache: Path) -> detector.Maps:
+    """The feature maps of a split, which all seeds share through a file."""
+    path = cache / f"{detector.ENCODER}-{hashlib.sha256(pixels.tobytes()).hexdigest()}.npy"
+    if not path.exists():
+        unfinished = cache / f"{os.getpid()}.npy"
+        np.save(unfinished, detector.encode(pixels))
+        unfinished.replace(path)
+    return np.asarray(np.load(path))

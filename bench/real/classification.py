@@ -1,12 +1,15 @@
-"""The classification tasks: fonts to handwriting, and templates to bank customers' questions."""
+"""The classification tasks: handwriting, traffic signs, and bank customers' questions."""
 
 from __future__ import annotations
 
 import csv
 import gzip
+import io
 import json
-from collections.abc import Callable, Iterable, Mapping, Sequence
+import os
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -14,18 +17,23 @@ import learners
 import numpy as np
 import questions
 from learners import Predict
-from task import Data
+from PIL import Image
+from task import SPACES, Data, Wide, taken
 
 import digits
 import hone
-import model
-from digits import Floats, Labels
+from digits import Floats
 
 HANDWRITING = Path(digits.__file__).parent
-SAMPLES, POOL = 2000, 3000
+SAMPLES = 2000
+SIGN_SAMPLES = 2150  # 50 of each class
+POOL = 3000
+WIDE_POOL = 1000
 SHARES = {
     "mnist": {30: 0.9, 100: 0.9, 300: 0.9, 1000: 0.9},
     "mnist-cnn": {30: 0.6, 100: 0.6, 300: 0.8, 1000: 0.8},
+    "mnist-wide": {100: 0.6},
+    "signs": {100: 0.35},
     "digits": {30: 0.8, 100: 0.9, 300: 0.9},
     "banking77": {30: 0.015, 100: 0.05, 300: 0.35, 1000: 0.65},
 }
@@ -46,12 +54,7 @@ class Classification:
     test: Data
     images: digits.Images | None = None
     given: list[int] = field(default_factory=list)
-    detailed: Sequence[int] = field(init=False)
-    further: Sequence[int] = field(init=False)
-
-    def __post_init__(self) -> None:
-        self.detailed = (30, 100) if self.learner is learners.cnn else (0, *self.shares)
-        self.further = [count for count in (200, 400, 600, 900, 2000) if count <= len(self.pool[1])]
+    wide: Wide | None = None
 
     def read(self, samples: Iterable[hone.Sample]) -> Data:
         return self.reader(samples)
@@ -70,50 +73,117 @@ class Classification:
         known[labelled] = self.pool[1][labelled]
         return hone.usefulness(*model(made[0]), made[1], *model(self.pool[0]), known)
 
-    def pseudo_label(self, model: Predict, rows: Labels, part: float) -> Data:
-        """Sinkhorn scaling first balances the predicted classes."""
-        p: Floats = model(self.pool[0][rows])[1].astype(np.float64) + 1e-12
-        for _ in range(30):
-            p /= p.mean(axis=0)
-            p /= p.sum(axis=1, keepdims=True)
-        labels, order = p.argmax(axis=1), np.argsort(-p.max(axis=1))
-        classes = (order[labels[order] == label] for label in range(p.shape[1]))
-        kept = np.concatenate([own[: round(part * len(own))] for own in classes])
-        return self.pool[0][rows[kept]], labels[kept]
 
-
-def load(name: str, data: Path, cache: Path, seed: int) -> Classification:
-    """The task mnist, mnist-cnn, digits or banking77. The seed draws the pool from the training split."""
-
-    def drawn(inputs: Any, labels: Labels) -> Data:
-        rows = np.random.default_rng(seed).permutation(len(labels))[:POOL]
-        return inputs[rows], labels[rows]
-
+def load(name: str, data: Path, cache: Path, seed: int, quick: bool) -> Classification:
+    """The task of that name. The seed draws the pool from the training split."""
     if name == "banking77":
-        encode = questions.Encoder(cache)
+        return _banking(data / name, cache, seed)
+    if name == "signs":
+        return _signs(data / "gtsrb", seed)
 
-        def read(samples: Iterable[hone.Sample]) -> Data:
-            files = [sample.members for sample in samples]
-            classes = np.array([json.loads(members["label.json"])["class"] for members in files])
-            return encode([members["text.txt"].decode() for members in files]), classes
+    task = _handwriting(name, data, seed)
+    if name == "mnist-wide":
+        import wide_digits
 
-        texts = drawn(*_questions(data / name / "train.csv")), _questions(data / name / "test.csv")
-        pool, test = ((encode(inputs.tolist()), labels) for inputs, labels in texts)
-        factors = [{"name": factor, "levels": list(levels)} for factor, levels in questions.FACTORS.items()]
-        space, keys = json.dumps({"name": "questions", "factors": factors}), {"samples": SAMPLES, "quota_by": "intent"}
-        generator = Path(__file__).with_name("write_questions.py")
-        return Classification(space, generator, keys, SHARES[name], read, learners.logistic, seed, pool, test)
+        task.space = (SPACES / "handwriting.yaml").read_text()
+        task.generator = Path(wide_digits.__file__)
+        task.wide = Wide((SPACES / "handwriting-by-eye.yaml").read_text(), wide_digits.render, digits.features)
+        task.learner = learners.perceptron if quick else learners.cnn  # CI has no PyTorch
+    return task
+
+
+def _handwriting(name: str, data: Path, seed: int) -> Classification:
     if name == "digits":
-        images, labels = digits.handwritten()
-        splits = drawn(images[:900], labels[:900]), (images[900:], labels[900:])
+        both = digits.handwritten()
+        train = taken(both, slice(digits.POOL))
+        test = taken(both, slice(digits.POOL, None))
     else:
-        splits = drawn(*_mnist(data / "mnist", "train")), _mnist(data / "mnist", "t10k")
-    pool, test = ((digits.features(images), labels) for images, labels in splits)
-    space, keys = (HANDWRITING / "space.yaml").read_text(), {"samples": SAMPLES, "quota_by": "digit"}
-    learner = learners.cnn if name == "mnist-cnn" else learners.perceptron
+        train = _mnist(data / "mnist", "train")
+        test = _mnist(data / "mnist", "t10k")
+
+    images, labels = _drawn(train, WIDE_POOL if name == "mnist-wide" else POOL, seed)
     return Classification(
-        space, HANDWRITING / "generator.py", keys, SHARES[name], model.read, learner, seed, pool, test, splits[0][0]
+        space=(HANDWRITING / "space.yaml").read_text(),
+        generator=HANDWRITING / "generator.py",
+        campaign={"samples": SAMPLES, "quota_by": "digit"},
+        shares=SHARES[name],
+        reader=partial(_read_images, digits.features),
+        learner=learners.cnn if name == "mnist-cnn" else learners.perceptron,
+        seed=seed,
+        pool=(digits.features(images), labels),
+        test=(digits.features(test[0]), test[1]),
+        images=images,
     )
+
+
+def _signs(folder: Path, seed: int) -> Classification:
+    import signs
+
+    os.environ["SIGN_TEMPLATES"] = str((folder / "Meta").resolve())
+    train = np.load(folder / "pool.npz")
+    test = np.load(folder / "test.npz")
+    images, labels = _drawn((train["images"], train["labels"]), WIDE_POOL, seed)
+    return Classification(
+        space=(SPACES / "signs.yaml").read_text(),
+        generator=Path(signs.__file__),
+        campaign={"samples": SIGN_SAMPLES, "quota_by": "sign"},
+        shares=SHARES["signs"],
+        reader=partial(_read_images, _standardised),
+        learner=learners.sign_cnn,
+        seed=seed,
+        pool=(_standardised(images), labels),
+        test=(_standardised(test["images"]), test["labels"]),
+        images=images,
+        wide=Wide((SPACES / "signs-by-eye.yaml").read_text(), signs.render, _standardised),
+    )
+
+
+def _banking(folder: Path, cache: Path, seed: int) -> Classification:
+    train = _questions(folder / "train.csv")
+    test = _questions(folder / "test.csv")
+    questions.check_distinct([*train[0], *test[0]])
+    encode = questions.Encoder(cache / "sentences.sqlite")
+
+    def read(samples: Iterable[hone.Sample]) -> Data:
+        texts, classes = _contents(samples, "text.txt")
+        return encode([text.decode() for text in texts]), np.array(classes)
+
+    texts, labels = _drawn(train, POOL, seed)
+    factors = [{"name": factor, "levels": list(levels)} for factor, levels in questions.FACTORS.items()]
+    return Classification(
+        space=json.dumps({"name": "questions", "factors": factors}),
+        generator=Path(__file__).with_name("write_questions.py"),
+        campaign={"samples": SAMPLES, "quota_by": "intent"},
+        shares=SHARES["banking77"],
+        reader=read,
+        learner=learners.logistic,
+        seed=seed,
+        pool=(encode(texts.tolist()), labels),
+        test=(encode(test[0].tolist()), test[1]),
+    )
+
+
+def _drawn(data: Data, count: int, seed: int) -> Data:
+    return taken(data, np.random.default_rng(seed).permutation(len(data[1]))[:count])
+
+
+def _contents(samples: Iterable[hone.Sample], member: str) -> tuple[list[bytes], list[int]]:
+    """One member of each sample, and the classes."""
+    files = [sample.members for sample in samples]
+    return [members[member] for members in files], [json.loads(members["label.json"])["class"] for members in files]
+
+
+def _read_images(encode: Callable[[digits.Images], Floats], samples: Iterable[hone.Sample]) -> Data:
+    files, classes = _contents(samples, "image.png")
+    images = [np.asarray(Image.open(io.BytesIO(file))) for file in files]
+    return encode(np.array(images)), np.array(classes)
+
+
+def _standardised(images: digits.Images) -> Floats:
+    pixels: Floats = images.astype(np.float32) / 255
+    pixels -= pixels.mean(axis=(1, 2, 3), keepdims=True)
+    pixels /= pixels.std(axis=(1, 2, 3), ddof=1, keepdims=True) + 0.01
+    return pixels
 
 
 def _mnist(folder: Path, split: str) -> Data:

@@ -88,6 +88,42 @@ def cnn(made: Data, real: Data, how: Training) -> Predict:
     return predict
 
 
+def sign_cnn(made: Data, real: Data, how: Training) -> Predict:
+    """Three strided convolutions and two linear layers, on 32 x 32 colour pixels that shift by up to two."""
+    import torch
+    from torch import nn
+
+    torch.manual_seed(how.seed)
+    layers: list[Any] = []
+    for before, after, kernel in ((3, 16, 4), (16, 32, 3), (32, 48, 3)):
+        layers += [nn.Conv2d(before, after, kernel, 2, 1, bias=False), nn.BatchNorm2d(after), nn.ReLU(inplace=True)]
+    body = nn.Sequential(*layers, nn.Flatten(), nn.Linear(768, 96), nn.BatchNorm1d(96), nn.ReLU())
+    head = nn.Linear(96, 43)
+
+    def embed(inputs: Floats) -> Any:
+        return body(torch.from_numpy(inputs).permute(0, 3, 1, 2))
+
+    rng = np.random.default_rng(how.seed)
+    optimiser = torch.optim.AdamW([*body.parameters(), *head.parameters()], weight_decay=0.05, fused=True)
+    full_steps = 300
+    steps = round(full_steps * how.effort)
+    for step, (inputs, labels, _, _) in enumerate(how.batches(made, real, 64, full_steps)):
+        optimiser.param_groups[0]["lr"] = 0.012 * min((step + 1) / 0.15, (steps - step) / 0.85) / steps
+        optimiser.zero_grad()
+        shifted = np.roll(inputs, tuple(rng.integers(-2, 3, 2)), axis=(1, 2))
+        loss: Any = nn.functional.cross_entropy(head(embed(shifted)), torch.tensor(labels), label_smoothing=0.1)
+        loss.backward()
+        optimiser.step()
+    body.eval()
+
+    def predict(inputs: Floats) -> tuple[Floats, Floats]:
+        with torch.no_grad():
+            embeddings = torch.cat([embed(inputs[start : start + 256]) for start in range(0, len(inputs), 256)])
+            return embeddings.numpy(), head(embeddings).softmax(dim=1).numpy()
+
+    return predict
+
+
 def logistic(made: Data, real: Data, how: Training) -> Predict:
     """Logistic regression on unit-length sentence embeddings, by SGD with momentum."""
     scale, classes = 4, 77

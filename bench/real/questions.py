@@ -1,13 +1,13 @@
 """A template generator of bank customers' questions, and a pretrained sentence encoder.
 
-intents.tsv has four model-written phrasings for each intent of Banking77; none is taken from that data set.
+intents.tsv has four model-written phrasings for each intent of Banking77; none equals a question of that data set.
 """
 
 from __future__ import annotations
 
 import random
 import sqlite3
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -57,6 +57,18 @@ def write(scenario: Mapping[str, Any]) -> str:
                 cut = rng.randrange(1, len(word) - 1)
                 words[at] = word[:cut] + word[cut + 1] + word[cut] + word[cut + 2 :]
     return CONTEXTS[scenario["context"]].format(TONES[scenario["tone"]].format(" ".join(words)))
+
+
+def check_distinct(real: Iterable[str]) -> None:
+    """Raises ValueError if a phrasing equals a real question, ignoring case, spaces and punctuation."""
+
+    def letters(text: str) -> str:
+        return "".join(filter(str.isalnum, text.casefold()))
+
+    known = {letters(question) for question in real}
+    equal = [phrasing for row in _ROWS for phrasing in row[1:] if letters(phrasing) in known]
+    if equal:
+        raise ValueError(f"these phrasings equal real questions; reword them in intents.tsv: {equal}")
 
 
 class Encoder:

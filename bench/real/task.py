@@ -2,16 +2,40 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Protocol
 
+import numpy as np
 from numpy.typing import NDArray
 
 import hone
 
 Data = tuple[NDArray[Any], NDArray[Any]]
 """Inputs and labels."""
+
+SPACES = Path(__file__).with_name("spaces")
+
+
+def joined(*parts: Data) -> Data:
+    return np.concatenate([part[0] for part in parts]), np.concatenate([part[1] for part in parts])
+
+
+def taken(data: Data, rows: Any) -> Data:
+    return data[0][rows], data[1][rows]
+
+
+@dataclass(frozen=True)
+class Wide:
+    """What the competitors need of a task with wide ranges."""
+
+    by_eye: str
+    """The document of the space that was narrowed by eye."""
+    render: Callable[[Mapping[str, Any], int], tuple[NDArray[Any], Any]]
+    """The image and the label of a scenario and a seed, as the generator makes them."""
+    encode: Callable[[NDArray[Any]], NDArray[Any]]
+    """Turns images into the model's inputs."""
 
 
 class Task(Protocol):
@@ -24,15 +48,12 @@ class Task(Protocol):
     """The keys samples and, with classes, quota_by."""
     pool: Data
     images: NDArray[Any] | None
-    """The pool as images, for `hone make --like`; None if that arm does not run."""
+    """The pool as images, or None for text."""
     given: list[int]
     """Rows of the pool that every arm has labelled from the start."""
     shares: Mapping[int, float]
     """For each number of labels, the real examples' share of a batch that was best for the baseline in tuning."""
-    detailed: Sequence[int]
-    """The numbers of labels at which all arms run. Slow learners have only the main arms at the others."""
-    further: Sequence[int]
-    """More numbers of labels for the baseline's curve, which tells what Hone's labels are worth."""
+    wide: Wide | None
 
     def read(self, samples: Iterable[hone.Sample]) -> Data:
         """The inputs and labels of samples."""
@@ -48,6 +69,3 @@ class Task(Protocol):
 
     def score(self, model: Any, made: Data, labelled: list[int]) -> Any:
         """hone.usefulness with its defaults."""
-
-    def pseudo_label(self, model: Any, rows: NDArray[Any], part: float) -> Data:
-        """The most confident part of these rows of the pool, with the model's predictions as labels."""

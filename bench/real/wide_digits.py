@@ -14,8 +14,8 @@ import hone
 NARROWEST = 0.2  # the least width of a glyph; the centre line of a 1 may have none
 
 
-def render(scenario: Mapping[str, Any], seed: int) -> digits.Images:
-    """Draws a digit, then scales, shifts, blurs and shades it."""
+def render(scenario: Mapping[str, Any], seed: int) -> tuple[digits.Images, int]:
+    """Draws a digit, then scales, shifts, blurs and shades it. Returns the image and its class."""
     across, down = digits.centre_line(scenario["font"], scenario["digit"]).std(axis=0)
     width = scenario["stretch"] * max(across / down, NARROWEST)
     ink = digits.render({**scenario, "width": width}, seed) / 255
@@ -28,14 +28,14 @@ def render(scenario: Mapping[str, Any], seed: int) -> digits.Images:
 
     grey = scenario["ink"] * ink + scenario["paper"] * (1 - ink)
     grey += np.random.default_rng([seed, 1]).normal(0, scenario["noise"], grey.shape)
-    image: digits.Images = (255 * grey.clip(0, 1) + 0.5).astype(np.uint8)
-    return image
+    return (255 * grey.clip(0, 1) + 0.5).astype(np.uint8), int(scenario["digit"])
 
 
 @hone.generator(version="1", outputs=["image.png", "label.json"], deterministic=True)
 def make(draft: hone.Draft) -> dict[str, Any]:
     """An image of the scenario's digit, and its class."""
-    return {"image.png": render(draft.scenario, draft.seed), "label.json": {"class": int(draft.scenario["digit"])}}
+    image, label = render(draft.scenario, draft.seed)
+    return {"image.png": image, "label.json": {"class": label}}
 
 
 if __name__ == "__main__":

@@ -1,0 +1,178 @@
+package main
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// realArm is one way to train a task's model. bench/real/arms.py implements the arms, and bench/REAL.md describes them.
+type realArm struct {
+	name, title string
+	// tilted says that the arm's results depend on Hone's tilt.
+	tilted bool
+}
+
+// realArms are in the order of the tables' rows, and run in that order.
+var realArms = []realArm{
+	{name: "uniform", title: "uniform samples"},
+	{name: "clue", title: "CLUE"},
+	{name: "dropquery", title: "DropQuery"},
+	{name: "hone", title: "**Hone**", tilted: true},
+	{name: "like", title: "`hone make --like`", tilted: true},
+	{name: "usefulness", title: "`hone.usefulness`", tilted: true},
+	{name: "like-search", title: "`--like --search`, 3× generated", tilted: true},
+	{name: "like-encoder", title: "`--like --encoder`", tilted: true},
+	{name: "optuna", title: "Optuna, 3× generated"},
+	{name: "filtered", title: "filtered, 3× generated"},
+	{name: "eye", title: "narrowed by eye"},
+	{name: "eye-noise", title: "by eye, then ten rounds of random scores", tilted: true},
+	{name: "eye-like", title: "by eye, then ten rounds of likeness", tilted: true},
+	{name: "to-label", title: "`hone.to_label` alone"},
+	{name: "real-alone", title: "real examples alone"},
+	{name: "appended", title: "real examples appended"},
+	{name: "weights", title: "`hone.sample_weights`", tilted: true},
+}
+
+func realArmNamed(name string) realArm {
+	return realArms[slices.IndexFunc(realArms, func(arm realArm) bool { return arm.name == name })]
+}
+
+// selectRealArms returns the arms that the values of --arm name, or all arms if there are no values.
+func selectRealArms(values []string) (selected []string, err error) {
+	valid := []string{"tilted", "untilted", "none"}
+	for _, arm := range realArms {
+		valid = append(valid, arm.name)
+		group := "untilted"
+		if arm.tilted {
+			group = "tilted"
+		}
+		if len(values) == 0 || slices.Contains(values, arm.name) || slices.Contains(values, group) {
+			selected = append(selected, arm.name)
+		}
+	}
+
+	for _, value := range values {
+		if !slices.Contains(valid, value) {
+			return nil, fmt.Errorf("--arm %q: choose from %s", value, strings.Join(valid, ", "))
+		}
+	}
+	return selected, nil
+}
+
+// realTask is a task of bench/real/arms.py.
+type realTask struct {
+	name, title string
+	// folder holds its data, within --data. It is empty if a Python package ships them.
+	folder string
+	// baseline is the arm that Hone's choice of labels is compared with. Tasks with wide ranges have none.
+	baseline string
+	// conditions describes a task with wide ranges in the steering figure.
+	conditions string
+	// labels has, for each arm that runs, the numbers of real labels at which it is measured.
+	labels map[string][]int
+}
+
+func (t realTask) wide() bool { return t.baseline == "" }
+
+var realTasks = []realTask{
+	{
+		name:       "signs",
+		title:      "Traffic signs (GTSRB)",
+		folder:     "gtsrb",
+		conditions: "2,150 samples, 22 ranges, no labels",
+		labels:     steeringArms([]int{0, 100}, "like-encoder", "eye-noise", "eye-like"),
+	},
+	{
+		name:       "mnist-wide",
+		title:      "Handwriting (MNIST)",
+		folder:     "mnist",
+		conditions: "2,000 samples, 12 ranges, no labels",
+		labels:     steeringArms([]int{0, 100}),
+	},
+	{
+		name:       "bccd-wide",
+		title:      "Blood cells (BCCD, mAP)",
+		folder:     "bccd",
+		conditions: "320 samples, 10 ranges, 4 labelled images",
+		labels:     steeringArms([]int{4}),
+	},
+	{
+		name:     "mnist",
+		title:    "MNIST, perceptron",
+		folder:   "mnist",
+		baseline: "clue",
+		labels: map[string][]int{
+			"uniform":    {0, 30, 100, 200, 400, 1000},
+			"clue":       {30, 100, 200, 400},
+			"hone":       {0, 30, 100},
+			"like":       {0},
+			"to-label":   {100, 1000},
+			"real-alone": {1000},
+			"appended":   {100},
+			"weights":    {0, 100},
+		},
+	},
+	{
+		name:     "mnist-cnn",
+		title:    "MNIST, small CNN",
+		folder:   "mnist",
+		baseline: "clue",
+		labels: map[string][]int{
+			"uniform": {0, 30, 100, 200, 400},
+			"clue":    {30, 100, 200, 400},
+			"hone":    {0, 30, 100},
+		},
+	},
+	{
+		name:     "digits",
+		title:    "scikit-learn's digits",
+		baseline: "clue",
+		labels: map[string][]int{
+			"uniform": {0, 30, 100, 200, 400},
+			"clue":    {30, 100, 200, 400},
+			"hone":    {0, 30, 100},
+		},
+	},
+	{
+		name:     "banking77",
+		title:    "Banking77 (text)",
+		folder:   "banking77",
+		baseline: "dropquery",
+		labels: map[string][]int{
+			"uniform":   {0, 30, 100, 200, 400, 1000},
+			"dropquery": {30, 100, 200, 400},
+			"hone":      {0, 30, 100},
+			"to-label":  {100},
+			"weights":   {0},
+		},
+	},
+	{
+		name:     "bccd",
+		title:    "BCCD (detection, mAP)",
+		folder:   "bccd",
+		baseline: "uniform", // scikit-activeml has no strategy for detection
+		labels: map[string][]int{
+			"uniform":  {4, 10, 30},
+			"hone":     {4, 10},
+			"appended": {10},
+		},
+	},
+}
+
+func realTaskNames() (names []string) {
+	for _, task := range realTasks {
+		names = append(names, task.name)
+	}
+	return names
+}
+
+// steeringArms returns the arms that every task with wide ranges has, and further ones, at the same numbers of labels.
+func steeringArms(labels []int, further ...string) map[string][]int {
+	common := []string{"uniform", "like", "usefulness", "like-search", "optuna", "filtered", "eye"}
+	arms := map[string][]int{}
+	for _, arm := range slices.Concat(common, further) {
+		arms[arm] = labels
+	}
+	return arms
+}
