@@ -118,7 +118,7 @@ bench *args:
     go test -tags {{tags}} -run '^$' -bench . -benchmem ./...
     go run -tags {{tags}} ./bench decision {{args}}
 
-# Measure accuracy against real labels: 80 minutes on two cores, resumable. E.g. `just real --task digits --python venv/bin/python`.
+# Measure steering and labelling on real data; resumable. E.g. `just real --task digits --python venv/bin/python`.
 real *args:
     go run -tags {{tags}} ./bench real {{args}}
 

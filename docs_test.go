@@ -84,6 +84,7 @@ func TestPictures(t *testing.T) {
 	for plot, flag := range map[string]string{"bench/REAL.svg": "--plot bench/REAL.svg", "bench/RESULTS.svg": "--to bench/RESULTS.md"} {
 		written[plot] = bytes.Contains(read(strings.TrimSuffix(plot, ".svg")+".md"), []byte(flag))
 	}
+	written["bench/STEERING.svg"] = bytes.Contains(read("bench/REAL.md"), []byte("--steering-plot bench/STEERING.svg"))
 	pages, _ := filepath.Glob("docs/*.md")
 	for _, page := range append(pages, "README.md") {
 		for _, found := range picture.FindAllStringSubmatch(prose(read(page)), -1) {

@@ -23,7 +23,7 @@ def adult(path: Path, rows: int) -> None:
     np.savetxt(path, np.column_stack([table, labels]), fmt="%s", delimiter=",")
 
 
-def mnist(folder: Path, count: int) -> None:
+def mnist(folder: Path, split: str, count: int) -> None:
     """Writes images of 28 x 28 pixels in ten classes, each a pattern of blocks with noise."""
     labels = random.integers(0, 10, count, np.uint8)
     blocks = random.uniform(50, 200, (10, 7, 7))[labels] + random.normal(0, 25, (count, 7, 7))
@@ -32,7 +32,7 @@ def mnist(folder: Path, count: int) -> None:
         "images-idx3": struct.pack(">4I", 2051, count, 28, 28) + pixels.tobytes(),
         "labels-idx1": struct.pack(">2I", 2049, count) + labels.tobytes(),
     }.items():
-        (folder / f"train-{name}-ubyte.gz").write_bytes(gzip.compress(content, 1))
+        (folder / f"{split}-{name}-ubyte.gz").write_bytes(gzip.compress(content, 1))
 
 
 def banking77(path: Path, rows: int) -> None:
@@ -45,6 +45,8 @@ if __name__ == "__main__":
     directory = Path(sys.argv[1])
     adult(directory / "adult-train.csv", 2000)
     adult(directory / "adult-test.csv", 19_000)
-    mnist(directory, 6000)
+    (directory / "mnist").mkdir()
+    mnist(directory / "mnist", "train", 6000)
     banking77(directory / "banking77.csv", 90)
+    mnist(directory / "mnist", "t10k", 100)
     Image.fromarray(skimage.data.camera()).save(directory / "photograph.png")  # one class instead of ten

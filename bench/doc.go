@@ -2,7 +2,7 @@
 //
 // decision measures the quality of decisions, in process; see RESULTS.md.
 //
-// real measures accuracy on real data against the number of real labels. It runs five tasks, each through a real
+// real measures what steering and the choice of labels gain on real data. It runs eight tasks, each through a real
 // server; see REAL.md.
 //
 // accept runs the whole demo on fresh seeds and checks the acceptance criteria.

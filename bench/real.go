@@ -95,7 +95,7 @@ func reportReal(c *cli.Context, results []realResult) error {
 
 	var errs []error
 	if to := c.String("to"); to != "" {
-		errs = append(errs, measure.ReplaceResults(to, "real", "\n"+measure.MachineAndDate()+"\n"+tables))
+		errs = append(errs, measure.ReplaceResults(to, "real", "\n"+measure.MachineAndDate()+"\n\n"+tables))
 	}
 	if to := c.String("plot"); to != "" {
 		errs = append(errs, os.WriteFile(to, []byte(plotLabels(results)), 0o644))

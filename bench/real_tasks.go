@@ -167,12 +167,14 @@ func realTaskNames() (names []string) {
 	return names
 }
 
-// steeringArms returns the arms that every task with wide ranges has, and further ones, at the same numbers of labels.
+// steeringArms returns the arms that every task with wide ranges has, and further ones that run only without labels.
 func steeringArms(labels []int, further ...string) map[string][]int {
-	common := []string{"uniform", "like", "usefulness", "like-search", "optuna", "filtered", "eye"}
 	arms := map[string][]int{}
-	for _, arm := range slices.Concat(common, further) {
+	for _, arm := range []string{"uniform", "like", "usefulness", "like-search", "optuna", "filtered", "eye"} {
 		arms[arm] = labels
+	}
+	for _, arm := range further {
+		arms[arm] = []int{0}
 	}
 	return arms
 }

@@ -117,8 +117,10 @@ class Bench:
             if number == ROUNDS:
                 continue
 
-            model = self.fit_first(made) if number == 1 else self.fit(made, labelled)
             wanted = (labels - len(labelled)) // (ROUNDS - number)
+            model = None
+            if wanted or self.task.scores_need_model:
+                model = self.fit_first(made) if number == 1 else self.fit(made, labelled)
             if wanted:
                 labelled += choose(model, wanted, labelled)
             if post_scores:

@@ -29,6 +29,8 @@ EXAMPLE = Path(detector.__file__).parent
 class BloodCells:
     """A task.Task. The pool is the split train, and the generator cuts from four of its images."""
 
+    scores_need_model = False
+
     def __init__(self, data: Path, cache: Path, folder: Path, seed: int, *, wide: bool) -> None:
         self.space = (SPACES / "detection.yaml" if wide else EXAMPLE / "space.yaml").read_text()
         self.generator = EXAMPLE / "generator.py"

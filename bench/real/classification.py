@@ -55,6 +55,7 @@ class Classification:
     images: digits.Images | None = None
     given: list[int] = field(default_factory=list)
     wide: Wide | None = None
+    scores_need_model: bool = True
 
     def read(self, samples: Iterable[hone.Sample]) -> Data:
         return self.reader(samples)

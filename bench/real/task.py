@@ -54,6 +54,8 @@ class Task(Protocol):
     shares: Mapping[int, float]
     """For each number of labels, the real examples' share of a batch that was best for the baseline in tuning."""
     wide: Wide | None
+    scores_need_model: bool
+    """False if scores come from a frozen encoder."""
 
     def read(self, samples: Iterable[hone.Sample]) -> Data:
         """The inputs and labels of samples."""

@@ -25,7 +25,8 @@ def to_label(
     yet. An example's uncertainty is 1 minus the difference of its two highest probabilities. For detection and
     regression, pass None as ``probabilities``, and optionally a non-negative ``uncertainty`` for each example, such as
     that of :func:`match_boxes`; it also scales the gain of choosing that example. If both are given, they are
-    multiplied. With neither, the choice covers all examples evenly.
+    multiplied. With neither, the choice covers all examples evenly. The objective is that of Uncertainty Herding (Bae
+    et al., ICLR 2025).
 
     The chosen examples are not a random sample, so do not measure accuracy on them.
 
