@@ -14,8 +14,8 @@ import (
 // The layout of the steering figure, in pixels.
 const (
 	barTitles = 220.0 // the width of the column with the arms' titles
-	barPanel  = 262.0
-	barAxis   = 196.0 // the part of a panel's width that the intervals span
+	barPanel  = 276.0
+	barAxis   = 206.0 // the part of a panel's width that the intervals span
 	barTop    = 140.0
 	barRow    = 28.0
 )

@@ -58,7 +58,7 @@ def _describe(images: Array) -> tuple[Array, Array]:
     for start in range(0, len(images), CHUNK):
         pixels = images[start : start + CHUNK].astype(np.float32) / 255
         luma = pixels @ np.full(3, 1 / 3, np.float32) if pixels.ndim == 4 else pixels
-        down, across = np.gradient(luma, axis=(1, 2))
+        down, across = map(np.asarray, np.gradient(luma, axis=(1, 2)))
         edges = np.sqrt(across**2 + down**2)
         direction = np.log((_deviation(across) + 0.002) / (_deviation(down) + 0.002))
         layouts.append(np.hstack([_thumbnails(luma), _thumbnails(edges)]))
