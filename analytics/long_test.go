@@ -4,10 +4,11 @@ import "hone/tests/long"
 
 func init() {
 	long.Tests(
-		"CopiesAreRebuilt", "CopiesFollow", "CopiesThatAreFarBehindAreCloned", "Forms", "HostileSpace", "Killed",
-		"ManyAtOnce", "Plants", "PurgeRewritesInTheBackgroundC35", "QueriesBesideSlowOnes", "QueriesHaveLowPriority",
-		"QueriesLeaveDiskSpace", "Rebuild", "ReplaceBehind", "RowGroups", "Runaway", "ScopeC39",
-		"SlowQueriesKeepTheirCopy", "SpillingQueries", "StreamOfParquet", "StreamsSayWhatIsWrong", "Values",
-		"VersionsProperty",
+		"CopiesAreRebuilt", "CopiesFollow", "CopiesThatAreFarBehindAreCloned", "EverythingHasAComment",
+		"EvidenceIsExact", "FactorsNamedLikeVirtualColumns", "Forms", "GapsWhereLittleIsTold", "HostileSpace",
+		"Killed", "LargestRound", "ManyAtOnce", "NewVersion", "Observed", "Plants", "PurgeRewritesInTheBackgroundC35",
+		"QueriesBesideSlowOnes", "QueriesHaveLowPriority", "QueriesLeaveDiskSpace", "Rebuild", "Renamed",
+		"ReplaceBehind", "RowGroups", "Runaway", "SQLPage", "ScopeC39", "SlowQueriesKeepTheirCopy", "SpillingQueries",
+		"StreamOfParquet", "StreamsSayWhatIsWrong", "Values", "VersionsProperty",
 	)
 }

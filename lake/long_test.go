@@ -4,6 +4,6 @@ import "hone/tests/long"
 
 func init() {
 	long.Tests(
-		"AllOfItInABucket", "Authorities", "BucketInTrouble", "BucketSettings",
+		"AllOfItInABucket", "Authorities", "BucketInTrouble", "BucketSettings", "Plants",
 	)
 }

@@ -4,6 +4,7 @@ import "hone/tests/long"
 
 func init() {
 	long.Tests(
-		"AllNodesMove", "Clock", "EveryByteOfANode", "EveryByteOfSealedSegments", "LongReplay", "SilentNodes",
+		"AllNodesMove", "Clock", "EveryByteOfANode", "EveryByteOfSealedSegments", "LongReplay", "Plants",
+		"SilentNodes",
 	)
 }

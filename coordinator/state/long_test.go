@@ -4,6 +4,7 @@ import "hone/tests/long"
 
 func init() {
 	long.Tests(
-		"AnAuthorDisplacesOnlyItsOwnAuditRowsC33", "ChangedBytes", "MetersAgainstTwin", "RestoreRefuses", "Yard",
+		"AnAuthorDisplacesOnlyItsOwnAuditRowsC33", "ChangedBytes", "MetersAgainstTwin", "Plants", "RestoreRefuses",
+		"Yard",
 	)
 }

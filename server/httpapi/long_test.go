@@ -2,4 +2,8 @@ package httpapi
 
 import "hone/tests/long"
 
-func init() { long.Tests("Linearizable", "PlantedStaleReadsAreDetected") }
+func init() {
+	long.Tests(
+		"Linearizable", "PlantedStaleReadsAreDetected", "Plants",
+	)
+}

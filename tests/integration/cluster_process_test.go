@@ -50,7 +50,7 @@ func TestStoppedLeaderHandsOver(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts three servers")
 	}
-	t.Parallel()
+	// Not parallel: the transfer has a deadline, which the servers miss on a busy machine.
 	c, addresses := threeServers(t, patient(t), filepath.Join(t.TempDir(), "lake"))
 	stopped := c.up["n1"]
 	if err := stopped.cmd.Process.Signal(syscall.SIGTERM); err != nil {
