@@ -84,6 +84,9 @@ def test_an_encoder_scores_recent_rounds_and_resumes_after_a_failure(
     samples = {row.digest for row in rows if row.round <= last}
     assert len((tmp_path / "embedded").read_text()) == len(steering) + len(samples)
 
+    server.hone(*make, "--name", "searched", "--like", "night", "-n", "200", "--search", "100", "--encoder", "colour")
+    assert len(hone.dataset("searched", server=server.url)) == 200
+
 
 @pytest.mark.parametrize(("stripes", "zoom"), [(2, 1), (8, 4)])
 def test_large_photographs_are_cropped_only_if_samples_show_a_part_of_them(stripes: int, zoom: int) -> None:

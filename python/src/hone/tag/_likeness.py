@@ -49,7 +49,8 @@ def steer(client: Client, encoder: Encoder, *, campaign: str, reference: str, mo
             continue
 
         data = Dataset(client, round.dataset)
-        scorer = scorer or Scorer(encoder, Dataset(client, reference), data)
+        # The scorer starts from the first round, which the versions after a search omit.
+        scorer = scorer or Scorer(encoder, Dataset(client, reference), Dataset(client, f"{data.name}@1"))
         digests, scores = scorer.score(data, round.number)
         with Run(client=client, space=space, model=model, trained_on=data, ranks=1) as run:
             run.log_scores(digests, scores)
