@@ -2,10 +2,12 @@ package integration
 
 import (
 	"fmt"
+	"os"
 	"testing"
 )
 
 func TestMakeSearchesFirst(t *testing.T) {
+	defer os.RemoveAll("hone-results")
 	s := newSignals(t, "", "search: {samples: 20, rounds: 2}, samples: 10")
 	s.published(1)
 	s.expect("campaign show c", 0, "1 of 3", "20 samples in the first 2 rounds")
