@@ -37,6 +37,7 @@ func (v *View) Evidence(ctx context.Context, q loop.EvidenceQuery) (loop.Evidenc
 		}
 		defer v.follower.threads.useAll(ctx, v.follower.store.db)() // conn runs nothing more after an error
 		r := evidenceReader{conn: conn, layout: l, space: space, preaggregateRatio: v.preaggregateRatio, executor: lists.ParallelFor(v.o.Threads)}
+		r.positions = q.Accumulate
 		read := r.read
 		if len(q.Models) == 0 {
 			read = r.readGenerationStats
@@ -63,6 +64,7 @@ type evidenceReader struct {
 	executor          loop.Executor
 	codes             packedCodes
 	graded            bool // some entry measures how severe a failure is, so all rows have a severity
+	positions         bool // scores come with the positions of numeric values in their bins
 	rows              loop.EvidenceRows
 	evidence          loop.Evidence
 }

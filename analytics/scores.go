@@ -17,6 +17,7 @@ import (
 	"hone/internal/duck"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/evidence"
 )
 
 // readLatestScores adds, for each model line of the query, the sample scores of its newest version that has
@@ -111,18 +112,45 @@ func (r *evidenceReader) subsample(scored int64) (limit int64, maxDigest uint64)
 	return limit, maxDigest
 }
 
-// levelCodes returns a select list, with a leading comma, of the factors' levels as scanScores reads them.
+// levelCodes returns a select list, with a leading comma, of the factors' levels and values as scanScores reads them.
 func (r *evidenceReader) levelCodes() string {
 	var levels strings.Builder
 	for f := range r.space.Factors {
 		fmt.Fprintf(&levels, ", coalesce(enum_code(%s)::INTEGER, -1) AS _%d", r.layout.levelSQL(&r.space.Factors[f]), f)
 	}
+	for _, f := range r.positionedFactors() {
+		value := ident(r.layout.storageColumn(r.space.Factors[f].Name).valueColumn())
+		fmt.Fprintf(&levels, ", coalesce(%s::DOUBLE, 'NaN'::DOUBLE) AS _value%d", value, f)
+	}
 	return levels.String()
+}
+
+// positionedFactors lists the factors whose values are read with the scores.
+func (r *evidenceReader) positionedFactors() []int {
+	return lists.Filter(lists.Indices(len(r.space.Factors)), func(f int) bool {
+		return r.positions && r.space.Factors[f].Kind == loop.Numeric
+	})
+}
+
+// setPositions locates the values of numeric factors in their bins. values has a column for each factor, which is nil
+// for the other factors.
+func (r *evidenceReader) setPositions(s *loop.SampleScores, values [][]float64) {
+	for f := range values {
+		positions := slices.Repeat([]uint8{evidence.MidPosition}, len(s.Values))
+		for row, value := range values[f] {
+			if !math.IsNaN(value) {
+				positions[row] = evidence.Position(r.space.Factors[f].Fraction(s.Codes[f][row], value))
+			}
+		}
+		s.Positions = append(s.Positions, positions)
+	}
 }
 
 // scanScores fills s from a query whose columns are a digest, a score and levelCodes.
 func (r *evidenceReader) scanScores(ctx context.Context, s *loop.SampleScores, query string) error {
 	s.Codes = make([][]loop.Code, len(r.space.Factors))
+	positioned := r.positionedFactors()
+	values := make([][]float64, len(r.space.Factors))
 	err := duck.ReadArrow(ctx, r.conn, query, nil, func(b arrow.RecordBatch) error {
 		if !columnAppender(&s.Values, 0, (*array.Float64).Float64Values)(b.Column(1)) {
 			return fmt.Errorf("columns of unexpected types: %s", b.Schema())
@@ -137,10 +165,22 @@ func (r *evidenceReader) scanScores(ctx context.Context, s *loop.SampleScores, q
 				s.Codes[f] = append(s.Codes[f], codes[number+1])
 			}
 		}
+		for i, f := range positioned {
+			if !columnAppender(&values[f], 0, (*array.Float64).Float64Values)(b.Column(2 + len(s.Codes) + i)) {
+				return fmt.Errorf("columns of unexpected types: %s", b.Schema())
+			}
+		}
 		return nil
 	})
+	if err != nil {
+		return err
+	}
+
+	if len(positioned) > 0 {
+		r.setPositions(s, values)
+	}
 	s.Sort()
-	return err
+	return nil
 }
 
 // postedScores adds the counts of a model version's scores to posted, and to voids the rows that a later

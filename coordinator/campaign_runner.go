@@ -250,12 +250,8 @@ func (t *term) decide(ctx context.Context, campaign *state.Campaign, previous *s
 		if err := d.Read(sequence); err != nil {
 			return nil, err
 		}
-		if d.Query.TiltBy == loop.LikenessGate {
-			scores, err := t.c.likeness(ctx, &d.Query)
-			if err != nil {
-				return nil, err
-			}
-			read.Scores = append(read.Scores, scores)
+		if err := t.c.inspectSamples(ctx, &d.Query, &read); err != nil {
+			return nil, err
 		}
 		if !read.Empty() {
 			evidence = &read

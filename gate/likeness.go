@@ -15,6 +15,7 @@ import (
 
 	"hone/internal/annotation"
 	"hone/internal/imagefile"
+	"hone/internal/lists"
 	"hone/internal/quality/fastpng"
 	"hone/internal/quality/neighbours"
 	"hone/loop"
@@ -24,8 +25,9 @@ import (
 // [Stage.Likeness].
 type likeness struct {
 	Unconfigured
-	// real is nil until the gate is loaded.
-	real *neighbours.Real
+	// Both are nil until the gate is loaded.
+	real  *neighbours.Real
+	views *realViews
 }
 
 func (likeness) Name() string { return loop.LikenessGate }
@@ -67,16 +69,21 @@ func uprightImage(s *Sample) (image.Image, error) {
 	return img, err
 }
 
-// loadLikeness reads the real images that are not held out, thinned by digest.
+// steeringSamples thins the reference to about limit images, by digest, and yields those that are not held out.
+func steeringSamples(ctx context.Context, data *Data, limit float64) iter.Seq2[*Sample, error] {
+	total := float64(data.Setup.References["reference"].Samples)
+	return data.samples(ctx, "reference", func(d loop.Digest) bool {
+		uniform := float64(binary.BigEndian.Uint32(d[:])) / (1 << 32)
+		return !neighbours.HeldOut(d) && uniform*total < limit
+	})
+}
+
+// loadLikeness reads the real images that steer.
 func loadLikeness(ctx context.Context, data *Data) (Gate, error) {
 	r := data.Setup.References["reference"]
-	// Four bytes of the digest serve as a uniform number in [0, 1), which keeps at most about MaxReal images.
-	keep := func(d loop.Digest) bool {
-		return !neighbours.HeldOut(d) && float64(binary.BigEndian.Uint32(d[:]))/(1<<32)*float64(r.Samples) < neighbours.MaxReal
-	}
 	var appearances [][]float32
 	problem := errors.New("the others are held out or erased")
-	for s, err := range data.samples(ctx, "reference", keep) {
+	for s, err := range steeringSamples(ctx, data, neighbours.MaxReal) {
 		if err != nil {
 			return nil, err
 		}
@@ -90,68 +97,94 @@ func loadLikeness(ctx context.Context, data *Data) (Gate, error) {
 		return nil, &loop.Error{Field: "tilt_by", Problem: fmt.Sprintf("%s has only %d usable images: %v", r, len(appearances), problem),
 			Remedy: "give the gate likeness another reference"}
 	}
-	return likeness{real: neighbours.NewReal(appearances)}, nil
+	views := &realViews{data: data, byFraming: map[neighbours.Framing][]*neighbours.Views{}}
+	return likeness{real: neighbours.NewReal(appearances), views: views}, nil
 }
 
 // Likeness scores a set of samples, as packs store them, by how much more of the reference of the gate likeness than of
 // the set itself resembles each. A score thus depends on the whole set, which is why the gate stores none with a sample.
 // A sample without a readable image scores NaN, and so does one that is alone.
 func (s *Stage) Likeness(ctx context.Context, space *loop.Space, gating *loop.Gating, samples iter.Seq2[[]byte, error]) ([]float64, error) {
-	if _, builtIn := s.gates[loop.LikenessGate].(likeness); !builtIn {
-		return nil, &loop.Error{Field: "tilt_by", Problem: "a program replaces the built-in gate likeness", Remedy: "name one of its scores, as likeness.SCORE"}
-	}
-	loaded, err := s.Load(ctx, space, []string{loop.LikenessGate}, gating)
+	gate, err := s.loadedLikeness(ctx, space, gating)
 	if err != nil {
 		return nil, err
 	}
-	var all []*[]float32
-	group, groupCtx := errgroup.WithContext(ctx)
-	group.SetLimit(max(1, cap(s.workerSlots)/2)) // the other half is left to the gates
-	for b, err := range samples {
-		if err != nil || groupCtx.Err() != nil {
-			group.Go(func() error { return err })
-			break
+	all, err := mapSamples(ctx, s, samples, func(_ *Sample, img image.Image) []float32 {
+		if img == nil {
+			return nil
 		}
-		appearance := new([]float32)
-		all = append(all, appearance)
-		group.Go(func() (err error) {
-			*appearance, err = s.appearance(groupCtx, b)
-			return err
-		})
-	}
-	if err := cmp.Or(group.Wait(), ctx.Err()); err != nil {
+		return neighbours.Appearance(img)
+	})
+	if err != nil {
 		return nil, err
 	}
+
 	var usable [][]float32
 	var positions []int
 	scores := make([]float64, len(all))
 	for i, appearance := range all {
-		if scores[i] = math.NaN(); *appearance != nil {
-			usable, positions = append(usable, *appearance), append(positions, i)
+		scores[i] = math.NaN()
+		if appearance != nil {
+			usable = append(usable, appearance)
+			positions = append(positions, i)
 		}
 	}
 	if len(usable) > 1 {
-		for i, score := range loaded.Gates[0].(likeness).real.Likeness(usable) {
+		for i, score := range gate.real.Likeness(usable) {
 			scores[positions[i]] = score
 		}
 	}
 	return scores, nil
 }
 
-// appearance decodes a stored sample within the stage's limits. It returns nil if the sample has no readable image.
-func (s *Stage) appearance(ctx context.Context, stored []byte) ([]float32, error) {
-	_, members, _, err := loop.ReadSample(stored, loop.MaxSampleBytes)
+func (s *Stage) loadedLikeness(ctx context.Context, space *loop.Space, gating *loop.Gating) (likeness, error) {
+	if _, builtIn := s.gates[loop.LikenessGate].(likeness); !builtIn {
+		return likeness{}, &loop.Error{
+			Field:   "tilt_by",
+			Problem: "a program replaces the built-in gate likeness",
+			Remedy:  "name one of its scores, as likeness.SCORE",
+		}
+	}
+	loaded, err := s.Load(ctx, space, []string{loop.LikenessGate}, gating)
 	if err != nil {
+		return likeness{}, err
+	}
+	return loaded.Gates[0].(likeness), nil
+}
+
+// mapSamples decodes stored samples within the stage's limits, and describes them concurrently. The image is nil if a
+// sample has no readable one.
+func mapSamples[T any](
+	ctx context.Context, s *Stage, samples iter.Seq2[[]byte, error], describe func(*Sample, image.Image) T,
+) ([]T, error) {
+	var results []*T
+	group, groupCtx := errgroup.WithContext(ctx)
+	group.SetLimit(max(1, cap(s.workerSlots)/2)) // the other half is left to the gates
+	for sample, err := range parsedSamples(samples) {
+		if err != nil || groupCtx.Err() != nil {
+			group.Go(func() error { return err })
+			break
+		}
+
+		result := new(T)
+		results = append(results, result)
+		group.Go(func() (err error) {
+			defer recoverAs(&err)
+			res := &resources{stage: s}
+			defer res.release()
+			if err := res.acquire(groupCtx, sample); err != nil {
+				return err
+			}
+			img, unreadable := uprightImage(sample)
+			if unreadable != nil {
+				img = nil
+			}
+			*result = describe(sample, img)
+			return nil
+		})
+	}
+	if err := cmp.Or(group.Wait(), ctx.Err()); err != nil {
 		return nil, err
 	}
-	sample, res := &Sample{Members: members}, &resources{stage: s}
-	defer res.release()
-	if err := res.acquire(ctx, sample); err != nil {
-		return nil, err
-	}
-	img, err := uprightImage(sample)
-	if err != nil {
-		return nil, nil //nolint:nilerr // a reviewer accepted it
-	}
-	return neighbours.Appearance(img), nil
+	return lists.Map(results, func(result *T) T { return *result }), nil
 }

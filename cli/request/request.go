@@ -86,10 +86,12 @@ type makeEntry struct {
 }
 
 // A tilted request has growing rounds, because the first is not tilted, and early scores improve all later rounds. The
-// first has a twentieth of the samples, but at least minFirstSamples, which the permutation test needs.
+// first has a twentieth of the samples, but at least minFirstSamples, which the test of the scores needs. A small request
+// for likeness, which has several scores per sample, may go down to minComparedSamples.
 const (
-	tiltedRounds    = 8
-	minFirstSamples = 100
+	tiltedRounds       = 8
+	minFirstSamples    = 100
+	minComparedSamples = 40
 	// MinTilted is the fewest samples of a tilted request.
 	MinTilted = 2 * minFirstSamples
 	// MinSearch is the fewest samples of a search. The tilt changes little after one, so few rounds follow.
@@ -130,6 +132,11 @@ func New(space *loop.Space, samples []loop.Request, o Options) (*Request, error)
 			return nil, err
 		}
 	}
+	// This follows the name, which must stay the same for a request that an earlier release began.
+	if d.FirstSamples == minFirstSamples && d.TiltBy == loop.LikenessGate {
+		d.FirstSamples = min(minFirstSamples, max(minComparedSamples, d.Samples/10))
+		d.Rounds = int(min(tiltedRounds, d.Samples/d.FirstSamples))
+	}
 	d.Priority, d.Deadline = o.Priority, o.Deadline
 	r := &Request{Space: space}
 	if r.Document, err = json.Marshal(&d); err != nil {
@@ -143,13 +150,13 @@ func New(space *loop.Space, samples []loop.Request, o Options) (*Request, error)
 	return r, err
 }
 
-// Is reports whether a campaign document equals the request's, ignoring priority and deadline.
+// Is reports whether a campaign document equals the request's, ignoring priority, deadline and the rounds.
 func (r *Request) Is(text string) bool {
 	var requested, existing map[string]json.RawMessage
 	if json.Unmarshal(r.Document, &requested) != nil || json.Unmarshal([]byte(text), &existing) != nil {
 		return false
 	}
-	for _, key := range []string{"priority", "deadline"} {
+	for _, key := range []string{"priority", "deadline", "rounds", "first_samples"} {
 		delete(requested, key)
 		delete(existing, key)
 	}

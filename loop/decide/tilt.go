@@ -16,7 +16,8 @@ import (
 
 // This file fits a round's tilt: odds that multiply the shares of levels in the base, so that levels whose samples
 // scored high are drawn more often. fitTilt regresses the ranks of the sample scores on the factors, provided that they
-// pass a permutation test (scores.go), and exponentiate turns the fitted effects into odds.
+// pass a permutation test (scores.go), and exponentiate turns the fitted effects into odds. That rule serves only
+// campaigns without Budget.Accumulate; tilt_accumulation.go has the rule of the others.
 
 const (
 	// tiltStrength is the standard deviation of the log odds over the scenarios of the
@@ -34,6 +35,9 @@ const (
 // setTilt fits the round's tilt to the sample scores in the evidence, or notes why there is
 // none. needed are the slices that must stay drawable.
 func (d *decision) setTilt(bans, needed []space.Slice) error {
+	if d.budget.Accumulate && d.policy.Strategy == StrategyHone {
+		return d.accumulateTilt(bans, needed)
+	}
 	if len(d.evidence.Scores) == 0 {
 		return nil
 	}
@@ -41,7 +45,7 @@ func (d *decision) setTilt(bans, needed []space.Slice) error {
 		d.note("Nothing is tilted: strategy %s ignores sample scores; strategy %s uses them.", d.policy.Strategy, StrategyHone)
 		return nil
 	}
-	d.noteScores()
+	d.noteScores(true)
 	if d.scoresAreHarmful() {
 		return nil
 	}
@@ -49,11 +53,20 @@ func (d *decision) setTilt(bans, needed []space.Slice) error {
 	if t == nil {
 		return nil
 	}
+	obstacle, err := d.tryTilt(t, needed)
+	if obstacle != "" {
+		d.note("Nothing is tilted: the scores favour levels that the constraints all but forbid in %s.", obstacle)
+	}
+	return err
+}
+
+// tryTilt gives the round a tilt, if every needed slice, every stratum and the base as a whole (the nil slice) stay
+// drawable. Otherwise it describes a slice that does not.
+func (d *decision) tryTilt(t *space.Tilt, needed []space.Slice) (obstacle string, _ error) {
 	base, err := d.feasibility.Distribution(d.round.Base, t)
 	if err != nil {
-		return err
+		return "", err
 	}
-	// Drop the tilt unless every needed slice, every stratum and the base as a whole (the nil slice) stay drawable.
 	for stratum, share := range base.Shares {
 		if share > 0 {
 			needed = append(needed, space.Slice{{Factor: base.By, Level: stratum}})
@@ -62,22 +75,24 @@ func (d *decision) setTilt(bans, needed []space.Slice) error {
 	for _, slice := range append(needed, nil) {
 		drawable, err := base.Drawable(d.feasibility, slice)
 		if err != nil {
-			return err
+			return "", err
 		}
 		if !drawable {
-			d.note("Nothing is tilted: the scores favour levels that the constraints all but forbid in %s.", d.space.Describe(slice))
-			return nil
+			return d.space.Describe(slice), nil
 		}
 	}
-	d.round.Tilt, d.base, d.round.Memory.Tilted = t, base, true
-	return nil
+
+	d.round.Tilt = t
+	d.round.Memory.Tilted = true
+	d.base = base
+	return "", nil
 }
 
-// noteScores adds notes about stale, missing and ignored scores.
-func (d *decision) noteScores() {
+// noteScores adds notes about missing and ignored scores, and about stale ones if the decision uses those.
+func (d *decision) noteScores(usesStale bool) {
 	for i := range d.evidence.Scores {
 		s := &d.evidence.Scores[i]
-		if s.Age > 0 {
+		if s.Age > 0 && usesStale {
 			d.note("The newest model version posted no sample scores: those of %s are used.", s.Model)
 		}
 		if s.Unscored > 0 {
@@ -135,7 +150,7 @@ func (d *decision) fitTilt(bans []space.Slice) *space.Tilt {
 	s := d.space
 	// Rank the scores within strata: the levels of the quota_by factor or, without one, of a factor chosen from the
 	// data.
-	tiltable := lists.Filter(lists.Indices(len(s.Factors)), func(f int) bool { return s.Factors[f].Pin == nil && space.NumLevels(s, f) > 1 })
+	tiltable := d.tiltable()
 	r := rankScores(s, d.evidence.Scores, s.Factor(d.budget.QuotaBy))
 	if r.by < 0 {
 		if by := r.chooseStratifier(s, tiltable); by >= 0 {
@@ -185,8 +200,15 @@ func (d *decision) fitTilt(bans []space.Slice) *space.Tilt {
 		d.note("Nothing is tilted: the effects of the factors on the sample scores are negligible.")
 		return nil
 	}
-	d.noteStrata(r)
+	d.noteStrata(r.by, r.informative)
 	return t
+}
+
+// tiltable lists the factors whose level varies.
+func (d *decision) tiltable() []int {
+	return lists.Filter(lists.Indices(len(d.space.Factors)), func(f int) bool {
+		return d.space.Factors[f].Pin == nil && space.NumLevels(d.space, f) > 1
+	})
 }
 
 // terms lists the main effect of each factor, then its interaction with the strata. interactions holds the
@@ -228,14 +250,7 @@ func (d *decision) exponentiate(t *space.Tilt, bans []space.Slice) {
 			for l := range row {
 				row[l] = math.Exp(max(-maxLogOdds, min(maxLogOdds, scale*row[l])))
 			}
-			capBannedOdds(row, target[f.Factor], func(l int) bool {
-				return slices.ContainsFunc(bans, func(ban space.Slice) bool {
-					level := ban.Of(f.Factor)
-					// A ban that names other strata only does not apply to this row.
-					elsewhere := len(f.Odds) > 1 && ban.Of(*t.By) != nil && !ban.Of(*t.By).Holds(space.Code(stratum))
-					return level != nil && level.Holds(space.Code(l)) && !elsewhere
-				})
-			})
+			capBannedOdds(row, target[f.Factor], bannedLevels(t, &f, stratum, bans))
 			for l := range row {
 				row[l] = round4(row[l])
 			}
@@ -247,6 +262,18 @@ func (d *decision) exponentiate(t *space.Tilt, bans []space.Slice) {
 
 // tiltScale returns the factor that converts fitted ranks of the given variance to log odds.
 func tiltScale(variance float64) float64 { return tiltStrength / max(fullEffect, math.Sqrt(variance)) }
+
+// bannedLevels returns a test of whether a ban names a level of a tilted factor in a stratum.
+func bannedLevels(t *space.Tilt, f *space.TiltedFactor, stratum int, bans []space.Slice) func(level int) bool {
+	return func(l int) bool {
+		return slices.ContainsFunc(bans, func(ban space.Slice) bool {
+			level := ban.Of(f.Factor)
+			// A ban that names other strata only does not apply to this row.
+			elsewhere := len(f.Odds) > 1 && ban.Of(*t.By) != nil && !ban.Of(*t.By).Holds(space.Code(stratum))
+			return level != nil && level.Holds(space.Code(l)) && !elsewhere
+		})
+	}
+}
 
 // capBannedOdds lowers the odds of the levels named in a ban, so that the tilt does not raise their shares.
 func capBannedOdds(odds, shares []float64, isBanned func(level int) bool) {
@@ -271,16 +298,16 @@ func capBannedOdds(odds, shares []float64, isBanned func(level int) bool) {
 }
 
 // noteStrata adds a note that lists the strata without informative scores.
-func (d *decision) noteStrata(r *rankedScores) {
+func (d *decision) noteStrata(by int, strata []bool) {
 	var uninformative []string
-	for stratum, informative := range r.informative {
+	for stratum, informative := range strata {
 		if !informative {
-			uninformative = append(uninformative, d.space.Factors[r.by].Levels[stratum].Name)
+			uninformative = append(uninformative, d.space.Factors[by].Levels[stratum].Name)
 		}
 	}
 	if len(uninformative) > 0 {
 		d.note("For %s=%s the scores are missing or all equal, as for a class without real examples: these levels get the tilt that the others have in common.",
-			d.space.Factors[r.by].Name, display.List(len(uninformative), func(i int) string { return uninformative[i] }))
+			d.space.Factors[by].Name, display.List(len(uninformative), func(i int) string { return uninformative[i] }))
 	}
 }
 

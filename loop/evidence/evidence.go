@@ -21,6 +21,9 @@ type Evidence struct {
 	Made []Made
 	// Scores are the sample scores of each model line that has any, in order of lines.
 	Scores []SampleScores
+	// Labels describes the labels of some training samples, so that a tilt by Scores can protect them. Each entry has
+	// the values of one property, which its Model names.
+	Labels []SampleScores
 
 	// Codes has one column per factor of the space.
 	Codes [][]space.Code
@@ -281,7 +284,7 @@ func Reachable(e *Evidence, s *space.Space) *Evidence {
 	if len(pins) == 0 || e.Len() == 0 {
 		return e
 	}
-	out := &Evidence{Learned: e.Learned, Made: e.Made, Scores: e.Scores}
+	out := &Evidence{Learned: e.Learned, Made: e.Made, Scores: e.Scores, Labels: e.Labels}
 	if e.Graded() {
 		out.Severity, out.Squares = []int64{}, []int64{}
 	}

@@ -25,17 +25,51 @@ type SampleScores struct {
 	// Codes has one column per factor of the space; Values has the score of each row.
 	Codes  [][]space.Code
 	Values []float64
+	// Positions has the shape of Codes, and locates numeric values in their bins, from 0 to 255. If it is nil, values
+	// count as the middles of their bins.
+	Positions [][]uint8
+	// View names the aspect, such as colour, in which the scores compare samples with real images; it is empty for other
+	// scores. Gap is how well the view tells the two apart, from 0 (not significantly) to 1.
+	View string
+	Gap  float64
 }
+
+// Positions is the number of positions in a bin, and MidPosition stands for an unknown one.
+const (
+	Positions   = 256
+	MidPosition = Positions / 2
+)
+
+// Position converts one of a scenario's Fractions to a position.
+func Position(fraction uint32) uint8 { return uint8(fraction >> 24) }
+
+// The properties in Evidence.Labels. A class is given as an arbitrary number, and presence as 0 or 1. Size and contrast
+// describe the objects of the samples that have any.
+const (
+	LabelClass    = "class"
+	LabelPresence = "presence"
+	LabelNumber   = "number"
+	LabelSize     = "size"
+	LabelContrast = "contrast"
+)
+
+// maxScoreSets leaves room for views beside the scores of MaxLearned model versions.
+const maxScoreSets = 2 * MaxLearned
 
 // MaxScored returns the maximum number of scores that a decision reads from one model version, for a space
 // with the given number of factors.
 func MaxScored(factors int) int { return min(200_000, 4_000_000/max(1, factors)) }
 
-// Sort puts the rows into canonical order: by codes, then by score.
+// Sort puts the rows into canonical order: by codes, then by positions, then by score.
 func (s *SampleScores) Sort() {
 	order := lists.Indices(len(s.Values))
 	slices.SortFunc(order, func(i, j int) int {
 		for _, column := range s.Codes {
+			if column[i] != column[j] {
+				return cmp.Compare(column[i], column[j])
+			}
+		}
+		for _, column := range s.Positions {
 			if column[i] != column[j] {
 				return cmp.Compare(column[i], column[j])
 			}
@@ -45,6 +79,9 @@ func (s *SampleScores) Sort() {
 	for f := range s.Codes {
 		s.Codes[f] = Gather(s.Codes[f], order)
 	}
+	for f := range s.Positions {
+		s.Positions[f] = Gather(s.Positions[f], order)
+	}
 	s.Values = Gather(s.Values, order)
 }
 
@@ -52,13 +89,24 @@ func (s *SampleScores) Sort() {
 func (e *Evidence) Empty() bool { return e.Len() == 0 && len(e.Scores) == 0 }
 
 func (e *Evidence) validateScores(s *space.Space) error {
-	if len(e.Scores) > MaxLearned {
-		return invalid.Errorf("evidence.scores", "scores of %d model versions; at most %d are allowed", len(e.Scores), MaxLearned)
+	return cmp.Or(validateScoreSets(s, "evidence.scores", e.Scores), validateScoreSets(s, "evidence.labels", e.Labels))
+}
+
+func validateScoreSets(s *space.Space, name string, sets []SampleScores) error {
+	if len(sets) > maxScoreSets {
+		return invalid.Errorf(name, "%d sets of scores; at most %d are allowed", len(sets), maxScoreSets)
 	}
-	for i := range e.Scores {
-		scores, field := &e.Scores[i], invalid.Index("evidence.scores", i)
+	for i := range sets {
+		scores, field := &sets[i], invalid.Index(name, i)
 		if len(scores.Codes) != len(s.Factors) {
 			return invalid.Errorf(field, "%d factors; space %q has %d", len(scores.Codes), s.Name, len(s.Factors))
+		}
+		sameLength := func(positions []uint8, codes []space.Code) bool { return len(positions) == len(codes) }
+		if scores.Positions != nil && !slices.EqualFunc(scores.Positions, scores.Codes, sameLength) {
+			return invalid.Errorf(field, "the positions do not have the shape of the codes")
+		}
+		if !(scores.Gap >= 0 && scores.Gap <= 1) {
+			return invalid.Errorf(field, "%v is not a gap", scores.Gap).WithRemedy("0 to 1")
 		}
 		for f, column := range scores.Codes {
 			if len(column) != len(scores.Values) {
@@ -79,15 +127,39 @@ func (e *Evidence) validateScores(s *space.Space) error {
 	return nil
 }
 
-// appendScores writes the last section of an evidence object. Evidence without scores
-// has no such section.
+// appendScores writes the last sections of an evidence object. Evidence without scores has none of them. The labels
+// and the details follow only if there are any, so that other evidence keeps its digest.
 func (e *Evidence) appendScores(b []byte) []byte {
 	if len(e.Scores) == 0 {
 		return b
 	}
-	b = binary.AppendUvarint(b, uint64(len(e.Scores)))
-	for i := range e.Scores {
-		s := &e.Scores[i]
+	b = appendScoreSets(b, e.Scores)
+	if !e.hasScoreDetails() {
+		return b
+	}
+
+	b = appendScoreSets(b, e.Labels)
+	for _, s := range slices.Concat(e.Scores, e.Labels) {
+		b = append(binary.AppendUvarint(b, uint64(len(s.View))), s.View...)
+		b = binary.BigEndian.AppendUint64(b, math.Float64bits(s.Gap))
+		b = binary.AppendUvarint(b, uint64(len(s.Positions)))
+		for _, column := range s.Positions {
+			b = append(b, column...)
+		}
+	}
+	return b
+}
+
+func (e *Evidence) hasScoreDetails() bool {
+	return len(e.Labels) > 0 || slices.ContainsFunc(e.Scores, func(s SampleScores) bool {
+		return len(s.Positions) > 0 || s.View != ""
+	})
+}
+
+func appendScoreSets(b []byte, sets []SampleScores) []byte {
+	b = binary.AppendUvarint(b, uint64(len(sets)))
+	for i := range sets {
+		s := &sets[i]
 		b = append(binary.AppendUvarint(b, uint64(len(s.Model))), s.Model...)
 		b = append(b, s.Age)
 		for _, n := range []int64{s.Scored, s.Unscored, s.Withdrawn, int64(len(s.Codes)), int64(len(s.Values))} {
@@ -109,9 +181,40 @@ func (d *evidenceDecoder) readScores(e *Evidence) {
 	if len(d.rest) == 0 {
 		return
 	}
-	models := d.count(MaxLearned, 7)
-	d.failed = d.failed || models == 0
-	for range models {
+	e.Scores = d.readScoreSets()
+	d.failed = d.failed || len(e.Scores) == 0
+	if len(d.rest) == 0 {
+		return
+	}
+
+	e.Labels = d.readScoreSets()
+	for _, sets := range [][]SampleScores{e.Scores, e.Labels} {
+		for i := range sets {
+			d.readScoreDetails(&sets[i])
+		}
+	}
+	d.failed = d.failed || !e.hasScoreDetails()
+}
+
+func (d *evidenceDecoder) readScoreDetails(s *SampleScores) {
+	n := d.count(math.MaxInt32, 1)
+	s.View = string(d.rest[:n])
+	d.rest = d.rest[n:]
+	s.Gap = d.float()
+
+	columns := int(d.uvarint(space.MaxFactors))
+	if columns*len(s.Values) > len(d.rest) {
+		d.failed = true
+		return
+	}
+	for range columns {
+		s.Positions = append(s.Positions, slices.Clone(d.rest[:len(s.Values)]))
+		d.rest = d.rest[len(s.Values):]
+	}
+}
+
+func (d *evidenceDecoder) readScoreSets() (sets []SampleScores) {
+	for range d.count(maxScoreSets, 7) {
 		var s SampleScores
 		n := d.count(math.MaxInt32, 1)
 		s.Model, d.rest = string(d.rest[:n]), d.rest[n:]
@@ -130,6 +233,7 @@ func (d *evidenceDecoder) readScores(e *Evidence) {
 		for i := range s.Values {
 			s.Values[i] = d.float()
 		}
-		e.Scores = append(e.Scores, s)
+		sets = append(sets, s)
 	}
+	return sets
 }

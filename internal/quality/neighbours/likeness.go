@@ -98,14 +98,15 @@ func NewReal(appearances [][]float32) *Real {
 // mean squared distance to the nearest samples, minus that to the nearest real images. The second term alone would
 // favour the most typical images, and so lose the variety that real images have.
 func (r *Real) Likeness(samples [][]float32) []float64 {
-	// k is the number of neighbours to average among n: 0.4 √n, and at least 2 if there are that many.
-	k := func(n int) int { return min(n, max(2, int(math.Round(0.4*math.Sqrt(float64(n)))))) }
-	scores := r.nearest(samples, samples, k(len(samples)-1), true)
-	for i, d := range r.nearest(samples, r.appearances, k(len(r.appearances)), false) {
-		scores[i] = math.Round((scores[i]-d)*1e4) / 1e4 // equal images tie, whatever the rounding errors
+	scores := r.nearest(samples, samples, neighbourCount(len(samples)-1), true)
+	for i, d := range r.nearest(samples, r.appearances, neighbourCount(len(r.appearances)), false) {
+		scores[i] = roundScore(scores[i] - d)
 	}
 	return scores
 }
+
+// neighbourCount is the number of neighbours to average among n: 0.4 √n, and at least 2 if there are that many.
+func neighbourCount(n int) int { return min(n, max(2, int(math.Round(0.4*math.Sqrt(float64(n)))))) }
 
 // Distances returns the distance from each image to the nearest of others, which must not be empty.
 func (r *Real) Distances(images, others [][]float32) []float64 {
@@ -124,8 +125,8 @@ func squareRoots(squares []float64) []float64 {
 	return squares
 }
 
-// nearest returns each image's mean squared distance to the k nearest of others. If skipSelf is set, both lists are the
-// same, and an image is not its own neighbour.
+// nearest returns each image's mean squared distance to the k nearest of others. If skipSelf is set, others starts with
+// images, and an image is not its own neighbour.
 func (r *Real) nearest(images, others [][]float32, k int, skipSelf bool) []float64 {
 	scaled, out := new(class), make([]float64, len(images))
 	for _, other := range others {

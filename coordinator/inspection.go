@@ -1,0 +1,273 @@
+package coordinator
+
+import (
+	"context"
+	"errors"
+	"iter"
+	"math"
+	"slices"
+
+	"hone/coordinator/state"
+	"hone/internal/annotation"
+	"hone/internal/lists"
+	"hone/internal/quality/neighbours"
+	"hone/loop"
+	"hone/loop/evidence"
+	"hone/loop/sample"
+)
+
+// Comparer looks into samples on behalf of the tilt. Package gate's Stage implements it, and documents the methods.
+type Comparer interface {
+	Likeness(ctx context.Context, space *loop.Space, gating *loop.Gating, samples iter.Seq2[[]byte, error]) ([]float64, error)
+	CompareViews(
+		ctx context.Context, space *loop.Space, gating *loop.Gating, first, samples iter.Seq2[[]byte, error],
+	) ([]neighbours.Comparison, []bool, error)
+	SummariseLabels(ctx context.Context, samples iter.Seq2[[]byte, error]) ([]annotation.Summary, error)
+}
+
+// Bounds on the samples that one decision reads.
+const (
+	// maxCompared applies to a tilt that does not accumulate, which compares all rounds with the real images.
+	maxCompared = 3000
+	// A tilt that accumulates compares only recent samples, so that its steps end when those match.
+	maxRecent    = 1500
+	recentRounds = 3
+	// Labels are summarised in the earliest samples, in which the factors still vary most.
+	maxSummarised = 500
+)
+
+// inspection reads the training samples of a campaign for one decision.
+type inspection struct {
+	c      *Coordinator
+	query  *loop.EvidenceQuery
+	space  *loop.Space
+	gating *loop.Gating
+	// count returns the number of samples in a range of rounds.
+	count func(first, last int) uint64
+}
+
+// inspectSamples adds the evidence that comes from the samples' bytes: their likeness to real images, and their labels.
+// It is stored with the round's other evidence, so a replay reads no sample (I4).
+func (c *Coordinator) inspectSamples(ctx context.Context, q *loop.EvidenceQuery, e *loop.Evidence) error {
+	compares := q.TiltBy == loop.LikenessGate
+	protects := q.Accumulate && (compares || len(e.Scores) > 0) && q.LastRound > 0 && c.options.Comparer != nil
+	if !compares && !protects {
+		return nil
+	}
+	x, err := c.newInspection(q)
+	if err != nil {
+		return err
+	}
+
+	if compares {
+		compare := x.likeness
+		if q.Accumulate {
+			compare = x.views
+		}
+		scores, err := compare(ctx)
+		if err != nil {
+			return err
+		}
+		e.Scores = append(e.Scores, scores...)
+	}
+	if protects && len(e.Scores) > 0 {
+		e.Labels, err = x.labels(ctx)
+	}
+	return err
+}
+
+func (c *Coordinator) newInspection(q *loop.EvidenceQuery) (*inspection, error) {
+	snapshot, err := c.node.Snapshot()
+	if err != nil {
+		return nil, err
+	}
+
+	x := &inspection{c: c, query: q}
+	x.count = func(first, last int) uint64 { return state.Count(snapshot.Select(q.Campaign, loop.Train, first, last)) }
+	c.node.View(func(s *state.State) {
+		version, _ := s.Space(q.Space, q.SpaceVersion)
+		x.space = version.Space
+		x.gating = s.Gating(q.Campaign)
+	})
+	if x.space == nil || c.options.Comparer == nil {
+		return nil, errors.New("this server cannot compare the samples with real images")
+	}
+	return x, nil
+}
+
+// likeness scores the samples of all rounds in a single view.
+func (x *inspection) likeness(ctx context.Context) ([]loop.SampleScores, error) {
+	var names []loop.Name
+	samples := x.read(ctx, 1, x.query.LastRound, maxCompared, &names)
+	values, err := x.c.options.Comparer.Likeness(ctx, x.space, x.gating, samples)
+	if err != nil {
+		return nil, err
+	}
+	scenarios, err := x.scenarios(names)
+	if err != nil {
+		return nil, err
+	}
+	return []loop.SampleScores{x.pair(x.query.TiltBy, scenarios, values)}, nil
+}
+
+// views scores the samples of the recent rounds in several views.
+func (x *inspection) views(ctx context.Context) ([]loop.SampleScores, error) {
+	last := x.query.LastRound
+	first := last
+	for first > max(1, last-recentRounds+1) && x.count(first, last) < maxRecent {
+		first--
+	}
+
+	var names []loop.Name
+	untilted := x.read(ctx, 1, 1, neighbours.FramingImages, new([]loop.Name))
+	recent := x.read(ctx, first, last, maxRecent, &names)
+	comparisons, usable, err := x.c.options.Comparer.CompareViews(ctx, x.space, x.gating, untilted, recent)
+	if err != nil {
+		return nil, err
+	}
+	scored := lists.Filter(lists.Indices(len(names)), func(i int) bool { return usable[i] })
+	scenarios, err := x.scenarios(evidence.Gather(names, scored))
+	if err != nil {
+		return nil, err
+	}
+
+	return lists.Map(comparisons, func(c neighbours.Comparison) loop.SampleScores {
+		scores := x.pair(x.query.TiltBy, scenarios, c.Scores)
+		scores.View = c.View
+		scores.Gap = c.Gap
+		return scores
+	}), nil
+}
+
+// labels returns the properties of the labels that vary among the earliest samples.
+func (x *inspection) labels(ctx context.Context) ([]loop.SampleScores, error) {
+	last := 1
+	for last < x.query.LastRound && x.count(1, last) < maxSummarised {
+		last++
+	}
+
+	var names []loop.Name
+	summaries, err := x.c.options.Comparer.SummariseLabels(ctx, x.read(ctx, 1, last, maxSummarised, &names))
+	if err != nil {
+		return nil, err
+	}
+	scenarios, err := x.scenarios(names)
+	if err != nil {
+		return nil, err
+	}
+
+	var labels []loop.SampleScores
+	add := func(property string, value func(annotation.Summary) float64) {
+		scores := x.pair(property, scenarios, lists.Map(summaries, value))
+		if scores.Scored > 0 && slices.Min(scores.Values) < slices.Max(scores.Values) {
+			labels = append(labels, scores)
+		}
+	}
+	classes := slices.Sorted(slices.Values(lists.Map(summaries, func(s annotation.Summary) string { return s.Class })))
+	add(evidence.LabelClass, func(s annotation.Summary) float64 { return float64(slices.Index(classes, s.Class)) })
+	add(evidence.LabelPresence, func(s annotation.Summary) float64 { return min(1, s.Objects) })
+	add(evidence.LabelNumber, func(s annotation.Summary) float64 { return s.Objects })
+	add(evidence.LabelSize, func(s annotation.Summary) float64 { return s.Size })
+	add(evidence.LabelContrast, func(s annotation.Summary) float64 { return s.Contrast })
+	return labels, nil
+}
+
+// read yields about limit samples of a range of rounds, or all if they are fewer, and appends their names to names.
+func (x *inspection) read(ctx context.Context, first, last int, limit uint64, names *[]loop.Name) iter.Seq2[[]byte, error] {
+	selection := loop.Selection{
+		Space:      x.query.Space,
+		Campaign:   x.query.Campaign,
+		Domain:     loop.Train,
+		FirstRound: first,
+		LastRound:  last,
+		AtLeast:    x.query.AtLeast,
+	}
+
+	total := x.count(first, last)
+	take := evenlySpaced(total, limit)
+	if x.query.Accumulate {
+		// Every second point of a low-discrepancy sequence may cover only half of a range, so choose by a hash.
+		take = func(name loop.Name) bool {
+			hash := sample.HashInts("hone/inspect/1", uint64(name.Round), uint64(name.Component), name.Index)
+			return hash%max(1, total) < limit
+		}
+	}
+
+	return x.c.readSamples(ctx, selection, func(name loop.Name) bool {
+		if !take(name) {
+			return false
+		}
+		*names = append(*names, name)
+		return true
+	})
+}
+
+// evenlySpaced returns a filter that passes limit of total names: one each time that an accumulator overflows.
+func evenlySpaced(total, limit uint64) func(loop.Name) bool {
+	accumulator := uint64(0)
+	return func(loop.Name) bool {
+		accumulator += min(total, limit)
+		if accumulator < total {
+			return false
+		}
+		accumulator -= total
+		return true
+	}
+}
+
+// scenarios derives the scenarios of samples from their names.
+func (x *inspection) scenarios(names []loop.Name) (_ []loop.Scenario, err error) {
+	scenarios := make([]loop.Scenario, len(names))
+	var sampler *loop.Sampler
+	for i, name := range names {
+		if i == 0 || name.Round != names[i-1].Round {
+			if sampler, err = x.c.samplerOf(x.query, name.Round); err != nil {
+				return nil, err
+			}
+		}
+		if scenarios[i], err = sampler.Scenario(name.Domain, name.Component, name.Index); err != nil {
+			return nil, err
+		}
+	}
+	return scenarios, nil
+}
+
+// pair joins scenarios with their values, and leaves out those whose value is NaN.
+func (x *inspection) pair(model string, scenarios []loop.Scenario, values []float64) loop.SampleScores {
+	out := loop.SampleScores{Model: model, Codes: make([][]loop.Code, len(x.space.Factors))}
+	if x.query.Accumulate {
+		out.Positions = make([][]uint8, len(x.space.Factors))
+	}
+
+	for i, scenario := range scenarios {
+		if math.IsNaN(values[i]) {
+			out.Unscored++
+			continue
+		}
+		out.Scored++
+		out.Values = append(out.Values, values[i])
+		for f, code := range scenario.Codes {
+			out.Codes[f] = append(out.Codes[f], code)
+		}
+		for f := range out.Positions {
+			out.Positions[f] = append(out.Positions[f], evidence.Position(scenario.Fractions[f]))
+		}
+	}
+	out.Sort()
+	return out
+}
+
+// samplerOf returns the sampler of a round of the query's campaign. A campaign's space versions all have the same levels.
+func (c *Coordinator) samplerOf(q *loop.EvidenceQuery, number int) (*loop.Sampler, error) {
+	var round state.Round
+	var space state.SpaceVersion
+	c.node.View(func(s *state.State) {
+		if round, _ = s.Round(q.Campaign, number); round.Decided != nil {
+			space, _ = s.Space(q.Space, round.Decided.Round.SpaceVersion)
+		}
+	})
+	if space.Space == nil {
+		return nil, loop.NotFound("campaign", "campaign %q was deleted", q.Campaign)
+	}
+	return loop.NewSampler(space.Space, &round.Decided.Round)
+}

@@ -1,0 +1,127 @@
+package neighbours
+
+import (
+	"image"
+	"iter"
+	"math"
+	"slices"
+
+	"hone/internal/lists"
+)
+
+// FramingImages is the number of samples and of real images that suffice for [ChooseFraming].
+const FramingImages = 100
+
+const (
+	// The least and the greatest resolution at which images are compared.
+	minSide = 16
+	maxSide = 128
+	// Tiles are considered if a real image has room for this many.
+	minTiles = 2
+	// tileMargin is the part of the whole images' mismatch that tiles must stay below.
+	tileMargin = 0.85
+)
+
+// Framing says which parts of real images correspond to samples, and at which resolution the two are compared.
+type Framing struct {
+	// Tile is the size of the parts, or zero if a sample corresponds to a whole image.
+	Tile image.Point
+	side int
+}
+
+// ChooseFraming decides whether samples show what whole real images show, or only a tile of one, at its resolution or
+// half or a quarter of it. It may iterate over each set twice.
+func ChooseFraming(samples, real iter.Seq[image.Image]) Framing {
+	sample := medianSize(samples)
+	photo := medianSize(real)
+	whole := Framing{side: max(minSide, min(maxSide, sample.X, sample.Y, photo.X, photo.Y))}
+
+	candidates := []Framing{whole}
+	for _, zoom := range []int{1, 2, 4} {
+		tile := sample.Mul(zoom)
+		fits := tile.X > 0 && tile.X <= photo.X && tile.Y <= photo.Y
+		if fits && minTiles*tile.X*tile.Y <= photo.X*photo.Y {
+			candidates = append(candidates, Framing{Tile: tile, side: whole.side})
+		}
+	}
+	if len(candidates) == 1 {
+		return whole
+	}
+
+	var made []*Views
+	for img := range samples {
+		made = append(made, whole.Describe(img))
+	}
+	parts := make([][]*Views, len(candidates))
+	for img := range real {
+		for i, f := range candidates {
+			parts[i] = append(parts[i], f.Describe(f.Part(img, len(parts[i]))))
+		}
+	}
+	if len(made) < 2 || len(parts[0]) < 2 {
+		return whole
+	}
+
+	mismatches := lists.Map(parts, func(real []*Views) float64 { return mismatch(made, real) })
+	mismatches[0] *= tileMargin
+	// A wide range of scales fits several zooms about equally. The earlier candidate is then the more likely one.
+	for i := 2; i < len(mismatches); i++ {
+		mismatches[i] /= tileMargin
+	}
+	return candidates[slices.Index(mismatches, slices.Min(mismatches))]
+}
+
+func medianSize(images iter.Seq[image.Image]) image.Point {
+	var sizes []image.Point
+	for img := range images {
+		sizes = append(sizes, img.Bounds().Size())
+	}
+	if len(sizes) == 0 {
+		return image.Point{}
+	}
+	slices.SortStableFunc(sizes, func(a, b image.Point) int { return a.X*a.Y - b.X*b.Y })
+	return sizes[len(sizes)/2]
+}
+
+// mismatch is how far real images are from the nearest samples: the geometric mean over the views, in which the
+// statistics together count as much as the maps. It is small if the samples cover the real images, however much else
+// they cover.
+func mismatch(samples, real []*Views) float64 {
+	logMean := 0.0
+	for view := range numViews {
+		weight := 0.5 / viewTone
+		if view >= viewTone {
+			weight = 0.5 / (numViews - viewTone)
+		}
+		// With the roles swapped, all candidates are measured in the same units, those of the samples.
+		toSamples := measure(view, real, samples).toReal
+		logMean += weight * math.Log(lists.Sum(toSamples)/float64(len(toSamples))+0.01)
+	}
+	return math.Exp(logMean)
+}
+
+// Parts returns the number of disjoint parts that an image has room for.
+func (f Framing) Parts(img image.Image) int {
+	if f.Tile.X == 0 {
+		return 1
+	}
+	return max(1, img.Bounds().Dx()*img.Bounds().Dy()/(f.Tile.X*f.Tile.Y))
+}
+
+// Part returns the part of a real image that is compared with samples. The tiles of consecutive numbers are spread
+// evenly over the image.
+func (f Framing) Part(img image.Image, number int) image.Image {
+	cropper, ok := img.(interface {
+		SubImage(r image.Rectangle) image.Image
+	})
+	if f.Tile.X == 0 || !ok {
+		return img
+	}
+
+	// These irrational steps form a low-discrepancy sequence in the plane.
+	room := img.Bounds().Size().Sub(f.Tile)
+	_, x := math.Modf(0.5 + 0.7548776662*float64(number))
+	_, y := math.Modf(0.5 + 0.5698402910*float64(number))
+	corner := img.Bounds().Min.Add(image.Pt(int(x*float64(max(0, room.X))), int(y*float64(max(0, room.Y)))))
+	return cropper.SubImage(image.Rectangle{Min: corner, Max: corner.Add(f.Tile)})
+}

@@ -1,0 +1,181 @@
+package neighbours
+
+import (
+	"image"
+	"math"
+	"slices"
+
+	"golang.org/x/image/draw"
+
+	"hone/internal/lists"
+)
+
+// The views of an image. Each is compared on its own, so that a large difference in one does not hide the others. Those
+// before viewTone are maps, which suit centred objects and fixed cameras. The others are statistics, which do not
+// depend on positions.
+const (
+	viewLayout = iota
+	viewDetail
+	viewColourLayout
+	viewEdges
+	viewOrientation
+	viewTone
+	viewColour
+	viewTexture
+	numViews
+)
+
+var viewNames = [numViews]string{
+	"layout", "detail", "colour layout", "edges", "orientation", "tone", "colour", "texture",
+}
+
+// Views holds a feature vector for each view of an image.
+type Views [numViews][]float32
+
+// plane is a square of values in row-major order.
+type plane struct {
+	side   int
+	values []float32
+}
+
+// Describe computes the views of an image that is not empty, at the framing's resolution.
+func (f Framing) Describe(img image.Image) *Views {
+	if size := img.Bounds().Size(); min(size.X, size.Y) < f.side { // averaging would enlarge pixels to blocks
+		enlarged := image.NewRGBA64(image.Rect(0, 0, f.side, f.side))
+		draw.BiLinear.Scale(enlarged, enlarged.Rect, img, img.Bounds(), draw.Src, nil)
+		img = enlarged
+	}
+	t := NewThumbnail(img, f.side)
+	luma := plane{f.side, t.luma}
+	red := plane{f.side, t.red}
+	blue := plane{f.side, t.blue}
+
+	v := new(Views)
+	v.setMaps(luma, red, blue)
+	v.setStatistics(luma, red, blue)
+	return v
+}
+
+func (v *Views) setMaps(luma, red, blue plane) {
+	const fine, coarse = 16, 8
+	layout := luma.shrink(fine)
+	v[viewLayout] = direction(layout)
+	v[viewDetail] = direction(layout.combine(layout.blur(1.0/3), subtract))
+	v[viewColourLayout] = direction(red.shrink(fine), blue.shrink(coarse))
+
+	// The orientation is the gradient with its angle doubled, so that both sides of a line agree.
+	across, down := luma.shrink(min(luma.side, 4*fine)).gradient()
+	length := func(x, y float32) float32 { return float32(math.Sqrt(float64(x*x+y*y))) + 1e-6 }
+	straight := across.combine(down, func(x, y float32) float32 { return (x*x - y*y) / length(x, y) })
+	diagonal := across.combine(down, func(x, y float32) float32 { return 2 * x * y / length(x, y) })
+	v[viewEdges] = direction(across.combine(down, length).shrink(fine))
+	v[viewOrientation] = slices.Concat(straight.shrink(coarse).values, diagonal.shrink(coarse).values)
+	scaleToUnit(v[viewOrientation])
+}
+
+// setStatistics takes logarithms, with small offsets below which differences are invisible.
+func (v *Views) setStatistics(luma, red, blue plane) {
+	add := func(view int, value float64) { v[view] = append(v[view], float32(value)) }
+	mean, variance := moments(luma.values)
+	brightness := mean + 0.02
+	contrast := math.Sqrt(variance) + 0.004
+
+	for _, q := range luma.quantiles() {
+		add(viewTone, math.Log(q+0.02))
+	}
+	add(viewTone, math.Log(contrast/brightness))
+
+	magenta := red.combine(blue, func(r, b float32) float32 { return r + b })
+	for _, chroma := range []plane{red, blue, magenta, red.combine(blue, subtract)} {
+		q := chroma.quantiles()
+		for _, value := range []float64{q[0], q[2], q[4]} {
+			add(viewColour, math.Asinh(4*value/brightness))
+		}
+	}
+
+	across, down := luma.gradient()
+	add(viewTexture, math.Log((across.deviation()+0.002)/(down.deviation()+0.002)))
+	add(viewTexture, math.Log(red.roughness()/contrast+0.01))
+	add(viewTexture, math.Log(blue.roughness()/contrast+0.01))
+
+	// Each band of a Laplacian pyramid has its typical, darkest and brightest detail. The first measures noise.
+	for luma.side >= 3 {
+		smooth := luma.blur(0.25)
+		q := luma.combine(smooth, subtract).quantiles()
+		for _, detail := range []float64{q[3] - q[1], q[2] - q[0], q[4] - q[2]} {
+			add(viewTexture, math.Log((detail+0.001)/contrast))
+		}
+		luma = smooth.shrink(luma.side / 2)
+	}
+}
+
+// direction centres planes, and joins them to a vector of length 1, or 0 if they are flat.
+func direction(planes ...plane) (vector []float32) {
+	for _, p := range planes {
+		vector = append(vector, p.values...)
+		centre(vector[len(vector)-len(p.values):])
+	}
+	scaleToUnit(vector)
+	return vector
+}
+
+func subtract(a, b float32) float32 { return a - b }
+
+func (p plane) shrink(side int) plane {
+	if side == p.side {
+		return p
+	}
+	return plane{side, shrink(p.values, p.side, side)}
+}
+
+func (p plane) combine(other plane, f func(a, b float32) float32) plane {
+	return plane{p.side, lists.Tabulate(len(p.values), func(i int) float32 { return f(p.values[i], other.values[i]) })}
+}
+
+// filter applies three weights to each value and its neighbours in the direction (dx, dy). The border is repeated.
+func (p plane) filter(dx, dy int, weights [3]float32) plane {
+	out := plane{p.side, make([]float32, len(p.values))}
+	last := p.side - 1
+	for y := range p.side {
+		before := p.values[max(0, y-dy)*p.side:]
+		after := p.values[min(last, y+dy)*p.side:]
+		for x := range p.side {
+			at := y*p.side + x
+			out.values[at] = weights[0]*before[max(0, x-dx)] + weights[1]*p.values[at] + weights[2]*after[min(last, x+dx)]
+		}
+	}
+	return out
+}
+
+// blur mixes each value with its neighbours, which get the given weight.
+func (p plane) blur(weight float32) plane {
+	weights := [3]float32{weight, 1 - 2*weight, weight}
+	return p.filter(1, 0, weights).filter(0, 1, weights)
+}
+
+func (p plane) gradient() (across, down plane) {
+	weights := [3]float32{-0.5, 0, 0.5}
+	return p.filter(1, 0, weights), p.filter(0, 1, weights)
+}
+
+func (p plane) deviation() float64 {
+	_, variance := moments(p.values)
+	return math.Sqrt(variance)
+}
+
+// roughness is the mean absolute difference between horizontal neighbours.
+func (p plane) roughness() float64 {
+	differences := p.filter(1, 0, [3]float32{0, -1, 1}).values
+	return lists.SumOf(differences, func(d float32) float64 { return math.Abs(float64(d)) }) / float64(len(differences))
+}
+
+// quantiles returns the percentiles 1, 25, 50, 75 and 99, of a subsample if the plane is large.
+func (p plane) quantiles() []float64 {
+	// The stride is a prime above any side, so it visits all rows and columns and no value twice.
+	const most, stride = 1024, 7919
+	values := lists.Tabulate(min(most, len(p.values)), func(i int) float32 { return p.values[i*stride%len(p.values)] })
+	slices.Sort(values)
+	return lists.Map([]int{1, 25, 50, 75, 99}, func(percent int) float64 {
+		return float64(values[percent*len(values)/100])
+	})
+}

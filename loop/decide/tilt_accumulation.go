@@ -1,0 +1,114 @@
+package decide
+
+import (
+	"slices"
+
+	"hone/internal/lists"
+	"hone/loop/space"
+	"hone/loop/tilting"
+)
+
+// accumulateTilt sets the round's tilt to the previous round's plus a step along the sample scores. needed are the
+// slices that must stay drawable.
+func (d *decision) accumulateTilt(bans, needed []space.Slice) error {
+	if d.policy.Floor == 1 {
+		if len(d.evidence.Scores) > 0 {
+			d.note("Nothing is tilted: the policy's floor is 1, which holds every level at its uniform share.")
+		}
+		return nil
+	}
+
+	previous := d.previousTilt()
+	var next *space.Tilt
+	if len(d.evidence.Scores) > 0 {
+		d.noteScores(previous == nil)
+		if d.scoresAreHarmful() {
+			return nil
+		}
+		next = d.stepTilt(previous)
+	}
+	if next != nil && len(next.Factors) == 0 {
+		d.note("Nothing is tilted: the factors that may be tilted have negligible effects on the sample scores.")
+		return nil
+	}
+
+	for _, t := range []*space.Tilt{next, previous} {
+		if t == nil {
+			continue
+		}
+		d.capBans(t, bans)
+		obstacle, err := d.tryTilt(t, needed)
+		if err != nil || obstacle == "" {
+			return err
+		}
+		d.note("The tilt does not follow the scores: they favour levels that the constraints all but forbid in %s.", obstacle)
+	}
+	return nil
+}
+
+// previousTilt returns a copy of the previous round's tilt, or nil if it had none that fits the space.
+func (d *decision) previousTilt() *space.Tilt {
+	if d.previous == nil || d.previous.Tilt == nil {
+		return nil
+	}
+	t := *d.previous.Tilt
+	if _, err := d.feasibility.Distribution(d.round.Base, &t); err != nil {
+		return nil
+	}
+
+	t.Factors = slices.Clone(t.Factors)
+	for i := range t.Factors {
+		t.Factors[i].Odds = lists.Map(t.Factors[i].Odds, slices.Clone)
+		if d.budget.WholeBins {
+			t.Factors[i].Shape = nil
+		}
+	}
+	return &t
+}
+
+// stepTilt returns the tilt after a step, or nil if the scores call for none.
+func (d *decision) stepTilt(previous *space.Tilt) *space.Tilt {
+	result := tilting.Step(tilting.Input{
+		Space:       d.space,
+		Feasibility: d.feasibility,
+		Base:        d.round.Base,
+		Budget:      &d.budget,
+		Evidence:    d.evidence,
+		Previous:    previous,
+		Floor:       d.policy.Floor,
+		GuessClass:  d.guessClass,
+	})
+	d.round.Notes = append(d.round.Notes, result.Notes...)
+	if t := result.Tilt; t != nil && t.By != nil {
+		d.noteStrata(*t.By, result.Informative)
+	}
+	return result.Tilt
+}
+
+// guessClass returns the categorical factor within which the first scores appear to be ranked, or -1.
+func (d *decision) guessClass() int {
+	scores := d.evidence.Scores[:1]
+	if scores[0].View != "" {
+		return -1
+	}
+	by := rankScores(d.space, scores, -1).chooseStratifier(d.space, d.tiltable())
+	if by >= 0 && d.space.Factors[by].Kind == space.Numeric {
+		return -1
+	}
+	return by
+}
+
+// capBans lowers the odds of the levels that bans name, so that the tilt does not raise their shares.
+func (d *decision) capBans(t *space.Tilt, bans []space.Slice) {
+	if len(bans) == 0 {
+		return
+	}
+	shares := d.space.Shares(d.round.Base)
+	for _, f := range t.Factors {
+		floor := t.Floor / float64(len(shares[f.Factor]))
+		aboveFloor := lists.Map(shares[f.Factor], func(share float64) float64 { return max(0, share-floor) })
+		for stratum, odds := range f.Odds {
+			capBannedOdds(odds, aboveFloor, bannedLevels(t, &f, stratum, bans))
+		}
+	}
+}

@@ -1,0 +1,147 @@
+package tilting
+
+import (
+	"math"
+	"slices"
+
+	"hone/internal/lists"
+	"hone/loop/evidence"
+	"hone/loop/space"
+)
+
+const (
+	// minCells is the least number of cells of a numeric factor.
+	minCells = 32
+	// minOdds bounds a level's odds relative to the best level's, and minShape a cell's relative to the mean of its
+	// bin. They let later steps undo an error, and bound the importance weights.
+	minOdds  = 1e-4
+	minShape = 0.01
+)
+
+// grid divides a factor into cells.
+type grid struct {
+	*space.Factor
+	index int
+	// parts is the number of cells in each level.
+	parts int
+	// base holds each cell's share without a tilt.
+	base []float64
+}
+
+func newGrid(s *space.Space, factor int, shares []float64) *grid {
+	g := &grid{Factor: &s.Factors[factor], index: factor, parts: 1}
+	if g.Kind == space.Numeric {
+		g.parts = (minCells + len(g.Levels) - 1) / len(g.Levels)
+	}
+	g.base = lists.Tabulate(g.parts*len(g.Levels), func(cell int) float64 {
+		return shares[cell/g.parts] / float64(g.parts)
+	})
+	return g
+}
+
+func (g *grid) cells() int { return len(g.base) }
+
+// cellOf returns the cell of a scored sample, or -1 if the factor is absent or unknown.
+func (g *grid) cellOf(scores *evidence.SampleScores, row int) int {
+	code := scores.Codes[g.index][row]
+	if !code.IsLevel() {
+		return -1
+	}
+
+	position := evidence.MidPosition
+	if scores.Positions != nil {
+		position = int(scores.Positions[g.index][row])
+	}
+	return int(code)*g.parts + (2*position+1)*g.parts/(2*evidence.Positions)
+}
+
+// table holds a number for each cell of a factor: in one row for all strata, or in a row for each.
+type table [][]float64
+
+func (g *grid) newTable() table { return table{make([]float64, g.cells())} }
+
+func (t table) row(stratum int) []float64 { return t[min(stratum, len(t)-1)] }
+
+// expand returns a copy with at least the given number of rows.
+func (t table) expand(rows int) table {
+	return lists.Tabulate(max(rows, len(t)), func(stratum int) []float64 { return slices.Clone(t.row(stratum)) })
+}
+
+// plus returns t + scale·other.
+func (t table) plus(scale float64, other table) table {
+	sum := t.expand(len(other))
+	for stratum, row := range sum {
+		for cell, value := range other.row(stratum) {
+			row[cell] += scale * value
+		}
+	}
+	return sum
+}
+
+// logOdds recovers the log odds of the cells from a tilt, which may be nil.
+func (g *grid) logOdds(t *space.Tilt) table {
+	if t == nil {
+		return g.newTable()
+	}
+	f := lists.Find(t.Factors, func(f *space.TiltedFactor) bool { return f.Factor == g.index })
+	if f == nil {
+		return g.newTable()
+	}
+
+	out := g.newTable().expand(len(f.Odds))
+	for stratum, row := range out {
+		hasShape := len(f.Shape) > 0 && len(f.Shape[stratum]) == len(row)
+		for cell := range row {
+			row[cell] = math.Log(f.Odds[stratum][cell/g.parts])
+			if hasShape {
+				row[cell] += math.Log(f.Shape[stratum][cell])
+			}
+		}
+	}
+	return out
+}
+
+// tiltedFactor is the inverse of logOdds, but for bounds and rounding.
+func (g *grid) tiltedFactor(logOdds table, wholeBins bool) space.TiltedFactor {
+	f := space.TiltedFactor{Factor: g.index}
+	for _, row := range logOdds {
+		highest := slices.Max(row)
+		shape := lists.Map(row, func(x float64) float64 { return math.Exp(x - highest) })
+
+		var odds []float64
+		for bin := range slices.Chunk(shape, g.parts) {
+			mean := lists.Sum(bin) / float64(g.parts)
+			odds = append(odds, mean)
+			for part := range bin {
+				bin[part] = rounded(max(minShape, bin[part]/mean))
+			}
+		}
+
+		best := slices.Max(odds)
+		f.Odds = append(f.Odds, lists.Map(odds, func(x float64) float64 { return rounded(max(minOdds, x/best)) }))
+		if g.parts > 1 && !wholeBins {
+			f.Shape = append(f.Shape, shape)
+		}
+	}
+	return f
+}
+
+// shares returns the shares of the cells under a row of log odds, without the floor.
+func (g *grid) shares(logOdds []float64) []float64 {
+	weights := lists.Tabulate(g.cells(), func(cell int) float64 { return g.base[cell] * math.Exp(logOdds[cell]) })
+	total := lists.Sum(weights)
+	return lists.Map(weights, func(weight float64) float64 { return weight / total })
+}
+
+// variance returns the variance of values that have the given shares.
+func variance(values, shares []float64) float64 {
+	var mean, squares float64
+	for i, value := range values {
+		mean += shares[i] * value
+		squares += shares[i] * value * value
+	}
+	return max(0, squares-mean*mean)
+}
+
+// rounded keeps five decimals, so that a stored round stays small and readable.
+func rounded(x float64) float64 { return math.Round(x*1e5) / 1e5 }

@@ -1,0 +1,105 @@
+package tilting
+
+import (
+	"cmp"
+	"slices"
+
+	"hone/internal/lists"
+	"hone/loop/evidence"
+	"hone/loop/space"
+)
+
+// Real examples mostly lack what a model is to find: most tiles have no defect. Matching them would therefore remove
+// it from the samples, or make it small and faint.
+
+const (
+	// A factor determines a property of the labels if it explains this share of the variance of its ranks, and this
+	// many times the share that one coefficient explains by chance.
+	minLabelShare     = 0.04
+	minLabelChiSquare = 8
+	// minEmpty is the share of samples without objects below which those count as accidents.
+	minEmpty = 0.05
+	// minClassShare is the share that the class factor explains of the class.
+	minClassShare = 0.8
+)
+
+// labelEffect is a factor's effect on one property of the labels.
+type labelEffect struct {
+	property string
+	// ranks holds the fitted rank of the property in each cell, and share the part of the variance that they explain.
+	ranks []float64
+	share float64
+}
+
+// labelEffects finds the factors that determine properties of the labels.
+func labelEffects(s *space.Space, labels []evidence.SampleScores, grids []*grid) map[*grid][]labelEffect {
+	effects := map[*grid][]labelEffect{}
+	for i := range labels {
+		values := labels[i].Values
+		if labels[i].Model == evidence.LabelPresence && lists.Sum(values) > (1-minEmpty)*float64(len(values)) {
+			continue
+		}
+		r := regress(s, &labels[i], -1, grids, nil)
+		if !r.significant() {
+			continue
+		}
+
+		for _, g := range grids {
+			ranks := r.effect(g)[0]
+			share := variance(ranks, r.shares(g)) / r.noise(r.ranks)
+			if share > max(minLabelShare, minLabelChiSquare/float64(len(r.ranks))) {
+				effects[g] = append(effects[g], labelEffect{property: labels[i].Model, ranks: ranks, share: share})
+			}
+		}
+	}
+	return effects
+}
+
+// fixedBecause says why a factor keeps its shares whatever the scores, or returns "".
+func (x *stepper) fixedBecause(g *grid) string {
+	// Views compare a sample with real images of any class, so they would make a rare class resemble the common ones.
+	hasViews := slices.ContainsFunc(x.Evidence.Scores, func(s evidence.SampleScores) bool { return s.View != "" })
+	if hasViews && g.When != nil && g.When.Factor == x.by {
+		return "it describes only some classes, and the real images have no labels"
+	}
+
+	for _, effect := range x.labels[g] {
+		switch effect.property {
+		case evidence.LabelClass:
+			return "it determines the class"
+		case evidence.LabelPresence:
+			return "it determines whether a sample has a labelled object"
+		}
+	}
+	for _, derived := range x.Space.Derived {
+		for _, rule := range derived.Rules {
+			if slices.ContainsFunc(rule.When, func(set space.LevelSet) bool { return set.Factor == g.index }) {
+				return "it determines the derived label " + derived.Name
+			}
+		}
+	}
+	return ""
+}
+
+// minimises reports whether log odds head for the least of a property: whether the fifth of the base that has least of
+// it gets higher odds than both the middle fifth and the top fifth. A tilt towards an interior value, such as the real
+// size of objects, does not.
+func (e *labelEffect) minimises(g *grid, logOdds table) bool {
+	cells := lists.Indices(g.cells())
+	slices.SortStableFunc(cells, func(a, b int) int { return cmp.Compare(e.ranks[a], e.ranks[b]) })
+
+	// between integrates the log odds of all strata between two quantiles of the property.
+	between := func(from, to float64) (sum float64) {
+		below := 0.0
+		for _, cell := range cells {
+			overlap := max(0, min(to, below+g.base[cell])-max(from, below))
+			below += g.base[cell]
+			sum += overlap * lists.SumOf(logOdds, func(row []float64) float64 { return row[cell] })
+		}
+		return sum
+	}
+
+	const tolerance = 1e-9 // one level may cover several fifths
+	lowest := between(0, 0.2)
+	return lowest > between(0.4, 0.6)-tolerance && lowest > between(0.8, 1)+tolerance
+}

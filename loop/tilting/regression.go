@@ -1,0 +1,338 @@
+package tilting
+
+import (
+	"math"
+	"slices"
+
+	"gonum.org/v1/gonum/stat/distuv"
+
+	"hone/internal/lists"
+	"hone/loop/evidence"
+	"hone/loop/space"
+	"hone/loop/statistics"
+)
+
+const (
+	sweeps = 3
+	// ridge and minRidge are penalties in rows: of a curve's coefficient, and the least of a group's.
+	ridge    = 20
+	minRidge = 3
+	// halvedChiSquare is the squared z-score at which a curve's coefficient is halved. Smaller ones all but vanish.
+	halvedChiSquare = 3
+	// A term with groups needs this many standard errors: as the levels of a factor, and as a difference between strata.
+	levelsMinZ      = 0.5
+	interactionMinZ = 2.5
+	// minNoise bounds the residual variance of the ranks from below, because the model's form is only approximate.
+	minNoise = 0.05
+	// falsePositives is the share of rounds in which meaningless scores pass for significant.
+	falsePositives = 0.002
+)
+
+// regression holds the effects of the factors on the ranks of one set of scores.
+type regression struct {
+	// ranks are standardised within strata, and stratumOf has the stratum of each. Strata whose scores are all equal
+	// are left out; informative marks the others.
+	ranks       []float64
+	stratumOf   []int32
+	informative []bool
+	// cellOf holds each factor's cell for each rank, or -1.
+	cellOf map[*grid][]int32
+	terms  []*term
+	// explained is the variance of the fitted ranks.
+	explained float64
+}
+
+// term is one part of a factor's effect: a curve times a coefficient or, without a curve, a coefficient for each cell.
+// An interaction has its own coefficients in each stratum.
+type term struct {
+	grid        *grid
+	curve       []float64
+	interaction bool
+	// centres holds the curve's mean in each stratum, which ranks within strata cannot show.
+	centres      []float64
+	coefficients []float64
+}
+
+// regress fits the effects of the factors. by is the stratifying factor, or -1. Only the factors in stratified may have
+// effects that differ between strata.
+func regress(s *space.Space, scores *evidence.SampleScores, by int, grids, stratified []*grid) *regression {
+	r := &regression{cellOf: map[*grid][]int32{}}
+	rows := r.rank(s, scores, by)
+	if len(rows) == 0 {
+		return r
+	}
+
+	var interactions []*term
+	for _, g := range grids {
+		r.cellOf[g] = lists.Map(rows, func(row int) int32 { return int32(g.cellOf(scores, row)) })
+		for _, curve := range r.curves(g) {
+			r.terms = append(r.terms, r.newTerm(g, curve, false))
+			if slices.Contains(stratified, g) {
+				interactions = append(interactions, r.newTerm(g, curve, true))
+			}
+		}
+	}
+	r.terms = append(r.terms, interactions...)
+	r.backfit()
+	return r
+}
+
+// rank ranks the scores within strata, and returns the row of each rank.
+func (r *regression) rank(s *space.Space, scores *evidence.SampleScores, by int) (rows []int) {
+	strata := make([][]int, numStrata(s, by))
+	for row := range scores.Values {
+		if by < 0 {
+			strata[0] = append(strata[0], row)
+		} else if code := scores.Codes[by][row]; code.IsLevel() {
+			strata[code] = append(strata[code], row)
+		}
+	}
+
+	r.informative = make([]bool, len(strata))
+	for stratum, members := range strata {
+		ranks := evidence.Gather(scores.Values, members)
+		r.informative[stratum] = statistics.Ranks(ranks)
+		if r.informative[stratum] {
+			rows = append(rows, members...)
+			r.ranks = append(r.ranks, ranks...)
+			r.stratumOf = append(r.stratumOf, slices.Repeat([]int32{int32(stratum)}, len(ranks))...)
+		}
+	}
+	return rows
+}
+
+func numStrata(s *space.Space, by int) int {
+	if by < 0 {
+		return 1
+	}
+	return space.NumLevels(s, by)
+}
+
+// curves returns the two smooth effects of a numeric factor, which shift it and narrow it, or a single nil for any
+// other factor. They are functions of a cell's quantile in an equal mixture of the samples and the whole range, so
+// they get steeper where the samples have gathered.
+func (r *regression) curves(g *grid) [][]float64 {
+	if g.Kind != space.Numeric {
+		return [][]float64{nil}
+	}
+
+	shares := r.shares(g)
+	first := make([]float64, g.cells())
+	second := make([]float64, g.cells())
+	below := 0.0
+	for cell := range shares {
+		share := (shares[cell] + 1/float64(g.cells())) / 2
+		x := 2*below + share - 1 // from -1 to 1
+		below += share
+
+		// Each curve has variance 1 if x is uniform.
+		if g.Scale == space.Circular {
+			first[cell] = math.Sqrt2 * math.Sin(math.Pi*x)
+			second[cell] = math.Sqrt2 * math.Cos(math.Pi*x)
+		} else {
+			first[cell] = math.Sqrt(3) * x
+			second[cell] = math.Sqrt(5) * (3*x*x - 1) / 2
+		}
+	}
+
+	// Make the curves uncorrelated over the samples, so that each can be tested alone.
+	constant := space.Ones(g.cells())
+	removeProjection(first, constant, shares)
+	removeProjection(second, constant, shares)
+	removeProjection(second, first, shares)
+	return [][]float64{first, second}
+}
+
+// removeProjection makes a curve orthogonal to another under the given shares.
+func removeProjection(curve, other, shares []float64) {
+	var product, squares float64
+	for cell, share := range shares {
+		product += share * curve[cell] * other[cell]
+		squares += share * other[cell] * other[cell]
+	}
+	for cell := range curve {
+		curve[cell] -= other[cell] * product / (squares + 1e-9)
+	}
+}
+
+// shares returns the shares of a factor's cells among the samples that have the factor.
+func (r *regression) shares(g *grid) []float64 {
+	counts := make([]float64, g.cells())
+	for _, cell := range r.cellOf[g] {
+		if cell >= 0 {
+			counts[cell]++
+		}
+	}
+	total := lists.Sum(counts)
+	return lists.Map(counts, func(count float64) float64 { return statistics.Ratio(count, total) })
+}
+
+func (r *regression) newTerm(g *grid, curve []float64, interaction bool) *term {
+	strata := len(r.informative)
+	t := &term{grid: g, curve: curve, interaction: interaction, centres: make([]float64, strata)}
+	last, _ := t.at(strata-1, g.cells()-1)
+	t.coefficients = make([]float64, last+1)
+	if curve == nil {
+		return t
+	}
+
+	counts := make([]float64, strata)
+	for row, cell := range r.cellOf[g] {
+		if cell >= 0 {
+			stratum := r.stratumOf[row]
+			counts[stratum]++
+			t.centres[stratum] += (curve[cell] - t.centres[stratum]) / counts[stratum]
+		}
+	}
+	return t
+}
+
+// at returns the index of the coefficient that applies to a cell of a stratum, and the predictor that it multiplies.
+func (t *term) at(stratum, cell int) (group int, predictor float64) {
+	if t.interaction {
+		group = stratum
+	}
+	if t.curve == nil {
+		return group*t.grid.cells() + cell, 1
+	}
+	return group, t.curve[cell] - t.centres[stratum]
+}
+
+// add adds sign times a term's fitted values to the residuals.
+func (r *regression) add(residuals []float64, sign float64, t *term) {
+	for row, cell := range r.cellOf[t.grid] {
+		if cell >= 0 {
+			group, predictor := t.at(int(r.stratumOf[row]), int(cell))
+			residuals[row] += sign * t.coefficients[group] * predictor
+		}
+	}
+}
+
+// sums are the sufficient statistics of a term for some values.
+type sums struct {
+	// products and squares hold Σ predictor·value and Σ predictor² for each coefficient.
+	products, squares []float64
+	// chiSquare tests whether all coefficients are zero, with the given degrees of freedom.
+	chiSquare, freedom float64
+}
+
+func (r *regression) sums(t *term, values []float64, noise float64) sums {
+	s := sums{products: make([]float64, len(t.coefficients)), squares: make([]float64, len(t.coefficients))}
+	for row, cell := range r.cellOf[t.grid] {
+		if cell >= 0 {
+			group, predictor := t.at(int(r.stratumOf[row]), int(cell))
+			s.products[group] += predictor * values[row]
+			s.squares[group] += predictor * predictor
+		}
+	}
+	for group, squares := range s.squares {
+		if squares > 1e-9 {
+			s.chiSquare += s.products[group] * s.products[group] / squares / noise
+			s.freedom++
+		}
+	}
+	return s
+}
+
+// noise estimates the variance of values that are centred within strata.
+func (r *regression) noise(values []float64) float64 {
+	strata := len(lists.Filter(r.informative, func(informative bool) bool { return informative }))
+	squares := lists.SumOf(values, func(x float64) float64 { return x * x })
+	return max(minNoise, squares/float64(len(values)-strata))
+}
+
+// backfit fits each term in turn to what the others leave unexplained.
+func (r *regression) backfit() {
+	residuals := slices.Clone(r.ranks)
+	for range sweeps {
+		noise := r.noise(residuals)
+		for _, t := range r.terms {
+			r.add(residuals, 1, t)
+			t.shrink(r.sums(t, residuals, noise))
+			r.add(residuals, -1, t)
+		}
+	}
+	for row, rank := range r.ranks {
+		fitted := rank - residuals[row]
+		r.explained += fitted * fitted / float64(len(r.ranks))
+	}
+}
+
+// shrink sets the coefficients. It shrinks them the more, the more they look like noise, which would accumulate.
+func (t *term) shrink(s sums) {
+	if len(t.coefficients) == 1 {
+		strength := s.chiSquare * s.chiSquare
+		kept := strength / (strength + halvedChiSquare*halvedChiSquare)
+		t.coefficients[0] = kept * s.products[0] / (s.squares[0] + ridge)
+		return
+	}
+
+	minZ := levelsMinZ
+	if t.interaction {
+		minZ = interactionMinZ
+	}
+	excess := s.chiSquare - s.freedom
+	if excess <= minZ*math.Sqrt(2*s.freedom) {
+		clear(t.coefficients)
+		return
+	}
+
+	// The penalty is the noise over the variance of the true coefficients, which the excess estimates (empirical Bayes).
+	penalty := max(minRidge, lists.Sum(s.squares)/excess)
+	for group := range t.coefficients {
+		t.coefficients[group] = s.products[group] / (s.squares[group] + penalty)
+	}
+}
+
+// significant reports whether the factors predict the ranks better than chance. Half of falsePositives goes to a test
+// of all main effects together, and half to tests of the single terms.
+func (r *regression) significant() bool {
+	rejects := func(s sums, level float64) bool {
+		return s.freedom > 0 && distuv.ChiSquared{K: s.freedom}.Survival(s.chiSquare) < level
+	}
+
+	var together sums
+	noise := r.noise(r.ranks)
+	for _, t := range r.terms {
+		s := r.sums(t, r.ranks, noise)
+		if rejects(s, falsePositives/2/float64(len(r.terms))) {
+			return true
+		}
+		if !t.interaction {
+			together.chiSquare += s.chiSquare
+			together.freedom += s.freedom
+		}
+	}
+	return rejects(together, falsePositives/2)
+}
+
+// effect returns the fitted rank of each cell of a factor, up to a constant in each row.
+func (r *regression) effect(g *grid) table {
+	effect := g.newTable()
+	for _, t := range r.terms {
+		if t.grid != g || !slices.ContainsFunc(t.coefficients, func(c float64) bool { return c != 0 }) {
+			continue
+		}
+		if t.interaction {
+			effect = effect.expand(len(r.informative))
+		}
+		for stratum, row := range effect {
+			for cell := range row {
+				group, predictor := t.at(stratum, cell)
+				row[cell] += t.coefficients[group] * predictor
+			}
+		}
+	}
+	return effect
+}
+
+// meanRanks returns the mean rank of each level of a factor.
+func (r *regression) meanRanks(g *grid) []float64 {
+	levels := statistics.Term{Cell: slices.Clone(r.cellOf[g]), Cells: len(g.Levels)}
+	for row, cell := range levels.Cell {
+		if cell >= 0 {
+			levels.Cell[row] = cell / int32(g.parts)
+		}
+	}
+	return levels.Means(r.ranks)
+}

@@ -1,0 +1,336 @@
+package tilting
+
+import (
+	"fmt"
+	"math"
+	"slices"
+
+	"hone/internal/lists"
+	"hone/loop/evidence"
+	"hone/loop/ranges"
+	"hone/loop/space"
+	"hone/loop/statistics"
+)
+
+// pace sets the size of a step.
+type pace struct {
+	// gain converts fitted ranks to log odds.
+	gain float64
+	// limit bounds the standard deviation of one factor's step, so that a dominant factor does not collapse.
+	limit float64
+}
+
+// Views come several at a time, and their steps shrink with the squares of their gaps. Other scores do not say how far a
+// match is, so their steps shrink with the square root of the number of steps.
+var (
+	viewPace  = pace{gain: 1.8, limit: 0.7}
+	scorePace = pace{gain: 5, limit: 1.1}
+)
+
+const (
+	// maxStep bounds the range of one step's log odds in each direction, for rare levels with extreme scores.
+	maxStep = 6
+	// minSpread is the range of log odds below which a factor is not tilted.
+	minSpread = 0.1
+	// maxCheckedCells bounds the pairs of a stratum and a level that are checked against the constraints.
+	maxCheckedCells = 2000
+)
+
+// Input is what a step depends on.
+type Input struct {
+	Space       *space.Space
+	Feasibility *space.Feasibility
+	Base        []space.Marginal
+	Budget      *space.Budget
+	Evidence    *evidence.Evidence
+	// Previous is the previous round's tilt, which must fit the space, or nil.
+	Previous *space.Tilt
+	// Floor is the policy's.
+	Floor float64
+	// GuessClass returns the factor that acts as a class in the scores, or -1. It is the last resort.
+	GuessClass func() int
+}
+
+// Result is a step's outcome.
+type Result struct {
+	// Tilt is nil if the scores call for no step.
+	Tilt *space.Tilt
+	// Informative marks the strata that have unequal scores.
+	Informative []bool
+	// Notes are sentences for the round.
+	Notes []string
+}
+
+// stepper holds the state of one call of Step.
+type stepper struct {
+	Input
+	Result
+	// by is the stratifying factor, or -1.
+	by int
+	// grids has the other factors that vary, and stratified those of them that may get odds for each stratum.
+	grids, stratified []*grid
+	labels            map[*grid][]labelEffect
+	// steps counts the steps, including this one.
+	steps int
+}
+
+// fit is the regression of one set of scores, with its part in the step.
+type fit struct {
+	*regression
+	pace
+	model string
+}
+
+// Step adds the effects of the factors on the evidence's scores to the previous tilt.
+func Step(in Input) Result {
+	x := &stepper{Input: in, steps: 1}
+	if in.Previous != nil {
+		x.steps += in.Previous.Steps
+	}
+	x.chooseFactors()
+
+	fits := x.fitScores()
+	if len(fits) == 0 {
+		return x.Result
+	}
+
+	// The factors share the floor. If each had all of it, nearly every sample of a large space would have some factor
+	// from the floor.
+	t := &space.Tilt{Steps: x.steps, Floor: in.Floor / float64(max(1, len(x.grids)))}
+	if x.by >= 0 {
+		t.By = new(x.by)
+	}
+	for _, f := range fits {
+		if !slices.Contains(t.Models, f.model) {
+			t.Models = append(t.Models, f.model)
+			t.Scores += len(f.ranks)
+		}
+	}
+	t.Explained = rounded(lists.SumOf(fits, func(f fit) float64 { return f.explained }) / float64(len(fits)))
+
+	for _, g := range x.grids {
+		logOdds := x.move(g, fits)
+		if slices.ContainsFunc(logOdds, func(row []float64) bool { return spread(row) > minSpread }) {
+			factor := g.tiltedFactor(x.capForbidden(g, logOdds), in.Budget.WholeBins)
+			factor.Ranks = percentiles(g, fits)
+			t.Factors = append(t.Factors, factor)
+		}
+	}
+	x.Tilt = t
+	return x.Result
+}
+
+func spread(values []float64) float64 { return slices.Max(values) - slices.Min(values) }
+
+func (x *stepper) notef(format string, args ...any) {
+	x.Notes = append(x.Notes, fmt.Sprintf(format, args...))
+}
+
+// chooseFactors sets by, grids, stratified and labels.
+func (x *stepper) chooseFactors() {
+	s := x.Space
+	for f, shares := range s.Shares(x.Base) {
+		g := newGrid(s, f, shares)
+		if g.Pin == nil && g.cells() > 1 && lists.Sum(shares) > 0 {
+			x.grids = append(x.grids, g)
+		}
+	}
+	x.labels = labelEffects(s, x.Evidence.Labels, x.grids)
+	x.by = x.stratifier()
+	x.grids = slices.DeleteFunc(x.grids, func(g *grid) bool { return g.index == x.by })
+
+	cellsLeft := space.MaxTables
+	for _, g := range x.grids {
+		cells := g.cells() * numStrata(s, x.by)
+		// Without quota_by, samples that share a sticky value may lie in different strata.
+		crossesStrata := space.Stickiness(s, g.index) > 1 && x.Budget.QuotaBy == ""
+		if x.by >= 0 && cells <= cellsLeft && !crossesStrata {
+			cellsLeft -= cells
+			x.stratified = append(x.stratified, g)
+		}
+	}
+}
+
+// stratifier returns the factor within whose levels scores are ranked, or -1.
+func (x *stepper) stratifier() int {
+	if x.Previous != nil && x.Previous.By != nil {
+		return *x.Previous.By
+	}
+	if x.Budget.QuotaBy != "" {
+		return x.Space.Factor(x.Budget.QuotaBy)
+	}
+
+	for _, g := range x.grids {
+		isClass := slices.ContainsFunc(x.labels[g], func(e labelEffect) bool {
+			return e.property == evidence.LabelClass && e.share > minClassShare
+		})
+		forced := g.Tilt != nil && *g.Tilt
+		if isClass && !forced && space.ValidateQuotaBy(x.Space, g.Name) == nil {
+			return g.index
+		}
+	}
+
+	// Once a factor has converged, it has no effect of its own either, and would be mistaken for a class.
+	if x.Previous != nil {
+		return -1
+	}
+	return x.GuessClass()
+}
+
+// fitScores regresses the scores that call for a step. If there are none, it notes why.
+func (x *stepper) fitScores() (fits []fit) {
+	x.Informative = make([]bool, numStrata(x.Space, x.by))
+	models := lists.Filter(x.Evidence.Scores, func(s evidence.SampleScores) bool { return s.View == "" })
+
+	var reasons []string
+	for i := range x.Evidence.Scores {
+		scores := &x.Evidence.Scores[i]
+		r, reason := x.regress(scores)
+		if r == nil {
+			reasons = append(reasons, reason)
+			continue
+		}
+
+		f := fit{regression: r, model: scores.Model}
+		if scores.View != "" {
+			f.pace = pace{gain: viewPace.gain * scores.Gap * scores.Gap, limit: viewPace.limit}
+		} else {
+			decay := math.Sqrt(float64(x.steps))
+			f.pace = pace{gain: scorePace.gain / decay / float64(len(models)), limit: scorePace.limit / decay}
+		}
+		fits = append(fits, f)
+		for stratum, informative := range r.informative {
+			x.Informative[stratum] = x.Informative[stratum] || informative
+		}
+	}
+	if len(fits) > 0 {
+		return fits
+	}
+
+	outcome := "The tilt stays as it is"
+	if x.Previous == nil {
+		outcome = "Nothing is tilted"
+	}
+	slices.Sort(reasons)
+	for _, reason := range slices.Compact(reasons) {
+		x.notef("%s: %s.", outcome, reason)
+	}
+	return nil
+}
+
+// regress fits one set of scores, or says why they call for no step.
+func (x *stepper) regress(scores *evidence.SampleScores) (_ *regression, reason string) {
+	if scores.View != "" && scores.Gap == 0 {
+		return nil, "the recent samples do not differ significantly from the real images"
+	}
+	if x.Previous != nil && scores.Age > 0 {
+		return nil, fmt.Sprintf("the newest model version posted no sample scores, and those of %s are stale", scores.Model)
+	}
+
+	r := regress(x.Space, scores, x.by, x.grids, x.stratified)
+	switch {
+	case len(r.ranks) == 0 && x.by >= 0:
+		return nil, fmt.Sprintf("within each level of %s, all sample scores are equal", x.Space.Factors[x.by].Name)
+	case len(r.ranks) == 0:
+		return nil, "all sample scores are equal"
+	case scores.View == "" && !r.significant(): // a view has passed a two-sample test instead
+		return nil, fmt.Sprintf("the factors predict the %d sample scores no better than chance", len(r.ranks))
+	}
+	return r, ""
+}
+
+// move returns a factor's log odds after the step, unless the factor is protected.
+func (x *stepper) move(g *grid, fits []fit) table {
+	if g.Tilt != nil && !*g.Tilt {
+		return g.newTable()
+	}
+	before := g.logOdds(x.Previous)
+	after := stepFrom(g, before, fits)
+	if g.Tilt != nil {
+		return after
+	}
+
+	const remedy = "To tilt it nevertheless, set tilt: true on the factor."
+	if reason := x.fixedBecause(g); reason != "" {
+		x.notef("Factor %s is not tilted, because %s. %s", g.Name, reason, remedy)
+		return g.newTable()
+	}
+	for _, effect := range x.labels[g] {
+		if !effect.minimises(g, after) {
+			continue
+		}
+		x.notef("Factor %s does not follow the scores, which would minimise the %s of the labelled objects. %s",
+			g.Name, effect.property, remedy)
+		if effect.minimises(g, before) { // the effect was not yet known
+			return g.newTable()
+		}
+		return before
+	}
+	return after
+}
+
+// stepFrom adds a factor's effects to its log odds.
+func stepFrom(g *grid, before table, fits []fit) table {
+	step := g.newTable()
+	limit := 0.0
+	for _, f := range fits {
+		step = step.plus(f.gain, f.effect(g))
+		limit = max(limit, f.limit)
+	}
+
+	rows := max(len(step), len(before))
+	meanVariance := 0.0
+	for stratum := range rows {
+		meanVariance += variance(step.row(stratum), g.shares(before.row(stratum))) / float64(rows)
+	}
+	scale := limit / max(limit, math.Sqrt(meanVariance))
+
+	for _, row := range step {
+		for cell := range row {
+			row[cell] = max(-maxStep, min(maxStep, scale*row[cell]))
+		}
+	}
+	return before.plus(1, step)
+}
+
+// capForbidden lowers the odds of the levels that the constraints forbid in a stratum to those of the best allowed
+// cell. No sample corrects such odds, so they could grow until nearly every draw is rejected.
+func (x *stepper) capForbidden(g *grid, logOdds table) table {
+	strata := 1
+	if slices.Contains(x.stratified, g) {
+		strata = numStrata(x.Space, x.by)
+	}
+	if !ranges.Constrained(x.Space, g.index) || strata*len(g.Levels) > maxCheckedCells {
+		return logOdds
+	}
+
+	capped := logOdds.expand(strata)
+	for stratum, row := range capped {
+		var allowed []float64
+		for level := range g.Levels {
+			slice := space.Slice{{Factor: g.index, Level: level}}
+			if strata > 1 {
+				slice = slice.With(space.Predicate{Factor: x.by, Level: stratum})
+			}
+			if drawable, err := x.Feasibility.Drawable(x.Base, slice); err != nil || drawable {
+				allowed = append(allowed, row[level*g.parts:][:g.parts]...)
+			}
+		}
+		if len(allowed) > 0 {
+			best := slices.Max(allowed)
+			capped[stratum] = lists.Map(row, func(value float64) float64 { return min(value, best) })
+		}
+	}
+	return capped
+}
+
+// percentiles returns the mean percentile of the scores of each level.
+func percentiles(g *grid, fits []fit) []float64 {
+	ranks := make([]float64, len(g.Levels))
+	for _, f := range fits {
+		for level, rank := range f.meanRanks(g) {
+			ranks[level] += rank / float64(len(fits))
+		}
+	}
+	return lists.Map(ranks, func(rank float64) float64 { return rounded(statistics.Percentile(rank)) })
+}
