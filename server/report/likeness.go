@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"image"
 	"iter"
 	"math"
 	"slices"
@@ -53,6 +54,8 @@ type Likeness struct {
 	// Far names the real images that no compared sample is near, the farthest first.
 	Far []string `json:"far"`
 
+	// tile is the size of the compared parts of the real images, or zero.
+	tile   image.Point
 	strips []sliceGallery
 }
 
@@ -133,8 +136,8 @@ type imageSet struct {
 }
 
 // readSet computes the appearances of samples' images until likenessBytes are used up. It skips samples without a
-// readable image. names has one entry per sample.
-func readSet(samples iter.Seq2[api.Sample, error], names []imageRequest) (set imageSet, _ error) {
+// readable image. names has one entry per sample. If the framing has tiles, one tile stands for each image.
+func readSet(samples iter.Seq2[api.Sample, error], names []imageRequest, framing neighbours.Framing) (set imageSet, _ error) {
 	budget := likenessBytes
 	for sample, err := range samples {
 		if err != nil {
@@ -143,7 +146,7 @@ func readSet(samples iter.Seq2[api.Sample, error], names []imageRequest) (set im
 		m, _ := annotation.MainImage(sample.Members)
 		if img := imageOf(sample.Members); img != nil {
 			set.names = append(set.names, names[0])
-			set.appearances = append(set.appearances, neighbours.Appearance(img))
+			set.appearances = append(set.appearances, neighbours.Appearance(framing.Part(img, len(set.names))))
 		}
 		if names, budget = names[1:], budget-len(m.Bytes); budget <= 0 {
 			break
@@ -154,21 +157,58 @@ func readSet(samples iter.Seq2[api.Sample, error], names []imageRequest) (set im
 
 // sampleSet reads a random subset of the training samples that meet a condition.
 func (q *queries) sampleSet(ctx context.Context, condition string, limit int) (imageSet, error) {
+	digests, names, err := q.chooseSamples(ctx, condition, limit)
+	if err != nil {
+		return imageSet{}, err
+	}
+	return readSet(q.client.Samples(ctx, digests), names, neighbours.Framing{})
+}
+
+// chooseSamples lists a random subset of the training samples that meet a condition.
+func (q *queries) chooseSamples(ctx context.Context, condition string, limit int) ([]loop.Digest, []imageRequest, error) {
 	table, err := q.query(ctx, `SELECT digest, round FROM %s WHERE campaign = %s AND split = 'train' AND %s
 ORDER BY hash(digest, round, component, "index") LIMIT %d`, q.arm.table("samples"), api.SQLText(q.arm.Name), condition, limit)
 	if err != nil {
-		return imageSet{}, err
+		return nil, nil, err
 	}
 	var digests []loop.Digest
 	var names []imageRequest
 	for _, r := range table {
 		digest, err := loop.ParseDigest(r.text(0))
 		if err != nil {
-			return imageSet{}, err
+			return nil, nil, err
 		}
 		digests, names = append(digests, digest), append(names, imageRequest{r.text(0), "round " + r.text(1)})
 	}
-	return readSet(q.client.Samples(ctx, digests), names)
+	return digests, names, nil
+}
+
+// framing decides whether samples correspond to whole real images or to tiles, by the rule of the gate likeness.
+func (q *queries) framing(ctx context.Context, r loop.Reference) (neighbours.Framing, error) {
+	_, real, err := q.referenceRows(ctx, r, neighbours.FramingImages)
+	if err != nil {
+		return neighbours.Framing{}, err
+	}
+	first, _, err := q.chooseSamples(ctx, "round = 1", neighbours.FramingImages)
+	if err != nil {
+		return neighbours.Framing{}, err
+	}
+
+	images := func(samples iter.Seq2[api.Sample, error]) iter.Seq[image.Image] {
+		return func(yield func(image.Image) bool) {
+			for sample, readErr := range samples {
+				if readErr != nil {
+					err = readErr
+					return
+				}
+				if img := imageOf(sample.Members); img != nil && !yield(img) {
+					return
+				}
+			}
+		}
+	}
+	framing := neighbours.ChooseFraming(images(q.client.Samples(ctx, first)), images(real))
+	return framing, err
 }
 
 // likeness compares the campaign's samples with the real images of a reference.
@@ -182,7 +222,11 @@ func (q *queries) likeness(ctx context.Context, r loop.Reference) (*Likeness, er
 		names[i] = imageRequest{rows[i].Digest.String(), cmp.Or(rows[i].Example, rows[i].Key)}
 		isHeldOut[names[i].digest] = neighbours.HeldOut(rows[i].Digest)
 	}
-	real, err := readSet(samples, names)
+	framing, err := q.framing(ctx, r)
+	if err != nil {
+		return nil, fmt.Errorf("read %s: %w", r, err)
+	}
+	real, err := readSet(samples, names, framing)
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", r, err)
 	}
@@ -208,6 +252,7 @@ func (q *queries) likeness(ctx context.Context, r loop.Reference) (*Likeness, er
 		}
 	}
 	out := &Likeness{Reference: r.String(), Real: len(real.names), HeldOut: len(heldOut), Samples: len(all.names), Far: []string{}}
+	out.tile = framing.Tile
 	if len(steeringImages) < 2 || len(first.names) == 0 || len(all.names) == 0 {
 		return out, nil
 	}
@@ -300,6 +345,10 @@ func (t *GateTilt) Sentences() (out []string) {
 	l := t.Likeness
 	if l == nil {
 		return out
+	}
+	if l.tile.X > 0 {
+		out = append(out, fmt.Sprintf("The real images are compared in tiles of %d × %d pixels, which the samples resemble more than whole images.",
+			l.tile.X, l.tile.Y))
 	}
 	if g := l.Gap; g == nil {
 		out = append(out, fmt.Sprintf("The similarity to the real images is not measured: that needs samples, and %d real images that did not steer, which are about a quarter.", minHeldOut))
