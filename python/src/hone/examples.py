@@ -3,14 +3,14 @@
 from __future__ import annotations
 
 import logging
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import Any
 
 import numpy as np
 
 from .arrays import CHUNK, Floats, Indices, Matrix, Pool, array, classes, unit
 
-__all__ = ["WIDEST", "Examples", "guess_classes", "number_classes"]
+__all__ = ["WIDEST", "Examples", "class_affinity", "guess_classes", "number_classes"]
 
 log = logging.getLogger("hone")
 
@@ -141,13 +141,19 @@ def number_classes(made: Examples, real: Examples, labels: Any, real_labels: Any
 def guess_classes(made: Examples, real: Examples, count: int) -> None:
     """Gives unlabelled real examples the model's prediction or, without one, the class with the nearest centroid."""
     missing = np.flatnonzero(real.labels < 0)
-    if real.probabilities or not len(missing):
-        for rows in real.chunks(missing):
-            real.labels[rows] = real.predicted(rows).argmax(axis=1)
-        return
-    centroids: Floats = np.zeros((count, made.embeddings(missing[:0]).shape[1]), np.float32)
+    if len(missing):
+        affinity = class_affinity(made, real, count)
+        for rows in real.chunks(missing, count):
+            real.labels[rows] = affinity(rows).argmax(axis=1)
+
+
+def class_affinity(made: Examples, real: Examples, count: int) -> Callable[[Indices], Floats]:
+    """A function from real rows to their probabilities or, without those, their cosines to the classes' centroids."""
+    if real.probabilities:
+        return real.predicted
+
+    centroids: Floats = np.zeros((count, min(made.width, WIDEST)), np.float32)
     for rows in made.chunks(np.arange(made.rows)):
         np.add.at(centroids, made.labels[rows], made.directions(rows))
-    centroids = unit(centroids)
-    for rows in real.chunks(missing, count):
-        real.labels[rows] = (real.directions(rows) @ centroids.T).argmax(axis=1)
+    directions = unit(centroids)
+    return lambda rows: real.directions(rows) @ directions.T

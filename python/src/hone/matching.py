@@ -6,13 +6,14 @@ from collections.abc import Callable
 
 import numpy as np
 
-from .arrays import CHUNK, Floats, Indices
+from .arrays import CHUNK, Floats, Indices, unit
 
-__all__ = ["Kernel", "witness"]
+__all__ = ["Kernel", "neighbour_contrast", "witness"]
 
 BANDWIDTH = 0.5  # relative to the median squared distance between samples
 OVERLAP = 0.25  # the least similarity to the real examples that the witness needs, relative to that among samples
 FLOOR = 0.1  # added to each column's standard deviation, relative to their mean
+OUTLIER_PENALTY = 0.15  # discounts the distance to other samples, so that one that resembles nothing ranks low
 
 
 class Kernel:
@@ -89,3 +90,46 @@ def witness(
             others = (similar[:, :count].sum(axis=1) - is_fitted[chunk]) / np.maximum(count - is_fitted[chunk], 1)
             values[chunk] = similar[:, count:].mean(axis=1) - others
     return values.round(6)  # equal samples tie, whatever the rounding errors
+
+
+def neighbour_contrast(
+    read: Callable[[Indices], Floats], count: int, fitted: Indices, real: Floats
+) -> tuple[Floats, float]:
+    """For each of ``count`` samples, its distance to the nearest samples minus that to the nearest real examples.
+
+    ``fitted`` are the rows that stand for all samples; they and ``real`` must be at least two each. Also returns how
+    well the contrast tells real examples from samples, from 0 to 1 (2 AUC - 1).
+    """
+    synthetic = read(fitted)
+    centre = synthetic.mean(axis=0)
+
+    # Partial whitening keeps the few directions with most of the variance from hiding the others.
+    covariance = np.atleast_2d(np.cov(np.concatenate([synthetic, real]), rowvar=False))
+    variances, axes = np.linalg.eigh(covariance)
+    whitening = (axes / np.sqrt(variances + variances.mean() + 1e-30)).astype(np.float32)
+    sample_points = unit((synthetic - centre) @ whitening)
+    real_points = unit((real - centre) @ whitening)
+
+    among_samples = np.empty(count)
+    to_real = np.empty(count)
+    step = max(1, CHUNK // max(len(fitted), *real.shape))
+    for start in range(0, count, step):
+        rows = np.arange(start, min(count, start + step))
+        points = unit((read(rows) - centre) @ whitening)
+        among_samples[rows] = _neighbour_distance(points, sample_points)
+        to_real[rows] = _neighbour_distance(points, real_points)
+
+    of_real = _neighbour_distance(real_points, sample_points) - _neighbour_distance(real_points, real_points)
+    of_samples = np.sort((among_samples - to_real)[fitted])
+    separation = max(0.0, 2 * float(np.searchsorted(of_samples, of_real).mean()) / len(fitted) - 1)
+    contrast = (1 - OUTLIER_PENALTY * separation) * among_samples - to_real
+    return contrast.round(4), separation
+
+
+def _neighbour_distance(points: Floats, others: Floats) -> Floats:
+    """The mean cosine distance of each point to its nearest others. A point is not its own neighbour."""
+    k = min(len(others) - 1, max(2, round(0.4 * len(others) ** 0.5)))
+    nearest = np.sort(np.partition(1 - points @ others.T, k, axis=1)[:, : k + 1], axis=1)
+    is_member = nearest[:, 0] < 1e-5
+    distances: Floats = np.where(is_member, nearest[:, 1:].mean(axis=1), nearest[:, :-1].mean(axis=1))
+    return distances

@@ -32,7 +32,7 @@ def usefulness(  # noqa: PLR0917 - three arrays for each side
     Arguments are numpy arrays or tensors with one row per training sample, or per real example. ``embeddings`` are the
     inputs of the model's last layer, ``probabilities`` its softmax outputs, and ``labels`` their column numbers. Pass
     all real examples: entries of ``real_labels`` may be missing (None, NaN or negative), or all of it, and the model's
-    prediction is then the class.
+    prediction is then the class. A class that the model hardly predicts borrows its most likely unlabelled examples.
 
     For detection, keypoints and regression, pass ``targets`` and ``real_targets``: numeric matrices that describe each
     example's labels, such as those of :func:`match_boxes`. A row of NaN is an unlabelled example, and a single NaN
@@ -45,7 +45,9 @@ def usefulness(  # noqa: PLR0917 - three arrays for each side
 
     The score is a percentile within the sample's class, of a sum of ranks. *Matching* is how much denser real examples
     are than samples around the sample's embedding, and around its targets. Without targets, *likeness* is how real it
-    looks. With probabilities, *influence* is how much training on it lowers the loss on the labelled real examples.
+    looks: within its class and, if the domain gap is large, among all real examples. With probabilities, *influence*
+    is how much training on it lowers the loss on the labelled real examples. Samples without any target, such as those
+    with an empty mask, are ranked among themselves.
 
     The samples of a class without real examples all score 0.5, with a warning. So do all samples if a two-sample test
     finds no difference between them and at least 100 real examples.
@@ -130,7 +132,7 @@ def check_scores(
     >>> if check := hone.check_scores(samples, scores, train_and_test, labels):         # doctest: +SKIP
     ...     run.log_scores(samples, scores)
 
-    The server's permutation test shows that factors predict the scores, not that the scores are useful. This check
+    The server's test shows that factors predict the scores, not that the scores are useful. This check
     splits each class at the median of what the samples' factors predict, and calls ``evaluate`` with the positions of
     each half. ``evaluate`` trains a model on those samples and returns, for each real example, whether the model is
     right, or a number that is higher where it is better. A sign test compares the two.

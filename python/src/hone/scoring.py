@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import logging
+import math
 from typing import Any
 
 import numpy as np
 
-from .arrays import Floats, Indices, by_class, percentiles, unit
-from .examples import Examples, guess_classes, number_classes
-from .matching import Kernel, witness
+from .arrays import CHUNK, Floats, Indices, by_class, percentiles, unit
+from .examples import Examples, class_affinity, number_classes
+from .matching import Kernel, neighbour_contrast, witness
 from .targets import Targets
 
 __all__ = ["Examples", "score"]
@@ -19,6 +20,8 @@ log = logging.getLogger("hone")
 DAMPING = 0.1  # of the embeddings' second moments, relative to their mean eigenvalue
 RIDGE = 0.3  # of the kernel regression
 GAP, ENOUGH = 2, 100  # no domain gap: below GAP standard deviations, with at least ENOUGH real examples
+POOLED = 3  # the weight of the comparison across classes, if it tells all real examples from samples
+BORROWED = 0.25  # the least number of real examples of a class, relative to an equal share of the unlabelled ones
 
 
 # In this module, ``made`` and ``synth`` are the synthetic training samples. The domain gap is how much their
@@ -35,10 +38,11 @@ def score(
     )
     # Influence counts for less if few real examples are labelled.
     weight = 2 * (len(labelled) / real.rows) ** 0.5
-    guess_classes(made, real, len(names))
+    real_by_class = _real_by_class(made, real, len(names))
+    pooled = np.zeros(made.rows) if targets else _pooled_ranks(made, real, subsample)
     scores, no_real, gaps = np.full(made.rows, 0.5), [], []
     # Within each class, add up the percentiles of matching, of likeness or the targets' matching, and of influence.
-    for name, rows, reals in zip(names, by_class(made.labels, len(names)), by_class(real.labels, len(names))):
+    for name, rows, reals in zip(names, by_class(made.labels, len(names)), real_by_class):
         if len(rows) and not len(reals):
             no_real.append(str(name))
         elif len(rows):
@@ -51,11 +55,14 @@ def score(
                 gap = max(target_gap, _kernel_gap(made.embeddings(rows[fitted]), examples))
             else:
                 likeness, gap = _likeness(made, rows, fitted, unit(examples))
-                ranks += percentiles(likeness)
+                ranks += percentiles(likeness) + pooled[rows]
             gaps += [gap] if len(reals) > 1 else []
             if influence is not None:
                 ranks += weight * percentiles(influence[rows])
-            scores[rows] = percentiles(ranks)
+            # Most real images may be empty, and empty samples must not outrank those with objects.
+            empty = targets.made_empty[rows] if targets else np.zeros(len(rows), bool)
+            for part in (empty, ~empty):
+                scores[rows[part]] = percentiles(ranks[part])
     # Test both the sum and the maximum, so that many classes without a gap cannot hide one class with a gap.
     if real.rows >= ENOUGH and gaps and sum(gaps) < GAP * len(gaps) ** 0.5 and max(gaps) < 3 * GAP:
         log.warning("the training samples are distributed like the real examples, so all score 0.5: a tilt would harm")
@@ -68,6 +75,43 @@ def score(
             ", ".join(no_real[:10]) + (" ..." if len(no_real) > 10 else ""),
         )
     return scores
+
+
+def _real_by_class(made: Examples, real: Examples, count: int) -> list[Indices]:
+    """The real examples that stand for each class.
+
+    A weak model neglects some classes. Its probabilities are therefore divided by their means, and a class that still
+    has too few examples borrows the unlabelled ones that are most likely to be its own.
+    """
+    unlabelled = np.flatnonzero(real.labels < 0)
+    if not len(unlabelled):
+        return by_class(real.labels, count)
+
+    candidates = np.sort(np.random.default_rng(0).permutation(unlabelled)[: max(1, CHUNK // count)])
+    affinity = class_affinity(made, real, count)
+    affinities = np.concatenate([affinity(rows) for rows in real.chunks(candidates, count)])
+    usual = affinities.mean(axis=0) + 1e-12 if real.probabilities else 1
+    for rows in real.chunks(unlabelled, count):
+        real.labels[rows] = (affinity(rows) / usual).argmax(axis=1)
+
+    members = by_class(real.labels, count)
+    wanted = min(ENOUGH // 10, math.ceil(BORROWED * len(unlabelled) / count))
+    for label, own in enumerate(members):
+        if len(own) < wanted:
+            members[label] = np.union1d(own, candidates[np.argsort(-affinities[:, label], kind="stable")[:wanted]])
+    return members
+
+
+def _pooled_ranks(made: Examples, real: Examples, subsample: int) -> Floats:
+    """Weighted ranks from a comparison with all real examples. It counts where the gap makes guessed classes wrong."""
+    if min(made.rows, real.rows) < ENOUGH // 5:
+        return np.zeros(made.rows)
+
+    random = np.random.default_rng(0)
+    fitted = np.sort(random.permutation(made.rows)[:subsample])
+    examples = real.embeddings(np.sort(random.permutation(real.rows)[:subsample]))
+    contrast, separation = neighbour_contrast(made.embeddings, made.rows, fitted, examples)
+    return POOLED * separation**8 * percentiles(contrast)  # negligible below a separation of about 0.7
 
 
 def _influence(synth: Examples, real: Examples, labelled: Indices) -> Floats:

@@ -24,6 +24,8 @@ class Targets:
     made_known: NDArray[np.bool_]
     real: Floats
     real_known: NDArray[np.bool_]
+    made_empty: NDArray[np.bool_]
+    """The samples that had no value in any column, such as those with an empty mask."""
 
 
 def read_targets(targets: Any, rows: int, real_targets: Any, real_rows: int) -> Targets | None:
@@ -41,8 +43,9 @@ def read_targets(targets: Any, rows: int, real_targets: Any, real_rows: int) -> 
     shared = ~np.isnan(made).all(axis=0) & ~np.isnan(real).all(axis=0)
     if not shared.any():
         log.warning("no column has values in both targets and real_targets, so only the embeddings are matched")
+    made_empty = np.asarray(np.isnan(made).all(axis=1))
     made, real = made[:, shared], real[:, shared]
-    return Targets(*_impute_means(made), *_impute_means(real))
+    return Targets(*_impute_means(made), *_impute_means(real), made_empty)
 
 
 def _matrix(name: str, value: Any, rows: int) -> Floats:
