@@ -150,12 +150,14 @@ func keepsPromises(t *testing.T, onReal bool) {
 		}
 		drawOverrides(t, s, p)
 		pinned += len(p.Pins)
+		accumulate := onReal && rapid.Bool().Draw(t, "accumulate")
 		var previous *space.Round
 		for number := 1; number <= 4; number++ {
 			e := vary(t, s, drawEvidence(t, s, 400))
 			b := drawBudget(t, s, number)
 			if onReal {
 				b.Revision = space.LatestRevision
+				b.Accumulate = accumulate
 				for i := range e.Origin {
 					e.Origin[i] = []evidence.Origin{evidence.Real, evidence.Real, evidence.Synthetic}[i%3]
 				}

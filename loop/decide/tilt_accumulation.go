@@ -46,13 +46,16 @@ func (d *decision) accumulateTilt(bans, needed []space.Slice) error {
 	return nil
 }
 
-// previousTilt returns a copy of the previous round's tilt, or nil if it had none that fits the space.
+// previousTilt returns a copy of the previous round's tilt, or nil if it had none that fits the space and quota_by.
 func (d *decision) previousTilt() *space.Tilt {
 	if d.previous == nil || d.previous.Tilt == nil {
 		return nil
 	}
 	t := *d.previous.Tilt
 	if _, err := d.feasibility.Distribution(d.round.Base, &t); err != nil {
+		return nil
+	}
+	if quotaBy := d.space.Factor(d.budget.QuotaBy); quotaBy >= 0 && (t.By == nil || *t.By != quotaBy) {
 		return nil
 	}
 

@@ -46,7 +46,7 @@ func labelEffects(s *space.Space, labels []evidence.SampleScores, grids []*grid)
 
 		for _, g := range grids {
 			ranks := r.effect(g)[0]
-			share := variance(ranks, r.shares(g)) / r.noise(r.ranks)
+			share := variance(ranks, r.shares(g))
 			if share > max(minLabelShare, minLabelChiSquare/float64(len(r.ranks))) {
 				effects[g] = append(effects[g], labelEffect{property: labels[i].Model, ranks: ranks, share: share})
 			}

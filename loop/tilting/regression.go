@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"gonum.org/v1/gonum/floats"
 	"gonum.org/v1/gonum/stat/distuv"
 
 	"hone/internal/lists"
@@ -30,7 +31,7 @@ const (
 
 // regression holds the effects of the factors on the ranks of one set of scores.
 type regression struct {
-	// ranks are standardised within strata, and stratumOf has the stratum of each. Strata whose scores are all equal
+	// ranks have variance 1, and mean 0 in each stratum, and stratumOf has the stratum of each. Strata whose scores are all equal
 	// are left out; informative marks the others.
 	ranks       []float64
 	stratumOf   []int32
@@ -88,17 +89,39 @@ func (r *regression) rank(s *space.Space, scores *evidence.SampleScores, by int)
 		}
 	}
 
+	// A view's scores are comparable between strata. Ranking them together and centring each stratum keeps much more
+	// information if the strata have only a few samples each.
+	values := scores.Values
+	standardise := statistics.Ranks
+	if scores.View != "" {
+		values = slices.Clone(values)
+		statistics.Ranks(values)
+		standardise = centre
+	}
+
 	r.informative = make([]bool, len(strata))
 	for stratum, members := range strata {
-		ranks := evidence.Gather(scores.Values, members)
-		r.informative[stratum] = statistics.Ranks(ranks)
+		ranks := evidence.Gather(values, members)
+		r.informative[stratum] = standardise(ranks)
 		if r.informative[stratum] {
 			rows = append(rows, members...)
 			r.ranks = append(r.ranks, ranks...)
 			r.stratumOf = append(r.stratumOf, slices.Repeat([]int32{int32(stratum)}, len(ranks))...)
 		}
 	}
+	if len(rows) > 0 {
+		floats.Scale(math.Sqrt(float64(len(rows))/sumOfSquares(r.ranks)), r.ranks)
+	}
 	return rows
+}
+
+// centre subtracts the mean from values, and reports whether they differ.
+func centre(values []float64) bool {
+	if len(values) == 0 || spread(values) == 0 {
+		return false
+	}
+	floats.AddConst(-lists.Sum(values)/float64(len(values)), values)
+	return true
 }
 
 func numStrata(s *space.Space, by int) int {
@@ -237,8 +260,11 @@ func (r *regression) sums(t *term, values []float64, noise float64) sums {
 // noise estimates the variance of values that are centred within strata.
 func (r *regression) noise(values []float64) float64 {
 	strata := len(lists.Filter(r.informative, func(informative bool) bool { return informative }))
-	squares := lists.SumOf(values, func(x float64) float64 { return x * x })
-	return max(minNoise, squares/float64(len(values)-strata))
+	return max(minNoise, sumOfSquares(values)/float64(len(values)-strata))
+}
+
+func sumOfSquares(values []float64) float64 {
+	return lists.SumOf(values, func(x float64) float64 { return x * x })
 }
 
 // backfit fits each term in turn to what the others leave unexplained.

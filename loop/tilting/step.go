@@ -332,5 +332,5 @@ func percentiles(g *grid, fits []fit) []float64 {
 			ranks[level] += rank / float64(len(fits))
 		}
 	}
-	return lists.Map(ranks, func(rank float64) float64 { return rounded(statistics.Percentile(rank)) })
+	return lists.Map(ranks, func(rank float64) float64 { return rounded(max(0, min(1, statistics.Percentile(rank)))) })
 }

@@ -135,6 +135,26 @@ def test_a_class_without_real_examples_is_neutral(caplog: pytest.LogCaptureFixtu
     assert "1 of 3 classes have no real example" in caplog.text
 
 
+@pytest.mark.parametrize("bias", [0.01, 0])
+def test_a_class_that_the_model_never_predicts_is_steered(bias: float, caplog: pytest.LogCaptureFixture) -> None:
+    odds = REAL.probabilities * [1, 1, bias]
+    assert 2 not in odds.argmax(axis=1)
+
+    found = scores(real=Side(REAL.embeddings, odds / odds.sum(axis=1, keepdims=True), None))
+    assert MADE.style[(MADE.labels == 2) & (found > 0.8)].mean() > 1
+    assert "no real example" not in caplog.text
+
+
+def test_samples_without_objects_do_not_outrank_those_with_objects() -> None:
+    looks_real = MADE.style > 1
+    targets = np.where(looks_real, np.nan, MADE.embeddings[:, 0])
+    unlabelled = np.full(len(REAL.labels), np.nan)
+
+    found = hone.usefulness(MADE.embeddings, real_embeddings=REAL.embeddings, targets=targets, real_targets=unlabelled)
+    assert found[looks_real].mean() == pytest.approx(found[~looks_real].mean())
+    assert found.std() > 0.2
+
+
 @pytest.mark.parametrize("seed", range(3))
 def test_without_a_domain_gap_all_samples_are_neutral(seed: int, caplog: pytest.LogCaptureFixture) -> None:
     assert (scores(real=side(300, 10 + seed, real=False)) == 0.5).all()
