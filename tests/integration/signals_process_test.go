@@ -160,7 +160,7 @@ func TestScoresTiltTheNextRound(t *testing.T) {
 	s.score(3, "hash(digest) % 100", "true")
 	s.seal(3, 0)
 	s.published(4)
-	s.expect("round explain c 4", 0, "Nothing is tilted", "permutation test")
+	s.expect("round explain c 4", 0, "Nothing is tilted", "no better than chance")
 	s.holds("%s < .22", metal(4))
 	s.expect("round replay c", 0)
 }

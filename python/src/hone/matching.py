@@ -101,21 +101,16 @@ def neighbour_contrast(
     well the contrast tells real examples from samples, from 0 to 1 (2 AUC - 1).
     """
     synthetic = read(fitted)
-    centre = synthetic.mean(axis=0)
-
-    # Partial whitening keeps the few directions with most of the variance from hiding the others.
-    covariance = np.atleast_2d(np.cov(np.concatenate([synthetic, real]), rowvar=False))
-    variances, axes = np.linalg.eigh(covariance)
-    whitening = (axes / np.sqrt(variances + variances.mean() + 1e-30)).astype(np.float32)
-    sample_points = unit((synthetic - centre) @ whitening)
-    real_points = unit((real - centre) @ whitening)
+    directions = _whitened_directions(synthetic, real)
+    sample_points = directions(synthetic)
+    real_points = directions(real)
 
     among_samples = np.empty(count)
     to_real = np.empty(count)
     step = max(1, CHUNK // max(len(fitted), *real.shape))
     for start in range(0, count, step):
         rows = np.arange(start, min(count, start + step))
-        points = unit((read(rows) - centre) @ whitening)
+        points = directions(read(rows))
         among_samples[rows] = _neighbour_distance(points, sample_points)
         to_real[rows] = _neighbour_distance(points, real_points)
 
@@ -124,6 +119,21 @@ def neighbour_contrast(
     separation = max(0.0, 2 * float(np.searchsorted(of_samples, of_real).mean()) / len(fitted) - 1)
     contrast = (1 - OUTLIER_PENALTY * separation) * among_samples - to_real
     return contrast.round(4), separation
+
+
+def _whitened_directions(synthetic: Floats, real: Floats) -> Callable[[Floats], Floats]:
+    """A function that shrinks the principal axes, so that they do not hide the others, and scales rows to length 1."""
+    both = np.concatenate([synthetic, real])
+    _, deviations, axes = np.linalg.svd(both - both.mean(axis=0), full_matrices=False)
+    variances = np.square(deviations / max(deviations[0], 1e-30))
+    removed = 1 - 1 / np.sqrt(1 + variances * both.shape[1] / max(1, variances.sum()))
+    centre = synthetic.mean(axis=0)
+
+    def directions(rows: Floats) -> Floats:
+        centred = rows - centre
+        return unit(centred - (centred @ axes.T * removed) @ axes)
+
+    return directions
 
 
 def _neighbour_distance(points: Floats, others: Floats) -> Floats:
