@@ -169,6 +169,7 @@ func (x *inspection) labels(ctx context.Context) ([]loop.SampleScores, error) {
 	add(evidence.LabelNumber, func(s annotation.Summary) float64 { return s.Objects })
 	add(evidence.LabelSize, func(s annotation.Summary) float64 { return s.Size })
 	add(evidence.LabelContrast, func(s annotation.Summary) float64 { return s.Contrast })
+	add(evidence.LabelBackground, func(s annotation.Summary) float64 { return s.Background })
 	return labels, nil
 }
 

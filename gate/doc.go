@@ -13,7 +13,7 @@
 // A [Configurable] gate has parameters. [Stage.Pin] validates them and pins the datasets that they name. The stage
 // loads each setup once, in the background, from [References], and caches it; [Stage.Close] stops that. A calibrated
 // gate only scores, and [Calibrated] turns its scores into verdicts (C30). [Stage.Likeness] scores a whole set
-// of samples against the reference of the gate likeness, for the tilt.
+// of samples against the reference of the gate likeness, for the tilt; so does [Stage.CompareViews].
 //
 // A sample's members are its files, and a bundle is the staged archive of a delivery's samples. A reference is a
 // dataset of real or known valid samples. A calibrated gate has checks, each a score with a threshold per stratum (a

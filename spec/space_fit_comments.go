@@ -14,6 +14,7 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/ranges"
+	"hone/loop/tilting"
 )
 
 // fitPrefix starts each comment that FitSpace writes.
@@ -27,12 +28,13 @@ var (
 func fitComment(text string) string { return fitPrefix + humanize.Printable(text) }
 
 func fitHeader(s *loop.Space, r *loop.Round) []string {
-	return lists.Map([]string{
+	header := []string{
 		fmt.Sprintf("Space %s@%d, with the tilt of round %d of campaign %s.", s.Name, r.SpaceVersion, r.Number, r.Campaign),
 		"Factors without such a comment are unchanged. The new shares follow the sample scores,",
 		"not measured frequencies: give the space another name if its target must stay.",
 		"To use it, run hone space put FILE or replace a project's space.yaml, and start a new campaign.",
-	}, fitComment)
+	}
+	return lists.Map(append(header, tilting.Protections(r.Notes)...), fitComment)
 }
 
 // rangeNotes describes what the tilt says about a factor's range.

@@ -142,18 +142,17 @@ func (g *objectGrid) regions() [][]int {
 	return regions
 }
 
-// contrast returns [Summary.Contrast], which is NaN if the objects leave no background.
-func (g *objectGrid) contrast(regions [][]int, img image.Image) float64 {
+// contrast returns [Summary.Contrast] and [Summary.Background], which are NaN if the objects leave no background.
+func (g *objectGrid) contrast(regions [][]int, img image.Image) (contrast, meanBrightness float64) {
 	size := img.Bounds().Size()
 	colourOf := func(cell int) [3]float64 {
 		return colourAt(img, int(g.cells[cell].x)*size.X/g.pixels.X, int(g.cells[cell].y)*size.Y/g.pixels.Y)
 	}
 
-	var total float64
 	for _, region := range regions {
 		surround := g.surround(region)
 		if len(surround) == 0 {
-			return math.NaN()
+			return math.NaN(), math.NaN()
 		}
 
 		var background [3]float64
@@ -164,15 +163,18 @@ func (g *objectGrid) contrast(regions [][]int, img image.Image) float64 {
 		}
 		brightness := (background[0] + background[1] + background[2]) / 3
 
-		var difference float64
+		// Averaging before the absolute value keeps noise and texture from counting as contrast.
+		var difference [3]float64
 		for _, cell := range region {
 			for channel, value := range colourOf(cell) {
-				difference += math.Abs(value-background[channel]) / 3
+				difference[channel] += (value - background[channel]) / float64(len(region))
 			}
 		}
-		total += difference / float64(len(region)) / max(brightness, minBrightness)
+		distance := (math.Abs(difference[0]) + math.Abs(difference[1]) + math.Abs(difference[2])) / 3
+		contrast += distance / max(brightness, minBrightness) / float64(len(regions))
+		meanBrightness += brightness / float64(len(regions))
 	}
-	return total / float64(len(regions))
+	return contrast, meanBrightness
 }
 
 // surround returns the background cells just around a region.

@@ -20,9 +20,11 @@ type Summary struct {
 	Objects float64
 	// Size is the mean share of the image that an object covers.
 	Size float64
-	// Contrast is the mean absolute difference between an object's pixels and the mean colour just around it, relative
+	// Contrast is the absolute difference between an object's mean colour and the mean colour just around it, relative
 	// to that colour's brightness, and averaged over the objects.
 	Contrast float64
+	// Background is the mean brightness just around the objects.
+	Background float64
 }
 
 // maxLabelBytes is the size of the largest text file that Summarise parses.
@@ -36,7 +38,7 @@ var maskName = regexp.MustCompile(`^(.*[._-])?(masks?|seg|segmentation|labels?)\
 // boxes in label.json, and masks with colours, another size or a similar name.
 func Summarise(members []loop.Member, img image.Image) Summary {
 	class, objects := readTextLabels(members)
-	summary := Summary{Class: class, Objects: math.NaN(), Size: math.NaN(), Contrast: math.NaN()}
+	summary := Summary{Class: class, Objects: math.NaN(), Size: math.NaN(), Contrast: math.NaN(), Background: math.NaN()}
 	if objects != nil {
 		summary.Objects = float64(len(objects))
 	}
@@ -62,7 +64,7 @@ func Summarise(members []loop.Member, img image.Image) Summary {
 
 	summary.Size = grid.area / float64(grid.pixels.X*grid.pixels.Y) / summary.Objects
 	if hasImage {
-		summary.Contrast = grid.contrast(regions, img)
+		summary.Contrast, summary.Background = grid.contrast(regions, img)
 	}
 	return summary
 }

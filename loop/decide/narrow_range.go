@@ -90,6 +90,10 @@ func piledRanges(s *space.Space, r *space.Round) (out []NarrowRange) {
 		}
 
 		low, high := widerRange(f.Factor)
+		if f.Scale == space.Log { // a wide range would otherwise grow by orders of magnitude
+			low = max(low, advice.Low/4)
+			high = min(high, advice.High*4)
+		}
 		switch {
 		case atLow && low < advice.Low:
 			advice.Sentence = fmt.Sprintf(sentence, f.Name, "lower", advice.Low, low)

@@ -46,7 +46,7 @@ func (d *decision) setTilt(bans, needed []space.Slice) error {
 		return nil
 	}
 	d.noteScores(true)
-	if d.scoresAreHarmful() {
+	if d.scoresAreHarmful("Nothing is tilted") {
 		return nil
 	}
 	t := d.fitTilt(bans)
@@ -107,8 +107,8 @@ func (d *decision) noteScores(usesStale bool) {
 
 // scoresAreHarmful reports whether the model has become significantly worse on real examples
 // since rounds were tilted. The permutation test cannot tell useful scores from harmful
-// ones, such as scores with the wrong sign; only real outcomes can.
-func (d *decision) scoresAreHarmful() bool {
+// ones, such as scores with the wrong sign; only real outcomes can. consequence begins the note that says so.
+func (d *decision) scoresAreHarmful(consequence string) bool {
 	const minZ = 2
 	verified := false
 	for _, l := range d.objectives() {
@@ -126,8 +126,9 @@ func (d *decision) scoresAreHarmful() bool {
 			earlierRate, newestRate := earlier.k/earlier.n, now.k/now.n
 			rows := earlier.n / math.Pow(d.policy.Memory, float64(age)) // without the discount
 			if newestRate-earlierRate > minZ*math.Sqrt(earlierRate*(1-earlierRate)/rows+newestRate*(1-newestRate)/now.n) {
-				d.note("Nothing is tilted: on real examples an earlier model %s, and the newest, trained on tilted rounds, %s. "+
-					"The scores may be harmful: check that higher means more useful (hone.check_scores).", l.failedText(earlierRate), l.failsText(newestRate))
+				d.note("%s: on real examples an earlier model %s, and the newest, trained on tilted rounds, %s. "+
+					"The scores may be harmful: check that higher means more useful (hone.check_scores).",
+					consequence, l.failedText(earlierRate), l.failsText(newestRate))
 				return true
 			}
 			if age == 1 && newestRate >= earlierRate && d.previous.Tilt != nil {

@@ -1,6 +1,7 @@
 package decide
 
 import (
+	"math"
 	"slices"
 
 	"hone/internal/lists"
@@ -22,10 +23,17 @@ func (d *decision) accumulateTilt(bans, needed []space.Slice) error {
 	var next *space.Tilt
 	if len(d.evidence.Scores) > 0 {
 		d.noteScores(previous == nil)
-		if d.scoresAreHarmful() {
+
+		// One bad training must not discard what several steps have found.
+		established := previous != nil && previous.Steps > 1
+		switch {
+		case established && d.scoresAreHarmful("The tilt is halved"):
+			halve(previous)
+		case !established && d.scoresAreHarmful("Nothing is tilted"):
 			return nil
+		default:
+			next = d.stepTilt(previous)
 		}
-		next = d.stepTilt(previous)
 	}
 	if next != nil && len(next.Factors) == 0 {
 		d.note("Nothing is tilted: the factors that may be tilted have negligible effects on the sample scores.")
@@ -67,6 +75,20 @@ func (d *decision) previousTilt() *space.Tilt {
 		}
 	}
 	return &t
+}
+
+// halve halves the log odds of a tilt.
+func halve(t *space.Tilt) {
+	roots := func(row []float64) []float64 {
+		return lists.Map(row, func(odds float64) float64 { return round4(math.Sqrt(odds)) })
+	}
+	for i := range t.Factors {
+		f := &t.Factors[i]
+		f.Odds = lists.Map(f.Odds, roots)
+		if f.Shape != nil {
+			f.Shape = lists.Map(f.Shape, roots)
+		}
+	}
 }
 
 // stepTilt returns the tilt after a step, or nil if the scores call for none.

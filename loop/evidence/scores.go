@@ -51,6 +51,8 @@ const (
 	LabelNumber   = "number"
 	LabelSize     = "size"
 	LabelContrast = "contrast"
+	// LabelBackground is the brightness around the objects. It tells factors of the whole image from theirs.
+	LabelBackground = "background"
 )
 
 // maxScoreSets leaves room for views beside the scores of MaxLearned model versions.

@@ -19,6 +19,12 @@ const (
 	minLabelChiSquare = 8
 	// minEmpty is the share of samples without objects below which those count as accidents.
 	minEmpty = 0.05
+	// minCoverage is the share of an image that objects cover unless they are sparse.
+	minCoverage = 0.08
+	// A factor that explains minExposureShare of the background's brightness belongs to the whole image, and one that
+	// explains minObjectShare of a property of the objects belongs to them.
+	minExposureShare = 0.1
+	minObjectShare   = 0.15
 	// minClassShare is the share that the class factor explains of the class.
 	minClassShare = 0.8
 )
@@ -35,8 +41,7 @@ type labelEffect struct {
 func labelEffects(s *space.Space, labels []evidence.SampleScores, grids []*grid) map[*grid][]labelEffect {
 	effects := map[*grid][]labelEffect{}
 	for i := range labels {
-		values := labels[i].Values
-		if labels[i].Model == evidence.LabelPresence && lists.Sum(values) > (1-minEmpty)*float64(len(values)) {
+		if labels[i].Model == evidence.LabelPresence && mean(labels, evidence.LabelPresence, 1) > 1-minEmpty {
 			continue
 		}
 		r := regress(s, &labels[i], -1, grids, nil)
@@ -52,7 +57,33 @@ func labelEffects(s *space.Space, labels []evidence.SampleScores, grids []*grid)
 			}
 		}
 	}
+
+	// Exposure changes the objects' contrast, but it is a factor of the whole image.
+	for g, own := range effects {
+		isExposure := slices.ContainsFunc(own, func(e labelEffect) bool {
+			return e.property == evidence.LabelBackground && e.share > minExposureShare
+		})
+		if isExposure {
+			own = slices.DeleteFunc(own, func(e labelEffect) bool { return e.property == evidence.LabelContrast })
+		}
+		effects[g] = slices.DeleteFunc(own, func(e labelEffect) bool { return e.property == evidence.LabelBackground })
+	}
 	return effects
+}
+
+// mean returns the mean of a property, or otherwise if the labels lack it.
+func mean(labels []evidence.SampleScores, property string, otherwise float64) float64 {
+	found := lists.Find(labels, func(s *evidence.SampleScores) bool { return s.Model == property })
+	if found == nil || len(found.Values) == 0 {
+		return otherwise
+	}
+	return lists.Sum(found.Values) / float64(len(found.Values))
+}
+
+// objectsAreSparse reports whether the objects are too rare or too small for whole images to say much about them.
+func objectsAreSparse(labels []evidence.SampleScores) bool {
+	coverage := mean(labels, evidence.LabelSize, 1) * mean(labels, evidence.LabelNumber, 1)
+	return coverage < minCoverage || mean(labels, evidence.LabelPresence, 1) <= 1-minEmpty
 }
 
 // fixedBecause says why a factor keeps its shares whatever the scores, or returns "".
@@ -69,6 +100,9 @@ func (x *stepper) fixedBecause(g *grid) string {
 			return "it determines the class"
 		case evidence.LabelPresence:
 			return "it determines whether a sample has a labelled object"
+		}
+		if hasViews && effect.share > minObjectShare && objectsAreSparse(x.Evidence.Labels) {
+			return "it determines the " + effect.property + " of labelled objects, which real images may lack"
 		}
 	}
 	for _, derived := range x.Space.Derived {

@@ -19,10 +19,12 @@ const (
 	ridge    = 20
 	minRidge = 3
 	// halvedChiSquare is the squared z-score at which a curve's coefficient is halved. Smaller ones all but vanish.
-	halvedChiSquare = 3
+	halvedChiSquare = 1.5
 	// A term with groups needs this many standard errors: as the levels of a factor, and as a difference between strata.
 	levelsMinZ      = 0.5
 	interactionMinZ = 2.5
+	// relevantMinZ is the number of standard errors from which such a difference makes a factor relevant.
+	relevantMinZ = 3.5
 	// minNoise bounds the residual variance of the ranks from below, because the model's form is only approximate.
 	minNoise = 0.05
 	// falsePositives is the share of rounds in which meaningless scores pass for significant.
@@ -52,6 +54,8 @@ type term struct {
 	// centres holds the curve's mean in each stratum, which ranks within strata cannot show.
 	centres      []float64
 	coefficients []float64
+	// fitted holds the sums from which the coefficients were last set.
+	fitted sums
 }
 
 // regress fits the effects of the factors. by is the stratifying factor, or -1. Only the factors in stratified may have
@@ -286,6 +290,7 @@ func (r *regression) backfit() {
 
 // shrink sets the coefficients. It shrinks them the more, the more they look like noise, which would accumulate.
 func (t *term) shrink(s sums) {
+	t.fitted = s
 	if len(t.coefficients) == 1 {
 		strength := s.chiSquare * s.chiSquare
 		kept := strength / (strength + halvedChiSquare*halvedChiSquare)
@@ -330,6 +335,24 @@ func (r *regression) significant() bool {
 		}
 	}
 	return rejects(together, falsePositives/2)
+}
+
+// relevance is the evidence that a factor has any effect, on the scale of a chi-squared statistic with two degrees of
+// freedom.
+func (r *regression) relevance(g *grid) (total float64) {
+	for _, t := range r.terms {
+		if t.grid != g || t.fitted.freedom == 0 {
+			continue
+		}
+		z := (t.fitted.chiSquare - t.fitted.freedom) / math.Sqrt(2*t.fitted.freedom)
+		switch {
+		case len(t.coefficients) == 1:
+			total += t.fitted.chiSquare
+		case !t.interaction || z > relevantMinZ:
+			total += max(0, 2+2*z)
+		}
+	}
+	return total
 }
 
 // effect returns the fitted rank of each cell of a factor, up to a constant in each row.

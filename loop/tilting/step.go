@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 
 	"hone/internal/lists"
 	"hone/loop/evidence"
@@ -30,11 +31,29 @@ var (
 const (
 	// maxStep bounds the range of one step's log odds in each direction, for rare levels with extreme scores.
 	maxStep = 6
+	// halvedRelevance is the relevance at which a factor's step is halved.
+	halvedRelevance = 10
 	// minSpread is the range of log odds below which a factor is not tilted.
 	minSpread = 0.1
 	// maxCheckedCells bounds the pairs of a stratum and a level that are checked against the constraints.
 	maxCheckedCells = 2000
 )
+
+// override ends each note on a protected factor.
+const override = "To tilt such a factor nevertheless, give it tilt: true in the space."
+
+// Protections returns those of a round's notes that name protected factors, followed by one override.
+func Protections(notes []string) (sentences []string) {
+	for _, note := range notes {
+		if sentence, ok := strings.CutSuffix(note, " "+override); ok {
+			sentences = append(sentences, sentence)
+		}
+	}
+	if len(sentences) == 0 {
+		return nil
+	}
+	return append(sentences, override)
+}
 
 // Input is what a step depends on.
 type Input struct {
@@ -250,9 +269,8 @@ func (x *stepper) move(g *grid, fits []fit) table {
 		return after
 	}
 
-	const remedy = "To tilt it nevertheless, set tilt: true on the factor."
 	if reason := x.fixedBecause(g); reason != "" {
-		x.notef("Factor %s is not tilted, because %s. %s", g.Name, reason, remedy)
+		x.notef("Factor %s is not tilted, because %s. %s", g.Name, reason, override)
 		return g.newTable()
 	}
 	for _, effect := range x.labels[g] {
@@ -260,7 +278,7 @@ func (x *stepper) move(g *grid, fits []fit) table {
 			continue
 		}
 		x.notef("Factor %s does not follow the scores, which would minimise the %s of the labelled objects. %s",
-			g.Name, effect.property, remedy)
+			g.Name, effect.property, override)
 		if effect.minimises(g, before) { // the effect was not yet known
 			return g.newTable()
 		}
@@ -272,11 +290,17 @@ func (x *stepper) move(g *grid, fits []fit) table {
 // stepFrom adds a factor's effects to its log odds.
 func stepFrom(g *grid, before table, fits []fit) table {
 	step := g.newTable()
-	limit := 0.0
+	var limit, relevance float64
 	for _, f := range fits {
 		step = step.plus(f.gain, f.effect(g))
 		limit = max(limit, f.limit)
+		relevance = max(relevance, f.relevance(g))
 	}
+
+	// Several views over several rounds would move a factor without any effect at random. Unless some scores clearly
+	// depend on the factor, its step all but vanishes.
+	strength := math.Pow(relevance/halvedRelevance, 4)
+	step = g.newTable().plus(strength/(1+strength), step)
 
 	rows := max(len(step), len(before))
 	meanVariance := 0.0

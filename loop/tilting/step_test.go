@@ -17,6 +17,7 @@ import (
 	"hone/loop/internal/looptest"
 	"hone/loop/sample"
 	"hone/loop/space"
+	"hone/loop/tilting"
 )
 
 // The factors of the tests' space. The class has two levels, and the others range from 0 to 1 in two bins.
@@ -284,6 +285,43 @@ func TestSizeOfObjectsStillMatchesAnInteriorValue(t *testing.T) {
 	c.labels = map[string]measure{evidence.LabelSize: value(size)}
 	c.run(5, func(v []float64) float64 { return -10 * math.Abs(v[size]-0.4) })
 	c.expect("the share near the real size", 0.75, 1, between(size, 0.25, 0.55))
+}
+
+func TestViewsSpareSmallObjectsButNotTheExposure(t *testing.T) {
+	c := newCampaign(t, 1)
+	c.labels = map[string]measure{
+		evidence.LabelSize:       func(v []float64) float64 { return v[size] / 20 },
+		evidence.LabelContrast:   value(light),
+		evidence.LabelBackground: value(light),
+	}
+	c.run(4, func(v []float64) float64 { return -5*v[light] - 10*math.Abs(v[size]-0.4) }, asView(1))
+	c.expect("the share of large objects", 0.23, 0.27, between(size, 0.75, 1))
+	c.expect("the light", 0, 0.2, value(light))
+
+	if notes := tilting.Protections(c.round.Notes); len(notes) != 2 || !strings.HasPrefix(notes[0], "Factor size") {
+		t.Errorf("protections: %q", notes)
+	}
+}
+
+func TestWorseRealOutcomesDropAFirstStepAndHalveLaterOnes(t *testing.T) {
+	for steps, want := range map[int][2]float64{1: {0.48, 0.52}, 2: {0.2, 0.33}} {
+		c := newCampaign(t, 1)
+		c.run(steps, darkAndSmall)
+		e := &evidence.Evidence{Scores: []evidence.SampleScores{c.measured("m@2", darkAndSmall)}}
+		for age, failures := range []int64{400, 300} {
+			e.Append(evidence.Line{
+				Codes:    slices.Repeat([]space.Code{space.Unknown}, 4),
+				Age:      uint8(age),
+				Source:   space.SourceTarget,
+				Origin:   evidence.Real,
+				Rows:     1000,
+				Failures: failures,
+			})
+		}
+		c.decide(e)
+		c.expect("the light", want[0], want[1], value(light))
+		c.expectNote("may be harmful")
+	}
 }
 
 func TestViewsSpareFactorsOfSomeClasses(t *testing.T) {

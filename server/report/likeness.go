@@ -18,12 +18,13 @@ import (
 	"hone/internal/quality/neighbours"
 	"hone/loop"
 	"hone/loop/statistics"
+	"hone/loop/tilting"
 )
 
 // GateTilt is what the tilt by a gate's scores has done to a campaign.
 type GateTilt struct {
 	By string `json:"by"`
-	// Tilted counts the tilted rounds. Notes say why there is none, or why Likeness is missing.
+	// Tilted counts the tilted rounds. Notes say why there is none, which factors are protected, or why Likeness is missing.
 	Tilted int      `json:"tilted_rounds"`
 	Notes  []string `json:"notes,omitempty"`
 	// Moved are the levels whose shares changed by a point or more, the largest change first.
@@ -54,9 +55,8 @@ type Likeness struct {
 	// Far names the real images that no compared sample is near, the farthest first.
 	Far []string `json:"far"`
 
-	// tile is the size of the compared parts of the real images, or zero.
-	tile   image.Point
-	strips []sliceGallery
+	framing neighbours.Framing
+	strips  []sliceGallery
 }
 
 // Gap has the mean distance from a held-out real image to the nearest image in equally large sets of the first round's
@@ -76,7 +76,7 @@ const (
 	likenessSamples = 2000
 	likenessBytes   = 512 << 20 // of each set of images
 	minHeldOut      = 4
-	namedLevels     = 8
+	namedLevels     = 4
 	namedImages     = 5
 )
 
@@ -97,6 +97,9 @@ func (q *queries) gateTilt(ctx context.Context) (*GateTilt, error) {
 	out := &GateTilt{By: q.arm.config.TiltBy, Tilted: count}
 	if round.Decision != nil && count > 0 {
 		out.Advice = round.Decision.Advice
+		if protections := tilting.Protections(round.Decision.Notes); protections != nil {
+			out.Notes = append(out.Notes, strings.Join(protections, " "))
+		}
 	} else if round.Decision != nil {
 		out.Notes = round.Decision.Notes
 	}
@@ -252,7 +255,7 @@ func (q *queries) likeness(ctx context.Context, r loop.Reference) (*Likeness, er
 		}
 	}
 	out := &Likeness{Reference: r.String(), Real: len(real.names), HeldOut: len(heldOut), Samples: len(all.names), Far: []string{}}
-	out.tile = framing.Tile
+	out.framing = framing
 	if len(steeringImages) < 2 || len(first.names) == 0 || len(all.names) == 0 {
 		return out, nil
 	}
@@ -346,9 +349,12 @@ func (t *GateTilt) Sentences() (out []string) {
 	if l == nil {
 		return out
 	}
-	if l.tile.X > 0 {
-		out = append(out, fmt.Sprintf("The real images are compared in tiles of %d × %d pixels, which the samples resemble more than whole images.",
-			l.tile.X, l.tile.Y))
+	if tile := l.framing.Tile; tile.X > 0 {
+		out = append(out, fmt.Sprintf("The real images are larger than the samples, and are compared in tiles of %d × %d pixels. "+
+			"If a sample stands for a whole image, scale the images to the samples' size and repeat.", tile.X, tile.Y))
+	} else if l.framing.Large {
+		out = append(out, "The real images are larger than the samples, and are compared whole. "+
+			"If a sample stands for a part of an image, cut the images into such parts and repeat.")
 	}
 	if g := l.Gap; g == nil {
 		out = append(out, fmt.Sprintf("The similarity to the real images is not measured: that needs samples, and %d real images that did not steer, which are about a quarter.", minHeldOut))

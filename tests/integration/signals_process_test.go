@@ -160,8 +160,8 @@ func TestScoresTiltTheNextRound(t *testing.T) {
 	s.score(3, "hash(digest) % 100", "true")
 	s.seal(3, 0)
 	s.published(4)
-	s.expect("round explain c 4", 0, "Nothing is tilted", "no better than chance")
-	s.holds("%s < .22", metal(4))
+	s.expect("round explain c 4", 0, "The tilt stays as it is", "no better than chance")
+	s.holds("abs(%s - %s) < .03", metal(4), metal(3))
 	s.expect("round replay c", 0)
 }
 

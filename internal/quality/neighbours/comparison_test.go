@@ -79,6 +79,11 @@ func TestScoresFavourTheRealAmountOfNoise(t *testing.T) {
 
 func TestLargePhotographsAreTiledOnlyIfSamplesShowTiles(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
+	var anyScale []image.Image
+	for _, period := range []float64{4, 6, 8, 12, 16, 24} {
+		anyScale = append(anyScale, fabrics(random, 10, 32, period)...)
+	}
+
 	for name, c := range map[string]struct {
 		samples, real []image.Image
 		tile          int
@@ -86,6 +91,8 @@ func TestLargePhotographsAreTiledOnlyIfSamplesShowTiles(t *testing.T) {
 		"objects":               {discs(random, 40, 32, 0.02), discs(random, 20, 192, 0.02), 0},
 		"smaller photographs":   {discs(random, 40, 32, 0.02), discs(random, 20, 1, 0.02), 0},
 		"a surface":             {fabrics(random, 40, 32, 12), fabrics(random, 20, 192, 12), 32},
+		"samples of any scale":  {anyScale, fabrics(random, 20, 96, 18), 32},
+		"a whole surface":       {fabrics(random, 40, 32, 6), fabrics(random, 20, 128, 24), 0},
 		"a surface, seen close": {fabrics(random, 40, 32, 12), fabrics(random, 20, 192, 24), 64},
 	} {
 		framing := ChooseFraming(slices.Values(c.samples), slices.Values(c.real))

@@ -18,19 +18,24 @@ const (
 	maxSide = 128
 	// Tiles are considered if a real image has room for this many.
 	minTiles = 2
-	// tileMargin is the part of the whole images' mismatch that tiles must stay below.
-	tileMargin = 0.85
+	// clearlyBetter is the part of the expected framing's mismatch that another framing must stay below.
+	clearlyBetter = 0.75
+	// maxUnevenness is the greatest unevenness of an image of a surface.
+	maxUnevenness = 0.26
 )
 
 // Framing says which parts of real images correspond to samples, and at which resolution the two are compared.
 type Framing struct {
 	// Tile is the size of the parts, or zero if a sample corresponds to a whole image.
 	Tile image.Point
-	side int
+	// Large reports that the real images have room for several samples, so that there was a choice.
+	Large bool
+	side  int
 }
 
 // ChooseFraming decides whether samples show what whole real images show, or only a tile of one, at its resolution or
-// half or a quarter of it. It may iterate over each set twice.
+// half or a quarter of it. Wide ranges often cover several of these, so it departs from the expected framing only on
+// clear evidence. It may iterate over each set twice.
 func ChooseFraming(samples, real iter.Seq[image.Image]) Framing {
 	sample := medianSize(samples)
 	photo := medianSize(real)
@@ -53,7 +58,11 @@ func ChooseFraming(samples, real iter.Seq[image.Image]) Framing {
 		made = append(made, whole.Describe(img))
 	}
 	parts := make([][]*Views, len(candidates))
+	surfaces := 0
 	for img := range real {
+		if unevenness(img) < maxUnevenness {
+			surfaces++
+		}
 		for i, f := range candidates {
 			parts[i] = append(parts[i], f.Describe(f.Part(img, len(parts[i]))))
 		}
@@ -62,13 +71,28 @@ func ChooseFraming(samples, real iter.Seq[image.Image]) Framing {
 		return whole
 	}
 
-	mismatches := lists.Map(parts, func(real []*Views) float64 { return mismatch(made, real) })
-	mismatches[0] *= tileMargin
-	// A wide range of scales fits several zooms about equally. The earlier candidate is then the more likely one.
-	for i := 2; i < len(mismatches); i++ {
-		mismatches[i] /= tileMargin
+	// Samples of a surface usually show tiles at the camera's resolution, unless they have the camera's format.
+	aspect := func(size image.Point) float64 { return math.Log(float64(size.X) / float64(size.Y)) }
+	sameFormat := sample.X != sample.Y && math.Abs(aspect(sample)-aspect(photo)) < 0.05
+	expected := 0
+	if 2*surfaces > len(parts[0]) && !sameFormat {
+		expected = 1
 	}
-	return candidates[slices.Index(mismatches, slices.Min(mismatches))]
+
+	mismatches := lists.Map(parts, func(real []*Views) float64 { return mismatch(made, real) })
+	mismatches[expected] *= clearlyBetter
+	chosen := candidates[slices.Index(mismatches, slices.Min(mismatches))]
+	chosen.Large = true
+	return chosen
+}
+
+// unevenness is the coefficient of variation of the strength of edges among 4 x 4 regions. It is low for a surface, and
+// high for an object or a scene.
+func unevenness(img image.Image) float64 {
+	const side = 64
+	across, down := plane{side, NewThumbnail(img, side).luma}.gradient()
+	mean, variance := moments(across.combine(down, length).shrink(4).values)
+	return math.Sqrt(variance) / mean
 }
 
 func medianSize(images iter.Seq[image.Image]) image.Point {

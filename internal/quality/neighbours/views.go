@@ -65,7 +65,6 @@ func (v *Views) setMaps(luma, red, blue plane) {
 
 	// The orientation is the gradient with its angle doubled, so that both sides of a line agree.
 	across, down := luma.shrink(min(luma.side, 4*fine)).gradient()
-	length := func(x, y float32) float32 { return float32(math.Sqrt(float64(x*x+y*y))) + 1e-6 }
 	straight := across.combine(down, func(x, y float32) float32 { return (x*x - y*y) / length(x, y) })
 	diagonal := across.combine(down, func(x, y float32) float32 { return 2 * x * y / length(x, y) })
 	v[viewEdges] = direction(across.combine(down, length).shrink(fine))
@@ -118,6 +117,9 @@ func direction(planes ...plane) (vector []float32) {
 	scaleToUnit(vector)
 	return vector
 }
+
+// length is a gradient's length, and never 0.
+func length(x, y float32) float32 { return float32(math.Sqrt(float64(x*x+y*y))) + 1e-6 }
 
 func subtract(a, b float32) float32 { return a - b }
 
