@@ -138,7 +138,7 @@ def test_the_next_round_follows_the_scores_across_a_crash(
     second = train(2, lambda _: 0.5)
     third = train(3, lambda _: 0.5)
     assert second > 2 * first
-    assert third < 1.5 * first
+    assert third == pytest.approx(second, abs=0.03)  # equal scores keep the tilt
     assert "light=low" in server.hone("round", "explain", "tilted", "2")
     assert "equal" in server.hone("round", "explain", "tilted", "3")
     assert "all 600 scores of net@2 are equal" in caplog.text

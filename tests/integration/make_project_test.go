@@ -119,3 +119,43 @@ func TestMakeLikeInAProject(t *testing.T) {
 		t.Errorf("from the fitted space: %+v", fitted)
 	}
 }
+
+// defectGenerator is greyGenerator with a mask, and a black band in defective samples.
+const defectGenerator = `import random, struct, zlib, hone
+def chunk(body):
+    return struct.pack(">I", len(body) - 4) + body + struct.pack(">I", zlib.crc32(body))
+def png(pixel):
+    rows = b"".join(bytes([0] + [pixel(y) for _ in range(16)]) for y in range(16))
+    chunks = [b"IHDR" + struct.pack(">IIBBBBB", 16, 16, 8, 0, 0, 0, 0), b"IDAT" + zlib.compress(rows), b"IEND"]
+    return b"\x89PNG\r\n\x1a\n" + b"".join(map(chunk, chunks))
+@hone.generator(version="1", outputs=["image.png", "mask.png"])
+def make(draft):
+    noise, tone = random.Random(draft.seed), int(draft.scenario["tone"])
+    band = range(4, 8) if draft.scenario["kind"] == "b" else ()
+    return {"image.png": png(lambda y: 0 if y in band else tone + noise.randrange(40)), "mask.png": png(band.count)}
+hone.serve(make)
+`
+
+// No photograph has a defect. The tone follows them, but the samples keep their defects.
+func TestMakeLikeKeepsDefects(t *testing.T) {
+	dir := greyProject(t)
+	writeProjectFile(t, dir, "generator.py", defectGenerator)
+	writeProjectFile(t, dir, "campaign.yaml", "{name: c, space: s, generator: g, samples: 600, rounds: 2, seed: 7}")
+
+	cmd := exec.CommandContext(patient(t), honeBinary(t), "make", "--like", "./photos", "--output", "json")
+	cmd.Dir = dir
+	cmd.Env = append(os.Environ(), "HONE_SERVER=")
+	out, err := cmd.Output()
+	noError(t, err)
+	var made datacmd.MakeResult
+	noError(t, json.Unmarshal(out, &made))
+
+	moved := map[string]bool{}
+	for _, level := range made.Tilt.Moved {
+		moved[level.Factor] = true
+	}
+	notes := strings.Join(made.Tilt.Notes, " ")
+	if !moved["tone"] || moved["kind"] || !strings.Contains(notes, "Factor kind is not tilted") {
+		t.Errorf("moved %v, with the notes %q", moved, notes)
+	}
+}

@@ -231,6 +231,8 @@ func TestAdviceOnANarrowRange(t *testing.T) {
 	s.score(1, "depth", "true")
 	s.seal(1, 0)
 	s.published(2)
+	// Values rise inside the last bin too, whose middle is 0.225.
+	s.holds("avg(depth) > 0.24 FROM shapes.samples WHERE split = 'train' AND round = 2 AND depth >= 0.1")
 	round, err := s.client.Round(s.ctx, "c", 2, 0)
 	if err != nil || round.Decision.Advice == nil || len(round.Decision.Advice.Narrow) != 1 || len(round.Decision.Advice.Narrow[0].Edits) == 0 {
 		t.Fatalf("%+v, %v", round.Decision, err)

@@ -40,6 +40,7 @@ def score(
     weight = 2 * (len(labelled) / real.rows) ** 0.5
     real_by_class = _real_by_class(made, real, len(names))
     pooled = np.zeros(made.rows) if targets else _pooled_ranks(made, real, subsample)
+    empty = np.zeros(made.rows, bool) if targets is None or targets.made_empty is None else targets.made_empty
     scores, no_real, gaps = np.full(made.rows, 0.5), [], []
     # Within each class, add up the percentiles of matching, of likeness or the targets' matching, and of influence.
     for name, rows, reals in zip(names, by_class(made.labels, len(names)), real_by_class):
@@ -60,8 +61,7 @@ def score(
             if influence is not None:
                 ranks += weight * percentiles(influence[rows])
             # Most real images may be empty, and empty samples must not outrank those with objects.
-            empty = targets.made_empty[rows] if targets else np.zeros(len(rows), bool)
-            for part in (empty, ~empty):
+            for part in (empty[rows], ~empty[rows]):
                 scores[rows[part]] = percentiles(ranks[part])
     # Test both the sum and the maximum, so that many classes without a gap cannot hide one class with a gap.
     if real.rows >= ENOUGH and gaps and sum(gaps) < GAP * len(gaps) ** 0.5 and max(gaps) < 3 * GAP:

@@ -24,7 +24,7 @@ class Targets:
     made_known: NDArray[np.bool_]
     real: Floats
     real_known: NDArray[np.bool_]
-    made_empty: NDArray[np.bool_]
+    made_empty: NDArray[np.bool_] | None = None
     """The samples that had no value in any column, such as those with an empty mask."""
 
 
