@@ -231,7 +231,7 @@ class Run(Posting):
         self._scored_data += versions_of(samples)
         count = sum(len(batch.places) for batch in batches)
         if constant and count > 1:
-            log.warning("all %d scores of %s are equal: they will tilt nothing", count, self.model)
+            log.warning("all %d scores of %s are equal: they will not move the tilt", count, self.model)
         with self._changed:
             first, self.scores = self.scores, self.scores + count + len(missing)
             if missing:
