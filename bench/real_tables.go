@@ -167,7 +167,7 @@ func (c realCurves) writeTable(b *strings.Builder, task realTask) {
 		case "uniform":
 			compare("uniform samples, random labels, %", arm.name, "")
 		case "eye-noise", "eye-like":
-			compare(arm.title+", over the eye", arm.name, "eye")
+			compare(arm.title+", over untilted rounds", arm.name, "eye-rounds")
 		case "weights": // has its own table
 		default:
 			compare(arm.title, arm.name, "uniform")

@@ -94,8 +94,10 @@ class Bench:
                 made = self.make_like(f"--search={2 * self.samples}")
             case "like-encoder":
                 made = self.make_like(f"--encoder={ENCODER}")
+            case "eye-rounds":
+                made = self.tilt_by_scores(arm, np.ones)
             case "eye-noise":
-                made = self.tilt_by_noise()
+                made = self.tilt_by_scores(arm, np.random.default_rng([self.seed, 3]).random)
             case "eye-like":
                 made = self.tilt_by_likeness()
             case _:
@@ -162,11 +164,10 @@ class Bench:
         result = json.loads(self.server.run("--output", "json", "make", *arguments, *further))
         return self.task.read(hone.dataset(result["dataset"], client=self.server.client))
 
-    def tilt_by_noise(self) -> Data:
-        rng = np.random.default_rng([self.seed, 3])
-        for made, post_scores in self.rounds("eye-noise", self.space_by_eye, rounds=CHECK_ROUNDS):
+    def tilt_by_scores(self, arm: str, scores: Callable[[int], Any]) -> Data:
+        for made, post_scores in self.rounds(arm, self.space_by_eye, rounds=CHECK_ROUNDS):
             assert post_scores is not None
-            post_scores(rng.random(len(made[1])))
+            post_scores(scores(len(made[1])))
         return made
 
     def tilt_by_likeness(self) -> Data:
