@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import dataclasses
 import json
 import operator
 import pickle
@@ -127,6 +128,39 @@ def test_waiting_for_rounds(server: Server) -> None:
     with pytest.raises(hone.HoneError, match="nope") as error:
         next(client.rounds("nope"))
     assert error.value.status == 404
+
+
+def test_a_round_posts_to_the_server_that_published_it(server: Server, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("HONE_SERVER", "ftp://unusable")  # a default client raises before it connects
+    server.campaign("bound", line="bound", samples=80, rounds=4)
+    client = hone.Client(server.url)
+    ways: list[Callable[[hone.Round], hone.Run]] = [
+        lambda r: r.run(),
+        lambda r: client.wait_for_round("bound", r.number).run(),
+        lambda r: pickle.loads(pickle.dumps(r)).run(),
+        lambda r: hone.Round("bound", r.number).run(server=server.url),
+    ]
+
+    for round, open_run in zip(client.rounds("bound"), ways, strict=True):
+        data = hone.dataset(round.dataset, client=client)
+        with open_run(round) as run:
+            run.log_scores(data, range(len(data)))
+        assert client.sealed(round.model)
+
+
+def test_a_round_is_a_value_without_credentials(server: Server, monkeypatch: pytest.MonkeyPatch) -> None:
+    server.campaign("value", line="value", samples=20, rounds=1)
+    client = hone.Client(server.url.replace("://", "://ann:secret@"), token="secret")
+    round = client.wait_for_round("value", 1, timeout=60)
+    plain = hone.Round("value", 1, round.dataset, round.eval_dataset)
+
+    assert {round, pickle.loads(pickle.dumps(round))} == {plain}
+    assert repr(round) == repr(plain)
+    assert dataclasses.asdict(round) == dataclasses.asdict(plain)
+    assert b"secret" not in pickle.dumps(round)
+
+    monkeypatch.setenv("HONE_SERVER", server.url)  # may differ when a checkpoint is loaded
+    assert server.url.encode() not in pickle.dumps(hone.Client().wait_for_round("value", 1))
 
 
 def test_a_job_of_hone_run_names_nothing_and_can_restart(server: Server, monkeypatch: pytest.MonkeyPatch) -> None:

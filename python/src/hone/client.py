@@ -72,13 +72,16 @@ class Round:
         version was sealed before the job restarted, the run discards what is logged. A round has one block: leaving
         it seals the version, so a second one raises :class:`HoneError`.
 
+        The run uses the client that returned the round, unless ``client`` or ``server`` names another. A pickled or
+        copied round keeps the ``server`` argument of that client, but no credentials: a checkpoint may be shared.
+
         >>> with round.run() as run:                                            # doctest: +SKIP
         ...     run.log_scores(data, scores)
         ...     run.log(outcomes, eval_set="held-out")
         """
         from .run import Run, SealedRun
 
-        client = client or Client()
+        client = client or self._client_for(options.get("server"))
         space = client.campaign(self.campaign)["space"].partition("@")[0]
         sealed = client.sealed(self.model)
         if sealed and vars(self).get("_opened"):
@@ -88,6 +91,20 @@ class Round:
             )
         object.__setattr__(self, "_opened", True)  # not a field: rounds stay equal, and frozen
         return (SealedRun if sealed else Run)(space=space, model=self.model, client=client, **options)
+
+    def _client_for(self, server: str | None) -> Client:
+        """A client of ``server``, or by default of the server that published the round."""
+        if server:
+            return Client(server)
+        return vars(self).get("_client") or Client(vars(self).get("_server"))
+
+    def __getstate__(self) -> dict[str, Any]:
+        state = dict(vars(self))
+        client = state.pop("_client", None)
+        # An address from the environment is not kept: `hone run` may listen on another port after a restart.
+        if client is not None and client._has_explicit_server:
+            state["_server"] = client.server
+        return state
 
 
 class Client:
@@ -116,6 +133,7 @@ class Client:
         self._servers = Servers(self._given, self._token)
         self.server = str(self._servers)
         """The configured servers, without credentials."""
+        self._has_explicit_server = bool(server or token)  # a token lists its servers
         self._patience = patience
         self._has_responded = False
 
@@ -326,7 +344,7 @@ class Client:
 
         >>> for round in client.rounds("parts-first"):                          # doctest: +SKIP
         ...     if not client.sealed(f"detector@{round.number}"):
-        ...         model = train(hone.dataset(round.dataset))
+        ...         model = train(hone.dataset(round.dataset, client=client))
 
         Under ``hone run``, omit ``campaign``: it is taken from ``HONE_CAMPAIGN``. A job that then asks for the next
         round without having posted this one gets a :class:`HoneError`, because the campaign would wait for ever.
@@ -381,7 +399,9 @@ class Client:
             try:
                 response = fetch(path, {"wait": f"{int(wait * 1000)}ms"})
                 if response["state"] == "published":
-                    return Round(campaign, number, response.get("dataset", ""), response.get("eval_dataset", ""))
+                    round = Round(campaign, number, response.get("dataset", ""), response.get("eval_dataset", ""))
+                    object.__setattr__(round, "_client", self)  # not a field: equality and asdict() ignore it
+                    return round
             except HoneError as error:
                 if error.status != 404:
                     raise
