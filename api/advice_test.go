@@ -3,6 +3,7 @@ package api
 import (
 	"fmt"
 	"math"
+	"strings"
 	"testing"
 
 	"hone/loop"
@@ -60,6 +61,15 @@ func TestAdviceOnAnAccumulatedTilt(t *testing.T) {
 		if got != c.want {
 			t.Errorf("%s: %q, want %q", name, got, c.want)
 		}
+	}
+}
+
+func TestAdviceToNarrowOneEndAndExtendTheOtherGivesOneRange(t *testing.T) {
+	advice := newAdvice(bellRound([]float64{8}, 1))
+
+	want := fmt.Sprintf("Only its lower end is too wide: narrowing that afterwards gives %g to 16.", advice.Wide[0].Low)
+	if got := advice.Narrow[0].Sentence; !strings.HasSuffix(got, want) {
+		t.Errorf("%q does not end with %q", got, want)
 	}
 }
 

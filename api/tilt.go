@@ -135,12 +135,35 @@ func newAdvice(space *loop.Space, round *loop.Round) *Advice {
 		return nil
 	}
 
+	// A range that is too wide at one end and too narrow at the other needs to move.
+	for i := range advice.Narrow {
+		narrow := &advice.Narrow[i]
+		for _, wide := range advice.Wide {
+			if wide.Factor == narrow.Factor {
+				narrow.Sentence += shiftAdvice(narrow, wide)
+			}
+		}
+	}
+
 	advice.Apply = fmt.Sprintf("Edit the document of space %s@%d, store it with hone space put FILE, and create a new "+
-		"campaign: a campaign keeps the levels that it started with.", space.Name, round.SpaceVersion)
+		"campaign: a campaign keeps the levels that it started with. In a project, edit space.yaml and repeat the "+
+		"command instead.", space.Name, round.SpaceVersion)
 	if len(advice.Wide) > 0 {
 		advice.Apply += " For a document with the latest tilt's ranges and shares: hone space show --fitted " + round.Campaign
 	}
 	return advice
+}
+
+// shiftAdvice reconciles the advice to extend a range with the advice to narrow it, if they concern different ends.
+func shiftAdvice(narrow *loop.NarrowRange, wide WideRange) string {
+	const sentence = " Only its %s end is too wide: narrowing that afterwards gives %g to %g."
+	switch {
+	case narrow.High > wide.PresentHigh && wide.High == wide.PresentHigh:
+		return fmt.Sprintf(sentence, "lower", wide.Low, narrow.High)
+	case narrow.Low < wide.PresentLow && wide.Low == wide.PresentLow:
+		return fmt.Sprintf(sentence, "upper", narrow.Low, wide.High)
+	}
+	return ""
 }
 
 func wideRanges(space *loop.Space, round *loop.Round) (out []WideRange) {
