@@ -22,9 +22,11 @@ type lineChart struct {
 	Dots, ControlDots         []chartDot
 	YTicks, XTicks            []chartTick
 	// Start and Now are the first and the latest accuracy on the same examples, and Control is the control's counterpart
-	// of Now. Worse is true if the control's is higher.
+	// of Now.
 	Start, Now, Control string
-	HasControl, Worse   bool
+	// HasControl hides the intervals. They omit the variation between training runs, so two that do not overlap would
+	// look like a proven difference.
+	HasControl bool
 	// Asked is true if the evaluation set pins the slice. Linked is true if the dots are links.
 	Asked, Linked        bool
 	Rows                 int64
@@ -47,7 +49,7 @@ type chartTick struct {
 }
 
 // Chart draws a slice's accuracy curves as SVG, as the report does. Its elements have the classes rule, band, line and
-// dot, and control-band, control-line and control-dot. The y axis runs from 0 to 1, or with zoom around the curves. Each
+// dot, and control-line and control-dot. The y axis runs from 0 to 1, or with zoom around the curves. Each
 // dot links to the URL that link returns for its point.
 func Chart(s *api.SliceCurves, control string, width, height int, zoom bool, link func(*AccuracyPoint) string) (template.HTML, error) {
 	curves := &SliceAccuracy{Name: s.Name, Campaign: s.Campaign, Control: s.Control}
@@ -101,8 +103,7 @@ func newLineChart(s *SliceAccuracy, width, height int, low, high float64, contro
 			if segmentEnds {
 				segments, band, line = append(segments, chartSegment{strings.Join(band, " "), strings.Join(line, " ")}), nil, nil
 			}
-			dots = append(dots, chartDot{X: x(p.Samples), Y: y(p.Accuracy), Title: fmt.Sprintf("version %s, after round %d and %s samples: %s (%s to %s, %s rows)",
-				p.ModelVersion, p.Round, humanize.Thousands(p.Samples), humanize.Percent(p.Accuracy), humanize.Percent(p.Lower), humanize.Percent(p.Upper), humanize.Thousands(p.Rows))})
+			dots = append(dots, chartDot{X: x(p.Samples), Y: y(p.Accuracy), Title: chart.dotTitle(&p)})
 		}
 		return segments, dots
 	}
@@ -123,12 +124,21 @@ func newLineChart(s *SliceAccuracy, width, height int, low, high float64, contro
 		chart.Now, chart.Rows = humanize.Percent(newest.Accuracy), newest.Rows
 		chart.Label = fmt.Sprintf("%s: accuracy %s after %s samples", s.Name, clause, humanize.Thousands(newest.Samples))
 		if controlPoint := Counterpart(s.Control, &newest); controlPoint != nil {
-			chart.Control, chart.Worse = humanize.Percent(controlPoint.Accuracy), controlPoint.Accuracy > newest.Accuracy
+			chart.Control = humanize.Percent(controlPoint.Accuracy)
 			chart.Label += fmt.Sprintf("; %s reached %s", control, chart.Control)
 		}
 		chart.Label += "."
 	}
 	return chart
+}
+
+func (c *lineChart) dotTitle(p *AccuracyPoint) string {
+	detail := plural(p.Rows, "row")
+	if !c.HasControl {
+		detail = fmt.Sprintf("%s to %s, %s", humanize.Percent(p.Lower), humanize.Percent(p.Upper), detail)
+	}
+	return fmt.Sprintf("version %s, after round %d and %s samples: %s (%s)",
+		p.ModelVersion, p.Round, humanize.Thousands(p.Samples), humanize.Percent(p.Accuracy), detail)
 }
 
 // tenths rounds a coordinate, which keeps the SVG short.

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"hone/api"
-	"hone/internal/humanize"
 	"hone/loop"
 )
 
@@ -311,4 +310,4 @@ func last(points []AccuracyPoint) (p AccuracyPoint, ok bool) {
 }
 
 // ShownNotes returns the latest round's notes as the page shows them.
-func (n *Numbers) ShownNotes() []string { return humanize.Notes(n.Notes, n.Tilt != nil) }
+func (n *Numbers) ShownNotes() []string { return RoundNotes(n.Notes, n.Tilt != nil, n.Control != nil) }

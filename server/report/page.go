@@ -128,6 +128,16 @@ func newPage(n *Numbers) *page {
 	return p
 }
 
+// OnlyBase reports whether every training sample was drawn from the whole space, so that no boost needs explaining.
+func (p *page) OnlyBase() bool {
+	return len(p.Spent.Legend) == 1 && p.Spent.Legend[0].Name == "everything"
+}
+
+// HasForecast reports whether any slice has enough outcomes for a forecast.
+func (p *page) HasForecast() bool {
+	return slices.ContainsFunc(p.Ahead, func(row forecastRow) bool { return row.Now != "" })
+}
+
 // addTiles fills in the headline and the summary tiles: accuracy, samples and cost.
 func (p *page) addTiles(control string) {
 	n := p.Numbers
@@ -148,7 +158,7 @@ func (p *page) addTiles(control string) {
 			clause += " over " + plural(versions, "model version")
 		}
 		if overall.Other != nil {
-			tileNote += ", " + control + " " + humanize.Percent(overall.Other.Accuracy)
+			tileNote += ", " + control + " " + humanize.Percent(overall.Other.Accuracy) + ", one run each"
 		}
 		p.Headline += "Accuracy " + clause + "."
 		add(humanize.Percent(overall.Now.Accuracy), "accuracy now", tileNote)

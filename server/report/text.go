@@ -3,11 +3,21 @@ package report
 import (
 	"fmt"
 	"net/url"
+	"slices"
 	"strconv"
+	"strings"
 
 	"hone/internal/humanize"
 	"hone/loop"
 )
+
+// RoundNotes is [humanize.Notes], without the advice to compare with a control if the campaign has one.
+func RoundNotes(stored []string, tilted, hasControl bool) []string {
+	relevant := slices.DeleteFunc(slices.Clone(stored), func(note string) bool {
+		return hasControl && strings.HasPrefix(note, "No outcomes on real examples verify that the scores help")
+	})
+	return humanize.Notes(relevant, tilted)
+}
 
 // ratioText formats the ratio of a heat map cell.
 func ratioText(c CoverageCell) string {

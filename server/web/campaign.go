@@ -21,6 +21,8 @@ type campaignView struct {
 	Accuracy   deferred[accuracyCharts]
 	Mixture    *mixture
 	Tilt       *tilt
+	// ControlOf is the campaign of "hone run" whose control this one is, if any.
+	ControlOf string
 	// Filters has the choices of each panel that has loaded. The API's response says which values are the defaults.
 	Filters map[string]filters
 }
@@ -50,8 +52,28 @@ func loadCampaign(r *request, f *campaignFrame) (page, error) {
 	v.Accuracy.load(loader, f.accuracy)
 	v.Tilt = f.tilt(v.Mixture, loader)
 	loader.wait()
+
 	v.addFilters(space)
-	return f.page("Progress", page{JSON: f.Route, Command: command("campaign", "show", f.Name), Data: v}), nil
+	if v.Mixture != nil {
+		v.Mixture.Remarks = remarks(v.Mixture.Decision, v.hasControl())
+	}
+	if strings.HasSuffix(f.Name, ".control") {
+		v.ControlOf = f.otherArm("hone")
+	}
+	return f.page("Progress", page{JSON: f.Route, Command: command("campaign", "show", f.Name), Data: &v}), nil
+}
+
+// hasControl reports whether the page shows a control, or the campaign's experiment has one.
+func (v *campaignView) hasControl() bool {
+	shown := v.Accuracy.Value != nil && v.Accuracy.Value.Control != ""
+	return shown || v.otherArm("control") != ""
+}
+
+// ShowsOrigins reports whether the panel of real and synthetic failures adds anything. With only the real examples of
+// the whole space, it would repeat the accuracy.
+func (v *campaignView) ShowsOrigins() bool {
+	a := v.Accuracy.Value
+	return a != nil && (len(a.Origins) != 1 || a.Origins[0].Synthetic != nil)
 }
 
 func (v *campaignView) addFilters(space *loop.Space) {
@@ -86,7 +108,7 @@ func (f *campaignFrame) Limit() statusNotice {
 	case f.Waiting != "":
 		return statusNotice{Icon: "clock", Text: sentence("Waiting for " + f.Waiting)}
 	case f.State == api.CampaignDone:
-		return statusNotice{Icon: "check", Tone: "good", Text: "Done: every requested sample is committed."}
+		return statusNotice{Icon: "check", Text: "Done: every requested sample is committed."}
 	case f.State == api.CampaignDoneShort:
 		return statusNotice{Icon: "alert", Tone: "warn", Text: "Done, with " + plural(float64(f.Abandoned), "sample") + " abandoned. " + sentence(strings.Join(first(f.Reasons, 2), "; "))}
 	case f.State == api.CampaignClosed:

@@ -24,7 +24,7 @@ type campaignFrame struct {
 	Actions    []form
 	// CanTune and CanReview report whether the visitor may change the campaign, and review its samples.
 	CanTune, CanReview bool
-	// Queued is the number of samples that wait for a review.
+	// Queued is the number of samples that wait for a review. It has no value once the campaign has ended.
 	Queued deferred[int]
 
 	r *request
@@ -68,6 +68,9 @@ func withCampaign(load func(*request, *campaignFrame) (page, error)) func(*reque
 // deferredLoader returns a loader for a view's deferred parts, which has already started loading f.Queued.
 func (f *campaignFrame) deferredLoader() *deferredLoader {
 	loader := f.r.deferredLoader()
+	if f.Ended() {
+		return loader
+	}
 	f.Queued.load(loader, func(ctx context.Context) (int, error) {
 		return cached(ctx, f.r, revisionAt(f.Sequence).Slowly(), []any{"queued", f.Name, f.Verdicts}, func(ctx context.Context) (int, error) {
 			queue, err := f.r.API.ReviewQueue(ctx, f.Name, api.ReviewFilter{Limit: 1})
@@ -92,6 +95,20 @@ func (f *campaignFrame) page(tab string, p page) page {
 	}
 	p.Title = strings.TrimPrefix(p.Title+" · "+f.Name, " · ")
 	return p
+}
+
+// otherArm returns the campaign EXPERIMENT.ARM of this campaign's experiment, or "" if the visitor sees none.
+func (f *campaignFrame) otherArm(arm string) string {
+	dot := strings.LastIndex(f.Name, ".")
+	name := f.Name[:dot+1] + arm
+	if dot < 0 || name == f.Name {
+		return ""
+	}
+
+	if _, err := f.r.API.Campaign(f.r.Context(), name); err != nil {
+		return ""
+	}
+	return name
 }
 
 // Proposed reports whether a round waits for approval.

@@ -99,7 +99,8 @@ func (f *campaignFrame) proposal(ctx context.Context) (proposal, error) {
 		return proposal{}, err
 	}
 	// List the slices whose share changes, each with its reason and its forms.
-	view := proposal{Preview: preview, Omitted: max(0, len(preview.Slices)-maxParts), Remarks: remarks(preview.Decision)}
+	view := proposal{Preview: preview, Omitted: max(0, len(preview.Slices)-maxParts)}
+	view.Remarks = remarks(preview.Decision, f.otherArm("control") != "")
 	canDecide, parts := f.CanTune && f.Proposed() && preview.Void == "", f.parts(preview.Decision)
 	for _, change := range first(preview.Slices, maxParts) {
 		row := shareChange{ShareChange: change, URL: f.SliceURL(change.Slice), Why: "No longer boosted."}

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"hone/api"
-	"hone/internal/humanize"
 	"hone/loop"
+	"hone/server/report"
 )
 
 // Bounds of a decision's lists.
@@ -61,9 +61,17 @@ func (f *campaignFrame) mixture() (*mixture, error) {
 		m.Next = f.r.with("round", strconv.Itoa(m.Round+1)) + "#mixture"
 	}
 	parts := f.parts(m.Decision)
-	m.Parts, m.Omitted, m.Remarks = first(parts, maxParts), max(0, len(parts)-maxParts), remarks(m.Decision)
-	m.Floored = f.flooredLevels(m.Decision)
+	m.Parts = first(parts, maxParts)
+	m.Omitted = len(parts) - len(m.Parts)
+	if m.Tilt == nil { // a tilt may lower a level that the floor has raised
+		m.Floored = f.flooredLevels(m.Decision)
+	}
 	return m, nil
+}
+
+// OnlyTilted reports whether the round is a tilted base and nothing else, so that its parts say nothing.
+func (m *mixture) OnlyTilted() bool {
+	return m.Tilt != nil && len(m.Parts) == 1 && len(m.Parts[0].Slice) == 0
 }
 
 // parts lists a decision's training components by slice: those of the whole space first, and then by descending share.
@@ -79,7 +87,7 @@ func (f *campaignFrame) parts(d *api.Decision) (parts []mixturePart) {
 			name = sliceName(c.Slice)
 		}
 		if _, listed := index[name]; !listed {
-			index[name], parts = len(parts), append(parts, mixturePart{Name: name, URL: f.SliceURL(c.Slice), Slice: c.Slice, Why: f.explain(c)})
+			index[name], parts = len(parts), append(parts, mixturePart{Name: name, URL: f.SliceURL(c.Slice), Slice: c.Slice, Why: f.explain(c, d)})
 		}
 		parts[index[name]].Share += c.Share
 		parts[index[name]].Samples += c.Quota
@@ -92,7 +100,7 @@ func (f *campaignFrame) parts(d *api.Decision) (parts []mixturePart) {
 }
 
 // explain returns a sentence that says why a round has a component.
-func (f *campaignFrame) explain(c *api.Component) string {
+func (f *campaignFrame) explain(c *api.Component, d *api.Decision) string {
 	switch {
 	case c.Reason != nil:
 		return trimSliceName(c.Name, c.Reason.Sentence)
@@ -102,6 +110,8 @@ func (f *campaignFrame) explain(c *api.Component) string {
 		return "Scenarios near the real examples on which the model failed."
 	case c.Rows > 0:
 		return "One sample for each of " + plural(float64(c.Rows), "combination") + " of levels."
+	case len(c.Slice) == 0 && d.Tilt != nil:
+		return "The base: drawn from the whole space, and tilted by the sample scores."
 	case len(c.Slice) == 0:
 		return "The base: drawn from the whole space."
 	}
@@ -122,8 +132,8 @@ func sliceName(slice map[string]string) string {
 }
 
 // remarks returns what a decision did not boost, or damped, and why.
-func remarks(d *api.Decision) (out []string) {
-	out = humanize.Notes(d.Notes, d.Tilt != nil)
+func remarks(d *api.Decision, hasControl bool) (out []string) {
+	out = report.RoundNotes(d.Notes, d.Tilt != nil, hasControl)
 	for _, m := range d.Memory {
 		if m.Sentence != "" && !slices.ContainsFunc(out, func(note string) bool { return strings.Contains(note, m.Sentence) }) {
 			out = append(out, m.Sentence)

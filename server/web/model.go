@@ -221,9 +221,9 @@ func (v *modelView) summarise(ctx context.Context) (out modelSummary, err error)
 	for _, s := range first(bySlice, maxSliceRows) {
 		row, result := modelSlice{Name: s.Name, Examples: s.Examples, Accuracy: 1 - s.B, Control: 1 - s.A}, "wrong"
 		if s.B < s.A {
-			result, row.Change = "fixed", badge{"better", "good"}
+			result, row.Change = "fixed", badge{Text: "higher"}
 		} else if s.B > s.A {
-			result, row.Change = "broken", badge{"worse", "bad"}
+			result, row.Change = "broken", badge{Text: "lower"}
 		}
 		if !s.Differs {
 			row.Change = badge{}

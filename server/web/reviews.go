@@ -13,6 +13,8 @@ import (
 type reviewsView struct {
 	Rows  deferred[[]reviewsRow]
 	Pager pager
+	// Ended has the campaigns in which nothing waits for a review any more.
+	Ended map[string]bool
 }
 
 type reviewsRow struct {
@@ -33,6 +35,12 @@ func loadReviews(r *request) (page, error) {
 		return cached(ctx, r, revisionAt(r.node.Applied).Slowly(), []any{names}, func(ctx context.Context) ([]reviewsRow, error) { return r.reviewRows(ctx, names) })
 	})
 	loader.wait()
+
+	v.Ended = map[string]bool{}
+	for i := range list.Campaigns {
+		c := &list.Campaigns[i]
+		v.Ended[c.Name] = c.State != api.CampaignRunning && c.State != api.CampaignPaused
+	}
 	return page{Title: "Review", Data: v}, nil
 }
 

@@ -96,7 +96,7 @@ describe("examples and models", () => {
 
   test("the verdict leads to the examples that were fixed and broken, and both pages give the same figures", async (t) => {
     const page = await visit(t, "/campaigns/e.hone");
-    const verdict = page.locator("#accuracy .verdict").getByRole("link").first();
+    const verdict = page.locator("#comparison .verdict").getByRole("link").first();
     const figures = (await verdict.innerText()).match(/\+17\.7 points .* on 130 /)[0];
     await verdict.click();
     await page.locator("#summary", { hasText: figures }).waitFor();
@@ -105,7 +105,7 @@ describe("examples and models", () => {
     await page.getByRole("link", { name: "Fixed 25" }).click();
     await shows(page, named(...numbers(25).reverse()));
     await drawn(page.locator("#tiles img").first());
-    await page.locator("#slices tr", { hasText: /part=gear\s*better/ }).waitFor();
+    await page.locator("#slices tr", { hasText: /part=gear\s*higher/ }).waitFor();
     await audit(page);
     await page.getByRole("link", { name: "age=worn" }).click();
     await shows(page, named(23, 21, 19, 17, 15, 13, 11, 9, 7, 5, 3, 1));

@@ -38,6 +38,19 @@ describe("figures", () => {
     await audit(page);
   });
 
+  test("at any width, the title comes first, then the verdict, and then the figures", async (t) => {
+    const page = await open(t, browser, `${cluster.url}/campaigns/ours?wait=1`);
+    for (const width of [400, 1000, 1280]) {
+      await page.setViewportSize({ width, height: 800 });
+      let bottom = 0;
+      for (const selector of ["h1", "#verdict", "#totals", "#accuracy"]) {
+        const box = await page.locator(selector).boundingBox();
+        assert.ok(box.y >= bottom, `${selector} is too high at ${width} px`);
+        bottom = box.y + box.height;
+      }
+    }
+  });
+
   test("the verdict, the worst slice and a chart's points lead to their examples", async (t) => {
     const page = await open(t, browser, `${cluster.url}/campaigns/ours`);
     assert.equal(await target(page.locator("#verdict")), "/models/ours@1?set=test&vs=even@1");
