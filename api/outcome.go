@@ -40,7 +40,7 @@ type OutcomeRow struct {
 	// Scenario maps a factor to a level's name, to a number (numeric factors), to
 	// "absent", or to nil where it is unknown.
 	Scenario map[string]any `json:"scenario,omitempty" doc:"The value of each factor; null or omitted means unknown"`
-	// Correct may be nil if a metric with a threshold determines it.
+	// Correct may be nil if a metric with a threshold determines it, or if the row has a label and a prediction.
 	Correct *bool `json:"correct,omitempty"`
 	// Metrics maps each metric of the post's task to its value. Each becomes a top-level field of the row. Null and
 	// omitted both mean not measured.
@@ -49,6 +49,9 @@ type OutcomeRow struct {
 	Loss    *float64           `json:"loss,omitempty"`
 	Origin  string             `json:"origin,omitempty" enum:"real,synthetic"`
 	URI     string             `json:"uri,omitempty" maxLength:"2048" example:"s3://field/3/a17.png"`
+	// Label is the true class, and Prediction the model's answer.
+	Label      string `json:"label,omitempty" maxLength:"1024" example:"bolt"`
+	Prediction string `json:"prediction,omitempty" maxLength:"1024" example:"nut"`
 }
 
 // MarshalJSON writes the metrics as top-level fields.

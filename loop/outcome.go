@@ -41,6 +41,10 @@ type Outcome struct {
 	// URI is a client-supplied link to the example: one line of at most MaxURI bytes, or empty. Hone never
 	// fetches it.
 	URI string
+	// Label is the true class, and Prediction the model's answer. Each is empty if it was not posted, or if the space
+	// has a column of that name.
+	Label      string
+	Prediction string
 	// Observed is set if the row is an observation instead of an outcome.
 	Observed *Observation
 }
@@ -162,7 +166,8 @@ var OutcomeColumns = []OutcomeColumn{
 			"or pinned (a slice that a user named). NULL for a training sample, unless it was posted as unseen: then mixture. The first three count as evidence for a campaign.",
 		Get: func(_ *Post, o *Outcome) OutcomeValue { return textValue(string(o.Source)) }},
 	{Name: "correct", Type: OutcomeTruth,
-		Doc:   "Whether the model was correct. Optional if a metric with a threshold determines it.",
+		Doc: "Whether the model was correct. Optional if a metric with a threshold determines it, or else if the row has a " +
+			"label and a prediction: it is then true if they are equal.",
 		Words: []string{"correct", "ok", "right", "success", "pass", "hit", "match"},
 		Get:   func(_ *Post, o *Outcome) OutcomeValue { return OutcomeValue{Truth: o.Correct, Known: true} },
 		Set:   func(o *Outcome, v OutcomeValue) { o.Correct = v.Truth }},
@@ -188,6 +193,15 @@ var OutcomeColumns = []OutcomeColumn{
 		Set: func(o *Outcome, v OutcomeValue) { o.URI = v.Text }},
 	{Name: "posted_at", Type: OutcomeMoment,
 		Doc: "When the server accepted the row."},
+	{Name: "label", Type: OutcomeText, Most: MaxOutcomeName, Optional: true,
+		Doc: "The true class, as a name or a number; none for a false detection. " +
+			"If the space has a factor named label, that factor is the label.",
+		Get: func(_ *Post, o *Outcome) OutcomeValue { return textValue(o.Label) },
+		Set: func(o *Outcome, v OutcomeValue) { o.Label = v.Text }},
+	{Name: "prediction", Type: OutcomeText, Most: MaxOutcomeName, Optional: true,
+		Doc: "The class that the model predicted, written like the label; none for an object that it missed.",
+		Get: func(_ *Post, o *Outcome) OutcomeValue { return textValue(o.Prediction) },
+		Set: func(o *Outcome, v OutcomeValue) { o.Prediction = v.Text }},
 }
 
 // Yields reports whether the column gives up its name to a space's factor, metric or derived label of the same name. In
