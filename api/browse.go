@@ -283,11 +283,13 @@ type ThumbnailOptions struct {
 	Labels   string `query:"labels" enum:"on,off" default:"on" doc:"Whether boxes, keypoints and masks are drawn"`
 	Window   int    `query:"window" minimum:"0" maximum:"65536" doc:"For a 16-bit image: the width of the range of values that is shown from black to white. Default: the image's own range"`
 	Level    int    `query:"level" minimum:"0" maximum:"65535" doc:"The centre of that range"`
+	Missed   string `query:"missed" maxLength:"4096" example:"bolt:0,nut:3" doc:"Objects to draw in red, as CLASS:N, where N is the position among the sample's objects. The others are drawn in white. Ignored unless the sample has all of them"`
 }
 
 // Values encodes the options as the route's query.
 func (o ThumbnailOptions) Values() url.Values {
-	return Selection{}.query("campaign", o.Campaign, "size", o.Size, "labels", o.Labels, "window", o.Window, "level", o.Level)
+	return Selection{}.query("campaign", o.Campaign, "size", o.Size, "labels", o.Labels, "window", o.Window,
+		"level", o.Level, "missed", o.Missed)
 }
 
 // Thumbnail returns a sample's image, scaled down and with its labels drawn, and its media type: PNG or JPEG.

@@ -41,7 +41,7 @@ type Outcome struct {
 	// URI is a client-supplied link to the example: one line of at most MaxURI bytes, or empty. Hone never
 	// fetches it.
 	URI string
-	// Label is the true class, and Prediction the model's answer. Each is empty if it was not posted, or if the space
+	// Label is the true class, and Prediction the model's answer. Each is empty if there is none, or if the space
 	// has a column of that name.
 	Label      string
 	Prediction string
