@@ -141,6 +141,7 @@ func (t *columnBinder) checkRequired(booleans string) bool {
 	case t.seen[correctColumn] || t.hasThresholdMetric:
 	case len(b.metricSet.thresholded) > 0:
 		t.addError(correctColumn, "missing (a column of %s, or else one of numbers for %s)", booleans, strings.Join(b.metricSet.thresholded, " or "))
+	case t.seen[predictionColumn] && !b.space.HasColumn(predictionColumn):
 	default:
 		t.addError(correctColumn, "missing (a column of %s)", booleans)
 	}
@@ -181,7 +182,7 @@ func (c *column) typeMismatch(kind arrow.DataType, b *builder) (allowed string) 
 	switch {
 	case c.factor >= 0 && b.space.Factors[c.factor].Kind == loop.Numeric:
 		fits, allowed = isText(kind) || isNumber(kind), "numbers, or text with levels' names"
-	case c.factor >= 0:
+	case c.factor >= 0, c.field >= 0 && b.isClass(c.field):
 		fits, allowed = isText(kind) || isNumber(kind) || kind.ID() == arrow.BOOL, "text, a dictionary of text, numbers or booleans"
 	case c.metric >= 0 || b.isNumeric(c.field):
 		fits, allowed = isNumber(kind), "numbers"
@@ -253,6 +254,10 @@ func (b *builder) setCell(col *column, c *cellReader, i int) {
 		b.setNumber(col.factor, c.number(i))
 	case col.metric >= 0:
 		b.setMetric(col.metric, c.number(i))
+	case c.boolean != nil && b.isClass(col.field):
+		b.setString(col.field, strconv.FormatBool(c.boolean(i)))
+	case c.number != nil && !c.integer && b.isClass(col.field):
+		b.setClassNumber(col.field, c.number(i))
 	case c.boolean != nil:
 		b.draft.raw[col.field] = loop.OutcomeValue{Truth: c.boolean(i), Known: true}
 	case c.number != nil && b.isNumeric(col.field):
@@ -292,6 +297,8 @@ type cellReader struct {
 	boolean func(int) bool
 	// cloned means that the strings are already copies: dictionary values are copied once for all rows.
 	cloned bool
+	// integer means that the array has an integer type.
+	integer bool
 }
 
 func newCellReader(a arrow.Array) cellReader {
@@ -356,5 +363,10 @@ func newCellReader(a arrow.Array) cellReader {
 }
 
 func numberReader[T int8 | int16 | int32 | int64 | uint8 | uint16 | uint32 | uint64 | float32 | float64](a arrow.Array, values []T) cellReader {
-	return cellReader{null: a.IsNull, number: func(i int) float64 { return float64(values[i]) }, id: a.ValueStr}
+	return cellReader{
+		null:    a.IsNull,
+		number:  func(i int) float64 { return float64(values[i]) },
+		id:      a.ValueStr,
+		integer: arrow.IsInteger(a.DataType().ID()),
+	}
 }

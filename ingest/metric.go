@@ -138,6 +138,8 @@ func (b *builder) deriveCorrect() {
 		case raw.Known:
 		case len(s.thresholded) > 0:
 			b.addError(correctColumn, nil, "missing (true or false, or else a number for %s)", strings.Join(s.thresholded, " or "))
+		case d.out.Prediction != "":
+			d.undecided = true // see completeAnswers
 		default:
 			b.addError(correctColumn, nil, "missing (true or false)")
 		}

@@ -156,6 +156,9 @@ func readField(c *scanner, b *builder, index int) error {
 	if index == b.scenarioIndex {
 		return readScenario(c, b)
 	}
+	if b.isClass(index) {
+		return readClass(c, b, index)
+	}
 	column, raw := &b.columns[index], &b.draft.raw[index]
 	switch column.Type {
 	case loop.OutcomeTruth:
@@ -270,11 +273,18 @@ func readScenario(c *scanner, b *builder) error {
 
 // readFactor reads a factor's value, inside or outside the scenario object.
 func (b *builder) readFactor(c *scanner, f int) error {
-	if b.factorSetAt[f] == b.rows {
+	// A factor named label may be both in the scenario and beside the prediction.
+	if b.factorSetAt[f] == b.rows && b.factorNames[f] != labelColumn {
 		return fmt.Errorf("duplicate factor %q", b.factorNames[f])
 	}
 	b.factorSetAt[f] = b.rows
-	return readFactorValue(c, b, f)
+
+	before := b.draft.codes[f]
+	err := readFactorValue(c, b, f)
+	if before != loop.Unknown && before != b.draft.codes[f] {
+		b.addError(labelColumn, nil, "the row and its scenario have different labels (leave one out)")
+	}
+	return err
 }
 
 func readFactorValue(c *scanner, b *builder, f int) error {

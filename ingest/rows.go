@@ -66,6 +66,7 @@ type draft struct {
 	metrics            []float64
 	hasMetrics         bool // whether some entry of metrics is a number
 	hasThresholdMetric bool // whether a metric with a failure threshold was given
+	undecided          bool // whether the label and the prediction determine correct
 	invalid            bool // whether the row has a validation error
 	// newValues holds an observation's values that match no level of the space, by factor name.
 	newValues map[string]string
@@ -108,6 +109,8 @@ type builder struct {
 	digests map[loop.Digest]struct{} // of all samples referred to
 	// ambiguous counts the rows whose digest matches several samples and that give no position.
 	ambiguous int
+	// undecided has the indexes of the outcomes that are correct if their prediction equals their label.
+	undecided []int
 	// averaged counts the samples that have several different scores.
 	averaged int
 	// factorSetAt, metricSetAt and fieldSetAt hold, for each factor, metric and field, the number of the last row that
@@ -428,6 +431,9 @@ func (b *builder) appendRow() {
 	}
 	if b.lines != nil {
 		b.lines = append(b.lines, d.line)
+	}
+	if d.undecided {
+		b.undecided = append(b.undecided, len(b.outcomes))
 	}
 	b.outcomes = append(b.outcomes, *out)
 	// Account for the row's memory: 2 bytes per code, and 8 per number.

@@ -101,6 +101,9 @@ func (in *Ingest) resolve(ctx context.Context, b *builder, evalSet string) error
 		}
 		b.applySample(out, &r)
 	}
+	if b.errs.problem() == nil { // a row whose sample was not found would also lack its label
+		b.completeAnswers()
+	}
 	if p := b.errs.problem(); p != nil {
 		return p
 	}

@@ -36,5 +36,8 @@ func (b *builder) warnings() string {
 	if b.ambiguous > 0 {
 		lines = append(lines, fmt.Sprintf("%d rows have a digest that several samples share, so the factors in which these differ are unknown. Name the sample in example, too, as r1-c0-i17 (hone.Sample.example).", b.ambiguous))
 	}
+	if warning := b.disjointWarning(); warning != "" {
+		lines = append(lines, warning)
+	}
 	return strings.Join(lines, "\n")
 }

@@ -29,7 +29,7 @@ func pushOutcomes(c *cli.Context, path string) error {
 	if err := checkFormat(c); err != nil {
 		return err
 	}
-	for _, flag := range []string{"task", "eval-set", "observed-by", "correct", "loss", "unseen"} {
+	for _, flag := range []string{"task", "eval-set", "observed-by", "correct", "loss", "unseen", "label", "prediction"} {
 		if c.IsSet("score") && c.IsSet(flag) {
 			return usage.Errorf("--%s applies to outcomes, and --score posts sample scores: push them separately", flag)
 		}

@@ -49,6 +49,8 @@ const (
 	exampleField    = "example"
 	sampleField     = "sample"
 	correctField    = "correct"
+	labelField      = "label"
+	predictionField = "prediction"
 	scenarioField   = "scenario"
 	scoreField      = "score"
 	factorField     = "factor"
@@ -87,7 +89,10 @@ func conversionOf(c *loop.OutcomeColumn) Conversion {
 // mappedField returns the field for an outcome column that the user mapped explicitly.
 func (o *OutcomeNames) mappedField(f *TableFile, c *loop.OutcomeColumn) (OutputField, error) {
 	m, flag := OutputField{Name: c.Name, As: conversionOf(c)}, "--"+strings.ReplaceAll(c.Name, "_", "-")
-	if o.Space.HasColumn(c.Name) && !o.Scored {
+	if factor := spec.FactorOf(o.Space, c.Name); factor != nil && c.Name == labelField {
+		m.Parent = scenarioField
+		m.setFactor(factor)
+	} else if o.Space.HasColumn(c.Name) && !o.Scored {
 		return m, &loop.Error{Field: flag, Problem: fmt.Sprintf("%q is a factor or metric of space %q, so it cannot also be a column of its outcomes", c.Name, o.Space.Name), Remedy: "leave the flag out"}
 	}
 	columns := []string{o.Named[c.Name]}
@@ -142,6 +147,9 @@ func (o *OutcomeNames) Fields(f *TableFile) ([]OutputField, error) {
 	for i := range f.Columns {
 		c := &f.Columns[i]
 		m, ok := o.matchByName(c)
+		if ok && o.isAnswer(m) {
+			ok = c.Kind != KindOther && !named[c.Name] && !o.ignoresAnswers(f)
+		}
 		if tags := f.tagFields(c, o.Space); len(tags) > 0 && !ok && !o.Scored {
 			fields = append(fields, tags...)
 			continue
@@ -152,7 +160,7 @@ func (o *OutcomeNames) Fields(f *TableFile) ([]OutputField, error) {
 				f.notes = append(f.notes, fmt.Sprintf("%s: the column holds lists or objects and is left out.", c.Name))
 			}
 		case o.Scored && (!ok || m.Parent != ""):
-		case ok && m.Parent == "" && o.Named[m.Name] != "": // the user mapped another column to this field
+		case ok && (m.Parent == "" || m.Name == labelField) && o.Named[m.Name] != "": // the user mapped this field
 		case ok:
 			if i := slices.IndexFunc(fields, func(other OutputField) bool { return other.Name == m.Name && other.Parent == m.Parent }); i >= 0 {
 				return nil, &loop.Error{Field: f.Name, Problem: fmt.Sprintf("columns %q and %q both map to %s", fields[i].Column, m.Column, m.Name), Remedy: "leave one out with --ignore"}
@@ -165,16 +173,16 @@ func (o *OutcomeNames) Fields(f *TableFile) ([]OutputField, error) {
 		}
 	}
 	o.noteMisspelled(f, ignored, fields)
+	o.readPredictionAsLevel(fields)
 	// Finally, report unknown columns, and check that the fields that this kind of row requires are there. A verdict comes
-	// from the field correct, or from a metric with a failure threshold.
+	// from the field correct, from a metric with a failure threshold, or from the prediction.
 	has := func(names ...string) bool {
 		return slices.ContainsFunc(fields, func(m OutputField) bool { return m.Parent == "" && slices.Contains(names, m.Name) })
 	}
-	verdictFields := []string{correctField}
-	for _, m := range o.Metrics {
-		if m.Fail != nil {
-			verdictFields = append(verdictFields, m.Name)
-		}
+	verdictFields := o.verdictFields()
+	hasLabel := has(labelField) || o.Space.HasColumn(labelField)
+	if hasLabel && !o.Space.HasColumn(predictionField) {
+		verdictFields = append(verdictFields, predictionField)
 	}
 	if score := f.Column(scoreField); score != nil && slices.Contains(unknown, score) && !o.Observed && has(sampleField) && !has(verdictFields...) {
 		return nil, &loop.Error{Field: f.Name, Problem: "no column says whether the model was right", Remedy: "if the rows are sample scores, push them with --score score; otherwise name that column with --correct"}
@@ -205,12 +213,49 @@ func (o *OutcomeNames) Fields(f *TableFile) ([]OutputField, error) {
 		return fields, nil
 	}
 	if !has(verdictFields...) {
-		return nil, &loop.Error{Field: f.Name, Problem: "no column says whether the model was right", Remedy: "name one that says yes or no with --correct, or two that are compared, as --correct label=predicted; the columns are " + joinNames(f.names())}
+		return nil, &loop.Error{Field: f.Name, Problem: "no column says whether the model was right", Remedy: "name one that says yes or no with --correct, or two that are compared with --label and --prediction; the columns are " + joinNames(f.names())}
 	}
 	if !has(exampleField, sampleField) {
 		fields = append([]OutputField{{Name: exampleField, As: AsRow}}, fields...)
 	}
 	return fields, nil
+}
+
+// verdictFields returns the fields that state whether the model was right.
+func (o *OutcomeNames) verdictFields() []string {
+	fields := []string{correctField}
+	for _, m := range o.Metrics {
+		if m.Fail != nil {
+			fields = append(fields, m.Name)
+		}
+	}
+	return fields
+}
+
+// isAnswer reports whether a field is the built-in label or prediction.
+func (o *OutcomeNames) isAnswer(m OutputField) bool {
+	return (m.Name == labelField || m.Name == predictionField) && !o.Space.HasColumn(m.Name)
+}
+
+// readPredictionAsLevel converts the prediction like the factor label, if any, so that equal cells stay equal.
+func (o *OutcomeNames) readPredictionAsLevel(fields []OutputField) {
+	factor := spec.FactorOf(o.Space, labelField)
+	i := slices.IndexFunc(fields, func(m OutputField) bool { return m.Name == predictionField && o.isAnswer(m) })
+	if factor != nil && i >= 0 {
+		fields[i].setFactor(factor)
+		fields[i].Name = predictionField
+	}
+}
+
+// ignoresAnswers reports whether --ignore '*' covers the columns label and prediction. It does unless they are needed
+// or asked for: scripts rely on it to keep such columns, which may hold any text, off the server.
+func (o *OutcomeNames) ignoresAnswers(f *TableFile) bool {
+	if !o.IgnoreUnmatched || o.Named[labelField] != "" || o.Named[predictionField] != "" {
+		return false
+	}
+
+	isVerdict := func(column string) bool { return spec.Alike(column, o.verdictFields()) >= 0 }
+	return o.Named[correctField] != "" || slices.ContainsFunc(f.names(), isVerdict)
 }
 
 func (f *TableFile) names() []string {
@@ -270,15 +315,21 @@ func (o *OutcomeNames) unrecognisedError(f *TableFile, columns []*FileColumn, ha
 	unmapped := slices.DeleteFunc(o.postableColumns(), func(c loop.OutcomeColumn) bool { return len(c.Words) == 0 || has(c.Name) })
 	slices.Reverse(unmapped)
 	var quoted, flags, rest []string
-	label, prediction := findByWords(labelWords), findByWords(predictionWords)
-	// If nothing else can supply correct, suggest comparing a label column with a prediction column.
-	i := slices.IndexFunc(unmapped, func(c loop.OutcomeColumn) bool { return c.Name == correctField })
-	if i < 0 || findByWords(unmapped[i].Words) != nil || label == nil || prediction == nil || label == prediction {
-		label, prediction = nil, nil
-	} else {
-		flags = append(flags, "--correct "+humanize.ShellQuote(label.Name+"="+prediction.Name))
-		unmapped = slices.Delete(unmapped, i, i+1)
+	// Suggest a label and a prediction only if that completes the pair.
+	var label, prediction *FileColumn
+	hasLabel := has(labelField) || o.Space.HasColumn(labelField)
+	if !hasLabel {
+		label = findByWords(labelWords)
 	}
+	if !has(predictionField) {
+		prediction = findByWords(predictionWords)
+	}
+	isPair := (hasLabel || label != nil) && (has(predictionField) || prediction != nil) && label != prediction
+	isVerdict := prediction != nil && slices.ContainsFunc(unmapped, func(c loop.OutcomeColumn) bool {
+		return c.Name == correctField && nameContains(prediction.Name, c.Words)
+	})
+	suggestsPair := isPair && !isVerdict && !o.Observed && !o.Space.HasColumn(predictionField)
+
 	// Suggest a flag for each column whose name hints at an unmapped outcome column, and --ignore for the rest.
 	for _, c := range columns {
 		text := fmt.Sprintf("%q", c.Name)
@@ -286,7 +337,12 @@ func (o *OutcomeNames) unrecognisedError(f *TableFile, columns []*FileColumn, ha
 			text += fmt.Sprintf(" (did you mean %q?)", near)
 		}
 		quoted = append(quoted, text)
-		if label != nil && (c == label || c == prediction) {
+		if suggestsPair && c == label {
+			flags = append(flags, "--label "+humanize.ShellQuote(c.Name))
+			continue
+		}
+		if suggestsPair && c == prediction {
+			flags = append(flags, "--prediction "+humanize.ShellQuote(c.Name))
 			continue
 		}
 		i := slices.IndexFunc(unmapped, func(l loop.OutcomeColumn) bool { return nameContains(c.Name, l.Words) })

@@ -68,6 +68,8 @@ func TestOutcomesOfTables(t *testing.T) {
 	compared.Named = map[string]string{"correct": "label = predicted"}
 	rest := ours
 	rest.IgnoreUnmatched = true
+	labelFactor := OutcomeNames{Space: road(), Named: map[string]string{"label": "y", "prediction": "guess"}}
+	labelFactor.Space.Factors[0].Name = "label"
 	for name, c := range map[string]struct {
 		file, text string
 		columns    OutcomeNames
@@ -82,6 +84,14 @@ func TestOutcomesOfTables(t *testing.T) {
 			`{"example":"c1/8","group":"c1","correct":false,"scenario":{"light":"day"}}`}, ""},
 		"by label and prediction": {"a.csv", "example,label,predicted\na,cat,cat\nb,cat,dog\nc,cat,\n", compared, []string{
 			`{"correct":true,"example":"a"}`, `{"correct":false,"example":"b"}`, `{"correct":null,"example":"c"}`}, ""},
+		"with answers": {"a.csv", "example,label,prediction\na,3,cat\n", ours, []string{
+			`{"example":"a","label":"3","prediction":"cat"}`}, ""},
+		"with ignored answers": {"a.csv", "example,label,prediction,correct\na,cat,cat,1\n", rest, []string{
+			`{"example":"a","correct":true}`}, ""},
+		"with a factor as the label": {"a.csv", "example,y,guess\na,low,day\n", labelFactor, []string{
+			`{"scenario":{"label":"low"},"prediction":"day","example":"a"}`}, ""},
+		"with a prediction that is spelt like that label": {"a.csv", "example,y,guess\na,LOW,LOW\n", labelFactor, []string{
+			`{"scenario":{"label":"low"},"prediction":"low","example":"a"}`}, ""},
 		"in other letters": {"a.csv", "Example;Distance m;Moving;Glove;Light;Correct\na;2,5;False;1;LOW;yes\nb;7,5;True;0;None;no\n", ours, []string{
 			`{"example":"a","scenario":{"distance_m":2.5,"moving":"false","glove":"yes","light":"low"},"correct":true}`,
 			`{"example":"b","scenario":{"distance_m":7.5,"moving":"true","glove":"no","light":"None"},"correct":false}`}, ""},
@@ -138,8 +148,8 @@ func TestOutcomesRefuse(t *testing.T) {
 		want    string
 	}{
 		"image_id,clip,prediction_ok,lihgt,light\na,c,1,x,low\n": {ours, `"lihgt" (did you mean "light"?) (say what they are, or leave them out: --example image_id --group clip --correct prediction_ok --ignore lihgt; if one is a factor: --rename lihgt=FACTOR)`},
-		"example,light\na,low\n":                                 {ours, "no column says whether the model was right (name one that says yes or no with --correct, or two that are compared, as --correct label=predicted; the columns are example, light)"},
-		"file,y_true,y_pred\na,1,1\n":                            {ours, "leave them out: --correct y_true=y_pred --example file)"},
+		"example,light\na,low\n":                                 {ours, "no column says whether the model was right (name one that says yes or no with --correct, or two that are compared with --label and --prediction; the columns are example, light)"},
+		"file,y_true,y_pred\na,1,1\n":                            {ours, "leave them out: --example file --label y_true --prediction y_pred)"},
 		"image_id,correct\na,1\n":                                {missing, `--example: `},
 		"example,Light,light_,correct\na,low,low,1\n":            {ours, `columns "Light" and "light_" both map to light`},
 		"example,correct,a b,c\na,1,2,3\n":                       {ours, "--ignore 'a b,c'"},

@@ -43,11 +43,12 @@ def evaluate(model: Model, held_out: hone.Dataset, run: hone.Run) -> float:
     samples = list(held_out)
     inputs, labels = read(samples)
     probabilities = model(inputs)[1]
-    correct = probabilities.argmax(axis=1) == labels
+    predictions = probabilities.argmax(axis=1)
     losses = -np.log(probabilities[np.arange(len(labels)), labels].clip(1e-9))
-    for sample, right, loss in zip(samples, correct, losses):
-        run.log({"sample": sample, "correct": right, "loss": loss}, eval_set=f"{held_out.name}@{held_out.version}")
-    return float(np.mean(correct))
+    for sample, label, prediction, loss in zip(samples, labels, predictions, losses):
+        outcome = {"sample": sample, "label": label, "prediction": prediction, "loss": loss}
+        run.log(outcome, eval_set=f"{held_out.name}@{held_out.version}")
+    return float(np.mean(predictions == labels))
 
 
 if __name__ == "__main__":

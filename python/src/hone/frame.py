@@ -14,11 +14,18 @@ from .rows import CONVERT, MEMBERS, plain, text, yes_or_no
 
 __all__ = ["lines"]
 
-OWN = [name for name in MEMBERS if name not in ("example", "scenario")]  # used if the table has them
+OWN = [name for name in MEMBERS if name not in ("example", "scenario", "label", "prediction")]  # used if present
 
 
 def lines(
-    frame: Any, example: str | None, scenario: Sequence[str] | Mapping[str, str], metrics: Sequence[str], size: int
+    frame: Any,
+    example: str | None,
+    scenario: Sequence[str] | Mapping[str, str],
+    metrics: Sequence[str],
+    size: int,
+    *,
+    label: str | None = None,
+    prediction: str | None = None,
 ) -> Iterator[list[bytes]]:
     """The rows as NDJSON, in chunks of ``size``. Raises :class:`HoneError` for a missing column."""
     factors = dict(scenario) if isinstance(scenario, Mapping) else {name: name for name in scenario}
@@ -29,6 +36,16 @@ def lines(
     wanted.update(
         (name, name) for name in (*OWN, *metrics) if name in metrics or (name in available and name not in factors)
     )
+
+    # Columns named label and prediction may hold anything, so they are posted only if they are asked for or needed.
+    has_verdict = "correct" in wanted or len(metrics) > 0
+    uses_answers = label is not None or prediction is not None or not has_verdict
+    for name, chosen in {"label": label, "prediction": prediction}.items():
+        if chosen is not None:
+            wanted[name] = chosen
+        elif uses_answers and name in available and name not in factors:
+            wanted[name] = name
+
     for column in (*wanted.values(), *factors.values()):
         if column not in available:
             raise HoneError(f"the table has no column {column!r}: it has {', '.join(available[:20])}")

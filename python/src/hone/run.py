@@ -173,6 +173,8 @@ class Run(Posting):
         example: str | None = None,
         scenario: Sequence[str] | Mapping[str, str] = (),
         metrics: Sequence[str] = (),
+        label: str | None = None,
+        prediction: str | None = None,
         task: str | None = None,
         eval_set: str | None = None,
     ) -> None:
@@ -183,6 +185,9 @@ class Run(Posting):
         included, and all others ignored. Like :meth:`log` it does not raise. All rows are buffered until they are
         posted, regardless of ``queue``.
 
+        ``label`` and ``prediction`` are the columns of the true and the predicted class. By default, columns of these
+        names are included only if there is neither ``correct`` nor a metric.
+
         >>> run.log_frame(frame, example="image_id", scenario=["light", "distance"])  # doctest: +SKIP
         """
         if os.getpid() != self._pid:
@@ -191,7 +196,7 @@ class Run(Posting):
         key = (self._task if task is None else task, self._eval_set if eval_set is None else eval_set)
         self._detect_process_group()
         try:
-            for rows in lines(frame, example, scenario, metrics, FRAME):
+            for rows in lines(frame, example, scenario, metrics, FRAME, label=label, prediction=prediction):
                 with self._changed:
                     if not self._ensure_started(len(rows)):
                         continue

@@ -1,0 +1,172 @@
+package ingest
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"hone/loop"
+)
+
+// This file handles a row's answer: its label and its prediction.
+
+const (
+	labelColumn      = "label"
+	predictionColumn = "prediction"
+	// minDisjointRows is the number of rows from which it is suspicious that no prediction equals its label.
+	minDisjointRows = 20
+)
+
+// isClass reports whether the column at that index holds classes, which may be strings, numbers or booleans.
+func (b *builder) isClass(index int) bool {
+	name := b.columns[index].Name
+	return name == labelColumn || name == predictionColumn
+}
+
+// setClassNumber sets a label or prediction to a number, so that 3.0 is the class 3. NaN is a missing value.
+func (b *builder) setClassNumber(index int, v float64) {
+	if v == 0 {
+		v = 0 // rounding a small negative number gives -0
+	}
+	if !math.IsNaN(v) {
+		b.setString(index, strconv.FormatFloat(v, 'f', -1, 64))
+	}
+}
+
+// readClass reads a label or prediction from JSON.
+func readClass(c *scanner, b *builder, index int) error {
+	switch first := c.peek(); first {
+	case '"':
+		return readText(c, b, index)
+	case '[', '{':
+		return b.wrongType(c, b.columns[index].Name, "one class (a string, a number or a boolean)")
+	case 't', 'f':
+		word := strconv.FormatBool(first == 't')
+		b.setString(index, word)
+		return c.literal(word)
+	}
+
+	start := c.i
+	v, err := c.number()
+	if math.Abs(v) < 1<<53 {
+		b.setClassNumber(index, v)
+	} else { // a float64 would merge neighbouring IDs
+		b.setString(index, string(c.b[start:c.i]))
+	}
+	return err
+}
+
+// completeAnswers fills in what the rows' labels, predictions and objects imply. It runs once the rows have their
+// samples' scenarios, because the label may be a factor.
+func (b *builder) completeAnswers() {
+	levelOf := labelLevel(b.space)
+	for i := range b.outcomes {
+		out := &b.outcomes[i]
+		if out.Prediction == "" {
+			b.inferDetection(out)
+			continue
+		}
+
+		label := out.Label
+		if levelOf != nil {
+			label = levelOf(out.Scenario)
+		}
+		out.Prediction = spellLike(label, out.Prediction)
+		if _, undecided := slices.BinarySearch(b.undecided, i); !undecided {
+			continue
+		}
+
+		if label == "" {
+			b.draft.line = b.line(i)
+			b.addError(correctColumn, nil, "missing (true or false, or else a class as label, to compare with the prediction)")
+		}
+		out.Correct = label == out.Prediction
+	}
+}
+
+// labelLevel returns a function that gives a scenario's level of the factor or derived label that is named label, or
+// "" if the level is unknown. It returns nil if the space has no such classes.
+func labelLevel(space *loop.Space) func([]loop.Code) string {
+	for f := range space.Factors {
+		if strings.EqualFold(space.Factors[f].Name, labelColumn) && space.Factors[f].Kind != loop.Numeric {
+			return func(codes []loop.Code) string {
+				if codes[f] == loop.Unknown {
+					return ""
+				}
+				return space.Text(f, codes[f])
+			}
+		}
+	}
+
+	for d, derived := range space.Derived {
+		if strings.EqualFold(derived.Name, labelColumn) {
+			return func(codes []loop.Code) string {
+				if code := space.Derive(codes)[d]; code.IsLevel() {
+					return derived.Levels[code]
+				}
+				return ""
+			}
+		}
+	}
+	return nil
+}
+
+// booleanSpellings are pairs of classes that mean false and true.
+var booleanSpellings = [][]string{{"false", "true"}, {"False", "True"}, {"FALSE", "TRUE"}, {"no", "yes"}, {"0", "1"}}
+
+// spellLike returns a whole number or a boolean in the label's spelling, as when the label is 1 and the prediction is
+// 1.0 or true. Other predictions are unchanged.
+func spellLike(label, prediction string) string {
+	if whole := strings.TrimSuffix(prediction, ".0"); whole != "" && strings.Trim(whole, "-0123456789") == "" {
+		prediction = whole
+		if strings.HasSuffix(label, ".0") {
+			return prediction + ".0"
+		}
+	}
+
+	isBoolean := func(class string) bool { return strings.EqualFold(class, "true") || strings.EqualFold(class, "false") }
+	if !isBoolean(label) && !isBoolean(prediction) {
+		return prediction
+	}
+
+	value, known := parseBool(prediction)
+	i := slices.IndexFunc(booleanSpellings, func(pair []string) bool { return slices.Contains(pair, label) })
+	switch {
+	case !known || i < 0:
+		return prediction
+	case value:
+		return booleanSpellings[i][1]
+	}
+	return booleanSpellings[i][0]
+}
+
+// inferDetection gives a row without an answer the one that its object implies: true:CLASS:N is an object that was
+// found or missed, and false:CLASS:N a false detection.
+func (b *builder) inferDetection(out *loop.Outcome) {
+	kind, rest, _ := strings.Cut(out.Object, ":")
+	class, numbered := strings.CutSuffix(strings.TrimRight(rest, "0123456789"), ":")
+	if !numbered || out.Label != "" {
+		return
+	}
+
+	if _, ok := b.fields[labelColumn]; ok && kind == "true" {
+		out.Label = class
+	}
+	detected := kind == "false" || (kind == "true" && out.Correct)
+	if _, ok := b.fields[predictionColumn]; ok && detected {
+		out.Prediction = class
+	}
+}
+
+// disjointWarning returns a warning if correct was derived from predictions that do not look like the labels, such as
+// indexes or probabilities beside names. Otherwise it returns "".
+func (b *builder) disjointWarning() string {
+	anyCorrect := slices.ContainsFunc(b.undecided, func(i int) bool { return b.outcomes[i].Correct })
+	if anyCorrect || len(b.undecided) < minDisjointRows {
+		return ""
+	}
+	return fmt.Sprintf("%d rows all count as wrong, because no prediction equals its label. "+
+		"Write both as names or both as numbers; if they are not classes, post correct too.", len(b.undecided))
+}
