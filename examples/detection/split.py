@@ -1,16 +1,19 @@
 """Splits the folder of settings.py. Run as a script, it describes the split and whatever was left out or changed.
 
-The generator and the training job each compute the same split, so no stored copy can be out of date.
+Given a folder, it also writes the held-out images there, for the web UI. The generator and the training job each
+compute the same split.
 """
 
 from __future__ import annotations
 
+import json
 import random
 import sys
 from dataclasses import dataclass
 from pathlib import Path
 
 import numpy as np
+from PIL import Image
 
 import settings
 from formats import Unreadable
@@ -60,8 +63,8 @@ def split(notes: Notes) -> Split:
     return Split(pool, test, library, format, len(annotations))
 
 
-def describe() -> None:
-    """Prints the split, and notes on the folder."""
+def describe() -> Split:
+    """Prints the split and notes on the folder, and returns the split."""
     notes = Notes()
     try:
         real = split(notes)
@@ -79,6 +82,19 @@ def describe() -> None:
         say(f"note: the generator's {len(real.library)} images lack {', '.join(missing)}: raise LABELS in settings.py")
     if (typical := np.median((boxes[:, 2:] - boxes[:, :2]).max(axis=1))) < SMALL:
         say(f"note: a typical object has only {typical:.0f} pixels at this size: raise SIDE in settings.py")
+    return real
+
+
+def write(data: Labelled, folder: Path) -> None:
+    """Writes images and their boxes for hone import. Each example is named after its row."""
+    folder.mkdir(parents=True)
+    for row, (image, objects) in enumerate(zip(data.images, data.boxes)):
+        boxes = [
+            {"class": data.classes[label], "box": [left, top, right - left, bottom - top]}
+            for label, (left, top, right, bottom) in zip(objects["labels"], objects["boxes"].tolist())
+        ]
+        Image.fromarray(image).save(folder / f"{row}.image.jpg", quality=90)
+        (folder / f"{row}.boxes.json").write_text(json.dumps(boxes), encoding="utf-8")
 
 
 def say(text: str) -> None:
@@ -87,6 +103,8 @@ def say(text: str) -> None:
 
 if __name__ == "__main__":
     try:
-        describe()
+        described = describe()
     except Unreadable as error:
         raise SystemExit(str(error)) from None
+    if sys.argv[1:]:
+        write(described.test, Path(sys.argv[1]))

@@ -7,10 +7,12 @@ are far away. Hone is never told so: it gets only the training job's scores.
 from __future__ import annotations
 
 import random
+import sys
+from pathlib import Path
 
 import hone
 from generator import render
-from picture import PARTS, Picture
+from picture import PARTS, Picture, to_png
 
 STATION = {"light": "low", "background": "plain", "hand": "none"}
 
@@ -24,3 +26,10 @@ def photos(count: int, seed: int) -> list[tuple[Picture, int]]:
         picture = render(hone.Draft(index=index, seed=rng.getrandbits(64), scenario=scenario))
         taken.append(([min(1.0, p + rng.gauss(0, 0.02)) for p in picture], part))  # with the sensor's noise
     return taken
+
+
+if __name__ == "__main__":  # writes the held-out photos for hone import, in one folder for each part
+    for number, (photo, label) in enumerate(photos(1000, seed=2)):
+        folder = Path(sys.argv[1], PARTS[label])
+        folder.mkdir(parents=True, exist_ok=True)
+        (folder / f"{number}.png").write_bytes(to_png(photo))

@@ -13,6 +13,7 @@ import math
 
 import hone
 from classifier import Model, read, train
+from picture import PARTS
 
 CHUNKS = 5  # of a round: each is tested, then trained on
 TEMPER = 0.25  # the power of the importance weights: 1 would undo the boosts, 0 costs some mean accuracy
@@ -25,7 +26,8 @@ def evaluate(model: Model, samples: list[hone.Sample]) -> list[dict[str, object]
         picture, part = read(sample)
         chances = model.chances(picture)
         loss = -math.log(max(chances[part], 1e-12))
-        outcomes.append({"sample": sample, "correct": chances[part] == max(chances), "loss": loss})
+        answer = {"label": PARTS[part], "prediction": PARTS[chances.index(max(chances))]}
+        outcomes.append({"sample": sample, **answer, "correct": chances[part] == max(chances), "loss": loss})
     return outcomes
 
 

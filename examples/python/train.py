@@ -14,20 +14,24 @@ import failures
 import hone
 from camera import photos
 from classifier import Model, centred, read, train
-from picture import Picture
+from picture import PARTS, Picture
 
 
 def main() -> None:
     pool = [centred(picture) for picture, _ in photos(200, seed=1)]  # their labels are not used
-    held_out = [(centred(picture), part) for picture, part in photos(1000, seed=2)]
+    held_out = [(sample, *read(sample)) for sample in hone.dataset("parts-test")]  # imported by hone.yaml
     for round in hone.Client().rounds():
         data = hone.dataset(round.dataset)  # the samples of all rounds so far
         samples, model = list(data), Model([])
         train(model, samples, seed=int(os.environ["HONE_SEED"]))
-        correct = [model.predict(picture) == part for picture, part in held_out]
+        outcomes = [
+            {"sample": sample, "label": PARTS[part], "prediction": PARTS[model.predict(picture)]}
+            for sample, picture, part in held_out
+        ]
+        correct = [outcome["label"] == outcome["prediction"] for outcome in outcomes]
         with round.run() as run:  # when the block ends, Hone decides the next round
             run.log_scores(data, likeness([read(sample) for sample in samples], pool))
-            run.log(({"example": n, "correct": right} for n, right in enumerate(correct)), eval_set="held-out")
+            run.log(outcomes, eval_set="held-out")
         print(f"{len(data)} samples: accuracy {sum(correct) / len(correct):.1%}")
 
 

@@ -376,4 +376,4 @@ def test_both_arms_learn_a_generated_folder_from_the_same_number_of_labels(proje
     assert [row[:2] for row in rows] == 2 * [("20", "4"), ("40", "6"), ("60", "8"), ("80", "10")]
     assert min(float(rows[3][2]), float(rows[7][2])) > 70
     verdict = json.loads(done.stdout)
-    assert (verdict["eval_set"], verdict["held_out"]) == ("held-out", True)
+    assert (verdict["eval_set"], verdict["held_out"]) == ("detection-test", True)

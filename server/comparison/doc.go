@@ -13,7 +13,8 @@
 // [Request.Compare] ranks the evaluation sets, held-out sets first, and counts the outcomes of the examples
 // that both sides were evaluated on. An example counts with all its rows, so a detector's false detections count although
 // the other model has no such rows. [Campaigns] does all of this through the API. [Request.BySlice] tests the slices, and
-// [Request.Examples] lists the examples behind a result, a page at a time. The package reads only by SQL, and stores nothing.
+// [Request.Examples] lists the examples behind a result, a page at a time, and [Request.Confusion] counts their
+// labels and predictions. The package reads only by SQL, and stores nothing.
 //
 // # Failures
 //

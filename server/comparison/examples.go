@@ -17,6 +17,8 @@ type Listing struct {
 	// Result is a key of [Page].Counts. Real leaves out the synthetic examples. Both apply only to outcomes.
 	Result string
 	Real   bool
+	// Cell selects the examples that have an outcome with this label and prediction.
+	Cell Cell
 	// Sort is loss, score, or gate:NAME for a gate's score, with a leading - for descending order. Examples without that
 	// value come last. If Sort is empty, the order is that in which they were stored.
 	Sort          string
@@ -45,6 +47,7 @@ type Example struct {
 	Value *float64
 	// Outcomes and Failures count the model's rows. ControlFailures is 0 without a control.
 	Outcomes, Failures, ControlFailures int
+	Answer                              Answer
 }
 
 // resultFilters are the keys of [Page].Counts, with their conditions. In this file's SQL, _n counts the model's
@@ -92,6 +95,11 @@ func (r *Request) Examples(ctx context.Context, set *Set, l *Listing) (Page, err
 	if set.simple {
 		modelExamples = fmt.Sprintf("SELECT _group AS _example, 1 AS _n, _failed AS _k, %s AS _position, %s AS %s FROM (%s) WHERE %s", position, column, alias, r.identifiedOutcomes(m, set), where)
 	}
+	if l.Cell != (Cell{}) && set.simple {
+		modelExamples += " AND " + r.inCell(l.Cell)
+	} else if l.Cell != (Cell{}) {
+		modelExamples += " HAVING bool_or(" + r.inCell(l.Cell) + ")"
+	}
 	examples := "SELECT *, 0 AS _c FROM (" + modelExamples + ")"
 	if len(r.Sides[0]) > 0 {
 		if err := r.check(); err != nil {
@@ -115,13 +123,17 @@ func (r *Request) Examples(ctx context.Context, set *Set, l *Listing) (Page, err
 		return Page{}, &loop.Error{Field: "result", Problem: fmt.Sprintf("%q is not a result here", l.Result), Remedy: "use right or wrong or, with a second model, fixed or broken"}
 	}
 	// page picks the page's rows, shown reads their text, and stored finds the samples whose files Hone has.
-	return r.list(ctx, l, filters, fmt.Sprintf(`WITH e AS MATERIALIZED (%[1]s),
+	page, err := r.list(ctx, l, filters, fmt.Sprintf(`WITH e AS MATERIALIZED (%[1]s),
 page AS MATERIALIZED (SELECT _position, %[2]s AS _value, _n, _k, _c FROM e %[3]s WHERE %[4]s ORDER BY %[5]s LIMIT %[6]d OFFSET %[7]d),
 shown AS MATERIALIZED (SELECT page.*, example, uri, sample, %[8]s AS _levels FROM (SELECT %[14]s FROM %[9]s.outcomes) JOIN page ON _reference = _position >> 32 AND _row = (_position & 2147483647)::UINTEGER
 	WHERE model_line = %[10]s AND model_version = %[11]s),
 stored AS (SELECT DISTINCT _digest FROM %[9]s.samples WHERE _digest IN (SELECT %[12]s FROM shown))
 SELECT example, if(_digest IS NULL, NULL, sample), uri, _levels, _value, _n, _k, _c, counts FROM (SELECT [%[13]s] AS counts FROM e) LEFT JOIN shown ON true LEFT JOIN stored ON _digest = %[12]s ORDER BY %[5]s`,
 		examples, value, join, condition, order(l.Sort), l.Limit, l.Offset, r.levels(), api.SQLName(r.Schema), api.SQLText(m.Line), api.SQLText(m.Version), prefix, strings.Join(counts, ", "), r.rebinned()))
+	if err != nil || len(page.Examples) == 0 {
+		return page, err
+	}
+	return page, r.addAnswers(ctx, set, page.Examples, where)
 }
 
 // Samples lists the committed samples that meet an SQL condition. Their score is the latest that any model gave them.

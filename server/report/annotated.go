@@ -1,6 +1,7 @@
 package report
 
 import (
+	"fmt"
 	"hash/fnv"
 	"image"
 	"image/color"
@@ -37,8 +38,8 @@ func readLabels(members []loop.Member) (*annotation.Picture, error) {
 }
 
 // annotated draws a sample's annotations over its possibly downscaled image: masks as tints, boxes as outlines and
-// keypoints as dots. If there is nothing to draw, it returns the image unchanged.
-func annotated(img image.Image, name string, members []loop.Member) image.Image {
+// keypoints as dots. If there is nothing to draw, it returns the image unchanged. missed is as in [Drawing].
+func annotated(img image.Image, name string, members []loop.Member, missed string) image.Image {
 	p, err := readLabels(members)
 	// Draw only annotations that are valid, belong to this image, and have objects.
 	if err != nil || p == nil || strings.TrimPrefix(p.Name, "image.") != strings.TrimPrefix(name, "image.") || len(p.Objects) == 0 {
@@ -53,12 +54,25 @@ func annotated(img image.Image, name string, members []loop.Member) image.Image 
 	draw.Draw(out, out.Bounds(), img, bounds.Min, draw.Src)
 	scale := float64(bounds.Dx()) / float64(p.Width)
 	at := func(x float64) int { return int(math.Round(x * scale)) }
+	isMissed := findMissed(p.Objects, missed)
 	for i := range p.Objects {
 		o := &p.Objects[i]
 		colour := classColour(o.Class)
+		if isMissed[i] {
+			colour = missedColour
+		} else if len(isMissed) > 0 {
+			colour = foundColour
+		}
+
+		box := image.Rect(at(o.Box.X), at(o.Box.Y), at(o.Box.X+o.Box.Width), at(o.Box.Y+o.Box.Height))
 		tint(out, o.Runs, p.Height, scale, colour)
 		if slices.Contains(p.Kinds, annotation.Boxes) {
-			drawOutline(out, image.Rect(at(o.Box.X), at(o.Box.Y), at(o.Box.X+o.Box.Width), at(o.Box.Y+o.Box.Height)), colour)
+			drawOutline(out, box, colour)
+		}
+		if isMissed[i] && o.HasArea() { // thickness marks it without relying on colour
+			for ring := range 2 + bounds.Dx()/200 {
+				drawOutline(out, box.Inset(-ring), colour)
+			}
 		}
 		for _, point := range o.Points {
 			if point != nil {
@@ -68,6 +82,29 @@ func annotated(img image.Image, name string, members []loop.Member) image.Image 
 		}
 	}
 	return out
+}
+
+var (
+	missedColour = color.RGBA{R: 255, G: 32, B: 32, A: 255}
+	foundColour  = color.RGBA{R: 255, G: 255, B: 255, A: 255}
+)
+
+// findMissed returns the positions of the objects in a comma-separated list of CLASS:N. It returns nil unless all are
+// found: the model was then evaluated on other annotations, and the wrong objects would be marked.
+func findMissed(objects []annotation.Object, missed string) map[int]bool {
+	found := map[int]bool{}
+	rest := "," + missed + ","
+	for i := range objects {
+		if before, after, ok := strings.Cut(rest, fmt.Sprintf(",%s:%d,", objects[i].Class, i)); ok {
+			found[i] = true
+			rest = before + "," + after
+		}
+	}
+
+	if rest != "," {
+		return nil
+	}
+	return found
 }
 
 // tint blends a colour at 50% opacity over a mask. The runs number the pixels of the original image column by column,

@@ -44,3 +44,23 @@ func TestAnnotatedThumbnail(t *testing.T) {
 		t.Error("nuts and bolts look alike")
 	}
 }
+
+func TestMissedObjectsAreMarked(t *testing.T) {
+	members := []loop.Member{
+		{Ext: "boxes.json", Bytes: []byte(`[{"class":"nut","box":[5,5,9,9]},{"class":"a,b","box":[25,25,9,9]}]`)},
+		{Ext: "image.png", Bytes: encoded(t, image.NewGray(image.Rect(0, 0, 40, 40)))},
+	}
+	for missed, want := range map[string][2]color.Color{
+		"nut:0":       {missedColour, foundColour},
+		"a,b:1,nut:0": {missedColour, missedColour},
+		"nut:0,nut:1": {classColour("nut"), classColour("a,b")}, // of other annotations
+	} {
+		img, err := Draw(members, Drawing{Size: 40, Missed: missed})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := [2]color.Color{img.At(5, 5), img.At(25, 25)}; got != want {
+			t.Errorf("%s: got %v, want %v", missed, got, want)
+		}
+	}
+}

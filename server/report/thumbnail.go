@@ -41,6 +41,8 @@ type Drawing struct {
 	Size int
 	// NoLabels omits boxes, keypoints and masks.
 	NoLabels bool
+	// Missed lists the objects to mark, as CLASS:N, separated by commas.
+	Missed string
 	// Window is the width of the range of a 16-bit image's values that is shown from black to white, and Level is its
 	// centre. If Window is 0, the range is the image's own: most sensors use only 10 to 14 of the bits, so their images
 	// would otherwise look black.
@@ -63,7 +65,7 @@ func Draw(members []loop.Member, options Drawing) (image.Image, error) {
 	if options.NoLabels {
 		return img, nil
 	}
-	return annotated(img, m.Ext, members), nil
+	return annotated(img, m.Ext, members, options.Missed), nil
 }
 
 // decodeImage decodes the member that represents a sample, as it is stored. It returns nil if no member is an image.

@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"hone/api"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/server/comparison"
 )
@@ -16,7 +17,17 @@ type exampleView struct {
 	// Source is the dataset that it was imported into, or the campaign that generated it.
 	Source   link
 	Lineage  string
-	Outcomes deferred[[]modelAccuracy]
+	Outcomes deferred[[]exampleOutcome]
+	// MissedBy is the model version whose missed objects the image marks, if any.
+	MissedBy string
+}
+
+// exampleOutcome is a model version's result on an example.
+type exampleOutcome struct {
+	modelAccuracy
+	Answer []string
+	// MissedURL marks the objects that it missed, if there are any to draw.
+	MissedURL string
 }
 
 // maxExampleOutcomes bounds the model versions on an example's page.
@@ -72,12 +83,38 @@ WHERE _digest = ('0x' || %[3]s[8:23])::UBIGINT AND digest = %[3]s ORDER BY _sequ
 	if err != nil {
 		return page{}, err
 	}
+
+	loadAnswers := func(ctx context.Context) (map[string]comparison.Answer, error) { return s.AnswersOn(ctx, digest) }
+	hasObjects := len(v.Sample.Preview.Objects) > 0
+	if model := r.query("model"); model != "" && hasObjects {
+		answers, err := cachedCurrent(r.Context(), r, key, loadAnswers)
+		if err != nil {
+			return page{}, err
+		}
+		if marked := withMissed(v.Sample.Picture, answers[model]); marked != v.Sample.Picture {
+			v.MissedBy = model
+			v.Sample.Picture = marked
+			v.Sample.Preview.Objects = nil // the colours of their legend no longer apply
+		}
+	}
+
 	loader := r.deferredLoader()
-	v.Outcomes.load(loader, func(ctx context.Context) ([]modelAccuracy, error) {
+	v.Outcomes.load(loader, func(ctx context.Context) ([]exampleOutcome, error) {
 		all, err := cachedCurrent(ctx, r, key, func(ctx context.Context) ([]comparison.Accuracy, error) {
 			return s.Accuracies(ctx, "sample = "+quoted, maxExampleOutcomes)
 		})
-		return withLinks(all), err
+		if err != nil {
+			return nil, err
+		}
+
+		answers, err := cachedCurrent(ctx, r, key, loadAnswers)
+		return lists.Map(withLinks(all), func(a modelAccuracy) exampleOutcome {
+			outcome := exampleOutcome{modelAccuracy: a, Answer: answerLines(answers[a.Model])}
+			if hasObjects && len(answers[a.Model].Missed) > 0 {
+				outcome.MissedURL = r.with("model", a.Model)
+			}
+			return outcome
+		}), err
 	})
 	loader.wait()
 	return page{Title: name, JSON: "/v1/samples/" + digest.String() + "/why", Command: command("sample", "why", digest.String()), Data: v}, nil

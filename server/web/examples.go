@@ -28,6 +28,12 @@ type examplesView struct {
 	Query string
 	// WithoutFiles is true if some outcomes on the page name an example that Hone does not have.
 	WithoutFiles bool
+	Space        string
+	// Cell is the label and prediction that the examples are filtered by, and AllURL removes that filter, if any.
+	Cell   comparison.Cell
+	AllURL string
+	// HasAnswers is true if a tile shows an answer, and HasMissed if one marks missed objects.
+	HasAnswers, HasMissed bool
 }
 
 // cachedCurrent is like [cached], for a result that the visitor may just have changed: a first paint gets it as of the
@@ -66,6 +72,11 @@ func (r *request) examples(ctx context.Context, space *loop.Space, l *comparison
 		return v, err
 	}
 	v.Counts, v.Query, v.Pager = found.Counts, found.Query, r.pager(l.Limit, found.Counts[l.Result])
+	v.Space = space.Name
+	if l.Cell != (comparison.Cell{}) {
+		v.Cell = l.Cell
+		v.AllURL = r.with("label", "", "prediction", "")
+	}
 	err = v.draw(ctx, r, space, found.Examples, l.Sort)
 	v.Gallery.Matching = int64(v.Pager.Total)
 	return v, err
@@ -97,12 +108,30 @@ func (v *examplesView) draw(ctx context.Context, r *request, space *loop.Space, 
 			t.URL = r.withParameters("/examples/"+url.PathEscape(space.Name)+"/"+e.Digest, displayParameters...)
 		}
 		t.Sample, t.Caption, t.Result = fmt.Sprint(e.Name, "-", i), cmp.Or(caption(space, e.Levels), e.Name), resultBadge(e, v.Counts)
+		v.addAnswer(t, e.Answer, r.PathValue("model"))
 		if t.Name = e.Name; e.Value != nil {
 			t.Note = strings.TrimPrefix(strings.TrimPrefix(sort, "-"), "gate:") + " " + fmt.Sprintf("%.3g", *e.Value)
 		}
 	}
 	v.Gallery.Tiles, v.Display = tiles, r.display(v.Gallery.Image, v.Gallery.Labelled, options)
 	return nil
+}
+
+// addAnswer shows a model's answer on a tile.
+func (v *examplesView) addAnswer(t *tile, answer comparison.Answer, model string) {
+	t.Answer = answerLines(answer)
+	v.HasAnswers = v.HasAnswers || len(t.Answer) > 0
+	if t.Caption == answer.Label {
+		t.Caption = ""
+	}
+	if t.Image == "" || len(answer.Missed) == 0 {
+		return
+	}
+
+	v.HasMissed = v.Gallery.Labelled
+	t.Image = withMissed(t.Image, answer)
+	path, query, _ := strings.Cut(t.URL, "?")
+	t.URL = strings.TrimSuffix(path+"?model="+url.QueryEscape(model)+"&"+query, "&")
 }
 
 // caption joins the first of an example's levels that are known. It has the bins of numeric factors only if nothing

@@ -24,10 +24,11 @@ type modelView struct {
 	// Campaign is the one whose learn_from entry defines a failure, if any.
 	Campaign string
 	// Obstacle says why there are no examples to show.
-	Obstacle string
-	Choices  filters
-	Examples examplesView
-	Summary  deferred[modelSummary]
+	Obstacle  string
+	Choices   filters
+	Examples  examplesView
+	Summary   deferred[modelSummary]
+	Confusion deferred[confusionView]
 
 	r *request
 	// rows has the control, if any, and then the model.
@@ -155,6 +156,7 @@ func loadModel(r *request) (page, error) {
 		return page{Title: v.Name, JSON: "/v1/models", Data: v}, nil
 	}
 	l := &comparison.Listing{Result: r.query("result"), Sort: cmp.Or(r.query("sort"), "-loss"), Offset: r.offset(), Limit: galleryPage}
+	l.Cell = comparison.Cell{Label: r.query("label"), Prediction: r.query("prediction")}
 	if v.Examples, err = v.examples(ctx, l); err != nil {
 		return page{}, err
 	}
@@ -172,6 +174,7 @@ func loadModel(r *request) (page, error) {
 	v.Summary.load(loader, func(ctx context.Context) (modelSummary, error) {
 		return cachedForModels(ctx, r, v.rows, []any{v.set, r.query("task"), v.request.Space.Version}, v.summarise)
 	})
+	v.Confusion.load(loader, func(ctx context.Context) (confusionView, error) { return v.confusion(ctx, l) })
 	loader.wait()
 	return page{Title: v.Name, JSON: sqlRoute(v.Examples.Query), Data: v}, nil
 }

@@ -64,6 +64,8 @@ type tile struct {
 	// Result and Note are the second line of an example's caption.
 	Result badge
 	Note   string
+	// Answer is what the model answered, in short lines.
+	Answer []string
 }
 
 func loadSamples(r *request, f *campaignFrame) (page, error) {

@@ -175,7 +175,13 @@ func (c *routes) thumbnail(ctx context.Context, in *thumbnailRequest) (*huma.Str
 	if in.Level != 0 && in.Window == 0 {
 		return nil, c.Problem(ctx, &loop.Error{Field: "window", Problem: "level is set, but window is not", Remedy: "give both, or neither"})
 	}
-	drawing := report.Drawing{Size: in.Size, NoLabels: in.Labels == "off", Window: in.Window, Level: in.Level}
+	drawing := report.Drawing{
+		Size:     in.Size,
+		NoLabels: in.Labels == "off",
+		Missed:   in.Missed,
+		Window:   in.Window,
+		Level:    in.Level,
+	}
 	found, err := c.renderCached(ctx, in.Digest, in.Campaign, drawing, func(members []loop.Member) (*picture, error) {
 		drawn, err := report.Draw(members, drawing)
 		if err != nil {

@@ -1,0 +1,149 @@
+package web
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"net/url"
+	"slices"
+	"strings"
+
+	"hone/internal/humanize"
+	"hone/server/comparison"
+)
+
+const (
+	// headerCharacters is the number of characters that fit across a confusion matrix.
+	headerCharacters = 36
+	// maxMissedBytes is the limit of the thumbnail route's parameter missed.
+	maxMissedBytes = 4096
+)
+
+// confusionView is a confusion matrix, for the component "confusion". It has no rows if there are no predictions.
+type confusionView struct {
+	// Classes name the columns and the rows. If Partial is set, the last is "", for all others.
+	Classes []string
+	Rows    [][]confusionCell
+	Partial bool
+	// Dense turns the column headers, which would not fit side by side.
+	Dense bool
+	// HasNone is true if a class is [comparison.NoClass].
+	HasNone  bool
+	Mistakes []confusionCell
+	Filters  filters
+}
+
+type confusionCell struct {
+	comparison.Cell
+	Outcomes int
+	// URL lists the cell's examples, and Shade is its CSS class.
+	URL, Shade string
+	Current    bool
+}
+
+// confusion loads the confusion matrix of the listing's slice.
+func (v *modelView) confusion(ctx context.Context, l *comparison.Listing) (confusionView, error) {
+	r := v.r
+	key := []any{v.request.Sides, v.set, r.query("task"), v.request.Space.Version, l.Slice, l.Cell}
+	matrix, err := cachedCurrent(ctx, r, key, func(ctx context.Context) (comparison.Confusion, error) {
+		return v.request.Confusion(ctx, &v.set, l.Slice, l.Cell)
+	})
+	if err != nil {
+		return confusionView{}, err
+	}
+
+	newCell := func(cell comparison.Cell, outcomes int) confusionCell {
+		out := confusionCell{Cell: cell, Outcomes: outcomes, Current: cell == l.Cell}
+		if outcomes > 0 && cell.Label != "" && cell.Prediction != "" {
+			out.URL = r.with("label", cell.Label, "prediction", cell.Prediction, "result", "", "wait", "") + "#examples"
+		}
+		return out
+	}
+
+	out := confusionView{
+		Classes: slices.Clone(matrix.Shown),
+		Partial: len(matrix.Shown) < len(matrix.Classes),
+		HasNone: slices.Contains(matrix.Shown, comparison.NoClass),
+	}
+	if out.Partial {
+		out.Classes = append(out.Classes, "")
+		for _, mistake := range matrix.Mistakes {
+			out.Mistakes = append(out.Mistakes, newCell(mistake.Cell, mistake.Outcomes))
+		}
+	}
+	isLong := func(class string) bool { return len(class)*len(out.Classes) > headerCharacters }
+	out.Dense = out.Partial || slices.ContainsFunc(out.Classes, isLong)
+
+	for _, label := range out.Classes {
+		var row []confusionCell
+		for _, prediction := range out.Classes {
+			cell := comparison.Cell{Label: label, Prediction: prediction}
+			row = append(row, newCell(cell, matrix.Counts[cell]))
+		}
+		shadeRow(row)
+		out.Rows = append(out.Rows, row)
+	}
+
+	out.Filters = r.filters("class",
+		newChoice("label", "true", l.Cell.Label, matrix.Classes, option{Text: "all"}),
+		newChoice("prediction", "predicted", l.Cell.Prediction, matrix.Classes, option{Text: "all"}))
+	out.Filters.Kept.Del("offset")
+	return out, nil
+}
+
+// shadeRow shades the mistakes by their share of the row.
+func shadeRow(row []confusionCell) {
+	total := 0
+	for _, cell := range row {
+		total += cell.Outcomes
+	}
+
+	for i := range row {
+		cell := &row[i]
+		switch share := float64(cell.Outcomes) / float64(total); {
+		case cell.URL == "":
+			cell.Shade = "fewer"
+		case cell.Label == cell.Prediction:
+			cell.Shade = "agreed"
+		case share >= 0.2:
+			cell.Shade = "often"
+		case share >= 0.05:
+			cell.Shade = "sometimes"
+		default:
+			cell.Shade = "rarely"
+		}
+	}
+}
+
+// answerLines describes an answer in at most two short lines.
+func answerLines(a comparison.Answer) (lines []string) {
+	if a.Prediction != "" {
+		return []string{"label " + a.Label, "predicted " + a.Prediction}
+	}
+
+	counts := map[string]int{}
+	for _, object := range a.Missed {
+		counts[strings.TrimSuffix(strings.TrimRight(object, "0123456789"), ":")]++
+	}
+	var missed []string
+	for _, class := range slices.Sorted(maps.Keys(counts)) {
+		missed = append(missed, fmt.Sprintf("%d × %s", counts[class], class))
+	}
+
+	if len(missed) > 0 {
+		lines = append(lines, "missed "+strings.Join(missed, ", "))
+	}
+	if a.FalseDetections > 0 {
+		lines = append(lines, fmt.Sprint(a.FalseDetections, " ", humanize.Plural(a.FalseDetections, "false detection")))
+	}
+	return lines
+}
+
+// withMissed returns the URL of a thumbnail that marks an answer's missed objects, unless they are too many.
+func withMissed(thumbnail string, a comparison.Answer) string {
+	missed := url.QueryEscape(strings.Join(a.Missed, ","))
+	if thumbnail == "" || missed == "" || len(missed) > maxMissedBytes {
+		return thumbnail
+	}
+	return thumbnail + "&missed=" + missed
+}
