@@ -72,7 +72,7 @@ func (v *modelView) confusion(ctx context.Context, l *comparison.Listing) (confu
 		}
 	}
 	isLong := func(class string) bool { return len(class)*len(out.Classes) > headerCharacters }
-	out.Dense = out.Partial || slices.ContainsFunc(out.Classes, isLong)
+	out.Dense = slices.ContainsFunc(out.Classes, isLong)
 
 	for _, label := range out.Classes {
 		var row []confusionCell
@@ -85,7 +85,7 @@ func (v *modelView) confusion(ctx context.Context, l *comparison.Listing) (confu
 	}
 
 	out.Filters = r.filters("class",
-		newChoice("label", "true", l.Cell.Label, matrix.Classes, option{Text: "all"}),
+		newChoice("label", "label", l.Cell.Label, matrix.Classes, option{Text: "all"}),
 		newChoice("prediction", "predicted", l.Cell.Prediction, matrix.Classes, option{Text: "all"}))
 	out.Filters.Kept.Del("offset")
 	return out, nil

@@ -108,8 +108,9 @@ func (v *examplesView) draw(ctx context.Context, r *request, space *loop.Space, 
 			t.URL = r.withParameters("/examples/"+url.PathEscape(space.Name)+"/"+e.Digest, displayParameters...)
 		}
 		t.Sample, t.Caption, t.Result = fmt.Sprint(e.Name, "-", i), cmp.Or(caption(space, e.Levels), e.Name), resultBadge(e, v.Counts)
+		t.Name = e.Name
 		v.addAnswer(t, e.Answer, r.PathValue("model"))
-		if t.Name = e.Name; e.Value != nil {
+		if e.Value != nil {
 			t.Note = strings.TrimPrefix(strings.TrimPrefix(sort, "-"), "gate:") + " " + fmt.Sprintf("%.3g", *e.Value)
 		}
 	}
@@ -121,7 +122,8 @@ func (v *examplesView) draw(ctx context.Context, r *request, space *loop.Space, 
 func (v *examplesView) addAnswer(t *tile, answer comparison.Answer, model string) {
 	t.Answer = answerLines(answer)
 	v.HasAnswers = v.HasAnswers || len(t.Answer) > 0
-	if t.Caption == answer.Label {
+	isRedundant := t.Caption == answer.Label || t.Caption == t.Name
+	if len(t.Answer) > 0 && isRedundant {
 		t.Caption = ""
 	}
 	if t.Image == "" || len(answer.Missed) == 0 {

@@ -75,7 +75,8 @@ func newTeam(g *guarded, prefix, owner, visibility string) *team {
 		return response.StatusCode == http.StatusOK
 	})
 	run("dataset publish ~mix --from ~run@1 --from ~set@1")
-	post("/v1/outcomes?space=~space&model=~net@1&observed_by=~camera", `[{"example":"~example","scenario":{"light":"low"},"correct":false}]`)
+	post("/v1/outcomes?space=~space&model=~net@1&observed_by=~camera",
+		`[{"example":"~example","scenario":{"light":"low"},"label":"~label","prediction":"~prediction"}]`)
 	post("/v1/models/~net/1/trained-on", `{"datasets":["~mix@1"]}`)
 	x.digest = anyDigest.FindString(g.wants(200, x.token, x.expand("GET /v1/datasets/~set/1/manifest"), ""))
 	x.generated = anyDigest.FindString(g.wants(200, x.token, x.expand("GET /v1/datasets/~run/1/manifest"), ""))
