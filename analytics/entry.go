@@ -104,6 +104,8 @@ func (x *evidenceEntry) addSubquery(r *evidenceReader, s *sqlBuilder, columns st
 	}
 	if x.metric != nil {
 		s.add(" AND " + x.value + " IS NOT NULL")
+	} else {
+		s.add(" AND correct IS NOT NULL")
 	}
 	s.add(") WHERE _age IS NOT NULL AND _drawn IS NOT NULL)\n")
 }

@@ -100,7 +100,8 @@ func (l *layout) examinedDDL() string {
 FROM ` + l.table("outcomes") + ` outcomes JOIN main.campaign_models models ON models.model_line = outcomes.model_line
 	AND models.model_version = outcomes.model_version AND models.eval_set = coalesce(outcomes.eval_set, '')
 WHERE models.space = ` + literal(l.space) + ` AND (models.task = '' OR models.task = outcomes._task)
-	AND (models.metric = '' OR ` + metricValue + ` IS NOT NULL)`
+	AND (models.metric = '' OR ` + metricValue + ` IS NOT NULL)
+	AND (outcomes.correct IS NOT NULL OR models.threshold IS NOT NULL)`
 }
 
 // judgedDDL returns the statement that creates the view of the outcomes that count for a campaign.

@@ -138,6 +138,8 @@ func (t *columnBinder) checkRequired(booleans string) bool {
 		return !t.invalid
 		// Observations need no column correct. Outcomes need it, unless a metric with a threshold determines it.
 	case b.observed != nil:
+	case b.metricSet.criterion != nil:
+		return !t.invalid // what is required depends on the row
 	case t.seen[correctColumn] || t.hasThresholdMetric:
 	case len(b.metricSet.thresholded) > 0:
 		t.addError(correctColumn, "missing (a column of %s, or else one of numbers for %s)", booleans, strings.Join(b.metricSet.thresholded, " or "))

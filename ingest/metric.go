@@ -49,6 +49,8 @@ type metricSet struct {
 	names      []string // of the task's metrics
 	// thresholded lists the task's metrics with a failure threshold, which determine correctness.
 	thresholded []string
+	// criterion is the task's, or nil. With one, a row that has a metric or a loss needs no column correct.
+	criterion *loop.Criterion
 	// unset is all NaN. All rows without a metric share it.
 	unset []float64
 	// slab is the unused rest of an array from which the rows' metrics are cut, to save an allocation per row.
@@ -61,6 +63,7 @@ func newMetricSet(space *loop.Space, task *loop.Task) metricSet {
 		return s
 	}
 	s.task = task.Name
+	s.criterion = task.Verdict
 	index := 0
 	for t := range space.Tasks {
 		spaceTask := &space.Tasks[t]
@@ -128,18 +131,35 @@ func (b *builder) setMetric(index int, v float64) {
 	d.metrics[index], d.hasMetrics = v, true
 }
 
+// wholeSetExample names the row that has a metric of a whole evaluation set.
+const wholeSetExample = "(whole set)"
+
+// hasWholeSetMetric reports whether the draft has the task's metric of a whole evaluation set.
+func (b *builder) hasWholeSetMetric() bool {
+	c := b.metricSet.criterion
+	return c != nil && c.WholeSet && !math.IsNaN(b.draft.metrics[b.metricSet.indexOf[c.Metric]])
+}
+
 // deriveCorrect determines whether the outcome is correct, from the correct column or from the metrics. It records a
 // validation error if neither is given or they contradict each other.
 func (b *builder) deriveCorrect() {
 	d, s := &b.draft, &b.metricSet
 	raw := &d.raw[correctIndex]
 	if !d.hasThresholdMetric {
+		// A prediction that a metric judges, as in regression, need not equal its label.
+		isMeasured := d.hasMetrics && s.criterion != nil && s.criterion.Metric != correctColumn
 		switch {
 		case raw.Known:
+		case d.out.Prediction != "" && len(s.thresholded) == 0 && !isMeasured:
+			d.undecided = true // see completeAnswers
+		case s.criterion != nil && (d.hasMetrics || d.raw[lossIndex].Known):
+			d.out.Unjudged = true
+		case s.criterion != nil && s.criterion.Metric != correctColumn:
+			b.addError(s.criterion.Metric, nil, "missing, or not a finite number")
 		case len(s.thresholded) > 0:
 			b.addError(correctColumn, nil, "missing (true or false, or else a number for %s)", strings.Join(s.thresholded, " or "))
-		case d.out.Prediction != "":
-			d.undecided = true // see completeAnswers
+		case d.hasMetrics || d.raw[lossIndex].Known:
+			b.addError(correctColumn, nil, "missing (true or false); only a task with the key verdict does without it")
 		default:
 			b.addError(correctColumn, nil, "missing (true or false)")
 		}

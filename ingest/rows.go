@@ -39,6 +39,7 @@ const (
 var (
 	sampleIndex     = columnIndex(loop.OutcomeColumns, sampleColumn)
 	correctIndex    = columnIndex(loop.OutcomeColumns, correctColumn)
+	lossIndex       = columnIndex(loop.OutcomeColumns, "loss")
 	unseenIndex     = columnIndex(loop.OutcomeColumns, "unseen")
 	factorIndex     = columnIndex(loop.ObservationColumns, factorColumn)
 	levelIndex      = columnIndex(loop.ObservationColumns, levelColumn)
@@ -357,6 +358,9 @@ func (b *builder) end() {
 			b.addError(sampleColumn, sample, "%s is not a digest (sha256: and 64 lower-case hex digits)", quote(sample))
 		}
 		out.Example = cmp.Or(out.Example, sample)
+	}
+	if out.Example == "" && b.hasWholeSetMetric() {
+		out.Example = wholeSetExample
 	}
 	if out.Example == "" {
 		b.addError(exampleColumn, nil, "the row names neither an example nor a sample (an example is your own name for the row, such as a file name or an ID)")

@@ -74,6 +74,8 @@ func postedFields(space *loop.Space, kind loop.PartKind) ([]field, error) {
 			f.kind = arrow.BinaryTypes.String
 		case loop.OutcomeTruth:
 			f.kind = arrow.FixedWidthTypes.Boolean
+			// Only the outcomes of a task with a criterion can lack correct.
+			f.nullable = f.nullable || slices.ContainsFunc(space.Tasks, func(t loop.Task) bool { return t.Verdict != nil })
 		case loop.OutcomeNumber:
 			f.kind = arrow.PrimitiveTypes.Float64
 		case loop.OutcomeExact, loop.OutcomeWhole, loop.OutcomeTime:
@@ -99,7 +101,7 @@ func (c *columns) posted(list []loop.OutcomeColumn, p *loop.Post, o *loop.Outcom
 			continue
 		}
 		switch v := column.Get(p, o); {
-		case column.Optional && !v.Known:
+		case !v.Known && (column.Optional || column.Type == loop.OutcomeTruth):
 			c.null()
 		case column.Type == loop.OutcomeText:
 			c.text(v.Text)

@@ -167,6 +167,9 @@ type Source = space.Source
 // Space is an alias of [space.Space].
 type Space = space.Space
 
+// Criterion is an alias of [space.Criterion].
+type Criterion = space.Criterion
+
 // Task is an alias of [space.Task].
 type Task = space.Task
 

@@ -22,6 +22,8 @@ type Outcome struct {
 	Scenario []Code
 	Values   []float64
 	Correct  bool
+	// Unjudged marks an outcome that has only a metric or a loss. Its column correct is NULL.
+	Unjudged bool
 	// Unseen marks a training sample that was evaluated before the model was trained on it.
 	Unseen bool
 	// Scored marks a row that carries the Score of a training sample instead of an outcome.
@@ -169,7 +171,7 @@ var OutcomeColumns = []OutcomeColumn{
 		Doc: "Whether the model was correct. Optional if a metric with a threshold determines it, or else if the row has a " +
 			"label and a prediction: it is then true if they are equal.",
 		Words: []string{"correct", "ok", "right", "success", "pass", "hit", "match"},
-		Get:   func(_ *Post, o *Outcome) OutcomeValue { return OutcomeValue{Truth: o.Correct, Known: true} },
+		Get:   func(_ *Post, o *Outcome) OutcomeValue { return OutcomeValue{Truth: o.Correct, Known: !o.Unjudged} },
 		Set:   func(o *Outcome, v OutcomeValue) { o.Correct = v.Truth }},
 	{Name: "unseen", Type: OutcomeTruth, Optional: true, Said: true,
 		Doc: "True for a training sample that was evaluated before the model was trained on it (test, then train). Its outcome then counts as evidence, with the source mixture.",

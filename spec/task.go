@@ -1,11 +1,14 @@
 package spec
 
-import "hone/loop"
+import (
+	"hone/loop"
+	"hone/loop/space"
+)
 
 // readTask reads a task and its metrics.
 func (d *document) readTask(n *node, field string) loop.Task {
 	var task loop.Task
-	o := d.object(n, field, "name", "description", "metrics")
+	o := d.object(n, field, "name", "description", "metrics", "verdict")
 	o.required().text("name", &task.Name)
 	o.text("description", &task.Description)
 	for i, n := range o.boundedList("metrics", loop.MaxMetrics) {
@@ -20,5 +23,30 @@ func (d *document) readTask(n *node, field string) loop.Task {
 		}
 		task.Metrics = append(task.Metrics, metric)
 	}
+	task.Verdict = d.readCriterion(o)
 	return task
+}
+
+// readCriterion reads a task's key verdict, which is a mapping or only a metric's name.
+func (d *document) readCriterion(task object) *loop.Criterion {
+	n := task.get("verdict")
+	if n == nil {
+		return nil
+	}
+	c := &loop.Criterion{Metric: space.CriterionCorrect}
+	if n.kind != mapping {
+		task.text("verdict", &c.Metric)
+		return c
+	}
+
+	o := task.section("verdict", "metric", "quantile", "worst_of", "whole_set")
+	o.text("metric", &c.Metric)
+	o.positive("quantile", "0.99 is the 99th percentile", &c.Quantile)
+	o.bool("whole_set", &c.WholeSet)
+	for i, item := range o.boundedList("worst_of", loop.MaxFactors) {
+		var name string
+		d.readText(item, indexPath(o.path("worst_of"), i), &name)
+		c.WorstOf = append(c.WorstOf, name)
+	}
+	return c
 }

@@ -11,6 +11,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/space"
 	"hone/spec"
 )
 
@@ -183,6 +184,9 @@ func (o *OutcomeNames) Fields(f *TableFile) ([]OutputField, error) {
 	hasLabel := has(labelField) || o.Space.HasColumn(labelField)
 	if hasLabel && !o.Space.HasColumn(predictionField) {
 		verdictFields = append(verdictFields, predictionField)
+	}
+	if task := space.VerdictTask(o.Space); task != nil {
+		verdictFields = append(verdictFields, task.Verdict.Metric)
 	}
 	if score := f.Column(scoreField); score != nil && slices.Contains(unknown, score) && !o.Observed && has(sampleField) && !has(verdictFields...) {
 		return nil, &loop.Error{Field: f.Name, Problem: "no column says whether the model was right", Remedy: "if the rows are sample scores, push them with --score score; otherwise name that column with --correct"}

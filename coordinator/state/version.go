@@ -79,7 +79,9 @@ const (
 	// Accumulating adds the tilt that accumulates over rounds, its shapes, and the key tilt of factors.
 	Accumulating = 7
 	// Searching adds campaigns whose first rounds stay out of the training set.
-	Searching     = 7
+	Searching = 7
+	// Criteria adds the key verdict of tasks, and with it outcomes without the column correct.
+	Criteria      = 7
 	LatestVersion = 7
 )
 
@@ -117,6 +119,8 @@ func (c *Command) RequiredVersion() int {
 	case c.CreateCampaign != nil && (c.CreateCampaign.Campaign.SearchRounds != 0 || c.CreateCampaign.Campaign.SearchSamples != 0),
 		c.OpenRound.followsSearch(), c.ProposeRound != nil && c.ProposeRound.Open.followsSearch():
 		return Searching
+	case c.PutSpace != nil && space.VerdictTask(&c.PutSpace.Space) != nil:
+		return Criteria
 	case c.Claim != nil, c.AssignOwner != nil && c.AssignOwner.New, c.Append != nil && slices.ContainsFunc(c.Append.Posts, func(p Posted) bool { return p.Claim != nil }):
 		return Claiming
 	case c.CreateCampaign != nil && c.CreateCampaign.Campaign.TiltBy != "":

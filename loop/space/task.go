@@ -2,6 +2,7 @@ package space
 
 import (
 	"math"
+	"slices"
 	"strings"
 
 	"hone/internal/lists"
@@ -14,6 +15,8 @@ type Task struct {
 	Name        string   `json:"name"`
 	Description string   `json:"description,omitempty"`
 	Metrics     []Metric `json:"metrics"`
+	// Verdict, if set, replaces accuracy in comparisons of campaigns. The task's outcomes may then omit correct.
+	Verdict *Criterion `json:"verdict,omitempty"`
 }
 
 // Metric is one measure of a task. Its name becomes an outcome column, so it is unique across the tasks of a
@@ -119,6 +122,9 @@ func (s *Space) validateTasks(columns columnNames) error {
 				return err
 			}
 		}
+		if err := s.validateCriterion(field+".verdict", task); err != nil {
+			return err
+		}
 	}
 	return nil
 }
@@ -134,6 +140,67 @@ func (m *Metric) validate(field string, columns columnNames) error {
 		return invalid.Errorf(field+".better", "%q is not a direction", m.Better).WithRemedy("higher, as for IoU, or lower, as for an error in mm")
 	case m.Fail != nil && (math.IsNaN(*m.Fail) || math.IsInf(*m.Fail, 0)):
 		return invalid.Errorf(field+".fail", "%v is not a threshold", *m.Fail).WithRemedy("a finite number, or leave it out: the metric then only reports")
+	}
+	return nil
+}
+
+// Criterion is the figure by which a verdict compares models: by default, the mean of a metric over the outcomes.
+type Criterion struct {
+	// Metric is a metric of the task, "loss" or "correct".
+	Metric string `json:"metric"`
+	// Quantile, if not 0, replaces the mean. It lies between 0 and 1.
+	Quantile float64 `json:"quantile,omitempty"`
+	// WorstOf names factors, or "label". If it is set, the figure is that of their worst level.
+	WorstOf []string `json:"worst_of,omitempty"`
+	// WholeSet says that a model has one value for a whole evaluation set, as with mAP.
+	WholeSet bool `json:"whole_set,omitempty"`
+}
+
+// The built-in columns of outcomes that a criterion may name.
+const (
+	CriterionCorrect = "correct"
+	CriterionLoss    = "loss"
+	CriterionLabel   = "label"
+)
+
+// VerdictTask returns the task that has a criterion, or nil. A valid space has at most one.
+func VerdictTask(s *Space) *Task {
+	return lists.Find(s.Tasks, func(t *Task) bool { return t.Verdict != nil })
+}
+
+func (s *Space) validateCriterion(field string, task *Task) error {
+	c := task.Verdict
+	if c == nil {
+		return nil
+	}
+	if first := VerdictTask(s); first.Name != task.Name {
+		return invalid.Errorf(field, "task %q has a verdict too", first.Name).WithRemedy("keep one")
+	}
+
+	declared := MetricNames(s, task.Name)
+	known := slices.Concat(declared, []string{CriterionLoss, CriterionCorrect})
+	switch {
+	case !slices.Contains(known, c.Metric):
+		return invalid.Errorf(field+".metric", "%q is not a metric of the task", c.Metric).
+			WithRemedy("declare it under metrics, or use one of %s", strings.Join(known, ", "))
+	case !(c.Quantile >= 0 && c.Quantile < 1):
+		return invalid.Errorf(field+".quantile", "%v is not between 0 and 1", c.Quantile).
+			WithRemedy("0.99 is the 99th percentile")
+	case c.Quantile != 0 && c.Metric == CriterionCorrect:
+		return invalid.Errorf(field+".quantile", "correct has no quantiles").WithRemedy("name a metric, or loss")
+	case c.WholeSet && !slices.Contains(declared, c.Metric):
+		return invalid.Errorf(field+".whole_set", "%s has a value for each example", c.Metric).
+			WithRemedy("name a metric that the task declares")
+	case c.WholeSet && (c.Quantile != 0 || len(c.WorstOf) > 0 || FindMetric(s, task.Name, c.Metric).Fail != nil):
+		return invalid.Errorf(field+".whole_set", "a single number has no quantiles, slices or failures").
+			WithRemedy("remove quantile, worst_of and the metric's fail")
+	}
+
+	for i, name := range c.WorstOf {
+		if name != CriterionLabel && s.Factor(name) < 0 {
+			return invalid.Errorf(invalid.Index(field+".worst_of", i), "there is no factor %q", name).
+				WithRemedy("name a factor, or label")
+		}
 	}
 	return nil
 }

@@ -95,14 +95,15 @@ func summarise(ctx context.Context, queries route.Queries, space *loop.Space, s 
 	if out.Model = s.Line + "@" + s.Version; out.Rows == 0 {
 		return api.OutcomeSummary{}, loop.NotFound("model", "%s has no outcomes in space %q%s", out.Model, space.Name, s.describeFilters())
 	}
-	sets, err := queries.Query(ctx, "SELECT coalesce(_task, ''), coalesce(eval_set, ''), count(*), count(*) FILTER (NOT correct)"+from+" GROUP BY ALL ORDER BY ALL", atLeast)
+	sets, err := queries.Query(ctx, "SELECT coalesce(_task, ''), coalesce(eval_set, ''), count(*), count(*) FILTER (NOT correct), count(correct)"+from+" GROUP BY ALL ORDER BY ALL", atLeast)
 	if err != nil {
 		return api.OutcomeSummary{}, err
 	}
 	for _, row := range sets.Rows {
 		cells := cells{remaining: row[2:]}
 		set := api.SetSummary{Task: fmt.Sprint(row[0]), EvalSet: fmt.Sprint(row[1]), Rows: cells.count(), Failures: cells.count()}
-		if set.Rate = rate(set.Failures, set.Rows); cells.err != nil {
+		set.Rate = rate(set.Failures, cells.count())
+		if cells.err != nil {
 			return api.OutcomeSummary{}, cells.err
 		}
 		out.Sets = append(out.Sets, set)
@@ -110,24 +111,28 @@ func summarise(ctx context.Context, queries route.Queries, space *loop.Space, s 
 	return out, nil
 }
 
-// countColumns returns the columns of a single-row summary query: the counts of outcomes, failures and URIs, then
-// eight numbers per factor, then three per metric.
+// countColumns returns the columns of a single-row summary query: the counts of outcomes, failures, URIs and outcomes
+// with correct, then twelve numbers per factor, then three per metric.
 func countColumns(space *loop.Space) []string {
-	columns := []string{"count(*)", "count(*) FILTER (NOT correct)", "count(uri)"}
+	failures := func(where string) string {
+		return "count(*) FILTER (NOT correct AND " + where + "), count(correct) FILTER (" + where + ")"
+	}
+	columns := []string{"count(*)", "count(*) FILTER (NOT correct)", "count(uri)", "count(correct)"}
 	for i := range space.Factors {
-		// A factor's eight numbers are: the rows with a level, those of them in which it is absent, the failures where it
-		// is present, and those where it is unknown; then the rows and failures below a numeric range, and above it.
+		// A factor's numbers are: the rows with a level, and those of them in which it is absent; the failures and the
+		// judged rows where it is present, and where it is unknown; the rows, failures and judged rows below a numeric
+		// range, and above it.
 		label := api.LevelColumn(&space.Factors[i])
 		absent := label + " = " + api.SQLText(loop.AbsentName)
 		columns = append(columns, "count("+label+")", "count(*) FILTER ("+absent+")",
-			"count(*) FILTER (NOT correct AND NOT ("+absent+"))", "count(*) FILTER (NOT correct AND "+label+" IS NULL)")
+			failures("NOT ("+absent+")"), failures(label+" IS NULL"))
 		sides := []string{"false", "false"}
 		if f := &space.Factors[i]; f.Kind == loop.Numeric {
 			value := label + " IS NULL AND " + api.SQLName(f.Name)
 			sides = []string{fmt.Sprintf("%s < %v", value, f.Levels[0].Low), fmt.Sprintf("%s > %v", value, f.Levels[len(f.Levels)-1].High)}
 		}
 		for _, side := range sides {
-			columns = append(columns, "count(*) FILTER ("+side+")", "count(*) FILTER (NOT correct AND "+side+")")
+			columns = append(columns, "count(*) FILTER ("+side+")", failures(side))
 		}
 	}
 	for _, m := range space.Metrics() {
@@ -140,22 +145,22 @@ func countColumns(space *loop.Space) []string {
 // readSummary parses the result of a query for [countColumns].
 func readSummary(space *loop.Space, table *api.Table) (api.OutcomeSummary, error) {
 	metrics := space.Metrics()
-	if len(table.Rows) != 1 || len(table.Rows[0]) != 3+8*len(space.Factors)+3*len(metrics) {
+	if len(table.Rows) != 1 || len(table.Rows[0]) != 4+12*len(space.Factors)+3*len(metrics) {
 		return api.OutcomeSummary{}, fmt.Errorf("the view's answer has %d rows", len(table.Rows))
 	}
 	c := cells{remaining: table.Rows[0]}
 	out := api.OutcomeSummary{Rows: c.count(), Failures: c.count(), URIs: c.count(), Sequence: table.Sequence, Factors: []api.FactorSummary{}, Metrics: []api.MetricSummary{}, Sets: []api.SetSummary{}}
-	out.Rate = rate(out.Failures, out.Rows)
+	out.Rate = rate(out.Failures, c.count())
 	for i := range space.Factors {
 		f := api.FactorSummary{Factor: space.Factors[i].Name, Known: c.count(), Absent: c.count()}
 		f.Unknown = out.Rows - f.Known
 		f.Known -= f.Absent
-		f.KnownRate = rate(c.count(), f.Known)
-		f.UnknownRate = rate(c.count(), f.Unknown)
+		f.KnownRate = c.rate()
+		f.UnknownRate = c.rate()
 		f.Below = c.count()
-		f.BelowRate = rate(c.count(), f.Below)
+		f.BelowRate = c.rate()
 		f.Above = c.count()
-		f.AboveRate = rate(c.count(), f.Above)
+		f.AboveRate = c.rate()
 		out.Factors = append(out.Factors, f)
 	}
 	for _, m := range metrics {
@@ -182,6 +187,12 @@ func (c *cells) count() int64 {
 		c.err = fmt.Errorf("the view's answer: %w", err)
 	}
 	return n
+}
+
+// rate reads the failures, and the rows that they are counted among.
+func (c *cells) rate() *float64 {
+	failures := c.count()
+	return rate(failures, c.count())
 }
 
 func (c *cells) mean() *float64 {

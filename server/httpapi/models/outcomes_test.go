@@ -32,8 +32,8 @@ func TestSummarise(t *testing.T) {
 	}
 	view := routetest.Tables{
 		"main.spaces": {Rows: [][]any{{"parts"}}},
-		"GROUP BY":    {Rows: [][]any{{"detect", "field@3", int64(8), int64(4)}, {"detect", "", int64(2), int64(0)}}},
-		"count(uri)":  {Rows: [][]any{{10, 4, 3, 9, 2, 3, 1, 0, 0, 0, 0, 0, 0, 0, 4, 0, 0, 2, 1, 10, 0.75, 2, 0, nil, 0}}, Sequence: 7},
+		"GROUP BY":    {Rows: [][]any{{"detect", "field@3", int64(9), int64(4), int64(8)}, {"detect", "", int64(2), int64(0), int64(0)}}},
+		"count(uri)":  {Rows: [][]any{{10, 4, 3, 10, 9, 2, 3, 7, 1, 1, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 4, 10, 0, 0, 0, 2, 1, 2, 10, 0.75, 2, 0, nil, 0}}, Sequence: 7},
 	}
 	got, err := summarise(t.Context(), view, &space, &outcomesRequest{Line: "detector", Version: "7"}, 7)
 	if err != nil {
@@ -43,12 +43,12 @@ func TestSummarise(t *testing.T) {
 		`{"factor":"glove","known":7,"absent":2,"unknown":1,"known_rate":0.42857142857142855,"unknown_rate":1},` +
 		`{"factor":"distance","known":0,"absent":0,"unknown":10,"known_rate":null,"unknown_rate":0.4,"above":2,"above_rate":0.5}],"metrics":[` +
 		`{"metric":"iou","measured":10,"mean":0.75,"failures":2},{"metric":"error_mm","unit":"mm","measured":0,"mean":null,"failures":0}],"sequence":7,"sets":[` +
-		`{"task":"detect","eval_set":"field@3","rows":8,"failures":4,"rate":0.5},{"task":"detect","rows":2,"failures":0,"rate":0}]}`
+		`{"task":"detect","eval_set":"field@3","rows":9,"failures":4,"rate":0.5},{"task":"detect","rows":2,"failures":0,"rate":null}]}`
 	if text, err := json.Marshal(got); string(text) != want || err != nil {
 		t.Errorf("%v\n%s, want\n%s", err, text, want)
 	}
 
-	view["count(uri)"] = api.Table{Rows: [][]any{{0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, nil, 0, 0, nil, 0}}}
+	view["count(uri)"] = api.Table{Rows: [][]any{{0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, nil, 0, 0, nil, 0}}}
 	if _, err := summarise(t.Context(), view, &space, &outcomesRequest{Line: "detector", Version: "8"}, 7); !errors.Is(err, loop.ErrNotFound) {
 		t.Errorf("a version without outcomes: %v", err)
 	}
