@@ -145,16 +145,27 @@ type AccuracyOptions struct {
 
 // Accuracy has the accuracy of a campaign's model versions, overall and by slice.
 type Accuracy struct {
-	Control  string        `json:"control,omitempty"`
-	Exam     string        `json:"exam,omitempty"`
-	Verdict  string        `json:"verdict,omitempty" doc:"The paired comparison of the newest sealed model versions over the whole space, as a sentence"`
-	Compared []string      `json:"compared,omitempty" doc:"The model versions that the verdict compares, as LINE@VERSION: the campaign's, then the control's"`
-	Notes    []string      `json:"notes,omitempty" doc:"The evaluation set, what the verdict's interval covers, and caveats"`
-	Controls []string      `json:"controls" doc:"Campaigns that can be the control; at most 50"`
-	Exams    []string      `json:"exams" doc:"Evaluation sets that can be the exam; at most 50"`
-	Slices   []SliceCurves `json:"slices" doc:"Overall first; then the requested slice, or else up to twelve that the exam pins or the campaign has boosted"`
-	Model    string        `json:"model,omitempty" doc:"The newest model version with outcomes on real examples, which real and synthetic refer to"`
-	Sequence uint64        `json:"sequence"`
+	Control    string        `json:"control,omitempty"`
+	Exam       string        `json:"exam,omitempty"`
+	Verdict    string        `json:"verdict,omitempty" doc:"The paired comparison of the newest sealed model versions over the whole space, as a sentence"`
+	Conclusion string        `json:"conclusion,omitempty" enum:"better,worse,undecided" doc:"What the verdict shows about the campaign"`
+	Metric     string        `json:"metric,omitempty" doc:"The figure that the verdict compares" example:"mean dice"`
+	Runs       []PairedRun   `json:"runs,omitempty" doc:"The verdict's figures for each training seed"`
+	Compared   []string      `json:"compared,omitempty" doc:"The model versions that the verdict compares, as LINE@VERSION: the campaign's, then the control's"`
+	Notes      []string      `json:"notes,omitempty" doc:"The evaluation set, what the verdict's interval covers, and caveats"`
+	Controls   []string      `json:"controls" doc:"Campaigns that can be the control; at most 50"`
+	Exams      []string      `json:"exams" doc:"Evaluation sets that can be the exam; at most 50"`
+	Slices     []SliceCurves `json:"slices" doc:"Overall first; then the requested slice, or else up to twelve that the exam pins or the campaign has boosted"`
+	Model      string        `json:"model,omitempty" doc:"The newest model version with outcomes on real examples, which real and synthetic refer to"`
+	Sequence   uint64        `json:"sequence"`
+}
+
+// PairedRun compares a campaign's model with its control's, for one training seed.
+type PairedRun struct {
+	Campaign string  `json:"campaign"`
+	Value    float64 `json:"value"`
+	Control  float64 `json:"control_value"`
+	Gain     float64 `json:"gain" doc:"Positive if the campaign's model is the better one"`
 }
 
 // SliceCurves has the accuracy in one slice.

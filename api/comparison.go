@@ -44,7 +44,7 @@ type ExperimentModel struct {
 	Rows       int64          `json:"rows" doc:"The number of outcomes that fails is computed from"`
 	Fails      *loop.Interval `json:"fails,omitempty" doc:"The failure rate on examples drawn from the target distribution"`
 	Accuracy   *loop.Interval `json:"accuracy,omitempty" doc:"1 minus fails"`
-	Difference *loop.Interval `json:"difference,omitempty" doc:"The model's failure rate minus that of the control's model. Omitted if they were evaluated on different examples"`
+	Difference *loop.Interval `json:"difference,omitempty" doc:"The model's failure rate minus that of the control's model. The interval is about these two models, and leaves out the variation between training runs. Omitted if they were evaluated on different examples"`
 	Paired     int64          `json:"paired,omitempty" doc:"The number of outcomes paired by example for the difference; 0 if the models were evaluated on different examples"`
 	Yield      *loop.Interval `json:"yield,omitempty" doc:"The failure rate on examples that were drawn from the arm's own mixture"`
 }

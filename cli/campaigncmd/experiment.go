@@ -41,7 +41,7 @@ func ExperimentCommand() *cli.Command {
 				},
 				Description: `FILE is a campaign document. Each arm becomes the campaign NAME.ARM, with its own dataset NAME.ARM,
 evaluation set NAME.ARM.eval and model lines (line L in FILE becomes L.ARM). All arms share the
-budget, rounds, seed and evaluation settings, so any difference is due to the arm's change. An arm
+budget, rounds, seed and evaluation settings, so only the arm's change and chance set them apart. An arm
 that only --set or --hold names keeps the control's policy. No arm tries a canary. Repeating the
 command has no effect.
 
@@ -265,7 +265,7 @@ func writeExperiment(w io.Writer, e *api.Experiment) {
 				}
 			}
 			if m.Difference != nil {
-				row[5] = cmdutil.Gain(*m.Difference)
+				row[5] = cmdutil.Points(-m.Difference.Expected)
 			}
 			if m.Verdict != "" {
 				verdicts += "\n" + strings.TrimPrefix(m.Task+": ", ": ") + m.Verdict

@@ -60,7 +60,11 @@ func writeImpact(w io.Writer, d *api.DatasetImpact, all bool) {
 			omitted++
 			continue
 		}
-		rows = append(rows, []string{x.Name, humanize.Thousands(x.Examples), humanize.Percent(1 - x.A), humanize.Percent(1 - x.B), cmdutil.Gain(x.Difference)})
+		gain := cmdutil.Points(-x.Difference.Expected)
+		if len(d.Models[0])+len(d.Models[1]) > 2 { // only then does the interval cover the variation between runs
+			gain = cmdutil.Gain(x.Difference)
+		}
+		rows = append(rows, []string{x.Name, humanize.Thousands(x.Examples), humanize.Percent(1 - x.A), humanize.Percent(1 - x.B), gain})
 	}
 	cmdutil.WriteTable(w, []string{"slice", "examples", d.A + " accuracy", d.B + " accuracy", "gain"}, rows)
 	if omitted > 0 {

@@ -14,33 +14,20 @@ import (
 	"hone/cli/request"
 	"hone/internal/humanize"
 	"hone/loop"
+	"hone/server/comparison"
 	"hone/spec"
-)
-
-// The arms of the comparison, and the policy of the control.
-const (
-	armControl    = "control"
-	armHone       = "hone"
-	controlPolicy = "uniform"
 )
 
 // author marks the campaigns that a run has paused, and that a later run may therefore resume.
 const author = "hone run"
-
-// seedName returns the name of the experiment for a seed, counted from 0.
-func seedName(name string, seed int) string {
-	if seed == 0 {
-		return name
-	}
-	return fmt.Sprintf("%s-seed%d", name, seed+1)
-}
 
 // campaignsOf returns the campaigns of an experiment, the control first. Without a training job there is only one.
 func (p *project) campaignsOf(name string) []string {
 	if p.Train == "" {
 		return []string{name}
 	}
-	return []string{name + "." + armControl, name + "." + armHone}
+	pair := comparison.SeedPair(name, 0)
+	return []string{pair.Control, pair.Campaign}
 }
 
 // documents returns the documents of the campaigns that campaignsOf names. Each arm learns from the model line of its
@@ -62,11 +49,11 @@ func (r *run) documents(name string, seed int) ([][]byte, error) {
 		from := &base.LearnFrom[i]
 		from.ModelLine, from.EvalSet = name, cmp.Or(from.EvalSet, loop.EvaluationSet(base.Name))
 	}
-	control, err := spec.Arm{Experiment: name, Name: armControl, Policy: controlPolicy}.Document(text, &base)
+	control, err := spec.Arm{Experiment: name, Name: comparison.ArmControl, Policy: r.controlPolicy()}.Document(text, &base)
 	if err != nil {
 		return nil, err
 	}
-	treatment, err := spec.Arm{Experiment: name, Name: armHone, Policy: base.Policy}.Document(text, &base)
+	treatment, err := spec.Arm{Experiment: name, Name: comparison.ArmHone, Policy: r.honePolicy()}.Document(text, &base)
 	return [][]byte{control, treatment}, err
 }
 
@@ -85,7 +72,9 @@ func (r *run) setUp(ctx context.Context) error {
 	}
 	r.setupDone = true
 	if r.Setup != "" {
-		if err := runCommand(ctx, "the setup", r.Setup, r.jobEnvironment(), r.stderr); err != nil {
+		err := runCommand(ctx, "the setup", r.Setup, r.jobEnvironment(), r.stderr)
+		r.sources.afterSetup()
+		if err != nil {
 			return err
 		}
 	}
@@ -104,14 +93,7 @@ func (r *run) setUp(ctx context.Context) error {
 	if r.Train == "" {
 		return nil
 	}
-	d, err := r.client.ShowPolicy(ctx, controlPolicy, 0)
-	if err != nil {
-		return err
-	}
-	if policy, err := spec.ParsePolicy([]byte(d.Document)); err != nil || policy.Strategy != controlPolicy {
-		return loop.Conflict("", "the server's policy %s cannot serve as the control: give it \"strategy: uniform\"", controlPolicy)
-	}
-	return nil
+	return r.putPolicies(ctx)
 }
 
 // createCampaigns creates the campaigns of one seed, and resumes those that an earlier run has left paused.
@@ -136,6 +118,7 @@ func (r *run) createCampaigns(ctx context.Context, name string, seed int) error 
 			if _, err := r.client.CreateCampaign(ctx, documents[i]); err != nil {
 				return r.explainCreateError(err)
 			}
+			r.created = true
 		case request.Halted(&c), c.State == api.CampaignPaused && c.Steered != nil && c.Steered.Author == author:
 			if _, err := r.client.ResumeCampaign(ctx, campaign, api.Steer{Author: author}); err != nil {
 				return err

@@ -3,6 +3,7 @@ package runcmd
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
@@ -17,19 +18,10 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
-	"hone/cli/results"
 	"hone/cli/worker"
 	"hone/examples/shapes"
-	"hone/internal/humanize"
 	"hone/internal/usage"
-	"hone/loop"
 	"hone/server/comparison"
-	"hone/server/report"
-)
-
-const (
-	maxSeeds   = 100
-	reportFile = "report.html"
 )
 
 // errComplete ends a run that --keep has kept open after its result.
@@ -39,26 +31,28 @@ var errComplete = errors.New("the run is complete")
 func Command() *cli.Command {
 	return &cli.Command{
 		Name:      "run",
-		Usage:     "run a project's campaign beside a uniform control, and compare the two models",
+		Usage:     "run a project's campaign beside an unsteered control, and compare the two models",
 		ArgsUsage: "[DIR]",
 		Description: `A project is a folder with space.yaml, campaign.yaml, generator.py and train.py; hone init creates
 one. DIR defaults to the current folder. An optional hone.yaml gives other commands, with the keys
-generator, train, gates and setup. See docs/projects.md.
+generator, train, gates, setup and ignore. See docs/projects.md.
 
-The command starts a server and a worker, and runs the training job twice: on uniform samples, and
-on those that Hone chooses. It ends with the gain on held-out examples, and writes report.html into
-DIR. With --server or HONE_SERVER it uses that server, and starts a worker only for the project's
-own generator. If the campaign was tilted, its fitted space is written into DIR/hone-results.
+The command starts a server and a worker, and runs the training job twice for each seed: on samples
+from the space's target, and on those that Hone chooses. It ends with a verdict on held-out examples:
+better, worse or undecided, which it is with fewer than 3 seeds. It writes report.html into DIR and,
+if the campaign was tilted, the fitted space into DIR/hone-results. With --server or HONE_SERVER it
+uses that server, and starts a worker only for the project's own generator.
 
-Ctrl-C stops everything, and the same command resumes. After an edit of the project's documents or
-scripts it starts new campaigns. All data are in DIR/.hone.
+Ctrl-C stops everything, and the same command resumes. After an edit of the project's code or
+configuration it starts new campaigns. All data are in DIR/.hone.
 
 Examples:
    hone run my-task
    hone run --keep
    hone run --seeds 5 --output json`,
 		Flags: []cli.Flag{
-			&cli.IntFlag{Name: "seeds", Value: 1, Usage: "repeat the comparison with `N` seeds, so that the interval covers their variation"},
+			&cli.IntFlag{Name: "seeds", Value: 1, Usage: "compare `N` seeds, and reuse those that are finished", DefaultText: "as many as are finished, or 1"},
+			&cli.BoolFlag{Name: "fresh", Usage: "run again with the same seeds, although the project is unchanged"},
 			&cli.BoolFlag{Name: "keep", Usage: "keep the server, its web UI and the worker running after the verdict, until Ctrl-C"},
 			&cli.BoolFlag{Name: "resume", Usage: "continue the last campaigns although the project was edited"},
 			&cli.StringFlag{Name: "listen", Usage: "serve HTTP on `HOST:PORT`", DefaultText: defaultAddress + ", or a free port"},
@@ -69,29 +63,14 @@ Examples:
 	}
 }
 
-// Result is the output of `run --output json`. A project without a training job has no comparison.
-type Result struct {
-	*comparison.Result
-	Campaign        string `json:"campaign"`
-	ControlCampaign string `json:"control_campaign,omitempty"`
-	Dataset         string `json:"dataset"`
-	Report          string `json:"report"`
-	// Tilt is set if the campaign has tilt_by.
-	Tilt *report.GateTilt `json:"tilt,omitempty"`
-	// FittedSpace is the path of the space with the latest tilt, if any round is tilted.
-	FittedSpace string      `json:"fitted_space,omitempty"`
-	Advice      *api.Advice `json:"advice,omitempty"`
-	// Warnings includes those of the comparison.
-	Warnings []string `json:"warnings"`
-}
-
 // run is one execution of `hone run`.
 type run struct {
 	*project
 	remote, listen string // remote is empty for the embedded server
 	address        string // the server for the worker and child processes; unlike remote, it may have a password
 	seeds          int
-	resume         bool
+	allSeeds       bool // set without --seeds: every finished seed counts
+	resume, fresh  bool
 	hosting        bool // set if another command uses the services: see Host
 	passEnv        []string
 	stderr         io.Writer
@@ -101,12 +80,17 @@ type run struct {
 	client  *api.Client
 	history []historyEntry
 	entry   historyEntry
+	// previous is the entry of the last run, if that is not this run's.
+	previous historyEntry
+	sources  *sources
+	// invocation identifies this run in the history.
+	invocation string
 	// generator is the one that the campaigns name, as NAME or NAME@VERSION. version is that of the project's own
 	// program.
 	generator, version string
-	// setupDone and trained record whether this run has run the project's setup, and a training job.
-	setupDone, trained bool
-	warnings           []string
+	// These record whether this run has run the project's setup, created a campaign, and run a training job.
+	setupDone, created, trained bool
+	warnings                    []string
 }
 
 // syncWriter serialises the writes of the progress report and of child processes.
@@ -127,11 +111,17 @@ func (r *run) notef(format string, args ...any) { fmt.Fprintf(r.stderr, format+"
 func action(c *cli.Context) (err error) {
 	r := &run{remote: c.String("server"), address: c.String("server"), listen: c.String("listen"), seeds: c.Int("seeds"), resume: c.Bool("resume"),
 		passEnv: c.StringSlice("pass-env"), stderr: &syncWriter{out: c.App.ErrWriter}}
+	r.fresh = c.Bool("fresh")
+	r.allSeeds = !c.IsSet("seeds")
+	r.invocation = rand.Text()
+
 	switch {
+	case r.fresh && r.resume:
+		return usage.Errorf("--fresh starts new campaigns, and --resume continues the last: pass one of them")
 	case c.NArg() > 1:
 		return usage.Errorf("run takes one folder, got %d arguments; quote a path that has spaces", c.NArg())
-	case r.seeds < 1 || r.seeds > maxSeeds:
-		return usage.Errorf("--seeds %d: 1 to %d", r.seeds, maxSeeds)
+	case r.seeds < 1 || r.seeds > comparison.MaxSeeds:
+		return usage.Errorf("--seeds %d: 1 to %d", r.seeds, comparison.MaxSeeds)
 	case r.remote != "" && r.listen != "":
 		return usage.Errorf("--listen is for the server that hone run starts, but --server or HONE_SERVER names another")
 	}
@@ -192,7 +182,15 @@ func (r *run) execute(parent context.Context, binary string, body func(context.C
 	ctx, fail := context.WithCancelCause(parent)
 	defer fail(nil)
 	r.fail = fail
+	r.sources, err = r.openSources()
+	if err != nil {
+		return err
+	}
 	err = body(ctx)
+	if closeErr := r.sources.close(); err == nil {
+		err = closeErr
+	}
+
 	switch {
 	case err == nil, errors.Is(err, errComplete) && parent.Err() != nil:
 		return nil
@@ -204,13 +202,20 @@ func (r *run) execute(parent context.Context, binary string, body func(context.C
 }
 
 // run starts the services, completes the campaigns, and shows the result.
-func (r *run) run(ctx context.Context, show func(*Result) error, keep bool) error {
+func (r *run) run(ctx context.Context, show func(*Result) error, keep bool) (failure error) {
 	if r.remote == "" {
+		isFirstRun := !exists(serverDir) && !exists(historyFile)
 		stop, err := r.startServer(ctx)
 		if err != nil {
 			return err
 		}
-		defer stop()
+		defer func() {
+			discard := isFirstRun && failure != nil && r.serverHasNoSamples(context.WithoutCancel(ctx))
+			stop()
+			if discard {
+				failure = errors.Join(failure, discardState())
+			}
+		}()
 	}
 	if err := os.Setenv("HONE_SERVER", r.address); err != nil {
 		return err
@@ -218,10 +223,7 @@ func (r *run) run(ctx context.Context, show func(*Result) error, keep bool) erro
 	if err := r.chooseEntry(ctx); err != nil {
 		return err
 	}
-	name := r.entry.Name
-	campaigns := r.campaignsOf(name)
-	page := fmt.Sprintf("%s/campaigns/%s", r.client.Servers.Turn()[0], campaigns[len(campaigns)-1])
-	_, started, err := r.findCampaign(ctx, campaigns[0])
+	_, started, err := r.findCampaign(ctx, r.campaignsOf(r.entry.Name)[0])
 	if err == nil && !started {
 		err = r.setUp(ctx) // before the worker, whose generator may need the setup
 	}
@@ -233,6 +235,13 @@ func (r *run) run(ctx context.Context, show func(*Result) error, keep bool) erro
 		return err
 	}
 	defer stop()
+	if err := r.settleName(ctx); err != nil {
+		return err
+	}
+
+	name := r.entry.Name
+	campaigns := r.campaignsOf(name)
+	page := fmt.Sprintf("%s/campaigns/%s", r.client.Servers.Turn()[0], campaigns[len(campaigns)-1])
 	if err := r.createCampaigns(ctx, name, 0); err != nil {
 		return err
 	}
@@ -244,111 +253,10 @@ func (r *run) run(ctx context.Context, show func(*Result) error, keep bool) erro
 	if err != nil || !keep {
 		return err
 	}
+	if err := r.sources.close(); err != nil { // files that appear from now on are the user's
+		return err
+	}
 	r.notef("\nThe web UI stays at %s until Ctrl-C.", page)
 	<-ctx.Done()
 	return errComplete
-}
-
-// complete runs the campaigns of every seed to their end, and writes the report.
-func (r *run) complete(ctx context.Context, name string) (*Result, error) {
-	result := &Result{Campaign: name, Report: r.path(reportFile)}
-	options := report.Options{Campaign: name, Now: time.Now()}
-	if r.Train == "" {
-		if err := r.watch(ctx, name, true); err != nil {
-			return nil, err
-		}
-	} else {
-		pairs, err := r.trainAll(ctx, name)
-		if err != nil {
-			return nil, err
-		}
-		verdict, err := comparison.Campaigns(ctx, r.client, pairs, "")
-		if err != nil {
-			return nil, noVerdictError(err)
-		}
-		r.warnings = append(r.warnings, verdict.Warnings...)
-		result.Result, result.Campaign, result.ControlCampaign = &verdict, pairs[0].Campaign, pairs[0].Control
-		options.Campaign, options.Control, options.Exam = result.Campaign, result.ControlCampaign, verdict.EvalSet
-	}
-	if r.entry.Mixed {
-		r.warnings = append(r.warnings, "The project was edited after these campaigns began, so the models may differ for that reason too. The campaigns keep their first documents.")
-	}
-	if err := r.warnOfShortfalls(ctx, name); err != nil {
-		return nil, err
-	}
-	fitted, err := results.SaveSpace(ctx, r.client, result.Campaign, results.Dir(result.Campaign))
-	if err != nil {
-		r.warnings = append(r.warnings, fmt.Sprintf("The fitted space was not written: %v.", err))
-	} else if fitted != "" {
-		result.FittedSpace = r.path(fitted)
-	}
-
-	d, err := r.client.Dataset(ctx, result.Campaign, 0)
-	if err != nil {
-		return nil, err
-	}
-	result.Dataset, result.Warnings = fmt.Sprintf("%s@%d", d.Name, d.Version), cmdutil.OrEmpty(r.warnings)
-	numbers, err := report.Gather(ctx, r.client, options)
-	if err != nil {
-		return nil, fmt.Errorf("report: %w", err)
-	}
-	result.Tilt = numbers.GateTilt
-	result.Advice = numbers.Advice
-	if verdict := result.Result; verdict != nil {
-		numbers.Comparison, numbers.Verdict = verdict, verdict.Sentence(result.Campaign, result.ControlCampaign)
-		numbers.Caveats = append([]string{verdict.Scope()}, result.Warnings...)
-	}
-	if r.seeds > 1 {
-		numbers.Caveats = append(numbers.Caveats, fmt.Sprintf("The first sentence averages %d seeds. All other figures in this report are those of the first seed.", r.seeds))
-	}
-	return result, report.Save(reportFile, numbers)
-}
-
-// noVerdictError wraps an error of the comparison, and adds a remedy for the training job if its outcomes are at fault.
-func noVerdictError(err error) error {
-	if invalid, ok := errors.AsType[*loop.Error](err); ok {
-		return fmt.Errorf(`there is no verdict: %s. In both arms, the job must log the same examples: run.log(outcomes, eval_set="held-out")`, invalid.Problem)
-	}
-	return fmt.Errorf("compare the models: %w", err)
-}
-
-// trainAll runs the training job for both arms of every seed.
-func (r *run) trainAll(ctx context.Context, name string) (pairs []comparison.Pair, err error) {
-	for seed := range r.seeds {
-		if err := r.createCampaigns(ctx, seedName(name, seed), seed); err != nil {
-			return nil, err
-		}
-		campaigns := r.campaignsOf(seedName(name, seed))
-		for i, arm := range []string{armControl, armHone} {
-			if err := r.train(ctx, campaigns[i], arm, seed); err != nil {
-				return nil, err
-			}
-			if err := r.requireOutcomes(ctx, campaigns[i]); err != nil {
-				return nil, err
-			}
-		}
-		pairs = append(pairs, comparison.Pair{Control: campaigns[0], Campaign: campaigns[1]})
-	}
-	if !r.trained && !r.entry.Mixed {
-		r.notef("The documents and scripts are unchanged, so this is the earlier result. For new data, change the campaign's seed.")
-	}
-	return pairs, nil
-}
-
-// writeResult prints the result, with the verdict as its last line.
-func writeResult(w io.Writer, result *Result) {
-	fmt.Fprintln(w)
-	cmdutil.WriteFields(w, "dataset", result.Dataset, "report", result.Report, "fitted space", result.FittedSpace)
-	results.WriteTilt(w, result.Tilt)
-	cmdutil.WriteAdvice(w, result.Advice)
-	fmt.Fprintln(w)
-	for _, warning := range result.Warnings {
-		cmdutil.Paragraph(w, "", "Warning: "+humanize.Printable(warning))
-	}
-	if result.Result == nil {
-		fmt.Fprintln(w, "The project has no training job, so there is no verdict.")
-		return
-	}
-	cmdutil.Paragraph(w, "", humanize.Printable(result.Scope()))
-	fmt.Fprintln(w, result.Sentence("Hone", controlPolicy))
 }

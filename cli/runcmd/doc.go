@@ -1,7 +1,7 @@
 // Package runcmd implements `hone run`: it takes a project folder from its documents to a verdict.
 //
 // A run starts a server and a worker in this process, and creates two campaigns from the project's campaign document:
-// NAME.hone, and NAME.control with the policy uniform. It runs the training job for one after the other, since two jobs
+// NAME.hone, and NAME.control, which samples the space's target. It trains one after the other, since two jobs
 // would compete for the GPU and for the job's output files. Package comparison computes the verdict.
 //
 // [Host] lends a project's server and worker to hone make.
@@ -11,7 +11,7 @@
 // The server holds all progress, so resuming repeats the same idempotent steps. The folder .hone in the project has the
 // data of the server and the worker, and a history that maps each version of the project's files to its campaigns. An
 // edit starts new campaigns, and stops a run before its next training job: otherwise a verdict could compare models that
-// different programs have trained.
+// different programs have trained. The type sources tells edits from the files that the job writes.
 //
 // # Failures
 //

@@ -13,6 +13,7 @@ import (
 	"hone/internal/lists"
 	"hone/internal/wait"
 	"hone/loop"
+	"hone/server/comparison"
 )
 
 const (
@@ -88,7 +89,7 @@ func campaignError(c *api.Campaign) error {
 // warnOfShortfalls records a warning for each campaign that has ended with fewer samples than it requested.
 func (r *run) warnOfShortfalls(ctx context.Context, name string) error {
 	for seed := range r.seeds {
-		for _, campaign := range r.campaignsOf(seedName(name, seed)) {
+		for _, campaign := range r.campaignsOf(comparison.SeedName(name, seed)) {
 			c, err := r.client.Campaign(ctx, campaign)
 			if err != nil {
 				return err
@@ -104,21 +105,29 @@ func (r *run) warnOfShortfalls(ctx context.Context, name string) error {
 
 // train runs the training job for an arm, unless an earlier run has completed it.
 func (r *run) train(ctx context.Context, campaign, arm string, seed int) error {
-	if missing, err := r.missingRound(ctx, campaign); err != nil || missing == 0 {
+	missing, err := r.missingRound(ctx, campaign)
+	if err != nil || missing == 0 {
 		return err
 	}
 	if err := r.checkSources(); err != nil {
 		return err
 	}
+	if err := r.recordJob(campaign, missing == 1); err != nil {
+		return err
+	}
+
 	r.trained = true
 	stop := r.background(ctx, "campaign", func(ctx context.Context) error { return r.watch(ctx, campaign, false) })
 	defer stop()
 	// Many libraries accept only seeds that fit in 31 bits.
 	environment := []string{"HONE_CAMPAIGN=" + campaign, "HONE_ARM=" + arm, fmt.Sprint("HONE_SEED=", (r.base.Seed+uint64(seed))%(1<<31))}
-	if err := runCommand(ctx, "the training job of "+campaign, r.Train, append(r.jobEnvironment(), environment...), r.stderr); err != nil {
+	err = runCommand(ctx, "the training job of "+campaign, r.Train, append(r.jobEnvironment(), environment...), r.stderr)
+	r.sources.afterJob()
+	if err != nil {
 		return err
 	}
-	missing, err := r.missingRound(ctx, campaign)
+
+	missing, err = r.missingRound(ctx, campaign)
 	if err != nil || missing == 0 {
 		return err
 	}

@@ -3,11 +3,15 @@ package runcmd
 import (
 	"context"
 	"crypto/rand"
+	"crypto/sha256"
+	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -15,49 +19,81 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/internal/humanize"
 	"hone/loop"
+	"hone/server/comparison"
 )
 
-// stateDir is the folder, within the project, for everything that a run stores.
-const stateDir = ".hone"
-
-// historyFile lists the entries, the most recently run one last.
-const historyFile = stateDir + "/history.json"
+const (
+	// stateDir is the folder, within the project, for everything that a run stores.
+	stateDir  = ".hone"
+	serverDir = stateDir + "/server"
+	workerDir = stateDir + "/worker"
+	// historyFile lists the entries, the most recently run one last.
+	historyFile = stateDir + "/history.json"
+)
 
 // historyEntry records the name under which a version of the project's sources has run on a server.
 type historyEntry struct {
-	Name        string `json:"name"`
-	Fingerprint string `json:"fingerprint"`
-	Server      string `json:"server,omitempty"` // empty for the embedded server
+	Name string `json:"name"`
+	// Files has the digest of each source. Entries of earlier releases have a Fingerprint instead.
+	Files       map[string]string `json:"files,omitempty"`
+	Fingerprint string            `json:"fingerprint,omitempty"`
+	Server      string            `json:"server,omitempty"` // empty for the embedded server
 	// Suffix makes the generator's name unique on a shared server, where other projects' workers may have the same name.
 	Suffix string `json:"suffix"`
 	// Mixed is set once other sources have continued the campaigns.
 	Mixed bool `json:"mixed,omitempty"`
+	// Invocations lists, by campaign, the runs whose training job may have contributed to its models.
+	Invocations map[string][]string `json:"invocations,omitempty"`
+}
+
+// readState reads a JSON file of the state folder, if it exists.
+func (p *project) readState(name string, value any) error {
+	text, err := os.ReadFile(name)
+	if err == nil {
+		err = json.Unmarshal(text, value)
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("read %s: %w; delete it to start new campaigns", p.path(name), err)
+	}
+	return nil
+}
+
+func writeState(name string, value any) error {
+	text, err := json.Marshal(value)
+	if err != nil {
+		return err
+	}
+	return renameio.WriteFile(name, text, 0o644)
 }
 
 // chooseEntry finds or adds the entry for the project's sources. If they were edited, it pauses the campaigns of the
 // previous run, which the edited generator must not continue.
-func (r *run) chooseEntry(ctx context.Context) error {
-	text, err := os.ReadFile(historyFile)
-	if err == nil {
-		err = json.Unmarshal(text, &r.history)
+func (r *run) chooseEntry(ctx context.Context) (err error) {
+	if err := r.readState(historyFile, &r.history); err != nil {
+		return err
 	}
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("read %s: %w; delete it to start new campaigns", r.path(historyFile), err)
-	}
-	// Find the last entry for this server, and any entry with the same sources. Without the latter, r.entry has no name.
+
+	// Find the last entry for this server, and the last with the same sources. Without that, r.entry has no name.
 	var previous historyEntry
-	r.entry = historyEntry{Fingerprint: r.sources.fingerprint(), Server: r.remote, Suffix: strings.ToLower(rand.Text()[:6])}
+	r.entry = historyEntry{Files: r.sources.digests(), Server: r.remote, Suffix: strings.ToLower(rand.Text()[:6])}
 	for _, e := range r.history {
-		if e.Server == r.remote {
-			if previous = e; e.Fingerprint == r.entry.Fingerprint {
-				r.entry = e
-			}
+		if e.Server != r.remote {
+			continue
+		}
+		if e.Files == nil && r.matchesEarlierRelease(&e) {
+			e.Files = r.sources.digests()
+		}
+		previous = e
+		if !r.fresh && r.sources.difference(e.Files) == "" {
+			r.entry = e
 		}
 	}
+
 	// --resume continues the previous entry whatever the sources are. Otherwise new sources get a new name.
 	switch {
-	case r.resume && previous.Name != "" && previous != r.entry:
+	case r.resume && previous.Name != "" && previous.Name != r.entry.Name:
 		r.entry = previous
 		r.entry.Mixed = true
 	case r.entry.Name == "":
@@ -65,12 +101,14 @@ func (r *run) chooseEntry(ctx context.Context) error {
 			return err
 		}
 	}
+
 	if previous.Name != "" && previous.Name != r.entry.Name {
+		r.previous = previous
 		if err := r.pause(ctx, previous.Name); err != nil {
 			return err
 		}
-		if !r.hosting {
-			r.notef("The project has changed, so it runs as %s. The data of %s are kept.", r.entry.Name, previous.Name)
+		if err := os.RemoveAll(workerDir); err != nil { // it may hold undelivered samples of the other sources
+			return err
 		}
 		if err := r.setUp(ctx); err != nil { // also after an edit was undone: the setup's files must be this version's
 			return err
@@ -79,19 +117,119 @@ func (r *run) chooseEntry(ctx context.Context) error {
 	return r.saveEntry()
 }
 
-// saveEntry stores the run's entry as the most recent one.
-func (r *run) saveEntry() error {
-	r.history = append(slices.DeleteFunc(r.history, func(e historyEntry) bool { return e.Server == r.remote && e.Name == r.entry.Name }), r.entry)
-	text, err := json.Marshal(r.history)
+// matchesEarlierRelease reports whether an entry with only a fingerprint has the present sources. The fingerprint
+// leaves out many files, so none may be newer than the history. Its controls are uniform.
+func (r *run) matchesEarlierRelease(e *historyEntry) bool {
+	info, err := os.Stat(historyFile)
+	if err != nil || (r.Train != "" && !r.evenTarget) {
+		return false
+	}
+
+	digest := sha256.New()
+	for _, name := range slices.Sorted(maps.Keys(r.sources.files)) {
+		file := r.sources.files[name]
+		isCovered := filepath.Ext(name) == ".py" || (filepath.Dir(name) == "." && isCode(name))
+		if isCovered {
+			fmt.Fprintf(digest, "%q %s\n", name, file.digest)
+		} else if file.Modified > info.ModTime().UnixNano() {
+			return false
+		}
+	}
+	return hex.EncodeToString(digest.Sum(nil)) == e.Fingerprint
+}
+
+// settleName takes over the previous entry's name if that run failed before its first sample, and otherwise says why
+// the project has another name. It needs the generator's version, and so the worker.
+func (r *run) settleName(ctx context.Context) error {
+	if r.previous.Name == "" {
+		return nil
+	}
+	reusable, err := r.canReuse(ctx, r.previous.Name)
 	if err != nil {
 		return err
 	}
-	return renameio.WriteFile(historyFile, text, 0o644)
+	_, started, err := r.findCampaign(ctx, r.campaignsOf(r.entry.Name)[0])
+	if err != nil {
+		return err
+	}
+	if reusable && !started {
+		r.history = r.history[:len(r.history)-1] // the entry under its provisional name
+		r.entry.Name = r.previous.Name
+		return r.saveEntry()
+	}
+
+	if changed := r.sources.difference(r.previous.Files); changed != "" && r.previous.Files != nil {
+		r.notef("The project has changed: %s.", humanize.Printable(r.path(changed)))
+	}
+	r.notef("It runs as %s. The data of %s are kept.", r.entry.Name, r.previous.Name)
+	return nil
 }
 
-// checkSources stops a run whose sources were edited while it ran: the next training job would differ from the last.
+// canReuse reports whether each campaign of an experiment is missing, or has no samples and is what this run would create.
+func (r *run) canReuse(ctx context.Context, name string) (bool, error) {
+	documents, err := r.documents(name, 0)
+	if err != nil {
+		return false, err
+	}
+	isUnchanged := func(d document) bool { return r.previous.Files[d.name] == r.entry.Files[d.name] }
+
+	for i, campaign := range r.campaignsOf(name) {
+		c, found, err := r.findCampaign(ctx, campaign)
+		if cmdutil.IsGone(err) {
+			return false, nil
+		}
+		if err != nil {
+			return false, err
+		}
+		isSame := c.Document == string(documents[i]) && isUnchanged(r.space) && isUnchanged(r.policy)
+		isEmpty := c.Committed+c.Abandoned == 0 && !c.Ended()
+		if found && (!isSame || !isEmpty) {
+			return false, nil
+		}
+	}
+	return true, nil
+}
+
+// serverHasNoSamples reports whether it is certain that no campaign has generated a sample.
+func (r *run) serverHasNoSamples(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, stopGrace)
+	defer cancel()
+	campaigns, err := r.client.Campaigns(ctx)
+	return err == nil && !slices.ContainsFunc(campaigns, func(c api.CampaignSummary) bool { return c.Committed > 0 })
+}
+
+// discardState undoes a project's first run, so that the next is free to change any document under the same names.
+func discardState() error {
+	return errors.Join(os.RemoveAll(serverDir), os.RemoveAll(workerDir), os.RemoveAll(historyFile))
+}
+
+// recordJob notes that this run starts a campaign's training job. fromScratch says that no round has a model yet.
+func (r *run) recordJob(campaign string, fromScratch bool) error {
+	if r.entry.Invocations == nil {
+		r.entry.Invocations = map[string][]string{}
+	}
+	if fromScratch {
+		delete(r.entry.Invocations, campaign)
+	}
+	r.entry.Invocations[campaign] = append(r.entry.Invocations[campaign], r.invocation)
+	return r.saveEntry()
+}
+
+// trainedTogether reports whether one run has trained both arms of a seed, as far as the history tells.
+func (e *historyEntry) trainedTogether(pair comparison.Pair) bool {
+	control := e.Invocations[pair.Control]
+	return len(control) <= 1 && slices.Equal(control, e.Invocations[pair.Campaign])
+}
+
+// saveEntry stores the run's entry as the most recent one.
+func (r *run) saveEntry() error {
+	r.history = append(slices.DeleteFunc(r.history, func(e historyEntry) bool { return e.Server == r.remote && e.Name == r.entry.Name }), r.entry)
+	return writeState(historyFile, r.history)
+}
+
+// checkSources stops a run whose code was edited while it ran: the next training job would differ from the last.
 func (r *run) checkSources() error {
-	switch name := r.sources.edited(); {
+	switch name := r.sources.editedCode(); {
 	case name == "":
 		return nil
 	case r.resume:
@@ -126,7 +264,7 @@ func (r *run) pause(ctx context.Context, name string) error {
 	// The number of seeds is not recorded, so go on until a seed has no campaigns.
 	for seed, found := 0, true; found; seed++ {
 		found = false
-		for _, campaign := range r.campaignsOf(seedName(name, seed)) {
+		for _, campaign := range r.campaignsOf(comparison.SeedName(name, seed)) {
 			c, exists, err := r.findCampaign(ctx, campaign)
 			if found = found || exists; exists && c.State == api.CampaignRunning {
 				_, err = r.client.PauseCampaign(ctx, campaign, api.Steer{Author: author, Reason: "the project was edited"})

@@ -27,6 +27,8 @@ type commands struct {
 	Generator string            `yaml:"generator"`
 	Train     string            `yaml:"train"`
 	Gates     map[string]string `yaml:"gates"`
+	// Ignore has patterns for the files and folders whose changes are no edits.
+	Ignore []string `yaml:"ignore"`
 }
 
 // document is a file of the project. Its text is nil if the file does not exist.
@@ -41,7 +43,7 @@ type project struct {
 	dir                     string // as the user wrote it, for messages
 	space, policy, campaign document
 	base                    loop.Campaign // the parsed campaign
-	sources                 sources
+	evenTarget              bool          // whether the space's target gives all levels of a factor the same share
 }
 
 // openProject makes dir the working directory, and reads and validates the project in it.
@@ -68,19 +70,19 @@ func openProject(c *cli.Context, dir string) (*project, error) {
 		}
 	}
 	if err := yaml.UnmarshalWithOptions(settings.text, &p.commands, yaml.Strict()); err != nil {
-		return nil, fmt.Errorf("%s: %s; its keys are setup, generator, train and gates", p.path(settings.name), yaml.FormatError(err, false, false))
+		return nil, fmt.Errorf("%s: %s; its keys are setup, generator, train, gates and ignore", p.path(settings.name), yaml.FormatError(err, false, false))
 	}
 	for script, command := range map[string]*string{"generator.py": &p.Generator, "train.py": &p.Train} {
 		if *command == "" && exists(script) {
 			*command = "python3 " + script
 		}
 	}
-	if err := p.parse(); err != nil {
-		return nil, err
+	for _, pattern := range p.Ignore {
+		if _, err := filepath.Match(pattern, ""); err != nil {
+			return nil, fmt.Errorf("%s: ignore: %q: %w", p.path(settings.name), pattern, err)
+		}
 	}
-	var err error
-	p.sources, err = p.readSources()
-	return p, err
+	return p, p.parse()
 }
 
 func exists(name string) bool {
@@ -97,6 +99,8 @@ func (p *project) parse() error {
 	if err != nil {
 		return cmdutil.InFile(p.path(p.space.name), err)
 	}
+	p.evenTarget = hasEvenTarget(&space)
+
 	campaign := p.path(p.campaign.name)
 	lookup := func(name string) (*loop.Space, error) {
 		if name != space.Name {

@@ -100,7 +100,7 @@ func (r *run) startServer(ctx context.Context) (stop func(), err error) {
 			listen = defaultAddress
 		}
 	}
-	data, ready := filepath.Join(stateDir, "server"), make(chan string, 1)
+	data, ready := serverDir, make(chan string, 1)
 	// The user's token is for another server.
 	if err := errors.Join(os.Unsetenv("HONE_TOKEN"), os.Unsetenv("HONE_TOKEN_FILE")); err != nil {
 		return nil, err

@@ -1,9 +1,6 @@
 package runcmd
 
 import (
-	"crypto/sha256"
-	"encoding/hex"
-	"fmt"
 	"maps"
 	"os"
 	"path/filepath"
@@ -11,74 +8,198 @@ import (
 	"strings"
 
 	"hone/internal/lists"
+	"hone/server/comparison"
 )
 
-// sources holds the digests of a project's documents and scripts, by path. Other files do not count, because the
-// training job may write them.
-type sources map[string][sha256.Size]byte
+// outputsFile stores the outputs between runs.
+const outputsFile = stateDir + "/outputs.json"
 
-// readSources reads the folder's YAML, TOML and shell files, its Python files, and the scripts that its commands start.
-func (p *project) readSources() (sources, error) {
-	names := pythonFiles(".", 0)
-	for _, pattern := range []string{"*.yaml", "*.yml", "*.toml", "*.sh"} {
-		found, _ := filepath.Glob(pattern) // the pattern is valid
-		names = append(names, found...)
-	}
-	for _, command := range append(slices.Collect(maps.Values(p.Gates)), p.Generator, p.Train) {
-		words := strings.Fields(command)
-		names = append(names, words[:min(2, len(words))]...) // a script, or an interpreter and its script
-	}
-	found := sources{}
-	for _, name := range names {
-		if info, err := os.Stat(name); err == nil && info.Mode().IsRegular() && !filepath.IsAbs(name) && !strings.HasPrefix(filepath.Base(name), ".") {
-			text, err := os.ReadFile(name)
-			if err != nil {
-				return nil, err
-			}
-			found[filepath.Clean(name)] = sha256.Sum256(text)
-		}
-	}
-	return found, nil
+// sources divides a project's files into sources, whose edits start new campaigns, and outputs.
+//
+// A name cannot tell config.json from metrics.json, so sources observes when files are written. A file is an output if
+// it appears during a run, or if the setup or every training job rewrites it. It becomes a source again when it is
+// changed between runs, so a wrong guess hides no later edit.
+type sources struct {
+	project *project
+	files   map[string]*source
+	outputs outputs
+	jobs    int    // the training jobs of this run
+	text    string // of the commands and sources; see mentions
 }
 
-// pythonFiles lists the Python files in and below a folder, without hidden folders and virtual environments. So that it
-// does not walk a whole dataset, it enters only packages, and the subfolders of the project, of src, and of folders
-// that contain Python files.
-func pythonFiles(dir string, depth int) (names []string) {
-	entries, _ := os.ReadDir(dir) // Python cannot import from an unreadable folder either
-	for _, entry := range entries {
-		if filepath.Ext(entry.Name()) == ".py" {
-			names = append(names, filepath.Join(dir, entry.Name()))
+type source struct {
+	stamp         // at the last look
+	digest string // at the start of the run
+	writes int    // the training jobs during which it was written
+}
+
+type outputs struct {
+	// Stamps has each output's stamp at the end of the last run. A zero stamp matches any.
+	Stamps map[string]stamp `json:"stamps"`
+	// Running lists the sources while a run is active. If it is killed, all other files count as its outputs.
+	Running []string `json:"running,omitempty"`
+}
+
+// openSources reads the sources at the start of a run. The caller must close them.
+func (p *project) openSources() (*sources, error) {
+	var last outputs
+	if err := p.readState(outputsFile, &last); err != nil {
+		return nil, err
+	}
+	s := &sources{project: p, files: map[string]*source{}, outputs: outputs{Stamps: map[string]stamp{}}}
+	maps.Copy(s.outputs.Stamps, last.Stamps)
+
+	for name, info := range p.listFiles() {
+		now := stampOf(info)
+		recorded, wasOutput := last.Stamps[name]
+		_, wasSource := slices.BinarySearch(last.Running, name)
+		isOfKilledRun := last.Running != nil && !wasSource && !isCode(name)
+		switch {
+		case isOwnStream(info):
+			s.outputs.Stamps[name] = stamp{}
+		case wasOutput && (recorded == now || recorded == stamp{}):
+		case isOfKilledRun, now.Size == 0 && !isCode(name): // a pipeline's file is empty when the run starts
+			s.outputs.Stamps[name] = now
+		default:
+			s.files[name] = &source{stamp: now, digest: digestOf(name)}
+			delete(s.outputs.Stamps, name)
 		}
 	}
-	enterAll := depth == 0 || len(names) > 0 || dir == "src"
-	for _, entry := range entries {
-		subdir := filepath.Join(dir, entry.Name())
-		if !entry.IsDir() || strings.HasPrefix(entry.Name(), ".") {
-			continue
+
+	s.outputs.Running = s.names()
+	return s, writeState(outputsFile, s.outputs)
+}
+
+func (s *sources) names() []string { return slices.Sorted(maps.Keys(s.files)) }
+
+// digests returns the version of the sources with which the run started.
+func (s *sources) digests() map[string]string {
+	digests := map[string]string{}
+	for name, file := range s.files {
+		digests[name] = file.digest
+	}
+	return digests
+}
+
+// difference names a file in which the sources differ from an earlier version, or returns "".
+func (s *sources) difference(earlier map[string]string) string {
+	folders := map[string]bool{}
+	for _, name := range slices.Sorted(maps.Keys(earlier)) {
+		folders[filepath.Dir(name)] = true
+		file, isSource := s.files[name]
+		recorded, isOutput := s.outputs.Stamps[name]
+		isEmptied := recorded.Size == 0 && recorded != stamp{}
+		isRemoved := !isSource && (!isOutput || isEmptied)
+		if (isSource && file.digest != earlier[name]) || (isRemoved && s.mayBeRead(name, folders)) {
+			return name
 		}
-		has := func(name string) bool { return exists(filepath.Join(subdir, name)) }
-		if (enterAll || has("__init__.py")) && !has("pyvenv.cfg") && !has("conda-meta") {
-			names = append(names, pythonFiles(subdir, depth+1)...)
+	}
+
+	added, _ := lists.First(s.names(), func(name string) bool {
+		_, existed := earlier[name]
+		return !existed && s.mayBeRead(name, folders)
+	})
+	return added
+}
+
+// mayBeRead reports whether unchanged code could notice that a file was added or removed. That spares new campaigns
+// for notes, exports and saved results. folders are those that had sources.
+func (s *sources) mayBeRead(name string, folders map[string]bool) bool {
+	if isCode(name) || hasExtension(name, configExtensions) || s.mentions(filepath.Base(name)) {
+		return true
+	}
+	dir := filepath.Dir(name)
+	if dir == "." {
+		return filepath.Ext(name) != "" && s.mentions("*"+filepath.Ext(name))
+	}
+	top, _, _ := strings.Cut(dir, "/")
+	return folders[dir] || slices.ContainsFunc([]string{top + "/", top + `"`, top + "'"}, s.mentions)
+}
+
+// mentions reports whether a text occurs in the project's commands, code or configuration, or in the environment.
+func (s *sources) mentions(text string) bool {
+	if s.text == "" {
+		texts := append(os.Environ(), s.project.commandLines())
+		for name, file := range s.files {
+			if file.Size <= maxRead && (isCode(name) || hasExtension(name, configExtensions)) {
+				content, _ := os.ReadFile(name) // a file that cannot be read mentions nothing
+				texts = append(texts, string(content))
+			}
+		}
+		s.text = strings.Join(texts, "\n")
+	}
+	return strings.Contains(s.text, text)
+}
+
+// written returns the sources that were written or removed since the last look.
+func (s *sources) written() (names []string) {
+	for name, file := range s.files {
+		info, _ := os.Stat(name) // nil for a removed file
+		if now := stampOf(info); now != file.stamp {
+			file.stamp = now
+			names = append(names, name)
 		}
 	}
 	return names
 }
 
-// fingerprint identifies a version of the sources.
-func (s sources) fingerprint() string {
-	digest := sha256.New()
-	for _, name := range slices.Sorted(maps.Keys(s)) {
-		fmt.Fprintf(digest, "%q %x\n", name, s[name])
+// afterSetup makes outputs of the files that the setup has rewritten.
+func (s *sources) afterSetup() {
+	for _, name := range s.written() {
+		if !isCode(name) {
+			delete(s.files, name)
+		}
 	}
-	return hex.EncodeToString(digest.Sum(nil))
 }
 
-// edited returns one of the files that have changed since they were read, or "".
-func (s sources) edited() string {
-	name, _ := lists.First(slices.Sorted(maps.Keys(s)), func(name string) bool {
-		text, err := os.ReadFile(name)
-		return err != nil || sha256.Sum256(text) != s[name]
+// afterJob notes which sources were written during a training job.
+func (s *sources) afterJob() {
+	s.jobs++
+	for _, name := range s.written() {
+		s.files[name].writes++
+	}
+}
+
+// isWrittenByJobs reports whether a file that existed before the run has turned out to be an output: every job wrote
+// it, or it is named after an arm. A person's edit falls into a single job.
+func (s *sources) isWrittenByJobs(name string) bool {
+	writes := s.files[name].writes
+	words := strings.FieldsFunc(name, func(c rune) bool { return strings.ContainsRune("/._- ", c) })
+	isOfArm := slices.Contains(words, comparison.ArmControl) || slices.Contains(words, comparison.ArmHone)
+	return !isCode(name) && ((writes == s.jobs && writes > 1) || (writes > 0 && isOfArm))
+}
+
+// editedCode names a program or document that has changed since the run started, or returns "".
+func (s *sources) editedCode() string {
+	name, _ := lists.First(s.names(), func(name string) bool {
+		return isCode(name) && digestOf(name) != s.files[name].digest
 	})
 	return name
+}
+
+// editedDuringJobs names a source of any kind that changed during this run's training jobs, or returns "".
+func (s *sources) editedDuringJobs() string {
+	name, _ := lists.First(s.names(), func(name string) bool {
+		file := s.files[name]
+		return file.writes > 0 && !s.isWrittenByJobs(name) && digestOf(name) != file.digest
+	})
+	return name
+}
+
+// close records the run's outputs. Later calls do nothing.
+func (s *sources) close() error {
+	if s.outputs.Running == nil {
+		return nil
+	}
+	s.outputs.Running = nil
+
+	for name, info := range s.project.listFiles() {
+		_, isSource := s.files[name]
+		recorded, wasOutput := s.outputs.Stamps[name]
+		matchesAny := wasOutput && recorded == stamp{}
+		if !matchesAny && (!isSource || s.isWrittenByJobs(name)) {
+			s.outputs.Stamps[name] = stampOf(info)
+		}
+	}
+	return writeState(outputsFile, s.outputs)
 }

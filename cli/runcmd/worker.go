@@ -46,7 +46,7 @@ func (r *run) startWorker(ctx context.Context) (stop func(), err error) {
 	if needed, err := r.needsWorker(ctx); !needed || err != nil {
 		return func() {}, err
 	}
-	dir, err := filepath.Abs(filepath.Join(stateDir, "worker"))
+	dir, err := filepath.Abs(workerDir)
 	if err != nil {
 		return nil, err
 	}

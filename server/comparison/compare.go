@@ -4,13 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 	"strings"
 
-	"gonum.org/v1/gonum/stat"
-	"gonum.org/v1/gonum/stat/distuv"
-
+	"hone/api"
 	"hone/internal/humanize"
 	"hone/loop"
 	"hone/loop/statistics"
@@ -27,6 +24,8 @@ type Request struct {
 	EvalSet string
 	// Task selects one task. If it is nil, the outcomes of all tasks count together.
 	Task *string
+	// Criterion, if set, replaces accuracy. It needs BySeed and Task: see [Request.UseCriterion].
+	Criterion *loop.Criterion
 	// Involved lists further campaigns whose decisions may have shaped the models.
 	Involved []string
 	// Slices are also counted separately.
@@ -41,22 +40,46 @@ func (r *Request) models() []Model { return slices.Concat(r.Sides[0], r.Sides[1]
 
 // Result is a comparison. Accuracies and their differences are fractions.
 type Result struct {
-	// Gain is Accuracy minus Control, and Interval is its 95% confidence interval.
+	// Conclusion is Better or Worse if Interval excludes 0, and otherwise Undecided.
+	Conclusion string `json:"conclusion"`
+	// Gain is the difference between Accuracy and Control, and is positive if side 1 is the better one. Interval is its
+	// 95% confidence interval. With too few runs to measure their variation, it spans all possible values.
 	Gain     float64    `json:"gain"`
 	Interval [2]float64 `json:"interval"`
 	EvalSet  string     `json:"eval_set"`
 	HeldOut  bool       `json:"held_out"`
-	Accuracy float64    `json:"accuracy"`
-	Control  float64    `json:"control_accuracy"`
-	Examples int64      `json:"examples"`
-	// Seeds is the number of training runs per side. If it is 1, the interval does not cover training seeds.
-	Seeds    int      `json:"seeds"`
+	// Metric describes the compared figure, and Accuracy and Control are its values for the two sides.
+	Metric    string         `json:"metric"`
+	Direction loop.Direction `json:"direction"`
+	Accuracy  float64        `json:"accuracy"`
+	Control   float64        `json:"control_accuracy"`
+	// Examples is 0 for a metric of a whole set.
+	Examples int64 `json:"examples"`
+	// Seeds is the number of training runs per side. Runs has their figures, if they are paired by seed.
+	Seeds int             `json:"seeds"`
+	Runs  []api.PairedRun `json:"runs,omitempty"`
+	// MoreSeeds estimates how many further seeds decide an undecided comparison. It is 0 if no feasible number does.
+	MoreSeeds int `json:"more_seeds,omitempty"`
+	// Findings say what to look at; see [Result.Explain].
+	Findings []string `json:"findings,omitempty"`
 	Warnings []string `json:"warnings"`
+
+	// request is set by [Source.Campaigns].
+	request *Request
+	// hasInterval says that there are enough runs for an interval. exampleMargin is the half-width that the sampling of
+	// examples alone would give it.
+	hasInterval   bool
+	exampleMargin float64
+	// unpaired counts the examples that one side lacks. offTarget says that some counted examples were not drawn from
+	// the target.
+	unpaired  int64
+	offTarget bool
 
 	Set Set `json:"-"`
 	// Sides holds the models, as in [Request].
 	Sides [2][]Model `json:"-"`
 	// Overall holds the sums that Gain is computed from. Counts has those of the whole space, and then of each slice.
+	// A comparison by a criterion has neither.
 	Overall *Sums    `json:"-"`
 	Counts  []Counts `json:"-"`
 }
@@ -75,28 +98,35 @@ func (r *Request) Compare(ctx context.Context) (Result, error) {
 
 // compare returns the result on the first of the sets that has enough paired groups.
 func (r *Request) compare(ctx context.Context, sets []Set) (Result, error) {
-	minGroups := float64(max(2, r.MinGroups))
+	compareOn := r.compareAccuracy
+	if r.Criterion != nil {
+		compareOn = r.compareCriterion
+	}
+
 	var skipped []string
 	for _, set := range sets {
-		counts, err := r.count(ctx, &set)
+		out := Result{
+			Set:      set,
+			Sides:    r.Sides,
+			EvalSet:  set.Name,
+			HeldOut:  set.Used == "",
+			Seeds:    min(len(r.Sides[0]), len(r.Sides[1])),
+			Warnings: []string{},
+		}
+		out.Metric, out.Direction = r.describeCriterion()
+
+		usable, err := compareOn(ctx, &out)
 		if err != nil {
 			return Result{}, fmt.Errorf("count the outcomes on %s: %w", describe(set.Name), err)
 		}
-		// Prefer the examples drawn from the target, which estimate accuracy in deployment. With too few, use all examples.
-		out := Result{Set: set, Sides: r.Sides, Counts: counts, Overall: &counts[0].Target, Warnings: []string{}}
-		if out.Overall.Groups[0] < minGroups && !r.Unpaired {
-			out.Overall = &counts[0].All
-		}
-		// A set is usable if each side has enough groups, and every model has at least one counted outcome.
-		if d := out.Overall; min(d.Groups[0], d.Groups[1]) >= minGroups && !slices.ContainsFunc(slices.Concat(d.Runs[0], d.Runs[1]), func(c statistics.Count) bool { return c.N == 0 }) {
-			r.summarise(&out)
+		if usable {
 			r.warn(&out)
 			return out, nil
 		}
 		skipped = append(skipped, describe(set.Name))
 	}
 	return Result{}, &loop.Error{Field: "eval_set", Remedy: sameSetRemedy,
-		Problem: fmt.Sprintf("%s and %s share fewer than %.0f independent examples of %s", r.Sides[1][0], r.Sides[0][0], minGroups, strings.Join(skipped, " or "))}
+		Problem: fmt.Sprintf("%s and %s share fewer than %d independent examples of %s", r.Sides[1][0], r.Sides[0][0], r.minGroups(), strings.Join(skipped, " or "))}
 }
 
 // check rejects a request with an empty side, a repeated model, or models that define a failure differently.
@@ -116,34 +146,58 @@ func (r *Request) check() error {
 	return nil
 }
 
-// summarise fills in the figures of a result from its sums, in which K of a side's N outcomes are failures.
-func (r *Request) summarise(out *Result) {
-	d := &out.Overall.Difference
-	out.EvalSet, out.HeldOut, out.Examples = out.Set.Name, out.Set.Used == "", int64(out.Overall.examples)
-	out.Control, out.Accuracy, out.Seeds = 1-d.K[0]/d.N[0], 1-d.K[1]/d.N[1], min(len(r.Sides[0]), len(r.Sides[1]))
-	out.Gain, out.Interval = gain(*d, r.BySeed)
+func (r *Request) minGroups() int { return max(2, r.MinGroups) }
+
+// compareAccuracy fills in the figures of a result. Its set is usable if each side has enough groups, and every model
+// has a counted outcome.
+func (r *Request) compareAccuracy(ctx context.Context, out *Result) (usable bool, err error) {
+	out.Counts, err = r.countInBatches(ctx, &out.Set)
+	if err != nil {
+		return false, err
+	}
+
+	// Prefer the examples drawn from the target, which estimate accuracy in deployment. With too few, use all examples.
+	minGroups := float64(r.minGroups())
+	whole := &out.Counts[0]
+	d := &whole.Target
+	if d.Groups[0] < minGroups && !r.Unpaired {
+		d = &whole.All
+	}
+	isEmpty := func(c statistics.Count) bool { return c.N == 0 }
+	runs := slices.Concat(d.Runs[0], d.Runs[1])
+	if min(d.Groups[0], d.Groups[1]) < minGroups || len(runs) < len(r.models()) || slices.ContainsFunc(runs, isEmpty) {
+		return false, nil
+	}
+
+	out.Overall = d
+	out.Examples = int64(d.examples)
+	out.unpaired = int64(d.unpaired)
+	out.offTarget = d.examples > whole.Target.examples
+	out.summariseAccuracy(d.Difference, r.BySeed)
+	return true, nil
 }
 
-// gain returns the second side's accuracy minus the first's, with its 95% confidence interval. With bySeed, the variance
-// between training runs is that of the seeds' own differences, by Student's t with one degree of freedom fewer than
-// there are seeds. It is added to the variance of the examples, as in [statistics.Difference.Interval].
-func gain(d statistics.Difference, bySeed bool) (expected float64, interval [2]float64) {
-	var gains []float64
-	if bySeed {
-		for i, control := range d.Runs[0] {
-			gains = append(gains, control.K/control.N-d.Runs[1][i].K/d.Runs[1][i].N)
-		}
-		// Without its runs, d.Interval covers only the examples, so the variance between runs is not counted twice.
-		d.Runs = [2][]statistics.Count{}
+// summariseAccuracy computes a result's figures from sums in which K of a side's N outcomes are failures.
+func (r *Result) summariseAccuracy(d statistics.Difference, bySeed bool) {
+	margin := func() float64 {
+		lower, expected, upper := d.Interval(alpha)
+		return max(upper-expected, expected-lower) // one end may be clipped
 	}
-	// d is a difference of failure rates, so the gain in accuracy is its negative.
-	lower, loss, upper := d.Interval(.05)
-	halfWidth := max(upper-loss, loss-lower) // one end may be clipped
-	if n := float64(len(gains)); n > 1 {
-		halfWidth = math.Hypot(halfWidth, distuv.StudentsT{Sigma: 1, Nu: n - 1}.Quantile(.975)*stat.StdDev(gains, nil)/math.Sqrt(n))
+	if !bySeed {
+		r.Control = 1 - d.K[0]/d.N[0]
+		r.Accuracy = 1 - d.K[1]/d.N[1]
+		r.Gain = r.Accuracy - r.Control
+		r.hasInterval = len(d.Runs[0])+len(d.Runs[1]) > 2
+		r.conclude(margin())
+		return
 	}
-	// Unlike -loss, 0 - loss is never -0.
-	return 0 - loss, [2]float64{max(-1, -loss-halfWidth), min(1, -loss+halfWidth)}
+
+	for seed, control := range d.Runs[0] {
+		run := d.Runs[1][seed]
+		r.addRun([2]float64{1 - control.K/control.N, 1 - run.K/run.N})
+	}
+	d.Runs = [2][]statistics.Count{} // the margin then covers only the examples
+	r.summariseRuns(margin())
 }
 
 // warn lists what weakens a result.
@@ -152,11 +206,11 @@ func (r *Request) warn(out *Result) {
 	if !out.HeldOut {
 		add(notHeldOut, out.Set.Used)
 	}
-	if n := int64(out.Overall.unpaired); n > 0 {
+	if n := out.unpaired; n > 0 {
 		add("The models were evaluated on partly different examples: the comparison omits the %s that one side lacks.", humanize.Thousands(n))
 	}
-	if out.Overall != &out.Counts[0].Target && out.Overall.examples > out.Counts[0].Target.examples {
-		add("The examples were not all drawn from the target distribution, so the accuracies do not estimate those in deployment.")
+	if out.offTarget {
+		add("The examples were not all drawn from the target distribution, so the figures do not estimate those in deployment.")
 	}
 	for i, m := range r.Sides[1] {
 		if control := r.Sides[0][i%len(r.Sides[0])]; r.BySeed && m.Round != control.Round {
@@ -181,33 +235,4 @@ func Obstacle(err error) (string, error) {
 		return fmt.Sprintf("No comparison: %s (%s).", e.Problem, e.Remedy), nil
 	}
 	return "", err
-}
-
-// Sentence states the result, given the names of the two sides.
-func (r *Result) Sentence(name, control string) string {
-	examples := "held-out examples"
-	if !r.HeldOut {
-		examples = "examples that are not held out"
-	}
-	return fmt.Sprintf("%s %.1f %%, %s %.1f %%: %+.1f points (95 %% interval %.1f to %.1f) on %s %s",
-		name, 100*r.Accuracy, control, 100*r.Control, points(r.Gain), points(r.Interval[0]), points(r.Interval[1]), humanize.Thousands(r.Examples), examples)
-}
-
-// points rounds a difference to a tenth of a percentage point, and never to -0.
-func points(x float64) float64 { return math.Round(1000*x)/10 + 0 }
-
-// Scope names the evaluation set, and says what the interval covers.
-func (r *Result) Scope() string {
-	setText := "the evaluation set " + describe(r.EvalSet)
-	switch {
-	case r.Set.Own:
-		setText += " and the same scenarios in the control's own set"
-	case r.EvalSet == loop.NoEvalSet:
-		setText = "the outcomes that name no evaluation set"
-	}
-	covers := "the sampling of examples, but not training seeds"
-	if r.Seeds > 1 {
-		covers = fmt.Sprintf("the sampling of examples and the variation between %d training seeds", r.Seeds)
-	}
-	return fmt.Sprintf("Paired by example on %s; the interval covers %s.", setText, covers)
 }

@@ -2,8 +2,8 @@ package comparison
 
 import (
 	"context"
-	"math"
 	"math/rand/v2"
+	"slices"
 	"testing"
 
 	"hone/api"
@@ -56,36 +56,28 @@ func simulate(random *rand.Rand, groups, seeds int, spread float64) (d statistic
 	return d
 }
 
-// With one seed the interval covers the sampling of examples, and with several also the training seeds.
-func TestCoverage(t *testing.T) {
-	for _, c := range []struct {
-		groups, seeds       int
-		spread, least, most float64
-	}{
-		{20, 1, 0, .935, .99}, {200, 1, 0, .935, .97},
-		{200, 1, .1, 0, .8}, // one seed cannot show how much seeds vary, which is why Scope says so
-		{200, 2, .1, .935, .995}, {200, 3, .1, .935, .99}, {200, 5, .1, .935, .98}, {30, 5, .02, .935, 1}, {100, 3, 0, .935, 1},
-	} {
-		const trials = 1000
-		random, covered := rand.New(rand.NewPCG(1, 2)), 0.0
-		for range trials {
-			if _, interval := gain(simulate(random, c.groups, c.seeds, c.spread), true); interval[0] <= .05 && .05 <= interval[1] {
-				covered += 1. / trials
-			}
-		}
-		if t.Logf("%+v: %.3f", c, covered); covered < c.least || covered > c.most+1e-9 {
-			t.Errorf("%+v: the interval covers the gain in %.1f%% of the trials", c, 100*covered)
-		}
-	}
+func newResult(seeds int) Result {
+	return Result{Metric: accuracyMetric, Seeds: seeds, Sides: [2][]Model{nil, slices.Repeat([]Model{{Campaign: "x.hone"}}, seeds)}}
 }
 
-func TestSentence(t *testing.T) {
-	for want, r := range map[string]Result{
-		"Hone 84.4 %, uniform 76.3 %: +8.1 points (95 % interval 6.2 to 10.0) on 897 held-out examples":                 {Accuracy: .844, Control: .763, Gain: .081, Interval: [2]float64{.062, .1}, Examples: 897, HeldOut: true},
-		"Hone 50.0 %, uniform 50.0 %: +0.0 points (95 % interval -1.0 to 0.0) on 20,000 examples that are not held out": {Accuracy: .5, Control: .5, Gain: -.0001, Interval: [2]float64{-.01, math.Copysign(0, -1)}, Examples: 20000},
-	} {
-		if got := r.Sentence("Hone", "uniform"); got != want {
-			t.Errorf("got  %s\nwant %s", got, want)
+// The interval covers both the sampling of examples and the variation between runs, whichever is the larger.
+func TestCoverage(t *testing.T) {
+	for _, c := range []struct {
+		groups, seeds int
+		spread        float64
+	}{{200, 1, .1}, {200, 3, .1}, {200, 5, .1}, {30, 5, .02}, {100, 3, 0}} {
+		const trials = 1000
+		random := rand.New(rand.NewPCG(1, 2))
+		missed := 0
+		for range trials {
+			r := newResult(c.seeds)
+			r.summariseAccuracy(simulate(random, c.groups, c.seeds, c.spread), true)
+			if r.Interval[0] > .05 || r.Interval[1] < .05 {
+				missed++
+			}
+		}
+		if missed > trials/20 {
+			t.Errorf("%+v: the interval misses the gain in %d of %d trials", c, missed, trials)
 		}
 	}
 }

@@ -3,6 +3,7 @@ package comparison
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -12,7 +13,7 @@ import (
 	"hone/loop/statistics"
 )
 
-// partitionRows is the approximate number of rows per model in one query; more would exceed its memory limit.
+// partitionRows is the approximate number of rows per side in one query; more would exceed its memory limit.
 const partitionRows = 1 << 18
 
 // Sums are the counts of the paired examples in a slice. The first side is the control.
@@ -32,11 +33,55 @@ func (s *Sums) add(other *Sums) {
 	s.unpaired += other.unpaired
 }
 
+// countInBatches is like count, but bounds the seeds in a query, whose memory grows with its models. If the batches share
+// their examples, only the runs of the later ones are kept. The first batch then gives the variance of the examples,
+// which is no less than that of all seeds together.
+func (r *Request) countInBatches(ctx context.Context, set *Set) ([]Counts, error) {
+	if !r.BySeed {
+		return r.count(ctx, set)
+	}
+	size := 10
+	if loop.EvaluatedCampaign(set.Name) != "" {
+		size = 4 // each model needs a join with the samples
+	}
+
+	var total []Counts
+	seeds := len(r.Sides[0])
+	for first := 0; first < seeds; first += size {
+		end := min(first+size, seeds)
+		batch := *r
+		batch.Sides = [2][]Model{r.Sides[0][first:end], r.Sides[1][first:end]}
+		counts, err := batch.count(ctx, set)
+		if err != nil {
+			return nil, err
+		}
+		if first == 0 {
+			total = counts
+			continue
+		}
+		for i := range total {
+			total[i].Target.addSeeds(&counts[i].Target, set.Own)
+			total[i].All.addSeeds(&counts[i].All, set.Own)
+		}
+	}
+	return total, nil
+}
+
+// addSeeds adds the runs of further seeds, and their examples if they have their own.
+func (s *Sums) addSeeds(other *Sums, ownExamples bool) {
+	runs := [2][]statistics.Count{slices.Concat(s.Runs[0], other.Runs[0]), slices.Concat(s.Runs[1], other.Runs[1])}
+	if ownExamples {
+		s.add(other)
+	}
+	s.Runs = runs
+	s.unpaired = max(s.unpaired, other.unpaired)
+}
+
 // count counts failures on a set, overall and then by slice. Groups are hash-partitioned across several queries, so
 // that each query's time and memory are bounded for any number of examples.
 func (r *Request) count(ctx context.Context, set *Set) ([]Counts, error) {
 	out := make([]Counts, 1+len(r.Slices))
-	partitions := 1 + set.rows/partitionRows
+	partitions := 1 + set.rows*len(r.models())/2/partitionRows
 	if set.Own {
 		partitions = 1 // the two sides' groups have different names
 	}
@@ -85,7 +130,7 @@ func (r *Request) sums(cells []any) (s Sums) {
 // [api.PlaceOf]) and by the campaign's seed: campaigns with one seed draw the same scenario at the same place, even if
 // the generator does not reproduce the bytes.
 func (r *Request) identifiedOutcomes(m Model, set *Set) string {
-	outcomes := fmt.Sprintf("SELECT %s FROM (%s) WHERE %s", r.rebinned(), r.Outcomes(m, r.Task), api.OnEvalSet("eval_set", api.SQLText(set.Of(m))))
+	outcomes := fmt.Sprintf("SELECT %s FROM (%s) WHERE %s", r.rebinned(), r.outcomes(m), api.OnEvalSet("eval_set", api.SQLText(set.Of(m))))
 	campaign := loop.EvaluatedCampaign(set.Of(m))
 	if campaign == "" {
 		return "SELECT *, hash(example) AS _example FROM (" + outcomes + ")"

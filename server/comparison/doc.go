@@ -1,4 +1,4 @@
-// Package comparison compares the accuracy of two sides' models on one evaluation set, paired by example. Every
+// Package comparison compares two sides' models on one evaluation set, paired by example. Every
 // command and page that states such a difference computes it here.
 //
 // A side is a list of model versions, one per training run. Side 0 is the control, and side 1 is compared with it. An
@@ -8,13 +8,14 @@
 //
 // # What it owns
 //
-//	Newest ─▶ Model ─▶ Request ─▶ Compare ─▶ Result ─▶ Sentence, Scope
+//	Newest ─▶ Model ─▶ Request ─▶ Compare ─▶ Result ─▶ Explain ─▶ Sentence, Notes
 //
 // [Request.Compare] ranks the evaluation sets, held-out sets first, and counts the outcomes of the examples
 // that both sides were evaluated on. An example counts with all its rows, so a detector's false detections count although
-// the other model has no such rows. [Campaigns] does all of this through the API. [Request.BySlice] tests the slices, and
-// [Request.Examples] lists the examples behind a result, a page at a time, and [Request.Confusion] counts their
-// labels and predictions. The package reads only by SQL, and stores nothing.
+// the other model has no such rows. A space's criterion replaces accuracy by another figure.
+// [Campaigns] does all of this through the API, and [Source.Seeds] finds the repetitions of an experiment.
+// [Request.BySlice] tests the slices, and [Request.Examples] lists the examples behind a result, a page at a time.
+// [Request.Confusion] counts labels against predictions. The package reads only by SQL, and stores nothing.
 //
 // # Failures
 //
@@ -23,5 +24,6 @@
 //
 // # Invariants guarded here
 //
-// No result mixes evaluation sets, or counts an example for only one side unless asked to. Names are quoted in SQL.
+// No result mixes evaluation sets, or counts an example for only one side unless asked to. No interval or
+// conclusion leaves out the variation between training runs. Names are quoted in SQL.
 package comparison

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/spec"
 )
@@ -31,23 +32,72 @@ type Model struct {
 	// Round is the campaign's round when the version's first outcome was posted.
 	Round  int
 	Sealed bool
+	// failed, if set, is the SQL for the entry's definition of a failure; it is NULL for an outcome that does not count.
+	// The view examined has the same, but takes too much memory to be read once for each of many models.
+	failed string
 }
 
 func (m Model) String() string { return m.Line + "@" + m.Version }
 
 // Newest returns the newest version with outcomes of a campaign's learn_from entry: a sealed one, if there is one.
 func (s *Source) Newest(ctx context.Context, campaign string, entry int) (Model, error) {
-	table, err := s.Query(ctx, fmt.Sprintf(`SELECT model_line, model_version, metric, (SELECT count(*) FROM main.rounds WHERE campaign = %[1]s AND decided_at <= began), sealed::INTEGER FROM (
-	SELECT model_line, model_version, metric, sealed, sequence, min(first_post) AS began FROM main.campaign_models JOIN main.models USING (model_line, model_version)
-	WHERE campaign = %[1]s AND entry = %[2]d GROUP BY ALL) ORDER BY sealed DESC, began DESC, sequence DESC LIMIT 1`, api.SQLText(campaign), entry), s.Sequence)
-	if err != nil {
-		return Model{}, err
+	models, err := s.newest(ctx, []string{campaign}, entry)
+	if err == nil && len(models) == 0 {
+		err = noSealedModelError(campaign)
 	}
-	if len(table.Rows) == 0 {
-		return Model{}, noSealedModelError(campaign)
+	return models[campaign], err
+}
+
+const newestQuery = `SELECT campaign, model_line, model_version, metric, sealed::INTEGER,
+	(SELECT count(*) FROM main.rounds r WHERE r.campaign = m.campaign AND decided_at <= began), task, better, threshold
+FROM (
+	SELECT campaign, model_line, model_version, metric, task, better, threshold, sealed, sequence, min(first_post) AS began
+	FROM main.campaign_models JOIN main.models USING (model_line, model_version)
+	WHERE campaign IN (%s) AND entry = %d
+	GROUP BY ALL
+) m
+QUALIFY row_number() OVER (PARTITION BY campaign ORDER BY sealed DESC, began DESC, sequence DESC) = 1`
+
+// newest is like Newest for several campaigns. It omits those without a model.
+func (s *Source) newest(ctx context.Context, campaigns []string, entry int) (map[string]Model, error) {
+	list := strings.Join(lists.Map(campaigns, api.SQLText), ", ")
+	table, err := s.Query(ctx, fmt.Sprintf(newestQuery, list, entry), s.Sequence)
+
+	models := map[string]Model{}
+	for _, row := range table.Rows {
+		campaign := fmt.Sprint(row[0])
+		metric := &loop.Metric{Name: fmt.Sprint(row[3]), Better: loop.Direction(fmt.Sprint(row[7]))}
+		if row[8] != nil {
+			metric.Fail = new(number(row[8]))
+		}
+		models[campaign] = Model{
+			Campaign: campaign,
+			Entry:    entry,
+			Line:     fmt.Sprint(row[1]),
+			Version:  fmt.Sprint(row[2]),
+			Metric:   metric.Name,
+			Sealed:   number(row[4]) == 1,
+			Round:    int(number(row[5])),
+			failed:   failureSQL(fmt.Sprint(row[6]), metric),
+		}
 	}
-	row := table.Rows[0]
-	return Model{Line: fmt.Sprint(row[0]), Version: fmt.Sprint(row[1]), Campaign: campaign, Entry: entry, Metric: fmt.Sprint(row[2]), Round: int(number(row[3])), Sealed: number(row[4]) == 1}, nil
+	return models, err
+}
+
+// failureSQL returns [Model].failed for an entry's task and metric. Either name may be empty.
+func failureSQL(task string, metric *loop.Metric) string {
+	counts := "true"
+	if task != "" {
+		counts += " AND _task = " + api.SQLText(task)
+	}
+	if metric.Name != "" {
+		counts += " AND " + api.SQLName(metric.Name) + " IS NOT NULL"
+	}
+	failed := "NOT correct"
+	if metric.Fail != nil {
+		failed = api.Fails(metric, api.SQLName(metric.Name))
+	}
+	return fmt.Sprintf("CASE WHEN %s THEN %s END", counts, failed)
 }
 
 func noSealedModelError(campaign string) error {
@@ -96,20 +146,27 @@ func (s *Source) open(ctx context.Context, client *api.Client, name string) erro
 
 // Campaigns is like the function [Campaigns], for campaigns of the source's space.
 func (s *Source) Campaigns(ctx context.Context, pairs []Pair, evalSet string) (Result, error) {
-	r := Request{Source: *s, BySeed: true, EvalSet: evalSet}
+	var names []string
 	for _, p := range pairs {
-		for side, name := range []string{p.Control, p.Campaign} {
-			m, err := s.Newest(ctx, name, 0)
-			if err != nil {
-				return Result{}, err
-			}
-			if !m.Sealed {
-				return Result{}, noSealedModelError(name)
-			}
-			r.Sides[side] = append(r.Sides[side], m)
-		}
+		names = append(names, p.Control, p.Campaign)
 	}
-	return r.Compare(ctx)
+	models, err := s.newest(ctx, names, 0)
+	if err != nil {
+		return Result{}, err
+	}
+
+	r := Request{Source: *s, BySeed: true, EvalSet: evalSet}
+	r.UseCriterion()
+	for i, name := range names {
+		if !models[name].Sealed {
+			return Result{}, noSealedModelError(name)
+		}
+		r.Sides[i%2] = append(r.Sides[i%2], models[name])
+	}
+
+	result, err := r.Compare(ctx)
+	result.request = &r
+	return result, err
 }
 
 // number returns the value of a numeric cell, whose type depends on the transport.

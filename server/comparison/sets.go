@@ -94,17 +94,19 @@ func (r *Request) Choose(ctx context.Context) (Set, error) {
 // decision uses it. If the models have outcomes on several versions of another set, only the latest that all of them have
 // counts, because the same example may differ between versions.
 func (r *Request) sets(ctx context.Context) ([]Set, error) {
-	// perModel summarises each model's outcomes by set.
 	models := r.models()
 	var perModel, versions []string
 	campaigns := append([]string{"''"}, lists.Map(r.Involved, api.SQLText)...)
 	for i, m := range models {
-		perModel = append(perModel, fmt.Sprintf(`SELECT %d AS model, %s AS name, name = %s AS own, count(*) AS n, bool_or(_source IS NULL) AS training,
-	coalesce(bool_or(_source = 'target'), false) AS target, bool_and(origin = 'real') AS is_real, bool_or(%[4]s) AS wanted,
-	list(DISTINCT eval_set) FILTER (ends_with(eval_set, %[6]s)) AS versions, min(posted_at) AS posted FROM (%[5]s) GROUP BY 2`,
-			i, nameOfSet, api.SQLText(loop.EvaluationSet(m.Campaign)), r.requestedSetCondition(), r.Outcomes(m, r.Task), api.SQLText(versionOf(r.EvalSet))))
+		perModel = append(perModel, fmt.Sprintf("SELECT %d AS model, %s AS own_set, eval_set, _source, origin, posted_at FROM (%s)",
+			i, api.SQLText(loop.EvaluationSet(m.Campaign)), r.outcomes(m)))
 		versions, campaigns = append(versions, api.SQLText(m.String())), append(campaigns, api.SQLText(m.Campaign))
 	}
+	bySet := fmt.Sprintf(`SELECT model, %s AS name, name = min(own_set) AS own, count(*) AS n, bool_or(_source IS NULL) AS training,
+	coalesce(bool_or(_source = 'target'), false) AS target, bool_and(origin = 'real') AS is_real, bool_or(%s) AS wanted,
+	list(DISTINCT eval_set) FILTER (ends_with(eval_set, %s)) AS versions, min(posted_at) AS posted FROM (%s) GROUP BY 1, 2`,
+		nameOfSet, r.requestedSetCondition(), api.SQLText(versionOf(r.EvalSet)), strings.Join(perModel, "\nUNION ALL "))
+
 	// The steps of the query:
 	//   - trained has the models' training data, and involved the involved campaigns;
 	//   - steering has the sets that those campaigns learn from, and when a round used them;
@@ -125,7 +127,7 @@ SELECT arg_max(name, model), joined::INTEGER, coalesce(max(used), ''), max(n), (
 	if(NOT bool_or(fresh) AND list_unique(flatten(list(versions))) > 1, list_reduce(list(versions), lambda a, b: list_intersect(a, b)), [])
 FROM (SELECT *, false AS joined FROM s UNION ALL SELECT *, true FROM s WHERE own) GROUP BY joined, if(joined, '', name)
 ORDER BY max(used) IS NOT NULL, bool_and(target) DESC, bool_and(is_real) DESC, min(n) DESC, 2, 1`,
-		strings.Join(versions, ", "), strings.Join(campaigns, ", "), nameOfSet, strings.Join(perModel, "\nUNION ALL "), len(models), loop.EvaluationSet("")), r.Sequence)
+		strings.Join(versions, ", "), strings.Join(campaigns, ", "), nameOfSet, bySet, len(models), loop.EvaluationSet("")), r.Sequence)
 	if err != nil {
 		return nil, err
 	}
@@ -152,6 +154,9 @@ ORDER BY max(used) IS NOT NULL, bool_and(target) DESC, bool_and(is_real) DESC, m
 	problem := "the models have no evaluation set in common"
 	if r.EvalSet != "" {
 		problem = "not all models were evaluated on " + describe(r.EvalSet)
+	}
+	if r.Criterion != nil {
+		problem += " (only outcomes with " + r.Criterion.Metric + " count)"
 	}
 	for i, m := range models {
 		if len(setsByModel[i]) == 0 {

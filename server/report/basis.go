@@ -16,13 +16,16 @@ type Basis struct {
 	Verdict    string             `json:"verdict,omitempty"`
 	// Caveats name the set, and say what the verdict covers or why there is none.
 	Caveats []string `json:"caveats,omitempty"`
+	// Models are the compared models of the control and of the campaign. The comparison may also have other seeds.
+	Models [2]comparison.Model `json:"-"`
 	// controlEvalSet is the control's counterpart of Exam, which differs if each campaign generated its own set.
 	controlEvalSet string
 }
 
-// chooseBasis compares a campaign with its control, which is the second arm, if any. evalSet is as Exam in [Options].
+// chooseBasis compares a campaign with its control, which is the second arm, if any. evalSet and known are as Exam
+// and Comparison in [Options].
 // Without a comparison, it chooses the best set that the arms share, or else the campaign's best.
-func chooseBasis(ctx context.Context, sql Query, arms []*arm, evalSet string) (b Basis, err error) {
+func chooseBasis(ctx context.Context, sql Query, arms []*arm, evalSet string, known *comparison.Result) (b Basis, err error) {
 	b.Exam, b.controlEvalSet = evalSet, evalSet
 	a, control := arms[0], arms[len(arms)-1]
 	r := comparison.Request{Source: comparison.Source{Query: sql, Space: a.space, Schema: a.schema, Sequence: max(a.Sequence, control.Sequence)}, EvalSet: evalSet}
@@ -31,10 +34,13 @@ func chooseBasis(ctx context.Context, sql Query, arms []*arm, evalSet string) (b
 	}
 	// With a control, try a paired comparison. If there is an obstacle, it becomes a caveat.
 	if len(arms) > 1 {
-		result, err := r.Campaigns(ctx, []comparison.Pair{{Campaign: a.Name, Control: control.Name}}, evalSet)
+		b.Comparison = known
+		if known == nil {
+			b.Comparison, err = compareSeeds(ctx, &r.Source, comparison.Pair{Campaign: a.Name, Control: control.Name}, evalSet)
+		}
 		if err == nil {
-			useSet(&result.Set)
-			b.Comparison, b.Verdict, b.Caveats = &result, result.Sentence(a.Name, control.Name), append([]string{result.Scope()}, result.Warnings...)
+			useSet(&b.Comparison.Set)
+			b.describeComparison(a.Name, control.Name)
 			return b, nil
 		}
 		obstacle, err := comparison.Obstacle(err)
@@ -71,6 +77,42 @@ func chooseBasis(ctx context.Context, sql Query, arms []*arm, evalSet string) (b
 	return b, nil
 }
 
+// compareSeeds compares a pair of campaigns together with its finished repetitions.
+func compareSeeds(
+	ctx context.Context, source *comparison.Source, pair comparison.Pair, evalSet string,
+) (*comparison.Result, error) {
+	pairs, err := source.Seeds(ctx, pair)
+	if err != nil {
+		return nil, err
+	}
+	result, err := source.Campaigns(ctx, pairs, evalSet)
+	if err != nil {
+		return nil, err
+	}
+	return &result, result.Explain(ctx)
+}
+
+func (b *Basis) describeComparison(campaign, control string) {
+	result := b.Comparison
+	seed := slices.IndexFunc(result.Sides[1], func(m comparison.Model) bool { return m.Campaign == campaign })
+	b.Models = [2]comparison.Model{result.Sides[0][seed], result.Sides[1][seed]}
+	b.Caveats = result.Notes()
+
+	b.Verdict = result.Sentence(campaign, control)
+	if result.Seeds > 1 {
+		b.Verdict = result.Sentence("Hone", comparison.ArmControl)
+		b.Caveats = append(b.Caveats, "The verdict averages the seeds. All other figures are those of "+campaign+".")
+	}
+}
+
+// RunRows returns the table of the comparison's seeds, if it has several.
+func (b *Basis) RunRows() [][]string {
+	if b.Comparison == nil {
+		return nil
+	}
+	return comparison.RunRows(b.Comparison.Metric, b.Comparison.Runs)
+}
+
 // addCurves adds the arms' curves to the slices. If there is no comparison on a set, the control keeps only the points
 // that are on the same examples as one of the campaign's.
 func (b *Basis) addCurves(ctx context.Context, sql Query, arms []*arm, wanted []SliceAccuracy) error {
@@ -88,8 +130,8 @@ func (b *Basis) addCurves(ctx context.Context, sql Query, arms []*arm, wanted []
 			return b.Comparison == nil && b.Exam != "" && b.Exam == b.controlEvalSet && !slices.ContainsFunc(campaignCurves[0], func(q AccuracyPoint) bool { return q.Examples == p.Examples })
 		})
 	}
-	if newest, ok := last(campaignCurves[0]); ok && b.Comparison != nil && newest.ModelVersion != b.Comparison.Sides[1][0].Version {
-		b.Caveats = append(b.Caveats, fmt.Sprintf("The verdict is about %s, the newest sealed version. The accuracy is that of version %s, whose outcomes may be incomplete.", b.Comparison.Sides[1][0], newest.ModelVersion))
+	if newest, ok := last(campaignCurves[0]); ok && b.Comparison != nil && newest.ModelVersion != b.Models[1].Version {
+		b.Caveats = append(b.Caveats, fmt.Sprintf("The verdict is about %s, the newest sealed version. The accuracy is that of version %s, whose outcomes may be incomplete.", b.Models[1], newest.ModelVersion))
 	}
 	if all := campaignCurves[0]; len(all) > 1 && len(trend(all)) < len(all) {
 		b.Caveats = append(b.Caveats, "The model versions were evaluated on different examples. A line joins only versions with the same examples; evaluate every version on one fixed set to see a trend.")

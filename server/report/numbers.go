@@ -8,6 +8,7 @@ import (
 
 	"hone/api"
 	"hone/loop"
+	"hone/server/comparison"
 )
 
 // Options select the contents of a report.
@@ -17,6 +18,8 @@ type Options struct {
 	Control string
 	// Exam names the evaluation set on which both campaigns are scored. If it is empty, a held-out set is preferred.
 	Exam string
+	// Comparison, if set, is shown instead of a new one. It must include the campaign and its control.
+	Comparison *comparison.Result
 	// Price is the cost of one hour of generation, in the reader's currency. If it is 0, the campaign's price is used,
 	// if any.
 	Price float64
@@ -209,7 +212,7 @@ func Gather(ctx context.Context, client *api.Client, o Options) (*Numbers, error
 	if n.Budget, err = q.budget(ctx); err != nil {
 		return nil, err
 	}
-	if n.Basis, err = chooseBasis(ctx, client.OwnSQL, arms, o.Exam); err != nil {
+	if n.Basis, err = chooseBasis(ctx, client.OwnSQL, arms, o.Exam, o.Comparison); err != nil {
 		return nil, err
 	}
 	if err := n.chooseSlices(ctx, client, campaign, n.Exam); err != nil {

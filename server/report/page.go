@@ -162,6 +162,8 @@ func (p *page) addTiles(control string) {
 		}
 		p.Headline += "Accuracy " + clause + "."
 		add(humanize.Percent(overall.Now.Accuracy), "accuracy now", tileNote)
+	} else if n.Verdict != "" { // on a metric
+		p.Headline = n.Verdict + "."
 	} else if n.GateTilt != nil && n.Exam == "" {
 		p.Headline += fmt.Sprintf("The scores of %s tilted %d of %s. No model version has been evaluated.", n.GateTilt.By, n.GateTilt.Tilted, plural(n.Campaign.Round, "round"))
 	} else if n.Exam != "" {

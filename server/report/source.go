@@ -54,7 +54,7 @@ func (s *Source) arms(control *Source) []*arm {
 // Basis chooses the evaluation set, and compares the campaign with its control, which may be nil. evalSet is as Exam in
 // [Options].
 func (s *Source) Basis(ctx context.Context, control *Source, evalSet string) (Basis, error) {
-	return chooseBasis(ctx, s.Query, s.arms(control), evalSet)
+	return chooseBasis(ctx, s.Query, s.arms(control), evalSet, nil)
 }
 
 // Accuracy returns the accuracy curves of the whole space, of the slices that evalDecision pins, and of further slices.

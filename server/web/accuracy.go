@@ -12,6 +12,7 @@ import (
 	"hone/api"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/server/comparison"
 	"hone/server/report"
 )
 
@@ -39,6 +40,9 @@ type accuracyCharts struct {
 	Origins []originComparison
 	Filters filters
 }
+
+// RunRows returns the table of the verdict's seeds, if it has several.
+func (a *accuracyCharts) RunRows() [][]string { return comparison.RunRows(a.Metric, a.Runs) }
 
 type accuracyChart struct {
 	// Figure is nil if there is no chart.
@@ -102,7 +106,7 @@ func (f *campaignFrame) accuracy(ctx context.Context) (a accuracyCharts, _ error
 		choices = append(choices, newChoice("exam", "On", cmp.Or(curves.Exam, api.None), curves.Exams, option{Value: api.None, Text: "what it learns from"}))
 	}
 	a.Accuracy, a.Filters = &curves, f.r.filters("accuracy", choices...)
-	if len(curves.Compared) == 2 {
+	if len(curves.Compared) == 2 && len(curves.Slices[0].Campaign) > 0 {
 		a.VerdictURL = modelURL(curves.Compared[0], url.Values{"set": {cmp.Or(curves.Exam, loop.NoEvalSet)}, "vs": curves.Compared[1:]})
 	}
 	// Chart the curves, and tabulate the main one, newest first. If the URL names a slice, only the last curve is shown.

@@ -199,7 +199,7 @@ func (v *modelView) summarise(ctx context.Context) (out modelSummary, err error)
 		out.Result, err = request.Measure(ctx)
 		out.Notes = out.Set.Caveats()
 	} else if out.Result, err = request.Compare(ctx); err == nil {
-		out.Verdict, out.Notes = out.Sentence(v.Name, v.Control.Name), append([]string{out.Scope()}, out.Warnings...)
+		out.Verdict, out.Notes = out.Figures(v.Name, v.Control.Name), append([]string{out.Scope()}, out.Warnings...)
 		query.Set("vs", v.Control.Name)
 	}
 	if err != nil {

@@ -227,14 +227,19 @@ func TestComparisonPairsExamples(t *testing.T) {
 		})
 		c.seal(model)
 	}
-	if r := c.compare(x, "-", "-", 0, 100); r.Interval[1] < .02 || r.Interval[1] > .04 {
-		t.Errorf("without a discordant pair in 100 examples, the interval is %v", r.Interval)
+	// One seed gives no interval, so look at the examples' part of it.
+	margin := func(r comparison.Result) float64 {
+		_, expected, upper := r.Overall.Interval(.05)
+		return upper - expected
+	}
+	if m := margin(c.compare(x, "-", "-", 0, 100)); m < .02 || m > .04 {
+		t.Errorf("without a discordant pair in 100 examples, the margin is %v", m)
 	}
 	c.compare(x, "partly", "partly", .2, 50, "omits the 70 that one side lacks")
 	c.refuse(x, "apart", `share fewer than 2 independent examples of "apart"`)
 	single, grouped := c.compare(x, "twice", "twice@2", .2, 100), c.compare(x, "clips", "clips", .2, 100)
-	if grouped.Interval[1]-.2 < 3*(single.Interval[1]-.2) {
-		t.Errorf("the interval of 10 groups is %v, and that of 100 independent examples %v", grouped.Interval, single.Interval)
+	if margin(grouped) < 3*margin(single) {
+		t.Errorf("the margin of 10 groups is %v, and that of 100 independent examples %v", margin(grouped), margin(single))
 	}
 	c.compare(x, "x.hone", "x.hone", 0, 4, "not all drawn from the target")
 	c.compare(x, "tasks", "tasks", .1, 100)
@@ -268,7 +273,7 @@ func TestComparisonPairsExamples(t *testing.T) {
 	c.compare(seeds, "", "seed3.hone.eval", .2, 120)
 	c.refuse([]comparison.Pair{{Campaign: "seed1.hone", Control: "seed2.control"}}, "seed1.hone.eval", "share fewer than")
 	one, three := c.compare(seeds[1:2], "test", "test", .08, 100, "not held out"), c.compare(seeds, "test", "test", .08, 100, "not held out")
-	if one.Interval[0] <= 0 || three.Interval[0] >= 0 || !strings.Contains(one.Scope(), "not training seeds") || !strings.Contains(three.Scope(), "3 training seeds") {
+	if one.Interval != [2]float64{-1, 1} || three.Interval[0] >= 0 || !strings.Contains(one.Scope(), "from chance") || !strings.Contains(three.Scope(), "3 training seeds") {
 		t.Errorf("%v: %s\n%v: %s", one.Interval, one.Scope(), three.Interval, three.Scope())
 	}
 }
@@ -309,12 +314,12 @@ func TestOneVerdictEverywhere(t *testing.T) {
 		}
 	}
 	const (
-		loss   = " 85.0 %: -5.0 points (95 % interval -10.1 to 0.1) on 100 held-out examples"
-		gain   = " 70.0 %: +20.0 points (95 % interval 14.2 to 25.8) on 200 examples that are not held out"
-		scope  = `on the evaluation set "test"; the interval covers the sampling of examples, but not training seeds`
+		loss   = " 85.0 %: -5.0 points on 100 held-out examples"
+		gain   = " 70.0 %: +20.0 points on 200 examples that are not held out"
+		scope  = `on the evaluation set "test". Training runs vary, so 1 run per arm cannot separate`
 		warned = "The evaluation set is not held out"
 	)
-	c.expect("experiment show x", cmdutil.ExitOK, "x.hone@2 count test 100 80.0%", "-5.0 points (-10.1 to +0.1)", "hone 80.0 %, control"+loss, scope)
+	c.expect("experiment show x", cmdutil.ExitOK, "x.hone@2 count test 100 80.0%", "hone 80.0 %, control"+loss, scope)
 	c.expect("experiment show x --eval-set pool", cmdutil.ExitOK, gain, warned)
 	c.expect("experiment show x --eval-set tset", cmdutil.ExitFailure)
 	if e, err := c.client.Experiment(c.ctx, "x"); err != nil || math.Abs(e.Arms[1].Models[0].Difference.Expected-.05) > 1e-9 || e.Arms[1].Models[0].Paired != 100 {
@@ -323,7 +328,7 @@ func TestOneVerdictEverywhere(t *testing.T) {
 	c.expect("dataset impact x.control@2 x.hone@2 --all", cmdutil.ExitOK, "evaluation set test", "x.hone@2 80.0 %, x.control@2"+loss, "light=low 50 84.0% 80.0% -4.0 points")
 	c.expect("dataset impact x.control@2 x.hone@2 --eval-set pool", cmdutil.ExitOK, gain, warned)
 	c.expect("dataset impact x.control@2 x.hone@2 --eval-set tset", cmdutil.ExitFailure)
-	c.expect("report x.hone --control x.control --to -", cmdutil.ExitOK, `"headline">x.hone 80.0 %, x.control`+loss+". Accuracy went from 70.0% to 80.0% over 2 model versions.", "evaluated on different examples")
+	c.expect("report x.hone --control x.control --to -", cmdutil.ExitOK, `"headline">x.hone 80.0 %, x.control`+loss+". Verdict after 1 seed: undecided. Accuracy went from 70.0% to 80.0% over 2 model versions.", "evaluated on different examples")
 	c.expect("report x.hone --control x.control --eval-set pool --output json", cmdutil.ExitOK, gain, `"eval_set":"pool"`, `"held_out":false`, warned)
 	c.expect("report x.hone --output json", cmdutil.ExitOK, `"exam":"test"`, "x.hone 80.0 %, x.control"+loss)
 	c.expect("report x.hone --control= --output json", cmdutil.ExitOK, `"exam":"test"`, "which is held out")

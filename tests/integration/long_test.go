@@ -18,6 +18,8 @@ func init() {
 		"PrivateSpaceC39", "ProposedRounds", "ProvenanceOutlastsRevocation", "ReleasedData",
 		"ReplacementsAndProvenance", "ReportOfAServer", "Restore", "RestoreLatest", "RetargetFollowsDependence",
 		"ReviewC32", "RunFailures", "RunOnASharedServer", "RunResumesAndRepeats", "RunStarter",
+		"RunKeepsItsNameAfterAnEarlyFailure", "RunNamesWhatToLookAt", "RunWithoutSteering", "VerdictFindsItsSeeds",
+		"VerdictFollowsTheCriterion", "VerdictOfManySeeds",
 		"ScoresOfObjectsAndOutcomesWithoutFactors", "ScoresTiltTheNextRound", "SecureClusterC34", "SingleSignOnC33",
 		"SteeredWhileWorkersMakeIt", "StoppedLeaderHandsOver", "StragglerRunsSpeculatively", "TeamsOnOneServerC33",
 		"Term", "TheCheckerIsNotBlind", "TheSeedDecidesEverything", "Torture", "TwinTestByUnseenTrainingSamples",

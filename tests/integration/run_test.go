@@ -98,15 +98,19 @@ func runProject(t *testing.T, dir string, args ...string) (code int, stdout, std
 
 // runResult is what scripts read from `hone run --output json`.
 type runResult struct {
-	Gain     float64    `json:"gain"`
-	Interval [2]float64 `json:"interval"`
-	EvalSet  string     `json:"eval_set"`
-	HeldOut  bool       `json:"held_out"`
-	Seeds    int        `json:"seeds"`
-	Campaign string     `json:"campaign"`
-	Dataset  string     `json:"dataset"`
-	Report   string     `json:"report"`
-	Warnings []string   `json:"warnings"`
+	Conclusion string     `json:"conclusion"`
+	Metric     string     `json:"metric"`
+	Reused     bool       `json:"reused"`
+	Findings   []string   `json:"findings"`
+	Gain       float64    `json:"gain"`
+	Interval   [2]float64 `json:"interval"`
+	EvalSet    string     `json:"eval_set"`
+	HeldOut    bool       `json:"held_out"`
+	Seeds      int        `json:"seeds"`
+	Campaign   string     `json:"campaign"`
+	Dataset    string     `json:"dataset"`
+	Report     string     `json:"report"`
+	Warnings   []string   `json:"warnings"`
 }
 
 func verdictOf(t *testing.T, dir string, args ...string) (result runResult, stderr string) {
@@ -126,7 +130,7 @@ func TestRunStarter(t *testing.T) {
 		t.Fatal(stderr)
 	}
 	result, _ := verdictOf(t, dir)
-	if result.EvalSet != "held-out" || !result.HeldOut || result.Interval[0] <= 0 || len(result.Warnings) > 0 {
+	if result.EvalSet != "held-out" || !result.HeldOut || result.Gain < .02 || len(result.Warnings) > 0 {
 		t.Errorf("%+v", result)
 	}
 	if page, err := os.ReadFile(result.Report); err != nil || !strings.Contains(string(page), `id="tilt"`) {
@@ -137,7 +141,7 @@ func TestRunStarter(t *testing.T) {
 // TestRunResumesAndRepeats: a run that is stopped in any way leaves no process, and the next one goes on from there.
 func TestRunResumesAndRepeats(t *testing.T) {
 	t.Parallel()
-	dir := smallProject(t, map[string]string{"hold": "yes"})
+	dir := smallProject(t, map[string]string{"hold": "yes", "hone.yaml": "ignore: [hold]"})
 	for _, signal := range []syscall.Signal{syscall.SIGINT, syscall.SIGKILL} {
 		holding := make(chan int, 1)
 		p := launch(t, t.TempDir(), "run", runCommand(t, dir), func(line string) {
@@ -168,7 +172,8 @@ func TestRunResumesAndRepeats(t *testing.T) {
 	}
 	code, stdout, stderr := runProject(t, dir)
 	if code != cmdutil.ExitOK || strings.Contains(stderr, "trained c.control") || !strings.Contains(stderr, "trained c.hone@2 seed 7") ||
-		!strings.HasPrefix(stdout[strings.LastIndex(stdout, "\nHone "):], "\nHone 80.0 %, uniform 60.0 %: +20.0 points (95 % interval ") {
+		!strings.Contains(stdout, "different invocations") ||
+		!strings.HasSuffix(stdout, "\nHone 80.0 %, control 60.0 %: +20.0 points on 100 held-out examples. Verdict after 1 seed: undecided\n") {
 		t.Fatalf("exit code %d\n%s%s", code, stdout, stderr)
 	}
 
@@ -178,7 +183,7 @@ func TestRunResumesAndRepeats(t *testing.T) {
 	}
 
 	writeProjectFile(t, dir, "results.json", "{}") // an output is not an edit
-	if result, stderr = verdictOf(t, dir); result.Campaign != "c.hone" || strings.Contains(stderr, "trained") {
+	if result, stderr = verdictOf(t, dir); result.Campaign != "c.hone" || !result.Reused || result.Seeds != 2 || strings.Contains(stderr, "trained") {
 		t.Errorf("an unchanged project: %+v\n%s", result, stderr)
 	}
 	writeProjectFile(t, dir, "train.py", strings.Replace(smallJob, "80 if", "70 if", 1))
@@ -187,7 +192,7 @@ func TestRunResumesAndRepeats(t *testing.T) {
 	}
 	writeProjectFile(t, dir, "train.py", smallJob)
 	result, _ = verdictOf(t, dir, "--seeds", "2")
-	if page, _ := os.ReadFile(result.Report); !strings.Contains(string(page), "was edited after") || !strings.Contains(string(page), "2 training seeds") {
+	if page, _ := os.ReadFile(result.Report); !strings.Contains(string(page), "was edited after") || !strings.Contains(string(page), "c-seed2.hone") {
 		t.Errorf("after the edit was undone, the report lacks the warning or the seeds: %+v", result)
 	}
 	writeProjectFile(t, dir, "train.py", strings.Replace(smallJob, "80 if", "70 if", 1))
@@ -229,7 +234,7 @@ func TestRunOnASharedServer(t *testing.T) {
 	}
 	first, err := client.Campaign(t.Context(), "c.control")
 	second, _ := client.Campaign(t.Context(), "c-2.control")
-	if err != nil || first.Policy != "uniform@1" || first.Committed != 40 || first.Generator == second.Generator || first.GeneratorVersion != "1" {
+	if err != nil || !strings.HasPrefix(first.Policy, "run.target.") || first.Committed != 40 || first.Generator == second.Generator || first.GeneratorVersion != "1" {
 		t.Errorf("%+v, %v; the other project's generator is %s", first, err, second.Generator)
 	}
 	if _, stdout, _ := hone(t, "", "--server", address, "report", "c.hone", "--output", "json"); !strings.Contains(stdout, "c.hone 80.0 %, c.control 60.0 %") {

@@ -3,12 +3,14 @@ package browse
 import (
 	"context"
 	"fmt"
+	"strconv"
 	"strings"
 
 	"hone/api"
 	"hone/coordinator/state"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/server/comparison"
 	"hone/server/httpapi/campaigns"
 	"hone/server/httpapi/route"
 	"hone/server/report"
@@ -28,6 +30,7 @@ func (c *routes) accuracy(ctx context.Context, in *accuracyRequest) (api.Accurac
 		return api.Accuracy{}, err
 	}
 	var control *campaign
+	var seeds string
 	out := api.Accuracy{Control: in.Control, Exams: []string{}, Sequence: subject.Sequence}
 	c.View(ctx, func(s *state.State) {
 		var defaultControl string
@@ -39,6 +42,7 @@ func (c *routes) accuracy(ctx context.Context, in *accuracyRequest) (api.Accurac
 		}
 		if out.Control != "" {
 			control, err = c.find(s, out.Control)
+			seeds = seedsRevision(s, in.Name)
 		}
 	})
 	if err != nil {
@@ -50,13 +54,30 @@ func (c *routes) accuracy(ctx context.Context, in *accuracyRequest) (api.Accurac
 			mismatch := report.Mismatch{Campaign: in.Name, Space: subject.Space.Name, Control: out.Control, ControlSpace: control.Space.Name}
 			return api.Accuracy{}, &loop.Error{Field: "control", Problem: mismatch.Error()}
 		}
-		revision.Inputs += " " + control.outcomes.Inputs
+		revision.Inputs += " " + control.outcomes.Inputs + " " + seeds
 	}
 	result, err := cachedResult(ctx, c, subject, revision, in.AtLeast, []any{slice, out.Control, in.Exam}, func(ctx context.Context) (api.Accuracy, error) {
 		return c.curves(ctx, subject, control, slice, in.Exam, out)
 	})
 	result.Controls = out.Controls
 	return result, err
+}
+
+// seedsRevision returns a text that changes whenever a repetition of the campaign's experiment seals a model version.
+func seedsRevision(s *state.State, campaign string) string {
+	experiment := comparison.ExperimentOf(campaign)
+	if experiment == "" {
+		return ""
+	}
+	sealed := 0
+	for seed := range comparison.MaxSeeds {
+		pair := comparison.SeedPair(experiment, seed)
+		for _, name := range []string{pair.Control, pair.Campaign} {
+			line, _ := s.ModelLine(name)
+			sealed += len(line.Sealed)
+		}
+	}
+	return strconv.Itoa(sealed)
 }
 
 // curves adds the accuracy curves and the comparison with the control to out. control may be nil.
@@ -98,8 +119,13 @@ func (c *routes) curves(ctx context.Context, subject, control *campaign, slice l
 		}
 	})
 	out.Slices, out.Model, err = subject.Accuracy(ctx, examDecision, charted, controlSource, &basis)
-	if out.Verdict, out.Notes = basis.Verdict, basis.Caveats; basis.Comparison != nil {
-		out.Compared = []string{basis.Comparison.Sides[1][0].String(), basis.Comparison.Sides[0][0].String()}
+	out.Verdict = basis.Verdict
+	out.Notes = basis.Caveats
+	if result := basis.Comparison; result != nil {
+		out.Compared = []string{basis.Models[1].String(), basis.Models[0].String()}
+		out.Conclusion = result.Conclusion
+		out.Metric = result.Metric
+		out.Runs = result.Runs
 	}
 	return out, err
 }

@@ -31,12 +31,12 @@ func addModels(ctx context.Context, e *api.Experiment, source comparison.Source,
 		if !m.Sealed {
 			continue
 		}
-		table, err := source.Query(ctx, "SELECT DISTINCT coalesce(_task, '') FROM ("+source.Outcomes(m, nil)+")", source.Sequence)
+		names, err := source.Tasks(ctx, m)
 		if err != nil {
 			return err
 		}
-		for _, row := range table.Rows {
-			tasks[fmt.Sprint(row[0])] = append(tasks[fmt.Sprint(row[0])], armModel{m, &e.Arms[i]})
+		for _, task := range names {
+			tasks[task] = append(tasks[task], armModel{m, &e.Arms[i]})
 		}
 	}
 	var lastErr error
@@ -58,6 +58,8 @@ func addModels(ctx context.Context, e *api.Experiment, source comparison.Source,
 // addTask adds the models' results on one task. All are measured on one evaluation set, if they share one. It fails if
 // they do not share the set that the request names.
 func addTask(ctx context.Context, e *api.Experiment, r comparison.Request, models []armModel) error {
+	r.UseCriterion()
+
 	// Choose a set for all models: the first is one side of the comparison, and all others are the second.
 	for i, m := range models {
 		r.Sides[min(i, 1)], r.Involved = append(r.Sides[min(i, 1)], m.Model), append(r.Involved, m.Campaign)
@@ -81,9 +83,12 @@ func addTask(ctx context.Context, e *api.Experiment, r comparison.Request, model
 			notes := []string{obstacle}
 			if obstacle == "" {
 				set, notes = result.Set, append([]string{result.Scope()}, result.Warnings...)
-				out.Verdict, out.Paired = result.Sentence(m.arm.Arm, controlArm), int64(result.Overall.N[1])
-				// Gain is in accuracy, so the difference in failure rates is its negative.
-				out.Difference = &loop.Interval{Lower: -result.Interval[1], Expected: 0 - result.Gain, Upper: -result.Interval[0]}
+				out.Verdict = result.Sentence(m.arm.Arm, controlArm)
+				if sums := result.Overall; sums != nil {
+					lower, expected, upper := sums.Interval(.05)
+					out.Difference = &loop.Interval{Lower: lower, Expected: expected, Upper: upper}
+					out.Paired = int64(sums.N[1])
+				}
 			}
 			e.Notes = append(e.Notes, slices.DeleteFunc(notes, func(note string) bool { return slices.Contains(e.Notes, note) })...)
 		}

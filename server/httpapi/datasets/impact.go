@@ -68,7 +68,7 @@ func (c *routes) impact(ctx context.Context, in *impactRequest) (out api.Dataset
 	}
 	out = api.DatasetImpact{A: x.datasets[0].String(), B: x.datasets[1].String(), EvalSet: result.EvalSet, HeldOut: result.HeldOut, Paired: !r.Unpaired}
 	if out.Paired {
-		out.Verdict = result.Sentence(out.B, out.A)
+		out.Verdict = result.Figures(out.B, out.A)
 	}
 	out.Everything, out.Slices = r.BySlice(&result)
 	for side := range x.models {
@@ -223,7 +223,7 @@ func (x *modelComparison) notes(paired bool) []string {
 	a, b := len(x.models[0]), len(x.models[1])
 	switch {
 	case a == 1 && b == 1:
-		notes = append(notes, "One model was trained on each version. The intervals show whether these two models differ, not whether the data caused it: "+
+		notes = append(notes, "One model was trained on each version. That shows how these two models differ, not whether the data caused it: "+
 			"training runs on the same data also vary, for example by seed, and one run per version cannot measure that. Train on each version at least three times.")
 	case a+b < 6:
 		notes = append(notes, fmt.Sprintf("The intervals estimate the effect of the data: they include the variance between training runs. %d runs estimate that variance poorly, so the intervals are wide; more runs narrow them.", a+b))
@@ -231,7 +231,7 @@ func (x *modelComparison) notes(paired bool) []string {
 		notes = append(notes, "The intervals estimate the effect of the data: they include the variance between training runs.")
 	}
 	if !paired {
-		notes = append(notes, "The comparison is not paired: the models were evaluated on different examples drawn from the target, so a difference within its interval is no trend. Evaluate them on the same examples to detect smaller differences.")
+		notes = append(notes, "The comparison is not paired: the models were evaluated on different examples drawn from the target, so a small difference is no trend. Evaluate them on the same examples to detect smaller differences.")
 	}
 	if la, lb := x.models[0][0].line, x.models[1][0].line; la != lb {
 		notes = append(notes, fmt.Sprintf("The models are of different lines, %s and %s: any other difference between the lines confounds the comparison.", la, lb))

@@ -1,0 +1,152 @@
+package runcmd
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+const (
+	// A subfolder with more than maxEntries entries is a dataset, and is not searched.
+	maxEntries = 1000
+	// A file of more than maxRead bytes is identified by its stamp instead of its content.
+	maxRead = 4 << 20
+)
+
+var (
+	codeExtensions = strings.Fields(`.py .pyx .sh .bash .r .jl .lua .js .mjs .ts .go .rs .c .cc .cpp .cu .h .hpp .java .m`)
+	// Programs often find files of these kinds without naming them.
+	configExtensions = strings.Fields(`.yaml .yml .toml .ini .cfg .conf .env .gin`)
+	// Images, sound, arrays, checkpoints, archives, logs and editors' files are neither code nor configuration.
+	otherExtensions = strings.Fields(`.png .jpg .jpeg .gif .bmp .tif .tiff .webp .exr .hdr .dcm .wav .flac .mp3 .mp4 .pdf
+		.npy .npz .h5 .parquet .arrow .tfrecord .pt .pth .ckpt .safetensors .onnx .zip .tar .gz .zst
+		.log .out .err .pyc .swp .swo .tmp .bak .orig`)
+	// otherNames are patterns for the same purpose.
+	otherNames = strings.Fields(`.hone hone-results report.html .git* .hg .svn .dvc .idea .vscode .ipynb_checkpoints
+		.*cache __pycache__ node_modules wandb mlruns lightning_logs .DS_Store ._* .#* #*# *~ README*`)
+)
+
+func hasExtension(name string, extensions []string) bool {
+	return slices.Contains(extensions, strings.ToLower(filepath.Ext(name)))
+}
+
+// isCode reports whether a file is one that jobs do not write: a program, or a document at the top of the project.
+func isCode(name string) bool {
+	isDocument := filepath.Dir(name) == "." && hasExtension(name, []string{".yaml", ".yml", ".toml"})
+	return isDocument || hasExtension(name, codeExtensions)
+}
+
+// stamp changes whenever a file is written. That of a missing file is zero.
+type stamp struct {
+	Size     int64 `json:"size"`
+	Modified int64 `json:"modified"` // in nanoseconds
+}
+
+func stampOf(info fs.FileInfo) stamp {
+	if info == nil {
+		return stamp{}
+	}
+	return stamp{Size: info.Size(), Modified: info.ModTime().UnixNano()}
+}
+
+// digestOf identifies a file's content. It is "" if the file cannot be read, which the project's programs cannot either.
+func digestOf(name string) string {
+	info, err := os.Stat(name)
+	if err == nil && info.Size() > maxRead {
+		return fmt.Sprint(stampOf(info))
+	}
+	text, err := os.ReadFile(name)
+	if err != nil {
+		return ""
+	}
+	return fmt.Sprintf("%x", sha256.Sum256(text))
+}
+
+// commandLines returns all of the project's commands as one text.
+func (p *project) commandLines() string {
+	return strings.Join(append(slices.Collect(maps.Values(p.Gates)), p.Setup, p.Generator, p.Train), "\n")
+}
+
+// listFiles returns the files that may be code or configuration: those in the project's folder, at any depth and
+// behind links, and those elsewhere that its commands name.
+func (p *project) listFiles() map[string]fs.FileInfo {
+	files := map[string]fs.FileInfo{}
+	p.addFiles(files, ".", map[string]bool{})
+
+	isSeparator := func(c rune) bool { return strings.ContainsRune(" \t\n\"'=;", c) }
+	for _, word := range strings.FieldsFunc(p.commandLines(), isSeparator) {
+		name := filepath.Clean(word)
+		info, err := os.Stat(name)
+		if err == nil && info.Mode().IsRegular() && !filepath.IsLocal(name) && !p.ignores(name) {
+			files[name] = info
+		}
+	}
+	return files
+}
+
+// addFiles adds the files in and below a folder. visited has the real paths of the folders so far.
+func (p *project) addFiles(files map[string]fs.FileInfo, dir string, visited map[string]bool) {
+	absolute, _ := filepath.Abs(dir)
+	resolved, err := filepath.EvalSymlinks(absolute)
+	if err != nil || visited[resolved] {
+		return
+	}
+	visited[resolved] = true
+
+	for _, entry := range sourceEntries(dir) {
+		name := filepath.Join(dir, entry)
+		if p.ignores(name) {
+			continue
+		}
+		info, err := os.Stat(name)
+		switch {
+		case err != nil: // a broken link
+		case info.IsDir():
+			p.addFiles(files, name, visited)
+		case info.Mode().IsRegular():
+			files[name] = info
+		}
+	}
+}
+
+// sourceEntries returns the sorted names in a folder, unless it is a dataset, a cache or a Python environment.
+func sourceEntries(dir string) []string {
+	folder, err := os.Open(dir)
+	if err != nil {
+		return nil // the project's programs cannot list it either
+	}
+	defer folder.Close()
+
+	names, _ := folder.Readdirnames(maxEntries + 1)
+	isMarker := func(name string) bool { return name == "pyvenv.cfg" || name == "conda-meta" || name == "CACHEDIR.TAG" }
+	if dir != "." && (len(names) > maxEntries || slices.ContainsFunc(names, isMarker)) {
+		return nil
+	}
+	rest, _ := folder.Readdirnames(0)
+	return slices.Sorted(slices.Values(append(names, rest...)))
+}
+
+// ignores reports whether changes of a file or folder are no edits.
+func (p *project) ignores(name string) bool {
+	matches := func(pattern string) bool {
+		pattern = filepath.Clean(pattern)
+		matchesPath, _ := filepath.Match(pattern, name) // the patterns are valid
+		matchesBase, _ := filepath.Match(pattern, filepath.Base(name))
+		return matchesPath || matchesBase
+	}
+	return hasExtension(name, otherExtensions) || slices.ContainsFunc(otherNames, matches) ||
+		slices.ContainsFunc(p.Ignore, matches)
+}
+
+// isOwnStream reports whether the shell has redirected this process's output to a file.
+func isOwnStream(file fs.FileInfo) bool {
+	return slices.ContainsFunc([]*os.File{os.Stdout, os.Stderr}, func(stream *os.File) bool {
+		info, err := stream.Stat()
+		return err == nil && os.SameFile(info, file)
+	})
+}

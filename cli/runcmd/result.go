@@ -1,0 +1,251 @@
+package runcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"hone/api"
+	"hone/cli/cmdutil"
+	"hone/cli/results"
+	"hone/internal/humanize"
+	"hone/loop"
+	"hone/server/comparison"
+	"hone/server/report"
+)
+
+const reportFile = "report.html"
+
+// Result is the output of `run --output json`. A project without a training job has no comparison.
+type Result struct {
+	*comparison.Result
+	// Reused says that earlier runs did all the work.
+	Reused          bool   `json:"reused"`
+	Campaign        string `json:"campaign"`
+	ControlCampaign string `json:"control_campaign,omitempty"`
+	Dataset         string `json:"dataset"`
+	Report          string `json:"report"`
+	// Tilt is set if the campaign has tilt_by.
+	Tilt *report.GateTilt `json:"tilt,omitempty"`
+	// FittedSpace is the path of the space with the latest tilt, if any round is tilted.
+	FittedSpace string      `json:"fitted_space,omitempty"`
+	Advice      *api.Advice `json:"advice,omitempty"`
+	// Warnings includes those of the comparison.
+	Warnings []string `json:"warnings"`
+}
+
+func (r *run) warnf(format string, args ...any) {
+	r.warnings = append(r.warnings, fmt.Sprintf(format, args...))
+}
+
+// complete runs the campaigns of every seed to their end, and writes the report.
+func (r *run) complete(ctx context.Context, name string) (*Result, error) {
+	finish := r.compare
+	if r.Train == "" {
+		finish = r.generate
+	}
+	result, err := finish(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	if result.Reused {
+		r.notef("This is the earlier result. After a change of data or of the environment, --fresh runs again.")
+	}
+
+	if err := r.warnOfEdits(); err != nil {
+		return nil, err
+	}
+	if err := r.warnOfShortfalls(ctx, name); err != nil {
+		return nil, err
+	}
+	fitted, err := results.SaveSpace(ctx, r.client, result.Campaign, results.Dir(result.Campaign))
+	if err != nil {
+		r.warnf("The fitted space was not written: %v.", err)
+	} else if fitted != "" {
+		result.FittedSpace = r.path(fitted)
+	}
+	result.Warnings = cmdutil.OrEmpty(r.warnings)
+	if result.Result != nil {
+		result.Result.Warnings = result.Warnings
+	}
+
+	d, err := r.client.Dataset(ctx, result.Campaign, 0)
+	if err != nil {
+		return nil, err
+	}
+	result.Dataset = fmt.Sprintf("%s@%d", d.Name, d.Version)
+
+	numbers, err := report.Gather(ctx, r.client, report.Options{
+		Campaign:   result.Campaign,
+		Control:    result.ControlCampaign,
+		Comparison: result.Result,
+		Now:        time.Now(),
+	})
+	if err != nil {
+		return nil, fmt.Errorf("report: %w", err)
+	}
+	result.Report = r.path(reportFile)
+	result.Tilt = numbers.GateTilt
+	result.Advice = numbers.Advice
+	return result, report.Save(reportFile, numbers)
+}
+
+// generate waits for the campaign of a project without a training job.
+func (r *run) generate(ctx context.Context, name string) (*Result, error) {
+	c, err := r.client.Campaign(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	return &Result{Campaign: name, Reused: c.Ended() && !r.created}, r.watch(ctx, name, true)
+}
+
+// compare trains both arms of every seed, and computes the verdict.
+func (r *run) compare(ctx context.Context, name string) (*Result, error) {
+	for r.allSeeds && r.isFinished(ctx, comparison.SeedPair(name, r.seeds)) {
+		r.seeds++
+	}
+
+	var pairs []comparison.Pair
+	var separate []string
+	for seed := range r.seeds {
+		pair := comparison.SeedPair(name, seed)
+		if err := r.createCampaigns(ctx, comparison.SeedName(name, seed), seed); err != nil {
+			return nil, err
+		}
+		if err := r.trainPair(ctx, pair, seed); err != nil {
+			return nil, err
+		}
+		pairs = append(pairs, pair)
+		if !r.entry.trainedTogether(pair) {
+			separate = append(separate, comparison.SeedName(name, seed))
+		}
+	}
+
+	verdict, err := comparison.Campaigns(ctx, r.client, pairs, "")
+	if err == nil {
+		err = verdict.Explain(ctx)
+	}
+	if err != nil {
+		return nil, noVerdictError(err)
+	}
+
+	r.warnings = append(r.warnings, verdict.Warnings...)
+	if len(separate) > 0 {
+		r.warnf("The arms of %s were trained by different invocations of hone run. If data, packages or environment "+
+			"variables changed in between, run again with --fresh.", strings.Join(separate, ", "))
+	}
+	result := &Result{Result: &verdict, Reused: !r.trained, Campaign: pairs[0].Campaign, ControlCampaign: pairs[0].Control}
+	return result, r.warnOfUnequalStarts(ctx, pairs[0])
+}
+
+// isFinished reports whether earlier runs have trained both arms of a seed. Hone's arm is trained last.
+func (r *run) isFinished(ctx context.Context, pair comparison.Pair) bool {
+	if len(r.entry.Invocations[pair.Campaign]) == 0 {
+		return false
+	}
+	missing, err := r.missingRound(ctx, pair.Campaign)
+	return err == nil && missing == 0
+}
+
+// trainPair runs the training job for both arms of a seed. It fails as early as it is clear that there is no verdict.
+func (r *run) trainPair(ctx context.Context, pair comparison.Pair, seed int) error {
+	if err := r.train(ctx, pair.Control, comparison.ArmControl, seed); err != nil {
+		return err
+	}
+	if err := r.requireOutcomes(ctx, pair.Control); err != nil {
+		return err
+	}
+	if err := r.train(ctx, pair.Campaign, comparison.ArmHone, seed); err != nil {
+		return err
+	}
+	if r.seeds == 1 || !r.trained {
+		return nil
+	}
+
+	result, err := comparison.Campaigns(ctx, r.client, []comparison.Pair{pair}, "")
+	if err != nil {
+		return noVerdictError(err)
+	}
+	r.notef("Seed %d of %d: %s", seed+1, r.seeds, result.Figures("Hone", comparison.ArmControl))
+	return nil
+}
+
+// noVerdictError wraps an error of the comparison, and adds a remedy for the training job if its outcomes are at fault.
+func noVerdictError(err error) error {
+	invalid, ok := errors.AsType[*loop.Error](err)
+	switch {
+	case !ok:
+		return fmt.Errorf("compare the models: %w", err)
+	case invalid.Field == "verdict":
+		return fmt.Errorf("there is no verdict: %s; %s", invalid.Problem, invalid.Remedy)
+	}
+	return fmt.Errorf(`there is no verdict: %s. In both arms, the job must log the same examples: `+
+		`run.log(outcomes, eval_set="held-out")`, invalid.Problem)
+}
+
+// warnOfEdits warns if the campaigns may stem from several versions of the sources.
+func (r *run) warnOfEdits() error {
+	if name := r.sources.editedDuringJobs(); name != "" {
+		r.warnf("%s changed during the run, so the arms may not be comparable. If the job writes that file, list it "+
+			"under ignore in hone.yaml.", r.path(name))
+		r.entry.Mixed = true
+		return r.saveEntry()
+	}
+	if r.entry.Mixed {
+		r.warnf("The project was edited after these campaigns began, so the models may differ for that reason too. " +
+			"The campaigns keep their first documents.")
+	}
+	return nil
+}
+
+// warnOfUnequalStarts warns if the arms' first rounds, which no evidence has steered, have different distributions.
+func (r *run) warnOfUnequalStarts(ctx context.Context, pair comparison.Pair) error {
+	var shares [2][]float64
+	for side, campaign := range []string{pair.Control, pair.Campaign} {
+		round, err := r.client.Round(ctx, campaign, 1, 0)
+		if err != nil || round.Decision == nil {
+			return err
+		}
+		for _, marginal := range round.Decision.Base {
+			for _, level := range marginal.Levels {
+				shares[side] = append(shares[side], level.Share)
+			}
+		}
+	}
+
+	if !slices.EqualFunc(shares[0], shares[1], func(a, b float64) bool { return math.Abs(a-b) < 0.01 }) {
+		r.warnf(`The arms differ from their first round on, so the gain is not that of steering alone. `+
+			`With "floor: 0" in the policy %s, both start from the space's target.`, r.base.Policy)
+	}
+	return nil
+}
+
+// writeResult prints the result, with the verdict as its last line.
+func writeResult(w io.Writer, result *Result) {
+	fmt.Fprintln(w)
+	cmdutil.WriteFields(w, "dataset", result.Dataset, "report", result.Report, "fitted space", result.FittedSpace)
+	results.WriteTilt(w, result.Tilt)
+	cmdutil.WriteAdvice(w, result.Advice)
+	for _, warning := range result.Warnings {
+		cmdutil.NewParagraph(w, "Warning: "+humanize.Printable(warning))
+	}
+	if result.Result == nil {
+		cmdutil.NewParagraph(w, "The project has no training job, so there is no verdict.")
+		return
+	}
+
+	for _, finding := range result.Findings {
+		cmdutil.NewParagraph(w, humanize.Printable(finding))
+	}
+	if rows := comparison.RunRows(result.Metric, result.Runs); rows != nil {
+		fmt.Fprintln(w)
+		cmdutil.WriteTable(w, []string{"seed", "Hone", comparison.ArmControl, "gain"}, rows)
+	}
+	cmdutil.NewParagraph(w, humanize.Printable(result.Scope()+" "+result.Outlook()))
+	fmt.Fprintf(w, "\n%s\n", result.Sentence("Hone", comparison.ArmControl))
+}

@@ -1,0 +1,133 @@
+package comparison
+
+import (
+	"math"
+	"sync"
+
+	"gonum.org/v1/gonum/stat"
+	"gonum.org/v1/gonum/stat/distuv"
+
+	"hone/api"
+	"hone/internal/lists"
+	"hone/loop"
+)
+
+// The conclusions about side 1.
+const (
+	Better    = "better"
+	Worse     = "worse"
+	Undecided = "undecided"
+)
+
+const (
+	alpha = 0.05
+	// minSeeds is the fewest seeds that give an interval. Two gains are too often nearly equal by chance.
+	minSeeds = 3
+	// usualSeeds is recommended while the variation between runs is unknown.
+	usualSeeds = 5
+	// MaxSeeds limits the repetitions of an experiment.
+	MaxSeeds = 100
+)
+
+// gainOf returns by how much the value of side 1 is better than that of side 0.
+func (r *Result) gainOf(values [2]float64) float64 {
+	if r.Direction == loop.Lower {
+		return values[0] - values[1]
+	}
+	return values[1] - values[0]
+}
+
+// addRun adds the values of the next seed.
+func (r *Result) addRun(values [2]float64) {
+	r.Runs = append(r.Runs, api.PairedRun{
+		Campaign: r.Sides[1][len(r.Runs)].Campaign,
+		Control:  values[0],
+		Value:    values[1],
+		Gain:     r.gainOf(values),
+	})
+}
+
+// summariseRuns computes the means, the interval and the conclusion from the runs.
+func (r *Result) summariseRuns(exampleMargin float64) {
+	r.Control = stat.Mean(lists.Map(r.Runs, func(run api.PairedRun) float64 { return run.Control }), nil)
+	r.Accuracy = stat.Mean(lists.Map(r.Runs, func(run api.PairedRun) float64 { return run.Value }), nil)
+	r.Gain = r.gainOf([2]float64{r.Control, r.Accuracy})
+	r.exampleMargin = exampleMargin
+
+	seeds := len(r.Runs)
+	r.hasInterval = seeds >= minSeeds
+	if !r.hasInterval {
+		r.conclude(0)
+		r.MoreSeeds = usualSeeds - seeds
+		return
+	}
+
+	deviation := stat.StdDev(lists.Map(r.Runs, func(run api.PairedRun) float64 { return run.Gain }), nil)
+	r.conclude(margin(seeds, deviation, exampleMargin))
+	if r.Conclusion == Undecided {
+		r.MoreSeeds = moreSeeds(seeds, r.Gain, deviation, exampleMargin)
+	}
+}
+
+// conclude sets the interval and the conclusion. It ignores halfWidth unless the result has an interval.
+func (r *Result) conclude(halfWidth float64) {
+	limit := math.MaxFloat64 // JSON has no infinity
+	if isShare(r.Metric) {
+		limit = 1
+	}
+	r.Interval = [2]float64{-limit, limit}
+	if r.hasInterval {
+		// Equal values can differ in their last bits, because the database sums in any order.
+		halfWidth = max(halfWidth, 1e-12*math.Abs(r.Control))
+		r.Interval = [2]float64{max(-limit, r.Gain-halfWidth), min(limit, r.Gain+halfWidth)}
+	}
+
+	switch {
+	case r.Interval[0] > 0:
+		r.Conclusion = Better
+	case r.Interval[1] < 0:
+		r.Conclusion = Worse
+	default:
+		r.Conclusion = Undecided
+	}
+}
+
+// margin returns the half-width of the interval for the mean of the seeds' gains, given their standard deviation.
+func margin(seeds int, deviation, exampleMargin float64) float64 {
+	return math.Hypot(exampleMargin, sequentialCriticalValues()[seeds]*deviation/math.Sqrt(float64(seeds)))
+}
+
+// sequentialCriticalValues has the critical value for each number of seeds.
+//
+// Users add seeds until a comparison is decided, and each look is another chance of a false conclusion. As in a group
+// sequential trial, each look therefore uses a stricter level; all looks up to 20 seeds together stay below 10 %. The
+// examples are not drawn again, so their margin needs no such correction.
+var sequentialCriticalValues = sync.OnceValue(func() []float64 {
+	values := make([]float64, MaxSeeds+1)
+	for seeds := minSeeds; seeds <= MaxSeeds; seeds++ {
+		values[seeds] = criticalValue(min(alpha/2, 2*alpha/float64(seeds)), seeds)
+	}
+	return values
+})
+
+// criticalValue returns the two-sided critical value of Student's t for the mean of n values.
+func criticalValue(level float64, n int) float64 {
+	return distuv.StudentsT{Sigma: 1, Nu: float64(n - 1)}.Quantile(1 - level/2)
+}
+
+// moreSeeds returns how many further seeds give a conclusion with a probability of 80 %, if the gain and its deviation
+// are as observed. It returns 0 if MaxSeeds are too few.
+func moreSeeds(seeds int, gain, deviation, exampleMargin float64) int {
+	const z80 = 0.84
+	if math.Abs(gain) <= exampleMargin {
+		return 0
+	}
+	for total := seeds + 1; total <= MaxSeeds; total++ {
+		// Only the further seeds can move the mean.
+		drift := deviation * math.Sqrt(float64(total-seeds)) / float64(total)
+		if math.Abs(gain)-z80*drift > margin(total, deviation, exampleMargin) {
+			return total - seeds
+		}
+	}
+	return 0
+}

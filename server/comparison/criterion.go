@@ -1,0 +1,177 @@
+package comparison
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"gonum.org/v1/gonum/stat"
+
+	"hone/internal/lists"
+	"hone/loop"
+	"hone/loop/space"
+)
+
+const (
+	accuracyMetric = "accuracy"
+	ofTheWorst     = " of the worst "
+	// minSliceGroups is the number of independent examples that a slice needs to be named as the worst, or as changed.
+	minSliceGroups = 10
+)
+
+// isShare reports whether a [Result].Metric is a share of correct outcomes.
+func isShare(metric string) bool {
+	return metric == accuracyMetric || strings.HasPrefix(metric, accuracyMetric+ofTheWorst)
+}
+
+// UseCriterion makes the request follow the space's criterion, unless it is for another task.
+func (r *Request) UseCriterion() {
+	task := space.VerdictTask(r.Space)
+	if task == nil || (r.Task != nil && *r.Task != task.Name) {
+		return
+	}
+	r.Task = &task.Name
+	if task.Verdict.Metric != space.CriterionCorrect || len(task.Verdict.WorstOf) > 0 {
+		r.Criterion = task.Verdict
+	}
+}
+
+// Tasks returns the tasks in which a model can be compared.
+func (s *Source) Tasks(ctx context.Context, m Model) ([]string, error) {
+	r := Request{Source: *s}
+	r.UseCriterion()
+	query := fmt.Sprintf("SELECT coalesce(_task, '') FROM (%s) UNION SELECT coalesce(_task, '') FROM (%s)",
+		s.Outcomes(m, nil), r.outcomes(m))
+	table, err := s.Query(ctx, query, s.Sequence)
+	return lists.Map(table.Rows, func(row []any) string { return fmt.Sprint(row[0]) }), err
+}
+
+// describeCriterion names the compared figure, and says which of its values are better.
+func (r *Request) describeCriterion() (name string, direction loop.Direction) {
+	c := r.Criterion
+	if c == nil {
+		return accuracyMetric, loop.Higher
+	}
+
+	direction = loop.Lower // of the loss
+	if metric := space.FindMetric(r.Space, "", c.Metric); metric != nil {
+		direction = metric.Better
+	}
+	switch {
+	case c.Metric == space.CriterionCorrect:
+		name = accuracyMetric
+		direction = loop.Higher
+	case c.WholeSet:
+		name = c.Metric + " of the whole set"
+	case c.Quantile != 0:
+		name = fmt.Sprintf("p%.6g of %s", 100*c.Quantile, c.Metric)
+	default:
+		name = "mean " + c.Metric
+	}
+	if len(c.WorstOf) > 0 {
+		name += ofTheWorst + strings.Join(c.WorstOf, " or ")
+	}
+	return name, direction
+}
+
+// compareCriterion is like compareAccuracy, for the request's criterion.
+//
+// A quantile or a minimum has no simple formula for its variance, so the margin of the examples comes from a
+// delete-a-group jackknife (Kott 2001): the gain is computed again without each fold of the examples.
+func (r *Request) compareCriterion(ctx context.Context, out *Result) (usable bool, _ error) {
+	c := r.Criterion
+	replicates := make([]float64, folds) // the mean gain without each fold
+	usedFolds := 0
+
+	bySeed, err := r.measure(ctx, &out.Set, c.WorstOf, folds)
+	if err != nil {
+		return false, err
+	}
+	for _, cells := range bySeed {
+		whole := lists.Find(cells, func(c *cell) bool { return c.slice == "" && c.omitted == noFold })
+		if whole == nil || (!c.WholeSet && whole.groups < r.minGroups()) {
+			return false, nil
+		}
+		values, err := r.criterionValues(out, cells, whole)
+		if err != nil {
+			return false, err
+		}
+
+		out.addRun(values[noFold])
+		if c.WholeSet {
+			continue
+		}
+		out.Examples = max(out.Examples, whole.examples)
+		out.unpaired = max(out.unpaired, whole.unpaired)
+		out.offTarget = out.offTarget || whole.offTarget
+		usedFolds = max(usedFolds, min(folds, whole.groups))
+		for fold := range replicates {
+			replicates[fold] += out.gainOf(values[fold]) / float64(out.Seeds)
+		}
+	}
+
+	out.summariseRuns(jackknifeMargin(replicates[:usedFolds]))
+	return true, nil
+}
+
+// criterionValues returns both sides' values of the criterion for one seed, by the omitted fold.
+func (r *Request) criterionValues(out *Result, cells []cell, whole *cell) (map[int][2]float64, error) {
+	c := r.Criterion
+	if c.WholeSet && whole.examples > 1 {
+		return nil, &loop.Error{
+			Field:   "verdict",
+			Problem: fmt.Sprintf("%s is a metric of the whole set, but %d examples have it", c.Metric, whole.examples),
+			Remedy:  "post it once, in a row without an example",
+		}
+	}
+
+	candidates := map[string]bool{"": len(c.WorstOf) == 0}
+	for _, cell := range cells {
+		if cell.slice == "" || cell.omitted != noFold {
+			continue
+		}
+		candidates[cell.slice] = cell.groups >= minSliceGroups
+		if !candidates[cell.slice] && !slices.Contains(out.Warnings, smallSlices) {
+			out.Warnings = append(out.Warnings, smallSlices)
+		}
+	}
+
+	worse := math.Min
+	if out.Direction == loop.Lower {
+		worse = math.Max
+	}
+	values := map[int][2]float64{}
+	for _, cell := range cells {
+		if !candidates[cell.slice] {
+			continue
+		}
+		worst, found := values[cell.omitted]
+		if !found {
+			worst = cell.values
+		}
+		values[cell.omitted] = [2]float64{worse(worst[0], cell.values[0]), worse(worst[1], cell.values[1])}
+	}
+
+	if len(values) == 0 {
+		return nil, &loop.Error{
+			Field:   "verdict",
+			Problem: fmt.Sprintf("no level of %s has %d independent examples", strings.Join(c.WorstOf, " or "), minSliceGroups),
+			Remedy:  "post each outcome with its scenario or label",
+		}
+	}
+	return values, nil
+}
+
+var smallSlices = fmt.Sprintf("Some levels have fewer than %d independent examples, and cannot count as the worst.",
+	minSliceGroups)
+
+// jackknifeMargin returns the half-width of a confidence interval, given the estimates without each fold.
+func jackknifeMargin(replicates []float64) float64 {
+	n := len(replicates)
+	if n < 2 {
+		return 0
+	}
+	return criticalValue(alpha, n) * stat.StdDev(replicates, nil) * float64(n-1) / math.Sqrt(float64(n))
+}

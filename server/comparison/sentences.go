@@ -1,0 +1,126 @@
+package comparison
+
+import (
+	"fmt"
+	"math"
+	"slices"
+
+	"hone/api"
+	"hone/internal/humanize"
+	"hone/loop"
+)
+
+func counted(n int, noun string) string {
+	return humanize.Thousands(n) + " " + humanize.Plural(n, noun)
+}
+
+// formatValue formats a value of a [Result].Metric.
+func formatValue(metric string, x float64) string {
+	if isShare(metric) {
+		return fmt.Sprintf("%.1f %%", 100*x)
+	}
+	return fmt.Sprintf("%.4g", x)
+}
+
+// formatGain formats a difference of such values, that of shares in percentage points.
+func formatGain(metric string, x float64) string {
+	if isShare(metric) {
+		return fmt.Sprintf("%+.1f", math.Round(1000*x)/10+0) // adding 0 turns -0 into 0
+	}
+	return fmt.Sprintf("%+.3g", x)
+}
+
+// RunRows returns a table of the runs, with the columns campaign, value, control and gain. One run needs no table.
+func RunRows(metric string, runs []api.PairedRun) (rows [][]string) {
+	if len(runs) < 2 {
+		return nil
+	}
+	for _, run := range runs {
+		value := formatValue(metric, run.Value)
+		control := formatValue(metric, run.Control)
+		rows = append(rows, []string{run.Campaign, value, control, formatGain(metric, run.Gain)})
+	}
+	return rows
+}
+
+// Figures states both sides' values and the gain, given the names of the sides.
+func (r *Result) Figures(name, control string) string {
+	text := fmt.Sprintf("%s %s, %s %s", name, formatValue(r.Metric, r.Accuracy), control, formatValue(r.Metric, r.Control))
+	if r.Metric != accuracyMetric {
+		text += " in " + r.Metric
+	}
+	if r.Direction == loop.Lower {
+		text += " (lower is better)"
+	}
+
+	if isShare(r.Metric) {
+		text += ": " + formatGain(r.Metric, r.Gain) + " points"
+	} else {
+		text += ": a gain of " + formatGain(r.Metric, r.Gain)
+	}
+	if r.hasInterval {
+		text += fmt.Sprintf(" (95 %% interval %s to %s)", formatGain(r.Metric, r.Interval[0]), formatGain(r.Metric, r.Interval[1]))
+	}
+
+	text += " on "
+	if r.Examples > 0 {
+		text += humanize.Thousands(r.Examples) + " "
+	}
+	if r.HeldOut {
+		return text + "held-out examples"
+	}
+	return text + "examples that are not held out"
+}
+
+// Sentence states the figures and the conclusion.
+func (r *Result) Sentence(name, control string) string {
+	return fmt.Sprintf("%s. Verdict after %s: %s", r.Figures(name, control), counted(r.Seeds, "seed"), r.Conclusion)
+}
+
+// Scope names the evaluation set, and says what the interval covers, or why there is none.
+func (r *Result) Scope() string {
+	set := "the evaluation set " + describe(r.EvalSet)
+	switch {
+	case r.Set.Own:
+		set += " and the same scenarios in the control's own set"
+	case r.EvalSet == loop.NoEvalSet:
+		set = "the outcomes that name no evaluation set"
+	}
+	text := "Paired by example on " + set + ". "
+	examples := "and the sampling of examples"
+	if r.Examples == 0 {
+		text = "Measured on " + set + ". "
+		examples = "but not the choice of that set's examples"
+	}
+
+	if r.hasInterval {
+		return text + fmt.Sprintf("The interval covers the variation between %d training seeds, %s.", r.Seeds, examples)
+	}
+	return text + fmt.Sprintf("Training runs vary, so %s per arm cannot separate the difference from chance: "+
+		"that takes at least %d seeds.", counted(r.Seeds, "run"), minSeeds)
+}
+
+// Outlook says what would decide an undecided experiment of hone run. For any other result it is "".
+func (r *Result) Outlook() string {
+	if r.Conclusion != Undecided || len(r.Runs) == 0 || ExperimentOf(r.Runs[0].Campaign) == "" {
+		return ""
+	}
+
+	command := fmt.Sprintf("hone run --seeds %d", r.Seeds+r.MoreSeeds)
+	more := counted(r.MoreSeeds, "more seed")
+	switch {
+	case !r.hasInterval:
+		return fmt.Sprintf("In a project, %s trains %s, and reuses the finished runs.", command, more)
+	case r.MoreSeeds > 0:
+		return fmt.Sprintf("If the gain and its variation stay as they are, about %s will decide: %s.", more, command)
+	case math.Abs(r.Gain) < r.exampleMargin:
+		return "More seeds are unlikely to decide: a difference this small needs more evaluation examples."
+	}
+	return fmt.Sprintf("The difference is so small beside its variation that even %d seeds are unlikely to decide.", MaxSeeds)
+}
+
+// Notes returns everything that a reader of the verdict should know, the warnings first.
+func (r *Result) Notes() []string {
+	notes := slices.Concat(r.Warnings, []string{r.Scope(), r.Outlook()}, r.Findings)
+	return slices.DeleteFunc(notes, func(note string) bool { return note == "" })
+}
