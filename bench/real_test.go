@@ -28,6 +28,7 @@ func twoSeeds() (results []realResult) {
 	add("signs", "like", map[int]float64{0: 30})
 	add("signs", "optuna", map[int]float64{0: 5})
 	add("signs", "eye", map[int]float64{0: 40})
+	add("signs", "eye-rounds", map[int]float64{0: 40})
 	add("signs", "eye-noise", map[int]float64{0: 39})
 	return results
 }
@@ -44,7 +45,7 @@ func TestRealTablesArePairedBySeed(t *testing.T) {
 		"| CLUE's labels that match Hone |  | 58 (58 to 58) | 200 (200 to 200) |",
 		"| random labels that match Hone |  | 100 (100 to 100) | > 400 |",
 		"| scikit-learn's digits | 100 | 59.0 ± 12.7 | +4.0 ± 0.0 |",
-		"random scores, over the eye | -1.0 ± 0.0 |",
+		"random scores, over untilted rounds | -1.0 ± 0.0 |",
 	} {
 		if !strings.Contains(tables, want) {
 			t.Errorf("no row %s in\n%s", want, tables)

@@ -104,7 +104,7 @@ def _handwriting(name: str, data: Path, seed: int) -> Classification:
 
     images, labels = _drawn(train, WIDE_POOL if name == "mnist-wide" else POOL, seed)
     return Classification(
-        space=(HANDWRITING / "space.yaml").read_text(),
+        space=(SPACES / "fonts.yaml").read_text(),
         generator=HANDWRITING / "generator.py",
         campaign={"samples": SAMPLES, "quota_by": "digit"},
         shares=SHARES[name],

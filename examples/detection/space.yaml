@@ -34,3 +34,8 @@ factors:
     scale: log
   - name: saturation
     edges: [0.3, 0.75, 1.3, 2]
+
+tasks:
+  - name: detect
+    metrics: [{name: map, better: higher}] # mAP@0.5
+    verdict: {metric: map, whole_set: true}

@@ -67,11 +67,14 @@ def read(sample: hone.Sample, names: list[str]) -> tuple[Maps, Boxes]:
 
 
 def evaluate(predicted: list[Boxes], test: Labelled, run: hone.Run) -> float:
-    """Posts an outcome for each object and false detection in the held-out images, and returns the mAP."""
+    """Posts an outcome for each object and false detection in the held-out images, and their mAP."""
     matched = hone.match_boxes(predicted, test.boxes, classes=test.classes, sizes=test.size)
     held_out = hone.dataset("detection-test")  # imported by the setup in hone.yaml
-    run.log(matched.outcomes, eval_set=f"{held_out.name}@{held_out.version}")
-    return mean_average_precision(predicted, test.boxes)
+    eval_set = f"{held_out.name}@{held_out.version}"
+    precision = mean_average_precision(predicted, test.boxes)
+    run.log(matched.outcomes, eval_set=eval_set)
+    run.log({"map": precision}, eval_set=eval_set)
+    return precision
 
 
 if __name__ == "__main__":

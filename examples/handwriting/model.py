@@ -15,7 +15,7 @@ from digits import Floats, Labels, features
 
 Data = tuple[Floats, Labels]
 
-BATCH, STEPS = 100, 600
+BATCH, STEPS = 100, 400
 REAL_SHARE = 0.8  # of each batch: see docs/signals.md
 
 

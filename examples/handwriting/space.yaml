@@ -1,4 +1,4 @@
-# What may vary in a rendered digit. The ranges are generous and every level is equally likely: the space knows
+# What may vary in a rendered digit. The ranges are very wide and every level is equally likely: the space knows
 # nothing about real handwriting.
 
 name: handwriting
@@ -12,15 +12,15 @@ factors:
     levels: [caveat, dancing-script, indie-flower, kalam, permanent-marker, satisfy, shadows-into-light,
              abeezee, abel, alegreya-sans, amiri, arimo, arvo, quicksand]
   - name: slant # horizontal shear; positive leans right
-    edges: [-0.6, -0.35, -0.1, 0.1, 0.35, 0.6, 0.9]
+    range: [-1.2, 1.2]
   - name: stroke # width of the pen, in pixels
-    edges: [1, 1.75, 2.5, 3.25, 4, 5.5]
+    range: [0.5, 8]
   - name: width # standard deviation of x over that of y
     edges: [0.05, 0.2, 0.35, 0.5, 0.65, 0.8, 1.1]
   - name: warp # amplitude of a random smooth distortion, in glyph heights
-    edges: [0, 0.04, 0.08, 0.12, 0.16]
+    range: [0, 0.4]
   - name: rotation # degrees
-    edges: [-25, -8, 8, 25]
+    range: [-90, 90]
 
 constraints:
   # A very narrow 8 looks like a 1, and a wide 1 like nothing.

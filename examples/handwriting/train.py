@@ -9,7 +9,7 @@ import numpy as np
 
 import hone
 from digits import POOL, features, handwritten
-from model import Model, read
+from model import Data, Model, read
 
 ROUNDS = 4
 
@@ -19,6 +19,8 @@ def follow(budget: int, seed: int, steered: bool) -> None:
     images, digits = handwritten()
     pool = features(images[:POOL])
     held_out = hone.dataset("handwritten")  # imported by the setup in hone.yaml
+    test_samples = list(held_out)
+    test = read(test_samples)
     known = np.full(POOL, -1)  # the labels so far
     for round in hone.Client().rounds():
         data = hone.dataset(round.dataset)
@@ -26,8 +28,8 @@ def follow(budget: int, seed: int, steered: bool) -> None:
         labelled = np.flatnonzero(known >= 0)
         model = Model((inputs, labels), (pool[labelled], known[labelled]), seed)
         total = min(budget, budget * round.number // (ROUNDS - 1))
-        with round.run() as run:
-            accuracy = evaluate(model, held_out, run)
+        with round.run(eval_set=f"{held_out.name}@{held_out.version}") as run:
+            accuracy = evaluate(model, test_samples, test, run)
             if steered:
                 rows = hone.to_label(*model(pool), total - len(labelled), labelled=labelled)
             else:
@@ -38,16 +40,14 @@ def follow(budget: int, seed: int, steered: bool) -> None:
         print(f"{len(data):,} samples, {len(labelled)} labels: accuracy {accuracy:.1%}")
 
 
-def evaluate(model: Model, held_out: hone.Dataset, run: hone.Run) -> float:
+def evaluate(model: Model, samples: list[hone.Sample], test: Data, run: hone.Run) -> float:
     """Posts an outcome for each held-out digit, and returns the accuracy."""
-    samples = list(held_out)
-    inputs, labels = read(samples)
+    inputs, labels = test
     probabilities = model(inputs)[1]
     predictions = probabilities.argmax(axis=1)
     losses = -np.log(probabilities[np.arange(len(labels)), labels].clip(1e-9))
     for sample, label, prediction, loss in zip(samples, labels, predictions, losses):
-        outcome = {"sample": sample, "label": label, "prediction": prediction, "loss": loss}
-        run.log(outcome, eval_set=f"{held_out.name}@{held_out.version}")
+        run.log({"sample": sample, "label": label, "prediction": prediction, "loss": loss})
     return float(np.mean(predictions == labels))
 
 

@@ -377,3 +377,4 @@ def test_both_arms_learn_a_generated_folder_from_the_same_number_of_labels(proje
     assert min(float(rows[3][2]), float(rows[7][2])) > 70
     verdict = json.loads(done.stdout)
     assert (verdict["eval_set"], verdict["held_out"]) == ("detection-test", True)
+    assert verdict["metric"] == "map of the whole set"
