@@ -1,4 +1,4 @@
-"""Labels and predictions in rows, tables and matched objects."""
+"""Labels and predictions in rows and tables."""
 
 from __future__ import annotations
 
@@ -6,7 +6,6 @@ import json
 
 import pytest
 
-import hone
 from hone.frame import lines
 from hone.rows import encode
 
@@ -27,14 +26,3 @@ def test_a_table_posts_its_answers_only_if_needed_or_asked_for() -> None:
     table["correct"] = True
     assert posted(table) == {"example": "a", "correct": True}
     assert posted(table, "guess") == {"example": "a", "correct": True, "label": 1, "prediction": 3}
-
-
-def test_matched_objects_have_answers_that_cannot_set_a_factor() -> None:
-    nut = {"class": "nut", "box": [0, 0, 5, 5]}
-    bolt = {"class": "bolt", "box": [9, 9, 5, 5]}
-    rows = hone.match_boxes([[nut, nut]], [[nut, bolt]], classes=["nut", "bolt"], sizes=(20, 20)).outcomes
-
-    answers = [(row.get("label"), row.get("prediction")) for row in rows]
-    assert answers == [("nut", "nut"), ("bolt", None), (None, "nut")]
-    assert b"label" not in encode(rows[0])
-    assert b"label" in encode(rows[0] | {"label": "nut"})

@@ -94,10 +94,7 @@ def test_classes_with_a_sigmoid_each_may_overlap() -> None:
 def test_outcomes_tell_misses_from_false_detections() -> None:
     predicted = [SMALL, EMPTY, SMALL, EMPTY, SMALL, SMALL]
     true = [LARGE, LARGE, EMPTY, EMPTY, None, EMPTY + 255]
-    rows = hone.match_masks(predicted, true, classes=["crack"], ignore=255, metrics=["dice"]).outcomes
-    answers = {(row.pop("label", None), row.pop("prediction", None)) for row in rows}
-    assert answers == {("crack", "crack"), ("crack", None), (None, "crack"), (None, None)}
-    assert rows == [
+    assert hone.match_masks(predicted, true, classes=["crack"], ignore=255, metrics=["dice"]).outcomes == [
         {"example": "0", "object": "true:crack:0", "correct": True, "loss": 0.25, "dice": pytest.approx(6 / 7)},
         {"example": "1", "object": "true:crack:0", "correct": False, "loss": 1, "dice": 0},
         {"example": "2", "object": "false:crack:0", "correct": False, "loss": 1, "dice": 0},

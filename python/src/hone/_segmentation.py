@@ -13,7 +13,6 @@ from ._masks import Mask, MaskReader, Pixels
 from .arrays import Floats
 from .detection import MaskMatches
 from .objects import Images
-from .rows import with_answer
 from .sample import Sample
 
 log = logging.getLogger("hone")
@@ -109,4 +108,4 @@ def _rows(objects: list[str], ious: Floats, min_iou: float, metrics: list[str]) 
         return {"correct": iou >= min_iou, "loss": 1 - iou, **{name: values[name] for name in metrics}}
 
     rows = [{"object": name, **result(float(iou))} for name, iou in zip(objects, ious) if not np.isnan(iou)]
-    return [with_answer(row) for row in rows] or [result(1.0)]
+    return rows or [result(1.0)]

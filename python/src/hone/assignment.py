@@ -9,7 +9,6 @@ import numpy as np
 
 from .arrays import Floats, Indices, array
 from .objects import Images, Objects
-from .rows import with_answer
 from .sample import Sample
 
 __all__ = ["box_overlaps", "keypoint_overlaps", "outcomes", "uncertainty"]
@@ -84,7 +83,7 @@ def outcomes(
         if scenario is not None:
             image["scenario"] = scenario
         for name, value in results:
-            rows.append(with_answer({**image, "object": name, "correct": value >= least, "loss": max(0.0, 1 - value)}))
+            rows.append({**image, "object": name, "correct": value >= least, "loss": max(0.0, 1 - value)})
         if not results:
             rows.append({**image, "correct": True, "loss": 0.0})
     return rows

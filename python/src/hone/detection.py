@@ -17,7 +17,7 @@ class Matches:
     """Rows for :meth:`Run.log`. Their ``object`` is ``true:CLASS:N`` for a true object, which is correct if it was
     found, and ``false:CLASS:N`` for a false detection; N is the position in the image's entry. An image with neither
     has one correct row without an ``object``. The ``loss`` is 1 minus the IoU or OKS of the match, and 1 without a
-    match. The class is the ``label`` of a true object, and the ``prediction`` of a found one or a false detection."""
+    match."""
     targets: Any
     """A numpy matrix that describes each image's true objects in one row; all NaN for an unlabelled image."""
     columns: list[str]

@@ -17,7 +17,7 @@ from typing import Any, TypedDict, get_type_hints
 from .errors import HoneError, Mistake
 from .sample import Sample
 
-__all__ = ["MEMBERS", "Outcome", "encode", "is_frame", "plain", "text", "with_answer", "yes_or_no"]
+__all__ = ["MEMBERS", "Outcome", "encode", "is_frame", "plain", "text", "yes_or_no"]
 
 _to_json = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":")).encode
 MISSING = ("NAType", "NaTType")  # pandas' own
@@ -57,24 +57,6 @@ class Outcome(TypedDict, total=False):
     """The true class. If the space has a factor named ``label``, this is that factor."""
     prediction: str | int
     """The predicted class, written like the label. Without ``correct``, the model was right if the two are equal."""
-
-
-class ImpliedClass(str):
-    """A label or prediction that the server infers from the row's object, ``true:CLASS:N`` or ``false:CLASS:N``.
-
-    It is not posted, because in a space with a factor of that name it would set the factor.
-    """
-
-    __slots__ = ()
-
-
-def with_answer(row: dict[str, Any]) -> dict[str, Any]:
-    """The outcome of a true object or a false detection, with its label and prediction."""
-    kind, _, rest = row["object"].partition(":")
-    name = ImpliedClass(rest.rpartition(":")[0])
-    label = {"label": name} if kind == "true" else {}
-    prediction = {"prediction": name} if kind == "false" or row["correct"] else {}
-    return row | label | prediction
 
 
 MEMBERS: dict[str, Any] = get_type_hints(Outcome)
@@ -167,9 +149,6 @@ def encode(row: object) -> bytes:
     if isinstance(sample, Sample):
         row = {"example": sample.example, **row, "sample": sample.digest}
     line = _convert_fields(row, CONVERT)
-    for name in ("label", "prediction"):
-        if isinstance(line.get(name), ImpliedClass):
-            del line[name]
     try:
         return _to_json(line).encode()
     except ValueError as error:  # half a surrogate pair
