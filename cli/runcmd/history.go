@@ -44,6 +44,8 @@ type historyEntry struct {
 	Suffix string `json:"suffix"`
 	// Mixed is set once other sources have continued the campaigns.
 	Mixed bool `json:"mixed,omitempty"`
+	// Appeared names a file that may have changed the configuration during a run.
+	Appeared string `json:"appeared,omitempty"`
 	// Invocations lists, by campaign, the runs whose training job may have contributed to its models.
 	Invocations map[string][]string `json:"invocations,omitempty"`
 }

@@ -1,6 +1,7 @@
 package runcmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -190,6 +191,12 @@ func noVerdictError(err error) error {
 
 // warnOfEdits warns if the campaigns may stem from several versions of the sources.
 func (r *run) warnOfEdits() error {
+	r.entry.Appeared = cmp.Or(r.entry.Appeared, r.sources.appearedDuringJobs())
+	if r.entry.Appeared != "" {
+		r.warnf("%s appeared during the run. If the job reads it but did not write it, the arms are not comparable: "+
+			"run again with --fresh.", r.path(r.entry.Appeared))
+	}
+
 	if name := r.sources.editedDuringJobs(); name != "" {
 		r.warnf("%s changed during the run, so the arms may not be comparable. If the job writes that file, list it "+
 			"under ignore in hone.yaml.", r.path(name))
@@ -200,7 +207,7 @@ func (r *run) warnOfEdits() error {
 		r.warnf("The project was edited after these campaigns began, so the models may differ for that reason too. " +
 			"The campaigns keep their first documents.")
 	}
-	return nil
+	return r.saveEntry()
 }
 
 // warnOfUnequalStarts warns if the arms' first rounds, which no evidence has steered, have different distributions.

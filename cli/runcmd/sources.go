@@ -23,8 +23,10 @@ type sources struct {
 	project *project
 	files   map[string]*source
 	outputs outputs
-	jobs    int    // the training jobs of this run
-	text    string // of the commands and sources; see mentions
+	// appeared has the new files that the project names and that have the format of configuration.
+	appeared map[string]source
+	jobs     int    // the training jobs of this run
+	text     string // of the commands and sources; see mentions
 }
 
 type source struct {
@@ -47,6 +49,7 @@ func (p *project) openSources() (*sources, error) {
 		return nil, err
 	}
 	s := &sources{project: p, files: map[string]*source{}, outputs: outputs{Stamps: map[string]stamp{}}}
+	s.appeared = map[string]source{}
 	maps.Copy(s.outputs.Stamps, last.Stamps)
 
 	for name, info := range p.listFiles() {
@@ -58,11 +61,19 @@ func (p *project) openSources() (*sources, error) {
 		case isOwnStream(info):
 			s.outputs.Stamps[name] = stamp{}
 		case wasOutput && (recorded == now || recorded == stamp{}):
-		case isOfKilledRun, now.Size == 0 && !isCode(name): // a pipeline's file is empty when the run starts
+		case isOfKilledRun:
 			s.outputs.Stamps[name] = now
 		default:
 			s.files[name] = &source{stamp: now, digest: digestOf(name)}
 			delete(s.outputs.Stamps, name)
+		}
+	}
+
+	// The file at the end of a pipeline is empty when the run starts.
+	for name, file := range s.files {
+		if file.Size == 0 && !isCode(name) && !s.mentions(filepath.Base(name)) {
+			s.outputs.Stamps[name] = file.stamp
+			delete(s.files, name)
 		}
 	}
 
@@ -143,11 +154,16 @@ func (s *sources) written() (names []string) {
 	return names
 }
 
-// afterSetup makes outputs of the files that the setup has rewritten.
+// afterSetup makes outputs of the files that the setup has written.
 func (s *sources) afterSetup() {
 	for _, name := range s.written() {
 		if !isCode(name) {
 			delete(s.files, name)
+		}
+	}
+	for name, info := range s.project.listFiles() {
+		if _, wasOutput := s.outputs.Stamps[name]; !wasOutput && s.files[name] == nil {
+			s.outputs.Stamps[name] = stampOf(info)
 		}
 	}
 }
@@ -158,15 +174,37 @@ func (s *sources) afterJob() {
 	for _, name := range s.written() {
 		s.files[name].writes++
 	}
+
+	for name, info := range s.project.listFiles() {
+		_, wasOutput := s.outputs.Stamps[name]
+		isConfig := hasExtension(name, configExtensions) || filepath.Ext(name) == ".json"
+		isNew := s.files[name] == nil && !wasOutput
+		if file := s.appeared[name]; isNew && isConfig && file.stamp != stampOf(info) && s.mentions(name) {
+			s.appeared[name] = source{stamp: stampOf(info), writes: file.writes + 1}
+		}
+	}
 }
 
 // isWrittenByJobs reports whether a file that existed before the run has turned out to be an output: every job wrote
-// it, or it is named after an arm. A person's edit falls into a single job.
+// it, or it is named after an arm and the other arm's was written too. A person's edit falls into a single job.
 func (s *sources) isWrittenByJobs(name string) bool {
-	writes := s.files[name].writes
-	words := strings.FieldsFunc(name, func(c rune) bool { return strings.ContainsRune("/._- ", c) })
-	isOfArm := slices.Contains(words, comparison.ArmControl) || slices.Contains(words, comparison.ArmHone)
-	return !isCode(name) && ((writes == s.jobs && writes > 1) || (writes > 0 && isOfArm))
+	file := s.files[name]
+	if isCode(name) || file.writes == 0 {
+		return false
+	}
+	other := s.files[swapArms.Replace(name)]
+	isPerArm := other != nil && other != file && other.writes > 0
+	return isPerArm || (file.writes == s.jobs && s.jobs > 1)
+}
+
+var swapArms = strings.NewReplacer(comparison.ArmControl, comparison.ArmHone, comparison.ArmHone, comparison.ArmControl)
+
+// appearedDuringJobs names a new file that may be configuration, although it counts as an output, or returns "".
+func (s *sources) appearedDuringJobs() string {
+	name, _ := lists.First(slices.Sorted(maps.Keys(s.appeared)), func(name string) bool {
+		return s.appeared[name].writes < s.jobs
+	})
+	return name
 }
 
 // editedCode names a program or document that has changed since the run started, or returns "".

@@ -120,9 +120,9 @@ func TestDataAndToolsAreNoSources(t *testing.T) {
 }
 
 func TestFilesThatJobsWriteAreNoEdits(t *testing.T) {
-	f := newFolder(t, "metrics.json", "out/c.hone.json")
+	f := newFolder(t, "metrics.json", "out/c.hone.json", "out/c.control.json")
 	first := f.run(
-		[]string{"metrics.json", "out/0/hparams.yaml", "out/0/code.py", "local.json"},
+		[]string{"metrics.json", "out/0/hparams.yaml", "out/0/code.py", "out/c.control.json", "local.json"},
 		[]string{"metrics.json", "out/c.hone.json"},
 	)
 	if name := first.editedDuringJobs(); name != "" {
@@ -137,8 +137,23 @@ func TestFilesThatJobsWriteAreNoEdits(t *testing.T) {
 	f.expectEdit(first, "local.json")
 }
 
+func TestNewConfigurationIsNoticed(t *testing.T) {
+	s := newFolder(t).run([]string{"metrics.json", "0/metrics.json"}, []string{"metrics.json"})
+	if name := s.appearedDuringJobs(); name != "" {
+		t.Errorf("the output %s is suspected", name)
+	}
+	if newFolder(t).run([]string{"local.json"}, nil).appearedDuringJobs() != "local.json" {
+		t.Error("a file that the command names appeared unnoticed")
+	}
+
+	f := newFolder(t)
+	before := f.run()
+	f.must(os.WriteFile("local.json", nil, 0o644))
+	f.expectEdit(before, "local.json")
+}
+
 func TestEditsDuringARunAreNoticed(t *testing.T) {
-	for name, code := range map[string]string{"conf/train.json": "", "lib/net.py": "lib/net.py"} {
+	for name, code := range map[string]string{"conf/train.json": "", "conf/control.txt": "", "lib/net.py": "lib/net.py"} {
 		for _, jobs := range [][][]string{{{name}, nil}, {nil, {name}}} {
 			f := newFolder(t, name)
 			s := f.run(jobs...)
