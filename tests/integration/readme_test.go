@@ -291,12 +291,12 @@ func TestOperations(t *testing.T) {
 // the letter, since an option more could hide that they fail.
 func TestReadmeCommandsAreRun(t *testing.T) {
 	first := readPage(t, "README.md").blocks[0].commands()
-	if len(first) != 2 || !strings.HasSuffix(first[0], "hone run examples/handwriting") {
+	if len(first) != 2 || !strings.HasSuffix(first[0], "hone run examples/handwriting --seeds 7") {
 		t.Errorf("README.md must open with two commands, of which the first ends with a verdict: %q", first)
 	}
 	for command, run := range map[string]struct{ by, as string }{
 		"pip install . -r examples/handwriting/requirements.txt": {".ci/install", `(?m)^"\$\{pip\[@\]\}" wheel .* \.$`},
-		"hone run examples/handwriting":                          {".ci/install", `(?m)^verdict wheel hone$`},
+		"hone run examples/handwriting":                          {".ci/install", `(?m)^verdict wheel 7 better hone$`},
 		"go test -tags duckdb_arrow ./...":                       {".ci/run", `(?m)^\treport go test -tags duckdb_arrow \./\.\.\.$`},
 	} {
 		if !slices.ContainsFunc(first, func(line string) bool { return strings.Contains(line, command) }) {

@@ -104,7 +104,7 @@ async function demo() {
 
 // project runs the project in the cluster's folder "task" until its verdict.
 async function project(cluster) {
-  const process = cluster.spawn(["run", "task", "--keep", "--listen", "127.0.0.1:0"]);
+  const process = cluster.spawn(["run", "task", "--seeds", "5", "--keep", "--listen", "127.0.0.1:0"]);
   const [, url] = await process.prints(/stays at (http:\/\/[^/]+)/, 900_000);
   cluster.nodes.push({ url, process });
   cluster.environment.HONE_SERVER = url;
