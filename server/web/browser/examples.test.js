@@ -97,7 +97,7 @@ describe("examples and models", () => {
   test("the verdict leads to the examples that were fixed and broken, and both pages give the same figures", async (t) => {
     const page = await visit(t, "/campaigns/e.hone");
     const verdict = page.locator("#comparison .verdict").getByRole("link").first();
-    const figures = (await verdict.innerText()).match(/\+17\.7 points .* on 130 /)[0];
+    const figures = (await verdict.innerText()).match(/\+17\.7 points on 130 /)[0];
     await verdict.click();
     await page.locator("#summary", { hasText: figures }).waitFor();
     await page.getByRole("link", { name: "Broken 2" }).click();
