@@ -140,6 +140,12 @@ func (b *builder) hasWholeSetMetric() bool {
 	return c != nil && c.WholeSet && !math.IsNaN(b.draft.metrics[b.metricSet.indexOf[c.Metric]])
 }
 
+// isWholeSetRow reports whether a row is about a whole evaluation set, and so about none of its examples.
+func (b *builder) isWholeSetRow(out *loop.Outcome) bool {
+	c := b.metricSet.criterion
+	return c != nil && c.WholeSet && out.Example == wholeSetExample
+}
+
 // deriveCorrect determines whether the outcome is correct, from the correct column or from the metrics. It records a
 // validation error if neither is given or they contradict each other.
 func (b *builder) deriveCorrect() {

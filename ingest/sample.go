@@ -77,7 +77,7 @@ func (in *Ingest) resolve(ctx context.Context, b *builder, evalSet string) error
 			}
 		}
 		switch {
-		case imported && !hasOnlyDigest(out):
+		case imported && !hasOnlyDigest(out) && !b.isWholeSetRow(out):
 			if r, ok = examples[out.Example]; !ok {
 				b.addError(exampleColumn, out.Example, "eval set %s has no example %s", evalSet, quote(out.Example))
 				continue
