@@ -48,7 +48,7 @@ func (v *View) Fingerprints(ctx context.Context, q loop.FingerprintQuery) iter.S
 		for ; err == nil && len(pages) > 0; pages = pages[1:] {
 			err = read(func(ctx context.Context, conn *sql.Conn, from string) error {
 				samples = samples[:0]
-				return duck.ReadArrow(ctx, conn, `SELECT round::BIGINT, split, attempt::BIGINT, component::BIGINT, "index"::BIGINT, _fingerprint`+
+				return duck.ReadArrow(ctx, conn, `SELECT round::BIGINT, split, attempt::BIGINT, component::BIGINT, "index"::BIGINT, _fingerprint, digest`+
 					from+` AND `+pages[0]+` ORDER BY `+fingerprintOrder, nil, func(b arrow.RecordBatch) (err error) {
 					samples, err = appendFingerprints(samples, b)
 					return err
@@ -101,7 +101,8 @@ func appendFingerprints(samples []loop.Fingerprinted, b arrow.RecordBatch) ([]lo
 	component, ok3 := b.Column(3).(*array.Int64)
 	index, ok4 := b.Column(4).(*array.Int64)
 	fingerprints, ok5 := b.Column(5).(*array.Binary)
-	if !(ok0 && ok1 && ok2 && ok3 && ok4 && ok5) {
+	digests, ok6 := b.Column(6).(*array.String)
+	if !(ok0 && ok1 && ok2 && ok3 && ok4 && ok5 && ok6) {
 		return nil, fmt.Errorf("columns of unexpected types: %s", b.Schema())
 	}
 	for i := range int(b.NumRows()) {
@@ -109,8 +110,12 @@ func appendFingerprints(samples []loop.Fingerprinted, b arrow.RecordBatch) ([]lo
 		if !ok {
 			return nil, fmt.Errorf("%q is not a split", split.Value(i))
 		}
+		digest, err := loop.ParseDigest(digests.Value(i))
+		if err != nil {
+			return nil, err
+		}
 		// Clone the bytes: the next batch reuses Arrow's memory.
-		samples = append(samples, loop.Fingerprinted{Fingerprint: slices.Clone(fingerprints.Value(i)), Name: loop.Name{
+		samples = append(samples, loop.Fingerprinted{Digest: digest, Fingerprint: slices.Clone(fingerprints.Value(i)), Name: loop.Name{
 			Domain: domain, Round: int(round.Value(i)), Component: int(component.Value(i)), Index: uint64(index.Value(i)), Attempt: int(attempt.Value(i))}})
 	}
 	return samples, nil

@@ -54,7 +54,7 @@ func TestFingerprintsC28(t *testing.T) {
 			var got, want []loop.Fingerprinted
 			for _, n := range ordered {
 				if slices.Contains(c.among, n) {
-					want = append(want, loop.Fingerprinted{Name: n, Fingerprint: []byte(n.Key())})
+					want = append(want, loop.Fingerprinted{Name: n, Fingerprint: []byte(n.Key()), Digest: sample("c", n).Digest})
 				}
 			}
 			for f, err := range v.Fingerprints(t.Context(), loop.FingerprintQuery{Space: s.Name, Campaign: "c", After: c.after, Through: c.through}) {

@@ -86,12 +86,14 @@ type GateList struct {
 // GatePool is the state of the gate machines.
 type GatePool struct {
 	Machines []GateMachine `json:"machines" doc:"The connected machines, sorted by name"`
-	Slots    int           `json:"slots" doc:"How many samples the active machines judge at a time"`
+	Slots    int           `json:"slots" doc:"How many samples the active machines judge at a time. A machine with other gate versions than the server counts only while a campaign can use it"`
 	Busy     int           `json:"busy" doc:"The slots in use"`
 	Wanted   int           `json:"wanted_slots" doc:"The slots that would keep up with the workers and drain the queues. An autoscaler divides it by the slots of one machine"`
 	Queued   int           `json:"queued" doc:"The samples that wait for gates or are being judged, on machines or on the server"`
 	Checked  uint64        `json:"second_opinions" doc:"The samples that a second judge has checked since this server started"`
 	Disputes uint64        `json:"disputes" doc:"How often a second judge has disagreed since this server started"`
+
+	SampleSeconds float64 `json:"sample_seconds,omitempty" doc:"The measured time for which a sample occupies a core or slot, in the generating campaign with the slowest gates"`
 }
 
 // GateMachine is a connected gate machine.

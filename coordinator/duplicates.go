@@ -46,7 +46,7 @@ func (c *campaignRunner) deduplicate(ctx context.Context, pass *leader.DedupPass
 	}
 	stats := d.Stats()
 	if stats.OlderTexts > 0 {
-		c.t.c.log.Warn("duplicates of texts that duplicates@1 accepted may be missed, because this release hashes long texts and several files differently",
+		c.t.c.log.Warn("near duplicates of texts that duplicates@1 accepted may be missed, because this release hashes long texts and several files differently",
 			"campaign", c.name, "older_samples", stats.OlderTexts, "remedy", "start a new campaign, or check an export with hone gate test --gates duplicates")
 	}
 	c.t.c.log.Info("checked for duplicates", "campaign", c.name, "samples", stats.Checked, "duplicates", stats.Duplicates,

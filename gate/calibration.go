@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"iter"
 	"math"
 	"slices"
 	"strings"
@@ -67,23 +68,22 @@ func (c *configuredGate) score(ctx context.Context, scorer Scorer, s *Sample) (s
 	return scored, err
 }
 
-// scoreReference scores the calibration part of the reference. It retains only scores, and shares the stage's bound on
-// decoded images.
-func (s *Stage) scoreReference(ctx context.Context, c *configuredGate, data *Data, scorer Scorer) (strataScores, error) {
+// scoreEach scores samples in parallel, within the stage's bound on decoded images. It calls visit for one at a time.
+func (s *Stage) scoreEach(
+	ctx context.Context, c *configuredGate, scorer Scorer, samples iter.Seq2[*Sample, error], visit func(*Sample, Scored),
+) error {
 	var mu sync.Mutex
-	scores, total, skipped, reason := strataScores{}, 0, 0, ""
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(cap(s.workerSlots))
 	slots := s.slots[c.gate.Name()]
 	if slots != nil {
 		group.SetLimit(slots.size)
 	}
-	for sample, err := range data.samples(ctx, c.plan.CalibrateOn, data.forCalibration) {
+	for sample, err := range samples {
 		if err != nil || ctx.Err() != nil {
 			group.Go(func() error { return cmp.Or(err, ctx.Err()) })
 			break
 		}
-		total++
 		group.Go(func() error {
 			res := &resources{stage: s}
 			defer res.release()
@@ -98,18 +98,29 @@ func (s *Stage) scoreReference(ctx context.Context, c *configuredGate, data *Dat
 			}
 			mu.Lock()
 			defer mu.Unlock()
-			if scored.Reject != "" {
-				skipped, reason = skipped+1, max(reason, scored.Reject)
-			} else {
-				scores.add(c.stratum(sample), scored.Values)
-			}
+			visit(sample, scored)
 			return nil
 		})
 	}
-	if err := group.Wait(); err != nil {
+	return group.Wait()
+}
+
+// scoreReference scores the calibration part of the reference. It retains only scores.
+func (s *Stage) scoreReference(ctx context.Context, c *configuredGate, data *Data, scorer Scorer) (strataScores, error) {
+	scores := strataScores{}
+	reason := ""
+	samples := data.samples(ctx, c.plan.CalibrateOn, data.forCalibration)
+	err := s.scoreEach(ctx, c, scorer, samples, func(sample *Sample, scored Scored) {
+		reason = max(reason, scored.Reject)
+		if scored.Reject == "" {
+			scores.add(c.stratum(sample), scored.Values)
+		}
+	})
+	if err != nil {
 		return nil, err
 	}
-	if total > 0 && skipped == total {
+
+	if len(scores) == 0 && reason != "" {
 		return nil, fmt.Errorf("none of the samples of %s can be scored: %s", c.setup.References[c.plan.CalibrateOn], reason)
 	}
 	for _, checks := range scores {
@@ -121,31 +132,40 @@ func (s *Stage) scoreReference(ctx context.Context, c *configuredGate, data *Dat
 }
 
 // reviewedScores collects, in the order of the verdicts, the scores of accepted samples that the gate could not judge,
-// and of those that it rejected. A sample that passed its thresholds is left out, because such samples are below them
-// by selection, and would lower them.
-func (c *configuredGate) reviewedScores(space *loop.Space, reviewed []loop.Reviewed) (unjudged, appealed strataScores) {
+// and of those that it rejected. rescored replaces the scores of other versions.
+func (c *configuredGate) reviewedScores(
+	space *loop.Space, rescored map[loop.Digest][]float64,
+) (unjudged, appealed strataScores) {
 	unjudged, appealed = strataScores{}, strataScores{}
-	name, label := c.gate.Name(), c.label()
-	for _, r := range reviewed {
-		find := func(score string) float64 {
-			if i := slices.IndexFunc(r.Scores, func(s loop.Score) bool { return s.Name == name+"."+score }); i >= 0 {
-				return r.Scores[i].Value
-			}
-			return math.NaN()
+	for _, r := range c.accepted {
+		values := rescored[r.digest]
+		if !r.outdated {
+			values = c.storedScores(r.Reviewed)
 		}
-		// Skip a sample that was scored by another version or setup of this gate, or that the gate neither marked for
-		// review nor rejected.
-		if r.Gates != "" && !slices.Contains(strings.Split(r.Gates, ","), label) || find(ScoreReview) != 1 && r.RejectedBy != name {
-			continue
-		}
-		values := lists.Map(c.plan.Checks, func(check Check) float64 { return find(check.Name) })
 		scores := unjudged
-		if r.RejectedBy == name {
+		if r.RejectedBy == c.gate.Name() {
 			scores = appealed
 		}
-		scores.add(stratumOf(space, c.strata, func(f int) string { return r.Levels[space.Factors[f].Name] }), values)
+		if values != nil {
+			scores.add(c.reviewedStratum(space, r.Reviewed), values)
+		}
 	}
 	return unjudged, appealed
+}
+
+// storedScores returns a reviewed sample's score for each check, or NaN where it has none.
+func (c *configuredGate) storedScores(r *loop.Reviewed) []float64 {
+	return lists.Map(c.plan.Checks, func(check Check) float64 {
+		name := c.gate.Name() + "." + check.Name
+		if score, ok := lists.First(r.Scores, func(s loop.Score) bool { return s.Name == name }); ok {
+			return score.Value
+		}
+		return math.NaN()
+	})
+}
+
+func (c *configuredGate) reviewedStratum(space *loop.Space, r *loop.Reviewed) string {
+	return stratumOf(space, c.strata, func(f int) string { return r.Levels[space.Factors[f].Name] })
 }
 
 // Threshold is the threshold of one check in one stratum.

@@ -29,7 +29,8 @@
 //
 // # Failures
 //
-// loop.ErrGateLoading means that a delivery must wait for a gate's references. A failed load is retried.
+// loop.ErrGateLoading means that a delivery must wait for a gate's references. A failed load is retried. A gate
+// whose version changed fails to load if it cannot rebuild a threshold that reviewers had set (C30).
 //
 // Each delivery has its own error, in loop.Judged.Err. loop.ErrStagingGone means that its bytes are missing (C9). A
 // *loop.Error means that the worker's claims are false, and none of its samples reaches a pack. Any other error is a

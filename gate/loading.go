@@ -40,6 +40,7 @@ type load struct {
 	gate      Gate
 	scorer    Scorer
 	reference strataScores
+	rescored  map[loop.Digest][]float64
 	auditor   *auditor
 	err       error
 	endedAt   time.Time
@@ -61,7 +62,7 @@ func (l *load) finished() bool { return wait.Closed(l.done) }
 // findLoad returns the load of a configured gate. If there is none, it starts one if start is set, and otherwise
 // returns nil.
 func (s *Stage) findLoad(space *loop.Space, c *configuredGate, start bool) *load {
-	key := fmt.Sprintf("%s\n%s@%d\n%s", c.label(), space.Name, space.Version, c.setup.Key())
+	key := fmt.Sprintf("%s\n%s@%d\n%s\n%x", c.label(), space.Name, space.Version, c.setup.Key(), c.outdatedKey())
 	s.loads.mu.Lock()
 	defer s.loads.mu.Unlock()
 	now := time.Now()
@@ -92,6 +93,9 @@ func (s *Stage) findLoad(space *loop.Space, c *configuredGate, start bool) *load
 			l.gate, l.err = c.plan.Load(s.loads.ctx, data)
 		} else if l.scorer, l.err = c.plan.Fit(s.loads.ctx, data); l.err == nil && c.needsReference() {
 			l.reference, l.err = s.scoreReference(s.loads.ctx, c, data, l.scorer)
+		}
+		if l.err == nil {
+			l.rescored, l.err = s.rescore(s.loads.ctx, c, space, l.scorer)
 		}
 		l.auditor = data.auditor
 	})
@@ -197,8 +201,9 @@ func (l *load) result(space *loop.Space, c *configuredGate, gating *loop.Gating,
 		return g, nil
 	}
 	g := &Calibrated{configuredGate: c, scorer: l.scorer, reference: l.reference, gating: gating, alpha: alpha}
-	if gating != nil {
-		g.reviewed, g.appealed = c.reviewedScores(space, gating.Reviewed)
+	g.reviewed, g.appealed = c.reviewedScores(space, l.rescored)
+	if err := g.checkRecalibrated(space, l.rescored); err != nil {
+		return nil, err
 	}
 	for _, t := range g.Thresholds("") {
 		if c.plan.Private && !t.Set {

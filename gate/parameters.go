@@ -24,6 +24,11 @@ type configuredGate struct {
 	// strata lists the factors that form the strata, and explicit the thresholds that need no calibration, by check.
 	strata   []int
 	explicit map[string]float64
+	// accepted lists the campaign's reviewed samples that calibrate the gate, and outdated those of them that another
+	// version scored.
+	campaign string
+	accepted []reviewedSample
+	outdated []loop.Digest
 }
 
 // configure validates the setups of the named gates. Its errors are *loop.Error with a field of the campaign document.
@@ -41,6 +46,7 @@ func (s *Stage) configure(space *loop.Space, names []string, gating *loop.Gating
 		if err := c.validate(space); err != nil {
 			return nil, gateFieldError(i, names[i], err)
 		}
+		c.selectReviewed(gating)
 	}
 	return all, nil
 }

@@ -101,6 +101,11 @@ func (s ServerReferences) scenarioDecoder(ctx context.Context, header *api.RowsH
 		}
 		rowSpace = &parsed
 	}
+	return decoderBetween(rowSpace, space), nil
+}
+
+// decoderBetween returns a function that codes in space the scenarios that are described in rowSpace.
+func decoderBetween(rowSpace, space *loop.Space) func(map[string]any) loop.Scenario {
 	// For each factor of space, find its name in the rows (columns; "" if they lack it), and map the rows' level names
 	// to those of space (levels). Later entries win: a rename in the rows' version, a rename in space, an unchanged
 	// name.
@@ -140,7 +145,7 @@ func (s ServerReferences) scenarioDecoder(ctx context.Context, header *api.RowsH
 			}
 		}
 		return scenario
-	}, nil
+	}
 }
 
 // SplitDataset parses NAME or NAME@VERSION. The version is 0 if it is omitted.

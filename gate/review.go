@@ -71,12 +71,12 @@ func (s *Stage) Strata(space *loop.Space, names []string, gating *loop.Gating) m
 		}
 		g := &Calibrated{configuredGate: c, alpha: alpha}
 		needed := missingScores(g.Thresholds(""))
-		if gating != nil {
-			g.reviewed, g.appealed = c.reviewedScores(space, gating.Reviewed)
-		}
+		var rescored map[loop.Digest][]float64
 		if l := s.findLoad(space, c, false); l != nil && l.finished() {
 			g.reference = l.reference
+			rescored = l.rescored
 		}
+		g.reviewed, g.appealed = c.reviewedScores(space, rescored)
 		entry := loop.GateStrata{Label: c.label(), Needed: needed, Missing: func(levels map[string]string) int {
 			return missingScores(g.Thresholds(stratumOf(space, c.strata, func(f int) string { return levels[space.Factors[f].Name] })))
 		}}

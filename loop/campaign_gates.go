@@ -148,6 +148,10 @@ type Gating struct {
 	// Reviewed lists samples that reviewers accepted, in the order of their verdicts. Their scores extend the
 	// references' scores (C30).
 	Reviewed []Reviewed `json:"reviewed,omitempty"`
+	// Campaign and Digests, which is parallel to Reviewed, identify the reviewed samples, so that another version of a
+	// gate can score them again.
+	Campaign string   `json:"campaign,omitempty"`
+	Digests  []Digest `json:"digests,omitempty"`
 	// KeepBytes bounds the pack in which a delivery's rejected samples are kept for review; 0 keeps none (C32). It
 	// affects no verdict.
 	KeepBytes int64 `json:"keep_bytes,omitempty"`
@@ -159,8 +163,8 @@ type Reviewed struct {
 	Levels map[string]string `json:"levels,omitempty"`
 	// Scores are the stored scores, named GATE.SCORE.
 	Scores []Score `json:"scores"`
-	// Gates is [SampleRow.Gates]. Scores from another version or setup of a gate are ignored. If it is empty, the
-	// caller vouches that the scores are from the current ones.
+	// Gates is [SampleRow.Gates]. Scores from another setup of a gate are ignored, and those from another version are
+	// computed again. If it is empty, the caller vouches that the scores are from the current ones.
 	Gates string `json:"gates,omitempty"`
 	// RejectedBy names the gate that rejected the sample, if any.
 	RejectedBy string `json:"rejected_by,omitempty"`

@@ -103,6 +103,8 @@ type FingerprintQuery struct {
 type Fingerprinted struct {
 	Name        Name
 	Fingerprint []byte
+	// Digest is [SampleRow.Digest]; zero if it is unknown.
+	Digest Digest
 }
 
 // ImportedSample is one sample of an imported dataset version.

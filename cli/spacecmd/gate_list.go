@@ -68,7 +68,11 @@ func servedBy(g *api.Gate) string {
 func writeGatePool(w io.Writer, pool *api.GatePool) {
 	if len(pool.Machines) > 0 {
 		cmdutil.WriteList(w, []string{"MACHINE", "STATE", "SLOTS", "BUSY", "JUDGED", "REJECTED", "WHY"}, pool.Machines, func(m api.GateMachine) []string {
-			return []string{m.Name, cmp.Or(m.Standing, "active"), cmdutil.Digits(m.Slots), cmdutil.Digits(m.Busy), cmdutil.Digits(m.Judged), cmdutil.Digits(m.Rejected), m.Why}
+			state := "active"
+			if m.Why != "" {
+				state = "other version"
+			}
+			return []string{m.Name, cmp.Or(m.Standing, state), cmdutil.Digits(m.Slots), cmdutil.Digits(m.Busy), cmdutil.Digits(m.Judged), cmdutil.Digits(m.Rejected), m.Why}
 		})
 		fmt.Fprintln(w)
 	}

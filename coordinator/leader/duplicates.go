@@ -51,6 +51,9 @@ func passOf(s *state.State, campaign *state.Campaign) *DedupPass {
 // A pass may be abandoned at any point. The next one then rebuilds the index.
 type Deduplicator struct {
 	index fingerprint.Index
+	// byContent has the IDs of the kept samples, by a prefix of their digest. It finds identical samples whose
+	// fingerprints differ, because the gate's version or parameters changed.
+	byContent map[contentKey]uint64
 	// An ID in the index is a sample's index, combined with the position in groups of the rest of its name.
 	groups    []loop.Name
 	positions map[loop.Name]uint64
@@ -69,6 +72,10 @@ type Deduplicator struct {
 	// inLastCommand is how many of found the last command took.
 	inLastCommand int
 }
+
+// contentKey is a prefix of a sample's digest. Two of 50 million samples share one with a probability below 1e-4, and
+// one of them is then generated again.
+type contentKey [8]byte
 
 // PassStats counts the samples of a pass. Truncated counts the searches that reached their step limit. If the pass
 // checks texts that version 2 of the gate hashed, OlderTexts is the number of indexed texts that version 1 hashed.
@@ -101,7 +108,7 @@ func (d *Duplicate) Reason() string {
 // reports whether a sample is no longer committed; such a sample matches nothing.
 func (d *Deduplicator) Begin(p *DedupPass, withdrawn func(loop.Name) bool) (rebuild bool) {
 	if !d.complete || d.checked != p.Kept.Through {
-		*d = Deduplicator{positions: map[loop.Name]uint64{}}
+		*d = Deduplicator{positions: map[loop.Name]uint64{}, byContent: map[contentKey]uint64{}}
 		rebuild = p.Kept.Through > 0
 	}
 	d.lastRevoke, d.index.Removed = p.lastRevoke, func(id uint64) bool { return withdrawn(d.name(id)) }
@@ -115,12 +122,17 @@ func (d *Deduplicator) Keep(sample loop.Fingerprinted) error {
 	if err != nil {
 		return fmt.Errorf("sample %s: %w", sample.Name.Key(), err)
 	}
-	d.keep(&f, sample.Name)
+	d.keep(&f, &sample)
 	return nil
 }
 
-func (d *Deduplicator) keep(f *fingerprint.Fingerprint, name loop.Name) {
-	d.index.Add(f, d.id(name))
+func (d *Deduplicator) keep(f *fingerprint.Fingerprint, sample *loop.Fingerprinted) {
+	id := d.id(sample.Name)
+	d.index.Add(f, id)
+	if !sample.Digest.IsZero() {
+		d.byContent[contentKey(sample.Digest[:])] = id
+	}
+
 	// Only a text that version 1 of the gate hashed has a near-duplicate hash but no tone.
 	if f.Near && f.Tone == (fingerprint.Tone{}) {
 		d.olderTexts++
@@ -137,11 +149,14 @@ func (d *Deduplicator) Check(sample loop.Fingerprinted) error {
 		d.stats.OlderTexts = d.olderTexts
 	}
 	m := d.index.Search(&f)
+	if id, found := d.byContent[contentKey(sample.Digest[:])]; found && !d.index.Removed(id) {
+		m = fingerprint.Match{Found: true, ID: id, Exact: true}
+	}
 	if m.Truncated {
 		d.stats.Truncated++
 	}
 	if !m.Found {
-		d.keep(&f, sample.Name)
+		d.keep(&f, &sample)
 		return nil
 	}
 	if m.ID == d.id(sample.Name) {

@@ -1,6 +1,8 @@
 package leader
 
 import (
+	"errors"
+	"slices"
 	"testing"
 
 	"hone/internal/quality/fingerprint"
@@ -26,5 +28,31 @@ func TestPassCountsOlderTexts(t *testing.T) {
 		if err := d.Check(sample(2, c.checked)); err != nil || d.Stats().OlderTexts != c.want {
 			t.Errorf("%+v: %+v, %v", c, d.Stats(), err)
 		}
+	}
+}
+
+// C28: identical bytes are duplicates even if another version or setup of the gate fingerprinted them.
+func TestIdenticalSamplesMatchWhateverTheirFingerprintsC28(t *testing.T) {
+	sample := func(index uint64, content byte) loop.Fingerprinted {
+		f := fingerprint.Fingerprint{Digest: fingerprint.Digest{byte(index)}}
+		return loop.Fingerprinted{Name: loop.Name{Index: index}, Fingerprint: f.Encode(), Digest: loop.Digest{content}}
+	}
+	var d Deduplicator
+	d.Begin(&DedupPass{}, func(name loop.Name) (withdrawn bool) { return name.Index == 2 })
+
+	err := errors.Join(
+		d.Keep(sample(1, 'a')),
+		d.Keep(sample(2, 'b')),
+		d.Check(sample(3, 'a')),
+		d.Check(sample(4, 'b')), // replaces the withdrawn sample
+		d.Check(sample(5, 'b')),
+		d.Check(sample(6, 'c')),
+	)
+	want := []Duplicate{
+		{Name: loop.Name{Index: 3}, Kept: loop.Name{Index: 1}, Exact: true},
+		{Name: loop.Name{Index: 5}, Kept: loop.Name{Index: 4}, Exact: true},
+	}
+	if _, got := d.Next(10); err != nil || !slices.Equal(got, want) {
+		t.Errorf("got %+v, %v; want %+v", got, err, want)
 	}
 }

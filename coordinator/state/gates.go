@@ -54,6 +54,8 @@ func (s *State) Gating(campaign string) *loop.Gating {
 		if len(c.review.calibration) > 0 {
 			gating = cmp.Or(gating, &loop.Gating{})
 			gating.Reviewed = c.review.calibration
+			gating.Campaign = campaign
+			gating.Digests = c.review.digests
 		}
 		return gating
 	}

@@ -81,8 +81,9 @@ type reviewState struct {
 	verdicts []Review
 	// kept are the packs of rejected samples.
 	kept []loop.Object
-	// calibration is derived from verdicts.
+	// calibration is derived from verdicts, and digests is parallel to it.
 	calibration []loop.Reviewed
+	digests     []loop.Digest
 }
 
 // Reviews returns a campaign's verdicts in log order, with overruled ones. The slice must not be modified.
@@ -235,10 +236,12 @@ func (s *State) checkReviewed(field, campaign string, x *ReviewedSample) *Refuse
 // calibrate derives the scores of the accepted samples, in the order of their verdicts.
 func (r *reviewState) calibrate() {
 	r.calibration = nil
+	r.digests = nil
 	latest := LatestReviews(r.verdicts)
 	for i := range r.verdicts {
 		if v := &r.verdicts[i]; v.Sample.Calibration != nil && latest[v.Sample.Name] == v {
 			r.calibration = append(r.calibration, *v.Sample.Calibration)
+			r.digests = append(r.digests, v.Sample.Digest)
 		}
 	}
 }

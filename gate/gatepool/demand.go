@@ -1,8 +1,10 @@
 package gatepool
 
 import (
+	"cmp"
 	"maps"
 	"math"
+	"runtime"
 	"slices"
 	"strings"
 	"time"
@@ -98,6 +100,20 @@ func (p *Pool) serverInterval(gates []string, generator string) (sum time.Durati
 	return sum
 }
 
+// slotTime returns how long a queue's sample occupies a slot of a machine, or else of the server; 0 if that is not
+// known. The caller holds the lock.
+func (p *Pool) slotTime(q loop.GateQueue) (sum time.Duration) {
+	if cost := p.costs[keyOf(q.Gates, q.Generator)]; cost != nil && cost.batches > 0 {
+		return cost.perSample
+	}
+
+	for _, name := range q.Gates {
+		ownSlots := p.Slots()[name] / max(1, p.serverGates[name].Batch)
+		sum += p.Interval(name, q.Generator) * time.Duration(cmp.Or(ownSlots, runtime.GOMAXPROCS(0)))
+	}
+	return sum
+}
+
 // wantedSlots returns the slots that keep up with the workers and drain the queues, in total and by gate. The caller
 // holds the lock.
 func (p *Pool) wantedSlots(queues []loop.GateQueue, now time.Time) (total float64, byGate map[string]float64) {
@@ -141,6 +157,7 @@ func (p *Pool) Describe(queues []loop.GateQueue) api.GateList {
 	out := api.GateList{Gates: []api.Gate{}, Pool: api.GatePool{Machines: []api.GateMachine{}, Wanted: int(math.Ceil(total)), Checked: p.checked, Disputes: p.disputes}}
 	for _, q := range queues {
 		out.Pool.Queued += q.Samples
+		out.Pool.SampleSeconds = max(out.Pool.SampleSeconds, p.slotTime(q).Seconds())
 		for _, name := range q.Gates {
 			if _, declared := known[name]; !declared { // the campaign waits for a gate that no machine has declared
 				known[name] = gate.Declaration{}
@@ -171,7 +188,9 @@ func (p *Pool) Describe(queues []loop.GateQueue) api.GateList {
 		default:
 			m.Why = p.mismatch(s)
 		}
-		if s.status == "" && !s.draining {
+		servesQueue := slices.ContainsFunc(queues, func(q loop.GateQueue) bool { return p.serves(s, q.Gates) })
+		isUsable := servesQueue || p.mismatch(s) == ""
+		if s.status == "" && !s.draining && isUsable {
 			out.Pool.Slots, out.Pool.Busy = out.Pool.Slots+m.Slots, out.Pool.Busy+m.Busy
 		}
 		out.Pool.Machines = append(out.Pool.Machines, m)

@@ -147,14 +147,16 @@ type attempt struct {
 // errNoJudge means that every judge has had the job.
 var errNoJudge = errors.New("no other judge has the gates")
 
-// errOutdated means that the only machines with a job's gates cannot expand its round.
-var errOutdated = errors.New("the round is tilted inside numeric bins, and the gate machines run a release " +
-	"that cannot judge such rounds (upgrade them)")
+// errOutdated means that the only machines with a job's gates run too old a release for it.
+var errOutdated = errors.New("the round is tilted inside numeric bins, or was calibrated for another gate version, " +
+	"and the gate machines run a release that cannot judge such rounds (upgrade them)")
 
-// eligibleFor returns the machines that have a job's gates and can expand its rounds (C25). The caller holds the lock.
+// eligibleFor returns the machines that have a job's gates and can judge its rounds (C25). The caller holds the lock.
 func (p *Pool) eligibleFor(j *job) []*session {
 	shaped := slices.ContainsFunc(j.rounds, func(d *loop.Definition) bool { return space.Shaped(&d.Round) })
-	return slices.DeleteFunc(p.eligible(j.gates), func(s *session) bool { return shaped && !s.Shapes })
+	return slices.DeleteFunc(p.eligible(j.gates), func(s *session) bool {
+		return (shaped && !s.Shapes) || (!s.Rescores && j.needsRescoring(s))
+	})
 }
 
 // race returns the first valid result of a job. It starts another judge when one fails or takes too long. The server

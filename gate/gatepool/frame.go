@@ -53,6 +53,9 @@ type hello struct {
 	Gates   map[string]gate.Declaration
 	// Shapes says that the machine expands scenarios by a tilt's shapes. Older builds would ignore them.
 	Shapes bool
+	// Rescores says that the machine scores again the reviewed samples that another version of a gate scored. Older
+	// builds would ignore them, and accept everything.
+	Rescores bool
 }
 
 // request asks a machine to judge deliveries, to recheck samples of them, or to repack them.

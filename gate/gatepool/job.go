@@ -4,6 +4,8 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"slices"
+	"strings"
 
 	"hone/gate"
 	"hone/internal/lists"
@@ -100,4 +102,24 @@ func (j *job) runOn(ctx context.Context, stage *gate.Stage) (out output, err err
 		out.judged, err = stage.Judge(ctx, j.lookup, j.epoch, deliveries)
 	}
 	return out, err
+}
+
+// needsRescoring reports whether a reviewed sample has scores from another version of a gate than a machine's (C30).
+func (j *job) needsRescoring(s *session) bool {
+	if len(j.rounds) == 0 || j.rounds[0].Gating == nil {
+		return false
+	}
+
+	for _, name := range j.gates {
+		label := "," + strings.TrimSuffix(name+"@"+s.Gates[name].Version, "@")
+		isOfGate := func(score loop.Score) bool { return strings.HasPrefix(score.Name, name+".") }
+		for _, r := range j.rounds[0].Gating.Reviewed {
+			labels := "," + r.Gates + ","
+			isCurrent := strings.Contains(labels, label+",") || strings.Contains(labels, label+"+")
+			if !isCurrent && slices.ContainsFunc(r.Scores, isOfGate) {
+				return true
+			}
+		}
+	}
+	return false
 }

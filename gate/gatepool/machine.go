@@ -52,6 +52,7 @@ func NewMachine(o MachineOptions) (*Machine, error) {
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	m := &Machine{o: o, hello: hello{Name: o.Name, Process: rand.Text(), Build: o.Build, Slots: o.Slots, Gates: o.Stage.Declarations()}}
 	m.hello.Shapes = true
+	m.hello.Rescores = true
 	if err := m.hello.validate(); err != nil {
 		return nil, err
 	}

@@ -360,3 +360,53 @@ func TestLoad(t *testing.T) {
 		t.Errorf("%v with idle slots, %v with a queue", first, second)
 	}
 }
+
+// C30: a release that ignores the scores of other gate versions would accept everything.
+func TestOutdatedCalibrationGoesToJudgesThatRescoreC30(t *testing.T) {
+	w := newWorld(t, 0, &textGate{version: "2"})
+	old := w.newMachine("old", 1, w.lake, &textGate{version: "2"})
+	old.hello.Rescores = false
+	w.run(old)
+
+	for gates, want := range map[string]string{
+		"format@1,text@2": "1+0 by old",
+		"text@2+5d41402a": "1+0 by old",
+		"text@21":         "1+0 by ",
+		"text@1+5d41402a": "1+0 by ",
+	} {
+		reviewed := *definition
+		reviewed.Gating = &loop.Gating{Reviewed: []loop.Reviewed{{Gates: gates, Scores: []loop.Score{{Name: "text.noise"}}}}}
+		lookupReviewed := func(string, int) (*loop.Definition, []string, error) { return &reviewed, []string{"text"}, nil }
+		judged, err := w.Judge(t.Context(), lookupReviewed, epoch, []loop.Delivery{w.deliver("a")})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := summary(judged[0]); got != want {
+			t.Errorf("reviewed under %s: got %q, want %q", gates, got, want)
+		}
+	}
+}
+
+func TestSlotsOfAnotherVersionCountOnlyIfACampaignCanUseThem(t *testing.T) {
+	w := newWorld(t, 0, &textGate{version: "2"})
+	w.start("old", 8, &textGate{version: "1"})
+	w.start("new", 1, &textGate{version: "2"})
+
+	if got := w.Describe([]loop.GateQueue{{Gates: []string{"text"}}}).Pool.Slots; got != 1 {
+		t.Errorf("%d slots for a campaign with the gate, want 1", got)
+	}
+	if got := w.Describe([]loop.GateQueue{{}}).Pool.Slots; got != 9 {
+		t.Errorf("%d slots for a campaign without the gate, want 9", got)
+	}
+}
+
+func TestTimePerSampleIsReportedOnceMeasured(t *testing.T) {
+	w := newWorld(t, 0, &textGate{})
+	queues := []loop.GateQueue{{Gates: []string{"text"}, Generator: "g"}}
+
+	before := w.Describe(queues).Pool.SampleSeconds
+	w.judge(w.deliver("a b c"))
+	if after := w.Describe(queues).Pool.SampleSeconds; before != 0 || after <= 0 {
+		t.Errorf("%v s before the first batch, and %v s after it", before, after)
+	}
+}

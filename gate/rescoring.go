@@ -1,0 +1,232 @@
+package gate
+
+import (
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"iter"
+	"maps"
+	"math"
+	"regexp"
+	"slices"
+	"strings"
+
+	"hone/api"
+	"hone/internal/lists"
+	"hone/loop"
+)
+
+// Scores of two versions of a gate are not comparable. So when a gate loads, it scores again the reviewed samples that
+// another version scored (C30). The new scores are not stored: every judge derives them from the samples' bytes.
+
+// reviewedSource is an extension of [References] that reads reviewed samples.
+type reviewedSource interface {
+	// reviewedSamples yields the wanted samples of a campaign, except those that were withdrawn or erased.
+	reviewedSamples(ctx context.Context, campaign string, space *loop.Space, wanted []loop.Digest) iter.Seq2[*Sample, error]
+}
+
+// scoreOrigin says how the stored scores of a reviewed sample relate to a gate.
+type scoreOrigin int
+
+const (
+	// unrelatedScores are from another gate or setup.
+	unrelatedScores scoreOrigin = iota
+	currentScores
+	// outdatedScores are from the same setup of another version.
+	outdatedScores
+)
+
+// setupSuffix matches the ID that ends the label of a gate with parameters.
+var setupSuffix = regexp.MustCompile(`\+[0-9a-f]{8}$`)
+
+// originOf classifies a list of gates, as in loop.SampleRow.Gates.
+func (c *configuredGate) originOf(gates string) scoreOrigin {
+	current := c.label()
+	labels := strings.Split(gates, ",")
+	if gates == "" || slices.Contains(labels, current) {
+		return currentScores
+	}
+
+	suffix := setupSuffix.FindString(current)
+	versionEndsLikeID := suffix != "" && c.setup.ID() == ""
+	for _, label := range labels {
+		otherSuffix := setupSuffix.FindString(label)
+		name, _, _ := strings.Cut(strings.TrimSuffix(label, otherSuffix), "@")
+		if name == c.gate.Name() && (otherSuffix == suffix || versionEndsLikeID) {
+			return outdatedScores
+		}
+	}
+	return unrelatedScores
+}
+
+// reviewedSample is an accepted sample that calibrates a gate.
+type reviewedSample struct {
+	*loop.Reviewed
+	digest   loop.Digest
+	outdated bool
+}
+
+// selectReviewed selects, in the order of the verdicts, the accepted samples that the gate could not judge, and those
+// that it rejected. A sample that passed its thresholds is left out, because such samples are below them by selection,
+// and would lower them.
+func (c *configuredGate) selectReviewed(gating *loop.Gating) {
+	if gating == nil || c.plan == nil || !c.needsReference() {
+		return
+	}
+
+	c.campaign = gating.Campaign
+	marked := loop.Score{Name: c.gate.Name() + "." + ScoreReview, Value: 1}
+	origins := map[string]scoreOrigin{}
+	for i := range gating.Reviewed {
+		r := &gating.Reviewed[i]
+		origin, known := origins[r.Gates]
+		if !known {
+			origin = c.originOf(r.Gates)
+			origins[r.Gates] = origin
+		}
+		calibrates := r.RejectedBy == c.gate.Name() || slices.Contains(r.Scores, marked)
+		if origin == unrelatedScores || !calibrates {
+			continue
+		}
+
+		sample := reviewedSample{Reviewed: r, outdated: origin == outdatedScores}
+		if sample.outdated && i < len(gating.Digests) {
+			sample.digest = gating.Digests[i]
+			c.outdated = append(c.outdated, sample.digest)
+		}
+		c.accepted = append(c.accepted, sample)
+	}
+}
+
+// outdatedKey identifies the samples to score again. Campaigns without any have the same key, and share their loads.
+func (c *configuredGate) outdatedKey() []byte {
+	hash := sha256.New()
+	for i := range c.outdated {
+		hash.Write(c.outdated[i][:])
+	}
+	return hash.Sum(nil)
+}
+
+// rescore scores the reviewed samples that another version scored. It omits those that are gone or cannot be scored.
+func (s *Stage) rescore(
+	ctx context.Context, c *configuredGate, space *loop.Space, scorer Scorer,
+) (map[loop.Digest][]float64, error) {
+	scores := map[loop.Digest][]float64{}
+	source, ok := s.references.(reviewedSource)
+	if !ok || len(c.outdated) == 0 {
+		return scores, nil
+	}
+
+	samples := source.reviewedSamples(ctx, c.campaign, space, c.outdated)
+	err := s.scoreEach(ctx, c, scorer, samples, func(sample *Sample, scored Scored) {
+		if scored.Reject == "" {
+			scores[sample.Digest] = scored.Values
+		}
+	})
+	return scores, err
+}
+
+// checkRecalibrated returns an error if a stratum lacks a threshold that reviewers had set for another version. The
+// gate would accept all samples of that stratum.
+func (c *Calibrated) checkRecalibrated(space *loop.Space, rescored map[loop.Digest][]float64) error {
+	// Only the number of former scores matters, so 0 stands for an unknown one.
+	former := strataScores{}
+	addedChecks := 0
+	for _, r := range c.accepted {
+		if !r.outdated || r.RejectedBy == c.Name() {
+			continue
+		}
+		values := c.storedScores(r.Reviewed)
+		current := rescored[r.digest]
+		added := 0
+		for i, stored := range values {
+			isNew := math.IsNaN(stored) && current != nil && !math.IsNaN(current[i])
+			if isNew {
+				added++
+			}
+			if isNew || current == nil {
+				values[i] = 0
+			}
+		}
+		addedChecks = max(addedChecks, added)
+		former.add(c.reviewedStratum(space, r.Reviewed), values)
+	}
+
+	// With fewer checks, each had a larger share of the budget, and needed fewer scores.
+	budget := shareOfBudget(nil, c.gating)
+	formerAlpha := budget / max(1, budget/c.alpha-float64(addedChecks))
+	before := &Calibrated{configuredGate: c.configuredGate, reference: c.reference, reviewed: former, alpha: formerAlpha}
+	for _, stratum := range slices.Sorted(maps.Keys(former)) {
+		for i, t := range c.Thresholds(stratum) {
+			if !t.Set && before.Thresholds(stratum)[i].Set {
+				return fmt.Errorf("its version changed, and %s needs %d valid samples, but only %d can be scored again: "+
+					"use hone campaign gates to raise --false-rejections, or to set a reference or thresholds",
+					strings.TrimSuffix(c.plan.Checks[i].Name+" for "+stratum, " for "), t.Needed, t.References)
+			}
+		}
+	}
+	return nil
+}
+
+// reviewPage is the largest page of a review queue.
+const reviewPage = 512
+
+func (s ServerReferences) reviewedSamples(
+	ctx context.Context, campaign string, space *loop.Space, wanted []loop.Digest,
+) iter.Seq2[*Sample, error] {
+	return func(yield func(*Sample, error) bool) {
+		if err := s.streamReviewed(ctx, campaign, space, wanted, yield); err != nil {
+			yield(nil, fmt.Errorf("read the reviewed samples: %w", err))
+		}
+	}
+}
+
+func (s ServerReferences) streamReviewed(
+	ctx context.Context, campaign string, space *loop.Space, wanted []loop.Digest, yield func(*Sample, error) bool,
+) error {
+	items := map[loop.Digest]*api.ReviewItem{}
+	filter := api.ReviewFilter{Status: api.ReviewReviewed, Limit: reviewPage}
+	for more := true; more; more = filter.After != "" {
+		page, err := s.Client.ReviewQueue(ctx, campaign, filter)
+		if err != nil {
+			return err
+		}
+		for i := range page.Items {
+			if item := &page.Items[i]; !item.Withdrawn {
+				items[item.Digest] = item
+			}
+		}
+		filter.After = page.Next
+	}
+
+	decode := decoderBetween(space, space)
+	emit := func(item *api.ReviewItem, members []loop.Member) bool {
+		name, err := loop.ParseKey(item.Sample)
+		return yield(&Sample{
+			Space:    space,
+			Name:     name,
+			Scenario: decode(item.Scenario),
+			Members:  members,
+			Digest:   item.Digest,
+		}, err)
+	}
+
+	// Only committed samples can be read in batches. A campaign keeps few rejected ones.
+	var committed []loop.Digest
+	for _, digest := range lists.Filter(wanted, func(d loop.Digest) bool { return items[d] != nil }) {
+		if items[digest].RejectedBy == "" {
+			committed = append(committed, digest)
+			continue
+		}
+		members, err := s.Client.ReviewFiles(ctx, campaign, items[digest])
+		if err != nil || !emit(items[digest], members) {
+			return err
+		}
+	}
+	for sample, err := range s.Client.Samples(ctx, committed) {
+		if err != nil || !emit(items[sample.Digest], sample.Members) {
+			return err
+		}
+	}
+	return nil
+}
