@@ -11,20 +11,24 @@ import (
 	"time"
 
 	"hone/api"
-	"hone/cli"
 	"hone/cli/cmdutil"
 	"hone/examples/shapes"
 )
 
-// hone runs a command of the program against the crew's server and returns its exit
-// code and output.
+// hone runs a command of the program against the crew's server and returns its exit code and output. It starts a
+// process, because urfave/cli writes to global variables, and tests run in parallel.
 func (c *crew) hone(args ...string) (code int, stdout string) {
 	c.t.Helper()
-	var out, errs bytes.Buffer
-	if code = cli.Run(c.ctx, append(append([]string{"hone"}, args...), "--server", c.server), strings.NewReader(""), &out, &errs); code > 1 {
-		c.t.Logf("hone %s: exit code %d: %s", strings.Join(args, " "), code, &errs)
+	var errs bytes.Buffer
+	command := exec.CommandContext(c.ctx, honeBinary(c.t), slices.Concat(args, []string{"--server", c.server})...)
+	command.Stderr = &errs
+	out, err := command.Output()
+
+	code = command.ProcessState.ExitCode()
+	if code != 0 && code != 1 {
+		c.t.Logf("hone %s: %v: %s", strings.Join(args, " "), err, &errs)
 	}
-	return code, out.String()
+	return code, string(out)
 }
 
 // expect runs a command, whose arguments have no spaces, and checks its exit code and output.
