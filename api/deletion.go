@@ -70,11 +70,13 @@ type Deletion struct {
 	Purged      bool     `json:"purged" doc:"Whether a garbage collection has completed since"`
 	Unexamined  string   `json:"unexamined,omitempty" doc:"For an erasure by condition: the samples of the space that it could not examine, and what to do about them"`
 	InSnapshots bool     `json:"in_snapshots,omitempty" doc:"In the list of deletions: whether a snapshot in the lake is older than the purge, and so may keep the data"`
+	Unfinished  string   `json:"unfinished,omitempty" doc:"Why the deletion or its purge has not finished, and what to do"`
 }
 
 // DeletionList is the response to GET /v1/deletions.
 type DeletionList struct {
-	Deletions []Deletion `json:"deletions" doc:"All deletions, oldest first"`
+	Deletions  []Deletion `json:"deletions" doc:"All deletions, oldest first"`
+	Unfinished []Deletion `json:"unfinished,omitempty" doc:"The requests to delete samples or rows that are running or were interrupted. They have deleted nothing"`
 }
 
 // Erased lists the samples of a dataset version whose bytes are gone. The manifest still has their rows.
@@ -142,6 +144,11 @@ func (c *Client) UnsealModel(ctx context.Context, line, version string, d Delete
 
 // Deletions lists all deletions, oldest first.
 func (c *Client) Deletions(ctx context.Context) ([]Deletion, error) {
-	list, err := get[DeletionList](ctx, c, "/v1/deletions", nil)
+	list, err := c.DeletionList(ctx)
 	return list.Deletions, err
+}
+
+// DeletionList is like Deletions, but also returns the requests that have not finished.
+func (c *Client) DeletionList(ctx context.Context) (DeletionList, error) {
+	return get[DeletionList](ctx, c, "/v1/deletions", nil)
 }

@@ -7,7 +7,6 @@ import (
 	"io/fs"
 	"iter"
 	"slices"
-	"strings"
 	"time"
 
 	"hone/api"
@@ -66,8 +65,12 @@ func (t *term) collect(ctx context.Context, options api.Collect, progress operat
 	var deletions []state.Deletion
 	t.c.node.View(func(s *state.State) {
 		all, purged := s.Deletions()
-		deletions, out.Deletions = all[purged:], len(all)-purged
+		deletions = slices.DeleteFunc(slices.Clone(all), func(d state.Deletion) bool { return d.Purged(purged) })
 	})
+	out.Deletions = len(deletions)
+	if err := t.checkMarks(ctx); err != nil {
+		return out, err
+	}
 	staged, err := t.listStaged(ctx)
 	if err != nil {
 		return out, fmt.Errorf("collect: %w", err)
@@ -87,14 +90,13 @@ func (t *term) collect(ctx context.Context, options api.Collect, progress operat
 		}
 	}
 	// Rewrite the objects that hold deleted data, so that the originals become garbage in this collection.
-	var purged *state.Purge
-	if len(deletions) > 0 && !dryRun {
-		if err := t.purge(ctx, deletions, out.Epoch-1); err != nil {
+	aside := setAside{}
+	purge := &purge{t: t, deletions: deletions, lastEpoch: out.Epoch - 1, aside: aside}
+	purging := len(deletions) > 0 && !dryRun
+	if purging {
+		if err := purge.rewrite(ctx); err != nil {
 			return out, fmt.Errorf("collect: %w", err)
 		}
-		t.c.node.View(func(s *state.State) {
-			purged = &state.Purge{Through: deletions[len(deletions)-1].Number, Since: s.Time()}
-		})
 	}
 	// Remove the staged data that nothing will commit: that of settled units, and of abandoned imports.
 	if out.Staged.Units, out.Staged.Kept, err = t.sweepSettled(ctx, staged, false, dryRun); err != nil {
@@ -106,52 +108,23 @@ func (t *term) collect(ctx context.Context, options api.Collect, progress operat
 	}
 	out.Staged.Units += abandoned
 	// Mark the keys that are in use, and then sweep the objects that have any other key.
-	kept, pinned, err := t.liveKeys(ctx, options, &out.Sequence)
+	kept, pinned, err := t.liveKeys(ctx, options, &out.Sequence, aside)
 	if err != nil {
 		return out, fmt.Errorf("collect: %w", err)
 	}
-	scanned := int64(0)
+	sweeper := &sweeper{t: t, kept: kept, pinned: pinned, lastEpoch: lastEpoch, verify: purging, aside: aside, progress: progress}
 	for _, kind := range objectKinds {
-		stats := api.CollectedKind{Kind: kind}
-		// The open epoch holds what the purge has rewritten. Its objects count if they are kept, and are never deleted.
-		openPrefix := fmt.Sprintf("%s/%d/", kind, lastEpoch+1)
-		for object, err := range t.c.options.Collection.Objects(ctx, kind, lastEpoch+1) {
-			if err != nil {
-				return out, fmt.Errorf("collect: %w", err)
-			}
-			scanned++
-			progress(scanned, 0)
-			if kept[object.Key] || pinned[object.Key] {
-				stats.Kept, stats.KeptBytes = stats.Kept+1, stats.KeptBytes+object.Bytes
-				if !kept[object.Key] {
-					out.PinnedBytes += object.Bytes
-				}
-				continue
-			}
-			if strings.HasPrefix(object.Key, openPrefix) {
-				continue
-			}
-			if !dryRun {
-				if err := t.c.options.Collection.Delete(ctx, object.Key); err != nil {
-					return out, fmt.Errorf("collect: %w", err)
-				}
-			}
-			stats.Objects, stats.Bytes = stats.Objects+1, stats.Bytes+object.Bytes
+		if err := sweeper.sweep(ctx, kind, &out); err != nil {
+			return out, fmt.Errorf("collect: %w", err)
 		}
-		if stats.Objects > 0 && !dryRun {
-			t.c.log.Info("collected garbage", "kind", kind, "objects", stats.Objects, "bytes", stats.Bytes, "before_epoch", out.Epoch)
-		}
-		out.Kinds = append(out.Kinds, stats)
 	}
 	// Only now is the deleted data gone from the lake, so only now may the state record the purge.
-	if purged != nil {
-		t.awaitView(ctx) // a view that has applied every deletion keeps serving decisions while it is rewritten
-		if _, err := t.c.node.Propose(ctx, state.Command{Purge: purged}); err != nil {
-			return out, fmt.Errorf("collect: record the purge: %w", err)
+	if purging {
+		if err := purge.record(ctx, kept); err != nil {
+			return out, fmt.Errorf("collect: %w", err)
 		}
-		t.awaitView(ctx)
 	}
-	return out, nil
+	return out, aside.err()
 }
 
 // PurgedView is an optional extension of [View]. Package analytics implements it.
@@ -212,7 +185,7 @@ func (t *term) sweepAbandonedImports(ctx context.Context, idle time.Duration, dr
 
 // liveKeys returns the keys that must not be deleted: kept are those that the state references, and pinned those that
 // the snapshots in the lake reference. It sets sequence to that at which it read the state.
-func (t *term) liveKeys(ctx context.Context, options api.Collect, sequence *uint64) (kept, pinned map[string]bool, err error) {
+func (t *term) liveKeys(ctx context.Context, options api.Collect, sequence *uint64, aside setAside) (kept, pinned map[string]bool, err error) {
 	if options.ReplaceSnapshots && !options.DryRun {
 		stored, err := t.storedSnapshots(ctx)
 		if len(stored) > 0 {
@@ -224,10 +197,10 @@ func (t *term) liveKeys(ctx context.Context, options api.Collect, sequence *uint
 	}
 	cache := packLists{}
 	// A dry run that would replace the snapshots ignores what the present ones pin.
-	if kept, *sequence, err = t.referencedKeys(ctx, t.c.node.View, cache); err != nil || options.ReplaceSnapshots && options.DryRun {
+	if kept, *sequence, err = t.referencedKeys(ctx, t.c.node.View, cache, aside); err != nil || options.ReplaceSnapshots && options.DryRun {
 		return kept, nil, err
 	}
-	pinned, err = t.pinnedKeys(ctx, cache)
+	pinned, err = t.pinnedKeys(ctx, cache, aside)
 	return kept, pinned, err
 }
 
@@ -247,12 +220,25 @@ func (c packLists) packs(ctx context.Context, lake Collection, key string, liste
 	return packs, err
 }
 
+// listableKeys returns every key that an unreadable object might list.
+func (t *term) listableKeys(ctx context.Context) (keys []string, _ error) {
+	for _, kind := range []string{"packs", "manifests"} {
+		for object, err := range t.c.options.Collection.Objects(ctx, kind, t.c.node.Epoch()) {
+			if err != nil {
+				return nil, err
+			}
+			keys = append(keys, object.Key)
+		}
+	}
+	return keys, nil
+}
+
 // errObjectLost means that a referenced object is missing from the lake.
 var errObjectLost = errors.New("the lake lacks")
 
 // referencedKeys returns the keys that are live at one sequence: those referenced by state, and the packs that
 // referenced objects list. Voided rows count too: their packs stay until a compaction drops the rows.
-func (t *term) referencedKeys(ctx context.Context, view func(func(*state.State)), cache packLists) (kept map[string]bool, sequence uint64, err error) {
+func (t *term) referencedKeys(ctx context.Context, view func(func(*state.State)), cache packLists, aside setAside) (kept map[string]bool, sequence uint64, err error) {
 	for {
 		var objects []string
 		view(func(s *state.State) {
@@ -267,6 +253,10 @@ func (t *term) referencedKeys(ctx context.Context, view func(func(*state.State))
 			if errors.Is(err, fs.ErrNotExist) {
 				missing = list
 				break
+			}
+			if isObjectFault(ctx, err) {
+				aside[list] = err
+				packs, err = t.listableKeys(ctx)
 			}
 			if err != nil {
 				return nil, 0, err

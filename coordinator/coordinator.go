@@ -87,6 +87,8 @@ type Options struct {
 	Collection Collection
 	Merger     Merger
 	View       View
+	// Marks may be nil: then the leader does not notice a copy of its data directory.
+	Marks Marks
 	// Snapshots may be nil: then Maintenance takes no snapshots.
 	Snapshots   Snapshots
 	Maintenance Maintenance

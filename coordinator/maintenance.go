@@ -109,6 +109,9 @@ func (t *term) snapshot(ctx context.Context, keep int) error {
 	t.c.snapshotMu.Lock()
 	defer t.c.snapshotMu.Unlock()
 	defer t.c.options.OnMaintenance()
+	if err := t.checkMarks(ctx); err != nil { // a restore would take the snapshot of an outdated copy for the latest
+		return err
+	}
 	snapshot, err := t.c.node.Snapshot()
 	if err != nil {
 		return err
@@ -151,7 +154,7 @@ func (t *term) storedSnapshots(ctx context.Context) ([]time.Time, error) {
 //
 // The caller must read the state's own references first. A snapshot that is not listed here then has a newer state than
 // the one that the caller read, and so references nothing that the caller takes for garbage.
-func (t *term) pinnedKeys(ctx context.Context, lists packLists) (map[string]bool, error) {
+func (t *term) pinnedKeys(ctx context.Context, lists packLists, aside setAside) (map[string]bool, error) {
 	stored, err := t.storedSnapshots(ctx)
 	if err != nil {
 		return nil, err
@@ -164,7 +167,7 @@ func (t *term) pinnedKeys(ctx context.Context, lists packLists) (map[string]bool
 		} else if err != nil {
 			return nil, unreadableSnapshot(at, err)
 		}
-		keys, _, err := t.referencedKeys(ctx, func(read func(*state.State)) { read(s) }, lists)
+		keys, _, err := t.referencedKeys(ctx, func(read func(*state.State)) { read(s) }, lists, aside)
 		if errors.Is(err, errObjectLost) {
 			t.c.log.Warn("a snapshot in the lake cannot be restored, and keeps no objects", "snapshot", at, "error", err)
 			continue

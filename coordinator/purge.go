@@ -4,96 +4,93 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"maps"
 	"slices"
 	"time"
 
-	"hone/coordinator/leader"
-	"hone/coordinator/replica"
 	"hone/coordinator/state"
 	"hone/loop"
 )
 
-// deleteAttempts bounds the lookups of one deletion.
-const deleteAttempts = 8
-
-// Delete applies the command that find returns, or only validates it in a dry run (C35). Compaction pauses meanwhile,
-// so that the rows stay where find has seen them. If the command is stale for another reason, find is called again.
-func (c *Coordinator) Delete(ctx context.Context, dryRun bool, find func() (*state.Delete, error)) (d state.Deletion, err error) {
-	t, err := c.currentTerm()
-	if err != nil {
-		return d, err
-	}
-	unlock, err := t.lockParts(ctx)
-	if err != nil {
-		return d, err
-	}
-	defer unlock()
-	for range deleteAttempts {
-		var command *state.Delete
-		if command, err = find(); err != nil {
-			return d, err
-		}
-		var rejection *state.Refused
-		c.node.View(func(s *state.State) { d, rejection = s.CheckDelete(command) })
-		if rejection != nil {
-			if err = *rejection; rejection.Reason == state.Stale {
-				continue
-			}
-		}
-		if err != nil || dryRun {
-			return d, err
-		}
-		var event state.Event
-		if event, err = c.node.Propose(ctx, state.Command{Delete: command}); errors.Is(err, replica.ErrStale) {
-			continue
-		} else if err != nil {
-			return d, err
-		}
-		d = event.(state.Deleted).Deletion
-		if d.Kind == state.DeleteRejected {
-			t.withLeader(func(l *leader.Leader, _ *state.State, _ time.Time) { l.RecountKept(d.Name) })
-		}
-		if d.Kind == state.DeleteSamples {
-			if err := t.sweepCopies(ctx, time.Minute); err != nil {
-				c.log.WarnContext(ctx, "cannot sweep staging after an erasure; garbage collection will retry", "error", err)
-			}
-		}
-		c.log.InfoContext(ctx, "deleted", "deletion", d.Number, "kind", d.Kind, "name", d.Name, "samples", d.Samples, "rows", d.Rows, "author", d.Author)
-		return d, nil
-	}
-	return d, fmt.Errorf("%w: %w", loop.ErrConflict, err)
+// purge removes the data of some deletions from the lake, as part of one collection (C35).
+type purge struct {
+	t         *term
+	deletions []state.Deletion
+	// lastEpoch is the latest closed epoch.
+	lastEpoch uint64
+	// aside is the collection's. skipped holds the packs that could not be rewritten, by key.
+	aside   setAside
+	skipped map[string]skippedPack
+	// rewritten is the time of a state that references no more of the data.
+	rewritten int64
 }
 
-// purge replaces every pack and part that holds data of the deletions, so that collection can delete it (C35). Each
+type skippedPack struct {
+	err error
+	// erased and unused count the ranges to overwrite.
+	erased, unused int
+}
+
+// rewrite replaces every pack and part that holds data of the deletions, so that collection can delete it. Each
 // replacement is one log entry, and the state records what remains, so the next collection continues after a failure.
-// lastEpoch is the latest closed epoch.
-func (t *term) purge(ctx context.Context, deletions []state.Deletion, lastEpoch uint64) error {
+func (p *purge) rewrite(ctx context.Context) error {
 	var lastErasure time.Time // of the latest erasure
-	for i := range deletions {
-		if deletions[i].Kind == state.DeleteSamples {
-			lastErasure = time.UnixMicro(deletions[i].At)
+	for i := range p.deletions {
+		if p.deletions[i].Kind == state.DeleteSamples {
+			lastErasure = time.UnixMicro(p.deletions[i].At)
 		}
 	}
-	if !lastErasure.IsZero() {
-		if err := t.sweepCopies(ctx, time.Since(lastErasure)); err != nil {
+	erased := !lastErasure.IsZero()
+	if erased {
+		if err := p.t.sweepCopies(ctx, time.Since(lastErasure)); err != nil {
 			return fmt.Errorf("purge staged copies: %w", err)
 		}
 	}
-	for _, step := range []func() error{
-		func() error { return t.erasePacks(ctx, !lastErasure.IsZero(), lastEpoch) },
-		func() error { return t.rewriteParts(ctx, deletions, !lastErasure.IsZero()) },
-	} {
+
+	for _, step := range []func(context.Context, bool) error{p.erasePacks, p.rewriteParts} {
 		// A concurrent revoke or seal voids more rows. The repetition skips what is done.
-		err := step()
-		for tries := 1; (errors.Is(err, replica.ErrStale) || errors.Is(err, errIncompatible)) && tries < deleteAttempts; tries++ {
-			err = step()
+		err := step(ctx, erased)
+		for tries := 1; isStale(err) && tries < deleteAttempts; tries++ {
+			err = step(ctx, erased)
 		}
 		if err != nil {
 			return fmt.Errorf("purge deleted data: %w", err)
 		}
 	}
+	p.t.c.node.View(func(s *state.State) { p.rewritten = s.Time() })
+	return nil
+}
+
+// record tells the state which deletions are purged, after the sweep. kept are the keys that the state references.
+func (p *purge) record(ctx context.Context, kept map[string]bool) error {
+	// An object that was set aside so far may hold the data of any deletion. And if it is a part, no view could be
+	// rebuilt from it.
+	verified := len(p.aside) == 0
+	node := p.t.c.node
+
+	command := &state.Purge{Through: p.deletions[len(p.deletions)-1].Number, Since: p.rewritten}
+	for _, key := range slices.Sorted(maps.Keys(p.skipped)) {
+		pack := p.skipped[key]
+		if kept[key] {
+			p.aside[key] = pack.err
+			command.SetAside = append(command.SetAside, state.SetAsidePack{Key: key, Unused: pack.unused > 0})
+			continue
+		}
+
+		// Its dataset was deleted, so the whole pack is garbage.
+		if _, err := node.Propose(ctx, state.Command{Purge: &state.Purge{Pack: key, Erased: pack.erased}}); err != nil {
+			return err
+		}
+	}
+	if !verified || len(command.SetAside) > 0 && node.EncodingVersion() < state.UnfinishedDeletions {
+		return nil
+	}
+
+	p.t.awaitView(ctx) // a view that has applied every deletion keeps serving decisions while it is rewritten
+	if _, err := node.Propose(ctx, state.Command{Purge: command}); err != nil {
+		return fmt.Errorf("record the purge: %w", err)
+	}
+	p.t.awaitView(ctx)
 	return nil
 }
 
@@ -119,11 +116,13 @@ func (c *Coordinator) UnusedRanges(ctx context.Context, lastEpoch uint64, whole 
 
 // erasePacks rewrites the packs that have erased samples or deleted assets. With includeUnused, it also removes all
 // unused samples up to an epoch: no query finds them, but they may be about the same person.
-func (t *term) erasePacks(ctx context.Context, includeUnused bool, lastEpoch uint64) error {
+func (p *purge) erasePacks(ctx context.Context, includeUnused bool) error {
+	t := p.t
+	p.skipped = map[string]skippedPack{}
 	ranges := map[string][]loop.Address{}
 	if includeUnused {
-		found, err := t.c.UnusedRanges(ctx, lastEpoch, false)
-		if err != nil {
+		found, err := t.c.UnusedRanges(ctx, p.lastEpoch, false)
+		if err := p.aside.add(ctx, "the unused samples", err); err != nil {
 			return err
 		}
 		for _, a := range slices.Concat(slices.Collect(maps.Values(found))...) {
@@ -138,12 +137,12 @@ func (t *term) erasePacks(ctx context.Context, includeUnused bool, lastEpoch uin
 	for _, pack := range slices.Sorted(maps.Keys(ranges)) {
 		_, err := t.c.node.ProposePut(ctx, func(epoch uint64) (state.Command, error) {
 			rewritten, err := t.c.options.Collection.Erase(ctx, epoch, pack, ranges[pack])
-			if errors.Is(err, fs.ErrNotExist) { // its dataset was deleted and collected
-				err = nil
-			}
 			return state.Command{Purge: &state.Purge{Pack: pack, Rewritten: rewritten.Key, Erased: len(erasing[pack]), Unused: erasing[pack] == nil}}, err
 		})
-		if err != nil {
+		if isObjectFault(ctx, err) {
+			erased := len(erasing[pack])
+			p.skipped[pack] = skippedPack{err: err, erased: erased, unused: len(ranges[pack]) - erased}
+		} else if err != nil {
 			return err
 		}
 	}
@@ -153,7 +152,9 @@ func (t *term) erasePacks(ctx context.Context, includeUnused bool, lastEpoch uin
 // rewriteParts rewrites the parts that are older than the last deletion and have void rows. That includes rows that
 // were void before, such as those of a repeated post: no query finds them, but they may be about the same person. It
 // also rewrites the parts that name a replaced pack, so that SQL shows where the samples are.
-func (t *term) rewriteParts(ctx context.Context, deletions []state.Deletion, erased bool) error {
+func (p *purge) rewriteParts(ctx context.Context, erased bool) error {
+	t := p.t
+
 	// A Purge without a pack drops the parts that have no live row, so that they need no rewriting.
 	if _, err := t.c.node.Propose(ctx, state.Command{Purge: &state.Purge{}}); err != nil {
 		return err
@@ -169,10 +170,10 @@ func (t *term) rewriteParts(ctx context.Context, deletions []state.Deletion, era
 	for _, partList := range partLists {
 		for _, part := range partList.Parts {
 			forwards := erased && partList.Kind == loop.SampleParts
-			if old := part.Reference <= deletions[len(deletions)-1].Sequence; !old && !forwards {
+			if old := part.Reference <= p.deletions[len(p.deletions)-1].Sequence; !old && !forwards {
 				continue
 			}
-			if err := t.rewritePart(ctx, part.Reference, forwards); err != nil {
+			if err := p.rewritePart(ctx, part.Reference, forwards); err != nil {
 				return err
 			}
 		}
@@ -181,7 +182,8 @@ func (t *term) rewriteParts(ctx context.Context, deletions []state.Deletion, era
 }
 
 // rewritePart rewrites a part if it still exists, and has void rows or, with forwards, names a replaced pack.
-func (t *term) rewritePart(ctx context.Context, reference uint64, forwards bool) error {
+func (p *purge) rewritePart(ctx context.Context, reference uint64, forwards bool) error {
+	t := p.t
 	var part loop.Added
 	var exists bool
 	read := func(s *state.State) { part, exists = s.Added(reference) }
@@ -202,7 +204,7 @@ func (t *term) rewritePart(ctx context.Context, reference uint64, forwards bool)
 	if !rewrite {
 		packs, err := t.c.options.Collection.Packs(ctx, part.Part.Object.Key, nil)
 		if err != nil {
-			return err
+			return p.aside.add(ctx, part.Part.Object.Key, err)
 		}
 		t.c.node.View(func(s *state.State) {
 			rewrite = slices.ContainsFunc(packs, func(pack string) bool { return s.Forwarded(pack) != pack })
@@ -211,7 +213,7 @@ func (t *term) rewritePart(ctx context.Context, reference uint64, forwards bool)
 	if rewrite {
 		_, _, err = t.merge(ctx, []loop.Added{part}, true)
 	}
-	return err
+	return p.aside.add(ctx, part.Part.Object.Key, err)
 }
 
 // OldestSnapshot returns the time of the oldest snapshot in the lake, or the zero time if there is none.

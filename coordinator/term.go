@@ -37,6 +37,8 @@ type term struct {
 	withdrawalNeeded, withdrawalSlot chan struct{}
 	// partsLock is the semaphore of lockParts.
 	partsLock chan struct{}
+	// marker keeps the leader's mark in the lake.
+	marker marker
 	// plans holds the newest unsolved planning problem.
 	plans chan *schedule.Problem
 	// operations are the term's long-running operations.
@@ -96,6 +98,9 @@ func (t *term) run() error {
 	group.Go(func() error { return t.solvePlans(ctx) })
 	if t.c.options.Uploads != nil && t.c.options.Collection != nil {
 		group.Go(func() error { return t.sweepPeriodically(ctx) })
+	}
+	if t.c.options.Marks != nil {
+		group.Go(func() error { return t.keepMark(ctx) })
 	}
 	if t.lanes.pool != nil {
 		group.Go(func() error { return t.withdrawMisjudged(ctx) })

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"hash"
 	"io"
+	"io/fs"
 
 	"hone/internal/fault"
 	"hone/loop"
@@ -32,7 +33,11 @@ func (l *Lake) draft(ctx context.Context) (*draft, error) {
 	}
 	d := &draft{lake: l, ctx: ctx, path: l.draftPath(), sum: sha256.New()}
 	var err error
-	if d.file, err = l.disk.create(d.path); err != nil {
+	d.file, err = l.disk.create(d.path)
+	if errors.Is(err, fs.ErrNotExist) && l.root.MkdirAll("tmp", 0o755) == nil { // a clean-up may remove the empty folder
+		d.file, err = l.disk.create(d.path)
+	}
+	if err != nil {
 		return nil, err
 	}
 	d.out = bufio.NewWriterSize(d.file, 1<<16)

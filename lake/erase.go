@@ -88,7 +88,7 @@ func forwardPacks(keys *array.String, currentKey func(string) string) arrow.Arra
 // purgedPath is the file in which a bucket's cache records the last purge that it has followed.
 const purgedPath = "purged"
 
-// PurgeCache empties the local cache of a bucket, unless it has done so since the deletion with this number was purged (C35).
+// PurgeCache empties the local cache of a bucket, unless it has done so for this number, which grows with every purge (C35).
 func (l *Lake) PurgeCache(purge uint64) error {
 	b, ok := l.store.(*bucket)
 	if !ok || purge == 0 {

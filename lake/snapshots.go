@@ -2,8 +2,10 @@ package lake
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -24,10 +26,15 @@ const (
 func SnapshotPath(at time.Time) string { return snapshotFolder + "/" + at.UTC().Format(snapshotLayout) }
 
 // PutSnapshot atomically and durably stores a snapshot of the state at a time.
-func (l *Lake) PutSnapshot(ctx context.Context, at time.Time, write func(io.Writer) error) (err error) {
+func (l *Lake) PutSnapshot(ctx context.Context, at time.Time, write func(io.Writer) error) error {
+	return l.putNamed(ctx, SnapshotPath(at), write)
+}
+
+// putNamed atomically and durably stores or replaces a file that is not content-addressed.
+func (l *Lake) putNamed(ctx context.Context, name string, write func(io.Writer) error) (err error) {
 	defer func() {
 		if err != nil {
-			err = fmt.Errorf("lake: write %s: %w", SnapshotPath(at), err)
+			err = fmt.Errorf("lake: write %s: %w", name, err)
 		}
 	}()
 	d, err := l.draft(ctx)
@@ -47,15 +54,16 @@ func (l *Lake) PutSnapshot(ctx context.Context, at time.Time, write func(io.Writ
 			return err
 		}
 		defer f.Close()
-		return b.upload(ctx, SnapshotPath(at), f, d.size, loop.Digest(d.sum.Sum(nil)), map[string]string{})
+		return b.upload(ctx, name, f, d.size, loop.Digest(d.sum.Sum(nil)), map[string]string{})
 	}
-	if err := l.dirs.ensure(snapshotFolder); err != nil {
+	// An operator may have removed the folder with its files, so l.dirs, which remembers folders, is not enough.
+	if err := errors.Join(l.dirs.ensure(path.Dir(name)), l.root.MkdirAll(path.Dir(name), 0o755)); err != nil {
 		return err
 	}
-	if err := l.disk.rename(d.path, SnapshotPath(at)); err != nil {
+	if err := l.disk.rename(d.path, name); err != nil {
 		return err
 	}
-	return l.dirs.sync(snapshotFolder)
+	return l.dirs.sync(path.Dir(name))
 }
 
 // Snapshots returns the times of the stored snapshots, newest first.
@@ -72,10 +80,15 @@ func (l *Lake) Snapshots(ctx context.Context) (times []time.Time, err error) {
 
 // OpenSnapshot opens a stored snapshot, or returns fs.ErrNotExist.
 func (l *Lake) OpenSnapshot(ctx context.Context, at time.Time) (io.ReadCloser, error) {
+	return l.openNamed(ctx, SnapshotPath(at))
+}
+
+// openNamed opens a file of putNamed, bypassing the cache.
+func (l *Lake) openNamed(ctx context.Context, name string) (io.ReadCloser, error) {
 	if b, ok := l.store.(*bucket); ok {
-		return b.open(ctx, SnapshotPath(at), minio.GetObjectOptions{})
+		return b.open(ctx, name, minio.GetObjectOptions{})
 	}
-	return l.root.Open(SnapshotPath(at))
+	return l.root.Open(name)
 }
 
 // DeleteSnapshot removes a snapshot; deleting a missing one succeeds.

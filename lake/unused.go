@@ -52,12 +52,15 @@ func (l *Lake) UnusedRanges(ctx context.Context, parts []loop.Part, last uint64,
 			continue
 		}
 		// Each gap between blocks in use is an unused range, unless it holds only the placeholder that Erase wrote.
-		blocks.Add(uint32(pack.Bytes/tarBlock - 2)) // two empty blocks end a tar
+		blocks.Add(uint32(max(0, pack.Bytes/tarBlock-2))) // two empty blocks end a tar
 		next := int64(0)
 		for block := range roaring.Values(blocks) {
 			a := loop.Address{Key: pack.Key, Offset: next, Length: int64(block)*tarBlock - next}
 			if next = int64(block+1) * tarBlock; a.Length == 0 {
 				continue
+			}
+			if a.Offset+tarBlock > pack.Bytes {
+				break // the pack is truncated
 			}
 			first, err := l.ReadRange(ctx, a.Key, a.Offset, tarBlock)
 			if err != nil {

@@ -2,6 +2,7 @@ package server
 
 import (
 	"hone/analytics"
+	"hone/coordinator"
 	"hone/internal/humanize"
 )
 
@@ -9,9 +10,14 @@ import (
 const minFreeSpace = 64 << 20
 
 // nodeProblems returns the function that says, for each part of this node, why it fails, or "".
-func nodeProblems(view *analytics.View, disk *diskUsageCache) func() map[string]string {
+func nodeProblems(view *analytics.View, disk *diskUsageCache, coord *coordinator.Coordinator) func() map[string]string {
 	return func() map[string]string {
-		return map[string]string{"view": view.Failure(), "disk": diskFullMessage("the disk of --data", disk.dir), "lake": diskFullMessage("the disk of --lake", disk.lakeLocation)}
+		return map[string]string{
+			"view":      view.Failure(),
+			"disk":      diskFullMessage("the disk of --data", disk.dir),
+			"lake":      diskFullMessage("the disk of --lake", disk.lakeLocation),
+			"ownership": coord.LakeConflict(),
+		}
 	}
 }
 

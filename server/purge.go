@@ -52,10 +52,10 @@ func followDeletions(ctx context.Context, interval time.Duration, list func(cont
 	// handled counts the deletions whose datasets the gates have been told to forget.
 	for handled, failing := 0, false; ; {
 		all, err := list(ctx)
-		lastPurged := 0
+		purges := 0 // grows with each purge, although deletions may be purged out of order
 		for i := range all {
 			if all[i].Purged && all[i].Kind != string(state.DeleteSeal) {
-				lastPurged = all[i].Number
+				purges += all[i].Number
 			}
 			for _, dataset := range all[i].Datasets {
 				if i >= handled {
@@ -66,7 +66,7 @@ func followDeletions(ctx context.Context, interval time.Duration, list func(cont
 		if err == nil { // otherwise the next poll repeats them
 			handled = max(handled, len(all))
 		}
-		if err = errors.Join(err, store.PurgeCache(uint64(lastPurged))); err != nil && !failing && ctx.Err() == nil {
+		if err = errors.Join(err, store.PurgeCache(uint64(purges))); err != nil && !failing && ctx.Err() == nil {
 			logger.Warn("cannot drop the local copies of deleted data; retrying", "error", err)
 		}
 		failing = err != nil

@@ -221,7 +221,7 @@ func (p *process) serve(ctx context.Context, o *Options, node *replica.Node, sto
 	coord := coordinator.New(coordinator.Options{
 		Node: node, Gates: pool, GateRows: view, Parts: store, Staging: store, Uploads: store, StagingLimit: o.StagingLimit, Collection: store, Merger: store, View: current, Outcomes: view, ModelFinder: view, Assets: view, Logger: o.Logger, Build: buildinfo.Version(),
 		Auditor: stage, Comparer: stage, Packs: store,
-		Snapshots: store, Maintenance: o.Maintenance, OnMaintenance: disk.Invalidate,
+		Marks: store, Snapshots: store, Maintenance: o.Maintenance, OnMaintenance: disk.Invalidate,
 	})
 	workers.Coordinator = coord
 	var uploads gpuworker.Uploads
@@ -237,12 +237,12 @@ func (p *process) serve(ctx context.Context, o *Options, node *replica.Node, sto
 	mux, requests := http.NewServeMux(), httpapi.NewRequestLog(o.Logger)
 	guard, operatorToken := newGuard(coord, p.secure, o.Dir, o.AuditLog, o.Logger), newFirstToken(p.secure, coord, o.Dir, p.url, o.Logger)
 	routes := httpapi.NewAPIWithBudget(mux, buildinfo.Version(), memory.bodyMemory(), guard.Authorise)
-	attentionItems := attention.NewSource(route.NewServer(route.Options{Coordinator: coord, Gates: pool, Samples: current, Problems: nodeProblems(view, disk), Logger: o.Logger}))
+	attentionItems := attention.NewSource(route.NewServer(route.Options{Coordinator: coord, Gates: pool, Samples: current, Problems: nodeProblems(view, disk, coord), Logger: o.Logger}))
 	webhooks := webhook.New(webhook.Options{Leader: coord, Log: node, Items: attentionItems.List, Logger: o.Logger})
 	httpapi.Register(routes, httpapi.Options{
 		Webhooks:    webhooks,
 		Coordinator: coord, Gates: pool, Staging: store, Objects: store, Samples: current, Queries: queries{View: view}, TrustedQueries: queries{View: view, internal: true}, Assets: assetStore{view, store},
-		Logger: o.Logger, Version: buildinfo.Version(), Started: time.Now(), CA: p.secure.caFile(), Responses: requests.Responses, Refusals: guard.Refusals, Disk: disk.Usage, Problems: nodeProblems(view, disk),
+		Logger: o.Logger, Version: buildinfo.Version(), Started: time.Now(), CA: p.secure.caFile(), Responses: requests.Responses, Refusals: guard.Refusals, Disk: disk.Usage, Problems: nodeProblems(view, disk, coord),
 	})
 	guard.Register(routes)
 	intake.Register(routes)

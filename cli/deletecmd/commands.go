@@ -1,7 +1,9 @@
 package deletecmd
 
 import (
+	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -145,15 +147,28 @@ func ListCommand() *cli.Command {
 			"lake still keep the data, which hone lake gc --replace-snapshots frees.\n\n" +
 			"Example:\n   hone lake deletions",
 		Action: cmdutil.NoArgs(func(c *cli.Context) error {
-			deletions, err := cmdutil.NewClient(c).Deletions(c.Context)
+			list, err := cmdutil.NewClient(c).DeletionList(c.Context)
+			deletions := append(slices.Clip(list.Deletions), list.Unfinished...)
 			return cmdutil.ShowList(c, deletions, err, func(w io.Writer, deletions []api.Deletion) {
 				cmdutil.WriteList(w, []string{"NUMBER", "TIME", "KIND", "NAME", "SAMPLES", "ROWS", "PURGED", "AUTHOR", "REASON"}, deletions, func(d api.Deletion) []string {
 					purged := map[bool]string{false: "no", true: "yes"}[d.Purged]
 					if d.Purged && d.InSnapshots {
 						purged = "except from snapshots"
 					}
-					return []string{cmdutil.Digits(d.Number), cmdutil.UTC(d.At.Format(time.RFC3339)), d.Kind, d.Name, cmdutil.Digits(d.Samples), cmdutil.Digits(d.Rows), purged, d.Author, d.Reason}
+					if d.Unfinished != "" {
+						purged = "unfinished"
+					}
+					number := "-"
+					if d.Number > 0 {
+						number = cmdutil.Digits(d.Number)
+					}
+					return []string{number, cmdutil.UTC(d.At.Format(time.RFC3339)), d.Kind, d.Name, cmdutil.Digits(d.Samples), cmdutil.Digits(d.Rows), purged, d.Author, d.Reason}
 				})
+				for _, d := range deletions {
+					if d.Unfinished != "" {
+						fmt.Fprintf(w, "%q is unfinished: %s.\n", d.Reason, d.Unfinished)
+					}
+				}
 			})
 		}),
 	}

@@ -114,6 +114,9 @@ type Node struct {
 	fatal chan error
 	// started is closed once raft is running, and stopped once Run has returned.
 	started, stopped chan struct{}
+
+	// publishingResumes holds a <-chan struct{} that is closed when the latest PausePublishing ends.
+	publishingResumes atomic.Value
 }
 
 // New prepares a node in o.Dir, creating the directory and the node's identity on first use. Run opens the log and

@@ -47,6 +47,9 @@ func (n *Node) Propose(ctx context.Context, c state.Command) (state.Event, error
 	if err := n.checkVersion(&c); err != nil {
 		return nil, err
 	}
+	if c.Publish != nil || c.Import != nil {
+		n.awaitPublishing(ctx)
+	}
 	n.attribute(ctx, &c)
 	if event := n.precheck(&c); event != nil {
 		return eventOrError(event)
@@ -55,6 +58,23 @@ func (n *Node) Propose(ctx context.Context, c state.Command) (state.Event, error
 		return n.o.Hooks.WrapProposal(func() (state.Event, error) { return n.submit(ctx, c) })
 	}
 	return n.submit(ctx, c)
+}
+
+// PausePublishing delays the commands that add a dataset version until resume is called or ctx ends. Pauses must not
+// overlap.
+func (n *Node) PausePublishing(ctx context.Context) (resume func()) {
+	ctx, resume = context.WithCancel(ctx)
+	n.publishingResumes.Store(ctx.Done())
+	return resume
+}
+
+func (n *Node) awaitPublishing(ctx context.Context) {
+	if resumed, ok := n.publishingResumes.Load().(<-chan struct{}); ok {
+		select {
+		case <-resumed:
+		case <-ctx.Done():
+		}
+	}
 }
 
 // submit hands a command to batchProposals, and waits for its result.

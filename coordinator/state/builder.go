@@ -34,6 +34,7 @@ func (b *builder) add(r *record) error {
 		}
 		b.s = newSized(r.Header.Cluster, r.Header.Remembered)
 		b.s.logTime, b.s.epoch, b.s.version = r.Header.Last, r.Header.Epoch, b.version
+		b.s.tenures = r.Header.Tenures
 		return nil
 	}
 	if b.s == nil {

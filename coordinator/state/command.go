@@ -53,6 +53,8 @@ type Command struct {
 	Announce          *Announce          `cbor:"67,keyasint,omitempty"`
 	Delete            *Delete            `cbor:"60,keyasint,omitempty"`
 	Purge             *Purge             `cbor:"61,keyasint,omitempty"`
+	TrackDeletion     *TrackDeletion     `cbor:"62,keyasint,omitempty"`
+	BeginTenure       *BeginTenure       `cbor:"63,keyasint,omitempty"`
 	Deduplicate       *Deduplicate       `cbor:"40,keyasint,omitempty"`
 	RecordReviews     *RecordReviews     `cbor:"45,keyasint,omitempty"`
 	ChangeAssets      *loop.AssetChange  `cbor:"70,keyasint,omitempty"`

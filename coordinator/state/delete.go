@@ -120,7 +120,14 @@ type Deletion struct {
 	Private []string `cbor:"30,keyasint,omitempty"`
 	// Assets are the deleted assets.
 	Assets []loop.Digest `cbor:"17,keyasint,omitempty"`
+	// Packs hold the erased samples or assets, until they are purged. Earlier releases did not record them.
+	Packs []string `cbor:"18,keyasint,omitempty"`
+	// SetAside are the packs that may hold its data, and that the last purge could not rewrite.
+	SetAside []string `cbor:"19,keyasint,omitempty"`
 }
+
+// Purged reports whether the lake holds no more of the deletion's data. through is a result of [State.Deletions].
+func (d *Deletion) Purged(through int) bool { return d.Number <= through && len(d.SetAside) == 0 }
 
 // Deleted is the result of Delete.
 type Deleted struct {
@@ -193,6 +200,7 @@ func (s *State) delete(c *Delete) Event {
 	s.epoch++
 	d.Sequence = s.addChange(loop.Change{Deleted: &change})
 	s.retention.record(d)
+	s.retention.endBegun(&d)
 	return Deleted{Deletion: d}
 }
 
@@ -399,6 +407,9 @@ func (s *State) erase(c *Delete, d *Deletion) {
 	}
 	for _, a := range c.Addresses {
 		a.Key = s.Forwarded(a.Key)
+		if s.version >= UnfinishedDeletions && !slices.Contains(d.Packs, a.Key) {
+			d.Packs = append(d.Packs, a.Key)
+		}
 		if pending := s.retention.erasing[a.Key]; !slices.Contains(pending, a) {
 			s.retention.erasing[a.Key] = append(slices.Clip(pending), a)
 		}

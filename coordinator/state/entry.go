@@ -58,7 +58,7 @@ func (c *Command) fieldsSet() int {
 	n := 0
 	for _, isSet := range [...]bool{c.PutSpace != nil, c.PutPolicy != nil, c.CreateCampaign != nil,
 		c.CreateTokens != nil, c.EndTokens != nil, c.AssignOwner != nil, c.Note != nil,
-		c.Delete != nil, c.Purge != nil,
+		c.Delete != nil, c.Purge != nil, c.TrackDeletion != nil, c.BeginTenure != nil,
 		c.RegisterGenerator != nil, c.ChangeAssets != nil, c.OpenRound != nil, c.Commit != nil, c.Append != nil, c.Deduplicate != nil,
 		c.SealModel != nil, c.Publish != nil, c.Revoke != nil, c.RaiseEpoch != nil,
 		c.SetBudget != nil, c.PutWebhook != nil, c.Announce != nil,

@@ -160,3 +160,60 @@ func (s *State) admitObject(field string, o *loop.Object) *Refused {
 	}
 	return nil
 }
+
+// Tenure is a period in which one leader writes to the lake. Its random ID distinguishes histories that began as copies
+// of one data directory (C18).
+type Tenure struct {
+	ID string `cbor:"1,keyasint"`
+	// Start is the [State.Position] at which it began, and the previous tenure ended.
+	Start uint64 `cbor:"2,keyasint"`
+}
+
+// BeginTenure starts a [Tenure]. Result: TenureBegun.
+type BeginTenure struct {
+	ID string `cbor:"1,keyasint"`
+}
+
+// TenureBegun is the result of BeginTenure.
+type TenureBegun struct{ Tenure }
+
+func (TenureBegun) event() {}
+
+// tenuresKept bounds the tenures in the state. A leader removes the marks of earlier ones from the lake.
+const tenuresKept = 1000
+
+func (s *State) beginTenure(c *BeginTenure) Event {
+	if i := s.tenureIndex(c.ID); i >= 0 {
+		return TenureBegun{s.tenures[i]}
+	}
+
+	tenure := Tenure{ID: c.ID, Start: s.Position()}
+	recent := s.tenures[max(0, len(s.tenures)+1-tenuresKept):]
+	s.tenures = append(slices.Clip(recent), tenure)
+	return TenureBegun{tenure}
+}
+
+func (s *State) tenureIndex(id string) int {
+	return slices.IndexFunc(s.tenures, func(t Tenure) bool { return t.ID == id })
+}
+
+// Position grows with every change of the catalogue and every dataset version.
+func (s *State) Position() uint64 { return s.sequence + uint64(s.PublishedVersions()) }
+
+// TenurePosition returns the last position of a tenure in this history, and whether the history has the tenure.
+func (s *State) TenurePosition(id string) (position uint64, known bool) {
+	i := s.tenureIndex(id)
+	if i+1 < len(s.tenures) {
+		return s.tenures[i+1].Start, i >= 0
+	}
+	return s.Position(), i >= 0
+}
+
+// Includes reports whether this history has all changes that a tenure made up to a position.
+func (s *State) Includes(tenure string, position uint64) bool {
+	last, known := s.TenurePosition(tenure)
+	return known && position <= last
+}
+
+// HasTenures reports whether any tenure has begun.
+func (s *State) HasTenures() bool { return len(s.tenures) > 0 }

@@ -12,7 +12,8 @@ import (
 
 // retention holds the deletions, and what garbage collection has done or must still do for them (C35).
 type retention struct {
-	// deletions only grows or is replaced, so snapshots share it. The first purged of them have left the lake.
+	// deletions only grows or is replaced, so snapshots share it. The first purged of them have left the lake,
+	// except for their packs that are set aside.
 	deletions []Deletion
 	purged    int
 	// rebuilt is the sequence of the last purge of external data. Views and caches that are older hold copies of it.
@@ -23,6 +24,8 @@ type retention struct {
 	forwarded map[string]string
 	// evidence is derived: the keys of the evidence objects that deletions have released.
 	evidence map[string]bool
+	// begun lists the requests that have not ended: see TrackDeletion. The slice is replaced, never modified.
+	begun []Deletion
 }
 
 func newRetention() retention {
@@ -30,7 +33,7 @@ func newRetention() retention {
 }
 
 func (r *retention) snapshot() retention {
-	return retention{r.deletions, r.purged, r.rebuilt, maps.Clone(r.erasing), maps.Clone(r.forwarded), nil}
+	return retention{r.deletions, r.purged, r.rebuilt, maps.Clone(r.erasing), maps.Clone(r.forwarded), nil, r.begun}
 }
 
 func (r *retention) record(d Deletion) {
@@ -44,6 +47,53 @@ func (r *retention) record(d Deletion) {
 // its key.
 func (r *retention) releases(key string) bool {
 	return r.evidence[key] || r.forwarded[key] != "" || r.erasing[key] != nil
+}
+
+// TrackDeletion records that the leader has begun to search for the data of a deletion or, with Ended, that it has
+// refused the request. A request that is neither refused nor applied stays listed as unfinished. Conditions are never
+// stored, so a later request of the same kind, name and reason counts as its repetition. Result: DeletionTracked.
+type TrackDeletion struct {
+	Kind   DeletionKind `cbor:"1,keyasint"`
+	Name   string       `cbor:"2,keyasint,omitempty"`
+	Author string       `cbor:"3,keyasint,omitempty"`
+	Reason string       `cbor:"4,keyasint"`
+	Ended  bool         `cbor:"5,keyasint,omitempty"`
+}
+
+func (s *State) trackDeletion(c *TrackDeletion) Event {
+	if refusal := checkAuthorAndReason(c.Author, c.Reason); refusal != nil {
+		return *refusal
+	}
+
+	d := Deletion{At: s.logTime, Kind: c.Kind, Name: c.Name, Author: c.Author, Reason: c.Reason}
+	repeated := s.retention.endBegun(&d)
+	if !c.Ended {
+		s.retention.begun = append(s.retention.begun, d)
+	}
+	return DeletionTracked{Repeated: repeated}
+}
+
+// DeletionTracked is the result of TrackDeletion. Repeated is set if such a request was listed before.
+type DeletionTracked struct{ Repeated bool }
+
+func (DeletionTracked) event() {}
+
+// endBegun removes the begun request that d repeats, and reports whether there was one.
+func (r *retention) endBegun(d *Deletion) bool {
+	before := len(r.begun)
+	r.begun = slices.DeleteFunc(slices.Clone(r.begun), func(begun Deletion) bool {
+		return begun.Kind == d.Kind && begun.Name == d.Name && begun.Reason == d.Reason
+	})
+	return len(r.begun) < before
+}
+
+// BegunDeletions returns the requests that are running or were interrupted. Their spaces are unknown, so a view that
+// hides any space has none.
+func (s *State) BegunDeletions() []Deletion {
+	if s.partial {
+		return nil
+	}
+	return s.retention.begun
 }
 
 // Purge records a step in removing deleted data from the lake (C35). Without Pack, it drops the parts that have no
@@ -60,6 +110,23 @@ type Purge struct {
 	Since int64 `cbor:"5,keyasint,omitempty"`
 	// Unused is set if Pack has no erased samples, and was rewritten without those that no row and no version refers to.
 	Unused bool `cbor:"6,keyasint,omitempty"`
+	// SetAside are the exceptions to Through: the packs that could not be rewritten.
+	SetAside []SetAsidePack `cbor:"7,keyasint,omitempty"`
+}
+
+// SetAsidePack is a pack that a purge could not rewrite.
+type SetAsidePack struct {
+	Key string `cbor:"1,keyasint"`
+	// Unused is set if it has unused samples, which may be copies of any erased one.
+	Unused bool `cbor:"2,keyasint,omitempty"`
+}
+
+// mayHold reports whether the pack may hold data of a deletion.
+func (p SetAsidePack) mayHold(d *Deletion) bool {
+	if d.Kind != DeleteSamples && d.Kind != DeleteAssets {
+		return false
+	}
+	return p.Unused || len(d.Packs) == 0 || slices.Contains(d.Packs, p.Key)
 }
 
 // Purged is the result of Purge.
@@ -72,7 +139,7 @@ func (s *State) purge(c *Purge) Event {
 	if c.Pack != "" {
 		return s.forward(c)
 	}
-	if c.Through > len(r.deletions) {
+	if c.Through < 0 || c.Through > len(r.deletions) {
 		return *refused(Invalid, "through", "there is no deletion %d", c.Through)
 	}
 	var empty []uint64
@@ -82,18 +149,31 @@ func (s *State) purge(c *Purge) Event {
 		}
 	}
 	s.dropParts(empty)
-	if c.Through <= r.purged {
-		return Purged{}
-	}
-	if slices.ContainsFunc(r.deletions[r.purged:c.Through], func(d Deletion) bool { return d.External }) {
+
+	if slices.ContainsFunc(r.deletions[min(r.purged, c.Through):c.Through], func(d Deletion) bool { return d.External }) {
 		// Every view is now rebuilt from the first change, and so needs no Deleted changes.
 		s.removeChanges(func(change *loop.Change) bool { return change.Deleted != nil })
 		r.rebuilt = s.addChange(loop.Change{Deleted: &loop.Deleted{}})
 	}
+
 	r.deletions = slices.Clone(r.deletions)
-	for ; r.purged < c.Through; r.purged++ {
-		r.deletions[r.purged].Rewritten = c.Since
+	for i := range c.Through {
+		d := &r.deletions[i]
+		if d.Purged(r.purged) {
+			continue
+		}
+		d.SetAside = nil
+		for _, pack := range c.SetAside {
+			if pack.mayHold(d) {
+				d.SetAside = append(d.SetAside, pack.Key)
+			}
+		}
+		if len(d.SetAside) == 0 {
+			d.Rewritten = c.Since
+			d.Packs = nil
+		}
 	}
+	r.purged = max(r.purged, c.Through)
 	return Purged{}
 }
 
@@ -267,6 +347,7 @@ type retentionRecord struct {
 	Rebuilt   uint64            `cbor:"2,keyasint,omitempty"`
 	Erasing   []loop.Address    `cbor:"3,keyasint,omitempty"`
 	Forwarded []forwardedRecord `cbor:"4,keyasint,omitempty"`
+	Begun     []Deletion        `cbor:"5,keyasint,omitempty"`
 }
 
 type forwardedRecord struct {
@@ -275,13 +356,13 @@ type forwardedRecord struct {
 }
 
 func (e *emitter) retention(r *retention) {
-	if len(r.deletions) == 0 {
+	if len(r.deletions)+len(r.begun) == 0 {
 		return
 	}
 	for i := range r.deletions {
 		e.put(&record{Deletion: &r.deletions[i]})
 	}
-	stored := &retentionRecord{Purged: r.purged, Rebuilt: r.rebuilt}
+	stored := &retentionRecord{Purged: r.purged, Rebuilt: r.rebuilt, Begun: r.begun}
 	for _, pack := range slices.Sorted(maps.Keys(r.erasing)) {
 		stored.Erasing = append(stored.Erasing, r.erasing[pack]...)
 	}
@@ -311,6 +392,7 @@ func (b *builder) addRetention(stored *retentionRecord) error {
 		return errOrder
 	}
 	r.purged, r.rebuilt = stored.Purged, stored.Rebuilt
+	r.begun = stored.Begun
 	for _, a := range stored.Erasing {
 		r.erasing[a.Key] = append(r.erasing[a.Key], a)
 	}

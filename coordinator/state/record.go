@@ -40,10 +40,11 @@ type record struct {
 }
 
 type headerRecord struct {
-	Cluster    string `cbor:"1,keyasint"`
-	Last       int64  `cbor:"2,keyasint"`
-	Epoch      uint64 `cbor:"3,keyasint"`
-	Remembered int    `cbor:"4,keyasint"`
+	Cluster    string   `cbor:"1,keyasint"`
+	Last       int64    `cbor:"2,keyasint"`
+	Epoch      uint64   `cbor:"3,keyasint"`
+	Remembered int      `cbor:"4,keyasint"`
+	Tenures    []Tenure `cbor:"5,keyasint,omitempty"`
 }
 
 // campaignRecord is followed by its rounds.

@@ -118,7 +118,7 @@ func (f *Snapshot) encode(w io.Writer) (loop.Digest, error) {
 // records emits the state as records, in snapshot order. It does not modify the state.
 func (s *State) records(emit func(*record) error) error {
 	e := emitter{emit: emit}
-	e.put(&record{Header: &headerRecord{s.cluster, s.logTime, s.epoch, s.keys.size}})
+	e.put(&record{Header: &headerRecord{s.cluster, s.logTime, s.epoch, s.keys.size, s.tenures}})
 	for _, name := range slices.Sorted(maps.Keys(s.spaces)) {
 		for _, v := range s.spaces[name] {
 			e.put(&record{Space: &v})

@@ -17,6 +17,8 @@ type State struct {
 	logTime int64
 	// epoch is the lake's open epoch (C18).
 	epoch uint64
+	// tenures lists the latest tenures, oldest first. The slice is replaced, never modified.
+	tenures []Tenure
 	// version is the active encoding version (C25).
 	version int
 
@@ -175,10 +177,6 @@ func (s *State) apply(c *Command) Event {
 		return s.assignOwner(c.AssignOwner)
 	case c.Note != nil:
 		return AccessChanged{}
-	case c.RegisterNode != nil:
-		return s.registerNode(c.RegisterNode)
-	case c.ForgetNode != nil:
-		return s.forgetNode(c.ForgetNode)
 	case c.Account != nil:
 		return s.account(c.Account)
 	case c.Delete != nil:
@@ -193,6 +191,22 @@ func (s *State) apply(c *Command) Event {
 		return s.finishRank(c.FinishRank)
 	case c.NoteTraining != nil:
 		return s.noteTraining(c.NoteTraining)
+	case c.TrackDeletion != nil:
+		return s.trackDeletion(c.TrackDeletion)
+	default:
+		return s.applyToCluster(c)
+	}
+}
+
+// applyToCluster applies a command that concerns the cluster, and not its users' data.
+func (s *State) applyToCluster(c *Command) Event {
+	switch {
+	case c.RegisterNode != nil:
+		return s.registerNode(c.RegisterNode)
+	case c.ForgetNode != nil:
+		return s.forgetNode(c.ForgetNode)
+	case c.BeginTenure != nil:
+		return s.beginTenure(c.BeginTenure)
 	case c.Checkpoint != nil:
 		return Checkpointed{}
 	case c.RaiseVersion != nil:

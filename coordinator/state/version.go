@@ -80,6 +80,10 @@ const (
 	Accumulating = 7
 	// Searching adds campaigns whose first rounds stay out of the training set.
 	Searching = 7
+	// Tenures adds the tenures of leaders.
+	Tenures = 7
+	// UnfinishedDeletions adds the list of begun deletions, and purges that leave out damaged packs.
+	UnfinishedDeletions = 7
 	// Criteria adds the key verdict of tasks, and with it outcomes without the column correct.
 	Criteria      = 7
 	LatestVersion = 7
@@ -119,6 +123,10 @@ func (c *Command) RequiredVersion() int {
 	case c.CreateCampaign != nil && (c.CreateCampaign.Campaign.SearchRounds != 0 || c.CreateCampaign.Campaign.SearchSamples != 0),
 		c.OpenRound.followsSearch(), c.ProposeRound != nil && c.ProposeRound.Open.followsSearch():
 		return Searching
+	case c.BeginTenure != nil:
+		return Tenures
+	case c.TrackDeletion != nil, c.Purge != nil && len(c.Purge.SetAside) > 0:
+		return UnfinishedDeletions
 	case c.PutSpace != nil && space.VerdictTask(&c.PutSpace.Space) != nil:
 		return Criteria
 	case c.Claim != nil, c.AssignOwner != nil && c.AssignOwner.New, c.Append != nil && slices.ContainsFunc(c.Append.Posts, func(p Posted) bool { return p.Claim != nil }):

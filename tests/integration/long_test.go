@@ -7,6 +7,8 @@ func init() {
 		"AdviceOnANarrowRange", "AlignmentReport", "AssetsC37", "BadMachine", "BehindNginx", "CampaignByPrograms",
 		"CanaryByCommands", "ClusterSharesABucket", "CollectionCountsARewrittenPack", "ComparisonChoosesTheSet",
 		"ComparisonPairsExamples", "Contract", "DeleteAssetsAndReuseIDsC35", "DeleteDatasetsAndCampaignsC35",
+		"CopiedDataDirectoryC18", "DamagedPackIsSetAsideC35", "DamagedPartIsSetAsideC35", "ErasureBesideImportsC35",
+		"InterruptedErasureIsListedC35",
 		"DemoInterrupted", "DemoQuick", "DirectUploads", "EraseBehindASlowGateC35", "ErasedPersonIsInNoFileC35",
 		"ErasureReachesEveryStateC35", "EveryBodyIsLimited", "EveryRouteWithEveryRoleC33", "Experiment",
 		"ExperimentOnFidelity", "FiguresAgreeEverywhere", "ForecastEstimatesAgainstExactCounts", "GatePool",

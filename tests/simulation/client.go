@@ -250,6 +250,9 @@ func maintainer(w *world) func(*client) {
 			return
 		}
 		w.collect(n)
+		if w.chance(0.1) {
+			w.copyDirectory(n)
+		}
 		if raises == 0 || c.asks > 0 {
 			return
 		}

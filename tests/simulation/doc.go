@@ -10,7 +10,7 @@
 // partitioned, and keeps acting as leader after a new election. Proposals are lost, answered late or never, and enter
 // the log late, twice or out of order. That is worse than Raft's behaviour, but C10 requires every proposer to tolerate
 // it. Workers lie about their output, gate machines die or pass or reject everything, and wall clocks jump.
-// Each seed chooses which faults occur and how often. The
+// A server starts from a copy of a data directory. Each seed chooses which faults occur and how often. The
 // faults then stop, and every campaign must finish.
 //
 // # Checked invariants

@@ -18,6 +18,7 @@ type lake struct {
 	objects map[string]content
 	keys    []string // in order of first write
 	staged  map[string]staging
+	marks   map[string]mark // by tenure
 }
 
 // content is an object's content: text, sample rows or post rows.
@@ -46,7 +47,7 @@ type staging struct {
 }
 
 func newLake() lake {
-	return lake{objects: make(map[string]content), staged: make(map[string]staging)}
+	return lake{objects: make(map[string]content), staged: make(map[string]staging), marks: make(map[string]mark)}
 }
 
 func stagingOf(worker string, u loop.Unit) string { return worker + "/" + u.ID() }

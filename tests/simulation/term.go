@@ -104,6 +104,7 @@ func (t *term) begin() {
 	}
 	t.after(time.Second, "checks heartbeats", t.listen)
 	t.after(reports, "accounts", t.report)
+	t.after(0, "marks the lake", t.keepMark)
 	t.reserve()
 }
 

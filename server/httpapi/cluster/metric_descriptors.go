@@ -25,7 +25,7 @@ var (
 	lakeCapacityMetric = newMetric("hone_lake_capacity_bytes", prometheus.GaugeValue, everyNode,
 		"Size of the file system of the lake.")
 	nodeFailingMetric = newMetric("hone_node_failing", prometheus.GaugeValue, everyNode,
-		"1 if a part of the node fails, otherwise 0, by part: view (it or its copy for SQL cannot be updated), disk or lake (less than 64 MiB are free).", "part")
+		"1 if a part of the node fails, otherwise 0, by part: view (it or its copy for SQL cannot be updated), disk or lake (less than 64 MiB are free), ownership (another copy of the data directory has used the lake).", "part")
 	lakeBytesMetric = newMetric("hone_lake_bytes", prometheus.GaugeValue, leaderOnly,
 		"Size of the lake's files, by folder.", "kind")
 	nodesMetric = newMetric("hone_nodes", prometheus.GaugeValue, leaderOnly,

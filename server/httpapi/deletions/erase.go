@@ -26,7 +26,7 @@ func (c *routes) erase(ctx context.Context, in *eraseRequest) (api.Deletion, err
 		return api.Deletion{}, &loop.Error{Field: "digests", Problem: "samples are selected either by digest or by a condition", Remedy: "give digests, or space and where"}
 	}
 	unexamined := c.unexamined(request.Space) // before the search, so that a sample that is committed meanwhile is counted or examined
-	d, err := c.delete(ctx, &request.Delete, state.DeleteSamples, "", func(command *state.Delete) (err error) {
+	d, err := c.deleteTracked(ctx, &request.Delete, state.DeleteSamples, "", func(command *state.Delete) (err error) {
 		s := &traceSearch{routes: c, command: command, request: request, wanted: map[loop.Digest]bool{}, present: map[loop.Digest]bool{}, erased: map[loop.Digest]bool{}, addresses: map[loop.Address]bool{}}
 		if s.digests = request.Digests; len(s.digests) == 0 {
 			if s.digests, err = s.matchingDigests(ctx); err != nil {

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -40,6 +41,25 @@ func Register(to huma.API, s *route.Server) {
 	huma.Register(to, post("/v1/models/{line}/{version}/unseal", "unseal-model", "Take back a model version's seal", api.RoleTrainer,
 		"Refused once a round has been decided from the version. A pending proposal that uses it can no longer be approved."), route.Handler(c, c.unseal))
 	huma.Register(to, route.Operation(http.MethodGet, "/v1/deletions", "list-deletions", "List deletions", "Deletions", api.RoleViewer), route.Handler(c, c.list))
+}
+
+// deleteTracked is delete for personal data: the request is listed as unfinished until it has succeeded or is refused.
+func (c *routes) deleteTracked(ctx context.Context, request *api.Delete, kind state.DeletionKind, name string, find func(*state.Delete) error) (api.Deletion, error) {
+	if request.DryRun {
+		return c.delete(ctx, request, kind, name, find)
+	}
+	failed, err := c.Coordinator.TrackDeletion(state.TrackDeletion{Kind: kind, Name: name, Author: request.Author, Reason: request.Reason})
+	if err != nil {
+		return api.Deletion{}, err
+	}
+
+	d, err := c.delete(ctx, request, kind, name, find)
+	if d.Repeated || errors.Is(err, errErased) {
+		failed(loop.ErrNotFound)
+	} else if err != nil {
+		failed(err)
+	}
+	return d, err
 }
 
 // delete runs a deletion. find completes the command, and is called again if its result has become stale.
@@ -114,7 +134,10 @@ func checkRetry(s *state.State, request *state.Delete, earlier, planned *state.D
 // Describe converts a record to its API form. purged is the number of purged deletions.
 func Describe(d *state.Deletion, purged int) api.Deletion {
 	out := api.Deletion{Number: d.Number, Kind: string(d.Kind), Name: d.Name, Author: d.Author, Reason: d.Reason, At: time.UnixMicro(d.At).UTC(),
-		Samples: int64(d.Samples), Bytes: int64(d.Bytes), Rows: int64(d.Rows), Evidence: len(d.Evidence), Purged: d.Number <= purged}
+		Samples: int64(d.Samples), Bytes: int64(d.Bytes), Rows: int64(d.Rows), Evidence: len(d.Evidence), Purged: d.Purged(purged)}
+	if len(d.SetAside) > 0 {
+		out.Unfinished = "garbage collection cannot rewrite " + strings.Join(d.SetAside, ", ") + "; hone lake gc says why"
+	}
 	if d.Kind == state.DeleteAssets { // clients of earlier releases do not know this kind
 		out.Kind, out.Name = string(state.DeleteSamples), "assets"
 	}
@@ -141,6 +164,12 @@ func (c *routes) list(ctx context.Context, _ *struct{}) (out api.DeletionList, _
 			// A snapshot may still have the data if the deletion is not purged yet, or the snapshot predates the purge.
 			d.InSnapshots = !oldest.IsZero() && all[i].Kind != state.DeleteSeal && (!d.Purged || oldest.UnixMicro() < all[i].Rewritten)
 			out.Deletions = append(out.Deletions, d)
+		}
+
+		for _, request := range s.BegunDeletions() {
+			d := Describe(&request, -1)
+			d.Unfinished = "nothing was deleted; unless hone operation list shows it running, repeat it with the same reason"
+			out.Unfinished = append(out.Unfinished, d)
 		}
 	})
 	return out, nil
@@ -224,7 +253,7 @@ type rowsRequest struct {
 func (c *routes) deleteRows(ctx context.Context, in *rowsRequest) (api.Deletion, error) {
 	request := &in.Body
 	table := cmp.Or(loop.PartKind(request.Table), loop.OutcomeParts)
-	return c.delete(ctx, &request.Delete, state.DeleteRows, request.Space, func(command *state.Delete) error {
+	return c.deleteTracked(ctx, &request.Delete, state.DeleteRows, request.Space, func(command *state.Delete) error {
 		if err := checkCondition(request.Where); err != nil {
 			return err
 		}

@@ -1,0 +1,95 @@
+package coordinator
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"hone/coordinator/leader"
+	"hone/coordinator/replica"
+	"hone/coordinator/state"
+	"hone/loop"
+)
+
+// deleteAttempts bounds the lookups of one deletion.
+const deleteAttempts = 8
+
+// Delete applies the command that find returns, or only validates it in a dry run (C35). Compaction pauses meanwhile,
+// so that the rows stay where find has seen them. If the command is stale for another reason, find is called again.
+func (c *Coordinator) Delete(ctx context.Context, dryRun bool, find func() (*state.Delete, error)) (d state.Deletion, err error) {
+	t, err := c.currentTerm()
+	if err != nil {
+		return d, err
+	}
+	unlock, err := t.lockParts(ctx)
+	if err != nil {
+		return d, err
+	}
+	defer unlock()
+	resume := func() {}
+	defer func() { resume() }()
+
+	for attempt := range deleteAttempts {
+		// A new dataset version makes the lookup stale. Others may publish faster than it runs, so they must now wait.
+		if attempt == 1 {
+			resume = c.node.PausePublishing(ctx)
+		}
+
+		var command *state.Delete
+		if command, err = find(); err != nil {
+			return d, err
+		}
+		var rejection *state.Refused
+		c.node.View(func(s *state.State) { d, rejection = s.CheckDelete(command) })
+		if rejection != nil {
+			if err = *rejection; rejection.Reason == state.Stale {
+				continue
+			}
+		}
+		if err != nil || dryRun {
+			return d, err
+		}
+		var event state.Event
+		if event, err = c.node.Propose(ctx, state.Command{Delete: command}); errors.Is(err, replica.ErrStale) {
+			continue
+		} else if err != nil {
+			return d, err
+		}
+		resume()
+
+		d = event.(state.Deleted).Deletion
+		if d.Kind == state.DeleteRejected {
+			t.withLeader(func(l *leader.Leader, _ *state.State, _ time.Time) { l.RecountKept(d.Name) })
+		}
+		if d.Kind == state.DeleteSamples {
+			if err := t.sweepCopies(ctx, time.Minute); err != nil {
+				c.log.WarnContext(ctx, "cannot sweep staging after an erasure; garbage collection will retry", "error", err)
+			}
+		}
+		c.log.InfoContext(ctx, "deleted", "deletion", d.Number, "kind", d.Kind, "name", d.Name, "samples", d.Samples, "rows", d.Rows, "author", d.Author)
+		return d, nil
+	}
+	return d, fmt.Errorf("%w: %w", loop.ErrConflict, err)
+}
+
+// TrackDeletion lists a request as unfinished until it is applied (C35). If it fails, call failed with the error.
+func (c *Coordinator) TrackDeletion(request state.TrackDeletion) (failed func(error), _ error) {
+	t, err := c.currentTerm()
+	if err != nil || c.node.EncodingVersion() < state.UnfinishedDeletions {
+		return func(error) {}, err
+	}
+
+	// The term's context keeps these commands out of the audit log, which has the deletion itself.
+	event, err := c.node.Propose(t.ctx, state.Command{TrackDeletion: &request})
+	return func(cause error) {
+		// A refusal ends a first request. It ends an interrupted one only if nothing is left to delete.
+		_, refused := errors.AsType[*loop.Error](cause)
+		refused = refused && !errors.Is(cause, loop.ErrUnavailable)
+		if errors.Is(cause, loop.ErrNotFound) || refused && !event.(state.DeletionTracked).Repeated {
+			end := request
+			end.Ended = true
+			_, _ = c.node.Propose(t.ctx, state.Command{TrackDeletion: &end}) // otherwise it stays listed
+		}
+	}, err
+}

@@ -1,0 +1,249 @@
+package coordinator
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io/fs"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"hone/coordinator/state"
+	"hone/internal/wait"
+	"hone/loop"
+)
+
+// A server that starts from a copy of a data directory has the cluster's ID, but its own history. It would take the
+// original's new objects for garbage. So each leader keeps a mark in the lake: the ID of its [state.Tenure], and its
+// position. A mark that the state does not include is foreign, and forbids all deletion (C18).
+
+// Marks stores the leaders' marks in the lake. Package lake implements it.
+type Marks interface {
+	PutMark(ctx context.Context, name, content string) error
+	ReadMark(ctx context.Context, name string) (string, error)
+	Marks(ctx context.Context, prefix string) ([]string, error)
+	DeleteMark(ctx context.Context, name string) error
+}
+
+const (
+	// markInterval is how often a leader checks its own mark, and listInterval how often it reads the others.
+	markInterval = time.Second
+	listInterval = 10 * time.Second
+	// takeoverWait is how long a leader deletes nothing after it has removed its predecessor's mark. If the predecessor
+	// still leads a history of its own, it writes a new mark within that time.
+	takeoverWait = 5 * markInterval / 2
+)
+
+// marker keeps the mark of one term.
+type marker struct {
+	// problem says why the leader deletes nothing: a string, which is empty if it owns the lake.
+	problem atomic.Value
+
+	mu sync.Mutex
+	// tenure is zero until one is committed.
+	tenure state.Tenure
+	// marked is set once the term has written a mark, and written is the content of the tenure's mark.
+	marked  bool
+	written string
+	// takenOver is when the term last removed a predecessor's mark.
+	takenOver time.Time
+}
+
+// LakeConflict says why this leader deletes nothing from the lake, or returns "".
+func (c *Coordinator) LakeConflict() string {
+	t, err := c.currentTerm()
+	if err != nil {
+		return ""
+	}
+	problem, _ := t.marker.problem.Load().(string)
+	return problem
+}
+
+// keepMark keeps the leader's mark current until the term ends.
+func (t *term) keepMark(ctx context.Context) error {
+	var listed time.Time
+	var failing bool
+	for {
+		var err error
+		if time.Since(listed) < listInterval {
+			err = t.updateMark(ctx)
+		} else {
+			err = t.checkMarks(ctx)
+			if t.usesMarks() && err == nil {
+				listed = time.Now()
+			}
+		}
+		if err != nil && !failing && ctx.Err() == nil {
+			t.c.log.Warn("cannot confirm that this cluster owns its lake", "error", err)
+		}
+		failing = err != nil
+
+		if !wait.Sleep(ctx, markInterval) {
+			return context.Cause(ctx)
+		}
+	}
+}
+
+func (t *term) usesMarks() bool {
+	return t.c.options.Marks != nil && t.c.node.EncodingVersion() >= state.Tenures
+}
+
+// markName includes the cluster's ID, so that a restored cluster ignores the marks of the one that it replaces.
+func (t *term) markName(tenure string) string { return t.c.node.Cluster() + "." + tenure }
+
+// updateMark writes the leader's position to the lake, if it has changed.
+func (t *term) updateMark(ctx context.Context) error {
+	m := &t.marker
+	m.mu.Lock()
+	defer m.mu.Unlock()
+
+	// If a successor has removed the mark but this node still leads, the successor is a copy. It knows the present
+	// tenure, so only a new one can stop it.
+	if m.written != "" {
+		_, err := t.c.options.Marks.ReadMark(ctx, t.markName(m.tenure.ID))
+		if errors.Is(err, fs.ErrNotExist) {
+			m.tenure = state.Tenure{}
+			m.written = ""
+		} else if err != nil {
+			return err
+		}
+	}
+	if m.tenure.ID == "" {
+		if err := t.markEarlierRelease(ctx); err != nil {
+			return err
+		}
+		event, err := t.c.node.Propose(t.ctx, state.Command{BeginTenure: &state.BeginTenure{ID: rand.Text()}})
+		if err != nil {
+			return err
+		}
+		m.tenure = event.(state.TenureBegun).Tenure
+	}
+
+	var position uint64
+	t.c.node.View(func(s *state.State) { position, _ = s.TenurePosition(m.tenure.ID) })
+	content := strconv.FormatUint(position, 10)
+	if content == m.written {
+		return nil
+	}
+
+	// An outdated copy that has stored nothing leaves no mark, so the original continues to collect.
+	if !m.marked && position == m.tenure.Start {
+		if _, err := t.readMarks(ctx); err != nil {
+			return err
+		}
+	}
+	if err := t.c.options.Marks.PutMark(ctx, t.markName(m.tenure.ID), content); err != nil {
+		return err
+	}
+	m.marked = true
+	m.written = content
+	return nil
+}
+
+// markEarlierRelease writes a foreign mark on behalf of a server whose release writes none, if its snapshot in the lake
+// is ahead of this history.
+func (t *term) markEarlierRelease(ctx context.Context) error {
+	var upgraded, behind bool
+	t.c.node.View(func(s *state.State) { upgraded = s.HasTenures() })
+	if upgraded || t.c.options.Snapshots == nil {
+		return nil
+	}
+
+	stored, err := t.c.options.Snapshots.Snapshots(ctx)
+	if len(stored) == 0 {
+		return err
+	}
+	if latest, err := t.readSnapshot(ctx, stored[0]); err == nil { // an unreadable snapshot stops collection by itself
+		t.c.node.View(func(s *state.State) {
+			behind = latest.Cluster() == s.Cluster() && !latest.HasTenures() && latest.Position() > s.Position()
+		})
+	}
+	if !behind {
+		return nil
+	}
+	return t.c.options.Marks.PutMark(ctx, t.markName("earlier-release"), "0")
+}
+
+// readMarks returns the names of the cluster's marks, or a conflict if one is foreign.
+func (t *term) readMarks(ctx context.Context) ([]string, error) {
+	prefix := t.markName("")
+	names, err := t.c.options.Marks.Marks(ctx, prefix)
+	if err != nil {
+		return nil, err
+	}
+
+	var foreign []string
+	for _, name := range names {
+		content, err := t.c.options.Marks.ReadMark(ctx, name)
+		if err != nil {
+			return nil, fmt.Errorf("read a leader's mark: %w", err)
+		}
+		position, err := strconv.ParseUint(content, 10, 64)
+		t.c.node.View(func(s *state.State) {
+			if err != nil || !s.Includes(strings.TrimPrefix(name, prefix), position) {
+				foreign = append(foreign, "leaders/"+name)
+			}
+		})
+	}
+	if len(foreign) == 0 {
+		t.marker.problem.Store("")
+		return names, nil
+	}
+
+	// To a deposed leader, the mark of its legitimate successor looks foreign.
+	if err := t.c.node.Verify(); err != nil {
+		return nil, err
+	}
+	problem := "a server with another copy of this data directory has used the lake, so this one deletes nothing and stores " +
+		"no snapshots: stop one of the two. To keep this one, and give up what only the other has stored, " +
+		"delete from the lake: " + strings.Join(foreign, ", ")
+	t.marker.problem.Store(problem)
+	return nil, loop.Conflict("lake", "%s", problem)
+}
+
+// checkMarks returns an error unless the leader's mark is current and no mark is foreign. It removes the marks of
+// earlier tenures.
+func (t *term) checkMarks(ctx context.Context) error {
+	if !t.usesMarks() {
+		return nil
+	}
+	if err := t.updateMark(ctx); err != nil {
+		return err
+	}
+
+	m := &t.marker
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	names, err := t.readMarks(ctx)
+	for _, name := range names {
+		if name != t.markName(m.tenure.ID) && err == nil {
+			err = t.c.options.Marks.DeleteMark(ctx, name)
+			m.takenOver = time.Now()
+		}
+	}
+	return err
+}
+
+// confirmOwnership is checkMarks for a caller that is about to delete: it also waits for a predecessor to object.
+func (t *term) confirmOwnership(ctx context.Context) error {
+	for {
+		began := time.Now()
+		if err := t.checkMarks(ctx); err != nil {
+			return err
+		}
+
+		t.marker.mu.Lock()
+		safeFrom := t.marker.takenOver.Add(takeoverWait)
+		t.marker.mu.Unlock()
+		if !began.Before(safeFrom) {
+			return nil
+		}
+		if !wait.Sleep(ctx, time.Until(safeFrom)) {
+			return context.Cause(ctx)
+		}
+	}
+}

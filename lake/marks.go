@@ -1,0 +1,48 @@
+package lake
+
+import (
+	"context"
+	"io"
+	"strings"
+)
+
+// markFolder has one small file for each leader that has recently written to the lake. The coordinator defines their
+// names and contents (C18).
+const markFolder = "leaders"
+
+// PutMark atomically and durably writes a leader's mark.
+func (l *Lake) PutMark(ctx context.Context, name, content string) error {
+	return l.putNamed(ctx, markFolder+"/"+name, func(w io.Writer) error {
+		_, err := io.WriteString(w, content)
+		return err
+	})
+}
+
+// ReadMark returns the content of a mark, or fs.ErrNotExist.
+func (l *Lake) ReadMark(ctx context.Context, name string) (string, error) {
+	file, err := l.openNamed(ctx, markFolder+"/"+name)
+	if err != nil {
+		return "", err
+	}
+	defer file.Close()
+
+	content, err := io.ReadAll(io.LimitReader(file, 1<<10))
+	return string(content), err
+}
+
+// Marks returns the names of the marks that begin with prefix.
+func (l *Lake) Marks(ctx context.Context, prefix string) (names []string, err error) {
+	err = l.walk(ctx, markFolder, func(path string, _ fileInfo) bool {
+		name := strings.TrimPrefix(path, markFolder+"/")
+		if strings.HasPrefix(name, prefix) {
+			names = append(names, name)
+		}
+		return true
+	})
+	return names, err
+}
+
+// DeleteMark removes a mark; deleting a missing one succeeds.
+func (l *Lake) DeleteMark(ctx context.Context, name string) error {
+	return l.store.remove(ctx, markFolder+"/"+name)
+}
