@@ -43,7 +43,10 @@ func TestHalt(t *testing.T) {
 		if status := w.Must("GET", "/v1/status", ""); !strings.Contains(status, `"halt":"`+why) {
 			t.Error(status)
 		}
-		for _, want := range []string{why, "hone campaign gates c --gates", "hone campaign resume c"} {
+		if strings.Contains(w.Log.String(), "there is no label.json") {
+			t.Error("the log has a gate's reason, which may quote a sample (C35)")
+		}
+		for _, want := range []string{"hone campaign show c", "hone campaign gates c --gates", "hone campaign resume c"} {
 			if !strings.Contains(w.Log.String(), want) {
 				t.Errorf("the log does not say %q", want)
 			}

@@ -32,7 +32,7 @@ func TestBadWorkersAreHeld(t *testing.T) {
 		if c := w.Show("c"); c.State != api.CampaignRunning {
 			t.Fatalf("%+v", c)
 		}
-		if status := w.Must("GET", "/v1/status", ""); !strings.Contains(status, "no other worker has delivered yet, the last by gate blank: one colour") {
+		if status := w.Must("GET", "/v1/status", ""); !strings.Contains(status, "no other worker has delivered yet, the last by gate blank") || strings.Contains(status, "the last by gate blank: one colour") {
 			t.Error(status)
 		}
 		for _, u := range slow {

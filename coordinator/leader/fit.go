@@ -147,7 +147,8 @@ func (l *Leader) Halted(s *state.State, campaigns []state.Halted) {
 	for _, h := range campaigns {
 		l.updateLeasing(s, h.Campaign)
 		l.ClearSuspects(h.Campaign) // it is not a worker's fault
-		l.logLine("campaign paused: no sample passes its gates", "campaign", h.Campaign, "why", h.Reason, "remedy",
+		// The reason may quote a sample, and no erasure reaches the log (C35).
+		l.logLine("campaign paused: no sample passes its gates", "campaign", h.Campaign, "why", "see hone campaign show "+h.Campaign, "remedy",
 			fmt.Sprintf("fix the generator and restart its workers, or change the gates (hone campaign gates %s --gates NAME,...); then run hone campaign resume %[1]s, which resets the attempts of all samples", h.Campaign))
 	}
 }

@@ -60,10 +60,10 @@ func (l *Leader) observe(s *state.State, d *Delivery, now time.Time) {
 	if sess := l.sessions[d.Session]; sess != nil {
 		work.Type = sess.worker.Type
 		if rejected > 0 {
-			last := &d.Judged.Rejected[rejected-1]
-			sess.lastRejection = "the last because " + last.Reason
-			if last.Gate != "" {
-				sess.lastRejection = "the last by gate " + last.Gate + ": " + last.Reason
+			// Every team reads a worker's status, and no erasure reaches it, so it omits the gate's reason (C35, C39).
+			sess.lastRejection = "the last by its generator"
+			if gate := d.Judged.Rejected[rejected-1].Gate; gate != "" {
+				sess.lastRejection = "the last by gate " + gate
 			}
 		}
 	}
