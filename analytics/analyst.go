@@ -41,13 +41,15 @@ type Column struct {
 // files. The current file serves queries, and any number of processes may open it read-only. The other file is closed,
 // or is catching up to become current; a query that still runs on it keeps the old contents (see reclaim).
 //
-// Each audience (see [Scope]) has its own analyst. All share one limiter.
+// Each part of a [Scope] has its own analyst, with only one file, to save disk. All share one limiter.
 type analyst struct {
 	v *View
 	// refreshLock is a semaphore that admits one refresh at a time.
 	refreshLock chan struct{}
 	// followers are opened and closed only by the goroutine that holds refreshLock.
 	followers [2]*follower
+	// union is used if the analyst has the private part of a scope.
+	union unionFile
 
 	mu sync.Mutex
 	// replicas is indexed by file, with nil for a file that has no replica. current serves queries. The other replica
@@ -63,6 +65,7 @@ type replica struct {
 	sequence  uint64
 	createdAt time.Time
 	scope     *Scope
+	spaces    map[string]*layout
 	// users counts the running queries. A retired replica takes no new queries. A damaged replica failed to open.
 	// shared means that some query has no hard link of its own, so the file must not change until the queries end.
 	users   int
@@ -77,6 +80,7 @@ type replica struct {
 // replicaRef is one query's reference to a replica, valid until release.
 type replicaRef struct {
 	*replica
+	analyst *analyst
 	// path is the query's own hard link if linked is set.
 	path    string
 	linked  bool
@@ -90,8 +94,15 @@ func (v *View) analyst(scope *Scope) *analyst {
 	suffix := scope.suffix()
 	if v.analysts[suffix] == nil {
 		a := &analyst{v: v, refreshLock: make(chan struct{}, 1)}
-		for i := range a.followers {
-			a.followers[i] = v.newFollower(fmt.Sprintf("_copy%d%s.duckdb", i, suffix), v.o.Memory/2, v.o.Threads)
+		names := []string{"0", "1"}
+		if scope != nil {
+			names = []string{suffix}
+		}
+		for i, name := range names {
+			a.followers[i] = v.newFollower("_copy"+name+".duckdb", v.o.Memory/2, v.o.Threads)
+		}
+		if scope != nil && scope.private {
+			a.followers[0].settings += "&" + smallBlocks
 		}
 		v.analysts[suffix] = a
 	}
@@ -183,8 +194,9 @@ func (v *View) runAdmitted(ctx context.Context, s statement, atLeast uint64, tim
 // runOnce makes one attempt: it acquires a replica, calls run, and turns a timeout or a crash into a *loop.Error.
 func (v *View) runOnce(ctx context.Context, ticket *ticket, s statement, atLeast uint64, timeout time.Duration, run attemptFunc) error {
 	scope := v.scope(ctx)
-	a := v.analyst(scope)
-	r, err := a.acquire(ctx, scope, atLeast, s.wantsComments())
+	var files queryFiles
+	defer files.release()
+	err := files.acquire(ctx, v, scope, atLeast, s.wantsComments())
 	if ctx.Err() == nil {
 		v.mu.Lock()
 		v.copyErr, v.copyFailedAt = err, time.Now()
@@ -193,16 +205,20 @@ func (v *View) runOnce(ctx context.Context, ticket *ticket, s statement, atLeast
 	if err != nil {
 		return &StalledError{err}
 	}
-	defer a.release(r)
 	live, err := v.liveRowsFor(&s, scope)
 	if err != nil {
 		return err
 	}
 	timeoutCtx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	q := request{Path: r.path, Unlink: r.linked, Text: s.text, First: s.first, Limits: v.o.Queries, Live: live, Comments: s.wantsComments()}
+	q := files.request
+	q.Text = s.text
+	q.First = s.first
+	q.Live = live
+	q.Comments = s.wantsComments()
+	q.Limits = v.o.Queries
 	q.Limits.Disk = min(q.Limits.Disk, v.spareDisk()/int64(2*q.Limits.AtOnce)) // an equal share for each slot of the limiter
-	err = ticket.run(timeoutCtx, func(ctx context.Context) error { return run(ctx, ticket, q, r.sequence) })
+	err = ticket.run(timeoutCtx, func(ctx context.Context) error { return run(ctx, ticket, q, files.sequence) })
 	crash, crashed := errors.AsType[*crashError](err)
 	switch {
 	case ctx.Err() != nil:
@@ -215,7 +231,7 @@ func (v *View) runOnce(ctx context.Context, ticket *ticket, s statement, atLeast
 		return &loop.Error{Field: "query", Problem: "its process crashed, most likely because it ran out of memory",
 			Remedy: "query less data at a time, or aggregate earlier"}
 	case errors.Is(err, errDamaged):
-		a.markDamaged(r.replica)
+		files.markDamaged()
 	}
 	return err
 }
@@ -229,7 +245,7 @@ func (a *analyst) newRef(r *replica) (*replicaRef, error) {
 	if err != nil {
 		return nil, err
 	}
-	ref := &replicaRef{replica: r, path: filepath.Join(dir, Catalog+".duckdb"), linked: true, cleanup: func() { _ = os.RemoveAll(dir) }} // or else at the next start
+	ref := &replicaRef{replica: r, analyst: a, path: filepath.Join(dir, Catalog+".duckdb"), linked: true, cleanup: func() { _ = os.RemoveAll(dir) }} // or else at the next start
 	if os.Link(path, ref.path) != nil {
 		ref.cleanup()
 		if _, err := os.Stat(path); err != nil {
@@ -260,8 +276,10 @@ func (a *analyst) acquire(ctx context.Context, scope *Scope, atLeast uint64, com
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	if current := a.v.scope(ctx); current.suffix() == scope.suffix() { // an outdated scope would rebuild the file
-		scope = current
+	for _, current := range a.v.scope(ctx).parts() {
+		if current.suffix() == scope.suffix() { // an outdated scope would rebuild the file
+			scope = current
+		}
 	}
 	if ref, err := a.refCurrent(scope, atLeast, comments); ref != nil || err != nil {
 		return ref, err
@@ -279,7 +297,11 @@ func (a *analyst) refCurrent(scope *Scope, atLeast uint64, comments bool) (*repl
 	// The replica is unusable if it was built for another scope, lacks requested comments, has not applied atLeast, or
 	// is both behind the view and older than the allowed lag.
 	r := a.current
-	if r == nil || !scope.equal(r.scope) || comments && !r.commented || r.sequence < atLeast || r.sequence < latest && time.Since(r.createdAt) > a.v.o.Queries.Lag {
+	lag := a.v.o.Queries.Lag
+	if scope != nil {
+		lag = max(lag, scope.lag)
+	}
+	if r == nil || !scope.equal(r.scope) || comments && !r.commented || r.sequence < atLeast || r.sequence < latest && time.Since(r.createdAt) > lag {
 		return nil, nil
 	}
 	return a.newRef(r)
@@ -320,7 +342,9 @@ func (a *analyst) refresh(ctx context.Context, scope *Scope, sequence uint64, co
 	// Pick the standby file, and check that the disk has room for it to grow to the size of the view's own file.
 	a.mu.Lock()
 	file := 0
-	if a.current != nil {
+	if scope != nil {
+		a.retireCurrent()
+	} else if a.current != nil {
 		file = 1 - a.current.file
 	}
 	old := a.replicas[file]
@@ -351,6 +375,7 @@ func (a *analyst) refresh(ctx context.Context, scope *Scope, sequence uint64, co
 	// Catch up, and close the file so that query processes can open it. A file that was built for another scope is
 	// rebuilt from the first change.
 	var reached uint64
+	var spaces map[string]*layout
 	var err error
 	atLowPriority(func() { // posts and decisions have priority
 		reached, err = a.v.follow(ctx, f, sequence)
@@ -362,21 +387,30 @@ func (a *analyst) refresh(ctx context.Context, scope *Scope, sequence uint64, co
 		if err == nil && comments {
 			err = f.store.writeComments(ctx)
 		}
+		if err == nil {
+			spaces = f.store.spaces
+		}
 		err = errors.Join(err, f.close())
 	})
 	if err != nil {
 		return nil, fmt.Errorf("update the view's copy: %w", err)
 	}
 	// Make the file current, and retire the previous replica.
-	next := &replica{file: file, sequence: reached, createdAt: time.Now(), scope: scope, drained: make(chan struct{}), commented: comments}
+	next := &replica{file: file, sequence: reached, createdAt: time.Now(), scope: scope, spaces: spaces, drained: make(chan struct{}), commented: comments}
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	a.retireCurrent()
+	a.replicas[file], a.current = next, next
+	return a.newRef(next)
+}
+
+// retireCurrent takes the current replica, if any, out of service. The caller holds a.mu.
+func (a *analyst) retireCurrent() {
 	if a.current != nil {
 		a.current.retired = true
 		a.current.drain()
+		a.current = nil
 	}
-	a.replicas[file], a.current = next, next
-	return a.newRef(next)
 }
 
 // fileSize returns 0 for a missing file.

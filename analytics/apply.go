@@ -192,7 +192,7 @@ func (b *batch) migrate(ctx context.Context, old, next *layout) error {
 			}
 		}
 	}
-	for _, view := range []string{next.examinedDDL(), next.judgedDDL(), next.lineageDDL(), next.lineageMacroDDL(), next.sampleAssetsDDL(), next.observedDDL(), next.driftDDL(), next.thingsDDL(), next.gapsDDL()} {
+	for _, view := range next.viewsDDL() {
 		if err := b.exec(ctx, view); err != nil {
 			return err
 		}

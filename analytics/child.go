@@ -52,9 +52,11 @@ type request struct {
 	First  string      `json:"first"`
 	Limit  int         `json:"limit"`
 	Limits QueryLimits `json:"limits"`
-	// Unlink removes Path once it is open. DuckDB lets a query read the bytes of its own file, and those include deleted
+	// Attach has the paths of the two copies, if Path is a union file.
+	Attach []string `json:"attach,omitempty"`
+	// Unlink lists the files to remove once they are open. DuckDB lets a query read the bytes of its own file, and those include deleted
 	// rows (C35).
-	Unlink bool `json:"unlink,omitempty"`
+	Unlink []string `json:"unlink,omitempty"`
 	// Live has the rows of tables that are not in the file. Comments requests their SQL comments.
 	Live     liveRows `json:"live,omitempty"`
 	Comments bool     `json:"comments,omitempty"`
@@ -148,7 +150,7 @@ func (q *request) execute() response { return q.withConn(context.Background(), q
 
 // withConn calls do with a connection to the locked-down file, and turns its error into a response.
 func (q *request) withConn(ctx context.Context, do func(context.Context, *sql.Conn) (response, error)) response {
-	db, err := openSandboxed(ctx, q.Path, q.Limits)
+	db, err := q.openSandboxed(ctx)
 	if err != nil {
 		return response{Failure: err.Error(), Damaged: true}
 	}
@@ -183,8 +185,10 @@ func (q *request) prepare(ctx context.Context, target execer, conn *sql.Conn) er
 	if err := q.Live.createTables(ctx, target, conn, q.Comments); err != nil {
 		return errors.New("live tables: " + err.Error()) // an internal error, not the query's
 	}
-	if q.Unlink {
-		return os.Remove(q.Path)
+	for _, path := range q.Unlink {
+		if err := os.Remove(path); err != nil {
+			return err
+		}
 	}
 	return nil
 }
@@ -268,24 +272,24 @@ func (s *statement) rows(ctx context.Context, conn *sql.Conn, text string, onCol
 	return errors.Join(rows.Err(), rows.Close())
 }
 
-// sandboxSettings returns the settings of a sandboxed instance, except for lock_configuration itself.
+// sandboxSettings returns the settings of a sandboxed instance, except for those that openSandboxed sets last.
 func sandboxSettings(limits QueryLimits) url.Values {
 	return url.Values{
 		"access_mode":                  {"READ_ONLY"},
 		"memory_limit":                 {kibibytes(limits.Memory)},
 		"max_temp_directory_size":      {kibibytes(limits.Disk)},
 		"threads":                      {"1"},
-		"enable_external_access":       {"false"},
 		"autoinstall_known_extensions": {"false"},
 		"autoload_known_extensions":    {"false"},
 	}
 }
 
 // openSandboxed opens a file read-only and locked down, and verifies that the settings took effect.
-func openSandboxed(ctx context.Context, path string, limits QueryLimits) (*sql.DB, error) {
-	settings := sandboxSettings(limits)
+func (q *request) openSandboxed(ctx context.Context) (*sql.DB, error) {
+	settings := sandboxSettings(q.Limits)
 	settings.Set("lock_configuration", "true")
-	db, err := duck.Open(path, settings.Encode())
+	setup := append(attachSQL(q.Attach), "SET GLOBAL enable_external_access = false")
+	db, err := duck.Open(q.Path, settings.Encode(), setup...)
 	if err != nil {
 		return nil, err
 	}

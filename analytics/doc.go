@@ -39,8 +39,8 @@
 // inserting the rows again. [View.TrustedQuery] runs the server's own SQL without a copy. The
 // table _tallies has the totals of each campaign, so that no one has to count its samples.
 //
-// A reader with a [Scope] has its own pair of copies, _copy0-HASH.duckdb and _copy1-HASH.duckdb,
-// which have only the spaces that it may see (C39).
+// A reader with a [Scope] gets copies, _copy-HASH.duckdb, that have only spaces which it may see (C39):
+// one of the public spaces, which all such readers share, and one of its private spaces. See union.go.
 //
 // [View.Stream] and [View.Records] stream all rows in bounded memory. Their processes
 // read through a cursor, because DuckDB's Go driver materializes the whole result.

@@ -9,6 +9,6 @@ func init() {
 		"Killed", "LargestRound", "ManyAtOnce", "NewVersion", "Observed", "Plants", "PurgeRewritesInTheBackgroundC35",
 		"QueriesBesideSlowOnes", "QueriesHaveLowPriority", "QueriesLeaveDiskSpace", "Rebuild", "Renamed",
 		"ReplaceBehind", "RowGroups", "Runaway", "SQLPage", "ScopeC39", "SlowQueriesKeepTheirCopy", "SpillingQueries",
-		"StreamOfParquet", "StreamsSayWhatIsWrong", "Values", "VersionsProperty",
+		"StreamOfParquet", "StreamsSayWhatIsWrong", "TeamsShareThePublicCopyC39", "Values", "VersionsProperty",
 	)
 }

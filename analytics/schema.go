@@ -120,6 +120,19 @@ func (l *layout) createSQL(kind loop.PartKind, table string) string {
 	return t.createSQL()
 }
 
+// viewsDDL returns the statements that create the views and the macro of a space.
+func (l *layout) viewsDDL() []string {
+	return []string{
+		l.examinedDDL(), l.judgedDDL(), l.lineageDDL(), l.lineageMacroDDL(), l.sampleAssetsDDL(),
+		l.observedDDL(), l.driftDDL(), l.thingsDDL(), l.gapsDDL(),
+	}
+}
+
+// sharedViewsDDL returns the statements that create the views that belong to no space.
+func sharedViewsDDL() []string {
+	return []string{"CREATE VIEW " + campaignModelsView.name + " AS " + campaignModels("main.learned_from", "main.evaluated_on"), createAssetsView}
+}
+
 func enum(levels []string) string { return "ENUM(" + literals(levels) + ")" }
 
 func literals(texts []string) string {

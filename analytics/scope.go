@@ -9,6 +9,8 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
+	"time"
 
 	"hone/loop"
 )
@@ -18,13 +20,52 @@ import (
 // SQL can name any table of its database, and read its statistics. The queries of a limited reader therefore run on
 // copies of the view that never had the other spaces.
 type Scope struct {
-	// Audience identifies the readers that share copies. They always see the same spaces.
+	// Audience identifies the readers that share copies. They always see the same spaces. It is not empty.
 	Audience string
 	// Spaces are the sorted names of the spaces that the audience sees at Sequence.
 	Spaces   []string
 	Sequence uint64
+	// Public are those of Spaces that every audience sees, sorted. Audiences share one copy of them.
+	Public []string
 	// Records replaces Options.Records.
 	Records func() loop.Records
+
+	// private is set in the part of a scope that is read beside the public copy.
+	private bool
+	// lag, if set, replaces QueryLimits.Lag.
+	lag time.Duration
+}
+
+// preparedLag is how far [View.Prepare] lets a copy fall behind.
+const preparedLag = time.Minute
+
+// parts returns the scopes of the copies that a query reads: one, or the public and then the private one.
+func (s *Scope) parts() []*Scope {
+	if s == nil || len(s.Public) == 0 {
+		return []*Scope{s}
+	}
+
+	public := &Scope{Spaces: s.Public, Sequence: s.Sequence, lag: s.lag}
+	private := &Scope{Audience: s.Audience, Spaces: difference(s.Public, s.Spaces), Sequence: s.Sequence, lag: s.lag, private: true}
+	if len(private.Spaces) == 0 {
+		return []*Scope{public}
+	}
+
+	// Each copy names its schemas by itself. If two would get the same name, one copy must have all spaces.
+	if len(difference(public.schemas(), private.schemas())) < len(private.Spaces) {
+		return []*Scope{s}
+	}
+	return []*Scope{public, private}
+}
+
+// schemas returns the names of the schemas in the scope's copy, in lower case.
+func (s *Scope) schemas() (names []string) {
+	taken := map[string]*layout{}
+	for _, space := range s.Spaces {
+		taken[space] = &layout{schema: schemaName(space, taken)}
+		names = append(names, strings.ToLower(taken[space].schema))
+	}
+	return names
 }
 
 // scope returns the scope of a context's reader, or nil if it sees everything.
@@ -70,7 +111,7 @@ func (s *Scope) suffix() string {
 	if s == nil {
 		return ""
 	}
-	return fmt.Sprintf("-%.8x", sha256.Sum256([]byte(s.Audience)))
+	return fmt.Sprintf("-%.8x", sha256.Sum256(fmt.Append(nil, s.private, s.Audience)))
 }
 
 // skips reports whether a change does not belong in the scope's file. That includes the later changes of a space whose
@@ -80,6 +121,8 @@ func (b *batch) skips(c *loop.Change) bool {
 	switch {
 	case b.scope == nil:
 		return false
+	case c.Assets != nil:
+		return b.scope.private // the public copy has them
 	case c.Space != nil:
 		return b.scope.excludes(c.Space.Name) || c.Space.Version > 1 && b.spaces[c.Space.Name] == nil
 	case c.Round != nil:

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -28,9 +29,7 @@ func TestScopeC39(t *testing.T) {
 		part := w.addPart(loop.SampleParts, name, w.samples(s, sample(name+"-run", loop.Name{Round: 1}, 0, 0, 0, loop.Absent), sample(name+"-run", loop.Name{Round: 1, Index: 1}, 0, 0, 0, loop.Absent)))
 		last = w.add(loop.Change{Void: &loop.Void{Reference: part, Rows: []uint32{0}}})
 	}
-	v := w.run(dir, func(o *Options) {
-		o.Scope = func(ctx context.Context) *Scope { scope, _ := ctx.Value(scopeKey{}).(*Scope); return scope }
-	}).latest(w)
+	v := w.run(dir, withScopes).latest(w)
 	sees := func(spaces ...string) {
 		t.Helper()
 		ctx := context.WithValue(t.Context(), scopeKey{}, &Scope{Audience: "a", Spaces: spaces, Sequence: last, Records: func() loop.Records { return loop.Records{} }})
@@ -40,7 +39,7 @@ func TestScopeC39(t *testing.T) {
 		}
 	}
 	sees("open")
-	files, _ := filepath.Glob(filepath.Join(dir, "_copy?-*"))
+	files, _ := filepath.Glob(filepath.Join(dir, "_copy-*"))
 	if len(files) != 1 {
 		t.Fatalf("the audience's files: %v", files)
 	}
@@ -93,4 +92,77 @@ func TestNoCopyLagsBehindADeletionC35(t *testing.T) {
 		w.add(loop.Change{Deleted: &loop.Deleted{}})
 		v.latest(w)
 	}
+}
+
+// teamQuery runs a query as a team that has one private space.
+func teamQuery(ctx context.Context, v *View, private string, public []string, sequence uint64, query string) (Result, error) {
+	return v.Query(context.WithValue(ctx, scopeKey{}, teamScope(private, public, sequence)), query, sequence, 0)
+}
+
+func teamScope(private string, public []string, sequence uint64) *Scope {
+	spaces := slices.Sorted(slices.Values(append([]string{private}, public...)))
+	return &Scope{Audience: private, Spaces: spaces, Public: public, Sequence: sequence, Records: func() loop.Records { return loop.Records{} }}
+}
+
+func withScopes(o *Options) {
+	o.Scope = func(ctx context.Context) *Scope { scope, _ := ctx.Value(scopeKey{}).(*Scope); return scope }
+}
+
+// C39: teams share one copy of the public spaces, and each sees it as one database with its private space.
+func TestTeamsShareThePublicCopyC39(t *testing.T) {
+	t.Parallel()
+	w, dir := newWorld(t), t.TempDir()
+	var last uint64
+	addSample := func(name string, index uint64) {
+		s := shapes()
+		s.Name = name
+		if index == 0 {
+			w.addSpace(s)
+		}
+		last = w.addPart(loop.SampleParts, name, w.samples(s, sample(name+"-run", loop.Name{Round: 1, Index: index}, 0, 0, 0, loop.Absent)))
+	}
+	for _, name := range []string{"open", "alpha", "beta", "OPEN", Catalog} {
+		addSample(name, 0)
+	}
+	v := w.run(dir, withScopes).latest(w)
+	public := []string{"open"}
+	expect := func(team, query, want string) {
+		t.Helper()
+		got, err := teamQuery(t.Context(), v.View, team, public, last, query)
+		if !strings.Contains(fmt.Sprint(got.Rows, err), want) {
+			t.Errorf("%s asks %s: %v, %v; want %s", team, query, got.Rows, err, want)
+		}
+	}
+
+	expect("alpha", "SELECT a.campaign, b.campaign FROM hone.open.samples a, alpha.samples b", "[[open-run alpha-run]]")
+	expect("beta", "SELECT space FROM parts ORDER BY ALL", "[[beta] [open]]")
+	expect("beta", "SELECT count(*) FROM open.lineage_of('none'), beta.judged", "[[0]]")
+	expect("beta", "SELECT schema_name, comment FROM duckdb_columns() WHERE table_name = 'verdicts' AND column_name = 'gate' ORDER BY ALL",
+		"[[beta The gate that rejected it.] [open The gate that rejected it.]]")
+	expect("beta", "SELECT current_setting('enable_external_access'), current_setting('lock_configuration')", "[[false true]]")
+	for _, table := range []string{"alpha.samples", "_public.alpha.samples", "_private.alpha.samples"} {
+		expect("beta", "FROM "+table, "does not exist")
+	}
+
+	addSample("open", 1)
+	addSample("beta", 1)
+	expect("beta", "SELECT count(*) FROM open.samples, beta.samples", "[[4]]")
+
+	files, _ := filepath.Glob(filepath.Join(dir, "_copy*"))
+	withPublicRows := slices.DeleteFunc(slices.Clone(files), func(path string) bool {
+		content, _ := os.ReadFile(path)
+		return !strings.Contains(string(content), "open-run")
+	})
+	if len(files) != 3 || len(withPublicRows) != 1 {
+		t.Errorf("of the copies %v, %v have public rows", files, withPublicRows)
+	}
+
+	// SQL ignores case, so these two spaces need different schemas.
+	expect("OPEN", "SELECT DISTINCT a.campaign, b.campaign FROM open.samples a, open_2.samples b", "[[open-run OPEN-run]]")
+
+	expect(Catalog, "SELECT campaign FROM hone.hone.samples", "[[hone-run]]")
+
+	public = []string{"alpha"}
+	expect("beta", "SELECT DISTINCT space FROM parts ORDER BY ALL", "[[alpha] [beta]]")
+	expect("beta", "FROM _public.open.samples", "does not exist")
 }

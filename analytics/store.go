@@ -41,6 +41,8 @@ type store struct {
 	writing, checkpointing sync.Mutex
 	// bulk is set while the merging of row groups is disabled.
 	bulk bool
+	// onlyViews is set for a union file, which has a view in place of each table.
+	onlyViews bool
 }
 
 // completeSequence returns the sequence up to which the file is complete, or 0 while it still lacks rows of compacted
@@ -116,19 +118,22 @@ func removeFile(path string) error {
 }
 
 func (s *store) create(ctx context.Context, cluster string) error {
+	statements := []string{viewTable.createSQL(), fmt.Sprintf("INSERT INTO _view VALUES (%d, %s, 0, 0, 0, false)", format, literal(cluster))}
+	for i := range sharedTables {
+		statements = append(statements, sharedTables[i].createSQL())
+	}
+	return s.execAll(ctx, append(statements, sharedViewsDDL()...))
+}
+
+// execAll runs statements in one transaction.
+func (s *store) execAll(ctx context.Context, statements []string) error {
 	return s.transact(ctx, func(conn *sql.Conn) error {
-		statements := []string{viewTable.createSQL()}
-		for i := range sharedTables {
-			statements = append(statements, sharedTables[i].createSQL())
-		}
-		statements = append(statements, "CREATE VIEW "+campaignModelsView.name+" AS "+campaignModels("main.learned_from", "main.evaluated_on"), createAssetsView)
 		for _, statement := range statements {
 			if _, err := conn.ExecContext(ctx, statement); err != nil {
 				return err
 			}
 		}
-		_, err := conn.ExecContext(ctx, `INSERT INTO _view VALUES (?, ?, 0, 0, 0, false)`, format, cluster)
-		return err
+		return nil
 	})
 }
 

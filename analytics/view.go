@@ -15,6 +15,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -203,7 +204,8 @@ func (v *View) Run(ctx context.Context) (err error) {
 	defer func() { err = errors.Join(err, v.close(), lock.Close()) }()
 	leftovers, _ := filepath.Glob(filepath.Join(v.o.Dir, queryDir+"*")) // left by queries that were killed with their server
 	next, _ := filepath.Glob(filepath.Join(v.o.Dir, nextFile+"*"))
-	for _, dir := range append(leftovers, next...) {
+	unused, _ := filepath.Glob(filepath.Join(v.o.Dir, "_copy?-*")) // earlier releases kept two whole copies for each audience
+	for _, dir := range slices.Concat(leftovers, next, unused) {
 		if err := os.RemoveAll(dir); err != nil {
 			return fmt.Errorf("analytics: %w", err)
 		}

@@ -3,7 +3,6 @@ package server
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"maps"
 	"net/http"
@@ -15,10 +14,8 @@ import (
 	"hone/api"
 	"hone/coordinator"
 	"hone/coordinator/replica"
-	"hone/coordinator/state"
 	"hone/lake"
 	"hone/loop"
-	"hone/server/httpapi/route"
 )
 
 // outcomeParts writes ingest's parts under the open epoch.
@@ -90,28 +87,6 @@ type assetStore struct {
 // workerSource gives the view what it needs from the coordinator: worker data, through the embedded methods, and each
 // caller's scope. It is late-bound, because the view is created before the coordinator, which depends on it.
 type workerSource struct{ *coordinator.Coordinator }
-
-// scope limits the view to the spaces that a request's caller may see (C39); nil means all of them. Callers who see the
-// private spaces of the same owners are one audience, and share a copy of the view. The owner of a public space is "".
-func (w *workerSource) scope(ctx context.Context) (scope *analytics.Scope) {
-	w.Node().View(func(s *state.State) {
-		var spaces, owners []string
-		all := s.Spaces()
-		for _, v := range all {
-			if owner := s.PrivateTo(route.Space, v.Space.Name); route.AccessOf(ctx).CanSee(owner) {
-				spaces, owners = append(spaces, v.Space.Name), append(owners, owner)
-			}
-		}
-		if len(spaces) < len(all) {
-			audience := slices.Compact(slices.Sorted(slices.Values(append(owners, ""))))
-			scope = &analytics.Scope{Audience: fmt.Sprintf("%q", audience), Spaces: spaces, Sequence: s.Sequence(), Records: func() (r loop.Records) {
-				w.Node().View(func(s *state.State) { r = coordinator.RecordsOf(route.Visible(ctx, s)) })
-				return r
-			}}
-		}
-	})
-	return scope
-}
 
 // flightQueries adapts the view to the Flight SQL server. Any node serves these queries from its local view.
 type flightQueries struct {

@@ -276,6 +276,7 @@ func (p *process) serve(ctx context.Context, o *Options, node *replica.Node, sto
 			return followDeletions(ctx, nodeDeletionPoll, localDeletions(node), stage, store, o.Logger)
 		},
 		func(ctx context.Context) error { return p.secure.keepOperatorToken(ctx, o.Dir, node, o.Logger) },
+		func(ctx context.Context) error { return prepareScopes(ctx, node, view) },
 		operatorToken.run,
 		guard.Run,
 		webhooks.Run,

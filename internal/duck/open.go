@@ -15,12 +15,14 @@ import (
 // Open opens a file with settings in the form of a DSN query string. Every instance runs in UTC, so that results do
 // not depend on the machine's time zone. The DSN cannot set that, so the first connection does, and then locks the
 // configuration if requested.
-func Open(path, settings string) (*sql.DB, error) {
+//
+// The statements of setup run first, before the configuration is locked.
+func Open(path, settings string, setup ...string) (*sql.DB, error) {
 	values, err := url.ParseQuery(settings)
 	if err != nil {
 		return nil, err
 	}
-	setup := []string{"SET GLOBAL TimeZone = 'UTC'"}
+	setup = append([]string{"SET GLOBAL TimeZone = 'UTC'"}, setup...)
 	if limit := values.Get("max_temp_directory_size"); limit != "" { // DuckDB reports the DSN's value, but does not enforce it
 		setup = append(setup, "SET GLOBAL max_temp_directory_size = '"+limit+"'")
 	}

@@ -1,0 +1,81 @@
+package server
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"hone/analytics"
+	"hone/coordinator"
+	"hone/coordinator/replica"
+	"hone/coordinator/state"
+	"hone/internal/wait"
+	"hone/loop"
+	"hone/server/httpapi/route"
+)
+
+// scope returns the spaces that a request's caller may see, or nil if it sees all (C39).
+func (w *workerSource) scope(ctx context.Context) (scope *analytics.Scope) {
+	w.Node().View(func(s *state.State) { scope = scopeOf(s, route.AccessOf(ctx).CanSee) })
+	if scope != nil {
+		scope.Records = func() (r loop.Records) {
+			w.Node().View(func(s *state.State) { r = coordinator.RecordsOf(route.Visible(ctx, s)) })
+			return r
+		}
+	}
+	return scope
+}
+
+// scopeOf returns a reader's scope without its records, or nil if it sees all spaces. Readers that see the private
+// spaces of the same owners are one audience. The owner of a public space is "".
+func scopeOf(s *state.State, canSee func(owner string) bool) *analytics.Scope {
+	scope := &analytics.Scope{Sequence: s.Sequence()}
+	var owners []string
+	all := s.Spaces()
+	for _, v := range all {
+		owner := s.PrivateTo(route.Space, v.Space.Name)
+		if !canSee(owner) {
+			continue
+		}
+		scope.Spaces = append(scope.Spaces, v.Space.Name)
+		if owner == "" {
+			scope.Public = append(scope.Public, v.Space.Name)
+		} else {
+			owners = append(owners, owner)
+		}
+	}
+	if len(scope.Spaces) == len(all) {
+		return nil
+	}
+
+	slices.Sort(owners)
+	scope.Audience = fmt.Sprintf("%q", slices.Compact(owners))
+	return scope
+}
+
+// prepareEvery is how often the leader checks that the teams' copies of the view are ready.
+const prepareEvery = 5 * time.Second
+
+// prepareScopes keeps the copies of the view ready for the members of each single owner.
+func prepareScopes(ctx context.Context, node *replica.Node, view *analytics.View) error {
+	for wait.Sleep(ctx, prepareEvery) {
+		teams := map[string]bool{}
+		node.View(func(s *state.State) {
+			for _, v := range s.Spaces() {
+				teams[s.PrivateTo(route.Space, v.Space.Name)] = true
+			}
+		})
+
+		for team := range teams {
+			var scope *analytics.Scope
+			node.View(func(s *state.State) {
+				scope = scopeOf(s, func(owner string) bool { return owner == "" || owner == team })
+			})
+			if scope != nil && node.Leading() {
+				_ = view.Prepare(ctx, *scope) // a query would meet the error again, and report it
+			}
+		}
+	}
+	return ctx.Err()
+}
