@@ -17,9 +17,12 @@ import (
 // defaultSampleSeconds is the assumed time per sample for a generator without measurements.
 const defaultSampleSeconds = 1
 
+// GateCostHint helps to estimate the gates' time per sample. docs/capacity.md has the measurement.
+const GateCostHint = "format and blank take about 0.03 per MB of PNG"
+
 // Fleet drafts a fleet document from the connected workers, their measured throughput and the unfinished campaigns.
-// Each slot counts as one GPU.
-func Fleet(workers []api.Worker, campaigns []api.Campaign, now time.Time) string {
+// Each slot counts as one GPU. gateSeconds is the gates' time per sample, or 0 if it is unmeasured.
+func Fleet(workers []api.Worker, campaigns []api.Campaign, gateSeconds float64, now time.Time) string {
 	type pool struct {
 		name, kind         string
 		price, preemptions float64
@@ -107,7 +110,11 @@ func Fleet(workers []api.Worker, campaigns []api.Campaign, now time.Time) string
 	if unfinished == 0 {
 		fmt.Fprintf(&b, "  - {name: next, generator: %s, samples: 100000}   # no campaign is running\n", slices.Min(slices.Collect(maps.Keys(sampleSeconds))))
 	}
-	fmt.Fprintf(&b, "\nwhat_if:\n  - {name: 10 more, more: {%s: 10}}\n", firstPool)
+	fmt.Fprintf(&b, "\ngates: {seconds: %s}", withoutExponent(gateSeconds, 3))
+	if gateSeconds == 0 {
+		b.WriteString("   # not measured; " + GateCostHint)
+	}
+	fmt.Fprintf(&b, "\n\nwhat_if:\n  - {name: 10 more, more: {%s: 10}}\n", firstPool)
 	return b.String()
 }
 

@@ -22,7 +22,7 @@ func TestFleet(t *testing.T) {
 		{Name: "night", Generator: "g", Counts: api.Counts{Committed: 100, InFlight: 50, Pending: 750}, Priority: "high", Deadline: "2027-01-31T20:00:00Z"},
 		{Name: "done", Generator: "g", Counts: api.Counts{Committed: 100}},
 	}
-	text := Fleet(workers, campaigns, now)
+	text := Fleet(workers, campaigns, 0.01404, now)
 	f, err := spec.ParseFleet([]byte(text))
 	if err != nil {
 		t.Fatalf("%v in\n%s", err, text)
@@ -36,7 +36,10 @@ func TestFleet(t *testing.T) {
 	if c := f.Campaigns[0]; len(f.Campaigns) != 1 || c.Samples != 800 || c.Priority != loop.PriorityHigh || c.Deadline != 2*time.Hour {
 		t.Errorf("campaigns: %+v", f.Campaigns)
 	}
-	if text := Fleet(workers, nil, now); func() error { _, err := spec.ParseFleet([]byte(text)); return err }() != nil {
+	if f.Gates.Seconds != 0.014 {
+		t.Errorf("gates: %+v", f.Gates)
+	}
+	if text := Fleet(workers, nil, 0, now); func() error { _, err := spec.ParseFleet([]byte(text)); return err }() != nil {
 		t.Errorf("without a campaign:\n%s", text)
 	}
 }

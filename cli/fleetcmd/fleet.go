@@ -63,7 +63,11 @@ func fleetDraftCommand() *cli.Command {
 				}
 				running = append(running, campaign)
 			}
-			document := []byte(draft.Fleet(s.Workers, running, time.Now()))
+			gates, err := cmdutil.NewClient(c).GateList(c.Context)
+			if err != nil {
+				return err
+			}
+			document := []byte(draft.Fleet(s.Workers, running, gates.Pool.SampleSeconds, time.Now()))
 			if c.String("output") == cmdutil.OutputJSON {
 				if document, err = yaml.YAMLToJSON(document); err != nil {
 					return err
@@ -180,6 +184,7 @@ func writeFleets(w io.Writer, results []fleet.Result) {
 	// Drop the rows that are empty for every fleet.
 	summary = slices.DeleteFunc(summary, func(row []string) bool { return row[1] == "" && slices.Max(row[1:]) == "" })
 	cmdutil.WriteTable(w, header, summary)
+	writeGateCPU(w, results)
 	writeCompletionTimes(w, results)
 	fmt.Fprintf(w, "\nShare of each pool's GPUs that are generating, over %s:\n\n", roughDuration(longest))
 	var rows [][]string
@@ -194,6 +199,18 @@ func writeFleets(w io.Writer, results []fleet.Result) {
 		}
 	}
 	cmdutil.WriteTable(w, []string{"", "POOL", "", ""}, rows)
+}
+
+// writeGateCPU prints the gates' CPU time, which is the same for all fleets, and the cores that it occupies in each.
+func writeGateCPU(w io.Writer, results []fleet.Result) {
+	seconds := results[0].GateCPU
+	if seconds == 0 {
+		fmt.Fprintf(w, "\nThe gates' CPU is not counted: set gates.seconds (%s).\n", draft.GateCostHint)
+		return
+	}
+
+	cores := lists.Map(results, func(r fleet.Result) string { return fmt.Sprintf("%.1f (%s)", seconds/r.Seconds, r.Name) })
+	fmt.Fprintf(w, "\nThe gates need %.1f CPU hours. Cores busy on average: %s.\n", seconds/3600, strings.Join(cores, ", "))
 }
 
 // writeCompletionTimes prints each campaign's completion time, campaigns with a deadline first.

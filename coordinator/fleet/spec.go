@@ -48,7 +48,9 @@ type Result struct {
 	Cost    float64 `json:"cost"`
 	Missed  int     `json:"missed_deadlines"`
 	// Gates is the longest time from a unit's delivery to its verdict.
-	Gates     float64          `json:"gates_seconds"`
+	Gates float64 `json:"gates_seconds"`
+	// GateCPU is the gates' expected CPU time, including that for rejected samples.
+	GateCPU   float64          `json:"gate_cpu_seconds"`
 	Campaigns []CampaignResult `json:"campaigns"`
 	// Step is the number of seconds that each entry of a pool's time series covers.
 	Step  float64      `json:"step_seconds"`
@@ -91,6 +93,9 @@ func SimulateSpec(name string, d *spec.Fleet, seed uint64, stopped func() error)
 		return Result{}, err
 	}
 	result := Result{Name: name, Seconds: stats.End.Seconds(), Cost: stats.Cost, Gates: stats.Gates.Seconds(), Step: stats.Timeline.Step.Seconds()}
+	for i := range d.Campaigns {
+		result.GateCPU += d.Gates.Seconds * float64(d.Campaigns[i].Samples) / (1 - d.Gates.Rejects)
+	}
 	for i := range stats.Campaigns {
 		c := &stats.Campaigns[i]
 		if c.Lateness() > 0 {

@@ -103,3 +103,15 @@ func TestPlayStops(t *testing.T) {
 		t.Errorf("stopped with %v", err)
 	}
 }
+
+func TestGateCPUIncludesRejectedSamples(t *testing.T) {
+	f, err := spec.ParseFleet([]byte(described + "gates: {seconds: 0.2, rejects: 0.2}"))
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	result, err := SimulateSpec("", &f, 1, nil)
+	if want := 25500 * 0.2; err != nil || math.Abs(result.GateCPU-want) > 1e-6 {
+		t.Errorf("got %v s, %v; want %v s", result.GateCPU, err, want)
+	}
+}

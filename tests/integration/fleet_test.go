@@ -41,10 +41,13 @@ func TestFleetSimulate(t *testing.T) {
 		}
 	}
 	code, text, _ = simulateFleet(t, smallFleet)
-	for _, want := range []string{"as it is", "twice", "1 of 1", "0 of 1", "LATE", "█", "of 4"} {
+	for _, want := range []string{"as it is", "twice", "1 of 1", "0 of 1", "LATE", "█", "of 4", "CPU is not counted"} {
 		if code != cmdutil.ExitOK || !strings.Contains(text, want) {
 			t.Errorf("exit code %d, no %q in\n%s", code, want, text)
 		}
+	}
+	if _, text, _ := simulateFleet(t, smallFleet+"gates: {seconds: 7.2}"); !strings.Contains(text, "need 2.0 CPU hours") {
+		t.Errorf("with gates:\n%s", text)
 	}
 }
 

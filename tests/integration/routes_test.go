@@ -145,7 +145,7 @@ var commandRoutes = map[string][]string{
 	"worker drain":          {"POST /v1/workers/{name}/drain"},
 	"worker release":        {"POST /v1/workers/{name}/release"},
 	"fleet rent":            {"GET /v1/machines"},
-	"fleet draft":           {"GET /v1/status", "GET /v1/campaigns", "GET /v1/campaigns/{name}"},
+	"fleet draft":           {"GET /v1/status", "GET /v1/campaigns", "GET /v1/campaigns/{name}", "GET /v1/gates"},
 	"watch":                 {"GET /v1/status", "GET /v1/campaigns/{name}", "GET /v1/campaigns/{name}/rounds/{number}"},
 
 	"demo": nil, "cluster restore": nil, "init": nil, "slices": nil, "schema": nil, "space init": nil, "space check": nil, "policy check": nil, "space preview": nil, "fleet simulate": nil,
