@@ -74,3 +74,21 @@ func TestCIContinuesAfterAFailedStage(t *testing.T) {
 		t.Errorf("got error %v and output\n%s\nwant a failed run in which lint passes", err, output)
 	}
 }
+
+func TestReleaseNeedsANewVersion(t *testing.T) {
+	const script = `
+go() { :; }; export -f go; echo '#!/bin/sh' >.ci/tool
+version() { mkdir -p python/src/hone; echo "__version__ = \"$1\"" >python/src/hone/__init__.py; commit README.md; }
+echo 0.1.0 12345678 >tests/released/testdata/releases
+touch tests/released/testdata/python.zip
+
+version 0.2.0; .ci/release; .ci/release
+version 0.3.0; .ci/release
+cut -d' ' -f1 tests/released/testdata/releases | xargs
+version 0.2.0; .ci/release
+`
+	output, err := inRepository(t, script)
+	if want := "0.1.0 0.2.0 0.3.0\nversion 0.2.0 was already released"; err == nil || !strings.Contains(output, want) {
+		t.Errorf("got error %v and output\n%s\nwant %q", err, output, want)
+	}
+}

@@ -26,6 +26,10 @@ func TestVersion(t *testing.T) {
 			t.Errorf("hone %s says release %q, which the Python package is not", args, b.Version)
 		}
 	}
+	chart, err := os.ReadFile("../../deploy/chart/Chart.yaml")
+	if err != nil || !strings.Contains(string(chart), "\nversion: "+buildinfo.Current().Version+"\n") {
+		t.Errorf("the chart has another version: %v\n%s", err, chart)
+	}
 	_, plain, _ := hone(t, "", "--version")
 	if !strings.HasPrefix(plain, "hone "+buildinfo.Current().Version+", ") || strings.Count(plain, "\n") != 1 {
 		t.Errorf("hone --version prints %q", plain)

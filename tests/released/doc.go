@@ -29,6 +29,9 @@
 // package, records stored data for its encoding version, and writes the baseline of `just compare` and .ci/changed to
 // testdata/commit. It removes no guarantee: flags, Python packages and stored data accumulate, and it replaces the
 // routes and Go names only if the commit is compatible with the recorded ones.
+//
+// testdata/releases lists each release's version and commit. The script rejects a version that is in the committed
+// list, and `just upgrades` tests a rolling upgrade from each commit.
 package released
 
 import "embed"

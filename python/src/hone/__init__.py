@@ -50,7 +50,7 @@ from .run import Run
 from .scores import ScoreCheck, check_scores, sample_weights, usefulness
 from .target_comparison import TargetComparison, compare_targets
 
-__version__ = "0.1.0"
+__version__ = "0.2.0"
 
 __all__ = [
     "Asset",
