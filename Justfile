@@ -63,6 +63,10 @@ torture time="60m":
 secure:
     HONE_SECURE=1 go test -tags {{tags}} -timeout 30m -run 'TestFirstTaskOnASecureCluster|TestMigrationToTLS' -v ./tests/integration
 
+# Upgrade a cluster from each release, during a campaign with every built-in gate; builds the releases on first use.
+upgrades *args:
+    .ci/upgrades {{args}}
+
 # Test the chart on a real Kubernetes control plane and the Ray script on a real Ray, on loopback; needs Linux and micromamba.
 orchestrators *args:
     .ci/orchestrators {{args}}

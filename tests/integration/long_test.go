@@ -14,7 +14,7 @@ func init() {
 		"ExperimentOnFidelity", "FiguresAgreeEverywhere", "ForecastEstimatesAgainstExactCounts", "GatePool",
 		"GateWithReference", "Honeworker", "HostileTables", "ImportKilled", "KilledAtAnyMoment", "LabelsRoundTrip",
 		"MachinesDropDeletedDataC35", "MakeKilled", "MakeLike", "MakeLikeInAProject", "MakeLikeKeepsDefects",
-		"MakeTiltedByAStoredScore",
+		"MakeTiltedByAStoredScore", "NewGateVersionKeepsCalibrationC30",
 		"ModelsShareAGPU", "NetworkCuts", "NextRoundFollowsDeployment", "OneVerdictEverywhere", "Operations",
 		"OrdinalLevelsInSQL", "OutcomesOfTables", "Pages", "PlantedSliceInEveryNotation", "PrivacyC31",
 		"PrivateSpaceC39", "ProposedRounds", "ProvenanceOutlastsRevocation", "ReleasedData",
