@@ -20,6 +20,9 @@ type Config struct {
 	Issuer           string `yaml:"issuer"`
 	ClientID         string `yaml:"client_id"`
 	ClientSecretFile string `yaml:"client_secret_file"`
+	// DeviceClientID, if set, is the client of the device flow. It never uses the other client's secret.
+	DeviceClientID         string `yaml:"device_client_id"`
+	DeviceClientSecretFile string `yaml:"device_client_secret_file"`
 	// RedirectURLs are the addresses of the web UI's /login/sso that are registered with the provider.
 	RedirectURLs []string      `yaml:"redirect_urls"`
 	Scopes       []string      `yaml:"scopes"`
@@ -28,7 +31,7 @@ type Config struct {
 	Lifetime     time.Duration `yaml:"lifetime"`
 	Groups       []Grant       `yaml:"groups"`
 
-	secret string
+	secret, deviceSecret string
 }
 
 // Grant gives the members of a group a role and owners.
@@ -48,19 +51,33 @@ func Load(path string) (*Config, error) {
 	if err := yaml.UnmarshalWithOptions(text, c, yaml.Strict()); err != nil {
 		return nil, errors.New(yaml.FormatError(err, false, false)) // without the source, which may have a secret
 	}
-	if c.ClientSecretFile != "" {
-		if text, err = os.ReadFile(c.ClientSecretFile); err != nil {
-			return nil, fmt.Errorf("client_secret_file: %w", err)
-		}
-		c.secret = strings.TrimSpace(string(text))
+
+	c.secret, err = readSecret(c.ClientSecretFile)
+	if err != nil {
+		return nil, fmt.Errorf("client_secret_file: %w", err)
+	}
+	c.deviceSecret, err = readSecret(c.DeviceClientSecretFile)
+	if err != nil {
+		return nil, fmt.Errorf("device_client_secret_file: %w", err)
 	}
 	return c, c.validate()
+}
+
+// readSecret returns the secret in a file. A public client has no file.
+func readSecret(path string) (string, error) {
+	if path == "" {
+		return "", nil
+	}
+	text, err := os.ReadFile(path)
+	return strings.TrimSpace(string(text)), err
 }
 
 func (c *Config) validate() error {
 	switch {
 	case c.Issuer == "" || c.ClientID == "" || len(c.RedirectURLs) == 0 || len(c.Groups) == 0:
 		return errors.New("issuer, client_id, redirect_urls and groups are required")
+	case c.DeviceClientSecretFile != "" && c.DeviceClientID == "":
+		return errors.New("device_client_secret_file needs device_client_id")
 	case !isEncrypted(c.Issuer):
 		return fmt.Errorf("issuer: %q must begin with https://, unless it is on this machine", c.Issuer)
 	case slices.ContainsFunc(c.RedirectURLs, func(u string) bool { return !isEncrypted(u) || !strings.HasSuffix(u, "/login/sso") }):
@@ -90,7 +107,9 @@ func isEncrypted(address string) bool {
 // If the first entry has no owners, neither has the result. So the result has only rights that some entry grants.
 func (c *Config) grant(groups []string) (role api.Role, owners []string) {
 	for _, g := range c.Groups {
-		if slices.Contains(groups, g.Group) && (role == "" || role == g.Role && len(owners) > 0) {
+		// Keycloak sends paths, such as /ml/vision. Only a whole path matches: subgroups' names are not unique.
+		isMember := slices.Contains(groups, g.Group) || slices.Contains(groups, "/"+g.Group)
+		if isMember && (role == "" || role == g.Role && len(owners) > 0) {
 			role = g.Role
 			owners = append(owners, slices.DeleteFunc(slices.Clone(g.Owners), func(o string) bool { return slices.Contains(owners, o) })...)
 		}

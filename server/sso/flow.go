@@ -41,14 +41,14 @@ func (c *Config) Step(ctx context.Context, in api.SignOn) (next api.SignOnStep, 
 		return next, nil, c.providerError(err)
 	}
 	config := oauth2.Config{ClientID: c.ClientID, ClientSecret: c.secret, Endpoint: provider.Endpoint(), Scopes: append([]string{oidc.ScopeOpenID, "email", "profile"}, c.Scopes...)}
-	// Say how the client authenticates. The library would otherwise try both styles, and so send every poll twice.
-	if config.Endpoint.AuthStyle = oauth2.AuthStyleInHeader; c.secret == "" {
-		config.Endpoint.AuthStyle = oauth2.AuthStyleInParams
-	}
 	browser := in.Host != ""
 	if browser { // the flow's cookie returns only to the host that set it
 		config.RedirectURL = c.RedirectURLs[max(0, slices.IndexFunc(c.RedirectURLs, func(u string) bool { return strings.Contains(u, "://"+in.Host+"/") }))]
+	} else if c.DeviceClientID != "" {
+		config.ClientID = c.DeviceClientID
+		config.ClientSecret = c.deviceSecret
 	}
+
 	// in.Flow is empty in the first step. Later it is the PKCE verifier, from which state and nonce are derived, followed
 	// in the device flow by a space and the device code.
 	verifier, deviceCode, _ := strings.Cut(cmp.Or(in.Flow, oauth2.GenerateVerifier()), " ")
@@ -61,7 +61,7 @@ func (c *Config) Step(ctx context.Context, in api.SignOn) (next api.SignOnStep, 
 		return next, nil, unauthorised("the identity provider does not offer the device flow; ask an operator for a token")
 	case in.Flow == "":
 		// Begin the device flow: get a code for the user to confirm at the provider.
-		d, err := config.DeviceAuth(ctx, oauth2.S256ChallengeOption(verifier), oauth2.SetAuthURLParam("client_secret", c.secret)) // an empty parameter counts as omitted
+		d, err := authoriseDevice(ctx, config, verifier)
 		if err != nil {
 			return next, nil, c.providerError(err)
 		}
@@ -76,29 +76,37 @@ func (c *Config) Step(ctx context.Context, in api.SignOn) (next api.SignOnStep, 
 		return next, nil, unauthorised("the identity provider refused the sign-in: %.100q", in.Error)
 	}
 	// Redeem the code. In the device flow, the user may not have confirmed yet; the caller then polls again.
-	tokens, err := config.Exchange(ctx, in.Code, exchangeOptions...)
+	tokens, err := redeem(ctx, provider, config, in.Code, exchangeOptions)
 	if r, ok := errors.AsType[*oauth2.RetrieveError](err); ok && (r.ErrorCode == "authorization_pending" || r.ErrorCode == "slow_down") {
 		return api.SignOnStep{SlowDown: r.ErrorCode == "slow_down"}, nil, nil
 	} else if err != nil {
 		return next, nil, c.providerError(err)
 	}
+
 	// Verify the ID token, and read the person from it.
 	rawIDToken, _ := tokens.Extra("id_token").(string)
-	id, err := provider.Verifier(&oidc.Config{ClientID: c.ClientID}).Verify(ctx, rawIDToken)
+	id, err := provider.Verifier(&oidc.Config{ClientID: config.ClientID}).Verify(ctx, rawIDToken)
 	if err == nil && (id.Subject == "" || browser && id.Nonce != nonce) {
 		err = errors.New("it has no subject, or the nonce of another sign-in")
 	}
 	if err != nil {
 		return next, nil, unauthorised("the provider's ID token is not valid (%.300v); an operator must check the server's clock and its --sso file", err)
 	}
-	person, err := c.person(id)
+
+	var stated claims
+	_ = id.Claims(&stated) // Verify has decoded them
+	if party := stated["azp"]; party != nil && party != config.ClientID {
+		return next, nil, unauthorised("the ID token was issued to another client (azp %.100q); tell an operator", party)
+	}
+	if err := c.complete(ctx, provider, tokens, stated); err != nil {
+		return next, nil, err
+	}
+	person, err := c.person(id.Subject, stated)
 	return next, person, err
 }
 
-// person reads the claims of a verified ID token.
-func (c *Config) person(id *oidc.IDToken) (*Person, error) {
-	var claims map[string]any
-	_ = id.Claims(&claims) // Verify has decoded them
+// person reads verified claims.
+func (c *Config) person(subject string, claims claims) (*Person, error) {
 	name, _ := claims[c.NameClaim].(string)
 	switch {
 	case name == "":
@@ -106,7 +114,7 @@ func (c *Config) person(id *oidc.IDToken) (*Person, error) {
 	case c.NameClaim == "email" && fmt.Sprint(claims["email_verified"]) != "true": // some providers send a string
 		return nil, unauthorised("the identity provider has not verified the address %.100q; verify it there", name)
 	}
-	p := &Person{Subject: hash(c.Issuer, id.Subject), Name: url.PathEscape(strings.ToLower(name))}
+	p := &Person{Subject: hash(c.Issuer, subject), Name: url.PathEscape(strings.ToLower(name))}
 	groups, isList := claims[c.GroupsClaim].([]any)
 	if !isList {
 		groups = []any{claims[c.GroupsClaim]}

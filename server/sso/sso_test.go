@@ -78,6 +78,10 @@ func TestClaimsAreCheckedAndMappedInBothFlows(t *testing.T) {
 		want   string
 	}{
 		{nil, ann},
+		{ssotest.Claims{"aud": []string{"hone", "another"}, "azp": "hone"}, ann},
+		{ssotest.Claims{"aud": []string{"hone", "another"}, "azp": "another"}, "issued to another client"},
+		{ssotest.Claims{"azp": []string{"hone"}}, "issued to another client"},
+		{ssotest.Claims{"groups": []string{"/vision", "/guests/admins", "/admins/former"}}, ann},
 		{ssotest.Claims{"aud": "another"}, `expected audience "hone"`},
 		{ssotest.Claims{"iss": "https://other.example.com"}, "issued by a different provider"},
 		{ssotest.Claims{"exp": time.Now().Add(-time.Minute).Unix()}, "token is expired"},
@@ -167,6 +171,8 @@ func TestMistakesInTheFileAreNamed(t *testing.T) {
 	for _, x := range [][3]string{
 		{"client_id: hone\n", "", "are required"},
 		{"client_id: hone\n", "client_id: hone\nclient_secret: " + ssotest.Secret + "\n", `unknown field "client_secret"`},
+		{"client_secret_file", "device_client_secret_file", "needs device_client_id"},
+		{"groups:", "device_client_id: a\ndevice_client_secret_file: missing\ngroups:", "device_client_secret_file: open"},
 		{".secret", ".missing", "client_secret_file"},
 		{"127.0.0.1", "idp.example.com", "must begin with https://"},
 		{"b.example.com/login/sso", "b.example.com", "redirect_urls"},
@@ -183,4 +189,68 @@ func TestMistakesInTheFileAreNamed(t *testing.T) {
 			t.Errorf("%q: %v, want %s", x[1], err, x[2])
 		}
 	}
+}
+
+func TestUserInfoSuppliesWhatTheIDTokenLacks(t *testing.T) {
+	type claims = ssotest.Claims
+	const withheld = "did not list the account's groups"
+	overage := claims{"groups": nil, "_claim_names": claims{"groups": "src1"}}
+	overage["_claim_sources"] = claims{"src1": claims{"endpoint": "https://graph.invalid"}}
+
+	for name, x := range map[string]struct {
+		token, info claims
+		want        string
+	}{
+		"the groups":       {claims{"groups": nil}, claims{"groups": "vision"}, ann},
+		"only the address": {claims{"email": nil}, ssotest.Person("ann", "admins"), ann},
+		"another subject":  {claims{"groups": nil}, ssotest.Person("bob", "admins"), "different subjects"},
+		"no subject":       {claims{"groups": nil}, claims{"sub": nil, "groups": "admins"}, "different subjects"},
+		"another address":  {claims{"email": "boss@example.com", "email_verified": nil}, ssotest.Person("ann"), ann},
+		"unverified":       {claims{"email": nil}, claims{"email": "boss@example.com"}, "has not verified"},
+		"down":             {claims{"groups": nil}, claims{"error": "down"}, "UserInfo: 400"},
+		"down, not needed": {nil, claims{"error": "down"}, ann},
+		"overage":          {overage, nil, withheld},
+		"overage there":    {claims{"groups": nil}, overage, withheld},
+		"overage resolved": {overage, claims{"groups": "vision"}, ann},
+		"hasgroups":        {claims{"groups": nil, "hasgroups": true}, nil, withheld},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t, "")
+			person := ssotest.Person("ann", "vision")
+			maps.Copy(person, x.token)
+			f.SignIn(person)
+			f.Configure(func() { f.UserInfo = x.info })
+
+			f.wants(f.confirmed("a.example.com"), x.want)
+			f.wants(f.confirmed(""), x.want)
+		})
+	}
+}
+
+func TestTheClientAuthenticatesAsItIsRegistered(t *testing.T) {
+	f := newFixture(t, "")
+	both := []string{"client_secret_basic", "client_secret_post"}
+	for _, method := range both {
+		for _, announced := range [][]string{nil, {method}, both} {
+			f.Configure(func() {
+				f.Method = method
+				f.Announced = announced
+			})
+			f.wants(f.confirmed("a.example.com"), ann)
+			f.wants(f.confirmed(""), ann)
+		}
+	}
+
+	f.Configure(func() { f.Method = "private_key_jwt" })
+	f.wants(f.confirmed("a.example.com"), "invalid_client")
+	f.wants(api.SignOn{}, "invalid_client")
+}
+
+func TestTheDeviceFlowCanHaveItsOwnClient(t *testing.T) {
+	f := newFixture(t, "device_client_id: hone-cli\n")
+	f.wants(f.confirmed("a.example.com"), ann)
+	f.wants(f.confirmed(""), ann)
+
+	f.SignIn(ssotest.Claims{"sub": "1", "aud": "hone"})
+	f.wants(f.confirmed(""), `expected audience "hone-cli"`)
 }

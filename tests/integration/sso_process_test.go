@@ -154,6 +154,19 @@ func TestSingleSignOnC33(t *testing.T) {
 	}
 	other.wants(401, namesakes, "GET /v1/spaces", "", "revoked")
 
+	// A new session works at once on both nodes, one of which is a follower.
+	provider.SignIn(ssotest.Person("ann", "vision"))
+	for _, node := range slices.Repeat([]*guarded{browser, other}, 3) {
+		fresh := c.browserAt(node.server)
+		fresh.wants(303, "", fresh.viaProvider(provider), "")
+		fresh.wants(200, "", "GET /v1/node", "")
+	}
+
+	// Groups that the provider withholds revoke nothing, but groups without a role do.
+	overage := ssotest.Person("ann")
+	overage["hasgroups"] = true
+	provider.SignIn(overage)
+	browser.wants(403, "", browser.viaProvider(provider), "", "there are too many")
 	other.wants(200, anns, "GET /v1/spaces", "")
 	provider.SignIn(ssotest.Person("ann", "alumni"))
 	browser.wants(403, "", browser.viaProvider(provider), "", "is in no group that has a role", "alumni")

@@ -49,7 +49,7 @@ func (g *Guard) Authorise(c huma.Context, next func(huma.Context)) {
 	if g.options.Authority == nil {
 		r.caller.Role = api.RoleOperator
 	} else {
-		r.caller, r.authFailure = g.authenticate(httpRequest)
+		r.caller, r.authFailure = g.authenticateCurrent(httpRequest)
 		r.sentToken = r.authFailure != "" && bearer(httpRequest.Header.Get("Authorization")) != ""
 		stale := w.Header().Get("Hone-Consistency") != "" // set by httpapi.RouteToLeader
 		if p := r.admit(r.authFailure, route.Roles(op), stale); p != nil {

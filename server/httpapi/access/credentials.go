@@ -156,3 +156,26 @@ func unauthenticated(cause reason) *api.Problem {
 	}
 	return api.NewProblem(http.StatusUnauthorized, cmp.Or(details[cause], "the token is not valid on this cluster"+remedy))
 }
+
+// replicationTimeout is how long a follower waits for a token that it does not know.
+const replicationTimeout = 3 * time.Second
+
+// authenticateCurrent is authenticate for a request that this node serves itself. The leader returns a new token before
+// its followers have applied it, so a follower waits for an unknown one.
+func (g *Guard) authenticateCurrent(r *http.Request) (principal, reason) {
+	deadline := time.Now().Add(replicationTimeout)
+	for {
+		applied := g.node.Changed()
+		caller, authFailure := g.authenticate(r)
+		if authFailure != unknownToken || g.leads() || !g.started() || time.Now().After(deadline) {
+			return caller, authFailure
+		}
+
+		select {
+		case <-applied:
+		case <-time.After(time.Until(deadline)):
+		case <-r.Context().Done():
+			return caller, authFailure
+		}
+	}
+}

@@ -22,8 +22,8 @@ import (
 	"golang.org/x/oauth2"
 )
 
-// Secret is the secret of the provider's only client, hone.
-const Secret = "the-client-secret"
+// Secret is the secret of the client hone. The client hone-cli is public.
+const Secret = "the-client+secret"
 
 // Claims are those of an ID token.
 type Claims = map[string]any
@@ -32,6 +32,12 @@ type Claims = map[string]any
 type Provider struct {
 	*httptest.Server
 	t *testing.T
+
+	// Announced lists the methods of client authentication in the metadata. Method is the only one that is accepted, or
+	// "" for both. UserInfo replaces that endpoint's response. Change them only with [Provider.Configure].
+	Announced []string
+	Method    string
+	UserInfo  Claims
 
 	mu     sync.Mutex
 	key    *ecdsa.PrivateKey
@@ -74,6 +80,13 @@ func (p *Provider) SignIn(person Claims) {
 	p.person = person
 }
 
+// Configure runs a function that changes the provider's fields.
+func (p *Provider) Configure(change func()) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	change()
+}
+
 // RotateKey makes the provider sign with a new key. If it is published, it replaces the old one.
 func (p *Provider) RotateKey(publish bool) {
 	p.mu.Lock()
@@ -102,11 +115,23 @@ func (p *Provider) serve(w http.ResponseWriter, r *http.Request) {
 	case "/.well-known/openid-configuration":
 		body = Claims{"issuer": issuer, "authorization_endpoint": issuer + "/auth", "device_authorization_endpoint": issuer + "/device",
 			"token_endpoint": issuer + "/token", "jwks_uri": issuer + "/keys", "id_token_signing_alg_values_supported": []string{oidc.ES256}}
+		body["userinfo_endpoint"] = issuer + "/userinfo"
+		body["token_endpoint_auth_methods_supported"] = p.Announced
+	case "/userinfo":
+		body = Claims{"sub": p.person["sub"]}
+		maps.Copy(body, p.UserInfo)
+		if r.Header.Get("Authorization") != "Bearer access" {
+			body = Claims{"error": "invalid_token"}
+		}
 	case "/auth":
 		p.grants[code] = r.Form
 		http.Redirect(w, r, r.FormValue("redirect_uri")+"?"+url.Values{"code": {code}, "state": {r.FormValue("state")}}.Encode(), http.StatusFound)
 		return
 	case "/device":
+		if p.client(r) == "" {
+			body = Claims{"error": "invalid_client"}
+			break
+		}
 		p.grants[code] = r.Form
 		r.Form.Set("pending", "authorization_pending")
 		body = Claims{"device_code": code, "user_code": "ABCD", "verification_uri": issuer + "/confirm?device=" + code, "interval": 1, "expires_in": 600}
@@ -124,14 +149,34 @@ func (p *Provider) serve(w http.ResponseWriter, r *http.Request) {
 	_ = json.NewEncoder(w).Encode(body) // the client may have disconnected
 }
 
+// client returns the client that a request authenticates, or "".
+func (p *Provider) client(r *http.Request) string {
+	method := "client_secret_basic"
+	id, escaped, inHeader := r.BasicAuth()
+	secret, _ := url.QueryUnescape(escaped) // a malformed one is wrong
+	if !inHeader {
+		method = "client_secret_post"
+		id = r.FormValue("client_id")
+		secret = r.FormValue("client_secret")
+	}
+
+	isPublic := id == "hone-cli" && !inHeader && !r.Form.Has("client_secret")
+	isConfidential := id == "hone" && secret == Secret && (p.Method == "" || p.Method == method)
+	if isPublic || isConfidential {
+		return id
+	}
+	return ""
+}
+
 func (p *Provider) redeem(r *http.Request, issuer string) Claims {
 	code := r.FormValue("code")
 	if r.FormValue("grant_type") == "urn:ietf:params:oauth:grant-type:device_code" {
 		code = r.FormValue("device_code")
 	}
 	authRequest := p.grants[code]
-	switch client, secret, _ := r.BasicAuth(); {
-	case client != "hone" || secret != Secret:
+	client := p.client(r)
+	switch {
+	case client == "":
 		return Claims{"error": "invalid_client"}
 	case authRequest.Get("code_challenge") != oauth2.S256ChallengeFromVerifier(r.FormValue("code_verifier")) || authRequest.Get("redirect_uri") != r.FormValue("redirect_uri"):
 		return Claims{"error": "invalid_grant"}
@@ -139,8 +184,8 @@ func (p *Provider) redeem(r *http.Request, issuer string) Claims {
 		return Claims{"error": authRequest.Get("pending")}
 	}
 	delete(p.grants, code)
-	claims := Claims{"iss": issuer, "aud": "hone", "exp": time.Now().Add(time.Minute).Unix(), "nonce": authRequest.Get("nonce")}
+	claims := Claims{"iss": issuer, "aud": client, "exp": time.Now().Add(time.Minute).Unix(), "nonce": authRequest.Get("nonce")}
 	maps.Copy(claims, p.person)
 	text, _ := json.Marshal(claims) // tests pass plain values
-	return Claims{"access_token": "unused", "token_type": "Bearer", "id_token": oidctest.SignIDToken(p.key, p.keyID, oidc.ES256, string(text))}
+	return Claims{"access_token": "access", "token_type": "Bearer", "id_token": oidctest.SignIDToken(p.key, p.keyID, oidc.ES256, string(text))}
 }
