@@ -14,7 +14,8 @@
 // worker measures whether Hone leaves a GPU idle. It alternates between a batched PyTorch generator under a worker and
 // the same function without Hone.
 //
-// loader compares the throughput of Hone's data loader with webdataset reading the same samples from tar files.
+// loader compares the throughput of Hone's data loader with webdataset reading the same samples from tar files,
+// on a disk or in a bucket.
 //
 // analytics compares HTTP ingest and Arrow streaming with in-process DuckDB. It also measures the latency of small
 // posts, with and without expensive queries, and the time from new outcomes to the next lease with ten million rows

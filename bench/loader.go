@@ -11,7 +11,9 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/urfave/cli/v2"
 	"gonum.org/v1/gonum/stat"
@@ -29,12 +31,17 @@ func loaderCommand() *cli.Command {
 		Description: `A server and a worker make samples of 16 x 16 pixels, which are exported as well: so small that
 nothing but reading takes time. Then both are read in turn, whole epochs in a random order. samples
 are bytes, in one process; batches are images as tensors, by a DataLoader's processes. Hone's come
-over HTTP and are hashed; webdataset's come from the page cache and are not.`,
+over HTTP and are hashed; webdataset's come from the page cache and are not.
+
+With --bucket, the samples have 400 KB, and both the lake and the tars are in a local S3 bucket that
+delays each download by 30 ms. One process reads the bytes: by iterating (bucket), and in requests of
+64, as a DataLoader's worker does (bucket-batches). The server's cache is emptied before each epoch.`,
 		UsageText: "bench loader --python ./venv/bin/python --turns 10 --output json",
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "python", Usage: "the `FILE` of a Python that has PyTorch, webdataset and Pillow", Value: "python3"},
+			&cli.BoolFlag{Name: "bucket", Usage: "read large samples from a bucket; needs curl"},
 			&cli.IntFlag{Name: "turns", Usage: "number of alternating runs", Value: 5},
-			&cli.IntFlag{Name: "samples", Usage: "number of samples", Value: 20_000},
+			&cli.IntFlag{Name: "samples", Usage: "number of samples", Value: 20_000, DefaultText: "20000, or 2000 with --bucket"},
 			&cli.IntFlag{Name: "workers", Usage: "processes of a DataLoader", Value: 2},
 			&cli.StringFlag{Name: "hone", Usage: "the `FILE` of the product's binary", DefaultText: "built from this tree"},
 			&cli.StringFlag{Name: "output", Aliases: []string{"o"}, Usage: "table or json", Value: "table"},
@@ -46,7 +53,10 @@ over HTTP and are hashed; webdataset's come from the page cache and are not.`,
 			if c.Int("turns") < measure.OrQuick(2, 1) || c.Int("samples") < 1 || c.Int("workers") < 0 {
 				return errors.New("--turns must be at least 2 for a confidence interval, --samples at least 1 and --workers at least 0")
 			}
-			packages := measure.OrQuick("torch, webdataset, PIL", "webdataset, PIL")
+			packages := "webdataset, PIL"
+			if !c.Bool("bucket") {
+				packages = measure.OrQuick("torch, "+packages, packages)
+			}
 			if out, err := exec.CommandContext(c.Context, c.String("python"), "-c", "import "+packages).CombinedOutput(); err != nil {
 				return fmt.Errorf("bench loader needs %s; name a Python that has them by --python: %w\n%s", packages, err, out)
 			}
@@ -59,8 +69,12 @@ over HTTP and are hashed; webdataset's come from the page cache and are not.`,
 			if err := binary.build(c.Context); err != nil {
 				return err
 			}
-			l := &loaderBench{dir: dir, python: c.String("python"), hone: binary.hone}
-			runs, err := l.read(c.Context, c.Int("samples"), c.Int("turns"), c.Int("workers"))
+			l := &loaderBench{dir: dir, python: c.String("python"), hone: binary.hone, bucket: c.Bool("bucket")}
+			samples := c.Int("samples")
+			if l.bucket && !c.IsSet("samples") {
+				samples = 2000
+			}
+			runs, err := l.read(c.Context, samples, c.Int("turns"), c.Int("workers"))
 			if err != nil {
 				return err
 			}
@@ -75,7 +89,10 @@ over HTTP and are hashed; webdataset's come from the page cache and are not.`,
 }
 
 // loaderBench generates a dataset and reads it with both loaders.
-type loaderBench struct{ dir, python, hone string }
+type loaderBench struct {
+	dir, python, hone string
+	bucket            bool
+}
 
 // loaderRun is one output line of loader.py.
 type loaderRun struct {
@@ -100,6 +117,27 @@ func (l *loaderBench) read(ctx context.Context, samples, runs, workers int) (_ [
 	defer log.Close()
 	server := &node{name: "the server", url: "http://" + address, log: log,
 		command: []string{l.hone, "serve", "--data", filepath.Join(l.dir, "data"), "--listen", address}}
+	script := filepath.Join(l.dir, "loader.py")
+	if err := os.WriteFile(script, loader, 0o600); err != nil {
+		return nil, err
+	}
+
+	var bucketURL string
+	generator := "shapes"
+	shards := filepath.Join(l.dir, "s3", "hone", "shards")
+	work := []string{"work", "--server", server.url, "--data", filepath.Join(l.dir, "shelf")}
+	if l.bucket {
+		var stop func()
+		bucketURL, stop, err = startBucket(ctx, filepath.Join(l.dir, "s3"), log)
+		if err != nil {
+			return nil, err
+		}
+		defer stop()
+		server.command = append(server.command, "--lake", "s3://hone/lake", "--no-direct-uploads")
+		generator = "noise"
+		work = append(work, "--generator-cmd", fmt.Sprintf("noise=%s %s generate", l.python, script))
+	}
+
 	defer (&cluster{nodes: []*node{server}}).stop()
 	if err := server.start(ctx); err != nil {
 		return nil, err
@@ -108,9 +146,10 @@ func (l *loaderBench) read(ctx context.Context, samples, runs, workers int) (_ [
 	if err != nil {
 		return nil, err
 	}
+	pythonPath := "PYTHONPATH=" + source
 	run := func(program string, args ...string) ([]byte, error) {
 		c := exec.CommandContext(ctx, program, args...)
-		c.Env = append(os.Environ(), "HONE_SERVER="+server.url, "PYTHONPATH="+source)
+		c.Env = append(os.Environ(), "HONE_SERVER="+server.url, pythonPath)
 		var stderr bytes.Buffer
 		c.Stderr = &stderr
 		out, err := c.Output()
@@ -122,26 +161,41 @@ func (l *loaderBench) read(ctx context.Context, samples, runs, workers int) (_ [
 	if _, err := run(l.hone, "space", "put", "examples/shapes/space.yaml"); err != nil {
 		return nil, err
 	}
-	worker := exec.CommandContext(ctx, l.hone, "work", "--server", server.url, "--data", filepath.Join(l.dir, "shelf"))
+	worker := exec.CommandContext(ctx, l.hone, work...)
+	worker.Env = append(os.Environ(), pythonPath)
 	worker.Stdout, worker.Stderr = log, log
 	if err := worker.Start(); err != nil {
 		return nil, err
 	}
-	shards := filepath.Join(l.dir, "shards")
-	_, err = run(l.hone, "make", "--space", "shapes", "--generator", "shapes", "--name", "made", "-n", strconv.Itoa(samples), "--yes", "--to", shards)
+	_, err = run(l.hone, "make", "--space", "shapes", "--generator", generator, "--name", "made", "-n", strconv.Itoa(samples), "--yes", "--to", shards)
 	_ = worker.Process.Signal(os.Interrupt) // free the CPUs for the readers
 	_ = worker.Wait()
 	if err != nil {
 		return nil, err
 	}
-	script := filepath.Join(l.dir, "loader.py")
-	if err := os.WriteFile(script, loader, 0o600); err != nil {
-		return nil, err
+
+	var out []byte
+	if l.bucket {
+		for turn, name := range slices.Repeat([]string{"bucket", "bucket-batches"}, runs) {
+			if err := restartCold(ctx, server, filepath.Join(l.dir, "data")); err != nil {
+				return nil, err
+			}
+			line, err := run(l.python, script, name, shards, bucketURL+"/shards", strconv.Itoa(turn))
+			if err != nil {
+				return nil, err
+			}
+			out = append(out, line...)
+		}
+	} else {
+		out, err = run(l.python, script, "made@1", shards, strconv.Itoa(runs), strconv.Itoa(workers))
+		if err != nil {
+			return nil, err
+		}
 	}
-	out, err := run(l.python, script, "made@1", shards, strconv.Itoa(runs), strconv.Itoa(workers))
-	if err != nil {
-		return nil, err
-	}
+	return parseLoaderRuns(out)
+}
+
+func parseLoaderRuns(out []byte) ([]loaderRun, error) {
 	var results []loaderRun
 	for lines := bufio.NewScanner(bytes.NewReader(out)); lines.Scan(); {
 		var t loaderRun
@@ -153,9 +207,9 @@ func (l *loaderBench) read(ctx context.Context, samples, runs, workers int) (_ [
 	return results, nil
 }
 
-// compareLoaders returns a measure each for samples and batches, paired by run.
+// compareLoaders returns a measure for each case that ran, paired by run.
 func compareLoaders(runs []loaderRun) (out []measure.Measure) {
-	for _, name := range []string{"samples", "batches"} {
+	for _, name := range []string{"samples", "batches", "bucket", "bucket-batches"} {
 		var honeRate, baselineRate, ratios []float64
 		for _, t := range runs {
 			if t.name == name {
@@ -169,7 +223,11 @@ func compareLoaders(runs []loaderRun) (out []measure.Measure) {
 		m := measure.Measure{Name: "loader/" + name, Value: stat.Mean(honeRate, nil), Unit: "samples a second",
 			Note: "the baseline is webdataset, which reads the same samples from tars"}.Against(stat.Mean(baselineRate, nil)).Within(lower, upper)
 		m.Ratio = &ratio
-		out = append(out, m.WithGoal(ratio >= 1, "at least as fast"))
+		if strings.HasPrefix(name, "bucket") {
+			out = append(out, m.WithGoal(m.Value >= 500, "at least 500"))
+		} else {
+			out = append(out, m.WithGoal(ratio >= 1, "at least as fast"))
+		}
 	}
 	return out
 }

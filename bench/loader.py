@@ -1,4 +1,4 @@
-"""Measures loader throughput: samples from Hone's server, and the same samples in local tars read by webdataset.
+"""Measures loader throughput: samples from Hone's server, and the same samples in tars read by webdataset.
 
 The two alternate. Each output line has the case, Hone's samples per second, and webdataset's.
 """
@@ -8,6 +8,7 @@ from __future__ import annotations
 import glob
 import io
 import json
+import os
 import sys
 import time
 from collections.abc import Iterable
@@ -62,5 +63,27 @@ def main(name: str, folder: str, turns: int, workers: int) -> None:
         print(json.dumps(["batches", hone_rate, tar_rate]), flush=True)
 
 
+@hone.generator(version="1", outputs=["noise.bin"], deterministic=True)
+def noise(draft: hone.Draft) -> dict[str, bytes]:
+    return {"noise.bin": draft.rng.randbytes(400_000)}
+
+
+def read_bucket(case: str, folder: str, url: str, seed: int) -> None:
+    """Reads one epoch with each loader. The bucket serves the tars in ``folder`` at ``url``."""
+    data = hone.dataset("made@1").shuffle(seed)
+    places = range(len(data))
+    batched = (sample for first in places[::BATCH] for sample in data.__getitems__(places[first : first + BATCH]))
+    hone_rate = rate(data if case == "bucket" else batched, 1)
+
+    urls = [f"{url}/{os.path.basename(tar)}" for tar in sorted(glob.glob(f"{folder}/*.tar"))]
+    tar_rate = rate(webdataset.WebDataset(urls, shardshuffle=100, seed=seed).shuffle(1000), 1)
+    print(json.dumps([case, hone_rate, tar_rate]))
+
+
 if __name__ == "__main__":
-    main(sys.argv[1], sys.argv[2], int(sys.argv[3]), int(sys.argv[4]))
+    if sys.argv[1] == "generate":
+        hone.serve(noise)
+    elif sys.argv[1].startswith("bucket"):
+        read_bucket(sys.argv[1], sys.argv[2], sys.argv[3], int(sys.argv[4]))
+    else:
+        main(sys.argv[1], sys.argv[2], int(sys.argv[3]), int(sys.argv[4]))
