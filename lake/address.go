@@ -87,15 +87,20 @@ func checkAddress(a loop.Address) error {
 // Addresses yields the location of each sample of a manifest, in row order, from its address object or its delta. An
 // error is yielded last.
 func (l *Lake) Addresses(ctx context.Context, key string) iter.Seq2[loop.Address, error] {
-	return l.addressesExcept(ctx, key, nil)
+	return l.addressesExcept(ctx, key, 0, nil)
 }
 
-// addressesExcept is like Addresses, but omits the rows that a delta copies from a listed base, without reading it.
-func (l *Lake) addressesExcept(ctx context.Context, key string, listed map[string]bool) iter.Seq2[loop.Address, error] {
+// AddressesFrom is like Addresses, but omits the rows before first.
+func (l *Lake) AddressesFrom(ctx context.Context, key string, first int64) iter.Seq2[loop.Address, error] {
+	return l.addressesExcept(ctx, key, first, nil)
+}
+
+// addressesExcept is like AddressesFrom, but omits the rows that a delta copies from a listed base, without reading it.
+func (l *Lake) addressesExcept(ctx context.Context, key string, first int64, listed map[string]bool) iter.Seq2[loop.Address, error] {
 	return func(yield func(loop.Address, error) bool) {
 		files := chain{ctx: ctx, lake: l, verify: true, listed: listed}
 		defer files.close()
-		rows, next, err := files.addresses(key)
+		rows, next, err := files.addresses(key, first)
 		for ; err == nil && rows > 0; rows-- {
 			var a loop.Address
 			if a, err = next(); err == nil && a.Key != "" && !yield(a, nil) {

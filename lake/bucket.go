@@ -89,6 +89,7 @@ func openBucket(l *Lake, bucketURL string, cacheLimit int64) (*bucket, error) {
 	if settings.rootCAs != nil && transport.TLSClientConfig != nil {
 		transport.TLSClientConfig.RootCAs = settings.rootCAs
 	}
+	transport.MaxIdleConnsPerHost = transport.MaxIdleConns // concurrent range reads keep their connections
 	dial, limit := transport.DialContext, idleTimeout
 	transport.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
 		conn, err := dial(ctx, network, address)
@@ -222,7 +223,7 @@ func cacheError(err error) error { return fmt.Errorf("%w: copy: %s", loop.ErrUna
 // request, so that viewing one sample does not wait for a whole pack.
 func (b *bucket) read(ctx context.Context, key string, offset, length int64) ([]byte, error) {
 	options := minio.GetObjectOptions{}
-	if length > 0 && options.SetRange(offset, offset+length-1) == nil && b.cache.useRangeRequest(key) {
+	if length > 0 && options.SetRange(offset, offset+length-1) == nil && b.cache.useRangeRequest(key, offset, length) {
 		if in, err := b.open(ctx, key, options); err == nil {
 			defer in.Close()
 			bytes := make([]byte, length)

@@ -9,6 +9,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"hone/loop"
 )
 
 // cache is an LRU cache of a bucket's objects in the lake's local directory. Any entry may be evicted, because it can
@@ -24,8 +26,8 @@ type cache struct {
 	diskFullAt      time.Time
 	entries         map[string]*cacheEntry
 	lru             linked.List // of *cacheEntry, most recently used first
-	// recentRangeReads is a ring buffer of the keys of uncached objects that had a range read; rangeReads counts them.
-	recentRangeReads [16]string
+	// recentRangeReads is a ring buffer of the range reads of uncached objects; rangeReads counts them.
+	recentRangeReads [16]loop.Address
 	rangeReads       int
 }
 
@@ -234,15 +236,22 @@ func (c *cache) isValid(ctx context.Context, entry *cacheEntry) bool {
 	return entry.verified
 }
 
+// largeRange is the length from which a range is worth its own request.
+const largeRange = 64 << 10
+
 // useRangeRequest reports whether a range should be read directly rather than by caching the whole object: the object
-// is not cached and has had no recent range read. It records the read.
-func (c *cache) useRangeRequest(key string) bool {
+// is not cached and has had no recent range read. For a large range, only a read that it continues counts. Otherwise a
+// shuffled epoch that exceeds the cache would download each pack many times. It records the read.
+func (c *cache) useRangeRequest(key string, offset, length int64) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.entries[key] != nil || slices.Contains(c.recentRangeReads[:], key) {
+	isRepeated := slices.ContainsFunc(c.recentRangeReads[:], func(r loop.Address) bool {
+		return r.Key == key && (length < largeRange || offset == r.Offset+r.Length)
+	})
+	if c.entries[key] != nil || isRepeated {
 		return false
 	}
-	c.recentRangeReads[c.rangeReads%len(c.recentRangeReads)] = key
+	c.recentRangeReads[c.rangeReads%len(c.recentRangeReads)] = loop.Address{Key: key, Offset: offset, Length: length}
 	c.rangeReads++
 	return true
 }

@@ -97,7 +97,7 @@ func (l *Lake) forEachAddress(ctx context.Context, key string, listed map[string
 	case ManifestDelta:
 		return nil
 	case Addresses, AddressDelta:
-		for a, err := range l.addressesExcept(ctx, key, listed) {
+		for a, err := range l.addressesExcept(ctx, key, 0, listed) {
 			if err != nil {
 				return err
 			}

@@ -45,9 +45,9 @@ type Copied = struct{ Row, From, Count int64 }
 func (l *Lake) WriteDelta(ctx context.Context, epoch uint64, baseManifest, baseAddresses, name string, rows int64, copies []Copied, samples iter.Seq2[loop.ManifestRow, loop.Address]) (manifest, addresses loop.Object, stored bool, err error) {
 	files := chain{ctx: ctx, lake: l, verify: true}
 	defer files.close()
-	_, base, err := files.manifest(baseManifest)
+	_, base, err := files.manifest(baseManifest, 0)
 	if err == nil {
-		_, _, err = files.addresses(baseAddresses)
+		_, _, err = files.addresses(baseAddresses, 0)
 	}
 	if errors.Is(err, ErrCorrupt) || errors.Is(err, fs.ErrNotExist) {
 		return manifest, addresses, false, nil
@@ -132,31 +132,92 @@ func limited[T any](rows int64, next cursor[T]) cursor[T] {
 	}
 }
 
-// patched returns the rows of a delta. literal reads one row from in that is not a copy.
-func patched[T any](in *bufio.Reader, literal, base cursor[T]) cursor[T] {
-	var read, toCopy int64 // rows of the base: read so far, and still to be copied
-	return func() (row T, err error) {
-		if toCopy == 0 {
-			if start, _ := in.Peek(len(copyPrefix)); string(start) != copyPrefix {
-				return literal()
-			}
-			line, err := readLine(in)
-			if err != nil {
-				return row, err
-			}
-			var first int64
-			if _, err := fmt.Sscanf(string(line), copyFormat, &first, &toCopy); err != nil || first < read || toCopy < 1 {
-				return row, errNotCanonical
-			}
-			for ; read < first; read++ {
-				if _, err := base(); err != nil {
-					return row, err
-				}
-			}
+// skip discards n rows.
+func (next cursor[T]) skip(n int64) error {
+	for range n {
+		if _, err := next(); err != nil {
+			return err
 		}
-		read, toCopy = read+1, toCopy-1
-		return base()
 	}
+	return nil
+}
+
+// patch reads the rows of a delta.
+type patch[T any] struct {
+	in *bufio.Reader
+	// literal reads one row from in that is not a copy.
+	literal cursor[T]
+	// openBase opens the base at a row. After that, read is the row that base returns next.
+	openBase func(first int64) (cursor[T], error)
+	base     cursor[T]
+	read     int64
+	// The rest of the current copy is toCopy rows of the base, beginning at from.
+	from, toCopy int64
+}
+
+// seek moves a new patch to a row, without reading the base. For a whole delta it opens the base, so that a missing one
+// is reported before the first row.
+func (p *patch[T]) seek(first int64) (err error) {
+	if first == 0 {
+		p.base, err = p.openBase(0)
+	}
+	for first > 0 && err == nil {
+		if err := p.beginCopy(); err != nil {
+			return err
+		}
+		copied := min(first, p.toCopy)
+		p.from += copied
+		p.toCopy -= copied
+		first -= copied
+		if copied == 0 {
+			_, err = p.literal()
+			first--
+		}
+	}
+	return err
+}
+
+// beginCopy reads the next line if it is a copy, and the current copy has ended.
+func (p *patch[T]) beginCopy() error {
+	if p.toCopy > 0 {
+		return nil
+	}
+	if start, _ := p.in.Peek(len(copyPrefix)); string(start) != copyPrefix {
+		return nil
+	}
+
+	line, err := readLine(p.in)
+	if err != nil {
+		return err
+	}
+	previousEnd := p.from
+	_, err = fmt.Sscanf(string(line), copyFormat, &p.from, &p.toCopy)
+	if err != nil || p.from < previousEnd || p.toCopy < 1 {
+		return errNotCanonical
+	}
+	return nil
+}
+
+func (p *patch[T]) next() (row T, err error) {
+	if err := p.beginCopy(); err != nil {
+		return row, err
+	}
+	switch {
+	case p.toCopy == 0:
+		return p.literal()
+	case p.base == nil:
+		p.base, err = p.openBase(p.from)
+	default:
+		err = p.base.skip(p.from - p.read)
+	}
+	if err != nil {
+		return row, err
+	}
+
+	p.from++
+	p.toCopy--
+	p.read = p.from
+	return p.base()
 }
 
 // chain holds the open files of an object and its bases.
@@ -204,38 +265,50 @@ func (c *chain) close() {
 	}
 }
 
-// manifest opens a manifest or its delta. The cursor returns lines.
-func (c *chain) manifest(key string) (header ManifestHeader, _ cursor[[]byte], _ error) {
+// manifest opens a manifest or its delta at a row. The header counts the remaining rows, and the cursor returns lines.
+func (c *chain) manifest(key string, first int64) (header ManifestHeader, _ cursor[[]byte], _ error) {
 	in, delta, err := c.open(key)
 	if err != nil {
 		return header, nil, err
 	}
-	literal := func() ([]byte, error) { return readLine(in) }
+	p := &patch[[]byte]{in: in, literal: func() ([]byte, error) { return readLine(in) }}
 	if delta == nil {
 		err := readHeader(in, &header)
-		return header, limited(header.Rows, literal), err
+		header.Rows -= first
+		return header, limited(header.Rows, p.literal), cmp.Or(err, p.literal.skip(first))
 	}
-	_, base, err := c.manifest(delta.Base)
-	return ManifestHeader{ManifestFormat, delta.Name, delta.Rows}, limited(delta.Rows, patched(in, literal, base)), err
+
+	p.openBase = func(row int64) (cursor[[]byte], error) {
+		_, base, err := c.manifest(delta.Base, row)
+		return base, err
+	}
+	header = ManifestHeader{ManifestFormat, delta.Name, delta.Rows - first}
+	return header, limited(header.Rows, p.next), p.seek(first)
 }
 
-// addresses opens an address object or its delta.
-func (c *chain) addresses(key string) (rows int64, _ cursor[loop.Address], _ error) {
+// addresses opens an address object or its delta at a row, and returns the number of remaining rows.
+func (c *chain) addresses(key string, first int64) (rows int64, _ cursor[loop.Address], _ error) {
 	in, delta, err := c.open(key)
 	if err != nil {
 		return 0, nil, err
 	}
-	literal := (&addressReader{in: in, known: map[string]bool{}}).next
+	p := &patch[loop.Address]{in: in, literal: (&addressReader{in: in, known: map[string]bool{}}).next}
 	if delta == nil {
 		var header addressHeader
 		err := readHeader(in, &header)
-		return header.Rows, limited(header.Rows, literal), err
+		rows = header.Rows - first
+		return rows, limited(rows, p.literal), cmp.Or(err, p.literal.skip(first))
 	}
-	base := func() (loop.Address, error) { return loop.Address{}, nil }
-	if !c.listed[delta.Base] {
-		_, base, err = c.addresses(delta.Base)
+
+	p.openBase = func(row int64) (cursor[loop.Address], error) {
+		if c.listed[delta.Base] {
+			return func() (loop.Address, error) { return loop.Address{}, nil }, nil
+		}
+		_, base, err := c.addresses(delta.Base, row)
+		return base, err
 	}
-	return delta.Rows, limited(delta.Rows, patched(in, literal, base)), err
+	rows = delta.Rows - first
+	return rows, limited(rows, p.next), p.seek(first)
 }
 
 func isDelta(key string) bool {
@@ -257,10 +330,19 @@ func (l *Lake) bases(ctx context.Context, key string) (keys []string, err error)
 	return keys, nil
 }
 
-// expand returns the full manifest that a delta stands for. Closing it ends the goroutine that writes it.
-func (l *Lake) expand(ctx context.Context, key string) (io.ReadCloser, error) {
-	files := chain{ctx: ctx, lake: l}
-	header, lines, err := files.manifest(key)
+// OpenManifest returns a manifest of the rows from first on. It does not read the bases that have only earlier rows.
+func (l *Lake) OpenManifest(ctx context.Context, key string, first int64) (io.ReadCloser, error) {
+	if first > 0 {
+		return l.expand(ctx, key, first)
+	}
+	manifest, _, err := l.OpenObject(ctx, key)
+	return manifest, err
+}
+
+// expand returns the manifest that a delta stands for, from a row on. Closing it ends the goroutine that writes it.
+func (l *Lake) expand(ctx context.Context, key string, first int64) (io.ReadCloser, error) {
+	files := chain{ctx: ctx, lake: l, verify: first > 0} // the reader can verify only a whole manifest
+	header, lines, err := files.manifest(key, first)
 	if err != nil {
 		files.close()
 		return nil, err

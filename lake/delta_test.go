@@ -2,6 +2,7 @@ package lake
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"io"
 	"maps"
@@ -60,6 +61,8 @@ func TestDeltasEqualFullManifests(t *testing.T) {
 			if want, _ := l.Read(ctx, full.Key); err != nil || !bytes.Equal(got, want) {
 				t.Fatalf("the delta expands to\n%s(%v), not to\n%s", got, err, want)
 			}
+			first := rapid.IntRange(0, len(entries)).Draw(t, "first")
+			checkRowsFrom(t, l, manifest, addresses, entries, first)
 			for a, err := range l.Addresses(ctx, addresses.Key) {
 				if err != nil || len(entries) == 0 || a != entries[0].address {
 					t.Fatalf("address %+v (%v) before %+v", a, err, entries)
@@ -71,6 +74,51 @@ func TestDeltasEqualFullManifests(t *testing.T) {
 			}
 		}
 	})
+}
+
+// checkRowsFrom checks that reading a version from a row on is like reading a version that has only those rows.
+func checkRowsFrom(t rapid.TB, l *Lake, manifest, addresses loop.Object, entries []entry, first int) {
+	ctx := context.Background()
+	rest := entries[first:]
+	var want bytes.Buffer
+	writeHeader(&want, ManifestHeader{ManifestFormat, "loop", int64(len(rest))})
+	for _, e := range rest {
+		want.Write(appendManifestRow(nil, e.row))
+	}
+
+	opened, err := l.OpenManifest(ctx, manifest.Key, int64(first))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer opened.Close()
+	if got, err := io.ReadAll(opened); err != nil || !bytes.Equal(got, want.Bytes()) {
+		t.Fatalf("from row %d:\n%s(%v), want\n%s", first, got, err, &want)
+	}
+
+	for a, err := range l.AddressesFrom(ctx, addresses.Key, int64(first)) {
+		if err != nil || a != rest[0].address {
+			t.Fatalf("address %+v (%v) before %+v", a, err, rest)
+		}
+		rest = rest[1:]
+	}
+	if len(rest) > 0 {
+		t.Fatalf("%d addresses are missing", len(rest))
+	}
+}
+
+func TestAppendedRowsAreReadWithoutTheBase(t *testing.T) {
+	l := unsynced(t)
+	var entries []entry
+	for i := range uint64(5) {
+		entries = append(entries, entry{manifestRow(loop.Train, 1, 0, i), loop.Address{Key: packKey(0), Length: 1024}})
+	}
+	base, baseAddresses, _ := l.WriteManifest(t.Context(), 1, "loop", 3, pairs(entries[:3]))
+	manifest, addresses, _, err := l.WriteDelta(
+		t.Context(), 1, base.Key, baseAddresses.Key, "loop", 5, []Copied{{Count: 3}}, pairs(entries[3:]))
+	if err := errors.Join(err, l.root.Remove(base.Key), l.root.Remove(baseAddresses.Key)); err != nil {
+		t.Fatal(err)
+	}
+	checkRowsFrom(t, l, manifest, addresses, entries, 3)
 }
 
 // difference returns the runs of rows that next shares with base, and its other rows.

@@ -34,7 +34,7 @@ func (l *Lake) Path(ctx context.Context, key string) (path string, done func(), 
 // the delta of a manifest it returns the full manifest, and the size -1.
 func (l *Lake) OpenObject(ctx context.Context, key string) (io.ReadCloser, int64, error) {
 	if k, _ := ParseKey(key); k.Kind == ManifestDelta {
-		manifest, err := l.expand(ctx, key)
+		manifest, err := l.expand(ctx, key, 0)
 		if err != nil {
 			return nil, 0, fmt.Errorf("lake: open object: %w", err)
 		}

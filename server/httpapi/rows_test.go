@@ -20,8 +20,8 @@ type ending struct {
 	end context.CancelFunc
 }
 
-func (e ending) OpenObject(context.Context, string) (io.ReadCloser, int64, error) {
-	return io.NopCloser(e), 1, nil
+func (e ending) OpenManifest(context.Context, string, int64) (io.ReadCloser, error) {
+	return io.NopCloser(e), nil
 }
 
 func (e ending) Read([]byte) (int, error) {

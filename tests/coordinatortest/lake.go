@@ -234,6 +234,17 @@ func (l *Lake) OpenObject(_ context.Context, key string) (io.ReadCloser, int64, 
 	return io.NopCloser(bytes.NewReader(content)), int64(len(content)), nil
 }
 
+// OpenManifest opens a manifest without the rows before first. Unlike the real lake's, its header still counts them.
+func (l *Lake) OpenManifest(ctx context.Context, key string, first int64) (io.ReadCloser, error) {
+	manifest, _, err := l.OpenObject(ctx, key)
+	if err != nil {
+		return nil, err
+	}
+	content, err := io.ReadAll(manifest)
+	lines := slices.Delete(bytes.SplitAfter(content, []byte("\n")), 1, 1+int(first))
+	return io.NopCloser(bytes.NewReader(bytes.Join(lines, nil))), err
+}
+
 // Rows looks up rows of a manifest.
 func (l *Lake) Rows(ctx context.Context, key string, names []loop.Name) (rows []loop.ManifestRow, _ error) {
 	manifest, _, err := l.OpenObject(ctx, key)
@@ -254,15 +265,21 @@ func (l *Lake) Rows(ctx context.Context, key string, names []loop.Name) (rows []
 }
 
 // Addresses reads an address object.
-func (l *Lake) Addresses(_ context.Context, key string) iter.Seq2[loop.Address, error] {
+func (l *Lake) Addresses(ctx context.Context, key string) iter.Seq2[loop.Address, error] {
+	return l.AddressesFrom(ctx, key, 0)
+}
+
+// AddressesFrom is like Addresses, but omits the rows before first.
+func (l *Lake) AddressesFrom(_ context.Context, key string, first int64) iter.Seq2[loop.Address, error] {
 	l.Mu.Lock()
 	defer l.Mu.Unlock()
 	at, ok := l.Addressed[key]
 	return func(yield func(loop.Address, error) bool) {
 		if !ok {
 			yield(loop.Address{}, fs.ErrNotExist)
+			return
 		}
-		for _, a := range at {
+		for _, a := range at[first:] {
 			if !yield(a, nil) {
 				return
 			}

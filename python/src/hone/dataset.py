@@ -7,11 +7,13 @@ import io
 import json
 import logging
 import operator
+import os
 import struct
 import time
+from bisect import bisect_right
 from collections.abc import Callable, Generator, Iterator, Sequence
 from itertools import accumulate, islice
-from typing import IO, Any, SupportsIndex, overload
+from typing import IO, Any, NamedTuple, SupportsIndex, overload
 from urllib.parse import quote
 
 from .ahead import ahead
@@ -34,6 +36,24 @@ AHEAD = 256 << 20  # maximum bytes prefetched
 BATCHES = 4  # batches prefetched, in addition to their samples
 BUFFER = 1 << 18
 SPAN = struct.Struct("<QQ")  # the start and end of a line in a spool
+SEGMENT = struct.Struct("<QQ")  # the row and the position that follow a segment of scenarios
+KEPT = 4  # datasets whose latest version is kept
+
+
+class _Version(NamedTuple):
+    """What was downloaded of a version. A later version that only appends samples appends to the same spools."""
+
+    number: int
+    digest: str
+    rows: Rows
+    scenarios: Spool
+
+
+# The latest opened versions, by client and dataset. A spool of rows must have one writer, so a thread removes the entry
+# that it extends, and a child process starts without any.
+_latest: dict[object, _Version] = {}
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(after_in_child=_latest.clear)
 
 
 def dataset(name: str, *, server: str | None = None, client: Client | None = None) -> Dataset:
@@ -94,7 +114,8 @@ class Dataset:
         """Any advisory issued since the version was published, which is also logged; ``""`` if there is none."""
         if self.advisory:
             log.warning("dataset %s@%d: %s", self.name, self.version, self.advisory)
-        self.rows: Rows = _manifest(client, f"{path}/{self.version}/manifest", info["manifest_sha256"])
+        opened = _open(client, path, info)
+        self.rows: Rows = opened.rows[:]
         """The manifest: a row per sample, in the order of iteration."""
         erased = {row for erasure in info.get("erased", {}).get("erasures", ()) for row in erasure["rows"]}
         self.erased: int = len(erased)
@@ -104,6 +125,7 @@ class Dataset:
             self.rows = self.rows.picked(row for row in range(samples) if row not in erased)
         self._client = client
         self._shown = _ScenarioCache(client, f"{path}/{self.version}/rows", info["manifest_sha256"], not self.campaign)
+        self._shown.spool = opened.scenarios
         self._shown.spool.expect(samples)  # now, so that processes that start later share the file
         self._trains = info["split"] != "evaluation"
         if self._trains:
@@ -165,8 +187,7 @@ class Dataset:
             return self
         if not isinstance(previous, Dataset):
             raise TypeError(f"since({previous!r}): pass the previous round's hone.Dataset, or None in the first round")
-        old, new = ((row.digest for row in data.rows) for data in (previous, self))
-        if len(previous) <= len(self) and all(map(operator.eq, old, new)):
+        if self.rows._starts_with(previous.rows):
             return self[len(previous) :]
         log.warning(
             "%r does not start with the samples of %r, because a search has ended, or some were withdrawn, erased, "
@@ -292,29 +313,37 @@ def _size(sample: Sample) -> int:
 class _ScenarioCache:
     """The scenarios of a version's samples, all fetched on first use.
 
-    The spool holds a byte that is 1 once it is complete, then a SPAN for each row, then a JSON object for each row.
+    The spool holds a segment for each download: a SEGMENT, which is zero until the segment is complete, then a SPAN for
+    each row, then a JSON object for each row. It may be shared with other versions and processes.
     """
 
     def __init__(self, client: Client, path: str, digest: str, imported: bool) -> None:
         self._client, self._path, self._digest, self.imported = client, path, digest, imported
-        self.spool, self._loaded = Spool(), False
+        self.spool = Spool()
+        # The first row and the position of each known segment, and of the next one.
+        self._segments: list[tuple[int, int]] = [(0, 0)]
 
     def __reduce__(self) -> tuple[Any, ...]:
         arguments = self._client.made_of(), self._path, self._digest, self.imported
         return _shown_here, arguments, {"spool": self.spool} if self.spool.inheritable() else None
 
-    def load(self) -> None:
-        """Fetches the scenarios, unless this or another process has done so."""
-        if not self._loaded:
-            with self.spool.locked():
-                if self.spool.read(0, 1) != b"\1":
-                    patiently(self._download, self._client.patience)
-            self._loaded = True
+    def load(self, number: int = 0) -> None:
+        """Fetches the scenarios that the spool lacks, unless this or another process has fetched that of a row."""
+        if number < self._segments[-1][0]:
+            return
+
+        with self.spool.locked():
+            while any(header := self.spool.read(self._segments[-1][1], SEGMENT.size)):
+                self._segments.append(SEGMENT.unpack(header))
+            if number >= self._segments[-1][0]:
+                patiently(self._download, self._client.patience)
 
     def by(self, row: Row, number: int | None = None) -> dict[str, Any]:
-        self.load()
         number = self._numbers[row] if number is None else number
-        start, end = SPAN.unpack(self.spool.read(1 + number * SPAN.size, SPAN.size))
+        self.load(number)
+
+        first, position = self._segments[bisect_right(self._segments, number, key=operator.itemgetter(0)) - 1]
+        start, end = SPAN.unpack(self.spool.read(position + SEGMENT.size + (number - first) * SPAN.size, SPAN.size))
         described: dict[str, Any] = json.loads(self.spool.read(start, end - start))
         return described
 
@@ -325,25 +354,30 @@ class _ScenarioCache:
         return {row: number for number, row in enumerate(rows)}
 
     def _download(self) -> None:
-        with self._client.stream("GET", self._path, patience=0) as body:
+        first, position = self._segments[-1]
+        spans = position + SEGMENT.size
+        with self._client.stream("GET", self._path, query={"from": str(first)}, patience=0) as body:
             source, count = lines(_buffered(body)), 0
             header = json.loads(next(source, b"{}"))
             if not header:
                 raise Torn("the response was truncated before its first row")
             if header["manifest_sha256"] != self._digest:
                 raise HoneError(f"GET {self._path}: this is another version than the one that was opened")
-            expected = header["samples"]
+            expected = header["samples"] - first
             self.spool.expect(expected)
-            end = 1 + expected * SPAN.size
+            end = spans + expected * SPAN.size
             while chunk := list(islice(source, min(CHUNK, expected - count))):
                 if not self.imported:  # drop the manifest's fields and the provenance, which precede the scenario
                     chunk = [b"{" + line[max(1, line.find(b'"scenario":{')) :] for line in chunk]
                 starts = list(accumulate(map(len, chunk), initial=end))
-                self.spool.write(1 + count * SPAN.size, b"".join(map(SPAN.pack, starts, starts[1:])))
+                self.spool.write(spans + count * SPAN.size, b"".join(map(SPAN.pack, starts, starts[1:])))
                 end, count = self.spool.write(end, b"".join(chunk)), count + len(chunk)
         if count < expected:
             raise Torn(f"the response was truncated after {count} of {expected} rows")
-        self.spool.write(0, b"\1")
+
+        self.spool.write(end, bytes(SEGMENT.size))  # an interrupted download of a later version may have written here
+        self.spool.write(position, SEGMENT.pack(first + count, end))
+        self._segments.append((first + count, end))
 
 
 @functools.lru_cache(maxsize=2)
@@ -353,14 +387,37 @@ def _shown_here(client: tuple[str, float, str], path: str, digest: str, imported
     return _ScenarioCache(Client(server, patience=patience, token=token), path, digest, imported)
 
 
-def _manifest(client: Client, path: str, digest: str) -> Rows:
-    """Downloads a manifest and verifies its digest. An interrupted download restarts."""
+def _open(client: Client, path: str, info: dict[str, Any]) -> _Version:
+    """Downloads the rows of a version that the latest opened version of its dataset lacks."""
+    key = (client.made_of(), path)
+    number = info["version"]
+    digest = info["manifest_sha256"]
+    latest = _latest.pop(key, None)
 
-    def attempt() -> tuple[str, Rows]:
-        with client.stream("GET", path, patience=0) as body:
-            return read_manifest(_buffered(body))
+    rows = _manifest(client, f"{path}/{number}/manifest", digest, latest)
+    scenarios = latest.scenarios if latest and rows._spool is latest.rows._spool else Spool()
+    opened = _Version(number, digest, rows, scenarios)
 
-    actual, rows = patiently(attempt, client.patience)
-    if actual != digest:
-        raise HoneError(f"GET {path}: the manifest is {actual}, but the version says {digest}")
-    return rows
+    # Only a campaign's training data grows. Opening an earlier version does not displace the latest.
+    if info["campaign"] and info["split"] != "evaluation":
+        _latest[key] = latest if latest and latest.number > number else opened
+        for oldest in list(_latest)[:-KEPT]:
+            _latest.pop(oldest, None)
+    return opened
+
+
+def _manifest(client: Client, path: str, digest: str, base: _Version | None = None) -> Rows:
+    """Downloads a manifest, or what it appends to ``base``, and verifies that. An interrupted download restarts."""
+
+    def attempt() -> Rows:
+        body: Any
+        with client.stream("GET", path, query={"base": base.digest} if base else None, patience=0) as body:
+            appended = base and body.getheader("Hone-Appended")
+            actual, rows = read_manifest(_buffered(body), base.rows if base and appended else None)
+
+        expected = appended or digest
+        if actual != expected:
+            raise HoneError(f"GET {path}: the manifest is {actual}, but the version says {expected}")
+        return rows
+
+    return patiently(attempt, client.patience)

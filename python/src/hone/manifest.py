@@ -12,7 +12,7 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, MutableSequence, Sequence
 from dataclasses import asdict, dataclass
 from itertools import compress, islice
-from operator import itemgetter
+from operator import eq, itemgetter
 from typing import IO, Any, overload
 
 from .bundle import Torn
@@ -74,7 +74,7 @@ class Rows(Sequence[Row]):
                 raise ValueError(f"{row['digest']!r} is not a digest")
             split = self._splits.setdefault(row["split"], len(self._splits))
             records.append(RECORD.pack(*_sample_name(row), digest, row["importance_weight"], split))
-        self._spool.append(b"".join(records))
+        self._spool.write(len(self) * RECORD.size, b"".join(records))
         self._order = self._numbers = range(len(self._order) + len(rows))
 
     def _records(self) -> Iterator[tuple[Any, ...]]:
@@ -139,6 +139,12 @@ class Rows(Sequence[Row]):
         """The rows at these positions, in the given order."""
         return self._with_order(array("I", map(self._order.__getitem__, places)))
 
+    def _starts_with(self, others: Rows) -> bool:
+        """Whether the first rows have the digests of ``others``. Versions that share a spool are not read."""
+        if self._spool is others._spool and self._order[: len(others)] == others._order:
+            return True
+        return len(others) <= len(self) and all(map(eq, (row.digest for row in others), (row.digest for row in self)))
+
     def without(self, others: Rows) -> Rows:
         """The rows that remain if each of ``others`` removes the first row with its digest."""
         kept = bytearray(len(self))
@@ -173,10 +179,14 @@ def lines(body: IO[bytes]) -> Iterator[bytes]:
         raise Torn(f"the response was truncated: {error}") from error
 
 
-def read_manifest(body: IO[bytes]) -> tuple[str, Rows]:
-    """The digest of a manifest's bytes, and its rows. Raises Torn if it is truncated."""
+def read_manifest(body: IO[bytes], base: Rows | None = None) -> tuple[str, Rows]:
+    """The digest of a manifest's bytes, and its rows. Raises Torn if it is truncated.
+
+    The rows follow those of ``base``, and share its spool, in which it must be the last version.
+    """
+    rows = base[:] if base else Rows()
     # The first line is a header with the number of rows. ``expected`` is -1 until it has been read.
-    hasher, rows, expected, source = hashlib.sha256(), Rows(), -1, lines(body)
+    hasher, expected, source = hashlib.sha256(), -1, lines(body)
     while chunk := list(islice(source, 1 if expected < 0 else CHUNK)):
         hasher.update(b"".join(chunk))
         try:
@@ -188,7 +198,8 @@ def read_manifest(body: IO[bytes]) -> tuple[str, Rows]:
             elif documents[0]["hone"] != "manifest/1":
                 raise ValueError(f"{documents[0]['hone']!r} is not a format that this package reads")
             else:
-                rows._spool.expect(expected := int(documents[0]["rows"]))
+                expected = len(rows) + int(documents[0]["rows"])
+                rows._spool.expect(expected)
         except (ValueError, TypeError, KeyError, RecursionError, struct.error) as error:
             where = "line 1" if expected < 0 else f"one of lines {len(rows) + 2} to {len(rows) + 1 + len(chunk)}"
             raise HoneError(f"{where} is not a valid manifest line: {error}") from error

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"hone/api"
@@ -28,6 +29,8 @@ const (
 // addressCache is an LRU cache of the sample addresses of dataset versions.
 type addressCache struct {
 	objects route.Objects
+	// prefixOf is [routes.prefixOf].
+	prefixOf func(context.Context, *state.DatasetVersion, func(*state.DatasetVersion) bool) state.DatasetVersion
 
 	mu sync.Mutex
 	// entries lists the cached versions, most recently used first.
@@ -41,8 +44,9 @@ type addressEntry struct {
 	// lastUsed is the time of the last use. The timer idle evicts the entry addressTTL later.
 	lastUsed time.Time
 	idle     *time.Timer
-	// loading is a lock that is held while the address object is read. After that, packs and rows are immutable.
+	// loading is a lock that is held while the address object is read. Once loaded, packs and rows are immutable.
 	loading chan struct{}
+	loaded  atomic.Bool
 	packs   []string
 	rows    []rowAddress
 }
@@ -69,7 +73,7 @@ func (a *addressCache) lookup(ctx context.Context, d *state.DatasetVersion, rows
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	err := entry.load(ctx, a.objects)
+	err := a.load(ctx, entry, d)
 	<-entry.loading
 	if err != nil {
 		return nil, fmt.Errorf("%s@%d: %w", d.Name, d.Version, err)
@@ -115,13 +119,35 @@ func (a *addressCache) evict(entry *addressEntry) {
 	a.entries = slices.DeleteFunc(a.entries, func(other *addressEntry) bool { return other == entry })
 }
 
-// load reads the address object unless it has been read. The caller holds entry.loading.
-func (entry *addressEntry) load(ctx context.Context, objects route.Objects) error {
-	if entry.rows != nil {
+// find returns a version's entry if it is loaded, or nil.
+func (a *addressCache) find(d *state.DatasetVersion) *addressEntry {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for _, entry := range a.entries {
+		if entry.key == d.Addresses.Key && entry.loaded.Load() {
+			return entry
+		}
+	}
+	return nil
+}
+
+// load fills a version's entry unless it is loaded. It reads only the addresses that a cached earlier version lacks. The
+// caller holds entry.loading.
+func (a *addressCache) load(ctx context.Context, entry *addressEntry, d *state.DatasetVersion) error {
+	if entry.loaded.Load() {
 		return nil
 	}
-	rows, packs, packNumbers := make([]rowAddress, 0, entry.size), []string(nil), map[string]uint32{}
-	for address, err := range objects.Addresses(ctx, entry.key) {
+
+	var packs []string
+	rows := make([]rowAddress, 0, entry.size)
+	prefix := a.prefixOf(ctx, d, func(v *state.DatasetVersion) bool { return a.find(v) != nil })
+	if base := a.find(&prefix); base != nil {
+		rows = append(rows, base.rows...)
+		packs = slices.Clone(base.packs)
+	}
+
+	packNumbers := map[string]uint32{}
+	for address, err := range a.objects.AddressesFrom(ctx, entry.key, int64(len(rows))) {
 		if err != nil {
 			return err
 		}
@@ -136,5 +162,6 @@ func (entry *addressEntry) load(ctx context.Context, objects route.Objects) erro
 		return fmt.Errorf("%s has the addresses of %d samples, not of %d", entry.key, len(rows), entry.size)
 	}
 	entry.packs, entry.rows = packs, rows
+	entry.loaded.Store(true)
 	return nil
 }

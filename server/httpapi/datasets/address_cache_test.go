@@ -22,10 +22,10 @@ type shelves struct {
 	fail  error
 }
 
-func (s *shelves) Addresses(ctx context.Context, key string) iter.Seq2[loop.Address, error] {
+func (s *shelves) AddressesFrom(ctx context.Context, key string, first int64) iter.Seq2[loop.Address, error] {
 	s.asked = append(s.asked, key)
 	return func(yield func(loop.Address, error) bool) {
-		for i := range 3 {
+		for i := int(first); i < 3; i++ {
 			if err := errors.Join(s.fail, ctx.Err()); err != nil {
 				yield(loop.Address{}, err)
 				return
@@ -41,7 +41,7 @@ func (s *shelves) Addresses(ctx context.Context, key string) iter.Seq2[loop.Addr
 func TestAddresses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		shelves := &shelves{fail: errors.New("the disk is away")}
-		a := &addressCache{objects: shelves}
+		a := &addressCache{objects: shelves, prefixOf: always(state.DatasetVersion{})}
 		version := func(key string, samples uint64) *state.DatasetVersion {
 			return &state.DatasetVersion{Name: "loop", Version: 1, Samples: samples, Addresses: loop.Object{Key: key}}
 		}
@@ -98,4 +98,27 @@ func TestAddresses(t *testing.T) {
 			t.Errorf("kept %d versions, want the newest and what there is room for", len(a.entries))
 		}
 	})
+}
+
+func always(
+	prefix state.DatasetVersion,
+) func(context.Context, *state.DatasetVersion, func(*state.DatasetVersion) bool) state.DatasetVersion {
+	return func(context.Context, *state.DatasetVersion, func(*state.DatasetVersion) bool) state.DatasetVersion {
+		return prefix
+	}
+}
+
+func TestTheNextVersionReadsOnlyItsNewAddresses(t *testing.T) {
+	first := state.DatasetVersion{Samples: 1, Addresses: loop.Object{Key: "first"}}
+	a := &addressCache{objects: new(shelves), prefixOf: always(first)}
+	cached := a.touch(&first)
+	cached.packs = []string{"cached"}
+	cached.rows = []rowAddress{{}}
+	cached.loaded.Store(true)
+
+	next := state.DatasetVersion{Samples: 3, Addresses: loop.Object{Key: "next"}}
+	got, err := a.lookup(t.Context(), &next, []int64{0, 1, 2})
+	if err != nil || got[0].Key != "cached" || got[1].Key != "next0" || got[2].Key != "next1" {
+		t.Errorf("%+v, %v", got, err)
+	}
 }

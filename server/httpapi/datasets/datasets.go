@@ -3,7 +3,6 @@ package datasets
 import (
 	"context"
 	"fmt"
-	"io"
 	"net/http"
 	"strings"
 
@@ -130,26 +129,6 @@ func (c *routes) retireDataset(ctx context.Context, in *retireRequest) (out api.
 		return out, err
 	}
 	return c.showDataset(ctx, &versionPath{in.Name, in.Version})
-}
-
-// manifest sends the bytes that hash to the version's digest.
-func (c *routes) manifest(ctx context.Context, in *versionPath) (*huma.StreamResponse, error) {
-	d, err := c.ReadableVersion(ctx, in.Name, in.Version)
-	if err != nil {
-		return nil, c.Problem(ctx, err)
-	}
-	object, _, err := c.Objects.OpenObject(ctx, d.Manifest.Key)
-	if err != nil {
-		return nil, c.Problem(ctx, fmt.Errorf("open manifest: %w", err))
-	}
-	return &huma.StreamResponse{Body: func(response huma.Context) {
-		defer object.Close()
-		response.SetHeader("Content-Type", api.NDJSON)
-		response.SetHeader("Content-Length", fmt.Sprint(d.Manifest.Bytes))
-		if _, err := io.Copy(response.BodyWriter(), object); err != nil {
-			c.Logger.Debug("manifest download aborted", "dataset", in.Name, "error", err)
-		}
-	}}, nil
 }
 
 type publishBody struct {

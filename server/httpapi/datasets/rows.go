@@ -36,6 +36,14 @@ func (c *routes) rows(ctx context.Context, in *rowsRequest) (*huma.StreamRespons
 	if uint64(in.From) > d.Samples {
 		return nil, c.Problem(ctx, &loop.Error{Field: "from", Problem: fmt.Sprintf("%s@%d has only %d rows", in.Name, in.Version, d.Samples)})
 	}
+
+	// Read neither the rows nor the provenance of the components before the first row. A mixed version has no selection.
+	var skipped int64
+	for len(d.Selection) > 1 && skipped+int64(d.Selection[0].Indices.Count()) <= in.From {
+		skipped += int64(d.Selection[0].Indices.Count())
+		d.Selection = d.Selection[1:]
+	}
+
 	x, err := c.newExpansion(ctx, &d)
 	if err != nil {
 		return nil, c.Problem(ctx, err)
@@ -44,7 +52,7 @@ func (c *routes) rows(ctx context.Context, in *rowsRequest) (*huma.StreamRespons
 		x.close()
 		return nil, c.Problem(ctx, err)
 	}
-	object, _, err := c.Objects.OpenObject(ctx, d.Manifest.Key)
+	object, err := c.Objects.OpenManifest(ctx, d.Manifest.Key, skipped)
 	if err != nil {
 		x.close()
 		return nil, c.Problem(ctx, fmt.Errorf("open manifest: %w", err))
@@ -54,7 +62,7 @@ func (c *routes) rows(ctx context.Context, in *rowsRequest) (*huma.StreamRespons
 		defer x.close()
 		response.SetHeader("Content-Type", api.NDJSON)
 		w := bufio.NewWriterSize(response.BodyWriter(), 1<<16)
-		err := x.write(ctx, w, object, in.From)
+		err := x.write(ctx, w, object, skipped, in.From)
 		if err == nil {
 			err = w.Flush()
 		}
@@ -215,14 +223,13 @@ func (x *expansion) header() api.RowsHeader {
 	return h
 }
 
-// write writes a header and the rows of a manifest, skipping the rows before first.
-func (x *expansion) write(ctx context.Context, w io.Writer, manifest io.Reader, first int64) error {
+// write writes a header and the rows of a manifest that begins at row n, skipping the rows before first.
+func (x *expansion) write(ctx context.Context, w io.Writer, manifest io.Reader, n, first int64) error {
 	lines := json.NewEncoder(w)
 	lines.SetEscapeHTML(false)
 	if err := lines.Encode(x.header()); err != nil {
 		return err
 	}
-	n := int64(0)
 	for row, err := range api.DecodeManifest(manifest) {
 		if err != nil {
 			return err

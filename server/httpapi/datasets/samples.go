@@ -100,10 +100,9 @@ func (c *routes) send(ctx context.Context, samples []loop.Address) *huma.StreamR
 		response.SetHeader("Content-Type", tarType)
 		to := bufio.NewWriterSize(response.BodyWriter(), 1<<16)
 		defer to.Flush() //nolint:errcheck // it fails if the client has disconnected
-		for _, address := range samples {
-			bytes, err := c.Objects.ReadRange(ctx, address.Key, address.Offset, address.Length)
+		for bytes, err := range c.prefetcher.read(ctx, samples) {
 			if err != nil && ctx.Err() == nil {
-				c.Logger.Error("cannot read sample", "pack", address.Key, "offset", address.Offset, "error", err)
+				c.Logger.Error("cannot read sample", "error", err)
 			}
 			if err == nil {
 				_, err = to.Write(bytes) // fails if the client has disconnected

@@ -48,6 +48,9 @@ type Objects interface {
 	ReadRange(ctx context.Context, key string, offset, length int64) ([]byte, error)
 	// Addresses yields the addresses of a manifest's samples, in row order.
 	Addresses(ctx context.Context, key string) iter.Seq2[loop.Address, error]
+	// AddressesFrom and OpenManifest omit the rows before first.
+	AddressesFrom(ctx context.Context, key string, first int64) iter.Seq2[loop.Address, error]
+	OpenManifest(ctx context.Context, key string, first int64) (io.ReadCloser, error)
 }
 
 // Samples looks up the generation times, addresses and scenarios of samples. The view in package analytics
