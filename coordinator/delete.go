@@ -43,7 +43,8 @@ func (c *Coordinator) Delete(ctx context.Context, dryRun bool, find func() (*sta
 		var rejection *state.Refused
 		c.node.View(func(s *state.State) { d, rejection = s.CheckDelete(command) })
 		if rejection != nil {
-			if err = *rejection; rejection.Reason == state.Stale {
+			err = c.node.Redact(ctx, &state.Command{Delete: command}, *rejection)
+			if rejection.Reason == state.Stale {
 				continue
 			}
 		}

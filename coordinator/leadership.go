@@ -1,9 +1,12 @@
 package coordinator
 
 import (
+	"context"
 	"iter"
+	"slices"
 	"time"
 
+	"hone/coordinator/budget"
 	"hone/coordinator/leader"
 	"hone/coordinator/schedule"
 	"hone/coordinator/state"
@@ -12,7 +15,11 @@ import (
 
 // Leadership is a view of the leader's soft state: connected workers, their leases, and failures. A new leader
 // rebuilds it.
-type Leadership struct{ l *leader.Leader }
+type Leadership struct {
+	l *leader.Leader
+	// whole is the unfiltered state: estimates depend on all campaigns.
+	whole *state.State
+}
 
 // View calls read with the state and the leader's soft state; l is nil if this node is not the leader. Both are locked
 // until read returns, and must not be retained.
@@ -21,9 +28,38 @@ func (c *Coordinator) View(read func(s *state.State, l *Leadership)) {
 	if t, err := c.currentTerm(); err == nil { // lock order: see term.mu
 		t.mu.Lock()
 		defer t.unlock()
-		l = &Leadership{t.leader}
+		l = &Leadership{l: t.leader}
 	}
-	c.node.View(func(s *state.State) { read(s, l) })
+	c.node.View(func(s *state.State) {
+		if l != nil {
+			l.whole = s
+		}
+		read(s, l)
+	})
+}
+
+// ViewAs is View with the part of the state that the context's reader may see (C39).
+func (c *Coordinator) ViewAs(ctx context.Context, read func(s *state.State, l *Leadership)) {
+	c.View(func(s *state.State, l *Leadership) { read(c.node.Visible(ctx, s), l) })
+}
+
+// Budgets calls read with the budgets, which count all campaigns. Those that the context's reader may not see are
+// confidential (C39). The state is locked until read returns.
+func (c *Coordinator) Budgets(ctx context.Context, read func(*budget.Ledger)) {
+	c.View(func(s *state.State, l *Leadership) {
+		view := c.node.Visible(ctx, s)
+		ledger := budget.Read(s, time.Now(), l.Queued)
+		for i := range ledger.Statuses {
+			b := &ledger.Statuses[i]
+			b.Confidential = view.Hides(state.BudgetKind, b.Owner)
+			b.Uncounted = visibleCampaigns(view, b.Uncounted)
+		}
+		read(ledger)
+	})
+}
+
+func visibleCampaigns(s *state.State, names []string) []string {
+	return slices.DeleteFunc(names, func(name string) bool { return s.Hides(state.CampaignKind, name) })
 }
 
 // InFlight counts a component's leased or staged samples, and its pending ones.
@@ -83,7 +119,7 @@ func (l *Leadership) Delivered() leader.Delivered {
 func (l *Leadership) Completion(s *state.State, campaign *state.Campaign) leader.Completion {
 	c, ended := leader.FinalCompletion(s, campaign.Campaign.Name)
 	if !ended && l != nil {
-		c = l.l.Completion(s, campaign.Campaign.Name, time.Now())
+		c = l.l.Completion(l.whole, campaign.Campaign.Name, time.Now())
 	}
 	if !c.Expected.IsZero() && l.Stalled(s, campaign) != "" {
 		return leader.Completion{}
@@ -92,20 +128,20 @@ func (l *Leadership) Completion(s *state.State, campaign *state.Campaign) leader
 }
 
 // EarliestDeadline returns the earliest deadline that a campaign with a deadline can meet; zero if unknown.
-func (l *Leadership) EarliestDeadline(s *state.State, campaign *loop.Campaign, deadline time.Time) time.Time {
+func (l *Leadership) EarliestDeadline(campaign *loop.Campaign, deadline time.Time) time.Time {
 	if l == nil {
 		return time.Time{}
 	}
-	_, possible := l.l.AdmitDeadline(s, campaign, deadline, time.Now())
+	_, possible := l.l.AdmitDeadline(l.whole, campaign, deadline, time.Now())
 	return possible
 }
 
-// Endangers lists the campaigns whose deadlines are at risk or missed because of this one.
+// Endangers lists the campaigns of s whose deadlines are at risk or missed because of this one.
 func (l *Leadership) Endangers(s *state.State, campaign *state.Campaign) []string {
 	if l == nil {
 		return nil
 	}
-	return l.l.Endangers(s, campaign, time.Now())
+	return visibleCampaigns(s, l.l.Endangers(l.whole, campaign, time.Now()))
 }
 
 // Workers returns the connected workers, sorted by name.

@@ -55,16 +55,13 @@ func RecordsOf(s *state.State) (r loop.Records) {
 	return r
 }
 
-// auditLogRecords returns a function that may be called after the state has changed. For a partial state, which has its
-// own maps, it keeps only the entries of that state's resources: others may be about something private that was deleted.
+// auditLogRecords returns a function that may be called after the state has changed. Few queries call it, so a partial
+// state filters its log only then.
 func auditLogRecords(s *state.State) func() []loop.AuditLogRecord {
-	entries, partial := s.AuditLog(), s.Partial()
+	frozen := *s
 	return func() (records []loop.AuditLogRecord) {
-		for _, e := range entries {
+		for _, e := range frozen.AuditLog() {
 			request := &e.Request
-			if partial && !s.Has(request.Kind, request.Name) {
-				continue
-			}
 			records = append(records, loop.AuditLogRecord{At: timeFromMicros(e.At), Author: request.Author, TokenID: request.TokenID, Role: request.Role,
 				Operation: request.Operation, Kind: request.Kind, Name: request.Name, Reason: request.Reason, Path: request.Path, Command: request.Command})
 		}

@@ -32,7 +32,7 @@ type SealResult struct {
 // equals the number of all posted rows, duplicates are kept.
 func (c *Coordinator) Seal(ctx context.Context, in *SealRequest) (SealResult, error) {
 	version := func() (v state.ModelVersion) {
-		c.node.View(func(s *state.State) { v, _ = s.Model(in.Line, in.Version) })
+		c.node.ViewAs(ctx, func(s *state.State) { v, _ = s.Model(in.Line, in.Version) })
 		return v
 	}
 	distributed := in.Ranks > 1
@@ -105,12 +105,12 @@ func (c *Coordinator) trySeal(ctx context.Context, in *SealRequest, version func
 		return SealResult{}, err
 	}
 	_ = event.(state.ModelSealed)
-	return SealResult{version(), c.sealWarnings(in.Line, &posted)}, nil
+	return SealResult{version(), c.sealWarnings(ctx, in.Line, &posted)}, nil
 }
 
 // sealWarnings warns of scores that were replaced, and of a version from which a campaign can learn nothing. Outcomes
 // without factors are normal next to scores, which they verify, and for a model that no campaign adapts to.
-func (c *Coordinator) sealWarnings(line string, posted *loop.Posted) (warnings []string) {
+func (c *Coordinator) sealWarnings(ctx context.Context, line string, posted *loop.Posted) (warnings []string) {
 	if posted.Rescored > 0 {
 		warnings = append(warnings, fmt.Sprintf("%d samples were scored differently in several posts, and only the last post counts. "+
 			"That is expected of a restarted job. Scores of a sample's objects or crops are averaged only within one post.", posted.Rescored))
@@ -118,7 +118,7 @@ func (c *Coordinator) sealWarnings(line string, posted *loop.Posted) (warnings [
 	if posted.Scores > 0 || len(posted.Sets) == 0 || slices.ContainsFunc(posted.Sets, func(s loop.PostedSet) bool { return !s.Factorless }) {
 		return warnings
 	}
-	c.node.View(func(s *state.State) {
+	c.node.ViewAs(ctx, func(s *state.State) {
 		for _, k := range s.Campaigns() {
 			policy, ok := s.Policy(k.Campaign.Policy, k.PolicyVersion)
 			if ok && policy.Policy.Strategy != loop.StrategyUniform && k.State != state.Closed && k.Round < k.Campaign.Rounds &&

@@ -38,7 +38,7 @@ func WithdrawnRows(ctx context.Context, manifests Manifests, v *state.DatasetVer
 func Withdrawn(ctx context.Context, n *replica.Node, manifests Manifests, space, evalSet string, digests []loop.Digest) (map[loop.Digest]loop.Resolved, error) {
 	var sets []state.DatasetVersion
 	var latest state.SpaceVersion
-	n.View(func(s *state.State) {
+	n.ViewAs(ctx, func(s *state.State) {
 		latest, _ = s.Space(space, 0)
 		if evalSet == loop.AnyTrainingSet {
 			for _, name := range s.Datasets() {

@@ -20,7 +20,7 @@ func (w *workerSource) scope(ctx context.Context) (scope *analytics.Scope) {
 	w.Node().View(func(s *state.State) { scope = scopeOf(s, route.AccessOf(ctx).CanSee) })
 	if scope != nil {
 		scope.Records = func() (r loop.Records) {
-			w.Node().View(func(s *state.State) { r = coordinator.RecordsOf(route.Visible(ctx, s)) })
+			w.Node().ViewAs(ctx, func(s *state.State) { r = coordinator.RecordsOf(s) })
 			return r
 		}
 	}

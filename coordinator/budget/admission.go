@@ -114,6 +114,10 @@ func (b *Status) fits(reservedByOthers, needed uint64) bool {
 }
 
 func (b *Status) shortfall(reservedByOthers, needed uint64) string {
+	if b.Confidential {
+		return "the campaign needs more than " + b.Title() + " has left"
+	}
+
 	message := "the campaign needs " + b.Amount(needed) + ", but " + b.Title() + " has " + b.Amount(b.Micros-min(b.Micros, add(b.Spent, reservedByOthers))) + " left"
 	if needed == 0 {
 		message = b.Title() + " has nothing left"

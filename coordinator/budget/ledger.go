@@ -19,6 +19,9 @@ type Status struct {
 	Spent, Reserved, Forecast uint64
 	// Uncounted are the running campaigns that have no price in the budget's currency.
 	Uncounted []string
+	// Confidential keeps the amounts out of messages (C39). [Read] sets it for a private budget, because the reason for
+	// a pause is stored, and may be that of a public campaign.
+	Confidential bool
 }
 
 // Available returns what is neither spent nor reserved.
@@ -91,7 +94,7 @@ func Read(s *state.State, now time.Time, queued func(campaign string) uint64) *L
 	// Yearly budgets need the charges since January, and the forecast needs those of last month.
 	charges := s.Charges(min(month-1, month-month%12), month)
 	for _, budget := range budgets {
-		status := Status{Budget: budget}
+		status := Status{Budget: budget, Confidential: s.PrivateTo(state.BudgetKind, budget.Owner) != ""}
 		for i := range b.campaigns {
 			switch c := &b.campaigns[i]; {
 			case c.State != state.Running || !status.covers(c.Campaign.Owner):

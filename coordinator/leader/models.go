@@ -52,7 +52,7 @@ func (m *Models) EvalSetsFor(from *loop.LearnFrom, version string) []string {
 func (m *Models) OtherCampaignHint(s *state.State, lines []string) string {
 	for _, name := range lines {
 		all, _ := s.ModelLine(name)
-		if n := len(all.Sealed); m.Known && n > 0 && n == m.SealedCounts[name] {
+		if n := len(all.Sealed); m.Known && n > 0 && n <= m.SealedCounts[name] {
 			newest := name + "@" + all.Sealed[n-1].Version
 			if _, counts := m.EvalSets[newest]; !counts {
 				return "; " + newest + " is another campaign's, by the evaluation set that it was evaluated on, or by its name"

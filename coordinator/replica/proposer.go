@@ -52,7 +52,7 @@ func (n *Node) Propose(ctx context.Context, c state.Command) (state.Event, error
 	}
 	n.attribute(ctx, &c)
 	if event := n.precheck(&c); event != nil {
-		return eventOrError(event)
+		return n.eventOrError(ctx, &c, event)
 	}
 	if n.o.Hooks.WrapProposal != nil {
 		return n.o.Hooks.WrapProposal(func() (state.Event, error) { return n.submit(ctx, c) })
@@ -92,7 +92,7 @@ func (n *Node) submit(ctx context.Context, c state.Command) (state.Event, error)
 		if a.err != nil {
 			return nil, a.err
 		}
-		return eventOrError(a.event)
+		return n.eventOrError(ctx, &c, a.event)
 	case <-n.stopped:
 		return nil, fmt.Errorf("propose: %w: %w", loop.ErrStopped, loop.ErrUnavailable)
 	case <-ctx.Done():
@@ -109,9 +109,9 @@ func (n *Node) precheck(c *state.Command) (event state.Event) {
 	return event
 }
 
-func eventOrError(event state.Event) (state.Event, error) {
+func (n *Node) eventOrError(ctx context.Context, c *state.Command, event state.Event) (state.Event, error) {
 	if refused, ok := event.(state.Refused); ok {
-		return nil, RejectionError(refused)
+		return nil, RejectionError(n.Redact(ctx, c, refused))
 	}
 	return event, nil
 }
@@ -141,7 +141,7 @@ func RejectionError(r state.Refused) error {
 func (n *Node) ProposeWithRetry(ctx context.Context, command func(*state.State) (state.Command, error)) (event state.Event, err error) {
 	for {
 		var next state.Command
-		n.View(func(s *state.State) { next, err = command(s) })
+		n.ViewAs(ctx, func(s *state.State) { next, err = command(s) })
 		if err != nil {
 			return nil, err
 		}

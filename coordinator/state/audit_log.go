@@ -22,6 +22,9 @@ type Request struct {
 	// Command and Reason are set by [Command.Attribute].
 	Command string `cbor:"8,keyasint,omitempty" json:"command,omitempty"`
 	Reason  string `cbor:"9,keyasint,omitempty" json:"reason,omitempty"`
+	// Version and Space are the model version and the space that the URL names, if any (C39).
+	Version string `cbor:"10,keyasint,omitempty" json:"-"`
+	Space   string `cbor:"11,keyasint,omitempty" json:"-"`
 	// Claim is moved into the command by [Command.Attribute].
 	Claim *AssignOwner `cbor:"-" json:"-"`
 }
@@ -37,6 +40,8 @@ type AuditEntry struct {
 	Request Request `cbor:"2,keyasint"`
 	Index   uint64  `cbor:"3,keyasint,omitempty"`
 	Number  uint64  `cbor:"4,keyasint,omitempty"`
+	// Spaces are those of the datasets in a NoteTraining, from encoding version TracingSpaces on.
+	Spaces []string `cbor:"5,keyasint,omitempty"`
 }
 
 // AuditedChanges is how many of each author's latest changes the audit log keeps at least. It keeps at most twice as
@@ -48,6 +53,9 @@ type auditLog struct {
 	entries []AuditEntry
 	// counts has the number of entries by verified author. It is derived.
 	counts map[string]int
+	// hiddenUntil is set in a partial state. It has the time at which each private dataset was deleted, since a public
+	// one may have taken the name.
+	hiddenUntil map[resource]int64
 }
 
 // verifiedAuthor returns the author if a token proves it. All stated authors share "", since a client can invent them.
@@ -64,7 +72,8 @@ func (l *auditLog) append(e AuditEntry) {
 }
 
 // audit adds a change to the audit log. An author's changes displace only that author's own.
-func (s *State) audit(request *Request, index uint64, result Event) {
+func (s *State) audit(c *Command, index uint64, result Event) {
+	request := c.By
 	l, e := &s.auditLog, AuditEntry{At: s.logTime, Request: *request}
 	author, sharedLimit := request.verifiedAuthor(), s.version < Claiming // older builds have one limit for all authors
 	if !sharedLimit {
@@ -74,6 +83,12 @@ func (s *State) audit(request *Request, index uint64, result Event) {
 		}
 		if n := len(l.entries); n > 0 {
 			e.Number += l.entries[n-1].Number
+		}
+	}
+	if c.NoteTraining != nil && s.version >= TracingSpaces {
+		for _, name := range c.NoteTraining.Datasets {
+			v, _ := s.Dataset(name.Name, name.Version)
+			e.Spaces = slices.Compact(append(e.Spaces, s.SpaceOf(&v)))
 		}
 	}
 	// At the limit, drop the oldest AuditedChanges entries. Build a new slice, because snapshots share the old one.
@@ -134,4 +149,19 @@ func tookEffect(e Event) bool {
 }
 
 // AuditLog returns the audit log, oldest first. The slice is shared, stays valid, and may be read concurrently with Apply.
-func (s *State) AuditLog() []AuditEntry { return slices.Clip(s.auditLog.entries) }
+//
+// A partial state returns only the entries of its own resources (C39). For that it reads nothing that Apply changes, so
+// the call needs no lock.
+func (s *State) AuditLog() []AuditEntry {
+	if !s.Partial() {
+		return slices.Clip(s.auditLog.entries)
+	}
+
+	return slices.DeleteFunc(slices.Clone(s.auditLog.entries), func(e AuditEntry) bool {
+		r := &e.Request
+		ofHiddenSpace := s.Hides(SpaceKind, r.Space) || s.hidesAny(e.Spaces)
+		ofHiddenVersion := r.Kind == ModelKind && s.hidesVersion(ModelName{r.Name, r.Version})
+		ofEarlierResource := e.At <= s.auditLog.hiddenUntil[resource{r.Kind, r.Name}]
+		return !s.Has(r.Kind, r.Name) || ofHiddenSpace || ofHiddenVersion || ofEarlierResource
+	})
+}

@@ -116,8 +116,9 @@ type Deletion struct {
 	External bool `cbor:"15,keyasint,omitempty"`
 	// Rewritten is 0 until the deletion is purged. A snapshot from before that time may reference the deleted data.
 	Rewritten int64 `cbor:"16,keyasint,omitempty"`
-	// Private lists the private spaces that lost data, so that the record stays as private as they are (C39).
-	Private []string `cbor:"30,keyasint,omitempty"`
+	// Spaces lists the spaces that lost data, so that the record stays as private as they are (C39). Before encoding
+	// version TracingSpaces, it lists only those that were private.
+	Spaces []string `cbor:"30,keyasint,omitempty"`
 	// Assets are the deleted assets.
 	Assets []loop.Digest `cbor:"17,keyasint,omitempty"`
 	// Packs hold the erased samples or assets, until they are purged. Earlier releases did not record them.
@@ -172,7 +173,7 @@ func (s *State) delete(c *Delete) Event {
 	if r != nil {
 		return *r
 	}
-	d.Private = s.privateSpacesOf(c, &d)
+	d.Spaces = s.affectedSpaces(c, &d)
 	if c.Kind == DeleteSamples { // the last step that can fail
 		withdraw := Revoke{Samples: c.Withdraw.Samples, Imported: c.Withdraw.Imported, Revise: true}
 		if r, refused := s.revoke(&withdraw).(Refused); refused {
@@ -326,7 +327,7 @@ func (s *State) voidRows(all []DeletedRows) {
 		x := &all[i]
 		change, _ := s.findChange(x.Reference)
 		if kind := partOf(change).Kind; kind == loop.OutcomeParts || kind == loop.ScoreParts {
-			*s.mutableVersion(x.Model.Line, x.Model.Version).count(kind == loop.ScoreParts) -= x.Rows.Count()
+			s.countRows(x.Model, partOf(change).Space, kind == loop.ScoreParts, -int64(x.Rows.Count()))
 		}
 		if byPart[x.Reference] == nil {
 			byPart[x.Reference] = new(set)

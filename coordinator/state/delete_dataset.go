@@ -105,11 +105,7 @@ func (s *State) usersOf(v *DatasetVersion, except string) (users []string) {
 	for _, name := range slices.Sorted(maps.Keys(s.campaigns)) {
 		c := s.campaigns[name]
 		addUse := func(how string) {
-			switch owner := s.PrivateTo(CampaignKind, name); {
-			case name == except || c.finished():
-			case owner != "" && owner != s.PrivateTo(DatasetKind, v.Name):
-				users = append(users, "a private campaign of "+owner)
-			default:
+			if name != except && !c.finished() {
 				users = append(users, fmt.Sprintf("the %s campaign %s (%s)", c.state(), name, how))
 			}
 		}

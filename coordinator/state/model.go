@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 
 	"hone/loop"
 )
@@ -44,6 +45,72 @@ func (s *State) mutableVersion(line, version string) *ModelVersion {
 		l.positions[version] = i
 	}
 	return &l.versions[i]
+}
+
+// countRows adds to the outcomes or scores that a model version has in a space. rows is negative to remove some.
+func (s *State) countRows(m ModelName, space string, scores bool, rows int64) {
+	v := s.mutableVersion(m.Line, m.Version)
+	*v.count(scores) += uint64(rows)
+	if s.version < TracingSpaces {
+		return
+	}
+
+	v.Posted = slices.Clone(v.Posted)
+	i := slices.IndexFunc(v.Posted, func(p SpaceRows) bool { return p.Space == space && p.Scores == scores })
+	if i < 0 {
+		i = len(v.Posted)
+		v.Posted = append(v.Posted, SpaceRows{Space: space, Scores: scores})
+	}
+	v.Posted[i].Rows = max(0, v.Posted[i].Rows+rows)
+}
+
+// hideVersions replaces a model line of a partial state with a copy that has nothing of the hidden spaces (C39).
+func (s *State) hideVersions(name string) {
+	whole := s.models[name]
+	line := &modelLine{positions: map[string]int{}}
+	for _, v := range whole.versions {
+		if s.trimVersion(&v) {
+			line.positions[v.Version] = len(line.versions)
+			line.versions = append(line.versions, v)
+		} else {
+			s.hidden[resource{ModelKind, ModelName{name, v.Version}.String()}] = true
+		}
+	}
+	for _, i := range whole.sealed {
+		if position, ok := line.positions[whole.versions[i].Version]; ok {
+			line.sealed = append(line.sealed, position)
+		}
+	}
+
+	s.models[name] = line
+	if len(line.versions) == 0 {
+		delete(s.models, name)
+	}
+}
+
+// trimVersion removes the rows and datasets of hidden spaces from a copy of a model version. It returns false if the
+// version concerns only such spaces.
+func (s *State) trimVersion(v *ModelVersion) bool {
+	concernsNoSpace := len(v.Posted)+len(v.TrainedOn) == 0
+	hiddenRows := func(p SpaceRows) bool { return s.Hides(SpaceKind, p.Space) }
+	hiddenDataset := func(d DatasetName) bool {
+		_, exists := s.Dataset(d.Name, d.Version)
+		return !exists && s.DeletionOf(d.Name, d.Version) == nil
+	}
+
+	for _, p := range v.Posted {
+		if hiddenRows(p) {
+			*v.count(p.Scores) -= uint64(p.Rows)
+		}
+	}
+	v.Posted = slices.DeleteFunc(slices.Clone(v.Posted), hiddenRows)
+	v.TrainedOn = slices.DeleteFunc(slices.Clone(v.TrainedOn), hiddenDataset)
+	v.Partial = slices.DeleteFunc(slices.Clone(v.Partial), func(p PartialSet) bool {
+		name, number, _ := strings.Cut(p.EvalSet, "@")
+		version, _ := strconv.Atoi(number)
+		return hiddenDataset(DatasetName{name, version})
+	})
+	return concernsNoSpace || len(v.Posted)+len(v.TrainedOn) > 0 || v.Rows+v.Scores > 0
 }
 
 // sealModel seals a model version if its row count is what the caller expects. The sealing order defines the age of
@@ -194,12 +261,12 @@ func (s *State) voidOutcomes(c *VoidOutcomes) Event {
 	}
 	for i, rows := range fresh {
 		if len(rows) > 0 {
+			change, _ := s.findChange(c.Parts[i].Reference)
+			s.countRows(ModelName{c.Line, c.Version}, partOf(change).Space, c.Scores, -int64(len(rows)))
 			s.addChange(loop.Change{Void: &loop.Void{Reference: c.Parts[i].Reference, Rows: rows}})
 		}
 	}
-	count := s.mutableVersion(c.Line, c.Version).count(c.Scores)
-	*count -= total
-	return OutcomesVoided{Rows: *count}
+	return OutcomesVoided{Rows: *v.count(c.Scores) - total}
 }
 
 // finishRank records that a rank has posted all its outcomes, replacing any earlier record for that rank.

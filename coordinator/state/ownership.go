@@ -199,25 +199,53 @@ func (s *State) SpaceOf(v *DatasetVersion) string {
 // The result shares its data with s, and is valid only while s does not change. It is for describing resources to the
 // reader: totals, admission and the leader's methods need the whole state.
 func (s *State) VisibleTo(canSee func(owner string) bool) *State {
-	hidden := func(kind, name string) bool {
+	hidden := map[resource]bool{}
+	hide := func(kind, name string) bool {
 		owner := s.PrivateTo(kind, name)
-		return owner != "" && !canSee(owner)
+		if owner == "" || canSee(owner) {
+			return false
+		}
+		hidden[resource{kind, name}] = true
+		hidden[resource{BudgetKind, owner}] = true
+		return true
 	}
-	hiddenSpace := func(name string) bool { return hidden(SpaceKind, name) }
-	if !slices.ContainsFunc(slices.Collect(maps.Keys(s.spaces)), hiddenSpace) {
+	for name := range s.spaces {
+		hide(SpaceKind, name)
+	}
+	if len(hidden) == 0 {
 		return s
 	}
+
 	v := *s
-	v.spaces, v.classes = withoutHidden(s.spaces, SpaceKind, hidden), withoutHidden(s.classes, SpaceKind, hidden)
-	v.campaigns, v.datasets = withoutHidden(s.campaigns, CampaignKind, hidden), withoutHidden(s.datasets, DatasetKind, hidden)
-	v.policies, v.models = withoutHidden(s.policies, PolicyKind, hidden), withoutHidden(s.models, ModelKind, hidden)
+	v.hidden = hidden
+	v.spaces = withoutHidden(s.spaces, SpaceKind, hide)
+	v.classes = withoutHidden(s.classes, SpaceKind, hide)
+	v.campaigns = withoutHidden(s.campaigns, CampaignKind, hide)
+	v.datasets = withoutHidden(s.datasets, DatasetKind, hide)
+	v.policies = withoutHidden(s.policies, PolicyKind, hide)
+	v.models = withoutHidden(s.models, ModelKind, hide)
+	v.budgeting.budgets = withoutHidden(s.budgeting.budgets, BudgetKind, hide)
 	v.budgeting.ledger = maps.Clone(s.budgeting.ledger)
-	maps.DeleteFunc(v.budgeting.ledger, func(charged ChargeKey, _ Spent) bool { return hidden(CampaignKind, charged.Campaign) })
-	v.retention.deletions = slices.DeleteFunc(slices.Clone(s.retention.deletions), func(d Deletion) bool {
-		return slices.ContainsFunc(d.Private, hiddenSpace) || slices.ContainsFunc(d.Models, func(m ModelName) bool { return hidden(ModelKind, m.Line) }) ||
-			slices.ContainsFunc(s.spacesOf(&d), hiddenSpace)
+	maps.DeleteFunc(v.budgeting.ledger, func(key ChargeKey, _ Spent) bool { return v.Hides(CampaignKind, key.Campaign) })
+
+	// The visible deletions of datasets decide what model versions show, which decides about the deletions of seals.
+	v.retention.deletions = nil
+	v.auditLog.hiddenUntil = map[resource]int64{}
+	for _, d := range s.retention.deletions {
+		if !v.hidesAny(d.Spaces) && !v.hidesAny(s.spacesOf(&d)) {
+			v.retention.deletions = append(v.retention.deletions, d)
+		} else if d.Kind != DeleteSamples {
+			for _, deleted := range d.Datasets {
+				v.auditLog.hiddenUntil[resource{DatasetKind, deleted.Name}] = d.At
+			}
+		}
+	}
+	for name := range v.models {
+		v.hideVersions(name)
+	}
+	v.retention.deletions = slices.DeleteFunc(v.retention.deletions, func(d Deletion) bool {
+		return slices.ContainsFunc(d.Models, v.hidesVersion)
 	})
-	v.partial = true
 	return &v
 }
 
@@ -228,7 +256,18 @@ func withoutHidden[T any](named map[string]T, kind string, hidden func(kind, nam
 }
 
 // Partial reports whether s is a result of [State.VisibleTo] that lacks some space.
-func (s *State) Partial() bool { return s.partial }
+func (s *State) Partial() bool { return s.hidden != nil }
+
+// Hides reports whether [State.VisibleTo] has left out a resource. That is all that a reader can learn of it.
+func (s *State) Hides(kind, name string) bool { return s.hidden[resource{kind, name}] }
+
+func (s *State) hidesAny(spaces []string) bool {
+	return slices.ContainsFunc(spaces, func(name string) bool { return s.Hides(SpaceKind, name) })
+}
+
+func (s *State) hidesVersion(m ModelName) bool {
+	return s.Hides(ModelKind, m.Line) || s.Hides(ModelKind, m.String())
+}
 
 // Has reports whether a resource of one of the kinds above exists.
 func (s *State) Has(kind, name string) bool {
@@ -252,8 +291,8 @@ func (s *State) spacesOf(d *Deletion) (spaces []string) {
 	return spaces
 }
 
-// privateSpacesOf returns the private spaces from which a deletion is about to remove something, sorted.
-func (s *State) privateSpacesOf(c *Delete, d *Deletion) []string {
+// affectedSpaces returns the spaces from which a deletion is about to remove something, sorted.
+func (s *State) affectedSpaces(c *Delete, d *Deletion) []string {
 	spaces := s.spacesOf(d)
 	for i := range c.Rows {
 		change, _ := s.findChange(c.Rows[i].Reference)
@@ -262,9 +301,12 @@ func (s *State) privateSpacesOf(c *Delete, d *Deletion) []string {
 	if d.Kind == DeleteSamples && d.Name == "" && len(spaces) == 0 { // samples without a row may be of any space
 		spaces = slices.Collect(maps.Keys(s.spaces))
 	}
+	if s.version < TracingSpaces {
+		spaces = slices.DeleteFunc(spaces, func(name string) bool { return s.PrivateTo(SpaceKind, name) == "" })
+	}
+
 	slices.Sort(spaces)
-	spaces = slices.DeleteFunc(slices.Compact(spaces), func(name string) bool { return s.PrivateTo(SpaceKind, name) == "" })
-	return append([]string(nil), spaces...) // nil if empty, as after a restore
+	return append([]string(nil), slices.Compact(spaces)...) // nil if empty, as after a restore
 }
 
 // checkVisibility rejects the next version of a space if it would publish the space by omission, or hide another

@@ -33,7 +33,7 @@ func (s *State) appendPart(c *Append) Event {
 			}
 			s.keys.add(use)
 			if !c.Observed {
-				*s.mutableVersion(p.Post.ModelLine, p.Post.Version).count(c.Scored) += uint64(p.Rows)
+				s.countRows(ModelName{p.Post.ModelLine, p.Post.Version}, space, c.Scored, int64(p.Rows))
 			}
 		} else {
 			void = appendRows(void, p.FirstRow, p.Rows)

@@ -2,6 +2,8 @@ package state
 
 import (
 	"fmt"
+	"reflect"
+	"slices"
 	"strings"
 	"testing"
 
@@ -61,7 +63,7 @@ func TestDeletionStaysPrivateC39(t *testing.T) {
 	if s = restored(t, s); s.DeletionOf("photos", 1) == nil || s.VisibleTo(outsider).DeletionOf("photos", 1) != nil {
 		t.Error("only those who see the space may learn of the deletion")
 	}
-	if erase := deletion(DeleteSamples, ""); len(s.privateSpacesOf(erase.Delete, &Deletion{Kind: DeleteSamples})) != 1 {
+	if erase := deletion(DeleteSamples, ""); len(s.affectedSpaces(erase.Delete, &Deletion{Kind: DeleteSamples})) != 1 {
 		t.Error("an erasure that finds no row may concern a private space")
 	}
 }
@@ -74,5 +76,82 @@ func TestAuditLogNamesVisibilityAndDeletionsC39(t *testing.T) {
 	}
 	if log := s.AuditLog(); len(log) != 2 || log[0].Request.Reason != "visibility: private" || log[1].Request.Kind != "deletion" || log[1].Request.Name != "1" {
 		t.Errorf("%+v", log)
+	}
+}
+
+// twoSpaces returns a state with the public spaces lab, whose owner is vision, and street.
+func twoSpaces(t *testing.T) *State {
+	t.Helper()
+	s := New("test")
+	answer[VersionRaised](t, s, raise(TracingSpaces))
+	answer[SpacePut](t, s, spaceOf("lab", "vision", ""))
+	answer[SpacePut](t, s, spaceOf("street", "", ""))
+	return s
+}
+
+func TestModelVersionsAreHiddenByTheirSpacesC39(t *testing.T) {
+	s := twoSpaces(t)
+	postTo := func(space, version string, rows int) {
+		c := post("key", "body", rows)
+		c.Append.Posts[0].Post.Space = space
+		c.Append.Posts[0].Post.Version = version
+		answer[Appended](t, s, c)
+	}
+	postTo("lab", "both", 7)
+	postTo("street", "both", 3)
+	postTo("lab", "evaluated", 5)
+	apply(t, s, importOf("photos", 0, "a", 2))
+	for _, version := range []string{"both", "trained"} {
+		c := Command{NoteTraining: &NoteTraining{Line: "net", Version: version, Datasets: []DatasetName{{"photos", 1}}}}
+		c.Attribute(Request{Kind: ModelKind, Name: "net", Version: version})
+		answer[TrainingNoted](t, s, c)
+	}
+
+	// The dataset and two of the seven rows are deleted before the space becomes private.
+	remove := deletion(DeleteDataset, "photos")
+	remove.Delete.Version = 1
+	answer[Deleted](t, s, remove)
+	rows := DeletedRows{s.Parts(loop.OutcomeParts, "lab")[0].Reference, IndicesOf(0, 1), ModelName{"net", "both"}}
+	answer[Deleted](t, s, deletion(DeleteRows, "lab", rows))
+	answer[SpacePut](t, s, spaceOf("lab", "vision", "private"))
+
+	s = restored(t, s)
+	view := s.VisibleTo(outsider)
+	line, _ := view.ModelLine("net")
+	if len(line.Open) != 1 || line.Open[0].Rows != 3 || len(line.Open[0].TrainedOn) != 0 {
+		t.Errorf("an outsider sees more than three rows of one version: %+v", line)
+	}
+	if deletions, _ := view.Deletions(); len(deletions)+len(view.AuditLog()) > 0 {
+		t.Errorf("an outsider sees %+v and %+v", deletions, view.AuditLog())
+	}
+	if whole, _ := s.Model("net", "both"); whole.Rows != 8 || len(whole.TrainedOn) != 1 || len(whole.Posted) != 2 {
+		t.Errorf("the view has changed the state: %+v", whole)
+	}
+}
+
+func TestRefusalsQuoteOnlyTheViewC39(t *testing.T) {
+	s := twoSpaces(t)
+	answer[SpacePut](t, s, spaceOf("lab", "vision", "private"))
+	for name, want := range map[string]string{"Lab": "a private resource", "Street": `there is a space "street"`} {
+		c := spaceOf(name, "", "")
+		c.Attribute(Request{})
+		refusedAs(t, s, Conflict, c)
+		if got := s.VisibleTo(outsider).Redact(&c, Conflict, 0); !strings.Contains(got.Error(), want) {
+			t.Errorf("space %s: %v, want %q", name, got, want)
+		}
+	}
+}
+
+func TestEveryFieldIsFilteredOrSharedC39(t *testing.T) {
+	const (
+		filtered = "spaces policies classes campaigns models datasets auditLog retention budgeting hidden "
+		public   = "cluster logTime epoch version generators nodes removedInstances workers holds assets sequence "
+		// No response lists these, except to operators or through package access.
+		internal = "changes keys access generation checking lastCompaction referenced void tenures"
+	)
+	for field := range reflect.TypeFor[State]().Fields() {
+		if !slices.Contains(strings.Fields(filtered+public+internal), field.Name) {
+			t.Errorf("State.%s is new: filter it in VisibleTo if it concerns a space, and list it here", field.Name)
+		}
 	}
 }

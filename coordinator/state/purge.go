@@ -90,7 +90,7 @@ func (r *retention) endBegun(d *Deletion) bool {
 // BegunDeletions returns the requests that are running or were interrupted. Their spaces are unknown, so a view that
 // hides any space has none.
 func (s *State) BegunDeletions() []Deletion {
-	if s.partial {
+	if s.Partial() {
 		return nil
 	}
 	return s.retention.begun

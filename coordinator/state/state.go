@@ -66,8 +66,8 @@ type State struct {
 	void map[uint64]*roaring.Bitmap
 	// assets indexes the changes that import and withdraw assets (C37).
 	assets assetIndex
-	// partial is set in a result of VisibleTo.
-	partial bool
+	// hidden is set only in a result of VisibleTo.
+	hidden map[resource]bool
 }
 
 // KeysPerGeneration is the size of a generation of idempotency keys: a key is kept until at least that many newer keys
@@ -97,8 +97,8 @@ func (s *State) Apply(e Entry) []Event {
 	events := make([]Event, len(e.Commands))
 	for i := range e.Commands {
 		events[i] = s.applyClaiming(&e.Commands[i])
-		if request := e.Commands[i].By; request != nil && tookEffect(events[i]) {
-			s.audit(request, e.Index, events[i])
+		if e.Commands[i].By != nil && tookEffect(events[i]) {
+			s.audit(&e.Commands[i], e.Index, events[i])
 		}
 	}
 	return events
@@ -289,4 +289,22 @@ func (s *State) Check(c *Command, now int64) Event {
 		}
 	}
 	return nil
+}
+
+// Redact words the refusal of a command for a client who sees only the partial state s (C39). It checks the command
+// again on s, so the message cannot quote anything else. reason is why the whole state has refused the command.
+func (s *State) Redact(c *Command, reason Reason, now int64) Refused {
+	var shown *Refused
+	if c.Delete != nil {
+		_, shown = s.CheckDelete(c.Delete)
+	} else if r, ok := s.Check(c, now).(Refused); ok {
+		shown = &r
+	}
+
+	// A command that is stale only in s would be retried for ever.
+	if shown != nil && (shown.Reason != Stale || reason == Stale) {
+		return *shown
+	}
+	return *refused(Conflict, "name", "a private resource has this name, or depends on this resource").
+		remedy("choose another name, or ask an operator")
 }

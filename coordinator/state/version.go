@@ -85,7 +85,9 @@ const (
 	// UnfinishedDeletions adds the list of begun deletions, and purges that leave out damaged packs.
 	UnfinishedDeletions = 7
 	// Criteria adds the key verdict of tasks, and with it outcomes without the column correct.
-	Criteria      = 7
+	Criteria = 7
+	// TracingSpaces adds the spaces that model versions, deletions and audit entries concern.
+	TracingSpaces = 7
 	LatestVersion = 7
 )
 
@@ -129,6 +131,8 @@ func (c *Command) RequiredVersion() int {
 		return UnfinishedDeletions
 	case c.PutSpace != nil && space.VerdictTask(&c.PutSpace.Space) != nil:
 		return Criteria
+	case c.By != nil && (c.By.Space != "" || c.By.Version != ""):
+		return TracingSpaces
 	case c.Claim != nil, c.AssignOwner != nil && c.AssignOwner.New, c.Append != nil && slices.ContainsFunc(c.Append.Posts, func(p Posted) bool { return p.Claim != nil }):
 		return Claiming
 	case c.CreateCampaign != nil && c.CreateCampaign.Campaign.TiltBy != "":

@@ -209,6 +209,16 @@ type ModelVersion struct {
 	// TrainedOn lists the reported training dataset versions, sorted. The slice is shared and must not be modified. It
 	// was added in encoding version Mixing.
 	TrainedOn []DatasetName `cbor:"9,keyasint,omitempty"`
+	// Posted divides Rows and Scores by space (C39), except those from before encoding version TracingSpaces. The slice
+	// is shared and must not be modified.
+	Posted []SpaceRows `cbor:"11,keyasint,omitempty"`
+}
+
+// SpaceRows counts a model version's outcomes, or its scores, in one space.
+type SpaceRows struct {
+	Space  string `cbor:"1,keyasint"`
+	Scores bool   `cbor:"2,keyasint,omitempty"`
+	Rows   int64  `cbor:"3,keyasint"`
 }
 
 // Rank is one process of a distributed job, and how many outcomes it has posted.

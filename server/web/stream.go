@@ -31,8 +31,8 @@ const (
 	eventSame = "same"
 	// eventProblem says why there is no update. The client keeps what it shows.
 	eventProblem = "problem"
-	// eventReload makes the client load the page again, because the visitor must sign in, or because a static view that
-	// began as an error page now works.
+	// eventReload makes the client load the page again, because the visitor must sign in, because its subject has been
+	// deleted or hidden (C39), or because a static view that began as an error page now works.
 	eventReload = "reload"
 )
 
@@ -42,7 +42,7 @@ func (h *Handler) serveStream(w http.ResponseWriter, r *http.Request, v *view) {
 	w.Header().Set("X-Accel-Buffering", "no") // for nginx
 	controller := http.NewResponseController(w)
 	// The first event is not shared: the current tick may predate a change that the visitor has just made.
-	next, last := h.update(r, v, nil), event{}
+	next, last := h.update(r, v, nil, false), event{}
 	for t := h.ticks.current(); ; {
 		_ = controller.SetWriteDeadline(time.Now().Add(writeTimeout)) // unsupported in some tests
 		send := next
@@ -56,12 +56,13 @@ func (h *Handler) serveStream(w http.ResponseWriter, r *http.Request, v *view) {
 			return
 		}
 		t, last = h.ticks.current(), next
-		next = h.update(r, v, t)
+		next = h.update(r, v, t, last.kind == eventPage)
 	}
 }
 
-// update renders a view as an event. t is the tick within which it is shared, or nil.
-func (h *Handler) update(httpRequest *http.Request, v *view, t *tick) event {
+// update renders a view as an event. t is the tick within which it is shared, or nil. shown is set if the previous
+// event was the page.
+func (h *Handler) update(httpRequest *http.Request, v *view, t *tick, shown bool) event {
 	r, cancel := h.newRequest(httpRequest, t)
 	defer cancel()
 	// An update within a tick counts towards that tick's cost.
@@ -88,7 +89,7 @@ func (h *Handler) update(httpRequest *http.Request, v *view, t *tick) event {
 		return event{eventPage, content}
 	}
 	problem := h.problem(r, err)
-	if problem.Status == http.StatusUnauthorized {
+	if problem.Status == http.StatusUnauthorized || (shown && problem.Status == http.StatusNotFound) {
 		return event{kind: eventReload}
 	}
 	return event{eventProblem, []byte(problem.Error())}

@@ -133,6 +133,26 @@ func TestAStreamSendsChangesAndProblems(t *testing.T) {
 	})
 }
 
+// The page that is then loaded shows the error, and its stream waits for the subject to return.
+func TestAStreamEndsWhenItsSubjectIsHiddenC39(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h, f := newUI(emptyDatasets)
+		before := watch(t.Context(), h, "/datasets", "")
+		time.Sleep(time.Second / 2)
+
+		f.set("GET /v1/datasets", api.NewProblem(http.StatusNotFound, "hidden"))
+		after := watch(t.Context(), h, "/datasets", "")
+		time.Sleep(time.Second)
+
+		if got := before.seen(); got != "page reload end" {
+			t.Errorf("the open page gets: %s", got)
+		}
+		if got := after.seen(); got != "problem same" {
+			t.Errorf("the error page gets: %s", got)
+		}
+	})
+}
+
 func TestExpensiveUpdatesBecomeLessFrequent(t *testing.T) {
 	for cost, want := range map[time.Duration]int{time.Millisecond: 70, 70 * time.Millisecond: 10, 900 * time.Millisecond: 7} {
 		synctest.Test(t, func(t *testing.T) {

@@ -38,6 +38,8 @@ type request struct {
 	kind, name string
 	// claim assigns a name to the caller's owner, together with the request's commands. It is set like kind.
 	claim *state.AssignOwner
+	// reads has the kind and name of each resource that the response may contain. It is set before the handler runs.
+	reads [][2]string
 }
 
 // Authorise is the first middleware of every route (C33).
@@ -62,7 +64,12 @@ func (g *Guard) Authorise(c huma.Context, next func(huma.Context)) {
 			return
 		}
 	}
-	ctx := route.WithAccess(c.Context(), r)
+	if len(r.reads) > 0 {
+		var done func()
+		_, httpRequest, done = g.connections.addRequest(credential{reader: r}, w, httpRequest)
+		defer done()
+	}
+	ctx := route.WithAccess(httpRequest.Context(), r)
 	// Reads and workers' requests need no check of owners here, and no attribution.
 	if op.Method == http.MethodGet || slices.Contains(route.Roles(op), api.RoleWorker) {
 		next(huma.WithContext(c, ctx))
@@ -70,8 +77,17 @@ func (g *Guard) Authorise(c huma.Context, next func(huma.Context)) {
 	}
 	// Attribute the request's commands to the caller, for the audit log, and check that it owns what it changes.
 	path := clip(httpRequest.URL.Path)
+	var space, version string
+	if g.node.EncodingVersion() >= state.TracingSpaces {
+		if slices.Contains(postPaths, op.Path) {
+			space = clip(c.Query("space"))
+		}
+		version = clip(c.Param("version"))
+	}
 	ctx = replica.WithRequest(ctx, func() state.Request {
 		entry := state.Request{Author: r.caller.Name, TokenID: r.caller.TokenID, Operation: op.OperationID, Path: path, Kind: r.kind, Name: clip(r.name), Claim: r.claim}
+		entry.Space = space
+		entry.Version = version
 		if r.caller.Name != "" {
 			entry.Role = string(r.caller.Role)
 		}
@@ -82,8 +98,8 @@ func (g *Guard) Authorise(c huma.Context, next func(huma.Context)) {
 		return
 	}
 	next(huma.WithContext(c, ctx))
-	// Posts of rows are too many to audit one by one: record the first of each token, route and resource in an hour.
-	if slices.Contains(postPaths, op.Path) && r.caller.Name != "" && c.Status() == http.StatusOK && g.posts.isFirst([3]string{r.caller.TokenID, r.operation, r.name}) {
+	// Posts of rows are too many to audit one by one: record the first of each token, route and target in an hour.
+	if slices.Contains(postPaths, op.Path) && r.caller.Name != "" && c.Status() == http.StatusOK && g.posts.isFirst([4]string{r.caller.TokenID, r.operation, r.name, space}) {
 		route.RecordAudit(ctx, g.node, g.options.Logger)
 	}
 }

@@ -36,9 +36,13 @@ type principal struct {
 type credential struct {
 	id            string
 	sessionExpiry time.Time
+	// reader, if set, is a request that must still be allowed to see what it reads (C39).
+	reader *request
 }
 
-func (p *principal) credential() credential { return credential{p.TokenID, p.sessionExpiry} }
+func (p *principal) credential() credential {
+	return credential{id: p.TokenID, sessionExpiry: p.sessionExpiry}
+}
 
 type derivedToken struct {
 	role               api.Role
@@ -135,8 +139,12 @@ func principalOf(t *state.Token, readOnly bool) (principal, reason) {
 	return caller, ""
 }
 
-// hasEnded reports whether a credential has expired, was revoked or was signed out.
+// hasEnded reports whether a credential has expired, was revoked or signed out, or has lost access to its data.
 func (g *Guard) hasEnded(c credential) bool {
+	if c.reader != nil && c.reader.lostAccess() {
+		return true
+	}
+
 	now := time.Now()
 	t, known := g.token(c.id)
 	// Either the token has ended or, if the credential is a cookie, its session has.

@@ -56,8 +56,8 @@ type Guard struct {
 	reads       repeatCounter[auditLine]
 	connections connections
 	codes       codeStore
-	// posts has the token, route and resource of the posts that the audit log has had in this hour.
-	posts repeatCounter[[3]string]
+	// posts has the token, route, resource and space of the posts that the audit log has had in this hour.
+	posts repeatCounter[[4]string]
 	// lastAudited is the latest change in the audit file, or nil if it has to be looked up. Only Run uses it.
 	lastAudited *auditLine
 }
@@ -109,7 +109,7 @@ func Operations(document *huma.OpenAPI) (all []*huma.Operation) {
 }
 
 const (
-	// sweepInterval bounds how long a connection outlives its token.
+	// sweepInterval bounds how long a connection outlives its token, or its right to see a space.
 	sweepInterval = time.Second
 	// leaderlessLimit is how long a node without a leader trusts its copy of the tokens.
 	leaderlessLimit = time.Minute
@@ -138,7 +138,7 @@ func (g *Guard) Run(ctx context.Context) error {
 			g.connections.sweep(g.hasEnded)
 			auditErr = g.writeChanges()
 		case <-hour:
-			g.posts.flush(func([3]string, uint64) {})
+			g.posts.flush(func([4]string, uint64) {})
 		case <-flush:
 			g.refusals.flush()
 			g.reads.flush(g.writeRead)
@@ -216,7 +216,7 @@ func hasToken(u *url.URL) bool {
 }
 
 // AdmitReader authenticates a Flight SQL call by the value of its authorization header. The returned context ends
-// with the token, and the caller must call done. The error is an [*api.Problem].
+// with the token, or when a space becomes hidden from it. The caller must call done. The error is an [*api.Problem].
 func (g *Guard) AdmitReader(ctx context.Context, authorization, client string) (_ context.Context, done func(), err error) {
 	if g.options.Authority == nil {
 		return ctx, func() {}, nil
@@ -227,12 +227,14 @@ func (g *Guard) AdmitReader(ctx context.Context, authorization, client string) (
 	if p := r.admit(authFailure, []api.Role{api.RoleViewer}, true); p != nil {
 		return nil, nil, p
 	}
-	r.auditSearch()
+	r.beginSearch()
 	ctx, cancel := context.WithCancel(route.WithAccess(ctx, r))
 	if g.options.LogOnly {
 		return ctx, cancel, nil
 	}
-	remove := g.connections.add(caller.credential(), cancel)
+	cred := caller.credential()
+	cred.reader = r
+	remove := g.connections.add(cred, cancel)
 	return ctx, func() { remove(); cancel() }, nil
 }
 

@@ -89,7 +89,11 @@ func (r *request) checkURLOwners(ctx context.Context, c huma.Context) error {
 		if allows(api.RoleViewer, op) {
 			return nil
 		}
-		return r.checkOwner(ctx, kind, r.name, "", kind == route.Model) // a model line exists from its first mention
+		if kind != route.Model {
+			return r.checkOwner(ctx, kind, r.name, "", false)
+		}
+		// A model line exists from its first mention.
+		return cmp.Or(r.RequireOwner(ctx, kind, r.name, ""), r.checkVersionVisible(r.name, c.Param("version")))
 	}
 	// Otherwise only posts of rows name resources, in their query.
 	if !slices.Contains(postPaths, op.Path) {
@@ -200,10 +204,10 @@ func (c *routes) registerOwners(to huma.API) {
 func (c *routes) listOwners(ctx context.Context, _ *struct{}) (api.OwnershipList, error) {
 	found := map[api.Ownership]bool{}
 	c.Node.View(func(s *state.State) {
-		visible := route.Visible(ctx, s)
+		visible := c.Node.Visible(ctx, s)
 		add := func(kind route.Kind, name string) {
 			// A name that is claimed but unused, or whose resource was deleted, may belong to a private space.
-			if owner := ownershipOf(s, kind, name).owner(); owner != "" && (visible.Has(kind, name) || !s.Has(kind, name) && !route.Hidden(ctx, s, state.BudgetKind, owner)) {
+			if owner := ownershipOf(s, kind, name).owner(); owner != "" && (visible.Has(kind, name) || !s.Has(kind, name) && !visible.Hides(state.BudgetKind, owner)) {
 				found[api.Ownership{Kind: kind, Name: name, Owner: owner}] = true
 			}
 		}

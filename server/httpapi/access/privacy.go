@@ -45,6 +45,9 @@ func (r *request) checkURLVisibility(c huma.Context) error {
 		}
 	}
 	isRead := allows(api.RoleViewer, op)
+	if isRead {
+		r.reads = resources
+	}
 	for _, resource := range resources {
 		private, err := r.checkVisible(resource[0], resource[1])
 		if err != nil {
@@ -55,7 +58,7 @@ func (r *request) checkURLVisibility(c huma.Context) error {
 		}
 	}
 	if isRead && !strings.Contains(op.Path, "{name}") && slices.Contains(searchTags, op.Tags[0]) {
-		r.auditSearch()
+		r.beginSearch()
 	}
 	return nil
 }
@@ -71,18 +74,47 @@ func (r *request) checkVisible(kind route.Kind, name string) (private bool, err 
 	return true, loop.NotFound(kind, "there is no %s %q that token %s may see", kind, name, r.caller.Name)
 }
 
-// auditSearch records a read of every private space that the caller sees. The text of a query does not tell reliably
-// which tables it reads.
-func (r *request) auditSearch() {
-	var spaces []string
+// checkVersionVisible rejects a change of a model version that has rows in a space that the caller may not see. Its
+// seal would count those rows.
+func (r *request) checkVersionVisible(line, version string) (err error) {
 	r.guard.node.View(func(s *state.State) {
-		for _, v := range s.Spaces() {
-			if owner := s.PrivateTo(route.Space, v.Space.Name); owner != "" && r.CanSee(owner) {
-				spaces = append(spaces, v.Space.Name)
+		v, _ := s.Model(line, version)
+		for _, posted := range v.Posted {
+			if !r.CanSee(s.PrivateTo(route.Space, posted.Space)) {
+				err = route.Forbidden("the name %s@%s is taken by a private version; choose another", line, version)
 			}
 		}
 	})
-	for _, name := range spaces {
+	return err
+}
+
+// beginSearch notes that the request may read every space that the caller sees, and records a read of the private ones.
+// The text of a query does not tell reliably which tables it reads.
+func (r *request) beginSearch() {
+	var private []string
+	r.guard.node.View(func(s *state.State) {
+		for _, v := range s.Spaces() {
+			owner := s.PrivateTo(route.Space, v.Space.Name)
+			if !r.CanSee(owner) {
+				continue
+			}
+			r.reads = append(r.reads, [2]string{route.Space, v.Space.Name})
+			if owner != "" {
+				private = append(private, v.Space.Name)
+			}
+		}
+	})
+	for _, name := range private {
 		r.auditRead(route.Space, name)
 	}
+}
+
+// lostAccess reports whether something that the request reads has become hidden from the caller.
+func (r *request) lostAccess() (lost bool) {
+	r.guard.node.View(func(s *state.State) {
+		lost = slices.ContainsFunc(r.reads, func(read [2]string) bool {
+			return !r.CanSee(s.PrivateTo(read[0], read[1]))
+		})
+	})
+	return lost
 }

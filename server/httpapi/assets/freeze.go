@@ -70,7 +70,7 @@ func (f *Frozen) Put(ctx context.Context, s *route.Server, epoch uint64) error {
 		return nil
 	}
 	var latest state.SpaceVersion
-	s.Node.View(func(s *state.State) { latest, _ = s.Space(f.Space.Name, 0) })
+	s.View(ctx, func(s *state.State) { latest, _ = s.Space(f.Space.Name, 0) })
 	if latest.Space != nil && latest.Space.Assets != nil && latest.Space.Assets.Digest == f.Space.Assets.Digest {
 		f.Space.Assets = latest.Space.Assets
 		return nil

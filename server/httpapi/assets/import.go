@@ -62,7 +62,7 @@ func (c *routes) importAssets(ctx context.Context, in *batch) (api.AssetsImporte
 
 // store writes a batch to the lake, and then commits it (C17).
 func (c *routes) store(ctx context.Context, in *tar.Reader) (out api.AssetsImported, err error) {
-	assets, err := c.readList(in)
+	assets, err := c.readList(ctx, in)
 	if err != nil {
 		return out, err
 	}
@@ -98,7 +98,7 @@ func malformed(format string, args ...any) error {
 }
 
 // readList reads and validates the first entry of a batch.
-func (c *routes) readList(in *tar.Reader) ([]loop.StoredAsset, error) {
+func (c *routes) readList(ctx context.Context, in *tar.Reader) ([]loop.StoredAsset, error) {
 	if h, err := in.Next(); err != nil || h.Name != api.AssetBatchList || h.Size > maxListBytes {
 		return nil, malformed("it does not begin with %s, of at most %d MiB", api.AssetBatchList, maxListBytes>>20)
 	}
@@ -122,7 +122,7 @@ func (c *routes) readList(in *tar.Reader) ([]loop.StoredAsset, error) {
 			return nil, invalid
 		}
 		withdrawn := false
-		c.Node.View(func(s *state.State) { withdrawn = s.AssetWithdrawn(a.Digest) })
+		c.View(ctx, func(s *state.State) { withdrawn = s.AssetWithdrawn(a.Digest) })
 		if withdrawn {
 			return nil, loop.Conflict("digest", "the content of asset %q is withdrawn", a.Name)
 		}

@@ -78,7 +78,7 @@ func (c *routes) find(ctx context.Context, text string) ([]loop.StoredAsset, err
 	if err == nil && len(found) == 0 {
 		err = loop.NotFound("digest", "there is no asset %s", digest)
 	}
-	c.Node.View(func(s *state.State) {
+	c.View(ctx, func(s *state.State) {
 		if d := s.AssetDeletion(digest); d != nil {
 			err = api.NewProblem(http.StatusGone, fmt.Sprintf("asset %s was deleted: %s", digest, d.Reason))
 		}
@@ -108,7 +108,7 @@ func (c *routes) thumbnail(ctx context.Context, in *thumbnailRequest) (*huma.Str
 
 func (c *routes) spaceAssets(ctx context.Context, in *spaceAssetsRequest) (*huma.StreamResponse, error) {
 	var list *loop.AssetList
-	c.Node.View(func(s *state.State) {
+	c.View(ctx, func(s *state.State) {
 		if v, ok := s.Space(in.Name, in.Version); ok {
 			list = v.Space.Assets
 		}

@@ -77,7 +77,7 @@ const tarBlock = 512
 func (c *routes) delete(ctx context.Context, withdrawal *loop.AssetWithdrawal) error {
 	command, wanted := &state.Delete{ID: rand.Text(), Kind: state.DeleteAssets, Author: withdrawal.Author, Reason: withdrawal.Reason}, map[loop.Digest]bool{}
 	var lists []string
-	c.Node.View(func(s *state.State) {
+	c.View(ctx, func(s *state.State) {
 		lists = s.AssetLists()
 		command.Assets = slices.DeleteFunc(slices.Clone(withdrawal.Digests), func(d loop.Digest) bool { return s.AssetDeletion(d) != nil })
 	})
@@ -110,8 +110,8 @@ type withdrawalsRequest struct {
 	Skip int `query:"skip" minimum:"0" doc:"The number of withdrawals that the client has already"`
 }
 
-func (c *routes) withdrawals(_ context.Context, in *withdrawalsRequest) (out api.AssetWithdrawals, _ error) {
-	c.Node.View(func(s *state.State) {
+func (c *routes) withdrawals(ctx context.Context, in *withdrawalsRequest) (out api.AssetWithdrawals, _ error) {
+	c.View(ctx, func(s *state.State) {
 		all := s.AssetWithdrawals()
 		out.Withdrawals = append([]*loop.AssetWithdrawal{}, all[min(in.Skip, len(all)):]...)
 	})

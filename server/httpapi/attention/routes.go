@@ -39,9 +39,9 @@ func Register(to huma.API, s *route.Server) {
 	huma.Register(to, route.Operation(http.MethodPost, hook+"/test", "test-webhook", "Send a test message, and report whether it was acknowledged", tag, api.RoleOperator), route.Handler(c, c.test))
 }
 
-func (c *routes) list(context.Context, *struct{}) (api.WebhookList, error) {
+func (c *routes) list(ctx context.Context, _ *struct{}) (api.WebhookList, error) {
 	var hooks []state.Webhook
-	c.Node.View(func(s *state.State) { hooks = s.Webhooks() })
+	c.View(ctx, func(s *state.State) { hooks = s.Webhooks() })
 	out := api.WebhookList{Webhooks: []api.Webhook{}}
 	for i := range hooks {
 		out.Webhooks = append(out.Webhooks, c.describe(&hooks[i]))
@@ -88,7 +88,7 @@ func (c *routes) propose(ctx context.Context, endpoint state.Endpoint) error {
 func (c *routes) test(ctx context.Context, in *route.Named) (api.Webhook, error) {
 	var hook state.Webhook
 	var ok bool
-	if c.Node.View(func(s *state.State) { hook, ok = s.Webhook(in.Name) }); !ok {
+	if c.View(ctx, func(s *state.State) { hook, ok = s.Webhook(in.Name) }); !ok {
 		return api.Webhook{}, loop.NotFound("webhook", "there is no webhook %q", in.Name)
 	}
 	out := c.describe(&hook)

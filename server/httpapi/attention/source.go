@@ -36,9 +36,10 @@ const (
 func (o *Source) List(ctx context.Context) []api.Attention {
 	now := time.Now()
 	f, verdicts := Facts{Now: now, Node: o.server.Node.Name(), Problems: o.server.Problems()}, map[string]int{}
-	o.server.Coordinator.View(func(s *state.State, l *coordinator.Leadership) {
-		f.Budgets, f.Held = route.Budgets(ctx, s, l), heldWorkers(s, l, now)
-		for _, c := range route.Visible(ctx, s).Campaigns() {
+	f.Budgets = o.server.Budgets(ctx)
+	o.server.Coordinator.ViewAs(ctx, func(s *state.State, l *coordinator.Leadership) {
+		f.Held = heldWorkers(s, l, now)
+		for _, c := range s.Campaigns() {
 			name := c.Campaign.Name
 			latestVersion, _ := s.Dataset(name, 0)
 			// Skip a campaign that has ended and is not stalled, if it was closed or its review queue is past retention.

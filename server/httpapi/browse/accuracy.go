@@ -25,7 +25,7 @@ type accuracyRequest struct {
 }
 
 func (c *routes) accuracy(ctx context.Context, in *accuracyRequest) (api.Accuracy, error) {
-	subject, slice, err := c.selected(in.Name, in.Selection)
+	subject, slice, err := c.selected(ctx, in.Name, in.Selection)
 	if err != nil {
 		return api.Accuracy{}, err
 	}

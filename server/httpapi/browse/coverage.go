@@ -18,7 +18,7 @@ type coverageRequest struct {
 }
 
 func (c *routes) coverage(ctx context.Context, in *coverageRequest) (api.Coverage, error) {
-	subject, _, err := c.selected(in.Name, api.Selection{AtLeast: in.AtLeast})
+	subject, _, err := c.selected(ctx, in.Name, api.Selection{AtLeast: in.AtLeast})
 	if err != nil {
 		return api.Coverage{}, err
 	}
@@ -38,7 +38,7 @@ func (c *routes) coverage(ctx context.Context, in *coverageRequest) (api.Coverag
 			return api.Coverage{}, err
 		}
 		q := report.CoverageQuery{Pair: pair, Boosted: subject.boosted(), Target: target, Find: in.Find, Page: in.Page}
-		if q.Missing, err = c.missing(in.Name); err != nil {
+		if q.Missing, err = c.missing(ctx, in.Name); err != nil {
 			return api.Coverage{}, err
 		}
 		if subject.latest != nil {
@@ -52,14 +52,14 @@ func (c *routes) coverage(ctx context.Context, in *coverageRequest) (api.Coverag
 
 // missing returns the scenarios of the training samples that a campaign's rounds have asked for, and that are not
 // committed. An index has the same scenario at every attempt.
-func (c *routes) missing(campaign string) (all []report.Missing, err error) {
+func (c *routes) missing(ctx context.Context, campaign string) (all []report.Missing, err error) {
 	var indices []state.Uncommitted
-	c.Node.View(func(s *state.State) { indices = s.Uncommitted(campaign, report.CoverageDraws) })
+	c.View(ctx, func(s *state.State) { indices = s.Uncommitted(campaign, report.CoverageDraws) })
 	var sampler *loop.Sampler
 	for i, u := range indices {
 		if i == 0 || u.Name.Round != indices[i-1].Name.Round {
 			var d loop.Definition
-			c.Node.View(func(s *state.State) { d, _ = s.Definition(campaign, u.Name.Round) }) // if it is deleted, Scenario fails
+			c.View(ctx, func(s *state.State) { d, _ = s.Definition(campaign, u.Name.Round) }) // if it is deleted, Scenario fails
 			if sampler, err = loop.NewSampler(&d.Space, &d.Round); err != nil {
 				return nil, err
 			}

@@ -28,7 +28,7 @@ type ratesRequest struct {
 }
 
 func (c *routes) rates(ctx context.Context, in *ratesRequest) (api.Rates, error) {
-	subject, slice, err := c.selected(in.Name, in.Selection)
+	subject, slice, err := c.selected(ctx, in.Name, in.Selection)
 	if err != nil {
 		return api.Rates{}, err
 	}

@@ -52,8 +52,8 @@ type campaign struct {
 	report.Source
 	// created distinguishes it from a deleted campaign of the same name.
 	created int64
-	// deletions counts the cluster's deletions. No result from before one is served after it (C35).
-	deletions int
+	// epoch is the lake's, which every deletion raises, even a hidden one. No earlier result is served then (C35).
+	epoch uint64
 	// latest is the latest round, or nil.
 	latest *loop.Round
 	// samples and outcomes change whenever the rows of the campaign's samples and verdicts, or of its outcomes, do.
@@ -67,8 +67,7 @@ func (c *routes) find(s *state.State, name string) (*campaign, error) {
 		return nil, loop.NotFound("campaign", "there is no campaign %q", name)
 	}
 	space, _ := s.Space(found.Campaign.Space, found.SpaceVersion)
-	deletions, _ := s.Deletions()
-	k := &campaign{created: found.At, deletions: len(deletions), Source: report.Source{Query: c.Queries.Query, Campaign: found.Campaign, Space: space.Space, Sequence: s.Sequence()}}
+	k := &campaign{created: found.At, epoch: s.Epoch(), Source: report.Source{Query: c.Queries.Query, Campaign: found.Campaign, Space: space.Space, Sequence: s.Sequence()}}
 	if round, ok := s.Round(name, found.Round); ok {
 		k.latest = &round.Decided.Round
 	}
@@ -83,8 +82,8 @@ func (c *routes) find(s *state.State, name string) (*campaign, error) {
 }
 
 // selected returns a campaign, and the slice that a request selects in it.
-func (c *routes) selected(name string, selection api.Selection) (k *campaign, slice loop.Slice, err error) {
-	if c.Node.View(func(s *state.State) { k, err = c.find(s, name) }); err != nil {
+func (c *routes) selected(ctx context.Context, name string, selection api.Selection) (k *campaign, slice loop.Slice, err error) {
+	if c.View(ctx, func(s *state.State) { k, err = c.find(s, name) }); err != nil {
 		return nil, nil, err
 	}
 	if selection.AtLeast > k.Sequence {
@@ -131,7 +130,7 @@ func (k *campaign) from(table string, slice loop.Slice) string {
 // results of its type. compute may use k.Schema.
 func cachedResult[T any](ctx context.Context, c *routes, k *campaign, revision resultcache.Revision, atLeast uint64, parameters []any, compute func(context.Context) (T, error)) (T, error) {
 	var zero T
-	key := fmt.Sprintf("%T %q %d %d %d %#v", zero, k.Campaign.Name, k.created, k.deletions, k.Space.Version, parameters)
+	key := fmt.Sprintf("%T %q %d %d %d %#v", zero, k.Campaign.Name, k.created, k.epoch, k.Space.Version, parameters)
 	return resultcache.Get(ctx, &c.results, key, revision, atLeast, func(ctx context.Context) (T, error) {
 		schema, known := c.schemas.Load(k.Space.Name)
 		if !known {
@@ -152,7 +151,7 @@ type passRatesRequest struct {
 }
 
 func (c *routes) passRates(ctx context.Context, in *passRatesRequest) (api.PassRates, error) {
-	k, slice, err := c.selected(in.Name, in.Selection)
+	k, slice, err := c.selected(ctx, in.Name, in.Selection)
 	if err != nil {
 		return api.PassRates{}, err
 	}

@@ -20,7 +20,7 @@ type listRequest struct {
 const listOrder = `epoch_us(committed_at), round, split = 'train', component, "index"`
 
 func (c *routes) list(ctx context.Context, in *listRequest) (api.SampleList, error) {
-	subject, slice, err := c.selected(in.Name, in.Selection)
+	subject, slice, err := c.selected(ctx, in.Name, in.Selection)
 	if err != nil {
 		return api.SampleList{}, err
 	}

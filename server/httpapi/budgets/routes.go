@@ -8,8 +8,6 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"hone/api"
-	"hone/coordinator"
-	"hone/coordinator/budget"
 	"hone/coordinator/state"
 	"hone/server/httpapi/route"
 )
@@ -29,10 +27,8 @@ func Register(to huma.API, s *route.Server) {
 }
 
 func (c *routes) list(ctx context.Context, _ *struct{}) (api.BudgetList, error) {
-	var budgets []budget.Status
-	c.Coordinator.View(func(s *state.State, l *coordinator.Leadership) { budgets = route.Budgets(ctx, s, l) })
 	out := api.BudgetList{Budgets: []api.Budget{}}
-	for _, b := range budgets {
+	for _, b := range c.Budgets(ctx) {
 		terms := api.BudgetTerms{Owner: b.Owner, Limit: api.Micros(b.Micros), Currency: b.Currency, Per: api.PerMonth, GPUHour: b.GPUHour}
 		if b.Yearly {
 			terms.Per = api.PerYear

@@ -53,7 +53,7 @@ func (c *routes) amendRound(ctx context.Context, in *roundRequest[api.Amend]) (a
 			EvidenceKey: o.EvidenceKey, Budget: o.Budget})
 	})
 	if err != nil || retriedSerial > 0 {
-		return c.proposal(in.Name, retriedSerial, err)
+		return c.proposal(ctx, in.Name, retriedSerial, err)
 	}
 	// Decide the round again with the new overrides, and propose the result.
 	evidence, err := c.evidence(ctx, inputs.decided)
@@ -69,7 +69,7 @@ func (c *routes) amendRound(ctx context.Context, in *roundRequest[api.Amend]) (a
 	open.Round, open.Budget, open.FirstReserve = round, &inputs.budget, leader.FirstReserve(&round, unitSize)
 	_, err = c.Node.Propose(ctx, state.Command{ProposeRound: &state.ProposeRound{Open: open, Serial: proposal.Serial + 1,
 		Author: in.Body.Author, Reason: in.Body.Reason, Amends: true}})
-	return c.proposal(in.Name, proposal.Serial+1, err)
+	return c.proposal(ctx, in.Name, proposal.Serial+1, err)
 }
 
 // withDefaultAuthor defaults the author and reason of each pin or ban to those of the amendment.

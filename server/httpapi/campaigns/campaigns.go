@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"slices"
 	"strings"
 	"time"
 
@@ -84,8 +83,8 @@ func (c *routes) createCampaign(ctx context.Context, in *campaignDocument) (api.
 	}
 	// Apply the price, and find the policy: a stored one with its canary, or else a built-in one. A campaign that lists
 	// its samples (Make) has no policy.
+	c.applyPrice(&campaign)
 	c.View(ctx, func(s *state.State) {
-		budget.ApplyPrice(s, &campaign)
 		if err = campaign.Validate(space); err != nil || len(campaign.Make) > 0 { // only now is the price known
 			return
 		}
@@ -104,16 +103,16 @@ func (c *routes) createCampaign(ctx context.Context, in *campaignDocument) (api.
 	})
 	// Check that the gates, the assets' licences, the end date and the generator allow the campaign.
 	if err == nil {
-		err = c.pinGates(ctx, space, &campaign, c.firstReferences(campaign.Name))
+		err = c.pinGates(ctx, space, &campaign, c.firstReferences(ctx, campaign.Name))
 	}
 	if err == nil {
 		err = assets.CheckLicenses(ctx, c.Server, space, campaign.ForbidLicenses)
 	}
 	if err == nil {
-		err = c.checkEndDate(&campaign)
+		err = c.checkEndDate(ctx, &campaign)
 	}
 	if err == nil {
-		err = c.checkGeneratorFits(&campaign)
+		err = c.checkGeneratorFits(ctx, &campaign)
 	}
 	if err != nil {
 		return api.Put{}, spec.Locate(in.RawBody, err)
@@ -124,7 +123,7 @@ func (c *routes) createCampaign(ctx context.Context, in *campaignDocument) (api.
 	if _, err := arms.Decide(space, nil, nil, firstBudget, campaign.Seed); err != nil {
 		return api.Put{}, err
 	}
-	if deadline := campaign.Deadline.By(time.Now().UnixMicro()); deadline > 0 && !c.campaignExists(campaign.Name) {
+	if deadline := campaign.Deadline.By(time.Now().UnixMicro()); deadline > 0 && !c.campaignExists(ctx, campaign.Name) {
 		if err := c.checkDeadline(&campaign, deadline, in.Force); err != nil {
 			return api.Put{}, err
 		}
@@ -160,7 +159,7 @@ func (c *routes) withinBudgets(ctx context.Context, admit func(*budget.Ledger) e
 		return ctx.Err()
 	}
 	defer func() { <-c.admitting }()
-	c.Coordinator.View(func(s *state.State, l *coordinator.Leadership) { err = admit(budget.Read(s, time.Now(), l.Queued)) })
+	c.Coordinator.Budgets(ctx, func(ledger *budget.Ledger) { err = admit(ledger) })
 	if err != nil {
 		return err
 	}
@@ -174,28 +173,32 @@ type campaignDocument struct {
 }
 
 // checkLearnFrom rejects a model line or evaluation set that the caller may not see. Neither has to exist yet.
-func (c *routes) checkLearnFrom(ctx context.Context, campaign *loop.Campaign) (err error) {
-	c.Node.View(func(s *state.State) {
-		for _, from := range campaign.LearnFrom {
-			if set, _, _ := strings.Cut(from.EvalSet, "@"); route.Hidden(ctx, s, route.Model, from.ModelLine) || route.Hidden(ctx, s, route.Dataset, set) {
-				err = route.Forbidden("learn_from: the model line %s or its evaluation set has the name of a private one; choose another", from.ModelLine)
-			}
+func (c *routes) checkLearnFrom(ctx context.Context, campaign *loop.Campaign) error {
+	for _, from := range campaign.LearnFrom {
+		set, _, _ := strings.Cut(from.EvalSet, "@")
+		if c.Hidden(ctx, route.Model, from.ModelLine) || c.Hidden(ctx, route.Dataset, set) {
+			return route.Forbidden("learn_from: the model line %s or its evaluation set has the name of a private one; choose another", from.ModelLine)
 		}
-	})
-	return err
+	}
+	return nil
+}
+
+// applyPrice gives a campaign the price of its owner's budget, even if the caller may not see that budget.
+func (c *routes) applyPrice(campaign *loop.Campaign) {
+	c.Node.View(func(s *state.State) { budget.ApplyPrice(s, campaign) })
 }
 
 // campaignExists reports whether the campaign exists. A request to create it is then a retry, which skips the admission
 // checks.
-func (c *routes) campaignExists(name string) (exists bool) {
-	c.Node.View(func(s *state.State) { _, exists = s.CampaignSpec(name) })
+func (c *routes) campaignExists(ctx context.Context, name string) (exists bool) {
+	c.View(ctx, func(s *state.State) { _, exists = s.CampaignSpec(name) })
 	return exists
 }
 
 // checkEndDate rejects a campaign whose end date has passed. If the campaign exists, the request is a retry and is
 // accepted on any date.
-func (c *routes) checkEndDate(campaign *loop.Campaign) error {
-	campaignExists, now := c.campaignExists(campaign.Name), time.Now().UTC()
+func (c *routes) checkEndDate(ctx context.Context, campaign *loop.Campaign) error {
+	campaignExists, now := c.campaignExists(ctx, campaign.Name), time.Now().UTC()
 	for i := range campaign.Until {
 		if u := &campaign.Until[i]; !campaignExists && u.Over(leader.Day(time.Now())) {
 			return &loop.Error{Field: fmt.Sprintf("until[%d].date", i), Problem: fmt.Sprintf("%s is in the past: the server's date is %s (UTC)", u.Date, now.Format(time.DateOnly)),
@@ -223,7 +226,7 @@ func countedDomain(c *loop.Campaign) loop.Domain {
 }
 
 func (c *routes) showCampaign(ctx context.Context, in *route.Named) (out api.Campaign, err error) {
-	c.Coordinator.View(func(s *state.State, l *coordinator.Leadership) {
+	c.Coordinator.ViewAs(ctx, func(s *state.State, l *coordinator.Leadership) {
 		campaign, ok := s.Campaign(in.Name)
 		if !ok {
 			err = *s.CampaignNotFound(in.Name)
@@ -244,13 +247,12 @@ func (c *routes) showCampaign(ctx context.Context, in *route.Named) (out api.Cam
 			}
 		}
 		// The effect on other campaigns' deadlines and, if its own is at risk, the earliest one that is feasible.
-		hidden := func(name string) bool { return route.Hidden(ctx, s, route.Campaign, name) }
-		if names := slices.DeleteFunc(l.Endangers(s, &campaign), hidden); len(names) > 0 {
+		if names := l.Endangers(s, &campaign); len(names) > 0 {
 			out.Completion = cmp.Or(out.Completion, new(api.Completion))
 			out.Completion.Endangers = strings.Join(names, ",")
 		}
 		if e := out.Completion; e != nil && campaign.State != state.Done && (e.Deadline == api.DeadlineAtRisk || e.Deadline == api.DeadlineMissed) {
-			e.Possible = route.ToSecond(l.EarliestDeadline(s, campaign.Campaign, time.UnixMicro(campaign.Deadline)))
+			e.Possible = route.ToSecond(l.EarliestDeadline(campaign.Campaign, time.UnixMicro(campaign.Deadline)))
 		}
 		// What users have changed. The campaign as created is version 1, so the first amendment makes version 2.
 		if steered := campaign.Steered; steered.To != "" {
@@ -313,7 +315,7 @@ func (c *routes) showCampaign(ctx context.Context, in *route.Named) (out api.Cam
 		}
 	})
 	if err == nil {
-		c.addGateStatus(&out)
+		c.addGateStatus(ctx, &out)
 	}
 	return out, err
 }

@@ -89,8 +89,8 @@ func referencesOf(g *loop.Gating) (all []loop.Reference) {
 
 // firstReferences returns the references with which a campaign was created, so that a repeated request pins the same
 // versions.
-func (c *routes) firstReferences(campaign string) (all []loop.Reference) {
-	c.Node.View(func(s *state.State) {
+func (c *routes) firstReferences(ctx context.Context, campaign string) (all []loop.Reference) {
+	c.View(ctx, func(s *state.State) {
 		if history := s.GateSetups(campaign); len(history) > 0 {
 			all = referencesOf(&loop.Gating{Setups: history[0]})
 		}
@@ -100,11 +100,14 @@ func (c *routes) firstReferences(campaign string) (all []loop.Reference) {
 
 // addGateStatus adds the setups, calibration and retired references of a campaign's gates to its status. The gates of
 // a campaign that is generating start to load, if they have not.
-func (c *routes) addGateStatus(out *api.Campaign) {
+func (c *routes) addGateStatus(ctx context.Context, out *api.Campaign) {
 	var space *loop.Space
 	var gating *loop.Gating
-	c.Node.View(func(s *state.State) {
-		campaign, _ := s.Campaign(out.Name)
+	c.View(ctx, func(s *state.State) {
+		campaign, ok := s.Campaign(out.Name)
+		if !ok { // deleted or hidden meanwhile
+			return
+		}
 		version, _ := s.Space(campaign.Campaign.Space, campaign.SpaceVersion)
 		space, gating = version.Space, s.Gating(out.Name)
 		out.GateSetups, out.FalseRejections = api.NewGateSetups(campaign.Campaign.GateSetups), campaign.Campaign.FalseRejections
@@ -115,7 +118,7 @@ func (c *routes) addGateStatus(out *api.Campaign) {
 		}
 	})
 	gates, ok := c.Gates.(route.ConfigurableGates)
-	if !ok {
+	if !ok || space == nil {
 		return
 	}
 	generating := out.State == api.CampaignRunning && c.Node.Leading()

@@ -71,8 +71,8 @@ func (c *routes) listCampaigns(ctx context.Context, in *listQuery) (api.Campaign
 		return api.CampaignList{}, err
 	}
 	out, totals := api.CampaignList{Campaigns: []api.CampaignSummary{}}, new(api.CampaignTotals)
-	c.Coordinator.View(func(s *state.State, l *coordinator.Leadership) {
-		all := route.Visible(ctx, s).Campaigns()
+	c.Coordinator.ViewAs(ctx, func(s *state.State, l *coordinator.Leadership) {
+		all := s.Campaigns()
 		for i := range all {
 			e, definition := newListEntry(s, l, &all[i]), all[i].Campaign
 			group, order := e.group()
@@ -95,8 +95,8 @@ func (c *routes) listCampaigns(ctx context.Context, in *listQuery) (api.Campaign
 // Summaries returns a summary of every campaign.
 func Summaries(ctx context.Context, c *route.Server) []api.CampaignSummary {
 	out := []api.CampaignSummary{}
-	c.Coordinator.View(func(s *state.State, l *coordinator.Leadership) {
-		for _, campaign := range route.Visible(ctx, s).Campaigns() {
+	c.Coordinator.ViewAs(ctx, func(s *state.State, l *coordinator.Leadership) {
+		for _, campaign := range s.Campaigns() {
 			e := newListEntry(s, l, &campaign)
 			out = append(out, summary(c, s, l, &e, false))
 		}

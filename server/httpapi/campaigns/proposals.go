@@ -121,19 +121,19 @@ func (c *routes) ruleProposal(ctx context.Context, in *roundRequest[api.Rule], a
 	}
 	_, err = c.Node.Propose(ctx, state.Command{RuleProposal: &state.RuleProposal{Campaign: in.Name, Serial: p.Serial, Digest: p.Digest,
 		Approve: approve, Author: in.Body.Author, Reason: in.Body.Reason}})
-	return c.proposal(in.Name, p.Serial, err)
+	return c.proposal(ctx, in.Name, p.Serial, err)
 }
 
 // proposal returns the current state of a proposal. err is the result of the change that precedes it, and is returned
 // in its place if it is not nil.
-func (c *routes) proposal(name string, serial int, err error) (out api.Proposal, _ error) {
+func (c *routes) proposal(ctx context.Context, name string, serial int, err error) (out api.Proposal, _ error) {
 	if err != nil {
 		return out, route.StaleAsConflict(err)
 	}
-	c.Node.View(func(s *state.State) {
-		campaign, _ := s.Campaign(name)
-		space, _ := s.Space(campaign.Campaign.Space, campaign.SpaceVersion)
+	c.View(ctx, func(s *state.State) {
 		if all := s.Proposals(name); serial >= 1 && serial <= len(all) {
+			campaign, _ := s.Campaign(name)
+			space, _ := s.Space(campaign.Campaign.Space, campaign.SpaceVersion)
 			out = proposalResponse(name, space.Space, &all[serial-1])
 		}
 	})
@@ -205,10 +205,10 @@ func (c *routes) proposeRound(ctx context.Context, in *campaignRequest[*api.Stee
 		}
 	})
 	if isRetry {
-		return c.proposal(in.Name, next.Serial-1, nil)
+		return c.proposal(ctx, in.Name, next.Serial-1, nil)
 	}
 	if err == nil {
 		err = c.Coordinator.ProposeRound(ctx, &campaign, previous, next)
 	}
-	return c.proposal(in.Name, next.Serial, err)
+	return c.proposal(ctx, in.Name, next.Serial, err)
 }

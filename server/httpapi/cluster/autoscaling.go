@@ -31,7 +31,7 @@ func (c *routes) registerAutoscaling(to huma.API) {
 	huma.Register(to, o, route.Handler(c, c.machines))
 }
 
-func (c *routes) machines(_ context.Context, in *machinesRequest) (out api.Machines, err error) {
+func (c *routes) machines(ctx context.Context, in *machinesRequest) (out api.Machines, err error) {
 	timeLimit, err := loop.ParseDeadline(in.Within)
 	if err != nil || timeLimit.Within == 0 {
 		return out, &loop.Error{Field: "within", Problem: fmt.Sprintf("%q is not a duration", in.Within), Remedy: "for example 1h, 30m or 2d"}
@@ -45,7 +45,7 @@ func (c *routes) machines(_ context.Context, in *machinesRequest) (out api.Machi
 		pools[i] = schedule.Pool{Pool: p.Pool, Type: p.Type, Max: p.Count, Slots: 1}
 	}
 	var rental *schedule.AutoscaleProblem
-	c.Coordinator.View(func(_ *state.State, l *coordinator.Leadership) {
+	c.Coordinator.ViewAs(ctx, func(_ *state.State, l *coordinator.Leadership) {
 		rental = l.AutoscaleProblem(pools, time.Duration(timeLimit.Within)*time.Microsecond)
 	})
 	if rental == nil {

@@ -74,7 +74,7 @@ func (c *routes) listWorkers(ctx context.Context, in *fleetQuery) (api.Fleet, er
 		return api.Fleet{}, err
 	}
 	out, now := api.Fleet{Workers: []api.FleetWorker{}}, time.Now()
-	c.Coordinator.View(func(s *state.State, l *coordinator.Leadership) {
+	c.Coordinator.ViewAs(ctx, func(s *state.State, l *coordinator.Leadership) {
 		if l == nil {
 			return
 		}
@@ -99,7 +99,7 @@ func (c *routes) listWorkers(ctx context.Context, in *fleetQuery) (api.Fleet, er
 			out.Totals.Utilisation = new(float64(utilisation) / float64(100*reporting))
 		}
 		out.Total = page.Total
-		reasons := lazyIdleReasons(ctx, s, l)
+		reasons := lazyIdleReasons(s, l)
 		for _, k := range page.Entries() {
 			w, _ := l.Worker(k.name)
 			out.Workers = append(out.Workers, fleetWorker(&w, l, reasons))

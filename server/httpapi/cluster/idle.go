@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -12,15 +11,14 @@ import (
 	"hone/coordinator"
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
-	"hone/server/httpapi/route"
 )
 
 // idleReason is the reason why a campaign has no work for workers. why is empty if it has work or is about to.
 type idleReason struct{ generator, campaign, why string }
 
 // idleReasons returns a reason for each running or paused campaign that the caller may see.
-func idleReasons(ctx context.Context, s *state.State, l *coordinator.Leadership) (all []idleReason) {
-	for _, c := range route.Visible(ctx, s).Campaigns() {
+func idleReasons(s *state.State, l *coordinator.Leadership) (all []idleReason) {
+	for _, c := range s.Campaigns() {
 		campaignState := coordinator.StateOf(s, &c)
 		if campaignState != api.CampaignRunning && campaignState != api.CampaignPaused {
 			continue
@@ -47,8 +45,8 @@ func idleReasons(ctx context.Context, s *state.State, l *coordinator.Leadership)
 }
 
 // lazyIdleReasons postpones [idleReasons], which visits every campaign, until a worker is found to be idle.
-func lazyIdleReasons(ctx context.Context, s *state.State, l *coordinator.Leadership) func() []idleReason {
-	return sync.OnceValue(func() []idleReason { return idleReasons(ctx, s, l) })
+func lazyIdleReasons(s *state.State, l *coordinator.Leadership) func() []idleReason {
+	return sync.OnceValue(func() []idleReason { return idleReasons(s, l) })
 }
 
 // explainIdle explains why a worker is underutilised. It returns "" if the worker is busy or is about to get work.

@@ -16,7 +16,6 @@ import (
 
 	"hone/api"
 	"hone/coordinator"
-	"hone/coordinator/budget"
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
 	"hone/server/httpapi/route"
@@ -91,6 +90,7 @@ func (g collector) Collect(out chan<- prometheus.Metric) {
 	var delivered leader.Delivered
 	staged, stallKinds := map[string]float64{}, map[string]string{} // by campaign
 	g.Coordinator.View(func(s *state.State, l *coordinator.Leadership) {
+		view := g.Node.Visible(g.ctx, s)
 		delivered = l.Delivered()
 		for _, campaign := range s.Campaigns() {
 			states[coordinator.StateOf(s, &campaign)]++
@@ -103,11 +103,11 @@ func (g collector) Collect(out chan<- prometheus.Metric) {
 			if cause != "" {
 				halted++
 			}
-			if kind != "" && !route.Hidden(g.ctx, s, route.Campaign, campaign.Campaign.Name) {
+			if kind != "" && !view.Hides(route.Campaign, campaign.Campaign.Name) {
 				stallKinds[campaign.Campaign.Name] = kind
 			}
 			if obstacles != nil && campaign.State == state.Running {
-				if !route.Hidden(g.ctx, s, route.Campaign, campaign.Campaign.Name) {
+				if !view.Hides(route.Campaign, campaign.Campaign.Name) {
 					staged[campaign.Campaign.Name] = float64(obstacles.Staging.Staged)
 				}
 				if obstacles.Staging.Full() {
@@ -152,12 +152,9 @@ func (g collector) Collect(out chan<- prometheus.Metric) {
 }
 
 func (g collector) collectBudgets(out chan<- prometheus.Metric) {
-	var budgets []budget.Status
 	var webhooks []state.Webhook
-	g.Coordinator.View(func(s *state.State, l *coordinator.Leadership) {
-		budgets, webhooks = route.Budgets(g.ctx, s, l), s.Webhooks()
-	})
-	for _, b := range budgets {
+	g.View(g.ctx, func(s *state.State) { webhooks = s.Webhooks() })
+	for _, b := range g.Budgets(g.ctx) {
 		budgetLimitMetric.emit(out, float64(b.Micros)/1e6, b.Owner, b.Currency)
 		budgetSpentMetric.emit(out, float64(b.Spent)/1e6, b.Owner, b.Currency)
 		budgetReservedMetric.emit(out, float64(b.Reserved)/1e6, b.Owner, b.Currency)

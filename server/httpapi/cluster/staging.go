@@ -106,7 +106,7 @@ func (c *routes) stage(ctx context.Context, in *stageRequest) (stagedBytes, erro
 	// A worker's unit must belong to a round. An import has none, so the caller must own its dataset instead.
 	known := in.Worker == api.ImportWorker // its dataset does not exist yet
 	if !known {
-		c.Node.View(func(s *state.State) { _, known = s.Round(unit.Campaign, unit.Round) })
+		c.View(ctx, func(s *state.State) { _, known = s.Round(unit.Campaign, unit.Round) })
 	} else if err := route.AccessOf(ctx).RequireOwner(ctx, route.Dataset, unit.Campaign, ""); err != nil {
 		return stagedBytes{}, err
 	}

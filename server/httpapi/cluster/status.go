@@ -81,7 +81,7 @@ func (c *routes) showStatus(ctx context.Context, _ *struct{}) (api.Status, error
 	if leaderNode, ok := c.Node.Leader(); ok {
 		out.Leader = leaderNode.Name
 	}
-	c.Coordinator.View(func(_ *state.State, l *coordinator.Leadership) {
+	c.Coordinator.ViewAs(ctx, func(_ *state.State, l *coordinator.Leadership) {
 		if l != nil {
 			out.Role, out.Leader = "leader", c.Node.Name()
 		}
@@ -94,9 +94,9 @@ func (c *routes) showStatus(ctx context.Context, _ *struct{}) (api.Status, error
 func (c *routes) connectedWorkers(ctx context.Context) []api.Worker {
 	var workers []leader.Worker
 	var reasons []idleReason
-	c.Coordinator.View(func(s *state.State, l *coordinator.Leadership) {
+	c.Coordinator.ViewAs(ctx, func(s *state.State, l *coordinator.Leadership) {
 		if l != nil {
-			workers, reasons = l.Workers(), idleReasons(ctx, s, l)
+			workers, reasons = l.Workers(), idleReasons(s, l)
 		}
 	})
 	out := make([]api.Worker, len(workers))

@@ -81,10 +81,10 @@ type connected struct {
 // worker returns a worker and whether it is connected. A disconnected worker has only its name and any status that
 // a user set.
 func (c *routes) worker(ctx context.Context, name string) (w connected, isConnected bool) {
-	c.Coordinator.View(func(s *state.State, l *coordinator.Leadership) {
+	c.Coordinator.ViewAs(ctx, func(s *state.State, l *coordinator.Leadership) {
 		var k leader.Worker
 		if k, isConnected = l.Worker(name); isConnected {
-			w = connected{fleetWorker(&k, l, lazyIdleReasons(ctx, s, l)), k.Process}
+			w = connected{fleetWorker(&k, l, lazyIdleReasons(s, l)), k.Process}
 			return
 		}
 		w.Worker = api.Worker{Name: name, Generators: []string{}}

@@ -77,7 +77,7 @@ func (x *expansion) countAssets(ctx context.Context) (map[assetID]*assetUse, err
 		if err != nil {
 			return nil, err
 		}
-		scenario, err := source.scenario(name)
+		scenario, err := source.scenario(ctx, name)
 		if err != nil {
 			return nil, err
 		}

@@ -161,7 +161,7 @@ func (c *routes) publish(ctx context.Context, request *api.Publish, from *state.
 	subset := coordinator.Subset{Name: request.Name, Owner: request.Owner, Reason: request.Reason, From: from, Space: x.space.Name, Slice: x.space.Describe(where)}
 	if len(where) > 0 {
 		subset.Contains = func(name loop.Name) (bool, error) {
-			scenario, err := x.scenario(name)
+			scenario, err := x.scenario(ctx, name)
 			return err == nil && where.Matches(scenario.Codes), err
 		}
 	}

@@ -45,7 +45,7 @@ func (c *routes) difference(ctx context.Context, in *diffRequest) (out api.Datas
 			return out, err
 		}
 		for _, gates := range slices.Sorted(maps.Keys(both[i].gates.byValue)) {
-			setups = c.addVersionSetups(setups, &d, gates)
+			setups = c.addVersionSetups(ctx, setups, &d, gates)
 		}
 	}
 	a, b := both[0], both[1]
@@ -194,7 +194,7 @@ func (c *routes) tallyVersion(ctx context.Context, d *state.DatasetVersion) (*ta
 		t.samples++
 	}
 	for source, codes := range counted {
-		t.add(c, source, codes)
+		t.add(ctx, c, source, codes)
 	}
 	return t, nil
 }
@@ -232,7 +232,7 @@ func (n *codeCounts) add(round int, codesByFactor []loop.Code) {
 }
 
 // add adds the counts of one source, converting codes to names.
-func (t *tally) add(c *routes, source *expansion, counted *codeCounts) {
+func (t *tally) add(ctx context.Context, c *routes, source *expansion, counted *codeCounts) {
 	factor := func(f int) string { return source.space.Factors[f].Name }
 	level := func(f, code int) string { return factor(f) + "=" + source.space.Factors[f].Levels[code].Name }
 	for key, n := range counted.byCodes {
@@ -250,7 +250,7 @@ func (t *tally) add(c *routes, source *expansion, counted *codeCounts) {
 	}
 	for round, n := range counted.rounds {
 		generator, policy := "none: "+source.version.Name+" was imported", "none"
-		c.Node.View(func(s *state.State) {
+		c.View(ctx, func(s *state.State) {
 			if campaign, ok := s.Campaign(source.version.Campaign); ok && source.version.Import == nil {
 				generator, policy = campaign.Campaign.Generator, campaign.Campaign.Policy
 				if r, ok := s.Round(source.version.Campaign, round); ok {

@@ -153,7 +153,7 @@ func (c *routes) describeLineage(ctx context.Context, k *loop.KeptSample) (out a
 	if err != nil {
 		return out, err
 	}
-	scenario, err := expanded.scenario(k.Name)
+	scenario, err := expanded.scenario(ctx, k.Name)
 	if err != nil {
 		return out, err
 	}

@@ -83,7 +83,7 @@ func (c *routes) mixSources(ctx context.Context, request *api.Publish) (all []mi
 		if x.available == 0 {
 			return nil, 0, &loop.Error{Field: "from", Problem: fmt.Sprintf("%s@%d has no samples", from.Name, from.Version)}
 		}
-		c.Node.View(func(s *state.State) { x.space = s.SpaceOf(&from) })
+		c.View(ctx, func(s *state.State) { x.space = s.SpaceOf(&from) })
 		for _, other := range all {
 			switch o := &other.from; {
 			case other.space != x.space:
@@ -99,7 +99,7 @@ func (c *routes) mixSources(ctx context.Context, request *api.Publish) (all []mi
 		}
 		all = append(all, x)
 	}
-	c.Node.View(func(s *state.State) { sequence = s.Sequence() })
+	c.View(ctx, func(s *state.State) { sequence = s.Sequence() })
 	return all, sequence, nil
 }
 

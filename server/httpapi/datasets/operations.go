@@ -50,7 +50,10 @@ func (c *routes) showOperation(ctx context.Context, in *operationRequest) (api.O
 	}
 	for _, o := range all {
 		if o.Status().ID == in.ID {
-			return awaitOperation(ctx, o, in.Wait)
+			status, err := awaitOperation(ctx, o, in.Wait)
+			if !c.Hidden(ctx, route.Space, o.Space) { // it may have become private during the wait
+				return status, err
+			}
 		}
 	}
 	return api.Operation{}, loop.NotFound("id", "there is no operation %q: it ended long ago, or the leader has changed", in.ID)
@@ -78,9 +81,9 @@ func (c *routes) visibleOperations(ctx context.Context) ([]*operations.Operation
 		return nil, err
 	}
 	all, caller := registry.All(), route.Caller(ctx)
-	c.Node.View(func(s *state.State) {
+	c.View(ctx, func(s *state.State) {
 		all = slices.DeleteFunc(all, func(o *operations.Operation) bool {
-			return route.Hidden(ctx, s, route.Space, o.Space) || o.Private && o.Caller != caller.Name && caller.Role != api.RoleOperator
+			return s.Hides(route.Space, o.Space) || o.Private && o.Caller != caller.Name && caller.Role != api.RoleOperator
 		})
 	})
 	return all, nil

@@ -31,12 +31,12 @@ type versionPart struct {
 	campaign *loop.Campaign
 }
 
-func (c *routes) partsOf(d *state.DatasetVersion) (all []versionPart) {
+func (c *routes) partsOf(ctx context.Context, d *state.DatasetVersion) (all []versionPart) {
 	sources := d.Sources
 	if len(sources) == 0 {
 		sources = []state.Mixed{{Source: state.Source{Dataset: d.Name, Version: d.Version, Campaign: d.Campaign, Selection: d.Selection}, Advisory: d.Advisory}}
 	}
-	c.Node.View(func(s *state.State) {
+	c.View(ctx, func(s *state.State) {
 		for _, source := range sources {
 			if len(source.Selection) == 0 {
 				continue
@@ -83,10 +83,10 @@ func (m *provenanceIndex) uniform() bool { return len(m.runs) == 1 && m.runs[0].
 
 // lookup returns a sample's provenance. That of a withdrawn sample is in the version, if anywhere: its row is gone, and
 // another attempt has its index.
-func (m *provenanceIndex) lookup(name loop.Name) (api.MadeBy, error) {
+func (m *provenanceIndex) lookup(ctx context.Context, name loop.Name) (api.MadeBy, error) {
 	i, settings := 0, m.settings
 	if m.scenarios != nil {
-		scenario, err := m.scenarios.scenario(name)
+		scenario, err := m.scenarios.scenario(ctx, name)
 		if err != nil {
 			return api.MadeBy{}, err
 		}
@@ -111,16 +111,16 @@ func (m *provenanceIndex) lookup(name loop.Name) (api.MadeBy, error) {
 }
 
 // count adds the samples to counts.
-func (m *provenanceIndex) count(counts map[api.MadeBy]int64) error {
+func (m *provenanceIndex) count(ctx context.Context, counts map[api.MadeBy]int64) error {
 	if m.uniform() && len(m.advisory) == 0 && m.scenarios == nil {
-		madeBy, err := m.lookup(loop.Name{})
+		madeBy, err := m.lookup(ctx, loop.Name{})
 		for _, x := range m.selected {
 			counts[madeBy] += int64(x.Indices.Count())
 		}
 		return err
 	}
 	for name := range samplesOf(m.selected) {
-		madeBy, err := m.lookup(name)
+		madeBy, err := m.lookup(ctx, name)
 		if err != nil {
 			return err
 		}
@@ -132,7 +132,7 @@ func (m *provenanceIndex) count(counts map[api.MadeBy]int64) error {
 // madeCounts counts the generated samples of a version by provenance.
 func (c *routes) madeCounts(ctx context.Context, d *state.DatasetVersion) ([]api.MadeCount, error) {
 	counts := make(map[api.MadeBy]int64)
-	for _, p := range c.partsOf(d) {
+	for _, p := range c.partsOf(ctx, d) {
 		if p.campaign == nil {
 			continue
 		}
@@ -140,7 +140,7 @@ func (c *routes) madeCounts(ctx context.Context, d *state.DatasetVersion) ([]api
 		if err != nil {
 			return nil, err
 		}
-		if err := m.count(counts); err != nil {
+		if err := m.count(ctx, counts); err != nil {
 			return nil, err
 		}
 	}
@@ -172,10 +172,10 @@ func addSetups(all []api.GateSetup, s *state.State, campaign, gates string) []ap
 }
 
 // addVersionSetups is like addSetups for the campaigns of a dataset version.
-func (c *routes) addVersionSetups(all []api.GateSetup, d *state.DatasetVersion, gates string) []api.GateSetup {
-	for _, p := range c.partsOf(d) {
+func (c *routes) addVersionSetups(ctx context.Context, all []api.GateSetup, d *state.DatasetVersion, gates string) []api.GateSetup {
+	for _, p := range c.partsOf(ctx, d) {
 		if p.campaign != nil {
-			c.Node.View(func(s *state.State) { all = addSetups(all, s, p.campaign.Name, gates) })
+			c.View(ctx, func(s *state.State) { all = addSetups(all, s, p.campaign.Name, gates) })
 		}
 	}
 	return all
@@ -197,13 +197,13 @@ func (c *routes) provenance(ctx context.Context, in *provenanceRequest) (out api
 		return out, err
 	}
 	for _, m := range out.Made {
-		out.GateSetups = c.addVersionSetups(out.GateSetups, &d, m.Gates)
+		out.GateSetups = c.addVersionSetups(ctx, out.GateSetups, &d, m.Gates)
 	}
 	if !in.Shared || !hasProvenance {
 		return out, nil
 	}
 	shared := make(map[string]int64)
-	for _, p := range c.partsOf(&d) {
+	for _, p := range c.partsOf(ctx, &d) {
 		inPart := make(map[string]int64)
 		p.rows.AtLeast = c.Node.Sequence()
 		err := view.SharedSamples(ctx, p.rows, func() { clear(inPart) }, func(s loop.SharedSample) {

@@ -105,7 +105,7 @@ func (c *routes) addProvenance(ctx context.Context, x *expansion) (err error) {
 		sources = x.origins.sources
 	}
 	for _, source := range sources {
-		if parts := c.partsOf(source.version); len(parts) == 1 && parts[0].campaign != nil {
+		if parts := c.partsOf(ctx, source.version); len(parts) == 1 && parts[0].campaign != nil {
 			if source.provenanceIndex, err = c.newProvenanceIndex(ctx, parts[0]); err != nil {
 				return err
 			}
@@ -148,11 +148,11 @@ func (c *routes) newExpansion(ctx context.Context, d *state.DatasetVersion) (*ex
 }
 
 // scenario returns a sample's scenario.
-func (x *expansion) scenario(name loop.Name) (loop.Scenario, error) {
+func (x *expansion) scenario(ctx context.Context, name loop.Name) (loop.Scenario, error) {
 	if x.sampler == nil || x.round != name.Round {
 		var round loop.Definition
 		ok := false
-		x.node.View(func(s *state.State) { round, ok = s.Definition(x.version.Campaign, name.Round) })
+		x.node.ViewAs(ctx, func(s *state.State) { round, ok = s.Definition(x.version.Campaign, name.Round) })
 		if !ok {
 			return loop.Scenario{}, fmt.Errorf("campaign %q has no round %d", x.version.Campaign, name.Round)
 		}
@@ -287,10 +287,10 @@ func (x *expansion) describe(ctx context.Context, row *api.ManifestRow) (out api
 		}
 		return api.Row{ManifestRow: *row, Key: name.Key(), Example: s.Example, Described: api.DescribeImported(x.space, s)}, nil
 	}
-	scenario, err := x.scenario(name)
+	scenario, err := x.scenario(ctx, name)
 	out = api.Row{ManifestRow: *row, Key: name.Key(), Seed: loop.SampleSeed(x.seed, name), Described: api.Describe(x.space, scenario)}
 	if x.provenanceIndex != nil && err == nil {
-		out.MadeBy, err = x.provenanceIndex.lookup(name)
+		out.MadeBy, err = x.provenanceIndex.lookup(ctx, name)
 	}
 	if err != nil {
 		return out, err
@@ -318,7 +318,7 @@ func (x *expansion) scenarioOfRow(ctx context.Context, row *api.ManifestRow) (lo
 	if err != nil {
 		return loop.Scenario{}, err
 	}
-	return x.scenario(name)
+	return x.scenario(ctx, name)
 }
 
 func (x *expansion) close() {

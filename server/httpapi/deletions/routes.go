@@ -184,7 +184,7 @@ func (c *routes) deleteDataset(ctx context.Context, in *datasetRequest) (api.Del
 	return c.delete(ctx, &in.Body.Delete, state.DeleteDataset, in.Name, func(command *state.Delete) error {
 		command.Version = in.Body.Version
 		var versions []state.DatasetVersion
-		c.Node.View(func(s *state.State) { versions = s.DatasetVersions(in.Name) })
+		c.View(ctx, func(s *state.State) { versions = s.DatasetVersions(in.Name) })
 		// Count the samples and bytes of the imported versions. rounds lists their numbers, each after ", ": in the
 		// table of samples, an import's campaign is the dataset's name and its round the version.
 		var space, rounds string
@@ -225,7 +225,7 @@ func (c *routes) deleteCampaign(ctx context.Context, in *campaignRequest) (api.D
 		var campaign state.Campaign
 		var kept state.Kept
 		var refusal *state.Refused
-		c.Node.View(func(s *state.State) {
+		c.View(ctx, func(s *state.State) {
 			campaign, _ = s.Campaign(in.Name)
 			kept, _ = s.KeptRejections(in.Name)
 			_, refusal = s.CheckDelete(command)

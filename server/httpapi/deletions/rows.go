@@ -40,7 +40,7 @@ func (c *routes) query(ctx context.Context, space string, table loop.PartKind, f
 // schemaOf returns the SQL schema of a space.
 func (c *routes) schemaOf(ctx context.Context, space string, sequence uint64) (string, error) {
 	var exists bool
-	if c.Node.View(func(s *state.State) { _, exists = s.Space(space, 0) }); !exists {
+	if c.View(ctx, func(s *state.State) { _, exists = s.Space(space, 0) }); !exists {
 		return "", loop.NotFound("space", "there is no space %q", space)
 	}
 	return api.Schema(ctx, c.TrustedQueries.Query, space, sequence)

@@ -148,7 +148,7 @@ func (c *routes) buildQueue(ctx context.Context, name string, onlyNames []loop.N
 			score := query.Flags[row.Flag].Score
 			if gate, suspected := strings.CutSuffix(score, suspectedLabelScore); suspected {
 				e.add(api.QueueSuspectedLabel, "%s suspects a wrong label", gate)
-			} else if err := q.addUncalibrated(e, strings.TrimSuffix(score, uncalibratedScore), strata); err != nil {
+			} else if err := q.addUncalibrated(ctx, e, strings.TrimSuffix(score, uncalibratedScore), strata); err != nil {
 				return nil, err
 			}
 		case sliceAt[place] != nil:
@@ -192,9 +192,9 @@ func (q *queue) entry(name loop.Name) *entry {
 type stratum struct{ seen, missing int }
 
 // addUncalibrated queues a sample that a gate could not judge, if its stratum still lacks scores.
-func (q *queue) addUncalibrated(e *entry, gate string, strata map[string]*stratum) error {
+func (q *queue) addUncalibrated(ctx context.Context, e *entry, gate string, strata map[string]*stratum) error {
 	gateStrata, calibrated := q.strata[gate]
-	levels, err := q.levels(e.name, gateStrata.By)
+	levels, err := q.levels(ctx, e.name, gateStrata.By)
 	if err != nil {
 		return err
 	}
@@ -223,11 +223,11 @@ func (q *queue) addUncalibrated(e *entry, gate string, strata map[string]*stratu
 }
 
 // scenario derives a sample's scenario from its name.
-func (q *queue) scenario(name loop.Name) (loop.Scenario, error) {
+func (q *queue) scenario(ctx context.Context, name loop.Name) (loop.Scenario, error) {
 	if q.samplers[name.Round] == nil {
 		var d loop.Definition
 		var ok bool
-		if q.routes.Node.View(func(s *state.State) { d, ok = s.Definition(q.campaign, name.Round) }); !ok {
+		if q.routes.View(ctx, func(s *state.State) { d, ok = s.Definition(q.campaign, name.Round) }); !ok {
 			return loop.Scenario{}, loop.NotFound("round", "campaign %q has no round %d", q.campaign, name.Round)
 		}
 		sampler, err := loop.NewSampler(&d.Space, &d.Round)
@@ -240,8 +240,8 @@ func (q *queue) scenario(name loop.Name) (loop.Scenario, error) {
 }
 
 // levels returns a sample's levels of the named factors.
-func (q *queue) levels(name loop.Name, factors []string) (map[string]string, error) {
-	scenario, err := q.scenario(name)
+func (q *queue) levels(ctx context.Context, name loop.Name, factors []string) (map[string]string, error) {
+	scenario, err := q.scenario(ctx, name)
 	if err != nil {
 		return nil, err
 	}
@@ -255,7 +255,7 @@ func (q *queue) levels(name loop.Name, factors []string) (map[string]string, err
 
 // calibration returns the scores that an acceptance of the sample passes to the gates, or nil (C32). A sample that a
 // gate chose by its score, or that the reviewer chose, has none; a rejected one has those of the gate that rejected it.
-func (q *queue) calibration(e *entry) (*loop.Reviewed, error) {
+func (q *queue) calibration(ctx context.Context, e *entry) (*loop.Reviewed, error) {
 	out := &loop.Reviewed{Gates: e.row.Gates, RejectedBy: e.row.RejectedBy}
 	var factors []string
 	for _, gate := range slices.Sorted(maps.Keys(q.strata)) {
@@ -278,13 +278,13 @@ func (q *queue) calibration(e *entry) (*loop.Reviewed, error) {
 		return nil, nil
 	}
 	var err error
-	out.Levels, err = q.levels(e.name, factors)
+	out.Levels, err = q.levels(ctx, e.name, factors)
 	return out, err
 }
 
 // item describes an entry for a reviewer.
-func (q *queue) item(e *entry) (api.ReviewItem, error) {
-	scenario, err := q.scenario(e.name)
+func (q *queue) item(ctx context.Context, e *entry) (api.ReviewItem, error) {
+	scenario, err := q.scenario(ctx, e.name)
 	if err != nil {
 		return api.ReviewItem{}, err
 	}

@@ -97,7 +97,7 @@ func (c *routes) list(ctx context.Context, in *listRequest) (out api.ReviewQueue
 			out.Next = out.Items[in.Limit-1].Sample
 			continue
 		}
-		item, err := q.item(e)
+		item, err := q.item(ctx, e)
 		if err != nil {
 			return out, err
 		}
@@ -134,7 +134,7 @@ func (c *routes) show(ctx context.Context, in *SampleOf) (out api.ReviewItem, er
 	if e == nil {
 		return out, sampleNotFound("sample", in.Name, name)
 	}
-	if out, err = q.item(e); err != nil || e.row == nil {
+	if out, err = q.item(ctx, e); err != nil || e.row == nil {
 		return out, err
 	}
 	_, members, err := c.readSample(ctx, e.row)
@@ -261,11 +261,11 @@ func (c *routes) command(ctx context.Context, in *recordRequest, names []loop.Na
 			if command.Verdict != loop.ReviewAccept && x.RejectedBy == "" {
 				x.Provenance = state.NewProvenance(e.row.Generator, e.row.Gates, c.Node.EncodingVersion())
 			}
-			if x.Calibration, err = q.calibration(e); err != nil {
+			if x.Calibration, err = q.calibration(ctx, e); err != nil {
 				return nil, err
 			}
 		case e == nil: // otherwise it is withdrawn and has a verdict, which the state machine compares
-			if err := c.explainMissing(fmt.Sprintf("samples[%d]", i), in.Name, name); err != nil {
+			if err := c.explainMissing(ctx, fmt.Sprintf("samples[%d]", i), in.Name, name); err != nil {
 				return nil, err
 			}
 		}
@@ -276,8 +276,8 @@ func (c *routes) command(ctx context.Context, in *recordRequest, names []loop.Na
 
 // explainMissing explains why the view has no row for a sample. It returns nil if a concurrent verdict withdrew the
 // sample.
-func (c *routes) explainMissing(field, campaign string, name loop.Name) (err error) {
-	c.Node.View(func(s *state.State) {
+func (c *routes) explainMissing(ctx context.Context, field, campaign string, name loop.Name) (err error) {
+	c.View(ctx, func(s *state.State) {
 		nextAttempt := name
 		nextAttempt.Attempt++
 		switch {

@@ -6,6 +6,7 @@ import (
 	"net/http"
 
 	"hone/api"
+	"hone/coordinator/replica"
 	"hone/coordinator/state"
 )
 
@@ -46,7 +47,7 @@ type accessKey struct{}
 
 // WithAccess returns a context for a request with these permissions.
 func WithAccess(ctx context.Context, a Access) context.Context {
-	return context.WithValue(ctx, accessKey{}, a)
+	return context.WithValue(replica.WithReader(ctx, a.CanSee), accessKey{}, a)
 }
 
 // AccessOf returns the permissions of a request. An API without the middleware allows everything.
@@ -59,16 +60,6 @@ func AccessOf(ctx context.Context) Access {
 
 // Caller returns who sent a request.
 func Caller(ctx context.Context) api.Caller { return AccessOf(ctx).Caller() }
-
-// Visible returns the part of a state that the caller may see (C39).
-func Visible(ctx context.Context, s *state.State) *state.State {
-	return s.VisibleTo(AccessOf(ctx).CanSee)
-}
-
-// Hidden reports whether a resource is private, and the caller may not see it.
-func Hidden(ctx context.Context, s *state.State, kind Kind, name string) bool {
-	return !AccessOf(ctx).CanSee(s.PrivateTo(kind, name))
-}
 
 // Forbidden returns a problem with status 403.
 func Forbidden(format string, args ...any) *api.Problem {

@@ -66,23 +66,31 @@ func NewServer(o Options) *Server {
 	return &Server{Options: o, Node: o.Coordinator.Node()}
 }
 
-// View is [replica.Node.View] with the part of the state that the caller may see (C39). A handler reads the node's whole
-// state only for totals and admission, or for a resource that it has already found here or that the URL names.
-func (c *Server) View(ctx context.Context, read func(*state.State)) {
-	c.Node.View(func(s *state.State) { read(Visible(ctx, s)) })
+// View calls read with the part of the state that the caller may see (C39). The test TestHandlersReadTheCallersViewC39
+// lists the few functions that may read all of it.
+func (c *Server) View(ctx context.Context, read func(*state.State)) { c.Node.ViewAs(ctx, read) }
+
+// Hidden reports whether a name is private, and the caller may not see it. Its resource need not exist yet.
+func (c *Server) Hidden(ctx context.Context, kind Kind, name string) bool {
+	var owner string
+	c.Node.View(func(s *state.State) { owner = s.PrivateTo(kind, name) })
+	return !AccessOf(ctx).CanSee(owner)
 }
 
 // Budgets returns the status of the budgets that the caller may see. The installation's includes all spending.
-func Budgets(ctx context.Context, s *state.State, l *coordinator.Leadership) []budget.Status {
-	return slices.DeleteFunc(budget.Read(s, time.Now(), l.Queued).Statuses, func(b budget.Status) bool { return Hidden(ctx, s, state.BudgetKind, b.Owner) })
+func (c *Server) Budgets(ctx context.Context) (visible []budget.Status) {
+	c.Coordinator.Budgets(ctx, func(ledger *budget.Ledger) {
+		visible = slices.DeleteFunc(ledger.Statuses, func(b budget.Status) bool { return b.Confidential })
+	})
+	return visible
 }
 
 // DatasetVersion returns a version of a dataset, or the latest if version is 0.
 func (c *Server) DatasetVersion(ctx context.Context, name string, version int) (d state.DatasetVersion, err error) {
 	c.Node.View(func(s *state.State) { // View would filter all resources, for every download
 		var ok bool
-		if d, ok = s.Dataset(name, version); !ok || Hidden(ctx, s, Dataset, name) {
-			d, err = state.DatasetVersion{}, DatasetNotFound(Visible(ctx, s), name, version)
+		if d, ok = s.Dataset(name, version); !ok || !AccessOf(ctx).CanSee(s.PrivateTo(Dataset, name)) {
+			d, err = state.DatasetVersion{}, DatasetNotFound(c.Node.Visible(ctx, s), name, version)
 		}
 	})
 	return d, err

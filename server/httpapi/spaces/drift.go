@@ -35,7 +35,7 @@ func (c *routes) registerDrift(to huma.API) {
 }
 
 func (c *routes) drift(ctx context.Context, in *driftRequest) (api.Drift, error) {
-	space, sequence, err := c.latestSpace(in.Name, in.Version)
+	space, sequence, err := c.latestSpace(ctx, in.Name, in.Version)
 	if err != nil {
 		return api.Drift{}, err
 	}
@@ -58,8 +58,8 @@ type driftResult struct {
 }
 
 // latestSpace returns a version of a space, or the latest if version is 0, and the current sequence.
-func (c *routes) latestSpace(name string, version int) (space *loop.Space, sequence uint64, err error) {
-	c.Node.View(func(s *state.State) {
+func (c *routes) latestSpace(ctx context.Context, name string, version int) (space *loop.Space, sequence uint64, err error) {
+	c.View(ctx, func(s *state.State) {
 		v, ok := s.Space(name, version)
 		if !ok {
 			err = route.MissingVersion("space", &route.NamedVersion{Name: name, Version: version})

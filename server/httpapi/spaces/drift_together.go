@@ -62,7 +62,7 @@ func (c *routes) addJointDrift(ctx context.Context, space *loop.Space, in *drift
 		}
 	}
 	// Count the observations in each notable slice.
-	notableSlices := c.notableSlices(space)
+	notableSlices := c.notableSlices(ctx, space)
 	columns := lists.Map(notableSlices, func(slice loop.Slice) string { return CountsOf(space, slice, "n") })
 	var sliceSightings []loop.SliceSighting
 	if len(columns) > 0 {
@@ -90,7 +90,7 @@ func (c *routes) addJointDrift(ctx context.Context, space *loop.Space, in *drift
 }
 
 // notableSlices returns the notable slices: those that the space names, and those that its campaigns currently boost.
-func (c *routes) notableSlices(space *loop.Space) (all []loop.Slice) {
+func (c *routes) notableSlices(ctx context.Context, space *loop.Space) (all []loop.Slice) {
 	add := func(slice loop.Slice) {
 		if len(slice) > 1 && len(all) < maxNotableSlices && !slices.ContainsFunc(all, slice.Equal) { // factor drift covers single levels
 			all = append(all, slice)
@@ -102,7 +102,7 @@ func (c *routes) notableSlices(space *loop.Space) (all []loop.Slice) {
 	for _, p := range space.Protected {
 		add(p.Slice)
 	}
-	c.Node.View(func(s *state.State) {
+	c.View(ctx, func(s *state.State) {
 		for _, campaign := range s.Campaigns() {
 			round, ok := s.Round(campaign.Campaign.Name, campaign.Round)
 			if !ok || campaign.Campaign.Space != space.Name {

@@ -64,7 +64,7 @@ func (c *routes) sliceUses(ctx context.Context, space *loop.Space, schema string
 		}
 		return nil
 	}
-	requested := c.requestedShares(space, wanted)
+	requested := c.requestedShares(ctx, space, wanted)
 	for i := range uses {
 		uses[i] = api.Uses{Requested: requested[i], Made: shareAt(0, i), Evaluated: shareAt(1, i)}
 	}
@@ -73,13 +73,13 @@ func (c *routes) sliceUses(ctx context.Context, space *loop.Space, schema string
 
 // requestedShares returns each slice's share of the training samples that all rounds requested, or nil entries if there
 // are no such samples.
-func (c *routes) requestedShares(space *loop.Space, wanted []loop.Slice) []*float64 {
+func (c *routes) requestedShares(ctx context.Context, space *loop.Space, wanted []loop.Slice) []*float64 {
 	type decided struct {
 		round *loop.Round
 		space *loop.Space
 	}
 	var rounds []decided
-	c.Node.View(func(s *state.State) {
+	c.View(ctx, func(s *state.State) {
 		for _, campaign := range s.Campaigns() {
 			if campaign.Campaign.Space != space.Name {
 				continue

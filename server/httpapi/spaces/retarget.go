@@ -26,7 +26,7 @@ func (c *routes) registerRetarget(to huma.API) {
 }
 
 func (c *routes) retarget(ctx context.Context, in *spaceRequest[api.Retarget]) (out api.Retargeted, err error) {
-	space, sequence, err := c.latestSpace(in.Name, 0)
+	space, sequence, err := c.latestSpace(ctx, in.Name, 0)
 	if err != nil {
 		return out, err
 	}

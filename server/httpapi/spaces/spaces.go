@@ -40,7 +40,7 @@ type spaceRequest[T any] struct {
 }
 
 func (c *routes) registerClasses(ctx context.Context, in *spaceRequest[api.Classes]) (out api.Classes, err error) {
-	if _, _, err := c.latestSpace(in.Name, 0); err != nil {
+	if _, _, err := c.latestSpace(ctx, in.Name, 0); err != nil {
 		return out, err
 	}
 	changed := false
