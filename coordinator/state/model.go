@@ -67,7 +67,8 @@ func (s *State) countRows(m ModelName, space string, scores bool, rows int64) {
 // hideVersions replaces a model line of a partial state with a copy that has nothing of the hidden spaces (C39).
 func (s *State) hideVersions(name string) {
 	whole := s.models[name]
-	line := &modelLine{positions: map[string]int{}}
+	n := len(whole.versions)
+	line := &modelLine{versions: make([]ModelVersion, 0, n), positions: make(map[string]int, n)}
 	for _, v := range whole.versions {
 		if s.trimVersion(&v) {
 			line.positions[v.Version] = len(line.versions)

@@ -114,7 +114,10 @@ const private = "private"
 //
 // A campaign or dataset is private if its space is. Policies, model lines and budgets are in no space: they are private
 // if their owner has a private space, unless a campaign that others may see depends on them.
-func (s *State) PrivateTo(kind, name string) string {
+func (s *State) PrivateTo(kind, name string) string { return s.privateTo(kind, name, s.spacesUsing) }
+
+// privateTo is PrivateTo with a replacement for [State.spacesUsing].
+func (s *State) privateTo(kind, name string, spacesUsing func(resource) []string) string {
 	switch kind {
 	case SpaceKind:
 		if v, ok := s.Space(name, 0); ok && v.Space.Visibility == private {
@@ -134,10 +137,10 @@ func (s *State) PrivateTo(kind, name string) string {
 		if v, ok := versionAt(s.policies[name], 0); ok {
 			// A budget is private exactly if its owner has a private space, so BudgetKind tests for that.
 			owner := s.PrivateTo(BudgetKind, cmp.Or(v.Policy.Owner, s.AssignedOwner(kind, name)))
-			return s.unlessShared(owner, func(c *loop.Campaign) bool { return c.Policy == name })
+			return s.unlessShared(owner, spacesUsing(resource{kind, name}))
 		}
 	case ModelKind:
-		return s.modelPrivateTo(name)
+		return s.modelPrivateTo(name, spacesUsing)
 	case BudgetKind:
 		for space := range s.spaces {
 			if s.PrivateTo(SpaceKind, space) == name {
@@ -149,33 +152,45 @@ func (s *State) PrivateTo(kind, name string) string {
 }
 
 // modelPrivateTo also covers a line without an owner, such as one that an operator's jobs post to.
-func (s *State) modelPrivateTo(line string) string {
-	learns := func(c *loop.Campaign) bool {
-		return slices.ContainsFunc(c.LearnFrom, func(from loop.LearnFrom) bool { return from.ModelLine == line })
-	}
+func (s *State) modelPrivateTo(line string, spacesUsing func(resource) []string) string {
 	owner := s.AssignedOwner(ModelKind, line)
-	if owner != "" {
-		return s.unlessShared(s.PrivateTo(BudgetKind, owner), learns)
-	}
-	for _, c := range s.campaigns {
-		if learns(c.spec) { // any will do: unless all agree, the line is shared
-			return s.unlessShared(s.PrivateTo(SpaceKind, c.spec.Space), learns)
-		}
-	}
-	return ""
-}
-
-// unlessShared returns owner, or "" if a campaign outside that owner's private spaces uses the resource.
-func (s *State) unlessShared(owner string, uses func(*loop.Campaign) bool) string {
-	if owner == "" {
+	if owner != "" && s.PrivateTo(BudgetKind, owner) == "" {
 		return ""
 	}
-	for _, c := range s.campaigns {
-		if uses(c.spec) && s.PrivateTo(SpaceKind, c.spec.Space) != owner {
-			return ""
-		}
+
+	spaces := spacesUsing(resource{ModelKind, line})
+	if owner == "" && len(spaces) > 0 {
+		owner = s.PrivateTo(SpaceKind, spaces[0]) // any will do: unless all agree, the line is shared
+	}
+	return s.unlessShared(owner, spaces)
+}
+
+// unlessShared returns owner, or "" if one of the spaces is not private to that owner.
+func (s *State) unlessShared(owner string, spaces []string) string {
+	if slices.ContainsFunc(spaces, func(space string) bool { return s.PrivateTo(SpaceKind, space) != owner }) {
+		return ""
 	}
 	return owner
+}
+
+// spacesUsing returns the spaces of the campaigns that use a policy or a model line.
+func (s *State) spacesUsing(used resource) (spaces []string) {
+	s.eachUse(func(r resource, space string) {
+		if r == used {
+			spaces = append(spaces, space)
+		}
+	})
+	return spaces
+}
+
+// eachUse visits the policy and the model lines of every campaign, with the campaign's space.
+func (s *State) eachUse(visit func(used resource, space string)) {
+	for _, c := range s.campaigns {
+		visit(resource{PolicyKind, c.spec.Policy}, c.spec.Space)
+		for _, from := range c.spec.LearnFrom {
+			visit(resource{ModelKind, from.ModelLine}, c.spec.Space)
+		}
+	}
 }
 
 // SpaceOf returns the space of a dataset version's samples.
@@ -200,8 +215,9 @@ func (s *State) SpaceOf(v *DatasetVersion) string {
 // reader: totals, admission and the leader's methods need the whole state.
 func (s *State) VisibleTo(canSee func(owner string) bool) *State {
 	hidden := map[resource]bool{}
+	spacesUsing := map[resource][]string{} // an index, since a search for each model line would take quadratic time
 	hide := func(kind, name string) bool {
-		owner := s.PrivateTo(kind, name)
+		owner := s.privateTo(kind, name, func(r resource) []string { return spacesUsing[r] })
 		if owner == "" || canSee(owner) {
 			return false
 		}
@@ -215,6 +231,8 @@ func (s *State) VisibleTo(canSee func(owner string) bool) *State {
 	if len(hidden) == 0 {
 		return s
 	}
+
+	s.eachUse(func(r resource, space string) { spacesUsing[r] = append(spacesUsing[r], space) })
 
 	v := *s
 	v.hidden = hidden

@@ -155,3 +155,24 @@ func TestEveryFieldIsFilteredOrSharedC39(t *testing.T) {
 		}
 	}
 }
+
+// Every request of an outsider builds a view. Half of the 1,000 campaigns are private, and each has its own model line
+// with ten versions.
+func BenchmarkVisibleTo(b *testing.B) {
+	s := prepared(b, 8, 1, 3)
+	apply(b, s, raise(TracingSpaces), spaceOf("lab", "vision", "private"), spaceOf("street", "", ""))
+	for i := range 1000 {
+		name := fmt.Sprint("c", i)
+		space := []string{"lab", "street"}[i%2]
+		c := creation(name, "vision", loop.LearnFrom{ModelLine: name})
+		c.CreateCampaign.Campaign.Space = space
+		answer[CampaignCreated](b, s, c)
+		for version := range 10 {
+			s.countRows(ModelName{name, fmt.Sprint(version)}, space, false, 1)
+		}
+	}
+
+	for b.Loop() {
+		s.VisibleTo(outsider)
+	}
+}

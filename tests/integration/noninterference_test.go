@@ -162,7 +162,7 @@ var documents = map[string][]string{
 	"/v1/datasets":     {`{"name":"mix","sources":["photos@1","reused@2"]}`, `{"name":"copy","from":"gone@1"}`},
 	"/v1/campaigns": {
 		`{"name":"new","space":"street","policy":"common","generator":"none","seed":1,"samples":9}`,
-		`{"name":"big","space":"street","policy":"common","generator":"none","samples":9,"owner":"alpha","money":900}`,
+		`{"name":"big","space":"street","owner":"alpha","money":900,"learn_from":[{"model_line":"net"}],` + twoRounds + `}`,
 		`{"name":"typo","space":"anex","generator":"none","samples":9}`,
 	},
 }
