@@ -89,7 +89,9 @@ func (h *Handler) update(httpRequest *http.Request, v *view, t *tick, shown bool
 		return event{eventPage, content}
 	}
 	problem := h.problem(r, err)
-	if problem.Status == http.StatusUnauthorized || (shown && problem.Status == http.StatusNotFound) {
+	// A worker is never private, and is missing for a moment whenever it reconnects.
+	subjectGone := shown && problem.Status == http.StatusNotFound && v.section != "Fleet"
+	if problem.Status == http.StatusUnauthorized || subjectGone {
 		return event{kind: eventReload}
 	}
 	return event{eventProblem, []byte(problem.Error())}

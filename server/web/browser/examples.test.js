@@ -250,6 +250,7 @@ describe("examples and models", () => {
     const page = await visit(t, "/models/e.hone@1?result=wrong");
     const example = new URL(await page.getByTitle("photo-71").getAttribute("href"), page.url()).href;
     assert.equal((await page.goto(example)).status(), 200);
+    await page.goto(`${cluster.url}/models`); // the example's page would reload itself
     await cluster.hone("sample", "erase", example.split("/").at(-1), "--reason", "a request", "--yes");
     assert.equal((await page.goto(example)).status(), 404);
     await page.goto(`${cluster.url}/models/e.hone@1?result=wrong`);
