@@ -33,6 +33,7 @@ Make samples; this module is then a generator, run by ``hone work --generator-cm
 The package needs only the standard library, plus numpy for functions on arrays. It logs to the logger ``hone``.
 """
 
+from ._problems import Problems
 from .asset import Asset
 from .batches import mixed_batches
 from .client import Client, Round
@@ -68,6 +69,7 @@ __all__ = [
     "Matches",
     "Mistake",
     "Outcome",
+    "Problems",
     "RateLimited",
     "Reference",
     "Round",

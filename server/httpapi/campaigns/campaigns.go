@@ -241,6 +241,9 @@ func (c *routes) showCampaign(ctx context.Context, in *route.Named) (out api.Cam
 			Spent: float64(campaign.Spent.Millis) / 1000, Loading: float64(campaign.Spent.Loading) / 1000, Usage: usageOf(&campaign),
 			Priority: campaign.Campaign.Priority.String(), Deadline: formatDeadline(campaign.Deadline), Completion: completion(l.Completion(s, &campaign)),
 		}
+		for _, entry := range campaign.Campaign.LearnFrom {
+			out.ModelLines = append(out.ModelLines, entry.ModelLine)
+		}
 		if space, ok := s.Space(campaign.Campaign.Space, campaign.SpaceVersion); ok {
 			if out.SettingsFor = campaign.Campaign.SettingsFor.Describe(space.Space); len(campaign.Campaign.Hold) > 0 {
 				out.Hold = space.Space.Describe(campaign.Campaign.Hold)
