@@ -1,6 +1,7 @@
 package program
 
 import (
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"io"
@@ -140,6 +141,18 @@ func (c *collector) members(files map[string]string) ([]loop.Member, error) {
 		if err := checkMember(name); err != nil {
 			return violation("a member's name", err.Error(), "")
 		}
+
+		// The extension inline: a data URL in place of a path.
+		if encoded, ok := strings.CutPrefix(path, "data:;base64,"); ok {
+			content, err := base64.StdEncoding.DecodeString(encoded)
+			remaining -= int64(len(content))
+			if err != nil || remaining < 0 {
+				return violation("padded base64, within the size limit of a sample", quoted(path), "")
+			}
+			members = append(members, loop.Member{Ext: name, Bytes: content})
+			continue
+		}
+
 		if !filepath.IsLocal(path) {
 			return violation(fmt.Sprintf("a path below dir for %s", name), quoted(path), "paths are relative to the unit's dir and stay in it")
 		}

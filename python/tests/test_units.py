@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from hone.program import Draft
-from hone.units import Units
+from hone.units import Units, write
 
 
 class Engine:
@@ -94,3 +94,14 @@ def test_only_a_hone_that_knows_is_asked_for_more(tmp_path: Path, eager: bool) -
     engine.end()
     assert any(said["type"] == "more" for said in engine.said) == eager
     assert ("millis" in engine.said[-1]) == eager
+
+
+@pytest.mark.parametrize(("extensions", "small"), [("inline", "data:;base64,aGk="), ("usage", "7.a.txt")])
+def test_small_members_are_sent_inline_if_the_worker_accepts_that(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, extensions: str, small: str
+) -> None:
+    monkeypatch.setenv("HONE_EXTENSIONS", extensions)
+    members = {"a.txt": lambda: b"hi", "b.bin": lambda: bytes(5000)}
+    response = write(print, tmp_path, 7, members, partial=False)
+    assert response["files"] == {"a.txt": small, "b.bin": "7.b.bin"}
+    assert (tmp_path / "7.a.txt").exists() == (extensions != "inline")

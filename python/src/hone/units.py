@@ -7,6 +7,7 @@ import os
 import re
 import sys
 import time
+from base64 import b64encode
 from collections import deque
 from collections.abc import Callable, Mapping
 from concurrent.futures import Future, ThreadPoolExecutor
@@ -19,6 +20,7 @@ from typing import Any
 
 from .blame import Blamed, Misshapen, blaming, explained, explained_sample
 from .contents import writer
+from .notices import supported
 from .ratelimit import StillLimited
 
 __all__ = ["Units", "members_of", "write"]
@@ -33,6 +35,8 @@ SWITCH = 0.0005
 """The GIL switch interval in seconds: how long a writer thread may block the function while the GPU idles. Python's
 default is ten times as long.
 """
+INLINE = 4096
+"""A member of up to this many bytes is sent in the response, without a file. 64 of them fit a line of 1 MiB."""
 HOPELESS = 8
 """The rest of a unit is skipped after this many failed samples without a success."""
 OUT_OF_MEMORY = re.compile("out ?of ?memory|MemoryError", re.IGNORECASE)
@@ -105,7 +109,10 @@ def write(
     files = {name: f"{index}.{name}" for name in contents}
     with blaming(f"sample {index}", fn):  # a full disk is not the sample's fault: it fails the unit
         for name, content in contents.items():
-            (directory / files[name]).write_bytes(content)
+            if len(content) <= INLINE and supported("inline"):
+                files[name] = "data:;base64," + b64encode(content).decode()
+            else:
+                (directory / files[name]).write_bytes(content)
     return {"type": "sample", "index": index, "files": files}
 
 
