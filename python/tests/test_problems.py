@@ -8,6 +8,7 @@ import math
 import multiprocessing
 from collections.abc import Callable, Iterable
 from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
 from itertools import islice
 from typing import Any
 
@@ -30,7 +31,7 @@ class Campaign:
         document = {
             "name": self.name,
             "space": "shapes",
-            "policy": "uniform",
+            "policy": "reward",
             "generator": "shapes",
             "samples": rounds * ROUND,
             "rounds": rounds,
@@ -107,7 +108,7 @@ def test_rollouts_are_summarised_without_those_that_crashed(served: Server, capl
         problems.report(apart, True)
         problems.report(apart.row, False)
         problems.report(partly, [1, None, math.nan, -math.inf, 1])
-        problems.report(crashed, None, correct=False)
+        problems.report(crashed, None)
 
     assert campaign.outcomes("reward, reward_spread") == {
         graded.example: pytest.approx((2, 3)),
@@ -116,7 +117,7 @@ def test_rollouts_are_summarised_without_those_that_crashed(served: Server, capl
         apart.example: pytest.approx((0.5, 0.5)),
         partly.example: (1, 0),
     }
-    assert "on 2 of 6 problems" in caplog.text
+    assert "omits 4 None, NaN or infinite rewards" in caplog.text
 
 
 def test_a_job_that_prefetches_everything_is_warned_and_its_late_rewards_are_kept(
@@ -134,12 +135,13 @@ def test_a_job_that_prefetches_everything_is_warned_and_its_late_rewards_are_kep
 def test_an_invalid_row_is_left_out_but_only_invalid_rows_are_an_error(served: Server) -> None:
     campaign = Campaign(served)
     problems = campaign.open(ahead=0)
-    problems.report(next(problems), 1, origin="elsewhere")
+    unknown = replace(next(problems).row, digest="sha256:" + "1" * 64)
+    problems.report(unknown, 1)
     train(problems, ROUND - 1)
-    for problem in islice(problems, ROUND):
-        problems.report(problem, 1, origin="elsewhere")
+    for _ in islice(problems, ROUND):
+        problems.report(unknown, 1)
 
-    with pytest.raises(hone.HoneError, match="origin"):
+    with pytest.raises(hone.HoneError, match="no committed sample"):
         next(problems)
     assert campaign.versions()[0] == (11, True)
 
@@ -208,11 +210,11 @@ def test_misuse_is_rejected(server: Server) -> None:
 
     with hone.Problems("made", client=server.client) as problems:
         problem = next(problems)
-        with pytest.raises(TypeError, match="not a reward"):
-            problems.report(problem, "10")
+        with pytest.raises(ValueError, match="timed out"):
+            problems.report(problem, "timed out")
         with pytest.raises(TypeError, match="not a problem"):
             problems.report([problem], [1])
-        with pytest.raises(hone.HoneError, match="of campaign other"):
+        with pytest.raises(hone.HoneError, match="another campaign"):
             problems.load_state_dict({"campaign": "other", "round": 1, "taken": 0})
 
         loader = multiprocessing.get_context("fork").Process(target=problems.report, args=(problem, 1))

@@ -7,28 +7,26 @@ prefetches or loses problems cannot deadlock. Ranks take equally many problems, 
 
 from __future__ import annotations
 
-import logging
+import math
 import os
-import threading
-from collections import defaultdict
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator
 from concurrent.futures import Future, wait
 from itertools import chain, islice
+from threading import Lock, Thread
 from typing import Any
 
-from ._rewards import Result, RewardRun, numbers
 from .client import Client
-from .dataset import Dataset
-from .errors import HoneError, Unavailable
+from .dataset import Dataset, Sample
+from .errors import HoneError
 from .manifest import Row
 from .ranks import process
-from .rows import plain
-from .run import AT_EXIT, FRAME
-from .sample import Sample
+from .run import FRAME, Run, log
 
-log = logging.getLogger("hone")
+CONFLICT = 409
+LONG_WAIT = 30  # seconds that a job waits for a round before the reason is logged
 
-LONG_WAIT = 30.0  # seconds that a job waits for a round before the reason is logged
+Rewards = dict[Row, list[float]]
+Task = Future[Any]
 
 
 class Problems:
@@ -61,33 +59,34 @@ class Problems:
         rank: int | None = None,
         ranks: int | None = None,
     ) -> None:
-        self._campaign = campaign or os.environ.get("HONE_CAMPAIGN", "")
-        if not self._campaign:
-            raise HoneError("no campaign is named: start this job with hone run, or pass a campaign")
+        campaign = campaign or os.getenv("HONE_CAMPAIGN")
+        if not campaign:
+            raise HoneError("pass a campaign, or start this job with hone run")
         if not 0 <= ahead <= 1:
-            raise ValueError(f"ahead={ahead} is invalid: pass a share of a round, from 0 to 1")
+            raise ValueError("ahead must be from 0 to 1")
 
         self._client = client or Client()
-        described = self._client.campaign(self._campaign)
-        line, *others = set(described.get("model_lines", [self._campaign]))
+        described = self._client.campaign(campaign)
+        line, *others = set(described.get("model_lines", [campaign]))
         if others:
-            raise HoneError(f"campaign {self._campaign} waits for several model lines: keep one in learn_from")
+            raise HoneError("the campaign has several model lines: keep one in learn_from")
 
         # Campaigns that share a line tell their versions apart by name.
-        self._model_prefix = f"{line}@" if line == self._campaign else f"{line}@{self._campaign}."
+        self._model_prefix = f"{line}@" if line == campaign else f"{line}@{campaign}."
+        self._campaign = campaign
         self._space = described["space"].partition("@")[0]
         self._ahead = ahead
         self._shard = shard
-        self._given_ranks = (rank, ranks)
-        self._pid: int | None = os.getpid()  # None once the stream is closed
+        self._ranks = rank, ranks
+        self._pid = os.getpid()  # 0 once the stream is closed
 
         self._round = 1
         self._taken = 0  # problems of the round, by all ranks together
         self._version = 1  # receives the rewards: the round's number, and the next once that version is being sealed
-        self._results: dict[Row, Result] = defaultdict(Result)
-        self._lock = threading.Lock()  # guards _results
+        self._rewards: Rewards = {}
+        self._lock = Lock()  # guards _rewards
         self._samples: Iterator[Sample] | None = None
-        self._sealing: Future[None] | None = None
+        self._posting: Task | None = None
 
     def __iter__(self) -> Problems:
         return self
@@ -97,31 +96,34 @@ class Problems:
         self._samples = self._samples or self._stream()
         try:
             return next(self._samples)
+        except StopIteration:
+            raise
         except BaseException:
             # A generator that has raised would look like the campaign's end. The next call resumes instead.
             self._samples = None
             raise
 
-    def report(self, problem: Sample | Row, rewards: Any = (), **columns: object) -> None:
-        """Records the reward of one rollout, or those of several, from before the model trained on the problem.
+    def report(self, problem: Sample | Row, rewards: Any) -> None:
+        """Records the reward of one rollout, or a list, array or tensor of them, from before training on the problem.
 
         ``problem`` is a sample or its ``row``. Reports may come late, in any order, or never; those on one problem are
-        combined until a version is sealed. None, NaN and infinite rewards are left out with a warning. ``columns`` are
-        other fields of an :class:`Outcome`, such as ``loss``. This method never waits for the server.
+        combined until a version is sealed. None, NaN and infinite rewards are left out with a warning.
+        This method never waits for the server.
 
         >>> problems.report(problem, [1, 0, None, 1])                           # doctest: +SKIP
         """
         self._require_open()
         row = getattr(problem, "row", problem)
         if not isinstance(row, Row):
-            raise TypeError(f"{problem!r} is not a problem: pass one sample of the stream, or its row")
+            raise TypeError("not a problem: pass one sample, or its row")
 
-        rewards = numbers(rewards)
-        columns = {name: plain(value) for name, value in columns.items()}
+        if hasattr(rewards, "tolist"):
+            rewards = rewards.tolist()
+        if not isinstance(rewards, list | tuple):
+            rewards = [rewards]
+        rewards = [math.nan if reward is None else float(reward) for reward in rewards]
         with self._lock:
-            result = self._results[row]
-            result.rewards += rewards
-            result.columns |= columns
+            self._rewards.setdefault(row, []).extend(rewards)
 
     def state_dict(self) -> dict[str, Any]:
         """The position after the last problem taken, for a checkpoint. Ranks in lockstep have the same.
@@ -131,160 +133,180 @@ class Problems:
         """
         return {"campaign": self._campaign, "round": self._round, "taken": self._taken}
 
-    def load_state_dict(self, state: Mapping[str, Any]) -> None:
+    def load_state_dict(self, state: dict[str, Any]) -> None:
         """Continues from a checkpoint, which may be from another number of ranks.
 
         >>> problems.load_state_dict(checkpoint["problems"])                    # doctest: +SKIP
         """
         if state["campaign"] != self._campaign:
-            raise HoneError(f"the checkpoint is of campaign {state['campaign']}: open that one, or do not load it")
+            raise HoneError("the checkpoint is of another campaign")
         self._round = state["round"]
         self._taken = state["taken"]
         self._samples = None
 
-    def close(self, timeout: float = 60.0) -> None:
-        """Posts the remaining rewards, as leaving the block does. Their version stays open for a resumed job.
+    def close(self) -> None:
+        """Posts the remaining rewards. Their version stays open, so that a resumed job can add to it.
+
+        Leaving the block does this, except by an exception: a failed job does not wait for the server.
 
         >>> problems.close()                                                    # doctest: +SKIP
         """
-        self._pid = None
-        self._samples = None
-        if self._sealing:
-            _finish(self._sealing, timeout)
-        if self._results:
-            _finish(self._post_results(seal=False), timeout)
+        self._pid = 0
+        if self._posting:
+            self._posting.result()
+        if self._rewards:
+            self._post(seal=False).result()
 
     def __enter__(self) -> Problems:
         return self
 
-    def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
-        if kind is None:
+    def __exit__(self, kind: object, *_: object) -> None:
+        if not kind:
             self.close()
-            return
-
-        try:
-            self.close(AT_EXIT)
-        except HoneError as error:  # must not hide the job's own exception
-            log.warning("%s", error)
 
     def _require_open(self) -> None:
         if self._pid != os.getpid():
-            raise HoneError("the stream is closed, or another process's: use it in its block, with num_workers=0")
+            raise HoneError("the stream is closed, or in another process: use it in its block, with num_workers=0")
 
     def _stream(self) -> Iterator[Sample]:
         """Yields this rank's problems from the current position, and seals one version in each round."""
-        ranks = process(*self._given_ranks)  # only now: a trainer may have initialized torch.distributed
+        client = self._client
+        campaign = self._campaign
+        ranks = process(*self._ranks)  # only now: a trainer may have initialized torch.distributed
         shards = ranks.of if self._shard else 1
 
-        def fetch(number: int, taken: int, sealing: Future[None] | None) -> tuple[int, Iterator[Sample]] | None:
+        def fetch(number: int, taken: int, sealing: Task | None) -> object:
             """Waits for a round. Returns its size and this rank's problems, or None if the campaign has ended."""
             if sealing:
                 sealing.result()
-            if not self._client._await_round(self._campaign, number, None):
+            published = client._await_round(campaign, number, None)
+            if not published:
                 return None
 
-            previous = Dataset(self._client, f"{self._campaign}@{number - 1}") if number > 1 else None
-            data = Dataset(self._client, f"{self._campaign}@{number}").since(previous).shuffle(number)
-            if len(data) < shards:
-                log.warning("round %d has fewer problems than ranks, and is skipped: use larger rounds", number)
-
+            previous = Dataset(client, f"{campaign}@{number - 1}") if number > 1 else None
+            data = Dataset(client, published.dataset).since(previous).shuffle(number)
             samples = iter(data[taken:].shard(ranks.number % shards, shards, even=True))
             first = list(islice(samples, 1))  # starts the download
             return len(data), chain(first, samples)
 
-        def seal() -> Future[Any]:
+        def seal() -> Task:
             """Starts to seal the round's version, and then to fetch the next round."""
-            self._sealing = self._post_results(seal=True)
+            self._posting = self._post(seal=True)
             self._version += 1
-            return _in_background(fetch, self._version, 0, self._sealing)
+            return _in_background(fetch, self._version, 0, self._posting)
 
-        fetched = self._await(_in_background(fetch, self._round, self._taken, None))
+        def receive(fetching: Task) -> Any:
+            """Waits for the result of fetch. A long wait is explained once."""
+            if wait([fetching], LONG_WAIT).not_done:
+                log.warning("training waits for the next round: see `hone campaign show %s`", campaign)
+            return fetching.result()
+
         self._version = self._round
+        fetched = receive(_in_background(fetch, self._round, self._taken, None))
         while fetched:
             size, samples = fetched
             threshold = size * (1 - self._ahead)
             upcoming = None
-            if self._taken > threshold and self._client.sealed(f"{self._model_prefix}{self._round}"):
-                # The job resumes behind the point at which it sealed this round's version.
-                self._version += 1
-                upcoming = _in_background(fetch, self._version, 0, None)
+            # A job may resume behind the point at which it sealed the version.
+            if self._taken > threshold and client.sealed(self._model_prefix + str(self._round)):
+                upcoming = seal()
 
             for sample in samples:
-                if not upcoming and self._results and self._taken >= threshold:
+                if not upcoming and self._rewards and self._taken >= threshold:
                     upcoming = seal()
                 self._taken += shards
                 yield sample
 
-            fetched = self._await(upcoming or seal())
+            fetched = receive(upcoming or seal())
             if fetched:
                 self._round += 1
                 self._taken = 0
 
-    def _await(self, upcoming: Future[Any]) -> Any:
-        """The result of fetching a round. A long wait is explained once."""
-        if wait([upcoming], LONG_WAIT).not_done:
-            state = self._client.campaign(self._campaign)
-            reason = state.get("halt") or state.get("waiting") or state["state"]
-            log.warning("training waits for campaign %s: %s", self._campaign, reason)
-        return upcoming.result()
-
-    def _post_results(self, *, seal: bool) -> Future[None]:
-        """Hands the results so far to a thread that posts them."""
+    def _post(self, seal: bool) -> Task:
+        """Hands the rewards so far to a thread that posts them."""
         with self._lock:
-            results = self._results
-            self._results = defaultdict(Result)
+            rewards = self._rewards
+            self._rewards = {}
 
-        model = f"{self._model_prefix}{self._version}"
         data = f"{self._campaign}@{self._round}"
-        ranks = process(*self._given_ranks)
-
-        def post() -> None:
-            if self._client.sealed(model):
-                log.warning("%s is already sealed: the job repeats earlier problems, whose rewards do not steer", model)
-                return
-
-            rows = list(filter(None, (result.outcome(row) for row, result in results.items())))
-            incomplete = sum(result.is_incomplete() for result in results.values())
-            if incomplete:
-                log.warning(
-                    "%s omits None, NaN or infinite results on %d of %d problems", model, incomplete, len(results)
-                )
-            if seal and not rows:
-                log.warning("%s has no rewards to steer by: call report(), and prefetch less than a round", model)
-
-            run = RewardRun(
-                client=self._client,
-                space=self._space,
-                model=model,
-                eval_set=data,
-                trained_on=data,
-                batch=FRAME,
-                queue=FRAME + len(rows),
-                rank=ranks.number,
-                ranks=ranks.of,
-            )
-            run.log(rows)
-            run.finish(seal=seal, timeout=self._client.patience)
-
-        return _in_background(post)
+        ranks = process(*self._ranks)
+        run = _RewardRun(
+            client=self._client,
+            space=self._space,
+            model=self._model_prefix + str(self._version),
+            eval_set=data,
+            trained_on=data,
+            batch=FRAME,
+            queue=FRAME + len(rewards),
+            rank=ranks.number,
+            ranks=ranks.of,
+        )
+        return _in_background(run.deliver, rewards, seal)
 
 
-def _finish(posting: Future[None], timeout: float) -> None:
-    """Waits for a post, and raises its error."""
-    if wait([posting], timeout).not_done:
-        raise Unavailable(f"the last rewards were not delivered in {timeout:g} s")
-    posting.result()
+class _RewardRun(Run):
+    """A run that seals whichever rows the server has. Rewards are a sample, so none of them is indispensable."""
+
+    def deliver(self, rewards: Rewards, seal: bool) -> None:
+        """Posts an outcome for each problem that has a finite reward, and optionally seals the version."""
+        model = self.model
+        client = self._client
+        if client.sealed(model):
+            if rewards:
+                log.warning("%s is already sealed: its rewards from this launch do not steer", model)
+            return
+
+        missing = 0
+        for row, reported in rewards.items():
+            finite = list(filter(math.isfinite, reported))
+            missing += len(reported) - len(finite)
+            if finite:
+                self.log(_outcome(row, finite))
+        if missing:
+            log.warning("%s omits %d None, NaN or infinite rewards", model, missing)
+        if not self.rows:
+            log.warning("%s has no rewards to steer by: report them sooner, or use larger rounds", model)
+
+        try:
+            self.close(client.patience)
+            if seal:
+                self.seal()
+        except HoneError as error:
+            if error.status != CONFLICT:
+                raise
+
+            # The counts differ if rows were rejected, an earlier launch posted some, or ranks shared a problem.
+            for version in client.get("/v1/models")["models"]:
+                if seal and model == "{model_line}@{version}".format_map(version):
+                    self.seal(version["rows"])
+
+    def _raise_if_incomplete(self) -> None:
+        """Raises only if every row was rejected. Other rejections have been logged."""
+        if not self.posted:
+            super()._raise_if_incomplete()
+
+    def _warn_about_seal(self, sealed: object) -> None:
+        """Does not warn: waiting for other ranks and covering part of a dataset are both normal here."""
 
 
-def _in_background(function: Callable[..., Any], *arguments: object) -> Future[Any]:
+def _outcome(row: Row, rewards: list[float]) -> dict[str, object]:
+    """The outcome row of a problem's rollouts."""
+    count = len(rewards)
+    # Equal rewards must have no spread, whatever the rounding error of their sum.
+    mean = sum(rewards) / count if len(set(rewards)) > 1 else rewards[0]
+    spread = math.dist(rewards, [mean] * count) / math.sqrt(count) if count > 1 else None
+    return {"sample": Sample("", {}, row), "unseen": True, "reward": mean, "reward_spread": spread}
+
+
+def _in_background(function: Callable[..., Any], *arguments: object) -> Task:
     """Calls a function in a daemon thread. An executor's thread would keep an interrupted job from exiting."""
-    future: Future[Any] = Future()
+    task = Task()
 
     def call() -> None:
         try:
-            future.set_result(function(*arguments))
+            task.set_result(function(*arguments))
         except Exception as error:
-            future.set_exception(error)
+            task.set_exception(error)
 
-    threading.Thread(target=call, name="hone-problems", daemon=True).start()
-    return future
+    Thread(target=call, daemon=True).start()
+    return task
