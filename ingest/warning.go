@@ -16,6 +16,10 @@ func (b *builder) warnings() string {
 		return fmt.Sprintf("%d of %d samples have several different scores, and get their mean. Hone uses one score for each sample: "+
 			"to combine the scores of its objects or crops in another way, do so before you post them.", b.averaged, len(b.digests))
 	}
+	if b.isScores && resembleLosses(b.outcomes) {
+		return "The scores are distributed like losses, which are harmful as scores. " +
+			"Post losses as outcomes, with the policy tail."
+	}
 	if b.observed != nil || b.isScores || len(b.outcomes) == 0 {
 		return ""
 	}
@@ -40,4 +44,23 @@ func (b *builder) warnings() string {
 		lines = append(lines, warning)
 	}
 	return strings.Join(lines, "\n")
+}
+
+// resembleLosses reports whether scores are non-negative with a long upper tail, as errors are. The test is a coefficient
+// of variation above 0.7: ranks have 0.58, and absolute Gaussian errors 0.76. A score of exactly zero suggests a count or
+// an indicator, and is left out. Fewer than 100 scores are too few to tell.
+func resembleLosses(rows []loop.Outcome) bool {
+	var count, sum, squares float64
+	for i := range rows {
+		score := rows[i].Score
+		if score < 0 {
+			return false
+		}
+		if score > 0 {
+			count++
+		}
+		sum += score
+		squares += score * score
+	}
+	return count >= 100 && count*squares > 1.5*sum*sum
 }

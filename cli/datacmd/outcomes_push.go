@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -17,6 +18,9 @@ import (
 	"hone/internal/usage"
 	"hone/loop"
 )
+
+// lossName matches the names of columns that hold losses. The server warns of scores that are distributed like them.
+var lossName = regexp.MustCompile(`(?i)(^|_)(loss|error|mse)`)
 
 func pushOutcomes(c *cli.Context, path string) error {
 	if err := cmdutil.RequireSpace(c, "model"); err != nil {
@@ -65,6 +69,9 @@ func pushOutcomes(c *cli.Context, path string) error {
 	}
 	if err != nil {
 		return err
+	}
+	if lossName.MatchString(c.String("score")) {
+		printWarnings(c, "Losses are harmful as scores. Push them with --loss, and use the policy tail.")
 	}
 	return showPosted(c, posted)
 }

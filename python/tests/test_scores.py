@@ -143,3 +143,10 @@ def test_the_next_round_follows_the_scores_across_a_crash(
     assert "equal" in server.hone("round", "explain", "tilted", "3")
     assert "all 600 scores of net@2 are equal" in caplog.text
     server.hone("round", "replay", "tilted", "2")
+
+
+def test_losses_as_scores_get_a_warning(server: Server, caplog: pytest.LogCaptureFixture) -> None:
+    data = made(server)[:200]
+    with hone.Run(server.url, space="shapes", model="lossy@1") as run:
+        run.log_scores(data, [1 / rank for rank in range(1, 201)])
+    assert "policy tail" in caplog.text

@@ -201,6 +201,7 @@ func TestScoresOfObjectsAndOutcomesWithoutFactors(t *testing.T) {
 	first := s.query("SELECT digest FROM shapes.samples ORDER BY 1 LIMIT 1")
 	quiet(push(2, "sample,example,worth\n"+first+",a,1", "--score worth"))
 	quiet(push(2, "sample,example,worth\n"+first+",b,2", "--score worth"))
+	push(9, "sample,val_loss\n"+first+",2", "--score val_loss", "Losses are harmful as scores")
 	s.printed("model seal net@2 --rows 0", "Warning: 1 samples were scored differently in several posts")
 
 	s.published(3)

@@ -215,6 +215,8 @@ class Run(Posting):
         anew for each version, or a random part of them; ranks may each log their share, if their scores are comparable.
         Like :meth:`log` it raises nothing: rejected scores, such as NaN, come up in :meth:`seal`.
 
+        Losses are harmful as scores: log them as outcomes, and use the policy ``tail``.
+
         A sample that is listed several times in one call, as for each of its objects, gets the mean of its scores. A
         later call replaces a sample's score. Both log a warning. Scores wait in a temporary file (``TMPDIR``) of
         about 130 bytes each, and take 8 bytes of memory each until they are posted.
