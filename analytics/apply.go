@@ -233,7 +233,7 @@ func (b *batch) applyRound(ctx context.Context, c *loop.Change) error {
 	}
 	// The failure rate is NULL if the round had no evidence, or if its strategy does not learn from evidence.
 	var failureRate any = r.FailureRate
-	if r.EvidenceRows == 0 || slices.Contains([]string{loop.StrategyUniform, loop.StrategyTarget, loop.StrategyStratified}, r.Strategy) {
+	if r.EvidenceRows == 0 || r.Focus != nil || slices.Contains([]string{loop.StrategyUniform, loop.StrategyTarget, loop.StrategyStratified}, r.Strategy) {
 		failureRate = nil
 	}
 	if err := b.exec(ctx, `INSERT INTO rounds VALUES (?, ?, ?, ?, ?, ?, ?, coalesce(?::JSON::MAP(VARCHAR, VARCHAR), MAP {}), ?::JSON::`+settingsRulesType+`, ?, nullif(?, ''), ?, ?, ?::UBIGINT, ?, ?, ?, make_timestamptz(?::BIGINT))`,

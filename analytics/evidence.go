@@ -37,7 +37,7 @@ func (v *View) Evidence(ctx context.Context, q loop.EvidenceQuery) (loop.Evidenc
 		}
 		defer v.follower.threads.useAll(ctx, v.follower.store.db)() // conn runs nothing more after an error
 		r := evidenceReader{conn: conn, layout: l, space: space, preaggregateRatio: v.preaggregateRatio, executor: lists.ParallelFor(v.o.Threads)}
-		r.positions = q.Accumulate
+		r.positions = q.Accumulate || q.Objective != ""
 		read := r.read
 		if len(q.Models) == 0 {
 			read = r.readGenerationStats
@@ -45,6 +45,9 @@ func (v *View) Evidence(ctx context.Context, q loop.EvidenceQuery) (loop.Evidenc
 		err := read(ctx, &q)
 		if err == nil && q.Scores && q.TiltBy != "" && q.TiltBy != loop.LikenessGate {
 			err = r.readGateScores(ctx, &q)
+		}
+		if err == nil && q.Objective != "" && len(r.first.models) > 0 {
+			err = r.readMeasured(ctx, q.Objective, r.first)
 		}
 		evidence = r.evidence
 		return err
@@ -67,6 +70,7 @@ type evidenceReader struct {
 	positions         bool // scores come with the positions of numeric values in their bins
 	rows              loop.EvidenceRows
 	evidence          loop.Evidence
+	first             evidenceEntry // an objective reads only the first entry
 }
 
 // levelColumn returns the quoted name of a factor's level column.
@@ -94,6 +98,7 @@ func (r *evidenceReader) read(ctx context.Context, q *loop.EvidenceQuery) error 
 		}
 		entries[m.From].models = append(entries[m.From].models, m)
 	}
+	r.first = entries[0]
 	// Find the metrics' ranges before any rows are read: one graded entry adds the severity columns to all.
 	var learned []loop.Learned
 	for i := range entries {

@@ -17,6 +17,7 @@ import (
 	"hone/internal/duck"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/decide"
 	"hone/loop/evidence"
 )
 
@@ -147,11 +148,11 @@ func (r *evidenceReader) setPositions(s *loop.SampleScores, values [][]float64) 
 }
 
 // scanScores fills s from a query whose columns are a digest, a score and levelCodes.
-func (r *evidenceReader) scanScores(ctx context.Context, s *loop.SampleScores, query string) error {
+func (r *evidenceReader) scanScores(ctx context.Context, s *loop.SampleScores, query string, args ...any) error {
 	s.Codes = make([][]loop.Code, len(r.space.Factors))
 	positioned := r.positionedFactors()
 	values := make([][]float64, len(r.space.Factors))
-	err := duck.ReadArrow(ctx, r.conn, query, nil, func(b arrow.RecordBatch) error {
+	err := duck.ReadArrow(ctx, r.conn, query, args, func(b arrow.RecordBatch) error {
 		if !columnAppender(&s.Values, 0, (*array.Float64).Float64Values)(b.Column(1)) {
 			return fmt.Errorf("columns of unexpected types: %s", b.Schema())
 		}
@@ -179,7 +180,9 @@ func (r *evidenceReader) scanScores(ctx context.Context, s *loop.SampleScores, q
 	if len(positioned) > 0 {
 		r.setPositions(s, values)
 	}
-	s.Sort()
+	if s.View != evidence.Measured { // their columns must keep one order
+		s.Sort()
+	}
 	return nil
 }
 
@@ -229,4 +232,53 @@ func (b *batch) insertTilts(ctx context.Context, r *loop.Round, space *loop.Spac
 	}
 	return b.exec(ctx, `INSERT INTO tilts SELECT ?, ?, ?::VARCHAR[], unnest(?::VARCHAR[]), unnest(?::VARCHAR[]), unnest(?::VARCHAR[]), unnest(?::DOUBLE[]), unnest(?::DOUBLE[])`,
 		r.Campaign, r.Number, r.Tilt.Models, strata, factors, levels, from, to)
+}
+
+// measuredQuery selects the column %[1]s of one row per model version and example, from a subsample of each version.
+// The rows of an example are its rollouts.
+const measuredQuery = `, examples AS (
+	SELECT * EXCLUDE (_value, _measured, _spread, _w, _drawn), avg(_measured) AS _mean, max(_w) AS _weight,
+		if(count(*) > 1, stddev_pop(_measured), coalesce(max(_spread), -1)) AS _deviation
+	FROM o WHERE abs(_measured) < 1e100 GROUP BY ALL
+), ranked AS (
+	SELECT row_number() OVER (PARTITION BY _age ORDER BY md5(_example), examples) AS _rank, * FROM examples
+)
+SELECT _rank, %[1]s::DOUBLE, * EXCLUDE (_rank, _example, _age, _mean, _weight, _deviation)
+FROM ranked WHERE _rank <= 4096 ORDER BY _age, _rank`
+
+// readMeasured adds an entry's rewards or losses, as [evidence.Measured] describes.
+func (r *evidenceReader) readMeasured(ctx context.Context, objective string, entry evidenceEntry) error {
+	value := "loss"
+	better := loop.Lower
+	spread := "NULL"
+	if objective == decide.ObjectiveReward {
+		// If the space has a metric of that name, rows set it instead of the built-in column.
+		value = ident(r.layout.builtinName("reward"))
+		if metric := r.layout.metric("reward"); metric != nil {
+			value = ident(metric.base)
+		}
+		value = "coalesce(" + value + ", correct::DOUBLE)"
+		better = loop.Higher
+		spread = ident(r.layout.builtinName("reward_spread"))
+	}
+	if entry.metric != nil {
+		value = entry.value
+		if entry.metric.Better != better {
+			value = "-" + value
+		}
+	}
+
+	// As the entry's metric, the value selects the outcomes.
+	entry.value = value
+	entry.metric = &loop.Metric{}
+	with := entry.withOutcomes(r, "example AS _example, "+spread+"::DOUBLE AS _spread, coalesce(importance_weight, 1) AS _w"+r.levelCodes())
+	for _, column := range [evidence.MeasuredColumns]string{"_mean", "_deviation", "_weight", "_age"} {
+		s := loop.SampleScores{Model: objective, View: evidence.Measured}
+		err := r.scanScores(ctx, &s, with.String()+fmt.Sprintf(measuredQuery, column), with.args...)
+		if err != nil || len(s.Values) == 0 {
+			return err
+		}
+		r.evidence.Scores = append(r.evidence.Scores, s)
+	}
+	return nil
 }

@@ -52,6 +52,9 @@ type OutcomeRow struct {
 	// Label is the true class, and Prediction the model's answer.
 	Label      string `json:"label,omitempty" maxLength:"1024" example:"bolt"`
 	Prediction string `json:"prediction,omitempty" maxLength:"1024" example:"nut"`
+	// Reward and RewardSpread are the mean and the standard deviation of the rollouts' rewards.
+	Reward       *float64 `json:"reward,omitempty"`
+	RewardSpread *float64 `json:"reward_spread,omitempty"`
 }
 
 // MarshalJSON writes the metrics as top-level fields.

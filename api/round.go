@@ -138,6 +138,8 @@ func NewDecision(space *loop.Space, round *loop.Round) *Decision {
 		}
 		if c.Replay {
 			out.Name = ReplayName
+		} else if c.Over == loop.OverCurriculum && c.Reason != nil {
+			out.Name = "curriculum"
 		} else if out.Rows = len(c.Cover); out.Rows > 0 {
 			out.Name = "coverage"
 		}

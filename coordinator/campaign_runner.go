@@ -266,7 +266,7 @@ func (t *term) decide(ctx context.Context, campaign *state.Campaign, previous *s
 			})
 		}
 	}
-	if d.Budget.Accumulate {
+	if d.Budget.Accumulate || d.Query.Objective != "" {
 		scored := evidence != nil && len(evidence.Scores) > 0
 		d.Budget.WholeBins = t.wholeBins(ctx, campaign, scored && options.epoch > 0)
 	}

@@ -50,7 +50,8 @@ type inspection struct {
 // It is stored with the round's other evidence, so a replay reads no sample (I4).
 func (c *Coordinator) inspectSamples(ctx context.Context, q *loop.EvidenceQuery, e *loop.Evidence) error {
 	compares := q.TiltBy == loop.LikenessGate
-	protects := q.Accumulate && (compares || len(e.Scores) > 0) && q.LastRound > 0 && c.options.Comparer != nil
+	scored := len(e.Scores) > 0 && e.Scores[0].View != evidence.Measured
+	protects := q.Accumulate && (compares || scored) && q.LastRound > 0 && c.options.Comparer != nil
 	if !compares && !protects {
 		return nil
 	}

@@ -141,6 +141,7 @@ func (t *columnBinder) checkRequired(booleans string) bool {
 	case b.metricSet.criterion != nil:
 		return !t.invalid // what is required depends on the row
 	case t.seen[correctColumn] || t.hasThresholdMetric:
+	case t.seen["reward"] || t.seen["unseen"]: // the row decides
 	case len(b.metricSet.thresholded) > 0:
 		t.addError(correctColumn, "missing (a column of %s, or else one of numbers for %s)", booleans, strings.Join(b.metricSet.thresholded, " or "))
 	case t.seen[predictionColumn] && !b.space.HasColumn(predictionColumn):

@@ -158,7 +158,7 @@ func (b *builder) deriveCorrect() {
 		case raw.Known:
 		case d.out.Prediction != "" && len(s.thresholded) == 0 && !isMeasured:
 			d.undecided = true // see completeAnswers
-		case s.criterion != nil && (d.hasMetrics || d.raw[lossIndex].Known):
+		case d.raw[rewardIndex].Known, (s.criterion != nil || d.raw[unseenIndex].Truth) && (d.hasMetrics || d.raw[lossIndex].Known):
 			d.out.Unjudged = true
 		case s.criterion != nil && s.criterion.Metric != correctColumn:
 			b.addError(s.criterion.Metric, nil, "missing, or not a finite number")

@@ -40,6 +40,7 @@ var (
 	sampleIndex     = columnIndex(loop.OutcomeColumns, sampleColumn)
 	correctIndex    = columnIndex(loop.OutcomeColumns, correctColumn)
 	lossIndex       = columnIndex(loop.OutcomeColumns, "loss")
+	rewardIndex     = columnIndex(loop.OutcomeColumns, "reward")
 	unseenIndex     = columnIndex(loop.OutcomeColumns, "unseen")
 	factorIndex     = columnIndex(loop.ObservationColumns, factorColumn)
 	levelIndex      = columnIndex(loop.ObservationColumns, levelColumn)

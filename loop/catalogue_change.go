@@ -164,6 +164,8 @@ type EvidenceQuery struct {
 	// TiltBy is the campaign's, once it has a round. With Scores, a view adds the gate's scores to Evidence.Scores,
 	// except for LikenessGate, which stores none.
 	TiltBy string
+	// Objective is the policy's. If it is set, Evidence.Scores end with the rewards or losses of the first of Learn.
+	Objective string
 	// Accumulate is Budget.Accumulate of the round that the evidence is for.
 	Accumulate bool
 }

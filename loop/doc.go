@@ -35,6 +35,7 @@
 //   - [hone/loop/space]: factors, the target distribution and its drift; rounds, and sampling from them
 //   - [hone/loop/evidence]: aggregated outcomes, failure rates and slice discovery
 //   - [hone/loop/ranges]: the ranges and shares to which a tilt has moved the factors
+//   - [hone/loop/focusing]: the objectives reward and tail
 //   - [hone/loop/tilting]: the steps by which sample scores move a tilt
 //   - [hone/loop/decide]: policies, strategies, the next round, and what-if analysis
 //

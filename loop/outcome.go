@@ -47,6 +47,8 @@ type Outcome struct {
 	// has a column of that name.
 	Label      string
 	Prediction string
+	// Reward and RewardSpread are the mean and the standard deviation of the rewards of an example's rollouts, or nil.
+	Reward, RewardSpread *float64
 	// Observed is set if the row is an observation instead of an outcome.
 	Observed *Observation
 }
@@ -110,6 +112,13 @@ type OutcomeValue struct {
 
 func textValue(text string) OutcomeValue { return OutcomeValue{Text: text, Known: text != ""} }
 
+func numberValue(number *float64) OutcomeValue {
+	if number == nil {
+		return OutcomeValue{}
+	}
+	return OutcomeValue{Number: *number, Known: true}
+}
+
 // Length limits of posted strings, in bytes.
 const (
 	MaxOutcomeName = 1024 // of an example or a group
@@ -169,7 +178,7 @@ var OutcomeColumns = []OutcomeColumn{
 		Get: func(_ *Post, o *Outcome) OutcomeValue { return textValue(string(o.Source)) }},
 	{Name: "correct", Type: OutcomeTruth,
 		Doc: "Whether the model was correct. Optional if a metric with a threshold determines it, or else if the row has a " +
-			"label and a prediction: it is then true if they are equal.",
+			"label and a prediction: it is then true if they are equal. Also optional beside a reward, or an unseen sample's loss.",
 		Words: []string{"correct", "ok", "right", "success", "pass", "hit", "match"},
 		Get:   func(_ *Post, o *Outcome) OutcomeValue { return OutcomeValue{Truth: o.Correct, Known: !o.Unjudged} },
 		Set:   func(o *Outcome, v OutcomeValue) { o.Correct = v.Truth }},
@@ -204,6 +213,14 @@ var OutcomeColumns = []OutcomeColumn{
 		Doc: "The class that the model predicted, written like the label; none for an object that it missed.",
 		Get: func(_ *Post, o *Outcome) OutcomeValue { return textValue(o.Prediction) },
 		Set: func(o *Outcome, v OutcomeValue) { o.Prediction = v.Text }},
+	{Name: "reward", Type: OutcomeNumber, Most: 1e9, Optional: true,
+		Doc: "The reward, or the mean reward of several rollouts.",
+		Get: func(_ *Post, o *Outcome) OutcomeValue { return numberValue(o.Reward) },
+		Set: func(o *Outcome, v OutcomeValue) { o.Reward = new(v.Number) }},
+	{Name: "reward_spread", Type: OutcomeNumber, Most: 1e9, Optional: true,
+		Doc: "The standard deviation of the rewards of several rollouts.",
+		Get: func(_ *Post, o *Outcome) OutcomeValue { return numberValue(o.RewardSpread) },
+		Set: func(o *Outcome, v OutcomeValue) { o.RewardSpread = new(v.Number) }},
 }
 
 // Yields reports whether the column gives up its name to a space's factor, metric or derived label of the same name. In

@@ -1,10 +1,13 @@
 package spec
 
-import "hone/loop"
+import (
+	"hone/loop"
+	"hone/loop/decide"
+)
 
 // ParsePolicy parses a policy document. Omitted settings keep their values from loop.DefaultPolicy.
 func ParsePolicy(doc []byte) (loop.Policy, error) {
-	d, root, err := openDocument(doc, "name", "owner", "strategy", "floor", "minimum_rows", "memory", "window",
+	d, root, err := openDocument(doc, "name", "owner", "objective", "strategy", "floor", "minimum_rows", "memory", "window",
 		"search", "shares", "damping", "value", "probes", "curriculum", "coverage", "sign_off", "pins", "bans")
 	if err != nil {
 		return loop.Policy{}, err
@@ -12,6 +15,9 @@ func ParsePolicy(doc []byte) (loop.Policy, error) {
 	p := loop.DefaultPolicy()
 	root.required().text("name", &p.Name)
 	root.text("owner", &p.Owner)
+	objective := "accuracy"
+	root.text("objective", &objective)
+	decide.SetObjective(&p, objective)
 	root.text("strategy", &p.Strategy)
 	root.number("floor", &p.Floor)
 	root.smallCount("minimum_rows", &p.MinimumRows)

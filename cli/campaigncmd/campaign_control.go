@@ -269,6 +269,9 @@ func createCampaign(c *cli.Context, text []byte) error {
 	if err := cmdutil.ShowResult(c, put, err, func(w io.Writer, put *api.Put) { cmdutil.WritePut(w, "campaign", put) }); err != nil {
 		return err
 	}
+	if put.Warning != "" {
+		cmdutil.Paragraph(c.App.ErrWriter, "", put.Warning)
+	}
 	campaign, err := cmdutil.NewClient(c).Campaign(c.Context, put.Name)
 	if err != nil {
 		return nil //nolint:nilerr // the campaign was created; the rest is only a hint

@@ -122,9 +122,9 @@ func significance(reason *loop.Reason) string {
 // writeOtherComponents describes the components that are not boosts: base, replay, coverage and evaluation.
 func writeOtherComponents(w io.Writer, d *api.Decision) {
 	var share float64
-	var base, evaluation, replayed uint64
+	var base, evaluation, replayed, focused uint64
 	var sources []string
-	var coverage, replay *loop.Reason
+	var coverage, replay, focus *loop.Reason
 	quotas := map[string]uint64{}
 	for _, component := range d.Components {
 		switch {
@@ -132,6 +132,9 @@ func writeOtherComponents(w io.Writer, d *api.Decision) {
 			replay, replayed = component.Reason, replayed+component.Quota
 		case component.Rows > 0 && component.Domain == loop.Train.String():
 			coverage = component.Reason
+		case component.Over == string(loop.OverCurriculum) && component.Reason != nil:
+			focus = component.Reason
+			focused += component.Quota
 		case component.Domain == loop.Train.String() && len(component.Slice) == 0:
 			share += component.Share
 			base += component.Quota
@@ -153,6 +156,9 @@ func writeOtherComponents(w io.Writer, d *api.Decision) {
 	}
 	if base > 0 {
 		fmt.Fprintf(w, "\nThe base, which is drawn from the whole space, keeps %s of the mixture, %s samples.\n", humanize.Percent(share), humanize.Thousands(base))
+	}
+	if focus != nil {
+		cmdutil.NewParagraph(w, fmt.Sprintf("Curriculum, %s samples: %s", humanize.Thousands(focused), focus.Sentence))
 	}
 	if replay != nil {
 		cmdutil.NewParagraph(w, fmt.Sprintf("Replay, %s samples: %s", humanize.Thousands(replayed), replay.Sentence))

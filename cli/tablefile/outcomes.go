@@ -185,6 +185,10 @@ func (o *OutcomeNames) Fields(f *TableFile) ([]OutputField, error) {
 	if hasLabel && !o.Space.HasColumn(predictionField) {
 		verdictFields = append(verdictFields, predictionField)
 	}
+	verdictFields = append(verdictFields, "reward")
+	if has("unseen") {
+		verdictFields = append(verdictFields, "loss")
+	}
 	if task := space.VerdictTask(o.Space); task != nil {
 		verdictFields = append(verdictFields, task.Verdict.Metric)
 	}
@@ -236,9 +240,9 @@ func (o *OutcomeNames) verdictFields() []string {
 	return fields
 }
 
-// isAnswer reports whether a field is the built-in label or prediction.
+// isAnswer reports whether a field is the built-in label, prediction or reward.
 func (o *OutcomeNames) isAnswer(m OutputField) bool {
-	return (m.Name == labelField || m.Name == predictionField) && !o.Space.HasColumn(m.Name)
+	return slices.Contains([]string{labelField, predictionField, "reward", "reward_spread"}, m.Name) && !o.Space.HasColumn(m.Name)
 }
 
 // readPredictionAsLevel converts the prediction like the factor label, if any, so that equal cells stay equal.

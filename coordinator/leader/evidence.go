@@ -1,6 +1,7 @@
 package leader
 
 import (
+	"cmp"
 	"math"
 
 	"hone/coordinator/state"
@@ -25,6 +26,7 @@ func CoveringPolicy(p, other *loop.Policy) *loop.Policy {
 		return p
 	}
 	w := *p
+	w.Objective = cmp.Or(p.Objective, other.Objective)
 	w.Window = max(p.Window, other.Window)
 	if other.Value.Cost && other.Value.Time {
 		w.Value = other.Value
@@ -41,7 +43,7 @@ func EvidenceQuery(s *state.State, campaign *state.Campaign, policy *loop.Policy
 	}
 	q := loop.EvidenceQuery{Space: c.Space, SpaceVersion: campaign.SpaceVersion, Learn: c.LearnFrom,
 		Campaign: c.Name, FirstRound: max(1, campaign.Round-policy.Window+1), LastRound: campaign.Round,
-		Timed: policy.Value.Cost && policy.Value.Time, Accumulate: s.Accumulates(c.Name)}
+		Timed: policy.Value.Cost && policy.Value.Time, Accumulate: s.Accumulates(c.Name), Objective: policy.Objective}
 	// List the components in the window that were drawn from a slice.
 	for n := q.FirstRound; n <= q.LastRound; n++ {
 		round, _ := s.Round(c.Name, n)

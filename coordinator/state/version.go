@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"hone/loop"
+	"hone/loop/decide"
 	"hone/loop/space"
 )
 
@@ -84,6 +85,8 @@ const (
 	Tenures = 7
 	// UnfinishedDeletions adds the list of begun deletions, and purges that leave out damaged packs.
 	UnfinishedDeletions = 7
+	// Objectives adds the objectives of policies, and the schedule easy-to-hard.
+	Objectives = 7
 	// Criteria adds the key verdict of tasks, and with it outcomes without the column correct.
 	Criteria = 7
 	// TracingSpaces adds the spaces that model versions, deletions and audit entries concern.
@@ -125,6 +128,8 @@ func (c *Command) RequiredVersion() int {
 	case c.CreateCampaign != nil && (c.CreateCampaign.Campaign.SearchRounds != 0 || c.CreateCampaign.Campaign.SearchSamples != 0),
 		c.OpenRound.followsSearch(), c.ProposeRound != nil && c.ProposeRound.Open.followsSearch():
 		return Searching
+	case c.PutPolicy != nil && (c.PutPolicy.Policy.Objective != "" || c.PutPolicy.Policy.Curriculum.Schedule == decide.ScheduleEasyToHard):
+		return Objectives
 	case c.BeginTenure != nil:
 		return Tenures
 	case c.TrackDeletion != nil, c.Purge != nil && len(c.Purge.SetAside) > 0:

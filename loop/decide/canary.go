@@ -154,7 +154,8 @@ func joinArms(r *space.Round, canary *space.Round, share uint32) error {
 		r.Components = append(r.Components, c)
 	}
 	r.Canary = &space.CanaryArm{PolicyVersion: canary.PolicyVersion, Strategy: canary.Strategy, Share: share,
-		Curriculum: canary.Curriculum, Tilt: canary.Tilt, Step: canary.Step, KL: canary.KL, Memory: canary.Memory, Notes: canary.Notes}
+		Curriculum: canary.Curriculum, Tilt: canary.Tilt, Focus: canary.Focus,
+		Step: canary.Step, KL: canary.KL, Memory: canary.Memory, Notes: canary.Notes}
 	if !slices.EqualFunc(r.Base, canary.Base, slices.Equal[space.Marginal]) {
 		r.Canary.Base = canary.Base
 	}

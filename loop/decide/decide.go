@@ -78,6 +78,7 @@ func decideTraining(executor evidence.Executor, s *space.Space, p *Policy, previ
 	}
 	d := &decision{executor: executor, space: s, unheld: unheld, policy: p, previous: previous, evidence: evidence.Reachable(e, s), budget: b, round: &r,
 		feasibility: space.NewFeasibility(s)}
+	d.splitMeasured()
 	return d, d.decideMixture()
 }
 
@@ -110,6 +111,8 @@ type decision struct {
 	budget   space.Budget
 	round    *space.Round
 
+	// measured holds the evidence for an objective: see [evidence.Measured].
+	measured []evidence.SampleScores
 	// unheld is the space before Budget.Hold has fixed the levels of some factors.
 	unheld *space.Space
 

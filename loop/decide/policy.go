@@ -17,6 +17,8 @@ type Policy struct {
 	Version  int    `json:"version"`
 	Owner    string `json:"owner,omitempty"`
 	Strategy string `json:"strategy"`
+	// Objective is reward or tail, or empty for accuracy.
+	Objective string `json:"objective,omitempty"`
 
 	// Floor is the weight of the uniform distribution in the base, 0 to 1: base = (1-floor)·target +
 	// floor/levels.
@@ -102,6 +104,8 @@ const (
 	// ScheduleProgress tilts towards levels whose failure rate has changed since the
 	// version before, in either direction (Matiisen et al. 2017).
 	ScheduleProgress = "learning-progress"
+	// ScheduleEasyToHard admits the levels of ordinal factors in order, as the model masters them.
+	ScheduleEasyToHard = "easy-to-hard"
 )
 
 // Damping reduces the share of slices that do not improve with more samples, and quarantines those that
@@ -187,9 +191,16 @@ func (p *Policy) Validate() error {
 			return invalid.Errorf(c.field, "%v is out of bounds", c.value).WithRemedy("%v to %v", c.low, c.high)
 		}
 	}
-	if !slices.Contains([]string{"", ScheduleEvidence, ScheduleLinear, ScheduleCompetence, ScheduleProgress}, p.Curriculum.Schedule) {
+	if !slices.Contains([]string{"", ScheduleEvidence, ScheduleLinear, ScheduleCompetence, ScheduleProgress, ScheduleEasyToHard}, p.Curriculum.Schedule) {
 		return invalid.Errorf("curriculum.schedule", "%q is not a schedule", p.Curriculum.Schedule).
-			WithRemedy("%s, %s, %s or %s", ScheduleEvidence, ScheduleLinear, ScheduleCompetence, ScheduleProgress)
+			WithRemedy("%s, %s, %s, %s or %s", ScheduleEasyToHard, ScheduleEvidence, ScheduleLinear, ScheduleCompetence, ScheduleProgress)
+	}
+	if p.Objective != "" && focusRules[p.Objective] == nil {
+		return invalid.Errorf("objective", "%q is not an objective", p.Objective).WithRemedy("accuracy, reward or tail")
+	}
+	easyToHard := p.Curriculum.Schedule == ScheduleEasyToHard
+	if p.Objective != "" && easyToHard || p.Strategy != StrategyHone && (p.Objective != "" || easyToHard) {
+		return invalid.Errorf("objective", "an objective, the schedule easy-to-hard and a strategy exclude each other").WithRemedy("keep one")
 	}
 	if p.Shares.Base+p.Shares.Boosted > 1+1e-12 {
 		return invalid.Errorf("shares", "base %v and boosted %v sum to more than 1", p.Shares.Base, p.Shares.Boosted).

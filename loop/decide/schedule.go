@@ -6,6 +6,7 @@ import (
 	"hone/internal/lists"
 	"hone/loop/evidence"
 	"hone/loop/internal/display"
+	"hone/loop/internal/invalid"
 	"hone/loop/space"
 )
 
@@ -57,6 +58,52 @@ func (d *decision) applySchedule(objectives []*learningObjective, boosts []mixtu
 		}
 	}
 	return desired
+}
+
+// An easy-to-hard order passes a level once the newest model has succeeded on passRate of at least passRows examples.
+const (
+	passRate = 0.6
+	passRows = 10
+)
+
+// proposeEasyToHard limits each ordinal factor to its levels up to the first that the model has not passed. The limit
+// also rises with the rounds, so that a level that cannot be learned does not hold back the others.
+func (d *decision) proposeEasyToHard() (proposal, error) {
+	e := d.evidence
+	tilt := neutralTilt(d.space)
+	var limits []string
+	for f, factor := range d.space.Factors {
+		if factor.Kind != space.Ordinal {
+			continue
+		}
+
+		levels := len(factor.Levels)
+		rows := make([]float64, levels)
+		failures := make([]float64, levels)
+		for i := range e.Len() {
+			if code := e.Codes[f][i]; code.IsLevel() && e.Age[i] == 0 {
+				rows[code] += float64(e.Rows[i])
+				failures[code] += float64(e.Failures[i])
+			}
+		}
+
+		last := min(levels-1, (levels-1)*(d.budget.Number-1)/max(1, d.policy.Curriculum.Rounds))
+		for level := range levels - 1 {
+			if level <= last && rows[level] >= passRows && failures[level] <= (1-passRate)*rows[level] {
+				last = max(last, level+1)
+			}
+		}
+		for level := last + 1; level < levels; level++ {
+			tilt[f][level] = 1e-3
+		}
+		limits = append(limits, factor.Name+"="+factor.Levels[last].Name)
+	}
+	if limits == nil {
+		return proposal{}, invalid.Errorf("curriculum.schedule", "easy-to-hard needs an ordinal factor, with its easiest level first")
+	}
+
+	d.note("The easy-to-hard order has reached %s.", display.Join(limits))
+	return proposal{curriculum: 1, tilt: tilt}, nil
 }
 
 // tilt returns a multiplier on the base for each level of each factor. It is proportional to the level's

@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"hone/loop/space"
 )
 
 // A strategy computes the desired mixture from evidence. Each strategy has its own file and an entry in
@@ -25,6 +27,8 @@ type proposal struct {
 	curriculum float64
 	tilt       [][]float64
 	boosts     []mixturePart
+	// reason explains the curriculum; it may be nil.
+	reason *space.Reason
 }
 
 // The strategies. Uniform, target and stratified ignore evidence. Failure, doremi and odm use the failure

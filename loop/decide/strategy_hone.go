@@ -16,6 +16,13 @@ type honeStrategy struct{}
 func (honeStrategy) floor(p *Policy) float64 { return p.Floor }
 
 func (honeStrategy) propose(d *decision) (proposal, error) {
+	if d.policy.Objective != "" {
+		return d.proposeFocus()
+	}
+	if d.policy.Curriculum.Schedule == ScheduleEasyToHard {
+		return d.proposeEasyToHard()
+	}
+
 	objectives := d.objectives()
 	searched := d.searchable(objectives)
 	if len(searched) == 0 {

@@ -35,6 +35,12 @@ const (
 // setTilt fits the round's tilt to the sample scores in the evidence, or notes why there is
 // none. needed are the slices that must stay drawable.
 func (d *decision) setTilt(bans, needed []space.Slice) error {
+	if d.policy.Objective != "" {
+		if len(d.evidence.Scores) > 0 {
+			d.note("Nothing is tilted: objective %s ignores sample scores.", d.policy.Objective)
+		}
+		return nil
+	}
 	if d.budget.Accumulate && d.policy.Strategy == StrategyHone {
 		return d.accumulateTilt(bans, needed)
 	}

@@ -75,7 +75,7 @@ func (d *decision) proposalParts(desired proposal) (parts []mixturePart, curricu
 	}
 	parts = []mixturePart{{over: space.OverBase, share: 1}}
 	if curriculum != nil {
-		parts = append(parts, mixturePart{over: space.OverCurriculum, share: share})
+		parts = append(parts, mixturePart{over: space.OverCurriculum, share: share, reason: desired.reason})
 	}
 	for _, b := range desired.boosts {
 		b.over = space.OverBase

@@ -55,6 +55,14 @@ const (
 	LabelBackground = "background"
 )
 
+// Measured is the View of the MeasuredColumns sets that hold the outcomes for a policy's objective, which their Model
+// names. All have the same rows, ordered by age. Their values are the loss or mean reward, the standard deviation of the
+// rewards or -1, the importance weight, and the model version's age.
+const (
+	Measured        = "measured"
+	MeasuredColumns = 4
+)
+
 // maxScoreSets leaves room for views beside the scores of MaxLearned model versions.
 const maxScoreSets = 2 * MaxLearned
 

@@ -84,6 +84,8 @@ type Round struct {
 	Curriculum []Marginal `json:"curriculum,omitempty"`
 	// Tilt reweights Base by sample scores; nil if nothing is tilted.
 	Tilt *Tilt `json:"tilt,omitempty"`
+	// Focus concentrates the curriculum for the policy's objective; nil without one.
+	Focus *Focus `json:"focus,omitempty"`
 	// Components are ordered by domain, then number.
 	Components []Component `json:"components"`
 	// Step is λ in new = (1-λ)·previous + λ·wanted, and KL is the divergence of the new mixture from the

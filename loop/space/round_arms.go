@@ -17,8 +17,9 @@ type CanaryArm struct {
 	// Base and Curriculum are the marginals of the canary's components. Base is nil if it equals the round's.
 	Base       []Marginal `json:"base,omitempty"`
 	Curriculum []Marginal `json:"curriculum,omitempty"`
-	// Tilt, Step, KL, Memory and Notes mean the same as in a round.
+	// Tilt, Focus, Step, KL, Memory and Notes mean the same as in a round.
 	Tilt   *Tilt    `json:"tilt,omitempty"`
+	Focus  *Focus   `json:"focus,omitempty"`
 	Step   float64  `json:"step"`
 	KL     float64  `json:"kl"`
 	Memory Memory   `json:"memory"`
@@ -89,6 +90,7 @@ func (r *Round) Arm(canary bool) *Round {
 	if k := r.Canary; canary {
 		arm.PolicyVersion, arm.Strategy, arm.Curriculum = k.PolicyVersion, k.Strategy, k.Curriculum
 		arm.Tilt, arm.Step, arm.KL, arm.Memory, arm.Notes = k.Tilt, k.Step, k.KL, k.Memory, k.Notes
+		arm.Focus = k.Focus
 		arm.Memory.Probed = r.Memory.Probed // both arms learn from the same probes
 		if k.Base != nil {
 			arm.Base = k.Base

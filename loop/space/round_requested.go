@@ -36,15 +36,16 @@ func (s *Sampler) Requested(slices []Slice) ([]float64, error) {
 	for _, trainIndex := range s.train {
 		p := &s.components[trainIndex]
 		quota := p.Component.Quota
-		if quota <= maxCounted {
-			for index := range quota {
+		if quota <= maxCounted || p.focus != nil {
+			draws := min(quota, focusDraws)
+			for index := range draws {
 				drawn, err := DrawScenario(s.space, p, uint32(index))
 				if err != nil {
 					return nil, err
 				}
 				for i, slice := range slices {
 					if slice.Matches(drawn.Codes) {
-						counts[i]++
+						counts[i] += float64(quota) / float64(draws)
 					}
 				}
 			}

@@ -38,6 +38,8 @@ type ComponentSampler struct {
 	Fixed     Slice
 	// shapes distribute numeric values inside their bins.
 	shapes []shape
+	// focus is nil unless the component is a focused curriculum.
+	focus *focusSampler
 	// classShares are the shares of the hidden classes, in the order of classIndex; nil if nothing depends on the class.
 	classIndex  *classDependence
 	classShares []float64
@@ -81,6 +83,9 @@ func NewSampler(s *Space, r *Round) (*Sampler, error) {
 			}
 		}
 		p, err := NewComponentSampler(x, r, c, tilted[t])
+		if err == nil {
+			err = p.setFocus(r)
+		}
 		if err != nil {
 			return nil, err
 		}
@@ -212,6 +217,9 @@ func DrawScenario(s *Space, p *ComponentSampler, index uint32) (Scenario, error)
 	if len(p.coverParts) > 0 {
 		return DrawScenario(s, p.coverPart(index), index)
 	}
+	if p.focus != nil {
+		return p.focus.draw(index)
+	}
 	// Draw the stratum first, and then the scenario within it.
 	if p.strata != nil {
 		level, fraction := InverseCDF(p.strataShares, p.variate(p.by, index, 0))
@@ -311,6 +319,9 @@ func (p *ComponentSampler) densityAt(x Scenario) Density {
 	d := p.classFreeDensity(codes)
 	if p.classShares != nil && d.Scaled > 0 {
 		d = d.Mul(p.mixedDensity(codes))
+	}
+	if p.focus != nil && d.Scaled > 0 {
+		d = d.Scale(float64(p.focus.Kept(p.space, x)) / p.focus.meanKept())
 	}
 	if x.Fractions != nil && d.Scaled > 0 {
 		for i := range p.shapes {
@@ -412,3 +423,21 @@ func (s *Space) Draw(slice Slice, n int, seed uint64) ([]Scenario, error) {
 	}
 	return scenarios, nil
 }
+
+// These accessors are functions, because methods of Sampler would be part of the API of package loop.
+// Callers must not modify the results.
+
+// Of returns the space of a sampler.
+func Of(s *Sampler) *Space { return s.space }
+
+// RoundOf returns the round of a sampler.
+func RoundOf(s *Sampler) *Round { return s.round }
+
+// ComponentSamplers returns the samplers of all components of the round.
+func ComponentSamplers(s *Sampler) []ComponentSampler { return s.components }
+
+// TrainingIndices returns the indices of the training components in ComponentSamplers.
+func TrainingIndices(s *Sampler) []int { return s.train }
+
+// TargetSampler returns the sampler of the target distribution.
+func TargetSampler(s *Sampler) *ComponentSampler { return &s.target }

@@ -12,10 +12,10 @@ const (
 	maxShapeWeight = 1e300
 )
 
-// Shaped reports whether either arm of the round has a TiltedFactor.Shape. Workers and gate machines of releases that
+// Shaped reports whether either arm of the round has a TiltedFactor.Shape or a Focus. Workers and gate machines of releases that
 // predate shapes would draw different values, and must not be given such a round (C25).
 func Shaped(r *Round) bool {
-	return r.Tilt.shaped() || (r.Canary != nil && r.Canary.Tilt.shaped())
+	return r.Tilt.shaped() || r.Focus != nil || r.Canary != nil && (r.Canary.Tilt.shaped() || r.Canary.Focus != nil)
 }
 
 func (t *Tilt) shaped() bool {

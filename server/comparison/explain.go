@@ -56,7 +56,7 @@ const unsteeredQuery = `SELECT campaign, max(round), arg_max(strategy, round), m
 FROM main.rounds
 WHERE campaign IN (%[1]s)
 	AND campaign NOT IN (SELECT campaign FROM main.tilts)
-	AND campaign NOT IN (SELECT campaign FROM main.components WHERE split = 'train' AND failures > 0 AND quota > 0)
+	AND campaign NOT IN (SELECT campaign FROM main.components WHERE split = 'train' AND (failures > 0 OR sentence LIKE 'Drawn where%%') AND quota > 0)
 GROUP BY campaign
 HAVING NOT bool_or(round > 1 AND kl > 1e-9)
 ORDER BY campaign`

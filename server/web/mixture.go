@@ -83,7 +83,7 @@ func (f *campaignFrame) parts(d *api.Decision) (parts []mixturePart) {
 			continue
 		}
 		name := c.Name
-		if len(c.By) > 0 && !c.Replay && c.Rows == 0 { // the name includes the level of quota_by
+		if len(c.By) > 0 && !c.Replay && c.Rows == 0 && name != c.Over { // the name includes the level of quota_by
 			name = sliceName(c.Slice)
 		}
 		if _, listed := index[name]; !listed {

@@ -9,6 +9,7 @@ func init() {
 		"ComparisonPairsExamples", "Contract", "DeleteAssetsAndReuseIDsC35", "DeleteDatasetsAndCampaignsC35",
 		"CopiedDataDirectoryC18", "DamagedPackIsSetAsideC35", "DamagedPartIsSetAsideC35", "ErasureBesideImportsC35",
 		"InterruptedErasureIsListedC35",
+		"ObjectivesSteerTheSecondRound",
 		"DemoInterrupted", "DemoQuick", "DirectUploads", "EraseBehindASlowGateC35", "ErasedPersonIsInNoFileC35",
 		"ErasureReachesEveryStateC35", "EveryBodyIsLimited", "EveryRouteWithEveryRoleC33", "Experiment",
 		"ExperimentOnFidelity", "FiguresAgreeEverywhere", "ForecastEstimatesAgainstExactCounts", "GatePool",

@@ -14,7 +14,8 @@ from .rows import CONVERT, MEMBERS, plain, text, yes_or_no
 
 __all__ = ["lines"]
 
-OWN = [name for name in MEMBERS if name not in ("example", "scenario", "label", "prediction")]  # used if present
+ON_DEMAND = ("example", "scenario", "label", "prediction", "reward", "reward_spread")
+OWN = [name for name in MEMBERS if name not in ON_DEMAND]  # used if present
 
 
 def lines(
@@ -37,10 +38,10 @@ def lines(
         (name, name) for name in (*OWN, *metrics) if name in metrics or (name in available and name not in factors)
     )
 
-    # Columns named label and prediction may hold anything, so they are posted only if they are asked for or needed.
+    # Columns with these names may hold anything, so they are posted only if they are asked for or needed.
     has_verdict = "correct" in wanted or len(metrics) > 0
     uses_answers = label is not None or prediction is not None or not has_verdict
-    for name, chosen in {"label": label, "prediction": prediction}.items():
+    for name, chosen in {"label": label, "prediction": prediction, "reward": None, "reward_spread": None}.items():
         if chosen is not None:
             wanted[name] = chosen
         elif uses_answers and name in available and name not in factors:

@@ -57,6 +57,10 @@ class Outcome(TypedDict, total=False):
     """The true class. If the space has a factor named ``label``, this is that factor."""
     prediction: str | int
     """The predicted class, written like the label. Without ``correct``, the model was right if the two are equal."""
+    reward: float
+    """The reward, or the mean reward of several rollouts."""
+    reward_spread: float
+    """The standard deviation of those rollouts' rewards."""
 
 
 MEMBERS: dict[str, Any] = get_type_hints(Outcome)

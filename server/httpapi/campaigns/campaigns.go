@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -19,6 +20,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/wait"
 	"hone/loop"
+	"hone/loop/decide"
 	"hone/server/httpapi/assets"
 	"hone/server/httpapi/route"
 	"hone/spec"
@@ -149,7 +151,30 @@ func (c *routes) createCampaign(ctx context.Context, in *campaignDocument) (api.
 	if gates, ok := c.Gates.(route.ConfigurableGates); ok && created.Created {
 		gates.Status(space, campaign.Gates, campaign.Gating(), true) // load references while the first units are generated
 	}
-	return api.Put{Name: created.Name, Version: created.Version, Created: created.Created}, nil
+	return api.Put{Name: created.Name, Version: created.Version, Created: created.Created, Warning: steeringWarning(&campaign, arms.Stable)}, nil
+}
+
+// steeringWarning says why outcomes may not steer a new campaign, or returns "". policy may be nil.
+func steeringWarning(c *loop.Campaign, policy *loop.Policy) string {
+	if policy == nil || c.Rounds < 2 || policy.Strategy != loop.StrategyHone || policy.Curriculum.Schedule == decide.ScheduleEasyToHard {
+		return ""
+	}
+	if policy.Objective != "" {
+		if len(c.LearnFrom) != 1 {
+			return "An objective learns only from the first entry of learn_from, and needs one."
+		}
+		return ""
+	}
+
+	// Training samples count only while they are unseen, but evaluation samples accumulate.
+	evaluated := c.Evaluation.Target + c.Evaluation.Mixture + c.Evaluation.Probe
+	most := leader.Budget(c, 1, 0).Train + evaluated*uint64(c.Rounds-1)
+	ownSamples := len(c.LearnFrom) > 0 && !slices.ContainsFunc(c.LearnFrom, func(l loop.LearnFrom) bool { return l.EvalSet != "" })
+	if !ownSamples || c.FirstSamples > 0 || most >= uint64(policy.MinimumRows) {
+		return ""
+	}
+	return fmt.Sprintf("Its samples give a model at most %d outcomes, but minimum_rows is %d: only scores or other examples can steer it. "+
+		"Lower that key, or use the policy tail or reward.", most, policy.MinimumRows)
 }
 
 // withinBudgets makes a change if the budgets admit it. Such changes are serialised, so two cannot reserve the same

@@ -1,0 +1,116 @@
+package decide
+
+import (
+	"math"
+	"math/rand/v2"
+	"slices"
+
+	"hone/internal/lists"
+	"hone/loop/evidence"
+	"hone/loop/focusing"
+	"hone/loop/space"
+)
+
+// The values of Policy.Objective, besides the empty one, which stands for accuracy.
+const (
+	ObjectiveReward = "reward"
+	ObjectiveTail   = "tail"
+)
+
+var focusRules = map[string]func(*focusing.Problem) (*space.Focus, []string){
+	ObjectiveReward: focusing.Reward,
+	ObjectiveTail:   focusing.Tail,
+}
+
+// SetObjective sets a policy's objective as a document names it, and the defaults that go with it.
+func SetObjective(p *Policy, objective string) {
+	if objective == "accuracy" {
+		return
+	}
+	p.Objective = objective
+	p.Floor = 0
+	p.Memory = 0.7
+	p.Window = 8
+	p.Shares.Base = 0.1
+}
+
+// targetDraws is the number of scenarios over which a focus is scaled and described.
+const targetDraws = 2048
+
+// proposeFocus gives all but the base's minimum share to a curriculum that follows the policy's objective.
+func (d *decision) proposeFocus() (proposal, error) {
+	rows := d.measuredRows()
+	switch {
+	case d.previous == nil && len(rows) == 0:
+		return proposal{}, nil
+	case len(rows) == 0:
+		d.note("Nothing is steered: no outcome that counts has a value for objective %s. "+
+			"Post each training sample's reward or loss with unseen: true.", d.policy.Objective)
+		return proposal{}, nil
+	case d.budget.WholeBins:
+		d.note("Nothing is steered: a worker or gate machine runs a release that has no objectives. Upgrade it.")
+		return proposal{}, nil
+	}
+
+	draws, err := d.space.Draw(nil, targetDraws, d.round.Seed)
+	if err != nil {
+		return proposal{}, err
+	}
+	focus, notes := focusRules[d.policy.Objective](&focusing.Problem{
+		Space:  d.space,
+		Rows:   rows,
+		Draws:  draws,
+		Bans:   d.protected.bans,
+		Random: rand.New(rand.NewPCG(d.round.Seed, uint64(d.round.Number))),
+	})
+	d.round.Focus = focus
+	d.round.Notes = append(d.round.Notes, notes...)
+	d.round.EvidenceRows = int64(len(rows))
+	if focus == nil {
+		return proposal{}, nil
+	}
+
+	reason := &space.Reason{Rows: int64(len(rows)), P: 1, Q: 1, Risk: 1, Damping: 1,
+		Sentence: "Drawn where the model has most to learn, by objective " + d.policy.Objective + "."}
+	return proposal{curriculum: d.scheduleFraction(), tilt: neutralTilt(d.space), reason: reason}, nil
+}
+
+// measuredRows returns the evidence for the policy's objective.
+func (d *decision) measuredRows() (rows []focusing.Row) {
+	columns := d.measured
+	if len(columns) != evidence.MeasuredColumns || columns[0].Model != d.policy.Objective {
+		return nil
+	}
+
+	for i, value := range columns[0].Values {
+		x := space.Scenario{
+			Codes: lists.Map(columns[0].Codes, func(codes []space.Code) space.Code { return codes[i] }),
+		}
+		for _, positions := range columns[0].Positions {
+			x.Fractions = append(x.Fractions, uint32(positions[i])<<24)
+		}
+		row := focusing.Row{
+			Features: space.Features(d.space, x),
+			Value:    value,
+			Spread:   columns[1].Values[i],
+			Weight:   columns[2].Values[i],
+			Age:      float64(uint8(columns[3].Values[i])),
+		}
+		row.Discount = math.Pow(d.policy.Memory, row.Age)
+		if row.Discount > 0 {
+			rows = append(rows, row)
+		}
+	}
+	return rows
+}
+
+// splitMeasured takes the columns for objectives out of the evidence's scores.
+func (d *decision) splitMeasured() {
+	isMeasured := func(s evidence.SampleScores) bool { return s.View == evidence.Measured }
+	d.measured = lists.Filter(d.evidence.Scores, isMeasured)
+	if d.measured != nil {
+		rest := *d.evidence
+		rest.Scores = slices.DeleteFunc(slices.Clone(rest.Scores), isMeasured)
+		d.evidence = &rest
+	}
+}

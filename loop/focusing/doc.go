@@ -1,0 +1,18 @@
+// Package focusing decides where the objectives reward and tail put a round's samples. It fits a forest to the latest
+// outcomes, and turns the forest's predictions into a [space.Focus].
+//
+//   - focusing.go: the rows, and the steps that both objectives share
+//   - forest.go: extremely randomised trees (Geurts et al. 2006)
+//   - reward.go, tail.go: what each objective predicts, and how strongly it follows the prediction
+//   - regions.go: the sentences that say where the model is learning, done, or cannot learn yet
+//
+// The package is pure, and keeps no state between rounds.
+//
+// # Failure modes
+//
+// Outcomes that are all equal give no focus, and a note that says so.
+//
+// # Rules guarded here
+//
+// I4: stored rounds are replayed, so a change to any result needs a new field or revision of [space.Budget].
+package focusing

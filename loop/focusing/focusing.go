@@ -1,0 +1,119 @@
+package focusing
+
+import (
+	"math"
+	"math/rand/v2"
+	"slices"
+
+	"hone/internal/lists"
+	"hone/loop/space"
+)
+
+// Row is one model version's result on one example.
+type Row struct {
+	// Features are those of [space.Features].
+	Features []uint32
+	// Value is the loss, or the mean reward of the rollouts. Spread is the rollouts' standard deviation, or negative if
+	// there was only one.
+	Value, Spread float64
+	// Weight is the importance weight. Age counts the later model versions, and Discount is the row's weight for it.
+	Weight, Age, Discount float64
+}
+
+// Problem holds the inputs of a focus.
+type Problem struct {
+	Space *space.Space
+	// Rows are ordered by age, and not empty.
+	Rows []Row
+	// Draws are scenarios of the target.
+	Draws  []space.Scenario
+	Bans   []space.Slice
+	Random *rand.Rand
+}
+
+func (p *Problem) column(of func(Row) float64) []float64 { return lists.Map(p.Rows, of) }
+
+// predictions returns a forest's prediction for each draw.
+func (p *Problem) predictions(f *forest) []float64 {
+	return lists.Map(p.Draws, func(x space.Scenario) float64 { return f.predict(space.Features(p.Space, x)) })
+}
+
+func average(values []float64) float64 { return lists.Sum(values) / float64(len(values)) }
+
+// quantile returns the value below which a fraction of the values lie.
+func quantile(values []float64, fraction float64) float64 {
+	return slices.Sorted(slices.Values(values))[int(fraction*float64(len(values)))]
+}
+
+// keepRanges is the length of [space.Focus.Keep].
+const keepRanges = 512
+
+// focus makes the density proportional to the odds of a forest's prediction. It caps the odds at limit times their
+// mean, which also bounds the cost of a draw.
+func (p *Problem) focus(f *forest, limit float64, odds func(prediction float64) float64) *space.Focus {
+	drawn := lists.Map(p.predictions(f), odds)
+	top := max(min(slices.Max(drawn), limit*average(drawn)), math.SmallestNonzeroFloat64)
+	f.Keep = lists.Tabulate(keepRanges, func(i int) uint8 {
+		prediction := (float64(i) + 0.5) * space.FocusScores / keepRanges * f.unit
+		return uint8(math.MaxUint8 * min(1, odds(prediction)/top))
+	})
+	f.Bans = p.Bans
+	return &f.Focus
+}
+
+const (
+	// stallLeaves is the number of regions whose progress a tree compares.
+	stallLeaves = 6
+	// A region is stalled if its progress is significantly less than stallProgress times the mean progress.
+	stallProgress = 0.5
+	// minStallRows are needed in a region, of the older and of the newer rows.
+	minStallRows = 20
+)
+
+// stalled returns a function that says, from 0 to 1, whether the model has stopped improving on a scenario while it
+// improves elsewhere, as with noise or chaos. targets define the regions; quality has a number for each row that rises
+// as the model improves.
+func (p *Problem) stalled(targets, quality []float64) func(features []uint32) float64 {
+	regions := p.fit(targets, stallLeaves)
+	middleAge := (p.Rows[0].Age + p.Rows[len(p.Rows)-1].Age) / 2
+	for _, tree := range regions.Trees {
+		// These have the newer and the older rows of each node.
+		var means, squares [2 * stallLeaves][2]mean
+		for i, row := range p.Rows {
+			node := tree.Leaf(p.Space, row.Features)
+			half := 0
+			if row.Age > middleAge {
+				half = 1
+			}
+			means[node][half].add(quality[i], row.Weight)
+			squares[node][half].add(quality[i]*quality[i], row.Weight)
+		}
+
+		var overall mean
+		upperBounds := map[int]float64{}
+		for node, halves := range means {
+			if min(halves[0].n, halves[1].n) < minStallRows {
+				continue
+			}
+			variance := 0.0
+			for half, m := range halves {
+				variance += max(0, squares[node][half].value()-float64(m.value()*m.value())) / m.n
+			}
+			progress := halves[0].value() - halves[1].value()
+			overall.add(progress, halves[0].weight)
+			upperBounds[node] = progress + 2*math.Sqrt(variance)
+		}
+
+		// The tree's leaves now vote on whether they are stalled.
+		for node, child := range tree.Child {
+			bound, tested := upperBounds[node]
+			if tested && overall.value() > 0 && bound < stallProgress*overall.value() {
+				tree.Value[node] = space.FocusScores
+			} else if child == 0 {
+				tree.Value[node] = 0
+			}
+		}
+	}
+	regions.unit = 1.0 / space.FocusScores
+	return regions.predict
+}

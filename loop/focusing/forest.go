@@ -1,0 +1,114 @@
+package focusing
+
+import (
+	"cmp"
+	"slices"
+
+	"hone/internal/lists"
+	"hone/loop/space"
+)
+
+const (
+	trees   = 16
+	minLeaf = 2
+	// minCandidates and maxCandidates bound the random splits of which a node takes the best. Each factor offers one.
+	minCandidates = 4
+	maxCandidates = 32
+)
+
+// forest predicts a number that is not negative. unit is the prediction of score 1.
+type forest struct {
+	space.Focus
+	space *space.Space
+	unit  float64
+}
+
+func (f *forest) predict(features []uint32) float64 {
+	return float64(f.Score(f.space, features)) * f.unit
+}
+
+// mean accumulates a weighted mean.
+type mean struct{ n, weight, sum float64 }
+
+func (m *mean) add(value, weight float64) {
+	m.n++
+	m.weight += weight
+	m.sum += float64(value * weight) // the conversion prevents a fused multiply-add (I4)
+}
+
+func (m *mean) value() float64 { return m.sum / m.weight }
+
+// leaf is a node of a growing tree, with its best split. gain is that split's reduction of the squared error.
+type leaf struct {
+	node, factor int
+	rows         []int
+	threshold    uint32
+	gain         float64
+}
+
+// fit fits trees of at most so many leaves to a target for each row. Some target must be positive.
+func (p *Problem) fit(targets []float64, leaves int) *forest {
+	f := &forest{space: p.Space, unit: slices.Max(targets) / (space.FocusScores - 1)}
+	for range trees {
+		var tree space.FocusTree
+		var open []*leaf
+		addLeaf := func(rows []int) {
+			var m mean
+			for _, i := range rows {
+				m.add(targets[i], p.Rows[i].Discount)
+			}
+			l := &leaf{node: len(tree.Child), rows: rows}
+			p.findSplit(l, targets)
+			open = append(open, l)
+			tree.Child = append(tree.Child, 0)
+			tree.Factor = append(tree.Factor, 0)
+			tree.Value = append(tree.Value, uint32(m.value()/f.unit))
+		}
+
+		addLeaf(lists.Indices(len(targets)))
+		for range leaves - 1 {
+			best := slices.MaxFunc(open, func(a, b *leaf) int { return cmp.Compare(a.gain, b.gain) })
+			if best.gain == 0 {
+				break
+			}
+			best.gain = 0
+			tree.Child[best.node] = uint16(len(tree.Child))
+			tree.Factor[best.node] = uint16(best.factor)
+			tree.Value[best.node] = best.threshold
+			for side := range 2 {
+				addLeaf(lists.Filter(best.rows, func(i int) bool { return p.side(i, best.factor, best.threshold) == side }))
+			}
+		}
+		f.Trees = append(f.Trees, tree)
+	}
+	return f
+}
+
+// side returns the child, 0 or 1, to which a split sends a row.
+func (p *Problem) side(row, factor int, threshold uint32) int {
+	if space.GoesLeft(&p.Space.Factors[factor], p.Rows[row].Features[factor], threshold) {
+		return 0
+	}
+	return 1
+}
+
+// findSplit gives a leaf the best of some splits, each at the feature of a random row.
+func (p *Problem) findSplit(l *leaf, targets []float64) {
+	factors := p.Random.Perm(len(p.Space.Factors))
+	for candidate := range min(max(len(factors), minCandidates), maxCandidates) {
+		factor := factors[candidate%len(factors)]
+		threshold := p.Rows[l.rows[p.Random.IntN(len(l.rows))]].Features[factor]
+		var sides [2]mean
+		for _, i := range l.rows {
+			sides[p.side(i, factor, threshold)].add(targets[i], p.Rows[i].Discount)
+		}
+
+		difference := sides[0].value() - sides[1].value()
+		gain := difference * difference / (1/sides[0].weight + 1/sides[1].weight)
+		if min(sides[0].n, sides[1].n) >= minLeaf && gain > l.gain {
+			l.gain = gain
+			l.factor = factor
+			l.threshold = threshold
+		}
+	}
+}

@@ -1,0 +1,74 @@
+package focusing
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"hone/internal/lists"
+	"hone/loop/internal/display"
+	"hone/loop/space"
+)
+
+// The states of the model on a scenario.
+const (
+	learning    = "is learning"
+	done        = "is done"
+	cannotLearn = "cannot learn yet"
+)
+
+// describe returns a sentence for each state that the model is in. states has one for each draw.
+func (p *Problem) describe(focus *space.Focus, states []string) (sentences []string) {
+	for _, state := range slices.Sorted(maps.Keys(lists.Set(states))) {
+		var ofTarget, ofFocus mean
+		member := make([]float64, len(states))
+		for i, x := range p.Draws {
+			if states[i] == state {
+				member[i] = 1
+			}
+			ofTarget.add(member[i], 1)
+			ofFocus.add(member[i], float64(focus.Kept(p.Space, x)))
+		}
+
+		sentence := fmt.Sprintf("The model %s on %s of the target, which gets %s of the curriculum",
+			state, display.Percent(ofTarget.value()), display.Percent(ofFocus.value()))
+		if slice := p.narrow(p.narrow(nil, member), member); slice != nil {
+			sentence += ", above all at " + p.Space.Describe(slice)
+		}
+		sentences = append(sentences, sentence+".")
+	}
+	return sentences
+}
+
+// narrow adds to a slice the predicate that has the greatest excess of members among the slice's draws, unless that
+// excess is small. member is 0 or 1 for each draw.
+func (p *Problem) narrow(slice space.Slice, member []float64) space.Slice {
+	inside := lists.Filter(lists.Indices(len(member)), func(i int) bool { return slice.Matches(p.Draws[i].Codes) })
+	members := lists.SumOf(inside, func(i int) float64 { return member[i] })
+
+	best := slice
+	bestExcess := members / 10
+	for f, excess := range space.PerLevel[float64](p.Space) {
+		for _, i := range inside {
+			if code := p.Draws[i].Codes[f]; code.IsLevel() && slice.Of(f) == nil {
+				excess[code] += member[i] - members/float64(len(inside))
+			}
+		}
+
+		// Find the run of levels with the greatest sum, by Kadane's algorithm.
+		var first int
+		var sum float64
+		for level := range excess {
+			if sum <= 0 || p.Space.Factors[f].Kind == space.Categorical {
+				first = level
+				sum = 0
+			}
+			sum += excess[level]
+			if sum > bestExcess {
+				bestExcess = sum
+				best = slice.With(space.Predicate{Factor: f, Level: first, Run: level - first})
+			}
+		}
+	}
+	return best
+}

@@ -1,0 +1,148 @@
+package space
+
+import (
+	"math"
+	"slices"
+	"sync"
+
+	"hone/internal/lists"
+	"hone/loop/internal/invalid"
+	"hone/loop/sample"
+)
+
+// Focus concentrates a round's curriculum by rejection sampling: a forest scores each draw, and the score determines
+// the probability of keeping it. That takes only integer arithmetic, so all machines draw the same scenarios (I4).
+type Focus struct {
+	Trees []FocusTree `json:"trees"`
+	// Keep divides the scores into equal ranges. A draw in range i is kept with probability (Keep[i]+1)/256.
+	Keep []uint8 `json:"keep"`
+	// Bans are slices whose draws are kept with the lowest probability.
+	Bans []Slice `json:"bans,omitempty"`
+}
+
+// FocusTree is a regression tree, whose root is node 0. Each slice has an element for each node.
+type FocusTree struct {
+	// Child is the first of a node's two adjacent children, or 0 for a leaf.
+	Child  []uint16 `json:"child"`
+	Factor []uint16 `json:"factor"`
+	// Value is the threshold of [GoesLeft], or a leaf's score, below FocusScores.
+	Value []uint32 `json:"value"`
+}
+
+// FocusScores is the number of distinct scores.
+const FocusScores = 1 << 16
+
+// Features returns a number for each factor of a scenario: its code, followed by eight bits of a numeric value's
+// position in its bin. Without Fractions, that is the middle.
+func Features(s *Space, x Scenario) []uint32 {
+	return lists.Tabulate(len(x.Codes), func(f int) uint32 {
+		position := uint32(128)
+		if x.Fractions != nil && s.Factors[f].Kind == Numeric && x.Codes[f].IsLevel() {
+			position = x.Fractions[f] >> 24
+		}
+		return uint32(x.Codes[f])<<8 | position
+	})
+}
+
+// GoesLeft reports whether a feature leads to the first child of a node.
+func GoesLeft(f *Factor, feature, threshold uint32) bool {
+	return feature == threshold || feature < threshold && f.Kind != Categorical
+}
+
+// Leaf returns the node in which a scenario's features end.
+func (t *FocusTree) Leaf(s *Space, features []uint32) (node uint16) {
+	for t.Child[node] != 0 {
+		factor := t.Factor[node]
+		left := GoesLeft(&s.Factors[factor], features[factor], t.Value[node])
+		node = t.Child[node]
+		if !left {
+			node++
+		}
+	}
+	return node
+}
+
+// Score returns the mean score of the trees.
+func (f *Focus) Score(s *Space, features []uint32) (score int) {
+	for i := range f.Trees {
+		score += int(f.Trees[i].Value[f.Trees[i].Leaf(s, features)])
+	}
+	return score / len(f.Trees)
+}
+
+// Kept returns the probability of keeping a draw, in units of 1/256.
+func (f *Focus) Kept(s *Space, x Scenario) int {
+	if slices.ContainsFunc(f.Bans, func(ban Slice) bool { return ban.Matches(x.Codes) }) {
+		return 1
+	}
+	return int(f.Keep[f.Score(s, Features(s, x))*len(f.Keep)/FocusScores]) + 1
+}
+
+func (f *Focus) fits(s *Space) bool {
+	for _, t := range f.Trees {
+		nodes := len(t.Child)
+		if nodes == 0 || nodes > math.MaxUint16 || len(t.Factor) != nodes || len(t.Value) != nodes {
+			return false
+		}
+		for node, child := range t.Child {
+			isLeaf := child == 0 && t.Value[node] < FocusScores
+			isSplit := int(child) > node && int(child)+1 < nodes && int(t.Factor[node]) < len(s.Factors)
+			if !isLeaf && !isSplit {
+				return false
+			}
+		}
+	}
+	invalidBan := slices.ContainsFunc(f.Bans, func(ban Slice) bool { return s.ValidateSlice("", ban) != nil })
+	return len(f.Trees) > 0 && len(f.Keep) > 0 && !invalidBan
+}
+
+// focusDraws is the number of draws from which a focused component's density is normalised, and its counts estimated.
+const focusDraws = 4096
+
+// focusSampler draws a component that has a focus.
+type focusSampler struct {
+	*Focus
+	unfocused ComponentSampler
+	// meanKept returns the mean of Kept over the unfocused draws.
+	meanKept func() float64
+}
+
+// setFocus makes a curriculum's sampler follow its arm's focus, if there is one.
+func (p *ComponentSampler) setFocus(r *Round) error {
+	focus := r.Focus
+	if p.Component.Canary {
+		focus = r.Canary.Focus
+	}
+	if focus == nil || p.Component.Over != OverCurriculum {
+		return nil
+	}
+	if !focus.fits(p.space) {
+		return invalid.Errorf("round", "the focus does not fit the space")
+	}
+
+	independent := *p
+	independent.Sticky = nil
+	p.focus = &focusSampler{Focus: focus, unfocused: *p, meanKept: sync.OnceValue(func() (mean float64) {
+		for index := range uint32(focusDraws) {
+			if x, err := DrawScenario(independent.space, &independent, index); err == nil {
+				mean += float64(focus.Kept(independent.space, x)) / focusDraws
+			}
+		}
+		return mean
+	})}
+	return nil
+}
+
+// draw returns the first kept candidate for an index. The n-th candidates of all indices form one low-discrepancy
+// sequence.
+func (f *focusSampler) draw(index uint32) (Scenario, error) {
+	candidates := f.unfocused
+	for {
+		x, err := DrawScenario(candidates.space, &candidates, index)
+		if err != nil || int(point(^candidates.redrawKey, index)>>24) < f.Kept(candidates.space, x) {
+			return x, err
+		}
+		candidates.keys = lists.Map(candidates.keys, sample.Mix64)
+		candidates.redrawKey = sample.Mix64(candidates.redrawKey)
+	}
+}

@@ -1,0 +1,37 @@
+package integration
+
+import (
+	"fmt"
+	"testing"
+)
+
+// Rewards and losses, posted in each of their forms, steer the second round of a small campaign, across a restart.
+func TestObjectivesSteerTheSecondRound(t *testing.T) {
+	const low = "(light = 'low')::INT"
+	for name, k := range map[string]struct{ objective, columns, from string }{
+		"losses":            {"tail", "0.01 + " + low + " AS loss", ""},
+		"mean rewards":      {"reward", "5 * " + low + " AS reward, 2 * " + low + " AS reward_spread", ""},
+		"a row per rollout": {"reward", "'rollout ' || n AS object, n * " + low + " = 1 AS correct", ", range(2) t(n)"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newSignals(t, ", objective: "+k.objective, "samples: 200, rounds: 2")
+			s.published(1)
+			query := fmt.Sprintf("SELECT digest AS sample, true AS unseen, %s FROM shapes.samples%s", k.columns, k.from)
+			rows := s.try("", 0, "", "sql", "--output", "csv", query)
+			s.try(rows, 0, "", "outcomes", "push", "-", "--format", "csv", "--space", "shapes", "--model", "net@1", "--seal")
+			s.published(2)
+			s.kill("server")
+			s.start("server")
+
+			s.try("", 0, "true", "sql", "SELECT avg("+low+") > 0.7 AND min(importance_weight) < 0.5 AS steered FROM shapes.samples WHERE round = 2")
+			t.Log(s.try("", 0, "of the curriculum, above all at light=low", "round", "explain", "c", "2"))
+			s.replays("c", 2)
+		})
+	}
+}
+
+func TestCampaignBelowMinimumRowsWarns(t *testing.T) {
+	s := newSignals(t, "", "samples: 2, rounds: 1")
+	campaign := "{name: small, space: shapes, policy: hone, generator: absent, samples: 400, rounds: 4, learn_from: [{model_line: net}]}"
+	s.try(campaign, 0, "at most 100 outcomes, but minimum_rows is 2000", "campaign", "create", "-")
+}
