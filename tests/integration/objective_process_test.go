@@ -2,6 +2,7 @@ package integration
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 )
 
@@ -18,7 +19,8 @@ func TestObjectivesSteerTheSecondRound(t *testing.T) {
 			s.published(1)
 			query := fmt.Sprintf("SELECT digest AS sample, true AS unseen, %s FROM shapes.samples%s", k.columns, k.from)
 			rows := s.try("", 0, "", "sql", "--output", "csv", query)
-			s.try(rows, 0, "", "outcomes", "push", "-", "--format", "csv", "--space", "shapes", "--model", "net@1", "--seal")
+			s.try(rows, 0, "", "outcomes", "push", "-", "--format", "csv", "--space", "shapes", "--model", "net@1")
+			s.try("", 0, "", "model", "seal", "net@1", "--rows", fmt.Sprint(strings.Count(rows, "\n")-1))
 			s.published(2)
 			s.kill("server")
 			s.start("server")
