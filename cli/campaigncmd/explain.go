@@ -30,7 +30,7 @@ func explain(w io.Writer, r *api.Round) {
 	default:
 		fmt.Fprintf(w, "Decided from %s outcomes%s (all that were posted up to log position %d).\n", humanize.Thousands(d.EvidenceRows), failureRateClause(d), r.Sequence)
 	}
-	if r.Round > 1 && d.KL > 0 {
+	if r.Round > 1 && d.KL > 1e-12 {
 		cmdutil.Paragraph(w, "", fmt.Sprintf("The shares moved %s of the way to those that the evidence suggests (KL divergence from the previous round: %s nats, not counting tilt and replay).",
 			humanize.Percent(d.Step), strconv.FormatFloat(d.KL, 'g', 3, 64)))
 	}
