@@ -32,6 +32,9 @@ func SetObjective(p *Policy, objective string) {
 	p.Memory = 0.7
 	p.Window = 8
 	p.Shares.Base = 0.1
+	if objective == ObjectiveReward {
+		p.Memory = 0.5
+	}
 }
 
 // targetDraws is the number of scenarios over which a focus is scaled and described.

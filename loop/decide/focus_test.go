@@ -152,6 +152,18 @@ func TestRewardFindsWhereRolloutsDisagree(t *testing.T) {
 	}
 }
 
+func TestRewardPrefersRareSuccessesToRareFailures(t *testing.T) {
+	c := newCourse(t, "objective: reward", 400)
+	isHard := func(p drawnPoint) bool { return p.x >= 0.5 }
+	c.test(func(p drawnPoint) (float64, float64) {
+		if isHard(p) {
+			return 0.2, 0.4
+		}
+		return 0.8, 0.4
+	})
+	c.expectShare("the hard half", 0.8, 1, isHard)
+}
+
 func highAtLowY(p drawnPoint) (loss, spread float64) { return math.Exp(-4 * p.y), -1 }
 
 func TestTailSteersSmallRounds(t *testing.T) {

@@ -1,7 +1,6 @@
 package focusing
 
 import (
-	"math"
 	"slices"
 
 	"hone/internal/lists"
@@ -13,7 +12,9 @@ const (
 	rewardLimit  = 20
 )
 
-// Reward focuses on the problems whose rollouts disagree, since only those give a policy gradient.
+// Reward focuses on the problems whose rollouts disagree, since only those give a policy gradient. It weights their
+// spread by the reward that is still missing: a rare success teaches more than a rare failure, and the model will have
+// improved when it gets the problems. bench/CURRICULA.md compares the alternatives.
 func Reward(p *Problem) (*space.Focus, []string) {
 	// Scale the rewards to lie between 0 and 1.
 	low := slices.Min(p.column(func(r Row) float64 { return r.Value - max(0, r.Spread)/4 }))
@@ -28,10 +29,11 @@ func Reward(p *Problem) (*space.Focus, []string) {
 	disagree := slices.ContainsFunc(p.Rows, func(r Row) bool { return r.Spread > 0 })
 	spreads := p.column(func(r Row) float64 {
 		if r.Spread >= 0 && disagree {
-			return r.Spread / (high - low)
+			missing := (high - r.Value) / (high - low)
+			return r.Spread / (high - low) * max(missing, 1e-6)
 		}
 		rate := success.predict(r.Features)
-		return 2 * max(rate*(1-rate), 1e-6)
+		return 2 * max(rate*(1-rate)*(1-rate), 1e-6)
 	})
 
 	stalled := p.stalled(spreads, rewards)
@@ -39,7 +41,7 @@ func Reward(p *Problem) (*space.Focus, []string) {
 		spreads[i] *= 1 - float64(0.75*stalled(row.Features))
 	}
 	spread := p.fit(spreads, rewardLeaves)
-	focus := p.focus(spread, rewardLimit, func(x float64) float64 { return x * math.Sqrt(x) })
+	focus := p.focus(spread, rewardLimit, func(x float64) float64 { return x * x * x })
 
 	rates := p.predictions(success)
 	predicted := p.predictions(spread)
