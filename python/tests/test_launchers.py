@@ -34,7 +34,7 @@ trainer.strategy.barrier()  # the test waits for rank 0 alone
 
 # In the first launch rank 1 finishes, with wrong answers, and rank 0 does not. In the second, rank 0 is first.
 TORCHRUN = """
-import sys, hone, torch.distributed as distributed
+import itertools, sys, hone, torch, torch.distributed as distributed
 
 distributed.init_process_group("gloo")
 rank, second = distributed.get_rank(), sys.argv[1] == "second"
@@ -43,6 +43,16 @@ for turn in (0, 1) if second else (1,):
         with hone.Run(space="shapes", model="torchrun@1") as run:
             run.log({"example": str(i), "scenario": {"light": "low"}, "correct": second} for i in range(rank, 40, 2))
     distributed.barrier()
+
+# Both ranks continue a stream of problems from the checkpoint of rank 0.
+with hone.Problems("ranked") as problems:
+    if second:
+        problems.load_state_dict(torch.load("checkpoint"))
+    for problem in itertools.islice(problems, None if second else 7):
+        problems.report(problem, rank)
+        distributed.barrier()
+    if rank == 0:
+        torch.save(problems.state_dict(), "checkpoint")
 distributed.destroy_process_group()
 """
 
@@ -69,6 +79,7 @@ def test_lightning_starts_its_ranks_inside_the_run(server: Server, tmp_path: Pat
 @pytest.mark.skipif(sys.platform != "linux", reason="elsewhere a process does not know when it started")
 def test_torchrun_twice_on_one_port(server: Server, tmp_path: Path) -> None:
     (tmp_path / "job.py").write_text(TORCHRUN)
+    server.campaign("ranked", line="ranked", samples=42, rounds=2)
     with socket.socket() as free:
         free.bind(("127.0.0.1", 0))
         port = free.getsockname()[1]
@@ -76,3 +87,8 @@ def test_torchrun_twice_on_one_port(server: Server, tmp_path: Path) -> None:
     for attempt in ("first", "second"):
         launch(server, tmp_path, *torchrun, "job.py", attempt)
     assert correct(server, "torchrun") == 40
+
+    query = "select example, reward from shapes.outcomes where model_line = 'ranked'"
+    rows = server.client.sql(query, at_least=server.client.status()["sequence"])
+    assert len({row["example"] for row in rows}) == 40  # each round of 21 has one left over
+    assert sorted(row["reward"] for row in rows) == [0] * 20 + [1] * 20
