@@ -234,7 +234,7 @@ func (t *term) listableKeys(ctx context.Context) (keys []string, _ error) {
 }
 
 // errObjectLost means that a referenced object is missing from the lake.
-var errObjectLost = errors.New("the lake lacks")
+var errObjectLost = errors.New("lost object")
 
 // referencedKeys returns the keys that are live at one sequence: those referenced by state, and the packs that
 // referenced objects list. Voided rows count too: their packs stay until a compaction drops the rows.
@@ -274,7 +274,8 @@ func (t *term) referencedKeys(ctx context.Context, view func(func(*state.State))
 		lost := false
 		view(func(s *state.State) { lost = s.References(missing) })
 		if lost {
-			return nil, 0, fmt.Errorf("%w %s, which is referenced; nothing is deleted", errObjectLost, missing)
+			return nil, 0, fmt.Errorf("%w: %w", errObjectLost, loop.Conflict("lake",
+				"the lake lacks %s, which is referenced; nothing is deleted until you restore it, or delete its dataset or campaign", missing))
 		}
 	}
 }

@@ -87,7 +87,7 @@ type Options struct {
 	Collection Collection
 	Merger     Merger
 	View       View
-	// Marks may be nil: then the leader does not notice a copy of its data directory.
+	// Marks may be nil: then the leader does not notice a copy of its data directory. It needs Snapshots.
 	Marks Marks
 	// Snapshots may be nil: then Maintenance takes no snapshots.
 	Snapshots   Snapshots

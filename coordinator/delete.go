@@ -74,7 +74,8 @@ func (c *Coordinator) Delete(ctx context.Context, dryRun bool, find func() (*sta
 	return d, fmt.Errorf("%w: %w", loop.ErrConflict, err)
 }
 
-// TrackDeletion lists a request as unfinished until it is applied (C35). If it fails, call failed with the error.
+// TrackDeletion lists a request as unfinished until it is applied (C35). Otherwise call failed: with the error, or
+// with nil if an earlier deletion has done the work.
 func (c *Coordinator) TrackDeletion(request state.TrackDeletion) (failed func(error), _ error) {
 	t, err := c.currentTerm()
 	if err != nil || c.node.EncodingVersion() < state.UnfinishedDeletions {
@@ -84,10 +85,10 @@ func (c *Coordinator) TrackDeletion(request state.TrackDeletion) (failed func(er
 	// The term's context keeps these commands out of the audit log, which has the deletion itself.
 	event, err := c.node.Propose(t.ctx, state.Command{TrackDeletion: &request})
 	return func(cause error) {
-		// A refusal ends a first request. It ends an interrupted one only if nothing is left to delete.
+		// A refusal ends a first request. It does not end an interrupted one, whose condition may have been another.
 		_, refused := errors.AsType[*loop.Error](cause)
 		refused = refused && !errors.Is(cause, loop.ErrUnavailable)
-		if errors.Is(cause, loop.ErrNotFound) || refused && !event.(state.DeletionTracked).Repeated {
+		if cause == nil || refused && !event.(state.DeletionTracked).Repeated {
 			end := request
 			end.Ended = true
 			_, _ = c.node.Propose(t.ctx, state.Command{TrackDeletion: &end}) // otherwise it stays listed

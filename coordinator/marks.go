@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -27,6 +28,7 @@ type Marks interface {
 	ReadMark(ctx context.Context, name string) (string, error)
 	Marks(ctx context.Context, prefix string) ([]string, error)
 	DeleteMark(ctx context.Context, name string) error
+	ManifestsBetween(ctx context.Context, from, to time.Time) ([]string, error)
 }
 
 const (
@@ -68,6 +70,7 @@ func (t *term) keepMark(ctx context.Context) error {
 	var listed time.Time
 	var failing bool
 	for {
+		sequence := t.c.node.Sequence()
 		var err error
 		if time.Since(listed) < listInterval {
 			err = t.updateMark(ctx)
@@ -82,7 +85,12 @@ func (t *term) keepMark(ctx context.Context) error {
 		}
 		failing = err != nil
 
-		if !wait.Sleep(ctx, markInterval) {
+		// A change is marked at once, but changes in quick succession share a mark.
+		tick, cancel := context.WithTimeout(ctx, markInterval)
+		wait.Sleep(tick, markInterval/5)
+		_, _ = t.c.node.Changes(tick, sequence, 1)
+		cancel()
+		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
 	}
@@ -144,26 +152,47 @@ func (t *term) updateMark(ctx context.Context) error {
 	return nil
 }
 
-// markEarlierRelease writes a foreign mark on behalf of a server whose release writes none, if its snapshot in the lake
-// is ahead of this history.
+// markEarlierRelease runs once, at the upgrade from a release that writes no marks. If another server seems to have
+// continued this history, it writes a foreign mark on that server's behalf.
 func (t *term) markEarlierRelease(ctx context.Context) error {
-	var upgraded, behind bool
-	t.c.node.View(func(s *state.State) { upgraded = s.HasTenures() })
-	if upgraded || t.c.options.Snapshots == nil {
+	var last []loop.Change
+	var alone bool
+	t.c.node.View(func(s *state.State) {
+		// During a rolling upgrade, an unknown manifest may be one that the previous leader was about to publish.
+		alone = len(s.Nodes()) <= 1
+		if !s.HasTenures() && t.startSequence > 0 {
+			last = s.Changes(t.startSequence-1, 1)
+		}
+	})
+	if len(last) == 0 {
 		return nil
 	}
 
-	stored, err := t.c.options.Snapshots.Snapshots(ctx)
-	if len(stored) == 0 {
+	// One sign is an unknown dataset version from after this history's last change. A bucket's times are whole seconds.
+	recent, err := t.c.options.Marks.ManifestsBetween(ctx, time.UnixMicro(last[0].At).Truncate(time.Second).Add(-1), t.startTime)
+	if err != nil {
 		return err
 	}
-	if latest, err := t.readSnapshot(ctx, stored[0]); err == nil { // an unreadable snapshot stops collection by itself
-		t.c.node.View(func(s *state.State) {
-			behind = latest.Cluster() == s.Cluster() && !latest.HasTenures() && latest.Position() > s.Position()
+	var behind bool
+	t.c.node.View(func(s *state.State) {
+		behind = alone && slices.ContainsFunc(recent, func(key string) bool {
+			var epoch uint64
+			_, _ = fmt.Sscanf(key, "manifests/%d/", &epoch)
+			return epoch >= s.Epoch() && !s.References(key)
 		})
+	})
+
+	// The other is a snapshot that is ahead. An unreadable one stops collection by itself.
+	stored, err := t.c.options.Snapshots.Snapshots(ctx)
+	if len(stored) > 0 {
+		if latest, err := t.readSnapshot(ctx, stored[0]); err == nil {
+			t.c.node.View(func(s *state.State) {
+				behind = behind || latest.Cluster() == s.Cluster() && !latest.HasTenures() && latest.Position() > s.Position()
+			})
+		}
 	}
 	if !behind {
-		return nil
+		return err
 	}
 	return t.c.options.Marks.PutMark(ctx, t.markName("earlier-release"), "0")
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"strings"
+	"time"
 )
 
 // markFolder has one small file for each leader that has recently written to the lake. The coordinator defines their
@@ -45,4 +46,15 @@ func (l *Lake) Marks(ctx context.Context, prefix string) (names []string, err er
 // DeleteMark removes a mark; deleting a missing one succeeds.
 func (l *Lake) DeleteMark(ctx context.Context, name string) error {
 	return l.store.remove(ctx, markFolder+"/"+name)
+}
+
+// ManifestsBetween returns the keys of the manifests that were written between two times.
+func (l *Lake) ManifestsBetween(ctx context.Context, from, to time.Time) (keys []string, err error) {
+	err = l.walk(ctx, "manifests", func(path string, file fileInfo) bool {
+		if file.modTime.After(from) && file.modTime.Before(to) {
+			keys = append(keys, path)
+		}
+		return true
+	})
+	return keys, err
 }

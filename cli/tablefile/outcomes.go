@@ -180,18 +180,7 @@ func (o *OutcomeNames) Fields(f *TableFile) ([]OutputField, error) {
 	has := func(names ...string) bool {
 		return slices.ContainsFunc(fields, func(m OutputField) bool { return m.Parent == "" && slices.Contains(names, m.Name) })
 	}
-	verdictFields := o.verdictFields()
-	hasLabel := has(labelField) || o.Space.HasColumn(labelField)
-	if hasLabel && !o.Space.HasColumn(predictionField) {
-		verdictFields = append(verdictFields, predictionField)
-	}
-	verdictFields = append(verdictFields, "reward")
-	if has("unseen") {
-		verdictFields = append(verdictFields, "loss")
-	}
-	if task := space.VerdictTask(o.Space); task != nil {
-		verdictFields = append(verdictFields, task.Verdict.Metric)
-	}
+	verdictFields := o.resultFields(has)
 	if score := f.Column(scoreField); score != nil && slices.Contains(unknown, score) && !o.Observed && has(sampleField) && !has(verdictFields...) {
 		return nil, &loop.Error{Field: f.Name, Problem: "no column says whether the model was right", Remedy: "if the rows are sample scores, push them with --score score; otherwise name that column with --correct"}
 	}
@@ -227,6 +216,23 @@ func (o *OutcomeNames) Fields(f *TableFile) ([]OutputField, error) {
 		fields = append([]OutputField{{Name: exampleField, As: AsRow}}, fields...)
 	}
 	return fields, nil
+}
+
+// resultFields returns the fields of which an outcome needs one. has reports whether the table has a field.
+func (o *OutcomeNames) resultFields(has func(...string) bool) []string {
+	fields := o.verdictFields()
+	hasLabel := has(labelField) || o.Space.HasColumn(labelField)
+	if hasLabel && !o.Space.HasColumn(predictionField) {
+		fields = append(fields, predictionField)
+	}
+	fields = append(fields, "reward")
+	if has("unseen") {
+		fields = append(fields, "loss")
+	}
+	if task := space.VerdictTask(o.Space); task != nil {
+		fields = append(fields, task.Verdict.Metric)
+	}
+	return fields
 }
 
 // verdictFields returns the fields that state whether the model was right.

@@ -185,9 +185,18 @@ func TestDamagedPartIsSetAsideC35(t *testing.T) {
 		t.Error("only the erased sample should have left the lake")
 	}
 
+	noError(t, os.Remove(parts[0]))
+	s.try("", 4, filepath.Base(parts[0]), "lake", "gc")
+
 	noError(t, os.Rename(parts[0]+".good", parts[0]))
 	s.try("", 0, "", "lake", "gc")
 	s.expectPurged(true)
+
+	// The other remedy works even if the dataset's own manifest is lost.
+	noError(t, os.RemoveAll(filepath.Join(lake, "manifests")))
+	s.try("", 0, "", "dataset", "delete", "two", "--reason", "damaged", "--yes")
+	s.try("", 0, "", "lake", "gc")
+	s.expectPurged(true, true)
 }
 
 // C35: an erasure completes while others import without a pause.
@@ -238,7 +247,7 @@ func TestInterruptedErasureIsListedC35(t *testing.T) {
 	s.await("the erasure begins", func() bool { return unfinished() == 1 })
 	s.kill("server", "erase")
 	s.start("server")
-	s.try("", 1, "", append(erase, "misspelt = 1")...)
+	s.try("", 3, "", append(erase, "example = 'misspelt'")...)
 	s.try("", 0, `"request" is unfinished`, "lake", "deletions")
 
 	s.eraseText("first")

@@ -55,7 +55,7 @@ func (c *routes) deleteTracked(ctx context.Context, request *api.Delete, kind st
 
 	d, err := c.delete(ctx, request, kind, name, find)
 	if d.Repeated || errors.Is(err, errErased) {
-		failed(loop.ErrNotFound)
+		failed(nil)
 	} else if err != nil {
 		failed(err)
 	}
@@ -194,13 +194,14 @@ func (c *routes) deleteDataset(ctx context.Context, in *datasetRequest) (api.Del
 				continue
 			}
 			space, rounds = v.Import.Space, fmt.Sprintf("%s, %d", rounds, v.Version)
+			command.Samples += v.Samples - v.Erased()
 			row := uint64(0)
 			for a, err := range c.Objects.Addresses(ctx, v.Addresses.Key) {
 				if err != nil {
-					return err
+					break // the bytes are only reported, and a damaged version must be deletable
 				}
 				if v.ErasureOf(row) == nil {
-					command.Samples, command.Bytes = command.Samples+1, command.Bytes+uint64(a.Length)
+					command.Bytes += uint64(a.Length)
 				}
 				row++
 			}
