@@ -145,6 +145,7 @@ func TestFleetDraftAsJSON(t *testing.T) {
 	s := newService(t)
 	s.answer("GET /v1/status", api.Status{Workers: []api.Worker{{Name: "ann", Slots: 1, Type: "a100", Rate: 0.001, Generators: []string{"g@1"}}}})
 	s.answer("GET /v1/campaigns", api.CampaignList{})
+	s.answer("GET /v1/gates", api.GateList{})
 	_, stdout, stderr := hone(t, "", "fleet", "draft", "-o", "json", "--server", s.URL)
 	var fleet struct {
 		Generators []struct{ Seconds map[string]float64 }
