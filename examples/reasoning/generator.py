@@ -1,0 +1,14 @@
+"""The generator: asks reasoning-gym for a problem of the scenario's difficulty."""
+
+import hone
+from task import problems
+
+
+@hone.generator(version="1", outputs=["problem.json"], deterministic=True)
+def make(draft: hone.Draft) -> dict[str, object]:
+    levels = {name: int(level) for name, level in draft.scenario.items()}
+    return {"problem.json": problems(**levels)[draft.seed]}
+
+
+if __name__ == "__main__":
+    hone.serve(make)
