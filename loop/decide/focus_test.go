@@ -173,6 +173,24 @@ func TestTailSteersSmallRounds(t *testing.T) {
 	c.expectShare("the worst quarter", 0.4, 0.95, func(p drawnPoint) bool { return p.y < 0.25 })
 }
 
+func TestTailDependsOnlyOnTheOrderOfLosses(t *testing.T) {
+	var rounds [][]drawnPoint
+	for _, transform := range []func(float64) float64{math.Abs, math.Log, func(x float64) float64 { return x * x }} {
+		c := newCourse(t, "objective: tail", 200)
+		c.test(func(p drawnPoint) (float64, float64) { return transform(p.x + p.y), -1 })
+		rounds = append(rounds, c.drawn)
+		if !slices.EqualFunc(rounds[0], c.drawn, func(a, b drawnPoint) bool { return a.x == b.x }) {
+			t.Errorf("transform %d changes the samples", len(rounds))
+		}
+	}
+}
+
+func TestTailKeepsSamplingEasyScenarios(t *testing.T) {
+	c := newCourse(t, "objective: tail", 1000)
+	c.test(highAtLowY)
+	c.expectShare("the best half", 0.22, 0.35, func(p drawnPoint) bool { return p.y > 0.5 })
+}
+
 func TestWeightsUndoTheFocus(t *testing.T) {
 	for _, quotaBy := range []string{"", "size"} {
 		c := newCourse(t, "objective: tail", 200)

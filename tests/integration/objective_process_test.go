@@ -25,7 +25,10 @@ func TestObjectivesSteerTheSecondRound(t *testing.T) {
 			s.kill("server")
 			s.start("server")
 
-			s.try("", 0, "true", "sql", "SELECT avg("+low+") > 0.7 AND min(importance_weight) < 0.5 AS steered FROM shapes.samples WHERE round = 2")
+			// Low light is 13 % of the target. The objective tail leaves 44 % of a round unsteered.
+			share := map[string]string{"tail": "0.45", "reward": "0.7"}[k.objective]
+			steered := "avg(" + low + ") > " + share + " AND min(importance_weight) < 0.5"
+			s.try("", 0, "true", "sql", "SELECT "+steered+" AS steered FROM shapes.samples WHERE round = 2")
 			t.Log(s.try("", 0, "of the curriculum, above all at light=low", "round", "explain", "c", "2"))
 			s.replays("c", 2)
 		})
