@@ -92,7 +92,7 @@ type starterFile struct {
 }
 
 // examples are the projects of --example, and starter is the default one. Each is a folder of [root.Examples].
-var examples = []string{"handwriting", "detection", "blender", "diffusion", "text", "reasoning"}
+var examples = []string{"handwriting", "detection", "blender", "diffusion", "text", "reasoning", "surrogate"}
 
 const starter = "python"
 

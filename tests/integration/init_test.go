@@ -69,7 +69,7 @@ func filesBelow(dir string) (names []string, err error) {
 
 // TestInitExamples: each example is a whole project, which refers to nothing outside its folder.
 func TestInitExamples(t *testing.T) {
-	for _, example := range []string{"handwriting", "detection", "blender", "diffusion", "text", "reasoning"} {
+	for _, example := range []string{"handwriting", "detection", "blender", "diffusion", "text", "reasoning", "surrogate"} {
 		dir := t.TempDir()
 		if code, stdout, stderr := hone(t, "", "init", "--example", example, dir); code != cmdutil.ExitOK || !strings.Contains(stdout, "pip install -r requirements.txt") {
 			t.Fatalf("%s: exit code %d, %s%s", example, code, stdout, stderr)
