@@ -65,7 +65,11 @@ func EvidenceQuery(s *state.State, campaign *state.Campaign, policy *loop.Policy
 		for age := 0; age < len(sealed) && age < policy.Window && age <= math.MaxUint8; age++ {
 			version := sealed[len(sealed)-1-age]
 			q.AtLeast = max(q.AtLeast, version.Sequence)
-			for _, set := range models.EvalSetsFor(&l, version.Version) {
+			sets := models.EvalSetsFor(&l, version.Version)
+			if policy.Objective != "" && l.EvalSet != "" && l.EvalSet != c.Name {
+				sets = []string{l.EvalSet, c.Name} // an objective always learns from the campaign's own training samples
+			}
+			for _, set := range sets {
 				q.Models = append(q.Models, loop.EvidenceModel{ModelLine: l.ModelLine, Version: version.Version,
 					Age: uint8(age), EvalSet: set, Task: l.Task, From: uint8(from), Metric: l.Metric})
 			}

@@ -7,6 +7,3 @@ seed: 0
 samples: 6400 # over all rounds
 rounds: 16
 unit_size: 400 # problems are tiny, so a worker takes many at once
-
-# The rewards on the campaign's own problems steer it. The test set only measures it.
-learn_from: [{model_line: sums, eval_set: sums}]
