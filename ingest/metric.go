@@ -164,8 +164,10 @@ func (b *builder) deriveCorrect() {
 			b.addError(s.criterion.Metric, nil, "missing, or not a finite number")
 		case len(s.thresholded) > 0:
 			b.addError(correctColumn, nil, "missing (true or false, or else a number for %s)", strings.Join(s.thresholded, " or "))
+		case d.raw[unseenIndex].Truth:
+			b.addError(correctColumn, nil, "missing (true or false, or else a finite loss or reward)")
 		case d.hasMetrics || d.raw[lossIndex].Known:
-			b.addError(correctColumn, nil, "missing (true or false); only a task with the key verdict does without it")
+			b.addError(correctColumn, nil, "missing (true or false); only a row with unseen: true, or a task with the key verdict, does without it")
 		default:
 			b.addError(correctColumn, nil, "missing (true or false)")
 		}

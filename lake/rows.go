@@ -74,8 +74,7 @@ func postedFields(space *loop.Space, kind loop.PartKind) ([]field, error) {
 			f.kind = arrow.BinaryTypes.String
 		case loop.OutcomeTruth:
 			f.kind = arrow.FixedWidthTypes.Boolean
-			// Only the outcomes of a task with a criterion can lack correct.
-			f.nullable = f.nullable || slices.ContainsFunc(space.Tasks, func(t loop.Task) bool { return t.Verdict != nil })
+			f.nullable = true // an outcome may have only a reward, a loss or a metric
 		case loop.OutcomeNumber:
 			f.kind = arrow.PrimitiveTypes.Float64
 		case loop.OutcomeExact, loop.OutcomeWhole, loop.OutcomeTime:

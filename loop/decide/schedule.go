@@ -102,8 +102,9 @@ func (d *decision) proposeEasyToHard() (proposal, error) {
 		return proposal{}, invalid.Errorf("curriculum.schedule", "easy-to-hard needs an ordinal factor, with its easiest level first")
 	}
 
-	d.note("The easy-to-hard order has reached %s.", display.Join(limits))
-	return proposal{curriculum: 1, tilt: tilt}, nil
+	d.note("By the success rates and curriculum.rounds, the easy-to-hard order has reached %s.", display.Join(limits))
+	reason := &space.Reason{P: 1, Q: 1, Risk: 1, Damping: 1, Sentence: "Drawn where the easy-to-hard order allows."}
+	return proposal{curriculum: 1, tilt: tilt, reason: reason}, nil
 }
 
 // tilt returns a multiplier on the base for each level of each factor. It is proportional to the level's

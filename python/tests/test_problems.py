@@ -160,6 +160,21 @@ def test_a_stopped_job_resumes_without_losing_a_problem_or_a_reward(served: Serv
     assert campaign.versions() == [(6, True), (12, True), (6, False)]
 
 
+def test_an_erasure_does_not_move_a_checkpoint(new_server: Callable[[], Server]) -> None:
+    server = new_server()  # the erasure would reach the other tests' equal samples
+    server.work()
+    campaign = Campaign(server)
+    with campaign.open() as problems:
+        first = next(problems)
+        checkpoint = problems.state_dict()
+        following = [next(problems).digest for _ in range(4)]
+    server.client.post("/v1/samples/erase", {"digests": [first.digest], "reason": "request"})
+
+    with campaign.open() as problems:
+        problems.load_state_dict(checkpoint)
+        assert [next(problems).digest for _ in range(4)] == following
+
+
 def test_an_old_checkpoint_repeats_the_same_problems(served: Server, caplog: pytest.LogCaptureFixture) -> None:
     campaign = Campaign(served)
     killed = campaign.open()

@@ -182,7 +182,7 @@ func (h *history) apply(c *state.Command) {
 		if !strings.HasPrefix(c.HoldWorker.Worker, "harsh") {
 			h.t.Errorf("a sound gate machine is held: %+v (C29)", c.HoldWorker)
 		}
-	case c.RegisterNode != nil, c.ForgetNode != nil, c.Checkpoint != nil, c.RaiseVersion != nil, c.Note != nil:
+	case c.RegisterNode != nil, c.ForgetNode != nil, c.Checkpoint != nil, c.RaiseVersion != nil, c.Note != nil, c.BeginTenure != nil:
 	default:
 		h.t.Fatalf("a command that these tests do not bring about: %+v", c)
 	}

@@ -29,7 +29,9 @@ func TestObjectivesSteerTheSecondRound(t *testing.T) {
 			share := map[string]string{"tail": "0.45", "reward": "0.7"}[k.objective]
 			steered := "avg(" + low + ") > " + share + " AND min(importance_weight) < 0.5"
 			s.try("", 0, "true", "sql", "SELECT "+steered+" AS steered FROM shapes.samples WHERE round = 2")
-			t.Log(s.try("", 0, "of the curriculum, above all at light=low", "round", "explain", "c", "2"))
+			hasCorrect := fmt.Sprint(strings.Contains(k.columns, "correct"))
+			s.try("", 0, hasCorrect, "sql", "SELECT count(correct) > 0 FROM shapes.outcomes")
+			s.try("", 0, "of the curriculum, above all at light=low", "round", "explain", "c", "2")
 			s.replays("c", 2)
 		})
 	}

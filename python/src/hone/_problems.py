@@ -11,14 +11,14 @@ import math
 import os
 from collections.abc import Callable, Iterator
 from concurrent.futures import Future, wait
-from itertools import chain, islice
+from itertools import chain, cycle, islice
 from threading import Lock, Thread
 from typing import Any
 
 from .client import Client
 from .dataset import Dataset, Sample
 from .errors import HoneError
-from .manifest import Row
+from .manifest import Row, Rows
 from .ranks import process
 from .run import FRAME, Run, log
 
@@ -184,7 +184,7 @@ class Problems:
                 return None
 
             previous = Dataset(client, f"{campaign}@{number - 1}") if number > 1 else None
-            data = Dataset(client, published.dataset).since(previous).shuffle(number)
+            data = _new_problems(Dataset(client, published.dataset), previous, number)
             samples = iter(data[taken:].shard(ranks.number % shards, shards, even=True))
             first = list(islice(samples, 1))  # starts the download
             return len(data), chain(first, samples)
@@ -287,6 +287,26 @@ class _RewardRun(Run):
 
     def _warn_about_seal(self, sealed: object) -> None:
         """Does not warn: waiting for other ranks and covering part of a dataset are both normal here."""
+
+
+def _new_problems(data: Dataset, previous: Dataset | None, seed: int) -> Dataset:
+    """The samples that ``previous`` lacks, shuffled. An erasure moves none of them, so checkpoints stay valid."""
+
+    def with_erased(version: Dataset) -> Rows:
+        return version.rows._with_order(range(len(version) + version.erased))
+
+    rows = with_erased(data)
+    if previous is not None:
+        earlier = with_erased(previous)
+        rows = rows[len(earlier) :] if rows._starts_with(earlier) else rows.without(earlier)
+    rows = rows.shuffled(seed)
+
+    # Another problem of the round takes the place of an erased one.
+    if data.erased:
+        remaining = set(rows._order).intersection(data.rows._order)
+        substitutes = cycle(sorted(remaining))
+        rows = rows._with_order([row if row in remaining else next(substitutes) for row in rows._order if remaining])
+    return data._with_rows(rows)
 
 
 def _outcome(row: Row, rewards: list[float]) -> dict[str, object]:
