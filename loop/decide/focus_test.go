@@ -229,6 +229,21 @@ func TestNoiseDoesNotAbsorbTheBudget(t *testing.T) {
 	}
 }
 
+func TestTailRecognisesANoisyLevelInSmallRounds(t *testing.T) {
+	noisy := func(p drawnPoint) bool { return p.Codes[2] == 3 }
+	c, random := newCourse(t, "objective: tail", 150), rand.New(rand.NewPCG(5, 6))
+	for round := range 6 {
+		c.test(func(p drawnPoint) (float64, float64) {
+			if noisy(p) {
+				return 4 * random.Float64(), -1
+			}
+			return (0.05 + p.y) / float64(round+1), -1
+		})
+	}
+	c.expectShare("the noisy quarter", 0, 0.3, noisy)
+	c.expectNote("cannot learn yet", "size=xl")
+}
+
 func TestFocusObeysPinsAndBans(t *testing.T) {
 	c := newCourse(t, "objective: tail, bans: [{slice: {size: xl}}], pins: [{slice: {size: s}, share: 0.3}]", 1000)
 	c.test(func(p drawnPoint) (float64, float64) { return math.Pow(3, float64(p.Codes[2])), -1 })

@@ -29,6 +29,9 @@ type Problem struct {
 	Draws  []space.Scenario
 	Bans   []space.Slice
 	Random *rand.Rand
+
+	// candidates raises the number of random splits of which a node takes the best.
+	candidates int
 }
 
 func (p *Problem) column(of func(Row) float64) []float64 { return lists.Map(p.Rows, of) }
@@ -62,7 +65,7 @@ func (p *Problem) focus(f *forest, limit float64, odds func(prediction float64) 
 }
 
 const (
-	// stallLeaves is the number of regions whose progress a tree compares.
+	// stallLeaves is the greatest number of regions whose progress a tree compares.
 	stallLeaves = 6
 	// A region is stalled if its progress is significantly less than stallProgress times the mean progress.
 	stallProgress = 0.5
@@ -73,8 +76,8 @@ const (
 // stalled returns a function that says, from 0 to 1, whether the model has stopped improving on a scenario while it
 // improves elsewhere, as with noise or chaos. targets define the regions; quality has a number for each row that rises
 // as the model improves.
-func (p *Problem) stalled(targets, quality []float64) func(features []uint32) float64 {
-	regions := p.fit(targets, stallLeaves)
+func (p *Problem) stalled(targets, quality []float64, leaves int) func(features []uint32) float64 {
+	regions := p.fit(targets, leaves)
 	middleAge := (p.Rows[0].Age + p.Rows[len(p.Rows)-1].Age) / 2
 	for _, tree := range regions.Trees {
 		// These have the newer and the older rows of each node.

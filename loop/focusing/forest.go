@@ -95,7 +95,7 @@ func (p *Problem) side(row, factor int, threshold uint32) int {
 // findSplit gives a leaf the best of some splits, each at the feature of a random row.
 func (p *Problem) findSplit(l *leaf, targets []float64) {
 	factors := p.Random.Perm(len(p.Space.Factors))
-	for candidate := range min(max(len(factors), minCandidates), maxCandidates) {
+	for candidate := range min(max(len(factors), minCandidates, p.candidates), maxCandidates) {
 		factor := factors[candidate%len(factors)]
 		threshold := p.Rows[l.rows[p.Random.IntN(len(l.rows))]].Features[factor]
 		var sides [2]mean

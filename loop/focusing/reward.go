@@ -36,7 +36,7 @@ func Reward(p *Problem) (*space.Focus, []string) {
 		return 2 * max(rate*(1-rate)*(1-rate), 1e-6)
 	})
 
-	stalled := p.stalled(spreads, rewards)
+	stalled := p.stalled(spreads, rewards, stallLeaves)
 	for i, row := range p.Rows {
 		spreads[i] *= 1 - float64(0.75*stalled(row.Features))
 	}

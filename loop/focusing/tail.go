@@ -34,7 +34,13 @@ func Tail(p *Problem) (*space.Focus, []string) {
 	low := min(0, slices.Min(losses))
 	offset := max((quantile(losses, 0.5)-low)/10, math.SmallestNonzeroFloat64)
 	quality := p.column(func(r Row) float64 { return -math.Log(r.Value - low + offset) })
-	stalled := p.stalled(severities, quality)
+	fine := p.stalled(severities, quality, stallLeaves)
+
+	// Small rounds have too few rows in each of those regions, so the best single split is tested too.
+	thorough := *p
+	thorough.candidates = maxCandidates
+	coarse := thorough.stalled(severities, quality, 2)
+	stalled := func(features []uint32) float64 { return max(fine(features), coarse(features)) }
 	for i, row := range p.Rows {
 		// Half of the votes suffice, because the edge of a noisy region has losses far above all others.
 		severities[i] = math.Pow(severities[i], max(0, 1-2*stalled(row.Features)))
