@@ -316,11 +316,11 @@ func TestCollectStopsAtALostPart(t *testing.T) {
 		delete(w.Lake.Bytes, part)
 		before := w.objects()
 		answer := w.Request(http.MethodPost, "/v1/lake/collect", `{}`)
-		if answer.Code != http.StatusInternalServerError || w.objects() != before {
+		if answer.Code != http.StatusConflict || w.objects() != before {
 			t.Errorf("%d %s; %d objects, were %d", answer.Code, answer.Body, w.objects(), before)
 		}
-		if !strings.Contains(w.Log.String(), fmt.Sprintf("the lake lacks %s", part)) {
-			t.Error(w.Log.String())
+		if !strings.Contains(answer.Body.String(), fmt.Sprintf("the lake lacks %s", part)) {
+			t.Error(answer.Body.String())
 		}
 	})
 }

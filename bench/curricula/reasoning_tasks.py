@@ -9,10 +9,10 @@ from functools import cache
 from typing import Any
 
 import numpy as np
+import task as chain_sum
 from reasoning_gym import create_dataset
 
 import hone
-import task as chain_sum
 from model import Entry, Model, Write
 
 Cell = tuple[int, ...]  # a level of each factor

@@ -1,7 +1,8 @@
 """The generator: asks reasoning-gym for a problem of the scenario's difficulty."""
 
-import hone
 from task import problems
+
+import hone
 
 
 @hone.generator(version="1", outputs=["problem.json"], deterministic=True)

@@ -4,9 +4,10 @@ import json
 import os
 from itertools import product
 
+from task import problems, solve
+
 import hone
 from model import Model
-from task import problems, solve
 
 model = Model(solve, problems(2, 1).score_answer, int(os.environ["HONE_SEED"]))
 
