@@ -147,6 +147,6 @@ def test_the_next_round_follows_the_scores_across_a_crash(
 
 def test_losses_as_scores_get_a_warning(server: Server, caplog: pytest.LogCaptureFixture) -> None:
     data = made(server)[:200]
-    with hone.Run(server.url, space="shapes", model="lossy@1") as run:
+    with hone.Run(server.url, space="shapes", model="loss-scores@1") as run:
         run.log_scores(data, [1 / rank for rank in range(1, 201)])
     assert "policy tail" in caplog.text
