@@ -50,6 +50,12 @@ type Factor = space.Factor
 // FactorDrift is an alias of [space.FactorDrift].
 type FactorDrift = space.FactorDrift
 
+// Focus is an alias of [space.Focus].
+type Focus = space.Focus
+
+// FocusTree is an alias of [space.FocusTree].
+type FocusTree = space.FocusTree
+
 // Given is an alias of [space.Given].
 type Given = space.Given
 
