@@ -208,7 +208,7 @@ func TestCheckFindsVerdictsThatDependOnTheBatch(t *testing.T) {
 }
 
 func TestGateTimeoutNamesItsFlag(t *testing.T) {
-	p := newProgram(t, "right")
+	p := newProgram(t, "never judges")
 	p.options.UnitTimeout = time.Nanosecond
 	g, err := OpenGate(t.Context(), p.options)
 	if err != nil {

@@ -336,6 +336,8 @@ func judgeAs(mode string, q *question, say func(string, ...any)) {
 	s := q.Samples[0]
 	switch mode {
 	case "no verdict":
+	case "never judges":
+		return
 	case "depends on the batch":
 		for _, s := range q.Samples {
 			say(`{"type":"verdict","index":%d,"accepted":%t,"reason":"crowded"}`, s.Index, len(q.Samples) == 1)
