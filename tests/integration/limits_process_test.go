@@ -170,6 +170,11 @@ func TestEveryBodyIsLimited(t *testing.T) {
 	for _, route := range bodyRoutes(t) {
 		check := func(b costlyBody, length int64) {
 			status, text, err := route.send(c.ctx, transport, c.server, b, length)
+			// The server closes the connection of a rejected request without reading the rest of its body. The TCP
+			// reset can then overtake the response, and a client retries.
+			for retries := 0; err != nil && retries < 3; retries++ {
+				status, text, err = route.send(c.ctx, transport, c.server, b, length)
+			}
 			if err != nil || status < 400 || status >= 500 || len(text) > 64<<10 || !regexp.MustCompile(b.says).Match(text) {
 				t.Errorf("%v, %s: %d, %v, %d bytes: %.300s", route, b.name, status, err, len(text), text)
 			}
