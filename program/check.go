@@ -141,6 +141,9 @@ func (x *checker) hint(rule Rule, remedy string) string {
 	if remedy != "" {
 		remedy += "; "
 	}
+	if x.space != CheckSpace().Name { // the user has chosen the space
+		return remedy + fmt.Sprintf("the program must work for every scenario of space %q", x.space)
+	}
 	return remedy + fmt.Sprintf("the scenarios were of space %q: if the program is written for another, give it by --space FILE", x.space)
 }
 

@@ -9,6 +9,8 @@
 // loaded and evicted as its memory allows. [CheckGenerator] and [CheckGate] test a program's conformance before
 // it is used.
 //
+// A generator may also be a script: a command with placeholders, for which a small shell program speaks the protocol.
+//
 // # Terms
 //
 // A program is one command line, and its pool the processes that run it. A slot is the number of one of those

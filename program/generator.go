@@ -13,7 +13,10 @@ import (
 )
 
 // Generator is a program that makes samples.
-type Generator struct{ pool *pool }
+type Generator struct {
+	pool   *pool
+	script *script // nil if the program speaks the protocol
+}
 
 // Unit is a batch of samples for a generator to make.
 type Unit struct {
@@ -61,13 +64,23 @@ type AssetSource interface {
 
 // OpenGenerator starts the program's first process and waits for its description. The caller must close the
 // Generator.
+//
+// A command with the placeholder {dir} or {scenarios} is called for each sample or unit instead, as
+// docs/generators.md describes.
 func OpenGenerator(ctx context.Context, o Options) (*Generator, error) {
 	o.eager = true
-	p, err := openPool(ctx, o)
+	g := &Generator{}
+	g.script, o.Command = parseScript(o.Command)
+
+	var err error
+	g.pool, err = openPool(ctx, o)
+	if violation, ok := errors.AsType[*ProtocolViolation](err); ok && violation.Rule == RuleAlive {
+		violation.Remedy += "; a script that takes flags needs the placeholder {dir} for its output folder"
+	}
 	if err != nil {
 		return nil, fmt.Errorf("generator %s: %w", o.Name, err)
 	}
-	return &Generator{p}, nil
+	return g, nil
 }
 
 // Close stops all processes and waits until they are gone.
@@ -119,8 +132,12 @@ func (g *Generator) Make(ctx context.Context, u Unit, emit func(index uint64, me
 			}
 		}
 	}
+	encode := encodeUnit
+	if g.script != nil {
+		encode = g.script.encode
+	}
 	err := g.pool.do(ctx, request{id: u.ID, samples: len(u.Samples), onSent: u.Taken, onUsage: u.Used, onWaiting: u.Waits,
-		encode: func(dir string) ([]byte, error) { return encodeUnit(dir, &u) },
+		encode: func(dir string) ([]byte, error) { return encode(dir, &u) },
 		receive: func(ctx context.Context, x *exchange, dir string) error {
 			return g.receive(ctx, x, dir, &u, emit)
 		}})
@@ -179,6 +196,9 @@ func (g *Generator) receive(ctx context.Context, x *exchange, dir string, u *Uni
 		}
 		if err := cmp.Or(response.validate(), markAnswered(response.Index, len(u.Samples), pending)); err != nil {
 			return err
+		}
+		if unitErr == nil && g.script != nil {
+			unitErr = g.script.collect(dir, u, &response)
 		}
 		if unitErr != nil {
 			continue

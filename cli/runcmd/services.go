@@ -5,17 +5,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
-	root "hone"
 	"hone/api"
+	"hone/cli/cmdutil"
 	"hone/internal/filelock"
 	"hone/internal/humanize"
 	"hone/loop"
@@ -49,24 +47,11 @@ func (r *run) lock() (*os.File, error) {
 // prepareEnvironment sets the variables that child processes inherit. They import this binary's own version of the
 // Python package. If the binary was started by its path, as .venv/bin/hone, they use that environment's Python.
 func prepareEnvironment(binary string) error {
-	packages, err := filepath.Abs(filepath.Join(stateDir, "python"))
-	if err != nil {
-		return err
-	}
-	source, err := fs.Sub(root.Python, "python/src")
-	if err != nil {
-		return err
-	}
-	if err := errors.Join(os.RemoveAll(packages), os.CopyFS(packages, source)); err != nil {
-		return err
-	}
-	prepend := func(variable, dir string) error {
-		return os.Setenv(variable, strings.TrimSuffix(dir+":"+os.Getenv(variable), ":"))
-	}
+	var err error
 	if dir := filepath.Dir(binary); filepath.IsAbs(binary) && !slices.Contains(filepath.SplitList(os.Getenv("PATH")), dir) {
-		err = prepend("PATH", dir)
+		err = cmdutil.PrependPath("PATH", dir)
 	}
-	return errors.Join(err, prepend("PYTHONPATH", packages), os.Setenv("PYTHONUNBUFFERED", "1"))
+	return errors.Join(err, cmdutil.ProvidePython(filepath.Join(stateDir, "python")), os.Setenv("PYTHONUNBUFFERED", "1"))
 }
 
 // python returns the interpreter that the default commands use.

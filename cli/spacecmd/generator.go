@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"strings"
 	"time"
 
@@ -16,6 +17,7 @@ import (
 	"hone/gpuworker"
 	"hone/internal/humanize"
 	"hone/internal/lists"
+	"hone/internal/placeholder"
 	"hone/internal/usage"
 	"hone/loop"
 	"hone/program"
@@ -35,6 +37,7 @@ docs/generators.md; hone schema generator prints the message schema). Each faile
 expected result, the actual result and a fix. Also reports the program's startup time and memory
 use. Stores nothing and needs no server. Exits with 1 if a check fails.
 
+A script with the placeholder {dir} or {scenarios} needs no protocol, and is checked the same way.
 Flags after CMD are parsed by hone, unless CMD is a single quoted argument or follows --.
 
 Examples:
@@ -98,10 +101,17 @@ func checkOptions(c *cli.Context, useShapes bool) (*loop.Space, program.Options,
 	} else if useShapes {
 		text, path = shapes.SpaceDocument, shapes.GeneratorName
 	}
-	if o.Dir, err = os.MkdirTemp("", "hone-check-"); err == nil && text != nil {
-		if space, o.Assets, err = spaceWithAssets(c, path, text, o.Dir); err != nil {
-			_ = os.RemoveAll(o.Dir)
-		}
+
+	o.Dir, err = os.MkdirTemp("", "hone-check-")
+	if err != nil {
+		return nil, o, err
+	}
+	err = cmdutil.ProvidePython(filepath.Join(o.Dir, "python"))
+	if err == nil && text != nil {
+		space, o.Assets, err = spaceWithAssets(c, path, text, o.Dir)
+	}
+	if err != nil {
+		_ = os.RemoveAll(o.Dir)
 	}
 	return space, o, err
 }
@@ -116,16 +126,7 @@ func commandLine(c *cli.Context) (string, error) {
 	if len(words) == 1 {
 		return words[0], cmdutil.RejectNamePrefix("what "+c.Command.HelpName+" takes", words[0])
 	}
-	quoted := make([]string, len(words))
-	for i, w := range words {
-		quoted[i] = w
-		if w == "" || strings.ContainsFunc(w, func(r rune) bool {
-			return !strings.ContainsRune("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-+./:=,@%", r)
-		}) {
-			quoted[i] = "'" + strings.ReplaceAll(w, "'", `'\''`) + "'"
-		}
-	}
-	return strings.Join(quoted, " "), nil
+	return strings.Join(lists.Map(words, placeholder.Quote), " "), nil
 }
 
 func checkBuiltIn(c *cli.Context, space *loop.Space) ([]program.Finding, error) {

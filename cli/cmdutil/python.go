@@ -1,0 +1,29 @@
+package cmdutil
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	root "hone"
+)
+
+// ProvidePython writes this binary's version of the Python package into dir, from where child processes import it.
+func ProvidePython(dir string) error {
+	dir, err := filepath.Abs(dir)
+	if err != nil {
+		return err
+	}
+	source, err := fs.Sub(root.Python, "python/src")
+	if err != nil {
+		return err
+	}
+	return errors.Join(os.RemoveAll(dir), os.CopyFS(dir, source), PrependPath("PYTHONPATH", dir))
+}
+
+// PrependPath puts a folder first in an environment variable that lists folders.
+func PrependPath(variable, dir string) error {
+	return os.Setenv(variable, strings.TrimSuffix(dir+":"+os.Getenv(variable), ":"))
+}

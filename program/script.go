@@ -1,0 +1,193 @@
+package program
+
+import (
+	"bytes"
+	"cmp"
+	"crypto/sha256"
+	"encoding/csv"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"hone/internal/lists"
+	"hone/internal/placeholder"
+)
+
+// script is a generator that knows nothing of the protocol: a command with placeholders, which leaves files.
+//
+// The pool's process is a shell that speaks the protocol for it. For each unit, the shell reads the path of a file of
+// shell commands and runs them, so a script has the GPU, the timeouts and the cleanup of any other program.
+type script struct {
+	command *placeholder.Command
+	// perUnit is set if the command runs once for a whole unit, and not once for each sample.
+	perUnit bool
+}
+
+// adapter is the shell that runs a script. Its report sends the script's exit status in the place of a sample's error;
+// see [script.collect].
+const adapter = `report() { echo "{\"type\":\"sample\",\"index\":$1,\"error\":\"$status\"}"; }
+read -r _ || exit 0
+echo '{"type":"description","protocol":1,"version":"%s","batch":%d}'
+while read -r commands; do . "$commands"; done`
+
+// scriptBatch is the number of samples that share the startup time of a script that runs once per unit.
+const scriptBatch = 64
+
+// redirection matches a first command that only redirects standard error.
+var redirection = regexp.MustCompile(`^exec 2>>\S+; `)
+
+// parseScript returns the script and the command line of its adapter. It returns nil and the unchanged line for a
+// program that speaks the protocol.
+func parseScript(line string) (*script, string) {
+	prefix := redirection.FindString(line)
+	own := line[len(prefix):]
+	s := &script{command: placeholder.Parse(own)}
+	s.perUnit = s.command.Passes("scenarios", "scenarios.csv", "scenarios.json")
+
+	switch {
+	case s.perUnit:
+		return s, prefix + fmt.Sprintf(adapter, scriptVersion(own), scriptBatch)
+	case s.command.Passes("dir"):
+		return s, prefix + fmt.Sprintf(adapter, scriptVersion(own), 0)
+	}
+	return nil, line
+}
+
+// scriptVersion returns a digest of a command and of the small files that it names.
+func scriptVersion(line string) string {
+	const maxFile = 4 << 20
+	content := []byte(line)
+	for word := range strings.FieldsFuncSeq(line, func(r rune) bool { return strings.ContainsRune(" \t\n\"'=;", r) }) {
+		info, err := os.Stat(word)
+		isSource := err == nil && info.Mode().IsRegular() && info.Size() <= maxFile && !filepath.IsAbs(word)
+		if isSource {
+			text, _ := os.ReadFile(word) // the script cannot read it either
+			content = append(content, text...)
+		}
+	}
+	return fmt.Sprintf("%.4x", sha256.Sum256(content))
+}
+
+// scriptSeed shortens a seed to 31 bits, which fit both signed and unsigned 32-bit integers.
+func scriptSeed(seed uint64) uint64 { return seed >> 33 }
+
+// outputDir returns the folder, within the unit's, in which the script leaves the files of a row of the unit.
+func outputDir(row int) string { return fmt.Sprint("out/", row) }
+
+// logOf returns the file, within the unit's folder, with the output of the call that makes a row.
+func (s *script) logOf(row int) string {
+	if s.perUnit {
+		row = 0
+	}
+	return fmt.Sprint(row, ".log")
+}
+
+// encode writes the shell commands that make a unit, and returns the line that has the adapter run them.
+func (s *script) encode(dir string, u *Unit) ([]byte, error) {
+	var rows []map[string]any
+	for i := range u.Samples {
+		out := filepath.Join(dir, outputDir(i))
+		row, err := scriptValues(u, i, out)
+		if err := cmp.Or(err, os.MkdirAll(out, 0o750)); err != nil {
+			return nil, err
+		}
+		rows = append(rows, row)
+	}
+
+	calls := lists.Map(rows, asText)
+	if s.perUnit {
+		values, err := writeScenarios(dir, rows)
+		if err != nil {
+			return nil, err
+		}
+		calls = []map[string]string{values}
+	}
+
+	var commands bytes.Buffer
+	for i := range u.Samples {
+		if i < len(calls) {
+			call, err := s.command.Fill(calls[i])
+			if err != nil {
+				return nil, err
+			}
+			log := placeholder.Quote(filepath.Join(dir, s.logOf(i)))
+			fmt.Fprintf(&commands, "/bin/sh -ec %s </dev/null >%s 2>&1\nstatus=$?\ncat %[2]s >&2\n", placeholder.Quote(call), log)
+		}
+		fmt.Fprintln(&commands, "report", u.Samples[i].Index)
+	}
+	fmt.Fprintf(&commands, `echo '{"type":"done","samples":%d}'`, len(u.Samples))
+
+	path := filepath.Join(dir, "commands.sh")
+	return []byte(path + "\n"), os.WriteFile(path, commands.Bytes(), 0o640)
+}
+
+// scriptValues returns the values of a row of the unit, by placeholder. That of an absent factor is nil.
+func scriptValues(u *Unit, row int, dir string) (map[string]any, error) {
+	sample := &u.Samples[row]
+	c, err := conditionsOf(u.Space, sample.Scenario)
+	if err != nil {
+		return nil, err
+	}
+
+	values := map[string]any{"dir": dir, "seed": scriptSeed(sample.Seed)}
+	for _, column := range u.Space.Columns() {
+		if values[column.Name] != nil {
+			return nil, fmt.Errorf("the factor %s has the name of a placeholder: rename it", column.Name)
+		}
+		values[column.Name] = c.Scenario[column.Name]
+	}
+	for name, label := range c.Labels {
+		values[name] = label
+	}
+	for name, asset := range sample.Assets {
+		values[name] = asset.Path
+	}
+	return values, nil
+}
+
+// asText formats a row's values. Numbers get no exponent, since option parsers take -1e-05 for an option.
+func asText(row map[string]any) map[string]string {
+	texts := map[string]string{}
+	for name, value := range row {
+		switch value := value.(type) {
+		case nil:
+			texts[name] = ""
+		case float64:
+			texts[name] = strconv.FormatFloat(value, 'f', -1, 64)
+		default:
+			texts[name] = fmt.Sprint(value)
+		}
+	}
+	return texts
+}
+
+// writeScenarios writes a unit's rows as CSV and as JSON, and returns the placeholders of the call that reads them.
+func writeScenarios(dir string, rows []map[string]any) (map[string]string, error) {
+	header := slices.Sorted(maps.Keys(rows[0]))
+	records := [][]string{header}
+	for _, row := range rows {
+		texts := asText(row)
+		records = append(records, lists.Map(header, func(name string) string { return texts[name] }))
+	}
+
+	var table bytes.Buffer
+	_ = csv.NewWriter(&table).WriteAll(records) // a buffer accepts every write
+	list, err := json.Marshal(rows)
+
+	path := filepath.Join(dir, "scenarios")
+	values := map[string]string{
+		"dir":            filepath.Join(dir, "out"),
+		"seed":           fmt.Sprint(rows[0]["seed"]),
+		"scenarios":      path + ".csv",
+		"scenarios.csv":  path + ".csv",
+		"scenarios.json": path + ".json",
+	}
+	return values, errors.Join(err, os.WriteFile(path+".csv", table.Bytes(), 0o640), os.WriteFile(path+".json", list, 0o640))
+}

@@ -1,0 +1,160 @@
+package program
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"hone/internal/annotation"
+	"hone/internal/lists"
+)
+
+var (
+	digits = regexp.MustCompile(`\d+`)
+	// notInName matches what a member's name cannot contain.
+	notInName = regexp.MustCompile(`[^a-z0-9_.-]+`)
+	// strayPunctuation matches a dot with the separators that a removed number has left around it.
+	strayPunctuation = regexp.MustCompile(`[_.-]*\.[_.-]*`)
+)
+
+// collect turns the adapter's response, which has an exit status, into a program's: files, or the sample's error. It
+// returns an error if the whole unit has failed.
+func (s *script) collect(dir string, u *Unit, response *sample) error {
+	row := slices.IndexFunc(u.Samples, func(x Sample) bool { return x.Index == *response.Index })
+	status := *response.Error
+	response.Error = nil
+
+	var err error
+	if status != "0" {
+		err = fmt.Errorf("the command exited with status %s%s", status, lastLineOf(filepath.Join(dir, s.logOf(row))))
+	} else if s.perUnit && row == 0 {
+		err = sortIntoRows(dir, u.Samples)
+	}
+	if err != nil && s.perUnit {
+		return failedError(failed{Error: err.Error()})
+	}
+
+	if err == nil {
+		response.Files, err = membersOf(dir, row, scriptSeed(u.Samples[row].Seed))
+	}
+	if err != nil {
+		response.Error = new(err.Error())
+	}
+	return nil
+}
+
+// lastLineOf returns ": " and the last line of a log, or "" if it is empty.
+func lastLineOf(path string) string {
+	log, _ := os.ReadFile(path) // the exit status is reported without it
+	text := strings.TrimSpace(string(log))
+	if text == "" {
+		return ""
+	}
+	return ": " + quoted(text[strings.LastIndexAny(text, "\r\n")+1:])
+}
+
+// listFiles returns the files in and below a folder, relative to it. Hidden files are left out.
+func listFiles(dir string) (paths []string, err error) {
+	err = fs.WalkDir(os.DirFS(dir), ".", func(path string, entry fs.DirEntry, err error) error {
+		if err == nil && !entry.IsDir() && !strings.Contains("/"+path, "/.") {
+			paths = append(paths, path)
+		}
+		return err
+	})
+	return paths, err
+}
+
+// sortIntoRows links the files that are named after their row or their seed, such as frame_0007.png, into that row's
+// folder. Any other number is an error, so that a script that counts from 1 cannot pair files with wrong scenarios.
+func sortIntoRows(dir string, samples []Sample) error {
+	out := filepath.Join(dir, "out")
+	paths, err := listFiles(out)
+	if err != nil {
+		return err
+	}
+
+	rows := map[uint64]int{} // by number
+	for row := range samples {
+		rows[uint64(row)] = row
+		rows[scriptSeed(samples[row].Seed)] = row
+	}
+
+	for _, path := range paths {
+		stem := strings.TrimSuffix(path, filepath.Ext(path)) // the extension may have a digit, as mp4 does
+		numbers := digits.FindAllString(stem, -1)
+		if numbers == nil {
+			continue // a file about the whole unit, such as a log
+		}
+
+		number, _ := strconv.ParseUint(numbers[0], 10, 64) // one that is too large is no row either
+		row, isRow := rows[number]
+		if isRow && strings.HasPrefix(path, fmt.Sprint(row, "/")) {
+			continue // it is in the row's folder already
+		}
+		if !isRow || len(numbers) > 1 {
+			return fmt.Errorf("the file %s is of no row: name it after the row's seed or its number from 0, or write "+
+				"it into the folder in the row's column dir", quoted(path))
+		}
+
+		// Unlike Rename, Link replaces no file.
+		if err := os.Link(filepath.Join(out, path), filepath.Join(dir, outputDir(row), memberName(path, number))); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// membersOf maps member names to the files of a row. All samples get the same names, even if the script names its
+// files after the seed. A sample's only image gets the standard name, by which gates and exports find it.
+func membersOf(dir string, row int, seed uint64) (map[string]string, error) {
+	paths, err := listFiles(filepath.Join(dir, outputDir(row)))
+	if err != nil {
+		return nil, err
+	}
+	if len(paths) == 0 {
+		return nil, errors.New("the command left no file: it must write into {dir}")
+	}
+
+	names := lists.Map(paths, func(path string) string { return memberName(path, seed) })
+	isImage := func(name string) bool {
+		kind := annotation.KindOf(name)
+		return kind == annotation.Image || (kind == "" && annotation.KindOf("image"+filepath.Ext(name)) != "")
+	}
+	if lists.Count(names, isImage) == 1 {
+		i := slices.IndexFunc(names, isImage)
+		names[i] = "image" + filepath.Ext(names[i])
+	}
+
+	files := map[string]string{}
+	for i, name := range names {
+		if files[name] != "" {
+			return nil, fmt.Errorf("two files would both be named %s: rename %s", name, quoted(paths[i]))
+		}
+		files[name] = filepath.Join(outputDir(row), paths[i])
+	}
+	return files, nil
+}
+
+// memberName converts a file's path to a valid member name, without the number that identifies its sample.
+func memberName(path string, id uint64) string {
+	extension := filepath.Ext(path)
+	stem := digits.ReplaceAllStringFunc(strings.TrimSuffix(path, extension), func(text string) string {
+		if number, err := strconv.ParseUint(text, 10, 64); err == nil && number == id {
+			return ""
+		}
+		return text
+	})
+
+	name := notInName.ReplaceAllString(strings.ToLower(stem+extension), "_")
+	name = strings.TrimLeft(strayPunctuation.ReplaceAllString(name, "."), "_-")
+	if strings.HasPrefix(name, ".") {
+		return "file" + name
+	}
+	return name
+}
