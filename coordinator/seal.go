@@ -121,7 +121,8 @@ func (c *Coordinator) sealWarnings(ctx context.Context, line string, posted *loo
 	c.node.ViewAs(ctx, func(s *state.State) {
 		for _, k := range s.Campaigns() {
 			policy, ok := s.Policy(k.Campaign.Policy, k.PolicyVersion)
-			if ok && policy.Policy.Strategy != loop.StrategyUniform && k.State != state.Closed && k.Round < k.Campaign.Rounds &&
+			isSteered := ok && policy.Policy.Strategy != loop.StrategyUniform && policy.Policy.Strategy != loop.StrategyTarget
+			if isSteered && k.Campaign.TiltBy == "" && k.State != state.Closed && k.Round < k.Campaign.Rounds &&
 				slices.ContainsFunc(k.Campaign.LearnFrom, func(l loop.LearnFrom) bool { return l.ModelLine == line }) {
 				warnings = append(warnings, fmt.Sprintf("The version has no sample scores, and no outcome has a value for any factor of space %q, so campaign %q learns nothing from it. "+
 					"Post scores, or give each row a scenario or a sample; in a table, name the columns after the factors.", k.Campaign.Space, k.Campaign.Name))
