@@ -26,6 +26,8 @@
 // the same version and options give identical files however often the export is interrupted. All shards of a table have
 // the same columns: a shard written before a new member appeared is rewritten at the end.
 //
+// A [Folder] is the training data of hone run: plain files that follow a campaign from version to version.
+//
 // # Failures
 //
 // After a kill, a lost connection or a full disk, no incomplete file has its final name, and running the same export

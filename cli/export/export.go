@@ -110,6 +110,8 @@ type Export struct {
 	assets []api.UsedAsset
 	// notedSurrogate is set once the user has been told of a lone surrogate.
 	notedSurrogate bool
+	// validation is the folder that data.yaml names for validation, if that is not the export's own.
+	validation string
 }
 
 // Open creates and locks the directory and reads the state of any earlier attempt. It queries the server only for

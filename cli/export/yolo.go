@@ -2,6 +2,7 @@ package export
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -54,7 +55,7 @@ func finishYOLO(ctx context.Context, e *Export) error {
 			return err
 		}
 	}
-	return writeAtomic(filepath.Join(e.target.dir, dataFile), index.dataYAML(e.target.head.Dataset, points))
+	return writeAtomic(filepath.Join(e.target.dir, dataFile), index.dataYAML(e.target.head.Dataset, cmp.Or(e.validation, imagesDir), points))
 }
 
 // warnUnsupportedByYOLO warns about annotations and images that YOLO does not support.
@@ -70,13 +71,13 @@ func (c *classIndex) warnUnsupportedByYOLO(p Progress) {
 	}
 }
 
-func (c *classIndex) dataYAML(dataset string, points []string) []byte {
+func (c *classIndex) dataYAML(dataset, validation string, points []string) []byte {
 	flowYAML := func(value any) []byte {
 		text, _ := json.Marshal(value) // strings and integers always marshal, and JSON is valid YAML
 		return text
 	}
 	var data bytes.Buffer
-	fmt.Fprintf(&data, "# %s\ntrain: %s\nval: %s # name another export of this space here: a class has the same number in all\n", dataset, imagesDir, imagesDir)
+	fmt.Fprintf(&data, "# %s\ntrain: %s\nval: %s # name another export of this space here: a class has the same number in all\n", dataset, imagesDir, validation)
 	if len(points) > 0 {
 		fmt.Fprintf(&data, "kpt_shape: [%d, 3]\n", len(points))
 		if flip := flipIndex(points, c.classes); flip != nil {

@@ -34,8 +34,8 @@ func Command() *cli.Command {
 		Usage:     "run a project's campaign beside an unsteered control, and compare the two models",
 		ArgsUsage: "[DIR]",
 		Description: `A project is a folder with space.yaml, campaign.yaml, generator.py and train.py; hone init creates
-one. DIR defaults to the current folder. An optional hone.yaml gives other commands, with the keys
-generator, train, gates, setup and ignore. See docs/projects.md.
+one. DIR defaults to the current folder. An optional hone.yaml gives other commands, which may be
+unchanged scripts with placeholders such as {dir} and {data}. See docs/projects.md.
 
 The command starts a server and a worker, and runs the training job twice for each seed: on samples
 from the space's target, and on those that Hone chooses. It ends with a verdict on held-out examples:
@@ -55,6 +55,7 @@ Examples:
 			&cli.BoolFlag{Name: "fresh", Usage: "run again with the same seeds, although the project is unchanged"},
 			&cli.BoolFlag{Name: "keep", Usage: "keep the server, its web UI and the worker running after the verdict, until Ctrl-C"},
 			&cli.BoolFlag{Name: "resume", Usage: "continue the last campaigns although the project was edited"},
+			&cli.BoolFlag{Name: "external-training", Usage: "print how to run each training job and wait for it, instead of running it"},
 			&cli.StringFlag{Name: "listen", Usage: "serve HTTP on `HOST:PORT`", DefaultText: defaultAddress + ", or a free port"},
 			&cli.StringFlag{Name: "server", Usage: "use the server at `URL`", DefaultText: "start one", EnvVars: []string{"HONE_SERVER"}},
 			worker.PassEnvFlag(),
@@ -71,6 +72,7 @@ type run struct {
 	seeds          int
 	allSeeds       bool // set without --seeds: every finished seed counts
 	resume, fresh  bool
+	external       bool // set if the user runs the training jobs
 	hosting        bool // set if another command uses the services: see Host
 	passEnv        []string
 	stderr         io.Writer
@@ -112,6 +114,7 @@ func action(c *cli.Context) (err error) {
 	r := &run{remote: c.String("server"), address: c.String("server"), listen: c.String("listen"), seeds: c.Int("seeds"), resume: c.Bool("resume"),
 		passEnv: c.StringSlice("pass-env"), stderr: &syncWriter{out: c.App.ErrWriter}}
 	r.fresh = c.Bool("fresh")
+	r.external = c.Bool("external-training")
 	r.allSeeds = !c.IsSet("seeds")
 	r.invocation = rand.Text()
 
@@ -135,6 +138,10 @@ func action(c *cli.Context) (err error) {
 	}
 	if r.project, err = openProject(c, cmp.Or(c.Args().First(), ".")); err != nil {
 		return err
+	}
+	if r.external {
+		r.Train = cmp.Or(r.Train, "python3 train.py")
+		r.Ignore = append(r.Ignore, "*.ipynb") // a running notebook saves its outputs
 	}
 	if err := r.checkTraining(); err != nil {
 		return err

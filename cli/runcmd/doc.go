@@ -4,6 +4,9 @@
 // NAME.hone, and NAME.control, which samples the space's target. It trains one after the other, since two jobs
 // would compete for the GPU and for the job's output files. Package comparison computes the verdict.
 //
+// The training job either follows the rounds itself, or is a command with placeholders: the run then exports each
+// round, calls the command, and posts the tables that it leaves. With --external-training the user starts either.
+//
 // [Host] lends a project's server and worker to hone make.
 //
 // # State

@@ -1,6 +1,7 @@
 package runcmd
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -119,9 +120,21 @@ func (r *run) train(ctx context.Context, campaign, arm string, seed int) error {
 	r.trained = true
 	stop := r.background(ctx, "campaign", func(ctx context.Context) error { return r.watch(ctx, campaign, false) })
 	defer stop()
-	// Many libraries accept only seeds that fit in 31 bits.
-	environment := []string{"HONE_CAMPAIGN=" + campaign, "HONE_ARM=" + arm, fmt.Sprint("HONE_SEED=", (r.base.Seed+uint64(seed))%(1<<31))}
-	err = runCommand(ctx, "the training job of "+campaign, r.Train, append(r.jobEnvironment(), environment...), r.stderr)
+
+	j := job{
+		Server:   cmp.Or(r.remote, r.address),
+		Campaign: campaign,
+		Arm:      arm,
+		Seed:     fmt.Sprint((r.base.Seed + uint64(seed)) % (1 << 31)), // many libraries accept only 31 bits
+	}
+	switch {
+	case r.trainsByScript():
+		err = r.runScript(ctx, j)
+	case r.external:
+		err = r.awaitJob(ctx, j)
+	default:
+		err = r.runJob(ctx, j, r.Train)
+	}
 	r.sources.afterJob()
 	if err != nil {
 		return err
@@ -131,7 +144,7 @@ func (r *run) train(ctx context.Context, campaign, arm string, seed int) error {
 	if err != nil || missing == 0 {
 		return err
 	}
-	return fmt.Errorf(`the training job (%s) exited without posting a model for round %d of %s. It must follow every round:
+	return fmt.Errorf(`the training job (%s) exited without posting a model for round %d of %s. It must take the placeholders {data} and {results}, or follow every round:
    for round in hone.Client().rounds():
        with round.run() as run:
            run.log(outcomes, eval_set="held-out")`, r.Train, missing, campaign)

@@ -29,6 +29,8 @@ type commands struct {
 	Gates     map[string]string `yaml:"gates"`
 	// Ignore has patterns for the files and folders whose changes are no edits.
 	Ignore []string `yaml:"ignore"`
+
+	Script trainingScript `yaml:",inline"`
 }
 
 // document is a file of the project. Its text is nil if the file does not exist.
@@ -43,7 +45,8 @@ type project struct {
 	dir                     string // as the user wrote it, for messages
 	space, policy, campaign document
 	base                    loop.Campaign // the parsed campaign
-	evenTarget              bool          // whether the space's target gives all levels of a factor the same share
+	parsedSpace             loop.Space
+	evenTarget              bool // whether the space's target gives all levels of a factor the same share
 }
 
 // openProject makes dir the working directory, and reads and validates the project in it.
@@ -70,7 +73,7 @@ func openProject(c *cli.Context, dir string) (*project, error) {
 		}
 	}
 	if err := yaml.UnmarshalWithOptions(settings.text, &p.commands, yaml.Strict()); err != nil {
-		return nil, fmt.Errorf("%s: %s; its keys are setup, generator, train, gates and ignore", p.path(settings.name), yaml.FormatError(err, false, false))
+		return nil, fmt.Errorf("%s: %s; its keys are setup, generator, train, gates, ignore, format, validation, outcomes and rename", p.path(settings.name), yaml.FormatError(err, false, false))
 	}
 	for script, command := range map[string]*string{"generator.py": &p.Generator, "train.py": &p.Train} {
 		if *command == "" && exists(script) {
@@ -99,6 +102,7 @@ func (p *project) parse() error {
 	if err != nil {
 		return cmdutil.InFile(p.path(p.space.name), err)
 	}
+	p.parsedSpace = space
 	p.evenTarget = hasEvenTarget(&space)
 
 	campaign := p.path(p.campaign.name)
@@ -109,8 +113,8 @@ func (p *project) parse() error {
 		return &space, nil
 	}
 	p.base, err = spec.ParseCampaign(p.campaign.text, lookup)
-	if invalid, ok := errors.AsType[*loop.Error](err); ok && invalid.Field == "learn_from" {
-		// Several rounds need a model line, which the run names itself.
+	if invalid, ok := errors.AsType[*loop.Error](err); ok && slices.Contains([]string{"learn_from", "search"}, invalid.Field) {
+		// Several rounds and a search need a model line, which the run names itself.
 		if text, editErr := withKeys(p.campaign.text, false, yaml.MapItem{Key: "learn_from", Value: []map[string]string{{"model_line": "model"}}}); editErr == nil {
 			p.base, err = spec.ParseCampaign(text, lookup)
 		}
@@ -144,6 +148,8 @@ func (p *project) checkTraining() error {
 		return fmt.Errorf("%s lists its samples under make, so there is nothing to compare: give samples and rounds instead, or remove the training job", campaign)
 	case len(modelLines) > 1:
 		return fmt.Errorf("%s learns from %d model lines, but hone run trains one: keep one in learn_from", campaign, len(modelLines))
+	case p.trainsByScript():
+		return p.checkScript()
 	}
 	return nil
 }

@@ -212,7 +212,9 @@ func (o *OutcomeNames) Fields(f *TableFile) ([]OutputField, error) {
 	if !has(verdictFields...) {
 		return nil, &loop.Error{Field: f.Name, Problem: "no column says whether the model was right", Remedy: "name one that says yes or no with --correct, or two that are compared with --label and --prediction; the columns are " + joinNames(f.names())}
 	}
-	if !has(exampleField, sampleField) {
+	task := space.VerdictTask(o.Space)
+	isOfWholeSet := task != nil && task.Verdict.WholeSet && has(task.Verdict.Metric)
+	if !has(exampleField, sampleField) && !isOfWholeSet {
 		fields = append([]OutputField{{Name: exampleField, As: AsRow}}, fields...)
 	}
 	return fields, nil
@@ -438,6 +440,10 @@ func (f *TableFile) noteRepeated(ctx context.Context, fields []OutputField) erro
 		}
 		columns, keys = append(columns, m.Column), append(keys, text)
 	}
+	if keys == nil { // the rows are about a whole evaluation set
+		return nil
+	}
+
 	var repeats int64
 	if err := f.store.conn.QueryRowContext(ctx, "SELECT count(*) - count(DISTINCT k) FROM (SELECT row("+strings.Join(keys, ", ")+") AS k FROM "+f.relation+")").Scan(&repeats); err != nil {
 		return f.userError(ctx, f.Name, err)

@@ -34,6 +34,7 @@ The package needs only the standard library, plus numpy for functions on arrays.
 """
 
 from ._problems import Problems
+from ._project import Project
 from .asset import Asset
 from .batches import mixed_batches
 from .client import Client, Round
@@ -70,6 +71,7 @@ __all__ = [
     "Mistake",
     "Outcome",
     "Problems",
+    "Project",
     "RateLimited",
     "Reference",
     "Round",

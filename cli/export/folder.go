@@ -1,0 +1,214 @@
+package export
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"hone/api"
+	"hone/internal/annotation"
+	"hone/internal/lists"
+	"hone/internal/usage"
+	"hone/loop"
+)
+
+// FolderFormats are the layouts of a [Folder].
+var FolderFormats = []string{"imagefolder", "yolo", "coco", "jsonl"}
+
+// Names within a [Folder].
+const (
+	validationDir = "val"
+	trainingLines = "train.jsonl"
+)
+
+// Folder holds the current version of a campaign's dataset as plain files, for a training script. Unlike an [Export],
+// it moves on to the next version, and then downloads and writes only the new samples.
+type Folder struct {
+	Dir, Format string
+	// ClassFactor names the factor that gives an image's class, unless the sample has a file class.txt.
+	ClassFactor string
+	// Validation, if set, is the absolute path of the user's own data, to which the link val leads.
+	Validation string
+
+	// samples has the samples in the folder, by key.
+	samples map[string]folderSample
+}
+
+// folderSample is a sample that has been written.
+type folderSample struct {
+	digest loop.Digest
+	// line is the sample's line of JSON Lines, or its [imageRecord].
+	line []byte
+}
+
+// Digest returns the digest of the sample that a file is of. The name may have any folder and extension.
+func (f *Folder) Digest(file string) (digest loop.Digest, ok bool) {
+	s, ok := f.samples[keyOfFile(file)]
+	return s.digest, ok
+}
+
+func keyOfFile(path string) string {
+	key, _, _ := strings.Cut(filepath.Base(path), ".")
+	return key
+}
+
+// Remove deletes the folder.
+func (f *Folder) Remove() error {
+	f.samples = map[string]folderSample{}
+	return errors.Join(os.RemoveAll(f.Dir), os.RemoveAll(f.Dir+aboutSuffix))
+}
+
+// Update makes the folder hold exactly the samples of a version, NAME@VERSION. The first call replaces whatever the folder has.
+func (f *Folder) Update(ctx context.Context, client *api.Client, dataset string, progress Progress) error {
+	if f.samples == nil {
+		if err := f.Remove(); err != nil {
+			return err
+		}
+	}
+	if err := errors.Join(os.MkdirAll(f.Dir, 0o777), os.MkdirAll(f.Dir+aboutSuffix, 0o777)); err != nil {
+		return err
+	}
+
+	name, version, err := usage.ParseVersioned(dataset)
+	if err != nil {
+		return err
+	}
+	header, stream, err := client.Rows(ctx, name, version, 0)
+	if err != nil {
+		return err
+	}
+	e := &Export{client: client, header: header, progress: progress, o: Options{Format: f.Format}}
+	e.target = &target{dir: f.Dir, metadataDir: f.Dir + aboutSuffix, format: formats[f.Format]}
+	e.target.head.Dataset = header.Dataset
+
+	// Keep the samples that the version still has, and note the new ones.
+	var keys []string
+	var added []api.Row
+	kept := map[string]folderSample{}
+	for row, err := range stream {
+		if err != nil {
+			return err
+		}
+		if row.Erased {
+			continue
+		}
+		keys = append(keys, row.Key)
+		if old := f.samples[row.Key]; old.digest == row.Digest {
+			kept[row.Key] = old
+		} else {
+			added = append(added, row)
+		}
+	}
+	f.samples = kept
+
+	if err := f.removeOtherFiles(); err != nil {
+		return err
+	}
+	for rows := range slices.Chunk(added, api.MaxWanted) {
+		if err := f.download(ctx, e, rows); err != nil {
+			return err
+		}
+	}
+	if f.Validation != "" {
+		if err := os.Symlink(f.Validation, filepath.Join(f.Dir, validationDir)); err != nil {
+			return err
+		}
+	}
+	return f.writeIndex(ctx, e, keys)
+}
+
+// removeOtherFiles deletes the files that are of none of the folder's samples: those of withdrawn samples and of a
+// search, the lists of the last version, and the caches that training scripts leave.
+func (f *Folder) removeOtherFiles() error {
+	return filepath.WalkDir(f.Dir, func(path string, entry fs.DirEntry, err error) error {
+		if _, isKept := f.Digest(path); err != nil || isKept || entry.IsDir() {
+			return err
+		}
+		return os.Remove(path)
+	})
+}
+
+// download fetches samples and writes their files.
+func (f *Folder) download(ctx context.Context, e *Export, rows []api.Row) error {
+	var line bytes.Buffer
+	var writer shardWriter
+	if begin := e.target.format.begin; begin != nil {
+		writer = begin(&line, e)
+	}
+
+	digests := lists.Map(rows, func(row api.Row) loop.Digest { return row.Digest })
+	for sample, err := range e.client.Samples(ctx, digests) {
+		if err != nil {
+			return err
+		}
+		row := &rows[0]
+		rows = rows[1:]
+
+		line.Reset()
+		if writer == nil {
+			err = f.writeByClass(row, sample.Members)
+		} else {
+			err = writer.write([]entry{{row: row, sample: &sample}}, nil)
+		}
+		if err != nil {
+			return err
+		}
+		f.samples[row.Key] = folderSample{digest: row.Digest, line: bytes.Clone(line.Bytes())}
+	}
+	return nil
+}
+
+// writeByClass writes a sample's image into the folder of its class.
+func (f *Folder) writeByClass(row *api.Row, members []loop.Member) error {
+	image, err := annotation.Read(members)
+	if err != nil {
+		return fmt.Errorf("%s: %w", row.Key, err)
+	}
+	if image == nil {
+		return fmt.Errorf("%s has no image, such as image.png: choose another format", row.Key)
+	}
+
+	level, _ := row.Scenario[f.ClassFactor].(string)
+	class := cmp.Or(image.Class, row.Labels[f.ClassFactor], level)
+	if class == "" {
+		return fmt.Errorf("%s has no class: name the class factor in quota_by, or write class.txt", row.Key)
+	}
+	if strings.HasPrefix(class, ".") || strings.Contains(class, "/") {
+		return fmt.Errorf("the class %q cannot name a folder: rename it", class)
+	}
+
+	dir := filepath.Join(f.Dir, class)
+	if f.Validation != "" {
+		dir = filepath.Join(f.Dir, "train", class)
+	}
+	if err := os.MkdirAll(dir, 0o777); err != nil {
+		return err
+	}
+	return os.WriteFile(filepath.Join(dir, row.Key+filepath.Ext(image.Name)), image.Content, 0o666)
+}
+
+// writeIndex writes the files that list all samples, shuffled as in an export.
+func (f *Folder) writeIndex(ctx context.Context, e *Export, keys []string) error {
+	if e.target.format.begin == nil {
+		return nil
+	}
+
+	var lines []byte
+	for _, i := range shuffled(int64(len(keys)), 0, nil) {
+		lines = append(lines, f.samples[keys[i]].line...)
+	}
+	if err := writeAtomic(e.target.path(trainingLines), lines); err != nil || e.target.format.finish == nil {
+		return err
+	}
+
+	e.target.shards = []Shard{{File: trainingLines, Samples: int64(len(keys))}}
+	e.validation = validationDir
+	return e.target.format.finish(ctx, e)
+}

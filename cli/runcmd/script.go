@@ -1,0 +1,131 @@
+package runcmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"hone/api"
+	"hone/cli/export"
+	"hone/cli/results"
+	"hone/internal/placeholder"
+	"hone/loop"
+)
+
+// trainingScript has the keys of hone.yaml for a training command with placeholders, which runs once for each round.
+type trainingScript struct {
+	// Format is the layout of the folder {data}, and Validation the user's data to which {data}/val leads.
+	Format     string `yaml:"format"`
+	Validation string `yaml:"validation"`
+	// Outcomes maps evaluation sets to their tables in {results}. Rename maps the tables' columns to Hone's.
+	Outcomes map[string]string `yaml:"outcomes"`
+	Rename   map[string]string `yaml:"rename"`
+}
+
+// trainsByScript reports whether the training command runs once for each round, instead of following the rounds itself.
+func (p *project) trainsByScript() bool {
+	return placeholder.Parse(p.Train).Passes("data", "results")
+}
+
+// checkScript validates a training command with placeholders, and its keys.
+func (p *project) checkScript() error {
+	if !slices.Contains(export.FolderFormats, p.Script.Format) {
+		formats := strings.Join(export.FolderFormats, ", ")
+		return fmt.Errorf("%s: format: name the layout of {data}: %s", p.path("hone.yaml"), formats)
+	}
+	if p.Script.Validation != "" && !exists(p.Script.Validation) && p.Setup == "" {
+		return fmt.Errorf("%s: validation: %s does not exist", p.path("hone.yaml"), p.Script.Validation)
+	}
+	_, err := p.scriptCommand(job{}, 0, "", "")
+	return err
+}
+
+// scriptCommand returns the shell command that trains on a round.
+func (p *project) scriptCommand(j job, round int, data, results string) (string, error) {
+	return placeholder.Parse(p.Train).Fill(map[string]string{
+		"data":    data,
+		"results": results,
+		"round":   strconv.Itoa(round),
+		"seed":    j.Seed,
+	})
+}
+
+// runScript runs the training command on each round that has no model yet, and posts what it leaves.
+func (r *run) runScript(ctx context.Context, j job) error {
+	dir, err := filepath.Abs(results.Dir(j.Campaign))
+	if err != nil {
+		return err
+	}
+	folder := &export.Folder{
+		Dir:         filepath.Join(dir, "data"),
+		Format:      r.Script.Format,
+		ClassFactor: cmp.Or(r.base.QuotaBy, "label"),
+	}
+	if r.Script.Validation != "" {
+		folder.Validation, _ = filepath.Abs(r.Script.Validation) // the working directory was found above
+	}
+	// An erasure would not reach these copies, so they do not outlive the job.
+	defer func() { _ = folder.Remove() }()
+
+	for {
+		number, err := r.missingRound(ctx, j.Campaign)
+		if err != nil || number == 0 {
+			return err
+		}
+
+		// The round may not be open yet, or never open, if the campaign ends short.
+		round, err := r.client.Round(ctx, j.Campaign, number, time.Second)
+		isUndecided := errors.Is(err, loop.ErrNotFound)
+		if isUndecided || (err == nil && round.State != api.RoundPublished) {
+			continue
+		}
+		if err == nil {
+			err = r.trainRound(ctx, j, number, round.Dataset, folder)
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// trainRound exports a round, runs the training command on it, and seals the model.
+func (r *run) trainRound(ctx context.Context, j job, round int, dataset string, folder *export.Folder) error {
+	if err := folder.Update(ctx, r.client, dataset, export.Progress{Note: r.notef}); err != nil {
+		return fmt.Errorf("export round %d of %s: %w", round, j.Campaign, err)
+	}
+
+	// The tables of an interrupted call must not pass for this one's.
+	dir := filepath.Join(filepath.Dir(folder.Dir), fmt.Sprint("round-", round))
+	if err := cmp.Or(os.RemoveAll(dir), os.MkdirAll(dir, 0o755)); err != nil {
+		return err
+	}
+	command, err := r.scriptCommand(j, round, folder.Dir, dir)
+	if err != nil {
+		return err
+	}
+
+	if r.external {
+		err = r.awaitScript(ctx, j, command, dir)
+	} else {
+		err = r.runJob(ctx, j, command)
+	}
+	if err != nil {
+		return err
+	}
+
+	left := scriptResults{
+		run:     r,
+		dir:     dir,
+		folder:  folder,
+		line:    j.Campaign,
+		version: strconv.Itoa(round),
+	}
+	return left.post(ctx, dataset)
+}

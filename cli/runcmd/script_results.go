@@ -1,0 +1,173 @@
+package runcmd
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"hone/api"
+	"hone/cli/export"
+	"hone/cli/outcomes"
+	"hone/cli/tablefile"
+	"hone/cli/tableinput"
+	"hone/internal/placeholder"
+)
+
+const (
+	// embeddingsFile is the file in {results} from which Hone computes the scores.
+	embeddingsFile = "embeddings.npz"
+	// rowsFile has the table that is being posted.
+	rowsFile = stateDir + "/rows.ndjson"
+)
+
+// scriptResults is the folder {results} after a call of the training command.
+type scriptResults struct {
+	*run
+	dir    string
+	folder *export.Folder
+	// line and version name the model.
+	line, version string
+	// examples counts the outcomes that were posted.
+	examples int64
+}
+
+// post posts the outcomes and scores of a model that was trained on a dataset version, and seals the model.
+func (s *scriptResults) post(ctx context.Context, dataset string) error {
+	tables := s.Script.Outcomes
+	if len(tables) == 0 {
+		tables = map[string]string{"held-out": "outcomes.*"}
+	}
+	for _, set := range slices.Sorted(maps.Keys(tables)) {
+		paths := s.find(tables[set])
+		if len(paths) != 1 {
+			return fmt.Errorf("the training command left %d files that match %s in %s: name the table of its results "+
+				"in hone.yaml, as in outcomes: {held-out: predictions.csv}", len(paths), tables[set], s.dir)
+		}
+		if err := s.postTable(ctx, paths[0], set); err != nil {
+			return err
+		}
+	}
+
+	if embeddings := s.find(embeddingsFile); embeddings != nil && s.find("scores.*") == nil {
+		command := "python3 -m hone._embeddings " + placeholder.Quote(embeddings[0])
+		if err := runCommand(ctx, "scoring "+embeddingsFile, command, s.jobEnvironment(), s.stderr); err != nil {
+			return err
+		}
+	}
+	for _, path := range s.find("scores.*") {
+		if err := s.postTable(ctx, path, ""); err != nil {
+			return err
+		}
+	}
+
+	if _, err := s.client.NoteTraining(ctx, s.line, s.version, dataset); err != nil {
+		return err
+	}
+
+	// With this count, the server drops the rows of an interrupted run, and all but the last figure of a whole set.
+	model, err := s.client.SealModel(ctx, s.line, s.version, s.examples)
+	s.printWarning(model.Warning)
+	return err
+}
+
+// find returns the files in the folder that match a pattern.
+func (s *scriptResults) find(pattern string) (paths []string) {
+	names, _ := fs.Glob(os.DirFS(s.dir), pattern) // a malformed pattern matches nothing
+	for _, name := range names {
+		paths = append(paths, filepath.Join(s.dir, name))
+	}
+	return paths
+}
+
+// postTable posts a table as the outcomes on an evaluation set, or as sample scores if the set is "".
+func (s *scriptResults) postTable(ctx context.Context, path, set string) error {
+	var read tablefile.ReadOptions
+	for _, column := range slices.Sorted(maps.Keys(s.Script.Rename)) {
+		read.Rename = append(read.Rename, column+"="+s.Script.Rename[column])
+	}
+	table, err := tableinput.OpenRows(ctx, path, nil, "", &s.parsedSpace, read)
+	if err != nil {
+		return err
+	}
+	defer table.Close()
+
+	names := tablefile.OutcomeNames{
+		Space:           &s.parsedSpace,
+		Metrics:         s.parsedSpace.Metrics(),
+		IgnoreUnmatched: true,
+		Scored:          set == "",
+	}
+	defer os.Remove(rowsFile)
+	fields, err := table.WriteOutcomes(ctx, rowsFile, names)
+	if err != nil {
+		return fmt.Errorf("%w\nIn hone.yaml, the key rename does what those flags do, as in rename: {pred: prediction}", err)
+	}
+	tableinput.PrintFieldNotes(s.stderr, table, fields)
+
+	posts := outcomes.OutcomeTable{Name: path, Rows: table.Rows, Position: table.Position}
+	post := posts.Post
+	if names.Scored {
+		post = posts.PostScores
+		if err := s.replaceFileNames(table); err != nil {
+			return err
+		}
+	}
+	posts.NDJSON, err = os.Open(rowsFile)
+	if err != nil {
+		return err
+	}
+	defer posts.NDJSON.Close()
+
+	options := api.OutcomesOptions{Space: s.base.Space, Model: s.line + "@" + s.version, EvalSet: set, ContentType: api.NDJSON}
+	posted, err := post(ctx, s.client, options, func(int64) {})
+	if err != nil {
+		return fmt.Errorf("%s: %w", path, err)
+	}
+	s.printWarning(posted.Warning)
+
+	switch {
+	case names.Scored:
+	case slices.ContainsFunc(fields, func(f tablefile.OutputField) bool { return f.Name == "example" || f.Name == "sample" }):
+		s.examples += table.Rows
+	default: // a figure of the whole set, perhaps for each epoch
+		s.examples++
+	}
+	return nil
+}
+
+// replaceFileNames rewrites the rows of a table of scores, which name files of {data}, to have the samples' digests.
+func (s *scriptResults) replaceFileNames(table *tablefile.TableFile) error {
+	lines, err := os.ReadFile(rowsFile)
+	if err != nil {
+		return err
+	}
+
+	var rewritten bytes.Buffer
+	decoder := json.NewDecoder(bytes.NewReader(lines))
+	for number := range table.Rows {
+		var row map[string]any
+		if err := decoder.Decode(&row); err != nil {
+			return err
+		}
+		name := fmt.Sprint(row["sample"])
+		digest, ok := s.folder.Digest(name)
+		if !ok {
+			return fmt.Errorf("%s, %s: the sample %q is no file of {data}", table.Name, table.Position(number+1), name)
+		}
+		row["sample"] = digest
+		_ = json.NewEncoder(&rewritten).Encode(row) // the row was decoded from JSON
+	}
+	return os.WriteFile(rowsFile, rewritten.Bytes(), 0o600)
+}
+
+func (r *run) printWarning(warning string) {
+	if warning != "" {
+		r.notef("Warning: %s", warning)
+	}
+}
