@@ -19,12 +19,14 @@ const (
 // Attention is something that needs a person.
 type Attention struct {
 	ID       string `json:"id" example:"proposal/night-shift/2/0" doc:"Stays the same until the matter is resolved, even if its figures change"`
-	Kind     string `json:"kind" enum:"budget,paused,stalled,deadline,proposal,review,worker" doc:"budget: 80% or all of one is spent. paused: a campaign is paused. stalled: a campaign makes no progress or, without a campaign, the leader's disk is full or its view fails. deadline: one is at risk or missed. proposal: a round awaits approval. review: samples await verdicts. worker: a worker or gate machine is held"`
+	Kind     string `json:"kind" enum:"budget,paused,stalled,deadline,proposal,review,worker" doc:"budget: 80% or all of one is spent. paused: a campaign is paused. stalled: a campaign makes no progress or, without a campaign, the leader's disk is full or its view fails. deadline: one is at risk or missed. proposal: a round awaits approval. review: samples await verdicts, or examples await labels. worker: a worker or gate machine is held"`
 	Summary  string `json:"summary" doc:"One sentence of plain text"`
 	Command  string `json:"command" example:"hone round preview night-shift" doc:"The command to start with"`
 	Campaign string `json:"campaign,omitempty"`
 	Round    int    `json:"round,omitempty"`
 	Worker   string `json:"worker,omitempty"`
+	Space    string `json:"space,omitempty"`
+	Request  string `json:"label_request,omitempty" doc:"The space's request that awaits labels"`
 	Owner    string `json:"owner,omitempty" doc:"The owner of the campaign or budget"`
 	Since    string `json:"since,omitempty" format:"date-time" doc:"Omitted if unknown"`
 }

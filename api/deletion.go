@@ -32,7 +32,7 @@ type DeleteCampaign struct {
 // DeleteRows is the body of POST /v1/outcomes/delete.
 type DeleteRows struct {
 	Space string `json:"space" example:"shapes"`
-	Table string `json:"table,omitempty" enum:"outcomes,scores,observations" doc:"Default: outcomes"`
+	Table string `json:"table,omitempty" enum:"outcomes,scores,observations,labels" doc:"Default: outcomes. For labels, the only column is example"`
 	Where string `json:"where" minLength:"1" example:"example = 'a17'" doc:"A SQL condition on the table's columns. It is not stored"`
 	Delete
 }
@@ -63,7 +63,7 @@ type Deletion struct {
 	Datasets    []string `json:"datasets,omitempty" example:"loop@3" doc:"The deleted dataset versions; for samples, the versions that lose samples"`
 	Samples     int64    `json:"samples" doc:"The samples whose bytes are deleted"`
 	Bytes       int64    `json:"bytes" doc:"Their size. Bytes that another version shares are not freed"`
-	Rows        int64    `json:"rows" doc:"The deleted outcomes, scores and observations"`
+	Rows        int64    `json:"rows" doc:"The deleted outcomes, scores and observations, and the examples that leave label requests with their labels"`
 	Models      []string `json:"models,omitempty" example:"detector@7" doc:"The model versions that lose rows, or their seal"`
 	Evidence    int      `json:"evidence,omitempty" doc:"The evidence objects that counted those model versions and are deleted too. Their rounds cannot be replayed"`
 	Count       int64    `json:"count" doc:"The sum of dataset versions, samples and rows; see expect"`
@@ -125,7 +125,7 @@ func (c *Client) DeleteCampaign(ctx context.Context, name string, d DeleteCampai
 	return postLong(ctx, c, segments("v1", "campaigns", name, "delete"), d, deletionResult)
 }
 
-// DeleteRows deletes the outcomes, scores or observations that match a condition.
+// DeleteRows deletes the outcomes, scores, observations or labels that match a condition.
 func (c *Client) DeleteRows(ctx context.Context, d DeleteRows) (Deletion, error) {
 	d.Delete = d.withID()
 	return postLong(ctx, c, "/v1/outcomes/delete", d, deletionResult)
