@@ -74,6 +74,26 @@ var (
 		{name: "document", kind: "VARCHAR", comment: "The policy's document."},
 		{name: "put_at", kind: "TIMESTAMPTZ", comment: "When the version was submitted."},
 	}}
+	labelRequestsTable = sqlTable{name: "label_requests", comment: "The examples of each request for labels. Join it with labels by space and example, and with a space's samples by example.", columns: []sqlColumn{
+		{name: "space", kind: "VARCHAR", comment: "The space."},
+		{name: "request", kind: "VARCHAR", comment: "The request's name."},
+		{name: "example", kind: "VARCHAR", comment: "The example's name."},
+		{name: "campaign", kind: "VARCHAR", source: "nullif(p.campaign, '')", comment: "The campaign that asked, if any."},
+		{name: "round", kind: "INTEGER", source: "nullif(p.round, 0)", comment: "Its round."},
+		{name: "dataset", kind: "VARCHAR", source: "nullif(p.dataset, '')", comment: "The imported dataset that has the example, if any."},
+		{name: "requested_at", kind: "TIMESTAMPTZ", comment: "When the request was stored."},
+		{name: "_position", kind: "BIGINT", comment: "Internal: the example's number in its space."},
+	}}
+	labelsTable = sqlTable{name: "labels", comment: "People's labels of examples, with those that were replaced.", columns: []sqlColumn{
+		{name: "space", kind: "VARCHAR", comment: "The space."},
+		{name: "example", kind: "VARCHAR", comment: "The example's name."},
+		{name: "class", kind: "VARCHAR", source: "nullif(p.class, '')", comment: "The class, if the answer is one."},
+		{name: "none", kind: "BOOLEAN", comment: "Whether the answer is: none of these."},
+		{name: "annotation", kind: "VARCHAR", source: "nullif(p.annotation, '')", comment: "Boxes or masks as JSON, if the answer has them."},
+		{name: "author", kind: "VARCHAR", comment: "Who answered."},
+		{name: "labelled_at", kind: "TIMESTAMPTZ", comment: "When the label was recorded."},
+		{name: "current", kind: "BOOLEAN", comment: "Whether this is the example's latest label."},
+	}}
 	auditTable = sqlTable{name: "audit", comment: "The changes that clients made, oldest first: at least the latest 100,000 of each author. Posts of rows have one entry per token, model line or space, and hour.", columns: []sqlColumn{
 		{name: "changed_at", kind: "TIMESTAMPTZ", comment: "When the change was committed."},
 		{name: "author", kind: "VARCHAR", source: "nullif(p.author, '')", comment: "The token's name. If role is NULL, it is only what the client stated."},
@@ -108,7 +128,8 @@ var (
 	}}
 )
 
-var recordTables = []*sqlTable{&campaignsTable, &datasetsTable, &contentsTable, &modelsTable, &policiesTable, &reviewsTable, &auditTable, &spendingView, &gatesView}
+var recordTables = []*sqlTable{&campaignsTable, &datasetsTable, &contentsTable, &modelsTable, &policiesTable, &reviewsTable,
+	&labelRequestsTable, &labelsTable, &auditTable, &spendingView, &gatesView}
 
 // liveTables lists the tables and views that are created per query instead of being stored, in dependency order.
 var liveTables = append(append([]*sqlTable{}, machineTables...), recordTables...)
@@ -167,11 +188,13 @@ func addRecordTables(records func() loop.Records, mentions func(...*sqlTable) bo
 	}
 	r := records()
 	if mentions(&auditTable) {
-		var changes []loop.AuditLogRecord
-		if r.AuditLog != nil {
-			changes = r.AuditLog()
-		}
-		addTable(&auditTable, nonNil(changes))
+		addTable(&auditTable, lazyRows(r.AuditLog))
+	}
+	if mentions(&labelRequestsTable) {
+		addTable(&labelRequestsTable, lazyRows(r.LabelRequests))
+	}
+	if mentions(&labelsTable) {
+		addTable(&labelsTable, lazyRows(r.Labels))
 	}
 	for _, t := range []struct {
 		table *sqlTable
@@ -182,6 +205,14 @@ func addRecordTables(records func() loop.Records, mentions func(...*sqlTable) bo
 			addTable(t.table, t.rows)
 		}
 	}
+}
+
+// lazyRows returns the rows that a function of loop.Records provides. The function may be nil.
+func lazyRows[T any](rows func() []T) []T {
+	if rows == nil {
+		return []T{}
+	}
+	return nonNil(rows())
 }
 
 // nonNil returns a non-nil copy of list, so that JSON encodes an empty list as [] instead of null.

@@ -18,6 +18,10 @@ func (c *Coordinator) Records() (r loop.Records) {
 // RecordsOf returns the records of a state, which may be partial.
 func RecordsOf(s *state.State) (r loop.Records) {
 	r.AuditLog = auditLogRecords(s)
+	labellings := s.Labellings()
+	r.LabelRequests = func() []map[string]any { return labelRequestRecords(labellings) }
+	r.Labels = func() []map[string]any { return labelRecords(labellings) }
+
 	for _, campaign := range s.Campaigns() {
 		r.Campaigns = append(r.Campaigns, campaignRecord(s, &campaign))
 		r.Reviews = appendReviews(r.Reviews, campaign.Campaign.Name, s.Reviews(campaign.Campaign.Name))
@@ -100,6 +104,51 @@ func appendReviews(records []loop.ReviewRecord, campaign string, reviews []state
 			Reason: v.Reason, Queues: x.Queues, RejectedBy: x.RejectedBy, Calibrates: x.Calibration != nil && !overruled, Overruled: overruled, At: timeFromMicros(v.At)})
 	}
 	return records
+}
+
+// labelRequestRecords returns a row for each example of each request, except for erased examples.
+func labelRequestRecords(all []state.Labelling) (rows []map[string]any) {
+	for _, l := range all {
+		for _, r := range l.Requests {
+			for _, position := range r.Examples {
+				if l.Examples[position].Name == "" {
+					continue
+				}
+				rows = append(rows, map[string]any{
+					"space":        l.Space,
+					"request":      r.Name,
+					"example":      l.Examples[position].Name,
+					"campaign":     r.Campaign,
+					"round":        r.Round,
+					"dataset":      r.Dataset,
+					"requested_at": timeFromMicros(r.At),
+					"_position":    position,
+				})
+			}
+		}
+	}
+	return rows
+}
+
+// labelRecords returns a row for each label, including replaced ones.
+func labelRecords(all []state.Labelling) (rows []map[string]any) {
+	for _, l := range all {
+		for _, example := range l.Examples {
+			for i, label := range example.Labels {
+				rows = append(rows, map[string]any{
+					"space":       l.Space,
+					"example":     example.Name,
+					"class":       label.Class,
+					"none":        label.None(),
+					"annotation":  label.Annotation,
+					"author":      label.Author,
+					"labelled_at": timeFromMicros(label.At),
+					"current":     i == len(example.Labels)-1,
+				})
+			}
+		}
+	}
+	return rows
 }
 
 func datasetRecord(d *state.DatasetVersion) loop.DatasetRecord {

@@ -12,6 +12,8 @@ type Records struct {
 	Reviews   []ReviewRecord
 	// AuditLog is a function, because the log is long and few queries read it. It may be nil.
 	AuditLog func() []AuditLogRecord
+	// LabelRequests and Labels return rows by column name, and are functions for the same reason. They may be nil.
+	LabelRequests, Labels func() []map[string]any
 }
 
 // CampaignRecord is the status of a campaign. Names are NAME@VERSION.

@@ -59,11 +59,11 @@ func CampaignCommand() *cli.Command {
 func OutcomesCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "delete",
-		Usage: "delete the outcomes, scores or observations that match a condition",
+		Usage: "delete the outcomes, scores, observations or labels that match a condition",
 		Flags: deletionFlags(
 			&cli.StringFlag{Name: "space", Usage: "the `SPACE` of the rows"},
 			&cli.StringFlag{Name: "where", Usage: "the SQL `CONDITION` on the table's columns; it is not stored"},
-			&cli.StringFlag{Name: "table", Value: string(loop.OutcomeParts), Usage: "the `TABLE`: outcomes, scores or observations"}),
+			&cli.StringFlag{Name: "table", Value: string(loop.OutcomeParts), Usage: "the `TABLE`: outcomes, scores, observations or labels"}),
 		Description: "Rows of sealed model versions can be deleted too. Rounds that learned from those versions stay, but\n" +
 			"their evidence is deleted, so they can no longer be replayed. hone lake gc then removes the rows from\n" +
 			"the lake's files and from every node.\n\n" +

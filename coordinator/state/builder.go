@@ -63,6 +63,8 @@ func (b *builder) add(r *record) error {
 		return b.addProposal(r.Proposal)
 	case r.Review != nil:
 		return b.addReviewing(r.Review)
+	case r.Labelling != nil:
+		return b.addLabelling(r.Labelling)
 	case r.Model != nil:
 		return b.addModel(r.Model)
 	case r.Changes != nil:

@@ -57,6 +57,8 @@ type Command struct {
 	BeginTenure       *BeginTenure       `cbor:"63,keyasint,omitempty"`
 	Deduplicate       *Deduplicate       `cbor:"40,keyasint,omitempty"`
 	RecordReviews     *RecordReviews     `cbor:"45,keyasint,omitempty"`
+	RequestLabels     *RequestLabels     `cbor:"46,keyasint,omitempty"`
+	RecordLabels      *RecordLabels      `cbor:"47,keyasint,omitempty"`
 	ChangeAssets      *loop.AssetChange  `cbor:"70,keyasint,omitempty"`
 }
 

@@ -21,7 +21,7 @@ const (
 	DeleteCampaign DeletionKind = "campaign"
 	// DeleteRejected deletes the bytes of the rejected samples that the campaign Name keeps for review.
 	DeleteRejected DeletionKind = "rejected"
-	// DeleteRows deletes outcomes, scores or observations of the space Name.
+	// DeleteRows deletes outcomes, scores, observations or labels of the space Name.
 	DeleteRows DeletionKind = "rows"
 	// DeleteSamples erases samples from all dataset versions.
 	DeleteSamples DeletionKind = "samples"
@@ -62,6 +62,8 @@ type Delete struct {
 	Assets []loop.Digest `cbor:"16,keyasint,omitempty"`
 	// Unjudged are the delivered or staged units that hold an erased sample.
 	Unjudged []UnjudgedUnit `cbor:"17,keyasint,omitempty"`
+	// Examples leave their label requests, and lose their labels.
+	Examples []ErasedExamples `cbor:"18,keyasint,omitempty"`
 }
 
 // UnjudgedUnit is a unit whose open indices all move to their next attempt, so that no delivery of it is judged or
@@ -110,7 +112,7 @@ type Deletion struct {
 	Evidence []string    `cbor:"11,keyasint,omitempty"`
 	Samples  uint64      `cbor:"12,keyasint,omitempty"`
 	Bytes    uint64      `cbor:"13,keyasint,omitempty"`
-	// Rows counts the deleted outcomes, scores and observations.
+	// Rows counts the deleted outcomes, scores and observations, and the examples of label requests.
 	Rows uint64 `cbor:"14,keyasint,omitempty"`
 	// External is set if the data may be personal, so that no node may keep a copy in the files of its view.
 	External bool `cbor:"15,keyasint,omitempty"`
@@ -181,6 +183,7 @@ func (s *State) delete(c *Delete) Event {
 		}
 	}
 	s.voidRows(c.Rows)
+	s.eraseExamples(c.Examples)
 	change := loop.Deleted{Outcomes: len(d.Models) > 0}
 	switch c.Kind {
 	case DeleteDataset:
@@ -215,6 +218,9 @@ func (s *State) CheckDelete(c *Delete) (d Deletion, r *Refused) {
 		return d, refused(Invalid, "id", "%d bytes; 1 to %d are allowed", len(c.ID), maxVersionLength)
 	case strings.TrimSpace(c.Reason) == "":
 		return d, refused(Invalid, "reason", "a deletion needs a reason").remedy("say why, without naming a person: the reason is kept")
+	}
+	if r := s.checkExamples(c.Examples, &d); r != nil {
+		return d, r
 	}
 	samples, r := s.checkRows(c.Rows, &d)
 	if r != nil {

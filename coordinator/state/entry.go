@@ -59,6 +59,7 @@ func (c *Command) fieldsSet() int {
 	for _, isSet := range [...]bool{c.PutSpace != nil, c.PutPolicy != nil, c.CreateCampaign != nil,
 		c.CreateTokens != nil, c.EndTokens != nil, c.AssignOwner != nil, c.Note != nil,
 		c.Delete != nil, c.Purge != nil, c.TrackDeletion != nil, c.BeginTenure != nil,
+		c.RequestLabels != nil, c.RecordLabels != nil,
 		c.RegisterGenerator != nil, c.ChangeAssets != nil, c.OpenRound != nil, c.Commit != nil, c.Append != nil, c.Deduplicate != nil,
 		c.SealModel != nil, c.Publish != nil, c.Revoke != nil, c.RaiseEpoch != nil,
 		c.SetBudget != nil, c.PutWebhook != nil, c.Announce != nil,

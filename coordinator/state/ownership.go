@@ -238,6 +238,7 @@ func (s *State) VisibleTo(canSee func(owner string) bool) *State {
 	v.hidden = hidden
 	v.spaces = withoutHidden(s.spaces, SpaceKind, hide)
 	v.classes = withoutHidden(s.classes, SpaceKind, hide)
+	v.labelling = withoutHidden(s.labelling, SpaceKind, hide)
 	v.campaigns = withoutHidden(s.campaigns, CampaignKind, hide)
 	v.datasets = withoutHidden(s.datasets, DatasetKind, hide)
 	v.policies = withoutHidden(s.policies, PolicyKind, hide)

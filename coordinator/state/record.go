@@ -37,6 +37,8 @@ type record struct {
 	Retention *retentionRecord `cbor:"61,keyasint,omitempty"`
 	// Review belongs to the preceding campaign, and follows its proposals.
 	Review *reviewRecord `cbor:"24,keyasint,omitempty"`
+	// Labelling records come last.
+	Labelling *Labelling `cbor:"25,keyasint,omitempty"`
 }
 
 type headerRecord struct {

@@ -36,6 +36,7 @@ func (s *State) Snapshot() *Snapshot {
 	f.state.budgeting = s.budgeting.clone()
 	f.state.models = maps.Clone(s.models)
 	f.state.datasets = maps.Clone(s.datasets)
+	f.state.labelling = maps.Clone(s.labelling)
 	f.state.access = s.access.snapshot()
 	f.state.retention = s.retention.snapshot()
 	f.state.nodes = maps.Clone(s.nodes)
@@ -169,6 +170,9 @@ func (s *State) records(emit func(*record) error) error {
 	}
 	for _, h := range s.holds {
 		e.put(&record{Hold: &h})
+	}
+	for _, l := range s.Labellings() {
+		e.put(&record{Labelling: &l})
 	}
 	return e.err
 }

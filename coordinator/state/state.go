@@ -29,6 +29,7 @@ type State struct {
 	campaigns  map[string]*campaign
 	models     map[string]*modelLine
 	datasets   map[string][]*DatasetVersion
+	labelling  map[string]Labelling // by space
 	// changes is the catalogue, in order. Compaction removes the changes that it replaces.
 	changes  list[loop.Change]
 	keys     idempotencyKeys
@@ -86,6 +87,7 @@ func newSized(clusterID string, keysPerGeneration int) *State {
 		models: map[string]*modelLine{}, datasets: map[string][]*DatasetVersion{},
 		keys: newKeys(keysPerGeneration), nodes: map[string]Node{}, workers: map[string]SteeredWorker{},
 		retention:  newRetention(),
+		labelling:  map[string]Labelling{},
 		referenced: map[string]refCount{}, void: map[uint64]*roaring.Bitmap{},
 	}
 }
@@ -137,6 +139,10 @@ func (s *State) apply(c *Command) Event {
 		return s.deduplicate(c.Deduplicate)
 	case c.RecordReviews != nil:
 		return s.recordReviews(c.RecordReviews)
+	case c.RequestLabels != nil:
+		return s.requestLabels(c.RequestLabels)
+	case c.RecordLabels != nil:
+		return s.recordLabels(c.RecordLabels)
 	case c.SteerCampaign != nil:
 		return s.steer(c.SteerCampaign)
 	case c.ExtendCampaign != nil:
@@ -254,7 +260,7 @@ var checkable = []string{
 	"PutSpace", "PutPolicy", "CreateCampaign", "ChangeAssets", "RegisterClasses", "SealModel", "Publish", "Revoke", "RecordReviews",
 	"SteerCampaign", "ExtendCampaign", "AdoptPolicy", "AdoptSpace", "RetireDataset", "ChangeGates", "ChangeTerms", "SteerWorker",
 	"SetBudget", "PutWebhook", "Import", "ProposeRound", "RuleProposal", "CreateTokens", "EndTokens", "AssignOwner", "RegisterNode",
-	"VoidOutcomes", "FinishRank", "NoteTraining",
+	"VoidOutcomes", "FinishRank", "NoteTraining", "RequestLabels", "RecordLabels",
 }
 
 // checksPassed is the panic that ends a [State.Check].

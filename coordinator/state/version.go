@@ -91,6 +91,8 @@ const (
 	Criteria = 7
 	// TracingSpaces adds the spaces that model versions, deletions and audit entries concern.
 	TracingSpaces = 7
+	// StoringLabels adds label requests, labels and their erasure.
+	StoringLabels = 7
 	LatestVersion = 7
 )
 
@@ -130,6 +132,8 @@ func (c *Command) RequiredVersion() int {
 		return Searching
 	case c.PutPolicy != nil && (c.PutPolicy.Policy.Objective != "" || c.PutPolicy.Policy.Curriculum.Schedule == decide.ScheduleEasyToHard):
 		return Objectives
+	case c.RequestLabels != nil, c.RecordLabels != nil, c.Delete != nil && len(c.Delete.Examples) > 0:
+		return StoringLabels
 	case c.BeginTenure != nil:
 		return Tenures
 	case c.TrackDeletion != nil, c.Purge != nil && len(c.Purge.SetAside) > 0:

@@ -194,8 +194,13 @@ func (a *Announcer) privateTo(items []api.Attention) map[string]string {
 	owners := map[string]string{}
 	a.o.Log.View(func(s *state.State) {
 		for _, item := range items {
-			if owners[item.ID] = s.PrivateTo(state.CampaignKind, item.Campaign); item.Kind == api.AttentionBudget {
+			switch {
+			case item.Kind == api.AttentionBudget:
 				owners[item.ID] = s.PrivateTo(state.BudgetKind, item.Owner)
+			case item.Space != "":
+				owners[item.ID] = s.PrivateTo(state.SpaceKind, item.Space)
+			default:
+				owners[item.ID] = s.PrivateTo(state.CampaignKind, item.Campaign)
 			}
 		}
 	})

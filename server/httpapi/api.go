@@ -21,6 +21,7 @@ import (
 	"hone/server/httpapi/cluster"
 	"hone/server/httpapi/datasets"
 	"hone/server/httpapi/deletions"
+	"hone/server/httpapi/labels"
 	"hone/server/httpapi/models"
 	"hone/server/httpapi/reviews"
 	"hone/server/httpapi/route"
@@ -84,6 +85,7 @@ var tags = []*huma.Tag{
 	{Name: "Datasets", Description: "Immutable, published versions of committed samples."},
 	{Name: "Samples", Description: "Download, trace and withdraw samples."},
 	{Name: "Review", Description: "Queue samples for human review, and record verdicts."},
+	{Name: "Labels", Description: "Ask people to label examples, and record their answers."},
 	{Name: "Outcomes", Description: "Per-example evaluation results of models."},
 	{Name: "Models", Description: "Model versions that have outcomes. Sealing one advances the campaigns that learn from it."},
 	{Name: "Budgets", Description: "Spending limits per owner and for the installation, and cost reports."},
@@ -153,6 +155,7 @@ func Register(routes huma.API, o Options) {
 	models.Register(routes, s)
 	datasets.Register(routes, s)
 	reviews.Register(routes, s)
+	labels.Register(routes, s)
 	deletions.Register(routes, s)
 	browse.Register(routes, s)
 	budgets.Register(routes, s)

@@ -50,6 +50,9 @@ func (r *request) attention(offset, limit int) (attentionView, error) {
 		switch campaign := "/campaigns/" + url.PathEscape(item.Campaign); {
 		case item.Kind == api.AttentionBudget:
 			row.URL = "/budgets"
+		case item.Request != "":
+			row.URL = labelsURL(item.Space, item.Request)
+			row.Label = "Label"
 		case item.Worker != "":
 			row.URL = workerURL(item.Worker)
 		case item.Campaign == "":

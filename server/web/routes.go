@@ -24,6 +24,7 @@ var views = []view{
 	{pattern: "/campaigns/{name}/decisions", template: "decisions", section: "Overview", load: withCampaign(loadDecisions)},
 	{pattern: "/campaigns/{name}/review", template: "review", section: "Review", load: withCampaign(loadReview)},
 	{pattern: "/review", template: "reviews", section: "Review", load: loadReviews},
+	{pattern: "/labels/{space}/{request}", template: "labels", section: "Review", load: loadLabels},
 	{pattern: "/sql", template: "sql", section: "SQL", load: loadSQL, static: true},
 }
 
@@ -49,6 +50,7 @@ var actions = []action{
 	{"/campaigns/{name}/space", adoptSpace},
 	{"/campaigns/{name}/samples/{sample}/withdraw", withdrawSample},
 	{"/campaigns/{name}/review", recordVerdict},
+	{"/labels/{space}/{request}", recordLabel},
 }
 
 // sections are the entries of the navigation bar.

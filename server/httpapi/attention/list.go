@@ -22,6 +22,7 @@ type Facts struct {
 	Budgets   []budget.Status
 	Campaigns []Campaign
 	Held      []Held
+	Labels    []LabelRequest
 	// Problems says, for each part of Node, why it fails, or "".
 	Node     string
 	Problems map[string]string
@@ -38,6 +39,12 @@ type Campaign struct {
 	// Stalled says why it makes no progress.
 	Stalled    string
 	Completion leader.Completion
+}
+
+// LabelRequest is a request that waits for labels. Owner is that of its campaign, or else of its space.
+type LabelRequest struct {
+	api.LabelRequest
+	Owner string
 }
 
 // Held is a worker or gate machine that gets no work.
@@ -64,6 +71,21 @@ func List(f *Facts) []api.Attention {
 	}
 	for i := range f.Campaigns {
 		items = append(items, f.Campaigns[i].items(f.Now)...)
+	}
+	for _, r := range f.Labels {
+		// Released clients know no kind for labels.
+		items = append(items, api.Attention{
+			Kind:     api.AttentionReview,
+			ID:       itemID(api.AttentionReview, "", r.Space, r.Name),
+			Summary:  fmt.Sprintf("Request %s of space %s waits for labels (examples to label: %d of %d)", r.Name, r.Space, r.Open, r.Total),
+			Command:  "hone label list",
+			Campaign: r.Campaign,
+			Round:    r.Round,
+			Space:    r.Space,
+			Request:  r.Name,
+			Owner:    r.Owner,
+			Since:    r.At,
+		})
 	}
 	for part, problem := range f.Problems {
 		if problem != "" {

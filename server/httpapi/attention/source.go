@@ -1,6 +1,7 @@
 package attention
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"hone/coordinator"
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
+	"hone/server/httpapi/labels"
 	"hone/server/httpapi/reviews"
 	"hone/server/httpapi/route"
 )
@@ -39,6 +41,7 @@ func (o *Source) List(ctx context.Context) []api.Attention {
 	f.Budgets = o.server.Budgets(ctx)
 	o.server.Coordinator.ViewAs(ctx, func(s *state.State, l *coordinator.Leadership) {
 		f.Held = heldWorkers(s, l, now)
+		f.Labels = awaitedLabels(s, now)
 		for _, c := range s.Campaigns() {
 			name := c.Campaign.Name
 			latestVersion, _ := s.Dataset(name, 0)
@@ -86,6 +89,35 @@ func readCampaign(s *state.State, l *coordinator.Leadership, c *state.Campaign) 
 		}
 	}
 	return out
+}
+
+// awaitedLabels returns the requests that have open examples. A request is listed while its campaign runs or is
+// paused, and never once that is closed. Any other request is listed for reviewRetention.
+func awaitedLabels(s *state.State, now time.Time) (all []LabelRequest) {
+	for _, l := range s.Labellings() {
+		space, _ := s.Space(l.Space, 0)
+		for _, r := range l.Requests {
+			request := labels.Summary(&l, &r)
+			if request.Open == 0 {
+				continue
+			}
+
+			owner := cmp.Or(space.Space.Owner, s.AssignedOwner(route.Space, l.Space))
+			awaited := now.Sub(time.UnixMicro(r.At)) < reviewRetention
+			if r.Campaign != "" {
+				c, exists := s.Campaign(r.Campaign)
+				if !exists || c.State == state.Closed {
+					continue
+				}
+				owner = cmp.Or(c.Campaign.Owner, owner)
+				awaited = awaited || c.State == state.Running || c.State == state.Paused
+			}
+			if awaited {
+				all = append(all, LabelRequest{LabelRequest: request, Owner: owner})
+			}
+		}
+	}
+	return all
 }
 
 // heldWorkers returns the automatic holds that have not expired, and users' holds of workers that are connected.

@@ -261,7 +261,10 @@ func (s *traceSearch) addTableTraces(ctx context.Context, space string) error {
 			err = s.addRows(ctx, command, space, table, s.namesSampleCondition(table))
 		}
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	return s.addExamples(ctx, command, space, namedBy(s.namesSampleCondition(loop.SampleParts)))
 }
 
 // addVersionTraces adds the traces in a dataset version. live are the indices of the wanted samples that are committed.

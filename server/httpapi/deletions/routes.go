@@ -34,10 +34,10 @@ func Register(to huma.API, s *route.Server) {
 		"Refused while an unfinished campaign or a mixture uses the version. Its number is never used again, and requests for it get 410."), result, c.deleteDataset)
 	route.RegisterLong(to, s, post("/v1/campaigns/{name}/delete", "delete-campaign", "Delete a finished campaign", api.RoleTuner,
 		"Deletes its rounds, samples, verdicts and datasets. Outcomes and scores stay, and so does its cost. The name is never used again."), result, c.deleteCampaign)
-	route.RegisterLong(to, s, post("/v1/outcomes/delete", "delete-outcomes", "Delete outcomes, scores or observations", api.RoleOperator,
+	route.RegisterLong(to, s, post("/v1/outcomes/delete", "delete-outcomes", "Delete outcomes, scores, observations or labels", api.RoleOperator,
 		"Also deletes the evidence of the rounds that learned from the affected model versions."), result, c.deleteRows)
 	route.RegisterLong(to, s, post("/v1/samples/erase", "erase-samples", "Erase samples", api.RoleOperator,
-		"Erases their bytes and rows, and the outcomes and scores that name them. Dataset versions keep their manifests, and record which rows are erased."), result, c.erase)
+		"Erases their bytes and rows, and the outcomes, scores and labels that name them. Dataset versions keep their manifests, and record which rows are erased."), result, c.erase)
 	huma.Register(to, post("/v1/models/{line}/{version}/unseal", "unseal-model", "Take back a model version's seal", api.RoleTrainer,
 		"Refused once a round has been decided from the version. A pending proposal that uses it can no longer be approved."), route.Handler(c, c.unseal))
 	huma.Register(to, route.Operation(http.MethodGet, "/v1/deletions", "list-deletions", "List deletions", "Deletions", api.RoleViewer), route.Handler(c, c.list))
@@ -209,7 +209,13 @@ func (c *routes) deleteDataset(ctx context.Context, in *datasetRequest) (api.Del
 		if space == "" {
 			return nil
 		}
-		return c.addRows(ctx, command, space, loop.SampleParts, fmt.Sprintf("campaign = %s AND round IN (%s)", api.SQLText(in.Name), rounds[2:]))
+
+		deleted := fmt.Sprintf("campaign = %s AND round IN (%s)", api.SQLText(in.Name), rounds[2:])
+		if err := c.addRows(ctx, command, space, loop.SampleParts, deleted); err != nil {
+			return err
+		}
+		// An example keeps its labels while another imported version has it.
+		return c.addExamples(ctx, command, space, namedBy(deleted)+" AND NOT "+namedBy("NOT ("+deleted+")"))
 	})
 }
 
@@ -258,7 +264,14 @@ func (c *routes) deleteRows(ctx context.Context, in *rowsRequest) (api.Deletion,
 		if err := checkCondition(request.Where); err != nil {
 			return err
 		}
-		if err := c.addRows(ctx, command, request.Space, table, request.Where); err != nil || len(command.Rows) > 0 {
+
+		var err error
+		if table == labelsTable {
+			err = c.addExamples(ctx, command, request.Space, request.Where)
+		} else {
+			err = c.addRows(ctx, command, request.Space, table, request.Where)
+		}
+		if err != nil || len(command.Rows)+len(command.Examples) > 0 {
 			return err
 		}
 		return loop.NotFound("where", "no %s of space %q match the condition; nothing was deleted", table, request.Space)

@@ -1,0 +1,385 @@
+package state
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"hone/internal/lists"
+	"hone/loop"
+	"hone/spec"
+)
+
+// Limits of labelling (C40).
+const (
+	// MaxAnnotationBytes bounds one annotation, and MaxLabellingBytes a space's requests and labels with their history.
+	MaxAnnotationBytes = 1 << 20
+	MaxLabellingBytes  = 64 << 20
+	// itemBytes is what a request, an example or a label counts in addition to its text. referenceBytes is the same for
+	// a request's class or example.
+	itemBytes      = 256
+	referenceBytes = 16
+	// maxSuggested bounds the names that are compared with an unknown one.
+	maxSuggested = 10_000
+)
+
+// RequestLabels stores a label request. If the space has one of that name, the command is a duplicate, whatever it
+// asks. The proposer has validated the syntax of the names. Result: Configured.
+type RequestLabels struct {
+	Space string `cbor:"1,keyasint"`
+	// Request is stored with its At and Examples replaced.
+	Request  LabelRequest `cbor:"2,keyasint"`
+	Examples []string     `cbor:"3,keyasint"`
+}
+
+// RecordLabels records one author's answers, all or none. Result: LabelsRecorded.
+type RecordLabels struct {
+	Space   string          `cbor:"1,keyasint"`
+	Author  string          `cbor:"2,keyasint"`
+	Answers []ExampleAnswer `cbor:"3,keyasint"`
+	// Overrule allows the answers to replace other authors' labels.
+	Overrule bool `cbor:"4,keyasint,omitempty"`
+	// ID, if set, makes a repetition of the whole command a duplicate, so that it cannot undo a newer label (C10).
+	ID string `cbor:"5,keyasint,omitempty"`
+}
+
+// ExampleAnswer is an answer for a named example.
+type ExampleAnswer struct {
+	Example string `cbor:"1,keyasint"`
+	Answer  Answer `cbor:"2,keyasint"`
+}
+
+// LabelsRecorded is the result of RecordLabels.
+type LabelsRecorded struct {
+	// Recorded counts the new labels. Duplicate is set if there are none.
+	Recorded  int
+	Duplicate bool
+}
+
+func (LabelsRecorded) event() {}
+
+// Answer is a class, an annotation in canonical JSON or, if both are empty, "none of these".
+type Answer struct {
+	Class      string `cbor:"1,keyasint,omitempty"`
+	Annotation string `cbor:"2,keyasint,omitempty"`
+}
+
+// None reports whether the answer is "none of these".
+func (a Answer) None() bool { return a == Answer{} }
+
+// describe names the answer in a message.
+func (a Answer) describe() string {
+	switch {
+	case a.None():
+		return "none of these"
+	case a.Class == "":
+		return fmt.Sprintf("the annotation %.80s", a.Annotation)
+	}
+	return fmt.Sprintf("the class %q", a.Class)
+}
+
+// Label is a recorded answer. At is in Unix microseconds.
+type Label struct {
+	Answer `cbor:"1,keyasint"`
+	Author string `cbor:"2,keyasint"`
+	At     int64  `cbor:"3,keyasint"`
+}
+
+// LabelRequest asks for the labels of some examples. Campaign, Round, Dataset and Classes are optional.
+type LabelRequest struct {
+	Name     string   `cbor:"1,keyasint"`
+	Campaign string   `cbor:"2,keyasint,omitempty"`
+	Round    int      `cbor:"3,keyasint,omitempty"`
+	Dataset  string   `cbor:"4,keyasint,omitempty"`
+	Classes  []string `cbor:"5,keyasint,omitempty"`
+	At       int64    `cbor:"6,keyasint,omitempty"`
+	// Examples are positions in Labelling.Examples.
+	Examples []int `cbor:"7,keyasint,omitempty"`
+}
+
+// Example is an example that a request has named. An erased one is the zero value.
+type Example struct {
+	Name string `cbor:"1,keyasint,omitempty"`
+	// Labels are in log order, so the last one is current.
+	Labels []Label `cbor:"2,keyasint,omitempty"`
+}
+
+// Current returns the example's label, or nil.
+func (e *Example) Current() *Label {
+	if len(e.Labels) == 0 {
+		return nil
+	}
+	return &e.Labels[len(e.Labels)-1]
+}
+
+// Labelling holds a space's label requests and labels (C40). Its slices are appended to or replaced, never modified, so
+// a copy stays valid while Apply continues.
+type Labelling struct {
+	Space    string         `cbor:"1,keyasint"`
+	Requests []LabelRequest `cbor:"2,keyasint"`
+	// Examples keep their positions, so that a Delete need not name them (C35).
+	Examples []Example `cbor:"3,keyasint"`
+}
+
+// Labelling returns a space's requests and labels.
+func (s *State) Labelling(space string) Labelling { return s.labelling[space] }
+
+// Labellings returns those of every space that has a request, sorted by space.
+func (s *State) Labellings() []Labelling {
+	return lists.Map(slices.Sorted(maps.Keys(s.labelling)), s.Labelling)
+}
+
+// Request returns the request of that name, or nil.
+func (l *Labelling) Request(name string) *LabelRequest {
+	return lists.Find(l.Requests, func(r *LabelRequest) bool { return r.Name == name })
+}
+
+// Count returns how many of a request's examples have no label yet, and how many were erased.
+func (l *Labelling) Count(r *LabelRequest) (open, erased int) {
+	for _, position := range r.Examples {
+		switch e := &l.Examples[position]; {
+		case e.Name == "":
+			erased++
+		case e.Current() == nil:
+			open++
+		}
+	}
+	return open, erased
+}
+
+// positions returns the positions of those of the names that the space has.
+func (l *Labelling) positions(names []string) map[string]int {
+	wanted := lists.Set(names)
+	found := map[string]int{}
+	for i, e := range l.Examples {
+		if e.Name != "" && wanted[e.Name] {
+			found[e.Name] = i
+		}
+	}
+	return found
+}
+
+// checkSize rejects a labelling that exceeds its limit.
+func (l *Labelling) checkSize() *Refused {
+	size := 0
+	for _, r := range l.Requests {
+		size += itemBytes + referenceBytes*len(r.Examples)
+		size += lists.SumOf(r.Classes, func(class string) int { return referenceBytes + len(class) })
+	}
+	for _, e := range l.Examples {
+		if e.Name != "" {
+			size += itemBytes + len(e.Name)
+		}
+		for _, label := range e.Labels {
+			size += itemBytes + len(label.Class) + len(label.Annotation)
+		}
+	}
+
+	if size <= MaxLabellingBytes {
+		return nil
+	}
+	return refused(Conflict, "space", "the label requests and labels of space %q would exceed %d MiB", l.Space, MaxLabellingBytes>>20).
+		remedy("export some labels, and remove them with hone outcomes delete --table labels")
+}
+
+func (s *State) requestLabels(c *RequestLabels) Event {
+	l := s.labelling[c.Space]
+	if l.Request(c.Request.Name) != nil {
+		return Configured{Duplicate: true}
+	}
+	if r := s.checkRequest(c); r != nil {
+		return *r
+	}
+
+	request := c.Request
+	request.At = s.logTime
+	request.Examples = nil
+	known := l.positions(c.Examples)
+	l.Examples = slices.Clip(l.Examples) // Check must not append in place
+	for _, name := range c.Examples {
+		position, ok := known[name]
+		if !ok {
+			position = len(l.Examples)
+			l.Examples = append(l.Examples, Example{Name: name})
+		}
+		request.Examples = append(request.Examples, position)
+	}
+
+	l.Space = c.Space
+	l.Requests = append(slices.Clip(l.Requests), request)
+	if r := l.checkSize(); r != nil {
+		return *r
+	}
+
+	s.beginWrite()
+	s.labelling[c.Space] = l
+	return Configured{}
+}
+
+func (s *State) checkRequest(c *RequestLabels) *Refused {
+	r := &c.Request
+	campaign, hasCampaign := s.CampaignSpec(r.Campaign)
+	dataset, _ := s.Dataset(r.Dataset, 0)
+	switch {
+	case !s.Has(SpaceKind, c.Space):
+		return refused(NotFound, "space", "there is no space %q", c.Space)
+	case r.Campaign != "" && (!hasCampaign || campaign.Space != c.Space):
+		return refused(NotFound, "campaign", "space %q has no campaign %q", c.Space, r.Campaign)
+	case r.Dataset != "" && (dataset.Import == nil || dataset.Import.Space != c.Space):
+		return refused(NotFound, "dataset", "space %q has no imported dataset %q", c.Space, r.Dataset).
+			remedy("import the pool with hone import, or name no dataset")
+	}
+
+	seen := map[string]bool{}
+	for _, name := range c.Examples {
+		if seen[name] {
+			return refused(Invalid, "examples", "%q is listed twice", name).remedy("give each example its own name")
+		}
+		seen[name] = true
+	}
+	return nil
+}
+
+func (s *State) recordLabels(c *RecordLabels) Event {
+	// The key covers the whole command, so other answers with the same ID are not mistaken for a retry. No model line
+	// has this name.
+	key := keyOf(&loop.Post{ModelLine: "/labels", Key: string(must(encoding.Marshal(c)))})
+	if _, repeated := s.keys.find(key); repeated {
+		return LabelsRecorded{Duplicate: true}
+	}
+	if !s.Has(SpaceKind, c.Space) {
+		return *refused(NotFound, "space", "there is no space %q", c.Space)
+	}
+	if r := checkAuthorAndReason(c.Author, ""); r != nil {
+		return *r
+	}
+
+	l := s.labelling[c.Space]
+	recorded, r := l.record(c, s.logTime)
+	if r != nil {
+		return *r
+	}
+
+	s.beginWrite()
+	if recorded > 0 {
+		s.labelling[c.Space] = l
+	}
+	if c.ID != "" {
+		s.keys.add(keyUse{key: key})
+	}
+	return LabelsRecorded{Recorded: recorded, Duplicate: recorded == 0}
+}
+
+// record adds the command's new labels to l, which is a copy, and returns their number.
+func (l *Labelling) record(c *RecordLabels, now int64) (recorded int, _ *Refused) {
+	known := l.positions(lists.Map(c.Answers, func(a ExampleAnswer) string { return a.Example }))
+	askedBy := map[int][]*LabelRequest{}
+	for i := range l.Requests {
+		for _, position := range l.Requests[i].Examples {
+			if _, answered := known[l.Examples[position].Name]; answered {
+				askedBy[position] = append(askedBy[position], &l.Requests[i])
+			}
+		}
+	}
+
+	l.Examples = slices.Clone(l.Examples)
+	given := map[string]Answer{}
+	for i, a := range c.Answers {
+		field := fmt.Sprintf("labels[%d]", i)
+		position, ok := known[a.Example]
+		if !ok {
+			return 0, refused(Invalid, field, "no label request of space %q has the example %q; nothing was recorded", c.Space, a.Example).
+				remedy(l.suggest(a.Example))
+		}
+		if r := checkAnswer(field, a, askedBy[position]); r != nil {
+			return 0, r
+		}
+
+		if earlier, twice := given[a.Example]; twice && earlier != a.Answer {
+			return 0, refused(Invalid, field, "example %q has two answers, %s and %s; nothing was recorded", a.Example, earlier.describe(), a.Answer.describe())
+		}
+		given[a.Example] = a.Answer
+
+		e := &l.Examples[position]
+		switch current := e.Current(); {
+		case current != nil && current.Answer == a.Answer:
+			continue
+		case current != nil && current.Author != c.Author && !c.Overrule:
+			return 0, refused(Conflict, field, "for example %q, %s answered %s, but %s answers %s; nothing was recorded",
+				a.Example, current.Author, current.describe(), c.Author, a.Answer.describe()).
+				remedy("leave the example out, or replace its label with --overrule")
+		}
+		e.Labels = append(slices.Clip(e.Labels), Label{Answer: a.Answer, Author: c.Author, At: now})
+		recorded++
+	}
+	return recorded, l.checkSize()
+}
+
+// suggest returns the remedy for an unknown example.
+func (l *Labelling) suggest(name string) string {
+	var names []string
+	for _, e := range slices.Backward(l.Examples) {
+		if e.Name != "" && len(names) < maxSuggested {
+			names = append(names, e.Name)
+		}
+	}
+	return spec.Suggest(name, names)
+}
+
+// checkAnswer rejects an annotation that is too large, and a class that none of the example's requests offers.
+func checkAnswer(field string, a ExampleAnswer, requests []*LabelRequest) *Refused {
+	if size := len(a.Answer.Annotation); size > MaxAnnotationBytes {
+		return refused(Invalid, field, "the annotation of example %q has %d bytes; at most %d are allowed", a.Example, size, MaxAnnotationBytes)
+	}
+
+	class := a.Answer.Class
+	offers := func(r *LabelRequest) bool { return len(r.Classes) == 0 || slices.Contains(r.Classes, class) }
+	if class == "" || slices.ContainsFunc(requests, offers) {
+		return nil
+	}
+	return refused(Invalid, field, "example %q has the unknown class %q; nothing was recorded", a.Example, class).
+		remedy(spec.Suggest(class, requests[len(requests)-1].Classes))
+}
+
+// ErasedExamples are positions in a space's Labelling.Examples.
+type ErasedExamples struct {
+	Space     string  `cbor:"1,keyasint"`
+	Positions Indices `cbor:"2,keyasint"`
+}
+
+// checkExamples counts the examples to erase into d.
+func (s *State) checkExamples(all []ErasedExamples, d *Deletion) *Refused {
+	for _, x := range all {
+		if x.Positions.Count() == 0 || x.Positions.set.end() > uint64(len(s.labelling[x.Space].Examples)) {
+			return refused(Invalid, "examples", "space %q has no such examples", x.Space)
+		}
+		d.Rows += x.Positions.Count()
+	}
+	return nil
+}
+
+// eraseExamples removes the names and labels of examples that checkExamples has accepted (C35).
+func (s *State) eraseExamples(all []ErasedExamples) {
+	for _, x := range all {
+		l := s.labelling[x.Space]
+		l.Examples = slices.Clone(l.Examples)
+		for position := range x.Positions.All() {
+			l.Examples[position] = Example{}
+		}
+		s.labelling[x.Space] = l
+	}
+}
+
+func (b *builder) addLabelling(l *Labelling) error {
+	named := map[int]bool{}
+	for _, r := range l.Requests {
+		maps.Copy(named, lists.Set(r.Examples))
+	}
+	if !maps.Equal(named, lists.Set(lists.Indices(len(l.Examples)))) {
+		return errors.New("its label requests and examples differ")
+	}
+
+	b.s.labelling[l.Space] = *l
+	return nil
+}

@@ -1,0 +1,211 @@
+package labels
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"hone/api"
+	"hone/coordinator/state"
+	"hone/loop"
+	"hone/server/httpapi/route"
+)
+
+// routes is the receiver of the package's handlers.
+type routes struct{ *route.Server }
+
+// Register adds the routes for labelling.
+func Register(to huma.API, s *route.Server) {
+	c := &routes{s}
+	const requests, tag = "/v1/spaces/{name}/label-requests", "Labels"
+	route.Add(to, c, c.create, route.Operation(http.MethodPost, requests, "request-labels", "Ask for labels", tag, api.RoleTrainer),
+		"If the space has a request of this name, that one is returned unchanged.")
+	route.Add(to, c, c.show, route.Operation(http.MethodGet, requests+"/{request}", "label-request", "Get a request with its labels", tag, api.RoleViewer))
+	route.Add(to, c, c.list, route.Operation(http.MethodGet, "/v1/label-requests", "list-label-requests", "List label requests", tag, api.RoleViewer))
+	route.Add(to, c, c.record, route.Operation(http.MethodPost, "/v1/spaces/{name}/labels", "record-labels", "Record labels", tag, api.RoleReviewer),
+		"All labels are recorded, or none. If another author gave an example a different label, the status is 409.")
+}
+
+type createRequest struct {
+	route.Named
+	Body api.NewLabelRequest
+}
+
+func (c *routes) create(ctx context.Context, in *createRequest) (api.LabelRequest, error) {
+	body := &in.Body
+	err := cmp.Or(checkNames("examples", body.Examples...), checkNames("classes", body.Classes...))
+	if err != nil {
+		return api.LabelRequest{}, err
+	}
+
+	request := state.LabelRequest{
+		Name:     body.Name,
+		Campaign: body.Campaign,
+		Round:    body.Round,
+		Dataset:  body.Dataset,
+		Classes:  body.Classes,
+	}
+	command := &state.RequestLabels{Space: in.Name, Request: request, Examples: body.Examples}
+	if _, err := c.Node.Propose(ctx, state.Command{RequestLabels: command}); err != nil {
+		return api.LabelRequest{}, err
+	}
+	return c.show(ctx, &showRequest{Named: in.Named, Request: body.Name})
+}
+
+// checkNames rejects an invalid name of an example or a class.
+func checkNames(field string, names ...string) error {
+	for _, name := range names {
+		if !api.ValidExample(name) {
+			return &loop.Error{
+				Field:   field,
+				Problem: fmt.Sprintf("%.80q is not a name", name),
+				Remedy:  "use 1 to 1024 bytes of UTF-8 without control characters",
+			}
+		}
+	}
+	return nil
+}
+
+type showRequest struct {
+	route.Named
+	Request string `path:"request" example:"loop@3"`
+}
+
+func (c *routes) show(ctx context.Context, in *showRequest) (api.LabelRequest, error) {
+	var l state.Labelling
+	c.View(ctx, func(s *state.State) { l = s.Labelling(in.Name) })
+	request := l.Request(in.Request)
+	if request == nil {
+		return api.LabelRequest{}, loop.NotFound("request", "space %q has no label request %q", in.Name, in.Request)
+	}
+
+	out := Summary(&l, request)
+	for _, position := range request.Examples {
+		example := &l.Examples[position]
+		item := api.LabelledItem{Label: api.Label{Example: example.Name}}
+		if label := example.Current(); label != nil {
+			item.Class = label.Class
+			item.None = label.None()
+			item.Annotation = json.RawMessage(label.Annotation)
+			item.Author = label.Author
+			item.At = route.RFC3339(label.At)
+		}
+		if example.Name != "" {
+			out.Examples = append(out.Examples, item)
+		}
+	}
+	return out, nil
+}
+
+// Summary describes a request, without its examples.
+func Summary(l *state.Labelling, r *state.LabelRequest) api.LabelRequest {
+	open, erased := l.Count(r)
+	return api.LabelRequest{
+		Space: l.Space,
+		LabelQuestion: api.LabelQuestion{
+			Name:     r.Name,
+			Classes:  r.Classes,
+			Campaign: r.Campaign,
+			Round:    r.Round,
+			Dataset:  r.Dataset,
+		},
+		At:     route.RFC3339(r.At),
+		Total:  len(r.Examples) - erased,
+		Open:   open,
+		Erased: erased,
+	}
+}
+
+type listRequest struct {
+	Space string `query:"space" doc:"Default: all spaces"`
+	Open  bool   `query:"open" doc:"Only the requests that have an example without a label"`
+}
+
+func (c *routes) list(ctx context.Context, in *listRequest) (out api.LabelRequestList, err error) {
+	var all []state.Labelling
+	c.View(ctx, func(s *state.State) {
+		all = s.Labellings()
+		if in.Space != "" && !s.Has(route.Space, in.Space) {
+			err = loop.NotFound("space", "there is no space %q", in.Space)
+		}
+	})
+
+	out.Requests = []api.LabelRequest{}
+	for _, l := range all {
+		if in.Space != "" && l.Space != in.Space {
+			continue
+		}
+		for _, r := range l.Requests {
+			if request := Summary(&l, &r); request.Open > 0 || !in.Open {
+				out.Requests = append(out.Requests, request)
+			}
+		}
+	}
+	return out, err
+}
+
+type recordRequest struct {
+	route.Named
+	Body api.Labels
+}
+
+func (c *routes) record(ctx context.Context, in *recordRequest) (out api.LabelsRecorded, _ error) {
+	command := &state.RecordLabels{
+		Space:    in.Name,
+		Author:   in.Body.Author,
+		Overrule: in.Body.Overrule,
+		ID:       in.Body.ID,
+	}
+	for i, label := range in.Body.Labels {
+		answer, err := answerOf(fmt.Sprintf("labels[%d]", i), &label)
+		if err != nil {
+			return out, err
+		}
+		command.Answers = append(command.Answers, state.ExampleAnswer{Example: label.Example, Answer: answer})
+	}
+
+	event, err := c.Node.Propose(ctx, state.Command{RecordLabels: command})
+	if err != nil {
+		return out, err
+	}
+	out.Recorded = event.(state.LabelsRecorded).Recorded
+	out.Duplicates = len(command.Answers) - out.Recorded
+	return out, nil
+}
+
+// answerOf validates a label, and converts it to the state's form.
+func answerOf(field string, label *api.Label) (state.Answer, error) {
+	answer := state.Answer{Class: label.Class, Annotation: canonical(label.Annotation)}
+	if label.None != answer.None() || answer.Class != "" && answer.Annotation != "" {
+		return answer, &loop.Error{
+			Field:   field,
+			Problem: fmt.Sprintf("example %.80q has no answer, or several", label.Example),
+			Remedy:  "give one of class, none and annotation",
+		}
+	}
+
+	if answer.Class != "" {
+		return answer, checkNames(field, answer.Class)
+	}
+	return answer, nil
+}
+
+// canonical returns JSON with sorted keys and without spaces, so that equal annotations compare equal. Numbers keep
+// their digits. The result is empty for null.
+func canonical(text json.RawMessage) string {
+	decoder := json.NewDecoder(bytes.NewReader(text))
+	decoder.UseNumber()
+
+	var value any
+	_ = decoder.Decode(&value) // the text is empty, or part of a body that was valid JSON
+	if value == nil {
+		return ""
+	}
+	sorted, _ := json.Marshal(value) // it has just been decoded
+	return string(sorted)
+}

@@ -1,0 +1,133 @@
+package web
+
+import (
+	"context"
+	"fmt"
+	"net/url"
+	"slices"
+	"strconv"
+
+	"hone/api"
+	"hone/loop"
+)
+
+// classKeys are the keys of a request's first classes. The page's other controls have 0, b, j and u.
+const classKeys = "123456789acdefghiklmnopqrstvwxyz"
+
+// labelsView is a label request, open at one example.
+type labelsView struct {
+	api.LabelRequest
+	// Item is nil if every example has a label. Sample is nil if Hone does not have the item's files.
+	Item   *api.LabelledItem
+	Sample *shownSample
+	// Choices are the request's classes.
+	Choices  []classChoice
+	CanLabel bool
+	// Skip is the URL of the next open example, and Last that of the example whose label led here. The form is posted
+	// to Action.
+	Skip, Last, Action string
+}
+
+type classChoice struct{ Class, Key string }
+
+func labelsURL(space, request string) string {
+	return "/labels/" + url.PathEscape(space) + "/" + url.PathEscape(request)
+}
+
+// loadLabels shows the example with the number in the parameter show, or else the first open one after the number in
+// after. URLs have numbers, from 1, because names may be personal and URLs are logged.
+func loadLabels(r *request) (page, error) {
+	request, err := r.API.LabelRequest(r.Context(), r.PathValue("space"), r.PathValue("request"))
+	if err != nil {
+		return page{}, err
+	}
+	v := labelsView{LabelRequest: request}
+	v.CanLabel = r.can(api.RoleReviewer) && r.owns("space", v.Space, "")
+	for i, class := range v.Classes {
+		choice := classChoice{Class: class}
+		if i < len(classKeys) {
+			choice.Key = classKeys[i : i+1]
+		}
+		v.Choices = append(v.Choices, choice)
+	}
+	if last := r.query("last"); last != "" {
+		v.Last = r.with("show", last, "after", "", "last", "")
+	}
+
+	if index := v.shownIndex(r); index >= 0 {
+		number := strconv.Itoa(index + 1)
+		v.Item = &v.Examples[index]
+		v.Skip = r.with("after", number, "show", "", "last", "")
+		v.Action = r.with("after", number, "show", "", "last", number)
+		v.Sample, err = r.importedSample(v.Space, v.Dataset, v.Item.Example)
+	}
+
+	return page{
+		Title:   "Labels for " + v.Name,
+		JSON:    "/v1/spaces/" + url.PathEscape(v.Space) + "/label-requests/" + url.PathEscape(v.Name),
+		Command: command("label", "list"),
+		Data:    v,
+	}, err
+}
+
+// shownIndex returns the index of the example to show, or -1. An invalid number counts as none.
+func (v *labelsView) shownIndex(r *request) int {
+	show, _ := strconv.Atoi(r.query("show"))
+	if show >= 1 && show <= len(v.Examples) {
+		return show - 1
+	}
+
+	after, _ := strconv.Atoi(r.query("after"))
+	after = min(max(after, 0), len(v.Examples))
+	isOpen := func(item api.LabelledItem) bool { return item.Author == "" }
+	if i := slices.IndexFunc(v.Examples[after:], isOpen); i >= 0 {
+		return after + i
+	}
+	return slices.IndexFunc(v.Examples, isOpen) // start again with those that were skipped
+}
+
+// importedSample returns an example from the latest version of a dataset that has it, or nil.
+func (r *request) importedSample(space, dataset, example string) (*shownSample, error) {
+	if dataset == "" {
+		return nil, nil
+	}
+	s, err := r.tables(r.Context(), space)
+	if err != nil {
+		return nil, err
+	}
+
+	query := fmt.Sprintf("SELECT digest FROM %s.samples WHERE campaign = %s AND example = %s ORDER BY round DESC LIMIT 1",
+		api.SQLName(s.Schema), api.SQLText(dataset), api.SQLText(example))
+	found, err := cachedCurrent(r.Context(), r, []any{query}, func(ctx context.Context) (api.Table, error) {
+		return s.Query(ctx, query, s.Sequence)
+	})
+	if err != nil || len(found.Rows) == 0 {
+		return nil, err
+	}
+
+	digest, err := loop.ParseDigest(fmt.Sprint(found.Rows[0][0]))
+	if err != nil {
+		return nil, err
+	}
+	sample := &shownSample{ReviewItem: api.ReviewItem{Sample: example, Digest: digest}}
+	sample.Preview, err = r.preview(r.Context(), digest, "")
+	if err != nil {
+		return nil, err
+	}
+	return sample, sample.addImage(r, "")
+}
+
+func recordLabel(r *request) (result, error) {
+	space := r.PathValue("space")
+	label := api.Label{
+		Example: r.PostFormValue("example"),
+		Class:   r.PostFormValue("class"),
+		None:    r.PostFormValue("none") != "",
+	}
+	_, err := r.API.RecordLabels(r.Context(), space, api.Labels{
+		Labels:   []api.Label{label},
+		Author:   r.steer().Author,
+		Overrule: r.PostFormValue("overrule") != "",
+	})
+	return result{Next: labelsURL(space, r.PathValue("request")) + "?" + r.URL.Query().Encode(), Leave: true}, err
+}
