@@ -95,6 +95,9 @@ func (v *View) liveRowsFor(s *statement, scope *Scope) (liveRows, error) {
 	var err error
 	addTable := func(t *sqlTable, value any) {
 		text, marshalErr := json.Marshal(value)
+		if string(text) == "null" { // a nil slice
+			text = []byte("[]")
+		}
 		rows[t.name], err = text, errors.Join(err, marshalErr)
 	}
 	records := func() loop.Records { return loop.Records{} }
@@ -104,16 +107,19 @@ func (v *View) liveRowsFor(s *statement, scope *Scope) (liveRows, error) {
 		records = v.o.Records.Records
 	}
 	addRecordTables(records, mentions, addTable)
-	holds, readings, promises := []loop.Hold{}, []loop.Reading{}, []loop.Promise{}
+
+	var holds []loop.Hold
+	var readings []loop.Reading
+	var promises []loop.Promise
 	if mentions(&holdsTable, &doubtfulView) {
 		if v.o.Machines != nil {
-			holds = append(holds, v.o.Machines.Holds()...)
+			holds = v.o.Machines.Holds()
 		}
 		addTable(&holdsTable, holds)
 	}
 	if mentions(&gpusTable, &cardsView) {
 		if v.o.Machines != nil {
-			readings = append(readings, v.o.Machines.Readings()...)
+			readings = v.o.Machines.Readings()
 		}
 		addTable(&gpusTable, readings)
 	}

@@ -74,22 +74,22 @@ var (
 		{name: "document", kind: "VARCHAR", comment: "The policy's document."},
 		{name: "put_at", kind: "TIMESTAMPTZ", comment: "When the version was submitted."},
 	}}
-	labelRequestsTable = sqlTable{name: "label_requests", comment: "The examples of each request for labels. Join it with labels by space and example, and with a space's samples by example.", columns: []sqlColumn{
+	labelRequestsTable = sqlTable{name: "label_requests", comment: "The examples of each request for labels. Join it with labels or samples by example.", columns: []sqlColumn{
 		{name: "space", kind: "VARCHAR", comment: "The space."},
 		{name: "request", kind: "VARCHAR", comment: "The request's name."},
 		{name: "example", kind: "VARCHAR", comment: "The example's name."},
 		{name: "campaign", kind: "VARCHAR", source: "nullif(p.campaign, '')", comment: "The campaign that asked, if any."},
 		{name: "round", kind: "INTEGER", source: "nullif(p.round, 0)", comment: "Its round."},
-		{name: "dataset", kind: "VARCHAR", source: "nullif(p.dataset, '')", comment: "The imported dataset that has the example, if any."},
+		{name: "dataset", kind: "VARCHAR", source: "nullif(p.dataset, '')", comment: "The imported pool, if any."},
 		{name: "requested_at", kind: "TIMESTAMPTZ", comment: "When the request was stored."},
 		{name: "_position", kind: "BIGINT", comment: "Internal: the example's number in its space."},
 	}}
-	labelsTable = sqlTable{name: "labels", comment: "People's labels of examples, with those that were replaced.", columns: []sqlColumn{
+	labelsTable = sqlTable{name: "labels", comment: "The labels of examples, including replaced ones.", columns: []sqlColumn{
 		{name: "space", kind: "VARCHAR", comment: "The space."},
 		{name: "example", kind: "VARCHAR", comment: "The example's name."},
-		{name: "class", kind: "VARCHAR", source: "nullif(p.class, '')", comment: "The class, if the answer is one."},
+		{name: "class", kind: "VARCHAR", source: "nullif(p.class, '')", comment: "The class, if any."},
 		{name: "none", kind: "BOOLEAN", comment: "Whether the answer is: none of these."},
-		{name: "annotation", kind: "VARCHAR", source: "nullif(p.annotation, '')", comment: "Boxes or masks as JSON, if the answer has them."},
+		{name: "annotation", kind: "VARCHAR", source: "nullif(p.annotation, '')", comment: "Boxes or masks, as JSON."},
 		{name: "author", kind: "VARCHAR", comment: "Who answered."},
 		{name: "labelled_at", kind: "TIMESTAMPTZ", comment: "When the label was recorded."},
 		{name: "current", kind: "BOOLEAN", comment: "Whether this is the example's latest label."},
@@ -196,13 +196,18 @@ func addRecordTables(records func() loop.Records, mentions func(...*sqlTable) bo
 	if mentions(&labelsTable) {
 		addTable(&labelsTable, lazyRows(r.Labels))
 	}
-	for _, t := range []struct {
-		table *sqlTable
-		rows  any
-	}{{&campaignsTable, nonNil(r.Campaigns)}, {&datasetsTable, nonNil(r.Datasets)}, {&contentsTable, nonNil(r.Contents)}, {&modelsTable, nonNil(r.Models)}, {&policiesTable, nonNil(r.Policies)},
-		{&reviewsTable, nonNil(r.Reviews)}} {
-		if mentions(t.table) || t.table == &campaignsTable && mentions(&spendingView, &gatesView) {
-			addTable(t.table, t.rows)
+
+	tables := map[*sqlTable]any{
+		&campaignsTable: r.Campaigns,
+		&datasetsTable:  r.Datasets,
+		&contentsTable:  r.Contents,
+		&modelsTable:    r.Models,
+		&policiesTable:  r.Policies,
+		&reviewsTable:   r.Reviews,
+	}
+	for table, rows := range tables {
+		if mentions(table) || table == &campaignsTable && mentions(&spendingView, &gatesView) {
+			addTable(table, rows)
 		}
 	}
 }
@@ -210,10 +215,7 @@ func addRecordTables(records func() loop.Records, mentions func(...*sqlTable) bo
 // lazyRows returns the rows that a function of loop.Records provides. The function may be nil.
 func lazyRows[T any](rows func() []T) []T {
 	if rows == nil {
-		return []T{}
+		return nil
 	}
-	return nonNil(rows())
+	return rows()
 }
-
-// nonNil returns a non-nil copy of list, so that JSON encodes an empty list as [] instead of null.
-func nonNil[T any](list []T) []T { return append([]T{}, list...) }

@@ -63,7 +63,7 @@ type Deletion struct {
 	Datasets    []string `json:"datasets,omitempty" example:"loop@3" doc:"The deleted dataset versions; for samples, the versions that lose samples"`
 	Samples     int64    `json:"samples" doc:"The samples whose bytes are deleted"`
 	Bytes       int64    `json:"bytes" doc:"Their size. Bytes that another version shares are not freed"`
-	Rows        int64    `json:"rows" doc:"The deleted outcomes, scores and observations, and the examples that leave label requests with their labels"`
+	Rows        int64    `json:"rows" doc:"The deleted outcomes, scores, observations and examples of label requests"`
 	Models      []string `json:"models,omitempty" example:"detector@7" doc:"The model versions that lose rows, or their seal"`
 	Evidence    int      `json:"evidence,omitempty" doc:"The evidence objects that counted those model versions and are deleted too. Their rounds cannot be replayed"`
 	Count       int64    `json:"count" doc:"The sum of dataset versions, samples and rows; see expect"`

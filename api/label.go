@@ -11,17 +11,17 @@ import (
 
 // LabelQuestion is what a label request asks, apart from its examples.
 type LabelQuestion struct {
-	Name     string   `json:"name" maxLength:"128" pattern:"^[A-Za-z0-9][A-Za-z0-9@._:+-]*$" example:"loop@3" doc:"Unique in the space"`
+	Name     string   `json:"name" maxLength:"128" pattern:"^[A-Za-z0-9][A-Za-z0-9@._:+-]*$" example:"loop@3" doc:"If the space has this request, it is returned unchanged"`
 	Classes  []string `json:"classes,omitempty" maxItems:"10000" doc:"The classes to choose from. Default: any"`
 	Campaign string   `json:"campaign,omitempty" doc:"The campaign that waits for the labels"`
-	Round    int      `json:"round,omitempty" minimum:"0" maximum:"1000000000" doc:"Its round"`
+	Round    int      `json:"round,omitempty" minimum:"0" maximum:"1000000000"`
 	Dataset  string   `json:"dataset,omitempty" doc:"The imported dataset that has the examples, without @VERSION"`
 }
 
 // NewLabelRequest asks people to label examples.
 type NewLabelRequest struct {
 	LabelQuestion
-	Examples []string `json:"examples" minItems:"1" maxItems:"10000" doc:"Their names"`
+	Examples []string `json:"examples" nullable:"false" minItems:"1" maxItems:"10000"`
 }
 
 // LabelRequest is a stored request, with the labels that its examples have now.
@@ -29,9 +29,9 @@ type LabelRequest struct {
 	Space string `json:"space"`
 	LabelQuestion
 	At       string         `json:"requested_at" format:"date-time"`
-	Total    int            `json:"total" doc:"The number of examples, without erased ones"`
-	Open     int            `json:"open" doc:"The number of those without a label"`
-	Erased   int            `json:"erased,omitempty" doc:"The number of erased examples"`
+	Total    int            `json:"total" doc:"The examples that are not erased"`
+	Open     int            `json:"open" doc:"Those without a label"`
+	Erased   int            `json:"erased,omitempty"`
 	Examples []LabelledItem `json:"examples,omitempty" doc:"In the order of the request. Omitted in lists"`
 }
 
@@ -57,16 +57,16 @@ type LabelRequestList struct {
 
 // Labels are one author's answers. A request's body has at most 4 MiB.
 type Labels struct {
-	Labels   []Label `json:"labels" minItems:"1" maxItems:"10000"`
+	Labels   []Label `json:"labels" nullable:"false" minItems:"1" maxItems:"10000"`
 	Author   string  `json:"author" minLength:"1" maxLength:"128"`
-	Overrule bool    `json:"overrule,omitempty" doc:"Replace other authors' labels"`
-	ID       string  `json:"id,omitempty" maxLength:"128" doc:"An idempotency key, so that a delayed retry cannot undo a newer label"`
+	Overrule bool    `json:"overrule,omitempty" doc:"Replace other authors' labels instead of failing with 409"`
+	ID       string  `json:"id,omitempty" maxLength:"128" doc:"An idempotency key: a delayed retry then undoes no newer label"`
 }
 
 // LabelsRecorded is the result of [Labels].
 type LabelsRecorded struct {
 	Recorded   int `json:"recorded" doc:"The number of new or changed labels"`
-	Duplicates int `json:"duplicates" doc:"The number of the others"`
+	Duplicates int `json:"duplicates"`
 }
 
 // RequestLabels stores a request. If the space has one of that name, it returns that one unchanged.
@@ -76,7 +76,7 @@ func (c *Client) RequestLabels(ctx context.Context, space string, r NewLabelRequ
 
 // LabelRequest returns a request with its examples and their current labels.
 func (c *Client) LabelRequest(ctx context.Context, space, name string) (LabelRequest, error) {
-	return get[LabelRequest](ctx, c, segments("v1", "spaces", space, "label-requests", name), nil)
+	return get[LabelRequest](ctx, c, segments("v1", "spaces", space, "label-requests", name, "examples"), nil)
 }
 
 // LabelRequests lists the requests of a space, or of all spaces if it is "", without their examples. With open, it

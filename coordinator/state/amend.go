@@ -63,7 +63,7 @@ func (s *State) amendable(name, author, reason string) (*campaign, *Refused) {
 	c := s.campaigns[name]
 	switch {
 	case c == nil:
-		return nil, refused(NotFound, "campaign", "there is no campaign %q", name)
+		return nil, notFound("campaign", name)
 	case c.steered.To == Closed:
 		return nil, refused(Conflict, "campaign", "campaign %q is closed, and stays so", name).remedy("create another campaign")
 	}

@@ -224,7 +224,7 @@ func (ClassesRegistered) event() {}
 
 func (s *State) registerClasses(c *RegisterClasses) Event {
 	if len(s.spaces[c.Space]) == 0 {
-		return *refused(NotFound, "space", "there is no space %q", c.Space)
+		return *notFound("space", c.Space)
 	}
 	for i := range c.Classes {
 		if err := c.Classes[i].Validate(); err != nil {

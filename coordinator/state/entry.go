@@ -3,6 +3,7 @@ package state
 import (
 	"errors"
 	"fmt"
+	"reflect"
 
 	"github.com/fxamacker/cbor/v2"
 )
@@ -53,20 +54,11 @@ func DecodeEntryUpTo(b []byte, version int) (Entry, error) {
 	return e, nil
 }
 
-// fieldsSet counts the fields that are set.
-func (c *Command) fieldsSet() int {
-	n := 0
-	for _, isSet := range [...]bool{c.PutSpace != nil, c.PutPolicy != nil, c.CreateCampaign != nil,
-		c.CreateTokens != nil, c.EndTokens != nil, c.AssignOwner != nil, c.Note != nil,
-		c.Delete != nil, c.Purge != nil, c.TrackDeletion != nil, c.BeginTenure != nil,
-		c.RequestLabels != nil, c.RecordLabels != nil,
-		c.RegisterGenerator != nil, c.ChangeAssets != nil, c.OpenRound != nil, c.Commit != nil, c.Append != nil, c.Deduplicate != nil,
-		c.SealModel != nil, c.Publish != nil, c.Revoke != nil, c.RaiseEpoch != nil,
-		c.SetBudget != nil, c.PutWebhook != nil, c.Announce != nil,
-		c.SteerCampaign != nil, c.ExtendCampaign != nil, c.GiveUp != nil, c.Import != nil, c.AdoptPolicy != nil,
-		c.ProposeRound != nil, c.RuleProposal != nil, c.RegisterNode != nil, c.ForgetNode != nil, c.RaiseVersion != nil,
-		c.Account != nil, c.Compact != nil, c.Checkpoint != nil, c.VoidOutcomes != nil, c.FinishRank != nil, c.ChangeGates != nil, c.SteerWorker != nil, c.HoldWorker != nil, c.ChangeTerms != nil, c.AdoptSpace != nil, c.RetireDataset != nil, c.NoteTraining != nil, c.RegisterClasses != nil, c.RecordReviews != nil} {
-		if isSet {
+// fieldsSet counts the fields that are set, other than By and Claim, which come first.
+func (c *Command) fieldsSet() (n int) {
+	fields := reflect.ValueOf(c).Elem()
+	for i := 2; i < fields.NumField(); i++ {
+		if !fields.Field(i).IsNil() {
 			n++
 		}
 	}

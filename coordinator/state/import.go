@@ -70,7 +70,7 @@ func (s *State) checkImport(c *Import, versions []*DatasetVersion) *Refused {
 		return refused(Invalid, "content", "there is no digest")
 	}
 	if _, ok := s.Space(c.Space, 0); !ok {
-		return refused(NotFound, "space", "there is no space %q", c.Space)
+		return notFound("space", c.Space)
 	}
 	if r := s.admitObject("manifest", &c.Manifest); r != nil {
 		return r

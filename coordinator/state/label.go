@@ -13,9 +13,8 @@ import (
 
 // Limits of labelling (C40).
 const (
-	// MaxAnnotationBytes bounds one annotation, and MaxLabellingBytes a space's requests and labels with their history.
-	MaxAnnotationBytes = 1 << 20
-	MaxLabellingBytes  = 64 << 20
+	// MaxLabellingBytes bounds a space's requests and labels, with their history.
+	MaxLabellingBytes = 64 << 20
 	// itemBytes is what a request, an example or a label counts in addition to its text. referenceBytes is the same for
 	// a request's class or example.
 	itemBytes      = 256
@@ -27,13 +26,13 @@ const (
 // RequestLabels stores a label request. If the space has one of that name, the command is a duplicate, whatever it
 // asks. The proposer has validated the syntax of the names. Result: Configured.
 type RequestLabels struct {
-	Space string `cbor:"1,keyasint"`
-	// Request is stored with its At and Examples replaced.
-	Request  LabelRequest `cbor:"2,keyasint"`
-	Examples []string     `cbor:"3,keyasint"`
+	Space    string        `cbor:"1,keyasint"`
+	Question LabelQuestion `cbor:"2,keyasint"`
+	Examples []string      `cbor:"3,keyasint"`
 }
 
-// RecordLabels records one author's answers, all or none. Result: LabelsRecorded.
+// RecordLabels records one author's answers, all or none. The proposer has validated their syntax and size, and the
+// author. Result: LabelsRecorded.
 type RecordLabels struct {
 	Space   string          `cbor:"1,keyasint"`
 	Author  string          `cbor:"2,keyasint"`
@@ -52,7 +51,7 @@ type ExampleAnswer struct {
 
 // LabelsRecorded is the result of RecordLabels.
 type LabelsRecorded struct {
-	// Recorded counts the new labels. Duplicate is set if there are none.
+	// Recorded counts the new labels. Duplicate is set if there are none, and keeps the command out of the audit log.
 	Recorded  int
 	Duplicate bool
 }
@@ -86,16 +85,21 @@ type Label struct {
 	At     int64  `cbor:"3,keyasint"`
 }
 
-// LabelRequest asks for the labels of some examples. Campaign, Round, Dataset and Classes are optional.
-type LabelRequest struct {
+// LabelQuestion has the fields of api.LabelQuestion. Only Name is required.
+type LabelQuestion struct {
 	Name     string   `cbor:"1,keyasint"`
-	Campaign string   `cbor:"2,keyasint,omitempty"`
-	Round    int      `cbor:"3,keyasint,omitempty"`
-	Dataset  string   `cbor:"4,keyasint,omitempty"`
-	Classes  []string `cbor:"5,keyasint,omitempty"`
-	At       int64    `cbor:"6,keyasint,omitempty"`
+	Classes  []string `cbor:"2,keyasint,omitempty"`
+	Campaign string   `cbor:"3,keyasint,omitempty"`
+	Round    int      `cbor:"4,keyasint,omitempty"`
+	Dataset  string   `cbor:"5,keyasint,omitempty"`
+}
+
+// LabelRequest asks for the labels of some examples.
+type LabelRequest struct {
+	LabelQuestion `cbor:"1,keyasint"`
+	At            int64 `cbor:"2,keyasint"`
 	// Examples are positions in Labelling.Examples.
-	Examples []int `cbor:"7,keyasint,omitempty"`
+	Examples []int `cbor:"3,keyasint"`
 }
 
 // Example is an example that a request has named. An erased one is the zero value.
@@ -180,21 +184,19 @@ func (l *Labelling) checkSize() *Refused {
 		return nil
 	}
 	return refused(Conflict, "space", "the label requests and labels of space %q would exceed %d MiB", l.Space, MaxLabellingBytes>>20).
-		remedy("export some labels, and remove them with hone outcomes delete --table labels")
+		remedy("remove some with hone outcomes delete --table labels")
 }
 
 func (s *State) requestLabels(c *RequestLabels) Event {
 	l := s.labelling[c.Space]
-	if l.Request(c.Request.Name) != nil {
+	if l.Request(c.Question.Name) != nil {
 		return Configured{Duplicate: true}
 	}
 	if r := s.checkRequest(c); r != nil {
 		return *r
 	}
 
-	request := c.Request
-	request.At = s.logTime
-	request.Examples = nil
+	request := LabelRequest{LabelQuestion: c.Question, At: s.logTime}
 	known := l.positions(c.Examples)
 	l.Examples = slices.Clip(l.Examples) // Check must not append in place
 	for _, name := range c.Examples {
@@ -218,12 +220,12 @@ func (s *State) requestLabels(c *RequestLabels) Event {
 }
 
 func (s *State) checkRequest(c *RequestLabels) *Refused {
-	r := &c.Request
+	r := &c.Question
 	campaign, hasCampaign := s.CampaignSpec(r.Campaign)
 	dataset, _ := s.Dataset(r.Dataset, 0)
 	switch {
 	case !s.Has(SpaceKind, c.Space):
-		return refused(NotFound, "space", "there is no space %q", c.Space)
+		return notFound(SpaceKind, c.Space)
 	case r.Campaign != "" && (!hasCampaign || campaign.Space != c.Space):
 		return refused(NotFound, "campaign", "space %q has no campaign %q", c.Space, r.Campaign)
 	case r.Dataset != "" && (dataset.Import == nil || dataset.Import.Space != c.Space):
@@ -249,10 +251,7 @@ func (s *State) recordLabels(c *RecordLabels) Event {
 		return LabelsRecorded{Duplicate: true}
 	}
 	if !s.Has(SpaceKind, c.Space) {
-		return *refused(NotFound, "space", "there is no space %q", c.Space)
-	}
-	if r := checkAuthorAndReason(c.Author, ""); r != nil {
-		return *r
+		return *notFound(SpaceKind, c.Space)
 	}
 
 	l := s.labelling[c.Space]
@@ -292,7 +291,7 @@ func (l *Labelling) record(c *RecordLabels, now int64) (recorded int, _ *Refused
 			return 0, refused(Invalid, field, "no label request of space %q has the example %q; nothing was recorded", c.Space, a.Example).
 				remedy(l.suggest(a.Example))
 		}
-		if r := checkAnswer(field, a, askedBy[position]); r != nil {
+		if r := checkClass(field, a, askedBy[position]); r != nil {
 			return 0, r
 		}
 
@@ -327,12 +326,8 @@ func (l *Labelling) suggest(name string) string {
 	return spec.Suggest(name, names)
 }
 
-// checkAnswer rejects an annotation that is too large, and a class that none of the example's requests offers.
-func checkAnswer(field string, a ExampleAnswer, requests []*LabelRequest) *Refused {
-	if size := len(a.Answer.Annotation); size > MaxAnnotationBytes {
-		return refused(Invalid, field, "the annotation of example %q has %d bytes; at most %d are allowed", a.Example, size, MaxAnnotationBytes)
-	}
-
+// checkClass rejects a class that none of the example's requests offers.
+func checkClass(field string, a ExampleAnswer, requests []*LabelRequest) *Refused {
 	class := a.Answer.Class
 	offers := func(r *LabelRequest) bool { return len(r.Classes) == 0 || slices.Contains(r.Classes, class) }
 	if class == "" || slices.ContainsFunc(requests, offers) {

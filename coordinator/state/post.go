@@ -114,7 +114,7 @@ func (s *State) checkAppend(c *Append) *Refused {
 		rows[i] = rowRange{p.FirstRow, p.Rows}
 	}
 	if _, ok := s.Space(c.Posts[0].Post.Space, 0); !ok {
-		return refused(NotFound, "space", "there is no space %q", c.Posts[0].Post.Space)
+		return notFound("space", c.Posts[0].Post.Space)
 	}
 	return checkCoverage("part", rows, c.Part.Rows)
 }

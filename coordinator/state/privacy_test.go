@@ -144,7 +144,7 @@ func TestRefusalsQuoteOnlyTheViewC39(t *testing.T) {
 
 func TestEveryFieldIsFilteredOrSharedC39(t *testing.T) {
 	const (
-		filtered = "spaces policies classes campaigns models datasets auditLog retention budgeting hidden "
+		filtered = "spaces policies classes campaigns models datasets labelling auditLog retention budgeting hidden "
 		public   = "cluster logTime epoch version generators nodes removedInstances workers holds assets sequence "
 		// No response lists these, except to operators or through package access.
 		internal = "changes keys access generation checking lastCompaction referenced void tenures"

@@ -233,6 +233,11 @@ func refused(reason Reason, field, format string, args ...any) *Refused {
 	return &Refused{reason, &loop.Error{Field: field, Problem: fmt.Sprintf(format, args...)}}
 }
 
+// notFound rejects the name of a missing resource. kind is also the name of the field.
+func notFound(kind, name string) *Refused {
+	return refused(NotFound, kind, "there is no %s %q", kind, name)
+}
+
 func (r *Refused) remedy(remedy string) *Refused {
 	r.Err.Remedy = remedy
 	return r

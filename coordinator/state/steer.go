@@ -20,7 +20,7 @@ const closedReason = "the campaign was closed before it was made"
 func (s *State) steer(c *SteerCampaign) Event {
 	campaign := s.campaigns[c.Campaign]
 	if campaign == nil {
-		return *refused(NotFound, "campaign", "there is no campaign %q", c.Campaign)
+		return *notFound("campaign", c.Campaign)
 	}
 	if !steerable(c.To) {
 		return *refused(Invalid, "to", "%q is no state to steer to", c.To)
@@ -148,7 +148,7 @@ func (c *campaign) state() CampaignState {
 func (s *State) giveUp(g *GiveUp) Event {
 	c := s.campaigns[g.Campaign]
 	if c == nil {
-		return *refused(NotFound, "campaign", "there is no campaign %q", g.Campaign)
+		return *notFound("campaign", g.Campaign)
 	}
 	switch {
 	case c.steered.To == Closed:

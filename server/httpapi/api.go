@@ -85,7 +85,7 @@ var tags = []*huma.Tag{
 	{Name: "Datasets", Description: "Immutable, published versions of committed samples."},
 	{Name: "Samples", Description: "Download, trace and withdraw samples."},
 	{Name: "Review", Description: "Queue samples for human review, and record verdicts."},
-	{Name: "Labels", Description: "Ask people to label examples, and record their answers."},
+	{Name: "Labels", Description: "Requests for labels, and their answers."},
 	{Name: "Outcomes", Description: "Per-example evaluation results of models."},
 	{Name: "Models", Description: "Model versions that have outcomes. Sealing one advances the campaigns that learn from it."},
 	{Name: "Budgets", Description: "Spending limits per owner and for the installation, and cost reports."},

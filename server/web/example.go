@@ -67,7 +67,10 @@ WHERE _digest = ('0x' || %[3]s[8:23])::UBIGINT AND digest = %[3]s ORDER BY _sequ
 		version := fmt.Sprint(source, "@", row[2])
 		name, v.Source, v.Lineage = fmt.Sprint(row[1]), link{Text: version, URL: datasetURL(version)}, ""
 	}
-	v.Sample = &shownSample{ReviewItem: api.ReviewItem{Sample: name, Digest: digest}}
+	v.Sample, err = r.showSample(name, digest)
+	if err != nil {
+		return page{}, err
+	}
 	for f, cell := range row[7:] {
 		value, known := cell.(string)
 		if x, err := strconv.ParseFloat(value, 64); err == nil && s.Space.Factors[f].Kind == loop.Numeric {
@@ -76,12 +79,6 @@ WHERE _digest = ('0x' || %[3]s[8:23])::UBIGINT AND digest = %[3]s ORDER BY _sequ
 		if known && value != loop.AbsentName {
 			v.Sample.Facts = append(v.Sample.Facts, sampleFact{Name: s.Space.Factors[f].Name, Value: value})
 		}
-	}
-	if v.Sample.Preview, err = r.preview(r.Context(), digest, ""); err == nil {
-		err = v.Sample.addImage(r, "")
-	}
-	if err != nil {
-		return page{}, err
 	}
 
 	loadAnswers := func(ctx context.Context) (map[string]comparison.Answer, error) { return s.AnswersOn(ctx, digest) }

@@ -18,17 +18,21 @@ const classKeys = "123456789acdefghiklmnopqrstvwxyz"
 type labelsView struct {
 	api.LabelRequest
 	// Item is nil if every example has a label. Sample is nil if Hone does not have the item's files.
-	Item   *api.LabelledItem
-	Sample *shownSample
-	// Choices are the request's classes.
-	Choices  []classChoice
+	Item     *api.LabelledItem
+	Sample   *shownSample
 	CanLabel bool
 	// Skip is the URL of the next open example, and Last that of the example whose label led here. The form is posted
 	// to Action.
 	Skip, Last, Action string
 }
 
-type classChoice struct{ Class, Key string }
+// Key returns the key of class i, or "".
+func (labelsView) Key(i int) string {
+	if i >= len(classKeys) {
+		return ""
+	}
+	return classKeys[i : i+1]
+}
 
 func labelsURL(space, request string) string {
 	return "/labels/" + url.PathEscape(space) + "/" + url.PathEscape(request)
@@ -43,13 +47,6 @@ func loadLabels(r *request) (page, error) {
 	}
 	v := labelsView{LabelRequest: request}
 	v.CanLabel = r.can(api.RoleReviewer) && r.owns("space", v.Space, "")
-	for i, class := range v.Classes {
-		choice := classChoice{Class: class}
-		if i < len(classKeys) {
-			choice.Key = classKeys[i : i+1]
-		}
-		v.Choices = append(v.Choices, choice)
-	}
 	if last := r.query("last"); last != "" {
 		v.Last = r.with("show", last, "after", "", "last", "")
 	}
@@ -64,7 +61,7 @@ func loadLabels(r *request) (page, error) {
 
 	return page{
 		Title:   "Labels for " + v.Name,
-		JSON:    "/v1/spaces/" + url.PathEscape(v.Space) + "/label-requests/" + url.PathEscape(v.Name),
+		JSON:    fmt.Sprintf("/v1/spaces/%s/label-requests/%s/examples", v.Space, v.Name),
 		Command: command("label", "list"),
 		Data:    v,
 	}, err
@@ -109,12 +106,7 @@ func (r *request) importedSample(space, dataset, example string) (*shownSample, 
 	if err != nil {
 		return nil, err
 	}
-	sample := &shownSample{ReviewItem: api.ReviewItem{Sample: example, Digest: digest}}
-	sample.Preview, err = r.preview(r.Context(), digest, "")
-	if err != nil {
-		return nil, err
-	}
-	return sample, sample.addImage(r, "")
+	return r.showSample(example, digest)
 }
 
 func recordLabel(r *request) (result, error) {

@@ -82,6 +82,17 @@ func (f *campaignFrame) prepareSample(item *api.ReviewItem, loader *deferredLoad
 	return s, nil
 }
 
+// showSample prepares a committed sample for display, without its facts.
+func (r *request) showSample(name string, digest loop.Digest) (*shownSample, error) {
+	preview, err := r.preview(r.Context(), digest, "")
+	if err != nil {
+		return nil, err
+	}
+
+	s := &shownSample{ReviewItem: api.ReviewItem{Sample: name, Digest: digest}, Preview: preview}
+	return s, s.addImage(r, "")
+}
+
 // addImage adds the image that the sample's preview describes, if any.
 func (s *shownSample) addImage(r *request, campaign string) error {
 	options, err := r.thumbnailOptions()

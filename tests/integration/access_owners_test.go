@@ -49,7 +49,7 @@ func foreignChanges(digest string) map[string][]attempt {
 			changes[prefix+suffix] = append(changes[prefix+suffix], a)
 		}
 	}
-	add(attempt{name: "shapes"}, "POST /v1/spaces/{name}/", "retarget")
+	add(attempt{name: "shapes"}, "POST /v1/spaces/{name}/", "retarget label-requests labels")
 	add(attempt{name: "flat"}, "POST /v1/policies/{name}/", "ban unban pin unpin promote rollback withdraw")
 	add(attempt{name: "c"}, "POST /v1/campaigns/{name}/", "close deadline delete extend gates pause policy priority propose resume review space")
 	add(attempt{name: "c"}, "POST /v1/campaigns/{name}/rounds/{number}/", "amend approve reject")
@@ -73,6 +73,8 @@ func foreignChanges(digest string) map[string][]attempt {
 var invalidChanges = map[string][]attempt{
 	"POST /v1/spaces":                                   {{body: `{"name":"SHAPES","factors":[{"name":"light","levels":{"low":0.5,"high":0.5}}]}`}},
 	"POST /v1/spaces/{name}/classes":                    {{name: "shapes", body: `{"classes":[{"name":""}]}`}},
+	"POST /v1/spaces/{name}/label-requests":             {{name: "shapes", body: `{"name":"r","dataset":"none","examples":["a"]}`}},
+	"POST /v1/spaces/{name}/labels":                     {{name: "shapes", body: `{"author":"ann","labels":[{"example":"a","none":true}]}`}},
 	"POST /v1/policies":                                 {{query: "?canary=0.1", body: `{"name":"new"}`}},
 	"POST /v1/campaigns":                                {{body: `{"name":"photos","space":"shapes","policy":"uniform","generator":"none","samples":20,"rounds":1,"learn_from":[{"model_line":"new"}]}`}},
 	"POST /v1/campaigns/{name}/pause":                   {{name: "new"}},

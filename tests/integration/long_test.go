@@ -14,6 +14,7 @@ func init() {
 		"ErasureReachesEveryStateC35", "EveryBodyIsLimited", "EveryRouteWithEveryRoleC33", "Experiment",
 		"ExperimentOnFidelity", "FiguresAgreeEverywhere", "ForecastEstimatesAgainstExactCounts", "GatePool",
 		"GateWithReference", "Honeworker", "HostileTables", "ImportKilled", "KilledAtAnyMoment", "LabelsRoundTrip",
+		"LabelsOutliveARestartUntilErasedC40",
 		"MachinesDropDeletedDataC35", "MakeKilled", "MakeLike", "MakeLikeInAProject", "MakeLikeKeepsDefects",
 		"MakeTiltedByAStoredScore", "NewGateVersionKeepsCalibrationC30",
 		"ModelsShareAGPU", "NetworkCuts", "NextRoundFollowsDeployment", "OneVerdictEverywhere", "Operations",

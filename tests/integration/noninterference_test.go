@@ -119,6 +119,8 @@ alpha import annex extra SECRET
 alpha /v1/models/detector/1/trained-on {"datasets":["extra@1"]}
 alpha /v1/models/detector/8/trained-on {"datasets":["extra@1"]}
 both /v1/outcomes?space=annex&model=fresh@1 ROWS
+alpha /v1/spaces/annex/label-requests {"name":"SECRET","examples":["SECRET","open"]}
+alpha /v1/spaces/annex/labels {"author":"x","labels":[{"example":"SECRET","class":"SECRET"}]}
 alpha /v1/observations?space=annex [{"light":"low"}]
 alpha /v1/campaigns/closed/pause {"reason":"SECRET"}
 alpha /v1/datasets/extra/1/retire {"reason":"SECRET"}

@@ -78,6 +78,8 @@ func newTeam(g *guarded, prefix, owner, visibility string) *team {
 	post("/v1/outcomes?space=~space&model=~net@1&observed_by=~camera",
 		`[{"example":"~example","scenario":{"light":"low"},"label":"~label","prediction":"~prediction"}]`)
 	post("/v1/models/~net/1/trained-on", `{"datasets":["~mix@1"]}`)
+	post("/v1/spaces/~space/label-requests", `{"name":"~request","dataset":"~set","classes":["~class"],"examples":["~example.txt","~other"]}`)
+	post("/v1/spaces/~space/labels", `{"author":"x","labels":[{"example":"~other","class":"~class"}]}`)
 	x.digest = anyDigest.FindString(g.wants(200, x.token, x.expand("GET /v1/datasets/~set/1/manifest"), ""))
 	x.generated = anyDigest.FindString(g.wants(200, x.token, x.expand("GET /v1/datasets/~run/1/manifest"), ""))
 	return x
@@ -87,11 +89,12 @@ func newTeam(g *guarded, prefix, owner, visibility string) *team {
 func (x *team) url(path string) string {
 	return x.expand(strings.NewReplacer("campaigns/{name}", "campaigns/~run", "experiments/{name}", "experiments/~run", "spaces/{name}", "spaces/~space",
 		"policies/{name}", "policies/~policy", "datasets/{name}", "datasets/~set", "{line}", "~net", "{model}", "~net@1", "{space}", "~space", "{digest}", x.digest,
-		"{version}", "1", "{number}", "1", "{sample}", "r1-t0-i0-a0", "{name}", "w", "{worker}", "w", "{unit}", "x", "{id}", "x", "{token}", "x").Replace(path))
+		"{request}", "~request", "{version}", "1", "{number}", "1", "{sample}", "r1-t0-i0-a0", "{name}", "w", "{worker}", "w", "{unit}", "x", "{id}", "x", "{token}", "x").Replace(path))
 }
 
 var pages = []string{"/", "/attention", "/fleet", "/fleet/{name}", "/datasets", "/datasets/{name}", "/datasets/{name}/{version}", "/examples/{space}/{digest}", "/models",
-	"/models/{model}", "/assets", "/budgets", "/cluster", "/campaigns/{name}", "/campaigns/{name}/samples", "/campaigns/{name}/decisions", "/campaigns/{name}/review", "/review", "/sql"}
+	"/models/{model}", "/assets", "/budgets", "/cluster", "/campaigns/{name}", "/campaigns/{name}/samples", "/campaigns/{name}/decisions", "/campaigns/{name}/review", "/review", "/sql",
+	"/labels/{space}/{request}"}
 
 // findsNothing tries every route and page, every SQL table and Flight SQL with an outsider's token.
 func findsNothing(g *guarded, outsider string, private, public *team) {
@@ -150,6 +153,10 @@ func findsNothing(g *guarded, outsider string, private, public *team) {
 		{"POST /v1/datasets", `{"name":"hushmix","from":"~run@1"}`}, {"POST /v1/operations", `{"publish":{"name":"copy","sources":["hushset@1","hushrun@1"]}}`},
 		{"POST /v1/spaces", `{"name":"hushspace","visibility":"public","factors":[{"name":"a","levels":["b","c"]}]}`},
 		{"POST /v1/spaces", `{"name":"unseen","owner":"` + private.owner + `","visibility":"private","factors":[{"name":"a","levels":["b","c"]}]}`},
+		{"GET /v1/label-requests?space=hushspace"},
+		{"POST /v1/spaces/~space/label-requests", `{"name":"x","campaign":"hushrun","examples":["a"]}`},
+		{"POST /v1/spaces/~space/label-requests", `{"name":"x","dataset":"hushset","examples":["a"]}`},
+		{"POST /v1/spaces/~space/labels", `{"author":"x","labels":[{"example":"hushothe","none":true}]}`},
 		{"POST /v1/policies", `{"name":"hushpolicy","strategy":"target"}`},
 		{"POST /v1/campaigns", fmt.Sprintf(campaign, "x", "hushspace", "~policy", "")}, {"POST /v1/campaigns", fmt.Sprintf(campaign, "x", "hushspac", "~policy", "")},
 		{"POST /v1/campaigns", fmt.Sprintf(campaign, "x", "~space", "hushpolicy", "")}, {"POST /v1/campaigns", fmt.Sprintf(campaign, "x", "~space", "hushpolic", "")},
@@ -222,7 +229,8 @@ func TestPrivateSpaceC39(t *testing.T) {
 	// The insiders go first, and fill the caches.
 	for _, insider := range []string{private.token, readOnlyForm(private.token), g.token("dashboard", api.RoleViewer, "vision"), g.client.Token} {
 		for _, path := range []string{"/", "/datasets", "/models", "/campaigns/{name}", "/v1/status", "/v1/attention", "/v1/operations", "/v1/deletions",
-			"/v1/policies", "/v1/owners", "/v1/fleet", "/v1/samples/{digest}", "/v1/samples/{digest}/preview", "/v1/sql?q=FROM+audit", "/v1/sql?q=FROM+promises"} {
+			"/v1/policies", "/v1/owners", "/v1/fleet", "/v1/samples/{digest}", "/v1/samples/{digest}/preview", "/v1/sql?q=FROM+audit", "/v1/sql?q=FROM+promises",
+			"/v1/label-requests", "/labels/{space}/{request}", "/v1/sql?q=FROM+labels", "/v1/sql?q=FROM+label_requests"} {
 			g.wants(200, insider, private.url("GET "+path), "", "hush")
 		}
 	}
@@ -247,6 +255,9 @@ func TestPrivateSpaceC39(t *testing.T) {
 		case got := <-messages:
 			if strings.HasPrefix(got, "/vision") != strings.Contains(got, "hushpaused") {
 				t.Errorf("only the owner's webhook gets a private campaign: %s", got)
+			}
+			if strings.HasPrefix(got, "/vision") != strings.Contains(got, "hushrequest") {
+				t.Errorf("only the owner's webhook gets a private label request: %s", got)
 			}
 		case <-g.ctx.Done():
 			t.Fatal("nothing is announced")

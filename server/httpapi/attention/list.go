@@ -22,7 +22,8 @@ type Facts struct {
 	Budgets   []budget.Status
 	Campaigns []Campaign
 	Held      []Held
-	Labels    []LabelRequest
+	// Labels are the items of the label requests that wait.
+	Labels []api.Attention
 	// Problems says, for each part of Node, why it fails, or "".
 	Node     string
 	Problems map[string]string
@@ -41,12 +42,6 @@ type Campaign struct {
 	Completion leader.Completion
 }
 
-// LabelRequest is a request that waits for labels. Owner is that of its campaign, or else of its space.
-type LabelRequest struct {
-	api.LabelRequest
-	Owner string
-}
-
 // Held is a worker or gate machine that gets no work.
 type Held struct {
 	Name, Author, Reason string
@@ -60,7 +55,7 @@ var kindOrder = []string{api.AttentionBudget, api.AttentionPaused, api.Attention
 // List returns the items that need a person's attention. An item's ID stays the same while its figures change, and
 // differs when the person should be notified again.
 func List(f *Facts) []api.Attention {
-	items := []api.Attention{}
+	items := append([]api.Attention{}, f.Labels...)
 	for i := range f.Budgets {
 		// The warning starts at 80%.
 		if b := &f.Budgets[i]; b.Spent >= b.Micros-b.Micros/5 {
@@ -71,21 +66,6 @@ func List(f *Facts) []api.Attention {
 	}
 	for i := range f.Campaigns {
 		items = append(items, f.Campaigns[i].items(f.Now)...)
-	}
-	for _, r := range f.Labels {
-		// Released clients know no kind for labels.
-		items = append(items, api.Attention{
-			Kind:     api.AttentionReview,
-			ID:       itemID(api.AttentionReview, "", r.Space, r.Name),
-			Summary:  fmt.Sprintf("Request %s of space %s waits for labels (examples to label: %d of %d)", r.Name, r.Space, r.Open, r.Total),
-			Command:  "hone label list",
-			Campaign: r.Campaign,
-			Round:    r.Round,
-			Space:    r.Space,
-			Request:  r.Name,
-			Owner:    r.Owner,
-			Since:    r.At,
-		})
 	}
 	for part, problem := range f.Problems {
 		if problem != "" {

@@ -3,6 +3,7 @@ package attention
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"sync"
 	"time"
 
@@ -10,7 +11,6 @@ import (
 	"hone/coordinator"
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
-	"hone/server/httpapi/labels"
 	"hone/server/httpapi/reviews"
 	"hone/server/httpapi/route"
 )
@@ -91,33 +91,43 @@ func readCampaign(s *state.State, l *coordinator.Leadership, c *state.Campaign) 
 	return out
 }
 
-// awaitedLabels returns the requests that have open examples. A request is listed while its campaign runs or is
-// paused, and never once that is closed. Any other request is listed for reviewRetention.
-func awaitedLabels(s *state.State, now time.Time) (all []LabelRequest) {
+// awaitedLabels returns an item for each request that has open examples. A request is listed while its campaign runs or
+// is paused, and never once that is closed. Any other request is listed for reviewRetention.
+func awaitedLabels(s *state.State, now time.Time) (items []api.Attention) {
 	for _, l := range s.Labellings() {
 		space, _ := s.Space(l.Space, 0)
 		for _, r := range l.Requests {
-			request := labels.Summary(&l, &r)
-			if request.Open == 0 {
+			open, _ := l.Count(&r)
+			if open == 0 {
+				continue
+			}
+
+			c, exists := s.Campaign(r.Campaign)
+			active := c.State == state.Running || c.State == state.Paused
+			cancelled := r.Campaign != "" && !exists || c.State == state.Closed
+			if cancelled || !active && now.Sub(time.UnixMicro(r.At)) > reviewRetention {
 				continue
 			}
 
 			owner := cmp.Or(space.Space.Owner, s.AssignedOwner(route.Space, l.Space))
-			awaited := now.Sub(time.UnixMicro(r.At)) < reviewRetention
-			if r.Campaign != "" {
-				c, exists := s.Campaign(r.Campaign)
-				if !exists || c.State == state.Closed {
-					continue
-				}
-				owner = cmp.Or(c.Campaign.Owner, owner)
-				awaited = awaited || c.State == state.Running || c.State == state.Paused
+			if exists {
+				owner = c.Campaign.Owner
 			}
-			if awaited {
-				all = append(all, LabelRequest{LabelRequest: request, Owner: owner})
-			}
+			items = append(items, api.Attention{
+				Kind:     api.AttentionReview, // released clients know no kind for labels
+				ID:       itemID(api.AttentionReview, "", l.Space, r.Name),
+				Summary:  fmt.Sprintf("Request %s of space %s waits for labels (examples to label: %d)", r.Name, l.Space, open),
+				Command:  "hone label list",
+				Campaign: r.Campaign,
+				Round:    r.Round,
+				Space:    l.Space,
+				Request:  r.Name,
+				Owner:    owner,
+				Since:    route.RFC3339(r.At),
+			})
 		}
 	}
-	return all
+	return items
 }
 
 // heldWorkers returns the automatic holds that have not expired, and users' holds of workers that are connected.

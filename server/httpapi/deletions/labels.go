@@ -15,9 +15,9 @@ const labelsTable = "labels"
 // addExamples adds to a command the examples of a space's label requests that match a condition. The condition may
 // refer to the column example, and to the space's table samples.
 func (c *routes) addExamples(ctx context.Context, command *state.Delete, space, where string) error {
-	var requested bool
-	c.View(ctx, func(s *state.State) { requested = len(s.Labelling(space).Requests) > 0 })
-	if !requested {
+	var l state.Labelling
+	c.View(ctx, func(s *state.State) { l = s.Labelling(space) })
+	if l.Requests == nil {
 		return nil
 	}
 

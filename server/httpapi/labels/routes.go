@@ -19,16 +19,21 @@ import (
 // routes is the receiver of the package's handlers.
 type routes struct{ *route.Server }
 
+const maxAnnotationBytes = 1 << 20
+
 // Register adds the routes for labelling.
 func Register(to huma.API, s *route.Server) {
 	c := &routes{s}
 	const requests, tag = "/v1/spaces/{name}/label-requests", "Labels"
-	route.Add(to, c, c.create, route.Operation(http.MethodPost, requests, "request-labels", "Ask for labels", tag, api.RoleTrainer),
-		"If the space has a request of this name, that one is returned unchanged.")
-	route.Add(to, c, c.show, route.Operation(http.MethodGet, requests+"/{request}", "label-request", "Get a request with its labels", tag, api.RoleViewer))
-	route.Add(to, c, c.list, route.Operation(http.MethodGet, "/v1/label-requests", "list-label-requests", "List label requests", tag, api.RoleViewer))
-	route.Add(to, c, c.record, route.Operation(http.MethodPost, "/v1/spaces/{name}/labels", "record-labels", "Record labels", tag, api.RoleReviewer),
-		"All labels are recorded, or none. If another author gave an example a different label, the status is 409.")
+	route.Add(to, c, c.create, route.Operation(http.MethodPost, requests, "request-labels", "Ask for labels", tag, api.RoleTrainer))
+	// Without its last segment, the path would conflict with /v1/spaces/{name}/{version}/assets.
+	route.Add(to, c, c.show, route.Operation(http.MethodGet, requests+"/{request}/examples", "label-request", "Get a label request", tag, api.RoleViewer))
+
+	list := route.Operation(http.MethodGet, "/v1/label-requests", "list-label-requests", "List label requests", tag, api.RoleViewer)
+	list.Errors = append(list.Errors, http.StatusNotFound)
+	route.Add(to, c, c.list, list)
+
+	route.Add(to, c, c.record, route.Operation(http.MethodPost, "/v1/spaces/{name}/labels", "record-labels", "Record labels atomically", tag, api.RoleReviewer))
 }
 
 type createRequest struct {
@@ -43,14 +48,7 @@ func (c *routes) create(ctx context.Context, in *createRequest) (api.LabelReques
 		return api.LabelRequest{}, err
 	}
 
-	request := state.LabelRequest{
-		Name:     body.Name,
-		Campaign: body.Campaign,
-		Round:    body.Round,
-		Dataset:  body.Dataset,
-		Classes:  body.Classes,
-	}
-	command := &state.RequestLabels{Space: in.Name, Request: request, Examples: body.Examples}
+	command := &state.RequestLabels{Space: in.Name, Question: state.LabelQuestion(body.LabelQuestion), Examples: body.Examples}
 	if _, err := c.Node.Propose(ctx, state.Command{RequestLabels: command}); err != nil {
 		return api.LabelRequest{}, err
 	}
@@ -84,7 +82,7 @@ func (c *routes) show(ctx context.Context, in *showRequest) (api.LabelRequest, e
 		return api.LabelRequest{}, loop.NotFound("request", "space %q has no label request %q", in.Name, in.Request)
 	}
 
-	out := Summary(&l, request)
+	out := summary(&l, request)
 	for _, position := range request.Examples {
 		example := &l.Examples[position]
 		item := api.LabelledItem{Label: api.Label{Example: example.Name}}
@@ -102,28 +100,22 @@ func (c *routes) show(ctx context.Context, in *showRequest) (api.LabelRequest, e
 	return out, nil
 }
 
-// Summary describes a request, without its examples.
-func Summary(l *state.Labelling, r *state.LabelRequest) api.LabelRequest {
+// summary describes a request, without its examples.
+func summary(l *state.Labelling, r *state.LabelRequest) api.LabelRequest {
 	open, erased := l.Count(r)
 	return api.LabelRequest{
-		Space: l.Space,
-		LabelQuestion: api.LabelQuestion{
-			Name:     r.Name,
-			Classes:  r.Classes,
-			Campaign: r.Campaign,
-			Round:    r.Round,
-			Dataset:  r.Dataset,
-		},
-		At:     route.RFC3339(r.At),
-		Total:  len(r.Examples) - erased,
-		Open:   open,
-		Erased: erased,
+		Space:         l.Space,
+		LabelQuestion: api.LabelQuestion(r.LabelQuestion),
+		At:            route.RFC3339(r.At),
+		Total:         len(r.Examples) - erased,
+		Open:          open,
+		Erased:        erased,
 	}
 }
 
 type listRequest struct {
 	Space string `query:"space" doc:"Default: all spaces"`
-	Open  bool   `query:"open" doc:"Only the requests that have an example without a label"`
+	Open  bool   `query:"open" doc:"Only the requests that await labels"`
 }
 
 func (c *routes) list(ctx context.Context, in *listRequest) (out api.LabelRequestList, err error) {
@@ -141,7 +133,7 @@ func (c *routes) list(ctx context.Context, in *listRequest) (out api.LabelReques
 			continue
 		}
 		for _, r := range l.Requests {
-			if request := Summary(&l, &r); request.Open > 0 || !in.Open {
+			if request := summary(&l, &r); request.Open > 0 || !in.Open {
 				out.Requests = append(out.Requests, request)
 			}
 		}
@@ -181,18 +173,16 @@ func (c *routes) record(ctx context.Context, in *recordRequest) (out api.LabelsR
 // answerOf validates a label, and converts it to the state's form.
 func answerOf(field string, label *api.Label) (state.Answer, error) {
 	answer := state.Answer{Class: label.Class, Annotation: canonical(label.Annotation)}
-	if label.None != answer.None() || answer.Class != "" && answer.Annotation != "" {
-		return answer, &loop.Error{
-			Field:   field,
-			Problem: fmt.Sprintf("example %.80q has no answer, or several", label.Example),
-			Remedy:  "give one of class, none and annotation",
-		}
+	var problem string
+	switch {
+	case label.None != answer.None(), answer.Class != "" && answer.Annotation != "":
+		problem = "needs exactly one of class, none and annotation"
+	case len(answer.Annotation) > maxAnnotationBytes:
+		problem = "has an annotation of more than 1 MiB"
+	default:
+		return answer, checkNames(field, label.Example, cmp.Or(label.Class, label.Example))
 	}
-
-	if answer.Class != "" {
-		return answer, checkNames(field, answer.Class)
-	}
-	return answer, nil
+	return answer, &loop.Error{Field: field, Problem: fmt.Sprintf("example %.80q %s", label.Example, problem)}
 }
 
 // canonical returns JSON with sorted keys and without spaces, so that equal annotations compare equal. Numbers keep
