@@ -12,10 +12,10 @@ import (
 // LabelQuestion is what a label request asks, apart from its examples.
 type LabelQuestion struct {
 	Name     string   `json:"name" maxLength:"128" pattern:"^[A-Za-z0-9][A-Za-z0-9@._:+-]*$" example:"loop@3" doc:"If the space has this request, it is returned unchanged"`
-	Classes  []string `json:"classes,omitempty" maxItems:"10000" doc:"The classes to choose from. Default: any"`
+	Classes  []string `json:"classes,omitempty" maxItems:"10000" doc:"Default: any class"`
 	Campaign string   `json:"campaign,omitempty" doc:"The campaign that waits for the labels"`
 	Round    int      `json:"round,omitempty" minimum:"0" maximum:"1000000000"`
-	Dataset  string   `json:"dataset,omitempty" doc:"The imported dataset that has the examples, without @VERSION"`
+	Dataset  string   `json:"dataset,omitempty" doc:"The imported pool, without @VERSION"`
 }
 
 // NewLabelRequest asks people to label examples.

@@ -346,7 +346,7 @@ type ErasedExamples struct {
 // checkExamples counts the examples to erase into d.
 func (s *State) checkExamples(all []ErasedExamples, d *Deletion) *Refused {
 	for _, x := range all {
-		if x.Positions.Count() == 0 || x.Positions.set.end() > uint64(len(s.labelling[x.Space].Examples)) {
+		if x.Positions.set.end() > uint64(len(s.labelling[x.Space].Examples)) {
 			return refused(Invalid, "examples", "space %q has no such examples", x.Space)
 		}
 		d.Rows += x.Positions.Count()

@@ -45,6 +45,7 @@ func loadLabels(r *request) (page, error) {
 	if err != nil {
 		return page{}, err
 	}
+
 	v := labelsView{LabelRequest: request}
 	v.CanLabel = r.can(api.RoleReviewer) && r.owns("space", v.Space, "")
 	if last := r.query("last"); last != "" {
@@ -83,11 +84,8 @@ func (v *labelsView) shownIndex(r *request) int {
 	return slices.IndexFunc(v.Examples, isOpen) // start again with those that were skipped
 }
 
-// importedSample returns an example from the latest version of a dataset that has it, or nil.
+// importedSample returns an example from the latest version of a dataset that has it, or nil. dataset may be "".
 func (r *request) importedSample(space, dataset, example string) (*shownSample, error) {
-	if dataset == "" {
-		return nil, nil
-	}
 	s, err := r.tables(r.Context(), space)
 	if err != nil {
 		return nil, err

@@ -36,7 +36,7 @@ func TestLabelsOutliveARestartUntilErasedC40(t *testing.T) {
 	g.wants(200, job, "POST /v1/campaigns", `{"name":"c","space":"lab","policy":"flat","generator":"none","samples":8}`)
 	pool := t.TempDir()
 	for _, name := range []string{"subject-1", "subject-2", "subject-3"} {
-		noError(t, os.WriteFile(filepath.Join(pool, name+".txt"), []byte("the note of "+name), 0o600))
+		noError(t, os.WriteFile(filepath.Join(pool, name+".txt"), []byte("the note "+name[len(name)-1:]), 0o600))
 	}
 	g.output(job, "import", pool, "--space", "lab", "--name", "pool", "--split", "train")
 
@@ -50,7 +50,7 @@ func TestLabelsOutliveARestartUntilErasedC40(t *testing.T) {
 
 	// subject-4 is not imported, and subject-2 gets no label.
 	g.wants(200, job, "POST "+request, `{"name":"c@1","campaign":"c","round":1,"dataset":"pool","classes":["flu","cold"],
-		"examples":["subject-1.txt","subject-2.txt","subject-3.txt","subject-4"]}`)
+		"examples":["subject-1","subject-2","subject-3","subject-4"]}`)
 	select {
 	case got := <-messages:
 		if !strings.Contains(got, `"label_request":"c@1"`) || strings.Contains(got, "subject-") {
@@ -60,11 +60,11 @@ func TestLabelsOutliveARestartUntilErasedC40(t *testing.T) {
 		t.Fatal("nothing is announced")
 	}
 
-	const answers = `{"author":"forged","labels":[{"example":"subject-1.txt","class":"flu"},
-		{"example":"subject-3.txt","class":"flu"},{"example":"subject-4","none":true}]}`
+	const answers = `{"author":"forged","labels":[{"example":"subject-1","class":"flu"},
+		{"example":"subject-3","class":"flu"},{"example":"subject-4","none":true}]}`
 	g.wants(403, stranger, labels, answers, "may change only what belongs to speech")
 	g.wants(200, ann, labels, answers, `"recorded":3`)
-	g.wants(200, job, labels, `{"author":"x","overrule":true,"labels":[{"example":"subject-1.txt","class":"cold"}]}`)
+	g.wants(200, job, labels, `{"author":"x","overrule":true,"labels":[{"example":"subject-1","class":"cold"}]}`)
 
 	g.kill("server")
 	g.start("server")
@@ -75,9 +75,9 @@ func TestLabelsOutliveARestartUntilErasedC40(t *testing.T) {
 	if err != nil || stored.Total != 4 || stored.Open != 1 || stored.Examples[0].Class != "cold" {
 		t.Fatalf("after a restart: %+v, %v", stored, err)
 	}
-	g.wants(200, ann, "GET /labels/lab/c@1", "", "the note of subject-2", `value="flu"`)
+	g.wants(200, ann, "GET /labels/lab/c@1", "", "the note 2", `value="flu"`)
 	expectSQL(`SELECT example, class, none, author, current FROM labels ORDER BY example, labelled_at`,
-		"[[subject-1.txt flu false ann false] [subject-1.txt cold false job true] [subject-3.txt flu false ann true] [subject-4 <nil> true ann true]]")
+		"[[subject-1 flu false ann false] [subject-1 cold false job true] [subject-3 flu false ann true] [subject-4 <nil> true ann true]]")
 	expectSQL(`SELECT r.campaign, r.round, l.class FROM label_requests r JOIN labels l USING (space, example)
 		JOIN lab.samples s ON s.campaign = r.dataset AND s.example = r.example WHERE l.current ORDER BY ALL`, "[[c 1 cold] [c 1 flu]]")
 
@@ -86,7 +86,7 @@ func TestLabelsOutliveARestartUntilErasedC40(t *testing.T) {
 		expectSQL("SELECT example FROM label_requests UNION SELECT example FROM labels ORDER BY ALL", want)
 	}
 	g.wants(200, operator, "POST /v1/samples/erase", `{"space":"lab","where":"example LIKE 'subject-2%'","reason":"one"}`, `"rows":1`)
-	remaining("[[subject-1.txt] [subject-3.txt] [subject-4]]")
+	remaining("[[subject-1] [subject-3] [subject-4]]")
 	g.wants(200, job, "GET "+request+"/c@1/examples", "", `"total":3,"open":0,"erased":1`)
 
 	// The second version still has subject-3.
@@ -94,7 +94,7 @@ func TestLabelsOutliveARestartUntilErasedC40(t *testing.T) {
 	noError(t, os.Remove(filepath.Join(pool, "subject-2.txt")))
 	g.output(job, "import", pool, "--space", "lab", "--name", "pool", "--split", "train")
 	g.wants(200, job, "POST /v1/datasets/pool/delete", `{"version":1,"reason":"two"}`)
-	remaining("[[subject-3.txt] [subject-4]]")
+	remaining("[[subject-3] [subject-4]]")
 	g.wants(200, job, "POST /v1/datasets/pool/delete", `{"reason":"three"}`)
 	remaining("[[subject-4]]")
 

@@ -78,7 +78,7 @@ func newTeam(g *guarded, prefix, owner, visibility string) *team {
 	post("/v1/outcomes?space=~space&model=~net@1&observed_by=~camera",
 		`[{"example":"~example","scenario":{"light":"low"},"label":"~label","prediction":"~prediction"}]`)
 	post("/v1/models/~net/1/trained-on", `{"datasets":["~mix@1"]}`)
-	post("/v1/spaces/~space/label-requests", `{"name":"~request","dataset":"~set","classes":["~class"],"examples":["~example.txt","~other"]}`)
+	post("/v1/spaces/~space/label-requests", `{"name":"~request","dataset":"~set","classes":["~class"],"examples":["~example","~other"]}`)
 	post("/v1/spaces/~space/labels", `{"author":"x","labels":[{"example":"~other","class":"~class"}]}`)
 	x.digest = anyDigest.FindString(g.wants(200, x.token, x.expand("GET /v1/datasets/~set/1/manifest"), ""))
 	x.generated = anyDigest.FindString(g.wants(200, x.token, x.expand("GET /v1/datasets/~run/1/manifest"), ""))
