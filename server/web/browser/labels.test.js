@@ -39,7 +39,14 @@ describe("labels", () => {
     await cluster.put("space", { name: "parts", factors: [{ name: "light", levels: ["low", "day"] }] });
     const rows = [0, 1, 2].map((i) => ({ example: `photo-${i}`, file: file(`${i}.png`, Buffer.concat([png, Buffer.from(`${i}`)])) }));
     rows.push({ example: markup, file: file("note.txt", "a loose gear") });
-    await cluster.hone("import", file("pool.jsonl", rows.map((row) => JSON.stringify(row)).join("\n")), "--space", "parts", "--name", "pool");
+    await cluster.hone(
+      "import",
+      file("pool.jsonl", rows.map((row) => JSON.stringify(row)).join("\n")),
+      "--space",
+      "parts",
+      "--name",
+      "pool",
+    );
   });
   after(() => Promise.all([browser?.close(), cluster?.stop()]));
 
