@@ -183,7 +183,8 @@ func (l *Labelling) checkSize() *Refused {
 	if size <= MaxLabellingBytes {
 		return nil
 	}
-	return refused(Conflict, "space", "the label requests and labels of space %q would exceed %d MiB", l.Space, MaxLabellingBytes>>20).
+	return refused(Conflict, "space", "the label requests and labels of space %q would exceed %d MiB",
+		l.Space, MaxLabellingBytes>>20).
 		remedy("remove some with hone outcomes delete --table labels")
 }
 
@@ -288,15 +289,16 @@ func (l *Labelling) record(c *RecordLabels, now int64) (recorded int, _ *Refused
 		field := fmt.Sprintf("labels[%d]", i)
 		position, ok := known[a.Example]
 		if !ok {
-			return 0, refused(Invalid, field, "no label request of space %q has the example %q; nothing was recorded", c.Space, a.Example).
-				remedy(l.suggest(a.Example))
+			return 0, refused(Invalid, field, "no label request of space %q has the example %q; nothing was recorded",
+				c.Space, a.Example).remedy(l.suggest(a.Example))
 		}
 		if r := checkClass(field, a, askedBy[position]); r != nil {
 			return 0, r
 		}
 
 		if earlier, twice := given[a.Example]; twice && earlier != a.Answer {
-			return 0, refused(Invalid, field, "example %q has two answers, %s and %s; nothing was recorded", a.Example, earlier.describe(), a.Answer.describe())
+			return 0, refused(Invalid, field, "example %q has two answers, %s and %s; nothing was recorded",
+				a.Example, earlier.describe(), a.Answer.describe())
 		}
 		given[a.Example] = a.Answer
 

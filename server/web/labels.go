@@ -91,7 +91,8 @@ func (r *request) importedSample(space, dataset, example string) (*shownSample, 
 		return nil, err
 	}
 
-	query := fmt.Sprintf("SELECT digest FROM %s.samples WHERE campaign = %s AND example = %s ORDER BY round DESC LIMIT 1",
+	query := fmt.Sprintf(
+		"SELECT digest FROM %s.samples WHERE campaign = %s AND example = %s ORDER BY round DESC LIMIT 1",
 		api.SQLName(s.Schema), api.SQLText(dataset), api.SQLText(example))
 	found, err := cachedCurrent(r.Context(), r, []any{query}, func(ctx context.Context) (api.Table, error) {
 		return s.Query(ctx, query, s.Sequence)

@@ -114,9 +114,10 @@ func awaitedLabels(s *state.State, now time.Time) (items []api.Attention) {
 				owner = c.Campaign.Owner
 			}
 			items = append(items, api.Attention{
-				Kind:     api.AttentionReview, // released clients know no kind for labels
-				ID:       itemID(api.AttentionReview, "", l.Space, r.Name),
-				Summary:  fmt.Sprintf("Request %s of space %s waits for labels (examples to label: %d)", r.Name, l.Space, open),
+				Kind: api.AttentionReview, // released clients know no kind for labels
+				ID:   itemID(api.AttentionReview, "", l.Space, r.Name),
+				Summary: fmt.Sprintf("Request %s of space %s waits for labels (examples to label: %d)",
+					r.Name, l.Space, open),
 				Command:  "hone label list",
 				Campaign: r.Campaign,
 				Round:    r.Round,

@@ -21,7 +21,7 @@ func (c *routes) addExamples(ctx context.Context, command *state.Delete, space, 
 		return nil
 	}
 
-	// A space's name has no percent sign.
+	// Select the positions as words of a bitmap, for rowsOf. A space's name has no percent sign, so the format is safe.
 	found, err := c.query(ctx, space, loop.SampleParts, fmt.Sprintf(`WITH samples AS (FROM %%s)
 		SELECT list([_word, _bits] ORDER BY _word) FROM (
 			SELECT _position // %d AS _word, bit_or(1::BIGINT << (_position & %d)) AS _bits

@@ -1,7 +1,9 @@
 // Package labels has the routes for labelling: requests for labels, and people's answers.
 //
 // Both are in the replicated state. The handlers check the syntax of names and answers. The state machine checks
-// whatever depends on earlier requests and labels, and so resolves races between authors. Package deletions erases them.
+// whatever depends on earlier requests and labels, and so resolves races between authors. Package deletions
+// erases them.
 //
-// Rules enforced here: C40 (an answer is one class, "none of these" or one annotation), C39 (reads use the caller's view).
+// Rules enforced here: C40 (an answer is one class, "none of these" or one annotation), C39 (reads use the
+// caller's view).
 package labels

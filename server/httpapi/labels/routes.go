@@ -25,15 +25,19 @@ const maxAnnotationBytes = 1 << 20
 func Register(to huma.API, s *route.Server) {
 	c := &routes{s}
 	const requests, tag = "/v1/spaces/{name}/label-requests", "Labels"
-	route.Add(to, c, c.create, route.Operation(http.MethodPost, requests, "request-labels", "Ask for labels", tag, api.RoleTrainer))
+	route.Add(to, c, c.create, route.Operation(http.MethodPost, requests,
+		"request-labels", "Ask for labels", tag, api.RoleTrainer))
 	// Without its last segment, the path would conflict with /v1/spaces/{name}/{version}/assets.
-	route.Add(to, c, c.show, route.Operation(http.MethodGet, requests+"/{request}/examples", "label-request", "Get a label request", tag, api.RoleViewer))
+	route.Add(to, c, c.show, route.Operation(http.MethodGet, requests+"/{request}/examples",
+		"label-request", "Get a label request", tag, api.RoleViewer))
 
-	list := route.Operation(http.MethodGet, "/v1/label-requests", "list-label-requests", "List label requests", tag, api.RoleViewer)
+	list := route.Operation(http.MethodGet, "/v1/label-requests",
+		"list-label-requests", "List label requests", tag, api.RoleViewer)
 	list.Errors = append(list.Errors, http.StatusNotFound)
 	route.Add(to, c, c.list, list)
 
-	route.Add(to, c, c.record, route.Operation(http.MethodPost, "/v1/spaces/{name}/labels", "record-labels", "Record labels atomically", tag, api.RoleReviewer))
+	route.Add(to, c, c.record, route.Operation(http.MethodPost, "/v1/spaces/{name}/labels",
+		"record-labels", "Record labels atomically", tag, api.RoleReviewer))
 }
 
 type createRequest struct {
@@ -48,7 +52,11 @@ func (c *routes) create(ctx context.Context, in *createRequest) (api.LabelReques
 		return api.LabelRequest{}, err
 	}
 
-	command := &state.RequestLabels{Space: in.Name, Question: state.LabelQuestion(body.LabelQuestion), Examples: body.Examples}
+	command := &state.RequestLabels{
+		Space:    in.Name,
+		Question: state.LabelQuestion(body.LabelQuestion),
+		Examples: body.Examples,
+	}
 	if _, err := c.Node.Propose(ctx, state.Command{RequestLabels: command}); err != nil {
 		return api.LabelRequest{}, err
 	}
