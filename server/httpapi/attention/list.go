@@ -22,6 +22,8 @@ type Facts struct {
 	Budgets   []budget.Status
 	Campaigns []Campaign
 	Held      []Held
+	// Labels are the items of the label requests that wait.
+	Labels []api.Attention
 	// Problems says, for each part of Node, why it fails, or "".
 	Node     string
 	Problems map[string]string
@@ -53,7 +55,7 @@ var kindOrder = []string{api.AttentionBudget, api.AttentionPaused, api.Attention
 // List returns the items that need a person's attention. An item's ID stays the same while its figures change, and
 // differs when the person should be notified again.
 func List(f *Facts) []api.Attention {
-	items := []api.Attention{}
+	items := append([]api.Attention{}, f.Labels...)
 	for i := range f.Budgets {
 		// The warning starts at 80%.
 		if b := &f.Budgets[i]; b.Spent >= b.Micros-b.Micros/5 {

@@ -1,7 +1,9 @@
 package attention
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"sync"
 	"time"
 
@@ -39,6 +41,7 @@ func (o *Source) List(ctx context.Context) []api.Attention {
 	f.Budgets = o.server.Budgets(ctx)
 	o.server.Coordinator.ViewAs(ctx, func(s *state.State, l *coordinator.Leadership) {
 		f.Held = heldWorkers(s, l, now)
+		f.Labels = awaitedLabels(s, now)
 		for _, c := range s.Campaigns() {
 			name := c.Campaign.Name
 			latestVersion, _ := s.Dataset(name, 0)
@@ -86,6 +89,46 @@ func readCampaign(s *state.State, l *coordinator.Leadership, c *state.Campaign) 
 		}
 	}
 	return out
+}
+
+// awaitedLabels returns an item for each request that has open examples. A request is listed while its campaign runs or
+// is paused, and never once that is closed. Any other request is listed for reviewRetention.
+func awaitedLabels(s *state.State, now time.Time) (items []api.Attention) {
+	for _, l := range s.Labellings() {
+		space, _ := s.Space(l.Space, 0)
+		for _, r := range l.Requests {
+			open, _ := l.Count(&r)
+			if open == 0 {
+				continue
+			}
+
+			c, exists := s.Campaign(r.Campaign)
+			active := c.State == state.Running || c.State == state.Paused
+			cancelled := r.Campaign != "" && !exists || c.State == state.Closed
+			if cancelled || !active && now.Sub(time.UnixMicro(r.At)) > reviewRetention {
+				continue
+			}
+
+			owner := cmp.Or(space.Space.Owner, s.AssignedOwner(route.Space, l.Space))
+			if exists {
+				owner = c.Campaign.Owner
+			}
+			items = append(items, api.Attention{
+				Kind: api.AttentionReview, // released clients know no kind for labels
+				ID:   itemID(api.AttentionReview, "", l.Space, r.Name),
+				Summary: fmt.Sprintf("Request %s of space %s waits for labels (examples to label: %d)",
+					r.Name, l.Space, open),
+				Command:  "hone label list",
+				Campaign: r.Campaign,
+				Round:    r.Round,
+				Space:    l.Space,
+				Request:  r.Name,
+				Owner:    owner,
+				Since:    route.RFC3339(r.At),
+			})
+		}
+	}
+	return items
 }
 
 // heldWorkers returns the automatic holds that have not expired, and users' holds of workers that are connected.
