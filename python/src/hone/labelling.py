@@ -8,7 +8,13 @@ __all__ = ["to_label"]
 
 
 def to_label(
-    embeddings: Any, probabilities: Any, n: int, *, labelled: Any = None, uncertainty: Any = None
+    embeddings: Any,
+    probabilities: Any,
+    n: int,
+    *,
+    labelled: Any = None,
+    uncertainty: Any = None,
+    out_of_scope: Any = None,
 ) -> list[int]:
     """Returns the rows of the ``n`` unlabelled real examples that are most worth labelling, the best first.
 
@@ -28,6 +34,10 @@ def to_label(
     multiplied. With neither, the choice covers all examples evenly. The objective is that of Uncertainty Herding (Bae
     et al., ICLR 2025).
 
+    If the pool may have examples of none of the classes, pass ``out_of_scope`` from the first batch on: the rows whose
+    answer was "none of these", at first an empty list. They count as labelled. Examples that resemble them are then
+    avoided, as are those in which the model has the least confidence, unless similar ones were labelled with a class.
+
     The chosen examples are not a random sample, so do not measure accuracy on them.
 
     The result is deterministic. Inputs are read in chunks, and the choice is made among 5,000 candidates, or 16 times
@@ -36,4 +46,4 @@ def to_label(
     """
     from .selection import select
 
-    return select(embeddings, probabilities, n, labelled, uncertainty)
+    return select(embeddings, probabilities, n, labelled, uncertainty, out_of_scope)

@@ -28,12 +28,18 @@ FLOOR = 1e-3  # added to every weight, relative to their mean: certain examples 
 SKETCH = 24  # dimensions of the random projection by which candidates are split into blocks
 REFRESHED = 32  # gains that are recomputed at a time
 NARROW = 16  # embeddings with fewer dimensions are compared by their length too
+DOUBTED = 0.5  # the share of the pool, by least confidence, whose prior probability of being in scope is below 1
+ANSWERS = 2000  # labelled rows to which the scope is fitted; their kernel matrix is inverted
+RIDGE = 0.1  # the regularisation of that fit
 
 
-def select(embeddings: Any, probabilities: Any, n: Any, labelled: Any, uncertainty: Any) -> list[int]:
+def select(embeddings: Any, probabilities: Any, n: Any, labelled: Any, uncertainty: Any, outside: Any) -> list[int]:
     """See :func:`hone.to_label`."""
     pool = Examples("", embeddings, probabilities, np.max)  # a mean would hide small objects
-    known = _labelled_rows(labelled, pool.rows)
+    known = _rows("labelled", labelled, pool.rows)
+    if outside is not None:
+        outside = _rows("out_of_scope", outside, pool.rows)
+        known = np.union1d(known, outside)
     unlabelled = np.setdiff1d(np.arange(pool.rows), known, assume_unique=True)
     if not hasattr(n, "__index__") or isinstance(n, bool) or n < 0:
         raise ValueError(f"n={n!r}: pass how many examples to choose, as a whole number")
@@ -44,7 +50,9 @@ def select(embeddings: Any, probabilities: Any, n: Any, labelled: Any, uncertain
     scale = np.ones(pool.rows) if uncertainty is None else weights.copy()
     distinct = _merge_duplicates(pool, known, weights)
     count = min(n, len(distinct))
-    chosen = _choose(pool, centre, distinct, known, count, weights=weights, scale=scale) if count else []
+    chosen = []
+    if count:
+        chosen = _choose(pool, centre, distinct, known, count, weights=weights, scale=scale, outside=outside)
     if count < n:
         log.warning(
             "%d of the %d chosen examples have the same embedding as a labelled or chosen one: ask for fewer, or use "
@@ -57,7 +65,7 @@ def select(embeddings: Any, probabilities: Any, n: Any, labelled: Any, uncertain
 
 
 def _choose(
-    pool: Examples, centre: Floats, rows: Indices, known: Indices, n: int, *, weights: Floats, scale: Floats
+    pool: Examples, centre: Floats, rows: Indices, known: Indices, n: int, *, weights: Floats, scale: Floats, outside: Any
 ) -> list[int]:
     """The ``n`` rows with the highest marginal gains, by greedy selection within each block of candidates."""
     # Draw the candidates, and up to 1,000 rows from which to estimate the spread of the embeddings.
@@ -76,6 +84,11 @@ def _choose(
 
     mean_direction = directions(some).mean(axis=0)
     bandwidth = BANDWIDTH / (2 if pool.probabilities else 1) * max(1 - float(mean_direction @ mean_direction), 1e-3)
+    if outside is not None:
+        in_scope = _in_scope(pool, directions, candidates, random.permutation(known)[:ANSWERS], outside, bandwidth)
+        weights[candidates] *= in_scope
+        scale[candidates] *= in_scope
+
     best: list[tuple[float, int, int]] = []  # a heap of the highest gains so far
     # Within each block, start from how well the labelled rows cover each candidate, and then select greedily. A block's
     # gains only fall, so it is left at the first gain that does not enter the heap.
@@ -95,8 +108,35 @@ def _choose(
     return [row for _, _, row in sorted(best, reverse=True)]
 
 
-def _labelled_rows(labelled: Any, rows: int) -> Indices:
-    """The sorted rows that ``labelled`` names."""
+def _in_scope(
+    pool: Examples,
+    directions: Callable[[Indices], Floats],
+    rows: Indices,
+    known: Indices,
+    outside: Indices,
+    bandwidth: float,
+) -> Floats:
+    """Estimates each row's probability of being in scope, by kernel ridge regression on the answers for ``known``."""
+    # The first batch has no answers to learn from. So the prior follows the rank of the highest class probability,
+    # which tends to be low for out-of-distribution examples (Hendrycks and Gimpel, ICLR 2017).
+    prior: Floats = np.ones(pool.rows)
+    if pool.probabilities:
+        confidence = np.concatenate([pool.predicted(part).max(axis=1) for part in pool.chunks(np.arange(pool.rows))])
+        ranks = np.searchsorted(np.sort(confidence), confidence, side="right")
+        prior = np.minimum(ranks / (DOUBTED * pool.rows), 1)
+
+    estimate = prior[rows]
+    if len(known):
+        x = directions(known)
+        residuals = ~np.isin(known, outside) - prior[known]
+        coefficients = np.linalg.solve(_kernel(x @ x.T, bandwidth) + RIDGE * np.eye(len(x)), residuals)
+        parts = pool.chunks(rows, len(x))
+        estimate += np.concatenate([_kernel(directions(part) @ x.T, bandwidth) @ coefficients for part in parts])
+    return estimate.clip(0.01, 1)  # no example is ruled out
+
+
+def _rows(name: str, labelled: Any, rows: int) -> Indices:
+    """The sorted rows that the argument ``name`` lists."""
     if labelled is None:
         return np.arange(0)
     if isinstance(labelled, (Set, Mapping, Iterator)):
@@ -106,15 +146,15 @@ def _labelled_rows(labelled: Any, rows: int) -> Indices:
         return np.flatnonzero(values)
     is_integer = values.dtype.kind in "iu" or (values.dtype.kind == "f" and (values == values.round()).all())
     if values.size and (values.ndim != 1 or not is_integer):
-        raise ValueError(f"labelled must be a list of row numbers, or a boolean for each of the {rows} examples")
+        raise ValueError(f"{name} must be a list of row numbers, or a boolean for each of the {rows} examples")
     if len(outside := values[(values < 0) | (values >= rows)]):
         raise ValueError(
-            f"labelled has the row {outside[0]}, but the embeddings have the rows 0 to {rows - 1}: pass the embeddings "
+            f"{name} has the row {outside[0]}, but the embeddings have the rows 0 to {rows - 1}: pass the embeddings "
             "of all real examples, labelled or not"
         )
     unique, counts = np.unique(values.astype(np.intp), return_counts=True)
     if len(repeated := unique[counts > 1]):
-        raise ValueError(f"labelled has the row {repeated[0]} more than once: pass row numbers, not labels, each once")
+        raise ValueError(f"{name} has the row {repeated[0]} more than once: pass row numbers, not labels, each once")
     return unique
 
 
