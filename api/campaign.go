@@ -54,6 +54,7 @@ type Campaign struct {
 	Settings          map[string]string `json:"settings,omitempty" doc:"Generator settings. Those not listed have their defaults"`
 	SettingsFor       []string          `json:"settings_for,omitempty" doc:"Other settings for some splits and slices, in the order in which they apply" example:"[\"fidelity=final for evaluation\"]"`
 	Hold              string            `json:"hold,omitempty" doc:"The levels that all training samples have" example:"light=day"`
+	Classes           []string          `json:"classes,omitempty" doc:"The levels of the factor quota_by"`
 	ModelLines        []string          `json:"model_lines,omitempty" doc:"The model line of each entry of learn_from"`
 	Gates             []string          `json:"gates,omitempty" doc:"The gates that every sample must pass. GET /v1/gates lists their requirements"`
 	GateSetups        []GateSetup       `json:"gate_setups,omitempty" doc:"The parameters and references of the gates that have any"`

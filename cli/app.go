@@ -19,6 +19,7 @@ import (
 	"hone/cli/datacmd"
 	"hone/cli/demo"
 	"hone/cli/fleetcmd"
+	"hone/cli/labelcmd"
 	"hone/cli/reviewcmd"
 	"hone/cli/runcmd"
 	"hone/cli/servercmd"
@@ -75,6 +76,7 @@ func CommandGroups() []CommandGroup {
 			datacmd.DatasetCommand(),
 			datacmd.SampleCommand(),
 			reviewcmd.Command(),
+			labelcmd.Command(),
 			datacmd.ImportCommand(),
 			datacmd.TagCommand(),
 		}},

@@ -7,7 +7,7 @@
 // has its own package, where it is tested without starting a process.
 //
 //   - Commands, by resource: accesscmd, analysiscmd, assetcmd, budgetcmd, campaigncmd, datacmd, deletecmd, fleetcmd,
-//     reviewcmd, runcmd, servercmd, spacecmd and sqlcmd; also demo, and worker (hone work).
+//     labelcmd, reviewcmd, runcmd, servercmd, spacecmd and sqlcmd; also demo, and worker (hone work).
 //   - Shared by commands: cmdutil (the client, arguments, output, exit codes) and tableinput (the flags for a table).
 //   - Reading the user's data: tablefile (tables), outcomes (posting them), importing (datasets) and asset (assets).
 //   - Producing data: request (hone make), results (the fitted space's file) and export (datasets as files).

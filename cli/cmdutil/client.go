@@ -33,6 +33,11 @@ func NewClient(c *cli.Context) *api.Client {
 	return client
 }
 
+// NamesServer reports whether a flag, a variable or a token says which server to use.
+func NamesServer(c *cli.Context) bool {
+	return worker.Servers(c) != "" || worker.Client(c).Servers.String() != api.New("").Servers.String()
+}
+
 // warnWaiting returns a callback that prints one warning per outage. It stays silent for the first seconds, which
 // is enough for an election.
 func warnWaiting(w io.Writer) func(error) {

@@ -36,7 +36,17 @@ func RejectFlags(c *cli.Context, problem string, flags ...string) error {
 func AuditFlags() []cli.Flag {
 	return []cli.Flag{
 		&cli.StringFlag{Name: "reason", Usage: "the `REASON` to record with the change"},
-		&cli.StringFlag{Name: "author", Usage: "the `NAME` to record as the author", DefaultText: "your login name", EnvVars: []string{"HONE_AUTHOR"}},
+		AuthorFlag(),
+	}
+}
+
+// AuthorFlag returns --author.
+func AuthorFlag() cli.Flag {
+	return &cli.StringFlag{
+		Name:        "author",
+		Usage:       "the `NAME` to record as the author",
+		DefaultText: "your login name",
+		EnvVars:     []string{"HONE_AUTHOR"},
 	}
 }
 

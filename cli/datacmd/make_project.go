@@ -10,13 +10,11 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/cli/export"
 	"hone/cli/request"
 	"hone/cli/results"
 	"hone/cli/runcmd"
-	"hone/cli/worker"
 	"hone/internal/usage"
 	"hone/loop"
 )
@@ -25,9 +23,7 @@ import (
 // variable or a token names a server, or if a local server runs and --generator says what to ask of it.
 func usesProject(c *cli.Context) bool {
 	tilted := c.IsSet("like") || c.IsSet("tilt-by")
-	client := worker.Client(c)
-	named := worker.Servers(c) != "" || client.Servers.String() != api.New("").Servers.String()
-	if !tilted || named || !runcmd.IsProject() {
+	if !tilted || cmdutil.NamesServer(c) || !runcmd.IsProject() {
 		return false
 	}
 	return !c.IsSet("generator") || runcmd.DefaultAddressIsFree(c.Context)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"hone/api"
+	"hone/cli/cmdutil"
 	"hone/cli/request"
 	"hone/internal/humanize"
 	"hone/internal/lists"
@@ -31,6 +32,7 @@ func (r *run) watch(ctx context.Context, name string, untilEnd bool) error {
 	var round int
 	var state string
 	var reported time.Time
+	announced := map[string]bool{}
 	for {
 		c, err := r.client.Campaign(ctx, name)
 		if err == nil {
@@ -49,6 +51,7 @@ func (r *run) watch(ctx context.Context, name string, untilEnd bool) error {
 			round, reported = c.Round, time.Now()
 		}
 		state = c.State
+		r.announceLabels(ctx, &c, announced)
 		if !wait.For(ctx, tick.C) {
 			return ctx.Err()
 		}
@@ -66,6 +69,9 @@ func (r *run) progress(ctx context.Context, c *api.Campaign, detailed bool) stri
 		return text + " is paused; to continue: hone campaign resume " + c.Name
 	case !detailed:
 		return text
+	}
+	if requests := r.openRequests(ctx, c); len(requests) > 0 {
+		return text + " waits for " + cmdutil.CountNoun(requests[0].Open, "label")
 	}
 	if round, err := r.client.Round(ctx, c.Name, c.Round, 0); err == nil && round.State == api.RoundPublished {
 		if missing, err := r.missingRound(ctx, c.Name); err == nil && r.Train != "" && missing > 0 && missing <= c.Round {

@@ -102,6 +102,32 @@ func (f *TableFile) Write(ctx context.Context, path string, fields []OutputField
 	return result.RowsAffected()
 }
 
+// Pairs returns the values of two columns in each row, as the file has them. A missing value is "".
+func (f *TableFile) Pairs(ctx context.Context, first, second string) (pairs [][2]string, _ error) {
+	var texts []string
+	for _, name := range []string{first, second} {
+		c := f.Column(name)
+		if c == nil {
+			return nil, &loop.Error{Field: f.Name, Problem: fmt.Sprintf("there is no column %q", name)}
+		}
+		texts = append(texts, "coalesce("+c.text+", '')")
+	}
+
+	rows, err := f.store.conn.QueryContext(ctx, "SELECT "+strings.Join(texts, ", ")+" FROM "+f.relation)
+	if err != nil {
+		return nil, err
+	}
+	defer rows.Close()
+	for rows.Next() {
+		var pair [2]string
+		if err := rows.Scan(&pair[0], &pair[1]); err != nil {
+			return nil, err
+		}
+		pairs = append(pairs, pair)
+	}
+	return pairs, rows.Err()
+}
+
 // rowName returns the generated name of a row, or only the prefix if number is 0.
 func (f *TableFile) rowName(number int) string {
 	name := filepath.Base(f.Name) + "#"

@@ -31,7 +31,9 @@ def match(images: Images, reader: MaskReader, *, min_iou: float, threshold: floa
 
     for i, entry in enumerate(images.true):
         truth = ignored = None
-        if entry is not None:
+        if isinstance(entry, list) and not entry:  # an image without objects, as Round.ask returns it: of any size
+            truth = Mask({})
+        elif entry is not None:
             with _naming(f"true[{i}]"):
                 truth, ignored = reader.truth(entry)
             has_ignored |= bool(ignored.any())
@@ -43,7 +45,7 @@ def match(images: Images, reader: MaskReader, *, min_iou: float, threshold: floa
         with _naming(f"predicted[{i}]"):
             prediction = reader.prediction(images.predicted[i], ignored, threshold)
         uncertainty[i] = prediction.uncertainty
-        if truth is None or ignored is None or ignored.all():
+        if truth is None or (ignored is not None and ignored.all()):
             continue
 
         ious[i] = [_iou(prediction, truth, number) for number in range(len(reader.names))]

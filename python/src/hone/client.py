@@ -92,6 +92,33 @@ class Round:
         object.__setattr__(self, "_opened", True)  # not a field: rounds stay equal, and frozen
         return (SealedRun if sealed else Run)(space=space, model=self.model, client=client, **options)
 
+    def ask(self, examples: Iterable[Any], *, classes: Iterable[Any] | None = None, pool: str = "") -> dict[str, Any]:
+        """Asks people to label real examples, waits until all have a label, and returns the labels by name.
+
+        >>> round.ask(["a.png", "b.png"])                                       # doctest: +SKIP
+        {'a.png': 'bolt', 'b.png': None}
+
+        ``examples`` are up to 10,000 names, paths, whole numbers or :class:`Sample` objects. The result's keys are
+        their names as strings. ``classes`` default to the levels of the campaign's ``quota_by``; without either, any
+        class is accepted. ``pool`` names the imported dataset that has the examples, so that the web UI can show them.
+
+        A label is one of ``classes``, None for "none of these", a list of boxes for :func:`match_boxes`, or a mask for
+        :func:`match_masks`: a numpy array with 0 for the background, 1 for the first class, and so on. An image without
+        objects has an empty list. Labels belong to the space, so an example that has one is not asked for again.
+
+        The request is stored as ``CAMPAIGN@ROUND``, and this round's further ones as ``CAMPAIGN@ROUND.2`` and so on.
+        A restarted job gets the labels of the stored request, in its order, **even if it passes other examples**. So
+        take the names from the result. In a distributed job, call this in every rank: all get the request that arrived
+        first. The wait has no time limit, and outlasts restarts of the server.
+        """
+        from .label_requests import ask
+
+        number = vars(self).get("_asked", 0) + 1
+        name = self.model if number == 1 else f"{self.model}.{number}"
+        labels = ask(self._client_for(None), self, name, examples, classes=classes, pool=pool)
+        object.__setattr__(self, "_asked", number)  # only now, so that an interrupted call can be repeated
+        return labels
+
     def _client_for(self, server: str | None) -> Client:
         """A client of ``server``, or by default of the server that published the round."""
         if server:
@@ -384,20 +411,10 @@ class Client:
         deadline = None if timeout is None else time.monotonic() + timeout
         wait, ended = 0.0, False  # the first poll returns at once, in case the campaign has ended
 
-        def fetch(path: str, query: dict[str, str] | None = None) -> Any:
-            while True:  # a server that has responded before may be down for a long time
-                remaining = LASTING if deadline is None else max(0.0, deadline - time.monotonic())
-                try:
-                    return self._json("GET", path, query, None, min(self.patience, remaining))
-                except Unavailable:
-                    expired = deadline is not None and time.monotonic() + MAX_PAUSE >= deadline
-                    if self._patience is not None or not self._has_responded or expired:
-                        raise
-
         # Long-poll for the round. While it is not published, check whether the campaign can still publish it.
         while True:
             try:
-                response = fetch(path, {"wait": f"{int(wait * 1000)}ms"})
+                response = self._poll(path, {"wait": f"{int(wait * 1000)}ms"}, deadline)
                 if response["state"] == "published":
                     round = Round(campaign, number, response.get("dataset", ""), response.get("eval_dataset", ""))
                     object.__setattr__(round, "_client", self)  # not a field: equality and asdict() ignore it
@@ -407,7 +424,8 @@ class Client:
                     raise
             if ended:
                 return None
-            state = fetch(f"/v1/campaigns/{quote(campaign, safe='')}")  # a 404 here propagates to the caller
+            # A 404 here propagates to the caller.
+            state = self._poll(f"/v1/campaigns/{quote(campaign, safe='')}", None, deadline)
             # The round will not come if the campaign finished before it, has fewer rounds, or was closed. A campaign
             # that was closed in this round still publishes it once its samples are settled: none is pending or in
             # flight.
@@ -426,6 +444,17 @@ class Client:
                     f"it is {state['state']} in round {state['round']}{waiting}"
                 )
             wait = LONG_POLL / 2 if deadline is None else min(LONG_POLL / 2, max(0.0, deadline - time.monotonic()))
+
+    def _poll(self, path: str, query: dict[str, str] | None = None, deadline: float | None = None) -> Any:
+        """Like :meth:`get`, but a server that has responded before may be down until the deadline, or indefinitely."""
+        while True:
+            remaining = LASTING if deadline is None else max(0.0, deadline - time.monotonic())
+            try:
+                return self._json("GET", path, query, None, min(self.patience, remaining))
+            except Unavailable:
+                expired = deadline is not None and time.monotonic() + MAX_PAUSE >= deadline
+                if self._patience is not None or not self._has_responded or expired:
+                    raise
 
     def _state(self, campaign: str) -> str:
         state = self.campaign(campaign)

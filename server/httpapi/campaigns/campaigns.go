@@ -18,6 +18,7 @@ import (
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
 	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/internal/wait"
 	"hone/loop"
 	"hone/loop/decide"
@@ -272,6 +273,9 @@ func (c *routes) showCampaign(ctx context.Context, in *route.Named) (out api.Cam
 		if space, ok := s.Space(campaign.Campaign.Space, campaign.SpaceVersion); ok {
 			if out.SettingsFor = campaign.Campaign.SettingsFor.Describe(space.Space); len(campaign.Campaign.Hold) > 0 {
 				out.Hold = space.Space.Describe(campaign.Campaign.Hold)
+			}
+			if by := space.Space.Factor(campaign.Campaign.QuotaBy); by >= 0 {
+				out.Classes = lists.Map(space.Space.Factors[by].Levels, func(l loop.Level) string { return l.Name })
 			}
 		}
 		// The effect on other campaigns' deadlines and, if its own is at risk, the earliest one that is feasible.

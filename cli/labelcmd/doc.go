@@ -1,0 +1,17 @@
+// Package labelcmd implements `hone label`: it writes the open examples of a label request to a file for a spreadsheet
+// or for Label Studio, and records the answers that such a file brings back.
+//
+// Examples are identified by name, never by row or by the name of an uploaded image.
+//
+// # Annotations
+//
+// Label Studio's regions are stored as a list of objects, in pixels. Each has a class. A rectangle has a box, as in
+// boxes.json; if it is rotated, the box encloses it. A region of a mask has the image's size, and either a polygon or
+// a label_studio_rle. The Python package rasterises them.
+//
+// # Failures
+//
+// A file with an unknown example or class, or with two different answers for an example, records nothing, and the
+// error names the line or task. Answers are posted in batches of one author, so a conflict with a stored label may
+// leave earlier batches recorded. Importing a file again changes nothing.
+package labelcmd

@@ -1,0 +1,106 @@
+package labelcmd
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"html"
+	"io"
+	"net/url"
+	"os"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/cli/cmdutil"
+	"hone/internal/usage"
+)
+
+// noneOfThese is the answer for an example of no class, in tables and in Label Studio.
+const noneOfThese = "none of these"
+
+func export(c *cli.Context, r *api.LabelRequest, file string) error {
+	var names []string
+	for _, item := range r.Examples {
+		if item.At == "" {
+			names = append(names, item.Example)
+		}
+	}
+
+	var err error
+	switch {
+	case hasExtension(file, ".json"):
+		err = writeTasks(c, r, names, file)
+	case hasExtension(file, ".csv"):
+		err = writeTable(names, file)
+	default:
+		err = usage.Errorf("FILE must end in .csv, or in .json for Label Studio")
+	}
+
+	return cmdutil.ShowResult(c, r, err, func(w io.Writer, _ **api.LabelRequest) {
+		classes := cmp.Or(strings.Join(r.Classes, ", "), "any class")
+		fmt.Fprintf(w, "Wrote %s. Label each with %s, or %q.\n", cmdutil.CountNoun(r.Open, "example"), classes, noneOfThese)
+	})
+}
+
+// writeTable writes a CSV file. It never replaces one, which may have answers that are not imported yet.
+func writeTable(names []string, file string) error {
+	f, err := os.OpenFile(file, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
+	if err != nil {
+		return fmt.Errorf("%w: import or remove it, or choose another name", err)
+	}
+
+	table := []string{"\ufeffexample,label\n"} // without the byte order mark, Excel does not read UTF-8
+	for _, name := range names {
+		// Every name is quoted, because a spreadsheet may split at semicolons too.
+		table = append(table, `"`+strings.ReplaceAll(asText(name), `"`, `""`)+"\",\n")
+	}
+	_, err = f.WriteString(strings.Join(table, ""))
+	return cmp.Or(err, f.Close())
+}
+
+// regionTags are Label Studio's tags for the values of --tool other than choices.
+var regionTags = map[string]string{"rectangle": "RectangleLabels", "polygon": "PolygonLabels", "brush": "BrushLabels"}
+
+// writeTasks writes Label Studio's tasks, and beside them its labelling configuration.
+func writeTasks(c *cli.Context, r *api.LabelRequest, names []string, file string) error {
+	elements := func(tag string, values ...string) (xml string) {
+		for _, value := range values {
+			xml += "    <" + tag + ` value="` + html.EscapeString(value) + "\"/>\n"
+		}
+		return xml
+	}
+
+	regions := ""
+	choices := elements("Choice", noneOfThese)
+	switch tag := regionTags[c.String("tool")]; {
+	case len(r.Classes) == 0:
+		return usage.Errorf("Label Studio needs classes, but %s has none: pass classes= to round.ask", r.Name)
+	case tag != "":
+		regions = fmt.Sprintf("  <%s name=\"regions\" toName=\"image\">\n%s  </%[1]s>\n", tag, elements("Label", r.Classes...))
+	case c.String("tool") == "choices":
+		choices = elements("Choice", r.Classes...) + choices
+	default:
+		return usage.Errorf("--tool is choices, rectangle, polygon or brush")
+	}
+	config := fmt.Sprintf(`<View>
+  <Image name="image" value="$image" zoom="true"/>
+%s  <Choices name="label" toName="image">
+%s  </Choices>
+</View>
+`, regions, choices)
+
+	tasks := make([]task, len(names))
+	for i, name := range names {
+		tasks[i].Data.Example = name
+		tasks[i].Data.Image = name // without a prefix, the name is a URL
+		if prefix := c.String("url-prefix"); prefix != "" {
+			// This escaping is valid both in a path and in a query.
+			tasks[i].Data.Image = prefix + strings.NewReplacer("+", "%20", "%2F", "/").Replace(url.QueryEscape(name))
+		}
+	}
+	text, err := json.Marshal(tasks)
+	configFile := file[:len(file)-len("json")] + "xml"
+	return cmp.Or(err, os.WriteFile(file, text, 0o644), os.WriteFile(configFile, []byte(config), 0o644))
+}

@@ -1,0 +1,92 @@
+package labelcmd
+
+import (
+	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/cli/cmdutil"
+	"hone/cli/tablefile"
+)
+
+// convertible matches what a spreadsheet would run as a formula, or convert to a number, a date, a time or a boolean.
+var convertible = regexp.MustCompile(
+	`(?i)^[-=+@'\s]|^\PL*(e|[ap]m|true|false|(jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)\pL{0,6})?\PL*$`)
+
+// asText prefixes an apostrophe to a name that a spreadsheet would not keep as it is.
+func asText(name string) string {
+	if convertible.MatchString(name) {
+		return "'" + name
+	}
+	return name
+}
+
+// spellings maps the texts that may stand for a name in a table to that name, or to "" if they are ambiguous.
+type spellings map[string]string
+
+func spellingsOf(names []string) spellings {
+	s := spellings{}
+	for _, name := range names {
+		key := normalised(name)
+		_, isTaken := s[key]
+		s[key] = name
+		if isTaken {
+			s[key] = ""
+		}
+	}
+	// The exact spellings win, and the exported ones over those: 'x may stand for x or for 'x.
+	for _, name := range names {
+		s[name] = name
+	}
+	for _, name := range names {
+		s[strings.TrimSpace(asText(name))] = name
+	}
+	return s
+}
+
+// find returns the name for a text, or "".
+func (s spellings) find(text string) string {
+	if name := s[text]; name != "" {
+		return name
+	}
+	return s[normalised(text)]
+}
+
+// normalised undoes what spreadsheets change: the spaces around a text, and the format of a number, as in 007 or 1.0.
+func normalised(text string) string {
+	text = strings.TrimSpace(text)
+	// A longer number may have lost digits.
+	if number, err := strconv.ParseFloat(strings.TrimSuffix(text, ",0"), 64); err == nil && number < 1e15 {
+		return fmt.Sprint(number)
+	}
+	return text
+}
+
+// readTable returns the answers in the rows that have a label.
+func readTable(c *cli.Context, file string) (answers []answer, _ error) {
+	table, err := tablefile.OpenTableFile(c.Context, file, tablefile.ReadOptions{
+		Keep: tablefile.MissingMarkers[1:], // None and NA may be classes
+	})
+	if err != nil {
+		return nil, err
+	}
+	defer table.Close()
+	cmdutil.WriteLines(c.App.ErrWriter, table.NotesOf(nil))
+
+	rows, err := table.Pairs(c.Context, "example", "label")
+	author := cmdutil.AuditInfo(c).Author
+	for i, row := range rows {
+		if row[1] != "" {
+			answers = append(answers, answer{
+				Label:    api.Label{Example: row[0], Class: row[1]},
+				author:   author,
+				position: table.Position(int64(i + 1)),
+			})
+		}
+	}
+	return answers, err
+}

@@ -1,0 +1,86 @@
+"""Stores a request for labels, and waits for the answers. :meth:`hone.Round.ask` is the public method."""
+
+from __future__ import annotations
+
+import logging
+import os
+import time
+from collections.abc import Iterable
+from typing import Any
+
+from .client import Client, Round
+from .errors import HoneError
+from .patience import pauses
+from .ranks import here
+from .rows import text
+from .sample import Sample
+
+log = logging.getLogger("hone")
+
+MAX_POLL = 2.0  # seconds between polls
+
+
+def ask(client: Client, round: Round, name: str, examples: Iterable[Any], *, classes: Any, pool: str) -> dict[str, Any]:
+    """See :meth:`hone.Round.ask`."""
+    names = _names("examples", examples)
+    if not names:
+        return {}
+
+    campaign = client.campaign(round.campaign)
+    space = campaign["space"].partition("@")[0]
+    given = _names("classes", campaign.get("classes", []) if classes is None else classes)
+    path = f"/v1/spaces/{space}/label-requests"
+    question = {"name": name, "campaign": round.campaign, "round": round.number, "dataset": pool.partition("@")[0]}
+    request = client.post(path, question | {"examples": list(names), "classes": list(given)})
+
+    if request["open"]:
+        # hone run prints the instructions itself.
+        is_told = "HONE_ARM" in os.environ or here().number > 0
+        log.log(
+            logging.INFO if is_told else logging.WARNING,
+            f"waiting for {request['open']} labels: open {client.server.split(',')[0]}/labels/{space}/{name}, or run "
+            f"`hone label export {name} labels.csv`, fill it in, and run `hone label import {name} labels.csv`",
+        )
+
+    delays = pauses(most=MAX_POLL)
+    while request["open"]:
+        time.sleep(next(delays))
+        # Poll the list, because the request itself may have megabytes of masks.
+        waiting = client._poll("/v1/label-requests", {"space": space, "open": "true"})["requests"]
+        if all(other["name"] != name for other in waiting):
+            request = client._poll(f"{path}/{name}")
+
+    return {item["example"]: _label(item, given) for item in request.get("examples", [])}
+
+
+def _names(argument: str, values: Iterable[Any]) -> dict[str, Any]:
+    """The values by their names, each once."""
+    if isinstance(values, (str, os.PathLike)):
+        raise TypeError(f"{argument}={values!r}: pass a list")
+    return {value.example if isinstance(value, Sample) else str(text(value)): value for value in values}
+
+
+def _label(item: dict[str, Any], classes: dict[str, Any]) -> Any:
+    """An example's label, in the form that the caller gets."""
+
+    def checked(name: str) -> str:
+        # An earlier request may have offered other classes.
+        if classes and name not in classes:
+            raise HoneError(
+                f"{item['example']} has the label {name!r}, which is not one of the classes: "
+                "add it to classes=, or correct it with hone label import --overrule"
+            )
+        return name
+
+    if name := item.get("class"):
+        return classes.get(checked(name), name)
+
+    annotation = item.get("annotation")
+    match annotation:
+        case [{"size": _}, *_]:
+            from .regions import mask
+
+            if not classes:
+                raise HoneError(f"{item['example']} has a mask: pass classes=, which number its pixels")
+            return mask(annotation, [list(classes).index(checked(region["class"])) + 1 for region in annotation])
+    return annotation
