@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"html"
-	"io"
 	"net/url"
 	"os"
 	"strings"
@@ -38,10 +37,12 @@ func export(c *cli.Context, r *api.LabelRequest, file string) error {
 		err = usage.Errorf("FILE must end in .csv, or in .json for Label Studio")
 	}
 
-	return cmdutil.ShowResult(c, r, err, func(w io.Writer, _ **api.LabelRequest) {
+	if err == nil {
 		classes := cmp.Or(strings.Join(r.Classes, ", "), "any class")
-		fmt.Fprintf(w, "Wrote %s. Label each with %s, or %q.\n", cmdutil.CountNoun(r.Open, "example"), classes, noneOfThese)
-	})
+		fmt.Fprintf(c.App.ErrWriter, "Wrote %s. Label each with %s, or %q.\n",
+			cmdutil.CountNoun(r.Open, "example"), classes, noneOfThese)
+	}
+	return err
 }
 
 // writeTable writes a CSV file. It never replaces one, which may have answers that are not imported yet.
@@ -91,14 +92,14 @@ func writeTasks(c *cli.Context, r *api.LabelRequest, names []string, file string
 </View>
 `, regions, choices)
 
-	tasks := make([]task, len(names))
-	for i, name := range names {
-		tasks[i].Data.Example = name
-		tasks[i].Data.Image = name // without a prefix, the name is a URL
+	tasks := []any{}
+	for _, name := range names {
+		image := name // without a prefix, the name is a URL
 		if prefix := c.String("url-prefix"); prefix != "" {
 			// This escaping is valid both in a path and in a query.
-			tasks[i].Data.Image = prefix + strings.NewReplacer("+", "%20", "%2F", "/").Replace(url.QueryEscape(name))
+			image = prefix + strings.NewReplacer("+", "%20", "%2F", "/").Replace(url.QueryEscape(name))
 		}
+		tasks = append(tasks, map[string]string{"example": name, "image": image})
 	}
 	text, err := json.Marshal(tasks)
 	configFile := file[:len(file)-len("json")] + "xml"

@@ -55,7 +55,8 @@ func importFile(c *cli.Context, r *api.LabelRequest, file string) error {
 
 	now, err := client.LabelRequest(c.Context, r.Space, r.Name)
 	return cmdutil.ShowResult(c, total, err, func(w io.Writer, _ *api.LabelsRecorded) {
-		fmt.Fprintf(w, "Recorded %s; %d of %d still open.\n", cmdutil.CountNoun(total.Recorded, "new label"), now.Open, now.Total)
+		fmt.Fprintf(w, "Recorded %s; %d of %d still open.\n",
+			cmdutil.CountNoun(total.Recorded, "new label"), now.Open, now.Total)
 	})
 }
 

@@ -15,14 +15,11 @@ import (
 	"hone/loop"
 )
 
-// task is a task of Label Studio. Only its export has the annotations.
+// task is a task in Label Studio's export.
 type task struct {
-	ID   int `json:"id,omitempty"`
-	Data struct {
-		Example string `json:"example"`
-		Image   string `json:"image"`
-	} `json:"data"`
-	Annotations []annotation `json:"annotations,omitempty"`
+	ID          int
+	Data        struct{ Example string }
+	Annotations []annotation
 }
 
 // annotation is one person's work on a task.

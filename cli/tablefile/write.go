@@ -103,7 +103,7 @@ func (f *TableFile) Write(ctx context.Context, path string, fields []OutputField
 }
 
 // Pairs returns the values of two columns in each row, as the file has them. A missing value is "".
-func (f *TableFile) Pairs(ctx context.Context, first, second string) (pairs [][2]string, _ error) {
+func (f *TableFile) Pairs(ctx context.Context, first, second string) ([][2]string, error) {
 	var texts []string
 	for _, name := range []string{first, second} {
 		c := f.Column(name)
@@ -113,19 +113,8 @@ func (f *TableFile) Pairs(ctx context.Context, first, second string) (pairs [][2
 		texts = append(texts, "coalesce("+c.text+", '')")
 	}
 
-	rows, err := f.store.conn.QueryContext(ctx, "SELECT "+strings.Join(texts, ", ")+" FROM "+f.relation)
-	if err != nil {
-		return nil, err
-	}
-	defer rows.Close()
-	for rows.Next() {
-		var pair [2]string
-		if err := rows.Scan(&pair[0], &pair[1]); err != nil {
-			return nil, err
-		}
-		pairs = append(pairs, pair)
-	}
-	return pairs, rows.Err()
+	query := "SELECT " + strings.Join(texts, ", ") + " FROM " + f.relation
+	return queryAll(ctx, f.store.conn, query, func(pair *[2]string) []any { return []any{&pair[0], &pair[1]} })
 }
 
 // rowName returns the generated name of a row, or only the prefix if number is 0.

@@ -48,7 +48,7 @@ def ask(client: Client, round: Round, name: str, examples: Iterable[Any], *, cla
         # Poll the list, because the request itself may have megabytes of masks.
         waiting = client._poll("/v1/label-requests", {"space": space, "open": "true"})["requests"]
         if all(other["name"] != name for other in waiting):
-            request = client._poll(f"{path}/{name}")
+            request = client._poll(f"{path}/{name}/examples")
 
     return {item["example"]: _label(item, given) for item in request.get("examples", [])}
 
@@ -62,25 +62,17 @@ def _names(argument: str, values: Iterable[Any]) -> dict[str, Any]:
 
 def _label(item: dict[str, Any], classes: dict[str, Any]) -> Any:
     """An example's label, in the form that the caller gets."""
+    try:
+        match item:
+            case {"class": name}:
+                return classes[name] if classes else name
+            case {"annotation": [{"size": _}, *_] as regions}:
+                from .regions import mask
 
-    def checked(name: str) -> str:
-        # An earlier request may have offered other classes.
-        if classes and name not in classes:
-            raise HoneError(
-                f"{item['example']} has the label {name!r}, which is not one of the classes: "
-                "add it to classes=, or correct it with hone label import --overrule"
-            )
-        return name
-
-    if name := item.get("class"):
-        return classes.get(checked(name), name)
-
-    annotation = item.get("annotation")
-    match annotation:
-        case [{"size": _}, *_]:
-            from .regions import mask
-
-            if not classes:
-                raise HoneError(f"{item['example']} has a mask: pass classes=, which number its pixels")
-            return mask(annotation, [list(classes).index(checked(region["class"])) + 1 for region in annotation])
-    return annotation
+                return mask(regions, {name: value for value, name in enumerate(classes, 1)})
+    except KeyError as unknown:  # an earlier request offered other classes
+        raise HoneError(
+            f"{item['example']} has the label {unknown}, which is not one of the classes: "
+            "add it to classes=, or correct it with hone label import --overrule"
+        ) from None
+    return item.get("annotation")

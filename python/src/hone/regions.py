@@ -9,11 +9,12 @@ import numpy as np
 from numpy.typing import NDArray
 
 
-def mask(regions: list[dict[str, Any]], values: list[int]) -> NDArray[Any]:
-    """An array (height, width) in which each region has its value. Later regions cover earlier ones."""
+def mask(regions: list[dict[str, Any]], values: dict[str, int]) -> NDArray[Any]:
+    """An array (height, width) in which each region has the value of its class. Later regions cover earlier ones."""
     width, height = regions[0]["size"]
-    pixels = np.zeros((height, width), np.min_scalar_type(max(values)))
-    for region, value in zip(regions, values):
+    pixels = np.zeros((height, width), np.min_scalar_type(len(values)))
+    for region in regions:
+        value = values[region["class"]]
         if "polygon" in region:
             pixels[_inside(region["polygon"], width, height)] = value
         else:
