@@ -163,3 +163,28 @@ def nan_in_row_17(values):
 def test_inputs_that_do_not_fit_are_rejected(changes, says):
     with pytest.raises(ValueError, match=says):
         hone.to_label(**{"embeddings": EMBEDDINGS, "probabilities": PROBABILITIES, "n": 5} | changes)
+
+
+def test_examples_that_resemble_one_of_no_class_are_avoided():
+    assert clusters(hone.to_label(EMBEDDINGS, PROBABILITIES, 4, labelled=[2, 5])) == [2, 2, 5, 5]
+    rows = hone.to_label(EMBEDDINGS, PROBABILITIES, 4, labelled=[5], out_of_scope=[2])
+    assert clusters(rows) == [5, 5, 5, 5]
+
+
+def test_out_of_scope_needs_no_probabilities():
+    assert 0 in CLUSTER[hone.to_label(EMBEDDINGS, None, 30, labelled=[0])]
+    assert 0 not in CLUSTER[hone.to_label(EMBEDDINGS, None, 30, out_of_scope=[0])]
+
+
+def test_the_least_confident_examples_are_doubted_until_one_has_a_class():
+    confidence = np.select([CLUSTER == 2, CLUSTER == 5], [0.5, 0.7], 0.8)
+    probabilities = np.column_stack([confidence, 1 - confidence])
+    assert clusters(hone.to_label(EMBEDDINGS, probabilities, 1)) == [2]
+    assert clusters(hone.to_label(EMBEDDINGS, probabilities, 1, out_of_scope=[])) != [2]
+    assert clusters(hone.to_label(EMBEDDINGS, probabilities, 1, labelled=range(8), out_of_scope=[])) == [2]
+
+
+def test_out_of_scope_rows_count_as_labelled_and_are_checked():
+    assert sorted(hone.to_label(EMBEDDINGS[:4], None, 2, labelled=[0], out_of_scope=[0, 1])) == [2, 3]
+    with pytest.raises(ValueError, match="out_of_scope has the row 400"):
+        hone.to_label(EMBEDDINGS, None, 1, out_of_scope=[400])

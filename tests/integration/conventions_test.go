@@ -158,7 +158,7 @@ func TestFleetDraftAsJSON(t *testing.T) {
 // A user can list the names that show takes, and show an item unless the list prints all of it.
 func TestListAndShow(t *testing.T) {
 	listedBy := map[string]string{"outcomes": "model"}
-	completeLists := []string{"asset", "budget", "gate", "operation", "owner", "webhook"}
+	completeLists := []string{"asset", "budget", "gate", "label", "operation", "owner", "webhook"}
 	all := allCommands()
 	for path := range all {
 		if resource, ok := strings.CutSuffix(path, " show"); ok && all[resource+" list"] == nil && all[listedBy[resource]+" list"] == nil {

@@ -77,7 +77,7 @@ var commandRoutes = map[string][]string{
 	"review":                {"GET /v1/campaigns/{name}/review", "POST /v1/campaigns/{name}/review", "GET /v1/campaigns/{name}/review/{sample}", "GET /v1/campaigns/{name}/review/{sample}/files"},
 	"label list":            {"GET /v1/label-requests"},
 	"label export":          {"GET /v1/label-requests", "GET /v1/spaces/{name}/label-requests/{request}/examples"},
-	"label import":          {"POST /v1/spaces/{name}/labels"},
+	"label import":          {"GET /v1/label-requests", "GET /v1/spaces/{name}/label-requests/{request}/examples", "POST /v1/spaces/{name}/labels"},
 	"gate list":             {"GET /v1/gates"},
 	"campaign watch":        {"GET /v1/campaigns/{name}/watch"},
 	"campaign forecast":     {"GET /v1/campaigns/{name}/forecast"},

@@ -175,6 +175,8 @@ def match_masks(
       background. A pixel has each class that reaches ``threshold``, or the most probable class of a softmax over
       several. Logits are rejected.
 
+    In ``true``, None is an unlabelled image, and an empty list is an image without objects.
+
     The value ``background`` has no outcomes and no targets; pass None if 0 is a class like any other. Pixels whose true
     value is ``ignore`` do not count. Images may differ in size, and a prediction is scaled to its true mask if their
     aspect ratios agree.
