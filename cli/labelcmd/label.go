@@ -58,11 +58,11 @@ Examples:
 	}
 }
 
-// withServer runs an action on the server of the project in the working directory, unless another is named or runs.
-// So labels can be exported and imported while hone run is stopped.
+// withServer runs an action on the server of the project in the working directory, unless another is named. So labels
+// can be exported and imported while hone run is stopped.
 func withServer(action cli.ActionFunc) cli.ActionFunc {
 	return func(c *cli.Context) error {
-		if cmdutil.NamesServer(c) || !runcmd.IsProject() || !runcmd.DefaultAddressIsFree(c.Context) {
+		if cmdutil.NamesServer(c) || !runcmd.HasStoppedServer() {
 			return action(c)
 		}
 		return runcmd.Host(c, func(*loop.Campaign, string) error { return action(c) })
