@@ -70,6 +70,7 @@ func TestTablesAsSpreadsheetsSaveThem(t *testing.T) {
 		"a byte order mark":  {"\ufeffexample,label\r\n'007,1\r\né.png,größe\r\n", "007=1|é.png=größe"},
 		"Windows-1252":       {"example;label\r\n\xe9.png;gr\xf6\xdfe\r\n", "é.png=größe"},
 		"UTF-16":             {inUTF16("example\tlabel\r\né.png\tgröße\r\n"), "é.png=größe"},
+		"decomposed accents": {"example,label\ne\u0301.png,1\n", "é.png=1"},
 		"blank cells":        {"example,label\n007,\nc,1\né.png, \n,\n", "c=1"},
 		"no answer":          {"example,label\n007,\nc,\n", ""},
 		"spaces and case":    {"Label , note, Example\n GRÖßE ,x, c \nNone of these,,007\n", "c=größe|007="},

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/urfave/cli/v2"
+	"golang.org/x/text/unicode/norm"
 
 	"hone/api"
 	"hone/cli/cmdutil"
@@ -56,9 +57,10 @@ func (s spellings) find(text string) string {
 	return s[normalised(text)]
 }
 
-// normalised undoes what spreadsheets change: the spaces around a text, and the format of a number, as in 007 or 1.0.
+// normalised undoes what spreadsheets and editors change: the spaces around a text, its Unicode form, and the format of
+// a number, as in 007 or 1.0.
 func normalised(text string) string {
-	text = strings.TrimSpace(text)
+	text = norm.NFC.String(strings.TrimSpace(text))
 	// A longer number may have lost digits.
 	if number, err := strconv.ParseFloat(strings.TrimSuffix(text, ",0"), 64); err == nil && number < 1e15 {
 		return fmt.Sprint(number)

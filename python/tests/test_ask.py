@@ -108,7 +108,10 @@ def test_another_round_reuses_labels_unless_their_class_is_gone(served):
 
 
 def test_ranks_that_chose_other_examples_get_the_same_labels(served):
-    with waiting(hone.Round("asks", 6), ["of rank 0"]) as first, waiting(hone.Round("asks", 6), ["of rank 1"]) as second:
+    with (
+        waiting(hone.Round("asks", 6), ["of rank 0"]) as first,
+        waiting(hone.Round("asks", 6), ["of rank 1"]) as second,
+    ):
         answer(served, "asks@6", "of rank 0,bar\n")
         assert first.result(TIMEOUT) == second.result(TIMEOUT) == {"of rank 0": "bar"}
 
@@ -138,11 +141,15 @@ def test_invalid_and_empty_requests_do_not_wait():
     assert round.ask([]) == {}
 
 
-def test_a_sample_is_asked_for_by_its_name(served, server):
-    sample = next(iter(hone.dataset("made@1", client=server.client)))
-    with waiting(hone.Round("asks", 10), [sample]) as labels:
-        answer(served, "asks@10", f"{sample.example},bar\n")
-        assert labels.result(TIMEOUT) == {sample.example: "bar"}
+def test_imported_samples_have_their_names_and_generated_ones_their_digests(served, server, tmp_path):
+    (tmp_path / "note.txt").write_text("a real example")
+    served.hone("import", str(tmp_path), "--space", "shapes", "--name", "pool")
+    real = next(iter(hone.dataset("pool@1")))
+    made = next(iter(hone.dataset("made@1", client=server.client)))
+    with waiting(hone.Round("asks", 10), [real, made], pool="pool@1") as labels:
+        answer(served, "asks@10", f"{real.example},bar\n{made.digest},ring\n")
+        assert labels.result(TIMEOUT) == {real.example: "bar", made.digest: "ring"}
+    assert served.client.get("/v1/spaces/shapes/label-requests/asks@10/examples")["dataset"] == "pool"
 
 
 def from_label_studio(server: Server, number: int, tool: str, folder: Path, rest: str = "") -> list[Any]:

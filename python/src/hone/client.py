@@ -99,8 +99,9 @@ class Round:
         {'a.png': 'bolt', 'b.png': None}
 
         ``examples`` are up to 10,000 names, paths, whole numbers or :class:`Sample` objects. The result's keys are
-        their names as strings. ``classes`` default to the levels of the campaign's ``quota_by``; without either, any
-        class is accepted. ``pool`` names the imported dataset that has the examples, so that the web UI can show them.
+        their names as strings; a sample's is its ``example`` if it was imported, and otherwise its ``digest``.
+        ``classes`` default to the levels of the campaign's ``quota_by``; without either, any class is accepted.
+        ``pool`` names the imported dataset that has the examples, so that the web UI can show them.
 
         A label is one of ``classes``, None for "none of these", a list of boxes for :func:`match_boxes`, or a mask for
         :func:`match_masks`: a numpy array with 0 for the background, 1 for the first class, and so on. An image without

@@ -57,7 +57,14 @@ def _names(argument: str, values: Iterable[Any]) -> dict[str, Any]:
     """The values by their names, each once."""
     if isinstance(values, (str, os.PathLike)):
         raise TypeError(f"{argument}={values!r}: pass a list")
-    return {value.example if isinstance(value, Sample) else str(text(value)): value for value in values}
+    return {_name(value): value for value in values}
+
+
+def _name(value: Any) -> str:
+    if not isinstance(value, Sample):
+        return str(text(value))
+    # Every campaign has a sample r1-c0-i0, so that name would share its label with other samples.
+    return value.example if value._shown is not None and value._shown.imported else value.digest
 
 
 def _label(item: dict[str, Any], classes: dict[str, Any]) -> Any:

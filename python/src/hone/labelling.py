@@ -46,4 +46,4 @@ def to_label(
     """
     from .selection import select
 
-    return select(embeddings, probabilities, n, labelled, uncertainty, out_of_scope)
+    return select(embeddings, probabilities, n, labelled, uncertainty, outside=out_of_scope)

@@ -33,7 +33,7 @@ ANSWERS = 2000  # labelled rows to which the scope is fitted; their kernel matri
 RIDGE = 0.1  # the regularisation of that fit
 
 
-def select(embeddings: Any, probabilities: Any, n: Any, labelled: Any, uncertainty: Any, outside: Any) -> list[int]:
+def select(embeddings: Any, probabilities: Any, n: Any, labelled: Any, uncertainty: Any, *, outside: Any) -> list[int]:
     """See :func:`hone.to_label`."""
     pool = Examples("", embeddings, probabilities, np.max)  # a mean would hide small objects
     known = _rows("labelled", labelled, pool.rows)
@@ -65,7 +65,15 @@ def select(embeddings: Any, probabilities: Any, n: Any, labelled: Any, uncertain
 
 
 def _choose(
-    pool: Examples, centre: Floats, rows: Indices, known: Indices, n: int, *, weights: Floats, scale: Floats, outside: Any
+    pool: Examples,
+    centre: Floats,
+    rows: Indices,
+    known: Indices,
+    n: int,
+    *,
+    weights: Floats,
+    scale: Floats,
+    outside: Any,
 ) -> list[int]:
     """The ``n`` rows with the highest marginal gains, by greedy selection within each block of candidates."""
     # Draw the candidates, and up to 1,000 rows from which to estimate the spread of the embeddings.
@@ -85,7 +93,8 @@ def _choose(
     mean_direction = directions(some).mean(axis=0)
     bandwidth = BANDWIDTH / (2 if pool.probabilities else 1) * max(1 - float(mean_direction @ mean_direction), 1e-3)
     if outside is not None:
-        in_scope = _in_scope(pool, directions, candidates, random.permutation(known)[:ANSWERS], outside, bandwidth)
+        answered = random.permutation(known)[:ANSWERS]
+        in_scope = _in_scope(pool, directions, candidates, answered, outside=outside, bandwidth=bandwidth)
         weights[candidates] *= in_scope
         scale[candidates] *= in_scope
 
@@ -113,6 +122,7 @@ def _in_scope(
     directions: Callable[[Indices], Floats],
     rows: Indices,
     known: Indices,
+    *,
     outside: Indices,
     bandwidth: float,
 ) -> Floats:
