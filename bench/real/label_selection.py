@@ -163,7 +163,7 @@ def embedded_questions(data: Path) -> list[Data]:
     texts = []
     for label in labels:
         scenario = {factor: random.choice(levels) for factor, levels in questions.FACTORS.items()}
-        texts.append(questions.write(scenario | {"intent": questions.FACTORS["intent"][label]}))
+        texts.append(questions.write(scenario | {"intent": questions.FACTORS["intent"][int(label)]}))
     real = [_questions(data / "banking77" / name) for name in ("train.csv", "test.csv")]
     return [(encode(texts), labels), *((encode(split[0].tolist()), split[1]) for split in real)]
 

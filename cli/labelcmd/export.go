@@ -49,7 +49,7 @@ func export(c *cli.Context, r *api.LabelRequest, file string) error {
 func writeTable(names []string, file string) error {
 	f, err := os.OpenFile(file, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
 	if err != nil {
-		return fmt.Errorf("%w: import or remove it, or choose another name", err)
+		return fmt.Errorf("%w: choose another name", err)
 	}
 
 	table := []string{"\ufeffexample,label\n"} // without the byte order mark, Excel does not read UTF-8
@@ -79,7 +79,8 @@ func writeTasks(c *cli.Context, r *api.LabelRequest, names []string, file string
 	case len(r.Classes) == 0:
 		return usage.Errorf("Label Studio needs classes, but %s has none: pass classes= to round.ask", r.Name)
 	case tag != "":
-		regions = fmt.Sprintf("  <%s name=\"regions\" toName=\"image\">\n%s  </%[1]s>\n", tag, elements("Label", r.Classes...))
+		regions = fmt.Sprintf("  <%s name=\"regions\" toName=\"image\">\n%s  </%[1]s>\n",
+			tag, elements("Label", r.Classes...))
 	case c.String("tool") == "choices":
 		choices = elements("Choice", r.Classes...) + choices
 	default:

@@ -38,8 +38,16 @@ Examples:
    hone label export labels.csv
    hone label export tasks.json --tool rectangle`,
 				Flags: []cli.Flag{
-					&cli.StringFlag{Name: "tool", Value: "choices", Usage: "Label Studio's `TOOL`: choices, rectangle, polygon or brush"},
-					&cli.StringFlag{Name: "url-prefix", Value: "/data/local-files/?d=", Usage: "the `TEXT` before a name in an image's URL"},
+					&cli.StringFlag{
+						Name:  "tool",
+						Value: "choices",
+						Usage: "Label Studio's `TOOL`: choices, rectangle, polygon or brush",
+					},
+					&cli.StringFlag{
+						Name:  "url-prefix",
+						Value: "/data/local-files/?d=",
+						Usage: "the `TEXT` before a name in an image's URL",
+					},
 				},
 				Action: onRequest(export),
 			},
@@ -93,7 +101,8 @@ func onRequest(action func(c *cli.Context, r *api.LabelRequest, file string) err
 		case len(requests) == 0 && name != "":
 			return loop.NotFound("", "there is no label request %q: see hone label list", name)
 		case len(requests) != 1:
-			return usage.Errorf("%d open requests match: pass one from hone label list, as NAME or SPACE/NAME", len(requests))
+			return usage.Errorf("%d open requests match: pass one from hone label list, as NAME or SPACE/NAME",
+				len(requests))
 		}
 
 		request, err := client.LabelRequest(c.Context, requests[0].Space, requests[0].Name)

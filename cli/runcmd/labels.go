@@ -39,8 +39,8 @@ func (r *run) announceLabels(ctx context.Context, c *api.Campaign, announced map
 
 		server, _, _ := strings.Cut(r.client.Servers.String(), ",") // this form of the address has no password
 		r.notef(`The training job waits for %s. Open %s/labels/%s/%s, or fill in a spreadsheet:
-   hone label export %[4]s labels.csv --server %[2]s
-   hone label import %[4]s labels.csv --server %[2]s`,
+   hone label export %[4]s %[4]s.csv --server %[2]s
+   hone label import %[4]s %[4]s.csv --server %[2]s`,
 			cmdutil.CountNoun(request.Open, "label"), server, request.Space, request.Name)
 	}
 }

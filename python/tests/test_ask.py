@@ -240,10 +240,10 @@ def test_hone_run_announces_labels_and_they_can_be_imported_while_it_is_stopped(
             notes += first.stderr.read()
     assert notes.count("hone label export") == 1
 
-    table = Path("labels.csv")
+    (table,) = Path().glob("*.csv")
     name = re.search(r"x\d+", table.read_text())[0]
     table.write_text(table.read_text().replace(",\n", ",b\n"))
-    subprocess.run([binary, "label", "import", "labels.csv"], check=True, timeout=TIMEOUT)
+    subprocess.run([binary, "label", "import", table], check=True, timeout=TIMEOUT)
 
     second = subprocess.run(run, capture_output=True, text=True, check=True, timeout=5 * TIMEOUT)
     assert f"got {{'{name}': 'b', 'y': 'b'}}" in second.stderr

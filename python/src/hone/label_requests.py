@@ -39,7 +39,7 @@ def ask(client: Client, round: Round, name: str, examples: Iterable[Any], *, cla
         log.log(
             logging.INFO if is_told else logging.WARNING,
             f"waiting for {request['open']} labels: open {client.server.split(',')[0]}/labels/{space}/{name}, or run "
-            f"`hone label export {name} labels.csv`, fill it in, and run `hone label import {name} labels.csv`",
+            f"`hone label export {name} {name}.csv`, fill it in, and run `hone label import {name} {name}.csv`",
         )
 
     delays = pauses(most=MAX_POLL)

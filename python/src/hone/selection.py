@@ -33,7 +33,9 @@ ANSWERS = 2000  # labelled rows to which the scope is fitted; their kernel matri
 RIDGE = 0.1  # the regularisation of that fit
 
 
-def select(embeddings: Any, probabilities: Any, n: Any, labelled: Any, uncertainty: Any, *, outside: Any) -> list[int]:
+def select(
+    embeddings: Any, probabilities: Any, n: Any, labelled: Any, uncertainty: Any, *, outside: Any = None
+) -> list[int]:
     """See :func:`hone.to_label`."""
     pool = Examples("", embeddings, probabilities, np.max)  # a mean would hide small objects
     known = _rows("labelled", labelled, pool.rows)
