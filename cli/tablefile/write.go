@@ -102,6 +102,21 @@ func (f *TableFile) Write(ctx context.Context, path string, fields []OutputField
 	return result.RowsAffected()
 }
 
+// Pairs returns the values of two columns in each row, as the file has them. A missing value is "".
+func (f *TableFile) Pairs(ctx context.Context, first, second string) ([][2]string, error) {
+	var texts []string
+	for _, name := range []string{first, second} {
+		c := f.Column(name)
+		if c == nil {
+			return nil, &loop.Error{Field: f.Name, Problem: fmt.Sprintf("there is no column %q", name)}
+		}
+		texts = append(texts, "coalesce("+c.text+", '')")
+	}
+
+	query := "SELECT " + strings.Join(texts, ", ") + " FROM " + f.relation
+	return queryAll(ctx, f.store.conn, query, func(pair *[2]string) []any { return []any{&pair[0], &pair[1]} })
+}
+
 // rowName returns the generated name of a row, or only the prefix if number is 0.
 func (f *TableFile) rowName(number int) string {
 	name := filepath.Base(f.Name) + "#"
