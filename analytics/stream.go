@@ -15,7 +15,6 @@ import (
 	"os"
 	"runtime"
 	"runtime/debug"
-	"strconv"
 	"strings"
 	"syscall"
 
@@ -27,6 +26,7 @@ import (
 	bindings "github.com/duckdb/duckdb-go-bindings"
 
 	"hone/api"
+	"hone/internal/spreadsheet"
 )
 
 // This file streams the whole result of a query from its child process (see child.go) to the client. The child writes
@@ -349,7 +349,7 @@ func writeParquet(r *rows, w io.Writer) (func(arrow.RecordBatch) error, func() e
 func writeCSV(r *rows, w io.Writer) (func(arrow.RecordBatch) error, func() error) {
 	csvWriter, fields, line := csv.NewWriter(w), make([]string, r.schema.NumFields()), []byte{}
 	for i, f := range r.schema.Fields() {
-		fields[i] = f.Name
+		fields[i] = spreadsheet.Escape(f.Name)
 	}
 	err := csvWriter.Write(fields)
 	write := func(b arrow.RecordBatch) error {
@@ -367,7 +367,7 @@ func writeCSV(r *rows, w io.Writer) (func(arrow.RecordBatch) error, func() error
 					fields[i] = string(text)
 				default:
 					value, _ := values[i](row).(string)
-					fields[i] = escapeFormula(value)
+					fields[i] = spreadsheet.Escape(value)
 				}
 			}
 			if len(fields) == 1 && fields[0] == "" { // avoid a blank line, which readers skip
@@ -385,17 +385,6 @@ func writeCSV(r *rows, w io.Writer) (func(arrow.RecordBatch) error, func() error
 		csvWriter.Flush()
 		return errors.Join(err, csvWriter.Error())
 	}
-}
-
-// escapeFormula prevents CSV injection: it prefixes an apostrophe to text that a spreadsheet would run as a formula.
-func escapeFormula(text string) string {
-	if text == "" || !strings.ContainsRune("=+-@\t\r", rune(text[0])) {
-		return text
-	}
-	if _, err := strconv.ParseFloat(text, 64); err == nil {
-		return text
-	}
-	return "'" + text
 }
 
 // writeNDJSON writes a JSON object for each row.

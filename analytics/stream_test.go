@@ -22,6 +22,18 @@ import (
 	"hone/loop"
 )
 
+func TestCSVHeadersAreNoFormulas(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	v := w.run(t.TempDir()).latest(w)
+
+	var out bytes.Buffer
+	err := v.Stream(t.Context(), `SELECT 1 AS "@SUM(A1)", 2 AS "-3", 4 AS "+a"`, 0, api.CSV, &out)
+	if want := "'@SUM(A1),-3,'+a\n1,2,4\n"; err != nil || out.String() != want {
+		t.Errorf("%q, %v; want %q", &out, err, want)
+	}
+}
+
 // A stream has all rows, of which an answer has but so many, in an order that the query gives them.
 func TestStreamsHaveAllRows(t *testing.T) {
 	t.Parallel()

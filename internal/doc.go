@@ -21,6 +21,7 @@
 //   - [hone/internal/quality/fingerprint]: similarity hashes of images and text, and the index of duplicates
 //   - [hone/internal/quality/membership]: the statistics of the membership audit
 //   - [hone/internal/quality/neighbours]: nearest references, copy ratios, MMD and likeness of images
+//   - [hone/internal/spreadsheet]: escaping of formulas in CSV files
 //   - [hone/internal/usage]: the error for an invalid command line
 //   - [hone/internal/wait]: cancellable waits and exponential backoff
 package internal

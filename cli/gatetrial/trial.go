@@ -15,6 +15,7 @@ import (
 	"hone/gate"
 	"hone/internal/lists"
 	"hone/internal/quality/fingerprint"
+	"hone/internal/spreadsheet"
 	"hone/loop"
 )
 
@@ -130,7 +131,7 @@ func (t *Trial) WriteCSV(w io.Writer) error {
 			header = append(header, g.Name()+"."+name)
 		}
 	}
-	_ = out.Write(header) // out.Error reports a failure below
+	_ = out.Write(lists.Map(header, spreadsheet.Escape)) // out.Error reports a failure below
 	for _, s := range t.samples {
 		row := []string{s.name}
 		for i, v := range s.verdicts {
@@ -145,7 +146,7 @@ func (t *Trial) WriteCSV(w io.Writer) error {
 				row = append(row, text)
 			}
 		}
-		_ = out.Write(row)
+		_ = out.Write(lists.Map(row, spreadsheet.Escape))
 	}
 	out.Flush()
 	return out.Error()

@@ -88,6 +88,23 @@ func TestReport(t *testing.T) {
 	}
 }
 
+func TestCSVHasNoFormulas(t *testing.T) {
+	rejected := verdict{
+		reason: "@SUM(A1) is wrong",
+		scores: []loop.Score{{Name: "margin", Value: -0.5}},
+	}
+	trial := &Trial{
+		gates:   []gate.Gate{large{}},
+		samples: []*sampleVerdicts{{name: "=1+1.png", verdicts: []verdict{rejected}}},
+	}
+
+	var table strings.Builder
+	err := trial.WriteCSV(&table)
+	if want := "\n'=1+1.png,'@SUM(A1) is wrong,-0.5\n"; err != nil || !strings.HasSuffix(table.String(), want) {
+		t.Errorf("%q, %v; want the row %q", &table, err, want)
+	}
+}
+
 func TestDuplicates(t *testing.T) {
 	stage, space := gate.New(gate.Options{}), &loop.Space{}
 	defer stage.Close()
