@@ -54,10 +54,20 @@ def voc(path: Path) -> list[Annotation]:
     for number, item in enumerate(root.iter("object"), 1):
         if not (name := item.findtext("name", "").strip()):
             raise Unreadable(f"object {number} has no <name>")
-        corners = ("xmin", "ymin", "xmax", "ymax")
-        values = [_number(item.findtext(f"bndbox/{tag}"), f"<{tag}> of object {number}") for tag in corners]
-        annotation.boxes.append(_box(name, values, f"object {number}"))
+        where = f"object {number}"
+        annotation.boxes.append(_box(name, _voc_corners(item, where), where))
     return [annotation]
+
+
+def _voc_corners(item: ElementTree.Element, where: str) -> list[float]:
+    def numbers(parent: str, tags: str) -> list[float]:
+        return [_number(item.findtext(f"{parent}/{tag}"), f"<{tag}> of {where}") for tag in tags.split()]
+
+    if item.find("robndbox") is not None:  # roLabelImg writes the centre, the size and radians
+        x, y, width, height, angle = numbers("robndbox", "cx cy w h angle")
+        return _rotated([x - width / 2, y - height / 2, x + width / 2, y + height / 2], math.degrees(angle), where)
+    rotation = item.findtext("attributes/attribute[name='rotation']/value") or item.findtext("rotation")
+    return _rotated(numbers("bndbox", "xmin ymin xmax ymax"), rotation, where)
 
 
 def coco(path: Path) -> list[Annotation]:
@@ -96,6 +106,9 @@ def _coco(path: Path, document: dict[str, Any]) -> list[Annotation]:
         if len(item.get("bbox") or []) == 4:
             x, y, width, height = (_number(value, f"the bbox of {where}") for value in item["bbox"])
             corners = [x, y, x + width, y + height]
+            # CVAT writes the box before its rotation, unless the shape has a segmentation.
+            if isinstance(item.get("attributes"), dict) and not item.get("segmentation"):
+                corners = _rotated(corners, item["attributes"].get("rotation"), where)
         elif not item.get("bbox") and isinstance(polygons := item.get("segmentation"), list) and any(polygons):
             corners = _bounds([_number(value, f"the polygon of {where}") for part in polygons for value in part])
         else:
@@ -174,6 +187,16 @@ def _bounds(points: list[float]) -> list[float]:
     if len(points) % 2:
         raise Unreadable("a polygon has an odd number of coordinates")
     return [min(points[::2]), min(points[1::2]), max(points[::2]), max(points[1::2])]
+
+
+def _rotated(corners: list[float], degrees: Any, where: str) -> list[float]:
+    """The bounds of a box after a rotation about its centre."""
+    angle = math.radians(_number(degrees or 0, f"the rotation of {where}"))
+    left, top, right, bottom = _box("", corners, where)[1:]
+    cos, sin = abs(math.cos(angle)), abs(math.sin(angle))
+    wider = ((right - left) * (cos - 1) + (bottom - top) * sin) / 2
+    taller = ((bottom - top) * (cos - 1) + (right - left) * sin) / 2
+    return [left - wider, top - taller, right + wider, bottom + taller]
 
 
 def _box(name: str, corners: list[float], where: str) -> Box:

@@ -13,7 +13,7 @@ from pathlib import Path, PurePosixPath
 import formats
 from formats import Annotation, Names, Unreadable
 
-IMAGES = {".jpg", ".jpeg", ".jfif", ".png", ".bmp", ".tif", ".tiff", ".webp", ".gif", ".ppm", ".pgm", ".avif"}
+IMAGES = {".jpg", ".jpeg", ".jpe", ".jfif", ".png", ".bmp", ".tif", ".tiff", ".webp", ".gif", ".ppm", ".pgm", ".avif"}
 NAME_FILES = re.compile(r".*\.(ya?ml|names|labels)|_?(classes|labels|names)\.txt", re.IGNORECASE)
 IMAGE_FOLDERS = {"images", "image", "imgs", "img", "jpegimages", "pngimages"}
 TOLERATED = 0.1  # the share of files that may be unreadable: above it, the cause is probably systematic

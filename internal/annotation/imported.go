@@ -63,6 +63,7 @@ type cocoObject struct {
 	Segmentation json.RawMessage `json:"segmentation"`
 	Keypoints    []float64       `json:"keypoints"`
 	Names        []string        `json:"keypoint_names"`
+	Attributes   any             `json:"attributes"`
 }
 
 // ReadImported is [Read] for imported samples. The image member may be named just png or jpg. The labels may be COCO
@@ -140,6 +141,12 @@ func (p *Picture) addCOCO(label *importedLabel) error {
 			for i, to := range []*float64{&o.Box.X, &o.Box.Y, &o.Box.Width, &o.Box.Height} {
 				*to, _ = a.Box[i].Float64() // already validated by the decoder
 			}
+			// CVAT writes the box before its rotation, unless the shape has a segmentation.
+			attributes, _ := a.Attributes.(map[string]any)
+			degrees, _ := strconv.ParseFloat(fmt.Sprint(attributes["rotation"]), 64) // 0 if missing
+			if math.Abs(degrees) > 0 && math.Abs(degrees) <= 360 && o.Segmentation == nil {
+				o.Box = o.Box.rotated(degrees)
+			}
 		} else {
 			o.Box = boundingBox(slices.Concat(o.Polygons()...))
 		}
@@ -165,6 +172,7 @@ func (o *Object) setPoints(names []string, values []float64, stride int) {
 			o.Points[name] = &Point{X: v[0], Y: v[1], Occluded: stride == 3 && v[2] == 1}
 		}
 	}
+	o.dropPlaceholders()
 }
 
 // Polygons returns an imported object's polygons, each as x, y, x, y, ..., or nil if it has none.
@@ -199,7 +207,7 @@ func (p *Picture) addYOLO(m loop.Member, y *YOLOLabel) error {
 		valid := true
 		for word := range strings.FieldsSeq(line) {
 			x, err := strconv.ParseFloat(word, 64)
-			values, valid = append(values, x), valid && err == nil && !math.IsNaN(x) && !math.IsInf(x, 0)
+			values, valid = append(values, x), valid && err == nil && !math.IsInf(x, 0)
 		}
 		if len(values) == 0 {
 			continue
@@ -209,6 +217,14 @@ func (p *Picture) addYOLO(m loop.Member, y *YOLOLabel) error {
 		points, stride := y.Shape[0], y.Shape[1]
 		pose := points > 0 && points <= loop.MaxKeypoints && (stride == 2 || stride == 3) && len(values) == 5+points*stride
 		polygon := !pose && len(values) >= 7 && len(values)%2 == 1
+		// Only keypoints may be NaN.
+		if firstNaN := slices.IndexFunc(values, math.IsNaN); firstNaN >= 0 {
+			valid = valid && pose && firstNaN >= 5
+		}
+		// A sixth value that is neither a confidence nor a track's ID is an angle, whose unit is unknown.
+		if len(values) == 6 && (values[5] < 0 || values[5] > 1 && values[5] != math.Trunc(values[5])) {
+			return fileError(m.Ext, fmt.Sprintf("line %d has an angle", n+1), "write a rotated box as its four corners")
+		}
 		// The class must be a whole number from 0. Coordinates are fractions of the image, so 1.5 is far outside it.
 		if !valid || values[0] < 0 || values[0] != math.Trunc(values[0]) || !pose && !polygon && len(values) != 5 && len(values) != 6 || slices.Max(values[1:5]) > 1.5 || polygon && slices.Max(values[1:]) > 1.5 {
 			return fileError(m.Ext, fmt.Sprintf("line %d is not a YOLO label: %.60q", n+1, line), "a line is a class number, then a box or a polygon in fractions of the image; keypoints need kpt_shape in data.yaml")
@@ -227,7 +243,9 @@ func (p *Picture) addYOLO(m loop.Member, y *YOLOLabel) error {
 		}
 		if pose {
 			for i := 4; i < len(values); i += stride {
-				values[i], values[i+1] = rounded(values[i]*size[0]), rounded(values[i+1]*size[1])
+				if isPlaceholder := values[i] == -1 && values[i+1] == -1; !isPlaceholder {
+					values[i], values[i+1] = rounded(values[i]*size[0]), rounded(values[i+1]*size[1])
+				}
 			}
 			o.setPoints(class.Keypoints, values[4:], stride)
 			o.Mirror = class.Mirror

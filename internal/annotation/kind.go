@@ -29,7 +29,7 @@ var kinds = map[Kind]struct {
 	// check validates the content of a file that has one of the extensions.
 	check func(name string, content []byte) error
 }{
-	Image:     {[]string{"png", "jpg", "jpeg", "webp", "tif", "tiff", "gif"}, checkImage},
+	Image:     {strings.Fields("png jpg jpeg jpe jfif webp tif tiff gif"), checkImage},
 	Mask:      {[]string{"png"}, checkSingleChannel},
 	Depth:     {[]string{"png"}, checkSingleChannel},
 	Boxes:     {[]string{"json"}, func(name string, content []byte) error { _, err := readBoxes(name, content); return err }},

@@ -227,6 +227,34 @@ func readClass(name string, content []byte) (string, error) {
 // two keypoints.
 func (o *Object) HasArea() bool { return o.Box.Width > 0 && o.Box.Height > 0 }
 
+// dropPlaceholders makes keypoints unlabelled whose position only says that they are missing: (-1, -1), NaN, and (0, 0)
+// unless the object's box reaches that corner or is unknown.
+func (o *Object) dropPlaceholders() {
+	boxIsElsewhere := max(o.Box.X, o.Box.Y) > roundingSlack
+	for name, p := range o.Points {
+		if p == nil {
+			continue
+		}
+		atOrigin := p.X == 0 && p.Y == 0
+		if p.X == -1 && p.Y == -1 || math.IsNaN(p.X+p.Y) || atOrigin && boxIsElsewhere {
+			o.Points[name] = nil
+		}
+	}
+}
+
+// rotated returns the smallest upright box around b after a rotation about its centre.
+func (b Box) rotated(degrees float64) Box {
+	sin, cos := math.Sincos(degrees * math.Pi / 180)
+	width := math.Abs(b.Width*cos) + math.Abs(b.Height*sin)
+	height := math.Abs(b.Width*sin) + math.Abs(b.Height*cos)
+	return Box{
+		X:      rounded(b.X + (b.Width-width)/2),
+		Y:      rounded(b.Y + (b.Height-height)/2),
+		Width:  rounded(width),
+		Height: rounded(height),
+	}
+}
+
 // deriveBox gives an object without a box the bounding box of its mask pixels, or else of its keypoints.
 func (o *Object) deriveBox(height int) {
 	if o.Box != (Box{}) {

@@ -39,6 +39,7 @@ func Read(members []loop.Member) (*Picture, error) {
 		}
 	}
 	for i := range p.Objects {
+		p.Objects[i].dropPlaceholders()
 		p.Objects[i].deriveBox(p.Height)
 		p.OutOfBounds.Add(p.Objects[i].Clip(p.Width, p.Height))
 	}

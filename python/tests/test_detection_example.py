@@ -21,6 +21,7 @@ yaml = pytest.importorskip("yaml")
 EXAMPLE = ROOT / "examples" / "detection"
 sys.path.append(str(EXAMPLE))  # last, because examples/python also has a generator.py and a train.py
 
+import formats  # noqa: E402
 import images  # noqa: E402
 import paste  # noqa: E402
 import reader  # noqa: E402
@@ -378,3 +379,29 @@ def test_both_arms_learn_a_generated_folder_from_the_same_number_of_labels(proje
     verdict = json.loads(done.stdout)
     assert (verdict["eval_set"], verdict["held_out"]) == ("detection-test", True)
     assert verdict["metric"] == "map of the whole set"
+
+
+UPRIGHT = "<bndbox><xmin>20</xmin><ymin>40</ymin><xmax>80</xmax><ymax>50</ymax></bndbox>"
+
+
+@pytest.mark.parametrize(
+    "shape",
+    [
+        f"{UPRIGHT}<attributes><attribute><name>rotation</name><value>210.0</value></attribute></attributes>",
+        f"{UPRIGHT}<rotation>-30</rotation>",
+        "<robndbox><cx>50</cx><cy>45</cy><w>60</w><h>10</h><angle>0.523599</angle></robndbox>",
+    ],
+)
+def test_a_rotated_voc_box_becomes_the_box_around_it(tmp_path, shape):
+    (tmp_path / "a.xml").write_text(f"<annotation><object><name>pen</name>{shape}</object></annotation>")
+    [(_, *corners)] = formats.voc(tmp_path / "a.xml")[0].boxes
+    assert corners == pytest.approx([21.52, 25.67, 78.48, 64.33], abs=0.01)
+
+
+def test_cvat_rotates_a_coco_box_unless_it_has_a_segmentation(tmp_path):
+    box = {"image_id": 1, "category_id": 1, "bbox": [20, 40, 60, 10], "attributes": {"rotation": 270}}
+    annotations = [box, {**box, "segmentation": [[20, 40, 80, 40, 80, 50]]}, {**box, "attributes": ["shiny"]}]
+    document = {"images": [{"id": 1, "file_name": "a.jpg"}], "annotations": annotations}
+    (tmp_path / "a.json").write_text(json.dumps(document))
+    corners = [box[1:] for box in formats.coco(tmp_path / "a.json")[0].boxes]
+    assert np.allclose(corners, [[45, 15, 55, 75], [20, 40, 80, 50], [20, 40, 80, 50]])

@@ -150,6 +150,7 @@ func decode(text []byte, dst any) error {
 func ReadCOCO(r io.Reader) (*COCO, error) {
 	c := &COCO{byImage: map[string][]json.RawMessage{}, categories: map[string]*category{}}
 	used := make(map[string]int) // number of annotations per category
+	longBoxes := 0
 	err := visitFields(r, func(key string, d *json.Decoder) error {
 		switch key {
 		case cocoImages:
@@ -159,9 +160,13 @@ func ReadCOCO(r io.Reader) (*COCO, error) {
 				var a struct {
 					Image    any `json:"image_id"`
 					Category any `json:"category_id"`
+					Box      any `json:"bbox"`
 				}
 				if err := decode(text, &a); err != nil {
 					return err
+				}
+				if box, _ := a.Box.([]any); len(box) > 4 {
+					longBoxes++
 				}
 				if a.Category != nil {
 					used[normalizeID(a.Category)]++
@@ -186,6 +191,10 @@ func ReadCOCO(r io.Reader) (*COCO, error) {
 		return nil, err
 	}
 	c.listClasses()
+	if longBoxes > 0 { // tools disagree on an angle's unit, and on the centre of the rotation
+		c.Notes = append(c.Notes, fmt.Sprintf("Warning: %d annotations have more than four numbers in their bbox. "+
+			"Exports ignore the rest: give a rotated box as a segmentation, without a bbox.", longBoxes))
+	}
 	for _, id := range slices.Sorted(maps.Keys(used)) {
 		if c.categories[id] == nil && len(c.Notes) < 3 {
 			c.Notes = append(c.Notes, fmt.Sprintf("Warning: %d annotations have the category_id %s, which categories does not list; their class is called %[2]s.", used[id], id))

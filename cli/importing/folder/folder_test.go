@@ -174,6 +174,17 @@ func TestCOCO(t *testing.T) {
 }
 
 // Annotations are found in a folder, and the images that they name in its subfolders.
+func TestCOCOWarnsOfAnAngleInABox(t *testing.T) {
+	c, err := ReadCOCO(strings.NewReader(`{"images": [{"id": 1}], "annotations": [
+		{"image_id": 1, "bbox": [1, 2, 3, 4, 0.7]}, {"image_id": 1, "bbox": [1, 2, 3, 4]}]}`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if len(c.Notes) != 1 || !strings.Contains(c.Notes[0], "1 annotations have more than four numbers") {
+		t.Errorf("notes: %q", c.Notes)
+	}
+}
+
 func TestAnnotationsInAFolder(t *testing.T) {
 	files := holding("photos/a.jpg", "photos/b.jpg", "other/b.jpg", "annotations/val.json="+coco)
 	f, err := Read(files, nil)
