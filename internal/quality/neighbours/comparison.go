@@ -37,8 +37,13 @@ func Compare(samples, real []*Views) []Comparison {
 	rand.New(rand.NewPCG(1, 1)).Shuffle(len(real), func(i, j int) { real[i], real[j] = real[j], real[i] })
 
 	return lists.Tabulate(numViews, func(view int) Comparison {
-		d := measure(view, samples, real)
+		d := measure(view, samples, real, false)
 		c := Comparison{View: viewNames[view], Gap: d.gap()}
+		// A statistic that no sample comes near counts towards the gap, but must not decide the ranking: the darkest
+		// percentile of bright images with a black border would favour dark samples.
+		if view == viewTone {
+			d = measure(view, samples, real, true)
+		}
 		for i := range samples {
 			score := (1-outlierPenalty*c.Gap)*d.amongSamples[i] - d.toReal[i]
 			c.Scores = append(c.Scores, roundScore(score))
@@ -56,7 +61,9 @@ type distances struct {
 	amongReal, toSamples []float64
 }
 
-func measure(view int, samples, real []*Views) *distances {
+// measure finds the distances in one view. With discount, a statistic counts less the further its real mean lies outside
+// the samples' range.
+func measure(view int, samples, real []*Views, discount bool) *distances {
 	made := lists.Map(samples, func(v *Views) []float32 { return v[view] })
 	wanted := lists.Map(real, func(v *Views) []float32 { return v[view] })
 
@@ -66,6 +73,11 @@ func measure(view int, samples, real []*Views) *distances {
 	if view >= viewTone {
 		for i := range dimensions {
 			mean, variance := moments(lists.Map(wanted, func(vector []float32) float32 { return vector[i] }))
+			if discount {
+				values := lists.Map(made, func(vector []float32) float64 { return float64(vector[i]) })
+				outside := max(0, slices.Min(values)-mean, mean-slices.Max(values))
+				variance += outside * outside
+			}
 			metric.means[i] = float32(mean)
 			metric.scale[i] = float32(1 / math.Sqrt(variance+minVariance))
 		}

@@ -58,6 +58,27 @@ func TestMatchingSamplesShowNoGap(t *testing.T) {
 	}
 }
 
+func TestABlackBorderDoesNotFavourDarkSamples(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	const dark, bright = 0.2, 0.8
+	flat := func(brightness, border float64) []image.Image {
+		return lists.Tabulate(30, func(int) image.Image {
+			return drawn(random, 32, 0.05, func(_, y float64) float64 {
+				if y < border {
+					return -1
+				}
+				return brightness
+			})
+		})
+	}
+
+	tone := compareImages(slices.Concat(flat(dark, 0), flat(bright, 0)), flat(bright, 2))[viewTone]
+	bestDark, worstBright := slices.Max(tone.Scores[:30]), slices.Min(tone.Scores[30:])
+	if tone.Gap == 0 || bestDark >= worstBright {
+		t.Errorf("the gap is %v; dark samples score up to %v, and bright ones from %v", tone.Gap, bestDark, worstBright)
+	}
+}
+
 func TestScoresFavourTheRealAmountOfNoise(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	const clean, noisy = 0.005, 0.1

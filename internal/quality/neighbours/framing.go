@@ -118,7 +118,7 @@ func mismatch(samples, real []*Views) float64 {
 			weight = 0.5 / (numViews - viewTone)
 		}
 		// With the roles swapped, all candidates are measured in the same units, those of the samples.
-		toSamples := measure(view, real, samples).toReal
+		toSamples := measure(view, real, samples, false).toReal
 		logMean += weight * math.Log(lists.Sum(toSamples)/float64(len(toSamples))+0.01)
 	}
 	return math.Exp(logMean)
