@@ -186,22 +186,25 @@ func (x *inspection) read(ctx context.Context, first, last int, limit uint64, na
 	}
 
 	total := x.count(first, last)
-	take := evenlySpaced(total, limit)
-	if x.query.Accumulate {
-		// Every second point of a low-discrepancy sequence may cover only half of a range, so choose by a hash.
-		take = func(name loop.Name) bool {
-			hash := sample.HashInts("hone/inspect/1", uint64(name.Round), uint64(name.Component), name.Index)
-			return hash%max(1, total) < limit
+	return func(yield func([]byte, error) bool) {
+		*names = nil // the samples may be read repeatedly
+		take := evenlySpaced(total, limit)
+		if x.query.Accumulate {
+			// Every second point of a low-discrepancy sequence may cover only half of a range, so choose by a hash.
+			take = func(name loop.Name) bool {
+				hash := sample.HashInts("hone/inspect/1", uint64(name.Round), uint64(name.Component), name.Index)
+				return hash%max(1, total) < limit
+			}
 		}
-	}
 
-	return x.c.readSamples(ctx, selection, func(name loop.Name) bool {
-		if !take(name) {
-			return false
-		}
-		*names = append(*names, name)
-		return true
-	})
+		x.c.readSamples(ctx, selection, func(name loop.Name) bool {
+			if !take(name) {
+				return false
+			}
+			*names = append(*names, name)
+			return true
+		})(yield)
+	}
 }
 
 // evenlySpaced returns a filter that passes limit of total names: one each time that an accumulator overflows.

@@ -9,11 +9,13 @@ import (
 	"slices"
 
 	"hone/internal/annotation"
+	"hone/internal/imagefile"
 	"hone/loop"
 )
 
 // Blank is the gate "blank": it rejects images of one flat colour, or nearly so. An image is blank if no channel spans
-// more than BlankRange from its darkest to its brightest pixel.
+// more than BlankRange from its darkest to its brightest pixel. The range of a 16-bit image is that of the bits that it
+// uses.
 //
 // The threshold allows only for the rounding and dithering of a flat colour, because a gate that rejects more than
 // failed renderings would filter out whole slices. A saturated, foggy or dark image still has noise: with a standard
@@ -39,11 +41,15 @@ func (Blank) Judge(_ context.Context, s *Sample) (bool, string, []loop.Score, er
 		return false, err.Error(), nil, nil //nolint:nilerr // a broken image is a verdict, not a failure of the gate
 	}
 	span := rangeOf(decoded)
-	scores := []loop.Score{{Name: "range", Value: float64(span) / 0xffff}}
-	// Compare 16-bit values, in which one 8-bit level is 257.
-	if span <= 2*257 {
+	// Compare 16-bit values, in which one 8-bit level is 257, or less if the image uses only the low bits.
+	level := uint32(257)
+	if _, high, is16Bit := imagefile.ValueRange(decoded); is16Bit {
+		level = uint32(imagefile.WhiteFor(high) / 255)
+	}
+	scores := []loop.Score{{Name: "range", Value: min(1, float64(span)/float64(255*level))}}
+	if span <= 2*level {
 		m, _ := annotation.MainImage(s.Members)
-		return false, fmt.Sprintf("%s is blank: no channel spans more than %d of 255 levels", m.Ext, (span+256)/257), scores, nil
+		return false, fmt.Sprintf("%s is blank: no channel spans more than %d of 255 levels", m.Ext, (span+level-1)/level), scores, nil
 	}
 	return true, "", scores, nil
 }

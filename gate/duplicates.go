@@ -189,7 +189,7 @@ func (g *fingerprinter) comparedMembers(s *Sample) ([]loop.Member, error) {
 func suffix(m loop.Member) string { return path.Ext("." + m.Ext) }
 
 func isImage(m loop.Member) bool {
-	return slices.Contains([]string{".png", ".jpg", ".jpeg", ".webp", ".tif", ".tiff", ".gif", ".bmp"}, suffix(m))
+	return slices.Contains(imagefile.Extensions, strings.TrimPrefix(suffix(m), "."))
 }
 
 // verifyFingerprint checks the row of a sample that another process judged. Without a valid fingerprint the sample

@@ -142,29 +142,36 @@ func TestBlank(t *testing.T) {
 		blue.Pix[i] = 255
 	}
 	blue.SetRGBA(1, 1, color.RGBA{R: 255, G: 255, B: 200, A: 255})
-	fine := image.NewGray16(image.Rect(0, 0, 8, 8))
-	fine.SetGray16(1, 1, color.Gray16{Y: 2 * 257})
-	finer := image.NewGray16(image.Rect(0, 0, 8, 8))
-	finer.SetGray16(1, 1, color.Gray16{Y: 2*257 + 1})
+	deep := func(background, pixel uint16) image.Image {
+		img := image.NewGray16(image.Rect(0, 0, 8, 8))
+		for i := range 64 {
+			img.SetGray16(i%8, i/8, color.Gray16{Y: background})
+		}
+		img.SetGray16(1, 1, color.Gray16{Y: pixel})
+		return img
+	}
 	for name, c := range map[string]struct {
 		img   image.Image
 		blank bool
 	}{
-		"black":                        {gray(16, flat(0)), true},
-		"white":                        {gray(16, flat(1)), true},
-		"grey":                         {gray(16, flat(.5)), true},
-		"one pixel":                    {gray(1, flat(.5)), true},
-		"dithered":                     {gray(16, func(x, y int) float64 { return float64(100+(x+y)%2) / 255 }), true},
-		"two levels":                   {gray(16, one(100./255, 102./255)), true},
-		"three levels":                 {gray(16, one(100./255, 103./255)), false},
-		"a small object on plain":      {gray(256, one(.2, .8)), false},
-		"a faint gradient":             {gray(16, func(x, _ int) float64 { return .5 + float64(x)*.002 }), false},
-		"a colour of the same grey":    {blue, false},
-		"nothing but opacity 0":        {transparent, true},
-		"two levels in 16 bits":        {fine, true},
-		"more than that in 16 bits":    {finer, false},
-		"palette":                      {image.NewPaletted(image.Rect(0, 0, 4, 4), color.Palette{color.Black, color.White}), true},
-		"a window into a busy picture": {gray(16, func(x, _ int) float64 { return float64(x) / 16 }).SubImage(image.Rect(3, 0, 4, 16)), true},
+		"black":                         {gray(16, flat(0)), true},
+		"white":                         {gray(16, flat(1)), true},
+		"grey":                          {gray(16, flat(.5)), true},
+		"one pixel":                     {gray(1, flat(.5)), true},
+		"dithered":                      {gray(16, func(x, y int) float64 { return float64(100+(x+y)%2) / 255 }), true},
+		"two levels":                    {gray(16, one(100./255, 102./255)), true},
+		"three levels":                  {gray(16, one(100./255, 103./255)), false},
+		"a small object on plain":       {gray(256, one(.2, .8)), false},
+		"a faint gradient":              {gray(16, func(x, _ int) float64 { return .5 + float64(x)*.002 }), false},
+		"a colour of the same grey":     {blue, false},
+		"nothing but opacity 0":         {transparent, true},
+		"two levels in 16 bits":         {deep(30000, 30000+2*257), true},
+		"more than that in 16 bits":     {deep(30000, 30001+2*257), false},
+		"two levels in the low 12 bits": {deep(2000, 2032), true},
+		"a faint object in 12 bits":     {deep(2000, 2100), false},
+		"a bright object in 10 bits":    {deep(100, 600), false},
+		"palette":                       {image.NewPaletted(image.Rect(0, 0, 4, 4), color.Palette{color.Black, color.White}), true},
+		"a window into a busy picture":  {gray(16, func(x, _ int) float64 { return float64(x) / 16 }).SubImage(image.Rect(3, 0, 4, 16)), true},
 	} {
 		ok, reason, scores := judge(t, Blank{}, picturesOf(encode(t, c.img)))
 		if ok == c.blank || len(scores) != 1 || (scores[0].Value <= BlankRange) != c.blank {

@@ -83,13 +83,19 @@ func loadLikeness(ctx context.Context, data *Data) (Gate, error) {
 	r := data.Setup.References["reference"]
 	var appearances [][]float32
 	problem := errors.New("the others are held out or erased")
-	for s, err := range steeringSamples(ctx, data, neighbours.MaxReal) {
+	real := steeringSamples(ctx, data, neighbours.MaxReal)
+	white, err := whiteLevel(real)
+	if err != nil {
+		return nil, err
+	}
+	for s, err := range real {
 		if err != nil {
 			return nil, err
 		}
 		if img, err := uprightImage(s); err != nil {
 			problem = err
 		} else {
+			imagefile.Stretch(img, 0, white)
 			appearances = append(appearances, neighbours.Appearance(img))
 		}
 	}
@@ -153,10 +159,15 @@ func (s *Stage) loadedLikeness(ctx context.Context, space *loop.Space, gating *l
 }
 
 // mapSamples decodes stored samples within the stage's limits, and describes them concurrently. The image is nil if a
-// sample has no readable one.
+// sample has no readable one; one of 16 bits is stretched to the set's white level, for which samples is iterated twice.
 func mapSamples[T any](
 	ctx context.Context, s *Stage, samples iter.Seq2[[]byte, error], describe func(*Sample, image.Image) T,
 ) ([]T, error) {
+	white, err := whiteLevel(parsedSamples(samples))
+	if err != nil {
+		return nil, err
+	}
+
 	var results []*T
 	group, groupCtx := errgroup.WithContext(ctx)
 	group.SetLimit(max(1, cap(s.workerSlots)/2)) // the other half is left to the gates
@@ -179,6 +190,7 @@ func mapSamples[T any](
 			if unreadable != nil {
 				img = nil
 			}
+			imagefile.Stretch(img, 0, white)
 			*result = describe(sample, img)
 			return nil
 		})

@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"hone/internal/annotation"
+	"hone/internal/imagefile"
 	"hone/internal/lists"
 	"hone/internal/quality/neighbours"
 	"hone/loop"
@@ -38,8 +39,8 @@ func (s *Stage) CompareViews(
 
 	var sampleErr, realErr error
 	framing := neighbours.ChooseFraming(
-		readableImages(parsedSamples(first), &sampleErr),
-		readableImages(steeringSamples(ctx, gate.views.data, neighbours.FramingImages), &realErr),
+		imagefile.FullRange(readableImages(parsedSamples(first), &sampleErr)),
+		imagefile.FullRange(readableImages(steeringSamples(ctx, gate.views.data, neighbours.FramingImages), &realErr)),
 	)
 	if err := cmp.Or(sampleErr, realErr); err != nil {
 		return nil, nil, err
@@ -81,7 +82,8 @@ func (r *realViews) describe(ctx context.Context, framing neighbours.Framing) ([
 	var views []*neighbours.Views
 	var err error
 	perImage := max(1, maxRealViews/int(r.data.Setup.References["reference"].Samples))
-	for img := range readableImages(steeringSamples(ctx, r.data, maxRealViews*4/3), &err) { // a quarter is held out
+	real := steeringSamples(ctx, r.data, maxRealViews*4/3) // a quarter is held out
+	for img := range imagefile.FullRange(readableImages(real, &err)) {
 		for range min(perImage, framing.Parts(img)) {
 			views = append(views, framing.Describe(framing.Part(img, len(views))))
 		}
@@ -107,6 +109,12 @@ func readableImages(samples iter.Seq2[*Sample, error], failure *error) iter.Seq[
 			}
 		}
 	}
+}
+
+// whiteLevel is [imagefile.WhiteLevel] for the images of samples.
+func whiteLevel(samples iter.Seq2[*Sample, error]) (white int, err error) {
+	white = imagefile.WhiteLevel(readableImages(samples, &err))
+	return white, err
 }
 
 // parsedSamples splits stored samples into their members.

@@ -20,6 +20,7 @@ import (
 	"hone/cli/results"
 	"hone/gate"
 	"hone/internal/humanize"
+	"hone/internal/imagefile"
 	"hone/internal/quality/neighbours"
 	"hone/loop"
 	"hone/server/report"
@@ -103,8 +104,8 @@ func (m *makeRun) importReal(c *cli.Context, exportDir string) error {
 		m.notef("Warning: skipped %s that cannot be read: %s.", cmdutil.CountNoun(n, "image"), firstFew(images.Skipped))
 	}
 	if images.UsedBits > 0 && images.UsedBits <= maxSensorBits {
-		m.notef("Warning: the 16-bit images use only %d bits, so they count as dark. Unless the samples use the same "+
-			"bits, multiply the images' values by %d and repeat the command.", images.UsedBits, 1<<(16-images.UsedBits))
+		m.notef("The 16-bit images use only %d bits, so %d counts as white.",
+			images.UsedBits, imagefile.WhiteFor(1<<images.UsedBits-1))
 	}
 	client, progress := cmdutil.OperationClient(c)
 	job, err := importing.Begin(c.Context, client, m.real.dataset, api.Import{Space: m.request.Space.Name, Split: loop.Evaluation.String(), Origin: string(loop.Real)})

@@ -84,7 +84,8 @@ type (
 
 // mediaTypes maps the file extensions of shards and members to media types.
 var mediaTypes = map[string]string{"tar": "application/x-tar", "parquet": "application/x-parquet", "ndjson": "application/jsonlines", "jsonl": "application/jsonlines",
-	"json": "application/json", "txt": "text/plain", "png": "image/png", "jpg": "image/jpeg", "jpeg": "image/jpeg", "webp": "image/webp"}
+	"json": "application/json", "txt": "text/plain", "png": "image/png", "jpg": "image/jpeg", "jpeg": "image/jpeg", "webp": "image/webp",
+	"jpe": "image/jpeg", "jfif": "image/jpeg"}
 
 // writeCroissant writes croissantFile. It lists the shards and, for parquet and webdataset, how to read their records.
 func (e *Export) writeCroissant(d *Description) error {

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/internal/imagefile"
 	"hone/internal/lists"
 	"hone/loop"
 )
@@ -48,7 +49,7 @@ const (
 
 // memberTypes has the types that `datasets` gives to members of a tar, by extension.
 var memberTypes = map[string][]string{
-	"image":  {"png", "jpg", "jpeg", "webp", "tif", "tiff", "gif", "bmp", "pgm", "ppm"},
+	"image":  append([]string{"pgm", "ppm"}, imagefile.Extensions...),
 	"audio":  {"wav", "flac", "mp3", "ogg", "opus"},
 	"string": {"txt"},
 	"int64":  {"cls"},

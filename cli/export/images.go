@@ -83,6 +83,9 @@ func (p *imageWriter) write(group []entry, _ []string) error {
 			return fmt.Errorf("%s: %w", x.row.Key, p.e.unlabelledError())
 		}
 		_, ext, _ := strings.Cut(annotated.Name, ".")
+		if ext == "jpe" || ext == "jfif" { // Ultralytics would skip such files
+			ext = "jpg"
+		}
 		line := imageRecord{File: x.row.Key + "." + ext, SHA256: sha256.Sum256(annotated.Content), Width: annotated.Width, Height: annotated.Height,
 			Sample: x.row.Digest, Weight: jsonFloat(x.row.Weight), Objects: annotated.Objects,
 			MadeBy: x.row.MadeBy, Example: x.row.Example, Unlabelled: !labelled, Rotated: annotated.Orientation != 1, Outside: annotated.OutOfBounds}

@@ -175,9 +175,8 @@ func (m *Images) convert(path string) (_ []byte, usedBits int, _ error) {
 	} else {
 		draw.BiLinear.Scale(stored, bounds, img, img.Bounds(), draw.Src, nil)
 	}
-	if deep, ok := stored.(*image.RGBA64); ok {
-		usedBits = bits.Len16(brightest(deep))
-	}
+	_, brightest, _ := imagefile.ValueRange(stored)
+	usedBits = bits.Len(uint(brightest))
 
 	if file.Format == "png" && sameSize && file.Orientation == 1 && len(content) < 1<<20 {
 		return content, usedBits, nil
@@ -186,17 +185,6 @@ func (m *Images) convert(path string) (_ []byte, usedBits int, _ error) {
 	encoder := png.Encoder{CompressionLevel: png.BestSpeed}
 	err = encoder.Encode(&out, imagefile.Upright(stored, content))
 	return out.Bytes(), usedBits, err
-}
-
-// brightest returns the highest value of any colour channel.
-func brightest(img *image.RGBA64) (value uint16) {
-	for y := range img.Rect.Dy() {
-		for x := range img.Rect.Dx() {
-			c := img.RGBA64At(x, y)
-			value = max(value, c.R, c.G, c.B)
-		}
-	}
-	return value
 }
 
 // Open converts the images into temporary files, and calls progress, concurrently, after each. Those that fail to

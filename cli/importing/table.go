@@ -140,7 +140,7 @@ func (s *Source) hasFileName(values map[string]any) bool {
 }
 
 // mediaFile matches the names of common media files. It recognises a path whose file is not below the current root.
-var mediaFile = regexp.MustCompile(`(?i)^\S+\.(png|jpe?g|webp|tiff?|wav|flac|mp[34]|npy|txt)$`)
+var mediaFile = regexp.MustCompile(`(?i)^\S+\.(png|jpe?g|jpe|jfif|gif|bmp|webp|tiff?|wav|flac|mp[34]|npy|txt)$`)
 
 // noteUnmatchedFactors adds a note if some factors have no column while unused columns remain that may correspond to
 // them.

@@ -6,6 +6,9 @@
 // decompressing it. [Decode] returns its image, or the first of several, and [Upright] turns that as a viewer
 // would. PNG files are decoded by package fastpng. Colour profiles are ignored.
 //
+// Sensors often fill only the low 10, 12 or 14 bits of a 16-bit file. [WhiteLevel] infers that depth for a set of
+// images, and [Stretch] scales them to the full range.
+//
 // # Failures
 //
 // Files are untrusted: Open applies a limit on pixels before any are allocated. Errors are worded to follow the file's

@@ -131,12 +131,17 @@ func (q *queries) referenceRows(ctx context.Context, r loop.Reference, limit int
 
 // weightedImages reads samples until budget bytes are used up. It skips those without a readable image. weights has one
 // entry per sample, and weights[0] is always that of the current one.
-func weightedImages(samples iter.Seq2[api.Sample, error], weights []float64, budget int) (all []neighbours.Weighted, _ error) {
+func weightedImages(samples iter.Seq2[api.Sample, error], weights []float64, budget int) (all []neighbours.Weighted, err error) {
+	white := imagefile.WhiteLevel(imagesOf(samples, &err))
+	if err != nil {
+		return nil, err
+	}
 	for sample, err := range samples {
 		if err != nil {
 			return nil, err
 		}
 		if img := imageOf(sample.Members); img != nil && weights[0] > 0 {
+			imagefile.Stretch(img, 0, white)
 			all = append(all, neighbours.Weighted{Vector: neighbours.Pixels(img), Weight: weights[0]})
 		}
 		weights = weights[1:]
@@ -148,6 +153,21 @@ func weightedImages(samples iter.Seq2[api.Sample, error], weights []float64, bud
 		}
 	}
 	return all, nil
+}
+
+// imagesOf yields the readable images of samples. It stores a read error in failure.
+func imagesOf(samples iter.Seq2[api.Sample, error], failure *error) iter.Seq[image.Image] {
+	return func(yield func(image.Image) bool) {
+		for sample, err := range samples {
+			if err != nil {
+				*failure = err
+				return
+			}
+			if img := imageOf(sample.Members); img != nil && !yield(img) {
+				return
+			}
+		}
+	}
 }
 
 // imageOf decodes a sample's image, or returns nil.

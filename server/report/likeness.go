@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"image"
 	"iter"
 	"math"
 	"slices"
@@ -14,6 +13,7 @@ import (
 	"hone/api"
 	"hone/internal/annotation"
 	"hone/internal/humanize"
+	"hone/internal/imagefile"
 	"hone/internal/lists"
 	"hone/internal/quality/neighbours"
 	"hone/loop"
@@ -140,7 +140,12 @@ type imageSet struct {
 
 // readSet computes the appearances of samples' images until likenessBytes are used up. It skips samples without a
 // readable image. names has one entry per sample. If the framing has tiles, one tile stands for each image.
-func readSet(samples iter.Seq2[api.Sample, error], names []imageRequest, framing neighbours.Framing) (set imageSet, _ error) {
+func readSet(samples iter.Seq2[api.Sample, error], names []imageRequest, framing neighbours.Framing) (set imageSet, err error) {
+	white := imagefile.WhiteLevel(imagesOf(samples, &err))
+	if err != nil {
+		return set, err
+	}
+
 	budget := likenessBytes
 	for sample, err := range samples {
 		if err != nil {
@@ -148,6 +153,7 @@ func readSet(samples iter.Seq2[api.Sample, error], names []imageRequest, framing
 		}
 		m, _ := annotation.MainImage(sample.Members)
 		if img := imageOf(sample.Members); img != nil {
+			imagefile.Stretch(img, 0, white)
 			set.names = append(set.names, names[0])
 			set.appearances = append(set.appearances, neighbours.Appearance(framing.Part(img, len(set.names))))
 		}
@@ -197,20 +203,10 @@ func (q *queries) framing(ctx context.Context, r loop.Reference) (neighbours.Fra
 		return neighbours.Framing{}, err
 	}
 
-	images := func(samples iter.Seq2[api.Sample, error]) iter.Seq[image.Image] {
-		return func(yield func(image.Image) bool) {
-			for sample, readErr := range samples {
-				if readErr != nil {
-					err = readErr
-					return
-				}
-				if img := imageOf(sample.Members); img != nil && !yield(img) {
-					return
-				}
-			}
-		}
-	}
-	framing := neighbours.ChooseFraming(images(q.client.Samples(ctx, first)), images(real))
+	framing := neighbours.ChooseFraming(
+		imagefile.FullRange(imagesOf(q.client.Samples(ctx, first), &err)),
+		imagefile.FullRange(imagesOf(real, &err)),
+	)
 	return framing, err
 }
 

@@ -31,7 +31,7 @@ func Preview(members []loop.Member) api.SamplePreview {
 		if imagefile.Orientation(m.Bytes) >= 5 { // turned by a right angle
 			shown.Width, shown.Height = shown.Height, shown.Width
 		}
-		if low, high, is16Bit := valueRange(img); is16Bit {
+		if low, high, is16Bit := imagefile.ValueRange(img); is16Bit {
 			shown.Bits, shown.Low, shown.High = 16, low, high
 		}
 		out.Image = shown

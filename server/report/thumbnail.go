@@ -3,14 +3,11 @@ package report
 import (
 	"bytes"
 	"encoding/base64"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"html/template"
 	"image"
 	"image/png"
-	"iter"
-	"math"
 	"slices"
 	"strings"
 
@@ -58,9 +55,9 @@ func Draw(members []loop.Member, options Drawing) (image.Image, error) {
 	low := options.Level - options.Window/2
 	high := low + options.Window
 	if options.Window == 0 {
-		low, high, _ = valueRange(img)
+		low, high, _ = imagefile.ValueRange(img)
 	}
-	stretch(img, low, high)
+	imagefile.Stretch(img, low, high)
 	img = imagefile.Upright(shrink(img, options.Size), m.Bytes)
 	if options.NoLabels {
 		return img, nil
@@ -85,48 +82,6 @@ func decodeImage(members []loop.Member) (image.Image, loop.Member, error) {
 		return img, m, nil
 	}
 	return nil, loop.Member{}, nil
-}
-
-// values16Bit yields the two bytes of every colour value of a 16-bit image, and nothing for other images.
-func values16Bit(img image.Image) iter.Seq[[]byte] {
-	var pix []byte
-	channels := 4
-	switch img := img.(type) {
-	case *image.Gray16:
-		pix, channels = img.Pix, 1
-	case *image.RGBA64:
-		pix = img.Pix
-	case *image.NRGBA64:
-		pix = img.Pix
-	}
-	return func(yield func([]byte) bool) {
-		for i := 0; i < len(pix); i += 2 {
-			if alpha := i/2%channels == 3; !alpha && !yield(pix[i:]) {
-				return
-			}
-		}
-	}
-}
-
-// valueRange returns the lowest and highest value of an image, if it has 16 bits.
-func valueRange(img image.Image) (low, high int, is16Bit bool) {
-	low = math.MaxUint16
-	for value := range values16Bit(img) {
-		v := int(binary.BigEndian.Uint16(value))
-		low, high, is16Bit = min(low, v), max(high, v), true
-	}
-	return min(low, high), high, is16Bit
-}
-
-// stretch rescales a 16-bit image in place, so that low is black and high is white. Other images are unchanged.
-func stretch(img image.Image, low, high int) {
-	if high <= low {
-		return
-	}
-	for value := range values16Bit(img) {
-		v := min(max(int(binary.BigEndian.Uint16(value)), low), high)
-		binary.BigEndian.PutUint16(value, uint16(int64(v-low)*math.MaxUint16/int64(high-low)))
-	}
 }
 
 // shrink scales an image down to at most size pixels per side. A smaller image is unchanged.

@@ -59,6 +59,7 @@ var formats = map[string]format{
 	"hdr": {"environment", openRadiance}, "exr": {"environment", signature("v/1\x01")},
 	"png": {"image", openImage}, "jpg": {"image", openImage}, "jpeg": {"image", openImage}, "webp": {"image", openImage},
 	"tif": {"image", openImage}, "tiff": {"image", openImage}, "bmp": {"image", openImage}, "gif": {"image", openImage},
+	"jpe": {"image", openImage}, "jfif": {"image", openImage},
 	"ttf": {"font", openFont}, "otf": {"font", openFont}, "ttc": {"font", openFont},
 	"wav": {"audio", openWAV}, "flac": {"audio", openFLAC}, "ogg": {"audio", signature("OggS")},
 	"mp3": {"audio", signature("ID3", "\xff\xfb", "\xff\xfa", "\xff\xf3", "\xff\xf2", "\xff\xe3", "\xff\xe2")},

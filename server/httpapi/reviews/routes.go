@@ -26,7 +26,8 @@ type routes struct{ *route.Server }
 const tarType, binaryType = "application/x-tar", "application/octet-stream"
 
 // memberTypes are the media types that a browser may render. None of them runs scripts.
-var memberTypes = map[string]string{".png": "image/png", ".jpg": "image/jpeg", ".jpeg": "image/jpeg", ".webp": "image/webp", ".gif": "image/gif"}
+var memberTypes = map[string]string{".png": "image/png", ".jpg": "image/jpeg", ".jpeg": "image/jpeg",
+	".jpe": "image/jpeg", ".jfif": "image/jpeg", ".webp": "image/webp", ".gif": "image/gif"}
 
 // Register adds the routes for review.
 func Register(to huma.API, s *route.Server) {

@@ -1,0 +1,82 @@
+package gate
+
+import (
+	"crypto/sha256"
+	"image"
+	"image/color"
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"hone/loop"
+)
+
+// noisySample is a grey image of about that brightness, from 0 to 1, in the low bits of a 16-bit file.
+func noisySample(t *testing.T, random *rand.Rand, brightness float64, bits int) *Sample {
+	t.Helper()
+	img := image.NewGray16(image.Rect(0, 0, 16, 16))
+	for i := range 16 * 16 {
+		value := (brightness + 0.05*random.Float64()) * float64(int(1)<<bits-1)
+		img.SetGray16(i%16, i/16, color.Gray16{Y: uint16(value)})
+	}
+
+	content := encode(t, img)
+	return &Sample{
+		Digest:  sha256.Sum256(content),
+		Members: []loop.Member{{Ext: "image.png", Bytes: content}},
+	}
+}
+
+// The real images are of medium brightness. Samples like them score highest, whichever bits each side uses.
+func TestLikenessIgnoresTheBitDepth(t *testing.T) {
+	brightness := []float64{0.02, 0.5, 0.9}
+	for _, bits := range []struct{ real, samples int }{{10, 16}, {16, 12}, {14, 10}} {
+		c := newClinic(t)
+		random := rand.New(rand.NewPCG(1, 2))
+		for range 40 {
+			c.data["sensor"] = append(c.data["sensor"], noisySample(t, random, brightness[1], bits.real))
+		}
+		var stored [][]byte
+		for i := range 60 {
+			sample := noisySample(t, random, brightness[i%3], bits.samples)
+			b, _, err := loop.AppendSample(nil, loop.Name{Domain: loop.Train, Round: 1}.Key(), sample.Members)
+			if err != nil {
+				t.Fatal(err)
+			}
+			stored = append(stored, b)
+		}
+		samples := func(yield func([]byte, error) bool) {
+			for _, b := range stored {
+				if !yield(b, nil) {
+					return
+				}
+			}
+		}
+
+		stage, gating, _ := c.load("likeness", `{"reference":"sensor"}`)
+		single, err := stage.Likeness(t.Context(), c.space, gating, samples)
+		if err != nil {
+			t.Fatal(err)
+		}
+		views, _, err := stage.CompareViews(t.Context(), c.space, gating, samples, samples)
+		if err != nil {
+			t.Fatal(err)
+		}
+		scores := map[string][]float64{"one view": single}
+		for _, view := range views {
+			if view.View == "tone" {
+				scores["tone"] = view.Scores
+			}
+		}
+
+		for _, name := range []string{"one view", "tone"} {
+			totals := make([]float64, 3)
+			for i, score := range scores[name] {
+				totals[i%3] += score
+			}
+			if slices.Index(totals, slices.Max(totals)) != 1 {
+				t.Errorf("%+v, %s: dark, medium and bright samples score %v", bits, name, totals)
+			}
+		}
+	}
+}

@@ -1,0 +1,93 @@
+package imagefile
+
+import (
+	"encoding/binary"
+	"image"
+	"iter"
+	"math"
+	"math/bits"
+)
+
+// Limits on the images that WhiteLevel reads: in all, and while none has 16 bits.
+const (
+	maxProbed  = 1000
+	maxShallow = 8
+)
+
+// WhiteLevel returns the value that stands for white in a set's 16-bit images, such as 4095 if they use the low 12 bits,
+// as sensors often do. One image does not tell, since it may be dark.
+func WhiteLevel(images iter.Seq[image.Image]) int {
+	white, count := 0, 0
+	for img := range images {
+		if _, high, is16Bit := ValueRange(img); is16Bit {
+			white = max(white, WhiteFor(high))
+		}
+		count++
+		if white == math.MaxUint16 || count == maxProbed || white == 0 && count == maxShallow {
+			break
+		}
+	}
+	return white
+}
+
+// WhiteFor returns the highest value of the least depth that holds a value: 8, 10, 12, 14 or 16 bits.
+func WhiteFor(value int) int {
+	depth := max(8, bits.Len(uint(value)))
+	return 1<<(depth+depth%2) - 1
+}
+
+// FullRange yields a set's images, of which it stretches those with 16 bits to their [WhiteLevel]. It iterates over the
+// set twice.
+func FullRange(images iter.Seq[image.Image]) iter.Seq[image.Image] {
+	return func(yield func(image.Image) bool) {
+		white := WhiteLevel(images)
+		for img := range images {
+			Stretch(img, 0, white)
+			if !yield(img) {
+				return
+			}
+		}
+	}
+}
+
+// values16Bit yields the two bytes of every colour value of a 16-bit image, and nothing for other images.
+func values16Bit(img image.Image) iter.Seq[[]byte] {
+	var pix []byte
+	channels := 4
+	switch img := img.(type) {
+	case *image.Gray16:
+		pix, channels = img.Pix, 1
+	case *image.RGBA64:
+		pix = img.Pix
+	case *image.NRGBA64:
+		pix = img.Pix
+	}
+	return func(yield func([]byte) bool) {
+		for i := 0; i < len(pix); i += 2 {
+			if alpha := i/2%channels == 3; !alpha && !yield(pix[i:]) {
+				return
+			}
+		}
+	}
+}
+
+// ValueRange returns the lowest and highest value of an image, if it has 16 bits.
+func ValueRange(img image.Image) (low, high int, is16Bit bool) {
+	low = math.MaxUint16
+	for value := range values16Bit(img) {
+		v := int(binary.BigEndian.Uint16(value))
+		low, high, is16Bit = min(low, v), max(high, v), true
+	}
+	return min(low, high), high, is16Bit
+}
+
+// Stretch rescales a 16-bit image in place, so that low is black and high is white. Other images are unchanged.
+func Stretch(img image.Image, low, high int) {
+	if high <= low || high-low == math.MaxUint16 && low == 0 {
+		return
+	}
+	for value := range values16Bit(img) {
+		v := min(max(int(binary.BigEndian.Uint16(value)), low), high)
+		binary.BigEndian.PutUint16(value, uint16(int64(v-low)*math.MaxUint16/int64(high-low)))
+	}
+}
