@@ -53,3 +53,48 @@ def test_the_order_depends_on_the_seed_and_the_epoch():
 def test_impossible_batches_are_rejected(arguments, share, says):
     with pytest.raises(ValueError, match=says):
         hone.mixed_batches(*arguments, real_share=share)
+
+
+def test_released_calls_keep_their_batches():
+    batches = hone.mixed_batches(5, 2, 4, 2, seed=3)
+    assert [list(batches), list(batches)] == [[[1, 2, 6, 5], [0, 3, 6, 5]], [[2, 1, 6, 5], [0, 4, 5, 6]]]
+
+
+def test_set_epoch_resumes_at_that_epoch():
+    uninterrupted, resumed = (hone.mixed_batches(50, 5, 10, 3) for _ in range(2))
+    epochs = [list(uninterrupted) for _ in range(4)]
+    resumed.set_epoch(2)
+    assert [list(resumed), list(resumed)] == epochs[2:]
+    resumed.sampler.set_epoch(0)
+    assert list(resumed) == epochs[0]
+
+
+def test_ranks_divide_each_pass_over_a_set():
+    ranks = [list(hone.mixed_batches(42, 7, 2, 28, rank=rank, ranks=3)) for rank in range(3)]
+    assert all(synthetic < 42 <= real for batches in ranks for synthetic, real in batches)
+    drawn = Counter(at for batches in ranks for batch in batches for at in batch)
+    assert drawn == dict.fromkeys(range(42), 2) | dict.fromkeys(range(42, 49), 12)
+
+
+def test_the_launcher_sets_the_rank_only_on_request(monkeypatch, caplog):
+    alone = positions(50, 5, 10, 3)
+    second = positions(50, 5, 10, 3, rank=1, ranks=2)
+    monkeypatch.setenv("RANK", "1")
+    monkeypatch.setenv("WORLD_SIZE", "2")
+    assert positions(50, 5, 10, 3, ranks=2) == second
+    assert positions(50, 5, 10, 3, ranks=1) == alone
+    assert not caplog.text
+    assert positions(50, 5, 10, 3) == alone
+    assert "pass ranks=2" in caplog.text
+    with pytest.raises(ValueError, match="no rank 2 of 2"):
+        positions(50, 5, 10, 3, rank=2, ranks=2)
+
+
+def test_a_data_loader_follows_set_epoch():
+    torch = pytest.importorskip("torch")
+    batches, expected = (hone.mixed_batches(20, 4, 4, 3, rank=1, ranks=2) for _ in range(2))
+    loader = torch.utils.data.DataLoader(range(24), batch_sampler=batches, num_workers=1)
+    for epoch in (5, 0):
+        batches.set_epoch(epoch)
+        expected.set_epoch(epoch)
+        assert [batch.tolist() for batch in loader] == list(expected)

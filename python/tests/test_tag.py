@@ -6,8 +6,10 @@ import csv
 import http.client
 import io
 import json
+import struct
 import sys
 import threading
+import zlib
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any
@@ -22,11 +24,12 @@ Image = pytest.importorskip("PIL.Image")
 
 from hone import HoneError  # noqa: E402
 from hone.tag import apply, check, terminal  # noqa: E402
+from hone.tag.applying import _write_tags  # noqa: E402
 from hone.tag.folder import Folder, Learnt, views  # noqa: E402
 from hone.tag.judging import NONE  # noqa: E402
 from hone.tag.learning import learn_from  # noqa: E402
 from hone.tag.page import _png  # noqa: E402
-from hone.tag.pictures import find, read  # noqa: E402
+from hone.tag.pictures import brightest, decoded, find, read  # noqa: E402
 from hone.tag.questions import Questions  # noqa: E402
 from hone.tag.shares import by_strata, moved  # noqa: E402
 from hone.tag.views import Array, Statistics  # noqa: E402
@@ -131,6 +134,41 @@ def test_pictures_as_people_have_them(tmp_path: Path) -> None:
     (tmp_path / "IMG_1.heic").write_bytes(b"phone")
     with pytest.raises(HoneError, match=r"IMG_1.heic is not a readable image"):
         list(read(find(str(tmp_path)).pictures))
+
+
+def flat_png(*channels: int) -> bytes:
+    """A 16-bit PNG of one grey or RGB pixel. Pillow cannot write the latter."""
+
+    def chunk(content: bytes) -> bytes:
+        return struct.pack(">I", len(content) - 4) + content + struct.pack(">I", zlib.crc32(content))
+
+    header = struct.pack(">IIBB3x", 1, 1, 16, 2 if len(channels) == 3 else 0)
+    pixels = zlib.compress(struct.pack(f">x{len(channels)}H", *channels))
+    return b"\x89PNG\r\n\x1a\n" + chunk(b"IHDR" + header) + chunk(b"IDAT" + pixels) + chunk(b"IEND")
+
+
+def test_colour_images_with_10_bits_keep_their_brightness() -> None:
+    assert decoded(flat_png(1023, 514, 42), "a.png").getpixel((0, 0)) == pytest.approx((255, 128, 10), abs=1)
+
+
+def test_a_dark_image_has_the_bit_depth_of_its_set() -> None:
+    dark, bright = flat_png(200), flat_png(4000)
+    peak = brightest([dark, b"no image", bright])
+    assert [decoded(content, "a.png", peak=peak).getpixel((0, 0))[0] for content in (dark, bright)] == [12, 249]
+
+
+def test_every_extension_of_jpeg_is_found(tmp_path: Path) -> None:
+    for name in ("a.jfif", "b.JPE"):
+        Image.new("RGB", (4, 4)).save(tmp_path / name, "JPEG")
+    assert [picture.name for picture in find(str(tmp_path)).pictures] == ["a.jfif", "b.JPE"]
+
+
+def test_the_header_of_the_tags_has_no_formula(tmp_path: Path) -> None:
+    (tmp_path / "a.png").write_bytes(flat_png(1))
+    (tmp_path / "in.csv").write_text("path,=1+1\na.png,7\n")
+    table = find(str(tmp_path / "in.csv"))
+    _write_tags(str(tmp_path / "out.csv"), table, table.distinct, {}, {})
+    assert (tmp_path / "out.csv").read_text() == "path,'=1+1\na.png,7\n"
 
 
 def test_it_says_nothing_without_checked_pictures(field: Field) -> None:

@@ -51,6 +51,8 @@ class MaskReader:
 
     def truth(self, entry: Any) -> tuple[Mask, Pixels]:
         """A true mask, and its ignored pixels."""
+        if isinstance(entry, np.ma.MaskedArray) and self._ignore is not None:
+            entry = np.where(entry.mask, np.array([self._ignore]), entry)
         values = self._array(entry)
         ignored = np.zeros(values.shape, bool) if self._ignore is None else values == self._ignore
         values = np.where(ignored, 0, values)
@@ -80,7 +82,9 @@ class MaskReader:
         if values.ndim not in (2, 3) or not values.size:
             raise ValueError(f"it has the shape {values.shape}: pass a list with a mask (height, width) per image")
         if not np.isfinite(values).all():
-            raise ValueError("it has NaN or infinity: pass None for an unlabelled image, and ignore= for such pixels")
+            raise ValueError(
+                "it has NaN, infinity or a mask: pass None for an unlabelled image, and ignore= for such pixels"
+            )
         if values.ndim == 2:
             return values
 

@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import logging
 import math
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from typing import Any
 
 import numpy as np
+from numpy.ma import MaskedArray
 from numpy.typing import NDArray
 
-from .rows import plain
+from .rows import MISSING, plain
 
 __all__ = ["CHUNK", "Floats", "Indices", "Matrix", "Pool", "array", "by_class", "classes", "percentiles", "unit"]
 
@@ -21,17 +22,38 @@ Indices = NDArray[np.intp]
 Pool = Callable[[Floats, tuple[int, ...]], Any]  # reduces these axes, as numpy.mean does
 
 CHUNK = 1 << 23  # values that are converted and multiplied at a time
+WIDE = 8192  # more columns are reduced before use: even their projection would take over 64 MiB
+DENSE_LIMIT = 1 << 28  # values of a sparse matrix that may be made dense at once
 
 
 def array(value: Any) -> NDArray[Any]:
-    """A numpy array of an array, a list, a data frame, or a tensor on any device."""
+    """A numpy array of an array, a list, a data frame, or a tensor on any device.
+
+    Masked and missing values become NaN, or None among objects.
+    """
+    if _is_sparse(value) and math.prod(value.shape) > DENSE_LIMIT:
+        raise MemoryError(f"a sparse matrix of the shape {value.shape} is too large as labels: pass fewer columns")
     if hasattr(value, "detach"):
         value = value.detach().cpu()
         value = value.to_dense() if hasattr(value, "to_dense") else value
         return np.asarray(value.float() if value.is_floating_point() else value)  # numpy has no bfloat16
-    if isinstance(value, (list, tuple)) and value and hasattr(value[0], "detach"):
+    if isinstance(value, (list, tuple)) and any(
+        hasattr(item, "detach") or isinstance(item, MaskedArray) for item in value
+    ):
         value = [array(item) for item in value]
-    return np.asarray(value.toarray() if hasattr(value, "toarray") else value)
+
+    values = np.asarray(value.toarray() if hasattr(value, "toarray") else value)
+    if isinstance(value, MaskedArray) and value.mask.any():
+        return np.where(value.mask, np.nan if values.dtype.kind in "biuf" else np.array(None), values)
+    if values.dtype == object:
+        missing = np.vectorize(lambda item: type(item).__name__ in MISSING, [bool])(values)
+        return np.where(missing, np.array(None), values)
+    return values
+
+
+def _is_sparse(value: Any) -> bool:
+    """Whether the value is a sparse matrix of scipy or PyTorch."""
+    return hasattr(value, "tocsr") or (hasattr(value, "detach") and "sparse" in str(getattr(value, "layout", "")))
 
 
 class Matrix:
@@ -70,7 +92,7 @@ class Matrix:
         if len(at) > step:
             return np.concatenate([self[at[start : start + step]] for start in range(0, len(at), step)])
         try:
-            rows = _pooled(array(self._value[at]), self._pool)
+            rows = _pooled(array(self._select(at)), self._pool)
         except (ValueError, TypeError):
             raise ValueError(f"{self.name} has values that are not numbers") from None
         finite = np.isfinite(rows).all(axis=1)
@@ -78,11 +100,28 @@ class Matrix:
             raise ValueError(f"row {at[finite.argmin()]} of {self.name} has NaN or infinity")
         return rows
 
+    def entries(self, at: Indices) -> Iterator[tuple[Indices, Indices, Floats]]:
+        """The values of some rows that are not 0, in chunks: their positions in ``at``, columns and values."""
+        if hasattr(self._value, "tocsr"):  # its cost must not depend on the width
+            chunk = self._value[at].tocoo()
+            if np.isfinite(chunk.data).all():  # otherwise, the loop below reports the row
+                yield chunk.row, chunk.col, chunk.data
+                return
+        for position in range(len(at)):
+            row = self[at[position : position + 1]][0]
+            columns = np.flatnonzero(row)
+            yield np.array(position), columns, row[columns]
+
+    def _select(self, at: Indices) -> Any:
+        if getattr(self._value, "is_sparse", False):  # a sparse tensor cannot be indexed by an array
+            return self._value.index_select(0, self._value.indices().new_tensor(at))
+        return self._value[at]
+
 
 def _indexable(value: Any) -> Any:
-    if hasattr(value, "detach") and "sparse" not in str(getattr(value, "layout", "")):
-        return value
-    return value.tocsr() if hasattr(value, "tocsr") else array(value)
+    if hasattr(value, "detach"):
+        return value.to_sparse_coo().coalesce() if _is_sparse(value) else value
+    return value.tocsr() if _is_sparse(value) else array(value)
 
 
 def _channel_axis(shape: tuple[int, ...]) -> int:

@@ -19,7 +19,8 @@ from typing import Any
 
 __all__ = ["contents", "kind", "rows", "single", "writer"]
 
-PICTURES = {"png": "PNG", "jpg": "JPEG", "jpeg": "JPEG", "webp": "WEBP", "tif": "TIFF", "tiff": "TIFF"}
+JPEGS = dict.fromkeys(("jpg", "jpeg", "jpe", "jfif"), "JPEG")
+PICTURES = {"png": "PNG", "webp": "WEBP", "tif": "TIFF", "tiff": "TIFF"} | JPEGS
 """Image file extensions, with PIL's format names."""
 BINARY = {*PICTURES, "exr", "npy", "npz", "wav", "mp4"}
 """Extensions of binary files. A value of the wrong type for one, such as a path, is a mistake."""
@@ -131,7 +132,9 @@ def _array(value: Any) -> Any:
         value = value.detach().cpu()
         value = (value.float() if str(value.dtype).endswith("bfloat16") else value).numpy()  # which numpy lacks
     elif hasattr(value, "__array__") and not hasattr(value, "save") and "numpy" in sys.modules:
-        value = sys.modules["numpy"].asarray(value)  # includes JAX arrays
+        from .arrays import array
+
+        value = array(value)  # includes JAX arrays; masked values become NaN
     return value if hasattr(value, "tobytes") and hasattr(value, "astype") and hasattr(value, "ndim") else None
 
 
@@ -239,7 +242,7 @@ def _mask_pixels(array: Any) -> Any:
 
 
 def _check_depth(name: str, over_8_bits: bool) -> None:
-    if over_8_bits and name.rpartition(".")[2] in ("jpg", "jpeg", "webp"):
+    if over_8_bits and name.rpartition(".")[2] in (*JPEGS, "webp"):
         raise TypeError(f"{name} has more than 8 bits per channel, too many for its format: use a png or a tiff")
 
 

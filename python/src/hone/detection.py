@@ -122,9 +122,12 @@ def match_keypoints(
     - an array (objects, K, 2 or 3), or torchvision's dict with it as ``keypoints``, and ``labels`` and ``scores``;
     - that of ``keypoints.json``: a list of dicts with ``points`` by name, ``class`` and ``score``.
 
-    A true keypoint is unlabelled if it is NaN or None, or if its third number is 0; a single object without a labelled
-    keypoint is an unlabelled image. A prediction of shape (K, 2 or 3) is compared with the image's only object and
-    gives one outcome, which is correct if the OKS is at least ``oks``. Its third numbers are its scores.
+    A true keypoint is unlabelled if it is NaN, None or masked, or if its third number is 0. So is a placeholder, with a
+    warning: (-1, -1); (0, 0) outside the object's box; and, in an array without third numbers, any (0, 0) and any point
+    with both coordinates at most -1. A single object without a labelled keypoint is an unlabelled image.
+
+    A prediction of shape (K, 2 or 3) is compared with the image's only object and gives one outcome, which is correct
+    if the OKS is at least ``oks``. Its third numbers are its scores.
 
     ``keypoints`` names the K keypoints; the default is their order in ``keypoints.json``, or their positions.
     ``classes`` is needed only if there are several. ``sigmas`` are the tolerances of the OKS, one or one per keypoint:

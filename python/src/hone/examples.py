@@ -8,23 +8,44 @@ from typing import Any
 
 import numpy as np
 
-from .arrays import CHUNK, Floats, Indices, Matrix, Pool, array, classes, unit
+from ._columns import aligned, column_names
+from .arrays import CHUNK, WIDE, Floats, Indices, Matrix, Pool, array, classes, unit
 
 __all__ = ["WIDEST", "Examples", "class_affinity", "guess_classes", "number_classes"]
 
 log = logging.getLogger("hone")
 
 WIDEST = 2048  # wider embeddings are projected at random, which bounds the d x d matrix of influence
+HASHES = 4  # the sums to which each hashed column is added, so that two columns hardly ever share all
+
+
+class Hashed:
+    """A wide matrix, projected to WIDEST columns by adding each column to a few of them with random signs."""
+
+    def __init__(self, matrix: Matrix) -> None:
+        self._matrix = matrix
+        self.name = matrix.name
+        self.width = WIDEST
+        # A slot from WIDEST on stands for the negative sign.
+        self._slots = np.random.default_rng(0).integers(2 * WIDEST, size=(HASHES, matrix.width), dtype=np.int16)
+
+    def __getitem__(self, at: Indices) -> Floats:
+        sums = np.zeros((len(at), 2 * WIDEST), np.float32)
+        for rows, columns, values in self._matrix.entries(at):
+            for slots in self._slots:
+                np.add.at(sums, (rows, slots[columns]), values / HASHES**0.5)
+        return sums[:, :WIDEST] - sums[:, WIDEST:]
 
 
 class Examples:
     """Synthetic or real examples: embeddings, and the model's probabilities and the labels where known."""
 
     def __init__(self, prefix: str, embeddings: Any, probabilities: Any, pool: Pool = np.mean) -> None:
-        self._embeddings = Matrix(prefix + "embeddings", embeddings, pool=pool)
-        self.rows, self.width = self._embeddings.rows, self._embeddings.width
+        matrix = Matrix(prefix + "embeddings", embeddings, pool=pool)
+        self.rows, self.width = matrix.rows, matrix.width
+        self._embeddings = Hashed(matrix) if self.width > WIDE else matrix
         self.projection: Floats | None = None
-        if self.width > WIDEST:
+        if self._embeddings.width > WIDEST:
             self.projection = np.random.default_rng(0).standard_normal((self.width, WIDEST), np.float32) / WIDEST**0.5
         self.probabilities: Matrix | None = None
         if probabilities is not None:
@@ -33,10 +54,13 @@ class Examples:
                 probabilities = np.column_stack([1 - positive, positive])
             self.probabilities = Matrix(prefix + "probabilities", probabilities, self.rows)
         self.labels: Indices = np.full(self.rows, -1, dtype=np.intp)
+        self.class_names = column_names(probabilities)
 
     def chunks(self, rows: Indices, width: int = 0) -> Iterator[Indices]:
         """Splits rows so that their embeddings, probabilities and ``width`` more columns take bounded memory."""
-        size = max(1, CHUNK // max(self.width, width, self.probabilities.width if self.probabilities else 0))
+        size = max(
+            1, CHUNK // max(self._embeddings.width, width, self.probabilities.width if self.probabilities else 0)
+        )
         return (rows[start : start + size] for start in range(0, len(rows), size))
 
     def embeddings(self, rows: Indices) -> Floats:
@@ -49,7 +73,9 @@ class Examples:
 
     def centre(self) -> Floats:
         """The mean embedding. Reads every row, and raises if there are several and all are the same."""
-        first, total, varies = self._embeddings[np.arange(1)], np.zeros(self.width), self.rows == 1
+        first = self._embeddings[np.arange(1)]
+        total = np.zeros(first.size)
+        varies = self.rows == 1
         for rows in self.chunks(np.arange(self.rows)):
             h = self._embeddings[rows]
             total += h.sum(axis=0, dtype=np.float64)
@@ -99,6 +125,18 @@ def _one_column(value: Any) -> bool:
 
 
 # In these functions, ``made`` is the synthetic training samples, and ``real`` the real examples.
+def read_pair(embeddings: Any, probabilities: Any, real_embeddings: Any, real_probabilities: Any) -> list[Examples]:
+    """The samples and the real examples, with their columns in the same order."""
+    return [
+        Examples("", embeddings, probabilities),
+        Examples(
+            "real_",
+            aligned("real_embeddings", real_embeddings, column_names(embeddings)),
+            aligned("real_probabilities", real_probabilities, column_names(probabilities)),
+        ),
+    ]
+
+
 def number_classes(made: Examples, real: Examples, labels: Any, real_labels: Any) -> list[Any]:
     """Checks that both sets fit together, numbers their classes, and returns the names of the classes."""
     if made.width != real.width:
@@ -121,14 +159,26 @@ def number_classes(made: Examples, real: Examples, labels: Any, real_labels: Any
             log.warning("probabilities are not used without the samples' labels: pass labels too, or None for both")
         made.labels[:], real.labels[:], made.probabilities = 0, 0, None
         return ["all"]
-    # With probabilities, the classes are their column numbers. Otherwise they are numbered as they occur.
-    columns = max(widths, default=0)
-    known: dict[Any, int] = {c: c for c in range(columns)}
-    made.labels = classes("labels", labels, made.rows, known)
+    return _number_labels(made, real, labels, real_labels, max(widths, default=0))
+
+
+def _number_labels(made: Examples, real: Examples, labels: Any, real_labels: Any, columns: int) -> list[Any]:
+    """Sets both sides' class numbers, and returns the classes. ``columns`` is the width of the probabilities, or 0."""
+    # With probabilities, the classes are their columns: by name if all labels are column names, and else by number.
+    # Without them, the classes are numbered as they occur.
+    names = made.class_names or real.class_names
+    real_labels = aligned("real_labels", real_labels, names or column_names(labels))  # these may be one-hot
+    labels = aligned("labels", labels, names)
+    one_hot = any(len(getattr(side, "shape", ())) == 2 and side.shape[1] > 1 for side in (labels, real_labels))
+    for keys in ([] if one_hot else names, range(columns)):
+        known = {key: number for number, key in enumerate(keys)}
+        made.labels = classes("labels", labels, made.rows, known)
+        if real_labels is not None:
+            real.labels = classes("real_labels", real_labels, real.rows, known)
+        if len(known) == len(keys):
+            break
     if made.labels.min() < 0:
         raise ValueError(f"labels[{made.labels.argmin()}] is missing: every training sample needs its class")
-    if real_labels is not None:
-        real.labels = classes("real_labels", real_labels, real.rows, known)
     if columns and len(known) > columns:
         raise ValueError(
             f"the label {list(known)[columns]!r} is not a column of the probabilities: use 0 to {columns - 1}"

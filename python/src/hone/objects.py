@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import logging
 from collections import Counter
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
@@ -11,11 +12,14 @@ from typing import Any, TypeVar
 import numpy as np
 from numpy.typing import NDArray
 
+from ._columns import aligned
 from .arrays import Floats, Indices, array
 from .rows import plain, text
 from .sample import Sample
 
 __all__ = ["Images", "Objects", "class_names", "read_boxes", "read_keypoints"]
+
+log = logging.getLogger("hone")
 
 T = TypeVar("T")
 Fields = dict[str, Any]  # an image's entry in torchvision's form
@@ -60,7 +64,7 @@ class Images:
                 raise ValueError(f"examples has the entry {name!r}: pass names, whole numbers or hone.Sample objects")
             if times > 1:
                 raise ValueError(f"examples has the name {name!r} {times} times: give each image its own name")
-        measured = _floats("sizes", sizes)
+        measured = _floats("sizes", aligned("sizes", sizes, ["width", "height"]))
         if measured.shape not in ((2,), (count, 2)) or not (np.isfinite(measured) & (measured > 0)).all():
             raise ValueError(f"sizes must be one positive (width, height), or one for each of the {count} images")
         self.sizes: Floats = np.broadcast_to(measured, (count, 2))
@@ -118,6 +122,8 @@ def read_keypoints(
             if len(labels) > 1:
                 raise ValueError(f"the objects have the classes {sorted(labels, key=str)}: name them in classes=")
 
+    placeholders: list[int] = []  # their number in each image
+
     def read(fields: Fields, size: Floats, is_true: bool) -> Objects | None:
         # A keypoint's optional third number is its visibility if it is true, and may be its score if it is predicted.
         points = _points(fields["keypoints"], names)
@@ -126,6 +132,9 @@ def read_keypoints(
             raise ValueError("a keypoint is NaN, infinite or missing: only true keypoints may be NaN, for unlabelled")
         if is_true:
             xy[np.isnan(xy).any(axis=2) | (third <= 0).any(axis=2)] = np.nan
+            is_placeholder = _find_placeholders(xy, fields, has_visibility=third.size > 0)
+            xy[is_placeholder] = np.nan
+            placeholders.append(is_placeholder.sum())
         unlabelled = np.isnan(xy).all(axis=(1, 2))
         if fields.get("single") and unlabelled.all():
             return None
@@ -151,6 +160,12 @@ def read_keypoints(
         return found
 
     detections, objects = _read(images, predicted, true, read)
+    if any(placeholders):
+        log.warning(
+            "%d true keypoints are placeholders such as (0, 0) or (-1, -1), and count as unlabelled: pass NaN for "
+            "those, or each keypoint's visibility",
+            sum(placeholders),
+        )
     for name, side in (("true", objects), ("predicted", detections or [])):
         _check_pixels(name, [found.points for found in side if found], images.sizes)
     # Reject the input if most true keypoints lie outside their images.
@@ -163,6 +178,18 @@ def read_keypoints(
             "height) in the keypoints' unit, and pass NaN for unlabelled keypoints"
         )
     return detections, objects, names
+
+
+def _find_placeholders(xy: Floats, fields: Fields, *, has_visibility: bool) -> Any:
+    """Marks the true keypoints whose position only says that they are unlabelled."""
+    at_origin = (xy == 0).all(axis=2)
+    if not has_visibility:
+        return at_origin | (xy <= -1).all(axis=2)
+
+    # Some tools mark every keypoint as visible. The origin is then a position, unless the object's box is elsewhere.
+    boxes = _boxes(fields.get("boxes", ()))
+    box_is_elsewhere = (boxes[:, :2] > 1).any(axis=1, keepdims=True) if len(boxes) == len(xy) else False
+    return (at_origin & box_is_elsewhere) | (xy == -1).all(axis=2)
 
 
 def _entries(name: str, value: Any, count: int | None = None) -> list[Any]:
@@ -234,8 +261,6 @@ def _fields(entry: Any, plural: str, singular: str) -> Fields:
 
 def _floats(name: str, value: Any) -> Floats:
     try:
-        if isinstance(value, (list, tuple)) and any(hasattr(obj, "detach") for obj in value):
-            value = [array(obj) for obj in value]
         return array(value).astype(np.float64)
     except (ValueError, TypeError):
         raise ValueError(f"{name} are not numbers in rows of equal length") from None

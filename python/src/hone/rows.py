@@ -20,7 +20,7 @@ from .sample import Sample
 __all__ = ["MEMBERS", "Outcome", "encode", "is_frame", "plain", "text", "yes_or_no"]
 
 _to_json = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":")).encode
-MISSING = ("NAType", "NaTType")  # pandas' own
+MISSING = ("NAType", "NaTType", "MaskedConstant")  # the types of pandas.NA, pandas.NaT and numpy.ma.masked
 
 
 Name = str | int | os.PathLike[str] | uuid.UUID  # serialised as a string

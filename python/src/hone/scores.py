@@ -43,6 +43,9 @@ def usefulness(  # noqa: PLR0917 - three arrays for each side
     Embeddings may be feature maps (examples, channels, height, width), a list of such maps in different sizes,
     or tokens (examples, tokens, channels); they are averaged over positions.
 
+    Data frames of pandas, polars or Arrow are paired by their column names, and their rows by position. The column
+    names of ``probabilities`` may be the labels. Masked and null values count as NaN. Embeddings may be sparse.
+
     The score is a percentile within the sample's class, of a sum of ranks. *Matching* is how much denser real examples
     are than samples around the sample's embedding, and around its targets. Without targets, *likeness* is how real it
     looks: within its class and, if the domain gap is large, among all real examples. With probabilities, *influence*
@@ -55,14 +58,15 @@ def usefulness(  # noqa: PLR0917 - three arrays for each side
     Inputs are read in chunks, and kernels are fitted to at most ``subsample`` synthetic and as many real examples of a
     class, so time grows linearly and memory is bounded. Raises :class:`ValueError` for inputs that do not fit together.
     """
-    from .scoring import Examples, score
+    from .examples import read_pair
+    from .scoring import score
     from .targets import read_targets
 
     if real_embeddings is None:
         raise ValueError("real_embeddings is required, as in hone.usefulness(embeddings, real_embeddings=...)")
     if subsample < 2:
         raise ValueError(f"subsample={subsample}: at least 2 examples are needed")
-    synthetic, real = Examples("", embeddings, probabilities), Examples("real_", real_embeddings, real_probabilities)
+    synthetic, real = read_pair(embeddings, probabilities, real_embeddings, real_probabilities)
     target_pair = read_targets(targets, synthetic.rows, real_targets, real.rows)
     return score(synthetic, real, labels, real_labels, subsample, targets=target_pair)
 
@@ -93,12 +97,12 @@ def sample_weights(  # noqa: PLR0917 - the arguments of usefulness
     Samples are weighted in random blocks of a few thousand, so time grows linearly and memory is bounded. Raises
     :class:`ValueError` for inputs that do not fit together.
     """
-    from .examples import Examples, number_classes
+    from .examples import number_classes, read_pair
     from .weighting import weigh
 
     if labels is None or real_embeddings is None:
         raise ValueError("labels and real_embeddings are required: sample_weights serves only classification")
-    synthetic, real = Examples("", embeddings, probabilities), Examples("real_", real_embeddings, real_probabilities)
+    synthetic, real = read_pair(embeddings, probabilities, real_embeddings, real_probabilities)
     return weigh(synthetic, real, len(number_classes(synthetic, real, labels, real_labels)))
 
 

@@ -64,22 +64,34 @@ def compare_targets(targets: Any, real_targets: Any, names: Iterable[Any] | None
     The arguments are matrices with a row per example, such as the ``targets`` of :func:`match_boxes` with its
     ``columns`` as ``names``. NaN is a missing value. Vectors of names or whole numbers are class labels, where None,
     NaN and negative numbers are unlabelled, and ``names`` names the class numbers; pass a whole-numbered quantity as a
-    matrix of one column.
+    matrix of one column. The columns of data frames are paired by name, and masked and null values are missing.
 
     A column is not covered if at least 5 % of its real values are outside the generated range and chance does not
     explain that, or if the generator makes only one value and the real examples have another.
     """
     import numpy as np
 
+    from ._columns import aligned, are_default, column_names, without_empty_columns
     from .arrays import array
 
-    given = None if names is None else [str(name) for name in names]
+    order = column_names(targets) or column_names(real_targets)
+    if names is None:
+        names = [] if are_default(order) else order
+    given = [str(name) for name in names]
+    if sorted(map(str, order)) == sorted(given):  # otherwise ``names`` renames the columns
+        order.sort(key=lambda name: given.index(str(name)))
+    targets = aligned("targets", targets, order)
+    real_targets = aligned("real_targets", real_targets, order)
+    targets, real_targets, kept = without_empty_columns(targets, real_targets)
+    if kept is not None:
+        given = [given[number] if given else f"column {number}" for number in kept]
+
     # As objects, so that numpy does not turn the NaN or the numbers in a list with strings into strings.
     sides = [np.array(side, object) if _has_text(side) else array(side) for side in (targets, real_targets)]
     if all(side.ndim == 1 for side in sides):
         labels = [[plain(label) for label in side.tolist()] for side in sides]
         if not any(isinstance(label, float) and not label.is_integer() for side in labels for label in side):
-            return _sorted_comparison(_compare_classes(labels, given))
+            return _sorted_comparison(_compare_classes(labels, given or None))
     return _sorted_comparison(_compare_columns([side[:, None] if side.ndim == 1 else side for side in sides], given))
 
 
@@ -120,7 +132,7 @@ def _compare_classes(sides: list[list[Any]], names: list[str] | None) -> list[tu
     return rows
 
 
-def _compare_columns(sides: list[Any], names: list[str] | None) -> list[tuple[bool, dict[str, Any]]]:
+def _compare_columns(sides: list[Any], names: list[str]) -> list[tuple[bool, dict[str, Any]]]:
     import numpy as np
 
     from .object_targets import drop_filled_sizes
@@ -131,7 +143,7 @@ def _compare_columns(sides: list[Any], names: list[str] | None) -> list[tuple[bo
             "example and the same columns, or a class label per example"
         )
     width = sides[0].shape[1]
-    names = [f"column {number}" for number in range(width)] if names is None else names
+    names = names or [f"column {number}" for number in range(width)]
     if len(names) != width:
         raise ValueError(f"names has {len(names)} entries, but the targets have {width} columns")
     sides = [side.astype(np.float64) for side in sides]

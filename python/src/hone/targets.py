@@ -9,6 +9,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from ._columns import aligned, column_names, without_empty_columns
 from .arrays import Floats, array
 
 __all__ = ["Targets", "read_targets"]
@@ -34,6 +35,8 @@ def read_targets(targets: Any, rows: int, real_targets: Any, real_rows: int) -> 
         return None
     if targets is None or real_targets is None:
         raise ValueError("targets and real_targets go together: give an unlabelled real example a row of NaN")
+    real_targets = aligned("real_targets", real_targets, column_names(targets))
+    targets, real_targets, _ = without_empty_columns(targets, real_targets)
     made, real = _matrix("targets", targets, rows), _matrix("real_targets", real_targets, real_rows)
     if made.shape[1] != real.shape[1]:
         raise ValueError(

@@ -18,9 +18,10 @@ from ..client import Client
 from ..dataset import Dataset
 from ..errors import HoneError
 from ..run import Run
+from ..sample import Sample
 from ..scores import usefulness
 from .encoder import Encoder
-from .pictures import KINDS, decoded
+from .pictures import KINDS, brightest, decoded
 from .views import Array
 
 T = TypeVar("T")
@@ -150,13 +151,17 @@ def _images(data: Dataset, digests: Iterable[str]) -> Iterator[tuple[str, Image.
     """The digest and main image of each sample. Like the gate likeness, it skips those without a readable image."""
     wanted = set(digests)
     positions = {row.digest: i for i, row in enumerate(data.rows) if row.digest in wanted}
+    peak = brightest(map(_main_image, data.shuffle(0)))
     for sample in data._with_rows(data.rows.picked(positions.values())):
-        name = next((name for name in IMAGE_NAMES if name in sample.members), "")
         try:
-            image = decoded(sample.members.get(name, b""), name, DECODED_SIDE)
+            image = decoded(_main_image(sample), sample.key, DECODED_SIDE, peak)
         except HoneError:
             continue
         yield sample.digest, image
+
+
+def _main_image(sample: Sample) -> bytes:
+    return next((sample.members[name] for name in IMAGE_NAMES if name in sample.members), b"")
 
 
 def _exit_with_parent() -> None:

@@ -21,6 +21,8 @@ __all__ = ["apply"]
 
 ENOUGH = 1000
 """How many images are used to estimate shares: more would hardly narrow intervals that rest on fifty checked ones."""
+FORMULA = tuple("=+-@\t\r")
+"""The first characters of text that a spreadsheet runs as a formula."""
 
 
 def apply(
@@ -131,7 +133,8 @@ def _write_tags(
     places = {picture.digest: index for index, picture in enumerate(distinct)}
     with Path(path).open("w", newline="", encoding="utf-8") as file:
         writer = csv.DictWriter(file, list(dict.fromkeys([*table.columns, *judged])), lineterminator="\n")
-        writer.writeheader()
+        # The user's table names the columns. Factors' names, as in _write_counts, cannot begin a formula.
+        writer.writerow({name: "'" + name if name.startswith(FORMULA) else name for name in writer.fieldnames})
         for row, picture in zip(table.rows, table.pictures):
             index = places[picture.digest]
             tags = {name: estimate.tags[index] for name, estimate in judged.items()}

@@ -17,7 +17,7 @@ from PIL import Image
 from ..errors import HoneError
 from .classifier import Classifier
 from .judging import Factor
-from .pictures import Picture, read
+from .pictures import Picture, brightest, read
 from .views import Array, Pixels, Statistics, View, features
 
 __all__ = ["Answers", "Folder", "Learnt", "views"]
@@ -150,8 +150,9 @@ class Folder:
             with np.load(file) as saved:
                 cache = dict(zip(saved["digests"].tolist(), saved["rows"]))
         new = [picture for picture in pictures if picture.digest not in cache]
+        peak = brightest(picture.path.read_bytes() for picture in pictures) if new else 0
         saved_at = time.monotonic()
-        for number, (picture, row) in enumerate(zip(new, features(view, read(new))), 1):
+        for number, (picture, row) in enumerate(zip(new, features(view, read(new, peak))), 1):
             cache[picture.digest] = row.astype(np.float32)
             progress(number)
             if number == len(new) or time.monotonic() - saved_at > KEEP:

@@ -17,7 +17,7 @@ from .classifier import Classifier, train
 from .encoder import DEFAULT
 from .folder import Folder, Learnt, views
 from .judging import Factor
-from .pictures import decoded, picture_of
+from .pictures import brightest, decoded, picture_of
 from .progress import Progress
 from .views import View, features
 
@@ -50,11 +50,12 @@ def learn(
     space = client.campaign(data.campaign)["space"].partition("@")[0] if data.campaign else ""
     views_ = views(encoders)  # before the download: a name may be wrong
     data = data.shuffle(0)[:samples]
+    peak = brightest(picture_of(sample.members, member)[1] for sample in data)
     pictures: list[Image.Image] = []
     sample_levels: list[dict[str, str]] = []
     with Progress("samples read", len(data)) as progress:
         for sample in data:
-            pictures.append(decoded(picture_of(sample.members, member)[1], sample.key))
+            pictures.append(decoded(picture_of(sample.members, member)[1], sample.key, peak=peak))
             sample_levels.append(_levels(sample))
             progress.at(len(pictures))
     about = Learnt(f"{data.name}@{data.version}", space, list(encoders), {})

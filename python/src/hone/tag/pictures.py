@@ -5,13 +5,17 @@ from __future__ import annotations
 import csv
 import hashlib
 import io
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
+from contextlib import suppress
 from dataclasses import dataclass, field
+from itertools import islice
 from pathlib import Path
+from typing import Any
 
 import numpy as np
 from PIL import Image, ImageOps, UnidentifiedImageError
 
+from ..contents import PICTURES
 from ..errors import HoneError
 
 try:  # HEIC, the format of phone cameras
@@ -25,11 +29,13 @@ else:
 __all__ = ["Picture", "Table", "decoded", "find", "picture_of", "read"]
 
 PHONES = {".heic", ".heif"}
-KINDS = {".png", ".jpg", ".jpeg", ".webp", ".bmp", ".tif", ".tiff", ".gif", ".ppm", ".pgm"} | PHONES
+KINDS = {f".{extension}" for extension in PICTURES} | {".bmp", ".gif", ".ppm", ".pgm"} | PHONES
 SIDE = 256
 """The longer side of a decoded image, in pixels: no view needs more."""
 DEPTHS = (255, 1023, 4095, 16383, 65535)
 """The maximum pixel values at 8, 10, 12, 14 and 16 bits."""
+PROBED, SHALLOW = 200, 8
+"""The images from which a set's bit depth is inferred: at most, and while all have 8 bits."""
 COLUMNS = ("path", "file", "file_name", "image", "filename")
 """The recognised names of the column with image paths, as in ``hone import``."""
 
@@ -105,14 +111,17 @@ def _picture(name: str, path: Path) -> Picture:
         raise HoneError(f"{path}: {error.strerror or error}") from None
 
 
-def decoded(content: bytes, name: str, side: int = SIDE) -> Image.Image:
-    """Decodes an image to RGB, applies its EXIF orientation, and shrinks it to at most ``side`` pixels."""
+def decoded(content: bytes, name: str, side: int = SIDE, peak: float = 0) -> Image.Image:
+    """Decodes an image to RGB, applies its EXIF orientation, and shrinks it to at most ``side`` pixels.
+
+    ``peak`` is the :func:`brightest` value of the image's set. Without it, a dark image seems to have fewer bits.
+    """
     try:
         with Image.open(io.BytesIO(content)) as image:
             image.draft("RGB", (2 * side, 2 * side))  # decodes a JPEG at reduced size
-            image.load()
-            upright = ImageOps.exif_transpose(image) or image
-            small = (_to_8_bit(upright) if upright.mode[0] in "IF" else upright).convert("RGB")
+            deep = _deep_values(content)
+            upright = _upright(image) if deep is None else _to_8_bit(deep, peak)
+            small = upright.convert("RGB")
             small.thumbnail((side, side))
             return small
     except (UnidentifiedImageError, OSError, ValueError, Image.DecompressionBombError) as error:
@@ -121,21 +130,52 @@ def decoded(content: bytes, name: str, side: int = SIDE) -> Image.Image:
         raise HoneError(f"{name} is not a readable image: {why}") from None
 
 
-def _to_8_bit(image: Image.Image) -> Image.Image:
+def brightest(contents: Iterable[bytes]) -> float:
+    """The highest value among the first files of a set that have more than 8 bits, or 0."""
+    peak = 0.0
+    for count, content in enumerate(islice(contents, PROBED), 1):
+        with suppress(OSError, ValueError, Image.DecompressionBombError):  # decoded reports these
+            values = _deep_values(content)
+            peak = peak if values is None else max(peak, values.max())
+        if count == SHALLOW and not peak:
+            break
+    return peak
+
+
+def _upright(image: Image.Image) -> Image.Image:
+    image.load()
+    return ImageOps.exif_transpose(image) or image
+
+
+def _deep_values(content: bytes) -> Any:
+    """The upright pixels of an image with more than 8 bits, as floats; None for other images."""
+    image: Any = Image.open(io.BytesIO(content))
+    if image.mode[0] in "IF":
+        return np.asarray(_upright(image), np.float64)
+    if image.format != "PNG" or not image.tile or image.tile[0][3] not in ("RGB;16B", "RGBA;16B"):
+        return None
+
+    # Pillow keeps only the high byte of a colour. With the opposite byte order, it keeps the low byte.
+    tile = image.tile[0]
+    image.tile = [(*tile[:3], tile[3].replace("16B", "16L"))]
+    high = np.asarray(_upright(Image.open(io.BytesIO(content))), np.float64)
+    return (256 * high + np.asarray(_upright(image)))[..., :3]
+
+
+def _to_8_bit(values: Any, peak: float) -> Image.Image:
     """Scales a deep image, which Pillow would clip, to 8 bits. Brightness is preserved, since it may be a factor."""
-    values = np.asarray(image, dtype=np.float64)
     maximum = values.max()
     if values.min() >= 0 and 1 < maximum <= DEPTHS[-1]:
-        darkest, brightest = 0.0, next(depth for depth in DEPTHS if maximum <= depth)
+        black, white = 0.0, next((depth for depth in DEPTHS if max(maximum, peak) <= depth), DEPTHS[-1])
     else:  # not camera intensities, but for example depths or temperatures
-        darkest, brightest = values.min(), maximum
-    return Image.fromarray(((values - darkest) * (255 / max(1e-9, brightest - darkest))).astype(np.uint8))
+        black, white = values.min(), maximum
+    return Image.fromarray(((values - black) * (255 / max(1e-9, white - black))).astype(np.uint8))
 
 
-def read(pictures: list[Picture]) -> Iterator[Image.Image]:
+def read(pictures: list[Picture], peak: float = 0) -> Iterator[Image.Image]:
     """Decodes the images one at a time."""
     for picture in pictures:
-        yield decoded(picture.path.read_bytes(), str(picture.path))
+        yield decoded(picture.path.read_bytes(), str(picture.path), peak=peak)
 
 
 def picture_of(members: Mapping[str, bytes], named: str = "") -> tuple[str, bytes]:
