@@ -24,7 +24,7 @@ from .errors import HoneError
 from .program import Candidate, Check, Gate, Reference, Verdict, gate, serve
 from .tag.encoder import DEFAULT
 from .tag.folder import FORMAT, Folder, views
-from .tag.pictures import Picture, decoded, picture_of
+from .tag.pictures import DEPTHS, Picture, brightest, decoded, picture_of
 from .tag.views import Array, View
 
 __all__ = ["alignment"]
@@ -43,22 +43,25 @@ def alignment(view: View, cache: Path) -> Gate:
     """The gate, on the features of ``view``. Those of the references are cached in the directory ``cache``."""
 
     @functools.lru_cache(maxsize=8)
-    def classes(reference: Reference, factor: str) -> dict[object, Array]:
+    def classes(reference: Reference, factor: str) -> tuple[dict[object, Array], float]:
         cache.mkdir(parents=True, exist_ok=True)
         pictures = _reference_images(reference, factor)
-        rows = Folder(str(cache)).seen([view], [p for group in pictures.values() for p in group], lambda _: None)
+        every = [picture for group in pictures.values() for picture in group]
+        rows = Folder(str(cache)).seen([view], every, lambda _: None)
+        peak = brightest(picture.path.read_bytes() for picture in every)
         ends = np.cumsum([len(group) for group in pictures.values()])
-        return dict(zip(pictures, np.split(_normalise(rows[view.name]), ends[:-1])))
+        return dict(zip(pictures, np.split(_normalise(rows[view.name]), ends[:-1]))), peak
 
     parameters = {"reference": Reference, "class": ""}
 
     @gate(version=f"1.{FORMAT}-{Path(view.name).name}", checks=CHECKS, fit_share=0.3, parameters=parameters)
     def judge(candidate: Candidate) -> Verdict:
         factor = candidate.parameters["class"]
-        references = classes(candidate.parameters["reference"], factor)
+        references, peak = classes(candidate.parameters["reference"], factor)
         try:
             name, content = picture_of(candidate.members)
-            picture = decoded(content, name)
+            # A sample is taken to use at least as many bits as the reference, if that comes from a sensor.
+            picture = decoded(content, name, peak=peak if peak <= DEPTHS[-2] else 0)
         except HoneError as error:
             return Verdict(False, str(error))
         vector = _normalise(view.look([picture]))[0]
