@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Any
 
 import hone
+from images import as_json
 from paste import Library, render
 from reader import Notes
 from split import split
@@ -27,11 +28,7 @@ def library() -> Library:
 def make(draft: hone.Draft) -> dict[str, Any]:
     """An image of the scenario, and its boxes."""
     image, objects = render(draft.scenario, draft.seed, library())
-    boxes = [
-        {"class": library().classes[label], "box": [left, top, right - left, bottom - top]}
-        for (left, top, right, bottom), label in zip(objects["boxes"].tolist(), objects["labels"])
-    ]
-    return {"image.png": image, "boxes.json": boxes}
+    return {"image.png": image, "boxes.json": as_json(objects, library().classes)}
 
 
 if __name__ == "__main__":

@@ -45,6 +45,14 @@ def as_boxes(corners: Sequence[Sequence[float]], labels: Sequence[int]) -> Boxes
     return {"boxes": np.array(corners, np.float32).reshape(-1, 4), "labels": np.array(labels, np.int64)}
 
 
+def as_json(objects: Boxes, classes: list[str]) -> list[object]:
+    """The objects in the form of boxes.json."""
+    return [
+        {"class": classes[label], "box": [left, top, right - left, bottom - top]}
+        for label, (left, top, right, bottom) in zip(objects["labels"], objects["boxes"].tolist())
+    ]
+
+
 def load(annotations: Mapping[Path, Annotation], notes: Notes, area: int = AREA) -> Labelled:
     """Loads the images in the given order, resized to their median aspect ratio and about `area` pixels."""
     loaded, problems = {}, []

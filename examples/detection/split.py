@@ -17,7 +17,7 @@ from PIL import Image
 
 import settings
 from formats import Unreadable
-from images import Labelled, load
+from images import Labelled, as_json, load
 from paste import choose_library
 from reader import Notes, read
 
@@ -89,12 +89,8 @@ def write(data: Labelled, folder: Path) -> None:
     """Writes images and their boxes for hone import. Each example is named after its row."""
     folder.mkdir(parents=True)
     for row, (image, objects) in enumerate(zip(data.images, data.boxes)):
-        boxes = [
-            {"class": data.classes[label], "box": [left, top, right - left, bottom - top]}
-            for label, (left, top, right, bottom) in zip(objects["labels"], objects["boxes"].tolist())
-        ]
         Image.fromarray(image).save(folder / f"{row}.image.jpg", quality=90)
-        (folder / f"{row}.boxes.json").write_text(json.dumps(boxes), encoding="utf-8")
+        (folder / f"{row}.boxes.json").write_text(json.dumps(as_json(objects, data.classes)), encoding="utf-8")
 
 
 def say(text: str) -> None:

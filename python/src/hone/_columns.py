@@ -2,14 +2,12 @@
 
 from __future__ import annotations
 
-import logging
 from typing import Any
 
 import numpy as np
 
 from .arrays import WIDE, array
-
-log = logging.getLogger("hone")
+from .errors import log
 
 
 def column_names(table: Any) -> list[Any]:

@@ -17,10 +17,10 @@ from typing import Any
 
 from .client import Client
 from .dataset import Dataset, Sample
-from .errors import HoneError
+from .errors import HoneError, log
 from .manifest import Row, Rows
 from .ranks import process
-from .run import FRAME, Run, log
+from .run import FRAME, Run
 
 CONFLICT = 409
 LONG_WAIT = 30  # seconds that a job waits for a round before the reason is logged

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import logging
 from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
@@ -12,10 +11,8 @@ import numpy as np
 from ._masks import Mask, MaskReader, Pixels
 from .arrays import Floats
 from .detection import MaskMatches
+from .errors import log
 from .objects import Images
-from .sample import Sample
-
-log = logging.getLogger("hone")
 
 TARGETS = ("log(area)", "log(thickness)")
 
@@ -49,7 +46,7 @@ def match(images: Images, reader: MaskReader, *, min_iou: float, threshold: floa
         ious[i] = [_iou(prediction, truth, number) for number in range(len(reader.names))]
         kinds = np.where(np.isnan(targets[i, :, 0]), "false", "true")
         objects = [f"{kind}:{name}:0" for kind, name in zip(kinds, reader.names)]
-        outcomes += [{**_image_fields(images, i), **row} for row in _rows(objects, ious[i], min_iou, metrics)]
+        outcomes += [{**images.fields(i), **row} for row in _rows(objects, ious[i], min_iou, metrics)]
 
     if has_ignored and np.isnan(targets).all():
         log.warning("the true masks have ignored pixels but no object: if that value marks the objects, omit ignore=")
@@ -92,14 +89,6 @@ def _iou(prediction: Mask, truth: Mask, number: int) -> float:
 
 def _dice(iou: Any) -> Any:
     return 2 * iou / (1 + iou)
-
-
-def _image_fields(images: Images, i: int) -> dict[str, Any]:
-    example = images.examples[i]
-    fields = {"sample" if isinstance(example, Sample) else "example": example}
-    if images.scenarios[i] is not None:
-        fields["scenario"] = images.scenarios[i]
-    return fields
 
 
 def _rows(objects: list[str], ious: Floats, min_iou: float, metrics: list[str]) -> list[dict[str, Any]]:

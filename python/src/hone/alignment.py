@@ -20,12 +20,13 @@ from typing import Any
 
 import numpy as np
 
+from .arrays import Floats, unit
 from .errors import HoneError
 from .program import Candidate, Check, Gate, Reference, Verdict, gate, serve
 from .tag.encoder import DEFAULT
 from .tag.folder import FORMAT, Folder, views
 from .tag.pictures import DEPTHS, Picture, brightest, decoded, picture_of
-from .tag.views import Array, View
+from .tag.views import View
 
 __all__ = ["alignment"]
 
@@ -43,14 +44,14 @@ def alignment(view: View, cache: Path) -> Gate:
     """The gate, on the features of ``view``. Those of the references are cached in the directory ``cache``."""
 
     @functools.lru_cache(maxsize=8)
-    def classes(reference: Reference, factor: str) -> tuple[dict[object, Array], float]:
+    def classes(reference: Reference, factor: str) -> tuple[dict[object, Floats], float]:
         cache.mkdir(parents=True, exist_ok=True)
         pictures = _reference_images(reference, factor)
         every = [picture for group in pictures.values() for picture in group]
         rows = Folder(str(cache)).seen([view], every, lambda _: None)
         peak = brightest(picture.path.read_bytes() for picture in every)
         ends = np.cumsum([len(group) for group in pictures.values()])
-        return dict(zip(pictures, np.split(_normalise(rows[view.name]), ends[:-1]))), peak
+        return dict(zip(pictures, np.split(unit(rows[view.name]), ends[:-1]))), peak
 
     parameters = {"reference": Reference, "class": ""}
 
@@ -64,7 +65,7 @@ def alignment(view: View, cache: Path) -> Gate:
             picture = decoded(content, name, peak=peak if peak <= DEPTHS[-2] else 0)
         except HoneError as error:
             return Verdict(False, str(error))
-        vector = _normalise(view.look([picture]))[0]
+        vector = unit(view.look([picture]))[0]
         distances = {label: _distance(rows, vector) for label, rows in references.items()}
         own_distance = distances.pop(_class_of(factor, candidate.scenario, candidate.levels), None)
         if own_distance is None:  # without scores, Hone marks the sample for review
@@ -104,12 +105,7 @@ def _reference_images(reference: Reference, factor: str) -> dict[object, list[Pi
     return usable
 
 
-def _normalise(rows: Array) -> Array:
-    scaled: Array = rows / np.maximum(np.linalg.norm(rows, axis=1, keepdims=True), 1e-12)
-    return scaled
-
-
-def _distance(rows: Array, vector: Array) -> float:
+def _distance(rows: Floats, vector: Floats) -> float:
     """The mean distance to the nearest rows. All vectors have length 1."""
     nearest = np.partition(rows @ vector, -NEAREST)[-NEAREST:]
     return float(np.sqrt(np.maximum(0, 2 - 2 * nearest)).mean())

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import logging
 import math
 from collections.abc import Callable, Iterator
 from typing import Any
@@ -11,11 +10,11 @@ import numpy as np
 from numpy.ma import MaskedArray
 from numpy.typing import NDArray
 
+from .errors import log
 from .rows import MISSING, plain
 
 __all__ = ["CHUNK", "Floats", "Indices", "Matrix", "Pool", "array", "by_class", "classes", "percentiles", "unit"]
 
-log = logging.getLogger("hone")
 
 Floats = NDArray[np.floating[Any]]
 Indices = NDArray[np.intp]
@@ -154,10 +153,15 @@ def unit(rows: Floats) -> Floats:
     return scaled
 
 
+def label_array(labels: Any) -> NDArray[Any]:
+    """Like :func:`array`, but a list with strings becomes objects: numpy would turn its NaN and -1 into strings."""
+    has_text = isinstance(labels, (list, tuple)) and any(isinstance(label, str) for label in labels)
+    return np.array(labels, object) if has_text else array(labels)
+
+
 def classes(name: str, labels: Any, rows: int, known: dict[Any, int]) -> Indices:
     """Class numbers of labels; -1 for None, NaN and negative numbers. New labels are added to ``known``."""
-    mixed = isinstance(labels, (list, tuple)) and any(isinstance(label, str) for label in labels)
-    values = np.array(labels, dtype=object) if mixed else array(labels)  # numpy would turn NaN and -1 into strings
+    values = label_array(labels)
     if values.ndim == 2 and values.shape[1] == 1:
         values = values[:, 0]
     elif values.ndim == 2 and values.dtype != object and np.allclose(values.sum(axis=1), 1):  # one-hot

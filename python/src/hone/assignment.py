@@ -9,7 +9,6 @@ import numpy as np
 
 from .arrays import Floats, Indices, array
 from .objects import Images, Objects
-from .sample import Sample
 
 __all__ = ["box_overlaps", "keypoint_overlaps", "outcomes", "uncertainty"]
 
@@ -64,7 +63,7 @@ def outcomes(
     """The outcome rows of all labelled images."""
     rows: list[dict[str, Any]] = []
     least = min(least, 1 - 1e-10)  # rounding must not keep equal boxes apart
-    for example, scenario, detected, truth in zip(images.examples, images.scenarios, detections or (), objects):
+    for i, (detected, truth) in enumerate(zip(detections or (), objects)):
         if truth is None:
             continue
         # A detection can match only a true object of its own class.
@@ -79,9 +78,7 @@ def outcomes(
         # The name of a true object does not depend on the model, so that the outcomes of two models can be paired.
         results = [(f"true:{classes[truth.labels[index]]}:{index}", float(matched[index])) for index in counted]
         results += [(f"false:{classes[detected.labels[index]]}:{index}", 0.0) for index in sorted(false_positives)]
-        image = {"sample" if isinstance(example, Sample) else "example": example}
-        if scenario is not None:
-            image["scenario"] = scenario
+        image = images.fields(i)
         for name, value in results:
             rows.append({**image, "object": name, "correct": value >= least, "loss": max(0.0, 1 - value)})
         if not results:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import logging
 import operator
 import random
 from array import array
@@ -11,11 +10,10 @@ from dataclasses import dataclass
 from itertools import islice
 from typing import Any
 
+from .errors import log
 from .ranks import here, process
 
 __all__ = ["mixed_batches"]
-
-log = logging.getLogger("hone")
 
 
 def mixed_batches(

@@ -13,13 +13,11 @@ from typing import Any
 
 from . import ratelimit
 from .blame import Blamed, blaming, explained
-from .notices import report_waiting
+from .notices import Say, report_waiting
 from .questions import Questions
 from .ratelimit import Backoff, requested_delay
 
 __all__ = ["Concurrent", "Request"]
-
-Say = Callable[[dict[str, Any]], None]
 
 
 @dataclass(eq=False)

@@ -9,13 +9,14 @@ import functools
 import importlib
 import io
 import json
-import logging
 import math
 import struct
 import sys
 import zlib
 from collections.abc import Callable, Mapping
 from typing import Any
+
+from .errors import log
 
 __all__ = ["contents", "kind", "rows", "single", "writer"]
 
@@ -248,7 +249,7 @@ def _check_depth(name: str, over_8_bits: bool) -> None:
 
 @functools.cache
 def _warn_of_rounding(name: str) -> None:
-    logging.getLogger("hone").warning(
+    log.warning(
         "%s has floating-point pixels, which are rounded to 8 bits. Give uint8 if that is meant, uint16 for a 16-bit "
         "PNG, or call the file .npy to keep them exactly.",
         name,

@@ -5,7 +5,6 @@ from __future__ import annotations
 import functools
 import io
 import json
-import logging
 import operator
 import os
 import struct
@@ -20,7 +19,7 @@ from .ahead import ahead
 from .bundle import Torn, read_samples, sample_digest
 from .client import Client
 from .collate import collate, introduce
-from .errors import HoneError, Unavailable
+from .errors import HoneError, Unavailable, log
 from .manifest import CHUNK, Row, Rows, lines, read_manifest
 from .patience import patiently, pauses
 from .sample import Sample
@@ -29,7 +28,6 @@ from .training import lessons
 
 __all__ = ["Dataset", "Sample", "dataset", "versions_of"]
 
-log = logging.getLogger("hone")
 
 BATCH = 512  # samples per request; the server's limit
 AHEAD = 256 << 20  # maximum bytes prefetched

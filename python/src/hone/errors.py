@@ -34,7 +34,8 @@ def _printable_record(record: logging.LogRecord) -> bool:
     return True
 
 
-logging.getLogger("hone").addFilter(_printable_record)
+log = logging.getLogger("hone")
+log.addFilter(_printable_record)
 
 
 @dataclass(frozen=True)

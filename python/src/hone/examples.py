@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import logging
 from collections.abc import Callable, Iterator
 from typing import Any
 
@@ -10,10 +9,10 @@ import numpy as np
 
 from ._columns import aligned, column_names
 from .arrays import CHUNK, WIDE, Floats, Indices, Matrix, Pool, array, classes, unit
+from .errors import log
 
 __all__ = ["WIDEST", "Examples", "class_affinity", "guess_classes", "number_classes"]
 
-log = logging.getLogger("hone")
 
 WIDEST = 2048  # wider embeddings are projected at random, which bounds the d x d matrix of influence
 HASHES = 4  # the sums to which each hashed column is added, so that two columns hardly ever share all

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import logging
 from collections import Counter
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
@@ -14,12 +13,12 @@ from numpy.typing import NDArray
 
 from ._columns import aligned
 from .arrays import Floats, Indices, array
+from .errors import log
 from .rows import plain, text
 from .sample import Sample
 
 __all__ = ["Images", "Objects", "class_names", "read_boxes", "read_keypoints"]
 
-log = logging.getLogger("hone")
 
 T = TypeVar("T")
 Fields = dict[str, Any]  # an image's entry in torchvision's form
@@ -68,6 +67,14 @@ class Images:
         if measured.shape not in ((2,), (count, 2)) or not (np.isfinite(measured) & (measured > 0)).all():
             raise ValueError(f"sizes must be one positive (width, height), or one for each of the {count} images")
         self.sizes: Floats = np.broadcast_to(measured, (count, 2))
+
+    def fields(self, i: int) -> dict[str, Any]:
+        """What all outcomes of an image have in common."""
+        example = self.examples[i]
+        fields = {"sample" if isinstance(example, Sample) else "example": example}
+        if self.scenarios[i] is not None:
+            fields["scenario"] = self.scenarios[i]
+        return fields
 
 
 def class_names(classes: Any) -> tuple[list[str], dict[Any, int]]:

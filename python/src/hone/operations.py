@@ -3,15 +3,13 @@
 from __future__ import annotations
 
 import json
-import logging
 from collections.abc import Callable, Mapping
 from typing import Any, Protocol
 
-from .errors import HoneError, Unavailable, problem
+from .errors import HoneError, Unavailable, log, problem
 
 __all__ = ["Progress", "operate"]
 
-log = logging.getLogger("hone")
 
 Progress = Callable[[dict[str, Any]], object]
 

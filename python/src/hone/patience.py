@@ -2,17 +2,15 @@
 
 from __future__ import annotations
 
-import logging
 import random
 import time
 from collections.abc import Callable, Iterator
 from typing import TypeVar
 
-from .errors import HoneError, Unavailable
+from .errors import HoneError, Unavailable, log
 
 __all__ = ["MAX_PAUSE", "jitter", "patiently", "pause_after", "pauses"]
 
-log = logging.getLogger("hone")
 
 MAX_PAUSE = 5.0  # maximum backoff, in seconds
 MAX_ELECTION = 1.0  # maximum backoff while a node responds but knows no leader

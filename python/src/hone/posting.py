@@ -6,7 +6,6 @@ import hashlib
 import http.client
 import io
 import json
-import logging
 import re
 import threading
 import uuid
@@ -17,13 +16,12 @@ from itertools import chain
 from typing import IO
 
 from .client import Client
-from .errors import HoneError, Mistake, Unavailable
+from .errors import HoneError, Mistake, Unavailable, log
 from .patience import pause_after, pauses
 from .ranks import Ranks
 
 __all__ = ["Batch", "Posting"]
 
-log = logging.getLogger("hone")
 
 WARNINGS = 3  # rejections that are logged
 TOO_LARGE = 413  # from the server, or a proxy in front of it

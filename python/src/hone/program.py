@@ -23,6 +23,7 @@ from .concurrency import Concurrent, Request
 from .contents import kind, single
 from .errors import HoneError
 from .known import Known
+from .notices import Say
 from .pending import Waiter
 from .questions import Questions
 from .ratelimit import Backoff, requested_delay
@@ -38,7 +39,6 @@ __all__ = ["Candidate", "Check", "Draft", "Gate", "Generator", "Reference", "Ver
 
 PROTOCOL = 1
 MAX_CONCURRENCY = 4096
-Say = Callable[[dict[str, Any]], None]
 """Sends a message to Hone."""
 
 

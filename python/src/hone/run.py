@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import atexit
-import logging
 import os
 import threading
 import time
@@ -18,7 +17,7 @@ from urllib.parse import quote
 
 from .client import Client
 from .dataset import versions_of
-from .errors import HoneError, Mistake, Unavailable
+from .errors import HoneError, Mistake, Unavailable, log
 from .frame import lines
 from .posting import Batch, Posting
 from .ranks import Ranks, group, process
@@ -31,7 +30,6 @@ from .versions import check_version
 
 __all__ = ["Run"]
 
-log = logging.getLogger("hone")
 
 AT_EXIT = 10.0  # timeout for flushing a run that was never closed, in seconds
 OPEN = 16  # batches filled at once, one per task and evaluation set

@@ -2,20 +2,19 @@
 
 from __future__ import annotations
 
-import logging
 import math
 from typing import Any
 
 import numpy as np
 
 from .arrays import CHUNK, Floats, Indices, by_class, percentiles, unit
+from .errors import log
 from .examples import Examples, class_affinity, number_classes
 from .matching import Kernel, neighbour_contrast, witness
 from .targets import Targets
 
 __all__ = ["Examples", "score"]
 
-log = logging.getLogger("hone")
 
 DAMPING = 0.1  # of the embeddings' second moments, relative to their mean eigenvalue
 RIDGE = 0.3  # of the kernel regression

@@ -69,10 +69,8 @@ def compare_targets(targets: Any, real_targets: Any, names: Iterable[Any] | None
     A column is not covered if at least 5 % of its real values are outside the generated range and chance does not
     explain that, or if the generator makes only one value and the real examples have another.
     """
-    import numpy as np
-
     from ._columns import aligned, are_default, column_names, without_empty_columns
-    from .arrays import array
+    from .arrays import label_array
 
     order = column_names(targets) or column_names(real_targets)
     if names is None:
@@ -86,17 +84,12 @@ def compare_targets(targets: Any, real_targets: Any, names: Iterable[Any] | None
     if kept is not None:
         given = [given[number] if given else f"column {number}" for number in kept]
 
-    # As objects, so that numpy does not turn the NaN or the numbers in a list with strings into strings.
-    sides = [np.array(side, object) if _has_text(side) else array(side) for side in (targets, real_targets)]
+    sides = [label_array(targets), label_array(real_targets)]
     if all(side.ndim == 1 for side in sides):
         labels = [[plain(label) for label in side.tolist()] for side in sides]
         if not any(isinstance(label, float) and not label.is_integer() for side in labels for label in side):
             return _sorted_comparison(_compare_classes(labels, given or None))
     return _sorted_comparison(_compare_columns([side[:, None] if side.ndim == 1 else side for side in sides], given))
-
-
-def _has_text(values: Any) -> bool:
-    return isinstance(values, (list, tuple)) and any(isinstance(value, str) for value in values)
 
 
 # In the functions below, a row of the comparison is a pair: whether it is uncovered, and its entry in the table.

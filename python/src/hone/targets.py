@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import logging
 from dataclasses import dataclass
 from typing import Any
 
@@ -11,10 +10,9 @@ from numpy.typing import NDArray
 
 from ._columns import aligned, column_names, without_empty_columns
 from .arrays import Floats, array
+from .errors import log
 
 __all__ = ["Targets", "read_targets"]
-
-log = logging.getLogger("hone")
 
 
 @dataclass(frozen=True)

@@ -2,15 +2,14 @@
 
 from __future__ import annotations
 
-import logging
 import os
 import weakref
 from collections.abc import Iterable
 from typing import Protocol, runtime_checkable
 
-__all__ = ["Lessons", "TrainedOn", "lessons", "named"]
+from .errors import log
 
-log = logging.getLogger("hone")
+__all__ = ["Lessons", "TrainedOn", "lessons", "named"]
 
 
 @runtime_checkable

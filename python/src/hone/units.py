@@ -20,7 +20,7 @@ from typing import Any
 
 from .blame import Blamed, Misshapen, blaming, explained, explained_sample
 from .contents import writer
-from .notices import supported
+from .notices import Say, supported
 from .ratelimit import StillLimited
 
 __all__ = ["Units", "members_of", "write"]
@@ -41,7 +41,6 @@ HOPELESS = 8
 """The rest of a unit is skipped after this many failed samples without a success."""
 OUT_OF_MEMORY = re.compile("out ?of ?memory|MemoryError", re.IGNORECASE)
 
-Say = Callable[[dict[str, Any]], None]
 Members = Mapping[str, Callable[[], bytes]]
 Samples = list[tuple[int, Members | Exception]]
 """For each sample, its index and either the writers of its files or its error."""

@@ -2,18 +2,17 @@
 
 from __future__ import annotations
 
-import logging
 from collections.abc import Callable, Iterator
 
 import numpy as np
 
 from .arrays import Floats, Indices, by_class, percentiles
+from .errors import log
 from .examples import Examples, guess_classes
 from .matching import Kernel
 
 __all__ = ["weigh"]
 
-log = logging.getLogger("hone")
 
 BLOCK, PER_CLASS = 3000, 30  # samples that are weighted together: at least this many, in all and for each class
 REAL = 3000  # the most real examples that a block uses

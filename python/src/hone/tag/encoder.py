@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Sequence
 from typing import Any
 
@@ -92,4 +91,4 @@ def _native_size(config: Any, settings: dict[str, Any]) -> tuple[int, int]:
 
 
 def _first_line(error: Exception) -> str:
-    return re.split(r"[\n]", str(error).strip(), maxsplit=1)[0]
+    return str(error).strip().partition("\n")[0]

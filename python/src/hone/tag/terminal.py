@@ -69,5 +69,4 @@ def drawn(path: Path, wide: int) -> Iterator[str]:
 
 
 def _block(upper: list[int], lower: list[int]) -> str:
-    colours = ";".join(map(str, upper)), ";".join(map(str, lower))
-    return f"\x1b[38;2;{colours[0]}m\x1b[48;2;{colours[1]}m▀"
+    return "\x1b[38;2;{};{};{}m\x1b[48;2;{};{};{}m▀".format(*upper, *lower)
