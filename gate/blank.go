@@ -49,7 +49,8 @@ func (Blank) Judge(_ context.Context, s *Sample) (bool, string, []loop.Score, er
 	scores := []loop.Score{{Name: "range", Value: min(1, float64(span)/float64(255*level))}}
 	if span <= 2*level {
 		m, _ := annotation.MainImage(s.Members)
-		return false, fmt.Sprintf("%s is blank: no channel spans more than %d of 255 levels", m.Ext, (span+level-1)/level), scores, nil
+		levels := (span + level - 1) / level
+		return false, fmt.Sprintf("%s is blank: no channel spans more than %d of 255 levels", m.Ext, levels), scores, nil
 	}
 	return true, "", scores, nil
 }

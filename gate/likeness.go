@@ -159,7 +159,7 @@ func (s *Stage) loadedLikeness(ctx context.Context, space *loop.Space, gating *l
 }
 
 // mapSamples decodes stored samples within the stage's limits, and describes them concurrently. The image is nil if a
-// sample has no readable one; one of 16 bits is stretched to the set's white level, for which samples is iterated twice.
+// sample has no readable one. A first pass over samples finds the white level to which 16-bit images are stretched.
 func mapSamples[T any](
 	ctx context.Context, s *Stage, samples iter.Seq2[[]byte, error], describe func(*Sample, image.Image) T,
 ) ([]T, error) {

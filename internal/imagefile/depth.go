@@ -14,8 +14,8 @@ const (
 	maxShallow = 8
 )
 
-// WhiteLevel returns the value that stands for white in a set's 16-bit images, such as 4095 if they use the low 12 bits,
-// as sensors often do. One image does not tell, since it may be dark.
+// WhiteLevel returns the value that stands for white in a set's 16-bit images, such as 4095 if they use the low 12
+// bits, as sensors often do. One image does not tell, since it may be dark.
 func WhiteLevel(images iter.Seq[image.Image]) int {
 	white, count := 0, 0
 	for img := range images {

@@ -61,8 +61,8 @@ type distances struct {
 	amongReal, toSamples []float64
 }
 
-// measure finds the distances in one view. With discount, a statistic counts less the further its real mean lies outside
-// the samples' range.
+// measure finds the distances in one view. With discount, a statistic counts less the further its real mean lies
+// outside the samples' range.
 func measure(view int, samples, real []*Views, discount bool) *distances {
 	made := lists.Map(samples, func(v *Views) []float32 { return v[view] })
 	wanted := lists.Map(real, func(v *Views) []float32 { return v[view] })
