@@ -3,9 +3,9 @@ package gate
 import (
 	"context"
 	"encoding/json"
-	"fmt"
 	"slices"
 
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/internal/quality/artifacts"
 	"hone/loop"
@@ -65,7 +65,8 @@ func (Artifacts) Configure(_ *loop.Space, parameters json.RawMessage) (Plan, err
 	bits := 0
 	if params.Bits != nil {
 		if *params.Bits < 8 || *params.Bits > 16 {
-			return Plan{}, &loop.Error{Field: "bits", Problem: fmt.Sprintf("%g is not between 8 and 16", *params.Bits), Remedy: "write 12 for 16-bit images with values up to 4095"}
+			return Plan{}, invalid.Errorf("bits", "%g is not between 8 and 16", *params.Bits).
+				WithRemedy("write 12 for 16-bit images with values up to 4095")
 		}
 		bits = int(*params.Bits)
 	}
@@ -97,11 +98,11 @@ func chosenArtifactChecks(requested []any) (checks []artifactCheck, err error) {
 	}
 	for i, item := range requested {
 		if name, _ := item.(string); !slices.Contains(names, name) {
-			return nil, &loop.Error{Field: fmt.Sprintf("checks[%d]", i), Problem: "there is no check " + jsonText(item), Remedy: spec.Suggest(name, names)}
+			return nil, &loop.Error{Field: invalid.Index("checks", i), Problem: "there is no check " + jsonText(item), Remedy: spec.Suggest(name, names)}
 		}
 	}
 	if len(checks) == 0 {
-		return nil, &loop.Error{Field: "checks", Problem: "the list is empty", Remedy: "name a check, or remove the parameter"}
+		return nil, invalid.Errorf("checks", "the list is empty").WithRemedy("name a check, or remove the parameter")
 	}
 	return checks, nil
 }

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"hone/internal/imagefile"
+	"hone/internal/invalid"
 	"hone/internal/quality/fingerprint"
 	"hone/loop"
 )
@@ -56,18 +57,22 @@ func (Duplicates) Configure(space *loop.Space, parameters json.RawMessage) (Plan
 	g := &fingerprinter{near: p.Near, distance: defaultDistance}
 	switch {
 	case !p.Near && (p.Distance != nil || p.Within != nil):
-		return Plan{}, &loop.Error{Field: "near", Problem: "distance and within apply only to near duplicates", Remedy: "remove them, or set near: true"}
+		return Plan{}, invalid.Errorf("near", "distance and within apply only to near duplicates").
+			WithRemedy("remove them, or set near: true")
 	case p.Distance != nil && (*p.Distance < 0 || *p.Distance > maxDistance):
-		return Plan{}, &loop.Error{Field: "distance", Problem: fmt.Sprintf("%v is not between 0 and %d", *p.Distance, maxDistance), Remedy: "unrelated samples differ in about 128 bits"}
+		return Plan{}, invalid.Errorf("distance", "%v is not between 0 and %d", *p.Distance, maxDistance).
+			WithRemedy("unrelated samples differ in about 128 bits")
 	case p.Members != nil && len(p.Members) == 0:
-		return Plan{}, &loop.Error{Field: "members", Problem: "the list is empty", Remedy: "name a file, such as image.png, or remove members"}
+		return Plan{}, invalid.Errorf("members", "the list is empty").
+			WithRemedy("name a file, such as image.png, or remove members")
 	case p.Distance != nil:
 		g.distance = uint8(*p.Distance)
 	}
 	for i, item := range p.Members {
 		ext, _ := item.(string)
 		if ext == "" || strings.ContainsAny(ext, "/, ") || slices.Contains(g.members, ext) {
-			return Plan{}, &loop.Error{Field: fmt.Sprintf("members[%d]", i), Problem: jsonText(item) + " is not the name of a sample's file, or is named twice", Remedy: "name a file, such as image.png"}
+			return Plan{}, invalid.Errorf(invalid.Index("members", i), "%s is not the name of a sample's file, or is named twice", jsonText(item)).
+				WithRemedy("name a file, such as image.png")
 		}
 		g.members = append(g.members, ext)
 	}

@@ -7,6 +7,7 @@ import (
 	"io"
 	"io/fs"
 
+	"hone/internal/invalid"
 	"hone/internal/wait"
 	"hone/loop"
 )
@@ -47,7 +48,7 @@ func (s *Stage) unpack(ctx context.Context, j *loop.Judged) ([][]byte, error) {
 	samples, offset := make([][]byte, len(d.Samples)), int64(0)
 	for i, staged := range d.Samples {
 		if staged.Offset != offset || offset+staged.Length > size {
-			return nil, &loop.Error{Field: fmt.Sprintf("samples[%d]", i), Problem: fmt.Sprintf("bytes %d+%d of a bundle of %d", staged.Offset, staged.Length, size)}
+			return nil, invalid.Errorf(invalid.Index("samples", i), "bytes %d+%d of a bundle of %d", staged.Offset, staged.Length, size)
 		}
 		offset += staged.Length
 		samples[i] = make([]byte, staged.Length)
@@ -61,7 +62,7 @@ func (s *Stage) unpack(ctx context.Context, j *loop.Judged) ([][]byte, error) {
 		j.Samples = append(j.Samples, loop.SampleRow{Campaign: d.Unit.Campaign, Name: d.Unit.Name(i), Digest: digest, Content: loop.ContentDigest(members), Weight: 1})
 	}
 	if offset != size {
-		return nil, &loop.Error{Field: "samples", Problem: fmt.Sprintf("the bundle has %d bytes, its samples %d", size, offset)}
+		return nil, invalid.Errorf("samples", "the bundle has %d bytes, its samples %d", size, offset)
 	}
 	return samples, nil
 }

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"hone/internal/fault"
+	"hone/internal/invalid"
 	"hone/internal/wait"
 	"hone/loop"
 )
@@ -69,8 +70,8 @@ func (t *deliveryJudge) run(ctx context.Context) ([]result, error) {
 	defer bundle.Close()
 	in := bufio.NewReaderSize(bundle, int(min(size, 32<<10))) // saves a system call per small sample
 	if last := d.Samples[len(d.Samples)-1]; last.Offset+last.Length > size {
-		return nil, t.classifyReadError(&loop.Error{Field: fmt.Sprintf("samples[%d]", len(d.Samples)-1),
-			Problem: fmt.Sprintf("bytes %d+%d of a bundle of %d", last.Offset, last.Length, size), Remedy: "stage the whole bundle before it is delivered"})
+		return nil, t.classifyReadError(invalid.Errorf(fmt.Sprintf("samples[%d]", len(d.Samples)-1), "bytes %d+%d of a bundle of %d", last.Offset, last.Length, size).
+			WithRemedy("stage the whole bundle before it is delivered"))
 	}
 
 	t.deliveryCtx = ctx
@@ -194,7 +195,7 @@ func (t *deliveryJudge) expand(i int, b []byte) (result, error) {
 // read parses the sample's bytes and verifies the name and digest that the worker claimed. A mismatch rejects the
 // whole delivery (C16).
 func (t *deliveryJudge) read(i int, b []byte) ([]loop.Member, loop.Digest, error) {
-	field := fmt.Sprintf("samples[%d]", i)
+	field := invalid.Index("samples", i)
 	key, members, digest, err := loop.ReadSample(b, loop.MaxSampleBytes)
 	if invalid := (*loop.Error)(nil); errors.As(err, &invalid) {
 		return nil, digest, &loop.Error{Field: field, Problem: invalid.Problem, Remedy: invalid.Remedy}
@@ -202,10 +203,10 @@ func (t *deliveryJudge) read(i int, b []byte) ([]loop.Member, loop.Digest, error
 		return nil, digest, err
 	}
 	if want := t.delivery.Unit.Name(i).Key(); key != want {
-		return nil, digest, &loop.Error{Field: field, Problem: fmt.Sprintf("the bytes are those of %s, not of %s", key, want)}
+		return nil, digest, invalid.Errorf(field, "the bytes are those of %s, not of %s", key, want)
 	}
 	if claimed := t.delivery.Samples[i].Digest; digest != claimed && !fault.Planted("trust a worker's digest") {
-		return nil, digest, &loop.Error{Field: field + ".digest", Problem: fmt.Sprintf("the staged bytes have digest %s, not %s", digest, claimed)}
+		return nil, digest, invalid.Errorf(field+".digest", "the staged bytes have digest %s, not %s", digest, claimed)
 	}
 	return members, digest, nil
 }

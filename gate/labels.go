@@ -4,9 +4,9 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 
 	"hone/internal/annotation"
+	"hone/internal/invalid"
 	"hone/loop"
 )
 
@@ -46,17 +46,19 @@ func (Labels) Configure(_ *loop.Space, parameters json.RawMessage) (Plan, error)
 	var g labelGeometry
 	if params.Geometry != nil {
 		if *params.Geometry != "modal" && *params.Geometry != "amodal" {
-			return Plan{}, &loop.Error{Field: "geometry", Problem: fmt.Sprintf("%q is neither modal nor amodal", *params.Geometry),
-				Remedy: "write modal if a box encloses the visible part of its object, amodal if it includes occluded parts"}
+			return Plan{}, invalid.Errorf("geometry", "%q is neither modal nor amodal", *params.Geometry).
+				WithRemedy("write modal if a box encloses the visible part of its object, amodal if it includes occluded parts")
 		}
 		g.geometry = &annotation.Geometry{Amodal: *params.Geometry == "amodal", Tolerance: defaultTolerance}
 	}
 	switch tolerance := params.Tolerance; {
 	case tolerance == nil:
 	case g.geometry == nil:
-		return Plan{}, &loop.Error{Field: "tolerance", Problem: "it has no effect without geometry", Remedy: "add geometry: modal or geometry: amodal"}
+		return Plan{}, invalid.Errorf("tolerance", "it has no effect without geometry").
+			WithRemedy("add geometry: modal or geometry: amodal")
 	case *tolerance < 0 || *tolerance >= 1:
-		return Plan{}, &loop.Error{Field: "tolerance", Problem: fmt.Sprintf("%g is not at least 0 and below 1", *tolerance), Remedy: "give a share of the object's longer side, such as 0.1"}
+		return Plan{}, invalid.Errorf("tolerance", "%g is not at least 0 and below 1", *tolerance).
+			WithRemedy("give a share of the object's longer side, such as 0.1")
 	default:
 		g.geometry.Tolerance = *tolerance
 	}

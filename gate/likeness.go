@@ -6,7 +6,6 @@ import (
 	"encoding/binary"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"image"
 	"iter"
 	"math"
@@ -15,6 +14,7 @@ import (
 
 	"hone/internal/annotation"
 	"hone/internal/imagefile"
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/internal/quality/fastpng"
 	"hone/internal/quality/neighbours"
@@ -45,9 +45,11 @@ func (likeness) Configure(*loop.Space, json.RawMessage) (Plan, error) {
 	return Plan{Load: loadLikeness, CheckReferences: func(references map[string]loop.Reference) error {
 		switch r := references["reference"]; {
 		case r.Protected:
-			return &loop.Error{Field: "reference", Problem: fmt.Sprintf("%s is protected, and the tilt would describe its records", r), Remedy: "name a dataset that is not protected"}
+			return invalid.Errorf("reference", "%s is protected, and the tilt would describe its records", r).
+				WithRemedy("name a dataset that is not protected")
 		case r.Samples < neighbours.MinReal:
-			return &loop.Error{Field: "reference", Problem: fmt.Sprintf("%s has %d images, but at least %d are needed", r, r.Samples, neighbours.MinReal), Remedy: "add more real images"}
+			return invalid.Errorf("reference", "%s has %d images, but at least %d are needed", r, r.Samples, neighbours.MinReal).
+				WithRemedy("add more real images")
 		}
 		return nil
 	}}, nil
@@ -94,8 +96,8 @@ func loadLikeness(ctx context.Context, data *Data) (Gate, error) {
 		}
 	}
 	if len(appearances) < neighbours.K {
-		return nil, &loop.Error{Field: "tilt_by", Problem: fmt.Sprintf("%s has only %d usable images: %v", r, len(appearances), problem),
-			Remedy: "give the gate likeness another reference"}
+		return nil, invalid.Errorf("tilt_by", "%s has only %d usable images: %v", r, len(appearances), problem).
+			WithRemedy("give the gate likeness another reference")
 	}
 	views := &realViews{data: data, byFraming: map[neighbours.Framing][]*neighbours.Views{}}
 	return likeness{real: neighbours.NewReal(appearances), views: views}, nil
@@ -139,11 +141,8 @@ func (s *Stage) Likeness(ctx context.Context, space *loop.Space, gating *loop.Ga
 
 func (s *Stage) loadedLikeness(ctx context.Context, space *loop.Space, gating *loop.Gating) (likeness, error) {
 	if _, builtIn := s.gates[loop.LikenessGate].(likeness); !builtIn {
-		return likeness{}, &loop.Error{
-			Field:   "tilt_by",
-			Problem: "a program replaces the built-in gate likeness",
-			Remedy:  "name one of its scores, as likeness.SCORE",
-		}
+		return likeness{}, invalid.Errorf("tilt_by", "a program replaces the built-in gate likeness").
+			WithRemedy("name one of its scores, as likeness.SCORE")
 	}
 	loaded, err := s.Load(ctx, space, []string{loop.LikenessGate}, gating)
 	if err != nil {

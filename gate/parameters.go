@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/spec"
@@ -65,7 +66,7 @@ func (c *configuredGate) validate(space *loop.Space) error {
 	g, ok := c.gate.(Configurable)
 	if !ok {
 		if len(c.setup.Parameters) > 0 {
-			return &loop.Error{Problem: fmt.Sprintf("gate %q has no parameters", c.gate.Name()), Remedy: "write only its name"}
+			return invalid.Errorf("", "gate %q has no parameters", c.gate.Name()).WithRemedy("write only its name")
 		}
 		return nil
 	}
@@ -103,11 +104,11 @@ func checkDeclared(gate string, declared []loop.GateParameter, values map[string
 	for _, name := range slices.Sorted(maps.Keys(values)) {
 		i := slices.Index(names, name)
 		if i < 0 {
-			return &loop.Error{Field: name, Problem: fmt.Sprintf("gate %q has no parameter %q", gate, name),
-				Remedy: cmp.Or(spec.Suggest(name, names), "it has no parameters; write only its name")}
+			return invalid.Errorf(name, "gate %q has no parameter %q", gate, name).
+				WithRemedy("%s", cmp.Or(spec.Suggest(name, names), "it has no parameters; write only its name"))
 		}
 		if ok, want := hasType(values[name], declared[i].Type); !ok {
-			invalid := &loop.Error{Field: name, Problem: fmt.Sprintf("%s is not %s", jsonText(values[name]), want)}
+			invalid := invalid.Errorf(name, "%s is not %s", jsonText(values[name]), want)
 			if _, isText := values[name].(string); isText && declared[i].Type == loop.ParameterList {
 				invalid.Remedy = "write [" + jsonText(values[name]) + "]"
 			}
@@ -116,7 +117,8 @@ func checkDeclared(gate string, declared []loop.GateParameter, values map[string
 	}
 	for _, p := range declared {
 		if _, given := values[p.Name]; p.Required && !given {
-			return &loop.Error{Problem: fmt.Sprintf("gate %q needs the parameter %q", gate, p.Name), Remedy: fmt.Sprintf("write {%s: {%s: ...}}", gate, p.Name)}
+			return invalid.Errorf("", "gate %q needs the parameter %q", gate, p.Name).
+				WithRemedy("write {%s: {%s: ...}}", gate, p.Name)
 		}
 	}
 	return nil
@@ -168,7 +170,8 @@ func namedFactor(space *loop.Space, field string, value any) (int, error) {
 		return f, nil
 	}
 	known := lists.Map(space.Factors, func(f loop.Factor) string { return f.Name })
-	return -1, &loop.Error{Field: field, Problem: fmt.Sprintf("space %q has no factor %s", space.Name, jsonText(value)), Remedy: spec.Suggest(name, known)}
+	return -1, invalid.Errorf(field, "space %q has no factor %s", space.Name, jsonText(value)).
+		WithRemedy("%s", spec.Suggest(name, known))
 }
 
 // strataFactors resolves the parameter by.
@@ -179,7 +182,7 @@ func strataFactors(space *loop.Space, values map[string]any, private bool) (fact
 	}
 	list, given := values["by"].([]any)
 	if private && len(list) > 0 {
-		return nil, &loop.Error{Field: "by", Problem: "this gate has one threshold for all samples", Remedy: "remove by"}
+		return nil, invalid.Errorf("by", "this gate has one threshold for all samples").WithRemedy("remove by")
 	}
 	if !given && !private && class >= 0 {
 		return []int{class}, nil
@@ -196,7 +199,7 @@ func namedFactors(space *loop.Space, parameter string, list []any) (factors []in
 			return nil, err
 		}
 		if slices.Contains(factors, f) {
-			return nil, &loop.Error{Field: field, Problem: fmt.Sprintf("factor %q is named twice", item), Remedy: "remove one"}
+			return nil, invalid.Errorf(field, "factor %q is named twice", item).WithRemedy("remove one")
 		}
 		factors = append(factors, f)
 	}
@@ -217,9 +220,11 @@ func (c *configuredGate) readThresholds(value any, hasReference bool) error {
 		x, ok := given[name].(float64)
 		switch field := "thresholds." + name; {
 		case !slices.Contains(names, name):
-			return &loop.Error{Field: field, Problem: fmt.Sprintf("gate %q has no check %q", c.gate.Name(), name), Remedy: spec.Suggest(name, names)}
+			return invalid.Errorf(field, "gate %q has no check %q", c.gate.Name(), name).
+				WithRemedy("%s", spec.Suggest(name, names))
 		case !ok:
-			return &loop.Error{Field: field, Problem: jsonText(given[name]) + " is not a number", Remedy: "hone gate test shows the scores of a dataset"}
+			return invalid.Errorf(field, "%s is not a number", jsonText(given[name])).
+				WithRemedy("hone gate test shows the scores of a dataset")
 		}
 		c.explicit[name] = x
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 
+	"hone/internal/invalid"
 	"hone/internal/quality/membership"
 	"hone/internal/quality/neighbours"
 	"hone/loop"
@@ -62,10 +63,12 @@ func (Privacy) Configure(_ *loop.Space, parameters json.RawMessage) (Plan, error
 		return Plan{}, err
 	}
 	if p.MaxTPR != nil && !(*p.MaxTPR > membership.FalsePositives && *p.MaxTPR < 1) {
-		return Plan{}, &loop.Error{Field: "max_tpr", Problem: fmt.Sprintf("%g is not between 0.01, the rate of guessing, and 1", *p.MaxTPR), Remedy: "write 0.05 for 5%"}
+		return Plan{}, invalid.Errorf("max_tpr", "%g is not between 0.01, the rate of guessing, and 1", *p.MaxTPR).
+			WithRemedy("write 0.05 for 5%%")
 	}
 	if p.AuditSamples != nil && *p.AuditSamples < 1 {
-		return Plan{}, &loop.Error{Field: "audit_samples", Problem: fmt.Sprintf("%g is less than 1", *p.AuditSamples), Remedy: "write a number of samples, or remove the parameter"}
+		return Plan{}, invalid.Errorf("audit_samples", "%g is less than 1", *p.AuditSamples).
+			WithRemedy("write a number of samples, or remove the parameter")
 	}
 	return Plan{
 		// The score is 1 minus the copy ratio. At the floor, a sample is as far from a record as that record's neighbour.
@@ -78,13 +81,14 @@ func (p privacyParameters) checkReferences(references map[string]loop.Reference)
 	protected, holdout := references["protected"], references["holdout"]
 	switch {
 	case !protected.Protected:
-		return &loop.Error{Field: "protected", Problem: fmt.Sprintf("%s was not imported as protected, so its records are visible in SQL", protected),
-			Remedy: "import the records under another name with hone import --protected"}
+		return invalid.Errorf("protected", "%s was not imported as protected, so its records are visible in SQL", protected).
+			WithRemedy("import the records under another name with hone import --protected")
 	case protected.Samples > maxProtected:
-		return &loop.Error{Field: "protected", Problem: fmt.Sprintf("%s has %d records; at most %d are allowed", protected, protected.Samples, maxProtected),
-			Remedy: "use a gate program with an approximate index"}
+		return invalid.Errorf("protected", "%s has %d records; at most %d are allowed", protected, protected.Samples, maxProtected).
+			WithRemedy("use a gate program with an approximate index")
 	case holdout.Dataset == protected.Dataset:
-		return &loop.Error{Field: "holdout", Problem: "the holdout is the protected dataset", Remedy: "name records that the generator was not trained on"}
+		return invalid.Errorf("holdout", "the holdout is the protected dataset").
+			WithRemedy("name records that the generator was not trained on")
 	case p.MaxTPR == nil:
 		return nil
 	}
@@ -104,8 +108,8 @@ func (p privacyParameters) checkReferences(references map[string]loop.Reference)
 			break
 		}
 	}
-	return &loop.Error{Field: "max_tpr", Remedy: remedy,
-		Problem: fmt.Sprintf("an audit of %d protected and %d holdout records cannot show a rate of at most %g, even if nothing leaks", members, nonMembers, *p.MaxTPR)}
+	return invalid.Errorf("max_tpr", "an audit of %d protected and %d holdout records cannot show a rate of at most %g, even if nothing leaks", members, nonMembers, *p.MaxTPR).
+		WithRemedy("%s", remedy)
 }
 
 // fit reads the protected records. Its errors name no record.

@@ -14,6 +14,7 @@ import (
 
 	"hone/api"
 	"hone/internal/annotation"
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/spec"
@@ -155,7 +156,7 @@ func SplitDataset(text string) (name string, version int, err error) {
 		version, err = strconv.Atoi(number)
 	}
 	if err != nil || versioned && version < 1 || !loop.ValidName(name) {
-		return "", 0, &loop.Error{Problem: fmt.Sprintf("%.80q is not a dataset", text), Remedy: "write NAME or NAME@VERSION"}
+		return "", 0, invalid.Errorf("", "%.80q is not a dataset", text).WithRemedy("write NAME or NAME@VERSION")
 	}
 	return name, version, nil
 }
@@ -202,8 +203,8 @@ func (s *Stage) pin(ctx context.Context, space *loop.Space, c *configuredGate, r
 			r, err = resolve(name, version)
 		}
 		if err == nil && r.Protected && c.plan.Fit != nil && !c.plan.Private {
-			err = &loop.Error{Problem: fmt.Sprintf("%s is protected, and this gate's scores and thresholds, which are visible in SQL, would describe its records", r),
-				Remedy: "name a dataset that is not protected"}
+			err = invalid.Errorf("", "%s is protected, and this gate's scores and thresholds, which are visible in SQL, would describe its records", r).
+				WithRemedy("name a dataset that is not protected")
 		}
 		if err == nil {
 			err = s.probe(ctx, space, c, p.Name, r)
@@ -265,11 +266,11 @@ func (s *Stage) probe(ctx context.Context, space *loop.Space, c *configuredGate,
 	case count == 0:
 		return &loop.Error{Problem: r.String() + " has no samples", Remedy: "name another dataset"}
 	case len(members) > 0:
-		return &loop.Error{Problem: fmt.Sprintf("%s has %s, which the gate reads; the last has %s", none, members[0], strings.Join(lastMembers, ", ")),
-			Remedy: "import the dataset again with --as MEMBER=" + strings.Replace(members[0], anyImage, imageMember, 1)}
+		return invalid.Errorf("", "%s has %s, which the gate reads; the last has %s", none, members[0], strings.Join(lastMembers, ", ")).
+			WithRemedy("import the dataset again with --as MEMBER=%s", strings.Replace(members[0], anyImage, imageMember, 1))
 	case len(factors) > 0:
-		return &loop.Error{Problem: fmt.Sprintf("%s has a value for factor %q, by which the gate is calibrated", none, space.Factors[factors[0]].Name),
-			Remedy: "import the dataset with that column, or set by to other factors; by: [] gives one stratum"}
+		return invalid.Errorf("", "%s has a value for factor %q, by which the gate is calibrated", none, space.Factors[factors[0]].Name).
+			WithRemedy("import the dataset with that column, or set by to other factors; by: [] gives one stratum")
 	}
 	return nil
 }

@@ -16,6 +16,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"hone/internal/invalid"
 	"hone/loop"
 )
 
@@ -124,7 +125,7 @@ func (s *Stage) lookupGates(names []string) ([]Gate, error) {
 			if ok {
 				problem = fmt.Sprintf("gate %q is named twice", name)
 			}
-			return nil, &loop.Error{Field: fmt.Sprintf("gates[%d]", i), Problem: problem, Remedy: "the gates are " + strings.Join(known, ", ") + "; hone serve --gate-cmd adds one"}
+			return nil, &loop.Error{Field: invalid.Index("gates", i), Problem: problem, Remedy: "the gates are " + strings.Join(known, ", ") + "; hone serve --gate-cmd adds one"}
 		}
 		gates[i] = g
 	}
@@ -204,7 +205,7 @@ func (s *Stage) prepare(ctx context.Context, lookup Lookup, d *loop.Delivery) (*
 		return nil, fmt.Errorf("look up: %w", err)
 	}
 	if d.Generator.Name != definition.Generator {
-		return nil, &loop.Error{Field: "generator", Problem: fmt.Sprintf("%q; the campaign is of generator %q", d.Generator.Name, definition.Generator)}
+		return nil, invalid.Errorf("generator", "%q; the campaign is of generator %q", d.Generator.Name, definition.Generator)
 	}
 	loaded, err := s.load(ctx, &definition.Space, names, definition.Gating, s.loadWait)
 	if errors.Is(err, loop.ErrGateLoading) {
@@ -218,7 +219,7 @@ func (s *Stage) prepare(ctx context.Context, lookup Lookup, d *loop.Delivery) (*
 		return nil, fmt.Errorf("the campaign's round: %s", err.Error())
 	}
 	if definition.Round.Find(d.Unit.Domain, d.Unit.Component) == nil {
-		return nil, &loop.Error{Field: "unit.component", Problem: fmt.Sprintf("round %d has no %s component %d", d.Unit.Round, d.Unit.Domain, d.Unit.Component)}
+		return nil, invalid.Errorf("unit.component", "round %d has no %s component %d", d.Unit.Round, d.Unit.Domain, d.Unit.Component)
 	}
 	judge := &deliveryJudge{stage: s, delivery: d, definition: definition, sampler: sampler, gates: loaded.Gates, versions: loaded.Versions,
 		rank: rank{d.Priority, s.arrivals.Add(1)}}

@@ -15,6 +15,7 @@ import (
 
 	"hone/api"
 	"hone/gpuworker/wire"
+	"hone/internal/invalid"
 	"hone/internal/wait"
 	"hone/loop"
 )
@@ -161,11 +162,11 @@ func NewAgent(o AgentOptions) (*Agent, error) {
 	case client.Err() != nil:
 		return nil, client.Err()
 	case o.Dir == "":
-		return nil, &loop.Error{Field: "dir", Problem: "a worker needs a directory of its own"}
+		return nil, invalid.Errorf("dir", "a worker needs a directory of its own")
 	case o.MaxHeld < 1 || o.MaxHeld > wire.MaxAnnounced/2:
-		return nil, &loop.Error{Field: "max_held", Problem: fmt.Sprintf("%d units; 1 to %d are allowed", o.MaxHeld, wire.MaxAnnounced/2)}
+		return nil, invalid.Errorf("max_held", "%d units; 1 to %d are allowed", o.MaxHeld, wire.MaxAnnounced/2)
 	case o.MinBackoff < 0 || o.MaxBackoff < o.MinBackoff || o.UnitTimeout < 0 || o.Grace < 0 || o.Silence < 0:
-		return nil, &loop.Error{Field: "backoff", Problem: "a duration is negative, or the maximum backoff is less than the minimum"}
+		return nil, invalid.Errorf("backoff", "a duration is negative, or the maximum backoff is less than the minimum")
 	}
 	if o.Transport == nil {
 		o.Transport = http.DefaultTransport.(*http.Transport).Clone()
@@ -198,7 +199,7 @@ func NewAgent(o AgentOptions) (*Agent, error) {
 	a.assets.client = &retrying
 	for _, g := range o.Generators {
 		if name := g.Describe().Name; a.generators[name] != nil {
-			return nil, &loop.Error{Field: "generators", Problem: fmt.Sprintf("generator %q is there twice", name)}
+			return nil, invalid.Errorf("generators", "generator %q is there twice", name)
 		}
 		a.generators[g.Describe().Name] = g
 		a.cooldowns[g.Describe().Name] = &cooldown{backoff: wait.Backoff{Min: o.MinBackoff, Max: o.MaxBackoff}}

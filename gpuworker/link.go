@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"hone/gpuworker/wire"
+	"hone/internal/invalid"
 	"hone/internal/leadersocket"
 	"hone/internal/wait"
 	"hone/loop"
@@ -208,11 +209,11 @@ func (l *link) handleWelcome(g *wire.Greeting) {
 func (l *link) handleDefinition(d *wire.Definition) error {
 	key := roundKey{d.Campaign, d.Round}
 	if len(l.chunks) > 0 && key != l.chunksRound {
-		return &loop.Error{Field: "definition", Problem: "pieces of two definitions are mixed"}
+		return invalid.Errorf("definition", "pieces of two definitions are mixed")
 	}
 	l.chunksRound = key
 	if l.chunks = append(l.chunks, d.JSON...); len(l.chunks) > maxDefinition {
-		return &loop.Error{Field: "definition", Problem: fmt.Sprintf("more than %d bytes", maxDefinition)}
+		return invalid.Errorf("definition", "more than %d bytes", maxDefinition)
 	}
 	if !d.Last {
 		return nil
@@ -223,8 +224,8 @@ func (l *link) handleDefinition(d *wire.Definition) error {
 	}
 	l.chunks = nil
 	if e.definition.Campaign != key.campaign || e.definition.Round.Number != key.round {
-		return &loop.Error{Field: "definition", Problem: fmt.Sprintf("round %d of %q came as round %d of %q",
-			e.definition.Round.Number, wire.Clip(e.definition.Campaign), key.round, wire.Clip(key.campaign))}
+		return invalid.Errorf("definition", "round %d of %q came as round %d of %q",
+			e.definition.Round.Number, wire.Clip(e.definition.Campaign), key.round, wire.Clip(key.campaign))
 	}
 	l.expanders.put(key, e)
 	return nil
@@ -313,7 +314,7 @@ func (l *link) handleReplies(answers []wire.UnitStatus, k replyKind) error {
 		select {
 		case h.replies <- reply{link: l, kind: k, problem: item.Problem, standing: item.Counts}:
 		default:
-			return &loop.Error{Field: "unit", Problem: fmt.Sprintf("more answers about %s than it was delivered for", u.ID())}
+			return invalid.Errorf("unit", "more answers about %s than it was delivered for", u.ID())
 		}
 	}
 	return nil

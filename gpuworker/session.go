@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"hone/gpuworker/wire"
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
 )
@@ -199,7 +200,7 @@ func (s *session) handle(f *wire.Frame) error {
 
 func (s *session) handleGPUs(gpus []loop.Card) error {
 	if len(gpus) > wire.MaxGPUs {
-		return &loop.Error{Field: "cards", Problem: fmt.Sprintf("%d cards; at most %d are allowed", len(gpus), wire.MaxGPUs)}
+		return invalid.Errorf("cards", "%d cards; at most %d are allowed", len(gpus), wire.MaxGPUs)
 	}
 	for i := range gpus {
 		for _, text := range []*string{&gpus[i].ID, &gpus[i].Name, &gpus[i].Slowed, &gpus[i].Fault} {
@@ -217,8 +218,8 @@ func (s *session) handleCredit(n int) error {
 	// A worker may ask ahead of its slots, but not without bound.
 	if limit := 2*s.worker.Slots + 16; n < 1 || s.credits+n > limit {
 		defer s.mu.Unlock()
-		return &loop.Error{Field: "credit", Problem: fmt.Sprintf("%d more units beside %d", n, s.credits),
-			Remedy: fmt.Sprintf("1 or more, and at most %d together", limit)}
+		return invalid.Errorf("credit", "%d more units beside %d", n, s.credits).
+			WithRemedy("1 or more, and at most %d together", limit)
 	}
 	s.credits += n
 	s.mu.Unlock()
@@ -240,15 +241,15 @@ func (s *session) forwardCredits(n int) error {
 // judges by name (I5).
 func (s *session) handleDelivery(delivery *wire.Delivery) error {
 	if delivery.Worker != s.worker.Name {
-		return &loop.Error{Field: "delivery.worker", Problem: fmt.Sprintf("a delivery of %q from %q", wire.Clip(delivery.Worker), s.worker.Name),
-			Remedy: "a worker delivers what lies in its own staging area"}
+		return invalid.Errorf("delivery.worker", "a delivery of %q from %q", wire.Clip(delivery.Worker), s.worker.Name).
+			WithRemedy("a worker delivers what lies in its own staging area")
 	}
 	bytes := 0
 	for i := range delivery.Units {
 		n := len(delivery.Units[i].Bundle)
 		if limit := s.hub.o.Small; n > limit {
-			return &loop.Error{Field: "delivery.bundle", Problem: fmt.Sprintf("%d bytes; at most %d come in a delivery", n, limit),
-				Remedy: "stage larger bundles"}
+			return invalid.Errorf("delivery.bundle", "%d bytes; at most %d come in a delivery", n, limit).
+				WithRemedy("stage larger bundles")
 		}
 		bytes += n
 	}
@@ -370,7 +371,7 @@ func (s *session) handleFailed(a *wire.UnitStatus) error {
 	owned := s.removeLease(u)
 	s.mu.Unlock()
 	if !owned {
-		return &loop.Error{Field: "failed.unit", Problem: fmt.Sprintf("unit %s is not with this worker", u.ID())}
+		return invalid.Errorf("failed.unit", "unit %s is not with this worker", u.ID())
 	}
 	problem := wire.Clip(a.Problem)
 	if problem != "" {

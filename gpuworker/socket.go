@@ -12,6 +12,7 @@ import (
 	"github.com/gorilla/websocket"
 
 	"hone/gpuworker/wire"
+	"hone/internal/invalid"
 	"hone/internal/leadersocket"
 	"hone/loop"
 )
@@ -367,7 +368,7 @@ func (s *socket) read(limit int64) (wire.Frame, error) {
 		return wire.Frame{}, s.readError(err)
 	}
 	if int64(b.Len()) > limit {
-		return wire.Frame{}, &loop.Error{Problem: fmt.Sprintf("a frame of more than %d bytes", limit)}
+		return wire.Frame{}, invalid.Errorf("", "a frame of more than %d bytes", limit)
 	}
 	if err := s.extendDeadline(); err != nil {
 		return wire.Frame{}, s.readError(err)

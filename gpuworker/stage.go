@@ -3,12 +3,12 @@ package gpuworker
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"net/http"
 	"time"
 
 	"hone/api"
+	"hone/internal/invalid"
 	"hone/loop"
 )
 
@@ -22,7 +22,7 @@ func stageOverHTTP(client *api.Client, worker string) Stage {
 		if p, ok := errors.AsType[*api.Problem](err); ok {
 			switch p.Status {
 			case http.StatusBadRequest, http.StatusConflict, http.StatusRequestEntityTooLarge, http.StatusUnprocessableEntity:
-				return &loop.Error{Field: "bundle", Problem: fmt.Sprintf("the server answered %d: %v", p.Status, p)}
+				return invalid.Errorf("bundle", "the server answered %d: %v", p.Status, p)
 			}
 		}
 		return err

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"hone/gpuworker/wire"
+	"hone/internal/invalid"
 	"hone/loop"
 )
 
@@ -24,7 +25,7 @@ const maxAuthorising = 2 * maxUploads
 func (s *session) handleUpload(request *wire.Upload) error {
 	uploads := s.hub.o.Uploads
 	if uploads == nil {
-		return &loop.Error{Field: "upload", Problem: "this server did not offer direct uploads"}
+		return invalid.Errorf("upload", "this server did not offer direct uploads")
 	}
 	u, err := loop.ParseUnit(request.Unit)
 	if err != nil {

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"hone/internal/humanize"
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
 )
@@ -62,7 +63,7 @@ func located(n *node, fieldErr *loop.Error) *Error {
 func clip(s string, limit int) string { return humanize.Truncate(s, limit, "…") }
 
 func (r *errorList) reject(n *node, field, remedy, format string, args ...any) {
-	r.add(n, &loop.Error{Field: field, Problem: fmt.Sprintf(format, args...), Remedy: remedy})
+	r.add(n, invalid.Errorf(field, format, args...).WithRemedy("%s", remedy))
 }
 
 // errorAt returns a single error that belongs to no field, such as a syntax error.

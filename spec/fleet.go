@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
 )
@@ -81,7 +82,7 @@ func (f *Fleet) Validate() error {
 	for i := range f.Campaigns {
 		c := &f.Campaigns[i]
 		if c.UnitSize < 1 || c.UnitSize > loop.MaxUnit {
-			return &loop.Error{Field: indexPath("campaigns", i) + ".unit_size", Problem: fmt.Sprintf("a unit has 1 to %d samples", loop.MaxUnit)}
+			return invalid.Errorf(indexPath("campaigns", i)+".unit_size", "a unit has 1 to %d samples", loop.MaxUnit)
 		}
 		if reason := f.whyUnrunnable(c.Generator); reason != "" {
 			return &loop.Error{Field: indexPath("campaigns", i) + ".generator", Problem: reason}
@@ -110,10 +111,11 @@ func (f *Fleet) With(c *FleetChange) (Fleet, error) {
 	for name, delta := range c.More {
 		i := slices.IndexFunc(f.Pools, func(p FleetPool) bool { return p.Name == name })
 		if i < 0 {
-			return Fleet{}, &loop.Error{Field: "more", Problem: fmt.Sprintf("there is no pool %q", name), Remedy: Suggest(name, f.poolNames())}
+			return Fleet{}, invalid.Errorf("more", "there is no pool %q", name).
+				WithRemedy("%s", Suggest(name, f.poolNames()))
 		}
 		if changed.Pools[i].Count += delta; changed.Pools[i].Count < 0 {
-			return Fleet{}, &loop.Error{Field: "more." + name, Problem: fmt.Sprintf("the pool has %d GPUs, so %d cannot be removed", f.Pools[i].Count, -delta)}
+			return Fleet{}, invalid.Errorf("more."+name, "the pool has %d GPUs, so %d cannot be removed", f.Pools[i].Count, -delta)
 		}
 	}
 	for i := range f.Campaigns {

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
 )
@@ -93,8 +94,8 @@ func editOverrides(doc []byte, list string, change func(*[]loop.Override) (int, 
 	edited, ok := e.edit(list, index, override)
 	got, err := ParsePolicy(edited)
 	if !ok || err != nil || !reflect.DeepEqual(normalised(got), normalised(want)) {
-		return nil, &loop.Error{Field: list, Problem: "the document's layout cannot be edited automatically",
-			Remedy: "edit it by hand and put it; write one entry per line: - {slice: {light: low}, share: 0.1}"}
+		return nil, invalid.Errorf(list, "the document's layout cannot be edited automatically").
+			WithRemedy("edit it by hand and put it; write one entry per line: - {slice: {light: low}, share: 0.1}")
 	}
 	return edited, nil
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"hone/internal/invalid"
 	"hone/loop"
 )
 
@@ -26,12 +27,12 @@ func ParsePredicates(input string) (map[string]string, error) {
 	for _, part := range splitPredicates(input) {
 		factor, level, ok := strings.Cut(part, "=")
 		if !ok {
-			return nil, &loop.Error{Field: "slice", Problem: "\"" + strings.TrimSpace(part) + "\" is not factor=level",
-				Remedy: "for example light=low & glove=yes"}
+			return nil, invalid.Errorf("slice", "\"%s\" is not factor=level", strings.TrimSpace(part)).
+				WithRemedy("for example light=low & glove=yes")
 		}
 		factor = strings.TrimSpace(factor)
 		if _, duplicate := names[factor]; duplicate {
-			return nil, &loop.Error{Field: "slice." + factor, Problem: "duplicate factor", Remedy: "name it once"}
+			return nil, invalid.Errorf("slice."+factor, "duplicate factor").WithRemedy("name it once")
 		}
 		names[factor] = strings.TrimSpace(level)
 	}

@@ -8,6 +8,7 @@ import (
 	"reflect"
 	"slices"
 
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/ranges"
@@ -25,7 +26,7 @@ func FitSpace(doc []byte, round *loop.Round) ([]byte, error) {
 		return nil, err
 	}
 	if round.Tilt == nil {
-		return nil, &loop.Error{Field: "round", Problem: "the round is not tilted", Remedy: "choose a tilted round"}
+		return nil, invalid.Errorf("round", "the round is not tilted").WithRemedy("choose a tilted round")
 	}
 	factors, err := ranges.Fit(&original, round)
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 	"github.com/goccy/go-yaml/token"
 
 	"hone/internal/humanize"
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/ranges"
@@ -130,11 +131,8 @@ func withComments(doc []byte, header []string, byFactor [][]string) ([]byte, err
 
 	commented := append([]byte(lines("", header)), applyEdits(doc, changes)...)
 	if !sameSpace(doc, commented) {
-		return nil, &loop.Error{
-			Field:   "space",
-			Problem: "the document's size or layout does not allow comments",
-			Remedy:  "edit it by hand, following hone round explain",
-		}
+		return nil, invalid.Errorf("space", "the document's size or layout does not allow comments").
+			WithRemedy("edit it by hand, following hone round explain")
 	}
 	return commented, nil
 }

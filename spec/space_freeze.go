@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
 )
@@ -109,7 +110,8 @@ func runAssetQuery(q *loop.AssetQuery, run func(query string) ([]byte, error)) (
 		rows = append(rows, row)
 	}
 	if len(rows) == 0 {
-		return nil, &loop.Error{Problem: fmt.Sprintf("no asset matches %s", q.Where), Remedy: "import assets first; hone asset list --where tries a condition"}
+		return nil, invalid.Errorf("", "no asset matches %s", q.Where).
+			WithRemedy("import assets first; hone asset list --where tries a condition")
 	}
 	return rows, nil
 }
@@ -152,7 +154,8 @@ func (frozen *FrozenSpace) listAssets(f int, rows []assetRow) error {
 	}
 	rows = slices.DeleteFunc(rows, func(row assetRow) bool { return row.cell < 0 })
 	if s.Assets.Rows+int64(len(rows)) > loop.MaxListed {
-		return &loop.Error{Problem: fmt.Sprintf("the space would have more than %d assets", loop.MaxListed), Remedy: "select fewer"}
+		return invalid.Errorf("", "the space would have more than %d assets", loop.MaxListed).
+			WithRemedy("select fewer")
 	}
 	// Sort by cell, and within a cell by digest. An asset that fails is replaced by the next one in its cell, and digests
 	// are unrelated to names, so the replacement is a random choice.
@@ -185,8 +188,8 @@ func (frozen *FrozenSpace) listAssets(f int, rows []assetRow) error {
 		empty = slices.DeleteFunc(empty, func(p loop.Predicate) bool {
 			return p.Factor == f && len(factor.Levels) == 1 && len(factor.Assets.Match) > 0
 		})
-		return &loop.Error{Problem: fmt.Sprintf("none of the %d assets that the query matches has %s", numQueried, s.Describe(empty)),
-			Remedy: "import one, remove the level, or forbid the combination under constraints"}
+		return invalid.Errorf("", "none of the %d assets that the query matches has %s", numQueried, s.Describe(empty)).
+			WithRemedy("import one, remove the level, or forbid the combination under constraints")
 	}
 	// Tell the user how many assets the factor draws from, and how many were dropped.
 	if frozen.Note += fmt.Sprintf("factor %s draws from %d asset", factor.Name, len(rows)); len(rows) > 1 {

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"hone/internal/invalid"
 	"hone/loop"
 )
 
@@ -16,7 +17,8 @@ func SetTarget(doc []byte, next *loop.Space) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	uneditable := &loop.Error{Field: "target", Problem: "the document's layout does not allow editing its shares automatically", Remedy: "edit it by hand and put it"}
+	uneditable := invalid.Errorf("target", "the document's layout does not allow editing its shares automatically").
+		WithRemedy("edit it by hand and put it")
 	// First change the document's structure, so that every new share has a place in it.
 	ok := len(current.Factors) == len(next.Factors)
 	if ok {

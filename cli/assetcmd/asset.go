@@ -12,6 +12,7 @@ import (
 	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/internal/humanize"
+	"hone/internal/invalid"
 	"hone/internal/usage"
 	"hone/loop"
 )
@@ -153,7 +154,7 @@ func selectedDigests(c *cli.Context, client *api.Client) (digests []loop.Digest,
 	case len(digests) == 0:
 		return nil, loop.NotFound("--where", "no asset matches")
 	case len(digests) > loop.MaxWithdrawnAssets:
-		return nil, &loop.Error{Field: "--where", Problem: fmt.Sprintf("%d assets match; at most %d can be withdrawn at once", len(digests), loop.MaxWithdrawnAssets)}
+		return nil, invalid.Errorf("--where", "%d assets match; at most %d can be withdrawn at once", len(digests), loop.MaxWithdrawnAssets)
 	}
 	return digests, nil
 }

@@ -23,6 +23,7 @@ import (
 	"hone/cli/cmdutil"
 	"hone/cli/tablefile"
 	"hone/internal/humanize"
+	"hone/internal/invalid"
 	"hone/internal/license"
 	"hone/internal/usage"
 	"hone/loop"
@@ -113,7 +114,8 @@ func runImport(c *cli.Context, path string) error {
 		return err
 	}
 	if len(items) == 0 {
-		return &loop.Error{Field: path, Problem: "it has no file of a known format", Remedy: "--kind imports files of any format"}
+		return invalid.Errorf(path, "it has no file of a known format").
+			WithRemedy("--kind imports files of any format")
 	}
 	bar := cmdutil.NewProgressBar(c.App.ErrWriter, "assets", int64(len(items)))
 	var received atomic.Int64
@@ -178,7 +180,7 @@ func readTable(c *cli.Context, path, scratch string) (items []source.Item, err e
 	}
 	defer func() { err = errors.Join(err, table.Close()) }()
 	if table.Rows == 0 {
-		return nil, &loop.Error{Field: path, Problem: "the table has no rows", Remedy: "add a row for each asset"}
+		return nil, invalid.Errorf(path, "the table has no rows").WithRemedy("add a row for each asset")
 	}
 	// Convert the table to NDJSON and read that, so that every format yields its cells as text.
 	var names []string
@@ -187,7 +189,8 @@ func readTable(c *cli.Context, path, scratch string) (items []source.Item, err e
 		names, members = append(names, column.Name), append(members, tablefile.OutputField{Name: column.Name, Column: column.Name, As: tablefile.AsWritten})
 	}
 	if !source.HasFiles(names) {
-		return nil, &loop.Error{Field: path, Problem: "the table has no column path or url", Remedy: "its columns are " + humanize.Printable(strings.Join(names, ", "))}
+		return nil, invalid.Errorf(path, "the table has no column path or url").
+			WithRemedy("its columns are %s", humanize.Printable(strings.Join(names, ", ")))
 	}
 	converted := filepath.Join(scratch, "rows.ndjson")
 	if _, err := table.Write(c.Context, converted, members); err != nil {

@@ -20,6 +20,7 @@ import (
 	"hone/cli/results"
 	"hone/gate"
 	"hone/internal/humanize"
+	"hone/internal/invalid"
 	"hone/internal/quality/neighbours"
 	"hone/loop"
 	"hone/server/report"
@@ -58,8 +59,8 @@ func findRealImages(c *cli.Context, space *loop.Space) (realImages, error) {
 			return realImages{dataset: fmt.Sprintf("%s@%d", d.Name, d.Version)}, err
 		}
 	}
-	return realImages{}, &loop.Error{Field: "--like", Problem: fmt.Sprintf("%q is neither a folder nor a dataset", like),
-		Remedy: fmt.Sprintf("name a folder with at least %d images", neighbours.MinReal)}
+	return realImages{}, invalid.Errorf("--like", "%q is neither a folder nor a dataset", like).
+		WithRemedy("name a folder with at least %d images", neighbours.MinReal)
 }
 
 // firstFew lists up to five items.

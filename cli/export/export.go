@@ -14,6 +14,7 @@ import (
 	"syscall"
 
 	"hone/api"
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
 )
@@ -50,21 +51,21 @@ func (e *Export) metadataLocation() string {
 // Validate returns a *loop.Error for invalid options. The message names the command-line flags.
 func (o *Options) Validate() error {
 	if _, ok := formats[o.Format]; !ok {
-		return &loop.Error{Problem: fmt.Sprintf("--format is webdataset, parquet, jsonl, coco or yolo, not %q", o.Format)}
+		return invalid.Errorf("", "--format is webdataset, parquet, jsonl, coco or yolo, not %q", o.Format)
 	}
 	scheme, location, isURL := strings.Cut(o.Dir, "://")
 	_, prefix, _ := strings.Cut(strings.Trim(location, "/"), "/")
 	if isURL && (scheme != "s3" || prefix == "") {
-		return &loop.Error{Problem: fmt.Sprintf("--to is a directory, or s3://BUCKET/PREFIX, not %q", o.Dir)}
+		return invalid.Errorf("", "--to is a directory, or s3://BUCKET/PREFIX, not %q", o.Dir)
 	}
 	if isURL && formats[o.Format].finish != nil {
-		return &loop.Error{Problem: fmt.Sprintf("--format %s is written into a directory, not into a bucket: it has a file for each sample", o.Format)}
+		return invalid.Errorf("", "--format %s is written into a directory, not into a bucket: it has a file for each sample", o.Format)
 	}
 	if o.ShardBy != "" && formats[o.Format].finish != nil {
-		return &loop.Error{Problem: fmt.Sprintf("--shard-by needs --format webdataset, parquet or jsonl: %s has a file for each sample, not shards", o.Format)}
+		return invalid.Errorf("", "--shard-by needs --format webdataset, parquet or jsonl: %s has a file for each sample, not shards", o.Format)
 	}
 	if o.Order != "" && o.Order != OrderShuffled && o.Order != OrderManifest {
-		return &loop.Error{Problem: fmt.Sprintf("--order is %s or %s, not %q", OrderShuffled, OrderManifest, o.Order)}
+		return invalid.Errorf("", "--order is %s or %s, not %q", OrderShuffled, OrderManifest, o.Order)
 	}
 	if o.ShardSamples < 0 || o.ShardBytes < 1<<20 || o.ShardBytes > math.MaxInt32<<20 {
 		return &loop.Error{Problem: "--shard-samples and --shard-size must be at least 1"}

@@ -17,6 +17,7 @@ import (
 	"hone/api"
 	"hone/internal/annotation"
 	"hone/internal/humanize"
+	"hone/internal/invalid"
 	"hone/loop"
 )
 
@@ -99,8 +100,8 @@ func (p *imageWriter) write(group []entry, _ []string) error {
 }
 
 func (e *Export) unlabelledError() error {
-	return &loop.Error{Problem: fmt.Sprintf("a sample for --format %s has an image and boxes.json, keypoints.json or mask.png, or was imported with COCO or YOLO labels", e.o.Format),
-		Remedy: "docs/generators.md describes these files; webdataset and parquet accept any files"}
+	return invalid.Errorf("", "a sample for --format %s has an image and boxes.json, keypoints.json or mask.png, or was imported with COCO or YOLO labels", e.o.Format).
+		WithRemedy("docs/generators.md describes these files; webdataset and parquet accept any files")
 }
 
 func (p *imageWriter) end() (Shard, error) { return Shard{Bytes: p.bytes}, nil }

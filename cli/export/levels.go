@@ -11,8 +11,8 @@ import (
 
 	"hone/api"
 	"hone/internal/humanize"
+	"hone/internal/invalid"
 	"hone/internal/lists"
-	"hone/loop"
 )
 
 // ShardSet identifies the shards that hold one level of the factor that an export is sharded by.
@@ -80,7 +80,8 @@ func checkShardBy(ctx context.Context, client *api.Client, d *api.Dataset, by st
 	if slices.Contains(names, by) {
 		return nil
 	}
-	return &loop.Error{Field: "--shard-by", Problem: fmt.Sprintf("%q is not a factor or derived label of space %s", by, header.Space), Remedy: "one of " + strings.Join(names, ", ")}
+	return invalid.Errorf("--shard-by", "%q is not a factor or derived label of space %s", by, header.Space).
+		WithRemedy("one of %s", strings.Join(names, ", "))
 }
 
 // rowsHeader fetches the header of a version's rows, without the rows.

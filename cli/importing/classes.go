@@ -10,6 +10,7 @@ import (
 
 	"hone/cli/importing/folder"
 	"hone/internal/annotation"
+	"hone/internal/invalid"
 	"hone/loop"
 )
 
@@ -51,7 +52,8 @@ func (s *Source) addClassNames(x *labelledExample, y *annotation.YOLOLabel) (err
 			}
 			number := strconv.FormatFloat(n, 'f', -1, 64)
 			if label.Names[number] = y.Names[number]; y.Names[number] == "" {
-				return &loop.Error{Field: x.files[at].Path, Problem: fmt.Sprintf("class %s has no name in the list of %d classes", number, len(y.Names)), Remedy: "add its name to the list of classes"}
+				return invalid.Errorf(x.files[at].Path, "class %s has no name in the list of %d classes", number, len(y.Names)).
+					WithRemedy("add its name to the list of classes")
 			}
 			if names := y.Keypoints[number]; names != nil {
 				label.Keypoints[number] = names

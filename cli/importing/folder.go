@@ -14,6 +14,7 @@ import (
 
 	"hone/cli/importing/folder"
 	"hone/internal/humanize"
+	"hone/internal/invalid"
 	"hone/loop"
 )
 
@@ -34,8 +35,8 @@ func (s *Source) openFolder(space *loop.Space, o Options) error {
 		return s.openCOCO(file, f.COCO[0], space, o)
 	case len(f.COCO) > 1:
 		first := filepath.Join(s.name, filepath.FromSlash(f.COCO[0]))
-		return &loop.Error{Field: s.name, Problem: fmt.Sprintf("%s and %s are both COCO annotation files", f.COCO[0], f.COCO[1]),
-			Remedy: fmt.Sprintf("import one of them: hone import %s --root %s", first, s.name)}
+		return invalid.Errorf(s.name, "%s and %s are both COCO annotation files", f.COCO[0], f.COCO[1]).
+			WithRemedy("import one of them: hone import %s --root %s", first, s.name)
 	}
 	if o.Path != "" || o.ID != "" {
 		return misfitf("--path and --id apply to a table, and %s is a folder without %s", s.name, strings.Join(folder.Metadata, " or "))
@@ -93,7 +94,7 @@ func (s *Source) readSidecar(x *labelledExample, file string, space *loop.Space,
 	}
 	record, err := readRecord(text)
 	if err != nil {
-		return &loop.Error{Field: x.location, Problem: "its JSON is invalid: " + err.Error()}
+		return invalid.Errorf(x.location, "its JSON is invalid: %s", err.Error())
 	}
 	for column, value := range record {
 		if space.Factor(column) >= 0 && value != nil && !slices.Contains(ignore, column) {
@@ -137,7 +138,7 @@ func (s *Source) openCOCO(f *os.File, relativePath string, space *loop.Space, o 
 	defer f.Close()
 	coco, err := folder.ReadCOCO(f)
 	if err != nil {
-		return &loop.Error{Field: f.Name(), Problem: "its annotations are invalid: " + err.Error()}
+		return invalid.Errorf(f.Name(), "its annotations are invalid: %s", err.Error())
 	}
 	s.Notes, s.classes, s.classIDs, s.firstClassID = append(s.Notes, coco.Notes...), coco.Classes, coco.IDs, 1
 	files, err := folder.Index(s.root.FS())

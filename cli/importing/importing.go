@@ -11,6 +11,7 @@ import (
 
 	"hone/api"
 	"hone/internal/humanize"
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/spec"
@@ -176,10 +177,11 @@ func (i *Import) validate(ctx context.Context) error {
 			return err
 		}
 		if !api.ValidExample(x.id) {
-			i.addError(&loop.Error{Field: x.location, Problem: fmt.Sprintf("%q is not a valid example ID: use 1 to 1024 bytes of UTF-8 without control characters", x.id)})
+			i.addError(invalid.Errorf(x.location, "%q is not a valid example ID: use 1 to 1024 bytes of UTF-8 without control characters", x.id))
 		}
 		if seen[x.id] {
-			i.addError(&loop.Error{Field: x.location, Problem: fmt.Sprintf("duplicate example %q", x.id), Remedy: "specify a column of unique IDs with --id"})
+			i.addError(invalid.Errorf(x.location, "duplicate example %q", x.id).
+				WithRemedy("specify a column of unique IDs with --id"))
 		}
 		seen[x.id] = true
 		size := int64(0)
@@ -199,7 +201,7 @@ func (i *Import) validate(ctx context.Context) error {
 			}
 		}
 		if size > loop.MaxSampleBytes {
-			i.addError(&loop.Error{Field: x.location, Problem: fmt.Sprintf("the example has %s; at most %s are allowed", humanize.Size(size), humanize.Size(loop.MaxSampleBytes))})
+			i.addError(invalid.Errorf(x.location, "the example has %s; at most %s are allowed", humanize.Size(size), humanize.Size(loop.MaxSampleBytes)))
 		}
 		if _, fieldErrs := api.ReadScenario(i.Space, i.scenario(x, true)); len(fieldErrs) > 0 {
 			i.addError(&loop.Error{Field: x.location + ", column " + fieldErrs[0].Field, Problem: fieldErrs[0].Problem, Remedy: fieldErrs[0].Remedy})
@@ -214,7 +216,7 @@ func (i *Import) validate(ctx context.Context) error {
 		return fmt.Errorf("nothing was imported:\n%w", errors.Join(i.errs...))
 	}
 	if i.samples == 0 {
-		return &loop.Error{Field: i.source.name, Problem: "it contains no examples"}
+		return invalid.Errorf(i.source.name, "it contains no examples")
 	}
 	for f := range i.factors {
 		i.factors[f].Rate = float64(i.factors[f].Known) / float64(i.samples)

@@ -16,6 +16,7 @@ import (
 
 	"hone/cli/importing/folder"
 	"hone/internal/humanize"
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/spec"
@@ -80,7 +81,8 @@ func (s *Source) openRecords(columns []string, records iter.Seq2[record, error],
 		if given := *option.column; given != "" {
 			i := spec.Alike(given, columns)
 			if i < 0 {
-				return &loop.Error{Field: option.flag, Problem: fmt.Sprintf("%s has no column %q", s.name, given), Remedy: "it has " + strings.Join(columns[:min(len(columns), 20)], ", ")}
+				return invalid.Errorf(option.flag, "%s has no column %q", s.name, given).
+					WithRemedy("it has %s", strings.Join(columns[:min(len(columns), 20)], ", "))
 			}
 			*option.column = columns[i]
 			continue
@@ -95,7 +97,8 @@ func (s *Source) openRecords(columns []string, records iter.Seq2[record, error],
 	// Without a path or ID column, examples are named by their row. That is an error if every column is a factor, so
 	// that the examples would have no content, or if some column seems to name files.
 	if o.Path == "" && o.ID == "" && (!slices.ContainsFunc(columns, func(c string) bool { return spec.FactorOf(space, c) == nil }) || s.hasFileName(first.values)) {
-		return &loop.Error{Field: s.name, Problem: "no column names a file or an example", Remedy: "specify one with --path or --id; it has " + strings.Join(columns[:min(len(columns), 20)], ", ")}
+		return invalid.Errorf(s.name, "no column names a file or an example").
+			WithRemedy("specify one with --path or --id; it has %s", strings.Join(columns[:min(len(columns), 20)], ", "))
 	}
 	if o.Path == "" && o.ID == "" {
 		s.Notes = append(s.Notes, "No column names a file or an example, so examples are named by their row: row-1, row-2, ... To use a column: --path or --id")
@@ -189,7 +192,7 @@ func (s *Source) readRecords(table *ExampleTable, yield func(record, error) bool
 			values, err = readRecord([]byte(raw))
 		}
 		if err != nil {
-			err = &loop.Error{Field: location, Problem: "it is not a JSON object: " + err.Error()}
+			err = invalid.Errorf(location, "it is not a JSON object: %s", err.Error())
 		}
 		if !yield(record{values, location}, err) {
 			return
@@ -213,7 +216,7 @@ func (s *Source) newExample(r record, row int, space *loop.Space, o Options) (*l
 		case json.Number:
 			return v.String(), nil
 		}
-		return "", &loop.Error{Field: r.location + ", column " + column, Problem: "it must be a non-empty string or a number"}
+		return "", invalid.Errorf(r.location+", column "+column, "it must be a non-empty string or a number")
 	}
 	for column, value := range r.values {
 		if factor := spec.FactorOf(space, column); factor != nil && !slices.Contains(o.Ignore, column) {

@@ -16,7 +16,7 @@ import (
 	"strings"
 
 	"hone/api"
-	"hone/loop"
+	"hone/internal/invalid"
 )
 
 // Batch limits, well below the server's limits for one request.
@@ -81,7 +81,7 @@ func (t *OutcomeTable) PostObservations(ctx context.Context, client *api.Client,
 // post sends the batches. If bodyIsKey is set, the body itself identifies a batch and no content key is generated.
 func (t *OutcomeTable) post(key string, bodyIsKey bool, progress func(rows int64), send func(key string, body io.Reader) (api.Posted, error)) (api.Posted, error) {
 	if t.Rows == 0 {
-		return api.Posted{}, &loop.Error{Field: t.Name, Problem: "it has no rows"}
+		return api.Posted{}, invalid.Errorf(t.Name, "it has no rows")
 	}
 	var total api.Posted
 	lines := bufio.NewReaderSize(t.NDJSON, 1<<20)

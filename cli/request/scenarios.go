@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"hone/internal/humanize"
+	"hone/internal/invalid"
 	"hone/loop"
 	"hone/spec"
 )
@@ -58,7 +59,7 @@ func (t *ScenarioTable) Scenarios(space *loop.Space) (samples []loop.Request, no
 		return nil, "", err
 	}
 	if len(rows) == 0 {
-		return nil, "", &loop.Error{Field: t.Name, Problem: "no samples are requested: all rows are empty"}
+		return nil, "", invalid.Errorf(t.Name, "no samples are requested: all rows are empty")
 	}
 	if t.Columns[countField] != "" && len(uncounted) > 0 {
 		note = fmt.Sprintf("%s has no count in %s, which asks for 1 sample (rows without a count: %d).", humanize.Printable(t.Name), t.Position(int64(uncounted[0])), len(uncounted))

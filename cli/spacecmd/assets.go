@@ -11,6 +11,7 @@ import (
 	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/gpuworker/assetcache"
+	"hone/internal/invalid"
 	"hone/loop"
 	"hone/program"
 	"hone/spec"
@@ -29,7 +30,7 @@ func spaceWithAssets(c *cli.Context, path string, text []byte, dir string) (*loo
 	client := cmdutil.NewClient(c)
 	status, err := client.Status(c.Context)
 	if err != nil {
-		return nil, nil, &loop.Error{Field: path, Problem: "the space draws assets, which are on a server: " + err.Error()}
+		return nil, nil, invalid.Errorf(path, "the space draws assets, which are on a server: %s", err.Error())
 	}
 	frozen, err := spec.FreezeAssets(text, func(query string) ([]byte, error) {
 		rows, err := client.SQLRows(c.Context, query, status.Sequence, api.NDJSON)

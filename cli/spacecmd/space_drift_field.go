@@ -19,6 +19,7 @@ import (
 	"hone/cli/outcomes"
 	"hone/cli/spacediff"
 	"hone/cli/tableinput"
+	"hone/internal/invalid"
 	"hone/loop"
 )
 
@@ -113,10 +114,10 @@ func (c *fieldCounts) sightings(rows *outcomes.OutcomeTable) ([]loop.Sighting, e
 		}
 		n := *cmp.Or(r.Count, new(1.0))
 		if n < 0 {
-			return nil, &loop.Error{Field: rows.Position(row), Problem: fmt.Sprintf("%v is not a valid count", n)}
+			return nil, invalid.Errorf(rows.Position(row), "%v is not a valid count", n)
 		}
 		if r.Factor != "" && space.Factor(r.Factor) < 0 {
-			return nil, &loop.Error{Field: rows.Position(row), Problem: fmt.Sprintf("%q is not a factor of space %q", r.Factor, space.Name)}
+			return nil, invalid.Errorf(rows.Position(row), "%q is not a factor of space %q", r.Factor, space.Name)
 		}
 		// A row of a group is counted in that group for now, and any other row directly in the totals.
 		values, combinations := valueCounts, c.combinations

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/spec"
@@ -73,7 +74,8 @@ func (t *LoadedTable) Pair(ctx context.Context, b Baseline) (note string, err er
 		return "", err
 	}
 	if t.paired = true; t.Rows == 0 {
-		return "", &loop.Error{Field: "--compare", Problem: "no example has an error of both models", Remedy: "name the columns that identify an example with --example"}
+		return "", invalid.Errorf("--compare", "no example has an error of both models").
+			WithRemedy("name the columns that identify an example with --example")
 	}
 	if t.Rows < before {
 		note = strings.TrimSpace(note + fmt.Sprintf(" %s without an error of the baseline %s left out.", plural(before-t.Rows, "row"), isOrAre(before-t.Rows)))
@@ -138,7 +140,8 @@ func (t *LoadedTable) modelCondition(ctx context.Context, column, value string) 
 	}
 	names := lists.Map(values, func(v valueCount) string { return v.text })
 	if !slices.Contains(names, value) {
-		return "", &loop.Error{Field: "--compare", Problem: fmt.Sprintf("no row has %s=%s", column, value), Remedy: spec.Suggest(value, names)}
+		return "", invalid.Errorf("--compare", "no row has %s=%s", column, value).
+			WithRemedy("%s", spec.Suggest(value, names))
 	}
 	return text + " = " + literal(value), nil
 }

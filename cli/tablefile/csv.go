@@ -7,11 +7,10 @@ import (
 	"bytes"
 	"encoding/csv"
 	"errors"
-	"fmt"
 	"io"
 	"strings"
 
-	"hone/loop"
+	"hone/internal/invalid"
 )
 
 // textLines reads the lines of a delimited text file.
@@ -93,12 +92,13 @@ func (t *textLines) next() (line, error) {
 	cells, err := t.csv.Read()
 	if errors.Is(err, io.EOF) {
 		if t.openQuoteLine > 0 && t.last != '"' {
-			return line{}, &loop.Error{Field: t.path, Problem: fmt.Sprintf("line: %d has an unterminated quote", t.openQuoteLine), Remedy: "close the quote, or double it to write a literal one"}
+			return line{}, invalid.Errorf(t.path, "line: %d has an unterminated quote", t.openQuoteLine).
+				WithRemedy("close the quote, or double it to write a literal one")
 		}
 		return line{}, err
 	}
 	if parse, ok := errors.AsType[*csv.ParseError](err); ok {
-		return line{}, &loop.Error{Field: t.path, Problem: fmt.Sprintf("line: %d: %s", parse.Line+t.skippedLines, parse.Err)}
+		return line{}, invalid.Errorf(t.path, "line: %d: %s", parse.Line+t.skippedLines, parse.Err)
 	}
 	if err != nil {
 		return line{}, err

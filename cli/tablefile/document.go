@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
+	"hone/internal/invalid"
 	"hone/internal/lists"
-	"hone/loop"
 )
 
 // document is a table within a single JSON value, held either as names and rows or as JSON objects.
@@ -79,7 +79,8 @@ func findTable(raw json.RawMessage, file, path string) (d *document, note string
 	case len(tables) == 0:
 		return nil, "", nil
 	case path != "" && tables[0].path != "":
-		return nil, "", &loop.Error{Field: "--sheet", Problem: fmt.Sprintf("%s has no rows at %q", file, path), Remedy: "the file has " + joinNames(described)}
+		return nil, "", invalid.Errorf("--sheet", "%s has no rows at %q", file, path).
+			WithRemedy("the file has %s", joinNames(described))
 	case len(tables) > 1:
 		note = fmt.Sprintf("The rows of %s are read from %s; --sheet names another list: %s.", file, described[0], joinNames(described[1:min(len(described), 6)]))
 	}

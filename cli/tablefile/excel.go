@@ -15,7 +15,7 @@ import (
 
 	"github.com/xuri/excelize/v2"
 
-	"hone/loop"
+	"hone/internal/invalid"
 )
 
 // loadWorkbook loads one sheet of an Excel workbook into a table.
@@ -23,12 +23,13 @@ func (f *TableFile) loadWorkbook(ctx context.Context, part, path, name, sheet st
 	// Formatted values are used only to detect dates, and this pattern is easy to detect.
 	book, err := excelize.OpenFile(path, excelize.Options{ShortDatePattern: "yyyy-mm-dd", TmpDir: f.store.dir, UnzipXMLSizeLimit: 64 << 20, UnzipSizeLimit: 64 << 30})
 	if err != nil {
-		return &loop.Error{Field: name, Problem: "cannot be read as an Excel workbook: " + err.Error(), Remedy: "save the sheet as CSV UTF-8"}
+		return invalid.Errorf(name, "cannot be read as an Excel workbook: %s", err.Error()).
+			WithRemedy("save the sheet as CSV UTF-8")
 	}
 	defer func() { err = errors.Join(err, book.Close()) }()
 	sheets := book.GetSheetList()
 	if len(sheets) == 0 {
-		return &loop.Error{Field: name, Problem: "the workbook has no sheet"}
+		return invalid.Errorf(name, "the workbook has no sheet")
 	}
 	if sheet == "" {
 		sheet = sheets[0]
@@ -36,7 +37,8 @@ func (f *TableFile) loadWorkbook(ctx context.Context, part, path, name, sheet st
 			f.notes = append(f.notes, fmt.Sprintf("Reading the sheet %q of %s; --sheet selects another: %s.", sheet, name, strings.Join(sheets[1:], ", ")))
 		}
 	} else if at, err := book.GetSheetIndex(sheet); err != nil || at < 0 {
-		return &loop.Error{Field: "--sheet", Problem: fmt.Sprintf("there is no sheet %q", sheet), Remedy: "the sheets are " + strings.Join(sheets, ", ")}
+		return invalid.Errorf("--sheet", "there is no sheet %q", sheet).
+			WithRemedy("the sheets are %s", strings.Join(sheets, ", "))
 	}
 	b, err := newSheetLines(book, sheet)
 	if err != nil {

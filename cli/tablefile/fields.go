@@ -3,12 +3,12 @@
 package tablefile
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
 	"hone/internal/humanize"
+	"hone/internal/invalid"
 	"hone/loop"
 	"hone/spec"
 )
@@ -36,8 +36,8 @@ func ScenarioFields(f *TableFile, space *loop.Space) ([]OutputField, error) {
 			}
 		} else if spec.Alike(name, []string{count}) == 0 {
 			if words := slices.Sorted(maps.Keys(f.markerCounts[c.Name])); len(words) > 0 {
-				return nil, &loop.Error{Field: f.Name + ", column " + c.Name, Problem: fmt.Sprintf("%q is not a number of samples", words[0]),
-					Remedy: "write a whole number, or nothing for 1"}
+				return nil, invalid.Errorf(f.Name+", column "+c.Name, "%q is not a number of samples", words[0]).
+					WithRemedy("write a whole number, or nothing for 1")
 			}
 			m.Name, m.As = count, AsNumber
 		} else {
@@ -45,8 +45,8 @@ func ScenarioFields(f *TableFile, space *loop.Space) ([]OutputField, error) {
 			for i := range space.Factors {
 				known = append(known, space.Factors[i].Name)
 			}
-			return nil, &loop.Error{Field: f.Name, Problem: fmt.Sprintf("no factor of space %q is called %q", space.Name, c.Name),
-				Remedy: spec.Suggest(c.Name, known) + "; --column " + humanize.ShellQuote(c.Name+"=ignore") + " leaves it out"}
+			return nil, invalid.Errorf(f.Name, "no factor of space %q is called %q", space.Name, c.Name).
+				WithRemedy("%s; --column %s leaves it out", spec.Suggest(c.Name, known), humanize.ShellQuote(c.Name+"=ignore"))
 		}
 		if slices.ContainsFunc(fields, func(other OutputField) bool { return other.Name == m.Name }) {
 			return nil, &loop.Error{Field: f.Name, Problem: "two columns map to " + m.Name, Remedy: "leave one out: --column " + humanize.ShellQuote(c.Name+"=ignore")}
@@ -69,7 +69,8 @@ func ExampleFields(f *TableFile, space *loop.Space) ([]OutputField, error) {
 			m.setFactor(factor)
 		}
 		if strings.Contains(c.storedType, "BLOB") {
-			return nil, &loop.Error{Field: f.Name, Problem: fmt.Sprintf("column %q holds binary data, which must be given as files", c.Name), Remedy: "leave it out with --ignore " + humanize.ShellQuote(c.Name)}
+			return nil, invalid.Errorf(f.Name, "column %q holds binary data, which must be given as files", c.Name).
+				WithRemedy("leave it out with --ignore %s", humanize.ShellQuote(c.Name))
 		}
 		fields = append(fields, m)
 	}

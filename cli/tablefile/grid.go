@@ -12,8 +12,8 @@ import (
 	"strings"
 
 	"hone/internal/humanize"
+	"hone/internal/invalid"
 	"hone/internal/lists"
-	"hone/loop"
 )
 
 // line is a row of cells of a text file or sheet, with its line number.
@@ -77,7 +77,7 @@ func newGrid(path string, source lineReader, ragged bool) (*grid, error) {
 		}
 	}
 	if len(g.head) == 0 {
-		return nil, &loop.Error{Field: path, Problem: "the file is empty"}
+		return nil, invalid.Errorf(path, "the file is empty")
 	}
 	return g, g.readHeader()
 }
@@ -93,8 +93,8 @@ func (g *grid) readHeader() error {
 	header := g.head[headerIndex]
 	g.head = g.head[headerIndex+1:]
 	if looksLikeData(header, g.head) {
-		return &loop.Error{Field: g.path, Problem: fmt.Sprintf("line %d holds values (%s), where the column names are expected", header.number, truncate(strings.Join(header.cells, ", "))),
-			Remedy: "write a first line that names them"}
+		return invalid.Errorf(g.path, "line %d holds values (%s), where the column names are expected", header.number, truncate(strings.Join(header.cells, ", "))).
+			WithRemedy("write a first line that names them")
 	}
 	for i, c := range header.cells {
 		header.cells[i] = strings.TrimSpace(c)
@@ -269,8 +269,8 @@ func (g *grid) checkWidth(r line) error {
 	if len(r.cells) == len(g.names) {
 		return nil
 	}
-	return &loop.Error{Field: g.path, Problem: fmt.Sprintf("line: %d has %s, and the header names %s", r.number, plural(len(r.cells), "value"), plural(len(g.names), "column")),
-		Remedy: "a value with a separator in it needs quotes around it; or the line was cut off"}
+	return invalid.Errorf(g.path, "line: %d has %s, and the header names %s", r.number, plural(len(r.cells), "value"), plural(len(g.names), "column")).
+		WithRemedy("a value with a separator in it needs quotes around it; or the line was cut off")
 }
 
 // nextLine returns the next line, from the read-ahead buffer or the file.

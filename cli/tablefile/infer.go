@@ -10,8 +10,8 @@ import (
 	"unicode"
 
 	"hone/internal/humanize"
+	"hone/internal/invalid"
 	"hone/internal/lists"
-	"hone/loop"
 )
 
 // candidate is one possible interpretation of a column's strings: as booleans, numbers, dates, times or text. Type
@@ -265,9 +265,11 @@ func (f *TableFile) asDeclared(ctx context.Context, col *columnScan, candidates 
 	flag := "--column"
 	switch {
 	case best.matched == 0:
-		return best, &loop.Error{Field: flag, Problem: fmt.Sprintf("no value of %s reads as %s", col.Name, col.declaration.kind), Remedy: "a kind is " + ColumnKinds}
+		return best, invalid.Errorf(flag, "no value of %s reads as %s", col.Name, col.declaration.kind).
+			WithRemedy("a kind is %s", ColumnKinds)
 	case best.kind == KindDate && ties > 0 && col.declaration.detail == "":
-		return best, &loop.Error{Field: flag, Problem: fmt.Sprintf("the dates of %s may begin with the day or with the month", col.Name), Remedy: fmt.Sprintf("say %s=date:dmy or %[1]s=date:mdy", col.Name)}
+		return best, invalid.Errorf(flag, "the dates of %s may begin with the day or with the month", col.Name).
+			WithRemedy("say %s=date:dmy or %[1]s=date:mdy", col.Name)
 	}
 	if best.optIn || best.kind != KindNumber || col.declaration.detail != "" || col.declaration.unit != "" {
 		best.note = ""

@@ -8,7 +8,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
 	"maps"
 	"os"
@@ -17,7 +16,7 @@ import (
 	"slices"
 	"strings"
 
-	"hone/loop"
+	"hone/internal/invalid"
 )
 
 // loadJSON loads a JSON array of objects, a sequence of objects, or a single object that contains a table, as pandas
@@ -29,7 +28,7 @@ func (f *TableFile) loadJSON(ctx context.Context, part, name string, in io.Reade
 	for strings.IndexByte(" \t\n", start) >= 0 {
 		b, err := text.ReadByte()
 		if err != nil {
-			return &loop.Error{Field: name, Problem: "the file is empty"}
+			return invalid.Errorf(name, "the file is empty")
 		}
 		start = b
 	}
@@ -127,20 +126,22 @@ func (f *TableFile) loadObjects(ctx context.Context, part, name string, in io.Re
 	objects := "read_json_objects(" + literal(copied) + ", maximum_object_size = 268435456)"
 	var structure, kind *string
 	if err := conn.QueryRowContext(ctx, "SELECT json_group_structure(json)::VARCHAR, min(json_type(json)) FROM "+objects).Scan(&structure, &kind); err != nil {
-		return &loop.Error{Field: name, Problem: "cannot be read as JSON: " + internalErrorParts.ReplaceAllString(cleanDuckError(err).Error(), "")}
+		return invalid.Errorf(name, "cannot be read as JSON: %s", internalErrorParts.ReplaceAllString(cleanDuckError(err).Error(), ""))
 	}
 	if structure == nil || kind == nil {
-		return &loop.Error{Field: name, Problem: "the file has no rows"}
+		return invalid.Errorf(name, "the file has no rows")
 	}
 	if !strings.HasPrefix(*structure, "{") {
-		return &loop.Error{Field: name, Problem: "the rows are not JSON objects, so the columns have no names", Remedy: "with pandas, write df.to_json(..., orient=\"records\", lines=True)"}
+		return invalid.Errorf(name, "the rows are not JSON objects, so the columns have no names").
+			WithRemedy("with pandas, write df.to_json(..., orient=\"records\", lines=True)")
 	}
 	var keys map[string]json.RawMessage
 	_ = json.Unmarshal([]byte(*structure), &keys) // DuckDB wrote it
 	spellings := map[string]string{}
 	for _, key := range slices.Sorted(maps.Keys(keys)) {
 		if other, ok := spellings[strings.ToLower(key)]; ok { // DuckDB would give both columns the values of one
-			return &loop.Error{Field: name, Problem: fmt.Sprintf("the keys %q and %q differ only in case", other, key), Remedy: "spell them alike, or rename one"}
+			return invalid.Errorf(name, "the keys %q and %q differ only in case", other, key).
+				WithRemedy("spell them alike, or rename one")
 		}
 		spellings[strings.ToLower(key)] = key
 	}

@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"hone/internal/humanize"
+	"hone/internal/invalid"
 	"hone/internal/lists"
-	"hone/loop"
 )
 
 // Kind is the inferred type of a column.
@@ -119,7 +119,7 @@ func (f *TableFile) inferColumns(ctx context.Context, r ReadOptions) error {
 		f.Columns = append(f.Columns, c)
 	}
 	if len(f.Columns) == 0 {
-		return &loop.Error{Field: f.Name, Problem: "the table has no usable column"}
+		return invalid.Errorf(f.Name, "the table has no usable column")
 	}
 	return f.rename(r.Rename, r.AllowMissingColumns)
 }
@@ -141,7 +141,8 @@ func (f *TableFile) declarations(columns []Column, r ReadOptions) (map[string]de
 	for _, text := range r.Columns {
 		at := strings.LastIndex(text, "=")
 		if at < 0 {
-			return nil, &loop.Error{Field: "--column", Problem: fmt.Sprintf("%q has no '='", text), Remedy: "write NAME=KIND; a kind is " + ColumnKinds}
+			return nil, invalid.Errorf("--column", "%q has no '='", text).
+				WithRemedy("write NAME=KIND; a kind is %s", ColumnKinds)
 		}
 		name, err := resolveColumn("--column", strings.TrimSpace(text[:at]), names)
 		if err != nil && r.AllowMissingColumns {
@@ -158,7 +159,8 @@ func (f *TableFile) declarations(columns []Column, r ReadOptions) (map[string]de
 		// The details that each kind allows. Each has a space on both sides, so that Contains matches whole words.
 		detailsByKind := map[string]string{"number": " comma point ", "date": " dmy mdy ymd ", "text": "", "time": "", "yes-no": "", "tags": "", "ignore": ""}
 		if allowed, ok := detailsByKind[decl.kind]; !ok || decl.detail != "" && !strings.Contains(allowed, " "+decl.detail+" ") {
-			return nil, &loop.Error{Field: "--column", Problem: fmt.Sprintf("%q is not a column kind", text[at+1:]), Remedy: "a kind is " + ColumnKinds}
+			return nil, invalid.Errorf("--column", "%q is not a column kind", text[at+1:]).
+				WithRemedy("a kind is %s", ColumnKinds)
 		}
 		declared[name] = decl
 	}

@@ -10,7 +10,7 @@ import (
 	"os"
 	"strings"
 
-	"hone/loop"
+	"hone/internal/invalid"
 )
 
 // load creates a table or view for one file.
@@ -20,7 +20,7 @@ func (f *TableFile) load(ctx context.Context, part, path, name string, r ReadOpt
 		return err
 	}
 	if info.Size() == 0 {
-		return &loop.Error{Field: name, Problem: "the file is empty"}
+		return invalid.Errorf(name, "the file is empty")
 	}
 	var onProgress func(int64)
 	if r.Progress != nil {

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"hone/internal/humanize"
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/space"
@@ -94,7 +95,8 @@ func (o *OutcomeNames) mappedField(f *TableFile, c *loop.OutcomeColumn) (OutputF
 		m.Parent = scenarioField
 		m.setFactor(factor)
 	} else if o.Space.HasColumn(c.Name) && !o.Scored {
-		return m, &loop.Error{Field: flag, Problem: fmt.Sprintf("%q is a factor or metric of space %q, so it cannot also be a column of its outcomes", c.Name, o.Space.Name), Remedy: "leave the flag out"}
+		return m, invalid.Errorf(flag, "%q is a factor or metric of space %q, so it cannot also be a column of its outcomes", c.Name, o.Space.Name).
+			WithRemedy("leave the flag out")
 	}
 	columns := []string{o.Named[c.Name]}
 	// Unless a column has exactly this name, it may be LEFT=RIGHT for a boolean, or a list of columns for a text.
@@ -112,7 +114,8 @@ func (o *OutcomeNames) mappedField(f *TableFile, c *loop.OutcomeColumn) (OutputF
 			column = f.Column(name)
 		}
 		if column == nil {
-			return m, &loop.Error{Field: flag, Problem: fmt.Sprintf("%s has no column %q", f.Name, name), Remedy: spec.Suggest(name, f.names())}
+			return m, invalid.Errorf(flag, "%s has no column %q", f.Name, name).
+				WithRemedy("%s", spec.Suggest(name, f.names()))
 		}
 		if i == 0 {
 			m.Column = column.Name
@@ -164,7 +167,8 @@ func (o *OutcomeNames) Fields(f *TableFile) ([]OutputField, error) {
 		case ok && (m.Parent == "" || m.Name == labelField) && o.Named[m.Name] != "": // the user mapped this field
 		case ok:
 			if i := slices.IndexFunc(fields, func(other OutputField) bool { return other.Name == m.Name && other.Parent == m.Parent }); i >= 0 {
-				return nil, &loop.Error{Field: f.Name, Problem: fmt.Sprintf("columns %q and %q both map to %s", fields[i].Column, m.Column, m.Name), Remedy: "leave one out with --ignore"}
+				return nil, invalid.Errorf(f.Name, "columns %q and %q both map to %s", fields[i].Column, m.Column, m.Name).
+					WithRemedy("leave one out with --ignore")
 			}
 			fields = append(fields, m)
 		case !named[c.Name] && !o.IgnoreUnmatched:
@@ -182,7 +186,8 @@ func (o *OutcomeNames) Fields(f *TableFile) ([]OutputField, error) {
 	}
 	verdictFields := o.resultFields(has)
 	if score := f.Column(scoreField); score != nil && slices.Contains(unknown, score) && !o.Observed && has(sampleField) && !has(verdictFields...) {
-		return nil, &loop.Error{Field: f.Name, Problem: "no column says whether the model was right", Remedy: "if the rows are sample scores, push them with --score score; otherwise name that column with --correct"}
+		return nil, invalid.Errorf(f.Name, "no column says whether the model was right").
+			WithRemedy("if the rows are sample scores, push them with --score score; otherwise name that column with --correct")
 	}
 	if len(unknown) > 0 {
 		return nil, o.unrecognisedError(f, unknown, func(column string) bool {
@@ -198,19 +203,21 @@ func (o *OutcomeNames) Fields(f *TableFile) ([]OutputField, error) {
 	}
 	if o.Scored {
 		if !has(sampleField) {
-			return nil, &loop.Error{Field: f.Name, Problem: "no column has the digests of the scored samples", Remedy: "name it with --sample; the columns are " + joinNames(f.names())}
+			return nil, invalid.Errorf(f.Name, "no column has the digests of the scored samples").
+				WithRemedy("name it with --sample; the columns are %s", joinNames(f.names()))
 		}
 		return fields, nil
 	}
 	if o.Observed {
 		if !slices.ContainsFunc(fields, func(m OutputField) bool { return m.Parent == scenarioField }) && !has(factorField) {
-			return nil, &loop.Error{Field: f.Name, Problem: fmt.Sprintf("no column is named after a factor of space %q", o.Space.Name),
-				Remedy: "rename the columns, or have columns factor, level and count; the columns are " + joinNames(f.names())}
+			return nil, invalid.Errorf(f.Name, "no column is named after a factor of space %q", o.Space.Name).
+				WithRemedy("rename the columns, or have columns factor, level and count; the columns are %s", joinNames(f.names()))
 		}
 		return fields, nil
 	}
 	if !has(verdictFields...) {
-		return nil, &loop.Error{Field: f.Name, Problem: "no column says whether the model was right", Remedy: "name one that says yes or no with --correct, or two that are compared with --label and --prediction; the columns are " + joinNames(f.names())}
+		return nil, invalid.Errorf(f.Name, "no column says whether the model was right").
+			WithRemedy("name one that says yes or no with --correct, or two that are compared with --label and --prediction; the columns are %s", joinNames(f.names()))
 	}
 	if !has(exampleField, sampleField) {
 		fields = append([]OutputField{{Name: exampleField, As: AsRow}}, fields...)
@@ -386,7 +393,8 @@ func (o *OutcomeNames) unrecognisedError(f *TableFile, columns []*FileColumn, ha
 	if o.Observed {
 		subject = fmt.Sprintf("no factor of space %q, nor a column of observations,", o.Space.Name)
 	}
-	return &loop.Error{Field: f.Name, Problem: fmt.Sprintf("%s is called %s%s", subject, strings.Join(quoted, ", "), more), Remedy: remedy}
+	return invalid.Errorf(f.Name, "%s is called %s%s", subject, strings.Join(quoted, ", "), more).
+		WithRemedy("%s", remedy)
 }
 
 // WriteOutcomes writes the rows as NDJSON, in the format in which outcomes or observations are posted, and

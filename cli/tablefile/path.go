@@ -16,6 +16,7 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
+	"hone/internal/invalid"
 	"hone/loop"
 )
 
@@ -24,7 +25,8 @@ func tableFiles(ctx context.Context, conn *sql.Conn, path string) ([]string, err
 	info, err := os.Stat(path)
 	switch {
 	case err == nil && info.IsDir():
-		return nil, &loop.Error{Field: path, Problem: "the path is a directory, not a file", Remedy: "name a file, or a pattern in quotes such as '" + filepath.Join(path, "*.parquet") + "'"}
+		return nil, invalid.Errorf(path, "the path is a directory, not a file").
+			WithRemedy("name a file, or a pattern in quotes such as '%s'", filepath.Join(path, "*.parquet"))
 	case err == nil:
 		return []string{path}, nil
 	case !strings.ContainsAny(path, "*?["):
@@ -79,7 +81,8 @@ func formatOf(name string, head []byte) (string, error) {
 		return formatArrowStream, nil
 	case bytes.HasPrefix(head, []byte("PK\x03\x04")):
 		if extension == ".ods" || extension == ".zip" || extension == ".npz" {
-			return "", &loop.Error{Field: name, Problem: "the file is a " + extension + " archive, which cannot be read as a table", Remedy: "save the table as CSV UTF-8, or unpack it first"}
+			return "", invalid.Errorf(name, "the file is a %s archive, which cannot be read as a table", extension).
+				WithRemedy("save the table as CSV UTF-8, or unpack it first")
 		}
 		return formatWorkbook, nil
 	case extension == ".parquet" || extension == ".pq":
@@ -101,8 +104,8 @@ func formatOf(name string, head []byte) (string, error) {
 	case isUTF16 || !bytes.ContainsAny(head, "\x00\x01\x02\x03\x04\x05\x06"):
 		return formatCSV, nil
 	}
-	return "", &loop.Error{Field: name, Problem: "the file is neither text nor in a supported binary format",
-		Remedy: "use Parquet, CSV, NDJSON, JSON, Excel (.xlsx) or Arrow IPC"}
+	return "", invalid.Errorf(name, "the file is neither text nor in a supported binary format").
+		WithRemedy("use Parquet, CSV, NDJSON, JSON, Excel (.xlsx) or Arrow IPC")
 }
 
 // uncompressedName returns a file name in lower case, without its compression suffix.
@@ -136,13 +139,13 @@ func openDecompressed(path string, onProgress func(read int64)) (u *decompressor
 	case bytes.HasPrefix(head, []byte{0x1f, 0x8b}):
 		z, err := gzip.NewReader(u.Reader)
 		if err != nil {
-			return nil, errors.Join(&loop.Error{Field: path, Problem: "the gzip data is corrupt: " + err.Error()}, u.file.Close())
+			return nil, errors.Join(invalid.Errorf(path, "the gzip data is corrupt: %s", err.Error()), u.file.Close())
 		}
 		u.Reader = z
 	case bytes.HasPrefix(head, []byte{0x28, 0xb5, 0x2f, 0xfd}):
 		z, err := zstd.NewReader(u.Reader, zstd.WithDecoderConcurrency(1))
 		if err != nil {
-			return nil, errors.Join(&loop.Error{Field: path, Problem: "the Zstandard data is corrupt: " + err.Error()}, u.file.Close())
+			return nil, errors.Join(invalid.Errorf(path, "the Zstandard data is corrupt: %s", err.Error()), u.file.Close())
 		}
 		u.Reader, u.close = z, z.Close
 	}

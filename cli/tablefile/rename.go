@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"hone/internal/humanize"
+	"hone/internal/invalid"
 	"hone/loop"
 )
 
@@ -18,7 +19,7 @@ func (f *TableFile) rename(pairs []string, ignoreUnknown bool) error {
 		at := strings.LastIndex(text, "=")
 		from, to := strings.TrimSpace(text[:max(at, 0)]), strings.TrimSpace(text[at+1:])
 		if from == "" || to == "" {
-			return &loop.Error{Field: "--rename", Problem: fmt.Sprintf("%q is not OLD=NEW", text), Remedy: "as in 'SNR (dB)=snr'"}
+			return invalid.Errorf("--rename", "%q is not OLD=NEW", text).WithRemedy("as in 'SNR (dB)=snr'")
 		}
 		name, err := resolveColumn("--rename", from, names)
 		if err != nil && ignoreUnknown {
@@ -28,7 +29,8 @@ func (f *TableFile) rename(pairs []string, ignoreUnknown bool) error {
 			return err
 		}
 		if other := f.Column(to); other != nil && other.Name != name {
-			return &loop.Error{Field: "--rename", Problem: fmt.Sprintf("there is a column %q already", other.Name), Remedy: "leave one of the two out with --ignore"}
+			return invalid.Errorf("--rename", "there is a column %q already", other.Name).
+				WithRemedy("leave one of the two out with --ignore")
 		}
 		f.Columns[slices.Index(names, name)].Name = to
 		if words := f.markerCounts[name]; words != nil {
@@ -52,7 +54,7 @@ func resolveColumn(flag, name string, names []string) (string, error) {
 // noColumnError returns the error for a name that is not among names. The remedy lists shown, which has the same names
 // in the form for display.
 func noColumnError(flag, name string, names, shown []string) *loop.Error {
-	err := &loop.Error{Field: flag, Problem: fmt.Sprintf("there is no column %q", name), Remedy: "the columns are " + joinNames(shown)}
+	err := invalid.Errorf(flag, "there is no column %q", name).WithRemedy("the columns are %s", joinNames(shown))
 	if near := humanize.Nearest(name, names); near != "" {
 		err.Remedy = fmt.Sprintf("did you mean %q? The columns are %s", near, joinNames(shown))
 	}

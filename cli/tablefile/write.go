@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"hone/loop"
+	"hone/internal/invalid"
 	"hone/spec"
 )
 
@@ -73,7 +73,7 @@ func (f *TableFile) Write(ctx context.Context, path string, fields []OutputField
 		}
 		c := f.Column(m.Column)
 		if c == nil {
-			return 0, &loop.Error{Field: f.Name, Problem: fmt.Sprintf("there is no column %q", m.Column)}
+			return 0, invalid.Errorf(f.Name, "there is no column %q", m.Column)
 		}
 		text, err := f.conversionSQL(ctx, c, m)
 		if err != nil {
@@ -93,7 +93,7 @@ func (f *TableFile) Write(ctx context.Context, path string, fields []OutputField
 		selects[slices.Index(selects, parent)] = "json_object(" + strings.Join(fields, ", ") + ") AS " + ident(parent)
 	}
 	if len(selects) == 0 {
-		return 0, &loop.Error{Field: f.Name, Problem: "the table has no usable column"}
+		return 0, invalid.Errorf(f.Name, "the table has no usable column")
 	}
 	result, err := f.store.conn.ExecContext(ctx, fmt.Sprintf("COPY (SELECT %s FROM %s) TO %s (FORMAT json)", strings.Join(selects, ", "), f.relation, literal(path)))
 	if err != nil {

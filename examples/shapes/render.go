@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"slices"
 
+	"hone/internal/invalid"
 	"hone/loop"
 )
 
@@ -30,24 +31,18 @@ func NewRenderer(space *loop.Space, world World) (*Renderer, error) {
 			if f == side {
 				continue
 			}
-			return nil, &loop.Error{Field: "factors", Problem: fmt.Sprintf("space %q has no factor %q, which the shapes generator draws", space.Name, name)}
+			return nil, invalid.Errorf("factors", "space %q has no factor %q, which the shapes generator draws", space.Name, name)
 		}
 		factor := &space.Factors[at]
 		if factor.When != nil && f != side {
-			return nil, &loop.Error{
-				Field:   fmt.Sprintf("factors[%d].when", at),
-				Problem: fmt.Sprintf("factor %q is conditional, but the shapes generator needs it in every scenario", name),
-			}
+			return nil, invalid.Errorf(fmt.Sprintf("factors[%d].when", at), "factor %q is conditional, but the shapes generator needs it in every scenario", name)
 		}
 		r.level[f] = make([]int, len(factor.Levels))
 		for l := range factor.Levels {
 			found := slices.Index(levelNames[f], factor.Levels[l].Name)
 			if found < 0 {
-				return nil, &loop.Error{
-					Field:   fmt.Sprintf("factors[%d].levels[%d]", at, l),
-					Problem: fmt.Sprintf("the shapes generator cannot draw %s=%s", name, factor.Levels[l].Name),
-					Remedy:  fmt.Sprintf("one of %v", levelNames[f]),
-				}
+				return nil, invalid.Errorf(fmt.Sprintf("factors[%d].levels[%d]", at, l), "the shapes generator cannot draw %s=%s", name, factor.Levels[l].Name).
+					WithRemedy("one of %v", levelNames[f])
 			}
 			r.level[f][l] = found
 		}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"hone/gate"
+	"hone/internal/invalid"
 	"hone/loop"
 )
 
@@ -35,13 +36,13 @@ func (p *Pool) CheckGates(names []string) error {
 	known := slices.AppendSeq(p.o.Leader.UsedGates(), maps.Keys(p.knownGates()))
 	slices.Sort(known)
 	for i, name := range names {
-		field := fmt.Sprintf("gates[%d]", i)
+		field := invalid.Index("gates", i)
 		remedy := "the gates are " + strings.Join(slices.Compact(slices.Clone(known)), ", ") + "; hone serve --gate-cmd adds one, as does hone gate work --gate-cmd"
 		if slices.Contains(names[:i], name) {
-			return &loop.Error{Field: field, Problem: fmt.Sprintf("gate %q is named twice", name), Remedy: remedy}
+			return invalid.Errorf(field, "gate %q is named twice", name).WithRemedy("%s", remedy)
 		}
 		if !slices.Contains(known, name) {
-			return &loop.Error{Field: field, Problem: fmt.Sprintf("there is no gate %q", name), Remedy: remedy}
+			return invalid.Errorf(field, "there is no gate %q", name).WithRemedy("%s", remedy)
 		}
 	}
 	return nil
@@ -54,8 +55,8 @@ func (p *Pool) Pin(ctx context.Context, space *loop.Space, names []string, setup
 	known := p.knownGates()
 	for i, name := range names {
 		if _, declared := known[name]; !declared && len(setups[name].Parameters) > 0 {
-			return nil, &loop.Error{Field: fmt.Sprintf("gates[%d].%s", i, name), Remedy: "start a gate machine that has it, and try again",
-				Problem: fmt.Sprintf("the parameters cannot be checked, because no machine with gate %q has connected to this server", name)}
+			return nil, invalid.Errorf(fmt.Sprintf("gates[%d].%s", i, name), "the parameters cannot be checked, because no machine with gate %q has connected to this server", name).
+				WithRemedy("start a gate machine that has it, and try again")
 		}
 	}
 	all := p.Including(known)

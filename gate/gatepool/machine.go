@@ -14,6 +14,7 @@ import (
 
 	"hone/api"
 	"hone/gate"
+	"hone/internal/invalid"
 	"hone/internal/leadersocket"
 	"hone/internal/wait"
 	"hone/loop"
@@ -236,15 +237,16 @@ const maxSlots, maxGates, maxText = 1 << 14, 256, 256
 func (h *hello) validate() error {
 	switch {
 	case !loop.ValidName(h.Name):
-		return &loop.Error{Field: "name", Problem: fmt.Sprintf("%q is not a valid name for a gate machine", h.Name), Remedy: "a letter, then up to 62 letters, digits, '_', '.' or '-'"}
+		return invalid.Errorf("name", "%q is not a valid name for a gate machine", h.Name).
+			WithRemedy("a letter, then up to 62 letters, digits, '_', '.' or '-'")
 	case h.Slots < 1 || h.Slots > maxSlots:
-		return &loop.Error{Field: "slots", Problem: fmt.Sprintf("%d slots", h.Slots), Remedy: fmt.Sprintf("1 to %d", maxSlots)}
+		return invalid.Errorf("slots", "%d slots", h.Slots).WithRemedy("1 to %d", maxSlots)
 	case len(h.Gates) > maxGates || len(h.Process) > maxText || len(h.Build) > maxText:
-		return &loop.Error{Field: "gates", Problem: fmt.Sprintf("more than %d gates, or a build of more than %d bytes", maxGates, maxText)}
+		return invalid.Errorf("gates", "more than %d gates, or a build of more than %d bytes", maxGates, maxText)
 	}
 	for name, g := range h.Gates {
 		if !loop.ValidName(name) || len(g.Version) > maxText {
-			return &loop.Error{Field: "gates", Problem: fmt.Sprintf("gate %q has an invalid name or version", name)}
+			return invalid.Errorf("gates", "gate %q has an invalid name or version", name)
 		}
 	}
 	return nil

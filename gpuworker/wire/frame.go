@@ -2,11 +2,11 @@ package wire
 
 import (
 	"errors"
-	"fmt"
 	"strings"
 
 	"github.com/fxamacker/cbor/v2"
 
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
 )
@@ -301,20 +301,20 @@ func Decode(b []byte) (Frame, error) {
 			Version int `cbor:"0,keyasint"`
 		}
 		if decMode.Unmarshal(b, &other) != nil || other.Version == 0 || other.Version == Version {
-			return Frame{}, &loop.Error{Problem: fmt.Sprintf("not a frame: %v", err)}
+			return Frame{}, invalid.Errorf("", "not a frame: %v", err)
 		}
 		f.Version = other.Version
 	}
 	if f.Version != Version {
-		return Frame{}, &loop.Error{Field: "version", Problem: fmt.Sprintf("frame of version %d", f.Version),
-			Remedy: fmt.Sprintf("this end speaks version %d: use equal builds", Version)}
+		return Frame{}, invalid.Errorf("version", "frame of version %d", f.Version).
+			WithRemedy("this end speaks version %d: use equal builds", Version)
 	}
 	present := []bool{f.Hello != nil, f.Credit != nil, f.Delivery != nil, f.Failed != nil, f.Drain != nil,
 		f.Welcome != nil, f.Definition != nil, f.Lease != nil, f.Staged != nil, f.Committed != nil,
 		f.GPUs != nil, f.Again != nil, f.Refused != nil, f.Later != nil, f.Bye != nil, f.Error != nil,
 		f.Upload != nil, f.Target != nil, f.Waiting != nil, f.Meters != nil}
 	if kinds := lists.Count(present, func(set bool) bool { return set }); kinds != 1 {
-		return Frame{}, &loop.Error{Problem: fmt.Sprintf("a frame of %d known kinds; it has exactly one", kinds)}
+		return Frame{}, invalid.Errorf("", "a frame of %d known kinds; it has exactly one", kinds)
 	}
 	return f, nil
 }

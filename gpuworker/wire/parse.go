@@ -3,6 +3,7 @@ package wire
 import (
 	"fmt"
 
+	"hone/internal/invalid"
 	"hone/loop"
 )
 
@@ -15,11 +16,11 @@ func GeneratorOf(g loop.Generator) Generator {
 func (g Generator) Parse() (loop.Generator, error) {
 	out := loop.Generator{Name: g.Name, Version: g.Version, Deterministic: g.Deterministic}
 	if !loop.ValidName(g.Name) {
-		return out, &loop.Error{Field: "generator.name", Problem: fmt.Sprintf("%q is not a name", Clip(g.Name))}
+		return out, invalid.Errorf("generator.name", "%q is not a name", Clip(g.Name))
 	}
 	if g.Version == "" || len(g.Version) > maxVersion {
-		return out, &loop.Error{Field: "generator.version", Problem: fmt.Sprintf("a version of %d bytes", len(g.Version)),
-			Remedy: fmt.Sprintf("1 to %d bytes", maxVersion)}
+		return out, invalid.Errorf("generator.version", "a version of %d bytes", len(g.Version)).
+			WithRemedy("1 to %d bytes", maxVersion)
 	}
 	return out, nil
 }
@@ -31,22 +32,22 @@ func (h *Hello) Parse() (loop.Worker, error) {
 	w.Metered = h.Metered && (&loop.Meter{Process: h.Process}).Validate() == nil
 	switch {
 	case !loop.ValidName(h.Name):
-		return w, &loop.Error{Field: "name", Problem: fmt.Sprintf("%q is not a worker's name", Clip(h.Name)),
-			Remedy: "a letter, then up to 62 letters, digits, '_', '.' or '-'"}
+		return w, invalid.Errorf("name", "%q is not a worker's name", Clip(h.Name)).
+			WithRemedy("a letter, then up to 62 letters, digits, '_', '.' or '-'")
 	case len(h.Instance) < 16 || len(h.Instance) > 128:
-		return w, &loop.Error{Field: "instance", Problem: fmt.Sprintf("%d bytes; 16 to 128 are allowed", len(h.Instance))}
+		return w, invalid.Errorf("instance", "%d bytes; 16 to 128 are allowed", len(h.Instance))
 	case len(h.Process) > 128:
-		return w, &loop.Error{Field: "process", Problem: fmt.Sprintf("%d bytes; at most 128 are allowed", len(h.Process))}
+		return w, invalid.Errorf("process", "%d bytes; at most 128 are allowed", len(h.Process))
 	case h.Slots < 1 || h.Slots > MaxSlots:
-		return w, &loop.Error{Field: "slots", Problem: fmt.Sprintf("%d slots; 1 to %d are allowed", h.Slots, MaxSlots)}
+		return w, invalid.Errorf("slots", "%d slots; 1 to %d are allowed", h.Slots, MaxSlots)
 	case len(h.Type) > 64:
-		return w, &loop.Error{Field: "type", Problem: fmt.Sprintf("%d bytes; at most 64 are allowed", len(h.Type))}
+		return w, invalid.Errorf("type", "%d bytes; at most 64 are allowed", len(h.Type))
 	case len(h.Generators) < 1 || len(h.Generators) > maxGenerators:
-		return w, &loop.Error{Field: "generators", Problem: fmt.Sprintf("%d generators; 1 to %d are allowed", len(h.Generators), maxGenerators)}
+		return w, invalid.Errorf("generators", "%d generators; 1 to %d are allowed", len(h.Generators), maxGenerators)
 	case len(h.Throughput) > loop.MaxPaces:
-		return w, &loop.Error{Field: "paces", Problem: fmt.Sprintf("%d of them; at most %d are allowed", len(h.Throughput), loop.MaxPaces)}
+		return w, invalid.Errorf("paces", "%d of them; at most %d are allowed", len(h.Throughput), loop.MaxPaces)
 	case len(h.Announced) > MaxAnnounced:
-		return w, &loop.Error{Field: "holds", Problem: fmt.Sprintf("%d units; at most %d are allowed", len(h.Announced), MaxAnnounced)}
+		return w, invalid.Errorf("holds", "%d units; at most %d are allowed", len(h.Announced), MaxAnnounced)
 	}
 	if h.Pool != nil {
 		w.Pool = loop.Pool(*h.Pool)
@@ -61,7 +62,7 @@ func (h *Hello) Parse() (loop.Worker, error) {
 			return w, err
 		}
 		if seen[g.Name] {
-			return w, &loop.Error{Field: "generators", Problem: fmt.Sprintf("generator %q is there twice", g.Name)}
+			return w, invalid.Errorf("generators", "generator %q is there twice", g.Name)
 		}
 		seen[g.Name] = true
 		w.Generators = append(w.Generators, g)
@@ -85,7 +86,7 @@ func (h *Hello) Parse() (loop.Worker, error) {
 		}
 		if outputs := h.Outputs[g.Name]; len(outputs) > 0 {
 			if len(outputs) > loop.MaxMembers {
-				return w, &loop.Error{Field: "outputs", Problem: fmt.Sprintf("%d of generator %s; at most %d are allowed", len(outputs), g.Name, loop.MaxMembers)}
+				return w, invalid.Errorf("outputs", "%d of generator %s; at most %d are allowed", len(outputs), g.Name, loop.MaxMembers)
 			}
 			for _, name := range outputs {
 				if _, err := loop.SampleDigest([]loop.Member{{Ext: Clip(name)}}); err != nil {
@@ -128,7 +129,7 @@ func (d *Delivery) Parse() ([]loop.Delivery, error) {
 			return nil, err
 		}
 		if m.Millis < 0 || m.Loading < 0 {
-			return nil, &loop.Error{Field: "millis", Problem: fmt.Sprintf("%d is not a time", min(m.Millis, m.Loading))}
+			return nil, invalid.Errorf("millis", "%d is not a time", min(m.Millis, m.Loading))
 		}
 		out[i] = loop.Delivery{Worker: d.Worker, Unit: u, Generator: g, Millis: m.Millis, Loading: m.Loading, Usage: m.Usage, Meter: m.Meter}
 		if len(m.Bundle) > 0 {
@@ -139,8 +140,8 @@ func (d *Delivery) Parse() ([]loop.Delivery, error) {
 		count += u.Count
 	}
 	if len(out) == 0 || count > loop.MaxUnit {
-		return nil, &loop.Error{Field: "made", Problem: fmt.Sprintf("%d units of %d samples", len(out), count),
-			Remedy: fmt.Sprintf("at least one unit, and at most %d samples in a delivery", loop.MaxUnit)}
+		return nil, invalid.Errorf("made", "%d units of %d samples", len(out), count).
+			WithRemedy("at least one unit, and at most %d samples in a delivery", loop.MaxUnit)
 	}
 	samples, err := decodeRows(d.Rows, count)
 	if err != nil {
@@ -152,7 +153,7 @@ func (d *Delivery) Parse() ([]loop.Delivery, error) {
 		for _, e := range d.Units[i].Errors {
 			at := e.Index - out[i].Unit.First
 			if at >= uint64(n) {
-				return nil, &loop.Error{Field: "errors", Problem: fmt.Sprintf("index %d is not of unit %s", e.Index, out[i].Unit.ID())}
+				return nil, invalid.Errorf("errors", "index %d is not of unit %s", e.Index, out[i].Unit.ID())
 			}
 			out[i].Samples[at].Error = e.Error
 		}

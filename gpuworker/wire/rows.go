@@ -9,6 +9,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/ipc"
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
+	"hone/internal/invalid"
 	"hone/loop"
 )
 
@@ -73,8 +74,8 @@ func decodeRows(b []byte, count int) ([]loop.Staged, error) {
 // error.
 func readRows(b []byte, count int) (samples []loop.Staged, err error) {
 	bad := func(format string, args ...any) error {
-		return &loop.Error{Field: "rows", Problem: fmt.Sprintf(format, args...),
-			Remedy: "an uncompressed Arrow IPC stream of index uint64, digest fixed_size_binary[32], offset int64, length int64"}
+		return invalid.Errorf("rows", format, args...).
+			WithRemedy("an uncompressed Arrow IPC stream of index uint64, digest fixed_size_binary[32], offset int64, length int64")
 	}
 	if len(b) > maxRowBytes {
 		return nil, bad("%d bytes; at most %d are allowed", len(b), maxRowBytes)

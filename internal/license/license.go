@@ -2,7 +2,6 @@ package license
 
 import (
 	"cmp"
-	"fmt"
 	"path"
 	"regexp"
 	"slices"
@@ -10,7 +9,7 @@ import (
 
 	"github.com/github/go-spdx/v2/spdxexp"
 
-	"hone/loop"
+	"hone/internal/invalid"
 )
 
 // maxLength and maxTerms bound an expression. Matching expands it, which takes exponential time.
@@ -25,7 +24,8 @@ const remedy = "an SPDX expression such as CC0-1.0 or MIT OR Apache-2.0, or Lice
 // usual title or address of a single licence.
 func Normalise(expression string) (string, error) {
 	if strings.TrimSpace(expression) == "" {
-		return "", &loop.Error{Field: "license", Problem: "it has no licence", Remedy: "give --license, or a column license: " + remedy}
+		return "", invalid.Errorf("license", "it has no licence").
+			WithRemedy("give --license, or a column license: %s", remedy)
 	}
 	if len(expression) <= maxLength && len(strings.Fields(expression)) < 2*maxTerms {
 		if valid, _ := spdxexp.ValidateAndNormalizeLicensesWithOptions([]string{expression}, spdxexp.ValidateLicensesOptions{}); len(valid) == 1 {
@@ -35,7 +35,7 @@ func Normalise(expression string) (string, error) {
 			return id, nil
 		}
 	}
-	return "", &loop.Error{Field: "license", Problem: fmt.Sprintf("%.80q is not a licence", expression), Remedy: remedy}
+	return "", invalid.Errorf("license", "%.80q is not a licence", expression).WithRemedy("%s", remedy)
 }
 
 // CheckList returns an error for an entry that cannot match any licence, which would otherwise silently forbid nothing.
@@ -50,8 +50,8 @@ func CheckList(field string, list []string) error {
 			valid = valid && (prefix != "" || abbreviations.Replace(strings.ToLower(entry)) == strings.ToLower(entry))
 		}
 		if _, err := path.Match(entry, ""); err != nil || !valid || strings.ContainsAny(entry, " ()") {
-			return &loop.Error{Field: field, Problem: fmt.Sprintf("%.80q is not an SPDX identifier", entry),
-				Remedy: "for example " + cmp.Or(identify(entry), "CC-BY-NC-4.0, or CC-BY-NC* for all its variants")}
+			return invalid.Errorf(field, "%.80q is not an SPDX identifier", entry).
+				WithRemedy("for example %s", cmp.Or(identify(entry), "CC-BY-NC-4.0, or CC-BY-NC* for all its variants"))
 		}
 	}
 	return nil

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"hone/loop"
+	"hone/internal/invalid"
 )
 
 // File is a file of an example.
@@ -67,7 +67,8 @@ func Read(files fs.FS, words []string) (*Folder, error) {
 	var names []parsedName
 	err := walk(files, func(file string) error {
 		if slices.Contains(Metadata, path.Base(file)) && path.Dir(file) != "." {
-			return &loop.Error{Field: file, Problem: "it describes only the files in its own folder", Remedy: fmt.Sprintf("import the folder %s separately", path.Dir(file))}
+			return invalid.Errorf(file, "it describes only the files in its own folder").
+				WithRemedy("import the folder %s separately", path.Dir(file))
 		}
 		if n, ok := parseName(file, isMemberWord); ok {
 			names = append(names, n)

@@ -14,6 +14,7 @@ import (
 	"github.com/goccy/go-yaml"
 
 	"hone/internal/annotation"
+	"hone/internal/invalid"
 	"hone/loop"
 )
 
@@ -69,7 +70,7 @@ func parseYOLOData(file string, text []byte) (*annotation.YOLOLabel, error) {
 	}
 	if err := yaml.Unmarshal(text, &data); err != nil {
 		problem, _, _ := strings.Cut(err.Error(), "\n")
-		return nil, &loop.Error{Field: file, Problem: "its class names cannot be read: " + problem}
+		return nil, invalid.Errorf(file, "its class names cannot be read: %s", problem)
 	}
 	y := &annotation.YOLOLabel{Names: map[string]string{}, Flip: data.Flip, Keypoints: map[string][]string{}}
 	copy(y.Shape[:], data.Shape)
