@@ -18,6 +18,7 @@ import (
 	"hone/cli/cmdutil"
 	"hone/cli/datacmd"
 	"hone/cli/demo"
+	"hone/cli/flags"
 	"hone/cli/fleetcmd"
 	"hone/cli/reviewcmd"
 	"hone/cli/runcmd"
@@ -225,7 +226,7 @@ func prepare(c *cli.Command, path string) {
 func CommonFlags() []cli.Flag {
 	return []cli.Flag{
 		&cli.StringFlag{Name: "server", Usage: "the server's `URL`; for a cluster, the nodes' URLs, comma-separated", Value: api.DefaultServer, EnvVars: []string{"HONE_SERVER"}},
-		&cli.BoolFlag{Name: "stale", Usage: "allow stale reads: any node may respond, even if it lags behind the leader"},
+		flags.Bool("stale", "allow stale reads: any node may respond, even if it lags behind the leader"),
 		cmdutil.OutputFlag(),
 	}
 }

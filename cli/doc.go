@@ -8,7 +8,8 @@
 //
 //   - Commands, by resource: accesscmd, analysiscmd, assetcmd, budgetcmd, campaigncmd, datacmd, deletecmd, fleetcmd,
 //     reviewcmd, runcmd, servercmd, spacecmd and sqlcmd; also demo, and worker (hone work).
-//   - Shared by commands: cmdutil (the client, arguments, output, exit codes) and tableinput (the flags for a table).
+//   - Shared by commands: cmdutil (the client, arguments, output, exit codes), flags (constructors of flags) and
+//     tableinput (the flags for a table).
 //   - Reading the user's data: tablefile (tables), outcomes (posting them), importing (datasets) and asset (assets).
 //   - Producing data: request (hone make), results (the fitted space's file) and export (datasets as files).
 //   - Analysis: findings (hone slices), draft (a first space or fleet), spacediff and gatetrial (hone gate test).

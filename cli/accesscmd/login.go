@@ -15,6 +15,7 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/cli/flags"
 	"hone/cli/worker"
 	"hone/internal/usage"
 	"hone/internal/wait"
@@ -32,8 +33,8 @@ Only the first sign-in needs --server and --pin.
 Example:
    hone login --server hone.example.com:7070`,
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "pin", Usage: "trust the cluster's CA with this `PIN`, which hone token show prints; a public certificate needs none"},
-			&cli.BoolFlag{Name: "no-browser", Usage: "only print the address"},
+			flags.String("pin", "trust the cluster's CA with this `PIN`, which hone token show prints; a public certificate needs none"),
+			flags.Bool("no-browser", "only print the address"),
 		},
 	}
 }

@@ -16,6 +16,7 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/cli/flags"
 	"hone/internal/child"
 	"hone/internal/usage"
 )
@@ -37,8 +38,8 @@ Examples:
    hone open
    hone open campaigns/loop`,
 		Flags: []cli.Flag{
-			&cli.BoolFlag{Name: "no-browser", Usage: "only print the address"},
-			&cli.IntFlag{Name: "port", Usage: "forward from this `PORT`, for example one that ssh -L reaches", DefaultText: "a free one"},
+			flags.Bool("no-browser", "only print the address"),
+			flags.OptionalInt("port", "forward from this `PORT`, for example one that ssh -L reaches", "a free one"),
 		},
 		Action: open,
 	}

@@ -17,6 +17,7 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/cli/flags"
 	"hone/cli/worker"
 	"hone/internal/usage"
 	"hone/loop"
@@ -49,16 +50,16 @@ Examples:
    hone token create gpus --role worker
    hone token create ann --role tuner --owner perception --expires 90d`,
 				Flags: []cli.Flag{
-					&cli.StringFlag{Name: "role", Usage: "the token's `ROLE`: " + access.JoinRoles(api.Roles(), ", ")},
-					&cli.StringSliceFlag{Name: "owner", Usage: "allow changes only to what belongs to `OWNER`, and reading its private spaces; repeatable; new resources belong to the first"},
-					&cli.StringFlag{Name: "expires", Usage: "expire after or at `TIME`, such as 12h, 90d or 2030-01-31T18:00Z", DefaultText: "never; 1h for a node"},
-					&cli.StringFlag{Name: "save", Usage: "append the token's hashes to `FILE` for hone token apply, instead of registering it"},
+					flags.String("role", "the token's `ROLE`: "+access.JoinRoles(api.Roles(), ", ")),
+					flags.Strings("owner", "allow changes only to what belongs to `OWNER`, and reading its private spaces; repeatable; new resources belong to the first"),
+					flags.OptionalString("expires", "expire after or at `TIME`, such as 12h, 90d or 2030-01-31T18:00Z", "never; 1h for a node"),
+					flags.String("save", "append the token's hashes to `FILE` for hone token apply, instead of registering it"),
 				},
 			},
 			{
 				Name: "list", Usage: "list the active tokens", Action: cmdutil.NoArgs(listTokens),
 				Description: "Example:\n   hone token list --all",
-				Flags:       []cli.Flag{&cli.BoolFlag{Name: "all", Usage: "also list expired, used and revoked tokens"}},
+				Flags:       []cli.Flag{flags.Bool("all", "also list expired, used and revoked tokens")},
 			},
 			{
 				Name: "show", Usage: "show who the server takes you for", Action: cmdutil.NoArgs(showToken),
@@ -70,7 +71,7 @@ Examples:
 
 Example:
    hone token revoke gpus --reason "the machines were returned"`,
-				Flags: []cli.Flag{&cli.StringFlag{Name: "reason", Usage: "the `REASON` to record with the change"}},
+				Flags: []cli.Flag{flags.String("reason", "the `REASON` to record with the change")},
 			},
 			{
 				Name: "apply", Usage: "register the tokens whose hashes a file lists", ArgsUsage: "FILE", Action: cmdutil.OneArg("FILE", applyTokens),
@@ -87,7 +88,7 @@ Examples:
 
 Example:
    hone token recover --data ./hone-data`,
-				Flags: []cli.Flag{&cli.StringFlag{Name: "data", Value: "./hone-data", Usage: "read the CA's key from the node's data `DIR`"}},
+				Flags: []cli.Flag{flags.StringWithDefault("data", "./hone-data", "read the CA's key from the node's data `DIR`")},
 			},
 		},
 	}

@@ -13,6 +13,7 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/cli/flags"
 	"hone/internal/usage"
 	"hone/server/report"
 )
@@ -36,11 +37,11 @@ Examples:
    hone report loop --output json`,
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "to", Aliases: []string{"file"}, Usage: "write `FILE`; - is stdout", Value: "report.html"},
-			&cli.StringFlag{Name: "control", Usage: "compare with `CAMPAIGN`", DefaultText: "the control of its experiment, if any"},
+			flags.OptionalString("control", "compare with `CAMPAIGN`", "the control of its experiment, if any"),
 			&cli.StringFlag{Name: "eval-set", Aliases: []string{"exam"}, Usage: "measure accuracy on the evaluation set `NAME`[@VERSION]", DefaultText: "a held-out set, if there is one"},
-			&cli.Float64Flag{Name: "price-per-hour", Usage: "the price `X` of one hour of generation, for reporting costs", DefaultText: "the campaign's price, if any"},
-			&cli.StringFlag{Name: "o", Usage: "short for --output `FORMAT`"},
-			&cli.StringFlag{Name: "output", Usage: "the output `FORMAT`: table, json or yaml", Value: cmdutil.OutputTable},
+			flags.OptionalFloat("price-per-hour", "the price `X` of one hour of generation, for reporting costs", "the campaign's price, if any"),
+			flags.String("o", "short for --output `FORMAT`"),
+			flags.StringWithDefault("output", cmdutil.OutputTable, "the output `FORMAT`: table, json or yaml"),
 		},
 		Action: cmdutil.OnCampaign(func(c *cli.Context, campaign string) error {
 			if err := resolveShortFlag(c); err != nil {

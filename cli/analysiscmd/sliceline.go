@@ -10,6 +10,7 @@ import (
 
 	"hone/cli/cmdutil"
 	"hone/cli/findings"
+	"hone/cli/flags"
 	"hone/cli/tablefile"
 	"hone/cli/tableinput"
 	"hone/internal/humanize"
@@ -26,9 +27,9 @@ const (
 
 func objectiveFlags() []cli.Flag {
 	return []cli.Flag{
-		&cli.StringFlag{Name: "objective", Usage: "rank slices by `OBJECTIVE`: excess (failures beyond chance) or sliceline (the SliceLine score)", Value: objectiveExcess},
+		flags.StringWithDefault("objective", objectiveExcess, "rank slices by `OBJECTIVE`: excess (failures beyond chance) or sliceline (the SliceLine score)"),
 		&cli.Float64Flag{Name: "alpha", Usage: "with sliceline: weight a slice's error by `A` and its size by 1-A", Value: .95},
-		&cli.IntFlag{Name: "support", Usage: "with sliceline: require at least `N` rows per slice", DefaultText: "1% of the rows, at least 32"},
+		flags.OptionalInt("support", "with sliceline: require at least `N` rows per slice", "1% of the rows, at least 32"),
 	}
 }
 

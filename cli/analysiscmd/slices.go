@@ -14,6 +14,7 @@ import (
 
 	"hone/cli/cmdutil"
 	"hone/cli/findings"
+	"hone/cli/flags"
 	"hone/cli/tablefile"
 	"hone/cli/tableinput"
 	"hone/internal/humanize"
@@ -32,10 +33,10 @@ func SlicesCommand() *cli.Command {
 		ArgsUsage: "FILE",
 		Flags: append(append(tableinput.SelectionFlags(),
 			&cli.IntFlag{Name: "order", Usage: "search for conjunctions of up to `N` conditions", Value: search.Order, DefaultText: fmt.Sprintf("%d; unlimited with sliceline", search.Order)},
-			&cli.IntFlag{Name: "runs", Usage: "let a condition span up to `N` adjacent bins of a numeric column; not with sliceline", Value: search.Runs},
-			&cli.StringFlag{Name: "compare", Usage: "find regressions against a `BASELINE`: another file, COLUMN=BASELINE,MODEL for rows of this file, or an expression for the baseline's error"},
-			&cli.StringFlag{Name: "example", Usage: "with --compare: the `COLUMNS` that identify an example", DefaultText: "a column that is unique for each model"},
-			&cli.IntFlag{Name: "top", Usage: "show the top `N` slices", Value: search.Slices},
+			flags.Int("runs", search.Runs, "let a condition span up to `N` adjacent bins of a numeric column; not with sliceline"),
+			flags.String("compare", "find regressions against a `BASELINE`: another file, COLUMN=BASELINE,MODEL for rows of this file, or an expression for the baseline's error"),
+			flags.OptionalString("example", "with --compare: the `COLUMNS` that identify an example", "a column that is unique for each model"),
+			flags.Int("top", search.Slices, "show the top `N` slices"),
 			&cli.Float64Flag{Name: "fdr", Usage: "control the false discovery rate at `Q`", Value: search.FalseDiscovery}), objectiveFlags()...),
 		Description: "FILE is " + tableinput.Formats + ".\n\n" +
 			"It has one row per evaluated example. Columns become factors, numeric columns are binned (a\n" +

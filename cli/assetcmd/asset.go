@@ -11,6 +11,7 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/cli/flags"
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/usage"
@@ -38,7 +39,7 @@ func listCommand() *cli.Command {
 		Usage:       "list assets",
 		Description: "Example:\n   hone asset list --where \"kind = 'model' AND attributes['material'] = 'glass'\"",
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "where", Usage: whereUsage, DefaultText: "all"},
+			flags.OptionalString("where", whereUsage, "all"),
 			&cli.UintFlag{Name: "limit", Value: 100, Usage: "list at most `N` assets; 0 lists all"},
 		},
 		Action: cmdutil.NoArgs(func(c *cli.Context) error {
@@ -102,12 +103,12 @@ removes their files and thumbnails from the lake.
 Examples:
    hone asset withdraw bottles/green --dry-run
    hone asset withdraw --where "license = 'CC-BY-NC-4.0'" --samples --reason "not for commercial use"`,
-		Flags: append([]cli.Flag{
-			&cli.StringFlag{Name: "where", Usage: whereUsage + ", including replaced ones"},
-			&cli.BoolFlag{Name: "samples", Usage: "also withdraw every sample that contains one of the assets"},
-			&cli.BoolFlag{Name: "delete", Usage: "also delete the assets' files and thumbnails; needs --reason"},
-			&cli.BoolFlag{Name: "dry-run", Usage: "only name the samples"},
-		}, cmdutil.AuditFlags()...),
+		Flags: cmdutil.WithAuditFlags(
+			flags.String("where", whereUsage+", including replaced ones"),
+			flags.Bool("samples", "also withdraw every sample that contains one of the assets"),
+			flags.Bool("delete", "also delete the assets' files and thumbnails; needs --reason"),
+			flags.Bool("dry-run", "only name the samples"),
+		),
 		Action: func(c *cli.Context) error {
 			if c.IsSet("where") == (c.NArg() > 0) {
 				return usage.Errorf("%s needs either names or --where (see %s --help)", c.Command.HelpName, c.Command.HelpName)

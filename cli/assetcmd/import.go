@@ -21,6 +21,7 @@ import (
 	"hone/cli/asset/importer"
 	"hone/cli/asset/source"
 	"hone/cli/cmdutil"
+	"hone/cli/flags"
 	"hone/cli/tablefile"
 	"hone/internal/humanize"
 	"hone/internal/invalid"
@@ -45,18 +46,18 @@ Examples:
    hone asset import downloads.csv --allow-license 'CC0-1.0,CC-BY-4.0'`,
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "license", Aliases: []string{"licence"}, Usage: "the SPDX `EXPRESSION` of assets without their own, such as CC0-1.0 or LicenseRef-internal"},
-			&cli.StringFlag{Name: "attribution", Usage: "the credit `TEXT` of assets without their own"},
-			&cli.StringFlag{Name: "source", Usage: "where assets without their own source came from, as `TEXT`"},
-			&cli.StringFlag{Name: "kind", Usage: "the `KIND` of assets without their own, which also admits unknown formats: " + strings.Join(loop.AssetKinds, ", "), DefaultText: "by format"},
-			&cli.StringSliceFlag{Name: "tag", Usage: "give all assets a `TAG`; repeatable"},
-			&cli.StringSliceFlag{Name: "attribute", Usage: "give all assets an attribute, as `NAME=VALUE`; repeatable"},
-			&cli.StringFlag{Name: "prefix", Usage: "begin every name with `TEXT`, such as kitchen/"},
-			&cli.StringFlag{Name: "allow-license", Usage: "reject assets without one of these comma-separated `LICENCES`, in which * matches any text", DefaultText: "any licence"},
-			&cli.StringFlag{Name: "extent", Value: "0.001..1000", Usage: "reject models whose longest side is outside this `RANGE` of metres"},
-			&cli.BoolFlag{Name: "keep-similar", Usage: "accept near duplicates of images and texts"},
+			flags.String("attribution", "the credit `TEXT` of assets without their own"),
+			flags.String("source", "where assets without their own source came from, as `TEXT`"),
+			flags.OptionalString("kind", "the `KIND` of assets without their own, which also admits unknown formats: "+strings.Join(loop.AssetKinds, ", "), "by format"),
+			flags.Strings("tag", "give all assets a `TAG`; repeatable"),
+			flags.Strings("attribute", "give all assets an attribute, as `NAME=VALUE`; repeatable"),
+			flags.String("prefix", "begin every name with `TEXT`, such as kitchen/"),
+			flags.OptionalString("allow-license", "reject assets without one of these comma-separated `LICENCES`, in which * matches any text", "any licence"),
+			flags.StringWithDefault("extent", "0.001..1000", "reject models whose longest side is outside this `RANGE` of metres"),
+			flags.Bool("keep-similar", "accept near duplicates of images and texts"),
 			&cli.Float64Flag{Name: "max-size", Value: 8, Usage: "give up a download after `GIB`"},
-			&cli.DurationFlag{Name: "timeout", Value: 30 * time.Minute, Usage: "give up a download after `TIME`"},
-			&cli.BoolFlag{Name: "dry-run", Usage: "check the assets, and import nothing"},
+			flags.Duration("timeout", 30*time.Minute, "give up a download after `TIME`"),
+			flags.Bool("dry-run", "check the assets, and import nothing"),
 		},
 		Action: cmdutil.OneArg("FOLDER|ARCHIVE|TABLE|FILE", runImport),
 	}

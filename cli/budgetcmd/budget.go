@@ -13,6 +13,7 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/cli/flags"
 	"hone/internal/humanize"
 	"hone/internal/usage"
 )
@@ -20,7 +21,7 @@ import (
 // BudgetCommand returns `hone budget`.
 func BudgetCommand() *cli.Command {
 	owner := func() cli.Flag {
-		return &cli.StringFlag{Name: "owner", Usage: "the `OWNER` of the campaigns that the budget limits", DefaultText: "the whole installation"}
+		return flags.OptionalString("owner", "the `OWNER` of the campaigns that the budget limits", "the whole installation")
 	}
 	return &cli.Command{
 		Name:  "budget",
@@ -30,11 +31,11 @@ func BudgetCommand() *cli.Command {
 				Name:      "set",
 				Usage:     "create or change the budget of an owner or of the installation",
 				ArgsUsage: "AMOUNT",
-				Flags: append([]cli.Flag{owner(),
-					&cli.StringFlag{Name: "per", Usage: "the `PERIOD` of the amount: month or year", DefaultText: "unchanged"},
-					&cli.StringFlag{Name: "currency", Usage: "the `CURRENCY`, such as USD", DefaultText: "that of the existing budgets"},
-					&cli.Float64Flag{Name: "gpu-hour", Usage: "the minimum `PRICE` of new campaigns; with 0, those without a price are refused", DefaultText: "unchanged"},
-				}, cmdutil.AuditFlags()...),
+				Flags: cmdutil.WithAuditFlags(owner(),
+					flags.OptionalString("per", "the `PERIOD` of the amount: month or year", "unchanged"),
+					flags.OptionalString("currency", "the `CURRENCY`, such as USD", "that of the existing budgets"),
+					flags.OptionalFloat("gpu-hour", "the minimum `PRICE` of new campaigns; with 0, those without a price are refused", "unchanged"),
+				),
 				Description: `Periods are calendar months or years in UTC, and what was spent earlier in the period counts. A
 campaign that would exceed a budget is refused or paused.
 

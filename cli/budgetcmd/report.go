@@ -10,6 +10,7 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/cli/flags"
 )
 
 func reportCommand() *cli.Command {
@@ -17,10 +18,10 @@ func reportCommand() *cli.Command {
 		Name:  "report",
 		Usage: "report cost by owner, campaign, slice and cause",
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "period", Usage: "the `PERIOD`: a month (2027-03), a year (2027) or all", DefaultText: "this month"},
-			&cli.StringFlag{Name: "by", Usage: "group by these `DIMENSIONS`: owner, campaign, slice, cause", Value: "owner,campaign"},
-			&cli.StringFlag{Name: "owner", Usage: "report only on the campaigns of this `OWNER`"},
-			&cli.StringFlag{Name: "campaign", Usage: "report only on this `CAMPAIGN`"},
+			flags.OptionalString("period", "the `PERIOD`: a month (2027-03), a year (2027) or all", "this month"),
+			flags.StringWithDefault("by", "owner,campaign", "group by these `DIMENSIONS`: owner, campaign, slice, cause"),
+			flags.String("owner", "report only on the campaigns of this `OWNER`"),
+			flags.String("campaign", "report only on this `CAMPAIGN`"),
 		},
 		Description: `The rows sum to the total exactly. The report needs no budget; campaigns without a price show only
 their generator time.

@@ -14,6 +14,7 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/cli/flags"
 )
 
 // WebhookCommand returns `hone webhook`.
@@ -27,8 +28,8 @@ func WebhookCommand() *cli.Command {
 				Usage:     "create or replace a webhook",
 				ArgsUsage: "NAME URL|-",
 				Flags: []cli.Flag{
-					&cli.StringFlag{Name: "format", Usage: "the `FORMAT` of messages: json, slack, discord, teams or google-chat", Value: api.WebhookJSON},
-					&cli.StringFlag{Name: "owner", Usage: "announce only what concerns this `OWNER`"},
+					flags.StringWithDefault("format", api.WebhookJSON, "the `FORMAT` of messages: json, slack, discord, teams or google-chat"),
+					flags.String("owner", "announce only what concerns this `OWNER`"),
 				},
 				Description: `With -, the URL is read from standard input, which keeps it out of the shell's history. Messages are
 signed with the secret in HONE_WEBHOOK_SECRET, or else with a new one, which is printed once.

@@ -12,6 +12,7 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/cli/flags"
 	"hone/examples/shapes"
 	"hone/internal/humanize"
 	"hone/internal/usage"
@@ -45,11 +46,11 @@ func extendCommand() *cli.Command {
 			"the sample count is derived from money, future rounds are planned like the first until their actual\n" +
 			"cost is known.\n\n" +
 			"Examples:\n   hone campaign extend loop --samples +6000 --rounds +4\n   hone campaign extend loop --samples 12000 --rounds 8\n   hone campaign extend loop --money +200 --rounds +2",
-		Flags: append([]cli.Flag{
-			&cli.StringFlag{Name: "samples", Usage: "`N` training samples in total, or +N more"},
-			&cli.StringFlag{Name: "rounds", Usage: "`N` rounds in total, or +N more"},
-			&cli.StringFlag{Name: "money", Usage: "a cost limit of `X` in total, or +X more; the campaign must have a price"},
-		}, cmdutil.AuditFlags()...),
+		Flags: cmdutil.WithAuditFlags(
+			flags.String("samples", "`N` training samples in total, or +N more"),
+			flags.String("rounds", "`N` rounds in total, or +N more"),
+			flags.String("money", "a cost limit of `X` in total, or +X more; the campaign must have a price"),
+		),
 		Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) error {
 			if !c.IsSet("samples") && !c.IsSet("rounds") && !c.IsSet("money") {
 				return usage.Errorf("%s needs --samples, --rounds or --money (see %s --help)", c.Command.HelpName, c.Command.HelpName)
@@ -97,10 +98,10 @@ func gatesCommand() *cli.Command {
 			"gates, their parameters and the files that each requires. A gate that is given by name only has no\n" +
 			"parameters afterwards. A dataset that is named without a version is pinned to its latest.\n\n" +
 			"Example:\n   hone campaign gates loop --gates format,visible --reason \"blank images were accepted\"",
-		Flags: append([]cli.Flag{
-			&cli.StringFlag{Name: "gates", Usage: "the complete new list of `GATES`, " + cmdutil.GatesUsage + "; '' for none"},
+		Flags: cmdutil.WithAuditFlags(
+			flags.String("gates", "the complete new list of `GATES`, "+cmdutil.GatesUsage+"; '' for none"),
 			cmdutil.FalseRejectionsFlag("unchanged"),
-		}, cmdutil.AuditFlags()...),
+		),
 		Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) error {
 			if !c.IsSet("gates") {
 				return usage.Errorf("%s needs --gates, the complete new list of gates (see %s --help)", c.Command.HelpName, c.Command.HelpName)

@@ -10,6 +10,7 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/cli/flags"
 	"hone/internal/humanize"
 	"hone/loop"
 )
@@ -19,7 +20,7 @@ const DeadlineUsage = "a date and time with its zone, such as 2030-12-31T18:00Z,
 
 // ForceFlag returns the flag --force, which accepts a deadline that cannot be met.
 func ForceFlag() cli.Flag {
-	return &cli.BoolFlag{Name: "force", Usage: "accept a deadline that cannot be met"}
+	return flags.Bool("force", "accept a deadline that cannot be met")
 }
 
 func prioritizeCommand() *cli.Command {
@@ -46,7 +47,7 @@ func deadlineCommand() *cli.Command {
 		Description: "WHEN is " + DeadlineUsage + ".\n" +
 			"A deadline that cannot be met is rejected, and the error gives the earliest feasible one.\nA campaign that misses its deadline keeps running.\n\n" +
 			"Examples:\n   hone campaign deadline loop 3d\n   hone campaign deadline loop none",
-		Flags: append([]cli.Flag{ForceFlag()}, cmdutil.AuditFlags()...),
+		Flags: cmdutil.WithAuditFlags(ForceFlag()),
 		Action: cmdutil.TwoArgs("NAME", "WHEN", func(c *cli.Context, name, when string) error {
 			campaign, err := SetDeadline(c.Context, cmdutil.NewClient(c), name, when, c.Bool("force"), cmdutil.AuditInfo(c))
 			return cmdutil.ShowResult(c, campaign, err, writeCampaign)

@@ -11,12 +11,13 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/cli/flags"
 	"hone/internal/humanize"
 	"hone/internal/usage"
 )
 
 func canaryFlag() cli.Flag {
-	return &cli.StringFlag{Name: "canary", Usage: "submit the version as a canary, which campaigns try on this `SHARE` of every round (10% or 0.1) alongside their current version"}
+	return flags.String("canary", "submit the version as a canary, which campaigns try on this `SHARE` of every round (10% or 0.1) alongside their current version")
 }
 
 // writeCanaryPut lists the campaigns that will try a new canary, and the next commands to run.
@@ -42,7 +43,7 @@ func policyCanaryCommand() *cli.Command {
 			"Both arms train the same model, so the comparison cannot show which arm improved it; use hone\n" +
 			"experiment create for that. VERSION defaults to the latest canary that a campaign tried.\n\n" +
 			"Examples:\n   hone policy canary careful\n   hone policy canary careful@5 --campaign loop",
-		Flags: []cli.Flag{&cli.StringFlag{Name: "campaign", Usage: "show only this `CAMPAIGN`", DefaultText: "all"}},
+		Flags: []cli.Flag{flags.OptionalString("campaign", "show only this `CAMPAIGN`", "all")},
 		Action: cmdutil.OneArg("NAME", func(c *cli.Context, versioned string) error {
 			name, version, err := usage.ParseVersioned(versioned)
 			if err != nil {

@@ -12,6 +12,7 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/cli/flags"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/internal/usage"
@@ -33,11 +34,11 @@ func ExperimentCommand() *cli.Command {
 				Usage:     "create one campaign per arm: the control from FILE, the others with a change",
 				ArgsUsage: "FILE|-",
 				Flags: []cli.Flag{
-					&cli.StringSliceFlag{Name: "arm", Usage: "add an arm as `ARM=POLICY`, where POLICY is a policy name or a file to submit; repeatable"},
-					&cli.StringSliceFlag{Name: "set", Usage: "give an arm's training samples a generator setting, as `ARM:NAME=VALUE`; repeatable"},
-					&cli.StringSliceFlag{Name: "where", Usage: "limit an arm's --set to a slice, as `ARM:SLICE`; repeatable"},
-					&cli.StringSliceFlag{Name: "hold", Usage: "keep a factor at one level in an arm's training samples, as `ARM:FACTOR=LEVEL`; repeatable"},
-					&cli.StringFlag{Name: "name", Usage: "the experiment's `NAME`, instead of the campaign name in FILE"},
+					flags.Strings("arm", "add an arm as `ARM=POLICY`, where POLICY is a policy name or a file to submit; repeatable"),
+					flags.Strings("set", "give an arm's training samples a generator setting, as `ARM:NAME=VALUE`; repeatable"),
+					flags.Strings("where", "limit an arm's --set to a slice, as `ARM:SLICE`; repeatable"),
+					flags.Strings("hold", "keep a factor at one level in an arm's training samples, as `ARM:FACTOR=LEVEL`; repeatable"),
+					flags.String("name", "the experiment's `NAME`, instead of the campaign name in FILE"),
 				},
 				Description: `FILE is a campaign document. Each arm becomes the campaign NAME.ARM, with its own dataset NAME.ARM,
 evaluation set NAME.ARM.eval and model lines (line L in FILE becomes L.ARM). All arms share the
@@ -60,7 +61,7 @@ Examples:
 				Name:      "show",
 				Usage:     "compare the arms' samples, cost and accuracy",
 				ArgsUsage: "NAME",
-				Flags:     []cli.Flag{&cli.StringFlag{Name: "eval-set", Usage: "compare on the evaluation set `NAME`[@VERSION]", DefaultText: "a held-out set, if there is one"}},
+				Flags:     []cli.Flag{flags.OptionalString("eval-set", "compare on the evaluation set `NAME`[@VERSION]", "a held-out set, if there is one")},
 				Description: `Compares each arm's newest sealed model version with the control's, on the same examples of one
 evaluation set. A positive gain means that the arm's model is more accurate. The 95% confidence
 intervals account for correlation within groups, but not for training seeds.

@@ -11,6 +11,7 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/cli/flags"
 	"hone/internal/humanize"
 	"hone/internal/usage"
 	"hone/loop"
@@ -23,7 +24,7 @@ func campaignForecastCommand() *cli.Command {
 		ArgsUsage: "[CAMPAIGN]",
 		Flags: []cli.Flag{
 			&cli.Uint64Flag{Name: "samples", Usage: "forecast the effect of `N` more training samples", DefaultText: "1000"},
-			&cli.Float64Flag{Name: "money", Usage: "forecast the effect of spending `X` more; the campaign must have a price", DefaultText: "the cost of the samples"},
+			flags.OptionalFloat("money", "forecast the effect of spending `X` more; the campaign must have a price", "the cost of the samples"),
 		},
 		Description: `Fits the learning curve err(n) = c + a·n^-b to the campaign's sealed model versions, for every slice
 that the campaign has boosted, and extrapolates it with 90% intervals. MORE is the slice's number of

@@ -10,6 +10,7 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/cli/flags"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/internal/usage"
@@ -45,7 +46,7 @@ func PolicyCommand() *cli.Command {
 }
 
 func policyEditFlags() []cli.Flag {
-	return append(cmdutil.AuditFlags(), &cli.IntFlag{Name: "expect", Usage: "fail with exit code 4 unless `VERSION` is the policy's latest", DefaultText: "no check"})
+	return append(cmdutil.AuditFlags(), flags.OptionalInt("expect", "fail with exit code 4 unless `VERSION` is the policy's latest", "no check"))
 }
 
 func policyEditInfo(c *cli.Context) (api.Because, error) {
@@ -135,7 +136,7 @@ func policyDiffCommand() *cli.Command {
 			"needs no server. Settings are compared with defaults filled in; --text compares the documents\n" +
 			"themselves, including comments, like diff -u.\n\n" +
 			"Examples:\n   hone policy diff careful\n   hone policy diff careful 3 7 --text\n   hone policy diff careful.yaml",
-		Flags: []cli.Flag{&cli.BoolFlag{Name: "text", Usage: "show a unified diff of the documents"}},
+		Flags: []cli.Flag{flags.Bool("text", "show a unified diff of the documents")},
 		Action: func(c *cli.Context) error {
 			args := c.Args().Slice()
 			if len(args) == 0 || len(args) > 3 {

@@ -1,12 +1,14 @@
 package campaigncmd
 
 import (
+	"slices"
 	"time"
 
 	"github.com/urfave/cli/v2"
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/cli/flags"
 	"hone/internal/usage"
 	"hone/spec"
 )
@@ -14,12 +16,12 @@ import (
 // The commands pin, unpin, ban and unban each name a slice and edit the policy's document.
 
 func sliceFlags(extra ...cli.Flag) []cli.Flag {
-	flags := []cli.Flag{&cli.StringFlag{Name: "where", Usage: "the `SLICE`, as in 'light=low & scale=near'"}}
-	return append(append(flags, extra...), policyEditFlags()...)
+	where := flags.String("where", "the `SLICE`, as in 'light=low & scale=near'")
+	return slices.Concat([]cli.Flag{where}, extra, policyEditFlags())
 }
 
 func expiresFlag() cli.Flag {
-	return &cli.StringFlag{Name: "expires", Usage: "the last `DAY` on which it applies, as YYYY-MM-DD in UTC", DefaultText: "never"}
+	return flags.OptionalString("expires", "the last `DAY` on which it applies, as YYYY-MM-DD in UTC", "never")
 }
 
 const editHelp = "The command edits the policy document, keeping its comments and order, and creates the next version.\n\n"
@@ -56,7 +58,7 @@ func pinCommand() *cli.Command {
 		ArgsUsage: "NAME",
 		Description: "The slice gets its own component with this share; other components can still draw from the slice.\nPinning a slice again updates its share.\n" +
 			editHelp + "Example:\n   hone policy pin careful --where 'light=low & scale=near' --share 10% --reason \"the night shift begins\" --expires 2030-12-31",
-		Flags: sliceFlags(&cli.StringFlag{Name: "share", Usage: "the slice's `SHARE`, such as 10% or 0.1"}, expiresFlag()),
+		Flags: sliceFlags(flags.String("share", "the slice's `SHARE`, such as 10% or 0.1"), expiresFlag()),
 		Action: sliceAction(func(c *cli.Context, name string, slice map[string]string, reason api.Because) (api.PolicyEdited, error) {
 			share, err := parseShareFlag("share", c.String("share"))
 			if err != nil {

@@ -14,6 +14,7 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/cli/flags"
 	"hone/internal/usage"
 	"hone/loop"
 	"hone/spec"
@@ -100,7 +101,7 @@ func policyCheckCommand() *cli.Command {
 		Name:      "check",
 		Usage:     "validate a policy, and list the settings that differ from the defaults; needs no server",
 		ArgsUsage: "FILE|-",
-		Flags:     []cli.Flag{&cli.StringFlag{Name: "space", Usage: "also decide a first round with the space in `FILE`, to validate pins, bans and coverage"}},
+		Flags:     []cli.Flag{flags.String("space", "also decide a first round with the space in `FILE`, to validate pins, bans and coverage")},
 		Description: "Validation errors include the line and column.\n\n" +
 			"Example:\n   hone policy check examples/shapes/policy.yaml --space examples/shapes/space.yaml",
 		Action: cmdutil.OneArg("FILE", func(c *cli.Context, file string) error {

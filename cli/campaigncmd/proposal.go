@@ -14,6 +14,7 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/cli/flags"
 	"hone/internal/humanize"
 	"hone/internal/usage"
 	"hone/loop"
@@ -59,7 +60,7 @@ func proposalCommands() []*cli.Command {
 
 // digestFlag identifies the proposal that the user reviewed.
 func digestFlag() cli.Flag {
-	return &cli.StringFlag{Name: "digest", Usage: "act only if the proposal's digest, as shown by preview, starts with `DIGEST`"}
+	return flags.String("digest", "act only if the proposal's digest, as shown by preview, starts with `DIGEST`")
 }
 
 // selectedProposal returns the last proposal of the round named by CAMPAIGN N. It need not be pending, which makes
@@ -121,9 +122,9 @@ func amendCommand() *cli.Command {
 			"Examples:\n   hone round amend loop 4 --where 'light=low & glove=yes' --share 10% --reason \"the night shift\"\n" +
 			"   hone round amend loop 4 --where 'light=glare' --ban --reason \"the camera is being replaced\"",
 		Flags: append([]cli.Flag{
-			&cli.StringFlag{Name: "where", Usage: "the `SLICE`, such as 'light=low & glove=yes'"},
-			&cli.StringFlag{Name: "share", Usage: "give the slice this `SHARE` of the training mixture, such as 10% or 0.1"},
-			&cli.BoolFlag{Name: "ban", Usage: "exclude the slice and its sub-slices from boosting and probing"},
+			flags.String("where", "the `SLICE`, such as 'light=low & glove=yes'"),
+			flags.String("share", "give the slice this `SHARE` of the training mixture, such as 10% or 0.1"),
+			flags.Bool("ban", "exclude the slice and its sub-slices from boosting and probing"),
 		}, append(cmdutil.AuditFlags(), digestFlag())...),
 		Action: func(c *cli.Context) error {
 			if err := cmdutil.RequireFlags(c, "where"); err != nil {

@@ -13,6 +13,7 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/cli/flags"
 	"hone/internal/humanize"
 	"hone/internal/usage"
 	"hone/loop"
@@ -25,8 +26,8 @@ func policySimulateCommand() *cli.Command {
 		ArgsUsage: "FILE|-",
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "campaign", Aliases: []string{"C"}, Usage: "decide for the campaign `NAME`"},
-			&cli.IntFlag{Name: "rounds", Usage: "simulate the next `N` rounds; with --replay the last N", DefaultText: fmt.Sprintf("%d; with --replay all, up to %d", api.SimulatedRounds, api.MaxSimulated)},
-			&cli.BoolFlag{Name: "replay", Usage: "simulate past rounds, each from its own evidence, instead of future rounds"},
+			flags.OptionalInt("rounds", "simulate the next `N` rounds; with --replay the last N", fmt.Sprintf("%d; with --replay all, up to %d", api.SimulatedRounds, api.MaxSimulated)),
+			flags.Bool("replay", "simulate past rounds, each from its own evidence, instead of future rounds"),
 		},
 		Description: `Decides the next rounds twice from the same evidence, with the policy in FILE and with the
 campaign's current policy, and shows the differences: samples by slice and level, GPU time, cost,

@@ -10,6 +10,7 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/cli/flags"
 	"hone/internal/humanize"
 	"hone/internal/usage"
 )
@@ -20,12 +21,12 @@ func SpaceRetargetCommand() *cli.Command {
 		Name:      "retarget",
 		Usage:     "create the next version of a space with its target fitted to observations",
 		ArgsUsage: "NAME",
-		Flags: slices.Concat([]cli.Flag{
-			&cli.StringFlag{Name: "from", Usage: "the data to fit the target to: `observations`", Value: "observations"},
-			&cli.StringFlag{Name: "since", Usage: "use only observations since `WHEN`: a date, or a duration such as 30d", DefaultText: "all"},
-			&cli.StringFlag{Name: "source", Usage: "use only observations from the source `NAME`"},
-			&cli.BoolFlag{Name: "approve", Usage: "approve the change, for a space with approve: required"},
-		}, cmdutil.AuditFlags()),
+		Flags: cmdutil.WithAuditFlags(
+			flags.StringWithDefault("from", "observations", "the data to fit the target to: `observations`"),
+			flags.OptionalString("since", "use only observations since `WHEN`: a date, or a duration such as 30d", "all"),
+			flags.String("source", "use only observations from the source `NAME`"),
+			flags.Bool("approve", "approve the change, for a space with approve: required"),
+		),
 		Description: "Factors that have drifted get their observed shares, shrunk towards the old shares if there are few\n" +
 			"observations. If the dependence between two factors has drifted, the later factor gets shares for\n" +
 			"each level of the earlier one (key given). The rest of the document is unchanged. Campaigns with\n" +

@@ -9,6 +9,7 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/cli/flags"
 	"hone/internal/humanize"
 	"hone/internal/usage"
 )
@@ -24,8 +25,8 @@ func suspectsCommand() *cli.Command {
 			"the latest round.\n\n" +
 			"Examples:\n   hone round suspects loop\n   hone round suspects loop 3 --top 50 --output json\n   hone round suspects loop --where 'light=low & glove=yes'",
 		Flags: []cli.Flag{
-			&cli.IntFlag{Name: "top", Value: 20, Usage: "list at most `N` failures per slice"},
-			&cli.StringFlag{Name: "where", Usage: "list this `SLICE` instead, even if it is not damped, such as 'light=low & glove=yes'"},
+			flags.Int("top", 20, "list at most `N` failures per slice"),
+			flags.String("where", "list this `SLICE` instead, even if it is not damped, such as 'light=low & glove=yes'"),
 		},
 		Action: func(c *cli.Context) error {
 			if top := c.Int("top"); top < 1 || top > 1000 {

@@ -8,6 +8,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/api"
+	"hone/cli/flags"
 	"hone/internal/lists"
 	"hone/internal/usage"
 )
@@ -35,10 +36,13 @@ func RejectFlags(c *cli.Context, problem string, flags ...string) error {
 // AuditFlags returns the flags that record the author of a change and its reason.
 func AuditFlags() []cli.Flag {
 	return []cli.Flag{
-		&cli.StringFlag{Name: "reason", Usage: "the `REASON` to record with the change"},
+		flags.String("reason", "the `REASON` to record with the change"),
 		&cli.StringFlag{Name: "author", Usage: "the `NAME` to record as the author", DefaultText: "your login name", EnvVars: []string{"HONE_AUTHOR"}},
 	}
 }
+
+// WithAuditFlags returns a command's own flags, followed by [AuditFlags].
+func WithAuditFlags(own ...cli.Flag) []cli.Flag { return append(own, AuditFlags()...) }
 
 // AuditInfo returns the author and reason from the flags. The author defaults to the login name.
 func AuditInfo(c *cli.Context) api.Steer {

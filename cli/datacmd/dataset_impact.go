@@ -9,6 +9,7 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/cli/flags"
 	"hone/internal/humanize"
 )
 
@@ -18,9 +19,9 @@ func datasetImpactCommand() *cli.Command {
 		Usage:     "compare the models that were trained on two dataset versions, slice by slice",
 		ArgsUsage: "A[@VERSION] B[@VERSION]",
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "model", Usage: "include only versions of this model `LINE`"},
-			&cli.StringFlag{Name: "eval-set", Usage: "compare on the evaluation set `NAME`[@VERSION]", DefaultText: "a held-out set, if there is one"},
-			&cli.BoolFlag{Name: "all", Usage: "also show slices with no significant difference"},
+			flags.String("model", "include only versions of this model `LINE`"),
+			flags.OptionalString("eval-set", "compare on the evaluation set `NAME`[@VERSION]", "a held-out set, if there is one"),
+			flags.Bool("all", "also show slices with no significant difference"),
 		},
 		Description: "Uses the sealed models that are recorded as trained on either version. hone.Run in Python records\n" +
 			"that automatically; hone model trained-on does it manually.\n\n" +

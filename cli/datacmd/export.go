@@ -11,6 +11,7 @@ import (
 	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/cli/export"
+	"hone/cli/flags"
 	"hone/internal/humanize"
 	"hone/internal/usage"
 	"hone/lake"
@@ -18,13 +19,13 @@ import (
 
 func exportFlags() []cli.Flag {
 	return []cli.Flag{
-		&cli.StringFlag{Name: "to", Usage: "write to `DIR` (new, or holding an earlier attempt of the same export) or to s3://BUCKET/PREFIX"},
-		&cli.StringFlag{Name: "format", Value: "webdataset", Usage: "the `LAYOUT`: webdataset, parquet, jsonl, coco or yolo"},
-		&cli.StringFlag{Name: "order", Value: export.OrderShuffled, Usage: "the sample `ORDER`: shuffled, or made (by round and component)"},
+		flags.String("to", "write to `DIR` (new, or holding an earlier attempt of the same export) or to s3://BUCKET/PREFIX"),
+		flags.StringWithDefault("format", "webdataset", "the `LAYOUT`: webdataset, parquet, jsonl, coco or yolo"),
+		flags.StringWithDefault("order", export.OrderShuffled, "the sample `ORDER`: shuffled, or made (by round and component)"),
 		&cli.Int64Flag{Name: "order-seed", Usage: "shuffle with the seed `N`"},
-		&cli.StringFlag{Name: "shard-by", Usage: "write separate shards for each level of `FACTOR`, named NAME-LEVEL-000000 (webdataset, parquet and jsonl)"},
-		&cli.IntFlag{Name: "shard-samples", Usage: "at most `N` samples per shard", DefaultText: "enough shards for 8 readers, up to 10,000 samples each"},
-		&cli.IntFlag{Name: "shard-size", Value: 256, Usage: "limit each shard to about `MIB` of samples"},
+		flags.String("shard-by", "write separate shards for each level of `FACTOR`, named NAME-LEVEL-000000 (webdataset, parquet and jsonl)"),
+		flags.OptionalInt("shard-samples", "at most `N` samples per shard", "enough shards for 8 readers, up to 10,000 samples each"),
+		flags.Int("shard-size", 256, "limit each shard to about `MIB` of samples"),
 	}
 }
 

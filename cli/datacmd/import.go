@@ -15,6 +15,7 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/cli/flags"
 	"hone/cli/importing"
 	"hone/cli/tablefile"
 	"hone/cli/tableinput"
@@ -57,16 +58,16 @@ Examples:
    hone import photos/ --space shapes --name real-eval
    hone import labels.parquet --root photos --id image_id --space shapes --name real-eval`,
 		Flags: append([]cli.Flag{
-			&cli.StringFlag{Name: "space", Usage: "the space's `NAME`; its latest version is used", DefaultText: "the only space"},
-			&cli.StringFlag{Name: "name", Usage: "the dataset's `NAME`"},
-			&cli.StringFlag{Name: "split", Value: loop.Evaluation.String(), Usage: "the `SPLIT`: evaluation (to post outcomes for) or train"},
-			&cli.StringFlag{Name: "origin", Value: string(loop.Real), Usage: "`ORIGIN`: real or synthetic"},
-			&cli.BoolFlag{Name: "protected", Usage: "store only the files, for the gate privacy: no names, no factors and no rows in SQL"},
-			&cli.StringSliceFlag{Name: "ignore", Usage: "skip these `COLUMNS`, comma-separated"},
-			&cli.StringFlag{Name: "root", Usage: "resolve the table's paths relative to `DIR` (default: the table's folder)"},
-			&cli.StringFlag{Name: "path", Usage: "the `COLUMN` that names a file (default: path, file, file_name or image)"},
-			&cli.StringFlag{Name: "id", Usage: "the `COLUMN` that names each example"},
-			&cli.StringSliceFlag{Name: "as", Usage: "rename a member, as in `png=image.png`, to match the samples that it will be mixed with"},
+			flags.OptionalString("space", "the space's `NAME`; its latest version is used", "the only space"),
+			flags.String("name", "the dataset's `NAME`"),
+			flags.StringWithDefault("split", loop.Evaluation.String(), "the `SPLIT`: evaluation (to post outcomes for) or train"),
+			flags.StringWithDefault("origin", string(loop.Real), "`ORIGIN`: real or synthetic"),
+			flags.Bool("protected", "store only the files, for the gate privacy: no names, no factors and no rows in SQL"),
+			flags.Strings("ignore", "skip these `COLUMNS`, comma-separated"),
+			flags.String("root", "resolve the table's paths relative to `DIR` (default: the table's folder)"),
+			flags.String("path", "the `COLUMN` that names a file (default: path, file, file_name or image)"),
+			flags.String("id", "the `COLUMN` that names each example"),
+			flags.Strings("as", "rename a member, as in `png=image.png`, to match the samples that it will be mixed with"),
 			&cli.StringSliceFlag{Name: "members", Usage: "treat only these `WORDS` as member names in a folder: with seg, x.seg.png is the member seg.png of x; '' for none", DefaultText: "inferred from the folder"},
 		}, tableinput.ReadFlags()...),
 		Action: cmdutil.OneArg("PATH", func(c *cli.Context, path string) error {

@@ -15,6 +15,7 @@ import (
 	"hone/cli/campaigncmd"
 	"hone/cli/cmdutil"
 	"hone/cli/export"
+	"hone/cli/flags"
 	"hone/cli/request"
 	"hone/cli/results"
 	"hone/cli/runcmd"
@@ -84,26 +85,26 @@ Examples:
    hone make --space shapes --like ./real-photos --quota-by shape -n 10000 --generator shapes --to ./data
    hone make --space shapes --scenarios wanted.csv --generator shapes --gates blank,format --to ./wanted --format parquet`,
 		Flags: append([]cli.Flag{
-			&cli.StringFlag{Name: "space", Usage: "the space's `NAME`; its latest version is used", DefaultText: "the only space"},
-			&cli.StringFlag{Name: "where", Usage: "draw from this `SLICE`, such as 'light=low & glove=yes', with any number of conditions (default: the whole space)"},
+			flags.OptionalString("space", "the space's `NAME`; its latest version is used", "the only space"),
+			flags.String("where", "draw from this `SLICE`, such as 'light=low & glove=yes', with any number of conditions (default: the whole space)"),
 			&cli.Int64Flag{Name: "samples", Aliases: []string{"n"}, Usage: "generate `N` samples", DefaultText: "the counts in --scenarios"},
-			&cli.StringFlag{Name: "scenarios", Usage: "generate the scenarios listed in `FILE`, or - for stdin"},
-			&cli.StringFlag{Name: "like", Usage: "tilt towards the real images in `FOLDER`, or in a dataset"},
-			&cli.StringFlag{Name: "encoder", Usage: "with --like, also compare the embeddings of a pretrained " +
-				"`MODEL`: a Hugging Face name, such as timm/resnet18.a1_in1k, or a folder; needs Python and PyTorch"},
-			&cli.StringFlag{Name: "tilt-by", Usage: "tilt towards high values of `GATE.SCORE`, or low values of -GATE.SCORE"},
+			flags.String("scenarios", "generate the scenarios listed in `FILE`, or - for stdin"),
+			flags.String("like", "tilt towards the real images in `FOLDER`, or in a dataset"),
+			flags.String("encoder", "with --like, also compare the embeddings of a pretrained "+
+				"`MODEL`: a Hugging Face name, such as timm/resnet18.a1_in1k, or a folder; needs Python and PyTorch"),
+			flags.String("tilt-by", "tilt towards high values of `GATE.SCORE`, or low values of -GATE.SCORE"),
 			&cli.Uint64Flag{Name: "search", Usage: "first find the tilt with `N` more samples, which the dataset omits", DefaultText: "no search"},
-			&cli.StringFlag{Name: "generator", Usage: "the generator's `NAME`"},
-			&cli.StringSliceFlag{Name: "set", Usage: "a setting of the generator as `NAME=VALUE`, such as fidelity=final; repeatable"},
-			&cli.StringFlag{Name: "gates", Usage: "the `GATES` that every sample must pass, " + cmdutil.GatesUsage},
+			flags.String("generator", "the generator's `NAME`"),
+			flags.Strings("set", "a setting of the generator as `NAME=VALUE`, such as fidelity=final; repeatable"),
+			flags.String("gates", "the `GATES` that every sample must pass, "+cmdutil.GatesUsage),
 			cmdutil.FalseRejectionsFlag("0.001"),
-			&cli.StringFlag{Name: "quota-by", Usage: "stratify by `FACTOR`, so that the count for each level is exact"},
+			flags.String("quota-by", "stratify by `FACTOR`, so that the count for each level is exact"),
 			&cli.Uint64Flag{Name: "seed", Usage: "use `N` as the random seed", DefaultText: "derived from the name"},
-			&cli.StringFlag{Name: "name", Usage: "`NAME` of the campaign and its dataset", DefaultText: "derived from the request"},
-			&cli.IntFlag{Name: "unit-size", Usage: "generate `N` samples per unit of work", DefaultText: "50"},
-			&cli.Float64Flag{Name: "price-per-hour", Usage: "the price `X` of one slot per hour, for the cost estimate", DefaultText: "unknown"},
-			&cli.StringFlag{Name: "priority", Usage: "the scheduling priority: `low`, normal or high", DefaultText: "normal"},
-			&cli.StringFlag{Name: "deadline", Usage: "`WHEN` the campaign must finish: " + campaigncmd.DeadlineUsage},
+			flags.OptionalString("name", "`NAME` of the campaign and its dataset", "derived from the request"),
+			flags.OptionalInt("unit-size", "generate `N` samples per unit of work", "50"),
+			flags.OptionalFloat("price-per-hour", "the price `X` of one slot per hour, for the cost estimate", "unknown"),
+			flags.OptionalString("priority", "the scheduling priority: `low`, normal or high", "normal"),
+			flags.String("deadline", "`WHEN` the campaign must finish: "+campaigncmd.DeadlineUsage),
 			campaigncmd.ForceFlag(),
 			&cli.BoolFlag{Name: "yes", Aliases: []string{"y"}, Usage: "skip the confirmation prompt, which is shown only on a terminal"},
 		}, append(exportFlags(), tableinput.ReadFlags()...)...),

@@ -7,6 +7,7 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/cli/flags"
 	"hone/cli/outcomes"
 	"hone/cli/tableinput"
 	"hone/loop"
@@ -23,12 +24,12 @@ func ObservationsCommand() *cli.Command {
 			Usage:     "post observations from a table",
 			ArgsUsage: "FILE|-",
 			Flags: slices.Concat([]cli.Flag{
-				&cli.StringFlag{Name: "space", Usage: "the `SPACE` whose factors the rows name", DefaultText: "the only space"},
-				&cli.StringFlag{Name: "source", Usage: "the `NAME` of the source, such as a camera", DefaultText: "deployment"},
-				&cli.StringFlag{Name: "from", Usage: "the start of the observation window: a `DAY`, or a time with its zone", DefaultText: "same as --until"},
-				&cli.StringFlag{Name: "until", Usage: "the end of the observation window; a `DAY` is inclusive", DefaultText: "now"},
-				&cli.Float64Flag{Name: "weight", Usage: "count each row as `N` observations: 10 if one frame in ten was kept", DefaultText: "1"},
-				&cli.StringFlag{Name: "key", Usage: "the Idempotency-`KEY`; a file pushed twice under one key counts once", DefaultText: "the window, or else the file's content"},
+				flags.OptionalString("space", "the `SPACE` whose factors the rows name", "the only space"),
+				flags.OptionalString("source", "the `NAME` of the source, such as a camera", "deployment"),
+				flags.OptionalString("from", "the start of the observation window: a `DAY`, or a time with its zone", "same as --until"),
+				flags.OptionalString("until", "the end of the observation window; a `DAY` is inclusive", "now"),
+				flags.OptionalFloat("weight", "count each row as `N` observations: 10 if one frame in ten was kept", "1"),
+				flags.OptionalString("key", "the Idempotency-`KEY`; a file pushed twice under one key counts once", "the window, or else the file's content"),
 			}, pushFlags(loop.ObservationColumns)),
 			Description: "FILE is " + tableinput.Formats + ".\n\n" +
 				"It has one column per known factor, and one row per observation or per combination with its count.\n" +

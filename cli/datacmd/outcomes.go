@@ -7,6 +7,7 @@ import (
 
 	"hone/cli/cmdutil"
 	"hone/cli/deletecmd"
+	"hone/cli/flags"
 	"hone/cli/tableinput"
 	"hone/loop"
 )
@@ -21,15 +22,15 @@ func OutcomesCommand() *cli.Command {
 			Usage:     "post outcomes or sample scores from a table",
 			ArgsUsage: "FILE|-",
 			Flags: slices.Concat([]cli.Flag{
-				&cli.StringFlag{Name: "space", Usage: "the `SPACE` whose factors the rows name", DefaultText: "the only space"},
-				&cli.StringFlag{Name: "model", Usage: "the model version, `LINE@VERSION`"},
-				&cli.StringFlag{Name: "task", Usage: "the model's `TASK`; required if the space declares several"},
-				&cli.StringFlag{Name: "eval-set", Usage: "the evaluation set that the rows come from, `NAME[@VERSION]`"},
-				&cli.StringSliceFlag{Name: "trained-on", Usage: "the `DATASET[@VERSION]` that the model was trained on; repeatable"},
-				&cli.StringFlag{Name: "run", Usage: "the job's `ID`; identical files with the same ID are deduplicated"},
-				&cli.StringFlag{Name: "key", Usage: "the Idempotency-`KEY`; a file pushed twice under one key counts once"},
-				&cli.StringFlag{Name: "observed-by", Usage: "also count the examples as observations from `SOURCE`, once across all models; they must be real and representative of deployment"},
-				&cli.StringFlag{Name: "score", Usage: "post sample scores instead of outcomes, from the `COLUMN` that rates each training sample's usefulness"},
+				flags.OptionalString("space", "the `SPACE` whose factors the rows name", "the only space"),
+				flags.String("model", "the model version, `LINE@VERSION`"),
+				flags.String("task", "the model's `TASK`; required if the space declares several"),
+				flags.String("eval-set", "the evaluation set that the rows come from, `NAME[@VERSION]`"),
+				flags.Strings("trained-on", "the `DATASET[@VERSION]` that the model was trained on; repeatable"),
+				flags.String("run", "the job's `ID`; identical files with the same ID are deduplicated"),
+				flags.String("key", "the Idempotency-`KEY`; a file pushed twice under one key counts once"),
+				flags.String("observed-by", "also count the examples as observations from `SOURCE`, once across all models; they must be real and representative of deployment"),
+				flags.String("score", "post sample scores instead of outcomes, from the `COLUMN` that rates each training sample's usefulness"),
 			}, pushFlags(loop.OutcomeColumns)),
 			Description: "FILE is " + tableinput.Formats + ".\n\n" +
 				"It has one row per evaluated example. One column names the example, one says whether the model was\n" +
@@ -50,9 +51,9 @@ func OutcomesCommand() *cli.Command {
 			Usage:     "show a model version's failure rates and missing values, by factor",
 			ArgsUsage: "LINE@VERSION",
 			Flags: []cli.Flag{
-				&cli.StringFlag{Name: "space", Usage: "the `SPACE` of the outcomes", DefaultText: "the only space"},
-				&cli.StringFlag{Name: "task", Usage: "only outcomes of the `TASK`"},
-				&cli.StringFlag{Name: "eval-set", Usage: "only outcomes of `NAME[@VERSION]`"},
+				flags.OptionalString("space", "the `SPACE` of the outcomes", "the only space"),
+				flags.String("task", "only outcomes of the `TASK`"),
+				flags.String("eval-set", "only outcomes of `NAME[@VERSION]`"),
 			},
 			Description: "An outcome with an unknown factor still counts for its known factors. A higher failure rate where a\n" +
 				"factor is unknown means that missing values hide failures.\n\n" +

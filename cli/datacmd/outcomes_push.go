@@ -12,6 +12,7 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/cli/flags"
 	"hone/cli/outcomes"
 	"hone/cli/tableinput"
 	"hone/internal/humanize"
@@ -79,8 +80,8 @@ func pushOutcomes(c *cli.Context, path string) error {
 // pushFlags returns the flags that say how to read a table with the given columns.
 func pushFlags(columns []loop.OutcomeColumn) []cli.Flag {
 	return slices.Concat(tableinput.ColumnFlags(columns), []cli.Flag{
-		&cli.StringSliceFlag{Name: "ignore", Usage: "skip these `COLUMNS`, comma-separated; '*' skips all unrecognized columns"},
-		&cli.StringFlag{Name: "format", Usage: "the `FORMAT` of standard input, if it cannot be detected: " + strings.Join(tableinput.RowFormats, ", ")},
+		flags.Strings("ignore", "skip these `COLUMNS`, comma-separated; '*' skips all unrecognized columns"),
+		flags.String("format", "the `FORMAT` of standard input, if it cannot be detected: "+strings.Join(tableinput.RowFormats, ", ")),
 	}, tableinput.ReadFlags())
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/cli/flags"
 	"hone/internal/humanize"
 	"hone/internal/usage"
 	"hone/spec"
@@ -32,11 +33,11 @@ Examples:
    hone dataset publish exam --from loop.eval@3
    hone dataset publish both --from loop@12 --from real-train --mix real=30% --reason "for the release"`,
 		Flags: []cli.Flag{
-			&cli.StringSliceFlag{Name: "from", Usage: "take samples from `NAME[@VERSION]` (default version: the latest); repeatable"},
-			&cli.StringSliceFlag{Name: "mix", Usage: "the `SHARE` of a dataset, or of all real or synthetic data, such as real=30%; the others split the rest"},
-			&cli.StringFlag{Name: "owner", Usage: "the `NAME` of the dataset's owner"},
-			&cli.StringFlag{Name: "reason", Usage: "the `PURPOSE` of the dataset"},
-			&cli.StringFlag{Name: "where", Usage: "include only this `SLICE`, such as 'light=low & glove=yes', with any number of conditions"},
+			flags.Strings("from", "take samples from `NAME[@VERSION]` (default version: the latest); repeatable"),
+			flags.Strings("mix", "the `SHARE` of a dataset, or of all real or synthetic data, such as real=30%; the others split the rest"),
+			flags.String("owner", "the `NAME` of the dataset's owner"),
+			flags.String("reason", "the `PURPOSE` of the dataset"),
+			flags.String("where", "include only this `SLICE`, such as 'light=low & glove=yes', with any number of conditions"),
 		},
 		Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) (err error) {
 			if err := cmdutil.RequireFlags(c, "from"); err != nil {

@@ -11,6 +11,7 @@ import (
 	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/cli/deletecmd"
+	"hone/cli/flags"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/internal/usage"
@@ -43,7 +44,7 @@ func SampleCommand() *cli.Command {
 				Usage:     "withdraw bad samples",
 				ArgsUsage: "DIGEST...",
 				Flags: append(cmdutil.AuditFlags(),
-					&cli.StringSliceFlag{Name: "only", Usage: "among samples with identical content, withdraw only the sample or campaign with this `NAME`, as hone sample why prints it; repeatable"}),
+					flags.Strings("only", "among samples with identical content, withdraw only the sample or campaign with this `NAME`, as hone sample why prints it; repeatable")),
 				Description: "A digest selects every sample with that content. Their campaign generates replacements, except for\n" +
 					"imported samples. Published versions keep their data and get an advisory. The replacements are\n" +
 					"published in NAME.revised and in later rounds.\n\n" +

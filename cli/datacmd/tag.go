@@ -14,14 +14,15 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/cli/cmdutil"
+	"hone/cli/flags"
 	"hone/cli/worker"
 	"hone/internal/humanize"
 )
 
 // TagCommand returns `hone tag`.
 func TagCommand() *cli.Command {
-	tagger := &cli.StringFlag{Name: "tagger", Usage: "the `DIR` that stores the trained taggers and your answers", Value: "tagger"}
-	column := &cli.StringFlag{Name: "column", Usage: "the `COLUMN` with the image paths, if the input is a table", DefaultText: "path, file, file_name or image"}
+	tagger := flags.StringWithDefault("tagger", "tagger", "the `DIR` that stores the trained taggers and your answers")
+	column := flags.OptionalString("column", "the `COLUMN` with the image paths, if the input is a table", "path, file, file_name or image")
 	return &cli.Command{
 		Name:  "tag",
 		Usage: "label real images with factor levels, using classifiers trained on samples",
@@ -33,9 +34,9 @@ func TagCommand() *cli.Command {
 				Flags: []cli.Flag{
 					tagger,
 					&cli.StringSliceFlag{Name: "encoder", Usage: "the image encoder: the `NAME` of a model on huggingface.co, or its folder; several are compared, and 'none' uses no encoder", DefaultText: "facebook/dinov2-small"},
-					&cli.StringSliceFlag{Name: "factors", Usage: "train only for these `FACTORS`, comma-separated"},
-					&cli.IntFlag{Name: "samples", Usage: "train on at most `N` samples", Value: 2000},
-					&cli.StringFlag{Name: "member", Usage: "the `FILE` in each sample that holds its image", DefaultText: "image.png, or the first image"},
+					flags.Strings("factors", "train only for these `FACTORS`, comma-separated"),
+					flags.Int("samples", 2000, "train on at most `N` samples"),
+					flags.OptionalString("member", "the `FILE` in each sample that holds its image", "image.png, or the first image"),
 				},
 				Description: "Taggers that are accurate on samples can be confidently wrong on real images; hone tag check\n" +
 					"measures that.\n\n" +
@@ -49,9 +50,9 @@ func TagCommand() *cli.Command {
 				Flags: []cli.Flag{
 					tagger,
 					column,
-					&cli.IntFlag{Name: "count", Usage: "check `N` images", Value: 50},
-					&cli.BoolFlag{Name: "terminal", Usage: "prompt in the terminal instead of a browser"},
-					&cli.IntFlag{Name: "port", Usage: "serve the page on this loopback `PORT`", DefaultText: "any free port"},
+					flags.Int("count", 50, "check `N` images"),
+					flags.Bool("terminal", "prompt in the terminal instead of a browser"),
+					flags.OptionalInt("port", "serve the page on this loopback `PORT`", "any free port"),
 				},
 				Description: "PICTURES is a folder of images, or a CSV table of image paths. Each answer is saved immediately, so\n" +
 					"you can stop and resume. At the end, you are asked to confirm answers that look wrong.\n\n" +
@@ -65,9 +66,9 @@ func TagCommand() *cli.Command {
 				Flags: []cli.Flag{
 					tagger,
 					column,
-					&cli.StringFlag{Name: "tags", Usage: "write a table to `FILE` with one row per image and one column per factor; uncertain tags are empty"},
-					&cli.StringFlag{Name: "observations", Usage: "write a table for hone observations push to `FILE`"},
-					&cli.IntFlag{Name: "things", Usage: "the images show `N` independent things, such as the clips that they are frames of", DefaultText: "one per image"},
+					flags.String("tags", "write a table to `FILE` with one row per image and one column per factor; uncertain tags are empty"),
+					flags.String("observations", "write a table for hone observations push to `FILE`"),
+					flags.OptionalInt("things", "the images show `N` independent things, such as the clips that they are frames of", "one per image"),
 				},
 				Description: "Requires at least 20 checked images. At most one in ten of the assigned tags is wrong.\n\n" +
 					"Example:\n   hone tag apply field-pictures --tags tags.csv --observations field.csv\n   hone observations push field.csv --space parts --source line-2",

@@ -10,6 +10,7 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/cli/flags"
 	"hone/internal/usage"
 	"hone/loop"
 )
@@ -43,7 +44,7 @@ func CampaignCommand() *cli.Command {
 		Name:      "delete",
 		Usage:     "delete a finished campaign with its samples and datasets",
 		ArgsUsage: "NAME",
-		Flags:     deletionFlags(&cli.BoolFlag{Name: "only-rejected", Usage: "keep the campaign, even a running one, and delete only the rejected samples that it keeps for review"}),
+		Flags:     deletionFlags(flags.Bool("only-rejected", "keep the campaign, even a running one, and delete only the rejected samples that it keeps for review")),
 		Description: "The campaign must be done or closed, and no other dataset may hold its samples. Outcomes, scores and\n" +
 			"its cost stay, and its name cannot be used again. hone lake gc then frees the bytes.\n\n" +
 			"Example:\n   hone campaign delete trial --reason \"superseded by loop\"",
@@ -61,9 +62,9 @@ func OutcomesCommand() *cli.Command {
 		Name:  "delete",
 		Usage: "delete the outcomes, scores or observations that match a condition",
 		Flags: deletionFlags(
-			&cli.StringFlag{Name: "space", Usage: "the `SPACE` of the rows"},
-			&cli.StringFlag{Name: "where", Usage: "the SQL `CONDITION` on the table's columns; it is not stored"},
-			&cli.StringFlag{Name: "table", Value: string(loop.OutcomeParts), Usage: "the `TABLE`: outcomes, scores or observations"}),
+			flags.String("space", "the `SPACE` of the rows"),
+			flags.String("where", "the SQL `CONDITION` on the table's columns; it is not stored"),
+			flags.StringWithDefault("table", string(loop.OutcomeParts), "the `TABLE`: outcomes, scores or observations")),
 		Description: "Rows of sealed model versions can be deleted too. Rounds that learned from those versions stay, but\n" +
 			"their evidence is deleted, so they can no longer be replayed. hone lake gc then removes the rows from\n" +
 			"the lake's files and from every node.\n\n" +
@@ -86,8 +87,8 @@ func EraseCommand() *cli.Command {
 		Usage:     "erase the bytes of samples, even from published versions",
 		ArgsUsage: "[DIGEST...]",
 		Flags: deletionFlags(
-			&cli.StringFlag{Name: "space", Usage: "the `SPACE` that --where refers to"},
-			&cli.StringFlag{Name: "where", Usage: "erase the samples that match this SQL `CONDITION` on the tables samples and verdicts; it is not stored"}),
+			flags.String("space", "the `SPACE` that --where refers to"),
+			flags.String("where", "erase the samples that match this SQL `CONDITION` on the tables samples and verdicts; it is not stored")),
 		Description: "Every sample with the same content is erased, whether it is committed, withdrawn or rejected, with its\n" +
 			"verdicts and the outcomes and scores that name it. Versions keep their manifests and record what is gone,\n" +
 			"and readers skip it. Campaigns generate replacements, as after hone sample withdraw. hone lake gc then removes the bytes.\n\n" +

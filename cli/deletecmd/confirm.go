@@ -11,6 +11,7 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/cli/flags"
 	"hone/internal/humanize"
 	"hone/internal/usage"
 )
@@ -18,7 +19,7 @@ import (
 // deletionFlags returns a command's own flags, followed by those of every deletion.
 func deletionFlags(own ...cli.Flag) []cli.Flag {
 	return slices.Concat(own, cmdutil.AuditFlags(), []cli.Flag{
-		&cli.BoolFlag{Name: "dry-run", Usage: "change nothing; report what would be deleted"},
+		flags.Bool("dry-run", "change nothing; report what would be deleted"),
 		&cli.BoolFlag{Name: "yes", Aliases: []string{"y"}, Usage: "delete without asking; required if there is no terminal"},
 	})
 }

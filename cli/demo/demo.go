@@ -15,6 +15,7 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/cli/flags"
 	"hone/cli/worker"
 	"hone/examples/shapes"
 	"hone/internal/usage"
@@ -36,13 +37,13 @@ Examples:
    hone demo --quick --output json
    hone demo --keep --data ./my-demo`,
 		Flags: []cli.Flag{
-			&cli.BoolFlag{Name: "quick", Usage: "run fewer rounds with less training"},
+			flags.Bool("quick", "run fewer rounds with less training"),
 			&cli.Uint64Flag{Name: "seed", Value: 10, Usage: "use `N` as the random seed"},
-			&cli.StringFlag{Name: "world", Value: "planted", Usage: "the simulated `WORLD`: planted, or null (without the misleading slices)"},
-			&cli.BoolFlag{Name: "keep", Usage: "keep the server running after the demo, until Ctrl-C"},
-			&cli.StringFlag{Name: "data", Usage: "store all data in `DIR`, which must not exist", DefaultText: "a new temporary directory"},
-			&cli.IntFlag{Name: "workers", Value: 2, Usage: "number of workers to start"},
-			&cli.BoolFlag{Name: "verbose", Usage: "log progress as well as problems"},
+			flags.StringWithDefault("world", "planted", "the simulated `WORLD`: planted, or null (without the misleading slices)"),
+			flags.Bool("keep", "keep the server running after the demo, until Ctrl-C"),
+			flags.OptionalString("data", "store all data in `DIR`, which must not exist", "a new temporary directory"),
+			flags.Int("workers", 2, "number of workers to start"),
+			flags.Bool("verbose", "log progress as well as problems"),
 		},
 		Action: func(c *cli.Context) error {
 			if c.NArg() > 0 {

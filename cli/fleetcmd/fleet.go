@@ -16,8 +16,10 @@ import (
 	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/cli/draft"
+	"hone/cli/flags"
 	"hone/coordinator/fleet"
 	"hone/internal/humanize"
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/internal/usage"
 	"hone/loop"
@@ -85,7 +87,7 @@ func fleetSimulateCommand() *cli.Command {
 		Usage:     "estimate campaign completion times and costs for a fleet and its variants",
 		ArgsUsage: "FILE|-",
 		Flags: []cli.Flag{
-			&cli.StringSliceFlag{Name: "more", Usage: "compare with a fleet that has N more GPUs (fewer if negative): `POOL=N`, comma-separated; repeatable"},
+			flags.Strings("more", "compare with a fleet that has N more GPUs (fewer if negative): `POOL=N`, comma-separated; repeatable"),
 			&cli.Uint64Flag{Name: "seed", Usage: "the random `SEED` for simulated slowdowns and preemptions", Value: 1},
 		},
 		Description: `Simulates the fleet in FILE in virtual time, using the server's real scheduler. GPU speeds vary

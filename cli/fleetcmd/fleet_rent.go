@@ -12,6 +12,7 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/cli/flags"
 	"hone/cli/worker"
 	"hone/internal/lists"
 	"hone/internal/usage"
@@ -25,8 +26,8 @@ func fleetRentCommand() *cli.Command {
 		Usage:     "recommend the number of machines for each on-demand pool (autoscaling)",
 		ArgsUsage: "FILE|-",
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "within", Usage: "the `TIME` allowed for campaigns that have no deadline", Value: "1h"},
-			&cli.BoolFlag{Name: "url", Usage: "print the URL that returns the same result, for use by an autoscaler"},
+			flags.StringWithDefault("within", "1h", "the `TIME` allowed for campaigns that have no deadline"),
+			flags.Bool("url", "print the URL that returns the same result, for use by an autoscaler"),
 		},
 		Description: `Recommends the fewest and cheapest machines that meet all deadlines, and only while there is enough
 work to justify them. FILE lists the pools and their maximum sizes; on-demand pools have "rented:

@@ -14,6 +14,7 @@ import (
 	"hone/api"
 	"hone/cli/campaigncmd"
 	"hone/cli/cmdutil"
+	"hone/cli/flags"
 	"hone/internal/humanize"
 	"hone/internal/usage"
 	"hone/internal/wait"
@@ -28,7 +29,7 @@ func WatchCommand() *cli.Command {
 			"campaign that changes. NO_COLOR=1 disables colors.\n\n" +
 			"Example:\n   hone watch --every 2s",
 		Flags: []cli.Flag{
-			&cli.DurationFlag{Name: "every", Value: time.Second, Usage: "refresh every `TIME`, at least 250ms"},
+			flags.Duration("every", time.Second, "refresh every `TIME`, at least 250ms"),
 		},
 		Action: cmdutil.NoArgs(func(c *cli.Context) error {
 			interval := c.Duration("every")

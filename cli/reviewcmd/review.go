@@ -13,6 +13,7 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/cli/flags"
 	"hone/internal/lists"
 	"hone/internal/usage"
 	"hone/loop"
@@ -42,15 +43,15 @@ Examples:
    hone review show loop r2-t1-i0-a0
    hone review loop r2-t1-i0-a0 r2-t1-i1-a0 --verdict accept
    hone review loop r2-t1-i2-a0 --verdict wrong_label --reason "it is a 7, not a 1"`,
-		Flags: append([]cli.Flag{
-			&cli.StringFlag{Name: "queue", Usage: "list only the `QUEUE` slice, tilt, uncalibrated, suspected_label or rejected"},
-			&cli.StringFlag{Name: "status", Value: api.ReviewPending, Usage: "list the samples whose `STATUS` is pending or reviewed, or all"},
-			&cli.IntFlag{Name: "limit", Value: 50, Usage: "list the first `N` samples"},
-			&cli.StringFlag{Name: "sheet", Usage: "write a contact sheet of the listed samples to `FILE`, which ends in .html or .png"},
-			&cli.StringFlag{Name: "save", Usage: "write the files of the listed samples to `DIR`, as SAMPLE.MEMBER"},
-			&cli.StringFlag{Name: "verdict", Usage: "record the `VERDICT` accept, reject or wrong_label"},
-			&cli.BoolFlag{Name: "overrule", Usage: "let the verdict replace earlier acceptances"},
-		}, cmdutil.AuditFlags()...),
+		Flags: cmdutil.WithAuditFlags(
+			flags.String("queue", "list only the `QUEUE` slice, tilt, uncalibrated, suspected_label or rejected"),
+			flags.StringWithDefault("status", api.ReviewPending, "list the samples whose `STATUS` is pending or reviewed, or all"),
+			flags.Int("limit", 50, "list the first `N` samples"),
+			flags.String("sheet", "write a contact sheet of the listed samples to `FILE`, which ends in .html or .png"),
+			flags.String("save", "write the files of the listed samples to `DIR`, as SAMPLE.MEMBER"),
+			flags.String("verdict", "record the `VERDICT` accept, reject or wrong_label"),
+			flags.Bool("overrule", "let the verdict replace earlier acceptances"),
+		),
 		Action: func(c *cli.Context) error {
 			campaign, samples, err := arguments(c)
 			if err != nil {

@@ -13,6 +13,7 @@ import (
 	"hone/api"
 	"hone/cli/accesscmd"
 	"hone/cli/cmdutil"
+	"hone/cli/flags"
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
 	"hone/internal/lists"
@@ -148,8 +149,8 @@ Examples:
    hone cluster snapshot --to monday.snapshot
    hone cluster snapshot --data ./n2 --to last.snapshot`,
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "to", Usage: "write to `FILE`"},
-			&cli.StringFlag{Name: "data", Usage: "save the state of the stopped node whose data is in `DIR`"},
+			flags.String("to", "write to `FILE`"),
+			flags.String("data", "save the state of the stopped node whose data is in `DIR`"),
 		},
 		Action: cmdutil.NoArgs(func(c *cli.Context) error {
 			if err := cmdutil.RequireFlags(c, "to"); err != nil {
@@ -227,10 +228,10 @@ Examples:
    hone cluster restore monday.snapshot --data ./n1 --node n1 --lake ./lake
    hone serve --node n1 --data ./n1 --lake ./lake`,
 		Flags: []cli.Flag{
-			&cli.BoolFlag{Name: "latest", Usage: "instead of a FILE, restore the newest snapshot that hone serve --snapshot-every stored in the lake"},
-			&cli.StringFlag{Name: "data", Value: "./hone-data", Usage: "create the node in `DIR`, which must not contain one"},
-			&cli.StringFlag{Name: "node", Value: "n1", Usage: "the new node's `NAME`"},
-			&cli.StringFlag{Name: "lake", Usage: "take over the lake in `DIR`, or at s3://BUCKET/PREFIX", DefaultText: "lake in --data"},
+			flags.Bool("latest", "instead of a FILE, restore the newest snapshot that hone serve --snapshot-every stored in the lake"),
+			flags.StringWithDefault("data", "./hone-data", "create the node in `DIR`, which must not contain one"),
+			flags.StringWithDefault("node", "n1", "the new node's `NAME`"),
+			flags.OptionalString("lake", "take over the lake in `DIR`, or at s3://BUCKET/PREFIX", "lake in --data"),
 		},
 		Action: func(c *cli.Context) error {
 			var file *os.File

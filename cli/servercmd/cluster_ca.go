@@ -7,6 +7,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/cli/cmdutil"
+	"hone/cli/flags"
 	"hone/loop"
 	"hone/server/ca"
 )
@@ -25,7 +26,7 @@ Examples:
    hone cluster ca > ca.pem
    hone cluster ca --create ca.key`,
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "create", Usage: "write a new CA, with its private key, to `FILE` and print its certificate; needs no server"},
+			flags.String("create", "write a new CA, with its private key, to `FILE` and print its certificate; needs no server"),
 		},
 		Action: cmdutil.NoArgs(func(c *cli.Context) (err error) {
 			var certificate []byte

@@ -10,6 +10,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/cli/cmdutil"
+	"hone/cli/flags"
 	"hone/cli/worker"
 	"hone/internal/usage"
 	"hone/program"
@@ -36,15 +37,15 @@ Examples:
    hone gate work --lake /mnt/lake --slots 16 --gate-cmd sharp="python3 gate.py"`,
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "lake", Usage: "the cluster's lake: `DIR` or s3://BUCKET/PREFIX (required)", EnvVars: []string{"HONE_LAKE"}},
-			&cli.StringFlag{Name: "name", Usage: "the machine's `NAME`: stable across restarts, unique among gate machines and workers", DefaultText: "HOSTNAME-gates"},
-			&cli.IntFlag{Name: "slots", Usage: "judge `N` samples at a time, with up to N processes of each gate program", DefaultText: "the number of CPUs"},
-			&cli.StringFlag{Name: "data", Usage: "keep temporary files in `DIR`", DefaultText: "./hone-gates-NAME"},
-			&cli.StringSliceFlag{Name: "gate-cmd", Usage: "run a program as a gate: `NAME=\"CMD ...\"`, repeatable"},
-			&cli.DurationFlag{Name: "gate-timeout", Value: time.Minute, Usage: "the `TIME` limit for a gate program to check one sample or batch, such as 90s"},
+			flags.OptionalString("name", "the machine's `NAME`: stable across restarts, unique among gate machines and workers", "HOSTNAME-gates"),
+			flags.OptionalInt("slots", "judge `N` samples at a time, with up to N processes of each gate program", "the number of CPUs"),
+			flags.OptionalString("data", "keep temporary files in `DIR`", "./hone-gates-NAME"),
+			flags.Strings("gate-cmd", "run a program as a gate: `NAME=\"CMD ...\"`, repeatable"),
+			flags.Duration("gate-timeout", time.Minute, "the `TIME` limit for a gate program to check one sample or batch, such as 90s"),
 			worker.PassEnvFlag(),
 			worker.StartTimeoutFlag(),
-			&cli.DurationFlag{Name: "grace", Value: 25 * time.Second, Usage: "the `TIME` allowed for finishing batches at shutdown; the rest go to another machine"},
-			&cli.BoolFlag{Name: "verbose", Usage: "log progress as well as problems"},
+			flags.Duration("grace", 25*time.Second, "the `TIME` allowed for finishing batches at shutdown; the rest go to another machine"),
+			flags.Bool("verbose", "log progress as well as problems"),
 			worker.LogFormatFlag(),
 		},
 		Action: cmdutil.NoArgs(func(c *cli.Context) error {

@@ -10,6 +10,7 @@ import (
 	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/cli/deletecmd"
+	"hone/cli/flags"
 )
 
 // LakeCommand returns `hone lake`.
@@ -22,8 +23,8 @@ func LakeCommand() *cli.Command {
 			Aliases: []string{"collect"},
 			Usage:   "garbage-collect unreferenced objects",
 			Flags: []cli.Flag{
-				&cli.BoolFlag{Name: "dry-run", Usage: "delete nothing; report what would be deleted if no writes were in progress"},
-				&cli.BoolFlag{Name: "replace-snapshots", Usage: "first replace all snapshots in the lake with a new one, so that they keep no deleted data"},
+				flags.Bool("dry-run", "delete nothing; report what would be deleted if no writes were in progress"),
+				flags.Bool("replace-snapshots", "first replace all snapshots in the lake with a new one, so that they keep no deleted data"),
 			},
 			Description: `Deleted or revoked data, duplicate uploads, and leftovers of failed operations or lost workers use space until
 they are garbage-collected. It is safe to run this at any time, even while workers deliver: writes

@@ -10,6 +10,7 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/cli/flags"
 	"hone/cli/worker"
 	"hone/coordinator"
 	"hone/coordinator/leader"
@@ -55,26 +56,26 @@ Examples:
    AWS_ENDPOINT_URL=http://minio:9000 hone serve --lake s3://bucket/prefix
    hone serve --gate-cmd sharp="python3 gate.py"`,
 		Flags: append([]cli.Flag{
-			&cli.StringFlag{Name: "data", Value: "./hone-data", Usage: "store all data in `DIR`"},
-			&cli.StringFlag{Name: "lake", Usage: "store samples and rows in `DIR` or s3://BUCKET/PREFIX, shared by all nodes of a cluster", DefaultText: "lake in --data"},
+			flags.StringWithDefault("data", "./hone-data", "store all data in `DIR`"),
+			flags.OptionalString("lake", "store samples and rows in `DIR` or s3://BUCKET/PREFIX, shared by all nodes of a cluster", "lake in --data"),
 			&cli.Int64Flag{Name: "lake-cache", Aliases: []string{"lake-copies"}, Value: lake.DefaultCacheLimit >> 30, Usage: "cache up to `GIB` of the bucket's objects in --data"},
-			&cli.StringFlag{Name: "audit-log", Usage: "on a secure server, append the audit log to `FILE`, as JSON lines", DefaultText: "audit.jsonl in --data"},
-			&cli.BoolFlag{Name: "no-direct-uploads", Usage: "make workers upload through the leader, even if they can reach the lake"},
+			flags.OptionalString("audit-log", "on a secure server, append the audit log to `FILE`, as JSON lines", "audit.jsonl in --data"),
+			flags.Bool("no-direct-uploads", "make workers upload through the leader, even if they can reach the lake"),
 			&cli.Float64Flag{Name: "staging-limit", Value: leader.DefaultStagingLimit >> 30, Usage: "lease no units of a campaign while its staged and leased samples have `GIB` (backpressure)"},
 			&cli.DurationFlag{Name: "snapshot-every", Usage: "store a snapshot of the state in the lake every `TIME`, such as 1h, for hone cluster restore --latest", DefaultText: "never"},
-			&cli.IntFlag{Name: "snapshot-keep", Value: 24, Usage: "keep the newest `N` snapshots in the lake, and all objects that they reference"},
+			flags.Int("snapshot-keep", 24, "keep the newest `N` snapshots in the lake, and all objects that they reference"),
 			&cli.DurationFlag{Name: "gc-every", Usage: "garbage-collect the lake every `TIME`; 0 for never", DefaultText: "24h; never in a data directory from an earlier release"},
-			&cli.Float64Flag{Name: "memory", Usage: "use up to `GIB` of memory for ingestion and SQL; beyond that, requests wait (backpressure)", DefaultText: "the machine's memory or cgroup limit, up to 4"},
+			flags.OptionalFloat("memory", "use up to `GIB` of memory for ingestion and SQL; beyond that, requests wait (backpressure)", "the machine's memory or cgroup limit, up to 4"),
 			&cli.StringFlag{Name: "listen", Value: "127.0.0.1:7070", Usage: "serve HTTP on `HOST:PORT`", EnvVars: []string{"HONE_LISTEN"}},
-			&cli.StringFlag{Name: "flight", Usage: "also serve Arrow Flight SQL, for JDBC and ADBC drivers, on `HOST:PORT`", DefaultText: "disabled"},
-			&cli.BoolFlag{Name: "insecure-listen", Usage: "serve non-loopback addresses without TLS and tokens: any client that can connect has full access"},
-			&cli.StringSliceFlag{Name: "host", Usage: "also accept requests for the host `NAME`, as used by a proxy or a forwarded port; repeatable"},
-			&cli.StringSliceFlag{Name: "gate-cmd", Usage: "run a program as a gate: `NAME=\"CMD ...\"`, repeatable"},
-			&cli.IntFlag{Name: "gate-slots", Value: 1, Usage: "run up to `N` processes of each gate program, regardless of the CPU count; campaigns share them by priority"},
-			&cli.DurationFlag{Name: "gate-timeout", Value: time.Minute, Usage: "the `TIME` limit for a gate program to check one sample or batch, such as 90s"},
+			flags.OptionalString("flight", "also serve Arrow Flight SQL, for JDBC and ADBC drivers, on `HOST:PORT`", "disabled"),
+			flags.Bool("insecure-listen", "serve non-loopback addresses without TLS and tokens: any client that can connect has full access"),
+			flags.Strings("host", "also accept requests for the host `NAME`, as used by a proxy or a forwarded port; repeatable"),
+			flags.Strings("gate-cmd", "run a program as a gate: `NAME=\"CMD ...\"`, repeatable"),
+			flags.Int("gate-slots", 1, "run up to `N` processes of each gate program, regardless of the CPU count; campaigns share them by priority"),
+			flags.Duration("gate-timeout", time.Minute, "the `TIME` limit for a gate program to check one sample or batch, such as 90s"),
 			worker.PassEnvFlag(),
 			worker.StartTimeoutFlag(),
-			&cli.BoolFlag{Name: "verbose", Usage: "log progress as well as problems"},
+			flags.Bool("verbose", "log progress as well as problems"),
 			worker.LogFormatFlag(),
 		}, append(tlsFlags(), peerFlags()...)...),
 		Action: cmdutil.NoArgs(serve),
@@ -152,13 +153,13 @@ func maintenanceOptions(c *cli.Context) (coordinator.Maintenance, error) {
 
 func tlsFlags() []cli.Flag {
 	return []cli.Flag{
-		&cli.BoolFlag{Name: "secure", Usage: "require TLS and tokens on loopback too, as on other addresses"},
-		&cli.StringFlag{Name: "ca", Usage: "use the CA in `FILE`, from hone cluster ca --create or another node's ca.key; --join then needs no token", DefaultText: "ca.key in --data"},
-		&cli.StringFlag{Name: "tls-cert", Usage: "present the certificate chain in this PEM `FILE` to browsers and drivers that ask for one of its hosts; reloaded when it changes"},
-		&cli.StringFlag{Name: "tls-key", Usage: "the private key of --tls-cert, as a PEM `FILE`"},
-		&cli.StringFlag{Name: "sso", Usage: "let people sign in through the OpenID Connect provider that this YAML `FILE` describes; see docs/security.md"},
-		&cli.BoolFlag{Name: "log-only", Usage: "migrate to --secure: accept clients without TLS or a token, and only log what would be refused"},
-		&cli.BoolFlag{Name: "allow-http", Usage: "require tokens, but also accept clients without TLS, such as a proxy that terminates it"},
+		flags.Bool("secure", "require TLS and tokens on loopback too, as on other addresses"),
+		flags.OptionalString("ca", "use the CA in `FILE`, from hone cluster ca --create or another node's ca.key; --join then needs no token", "ca.key in --data"),
+		flags.String("tls-cert", "present the certificate chain in this PEM `FILE` to browsers and drivers that ask for one of its hosts; reloaded when it changes"),
+		flags.String("tls-key", "the private key of --tls-cert, as a PEM `FILE`"),
+		flags.String("sso", "let people sign in through the OpenID Connect provider that this YAML `FILE` describes; see docs/security.md"),
+		flags.Bool("log-only", "migrate to --secure: accept clients without TLS or a token, and only log what would be refused"),
+		flags.Bool("allow-http", "require tokens, but also accept clients without TLS, such as a proxy that terminates it"),
 	}
 }
 
@@ -182,14 +183,14 @@ func tlsOptions(c *cli.Context) (o server.TLSOptions, err error) {
 
 func peerFlags() []cli.Flag {
 	return []cli.Flag{
-		&cli.StringFlag{Name: "node", Value: "n1", Usage: "the node's `NAME` in its cluster; must not change across restarts"},
-		&cli.StringSliceFlag{Name: "join", Usage: "join the cluster of the node at `HOST:PORT` (its HTTP address), repeatable"},
-		&cli.StringFlag{Name: "peer-listen", Usage: "listen for other nodes on `HOST:PORT`", DefaultText: "with --node or --join: the port after --listen's"},
-		&cli.StringFlag{Name: "advertise", Usage: "the `HOST` that clients and nodes use to reach this node", DefaultText: "the host of --listen"},
-		&cli.StringFlag{Name: "peer-ca", Usage: "accept nodes with a certificate signed by the CA in this PEM `FILE`; reloaded when it changes"},
-		&cli.StringFlag{Name: "peer-cert", Usage: "present the certificate in this PEM `FILE` to other nodes"},
-		&cli.StringFlag{Name: "peer-key", Usage: "the private key of --peer-cert, as a PEM `FILE`"},
-		&cli.DurationFlag{Name: "dead-after", Value: 24 * time.Hour, Usage: "remove a node that has been unreachable for `TIME`, provided three remain; 0 disables this"},
+		flags.StringWithDefault("node", "n1", "the node's `NAME` in its cluster; must not change across restarts"),
+		flags.Strings("join", "join the cluster of the node at `HOST:PORT` (its HTTP address), repeatable"),
+		flags.OptionalString("peer-listen", "listen for other nodes on `HOST:PORT`", "with --node or --join: the port after --listen's"),
+		flags.OptionalString("advertise", "the `HOST` that clients and nodes use to reach this node", "the host of --listen"),
+		flags.String("peer-ca", "accept nodes with a certificate signed by the CA in this PEM `FILE`; reloaded when it changes"),
+		flags.String("peer-cert", "present the certificate in this PEM `FILE` to other nodes"),
+		flags.String("peer-key", "the private key of --peer-cert, as a PEM `FILE`"),
+		flags.Duration("dead-after", 24*time.Hour, "remove a node that has been unreachable for `TIME`, provided three remain; 0 disables this"),
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"hone/cli/flags"
 	"hone/examples/shapes"
 	"hone/gate"
 	"hone/internal/lists"
@@ -43,8 +44,8 @@ Examples:
    hone gate check "python3 gate.py"
    hone gate check --space space.yaml --generator-cmd "python3 generator.py" "python3 gate.py"`,
 		Flags: append(checkFlags(),
-			&cli.StringFlag{Name: "builtin", Usage: "check the built-in gate `NAME` (deprecated: use hone gate test)"},
-			&cli.StringFlag{Name: "generator-cmd", Usage: "use samples from the generator `\"CMD ...\"`"}),
+			flags.String("builtin", "check the built-in gate `NAME` (deprecated: use hone gate test)"),
+			flags.String("generator-cmd", "use samples from the generator `\"CMD ...\"`")),
 		Action: func(c *cli.Context) error {
 			space, o, err := checkOptions(c, !c.IsSet("generator-cmd"))
 			if err != nil {

@@ -11,6 +11,7 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/cli/flags"
 	"hone/internal/lists"
 	"hone/loop"
 )
@@ -23,7 +24,7 @@ func gateListCommand() *cli.Command {
 			"that its samples lack a file that one of its gates requires. If there are gate machines (hone gate work),\n" +
 			"the list also shows who serves each gate, and the machines.\n\n" +
 			"Examples:\n   hone gate list\n   hone gate list --machines --output json",
-		Flags: []cli.Flag{&cli.BoolFlag{Name: "machines", Usage: "show only the gate machines and the slots that are wanted"}},
+		Flags: []cli.Flag{flags.Bool("machines", "show only the gate machines and the slots that are wanted")},
 		Action: cmdutil.NoArgs(func(c *cli.Context) error {
 			list, err := cmdutil.NewClient(c).GateList(c.Context)
 			if err != nil {

@@ -13,9 +13,11 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/cli/cmdutil"
+	"hone/cli/flags"
 	"hone/cli/gatetrial"
 	"hone/cli/worker"
 	"hone/gate"
+	"hone/internal/invalid"
 	"hone/internal/usage"
 	"hone/loop"
 	"hone/program"
@@ -42,18 +44,18 @@ Examples:
    hone gate test ./renders --gate-cmd sharp="python3 sharp.py" --minimum sharp.sharpness=0.1
    hone gate test --gates format,blank --space space.yaml --generator-cmd "python3 generator.py"`,
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "gates", Usage: "the `GATES` to run, " + cmdutil.GatesUsage, DefaultText: "those of --gate-cmd"},
-			&cli.StringSliceFlag{Name: "gate-cmd", Usage: "run a program as a gate: `NAME=\"CMD ...\"`, repeatable"},
+			flags.OptionalString("gates", "the `GATES` to run, "+cmdutil.GatesUsage, "those of --gate-cmd"),
+			flags.Strings("gate-cmd", "run a program as a gate: `NAME=\"CMD ...\"`, repeatable"),
 			cmdutil.FalseRejectionsFlag("0.001"),
-			&cli.StringSliceFlag{Name: "threshold", Usage: "show the effect of rejecting scores above X: `GATE.SCORE=X`, repeatable"},
-			&cli.StringSliceFlag{Name: "minimum", Usage: "show the effect of rejecting scores below X: `GATE.SCORE=X`, repeatable"},
-			&cli.StringFlag{Name: "space", Usage: "the `SPACE` of a folder's or generator's samples: a file, or a name on the server"},
-			&cli.StringFlag{Name: "generator-cmd", Usage: "use samples from the generator `\"CMD ...\"`"},
+			flags.Strings("threshold", "show the effect of rejecting scores above X: `GATE.SCORE=X`, repeatable"),
+			flags.Strings("minimum", "show the effect of rejecting scores below X: `GATE.SCORE=X`, repeatable"),
+			flags.String("space", "the `SPACE` of a folder's or generator's samples: a file, or a name on the server"),
+			flags.String("generator-cmd", "use samples from the generator `\"CMD ...\"`"),
 			&cli.Int64Flag{Name: "limit", Value: 10_000, Usage: "judge a random subset of about `N` samples; 0 for all"},
-			&cli.StringFlag{Name: "scores", Usage: "write each sample's scores and reasons to the CSV `FILE`"},
+			flags.String("scores", "write each sample's scores and reasons to the CSV `FILE`"),
 			worker.StartTimeoutFlag(), worker.PassEnvFlag(),
-			&cli.DurationFlag{Name: "gate-timeout", Value: time.Minute, Usage: "the `TIME` limit for a program's response, such as 90s"},
-			&cli.BoolFlag{Name: "verbose", Usage: "show what programs write to standard error"},
+			flags.Duration("gate-timeout", time.Minute, "the `TIME` limit for a program's response, such as 90s"),
+			flags.Bool("verbose", "show what programs write to standard error"),
 		},
 		Action: testGates,
 	}

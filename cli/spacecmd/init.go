@@ -18,6 +18,7 @@ import (
 
 	root "hone"
 	"hone/cli/cmdutil"
+	"hone/cli/flags"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/internal/usage"
@@ -46,7 +47,7 @@ current folder.
 Examples:
    hone init my-task
    hone init --example handwriting digits`,
-		Flags: []cli.Flag{&cli.StringFlag{Name: "example", Usage: "write the example `NAME`: " + strings.Join(examples, ", ")}},
+		Flags: []cli.Flag{flags.String("example", "write the example `NAME`: "+strings.Join(examples, ", "))},
 		Action: func(c *cli.Context) error {
 			example, out := c.String("example"), initResult{Dir: "."}
 			if c.IsSet("example") && !slices.Contains(examples, example) {

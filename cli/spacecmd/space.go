@@ -10,6 +10,7 @@ import (
 	"hone/api"
 	"hone/cli/campaigncmd"
 	"hone/cli/cmdutil"
+	"hone/cli/flags"
 	"hone/internal/usage"
 	"hone/loop"
 	"hone/server/report"
@@ -42,10 +43,7 @@ func putSpace(c *cli.Context, text []byte) error {
 func spaceShowCommand() *cli.Command {
 	command := cmdutil.ShowCommand("space")
 	command.Description += "\n   hone space show --fitted loop > fitted.yaml"
-	command.Flags = []cli.Flag{&cli.StringFlag{
-		Name:  "fitted",
-		Usage: "print the space of `CAMPAIGN` with the ranges and shares of its latest tilt",
-	}}
+	command.Flags = []cli.Flag{flags.String("fitted", "print the space of `CAMPAIGN` with the ranges and shares of its latest tilt")}
 	showOriginal := command.Action
 	command.Action = func(c *cli.Context) error {
 		if c.IsSet("fitted") {

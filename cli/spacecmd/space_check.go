@@ -12,6 +12,7 @@ import (
 
 	"hone/cli/cmdutil"
 	"hone/cli/draft"
+	"hone/cli/flags"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/internal/usage"
@@ -28,9 +29,9 @@ func spaceCheckCommand() *cli.Command {
 			"applying the constraints.\n\n" +
 			"Example:\n   hone space check examples/shapes/space.yaml",
 		Flags: []cli.Flag{
-			&cli.IntFlag{Name: "draw", Value: 10, Usage: "draw `N` scenarios from the target distribution"},
+			flags.Int("draw", 10, "draw `N` scenarios from the target distribution"),
 			&cli.Uint64Flag{Name: "seed", Value: 1, Usage: "the random `SEED`"},
-			&cli.StringFlag{Name: "where", Usage: "draw from a `SLICE`, such as 'light=low & shape=ring'"},
+			flags.String("where", "draw from a `SLICE`, such as 'light=low & shape=ring'"),
 		},
 		Action: cmdutil.OneArg("FILE", func(c *cli.Context, path string) error {
 			if n := c.Int("draw"); n < 0 || n > 10_000 {

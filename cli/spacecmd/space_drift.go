@@ -13,6 +13,7 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/cli/flags"
 	"hone/cli/tableinput"
 	"hone/internal/humanize"
 	"hone/internal/lists"
@@ -26,12 +27,12 @@ func spaceDriftCommand() *cli.Command {
 		Usage:     "compare observations with the target distribution; exit with 1 on drift",
 		ArgsUsage: "[NAME[@VERSION]]",
 		Flags: slices.Concat([]cli.Flag{
-			&cli.StringFlag{Name: "since", Usage: "use only observations since `WHEN`: a date, or a duration such as 30d", DefaultText: "all"},
-			&cli.StringFlag{Name: "source", Usage: "use only observations from the source `NAME`"},
-			&cli.StringFlag{Name: "field", Usage: "compare the table `FILE` without posting it; the format is that of hone observations push"},
-			&cli.BoolFlag{Name: "all", Usage: "also show factors that have not drifted"},
+			flags.OptionalString("since", "use only observations since `WHEN`: a date, or a duration such as 30d", "all"),
+			flags.String("source", "use only observations from the source `NAME`"),
+			flags.String("field", "compare the table `FILE` without posting it; the format is that of hone observations push"),
+			flags.Bool("all", "also show factors that have not drifted"),
 		}, tableinput.ColumnFlags(loop.ObservationColumns), []cli.Flag{
-			&cli.StringSliceFlag{Name: "ignore", Usage: "skip these `COLUMNS` of the table, comma-separated; '*' skips all unrecognized columns"},
+			flags.Strings("ignore", "skip these `COLUMNS` of the table, comma-separated; '*' skips all unrecognized columns"),
 		}, tableinput.ReadFlags()),
 		Description: "A factor has drifted if its observed shares differ significantly from the target. If individual rows\n" +
 			"were posted, the command also tests the dependence between pairs of factors, and the slices that the\n" +

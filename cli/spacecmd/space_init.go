@@ -13,6 +13,7 @@ import (
 	"hone/cli/cmdutil"
 	"hone/cli/draft"
 	"hone/cli/findings"
+	"hone/cli/flags"
 	"hone/cli/tablefile"
 	"hone/cli/tableinput"
 	"hone/internal/lists"
@@ -25,11 +26,11 @@ func spaceInitCommand() *cli.Command {
 		Name:  "init",
 		Usage: "draft a commented space from a table of evaluation results; needs no server",
 		Flags: append(tableinput.SelectionFlags(),
-			&cli.StringFlag{Name: "from", Usage: "the `FILE` of evaluation results: " + tableinput.Formats},
-			&cli.StringFlag{Name: "field", Usage: "a `FILE` of deployment data with the same column names; its shares become the target"},
-			&cli.BoolFlag{Name: "dependence", Usage: "also fit dependencies: shares that are conditional on another factor's level"},
-			&cli.StringFlag{Name: "name", Usage: "the `NAME` of the space", DefaultText: "the file's name"},
-			&cli.StringFlag{Name: "to", Usage: "write to this new `FILE`", DefaultText: "standard output"}),
+			flags.String("from", "the `FILE` of evaluation results: "+tableinput.Formats),
+			flags.String("field", "a `FILE` of deployment data with the same column names; its shares become the target"),
+			flags.Bool("dependence", "also fit dependencies: shares that are conditional on another factor's level"),
+			flags.OptionalString("name", "the `NAME` of the space", "the file's name"),
+			flags.OptionalString("to", "write to this new `FILE`", "standard output")),
 		Description: "Columns become factors with levels or bin edges and their shares. A column that has values only\n" +
 			"under some condition becomes a conditional factor. Comments in the output list skipped columns,\n" +
 			"missing values, correlated factors and combinations that never occur. Review and edit the file, then\n" +

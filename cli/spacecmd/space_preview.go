@@ -14,6 +14,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/cli/cmdutil"
+	"hone/cli/flags"
 	"hone/cli/worker"
 	"hone/examples/shapes"
 	"hone/gpuworker"
@@ -46,14 +47,14 @@ Examples:
    hone space preview space.yaml --generator-cmd "python3 generator.py"
    hone space preview examples/shapes/space.yaml --generator shapes --where 'light=glare' --to glare.png`,
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "generator-cmd", Usage: "run `CMD` as the generator"},
-			&cli.StringFlag{Name: "generator", Usage: "use the built-in generator `NAME`: shapes"},
+			flags.String("generator-cmd", "run `CMD` as the generator"),
+			flags.String("generator", "use the built-in generator `NAME`: shapes"),
 			&cli.IntFlag{Name: "samples", Aliases: []string{"n"}, Value: 20, Usage: "generate `N` samples"},
-			&cli.StringFlag{Name: "where", Usage: "draw from a `SLICE`, such as 'light=low & shape=ring'"},
+			flags.String("where", "draw from a `SLICE`, such as 'light=low & shape=ring'"),
 			&cli.Uint64Flag{Name: "seed", Value: 1, Usage: "the random `SEED`"},
 			worker.StartTimeoutFlag(), worker.PassEnvFlag(),
-			&cli.BoolFlag{Name: "verbose", Usage: "show what the program writes to stderr"},
-			&cli.StringFlag{Name: "to", Usage: "write the sheet to `FILE`", DefaultText: "SPACE-preview.html"},
+			flags.Bool("verbose", "show what the program writes to stderr"),
+			flags.OptionalString("to", "write the sheet to `FILE`", "SPACE-preview.html"),
 		},
 		Action: cmdutil.OneArg("FILE", func(c *cli.Context, path string) error {
 			n := c.Int("samples")

@@ -7,6 +7,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/cli/cmdutil"
+	"hone/cli/flags"
 	"hone/cli/tablefile"
 	"hone/internal/humanize"
 )
@@ -15,10 +16,10 @@ import (
 // them.
 func ReadFlags() []cli.Flag {
 	return []cli.Flag{
-		&cli.StringSliceFlag{Name: "column", Usage: "set a column's kind, as `NAME=KIND`: " + tablefile.ColumnKinds + "; repeatable"},
-		&cli.StringSliceFlag{Name: "rename", Usage: "rename a column, as `OLD=NEW`: 'SNR (dB)=snr' maps it to the factor snr; repeatable"},
-		&cli.StringFlag{Name: "sheet", Usage: "the `NAME` of a workbook's sheet, or the path of the rows in a JSON document", DefaultText: "the first sheet, or the longest list"},
-		&cli.StringFlag{Name: "keep", Usage: "treat these comma-separated `WORDS` as values; by default NA, None, - and similar words mean missing"},
+		flags.Strings("column", "set a column's kind, as `NAME=KIND`: "+tablefile.ColumnKinds+"; repeatable"),
+		flags.Strings("rename", "rename a column, as `OLD=NEW`: 'SNR (dB)=snr' maps it to the factor snr; repeatable"),
+		flags.OptionalString("sheet", "the `NAME` of a workbook's sheet, or the path of the rows in a JSON document", "the first sheet, or the longest list"),
+		flags.String("keep", "treat these comma-separated `WORDS` as values; by default NA, None, - and similar words mean missing"),
 	}
 }
 

@@ -8,7 +8,9 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/cli/cmdutil"
+	"hone/cli/flags"
 	"hone/cli/tablefile"
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/internal/usage"
 	"hone/loop"
@@ -17,11 +19,11 @@ import (
 // SelectionFlags returns the flags of commands that read a table of evaluation results.
 func SelectionFlags() []cli.Flag {
 	return append([]cli.Flag{
-		&cli.StringFlag{Name: "error", Usage: "the SQL `EXPRESSION` over the columns that defines a failure"},
-		&cli.StringFlag{Name: "group", Usage: "the `COLUMN` that groups correlated rows, such as the frames of a clip"},
-		&cli.StringFlag{Name: "where", Usage: "use only the rows that match this SQL `EXPRESSION`"},
-		&cli.StringFlag{Name: "factors", Usage: "use only these `COLUMNS`, comma-separated"},
-		&cli.StringFlag{Name: "ignore", Usage: "skip these `COLUMNS`, comma-separated"},
+		flags.String("error", "the SQL `EXPRESSION` over the columns that defines a failure"),
+		flags.String("group", "the `COLUMN` that groups correlated rows, such as the frames of a clip"),
+		flags.String("where", "use only the rows that match this SQL `EXPRESSION`"),
+		flags.String("factors", "use only these `COLUMNS`, comma-separated"),
+		flags.String("ignore", "skip these `COLUMNS`, comma-separated"),
 	}, ReadFlags()...)
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/cli/flags"
 	"hone/cli/outcomes"
 	"hone/cli/tablefile"
 	"hone/loop"
@@ -30,13 +31,13 @@ func ColumnFlags(columns []loop.OutcomeColumn) []cli.Flag {
 		"label":      "the `COLUMN` that holds the true class",
 		"prediction": "the `COLUMN` that holds the predicted class",
 	}
-	var flags []cli.Flag
+	var declared []cli.Flag
 	for _, c := range columns {
 		if c.Set != nil {
-			flags = append(flags, &cli.StringFlag{Name: columnFlag(c.Name), Usage: cmp.Or(usage[c.Name], "the `COLUMN` that holds the "+c.Name), DefaultText: c.Name})
+			declared = append(declared, flags.OptionalString(columnFlag(c.Name), cmp.Or(usage[c.Name], "the `COLUMN` that holds the "+c.Name), c.Name))
 		}
 	}
-	return flags
+	return declared
 }
 
 func columnFlag(column string) string { return strings.ReplaceAll(column, "_", "-") }

@@ -1,0 +1,3 @@
+// Package flags declares the common kinds of command-line flags. The parameters are in the order of the standard
+// package flag. A flag that has an alias, an environment variable or an action is written as a literal instead.
+package flags
